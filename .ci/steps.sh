@@ -1,4 +1,5 @@
-# Chooses, runs and times the steps of .ci/run, which defines each step as a function and lists them in `always` and `long_suites`.
+# Chooses, runs and times the steps of .ci/run, which defines each step as a function
+# and lists them in `always` and `long_suites`.
 
 times=()
 
@@ -40,7 +41,8 @@ run_steps() {
       ;;
   esac
   for name in "${chosen[@]}"; do
-    [[ " ${always[*]} ${long_suites[*]} " == *" $name "* ]] || { printf 'there is no step or option %s\n\n%s\n' "$name" "$(usage)" >&2 && return 2; }
+    [[ " ${always[*]} ${long_suites[*]} " == *" $name "* ]] ||
+      { printf 'there is no step or option %s\n\n%s\n' "$name" "$(usage)" >&2 && return 2; }
   done
   trap print_times EXIT
   for name in build "${chosen[@]}"; do step "$name"; done

@@ -1,4 +1,5 @@
-// Event sourcing: a topic keeps all events of bank accounts. Balances are a live view of it, and every earlier state can be computed again.
+// Event sourcing: a topic keeps all events of bank accounts. Balances are a live view of it, and every earlier state
+// can be computed again.
 import { randomUUID } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import { connect } from "quiremq";
@@ -7,7 +8,8 @@ type AccountEvent = { account: string; kind: "deposited" | "withdrawn"; euros: n
 const apply = (balance: number, { kind, euros }: AccountEvent) => balance + (kind === "deposited" ? euros : -euros);
 
 const { QUIRE_BROKERS = "localhost:9701" } = process.env;
-// Commands are checked against the view, which is correct only with one writer. The producer name fences an earlier instance that still runs.
+// Commands are checked against the view, which is correct only with one writer. The producer name fences an earlier
+// instance that still runs.
 const quire = await connect({ brokers: QUIRE_BROKERS.split(","), producer: "bank" });
 const events = quire.topic<AccountEvent>("bank.events");
 await events.create({ partitions: 3, settings: { retentionMs: 0 }, ifNotExists: true }); // keeps the events for ever
@@ -45,7 +47,9 @@ console.log(`accounts in the history: ${balances.size}`);
 const account = randomUUID();
 await execute({ account, kind: "deposited", euros: 100 });
 await execute({ account, kind: "withdrawn", euros: 30 });
-await execute({ account, kind: "withdrawn", euros: 500 }).catch((error: Error) => console.log(`refused: ${error.message}`));
+await execute({ account, kind: "withdrawn", euros: 500 }).catch((error: Error) =>
+  console.log(`refused: ${error.message}`),
+);
 const last = await execute({ account, kind: "deposited", euros: 5 });
 
 // A question that the view cannot answer needs only another reading.

@@ -29,7 +29,8 @@ await videos.send({ file: "news.mov" }, { priority: 9 });
 await videos.send({ file: "premiere.mov" }, { delayMs: 500 });
 await videos.sendAll([{ file: "shaky.mov" }, { file: "notes.txt" }]); // queue.addBulk(…)
 
-// await queue.upsertJobScheduler("nightly", { pattern: "0 3 * * *", tz: "Europe/Berlin" }, { data: { file: "digest.mov" } });
+// await queue.upsertJobScheduler("nightly", { pattern: "0 3 * * *", tz: "Europe/Berlin" }, { data: { file: "digest.mov"
+// } });
 await videos.schedule("nightly", { file: "digest.mov" }, { cron: "0 3 * * *", timeZone: "Europe/Berlin" });
 
 // const worker = new Worker("videos", async (job) => { … job.data … }, { connection, concurrency: 1 });

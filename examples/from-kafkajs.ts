@@ -13,8 +13,8 @@ const quire = await connect({ clientId: "analytics", brokers: QUIRE_BROKERS.spli
 const views = quire.topic<PageView>("page-views");
 await views.create({ partitions: 3, ifNotExists: true });
 
-// await producer.send({ topic: "page-views", compression: CompressionTypes.GZIP, messages: [{ key, value: JSON.stringify(view), headers }] });
-// A key goes to the partition that the default partitioner of kafkajs 2 chooses.
+// await producer.send({ topic: "page-views", compression: CompressionTypes.GZIP, messages: [{ key, value:
+// JSON.stringify(view), headers }] }); A key goes to the partition that the default partitioner of kafkajs 2 chooses.
 const first = await views.send({ page: "/" }, { key: "ada", headers: { browser: "firefox" } });
 console.log(`sent to partition ${first.partition} at offset ${first.offset}`);
 
@@ -44,13 +44,19 @@ await checkout;
 // await consumer.disconnect();
 await consumer.close();
 
-// await admin.fetchOffsets({ groupId: "analytics", topics: ["page-views"] }), subtracted from admin.fetchTopicOffsets("page-views")
+// await admin.fetchOffsets({ groupId: "analytics", topics: ["page-views"] }), subtracted from
+// admin.fetchTopicOffsets("page-views")
 const { partitions } = await quire.groups().describe("analytics");
 console.log(`the lag of the group is ${partitions.find(({ partition }) => partition === first.partition)?.lag}`);
 
 // consumer.seek({ topic, partition, offset }). A reader needs no group, and can have an end.
 const pages = [];
-for await (const { value } of views.read({ partitions: [first.partition], from: { offset: first.offset }, to: "latest" })) pages.push(value.page);
+for await (const { value } of views.read({
+  partitions: [first.partition],
+  from: { offset: first.offset },
+  to: "latest",
+}))
+  pages.push(value.page);
 console.log(`read again: ${pages.join(" ")}`);
 
 await quire.close();

@@ -8,13 +8,16 @@ const releases = quire.topic<{ video: string }>("releases");
 await encodings.create({ ifNotExists: true });
 await releases.create({ ifNotExists: true });
 
-await encodings.work("encoder", ({ video, height }, job) => (height > 1080 ? job.deadLetter("the source is too small") : `${video}-${height}.mp4`));
+await encodings.work("encoder", ({ video, height }, job) =>
+  height > 1080 ? job.deadLetter("the source is too small") : `${video}-${height}.mp4`,
+);
 
 await releases.work(
   "publisher",
   async ({ video }, job) => {
     const children = await job.children<string>();
-    for (const { state, error } of children) if (state !== "done") console.log(`${video}: left out a size, because ${error}`);
+    for (const { state, error } of children)
+      if (state !== "done") console.log(`${video}: left out a size, because ${error}`);
     return children.flatMap(({ result }) => result ?? []);
   },
   // Only `result` below needs this. A parent always gets the results of its children.

@@ -16,7 +16,8 @@ await Promise.all([orders, emails].map((topic) => topic.create({ partitions: 3, 
 const finishedOrders = new EventEmitter();
 const chargedOrders = new Set<string>();
 
-// The payment service. Its e-mails are committed together with the success of the job, so a crash neither loses nor doubles them.
+// The payment service. Its e-mails are committed together with the success of the job, so a crash neither loses nor
+// doubles them.
 await orders.work(
   "payment",
   async (order, { tx }) => {
@@ -24,12 +25,17 @@ await orders.work(
     if (!(await charge(order))) return tx.send(emails, { ...email, subject: "Your card was declined", isLast: true });
     tx.send(emails, { ...email, subject: `Your receipt for the ${order.item}`, isLast: false }, { key: order.id });
     // The cluster keeps the delay, which could also be two weeks.
-    tx.send(emails, { ...email, subject: `How do you like the ${order.item}?`, isLast: true }, { key: order.id, delayMs: 1_000 });
+    tx.send(
+      emails,
+      { ...email, subject: `How do you like the ${order.item}?`, isLast: true },
+      { key: order.id, delayMs: 1_000 },
+    );
   },
   { transactional: true, concurrency: 10 },
 );
 
-// The mail service. A job that throws runs again after a growing pause. With `order: "key"`, only the e-mails of the same order wait for it.
+// The mail service. A job that throws runs again after a growing pause. With `order: "key"`, only the e-mails of the
+// same order wait for it.
 await emails.work(
   "mailer",
   async (email, job) => {

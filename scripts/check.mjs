@@ -8,20 +8,33 @@ const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637", "0.3.0": "5ad6bde8" 
 const STEPS_AT_ONCE = 2;
 
 /**
- * The slowest steps come first, so that none of them runs alone at the end. A step that is skipped returns `{ skipped: reason }`.
+ * The slowest steps come first, so that none of them runs alone at the end. A step that is skipped returns
+ * `{ skipped: reason }`.
  * @type {Record<string, () => Promise<any>>}
  */
 const STEPS = {
-  lint: () => startTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."]),
+  lint: () =>
+    startTool("biome", [
+      "ci",
+      "--error-on-warnings",
+      "--log-level=error",
+      "--colors=off",
+      "--max-diagnostics=100",
+      ".",
+    ]),
   types: () => start(process.execPath, ["scripts/build.mjs", "--check-types"]),
   "dead-code": () => startTool("knip", ["--no-progress"]),
   "console-types": () => startTool("tsc", ["--project", "src/console/web"]),
   imports: () => start(process.execPath, ["dist/scripts/lint/main.js"]),
   protocol: () => startTool("buf", ["lint", "proto"]),
-  ...Object.fromEntries(Object.entries(RELEASES).map(([release, commit]) => [`protocol-of-${release}`, () => checkCompatibility(commit)])),
+  ...Object.fromEntries(
+    Object.entries(RELEASES).map(([release, commit]) => [`protocol-of-${release}`, () => checkCompatibility(commit)]),
+  ),
 };
 
-const USAGE = `npm run check -- [STEP …]\n\nRuns every check that is not a test, or only the named steps: ${Object.keys(STEPS).join(", ")}.`;
+const USAGE =
+  "npm run check -- [STEP …]\n\n" +
+  `Runs every check that is not a test, or only the named steps: ${Object.keys(STEPS).join(", ")}.`;
 const { positionals } = readCommandLine(USAGE, { allowPositionals: true });
 const unknown = positionals.find((name) => !Object.hasOwn(STEPS, name));
 if (unknown !== undefined) {
@@ -41,7 +54,9 @@ async function runWaitingSteps() {
 async function runStep(name, check) {
   const startedAt = performance.now();
   const report = (/** @type {string} */ outcome, detail = "") =>
-    console.log(`${outcome.padEnd(7)} ${((performance.now() - startedAt) / 1000).toFixed(1).padStart(5)} s  ${name}${detail}`);
+    console.log(
+      `${outcome.padEnd(7)} ${((performance.now() - startedAt) / 1000).toFixed(1).padStart(5)} s  ${name}${detail}`,
+    );
   try {
     const { skipped } = (await check()) ?? {};
     if (skipped) report("skipped", `: ${skipped}`);
@@ -54,10 +69,16 @@ async function runStep(name, check) {
 
 /** @param {string} commit */
 async function checkCompatibility(commit) {
-  if (git("cat-file", "-e", `${commit}:proto`).status !== 0) return { skipped: `needs commit ${commit} in the git history` };
+  if (git("cat-file", "-e", `${commit}:proto`).status !== 0)
+    return { skipped: `needs commit ${commit} in the git history` };
   // The settings of buf were at the top level until release 0.2.0.
   const folder = git("cat-file", "-e", `${commit}:proto/buf.yaml`).status === 0 ? ",subdir=proto" : "";
-  await startTool("buf", ["breaking", "proto", "--against", `.git#ref=${git("rev-parse", commit).stdout.trim()}${folder}`]);
+  await startTool("buf", [
+    "breaking",
+    "proto",
+    "--against",
+    `.git#ref=${git("rev-parse", commit).stdout.trim()}${folder}`,
+  ]);
 }
 
 /** @param {string[]} args */

@@ -1,6 +1,17 @@
-// `npm run deb -- TARBALL [FOLDER]`: makes a Debian package from the output of `npm pack`, for the processor of this machine, and prints its path.
+// `npm run deb -- TARBALL [FOLDER]`: makes a Debian package from the output of `npm pack`, for the processor of this
+// machine, and prints its path.
 import { execFileSync, spawnSync } from "node:child_process";
-import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
@@ -22,7 +33,8 @@ const USAGE = "usage: npm run deb -- TARBALL [FOLDER]; npm pack makes the tarbal
 const [tarball, output = "."] = readCommandLine(USAGE, { allowPositionals: true }).positionals;
 if (tarball === undefined) refuse(USAGE);
 if (!existsSync(tarball)) refuse(`${tarball} does not exist; npm pack makes it`);
-if (spawnSync("dpkg-deb", ["--version"]).status !== 0) refuse("dpkg-deb is missing; build the package on Debian or Ubuntu");
+if (spawnSync("dpkg-deb", ["--version"]).status !== 0)
+  refuse("dpkg-deb is missing; build the package on Debian or Ubuntu");
 
 // The files of the package must be readable for the user quire, whatever the builder's own mask is.
 process.umask(0o022);
@@ -45,7 +57,10 @@ const fields = {
   ARCHITECTURE: execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim(),
   SIZE: String(Number.parseInt(execFileSync("du", ["-sk", tree], { encoding: "utf8" }), 10)),
 };
-const control = readFileSync(join(program, "deploy/debian/control"), "utf8").replace(/@(\w+)@/g, (_all, name) => fields[name]);
+const control = readFileSync(join(program, "deploy/debian/control"), "utf8").replace(
+  /@(\w+)@/g,
+  (_all, name) => fields[name],
+);
 writeFileSync(place("DEBIAN/control"), control);
 mkdirSync(output, { recursive: true });
 const file = resolve(output, `quire_${fields.VERSION}_${fields.ARCHITECTURE}.deb`);

@@ -1,4 +1,5 @@
-// `node scripts/install-tarball.mjs TARBALL FOLDER`: installs the output of `npm pack` with its dependencies. The Dockerfile uses it.
+// `node scripts/install-tarball.mjs TARBALL FOLDER`: installs the output of `npm pack` with its dependencies. The
+// Dockerfile uses it.
 import { installTarball } from "./lib/install-tarball.mjs";
 
 const [tarball, folder] = process.argv.slice(2);

@@ -1,5 +1,5 @@
-// `npm run model [-- --large] [--only TEXT] [--trace] [--workers N]`: checks the models in test/model with TLC, for every run in
-// scripts/model/. Skips them without Java, and without Maven or QUIRE_TLC_JAR, from which it gets TLC.
+// `npm run model [-- --large] [--only TEXT] [--trace] [--workers N]`: checks the models in test/model with TLC, for
+// every run in scripts/model/. Skips them without Java, and without Maven or QUIRE_TLC_JAR, from which it gets TLC.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +8,8 @@ import { defaultRuns, largeRuns } from "./model/runs.mjs";
 import { findTlc, runTlc } from "./model/tlc.mjs";
 import { transactionRuns } from "./model/transaction-runs.mjs";
 
-const USAGE = "npm run model -- [--large] [--only TEXT] [--trace] [--workers 2]\n\nChecks the models in test/model with TLC.";
+const USAGE =
+  "npm run model -- [--large] [--only TEXT] [--trace] [--workers 2]\n\nChecks the models in test/model with TLC.";
 
 const { values: options } = readCommandLine(USAGE, {
   options: {
@@ -18,7 +19,9 @@ const { values: options } = readCommandLine(USAGE, {
     workers: { type: "string", default: "2" },
   },
 });
-const runs = [...defaultRuns, ...transactionRuns, ...(options.large ? largeRuns : [])].filter((run) => run.name.includes(options.only));
+const runs = [...defaultRuns, ...transactionRuns, ...(options.large ? largeRuns : [])].filter((run) =>
+  run.name.includes(options.only),
+);
 const folder = mkdtempSync(join(tmpdir(), "quire-model-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
@@ -31,13 +34,22 @@ const rows = [["rules and bounds", "states", "depth", "seconds", "expected", "fo
 let unexpected = 0;
 for (const [at, run] of runs.entries()) {
   console.log(`${at + 1} of ${runs.length}: ${run.name}`);
-  const result = await runTlc({ jar: tlc.jar, folder, workers: options.workers }, run, (line) => console.log(`    ${line}`));
+  const result = await runTlc({ jar: tlc.jar, folder, workers: options.workers }, run, (line) =>
+    console.log(`    ${line}`),
+  );
   const expected = run.holds ? "holds" : "violated";
   const isUnexpected = result.verdict !== expected;
   if (isUnexpected) unexpected++;
   if (isUnexpected || options.trace) console.log(result.output);
   const found = `${result.verdict}${result.property === undefined ? "" : `: ${result.property}`}`;
-  rows.push([run.name, result.states, result.depth, String(result.seconds), expected, isUnexpected ? `${found}  <- UNEXPECTED` : found]);
+  rows.push([
+    run.name,
+    result.states,
+    result.depth,
+    String(result.seconds),
+    expected,
+    isUnexpected ? `${found}  <- UNEXPECTED` : found,
+  ]);
 }
 console.log(`\n${table(rows)}\n\n${runs.length} runs, ${unexpected} with an unexpected result`);
 process.exit(unexpected === 0 && runs.length > 0 ? 0 : 1);

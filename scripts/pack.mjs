@@ -3,7 +3,10 @@ import { mkdirSync } from "node:fs";
 import { readCommandLine } from "./lib/command-line.mjs";
 import { packClient, packQuire } from "./release/pack.mjs";
 
-const [folder = "."] = readCommandLine("npm run pack -- [FOLDER]\n\nMakes the tarballs of quiremq and quiremq-client.", { allowPositionals: true }).positionals;
+const [folder = "."] = readCommandLine(
+  "npm run pack -- [FOLDER]\n\nMakes the tarballs of quiremq and quiremq-client.",
+  { allowPositionals: true },
+).positionals;
 await import("./build.mjs");
 
 mkdirSync(folder, { recursive: true });

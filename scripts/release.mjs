@@ -1,4 +1,5 @@
-// `npm run release`: makes and checks the files of a release. scripts/release/README.md has the steps before and after it.
+// `npm run release`: makes and checks the files of a release. scripts/release/README.md has the steps before and after
+// it.
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,10 +20,16 @@ Makes both npm packages, the Helm chart and the Debian package in dist/release, 
   --node PROGRAM  an installed release of Node; micromamba downloads the others`;
 
 const { values } = readCommandLine(USAGE, { options: { node: { type: "string", multiple: true, default: [] } } });
-for (const node of values.node) if (outputOf(node, "--version") === undefined) refuse(`--node ${node} does not run; pass the path of a program node`);
+for (const node of values.node)
+  if (outputOf(node, "--version") === undefined) refuse(`--node ${node} does not run; pass the path of a program node`);
 const changes = outputOf("git", "-C", root, "status", "--short");
-if (changes !== "") refuse(`a release is made from a commit; ${changes === undefined ? "run this in a clone" : `commit or remove these changes:\n${changes}`}`);
-if (outputOf("dpkg-deb", "--version") === undefined) refuse("dpkg-deb is missing; make the release on Debian or Ubuntu");
+if (changes !== "")
+  refuse(
+    "a release is made from a commit; " +
+      `${changes === undefined ? "run this in a clone" : `commit or remove these changes:\n${changes}`}`,
+  );
+if (outputOf("dpkg-deb", "--version") === undefined)
+  refuse("dpkg-deb is missing; make the release on Debian or Ubuntu");
 const commit = outputOf("git", "-C", root, "rev-parse", "HEAD");
 const nodes = NODE_MAJORS.map((major) => findNode(major, values.node));
 const helm = findHelm();
@@ -44,7 +51,11 @@ const both = installInto(join(work, "both"), [tarballs.client, tarballs.quire]);
 
 console.log("== the Helm chart");
 run(helm, ["package", "deploy/helm/quire", "--destination", made], { quiet: true });
-run(helm, ["lint", "--strict", join(made, `quire-${version}.tgz`), "--kube-version=1.28.0", "--set=image.repository=quire"], { quiet: true });
+run(
+  helm,
+  ["lint", "--strict", join(made, `quire-${version}.tgz`), "--kube-version=1.28.0", "--set=image.repository=quire"],
+  { quiet: true },
+);
 
 console.log("== the Debian package");
 run(process.execPath, ["scripts/deb.mjs", tarballs.quire, made], { quiet: true });
@@ -53,7 +64,12 @@ run("dpkg-deb", ["--extract", join(made, deb), join(work, "debian")]);
 
 console.log("== an installation from git, which must equal the tarball");
 const fromGit = installInto(join(work, "git"), [`git+${pathToFileURL(root)}#${commit}`]);
-run("diff", ["--recursive", "--brief", "--exclude=node_modules", ...[both, fromGit].map((project) => join(project, "node_modules", "quiremq"))]);
+run("diff", [
+  "--recursive",
+  "--brief",
+  "--exclude=node_modules",
+  ...[both, fromGit].map((project) => join(project, "node_modules", "quiremq")),
+]);
 
 for (const node of nodes) {
   console.log(`== Node ${outputOf(node, "--version")}`);

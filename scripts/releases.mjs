@@ -1,4 +1,5 @@
-// `npm run test:releases`: installs the packed package like a user, and runs the examples and tests of each release against it.
+// `npm run test:releases`: installs the packed package like a user, and runs the examples and tests of each release
+// against it.
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
 import { packedProject } from "./lib/packed-project.mjs";

@@ -1,5 +1,6 @@
-// `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test cluster in node:test, Vitest and Jest.
-// Before that, it runs the checks of a release on both packages, with this release of Node only.
+// `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test
+// cluster in node:test, Vitest and Jest. Before that, it runs the checks of a release on both packages, with this
+// release of Node only.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +22,10 @@ const RUNNERS = {
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
 };
 
-readCommandLine("npm run test:runners\n\nChecks both packed packages, and runs a test with them in node:test, Vitest and Jest. Has no options.");
+readCommandLine(
+  "npm run test:runners\n\nChecks both packed packages, and runs a test with them in node:test, Vitest and Jest. " +
+    "Has no options.",
+);
 await import("./build.mjs");
 
 const work = mkdtempSync(join(tmpdir(), "quire-runners-"));
@@ -35,14 +39,20 @@ checkInstalled(process.execPath, {
 
 const project = packedProject(join(root, "test", "testing", "runners"), [client]);
 const manual = readFileSync(join(root, "docs", "testing.md"), "utf8");
-for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)) writeFileSync(join(project, name), program);
+for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms))
+  writeFileSync(join(project, name), program);
 // A test cluster must work without native modules.
 for (const name of ["classic-level", "lz4-napi"]) rmSync(join(project, "node_modules", name), { recursive: true });
 
 for (const [name, args] of Object.entries(RUNNERS)) {
   // Jest writes its cache to the temporary folder.
   const env = { ...process.env, TMPDIR: project };
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: project, env, encoding: "utf8", timeout: 3 * TIMEOUT_MS });
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    cwd: project,
+    env,
+    encoding: "utf8",
+    timeout: 3 * TIMEOUT_MS,
+  });
   console.log(`${name}: ${status === 0 ? "passed" : `failed\n${stdout}${stderr}`}`);
   if (status !== 0) process.exitCode = 1;
 }

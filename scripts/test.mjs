@@ -6,7 +6,10 @@ const USAGE = `npm test -- [--all | PART_OF_A_PATH …]
 Runs the tests. Without arguments, leaves out the slow ones: test/system and *.slow.test.ts.
 With parts of paths, runs the matching files and prints the name of each test.`;
 
-const { values, positionals: parts } = readCommandLine(USAGE, { allowPositionals: true, options: { all: { type: "boolean" } } });
+const { values, positionals: parts } = readCommandLine(USAGE, {
+  allowPositionals: true,
+  options: { all: { type: "boolean" } },
+});
 await import("./build.mjs");
 const { runTests } = await import("../dist/scripts/test/run-tests.js");
 process.exitCode = (await runTests({ parts, withSlow: values.all || parts.length > 0 })) ? 0 : 1;

@@ -1,7 +1,18 @@
-// `npm run test:without -- [PROTOCOL …] [options]`: checks that the project builds and passes its tests without a protocol.
+// `npm run test:without -- [PROTOCOL …] [options]`: checks that the project builds and passes its tests without a
+// protocol.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
@@ -18,7 +29,11 @@ Without names, does so for amqp, mqtt and rocketmq.
 /** What git, npm, the build and brokers have written. */
 const NOT_COPIED = /^(\.git|\.quire|node_modules|coverage|dist.*)$/;
 
-const options = { "at-once": { type: "boolean" }, all: { type: "boolean" }, only: { type: "string", multiple: true, default: [] } };
+const options = {
+  "at-once": { type: "boolean" },
+  all: { type: "boolean" },
+  only: { type: "string", multiple: true, default: [] },
+};
 const { values, positionals } = readCommandLine(USAGE, { allowPositionals: true, options });
 await import("./build.mjs");
 const { REMOVABLE_PROTOCOLS } = await import("../dist/scripts/lint/check-lists.js");
@@ -49,7 +64,8 @@ for (const protocols of values["at-once"] ? [chosen] : chosen.map((name) => [nam
 
 /** @param {string} project */
 function copyProject(project) {
-  for (const name of readdirSync(root)) if (!NOT_COPIED.test(name)) cpSync(join(root, name), join(project, name), { recursive: true });
+  for (const name of readdirSync(root))
+    if (!NOT_COPIED.test(name)) cpSync(join(root, name), join(project, name), { recursive: true });
   linkFiles(join(root, "node_modules"), join(project, "node_modules"));
   // With a newer lockfile, the copy would install its dependencies again.
   utimesSync(join(project, "package-lock.json"), 0, 0);
@@ -57,7 +73,8 @@ function copyProject(project) {
 }
 
 /**
- * Copies a folder with hard links. Behind a symbolic link, tsc could not name the types of the packages in declarations.
+ * Copies a folder with hard links. Behind a symbolic link, tsc could not name the types of the packages in
+ * declarations.
  *
  * @param {string} from
  * @param {string} to
@@ -85,7 +102,10 @@ function linkOrCopy(source, target) {
 /** @param {string} project */
 async function passes(project) {
   // Examples and benchmarks may use any protocol.
-  writeFileSync(join(project, "tsconfig-without.json"), JSON.stringify({ extends: "./tsconfig.json", include: ["src", "test"] }));
+  writeFileSync(
+    join(project, "tsconfig-without.json"),
+    JSON.stringify({ extends: "./tsconfig.json", include: ["src", "test"] }),
+  );
   const tsc = "node_modules/typescript/bin/tsc";
   const steps = [
     ["scripts/build.mjs"],
@@ -94,7 +114,10 @@ async function passes(project) {
     ["scripts/test.mjs", ...(values.all ? ["--all"] : []), ...values.only],
   ];
   for (const step of steps) {
-    const [status] = await once(spawn(process.execPath, step, { cwd: project, stdio: "inherit", signal: ended.signal }), "exit");
+    const [status] = await once(
+      spawn(process.execPath, step, { cwd: project, stdio: "inherit", signal: ended.signal }),
+      "exit",
+    );
     if (status !== 0) return false;
   }
   return true;

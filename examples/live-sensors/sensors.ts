@@ -9,5 +9,8 @@ for (const [room, usual] of Object.entries({ cellar: 12, kitchen: 21, roof: 28 }
   sensor.on("connect", () => console.log(`${room}: connected`));
   sensor.on("error", (error) => console.error(`${room}: ${error.message}; trying the next broker`));
   // The broker retains the last value of each name, so a page that opens later shows it at once.
-  setInterval(() => sensor.publish(`rooms/${room}/celsius`, (usual + 2 * Math.random()).toFixed(1), { qos: 1, retain: true }), 1_000);
+  setInterval(
+    () => sensor.publish(`rooms/${room}/celsius`, (usual + 2 * Math.random()).toFixed(1), { qos: 1, retain: true }),
+    1_000,
+  );
 }

@@ -1,4 +1,5 @@
-// A service that knows only Quire's client: it reads what the sensors publish, and tells each room whether to heat or to cool. It also serves the page.
+// A service that knows only Quire's client: it reads what the sensors publish, and tells each room whether to heat or
+// to cool. It also serves the page.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -25,7 +26,8 @@ await readings.consume(
 );
 
 // Only files come from here. The page gets its values from the brokers.
-const fileOf = (library: string, path: string) => readFileSync(new URL(path, import.meta.resolve(`${library}/package.json`)));
+const fileOf = (library: string, path: string) =>
+  readFileSync(new URL(path, import.meta.resolve(`${library}/package.json`)));
 const files = new Map([
   ["/", { type: "text/html", body: fileOf("quiremq", "examples/live-sensors/page.html") }],
   ["/mqtt.js", { type: "text/javascript", body: fileOf("mqtt", "dist/mqtt.esm.js") }],
@@ -34,7 +36,9 @@ const files = new Map([
 const server = createServer(({ url = "" }, response) => {
   const file = files.get(url);
   response.writeHead(file === undefined ? 404 : 200, { "content-type": file?.type ?? "text/plain" }).end(file?.body);
-}).listen(Number(PAGE_PORT), "127.0.0.1", () => console.log(`open http://127.0.0.1:${(server.address() as AddressInfo).port}`));
+}).listen(Number(PAGE_PORT), "127.0.0.1", () =>
+  console.log(`open http://127.0.0.1:${(server.address() as AddressInfo).port}`),
+);
 
 await quire.closeOnSignal();
 server.close().closeAllConnections();

@@ -1,4 +1,5 @@
-// Three languages: this shop sends orders, fraud.py checks them, shipping.go ships them, and the shop shows the outcomes. ../README.md says how to run it.
+// Three languages: this shop sends orders, fraud.py checks them, shipping.go ships them, and the shop shows the
+// outcomes. ../README.md says how to run it.
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { connect } from "quiremq";
@@ -14,7 +15,10 @@ const outcomes = quire.topic<Outcome>("store.outcomes");
 await Promise.all([orders, approved, outcomes].map((topic) => topic.create({ partitions: 3, ifNotExists: true })));
 
 // The services share only topics and JSON with the shop. They are started here so that one command runs the example.
-const services = [spawn("python", ["-u", "examples/three-languages/fraud.py"], { stdio: "inherit" }), spawn("dist/examples/shipping", { stdio: "inherit" })];
+const services = [
+  spawn("python", ["-u", "examples/three-languages/fraud.py"], { stdio: "inherit" }),
+  spawn("dist/examples/shipping", { stdio: "inherit" }),
+];
 process.once("exit", () => services.forEach((service) => service.kill()));
 for (const service of services) {
   service.once("exit", () => {

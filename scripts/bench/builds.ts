@@ -31,13 +31,19 @@ export function buildIn(folder: string): Build {
   return { program, node: process.execPath, client: urlOf("."), testing: urlOf("./testing") };
 }
 
-/** Returns the build of a checkout or a commit, this build with another Node, or else undefined. A commit is built once, and kept in the cache. */
+/**
+ * Returns the build of a checkout or a commit, this build with another Node, or else undefined. A commit is built once,
+ * and kept in the cache.
+ */
 export function findBuild(name: string): Build | undefined {
   if (existsSync(join(name, "package.json"))) return buildIn(name);
-  if (basename(name).startsWith("node") && statSync(name, { throwIfNoEntry: false })?.isFile()) return { ...buildIn(ROOT), node: resolve(name) };
+  if (basename(name).startsWith("node") && statSync(name, { throwIfNoEntry: false })?.isFile())
+    return { ...buildIn(ROOT), node: resolve(name) };
   const commit = git("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
   if (commit === undefined) return undefined;
-  return buildIn(cachedFolder(`build-${commit}`, 'git -C "$1" archive "$2" | tar -x && npm run --silent build', [ROOT, commit]));
+  return buildIn(
+    cachedFolder(`build-${commit}`, 'git -C "$1" archive "$2" | tar -x && npm run --silent build', [ROOT, commit]),
+  );
 }
 
 /** Returns the output of git, or undefined if it fails. */
@@ -46,7 +52,10 @@ export function git(...args: string[]): string | undefined {
   return status === 0 ? stdout.trim() : undefined;
 }
 
-/** Returns a folder in the cache, which a shell script fills once. The folder gets its name last, so that an interrupted run leaves no incomplete one. */
+/**
+ * Returns a folder in the cache, which a shell script fills once. The folder gets its name last, so that an interrupted
+ * run leaves no incomplete one.
+ */
 export function cachedFolder(name: string, script: string, args: readonly string[]): string {
   const folder = join(CACHE, name);
   if (existsSync(folder)) return folder;
@@ -54,7 +63,10 @@ export function cachedFolder(name: string, script: string, args: readonly string
   mkdirSync(CACHE, { recursive: true });
   const unfinished = mkdtempSync(join(CACHE, "unfinished-"));
   try {
-    const { status } = spawnSync("sh", ["-c", script, "sh", ...args], { cwd: unfinished, stdio: ["ignore", process.stderr.fd, "inherit"] });
+    const { status } = spawnSync("sh", ["-c", script, "sh", ...args], {
+      cwd: unfinished,
+      stdio: ["ignore", process.stderr.fd, "inherit"],
+    });
     if (status !== 0) throw new Error(`could not prepare ${folder}`);
     renameSync(unfinished, folder);
     return folder;

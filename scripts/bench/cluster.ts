@@ -11,9 +11,12 @@ import type { Meter, Setup } from "./scenario.js";
 const BROKERS = 3;
 const TIMEOUT_MS = 120_000;
 
-type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "flags" | "flagsOf"> & Pick<ConnectOptions, "tls">;
+type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "flags" | "flagsOf"> &
+  Pick<ConnectOptions, "tls">;
 
-/** Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed. */
+/**
+ * Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed.
+ */
 export interface Cluster extends AsyncDisposable {
   readonly local: LocalCluster;
   readonly quire: Quire;
@@ -24,7 +27,10 @@ export interface Cluster extends AsyncDisposable {
   untilComplete(): Promise<unknown>;
 }
 
-export async function startCluster({ build, fsync }: Setup, { tls, ...options }: ClusterOptions = {}): Promise<Cluster> {
+export async function startCluster(
+  { build, fsync }: Setup,
+  { tls, ...options }: ClusterOptions = {},
+): Promise<Cluster> {
   const { connect, bytes } = (await import(build.client)) as Client;
   const folder = createFolder("cluster");
   const probes = await Probes.listen();
@@ -41,7 +47,12 @@ export async function startCluster({ build, fsync }: Setup, { tls, ...options }:
     for (const broker of local.brokers) broker.signal("SIGKILL");
   };
   process.once("exit", kill);
-  const quire = await connect({ brokers: local.addresses, connectTimeoutMs: TIMEOUT_MS, adminTimeoutMs: TIMEOUT_MS, ...(tls && { tls }) });
+  const quire = await connect({
+    brokers: local.addresses,
+    connectTimeoutMs: TIMEOUT_MS,
+    adminTimeoutMs: TIMEOUT_MS,
+    ...(tls && { tls }),
+  });
   const cluster: Cluster = {
     local,
     quire,
@@ -49,7 +60,10 @@ export async function startCluster({ build, fsync }: Setup, { tls, ...options }:
     untilComplete: () => untilComplete(quire, { brokers: local.brokers.length, timeoutMs: TIMEOUT_MS }),
     async createTopic(name, topicOptions) {
       const topic = quire.topic(name, { serializer: bytes });
-      await topic.create({ ...topicOptions, settings: { flush: fsync ? "batch" : "interval", ...topicOptions.settings } });
+      await topic.create({
+        ...topicOptions,
+        settings: { flush: fsync ? "batch" : "interval", ...topicOptions.settings },
+      });
       await cluster.untilComplete();
       return topic;
     },

@@ -21,11 +21,14 @@ export function ownCpuUs(): number {
 
 type Usage = Pick<ProbeFigures, "cpuSeconds" | "messages" | "syncs" | "peakBytes"> & ProbeSteps;
 
-const sumOf = (brokers: readonly Usage[], field: keyof Usage): number => brokers.reduce((sum, usage) => sum + (usage[field] ?? Number.NaN), 0);
+const sumOf = (brokers: readonly Usage[], field: keyof Usage): number =>
+  brokers.reduce((sum, usage) => sum + (usage[field] ?? Number.NaN), 0);
 
 /** Counts depend less on a noisy machine than times do. */
 const stepsOf = (steps: Figures, count: number, noun: string): Figures =>
-  Object.fromEntries(Object.entries(steps).map(([name, total]) => [`${name} of all brokers per ${noun}`, total / count]));
+  Object.fromEntries(
+    Object.entries(steps).map(([name, total]) => [`${name} of all brokers per ${noun}`, total / count]),
+  );
 
 const systemSteps = ({ socketWrites, systemCalls, wakeUps }: SystemCounts): Figures => ({
   "socket writes": socketWrites,
@@ -40,7 +43,11 @@ export const costsOf = (brokers: readonly Usage[], count: number, noun: string):
   ...stepsOf({ syncs: sumOf(brokers, "syncs"), "gRPC messages": sumOf(brokers, "messages") }, count, noun),
 });
 
-export const probeArguments = (probes: Probes): string[] => [...probes.nodeArguments, "--import", new URL("steps-program.js", import.meta.url).href];
+export const probeArguments = (probes: Probes): string[] => [
+  ...probes.nodeArguments,
+  "--import",
+  new URL("steps-program.js", import.meta.url).href,
+];
 
 /** A meter for the processes that run with `probeArguments`. Its work is the phase that `--profile` records. */
 export const probeMeter =
@@ -50,8 +57,16 @@ export const probeMeter =
     await probes.startPhase();
     const { count, figures } = await announcePhase("measured", work);
     const brokers = [...(await probes.figures()).values()];
-    const steps = { "peer messages": sumOf(brokers, "peerMessages"), "log entries": sumOf(brokers, "entries"), "heap bytes": sumOf(brokers, "heapBytes") };
-    return { ...figures, ...costsOf(brokers, count, noun), ...stepsOf({ ...steps, ...systemSteps(await stopCounts()) }, count, noun) };
+    const steps = {
+      "peer messages": sumOf(brokers, "peerMessages"),
+      "log entries": sumOf(brokers, "entries"),
+      "heap bytes": sumOf(brokers, "heapBytes"),
+    };
+    return {
+      ...figures,
+      ...costsOf(brokers, count, noun),
+      ...stepsOf({ ...steps, ...systemSteps(await stopCounts()) }, count, noun),
+    };
   };
 
 /** A meter for servers that have no probe. */
@@ -64,7 +79,11 @@ export const cpuMeter =
     const { count, figures } = await work();
     const usedUs = cpuUs() - beforeUs;
     const counts = await stopCounts();
-    return { ...figures, [cpuLabel(noun)]: usedUs / count, ...stepsOf({ syncs: counts.syncs, ...systemSteps(counts) }, count, noun) };
+    return {
+      ...figures,
+      [cpuLabel(noun)]: usedUs / count,
+      ...stepsOf({ syncs: counts.syncs, ...systemSteps(counts) }, count, noun),
+    };
   };
 
 /** NaN on systems without `/proc`. */

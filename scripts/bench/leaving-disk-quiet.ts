@@ -8,7 +8,10 @@ const KEPT_BYTES_MAX = 400e6;
 const CHECK_MS = 250;
 const CHECKS_MAX = 240;
 
-/** Runs work that ends by deleting its topic. Resolves when the files are gone and no dirty pages remain, because both would slow down the next turn. */
+/**
+ * Runs work that ends by deleting its topic. Resolves when the files are gone and no dirty pages remain, because both
+ * would slow down the next turn.
+ */
 export async function leavingDiskQuiet<Result>(work: () => Promise<Result>): Promise<Result> {
   const before = await sideBytes();
   const result = await work();
@@ -16,7 +19,8 @@ export async function leavingDiskQuiet<Result>(work: () => Promise<Result>): Pro
     await sleep(CHECK_MS);
     const now = await sideBytes();
     if (now >= last && now - before <= KEPT_BYTES_MAX) break;
-    if (checks === CHECKS_MAX) throw new Error(`the brokers still have ${inMegabytes(now - before)} of a deleted topic`);
+    if (checks === CHECKS_MAX)
+      throw new Error(`the brokers still have ${inMegabytes(now - before)} of a deleted topic`);
     last = now;
   }
   await runProgram("sync", []);

@@ -34,11 +34,14 @@ async function* measure(plans: Sides, rounds: number): AsyncGenerator<Comparison
   }
 }
 
-const formatComparison = (result: Comparison): string => `${result.scenario}: ${titleOf(result)}\n${formatRounds(result.sides)}\n`;
+const formatComparison = (result: Comparison): string =>
+  `${result.scenario}: ${titleOf(result)}\n${formatRounds(result.sides)}\n`;
 
 /** Says whether the scenario runs, or what it lacks. */
 function announce(plans: Sides): boolean {
-  const missing = plans.map(({ scenario, peer, setup }) => SCENARIOS.get(scenario)?.obstacle?.(peer, setup)).find(Boolean);
+  const missing = plans
+    .map(({ scenario, peer, setup }) => SCENARIOS.get(scenario)?.obstacle?.(peer, setup))
+    .find(Boolean);
   printMessage(missing === undefined ? `Running ${plans[0].scenario} …` : `skipped: ${plans[0].scenario} (${missing})`);
   return missing === undefined;
 }
@@ -48,7 +51,11 @@ async function runScenario(plans: Sides, { profile, json, rounds }: Options): Pr
   if (!announce(plans)) return;
   if (profile) {
     const report = await profileSide(plans[0], signal);
-    return print(json ? JSON.stringify({ scenario, ...report }) : `${formatReport(`${scenario}: ${titleOf({ scenario })}`, report)}\n`);
+    return print(
+      json
+        ? JSON.stringify({ scenario, ...report })
+        : `${formatReport(`${scenario}: ${titleOf({ scenario })}`, report)}\n`,
+    );
   }
   for await (const result of measure(plans, rounds)) print(json ? JSON.stringify(result) : formatComparison(result));
 }

@@ -1,7 +1,10 @@
 /** A gRPC message begins with a flag, and its length in four bytes. */
 const PREFIX_BYTES = 5;
 
-/** Returns a function that counts the gRPC messages in the next chunk of a stream. A write may hold a part of a message, or several messages. */
+/**
+ * Returns a function that counts the gRPC messages in the next chunk of a stream. A write may hold a part of a message,
+ * or several messages.
+ */
 export function messageCounter(): (chunk: Uint8Array) => number {
   let [prefixAt, length, at] = [0, 0, 0];
   return (chunk) => {

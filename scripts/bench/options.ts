@@ -42,12 +42,24 @@ const SMOKE = { rounds: 1, warmUpSeconds: 0.5, turnSeconds: 1 };
 const ROUNDS = 3;
 
 export const listScenarios = (): string =>
-  prose([["SCENARIO", "PEERS", "LOAD"], ...[...SCENARIOS].map(([name, { peers = {}, title }]) => [name, Object.keys(peers).join(", "), title])]);
+  prose([
+    ["SCENARIO", "PEERS", "LOAD"],
+    ...[...SCENARIOS].map(([name, { peers = {}, title }]) => [name, Object.keys(peers).join(", "), title]),
+  ]);
 
 /** @throws Error with a message for the user */
 export function readOptions(args: readonly string[]): Options {
   const [text, flag] = [{ type: "string" }, { type: "boolean", default: false }] as const;
-  const flags = { help: flag, list: flag, profile: flag, json: flag, table: flag, smoke: flag, "no-fsync": flag, "folder-store": flag };
+  const flags = {
+    help: flag,
+    list: flag,
+    profile: flag,
+    json: flag,
+    table: flag,
+    smoke: flag,
+    "no-fsync": flag,
+    "folder-store": flag,
+  };
   const { values, positionals: scenarios } = parseArgs({
     args: [...args],
     allowPositionals: true,
@@ -66,10 +78,19 @@ export function readOptions(args: readonly string[]): Options {
   const unknown = scenarios.find((name) => !SCENARIOS.has(name));
   if (unknown !== undefined) throw new Error(`There is no scenario ${unknown}; --list shows them`);
   if (profile && against.length > 0) throw new Error("--profile records one side; leave out --against");
-  if (table && (scenarios.some((name) => !MANUAL_ROWS.has(name)) || against.length > 0 || profile || json || values["no-fsync"])) {
-    throw new Error("--table has fixed scenarios and settings; give only scenarios of its rows, --rounds, --seconds, --warm-up or --smoke with it");
+  if (
+    table &&
+    (scenarios.some((name) => !MANUAL_ROWS.has(name)) || against.length > 0 || profile || json || values["no-fsync"])
+  ) {
+    throw new Error(
+      "--table has fixed scenarios and settings; " +
+        "give only scenarios of its rows, --rounds, --seconds, --warm-up or --smoke with it",
+    );
   }
-  const numberOf = (name: "rounds" | "seconds" | "warm-up" | "devices" | "megabytes" | "objects", min: number): number | undefined => {
+  const numberOf = (
+    name: "rounds" | "seconds" | "warm-up" | "devices" | "megabytes" | "objects",
+    min: number,
+  ): number | undefined => {
     const given = values[name];
     if (given !== undefined && !(Number(given) >= min && Number.isFinite(Number(given))))
       throw new Error(`--${name} ${given} is not a number of at least ${min}`);

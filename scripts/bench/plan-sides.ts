@@ -6,7 +6,11 @@ import type { SidePlan } from "./side.js";
 
 export type Sides = readonly [own: SidePlan, ...others: SidePlan[]];
 
-/** Returns the side of this build, and one for each `--against`. @throws Error if one of those names nothing that can run the scenario */
+/**
+ * Returns the side of this build, and one for each `--against`.
+ *
+ * @throws Error if one of those names nothing that can run the scenario
+ */
 export function planSides(scenario: string, { against, setup }: Pick<Options, "against" | "setup">): Sides {
   const own: SidePlan = { name: "this build", scenario, peer: undefined, setup: { ...setup, build: buildIn(ROOT) } };
   const planOther = (name: string): SidePlan => {
@@ -16,7 +20,8 @@ export function planSides(scenario: string, { against, setup }: Pick<Options, "a
     if (SCENARIOS.has(name)) return { ...own, name, scenario: name };
     if (peer !== undefined) throw new Error(`${scenario} has no peer ${peer}; --list shows the peers`);
     const build = findBuild(name);
-    if (build === undefined) throw new Error(`--against ${name} is not a commit, a checkout, a node program, a peer or a scenario`);
+    if (build === undefined)
+      throw new Error(`--against ${name} is not a commit, a checkout, a node program, a peer or a scenario`);
     return { ...own, name, setup: { ...setup, build } };
   };
   return [own, ...against.map(planOther)];

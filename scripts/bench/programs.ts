@@ -22,9 +22,17 @@ process.on("exit", () => {
   for (const program of running) signalProgram(program, "SIGKILL");
 });
 
-/** Starts any program in a process group of its own, so that signals also reach its children. The caller must read or discard its output. */
+/**
+ * Starts any program in a process group of its own, so that signals also reach its children. The caller must read or
+ * discard its output.
+ */
 export function startProgram(command: string, args: readonly string[], environment: NodeJS.ProcessEnv = {}): Program {
-  const program = spawn(command, args, { cwd: tmpdir(), env: { ...process.env, ...environment }, stdio: ["pipe", "pipe", "inherit"], detached: true });
+  const program = spawn(command, args, {
+    cwd: tmpdir(),
+    env: { ...process.env, ...environment },
+    stdio: ["pipe", "pipe", "inherit"],
+    detached: true,
+  });
   running.add(program);
   return program.once("exit", () => running.delete(program));
 }
@@ -39,7 +47,11 @@ export function signalProgram({ pid }: Program, signal: NodeJS.Signals): void {
 }
 
 /** Runs a program to its end, and returns its output. @throws Error if it fails */
-export async function runProgram(command: string, args: readonly string[], environment?: NodeJS.ProcessEnv): Promise<string> {
+export async function runProgram(
+  command: string,
+  args: readonly string[],
+  environment?: NodeJS.ProcessEnv,
+): Promise<string> {
   const program = startProgram(command, args, environment);
   let output = "";
   program.stdout.setEncoding("utf8").on("data", (text) => {
@@ -62,8 +74,17 @@ export function lineAsker<Answer>(program: Program, name: string): (command: str
 }
 
 /** Starts a module that calls `serveParent`. The name is its argument, and appears in profiles. */
-export function startWorker<Calls extends Functions<Calls>>(module: URL, name: string, nodeArguments = CLIENT_NODE_ARGUMENTS): WorkerProcess<Calls> {
-  const worker = new WorkerProcess<Calls>({ name, program: fileURLToPath(module), programArguments: [name], nodeArguments });
+export function startWorker<Calls extends Functions<Calls>>(
+  module: URL,
+  name: string,
+  nodeArguments = CLIENT_NODE_ARGUMENTS,
+): WorkerProcess<Calls> {
+  const worker = new WorkerProcess<Calls>({
+    name,
+    program: fileURLToPath(module),
+    programArguments: [name],
+    nodeArguments,
+  });
   workers.push(worker);
   return worker;
 }

@@ -17,7 +17,10 @@ export interface Comparison {
   readonly sides: readonly [SideResult, ...SideResult[]];
 }
 
-/** Returns the figures of each side. Every second round has the reverse order, so that a machine whose speed drifts favours no side. */
+/**
+ * Returns the figures of each side. Every second round has the reverse order, so that a machine whose speed drifts
+ * favours no side.
+ */
 export async function alternate(turns: readonly Turn[], rounds: number): Promise<Figures[][]> {
   const sides = turns.map((turn) => ({ turn, figures: [] as Figures[] }));
   for (let round = 0; round < rounds; round++) {
@@ -27,7 +30,9 @@ export async function alternate(turns: readonly Turn[], rounds: number): Promise
 }
 
 export const formatNumber = (value: number | undefined, digits = 3): string =>
-  value !== undefined && Number.isFinite(value) ? value.toLocaleString("en", { maximumSignificantDigits: digits }) : "–";
+  value !== undefined && Number.isFinite(value)
+    ? value.toLocaleString("en", { maximumSignificantDigits: digits })
+    : "–";
 
 /** The median, with the range if there are several values. */
 function summary(values: readonly number[]): string {
@@ -36,14 +41,24 @@ function summary(values: readonly number[]): string {
   return `${formatNumber(median(known))}${range}`;
 }
 
-/** A ratio divides the first side by another one within each round. That is steadier than the ratio of their medians. */
+/**
+ * A ratio divides the first side by another one within each round. That is steadier than the ratio of their medians.
+ */
 export function formatRounds([own, ...others]: readonly [SideResult, ...SideResult[]]): string {
-  const valuesOf = ({ rounds }: SideResult, label: string): number[] => rounds.map((figures) => figures[label] ?? Number.NaN);
+  const valuesOf = ({ rounds }: SideResult, label: string): number[] =>
+    rounds.map((figures) => figures[label] ?? Number.NaN);
   const labels = new Set([own, ...others].flatMap(({ rounds }) => rounds.flatMap(Object.keys)));
   const rows = [...labels].map((label) => {
     const values = valuesOf(own, label);
     const compared = others.map((other) => valuesOf(other, label));
-    return [label, summary(values), ...compared.flatMap((each) => [summary(each), summary(each.map((value, at) => (values[at] ?? Number.NaN) / value))])];
+    return [
+      label,
+      summary(values),
+      ...compared.flatMap((each) => [
+        summary(each),
+        summary(each.map((value, at) => (values[at] ?? Number.NaN) / value)),
+      ]),
+    ];
   });
   return table(["", own.name, ...others.flatMap(({ name }) => [name, `times ${name}`])], rows);
 }

@@ -1,13 +1,19 @@
 /** The types that all scenarios share, and the warm-up of a load. */
 import type { Build } from "./builds.js";
 
-/** Measured values by their labels, which include the units. The first one is the main figure. NaN means that a value is unknown. */
+/**
+ * Measured values by their labels, which include the units. The first one is the main figure. NaN means that a value is
+ * unknown.
+ */
 export type Figures = Readonly<Record<string, number>>;
 
 /** Measures once. Between its turns a load must be idle, because the other sides of a comparison run then. */
 export type Turn = (part?: string) => Promise<Figures>;
 
-/** Starts the servers and clients of a scenario, and warms them up. It needs no cleanup: its programs and temporary files end with its side. */
+/**
+ * Starts the servers and clients of a scenario, and warms them up. It needs no cleanup: its programs and temporary
+ * files end with its side.
+ */
 export type Load = (setup: Setup) => Promise<Turn>;
 
 export interface Setup {
@@ -36,7 +42,10 @@ export interface Scenario {
   readonly load: Load;
   /** The `quire bench` command with this load, if there is one. */
   readonly command?: string;
-  /** The names of several loads that share the servers and their warm-up. Each has rounds of its own, whose turns get its name. */
+  /**
+   * The names of several loads that share the servers and their warm-up. Each has rounds of its own, whose turns get
+   * its name.
+   */
   readonly parts?: readonly string[];
   /** The same load on other systems. Their figures have the same labels. */
   readonly peers?: Readonly<Partial<Record<Peer, Load>>>;
@@ -44,7 +53,10 @@ export interface Scenario {
   readonly obstacle?: (peer: Peer | undefined, setup: Setup) => string | undefined;
 }
 
-/** The result of some seconds of load. `count` is the number of records, jobs or transactions, by which costs are divided. */
+/**
+ * The result of some seconds of load. `count` is the number of records, jobs or transactions, by which costs are
+ * divided.
+ */
 export interface Work {
   readonly count: number;
   readonly figures: Figures;

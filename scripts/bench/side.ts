@@ -24,7 +24,10 @@ export interface SideCalls {
 
 const PROGRAM = fileURLToPath(new URL("side-program.js", import.meta.url));
 
-/** Runs a load in a process and a temporary folder of its own, so that sides share no heap and no compiled code, and leave nothing behind. */
+/**
+ * Runs a load in a process and a temporary folder of its own, so that sides share no heap and no compiled code, and
+ * leave nothing behind.
+ */
 export class Side implements AsyncDisposable {
   readonly #plan: SidePlan;
   readonly #folder = mkdtempSync(join(tmpdir(), "quire-side-"));

@@ -1,6 +1,7 @@
 /**
- * Adds counts to the probe of a server (`node --import`): log entries, messages to other brokers and allocated bytes. It runs in other builds too, so it wraps
- * their code instead of reading counters. A count that a program does not allow is left out.
+ * Adds counts to the probe of a server (`node --import`): log entries, messages to other brokers and allocated bytes.
+ * It runs in other builds too, so it wraps their code instead of reading counters. A count that a program does not
+ * allow is left out.
  */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { existsSync, readFileSync } from "node:fs";
@@ -27,7 +28,9 @@ function counter(name: keyof ProbeSteps): (more: number) => void {
   };
 }
 
-/** Returns a variable of a module. If it is not exported, the inspector finds it in the scopes of an exported function. */
+/**
+ * Returns a variable of a module. If it is not exported, the inspector finds it in the scopes of an exported function.
+ */
 async function variableOf(module: URL, name: string): Promise<unknown> {
   const values = await import(module.href);
   if (name in values) return values[name];
@@ -37,7 +40,10 @@ async function variableOf(module: URL, name: string): Promise<unknown> {
   const session = new Session();
   session.connect();
   const { result } = await session.post("Runtime.evaluate", { expression: "inspected.exported" });
-  const { internalProperties } = await session.post("Runtime.getProperties", { objectId: result.objectId ?? "", ownProperties: true });
+  const { internalProperties } = await session.post("Runtime.getProperties", {
+    objectId: result.objectId ?? "",
+    ownProperties: true,
+  });
   await session.post("Runtime.callFunctionOn", {
     objectId: internalProperties?.find((each) => each.name === "[[Scopes]]")?.value?.objectId,
     functionDeclaration: `function () { inspected.found = Array.from(this, ({ object }) => object.${name}).find(Boolean); }`,
@@ -50,7 +56,9 @@ async function countEntries(): Promise<void> {
   const folder = dirname(process.argv[1] ?? "");
   const chunks = Object.keys(createRequire(import.meta.url).cache).filter((file) => dirname(file) === folder);
   // Release 0.2.0 has a bundle instead of chunks.
-  const file = [...chunks, join(folder, "../node/broker-bundle.js")].find((each) => existsSync(each) && readFileSync(each).includes("SegmentedLog = class"));
+  const file = [...chunks, join(folder, "../node/broker-bundle.js")].find(
+    (each) => existsSync(each) && readFileSync(each).includes("SegmentedLog = class"),
+  );
   if (file === undefined) return;
   const { prototype } = ((await variableOf(pathToFileURL(file), "SegmentedLog")) ?? {}) as { prototype?: Log };
   if (prototype === undefined) return;
@@ -88,7 +96,10 @@ function countPeerMessages(): void {
   });
 }
 
-/** The allocated bytes are the growth of the heap plus what the collections have freed. The contents of buffers are outside the heap. */
+/**
+ * The allocated bytes are the growth of the heap plus what the collections have freed. The contents of buffers are
+ * outside the heap.
+ */
 function countAllocations(): void {
   const profiler = new GCProfiler();
   let usedBytes = 0;
@@ -99,7 +110,11 @@ function countAllocations(): void {
   });
   subscribe(PROBE_CHANNELS.figures, (figures) => {
     const grownBytes = getHeapStatistics().used_heap_size - usedBytes;
-    const freed = profiler.stop()?.statistics.map(({ beforeGC, afterGC }) => beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize);
+    const freed = profiler
+      .stop()
+      ?.statistics.map(
+        ({ beforeGC, afterGC }) => beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize,
+      );
     Object.assign(figures as ProbeSteps, { heapBytes: freed?.reduce((sum, bytes) => sum + bytes, grownBytes) });
   });
 }

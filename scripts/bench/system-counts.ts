@@ -16,7 +16,10 @@ export async function startSystemCounts(pids: readonly number[]): Promise<() => 
   const stopPerf = await startPerf(pids);
   const before = wakeUpsByThread(pids);
   return async () => {
-    const wakeUps = [...wakeUpsByThread(pids)].reduce((sum, [thread, count]) => sum + count - (before.get(thread) ?? 0), 0);
+    const wakeUps = [...wakeUpsByThread(pids)].reduce(
+      (sum, [thread, count]) => sum + count - (before.get(thread) ?? 0),
+      0,
+    );
     const report = await stopPerf();
     const countOf = (event: string): number => Number(new RegExp(`^(\\d+),,${event}[,:]`, "m").exec(report)?.[1]);
     return {
@@ -30,13 +33,27 @@ export async function startSystemCounts(pids: readonly number[]): Promise<() => 
 
 /** The returned function resolves with perf's report, which has no counts if perf is missing or not permitted. */
 async function startPerf(pids: readonly number[]): Promise<() => Promise<string>> {
-  // perf counts while its command runs. The command reports its start, and ends with its input, also if this process is killed.
-  const perf = spawn("perf", ["stat", "-x,", "-e", Object.values(EVENTS).join(), "-p", pids.join(), "--", "sh", "-c", "echo; exec cat"]);
+  // perf counts while its command runs. The command reports its start, and ends with its input, also if this process is
+  // killed.
+  const perf = spawn("perf", [
+    "stat",
+    "-x,",
+    "-e",
+    Object.values(EVENTS).join(),
+    "-p",
+    pids.join(),
+    "--",
+    "sh",
+    "-c",
+    "echo; exec cat",
+  ]);
   let report = "";
   perf.stderr.on("data", (text) => {
     report += text;
   });
-  const ended = new Promise<string>((resolve) => perf.once("close", () => resolve(report)).once("error", () => resolve("")));
+  const ended = new Promise<string>((resolve) =>
+    perf.once("close", () => resolve(report)).once("error", () => resolve("")),
+  );
   await Promise.race([ended, new Promise((resolve) => perf.stdout.once("data", resolve))]);
   return () => {
     perf.stdin.destroy();
@@ -50,7 +67,10 @@ function wakeUpsByThread(pids: readonly number[]): Map<string, number> {
   for (const folder of pids.map((pid) => `/proc/${pid}/task`).filter(existsSync)) {
     for (const thread of readdirSync(folder)) {
       try {
-        counts.set(thread, Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(readFileSync(`${folder}/${thread}/status`, "latin1"))?.[1]));
+        counts.set(
+          thread,
+          Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(readFileSync(`${folder}/${thread}/status`, "latin1"))?.[1]),
+        );
       } catch {
         // The thread has just ended.
       }

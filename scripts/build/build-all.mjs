@@ -8,9 +8,22 @@ import * as generate from "./generate.mjs";
 import { LIBRARIES_OF_QUIRE, writeLibraries } from "./libraries.mjs";
 import { PACKAGE_FOLDER, packageCode } from "./package-code.mjs";
 import { Stages } from "./stages.mjs";
-import { checkTypes, modulesAmong, removeLeftovers, SOURCE_FOLDERS, writeDeclarations, writeJavaScript } from "./typescript.mjs";
+import {
+  checkTypes,
+  modulesAmong,
+  removeLeftovers,
+  SOURCE_FOLDERS,
+  writeDeclarations,
+  writeJavaScript,
+} from "./typescript.mjs";
 
-const SETTINGS = ["package.json", "package-lock.json", "node_modules/.package-lock.json", "tsconfig.json", "scripts/lib/project.mjs"];
+const SETTINGS = [
+  "package.json",
+  "package-lock.json",
+  "node_modules/.package-lock.json",
+  "tsconfig.json",
+  "scripts/lib/project.mjs",
+];
 const FORMER_PROGRAMS = ["dist/src/cli/main.js", "dist/src/cli/quire.js"];
 
 /** @param {{ checksTypes: boolean }} options */
@@ -26,7 +39,9 @@ export async function buildAll({ checksTypes }) {
   removeLeftovers(files);
   const sources = files.filter((file) => file.endsWith(".ts"));
   const ofPackage = sources.filter((file) => file.startsWith("src/"));
-  const ofPage = files.filter((file) => /^src\/(console\/web|base|protocols\/\w+\/(model|web))\//.test(file) || file === "src/installed/web.ts");
+  const ofPage = files.filter(
+    (file) => /^src\/(console\/web|base|protocols\/\w+\/(model|web))\//.test(file) || file === "src/installed/web.ts",
+  );
   await together([
     buildModules(stages, sources, protos),
     checksTypes && stages.run("types", sources, checkTypes),
@@ -54,7 +69,10 @@ async function buildModules(stages, sources, protos) {
   // npm makes only today's program executable.
   for (const program of FORMER_PROGRAMS) chmodSync(join(root, program), 0o755);
   const compiled = written.flat().filter((file) => file.startsWith("dist/src/") && file.endsWith(".js"));
-  await stages.run("package", compiled, async () => [...(await generate.writeMemberThread()), ...(await writePackageCode())]);
+  await stages.run("package", compiled, async () => [
+    ...(await generate.writeMemberThread()),
+    ...(await writePackageCode()),
+  ]);
 }
 
 async function writePackageCode() {

@@ -10,7 +10,8 @@ const source = "src/console/web";
 const target = `dist/${source}`;
 
 /** The page may contain these sources. Everything else of the project is for Node. */
-const BUNDLED = /^(src\/console\/web|src\/base|src\/protocols\/\w+\/(model|web)|node_modules)\/|^src\/installed\/web\.ts$/;
+const BUNDLED =
+  /^(src\/console\/web|src\/base|src\/protocols\/\w+\/(model|web)|node_modules)\/|^src\/installed\/web\.ts$/;
 
 /** @param {(file: string) => boolean} isUnchanged */
 export async function writeConsolePage(isUnchanged) {
@@ -33,15 +34,21 @@ export async function writeConsolePage(isUnchanged) {
     metafile: true,
   });
   const foreign = Object.keys(metafile.inputs).find((file) => !BUNDLED.test(file));
-  if (foreign !== undefined) throw new Error(`the console's page imports ${foreign}; it may import the values of ${BUNDLED.source} only`);
+  if (foreign !== undefined)
+    throw new Error(`the console's page imports ${foreign}; it may import the values of ${BUNDLED.source} only`);
 
   const names = outputFiles.map(({ path }) => basename(path));
-  const assets = outputFiles.flatMap(({ path, contents }) => writeCompressed(`${target}/assets/${basename(path)}`, Buffer.from(contents), isUnchanged));
+  const assets = outputFiles.flatMap(({ path, contents }) =>
+    writeCompressed(`${target}/assets/${basename(path)}`, Buffer.from(contents), isUnchanged),
+  );
   keepOnly(assets, `${target}/assets`);
 
   const asset = (/** @type {string} */ ending) => `/assets/${names.find((name) => name.endsWith(ending))}`;
   const html = readFileSync(join(root, source, "index.html"), "utf8");
-  const page = html.replace("{icon}", asset(".svg")).replace("{style}", asset(".css")).replace("{script}", asset(".js"));
+  const page = html
+    .replace("{icon}", asset(".svg"))
+    .replace("{style}", asset(".css"))
+    .replace("{script}", asset(".js"));
   return [
     ...assets,
     ...writeCompressed(`${target}/index.html`, Buffer.from(page), isUnchanged),
@@ -50,7 +57,8 @@ export async function writeConsolePage(isUnchanged) {
 }
 
 /**
- * Writes a file and its compressed forms, unless they are current: strong compression takes most of the time. Returns their paths.
+ * Writes a file and its compressed forms, unless they are current: strong compression takes most of the time. Returns
+ * their paths.
  *
  * @param {string} path
  * @param {Buffer} contents
@@ -59,5 +67,9 @@ export async function writeConsolePage(isUnchanged) {
 function writeCompressed(path, contents, isUnchanged) {
   const files = [path, `${path}.br`, `${path}.gz`];
   if (files.every(isUnchanged) && readFileSync(join(root, path)).equals(contents)) return files;
-  return [write(path, contents), write(`${path}.br`, brotliCompressSync(contents)), write(`${path}.gz`, gzipSync(contents, { level: 9 }))];
+  return [
+    write(path, contents),
+    write(`${path}.br`, brotliCompressSync(contents)),
+    write(`${path}.gz`, gzipSync(contents, { level: 9 })),
+  ];
 }

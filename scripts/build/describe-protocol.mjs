@@ -12,13 +12,23 @@ export function describeProtocol(paths, folder = "proto") {
   const services = definitions.filter((each) => each instanceof protobuf.Service);
   const types = definitions.filter((each) => !(each instanceof protobuf.Service));
   return {
-    services: Object.fromEntries(services.map((service) => [nameOf(service), Object.fromEntries(service.methodsArray.map(describeMethod))])),
-    types: Object.fromEntries(types.map((type) => [nameOf(type), { json: type.toJSON(), uses: [...new Set(typesUsedBy(type))] }])),
+    services: Object.fromEntries(
+      services.map((service) => [nameOf(service), Object.fromEntries(service.methodsArray.map(describeMethod))]),
+    ),
+    types: Object.fromEntries(
+      types.map((type) => [nameOf(type), { json: type.toJSON(), uses: [...new Set(typesUsedBy(type))] }]),
+    ),
   };
 }
 
 /** @param {protobuf.Method} method */
-const describeMethod = ({ name, resolvedRequestType, resolvedResponseType, requestStream = false, responseStream = false }) => [
+const describeMethod = ({
+  name,
+  resolvedRequestType,
+  resolvedResponseType,
+  requestStream = false,
+  responseStream = false,
+}) => [
   name,
   { request: nameOf(resolvedRequestType), response: nameOf(resolvedResponseType), requestStream, responseStream },
 ];
@@ -33,7 +43,9 @@ const nameOf = (definition) => definition?.fullName.slice(1) ?? "";
  * @returns {protobuf.ReflectionObject[]}
  */
 const definitionsIn = (scope) =>
-  scope.nestedArray.flatMap((each) => (each.constructor === protobuf.Namespace ? definitionsIn(/** @type {protobuf.Namespace} */ (each)) : [each]));
+  scope.nestedArray.flatMap((each) =>
+    each.constructor === protobuf.Namespace ? definitionsIn(/** @type {protobuf.Namespace} */ (each)) : [each],
+  );
 
 /**
  * @param {protobuf.ReflectionObject} type
@@ -41,7 +53,9 @@ const definitionsIn = (scope) =>
  */
 function typesUsedBy(type) {
   if (!(type instanceof protobuf.Type)) return [];
-  const own = type.fieldsArray.flatMap(({ resolvedType }) => (resolvedType === null ? [] : [nameOf(topLevelOf(resolvedType))]));
+  const own = type.fieldsArray.flatMap(({ resolvedType }) =>
+    resolvedType === null ? [] : [nameOf(topLevelOf(resolvedType))],
+  );
   return [...own, ...type.nestedArray.flatMap(typesUsedBy)];
 }
 

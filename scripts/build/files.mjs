@@ -1,4 +1,5 @@
-// The files of the build. Paths are relative to the project's folder and have forward slashes, unless a comment says otherwise.
+// The files of the build. Paths are relative to the project's folder and have forward slashes, unless a comment says
+// otherwise.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { root } from "../lib/project.mjs";
@@ -20,7 +21,8 @@ export function filesIn(...folders) {
 }
 
 /**
- * Writes a file unless it has this content already: programs may be reading it, and a new time would repeat the later stages. Returns its relative path.
+ * Writes a file unless it has this content already: programs may be reading it, and a new time would repeat the later
+ * stages. Returns its relative path.
  *
  * @param {string} path absolute or relative
  * @param {string | Buffer} content

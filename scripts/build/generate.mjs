@@ -1,10 +1,13 @@
-// The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths of its files.
+// The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths
+// of its files.
 import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
 import { keepOnly, write } from "./files.mjs";
 
-const PUBLIC_FILES = readdirSync(join(root, "proto/quire/v1")).flatMap((name) => (name.endsWith(".proto") ? `quire/v1/${name}` : []));
+const PUBLIC_FILES = readdirSync(join(root, "proto/quire/v1")).flatMap((name) =>
+  name.endsWith(".proto") ? `quire/v1/${name}` : [],
+);
 /** Outside of `proto`, so that buf's checks, reflection and the client see only Quire's own protocol. */
 export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
 const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
@@ -12,7 +15,10 @@ const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
 export async function writeMessageTypes() {
   const { writeForeignTypes, writeOwnTypes } = await import("./protocol-types.mjs");
-  return [...writeOwnTypes(), ...writeForeignTypes(ROCKETMQ_PROTOS, "src/protocols/rocketmq/listener/generated/messages.ts")];
+  return [
+    ...writeOwnTypes(),
+    ...writeForeignTypes(ROCKETMQ_PROTOS, "src/protocols/rocketmq/listener/generated/messages.ts"),
+  ];
 }
 
 /** Writes the codecs of Kafka's protocol into src and test, from the schemas in scripts/kafka-codec. */
@@ -26,7 +32,13 @@ export async function writeKafkaCodecs() {
 export async function writeDescriptorSets() {
   const [protocol, health] = ["dist/src/api/protocol.binpb", "dist/src/api/health.binpb"];
   mkdirSync(dist("api"), { recursive: true });
-  await startTool("buf", ["build", "proto", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
+  await startTool("buf", [
+    "build",
+    "proto",
+    "--path=proto/quire/v1",
+    "--path=proto/google/rpc",
+    `--output=${protocol}`,
+  ]);
   await startTool("buf", ["build", "node_modules/grpc-health-check/proto", `--output=${health}`]);
   return [protocol, health];
 }
@@ -40,9 +52,14 @@ export async function writeDescriptors() {
     join(root, "node_modules/grpc-health-check/proto/health/v1/health.proto"),
     join(root, "node_modules/@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto"),
   ]);
-  const rocketmq = existsSync(join(root, ROCKETMQ_PROTOS)) && { "protocols/rocketmq/listener": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) };
+  const rocketmq = existsSync(join(root, ROCKETMQ_PROTOS)) && {
+    "protocols/rocketmq/listener": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS),
+  };
   return Object.entries({ wire: own, ...rocketmq }).map(([folder, { services, types }]) =>
-    write(dist(`${folder}/descriptors.js`), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`),
+    write(
+      dist(`${folder}/descriptors.js`),
+      `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`,
+    ),
   );
 }
 
@@ -50,12 +67,16 @@ export async function writeDescriptors() {
 export function writeGoogleFiles() {
   const read = (/** @type {string} */ path) => readFileSync(join(root, "node_modules/protobufjs/google", path), "utf8");
   const files = { api: "api", descriptor: "descriptor", sourceContext: "source_context", types: "type" };
-  const lines = Object.entries(files).map(([name, file]) => `export const ${name} = ${JSON.stringify(JSON.parse(read(`protobuf/${file}.json`)))};\n`);
+  const lines = Object.entries(files).map(
+    ([name, file]) => `export const ${name} = ${JSON.stringify(JSON.parse(read(`protobuf/${file}.json`)))};\n`,
+  );
   return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
 export async function writeMemberThread() {
-  return [write(dist("client/consume/member-thread-program.js"), await memberThreadModule({ containsLibraries: false }))];
+  return [
+    write(dist("client/consume/member-thread-program.js"), await memberThreadModule({ containsLibraries: false })),
+  ];
 }
 
 /**
@@ -82,7 +103,10 @@ export async function memberThreadModule({ containsLibraries }) {
     banner: { js: "((require) => {" },
     footer: { js: '})(require("node:module").createRequire(require("node:worker_threads").workerData));' },
   });
-  return `export const program = ${JSON.stringify(outputFiles[0].text)};\nexport const location = () => import.meta.url;\n`;
+  return (
+    `export const program = ${JSON.stringify(outputFiles[0].text)};\n` +
+    "export const location = () => import.meta.url;\n"
+  );
 }
 
 /**
@@ -96,8 +120,12 @@ export function licencesOf(files) {
     const licence = readdirSync(join(root, folder)).find((name) => /^licen[cs]e/i.test(name));
     const { name, version, license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
     // Some packages of the AWS SDK only name this licence. Its text is the same for all, and is Quire's own LICENSE.
-    if (licence === undefined && license !== "Apache-2.0") throw new Error(`${folder} has no licence file, and its code is part of a bundle`);
-    return `${name} ${version}\n\n${licence === undefined ? license : readFileSync(join(root, folder, licence), "utf8").trim()}\n`;
+    if (licence === undefined && license !== "Apache-2.0")
+      throw new Error(`${folder} has no licence file, and its code is part of a bundle`);
+    return (
+      `${name} ${version}\n\n` +
+      `${licence === undefined ? license : readFileSync(join(root, folder, licence), "utf8").trim()}\n`
+    );
   });
   return texts.join(`\n${"-".repeat(80)}\n\n`);
 }

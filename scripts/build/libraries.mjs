@@ -7,15 +7,16 @@ const LIBRARIES_FOLDER = "dist/libraries";
 
 /** The modules of each file. */
 const LIBRARIES = {
-  grpc: [
-    "@grpc/grpc-js",
-    "protobufjs",
-    "protobufjs/light.js",
-  ],
+  grpc: ["@grpc/grpc-js", "protobufjs", "protobufjs/light.js"],
   aws: ["@aws-sdk/credential-provider-node", "@smithy/signature-v4"],
 };
 
-/** Returns the name of the file that contains a module, if a package has that file. @param {string} specifier @param {readonly string[]} libraries */
+/**
+ * Returns the name of the file that contains a module, if a package has that file.
+ *
+ * @param {string} specifier
+ * @param {readonly string[]} libraries
+ */
 export const libraryOf = (specifier, libraries) => libraries.find((name) => LIBRARIES[name].includes(specifier));
 
 export const LIBRARIES_OF_QUIRE = ["aws"];
@@ -26,7 +27,8 @@ export async function writeLibraries() {
 }
 
 /**
- * Returns the path and the text of each file. A library exports a function for each of its modules, so that a module runs only when it is needed.
+ * Returns the path and the text of each file. A library exports a function for each of its modules, so that a module
+ * runs only when it is needed.
  *
  * @param {readonly string[]} libraries
  */
@@ -36,7 +38,10 @@ export async function libraryFiles(libraries) {
     const modules = LIBRARIES[name];
     const { outputFiles, metafile } = await build({
       absWorkingDir: root,
-      stdin: { resolveDir: root, contents: modules.map((module) => `exports["${module}"] = () => require("${module}");`).join("\n") },
+      stdin: {
+        resolveDir: root,
+        contents: modules.map((module) => `exports["${module}"] = () => require("${module}");`).join("\n"),
+      },
       bundle: true,
       platform: "node",
       target: "node20",

@@ -28,13 +28,18 @@ export async function packageCode(manifest, { libraries, memberThread }) {
   const entries = Object.values(manifest.exports).flatMap(({ types, require }) =>
     require === undefined ? [] : [{ in: `${types.slice(0, -".d.ts".length)}.js`, out: basename(require, ".cjs") }],
   );
-  const programs = manifest.bin === undefined ? [] : PROGRAMS.map((module) => ({ in: `dist/src/${module}.js`, out: basename(module) }));
+  const programs =
+    manifest.bin === undefined
+      ? []
+      : PROGRAMS.map((module) => ({ in: `dist/src/${module}.js`, out: basename(module) }));
   const chunks = await split([...entries, ...programs], memberThread);
 
   const commonJs = new Set(entries.map(({ out }) => `./${out}.js`));
   // Iterating a set includes the elements that are added meanwhile.
-  for (const name of commonJs) for (const specifier of chunks.get(name).imported) if (chunks.has(specifier)) commonJs.add(specifier);
-  const renamed = (/** @type {string} */ specifier) => (commonJs.has(specifier) ? `./${basename(specifier, ".js")}.cjs` : specifier);
+  for (const name of commonJs)
+    for (const specifier of chunks.get(name).imported) if (chunks.has(specifier)) commonJs.add(specifier);
+  const renamed = (/** @type {string} */ specifier) =>
+    commonJs.has(specifier) ? `./${basename(specifier, ".js")}.cjs` : specifier;
   const requireOwn = (/** @type {string} */ specifier) => {
     if (commonJs.has(specifier)) return `require("${renamed(specifier)}")`;
     const library = libraryOf(specifier, libraries);
@@ -42,19 +47,29 @@ export async function packageCode(manifest, { libraries, memberThread }) {
   };
 
   const files = new Map();
-  for (const [name, { text }] of chunks) files.set(pathOf(renamed(name)), (commonJs.has(name) ? asCommonJs : asModule)(text, requireOwn));
+  for (const [name, { text }] of chunks)
+    files.set(pathOf(renamed(name)), (commonJs.has(name) ? asCommonJs : asModule)(text, requireOwn));
   for (const { out } of entries) {
     const { text, imported, exported } = chunks.get(`./${out}.js`);
-    // `require` of an ES module such as Nest 12 fails while an `import()` is loading that module, so an entry point that imports a framework keeps its code.
+    // `require` of an ES module such as Nest 12 fails while an `import()` is loading that module, so an entry point
+    // that imports a framework keeps its code.
     const importsFramework = imported.some((specifier) => specifier in manifest.peerDependencies);
-    files.set(pathOf(`${out}.js`), importsFramework ? withSpecifiers(text, renamed) : `export { ${exported.join(", ")} } from "./${out}.cjs";\n`);
+    files.set(
+      pathOf(`${out}.js`),
+      importsFramework ? withSpecifiers(text, renamed) : `export { ${exported.join(", ")} } from "./${out}.cjs";\n`,
+    );
   }
 
   const foreign = [...chunks.values()]
     .flatMap(({ imported }) => imported)
     .filter((each) => !chunks.has(each) && !isBuiltin(each) && !libraryOf(each, libraries));
-  const missing = foreign.find((each) => !(packageOf(each) in { ...manifest.dependencies, ...manifest.peerDependencies }));
-  if (missing !== undefined) throw new Error(`src imports ${missing}; add it to the dependencies in package.json, or to scripts/build/libraries.mjs`);
+  const missing = foreign.find(
+    (each) => !(packageOf(each) in { ...manifest.dependencies, ...manifest.peerDependencies }),
+  );
+  if (missing !== undefined)
+    throw new Error(
+      `src imports ${missing}; add it to the dependencies in package.json, or to scripts/build/libraries.mjs`,
+    );
   return { files, packages: new Set(foreign.map(packageOf)) };
 }
 
@@ -84,11 +99,24 @@ async function split(entryPoints, memberThread) {
     packages: "external",
     write: false,
     metafile: true,
-    plugins: [{ name: "member thread", setup: (bundler) => bundler.onLoad({ filter: /member-thread-program\.js$/ }, () => ({ contents: memberThread })) }],
+    plugins: [
+      {
+        name: "member thread",
+        setup: (bundler) =>
+          bundler.onLoad({ filter: /member-thread-program\.js$/ }, () => ({ contents: memberThread })),
+      },
+    ],
   });
   const chunks = outputFiles.map(({ path, text }) => {
     const { imports, exports } = metafile.outputs[pathOf(path)];
-    return [`./${basename(path)}`, { text, imported: imports.map((each) => (each.external ? each.path : `./${basename(each.path)}`)), exported: exports }];
+    return [
+      `./${basename(path)}`,
+      {
+        text,
+        imported: imports.map((each) => (each.external ? each.path : `./${basename(each.path)}`)),
+        exported: exports,
+      },
+    ];
   });
   return new Map(chunks);
 }

@@ -4,8 +4,9 @@ import { join, posix } from "node:path";
 import { parseSync, Visitor } from "oxc-parser";
 
 /**
- * Returns the declarations of the entry points and all that they import, as texts by their paths. They lose the `#private` of their classes: with it,
- * TypeScript would refuse a client of `quiremq/testing` where a service expects one of `quiremq-client`.
+ * Returns the declarations of the entry points and all that they import, as texts by their paths. They lose the
+ * `#private` of their classes: with it, TypeScript would refuse a client of `quiremq/testing` where a service expects
+ * one of `quiremq-client`.
  *
  * @param {readonly string[]} entryPoints
  * @param {string} folder the absolute folder to which the paths are relative

@@ -2,7 +2,10 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** @typedef {Record<string, string | null>} Stamps The size and time of each file by its path, or null if the file is missing. */
+/**
+ * @typedef {Record<string, string | null>} Stamps The size and time of each file by its path, or null if the file is
+ *   missing.
+ */
 
 /** The stages of a build in one folder. All paths are relative to that folder, with forward slashes. */
 export class Stages {
@@ -23,17 +26,23 @@ export class Stages {
   /**
    * Calls `make`, unless the inputs and the outputs are exactly as after its last success. Returns the outputs.
    *
-   * The inputs are stamped before `make`, so an edit during the build counts as a change. The record is written after it, so a stage that fails or is interrupted runs again.
+   * The inputs are stamped before `make`, so an edit during the build counts as a change. The record is written after
+   * it, so a stage that fails or is interrupted runs again.
    *
    * @param {string} name
    * @param {readonly string[]} inputs
-   * @param {(isUnchanged: (file: string) => boolean) => Promise<string[]> | string[]} make Returns all outputs, also those that it has left alone.
+   * @param {(isUnchanged: (file: string) => boolean) => Promise<string[]> | string[]} make Returns all outputs, also
+   *   those that it has left alone.
    */
   async run(name, inputs, make) {
     const folder = join(this.#root, "dist", ".stages");
     const recordFile = join(folder, `${name}.json`);
     const last = readRecord(recordFile);
-    const now = { common: this.#stampsOf(this.#commonInputs), inputs: this.#stampsOf(inputs), outputs: this.#stampsOf(Object.keys(last?.outputs ?? {})) };
+    const now = {
+      common: this.#stampsOf(this.#commonInputs),
+      inputs: this.#stampsOf(inputs),
+      outputs: this.#stampsOf(Object.keys(last?.outputs ?? {})),
+    };
     if (isSame(now, last)) return Object.keys(now.outputs);
 
     this.hasWorked = true;

@@ -88,7 +88,8 @@ export class Ledger {
       const found = numberAt.get(`${partition}/${offset}`);
       if (found === number) return [];
       return [
-        `line ${number} was acknowledged at partition ${partition} offset ${offset}, which contains ${found === undefined ? "nothing" : `line ${found}`}`,
+        `line ${number} was acknowledged at partition ${partition} offset ${offset}, ` +
+          `which contains ${found === undefined ? "nothing" : `line ${found}`}`,
       ];
     });
   }
@@ -102,7 +103,9 @@ export class Ledger {
       seen.add(number);
       const before = newest.get(key) ?? -1;
       newest.set(key, Math.max(before, number));
-      return number > before ? [] : [`partition ${partition} offset ${offset}: line ${number} of ${key} comes after line ${before}`];
+      return number > before
+        ? []
+        : [`partition ${partition} offset ${offset}: line ${number} of ${key} comes after line ${before}`];
     });
   }
 }

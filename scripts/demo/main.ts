@@ -9,16 +9,27 @@ import { table } from "../../src/cli/output/print.js";
 import { type DemoResult, runDemo } from "./run-demo.js";
 
 /** A text with many lines that every installation contains. */
-const DEFAULT_FILE = fileURLToPath(new URL("../../../node_modules/@biomejs/biome/configuration_schema.json", import.meta.url));
+const DEFAULT_FILE = fileURLToPath(
+  new URL("../../../node_modules/@biomejs/biome/configuration_schema.json", import.meta.url),
+);
 const DEFAULT_LINES_MIN = 10_000;
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
   .usage("npm run demo -- [options]")
   .options({
-    file: { type: "string", requiresArg: true, describe: "File with the lines to send; default: a file of a dependency with more than 10,000 lines" },
+    file: {
+      type: "string",
+      requiresArg: true,
+      describe: "File with the lines to send; default: a file of a dependency with more than 10,000 lines",
+    },
     "port-base": { type: "number", requiresArg: true, describe: "First port for clients; default: any free ones" },
-    seconds: { type: "number", requiresArg: true, default: 6, describe: "Approximate time for sending, without the time for restarts" },
+    seconds: {
+      type: "number",
+      requiresArg: true,
+      default: 6,
+      describe: "Approximate time for sending, without the time for restarts",
+    },
     keep: { type: "boolean", default: false, describe: "Keep the data and logs of the brokers" },
     json: { type: "boolean", default: false, describe: "Print JSON, for programs" },
   })
@@ -45,7 +56,11 @@ try {
     printMessage: (text) => console.error(text),
     ...(args["port-base"] === undefined ? {} : { portBase: args["port-base"] }),
   });
-  const passed = result.differences.length === 0 && result.readersAgree && result.refused === 0 && result.acknowledged === lines.length;
+  const passed =
+    result.differences.length === 0 &&
+    result.readersAgree &&
+    result.refused === 0 &&
+    result.acknowledged === lines.length;
   if (args.json) console.log(JSON.stringify({ ...result, passed }, null, 2));
   else report(result, passed);
   process.exitCode = passed ? 0 : 1;
@@ -77,5 +92,9 @@ both readers agree  ${result.readersAgree ? "yes" : "NO"}
 took                ${(result.elapsedMs / 1000).toFixed(1)} s
 `);
   for (const difference of result.differences) console.log(`  ${difference}`);
-  console.log(passed ? "Every acknowledged line was read back: with the same bytes, and in order for each key." : "FAILED: see above.");
+  console.log(
+    passed
+      ? "Every acknowledged line was read back: with the same bytes, and in order for each key."
+      : "FAILED: see above.",
+  );
 }

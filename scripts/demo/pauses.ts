@@ -19,7 +19,10 @@ export interface KillPeriod {
  * The longest pause in the acknowledgements of one partition that ended after the kill, in milliseconds. Undefined if
  * none of the partitions acknowledged anything afterwards.
  */
-export function pauseAfter({ killedMs, untilMs, partitions }: KillPeriod, acknowledgements: readonly Acknowledgement[]): number | undefined {
+export function pauseAfter(
+  { killedMs, untilMs, partitions }: KillPeriod,
+  acknowledgements: readonly Acknowledgement[],
+): number | undefined {
   const last = new Map<number, number>();
   let longest: number | undefined;
   for (const { atMs, partition } of acknowledgements) {

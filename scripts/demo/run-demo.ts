@@ -147,7 +147,10 @@ class Demo {
     const broker = this.cluster.broker(nodeId);
     broker.signal("SIGKILL");
     this.kills.push({ nodeId, partitions, atLine, killedMs: performance.now(), untilMs: 0 });
-    this.options.printMessage(`Line ${atLine.toLocaleString("en")}: killed broker ${nodeId} (SIGKILL), leader of partition ${partitions.join(", ")}`);
+    this.options.printMessage(
+      `Line ${atLine.toLocaleString("en")}: killed broker ${nodeId} (SIGKILL), ` +
+        `leader of partition ${partitions.join(", ")}`,
+    );
     await broker.gone();
     return nodeId;
   }
@@ -209,7 +212,8 @@ class LiveReader {
   /** Resolves to the records when there are `count` of them, or after a timeout. */
   async until(count: number): Promise<readonly ReadLine[]> {
     const deadlineMs = performance.now() + RETURN_TIMEOUT_MS;
-    while (this.records.length < count && this.failure === undefined && performance.now() < deadlineMs) await sleep(PACE_MS);
+    while (this.records.length < count && this.failure === undefined && performance.now() < deadlineMs)
+      await sleep(PACE_MS);
     await this.reader.close();
     await this.reading;
     if (this.failure !== undefined) throw this.failure;
@@ -241,7 +245,13 @@ function sameRecords(one: readonly ReadLine[], other: readonly ReadLine[]): bool
     mine.length === theirs.length &&
     mine.every(({ partition, offset, number, bytes }, at) => {
       const that = theirs[at];
-      return that !== undefined && that.partition === partition && that.offset === offset && that.number === number && that.bytes.equals(bytes);
+      return (
+        that !== undefined &&
+        that.partition === partition &&
+        that.offset === offset &&
+        that.number === number &&
+        that.bytes.equals(bytes)
+      );
     })
   );
 }

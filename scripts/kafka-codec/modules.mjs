@@ -33,12 +33,16 @@ function apiModules(name, versions) {
   const { root: response } = readSchema(`${name}Response`, versions);
   const inRequest = (/** @type {Struct} */ struct) => distinctName(struct, response, "Request");
   const inResponse = (/** @type {Struct} */ struct) => distinctName(struct, request, "Response");
-  const facts = `  key: ${key},\n  name: "${name}",\n  minVersion: ${versions[0]},\n  maxVersion: ${versions[1]},\n  flexibleFrom: ${flexibleFrom},`;
+  const facts =
+    `  key: ${key},\n  name: "${name}",\n  minVersion: ${versions[0]},\n  maxVersion: ${versions[1]},\n` +
+    `  flexibleFrom: ${flexibleFrom},`;
   const flexible = flexibleFrom === Number.POSITIVE_INFINITY ? "false" : `version >= ${flexibleFrom}`;
   const reads = (/** @type {string} */ part) =>
-    `  read${part}(reader, version) {\n    reader.isFlexible = ${flexible};\n    return read${name}${part}(reader, version);\n  },`;
+    `  read${part}(reader, version) {\n    reader.isFlexible = ${flexible};\n` +
+    `    return read${name}${part}(reader, version);\n  },`;
   const writes = (/** @type {string} */ part) =>
-    `  write${part}(writer, value, version) {\n    writer.isFlexible = ${flexible};\n    write${name}${part}(writer, value, version);\n  },`;
+    `  write${part}(writer, value, version) {\n    writer.isFlexible = ${flexible};\n` +
+    `    write${name}${part}(writer, value, version);\n  },`;
   const types = `<${name}Request, ${name}Response>`;
   return [
     moduleOf(brokerFolderOf(name), name, [
@@ -58,7 +62,8 @@ function apiModules(name, versions) {
 function dataModule(name, versions) {
   const { root } = readSchema(name, versions);
   return moduleOf(FOR_TESTS, name, [
-    `export const ${name}Codec: DataCodec<${name}, ${name}Init> = {\n  maxVersion: ${versions[1]},\n  read: read${name},\n  write: write${name}Init,\n};`,
+    `export const ${name}Codec: DataCodec<${name}, ${name}Init> = {\n  maxVersion: ${versions[1]},\n` +
+      `  read: read${name},\n  write: write${name}Init,\n};`,
     ...structsOf(root).map((struct) => readingCode(struct, (one) => one.name)),
     ...structsOf(root).map((struct) => writingCode(struct, (one) => `${one.name}Init`)),
   ]);
@@ -72,15 +77,27 @@ function indexModule() {
   ]);
   const rows = names.map((name) => `  { broker: ${name}, client: ${name}Client },`);
   const type = "readonly { broker: ApiCodec<object, object>; client: ClientCodec<object, object> }[]";
-  return moduleOf(FOR_TESTS, "AllCodecs", [imports.join("\n"), `export const ALL_CODECS: ${type} = [\n${rows.join("\n")}\n];`]);
+  return moduleOf(FOR_TESTS, "AllCodecs", [
+    imports.join("\n"),
+    `export const ALL_CODECS: ${type} = [\n${rows.join("\n")}\n];`,
+  ]);
 }
 
-/** Adds the heading and the imports that the code needs. @param {string} folder @param {string} name @param {string[]} parts @returns {[string, string]} */
+/**
+ * Adds the heading and the imports that the code needs.
+ *
+ * @param {string} folder
+ * @param {string} name
+ * @param {string[]} parts
+ * @returns {[string, string]}
+ */
 function moduleOf(folder, name, parts) {
   const code = parts.join("\n\n");
   const importOf = (/** @type {string} */ keyword, /** @type {string} */ file, /** @type {string[]} */ names) => {
     const used = names.filter((one) => new RegExp(`\\b${one}\\b`).test(code));
-    return used.length === 0 ? [] : [`${keyword} { ${used.join(", ")} } from "${importPath(folder, `${PROTOCOL}/${file}`)}";`];
+    return used.length === 0
+      ? []
+      : [`${keyword} { ${used.join(", ")} } from "${importPath(folder, `${PROTOCOL}/${file}`)}";`];
   };
   const imports = [
     ...importOf("import type", "api-codec", ["ApiCodec", "ClientCodec", "DataCodec"]),
@@ -91,8 +108,15 @@ function moduleOf(folder, name, parts) {
   return [`${folder}/${kebabCase(name)}.ts`, `${HEADING}\n${imports.join("\n")}\n\n${code}\n`];
 }
 
-/** A request and its response share a module, and may use one name for different structures. @param {Struct} struct @param {Struct} other @param {string} prefix */
-const distinctName = ({ name }, other, prefix) => (structsOf(other).some((one) => one.name === name) ? prefix + name : name);
+/**
+ * A request and its response share a module, and may use one name for different structures.
+ *
+ * @param {Struct} struct
+ * @param {Struct} other
+ * @param {string} prefix
+ */
+const distinctName = ({ name }, other, prefix) =>
+  structsOf(other).some((one) => one.name === name) ? prefix + name : name;
 
 /** @param {string} name */
 const brokerFolderOf = (name) => (HAND_WRITTEN.includes(name) ? FOR_TESTS : BROKER_SIDE);

@@ -24,14 +24,19 @@ export const isEmpty = ([from, to]) => from > to;
 export function readSchema(name, versions) {
   const text = readFileSync(new URL(`schemas/${name}.json`, import.meta.url), "utf8");
   const schema = JSON.parse(text.replace(/^\s*\/\/.*$/gm, ""));
-  if (String(within(versions, schema.validVersions)) !== String(versions)) throw new Error(`${name} has only the versions ${schema.validVersions}`);
-  const flexibleFrom = schema.flexibleVersions === "none" ? Number.POSITIVE_INFINITY : Number.parseInt(schema.flexibleVersions, 10);
+  if (String(within(versions, schema.validVersions)) !== String(versions))
+    throw new Error(`${name} has only the versions ${schema.validVersions}`);
+  const flexibleFrom =
+    schema.flexibleVersions === "none" ? Number.POSITIVE_INFINITY : Number.parseInt(schema.flexibleVersions, 10);
   return { key: schema.apiKey, flexibleFrom, root: toStruct(schema, versions, schema) };
 }
 
 /** Returns a structure and all that it contains, each once. @param {Struct} struct @returns {Struct[]} */
 export function structsOf(struct) {
-  const all = [struct, ...struct.fields.flatMap((field) => (field.struct === undefined ? [] : structsOf(field.struct)))];
+  const all = [
+    struct,
+    ...struct.fields.flatMap((field) => (field.struct === undefined ? [] : structsOf(field.struct))),
+  ];
   return all.filter((one, index) => all.findIndex(({ name }) => name === one.name) === index);
 }
 
@@ -43,7 +48,8 @@ function toStruct({ name, fields }, versions, schema) {
 
 /** @param {any} field @param {Range} versions @param {any} schema @returns {Field} */
 function toField(field, versions, schema) {
-  if (field.flexibleVersions !== undefined) throw new Error(`${schema.name}.${field.name} has an encoding of its own, which the generator does not know`);
+  if (field.flexibleVersions !== undefined)
+    throw new Error(`${schema.name}.${field.name} has an encoding of its own, which the generator does not know`);
   const type = field.type.replace("[]", "");
   const common = schema.commonStructs?.find((/** @type {{ name: string }} */ { name }) => name === type);
   // Several fields may share a common structure, so its code must not depend on the versions of one of them.
@@ -64,7 +70,13 @@ function toField(field, versions, schema) {
   };
 }
 
-/** Intersects a range with one in the notation of the schemas: "none", "3", "3+" or "3-7". @param {Range} range @param {string} text @returns {Range} */
+/**
+ * Intersects a range with one in the notation of the schemas: "none", "3", "3+" or "3-7".
+ *
+ * @param {Range} range
+ * @param {string} text
+ * @returns {Range}
+ */
 function within([from, to], text) {
   if (text === "none") return [1, 0];
   const [low = 0, high = low] = text.endsWith("+") ? [Number.parseInt(text, 10), to] : text.split("-").map(Number);

@@ -8,7 +8,10 @@ import { isEmpty } from "./schema.mjs";
  * @typedef {(struct: Struct) => string} NameOf
  */
 
-/** For each primitive type of the schemas: the method of the reader and the writer, the type in TypeScript, and the default. */
+/**
+ * For each primitive type of the schemas: the method of the reader and the writer, the type in TypeScript, and the
+ * default.
+ */
 const PRIMITIVES = {
   bool: ["bool", "boolean", "false"],
   int8: ["int8", "number", "0"],
@@ -29,13 +32,23 @@ export function readingCode(struct, nameOf) {
   const tagged = struct.fields.filter(({ tag }) => tag !== undefined);
   const fields = struct.fields.map((field) => {
     const absent = defaultOf(field, "read");
-    const value = field.tag === undefined ? choose(condition(field.versions, struct.versions), readField(field, nameOf), absent) : absent;
+    const value =
+      field.tag === undefined
+        ? choose(condition(field.versions, struct.versions), readField(field, nameOf), absent)
+        : absent;
     return `    ${field.name}: ${value},`;
   });
-  const tags = tagged.map((field) => `    if (${tagCondition(`tag === ${field.tag}`, field, struct)}) value.${field.name} = ${readField(field, nameOf)};`);
+  const tags = tagged.map(
+    (field) =>
+      `    if (${tagCondition(`tag === ${field.tag}`, field, struct)}) ` +
+      `value.${field.name} = ${readField(field, nameOf)};`,
+  );
   const end = tags.length === 0 ? ["  reader.skipTags();"] : ["  reader.tags((tag) => {", ...tags, "  });"];
   const body = [`  const value: ${name} = {`, ...fields, "  };", ...end, "  return value;"].join("\n");
-  return `${typeCode(struct, nameOf, "read")}\n\nfunction read${name}(reader: KafkaReader, ${versionParameter(body)}): ${name} {\n${body}\n}`;
+  return (
+    `${typeCode(struct, nameOf, "read")}\n\n` +
+    `function read${name}(reader: KafkaReader, ${versionParameter(body)}): ${name} {\n${body}\n}`
+  );
 }
 
 /** @param {Struct} struct @param {NameOf} nameOf */
@@ -49,10 +62,17 @@ export function writingCode(struct, nameOf) {
   });
   const tags = tagged.map(
     (field) =>
-      `    ${tagCondition(`value.${field.name} !== undefined`, field, struct)} && { tag: ${field.tag}, write: (writer) => ${writeField(field, nameOf)} },`,
+      `    ${tagCondition(`value.${field.name} !== undefined`, field, struct)} && { tag: ${field.tag}, write: ` +
+      `(writer) => ${writeField(field, nameOf)} },`,
   );
-  const body = [...fields, ...(tags.length === 0 ? ["  writer.noTags();"] : ["  writer.tags([", ...tags, "  ]);"])].join("\n");
-  return `${typeCode(struct, nameOf, "write")}\n\nfunction write${name}(writer: KafkaWriter, value: ${name}, ${versionParameter(body)}): void {\n${body}\n}`;
+  const body = [
+    ...fields,
+    ...(tags.length === 0 ? ["  writer.noTags();"] : ["  writer.tags([", ...tags, "  ]);"]),
+  ].join("\n");
+  return (
+    `${typeCode(struct, nameOf, "write")}\n\n` +
+    `function write${name}(writer: KafkaWriter, value: ${name}, ${versionParameter(body)}): void {\n${body}\n}`
+  );
 }
 
 /** @param {Struct} struct @param {NameOf} nameOf @param {"read" | "write"} use */
@@ -62,7 +82,12 @@ function typeCode(struct, nameOf, use) {
     const plain = use === "write" && element === "Buffer" ? "Uint8Array" : element;
     const type = `${field.isArray ? `${use === "write" ? "readonly " : ""}${plain}[]` : plain}${isEmpty(field.nullable) ? "" : " | null"}`;
     const [from, to] = field.versions;
-    const versions = condition(field.versions, struct.versions) === undefined ? "" : from === to ? ` Version ${from}.` : ` Versions ${from} to ${to}.`;
+    const versions =
+      condition(field.versions, struct.versions) === undefined
+        ? ""
+        : from === to
+          ? ` Version ${from}.`
+          : ` Versions ${from} to ${to}.`;
     const about = `${field.about.replaceAll("*/", "* /")}${versions}${field.defaultText ? ` Default: ${field.defaultText}.` : ""}`;
     return `  /** ${about} */\n  ${field.name}${use === "write" ? `?: ${type} | undefined` : `: ${type}`};`;
   });
@@ -75,32 +100,50 @@ function readField(field, nameOf) {
   const one = field.struct === undefined ? `reader.${method}()` : `read${nameOf(field.struct)}(reader, version)`;
   const required = field.isArray ? `reader.array(() => ${one})` : one;
   if (isEmpty(field.nullable)) return required;
-  const single = field.struct === undefined ? `reader.nullable${capitalised(method)}()` : `reader.nullableStruct(() => ${one})`;
+  const single =
+    field.struct === undefined ? `reader.nullable${capitalised(method)}()` : `reader.nullableStruct(() => ${one})`;
   const test = condition(field.nullable, field.versions);
   const code = choose(test, field.isArray ? `reader.nullableArray(() => ${one})` : single, required);
   return test === undefined ? code : `(${code})`;
 }
 
-/** In a version that does not allow null, null is written as the empty value. @param {Field} field @param {NameOf} nameOf */
+/**
+ * In a version that does not allow null, null is written as the empty value.
+ *
+ * @param {Field} field
+ * @param {NameOf} nameOf
+ */
 function writeField(field, nameOf) {
   const given = `value.${field.name}`;
   const { method } = field.struct === undefined ? primitiveOf(field) : { method: "" };
   const one = (/** @type {string} */ value) =>
-    field.struct === undefined ? `writer.${method}(${value})` : `write${nameOf(field.struct)}(writer, ${value}, version)`;
+    field.struct === undefined
+      ? `writer.${method}(${value})`
+      : `write${nameOf(field.struct)}(writer, ${value}, version)`;
   const absent = defaultOf(field, "write");
   const value = `${given} ?? ${absent === "null" ? defaultOf({ ...field, defaultText: undefined }, "write") : absent}`;
   const required = field.isArray ? `writer.array(${value}, (item) => ${one("item")})` : one(value);
   if (isEmpty(field.nullable)) return required;
   const orNull = absent === "null" ? `${given} ?? null` : `${given} === undefined ? ${absent} : ${given}`;
-  const single = field.struct === undefined ? `writer.nullable${capitalised(method)}(${orNull})` : `writer.nullableStruct(${orNull}, (item) => ${one("item")})`;
-  return choose(condition(field.nullable, field.versions), field.isArray ? `writer.nullableArray(${orNull}, (item) => ${one("item")})` : single, required);
+  const single =
+    field.struct === undefined
+      ? `writer.nullable${capitalised(method)}(${orNull})`
+      : `writer.nullableStruct(${orNull}, (item) => ${one("item")})`;
+  return choose(
+    condition(field.nullable, field.versions),
+    field.isArray ? `writer.nullableArray(${orNull}, (item) => ${one("item")})` : single,
+    required,
+  );
 }
 
 /** @param {Field} field @param {"read" | "write"} use @returns {string} */
 function defaultOf(field, use) {
   if (field.defaultText === "null") return "null";
   if (field.isArray) return "[]";
-  if (field.struct !== undefined) return use === "write" ? "{}" : `{ ${field.struct.fields.map((one) => `${one.name}: ${defaultOf(one, use)}`).join(", ")} }`;
+  if (field.struct !== undefined)
+    return use === "write"
+      ? "{}"
+      : `{ ${field.struct.fields.map((one) => `${one.name}: ${defaultOf(one, use)}`).join(", ")} }`;
   if (!field.defaultText) return primitiveOf(field).empty;
   return field.type === "string" ? JSON.stringify(field.defaultText) : field.defaultText;
 }
@@ -112,14 +155,20 @@ function primitiveOf({ name, type }) {
   return { method: String(row[0]), type: String(row[1]), empty: String(row[2]) };
 }
 
-/** Returns the test for `range`, or undefined if it holds in all of `known`. @param {Range} range @param {Range} known */
+/**
+ * Returns the test for `range`, or undefined if it holds in all of `known`.
+ *
+ * @param {Range} range
+ * @param {Range} known
+ */
 function condition([from, to], known) {
   const tests = [...(from > known[0] ? [`version >= ${from}`] : []), ...(to < known[1] ? [`version <= ${to}`] : [])];
   return tests.length === 0 ? undefined : tests.join(" && ");
 }
 
 /** @param {string} test @param {Field} field @param {Struct} struct */
-const tagCondition = (test, field, struct) => [condition(field.versions, struct.versions), test].filter(Boolean).join(" && ");
+const tagCondition = (test, field, struct) =>
+  [condition(field.versions, struct.versions), test].filter(Boolean).join(" && ");
 
 /** @param {string | undefined} test @param {string} yes @param {string} no */
 const choose = (test, yes, no) => (test === undefined ? yes : `${test} ? ${yes} : ${no}`);

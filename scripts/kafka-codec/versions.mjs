@@ -1,6 +1,7 @@
 /**
- * The APIs for which codecs are generated, each with its lowest and highest version. A range must not have holes, and a higher version needs a look at the
- * comments of its schema: it often changes the meaning of a request, not only its fields.
+ * The APIs for which codecs are generated, each with its lowest and highest version. A range must not have holes, and a
+ * higher version needs a look at the comments of its schema: it often changes the meaning of a request, not only its
+ * fields.
  *
  * @type {Readonly<Record<string, readonly [number, number]>>}
  */

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { run } from "./project.mjs";
 
 /**
- * Copies a project to a temporary folder, which ends with this process, and installs the packed package there like a user. Returns the folder.
+ * Copies a project to a temporary folder, which ends with this process, and installs the packed package there like a
+ * user. Returns the folder.
  * @param {string} template
  * @param {readonly string[]} [packages] further packages to install
  */
@@ -14,6 +15,20 @@ export function packedProject(template, packages = []) {
   cpSync(template, project, { recursive: true });
   run("npm", ["pack", "--ignore-scripts", "--pack-destination", project], { quiet: true });
   const tarballs = readdirSync(project).flatMap((name) => (name.endsWith(".tgz") ? [join(project, name)] : []));
-  run("npm", ["install", "--prefix", project, "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", ...tarballs, ...packages], { quiet: true });
+  run(
+    "npm",
+    [
+      "install",
+      "--prefix",
+      project,
+      "--ignore-scripts",
+      "--prefer-offline",
+      "--no-audit",
+      "--no-fund",
+      ...tarballs,
+      ...packages,
+    ],
+    { quiet: true },
+  );
   return project;
 }

@@ -13,7 +13,8 @@ const IS_WINDOWS = process.platform === "win32";
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Runs a command in the project's folder, and ends this process if it fails. With `quiet`, output is shown only in that case.
+ * Runs a command in the project's folder, and ends this process if it fails. With `quiet`, output is shown only in that
+ * case.
  * @param {string} command
  * @param {readonly string[]} args
  * @param {{ quiet?: boolean, doing?: string }} [options]
@@ -58,7 +59,9 @@ export function start(command, args, doing = [command, ...args].join(" ")) {
 export function startTool(name, args) {
   const doing = [name, ...args].join(" ");
   // On Windows, `.bin` contains command files. Their shell would split arguments at spaces, and expand `%`.
-  return IS_WINDOWS ? start(process.execPath, [scriptOf(name), ...args], doing) : start(join(root, "node_modules", ".bin", name), args, doing);
+  return IS_WINDOWS
+    ? start(process.execPath, [scriptOf(name), ...args], doing)
+    : start(join(root, "node_modules", ".bin", name), args, doing);
 }
 
 /**

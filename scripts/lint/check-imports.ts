@@ -8,7 +8,9 @@ interface Import {
   readonly isType: boolean;
 }
 
-/** Compares the imports of the files in `sourceFolder` with the table in its README. Returns a message for each problem. */
+/**
+ * Compares the imports of the files in `sourceFolder` with the table in its README. Returns a message for each problem.
+ */
 export function checkImports(sourceFolder: string): string[] {
   const read = (file: string): string => readFileSync(join(sourceFolder, file), "utf8");
   const rows = readImportTable(read("README.md"));
@@ -26,15 +28,25 @@ export function checkImports(sourceFolder: string): string[] {
 
 function checkFile(file: string, code: string, rows: readonly ImportRow[]): string[] {
   // The row of an inner folder replaces that of the outer one.
-  const [row] = rows.filter(({ folder }) => isWithin(file, folder)).sort((a, b) => depthOf(b.folder) - depthOf(a.folder));
+  const [row] = rows
+    .filter(({ folder }) => isWithin(file, folder))
+    .sort((a, b) => depthOf(b.folder) - depthOf(a.folder));
   if (row === undefined) return [`src/${file}: its folder has no row in src/README.md`];
   return importsOf(file, code)
     .filter((imported) => !isAllowed(row, file, imported))
-    .map(({ specifier }) => `src/${file} imports "${specifier}", but the row "${row.folder}" in src/README.md allows: ${row.text}`);
+    .map(
+      ({ specifier }) =>
+        `src/${file} imports "${specifier}", but the row "${row.folder}" in src/README.md allows: ${row.text}`,
+    );
 }
 
-function isAllowed({ folder, allowed, allowedTypes, forbiddenPackages }: ImportRow, file: string, { specifier, isType }: Import): boolean {
-  if (!specifier.startsWith(".")) return forbiddenPackages !== "all" && !forbiddenPackages.some((name) => isWithin(specifier, name));
+function isAllowed(
+  { folder, allowed, allowedTypes, forbiddenPackages }: ImportRow,
+  file: string,
+  { specifier, isType }: Import,
+): boolean {
+  if (!specifier.startsWith("."))
+    return forbiddenPackages !== "all" && !forbiddenPackages.some((name) => isWithin(specifier, name));
   const target = posix.join(posix.dirname(file), specifier).replace(/\.js$/, ".ts");
   const own = file.split("/")[folder.split("/").indexOf("*")] ?? "*";
   const paths = [folder, ...allowed, ...(isType ? allowedTypes : [])];
@@ -60,7 +72,8 @@ function importsOf(file: string, code: string): Import[] {
     ExportAllDeclaration: ({ source }) => add(source),
     ExportNamedDeclaration: ({ source }) => add(source),
     TSImportType: ({ source }) => add(source, true),
-    CallExpression: (call) => add(call.callee.type === "Identifier" && call.callee.name === "require" ? call.arguments[0] : undefined),
+    CallExpression: (call) =>
+      add(call.callee.type === "Identifier" && call.callee.name === "require" ? call.arguments[0] : undefined),
   }).visit(parseSync(file, code).program);
   return imports;
 }

@@ -3,7 +3,10 @@
 export interface ImportRow {
   /** A folder or a file. With `*` in place of a folder, each such folder is on its own. */
   readonly folder: string;
-  /** Folders and files. A `*` stands for the folder that the row's own `*` has matched, or for any if it has none. The row's own folder is always allowed. */
+  /**
+   * Folders and files. A `*` stands for the folder that the row's own `*` has matched, or for any if it has none. The
+   * row's own folder is always allowed.
+   */
   readonly allowed: readonly string[];
   /** Folders and files that only `import type` may name. */
   readonly allowedTypes: readonly string[];
@@ -34,7 +37,10 @@ function readRow(line: string): ImportRow {
   const folder = FOLDER_CELL.exec(cells[1]?.replaceAll("\\*", "*") ?? "")?.[1];
   const { paths, none, packages } = IMPORTS_CELL.exec(text)?.groups ?? {};
   if (folder === undefined || paths === undefined) {
-    throw new Error(`a row needs a link to its folder, and imports such as "base, tls", "base; no packages" or "base; not protobufjs": ${line}`);
+    throw new Error(
+      'a row needs a link to its folder, and imports such as "base, tls", "base; no packages" or "base; ' +
+        `not protobufjs": ${line}`,
+    );
   }
   const listed = paths === "nothing" ? [] : listOf(paths);
   const allowed = listed.filter((path) => !path.startsWith(TYPES_OF));

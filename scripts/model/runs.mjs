@@ -22,7 +22,19 @@
  */
 
 /** @type {Omit<Run, "name" | "replicas" | "sets" | "first">} */
-const none = { holds: true, module: "Quorum", targets: [], terms: 3, entries: 2, changes: 0, wipes: 0, damages: 0, torn: 0, earlyVotes: false, dropped: [] };
+const none = {
+  holds: true,
+  module: "Quorum",
+  targets: [],
+  terms: 3,
+  entries: 2,
+  changes: 0,
+  wipes: 0,
+  damages: 0,
+  torn: 0,
+  earlyVotes: false,
+  dropped: [],
+};
 
 /** @param {number} n */
 const letters = (n) => "abcdefg".slice(0, n);
@@ -45,7 +57,8 @@ function fixed(n, w, r, more = {}) {
 const bounds = ({ terms, entries }) => `${terms} terms, ${entries} entries`;
 
 /** @param {string} rule @param {Partial<Run>} [more] */
-const without = (rule, more = {}) => fixed(3, 2, 2, { name: `without ${rule}`, holds: false, shows: "LeaderCompleteness", dropped: [rule], ...more });
+const without = (rule, more = {}) =>
+  fixed(3, 2, 2, { name: `without ${rule}`, holds: false, shows: "LeaderCompleteness", dropped: [rule], ...more });
 
 /** @param {QuorumSet} s */
 const nameOfSet = ({ voters, w, r }) => `${voters}(${w},${r})`;
@@ -77,7 +90,12 @@ const valid = (n, more) => pairs(n).flatMap(({ w, r }) => (isValid(n, w, r) ? [f
 
 /** @param {number} n @param {number} w @param {number} r @param {Partial<Run>} [more] */
 const refused = (n, w, r, more = {}) =>
-  fixed(n, w, r, { ...more, holds: false, name: "without rule 1", shows: 2 * r > n ? "LeaderCompleteness" : "OneLeaderPerTerm" });
+  fixed(n, w, r, {
+    ...more,
+    holds: false,
+    name: "without rule 1",
+    shows: 2 * r > n ? "LeaderCompleteness" : "OneLeaderPerTerm",
+  });
 
 /** @param {number} n @param {Partial<Run>} more */
 const invalid = (n, more) => pairs(n).flatMap(({ w, r }) => (isValid(n, w, r) ? [] : [refused(n, w, r, more)]));
@@ -86,7 +104,8 @@ const invalid = (n, more) => pairs(n).flatMap(({ w, r }) => (isValid(n, w, r) ? 
 const preVote = (n, w, r, more = {}) => fixed(n, w, r, { ...more, module: "PreVote", name: more.name ?? "pre-votes" });
 
 /** @param {string} rule @param {number} w @param {string} shows */
-const withoutPreVote = (rule, w, shows) => preVote(3, w, 2, { name: `without ${rule}`, holds: false, dropped: [rule], shows });
+const withoutPreVote = (rule, w, shows) =>
+  preVote(3, w, 2, { name: `without ${rule}`, holds: false, dropped: [rule], shows });
 
 const [abc, threes] = [
   "abc",
@@ -137,13 +156,35 @@ const changes = [
 
 const steps = ["6 joint"];
 const changesWithout = [
-  changing([set(abc, 2, 2), set(abc, 1, 3)], { holds: false, name: "in one step", dropped: [...steps, "6 single steps overlap"] }),
-  changing([set(abc, 3, 2), set(abc, 1, 3)], { holds: false, name: "in one step", dropped: [...steps, "6 single steps overlap"] }),
-  changing([set(abc, 2, 2), set("ad", 2, 2)], { holds: false, name: "in one step", dropped: [...steps, "6 single steps overlap"] }),
-  changing([set(abc, 2, 2), set(abc, 1, 3)], { holds: false, name: "joint left early", dropped: ["6 a joint configuration commits before its end"] }),
+  changing([set(abc, 2, 2), set(abc, 1, 3)], {
+    holds: false,
+    name: "in one step",
+    dropped: [...steps, "6 single steps overlap"],
+  }),
+  changing([set(abc, 3, 2), set(abc, 1, 3)], {
+    holds: false,
+    name: "in one step",
+    dropped: [...steps, "6 single steps overlap"],
+  }),
+  changing([set(abc, 2, 2), set("ad", 2, 2)], {
+    holds: false,
+    name: "in one step",
+    dropped: [...steps, "6 single steps overlap"],
+  }),
+  changing([set(abc, 2, 2), set(abc, 1, 3)], {
+    holds: false,
+    name: "joint left early",
+    dropped: ["6 a joint configuration commits before its end"],
+  }),
   changing([set(abc, 2, 2), set(abc, 2, 3), set(abc, 1, 3)], { name: "raise, then lower", dropped: steps }),
-  changing([set(abc, 2, 2), set(abc, 1, 3)], { name: "joint, but before a commit of the own term", dropped: ["6 a change follows a commit of the own term"] }),
-  changing([set(abc, 2, 2), set(abc, 2, 3), set(abc, 1, 3)], { name: "joint, but several at a time", dropped: ["6 one change at a time"] }),
+  changing([set(abc, 2, 2), set(abc, 1, 3)], {
+    name: "joint, but before a commit of the own term",
+    dropped: ["6 a change follows a commit of the own term"],
+  }),
+  changing([set(abc, 2, 2), set(abc, 2, 3), set(abc, 1, 3)], {
+    name: "joint, but several at a time",
+    dropped: ["6 one change at a time"],
+  }),
   changing([set(abc, 2, 2), set(abc, 2, 3), set(abc, 1, 3)], {
     holds: false,
     name: "raise and lower at once",

@@ -38,7 +38,9 @@ const run = (name, more) => ({ ...usual, ...more, name: `transactions, ${name}` 
 /** @param {string} rule @param {string} shows @param {Partial<TransactionRun>} [more] */
 const without = (rule, shows, more = {}) => run(`without "${rule}"`, { holds: false, dropped: [rule], shows, ...more });
 
-/** The check of `first_offset` prevents duplicates by itself, and would hide the rules that protect holds without one. */
+/**
+ * The check of `first_offset` prevents duplicates by itself, and would hide the rules that protect holds without one.
+ */
 const twoOwners = { producers: 2, hasFirstOffset: false };
 
 const coordinatorRules = [
@@ -95,7 +97,10 @@ const allRules = [
   run("2 consumers, 2 transactions, no first_offset", twoOwners),
   run("2 consumers, 3 transactions", { producers: 2, transactions: 3, faults: [] }),
   run("2 consumers, 3 transactions, no first_offset", { ...twoOwners, transactions: 3, faults: [] }),
-  run("2 consumers, first_offset instead of generations", { producers: 2, dropped: ["the generation check", "a claim waits for holds"] }),
+  run("2 consumers, first_offset instead of generations", {
+    producers: 2,
+    dropped: ["the generation check", "a claim waits for holds"],
+  }),
 ];
 
 /** @type {readonly TransactionRun[]} */

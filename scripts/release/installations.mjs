@@ -17,7 +17,8 @@ export function installInto(folder, packages) {
 
 /**
  * @param {string} node the program of the release of Node to check
- * @param {{ client: string, both: string, programs: readonly string[] }} installations see test/release/check-installed.ts
+ * @param {{ client: string, both: string, programs: readonly string[] }} installations see
+ *   test/release/check-installed.ts
  */
 export function checkInstalled(node, installations) {
   run(node, ["--test-reporter=spec", "dist/test/release/check-installed.js", JSON.stringify(installations)]);

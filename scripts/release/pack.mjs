@@ -23,10 +23,14 @@ export const packQuire = (destination) => pack(root, readManifest(), destination
 
 /** Returns the path of the tarball. @param {string} destination */
 export async function packClient(destination) {
-  const { version, license, type, engines, main, types, typesVersions, dependencies, peerDependencies, ...whole } = readManifest();
+  const { version, license, type, engines, main, types, typesVersions, dependencies, peerDependencies, ...whole } =
+    readManifest();
   const exports = pick(whole.exports, (path) => CLIENT_EXPORTS.includes(path));
   const memberThread = await memberThreadModule({ containsLibraries: true });
-  const { files, packages } = await packageCode({ exports, dependencies, peerDependencies }, { libraries: CLIENT_LIBRARIES, memberThread });
+  const { files, packages } = await packageCode(
+    { exports, dependencies, peerDependencies },
+    { libraries: CLIENT_LIBRARIES, memberThread },
+  );
   // Strict package managers let the client import an accelerator only if it is a peer.
   const peers = { ...peerDependencies, ...pick(dependencies, (name) => ACCELERATORS.includes(name)) };
   const manifest = {
@@ -47,7 +51,8 @@ export async function packClient(destination) {
   const declarations = publicDeclarations(declarationsOf(exports), root);
   const folder = mkdtempSync(join(tmpdir(), "quire-client-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  for (const [path, text] of [...files, ...declarations, ...(await libraryFiles(CLIENT_LIBRARIES))]) write(join(folder, path), text);
+  for (const [path, text] of [...files, ...declarations, ...(await libraryFiles(CLIENT_LIBRARIES))])
+    write(join(folder, path), text);
   cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   cpSync(join(root, "scripts/release/client-readme.md"), join(folder, "README.md"));
   write(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
@@ -56,7 +61,9 @@ export async function packClient(destination) {
 
 /** @param {string} folder @param {{ name: string, version: string }} manifest @param {string} destination */
 function pack(folder, { name, version }, destination) {
-  run("npm", ["pack", folder, "--ignore-scripts", "--loglevel=error", "--pack-destination", resolve(destination)], { quiet: true });
+  run("npm", ["pack", folder, "--ignore-scripts", "--loglevel=error", "--pack-destination", resolve(destination)], {
+    quiet: true,
+  });
   return resolve(destination, `${name}-${version}.tgz`);
 }
 

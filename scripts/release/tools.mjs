@@ -16,18 +16,29 @@ export function outputOf(program, ...args) {
 export function findNode(major, given) {
   const fits = (/** @type {string} */ program) => outputOf(program, "--version")?.startsWith(`v${major}.`);
   const cached = join(CACHE, `node-${major}`, "bin", "node");
-  return [...given, process.execPath, cached].find(fits) ?? install(cached, `nodejs=${major}`, `Node ${major} is missing; pass its program with --node`);
+  return (
+    [...given, process.execPath, cached].find(fits) ??
+    install(cached, `nodejs=${major}`, `Node ${major} is missing; pass its program with --node`)
+  );
 }
 
 export function findHelm() {
   const cached = join(CACHE, "helm", "bin", "helm");
-  return ["helm", cached].find((program) => outputOf(program, "version")) ?? install(cached, "kubernetes-helm", "helm is missing; put it on the PATH");
+  return (
+    ["helm", cached].find((program) => outputOf(program, "version")) ??
+    install(cached, "kubernetes-helm", "helm is missing; put it on the PATH")
+  );
 }
 
 /** @param {string} program @param {string} condaPackage @param {string} problem */
 function install(program, condaPackage, problem) {
-  if (outputOf("micromamba", "--version") === undefined) refuse(`${problem}, or install micromamba, which downloads it`);
-  run("micromamba", ["create", "--yes", "--prefix", join(program, "..", ".."), "--channel", "conda-forge", condaPackage], { quiet: true });
+  if (outputOf("micromamba", "--version") === undefined)
+    refuse(`${problem}, or install micromamba, which downloads it`);
+  run(
+    "micromamba",
+    ["create", "--yes", "--prefix", join(program, "..", ".."), "--channel", "conda-forge", condaPackage],
+    { quiet: true },
+  );
   return program;
 }
 

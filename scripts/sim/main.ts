@@ -11,7 +11,10 @@ const HELP = `Runs whole clusters with their clients in simulated time. A seed d
 For each violation, prints the seed, the command that repeats the run, the invariant and the last important events.`;
 
 const protocolOptions: Record<never, Options> = Object.fromEntries(
-  simulatedProtocols.map(({ name, help }) => [name, { type: "boolean", default: false, describe: `${help}. The pace is then 1` }]),
+  simulatedProtocols.map(({ name, help }) => [
+    name,
+    { type: "boolean", default: false, describe: `${help}. The pace is then 1` },
+  ]),
 );
 
 const options = await yargs(hideBin(process.argv))
@@ -25,7 +28,8 @@ const options = await yargs(hideBin(process.argv))
       requiresArg: true,
       default: "1..20",
       describe:
-        "Run many seeds: FIRST..LAST, random:COUNT for new ones, or found for those that have found a bug before. Several of these are separated by commas",
+        "Run many seeds: FIRST..LAST, random:COUNT for new ones, " +
+        "or found for those that have found a bug before. Several of these are separated by commas",
     },
     minutes: { type: "number", requiresArg: true, default: 2, describe: "Simulated time with faults in each run" },
     mode: {
@@ -33,25 +37,59 @@ const options = await yargs(hideBin(process.argv))
       default: "both" as const,
       describe: "Only faults that the cluster must survive (within), also others (beyond), or both in turn",
     },
-    pace: { type: "number", requiresArg: true, describe: "Factor by which every cluster is slower (1 to 20). Default: the seed decides" },
-    brokers: { type: "number", requiresArg: true, describe: "Number of brokers of every cluster (3 to 7). Default: the seed decides" },
-    queues: { type: "boolean", default: false, describe: "Clients use queue groups instead of producers and consumer groups. The pace is then 1" },
-    operations: { type: "boolean", default: false, describe: "Brokers join and leave, and partitions move. Combines with the other options" },
+    pace: {
+      type: "number",
+      requiresArg: true,
+      describe: "Factor by which every cluster is slower (1 to 20). Default: the seed decides",
+    },
+    brokers: {
+      type: "number",
+      requiresArg: true,
+      describe: "Number of brokers of every cluster (3 to 7). Default: the seed decides",
+    },
+    queues: {
+      type: "boolean",
+      default: false,
+      describe: "Clients use queue groups instead of producers and consumer groups. The pace is then 1",
+    },
+    operations: {
+      type: "boolean",
+      default: false,
+      describe: "Brokers join and leave, and partitions move. Combines with the other options",
+    },
     tiers: {
       type: "boolean",
       default: false,
-      describe: "Topics are tiered, in an object store with faults. Combines with the other options. The pace is then 1",
+      describe:
+        "Topics are tiered, in an object store with faults. Combines with the other options. The pace is then 1",
     },
     transactions: { type: "boolean", default: false, describe: "Clients use transactions. The pace is then 1" },
-    compaction: { type: "boolean", default: false, describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1" },
-    jobs: { type: "boolean", default: false, describe: "Clients use flows, results, job ids, limits for tenants and a schedule. The pace is then 1" },
+    compaction: {
+      type: "boolean",
+      default: false,
+      describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1",
+    },
+    jobs: {
+      type: "boolean",
+      default: false,
+      describe: "Clients use flows, results, job ids, limits for tenants and a schedule. The pace is then 1",
+    },
     ...protocolOptions,
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
-    lines: { type: "number", requiresArg: true, default: 400, describe: "With --seed: number of lines from the end of the trace to print" },
+    lines: {
+      type: "number",
+      requiresArg: true,
+      default: 400,
+      describe: "With --seed: number of lines from the end of the trace to print",
+    },
   })
   .example("$0 --seed 42", "repeat one run")
   .example("$0 --seeds 1..500 --minutes 5 --processes 2", "run many seeds")
-  .check((given) => CLIENTS.filter((name) => given[name]).length <= 1 || `use only one of ${CLIENTS.map((name) => `--${name}`).join(", ")}`)
+  .check(
+    (given) =>
+      CLIENTS.filter((name) => given[name]).length <= 1 ||
+      `use only one of ${CLIENTS.map((name) => `--${name}`).join(", ")}`,
+  )
   .strict()
   .version(false)
   .parseAsync();
@@ -74,7 +112,9 @@ async function repeatRun(seed: number): Promise<void> {
 }
 
 async function runMany(seeds: readonly number[]): Promise<void> {
-  const total = await runSeeds({ ...plan, seeds, processes, mode: modeOf }, (failure) => console.error(`${reportOf(failure)}\n`));
+  const total = await runSeeds({ ...plan, seeds, processes, mode: modeOf }, (failure) =>
+    console.error(`${reportOf(failure)}\n`),
+  );
   console.log(summaryOf(total));
   if (total.violations > 0) process.exitCode = 1;
 }

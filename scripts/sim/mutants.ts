@@ -17,8 +17,17 @@ const options = await yargs(hideBin(process.argv))
   .scriptName("npm run sim:mutants --")
   .usage(HELP)
   .options({
-    only: { type: "string", requiresArg: true, describe: `Only mistakes with this text in their name, or in this part: ${PARTS.join(", ")}` },
-    seeds: { type: "number", requiresArg: true, default: 200, describe: "Number of seeds within which each mistake must be found" },
+    only: {
+      type: "string",
+      requiresArg: true,
+      describe: `Only mistakes with this text in their name, or in this part: ${PARTS.join(", ")}`,
+    },
+    seeds: {
+      type: "number",
+      requiresArg: true,
+      default: 200,
+      describe: "Number of seeds within which each mistake must be found",
+    },
     minutes: { type: "number", requiresArg: true, default: 0.5, describe: "Simulated time with faults in each run" },
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
   })
@@ -50,7 +59,10 @@ for (const mutant of chosen) {
 }
 printResults();
 
-/** Runs the tests to which the mistake is left, or seeds until one finds a violation that it does not find in the correct code. */
+/**
+ * Runs the tests to which the mistake is left, or seeds until one finds a violation that it does not find in the
+ * correct code.
+ */
 async function find(mutant: Mutant): Promise<Finding> {
   const build = new MutantBuild(mutant, ALL_MUTANTS.indexOf(mutant));
   try {
@@ -59,7 +71,8 @@ async function find(mutant: Mutant): Promise<Finding> {
     for (let first = 1; first <= seeds; ) {
       const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant.part, build.worker);
       if (failure === undefined) break;
-      if (await isSound(failure.seed, mutant.part)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
+      if (await isSound(failure.seed, mutant.part))
+        return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
       first = failure.seed + 1;
     }
     return { mutant, foundBy: undefined };
@@ -73,7 +86,8 @@ async function isSound(seed: number, part: Part): Promise<boolean> {
   const hasWorkload = Object.values(workloadsOf((name) => name === part)).some(Boolean);
   const run = `seed ${seed}${hasWorkload ? ` with --${part}` : ""}`;
   const known = soundSeeds.get(run) ?? (await firstFailure([seed], part)) === undefined;
-  if (!known && !soundSeeds.has(run)) console.error(`${run} finds a violation in the correct code too, so it is skipped`);
+  if (!known && !soundSeeds.has(run))
+    console.error(`${run} finds a violation in the correct code too, so it is skipped`);
   soundSeeds.set(run, known);
   return known;
 }
@@ -82,7 +96,15 @@ async function isSound(seed: number, part: Part): Promise<boolean> {
 async function firstFailure(seeds: readonly number[], part: Part, worker?: string): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
-    { seeds, processes, minutes, ...workloadsOf((name) => name === part), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
+    {
+      seeds,
+      processes,
+      minutes,
+      ...workloadsOf((name) => name === part),
+      mode: () => "within",
+      stopAtFirst: true,
+      ...(worker !== undefined && { worker }),
+    },
     (failure) => failures.push(failure),
   );
   return failures.sort((a, b) => a.seed - b.seed)[0];

@@ -19,7 +19,8 @@ export interface SeedsOptions extends Omit<PlanOptions, "mode"> {
   readonly worker?: string;
 }
 
-export const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, at) => first + at);
+export const seedsFrom = (first: number, count: number): number[] =>
+  Array.from({ length: count }, (_, at) => first + at);
 
 /** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
@@ -30,7 +31,11 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
   const unstarted = seeds.values();
   let [done, violations] = [0, 0];
   const work = async (): Promise<void> => {
-    const child = new WorkerProcess<SeedCalls>({ name: "a simulation", program: worker, nodeArguments: ["--max-semi-space-size=32"] });
+    const child = new WorkerProcess<SeedCalls>({
+      name: "a simulation",
+      program: worker,
+      nodeArguments: ["--max-semi-space-size=32"],
+    });
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;

@@ -22,17 +22,28 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const hours = tally.simulatedMs / HOUR_MS;
   const pace = realMs === undefined ? "" : ` in ${figure(realMs / 1_000)} s`;
   const { jobCalls, repeatedCalls, lostLeases, deadLetters, carried } = tally;
-  const jobs = `${figure(jobCalls)} calls for jobs (${figure(repeatedCalls)} repeated, ${figure(lostLeases)} lost leases, ${figure(deadLetters)} dead letters, ${figure(carried)} entries carried forward), `;
-  const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
+  const jobs =
+    `${figure(jobCalls)} calls for jobs (${figure(repeatedCalls)} repeated, ${figure(lostLeases)} lost leases, ` +
+    `${figure(deadLetters)} dead letters, ${figure(carried)} entries carried forward), `;
+  const transactions =
+    `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ` +
+    `${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
-  const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
+  const compaction =
+    `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ` +
+    `${figure(tally.views)} views compared), `;
   const workloads = (["protocol", "jobs", "tiers"] as const).map((workload) => {
     const counts = Object.entries(tally[workload]).map(([what, count]) => `${figure(count)} ${what}`);
     return counts.length === 0 ? "" : `${workload.toUpperCase()} (${counts.join(", ")}), `;
   });
   return (
-    `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${workloads.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ` +
+    `${figure(tally.elections)} elections, ` +
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ` +
+    `${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ` +
+    `${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ` +
+    `${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${workloads.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} ` +
+    `halted in doubt, ${figure(violations)} violations`
   );
 }
 
@@ -59,5 +70,8 @@ export function reportOf({ seed, mode, minutes, pace, brokers, report, ...option
     .map((name) => ` --${name}`)
     .join("");
   const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${workloads}`;
-  return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
+  return (
+    `VIOLATION in seed ${seed}\n` +
+    `to repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`
+  );
 }

@@ -31,6 +31,10 @@ serveParent<SeedCalls>({
     Error.stackTraceLimit = STACK_LINES;
     const again = await new ClusterSimulation({ ...task, linesMax: TRACE_LINES }).run();
     const lines = again.lines.map((line) => `  ${line}`);
-    return { tally, hash, report: [(again.violation ?? violation).report(), "last lines of the trace:", ...lines].join("\n") };
+    return {
+      tally,
+      hash,
+      report: [(again.violation ?? violation).report(), "last lines of the trace:", ...lines].join("\n"),
+    };
   },
 });

@@ -1,8 +1,9 @@
 /**
- * Runs several test files one after another in this process, each as a test of `node:test` whose subtests are the file's tests.
+ * Runs several test files one after another in this process, each as a test of `node:test` whose subtests are the
+ * file's tests.
  *
- * Node starts a process for each file, in which loading modules and compiling them again costs more than most tests do. Node 20 has no option to share a
- * process. A test file notices no difference, and still runs alone with `node --test`.
+ * Node starts a process for each file, in which loading modules and compiling them again costs more than most tests do.
+ * Node 20 has no option to share a process. A test file notices no difference, and still runs alone with `node --test`.
  */
 import asyncHooks from "node:async_hooks";
 import { createRequire } from "node:module";
@@ -33,7 +34,8 @@ const nodeTest: typeof import("node:test") = withoutPromiseTracking(() => create
 let collecting: Declarations | undefined;
 
 export function runGroup({ files, timeoutMsPerFile }: Group): void {
-  // Most code of a test runs too briefly to repay V8's optimizing compiler, which would take a third of the CPU time. Later versions lack the flag.
+  // Most code of a test runs too briefly to repay V8's optimizing compiler, which would take a third of the CPU time.
+  // Later versions lack the flag.
   if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=1000000");
 
   let failFile: (error: unknown) => void = () => undefined;
@@ -60,7 +62,9 @@ export function runGroup({ files, timeoutMsPerFile }: Group): void {
 }
 
 function endLeakingProcess(): void {
-  console.error(`the tests have ended, but their process is kept alive by: ${process.getActiveResourcesInfo().join(", ")}`);
+  console.error(
+    `the tests have ended, but their process is kept alive by: ${process.getActiveResourcesInfo().join(", ")}`,
+  );
   process.exit(1);
 }
 
@@ -85,14 +89,20 @@ async function runDeclared(t: TestContext, { hooks, tests }: Declarations): Prom
   await Promise.all(tests.map(({ name, options, body }) => t.test(name, options, body)));
 }
 
-/** Replaces the exports of `node:test` that declare tests. The originals would attach the tests and hooks of all files to one root. */
+/**
+ * Replaces the exports of `node:test` that declare tests. The originals would attach the tests and hooks of all files
+ * to one root.
+ */
 function collectDeclarations(): void {
   const current = (): Declarations => {
-    if (collecting === undefined) throw new Error("a test or hook was declared after its file was loaded; inside a test, use t.test or t.after");
+    if (collecting === undefined)
+      throw new Error("a test or hook was declared after its file was loaded; inside a test, use t.test or t.after");
     return collecting;
   };
   const named = (args: TestArguments): Declarations["tests"][number] =>
-    args.length === 2 ? { name: args[0], options: {}, body: args[1] } : { name: args[0], options: args[1], body: args[2] };
+    args.length === 2
+      ? { name: args[0], options: {}, body: args[1] }
+      : { name: args[0], options: args[1], body: args[2] };
   const test = (...args: TestArguments): void => void current().tests.push(named(args));
   const describe = (...args: TestArguments): void => {
     const { name, options, body } = named(args);
@@ -107,8 +117,9 @@ function collectDeclarations(): void {
 }
 
 /**
- * With its first test, `node:test` installs an async hook that follows every promise, in order to name the test behind an uncaught error. That makes code with
- * many promises several times slower. Here the file that is running fails instead. The module takes `createHook` when it is loaded.
+ * With its first test, `node:test` installs an async hook that follows every promise, in order to name the test behind
+ * an uncaught error. That makes code with many promises several times slower. Here the file that is running fails
+ * instead. The module takes `createHook` when it is loaded.
  */
 function withoutPromiseTracking<T>(loadNodeTest: () => T): T {
   const { createHook } = asyncHooks;

@@ -23,8 +23,15 @@ const DIST = fileURLToPath(new URL("../..", import.meta.url));
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
 /** Runs the tests and prints the report. Returns whether all passed. */
-export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFile = 10 * 60_000 }: TestSelection): Promise<boolean> {
-  const files = testFilesIn(folder).filter((file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSlow || !isSlow(file)));
+export async function runTests({
+  parts,
+  withSlow,
+  folder = DIST,
+  timeoutMsPerFile = 10 * 60_000,
+}: TestSelection): Promise<boolean> {
+  const files = testFilesIn(folder).filter(
+    (file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSlow || !isSlow(file)),
+  );
   if (files.length === 0) {
     console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
     return false;
@@ -36,16 +43,21 @@ export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFil
   process.env["XDG_CONFIG_HOME"] = join(scratch, "config");
   delete process.env["QUIRE_PROFILE"];
   withoutCloud(process.env);
-  // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100 ms.
+  // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100
+  // ms.
   delete process.env["NODE_EXTRA_CA_CERTS"];
 
   const startMs = performance.now();
   const report = new TestReport(parts.length > 0 ? "tests" : withSlow ? "files" : "failures");
-  const programs = groupsOf(files).map((group) => writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }));
+  const programs = groupsOf(files).map((group) =>
+    writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }),
+  );
   // The longer limit also ends a process that is stuck in a loop.
-  for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile })) report.add(event);
+  for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile }))
+    report.add(event);
   const hasPassed = report.end(performance.now() - startMs);
-  if (!withSlow) console.log("test/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
+  if (!withSlow)
+    console.log("test/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
   return hasPassed;
 }
 
@@ -59,11 +71,18 @@ function testFilesIn(folder: string): string[] {
 const compiledFiles = (folder: string, files: readonly string[]): Group["files"] =>
   Object.fromEntries(files.map((file) => [file, join(folder, file.replace(/\.ts$/, ".js"))]));
 
-/** Writes the program that runs a group, and returns its path. The report shows that path if the process itself fails, so it names the first file. */
+/**
+ * Writes the program that runs a group, and returns its path. The report shows that path if the process itself fails,
+ * so it names the first file.
+ */
 function writeProgram(scratch: string, group: Group): string {
   const files = Object.keys(group.files);
   const program = join(scratch, `${files[0]}-and-${files.length - 1}-more.mjs`);
   mkdirSync(dirname(program), { recursive: true });
-  writeFileSync(program, `import { runGroup } from ${JSON.stringify(new URL("run-group.js", import.meta.url))};\nrunGroup(${JSON.stringify(group)});\n`);
+  writeFileSync(
+    program,
+    `import { runGroup } from ${JSON.stringify(new URL("run-group.js", import.meta.url))};\n` +
+      `runGroup(${JSON.stringify(group)});\n`,
+  );
   return program;
 }

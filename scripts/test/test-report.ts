@@ -33,7 +33,8 @@ export class TestReport {
 
   add(event: TestEvent): void {
     if (event.type === "test:stdout" || event.type === "test:stderr") this.#addOutput(event.data.message);
-    else if (event.type === "test:diagnostic" && !SUMMARY.test(event.data.message)) this.#addOutput(`ℹ ${event.data.message}\n`);
+    else if (event.type === "test:diagnostic" && !SUMMARY.test(event.data.message))
+      this.#addOutput(`ℹ ${event.data.message}\n`);
     else if (event.type !== "test:pass" && event.type !== "test:fail") return;
     else if (event.data.nesting > 0) this.#results.push(event);
     else this.#endFile(event);
@@ -46,7 +47,8 @@ export class TestReport {
     this.#endDots();
     console.log(`\nThe run took ${seconds(elapsedMs)}.${slowest.length > 0 ? " The slowest files:" : ""}`);
     for (const { name, ms } of slowest) console.log(`${seconds(ms).padStart(10)}  ${name}`);
-    if (failed > 0 && this.#heldOutput !== "") console.log(`\nThe tests printed:\n${indented(this.#heldOutput.trimEnd())}`);
+    if (failed > 0 && this.#heldOutput !== "")
+      console.log(`\nThe tests printed:\n${indented(this.#heldOutput.trimEnd())}`);
     for (const failure of this.#failures) console.log(`\n${failure}`);
     console.log(`\n${passed} passed, ${failed} failed, ${skipped} skipped`);
     return failed === 0 && passed + skipped > 0;
@@ -56,7 +58,12 @@ export class TestReport {
     const { name, details } = file.data;
     const results = this.#results.splice(0);
     this.#files.push({ name, ms: details.duration_ms });
-    if (this.#detail === "failures" && file.type === "test:pass" && results.every(({ data }) => data.skip === undefined)) this.#addDot();
+    if (
+      this.#detail === "failures" &&
+      file.type === "test:pass" &&
+      results.every(({ data }) => data.skip === undefined)
+    )
+      this.#addDot();
     else {
       this.#endDots();
       console.log(`${file.type === "test:pass" ? "✔" : "✖"} ${name} (${seconds(details.duration_ms)})`);
@@ -97,6 +104,9 @@ export class TestReport {
     // The failed subtest has been reported with its own error.
     if ("failureType" in error && error.failureType === "subtestsFailed" && this.#counts.failed > 0) return;
     this.#counts.failed += 1;
-    this.#failures.push(`✖ ${title}\n${indented(inspect(error.cause instanceof Object ? error.cause : error).replace(RUNNER_FRAMES, ""))}`);
+    this.#failures.push(
+      `✖ ${title}\n` +
+        `${indented(inspect(error.cause instanceof Object ? error.cause : error).replace(RUNNER_FRAMES, ""))}`,
+    );
   }
 }

@@ -5,7 +5,12 @@ import type { Cleanup } from "../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../base/topics/number-bounds.js";
 import type { TimestampType } from "../base/topics/timestamp-type.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
-import type { CreateTopicRequest, TopicMessage, TopicSettingsMessage, UpdateTopicRequest } from "../wire/generated/messages.js";
+import type {
+  CreateTopicRequest,
+  TopicMessage,
+  TopicSettingsMessage,
+  UpdateTopicRequest,
+} from "../wire/generated/messages.js";
 import { cleanupFrom, FlushMode, timestampTypeFrom } from "../wire/messages/admin-messages.js";
 import { kafkaConfigsFrom, type NumericSetting, settingFields } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
@@ -14,7 +19,11 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const numericSettings = Object.keys(settingFields) as NumericSetting[];
 
-/** Checks each field on its own. The controller checks whether the fields fit together. @throws QuireError INVALID_FIELD, INVALID_NAME */
+/**
+ * Checks each field on its own. The controller checks whether the fields fit together.
+ *
+ * @throws QuireError INVALID_FIELD, INVALID_NAME
+ */
 export function parseCreateTopic(request: CreateTopicRequest): TopicRequest {
   const topic = required(request.topic, "topic");
   const partitions = given(topic.partitions, "topic.partitions", limits.partitionsPerTopic);
@@ -33,7 +42,8 @@ export function parseCreateTopic(request: CreateTopicRequest): TopicRequest {
 }
 
 /** Returns undefined for 0, which selects the default. */
-const given = (value: number, field: string, max: number): number | undefined => (value === 0 ? undefined : integer(value, field, 1, max));
+const given = (value: number, field: string, max: number): number | undefined =>
+  value === 0 ? undefined : integer(value, field, 1, max);
 
 function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
   const settings: Partial<Mutable<TopicSettings>> = {};
@@ -50,23 +60,44 @@ function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
 
 function checkSetting(key: NumericSetting, value: number): number {
   const bounds = topicBounds[key];
-  if (!isWithin(value, bounds)) refuseField(`topic.settings.${settingFields[key]}`, `is ${value}`, `it must be a whole number, ${describeBounds(bounds)}`);
+  if (!isWithin(value, bounds))
+    refuseField(
+      `topic.settings.${settingFields[key]}`,
+      `is ${value}`,
+      `it must be a whole number, ${describeBounds(bounds)}`,
+    );
   return value;
 }
 
 function flushMode(value: number): TopicSettings["flush"] {
   if (value === FlushMode.batch) return "batch";
   if (value === FlushMode.interval) return "interval";
-  return refuseField("topic.settings.flush_mode", `is ${value}, which this broker does not know`, "use 1 (batch) or 2 (interval)");
+  return refuseField(
+    "topic.settings.flush_mode",
+    `is ${value}, which this broker does not know`,
+    "use 1 (batch) or 2 (interval)",
+  );
 }
 
 const cleanup = (value: number): Cleanup =>
-  cleanupFrom(value) ?? refuseField("topic.settings.cleanup", `is ${value}, which this broker does not know`, "use 1 (delete), 2 (compact) or 3 (both)");
+  cleanupFrom(value) ??
+  refuseField(
+    "topic.settings.cleanup",
+    `is ${value}, which this broker does not know`,
+    "use 1 (delete), 2 (compact) or 3 (both)",
+  );
 
 const timestampType = (value: number): TimestampType =>
-  timestampTypeFrom(value) ?? refuseField("topic.settings.timestamp_type", `is ${value}, which this broker does not know`, "use 1 (create) or 2 (append)");
+  timestampTypeFrom(value) ??
+  refuseField(
+    "topic.settings.timestamp_type",
+    `is ${value}, which this broker does not know`,
+    "use 1 (create) or 2 (append)",
+  );
 
-const settingOfPath = new Map<string, NumericSetting>(numericSettings.map((key) => [`settings.${settingFields[key]}`, key]));
+const settingOfPath = new Map<string, NumericSetting>(
+  numericSettings.map((key) => [`settings.${settingFields[key]}`, key]),
+);
 const paths = [
   "partitions",
   "replicas",
@@ -91,7 +122,11 @@ export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; c
   return { name, change };
 }
 
-function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<TopicSettings>> }, path: string, topic: TopicMessage): void {
+function changeOne(
+  change: Mutable<TopicChange> & { settings: Partial<Mutable<TopicSettings>> },
+  path: string,
+  topic: TopicMessage,
+): void {
   switch (path) {
     case "partitions":
       change.partitions = integer(topic.partitions, "topic.partitions", 1, limits.partitionsPerTopic);
@@ -122,6 +157,11 @@ function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<To
       return;
   }
   const key = settingOfPath.get(path);
-  if (key === undefined) refuseField("update_mask.paths", `has ${JSON.stringify(path.slice(0, 100))}, which cannot be updated`, `use ${paths.join(", ")}`);
+  if (key === undefined)
+    refuseField(
+      "update_mask.paths",
+      `has ${JSON.stringify(path.slice(0, 100))}, which cannot be updated`,
+      `use ${paths.join(", ")}`,
+    );
   change.settings[key] = checkSetting(key, required(topic.settings?.[key], `topic.${path}`));
 }

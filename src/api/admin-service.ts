@@ -32,16 +32,27 @@ import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topi
 
 const PAGE_SIZE_DEFAULT = 100;
 
-export async function createTopic(edge: Edge, request: CreateTopicRequest, context: CallContext): Promise<Init<CreateTopicResponse>> {
+export async function createTopic(
+  edge: Edge,
+  request: CreateTopicRequest,
+  context: CallContext,
+): Promise<Init<CreateTopicResponse>> {
   return { topic: topicMessage(await routing.createTopic(edge, parseCreateTopic(request), context)) };
 }
 
 function described({ view }: Edge, topic: TopicInfo): Init<TopicMessage> {
   const owner = view.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
-  return { ...topicMessage(routing.describeTopic(view, topic)), ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }) };
+  return {
+    ...topicMessage(routing.describeTopic(view, topic)),
+    ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }),
+  };
 }
 
-export async function getTopic(edge: Edge, request: GetTopicRequest, context: CallContext): Promise<Init<GetTopicResponse>> {
+export async function getTopic(
+  edge: Edge,
+  request: GetTopicRequest,
+  context: CallContext,
+): Promise<Init<GetTopicResponse>> {
   const name = topicName(request.name, "name");
   // A partition can have records before this broker knows it.
   if (request.confirmed) await confirmTopic(edge, name, context);
@@ -49,16 +60,27 @@ export async function getTopic(edge: Edge, request: GetTopicRequest, context: Ca
   const topic = await routing.findTopic(edge, name, context);
   const message = described(edge, topic);
   if (!request.replicaStates) return { topic: message };
-  return { topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) } };
+  return {
+    topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) },
+  };
 }
 
-export async function listTopics(edge: Edge, request: ListTopicsRequest, context: CallContext): Promise<Init<ListTopicsResponse>> {
+export async function listTopics(
+  edge: Edge,
+  request: ListTopicsRequest,
+  context: CallContext,
+): Promise<Init<ListTopicsResponse>> {
   const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE_DEFAULT);
   const prefix = request.namePrefix;
-  if (prefix.length > limits.topicNameLength) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
+  if (prefix.length > limits.topicNameLength)
+    refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   routing.checkReady(edge.view);
-  const found = edge.view.topics().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name));
+  const found = edge.view
+    .topics()
+    .filter(
+      ({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name),
+    );
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, listedAtOnce(selected));
   return {
@@ -68,7 +90,11 @@ export async function listTopics(edge: Edge, request: ListTopicsRequest, context
   };
 }
 
-export async function updateTopic(edge: Edge, request: UpdateTopicRequest, context: CallContext): Promise<Init<UpdateTopicResponse>> {
+export async function updateTopic(
+  edge: Edge,
+  request: UpdateTopicRequest,
+  context: CallContext,
+): Promise<Init<UpdateTopicResponse>> {
   const { name, change } = parseUpdateTopic(request);
   return { topic: topicMessage(await routing.updateTopic(edge, name, change, context)) };
 }
@@ -86,11 +112,19 @@ export async function transferLeader(edge: Edge, request: TransferLeaderRequest,
   return {};
 }
 
-export async function trimRecords(edge: Edge, request: TrimRecordsRequest, context: CallContext): Promise<Init<TrimRecordsResponse>> {
+export async function trimRecords(
+  edge: Edge,
+  request: TrimRecordsRequest,
+  context: CallContext,
+): Promise<Init<TrimRecordsResponse>> {
   const at = { topic: topicName(request.topic, "topic"), partition: partitionNumber(request.partition, "partition") };
   return { logStartOffset: await routing.trim(edge, at, offsetField(request.beforeOffset, "before_offset"), context) };
 }
 
-export async function raiseFeatureLevel(edge: Edge, _request: Empty, context: CallContext): Promise<RaiseFeatureLevelResponse> {
+export async function raiseFeatureLevel(
+  edge: Edge,
+  _request: Empty,
+  context: CallContext,
+): Promise<RaiseFeatureLevelResponse> {
   return { featureLevel: await raiseClusterFeatureLevel(edge, context) };
 }

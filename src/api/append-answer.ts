@@ -28,8 +28,14 @@ export function answerByRecord(parts: readonly AnsweredPart[], count: number): I
   for (const [at, { partition, positions, outcome }] of parts.entries()) {
     positions.forEach((position, n) => {
       // `replicasOnDisk` is absent, because an explicit 0 would make the response larger.
-      if (outcome instanceof QuireError) records[position] = { partition, offset: -1, error: (n === 0 ? errors[at]?.first : errors[at]?.again) ?? null };
-      else records[position] = { partition, offset: outcome.baseOffset < 0 ? -1 : outcome.baseOffset + n, replicasOnDisk: outcome.replicasOnDisk };
+      if (outcome instanceof QuireError)
+        records[position] = { partition, offset: -1, error: (n === 0 ? errors[at]?.first : errors[at]?.again) ?? null };
+      else
+        records[position] = {
+          partition,
+          offset: outcome.baseOffset < 0 ? -1 : outcome.baseOffset + n,
+          replicasOnDisk: outcome.replicasOnDisk,
+        };
     });
     for (const { position: n, originalOffset } of outcome instanceof QuireError ? [] : (outcome.duplicates ?? [])) {
       const position = positions[n] as number;
@@ -39,21 +45,43 @@ export function answerByRecord(parts: readonly AnsweredPart[], count: number): I
   return { records };
 }
 
-/** Returns a response with one result for each partition. If there are several partitions, it also contains the partition of each of the `count` records. */
+/**
+ * Returns a response with one result for each partition. If there are several partitions, it also contains the
+ * partition of each of the `count` records.
+ */
 export function answerByPartition(parts: readonly AnsweredPart[], count: number): Init<AppendResponse> {
   const partitions: number[] = parts.length === 1 ? [] : new Array(count);
-  if (parts.length > 1) for (const { partition, positions } of parts) for (const position of positions) partitions[position] = partition;
-  const errors = errorsOf(parts, responseBytesMax - parts.length * PART_BYTES - partitions.length * PARTITION_BYTES, () => 1);
+  if (parts.length > 1)
+    for (const { partition, positions } of parts) for (const position of positions) partitions[position] = partition;
+  const errors = errorsOf(
+    parts,
+    responseBytesMax - parts.length * PART_BYTES - partitions.length * PARTITION_BYTES,
+    () => 1,
+  );
   const messages = parts.map(({ partition, positions, outcome }, at): Init<AppendedPartMessage> => {
     const recordCount = positions.length;
-    if (outcome instanceof QuireError) return { partition, baseOffset: -1, recordCount, error: errors[at]?.first ?? null };
-    return { partition, baseOffset: outcome.baseOffset, recordCount, replicasOnDisk: outcome.replicasOnDisk, duplicates: outcome.duplicates };
+    if (outcome instanceof QuireError)
+      return { partition, baseOffset: -1, recordCount, error: errors[at]?.first ?? null };
+    return {
+      partition,
+      baseOffset: outcome.baseOffset,
+      recordCount,
+      replicasOnDisk: outcome.replicasOnDisk,
+      duplicates: outcome.duplicates,
+    };
   });
   return { parts: messages, partitions };
 }
 
-const errorsOf = (parts: readonly AnsweredPart[], bytesMax: number, times: (part: AnsweredPart) => number): readonly FittedError[] =>
+const errorsOf = (
+  parts: readonly AnsweredPart[],
+  bytesMax: number,
+  times: (part: AnsweredPart) => number,
+): readonly FittedError[] =>
   fitErrors(
-    parts.map((part) => ({ error: part.outcome instanceof QuireError ? toStatus(part.outcome) : null, times: times(part) })),
+    parts.map((part) => ({
+      error: part.outcome instanceof QuireError ? toStatus(part.outcome) : null,
+      times: times(part),
+    })),
     bytesMax,
   );

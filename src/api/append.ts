@@ -32,13 +32,17 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   if (refusal !== undefined) throw refusal;
   const { topic, partition, records } = parsed;
   const parts =
-    partition === undefined ? await routing.partitionRecords(edge, topic, records, context) : [{ partition, positions: records.map((_, i) => i), records }];
+    partition === undefined
+      ? await routing.partitionRecords(edge, topic, records, context)
+      : [{ partition, positions: records.map((_, i) => i), records }];
   const appends = appendsOf(edge, parsed, parts);
   const { clock, metrics } = edge;
   const receivedMs = clock.monotonicMs();
   const answered = await Promise.all(
     parts.map(async ({ partition, positions }, i): Promise<AnsweredPart> => {
-      const outcome = await routing.append(edge, appends[i] as PartitionAppend, context).catch((thrown: unknown) => answerOf(thrown, edge));
+      const outcome = await routing
+        .append(edge, appends[i] as PartitionAppend, context)
+        .catch((thrown: unknown) => answerOf(thrown, edge));
       if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
       return { partition, positions, outcome };
     }),
@@ -46,15 +50,26 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   const refusals = answered.flatMap(({ outcome }) => (outcome instanceof QuireError ? outcome : []));
   const [first] = refusals;
   // If the appends to all partitions fail for the same reason, the call itself fails.
-  if (first !== undefined && refusals.length === parts.length && refusals.every(({ reason }) => reason === first.reason)) throw first;
+  if (
+    first !== undefined &&
+    refusals.length === parts.length &&
+    refusals.every(({ reason }) => reason === first.reason)
+  )
+    throw first;
   for (const each of refusals) metrics.refused(each);
   const answer = (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
   // The records of a transaction have one partition.
   const outcome = answered[0]?.outcome;
-  return parsed.isTransactional && !(outcome instanceof QuireError) ? { ...answer, participant: outcome?.participant } : answer;
+  return parsed.isTransactional && !(outcome instanceof QuireError)
+    ? { ...answer, participant: outcome?.participant }
+    : answer;
 }
 
-function appendsOf(edge: Edge, { topic, topicId, acks, producer, isTransactional }: ParsedAppend, parts: readonly PartitionRecords[]): PartitionAppend[] {
+function appendsOf(
+  edge: Edge,
+  { topic, topicId, acks, producer, isTransactional }: ParsedAppend,
+  parts: readonly PartitionRecords[],
+): PartitionAppend[] {
   const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
   return parts.map(({ partition, records }, at) => ({
     topic,
@@ -73,7 +88,11 @@ function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
   count(request.records, "records", 1, limits.batchRecords);
   if (request.records.length > limits.recordsAnsweredEach && !request.byPartition) {
     const limit = `the limit is ${limits.recordsAnsweredEach} if the response has a result for each record`;
-    refuseField("records", `has ${request.records.length} items`, `${limit}: set by_partition, or append fewer records at a time`);
+    refuseField(
+      "records",
+      `has ${request.records.length} items`,
+      `${limit}: set by_partition, or append fewer records at a time`,
+    );
   }
   if (request.records.some(({ job }) => job !== null)) count(request.records, "records", 1, queueLimits.jobsPerBatch);
   checkRecords(request.records, "records", nowMs);
@@ -88,10 +107,22 @@ function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
   };
 }
 
-/** Requires a partition if the producer is idempotent. The data plane checks the ranges of the producer's id, epoch and sequence. */
-function parseProducer({ producerId, producerEpoch, baseSequence, partition }: AppendRequest): ParsedAppend["producer"] {
+/**
+ * Requires a partition if the producer is idempotent. The data plane checks the ranges of the producer's id, epoch and
+ * sequence.
+ */
+function parseProducer({
+  producerId,
+  producerEpoch,
+  baseSequence,
+  partition,
+}: AppendRequest): ParsedAppend["producer"] {
   if (producerId !== 0 && partition === undefined) {
-    refuseField("partition", "is missing with a producer_id", "set it, because sequences count the records of one partition");
+    refuseField(
+      "partition",
+      "is missing with a producer_id",
+      "set it, because sequences count the records of one partition",
+    );
   }
   return { producerId, producerEpoch, baseSequence };
 }

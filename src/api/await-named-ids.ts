@@ -19,23 +19,34 @@ export const queuesOf = (progress: ProgressMessage | null): number[] =>
   progress === null ? [] : [...progress.jobs.map(({ queueId }) => queueId), ...progress.jobTokens.map(queueOfToken)];
 
 /**
- * Delays a request, or a message of a stream, until this broker knows its ids, because another broker may have issued them a moment ago. The step must precede
- * authorization, which finds the names of queue groups and producers by these ids.
+ * Delays a request, or a message of a stream, until this broker knows its ids, because another broker may have issued
+ * them a moment ago. The step must precede authorization, which finds the names of queue groups and producers by these
+ * ids.
  */
-export function awaitNamedIds(routing: Routing, methods: ReadonlyMap<string, { readonly ids?: (request: never, lookup: Lookup) => NamedIds }>): CallStep {
+export function awaitNamedIds(
+  routing: Routing,
+  methods: ReadonlyMap<string, { readonly ids?: (request: never, lookup: Lookup) => NamedIds }>,
+): CallStep {
   return (call) => {
     const idsOf = methods.get(call.method)?.ids;
     if (idsOf === undefined) return undefined;
-    const wait = (request: unknown): Promise<void> | undefined => awaitAll(routing, idsOf(request as never, routing), call.context);
+    const wait = (request: unknown): Promise<void> | undefined =>
+      awaitAll(routing, idsOf(request as never, routing), call.context);
     if (call.request !== undefined) return wait(call.request);
     call.beforeMessage = wait;
     return undefined;
   };
 }
 
-function awaitAll(routing: Routing, { queues = [], producers = [] }: NamedIds, context: CallContext): Promise<void> | undefined {
-  // Only the first broker checks a producer id, only for users, and it needs the metadata only for an id without an owner.
-  const checked = context.forwarded || context.caller.principal === undefined ? [] : producers.filter((id) => !hasOwner(id));
+function awaitAll(
+  routing: Routing,
+  { queues = [], producers = [] }: NamedIds,
+  context: CallContext,
+): Promise<void> | undefined {
+  // Only the first broker checks a producer id, only for users, and it needs the metadata only for an id without an
+  // owner.
+  const checked =
+    context.forwarded || context.caller.principal === undefined ? [] : producers.filter((id) => !hasOwner(id));
   return awaitIds(routing, { queueId: highest(queues), producerId: highest(checked) }, context);
 }
 

@@ -12,15 +12,32 @@ import type * as messages from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
-import { count, integer, offsetField, partitionNumber, queueGroupName, refuseField, required, topicName } from "./validate.js";
+import {
+  count,
+  integer,
+  offsetField,
+  partitionNumber,
+  queueGroupName,
+  refuseField,
+  required,
+  topicName,
+} from "./validate.js";
 
-export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
+export async function pauseCommits(
+  edge: Edge,
+  request: messages.PauseCommitsRequest,
+  context: CallContext,
+): Promise<Init<messages.PauseCommitsResponse>> {
   const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
   checkLevel(edge);
   return { token: await commits.pauseCommits(edge, pauseMs, context) };
 }
 
-export async function resumeCommits(edge: Edge, { token }: messages.ResumeCommitsRequest, context: CallContext): Promise<Init<messages.ResumeCommitsResponse>> {
+export async function resumeCommits(
+  edge: Edge,
+  { token }: messages.ResumeCommitsRequest,
+  context: CallContext,
+): Promise<Init<messages.ResumeCommitsResponse>> {
   checkLevel(edge);
   return { undisturbed: (await commits.resumeCommits(edge, context)) === token && token !== "" };
 }
@@ -34,11 +51,17 @@ export async function capturePartitions(
   const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
   checkLevel(edge);
   const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at, request)));
-  const partitions = captured.map((each) => ({ ...each, groups: each.groups.filter(({ group }) => maySee(context, "group", group)) }));
+  const partitions = captured.map((each) => ({
+    ...each,
+    groups: each.groups.filter(({ group }) => maySee(context, "group", group)),
+  }));
   return { partitions, timeMs: Math.ceil(edge.time.now().latestMs) };
 }
 
-export async function captureJobs(edge: Edge, request: messages.CaptureJobsRequest): Promise<Init<messages.CaptureJobsResponse>> {
+export async function captureJobs(
+  edge: Edge,
+  request: messages.CaptureJobsRequest,
+): Promise<Init<messages.CaptureJobsResponse>> {
   const [group, partition] = parseQueue(request);
   const from = offsetField(request.offset, "offset");
   checkLevel(edge);
@@ -63,17 +86,32 @@ export async function indexAttachedJobs(
   return await edge.dataPlane.backup.indexAttached(at, offsetField(request.offset, "offset"), context.signal);
 }
 
-export async function exportBatches(edge: Edge, request: messages.ExportBatchesRequest, context: CallContext): Promise<Init<messages.ExportBatchesResponse>> {
+export async function exportBatches(
+  edge: Edge,
+  request: messages.ExportBatchesRequest,
+  context: CallContext,
+): Promise<Init<messages.ExportBatchesResponse>> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const offset = offsetField(request.offset, "offset");
   const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
   checkLevel(edge);
-  return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried, withHidden: request.withHidden }, context.signal);
+  return await edge.dataPlane.backup.export(
+    at,
+    { offset, endOffset, carried: request.carried, withHidden: request.withHidden },
+    context.signal,
+  );
 }
 
-export async function exportJobDetails(edge: Edge, request: messages.ExportJobDetailsRequest): Promise<Init<messages.ExportJobDetailsResponse>> {
+export async function exportJobDetails(
+  edge: Edge,
+  request: messages.ExportJobDetailsRequest,
+): Promise<Init<messages.ExportJobDetailsResponse>> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
-  const read = { groups: parseGroups(request.groups), cursor: request.cursor, endOffset: offsetField(request.endOffset, "end_offset") };
+  const read = {
+    groups: parseGroups(request.groups),
+    cursor: request.cursor,
+    endOffset: offsetField(request.endOffset, "end_offset"),
+  };
   checkJobFeaturesEnabled(edge.view, "job details");
   return await edge.dataPlane.backup.exportDetails(at, read);
 }
@@ -83,7 +121,8 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
   const renames = new Map(request.renames.map(({ topic, copy }, i) => [topic, topicName(copy, `renames[${i}].copy`)]));
   const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
   checkJobFeaturesEnabled(edge.view, "job details");
-  if (write.page.groups.some(({ postponed }) => postponed !== undefined)) checkExactCopies(edge.view, "copies of postponed jobs");
+  if (write.page.groups.some(({ postponed }) => postponed !== undefined))
+    checkExactCopies(edge.view, "copies of postponed jobs");
   await edge.dataPlane.backup.importDetails(at, write);
   return {};
 }
@@ -93,13 +132,19 @@ function parseGroups(groups: readonly string[]): string[] {
   return groups.map((group, at) => queueGroupName(group, `groups[${at}]`));
 }
 
-export const parsePartition = ({ topic, topicId, partition }: messages.BackupPartitionMessage, field: string): CopyTarget => ({
+export const parsePartition = (
+  { topic, topicId, partition }: messages.BackupPartitionMessage,
+  field: string,
+): CopyTarget => ({
   topic: topicName(topic, `${field}.topic`),
   topicId,
   partition: partitionNumber(partition, `${field}.partition`),
 });
 
-const parseQueue = ({ queueId, partition }: Pick<messages.CaptureJobsRequest, "queueId" | "partition">): [group: number, partition: number] => [
+const parseQueue = ({
+  queueId,
+  partition,
+}: Pick<messages.CaptureJobsRequest, "queueId" | "partition">): [group: number, partition: number] => [
   integer(queueId, "queue_id", 1, Number.MAX_SAFE_INTEGER),
   partitionNumber(partition, "partition"),
 ];
@@ -114,7 +159,8 @@ function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
   const deadLetters = request.deadLetters.map((letter, at) => {
     const { offset } = letter;
     const field = `dead_letters[${at}]`;
-    if (!finished.some(([from, to]) => from <= offset && offset < to)) refuseField(`${field}.offset`, `is ${offset}`, "it must be in a range of finished");
+    if (!finished.some(([from, to]) => from <= offset && offset < to))
+      refuseField(`${field}.offset`, `is ${offset}`, "it must be in a range of finished");
     return parseDeadLetter(letter, field);
   });
   return { finished, deadLetters };
@@ -124,6 +170,8 @@ function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
 function checkLevel({ view: { featureLevel, ready, self } }: Edge): void {
   if (featureLevel >= OPERATIONS_LEVEL) return;
   if (!ready) throw metadataNotRead(self);
-  const message = `backups need feature level ${OPERATIONS_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  const message =
+    `backups need feature level ${OPERATIONS_LEVEL}, and the cluster has ${featureLevel}; ` +
+    "upgrade every broker, and run quire cluster upgrade";
   throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
 }

@@ -10,5 +10,10 @@ export interface BrokerCalls {
    *
    * @throws QuireError the refusal of the broker; `NoAnswerError` if no answer came
    */
-  call<Request, Response>(to: BrokerInfo, context: CallContext, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response>;
+  call<Request, Response>(
+    to: BrokerInfo,
+    context: CallContext,
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+  ): Promise<Response>;
 }

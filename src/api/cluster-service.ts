@@ -23,9 +23,14 @@ import { count, integerOr, refuseField, topicName } from "./validate.js";
 const TOPIC_NAMES_MAX = 10_000;
 
 /**
- * Returns a page of the selected topics. A client that does not ask for pages gets all of these topics, or INVALID_FIELD if they do not fit into one response.
+ * Returns a page of the selected topics. A client that does not ask for pages gets all of these topics, or
+ * INVALID_FIELD if they do not fit into one response.
  */
-export async function getMetadata(edge: Edge, request: GetMetadataRequest, context: CallContext): Promise<Init<GetMetadataResponse>> {
+export async function getMetadata(
+  edge: Edge,
+  request: GetMetadataRequest,
+  context: CallContext,
+): Promise<Init<GetMetadataResponse>> {
   const selection = request.topics.length === 0 ? allTopics : parseNames(request.topics);
   const after = decodePageToken(request.pageToken, "")?.after ?? "";
   const isPaged = request.pageSize !== 0 || after !== "";
@@ -33,18 +38,39 @@ export async function getMetadata(edge: Edge, request: GetMetadataRequest, conte
   checkReady(edge.view);
   // Clients of release 0.1.0 do not support pages. They get one response, which may be as large as a client accepts.
   const select = (): TopicPage =>
-    topicPage(visibleTopics(edge.view, context), selection, after, isPaged ? { topicsMax: pageSize } : { bytesMax: responseBytesMax });
+    topicPage(
+      visibleTopics(edge.view, context),
+      selection,
+      after,
+      isPaged ? { topicsMax: pageSize } : { bytesMax: responseBytesMax },
+    );
   let page = select();
-  // Asks the controller, because a client may name topics that were just created or enlarged. This broker's cluster view may not show them yet.
-  if (selection !== allTopics && (await edge.topicLookup.catchUp([...page.topics.map(({ name }) => name), ...page.missing], context))) page = select();
+  // Asks the controller, because a client may name topics that were just created or enlarged. This broker's cluster
+  // view may not show them yet.
+  if (
+    selection !== allTopics &&
+    (await edge.topicLookup.catchUp([...page.topics.map(({ name }) => name), ...page.missing], context))
+  )
+    page = select();
   if (page.next !== undefined && !isPaged) {
     const total = selection?.length ?? visibleTopics(edge.view, context).topics().length;
-    refuseField("topics", `selects ${total} topics, which do not fit into one response`, "request fewer topics, set page_size, or upgrade the Quire client");
+    refuseField(
+      "topics",
+      `selects ${total} topics, which do not fit into one response`,
+      "request fewer topics, set page_size, or upgrade the Quire client",
+    );
   }
-  return { metadata: metadata(edge.view, page, edge.limits), nextPageToken: page.next === undefined ? "" : encodePageToken({ after: page.next, prefix: "" }) };
+  return {
+    metadata: metadata(edge.view, page, edge.limits),
+    nextPageToken: page.next === undefined ? "" : encodePageToken({ after: page.next, prefix: "" }),
+  };
 }
 
-export async function getClusterDescription(edge: Edge, _request: Empty, context: CallContext): Promise<Init<DescribeClusterResponse>> {
+export async function getClusterDescription(
+  edge: Edge,
+  _request: Empty,
+  context: CallContext,
+): Promise<Init<DescribeClusterResponse>> {
   checkReady(edge.view);
   const description = describeCluster(edge.view, await edge.completeness.ofCluster());
   const incomplete = description.incomplete?.filter(({ topic }) => !topic || maySee(context, "topic", topic));

@@ -7,13 +7,31 @@ import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied
 import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.js";
 import * as routing from "../server/routing/copies.js";
-import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/generated/messages.js";
+import type {
+  ReadCopyRequest,
+  ReadCopyResponse,
+  WriteCopyRequest,
+  WriteCopyResponse,
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
-import { count, integer, integerOr, offsetField, partitionNumber, queueGroupName, refuseField, topicName } from "./validate.js";
+import {
+  count,
+  integer,
+  integerOr,
+  offsetField,
+  partitionNumber,
+  queueGroupName,
+  refuseField,
+  topicName,
+} from "./validate.js";
 
-export async function readCopy(edge: Edge, request: ReadCopyRequest, context: CallContext): Promise<Init<ReadCopyResponse>> {
+export async function readCopy(
+  edge: Edge,
+  request: ReadCopyRequest,
+  context: CallContext,
+): Promise<Init<ReadCopyResponse>> {
   const read = {
     ...parseTarget(request),
     offset: offsetField(request.offset, "offset"),
@@ -27,7 +45,11 @@ export async function readCopy(edge: Edge, request: ReadCopyRequest, context: Ca
   return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };
 }
 
-export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: CallContext): Promise<Init<WriteCopyResponse>> {
+export async function writeCopy(
+  edge: Edge,
+  request: WriteCopyRequest,
+  context: CallContext,
+): Promise<Init<WriteCopyResponse>> {
   const { origins, queuePositions, milestone } = request;
   count(origins, "origins", 0, copyLimits.origins);
   for (const [i, origin] of origins.entries()) checkId(origin, `origins[${i}]`, 1);
@@ -35,22 +57,33 @@ export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: 
   for (const [i, { group, offset, finished }] of queuePositions.entries()) {
     queueGroupName(group, `queue_positions[${i}].group`);
     offsetField(offset, `queue_positions[${i}].offset`);
-    if (finished.length % 2 !== 0) refuseField(`queue_positions[${i}].finished`, `has ${finished.length} offsets`, "give two for each range");
-    for (const [at, bound] of finished.entries()) integer(bound, `queue_positions[${i}].finished`, finished[at - 1] ?? offset, copyLimits.offset);
+    if (finished.length % 2 !== 0)
+      refuseField(`queue_positions[${i}].finished`, `has ${finished.length} offsets`, "give two for each range");
+    for (const [at, bound] of finished.entries())
+      integer(bound, `queue_positions[${i}].finished`, finished[at - 1] ?? offset, copyLimits.offset);
   }
   const bounds = queuePositions.flatMap(({ finished }) => finished);
   count(bounds, "queue_positions.finished", 0, 2 * backupLimits.rangesAtOnce);
   checkId(milestone, "milestone", 0);
   const letters = queuePositions.flatMap(({ held, retried, freed }) => [...held, ...retried, ...freed]);
   count(letters, "queue_positions.held, retried and freed", 0, backupLimits.deadLettersAtOnce);
-  if (bounds.length + letters.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true)) checkWholeCopies(edge);
+  if (bounds.length + letters.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true))
+    checkWholeCopies(edge);
   const expireBefore = offsetField(request.expireBefore, "expire_before");
-  const write = { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions: queuePositions.map(parseLetters), expireBefore, milestone };
+  const write = {
+    ...parseTarget(request),
+    ...parseOffsets(request),
+    origins,
+    queuePositions: queuePositions.map(parseLetters),
+    expireBefore,
+    milestone,
+  };
   return await routing.writeCopy(edge, write, context);
 }
 
 function parseLetters(position: Required<QueuePosition>, i: number): QueuePosition {
-  for (const name of ["retried", "freed"] as const) for (const offset of position[name]) offsetField(offset, `queue_positions[${i}].${name}`);
+  for (const name of ["retried", "freed"] as const)
+    for (const offset of position[name]) offsetField(offset, `queue_positions[${i}].${name}`);
   const held = position.held.map((letter, at) => {
     const field = `queue_positions[${i}].held[${at}]`;
     if (letter.heldKey === 0) refuseField(`${field}.held_key`, "is 0", "send only dead letters that hold a key");
@@ -60,11 +93,17 @@ function parseLetters(position: Required<QueuePosition>, i: number): QueuePositi
   return { ...position, held };
 }
 
-/** The check comes before the request is forwarded, because an older leader would ignore the fields. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+/**
+ * The check comes before the request is forwarded, because an older leader would ignore the fields.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+ */
 function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
   if (featureLevel >= WHOLE_COPIES_LEVEL) return;
   if (!ready) throw metadataNotRead(self);
-  const message = `finished ranges, dead letters, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  const message =
+    `finished ranges, dead letters, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, ` +
+    `and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
   throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: WHOLE_COPIES_LEVEL } });
 }
 
@@ -75,11 +114,17 @@ function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {
 
 function checkId({ length }: string, field: string, lengthMin: number): void {
   if (length < lengthMin || length > copyLimits.originLength)
-    refuseField(field, `has ${length} characters`, `use the id of a topic, of 1 to ${copyLimits.originLength} characters`);
+    refuseField(
+      field,
+      `has ${length} characters`,
+      `use the id of a topic, of 1 to ${copyLimits.originLength} characters`,
+    );
 }
 
 /** Checks that the offsets of a request rise. */
-function parseOffsets(request: WriteCopyRequest): Pick<CopyWrite, "expectedEndOffset" | "batches" | "endOffset" | "logStartOffset"> {
+function parseOffsets(
+  request: WriteCopyRequest,
+): Pick<CopyWrite, "expectedEndOffset" | "batches" | "endOffset" | "logStartOffset"> {
   const { expectedEndOffset, batches, logStartOffset } = request;
   if (expectedEndOffset === undefined) {
     if (batches.length > 0 || request.endOffset !== 0 || logStartOffset !== 0)

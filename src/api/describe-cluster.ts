@@ -22,7 +22,10 @@ import { partitionMetadata } from "./metadata-messages.js";
 /** The maximum number of incomplete replicas that a description lists. The others are only counted. */
 const NAMED_MAX = 100;
 
-export function describeCluster(view: ClusterView, { incomplete, remainingMs }: Completeness): Init<DescribeClusterResponse> {
+export function describeCluster(
+  view: ClusterView,
+  { incomplete, remainingMs }: Completeness,
+): Init<DescribeClusterResponse> {
   const partitions = allTopics(view).flatMap(({ assignments }) => assignments);
   const replicas = new Map<NodeId, number>();
   const leaders = new Map<NodeId, number>();
@@ -40,7 +43,16 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, listeners = {}, rack, incarnation, state, ...broker }): Init<BrokerDescriptionMessage> => ({
+      ({
+        nodeId,
+        address,
+        peerAddress,
+        listeners = {},
+        rack,
+        incarnation,
+        state,
+        ...broker
+      }): Init<BrokerDescriptionMessage> => ({
         nodeId,
         address,
         peerAddress,
@@ -62,9 +74,12 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     topics: view.topics().length,
     partitions: view.topics().reduce((sum, topic) => sum + topic.assignments.length, 0),
     leaderlessPartitions: leaderless,
-    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0. During a rolling upgrade, the condition of
-    // a complete replica is unknown if its own broker or the leader of its partition runs release 0.1.0.
-    underReplicatedPartitions: new Set(incomplete.filter(({ condition }) => condition !== "unknown").map(({ replicaSetId }) => replicaSetId)).size,
+    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0.
+    // During a rolling upgrade, the condition of a complete replica is unknown if its own broker or the leader of its
+    // partition runs release 0.1.0.
+    underReplicatedPartitions: new Set(
+      incomplete.filter(({ condition }) => condition !== "unknown").map(({ replicaSetId }) => replicaSetId),
+    ).size,
     incompleteReplicas: incomplete.length,
     incomplete: incomplete.slice(0, NAMED_MAX).map((replica) => named(view, replica)),
     featureLevel: view.featureLevel,
@@ -72,7 +87,10 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
   };
 }
 
-/** Summarizes the incomplete replicas of one broker. Leaves out the numbers of missing records and bytes if they are unknown for any of these replicas. */
+/**
+ * Summarizes the incomplete replicas of one broker. Leaves out the numbers of missing records and bytes if they are
+ * unknown for any of these replicas.
+ */
 function missingOf(
   incomplete: readonly IncompleteReplica[],
 ): Pick<BrokerDescriptionMessage, "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"> {
@@ -80,7 +98,11 @@ function missingOf(
   const sum = (part: keyof Amount): number => amounts.reduce((total, amount) => total + amount[part], 0);
   const isKnown = amounts.length === incomplete.length;
   const conditions = [...new Set(incomplete.map(({ condition }) => conditionNumber(condition)))];
-  return { incompleteReplicas: incomplete.length, conditions, ...(isKnown && { missingRecords: sum("records"), missingBytes: sum("bytes") }) };
+  return {
+    incompleteReplicas: incomplete.length,
+    conditions,
+    ...(isKnown && { missingRecords: sum("records"), missingBytes: sum("bytes") }),
+  };
 }
 
 function named(view: ClusterView, replica: IncompleteReplica): IncompleteReplicaMessage {
@@ -89,18 +111,28 @@ function named(view: ClusterView, replica: IncompleteReplica): IncompleteReplica
 }
 
 /** Returns the partitions of a topic, with the condition of each replica. */
-export function partitionStates(view: ClusterView, { assignments }: TopicInfo, { incomplete }: Completeness): Init<PartitionMessage>[] {
+export function partitionStates(
+  view: ClusterView,
+  { assignments }: TopicInfo,
+  { incomplete }: Completeness,
+): Init<PartitionMessage>[] {
   const found = new Map(incomplete.map((replica) => [`${replica.replicaSetId}@${replica.nodeId}`, replica]));
   return assignments.map((partition) => ({
     ...partitionMetadata(view, partition),
     targetNodeIds: partition.move?.target ?? [],
     replicaStates: partition.replicas.map(({ nodeId }) =>
-      replicaState(found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined }),
+      replicaState(
+        found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined },
+      ),
     ),
   }));
 }
 
-const replicaState = ({ nodeId, condition, missing }: Omit<IncompleteReplica, "replicaSetId">): ReplicaStateMessage => ({
+const replicaState = ({
+  nodeId,
+  condition,
+  missing,
+}: Omit<IncompleteReplica, "replicaSetId">): ReplicaStateMessage => ({
   nodeId,
   condition: conditionNumber(condition),
   ...(missing !== undefined && { missingRecords: missing.records, missingBytes: missing.bytes }),

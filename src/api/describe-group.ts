@@ -2,11 +2,22 @@ import type { CallContext } from "../base/call-context.js";
 import { MIB } from "../base/limits.js";
 import * as routing from "../server/routing/describe-group.js";
 import { checkReady } from "../server/routing/topics.js";
-import type { DescribeGroupRequest, DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage } from "../wire/generated/messages.js";
+import type {
+  DescribeGroupRequest,
+  DescribeGroupResponse,
+  GroupMemberMessage,
+  GroupPartitionMessage,
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { statusBytes } from "../wire/status.js";
 import type { Edge } from "./edge.js";
-import { groupPartitionMessage, groupPlaceFrom, groupPlaceToken, namedGroup, summaryMessage } from "./group-messages.js";
+import {
+  groupPartitionMessage,
+  groupPlaceFrom,
+  groupPlaceToken,
+  namedGroup,
+  summaryMessage,
+} from "./group-messages.js";
 import { kafkaGroupsOf } from "./kafka-group-admin.js";
 import { fitting } from "./response-size.js";
 
@@ -17,7 +28,11 @@ const MEMBER_BYTES = 80;
 const PARTITION_BYTES = 100;
 
 /** Returns as much of a consumer group's description as fits into one response. */
-export async function describeGroup(edge: Edge, request: DescribeGroupRequest, context: CallContext): Promise<Init<DescribeGroupResponse>> {
+export async function describeGroup(
+  edge: Edge,
+  request: DescribeGroupRequest,
+  context: CallContext,
+): Promise<Init<DescribeGroupResponse>> {
   const name = namedGroup(request);
   checkReady(edge.view);
   const after = groupPlaceFrom(request.pageToken);
@@ -43,7 +58,13 @@ const bytesOfMember = ({ memberId, instanceId, clientId, address, topics, patter
     MEMBER_BYTES + Buffer.byteLength(memberId + instanceId) + 3 * clientId.length + address.length + pattern.length,
   );
 
-const bytesOfPartition = ({ topic = "", memberId = "", nextMemberId = "", kafkaMetadata = "", progress }: Init<GroupPartitionMessage>): number =>
+const bytesOfPartition = ({
+  topic = "",
+  memberId = "",
+  nextMemberId = "",
+  kafkaMetadata = "",
+  progress,
+}: Init<GroupPartitionMessage>): number =>
   PARTITION_BYTES +
   (topic.length + Buffer.byteLength(memberId + kafkaMetadata) + nextMemberId.length) +
   (progress?.leader?.address?.length ?? 0) +

@@ -37,17 +37,25 @@ export interface Edge extends Routing {
   readonly limits: EdgeLimits;
 }
 
-const topicIdOf = (view: ClusterView, at: TopicPartition | undefined): string => (at && view.topic(at.topic)?.topicId) ?? "";
+const topicIdOf = (view: ClusterView, at: TopicPartition | undefined): string =>
+  (at && view.topic(at.topic)?.topicId) ?? "";
 
 /** Converts the leader of the partition `at` to a message that also contains the leader's address for clients. */
-export const leaderMessage = (view: ClusterView, { nodeId, term }: PartitionLeader, at: TopicPartition | undefined): PartitionLeaderMessage => ({
+export const leaderMessage = (
+  view: ClusterView,
+  { nodeId, term }: PartitionLeader,
+  at: TopicPartition | undefined,
+): PartitionLeaderMessage => ({
   nodeId,
   address: view.broker(nodeId)?.address ?? "",
   term,
   topicId: topicIdOf(view, at),
 });
 
-/** Returns the leader of a partition in this broker's cluster view. While the leader is unknown, the node id and the term are 0. */
+/**
+ * Returns the leader of a partition in this broker's cluster view. While the leader is unknown, the node id and the
+ * term are 0.
+ */
 export function leaderOf(view: ClusterView, at: TopicPartition): PartitionLeaderMessage {
   const partition = view.partition(at);
   const leader = partition === undefined ? undefined : view.leader(partition.replicaSetId);
@@ -61,11 +69,18 @@ export const selfAsLeader = (view: ClusterView, term: number, at: TopicPartition
   topicId: topicIdOf(view, at),
 });
 
-/** Returns the leader that a NOT_LEADER error names in its details, or else the leader in this broker's cluster view. */
+/**
+ * Returns the leader that a NOT_LEADER error names in its details, or else the leader in this broker's cluster view.
+ */
 export function leaderAfter(error: QuireError, view: ClusterView, at: TopicPartition): PartitionLeaderMessage {
   const { leaderNodeId, leaderAddress, term } = error.details;
   if (error.reason !== "NOT_LEADER" || leaderNodeId === undefined) return leaderOf(view, at);
-  return { nodeId: Number(leaderNodeId), address: String(leaderAddress ?? ""), term: Number(term ?? 0), topicId: topicIdOf(view, at) };
+  return {
+    nodeId: Number(leaderNodeId),
+    address: String(leaderAddress ?? ""),
+    term: Number(term ?? 0),
+    topicId: topicIdOf(view, at),
+  };
 }
 
 /** Converts the error of a refused part of a request to the one that the client receives, and counts the refusal. */
@@ -76,7 +91,11 @@ export function partRefused(thrown: unknown, edge: Pick<Edge, "clock" | "logger"
 }
 
 /** Returns the error for a refused part of a request, and the leader of the partition `at`. */
-export function refused(edge: Edge, outcome: QuireError, at: TopicPartition | undefined): { leader: PartitionLeaderMessage | null; error: StatusMessage } {
+export function refused(
+  edge: Edge,
+  outcome: QuireError,
+  at: TopicPartition | undefined,
+): { leader: PartitionLeaderMessage | null; error: StatusMessage } {
   const error = partRefused(outcome, edge);
   return { leader: at === undefined ? null : leaderAfter(error, edge.view, at), error: toStatus(error) };
 }

@@ -10,13 +10,25 @@ import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/
 import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.js";
 import { type Edge, leaderMessage } from "./edge.js";
 import { listedOffsetMessage } from "./offset-messages.js";
-import { count, filterField, integer, integerOr, offsetField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
+import {
+  count,
+  filterField,
+  integer,
+  integerOr,
+  offsetField,
+  partitionNumber,
+  positionField,
+  refuseField,
+  topicName,
+} from "./validate.js";
 
 /** The maximum value of `max_bytes`. It leaves room for the other fields of the response. */
 const FETCH_BYTES_MAX = Math.floor(2.9 * MIB);
 const FETCH_BYTES_DEFAULT = MIB;
 const FETCH_WAIT_MS_MAX = 60_000;
-/** The time until the deadline of a fetch if the client has set none: the longest wait, plus the time for the answer. */
+/**
+ * The time until the deadline of a fetch if the client has set none: the longest wait, plus the time for the answer.
+ */
 export const FETCH_DEADLINE_MS = FETCH_WAIT_MS_MAX + 5_000;
 
 export async function fetch(edge: Edge, request: FetchRequest, context: CallContext): Promise<Init<FetchResponse>> {
@@ -24,7 +36,13 @@ export async function fetch(edge: Edge, request: FetchRequest, context: CallCont
   context.subscriptions?.touch(topicSubscription(parsed.topic));
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
   const sent = context.forwarded ? batches : batchesForClient(batches);
-  const response = { batches: sent, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
+  const response = {
+    batches: sent,
+    highWatermark: readableOffset,
+    logStartOffset,
+    nextOffset,
+    leader: leaderMessage(edge.view, leader, request),
+  };
   return parsed.filter === undefined ? response : { ...response, isFiltered: true };
 }
 
@@ -32,7 +50,8 @@ export async function fetch(edge: Edge, request: FetchRequest, context: CallCont
 function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequest {
   const bytesMax = integerOr(request.maxBytes, "max_bytes", 1, FETCH_BYTES_MAX, FETCH_BYTES_DEFAULT);
   const bytesMin = integerOr(request.minBytes, "min_bytes", 1, FETCH_BYTES_MAX, 1);
-  if (bytesMin > bytesMax) refuseField("min_bytes", `is ${bytesMin}, above max_bytes ${bytesMax}`, "set it to max_bytes or less");
+  if (bytesMin > bytesMax)
+    refuseField("min_bytes", `is ${bytesMin}, above max_bytes ${bytesMax}`, "set it to max_bytes or less");
   return {
     topic: topicName(request.topic, "topic"),
     partition: partitionNumber(request.partition, "partition"),
@@ -46,7 +65,11 @@ function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequ
   };
 }
 
-export async function listOffsets(edge: Edge, request: ListOffsetsRequest, context: CallContext): Promise<Init<ListOffsetsResponse>> {
+export async function listOffsets(
+  edge: Edge,
+  request: ListOffsetsRequest,
+  context: CallContext,
+): Promise<Init<ListOffsetsResponse>> {
   count(request.queries, "queries", 1, limits.offsetsPerRequest);
   const queries = request.queries.map(
     ({ topic, partition, position, uncommitted }, i): OffsetQuery => ({

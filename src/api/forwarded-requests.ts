@@ -6,16 +6,21 @@ import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
 import { forwardedCaller, isForwarded, isTunnelled } from "../wire/forwarding.js";
 
 /**
- * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a `Tunnel` does not
- * count as forwarded, because the first broker has not checked its messages.
+ * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a
+ * `Tunnel` does not count as forwarded, because the first broker has not checked its messages.
  */
 export const acceptForwarded: CallStep = (call) => {
-  call.context = { ...call.context, forwarded: !isTunnelled(call.headers), caller: forwardedCaller(call.headers) ?? call.context.caller };
+  call.context = {
+    ...call.context,
+    forwarded: !isTunnelled(call.headers),
+    caller: forwardedCaller(call.headers) ?? call.context.caller,
+  };
 };
 
 /**
- * Marks the calls that another broker has forwarded to the public server. Only brokers of release 0.1.0 forward requests to this server, with a header that
- * every client can send. The header is therefore ignored from feature level 2 on, when no such broker is left in the cluster.
+ * Marks the calls that another broker has forwarded to the public server. Only brokers of release 0.1.0 forward
+ * requests to this server, with a header that every client can send. The header is therefore ignored from feature level
+ * 2 on, when no such broker is left in the cluster.
  */
 export const acceptForwardedFromOldBrokers =
   (view: Pick<ClusterView, "featureLevel">): CallStep =>
@@ -25,8 +30,8 @@ export const acceptForwardedFromOldBrokers =
   };
 
 /**
- * Waits for the forwarded requests in progress before this broker stops. The server for brokers cannot wait for them, because it stops after the components
- * that answer them.
+ * Waits for the forwarded requests in progress before this broker stops. The server for brokers cannot wait for them,
+ * because it stops after the components that answer them.
  */
 export class ForwardedRequestDrain {
   #calls = 0;

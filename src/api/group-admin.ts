@@ -13,7 +13,13 @@ import { topicsOf, visibleSummary } from "../server/routing/describe-group.js";
 import { summarizeGroups } from "../server/routing/list-groups.js";
 import { type ResetResult, resetOffsets as resetEach } from "../server/routing/reset-offsets.js";
 import { checkReady } from "../server/routing/topics.js";
-import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOffsetsRequest, ResetOffsetsResponse } from "../wire/generated/messages.js";
+import type {
+  DeleteGroupRequest,
+  ListGroupsRequest,
+  ListGroupsResponse,
+  ResetOffsetsRequest,
+  ResetOffsetsResponse,
+} from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";
@@ -21,7 +27,16 @@ import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-m
 import { kafkaGroupsOf } from "./kafka-group-admin.js";
 import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
 import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
-import { count, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
+import {
+  count,
+  integerOr,
+  offsetField,
+  partitionNumber,
+  positionField,
+  refuseField,
+  required,
+  topicName,
+} from "./validate.js";
 
 const TOPICS_MAX = 1_000;
 const PAGE_BYTES_MAX = 2 * MIB;
@@ -30,18 +45,30 @@ const RESETS_MAX = 10_000;
 /** The maximum size of the answer for one partition, without the topic name and the error. */
 const RESET_BYTES = 30;
 
-export async function listGroups(edge: Edge, request: ListGroupsRequest, context: CallContext): Promise<Init<ListGroupsResponse>> {
+export async function listGroups(
+  edge: Edge,
+  request: ListGroupsRequest,
+  context: CallContext,
+): Promise<Init<ListGroupsResponse>> {
   const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, limits.pageSize);
   const prefix = request.namePrefix;
   const lengthMax = request.kafka ? kafkaGroupLimits.idBytes : limits.topicNameLength;
-  if (prefix.length > lengthMax) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${lengthMax}`);
+  if (prefix.length > lengthMax)
+    refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${lengthMax}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   checkReady(edge.view);
   if (request.kafka) {
     const { groups, hasMore } = await kafkaGroupsOf(edge).list({ prefix, after, countMax: pageSize }, context);
-    return { groups: groups.map(summaryMessage), nextPageToken: hasMore ? encodePageToken({ after: groups.at(-1)?.name ?? "", prefix }) : "" };
+    return {
+      groups: groups.map(summaryMessage),
+      nextPageToken: hasMore ? encodePageToken({ after: groups.at(-1)?.name ?? "", prefix }) : "",
+    };
   }
-  const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name));
+  const found = edge.groups
+    .groups()
+    .filter(
+      ({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name),
+    );
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, fitting(selected, PAGE_BYTES_MAX, bytesOfSummary));
   const summaries = await summarizeGroups(edge, page, { prefix, after, countMax: pageSize }, context);
@@ -52,15 +79,24 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
 }
 
 const bytesOfSummary = (group: GroupInfo): number =>
-  listedTopics(topicsOf(group)).reduce((sum, topic) => sum + bytesOfName(topic), group.name.length + filterBytes(group.filter) + 30);
+  listedTopics(topicsOf(group)).reduce(
+    (sum, topic) => sum + bytesOfName(topic),
+    group.name.length + filterBytes(group.filter) + 30,
+  );
 
 export async function deleteGroup(edge: Edge, request: DeleteGroupRequest, context: CallContext): Promise<Empty> {
   const group = namedGroup(request);
-  await (request.kafkaGroup === undefined ? routing.deleteGroup(edge, group, context) : kafkaGroupsOf(edge).delete(group, context));
+  await (request.kafkaGroup === undefined
+    ? routing.deleteGroup(edge, group, context)
+    : kafkaGroupsOf(edge).delete(group, context));
   return {};
 }
 
-export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, context: CallContext): Promise<Init<ResetOffsetsResponse>> {
+export async function resetOffsets(
+  edge: Edge,
+  request: ResetOffsetsRequest,
+  context: CallContext,
+): Promise<Init<ResetOffsetsResponse>> {
   const group = namedGroup(request);
   count(request.topics, "topics", 1, TOPICS_MAX);
   const positionOf = parsePositions(request);
@@ -72,7 +108,9 @@ export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, con
   await edge.topicLookup.catchUp(topics, context);
   const partitions = await edge.topicLookup.withNewest(topics, context, () => partitionsOf(edge.view, request));
   const reset = { group, partitions, positionOf, metadata, validateOnly: request.validateOnly };
-  const results = await (request.kafkaGroup === undefined ? resetEach(edge, reset, context) : kafkaGroupsOf(edge).resetOffsets(reset, context));
+  const results = await (request.kafkaGroup === undefined
+    ? resetEach(edge, reset, context)
+    : kafkaGroupsOf(edge).resetOffsets(reset, context));
   return { answers: answersOf(edge, results) };
 }
 
@@ -86,25 +124,38 @@ function parseMetadata({ topics, kafkaGroup }: ResetOffsetsRequest): Map<string,
     if (kafkaGroup === undefined) refuseField(field, "is set for a Quire group", "leave it out, or set kafka_group");
     count(kafkaMetadata, field, partitions.length, partitions.length);
     for (const [k, text] of kafkaMetadata.entries()) {
-      if (text.length > lengthMax) refuseField(`${field}[${k}]`, `has ${text.length} characters`, `the limit is ${lengthMax}`);
+      if (text.length > lengthMax)
+        refuseField(`${field}[${k}]`, `has ${text.length} characters`, `the limit is ${lengthMax}`);
       texts.set(`${topic}/${partitions[k]}`, text);
       total += text.length;
     }
   }
   const totalMax = offsetMetadataAtOnce * lengthMax;
-  if (total > totalMax) refuseField("topics", `have ${total} characters of kafka_metadata`, `the limit is ${totalMax}: send several requests`);
+  if (total > totalMax)
+    refuseField(
+      "topics",
+      `have ${total} characters of kafka_metadata`,
+      `the limit is ${totalMax}: send several requests`,
+    );
   return texts;
 }
 
-/** Returns the function that finds the new position of a partition: its own offset, or else the position of the request. */
+/**
+ * Returns the function that finds the new position of a partition: its own offset, or else the position of the request.
+ */
 function parsePositions({ topics, position }: ResetOffsetsRequest): (at: TopicPartition) => Position {
   const own = new Map<string, Position>();
   for (const [i, { topic, partitions, offsets }] of topics.entries()) {
     if (offsets.length > 0) count(offsets, `topics[${i}].offsets`, partitions.length, partitions.length);
     for (const [k, offset] of offsets.entries())
-      own.set(`${topic}/${partitions[k]}`, { kind: "offset", offset: offsetField(offset, `topics[${i}].offsets[${k}]`) });
+      own.set(`${topic}/${partitions[k]}`, {
+        kind: "offset",
+        offset: offsetField(offset, `topics[${i}].offsets[${k}]`),
+      });
   }
-  const common = topics.every(({ offsets }) => offsets.length > 0) ? undefined : positionField(required(position, "position"), "position");
+  const common = topics.every(({ offsets }) => offsets.length > 0)
+    ? undefined
+    : positionField(required(position, "position"), "position");
   return ({ topic, partition }) => required(own.get(`${topic}/${partition}`) ?? common, "position");
 }
 
@@ -123,12 +174,17 @@ function partitionsOf(view: ClusterView, { topics }: ResetOffsetsRequest): Topic
     seen.add(topic);
     const numbers = named.length === 0 ? info.assignments.map(({ partition }) => partition) : named;
     for (const [k, partition] of [...new Set(numbers)].sort((a, b) => a - b).entries()) {
-      if (partitionNumber(partition, `topics[${i}].partitions[${k}]`) >= info.partitions) throw partitionNotFound(topic, partition, info.partitions);
+      if (partitionNumber(partition, `topics[${i}].partitions[${k}]`) >= info.partitions)
+        throw partitionNotFound(topic, partition, info.partitions);
       partitions.push({ topic, partition });
     }
   });
   if (partitions.length > RESETS_MAX)
-    refuseField("topics", `have ${partitions.length} partitions`, `the limit is ${RESETS_MAX}: move them in several requests`);
+    refuseField(
+      "topics",
+      `have ${partitions.length} partitions`,
+      `the limit is ${RESETS_MAX}: move them in several requests`,
+    );
   return partitions.sort((a, b) => (a.topic < b.topic ? -1 : a.topic > b.topic ? 1 : a.partition - b.partition));
 }
 
@@ -139,5 +195,11 @@ function answersOf(edge: Edge, results: readonly ResetResult[]): Init<ResetOffse
     results.map(({ error }) => ({ error: error === undefined ? null : toStatus(partRefused(error, edge)), times: 1 })),
     responseBytesMax - bytes,
   );
-  return results.map(({ topic, partition, offsetBefore, offset = 0 }, i) => ({ topic, partition, offsetBefore, offset, error: errors[i]?.first ?? null }));
+  return results.map(({ topic, partition, offsetBefore, offset = 0 }, i) => ({
+    topic,
+    partition,
+    offsetBefore,
+    offset,
+    error: errors[i]?.first ?? null,
+  }));
 }

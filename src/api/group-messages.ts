@@ -5,7 +5,13 @@ import { nodeId } from "../base/ids.js";
 import { kafkaGroupLimits, MIB } from "../base/limits.js";
 import type { AssignmentStrategy } from "../core/cluster/group-info.js";
 import { firstPlace, lastPlace } from "../server/routing/describe-group.js";
-import type { DescribedPartition, GroupDescription, GroupPlace, GroupState, GroupSummary } from "../server/routing/group-description.js";
+import type {
+  DescribedPartition,
+  GroupDescription,
+  GroupPlace,
+  GroupState,
+  GroupSummary,
+} from "../server/routing/group-description.js";
 import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.js";
 import { AssignmentStrategyCode, GroupStateCode } from "../wire/messages/group-messages.js";
 import type { Init } from "../wire/messages/messages.js";
@@ -31,9 +37,19 @@ const TOPICS_BYTES_MAX = MIB / 2;
 export const bytesOfName = (name: string): number => name.length + 3;
 
 /** Returns the first topics, as many as fit into one summary. */
-export const listedTopics = (topics: readonly string[]): readonly string[] => topics.slice(0, fitting(topics, TOPICS_BYTES_MAX, bytesOfName));
+export const listedTopics = (topics: readonly string[]): readonly string[] =>
+  topics.slice(0, fitting(topics, TOPICS_BYTES_MAX, bytesOfName));
 
-export const summaryMessage = ({ name, state, members, topics, coordinator, strategy, filter, kafka }: GroupSummary): GroupSummaryMessage => ({
+export const summaryMessage = ({
+  name,
+  state,
+  members,
+  topics,
+  coordinator,
+  strategy,
+  filter,
+  kafka,
+}: GroupSummary): GroupSummaryMessage => ({
   name,
   state: state === undefined ? GroupStateCode.unspecified : GroupStateCode[state],
   members,
@@ -44,18 +60,37 @@ export const summaryMessage = ({ name, state, members, topics, coordinator, stra
   ...(filter !== undefined && { filter: { key: "", separator: "", where: "", ...filter } }),
 });
 
-/** Returns the name of the Quire group or the id of the Kafka group that a request names. @throws QuireError INVALID_NAME, INVALID_FIELD */
-export function namedGroup({ group, kafkaGroup }: { readonly group: string; readonly kafkaGroup?: string | undefined }): string {
+/**
+ * Returns the name of the Quire group or the id of the Kafka group that a request names.
+ *
+ * @throws QuireError INVALID_NAME, INVALID_FIELD
+ */
+export function namedGroup({
+  group,
+  kafkaGroup,
+}: {
+  readonly group: string;
+  readonly kafkaGroup?: string | undefined;
+}): string {
   if (kafkaGroup === undefined) return groupName(group, "group");
   if (group !== "") refuseField("group", "is set together with kafka_group", "set only one of them");
   const bytes = Buffer.byteLength(kafkaGroup);
-  if (bytes > kafkaGroupLimits.idBytes) refuseField("kafka_group", `has ${bytes} bytes`, `the limit is ${kafkaGroupLimits.idBytes}`);
+  if (bytes > kafkaGroupLimits.idBytes)
+    refuseField("kafka_group", `has ${bytes} bytes`, `the limit is ${kafkaGroupLimits.idBytes}`);
   return kafkaGroup;
 }
 
 const strategies = ["range", "uniform", "sticky"] as const satisfies readonly AssignmentStrategy[];
 
-function summaryFrom({ name, state, members, topics, coordinatorNodeId, strategy, filter: message }: GroupSummaryMessage): GroupSummary {
+function summaryFrom({
+  name,
+  state,
+  members,
+  topics,
+  coordinatorNodeId,
+  strategy,
+  filter: message,
+}: GroupSummaryMessage): GroupSummary {
   const filter = normalFilter(message);
   return {
     name,
@@ -78,18 +113,33 @@ export const groupPartitionMessage = (edge: Edge, described: DescribedPartition)
   ...(described.metadata && { kafkaMetadata: described.metadata }),
 });
 
-function groupPartitionFrom({ topic, partition, memberId, generation, nextMemberId, progress }: GroupPartitionMessage): DescribedPartition {
+function groupPartitionFrom({
+  topic,
+  partition,
+  memberId,
+  generation,
+  nextMemberId,
+  progress,
+}: GroupPartitionMessage): DescribedPartition {
   return {
     topic,
     partition,
     owner: memberId === "" ? undefined : { memberId, generation },
     nextMemberId: nextMemberId === "" ? undefined : nextMemberId,
-    committed: progress === null ? new QuireError("INTERNAL", "the group coordinator gave no offset for this partition") : groupOffsetFrom(progress),
+    committed:
+      progress === null
+        ? new QuireError("INTERNAL", "the group coordinator gave no offset for this partition")
+        : groupOffsetFrom(progress),
   };
 }
 
 /** @throws QuireError INTERNAL if the answer has no summary */
-export function groupDescriptionFrom({ summary, members, partitions, nextPageToken }: DescribeGroupResponse): GroupDescription {
+export function groupDescriptionFrom({
+  summary,
+  members,
+  partitions,
+  nextPageToken,
+}: DescribeGroupResponse): GroupDescription {
   if (summary === null) throw new QuireError("INTERNAL", "the group coordinator's answer lacks the group");
   return {
     summary: summaryFrom(summary),
@@ -99,7 +149,9 @@ export function groupDescriptionFrom({ summary, members, partitions, nextPageTok
   };
 }
 
-/** Returns the page token for a position in a group's description. The token is empty at the beginning and at the end. */
+/**
+ * Returns the page token for a position in a group's description. The token is empty at the beginning and at the end.
+ */
 export function groupPlaceToken(place: GroupPlace): string {
   const isEnd = (memberId: string, topic: string): boolean => place.memberId === memberId && place.topic === topic;
   if (isEnd(firstPlace.memberId, firstPlace.topic) || isEnd(lastPlace.memberId, lastPlace.topic)) return "";

@@ -2,29 +2,58 @@ import type { CallContext } from "../base/call-context.js";
 import { limits } from "../base/limits.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
 import * as routing from "../server/routing/group-offsets.js";
-import type { CommitOffsetsRequest, CommitOffsetsResponse, FetchOffsetsRequest, FetchOffsetsResponse } from "../wire/generated/messages.js";
+import type {
+  CommitOffsetsRequest,
+  CommitOffsetsResponse,
+  FetchOffsetsRequest,
+  FetchOffsetsResponse,
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { commitResultMessage, groupOffsetMessage } from "./offset-messages.js";
-import { count, groupName, integer, memberIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
+import {
+  count,
+  groupName,
+  integer,
+  memberIdField,
+  offsetField,
+  partitionNumber,
+  refuseField,
+  topicName,
+} from "./validate.js";
 
-export async function commitOffsets(edge: Edge, request: CommitOffsetsRequest, context: CallContext): Promise<Init<CommitOffsetsResponse>> {
+export async function commitOffsets(
+  edge: Edge,
+  request: CommitOffsetsRequest,
+  context: CallContext,
+): Promise<Init<CommitOffsetsResponse>> {
   const commits = parseCommits(request, context);
   const outcomes = await routing.commitOffsets(edge, commits, context);
   return { answers: outcomes.map((outcome, i) => commitResultMessage(edge, outcome, commits[i])) };
 }
 
-export async function fetchOffsets(edge: Edge, request: FetchOffsetsRequest, context: CallContext): Promise<Init<FetchOffsetsResponse>> {
+export async function fetchOffsets(
+  edge: Edge,
+  request: FetchOffsetsRequest,
+  context: CallContext,
+): Promise<Init<FetchOffsetsResponse>> {
   const queries = parseFetches(request);
   const outcomes = await routing.committedOffsets(edge, queries, context);
   return { answers: outcomes.map((outcome, i) => groupOffsetMessage(edge, outcome, queries[i])) };
 }
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
-function parseCommits({ group, memberId, commits }: CommitOffsetsRequest, { forwarded }: CallContext): readonly OffsetCommit[] {
+function parseCommits(
+  { group, memberId, commits }: CommitOffsetsRequest,
+  { forwarded }: CallContext,
+): readonly OffsetCommit[] {
   count(commits, "commits", 1, limits.offsetsPerRequest);
-  // A commit without a member id resets an offset or sets a start offset. Only brokers send such commits, after they have checked the client's request.
-  const who = { group: groupName(group, "group"), memberId: forwarded && memberId === "" ? "" : memberIdField(memberId, "member_id") };
+  // A commit without a member id resets an offset or sets a start offset. Only brokers send such commits, after they
+  // have checked the client's request.
+  const who = {
+    group: groupName(group, "group"),
+    memberId: forwarded && memberId === "" ? "" : memberIdField(memberId, "member_id"),
+  };
   return commits.map(({ topic, partition, generation, offset, ifNone }, i) => ({
     ...who,
     topic: topicName(topic, `commits[${i}].topic`),
@@ -43,7 +72,11 @@ function parseFetches({ group, memberId, fetches }: FetchOffsetsRequest): readon
   return fetches.map(({ topic, partition, generation }, i) => {
     integer(generation, `fetches[${i}].generation`, 0, Number.MAX_SAFE_INTEGER);
     if (generation > 0 && memberId === "")
-      refuseField("member_id", `is empty, and fetches[${i}].generation is ${generation}`, "set member_id to the owner of the partition, or generation to 0");
+      refuseField(
+        "member_id",
+        `is empty, and fetches[${i}].generation is ${generation}`,
+        "set member_id to the owner of the partition, or generation to 0",
+      );
     return {
       group: name,
       topic: topicName(topic, `fetches[${i}].topic`),

@@ -10,13 +10,28 @@ import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../co
 import type { FetchRequest } from "../core/broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../core/cluster/access-info.js";
-import type { BrokerInfo, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../core/cluster/view.js";
+import type {
+  BrokerInfo,
+  ProducerInfo,
+  TopicChange,
+  TopicInfo,
+  TopicPartition,
+  TopicRequest,
+} from "../core/cluster/view.js";
 import type { FetchedRecords } from "../server/routing/fetched-batch.js";
 import type { GroupDescription, GroupPlace, GroupState } from "../server/routing/group-description.js";
 import type { PeerMessage, PeerRpc } from "../server/routing/peers/peer-call.js";
 import type { PartitionAppend, PlainRecord, WrittenRecords } from "../server/routing/plain-record.js";
 import type { RemoteBroker } from "../server/routing/remote-broker.js";
-import type { CommitResult, GroupOffset, GroupSelection, ListedOffset, OffsetQuery, TopicDescription, ViewVersions } from "../server/routing/request-types.js";
+import type {
+  CommitResult,
+  GroupOffset,
+  GroupSelection,
+  ListedOffset,
+  OffsetQuery,
+  TopicDescription,
+  ViewVersions,
+} from "../server/routing/request-types.js";
 import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import { connectionFrom } from "../wire/messages/connection-messages.js";
 import type { Init } from "../wire/messages/messages.js";
@@ -79,7 +94,9 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async trim({ topic, partition }: TopicPartition, before: Offset): Promise<Offset> {
-    return offset((await this.#call(adminService.TrimRecords, { topic, partition, beforeOffset: before })).logStartOffset);
+    return offset(
+      (await this.#call(adminService.TrimRecords, { topic, partition, beforeOffset: before })).logStartOffset,
+    );
   }
 
   async raiseFeatureLevel(): Promise<number> {
@@ -88,10 +105,20 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async topics(names: readonly string[]): Promise<readonly Pick<TopicInfo, "name" | "topicId" | "partitions">[]> {
     const { metadata } = await this.#call(clusterService.GetMetadata, { topics: names });
-    return metadata?.topics.map(({ name, topicId, partitions }) => ({ name, topicId, partitions: partitions.length })) ?? [];
+    return (
+      metadata?.topics.map(({ name, topicId, partitions }) => ({ name, topicId, partitions: partitions.length })) ?? []
+    );
   }
 
-  async append({ topic, topicId, partition, records, acks, batch, isTransactional }: PartitionAppend): Promise<WrittenRecords> {
+  async append({
+    topic,
+    topicId,
+    partition,
+    records,
+    acks,
+    batch,
+    isTransactional,
+  }: PartitionAppend): Promise<WrittenRecords> {
     const { producerId, producerEpoch, baseSequence } = batch;
     const request = {
       topic,
@@ -110,8 +137,18 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async ask(rpc: PeerRpc, request: PeerMessage): Promise<unknown> {
-    const methods = { operations: operationsPeerService.Operate, queues: queuePeerService.Ask, transactions: transactionPeerService.AskTransactions };
-    return JSON.parse((await this.#call<{ readonly json: string }, { readonly json: string }>(methods[rpc], { json: JSON.stringify(request) })).json);
+    const methods = {
+      operations: operationsPeerService.Operate,
+      queues: queuePeerService.Ask,
+      transactions: transactionPeerService.AskTransactions,
+    };
+    return JSON.parse(
+      (
+        await this.#call<{ readonly json: string }, { readonly json: string }>(methods[rpc], {
+          json: JSON.stringify(request),
+        })
+      ).json,
+    );
   }
 
   async changeAccess(command: AccessCommand): Promise<AccessChange> {
@@ -127,7 +164,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async listConnections(query: ConnectionQuery): Promise<SelectedConnections> {
-    const { connections, nextPageToken, total } = await this.#call(connectionService.ListConnections, connectionQueryMessage(query));
+    const { connections, nextPageToken, total } = await this.#call(
+      connectionService.ListConnections,
+      connectionQueryMessage(query),
+    );
     return { connections: connections.map(connectionFrom), hasMore: nextPageToken !== "", total };
   }
 
@@ -154,7 +194,16 @@ export class GrpcRemoteBroker implements RemoteBroker {
     kafkaCompressions = ALL_KAFKA_COMPRESSIONS,
     filter,
   }: FetchRequest): Promise<FetchedRecords> {
-    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted, kafkaCompressions };
+    const request = {
+      topic,
+      partition,
+      offset: from,
+      maxBytes: bytesMax,
+      minBytes: bytesMin,
+      maxWaitMs: waitMsMax,
+      uncommitted,
+      kafkaCompressions,
+    };
     const { batches, highWatermark, logStartOffset, nextOffset, leader, isFiltered } = await this.#call(
       fetchService.Fetch,
       filter === undefined ? request : { ...request, filter: filter.filter },
@@ -196,7 +245,11 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async groupStates({ prefix, after, countMax }: GroupSelection): Promise<ReadonlyMap<string, GroupState>> {
-    const request = { namePrefix: prefix, pageSize: countMax, pageToken: after === undefined ? "" : encodePageToken({ after, prefix }) };
+    const request = {
+      namePrefix: prefix,
+      pageSize: countMax,
+      pageToken: after === undefined ? "" : encodePageToken({ after, prefix }),
+    };
     const { groups } = await this.#call(groupService.ListGroups, request);
     const own = groups.filter(({ coordinatorNodeId }) => coordinatorNodeId === this.#broker.nodeId);
     return new Map(
@@ -212,7 +265,9 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async describeGroup(name: string, after: GroupPlace): Promise<GroupDescription> {
-    return groupDescriptionFrom(await this.#call(groupService.DescribeGroup, { group: name, pageToken: groupPlaceToken(after) }));
+    return groupDescriptionFrom(
+      await this.#call(groupService.DescribeGroup, { group: name, pageToken: groupPlaceToken(after) }),
+    );
   }
 
   #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
@@ -220,15 +275,21 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 }
 
-/** The generated encoder also writes zeros and empty texts. They could make the forwarded request exceed the size limit that the client's request has met. */
+/**
+ * The generated encoder also writes zeros and empty texts. They could make the forwarded request exceed the size limit
+ * that the client's request has met.
+ */
 function withoutDefaultOptions(record: PlainRecord): Init<AppendRecordMessage> {
   if (record.job == null) return record;
-  return { ...record, job: Object.fromEntries(Object.entries(record.job).filter(([, value]) => value !== 0 && value !== "")) };
+  return {
+    ...record,
+    job: Object.fromEntries(Object.entries(record.job).filter(([, value]) => value !== 0 && value !== "")),
+  };
 }
 
 /**
- * Converts the response to an `Append` whose records all belong to one partition. A leader that runs release 0.1.0 returns one result for each record, although
- * it also writes them as one batch.
+ * Converts the response to an `Append` whose records all belong to one partition. A leader that runs release 0.1.0
+ * returns one result for each record, although it also writes them as one batch.
  *
  * @throws QuireError the reason why the records were not written, or may not have been written
  */
@@ -239,6 +300,13 @@ function writtenFrom({ parts, records }: AppendResponse, count: number): Written
   const answered = part?.recordCount ?? records.length;
   const [first = { offset: -1, replicasOnDisk: 0 }] = records;
   if (answered === count)
-    return { baseOffset: offset(part?.baseOffset ?? first.offset), replicasOnDisk: (part ?? first).replicasOnDisk, duplicates: part?.duplicates ?? [] };
-  throw new QuireError("WRITE_OUTCOME_UNKNOWN", `the leader answered for ${answered} of ${count} records; the others may or may not be written`);
+    return {
+      baseOffset: offset(part?.baseOffset ?? first.offset),
+      replicasOnDisk: (part ?? first).replicasOnDisk,
+      duplicates: part?.duplicates ?? [],
+    };
+  throw new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the leader answered for ${answered} of ${count} records; the others may or may not be written`,
+  );
 }

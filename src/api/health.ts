@@ -1,15 +1,21 @@
 import { type ServerWritableStream, status } from "@grpc/grpc-js";
 import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
 import type { Handlers } from "../wire/method.js";
-import { type HealthCheckResponse, type HealthService, healthService, ServingStatus } from "../wire/standard-services.js";
+import {
+  type HealthCheckResponse,
+  type HealthService,
+  healthService,
+  ServingStatus,
+} from "../wire/standard-services.js";
 import { toServiceError } from "../wire/status.js";
 import type { RpcServer } from "../wire/transport.js";
 
 type Watcher = ServerWritableStream<{ readonly service: string }, HealthCheckResponse>;
 
 /**
- * Shows whether this broker should receive requests. It should not while it recovers, stops, or is cut off from the cluster. Incomplete replicas make no
- * difference: a broker forwards the requests that it cannot answer, and a load balancer that avoided all brokers with incomplete replicas could have none left.
+ * Shows whether this broker should receive requests. It should not while it recovers, stops, or is cut off from the
+ * cluster. Incomplete replicas make no difference: a broker forwards the requests that it cannot answer, and a load
+ * balancer that avoided all brokers with incomplete replicas could have none left.
  */
 export interface Readiness {
   readonly serving: boolean;
@@ -18,8 +24,9 @@ export interface Readiness {
 }
 
 /**
- * Serves `grpc.health.v1`, for each service by name and for the whole broker with an empty name. Reports NOT_SERVING until `follow` is called. The package
- * `grpc-health-check` is not used for this, because it loads a parser for `.proto` files, which delays every start.
+ * Serves `grpc.health.v1`, for each service by name and for the whole broker with an empty name. Reports NOT_SERVING
+ * until `follow` is called. The package `grpc-health-check` is not used for this, because it loads a parser for
+ * `.proto` files, which delays every start.
  */
 export class Health {
   readonly #services: readonly string[];
@@ -32,14 +39,19 @@ export class Health {
     const handlers: Handlers<HealthService> = {
       Check: ({ request: { service } }, callback) => {
         if (this.#services.includes(service)) callback(null, this.#statusOf(service));
-        else callback({ code: status.NOT_FOUND, details: `there is no service ${service}; use the empty name for the whole broker` });
+        else
+          callback({
+            code: status.NOT_FOUND,
+            details: `there is no service ${service}; use the empty name for the whole broker`,
+          });
       },
       Watch: (call) => {
         this.#watchers.add(call);
         call.on("cancelled", () => this.#watchers.delete(call));
         call.write(this.#statusOf(call.request.service));
       },
-      List: (_call, callback) => callback(null, { statuses: Object.fromEntries(this.#services.map((name) => [name, this.#statusOf(name)])) }),
+      List: (_call, callback) =>
+        callback(null, { statuses: Object.fromEntries(this.#services.map((name) => [name, this.#statusOf(name)])) }),
     };
     server.addService(healthService, handlers);
   }
@@ -57,7 +69,10 @@ export class Health {
     update();
   }
 
-  /** Reports NOT_SERVING permanently, because this broker stops. Then ends the streams of the watchers, for which the server would otherwise wait. */
+  /**
+   * Reports NOT_SERVING permanently, because this broker stops. Then ends the streams of the watchers, for which the
+   * server would otherwise wait.
+   */
   drain(): void {
     this.#unwatch?.();
     this.#unwatch = undefined;

@@ -20,7 +20,10 @@ import { integer, refuseField } from "./validate.js";
 /** While this many bytes wait for a slow member, only its newest assignment is kept for sending. */
 const WAITING_BYTES_MAX = 64 * KIB;
 const CONTROL_BYTES = 64;
-/** The maximum time to look up a member's topics before it enters its group. Commits of start offsets have their own limits. */
+/**
+ * The maximum time to look up a member's topics before it enters its group. Commits of start offsets have their own
+ * limits.
+ */
 const ENTER_MS_MAX = 30_000;
 /** The interval of heartbeats to a member that is being prepared to enter its group. */
 const ENTRY_HEARTBEAT_MS = 300;
@@ -28,7 +31,10 @@ const ENTRY_HEARTBEAT_MS = 300;
 const HEARTBEATS_PER_TIMEOUT = 3;
 const HEARTBEAT_MS_MAX = 10_000;
 
-/** The Join stream of one group member. After the member has entered its group, it receives answers to its heartbeats, and new assignments. */
+/**
+ * The Join stream of one group member. After the member has entered its group, it receives answers to its heartbeats,
+ * and new assignments.
+ */
 export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   readonly address: string;
   readonly #edge: Edge;
@@ -64,8 +70,17 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
 
   entered({ sessionTimeoutMs, strategy }: Parameters<MemberStream["entered"]>[0]): void {
     const heartbeatIntervalMs = Math.min(HEARTBEAT_MS_MAX, Math.floor(sessionTimeoutMs / HEARTBEATS_PER_TIMEOUT));
-    const terms = { heartbeatIntervalMs, sessionTimeoutMs, strategy: strategyCode(strategy), coordinatorNodeId: this.#edge.view.self };
-    const entered = { ...terms, ...(this.#hasStartOffsets() && { begun: true }), ...(this.#isFiltered && { isFiltered: true }) };
+    const terms = {
+      heartbeatIntervalMs,
+      sessionTimeoutMs,
+      strategy: strategyCode(strategy),
+      coordinatorNodeId: this.#edge.view.self,
+    };
+    const entered = {
+      ...terms,
+      ...(this.#hasStartOffsets() && { begun: true }),
+      ...(this.#isFiltered && { isFiltered: true }),
+    };
     this.#write({ step: "entered", entered }, CONTROL_BYTES);
   }
 
@@ -96,7 +111,11 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
       case "leave":
         return membership?.leave();
       case undefined:
-        return refuseField("step", "is missing or not known to this broker", "set one of enter, heartbeat, holding and leave");
+        return refuseField(
+          "step",
+          "is missing or not known to this broker",
+          "set one of enter, heartbeat, holding and leave",
+        );
       default:
         return unreachable(message);
     }
@@ -110,7 +129,9 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
     this.#stream.list(groupSubscription(enter.group));
     this.#isEntering = true;
     this.#readOrPause();
-    const heartbeat = this.#edge.clock.every(ENTRY_HEARTBEAT_MS, () => this.#write({ step: "heartbeat", heartbeat: {} }, CONTROL_BYTES));
+    const heartbeat = this.#edge.clock.every(ENTRY_HEARTBEAT_MS, () =>
+      this.#write({ step: "heartbeat", heartbeat: {} }, CONTROL_BYTES),
+    );
     this.#admit(entry)
       .catch((thrown: unknown) => this.#stream.fail(thrown))
       .finally(() => {
@@ -148,8 +169,8 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   }
 
   /**
-   * Stops reading while the member is being prepared to enter its group, and while too many messages wait for the member. The group coordinator then receives
-   * no heartbeats from the member.
+   * Stops reading while the member is being prepared to enter its group, and while too many messages wait for the
+   * member. The group coordinator then receives no heartbeats from the member.
    */
   #readOrPause(): void {
     this.#stream.read(this.#stream.writable && !this.#isEntering);

@@ -21,15 +21,25 @@ export class ListPage {
   readonly #selection: string;
   readonly #after: string | undefined;
 
-  /** @param selection the other fields of the request; a page token is valid only for the same selection @throws QuireError INVALID_FIELD, INVALID_PAGE_TOKEN */
+  /**
+   * @param selection the other fields of the request; a page token is valid only for the same selection
+   * @throws QuireError INVALID_FIELD, INVALID_PAGE_TOKEN
+   */
   constructor({ pageSize, pageToken }: ListRequest, selection: string) {
     this.#size = integerOr(pageSize, "page_size", 1, limits.pageSize, SIZE_DEFAULT);
     this.#selection = selection;
     this.#after = decodePageToken(pageToken, selection, "selection and order")?.after;
   }
 
-  /** Takes the page from a list that is sorted by `nameOf`. It continues after the name at which the previous page ended. */
-  ofNames<Item>(sorted: readonly Item[], nameOf: (item: Item) => string, bytesOf: (item: Item) => number): PageContent<Item> {
+  /**
+   * Takes the page from a list that is sorted by `nameOf`. It continues after the name at which the previous page
+   * ended.
+   */
+  ofNames<Item>(
+    sorted: readonly Item[],
+    nameOf: (item: Item) => string,
+    bytesOf: (item: Item) => number,
+  ): PageContent<Item> {
     const after = this.#after;
     const rest = after === undefined ? sorted : sorted.filter((item) => nameOf(item) > after);
     const items = this.#first(rest, bytesOf);
@@ -41,7 +51,11 @@ export class ListPage {
     const begin = Number(this.#after ?? 0) || 0;
     const items = this.#first(all.slice(begin, begin + this.#size), bytesOf);
     const end = begin + items.length;
-    return { items, nextPageToken: end < all.length && items.length > 0 ? encodePageToken({ after: String(end), prefix: this.#selection }) : "" };
+    return {
+      items,
+      nextPageToken:
+        end < all.length && items.length > 0 ? encodePageToken({ after: String(end), prefix: this.#selection }) : "",
+    };
   }
 
   #first<Item>(items: readonly Item[], bytesOf: (item: Item) => number): readonly Item[] {

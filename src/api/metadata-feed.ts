@@ -7,7 +7,10 @@ import type { Init } from "../wire/messages/messages.js";
 import { brokerMetadata, type MetadataParts, metadataDelta } from "./metadata-messages.js";
 import { allTopics, type TopicPage, topicPage } from "./metadata-pages.js";
 
-/** A message that many WatchMetadata streams can send. It is serialized only once, because all of them send the same object. */
+/**
+ * A message that many WatchMetadata streams can send. It is serialized only once, because all of them send the same
+ * object.
+ */
 export interface SharedMessage {
   readonly message: Init<WatchMetadataResponse>;
   readonly bytes: number;
@@ -20,20 +23,29 @@ export interface MetadataChange extends MetadataParts {
   readonly topics: ReadonlySet<string>;
   readonly leaders: ReadonlyMap<string, readonly number[]>;
   readonly controller: boolean;
-  /** Returns a message with the new state of the changed parts. All calls return the same object, so that many streams can share it. */
+  /**
+   * Returns a message with the new state of the changed parts. All calls return the same object, so that many streams
+   * can share it.
+   */
   readonly delta: () => SharedMessage;
 }
 
-/** The limits of the pause after a report to the watchers. Changes during the pause are reported together at its end. */
+/**
+ * The limits of the pause after a report to the watchers. Changes during the pause are reported together at its end.
+ */
 const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 1_000;
 /**
- * The ratio of a pause to the duration of the report before it. Without pauses, a broker with many watchers and many partitions could be too busy with reports
- * to answer other brokers. They would then consider the broker dead, which would be another change to report.
+ * The ratio of a pause to the duration of the report before it. Without pauses, a broker with many watchers and many
+ * partitions could be too busy with reports to answer other brokers. They would then consider the broker dead, which
+ * would be another change to report.
  */
 const PAUSE_FACTOR = 20;
 
-/** Reports changes in the cluster view to all watchers. The work for a change depends on the parts that changed, not on the number of topics. */
+/**
+ * Reports changes in the cluster view to all watchers. The work for a change depends on the parts that changed, not on
+ * the number of topics.
+ */
 export class MetadataFeed {
   readonly #view: ClusterView;
   readonly #clock: Clock;
@@ -55,7 +67,10 @@ export class MetadataFeed {
     this.#clock = clock;
   }
 
-  /** Reports all later changes to `changed`, until the returned function is called. The first report may include changes from before `watch`. */
+  /**
+   * Reports all later changes to `changed`, until the returned function is called. The first report may include changes
+   * from before `watch`.
+   */
   watch(changed: (change: MetadataChange) => void): () => void {
     if (this.#unwatchView === undefined) {
       this.#compareBrokers();
@@ -74,7 +89,10 @@ export class MetadataFeed {
     };
   }
 
-  /** Returns the page that begins after the name `after` in the list of all topics. `toMessage` runs once for each page and version of the view. */
+  /**
+   * Returns the page that begins after the name `after` in the list of all topics. `toMessage` runs once for each page
+   * and version of the view.
+   */
   page(after: string, toMessage: (page: TopicPage) => SharedMessage): SharedMessage & Pick<TopicPage, "next"> {
     const { version } = this.#view;
     if (this.#pages.version !== version) this.#pages = { version, byStart: new Map() };
@@ -98,7 +116,8 @@ export class MetadataFeed {
     const beginMs = this.#clock.monotonicMs();
     this.#report(change);
     const spentMs = this.#clock.monotonicMs() - beginMs;
-    // One slow report can mean that the process has lost its core. A long pause after it would keep clients from their new leaders.
+    // One slow report can mean that the process has lost its core. A long pause after it would keep clients from their
+    // new leaders.
     const costMs = Math.min(spentMs, this.#lastSpentMs);
     this.#lastSpentMs = spentMs;
     this.#pause = this.#clock.after(Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * costMs)), () => {
@@ -129,7 +148,10 @@ export class MetadataFeed {
     for (const watcher of [...this.#watchers]) watcher(change);
   }
 
-  /** Returns whether the brokers (with the feature level) or the controller differ from those of the last call. Stores the present ones for the next call. */
+  /**
+   * Returns whether the brokers (with the feature level) or the controller differ from those of the last call. Stores
+   * the present ones for the next call.
+   */
   #compareBrokers(): { brokers: boolean; controller: boolean } {
     const now = JSON.stringify([this.#view.featureLevel, brokerMetadata(this.#view)]);
     const controller = this.#view.controller ?? 0;
@@ -140,8 +162,8 @@ export class MetadataFeed {
   }
 
   /**
-   * Returns the changed topics and, for other topics, the partitions whose leader has changed. If more than half of a topic's partitions have a new leader,
-   * the whole topic counts as changed.
+   * Returns the changed topics and, for other topics, the partitions whose leader has changed. If more than half of a
+   * topic's partitions have a new leader, the whole topic counts as changed.
    */
   #changedParts({ topics: changed, leaders: replicaSets }: ViewChange): Pick<MetadataChange, "topics" | "leaders"> {
     const topics = new Set(changed);

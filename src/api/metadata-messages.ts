@@ -26,7 +26,10 @@ export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadat
   ...(topic.settings.recordBytesMax !== undefined && { recordBytesMax: topic.settings.recordBytesMax }),
 });
 
-export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): PartitionMetadataMessage & Init<PartitionMessage> => {
+export const partitionMetadata = (
+  view: ClusterView,
+  partition: PartitionInfo,
+): PartitionMetadataMessage & Init<PartitionMessage> => {
   const leader = view.leader(partition.replicaSetId);
   return {
     partition: partition.partition,
@@ -37,7 +40,11 @@ export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): 
 };
 
 /** Returns a message with the brokers, the limits and a page of topics. */
-export function metadata(view: ClusterView, { topics, next }: Pick<TopicPage, "topics" | "next">, edgeLimits: EdgeLimits): MetadataMessage {
+export function metadata(
+  view: ClusterView,
+  { topics, next }: Pick<TopicPage, "topics" | "next">,
+  edgeLimits: EdgeLimits,
+): MetadataMessage {
   return {
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
@@ -64,12 +71,19 @@ export function bytesOfParts(view: ClusterView, { topics, leaders }: Omit<Metada
   let bytes = 0;
   const deleted = { topicId: "", partitions: 0, replicas: 0 };
   for (const name of topics) bytes += bytesOfTopic(view.topic(name) ?? { name, ...deleted });
-  for (const [name, { length }] of leaders) bytes += bytesOfTopic({ name, ...deleted, ...view.topic(name), partitions: length });
+  for (const [name, { length }] of leaders)
+    bytes += bytesOfTopic({ name, ...deleted, ...view.topic(name), partitions: length });
   return bytes;
 }
 
-/** Returns a message with the present state of `parts`, and the maximum size of the topics and partitions in this message. */
-export function metadataDelta(view: ClusterView, parts: MetadataParts): { message: Init<WatchMetadataResponse>; bytes: number } {
+/**
+ * Returns a message with the present state of `parts`, and the maximum size of the topics and partitions in this
+ * message.
+ */
+export function metadataDelta(
+  view: ClusterView,
+  parts: MetadataParts,
+): { message: Init<WatchMetadataResponse>; bytes: number } {
   const topics: TopicMetadataMessage[] = [];
   const deletedTopics: string[] = [];
   const partitions: WatchMetadataResponseTopicPartitions[] = [];
@@ -82,10 +96,21 @@ export function metadataDelta(view: ClusterView, parts: MetadataParts): { messag
     const topic = view.topic(name);
     if (topic === undefined) continue;
     const changed = numbers.flatMap((partition) => topic.assignments[partition] ?? []);
-    partitions.push({ topic: name, topicId: topic.topicId, partitions: changed.map((partition) => partitionMetadata(view, partition)) });
+    partitions.push({
+      topic: name,
+      topicId: topic.topicId,
+      partitions: changed.map((partition) => partitionMetadata(view, partition)),
+    });
   }
   const brokers = parts.brokers ? brokerMetadata(view) : [];
-  const delta = { brokers, topics, deletedTopics, controllerNodeId: view.controller ?? 0, partitions, featureLevel: view.featureLevel };
+  const delta = {
+    brokers,
+    topics,
+    deletedTopics,
+    controllerNodeId: view.controller ?? 0,
+    partitions,
+    featureLevel: view.featureLevel,
+  };
   return { message: { change: "delta", delta }, bytes: bytesOfParts(view, parts) };
 }
 

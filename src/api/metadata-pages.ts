@@ -17,20 +17,32 @@ export interface TopicPage {
   readonly next: string | undefined;
 }
 
-/** The maximum sizes in a message: of a topic without its name, id and partitions, of a partition without its replicas, and of a replica. */
+/**
+ * The maximum sizes in a message: of a topic without its name, id and partitions, of a partition without its replicas,
+ * and of a replica.
+ */
 const TOPIC_BYTES = 25;
 const PARTITION_BYTES = 20;
 const REPLICA_BYTES = 3;
 
 /** Returns the maximum size of a topic in a message. */
-export const bytesOfTopic = ({ name, topicId, partitions, replicas }: Pick<TopicInfo, "name" | "topicId" | "partitions" | "replicas">): number =>
+export const bytesOfTopic = ({
+  name,
+  topicId,
+  partitions,
+  replicas,
+}: Pick<TopicInfo, "name" | "topicId" | "partitions" | "replicas">): number =>
   TOPIC_BYTES + name.length + topicId.length + partitions * (PARTITION_BYTES + replicas * REPLICA_BYTES);
 
 /** The maximum size of the fields that a topic has in lists and descriptions, but not in `TopicMetadata`. */
 const SETTINGS_BYTES = 130;
 
-/** Returns how many of the first topics fit into one response with all their settings. The result is at least 1 unless there are no topics. */
-export const listedAtOnce = (topics: readonly TopicInfo[]): number => fitting(topics, limits.responseBytes, (topic) => SETTINGS_BYTES + bytesOfTopic(topic));
+/**
+ * Returns how many of the first topics fit into one response with all their settings. The result is at least 1 unless
+ * there are no topics.
+ */
+export const listedAtOnce = (topics: readonly TopicInfo[]): number =>
+  fitting(topics, limits.responseBytes, (topic) => SETTINGS_BYTES + bytesOfTopic(topic));
 
 export interface PageSize {
   readonly topicsMax?: number;
@@ -38,8 +50,8 @@ export interface PageSize {
 }
 
 /**
- * Returns the page of the selected topics that begins after the name `after`, which is empty for the first page. A page fits into a response, unless its only
- * topic is too large.
+ * Returns the page of the selected topics that begins after the name `after`, which is empty for the first page. A page
+ * fits into a response, unless its only topic is too large.
  */
 export function topicPage(
   view: Pick<ClusterView, "topics" | "topic">,

@@ -14,8 +14,8 @@ const WRITE_BYTES_MAX = MIB;
 const BROKERS_BYTES = 1_000;
 
 /**
- * A WatchMetadata stream, which sends a snapshot and then the changes. For a slow client, the names of changed topics are kept instead of messages. A message
- * is created only when it can be sent, from the state at that time.
+ * A WatchMetadata stream, which sends a snapshot and then the changes. For a slow client, the names of changed topics
+ * are kept instead of messages. A message is created only when it can be sent, from the state at that time.
  */
 export class MetadataWatch implements StreamHandler {
   readonly #edge: Edge;
@@ -25,7 +25,10 @@ export class MetadataWatch implements StreamHandler {
   readonly #includes: ((name: string) => boolean) | undefined;
   readonly #stream: ServerStream<Init<WatchMetadataResponse>>;
   readonly #unwatch: () => void;
-  /** The topic name after which the next page of the snapshot begins. Empty before the first page, undefined after the last one. */
+  /**
+   * The topic name after which the next page of the snapshot begins. Empty before the first page, undefined after the
+   * last one.
+   */
   #next: string | undefined = "";
   readonly #unsentTopics = new Set<string>();
   #areBrokersUnsent = false;
@@ -42,7 +45,9 @@ export class MetadataWatch implements StreamHandler {
     this.#unwatch = feed.watch((change) => this.#changed(change));
     context.permissions?.watch(() => this.#restart());
     stream.serve(this, WRITE_BYTES_MAX);
-    stream.onSilence(edge.limits.streamHeartbeatMs / 2, () => this.#write({ message: { change: "heartbeat", heartbeat: {} }, bytes: 0 }));
+    stream.onSilence(edge.limits.streamHeartbeatMs / 2, () =>
+      this.#write({ message: { change: "heartbeat", heartbeat: {} }, bytes: 0 }),
+    );
     this.#catchUp();
   }
 
@@ -93,7 +98,10 @@ export class MetadataWatch implements StreamHandler {
     const { view, limits: edgeLimits } = this.#edge;
     const toMessage = (page: TopicPage): SharedMessage => {
       // A topic that the caller may not see counts as missing, and a delta must not describe it.
-      const names = [...page.topics.map(({ name }) => name), ...page.missing.filter((name) => view.topic(name) === undefined)];
+      const names = [
+        ...page.topics.map(({ name }) => name),
+        ...page.missing.filter((name) => view.topic(name) === undefined),
+      ];
       if (after !== "") return metadataDelta(view, { topics: names, leaders: [], brokers: false });
       const bytes = BROKERS_BYTES + bytesOfParts(view, { topics: names, leaders: [] });
       return { message: { change: "snapshot", snapshot: metadata(view, page, edgeLimits) }, bytes };
@@ -129,7 +137,10 @@ export class MetadataWatch implements StreamHandler {
   }
 }
 
-const selected = ({ topics, leaders }: MetadataChange, includes: (name: string) => boolean): Pick<MetadataChange, "topics" | "leaders"> => ({
+const selected = (
+  { topics, leaders }: MetadataChange,
+  includes: (name: string) => boolean,
+): Pick<MetadataChange, "topics" | "leaders"> => ({
   topics: new Set([...topics].filter(includes)),
   leaders: new Map([...leaders].filter(([name]) => includes(name))),
 });

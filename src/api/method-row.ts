@@ -1,4 +1,7 @@
-/** A row holds everything that a broker knows about one RPC. `methods/` has the rows of the core, and each protocol has its own. */
+/**
+ * A row holds everything that a broker knows about one RPC. `methods/` has the rows of the core, and each protocol has
+ * its own.
+ */
 import type { UntypedHandleCall } from "@grpc/grpc-js";
 import type { CallContext } from "../base/call-context.js";
 import type { ActiveCall } from "../server/listener/grpc/active-call.js";
@@ -21,22 +24,35 @@ export const ADMIN_MS = 30_000;
 interface CommonFields<Request, Response> extends QuotaRule<Request, Init<Response>>, LargeRequestRule {
   /** Returns the ids in a request, or in a message of a stream. The call waits until this broker knows them. */
   readonly ids?: (request: Request, lookup: Lookup) => NamedIds;
-  /** Whether the answer depends on the broker, so that the `Tunnel` passes the call to the broker that the client names. Other streams are only for clients. */
+  /**
+   * Whether the answer depends on the broker, so that the `Tunnel` passes the call to the broker that the client names.
+   * Other streams are only for clients.
+   */
   readonly isTunnelled?: boolean;
 }
 
-interface UnaryFields<Request, Response, Parts> extends UnaryOptions, CallRule<Request, Lookup>, CommonFields<Request, Response> {
-  readonly handle: (edge: Parts, request: Request, context: CallContext, call: Pick<ActiveCall, "session">) => Promise<Init<Response>>;
+interface UnaryFields<Request, Response, Parts>
+  extends UnaryOptions,
+    CallRule<Request, Lookup>,
+    CommonFields<Request, Response> {
+  readonly handle: (
+    edge: Parts,
+    request: Request,
+    context: CallContext,
+    call: Pick<ActiveCall, "session">,
+  ) => Promise<Init<Response>>;
 }
 
-interface ServerStreamFields<Request, Response, Parts> extends CallRule<Request, Lookup>, CommonFields<Request, Response> {
+interface ServerStreamFields<Request, Response, Parts>
+  extends CallRule<Request, Lookup>,
+    CommonFields<Request, Response> {
   readonly open: (edge: Parts, request: Request, stream: ServerStream<Init<Response>>) => void;
 }
 
 interface BidiFields<Request, Response, Parts> extends CommonFields<Request, Response> {
   /**
-   * An entry for each field of the request message. The handler of the stream applies them. A step that `follows` only continues an earlier one, whose
-   * permissions apply for as long as the stream is open.
+   * An entry for each field of the request message. The handler of the stream applies them. A step that `follows` only
+   * continues an earlier one, whose permissions apply for as long as the stream is open.
    */
   readonly steps: Readonly<Record<string, Needs<never> | "follows">>;
   readonly open: (edge: Parts, stream: BidiStream<Request, Init<Response>>) => void;
@@ -47,7 +63,10 @@ export type MethodRow<Parts = ServerEdge> = (CallRule<never, Lookup> | StreamRul
   CommonFields<never, never> &
   Partial<UnaryOptions> & {
     readonly method: AnyMethod;
-    /** The only server that has the method. Default: both the server for clients and the one for brokers, which gets forwarded requests. */
+    /**
+     * The only server that has the method. Default: both the server for clients and the one for brokers, which gets
+     * forwarded requests.
+     */
     readonly onlyFor?: "clients" | "brokers";
     readonly handler: (calls: CallPipeline, edge: Parts) => UntypedHandleCall;
   };
@@ -59,7 +78,12 @@ export function unary<Request, Response, Parts>(
   method: UnaryMethod<Request, Response>,
   { handle, ...fields }: UnaryFields<NoInfer<Request>, NoInfer<Response>, Parts>,
 ): MethodRow<Parts> {
-  return { ...fields, method, handler: (calls, edge) => calls.unary(fields, (request: Request, context, call) => handle(edge, request, context, call)) };
+  return {
+    ...fields,
+    method,
+    handler: (calls, edge) =>
+      calls.unary(fields, (request: Request, context, call) => handle(edge, request, context, call)),
+  };
 }
 
 export function serverStream<Request, Response, Parts>(
@@ -70,7 +94,8 @@ export function serverStream<Request, Response, Parts>(
     ...fields,
     ...serversOfStream(fields),
     method,
-    handler: (calls, edge) => calls.serverStream<Request, Init<Response>>((stream, request) => open(edge, request, stream)),
+    handler: (calls, edge) =>
+      calls.serverStream<Request, Init<Response>>((stream, request) => open(edge, request, stream)),
   };
 }
 
@@ -78,14 +103,22 @@ export function bidiStream<Request, Response, Parts>(
   method: BidiMethod<Request, Response>,
   { open, ...fields }: BidiFields<NoInfer<Request>, NoInfer<Response>, Parts>,
 ): MethodRow<Parts> {
-  return { ...fields, ...serversOfStream(fields), method, handler: (calls, edge) => calls.bidi<Request, Init<Response>>((stream) => open(edge, stream)) };
+  return {
+    ...fields,
+    ...serversOfStream(fields),
+    method,
+    handler: (calls, edge) => calls.bidi<Request, Init<Response>>((stream) => open(edge, stream)),
+  };
 }
 
-const serversOfStream = ({ isTunnelled = false }: CommonFields<never, never>): Pick<MethodRow, "onlyFor"> => (isTunnelled ? {} : { onlyFor: "clients" });
+const serversOfStream = ({ isTunnelled = false }: CommonFields<never, never>): Pick<MethodRow, "onlyFor"> =>
+  isTunnelled ? {} : { onlyFor: "clients" };
 
 export const onlyFor = <Parts>(server: "clients" | "brokers", rows: readonly MethodRow<Parts>[]): MethodRow<Parts>[] =>
   rows.map((row) => ({ ...row, onlyFor: server }));
 
 /** Gives the handlers of a protocol's rows the protocol's own parts, beside the edge. */
-export const withParts = <Parts extends object>(parts: Parts, rows: readonly MethodRow<ServerEdge & NoInfer<Parts>>[]): MethodRow[] =>
-  rows.map((row) => ({ ...row, handler: (calls, edge) => row.handler(calls, { ...parts, ...edge }) }));
+export const withParts = <Parts extends object>(
+  parts: Parts,
+  rows: readonly MethodRow<ServerEdge & NoInfer<Parts>>[],
+): MethodRow[] => rows.map((row) => ({ ...row, handler: (calls, edge) => row.handler(calls, { ...parts, ...edge }) }));

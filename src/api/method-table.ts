@@ -47,10 +47,17 @@ export const rowsFor = (server: "clients" | "brokers", table: MethodTable): Meth
   [...table.values()].filter(({ onlyFor = server }) => onlyFor === server);
 
 /** Returns the full names of the services to which the rows belong. */
-export const serviceNames = (rows: readonly MethodRow[]): string[] => [...new Set(rows.map(({ method: { path } }) => path.slice(1, path.lastIndexOf("/"))))];
+export const serviceNames = (rows: readonly MethodRow[]): string[] => [
+  ...new Set(rows.map(({ method: { path } }) => path.slice(1, path.lastIndexOf("/")))),
+];
 
 /** Adds the methods of the rows to a server. It answers the other methods of their services with UNIMPLEMENTED. */
-export function addMethods(server: Pick<RpcServer, "addService">, rows: readonly MethodRow[], edge: ServerEdge, calls: CallPipeline): void {
+export function addMethods(
+  server: Pick<RpcServer, "addService">,
+  rows: readonly MethodRow[],
+  edge: ServerEdge,
+  calls: CallPipeline,
+): void {
   const byPath = new Map(rows.map((row) => [row.method.path, row]));
   for (const service of new Set(rows.map(({ method }) => serviceOf(method)))) {
     const methods: Record<string, ServiceDefinition[string] & LargeRequestRule> = {};

@@ -13,7 +13,12 @@ import type {
   OffsetAnswerMessage,
   OffsetFetchAnswerMessage,
 } from "../wire/generated/messages.js";
-import { type Init, NamedPosition, type PartitionLeaderMessage, type PositionMessage } from "../wire/messages/messages.js";
+import {
+  type Init,
+  NamedPosition,
+  type PartitionLeaderMessage,
+  type PositionMessage,
+} from "../wire/messages/messages.js";
 import { fromStatus } from "../wire/status.js";
 import { type Edge, leaderMessage, refused } from "./edge.js";
 
@@ -37,30 +42,53 @@ export const leaderFrom = (message: PartitionLeaderMessage | null): PartitionLea
   term: term(message?.term ?? 0),
 });
 
-export const listedOffsetMessage = (edge: Edge, outcome: ListedOffset | QuireError, at: TopicPartition | undefined): Init<OffsetAnswerMessage> =>
+export const listedOffsetMessage = (
+  edge: Edge,
+  outcome: ListedOffset | QuireError,
+  at: TopicPartition | undefined,
+): Init<OffsetAnswerMessage> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
-    : { offset: outcome.offset, timestampMs: outcome.timestampMs, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
+    : {
+        offset: outcome.offset,
+        timestampMs: outcome.timestampMs,
+        leader: leaderMessage(edge.view, outcome.leader, at),
+        error: null,
+      };
 
 export const listedOffsetFrom = (answer: OffsetAnswerMessage): ListedOffset | QuireError =>
-  answer.error === null ? { offset: offset(answer.offset), timestampMs: answer.timestampMs, leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
+  answer.error === null
+    ? { offset: offset(answer.offset), timestampMs: answer.timestampMs, leader: leaderFrom(answer.leader) }
+    : fromStatus(answer.error);
 
 export function commitOffsetsMessage(commits: readonly OffsetCommit[]): CommitOffsetsRequest {
   const [{ group, memberId } = { group: "", memberId: "" }] = commits;
   return {
     group,
     memberId,
-    commits: commits.map(({ topic, partition, generation, offset, ifNone = false }) => ({ topic, partition, generation, offset, ifNone })),
+    commits: commits.map(({ topic, partition, generation, offset, ifNone = false }) => ({
+      topic,
+      partition,
+      generation,
+      offset,
+      ifNone,
+    })),
   };
 }
 
-export const commitResultMessage = (edge: Edge, outcome: CommitResult | QuireError, at: TopicPartition | undefined): Init<CommitAnswerMessage> =>
+export const commitResultMessage = (
+  edge: Edge,
+  outcome: CommitResult | QuireError,
+  at: TopicPartition | undefined,
+): Init<CommitAnswerMessage> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
     : { offset: outcome.offset, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
 
 export const commitResultFrom = (answer: CommitAnswerMessage): CommitResult | QuireError =>
-  answer.error === null ? { offset: offset(answer.offset), leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
+  answer.error === null
+    ? { offset: offset(answer.offset), leader: leaderFrom(answer.leader) }
+    : fromStatus(answer.error);
 
 export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): FetchOffsetsRequest {
   return {
@@ -70,7 +98,11 @@ export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): F
   };
 }
 
-export function groupOffsetMessage(edge: Edge, outcome: GroupOffset | QuireError, at: TopicPartition | undefined): Init<OffsetFetchAnswerMessage> {
+export function groupOffsetMessage(
+  edge: Edge,
+  outcome: GroupOffset | QuireError,
+  at: TopicPartition | undefined,
+): Init<OffsetFetchAnswerMessage> {
   if (outcome instanceof QuireError) return refused(edge, outcome, at);
   const { readableOffset, leader, ...rest } = outcome;
   return { ...rest, highWatermark: readableOffset, leader: leaderMessage(edge.view, leader, at), error: null };

@@ -4,7 +4,10 @@ import { DEAD_REASONS, type DeadLetter } from "../core/broker/queues/state/queue
 import { integer, offsetField, timestampField } from "./validate.js";
 
 /** Checks a dead letter that a restore or a mirror brings from another cluster. */
-export const parseDeadLetter = ({ offset, attempts, reason, error, timeMs, heldKey }: HeldDeadLetter, field: string): DeadLetter & { offset: number } => ({
+export const parseDeadLetter = (
+  { offset, attempts, reason, error, timeMs, heldKey }: HeldDeadLetter,
+  field: string,
+): DeadLetter & { offset: number } => ({
   offset: offsetField(offset, `${field}.offset`),
   attempts: integer(attempts, `${field}.attempts`, 0, Number.MAX_SAFE_INTEGER),
   reason: DEAD_REASONS.find((known) => known === reason),

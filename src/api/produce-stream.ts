@@ -1,7 +1,10 @@
 import { maySee } from "../base/call-context.js";
 import { type QuireError, toQuireError } from "../base/errors.js";
 import { limits, MIB, queueLimits } from "../base/limits.js";
-import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProduceResult } from "../core/broker/data-plane-port.js";
+import type {
+  ProduceRequest as LocalProduceRequest,
+  ProduceResult as LocalProduceResult,
+} from "../core/broker/data-plane-port.js";
 import { fullAdmissionFor } from "../core/broker/write/produce-admission.js";
 import { answerOf } from "../server/listener/grpc/answer-of.js";
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
@@ -43,9 +46,10 @@ function parseProduceBatch(message: ProduceBatch): LocalProduceRequest {
 }
 
 /**
- * A Produce stream. The client sends batches, and receives the outcomes of each partition in the order of its batches. The broker stops reading batches from
- * the stream while the batches in progress on the broker reach `produce.inflightBytesMax`, or while too many outcomes wait for the client. Outcomes of the same
- * turn of the event loop are sent together.
+ * A Produce stream. The client sends batches, and receives the outcomes of each partition in the order of its batches.
+ * The broker stops reading batches from the stream while the batches in progress on the broker reach
+ * `produce.inflightBytesMax`, or while too many outcomes wait for the client. Outcomes of the same turn of the event
+ * loop are sent together.
  */
 export class ProduceStream implements BidiHandler<ProduceRequest> {
   readonly #edge: Edge;
@@ -54,10 +58,16 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   readonly #runs = new Runs((topic, partition) => this.#order.hasPending(topic, partition));
   #results: Init<ProduceResult>[] = [];
   #isFlushScheduled = false;
-  /** The message whose batches from `next` on are not written yet, because `produce.inflightBytesMax` is reached or too many outcomes wait for the client. */
+  /**
+   * The message whose batches from `next` on are not written yet, because `produce.inflightBytesMax` is reached or too
+   * many outcomes wait for the client.
+   */
   #held: { readonly message: ProduceRequest; readonly receivedMs: number; next: number } | undefined;
   #cancelDrain: (() => void) | undefined;
-  /** The reason why the stream will end after all batches in progress have an outcome. Undefined while the stream continues. */
+  /**
+   * The reason why the stream will end after all batches in progress have an outcome. Undefined while the stream
+   * continues.
+   */
   #ending: "half-closed" | QuireError | undefined;
 
   constructor(edge: Edge, stream: BidiStream<ProduceRequest, Init<ProduceResponse>>) {
@@ -97,7 +107,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     this.#admit();
   }
 
-  /** Writes the batches of the held message until a limit is reached. After the last batch, continues to read messages. */
+  /**
+   * Writes the batches of the held message until a limit is reached. After the last batch, continues to read messages.
+   */
   #admit(): void {
     const { dataPlane } = this.#edge;
     const held = this.#held;
@@ -113,7 +125,8 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
         });
         return;
       }
-      // The limit also applies within a message, which may contain hundreds of thousands of invalid batches. Each refusal takes a few hundred bytes.
+      // The limit also applies within a message, which may contain hundreds of thousands of invalid batches. Each
+      // refusal takes a few hundred bytes.
       if (this.#results.length >= RESULTS_WAITING_MAX) return this.#readOrPause();
       held.next += 1;
       this.#produce(batch, held.receivedMs);
@@ -133,7 +146,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       return;
     }
     const { context } = this.#stream;
-    const denied = stepRefusal(context, toProduce, message, this.#edge) ?? producerIdRefusal(context, request.batch.producerId, this.#edge.view);
+    const denied =
+      stepRefusal(context, toProduce, message, this.#edge) ??
+      producerIdRefusal(context, request.batch.producerId, this.#edge.view);
     if (denied !== undefined) {
       pending.settle(this.#refusal(pending, denied));
       return;
@@ -160,7 +175,16 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   #success(pending: PendingBatch<Init<ProduceResult>>, result: LocalProduceResult): Init<ProduceResult> {
     const { baseOffset, replicasOnDisk, term, duplicates, participant, appendTimeMs } = result;
     const leader = selfAsLeader(this.#edge.view, term, pending);
-    return { correlationId: pending.correlationId, baseOffset, replicasOnDisk, leader, error: null, duplicates, participant, appendTimeMs };
+    return {
+      correlationId: pending.correlationId,
+      baseOffset,
+      replicasOnDisk,
+      leader,
+      error: null,
+      duplicates,
+      participant,
+      appendTimeMs,
+    };
   }
 
   #refusal(pending: PendingBatch<Init<ProduceResult>>, error: QuireError): Init<ProduceResult> {
@@ -203,7 +227,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   }
 
   #readOrPause(): void {
-    this.#stream.read(this.#held === undefined && this.#ending === undefined && this.#results.length < RESULTS_WAITING_MAX);
+    this.#stream.read(
+      this.#held === undefined && this.#ending === undefined && this.#results.length < RESULTS_WAITING_MAX,
+    );
   }
 
   #end(why: "half-closed" | QuireError): void {
@@ -225,7 +251,8 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   }
 
   #endIfDone(): void {
-    if (this.#ending === undefined || this.#held !== undefined || this.#order.underWay > 0 || this.#results.length > 0) return;
+    if (this.#ending === undefined || this.#held !== undefined || this.#order.underWay > 0 || this.#results.length > 0)
+      return;
     if (this.#ending === "half-closed") this.#stream.end();
     else this.#stream.fail(this.#ending);
   }
@@ -237,7 +264,11 @@ function firstOf(results: readonly Init<ProduceResult>[]): { count: number; byte
   let count = 0;
   for (const { error, leader, duplicates } of results) {
     if (count === RESULTS_PER_RESPONSE || bytes >= RESPONSE_BYTES) break;
-    bytes += RESULT_BYTES + (leader?.address?.length ?? 0) + (error == null ? 0 : statusBytes(error)) + (duplicates?.length ?? 0) * DUPLICATE_BYTES;
+    bytes +=
+      RESULT_BYTES +
+      (leader?.address?.length ?? 0) +
+      (error == null ? 0 : statusBytes(error)) +
+      (duplicates?.length ?? 0) * DUPLICATE_BYTES;
     count += 1;
   }
   return { count, bytes };

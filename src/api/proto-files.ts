@@ -3,7 +3,10 @@ import { packageFile } from "../base/package-file.js";
 import { ProtoReader } from "../wire/protobuf/proto-reader.js";
 import { bytesField } from "../wire/protobuf/tags.js";
 
-/** The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf` creates when the package is built. */
+/**
+ * The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf`
+ * creates when the package is built.
+ */
 const DESCRIPTOR_SETS = [packageFile("dist/src/api/protocol.binpb"), packageFile("dist/src/api/health.binpb")];
 const FileDescriptorSet = { file: bytesField(1) } as const;
 const FileDescriptorProto = { name: bytesField(1), package: bytesField(2), dependency: bytesField(3) } as const;
@@ -33,13 +36,20 @@ export class ProtoFiles {
     }
   }
 
-  /** Returns the name of the file that defines a symbol. For a method, field or nested type, it is the file of the top-level definition. */
+  /**
+   * Returns the name of the file that defines a symbol. For a method, field or nested type, it is the file of the
+   * top-level definition.
+   */
   nameOfFileWith(symbol: string): string | undefined {
-    for (const [defined, { name }] of this.#bySymbol) if (symbol === defined || symbol.startsWith(`${defined}.`)) return name;
+    for (const [defined, { name }] of this.#bySymbol)
+      if (symbol === defined || symbol.startsWith(`${defined}.`)) return name;
     return undefined;
   }
 
-  /** Returns the serialized file, followed by all files that it imports directly or indirectly. Empty if there is no such file. */
+  /**
+   * Returns the serialized file, followed by all files that it imports directly or indirectly. Empty if there is no
+   * such file.
+   */
   withImports(name: string): Buffer[] {
     const names = new Set([name]);
     for (const each of names) for (const imported of this.#byName.get(each)?.imports ?? []) names.add(imported);
@@ -50,7 +60,9 @@ export class ProtoFiles {
 function fileOf(bytes: Buffer): ProtoFile {
   const nameOf = (message: Buffer): string => String(fieldsOf(message, FileDescriptorProto.name)[0]);
   const scope = String(fieldsOf(bytes, FileDescriptorProto.package)[0]);
-  const symbols = DEFINITIONS.flatMap((tag) => fieldsOf(bytes, tag)).map((definition) => `${scope}.${nameOf(definition)}`);
+  const symbols = DEFINITIONS.flatMap((tag) => fieldsOf(bytes, tag)).map(
+    (definition) => `${scope}.${nameOf(definition)}`,
+  );
   return { name: nameOf(bytes), imports: fieldsOf(bytes, FileDescriptorProto.dependency).map(String), symbols, bytes };
 }
 

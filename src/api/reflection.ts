@@ -1,12 +1,17 @@
 /**
- * Serves `grpc.reflection.v1` and `v1alpha`. The package `@grpc/reflection` is not used for this, because it decodes and encodes all files twice before the
- * server listens, which took a fifth of a broker's start.
+ * Serves `grpc.reflection.v1` and `v1alpha`. The package `@grpc/reflection` is not used for this, because it decodes
+ * and encodes all files twice before the server listens, which took a fifth of a broker's start.
  */
 import { status } from "@grpc/grpc-js";
 import type { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
 import type { BidiStream } from "../server/listener/grpc/server-stream.js";
 import type { Handlers } from "../wire/method.js";
-import { type ReflectionRequest, type ReflectionResponse, type ReflectionService, reflectionServices } from "../wire/standard-services.js";
+import {
+  type ReflectionRequest,
+  type ReflectionResponse,
+  type ReflectionService,
+  reflectionServices,
+} from "../wire/standard-services.js";
 import type { RpcServer } from "../wire/transport.js";
 import { ProtoFiles } from "./proto-files.js";
 
@@ -16,7 +21,9 @@ type Answer = Omit<ReflectionResponse, "validHost" | "originalRequest">;
 let files: ProtoFiles | undefined;
 
 export function addReflection(server: RpcServer, services: readonly string[], calls: CallPipeline): void {
-  const handlers: Handlers<ReflectionService> = { ServerReflectionInfo: calls.bidi((stream) => serve(stream, services)) };
+  const handlers: Handlers<ReflectionService> = {
+    ServerReflectionInfo: calls.bidi((stream) => serve(stream, services)),
+  };
   for (const version of reflectionServices) server.addService(version, handlers);
 }
 
@@ -32,17 +39,34 @@ function serve(stream: BidiStream<ReflectionRequest, ReflectionResponse>, servic
 
 function answer(request: ReflectionRequest, services: readonly string[]): Answer {
   files ??= new ProtoFiles();
-  const { listServices, fileByFilename, fileContainingSymbol, fileContainingExtension, allExtensionNumbersOfType: type } = request;
+  const {
+    listServices,
+    fileByFilename,
+    fileContainingSymbol,
+    fileContainingExtension,
+    allExtensionNumbersOfType: type,
+  } = request;
   if (listServices !== undefined) return { listServicesResponse: { service: services.map((name) => ({ name })) } };
   if (fileByFilename !== undefined) return found(files.withImports(fileByFilename), `file ${fileByFilename}`);
-  if (fileContainingSymbol !== undefined) return found(files.withImports(files.nameOfFileWith(fileContainingSymbol) ?? ""), `symbol ${fileContainingSymbol}`);
+  if (fileContainingSymbol !== undefined)
+    return found(files.withImports(files.nameOfFileWith(fileContainingSymbol) ?? ""), `symbol ${fileContainingSymbol}`);
   // The protocol has no extensions.
   if (fileContainingExtension !== undefined) return missing(`extension of ${fileContainingExtension.containingType}`);
-  if (type !== undefined) return files.nameOfFileWith(type) === undefined ? missing(`type ${type}`) : { allExtensionNumbersResponse: { baseTypeName: type } };
-  return { errorResponse: { errorCode: status.UNIMPLEMENTED, errorMessage: "the request asks for nothing that this broker knows" } };
+  if (type !== undefined)
+    return files.nameOfFileWith(type) === undefined
+      ? missing(`type ${type}`)
+      : { allExtensionNumbersResponse: { baseTypeName: type } };
+  return {
+    errorResponse: {
+      errorCode: status.UNIMPLEMENTED,
+      errorMessage: "the request asks for nothing that this broker knows",
+    },
+  };
 }
 
 const found = (fileDescriptorProto: readonly Buffer[], what: string): Answer =>
   fileDescriptorProto.length === 0 ? missing(what) : { fileDescriptorResponse: { fileDescriptorProto } };
 
-const missing = (what: string): Answer => ({ errorResponse: { errorCode: status.NOT_FOUND, errorMessage: `there is no ${what}` } });
+const missing = (what: string): Answer => ({
+  errorResponse: { errorCode: status.NOT_FOUND, errorMessage: `there is no ${what}` },
+});

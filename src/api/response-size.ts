@@ -30,8 +30,9 @@ export interface FittedError {
 }
 
 /**
- * Shortens errors if they do not fit into `bytesMax` bytes together. The first error of each reason then stays complete. The others keep their status code and,
- * if there is room, their reason. Returns one result for each error, in their order.
+ * Shortens errors if they do not fit into `bytesMax` bytes together. The first error of each reason then stays
+ * complete. The others keep their status code and, if there is room, their reason. Returns one result for each error,
+ * in their order.
  */
 export function fitErrors(errors: readonly ErrorInResponse[], bytesMax: number): readonly FittedError[] {
   const complete = errors.map(({ error }) => ({ first: error, again: error }));
@@ -40,7 +41,10 @@ export function fitErrors(errors: readonly ErrorInResponse[], bytesMax: number):
   return bytesOf(errors, withReason) <= bytesMax ? withReason : shorten(errors, () => undefined);
 }
 
-function shorten(errors: readonly ErrorInResponse[], reasonToKeep: (reason: Reason) => Reason | undefined): FittedError[] {
+function shorten(
+  errors: readonly ErrorInResponse[],
+  reasonToKeep: (reason: Reason) => Reason | undefined,
+): FittedError[] {
   const seen = new Set<Reason>();
   return errors.map(({ error }) => {
     if (error === null) return { first: null, again: null };

@@ -46,10 +46,14 @@ export class SendStream implements BidiHandler<SendRequest> {
     this.#unansweredRecords += request.records;
     const settle = (outcome: Unanswered["outcome"]): void => {
       request.outcome = outcome;
-      if (Array.isArray(outcome) && errorOf(outcome) === undefined) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+      if (Array.isArray(outcome) && errorOf(outcome) === undefined)
+        metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
       this.#advance();
     };
-    write(this.#edge, topic, records, session, { partition, chain: stopOnError ? this.#chain : undefined }).then(settle, settle);
+    write(this.#edge, topic, records, session, { partition, chain: stopOnError ? this.#chain : undefined }).then(
+      settle,
+      settle,
+    );
     const backlog = writeBacklog(this.#edge, session);
     this.#hasBacklog = backlog !== undefined;
     void backlog?.then(() => {
@@ -87,7 +91,8 @@ export class SendStream implements BidiHandler<SendRequest> {
       this.#respond(first.outcome, first.records);
     }
     if (stream.hasEnded) return;
-    const hasRoom = unanswered.length < writeLimits.requestsPerStream && this.#unansweredRecords < writeLimits.recordsPerStream;
+    const hasRoom =
+      unanswered.length < writeLimits.requestsPerStream && this.#unansweredRecords < writeLimits.recordsPerStream;
     stream.read(this.#ending === undefined && hasRoom && !this.#hasBacklog);
     if (this.#ending === undefined || unanswered.length > 0) return;
     if (this.#ending === "half-closed") stream.end();
@@ -106,6 +111,8 @@ export class SendStream implements BidiHandler<SendRequest> {
 /** An unknown outcome comes first, so that any other error means that the failed records can be sent again. */
 function errorOf(parts: readonly WrittenPart[]): QuireError | undefined {
   let error: QuireError | undefined;
-  for (const { outcome } of parts) if (outcome instanceof QuireError && (error === undefined || outcome.reason === "WRITE_OUTCOME_UNKNOWN")) error = outcome;
+  for (const { outcome } of parts)
+    if (outcome instanceof QuireError && (error === undefined || outcome.reason === "WRITE_OUTCOME_UNKNOWN"))
+      error = outcome;
   return error;
 }

@@ -10,7 +10,10 @@ import type { SubscribeMemory } from "./subscribe-stream.js";
 
 interface StreamParts {
   readonly subscribeMemory: SubscribeMemory;
-  /** On the server for brokers: the edge for streams from a `Tunnel`. It has metrics, because the first broker counts nothing within such a stream. */
+  /**
+   * On the server for brokers: the edge for streams from a `Tunnel`. It has metrics, because the first broker counts
+   * nothing within such a stream.
+   */
   readonly tunnelEdge?: Edge;
 }
 
@@ -39,4 +42,5 @@ export function createServerEdge(edge: Edge, parts: StreamParts): ServerEdge {
 }
 
 /** Returns the edge for a stream that may come from a `Tunnel`. */
-export const edgeOfStream = (edge: ServerEdge, { context }: { readonly context: CallContext }): Edge => (context.forwarded ? edge : (edge.tunnelEdge ?? edge));
+export const edgeOfStream = (edge: ServerEdge, { context }: { readonly context: CallContext }): Edge =>
+  context.forwarded ? edge : (edge.tunnelEdge ?? edge);

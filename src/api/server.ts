@@ -25,7 +25,8 @@ import { createServerEdge } from "./server-edge.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
 
-export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"> {
+export interface PublicServerOptions
+  extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;
   readonly methods: MethodTable;
   readonly connections: ConnectionRegistry;
@@ -34,11 +35,14 @@ export interface PublicServerOptions extends Pick<Edge, "completeness" | "statis
   readonly readiness: Readiness;
   readonly metrics: Metrics;
   readonly createServer: CreateServer;
-  /** Identifies the caller, before the request is decoded. It is also the only step of reflection, which needs a login but no permission. Health checks pass no step. */
+  /**
+   * Identifies the caller, before the request is decoded. It is also the only step of reflection, which needs a login
+   * but no permission. Health checks pass no step.
+   */
   readonly login?: CallStep | undefined;
   /**
-   * Steps that every call from a client to the public services passes, in this order, after the limits on calls and streams were checked. A forwarded request
-   * has already passed them on the broker that forwarded it.
+   * Steps that every call from a client to the public services passes, in this order, after the limits on calls and
+   * streams were checked. A forwarded request has already passed them on the broker that forwarded it.
    */
   readonly steps?: readonly CallStep[];
   /** Steps that every request from another broker passes, after its original caller is known. */
@@ -62,18 +66,54 @@ export class PublicServer {
 
   constructor(options: PublicServerOptions) {
     this.#options = options;
-    const { routing, completeness, statistics, diskLimits, kafkaGroups, connections, logger, audit, limits, metrics, steps = [] } = options;
+    const {
+      routing,
+      completeness,
+      statistics,
+      diskLimits,
+      kafkaGroups,
+      connections,
+      logger,
+      audit,
+      limits,
+      metrics,
+      steps = [],
+    } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
     const pingClient = (address: string): number | undefined => this.#server.ping?.(address);
-    this.#edge = { ...routing, completeness, statistics, diskLimits, kafkaGroups, connections, logger, audit, limits, metrics: edgeMetrics, pingClient };
+    this.#edge = {
+      ...routing,
+      completeness,
+      statistics,
+      diskLimits,
+      kafkaGroups,
+      connections,
+      logger,
+      audit,
+      limits,
+      metrics: edgeMetrics,
+      pingClient,
+    };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
-    const listed = new GrpcConnections({ protocol: "grpc", rules: options.methods, registry: connections, clock: routing.clock });
+    const listed = new GrpcConnections({
+      protocol: "grpc",
+      rules: options.methods,
+      registry: connections,
+      clock: routing.clock,
+    });
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
-    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
+    const allSteps = [
+      countRefusedCalls(edgeMetrics),
+      this.#limitCalls,
+      acceptForwardedFromOldBrokers(routing.view),
+      ...login,
+      decodeRequest,
+      ...steps,
+    ];
     this.#server.beforeLargeRequest?.((call) => logInEarly(call, options.login));
     const unsent = new UnsentAnswers();
     this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
@@ -133,9 +173,15 @@ export class PublicServer {
 
   /** Adds the public services to the server for brokers, to which other brokers forward requests. */
   addForwardedServices(server: Pick<RpcServer, "addService">): void {
-    // A stream has passed the limit of the broker that forwards it. If it counted here too, clients could lock other brokers out.
+    // A stream has passed the limit of the broker that forwards it. If it counted here too, clients could lock other
+    // brokers out.
     const limitUnary: CallStep = (call) => (call.isStream ? undefined : this.#limitCalls(call));
-    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, limitUnary, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
+    const calls = new CallPipeline(this.#edge, [
+      this.#forwardedRequests.step,
+      limitUnary,
+      acceptForwarded,
+      ...(this.#options.forwardedSteps ?? []),
+    ]);
     this.#forwardedCalls = calls;
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
     addMethods(
@@ -147,8 +193,8 @@ export class PublicServer {
   }
 
   /**
-   * Refuses new calls and ends the streams. Waits for the unary calls in progress, including forwarded ones, for at most `graceMs`. Then cancels the remaining
-   * calls of clients.
+   * Refuses new calls and ends the streams. Waits for the unary calls in progress, including forwarded ones, for at
+   * most `graceMs`. Then cancels the remaining calls of clients.
    */
   async stop(graceMs: number): Promise<void> {
     this.#health.drain();

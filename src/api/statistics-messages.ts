@@ -28,13 +28,41 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
   const { nodeId, address, listeners } = info;
   const state = brokerStateNumber(info.state ?? "active");
   if (report === undefined) return { nodeId, address, listeners, state, alive: isAlive };
-  const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
+  const {
+    topics: _topics,
+    groups: _groups,
+    kafkaGroups: _kafka,
+    queues: _queues,
+    followers: _followers,
+    refusesRecords: _refuses,
+    ...rest
+  } = report;
   // Clients get these as problems.
-  const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, heldSchedules: _held, suspendedRoutes: _routes, ...reported } = rest;
-  return { ...reported, nodeId, address, listeners, state, alive: isAlive, reported: true, traffic, store: report.store?.counts };
+  const {
+    lacksTls: _tls,
+    lacksLogins: _logins,
+    certificates: _certificates,
+    heldSchedules: _held,
+    suspendedRoutes: _routes,
+    ...reported
+  } = rest;
+  return {
+    ...reported,
+    nodeId,
+    address,
+    listeners,
+    state,
+    alive: isAlive,
+    reported: true,
+    traffic,
+    store: report.store?.counts,
+  };
 }
 
-export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({ ...problem, severity: ProblemSeverityCode[severities[problem.kind]] });
+export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({
+  ...problem,
+  severity: ProblemSeverityCode[severities[problem.kind]],
+});
 
 export const topicMessage = (state: TopicState): Init<TopicStatisticsMessage> => ({
   topic: state.topic.name,
@@ -51,7 +79,11 @@ export const topicMessage = (state: TopicState): Init<TopicStatisticsMessage> =>
 });
 
 /** @param report undefined if the leader does not report the partition */
-export function partitionMessage(view: ClusterView, info: PartitionInfo, report: PartitionReport | undefined): Init<PartitionStatisticsMessage> {
+export function partitionMessage(
+  view: ClusterView,
+  info: PartitionInfo,
+  report: PartitionReport | undefined,
+): Init<PartitionStatisticsMessage> {
   const nodeIds = info.replicas.map(({ nodeId }) => nodeId);
   const down = nodeIds.filter((nodeId) => !view.isAlive(nodeId));
   const known = {
@@ -74,7 +106,10 @@ export function partitionMessage(view: ClusterView, info: PartitionInfo, report:
   };
 }
 
-export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statistics">, progress: GroupProgress): Init<GroupStatisticsMessage> {
+export function groupMessage(
+  { view, statistics }: Pick<Edge, "view" | "statistics">,
+  progress: GroupProgress,
+): Init<GroupStatisticsMessage> {
   const { group, topics, lagRecords, lagMs, recordsPerSecond, stalled } = progress;
   // The history has no growth for single topics.
   const isWhole = group.reports.every(({ topic }) => topics.includes(topic));
@@ -92,14 +127,23 @@ export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statisti
   };
 }
 
-export const queueMessage = ({ info, deadLetterAgeMs: _age, unusedSinceMs: _unused, ...numbers }: QueueProgress): Init<QueueStatisticsMessage> => ({
+export const queueMessage = ({
+  info,
+  deadLetterAgeMs: _age,
+  unusedSinceMs: _unused,
+  ...numbers
+}: QueueProgress): Init<QueueStatisticsMessage> => ({
   ...numbers,
   topic: info.topic,
   group: info.name,
   paused: info.settings.paused,
 });
 
-function stalledMessage(view: ClusterView, stalled: StalledAt, { owners, members }: GroupProgress["group"]["info"]): Init<StalledPartitionMessage> {
+function stalledMessage(
+  view: ClusterView,
+  stalled: StalledAt,
+  { owners, members }: GroupProgress["group"]["info"],
+): Init<StalledPartitionMessage> {
   const id: ReplicaSetId | undefined = view.partition(stalled)?.replicaSetId;
   const memberId = id === undefined ? undefined : owners.get(id)?.memberId;
   return { ...stalled, memberId: memberId ?? "", clientId: members.get(memberId ?? "")?.clientId ?? "" };

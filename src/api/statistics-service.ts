@@ -5,7 +5,14 @@ import { kafkaGroupLimits, limits } from "../base/limits.js";
 import { checkReady, findTopic } from "../server/routing/topics.js";
 import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../server/statistics/group-facts.js";
 import type { GroupProgress } from "../server/statistics/group-progress.js";
-import { brokerSubject, clusterSubject, groupSubject, queueSubject, type Subject, topicSubject } from "../server/statistics/history/subjects.js";
+import {
+  brokerSubject,
+  clusterSubject,
+  groupSubject,
+  queueSubject,
+  type Subject,
+  topicSubject,
+} from "../server/statistics/history/subjects.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
 import type { TopicState } from "../server/statistics/snapshot.js";
 import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.js";
@@ -26,7 +33,15 @@ import type {
 import type { Empty, Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
-import { brokerMessage, groupMessage, listedTopics, partitionMessage, problemMessage, queueMessage, topicMessage } from "./statistics-messages.js";
+import {
+  brokerMessage,
+  groupMessage,
+  listedTopics,
+  partitionMessage,
+  problemMessage,
+  queueMessage,
+  topicMessage,
+} from "./statistics-messages.js";
 import { groupName, integerOr, nodeIdField, queueGroupName, refuseField, required, topicName } from "./validate.js";
 
 /** The maximum sizes of the items of lists, without their texts. */
@@ -37,12 +52,21 @@ const QUEUE_BYTES = 150;
 const PROBLEMS_MAX = 100;
 const DURATION_MS = { min: 60_000, max: 86_400_000, otherwise: 3_600_000 };
 
-export async function getClusterStatistics(edge: Edge, _request: Empty, context: CallContext): Promise<Init<GetClusterStatisticsResponse>> {
+export async function getClusterStatistics(
+  edge: Edge,
+  _request: Empty,
+  context: CallContext,
+): Promise<Init<GetClusterStatisticsResponse>> {
   checkReady(edge.view);
   const { snapshot, problems: all } = await edge.statistics.cluster();
-  const problems = all.filter(({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)));
+  const problems = all.filter(
+    ({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)),
+  );
   let partitions = 0;
-  let movingPartitions = (snapshot.coordinators?.moving ?? 0) + (snapshot.kafkaCoordinators?.moving ?? 0) + (snapshot.mqttCoordinators?.moving ?? 0);
+  let movingPartitions =
+    (snapshot.coordinators?.moving ?? 0) +
+    (snapshot.kafkaCoordinators?.moving ?? 0) +
+    (snapshot.mqttCoordinators?.moving ?? 0);
   for (const { topic, moving } of snapshot.topics.values()) {
     partitions += topic.partitions;
     movingPartitions += moving;
@@ -62,16 +86,24 @@ export async function getClusterStatistics(edge: Edge, _request: Empty, context:
   };
 }
 
-export async function listTopicStatistics(edge: Edge, request: ListTopicStatisticsRequest, context: CallContext): Promise<Init<ListTopicStatisticsResponse>> {
-  const order = topicOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (traffic), 3 (size) or 4 (health)");
+export async function listTopicStatistics(
+  edge: Edge,
+  request: ListTopicStatisticsRequest,
+  context: CallContext,
+): Promise<Init<ListTopicStatisticsResponse>> {
+  const order =
+    topicOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (traffic), 3 (size) or 4 (health)");
   const contains = textField(request.contains, "contains");
   const page = new ListPage(request, `${order} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
-  const found = sorted.topics(order).filter(({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name));
+  const found = sorted
+    .topics(order)
+    .filter(({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name));
   const nameOf = ({ topic }: TopicState): string => topic.name;
   const bytesOf = ({ topic }: TopicState): number => TOPIC_BYTES + topic.name.length;
-  const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
+  const { items, nextPageToken } =
+    order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return { topics: items.map(topicMessage), nextPageToken, total: found.length };
 }
 
@@ -84,12 +116,24 @@ export async function listPartitionStatistics(
   const page = new ListPage(request, name);
   const { assignments } = await findTopic(edge, name, context);
   const { items, nextPageToken } = page.ofItems(assignments, ({ replicas }) => PARTITION_BYTES + 6 * replicas.length);
-  const reports = await edge.statistics.partitions({ topic: name, first: items[0]?.partition ?? 0, count: items.length });
-  return { partitions: items.map((info) => partitionMessage(edge.view, info, reports.get(info.partition))), nextPageToken };
+  const reports = await edge.statistics.partitions({
+    topic: name,
+    first: items[0]?.partition ?? 0,
+    count: items.length,
+  });
+  return {
+    partitions: items.map((info) => partitionMessage(edge.view, info, reports.get(info.partition))),
+    nextPageToken,
+  };
 }
 
-export async function listGroupStatistics(edge: Edge, request: ListGroupStatisticsRequest, context: CallContext): Promise<Init<ListGroupStatisticsResponse>> {
-  const order = groupOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (lag in time) or 3 (lag in records)");
+export async function listGroupStatistics(
+  edge: Edge,
+  request: ListGroupStatisticsRequest,
+  context: CallContext,
+): Promise<Init<ListGroupStatisticsResponse>> {
+  const order =
+    groupOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (lag in time) or 3 (lag in records)");
   const contains = textField(request.contains, "contains");
   const topic = request.topic === "" ? undefined : topicName(request.topic, "topic");
   const page = new ListPage(request, `${order} ${topic ?? ""} ${contains}`);
@@ -98,16 +142,27 @@ export async function listGroupStatistics(edge: Edge, request: ListGroupStatisti
   const all = topic === undefined ? sorted.groups(order) : sorted.groupsOf(topic, order);
   const found = all
     .filter(({ group }) => request.withKafka || group.info.kafka === undefined)
-    .filter(({ group }) => group.info.name.toLowerCase().includes(contains) && maySee(context, "group", group.info.name));
+    .filter(
+      ({ group }) => group.info.name.toLowerCase().includes(contains) && maySee(context, "group", group.info.name),
+    );
   const nameOf = ({ group }: GroupProgress): string => groupKeyOf(group.info);
-  const bytesOf = (group: GroupProgress): number => listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + bytesOfTexts(group));
-  const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
-  return { groups: items.map((group) => withVisibleTopics(groupMessage(edge, group), context)), nextPageToken, total: found.length };
+  const bytesOf = (group: GroupProgress): number =>
+    listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + bytesOfTexts(group));
+  const { items, nextPageToken } =
+    order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
+  return {
+    groups: items.map((group) => withVisibleTopics(groupMessage(edge, group), context)),
+    nextPageToken,
+    total: found.length,
+  };
 }
 
 /** The names in a Kafka group can be long. */
 function bytesOfTexts({ group: { info }, stalled }: GroupProgress): number {
-  return Buffer.byteLength(info.name) + (info.kafka !== undefined && stalled !== undefined ? 4 * kafkaGroupLimits.idBytes : 0);
+  return (
+    Buffer.byteLength(info.name) +
+    (info.kafka !== undefined && stalled !== undefined ? 4 * kafkaGroupLimits.idBytes : 0)
+  );
 }
 
 function withVisibleTopics(group: Init<GroupStatisticsMessage>, context: CallContext): Init<GroupStatisticsMessage> {
@@ -116,27 +171,47 @@ function withVisibleTopics(group: Init<GroupStatisticsMessage>, context: CallCon
   return { ...group, topics: topics.filter(isVisible), stalled: stalled && isVisible(stalled.topic) ? stalled : null };
 }
 
-export async function listQueueStatistics(edge: Edge, request: ListQueueStatisticsRequest, context: CallContext): Promise<Init<ListQueueStatisticsResponse>> {
-  const order = queueOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (oldest waiting), 3 (waiting) or 4 (dead)");
+export async function listQueueStatistics(
+  edge: Edge,
+  request: ListQueueStatisticsRequest,
+  context: CallContext,
+): Promise<Init<ListQueueStatisticsResponse>> {
+  const order =
+    queueOrders[request.order] ??
+    refuseOrder(request.order, "use 1 (name), 2 (oldest waiting), 3 (waiting) or 4 (dead)");
   const contains = textField(request.contains, "contains");
   const topic = request.topic === "" ? undefined : topicName(request.topic, "topic");
   const page = new ListPage(request, `${order} ${topic ?? ""} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
-  const visible = sorted.queues(order).filter(({ info }) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
-  const found = visible.filter((queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).toLowerCase().includes(contains));
+  const visible = sorted
+    .queues(order)
+    .filter(({ info }) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
+  const found = visible.filter(
+    (queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).toLowerCase().includes(contains),
+  );
   const bytesOf = (queue: QueueProgress): number => QUEUE_BYTES + nameOf(queue).length;
-  const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
+  const { items, nextPageToken } =
+    order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return { queues: items.map(queueMessage), nextPageToken, total: found.length };
 }
 
 export async function getHistory(edge: Edge, request: GetHistoryRequest): Promise<Init<GetHistoryResponse>> {
-  const durationMs = integerOr(request.durationMs, "duration_ms", DURATION_MS.min, DURATION_MS.max, DURATION_MS.otherwise);
+  const durationMs = integerOr(
+    request.durationMs,
+    "duration_ms",
+    DURATION_MS.min,
+    DURATION_MS.max,
+    DURATION_MS.otherwise,
+  );
   const subject = subjectOf(edge, request);
   checkReady(edge.view);
   const { history } = edge.statistics;
-  if (history.isBehind) throw new QuireError("NOT_READY", "this broker has not copied the history from the others yet; try again", { retryAfterMs: 200 });
+  if (history.isBehind)
+    throw new QuireError("NOT_READY", "this broker has not copied the history from the others yet; try again", {
+      retryAfterMs: 200,
+    });
   return history.of(subject, { durationMs, nowMs: edge.clock.wallMs() });
 }
 
@@ -172,10 +247,12 @@ const topicOrders: readonly (TopicOrder | undefined)[] = ["name", "name", "traff
 const groupOrders: readonly (GroupOrder | undefined)[] = ["name", "name", "lagTime", "lagRecords"];
 const queueOrders: readonly (QueueOrder | undefined)[] = ["name", "name", "oldestWaiting", "waiting", "dead"];
 
-const refuseOrder = (order: number, remedy: string): never => refuseField("order", `is ${order}, which this broker does not know`, remedy);
+const refuseOrder = (order: number, remedy: string): never =>
+  refuseField("order", `is ${order}, which this broker does not know`, remedy);
 
 /** A search ignores case, so texts and names are compared in small letters. */
 function textField(text: string, field: string): string {
-  if (text.length > limits.topicNameLength) refuseField(field, `is ${text.length} characters long`, `the limit is ${limits.topicNameLength}`);
+  if (text.length > limits.topicNameLength)
+    refuseField(field, `is ${text.length} characters long`, `the limit is ${limits.topicNameLength}`);
   return text.toLowerCase();
 }

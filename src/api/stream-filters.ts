@@ -21,8 +21,10 @@ export class StreamFilters {
     const known = this.#known.find((matcher) => isSameFilter(matcher.filter, filter));
     if (known !== undefined) return known;
     const { perStream } = filterLimits;
-    if (this.#known.length >= perStream) this.#known = [...new Set(this.#inUse())].filter((matcher) => matcher !== undefined);
-    if (this.#known.length >= perStream) refuseField(field, `exceeds the limit of ${perStream} different filters on a stream`, "open another stream");
+    if (this.#known.length >= perStream)
+      this.#known = [...new Set(this.#inUse())].filter((matcher) => matcher !== undefined);
+    if (this.#known.length >= perStream)
+      refuseField(field, `exceeds the limit of ${perStream} different filters on a stream`, "open another stream");
     const matcher = filterField(message, field, featureLevel);
     if (matcher !== undefined) this.#known.push(matcher);
     return matcher;

@@ -8,7 +8,14 @@ import { endOffsetOf } from "../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../core/broker/data-plane-port.js";
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
 import { batchesForBroker, fetchedBatch } from "../server/routing/fetched-batch.js";
-import type { Init, RecordBatch, SubscribeAdd, SubscribeGrant, SubscribeRequest, SubscribeResponse } from "../wire/messages/messages.js";
+import type {
+  Init,
+  RecordBatch,
+  SubscribeAdd,
+  SubscribeGrant,
+  SubscribeRequest,
+  SubscribeResponse,
+} from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
@@ -18,19 +25,23 @@ import { Subscription, type SubscriptionHost } from "./subscription.js";
 import { integer, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
 /**
- * The memory for messages that wait for slow clients, divided among all Subscribe streams of this broker. The streams can use more than this: see
- * `SHARE_BYTES_MAX`.
+ * The memory for messages that wait for slow clients, divided among all Subscribe streams of this broker. The streams
+ * can use more than this: see `SHARE_BYTES_MAX`.
  */
 const WAITING_BYTES_MAX = 16 * MIB;
 /**
- * The bounds of one stream's share of `WAITING_BYTES_MAX`. A message with records is added only while less than one share is waiting. It contains at most one
- * share of records, unless a single batch is larger. Apart from such batches, a stream therefore uses about two shares at most. The lower bound keeps messages
- * efficient. The upper bound lets subscriptions take turns.
+ * The bounds of one stream's share of `WAITING_BYTES_MAX`. A message with records is added only while less than one
+ * share is waiting. It contains at most one share of records, unless a single batch is larger. Apart from such batches,
+ * a stream therefore uses about two shares at most. The lower bound keeps messages efficient. The upper bound lets
+ * subscriptions take turns.
  */
 const SHARE_BYTES_MAX = limits.sharedMessageBytes;
 const SHARE_BYTES_MIN = 32 * KIB;
 const CONTROL_BYTES = 64;
-/** The maximum number of steps (add, seek, remove) in progress on one stream. The next step is read only after one of them is complete. */
+/**
+ * The maximum number of steps (add, seek, remove) in progress on one stream. The next step is read only after one of
+ * them is complete.
+ */
 const STEPS_MAX = 256;
 const BATCH_HEADER_BYTES = 100;
 
@@ -51,8 +62,8 @@ export class SubscribeMemory {
 }
 
 /**
- * A Subscribe stream, which sends the batches of many partitions. Subscriptions with records to read take turns, with one read per turn. A turn needs credit
- * from the client and room in the stream's share of memory.
+ * A Subscribe stream, which sends the batches of many partitions. Subscriptions with records to read take turns, with
+ * one read per turn. A turn needs credit from the client and room in the stream's share of memory.
  */
 export class SubscribeStream implements BidiHandler<SubscribeRequest>, SubscriptionHost {
   readonly dataPlane: Edge["dataPlane"];
@@ -103,7 +114,10 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   started(subscription: Subscription, offset: Offset, term: number): void {
     const leader = selfAsLeader(this.#edge.view, term, subscription.at);
     const started = { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId };
-    this.#control({ step: "started", started: subscription.at.filter === undefined ? started : { ...started, isFiltered: true } });
+    this.#control({
+      step: "started",
+      started: subscription.at.filter === undefined ? started : { ...started, isFiltered: true },
+    });
   }
 
   runnable(subscription: Subscription): void {
@@ -115,10 +129,16 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   ended(subscription: Subscription, error: QuireError | undefined): void {
     this.#subscriptions.delete(subscription.id);
-    const known = error === undefined ? leaderOf(this.#edge.view, subscription.at) : leaderAfter(error, this.#edge.view, subscription.at);
+    const known =
+      error === undefined
+        ? leaderOf(this.#edge.view, subscription.at)
+        : leaderAfter(error, this.#edge.view, subscription.at);
     const leader = maySee(this.#stream.context, "topic", subscription.at.topic) ? known : null;
     if (error !== undefined) partRefused(error, this.#edge);
-    this.#control({ step: "end", end: { subscriptionId: subscription.id, error: error === undefined ? null : toStatus(error), leader } });
+    this.#control({
+      step: "end",
+      end: { subscriptionId: subscription.id, error: error === undefined ? null : toStatus(error), leader },
+    });
     this.#endIfDone();
   }
 
@@ -129,17 +149,28 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       case "seek": {
         const { subscriptionId, position } = message.seek;
         const target = positionField(position, "seek.position");
-        return this.#withSubscription(subscriptionId, "seek.subscription_id", (subscription) => subscription.seek(target));
+        return this.#withSubscription(subscriptionId, "seek.subscription_id", (subscription) =>
+          subscription.seek(target),
+        );
       }
       case "remove":
-        return this.#withSubscription(message.remove.subscriptionId, "remove.subscription_id", (subscription) => subscription.remove());
+        return this.#withSubscription(message.remove.subscriptionId, "remove.subscription_id", (subscription) =>
+          subscription.remove(),
+        );
       case "credit":
-        this.#credit = Math.max(this.#credit, integer(message.credit.totalBytes, "credit.total_bytes", 0, Number.MAX_SAFE_INTEGER));
+        this.#credit = Math.max(
+          this.#credit,
+          integer(message.credit.totalBytes, "credit.total_bytes", 0, Number.MAX_SAFE_INTEGER),
+        );
         return this.#startTurns();
       case "grant":
         return this.#grant(message.grant);
       case undefined:
-        return refuseField("step", "is missing or not known to this broker", "set one of add, seek, remove, credit and grant");
+        return refuseField(
+          "step",
+          "is missing or not known to this broker",
+          "set one of add, seek, remove, credit and grant",
+        );
       default:
         return unreachable(message);
     }
@@ -149,9 +180,13 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   #add(add: SubscribeAdd): void {
     const id = integer(add.subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
     if (this.#subscriptions.has(id)) {
-      throw new QuireError("SUBSCRIPTION_ALREADY_EXISTS", `subscription ${id} is on this stream already; give each subscription its own id`, {
-        details: { subscriptionId: id },
-      });
+      throw new QuireError(
+        "SUBSCRIPTION_ALREADY_EXISTS",
+        `subscription ${id} is on this stream already; give each subscription its own id`,
+        {
+          details: { subscriptionId: id },
+        },
+      );
     }
     const parsed = parseAdd(add, this.#filters, this.#edge.view.featureLevel);
     if (parsed instanceof QuireError) return this.#refuse(id, parsed);
@@ -164,9 +199,13 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     }
     const max = this.#edge.limits.subscriptionsPerStreamMax;
     if (this.#subscriptions.size >= max) {
-      const error = new QuireError("TOO_MANY_STREAMS", `the stream has ${max} subscriptions, which is the limit; open another stream`, {
-        details: { limit: max },
-      });
+      const error = new QuireError(
+        "TOO_MANY_STREAMS",
+        `the stream has ${max} subscriptions, which is the limit; open another stream`,
+        {
+          details: { limit: max },
+        },
+      );
       this.ended(subscription, error);
       return;
     }
@@ -177,7 +216,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   #grant({ subscriptionId, bytes }: SubscribeGrant): void {
-    const subscription = this.#subscriptions.get(integer(subscriptionId, "grant.subscription_id", 1, Number.MAX_SAFE_INTEGER));
+    const subscription = this.#subscriptions.get(
+      integer(subscriptionId, "grant.subscription_id", 1, Number.MAX_SAFE_INTEGER),
+    );
     const granted = integer(bytes, "grant.bytes", 0, Number.MAX_SAFE_INTEGER);
     if (subscription === undefined) return;
     subscription.bytesLeft += granted;
@@ -192,8 +233,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   /**
-   * Runs a step for a subscription. If the subscription does not exist, for example because it has just ended, answers with an End message instead of ending
-   * the stream.
+   * Runs a step for a subscription. If the subscription does not exist, for example because it has just ended, answers
+   * with an End message instead of ending the stream.
    */
   #withSubscription(id: number, field: string, run: (subscription: Subscription) => Promise<void>): void {
     const subscription = this.#subscriptions.get(integer(id, field, 1, Number.MAX_SAFE_INTEGER));
@@ -201,7 +242,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       this.#track(run(subscription));
       return;
     }
-    const error = new QuireError("SUBSCRIPTION_NOT_FOUND", `subscription ${id} is not on this stream, or has ended`, { details: { subscriptionId: id } });
+    const error = new QuireError("SUBSCRIPTION_NOT_FOUND", `subscription ${id} is not on this stream, or has ended`, {
+      details: { subscriptionId: id },
+    });
     this.#refuse(id, error);
   }
 
@@ -242,20 +285,30 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
         if (subscription === undefined) break;
         subscription.isQueued = false;
         if (!subscription.readable) continue;
-        const bytesMax = Math.min(this.#memory.shareBytes, this.#credit - this.#sentBytes, this.#stream.outflow?.bytesMax ?? SHARE_BYTES_MAX);
-        const reading = subscription.read(Math.min(bytesMax, subscription.bytesLeft), (result) => this.#send(subscription, result));
-        await (subscription.hasOwnCredit && this.#stream.context.forwarded ? this.#unlessSlow(subscription, reading) : reading);
+        const bytesMax = Math.min(
+          this.#memory.shareBytes,
+          this.#credit - this.#sentBytes,
+          this.#stream.outflow?.bytesMax ?? SHARE_BYTES_MAX,
+        );
+        const reading = subscription.read(Math.min(bytesMax, subscription.bytesLeft), (result) =>
+          this.#send(subscription, result),
+        );
+        await (subscription.hasOwnCredit && this.#stream.context.forwarded
+          ? this.#unlessSlow(subscription, reading)
+          : reading);
       }
     } finally {
-      // This runs in the same turn of the event loop as the last check of the queue, so no subscription can be added in between and be missed.
+      // This runs in the same turn of the event loop as the last check of the queue, so no subscription can be added in
+      // between and be missed.
       this.#isTakingTurns = false;
     }
     this.#endIfDone();
   }
 
   /**
-   * Waits for a read from memory, and lets a read from disk finish beside the next turns. It can take seconds, and another broker's stream carries the
-   * partitions of all its clients. That broker bounds the credit of such reads, and thereby their memory.
+   * Waits for a read from memory, and lets a read from disk finish beside the next turns. It can take seconds, and
+   * another broker's stream carries the partitions of all its clients. That broker bounds the credit of such reads, and
+   * thereby their memory.
    */
   #unlessSlow(subscription: Subscription, reading: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -272,14 +325,19 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   #maySend(): boolean {
-    return this.#stream.writable && this.#stream.waitingBytes < this.#memory.shareBytes && this.#sentBytes < this.#credit;
+    return (
+      this.#stream.writable && this.#stream.waitingBytes < this.#memory.shareBytes && this.#sentBytes < this.#credit
+    );
   }
 
   #send(subscription: Subscription, result: FetchResult | undefined): void {
     if (result === undefined) {
       if (subscription.isCaughtUpKnown) return;
       subscription.isCaughtUpKnown = true;
-      this.#control({ step: "caughtUp", caughtUp: { subscriptionId: subscription.id, offset: subscription.position ?? 0 } });
+      this.#control({
+        step: "caughtUp",
+        caughtUp: { subscriptionId: subscription.id, offset: subscription.position ?? 0 },
+      });
       return;
     }
     let bytes = 0;
@@ -287,11 +345,17 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     this.#sentBytes += bytes;
     subscription.bytesLeft -= bytes;
     const { readableOffset, frames } = result;
-    // After the first CaughtUp, a batch that ends at the readable offset also tells the client that it has read all records.
+    // After the first CaughtUp, a batch that ends at the readable offset also tells the client that it has read all
+    // records.
     if (result.nextOffset < readableOffset) subscription.isCaughtUpKnown = false;
-    const batches = this.#stream.context.forwarded ? batchesForBroker(this.#edge.dataPlane, subscription.at.topic, frames) : frames.map(fetchedBatch);
+    const batches = this.#stream.context.forwarded
+      ? batchesForBroker(this.#edge.dataPlane, subscription.at.topic, frames)
+      : frames.map(fetchedBatch);
     this.#write(
-      { step: "batches", batches: { subscriptionId: subscription.id, batches: withGap(batches, result), highWatermark: readableOffset } },
+      {
+        step: "batches",
+        batches: { subscriptionId: subscription.id, batches: withGap(batches, result), highWatermark: readableOffset },
+      },
       bytes + (frames.length + 1) * BATCH_HEADER_BYTES,
     );
     this.runnable(subscription);
@@ -309,17 +373,28 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   /** Ends the stream after a half close, when no subscription can get more or the client's credit is used up. */
   #endIfDone(): void {
     if (!this.#isHalfClosed) return;
-    if (this.#sentBytes < this.#credit) for (const { bytesLeft } of this.#subscriptions.values()) if (bytesLeft > 0) return;
+    if (this.#sentBytes < this.#credit)
+      for (const { bytesLeft } of this.#subscriptions.values()) if (bytesLeft > 0) return;
     this.#stream.end();
   }
 }
 
-function parseAdd(add: SubscribeAdd, filters: StreamFilters, featureLevel: number): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
+function parseAdd(
+  add: SubscribeAdd,
+  filters: StreamFilters,
+  featureLevel: number,
+): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
   const { topic, partition, position, uncommitted, kafkaCompressions, maxBytes } = add;
   try {
     const filter = filters.compile(add.filter, "add.filter", featureLevel);
     return {
-      at: { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions, filter },
+      at: {
+        topic: topicName(topic, "add.topic"),
+        partition: partitionNumber(partition, "add.partition"),
+        uncommitted,
+        kafkaCompressions,
+        filter,
+      },
       start: positionField(position, "add.position"),
       bytesMax: integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER),
     };
@@ -328,9 +403,13 @@ function parseAdd(add: SubscribeAdd, filters: StreamFilters, featureLevel: numbe
   }
 }
 
-/** After aborted or skipped records, adds a batch without records. A client that knows nothing of transactions thereby learns its position, and reaches its end offset. */
+/**
+ * After aborted or skipped records, adds a batch without records. A client that knows nothing of transactions thereby
+ * learns its position, and reaches its end offset.
+ */
 function withGap(batches: Init<RecordBatch>[], { frames, nextOffset, leader }: FetchResult): Init<RecordBatch>[] {
   const last = frames.at(-1);
-  if (last === undefined || endOffsetOf(last) < nextOffset) batches.push({ baseOffset: nextOffset, term: leader.term, crc32: 0 });
+  if (last === undefined || endOffsetOf(last) < nextOffset)
+    batches.push({ baseOffset: nextOffset, term: leader.term, crc32: 0 });
   return batches;
 }

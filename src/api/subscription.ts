@@ -13,8 +13,9 @@ export interface SubscriptionHost {
 }
 
 /**
- * One subscription of a stream. The steps of the client (add, seek, remove) run one after the other, and take effect only between reads. After the Started
- * message for a new position, the client therefore receives no more batches of the old position.
+ * One subscription of a stream. The steps of the client (add, seek, remove) run one after the other, and take effect
+ * only between reads. After the Started message for a new position, the client therefore receives no more batches of
+ * the old position.
  */
 export class Subscription {
   readonly id: number;
@@ -47,7 +48,13 @@ export class Subscription {
 
   /** Whether the subscription is open, has a known position and bytes left, and has no step or read in progress. */
   get readable(): boolean {
-    return !this.#ended && this.#reader !== undefined && this.#stepsWaiting === 0 && this.#reading === undefined && this.bytesLeft > 0;
+    return (
+      !this.#ended &&
+      this.#reader !== undefined &&
+      this.#stepsWaiting === 0 &&
+      this.#reading === undefined &&
+      this.bytesLeft > 0
+    );
   }
 
   get position(): Offset | undefined {
@@ -78,7 +85,10 @@ export class Subscription {
     });
   }
 
-  /** Reads the next batches, and passes them to `use` before the next step takes effect. Passes undefined if there are no more records yet. */
+  /**
+   * Reads the next batches, and passes them to `use` before the next step takes effect. Passes undefined if there are
+   * no more records yet.
+   */
   async read(bytesMax: number, use: (result: Awaited<ReturnType<PartitionReader["next"]>>) => void): Promise<void> {
     const reader = this.#reader;
     if (reader === undefined || this.#ended) return;

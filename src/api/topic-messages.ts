@@ -5,11 +5,25 @@ import { nodeId, term } from "../base/ids.js";
 import { compactionOf } from "../base/topics/cleanup.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
 import type { TopicDescription } from "../server/routing/request-types.js";
-import type { CreateTopicRequest, TopicMessage, TopicSettingsMessage, UpdateTopicRequest } from "../wire/generated/messages.js";
-import { cleanupFrom, cleanupNumber, FlushMode, timestampTypeFrom, timestampTypeNumber } from "../wire/messages/admin-messages.js";
+import type {
+  CreateTopicRequest,
+  TopicMessage,
+  TopicSettingsMessage,
+  UpdateTopicRequest,
+} from "../wire/generated/messages.js";
+import {
+  cleanupFrom,
+  cleanupNumber,
+  FlushMode,
+  timestampTypeFrom,
+  timestampTypeNumber,
+} from "../wire/messages/admin-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 
-export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "tiered" | "timestampType" | "kafkaConfigs">;
+export type NumericSetting = Exclude<
+  keyof TopicSettings,
+  "flush" | "cleanup" | "tiered" | "timestampType" | "kafkaConfigs"
+>;
 
 /** The names of the numeric settings in admin.proto. */
 export const settingFields: Readonly<Record<NumericSetting, string>> = {
@@ -76,25 +90,39 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
     },
     createdMs: message.createdMs,
     version: message.version,
-    partitionStates: message.partitionStates.map(({ partition, leaderNodeId, term: leaderTerm, replicaNodeIds, targetNodeIds }) => ({
-      partition,
-      replicas: replicaNodeIds.map(nodeId),
-      ...(targetNodeIds.length > 0 && { target: targetNodeIds.map(nodeId) }),
-      leader: leaderNodeId === 0 ? undefined : { nodeId: nodeId(leaderNodeId), term: term(leaderTerm) },
-    })),
+    partitionStates: message.partitionStates.map(
+      ({ partition, leaderNodeId, term: leaderTerm, replicaNodeIds, targetNodeIds }) => ({
+        partition,
+        replicas: replicaNodeIds.map(nodeId),
+        ...(targetNodeIds.length > 0 && { target: targetNodeIds.map(nodeId) }),
+        leader: leaderNodeId === 0 ? undefined : { nodeId: nodeId(leaderNodeId), term: term(leaderTerm) },
+      }),
+    ),
   };
 }
 
-const tieringFrom = ({ tiered, localRetentionMs, localRetentionBytes }: Partial<TopicSettingsMessage>): Partial<TopicSettings> => ({
+const tieringFrom = ({
+  tiered,
+  localRetentionMs,
+  localRetentionBytes,
+}: Partial<TopicSettingsMessage>): Partial<TopicSettings> => ({
   ...(tiered !== undefined && { tiered }),
   ...(localRetentionMs !== undefined && { localRetentionMs }),
   ...(localRetentionBytes !== undefined && { localRetentionBytes }),
 });
 
-export const kafkaConfigsFrom = ({ kafkaConfigs = [] }: Partial<TopicSettingsMessage>): Pick<TopicSettings, "kafkaConfigs"> =>
-  kafkaConfigs.length === 0 ? {} : { kafkaConfigs: Object.fromEntries(kafkaConfigs.map(({ name, value }) => [name, value ?? null])) };
+export const kafkaConfigsFrom = ({
+  kafkaConfigs = [],
+}: Partial<TopicSettingsMessage>): Pick<TopicSettings, "kafkaConfigs"> =>
+  kafkaConfigs.length === 0
+    ? {}
+    : { kafkaConfigs: Object.fromEntries(kafkaConfigs.map(({ name, value }) => [name, value ?? null])) };
 
-export const createTopicMessage = ({ settings, validateOnly = false, ...topic }: TopicRequest): Init<CreateTopicRequest> => ({
+export const createTopicMessage = ({
+  settings,
+  validateOnly = false,
+  ...topic
+}: TopicRequest): Init<CreateTopicRequest> => ({
   topic: { ...topic, ...(settings !== undefined && { settings: settingsMessage(settings) }) },
   validateOnly,
 });
@@ -111,13 +139,20 @@ export function updateTopicMessage(name: string, { settings = {}, ...numbers }: 
   if (settings.tiered !== undefined) paths.push("settings.tiered");
   if (settings.timestampType !== undefined) paths.push("settings.timestamp_type");
   if (settings.kafkaConfigs !== undefined) paths.push("settings.kafka_configs");
-  for (const key of Object.keys(settingFields) as NumericSetting[]) if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
+  for (const key of Object.keys(settingFields) as NumericSetting[])
+    if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
   return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths } };
 }
 
 const flushModes = { batch: FlushMode.batch, interval: FlushMode.interval } as const;
 
-function settingsMessage({ flush, cleanup, timestampType, kafkaConfigs = {}, ...numbers }: Partial<TopicSettings>): Init<TopicSettingsMessage> {
+function settingsMessage({
+  flush,
+  cleanup,
+  timestampType,
+  kafkaConfigs = {},
+  ...numbers
+}: Partial<TopicSettings>): Init<TopicSettingsMessage> {
   return {
     ...numbers,
     flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush],

@@ -1,6 +1,7 @@
 /**
- * Passes a call on to the broker that its header `quire-broker` names, for clients that know the leaders but can reach only one address. The client keeps its
- * own sequences, sessions and leases, so it has the same guarantees as on a direct connection, also if this broker dies.
+ * Passes a call on to the broker that its header `quire-broker` names, for clients that know the leaders but can reach
+ * only one address. The client keeps its own sequences, sessions and leases, so it has the same guarantees as on a
+ * direct connection, also if this broker dies.
  */
 
 import { RELAY_LEVEL } from "../base/feature-level.js";
@@ -49,14 +50,23 @@ export class Tunnel {
   /** Returns the answer of the other broker, or undefined if the call is for this one. */
   call(call: ActiveCall): Promise<unknown> | undefined {
     const route = this.#routeOf(call);
-    return route && this.#options.calls.call(route.to, call.context, route.method as UnaryMethod<unknown, unknown>, call.request as never);
+    return (
+      route &&
+      this.#options.calls.call(
+        route.to,
+        call.context,
+        route.method as UnaryMethod<unknown, unknown>,
+        call.request as never,
+      )
+    );
   }
 
   /** Connects the stream with the other broker. Returns false if it is for this one. */
   open(call: ActiveCall, stream: ServerStream<unknown>): boolean {
     const route = this.#routeOf(call);
     if (route === undefined) return false;
-    // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among them.
+    // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among
+    // them.
     call.quota = undefined;
     const observer = tunnelledSubscriptions(call, this.#options.queues);
     const drains = call.method === produceService.Produce.path;
@@ -71,21 +81,40 @@ export class Tunnel {
     return true;
   }
 
-  #openAt({ to, method }: Route, { context: { caller }, headers, request }: ActiveCall, events: BrokerStreamEvents<Sized>): BrokerStream<unknown> {
+  #openAt(
+    { to, method }: Route,
+    { context: { caller }, headers, request }: ActiveCall,
+    events: BrokerStreamEvents<Sized>,
+  ): BrokerStream<unknown> {
     const { streams } = this.#options;
-    const sized = { ...method, responseDeserialize: (bytes: Buffer): Sized => ({ message: method.responseDeserialize(bytes), bytes: bytes.length }) };
-    if (method.requestStream) return streams.open(to, sized as BidiMethod<unknown, Sized>, events, caller, tunnelHeaders(headers));
-    return { ...streams.openServerStream(to, sized as ServerStreamMethod<unknown, Sized>, request as never, events, caller), send() {}, halfClose() {} };
+    const sized = {
+      ...method,
+      responseDeserialize: (bytes: Buffer): Sized => ({
+        message: method.responseDeserialize(bytes),
+        bytes: bytes.length,
+      }),
+    };
+    if (method.requestStream)
+      return streams.open(to, sized as BidiMethod<unknown, Sized>, events, caller, tunnelHeaders(headers));
+    return {
+      ...streams.openServerStream(to, sized as ServerStreamMethod<unknown, Sized>, request as never, events, caller),
+      send() {},
+      halfClose() {},
+    };
   }
 
-  /** An unknown address means this broker: it may be that of a load balancer. If the view lags, the refusal makes the client try again. */
+  /**
+   * An unknown address means this broker: it may be that of a load balancer. If the view lags, the refusal makes the
+   * client try again.
+   */
   #routeOf({ method: path, headers }: ActiveCall): Route | undefined {
     const [address] = headers.get(DESTINATION_KEY);
     if (address === undefined) return undefined;
     const { view } = this.#options;
     const to = view.brokers().find((broker) => broker.address === address);
     if (to === undefined || to.nodeId === view.self) return undefined;
-    // This broker may be the one that is cut off. It would hold any request until its search for a leader ends, while the client could ask another one.
+    // This broker may be the one that is cut off. It would hold any request until its search for a leader ends, while
+    // the client could ask another one.
     if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
     const row = this.#options.methods.get(path);
     if (row?.isTunnelled !== true) return undefined;

@@ -21,12 +21,18 @@ export interface TunnelledStreamOptions {
   readonly drains: boolean;
   /** Whether a request is so large that no further one is read until the other broker has accepted it. */
   readonly isLarge?: ((request: unknown) => boolean) | undefined;
-  /** The last message to the other broker if the client has gone. Without it, that broker cannot distinguish the end of the client from the end of this broker. */
+  /**
+   * The last message to the other broker if the client has gone. Without it, that broker cannot distinguish the end of
+   * the client from the end of this broker.
+   */
   readonly clientLost?: unknown;
   readonly observer?: MessageObserver | undefined;
 }
 
-/** Copies the messages between a client's stream and a stream to another broker. Each side is read only as fast as the other one accepts messages. */
+/**
+ * Copies the messages between a client's stream and a stream to another broker. Each side is read only as fast as the
+ * other one accepts messages.
+ */
 export class TunnelledStream implements BidiHandler<unknown> {
   readonly #client: ServerStream<unknown>;
   readonly #broker: BrokerStream<unknown>;

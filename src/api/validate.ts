@@ -1,4 +1,7 @@
-/** Checks of request fields. `field` is the name of the field in the `.proto` file. A check throws INVALID_FIELD, unless its comment names another reason. */
+/**
+ * Checks of request fields. `field` is the name of the field in the `.proto` file. A check throws INVALID_FIELD, unless
+ * its comment names another reason.
+ */
 
 import { QuireError, type Reason } from "../base/errors.js";
 import { FILTERS_LEVEL } from "../base/feature-level.js";
@@ -14,12 +17,16 @@ import type { FilterMessage } from "../wire/messages/messages.js";
 import { NamedPosition, type PositionMessage } from "../wire/messages/messages.js";
 
 export function refuseField(field: string, problem: string, remedy: string, reason: Reason = "INVALID_FIELD"): never {
-  throw new QuireError(reason, `${field} ${problem}; ${remedy}`, { details: { field }, fields: [{ field, description: `${problem}; ${remedy}` }] });
+  throw new QuireError(reason, `${field} ${problem}; ${remedy}`, {
+    details: { field },
+    fields: [{ field, description: `${problem}; ${remedy}` }],
+  });
 }
 
 /** Checks that `value` is a whole number from `min` to `max`. */
 export function integer(value: number, field: string, min: number, max: number): number {
-  if (!Number.isSafeInteger(value) || value < min || value > max) refuseField(field, `is ${value}`, `it must be a whole number from ${min} to ${max}`);
+  if (!Number.isSafeInteger(value) || value < min || value > max)
+    refuseField(field, `is ${value}`, `it must be a whole number from ${min} to ${max}`);
   return value;
 }
 
@@ -45,7 +52,11 @@ const MEMBER_ID = /^[a-z0-9._-]+$/;
 /** Checks a member id or an instance id, which the consumer chooses: 1 to 64 characters of `a-z 0-9 . _ -`. */
 export function memberIdField(id: string, field: string): string {
   if (id.length > limits.memberIdLength || !MEMBER_ID.test(id)) {
-    refuseField(field, `is ${JSON.stringify(id.slice(0, 100))}`, `use 1 to ${limits.memberIdLength} characters from a-z 0-9 . _ -, for example a random UUID`);
+    refuseField(
+      field,
+      `is ${JSON.stringify(id.slice(0, 100))}`,
+      `use 1 to ${limits.memberIdLength} characters from a-z 0-9 . _ -, for example a random UUID`,
+    );
   }
   return id;
 }
@@ -65,11 +76,14 @@ function checkedName(name: string, field: string, check: (name: string) => void)
 
 /** Checks the range of a partition number, but not whether the topic has this partition. */
 export const oneOf = <Word extends string>(words: readonly Word[], text: string, field: string): Word =>
-  words.find((word) => word === text) ?? refuseField(field, `is ${JSON.stringify(text.slice(0, 150))}`, `use one of ${words.join(", ")}`);
+  words.find((word) => word === text) ??
+  refuseField(field, `is ${JSON.stringify(text.slice(0, 150))}`, `use one of ${words.join(", ")}`);
 
-export const partitionNumber = (value: number, field: string): number => integer(value, field, 0, limits.partitionsPerTopic - 1);
+export const partitionNumber = (value: number, field: string): number =>
+  integer(value, field, 0, limits.partitionsPerTopic - 1);
 
-export const offsetField = (value: number, field: string): Offset => offset(integer(value, field, 0, Number.MAX_SAFE_INTEGER));
+export const offsetField = (value: number, field: string): Offset =>
+  offset(integer(value, field, 0, Number.MAX_SAFE_INTEGER));
 
 export const nodeIdField = (value: number, field: string): NodeId => nodeId(integer(value, field, 1, limits.nodeIdMax));
 
@@ -82,7 +96,11 @@ export function acksField(value: number, field: string): AcksName {
     case Acks.none:
       return "none";
     default:
-      return refuseField(field, `is ${value}, which this broker does not know`, "use 0 (when W replicas have it on disk), 1 (leader) or 2 (none)");
+      return refuseField(
+        field,
+        `is ${value}, which this broker does not know`,
+        "use 0 (when W replicas have it on disk), 1 (leader) or 2 (none)",
+      );
   }
 }
 
@@ -96,8 +114,13 @@ export function positionField(message: PositionMessage | null, field: string): P
       return { kind: "timestamp", timestampMs: timestampField(message.timestampMs, `${field}.timestamp_ms`) };
     case "named":
       if (message.named === NamedPosition.earliest) return { kind: "earliest" };
-      if (message.named === NamedPosition.latest || message.named === NamedPosition.unspecified) return { kind: "latest" };
-      return refuseField(`${field}.named`, `is ${message.named}, which this broker does not know`, "use 1 (earliest) or 2 (latest)");
+      if (message.named === NamedPosition.latest || message.named === NamedPosition.unspecified)
+        return { kind: "latest" };
+      return refuseField(
+        `${field}.named`,
+        `is ${message.named}, which this broker does not know`,
+        "use 1 (earliest) or 2 (latest)",
+      );
     default:
       return refuseField(field, "is missing", "set one of offset, timestamp_ms and named");
   }
@@ -109,11 +132,20 @@ export function required<T>(value: T | null | undefined, field: string): T {
 
 /** Checks the number of items of a repeated field. */
 export function count(items: readonly unknown[], field: string, min: number, max: number): void {
-  if (items.length < min || items.length > max) refuseField(field, `has ${items.length} items`, `it must have ${min} to ${max}`);
+  if (items.length < min || items.length > max)
+    refuseField(field, `has ${items.length} items`, `it must have ${min} to ${max}`);
 }
 
-/** Returns the compiled filter of a request, or undefined if it has none. @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED */
-export function filterField(message: FilterMessage | null | undefined, field: string, featureLevel: number): RecordMatcher | undefined {
+/**
+ * Returns the compiled filter of a request, or undefined if it has none.
+ *
+ * @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED
+ */
+export function filterField(
+  message: FilterMessage | null | undefined,
+  field: string,
+  featureLevel: number,
+): RecordMatcher | undefined {
   const filter = normalFilter(message);
   if (filter === undefined) return undefined;
   if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);

@@ -2,7 +2,8 @@
 const ADDRESS = /^(\[[0-9a-f:.]+\]|[a-z0-9](?:[a-z0-9._-]*[a-z0-9])?):(\d{1,5})$/i;
 
 /**
- * Returns the problem with an address, or undefined if the address is valid. `portMin` is 0 for an address to listen on, where port 0 selects any free port.
+ * Returns the problem with an address, or undefined if the address is valid. `portMin` is 0 for an address to listen
+ * on, where port 0 selects any free port.
  */
 export function addressProblem(address: string, { portMin }: { portMin: 0 | 1 }): string | undefined {
   const port = ADDRESS.exec(address)?.[2];
@@ -13,7 +14,10 @@ export function addressProblem(address: string, { portMin }: { portMin: 0 | 1 })
 /** Returns the host of `host:port`. An IPv6 host keeps its brackets. */
 export const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));
 
-/** Whether only this machine reaches `host`. Other names than `localhost` do not count, because their addresses can change. */
+/**
+ * Whether only this machine reaches `host`. Other names than `localhost` do not count, because their addresses can
+ * change.
+ */
 export const isLoopbackHost = (host: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[[0:]*:0*1\])$/i.test(host);
 
 export const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
@@ -27,7 +31,9 @@ export const splitAddress = (address: string): { readonly host: string; readonly
 /** Whether `host:port` means all interfaces. A server can listen there, but no client can dial it. */
 export const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));
 
-/** Returns the host name of a `Host` header or an address, in lower case, without port, brackets and the dot at the end. */
+/**
+ * Returns the host name of a `Host` header or an address, in lower case, without port, brackets and the dot at the end.
+ */
 export const hostNameOf = (host: string): string =>
   host
     .replace(/:\d*$/, "")

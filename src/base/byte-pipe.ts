@@ -10,11 +10,17 @@ export interface BytePipe {
 
 export interface BytePipeEvents {
   receive(bytes: Buffer): void;
-  /** Called once, unless this side closes the pipe first. The other broker may have received any prefix of the sent bytes. */
+  /**
+   * Called once, unless this side closes the pipe first. The other broker may have received any prefix of the sent
+   * bytes.
+   */
   ended(error: QuireError): void;
 }
 
-/** Opens a pipe, or starts to read one that another broker has opened. Never throws, and calls no event before it returns. */
+/**
+ * Opens a pipe, or starts to read one that another broker has opened. Never throws, and calls no event before it
+ * returns.
+ */
 export type OpenBytePipe = (events: BytePipeEvents) => BytePipe;
 
 /** The methods of `PeerService` that carry pipes. */

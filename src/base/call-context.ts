@@ -8,11 +8,17 @@ export interface Caller {
   readonly principal: string | undefined;
   /** The kind of credentials with which the caller has logged in. Absent for an anonymous caller. */
   readonly credential?: CredentialKind;
-  /** The roles that the caller's JWT names, or the role of its fleet. The roles of stored users are in the cluster metadata. */
+  /**
+   * The roles that the caller's JWT names, or the role of its fleet. The roles of stored users are in the cluster
+   * metadata.
+   */
   readonly roles?: readonly string[];
   /** Present if the JWT does not list all roles of the caller. The denials of every role of JWTs then apply. */
   readonly hasUnknownRoles?: true;
-  /** The name that a client with a login gives itself, for the audit log. Nobody checks it. The console names the address of its browser here. */
+  /**
+   * The name that a client with a login gives itself, for the audit log. Nobody checks it. The console names the
+   * address of its browser here.
+   */
   readonly clientId?: string;
   /** The caller's `host:port`, as seen by the broker that received the call first. Empty for a broker's own calls. */
   readonly address: string;
@@ -24,9 +30,14 @@ export interface CallContext {
   readonly caller: Caller;
   /** Absent if the caller may do everything. */
   readonly permissions?: Permissions;
-  /** The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself. */
+  /**
+   * The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself.
+   */
   readonly subscriptions?: SubscriptionLog | undefined;
-  /** Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never forwards it again. */
+  /**
+   * Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never
+   * forwards it again.
+   */
   readonly forwarded: boolean;
   /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */
   readonly signal: AbortSignal;
@@ -38,8 +49,14 @@ export interface CallContext {
 export const maySee = ({ permissions }: CallContext, resource: "topic" | "group", name: string): boolean =>
   permissions?.allows({ operation: "describe", resource, name }) ?? true;
 
-/** Returns the context of a request that this broker makes for itself. Without `signal`, the request cannot be cancelled. */
-export const ownCall = (remainingMs: () => number, signal: AbortSignal = new AbortController().signal): CallContext => ({
+/**
+ * Returns the context of a request that this broker makes for itself. Without `signal`, the request cannot be
+ * cancelled.
+ */
+export const ownCall = (
+  remainingMs: () => number,
+  signal: AbortSignal = new AbortController().signal,
+): CallContext => ({
   caller: { principal: undefined, address: "" },
   forwarded: false,
   signal,

@@ -32,7 +32,8 @@ export type GrpcStatusName = keyof typeof GrpcStatus;
  * - `never`: the same request fails again.
  * - `refresh`: nothing was done. Look up the broker in charge again, then retry there.
  * - `wait`: nothing was done. Retry after a pause.
- * - `idempotent`: the outcome is unknown. A retry may write the records twice, unless the producer sends the same epoch and sequence again.
+ * - `idempotent`: the outcome is unknown. A retry may write the records twice, unless the producer sends the same epoch
+ *   and sequence again.
  */
 export type Retry = "never" | "refresh" | "wait" | "idempotent";
 
@@ -49,7 +50,11 @@ export const REASONS = {
   // The request does not match the current state of its partition, producer, consumer group or cluster.
   NOT_LEADER: row("FAILED_PRECONDITION", "refresh", "topic partition leaderNodeId leaderAddress term"),
   STALE_TERM: row("FAILED_PRECONDITION", "refresh", "topic partition term"),
-  PRODUCER_FENCED: row("FAILED_PRECONDITION", "never", "producerId producerEpoch baseSequence recordCount currentEpoch"),
+  PRODUCER_FENCED: row(
+    "FAILED_PRECONDITION",
+    "never",
+    "producerId producerEpoch baseSequence recordCount currentEpoch",
+  ),
   STALE_GENERATION: row("FAILED_PRECONDITION", "never", "topic partition group memberId generation currentGeneration"),
   /** Another broker coordinates the consumer group. The details name that broker. */
   NOT_COORDINATOR: row("FAILED_PRECONDITION", "refresh", "group coordinatorNodeId coordinatorAddress"),
@@ -95,7 +100,9 @@ export const REASONS = {
   CREDENTIALS_EXPIRED: row("UNAUTHENTICATED", "never"),
   /** The call carries a secret on a connection without TLS. */
   ENCRYPTION_REQUIRED: row("UNAUTHENTICATED", "never"),
-  /** The client and the broker could not establish TLS. `details.problem` says why. Only the client reports this error. */
+  /**
+   * The client and the broker could not establish TLS. `details.problem` says why. Only the client reports this error.
+   */
   TLS_FAILED: row("UNAUTHENTICATED", "never", "address problem"),
   PERMISSION_DENIED: row("PERMISSION_DENIED", "never", "user operation resource name"),
   // The cluster cannot carry out the request at the moment.
@@ -104,7 +111,8 @@ export const REASONS = {
   NOT_READY: row(
     "UNAVAILABLE",
     "wait",
-    "topic partition term nodeId group memberId generation newestGeneration producerId producerEpoch baseSequence recordCount",
+    "topic partition term nodeId group memberId generation newestGeneration " +
+      "producerId producerEpoch baseSequence recordCount",
   ),
   SHUTTING_DOWN: row("UNAVAILABLE", "refresh"),
   BROKER_UNREACHABLE: row("UNAVAILABLE", "refresh", "nodeId address"),
@@ -119,7 +127,11 @@ export const REASONS = {
   // Writes or changes are out of order.
   OUT_OF_ORDER_SEQUENCE: row("ABORTED", "never", "producerId producerEpoch baseSequence recordCount nextSequence"),
   /** The batch was written before, and its offset is no longer known. */
-  DUPLICATE_SEQUENCE: row("ALREADY_EXISTS", "never", "producerId producerEpoch baseSequence recordCount oldestSequence"),
+  DUPLICATE_SEQUENCE: row(
+    "ALREADY_EXISTS",
+    "never",
+    "producerId producerEpoch baseSequence recordCount oldestSequence",
+  ),
   CONFLICT: row("ABORTED", "wait", "group version"),
   EARLIER_BATCH_REFUSED: row("ABORTED", "refresh", "topic partition"),
   /** Nothing of the transaction counts. It can be repeated as a new one. */
@@ -155,7 +167,11 @@ export const REASONS = {
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
   USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),
-  TOPIC_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic topicId partitions replicas writeQuorum readQuorum asRequested"),
+  TOPIC_ALREADY_EXISTS: row(
+    "ALREADY_EXISTS",
+    "never",
+    "topic topicId partitions replicas writeQuorum readQuorum asRequested",
+  ),
   JOB_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic partition jobId sequences"),
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
   SUBSCRIPTION_NOT_FOUND: row("NOT_FOUND", "never", "subscriptionId"),
@@ -163,13 +179,18 @@ export const REASONS = {
   RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit partition offset nextOffset"),
   BATCH_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   TRANSACTION_TOO_LARGE: row("INVALID_ARGUMENT", "never"),
-  CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed partition offset nextOffset"),
+  CORRUPT_BATCH: row(
+    "INVALID_ARGUMENT",
+    "never",
+    "bytes uncompressedBytes recordCount found stated computed partition offset nextOffset",
+  ),
   INVALID_QUORUM: row("INVALID_ARGUMENT", "never", "n w r"),
   INVALID_NAME: row("INVALID_ARGUMENT", "never", "name field"),
   INVALID_FIELD: row(
     "INVALID_ARGUMENT",
     "never",
-    "field value limit partitions current nodeId count baseTimestampMs maxTimestampMs producerId producerEpoch baseSequence recordCount",
+    "field value limit partitions current nodeId count baseTimestampMs " +
+      "maxTimestampMs producerId producerEpoch baseSequence recordCount",
   ),
   INVALID_SETTING: row("INVALID_ARGUMENT", "never", "setting"),
   INVALID_SCHEDULE: row("INVALID_ARGUMENT", "never", "field"),
@@ -201,7 +222,9 @@ export type Reason = keyof typeof REASONS;
 export const isReason = (text: string): text is Reason => Object.hasOwn(REASONS, text);
 
 export interface QuireErrorOptions {
-  /** Values for programs that handle the error. Keys are in camelCase. `REASONS` lists the keys of errors from a broker. */
+  /**
+   * Values for programs that handle the error. Keys are in camelCase. `REASONS` lists the keys of errors from a broker.
+   */
   readonly details?: Readonly<Record<string, string | number>>;
   /** The shortest useful pause before a retry, in milliseconds. */
   readonly retryAfterMs?: number;
@@ -224,7 +247,11 @@ export class QuireError extends Error {
     this.reason = reason;
     this.details = options.details ?? {};
     this.retryAfterMs = options.retryAfterMs;
-    this.fields = options.fields?.map(({ field, description }) => ({ field: abridged(field), description: abridged(description) })) ?? [];
+    this.fields =
+      options.fields?.map(({ field, description }) => ({
+        field: abridged(field),
+        description: abridged(description),
+      })) ?? [];
   }
 
   get status(): GrpcStatusName {

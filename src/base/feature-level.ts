@@ -1,6 +1,6 @@
 /**
- * The feature level selects the formats and features that a cluster uses. Every broker announces the newest level that it supports. The level of a cluster
- * can rise only when all of its brokers support the new level.
+ * The feature level selects the formats and features that a cluster uses. Every broker announces the newest level that
+ * it supports. The level of a cluster can rise only when all of its brokers support the new level.
  *
  * | Level | Adds |
  * | --- | --- |
@@ -41,16 +41,25 @@ export const MERGED_BATCHES_LEVEL = 8;
 /** Leaders also merge Kafka batches, compressed batches, and batches with job options or append times. */
 export const MERGED_KINDS_LEVEL = 9;
 
-/** A removal that leaves too few machines or racks is refused, unless the operator allows it. Brokers of lower levels would drop that permission. */
+/**
+ * A removal that leaves too few machines or racks is refused, unless the operator allows it. Brokers of lower levels
+ * would drop that permission.
+ */
 export const DOMAIN_CHECK_LEVEL = 9;
 
-/** Full tables of producers and of their names keep room for every user. Brokers of lower levels would forget or refuse other producers than their peers. */
+/**
+ * Full tables of producers and of their names keep room for every user. Brokers of lower levels would forget or refuse
+ * other producers than their peers.
+ */
 export const PRODUCER_SHARES_LEVEL = 9;
 
 /** The metadata keeps the last peer address of a removed founder. */
 export const FORMER_FOUNDERS_LEVEL = 9;
 
-/** Jobs whose different keys have one hash run side by side. A leader of a lower level would free the hash when the first of them ends. */
+/**
+ * Jobs whose different keys have one hash run side by side. A leader of a lower level would free the hash when the
+ * first of them ends.
+ */
 export const DISTINCT_KEYS_LEVEL = 9;
 
 /** The grants of a queue group with a rate name their time, from which a new controller continues. */
@@ -59,7 +68,10 @@ export const RATE_MEMORY_LEVEL = 9;
 /** The controller answers whether it has issued an id. A controller of a lower level does not know the request. */
 export const ISSUED_IDS_LEVEL = 9;
 
-/** A leader answers with the first unfinished offset of a queue group. A leader of a lower level does not know the request. */
+/**
+ * A leader answers with the first unfinished offset of a queue group. A leader of a lower level does not know the
+ * request.
+ */
 export const QUEUE_POSITIONS_LEVEL = 9;
 
 /** The controller describes the replicas of the metadata. A controller of a lower level does not know the request. */
@@ -68,49 +80,88 @@ export const DESCRIBE_QUORUM_LEVEL = 9;
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 
-/** Filters of subscriptions, fetches, consumer groups and queue groups. Brokers of lower levels would ignore a filter, and deliver all records. */
+/**
+ * Filters of subscriptions, fetches, consumer groups and queue groups. Brokers of lower levels would ignore a filter,
+ * and deliver all records.
+ */
 export const FILTERS_LEVEL = 9;
 
-/** A copy takes finished jobs after the first unfinished one, dead letters that hold keys, hidden batches, and milestones (copy.proto). */
+/**
+ * A copy takes finished jobs after the first unfinished one, dead letters that hold keys, hidden batches, and
+ * milestones (copy.proto).
+ */
 export const WHOLE_COPIES_LEVEL = 9;
 
-/** A copy takes the attempts and due times of postponed jobs, the metadata of Kafka offsets, changed share configurations, and the offsets of retained messages. */
+/**
+ * A copy takes the attempts and due times of postponed jobs, the metadata of Kafka offsets, changed share
+ * configurations, and the offsets of retained messages.
+ */
 export const EXACT_COPIES_LEVEL = 10;
 
-/** Brokers with this feature level obey the delay of a job that a worker returns without beginning it. Older ones would offer the job again at once. */
+/**
+ * Brokers with this feature level obey the delay of a job that a worker returns without beginning it. Older ones would
+ * offer the job again at once.
+ */
 export const DELAYED_RELEASE_LEVEL = 9;
 
-/** Brokers serve the streams of the public API at their peer address, so that a client can write, follow and work through any broker. */
+/**
+ * Brokers serve the streams of the public API at their peer address, so that a client can write, follow and work
+ * through any broker.
+ */
 export const RELAY_LEVEL = 9;
 
-/** Brokers with this feature level list and close the connections of their clients. The level of the cluster does not matter, because nothing is stored. */
+/**
+ * Brokers with this feature level list and close the connections of their clients. The level of the cluster does not
+ * matter, because nothing is stored.
+ */
 export const CONNECTIONS_LEVEL = 9;
 
-/** The metadata stores the addresses of all listeners of a broker. Brokers of lower levels know only that of Kafka, and would never remove the others. */
+/**
+ * The metadata stores the addresses of all listeners of a broker. Brokers of lower levels know only that of Kafka, and
+ * would never remove the others.
+ */
 export const LISTENERS_LEVEL = 9;
 
-/** The topic setting `recordBytesMax`, frames above 8 MiB, and appends that travel in pieces. Brokers of lower levels would take such a frame for damage. */
+/**
+ * The topic setting `recordBytesMax`, frames above 8 MiB, and appends that travel in pieces. Brokers of lower levels
+ * would take such a frame for damage.
+ */
 export const LARGE_RECORDS_LEVEL = 9;
 
 /** The topic setting `timestampType`. A leader of a lower level would keep the timestamps of producers. */
 export const APPEND_TIME_LEVEL = 9;
 
-/** A topic keeps the configurations that Kafka clients have set. Brokers of lower levels would replace all of them with each change. */
+/**
+ * A topic keeps the configurations that Kafka clients have set. Brokers of lower levels would replace all of them with
+ * each change.
+ */
 export const KAFKA_CONFIGS_LEVEL = 9;
 
-/** Changes of single limits of a quota, and changes of a topic that require its version. Brokers of lower levels would overwrite simultaneous changes. */
+/**
+ * Changes of single limits of a quota, and changes of a topic that require its version. Brokers of lower levels would
+ * overwrite simultaneous changes.
+ */
 export const ATOMIC_EDITS_LEVEL = 9;
 
-/** Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages between brokers about temporary queues. */
+/**
+ * Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages
+ * between brokers about temporary queues.
+ */
 export const AMQP_LEVEL = 9;
 
 /** Default queue types of virtual hosts, the former TTLs of queues, and policies that apply exactly as in RabbitMQ. */
 export const AMQP_RULES_LEVEL = 10;
 
-/** Durable auto-delete and server-named queues are stored, and a leader reports the dead letters that a deletion must wait for. */
+/**
+ * Durable auto-delete and server-named queues are stored, and a leader reports the dead letters that a deletion must
+ * wait for.
+ */
 export const AMQP_DURABILITY_LEVEL = 10;
 
-/** The mappings of MQTT topics in the metadata, sessions and retained messages in partitions, and the messages between brokers about them. */
+/**
+ * The mappings of MQTT topics in the metadata, sessions and retained messages in partitions, and the messages between
+ * brokers about them.
+ */
 export const MQTT_LEVEL = 9;
 
 /** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */
@@ -119,25 +170,36 @@ export const ROCKETMQ_LEVEL = 9;
 /** The settings of Kafka's share groups, and queue groups that begin at given offsets. */
 export const SHARE_GROUPS_LEVEL = 9;
 
-/** Kept results, modes of job ids, retries of single jobs, limits for tenants, flows, and schedules that do not overlap. */
+/**
+ * Kept results, modes of job ids, retries of single jobs, limits for tenants, flows, and schedules that do not overlap.
+ */
 export const JOB_FEATURES_LEVEL = 9;
 
 /** `forgetsRelease` in the step `reschedule`. */
 export const FETCHED_JOBS_LEVEL = 10;
 
-/** The backlog of restored flows, and the names of groups in partitions with flows: their steps, and their parts of snapshots. */
+/**
+ * The backlog of restored flows, and the names of groups in partitions with flows: their steps, and their parts of
+ * snapshots.
+ */
 export const WHOLE_FLOWS_LEVEL = 10;
 
 /** Tiered storage: the settings of topics, and the entries and snapshot section about objects. */
 export const TIERS_LEVEL = 9;
 
-/** The topic of a deleted AMQP queue stays while another queue has adopted it. Brokers of lower levels would delete both queues. */
+/**
+ * The topic of a deleted AMQP queue stays while another queue has adopted it. Brokers of lower levels would delete both
+ * queues.
+ */
 export const ADOPTED_TOPICS_LEVEL = 10;
 
 /** The leader of an AMQP queue decides `if-empty` and `if-unused`, with the request and the step `close`. */
 export const CLOSED_QUEUES_LEVEL = 10;
 
-/** The controller knows which brokers hold a lease on AMQP's objects. A controller of a lower level does not know the request. */
+/**
+ * The controller knows which brokers hold a lease on AMQP's objects. A controller of a lower level does not know the
+ * request.
+ */
 export const LEASE_HOLDERS_LEVEL = 10;
 /** An attached topic knows its cancelled and replaced jobs, and a restore can add records and groups to it. */
 export const ATTACHED_JOBS_LEVEL = 10;

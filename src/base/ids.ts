@@ -1,8 +1,9 @@
 /**
  * Types for numbers that must not be confused.
  *
- * Ids and positions that can exceed 32 bits are int64 in messages and frames. In memory they are `number`, because each operation with `bigint` would allocate
- * memory. A counter that rises a million times a second reaches 2^53 only after 285 years.
+ * Ids and positions that can exceed 32 bits are int64 in messages and frames. In memory they are `number`, because each
+ * operation with `bigint` would allocate memory. A counter that rises a million times a second reaches 2^53 only after
+ * 285 years.
  */
 
 declare const brand: unique symbol;
@@ -18,7 +19,9 @@ export type Term = Branded<"Term">;
 export type LogIndex = Branded<"LogIndex">;
 /** The position of a record in a partition. The first record has 0. */
 export type Offset = Branded<"Offset">;
-/** Identifies a replica set in a cluster. 0 is the cluster metadata. Each partition has an id that is never used again. */
+/**
+ * Identifies a replica set in a cluster. 0 is the cluster metadata. Each partition has an id that is never used again.
+ */
 export type ReplicaSetId = Branded<"ReplicaSetId">;
 
 export const nodeId = (value: number): NodeId => value as NodeId;

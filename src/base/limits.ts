@@ -1,6 +1,6 @@
 /**
- * Limits that several parts of Quire share, and assertions about the relations between them. Sizes and counts are maxima. Operators cannot change the limits,
- * but some are the bounds or defaults of settings (`config/`).
+ * Limits that several parts of Quire share, and assertions about the relations between them. Sizes and counts are
+ * maxima. Operators cannot change the limits, but some are the bounds or defaults of settings (`config/`).
  */
 import { assert } from "./assert.js";
 
@@ -8,13 +8,21 @@ export const KIB = 1024;
 export const MIB = 1024 * KIB;
 
 export const limits = {
-  /** Maximum size of an encoded record (key, value and headers), unless its topic sets `recordBytesMax`. Default of `produce.recordBytesMax`. */
+  /**
+   * Maximum size of an encoded record (key, value and headers), unless its topic sets `recordBytesMax`. Default of
+   * `produce.recordBytesMax`.
+   */
   recordBytes: MIB,
-  /** Maximum size of the body of a batch, unless its topic sets `recordBytesMax`. Default of `produce.batchBytesMax`. */
+  /**
+   * Maximum size of the body of a batch, unless its topic sets `recordBytesMax`. Default of `produce.batchBytesMax`.
+   */
   batchBytes: 2 * MIB,
   /** The highest `recordBytesMax` of a topic: a value of 16 MiB, and room for a key and headers. */
   largeRecordBytes: 17 * MIB,
-  /** Maximum size of a record without its value. Filters examine these bytes without a pause, and each header becomes an object. */
+  /**
+   * Maximum size of a record without its value. Filters examine these bytes without a pause, and each header becomes an
+   * object.
+   */
   keyAndHeadersBytes: 2 * MIB,
   /** Maximum size of the body of a batch in any topic. */
   largeBatchBytes: 17 * MIB + KIB,
@@ -23,39 +31,55 @@ export const limits = {
   /** Maximum uncompressed size of a compressed batch. A consumer may need this much memory for one batch. */
   uncompressedBytes: 64 * MIB,
   batchRecords: 1_000_000,
-  /** Maximum size of a batch that a leader merges with others. For a larger one, the copy costs more than the shared entry saves. */
+  /**
+   * Maximum size of a batch that a leader merges with others. For a larger one, the copy costs more than the shared
+   * entry saves.
+   */
   mergedPartBytes: 8 * KIB,
   /** Maximum number of records with job options in such a batch, which bounds its share of the record index. */
   mergedPartJobs: 256,
   mergedBatchBytes: 128 * KIB,
-  /** Maximum distance of a part's base timestamp from that of the first part, because a search by time finds whole batches. */
+  /**
+   * Maximum distance of a part's base timestamp from that of the first part, because a search by time finds whole
+   * batches.
+   */
   mergedSpreadMs: 1_000,
   /** Maximum number of records in an `Append` request whose response has a result for each record. */
   recordsAnsweredEach: 200_000,
   /** Latest timestamp of a record: the latest `Date` of ECMAScript, in the year 275,760. */
   timestampMsMax: 8_640_000_000_000_000,
-  /** Usual maximum size of a message to a client. Some messages are up to 1 MiB larger. By default, gRPC libraries accept messages of up to 4 MiB. */
+  /**
+   * Usual maximum size of a message to a client. Some messages are up to 1 MiB larger. By default, gRPC libraries
+   * accept messages of up to 4 MiB.
+   */
   responseBytes: 3 * MIB,
-  /** Maximum size of an encoded error. Clients accept 8 KiB of trailers, in which gRPC sends the message as text and the whole error in base64. */
+  /**
+   * Maximum size of an encoded error. Clients accept 8 KiB of trailers, in which gRPC sends the message as text and the
+   * whole error in base64.
+   */
   errorBytes: 3 * KIB,
   /** Maximum size of a message from a client. Enough for one full batch and its envelope, or for many small batches. */
   requestBytes: 3 * MIB,
   peerMessageBytes: 8 * MIB,
-  /** Size up to which batches share a message. A full batch exceeds 256 or 512 KiB by its last record and its header, so 1 MiB would hold one batch fewer. */
+  /**
+   * Size up to which batches share a message. A full batch exceeds 256 or 512 KiB by its last record and its header, so
+   * 1 MiB would hold one batch fewer.
+   */
   sharedMessageBytes: MIB + 64 * KIB,
   /** HTTP/2 receive window of each stream and each connection, for clients and servers. */
   flowControlWindowBytes: 4 * MIB,
   /**
-   * The receive window of the connections on which a broker passes the streams of clients on. The broker holds this much for each client that does not read.
-   * Clients can fill both directions, so it must also fit into the socket buffers of a busy connection (src/wire/README.md, "One direction").
+   * The receive window of the connections on which a broker passes the streams of clients on. The broker holds this
+   * much for each client that does not read. Clients can fill both directions, so it must also fit into the socket
+   * buffers of a busy connection (src/wire/README.md, "One direction").
    */
   tunnelWindowBytes: 256 * KIB,
   topicNameLength: 249,
   headersPerRecord: 100,
   partitionsPerTopic: 10_000,
   /**
-   * Maximum number of partitions of all topics together. Every broker keeps the cluster metadata in memory, and each snapshot of the metadata contains all
-   * partitions.
+   * Maximum number of partitions of all topics together. Every broker keeps the cluster metadata in memory, and each
+   * snapshot of the metadata contains all partitions.
    */
   partitionsPerCluster: 100_000,
   brokersPerCluster: 1_000,
@@ -72,28 +96,44 @@ export const limits = {
   /** Maximum number of client streams on a broker, for each gRPC method. */
   streamsPerBroker: 10_000,
   /**
-   * Maximum number of connections to each server of a broker: one server is for clients, one for other brokers. Further connections are closed immediately.
+   * Maximum number of connections to each server of a broker: one server is for clients, one for other brokers. Further
+   * connections are closed immediately.
    */
   connectionsPerServer: 10_000,
   /** Maximum time of a TLS handshake with a broker. */
   tlsHandshakeMs: 10_000,
   pageSize: 1_000,
-  /** Number of the newest batches that a partition remembers for each idempotent producer. A retry of a remembered batch gets the original offset. */
+  /**
+   * Number of the newest batches that a partition remembers for each idempotent producer. A retry of a remembered batch
+   * gets the original offset.
+   */
   producerBatchesKept: 5,
   /** Maximum number of idempotent producers that a partition remembers. Default of `producers.perPartitionMax`. */
   producersPerPartition: 10_000,
-  /** Maximum number of named producers in a cluster. They are part of the cluster metadata, which every broker keeps in memory. */
+  /**
+   * Maximum number of named producers in a cluster. They are part of the cluster metadata, which every broker keeps in
+   * memory.
+   */
   namedProducers: 10_000,
   /** Maximum number of producer ids that one request can reserve. */
   producerIdsAtOnce: 1_000,
-  /** Maximum number of producer ids that one port of a broker gives to one user in a second. Administrators have no limit. */
+  /**
+   * Maximum number of producer ids that one port of a broker gives to one user in a second. Administrators have no
+   * limit.
+   */
   producerIdsPerSecond: 2_000,
-  /** Upper bound for the sequences and epochs of a producer. A producer must begin a new epoch before its sequences reach this value. */
+  /**
+   * Upper bound for the sequences and epochs of a producer. A producer must begin a new epoch before its sequences
+   * reach this value.
+   */
   sequenceMax: 0x7fff_ffff,
   /** Default of `journal.appendBytesMax`, the maximum size of an append that is written to the journal. */
   journalAppendBytes: 32 * KIB,
   streamHeartbeatMs: 5_000,
-  /** Maximum number of consumer groups in a cluster. They are part of the cluster metadata, which every broker keeps in memory. */
+  /**
+   * Maximum number of consumer groups in a cluster. They are part of the cluster metadata, which every broker keeps in
+   * memory.
+   */
   groups: 10_000,
   membersPerGroup: 10_000,
   /** Approximate maximum size of all consumer groups together in a snapshot of the cluster metadata. */
@@ -109,7 +149,10 @@ export const limits = {
   groupsPerPartition: 1_000,
 } as const;
 
-/** The limits of queue groups. Those "per partition" bound the replicated state of a partition, and thereby its memory and snapshots. */
+/**
+ * The limits of queue groups. Those "per partition" bound the replicated state of a partition, and thereby its memory
+ * and snapshots.
+ */
 export const queueLimits = {
   priority: 9,
   /** 366 days. Also the maximum of retry delays and of the time for deduplication. */
@@ -125,7 +168,10 @@ export const queueLimits = {
   leaseMsMax: 43_200_000,
   /** Longer descriptions of errors are cut. */
   errorLength: 500,
-  /** 35 days, so that a worker may run once a month. The `abandonAfterMs` of a group whose creator may not change the retention of its topic. */
+  /**
+   * 35 days, so that a worker may run once a month. The `abandonAfterMs` of a group whose creator may not change the
+   * retention of its topic.
+   */
   abandonAfterMs: 3_024_000_000,
   /** The groups of AMQP queues do not count. `amqpLimits.storedQueues` bounds them. */
   groups: 10_000,
@@ -146,11 +192,18 @@ export const queueLimits = {
   /** Maximum number of records with options in one batch. The result can then name each of them as a duplicate. */
   jobsPerBatch: 100_000,
   leasedPerPartition: 1_000_000,
-  /** Approximate maximum size of the jobs of one group and partition that have a history: retries, and dead letters that hold a key or are not written yet. */
+  /**
+   * Approximate maximum size of the jobs of one group and partition that have a history: retries, and dead letters that
+   * hold a key or are not written yet.
+   */
   triedBytesPerPartition: 8 * MIB,
-  /** The same for the requeued messages of a served queue. It exceeds the histories of as many jobs as can be leased. */
+  /**
+   * The same for the requeued messages of a served queue. It exceeds the histories of as many jobs as can be leased.
+   */
   requeuedBytesPerPartition: 64 * MIB,
-  /** Maximum number of unfinished records with a delay, a priority or an expiry. Further delayed records are refused. */
+  /**
+   * Maximum number of unfinished records with a delay, a priority or an expiry. Further delayed records are refused.
+   */
   marksPerPartition: 4_000_000,
   jobIdsPerPartition: 1_000_000,
 } as const;
@@ -160,22 +213,33 @@ export const relayedWorkLimits = {
   jobsPerWorker: 10_000,
   /** No further messages of a worker are read while this many of its results wait for their commit. */
   settlingJobs: 50_000,
-  /** The leaders get no credit while this many bytes wait for the client. From `waitingBytesMax` on, the jobs that still arrive are released. */
+  /**
+   * The leaders get no credit while this many bytes wait for the client. From `waitingBytesMax` on, the jobs that still
+   * arrive are released.
+   */
   waitingBytes: MIB,
   waitingBytesMax: 16 * MIB,
-  /** The time for which a leader that does not answer keeps room from the others. It is longer for a leader whose last jobs were slow. */
+  /**
+   * The time for which a leader that does not answer keeps room from the others. It is longer for a leader whose last
+   * jobs were slow.
+   */
   patienceMsMin: 200,
   patienceMsMax: 10_000,
   /** The longest time for which a slow leader yields to the others. */
   restMsMax: 8_000,
   tickMs: 500,
   renewMsMax: 2_000,
-  /** A link to a leader is reopened after this time without an answer. A client may stay silent for at least as long. */
+  /**
+   * A link to a leader is reopened after this time without an answer. A client may stay silent for at least as long.
+   */
   silenceMs: 3_000,
   retryDelayMsMin: 20,
   retryDelayMsMax: 250,
   settleRetryMs: 50,
-  /** A broker that reaches neither a leader nor the controller for this time ends the work. Half a default lease is left for the return through another. */
+  /**
+   * A broker that reaches neither a leader nor the controller for this time ends the work. Half a default lease is left
+   * for the return through another.
+   */
   cutOffMs: 5_000,
   /** The time for which a closed worker's last results are still sent. */
   closeMs: 5_000,
@@ -183,7 +247,10 @@ export const relayedWorkLimits = {
   unreceivedLeases: 1_000,
 } as const;
 
-/** The limits of filters. With them, a byte of a key or header takes fewer than 100 steps, and a record fewer than 10,000 more. */
+/**
+ * The limits of filters. With them, a byte of a key or header takes fewer than 100 steps, and a record fewer than
+ * 10,000 more.
+ */
 export const filterLimits = {
   keyBytes: KIB,
   /** The states of a pattern are the bits of one integer. */
@@ -217,7 +284,9 @@ export const writeLimits = {
   queueBytes: 4 * MIB,
   /** Size of the large writes in all queues above which the unsent records of an ended session are discarded. */
   largeBytes: 64 * MIB,
-  /** Size of the large writes in all queues above which further ones are refused. Protocols stop reading long before. */
+  /**
+   * Size of the large writes in all queues above which further ones are refused. Protocols stop reading long before.
+   */
   largeBytesMax: 256 * MIB,
   /** Maximum number of writes of one connection or stream that wait behind an earlier one. */
   waitingPerSession: 10_000,
@@ -240,7 +309,10 @@ export const transactionLimits = {
   progressPerRequest: 1_000,
   /** Time after which a coordinator may forget a producer that has ended no transaction. */
   producerIdleMs: 3_600_000,
-  /** Time for which an idle producer is reused. A commit with a forgotten one has an unknown outcome, and a full coordinator forgets long before `producerIdleMs`. */
+  /**
+   * Time for which an idle producer is reused. A commit with a forgotten one has an unknown outcome, and a full
+   * coordinator forgets long before `producerIdleMs`.
+   */
   producerReuseMs: 60_000,
   /** Above this number, a coordinator forgets the longest idle producers of the users who have the most. */
   producersPerCoordinator: 10_000,
@@ -257,7 +329,10 @@ export const kafkaGroupLimits = {
   /** Maximum size of the id of a group, of a static member's instance id, and of the name of a protocol. */
   idBytes: 1_024,
   groupsPerCoordinator: 5_000,
-  /** Maximum size of the members and offsets that a coordinator stores. Replicas decide with it, so a change needs a feature level. */
+  /**
+   * Maximum size of the members and offsets that a coordinator stores. Replicas decide with it, so a change needs a
+   * feature level.
+   */
   storedBytesPerCoordinator: 12 * MIB,
   /** Maximum size of the members in a coordinator's memory, including those that are not stored yet. */
   memberBytesPerCoordinator: 16 * MIB,
@@ -326,30 +401,45 @@ export const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 export const timing = {
   tickMs: 50,
   heartbeatTicks: 2,
-  /** Ticks without a message from the leader after which a follower starts an election. A random number of ticks below this value is added. */
+  /**
+   * Ticks without a message from the leader after which a follower starts an election. A random number of ticks below
+   * this value is added.
+   */
   electionTicks: 20,
   /** The maximum number of ticks between the loss of the connection to the leader and a pre-vote. */
   suspicionTicks: 3,
   /**
-   * Idle ticks after which a replica set sleeps. The time is short, because a broker that stops may wake thousands of replica sets, which tick until they sleep
-   * again.
+   * Idle ticks after which a replica set sleeps. The time is short, because a broker that stops may wake thousands of
+   * replica sets, which tick until they sleep again.
    */
   quiesceTicks: 20,
 } as const;
 
 assert(limits.batchBytes >= limits.recordBytes + 64 * KIB, "the largest record fits into a batch");
-assert(limits.largeMessageBytes >= limits.largeBatchBytes + limits.responseBytes + 2 * MIB, "a large batch fits into a message that is otherwise full");
+assert(
+  limits.largeMessageBytes >= limits.largeBatchBytes + limits.responseBytes + 2 * MIB,
+  "a large batch fits into a message that is otherwise full",
+);
 assert(limits.responseBytes >= limits.batchBytes + 64 * KIB, "a usual batch fits into a response");
 assert(
   limits.offsetsPerRequest * (limits.errorBytes + KIB / 2) <= limits.responseBytes + MIB,
   "a response with an error for each offset fits into the 4 MiB of gRPC",
 );
-assert(limits.recordsAnsweredEach * 20 <= limits.responseBytes + MIB, "a response with a result for each record fits into the 4 MiB of gRPC");
+assert(
+  limits.recordsAnsweredEach * 20 <= limits.responseBytes + MIB,
+  "a response with a result for each record fits into the 4 MiB of gRPC",
+);
 assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "a usual batch fits into a request");
 assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "a usual batch fits into a message between brokers");
-assert(kafkaGroupLimits.stepBytes + MIB <= limits.peerMessageBytes, "the largest change of a group fits into a message between brokers");
+assert(
+  kafkaGroupLimits.stepBytes + MIB <= limits.peerMessageBytes,
+  "the largest change of a group fits into a message between brokers",
+);
 assert(timing.heartbeatTicks * 3 <= timing.electionTicks, "three heartbeats fit into an election timeout");
-assert(transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax, "a producer is not forgotten during its longest transaction");
+assert(
+  transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax,
+  "a producer is not forgotten during its longest transaction",
+);
 
 export const backupLimits = {
   /** The longest pause of commits. It is below the default timeout of a transaction. */

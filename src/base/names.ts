@@ -6,30 +6,38 @@ const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
 const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };
 
 /**
- * Checks the name of a topic: 1 to 249 characters of `A-Z a-z 0-9 . _ -`, except `.` and `..`. Names that differ only in case are different topics, so a
- * name must not become a file name: use the topic's id.
+ * Checks the name of a topic: 1 to 249 characters of `A-Z a-z 0-9 . _ -`, except `.` and `..`. Names that differ only
+ * in case are different topics, so a name must not become a file name: use the topic's id.
  *
  * @throws QuireError INVALID_NAME
  */
 export const checkTopicName = (name: string): void => checkName("topic", name, BOTH_CASES);
 
 /** Like `checkTopicName`, without the cost of an error, for a request that may have very many names. */
-export const isTopicName = (name: string): boolean => name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
+export const isTopicName = (name: string): boolean =>
+  name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
 
-/** Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export const checkTopicNameAtLevel = (name: string, featureLevel: number): void => checkCapitals("topic", name, featureLevel, KAFKA_LEVEL);
+/**
+ * Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+ */
+export const checkTopicNameAtLevel = (name: string, featureLevel: number): void =>
+  checkCapitals("topic", name, featureLevel, KAFKA_LEVEL);
 
 /** Checks the name of a queue group like a topic name. @throws QuireError INVALID_NAME */
 export const checkQueueGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
 
 /** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export const checkQueueGroupNameAtLevel = (name: string, featureLevel: number): void => checkCapitals("group", name, featureLevel, ROCKETMQ_LEVEL);
+export const checkQueueGroupNameAtLevel = (name: string, featureLevel: number): void =>
+  checkCapitals("group", name, featureLevel, ROCKETMQ_LEVEL);
 
 function checkCapitals(what: string, name: string, featureLevel: number, neededLevel: number): void {
   if (featureLevel >= neededLevel || !/[A-Z]/.test(name)) return;
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `capitals in the ${what} name ${name} need feature level ${neededLevel}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `capitals in the ${what} name ${name} need feature level ${neededLevel}, ` +
+      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: neededLevel } },
   );
 }
@@ -50,7 +58,8 @@ function checkName(what: string, name: string, characters = SMALL_LETTERS): void
   const refuse = (why: string): never => {
     throw new QuireError(
       "INVALID_NAME",
-      `${what} name ${JSON.stringify(name.slice(0, 300))} ${why}; use 1 to ${limits.topicNameLength} characters from ${characters.text}`,
+      `${what} name ${JSON.stringify(name.slice(0, 300))} ${why}; ` +
+        `use 1 to ${limits.topicNameLength} characters from ${characters.text}`,
       {
         details: { name: name.slice(0, 300) },
         fields: [{ field: "name", description: why }],

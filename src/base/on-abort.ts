@@ -1,7 +1,10 @@
 import { setMaxListeners } from "node:events";
 import { InFlightMap } from "./algorithms/in-flight-map.js";
 
-/** The callbacks of one signal. They share a listener, because `addEventListener` visits all listeners that the signal already has. */
+/**
+ * The callbacks of one signal. They share a listener, because `addEventListener` visits all listeners that the signal
+ * already has.
+ */
 class AbortCallbacks {
   readonly #callbacks = new InFlightMap<number, () => void>();
   #nextId = 0;
@@ -34,8 +37,9 @@ class AbortCallbacks {
 const callbacksBySignal = new WeakMap<AbortSignal, AbortCallbacks>();
 
 /**
- * Calls `run` when the signal is aborted, unless the returned function was called before. Never calls `run` if the signal is already aborted. One signal may
- * have thousands of callbacks, for example one for each pending send. Node's warning about many listeners is turned off for the signal.
+ * Calls `run` when the signal is aborted, unless the returned function was called before. Never calls `run` if the
+ * signal is already aborted. One signal may have thousands of callbacks, for example one for each pending send. Node's
+ * warning about many listeners is turned off for the signal.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
   if (signal.aborted) return () => {};

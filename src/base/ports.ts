@@ -1,6 +1,6 @@
 /**
- * Interfaces that a real process and the simulation implement differently. Only their implementations may read the system's clock, draw random numbers or set
- * timers; the linter enforces this.
+ * Interfaces that a real process and the simulation implement differently. Only their implementations may read the
+ * system's clock, draw random numbers or set timers; the linter enforces this.
  */
 import type { CoreMetrics, LabelValues, MetricName, MetricTable } from "./metrics/metrics.js";
 
@@ -10,9 +10,14 @@ export interface Timer {
 }
 
 export interface Clock {
-  /** Returns the time of the system's clock in milliseconds since 1970. This time may jump forwards and back, so use it only for timestamps. */
+  /**
+   * Returns the time of the system's clock in milliseconds since 1970. This time may jump forwards and back, so use it
+   * only for timestamps.
+   */
   wallMs(): number;
-  /** Returns the milliseconds since an arbitrary moment. The value never decreases. Use it for durations and deadlines. */
+  /**
+   * Returns the milliseconds since an arbitrary moment. The value never decreases. Use it for durations and deadlines.
+   */
   monotonicMs(): number;
   /** Calls `run` once after `delayMs`. A pending timer does not keep the process alive. */
   after(delayMs: number, run: () => void): Timer;
@@ -24,9 +29,15 @@ export interface Clock {
   readonly calendar?: Calendar;
 }
 
-/** Timers that follow `Clock.wallMs`, which a test moves. They are for the times that a user's program chooses, such as the delay of a job. */
+/**
+ * Timers that follow `Clock.wallMs`, which a test moves. They are for the times that a user's program chooses, such as
+ * the delay of a job.
+ */
 export interface Calendar extends Pick<Clock, "after"> {
-  /** Calls `wake` when `wallMs` reaches a time, if that time is in the future. Replaces the earlier call with the same function; Infinity only cancels it. */
+  /**
+   * Calls `wake` when `wallMs` reaches a time, if that time is in the future. Replaces the earlier call with the same
+   * function; Infinity only cancels it.
+   */
   wakeAt(timeMs: number, wake: () => void): void;
   /** Calls `run` before the calendar leaps, and after its last leap. Use it through `periodically`. */
   atStops(run: () => void): Timer;
@@ -38,13 +49,17 @@ export interface Moment {
   readonly earliestMs: number;
   /** The latest possible time, as far as the broker knows. At least `earliestMs`. */
   readonly latestMs: number;
-  /** Whether a date after `latestMs` is certainly wrong. If false, the clock of this broker may be slow, and a later date may be correct. */
+  /**
+   * Whether a date after `latestMs` is certainly wrong. If false, the clock of this broker may be slow, and a later
+   * date may be correct.
+   */
   readonly isCertain: boolean;
 }
 
 /**
- * The time on which the brokers of a cluster agree; `core/cluster/cluster-time.ts` explains how. Data that expires is dated with `latestMs`, and this date is later
- * compared with `earliestMs`. If the clocks are uncertain, data therefore expires too late rather than too early.
+ * The time on which the brokers of a cluster agree; `core/cluster/cluster-time.ts` explains how. Data that expires is
+ * dated with `latestMs`, and this date is later compared with `earliestMs`. If the clocks are uncertain, data therefore
+ * expires too late rather than too early.
  */
 export interface ClusterTime {
   now(): Moment;
@@ -56,7 +71,9 @@ export interface Random {
   uuid(): string;
 }
 
-/** Measures this process. The simulation has no process of its own for each broker, so its brokers have no such port. */
+/**
+ * Measures this process. The simulation has no process of its own for each broker, so its brokers have no such port.
+ */
 export interface ProcessUsage {
   /** Returns the resident set size. */
   memoryBytes(): number;
@@ -102,8 +119,9 @@ export interface Histogram {
 }
 
 /**
- * The metrics of one broker, which `metrics.ts` declares. On hot paths, get a counter or histogram once, in the constructor: getting it may allocate memory,
- * but `add` and `record` do not. Gauges and totals are read only when metrics are collected, so ten thousand partitions cost nothing in between.
+ * The metrics of one broker, which `metrics.ts` declares. On hot paths, get a counter or histogram once, in the
+ * constructor: getting it may allocate memory, but `add` and `record` do not. Gauges and totals are read only when
+ * metrics are collected, so ten thousand partitions cost nothing in between.
  */
 export interface Metrics<Table extends MetricTable = CoreMetrics> {
   counter<Name extends MetricName<"counter", Table>>(name: Name, labels: LabelValues<Name, Table>): Counter;
@@ -111,9 +129,18 @@ export interface Metrics<Table extends MetricTable = CoreMetrics> {
   /** Stops exporting one series of a histogram, because its subject no longer exists. */
   removeHistogram<Name extends MetricName<"histogram", Table>>(name: Name, labels: LabelValues<Name, Table>): void;
   /** Registers a function that reports the current value of each time series. */
-  gauge<Name extends MetricName<"gauge", Table>>(name: Name, read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void): void;
-  /** Like `gauge`, for a counter whose totals are kept elsewhere. Each reported value is the total since the broker started. */
-  total<Name extends MetricName<"counter", Table>>(name: Name, read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void): void;
+  gauge<Name extends MetricName<"gauge", Table>>(
+    name: Name,
+    read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void,
+  ): void;
+  /**
+   * Like `gauge`, for a counter whose totals are kept elsewhere. Each reported value is the total since the broker
+   * started.
+   */
+  total<Name extends MetricName<"counter", Table>>(
+    name: Name,
+    read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void,
+  ): void;
 }
 
 export const noOpMetrics: Metrics = {

@@ -17,30 +17,50 @@ import {
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
-  new QuireError("TOPIC_NOT_FOUND", `there is no topic ${JSON.stringify(topic)}; create it first, or check the spelling`, { details: { topic } });
+  new QuireError(
+    "TOPIC_NOT_FOUND",
+    `there is no topic ${JSON.stringify(topic)}; create it first, or check the spelling`,
+    { details: { topic } },
+  );
 
 /** `partitions` is the number of partitions that the topic has. */
 export const partitionNotFound = (topic: string, partition: number, partitions: number): QuireError =>
-  new QuireError("PARTITION_NOT_FOUND", `topic ${topic} has no partition ${partition}; its partitions are 0 to ${partitions - 1}`, {
-    details: { topic, partition, partitions },
-  });
+  new QuireError(
+    "PARTITION_NOT_FOUND",
+    `topic ${topic} has no partition ${partition}; its partitions are 0 to ${partitions - 1}`,
+    {
+      details: { topic, partition, partitions },
+    },
+  );
 
-/** The error of a broker that has not replayed the cluster metadata yet, and therefore does not know whether a topic or consumer group exists. */
+/**
+ * The error of a broker that has not replayed the cluster metadata yet, and therefore does not know whether a topic or
+ * consumer group exists.
+ */
 export const metadataNotRead = (self: NodeId): QuireError =>
-  new QuireError("NOT_READY", `broker ${self} has not read the cluster metadata yet; try again in a moment, or ask another broker`, { retryAfterMs: 100 });
+  new QuireError(
+    "NOT_READY",
+    `broker ${self} has not read the cluster metadata yet; try again in a moment, or ask another broker`,
+    { retryAfterMs: 100 },
+  );
 
 /** The error of a broker that has not yet applied the newest change to a topic. */
 export const metadataBehind = (self: NodeId, topic: string): QuireError =>
-  new QuireError("NOT_READY", `broker ${self} has not applied the newest change to topic ${topic} yet; try again in a moment, or ask another broker`, {
-    details: { topic },
-    retryAfterMs: 100,
-  });
+  new QuireError(
+    "NOT_READY",
+    `broker ${self} has not applied the newest change to topic ${topic} yet; ` +
+      "try again in a moment, or ask another broker",
+    {
+      details: { topic },
+      retryAfterMs: 100,
+    },
+  );
 
 type Details = Readonly<Record<string, string | number>>;
 
 /**
- * The error of a broker that is not the leader. The error contains the address of the leader, for a retry there. `name` describes the partition or the cluster
- * metadata.
+ * The error of a broker that is not the leader. The error contains the address of the leader, for a retry there. `name`
+ * describes the partition or the cluster metadata.
  */
 export const notLeader = (
   self: NodeId,
@@ -48,16 +68,27 @@ export const notLeader = (
   leader: { readonly nodeId: NodeId; readonly address: string; readonly term: Term },
   { details, cause }: { readonly details?: Details; readonly cause?: unknown } = {},
 ): QuireError =>
-  new QuireError("NOT_LEADER", `broker ${self} does not lead ${name}; broker ${leader.nodeId} at ${leader.address} does, in term ${leader.term}`, {
-    details: { ...details, leaderNodeId: leader.nodeId, leaderAddress: leader.address, term: leader.term },
-    cause,
-  });
+  new QuireError(
+    "NOT_LEADER",
+    `broker ${self} does not lead ${name}; broker ${leader.nodeId} at ${leader.address} does, in term ${leader.term}`,
+    {
+      details: { ...details, leaderNodeId: leader.nodeId, leaderAddress: leader.address, term: leader.term },
+      cause,
+    },
+  );
 
-/** The error of a broker that does not know the current leader. `name` describes the partition or the cluster metadata. */
-export const leaderUnknown = (self: NodeId, name: string, { details, cause }: { readonly details?: Details; readonly cause?: unknown } = {}): QuireError =>
+/**
+ * The error of a broker that does not know the current leader. `name` describes the partition or the cluster metadata.
+ */
+export const leaderUnknown = (
+  self: NodeId,
+  name: string,
+  { details, cause }: { readonly details?: Details; readonly cause?: unknown } = {},
+): QuireError =>
   new QuireError(
     "LEADER_UNKNOWN",
-    `broker ${self} knows no leader of ${name} at the moment; try again in a moment, because an election usually takes less than two seconds`,
+    `broker ${self} knows no leader of ${name} at the moment; ` +
+      "try again in a moment, because an election usually takes less than two seconds",
     {
       ...(details && { details }),
       retryAfterMs: 50,
@@ -65,67 +96,82 @@ export const leaderUnknown = (self: NodeId, name: string, { details, cause }: { 
     },
   );
 
-export const levelNotReached = (feature: string, { needed, featureLevel }: { readonly needed: number; readonly featureLevel: number }): QuireError =>
+export const levelNotReached = (
+  feature: string,
+  { needed, featureLevel }: { readonly needed: number; readonly featureLevel: number },
+): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `${feature} needs feature level ${needed}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `${feature} needs feature level ${needed}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: needed } },
   );
 
 export const queuesNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `queue groups, schedules and the options of jobs need feature level ${QUEUES_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `queue groups, schedules and the options of jobs need feature level ${QUEUES_LEVEL}, ` +
+      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: QUEUES_LEVEL } },
   );
 
 /** @param what the subject of the message, in the plural */
-export const jobFeaturesNotEnabled = (featureLevel: number, what = "flows, unique and replacing jobs, and the retries of a single job"): QuireError =>
+export const jobFeaturesNotEnabled = (
+  featureLevel: number,
+  what = "flows, unique and replacing jobs, and the retries of a single job",
+): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `${what} need feature level ${JOB_FEATURES_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `${what} need feature level ${JOB_FEATURES_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: JOB_FEATURES_LEVEL } },
   );
 
 export const transactionsNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: TRANSACTIONS_LEVEL } },
   );
 
 export const compactionNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `compaction needs feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `compaction needs feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: OPERATIONS_LEVEL } },
   );
 
 export const largeRecordsNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: LARGE_RECORDS_LEVEL } },
   );
 
 export const appendTimeNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `timestamps of the append need feature level ${APPEND_TIME_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `timestamps of the append need feature level ${APPEND_TIME_LEVEL}, ` +
+      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: APPEND_TIME_LEVEL } },
   );
 
 export const tiersNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `tiered storage needs feature level ${TIERS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `tiered storage needs feature level ${TIERS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: TIERS_LEVEL } },
   );
 
 export const filtersNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `filters need feature level ${FILTERS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `filters need feature level ${FILTERS_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: FILTERS_LEVEL } },
   );
 
@@ -133,59 +179,76 @@ export const filtersNotEnabled = (featureLevel: number): QuireError =>
 export const filterIgnored = (broker: string): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `filters need feature level ${FILTERS_LEVEL}, and ${broker} runs a release without them; upgrade all brokers, then run: quire cluster upgrade`,
+    `filters need feature level ${FILTERS_LEVEL}, and ${broker} runs a release without them; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: FILTERS_LEVEL } },
   );
 
 export const relayNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: RELAY_LEVEL } },
   );
 
 export const accessKeysNotEnabled = (obstacle: string): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `access keys need feature level ${ROCKETMQ_LEVEL}, and ${obstacle}; upgrade all brokers, then run: quire cluster upgrade`,
+    `access keys need feature level ${ROCKETMQ_LEVEL}, and ${obstacle}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: ROCKETMQ_LEVEL } },
   );
 
 export const usersNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `users, tokens, rules and quotas need feature level ${SECURITY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `users, tokens, rules and quotas need feature level ${SECURITY_LEVEL}, ` +
+      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: SECURITY_LEVEL } },
   );
 
 export const brokerNotFound = (nodeId: NodeId): QuireError =>
-  new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; "quire cluster status" shows its brokers`, { details: { nodeId } });
+  new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; "quire cluster status" shows its brokers`, {
+    details: { nodeId },
+  });
 
 /** The answer to a broker that uses the data folder with which it was removed. */
 export const brokerRemoved = (nodeId: number): QuireError =>
   new QuireError(
     "BROKER_REMOVED",
-    `broker ${nodeId} was removed from the cluster, and its data folder is no longer needed; to add the broker again, empty the folder and start it with the setting join`,
+    `broker ${nodeId} was removed from the cluster, and its data folder is no longer needed; ` +
+      "to add the broker again, empty the folder and start it with the setting join",
     { details: { nodeId } },
   );
 
 export const operationsNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `moving replicas and removing brokers need feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `moving replicas and removing brokers need feature level ${OPERATIONS_LEVEL}, ` +
+      `and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: OPERATIONS_LEVEL } },
   );
 
-export const notConnected = (nodeId: number): QuireError => new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
+export const notConnected = (nodeId: number): QuireError =>
+  new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
 
 export const queueNotFound = (topic: string, group: string): QuireError =>
-  new QuireError("GROUP_NOT_FOUND", `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`, {
-    details: { topic, group },
-  });
+  new QuireError(
+    "GROUP_NOT_FOUND",
+    `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`,
+    {
+      details: { topic, group },
+    },
+  );
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-export function checkJobFeaturesEnabled(view: { readonly featureLevel: number; readonly ready: boolean; readonly self: NodeId }, what?: string): void {
-  if (view.featureLevel < JOB_FEATURES_LEVEL) throw view.ready ? jobFeaturesNotEnabled(view.featureLevel, what) : metadataNotRead(view.self);
+export function checkJobFeaturesEnabled(
+  view: { readonly featureLevel: number; readonly ready: boolean; readonly self: NodeId },
+  what?: string,
+): void {
+  if (view.featureLevel < JOB_FEATURES_LEVEL)
+    throw view.ready ? jobFeaturesNotEnabled(view.featureLevel, what) : metadataNotRead(view.self);
 }
 
 /** @param sequences those of the refused records */
@@ -196,12 +259,14 @@ export const jobAlreadyExists = (
 ): QuireError =>
   new QuireError(
     "JOB_ALREADY_EXISTS",
-    `the flow was not created, because the job id ${JSON.stringify(jobId)} is taken in ${topic}/${partition}; use another id, or wait until it is free`,
+    `the flow was not created, because the job id ${JSON.stringify(jobId)} is taken in ${topic}/${partition}; ` +
+      "use another id, or wait until it is free",
     { details: { topic, partition, jobId, sequences: sequences.join(",") } },
   );
 
 export const readOnlyTopic = (topic: string): QuireError =>
   new QuireError(
     "PRECONDITION_FAILED",
-    `topic ${topic} is attached read-only; write to the cluster that owns the store, or, if it is lost, run quire restore --attach --take-over`,
+    `topic ${topic} is attached read-only; ` +
+      "write to the cluster that owns the store, or, if it is lost, run quire restore --attach --take-over",
   );

@@ -8,9 +8,10 @@ export interface RetryDelays {
 }
 
 /**
- * Returns the pause in whole milliseconds before the next attempt. It doubles with each attempt, up to the maximum. Its second half is random ("equal jitter",
- * M. Brooker, Exponential Backoff and Jitter, 2015), which keeps many clients from retrying at the same moment. If the broker asks for a longer pause, that
- * pause is used, up to ten times the maximum.
+ * Returns the pause in whole milliseconds before the next attempt. It doubles with each attempt, up to the maximum. Its
+ * second half is random ("equal jitter", M. Brooker, Exponential Backoff and Jitter, 2015), which keeps many clients
+ * from retrying at the same moment. If the broker asks for a longer pause, that pause is used, up to ten times the
+ * maximum.
  *
  * @param attempt the number of consecutive failures, at least 1
  */

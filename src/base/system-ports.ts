@@ -30,13 +30,19 @@ export const systemRandom: Random = {
   uuid: () => randomUUID(),
 };
 
-/** Returns bytes from the cryptographic generator, for tokens and salts. This is not part of `Random`, whose values a seed may determine. */
+/**
+ * Returns bytes from the cryptographic generator, for tokens and salts. This is not part of `Random`, whose values a
+ * seed may determine.
+ */
 export const secretBytes = (count: number): Buffer => randomBytes(count);
 
 /** Returns the host name and the id of this process, for example `worker-7 pid 4711`. */
 export const processName = (): string => `${hostname()} pid ${process.pid}`;
 
-/** The period of the timer that measures the delay. A shorter period would be more exact, but would wake an idle broker more often. */
+/**
+ * The period of the timer that measures the delay. A shorter period would be more exact, but would wake an idle broker
+ * more often.
+ */
 const RESOLUTION_MS = 100;
 const NS_PER_MS = 1e6;
 
@@ -66,7 +72,8 @@ const [startSeconds, startNanoseconds] = process.hrtime();
 const MACHINE_OFFSET_MS = startSeconds * 1e3 + startNanoseconds / 1e6 - performance.now();
 
 /**
- * Returns a monotonic time in milliseconds that has the same zero in all processes of this machine, so that times from different processes can be compared.
+ * Returns a monotonic time in milliseconds that has the same zero in all processes of this machine, so that times from
+ * different processes can be compared.
  */
 export const machineMonotonicMs = (): number => performance.now() + MACHINE_OFFSET_MS;
 

@@ -4,7 +4,8 @@ import type { Clock } from "./ports.js";
 /** About 25 days. Node runs a timer with a longer delay after 1 ms. */
 export const DELAY_MS_MAX = 2 ** 31 - 1;
 
-export const delay = (clock: Pick<Clock, "after">, delayMs: number): Promise<void> => new Promise((resolve) => clock.after(delayMs, resolve));
+export const delay = (clock: Pick<Clock, "after">, delayMs: number): Promise<void> =>
+  new Promise((resolve) => clock.after(delayMs, resolve));
 
 /** Resolves after `delayMs`, at most `DELAY_MS_MAX`, or as soon as `signal` is aborted. Never rejects. */
 export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: AbortSignal): Promise<void> {
@@ -21,9 +22,13 @@ export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: Abor
 }
 
 /** Resolves when `signal` is aborted. */
-export const aborted = (signal: AbortSignal): Promise<void> => new Promise((resolve) => (signal.aborted ? resolve() : onAbort(signal, () => resolve())));
+export const aborted = (signal: AbortSignal): Promise<void> =>
+  new Promise((resolve) => (signal.aborted ? resolve() : onAbort(signal, () => resolve())));
 
-/** Returns a promise that settles like `work`, or rejects with the signal's reason if the signal is aborted first. `work` itself continues. */
+/**
+ * Returns a promise that settles like `work`, or rejects with the signal's reason if the signal is aborted first.
+ * `work` itself continues.
+ */
 export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason);
@@ -34,10 +39,14 @@ export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> 
 }
 
 /**
- * Calls `run` with a signal that is aborted together with the first of `signals`, until its promise has settled. With `AbortSignal.any`, Node 20 keeps about
- * 70 bytes for each call as long as one of the signals lives, and that of a client lives as long as the client.
+ * Calls `run` with a signal that is aborted together with the first of `signals`, until its promise has settled. With
+ * `AbortSignal.any`, Node 20 keeps about 70 bytes for each call as long as one of the signals lives, and that of a
+ * client lives as long as the client.
  */
-export async function withAnySignal<T>(signals: readonly (AbortSignal | undefined)[], run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function withAnySignal<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const any = new AbortController();
   const given = signals.filter((signal) => signal !== undefined);
   const first = given.find((signal) => signal.aborted);

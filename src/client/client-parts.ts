@@ -38,7 +38,14 @@ interface ClientPartsOptions {
 export type ClientParts = Readonly<ReturnType<typeof createClientParts>>;
 
 /** Creates the objects that all topics of one client share. `Quire` starts and closes them. */
-export function createClientParts({ options, ports: givenPorts, compressor, closing, topicOfBytes, replyTopicOf }: ClientPartsOptions) {
+export function createClientParts({
+  options,
+  ports: givenPorts,
+  compressor,
+  closing,
+  topicOfBytes,
+  replyTopicOf,
+}: ClientPartsOptions) {
   const tracing = new Tracing(options);
   const processName = (): string => options.clientId || givenPorts.processName();
   const ports: ClientPorts = { ...givenPorts, processName, dial: tracing.dial(throttleDial(givenPorts.dial, options)) };

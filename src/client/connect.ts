@@ -26,7 +26,11 @@ export const systemClientPorts: ClientPorts = {
   isolation: shared[ISOLATION],
 };
 
-/** Connects to a cluster. Tests and the simulation pass their own `ports`, such as the clock and the network. @internal */
+/**
+ * Connects to a cluster. Tests and the simulation pass their own `ports`, such as the clock and the network.
+ *
+ * @internal
+ */
 export async function connectWith(given: ConnectOptions, ports: ClientPorts): Promise<Quire> {
   const options = resolveOptions(given);
   given.signal?.throwIfAborted();

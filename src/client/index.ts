@@ -27,9 +27,31 @@ export type {
   KafkaGroupDetails,
 } from "./admin/group-description.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
-export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
-export type { MoveSelection, Operations, PlanOptions, RemovalOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
-export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./admin/security.js";
+export type {
+  BrokerLoad,
+  BrokerProgress,
+  MoveDescription,
+  MoveList,
+  MovePlan,
+  MoveTotals,
+  PartitionTarget,
+  PlannedMove,
+} from "./admin/move-description.js";
+export type {
+  MoveSelection,
+  Operations,
+  PlanOptions,
+  RemovalOptions,
+  SuccessorOption,
+  WaitOptions,
+} from "./admin/operations.js";
+export type {
+  CreateTokenOptions,
+  CreateUserOptions,
+  RuleOptions,
+  Security,
+  UpdateUserOptions,
+} from "./admin/security.js";
 export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./admin/security-description.js";
 export type { Statistics } from "./admin/statistics.js";
 export type {
@@ -72,7 +94,13 @@ export type {
   Strategy,
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
-export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./handlers/handler.js";
+export {
+  type Handler,
+  type HandlerContext,
+  HandlerFailure,
+  type TransactionalContext,
+  type TransactionalHandler,
+} from "./handlers/handler.js";
 export { connect } from "./load-and-connect.js";
 export type { ConnectOptions } from "./options/connect-options.js";
 export type { Secret, SecurityOptions, TlsOptions } from "./options/security-options.js";
@@ -114,7 +142,13 @@ export type {
   SchemaVersion,
   SubjectDescription,
 } from "./registry/schema-description.js";
-export { checkCompatibility, type RegisteredSchema, type SchemaChangeOptions, type Schemas, type SubjectReport } from "./registry/schemas.js";
+export {
+  checkCompatibility,
+  type RegisteredSchema,
+  type SchemaChangeOptions,
+  type Schemas,
+  type SubjectReport,
+} from "./registry/schemas.js";
 export type { RequestContext, RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 export type { OnInvalid, SchemaTopicOptions } from "./schema/schema-options.js";
 export type { StandardSchema } from "./schema/standard-schema.js";

@@ -16,7 +16,11 @@ import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
 import type { CallLimits } from "./connection/calls.js";
 import { closedError } from "./connection/connections.js";
-import { type ConsumeSubscription, type ConsumeTopicsOptions, resolveTopicsOptions } from "./consume/consume-options.js";
+import {
+  type ConsumeSubscription,
+  type ConsumeTopicsOptions,
+  resolveTopicsOptions,
+} from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
 import { Copier } from "./copy/copier.js";
 import type { Handler, TransactionalHandler } from "./handlers/handler.js";
@@ -47,7 +51,8 @@ export interface TopicOptions<Value> {
 type PlainTopicOptions<Value> = TopicOptions<Value> & { readonly schema?: undefined };
 
 /**
- * - `ready`: a broker accepts the client and sends it the cluster metadata. Single partitions can still be without a leader.
+ * - `ready`: a broker accepts the client and sends it the cluster metadata. Single partitions can still be without a
+ *   leader.
  * - `disconnected`: no broker answers, or the cluster refuses the client. The client continues to try.
  * - `closing`: `close` was called, or `closeOnSignal` has received a signal.
  */
@@ -130,26 +135,40 @@ export class Quire implements AsyncDisposable {
     return this.state === "ready";
   }
 
-  /** The object that administers users, API tokens, access rules and quotas, and tells as which user this client is logged in. */
+  /**
+   * The object that administers users, API tokens, access rules and quotas, and tells as which user this client is
+   * logged in.
+   */
   get security(): Security {
     return this.#parts.security;
   }
 
   /** The object that drains and removes brokers, and moves partitions between them. */
   get admin(): Operations {
-    return new Operations(this.#parts.metadata, this.#parts.options.adminTimeoutMs, this.#parts.ports.clock, this.#closing.signal);
+    return new Operations(
+      this.#parts.metadata,
+      this.#parts.options.adminTimeoutMs,
+      this.#parts.ports.clock,
+      this.#closing.signal,
+    );
   }
 
   /**
-   * Returns an object that sends and reads the records of a topic, and administers the topic. Sends no request, so the topic need not exist yet. With
-   * `schema`, values are validated when they are sent and read, and their types are those of the schema.
+   * Returns an object that sends and reads the records of a topic, and administers the topic. Sends no request, so the
+   * topic need not exist yet. With `schema`, values are validated when they are sent and read, and their types are
+   * those of the schema.
    *
    * @throws QuireError INVALID_NAME, INVALID_SETTING
    */
   topic<Value = unknown>(name: string, options?: PlainTopicOptions<Value>): Topic<Value>;
-  /** Returns a topic whose values are validated when they are sent and read, and have the types of the schema. @throws QuireError INVALID_NAME, INVALID_SETTING */
+  /**
+   * Returns a topic whose values are validated when they are sent and read, and have the types of the schema.
+   *
+   * @throws QuireError INVALID_NAME, INVALID_SETTING
+   */
   topic<Input, Output>(name: string, options: SchemaTopicOptions<Input, Output>): Topic<Output, Input>;
-  // The plain form is first, because TypeScript infers a generic argument such as `json()` only for the first overload. It is also last, for `Parameters`.
+  // The plain form is first, because TypeScript infers a generic argument such as `json()` only for the first overload.
+  // It is also last, for `Parameters`.
   topic<Value = unknown>(name: string, options?: PlainTopicOptions<Value>): Topic<Value>;
   topic(name: string, given: object = {}): Topic<unknown> {
     const options: Partial<SchemaTopicOptions<unknown, unknown>> = given;
@@ -187,7 +206,8 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Reads several topics, or all topics whose names match a pattern, as a member of a consumer group. `Topic.consume` describes the handler and the options.
+   * Reads several topics, or all topics whose names match a pattern, as a member of a consumer group. `Topic.consume`
+   * describes the handler and the options.
    *
    * @throws QuireError the errors of `Topic.consume`
    */
@@ -197,7 +217,12 @@ export class Quire implements AsyncDisposable {
     handler: TransactionalHandler<Value>,
     options: ConsumeTopicsOptions<Value> & { readonly transactional: true },
   ): Promise<Consumer>;
-  consume<Value = unknown>(group: string, subscription: ConsumeSubscription, handler: Handler<Value>, options?: ConsumeTopicsOptions<Value>): Promise<Consumer>;
+  consume<Value = unknown>(
+    group: string,
+    subscription: ConsumeSubscription,
+    handler: Handler<Value>,
+    options?: ConsumeTopicsOptions<Value>,
+  ): Promise<Consumer>;
   async consume<Value = unknown>(
     group: string,
     subscription: ConsumeSubscription,
@@ -212,12 +237,13 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Calls `run`, and writes the records that it has sent through `tx` together or not at all, in any topics and partitions. Resolves after the commit. If `run`
-   * throws, nothing is written, and the call rejects with that error. After a failure of the cluster, the client repeats the commit for `deliveryTimeoutMs`,
-   * without calling `run` again.
+   * Calls `run`, and writes the records that it has sent through `tx` together or not at all, in any topics and
+   * partitions. Resolves after the commit. If `run` throws, nothing is written, and the call rejects with that error.
+   * After a failure of the cluster, the client repeats the commit for `deliveryTimeoutMs`, without calling `run` again.
    *
-   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed. After all others it has no effect: TRANSACTION_ABORTED, INVALID_TRANSACTION
-   * inside another transaction, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, RECORD_TOO_LARGE, PRODUCER_FENCED, FEATURE_LEVEL_UNSUPPORTED, CANCELLED
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed. After all others it has no effect:
+   *   TRANSACTION_ABORTED, INVALID_TRANSACTION inside another transaction, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
+   *   RECORD_TOO_LARGE, PRODUCER_FENCED, FEATURE_LEVEL_UNSUPPORTED, CANCELLED
    */
   async transaction<Returned>(
     run: (tx: Transaction) => Returned | PromiseLike<Returned>,
@@ -228,7 +254,8 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Sends a tree of jobs, in any topics, as one transaction. Each job becomes due when its children are done, and gets their results from `Job.children`.
+   * Sends a tree of jobs, in any topics, as one transaction. Each job becomes due when its children are done, and gets
+   * their results from `Job.children`.
    *
    * @throws QuireError the errors of `transaction`; JOB_ALREADY_EXISTS if a `jobId` is taken
    */
@@ -256,13 +283,19 @@ export class Quire implements AsyncDisposable {
     return this.#parts.groups;
   }
 
-  /** Returns the queue groups with the numbers of their jobs, sorted by topic and name. `Topic.queue` administers one of them. */
+  /**
+   * Returns the queue groups with the numbers of their jobs, sorted by topic and name. `Topic.queue` administers one of
+   * them.
+   */
   queues(options: ListQueuesOptions = {}): Promise<readonly QueueDescription[]> {
     return listQueues(this.#parts.metadata, options);
   }
 
   /** Returns the schedules of one topic, or of all, sorted by topic and name. */
-  schedules({ topic = "", ...limits }: CallLimits & { readonly topic?: string } = {}): Promise<readonly ScheduleDescription[]> {
+  schedules({
+    topic = "",
+    ...limits
+  }: CallLimits & { readonly topic?: string } = {}): Promise<readonly ScheduleDescription[]> {
     return this.#parts.schedules.list(topic, limits);
   }
 
@@ -282,18 +315,24 @@ export class Quire implements AsyncDisposable {
   }
 
   /** Returns the topics whose names begin with `prefix`, sorted by name. Default: all topics. */
-  topics({ prefix = "", ...limits }: CallLimits & { readonly prefix?: string } = {}): Promise<readonly TopicDescription[]> {
+  topics({
+    prefix = "",
+    ...limits
+  }: CallLimits & { readonly prefix?: string } = {}): Promise<readonly TopicDescription[]> {
     return this.#parts.admin.listTopics(prefix, limits);
   }
 
-  /** Returns the state of the cluster, its brokers and its incomplete replicas. Can take a few seconds if a replica is incomplete. */
+  /**
+   * Returns the state of the cluster, its brokers and its incomplete replicas. Can take a few seconds if a replica is
+   * incomplete.
+   */
   cluster(limits: CallLimits = {}): Promise<ClusterDescription> {
     return this.#parts.admin.describeCluster(limits);
   }
 
   /**
-   * Raises the feature level of the cluster to the newest level that the controller supports, and returns this level. This is the last step of an upgrade:
-   * afterwards, brokers that do not support this level cannot rejoin the cluster.
+   * Raises the feature level of the cluster to the newest level that the controller supports, and returns this level.
+   * This is the last step of an upgrade: afterwards, brokers that do not support this level cannot rejoin the cluster.
    *
    * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a broker is not connected or does not support the level
    */
@@ -311,17 +350,18 @@ export class Quire implements AsyncDisposable {
       await this.#parts.producer.flush();
     };
     await round();
-    // A record can wait for the lookup of its topic, then for room in the send buffer, and then for the lookup of its partition. The second round covers the
-    // last wait.
+    // A record can wait for the lookup of its topic, then for room in the send buffer, and then for the lookup of its
+    // partition. The second round covers the last wait.
     if (writers.some((writer) => writer.isLookingUpPartitions)) await round();
   }
 
   /**
-   * Closes the client: closes all consumers and workers, refuses new records, waits until all earlier records and transactions are settled, and ends all readers. Further
-   * calls return the same promise.
+   * Closes the client: closes all consumers and workers, refuses new records, waits until all earlier records and
+   * transactions are settled, and ends all readers. Further calls return the same promise.
    *
-   * `timeoutMs` is the time limit in milliseconds for each of two waits: for the handler calls and commits of the consumers, and for the records. Default: the
-   * default of `Consumer.close` for the first wait, and `deliveryTimeoutMs` for the second.
+   * `timeoutMs` is the time limit in milliseconds for each of two waits: for the handler calls and commits of the
+   * consumers, and for the records. Default: the default of `Consumer.close` for the first wait, and
+   * `deliveryTimeoutMs` for the second.
    */
   close({ timeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#closed ??= this.#close({ handlersMs: timeoutMs, recordsMs: timeoutMs });
@@ -329,10 +369,11 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Closes the client when the process receives SIGTERM or SIGINT. Resolves when the client is closed, by a signal or by `close`. The program can then close
-   * what its handlers have used, such as a database.
+   * Closes the client when the process receives SIGTERM or SIGINT. Resolves when the client is closed, by a signal or
+   * by `close`. The program can then close what its handlers have used, such as a database.
    *
-   * If the process still runs after `graceMs`, or receives a second signal, it is ended with the exit code 143 for SIGTERM or 130 for SIGINT.
+   * If the process still runs after `graceMs`, or receives a second signal, it is ended with the exit code 143 for
+   * SIGTERM or 130 for SIGINT.
    *
    * @throws QuireError INVALID_SETTING
    */
@@ -340,7 +381,10 @@ export class Quire implements AsyncDisposable {
     const close = (handlersMs: number): void => {
       this.#closed ??= this.#close({ handlersMs, recordsMs: undefined });
     };
-    return closeOnSignal({ close, giveUp: () => this.#givingUp.abort(), closed: aborted(this.#closing.signal) }, options);
+    return closeOnSignal(
+      { close, giveUp: () => this.#givingUp.abort(), closed: aborted(this.#closing.signal) },
+      options,
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -352,13 +396,32 @@ export class Quire implements AsyncDisposable {
     return this.#parts.responders.closeLast(workers, timeoutMs);
   }
 
-  async #close({ handlersMs, recordsMs }: Readonly<Record<"handlersMs" | "recordsMs", number | undefined>>): Promise<void> {
-    const { consumers, workers, responders, members, producer, transactionRunner, writers, committer, connections, ports } = this.#parts;
+  async #close({
+    handlersMs,
+    recordsMs,
+  }: Readonly<Record<"handlersMs" | "recordsMs", number | undefined>>): Promise<void> {
+    const {
+      consumers,
+      workers,
+      responders,
+      members,
+      producer,
+      transactionRunner,
+      writers,
+      committer,
+      connections,
+      ports,
+    } = this.#parts;
     const givenUp = aborted(this.#givingUp.signal);
     const consumersClosed = consumers.close(handlersMs);
-    const workersClosed = responders.closeLast(workers.stop(), handlersMs, consumers.hasAny ? consumersClosed : undefined);
+    const workersClosed = responders.closeLast(
+      workers.stop(),
+      handlersMs,
+      consumers.hasAny ? consumersClosed : undefined,
+    );
     const handlersEnded = Promise.all([consumersClosed, workersClosed]);
-    // The handlers of running consumers and workers may still send records. Without them, new records are refused immediately.
+    // The handlers of running consumers and workers may still send records. Without them, new records are refused
+    // immediately.
     if (consumers.hasAny || workers.hasAny) await Promise.race([handlersEnded, givenUp]);
     members.close();
     producer.stop();

@@ -6,7 +6,10 @@ export interface ConsoleSecurity {
   readonly allowPlaintext: boolean;
   /** `http.openMetrics` */
   readonly openMetrics: boolean;
-  /** `tls.mode` and `tls.caFile`. Absent if the broker has no certificate. The console never uses that certificate as a client. */
+  /**
+   * `tls.mode` and `tls.caFile`. Absent if the broker has no certificate. The console never uses that certificate as a
+   * client.
+   */
   readonly brokerTls?: { readonly mode: "allow" | "prefer" | "require"; readonly caFile: string };
   /** Absent without `jwt.clientId`. */
   readonly openId?: OpenIdSettings;

@@ -18,6 +18,10 @@ export const PLAYGROUND_ACTIONS: Readonly<Record<PlaygroundBroker["state"], read
 
 export interface Playground {
   brokers(): readonly PlaygroundBroker[];
-  /** Resolves when the broker has reached the new state. @throws QuireError INVALID_FIELD if the broker's state does not permit the action */
+  /**
+   * Resolves when the broker has reached the new state.
+   *
+   * @throws QuireError INVALID_FIELD if the broker's state does not permit the action
+   */
   change(nodeId: number, action: PlaygroundAction): Promise<void>;
 }

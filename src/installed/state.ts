@@ -1,4 +1,7 @@
-/** The replicated state of this build. Every broker has all of it, because it may lead a partition whose protocol has no listener there. */
+/**
+ * The replicated state of this build. Every broker has all of it, because it may lead a partition whose protocol has no
+ * listener there.
+ */
 
 import { compactionModules } from "../core/broker/compaction/compaction-module.js";
 import { copiesModule } from "../core/broker/copies/state/copies-module.js";
@@ -20,7 +23,10 @@ import { mqttRetainedModule } from "../protocols/mqtt/state/retained/retained-mo
 import { mqttSessionsModule } from "../protocols/mqtt/state/sessions/mqtt-sessions-module.js";
 import { rocketmqHalfMessagesModule } from "../protocols/rocketmq/state/half-messages-module.js";
 
-/** All partition modules. Their sections in partition snapshots have this order, and they apply an entry in this order. The order never changes. */
+/**
+ * All partition modules. Their sections in partition snapshots have this order, and they apply an entry in this order.
+ * The order never changes.
+ */
 export const installedModules: readonly PartitionModule[] = [
   producersModule,
   groupOffsetsModule,

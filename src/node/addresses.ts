@@ -30,7 +30,11 @@ export interface Addresses {
 }
 
 /** @throws QuireError INVALID_SETTING if an address is not available */
-export async function resolveAddresses(config: Config, freeAddress: BrokerPorts["freeAddress"], held?: HeldPorts): Promise<Addresses> {
+export async function resolveAddresses(
+  config: Config,
+  freeAddress: BrokerPorts["freeAddress"],
+  held?: HeldPorts,
+): Promise<Addresses> {
   const listen = await freeAddress("listen", config.listen, held);
   const peerListen = await freeAddress("peerListen", config.peerListen, held);
   const listeners: ListenerAddresses[] = [];
@@ -55,13 +59,20 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
 }
 
 /** Returns the address at which clients reach a listener. */
-export const advertisedAddress = (config: Config, { listen, advertise }: Pick<ConfiguredListener, "listen" | "advertise">): string =>
+export const advertisedAddress = (
+  config: Config,
+  { listen, advertise }: Pick<ConfiguredListener, "listen" | "advertise">,
+): string =>
   advertise || (isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen);
 
 export const advertisedBy = (listeners: readonly ListenerAddresses[]): AddressByProtocol =>
   Object.fromEntries(listeners.map(({ name, advertise }) => [name, advertise]));
 
-export const brokerInfoOf = (config: Config, incarnation: string, { advertise, peerAdvertise }: Addresses): BrokerInfo => ({
+export const brokerInfoOf = (
+  config: Config,
+  incarnation: string,
+  { advertise, peerAdvertise }: Addresses,
+): BrokerInfo => ({
   nodeId: nodeId(config.nodeId),
   incarnation,
   address: advertise,
@@ -71,8 +82,9 @@ export const brokerInfoOf = (config: Config, incarnation: string, { advertise, p
 });
 
 /**
- * Returns the address if its port is free, with a free port in place of port 0. A starting broker checks its ports before it writes to its disk or contacts
- * other brokers, because a broker that cannot listen must not create or join a cluster.
+ * Returns the address if its port is free, with a free port in place of port 0. A starting broker checks its ports
+ * before it writes to its disk or contacts other brokers, because a broker that cannot listen must not create or join a
+ * cluster.
  *
  * @param held keeps the port that was chosen in place of port 0
  */
@@ -84,7 +96,8 @@ export async function freeAddress(setting: string, address: string, held?: HeldP
   return await new Promise<string>((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
     server.once("error", (cause: NodeJS.ErrnoException) => {
-      // A host name can have several addresses, of which only some belong to this machine. The server later listens on those.
+      // A host name can have several addresses, of which only some belong to this machine. The server later listens on
+      // those.
       if (cause.code === "EADDRNOTAVAIL" && isIP(host) === 0) resolve(withPort(wanted));
       else reject(cannotListen(setting, address, cause));
     });
@@ -109,7 +122,12 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 const cannotListen = (setting: string, address: string, cause: NodeJS.ErrnoException): QuireError =>
-  new QuireError("INVALID_SETTING", `cannot listen at ${address}: ${cause.message}; ${REMEDIES[cause.code ?? ""] ?? "choose another address"} (${setting})`, {
-    details: { setting, address },
-    cause,
-  });
+  new QuireError(
+    "INVALID_SETTING",
+    `cannot listen at ${address}: ${cause.message}; ` +
+      `${REMEDIES[cause.code ?? ""] ?? "choose another address"} (${setting})`,
+    {
+      details: { setting, address },
+      cause,
+    },
+  );

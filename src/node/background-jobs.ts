@@ -50,7 +50,12 @@ export class BackgroundJobs {
   readonly #jobs: { stop(): void }[];
 
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
-    this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
+    this.#jobs = [
+      createRegistration(context, parts),
+      createLeaderBalancer(context, parts),
+      ...createExpiryJobs(context, parts),
+      parts.statistics.resources,
+    ];
     this.#jobs.push(...parts.protocols.all.flatMap((protocol) => protocol.startJob?.() ?? []));
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
     this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
@@ -59,7 +64,9 @@ export class BackgroundJobs {
     if (context.ports.processUsage === undefined) return;
     // The balancer uses the measurements of the history, so that it needs no timer to watch the disks.
     const onRecorded = ({ brokers }: Snapshot): void =>
-      void balancer.disksMeasured(new Map(brokers.flatMap(({ info, report }) => (report === undefined ? [] : [[info.nodeId, report]]))));
+      void balancer.disksMeasured(
+        new Map(brokers.flatMap(({ info, report }) => (report === undefined ? [] : [[info.nodeId, report]]))),
+      );
     this.#jobs.push(parts.statistics.startRecorder(onRecorded));
   }
 
@@ -69,7 +76,10 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration({ self, listeners, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
+function createRegistration(
+  { self, listeners, config, formationPeers, ports, logger, fatal }: BrokerContext,
+  { view }: BackgroundJobsParts,
+): Registration {
   return new Registration({
     // The founding record never has the addresses of listeners, because founders may run an earlier release.
     self: { ...self, ...hasListeners(advertisedBy(listeners)) },
@@ -83,7 +93,10 @@ function createRegistration({ self, listeners, config, formationPeers, ports, lo
   });
 }
 
-function createFounderCalls({ self, membership, config, formationPeers, ports, logger }: BrokerContext, { view, metadata }: BackgroundJobsParts): FounderCalls {
+function createFounderCalls(
+  { self, membership, config, formationPeers, ports, logger }: BrokerContext,
+  { view, metadata }: BackgroundJobsParts,
+): FounderCalls {
   const { intervalMs, timeoutMs } = callTimingOf(config);
   return new FounderCalls({
     view,
@@ -96,8 +109,14 @@ function createFounderCalls({ self, membership, config, formationPeers, ports, l
   });
 }
 
-/** Creates the jobs that act on the states of brokers: they hand over the leaderships of this broker, choose the voters of the metadata, and remove brokers. */
-function createBrokerStateJobs({ ports, logger }: BrokerContext, { view, metadata, replicas, hasRoomAt }: BackgroundJobsParts): readonly { stop(): void }[] {
+/**
+ * Creates the jobs that act on the states of brokers: they hand over the leaderships of this broker, choose the voters
+ * of the metadata, and remove brokers.
+ */
+function createBrokerStateJobs(
+  { ports, logger }: BrokerContext,
+  { view, metadata, replicas, hasRoomAt }: BackgroundJobsParts,
+): readonly { stop(): void }[] {
   const shared = { view, host: replicas, clock: ports.clock };
   return [
     new LeadershipDrain({ ...shared, hasRoom: hasRoomAt, logger }),
@@ -106,10 +125,15 @@ function createBrokerStateJobs({ ports, logger }: BrokerContext, { view, metadat
 }
 
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */
-function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing, statistics, hasRoomAt }: BackgroundJobsParts): LeaderBalancer {
+function createLeaderBalancer(
+  { ports, logger }: BrokerContext,
+  { view, routing, statistics, hasRoomAt }: BackgroundJobsParts,
+): LeaderBalancer {
   return new LeaderBalancer({
     view,
-    hasShortLog: (topic, brokers) => view.topic(topic)?.settings.tiered !== undefined && hasShortLog(statistics.cluster.latest()?.snapshot, topic, brokers),
+    hasShortLog: (topic, brokers) =>
+      view.topic(topic)?.settings.tiered !== undefined &&
+      hasShortLog(statistics.cluster.latest()?.snapshot, topic, brokers),
     transfer: (_leader, at, to) => transferLeader(routing, at, to, ownCall(countdown(ports.clock, TRANSFER_MS_MAX))),
     hasRoom: hasRoomAt,
     clock: ports.clock,
@@ -117,7 +141,10 @@ function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing,
   });
 }
 
-function createCompactor({ config, disk, ports, metrics, logger }: BrokerContext, { view, replicas, dataPlane, hasRoomAt }: BackgroundJobsParts): Compactor {
+function createCompactor(
+  { config, disk, ports, metrics, logger }: BrokerContext,
+  { view, replicas, dataPlane, hasRoomAt }: BackgroundJobsParts,
+): Compactor {
   return new Compactor({
     replicas: () => replicas.all(),
     view,
@@ -138,8 +165,8 @@ function createCompactor({ config, disk, ports, metrics, logger }: BrokerContext
 }
 
 /**
- * Creates the jobs that delete expired records, producers, producer names and consumer groups, and the committed offsets of deleted groups. The jobs measure
- * age in cluster time.
+ * Creates the jobs that delete expired records, producers, producer names and consumer groups, and the committed
+ * offsets of deleted groups. The jobs measure age in cluster time.
  */
 function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
   const { config, disk, peerClient, ports, logger } = context;

@@ -27,7 +27,10 @@ export interface BrokerContext {
   readonly heldPorts: HeldPorts;
   readonly disk: Disk;
   readonly place: FolderPlace | undefined;
-  /** Use it in place of `ports.dial` and `ports.createServer`. Its `certificateExpiries` says when the loaded certificates expire. */
+  /**
+   * Use it in place of `ports.dial` and `ports.createServer`. Its `certificateExpiries` says when the loaded
+   * certificates expire.
+   */
   readonly transport: BrokerTransport;
   readonly peerClient: PeerClient;
   readonly formationPeers: GrpcFormationPeers;

@@ -15,12 +15,16 @@ export interface BrokerCredentialsOptions {
   readonly onFailure: ReportFailure;
 }
 
-const CLOSED_AFTER_HANDSHAKE = "the other broker closed the connection after the handshake; its log says whether it has refused this broker's certificate";
+const CLOSED_AFTER_HANDSHAKE =
+  "the other broker closed the connection after the handshake; " +
+  "its log says whether it has refused this broker's certificate";
 
 /**
- * Mutual TLS for channels to other brokers. Each new connection uses the present material, also on a channel that is older than a renewal.
+ * Mutual TLS for channels to other brokers. Each new connection uses the present material, also on a channel that is
+ * older than a renewal.
  *
- * The node id in the certificate identifies the other side, not its host name: brokers move to addresses that their certificates cannot know.
+ * The node id in the certificate identifies the other side, not its host name: brokers move to addresses that their
+ * certificates cannot know.
  */
 export class BrokerCredentials extends ChannelCredentials {
   readonly #options: BrokerCredentialsOptions;
@@ -78,22 +82,30 @@ export class BrokerCredentials extends ChannelCredentials {
         reject(new Error(why));
       };
       // grpc-js has no limit for a handshake, and a channel would wait for it forever.
-      const timer = this.#options.clock.after(limits.tlsHandshakeMs, () => fail(`the handshake did not end within ${limits.tlsHandshakeMs} ms`));
+      const timer = this.#options.clock.after(limits.tlsHandshakeMs, () =>
+        fail(`the handshake did not end within ${limits.tlsHandshakeMs} ms`),
+      );
       // Nothing is sent before `problemOf` has judged the certificate. Node's own check would compare host names.
       const verification = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
-      const secured = connect({ socket, secureContext: this.#secureContext(), ALPNProtocols: ["h2"], ...verification }, () => {
-        const problem = problemOf(secured, expected);
-        if (problem !== undefined) return fail(problem);
-        timer.cancel();
-        resolve(secured);
-      });
-      secured.on("error", (error) => fail(explainHandshake(error))).once("close", () => fail("the connection was closed during the handshake"));
+      const secured = connect(
+        { socket, secureContext: this.#secureContext(), ALPNProtocols: ["h2"], ...verification },
+        () => {
+          const problem = problemOf(secured, expected);
+          if (problem !== undefined) return fail(problem);
+          timer.cancel();
+          resolve(secured);
+        },
+      );
+      secured
+        .on("error", (error) => fail(explainHandshake(error)))
+        .once("close", () => fail("the connection was closed during the handshake"));
     });
   }
 
   #secureContext(): SecureContext {
     const { material } = this.#options.source;
-    if (this.#context?.material !== material) this.#context = { material, secureContext: createSecureContext(contextOptions(material, material.ca)) };
+    if (this.#context?.material !== material)
+      this.#context = { material, secureContext: createSecureContext(contextOptions(material, material.ca)) };
     return this.#context.secureContext;
   }
 }

@@ -15,7 +15,10 @@ interface BrokerGaugesParts {
 }
 
 /** Registers the metrics of the whole broker, and of the cluster as this broker sees it. */
-export function addBrokerGauges({ metrics, ports, disk }: BrokerContext, { view, replicas, network, dataPlane, clientServer }: BrokerGaugesParts): void {
+export function addBrokerGauges(
+  { metrics, ports, disk }: BrokerContext,
+  { view, replicas, network, dataPlane, clientServer }: BrokerGaugesParts,
+): void {
   const survey = new ReplicationSurvey({ view, replicas: () => replicas.all(), clock: ports.clock });
   metrics.gauge("quire_partitions_led", (report) => report(survey.state.led, {}));
   metrics.gauge("quire_replicas", (report) => report(survey.state.replicas, {}));
@@ -28,7 +31,9 @@ export function addBrokerGauges({ metrics, ports, disk }: BrokerContext, { view,
     for (const [broker, { bytes }] of survey.state.missing) report(Math.ceil(bytes), { broker: String(broker) });
   });
   metrics.gauge("quire_brokers", (report) => report(view.brokers().length, {}));
-  metrics.gauge("quire_brokers_connected", (report) => report(view.brokers().filter(({ nodeId }) => view.isAlive(nodeId)).length, {}));
+  metrics.gauge("quire_brokers_connected", (report) =>
+    report(view.brokers().filter(({ nodeId }) => view.isAlive(nodeId)).length, {}),
+  );
   metrics.gauge("quire_controller", (report) => report(view.controller === view.self ? 1 : 0, {}));
   metrics.gauge("quire_memory_bytes", (report) => {
     report(disk.logs.cachedBytes, { purpose: "tail_cache" });

@@ -45,18 +45,33 @@ import { addStatisticsGauges } from "./statistics-gauges.js";
 import { explainUnusable } from "./unusable-folder.js";
 
 /** Settings for the log of the cluster metadata. The log stays small, because snapshots replace its older entries. */
-const METADATA_LOG: LogSettings = { segmentBytes: 8 * 1024 * 1024, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000 };
+const METADATA_LOG: LogSettings = {
+  segmentBytes: 8 * 1024 * 1024,
+  segmentAgeMs: 0,
+  flush: "batch",
+  flushIntervalMs: 1_000,
+};
 const STREAM_GRACE_MS = 2_000;
 
 /** Creates the parts of a broker, in the order of their dependencies. */
-function createParts(context: BrokerContext, installed: readonly Protocol[], observer: ReplicaManagerObserver | undefined) {
+function createParts(
+  context: BrokerContext,
+  installed: readonly Protocol[],
+  observer: ReplicaManagerObserver | undefined,
+) {
   const { self, membership, disk, ports, logger, metrics } = context;
   const { clock } = ports;
-  const hasRoomAt = (broker: NodeId): boolean => (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
+  const hasRoomAt = (broker: NodeId): boolean =>
+    (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
   const metadata = createMetadata(membership.founding);
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
-  const network = createPeerNetwork(context, { view, metadata, replicas: () => replicas, onNote: (from, note) => linkCalls.received(from, note) });
+  const network = createPeerNetwork(context, {
+    view,
+    metadata,
+    replicas: () => replicas,
+    onNote: (from, note) => linkCalls.received(from, note),
+  });
   const linkCalls: LinkCalls<readonly TransactionRequest[], readonly Outcome[]> = new LinkCalls({
     send: (to, note) => network.sendNote(to, note),
     answer: (requests) => answerEach(routing, requests),
@@ -65,20 +80,56 @@ function createParts(context: BrokerContext, installed: readonly Protocol[], obs
   });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
   const tiers: LocalTiers | undefined = createTiers(context, { view, metadata, replicas: () => replicas });
-  const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, tiers, reconciler: () => controlPlane.reconciler, observer });
+  const replicas = createReplicaManager(context, {
+    metadata,
+    view,
+    network,
+    ownLeaderships,
+    tiers,
+    reconciler: () => controlPlane.reconciler,
+    observer,
+  });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
   const toCluster = {
     queueCluster: (): QueueCluster => queueCluster(routing, recordCodec, protocols.only("servedQueues")),
     askLeaders: ownAskLeaders((): Routing => routing, linkCalls),
   };
-  const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
+  const dataPlane = createDataPlane(context, {
+    view,
+    metadata,
+    producerUses: controlPlane.producerUses,
+    replicas,
+    hasRoomAt,
+    ...toCluster,
+  });
   const groupsLogger = logger.child({ part: "groups" });
-  const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
+  const coordinator = new GroupCoordinator({
+    view,
+    groups: view,
+    admin: controlPlane.groups,
+    clock,
+    time: disk.time,
+    logger: groupsLogger,
+    metrics,
+  });
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
-  // Separate connections, so that the streams of one client cannot block or break those that this broker shares among all its clients.
-  const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
+  // Separate connections, so that the streams of one client cannot block or break those that this broker shares among
+  // all its clients.
+  const tunnelStreams = new PeerStreams({
+    dial: context.transport.dial,
+    clock,
+    metrics,
+    view,
+    windowBytes: limits.tunnelWindowBytes,
+  });
   // The pipes of AMQP and MQTT fill both directions too.
-  const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
+  const relayStreams = new PeerStreams({
+    dial: context.transport.dial,
+    clock,
+    metrics,
+    view,
+    windowBytes: limits.tunnelWindowBytes,
+  });
   const routing = createRequestRouting(context, {
     view,
     tiers,
@@ -89,11 +140,31 @@ function createParts(context: BrokerContext, installed: readonly Protocol[], obs
     relayStreams,
     protocols: () => protocols.all,
   });
-  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
-  const protocols: RunningProtocols = startProtocols(context, installed, { routing, replicas, leaderServices: dataPlane.services, statistics });
+  const statistics = createStatistics(context, {
+    view,
+    replicas,
+    dataPlane,
+    routing,
+    tiers,
+    protocols: () => protocols.all,
+    clientServer: () => clientServer,
+  });
+  const protocols: RunningProtocols = startProtocols(context, installed, {
+    routing,
+    replicas,
+    leaderServices: dataPlane.services,
+    statistics,
+  });
   observer?.routed?.(routing, protocols.all);
   const guards = createClientGuards(context, routing);
-  const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, protocols, statistics, ...guards });
+  const clientServer: PublicServer = createClientServer(context, {
+    routing,
+    tunnelStreams,
+    controlPlane,
+    protocols,
+    statistics,
+    ...guards,
+  });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
@@ -158,7 +229,8 @@ export class BrokerNode {
     });
     view.attachMetadata(metadataReplica);
     await addLoggedBrokers(metadataReplica);
-    // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started, the network knows only the founders.
+    // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started,
+    // the network knows only the founders.
     disk.time.start(network);
     await controlPlane.reconciler.start();
     this.#context.heldPorts.release(this.#context.listen);
@@ -176,7 +248,8 @@ export class BrokerNode {
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */
   async stop(): Promise<void> {
-    const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, tunnelStreams, clientServer } = this.parts;
+    const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, tunnelStreams, clientServer } =
+      this.parts;
     this.#backgroundJobs?.stop();
     this.parts.tiers?.stop();
     await endAll([

@@ -16,7 +16,9 @@ import { type FolderMark, folderMark } from "./folder-place.js";
 import type { HeldPorts } from "./held-ports.js";
 import { openTierStore, type TierStoreUser } from "./open-tier-store.js";
 
-/** The ports through which a broker uses time, randomness, files and the network. The simulation replaces all of them. */
+/**
+ * The ports through which a broker uses time, randomness, files and the network. The simulation replaces all of them.
+ */
 export interface BrokerPorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -29,7 +31,11 @@ export interface BrokerPorts {
   readonly dial: Dial;
   readonly createServer: CreateServer;
   readonly listenSockets: ListenSockets;
-  /** Returns the address if its port is free, with a free port in place of port 0. @throws QuireError INVALID_SETTING that names `setting` */
+  /**
+   * Returns the address if its port is free, with a free port in place of port 0.
+   *
+   * @throws QuireError INVALID_SETTING that names `setting`
+   */
   readonly freeAddress: (setting: string, address: string, held?: HeldPorts) => Promise<string>;
   /** The id of this process. If another process tries to use the same data folder, its error message names this id. */
   readonly pid: number;

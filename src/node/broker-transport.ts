@@ -20,7 +20,10 @@ export interface BrokerTransport {
   /** Whether `dial` compares the certificate of the other broker with the expected node id. */
   readonly verifiesNodes: boolean;
   readonly createClientServer: CreateServer;
-  /** For another protocol over gRPC. Its port accepts TLS even without `tls.certFile`, because some clients use TLS by default and trust any certificate. */
+  /**
+   * For another protocol over gRPC. Its port accepts TLS even without `tls.certFile`, because some clients use TLS by
+   * default and trust any certificate.
+   */
   listenerServer(protocol: string): CreateServer;
   readonly createPeerServer: CreateServer;
   /** Creates the gate of the port with this name. */
@@ -40,35 +43,69 @@ interface BrokerTransportOptions {
 }
 
 /** @throws QuireError INVALID_SETTING if the files of TLS cannot be used */
-export async function openBrokerTransport({ config, ports, logger: parent, metrics }: BrokerTransportOptions): Promise<BrokerTransport> {
+export async function openBrokerTransport({
+  config,
+  ports,
+  logger: parent,
+  metrics,
+}: BrokerTransportOptions): Promise<BrokerTransport> {
   const { clock, dial } = ports;
-  const strangers = { clock, limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) } };
+  const strangers = {
+    clock,
+    limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) },
+  };
   const closedOf =
     (protocol: string) =>
     (reason: string): void =>
       metrics.counter("quire_connections_closed_total", { protocol, reason }).add();
   const protocolGate = (name: string): ProtocolGate =>
-    new ProtocolGate({ name, ports: portsOf(config), clock, logger: parent, ...(name !== "peer" && { refused: () => closedOf(name)("malformed") }) });
+    new ProtocolGate({
+      name,
+      ports: portsOf(config),
+      clock,
+      logger: parent,
+      ...(name !== "peer" && { refused: () => closedOf(name)("malformed") }),
+    });
   const serverWith =
     (name: string, security: ServerSecurity): CreateServer =>
     (options) =>
       ports.createServer(options, { ...security, protocolGate: protocolGate(name) });
   const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
-  const ofClient = limitFailureLog(clock, (fields) => logger.info(fields, "refused a connection on the port for clients"));
+  const ofClient = limitFailureLog(clock, (fields) =>
+    logger.info(fields, "refused a connection on the port for clients"),
+  );
   if (config.tls.certFile === "") {
     const guarded = config.auth.mode === "off" ? {} : { strangers };
     const createClientServer = serverWith("grpc", { ...guarded, closed });
-    const tls: PortTls = { source: selfSignedSource(), clock, acceptsPlaintext: true, audience: "clients", onFailure: ofClient };
-    const listenerServer = (protocol: string): CreateServer => serverWith(protocol, { ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
+    const tls: PortTls = {
+      source: selfSignedSource(),
+      clock,
+      acceptsPlaintext: true,
+      audience: "clients",
+      onFailure: ofClient,
+    };
+    const listenerServer = (protocol: string): CreateServer =>
+      serverWith(protocol, { ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
     const createPeerServer = serverWith("peer", {});
-    return { dial, verifiesNodes: false, createClientServer, listenerServer, createPeerServer, protocolGate, certificateExpiries: () => [], close() {} };
+    return {
+      dial,
+      verifiesNodes: false,
+      createClientServer,
+      listenerServer,
+      createPeerServer,
+      protocolGate,
+      certificateExpiries: () => [],
+      close() {},
+    };
   }
   const source = await CertificateFiles.open({ files: config.tls, nodeId: config.nodeId, clock, logger });
   metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
     for (const { kind, expiresMs } of source.expiries) report(expiresMs / 1_000, { kind });
   });
-  const ofPeer = limitFailureLog(clock, (fields) => logger.warn(fields, "refused a connection on the port for brokers"));
+  const ofPeer = limitFailureLog(clock, (fields) =>
+    logger.warn(fields, "refused a connection on the port for brokers"),
+  );
   const ofDial = limitFailureLog(clock, (fields) => logger.warn(fields, "cannot connect to another broker with TLS"));
   const port = { source, clock, acceptsPlaintext: config.tls.mode !== "require" };
   // A failed handshake never leads to a connection without TLS, or an attacker could switch TLS off.

@@ -32,7 +32,10 @@ export interface StartOptions {
   readonly logger?: Logger;
   /** Receives the metrics of this broker. Each broker needs its own object. */
   readonly metrics?: Metrics;
-  /** The address at which browsers reach this broker's console (`host:port`). Default: empty, which means that the broker has no console. */
+  /**
+   * The address at which browsers reach this broker's console (`host:port`). Default: empty, which means that the
+   * broker has no console.
+   */
   readonly httpAddress?: string;
   /** Default: `systemPorts`. */
   readonly ports?: BrokerPorts;
@@ -52,25 +55,36 @@ export interface RunningBroker {
   readonly peerAddress: string;
   /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
   readonly notReady: string | undefined;
-  /** Says why the next broker of a rolling restart must wait for this one. Undefined if this broker is ready and its replicas have caught up. */
+  /**
+   * Says why the next broker of a rolling restart must wait for this one. Undefined if this broker is ready and its
+   * replicas have caught up.
+   */
   notCaughtUp(): Promise<string | undefined>;
   /** Resolves with the reason when this broker cannot continue, for example BROKER_REMOVED. Never rejects. */
   readonly failed: Promise<Error>;
-  /** Moves leaderships to other brokers, waits a limited time for running requests, and closes all parts. Idempotent. */
+  /**
+   * Moves leaderships to other brokers, waits a limited time for running requests, and closes all parts. Idempotent.
+   */
   stop(): Promise<void>;
 }
 
 const PEER_GRACE_MS = 500;
 
 /**
- * Runs one broker in this process. Resolves when the broker belongs to a cluster and listens for clients. The first start of a new cluster waits for all
- * founders.
+ * Runs one broker in this process. Resolves when the broker belongs to a cluster and listens for clients. The first
+ * start of a new cluster waits for all founders.
  *
- * @throws QuireError SHUTTING_DOWN if `signal` was aborted before the broker belonged to a cluster; otherwise the reason why the broker cannot start, such as
- * INVALID_SETTING, DATA_FOLDER_IN_USE, DISK_FULL, or REPLICA_FAILED if the disk fails
+ * @throws QuireError SHUTTING_DOWN if `signal` was aborted before the broker belonged to a cluster; otherwise the
+ *   reason why the broker cannot start, such as INVALID_SETTING, DATA_FOLDER_IN_USE, DISK_FULL, or REPLICA_FAILED if
+ *   the disk fails
  */
 export async function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
-  const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal = new AbortController().signal } = options;
+  const {
+    logger = silentLogger,
+    httpAddress = "",
+    ports = systemPorts,
+    signal = new AbortController().signal,
+  } = options;
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
   const heldPorts = new HeldPorts();
@@ -112,8 +126,18 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
       logger: logger.child({ part: "formation" }),
     });
     let node: BrokerNode | undefined;
-    const callers = new Callers({ nodeId: self.nodeId, onCall: (from) => formation.onCall(from), clock, handshakeMs: peerTimingOf(config.timing).handshakeMs });
-    const handlers = { formation, peers: formationPeers, ...(listenMs > 0 && { callers }), ...partsForPeers(() => node) };
+    const callers = new Callers({
+      nodeId: self.nodeId,
+      onCall: (from) => formation.onCall(from),
+      clock,
+      handshakeMs: peerTimingOf(config.timing).handshakeMs,
+    });
+    const handlers = {
+      formation,
+      peers: formationPeers,
+      ...(listenMs > 0 && { callers }),
+      ...partsForPeers(() => node),
+    };
     const peerServer = new PeerServer(handlers, transport.createPeerServer, clock);
     heldPorts.release(addresses.peerListen);
     await peerServer.start(addresses.peerListen);
@@ -121,15 +145,40 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
     const place = await notePlace({ config, ports, folder: disk.folder, founding: membership.founding, self });
-    const shared = { disk, place, transport, peerClient, formationPeers, ports, heldPorts, logger, metrics, durations, audit };
-    const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, listeners: addresses.listeners, fatal: fail };
+    const shared = {
+      disk,
+      place,
+      transport,
+      peerClient,
+      formationPeers,
+      ports,
+      heldPorts,
+      logger,
+      metrics,
+      durations,
+      audit,
+    };
+    const context = {
+      ...shared,
+      config,
+      membership,
+      self,
+      listen: addresses.listen,
+      httpAddress,
+      listeners: addresses.listeners,
+      fatal: fail,
+    };
     const created = new BrokerNode(context, options.protocols ?? protocols, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);
     undo.push(() => created.stop());
     await created.start();
     const notReady = (): string | undefined => (stopping === undefined ? created.notReady : "the broker stops");
-    const ownCompleteness = new OwnCompleteness({ self: self.nodeId, survey: created.parts.controlPlane.completeness.survey, notReady });
+    const ownCompleteness = new OwnCompleteness({
+      self: self.nodeId,
+      survey: created.parts.controlPlane.completeness.survey,
+      notReady,
+    });
     return {
       nodeId: self.nodeId,
       address: self.address,
@@ -143,7 +192,9 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     };
   } catch (error) {
     // The first error explains the failure better than an error during the clean-up.
-    await stop().catch((problem: unknown) => logger.warn({ error: problem }, "the broker could not start, and another error occurred while it closed"));
+    await stop().catch((problem: unknown) =>
+      logger.warn({ error: problem }, "the broker could not start, and another error occurred while it closed"),
+    );
     throw explainDiskFailure(config.dataFolder, error);
   }
 }
@@ -160,7 +211,9 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   statistics: () => node()?.parts.statistics.forPeers,
 });
 
-/** Returns the peer address of the controller. Undefined if this broker is the controller, or no controller is known. */
+/**
+ * Returns the peer address of the controller. Undefined if this broker is the controller, or no controller is known.
+ */
 function controllerPeerAddress(node: BrokerNode | undefined): string | undefined {
   const view = node?.parts.view;
   const controller = view?.controller;

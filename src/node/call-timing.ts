@@ -9,9 +9,16 @@ interface CallTiming {
   readonly listenMs: number;
 }
 
-/** A founder listens for longer than an unanswered call and the next pause take, and for twice the longest pause between two dials of a link. */
+/**
+ * A founder listens for longer than an unanswered call and the next pause take, and for twice the longest pause between
+ * two dials of a link.
+ */
 export function callTimingOf({ timing: { electionTimeoutMs }, newCluster, peerListen }: Config): CallTiming {
   // No cluster knows a port that was chosen at this start.
   const isNew = newCluster || portOf(peerListen) === 0;
-  return { intervalMs: electionTimeoutMs / 2, timeoutMs: electionTimeoutMs, listenMs: isNew ? 0 : 2 * electionTimeoutMs };
+  return {
+    intervalMs: electionTimeoutMs / 2,
+    timeoutMs: electionTimeoutMs,
+    listenMs: isNew ? 0 : 2 * electionTimeoutMs,
+  };
 }

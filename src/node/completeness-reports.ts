@@ -18,8 +18,8 @@ export interface CompletenessReportsOptions {
 }
 
 /**
- * The time limit for the report of another broker. A healthy broker answers much faster, because it reads only from memory. If no report arrives in time, the
- * condition of the broker's replicas is `unknown`.
+ * The time limit for the report of another broker. A healthy broker answers much faster, because it reads only from
+ * memory. If no report arrives in time, the condition of the broker's replicas is `unknown`.
  */
 const REPORT_MS_MAX = 3_000;
 
@@ -48,7 +48,11 @@ export class CompletenessReports {
   async #ask(from: NodeId, ids: readonly ReplicaSetId[]): Promise<CompletenessReport> {
     const { view, peerClient } = this.#options;
     const address = view.broker(from)?.peerAddress;
-    if (address === undefined) throw new QuireError("BROKER_UNREACHABLE", `broker ${from} no longer belongs to the cluster`);
-    return await peerClient.call(address, peerService.ReportCompleteness, ids, { nodeId: from, timeoutMs: REPORT_MS_MAX });
+    if (address === undefined)
+      throw new QuireError("BROKER_UNREACHABLE", `broker ${from} no longer belongs to the cluster`);
+    return await peerClient.call(address, peerService.ReportCompleteness, ids, {
+      nodeId: from,
+      timeoutMs: REPORT_MS_MAX,
+    });
   }
 }

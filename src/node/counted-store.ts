@@ -5,9 +5,15 @@ import type { TierStore } from "../core/broker/tiers/tiers-port.js";
 /** Counts the calls of a store when they end. Each page of a list counts as one. */
 export function countedStore(store: TierStore, metrics: Metrics): TierStore {
   const counts = { requests: 0, failedRequests: 0 };
-  const totals = { put: { ok: 0, failed: 0 }, get: { ok: 0, failed: 0 }, list: { ok: 0, failed: 0 }, delete: { ok: 0, failed: 0 } };
+  const totals = {
+    put: { ok: 0, failed: 0 },
+    get: { ok: 0, failed: 0 },
+    list: { ok: 0, failed: 0 },
+    delete: { ok: 0, failed: 0 },
+  };
   metrics.total("quire_tier_requests_total", (each) => {
-    for (const [method, total] of Object.entries(totals)) for (const [outcome, value] of Object.entries(total)) each(value, { method, outcome });
+    for (const [method, total] of Object.entries(totals))
+      for (const [outcome, value] of Object.entries(total)) each(value, { method, outcome });
   });
   const succeeded = <Result>(method: keyof typeof totals, result: Result): Result => {
     counts.requests += 1;

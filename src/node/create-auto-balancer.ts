@@ -15,7 +15,12 @@ export const diskLimitsOf = ({ balance, disk }: BrokerContext["config"]): DiskLi
 });
 
 /** Creates the job that gives new brokers their share of the partitions, and relieves disks. */
-export function createAutoBalancer({ config, ports, logger }: BrokerContext, view: ClusterView, admin: Controller, statistics: Statistics): AutoBalancer {
+export function createAutoBalancer(
+  { config, ports, logger }: BrokerContext,
+  view: ClusterView,
+  admin: Controller,
+  statistics: Statistics,
+): AutoBalancer {
   const { clock } = ports;
   const diskLimits = diskLimitsOf(config);
   return new AutoBalancer({
@@ -25,7 +30,8 @@ export function createAutoBalancer({ config, ports, logger }: BrokerContext, vie
       const cluster = await measureCluster({ view, statistics, diskLimits, clock }, pinned);
       const [silent] = cluster.silent;
       // A share is planned only once, so it must not rest on guessed sizes. A relief cannot wait.
-      if (silent !== undefined && goal.kind === "share") throw new QuireError("NOT_READY", `broker ${silent} has not reported the sizes of its partitions`);
+      if (silent !== undefined && goal.kind === "share")
+        throw new QuireError("NOT_READY", `broker ${silent} has not reported the sizes of its partitions`);
       return await runSliced(clock, planBalance(cluster, goal));
     },
     settings: config.balance,

@@ -14,11 +14,30 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
   const { view, accessCatchUp, clock, time, random } = routing;
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
-  const quotas = new Quotas({ access: view.access, clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
+  const quotas = new Quotas({
+    access: view.access,
+    clock,
+    logger: logger.child({ part: "quotas" }),
+    metrics,
+    waitingCallsMax,
+  });
   const catchUp = (): Promise<boolean> => accessCatchUp.run();
-  const authorizer = new Authorizer({ view, catchUp, administrators: config.auth.administrators, audit, waivers: routing.waivers });
+  const authorizer = new Authorizer({
+    view,
+    catchUp,
+    administrators: config.auth.administrators,
+    audit,
+    waivers: routing.waivers,
+  });
   const connections = new ConnectionRegistry({ nodeId: view.self, clock, random });
-  const guards = { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, authorizer, quotas, audit, connections };
+  const guards = {
+    isRequired: config.auth.mode === "required",
+    allowPlaintext: config.auth.allowPlaintext,
+    authorizer,
+    quotas,
+    audit,
+    connections,
+  };
   if (config.auth.mode === "off") return { ...guards, logins: undefined };
   const logins = new Logins({
     view,

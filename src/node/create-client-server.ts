@@ -27,7 +27,18 @@ interface ClientServerParts extends ClientGuards {
 }
 
 export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
-  const { routing, tunnelStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
+  const {
+    routing,
+    tunnelStreams,
+    controlPlane,
+    statistics,
+    logins,
+    isRequired,
+    allowPlaintext,
+    authorizer,
+    quotas,
+    connections,
+  } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
   const methods = createMethodTable(parts.protocols.all.flatMap((protocol) => protocol.methods ?? []));
@@ -51,7 +62,13 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methods, whenDisconnected }),
     steps: [refusePlaintextSecrets(parts, methods), quotaStep, idsStep, ...authorization, auditChanges(audit, methods)],
     forwardedSteps: [enforceQuotasInTunnel(quotas, methods), idsStep, ...authorization],
-    tunnel: new Tunnel({ view, methods, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: tunnelStreams }),
+    tunnel: new Tunnel({
+      view,
+      methods,
+      queues: routing.queues,
+      calls: new ForwardedCalls(context.peerClient, view, metrics),
+      streams: tunnelStreams,
+    }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

@@ -30,7 +30,10 @@ export interface ControlPlane {
   readonly reconciler: Reconciler;
   /** Changes the cluster metadata while this broker is the controller. */
   readonly controller: Controller;
-  /** Changes the consumer groups in the cluster metadata. If another broker is the controller, forwards the change to it. */
+  /**
+   * Changes the consumer groups in the cluster metadata. If another broker is the controller, forwards the change to
+   * it.
+   */
   readonly groups: ControllerGroups;
   /** The named producers that have used this broker. Their names do not expire. */
   readonly producerUses: ProducerUses;
@@ -40,7 +43,10 @@ export interface ControlPlane {
   startMoveJob(statistics: Statistics): MoveJob;
 }
 
-export function createControlPlane(context: BrokerContext, { view, metadata, replicas, ownLeaderships, hasRoomAt }: ControlPlaneParts): ControlPlane {
+export function createControlPlane(
+  context: BrokerContext,
+  { view, metadata, replicas, ownLeaderships, hasRoomAt }: ControlPlaneParts,
+): ControlPlane {
   const { self, config, disk, peerClient, logger, fatal } = context;
   const { clock, random } = context.ports;
   const topicDefaults = topicDefaultsOf(config);
@@ -58,7 +64,15 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
   });
   const moveReporter = new MoveReporter(replicas, clock);
   const reportMoves = askForMoveReports({ view, local: moveReporter, peerClient });
-  const options = { view, machine: metadata, host: replicas, reportMoves, hasRoom: hasRoomAt, clock, logger: logger.child({ part: "controller" }) };
+  const options = {
+    view,
+    machine: metadata,
+    host: replicas,
+    reportMoves,
+    hasRoom: hasRoomAt,
+    clock,
+    logger: logger.child({ part: "controller" }),
+  };
   const controller = createController({
     ...options,
     topicDefaults,
@@ -78,7 +92,12 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
         ...options,
         admin: controller,
         async measure() {
-          const { brokers, partitions, silent } = await measureCluster({ view, statistics, diskLimits: diskLimitsOf(config), clock });
+          const { brokers, partitions, silent } = await measureCluster({
+            view,
+            statistics,
+            diskLimits: diskLimitsOf(config),
+            clock,
+          });
           return { brokers: brokers.filter(({ nodeId }) => !silent.includes(nodeId)), partitions };
         },
       }),

@@ -20,7 +20,10 @@ interface DataPlaneParts {
   readonly askLeaders: AskLeaders;
 }
 
-export function createDataPlane({ config, disk, ports, metrics, logger }: BrokerContext, parts: DataPlaneParts): LocalDataPlane {
+export function createDataPlane(
+  { config, disk, ports, metrics, logger }: BrokerContext,
+  parts: DataPlaneParts,
+): LocalDataPlane {
   const { view, metadata, replicas, hasRoomAt, queueCluster, askLeaders } = parts;
   return new LocalDataPlane({
     view,

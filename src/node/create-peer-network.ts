@@ -17,8 +17,14 @@ interface PeerNetworkParts {
   readonly onNote: PeerNetworkEvents["onNote"];
 }
 
-/** Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager and the cluster clock. */
-export function createPeerNetwork(context: BrokerContext, { view, metadata, replicas, onNote }: PeerNetworkParts): PeerNetwork {
+/**
+ * Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager
+ * and the cluster clock.
+ */
+export function createPeerNetwork(
+  context: BrokerContext,
+  { view, metadata, replicas, onNote }: PeerNetworkParts,
+): PeerNetwork {
   const { self, membership, config, disk, transport, ports, logger, fatal } = context;
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
@@ -43,7 +49,8 @@ export function createPeerNetwork(context: BrokerContext, { view, metadata, repl
     },
     admission: {
       isRemoved: (incarnation) => metadata.state.sections.brokers.isRemoved(incarnation),
-      admitsUnknown: (incarnation) => (!view.ready || view.controller === undefined) && !metadata.state.sections.brokers.isRetired(incarnation),
+      admitsUnknown: (incarnation) =>
+        (!view.ready || view.controller === undefined) && !metadata.state.sections.brokers.isRetired(incarnation),
     },
     dial: transport.dial,
     clock: ports.clock,

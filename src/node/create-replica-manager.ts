@@ -38,7 +38,8 @@ const INFLIGHT_MESSAGES_MAX = 64;
 export function createReplicaManager(context: BrokerContext, parts: ReplicaManagerParts): LocalReplicaManager {
   const { self, disk, logger, metrics, config, ports } = context;
   const { metadata, network, observer } = parts;
-  // Every interval must be a whole number of ticks. The longest possible tick is best, because each tick costs time for every replica that is awake.
+  // Every interval must be a whole number of ticks. The longest possible tick is best, because each tick costs time for
+  // every replica that is awake.
   const tickMs = Object.values(config.timing).reduce(greatestCommonDivisor);
   const ticks = (ms: number): number => ms / tickMs;
   const options: ReplicaManagerOptions = {
@@ -72,12 +73,19 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
 }
 
 /** Returns the function that reports leadership changes to the parts that depend on them. */
-function leadershipListener({ logger }: BrokerContext, { view, ownLeaderships, reconciler }: ReplicaManagerParts): (replica: Replica) => void {
+function leadershipListener(
+  { logger }: BrokerContext,
+  { view, ownLeaderships, reconciler }: ReplicaManagerParts,
+): (replica: Replica) => void {
   let isController = false;
   return (replica) => {
     if (replica.replicaSetId === METADATA_REPLICA_SET) {
       const { serving, term } = replica;
-      if (serving !== isController) logger.info({ term }, serving ? "this broker is the controller now" : "this broker is no longer the controller");
+      if (serving !== isController)
+        logger.info(
+          { term },
+          serving ? "this broker is the controller now" : "this broker is no longer the controller",
+        );
       isController = serving;
       view.attachMetadata(replica);
     }

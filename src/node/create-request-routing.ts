@@ -32,7 +32,10 @@ interface RequestRoutingParts {
 const LEADER_WAIT_MS_MAX = 3_000;
 
 /** Creates the routing, which answers each request on this broker or forwards it to the broker in charge. */
-export function createRequestRouting({ config, disk, peerClient, ports, metrics, logger, audit }: BrokerContext, parts: RequestRoutingParts): Routing {
+export function createRequestRouting(
+  { config, disk, peerClient, ports, metrics, logger, audit }: BrokerContext,
+  parts: RequestRoutingParts,
+): Routing {
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);

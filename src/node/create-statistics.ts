@@ -59,7 +59,13 @@ export function createStatistics(
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
-  const resources = new ResourceMeter({ usage: processUsage, syncs: durations.syncs, disk: disk.space, reserveBytes: config.disk.reserveBytes, clock });
+  const resources = new ResourceMeter({
+    usage: processUsage,
+    syncs: durations.syncs,
+    disk: disk.space,
+    reserveBytes: config.disk.reserveBytes,
+    clock,
+  });
   const { lacksTls, lacksLogins } = exposureOf(config);
   const own = new BrokerReporter({
     view,
@@ -77,14 +83,19 @@ export function createStatistics(
     resources,
     streams: () => clientServer().streams,
     refusesRecords: () => disk.space.room !== "enough",
-    security: () => ({ lacksTls, lacksLogins, certificates: context.transport.certificateExpiries().map(({ kind, expiresMs }) => ({ kind, expiresMs })) }),
+    security: () => ({
+      lacksTls,
+      lacksLogins,
+      certificates: context.transport.certificateExpiries().map(({ kind, expiresMs }) => ({ kind, expiresMs })),
+    }),
     httpAddress,
     release,
     clock,
   });
   const addressOf = (broker: NodeId): string => {
     const address = view.broker(broker)?.peerAddress;
-    if (address === undefined) throw new QuireError("BROKER_UNREACHABLE", `broker ${broker} no longer belongs to the cluster`);
+    if (address === undefined)
+      throw new QuireError("BROKER_UNREACHABLE", `broker ${broker} no longer belongs to the cluster`);
     return address;
   };
   const to = (nodeId: NodeId) => ({ nodeId, timeoutMs: REPORT_MS_MAX });
@@ -94,9 +105,13 @@ export function createStatistics(
     queues: () => dataPlane.queues.view.groups(),
     protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
     ask: async (broker) =>
-      broker === view.self ? inTime(own.report(), clock) : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker)),
+      broker === view.self
+        ? inTime(own.report(), clock)
+        : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker)),
     askPartitions: async (broker, query) =>
-      broker === view.self ? own.partitions(query) : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, to(broker))).partitions,
+      broker === view.self
+        ? own.partitions(query)
+        : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, to(broker))).partitions,
     clock,
   });
   const forPeers: OwnStatistics = {
@@ -110,7 +125,8 @@ export function createStatistics(
       onRecorded,
       view,
       snapshot: async () => (await cluster.cluster()).snapshot,
-      ask: async (broker, query) => (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,
+      ask: async (broker, query) =>
+        (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,
       clock,
     });
   return { own, cluster, forPeers, resources, startRecorder };
@@ -124,15 +140,25 @@ function measureStore({ config, metrics }: BrokerContext, tiers: LocalTiers): Me
   metrics.gauge("quire_tier_cache_bytes", (each) => each(reader.cache.bytes, {}));
   return {
     reportOf: (replica) => tiers.reportOf(replica),
-    counts: () => ({ requests: 0, failedRequests: 0, ...services.store.counts, cacheHits: reader.counts.hits, cacheMisses: reader.counts.misses }),
+    counts: () => ({
+      requests: 0,
+      failedRequests: 0,
+      ...services.store.counts,
+      cacheHits: reader.counts.hits,
+      cacheMisses: reader.counts.misses,
+    }),
     uploadAfterMs: config.tiering.uploadAfterMs,
   };
 }
 
-/** Limits the time for this broker's own report like that of the others, because a disk that hangs would otherwise delay the statistics of the cluster forever. */
+/**
+ * Limits the time for this broker's own report like that of the others, because a disk that hangs would otherwise delay
+ * the statistics of the cluster forever.
+ */
 function inTime(report: Promise<BrokerReport>, clock: Clock): Promise<BrokerReport> {
   return new Promise((resolve, reject) => {
-    const late = (): void => reject(new QuireError("DEADLINE", `this broker's report took longer than ${REPORT_MS_MAX} ms`));
+    const late = (): void =>
+      reject(new QuireError("DEADLINE", `this broker's report took longer than ${REPORT_MS_MAX} ms`));
     const timer = clock.after(REPORT_MS_MAX, late);
     report.then(resolve, reject).finally(() => timer.cancel());
   });

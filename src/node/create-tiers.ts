@@ -18,15 +18,26 @@ interface TiersParts {
 }
 
 /** Returns undefined for a broker without a store. */
-export function createTiers({ config, ports, disk, place, metrics, logger }: BrokerContext, { view, metadata, replicas }: TiersParts): LocalTiers | undefined {
+export function createTiers(
+  { config, ports, disk, place, metrics, logger }: BrokerContext,
+  { view, metadata, replicas }: TiersParts,
+): LocalTiers | undefined {
   const stop = new AbortController();
-  const holdsObjects = () => [...replicas().all()].some((replica) => findState(replica, TierState)?.parts[0] !== undefined);
-  const opened = config.tiering.store === "" ? undefined : ports.openTierStore?.(config, { stopped: stop.signal, holdsObjects });
+  const holdsObjects = () =>
+    [...replicas().all()].some((replica) => findState(replica, TierState)?.parts[0] !== undefined);
+  const opened =
+    config.tiering.store === "" ? undefined : ports.openTierStore?.(config, { stopped: stop.signal, holdsObjects });
   if (opened === undefined) return undefined;
   const store = countedStore(opened, metrics);
   const tiers = new LocalTiers({
     store,
-    metadata: storeMetadata({ view, machine: metadata, host: { get: (id) => replicas().get(id) }, random: ports.random, logger }),
+    metadata: storeMetadata({
+      view,
+      machine: metadata,
+      host: { get: (id) => replicas().get(id) },
+      random: ports.random,
+      logger,
+    }),
     place,
     formerIds: metadata.state.founding.recoveredFrom ?? [],
     replicaOf: (id) => replicas().get(id),

@@ -4,19 +4,25 @@ import { QuireError } from "../base/errors.js";
 const FULL = /\b(?:ENOSPC|EDQUOT)\b|No space left on device|Disk quota exceeded/;
 const FAILING = /\bEIO\b|Input\/output error/;
 
-/** If a full or failing disk has ended the start of a broker, returns an error that names the remedy. Returns all other errors unchanged. */
+/**
+ * If a full or failing disk has ended the start of a broker, returns an error that names the remedy. Returns all other
+ * errors unchanged.
+ */
 export function explainDiskFailure(folder: string, thrown: unknown): unknown {
   if (thrown instanceof QuireError) return thrown;
   const options = { details: { folder }, cause: thrown };
   for (let cause = thrown; cause instanceof Error; cause = cause.cause) {
     const problem = `so the broker cannot start: ${cause.message}`;
     if (FULL.test(cause.message)) {
-      const remedy = "free some space or enlarge the disk, but delete nothing in this folder, and start the broker again";
+      const remedy =
+        "free some space or enlarge the disk, but delete nothing in this folder, and start the broker again";
       return new QuireError("DISK_FULL", `the disk of ${folder} is full, ${problem}; ${remedy}`, options);
     }
     if (FAILING.test(cause.message)) {
       const remedy =
-        "look for the cause in the log of the kernel (dmesg), correct it and start the broker again; if the disk is broken and other brokers have its data, start the broker with an empty folder on a new disk";
+        "look for the cause in the log of the kernel (dmesg), correct it and start the broker again; " +
+        "if the disk is broken and other brokers have its data, " +
+        "start the broker with an empty folder on a new disk";
       return new QuireError("REPLICA_FAILED", `the disk of ${folder} has failed, ${problem}; ${remedy}`, options);
     }
   }

@@ -32,7 +32,10 @@ export interface Disk {
 
 const MEMBERSHIP_KEY = "membership";
 
-/** @throws QuireError INVALID_SETTING if the operating system refuses the data folder; DATA_FOLDER_IN_USE, DATA_FOLDER_MISMATCH, DISK_FULL, LOG_CORRUPT */
+/**
+ * @throws QuireError INVALID_SETTING if the operating system refuses the data folder; DATA_FOLDER_IN_USE,
+ *   DATA_FOLDER_MISMATCH, DISK_FULL, LOG_CORRUPT
+ */
 export async function openDisk({ config, ports, logger, metrics }: DiskOptions): Promise<Disk> {
   const { files, openStore, clock, random, pid } = ports;
   const folder = await openDataFolder({
@@ -53,12 +56,22 @@ export async function openDisk({ config, ports, logger, metrics }: DiskOptions):
     await folder.close();
     throw error;
   }
-  const space = new DiskSpace({ files, folder: config.dataFolder, clock, reserveBytes: config.disk.reserveBytes, brokers: config.processes });
+  const space = new DiskSpace({
+    files,
+    folder: config.dataFolder,
+    clock,
+    reserveBytes: config.disk.reserveBytes,
+    brokers: config.processes,
+  });
   await space.look().catch(async (error: unknown) => {
     await folder.close();
     throw error;
   });
-  const time = await ClusterClock.open({ clock, logger: logger.child({ part: "time" }), saved: new TimeFile(files, config.dataFolder) });
+  const time = await ClusterClock.open({
+    clock,
+    logger: logger.child({ part: "time" }),
+    saved: new TimeFile(files, config.dataFolder),
+  });
   const logs = new SegmentedLogs({
     files,
     clock,
@@ -81,14 +94,21 @@ export async function openDisk({ config, ports, logger, metrics }: DiskOptions):
 }
 
 /**
- * Refuses a data folder whose database has lost its content, which includes the terms and votes of this broker's replicas. Without them, a replica could vote
- * twice in a term, so the broker must not return with its old identity. With a new data folder, it can join the cluster again. A crash does not cause this
- * state, because the membership is written before the identity file names the cluster.
+ * Refuses a data folder whose database has lost its content, which includes the terms and votes of this broker's
+ * replicas. Without them, a replica could vote twice in a term, so the broker must not return with its old identity.
+ * With a new data folder, it can join the cluster again. A crash does not cause this state, because the membership is
+ * written before the identity file names the cluster.
  */
 async function checkMembership({ identity, store }: DataFolder, folder: string): Promise<void> {
   if (identity.clusterId === undefined || (await store.get(MEMBERSHIP_KEY)) !== undefined) return;
   const found = `its identity file names cluster ${identity.clusterId}, and its database belongs to none`;
-  throw mismatch(folder, found, "restore the database, or remove the folder and restart this broker, which then gets its data from the other brokers", {
-    clusterId: identity.clusterId,
-  });
+  throw mismatch(
+    folder,
+    found,
+    "restore the database, or remove the folder and restart this broker, " +
+      "which then gets its data from the other brokers",
+    {
+      clusterId: identity.clusterId,
+    },
+  );
 }

@@ -1,5 +1,6 @@
 /**
- * Runs the steps in order, and continues after a step that fails. When a broker stops, the last step unlocks its data folder, and must run even after an error.
+ * Runs the steps in order, and continues after a step that fails. When a broker stops, the last step unlocks its data
+ * folder, and must run even after an error.
  *
  * @throws the first error, after the last step
  */

@@ -18,10 +18,14 @@ interface FollowBrokersParts {
 }
 
 /**
- * Keeps a link to each broker in the cluster metadata, forgets removed brokers, and ends this broker when it is removed itself. The returned function must be
- * called with the replica of the metadata when it has started. It adds the brokers that only the replica's log names, until the metadata is current.
+ * Keeps a link to each broker in the cluster metadata, forgets removed brokers, and ends this broker when it is removed
+ * itself. The returned function must be called with the replica of the metadata when it has started. It adds the
+ * brokers that only the replica's log names, until the metadata is current.
  */
-export function followBrokers(context: BrokerContext, { view, metadata, network, replicas }: FollowBrokersParts): (replica: Replica) => Promise<void> {
+export function followBrokers(
+  context: BrokerContext,
+  { view, metadata, network, replicas }: FollowBrokersParts,
+): (replica: Replica) => Promise<void> {
   const { self, config, disk, logger, fatal } = context;
   let logged: readonly BrokerInfo[] = [];
   let known = view.brokers();
@@ -40,7 +44,10 @@ export function followBrokers(context: BrokerContext, { view, metadata, network,
   return async (replica) => {
     const found = await loggedBrokers(replica, metadata.state.sections.brokers.all.values()).catch((error: unknown) => {
       // The replica handles a damaged log itself, and the other brokers can still connect to this one.
-      logger.info({ why: toQuireError(error).message }, "could not read the addresses of brokers from the log of the metadata");
+      logger.info(
+        { why: toQuireError(error).message },
+        "could not read the addresses of brokers from the log of the metadata",
+      );
       return [];
     });
     if (found.length === 0 || view.ready) return;

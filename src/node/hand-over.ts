@@ -13,8 +13,8 @@ const TIMEOUT_MS = 5_000;
 const ELECTED_MS_MAX = 1_000;
 
 /**
- * Tries to move every leadership of this broker to another broker before this broker stops. Producers then wait for milliseconds instead of an election
- * timeout.
+ * Tries to move every leadership of this broker to another broker before this broker stops. Producers then wait for
+ * milliseconds instead of an election timeout.
  */
 export async function handOverAll(
   { self, ports, logger }: BrokerContext,
@@ -38,11 +38,16 @@ export async function handOverAll(
 }
 
 /**
- * Returns whether the leadership has moved. If not, an election replaces this leader. A successor that turns out to be in doubt ends its transfer at once, and
- * the next one is tried. Any other failure has used up an election timeout already.
+ * Returns whether the leadership has moved. If not, an election replaces this leader. A successor that turns out to be
+ * in doubt ends its transfer at once, and the next one is tried. Any other failure has used up an election timeout
+ * already.
  */
 export async function transferToBest(leader: Replica, self: NodeId, view: ClusterView): Promise<boolean> {
-  for (let successor = successorOf(leader, self, view); successor !== undefined; successor = successorOf(leader, self, view)) {
+  for (
+    let successor = successorOf(leader, self, view);
+    successor !== undefined;
+    successor = successorOf(leader, self, view)
+  ) {
     if (await leader.transfer(successor.replicaId).catch(() => false)) return true;
     if (leader.progressOf(successor.replicaId)?.isInDoubt !== true) break;
   }
@@ -50,8 +55,9 @@ export async function transferToBest(leader: Replica, self: NodeId, view: Cluste
 }
 
 /**
- * A transfer ends when the successor begins its election. If this broker stopped then, the election would lack its vote, and its clients would have to look for
- * the new leaders through another broker. While it stays, its refusals and its metadata streams name them.
+ * A transfer ends when the successor begins its election. If this broker stopped then, the election would lack its
+ * vote, and its clients would have to look for the new leaders through another broker. While it stays, its refusals and
+ * its metadata streams name them.
  */
 async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView, clock: Clock): Promise<void> {
   const areLed = (): boolean => ids.every((id) => (view.leader(id)?.nodeId ?? view.self) !== view.self);
@@ -59,20 +65,28 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
 }
 
 /**
- * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker would hand the leadership over again, so
- * it comes after the other voters that have all committed entries. A broker of the same machine probably stops too, so it is chosen only if no other
- * voter is connected. A replica in doubt is never chosen, because it starts no election.
+ * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker
+ * would hand the leadership over again, so it comes after the other voters that have all committed entries. A broker of
+ * the same machine probably stops too, so it is chosen only if no other voter is connected. A replica in doubt is never
+ * chosen, because it starts no election.
  */
 export function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
   const { voters, learners } = leader.configuration;
-  // If the broker of a voter also has a learner, the voter was on a disk that has been replaced. Its progress may look normal, but it never answers.
+  // If the broker of a voter also has a learner, the voter was on a disk that has been replaced. Its progress may look
+  // normal, but it never answers.
   const connected = voters
-    .filter(({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId))
+    .filter(
+      ({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId),
+    )
     .filter(({ replicaId }) => leader.progressOf(replicaId)?.isInDoubt !== true);
   const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
   const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));
   const candidates = elsewhere.length > 0 ? elsewhere : connected;
   const matchOf = ({ replicaId }: Member): number => leader.matchOf(replicaId) ?? 0;
   candidates.sort((a, b) => matchOf(b) - matchOf(a));
-  return candidates.find((voter) => view.broker(voter.nodeId)?.state === undefined && matchOf(voter) >= leader.commitIndex) ?? candidates[0];
+  return (
+    candidates.find(
+      (voter) => view.broker(voter.nodeId)?.state === undefined && matchOf(voter) >= leader.commitIndex,
+    ) ?? candidates[0]
+  );
 }

@@ -20,24 +20,40 @@ interface BrokerParts {
 export class Listeners {
   readonly #started: Listener[] = [];
 
-  /** After a failure, `stop` stops the listeners that have started. @throws QuireError INVALID_SETTING if an address is not available */
+  /**
+   * After a failure, `stop` stops the listeners that have started.
+   *
+   * @throws QuireError INVALID_SETTING if an address is not available
+   */
   async start(context: BrokerContext, { routing, protocols, guards, clientServer }: BrokerParts): Promise<void> {
     const { ports, transport, logger, metrics } = context;
     const { clock, view } = routing;
     const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
     const { clientTls: tls, protocolGate } = transport;
-    const sockets = new SocketServer({ listenSockets: ports.listenSockets, tls, protocolGate, view, openSession, clock, logger, metrics });
+    const sockets = new SocketServer({
+      listenSockets: ports.listenSockets,
+      tls,
+      protocolGate,
+      view,
+      openSession,
+      clock,
+      logger,
+      metrics,
+    });
     const byProtocol = new Map<string, Listener>();
     metrics.gauge("quire_connections", (report) => {
       report(clientServer.connections, { protocol: "grpc" });
-      for (const [protocol, { connections = 0 }] of new Map([...byProtocol, ...sockets.listeners])) report(connections, { protocol });
+      for (const [protocol, { connections = 0 }] of new Map([...byProtocol, ...sockets.listeners]))
+        report(connections, { protocol });
     });
     const shared = { routing, logger, metrics, sockets, openSession, guards, grpcServerOf: transport.listenerServer };
     for (const addresses of context.listeners) {
       const { name } = addresses;
       const row = context.config.protocols.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
-      const listener = await protocols.named(name).listen({ ...shared, port: { ...row, ...addresses }, logger: logger.child({ part: name }) });
+      const listener = await protocols
+        .named(name)
+        .listen({ ...shared, port: { ...row, ...addresses }, logger: logger.child({ part: name }) });
       context.heldPorts.release(addresses.listen);
       await this.#start(listener);
       byProtocol.set(name, listener);

@@ -3,8 +3,8 @@ import type { MoveProgress, MovesAdmin } from "../core/cluster/move-info.js";
 import type { ClusterView } from "../core/cluster/view.js";
 
 /**
- * Registers the metrics of moves and of the states of brokers. Only the controller exports the moves. They are those of the previous reading, because metrics
- * are read without waiting.
+ * Registers the metrics of moves and of the states of brokers. Only the controller exports the moves. They are those of
+ * the previous reading, because metrics are read without waiting.
  */
 export function addMoveGauges(metrics: Metrics, view: ClusterView, admin: Pick<MovesAdmin, "listMoves">): void {
   let latest: readonly MoveProgress[] | undefined;
@@ -27,7 +27,8 @@ export function addMoveGauges(metrics: Metrics, view: ClusterView, admin: Pick<M
   metrics.gauge("quire_moves", (report) => {
     const all = moves();
     if (all === undefined) return;
-    for (const phase of ["waiting", "copying", "switching"]) report(all.filter((move) => move.phase === phase).length, { phase });
+    for (const phase of ["waiting", "copying", "switching"])
+      report(all.filter((move) => move.phase === phase).length, { phase });
   });
   metrics.gauge("quire_moves_blocked", (report) => {
     const blocked = moves()?.filter(({ obstacle }) => obstacle !== undefined);
@@ -38,6 +39,7 @@ export function addMoveGauges(metrics: Metrics, view: ClusterView, admin: Pick<M
     if (missing !== undefined) report(missing, {});
   });
   metrics.gauge("quire_brokers_inactive", (report) => {
-    for (const state of ["drained", "leaving"]) report(view.brokers().filter((broker) => broker.state === state).length, { state });
+    for (const state of ["drained", "leaving"])
+      report(view.brokers().filter((broker) => broker.state === state).length, { state });
   });
 }

@@ -12,7 +12,10 @@ export async function newBrokers(config: Config): Promise<number[]> {
   for (const { nodeId, dataFolder } of machineBrokers(config).slice(1)) {
     // The broker reports a folder that it cannot use, and restores a lost identity from its database.
     const identity = await readIdentity(nodeFiles, dataFolder, asNodeId(nodeId)).catch(() => "damaged" as const);
-    const isNew = identity === undefined ? !existsSync(join(dataFolder, "db")) : identity !== "damaged" && identity.clusterId === undefined;
+    const isNew =
+      identity === undefined
+        ? !existsSync(join(dataFolder, "db"))
+        : identity !== "damaged" && identity.clusterId === undefined;
     if (isNew) nodeIds.push(nodeId);
   }
   return nodeIds;

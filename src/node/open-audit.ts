@@ -9,8 +9,17 @@ export interface OpenAudit {
   close(): Promise<void>;
 }
 
-/** Opens the audit log in `audit.file`. Without this setting, its lines go to the broker's log, unless `auth.mode` is off. @throws QuireError INVALID_SETTING */
-export async function openAudit({ audit, auth, nodeId }: Config, clock: Clock, brokerLogger: Logger): Promise<OpenAudit> {
+/**
+ * Opens the audit log in `audit.file`. Without this setting, its lines go to the broker's log, unless `auth.mode` is
+ * off.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
+export async function openAudit(
+  { audit, auth, nodeId }: Config,
+  clock: Clock,
+  brokerLogger: Logger,
+): Promise<OpenAudit> {
   if (audit.file === "" && auth.mode === "off") return { audit: () => {}, close: async () => {} };
   const logger = brokerLogger.child({ part: "audit" });
   const file = audit.file === "" ? undefined : await AuditFile.open(audit.file, logger);

@@ -21,10 +21,19 @@ export async function loadTierStore({ tiering }: Config, user: TierStoreUser): P
   }
   const { S3Store } = await import("../core/object-store/s3-store.js");
   const { credentialsOf } = await import("../core/object-store/credentials.js");
-  return new S3Store({ ...bucket, credentials: credentialsOf(process.env, bucket.region), use: BROKER_USE, stopped: user.stopped });
+  return new S3Store({
+    ...bucket,
+    credentials: credentialsOf(process.env, bucket.region),
+    use: BROKER_USE,
+    stopped: user.stopped,
+  });
 }
 
-/** Wrong settings keep a broker from starting. A store that is down, or missing credentials, do not. @throws QuireError INVALID_SETTING */
+/**
+ * Wrong settings keep a broker from starting. A store that is down, or missing credentials, do not.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
 export function openTierStore(config: Config, user: TierStoreUser): TierStore {
   locateBucket(config.tiering, process.env, BROKER_USE);
   const store = loadTierStore(config, user);

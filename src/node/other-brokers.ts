@@ -6,11 +6,13 @@ import type { Peer } from "../core/links/peer-network.js";
 import type { Config } from "../server/config/settings.js";
 
 /**
- * Returns the brokers of the cluster, with their addresses from the cluster metadata and from the configuration. The addresses in the metadata can be outdated:
- * until the log of the metadata is replayed, they are the founders' first addresses. If the addresses of all brokers have changed, the metadata cannot be
- * updated until the brokers have found each other.
+ * Returns the brokers of the cluster, with their addresses from the cluster metadata and from the configuration. The
+ * addresses in the metadata can be outdated: until the log of the metadata is replayed, they are the founders' first
+ * addresses. If the addresses of all brokers have changed, the metadata cannot be updated until the brokers have found
+ * each other.
  *
- * Brokers that a recovery has declared lost are left out. Cluster time would otherwise wait for a majority of clocks that does not exist.
+ * Brokers that a recovery has declared lost are left out. Cluster time would otherwise wait for a majority of clocks
+ * that does not exist.
  */
 export function peersOf(all: readonly BrokerInfo[], { peers }: Pick<Config, "peers">): Peer[] {
   const brokers = all.filter((broker) => !isLost(broker));
@@ -28,17 +30,23 @@ interface Surroundings {
 }
 
 /**
- * Registers this broker through another broker. Tries the known addresses one after the other until the registration succeeds.
+ * Registers this broker through another broker. Tries the known addresses one after the other until the registration
+ * succeeds.
  *
- * @throws QuireError BROKER_REMOVED, the error of the last attempt, or BROKER_UNREACHABLE if no broker of this cluster is known
+ * @throws QuireError BROKER_REMOVED, the error of the last attempt, or BROKER_UNREACHABLE if no broker of this cluster
+ *   is known
  */
-export async function registerElsewhere(broker: BrokerInfo, { view, config, formationPeers }: Surroundings): Promise<void> {
+export async function registerElsewhere(
+  broker: BrokerInfo,
+  { view, config, formationPeers }: Surroundings,
+): Promise<void> {
   const known = [...config.join, ...peersOf(view.brokers(), config).flatMap(({ addresses }) => addresses)];
   const others = [...new Set(known)].filter((address) => address !== broker.peerAddress);
   let failure: unknown;
   for (const address of others) {
     try {
-      // A registration names no cluster. Another cluster at a former address would take this broker for a new member, or for a new disk of its own broker.
+      // A registration names no cluster. Another cluster at a former address would take this broker for a new member,
+      // or for a new disk of its own broker.
       const { clusterId } = await formationPeers.probe(address);
       if (clusterId !== view.clusterId) continue;
       await formationPeers.register(address, broker);

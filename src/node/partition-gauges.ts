@@ -4,7 +4,10 @@ import type { ClusterView } from "../core/cluster/view.js";
 import type { Replica, ReplicaManager } from "../core/replica/replica-ports.js";
 
 /** Registers the metrics that have one time series for each partition. */
-export function addPartitionGauges(metrics: Metrics, { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager }): void {
+export function addPartitionGauges(
+  metrics: Metrics,
+  { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager },
+): void {
   metrics.gauge("quire_partition_high_watermark", (report) => {
     for (const replica of replicas.all()) {
       const labels = labelsOf(view, replica);
@@ -19,8 +22,14 @@ export function addPartitionGauges(metrics: Metrics, { view, replicas }: { reado
   });
 }
 
-/** Returns the labels for the metrics of a replica. Undefined for the cluster metadata, internal topics, and deleted partitions. */
-function labelsOf(view: ClusterView, { replicaSetId }: Replica): { readonly topic: string; readonly partition: string } | undefined {
+/**
+ * Returns the labels for the metrics of a replica. Undefined for the cluster metadata, internal topics, and deleted
+ * partitions.
+ */
+function labelsOf(
+  view: ClusterView,
+  { replicaSetId }: Replica,
+): { readonly topic: string; readonly partition: string } | undefined {
   const at = view.partitionOf(replicaSetId);
   if (at === undefined || isInternalTopic(at.topic.name)) return undefined;
   return { topic: at.topic.name, partition: String(at.partition.partition) };

@@ -21,18 +21,20 @@ const GAUGES = [
 ] as const;
 
 const labelsOf = ({ info }: MeasuredQueue) => ({ group: info.name, topic: info.topic });
-const hasHadFilter = ({ info }: MeasuredQueue): boolean => info.settings.filter !== undefined || info.filterVersion !== undefined;
+const hasHadFilter = ({ info }: MeasuredQueue): boolean =>
+  info.settings.filter !== undefined || info.filterVersion !== undefined;
 
 /**
- * Registers the metrics of queue groups. If a metric has too many series, the first ones are kept. Gauges therefore begin with the values that matter most,
- * and counters keep their order, so that the same ones are reported every time.
+ * Registers the metrics of queue groups. If a metric has too many series, the first ones are kept. Gauges therefore
+ * begin with the values that matter most, and counters keep their order, so that the same ones are reported every time.
  */
 export function addQueueMetrics(metrics: Metrics, measured: () => readonly MeasuredQueue[]): void {
   // Without a partition, a broker knows nothing about the jobs. Its counters stay, because it may lead again.
   const led = (): MeasuredQueue[] => measured().filter(({ report }) => report.partitions > 0);
   metrics.gauge("quire_queue_jobs", (each) => {
     const series = led().flatMap((queue) => JOB_STATES.map((state) => ({ queue, state, jobs: queue.report[state] })));
-    for (const { queue, state, jobs } of series.sort((a, b) => b.jobs - a.jobs)) each(jobs, { ...labelsOf(queue), state });
+    for (const { queue, state, jobs } of series.sort((a, b) => b.jobs - a.jobs))
+      each(jobs, { ...labelsOf(queue), state });
   });
   for (const [name, read] of GAUGES) {
     metrics.gauge(name, (each) => {
@@ -43,12 +45,14 @@ export function addQueueMetrics(metrics: Metrics, measured: () => readonly Measu
     for (const queue of led().filter(hasHadFilter)) each(queue.unfiltered, labelsOf(queue));
   });
   metrics.gauge("quire_queue_workers", (each) => {
-    for (const queue of led().sort((a, b) => b.report.waiting - a.report.waiting)) each(queue.report.workers, labelsOf(queue));
+    for (const queue of led().sort((a, b) => b.report.waiting - a.report.waiting))
+      each(queue.report.workers, labelsOf(queue));
   });
   metrics.total("quire_queue_finished_jobs_total", (each) => {
     for (const queue of measured()) {
       for (const [finish, outcome] of Object.entries(OUTCOMES)) {
-        if (finish !== "skipped" || hasHadFilter(queue)) each(queue.totals[finish as Finish], { ...labelsOf(queue), outcome });
+        if (finish !== "skipped" || hasHadFilter(queue))
+          each(queue.totals[finish as Finish], { ...labelsOf(queue), outcome });
       }
     }
   });

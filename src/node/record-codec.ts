@@ -25,7 +25,15 @@ export const recordCodec: RecordCodec = {
   fromPlainKafka: (body, baseTimestampMs) => plainKafkaToRecords("the batch", { baseTimestampMs, body }),
 
   writeKafkaHeader(batch, { recordCount, baseTimestampMs, maxTimestampMs }, attributes) {
-    writeBatchHeader(batch, { baseOffset: 0, offsetSpan: recordCount, recordCount, leaderEpoch: -1, attributes, baseTimestampMs, maxTimestampMs });
+    writeBatchHeader(batch, {
+      baseOffset: 0,
+      offsetSpan: recordCount,
+      recordCount,
+      leaderEpoch: -1,
+      attributes,
+      baseTimestampMs,
+      maxTimestampMs,
+    });
   },
 
   uncompressSmall(codec, bytes, bytesMax) {
@@ -59,7 +67,11 @@ export const recordCodec: RecordCodec = {
     const given = codecName(batch.compression);
     // Older releases of Node can only read zstd.
     const name = given === undefined || (given === "zstd" && !hasNativeZstd) ? "gzip" : given;
-    return { compression: Compression[name], uncompressedBytes: records.length, body: await (await loadCodec(name)).compress(clearing.output) };
+    return {
+      compression: Compression[name],
+      uncompressedBytes: records.length,
+      body: await (await loadCodec(name)).compress(clearing.output),
+    };
   },
 
   stampKafka: withAppendTime,
@@ -79,7 +91,12 @@ export const recordCodec: RecordCodec = {
   decode(body) {
     const cursor = new RecordsCursor(body);
     cursor.next();
-    return { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampDeltaMs: cursor.timestampDeltaMs };
+    return {
+      key: cursor.key,
+      value: cursor.value,
+      headers: cursor.headers(),
+      timestampDeltaMs: cursor.timestampDeltaMs,
+    };
   },
 
   encode({ key, value, headers, timestampDeltaMs }) {
@@ -98,7 +115,11 @@ class LayoutScan {
 
   constructor(body: Buffer, count: number, recordBytesMax: number) {
     // A record takes at least two bytes.
-    if (2 * count > body.length) throw new QuireError("CORRUPT_BATCH", `the batch states ${count} records, which do not fit into its ${body.length} bytes`);
+    if (2 * count > body.length)
+      throw new QuireError(
+        "CORRUPT_BATCH",
+        `the batch states ${count} records, which do not fit into its ${body.length} bytes`,
+      );
     this.layout = { ends: new Int32Array(count), keys: new Int32Array(count) };
     this.#body = body;
     this.#recordBytesMax = recordBytesMax;
@@ -110,19 +131,25 @@ class LayoutScan {
     const { ends, keys } = this.layout;
     const cursor = this.#cursor;
     const sliceEnd = cursor.end + bytes;
-    // Nobody has checked the records of a compressed batch yet. A worker must be able to receive and decode each of them.
+    // Nobody has checked the records of a compressed batch yet. A worker must be able to receive and decode each of
+    // them.
     while (cursor.nextWithin(this.#recordBytesMax)) {
       const at = this.#count++;
-      if (at >= ends.length) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${ends.length} records that it states`);
+      if (at >= ends.length)
+        throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${ends.length} records that it states`);
       if (bytesBesideValue(cursor) > limits.keyAndHeadersBytes) {
-        throw new QuireError("CORRUPT_BATCH", `the key and the headers of a record exceed the limit of ${limits.keyAndHeadersBytes} bytes`);
+        throw new QuireError(
+          "CORRUPT_BATCH",
+          `the key and the headers of a record exceed the limit of ${limits.keyAndHeadersBytes} bytes`,
+        );
       }
       cursor.checkHeaders();
       ends[at] = cursor.end;
       if (cursor.keyStart >= 0) keys[at] = keyHash(murmur2(this.#body, cursor.keyStart, cursor.keyEnd));
       if (cursor.end >= sliceEnd) return true;
     }
-    if (this.#count < ends.length) throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${ends.length}`);
+    if (this.#count < ends.length)
+      throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${ends.length}`);
     return false;
   }
 }

@@ -11,7 +11,10 @@ export interface SharedDurations {
   readonly followerDelays: FollowerDelays;
 }
 
-const SYNCS: ReadonlySet<MetricName> = new Set<MetricName>(["quire_journal_sync_duration_seconds", "quire_log_sync_duration_seconds"]);
+const SYNCS: ReadonlySet<MetricName> = new Set<MetricName>([
+  "quire_journal_sync_duration_seconds",
+  "quire_log_sync_duration_seconds",
+]);
 const REPLICATION: MetricName = "quire_replication_delay_seconds";
 
 /** Returns metrics that also record durations for the broker's statistics. */

@@ -2,4 +2,6 @@ import { readFileSync } from "node:fs";
 import { packageFile } from "../base/package-file.js";
 
 /** The release of Quire that this broker runs, from package.json. */
-export const { version: release } = JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as { version: string };
+export const { version: release } = JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as {
+  version: string;
+};

@@ -34,5 +34,13 @@ export function startProtocols(
   protocols: readonly Protocol[],
   parts: Pick<Host, "routing" | "replicas" | "leaderServices" | "statistics">,
 ): RunningProtocols {
-  return new RunningProtocols(protocols, { ...parts, config, topicDefaults: topicDefaultsOf(config), release, records: recordCodec, logger, metrics });
+  return new RunningProtocols(protocols, {
+    ...parts,
+    config,
+    topicDefaults: topicDefaultsOf(config),
+    release,
+    records: recordCodec,
+    logger,
+    metrics,
+  });
 }

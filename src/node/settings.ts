@@ -11,11 +11,16 @@ export const listeners: readonly ListenerRow[] = protocolSettings;
 export const settings = table.settings;
 export const settingNames: readonly string[] = Object.keys(settings);
 
-/** Returns the value and the source of each setting. @throws QuireError INVALID_SETTING with one line for each problem */
+/**
+ * Returns the value and the source of each setting.
+ *
+ * @throws QuireError INVALID_SETTING with one line for each problem
+ */
 export const resolve = (sources: Sources): Resolved => resolveSettings(table, sources);
 
 /** @throws QuireError INVALID_SETTING if a variable that begins with `QUIRE_` is unknown */
-export const checkEnvironment = (environment: Readonly<Record<string, string | undefined>>): void => checkVariables(table, environment);
+export const checkEnvironment = (environment: Readonly<Record<string, string | undefined>>): void =>
+  checkVariables(table, environment);
 
 /** Returns the value of a setting as text for users. */
 export function show(config: Config, name: string): string {

@@ -8,15 +8,17 @@ import { installedModules, installedSections } from "../installed/state.js";
 
 type MachineFor = ReplicaManagerOptions["machineFor"];
 
-export const createMetadata = (founding: FoundingRecord): MetadataMachine => new MetadataMachine(founding, installedSections);
+export const createMetadata = (founding: FoundingRecord): MetadataMachine =>
+  new MetadataMachine(founding, installedSections);
 
-export const createPartitionState = (historyOf?: PartitionState["historyOf"]): PartitionState => new PartitionState(installedModules, historyOf);
+export const createPartitionState = (historyOf?: PartitionState["historyOf"]): PartitionState =>
+  new PartitionState(installedModules, historyOf);
 
 /** Returns the function that gives each replica set its state machine and the policy for cutting its log. */
 export function stateMachines(metadata: MetadataMachine, historyOf?: PartitionState["historyOf"]): MachineFor {
   const kinds: Record<ReplicaSetKind, () => ReturnType<MachineFor>> = {
-    // The cluster metadata always has the same state machine object, because many parts of the broker read from this object. When the replica opens, it
-    // restores the state of the object.
+    // The cluster metadata always has the same state machine object, because many parts of the broker read from this
+    // object. When the replica opens, it restores the state of the object.
     metadata: () => ({ machine: metadata, cutPolicy: "state" }),
     partition: () => ({ machine: createPartitionState(historyOf), cutPolicy: "records" }),
   };

@@ -16,10 +16,14 @@ interface StatisticsGaugesParts {
 }
 
 /**
- * Registers the metrics of topics, groups and the disk, and the number of problems. They come from the statistics of the last seconds, because metrics
- * are read without waiting. If a metric has too many series, the first ones are kept, so the largest values are reported first.
+ * Registers the metrics of topics, groups and the disk, and the number of problems. They come from the statistics of
+ * the last seconds, because metrics are read without waiting. If a metric has too many series, the first ones are kept,
+ * so the largest values are reported first.
  */
-export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistics, clock }: StatisticsGaugesParts): void {
+export function addStatisticsGauges(
+  metrics: Metrics,
+  { view, traffic, statistics, clock }: StatisticsGaugesParts,
+): void {
   const report = (): BrokerReport | undefined => statistics.own.latest()?.report;
   addTopicMetrics(metrics, { view, traffic, report });
   addDiskGauges(metrics, report);
@@ -35,7 +39,8 @@ export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistic
     if (!view.ready || (view.controller !== undefined && view.controller !== view.self)) return;
     const problems = statistics.cluster.latest()?.problems;
     if (problems === undefined) return;
-    for (const severity of ["critical", "warning"]) each(problems.filter(({ kind }) => severities[kind] === severity).length, { severity });
+    for (const severity of ["critical", "warning"])
+      each(problems.filter(({ kind }) => severities[kind] === severity).length, { severity });
   });
 }
 
@@ -56,11 +61,15 @@ function addTopicMetrics(metrics: Metrics, { view, traffic, report }: TopicMetri
     });
   }
   metrics.gauge("quire_topic_log_bytes", (each) => {
-    for (const { topic, logBytes } of (report()?.topics ?? []).toSorted((a, b) => b.logBytes - a.logBytes)) each(logBytes, { topic });
+    for (const { topic, logBytes } of (report()?.topics ?? []).toSorted((a, b) => b.logBytes - a.logBytes))
+      each(logBytes, { topic });
   });
 }
 
-/** Topics stay in the order of their first traffic, so that the same ones are reported every time. Led topics without traffic follow. */
+/**
+ * Topics stay in the order of their first traffic, so that the same ones are reported every time. Led topics without
+ * traffic follow.
+ */
 function trafficByTopic({ view, traffic, report }: TopicMetricsParts): ReadonlyMap<string, PartitionTraffic> {
   const totals = new Map<string, PartitionTraffic>();
   for (const [id, { recordsIn, bytesIn, recordsOut, bytesOut }] of traffic.all()) {
@@ -73,7 +82,8 @@ function trafficByTopic({ view, traffic, report }: TopicMetricsParts): ReadonlyM
     total.recordsOut += recordsOut;
     total.bytesOut += bytesOut;
   }
-  for (const { topic, leaders } of report()?.topics ?? []) if (leaders > 0 && !totals.has(topic)) totals.set(topic, new PartitionTraffic());
+  for (const { topic, leaders } of report()?.topics ?? [])
+    if (leaders > 0 && !totals.has(topic)) totals.set(topic, new PartitionTraffic());
   return totals;
 }
 
@@ -81,7 +91,10 @@ function addDiskGauges(metrics: Metrics, report: () => BrokerReport | undefined)
   const gauges = [
     ["quire_disk_size_bytes", (from: BrokerReport) => from.diskBytes],
     ["quire_disk_free_bytes", (from: BrokerReport) => from.diskFreeBytes],
-    ["quire_disk_full_seconds", ({ diskFullInMs }: BrokerReport) => (diskFullInMs === undefined ? undefined : diskFullInMs / 1_000)],
+    [
+      "quire_disk_full_seconds",
+      ({ diskFullInMs }: BrokerReport) => (diskFullInMs === undefined ? undefined : diskFullInMs / 1_000),
+    ],
     ["quire_disk_refuses_records", ({ refusesRecords }: BrokerReport) => (refusesRecords ? 1 : 0)],
   ] as const;
   for (const [name, read] of gauges) {

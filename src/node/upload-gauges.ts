@@ -14,7 +14,9 @@ export function addUploadGauges(metrics: Metrics, report: () => BrokerReport | u
   for (const [name, read] of ofTopics) {
     metrics.gauge(name, (each) => {
       const { topics = [], store } = report() ?? {};
-      const values = topics.flatMap(({ topic, tier }) => (tier ? { topic, value: read(tier, store?.uploadAfterMs ?? 0) } : []));
+      const values = topics.flatMap(({ topic, tier }) =>
+        tier ? { topic, value: read(tier, store?.uploadAfterMs ?? 0) } : [],
+      );
       for (const { topic, value } of values.sort((a, b) => b.value - a.value)) each(value, { topic });
     });
   }

@@ -19,7 +19,10 @@ import type { Statistics } from "../server/statistics/statistics.js";
 export interface Protocol {
   /** The name of its folder, its settings and its listener. */
   readonly name: string;
-  /** Every broker calls it, also if the listener is off, because any broker may lead the protocol's partitions or be the controller. No replica is open yet. */
+  /**
+   * Every broker calls it, also if the listener is off, because any broker may lead the protocol's partitions or be the
+   * controller. No replica is open yet.
+   */
   start(host: Host): RunningProtocol;
 }
 
@@ -45,13 +48,21 @@ export interface RunningProtocol {
   readonly routing?: Routing;
   /** Its RPCs. */
   readonly methods?: readonly MethodRow[];
-  /** Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for it. */
+  /**
+   * Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for
+   * it.
+   */
   listen(parts: ListenerParts & GrpcPortParts): Promise<Listener>;
   /** Returns the listener of a second port, which is not advertised to clients, or undefined if that port is off. */
   listenForManagement?(parts: ManagementParts): Promise<Listener | undefined>;
-  /** Starts work that runs while the broker serves clients. It is stopped before the broker hands over its leaderships. */
+  /**
+   * Starts work that runs while the broker serves clients. It is stopped before the broker hands over its leaderships.
+   */
   startJob?(): { stop(): void };
-  /** Returns the protocol's fields of this broker's report. Other brokers get only those that `ReportStatisticsResponse` in peer.proto declares. */
+  /**
+   * Returns the protocol's fields of this broker's report. Other brokers get only those that `ReportStatisticsResponse`
+   * in peer.proto declares.
+   */
   report?(): object | Promise<object>;
   /** Derives problems from the reports of all brokers. */
   readonly problems?: FindProblems;

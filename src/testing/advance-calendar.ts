@@ -3,9 +3,14 @@ import type { TestTimeline } from "./test-timeline.js";
 
 /** The dates at which one call stops. Each takes about a millisecond. */
 const STOPS_MAX = 10_000;
-/** A cluster that has been inactive for this protocol time has done what was due. The longest wait of a result before it is written is shorter. */
+/**
+ * A cluster that has been inactive for this protocol time has done what was due. The longest wait of a result before it
+ * is written is shorter.
+ */
 const STOP_QUIET_MS = 200;
-/** The same for the start and the end of the call. Brokers look for expired jobs and records at least once in this time. */
+/**
+ * The same for the start and the end of the call. Brokers look for expired jobs and records at least once in this time.
+ */
 const END_QUIET_MS = 1_100;
 /** Periodic work runs before the calendar gets this far from its last run. */
 const PERIOD_MS = 1_000;
@@ -30,7 +35,10 @@ export interface AdvanceParts {
   readonly isDisturbed: () => boolean;
 }
 
-/** Moves the calendar from one due date to the next, and lets the cluster work at each, so that a retry or occurrence can cause the next one. */
+/**
+ * Moves the calendar from one due date to the next, and lets the cluster work at each, so that a retry or occurrence
+ * can cause the next one.
+ */
 export async function advanceCalendar(parts: AdvanceParts, durationMs: number): Promise<void> {
   const { timeline } = parts;
   const endMs = timeline.dateMs + durationMs;
@@ -49,7 +57,8 @@ export async function advanceCalendar(parts: AdvanceParts, durationMs: number): 
       const reached = new Date(timeline.dateMs).toISOString();
       refuse(
         "duration",
-        `the clock has stopped at ${reached}, after ${STOPS_MAX} times at which something was due; advance it by less, or remove the schedule`,
+        `the clock has stopped at ${reached}, after ${STOPS_MAX} times at which something was due; ` +
+          "advance it by less, or remove the schedule",
       );
     }
     timeline.leapTo(Math.min(endMs, timeline.nextDateMs));
@@ -69,5 +78,6 @@ async function doPeriodicWork(parts: AdvanceParts): Promise<void> {
 
 async function settle({ timeline, run, activeMs }: AdvanceParts, quietMs: number): Promise<void> {
   const limitMs = timeline.nowMs + BUSY_MS_MAX;
-  for (let leftMs = quietMs; leftMs >= 1 && timeline.nowMs < limitMs; leftMs = activeMs() + quietMs - timeline.nowMs) await run(leftMs);
+  for (let leftMs = quietMs; leftMs >= 1 && timeline.nowMs < limitMs; leftMs = activeMs() + quietMs - timeline.nowMs)
+    await run(leftMs);
 }

@@ -27,7 +27,11 @@ export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
 
 /** Returns the flags that turn listeners on at their usual ports. */
 export const listenerFlags = (host: string, protocols: readonly string[]): Record<string, string> =>
-  Object.fromEntries(listeners.filter(({ name }) => protocols.includes(name)).map(({ name, usualPort }) => [`${name}-listen`, `${host}:${usualPort}`]));
+  Object.fromEntries(
+    listeners
+      .filter(({ name }) => protocols.includes(name))
+      .map(({ name, usualPort }) => [`${name}-listen`, `${host}:${usualPort}`]),
+  );
 
 /** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */
 export function brokerConfigs(brokers: number, settings: object, protocols: readonly string[] = []): Config[] {
@@ -36,17 +40,33 @@ export function brokerConfigs(brokers: number, settings: object, protocols: read
   const given = namesIn(settings);
   const fixed = given.find((name) => FIXED.test(name) || isListenerAddress(listeners, name));
   if (fixed !== undefined)
-    refuse("settings", `settings has ${fixed}, which a test cluster cannot use: it names its brokers itself, and has no files and ports`);
-  const defaults = Object.entries(DEFAULTS).flatMap(([name, value]) => (given.includes(name) ? [] : [[flagOf(name), value]]));
+    refuse(
+      "settings",
+      `settings has ${fixed}, which a test cluster cannot use: it names its brokers itself, and has no files and ports`,
+    );
+  const defaults = Object.entries(DEFAULTS).flatMap(([name, value]) =>
+    given.includes(name) ? [] : [[flagOf(name), value]],
+  );
   const peers = ids.map((id) => `${id}@${hostOf(id)}:${PEER_PORT}`).join(",");
   return ids.map((id) => {
-    const own = { "node-id": id, "data-folder": "/data", listen: `${hostOf(id)}:${CLIENT_PORT}`, "peer-listen": `${hostOf(id)}:${PEER_PORT}`, peers };
-    return resolve({ file, flags: { ...Object.fromEntries(defaults), ...own, ...listenerFlags(hostOf(id), protocols) } }).config;
+    const own = {
+      "node-id": id,
+      "data-folder": "/data",
+      listen: `${hostOf(id)}:${CLIENT_PORT}`,
+      "peer-listen": `${hostOf(id)}:${PEER_PORT}`,
+      peers,
+    };
+    return resolve({
+      file,
+      flags: { ...Object.fromEntries(defaults), ...own, ...listenerFlags(hostOf(id), protocols) },
+    }).config;
   });
 }
 
 /** Returns the full names of settings, which may be nested or written with dots. */
 const namesIn = (settings: object): string[] =>
   Object.entries(settings).flatMap(([name, value]) =>
-    typeof value === "object" && value !== null && !Array.isArray(value) ? Object.keys(value).map((inner) => `${name}.${inner}`) : [name],
+    typeof value === "object" && value !== null && !Array.isArray(value)
+      ? Object.keys(value).map((inner) => `${name}.${inner}`)
+      : [name],
   );

@@ -18,7 +18,9 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 export function durationMs(duration: unknown): number {
   const ms = typeof duration === "string" ? parse(duration) : duration;
   if (typeof ms === "number" && ms >= 0 && ms <= DURATION_MS_MAX) return Math.round(ms);
-  const remedy = 'use milliseconds, or a text such as "10 minutes" with the unit ms, seconds, minutes, hours, days, weeks or years, from 0 to 100 years';
+  const remedy =
+    'use milliseconds, or a text such as "10 minutes" with the unit ms, seconds, minutes, hours, days, ' +
+    "weeks or years, from 0 to 100 years";
   return refuse("duration", `the duration is ${shown(duration)}; ${remedy}`);
 }
 

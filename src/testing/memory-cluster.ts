@@ -15,9 +15,15 @@ import type { TestClock, TestCluster } from "./test-cluster.js";
 import { TestMachine } from "./test-machine.js";
 import { TestTimeline } from "./test-timeline.js";
 
-/** The hurry after a write or call. It covers the waits that follow from one, such as the delay of a commit or of a group's first assignment. */
+/**
+ * The hurry after a write or call. It covers the waits that follow from one, such as the delay of a commit or of a
+ * group's first assignment.
+ */
 const ACTIVITY_MS = 1_500;
-/** The hurry after a fault. It covers an election and the client's `silenceMs`, and is below its `deliveryTimeoutMs`, so that sends do not fail by themselves. */
+/**
+ * The hurry after a fault. It covers an election and the client's `silenceMs`, and is below its `deliveryTimeoutMs`, so
+ * that sends do not fail by themselves.
+ */
 const FAULT_MS = 15_000;
 /** The time in which connections recover after a fault has ended. */
 const RECOVERY_MS = 4_000;
@@ -69,13 +75,16 @@ export class MemoryCluster implements TestCluster {
     const onWrite = (): void => this.#noteActivity();
     this.#timeline = timeline;
     this.#network = network;
-    this.#brokers = configs.map((config) => new TestBroker({ timeline, network, config, host: hostOf(config.nodeId), onWrite }));
+    this.#brokers = configs.map(
+      (config) => new TestBroker({ timeline, network, config, host: hostOf(config.nodeId), onWrite }),
+    );
   }
 
   async start(): Promise<void> {
     for (const broker of this.#brokers) broker.start();
     while (!this.#brokers.every(({ isReady }) => isReady)) {
-      if (this.#timeline.nowMs > WAIT_MS_MAX) this.#fail(new Error(`the brokers were not ready after ${WAIT_MS_MAX} ms of simulated time`));
+      if (this.#timeline.nowMs > WAIT_MS_MAX)
+        this.#fail(new Error(`the brokers were not ready after ${WAIT_MS_MAX} ms of simulated time`));
       await this.#run(POLL_MS);
     }
   }
@@ -85,14 +94,18 @@ export class MemoryCluster implements TestCluster {
     if (typeof options !== "object" || options === null) refuse("connect", "connect takes an object of options");
     const ports = this.startClient();
     const brokers = this.#brokers.map(({ address }) => address);
-    const signal = options.signal === undefined ? this.#ending.signal : AbortSignal.any([options.signal, this.#ending.signal]);
+    const signal =
+      options.signal === undefined ? this.#ending.signal : AbortSignal.any([options.signal, this.#ending.signal]);
     this.#timeline.hurry(this.#isWhole ? ACTIVITY_MS : FAULT_MS);
     const quire = await connectWith({ ...options, brokers, tls: false, allowPlaintext: true, signal }, ports);
     this.#clients.push(quire);
     return quire;
   }
 
-  /** Starts the process of a client, and returns its ports. `connectSocket` reaches the listeners that `brokerConfigs` has turned on. */
+  /**
+   * Starts the process of a client, and returns its ports. `connectSocket` reaches the listeners that `brokerConfigs`
+   * has turned on.
+   */
   startClient() {
     const machine = new TestMachine(this.#timeline, `${CLIENT_HOST}${this.#clientMachines.length + 1}`);
     this.#clientMachines.push(machine);
@@ -125,8 +138,16 @@ export class MemoryCluster implements TestCluster {
 
   partition(...groups: readonly (readonly number[])[]): void {
     const ids = groups.flat();
-    if (groups.length < 2 || groups.some((group) => !Array.isArray(group) || group.length === 0) || new Set(ids).size < ids.length) {
-      refuse("groups", `the groups are ${JSON.stringify(groups)}; pass two or more lists of different brokers, such as partition([1], [2, 3])`);
+    if (
+      groups.length < 2 ||
+      groups.some((group) => !Array.isArray(group) || group.length === 0) ||
+      new Set(ids).size < ids.length
+    ) {
+      refuse(
+        "groups",
+        `the groups are ${JSON.stringify(groups)}; ` +
+          "pass two or more lists of different brokers, such as partition([1], [2, 3])",
+      );
     }
     const hosts = groups.map((group) => group.map((id) => this.#broker(id).host));
     for (const [at, group] of hosts.entries()) this.#network.faults.partition(group, hosts.slice(at + 1).flat());
@@ -142,9 +163,11 @@ export class MemoryCluster implements TestCluster {
   }
 
   stop(): Promise<void> {
-    this.#stopped ??= this.#end(new QuireError("CANCELLED", "the test cluster was stopped; start a new one")).then(() => {
-      if (this.#failure !== undefined) throw this.#failure;
-    });
+    this.#stopped ??= this.#end(new QuireError("CANCELLED", "the test cluster was stopped; start a new one")).then(
+      () => {
+        if (this.#failure !== undefined) throw this.#failure;
+      },
+    );
     return this.#stopped;
   }
 
@@ -156,9 +179,17 @@ export class MemoryCluster implements TestCluster {
     return !this.#isPartitioned && this.#brokers.every(({ state }) => state === "running");
   }
 
-  /** A killed broker is noticed at once, so that only clients that wait for something need more time. Silence is noticed only by time limits. */
+  /**
+   * A killed broker is noticed at once, so that only clients that wait for something need more time. Silence is noticed
+   * only by time limits.
+   */
   get #isDisturbed(): boolean {
-    if (this.#isPartitioned || this.#timeline.nowMs < this.#recoveredMs || this.#brokers.some(({ state }) => state === "paused")) return true;
+    if (
+      this.#isPartitioned ||
+      this.#timeline.nowMs < this.#recoveredMs ||
+      this.#brokers.some(({ state }) => state === "paused")
+    )
+      return true;
     return !this.#isWhole && this.#clientMachines.some(({ waits }) => waits > 0);
   }
 
@@ -179,7 +210,12 @@ export class MemoryCluster implements TestCluster {
   async #advance(duration: number | string): Promise<void> {
     const ms = durationMs(duration);
     const timeline = this.#timeline;
-    const parts = { timeline, run: (runMs: number) => this.#run(runMs), activeMs: () => this.#activeMs, isDisturbed: () => this.#isDisturbed };
+    const parts = {
+      timeline,
+      run: (runMs: number) => this.#run(runMs),
+      activeMs: () => this.#activeMs,
+      isDisturbed: () => this.#isDisturbed,
+    };
     // Concurrent calls add up.
     const advanced = this.#advancing.then(() => advanceCalendar(parts, ms));
     this.#advancing = advanced.catch(() => undefined);
@@ -209,19 +245,31 @@ export class MemoryCluster implements TestCluster {
   #broker(id: number): TestBroker {
     this.#checkRunning();
     const broker = typeof id === "number" ? this.#brokers[id - 1] : undefined;
-    return broker ?? refuse("broker", `the broker is ${shown(id)}; use a whole number from 1 to ${this.#brokers.length}`);
+    return (
+      broker ?? refuse("broker", `the broker is ${shown(id)}; use a whole number from 1 to ${this.#brokers.length}`)
+    );
   }
 
   #livingBroker(id: number): TestBroker {
     const broker = this.#broker(id);
-    return broker.state === "killed" ? refuse("broker", `broker ${id} was killed; start it with restart(${id})`) : broker;
+    return broker.state === "killed"
+      ? refuse("broker", `broker ${id} was killed; start it with restart(${id})`)
+      : broker;
   }
 
-  /** Ends the cluster, so that the test's calls reject. The warning explains a test that waits for a handler until its time limit. */
+  /**
+   * Ends the cluster, so that the test's calls reject. The warning explains a test that waits for a handler until its
+   * time limit.
+   */
   #fail(cause: unknown): void {
     if (this.#failure !== undefined) return;
-    this.#failure = new QuireError("INTERNAL", `the test cluster with seed ${this.seed} has failed: ${String(cause)}`, { cause });
-    process.emitWarning(this.#failure.message, { type: "QuireWarning", detail: String((cause as Error | undefined)?.stack ?? "") });
+    this.#failure = new QuireError("INTERNAL", `the test cluster with seed ${this.seed} has failed: ${String(cause)}`, {
+      cause,
+    });
+    process.emitWarning(this.#failure.message, {
+      type: "QuireWarning",
+      detail: String((cause as Error | undefined)?.stack ?? ""),
+    });
     void this.#end(this.#failure);
   }
 

@@ -15,7 +15,10 @@ export interface TestBrokerOptions {
   readonly onWrite: () => void;
 }
 
-/** A broker of a test cluster: a machine with a disk and, unless the broker was killed, a process that runs the real broker. */
+/**
+ * A broker of a test cluster: a machine with a disk and, unless the broker was killed, a process that runs the real
+ * broker.
+ */
 export class TestBroker {
   readonly host: string;
   readonly address: string;
@@ -71,7 +74,13 @@ export class TestBroker {
   async #run(process: SimProcess): Promise<never> {
     const { config, network } = this.#options;
     const { random, pid } = process;
-    const ports = { clock: this.#machine.clockOf(process), random, pid, ...this.#disk.portsOf(process), ...network.portsOf(process) };
+    const ports = {
+      clock: this.#machine.clockOf(process),
+      random,
+      pid,
+      ...this.#disk.portsOf(process),
+      ...network.portsOf(process),
+    };
     const running = await startBroker(config, { ports });
     if (process.isAlive) this.#running = running;
     throw await running.failed;

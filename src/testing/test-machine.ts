@@ -5,7 +5,10 @@ import type { TestTimeline } from "./test-timeline.js";
 
 /** The machine of a broker or client in a test cluster. Its wall clock shows the date of the cluster's calendar. */
 export class TestMachine extends Machine {
-  /** The number of timers that code on this machine has started with `after`, and that have neither fired nor been cancelled. */
+  /**
+   * The number of timers that code on this machine has started with `after`, and that have neither fired nor been
+   * cancelled.
+   */
   waits = 0;
   readonly #timeline: TestTimeline;
 
@@ -54,7 +57,8 @@ export class TestMachine extends Machine {
       atStops: (run) => timeline.atStops(run, process),
       wakeAt(dateMs, wake) {
         alarms.get(wake)?.cancel();
-        if (dateMs > timeline.dateMs && Number.isFinite(dateMs)) alarms.set(wake, timeline.atDate(dateMs, wake, process));
+        if (dateMs > timeline.dateMs && Number.isFinite(dateMs))
+          alarms.set(wake, timeline.atDate(dateMs, wake, process));
       },
     };
   }

@@ -9,9 +9,14 @@ import { realTimers } from "./real-timers.js";
 const TURN_EVENTS = 64;
 /** An event that is at most this far away runs at once, like a packet or a timer without a delay. */
 const NEAR_MS = 2.5;
-/** An idle cluster keeps the process alive for this time, which is the default time limit of a test in Vitest and Jest. */
+/**
+ * An idle cluster keeps the process alive for this time, which is the default time limit of a test in Vitest and Jest.
+ */
 const HOLD_MS = 5_000;
-/** The cluster's own activity causes no hurry later than this after the test's last action. Otherwise an endless retry would occupy a processor. */
+/**
+ * The cluster's own activity causes no hurry later than this after the test's last action. Otherwise an endless retry
+ * would occupy a processor.
+ */
 const UNATTENDED_MS_MAX = 600_000;
 
 export interface TestTimelineOptions {
@@ -23,8 +28,9 @@ export interface TestTimelineOptions {
 }
 
 /**
- * Runs the events of a test cluster by itself, beside the test's own timers and IO. README.md explains its two times: `nowMs` is protocol time, and
- * `dateMs` is the calendar. It never reads the system's clock, so the order of events does not depend on the speed of the machine.
+ * Runs the events of a test cluster by itself, beside the test's own timers and IO. README.md explains its two times:
+ * `nowMs` is protocol time, and `dateMs` is the calendar. It never reads the system's clock, so the order of events
+ * does not depend on the speed of the machine.
  */
 export class TestTimeline extends Timeline {
   /** A whole number of milliseconds since 1970. */
@@ -32,7 +38,10 @@ export class TestTimeline extends Timeline {
   readonly #dated = new EventQueue();
   readonly #periodic = new Map<() => void, SimProcess>();
   readonly #onFailure: (error: unknown) => void;
-  /** Events must not inherit the asynchronous context of the call that wakes the timeline, such as a transaction or a span. */
+  /**
+   * Events must not inherit the asynchronous context of the call that wakes the timeline, such as a transaction or a
+   * span.
+   */
   readonly #context = new AsyncResource("QuireTestCluster");
   #state: "running" | "sleeping" | "stopped" = "sleeping";
   #sleep: NodeJS.Timeout | undefined;
@@ -94,7 +103,8 @@ export class TestTimeline extends Timeline {
   /** Like `hurry`, because a broker or client has done something. */
   hurryUnattended(durationMs: number): void {
     this.#wake();
-    if (this.nowMs - this.#attendedMs < UNATTENDED_MS_MAX) this.#hurryUntilMs = Math.max(this.#hurryUntilMs, this.nowMs + durationMs);
+    if (this.nowMs - this.#attendedMs < UNATTENDED_MS_MAX)
+      this.#hurryUntilMs = Math.max(this.#hurryUntilMs, this.nowMs + durationMs);
   }
 
   fail(error: unknown): void {
@@ -126,7 +136,10 @@ export class TestTimeline extends Timeline {
     this.#context.runInAsyncScope(() => realTimers.setImmediate(this.#turn));
   }
 
-  /** Node runs all promise jobs between two callbacks of `setImmediate`, so each event has ended before the next one begins. */
+  /**
+   * Node runs all promise jobs between two callbacks of `setImmediate`, so each event has ended before the next one
+   * begins.
+   */
   readonly #turn = (): void => {
     if (this.#state !== "running") return;
     if (!this.#hasUrgentEvent()) return this.#sleepUntilNextEvent();

@@ -7,8 +7,8 @@ import type { BidiMethod, ServerStreamMethod } from "./method.js";
 
 export interface BrokerStreams<Broker> {
   /**
-   * Opens a stream for `caller`, whose permissions then apply at the other broker. Without `caller`, the stream is this broker's own, and nothing
-   * restricts it. Never throws, and calls no event before it returns.
+   * Opens a stream for `caller`, whose permissions then apply at the other broker. Without `caller`, the stream is this
+   * broker's own, and nothing restricts it. Never throws, and calls no event before it returns.
    */
   open<Request, Response>(
     to: Broker,
@@ -29,8 +29,8 @@ export interface BrokerStreams<Broker> {
 export interface BrokerStreamEvents<Response> {
   receive(message: Response): void;
   /**
-   * Called once, unless the stream is cancelled first. The error is BROKER_UNREACHABLE if the connection or the link to the broker is lost, also through
-   * silence. The other broker may have received any of the sent messages.
+   * Called once, unless the stream is cancelled first. The error is BROKER_UNREACHABLE if the connection or the link to
+   * the broker is lost, also through silence. The other broker may have received any of the sent messages.
    */
   ended(error: QuireError | undefined): void;
 }
@@ -39,7 +39,10 @@ export interface BrokerStreamEvents<Response> {
 export interface BrokerStream<Request> {
   /** The caller limits the messages that wait. `sent` is called when HTTP/2 has accepted the message. */
   send(message: Init<Request>, sent?: () => void): void;
-  /** Starts or stops reading. While reading is stopped, the flow control of HTTP/2 slows the other broker down on this stream alone. */
+  /**
+   * Starts or stops reading. While reading is stopped, the flow control of HTTP/2 slows the other broker down on this
+   * stream alone.
+   */
   read(isWanted: boolean): void;
   halfClose(): void;
   cancel(): void;

@@ -7,13 +7,20 @@ import { fromGrpcError } from "./status.js";
 import type { RpcClient } from "./transport.js";
 
 export interface CallOptions {
-  /** The time at which the call fails with DEADLINE, in milliseconds since 1970 by the system clock. Default: no deadline. */
+  /**
+   * The time at which the call fails with DEADLINE, in milliseconds since 1970 by the system clock. Default: no
+   * deadline.
+   */
   readonly deadline?: number;
   readonly metadata?: grpc.Metadata;
   readonly signal?: AbortSignal;
 }
 
-/** Sends one request and returns the response. @throws QuireError from `fromGrpcError` if the call fails; a plain `Error` if the channel is already closed */
+/**
+ * Sends one request and returns the response.
+ *
+ * @throws QuireError from `fromGrpcError` if the call fails; a plain `Error` if the channel is already closed
+ */
 export function callUnary<Request, Response>(
   client: RpcClient,
   method: UnaryMethod<Request, Response>,
@@ -42,7 +49,10 @@ export function callUnary<Request, Response>(
   });
 }
 
-/** Opens a bidirectional stream. Its `error` event has a `grpc.ServiceError`, which `fromGrpcError` converts to a `QuireError`. */
+/**
+ * Opens a bidirectional stream. Its `error` event has a `grpc.ServiceError`, which `fromGrpcError` converts to a
+ * `QuireError`.
+ */
 export function openBidi<Request, Response>(
   client: RpcClient,
   method: BidiMethod<Request, Response>,
@@ -57,7 +67,10 @@ export function openBidi<Request, Response>(
   );
 }
 
-/** Sends one request and returns the stream of responses. Its `error` event has a `grpc.ServiceError`, which `fromGrpcError` converts to a `QuireError`. */
+/**
+ * Sends one request and returns the stream of responses. Its `error` event has a `grpc.ServiceError`, which
+ * `fromGrpcError` converts to a `QuireError`.
+ */
 export function openServerStream<Request, Response>(
   client: RpcClient,
   method: ServerStreamMethod<Request, Response>,

@@ -14,10 +14,11 @@ export const clientChannelOptions = {
   "grpc.enable_http_proxy": 0,
   "grpc.initial_reconnect_backoff_ms": 50,
   "grpc.max_reconnect_backoff_ms": 500,
-  // The minimum time between two look-ups of a name whose addresses do not answer. With the default of 30 s, a broker that returns with a new address under the
-  // same name could be unreachable for that long.
+  // The minimum time between two look-ups of a name whose addresses do not answer. With the default of 30 s, a broker
+  // that returns with a new address under the same name could be unreachable for that long.
   "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  // Without this option, each look-up would also request a TXT record, whose content could change the behaviour of calls.
+  // Without this option, each look-up would also request a TXT record, whose content could change the behaviour of
+  // calls.
   "grpc.service_config_disable_resolution": 1,
 } as const satisfies ChannelOptions;
 
@@ -25,7 +26,8 @@ export const clientChannelOptions = {
 const PEER_RESPONSE_BYTES = Math.ceil((limits.largeMessageBytes * 4) / 3);
 
 /**
- * The options of channels between brokers. Each of these channels has its own connection, so that a large message never delays a heartbeat on another channel.
+ * The options of channels between brokers. Each of these channels has its own connection, so that a large message never
+ * delays a heartbeat on another channel.
  */
 export const peerChannelOptions = {
   ...clientChannelOptions,
@@ -33,13 +35,22 @@ export const peerChannelOptions = {
   "grpc.use_local_subchannel_pool": 1,
 } as const satisfies ChannelOptions;
 
-/** The option of a channel with the node id that the certificate of the other broker must name. Without it, any broker of the cluster may answer. */
+/**
+ * The option of a channel with the node id that the certificate of the other broker must name. Without it, any broker
+ * of the cluster may answer.
+ */
 export const EXPECTED_NODE = "quire.expected_node_id";
 
-/** The option of a channel with a function that is called when the other broker has accepted a connection, and the TLS handshake begins. */
+/**
+ * The option of a channel with a function that is called when the other broker has accepted a connection, and the TLS
+ * handshake begins.
+ */
 export const ON_TLS_HANDSHAKE = "quire.on_tls_handshake";
 
-/** The option of a channel with the time in milliseconds from `close` until its remaining sockets are destroyed. Without it, they are left to grpc-js. */
+/**
+ * The option of a channel with the time in milliseconds from `close` until its remaining sockets are destroyed. Without
+ * it, they are left to grpc-js.
+ */
 export const DESTROY_SOCKETS_MS = "quire.destroy_sockets_ms";
 
 /** The option of a server with the maximum size of a request that has no large records. See `LargeRequests`. */

@@ -1,5 +1,6 @@
 /**
- * The services and messages of the `.proto` files, by their full names. `npm run build` generates this module, so that a bundled client needs no other files.
+ * The services and messages of the `.proto` files, by their full names. `npm run build` generates this module, so that
+ * a bundled client needs no other files.
  */
 import type { AnyNestedObject } from "protobufjs";
 

@@ -3,7 +3,10 @@ import { Metadata } from "@grpc/grpc-js";
 import type { CredentialKind } from "../base/access/access.js";
 import type { Caller } from "../base/call-context.js";
 
-/** The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not forward it again. */
+/**
+ * The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not
+ * forward it again.
+ */
 export const FORWARDED_KEY = "quire-forwarded";
 /** The header with the address of the original caller. */
 const ADDRESS_KEY = "quire-caller";
@@ -16,7 +19,10 @@ const ROLES_KEY = "quire-caller-roles-bin";
 /** Present if the original caller may have further roles. */
 const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";
 
-/** The header with which a client names the advertised address of the broker that is to answer. Any other broker passes the call on. */
+/**
+ * The header with which a client names the advertised address of the broker that is to answer. Any other broker passes
+ * the call on.
+ */
 export const DESTINATION_KEY = "quire-broker";
 /** The headers of a client that such a stream keeps. */
 const TUNNELLED_KEYS = [DESTINATION_KEY, "quire-client-id", "quire-throttle-notices"];
@@ -42,8 +48,8 @@ export function forwardingHeaders(caller?: Caller, headers: Metadata = new Metad
 export const isForwarded = (headers: Metadata): boolean => headers.get(FORWARDED_KEY).length > 0;
 
 /**
- * Returns the original caller; undefined if the headers do not name the caller. Only the server for brokers may use this function, because clients could send
- * these headers too.
+ * Returns the original caller; undefined if the headers do not name the caller. Only the server for brokers may use
+ * this function, because clients could send these headers too.
  */
 export function forwardedCaller(headers: Metadata): Caller | undefined {
   const [address] = headers.get(ADDRESS_KEY);

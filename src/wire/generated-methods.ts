@@ -1,4 +1,7 @@
-/** The codecs that protobufjs generates for all methods of the `.proto` files. `messages.ts` contains the rules by which messages are deserialized. */
+/**
+ * The codecs that protobufjs generates for all methods of the `.proto` files. `messages.ts` contains the rules by which
+ * messages are deserialized.
+ */
 
 import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.js";
@@ -37,13 +40,20 @@ export const DECODING = { longs: Number, defaults: true, oneofs: true } as const
  */
 export function generatedMethods(
   service: string,
-  codecsOf: (service: string, method: string, descriptor: MethodDescriptor) => MethodCodecs = (_service, _method, descriptor) => lightCodecs(descriptor),
+  codecsOf: (service: string, method: string, descriptor: MethodDescriptor) => MethodCodecs = (
+    _service,
+    _method,
+    descriptor,
+  ) => lightCodecs(descriptor),
   schema = OWN_SCHEMA,
 ): Readonly<Record<string, GeneratedMethod>> {
   const methods = schema.services[service];
   assert(methods !== undefined, `the .proto files define ${service}`);
   return Object.fromEntries(
-    Object.entries(methods).map(([name, method]) => [name, generatedMethod(`/${service}/${name}`, method, schema, () => codecsOf(service, name, method))]),
+    Object.entries(methods).map(([name, method]) => [
+      name,
+      generatedMethod(`/${service}/${name}`, method, schema, () => codecsOf(service, name, method)),
+    ]),
   );
 }
 
@@ -65,9 +75,11 @@ function generatedMethod(
     requestStream,
     responseStream,
     requestSerialize: (message) => codecs().requestSerialize(message),
-    requestDeserialize: (bytes) => codecs().requestDeserialize(checked(typeNamed(request, schema), bytes, requestLists)),
+    requestDeserialize: (bytes) =>
+      codecs().requestDeserialize(checked(typeNamed(request, schema), bytes, requestLists)),
     responseSerialize: (message) => codecs().responseSerialize(message),
-    responseDeserialize: (bytes) => codecs().responseDeserialize(checked(typeNamed(response, schema), bytes, UNLIMITED_LISTS)),
+    responseDeserialize: (bytes) =>
+      codecs().responseDeserialize(checked(typeNamed(response, schema), bytes, UNLIMITED_LISTS)),
   };
 }
 
@@ -83,13 +95,17 @@ const lightCodecs = ({ request, response }: MethodDescriptor): MethodCodecs => (
   responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes),
 });
 
-const serialize = (type: protobuf.Type, message: object): Buffer => type.encode(type.fromObject(message)).finish() as Buffer;
+const serialize = (type: protobuf.Type, message: object): Buffer =>
+  type.encode(type.fromObject(message)).finish() as Buffer;
 
 export const deserialize = (type: protobuf.Type, bytes: Buffer): object => type.toObject(type.decode(bytes), DECODING);
 
 const resolved = new Map<string, protobuf.Type>();
 
-/** Resolves a type when it is first used. Most programs use few of the types, and resolving all of them would delay every start. */
+/**
+ * Resolves a type when it is first used. Most programs use few of the types, and resolving all of them would delay
+ * every start.
+ */
 export function typeNamed(name: string, schema = OWN_SCHEMA): protobuf.Type {
   const known = resolved.get(name);
   if (known !== undefined) return known;

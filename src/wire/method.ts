@@ -47,8 +47,8 @@ export interface Codec<Message> {
 }
 
 /**
- * Takes the place of a request that cannot be decoded. `refuseMalformed` answers the request before it reaches a handler. If the deserializer threw an
- * exception instead, grpc-js would answer INTERNAL without the reason.
+ * Takes the place of a request that cannot be decoded. `refuseMalformed` answers the request before it reaches a
+ * handler. If the deserializer threw an exception instead, grpc-js would answer INTERNAL without the reason.
  */
 export class MalformedRequest {
   readonly error: QuireError;
@@ -58,7 +58,9 @@ export class MalformedRequest {
 }
 
 type Codecs<Service> = {
-  readonly [Name in keyof Service]?: Service[Name] extends Method<infer Request, infer Response> ? HandWritten<Request, Response> : never;
+  readonly [Name in keyof Service]?: Service[Name] extends Method<infer Request, infer Response>
+    ? HandWritten<Request, Response>
+    : never;
 };
 
 interface HandWritten<Request, Response> {
@@ -76,7 +78,11 @@ interface HandWritten<Request, Response> {
  * Returns the definition of a service. Methods that are not in `codecs` get generated codecs.
  * @param name the full name of the service, such as `quire.v1.FetchService`
  */
-export function service<Service>(name: string, codecs: Codecs<Service> = {}, methodsOf: MethodsOf = generatedMethods): Service {
+export function service<Service>(
+  name: string,
+  codecs: Codecs<Service> = {},
+  methodsOf: MethodsOf = generatedMethods,
+): Service {
   const handWritten = codecs as Record<string, HandWritten<object, object> | undefined>;
   const methods = Object.entries(methodsOf(name)).map(([methodName, method]) => {
     const { request, response, decodeRequest, encodeResponse, sharesResponses } = handWritten[methodName] ?? {};
@@ -86,8 +92,13 @@ export function service<Service>(name: string, codecs: Codecs<Service> = {}, met
       {
         ...method,
         requestSerialize: request?.encode ?? method.requestSerialize,
-        requestDeserialize: refusing(request?.decode ?? (decodeRequest === undefined ? generated : (bytes) => decodeRequest(bytes, generated))),
-        responseSerialize: response?.encode ?? encodeResponse ?? (sharesResponses ? serializedOnce(method.responseSerialize) : method.responseSerialize),
+        requestDeserialize: refusing(
+          request?.decode ?? (decodeRequest === undefined ? generated : (bytes) => decodeRequest(bytes, generated)),
+        ),
+        responseSerialize:
+          response?.encode ??
+          encodeResponse ??
+          (sharesResponses ? serializedOnce(method.responseSerialize) : method.responseSerialize),
         responseDeserialize: response?.decode ?? checked(method.responseDeserialize),
       },
     ];
@@ -130,10 +141,14 @@ function refusing(decode: (bytes: Buffer) => unknown): (bytes: Buffer) => unknow
 
 function malformedToQuireError(thrown: unknown): QuireError {
   const why = thrown instanceof Error ? thrown.message : String(thrown);
-  return new QuireError("INVALID_FIELD", `the request cannot be decoded: ${why}; send a message that matches the .proto file`, {
-    fields: [{ field: thrown instanceof MalformedError ? thrown.field : "", description: why }],
-    cause: thrown,
-  });
+  return new QuireError(
+    "INVALID_FIELD",
+    `the request cannot be decoded: ${why}; send a message that matches the .proto file`,
+    {
+      fields: [{ field: thrown instanceof MalformedError ? thrown.field : "", description: why }],
+      cause: thrown,
+    },
+  );
 }
 
 /** Adds a check to a generated decoder. Without the check, the decoder silently rounds an int64 beyond ±(2^53 − 1). */
@@ -145,32 +160,37 @@ function checked(decode: (bytes: Buffer) => object): (bytes: Buffer) => object {
   };
 }
 
-/** Whether a decoded number is exact. A rounded int64 is an unsafe integer. NaN and numbers with a fraction come from `double` fields. */
+/**
+ * Whether a decoded number is exact. A rounded int64 is an unsafe integer. NaN and numbers with a fraction come from
+ * `double` fields.
+ */
 const isExactNumber = (value: number): boolean => Number.isSafeInteger(value) || !Number.isInteger(value);
 
 /**
- * Whether all numbers in a message are exact. This function runs for every message from a generated decoder, and some messages have thousands of numbers. To be
- * fast, it does not find out which field was rounded.
+ * Whether all numbers in a message are exact. This function runs for every message from a generated decoder, and some
+ * messages have thousands of numbers. To be fast, it does not find out which field was rounded.
  */
 function isExact(value: object): boolean {
   if (value instanceof Uint8Array) return true;
   const items: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
   for (const item of items) {
-    if (typeof item === "number" ? !isExactNumber(item) : typeof item === "object" && item !== null && !isExact(item)) return false;
+    if (typeof item === "number" ? !isExactNumber(item) : typeof item === "object" && item !== null && !isExact(item))
+      return false;
   }
   return true;
 }
 
 /** @throws MalformedError with the path of the first rounded number */
 function refuseInexact(value: unknown, path: string): void {
-  if (typeof value === "number" && !isExactNumber(value)) throw new MalformedError(`${path} is about ${value}, beyond ±(2^53 − 1)`, path);
+  if (typeof value === "number" && !isExactNumber(value))
+    throw new MalformedError(`${path} is about ${value}, beyond ±(2^53 − 1)`, path);
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return;
   for (const [key, item] of Object.entries(value)) refuseInexact(item, path === "" ? key : `${path}.${key}`);
 }
 
 /**
- * Returns a serializer that serializes each message object only once, even if the message is sent on many streams. The bytes stay in memory as long as the
- * object. The object must not change after it was first serialized.
+ * Returns a serializer that serializes each message object only once, even if the message is sent on many streams. The
+ * bytes stay in memory as long as the object. The object must not change after it was first serialized.
  */
 function serializedOnce<Message extends object>(serialize: (message: Message) => Buffer): (message: Message) => Buffer {
   const known = new WeakMap<Message, Buffer>();

@@ -1,4 +1,7 @@
-/** The definitions of the core's services. The methods that carry batches have hand-written codecs, which are faster than the generated ones. */
+/**
+ * The definitions of the core's services. The methods that carry batches have hand-written codecs, which are faster
+ * than the generated ones.
+ */
 
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
@@ -23,13 +26,19 @@ export const fetchService = service<types.FetchService>("quire.v1.FetchService",
 });
 export const copyService = service<types.CopyService>("quire.v1.CopyService");
 export const groupService = service<types.GroupService>("quire.v1.GroupService");
-export const clusterService = service<types.ClusterService>("quire.v1.ClusterService", { WatchMetadata: { sharesResponses: true } });
+export const clusterService = service<types.ClusterService>("quire.v1.ClusterService", {
+  WatchMetadata: { sharesResponses: true },
+});
 export const adminService = service<types.AdminService>("quire.v1.AdminService");
 export const operationsService = service<types.OperationsService>("quire.v1.OperationsService");
 export const backupService = service<types.BackupService>("quire.v1.BackupService");
 export const statisticsService = service<types.StatisticsService>("quire.v1.StatisticsService");
-export const queueService = service<types.QueueService>("quire.v1.QueueService", { Work: { request: workRequestCodec, response: workResponseCodec } });
-export const transactionService = service<types.TransactionService>("quire.v1.TransactionService", { Transact: { decodeRequest: decodeTransactRequest } });
+export const queueService = service<types.QueueService>("quire.v1.QueueService", {
+  Work: { request: workRequestCodec, response: workResponseCodec },
+});
+export const transactionService = service<types.TransactionService>("quire.v1.TransactionService", {
+  Transact: { decodeRequest: decodeTransactRequest },
+});
 export const connectionService = service<types.ConnectionService>("quire.v1.ConnectionService");
 export const securityService = service<types.SecurityService>("quire.v1.SecurityService");
 
@@ -50,7 +59,8 @@ export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
   readonly AwaitVersions: UnaryMethod<
     Readonly<
-      Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "mqttVersion" | "topicVersion", number> & Record<"topic" | "topicId", string>
+      Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "mqttVersion" | "topicVersion", number> &
+        Record<"topic" | "topicId", string>
     >,
     Empty
   >;

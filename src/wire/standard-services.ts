@@ -43,5 +43,10 @@ const reflection = service<ReflectionService>("grpc.reflection.v1.ServerReflecti
 /** `v1`, and `v1alpha`, which has the same messages. */
 export const reflectionServices: readonly ReflectionService[] = [
   reflection,
-  { ServerReflectionInfo: { ...reflection.ServerReflectionInfo, path: "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo" } },
+  {
+    ServerReflectionInfo: {
+      ...reflection.ServerReflectionInfo,
+      path: "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+    },
+  },
 ];

@@ -1,6 +1,7 @@
 /**
- * Converts a `QuireError` to a `google.rpc.Status` or to a gRPC error, and back. The details of a status are one `ErrorInfo` with the domain `quire`, a
- * `RetryInfo` if the error has a `retryAfterMs`, and a `BadRequest` if it names invalid fields (googleapis `google/rpc/error_details.proto`).
+ * Converts a `QuireError` to a `google.rpc.Status` or to a gRPC error, and back. The details of a status are one
+ * `ErrorInfo` with the domain `quire`, a `RetryInfo` if the error has a `retryAfterMs`, and a `BadRequest` if it names
+ * invalid fields (googleapis `google/rpc/error_details.proto`).
  */
 import * as grpc from "@grpc/grpc-js";
 import { GrpcStatus, isReason, QuireError, type Reason, toQuireError } from "../base/errors.js";
@@ -14,7 +15,10 @@ import { bytesField, varintField } from "./protobuf/tags.js";
 const TYPE_URL = "type.googleapis.com/google.rpc.";
 const DOMAIN = "quire";
 const DETAILS_KEY = "grpc-status-details-bin";
-/** The approximate maximum sizes, in bytes, of an error's message, of each text in the details, and of all texts in the details together. */
+/**
+ * The approximate maximum sizes, in bytes, of an error's message, of each text in the details, and of all texts in the
+ * details together.
+ */
 const bounds = { messageBytes: 1_024, valueBytes: 300, detailsBytes: limits.errorBytes - 1_024 - 300 } as const;
 /** An upper bound, in bytes, for the size of the tags and lengths in the encoding of a pair of texts. */
 const PAIR_BYTES = 12;
@@ -26,7 +30,10 @@ const Duration = { seconds: varintField(1), nanos: varintField(2) } as const;
 const BadRequest = { fieldViolations: bytesField(1) } as const;
 const FieldViolation = { field: bytesField(1), description: bytesField(2) } as const;
 
-/** Converts an error to a message, for fields like `ProduceResult.error`. Long texts are cut, and details that exceed the size limit are left out. */
+/**
+ * Converts an error to a message, for fields like `ProduceResult.error`. Long texts are cut, and details that exceed
+ * the size limit are left out.
+ */
 export function toStatus(error: QuireError): StatusMessage {
   const room = { bytes: bounds.detailsBytes };
   const values = withinRoom(
@@ -44,11 +51,13 @@ export function toStatus(error: QuireError): StatusMessage {
 }
 
 /**
- * Returns a short form of an error, for a response that also contains a complete error with the same reason. `reason` is undefined if the response has no room
- * for it.
+ * Returns a short form of an error, for a response that also contains a complete error with the same reason. `reason`
+ * is undefined if the response has no room for it.
  */
 export const briefStatus = (code: number, reason: Reason | undefined): Init<StatusMessage> =>
-  reason === undefined ? { code } : { code, message: reason, details: [any("ErrorInfo", encode(writeErrorInfo, { reason, values: [] }))] };
+  reason === undefined
+    ? { code }
+    : { code, message: reason, details: [any("ErrorInfo", encode(writeErrorInfo, { reason, values: [] }))] };
 
 /** Returns an upper bound, in bytes, for the encoded size of an error that is a field of a message. */
 export function statusBytes({ message = "", details = [] }: Init<StatusMessage>): number {
@@ -61,7 +70,10 @@ const NO_BYTES = new Uint8Array();
 
 const any = (name: string, value: Buffer): AnyMessage => ({ type_url: TYPE_URL + name, value });
 
-/** Cuts a text to about `bytesMax` bytes. The result never contains half a surrogate pair, which would break the encoding of the trailer. */
+/**
+ * Cuts a text to about `bytesMax` bytes. The result never contains half a surrogate pair, which would break the
+ * encoding of the trailer.
+ */
 function clip(text: string, bytesMax: number): string {
   const bytes = Buffer.from(text);
   return bytes.length <= bytesMax ? bytes.toString() : `${bytes.toString("utf8", 0, bytesMax)}…`;
@@ -69,7 +81,10 @@ function clip(text: string, bytesMax: number): string {
 
 type Pair = readonly [first: string, second: string];
 
-/** Returns the first pairs that fit into `room`, and subtracts their size from it. Each text is cut to `bounds.valueBytes`. */
+/**
+ * Returns the first pairs that fit into `room`, and subtracts their size from it. Each text is cut to
+ * `bounds.valueBytes`.
+ */
 function withinRoom(pairs: readonly Pair[], room: { bytes: number }): Pair[] {
   const kept: Pair[] = [];
   for (const [first, second] of pairs) {
@@ -82,7 +97,10 @@ function withinRoom(pairs: readonly Pair[], room: { bytes: number }): Pair[] {
   return kept;
 }
 
-function writeErrorInfo(sink: Sink, { reason, values }: { readonly reason: string; readonly values: readonly Pair[] }): void {
+function writeErrorInfo(
+  sink: Sink,
+  { reason, values }: { readonly reason: string; readonly values: readonly Pair[] },
+): void {
   sink.string(ErrorInfo.reason, reason);
   sink.string(ErrorInfo.domain, DOMAIN);
   for (const [key, value] of values) {
@@ -110,7 +128,10 @@ function writeBadRequest(sink: Sink, fields: readonly Pair[]): void {
   }
 }
 
-/** Returns the error that a handler passes to grpc-js: `callback(toServiceError(thrown))` or `stream.emit("error", toServiceError(thrown))`. */
+/**
+ * Returns the error that a handler passes to grpc-js: `callback(toServiceError(thrown))` or
+ * `stream.emit("error", toServiceError(thrown))`.
+ */
 export function toServiceError(thrown: unknown): grpc.ServiceError {
   const error = toQuireError(thrown);
   const { code, details, metadata } = toStatusObject(error);
@@ -125,7 +146,10 @@ export function toStatusObject(error: QuireError): grpc.StatusObject {
   return { code: status.code, details: status.message, metadata };
 }
 
-/** Converts a status to an error. If the status has no reason, or one that this version does not know, the error gets a reason that fits the status code. */
+/**
+ * Converts a status to an error. If the status has no reason, or one that this version does not know, the error gets a
+ * reason that fits the status code.
+ */
 export function fromStatus(status: StatusMessage): QuireError {
   let reason: Reason | undefined;
   let details: Record<string, string> = {};
@@ -142,7 +166,11 @@ export function fromStatus(status: StatusMessage): QuireError {
     } else if (typeUrl === `${TYPE_URL}RetryInfo`) retryAfterMs = readRetryInfo(reader);
     else if (typeUrl === `${TYPE_URL}BadRequest`) fields = readBadRequest(reader);
   }
-  return new QuireError(reason ?? reasonOfCode(status.code), status.message, { details, fields, ...(retryAfterMs !== undefined && { retryAfterMs }) });
+  return new QuireError(reason ?? reasonOfCode(status.code), status.message, {
+    details,
+    fields,
+    ...(retryAfterMs !== undefined && { retryAfterMs }),
+  });
 }
 
 function readErrorInfo(reader: ProtoReader): { reason: string; domain: string; metadata: Record<string, string> } {
@@ -196,7 +224,10 @@ function readStringPair(reader: ProtoReader, firstTag: number, secondTag: number
   return [first, second];
 }
 
-/** Returns a reason for a status code. Used for errors without a known reason, such as those from a proxy or from gRPC itself. */
+/**
+ * Returns a reason for a status code. Used for errors without a known reason, such as those from a proxy or from gRPC
+ * itself.
+ */
 function reasonOfCode(code: number): Reason {
   switch (code) {
     case GrpcStatus.CANCELLED:
@@ -221,9 +252,9 @@ function reasonOfCode(code: number): Reason {
 }
 
 /**
- * Converts any error of a call to a `QuireError`. An error from a broker has details, from which the original error is restored. Without details, a failed
- * connection or a reset stream becomes BROKER_UNREACHABLE. The broker may then have carried out the request. Any other gRPC error gets a reason that fits its
- * status code.
+ * Converts any error of a call to a `QuireError`. An error from a broker has details, from which the original error is
+ * restored. Without details, a failed connection or a reset stream becomes BROKER_UNREACHABLE. The broker may then have
+ * carried out the request. Any other gRPC error gets a reason that fits its status code.
  */
 export function fromGrpcError(thrown: unknown): QuireError {
   if (thrown instanceof QuireError || !isGrpcError(thrown)) return toQuireError(thrown);
@@ -236,19 +267,23 @@ export function fromGrpcError(thrown: unknown): QuireError {
       // The details are unreadable, so the error is made from the status code and the message.
     }
   }
-  // When a broker stops or crashes, its streams are reset. Instead of UNAVAILABLE, grpc-js may report INTERNAL, or CANCELLED with the text "Call cancelled".
+  // When a broker stops or crashes, its streams are reset. Instead of UNAVAILABLE, grpc-js may report INTERNAL, or
+  // CANCELLED with the text "Call cancelled".
   const reset = /RST_STREAM|GOAWAY|ECONNRESET|socket hang up|^Call cancelled$/.test(thrown.details);
-  const reason = reset && thrown.code !== GrpcStatus.DEADLINE_EXCEEDED ? "BROKER_UNREACHABLE" : reasonOfCode(thrown.code);
-  // grpc-js ends some error messages with the heading "Resolution note:", usually without a note. An empty heading is removed.
+  const reason =
+    reset && thrown.code !== GrpcStatus.DEADLINE_EXCEEDED ? "BROKER_UNREACHABLE" : reasonOfCode(thrown.code);
+  // grpc-js ends some error messages with the heading "Resolution note:", usually without a note. An empty heading is
+  // removed.
   const message = (thrown.details || thrown.message).replace(/\.? Resolution note: *$/, "");
   return new QuireError(reason, message, { cause: thrown, details: { grpcStatus: thrown.code } });
 }
 
 /**
- * Whether gRPC itself, not a broker, ended the call because of a limit, such as the maximum size of a response. It is then unknown whether a write was carried
- * out.
+ * Whether gRPC itself, not a broker, ended the call because of a limit, such as the maximum size of a response. It is
+ * then unknown whether a write was carried out.
  */
-export const isGrpcLimit = (error: QuireError): boolean => error.details["grpcStatus"] === GrpcStatus.RESOURCE_EXHAUSTED;
+export const isGrpcLimit = (error: QuireError): boolean =>
+  error.details["grpcStatus"] === GrpcStatus.RESOURCE_EXHAUSTED;
 
 interface GrpcError extends Error {
   readonly code: number;
@@ -257,5 +292,11 @@ interface GrpcError extends Error {
 }
 
 function isGrpcError(thrown: unknown): thrown is GrpcError {
-  return thrown instanceof Error && "code" in thrown && typeof thrown.code === "number" && "details" in thrown && typeof thrown.details === "string";
+  return (
+    thrown instanceof Error &&
+    "code" in thrown &&
+    typeof thrown.code === "number" &&
+    "details" in thrown &&
+    typeof thrown.details === "string"
+  );
 }

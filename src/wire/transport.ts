@@ -1,6 +1,7 @@
 /**
- * The network port: channels for outgoing calls, and servers for incoming calls. `grpc-channel.ts` and `grpc-server.ts` are the adapters for a real network.
- * The simulated network of the tests has its own adapters, which carry the same serialized messages.
+ * The network port: channels for outgoing calls, and servers for incoming calls. `grpc-channel.ts` and `grpc-server.ts`
+ * are the adapters for a real network. The simulated network of the tests has its own adapters, which carry the same
+ * serialized messages.
  */
 import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
@@ -12,14 +13,18 @@ import type { ProtocolGate } from "./wrong-port/protocol-gate.js";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 
-/** A channel to one address. It connects when it is first used. If the connection is lost, the next call opens a new one. */
+/**
+ * A channel to one address. It connects when it is first used. If the connection is lost, the next call opens a new
+ * one.
+ */
 export interface Channel extends RpcClient, Pick<Client, "close"> {
   /**
-   * Resolves when the channel is connected. A caller can wait for the connection before it sends a request. If the wait fails, the request was certainly not
-   * sent. After a failed attempt, the channel tries again in the background.
+   * Resolves when the channel is connected. A caller can wait for the connection before it sends a request. If the wait
+   * fails, the request was certainly not sent. After a failed attempt, the channel tries again in the background.
    *
    * @param deadline milliseconds since 1970, by the system clock
-   * @throws QuireError BROKER_UNREACHABLE if an attempt to connect fails or the deadline passes, TLS_FAILED, CANCELLED if the channel is closed
+   * @throws QuireError BROKER_UNREACHABLE if an attempt to connect fails or the deadline passes, TLS_FAILED, CANCELLED
+   *   if the channel is closed
    */
   ready(deadline: number): Promise<void>;
   /** Only for a client's channel with TLS. */
@@ -27,7 +32,10 @@ export interface Channel extends RpcClient, Pick<Client, "close"> {
 }
 
 export interface ChannelTls {
-  /** Closes the connection if its client certificate has been replaced in the file. Returns whether the next connection presents another certificate. */
+  /**
+   * Closes the connection if its client certificate has been replaced in the file. Returns whether the next connection
+   * presents another certificate.
+   */
   renewCertificate(): boolean;
   /** Returns the error for a broker that does not accept the client certificate. Undefined if the client has none. */
   certificateRefusal(): QuireError | undefined;
@@ -56,16 +64,23 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   readonly connections: number;
   /** Sets the function that receives each new connection, before its first call. */
   onConnection(accepted: (connection: ServerConnection) => void): void;
-  /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no long-lived connections. */
+  /**
+   * Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no
+   * long-lived connections.
+   */
   whenDisconnected?(address: string, closed: () => void): void;
   /**
-   * Pings the connection from `address`, unless a ping is unanswered. Returns the number of bytes that it has received, or undefined for an unknown
-   * connection. Any byte shows that the client lives, and on a busy connection the answer waits behind many. Absent if the network has no long-lived connections.
+   * Pings the connection from `address`, unless a ping is unanswered. Returns the number of bytes that it has received,
+   * or undefined for an unknown connection. Any byte shows that the client lives, and on a busy connection the answer
+   * waits behind many. Absent if the network has no long-lived connections.
    */
   ping?(address: string): number | undefined;
   /** Exempts the connection from `address` from the limit on connections without a login. */
   loggedIn?(address: string): void;
-  /** Sets the function that runs before a request above `limits.requestBytes` is read. If it rejects, the call ends. Absent if the network has no such limit. */
+  /**
+   * Sets the function that runs before a request above `limits.requestBytes` is read. If it rejects, the call ends.
+   * Absent if the network has no such limit.
+   */
   beforeLargeRequest?(check: (call: ArrivingCall) => Promise<void>): void;
 }
 
@@ -76,7 +91,10 @@ export interface ServerSecurity {
   readonly tls?: PortTls;
   /** Answers clients that need another port. */
   readonly protocolGate?: ProtocolGate;
-  /** Whether no client can verify the certificate of `tls`. Anybody on the way could then read secrets, so calls count as not encrypted. */
+  /**
+   * Whether no client can verify the certificate of `tls`. Anybody on the way could then read secrets, so calls count
+   * as not encrypted.
+   */
   readonly isSelfSigned?: boolean;
   /** The limits for clients that have not logged in. */
   readonly strangers?: { readonly clock: Clock; readonly limits: StrangerLimits };

@@ -1,4 +1,6 @@
 import { stageTest } from "./stage.js";
 import { SURVIVES, survive } from "./survive.js";
 
-stageTest(SURVIVES, (stage) => survive(stage, (_, command, args) => stage.startPython(command, ["-m", "aio_pika_driver", command, ...args])));
+stageTest(SURVIVES, (stage) =>
+  survive(stage, (_, command, args) => stage.startPython(command, ["-m", "aio_pika_driver", command, ...args])),
+);

@@ -2,12 +2,28 @@ import assert from "node:assert/strict";
 import { type Stage, stageTest } from "./stage.js";
 import { killWhileFlowing, QUEUE, SURVIVES } from "./survive.js";
 
-const WORKER = ["-m", "celery", "-A", "celery_driver", "worker", "--pool", "threads", "--concurrency", "4", "--loglevel", "warning"];
+const WORKER = [
+  "-m",
+  "celery",
+  "-A",
+  "celery_driver",
+  "worker",
+  "--pool",
+  "threads",
+  "--concurrency",
+  "4",
+  "--loglevel",
+  "warning",
+];
 
 /** `rpc` sends results through the broker. A chord needs a backend that stores them, such as `file`. */
 function celery(stage: Stage, settings: { readonly QUEUE_TYPE: string; readonly BACKEND: "rpc" | "file" }) {
-  const start = (name: string, args: readonly string[], nodeId: number) => stage.startPython(name, args, { ...settings, QUEUE, URLS: stage.urlsFrom(nodeId) });
-  return { worker: start("worker", WORKER, 3), call: (command: string) => start(command, ["-m", "celery_driver", command], 2) };
+  const start = (name: string, args: readonly string[], nodeId: number) =>
+    stage.startPython(name, args, { ...settings, QUEUE, URLS: stage.urlsFrom(nodeId) });
+  return {
+    worker: start("worker", WORKER, 3),
+    call: (command: string) => start(command, ["-m", "celery_driver", command], 2),
+  };
 }
 
 stageTest(SURVIVES, (stage) => {

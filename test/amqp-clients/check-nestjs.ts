@@ -5,7 +5,9 @@ import { stageTest } from "./stage.js";
 import { type Driver, QUEUE, SURVIVES, survive } from "./survive.js";
 
 const driver: Driver = (stage, command, args) =>
-  stage.start(command, [process.execPath, sourceOf("node/nestjs-driver.mjs"), command, ...args], { cwd: CLIENT_FOLDER });
+  stage.start(command, [process.execPath, sourceOf("node/nestjs-driver.mjs"), command, ...args], {
+    cwd: CLIENT_FOLDER,
+  });
 
 stageTest(SURVIVES, (stage) => survive(stage, driver));
 

@@ -17,7 +17,8 @@ stageTest(`Quire answers the random operations of the seeds ${SEEDS} like Rabbit
   const failures: string[] = [];
   let next = first;
   const work = async (): Promise<void> => {
-    while (next <= last && failures.length === 0) await compareSeed(next++, addresses).catch((error: unknown) => failures.push(String(error)));
+    while (next <= last && failures.length === 0)
+      await compareSeed(next++, addresses).catch((error: unknown) => failures.push(String(error)));
   };
   await Promise.all(Array.from({ length: CONCURRENT_SEEDS }, work));
   assert.ok(failures.length === 0, failures.join("\n\n"));

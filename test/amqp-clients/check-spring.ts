@@ -7,6 +7,9 @@ const driver: Driver = (stage, command, args) => startJava(stage, command, ["Spr
 
 stageTest(SURVIVES, (stage) => survive(stage, driver));
 
-stageTest("a transacted listener replies and publishes, and its rejection publishes only a dead letter", async (stage) => {
-  assert.equal(await driver(stage, "features", [stage.urlOf(1), QUEUE]).finish(), "GOOD\ncopy of good\nbad rejected");
-});
+stageTest(
+  "a transacted listener replies and publishes, and its rejection publishes only a dead letter",
+  async (stage) => {
+    assert.equal(await driver(stage, "features", [stage.urlOf(1), QUEUE]).finish(), "GOOD\ncopy of good\nbad rejected");
+  },
+);

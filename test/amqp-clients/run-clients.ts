@@ -1,5 +1,12 @@
 /** The command `npm run test:amqp`. The README of this folder describes it. */
-import { condaPackage, goDriver, mavenJars, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
+import {
+  condaPackage,
+  goDriver,
+  mavenJars,
+  nodePackages,
+  ownDependency,
+  pythonPackages,
+} from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
 import { sourceOf } from "./source-of.js";
 
@@ -8,12 +15,23 @@ const POM = sourceOf("java/pom.xml");
 
 await runSuites("AMQP", import.meta.url, {
   amqplib: [ownDependency("amqplib"), "amqplib"],
-  nestjs: [nodePackages(`@nestjs/microservices@${NEST}`, `@nestjs/core@${NEST}`, "amqp-connection-manager@5.0.1", "amqplib@2.4.4"), "nestjs"],
+  nestjs: [
+    nodePackages(
+      `@nestjs/microservices@${NEST}`,
+      `@nestjs/core@${NEST}`,
+      "amqp-connection-manager@5.0.1",
+      "amqplib@2.4.4",
+    ),
+    "nestjs",
+  ],
   pika: [pythonPackages("pika==1.5.2"), "pika"],
   "aio-pika": [pythonPackages("aio-pika==10.2.1"), "aio-pika"],
   celery: [pythonPackages("celery==5.7.0"), "celery"],
   spring: [mavenJars(POM, "spring-rabbit", "4.1.0", sourceOf("java/SpringDriver.java")), "spring"],
   "perf-test": [mavenJars(POM, "perf-test", "2.22.1"), "perf-test"],
-  "amqp091-go": [goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"), "amqp091-go"],
+  "amqp091-go": [
+    goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"),
+    "amqp091-go",
+  ],
   rabbitmq: [condaPackage("rabbitmq-server", "4.2.5"), "rabbitmq"],
 });

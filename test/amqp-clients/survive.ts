@@ -1,6 +1,6 @@
 /**
- * The scenario of all libraries. A driver takes `produce` or `consume`, the URLs of the brokers, and the name of a durable queue, which it declares. It connects
- * to one URL after the other, and prints:
+ * The scenario of all libraries. A driver takes `produce` or `consume`, the URLs of the brokers, and the name of a
+ * durable queue, which it declares. It connects to one URL after the other, and prints:
  *
  * - `connected` for each connection;
  * - `acked N` when the message with the body N is confirmed;
@@ -29,7 +29,12 @@ export async function survive(stage: Stage, driver: Driver): Promise<void> {
 }
 
 /** `check` is called when the messages flow again without the killed broker. */
-export async function killWhileFlowing(stage: Stage, producer: Program, consumer: Program, check?: (killed: number) => void): Promise<void> {
+export async function killWhileFlowing(
+  stage: Stage,
+  producer: Program,
+  consumer: Program,
+  check?: (killed: number) => void,
+): Promise<void> {
   const numbers = (program: Program, word: string): number[] => program.events(word).map(numberOf);
   const untilRead = (confirmed: readonly number[]): Promise<void> =>
     stage.until(`${confirmed.length} confirmed messages are read`, () => {
@@ -38,7 +43,10 @@ export async function killWhileFlowing(stage: Stage, producer: Program, consumer
     });
   await stage.killInTurn(new Set([QUEUE]), async (killed) => {
     const before = numbers(producer, "acked").length;
-    await stage.until("further messages are confirmed", () => numbers(producer, "acked").length >= before + MESSAGES_PER_STEP);
+    await stage.until(
+      "further messages are confirmed",
+      () => numbers(producer, "acked").length >= before + MESSAGES_PER_STEP,
+    );
     await untilRead(numbers(producer, "acked"));
     if (killed !== undefined) check?.(killed);
   });
@@ -51,4 +59,5 @@ export async function killWhileFlowing(stage: Stage, producer: Program, consumer
   assert.deepEqual(doubled, [], "no message arrives twice without redelivered");
 }
 
-export const SURVIVES = "no confirmed message is lost, and none is doubled without redelivered, while each broker is killed";
+export const SURVIVES =
+  "no confirmed message is lost, and none is doubled without redelivered, while each broker is killed";

@@ -11,7 +11,14 @@ test("a topic is created as requested, and the answer comes when every partition
   const { view, admin, stubs, lead } = await startEdge(context);
   admin.answer = (_, request) => view.addTopic((request as TopicRequest).name, 2);
   const answer = stubs.ask("AdminService.CreateTopic", {
-    topic: { name: "orders", partitions: 2, replicas: 3, writeQuorum: 3, readQuorum: 2, settings: { retentionMs: 5_000, flushMode: 2, batchBytesMax: 2_048 } },
+    topic: {
+      name: "orders",
+      partitions: 2,
+      replicas: 3,
+      writeQuorum: 3,
+      readQuorum: 2,
+      settings: { retentionMs: 5_000, flushMode: 2, batchBytesMax: 2_048 },
+    },
   });
   let answered = false;
   answer.then(
@@ -34,7 +41,14 @@ test("a topic is created as requested, and the answer comes when every partition
   assert.deepEqual(admin.calls, [
     [
       "createTopic",
-      { name: "orders", partitions: 2, replicas: 3, writeQuorum: 3, readQuorum: 2, settings: { retentionMs: 5_000, batchBytesMax: 2_048, flush: "interval" } },
+      {
+        name: "orders",
+        partitions: 2,
+        replicas: 3,
+        writeQuorum: 3,
+        readQuorum: 2,
+        settings: { retentionMs: 5_000, batchBytesMax: 2_048, flush: "interval" },
+      },
     ],
   ]);
 });
@@ -80,7 +94,14 @@ async function startWithRemoteController(context: TestContext) {
 test("a forwarded creation of a topic keeps all settings", async (context) => {
   const { asked, leader } = await startWithRemoteController(context);
   leader.admin.answer = () => leader.view.addTopic("audit", 2, { version: 7 });
-  const settings = { retentionMs: 5_000, retentionBytes: 0, segmentAgeMs: 600_000, flushMode: 2, flushIntervalMs: 50, batchBytesMax: 2_048 };
+  const settings = {
+    retentionMs: 5_000,
+    retentionBytes: 0,
+    segmentAgeMs: 600_000,
+    flushMode: 2,
+    flushIntervalMs: 50,
+    batchBytesMax: 2_048,
+  };
   const topic = { name: "audit", partitions: 2, replicas: 3, writeQuorum: 3, readQuorum: 1, settings };
   const created = await asked.stubs.ask("AdminService.CreateTopic", { topic, validateOnly: true });
   await asked.stubs.ask("AdminService.CreateTopic", { topic: { name: "audit" }, validateOnly: true });
@@ -96,10 +117,18 @@ test("a forwarded creation of a topic keeps all settings", async (context) => {
 test("the settings of compaction are forwarded, and their defaults are in the answer", async (context) => {
   const { asked, leader } = await startWithRemoteController(context);
   const orders = leader.view.topic("orders");
-  leader.admin.answer = () => ({ ...orders, settings: { ...orders?.settings, cleanup: "compact-delete", compactionLagMs: 5 } });
+  leader.admin.answer = () => ({
+    ...orders,
+    settings: { ...orders?.settings, cleanup: "compact-delete", compactionLagMs: 5 },
+  });
   const topic = { name: "orders", settings: { cleanup: 3, compactionLagMs: 5 } };
-  const answer = await asked.stubs.ask("AdminService.UpdateTopic", { topic, updateMask: { paths: ["settings.cleanup", "settings.compaction_lag_ms"] } });
-  assert.deepEqual(leader.admin.calls, [["updateTopic", "orders", { settings: { cleanup: "compact-delete", compactionLagMs: 5 } }]]);
+  const answer = await asked.stubs.ask("AdminService.UpdateTopic", {
+    topic,
+    updateMask: { paths: ["settings.cleanup", "settings.compaction_lag_ms"] },
+  });
+  assert.deepEqual(leader.admin.calls, [
+    ["updateTopic", "orders", { settings: { cleanup: "compact-delete", compactionLagMs: 5 } }],
+  ]);
   const created = await asked.stubs.ask("AdminService.CreateTopic", { topic, validateOnly: true });
   const { cleanup, compactionLagMs, tombstoneRetentionMs } = created.topic?.settings ?? {};
   assert.deepEqual([answer.topic?.name, cleanup, compactionLagMs, tombstoneRetentionMs], ["orders", 3, 5, 86_400_000]);
@@ -108,8 +137,18 @@ test("the settings of compaction are forwarded, and their defaults are in the an
 test("a forwarded update of a topic changes only what its mask names", async (context) => {
   const { asked, leader } = await startWithRemoteController(context);
   leader.admin.answer = () => leader.view.topic("orders");
-  const topic = { name: "orders", partitions: 6, writeQuorum: 3, readQuorum: 2, settings: { retentionMs: 0, segmentBytes: 5, flushMode: 1 } };
-  for (const paths of [["settings.retention_ms", "settings.flush_mode"], ["write_quorum", "read_quorum"], ["partitions"]]) {
+  const topic = {
+    name: "orders",
+    partitions: 6,
+    writeQuorum: 3,
+    readQuorum: 2,
+    settings: { retentionMs: 0, segmentBytes: 5, flushMode: 1 },
+  };
+  for (const paths of [
+    ["settings.retention_ms", "settings.flush_mode"],
+    ["write_quorum", "read_quorum"],
+    ["partitions"],
+  ]) {
     await asked.stubs.ask("AdminService.UpdateTopic", { topic, updateMask: { paths } });
   }
   assert.deepEqual(leader.admin.calls, [
@@ -133,9 +172,17 @@ test("an update waits for the leaders of new partitions, and not for those of ol
   const before = view.addTopic("orders", 1);
   admin.answer = () => {
     const added = view.addTopic("added", 1).assignments.map((partition) => ({ ...partition, partition: 1 }));
-    return view.addTopic("orders", 1, { ...before, version: 2, partitions: 2, assignments: [...before.assignments, ...added] });
+    return view.addTopic("orders", 1, {
+      ...before,
+      version: 2,
+      partitions: 2,
+      assignments: [...before.assignments, ...added],
+    });
   };
-  const answer = stubs.ask("AdminService.UpdateTopic", { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } });
+  const answer = stubs.ask("AdminService.UpdateTopic", {
+    topic: { name: "orders", partitions: 2 },
+    updateMask: { paths: ["partitions"] },
+  });
   await until(() => view.topic("orders")?.partitions === 2);
   lead("orders", 1);
   const { topic } = await answer;
@@ -152,9 +199,14 @@ test("a refusal of the controller reaches the client unchanged", async (context)
     throw new QuireError("NOT_LEADER", "not the controller");
   };
   leader.admin.answer = () => {
-    throw new QuireError("INVALID_QUORUM", "W + R is not above N", { details: { n: 3, w: 1, r: 2 }, fields: [{ field: "quorum", description: "unsafe" }] });
+    throw new QuireError("INVALID_QUORUM", "W + R is not above N", {
+      details: { n: 3, w: 1, r: 2 },
+      fields: [{ field: "quorum", description: "unsafe" }],
+    });
   };
-  const error = await refusal("INVALID_QUORUM", () => asked.stubs.ask("AdminService.CreateTopic", { topic: { name: "unsafe" } }));
+  const error = await refusal("INVALID_QUORUM", () =>
+    asked.stubs.ask("AdminService.CreateTopic", { topic: { name: "unsafe" } }),
+  );
   assert.deepEqual(error.details, { n: "3", w: "1", r: "2" });
   assert.deepEqual(error.fields, [{ field: "quorum", description: "unsafe" }]);
 });
@@ -182,11 +234,17 @@ test("topics with a prefix are listed by name, in pages", async (context) => {
     ["b1", "b2"],
   );
   view.addTopic("b0");
-  const second = await stubs.ask("AdminService.ListTopics", { namePrefix: "b", pageSize: 2, pageToken: first.nextPageToken });
+  const second = await stubs.ask("AdminService.ListTopics", {
+    namePrefix: "b",
+    pageSize: 2,
+    pageToken: first.nextPageToken,
+  });
   assert.deepEqual([second.topics.map(({ name }: Message) => name), second.nextPageToken], [["b3"], ""]);
   const all = await stubs.ask("AdminService.ListTopics", {});
   assert.equal(all.topics.length, 6);
-  await refusal("INVALID_PAGE_TOKEN", () => stubs.ask("AdminService.ListTopics", { namePrefix: "c", pageToken: first.nextPageToken }));
+  await refusal("INVALID_PAGE_TOKEN", () =>
+    stubs.ask("AdminService.ListTopics", { namePrefix: "c", pageToken: first.nextPageToken }),
+  );
   for (const pageToken of ["garbage", "e30", Buffer.from('[2,"a",""]').toString("base64url"), "A".repeat(5_000)]) {
     await refusal("INVALID_PAGE_TOKEN", () => stubs.ask("AdminService.ListTopics", { pageToken }));
   }
@@ -196,25 +254,41 @@ test("an update changes only what its mask names", async (context) => {
   const { view, admin, stubs } = await startEdge(context);
   const before = view.addTopic("orders");
   admin.answer = () => view.addTopic("orders", 1, { ...before, version: 2 });
-  const topic = { name: "orders", partitions: 6, writeQuorum: 3, settings: { retentionMs: 0, segmentAgeMs: 0, segmentBytes: 5, flushMode: 1 } };
+  const topic = {
+    name: "orders",
+    partitions: 6,
+    writeQuorum: 3,
+    settings: { retentionMs: 0, segmentAgeMs: 0, segmentBytes: 5, flushMode: 1 },
+  };
   const response = await stubs.ask("AdminService.UpdateTopic", {
     topic,
     updateMask: { paths: ["partitions", "settings.retention_ms", "settings.segment_age_ms", "settings.flush_mode"] },
   });
   assert.equal(response.topic.version, 2);
-  assert.deepEqual(admin.calls, [["updateTopic", "orders", { partitions: 6, settings: { retentionMs: 0, segmentAgeMs: 0, flush: "batch" } }]]);
+  assert.deepEqual(admin.calls, [
+    ["updateTopic", "orders", { partitions: 6, settings: { retentionMs: 0, segmentAgeMs: 0, flush: "batch" } }],
+  ]);
 });
 
 test("any broker forwards a trim to the partition's leader", async (context) => {
   const { asked, replicas } = await startPair(context);
   replicas[0]?.add(["a"]);
   replicas[0]?.add(["b"]);
-  const { logStartOffset } = await asked.stubs.ask("AdminService.TrimRecords", { topic: "orders", partition: 0, beforeOffset: 1 });
+  const { logStartOffset } = await asked.stubs.ask("AdminService.TrimRecords", {
+    topic: "orders",
+    partition: 0,
+    beforeOffset: 1,
+  });
   assert.equal(logStartOffset, 1);
-  await refusal("OFFSET_OUT_OF_RANGE", () => asked.stubs.ask("AdminService.TrimRecords", { topic: "orders", partition: 0, beforeOffset: 3 }));
+  await refusal("OFFSET_OUT_OF_RANGE", () =>
+    asked.stubs.ask("AdminService.TrimRecords", { topic: "orders", partition: 0, beforeOffset: 3 }),
+  );
 });
 
-const updating = (change: Message, ...paths: string[]): Message => ({ topic: { name: "orders", ...change }, updateMask: { paths } });
+const updating = (change: Message, ...paths: string[]): Message => ({
+  topic: { name: "orders", ...change },
+  updateMask: { paths },
+});
 const withSettings = (settings: Message): Message => ({ topic: { name: "orders", settings } });
 
 const bad: readonly (readonly [string, Message, string, string])[] = [

@@ -16,10 +16,18 @@ test("more than 200,000 records are appended through any broker if they need no 
   const { asked, replicas } = await startPair(context);
   const count = process.env["QUIRE_THOROUGH"] ? 1_000_000 : 200_001;
   const records = Array(count).fill({});
-  const answer = await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
-  assert.deepEqual(answer.parts, [{ partition: 0, baseOffset: 0, recordCount: count, replicasOnDisk: 2, error: null, duplicates: [] }]);
+  const answer = await asked.stubs.ask(
+    "ProduceService.Append",
+    { topic: "orders", records, byPartition: true },
+    patient,
+  );
+  assert.deepEqual(answer.parts, [
+    { partition: 0, baseOffset: 0, recordCount: count, replicasOnDisk: 2, error: null, duplicates: [] },
+  ]);
   assert.deepEqual([answer.records, answer.partitions], [[], []]);
-  const error = await refusal("INVALID_FIELD", () => asked.stubs.ask("ProduceService.Append", { topic: "orders", records: records.slice(-200_001) }, patient));
+  const error = await refusal("INVALID_FIELD", () =>
+    asked.stubs.ask("ProduceService.Append", { topic: "orders", records: records.slice(-200_001) }, patient),
+  );
   assert.match(error.message, /200001 items; the limit is 200000 .*by_partition/);
   assert.equal(replicas[0]?.frames.length, 1);
 });
@@ -49,10 +57,16 @@ test("10,000 errors, one for each partition, fit into one response with their re
   view.addTopic(topic, 10_000);
   const first = partitionOfKey(keyOf(0), 10_000);
   lead(topic, first);
-  const { parts, partitions } = await stubs.ask("ProduceService.Append", { topic, records: manyKeys(100_000), byPartition: true }, patient);
+  const { parts, partitions } = await stubs.ask(
+    "ProduceService.Append",
+    { topic, records: manyKeys(100_000), byPartition: true },
+    patient,
+  );
   assert.equal(partitions.length, 100_000);
   assert.ok(partitions.every((partition: number, i: number) => partition === partitionOfKey(keyOf(i), 10_000)));
-  const reasons = parts.map(({ partition, error }: Message) => (partition === first ? error : fromStatus(error).reason));
+  const reasons = parts.map(({ partition, error }: Message) =>
+    partition === first ? error : fromStatus(error).reason,
+  );
   assert.deepEqual(new Set(reasons), new Set([null, "LEADER_UNKNOWN"]));
   assert.ok(parts.length > 9_990);
 });

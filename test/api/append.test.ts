@@ -8,14 +8,20 @@ import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";
 
-const record = (value: string, key?: string): Message => ({ value: Buffer.from(value), ...(key !== undefined && { key: Buffer.from(key) }) });
+const record = (value: string, key?: string): Message => ({
+  value: Buffer.from(value),
+  ...(key !== undefined && { key: Buffer.from(key) }),
+});
 
 test("records go to the partitions of their keys, and the results keep their order", async (context) => {
   const { view, stubs, lead } = await startEdge(context);
   view.addTopic("orders", 4);
   const replicas = [0, 1, 2, 3].map((partition) => lead("orders", partition));
   const keys = ["21", "foobar", "a", "b", "21", "c"];
-  const { records } = await stubs.ask("ProduceService.Append", { topic: "orders", records: keys.map((key, i) => record(`value ${i}`, key)) });
+  const { records } = await stubs.ask("ProduceService.Append", {
+    topic: "orders",
+    records: keys.map((key, i) => record(`value ${i}`, key)),
+  });
   assert.equal(records.length, keys.length);
   keys.forEach((key, i) => {
     const { partition, offset, error } = records[i];
@@ -72,7 +78,10 @@ test("records without a key go to the same partition", async (context) => {
   const { view, stubs, lead } = await startEdge(context);
   view.addTopic("orders", 8);
   for (let partition = 0; partition < 8; partition++) lead("orders", partition);
-  const { records } = await stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a"), record("b"), record("c")] });
+  const { records } = await stubs.ask("ProduceService.Append", {
+    topic: "orders",
+    records: [record("a"), record("b"), record("c")],
+  });
   assert.equal(new Set(records.map(({ partition }: Message) => partition)).size, 1);
   assert.deepEqual(
     records.map(({ offset }: Message) => offset),
@@ -82,7 +91,11 @@ test("records without a key go to the same partition", async (context) => {
 
 test("any broker forwards records to the leaders", async (context) => {
   const { asked, leader, replicas } = await startPair(context, 2);
-  const { records } = await asked.stubs.ask("ProduceService.Append", { topic: "orders", partition: 1, records: [record("a"), record("b")] });
+  const { records } = await asked.stubs.ask("ProduceService.Append", {
+    topic: "orders",
+    partition: 1,
+    records: [record("a"), record("b")],
+  });
   assert.deepEqual(
     records.map(({ partition, offset, replicasOnDisk }: Message) => [partition, offset, replicasOnDisk]),
     [
@@ -106,7 +119,9 @@ test("a forwarded request is never forwarded again", async (context) => {
   // A broker that looked for a leader would answer with DEADLINE.
   const patient = await disagreeing(3_600_000);
   const forwarded = { metadata: { "quire-forwarded": "1" }, deadlineMs: 60_000 };
-  const error = await refusal("NOT_LEADER", () => patient.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, forwarded));
+  const error = await refusal("NOT_LEADER", () =>
+    patient.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, forwarded),
+  );
   assert.equal(error.details["leaderNodeId"], "2");
   const hasty = await disagreeing(200);
   await refusal("NOT_LEADER", () => hasty.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }));
@@ -129,7 +144,11 @@ test("the answer is LEADER_UNKNOWN, before the deadline, if no leader appears", 
   asked.view.setLeader({ topic: "orders", partition: 0 }, 0, 0);
   asked.clock.speed = 0;
   const { size } = asked.view.watchers;
-  const answer = asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, { deadlineMs: 60_000 });
+  const answer = asked.stubs.ask(
+    "ProduceService.Append",
+    { topic: "orders", records: [record("a")] },
+    { deadlineMs: 60_000 },
+  );
   await until(() => asked.view.watchers.size > size);
   asked.clock.advance(55_000);
   await refusal("LEADER_UNKNOWN", () => answer);
@@ -145,15 +164,21 @@ test("the outcome is unknown only if the leader fails after the request was sent
   await until(() => replica.proposals === 1);
   await leader.server.stop(0);
   await refused;
-  await refusal("BROKER_UNREACHABLE", () => asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }));
+  await refusal("BROKER_UNREACHABLE", () =>
+    asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }),
+  );
 });
 
 test("if some partitions fail, only their records have errors", async (context) => {
   const { view, stubs, lead } = await startEdge(context, { leaderWaitMsMax: 50 });
   view.addTopic("orders", 2);
   lead("orders", 0);
-  const keyOf = (partition: number): string => ["a", "b", "c", "d", "e", "f"].find((key) => partitionOfKey(Buffer.from(key), 2) === partition) ?? "";
-  const { records } = await stubs.ask("ProduceService.Append", { topic: "orders", records: [record("x", keyOf(1)), record("y", keyOf(0))] });
+  const keyOf = (partition: number): string =>
+    ["a", "b", "c", "d", "e", "f"].find((key) => partitionOfKey(Buffer.from(key), 2) === partition) ?? "";
+  const { records } = await stubs.ask("ProduceService.Append", {
+    topic: "orders",
+    records: [record("x", keyOf(1)), record("y", keyOf(0))],
+  });
   assert.equal(fromStatus(records[0].error).reason, "LEADER_UNKNOWN");
   assert.equal(records[1].error, null);
   assert.equal(records[1].offset, 0);
@@ -161,7 +186,14 @@ test("if some partitions fail, only their records have errors", async (context) 
 
 test("records of an idempotent producer are written once, whichever broker gets them", async (context) => {
   const { asked, leader, replicas } = await startPair(context);
-  const request = { topic: "orders", partition: 0, records: [record("a"), record("b")], producerId: 7, producerEpoch: 2, baseSequence: 0 };
+  const request = {
+    topic: "orders",
+    partition: 0,
+    records: [record("a"), record("b")],
+    producerId: 7,
+    producerEpoch: 2,
+    baseSequence: 0,
+  };
   for (const { stubs } of [asked, leader, asked]) {
     const { records } = await stubs.ask("ProduceService.Append", request);
     assert.deepEqual(
@@ -170,7 +202,9 @@ test("records of an idempotent producer are written once, whichever broker gets 
     );
   }
   assert.equal(replicas[0]?.frames.length, 1);
-  await refusal("OUT_OF_ORDER_SEQUENCE", () => asked.stubs.ask("ProduceService.Append", { ...request, baseSequence: 3 }));
+  await refusal("OUT_OF_ORDER_SEQUENCE", () =>
+    asked.stubs.ask("ProduceService.Append", { ...request, baseSequence: 3 }),
+  );
   await refusal("PRODUCER_FENCED", () => asked.stubs.ask("ProduceService.Append", { ...request, producerEpoch: 1 }));
 });
 
@@ -199,6 +233,8 @@ test("every invalid field is refused by name, and nothing is appended", async (c
     assert.equal(error.fields[0]?.field, field);
   }
   await refusal("TOPIC_NOT_FOUND", () => stubs.ask("ProduceService.Append", { topic: "nothing", records }));
-  await refusal("PARTITION_NOT_FOUND", () => stubs.ask("ProduceService.Append", { topic: "orders", partition: 5, records }));
+  await refusal("PARTITION_NOT_FOUND", () =>
+    stubs.ask("ProduceService.Append", { topic: "orders", partition: 5, records }),
+  );
   assert.equal(replica.frames.length, 0);
 });

@@ -16,7 +16,11 @@ function laggingBroker(testContext: TestContext) {
   view.isProducerIdReserved = () => false;
   const step = awaitNamedIds({ ...routing, clock: new FakeClock() }, createMethodTable());
   const callOf = (method: string, request: unknown, principal: string | undefined, forwarded = false) =>
-    ({ method, request, context: { ...ownCall(() => 60_000), caller: { principal, address: "" }, forwarded } }) as ActiveCall;
+    ({
+      method,
+      request,
+      context: { ...ownCall(() => 60_000), caller: { principal, address: "" }, forwarded },
+    }) as ActiveCall;
   return { view, step, callOf };
 }
 

@@ -38,7 +38,9 @@ function ask(
   });
   const answers: string[] = [];
   const ends: string[] = [];
-  const pipeline = new CallPipeline({ clock, logger: silentLogger }, [(active) => active.onEnd((error) => ends.push(error?.reason ?? "ok"))]);
+  const pipeline = new CallPipeline({ clock, logger: silentLogger }, [
+    (active) => active.onEnd((error) => ends.push(error?.reason ?? "ok")),
+  ]);
   let context: CallContext | undefined;
   const handler = pipeline.unary({ deadlineMs: 5_000, writes }, (_request: object, given) => {
     context = given;
@@ -95,7 +97,9 @@ test("the deadline of the client applies, also if it has passed", () => {
 });
 
 test("a handler knows the address of its client, whatever headers the client sends", () => {
-  const { caller, forwarded } = ask(forever, { metadata: forwardingHeaders({ principal: "root", address: "10.0.0.9:51000" }) }).context();
+  const { caller, forwarded } = ask(forever, {
+    metadata: forwardingHeaders({ principal: "root", address: "10.0.0.9:51000" }),
+  }).context();
   assert.deepEqual([caller, forwarded], [{ principal: undefined, address: "10.0.0.7:40123" }, false]);
 });
 
@@ -139,10 +143,15 @@ test("a success aborts the signal, and stops the work that the handler left behi
 });
 
 const services = [produceService, fetchService, groupService, clusterService, adminService];
-const methods = services.flatMap((service) => Object.values(service)).map(({ path, responseStream }) => ({ path, isStream: responseStream }));
+const methods = services
+  .flatMap((service) => Object.values(service))
+  .map(({ path, responseStream }) => ({ path, isStream: responseStream }));
 
 /** Calls a method of any kind with an empty message. Returns the reason of its refusal. */
-function refusalOf(client: Client, { path, isStream }: { readonly path: string; readonly isStream: boolean }): Promise<string> {
+function refusalOf(
+  client: Client,
+  { path, isStream }: { readonly path: string; readonly isStream: boolean },
+): Promise<string> {
   const raw = (bytes: Buffer): Buffer => bytes;
   return new Promise((resolve) => {
     const ended = (error: Error | null): void => resolve(error === null ? "none" : fromGrpcError(error).reason);

@@ -29,14 +29,21 @@ test("metadata contains brokers, topics, leaders and limits", async (context) =>
   assert.equal(metadata.brokers[0].address, server.address);
   assert.deepEqual(names(metadata.topics), ["bills", "orders"]);
   assert.deepEqual(
-    metadata.topics[1].partitions.map(({ leaderNodeId, term, replicaNodeIds }: Message) => [leaderNodeId, term, replicaNodeIds]),
+    metadata.topics[1].partitions.map(({ leaderNodeId, term, replicaNodeIds }: Message) => [
+      leaderNodeId,
+      term,
+      replicaNodeIds,
+    ]),
     [
       [0, 0, [1, 2, 3]],
       [1, 3, [1, 2, 3]],
     ],
   );
   assert.deepEqual(metadata.limits, { recordBytesMax: 65_536, batchBytesMax: 2_097_152, requestBytesMax: 3_145_728 });
-  assert.deepEqual(names((await stubs.ask("ClusterService.GetMetadata", { topics: ["orders", "nothing"] })).metadata.topics), ["orders"]);
+  assert.deepEqual(
+    names((await stubs.ask("ClusterService.GetMetadata", { topics: ["orders", "nothing"] })).metadata.topics),
+    ["orders"],
+  );
 });
 
 test("a broker without metadata refuses to describe the cluster", async (context) => {
@@ -49,7 +56,9 @@ test("a broker without metadata refuses to describe the cluster", async (context
 
 test("invalid topic names are refused", async (context) => {
   const { stubs } = await startEdge(context);
-  const error = await refusal("INVALID_NAME", () => stubs.ask("ClusterService.GetMetadata", { topics: ["good", "bad!"] }));
+  const error = await refusal("INVALID_NAME", () =>
+    stubs.ask("ClusterService.GetMetadata", { topics: ["good", "bad!"] }),
+  );
   assert.equal(error.fields[0]?.field, "topics[1]");
   await refusal("INVALID_FIELD", () => stubs.ask("ClusterService.GetMetadata", { topics: Array(10_001).fill("a") }));
   await stubs.open("ClusterService.WatchMetadata", { topics: [""] }).endsWith("INVALID_NAME");
@@ -65,7 +74,10 @@ test("a watcher receives a snapshot, and then only changes", async (context) => 
 
   lead("orders", 0);
   const leader = (await stream.next()).delta;
-  assert.deepEqual([names(leader.topics), leader.topics[0].partitions[0].leaderNodeId, leader.brokers, leader.deletedTopics], [["orders"], 1, [], []]);
+  assert.deepEqual(
+    [names(leader.topics), leader.topics[0].partitions[0].leaderNodeId, leader.brokers, leader.deletedTopics],
+    [["orders"], 1, [], []],
+  );
 
   view.addTopic("bills");
   assert.deepEqual(names((await stream.next()).delta.topics), ["bills"]);
@@ -109,7 +121,10 @@ test("a new leader is reported as a change of its partition, and only to watcher
   view.setLeader({ topic: "orders", partition: 7 }, 2, 5);
   for (const stream of [all, some]) {
     const { topics, partitions } = (await stream.next()).delta;
-    assert.deepEqual([topics, partitions.length, partitions[0].topic, partitions[0].topicId === ""], [[], 1, "orders", false]);
+    assert.deepEqual(
+      [topics, partitions.length, partitions[0].topic, partitions[0].topicId === ""],
+      [[], 1, "orders", false],
+    );
     assert.deepEqual(
       partitions[0].partitions.map(({ partition, leaderNodeId }: Message) => [partition, leaderNodeId]),
       [[7, 2]],
@@ -147,7 +162,10 @@ test("no history of changes is kept for a watcher that does not read", async (co
     for (let partition = 0; partition < 5_000; partition++) view.setLeader({ topic: "orders", partition }, 2, i);
     await new Promise((resolve) => setTimeout(resolve, 11));
   }
-  assert.ok(process.memoryUsage().arrayBuffers - before < 4_000_000, "the broker keeps old changes of 5,000 partitions in memory");
+  assert.ok(
+    process.memoryUsage().arrayBuffers - before < 4_000_000,
+    "the broker keeps old changes of 5,000 partitions in memory",
+  );
 });
 
 test("a silent watch carries heartbeats", async (context) => {
@@ -178,12 +196,21 @@ test("the description of the cluster counts replicas, leaders and missing record
     condition: "joining" as const,
     missing: { records, bytes: 1_000 * records },
   });
-  completeness.answer = { incomplete: [lacks(9, 0), lacks(0, 7), lacks(2, 5)], remainingMs: new Map([[nodeId(3), 4_000]]) };
+  completeness.answer = {
+    incomplete: [lacks(9, 0), lacks(0, 7), lacks(2, 5)],
+    remainingMs: new Map([[nodeId(3), 4_000]]),
+  };
   const cluster = await stubs.ask("ClusterService.DescribeCluster", {});
   assert.deepEqual([cluster.topics, cluster.partitions, cluster.leaderlessPartitions], [1, 3, 1]);
   assert.deepEqual([cluster.underReplicatedPartitions, cluster.incompleteReplicas], [3, 3]);
   assert.deepEqual(
-    cluster.brokers.map(({ nodeId, replicas, leaders, alive, incarnation }: Message) => [nodeId, replicas, leaders, alive, incarnation]),
+    cluster.brokers.map(({ nodeId, replicas, leaders, alive, incarnation }: Message) => [
+      nodeId,
+      replicas,
+      leaders,
+      alive,
+      incarnation,
+    ]),
     [
       [1, 3, 1, true, "disk-1"],
       [2, 3, 1, true, "disk-2"],
@@ -192,9 +219,18 @@ test("the description of the cluster counts replicas, leaders and missing record
   );
   const [, second, third] = cluster.brokers;
   assert.deepEqual([second.incompleteReplicas, second.missingRecords, second.remainingMs], [0, 0, undefined]);
-  assert.deepEqual([third.incompleteReplicas, third.missingRecords, third.missingBytes, third.remainingMs], [3, 12, 12_000, 4_000]);
   assert.deepEqual(
-    cluster.incomplete.map(({ topic, partition, replica }: Message) => [topic, partition, replica.nodeId, replica.condition, replica.missingRecords]),
+    [third.incompleteReplicas, third.missingRecords, third.missingBytes, third.remainingMs],
+    [3, 12, 12_000, 4_000],
+  );
+  assert.deepEqual(
+    cluster.incomplete.map(({ topic, partition, replica }: Message) => [
+      topic,
+      partition,
+      replica.nodeId,
+      replica.condition,
+      replica.missingRecords,
+    ]),
     [
       ["", 0, 3, 4, 0],
       ["orders", 0, 3, 4, 7],

@@ -15,10 +15,16 @@ function write(featureLevel: number, fields: Init<WriteCopyRequest>) {
   return writeCopy(edge, requestDeserialize(requestSerialize({ topic: "t", ...fields })), {} as CallContext);
 }
 
-const finished = (bounds: number[]): Init<WriteCopyRequest> => ({ queuePositions: [{ group: "g", offset: 2, finished: bounds }] });
+const finished = (bounds: number[]): Init<WriteCopyRequest> => ({
+  queuePositions: [{ group: "g", offset: 2, finished: bounds }],
+});
 
 test("finished ranges, hidden batches and milestones need feature level 9", async () => {
-  for (const fields of [finished([3, 5]), { milestone: "done" }, { expectedEndOffset: 0, batches: [{ recordCount: 1, hidden: true }] }]) {
+  for (const fields of [
+    finished([3, 5]),
+    { milestone: "done" },
+    { expectedEndOffset: 0, batches: [{ recordCount: 1, hidden: true }] },
+  ]) {
     await assert.rejects(write(8, fields), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
     assert.deepEqual(await write(9, fields), ROUTED);
   }

@@ -73,7 +73,14 @@ export interface EdgeOptions extends Omit<LocalBrokerOptions, "clock"> {
 /** A broker with its real services on a free port, over fake replicas and a fake cluster view. */
 export async function startEdge(
   context: TestContext,
-  { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, methods = createMethodTable(), ...options }: EdgeOptions = {},
+  {
+    limits = {},
+    leaderWaitMsMax = 1_000,
+    steps = [],
+    login,
+    methods = createMethodTable(),
+    ...options
+  }: EdgeOptions = {},
 ) {
   const clock = new TurnClock();
   const { replicas, lead, ...broker } = createLocalBroker(context, { ...options, clock });
@@ -120,10 +127,26 @@ export async function startEdge(
     await server.stop(200);
     peerClient.close();
   });
-  return { ...broker, clock, routing, connections, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
+  return {
+    ...broker,
+    clock,
+    routing,
+    connections,
+    replicas,
+    lead,
+    metrics,
+    completeness,
+    statistics,
+    readiness,
+    server,
+    stubs,
+  };
 }
 
-/** Starts two brokers that know each other. Broker 2 leads every partition of `orders`, and broker 1 leads only the cluster metadata. */
+/**
+ * Starts two brokers that know each other. Broker 2 leads every partition of `orders`, and broker 1 leads only the
+ * cluster metadata.
+ */
 export async function startPair(context: TestContext, partitions = 1, options: EdgeOptions = {}) {
   const asked = await startEdge(context, { ...options, nodeId: 1 });
   const leader = await startEdge(context, { ...options, nodeId: 2 });

@@ -13,7 +13,10 @@ test("a fetch through any broker returns the stored bytes of the leader", async 
   assert.equal(response.batches.length, 1);
   const [batch] = response.batches;
   assert.deepEqual(batch.records, batchOf(["a", "b"]).body);
-  assert.deepEqual([batch.baseOffset, batch.term, batch.recordCount, batch.crc32], [0, 3, 2, batchOf(["a", "b"]).crc32]);
+  assert.deepEqual(
+    [batch.baseOffset, batch.term, batch.recordCount, batch.crc32],
+    [0, 3, 2, batchOf(["a", "b"]).crc32],
+  );
   assert.deepEqual([response.highWatermark, response.logStartOffset, response.nextOffset], [2, 0, 2]);
   assert.equal(response.leader.nodeId, 2);
 });
@@ -40,7 +43,11 @@ test("a fetch that waits in vain is answered before the caller's deadline", asyn
 test("a fetch that its caller cancels ends on every broker", async (context) => {
   const { asked, replicas } = await startPair(context);
   const abort = new AbortController();
-  const answer = asked.stubs.ask("FetchService.Fetch", { topic: "orders", maxWaitMs: 10_000 }, { signal: abort.signal });
+  const answer = asked.stubs.ask(
+    "FetchService.Fetch",
+    { topic: "orders", maxWaitMs: 10_000 },
+    { signal: abort.signal },
+  );
   await until(() => replicas[0]?.watchers.size === 1);
   abort.abort();
   await refusal("CANCELLED", () => answer);
@@ -106,16 +113,38 @@ test("every invalid field is refused by name", async (context) => {
     ["ListOffsets", { queries: Array(1_001).fill({ topic: "orders", position }) }, "INVALID_FIELD", "queries"],
     ["ListOffsets", { queries: [{ topic: "orders" }] }, "INVALID_FIELD", "queries[0].position"],
     ["ListOffsets", { queries: [{ topic: "orders", position: {} }] }, "INVALID_FIELD", "queries[0].position"],
-    ["ListOffsets", { queries: [{ topic: "orders", position: { named: 9 } }] }, "INVALID_FIELD", "queries[0].position.named"],
-    ["ListOffsets", { queries: [{ topic: "orders", position: { offset: -1 } }] }, "INVALID_FIELD", "queries[0].position.offset"],
-    ["ListOffsets", { queries: [{ topic: "orders", position: { timestampMs: -1 } }] }, "INVALID_FIELD", "queries[0].position.timestamp_ms"],
-    ["ListOffsets", { queries: [{ topic: "orders", partition: -2, position }] }, "INVALID_FIELD", "queries[0].partition"],
+    [
+      "ListOffsets",
+      { queries: [{ topic: "orders", position: { named: 9 } }] },
+      "INVALID_FIELD",
+      "queries[0].position.named",
+    ],
+    [
+      "ListOffsets",
+      { queries: [{ topic: "orders", position: { offset: -1 } }] },
+      "INVALID_FIELD",
+      "queries[0].position.offset",
+    ],
+    [
+      "ListOffsets",
+      { queries: [{ topic: "orders", position: { timestampMs: -1 } }] },
+      "INVALID_FIELD",
+      "queries[0].position.timestamp_ms",
+    ],
+    [
+      "ListOffsets",
+      { queries: [{ topic: "orders", partition: -2, position }] },
+      "INVALID_FIELD",
+      "queries[0].partition",
+    ],
     ["ListOffsets", { queries: [{ topic: "no!", position }] }, "INVALID_NAME", "queries[0].topic"],
   ];
   for (const [method, request, reason, field] of bad) {
     const error = await refusal(reason as "INVALID_FIELD", () => stubs.ask(`FetchService.${method}`, request));
     assert.equal(error.fields[0]?.field, field, JSON.stringify(request).slice(0, 100));
   }
-  const outside = await refusal("OFFSET_OUT_OF_RANGE", () => stubs.ask("FetchService.Fetch", { topic: "orders", offset: 5 }));
+  const outside = await refusal("OFFSET_OUT_OF_RANGE", () =>
+    stubs.ask("FetchService.Fetch", { topic: "orders", offset: 5 }),
+  );
   assert.deepEqual([outside.details["earliest"], outside.details["latest"]], ["0", "0"]);
 });

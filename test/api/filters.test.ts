@@ -20,7 +20,9 @@ test("a filter is refused below its feature level, and an invalid one ends only 
   const { stubs, view, lead } = await startEdge(context);
   view.addTopic("orders", 1);
   lead("orders", 0);
-  await assert.rejects(stubs.ask("FetchService.Fetch", { topic: "orders", filter }), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  await assert.rejects(stubs.ask("FetchService.Fetch", { topic: "orders", filter }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
   const member = stubs.open("GroupService.Join");
   member.send({ enter: { group: "billing", memberId: "a", topics: ["orders"], filter } });
   await member.endsWith("FEATURE_LEVEL_UNSUPPORTED");
@@ -39,7 +41,8 @@ test("a filter is refused below its feature level, and an invalid one ends only 
 test("the subscriptions of a stream share equal filters, and only those in use count towards the limit", () => {
   let inUse = [compileFilter({ key: "none" })];
   const filters = new StreamFilters(() => inUse);
-  const compile = (key: number) => filters.compile({ key: String(key), separator: "", where: "" }, "filter", FILTERS_LEVEL) ?? assert.fail();
+  const compile = (key: number) =>
+    filters.compile({ key: String(key), separator: "", where: "" }, "filter", FILTERS_LEVEL) ?? assert.fail();
   inUse = Array.from({ length: 100 }, (_, key) => compile(key));
   assert.equal(compile(7), inUse[7]);
   assert.throws(() => compile(100), { message: /limit of 100 different filters/ });

@@ -36,7 +36,14 @@ async function started(context: TestContext, partitions = 1, options: EdgeOption
 
 function addGzip(replica: FakeReplica, records: Buffer, recordCount: number): void {
   const body = gzipSync(records, { level: 1 });
-  const batch = headerOf(batchOf(["x"], { recordCount, compression: Compression.gzip, uncompressedBytes: records.length, crc32: crc32(body) }));
+  const batch = headerOf(
+    batchOf(["x"], {
+      recordCount,
+      compression: Compression.gzip,
+      uncompressedBytes: records.length,
+      crc32: crc32(body),
+    }),
+  );
   replica.propose({ kind: EntryKind.records, batch, body }, () => {});
   replica.commitAll();
 }
@@ -44,7 +51,8 @@ function addGzip(replica: FakeReplica, records: Buffer, recordCount: number): vo
 const recordsOf = (stream: Stream): Message[] => stream.received.flatMap(({ records }) => records);
 const valuesOf = (stream: Stream): string[] => recordsOf(stream).map(({ value }) => String(value));
 const offsetsOf = (stream: Stream): Message => Object.assign({}, ...stream.received.map(({ offsets }) => offsets));
-const received = (stream: Stream, records: number): Promise<void> => until(() => recordsOf(stream).length >= records || stream.ended !== undefined);
+const received = (stream: Stream, records: number): Promise<void> =>
+  until(() => recordsOf(stream).length >= records || stream.ended !== undefined);
 
 test("a stream begins at the end, tells all offsets first, and then sends new records with the offset after them", async (context) => {
   const { replicas, follow } = await started(context, 2);
@@ -87,7 +95,9 @@ test("the records of a compressed batch arrive decoded, and absent fields differ
 
 test("the records of a Kafka client arrive decoded", async (context) => {
   const { replica, follow } = await started(context);
-  const batch = offerKafkaBatch(kafkaBatch([kafkaRecord("k", "a", 1_000), kafkaRecord(null, "b", 900)], { packing: "snappy" }));
+  const batch = offerKafkaBatch(
+    kafkaBatch([kafkaRecord("k", "a", 1_000), kafkaRecord(null, "b", 900)], { packing: "snappy" }),
+  );
   replica.propose({ kind: EntryKind.records, batch: headerOf(batch), body: batch.body }, () => {});
   replica.frames[0] = { ...(replica.frames[0] as Frame), version: 2, bodyFormat: BodyFormat.kafkaBatch };
   const stream = follow({ start: EARLIEST });
@@ -150,7 +160,8 @@ test("a batch that grows beyond a message is divided, and each message has the o
     recordsOf(stream).map(({ offset }) => offset),
     [...new Array(12).keys()],
   );
-  for (const { records, offsets } of stream.received) if (records.length > 0) assert.equal(offsets[0], records.at(-1).offset + 1);
+  for (const { records, offsets } of stream.received)
+    if (records.length > 0) assert.equal(offsets[0], records.at(-1).offset + 1);
 });
 
 test("the records before an unreadable batch or an oversized record arrive, and the error says where to continue", async (context) => {
@@ -187,7 +198,9 @@ test("a client that does not read needs little memory and holds up no other", as
   const { replica, follow, server, routing } = await started(context);
   for (let batch = 0; batch < 40; batch++) replica.add(["x".repeat(200 * KIB)]);
   const deaf = openUnreadStream(context, server.address, fetchService.Follow.path);
-  deaf.end(grpcFrame(fetchService.Follow.requestSerialize({ topic: "orders", start: { position: "named", named: 1 } })));
+  deaf.end(
+    grpcFrame(fetchService.Follow.requestSerialize({ topic: "orders", start: { position: "named", named: 1 } })),
+  );
   await once(deaf, "response");
   await received(follow({ start: EARLIEST }), 40);
   await stalls(() => server.subscribeBytes);

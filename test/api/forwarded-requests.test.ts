@@ -31,7 +31,11 @@ test("a request at the server for brokers has its original caller", () => {
 test("a client cannot mark its request as forwarded once the feature level is 2", async (context) => {
   const { asked } = await startPair(context);
   const answer = async () => (await asked.stubs.ask("FetchService.ListOffsets", { queries }, forwarded)).answers[0];
-  assert.notEqual((await answer()).error, null, "brokers of feature level 1 forward to this server, so it believes the mark and refuses");
+  assert.notEqual(
+    (await answer()).error,
+    null,
+    "brokers of feature level 1 forward to this server, so it believes the mark and refuses",
+  );
   asked.view.featureLevel = 2;
   assert.equal((await answer()).error, null, "the leader answered");
 });
@@ -61,5 +65,9 @@ test("other brokers reach the unary methods at the peer address, and their reque
   finish();
   await deletion;
   await stopping;
-  await assert.rejects(peer.open("ClusterService.WatchMetadata", {}).next(), /does not implement/, "every broker has the metadata");
+  await assert.rejects(
+    peer.open("ClusterService.WatchMetadata", {}).next(),
+    /does not implement/,
+    "every broker has the metadata",
+  );
 });

@@ -21,11 +21,24 @@ test("a broker answers with the history of the cluster, a broker, a topic and a 
   assert.ok(Number.isNaN(cluster.series[0].values[0]));
   const traffic = ["records_in", "bytes_in", "records_out", "bytes_out"];
   assert.deepEqual(namesOf(cluster), traffic);
-  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { topic: "orders" })), [...traffic, "log_bytes"]);
-  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { group: "billing" })), ["lag_records", "lag_ms"]);
+  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { topic: "orders" })), [
+    ...traffic,
+    "log_bytes",
+  ]);
+  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { group: "billing" })), [
+    "lag_records",
+    "lag_ms",
+  ]);
   const broker = await stubs.ask("StatisticsService.GetHistory", { nodeId: 1, durationMs: 86_400_000 });
   assert.deepEqual([broker.stepMs, broker.series[0].values.length], [300_000, 288]);
-  assert.deepEqual(namesOf(broker), [...traffic, "disk_free_bytes", "memory_bytes", "cpu", "event_loop_delay_ms", "sync_ms"]);
+  assert.deepEqual(namesOf(broker), [
+    ...traffic,
+    "disk_free_bytes",
+    "memory_bytes",
+    "cpu",
+    "event_loop_delay_ms",
+    "sync_ms",
+  ]);
   assert.deepEqual((await stubs.ask("StatisticsService.GetHistory", { topic: "nothing" })).series, []);
   statistics.history.isBehind = true;
   await refusal("NOT_READY", () => stubs.ask("StatisticsService.GetHistory", { cluster: true }));
@@ -33,7 +46,15 @@ test("a broker answers with the history of the cluster, a broker, a topic and a 
 
 test("a request for a history names one subject and a duration of up to a day", async (context) => {
   const { stubs } = await startEdge(context);
-  const invalid = [{}, { cluster: false }, { nodeId: 0 }, { cluster: true, durationMs: 59_999 }, { cluster: true, durationMs: 86_400_001 }];
-  for (const request of invalid) await refusal("INVALID_FIELD", () => stubs.ask("StatisticsService.GetHistory", request));
-  for (const name of [{ topic: "bad!" }, { group: "Bad" }]) await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
+  const invalid = [
+    {},
+    { cluster: false },
+    { nodeId: 0 },
+    { cluster: true, durationMs: 59_999 },
+    { cluster: true, durationMs: 86_400_001 },
+  ];
+  for (const request of invalid)
+    await refusal("INVALID_FIELD", () => stubs.ask("StatisticsService.GetHistory", request));
+  for (const name of [{ topic: "bad!" }, { group: "Bad" }])
+    await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
 });

@@ -3,9 +3,21 @@ import { type TestContext, test } from "node:test";
 import { refusal } from "../support/refusals.js";
 import { startEdge } from "./edge-fixture.js";
 
-const begin = (groups: Awaited<ReturnType<typeof startEdge>>["groups"], group: string, coordinator: number, rest: object = {}) =>
+const begin = (
+  groups: Awaited<ReturnType<typeof startEdge>>["groups"],
+  group: string,
+  coordinator: number,
+  rest: object = {},
+) =>
   groups.changeGroup({ group, version: 0, coordinator: coordinator as never, strategy: "uniform", nowMs: 1, ...rest });
-const member = (memberId: string) => ({ memberId, instanceId: "", clientId: "", sessionTimeoutMs: 10_000, topics: ["orders"], pattern: "" });
+const member = (memberId: string) => ({
+  memberId,
+  instanceId: "",
+  clientId: "",
+  sessionTimeoutMs: 10_000,
+  topics: ["orders"],
+  pattern: "",
+});
 
 async function startWith(context: TestContext) {
   const edge = await startEdge(context);
@@ -31,10 +43,19 @@ test("a reset that only validates, or that finds no offset, changes nothing", as
   lead("orders", 0);
   lead("orders", 1);
   const ask = (rest: object = {}) =>
-    stubs.ask("GroupService.ResetOffsets", { group: "billing", topics: [{ topic: "orders" }], position: { named: 1 }, ...rest });
+    stubs.ask("GroupService.ResetOffsets", {
+      group: "billing",
+      topics: [{ topic: "orders" }],
+      position: { named: 1 },
+      ...rest,
+    });
   const would = await ask({ validateOnly: true });
   assert.deepEqual(
-    would.answers.map(({ partition, offset, error }: { partition: number; offset: number; error: unknown }) => [partition, offset, error]),
+    would.answers.map(({ partition, offset, error }: { partition: number; offset: number; error: unknown }) => [
+      partition,
+      offset,
+      error,
+    ]),
     [
       [0, 0, null],
       [1, 0, null],
@@ -49,7 +70,12 @@ test("a reset that only validates, or that finds no offset, changes nothing", as
 test("an invalid reset is refused with its reason", async (context) => {
   const { stubs, groups } = await startWith(context);
   const ask = (rest: object) => () =>
-    stubs.ask("GroupService.ResetOffsets", { group: "billing", topics: [{ topic: "orders" }], position: { named: 1 }, ...rest });
+    stubs.ask("GroupService.ResetOffsets", {
+      group: "billing",
+      topics: [{ topic: "orders" }],
+      position: { named: 1 },
+      ...rest,
+    });
   await refusal("TOPIC_NOT_FOUND", ask({ topics: [{ topic: "none" }] }));
   await refusal("PARTITION_NOT_FOUND", ask({ topics: [{ topic: "orders", partitions: [2] }] }));
   await refusal("INVALID_FIELD", ask({ topics: [] }));
@@ -77,7 +103,11 @@ test("a description has the members of a group and the owners of its partitions"
   assert.deepEqual([members[0].memberId, members[0].clientId, members[0].partitions], ["a", "till 3", 2]);
   assert.match(members[0].address, /127\.0\.0\.1/);
   assert.deepEqual(
-    partitions.map(({ partition, memberId, nextMemberId }: Record<string, unknown>) => [partition, memberId, nextMemberId]),
+    partitions.map(({ partition, memberId, nextMemberId }: Record<string, unknown>) => [
+      partition,
+      memberId,
+      nextMemberId,
+    ]),
     [
       [0, "a", ""],
       [1, "a", ""],

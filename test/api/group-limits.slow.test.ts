@@ -29,7 +29,15 @@ test("the description of 5,000 members and 10,000 partitions, each with an error
   }));
   const ids = view.topic(topic)?.assignments.map(({ replicaSetId }) => replicaSetId) ?? [];
   const assigned = memberIds.map((memberId, i) => [memberId, ids.slice(2 * i, 2 * i + 2)] as const);
-  await groups.changeGroup({ group: "billing", version: 0, coordinator: view.self, strategy: "uniform", nowMs: 1, entered, assigned });
+  await groups.changeGroup({
+    group: "billing",
+    version: 0,
+    coordinator: view.self,
+    strategy: "uniform",
+    nowMs: 1,
+    entered,
+    assigned,
+  });
   const quire = await connect({ brokers: [server.address], requestTimeoutMs: 120_000 });
   context.after(() => quire.close({ timeoutMs: 0 }));
   const { memberList, partitions } = await quire.groups().describe("billing");

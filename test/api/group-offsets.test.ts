@@ -5,7 +5,9 @@ import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";
 
-/** Broker 2 leads three partitions with two records each. Member `m` of `billing` owns them. Broker 1 gets the requests. */
+/**
+ * Broker 2 leads three partitions with two records each. Member `m` of `billing` owns them. Broker 1 gets the requests.
+ */
 async function started(context: Parameters<typeof startPair>[0]) {
   const pair = await startPair(context, 3);
   const generations = pair.replicas.map((replica) => {
@@ -17,7 +19,8 @@ async function started(context: Parameters<typeof startPair>[0]) {
 
 const commitsOf = (generations: readonly number[], offset: number): Message[] =>
   generations.map((generation, partition) => ({ topic: "orders", partition, generation, offset }));
-const fetchesOf = (generations: readonly number[]): Message[] => generations.map((generation, partition) => ({ topic: "orders", partition, generation }));
+const fetchesOf = (generations: readonly number[]): Message[] =>
+  generations.map((generation, partition) => ({ topic: "orders", partition, generation }));
 
 test("offsets are committed and fetched through any broker, and offset 0 differs from no offset", async (context) => {
   const { asked, leader, generations } = await started(context);
@@ -29,19 +32,33 @@ test("offsets are committed and fetched through any broker, and offset 0 differs
       return real(of);
     };
   }
-  const claimed = await asked.stubs.ask("GroupService.FetchOffsets", { group: "billing", memberId: "m", fetches: fetchesOf(generations) });
+  const claimed = await asked.stubs.ask("GroupService.FetchOffsets", {
+    group: "billing",
+    memberId: "m",
+    fetches: fetchesOf(generations),
+  });
   assert.equal(claimed.answers.length, 3);
   for (const [partition, answer] of claimed.answers.entries()) {
     assert.equal(answer.error, null);
     assert.equal(answer.offset, undefined, "no offset is committed");
-    assert.deepEqual([answer.generation, answer.logStartOffset, answer.highWatermark, answer.leader.nodeId], [generations[partition], 0, 2, 2]);
+    assert.deepEqual(
+      [answer.generation, answer.logStartOffset, answer.highWatermark, answer.leader.nodeId],
+      [generations[partition], 0, 2, 2],
+    );
   }
-  const committed = await asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", memberId: "m", commits: commitsOf(generations, 1) });
+  const committed = await asked.stubs.ask("GroupService.CommitOffsets", {
+    group: "billing",
+    memberId: "m",
+    commits: commitsOf(generations, 1),
+  });
   assert.deepEqual(
     committed.answers.map(({ offset, error, leader: { nodeId, term } }: Message) => [offset, error, nodeId, term]),
     [1, 2, 3].map(() => [1, null, 2, 3]),
   );
-  const looked = await asked.stubs.ask("GroupService.FetchOffsets", { group: "billing", fetches: fetchesOf([0, 0, 0]) });
+  const looked = await asked.stubs.ask("GroupService.FetchOffsets", {
+    group: "billing",
+    fetches: fetchesOf([0, 0, 0]),
+  });
   assert.deepEqual(
     looked.answers.map(({ offset }: Message) => offset),
     [1, 1, 1],
@@ -70,7 +87,11 @@ test("a commit waits for a leader, and fails alone if none appears", async (cont
   const { asked, replicas, generations } = await started(context);
   asked.view.setLeader({ topic: "orders", partition: 1 }, 0, 0);
   const watching = asked.view.watchers.size;
-  const answer = asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", memberId: "m", commits: commitsOf(generations, 1) });
+  const answer = asked.stubs.ask("GroupService.CommitOffsets", {
+    group: "billing",
+    memberId: "m",
+    commits: commitsOf(generations, 1),
+  });
   await until(() => asked.view.watchers.size > watching, "it waits for a leader");
   asked.view.setLeader({ topic: "orders", partition: 1 }, 2, 3);
   assert.deepEqual(
@@ -78,7 +99,11 @@ test("a commit waits for a leader, and fails alone if none appears", async (cont
     [1, 2, 3].map(() => [1, null]),
   );
   replicas[0]?.stepDown(null);
-  const later = await asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", memberId: "m", commits: commitsOf(generations, 2) });
+  const later = await asked.stubs.ask("GroupService.CommitOffsets", {
+    group: "billing",
+    memberId: "m",
+    commits: commitsOf(generations, 2),
+  });
   assert.equal(fromStatus(later.answers[0].error).reason, "LEADER_UNKNOWN");
   assert.equal(later.answers[1].offset, 2);
 });
@@ -87,7 +112,11 @@ test("a forwarded description has the offsets of partitions that other brokers l
   const { asked, leader, replicas, generations } = await started(context);
   // Broker 1 is the group coordinator. Broker 2 leads the partitions and gets the request.
   for (const { replicaSetId } of replicas) asked.groups.own("billing", replicaSetId, "m");
-  await leader.stubs.ask("GroupService.CommitOffsets", { group: "billing", memberId: "m", commits: commitsOf(generations, 1) });
+  await leader.stubs.ask("GroupService.CommitOffsets", {
+    group: "billing",
+    memberId: "m",
+    commits: commitsOf(generations, 1),
+  });
   const { partitions } = await leader.stubs.ask("GroupService.DescribeGroup", { group: "billing" });
   assert.deepEqual(
     partitions.map(({ progress }: Message) => [progress.offset, progress.error]),
@@ -97,13 +126,25 @@ test("a forwarded description has the offsets of partitions that other brokers l
 
 test("only a broker can reset offsets with a commit", async (context) => {
   const { asked, leader, replicas, generations } = await started(context);
-  await asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", memberId: "m", commits: commitsOf(generations, 2) });
+  await asked.stubs.ask("GroupService.CommitOffsets", {
+    group: "billing",
+    memberId: "m",
+    commits: commitsOf(generations, 2),
+  });
   const generation = leader.groups.empty("billing");
   const commits = generations.map((_, partition) => ({ topic: "orders", partition, generation, offset: 1 }));
   await refusal("INVALID_FIELD", () => asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", commits }));
-  const moved = await asked.stubs.ask("GroupService.CommitOffsets", { group: "billing", commits }, { metadata: { "quire-forwarded": "1" } });
+  const moved = await asked.stubs.ask(
+    "GroupService.CommitOffsets",
+    { group: "billing", commits },
+    { metadata: { "quire-forwarded": "1" } },
+  );
   assert.ok(moved.answers.every(({ error }: Message) => fromStatus(error).reason === "NOT_LEADER"));
-  const { answers } = await leader.stubs.ask("GroupService.CommitOffsets", { group: "billing", commits }, { metadata: { "quire-forwarded": "1" } });
+  const { answers } = await leader.stubs.ask(
+    "GroupService.CommitOffsets",
+    { group: "billing", commits },
+    { metadata: { "quire-forwarded": "1" } },
+  );
   assert.deepEqual(
     answers.map(({ offset, error }: Message) => [offset, error]),
     [1, 2, 3].map(() => [1, null]),
@@ -136,7 +177,11 @@ test("every invalid field is refused by name, and nothing is committed", async (
     );
   }
   await refusal("INVALID_NAME", () => stubs.ask("GroupService.CommitOffsets", { ...request, group: "No Group" }));
-  await refusal("INVALID_NAME", () => stubs.ask("GroupService.FetchOffsets", { group: "billing", fetches: [{ topic: "", partition: 0 }] }));
-  await refusal("INVALID_FIELD", () => stubs.ask("GroupService.FetchOffsets", { group: "billing", fetches: [{ topic: "orders", generation: 1 }] }));
+  await refusal("INVALID_NAME", () =>
+    stubs.ask("GroupService.FetchOffsets", { group: "billing", fetches: [{ topic: "", partition: 0 }] }),
+  );
+  await refusal("INVALID_FIELD", () =>
+    stubs.ask("GroupService.FetchOffsets", { group: "billing", fetches: [{ topic: "orders", generation: 1 }] }),
+  );
   assert.equal(replica.groupOffsets.size, 0);
 });

@@ -24,9 +24,13 @@ async function startController(context: TestContext) {
 
 test("a broker gives each id of its block once, and then fetches the next block", async (context) => {
   const { stubs, admin } = await startController(context);
-  const answers = await Promise.all(Array.from({ length: limits.producerIdsAtOnce + 5 }, () => stubs.ask("ProduceService.InitProducer", {})));
+  const answers = await Promise.all(
+    Array.from({ length: limits.producerIdsAtOnce + 5 }, () => stubs.ask("ProduceService.InitProducer", {})),
+  );
   assert.equal(new Set(answers.map(({ producerId }) => producerId)).size, answers.length);
-  assert.ok(answers.every(({ producerId, epoch, epochs }) => producerId > 0 && epoch === 0 && epochs === limits.sequenceMax));
+  assert.ok(
+    answers.every(({ producerId, epoch, epochs }) => producerId > 0 && epoch === 0 && epochs === limits.sequenceMax),
+  );
   assert.deepEqual(admin.calls, [
     ["reserveProducerIds", limits.producerIdsAtOnce],
     ["reserveProducerIds", limits.producerIdsAtOnce],
@@ -71,7 +75,8 @@ test("any broker gets ids and named producers from the controller", async (conte
   asked.admin.answer = () => {
     throw new QuireError("NOT_LEADER", "broker 2 is the controller");
   };
-  leader.admin.answer = (verb) => (verb === "initProducer" ? { producerId: 9, epoch: 0, epochs: EPOCHS } : { producerId: 100, epoch: 0, epochs: 5 });
+  leader.admin.answer = (verb) =>
+    verb === "initProducer" ? { producerId: 9, epoch: 0, epochs: EPOCHS } : { producerId: 100, epoch: 0, epochs: 5 };
   asked.view.controller = nodeId(2);
   assert.equal((await asked.stubs.ask("ProduceService.InitProducer", {})).producerId, 100);
   assert.equal((await asked.stubs.ask("ProduceService.InitProducer", { name: "billing-1" })).producerId, 9);

@@ -17,7 +17,9 @@ function joined(stubs: Stubs, rest: object = {}): Stream {
   stream.send(enter(rest));
   return stream;
 }
-const partitionsIn = (message: { assignment: { partitions: { topic: string; partition: number; generation: number }[] } }) => message.assignment.partitions;
+const partitionsIn = (message: {
+  assignment: { partitions: { topic: string; partition: number; generation: number }[] };
+}) => message.assignment.partitions;
 
 /** Reads until the assignment has this many partitions. */
 async function assigned(stream: Stream, count: number) {
@@ -31,14 +33,17 @@ test("a member receives its settings and its assignment when it enters", async (
   const { stubs } = await startWith(context);
   const stream = joined(stubs, { sessionTimeoutMs: 6_000, strategy: 3 });
   const first = await stream.next();
-  assert.deepEqual(first.entered, { heartbeatIntervalMs: 2_000, sessionTimeoutMs: 6_000, strategy: 3, coordinatorNodeId: first.entered.coordinatorNodeId });
+  assert.deepEqual(first.entered, {
+    heartbeatIntervalMs: 2_000,
+    sessionTimeoutMs: 6_000,
+    strategy: 3,
+    coordinatorNodeId: first.entered.coordinatorNodeId,
+  });
   const { partitions } = await assigned(stream, 4);
-  assert.deepEqual(partitions.map(({ topic, partition }: { topic: string; partition: number }) => `${topic}/${partition}`).sort(), [
-    "orders/0",
-    "orders/1",
-    "orders/2",
-    "orders/3",
-  ]);
+  assert.deepEqual(
+    partitions.map(({ topic, partition }: { topic: string; partition: number }) => `${topic}/${partition}`).sort(),
+    ["orders/0", "orders/1", "orders/2", "orders/3"],
+  );
   assert.ok(partitions.every(({ generation }: { generation: number }) => generation > 0));
 });
 
@@ -72,7 +77,9 @@ test("a partition is assigned to another member only after the first has release
   );
   a.send({ holding: { version: less.version, partitions: less.partitions } });
   const given = await assigned(b, 2);
-  assert.ok(given.partitions.every(({ generation }: { generation: number }) => generation > all.partitions[0].generation));
+  assert.ok(
+    given.partitions.every(({ generation }: { generation: number }) => generation > all.partitions[0].generation),
+  );
 });
 
 test("the stream of a leaving member ends with OK, and its partitions are assigned to the others at once", async (context) => {
@@ -136,7 +143,13 @@ test("a broker that is not the coordinator refuses a member with the address of 
   const { stubs, view, groups } = await startWith(context);
   view.setAddress(2, "host2:1");
   view.setAlive(2, true);
-  await groups.changeGroup({ group: "billing", version: 0, coordinator: view.brokers()[1]?.nodeId ?? view.self, strategy: "uniform", nowMs: 1 });
+  await groups.changeGroup({
+    group: "billing",
+    version: 0,
+    coordinator: view.brokers()[1]?.nodeId ?? view.self,
+    strategy: "uniform",
+    nowMs: 1,
+  });
   const error = await joined(stubs).endsWith("NOT_COORDINATOR");
   assert.deepEqual([error?.details["coordinatorNodeId"], error?.details["coordinatorAddress"]], ["2", "host2:1"]);
 });

@@ -9,18 +9,26 @@ import { transactionService } from "../../src/wire/services.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
-const countsOwnBroker: MethodRow<ServerEdge & { readonly missing: number }> = unary(transactionService.CountHalfMessages, {
-  deadlineMs: LOOKUP_MS,
-  writes: false,
-  needs: anyUser,
-  handle: async ({ view, missing }) => ({ unreportedBrokers: [view.self, missing] }),
-});
+const countsOwnBroker: MethodRow<ServerEdge & { readonly missing: number }> = unary(
+  transactionService.CountHalfMessages,
+  {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: anyUser,
+    handle: async ({ view, missing }) => ({ unreportedBrokers: [view.self, missing] }),
+  },
+);
 const rows = withParts({ missing: 7 }, [countsOwnBroker]);
 
 test("a broker without protocols answers their methods with UNIMPLEMENTED, and serves the others of the same service", async (context) => {
   const client = new PlainClient((await startEdge(context)).server.address);
   context.after(() => client.close());
-  for (const method of ["TransactionService.CountHalfMessages", "BackupService.ListMqttSources", "MqttService.GetMqttSummary", "AmqpService.ListAmqpObjects"])
+  for (const method of [
+    "TransactionService.CountHalfMessages",
+    "BackupService.ListMqttSources",
+    "MqttService.GetMqttSummary",
+    "AmqpService.ListAmqpObjects",
+  ])
     await assert.rejects(client.ask(`quire.v1.${method}`, {}), { code: status.UNIMPLEMENTED }, method);
   await assert.rejects(client.ask("quire.v1.BackupService.PauseCommits", {}), { code: status.INVALID_ARGUMENT });
 });

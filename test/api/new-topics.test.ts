@@ -6,7 +6,10 @@ import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startPair } from "./edge-fixture.js";
 
-/** The controller has just enlarged `orders` from one partition to four, and created `news`. The broker that gets the requests sees this only while it waits for it. */
+/**
+ * The controller has just enlarged `orders` from one partition to four, and created `news`. The broker that gets the
+ * requests sees this only while it waits for it.
+ */
 async function behind(context: TestContext) {
   const { asked, leader } = await startPair(context);
   for (const { view } of [asked, leader]) view.controller = nodeId(2);
@@ -17,7 +20,9 @@ async function behind(context: TestContext) {
     }
   };
   change(leader.view);
-  const replicas = ["orders", "news"].flatMap((topic) => [0, 1, 2, 3].map((partition) => leader.lead(topic, partition)));
+  const replicas = ["orders", "news"].flatMap((topic) =>
+    [0, 1, 2, 3].map((partition) => leader.lead(topic, partition)),
+  );
   const ask = async (method: string, request: Message): Promise<Message> => {
     const before = asked.view.watchers.size;
     const answer = asked.stubs.ask(method, request);
@@ -61,7 +66,9 @@ test("metadata of a topic that was created again does not describe the old topic
 test("a request for many new partitions is answered for each", async (context) => {
   const { ask } = await behind(context);
   const at = [0, 1, 2, 3].map((partition) => ({ topic: "news", partition }));
-  const { answers } = await ask("FetchService.ListOffsets", { queries: at.map((one) => ({ ...one, position: { named: 1 } })) });
+  const { answers } = await ask("FetchService.ListOffsets", {
+    queries: at.map((one) => ({ ...one, position: { named: 1 } })),
+  });
   assert.deepEqual(
     answers.map(({ error }: Message) => error),
     [null, null, null, null],

@@ -20,7 +20,12 @@ test("each batch of a message gets its own outcome", async (context) => {
   stream.send({ batches: [message(7, ["a", "b"]), message(8, ["c"], { partition: 1 }), message(9, ["d"])] });
   const outcomes = (await results(stream, 3)).sort((a, b) => a.correlationId - b.correlationId);
   assert.deepEqual(
-    outcomes.map(({ correlationId, baseOffset, replicasOnDisk, error }) => [correlationId, baseOffset, replicasOnDisk, error]),
+    outcomes.map(({ correlationId, baseOffset, replicasOnDisk, error }) => [
+      correlationId,
+      baseOffset,
+      replicasOnDisk,
+      error,
+    ]),
     [
       [7, 0, 2, null],
       [8, 0, 2, null],
@@ -126,7 +131,9 @@ test("the refusals of 20,000 batches of one message are sent in several response
   const stream = stubs.open("ProduceService.Produce");
   const topic = "n".repeat(11);
   stream.send({ batches: Array.from({ length: 20_000 }, (_, i) => ({ correlationId: i + 1, topic: `${topic}!` })) });
-  await stream.until(() => stream.ended !== undefined || stream.received.at(-1)?.results.at(-1).correlationId === 20_000);
+  await stream.until(
+    () => stream.ended !== undefined || stream.received.at(-1)?.results.at(-1).correlationId === 20_000,
+  );
   assert.equal(stream.ended, undefined);
   assert.equal(
     stream.received.reduce((sum, { results: some }) => sum + some.length, 0),
@@ -145,7 +152,9 @@ test("the broker stops reading batches from a client that does not read its outc
   const stream = openUnreadStream(context, server.address, "/quire.v1.ProduceService/Produce");
   // Each message makes a thousand refusals, which need far more bytes than the message.
   const refused = Array.from({ length: 1_000 }, (_, i) => message(i + 1, ["a"], { topic: "nothing" }));
-  const frame = grpcFrame(produceService.Produce.requestSerialize({ batches: refused.map((each) => ({ acks: 0, timeoutMs: 0, ...each })) }));
+  const frame = grpcFrame(
+    produceService.Produce.requestSerialize({ batches: refused.map((each) => ({ acks: 0, timeoutMs: 0, ...each })) }),
+  );
   for (let i = 0; i < 100; i++) stream.write(frame);
   await until(() => produced > 0);
   await stalls(() => produced);
@@ -235,7 +244,14 @@ test("a refused batch ends its run, and a new run is accepted", async (context) 
   stream.send({ batches: [message(1, ["a"], { run: 5 })] });
   await results(stream, 1);
   replica.role = "leader";
-  stream.send({ batches: [message(2, ["b"], { run: 5 }), message(3, ["a"], { run: 6 }), message(4, ["b"], { run: 6 }), message(5, ["c"])] });
+  stream.send({
+    batches: [
+      message(2, ["b"], { run: 5 }),
+      message(3, ["a"], { run: 6 }),
+      message(4, ["b"], { run: 6 }),
+      message(5, ["c"]),
+    ],
+  });
   const outcomes = await results(stream, 5);
   assert.deepEqual(
     outcomes.map(({ error }) => (error === null ? "written" : fromStatus(error).reason)),
@@ -264,7 +280,12 @@ test("an invalid batch does not end its run", async (context) => {
   view.addTopic("orders", 1);
   lead("orders", 0);
   const stream = stubs.open("ProduceService.Produce");
-  stream.send({ batches: [message(1, ["a"], { run: 1, batch: { records: Buffer.from("?"), recordCount: 1 } }), message(2, ["b"], { run: 1 })] });
+  stream.send({
+    batches: [
+      message(1, ["a"], { run: 1, batch: { records: Buffer.from("?"), recordCount: 1 } }),
+      message(2, ["b"], { run: 1 }),
+    ],
+  });
   const outcomes = await results(stream, 2);
   assert.deepEqual(
     outcomes.map(({ error }) => (error === null ? "written" : fromStatus(error).reason)),

@@ -14,7 +14,9 @@ test("a result that waits for its leader keeps only the shortened text of its er
   };
   const [count, text] = [50, Buffer.alloc(512 * KIB, "x")];
   const before = usedBytes();
-  const results = Array.from({ length: count }, () => resultFields({ outcome: 0, error: text.toString(), delayMs: 0 }, "result"));
+  const results = Array.from({ length: count }, () =>
+    resultFields({ outcome: 0, error: text.toString(), delayMs: 0 }, "result"),
+  );
   const keptBytes = usedBytes() - before;
   assert.ok(keptBytes < (count * text.length) / 4, `${keptBytes} bytes are kept`);
   for (const { error } of results) assert.equal(error, "x".repeat(queueLimits.errorLength));

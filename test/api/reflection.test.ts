@@ -7,19 +7,31 @@ import { allMethods, allServices } from "../support/all-methods.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
-const services = allServices.filter((methods) => Object.values(methods).some(({ path }) => path.startsWith("/quire.v1.")));
+const services = allServices.filter((methods) =>
+  Object.values(methods).some(({ path }) => path.startsWith("/quire.v1.")),
+);
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
   test(`buf curl finds and calls the methods of every service by reflection (${version})`, async (context) => {
     const { server } = await startEdge(context, { methods: allMethods });
     const curl = async (path: string, ...flags: string[]): Promise<string> => {
       const url = `http://${server.address}/${path}`;
-      const args = ["curl", "--protocol=grpc", "--http2-prior-knowledge", `--reflect-protocol=${version}`, ...flags, url];
+      const args = [
+        "curl",
+        "--protocol=grpc",
+        "--http2-prior-knowledge",
+        `--reflect-protocol=${version}`,
+        ...flags,
+        url,
+      ];
       return (await promisify(execFile)("node_modules/.bin/buf", args)).stdout;
     };
     const listed = (await curl("", "--list-methods")).trim().split("\n");
     const paths = services.flatMap((methods) => Object.values(methods).map(({ path }) => path.slice(1)));
-    assert.deepEqual(listed.sort(), [...paths, ...["Check", "List", "Watch"].map((method) => `grpc.health.v1.Health/${method}`)].sort());
+    assert.deepEqual(
+      listed.sort(),
+      [...paths, ...["Check", "List", "Watch"].map((method) => `grpc.health.v1.Health/${method}`)].sort(),
+    );
     assert.equal(JSON.parse(await curl("quire.v1.ClusterService/GetMetadata")).metadata.answeredByNodeId, 1);
     assert.deepEqual(JSON.parse(await curl("grpc.health.v1.Health/Check")), { status: "SERVING" });
   });
@@ -33,7 +45,8 @@ test("reflection answers with a file and its imports, and says what it does not 
     stream.send({ host: "here", ...request });
     return stream.next();
   };
-  const filesOf = async (request: object): Promise<Buffer[]> => (await ask(request)).file_descriptor_response.file_descriptor_proto;
+  const filesOf = async (request: object): Promise<Buffer[]> =>
+    (await ask(request)).file_descriptor_response.file_descriptor_proto;
   const files = await filesOf({ file_by_filename: "quire/v1/produce.proto" });
   assert.ok(files[0]?.includes("ProduceService"));
   assert.ok(
@@ -50,7 +63,14 @@ test("reflection answers with a file and its imports, and says what it does not 
     { all_extension_numbers_of_type: "quire.v1.Nothing" },
   ];
   for (const request of unknown) assert.equal((await ask(request)).error_response.error_code, status.NOT_FOUND);
-  const { all_extension_numbers_response: numbers, valid_host, original_request } = await ask({ all_extension_numbers_of_type: "quire.v1.AppendRequest" });
-  assert.deepEqual([numbers.extension_number, valid_host, original_request.all_extension_numbers_of_type], [[], "here", "quire.v1.AppendRequest"]);
+  const {
+    all_extension_numbers_response: numbers,
+    valid_host,
+    original_request,
+  } = await ask({ all_extension_numbers_of_type: "quire.v1.AppendRequest" });
+  assert.deepEqual(
+    [numbers.extension_number, valid_host, original_request.all_extension_numbers_of_type],
+    [[], "here", "quire.v1.AppendRequest"],
+  );
   assert.equal((await ask({})).error_response.error_code, status.UNIMPLEMENTED);
 });

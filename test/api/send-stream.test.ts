@@ -16,11 +16,22 @@ async function start(context: TestContext) {
   edge.view.featureLevel = RELAY_LEVEL;
   edge.view.addTopic("orders", 2);
   edge.admin.answer = () => ({ producerId: 1, epoch: 0, epochs: 1 });
-  return { ...edge, ...quotaParts, slow: edge.lead("orders", 0), fast: edge.lead("orders", 1), stream: edge.stubs.open("ProduceService.Send") };
+  return {
+    ...edge,
+    ...quotaParts,
+    slow: edge.lead("orders", 0),
+    fast: edge.lead("orders", 1),
+    stream: edge.stubs.open("ProduceService.Send"),
+  };
 }
 
-const request = (partition: number, count = 1): Message => ({ topic: "orders", partition, records: new Array(count).fill({ value: Buffer.from("v") }) });
-const placesOf = ({ records }: Message): string[] => records.map(({ partition, offset }: Message) => `${partition}@${offset}`);
+const request = (partition: number, count = 1): Message => ({
+  topic: "orders",
+  partition,
+  records: new Array(count).fill({ value: Buffer.from("v") }),
+});
+const placesOf = ({ records }: Message): string[] =>
+  records.map(({ partition, offset }: Message) => `${partition}@${offset}`);
 
 test("responses have the order of the requests, although a later partition commits first", async (context) => {
   const { stream, slow, fast } = await start(context);

@@ -14,12 +14,19 @@ import { defaultLimits, startEdge, startPair } from "./edge-fixture.js";
 
 const healthPackage: Message = grpc.loadPackageDefinition(loadSync(healthProtoPath, { enums: String }));
 
-function healthClient(address: string): { check(service: string): Promise<string>; list(): Promise<Message>; watch(service: string): Stream; close(): void } {
+function healthClient(address: string): {
+  check(service: string): Promise<string>;
+  list(): Promise<Message>;
+  watch(service: string): Stream;
+  close(): void;
+} {
   const client = new healthPackage.grpc.health.v1.Health(address, grpc.credentials.createInsecure());
   return {
     check: (service) =>
       new Promise((resolve, reject) =>
-        client.check({ service }, (error: Error | null, response: Message) => (error ? reject(error) : resolve(response.status))),
+        client.check({ service }, (error: Error | null, response: Message) =>
+          error ? reject(error) : resolve(response.status),
+        ),
       ),
     list: async () => ((await promisify(client.list.bind(client))({})) as Message).statuses,
     watch: (service) => new Stream(client.watch({ service })),
@@ -31,7 +38,14 @@ test("health reports every service as serving only while the broker is ready", a
   const { readiness, server } = await startEdge(context);
   const health = healthClient(server.address);
   context.after(() => health.close());
-  const services = ["", "quire.v1.ProduceService", "quire.v1.FetchService", "quire.v1.ClusterService", "quire.v1.AdminService", "quire.v1.StatisticsService"];
+  const services = [
+    "",
+    "quire.v1.ProduceService",
+    "quire.v1.FetchService",
+    "quire.v1.ClusterService",
+    "quire.v1.AdminService",
+    "quire.v1.StatisticsService",
+  ];
   for (const service of services) assert.equal(await health.check(service), "SERVING");
   const watch = health.watch("quire.v1.ProduceService");
   context.after(() => watch.call.cancel());
@@ -51,7 +65,16 @@ test("health reports every service as serving only while the broker is ready", a
 
 test("an address in use is refused with the name of the setting", async (context) => {
   const { server, routing, connections, completeness, statistics, readiness } = await startEdge(context);
-  const shared = { routing, connections, completeness, statistics, readiness, metrics: noOpMetrics, logger: silentLogger, limits: defaultLimits };
+  const shared = {
+    routing,
+    connections,
+    completeness,
+    statistics,
+    readiness,
+    metrics: noOpMetrics,
+    logger: silentLogger,
+    limits: defaultLimits,
+  };
   const second = new PublicServer({
     methods: createMethodTable(),
     ...shared,
@@ -97,7 +120,11 @@ test("a deadline that is too far away for a timer does not end a call", async (c
   const { asked } = await startPair(context);
   const DAY_MS = 86_400_000;
   for (const deadlineMs of [20 * DAY_MS, 2 ** 31 - 700, 30 * DAY_MS, 2 ** 32, 365 * DAY_MS, 7_000 * DAY_MS]) {
-    const { records } = await asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [{ value: Buffer.from("a") }] }, { deadlineMs });
+    const { records } = await asked.stubs.ask(
+      "ProduceService.Append",
+      { topic: "orders", records: [{ value: Buffer.from("a") }] },
+      { deadlineMs },
+    );
     assert.equal(records[0].error, null, `${deadlineMs} ms`);
   }
 });
@@ -127,7 +154,13 @@ test("a request that cannot be decoded is refused by name, on every service", as
   const client = new grpc.Client(server.address, grpc.credentials.createInsecure());
   context.after(() => client.close());
   const raw = (bytes: Buffer): Buffer => bytes;
-  for (const path of ["ProduceService/Append", "FetchService/Fetch", "FetchService/ListOffsets", "ClusterService/GetMetadata", "AdminService/CreateTopic"]) {
+  for (const path of [
+    "ProduceService/Append",
+    "FetchService/Fetch",
+    "FetchService/ListOffsets",
+    "ClusterService/GetMetadata",
+    "AdminService/CreateTopic",
+  ]) {
     const error = await new Promise<grpc.ServiceError>((resolve, reject) => {
       client.makeUnaryRequest(`/quire.v1.${path}`, raw, raw, Buffer.from([0xa7, 0x06]), (failed) =>
         failed === null ? reject(new Error("answered")) : resolve(failed),

@@ -16,7 +16,9 @@ async function subscribed(context: TestContext) {
   context.after(() => stream.call.cancel());
   stream.send({ credit: { totalBytes: 1e12 } });
   const add = (partition: number, grantedBytes: number): void =>
-    stream.send({ add: { subscriptionId: partition + 1, topic: "orders", partition, position: { named: 1 }, grantedBytes } });
+    stream.send({
+      add: { subscriptionId: partition + 1, topic: "orders", partition, position: { named: 1 }, grantedBytes },
+    });
   const batchesOf = (partition: number): number =>
     stream.received.flatMap(({ batches }) => (batches?.subscriptionId === partition + 1 ? batches.batches : [])).length;
   return { slow, fast, stream, add, batchesOf };

@@ -35,7 +35,11 @@ async function step(stream: Stream, kind: string): Promise<Message> {
 const bytesOf = (stream: Stream): number =>
   stream.received
     .filter(({ step: kind }) => kind === "batches")
-    .reduce((sum, { batches }) => sum + batches.batches.reduce((inner: number, { records }: Message) => inner + records.length, 0), 0);
+    .reduce(
+      (sum, { batches }) =>
+        sum + batches.batches.reduce((inner: number, { records }: Message) => inner + records.length, 0),
+      0,
+    );
 
 test("a subscription receives the stored records, a CaughtUp, and then new records", async (context) => {
   const { replica, stream } = await subscribed(context);
@@ -45,7 +49,10 @@ test("a subscription receives the stored records, a CaughtUp, and then new recor
   const started = await step(stream, "started");
   assert.deepEqual([started.subscriptionId, started.offset, started.leader.nodeId, started.leader.term], [5, 0, 1, 3]);
   const first = await step(stream, "batches");
-  assert.deepEqual([first.subscriptionId, first.batches[0].baseOffset, first.batches[0].recordCount, first.highWatermark], [5, 0, 2, 2]);
+  assert.deepEqual(
+    [first.subscriptionId, first.batches[0].baseOffset, first.batches[0].recordCount, first.highWatermark],
+    [5, 0, 2, 2],
+  );
   assert.deepEqual(await step(stream, "caughtUp"), { subscriptionId: 5, offset: 2 });
   replica.add(["c"]);
   assert.equal((await step(stream, "batches")).batches[0].baseOffset, 2);
@@ -106,12 +113,19 @@ async function readForDeaf(context: TestContext, clients: number, recordBytes: n
   });
   for (let i = 0; i < 200; i++) replica.add(["x".repeat(recordBytes)]);
   const { requestSerialize } = fetchService.Subscribe;
-  const streams = Array.from({ length: clients }, () => openUnreadStream(context, server.address, "/quire.v1.FetchService/Subscribe"));
-  for (const stream of streams) stream.write(grpcFrame(requestSerialize({ step: "credit", credit: { totalBytes: MUCH } })));
-  // All streams are open before the first subscription, because a stream has a larger share of memory while others are missing.
+  const streams = Array.from({ length: clients }, () =>
+    openUnreadStream(context, server.address, "/quire.v1.FetchService/Subscribe"),
+  );
+  for (const stream of streams)
+    stream.write(grpcFrame(requestSerialize({ step: "credit", credit: { totalBytes: MUCH } })));
+  // All streams are open before the first subscription, because a stream has a larger share of memory while others are
+  // missing.
   await Promise.all(streams.map((stream) => once(stream, "response")));
   const position = { position: "named", named: 1 } as const;
-  for (const stream of streams) stream.write(grpcFrame(requestSerialize({ step: "add", add: { subscriptionId: 1, topic: "orders", partition: 0, position } })));
+  for (const stream of streams)
+    stream.write(
+      grpcFrame(requestSerialize({ step: "add", add: { subscriptionId: 1, topic: "orders", partition: 0, position } })),
+    );
   await until(() => read > 0);
   await stalls(() => read);
   return read;
@@ -137,7 +151,9 @@ test("subscriptions take turns", async (context) => {
   await step(stream, "started");
   stream.send(credit(MUCH));
   await stream.until(() => bytesOf(stream) > 40 * 60_000);
-  const order = stream.received.filter(({ step: kind }) => kind === "batches").map(({ batches }) => batches.subscriptionId);
+  const order = stream.received
+    .filter(({ step: kind }) => kind === "batches")
+    .map(({ batches }) => batches.subscriptionId);
   assert.ok(order.indexOf(2) <= 1, `turns: ${order}`);
 });
 

@@ -5,7 +5,10 @@ import { offset, term } from "../../src/base/ids.js";
 import type { FetchResult, PartitionReader } from "../../src/core/broker/data-plane-port.js";
 import { settle } from "../support/fake-clock.js";
 
-/** A subscription whose reads end when the test calls `endRead`, and its calls of the stream and the reader in their order. */
+/**
+ * A subscription whose reads end when the test calls `endRead`, and its calls of the stream and the reader in their
+ * order.
+ */
 function subscribed() {
   const calls: string[] = [];
   let endRead: () => void = () => {};
@@ -21,14 +24,23 @@ function subscribed() {
   };
   const host: SubscriptionHost = {
     dataPlane: {
-      listOffset: async (_, position) => ({ offset: position.kind === "offset" ? position.offset : offset(0), timestampMs: undefined, term: term(1) }),
+      listOffset: async (_, position) => ({
+        offset: position.kind === "offset" ? position.offset : offset(0),
+        timestampMs: undefined,
+        term: term(1),
+      }),
       reader: () => reader,
     },
     started: (_, at) => calls.push(`started ${at}`),
     runnable: () => calls.push("runnable"),
     ended: (_, error) => calls.push(`ended ${error?.reason ?? "without error"}`),
   };
-  return { subscription: new Subscription(host, 1, { topic: "orders", partition: 0 }), host, calls, endRead: () => endRead() };
+  return {
+    subscription: new Subscription(host, 1, { topic: "orders", partition: 0 }),
+    host,
+    calls,
+    endRead: () => endRead(),
+  };
 }
 
 test("a seek waits for the read in progress, whose batches are sent before the Started", async () => {
@@ -45,7 +57,11 @@ test("a seek waits for the read in progress, whose batches are sent before the S
 
 test("steps run one after the other, and none runs after the end", async () => {
   const { subscription, calls } = subscribed();
-  const steps = [subscription.seek({ kind: "earliest" }), subscription.remove(), subscription.seek({ kind: "offset", offset: offset(5) })];
+  const steps = [
+    subscription.seek({ kind: "earliest" }),
+    subscription.remove(),
+    subscription.seek({ kind: "offset", offset: offset(5) }),
+  ];
   await Promise.all(steps);
   assert.deepEqual(calls, ["started 0", "close", "ended without error"]);
   assert.equal(subscription.readable, false);

@@ -7,6 +7,8 @@ import { protoRoot } from "../support/load-proto.js";
 
 test("the manual for other languages lists every reason with its gRPC code, its retry and the keys of its metadata", () => {
   const rows = readFileSync(join(protoRoot, "README.md"), "utf8").match(/^\| `[A-Z_]+` \|.*(?= \| .* \|$)/gm);
-  const expected = Object.entries(REASONS).map(([reason, { status, retry, keys }]) => `| \`${reason}\` | ${status} | ${retry} | ${keys.replaceAll(" ", ", ")}`);
+  const expected = Object.entries(REASONS).map(
+    ([reason, { status, retry, keys }]) => `| \`${reason}\` | ${status} | ${retry} | ${keys.replaceAll(" ", ", ")}`,
+  );
   assert.deepEqual(rows, expected);
 });

@@ -8,12 +8,17 @@ import { systemRandom } from "../../src/base/system-ports.js";
 test("property: the pause grows to its maximum, and a broker can ask for up to ten times as much", () => {
   const delays = { retryDelayMsMin: 20, retryDelayMsMax: 1_000 };
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 10_000 }), fc.option(fc.integer({ min: 0, max: 100_000 }), { nil: undefined }), (attempt, requestedMs) => {
-      const error = requestedMs === undefined ? undefined : new QuireError("THROTTLED", "x", { retryAfterMs: requestedMs });
-      const delayMs = retryDelayMs(attempt, delays, systemRandom, error);
-      const ceiling = Math.min(1_000, 20 * 2 ** (attempt - 1));
-      assert.ok(delayMs >= Math.max(Math.ceil(ceiling / 2), Math.min(requestedMs ?? 0, 10_000)));
-      assert.ok(delayMs <= Math.max(ceiling, Math.min(requestedMs ?? 0, 10_000)));
-    }),
+    fc.property(
+      fc.integer({ min: 1, max: 10_000 }),
+      fc.option(fc.integer({ min: 0, max: 100_000 }), { nil: undefined }),
+      (attempt, requestedMs) => {
+        const error =
+          requestedMs === undefined ? undefined : new QuireError("THROTTLED", "x", { retryAfterMs: requestedMs });
+        const delayMs = retryDelayMs(attempt, delays, systemRandom, error);
+        const ceiling = Math.min(1_000, 20 * 2 ** (attempt - 1));
+        assert.ok(delayMs >= Math.max(Math.ceil(ceiling / 2), Math.min(requestedMs ?? 0, 10_000)));
+        assert.ok(delayMs <= Math.max(ceiling, Math.min(requestedMs ?? 0, 10_000)));
+      },
+    ),
   );
 });

@@ -21,5 +21,8 @@ test("the errors of another copy of Quire are instances of this copy's classes",
 test("a subclass accepts only its own instances", () => {
   class Special extends QuireError {}
   const [special, plain] = [new Special("INTERNAL", ""), new QuireError("INTERNAL", "")];
-  assert.deepEqual([special instanceof Special, special instanceof QuireError, plain instanceof Special], [true, true, false]);
+  assert.deepEqual(
+    [special instanceof Special, special instanceof QuireError, plain instanceof Special],
+    [true, true, false],
+  );
 });

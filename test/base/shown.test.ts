@@ -7,7 +7,15 @@ import { toStatus } from "../../src/wire/status.js";
 import { circular, deepList, HUGE_TEXT } from "../support/extreme-values.js";
 
 test("a small value is shown whole, and any other one in short", () => {
-  assert.deepEqual(["7", 7, 7n, Number.NaN, undefined, null, { a: [1] }].map(shown), ['"7"', "7", "7n", "NaN", "undefined", "null", '{"a":[1]}']);
+  assert.deepEqual(["7", 7, 7n, Number.NaN, undefined, null, { a: [1] }].map(shown), [
+    '"7"',
+    "7",
+    "7n",
+    "NaN",
+    "undefined",
+    "null",
+    '{"a":[1]}',
+  ]);
   assert.equal(shown(HUGE_TEXT), `"${"x".repeat(100)}…" (200,000 characters)`);
   assert.equal(shown(deepList()), `${"[".repeat(100)}…`);
   assert.equal(shown(circular()), "an object");
@@ -16,10 +24,15 @@ test("a small value is shown whole, and any other one in short", () => {
 
 test("an error that quotes huge input keeps its problem and its remedy, also on the wire", () => {
   for (const name of [HUGE_TEXT, "x ".repeat(100_000)]) {
-    assert.match(toStatus(topicNotFound(name)).message, /^there is no topic "x.{1,600}; create it first, or check the spelling$/);
+    assert.match(
+      toStatus(topicNotFound(name)).message,
+      /^there is no topic "x.{1,600}; create it first, or check the spelling$/,
+    );
   }
   const lines = "x\n".repeat(100_000);
-  const { message, fields } = new QuireError("INVALID_FIELD", lines, { fields: [{ field: HUGE_TEXT, description: lines }] });
+  const { message, fields } = new QuireError("INVALID_FIELD", lines, {
+    fields: [{ field: HUGE_TEXT, description: lines }],
+  });
   assert.ok(JSON.stringify([message, fields]).length < 3_000);
 });
 

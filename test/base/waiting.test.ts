@@ -5,7 +5,8 @@ import { aborted, withAnySignal } from "../../src/base/waiting.js";
 
 test("a combined signal has the reason of the first signal that is aborted, before or during the call", async () => {
   const [first, second] = [new AbortController(), new AbortController()];
-  const reasonOf = (): Promise<unknown> => withAnySignal([first.signal, undefined, second.signal], (signal) => aborted(signal).then(() => signal.reason));
+  const reasonOf = (): Promise<unknown> =>
+    withAnySignal([first.signal, undefined, second.signal], (signal) => aborted(signal).then(() => signal.reason));
   const during = reasonOf();
   second.abort("second");
   assert.equal(await reasonOf(), "second");

@@ -32,7 +32,10 @@ main();
 /** The options that docs/client-reference.md gives. */
 const FORMATS: Readonly<Record<string, BuildOptions>> = {
   cjs: { format: "cjs", minify: true },
-  mjs: { format: "esm", banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' } },
+  mjs: {
+    format: "esm",
+    banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
+  },
 };
 
 for (const [extension, options] of Object.entries(FORMATS)) {
@@ -43,7 +46,15 @@ for (const [extension, options] of Object.entries(FORMATS)) {
     cluster.createTopic("t");
     const outfile = join(folder, `program.${extension}`);
     const stdin = { contents: PROGRAM, resolveDir: folder };
-    const { warnings, metafile } = await build({ stdin, bundle: true, platform: "node", outfile, logLevel: "silent", metafile: true, ...options });
+    const { warnings, metafile } = await build({
+      stdin,
+      bundle: true,
+      platform: "node",
+      outfile,
+      logLevel: "silent",
+      metafile: true,
+      ...options,
+    });
     assert.deepEqual(warnings, []);
     assert.ok(metafile);
     assert.deepEqual(
@@ -69,7 +80,10 @@ test("modules that NODE_OPTIONS preloads are not loaded in the thread for group 
   const program = join(folder, "program.mjs");
   await writeFile(program, PROGRAM);
   const env = { ...process.env, NODE_OPTIONS: `--require ${preloaded}` };
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...cluster.addresses], { env, timeout: 60_000 });
+  const { stdout } = await promisify(execFile)(process.execPath, [program, ...cluster.addresses], {
+    env,
+    timeout: 60_000,
+  });
   assert.equal(stdout, "true\nconsumed\n");
 });
 
@@ -100,7 +114,10 @@ for (const [extension, options] of Object.entries(FORMATS)) {
     const outfile = join(folder, `program.${extension}`);
     const stdin = { contents: TRACED_PROGRAM, resolveDir: fileURLToPath(new URL(".", import.meta.url)) };
     await build({ stdin, bundle: true, platform: "node", outfile, logLevel: "silent", ...options });
-    const { stdout } = await promisify(execFile)(process.execPath, [outfile, ...cluster.addresses], { cwd: folder, timeout: 60_000 });
+    const { stdout } = await promisify(execFile)(process.execPath, [outfile, ...cluster.addresses], {
+      cwd: folder,
+      timeout: 60_000,
+    });
     assert.equal(stdout, "send t < undefined\nprocess t < send t\n");
   });
 }

@@ -11,14 +11,19 @@ import { connected, until } from "./harness.js";
 const CLIENT = new URL("../../src/client/index.js", import.meta.url).href;
 const TESTING = new URL("../../src/testing/index.js", import.meta.url).href;
 
-/** Runs a module in a process of its own. It can use `connect`, `brokers`, and `signalled()`, which resolves at the next SIGTERM. */
+/**
+ * Runs a module in a process of its own. It can use `connect`, `brokers`, and `signalled()`, which resolves at the next
+ * SIGTERM.
+ */
 function run(context: TestContext, brokers: readonly string[], body: string) {
   const program = `
     import { connect, text } from ${JSON.stringify(CLIENT)};
     const brokers = ${JSON.stringify(brokers)};
     const signalled = () => new Promise((resolve) => process.once("SIGTERM", resolve));
     ${body}`;
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], {
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   context.after(() => void child.kill("SIGKILL"));
   let output = "";
   let isClosed = false;
@@ -45,7 +50,10 @@ async function startCluster(context: TestContext): Promise<FakeCluster> {
   return cluster;
 }
 
-describe("a process with a client", { concurrency: 3, skip: process.platform === "win32" && "Windows cannot send signals" }, () => {
+describe("a process with a client", {
+  concurrency: 3,
+  skip: process.platform === "win32" && "Windows cannot send signals",
+}, () => {
   test("finishes its handler, commits, leaves the group and delivers the records of all clients at SIGTERM", async (context) => {
     const cluster = await startCluster(context);
     const { child, printed, ended } = run(
@@ -158,7 +166,9 @@ describe("a process with a client", { concurrency: 3, skip: process.platform ===
     assert.equal((await ended()).code, 143);
   });
 
-  test("ends after it has given up a connection that is never accepted", { skip: process.platform !== "linux" && "needs Linux" }, async (context) => {
+  test("ends after it has given up a connection that is never accepted", {
+    skip: process.platform !== "linux" && "needs Linux",
+  }, async (context) => {
     // Linux ignores new connections while the queue of a listener is full, like a host that is gone.
     const listen = `const server = require("node:net").createServer().listen({ host: "127.0.0.1", port: 0, backlog: 1 }, () => {
       require("node:fs").writeSync(1, String(server.address().port));
@@ -172,7 +182,11 @@ describe("a process with a client", { concurrency: 3, skip: process.platform ===
       listener.kill("SIGKILL");
     });
     await Promise.all(queued.map((socket) => once(socket, "connect")));
-    const { ended } = run(context, [`127.0.0.1:${port}`], "await connect({ brokers, connectTimeoutMs: 300 }).catch(({ reason }) => console.log(reason));");
+    const { ended } = run(
+      context,
+      [`127.0.0.1:${port}`],
+      "await connect({ brokers, connectTimeoutMs: 300 }).catch(({ reason }) => console.log(reason));",
+    );
     assert.deepEqual(await ended(), { code: 0, lines: ["BROKER_UNREACHABLE"] });
   });
 });
@@ -190,7 +204,11 @@ for (const tls of [false, true]) {
     context.after(() => void server.close());
     await once(server, "listening");
     const controller = new AbortController();
-    const connecting = connect({ brokers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], tls, signal: controller.signal });
+    const connecting = connect({
+      brokers: [`127.0.0.1:${(server.address() as AddressInfo).port}`],
+      tls,
+      signal: controller.signal,
+    });
     await until(() => hasAccepted);
     controller.abort();
     await assert.rejects(connecting, { name: "AbortError" });
@@ -202,7 +220,10 @@ test("clients share one listener for each signal, which is removed when the last
   const listeners = (): number[] => [process.listenerCount("SIGTERM"), process.listenerCount("SIGINT")];
   const before = listeners();
   const [{ quire: first }, { quire: second }] = [await connected(context, {}, 1), await connected(context, {}, 1)];
-  await assert.rejects(first.closeOnSignal({ graceMs: 25 }), { reason: "INVALID_SETTING", message: /graceMs is 25; use a whole number from 100/ });
+  await assert.rejects(first.closeOnSignal({ graceMs: 25 }), {
+    reason: "INVALID_SETTING",
+    message: /graceMs is 25; use a whole number from 100/,
+  });
   const closed = [first.closeOnSignal(), second.closeOnSignal()];
   await Promise.all([first.close(), closed[0]]);
   assert.deepEqual(

@@ -19,12 +19,17 @@ test("connect succeeds if one of the given brokers answers", async (context) => 
 });
 
 test("if no broker answers, connect names the brokers and the reason", async () => {
-  await assert.rejects(connect({ brokers: ["127.0.0.1:1", "127.0.0.1:2"], connectTimeoutMs: 200 }), (error: QuireError) => {
-    assert.equal(error.reason, "BROKER_UNREACHABLE");
-    assert.match(error.message, /127\.0\.0\.1:1, 127\.0\.0\.1:2 .* within 200 ms/);
-    return true;
+  await assert.rejects(
+    connect({ brokers: ["127.0.0.1:1", "127.0.0.1:2"], connectTimeoutMs: 200 }),
+    (error: QuireError) => {
+      assert.equal(error.reason, "BROKER_UNREACHABLE");
+      assert.match(error.message, /127\.0\.0\.1:1, 127\.0\.0\.1:2 .* within 200 ms/);
+      return true;
+    },
+  );
+  await assert.rejects(connect({ brokers: ["127.0.0.1:1"], signal: AbortSignal.timeout(30) }), {
+    name: "TimeoutError",
   });
-  await assert.rejects(connect({ brokers: ["127.0.0.1:1"], signal: AbortSignal.timeout(30) }), { name: "TimeoutError" });
 });
 
 test("topics can be created, described, listed and deleted while a broker is down", async (context) => {
@@ -55,7 +60,8 @@ test("topics can be created, described, listed and deleted while a broker is dow
 test("a client watches only the topics that it uses", async (context) => {
   const { cluster, quire } = await connected(context);
   for (const name of ["written", "read", "other"]) cluster.createTopic(name, 1);
-  const watches = (names: string): boolean => cluster.brokers.some(({ watchedTopics }) => watchedTopics?.join() === names);
+  const watches = (names: string): boolean =>
+    cluster.brokers.some(({ watchedTopics }) => watchedTopics?.join() === names);
   assert.ok(watches(""));
   await quire.topic("written").send("x");
   const reading = quire.topic("read").read({ from: "earliest" });
@@ -100,7 +106,10 @@ test("numbers that the encoding would change are refused, and a description has 
   await assert.rejects(topic.create({ partitions: 1.5 }), /partitions is 1.5; use a whole number of 1 or more/);
   await assert.rejects(topic.create({ partitions: 0 }), { reason: "INVALID_SETTING" });
   await assert.rejects(topic.create({ settings: { retentionMs: Number.NaN } }), /settings.retentionMs is NaN/);
-  await assert.rejects(topic.create({ settings: { flush: "never" as "batch" } }), /settings.flush is "never"; use "batch" or "interval"/);
+  await assert.rejects(
+    topic.create({ settings: { flush: "never" as "batch" } }),
+    /settings.flush is "never"; use "batch" or "interval"/,
+  );
   await assert.rejects(topic.trim(0, 0.5), /beforeOffset is 0.5/);
   await assert.rejects(topic.transferLeader(0, -1), /nodeId is -1/);
   const { settings } = await topic.create({ settings: { retentionMs: 60_000 } });
@@ -115,7 +124,8 @@ test("a CommonJS program can use the client, stays alive for a pending send, and
   context.after(stop);
   cluster.createTopic("t");
   // While the client waits for its next attempt, it has no call in progress that could keep the process alive.
-  cluster.onBatch = () => (cluster.received.length <= 3 ? new QuireError("LEADER_UNKNOWN", "an election is under way") : undefined);
+  cluster.onBatch = () =>
+    cluster.received.length <= 3 ? new QuireError("LEADER_UNKNOWN", "an election is under way") : undefined;
   const program = `
     const { connect } = require(${JSON.stringify(client)});
     (async () => {

@@ -17,7 +17,11 @@ async function topicNamed(name: string): Promise<Topic<unknown>> {
 
 /** Sends a record for each character. Only an `x` matches. */
 const send = (topic: Topic<unknown>, records: string): Promise<unknown> =>
-  Promise.all([...records].map((kind) => topic.send(kind, { key: kind === "k" ? "us.1" : "eu.1", headers: { amount: kind === "h" ? "99" : "101" } })));
+  Promise.all(
+    [...records].map((kind) =>
+      topic.send(kind, { key: kind === "k" ? "us.1" : "eu.1", headers: { amount: kind === "h" ? "99" : "101" } }),
+    ),
+  );
 
 async function offsetsOf(topic: Topic<unknown>, options: ReadOptions): Promise<number[]> {
   const offsets: number[] = [];
@@ -26,7 +30,10 @@ async function offsetsOf(topic: Topic<unknown>, options: ReadOptions): Promise<n
 }
 
 const untilCommitted = (group: string, offset: number): Promise<void> =>
-  until(`offset ${offset} is committed`, async () => (await quire.groups().describe(group)).partitions[0]?.committed === offset);
+  until(
+    `offset ${offset} is committed`,
+    async () => (await quire.groups().describe(group)).partitions[0]?.committed === offset,
+  );
 
 test("a reader gets the matching records with their offsets, and reaches an end that does not match", async () => {
   const topic = await topicNamed("read");
@@ -49,7 +56,12 @@ test("a reader continues with its filter after a failover", async () => {
   await cluster.clock.advance(5_000);
 });
 
-const MODES: Record<string, ConsumeOptions> = { after: {}, before: { commit: "before" }, manual: { commit: "manual" }, transactional: { transactional: true } };
+const MODES: Record<string, ConsumeOptions> = {
+  after: {},
+  before: { commit: "before" },
+  manual: { commit: "manual" },
+  transactional: { transactional: true },
+};
 for (const [name, options] of Object.entries(MODES)) {
   test(`commits pass skipped records although nothing matches: ${name}`, async () => {
     const topic = await topicNamed(name);
@@ -77,7 +89,10 @@ test("skipped records never commit a matching one that the program has not commi
   const topic = await topicNamed("held");
   await send(topic, "xkk");
   const contexts: HandlerContext[] = [];
-  const consumer = await topic.consume("held", (_, context) => void contexts.push(context), { commit: "manual", filter });
+  const consumer = await topic.consume("held", (_, context) => void contexts.push(context), {
+    commit: "manual",
+    filter,
+  });
   await until("the gap is passed", () => consumer.assignment()[0]?.position === 3);
   await cluster.clock.advance(1_000);
   assert.equal(consumer.assignment()[0]?.committed, undefined);
@@ -95,7 +110,10 @@ test("a group shows its filter, keeps it in a reset, refuses another one, and ch
     topic.consume("group", () => {}),
     { reason: "INCONSISTENT_GROUP", message: /has no filter, but .* \[key eu.\* where amount > 100\]/ },
   );
-  await until("statistics mark the lag", async () => (await quire.statistics().groups({ contains: "group" })).items[0]?.isFiltered === true);
+  await until(
+    "statistics mark the lag",
+    async () => (await quire.statistics().groups({ contains: "group" })).items[0]?.isFiltered === true,
+  );
   await first.close();
   await groups.reset("group", { topics: ["group"], to: "earliest" });
   assert.deepEqual((await groups.describe("group")).filter, filter);

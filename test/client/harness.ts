@@ -8,7 +8,10 @@ import { TurnClock } from "../support/turn-clock.js";
 
 export { until } from "../support/until.js";
 
-/** Shortens the pauses after failures, and turns off pings, because gRPC measures their time limit with the system's clock. */
+/**
+ * Shortens the pauses after failures, and turns off pings, because gRPC measures their time limit with the system's
+ * clock.
+ */
 const defaults: Omit<ConnectOptions, "brokers"> = { retryDelayMsMin: 5, retryDelayMsMax: 50, keepaliveTimeMs: 600_000 };
 /** For tests of silent brokers. */
 export const impatient: Omit<ConnectOptions, "brokers"> = { stallMs: 100, silenceMs: 250 };
@@ -21,8 +24,14 @@ interface Connected {
   readonly clock: TurnClock;
 }
 
-/** Connects a client that has a `TurnClock`, and closes it after the test. Its group members run in the test's thread. */
-export async function connectTo(context: TestContext, options: ConnectOptions, ports: Partial<ClientPorts> = {}): Promise<Omit<Connected, "cluster">> {
+/**
+ * Connects a client that has a `TurnClock`, and closes it after the test. Its group members run in the test's thread.
+ */
+export async function connectTo(
+  context: TestContext,
+  options: ConnectOptions,
+  ports: Partial<ClientPorts> = {},
+): Promise<Omit<Connected, "cluster">> {
   const clock = new TurnClock();
   const quire = await connectWith({ ...defaults, ...options }, { ...localMemberPorts, clock, ...ports });
   context.after(() => quire.close({ timeoutMs: 0 }));
@@ -30,7 +39,11 @@ export async function connectTo(context: TestContext, options: ConnectOptions, p
 }
 
 /** Starts a fake cluster and connects a client. Both are closed after the test. */
-export async function connected(context: TestContext, options: Partial<ConnectOptions> = {}, brokers = 3): Promise<Connected> {
+export async function connected(
+  context: TestContext,
+  options: Partial<ConnectOptions> = {},
+  brokers = 3,
+): Promise<Connected> {
   const { cluster, stop } = await startFakeCluster(brokers);
   try {
     return { cluster, ...(await connectTo(context, { brokers: cluster.addresses, ...options })) };
@@ -40,7 +53,11 @@ export async function connected(context: TestContext, options: Partial<ConnectOp
 }
 
 /** Like `connected`, with a topic that has records in each partition. */
-export async function withRecords(context: TestContext, partitions: number, records: number): Promise<Connected & { readonly topic: Topic<string> }> {
+export async function withRecords(
+  context: TestContext,
+  partitions: number,
+  records: number,
+): Promise<Connected & { readonly topic: Topic<string> }> {
   const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", partitions);
   const topic = quire.topic<string>("t", { serializer: text });

@@ -18,11 +18,19 @@ async function importsOf(name: string): Promise<{ files: string[]; packages: str
     metafile: true,
     write: false,
     plugins: [
-      { name: "static", setup: (bundler) => bundler.onResolve({ filter: /./ }, ({ kind }) => (kind === "dynamic-import" ? { external: true } : null)) },
+      {
+        name: "static",
+        setup: (bundler) =>
+          bundler.onResolve({ filter: /./ }, ({ kind }) => (kind === "dynamic-import" ? { external: true } : null)),
+      },
     ],
   });
-  const external = Object.values(metafile.inputs).flatMap(({ imports }) => imports.filter(({ external, kind }) => external && kind !== "dynamic-import"));
-  const packages = external.flatMap(({ path }) => (path.startsWith("node:") ? [] : (/^(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [])));
+  const external = Object.values(metafile.inputs).flatMap(({ imports }) =>
+    imports.filter(({ external, kind }) => external && kind !== "dynamic-import"),
+  );
+  const packages = external.flatMap(({ path }) =>
+    path.startsWith("node:") ? [] : (/^(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
+  );
   return { files: Object.keys(metafile.inputs), packages: [...new Set(packages)].sort() };
 }
 
@@ -53,7 +61,9 @@ test("a CommonJS program requires the package, works without native modules, and
       await consumer.done.catch((error) => console.log(error instanceof HandlerFailure));
       await quire.close();
     });`;
-  const { stdout } = await promisify(execFile)(process.execPath, ["--no-addons", "--eval", program], { timeout: 120_000 });
+  const { stdout } = await promisify(execFile)(process.execPath, ["--no-addons", "--eval", program], {
+    timeout: 120_000,
+  });
   assert.equal(stdout, "true\ntrue\n");
 });
 
@@ -68,7 +78,8 @@ test("connect uses the options as they were at its call", async (context) => {
 });
 
 test("with source maps, a stack trace in a clone names the TypeScript files of the client", async () => {
-  const program = 'require("./dist/src/client/index.js").connect({ unknown: true }).catch((error) => console.log(error.stack))';
+  const program =
+    'require("./dist/src/client/index.js").connect({ unknown: true }).catch((error) => console.log(error.stack))';
   const { stdout } = await promisify(execFile)(process.execPath, ["--enable-source-maps", "--eval", program]);
   assert.match(stdout, /src.client.options.connect-options\.ts:\d+/);
 });

@@ -14,7 +14,9 @@ interface AlertRule {
   readonly annotations: Readonly<Record<"summary" | "cause" | "effect" | "first_step", string>>;
 }
 interface RuleFile {
-  readonly groups: readonly { readonly rules: readonly (AlertRule | { readonly record: string; readonly expr: string })[] }[];
+  readonly groups: readonly {
+    readonly rules: readonly (AlertRule | { readonly record: string; readonly expr: string })[];
+  }[];
 }
 
 const rulesFile = resolve("deploy/alerts.yml");
@@ -35,14 +37,21 @@ export interface ExpectedAlert {
 }
 
 const nameCounts = (names: readonly string[]): object[] =>
-  [...new Set(names)].map((name) => ({ labels: `{alertname="${name}"}`, value: names.filter((other) => other === name).length }));
+  [...new Set(names)].map((name) => ({
+    labels: `{alertname="${name}"}`,
+    value: names.filter((other) => other === name).length,
+  }));
 
 /** Checks which alerts fire after some seconds, and what they say. No other alerts may fire then. */
 export function assertFiring(series: Series, expected: ReadonlyMap<number, readonly ExpectedAlert[]>): void {
   const times = [...expected].map(([seconds, alerts]) => {
     const names = alerts.map(({ alert }) => alert);
     return {
-      count: { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: `${seconds}s`, exp_samples: nameCounts(names) },
+      count: {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: `${seconds}s`,
+        exp_samples: nameCounts(names),
+      },
       texts: [...new Set(names)].map((alertname) => ({
         alertname,
         eval_time: `${seconds}s`,
@@ -65,13 +74,20 @@ export function assertHaveFired(series: Series, seconds: number, names: readonly
 /** Checks the values of expressions after ten seconds, whatever their labels are. */
 export function assertValues(series: Series, expressions: readonly string[], values: readonly number[]): void {
   const samples = values.map((value) => ({ labels: `{value="${value}"}`, value: 1 }));
-  const claims = expressions.map((expression) => ({ expr: `count_values("value", ${expression})`, eval_time: "10s", exp_samples: samples }));
+  const claims = expressions.map((expression) => ({
+    expr: `count_values("value", ${expression})`,
+    eval_time: "10s",
+    exp_samples: samples,
+  }));
   runTest(series, 10, { promql_expr_test: claims });
 }
 
 /** The format is that of https://prometheus.io/docs/prometheus/latest/configuration/unit_testing_rules/. */
 function runTest(series: Series, seconds: number, claims: object): void {
-  const inputs = Object.entries(series).map(([name, values]) => ({ series: name.replace("{", '{cluster="c",'), values: notation(values, seconds) }));
+  const inputs = Object.entries(series).map(([name, values]) => ({
+    series: name.replace("{", '{cluster="c",'),
+    values: notation(values, seconds),
+  }));
   const tests = [{ interval: `${SCRAPE_SECONDS}s`, input_series: inputs, ...claims }];
   // Long tests would otherwise take many seconds.
   const interval = seconds > 200 ? "10s" : `${SCRAPE_SECONDS}s`;
@@ -81,7 +97,9 @@ function runTest(series: Series, seconds: number, claims: object): void {
 
 /** `_` stands for a missing value. `stale` ends a time series at once, as a failed scrape does. */
 function notation(values: Values, seconds: number): string {
-  const scrapes = Array.from({ length: Math.floor(seconds / SCRAPE_SECONDS) + 1 }, (_, at) => values(at * SCRAPE_SECONDS));
+  const scrapes = Array.from({ length: Math.floor(seconds / SCRAPE_SECONDS) + 1 }, (_, at) =>
+    values(at * SCRAPE_SECONDS),
+  );
   return scrapes.map((value, at) => value ?? (scrapes[at - 1] === undefined ? "_" : "stale")).join(" ");
 }
 
@@ -90,7 +108,9 @@ function rendered({ alert, labels = {}, summary }: ExpectedAlert): object {
   assert.ok(rule !== undefined, alert);
   const fill = (text: string): string =>
     text
-      .replaceAll(/\{\{ if \$labels\.(\w+) \}\}(.*?)\{\{ end \}\}/g, (_, label: string, part: string) => (labels[label] ? part : ""))
+      .replaceAll(/\{\{ if \$labels\.(\w+) \}\}(.*?)\{\{ end \}\}/g, (_, label: string, part: string) =>
+        labels[label] ? part : "",
+      )
       .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => labels[label] ?? "");
   const annotations = Object.entries({ ...rule.annotations, summary }).map(([name, text]) => [name, fill(text)]);
   const present = Object.entries({ cluster: "c", ...labels, ...rule.labels }).filter(([, value]) => value !== "");

@@ -11,7 +11,9 @@ test("Prometheus accepts the configuration and the alert rules", { skip: without
 
 test("Prometheus accepts the alternatives in the comments of the configuration", { skip: withoutPrometheus }, () => {
   const lines = readFileSync("deploy/prometheus.yml", "utf8").split("\n");
-  const alternatives = lines.map((line) => line.replace(/^( *)# (?=(alerting|scheme|tls_config|authorization|file_sd_configs|dns_sd_configs| {2,}).*)/, "$1"));
+  const alternatives = lines.map((line) =>
+    line.replace(/^( *)# (?=(alerting|scheme|tls_config|authorization|file_sd_configs|dns_sd_configs| {2,}).*)/, "$1"),
+  );
   assert.notDeepEqual(alternatives, lines);
   assert.equal(complaintsAbout(["check", "config", "--syntax-only"], alternatives.join("\n")), "");
 });

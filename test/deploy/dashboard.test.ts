@@ -11,7 +11,9 @@ test("every expression of the dashboard is valid", { skip: withoutPrometheus }, 
   assert.equal(complaintsAbout(["check", "rules"], JSON.stringify({ groups: [{ name: "dashboard", rules }] })), "");
 });
 
-test("the panels of groups keep a Quire group and a Kafka group with the same name apart", { skip: withoutPrometheus }, () => {
+test("the panels of groups keep a Quire group and a Kafka group with the same name apart", {
+  skip: withoutPrometheus,
+}, () => {
   const series = ["lag_records", "lag_seconds", "stalled_seconds"].flatMap((name) => [
     [`quire_group_${name}{group="billing",topic="orders"}`, always(3)] as const,
     [`quire_kafka_group_${name}{group="billing",topic="orders"}`, always(5)] as const,
@@ -25,7 +27,9 @@ test("the panels of groups keep a Quire group and a Kafka group with the same na
 
 test("the dashboard uses only variables that it declares", () => {
   const declared = new Set(dashboard.templating.list.map(({ name }) => name));
-  const used = [...dashboardText.matchAll(/\$\{?(\w+)/g)].map(([, name = ""]) => name).filter((name) => !name.startsWith("__"));
+  const used = [...dashboardText.matchAll(/\$\{?(\w+)/g)]
+    .map(([, name = ""]) => name)
+    .filter((name) => !name.startsWith("__"));
   assert.deepEqual(
     used.filter((name) => !declared.has(name)),
     [],

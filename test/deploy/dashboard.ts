@@ -21,11 +21,18 @@ interface Dashboard {
 export const dashboardText: string = readFileSync("deploy/grafana.json", "utf8");
 export const dashboard = JSON.parse(dashboardText) as Dashboard;
 
-/** Replaces the variables as Grafana does: with the cluster of `deploy/prometheus.yml`, and all its topics and groups. */
-const filled = (expression: string): string => expression.replaceAll("$__rate_interval", "1m").replaceAll("$cluster", "production").replaceAll(/\$\w+/g, ".*");
+/**
+ * Replaces the variables as Grafana does: with the cluster of `deploy/prometheus.yml`, and all its topics and groups.
+ */
+const filled = (expression: string): string =>
+  expression.replaceAll("$__rate_interval", "1m").replaceAll("$cluster", "production").replaceAll(/\$\w+/g, ".*");
 
 /** The queries of the dashboard, each with the title of its panel and the labels that its legend shows. */
-export const dashboardQueries: readonly { readonly title: string; readonly expression: string; readonly labels: readonly string[] }[] = [
+export const dashboardQueries: readonly {
+  readonly title: string;
+  readonly expression: string;
+  readonly labels: readonly string[];
+}[] = [
   ...dashboard.panels.flatMap(({ title, targets = [] }) => targets.map((target) => ({ title, ...target }))),
   ...dashboard.annotations.list.map(({ expr }) => ({ title: "annotations", expr, legendFormat: "" })),
   ...dashboard.templating.list.flatMap(({ name, definition = "" }) => {

@@ -7,7 +7,9 @@ const TARGET_LABELS = ["cluster", "instance", "job"];
 
 const exported = new Map(
   Object.entries(metrics).flatMap(([name, { type, labels }]): [string, readonly string[]][] =>
-    type === "histogram" ? ["bucket", "sum", "count"].map((part) => [`${name}_${part}`, part === "bucket" ? [...labels, "le"] : labels]) : [[name, labels]],
+    type === "histogram"
+      ? ["bucket", "sum", "count"].map((part) => [`${name}_${part}`, part === "bucket" ? [...labels, "le"] : labels])
+      : [[name, labels]],
   ),
 );
 

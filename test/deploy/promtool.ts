@@ -12,7 +12,10 @@ const THRIFTY = { GOGC: "400", GOMAXPROCS: "1" };
 
 /** Runs `promtool` with a file. Returns its output if it reports an error, otherwise an empty text. */
 export function complaintsOf(command: readonly string[], file: string): string {
-  const { status, stdout, stderr } = spawnSync("promtool", [...command, file], { encoding: "utf8", env: { ...process.env, ...THRIFTY } });
+  const { status, stdout, stderr } = spawnSync("promtool", [...command, file], {
+    encoding: "utf8",
+    env: { ...process.env, ...THRIFTY },
+  });
   return status === 0 ? "" : `${stdout}\n${stderr}`;
 }
 

@@ -24,7 +24,11 @@ export const between =
   (second) =>
     second >= start && second < end ? inside : outside;
 
-/** Returns the name of a time series of the queue group `mailer`. @param metric without `quire_queue_`; a further label may follow a space */
+/**
+ * Returns the name of a time series of the queue group `mailer`.
+ *
+ * @param metric without `quire_queue_`; a further label may follow a space
+ */
 export function ofQueue(metric: string, nodeId = 1): string {
   const [name, ...labels] = metric.split(" ");
   return `quire_queue_${name}{${[`instance="b${nodeId}"`, 'group="mailer"', 'topic="orders"', ...labels].join(",")}}`;
@@ -44,10 +48,16 @@ const BUSY_QUEUE: Series = {
 
 /** Returns the time series of the queue group `mailer` that differ on all brokers from those of a healthy cluster. */
 export const queueOnAll = (series: Series): Series =>
-  Object.fromEntries(BROKERS.flatMap((nodeId) => Object.entries(series).map(([name, values]) => [ofQueue(name, nodeId), values])));
+  Object.fromEntries(
+    BROKERS.flatMap((nodeId) => Object.entries(series).map(([name, values]) => [ofQueue(name, nodeId), values])),
+  );
 
 /** A queue group whose jobs wait longer and longer, because it has no workers. */
-export const DESERTED: Series = { workers: always(0), 'finished_jobs_total outcome="done"': always(7), oldest_waiting_seconds: (second) => 400 + second };
+export const DESERTED: Series = {
+  workers: always(0),
+  'finished_jobs_total outcome="done"': always(7),
+  oldest_waiting_seconds: (second) => 400 + second,
+};
 
 /** What a healthy cluster with some load exports: three brokers, of which the first is the controller. */
 export const healthy: Series = Object.fromEntries(BROKERS.flatMap((nodeId) => Object.entries(metricsOf(nodeId))));

@@ -13,7 +13,8 @@ const shifted = (): number => System.now() + shiftMs;
 
 globalThis.Date = new Proxy(System, {
   apply: () => new System(shifted()).toString(),
-  construct: (target, args: unknown[], newTarget) => Reflect.construct(target, args.length === 0 ? [shifted()] : args, newTarget),
+  construct: (target, args: unknown[], newTarget) =>
+    Reflect.construct(target, args.length === 0 ? [shifted()] : args, newTarget),
   get: (target, name) => (name === "now" ? shifted : Reflect.get(target, name)),
 });
 

@@ -55,7 +55,9 @@ interface Copy {
 /** Compares each log with the next one, up to the end of the shorter log. */
 async function compareLogs(set: string, logs: readonly Copy[]): Promise<{ entries: number; differences: string[] }> {
   const differences = logs.flatMap(({ nodeId, log }) =>
-    log.doubt === undefined ? [] : [`replica set ${set}: broker ${nodeId}'s log is in doubt (${log.doubt.kind} from ${log.doubt.from})`],
+    log.doubt === undefined
+      ? []
+      : [`replica set ${set}: broker ${nodeId}'s log is in doubt (${log.doubt.kind} from ${log.doubt.from})`],
   );
   let entries = 0;
   for (const [at, other] of logs.entries()) {
@@ -63,7 +65,8 @@ async function compareLogs(set: string, logs: readonly Copy[]): Promise<{ entrie
     if (one === undefined) continue;
     const compared = await comparePair(one.log, other.log);
     entries += compared.entries;
-    if (compared.difference !== undefined) differences.push(`replica set ${set}: brokers ${one.nodeId} and ${other.nodeId} differ ${compared.difference}`);
+    if (compared.difference !== undefined)
+      differences.push(`replica set ${set}: brokers ${one.nodeId} and ${other.nodeId} differ ${compared.difference}`);
   }
   return { entries, differences };
 }
@@ -73,13 +76,16 @@ async function comparePair(one: Log, other: Log): Promise<{ entries: number; dif
   let next = Math.max(one.logStart.index, other.logStart.index) + 1;
   let entries = 0;
   while (next <= through) {
-    const [mine, theirs] = await Promise.all([one, other].map((log) => log.read(logIndex(next), logIndex(through), READ_BYTES)));
+    const [mine, theirs] = await Promise.all(
+      [one, other].map((log) => log.read(logIndex(next), logIndex(through), READ_BYTES)),
+    );
     const count = Math.min(mine?.length ?? 0, theirs?.length ?? 0);
     if (count === 0) return { entries, difference: `at log index ${next}, which one of them cannot read` };
     for (let at = 0; at < count; at++) {
       const [a, b] = [mine?.[at], theirs?.[at]] as [Frame, Frame];
       if (a.term !== b.term && (await isAbandonedTerm(a.term < b.term ? one : other, next))) return { entries };
-      if (!isSame(a, b)) return { entries, difference: `at log index ${next}: ${describe(a, one)}, and ${describe(b, other)}` };
+      if (!isSame(a, b))
+        return { entries, difference: `at log index ${next}: ${describe(a, one)}, and ${describe(b, other)}` };
       next += 1;
       entries += 1;
     }
@@ -88,18 +94,24 @@ async function comparePair(one: Log, other: Log): Promise<{ entries: number; dif
 }
 
 /**
- * Brokers that stop together hand their leaderships to each other. A leader may then begin its term and stop before that entry is committed, and the next
- * leader gives the index to another entry. Such a log has nothing but beginnings of terms from that index on.
+ * Brokers that stop together hand their leaderships to each other. A leader may then begin its term and stop before
+ * that entry is committed, and the next leader gives the index to another entry. Such a log has nothing but beginnings
+ * of terms from that index on.
  */
 async function isAbandonedTerm(log: Log, from: number): Promise<boolean> {
   const rest = await log.read(logIndex(from), log.lastIndex, READ_BYTES);
   return rest.at(-1)?.index === log.lastIndex && rest.every(({ kind }) => kind === EntryKind.noOp);
 }
 
-const describe = ({ term, kind, body }: Frame, log: Log): string => `term ${term}, kind ${kind}, ${body.length} bytes in a log that ends at ${log.lastIndex}`;
+const describe = ({ term, kind, body }: Frame, log: Log): string =>
+  `term ${term}, kind ${kind}, ${body.length} bytes in a log that ends at ${log.lastIndex}`;
 
 const isSame = (a: Frame, b: Frame): boolean =>
-  a.index === b.index && a.term === b.term && a.kind === b.kind && a.baseOffset === b.baseOffset && a.body.equals(b.body);
+  a.index === b.index &&
+  a.term === b.term &&
+  a.kind === b.kind &&
+  a.baseOffset === b.baseOffset &&
+  a.body.equals(b.body);
 
 const open = (folder: string): Promise<Log> =>
   openSegmentedLog({

@@ -27,7 +27,9 @@ export async function compareReplicas(topic: TestTopic): Promise<Verdict> {
   const due = load.ledger.acknowledgedCount;
   const ends = await load.topic.offsets("latest");
   const partitions = Array.from({ length: load.partitions }, (_, partition) => partition);
-  const verdicts = await Promise.all(partitions.map((partition) => comparePartition(topic, partition, ends.get(partition) ?? 0, due)));
+  const verdicts = await Promise.all(
+    partitions.map((partition) => comparePartition(topic, partition, ends.get(partition) ?? 0, due)),
+  );
   const sum = (of: (verdict: Verdict) => number): number => verdicts.reduce((total, verdict) => total + of(verdict), 0);
   return {
     acknowledged: sum(({ acknowledged }) => acknowledged),
@@ -37,11 +39,19 @@ export async function compareReplicas(topic: TestTopic): Promise<Verdict> {
   };
 }
 
-async function comparePartition({ load, reader, patience }: TestTopic, partition: number, end: number, due: number): Promise<Verdict> {
+async function comparePartition(
+  { load, reader, patience }: TestTopic,
+  partition: number,
+  end: number,
+  due: number,
+): Promise<Verdict> {
   const state = (await load.topic.partitions())[partition];
   const replicas = state?.replicas ?? [];
   // The present leader comes last, so that it is the leader again afterwards.
-  const order = [...replicas.filter((nodeId) => nodeId !== state?.leader), ...replicas.filter((nodeId) => nodeId === state?.leader)];
+  const order = [
+    ...replicas.filter((nodeId) => nodeId !== state?.leader),
+    ...replicas.filter((nodeId) => nodeId === state?.leader),
+  ];
   let verdict: Verdict | undefined;
   let first: { readonly nodeId: number; readonly digest: string } | undefined;
   const differences: string[] = [];
@@ -57,9 +67,16 @@ async function comparePartition({ load, reader, patience }: TestTopic, partition
     }
     const digest = digestOf(records);
     first ??= { nodeId, digest };
-    if (digest !== first.digest) differences.push(`partition ${partition}: brokers ${first.nodeId} and ${nodeId} differ below offset ${end}`);
+    if (digest !== first.digest)
+      differences.push(`partition ${partition}: brokers ${first.nodeId} and ${nodeId} differ below offset ${end}`);
   }
-  if (verdict === undefined) return { acknowledged: 0, lost: 0, duplicates: 0, differences: [`partition ${partition} could not be read`, ...differences] };
+  if (verdict === undefined)
+    return {
+      acknowledged: 0,
+      lost: 0,
+      duplicates: 0,
+      differences: [`partition ${partition} could not be read`, ...differences],
+    };
   return { ...verdict, differences: [...verdict.differences, ...differences] };
 }
 
@@ -67,7 +84,12 @@ async function comparePartition({ load, reader, patience }: TestTopic, partition
  * Reads a partition from a broker that is the leader before and after the read. Returns the last error if that fails
  * for too long.
  */
-async function readFrom(topic: Topic<Uint8Array>, partition: number, nodeId: number, end: number): Promise<readonly ReadRecord[] | string> {
+async function readFrom(
+  topic: Topic<Uint8Array>,
+  partition: number,
+  nodeId: number,
+  end: number,
+): Promise<readonly ReadRecord[] | string> {
   const deadlineMs = performance.now() + REPLICA_TIMEOUT_MS;
   let last = "";
   while (performance.now() < deadlineMs) {
@@ -96,13 +118,19 @@ async function termLedBy(topic: Topic<Uint8Array>, partition: number, nodeId: nu
 async function read(topic: Topic<Uint8Array>, partition: number, end: number): Promise<ReadRecord[]> {
   const records: ReadRecord[] = [];
   if (end === 0) return records;
-  const reader = topic.read({ from: "earliest", to: { offset: end }, partitions: [partition], signal: AbortSignal.timeout(READ_TIMEOUT_MS) });
+  const reader = topic.read({
+    from: "earliest",
+    to: { offset: end },
+    partitions: [partition],
+    signal: AbortSignal.timeout(READ_TIMEOUT_MS),
+  });
   for await (const record of reader) records.push(readRecord(record));
   return records;
 }
 
 function digestOf(records: readonly ReadRecord[]): string {
   const hash = createHash("sha256");
-  for (const { offset, number, key, bytes } of records) hash.update(`${offset} ${number} ${key} ${bytes.length} `).update(bytes);
+  for (const { offset, number, key, bytes } of records)
+    hash.update(`${offset} ${number} ${key} ${bytes.length} `).update(bytes);
   return hash.digest("hex");
 }

@@ -5,7 +5,9 @@ import { ContinuousReader, type ReceivedOffset } from "./continuous-reader.js";
 const NO_PATIENCE = 0;
 
 /** Returns a reader of one partition that has received these records. */
-async function readerOf(...received: readonly (readonly [offset: number, number: number])[]): Promise<ContinuousReader> {
+async function readerOf(
+  ...received: readonly (readonly [offset: number, number: number])[]
+): Promise<ContinuousReader> {
   async function* records(): AsyncGenerator<ReceivedOffset> {
     for (const [offset, number] of received) yield { partition: 0, offset, number };
   }
@@ -14,7 +16,8 @@ async function readerOf(...received: readonly (readonly [offset: number, number:
   return reader;
 }
 
-const records = (...numbers: readonly number[]): { offset: number; number: number }[] => numbers.map((number, offset) => ({ offset, number }));
+const records = (...numbers: readonly number[]): { offset: number; number: number }[] =>
+  numbers.map((number, offset) => ({ offset, number }));
 
 test("a reader that has received all records in order has no error, and may have later ones", async () => {
   const reader = await readerOf([0, 5], [1, 6], [2, 7]);
@@ -23,7 +26,9 @@ test("a reader that has received all records in order has no error, and may have
 
 test("a record that differs from the received one is reported", async () => {
   const reader = await readerOf([0, 5], [1, 9]);
-  assert.deepEqual(await reader.check(0, records(5, 6), NO_PATIENCE), ["partition 0: offset 1 has record 6, and the continuous reader received record 9"]);
+  assert.deepEqual(await reader.check(0, records(5, 6), NO_PATIENCE), [
+    "partition 0: offset 1 has record 6, and the continuous reader received record 9",
+  ]);
 });
 
 test("a skipped and a repeated offset are reported", async () => {

@@ -34,7 +34,11 @@ export class ContinuousReader {
   }
 
   /** @param reader a reader of all partitions from their start, or the only member of a new consumer group */
-  static from(reader: AsyncIterable<ReceivedRecord<Uint8Array>>, partitions: number, close: () => Promise<void>): ContinuousReader {
+  static from(
+    reader: AsyncIterable<ReceivedRecord<Uint8Array>>,
+    partitions: number,
+    close: () => Promise<void>,
+  ): ContinuousReader {
     async function* records(): AsyncGenerator<ReceivedOffset> {
       for await (const record of reader) yield { ...readRecord(record), partition: record.partition };
     }
@@ -47,23 +51,36 @@ export class ContinuousReader {
   }
 
   /** Waits until the reader has received all of these records, and compares them. Returns each error once. */
-  async check(partition: number, read: readonly Pick<ReadRecord, "offset" | "number">[], patience: number): Promise<string[]> {
+  async check(
+    partition: number,
+    read: readonly Pick<ReadRecord, "offset" | "number">[],
+    patience: number,
+  ): Promise<string[]> {
     const received = this.#received[partition] ?? [];
     const deadlineMs = performance.now() + CATCH_UP_MS * patience;
-    while (received.length < read.length && this.#problems.length === 0 && performance.now() < deadlineMs) await sleep(POLL_MS);
+    while (received.length < read.length && this.#problems.length === 0 && performance.now() < deadlineMs)
+      await sleep(POLL_MS);
     const problems = this.#problems.splice(0);
-    if (received.length < read.length) problems.push(`partition ${partition}: the continuous reader has received ${received.length} of ${read.length} records`);
+    if (received.length < read.length)
+      problems.push(
+        `partition ${partition}: the continuous reader has received ${received.length} of ${read.length} records`,
+      );
     const differing = read.find(({ offset, number }) => offset < received.length && received[offset] !== number);
     if (differing === undefined) return problems;
     const { offset, number } = differing;
-    return [...problems, `partition ${partition}: offset ${offset} has record ${number}, and the continuous reader received record ${received[offset]}`];
+    return [
+      ...problems,
+      `partition ${partition}: offset ${offset} has record ${number}, and the continuous reader received record ${received[offset]}`,
+    ];
   }
 
   async #read(records: AsyncIterable<ReceivedOffset>): Promise<void> {
     for await (const { partition, offset, number } of records) {
       const received = this.#received[partition] ?? [];
       if (offset !== received.length)
-        this.#problems.push(`partition ${partition}: the continuous reader received offset ${offset} instead of ${received.length}`);
+        this.#problems.push(
+          `partition ${partition}: the continuous reader received offset ${offset} instead of ${received.length}`,
+        );
       received[offset] = number;
     }
   }

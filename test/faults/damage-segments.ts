@@ -40,7 +40,11 @@ export function flipBits(file: string, random: SeededRandom): void {
 export async function truncateSegment(file: string, random: SeededRandom): Promise<void> {
   const positions: number[] = [];
   const opened = await nodeFiles.open(file, "read");
-  await walkHeaders(opened, { position: SEGMENT_HEADER_BYTES, end: statSync(file).size }, (_, position) => positions.push(position) > 0);
+  await walkHeaders(
+    opened,
+    { position: SEGMENT_HEADER_BYTES, end: statSync(file).size },
+    (_, position) => positions.push(position) > 0,
+  );
   await opened.close();
   const at = random.pick(positions);
   if (at !== undefined) truncateSync(file, at + INTO_FRAME_BYTES);

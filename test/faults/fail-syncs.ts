@@ -11,9 +11,13 @@ const CALLS = "fsync,fdatasync,pwrite64,pwritev";
  */
 export async function failSyncs(pid: number, which: "all" | "one of each thread"): Promise<() => Promise<void>> {
   const when = which === "all" ? "" : ":when=1";
-  const strace = spawn("strace", ["-f", "-o", "/dev/null", "-e", `trace=${CALLS}`, "-e", `inject=${CALLS}:error=EIO${when}`, "-p", String(pid)], {
-    stdio: ["ignore", "ignore", "pipe"],
-  });
+  const strace = spawn(
+    "strace",
+    ["-f", "-o", "/dev/null", "-e", `trace=${CALLS}`, "-e", `inject=${CALLS}:error=EIO${when}`, "-p", String(pid)],
+    {
+      stdio: ["ignore", "ignore", "pipe"],
+    },
+  );
   const ended = once(strace, "exit");
   const output: string[] = [];
   await new Promise<void>((resolve, reject) => {

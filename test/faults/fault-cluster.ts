@@ -84,7 +84,9 @@ export class FaultCluster {
 
   /** Starts those of the brokers that are not running. */
   async start(nodeIds: readonly Host[]): Promise<void> {
-    await Promise.all(nodeIds.map((nodeId) => (this.broker(nodeId).isRunning ? undefined : this.broker(nodeId).start())));
+    await Promise.all(
+      nodeIds.map((nodeId) => (this.broker(nodeId).isRunning ? undefined : this.broker(nodeId).start())),
+    );
   }
 
   /** Kills brokers at the same time. Resolves when all have ended. */
@@ -140,7 +142,13 @@ export class FaultCluster {
       launcher: [...this.network.launcher(nodeId), "env", `FAULTS_CLOCK_FILE=${this.#clockFile(nodeId)}`],
       nodeArguments: ["--import", CLOCK_SHIFT],
       flags: [
-        ...["--node-id", String(nodeId), "--data-folder", join(this.#options.folder, `disk-${nodeId}`, "data"), ...clusterFlags],
+        ...[
+          "--node-id",
+          String(nodeId),
+          "--data-folder",
+          join(this.#options.folder, `disk-${nodeId}`, "data"),
+          ...clusterFlags,
+        ],
         ...[
           "--listen",
           at(PORT),

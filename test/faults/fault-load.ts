@@ -56,7 +56,12 @@ export class Load {
     };
     this.ledger = new SendLedger(sequences(partitions));
     const nowMs = performance.now();
-    this.#activities = Array.from({ length: partitions }, () => ({ lastAcknowledgedMs: nowMs, longestGapMs: 0, servedMs: 0, pending: 0 }));
+    this.#activities = Array.from({ length: partitions }, () => ({
+      lastAcknowledgedMs: nowMs,
+      longestGapMs: 0,
+      servedMs: 0,
+      pending: 0,
+    }));
     this.#running = this.#run();
   }
 
@@ -73,7 +78,11 @@ export class Load {
   /** The longest time without an acknowledgement, in the worst partition. */
   get longestGapMs(): number {
     const nowMs = performance.now();
-    return Math.max(...this.#activities.map(({ longestGapMs, lastAcknowledgedMs }) => Math.max(longestGapMs, nowMs - lastAcknowledgedMs)));
+    return Math.max(
+      ...this.#activities.map(({ longestGapMs, lastAcknowledgedMs }) =>
+        Math.max(longestGapMs, nowMs - lastAcknowledgedMs),
+      ),
+    );
   }
 
   /** Returns the partitions that have acknowledged no record sent after that time. */
@@ -139,6 +148,8 @@ export class Load {
 
 function sequences(partitions: number): KeySequence[] {
   return Array.from({ length: KEYS_PER_KIND }, (_, at) => at).flatMap((at) =>
-    KINDS.flatMap((kind) => Array.from({ length: partitions }, (_, partition) => ({ key: `${kind}-${partition}-${at}`, partition, kind }))),
+    KINDS.flatMap((kind) =>
+      Array.from({ length: partitions }, (_, partition) => ({ key: `${kind}-${partition}-${at}`, partition, kind })),
+    ),
   );
 }

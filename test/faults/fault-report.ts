@@ -20,7 +20,18 @@ function outcomeOf({ problems, late }: Trial): string {
 /** Returns a table of all trials. Times are those of the worst partition. */
 export function tableOf(trials: readonly Trial[]): string {
   return table(
-    ["FAULT", "BROKER", "LASTED", "LONGEST GAP", "SERVED AFTER", "BACK AFTER", "ACKNOWLEDGED", "LOST", "DUPLICATED", ""],
+    [
+      "FAULT",
+      "BROKER",
+      "LASTED",
+      "LONGEST GAP",
+      "SERVED AFTER",
+      "BACK AFTER",
+      "ACKNOWLEDGED",
+      "LOST",
+      "DUPLICATED",
+      "",
+    ],
     trials.map((trial) => [
       trial.fault,
       trial.victim,

@@ -55,7 +55,8 @@ export class FaultRun {
       const trial = await tryFault({ cluster: this.#cluster, ...topic, fault, random: this.#random, patience });
       this.trials.push(trial);
       this.#print(`  broker ${trial.victim}: ${lineOf(trial)}`);
-      for (const problem of [...trial.problems, ...trial.late].slice(0, PRINTED_PROBLEMS_MAX)) console.error(`           ${problem}`);
+      for (const problem of [...trial.problems, ...trial.late].slice(0, PRINTED_PROBLEMS_MAX))
+        console.error(`           ${problem}`);
       if (trial.verdict.lost > 0 || (trial.problems.length > 0 && stopAtFailure)) break;
     }
     await this.#end(topic);
@@ -73,7 +74,8 @@ export class FaultRun {
     while (performance.now() < untilMs) {
       const fault = pickFault(faults, this.#random);
       // A random duration ends the fault in different states of the cluster.
-      if (fault !== undefined) yield { ...fault, lastsMs: Math.round(fault.lastsMs * (0.1 + this.#random.below(200) / 100)) };
+      if (fault !== undefined)
+        yield { ...fault, lastsMs: Math.round(fault.lastsMs * (0.1 + this.#random.below(200) / 100)) };
     }
   }
 
@@ -82,7 +84,9 @@ export class FaultRun {
     const name = `faults-${this.#topicCount}`;
     // Topics have three and, if there are enough brokers, five replicas in turn.
     const replicas = this.#topicCount % 2 === 0 ? Math.min(5, this.#cluster.nodeIds.length) : 3;
-    await this.#clients["at-least-once"].topic(name).create({ partitions: PARTITIONS, replicas, settings: { segmentBytes: 1024 * 1024 } });
+    await this.#clients["at-least-once"]
+      .topic(name)
+      .create({ partitions: PARTITIONS, replicas, settings: { segmentBytes: 1024 * 1024 } });
     const load = new Load(this.#clients, name, PARTITIONS);
     return { load, reader: ContinuousReader.of(load.topic, PARTITIONS) };
   }
@@ -92,7 +96,8 @@ export class FaultRun {
     await load.stop();
     await reader.stop();
     this.#acknowledged += load.ledger.acknowledgedCount;
-    if (load.ledger.refusedCount > 0) this.problems.push(`${load.ledger.refusedCount} sends were refused: ${load.ledger.refusals.join(", ")}`);
+    if (load.ledger.refusedCount > 0)
+      this.problems.push(`${load.ledger.refusedCount} sends were refused: ${load.ledger.refusals.join(", ")}`);
   }
 
   async #compareDisks(): Promise<void> {
@@ -101,7 +106,9 @@ export class FaultRun {
     const areStopped = await Promise.all(nodeIds.map((nodeId) => this.#cluster.broker(nodeId).stop()));
     if (!areStopped.every(Boolean)) this.problems.push("a broker did not stop gracefully");
     const compared = await compareDisks(new Map(nodeIds.map((nodeId) => [nodeId, this.#cluster.dataFolder(nodeId)])));
-    this.#print(`disks compared: ${compared.replicaSets} replica sets, ${compared.entries.toLocaleString("en")} entries`);
+    this.#print(
+      `disks compared: ${compared.replicaSets} replica sets, ${compared.entries.toLocaleString("en")} entries`,
+    );
     this.problems.push(...compared.differences);
   }
 

@@ -56,22 +56,35 @@ export async function tryFault({ cluster, load, reader, fault, random, patience 
   let servedAfterMs: number | undefined;
   if (fault.servedMs !== undefined) {
     servedAfterMs = await untilServed(load, begunMs);
-    if (servedAfterMs > fault.servedMs * patience) late.push(`served again after ${ms(servedAfterMs)} instead of ${ms(fault.servedMs * patience)}`);
+    if (servedAfterMs > fault.servedMs * patience)
+      late.push(`served again after ${ms(servedAfterMs)} instead of ${ms(fault.servedMs * patience)}`);
   }
   await sleep(Math.max(0, begunMs + fault.lastsMs - performance.now()));
   const healMs = performance.now();
-  // The full load takes all processor time of a slow machine. The time of the recovery would then depend on what is left for a broker that starts.
+  // The full load takes all processor time of a slow machine. The time of the recovery would then depend on what is
+  // left for a broker that starts.
   await load.slowerDuring(patience, async () => {
     await heal();
     await untilClusterComplete(cluster.addresses, { brokers: cluster.nodeIds.length, timeoutMs: GIVE_UP_MS });
   });
   await untilServed(load, healMs);
   const backAfterMs = performance.now() - healMs;
-  if (backAfterMs > fault.backMs * patience) late.push(`back after ${ms(backAfterMs)} instead of ${ms(fault.backMs * patience)}`);
+  if (backAfterMs > fault.backMs * patience)
+    late.push(`back after ${ms(backAfterMs)} instead of ${ms(fault.backMs * patience)}`);
   const longestGapMs = load.longestGapMs;
   const verdict = await compareReplicas({ load, reader, patience });
   const problems = [...verdict.differences, ...bugsOf(cluster)];
-  return { fault: fault.name, victim, lastedMs: healMs - beginMs, longestGapMs, servedAfterMs, backAfterMs, verdict, late, problems };
+  return {
+    fault: fault.name,
+    victim,
+    lastedMs: healMs - beginMs,
+    longestGapMs,
+    servedAfterMs,
+    backAfterMs,
+    verdict,
+    late,
+    problems,
+  };
 }
 
 /**
@@ -82,7 +95,8 @@ async function untilServed(load: Load, sinceMs: number): Promise<number> {
     const missing = load.notServedSince(sinceMs);
     const passedMs = performance.now() - sinceMs;
     if (missing.length === 0) return passedMs;
-    if (passedMs > GIVE_UP_MS) throw new Error(`partitions ${missing.join(", ")} have acknowledged nothing for ${ms(passedMs)}`);
+    if (passedMs > GIVE_UP_MS)
+      throw new Error(`partitions ${missing.join(", ")} have acknowledged nothing for ${ms(passedMs)}`);
     await sleep(POLL_MS);
   }
 }

@@ -7,8 +7,14 @@ const BALLAST = "ballast";
 
 /** EXT4_IOC_SHUTDOWN is _IOR('X', 125, __u32); with the flag 2 (NOLOGFLUSH) not even the journal is flushed. */
 const CUT_WITH: Readonly<Record<string, readonly string[]>> = {
-  perl: ["-e", 'for (@ARGV) { open(my $d, "<", $_) or die $!; my $flag = pack("L", 2); ioctl($d, 0x8004587D, $flag) or die $! }'],
-  python3: ["-c", 'import fcntl, os, struct, sys\nfor d in sys.argv[1:]: fcntl.ioctl(os.open(d, os.O_RDONLY), 0x8004587D, struct.pack("I", 2))'],
+  perl: [
+    "-e",
+    'for (@ARGV) { open(my $d, "<", $_) or die $!; my $flag = pack("L", 2); ioctl($d, 0x8004587D, $flag) or die $! }',
+  ],
+  python3: [
+    "-c",
+    'import fcntl, os, struct, sys\nfor d in sys.argv[1:]: fcntl.ioctl(os.open(d, os.O_RDONLY), 0x8004587D, struct.pack("I", 2))',
+  ],
 };
 
 /** Returns the program that can cut the power of a disk on this machine, if there is one. */
@@ -77,10 +83,13 @@ export class LoopDisk {
   /** Fills the disk until only this much is free. */
   async fillUpTo(freeBytes: number): Promise<void> {
     const length = (await this.freeBytes()) - freeBytes;
-    if (length > 0) await runTool("fallocate", ["-l", String(length), join(this.folder, BALLAST)]).catch(() => undefined);
+    if (length > 0)
+      await runTool("fallocate", ["-l", String(length), join(this.folder, BALLAST)]).catch(() => undefined);
     if (freeBytes > 0) return;
     // Fills the rest, because the estimate does not include the file system's own blocks.
-    await runTool("dd", ["if=/dev/zero", `of=${join(this.folder, `${BALLAST}-rest`)}`, "bs=1024", "status=none"]).catch(() => undefined);
+    await runTool("dd", ["if=/dev/zero", `of=${join(this.folder, `${BALLAST}-rest`)}`, "bs=1024", "status=none"]).catch(
+      () => undefined,
+    );
   }
 
   async freeUp(): Promise<void> {

@@ -60,7 +60,18 @@ export class NamespaceNetwork {
   /** Blocks packets from one host to another, but not in the other direction. */
   async block(from: Host, to: Host): Promise<void> {
     this.#blocked.set(`${from}>${to}`, [from, to]);
-    await this.#at(from, ["ip", "neighbour", "replace", this.address(to), "lladdr", NOWHERE, "dev", deviceOf(from), "nud", "permanent"]);
+    await this.#at(from, [
+      "ip",
+      "neighbour",
+      "replace",
+      this.address(to),
+      "lladdr",
+      NOWHERE,
+      "dev",
+      deviceOf(from),
+      "nud",
+      "permanent",
+    ]);
   }
 
   /** Blocks all packets between two groups of hosts. */
@@ -72,13 +83,26 @@ export class NamespaceNetwork {
   async heal(): Promise<void> {
     const blocked = [...this.#blocked.values()];
     this.#blocked.clear();
-    await Promise.all(blocked.map(([from, to]) => this.#at(from, ["ip", "neighbour", "del", this.address(to), "dev", deviceOf(from)])));
+    await Promise.all(
+      blocked.map(([from, to]) => this.#at(from, ["ip", "neighbour", "del", this.address(to), "dev", deviceOf(from)])),
+    );
     await Promise.all(this.#nodeIds.map((nodeId) => this.plug(nodeId)));
   }
 
   async #addBroker(nodeId: Host): Promise<void> {
     await runTool("ip", ["netns", "add", namespaceOf(nodeId)]);
-    await runTool("ip", ["link", "add", portOf(nodeId), "type", "veth", "peer", "name", "eth0", "netns", namespaceOf(nodeId)]);
+    await runTool("ip", [
+      "link",
+      "add",
+      portOf(nodeId),
+      "type",
+      "veth",
+      "peer",
+      "name",
+      "eth0",
+      "netns",
+      namespaceOf(nodeId),
+    ]);
     await runTool("ip", ["link", "set", portOf(nodeId), "master", BRIDGE, "up"]);
     await this.#at(nodeId, ["ip", "address", "add", `${this.address(nodeId)}/24`, "dev", "eth0"]);
     await this.#at(nodeId, ["ip", "link", "set", "eth0", "up"]);

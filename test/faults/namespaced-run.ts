@@ -37,7 +37,9 @@ async function main(options: RunOptions): Promise<boolean> {
   await untilClusterComplete(cluster.addresses, { brokers: options.brokers, timeoutMs: FORM_TIMEOUT_MS });
   run = new FaultRun(options, cluster, await connectClients(cluster.addresses));
   const { problems } = run;
-  await run.run(faults).catch((error: unknown) => problems.push(error instanceof Error ? error.message : String(error)));
+  await run
+    .run(faults)
+    .catch((error: unknown) => problems.push(error instanceof Error ? error.message : String(error)));
   console.log(`\n${tableOf(run.trials)}\n\n${run.summary()}`);
   for (const problem of problems) console.log(`FAILED: ${problem}`);
   return isSuccessful(run);
@@ -47,7 +49,11 @@ function isSuccessful({ trials, problems }: FaultRun): boolean {
   const failed = trials.filter((trial) => trial.problems.length > 0).length;
   const late = trials.filter((trial) => trial.problems.length === 0 && trial.late.length > 0).length;
   const isSuccess = failed === 0 && late === 0 && problems.length === 0;
-  console.log(isSuccess ? `success after ${trials.length} faults` : `of ${trials.length} faults, ${failed} had problems and ${late} took too long`);
+  console.log(
+    isSuccess
+      ? `success after ${trials.length} faults`
+      : `of ${trials.length} faults, ${failed} had problems and ${late} took too long`,
+  );
   return isSuccess;
 }
 

@@ -67,8 +67,11 @@ export const networkFaults: readonly Fault[] = [
     backMs: BACK_MS,
     async start({ cluster }) {
       const { nodeIds } = cluster;
-      const isNeighbour = (one: number, other: number): boolean => [1, nodeIds.length - 1].includes(Math.abs(one - other));
-      const blocks = nodeIds.flatMap((one) => cluster.others(one).flatMap((other) => (isNeighbour(one, other) ? [] : [cluster.network.block(one, other)])));
+      const isNeighbour = (one: number, other: number): boolean =>
+        [1, nodeIds.length - 1].includes(Math.abs(one - other));
+      const blocks = nodeIds.flatMap((one) =>
+        cluster.others(one).flatMap((other) => (isNeighbour(one, other) ? [] : [cluster.network.block(one, other)])),
+      );
       await Promise.all(blocks);
       return () => cluster.network.heal();
     },

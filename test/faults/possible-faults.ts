@@ -18,7 +18,9 @@ export async function possibleFaults({ only, brokers }: RunOptions, powerCutter:
     () => false,
   );
   const missing: Partial<Record<Need, string>> = {
-    ...(powerCutter === undefined && { "power-cut": "neither perl nor python3 can shut down an ext4 file system here" }),
+    ...(powerCutter === undefined && {
+      "power-cut": "neither perl nor python3 can shut down an ext4 file system here",
+    }),
     ...(!hasStrace && { strace: "strace cannot make system calls fail here" }),
   };
   return ALL_FAULTS.filter(({ name, needs, brokersMin = 1 }) => {

@@ -20,7 +20,13 @@ export const powerFaults: readonly Fault[] = [
     lastsMs: OFF_MS,
     backMs: BACK_MS,
     start: (context) =>
-      powerLoss(context, [context.victim, ...context.cluster.others(context.victim)].slice(0, Math.floor(context.cluster.nodeIds.length / 2) + 1)),
+      powerLoss(
+        context,
+        [context.victim, ...context.cluster.others(context.victim)].slice(
+          0,
+          Math.floor(context.cluster.nodeIds.length / 2) + 1,
+        ),
+      ),
   },
   {
     name: "power loss of all",

@@ -10,5 +10,10 @@ export interface ReadRecord {
 
 export function readRecord(record: ReceivedRecord<Uint8Array>): ReadRecord {
   const number = record.headers.find((header) => header.key === "number")?.value.toString() ?? "-1";
-  return { offset: record.offset, number: Number(number), key: record.key ?? "", bytes: record.valueBytes ?? Buffer.alloc(0) };
+  return {
+    offset: record.offset,
+    number: Number(number),
+    key: record.key ?? "",
+    bytes: record.valueBytes ?? Buffer.alloc(0),
+  };
 }

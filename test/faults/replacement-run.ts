@@ -1,6 +1,6 @@
 /**
- * The program of the run in which a cluster of three becomes a cluster of three other brokers through the command line, while clients write and read.
- * `run-faults.ts` starts it in namespaces of its own, like `namespaced-run.ts`.
+ * The program of the run in which a cluster of three becomes a cluster of three other brokers through the command line,
+ * while clients write and read. `run-faults.ts` starts it in namespaces of its own, like `namespaced-run.ts`.
  */
 import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
@@ -26,17 +26,22 @@ const MISSING_BYTES_MIN = 500_000;
 const PRINTED_PROBLEMS_MAX = 20;
 
 const startMs = performance.now();
-const print = (text: string): void => console.error(`[${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
+const print = (text: string): void =>
+  console.error(`[${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
 
 /**
- * Replaces a founder that runs, one during whose replacement the controller dies, and one that is dead. During the last replacement, the successor dies, and
- * then a broker from which it copies. The clients know only the founders' addresses.
+ * Replaces a founder that runs, one during whose replacement the controller dies, and one that is dead. During the last
+ * replacement, the successor dies, and then a broker from which it copies. The clients know only the founders'
+ * addresses.
  */
 async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeoutMs: number): Promise<void> {
   const command = async (...words: readonly (string | number)[]): Promise<void> => {
     print(`quire ${words.join(" ")}`);
     const running = cluster.nodeIds.map((nodeId) => cluster.broker(nodeId)).filter(({ isRunning }) => isRunning);
-    const { code, stderr } = await runQuire([...words.map(String), "--brokers", running.map(({ address }) => address).join(",")], { timeoutMs });
+    const { code, stderr } = await runQuire(
+      [...words.map(String), "--brokers", running.map(({ address }) => address).join(",")],
+      { timeoutMs },
+    );
     if (code !== 0) throw new Error(`quire ${words.join(" ")} ended with ${code}: ${stderr}`);
   };
   const moreRecords = async (): Promise<void> => {
@@ -51,7 +56,8 @@ async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeo
       for (const { topic, partition, phase, totalBytes, missingBytes = 0 } of (await quire.admin.moves()).moves) {
         if (phase !== "copying" || totalBytes === undefined || missingBytes < MISSING_BYTES_MIN) continue;
         const [key, copied] = [`${topic}/${partition}`, totalBytes - missingBytes];
-        if (copied > (firstCopied.get(key) ?? copied)) source = (await quire.topic(topic).describe()).partitionStates[partition]?.leader ?? 0;
+        if (copied > (firstCopied.get(key) ?? copied))
+          source = (await quire.topic(topic).describe()).partitionStates[partition]?.leader ?? 0;
         else firstCopied.set(key, copied);
       }
       return source > 0;
@@ -65,7 +71,10 @@ async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeo
 
   // With the ballast, the throttle keeps a move running until the kill.
   await command("broker", "replace", 2, 5, "--yes", "--no-wait", "--throttle", "100kB/s");
-  await until(async () => (await quire.admin.moves()).moves.some(({ phase }) => phase === "copying"), "replicas are being copied");
+  await until(
+    async () => (await quire.admin.moves()).moves.some(({ phase }) => phase === "copying"),
+    "replicas are being copied",
+  );
   const victim = (await quire.cluster()).controllerNodeId || 3;
   print(`killing broker ${victim}, the controller`);
   await cluster.kill([victim]);
@@ -99,8 +108,12 @@ async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeo
 /** Compares the topic with the ledger, and with what the readers have received meanwhile. */
 async function checkRecords(load: Load, readers: readonly ContinuousReader[], patience: number): Promise<string[]> {
   const read = Array.from({ length: PARTITIONS }, (): ReadRecord[] => []);
-  for await (const record of load.topic.read({ from: "earliest", to: "latest" })) read[record.partition]?.push(readRecord(record));
-  const problems = load.ledger.refusedCount > 0 ? [`${load.ledger.refusedCount} sends were refused: ${load.ledger.refusals.join(", ")}`] : [];
+  for await (const record of load.topic.read({ from: "earliest", to: "latest" }))
+    read[record.partition]?.push(readRecord(record));
+  const problems =
+    load.ledger.refusedCount > 0
+      ? [`${load.ledger.refusedCount} sends were refused: ${load.ledger.refusals.join(", ")}`]
+      : [];
   for (const [partition, records] of read.entries()) {
     problems.push(...load.ledger.check(partition, records, load.ledger.acknowledgedCount).differences);
     for (const reader of readers) problems.push(...(await reader.check(partition, records, patience)));
@@ -110,7 +123,11 @@ async function checkRecords(load: Load, readers: readonly ContinuousReader[], pa
 
 function groupMemberOf(topic: Topic<Uint8Array>, patience: number): ContinuousReader {
   const stop = new AbortController();
-  const records = topic.consumeEach("ledger", { from: "earliest", sessionTimeoutMs: 10_000 * patience, signal: stop.signal });
+  const records = topic.consumeEach("ledger", {
+    from: "earliest",
+    sessionTimeoutMs: 10_000 * patience,
+    signal: stop.signal,
+  });
   return ContinuousReader.from(records, PARTITIONS, async () => stop.abort());
 }
 
@@ -138,22 +155,32 @@ async function main({ folder, patience }: RunOptions): Promise<string[]> {
   await load.stop();
 
   // Leaders serve the reads, so this checks the copies that were interrupted.
-  await Promise.all([ballast.transferLeader(0, 6), ...Array.from({ length: PARTITIONS }, (_, partition) => load.topic.transferLeader(partition, 6))]);
+  await Promise.all([
+    ballast.transferLeader(0, 6),
+    ...Array.from({ length: PARTITIONS }, (_, partition) => load.topic.transferLeader(partition, 6)),
+  ]);
   const problems = await checkRecords(load, readers, patience);
   let intact = 0;
   for await (const { value } of ballast.read({ from: "earliest", to: "latest" })) if (value === BALLAST_VALUE) intact++;
-  if (intact !== BALLAST_RECORDS) problems.push(`the ballast has ${intact} intact records instead of ${BALLAST_RECORDS}`);
+  if (intact !== BALLAST_RECORDS)
+    problems.push(`the ballast has ${intact} intact records instead of ${BALLAST_RECORDS}`);
   const brokers = (await quire.cluster()).brokers.map(({ nodeId }) => nodeId).join(", ");
   if (brokers !== "4, 5, 6") problems.push(`the cluster has the brokers ${brokers}`);
   const ends = cluster.deaths.map(({ nodeId, how }) => `${nodeId}: ${how}`).join(", ");
-  if (ends !== "1: exit code 0, 2: exit code 0") problems.push(`brokers 1 and 2 must end cleanly by themselves, and no other; the ends were ${ends}`);
-  if (problems.length === 0) console.log(`success: ${REPLACEMENT}, with ${load.ledger.acknowledgedCount.toLocaleString("en")} acknowledged records`);
+  if (ends !== "1: exit code 0, 2: exit code 0")
+    problems.push(`brokers 1 and 2 must end cleanly by themselves, and no other; the ends were ${ends}`);
+  if (problems.length === 0)
+    console.log(
+      `success: ${REPLACEMENT}, with ${load.ledger.acknowledgedCount.toLocaleString("en")} acknowledged records`,
+    );
   return problems;
 }
 
 const interrupt = (): void => process.exit(ExitCode.interrupted);
 process.once("message", interrupt).once("disconnect", interrupt);
-const problems = await main(JSON.parse(process.argv[2] ?? "{}") as RunOptions).catch((error: unknown) => [String(error)]);
+const problems = await main(JSON.parse(process.argv[2] ?? "{}") as RunOptions).catch((error: unknown) => [
+  String(error),
+]);
 for (const problem of problems.slice(0, PRINTED_PROBLEMS_MAX)) console.log(`FAILED: ${REPLACEMENT}: ${problem}`);
 // This is the first process of its namespace, so its end kills all other processes in it.
 process.exit(problems.length === 0 ? 0 : 1);

@@ -15,13 +15,28 @@ const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
-  .usage("npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about six minutes.")
+  .usage(
+    "npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about six minutes.",
+  )
   .options({
-    minutes: { type: "number", requiresArg: true, describe: "Inject random faults for this time; with --only, also run each selected kill loop for this time" },
+    minutes: {
+      type: "number",
+      requiresArg: true,
+      describe: "Inject random faults for this time; with --only, also run each selected kill loop for this time",
+    },
     seed: { type: "number", requiresArg: true, default: 1, describe: "Chooses faults, brokers and damage" },
     brokers: { type: "number", requiresArg: true, default: 5, choices: [3, 4, 5], describe: "The number of brokers" },
-    only: { type: "string", requiresArg: true, default: "", describe: 'Only faults and kill loops with this in their name, such as "power" or "kill loop"' },
-    "kill-loops": { type: "boolean", default: true, describe: "Run the kill loops, which need no root; --no-kill-loops leaves them out" },
+    only: {
+      type: "string",
+      requiresArg: true,
+      default: "",
+      describe: 'Only faults and kill loops with this in their name, such as "power" or "kill loop"',
+    },
+    "kill-loops": {
+      type: "boolean",
+      default: true,
+      describe: "Run the kill loops, which need no root; --no-kill-loops leaves them out",
+    },
     patience: {
       type: "number",
       requiresArg: true,
@@ -41,14 +56,22 @@ process.exitCode = await runAll();
 function findObstacle(): string | undefined {
   if (process.platform !== "linux") return "needs Linux, for namespaces and loop devices";
   if (process.getuid?.() !== 0) return "needs root, for namespaces and loop devices";
-  const tool = TOOLS.find((name) => !(process.env["PATH"] ?? "").split(":").some((folder) => existsSync(join(folder, name))));
+  const tool = TOOLS.find(
+    (name) => !(process.env["PATH"] ?? "").split(":").some((folder) => existsSync(join(folder, name))),
+  );
   if (tool !== undefined) return `needs ${tool}`;
   const probe = spawnSync(
     "unshare",
-    [...NAMESPACES, "sh", "-c", "ip link add quire-probe type bridge && ip link add quire-one type veth peer name quire-other"],
+    [
+      ...NAMESPACES,
+      "sh",
+      "-c",
+      "ip link add quire-probe type bridge && ip link add quire-one type veth peer name quire-other",
+    ],
     { encoding: "utf8" },
   );
-  if (probe.status !== 0) return `this machine does not allow namespaces, bridges or veth pairs: ${probe.stderr.trim()}`;
+  if (probe.status !== 0)
+    return `this machine does not allow namespaces, bridges or veth pairs: ${probe.stderr.trim()}`;
   return undefined;
 }
 
@@ -77,9 +100,19 @@ async function run(program: string, launcher: readonly string[]): Promise<number
   const options: RunOptions = { folder, brokers, seed, minutes, only, stopAtFailure, patience };
   // Detached, because Ctrl-C in a terminal would end the brokers one by one. A message stops the run, and so does the
   // closed channel after the death of this process.
-  const [command = "", ...rest] = [...launcher, process.execPath, fileURLToPath(new URL(program, import.meta.url)), JSON.stringify(options)];
-  const child = spawn(command, rest, { stdio: ["ignore", "inherit", "inherit", "ipc"], detached: true, env: { ...process.env, TMPDIR: folder } });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.connected && child.send("stop"));
+  const [command = "", ...rest] = [
+    ...launcher,
+    process.execPath,
+    fileURLToPath(new URL(program, import.meta.url)),
+    JSON.stringify(options),
+  ];
+  const child = spawn(command, rest, {
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+    detached: true,
+    env: { ...process.env, TMPDIR: folder },
+  });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => child.connected && child.send("stop"));
   const code = await new Promise<number>((resolve) => {
     child.once("exit", (status) => resolve(status ?? 1));
     child.once("error", () => resolve(1));
@@ -103,6 +136,7 @@ function killGroup(pid: number | undefined): void {
 function removeLeftovers(): void {
   for (const name of readdirSync(tmpdir())) {
     const pid = name.startsWith(PREFIX) ? /^(\d+)-/.exec(name.slice(PREFIX.length))?.[1] : undefined;
-    if (pid !== undefined && !existsSync(`/proc/${pid}`)) rmSync(join(tmpdir(), name), { recursive: true, force: true });
+    if (pid !== undefined && !existsSync(`/proc/${pid}`))
+      rmSync(join(tmpdir(), name), { recursive: true, force: true });
   }
 }

@@ -16,4 +16,9 @@ export interface RunOptions {
 export const REPLACEMENT = "replacement of all brokers";
 
 /** The names by which `only` selects the loops of `kill-loops`. */
-export const KILL_LOOPS = ["kill loop of consumers", "kill loop of queues", "kill loop of transfers", "kill loop of word count"] as const;
+export const KILL_LOOPS = [
+  "kill loop of consumers",
+  "kill loop of queues",
+  "kill loop of transfers",
+  "kill loop of word count",
+] as const;

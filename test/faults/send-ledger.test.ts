@@ -16,12 +16,19 @@ function acknowledged(count: number): SendLedger {
 }
 
 const keyOf = (number: number): string => SEQUENCES[number % 2]?.key ?? "";
-const read = (...numbers: readonly number[]): ReadRecord[] => numbers.map((number, offset) => ({ offset, number, key: keyOf(number), bytes: bytesOf(number) }));
+const read = (...numbers: readonly number[]): ReadRecord[] =>
+  numbers.map((number, offset) => ({ offset, number, key: keyOf(number), bytes: bytesOf(number) }));
 
-const differences = (ledger: SendLedger, records: readonly ReadRecord[]): readonly string[] => ledger.check(0, records, ledger.acknowledgedCount).differences;
+const differences = (ledger: SendLedger, records: readonly ReadRecord[]): readonly string[] =>
+  ledger.check(0, records, ledger.acknowledgedCount).differences;
 
 test("a partition with all acknowledged records at their offsets has no error", () => {
-  assert.deepEqual(acknowledged(4).check(0, read(0, 1, 2, 3), 4), { acknowledged: 4, lost: 0, duplicates: 0, differences: [] });
+  assert.deepEqual(acknowledged(4).check(0, read(0, 1, 2, 3), 4), {
+    acknowledged: 4,
+    lost: 0,
+    duplicates: 0,
+    differences: [],
+  });
 });
 
 test("an acknowledged record that is missing at the end is lost", () => {
@@ -48,7 +55,10 @@ test("an acknowledged record at another offset is lost", () => {
 test("a gap between offsets is reported", () => {
   const [first, ...others] = read(0, 1, 2);
   assert.match(differences(new SendLedger(SEQUENCES), others.slice(0, 0)).join(), /^$/);
-  assert.match(differences(acknowledged(3), first === undefined ? [] : [first, ...others.slice(1)]).join(), /offset 2 was read instead of 1/);
+  assert.match(
+    differences(acknowledged(3), first === undefined ? [] : [first, ...others.slice(1)]).join(),
+    /offset 2 was read instead of 1/,
+  );
 });
 
 test("a record that was never sent, different bytes and a different key are reported", () => {

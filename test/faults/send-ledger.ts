@@ -114,16 +114,24 @@ export class SendLedger {
     let acknowledged = 0;
     let lost = 0;
     for (const [number, outcome] of this.#outcomes.entries()) {
-      if (outcome.kind !== "acknowledged" || outcome.order >= due || this.sequenceOf(number)?.partition !== partition) continue;
+      if (outcome.kind !== "acknowledged" || outcome.order >= due || this.sequenceOf(number)?.partition !== partition)
+        continue;
       acknowledged += 1;
       const found = numbersAt.get(outcome.offset);
       if (found === number) continue;
       lost += 1;
-      differences.push(`record ${number} was acknowledged at offset ${outcome.offset}, where ${found === undefined ? "there is none" : `record ${found} is`}`);
+      differences.push(
+        `record ${number} was acknowledged at offset ${outcome.offset}, where ${found === undefined ? "there is none" : `record ${found} is`}`,
+      );
     }
     const { duplicates, errors } = this.#findDuplicates(read);
     differences.push(...errors, ...this.#orderErrors(read));
-    return { acknowledged, lost, duplicates, differences: differences.map((difference) => `partition ${partition}: ${difference}`) };
+    return {
+      acknowledged,
+      lost,
+      duplicates,
+      differences: differences.map((difference) => `partition ${partition}: ${difference}`),
+    };
   }
 
   /**
@@ -133,11 +141,15 @@ export class SendLedger {
     return read.flatMap(({ offset, number, key, bytes }) => {
       const outcome = this.#outcomes[number];
       const sequence = this.sequenceOf(number);
-      if (outcome === undefined || sequence === undefined) return [`offset ${offset} holds a record that was never sent (${number})`];
-      if (sequence.partition !== partition) return [`offset ${offset} holds record ${number}, which was sent to partition ${sequence.partition}`];
-      if (sequence.key !== key) return [`offset ${offset}: record ${number} has the key ${key} instead of ${sequence.key}`];
+      if (outcome === undefined || sequence === undefined)
+        return [`offset ${offset} holds a record that was never sent (${number})`];
+      if (sequence.partition !== partition)
+        return [`offset ${offset} holds record ${number}, which was sent to partition ${sequence.partition}`];
+      if (sequence.key !== key)
+        return [`offset ${offset}: record ${number} has the key ${key} instead of ${sequence.key}`];
       if (!bytesOf(number).equals(bytes)) return [`offset ${offset}: record ${number} has other bytes than were sent`];
-      if (outcome.kind === "not-written") return [`offset ${offset}: record ${number} exists, although its send failed: ${outcome.reason}`];
+      if (outcome.kind === "not-written")
+        return [`offset ${offset}: record ${number} exists, although its send failed: ${outcome.reason}`];
       return [];
     });
   }
@@ -150,8 +162,10 @@ export class SendLedger {
       if (seen.has(number)) {
         duplicates += 1;
         const kind = this.sequenceOf(number)?.kind;
-        if (kind === "at-most-once") errors.push(`offset ${offset}: record ${number} is repeated, although it was sent once`);
-        if (kind === "once") errors.push(`offset ${offset}: record ${number} is repeated, although its producer is idempotent`);
+        if (kind === "at-most-once")
+          errors.push(`offset ${offset}: record ${number} is repeated, although it was sent once`);
+        if (kind === "once")
+          errors.push(`offset ${offset}: record ${number} is repeated, although its producer is idempotent`);
       }
       seen.add(number);
     }

@@ -9,11 +9,19 @@ import type { Target } from "./target.js";
 export const backupTargets: readonly Target[] = [
   {
     name: "a manifest of a backup",
-    valid: () => [{ clusterId: "one" }, { id: "20260131-080000-123", topics: [{ name: "orders", partitions: [] }] }].map((content) => encodeDocument(content)),
+    valid: () =>
+      [{ clusterId: "one" }, { id: "20260131-080000-123", topics: [{ name: "orders", partitions: [] }] }].map(
+        (content) => encodeDocument(content),
+      ),
     parse: (bytes) => decodeDocument("the manifest", bytes),
     refusals: ["BACKUP_DAMAGED", "UNSUPPORTED"],
   },
-  { name: "a page of job details", valid: () => [DETAILS, POSTPONEMENTS].map(encodeDetails), parse: decodeDetails, refusals: ["INVALID_FIELD", "UNSUPPORTED"] },
+  {
+    name: "a page of job details",
+    valid: () => [DETAILS, POSTPONEMENTS].map(encodeDetails),
+    parse: decodeDetails,
+    refusals: ["INVALID_FIELD", "UNSUPPORTED"],
+  },
   {
     name: "a cursor of job details",
     valid: () => [Buffer.of(1, 2, 3, 4, 5, 6, 7, 8, 1, 2, 3)],

@@ -3,7 +3,10 @@ import { stateKinds } from "../../src/installed/state-kinds.js";
 import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.js";
 import type { Target } from "./target.js";
 
-const FILES = ["x-a: &a { retentionMs: 7d }\ntopics:\n  - name: a\n    <<: *a\n", "schedules: [{ name: a, topic: b, everyMs: 1s, key: { base64: AA== } }]"];
+const FILES = [
+  "x-a: &a { retentionMs: 7d }\ntopics:\n  - name: a\n    <<: *a\n",
+  "schedules: [{ name: a, topic: b, everyMs: 1s, key: { base64: AA== } }]",
+];
 
 export const clusterFileTarget = (name: string, files: readonly string[]): Target => ({
   name,

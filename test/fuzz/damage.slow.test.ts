@@ -26,8 +26,15 @@ async function check(target: Target, input: Buffer): Promise<void> {
   const keptMax = bytesMax(target, input);
   if ((await allocatedDuring(run, false)) <= keptMax) return;
   // V8 sometimes compiles for a megabyte during a run. What the input itself costs recurs in every run.
-  const allocated = Math.min(await allocatedDuring(run, true), await allocatedDuring(run, true), await allocatedDuring(run, true));
-  assert.ok(allocated <= keptMax + (target.garbagePerByte ?? 0) * input.length, `${input.length} bytes allocate ${allocated} bytes of memory`);
+  const allocated = Math.min(
+    await allocatedDuring(run, true),
+    await allocatedDuring(run, true),
+    await allocatedDuring(run, true),
+  );
+  assert.ok(
+    allocated <= keptMax + (target.garbagePerByte ?? 0) * input.length,
+    `${input.length} bytes allocate ${allocated} bytes of memory`,
+  );
   const kept = await keptAfter(run);
   assert.ok(kept <= keptMax, `${input.length} bytes take ${kept} bytes of memory`);
 }
@@ -54,7 +61,10 @@ for (const target of [
         const input = mutate(valid, draw);
         if (draw(4) > 0) target.reseal?.(input);
         await check(target, input).catch((cause: unknown) => {
-          throw new Error(`QUIRE_FUZZ_SEED=${seed} repeats this input, which begins with ${input.toString("hex", 0, 200)}: ${cause}`, { cause });
+          throw new Error(
+            `QUIRE_FUZZ_SEED=${seed} repeats this input, which begins with ${input.toString("hex", 0, 200)}: ${cause}`,
+            { cause },
+          );
         });
       }
     }

@@ -24,5 +24,10 @@ export const parser = (name: string, field: "key" | "where", valid: string): Tar
 export const filterTargets: readonly Target[] = [
   parser("a pattern of keys", "key", KEY),
   parser("a condition on headers", "where", WHERE),
-  { name: "a record for a filter", valid: () => [RECORD.subarray(2)], parse: (bytes) => matcher.matches(bytes, 0, bytes.length), refusals: [] },
+  {
+    name: "a record for a filter",
+    valid: () => [RECORD.subarray(2)],
+    parse: (bytes) => matcher.matches(bytes, 0, bytes.length),
+    refusals: [],
+  },
 ];

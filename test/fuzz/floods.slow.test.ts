@@ -14,7 +14,10 @@ import { field, repeated } from "./mutator.js";
 import { attempt, type Target } from "./target.js";
 import { wireTargets } from "./wire-targets.js";
 
-/** An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size of a message of tiny items. */
+/**
+ * An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size
+ * of a message of tiny items.
+ */
 const MEMORY_PER_BYTE_MAX = 56;
 const FLOOD_BYTES = MIB;
 const EMPTY = Buffer.alloc(0);
@@ -22,18 +25,26 @@ const EMPTY = Buffer.alloc(0);
 /** Returns a message whose innermost field on `path` is repeated until the message has about `bytes`. */
 function flood(path: readonly number[], content: Buffer, bytes: number): Buffer {
   const item = field(path.at(-1) as number, content);
-  return path.slice(0, -1).reduceRight((inner, number) => field(number, inner), repeated(item, Math.floor((bytes - 100) / item.length)));
+  return path
+    .slice(0, -1)
+    .reduceRight((inner, number) => field(number, inner), repeated(item, Math.floor((bytes - 100) / item.length)));
 }
 
 async function assertBounded(what: string, input: Buffer, run: () => Promise<unknown>, isExact = true): Promise<void> {
   const bytes = await growthDuring(run, isExact);
-  assert.ok(bytes <= MEMORY_PER_BYTE_MAX * input.length, `${what}: ${input.length} bytes take ${bytes} bytes of memory`);
+  assert.ok(
+    bytes <= MEMORY_PER_BYTE_MAX * input.length,
+    `${what}: ${input.length} bytes take ${bytes} bytes of memory`,
+  );
 }
 
 /** Returns the numbers of the fields that lead to each list of a message, with the smallest item of that list. */
 function listsOf(type: protobuf.Type): { path: number[]; content: Buffer }[] {
   return type.fieldsArray.flatMap(({ id, repeated: isList, type: kind, resolvedType }) => {
-    const inner = resolvedType instanceof protobuf.Type ? listsOf(resolvedType).map(({ path, content }) => ({ path: [id, ...path], content })) : [];
+    const inner =
+      resolvedType instanceof protobuf.Type
+        ? listsOf(resolvedType).map(({ path, content }) => ({ path: [id, ...path], content }))
+        : [];
     const isNumber = !(resolvedType instanceof protobuf.Type) && kind !== "string" && kind !== "bytes";
     return isList ? [{ path: [id], content: isNumber ? Buffer.alloc(100, 1) : EMPTY }, ...inner] : inner;
   });
@@ -44,11 +55,15 @@ root.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path 
 root.loadSync([...publicProtoFiles]).resolveAll();
 
 test("no list of any request takes more than a multiple of the request's size", async () => {
-  const methods = allServices.flatMap((service): { path: string; requestDeserialize(bytes: Buffer): unknown }[] => Object.values(service));
+  const methods = allServices.flatMap((service): { path: string; requestDeserialize(bytes: Buffer): unknown }[] =>
+    Object.values(service),
+  );
   let lists = 0;
   for (const { path: name, requestDeserialize } of methods.filter(({ path }) => path.startsWith("/quire.v1."))) {
     const [, service = "", method = ""] = name.split("/");
-    for (const { path, content } of listsOf(root.lookupService(service).methods[method]?.resolvedRequestType as protobuf.Type)) {
+    for (const { path, content } of listsOf(
+      root.lookupService(service).methods[method]?.resolvedRequestType as protobuf.Type,
+    )) {
       const input = flood(path, content, FLOOD_BYTES);
       await assertBounded(`${name} ${path}`, input, async () => requestDeserialize(input), false);
       lists += 1;

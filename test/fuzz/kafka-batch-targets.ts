@@ -9,7 +9,8 @@ import { kafkaRecords } from "../protocols/kafka/listener/records/record-arbitra
 import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 
-const batches = (packing: Packing): Buffer[] => samples(kafkaRecords).map((records) => kafkaBatch(records, { packing }));
+const batches = (packing: Packing): Buffer[] =>
+  samples(kafkaRecords).map((records) => kafkaBatch(records, { packing }));
 
 /** The memory is a few times the highest compression of the format, because parts are joined and then converted. */
 const converted = (packing: Packing, growthMax: number): Target => ({
@@ -43,7 +44,9 @@ export const kafkaBatchTargets: readonly Target[] = [
   {
     name: "records for a Kafka consumer",
     valid: () =>
-      samples(kafkaRecords.filter(({ length }) => length === 2)).map((records) => plainKafkaToRecords("it", { baseTimestampMs: 0, body: kafkaBatch(records) })),
+      samples(kafkaRecords.filter(({ length }) => length === 2)).map((records) =>
+        plainKafkaToRecords("it", { baseTimestampMs: 0, body: kafkaBatch(records) }),
+      ),
     parse: (body) => new RecordsToKafka({ recordCount: 2, baseTimestampMs: 0 }, body).advance(Number.POSITIVE_INFINITY),
     refusals: ["CORRUPT_BATCH"],
   },

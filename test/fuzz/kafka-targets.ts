@@ -12,20 +12,34 @@ import { KafkaReader } from "../../src/protocols/kafka/protocol/reader.js";
 import { assignedPartitions, subscribedTopics } from "../../src/protocols/kafka/state/groups/classic/consumer-bytes.js";
 import { committedBatches } from "../../src/protocols/kafka/tools/wire-client/committed-batches.js";
 import { toCopiedBatches } from "../../src/protocols/kafka/tools/wire-client/to-copied-batches.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.js";
+import {
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+} from "../protocols/kafka/listener/consumer-protocol.js";
 import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
 import { messageOf, versionsOf } from "../protocols/kafka/protocol/messages.js";
 import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 
-const VERSIONS = ALL_CODECS.flatMap((codecs) => versionsOf(codecs.broker).map((apiVersion) => ({ ...codecs, apiVersion })));
+const VERSIONS = ALL_CODECS.flatMap((codecs) =>
+  versionsOf(codecs.broker).map((apiVersion) => ({ ...codecs, apiVersion })),
+);
 
-const sampleOf = (name: string, version: number): object => fc.sample(messageOf(name, version), { seed: version, numRuns: 1 })[0] as object;
+const sampleOf = (name: string, version: number): object =>
+  fc.sample(messageOf(name, version), { seed: version, numRuns: 1 })[0] as object;
 
 /** Returns a whole request for each version of each API. */
 export const kafkaRequests = (): Buffer[] =>
   VERSIONS.map(({ client, apiVersion }) =>
-    Buffer.concat(encodeRequest(client, { apiVersion, correlationId: 1, clientId: "fuzz" }, sampleOf(`${client.name}Request`, apiVersion))),
+    Buffer.concat(
+      encodeRequest(
+        client,
+        { apiVersion, correlationId: 1, clientId: "fuzz" },
+        sampleOf(`${client.name}Request`, apiVersion),
+      ),
+    ),
   );
 
 export const kafkaTargets: readonly Target[] = [
@@ -45,7 +59,9 @@ export const kafkaTargets: readonly Target[] = [
     // A client knows the API and the version from the correlation id.
     valid: () =>
       VERSIONS.map(({ broker, apiVersion }, correlationId) =>
-        Buffer.concat(encodeResponse(broker, { apiVersion, correlationId }, sampleOf(`${broker.name}Response`, apiVersion))).subarray(LENGTH_BYTES),
+        Buffer.concat(
+          encodeResponse(broker, { apiVersion, correlationId }, sampleOf(`${broker.name}Response`, apiVersion)),
+        ).subarray(LENGTH_BYTES),
       ),
     parse(bytes) {
       const reader = new KafkaReader(bytes);
@@ -57,7 +73,10 @@ export const kafkaTargets: readonly Target[] = [
   {
     name: "the batches that a mirror fetches from Kafka",
     // Plain, transactional, and a marker.
-    valid: () => [0, 16, 48].map((attributes) => kafkaBatch([kafkaRecord("\0\0\0\0", "a"), kafkaRecord(null, null, -1)], { attributes, producer: [1, 0, 0] })),
+    valid: () =>
+      [0, 16, 48].map((attributes) =>
+        kafkaBatch([kafkaRecord("\0\0\0\0", "a"), kafkaRecord(null, null, -1)], { attributes, producer: [1, 0, 0] }),
+      ),
     async parse(bytes) {
       const batches = [...committedBatches(bytes, [{ producerId: 2, firstOffset: 0 }])];
       for (const batch of batches) if (batch.bytes !== undefined) await toCopiedBatches(batch.bytes, 0);

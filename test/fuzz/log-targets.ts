@@ -10,7 +10,10 @@ import { ByteReader } from "../../src/core/broker/formats/bytes.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/core/broker/formats/job-index.js";
 import { decodeMergedIndex, encodeMergedIndex } from "../../src/core/broker/formats/merged-index.js";
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
-import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/core/broker/group-offsets/group-offsets-entry.js";
+import {
+  decodeGroupOffsetsEntry,
+  encodeGroupOffsetsEntry,
+} from "../../src/core/broker/group-offsets/group-offsets-entry.js";
 import { decodeProducersEntry, encodeProducersEntry } from "../../src/core/broker/producers/producers-entry.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/core/broker/queues/state/carried-entry.js";
 import * as queueSteps from "../../src/core/broker/queues/state/queue-steps.js";
@@ -55,7 +58,11 @@ function resealFrames(bytes: Buffer, from = 0): void {
 
 function journalGroups(): Buffer[] {
   const bytes = Buffer.alloc(2_000);
-  const parts = [1, 2].map((id) => ({ replicaSetId: replicaSetId(id), replicaId: replicaId(id), frames: someFrames.slice(id) }));
+  const parts = [1, 2].map((id) => ({
+    replicaSetId: replicaSetId(id),
+    replicaId: replicaId(id),
+    frames: someFrames.slice(id),
+  }));
   return [bytes.subarray(0, encodeGroup(bytes, 7, parts))];
 }
 
@@ -71,8 +78,24 @@ function readJournalGroup(bytes: Buffer): unknown {
   return extent && readFrames(bytes, extent);
 }
 
-const job: IndexedJob = { position: 0, priority: 3, dueMs: 2 ** 40, expiresMs: 9, key: -5, tenant: 6, jobId: "id", uniqueUntilMs: 7, isDuplicate: false };
-const carried = [10, 12].map((at) => ({ offset: at, baseTimestampMs: 2 ** 40, acceptedMs: 3, job: at === 10 ? job : undefined, bytes: Buffer.from("record") }));
+const job: IndexedJob = {
+  position: 0,
+  priority: 3,
+  dueMs: 2 ** 40,
+  expiresMs: 9,
+  key: -5,
+  tenant: 6,
+  jobId: "id",
+  uniqueUntilMs: 7,
+  isDuplicate: false,
+};
+const carried = [10, 12].map((at) => ({
+  offset: at,
+  baseTimestampMs: 2 ** 40,
+  acceptedMs: 3,
+  job: at === 10 ? job : undefined,
+  bytes: Buffer.from("record"),
+}));
 const voters = { voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) })), w: 2, r: 2 };
 const grant = { kind: "grant", group: 1, lease: 2, worker: "w", leaseMs: 500, offsets: [4, 5, 9] } as const;
 const commit = { kind: "commit", group: "billing", generation: 2, offset: offset(9) } as const;
@@ -94,10 +117,23 @@ const fragment: Fragment = {
 
 function encodedChunk(): Buffer {
   const table = new FragmentTableWriter();
-  for (const each of [fragment, { ...fragment, baseOffset: 20, baseTimestampMs: 5, compression: 0, recordIndex: undefined } as const]) table.add(each);
+  for (const each of [
+    fragment,
+    { ...fragment, baseOffset: 20, baseTimestampMs: 5, compression: 0, recordIndex: undefined } as const,
+  ])
+    table.add(each);
   const summary = { records: 2, hiddenBytes: 7, maxTimestampMs: 2 ** 41, newestMs: 2 ** 40 };
-  const content = { summary, table: table.written, uncompressedBytes: 0, bodies: Buffer.concat([fragment.body, fragment.body]) };
-  return encodeStep({ pass: 4, sequence: 1, step: { kind: "chunk", from: 8, to: 30, wholeTo: 22, fragmentsFrom: 9, fragmentsTo: 22, ...content } });
+  const content = {
+    summary,
+    table: table.written,
+    uncompressedBytes: 0,
+    bodies: Buffer.concat([fragment.body, fragment.body]),
+  };
+  return encodeStep({
+    pass: 4,
+    sequence: 1,
+    step: { kind: "chunk", from: 8, to: 30, wholeTo: 22, fragmentsFrom: 9, fragmentsTo: 22, ...content },
+  });
 }
 
 function decodeCompactionStep(bytes: Buffer): unknown {
@@ -118,14 +154,35 @@ const entry = (name: string, parse: Target["parse"], valid: Buffer): Target => (
 export const logTargets: readonly Target[] = [
   { name: "frames", valid: encodedFrames, parse: decodeFrames, reseal: resealFrames, refusals: ["CORRUPT_BATCH"] },
   { name: "a journal group", valid: journalGroups, parse: readJournalGroup, reseal: resealGroup, refusals: [] },
-  { name: "the header of a journal file", valid: () => [encodeFileHeader({ number: 2, follows: 1 })], parse: decodeFileHeader, refusals: [] },
-  entry("a configuration", decodeConfiguration, encodeConfiguration({ ...voters, learners: [], incoming: voters, basis: 4 })),
+  {
+    name: "the header of a journal file",
+    valid: () => [encodeFileHeader({ number: 2, follows: 1 })],
+    parse: decodeFileHeader,
+    refusals: [],
+  },
+  entry(
+    "a configuration",
+    decodeConfiguration,
+    encodeConfiguration({ ...voters, learners: [], incoming: voters, basis: 4 }),
+  ),
   entry("a trim entry", decodeTrimEntry, encodeTrimEntry(offset(5))),
   entry("a producers entry", decodeProducersEntry, encodeProducersEntry({ nowMs: 5, forgotten: [1, 2] })),
-  entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
-  entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
+  entry(
+    "an entry of group offsets",
+    decodeGroupOffsetsEntry,
+    encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] }),
+  ),
+  entry(
+    "a record index",
+    decodeJobIndex,
+    encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] }),
+  ),
   entry("the index of a merged batch", (bytes) => decodeMergedIndex(bytes, 4), encodeMergedIndex([part, part]).bytes),
-  entry("the index of a merged batch with jobs", (bytes) => decodeMergedIndex(bytes, 4), encodeMergedIndex([part, part], Buffer.of(1, 0, 0, 9)).bytes),
+  entry(
+    "the index of a merged batch with jobs",
+    (bytes) => decodeMergedIndex(bytes, 4),
+    encodeMergedIndex([part, part], Buffer.of(1, 0, 0, 9)).bytes,
+  ),
   entry("the origins of a copy", (bytes) => readOrigins(new ByteReader(bytes)), encodeOrigins(["first", "second"])),
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
   entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),

@@ -18,9 +18,11 @@ function usedBytes(): number {
 }
 
 /**
- * Returns how much the memory in use grows during `run`, in objects and buffers. Its result counts, and garbage that V8 has not collected yet.
+ * Returns how much the memory in use grows during `run`, in objects and buffers. Its result counts, and garbage that V8
+ * has not collected yet.
  *
- * @param isExact whether to collect garbage first. That is slow, but older garbage could otherwise be collected during `run`, and hide its growth
+ * @param isExact whether to collect garbage first. That is slow, but older garbage could otherwise be collected during
+ *   `run`, and hide its growth
  */
 export async function growthDuring(run: () => Promise<unknown>, isExact: boolean): Promise<number> {
   if (isExact) collect();
@@ -34,7 +36,8 @@ export async function growthDuring(run: () => Promise<unknown>, isExact: boolean
 /**
  * Like `growthDuring`, but all garbage counts, so the result does not depend on when V8 collects it.
  *
- * @param isExact whether to collect garbage first. Older buffers could otherwise be freed during `run`, and hide its growth
+ * @param isExact whether to collect garbage first. Older buffers could otherwise be freed during `run`, and hide its
+ *   growth
  */
 export async function allocatedDuring(run: () => Promise<unknown>, isExact: boolean): Promise<number> {
   if (isExact) collectAll();
@@ -43,7 +46,9 @@ export async function allocatedDuring(run: () => Promise<unknown>, isExact: bool
   const growth = await growthDuring(run, false);
   const used = ({ heapStatistics }: v8.GCProfilerResult["statistics"][number]["afterGC"]): number =>
     heapStatistics.usedHeapSize + heapStatistics.externalMemory;
-  return profiler.stop().statistics.reduce((bytes, { beforeGC, afterGC }) => bytes + used(beforeGC) - used(afterGC), growth);
+  return profiler
+    .stop()
+    .statistics.reduce((bytes, { beforeGC, afterGC }) => bytes + used(beforeGC) - used(afterGC), growth);
 }
 
 /** Like `growthDuring`, but no garbage counts. */

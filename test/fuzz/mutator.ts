@@ -25,19 +25,36 @@ export function varint(value: number): Buffer {
 }
 
 /** Returns a protobuf field with a length. */
-export const field = (number: number, content: Buffer): Buffer => Buffer.concat([varint(number * 8 + 2), varint(content.length), content]);
+export const field = (number: number, content: Buffer): Buffer =>
+  Buffer.concat([varint(number * 8 + 2), varint(content.length), content]);
 
-export const repeated = (bytes: Buffer, count: number): Buffer => (bytes.length === 0 ? bytes : Buffer.alloc(bytes.length * count, bytes));
+export const repeated = (bytes: Buffer, count: number): Buffer =>
+  bytes.length === 0 ? bytes : Buffer.alloc(bytes.length * count, bytes);
 
 /** Numbers at the edges of their types, as varints and as little-endian integers. */
 const EDGES = [
   ...[0, 1, 127, 128, 1_000_000, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1, 2 ** 53].map(varint),
-  ...["ffffffffffffffffff01", "ff".repeat(160), "00000000", "ffffff7f", "00000080", "ffffffff", "ffffffffffffff7f"].map((hex) => Buffer.from(hex, "hex")),
+  ...["ffffffffffffffffff01", "ff".repeat(160), "00000000", "ffffff7f", "00000080", "ffffffff", "ffffffffffffff7f"].map(
+    (hex) => Buffer.from(hex, "hex"),
+  ),
 ];
-const JSON_VALUES = ["null", "-1", "0.5", "1e999", '"text"', "[]", "{}", "[null]", "[[]]", '{"toString":0}', '{"length":9}'];
+const JSON_VALUES = [
+  "null",
+  "-1",
+  "0.5",
+  "1e999",
+  '"text"',
+  "[]",
+  "{}",
+  "[null]",
+  "[[]]",
+  '{"toString":0}',
+  '{"length":9}',
+];
 const BYTES_MAX = 65_536;
 
-const replaced = (bytes: Buffer, from: number, to: number, by: Buffer): Buffer => Buffer.concat([bytes.subarray(0, from), by, bytes.subarray(to)]);
+const replaced = (bytes: Buffer, from: number, to: number, by: Buffer): Buffer =>
+  Buffer.concat([bytes.subarray(0, from), by, bytes.subarray(to)]);
 
 type Mutation = (bytes: Buffer, draw: Draw, other: Buffer) => Buffer;
 
@@ -64,7 +81,10 @@ const MUTATIONS: readonly Mutation[] = [
   replaceJsonValue,
 ];
 
-/** Damages, empties or repeats a nested message and corrects its length. Otherwise nearly all damage would be found at the top level. */
+/**
+ * Damages, empties or repeats a nested message and corrects its length. Otherwise nearly all damage would be found at
+ * the top level.
+ */
 function withinField(bytes: Buffer, draw: Draw, other: Buffer): Buffer {
   const spans: { number: number; from: number; start: number; to: number }[] = [];
   const reader = new ProtoReader(bytes);
@@ -79,7 +99,12 @@ function withinField(bytes: Buffer, draw: Draw, other: Buffer): Buffer {
   if (spans.length === 0) return pick(draw, MUTATIONS.slice(0, 2))(bytes, draw, other);
   const { number, from, start, to } = pick(draw, spans);
   const content = draw(8) === 0 ? Buffer.alloc(0) : pick(draw, MUTATIONS)(bytes.subarray(start, to), draw, other);
-  return replaced(bytes, from, to, repeated(field(number, content), content.length < 32 && draw(4) === 0 ? 1 << draw(11) : 1));
+  return replaced(
+    bytes,
+    from,
+    to,
+    repeated(field(number, content), content.length < 32 && draw(4) === 0 ? 1 << draw(11) : 1),
+  );
 }
 
 function replaceJsonValue(bytes: Buffer, draw: Draw, other: Buffer): Buffer {
@@ -92,6 +117,7 @@ function replaceJsonValue(bytes: Buffer, draw: Draw, other: Buffer): Buffer {
 /** Returns one of the valid messages after one to three mutations. */
 export function mutate(valid: readonly Buffer[], draw: Draw): Buffer {
   let bytes = pick(draw, valid);
-  for (let left = 1 + draw(3); left > 0; left--) bytes = pick(draw, MUTATIONS)(bytes, draw, pick(draw, valid)).subarray(0, BYTES_MAX);
+  for (let left = 1 + draw(3); left > 0; left--)
+    bytes = pick(draw, MUTATIONS)(bytes, draw, pick(draw, valid)).subarray(0, BYTES_MAX);
   return Buffer.from(bytes);
 }

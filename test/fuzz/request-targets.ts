@@ -1,4 +1,7 @@
-/** The parser for the headers of a request, which any requester can write. The input has the value of one header on each line. */
+/**
+ * The parser for the headers of a request, which any requester can write. The input has the value of one header on each
+ * line.
+ */
 import { replyAddressOf, requestHeaders } from "../../src/client/request/request-headers.js";
 import type { Target } from "./target.js";
 
@@ -10,7 +13,9 @@ export const requestTargets: readonly Target[] = [
     valid: () => [Buffer.from(HEADERS.map(({ value }) => value).join("\n"))],
     parse(bytes) {
       const values = bytes.toString("latin1").split("\n", HEADERS.length);
-      return replyAddressOf(values.map((value, at) => ({ key: HEADERS[at]?.key ?? "", value: Buffer.from(value, "latin1") })));
+      return replyAddressOf(
+        values.map((value, at) => ({ key: HEADERS[at]?.key ?? "", value: Buffer.from(value, "latin1") })),
+      );
     },
     refusals: ["INVALID_FIELD"],
   },

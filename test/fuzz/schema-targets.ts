@@ -4,7 +4,11 @@ import type { Target } from "./target.js";
 
 const JSON_SCHEMA = JSON.stringify({
   type: "object",
-  properties: { id: { type: "integer", minimum: 1 }, parts: { items: { $ref: "#" } }, state: { $ref: "#/$defs/state" } },
+  properties: {
+    id: { type: "integer", minimum: 1 },
+    parts: { items: { $ref: "#" } },
+    state: { $ref: "#/$defs/state" },
+  },
   required: ["id"],
   $defs: { state: { oneOf: [{ enum: ["a", 1] }, { type: "null" }] } },
 });

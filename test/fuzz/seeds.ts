@@ -5,4 +5,6 @@ const { QUIRE_FUZZ_SEED: only, QUIRE_FUZZ_SEEDS: count = "0" } = process.env;
 
 /** QUIRE_FUZZ_SEEDS adds that many random seeds. QUIRE_FUZZ_SEED repeats one. */
 export const seeds: readonly number[] =
-  only === undefined ? [...KEPT, ...Array.from({ length: Number(count) }, () => Math.floor(Math.random() * 2 ** 31))] : [Number(only)];
+  only === undefined
+    ? [...KEPT, ...Array.from({ length: Number(count) }, () => Math.floor(Math.random() * 2 ** 31))]
+    : [Number(only)];

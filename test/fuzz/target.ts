@@ -18,7 +18,8 @@ export interface Target {
   readonly reseal?: (bytes: Buffer) => void;
 }
 
-export const samples = <Value>(arbitrary: fc.Arbitrary<Value>): Value[] => fc.sample(arbitrary, { seed: 1, numRuns: 30 });
+export const samples = <Value>(arbitrary: fc.Arbitrary<Value>): Value[] =>
+  fc.sample(arbitrary, { seed: 1, numRuns: 30 });
 
 /** Returns the result of the parser, or its error. Fails if the error is not one of its refusals. */
 export async function attempt({ parse, refusals }: Target, bytes: Buffer): Promise<unknown> {
@@ -28,7 +29,13 @@ export async function attempt({ parse, refusals }: Target, bytes: Buffer): Promi
     const cause = thrown instanceof QuireError ? thrown.cause : undefined;
     // Some parsers wrap whatever they catch, which would hide a fault of theirs.
     assert.ok(!(cause instanceof TypeError), `${thrown} hides a TypeError`);
-    if (!refusals.some((refusal) => (thrown instanceof QuireError ? thrown.reason : thrown instanceof MalformedError && "malformed") === refusal)) throw thrown;
+    if (
+      !refusals.some(
+        (refusal) =>
+          (thrown instanceof QuireError ? thrown.reason : thrown instanceof MalformedError && "malformed") === refusal,
+      )
+    )
+      throw thrown;
     return thrown;
   }
 }

@@ -32,7 +32,11 @@ import { batchOf } from "../support/batches.js";
 import * as messages from "../wire/message-arbitraries.js";
 import { samples, type Target } from "./target.js";
 
-const ofCodec = <Message>(name: string, { encode: write, decode }: Codec<Message>, arbitrary: fc.Arbitrary<object>): Target => ({
+const ofCodec = <Message>(
+  name: string,
+  { encode: write, decode }: Codec<Message>,
+  arbitrary: fc.Arbitrary<object>,
+): Target => ({
   name,
   valid: () => samples(arbitrary).map((message) => write(message as never)),
   parse: decode,
@@ -52,7 +56,8 @@ function ofRequest(
   return { ...ofCodec(name, { encode: method.requestSerialize, decode }, arbitrary), refusals: ["INVALID_FIELD"] };
 }
 
-const throttled = (arbitrary: fc.Arbitrary<object>) => arbitrary.map((message) => ({ ...message, throttle: { quota: "connections", limit: 9, delayMs: 300 } }));
+const throttled = (arbitrary: fc.Arbitrary<object>) =>
+  arbitrary.map((message) => ({ ...message, throttle: { quota: "connections", limit: 9, delayMs: 300 } }));
 
 function bodies(): Buffer[] {
   const record = fc.tuple(
@@ -84,9 +89,18 @@ const compressed = (name: "gzip" | "lz4"): Target => ({
   async valid() {
     const codec = await loadCodec(name);
     const plain = [...bodies().slice(0, 5), Buffer.alloc(70_000, "abc")];
-    return await Promise.all(plain.map(async (body) => Buffer.concat([Buffer.from(Int32Array.of(body.length).buffer), await codec.compress(body)])));
+    return await Promise.all(
+      plain.map(async (body) =>
+        Buffer.concat([Buffer.from(Int32Array.of(body.length).buffer), await codec.compress(body)]),
+      ),
+    );
   },
-  parse: (bytes) => uncompressBatch("it", { compression: Compression[name], uncompressedBytes: bytes.length < 4 ? 0 : bytes.readInt32LE() }, bytes.subarray(4)),
+  parse: (bytes) =>
+    uncompressBatch(
+      "it",
+      { compression: Compression[name], uncompressedBytes: bytes.length < 4 ? 0 : bytes.readInt32LE() },
+      bytes.subarray(4),
+    ),
   refusals: ["CORRUPT_BATCH"],
   // Twice the highest compression of the format, because the parts of the output are joined.
   memoryPerByte: 2 * (name === "gzip" ? 1_032 : 255),
@@ -101,10 +115,20 @@ function readPortableLz4(bytes: Buffer): Buffer {
 }
 
 function peerMessages(): Buffer[] {
-  const hello = { protocolVersion: 1, clusterId: "cluster", nodeId: 1, incarnation: "first", toNodeId: 2, peerAddress: "host:1", featureLevel: 5 };
+  const hello = {
+    protocolVersion: 1,
+    clusterId: "cluster",
+    nodeId: 1,
+    incarnation: "first",
+    toNodeId: 2,
+    peerAddress: "host:1",
+    featureLevel: 5,
+  };
   const leaderships = { full: true, leaderships: [{ replicaSetId: replicaSetId(1), term: term(2), leads: true }] };
   const envelopes = [...samples(envelope), snapshotEnvelope(40)].map((each) => ({ envelopes: partsOf(each) }));
-  return [...envelopes, { hello, leaderships, diskRoom: "low", wallMs: 1, notes: ["note"] } as const].map(encodePeerMessage);
+  return [...envelopes, { hello, leaderships, diskRoom: "low", wallMs: 1, notes: ["note"] } as const].map(
+    encodePeerMessage,
+  );
 }
 
 function receivePeerMessage(bytes: Buffer): unknown {
@@ -116,10 +140,27 @@ function receivePeerMessage(bytes: Buffer): unknown {
 
 const leading = { committed: logIndex(3), voters: [replicaId(1), replicaId(2)], readQuorum: 2 };
 const report = {
-  own: [{ replicaSetId: replicaSetId(1), replicaId: replicaId(2), term: term(3), match: logIndex(4), condition: "unknown", leading }],
-  lagging: [{ replicaSetId: replicaSetId(1), nodeId: nodeId(2), condition: "unknown", missing: { records: 1, bytes: 2 } }],
+  own: [
+    {
+      replicaSetId: replicaSetId(1),
+      replicaId: replicaId(2),
+      term: term(3),
+      match: logIndex(4),
+      condition: "unknown",
+      leading,
+    },
+  ],
+  lagging: [
+    { replicaSetId: replicaSetId(1), nodeId: nodeId(2), condition: "unknown", missing: { records: 1, bytes: 2 } },
+  ],
 };
-const status = toStatus(new QuireError("THROTTLED", "wait", { details: { limit: 1 }, retryAfterMs: 1_500, fields: [{ field: "a", description: "b" }] }));
+const status = toStatus(
+  new QuireError("THROTTLED", "wait", {
+    details: { limit: 1 },
+    retryAfterMs: 1_500,
+    fields: [{ field: "a", description: "b" }],
+  }),
+);
 
 export const wireTargets: readonly Target[] = [
   ofCodec("ProduceRequest", produceRequestCodec, messages.produceRequest),
@@ -143,7 +184,8 @@ export const wireTargets: readonly Target[] = [
   },
   {
     name: "a record batch",
-    valid: () => [["a"], ["b", "c".repeat(200)]].map((values) => encode(writeBatch, batchOf(values, { crc32: undefined }))),
+    valid: () =>
+      [["a"], ["b", "c".repeat(200)]].map((values) => encode(writeBatch, batchOf(values, { crc32: undefined }))),
     parse: (bytes) => checkBatch(readBatch(new ProtoReader(bytes)), { recordBytesMax: 1_000, batchBytesMax: 50_000 }),
     refusals: ["malformed", "CORRUPT_BATCH", "INVALID_FIELD", "RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "UNSUPPORTED"],
   },
@@ -168,9 +210,19 @@ export const wireTargets: readonly Target[] = [
   },
   compressed("gzip"),
   compressed("lz4"),
-  { name: "the size of an LZ4 frame", valid: compressed("lz4").valid, parse: (bytes) => lz4FrameBytes(bytes.subarray(4), 0), refusals: [] },
+  {
+    name: "the size of an LZ4 frame",
+    valid: compressed("lz4").valid,
+    parse: (bytes) => lz4FrameBytes(bytes.subarray(4), 0),
+    refusals: [],
+  },
   { ...compressed("lz4"), name: "an LZ4 frame without native code", parse: readPortableLz4 },
-  { name: "a message between brokers", valid: peerMessages, parse: receivePeerMessage, refusals: ["malformed", "CORRUPT_BATCH", "LOG_CORRUPT"] },
+  {
+    name: "a message between brokers",
+    valid: peerMessages,
+    parse: receivePeerMessage,
+    refusals: ["malformed", "CORRUPT_BATCH", "LOG_CORRUPT"],
+  },
   {
     name: "a page token",
     valid: () => [Buffer.from(encodePageToken({ after: "orders", prefix: "o" }), "base64url")],

@@ -26,7 +26,9 @@ const BLOCKS_PER_BYTE_MAX = 40;
 
 async function blocksSinceLastCall(): Promise<number> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
-  const ranges = result.filter(({ url }) => url.includes("/dist/src/")).flatMap(({ functions }) => functions.flatMap((each) => each.ranges));
+  const ranges = result
+    .filter(({ url }) => url.includes("/dist/src/"))
+    .flatMap(({ functions }) => functions.flatMap((each) => each.ranges));
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }
 
@@ -41,12 +43,19 @@ for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterT
         const bytes = round < 2 ? (valid[draw(valid.length)] as Buffer) : mutate(valid, draw);
         const from = round % 2 === 0 ? 0 : draw(bytes.length);
         const piece = bytes.subarray(from, round % 2 === 0 ? bytes.length : from + 1 + draw(8));
-        return Buffer.concat([bytes.subarray(0, from), repeated(piece, Math.ceil(INPUT_BYTES / (piece.length || 1))), bytes.subarray(from)]);
+        return Buffer.concat([
+          bytes.subarray(0, from),
+          repeated(piece, Math.ceil(INPUT_BYTES / (piece.length || 1))),
+          bytes.subarray(from),
+        ]);
       });
       for (const input of inputs) await attempt(target, input);
       const blocks = await blocksSinceLastCall();
       const bytes = inputs.reduce((sum, { length }) => sum + length, 0);
-      assert.ok(blocks > 0 && blocks <= BLOCKS_PER_BYTE_MAX * bytes, `${bytes} bytes take ${blocks} blocks with QUIRE_FUZZ_SEED=${seed}`);
+      assert.ok(
+        blocks > 0 && blocks <= BLOCKS_PER_BYTE_MAX * bytes,
+        `${bytes} bytes take ${blocks} blocks with QUIRE_FUZZ_SEED=${seed}`,
+      );
     }
   });
 }

@@ -24,11 +24,20 @@ function fieldsOf(section: Section): string[] {
   return [...fields];
 }
 
-function storedPlaces(invented: { readonly modules?: readonly { name: string }[]; readonly sections?: readonly Section[] } = {}): Places {
+function storedPlaces(
+  invented: { readonly modules?: readonly { name: string }[]; readonly sections?: readonly Section[] } = {},
+): Places {
   const { protocols: _, ...core } = createSections(founding(1), []);
-  const sections = [...Object.values<Section>(core), ...installedSections.map((Key) => new Key()), ...(invented.sections ?? [])];
+  const sections = [
+    ...Object.values<Section>(core),
+    ...installedSections.map((Key) => new Key()),
+    ...(invented.sections ?? []),
+  ];
   const ofEmptySnapshot = Object.keys(JSON.parse(new MetadataState(founding(1)).snapshot().toString()));
-  return { modules: [...installedModules, ...(invented.modules ?? [])].map(({ name }) => name), fields: [...ofEmptySnapshot, ...sections.flatMap(fieldsOf)] };
+  return {
+    modules: [...installedModules, ...(invented.modules ?? [])].map(({ name }) => name),
+    fields: [...ofEmptySnapshot, ...sections.flatMap(fieldsOf)],
+  };
 }
 
 const declared: Places = {
@@ -45,12 +54,19 @@ const NONE: Places = { modules: [], fields: [] };
 
 test("every partition module and every field of a metadata snapshot belongs to a kind", () => {
   const undeclared = without(storedPlaces(), declared);
-  assert.deepEqual(undeclared, NONE, `no StateKind has ${JSON.stringify(undeclared)}; see src/tools/state-kinds/README.md`);
+  assert.deepEqual(
+    undeclared,
+    NONE,
+    `no StateKind has ${JSON.stringify(undeclared)}; see src/tools/state-kinds/README.md`,
+  );
 });
 
 test("an invented module and an invented field are found, even while the field is not saved", () => {
   const section: Section = { save: () => ({}), restore: ({ bookmarks }: { bookmarks?: unknown }) => void bookmarks };
-  assert.deepEqual(without(storedPlaces({ modules: [{ name: "votes" }], sections: [section] }), declared), { modules: ["votes"], fields: ["bookmarks"] });
+  assert.deepEqual(without(storedPlaces({ modules: [{ name: "votes" }], sections: [section] }), declared), {
+    modules: ["votes"],
+    fields: ["bookmarks"],
+  });
 });
 
 test("no kind names a module or a field that does not exist", () => {
@@ -58,16 +74,21 @@ test("no kind names a module or a field that does not exist", () => {
 });
 
 function cellOf(handling: StateKind["backup" | "mirror" | "definition"]): string {
-  return "copied" in handling ? ["yes", handling.copied].filter(Boolean).join(", ") : ["no", handling.omitted].filter(Boolean).join("; ");
+  return "copied" in handling
+    ? ["yes", handling.copied].filter(Boolean).join(", ")
+    : ["no", handling.omitted].filter(Boolean).join("; ");
 }
 
 test("the table in the manual is that of the kinds", () => {
   const rows = stateKinds.map(
-    ({ name, title = name, backup, mirror, definition }) => `| ${[title, ...[backup, mirror, definition].map(cellOf)].join(" | ")} |`,
+    ({ name, title = name, backup, mirror, definition }) =>
+      `| ${[title, ...[backup, mirror, definition].map(cellOf)].join(" | ")} |`,
   );
   const written = readFileSync("docs/backup.md", "utf8").split(HEAD)[1]?.split("\n\n")[0]?.split("\n") ?? [];
   // The manual also describes the protocols that this tree lacks.
-  const absent = ["AMQP", "MQTT", "RocketMQ"].filter((protocol) => !existsSync(`src/protocols/${protocol.toLowerCase()}`));
+  const absent = ["AMQP", "MQTT", "RocketMQ"].filter(
+    (protocol) => !existsSync(`src/protocols/${protocol.toLowerCase()}`),
+  );
   const expected = written.filter((row) => !absent.some((protocol) => row.split("|")[1]?.includes(protocol)));
   assert.ok(rows.join("\n") === expected.join("\n"), `docs/backup.md needs this table:\n\n${HEAD}${rows.join("\n")}\n`);
 });

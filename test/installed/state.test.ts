@@ -1,4 +1,7 @@
-/** The two snapshots have every section, and were written before protocols installed their state. Never write them again: a new section needs a further file. */
+/**
+ * The two snapshots have every section, and were written before protocols installed their state. Never write them
+ * again: a new section needs a further file.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -12,9 +15,15 @@ import { founding } from "../core/cluster/examples.js";
 /** The saved snapshots, without the state of protocols that this build lacks. */
 const lacking = SECTION_FIELDS.filter((field) => !installedSections.some((key) => key.field === field));
 const fields = Object.entries(JSON.parse(readFileSync("test/installed/metadata-snapshot.txt", "utf8")));
-const metadata = Buffer.from(JSON.stringify(Object.fromEntries(fields.filter(([name]) => !lacking.some((field) => field === name)))));
-const { version, sections } = decodeSnapshot(Buffer.from(readFileSync("test/installed/partition-snapshot.txt", "utf8"), "base64"));
-const installed = sections.filter(({ tag }) => tag === 1 || installedModules.some(({ section }) => section.tag === tag));
+const metadata = Buffer.from(
+  JSON.stringify(Object.fromEntries(fields.filter(([name]) => !lacking.some((field) => field === name)))),
+);
+const { version, sections } = decodeSnapshot(
+  Buffer.from(readFileSync("test/installed/partition-snapshot.txt", "utf8"), "base64"),
+);
+const installed = sections.filter(
+  ({ tag }) => tag === 1 || installedModules.some(({ section }) => section.tag === tag),
+);
 const partition = encodeSnapshot(version, installed);
 
 test("a saved snapshot of the metadata is written again byte for byte", () => {
@@ -36,8 +45,12 @@ test("a build without a protocol refuses its metadata and its commands, but acce
     const others = installedSections.filter((other) => other !== key);
     const state = new MetadataState<{ kind: string }>(founding(1, 2, 3), others);
     state.restore(unused);
-    assert.throws(() => state.restore(metadata), { reason: "UNSUPPORTED", message: new RegExp(`run a build with ${key.field}`, "i") });
-    for (const kind of Object.keys(new key().commands)) assert.throws(() => state.apply({ kind }), { reason: "UNSUPPORTED" });
+    assert.throws(() => state.restore(metadata), {
+      reason: "UNSUPPORTED",
+      message: new RegExp(`run a build with ${key.field}`, "i"),
+    });
+    for (const kind of Object.keys(new key().commands))
+      assert.throws(() => state.apply({ kind }), { reason: "UNSUPPORTED" });
     assert.deepEqual(state.snapshot(), unused);
   }
 });
@@ -45,6 +58,9 @@ test("a build without a protocol refuses its metadata and its commands, but acce
 test("a build without a module refuses a snapshot that has its section", () => {
   for (const module of installedModules) {
     const state = new PartitionState(installedModules.filter((other) => other !== module));
-    assert.throws(() => state.restore(partition), { reason: "UNSUPPORTED", message: new RegExp(`section ${module.section.tag} `) });
+    assert.throws(() => state.restore(partition), {
+      reason: "UNSUPPORTED",
+      message: new RegExp(`section ${module.section.tag} `),
+    });
   }
 });

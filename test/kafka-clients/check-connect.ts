@@ -41,10 +41,17 @@ stageTest(
     for (const file of [source, sink]) writeFileSync(file, "");
     await stage.quire.topic("Lines").create({ partitions: 1 });
     const first = await startWorker(stage, url);
-    const connectors = { Source: { file: source, topic: "Lines", "exactly.once.support": "required" }, Sink: { file: sink, topics: "Lines" } };
+    const connectors = {
+      Source: { file: source, topic: "Lines", "exactly.once.support": "required" },
+      Sink: { file: sink, topics: "Lines" },
+    };
     for (const [name, settings] of Object.entries(connectors)) {
       const body = JSON.stringify({ "connector.class": `FileStream${name}`, ...settings });
-      const response = await fetch(`${url}/connectors/${name}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
+      const response = await fetch(`${url}/connectors/${name}/config`, {
+        method: "PUT",
+        headers: { "content-type": "application/json" },
+        body,
+      });
       assert.equal(response.status, 201, await response.text());
     }
 
@@ -57,7 +64,8 @@ stageTest(
     const copied = (): string[] => [...new Set(sinkLines())];
     const records = stage.follow("Lines");
     // Line N is record N. The sink may be ahead of this reader.
-    const sinkPlaces = () => sinkLines().flatMap((line) => records.slice(Number(line), Number(line) + 1).map(({ offset }) => [0, offset]));
+    const sinkPlaces = () =>
+      sinkLines().flatMap((line) => records.slice(Number(line), Number(line) + 1).map(({ offset }) => [0, offset]));
     const progress = new GroupProgress(commitProgress(stage, "connect-Sink", "Lines"), () => [sinkPlaces()]);
     await stage.killEachBroker([progress], feed);
     await first.stop();

@@ -4,24 +4,33 @@ import { sourceOf } from "./installations.js";
 import { commitProgress } from "./progress.js";
 import { PARTITIONS, stageTest } from "./stage.js";
 
-stageTest("a worker creates its topics and counts words, and the next one continues with its table and offsets", async (stage) => {
-  await stage.createTopics("Input", "Output");
-  const expected: string[] = [];
-  for (const run of [1, 2]) {
-    for (const partition of PARTITIONS) {
-      for (const count of [2 * run - 1, 2 * run]) {
-        await stage.quire.topic("Input").send(`word${partition}`, { partition });
-        expected.push(`word${partition} ${count}`);
+stageTest(
+  "a worker creates its topics and counts words, and the next one continues with its table and offsets",
+  async (stage) => {
+    await stage.createTopics("Input", "Output");
+    const expected: string[] = [];
+    for (const run of [1, 2]) {
+      for (const partition of PARTITIONS) {
+        for (const count of [2 * run - 1, 2 * run]) {
+          await stage.quire.topic("Input").send(`word${partition}`, { partition });
+          expected.push(`word${partition} ${count}`);
+        }
       }
+      const env = { PYTHONPATH: CLIENT_FOLDER, BROKERS: stage.brokers };
+      const worker = stage.start(
+        "faust",
+        ["python3", "-B", sourceOf("python/faust_words.py"), "worker", "--without-web", "-l", "info"],
+        {
+          cwd: stage.folder,
+          env,
+        },
+      );
+      const lastOffsets = new Map(PARTITIONS.map((partition) => [partition, 2 * run - 1]));
+      await stage.until("the worker has committed", () =>
+        commitProgress(stage, "Words", "Input").hasPassed(lastOffsets),
+      );
+      await worker.stop();
+      assert.deepEqual((await stage.read("Output")).map(({ value }) => value).sort(), expected.sort());
     }
-    const env = { PYTHONPATH: CLIENT_FOLDER, BROKERS: stage.brokers };
-    const worker = stage.start("faust", ["python3", "-B", sourceOf("python/faust_words.py"), "worker", "--without-web", "-l", "info"], {
-      cwd: stage.folder,
-      env,
-    });
-    const lastOffsets = new Map(PARTITIONS.map((partition) => [partition, 2 * run - 1]));
-    await stage.until("the worker has committed", () => commitProgress(stage, "Words", "Input").hasPassed(lastOffsets));
-    await worker.stop();
-    assert.deepEqual((await stage.read("Output")).map(({ value }) => value).sort(), expected.sort());
-  }
-});
+  },
+);

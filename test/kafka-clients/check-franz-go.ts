@@ -34,7 +34,13 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
   };
   const program = stage.start(
     "kgo",
-    [join(CLIENT_FOLDER, "tests"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`],
+    [
+      join(CLIENT_FOLDER, "tests"),
+      "-test.v",
+      "-test.parallel=8",
+      `-test.timeout=${TESTS_MS_MAX}ms`,
+      `-test.run=^(${names.join("|")})$`,
+    ],
     { env },
   );
   // The program has a time limit of its own, after which it prints what each test is waiting for.
@@ -51,17 +57,29 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
   assert.equal(code, 0);
 }
 
-const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
+const driver: Driver = (stage, command, task) =>
+  stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
 
-stageTest("all compressions, groups of both protocols, and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
-  runPipeline(stage, { driver, compressions: COMPRESSIONS, groups: { Classic: {}, New: { serverSideBalancer: true } } }),
+stageTest(
+  "all compressions, groups of both protocols, and transactions lose nothing and repeat nothing committed while brokers are killed",
+  (stage) =>
+    runPipeline(stage, {
+      driver,
+      compressions: COMPRESSIONS,
+      groups: { Classic: {}, New: { serverSideBalancer: true } },
+    }),
 );
 
-stageTest("the tests of producers, consumers and requests pass", (stage) => runTests(stage, SHORT_TESTS.trim().split(/\s+/)));
+stageTest("the tests of producers, consumers and requests pass", (stage) =>
+  runTests(stage, SHORT_TESTS.trim().split(/\s+/)),
+);
 
 // No broker is killed, because these tests fail at any error of a group, also at one from which the client recovers.
-stageTest("TestGroupETL and TestTxnEtl pass with all balancers, both group protocols and static members", async (stage) => {
-  for (const name of ["TestGroupETL", "TestTxnEtl"]) await runTests(stage, [name]);
-});
+stageTest(
+  "TestGroupETL and TestTxnEtl pass with all balancers, both group protocols and static members",
+  async (stage) => {
+    for (const name of ["TestGroupETL", "TestTxnEtl"]) await runTests(stage, [name]);
+  },
+);
 
 for (const [names, reason] of Object.entries(LEFT_OUT)) void test(names, { skip: reason }, () => {});

@@ -3,8 +3,10 @@ import { type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js
 import { stageTest } from "./stage.js";
 
 const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.js", import.meta.url));
-const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
+const driver: Driver = (stage, command, task) =>
+  stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
 
-stageTest("a producer, a group and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
-  runPipeline(stage, { driver, compressions: ["none", "gzip"], groups: { Group: {} } }),
+stageTest(
+  "a producer, a group and transactions lose nothing and repeat nothing committed while brokers are killed",
+  (stage) => runPipeline(stage, { driver, compressions: ["none", "gzip"], groups: { Group: {} } }),
 );

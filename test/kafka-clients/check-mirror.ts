@@ -27,15 +27,27 @@ async function startKafka(stage: Stage): Promise<string> {
     "transaction.state.log.num.partitions": 1,
     "group.initial.rebalance.delay.ms": 0,
   });
-  await startJava(stage, "format", ["kafka.tools.StorageTool", "format", "--cluster-id", "the-source-of-a-mirror", "--config", file]).finish();
+  await startJava(stage, "format", [
+    "kafka.tools.StorageTool",
+    "format",
+    "--cluster-id",
+    "the-source-of-a-mirror",
+    "--config",
+    file,
+  ]).finish();
   startJava(stage, "kafka", ["kafka.Kafka", file]);
   return address;
 }
 
 /** Returns the first committed records of Orders, with everything that Kafka's own consumer sees of them. */
 async function consume(tool: RunTool, count: number, flags = "--partition 0 --offset earliest"): Promise<string[]> {
-  const prints = ["timestamp", "offset", "headers", "key"].map((part) => `--formatter-property print.${part}=true`).join(" ");
-  const output = await tool("consumer.ConsoleConsumer", `--topic Orders --isolation-level read_committed --max-messages ${count} ${prints} ${flags}`);
+  const prints = ["timestamp", "offset", "headers", "key"]
+    .map((part) => `--formatter-property print.${part}=true`)
+    .join(" ");
+  const output = await tool(
+    "consumer.ConsoleConsumer",
+    `--topic Orders --isolation-level read_committed --max-messages ${count} ${prints} ${flags}`,
+  );
   return output.split("\n").filter((line) => line.startsWith("CreateTime"));
 }
 
@@ -48,47 +60,65 @@ async function mirror(stage: Stage, source: string): Promise<string> {
   return stdout;
 }
 
-stageTest("a move from Kafka keeps committed records of each compression with their offsets, settings, and the position of a group", async (stage) => {
-  const address = await startKafka(stage);
-  const [source, target] = [startTools(stage, address), startTools(stage)];
-  await source("TopicCommand", "--create --topic Orders --partitions 1 --config retention.ms=86400000");
-  for (const codec of COMPRESSIONS) await source("ConsoleProducer", `--sync --topic Orders --compression-codec ${codec}`, { input: codec });
+stageTest(
+  "a move from Kafka keeps committed records of each compression with their offsets, settings, and the position of a group",
+  async (stage) => {
+    const address = await startKafka(stage);
+    const [source, target] = [startTools(stage, address), startTools(stage)];
+    await source("TopicCommand", "--create --topic Orders --partitions 1 --config retention.ms=86400000");
+    for (const codec of COMPRESSIONS)
+      await source("ConsoleProducer", `--sync --topic Orders --compression-codec ${codec}`, { input: codec });
 
-  // Kafka's tools cannot choose the outcome of a transaction.
-  const kafka = new kafkajs.Kafka({ brokers: [address], retry: { retries: 20, maxRetryTime: 1_000 }, logLevel: kafkajs.logLevel.NOTHING });
-  const producer = kafka.producer({ transactionalId: "Writer", maxInFlightRequests: 1, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
-  await using _connection = { [Symbol.asyncDispose]: () => producer.disconnect() };
-  await producer.connect();
-  const begin = async (...values: string[]) => {
-    const transaction = await producer.transaction();
-    const messages = values.map((value) => ({ key: `key-${value}`, value, headers: { about: value } }));
-    await transaction.send({ topic: "Orders", messages, compression: kafkajs.CompressionTypes.GZIP });
-    return transaction;
-  };
-  await (await begin("first", "second")).commit();
-  await (await begin("aborted", "aborted")).abort();
-  await (await begin("third", "fourth")).commit();
-  const open = await begin("late");
-  const committed = [...COMPRESSIONS, "first", "second", "third", "fourth"];
-  // The group stops inside of a batch.
-  assert.deepEqual(valuesOf(await consume(source, committed.length - 1, "--group Shop --from-beginning")), committed.slice(0, -1));
+    // Kafka's tools cannot choose the outcome of a transaction.
+    const kafka = new kafkajs.Kafka({
+      brokers: [address],
+      retry: { retries: 20, maxRetryTime: 1_000 },
+      logLevel: kafkajs.logLevel.NOTHING,
+    });
+    const producer = kafka.producer({
+      transactionalId: "Writer",
+      maxInFlightRequests: 1,
+      createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+    });
+    await using _connection = { [Symbol.asyncDispose]: () => producer.disconnect() };
+    await producer.connect();
+    const begin = async (...values: string[]) => {
+      const transaction = await producer.transaction();
+      const messages = values.map((value) => ({ key: `key-${value}`, value, headers: { about: value } }));
+      await transaction.send({ topic: "Orders", messages, compression: kafkajs.CompressionTypes.GZIP });
+      return transaction;
+    };
+    await (await begin("first", "second")).commit();
+    await (await begin("aborted", "aborted")).abort();
+    await (await begin("third", "fourth")).commit();
+    const open = await begin("late");
+    const committed = [...COMPRESSIONS, "first", "second", "third", "fourth"];
+    // The group stops inside of a batch.
+    assert.deepEqual(
+      valuesOf(await consume(source, committed.length - 1, "--group Shop --from-beginning")),
+      committed.slice(0, -1),
+    );
 
-  // The mirror copies the records before the open transaction, and waits for its end.
-  const commitLater = async (): Promise<void> => {
-    await stage.until("the committed records are copied", async () => (await stage.read("Orders").catch(() => [])).length >= committed.length);
-    assert.equal((await stage.read("Orders")).length, committed.length);
-    await open.commit();
-  };
-  const [report] = await Promise.all([mirror(stage, address), commitLater()]);
-  assert.match(report, /Copied 10 records .* of 1 group/);
-  assert.equal((await stage.quire.topic("Orders").describe()).settings.retentionMs, 86_400_000);
+    // The mirror copies the records before the open transaction, and waits for its end.
+    const commitLater = async (): Promise<void> => {
+      await stage.until(
+        "the committed records are copied",
+        async () => (await stage.read("Orders").catch(() => [])).length >= committed.length,
+      );
+      assert.equal((await stage.read("Orders")).length, committed.length);
+      await open.commit();
+    };
+    const [report] = await Promise.all([mirror(stage, address), commitLater()]);
+    assert.match(report, /Copied 10 records .* of 1 group/);
+    assert.equal((await stage.quire.topic("Orders").describe()).settings.retentionMs, 86_400_000);
 
-  const original = await consume(source, committed.length + 1);
-  assert.deepEqual(valuesOf(original), [...committed, "late"]);
-  assert.deepEqual(await consume(target, original.length), original);
-  assert.deepEqual(
-    (await stage.read("Orders")).map(({ value }) => value),
-    valuesOf(original),
-  );
-  assert.deepEqual(await consume(target, 2, "--group Shop --from-beginning"), original.slice(-2));
-});
+    const original = await consume(source, committed.length + 1);
+    assert.deepEqual(valuesOf(original), [...committed, "late"]);
+    assert.deepEqual(await consume(target, original.length), original);
+    assert.deepEqual(
+      (await stage.read("Orders")).map(({ value }) => value),
+      valuesOf(original),
+    );
+    assert.deepEqual(await consume(target, 2, "--group Shop --from-beginning"), original.slice(-2));
+  },
+);

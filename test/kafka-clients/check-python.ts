@@ -6,7 +6,9 @@ import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, u
 import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>
-  stage.start(nameOf(command, task), ["python3", sourceOf("python/driver.py"), ...driverArguments(command, task)], { env: { PYTHONPATH: CLIENT_FOLDER } });
+  stage.start(nameOf(command, task), ["python3", sourceOf("python/driver.py"), ...driverArguments(command, task)], {
+    env: { PYTHONPATH: CLIENT_FOLDER },
+  });
 
 const CLASSIC = { "heartbeat.interval.ms": 500 };
 const CONSUMER = { "group.protocol": "consumer" };
@@ -14,25 +16,37 @@ const CONSUMER = { "group.protocol": "consumer" };
 stageTest(
   "all compressions, eager, cooperative and new groups, and transactions lose nothing and repeat nothing committed while brokers are killed",
   (stage) => {
-    const groups = { Eager: CLASSIC, Cooperative: { ...CLASSIC, "partition.assignment.strategy": "cooperative-sticky" }, New: CONSUMER };
+    const groups = {
+      Eager: CLASSIC,
+      Cooperative: { ...CLASSIC, "partition.assignment.strategy": "cooperative-sticky" },
+      New: CONSUMER,
+    };
     return runPipeline(stage, { driver, compressions: COMPRESSIONS, groups });
   },
 );
 
-stageTest("a static member of either protocol gets its partitions back after a restart, and the other member notices nothing", async (stage) => {
-  await stage.createTopics("Input");
-  const checks = Object.entries({ Classic: CLASSIC, New: CONSUMER }).map(async ([group, settings]) => {
-    const start = (id: string) =>
-      driver(stage, "consume", { brokers: stage.brokers, topic: "Input", group, settings: { ...settings, "group.instance.id": id } });
-    const [staying, leaving] = [start("staying"), start("leaving")];
-    await untilShared(stage, [staying, leaving]);
-    const assignments = staying.events("assigned");
-    await leaving.stop();
-    await untilShared(stage, [staying, start("leaving")]);
-    assert.deepEqual(staying.events("assigned"), assignments);
-  });
-  await Promise.all(checks);
-});
+stageTest(
+  "a static member of either protocol gets its partitions back after a restart, and the other member notices nothing",
+  async (stage) => {
+    await stage.createTopics("Input");
+    const checks = Object.entries({ Classic: CLASSIC, New: CONSUMER }).map(async ([group, settings]) => {
+      const start = (id: string) =>
+        driver(stage, "consume", {
+          brokers: stage.brokers,
+          topic: "Input",
+          group,
+          settings: { ...settings, "group.instance.id": id },
+        });
+      const [staying, leaving] = [start("staying"), start("leaving")];
+      await untilShared(stage, [staying, leaving]);
+      const assignments = staying.events("assigned");
+      await leaving.stop();
+      await untilShared(stage, [staying, start("leaving")]);
+      assert.deepEqual(staying.events("assigned"), assignments);
+    });
+    await Promise.all(checks);
+  },
+);
 
 stageTest(
   "a user logs in over TLS with each mechanism, and is refused a topic of others",

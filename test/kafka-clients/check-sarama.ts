@@ -3,8 +3,15 @@ import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { stageTest } from "./stage.js";
 
-const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
+const driver: Driver = (stage, command, task) =>
+  stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
 
-stageTest("all compressions, groups with old and new requests, and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
-  runPipeline(stage, { driver, compressions: COMPRESSIONS, groups: { Old: { version: "2.1.0" }, Recent: { version: "4.0.0" } } }),
+stageTest(
+  "all compressions, groups with old and new requests, and transactions lose nothing and repeat nothing committed while brokers are killed",
+  (stage) =>
+    runPipeline(stage, {
+      driver,
+      compressions: COMPRESSIONS,
+      groups: { Old: { version: "2.1.0" }, Recent: { version: "4.0.0" } },
+    }),
 );

@@ -5,7 +5,11 @@ import { stageTest } from "./stage.js";
 stageTest(
   "all 76 topic definitions of Sentry are accepted, read back unchanged, and give records the timestamps that they ask for",
   async (stage) => {
-    await stage.start("sentry", ["python3", sourceOf("python/sentry_topics.py"), stage.brokers], { env: { PYTHONPATH: CLIENT_FOLDER } }).finish();
+    await stage
+      .start("sentry", ["python3", sourceOf("python/sentry_topics.py"), stage.brokers], {
+        env: { PYTHONPATH: CLIENT_FOLDER },
+      })
+      .finish();
   },
   "none",
   ["--kafka-default-partitions=2", "--kafka-auto-create-topics=true"],

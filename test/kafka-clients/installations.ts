@@ -1,10 +1,18 @@
 /** The clients and their pinned versions. */
 import { fileURLToPath } from "node:url";
 import { lacks, run } from "../deploy/artefacts/tools.js";
-import { goDriver, type Installation, installation, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
+import {
+  goDriver,
+  type Installation,
+  installation,
+  nodePackages,
+  ownDependency,
+  pythonPackages,
+} from "../support/outside-clients/installation.js";
 
 /** Returns the path of a file of this folder that is not compiled. */
-export const sourceOf = (file: string): string => fileURLToPath(new URL(`../../../test/kafka-clients/${file}`, import.meta.url));
+export const sourceOf = (file: string): string =>
+  fileURLToPath(new URL(`../../../test/kafka-clients/${file}`, import.meta.url));
 
 function kafkaJars(version: string): Installation {
   const programs = ["java/Tools.java", "java/WordCount.java"];
@@ -15,7 +23,15 @@ function kafkaJars(version: string): Installation {
     sources: ["java/pom.xml", ...programs].map(sourceOf),
     commands: (folder) => [
       [
-        ...["mvn", "-q", "-B", "-f", sourceOf("java/pom.xml"), "dependency:copy-dependencies", `-Dkafka.version=${version}`],
+        ...[
+          "mvn",
+          "-q",
+          "-B",
+          "-f",
+          sourceOf("java/pom.xml"),
+          "dependency:copy-dependencies",
+          `-Dkafka.version=${version}`,
+        ],
         ...["-DexcludeArtifactIds=slf4j-reload4j", `-DoutputDirectory=${folder}`, `-DmarkersDirectory=${folder}`],
       ],
       ["javac", "-proc:none", "-cp", "*", "-d", ".", ...programs.map(sourceOf)],

@@ -6,7 +6,11 @@ import type { Stage } from "./stage.js";
 export const TOOLS = "org.apache.kafka.tools";
 
 /** Runs a tool whose arguments are separated by spaces, checks its exit code, and returns its output. */
-export type RunTool = (tool: string, args: string, options?: { readonly input?: string; readonly code?: number }) => Promise<string>;
+export type RunTool = (
+  tool: string,
+  args: string,
+  options?: { readonly input?: string; readonly code?: number },
+) => Promise<string>;
 
 /** Starts one JVM for any number of command line tools, which all get these addresses. */
 export function startTools(stage: Stage, brokers = stage.brokers): RunTool {

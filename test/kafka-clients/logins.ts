@@ -18,7 +18,13 @@ export async function createUser(stage: Stage): Promise<void> {
 }
 
 export function librdkafkaLogin(stage: Stage, mechanism: string, password = PASSWORD): Record<string, string> {
-  return { "security.protocol": "SASL_SSL", "ssl.ca.location": stage.caFile, "sasl.mechanism": mechanism, "sasl.username": USER, "sasl.password": password };
+  return {
+    "security.protocol": "SASL_SSL",
+    "ssl.ca.location": stage.caFile,
+    "sasl.mechanism": mechanism,
+    "sasl.username": USER,
+    "sasl.password": password,
+  };
 }
 
 /** Returns the path of a file with the settings of a Java client. */

@@ -13,7 +13,9 @@ export function recordProgress(name: string, topic: string, places: () => readon
     topic,
     hasPassed(offsets) {
       const seen = places();
-      return [...offsets].every(([partition, offset]) => seen.some(([inPartition, at = -1]) => inPartition === partition && at >= offset));
+      return [...offsets].every(([partition, offset]) =>
+        seen.some(([inPartition, at = -1]) => inPartition === partition && at >= offset),
+      );
     },
   };
 }
@@ -31,14 +33,16 @@ export function commitProgress(stage: Stage, group: string, topic: string): Prog
     topic,
     async hasPassed(offsets) {
       const committed = (await fetchGroupOffsets(stage.kafka, group)).filter((one) => one.topic === topic);
-      return [...offsets].every(([partition, offset]) => committed.some((one) => one.partition === partition && one.offset > offset));
+      return [...offsets].every(([partition, offset]) =>
+        committed.some((one) => one.partition === partition && one.offset > offset),
+      );
     },
   };
 }
 
 /**
- * The progress of a group that reads and commits. After a failover, a member may repeat records that were not committed. It must not go back
- * below offsets that the group has passed.
+ * The progress of a group that reads and commits. After a failover, a member may repeat records that were not
+ * committed. It must not go back below offsets that the group has passed.
  */
 export class GroupProgress implements Progress {
   readonly name: string;
@@ -69,8 +73,12 @@ export class GroupProgress implements Progress {
     assert.ok(this.#marks.length > 0, `the progress of ${this.name} was never awaited`);
     for (const { offsets, readCounts } of this.#marks) {
       const later = reads.flatMap((places, member) => places.slice(readCounts[member]));
-      const [partition = 0, offset] = later.find(([inPartition = 0, at = 0]) => at < (offsets.get(inPartition) ?? 0)) ?? [];
-      assert.ok(offset === undefined, `${this.name} read offset ${offset} of partition ${partition} after it had committed ${offsets.get(partition)}`);
+      const [partition = 0, offset] =
+        later.find(([inPartition = 0, at = 0]) => at < (offsets.get(inPartition) ?? 0)) ?? [];
+      assert.ok(
+        offset === undefined,
+        `${this.name} read offset ${offset} of partition ${partition} after it had committed ${offsets.get(partition)}`,
+      );
     }
   }
 }

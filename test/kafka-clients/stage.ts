@@ -30,7 +30,14 @@ export class Stage extends ClientStage {
   constructor(secured: SecuredCluster, addresses: readonly string[]) {
     super(secured);
     this.brokers = addresses.join(",");
-    this.kafka = new KafkaCluster({ brokers: addresses, clientId: "stage", timeoutMs: WAIT_MS_MAX, clock: systemClock, tls: undefined, login: undefined });
+    this.kafka = new KafkaCluster({
+      brokers: addresses,
+      clientId: "stage",
+      timeoutMs: WAIT_MS_MAX,
+      clock: systemClock,
+      tls: undefined,
+      login: undefined,
+    });
   }
 
   override play(run: (stage: this) => Promise<void>): Promise<void> {
@@ -49,14 +56,22 @@ export class Stage extends ClientStage {
     for (const name of names) await this.quire.topic(name).create({ partitions: PARTITIONS.length });
   }
 
-  /** Waits until each client has handled a new record in each partition of its topic. `feed` is called before each look, to give the clients work. */
+  /**
+   * Waits until each client has handled a new record in each partition of its topic. `feed` is called before each look,
+   * to give the clients work.
+   */
   async untilProgress(clients: readonly Progress[], feed?: () => void): Promise<void> {
-    const ends = await Promise.all(clients.map(async (client) => ({ client, offsets: await this.quire.topic(client.topic).offsets("latest") })));
+    const ends = await Promise.all(
+      clients.map(async (client) => ({ client, offsets: await this.quire.topic(client.topic).offsets("latest") })),
+    );
     for (const { client, offsets } of ends) {
-      await this.until(`${client.name} passes the offsets ${[...offsets.values()].join(", ")} of ${client.topic}`, () => {
-        feed?.();
-        return client.hasPassed(offsets);
-      });
+      await this.until(
+        `${client.name} passes the offsets ${[...offsets.values()].join(", ")} of ${client.topic}`,
+        () => {
+          feed?.();
+          return client.hasPassed(offsets);
+        },
+      );
     }
   }
 
@@ -65,11 +80,14 @@ export class Stage extends ClientStage {
     await this.killInTurn(new Set(clients.map(({ topic }) => topic)), () => this.untilProgress(clients, feed));
   }
 
-  /** Returns a list that gets the committed records of a topic, as Quire's own client reads them, until the test ends. */
+  /**
+   * Returns a list that gets the committed records of a topic, as Quire's own client reads them, until the test ends.
+   */
   follow(topic: string): readonly ReceivedRecord<string>[] {
     const records: ReceivedRecord<string>[] = [];
     const readAll = async (): Promise<void> => {
-      for await (const record of this.quire.topic(topic, { serializer: text }).read({ from: "earliest" })) records.push(record);
+      for await (const record of this.quire.topic(topic, { serializer: text }).read({ from: "earliest" }))
+        records.push(record);
     };
     readAll().catch((error) => assert.ok(!this.isPlaying, error));
     return records;
@@ -78,7 +96,8 @@ export class Stage extends ClientStage {
   /** Returns the committed records of a topic, as Quire's own client reads them, ordered by partition and offset. */
   async read(topic: string): Promise<ReceivedRecord<string>[]> {
     const records: ReceivedRecord<string>[] = [];
-    for await (const record of this.quire.topic(topic, { serializer: text }).read({ from: "earliest", to: "latest" })) records.push(record);
+    for await (const record of this.quire.topic(topic, { serializer: text }).read({ from: "earliest", to: "latest" }))
+      records.push(record);
     return records.sort((one, other) => one.partition - other.partition);
   }
 }

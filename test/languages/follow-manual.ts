@@ -21,7 +21,11 @@ const COMMAND_MS_MAX = 600_000;
 const buf = resolve("node_modules/.bin/buf");
 const folder = mkdtempSync(join(tmpdir(), "quire-languages-"));
 const bin = join(folder, "bin");
-const env = { ...process.env, GOBIN: bin, PATH: [bin, join(folder, "venv", "bin"), process.env["PATH"]].join(delimiter) };
+const env = {
+  ...process.env,
+  GOBIN: bin,
+  PATH: [bin, join(folder, "venv", "bin"), process.env["PATH"]].join(delimiter),
+};
 let cluster: TestCluster;
 /** Replaces the addresses of the manual. The first one belongs to no broker. */
 const addresses = new Map<string, string>();
@@ -34,11 +38,13 @@ function lacks(tool: string): false | string {
 before(async () => {
   cpSync(protoRoot, join(folder, "proto"), { recursive: true });
   mkdirSync(bin);
-  if (lacks("protoc")) writeFileSync(join(bin, "protoc"), `#!/bin/sh\nexec ${buf} alpha protoc "$@"\n`, { mode: 0o755 });
+  if (lacks("protoc"))
+    writeFileSync(join(bin, "protoc"), `#!/bin/sh\nexec ${buf} alpha protoc "$@"\n`, { mode: 0o755 });
   cluster = await TestCluster.start({ brokers: 1 });
   const [broker = ""] = cluster.addresses;
   const [closed] = await freePorts(1);
-  for (const [at, address] of [`127.0.0.1:${closed}`, broker, broker].entries()) addresses.set(`127.0.0.1:970${at + 1}`, address);
+  for (const [at, address] of [`127.0.0.1:${closed}`, broker, broker].entries())
+    addresses.set(`127.0.0.1:970${at + 1}`, address);
   const quire = await cluster.connect();
   await quire.topic("greetings").create();
 });
@@ -55,19 +61,29 @@ function commandsOf(heading: string, page = join(protoRoot, "README.md")): strin
 }
 
 /** Matches the error messages of failed downloads. */
-const DOWNLOAD_FAILED = /Could not (transfer|find|resolve)|No matching distribution|Max retries|Read timed out|(Get "|reading )https:|requires go >=/;
+const DOWNLOAD_FAILED =
+  /Could not (transfer|find|resolve)|No matching distribution|Max retries|Read timed out|(Get "|reading )https:|requires go >=/;
 
 /**
  * Runs a command and returns its output. If a download fails or takes too long, skips the test and returns undefined.
  */
 async function run(context: TestContext, command: string, cwd: string): Promise<string | undefined> {
-  const process = spawn("bash", ["-c", command], { cwd, env, timeout: COMMAND_MS_MAX, stdio: ["ignore", "pipe", "pipe"] });
+  const process = spawn("bash", ["-c", command], {
+    cwd,
+    env,
+    timeout: COMMAND_MS_MAX,
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   let output = "";
-  for (const stream of [process.stdout, process.stderr]) stream.setEncoding("utf8").on("data", (text: string) => (output += text));
+  for (const stream of [process.stdout, process.stderr])
+    stream.setEncoding("utf8").on("data", (text: string) => (output += text));
   const code = await new Promise((done) => process.once("close", done));
   if (code === 0) return output;
   // Only downloads and compilers can take so long, because the programs have deadlines.
-  const failure = code === null ? `took longer than ${COMMAND_MS_MAX / 60_000} minutes` : output.split("\n").find((line) => DOWNLOAD_FAILED.test(line));
+  const failure =
+    code === null
+      ? `took longer than ${COMMAND_MS_MAX / 60_000} minutes`
+      : output.split("\n").find((line) => DOWNLOAD_FAILED.test(line));
   assert.ok(failure !== undefined, `${command} failed:\n${output}`);
   context.skip(`${command}: ${failure}`);
   return undefined;
@@ -87,7 +103,9 @@ async function followManual(context: TestContext, language: string): Promise<boo
   const name = language.toLowerCase();
   assert.match(
     output ?? "",
-    new RegExp(`TOPIC_ALREADY_EXISTS: greetings\nwritten: partition 0, offset (\\d+), on disk on 1 brokers\nread: offset \\1, ${name}: hello`),
+    new RegExp(
+      `TOPIC_ALREADY_EXISTS: greetings\nwritten: partition 0, offset (\\d+), on disk on 1 brokers\nread: offset \\1, ${name}: hello`,
+    ),
   );
   return true;
 }
@@ -95,9 +113,15 @@ async function followManual(context: TestContext, language: string): Promise<boo
 test("the Python example works next to Google's packages, which define google/rpc too, and with a broker down", {
   skip: lacks("python3"),
 }, async (context) => {
-  if ((await run(context, "python3 -m venv venv", folder)) === undefined || !(await followManual(context, "Python"))) return;
-  for (const [section, output] of Object.entries({ Jobs: /^job 0, attempt 1: hello$/m, Transactions: /^committed HELLO at offset 0$/m })) {
-    const [example = ""] = commandsOf(section).map((command) => command.replace(/127\.0\.0\.1:970\d/g, (address) => addresses.get(address) ?? address));
+  if ((await run(context, "python3 -m venv venv", folder)) === undefined || !(await followManual(context, "Python")))
+    return;
+  for (const [section, output] of Object.entries({
+    Jobs: /^job 0, attempt 1: hello$/m,
+    Transactions: /^committed HELLO at offset 0$/m,
+  })) {
+    const [example = ""] = commandsOf(section).map((command) =>
+      command.replace(/127\.0\.0\.1:970\d/g, (address) => addresses.get(address) ?? address),
+    );
     assert.match((await run(context, example, join(folder, "proto", "examples", "python"))) ?? "", output);
   }
   const theirs = `"$(python -c 'import os, google.rpc.status_pb2 as status; print(os.path.dirname(status.__file__))')"`;
@@ -105,20 +129,32 @@ test("the Python example works next to Google's packages, which define google/rp
   await run(context, `${copies} && ${buf} breaking theirs --against ours`, folder);
 });
 
-test("a Python program logs in over TLS, and meets each refusal of a secured cluster", { skip: lacks("python3") }, async (context) => {
+test("a Python program logs in over TLS, and meets each refusal of a secured cluster", {
+  skip: lacks("python3"),
+}, async (context) => {
   const examples = join(folder, "proto", "examples", "python");
   if (!existsSync(join(examples, "quire"))) return context.skip("the stubs for Python were not generated");
   await withSecuredCluster("logins", async ({ cluster: { addresses: brokers }, admin, caFile, certificateFolder }) => {
     await admin.security.createUser("billing");
     const { secret } = await admin.security.createToken({ user: "billing" });
-    const [example = ""] = commandsOf("Logins").map((command) => command.replace("broker-1.example:9701", brokers[0] ?? "").replace("ca.crt", caFile));
-    assert.equal(await run(context, example.replace("quire_…", secret), examples), "logged in as billing with a token\n");
+    const [example = ""] = commandsOf("Logins").map((command) =>
+      command.replace("broker-1.example:9701", brokers[0] ?? "").replace("ca.crt", caFile),
+    );
+    assert.equal(
+      await run(context, example.replace("quire_…", secret), examples),
+      "logged in as billing with a token\n",
+    );
     const filesOf = (user: string) => holderFiles(certificateFolder, { kind: "user", name: user });
-    const forbidden = methodExamples(1).flatMap(([method, request, needs]) => (needs.length > 0 && !("namedProducerId" in request) ? [[method, request]] : []));
+    const forbidden = methodExamples(1).flatMap(([method, request, needs]) =>
+      needs.length > 0 && !("namedProducerId" in request) ? [[method, request]] : [],
+    );
     const given = { brokers, caFile, admin: filesOf("admin"), stranger: filesOf("stranger"), forbidden };
     writeFileSync(join(examples, "given.json"), JSON.stringify(given, inProtobufJson));
     cpSync(join(protoRoot, "..", "test", "languages", "refusals.py"), join(examples, "refusals.py"));
-    assert.match((await run(context, "python refusals.py given.json", examples)) ?? "", /forbidden requests were refused by each broker/);
+    assert.match(
+      (await run(context, "python refusals.py given.json", examples)) ?? "",
+      /forbidden requests were refused by each broker/,
+    );
   });
 });
 
@@ -128,7 +164,9 @@ function inProtobufJson(key: string, value: { readonly type?: string; readonly d
   return value?.type === "Buffer" ? Buffer.from(value.data).toString("base64") : value;
 }
 
-test("the Go example works next to Google's packages and with a broker down", { skip: lacks("go") }, async (context) => {
+test("the Go example works next to Google's packages and with a broker down", {
+  skip: lacks("go"),
+}, async (context) => {
   await followManual(context, "Go");
 });
 
@@ -137,7 +175,9 @@ test("Python and Go programs send, follow and work in the partitions of three br
 }, async (context) => {
   if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
   const closed = await freePorts(3);
-  await using three = await InProcessCluster.start({ flagsOf: (nodeId) => ["--advertise", `127.0.0.1:${closed[nodeId - 1]}`] });
+  await using three = await InProcessCluster.start({
+    flagsOf: (nodeId) => ["--advertise", `127.0.0.1:${closed[nodeId - 1]}`],
+  });
   await three.untilComplete();
   const followed = Array.from({ length: 10 }, (_, at) => `eu.${10 * at}`).sort();
   for (const [at, language] of ["python", "go"].entries()) {
@@ -147,12 +187,15 @@ test("Python and Go programs send, follow and work in the partitions of three br
   }
 });
 
-test("a Python and a Go service work beside a TypeScript one, twice", { skip: lacks("python3") || lacks("go") }, async (context) => {
+test("a Python and a Go service work beside a TypeScript one, twice", {
+  skip: lacks("python3") || lacks("go"),
+}, async (context) => {
   if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
   cpSync("examples", join(folder, "examples"), { recursive: true });
   const [build = "", shop = ""] = commandsOf("Three languages", "examples/README.md");
   if ((await run(context, build, folder)) === undefined) return;
-  // The shop stays in the clone, where it finds the package. It is killed before `run` would take a hang for a slow download.
+  // The shop stays in the clone, where it finds the package. It is killed before `run` would take a hang for a slow
+  // download.
   const command = `QUIRE_BROKERS=${cluster.addresses.join(",")} ${shop.replace("node dist", `timeout 120 node ${resolve("dist")}`)}`;
   const story = [
     "TypeScript: ordered a teapot",
@@ -166,7 +209,9 @@ test("a Python and a Go service work beside a TypeScript one, twice", { skip: la
   for (let runs = 0; runs < 2; runs++) assert.equal(await run(context, command, folder), `${story.join("\n")}\n`);
 });
 
-test("the Java example works next to Google's packages and with a broker down", { skip: lacks("mvn") }, async (context) => {
+test("the Java example works next to Google's packages and with a broker down", {
+  skip: lacks("mvn"),
+}, async (context) => {
   await followManual(context, "Java");
 });
 
@@ -174,7 +219,11 @@ test("grpcurl can call every service", { skip: lacks("grpcurl") && lacks("go") }
   if (lacks("grpcurl") && (await run(context, `go install ${GRPCURL}`, folder)) === undefined) return;
   const broker = cluster.addresses[0] ?? "";
   const commands = commandsOf("From a shell").map((command) => command.replace("127.0.0.1:9701", broker));
-  const others = ["quire.v1.ClusterService/GetMetadata", "quire.v1.GroupService/ListGroups", "grpc.health.v1.Health/Check"];
+  const others = [
+    "quire.v1.ClusterService/GetMetadata",
+    "quire.v1.GroupService/ListGroups",
+    "grpc.health.v1.Health/Check",
+  ];
   const outputs: string[] = [];
   for (const command of [...commands, ...others.map((method) => `grpcurl -plaintext ${broker} ${method}`)]) {
     outputs.push((await run(context, command, folder)) ?? "");

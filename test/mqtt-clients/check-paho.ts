@@ -3,5 +3,7 @@ import { sourceOf } from "./source-of.js";
 import { survivalTest } from "./survive.js";
 
 survivalTest((stage, title, args) =>
-  stage.start(title, ["python3", "-u", "-B", sourceOf("python/paho_driver.py"), ...args], { env: { PYTHONPATH: CLIENT_FOLDER } }),
+  stage.start(title, ["python3", "-u", "-B", sourceOf("python/paho_driver.py"), ...args], {
+    env: { PYTHONPATH: CLIENT_FOLDER },
+  }),
 );

@@ -4,7 +4,8 @@ import type { Program } from "../support/outside-clients/program.js";
 const UNACKNOWLEDGED_MAX = 8;
 
 /**
- * Starts a client with a persistent session, which reconnects and repeats packets as its library does. A publisher sends each line of its input. A client prints:
+ * Starts a client with a persistent session, which reconnects and repeats packets as its library does. A publisher
+ * sends each line of its input. A client prints:
  *
  * - `connected` for each connection, and `subscribed` for SUBACK;
  * - `acked` for each message that has its PUBACK or PUBCOMP;
@@ -54,7 +55,8 @@ export class Ledger {
     const delivered = this.#subscriber.events("read").flat();
     this.#checkNumbers("the topic", stored);
     this.#checkNumbers("the subscriber", delivered);
-    for (const client of [this.#publisher, this.#subscriber]) assert.ok(client.events("connected").length >= 3, `${client.name} has lost its broker twice`);
+    for (const client of [this.#publisher, this.#subscriber])
+      assert.ok(client.events("connected").length >= 3, `${client.name} has lost its broker twice`);
     return `${this.name}: ${this.#sent} sent, ${stored.length} stored, ${delivered.length} delivered`;
   }
 

@@ -7,5 +7,8 @@ await runSuites("MQTT", import.meta.url, {
   mqttjs: [ownDependency("mqtt"), "mqttjs"],
   paho: [pythonPackages("paho-mqtt==2.2.0"), "paho"],
   mosquitto: [condaPackage("mosquitto", "2.0.20"), "mosquitto"],
-  hivemq: [mavenJars(sourceOf("java/pom.xml"), "hivemq-mqtt-client", "1.4.2", sourceOf("java/HiveDriver.java")), "hivemq"],
+  hivemq: [
+    mavenJars(sourceOf("java/pom.xml"), "hivemq-mqtt-client", "1.4.2", sourceOf("java/HiveDriver.java")),
+    "hivemq",
+  ],
 });

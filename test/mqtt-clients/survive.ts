@@ -16,25 +16,36 @@ type Driver = (stage: ClientStage, title: string, args: Arguments) => Program;
 const stageTest = stageTests("mqtt", (secured, addresses) => Object.assign(new ClientStage(secured), { addresses }));
 
 export function survivalTest(driver: Driver): void {
-  stageTest("QoS 1 arrives at least once and QoS 2 exactly once, in both versions, while each broker is killed", async (stage) => {
-    const balance = (...nodeIds: number[]) => TcpProxy.start(...nodeIds.map((nodeId) => splitAddress(stage.addresses[nodeId - 1] ?? "").port));
-    // In these orders, a client loses its host twice, and stays connected while another broker dies once.
-    const balancers = { publish: await balance(2, 3, 1), subscribe: await balance(1, 3, 2) };
-    const open = (version: number, qos: number): Ledger => {
-      const name = `ledger/v${version}/qos${qos}`;
-      return new Ledger(name, qos, (role) => {
-        const clientId = `${role}-v${version}-qos${qos}`;
-        return driver(stage, clientId, [role, `${splitAddress(balancers[role].address).port}`, `${version}`, `${qos}`, name, clientId]);
-      });
-    };
-    try {
-      const ledgers = [open(4, 1), open(4, 2), open(5, 1), open(5, 2)];
-      await killWhileFlowing(stage, ledgers);
-      await audit(stage, ledgers);
-    } finally {
-      for (const balancer of Object.values(balancers)) await balancer.close();
-    }
-  });
+  stageTest(
+    "QoS 1 arrives at least once and QoS 2 exactly once, in both versions, while each broker is killed",
+    async (stage) => {
+      const balance = (...nodeIds: number[]) =>
+        TcpProxy.start(...nodeIds.map((nodeId) => splitAddress(stage.addresses[nodeId - 1] ?? "").port));
+      // In these orders, a client loses its host twice, and stays connected while another broker dies once.
+      const balancers = { publish: await balance(2, 3, 1), subscribe: await balance(1, 3, 2) };
+      const open = (version: number, qos: number): Ledger => {
+        const name = `ledger/v${version}/qos${qos}`;
+        return new Ledger(name, qos, (role) => {
+          const clientId = `${role}-v${version}-qos${qos}`;
+          return driver(stage, clientId, [
+            role,
+            `${splitAddress(balancers[role].address).port}`,
+            `${version}`,
+            `${qos}`,
+            name,
+            clientId,
+          ]);
+        });
+      };
+      try {
+        const ledgers = [open(4, 1), open(4, 2), open(5, 1), open(5, 2)];
+        await killWhileFlowing(stage, ledgers);
+        await audit(stage, ledgers);
+      } finally {
+        for (const balancer of Object.values(balancers)) await balancer.close();
+      }
+    },
+  );
 }
 
 async function killWhileFlowing(stage: ClientStage, ledgers: readonly Ledger[]): Promise<void> {
@@ -58,7 +69,8 @@ async function audit(stage: ClientStage, ledgers: readonly Ledger[]): Promise<vo
   }
   const records = [];
   for await (const record of stage.quire.topic<number>(DEFAULT_MQTT_TOPIC).read({ to: "latest" })) records.push(record);
-  for (const ledger of ledgers) console.log(ledger.check(records.filter(({ key }) => key === ledger.name).map(({ value }) => value)));
+  for (const ledger of ledgers)
+    console.log(ledger.check(records.filter(({ key }) => key === ledger.name).map(({ value }) => value)));
 }
 
 const untilDelivered = (stage: ClientStage, ledger: Ledger, number: number): Promise<void> =>

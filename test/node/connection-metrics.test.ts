@@ -16,7 +16,12 @@ test("a broker counts open and closed connections by protocol, and keeps the old
   const { clock, random, pid } = process;
   const config = brokerConfigs(1, {}, ["kafka"])[0] ?? assert.fail();
   const metrics = new MemoryMetrics();
-  await net.until(startBroker(config, { metrics, ports: { clock, random, pid, ...new MemoryDisk(() => {}).portsOf(process), ...ports } }));
+  await net.until(
+    startBroker(config, {
+      metrics,
+      ports: { clock, random, pid, ...new MemoryDisk(() => {}).portsOf(process), ...ports },
+    }),
+  );
   await net.pass(3_000);
   const open = (address: string) => net.client.ports.connectSocket(address).on("error", () => {});
   for (const address of [config.listen, kafkaConfig(config).listen, kafkaConfig(config).listen]) open(address);

@@ -11,12 +11,26 @@ test("a device has only the role of its fleet, also in forwarded calls, until it
   await using cluster = await InProcessCluster.start({
     flags: [
       ...[...STEADY_LEADERS, "--auth-mode", "required", "--auth-administrators", "ada"],
-      ...["--tls-ca-file", ours.caFile, "--tls-client-ca-file", ours.caFile, "--tls-device-ca-files", `sensors=${foreign.caFile}`],
+      ...[
+        "--tls-ca-file",
+        ours.caFile,
+        "--tls-client-ca-file",
+        ours.caFile,
+        "--tls-device-ca-files",
+        `sensors=${foreign.caFile}`,
+      ],
     ],
-    flagsOf: (nodeId) => ["--tls-cert-file", ours.broker(nodeId).certFile, "--tls-key-file", ours.broker(nodeId).keyFile],
+    flagsOf: (nodeId) => [
+      "--tls-cert-file",
+      ours.broker(nodeId).certFile,
+      "--tls-key-file",
+      ours.broker(nodeId).keyFile,
+    ],
   });
   const { security } = await cluster.connect({ tls: { caFile: ours.caFile, ...ours.user("ada") } });
-  await security.changeRules({ add: [{ principal: "role:device:sensors", deny: false, operation: "create", resource: "topic", name: "sensors-*" }] });
+  await security.changeRules({
+    add: [{ principal: "role:device:sensors", deny: false, operation: "create", resource: "topic", name: "sensors-*" }],
+  });
   const stubsOf = (address: string, { keyFile, certFile } = foreign.user("ada")): Stubs => {
     const tls = credentials.createSsl(readFileSync(ours.caFile), readFileSync(keyFile), readFileSync(certFile));
     const stubs = new Stubs(address, { "grpc.ssl_target_name_override": "localhost" }, tls);
@@ -34,7 +48,9 @@ test("a device has only the role of its fleet, also in forwarded calls, until it
   const [address = ""] = cluster.addresses;
   const stream = stubsOf(address).open("ClusterService.WatchMetadata", {});
   await stream.next();
-  await security.changeRules({ add: [{ principal: "user:device:sensors:ada", deny: true, operation: "all", resource: "cluster", name: "" }] });
+  await security.changeRules({
+    add: [{ principal: "user:device:sensors:ada", deny: true, operation: "all", resource: "cluster", name: "" }],
+  });
   await stream.endsWith("CREDENTIALS_REFUSED");
   await refusal("CREDENTIALS_REFUSED", () => stubsOf(address).ask("SecurityService.GetCaller", {}));
   await stubsOf(address, await foreign.issue({ user: "other" })).ask("SecurityService.GetCaller", {});

@@ -27,13 +27,19 @@ for (const room of ["with room", "that is full"]) {
     const run = async (name: string, use: (quire: Quire) => Promise<unknown>): Promise<void> => {
       const addresses = { listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
       const tiering = { "tiering-store": root, "tiering-upload-after-ms": "100ms", "retention-check-ms": "100ms" };
-      const { config } = resolve({ flags: { "data-folder": path.join(root, name), "disk-reserve-bytes": 0, ...addresses, ...tiering } });
+      const { config } = resolve({
+        flags: { "data-folder": path.join(root, name), "disk-reserve-bytes": 0, ...addresses, ...tiering },
+      });
       const broker = await startBroker(config, { ports, logger });
       const quire = await connect({ brokers: [broker.address] });
       await use(quire).finally(() => quire.close().then(() => broker.stop()));
     };
     const warnings: string[] = [];
-    const logger = { ...silentLogger, child: () => logger, warn: (...parts: unknown[]) => void warnings.push(JSON.stringify(parts)) };
+    const logger = {
+      ...silentLogger,
+      child: () => logger,
+      warn: (...parts: unknown[]) => void warnings.push(JSON.stringify(parts)),
+    };
     await run("original", async (quire) => {
       await quire.topic("events").create({ settings: { tiered: true } });
       await quire.topic("events").send(1);
@@ -45,7 +51,9 @@ for (const room of ["with room", "that is full"]) {
     // The second start finds the copy at the same place as the first.
     await run("copy", (quire) => quire.topic("events").delete());
     warnings.length = 0;
-    await run("copy", () => until(() => warnings.some((line) => /was copied.*could not delete/.test(line)), "the deletion is refused"));
+    await run("copy", () =>
+      until(() => warnings.some((line) => /was copied.*could not delete/.test(line)), "the deletion is refused"),
+    );
     assert.deepEqual(store.keys(".log"), stored);
   });
 }
@@ -53,9 +61,14 @@ for (const room of ["with room", "that is full"]) {
 /** Returns a function that starts a broker on one database, and tells whether it counts as moved. */
 function starts(dataFolder: string) {
   const values = new Map<string, Buffer>();
-  const store = { get: async (key: string) => values.get(key), put: async (key: string, value: Buffer) => void values.set(key, value) };
+  const store = {
+    get: async (key: string) => values.get(key),
+    put: async (key: string, value: Buffer) => void values.set(key, value),
+  };
   return async ({ logs = dataFolder, peerAddress = "a:2", clusterId = "c", detects = true } = {}) => {
-    const { config } = resolve({ flags: { "data-folder": dataFolder, "tiering-store": "/store", "tiering-detect-copies": detects } });
+    const { config } = resolve({
+      flags: { "data-folder": dataFolder, "tiering-store": "/store", "tiering-detect-copies": detects },
+    });
     const self = { nodeId: 1, incarnation: "i", address: "a:1", peerAddress };
     const founding = { clusterId, founders: [{ ...self, peerAddress: "a:2" }] };
     const options = { config, ports: systemPorts, folder: { logs, store }, founding, self };
@@ -66,7 +79,10 @@ function starts(dataFolder: string) {
 test("a restart and a recovery are no move, and another folder or address is one until the setting accepts it", async (t) => {
   const [start, logs] = [starts(newFolder(t)), newFolder(t)];
   assert.deepEqual([await start(), await start()], [false, false]);
-  assert.deepEqual([await start({ logs }), await start({ logs }), await start({ logs, detects: false }), await start({ logs })], [true, true, false, false]);
+  assert.deepEqual(
+    [await start({ logs }), await start({ logs }), await start({ logs, detects: false }), await start({ logs })],
+    [true, true, false, false],
+  );
   assert.deepEqual([await start({ logs, peerAddress: "b:2" }), await start({ clusterId: "recovered" })], [true, false]);
 });
 

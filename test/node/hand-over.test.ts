@@ -25,7 +25,12 @@ test("a broker that stops hands its leadership to its own machine only if no oth
 test("a broker that stops does not hand its leadership to the replica of a replaced disk", () => {
   const voters = [1, 2, 3].map((id) => ({ nodeId: nodeId(id), replicaId: replicaId(id) }));
   const configuration = { voters, learners: [{ nodeId: nodeId(2), replicaId: replicaId(4) }] };
-  const leader = { configuration, commitIndex: 10, matchOf: () => 10, progressOf: () => undefined } as unknown as Parameters<typeof successorOf>[0];
+  const leader = {
+    configuration,
+    commitIndex: 10,
+    matchOf: () => 10,
+    progressOf: () => undefined,
+  } as unknown as Parameters<typeof successorOf>[0];
   assert.equal(successorOf(leader, nodeId(1), new FakeView(1))?.nodeId, 3);
 });
 

@@ -9,7 +9,10 @@ import { startBroker } from "../../src/node/broker.js";
 import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
 import { resolve } from "../../src/node/settings.js";
 
-/** Starts and stops a broker whose ports are 0. `meanwhile` runs after it has chosen its addresses, and before it listens. */
+/**
+ * Starts and stops a broker whose ports are 0. `meanwhile` runs after it has chosen its addresses, and before it
+ * listens.
+ */
 async function run(t: TestContext, meanwhile: (chosen: readonly string[]) => Promise<void>): Promise<void> {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
   t.after(() => fs.rmSync(folder, { recursive: true, force: true }));
@@ -23,7 +26,13 @@ async function run(t: TestContext, meanwhile: (chosen: readonly string[]) => Pro
     },
     openStore: (...args) => meanwhile(chosen).then(() => systemPorts.openStore(...args)),
   };
-  const flags = { "data-folder": folder, "disk-reserve-bytes": 0, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0", "kafka-listen": "127.0.0.1:0" };
+  const flags = {
+    "data-folder": folder,
+    "disk-reserve-bytes": 0,
+    listen: "127.0.0.1:0",
+    "peer-listen": "127.0.0.1:0",
+    "kafka-listen": "127.0.0.1:0",
+  };
   const broker = await startBroker(resolve({ flags }).config, { ports });
   await broker.stop();
 }

@@ -29,14 +29,23 @@ test("a broker records its elections and syncs, and reports each partition when 
   await stubs.ask("AdminService.CreateTopic", { topic: { name: "orders", partitions: 2 } });
   await stubs.ask("ProduceService.Append", { topic: "orders", partition: 1, records: [{ value: Buffer.from("a") }] });
 
-  await until(() => metrics.count("quire_elections_won_total", {}) === 3, "the cluster metadata and both partitions have a leader");
+  await until(
+    () => metrics.count("quire_elections_won_total", {}) === 3,
+    "the cluster metadata and both partitions have a leader",
+  );
   const syncs = metrics.recorded("quire_journal_sync_duration_seconds", {});
   assert.ok(syncs.length > 0 && syncs.every((seconds) => seconds > 0 && seconds < 60), `seconds: ${syncs}`);
   const logSyncs = (): number => metrics.recorded("quire_log_sync_duration_seconds", {}).length;
   const before = logSyncs();
-  await stubs.ask("ProduceService.Append", { topic: "orders", partition: 0, records: [{ value: Buffer.alloc(500_000) }] });
+  await stubs.ask("ProduceService.Append", {
+    topic: "orders",
+    partition: 0,
+    records: [{ value: Buffer.alloc(500_000) }],
+  });
   assert.ok(logSyncs() > before, "a large append is synced in its segment");
-  const highWatermarks = metrics.read("quire_partition_high_watermark").toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
+  const highWatermarks = metrics
+    .read("quire_partition_high_watermark")
+    .toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
   assert.deepEqual(highWatermarks, [
     { value: 1, labels: { topic: "orders", partition: "0" } },
     { value: 1, labels: { topic: "orders", partition: "1" } },
@@ -73,9 +82,17 @@ test("a broker reports its partitions, the cluster and its memory, and measures 
   const topic = { topic: "orders" };
   assert.deepEqual(metrics.read("quire_topic_received_records_total"), [{ value: 1, labels: topic }]);
   assert.deepEqual(metrics.read("quire_topic_sent_records_total"), [{ value: 1, labels: topic }]);
-  await until(() => metrics.read("quire_problems").length === 2, "the broker is the controller, and counts the problems of the cluster");
-  await until(() => (value("quire_topic_log_bytes") ?? 0) > 0 && value("quire_disk_refuses_records") === 0, "the broker reports sizes");
-  const memory = new Map(metrics.read("quire_memory_bytes").map(({ value: bytes, labels }) => [Object.values(labels)[0], bytes]));
+  await until(
+    () => metrics.read("quire_problems").length === 2,
+    "the broker is the controller, and counts the problems of the cluster",
+  );
+  await until(
+    () => (value("quire_topic_log_bytes") ?? 0) > 0 && value("quire_disk_refuses_records") === 0,
+    "the broker reports sizes",
+  );
+  const memory = new Map(
+    metrics.read("quire_memory_bytes").map(({ value: bytes, labels }) => [Object.values(labels)[0], bytes]),
+  );
   assert.deepEqual([...memory.keys()], ["tail_cache", "produce_inflight", "subscribe", "replication", "queue_cache"]);
   assert.ok((memory.get("tail_cache") ?? 0) > 0);
   subscription.call.cancel();
@@ -92,7 +109,10 @@ test("a stopped broker no longer measures the event loop", async (t) => {
       },
     };
   };
-  const { broker } = await start(t, { ...systemPorts, processUsage: { memoryBytes: () => 0, processorMs: () => 0, watchEventLoop } });
+  const { broker } = await start(t, {
+    ...systemPorts,
+    processUsage: { memoryBytes: () => 0, processorMs: () => 0, watchEventLoop },
+  });
   assert.equal(watches, 1);
   await broker.stop();
   assert.equal(watches, 0);
@@ -100,7 +120,10 @@ test("a stopped broker no longer measures the event loop", async (t) => {
 
 test("a broker whose disk hangs still answers for the cluster", async (t) => {
   let hangs = false;
-  const files = { ...systemPorts.files, space: (path: string) => (hangs ? new Promise<never>(() => undefined) : systemPorts.files.space(path)) };
+  const files = {
+    ...systemPorts.files,
+    space: (path: string) => (hangs ? new Promise<never>(() => undefined) : systemPorts.files.space(path)),
+  };
   const { stubs } = await start(t, { ...systemPorts, files });
   await stubs.ask("AdminService.CreateTopic", { topic: { name: "orders" } });
   hangs = true;

@@ -9,7 +9,10 @@ import { resolve } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 
-/** Brokers in this process whose peer addresses change. Each start uses the addresses of that moment as its configuration. */
+/**
+ * Brokers in this process whose peer addresses change. Each start uses the addresses of that moment as its
+ * configuration.
+ */
 class MovingCluster {
   readonly #folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
   readonly #brokers = new Map<number, RunningBroker>();
@@ -32,7 +35,13 @@ class MovingCluster {
         const peers = [1, 2, 3].map((id) => `${id}@127.0.0.1:${this.ports.get(id)}`).join(",");
         const others = nodeId <= 3 ? { peers } : { join: `127.0.0.1:${this.ports.get(1)}` };
         const addresses = { listen: "127.0.0.1:0", "peer-listen": `127.0.0.1:${this.ports.get(nodeId)}` };
-        const flags = { "node-id": nodeId, "data-folder": path.join(this.#folder, String(nodeId)), "disk-reserve-bytes": 0, ...addresses, ...others };
+        const flags = {
+          "node-id": nodeId,
+          "data-folder": path.join(this.#folder, String(nodeId)),
+          "disk-reserve-bytes": 0,
+          ...addresses,
+          ...others,
+        };
         this.#brokers.set(nodeId, await startBroker(resolve({ flags }).config));
       }),
     );
@@ -45,8 +54,12 @@ class MovingCluster {
   /** Waits until every broker is connected to all others and the cluster metadata has a leader. */
   async untilWhole(): Promise<void> {
     const brokers = [...this.#brokers.values()];
-    assert.deepEqual(brokers.map(({ peerAddress }) => peerAddress).sort(), [...this.ports.values()].map((port) => `127.0.0.1:${port}`).sort());
-    for (const { address } of brokers) await untilClusterComplete([address], { brokers: brokers.length, timeoutMs: WAIT_MS_MAX });
+    assert.deepEqual(
+      brokers.map(({ peerAddress }) => peerAddress).sort(),
+      [...this.ports.values()].map((port) => `127.0.0.1:${port}`).sort(),
+    );
+    for (const { address } of brokers)
+      await untilClusterComplete([address], { brokers: brokers.length, timeoutMs: WAIT_MS_MAX });
   }
 }
 

@@ -9,7 +9,14 @@ test("a broker does not register with another cluster that has taken the address
   const formationPeers = {
     probe: async (address: string): Promise<ProbeAnswer> => {
       const clusterId = address === broker(1).peerAddress ? "another" : "ours";
-      return { state: "formed", broker: broker(1), featureLevel: 6, founders: "", clusterId, foundingRecord: Buffer.alloc(0) };
+      return {
+        state: "formed",
+        broker: broker(1),
+        featureLevel: 6,
+        founders: "",
+        clusterId,
+        foundingRecord: Buffer.alloc(0),
+      };
     },
     register: async (address: string) => {
       registeredAt.push(address);

@@ -14,5 +14,8 @@ test("a large body is laid out with a pause after each slice", async () => {
 });
 
 test("a record that no worker could receive makes its batch unreadable", () => {
-  assert.throws(() => recordCodec.layout(batchOf(["x", "x".repeat(limits.batchBytes)]).body, 2), { reason: "CORRUPT_BATCH", message: /limit of 2097152/ });
+  assert.throws(() => recordCodec.layout(batchOf(["x", "x".repeat(limits.batchBytes)]).body, 2), {
+    reason: "CORRUPT_BATCH",
+    message: /limit of 2097152/,
+  });
 });

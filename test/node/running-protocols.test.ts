@@ -13,7 +13,13 @@ import { settingTable } from "../../src/server/config/settings.js";
 import { until } from "../support/until.js";
 
 const pigeonSettings: ProtocolSettings = {
-  ...{ name: "pigeon", title: "Pigeon", usualPort: 7070, featureLevel: NEWEST_FEATURE_LEVEL, clientsFindLeaders: false },
+  ...{
+    name: "pigeon",
+    title: "Pigeon",
+    usualPort: 7070,
+    featureLevel: NEWEST_FEATURE_LEVEL,
+    clientsFindLeaders: false,
+  },
   connectWith: ([first]) => `pigeon://${first}`,
   settings: {},
 };
@@ -36,7 +42,8 @@ async function startPigeonBroker(t: TestContext, listen: string) {
         report: async () => ({ pigeons: 3 }),
         *problems({ now }) {
           for (const { report = {} } of now.brokers) {
-            if ("pigeons" in report) yield { kind: "QUEUE_FULL", summary: `${report.pigeons} pigeons wait`, remedy: "Feed them", sinceMs: 0 };
+            if ("pigeons" in report)
+              yield { kind: "QUEUE_FULL", summary: `${report.pigeons} pigeons wait`, remedy: "Feed them", sinceMs: 0 };
           }
         },
         stop: note("stop"),
@@ -44,9 +51,17 @@ async function startPigeonBroker(t: TestContext, listen: string) {
     },
   };
   const folder = mkdtempSync(join(tmpdir(), "quire-protocols-"));
-  const flags = { "data-folder": folder, "disk-reserve-bytes": 0, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0", "pigeon-listen": listen };
+  const flags = {
+    "data-folder": folder,
+    "disk-reserve-bytes": 0,
+    listen: "127.0.0.1:0",
+    "peer-listen": "127.0.0.1:0",
+    "pigeon-listen": listen,
+  };
   const release = holdProcess();
-  const starting = startBroker(resolveSettings(settingTable([pigeonSettings]), { flags }).config, { protocols: [pigeon] });
+  const starting = startBroker(resolveSettings(settingTable([pigeonSettings]), { flags }).config, {
+    protocols: [pigeon],
+  });
   t.after(async () => {
     await starting.then((broker) => broker.stop()).finally(release);
     rmSync(folder, { recursive: true });
@@ -62,7 +77,8 @@ test("a broker starts a protocol's listener before its job, and stops the protoc
 
 test("a protocol whose listener is off still runs, and its report and problems are part of the statistics", async (t) => {
   const { host, calls } = await startPigeonBroker(t, "off");
-  const hasProblem = async () => (await host.statistics.cluster.cluster()).problems.some(({ summary }) => summary === "3 pigeons wait");
+  const hasProblem = async () =>
+    (await host.statistics.cluster.cluster()).problems.some(({ summary }) => summary === "3 pigeons wait");
   await until(hasProblem, "the protocol finds its problem in its report");
   assert.deepEqual(calls, ["start job"]);
 });

@@ -18,9 +18,15 @@ test("an emptied first broker creates no cluster while a further broker of its m
   mkdirSync(further);
   const identity = { formatVersion: 2, nodeId: nodeId(1001), incarnation: "disk" };
   const [port] = await freePorts(2);
-  const { config } = resolve({ flags: { processes: 2, "data-folder": folder, listen: "127.0.0.1:0", "peer-listen": `127.0.0.1:${port}` } });
+  const { config } = resolve({
+    flags: { processes: 2, "data-folder": folder, listen: "127.0.0.1:0", "peer-listen": `127.0.0.1:${port}` },
+  });
   const firstError = new AbortController();
-  const logger: Logger = { ...silentLogger, error: (fields) => firstError.abort(JSON.stringify(fields)), child: () => logger };
+  const logger: Logger = {
+    ...silentLogger,
+    error: (fields) => firstError.abort(JSON.stringify(fields)),
+    child: () => logger,
+  };
 
   await writeIdentity(nodeFiles, further, { ...identity, clusterId: "former" });
   const started = startBroker(config, { logger, signal: firstError.signal }).then((broker) => broker.stop());

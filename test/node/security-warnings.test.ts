@@ -23,12 +23,18 @@ test("an open broker with an expiring certificate warns in its log, metrics and 
   const content = { ...addresses, tls, dataFolder: path.join(folder, "data"), disk: { reserveBytes: 0 } };
   const metrics = new MemoryMetrics();
   const logged: string[] = [];
-  const broker = await startBroker(resolve({ file: { name: "quire.yaml", content } }).config, { metrics, logger: recordingLogger(logged) });
+  const broker = await startBroker(resolve({ file: { name: "quire.yaml", content } }).config, {
+    metrics,
+    logger: recordingLogger(logged),
+  });
   t.after(async () => {
     await broker.stop();
     fs.rmSync(folder, { recursive: true, force: true });
   });
-  assert.match(logged.join("\n"), /beyond loopback and does not require TLS;.*0.0.0.0:9601.*\n.*does not require logins; change to auth.mode required/);
+  assert.match(
+    logged.join("\n"),
+    /beyond loopback and does not require TLS;.*0.0.0.0:9601.*\n.*does not require logins; change to auth.mode required/,
+  );
   assert.deepEqual(metrics.read("quire_insecure"), [
     { value: 1, labels: { missing: "tls" } },
     { value: 1, labels: { missing: "logins" } },
@@ -37,8 +43,10 @@ test("an open broker with an expiring certificate warns in its log, metrics and 
   await until(() => broker.notReady === undefined, "the broker is ready");
   const reused = new ReusedQuire();
   t.after(() => reused.close());
-  const status = (...flags: readonly string[]) => reused.run(["cluster", "status", "--brokers", broker.address, ...flags]);
-  const warnings = /Warning: The certificate of broker 1 expires on .*, in 10 d\. Run `quire certs renew`.*\nWarning: Broker 1 .* not require TLS or logins\./;
+  const status = (...flags: readonly string[]) =>
+    reused.run(["cluster", "status", "--brokers", broker.address, ...flags]);
+  const warnings =
+    /Warning: The certificate of broker 1 expires on .*, in 10 d\. Run `quire certs renew`.*\nWarning: Broker 1 .* not require TLS or logins\./;
   const waited = await status("--wait");
   assert.match(waited.stdout, warnings);
   const [checked, json] = await Promise.all([status("--check"), status("--json")]);

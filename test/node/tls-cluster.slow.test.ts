@@ -1,4 +1,6 @@
-/** Three brokers in this process, which change to TLS and then to another authority. The tests depend on their order. */
+/**
+ * Three brokers in this process, which change to TLS and then to another authority. The tests depend on their order.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -41,12 +43,25 @@ function loggerOf(id: number): Logger {
   return logger;
 }
 
-async function restart(id: number, mode: string | undefined, { certFile, keyFile }: CertificateFiles = ours.broker(id)): Promise<void> {
+async function restart(
+  id: number,
+  mode: string | undefined,
+  { certFile, keyFile }: CertificateFiles = ours.broker(id),
+): Promise<void> {
   await brokers.get(id)?.stop();
   const flags = {
     ...{ "node-id": id, "data-folder": join(folder, `data-${id}`), "disk-reserve-bytes": 0 },
-    ...{ listen: addresses[id - 1], "peer-listen": `127.0.0.1:${peerPortOf(id)}`, peers: IDS.map((id) => `${id}@127.0.0.1:${peerPortOf(id)}`).join(",") },
-    ...(mode !== undefined && { "tls-mode": mode, "tls-cert-file": certFile, "tls-key-file": keyFile, "tls-ca-file": caFile }),
+    ...{
+      listen: addresses[id - 1],
+      "peer-listen": `127.0.0.1:${peerPortOf(id)}`,
+      peers: IDS.map((id) => `${id}@127.0.0.1:${peerPortOf(id)}`).join(","),
+    },
+    ...(mode !== undefined && {
+      "tls-mode": mode,
+      "tls-cert-file": certFile,
+      "tls-key-file": keyFile,
+      "tls-ca-file": caFile,
+    }),
   };
   const own = new MemoryMetrics();
   metrics.set(id, own);
@@ -54,7 +69,11 @@ async function restart(id: number, mode: string | undefined, { certFile, keyFile
 }
 
 async function client(context: TestContext, ca: string | undefined): Promise<Quire> {
-  const quire = await connect({ brokers: addresses, connectTimeoutMs: WAIT_MS_MAX, ...(ca !== undefined && { tls: { ca } }) });
+  const quire = await connect({
+    brokers: addresses,
+    connectTimeoutMs: WAIT_MS_MAX,
+    ...(ca !== undefined && { tls: { ca } }),
+  });
   context.after(() => quire.close());
   return quire;
 }
@@ -99,12 +118,19 @@ test("records are acknowledged while a burst of connections waits for handshakes
   const quire = await client(context, read(caFile));
   await replicate(quire);
   const [{ leader } = assert.fail()] = await quire.topic("orders").partitions();
-  const options = { host: "127.0.0.1", port: portOf(leader ?? 1), secureContext: createSecureContext({ ca: read(caFile) }), ALPNProtocols: ["h2"] };
+  const options = {
+    host: "127.0.0.1",
+    port: portOf(leader ?? 1),
+    secureContext: createSecureContext({ ca: read(caFile) }),
+    ALPNProtocols: ["h2"],
+  };
   let [left, acknowledgedMeanwhile] = [100, 0];
   for (let index = 0; index < 100; index++) {
     const socket = connectSocket(options).on("error", () => {});
     socket.once("close", () => (left -= 1));
-    socket.once(["connect", "keylog", "secureConnect", "data"][index % 4] as string, () => setImmediate(() => socket.destroy()));
+    socket.once(["connect", "keylog", "secureConnect", "data"][index % 4] as string, () =>
+      setImmediate(() => socket.destroy()),
+    );
   }
   for (; left > 0; acknowledgedMeanwhile++) await quire.topic("orders").send(acknowledged++);
   assert.ok(acknowledgedMeanwhile > 1, "a record was acknowledged before the last handshake");
@@ -129,7 +155,8 @@ test("the brokers replicate through a change of their certificates and of the au
   await change(() => replace(caFile, both));
   const renewed = await Promise.all(IDS.map((broker) => next.issue({ broker, expiresInMs: 100 * 86_400_000 })));
   await change(() => {
-    for (const [at, files] of renewed.entries()) for (const name of ["certFile", "keyFile"] as const) replace(ours.broker(at + 1)[name], read(files[name]));
+    for (const [at, files] of renewed.entries())
+      for (const name of ["certFile", "keyFile"] as const) replace(ours.broker(at + 1)[name], read(files[name]));
   });
   await change(() => replace(caFile, read(next.caFile)));
   assert.deepEqual(
@@ -141,7 +168,8 @@ test("the brokers replicate through a change of their certificates and of the au
   assert.deepEqual([own?.labels, authority?.labels], [{ kind: "broker" }, { kind: "authority" }]);
   assert.equal(Math.round(((own?.value ?? 0) - Date.now() / 1_000) / 86_400), 100);
 
-  // The restarted broker trusts only the new authority, so its links show that the others dial and accept with their new certificates.
+  // The restarted broker trusts only the new authority, so its links show that the others dial and accept with their
+  // new certificates.
   await restart(3, "require");
   const fresh = await client(context, read(next.caFile));
   await replicate(fresh);
@@ -151,5 +179,8 @@ test("the brokers replicate through a change of their certificates and of the au
 });
 
 test("a broker with the certificate of another node does not start", async () => {
-  await assert.rejects(restart(3, "require", ours.broker(2)), { reason: "INVALID_SETTING", message: /certificate of broker 2, but this is broker 3/ });
+  await assert.rejects(restart(3, "require", ours.broker(2)), {
+    reason: "INVALID_SETTING",
+    message: /certificate of broker 2, but this is broker 3/,
+  });
 });

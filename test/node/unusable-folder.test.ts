@@ -12,7 +12,10 @@ test("a data folder without access is reported as a wrong setting, with the reme
     reason: "INVALID_SETTING",
     message: /^cannot use the data folder .*ENOTDIR.*\(dataFolder\)$/,
   });
-  const locked = new Error("Database failed to open", { cause: new Error("IO error: /data/db/LOCK: Permission denied") });
+  const locked = new Error("Database failed to open", {
+    cause: new Error("IO error: /data/db/LOCK: Permission denied"),
+  });
   assert.match(String(explainUnusable("/data", locked)), /LOCK: Permission denied; the user that runs the broker/);
-  for (const other of [new QuireError("DISK_FULL", "no room"), new Error("a bug")]) assert.equal(explainUnusable("/data", other), other);
+  for (const other of [new QuireError("DISK_FULL", "no room"), new Error("a bug")])
+    assert.equal(explainUnusable("/data", other), other);
 });

@@ -1,4 +1,5 @@
-// `npm run test:peers` runs this file in a project with the packed package and the oldest accepted version of each peer dependency.
+// `npm run test:peers` runs this file in a project with the packed package and the oldest accepted version of each peer
+// dependency.
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
@@ -35,7 +36,11 @@ function controller(decorator, handle, scope = Scope.DEFAULT) {
 async function listen(client, controllers) {
   class Application {}
   Module({ controllers })(Application);
-  const app = await NestFactory.createMicroservice(Application, { logger: false, abortOnError: false, strategy: new QuireServer({ client, group: "shop" }) });
+  const app = await NestFactory.createMicroservice(Application, {
+    logger: false,
+    abortOnError: false,
+    strategy: new QuireServer({ client, group: "shop" }),
+  });
   await app.listen();
   return app;
 }
@@ -61,7 +66,11 @@ for (const scope of ["DEFAULT", "REQUEST"]) {
       throw new RpcException("out of stock");
     };
     const empty = () => controller(EventPattern("orders"), () => EMPTY, Scope[scope]);
-    const app = await listen(client, [empty(), controller(EventPattern("orders", { quire: { retries: { attempts: 2 } } }), fail, Scope[scope]), empty()]);
+    const app = await listen(client, [
+      empty(),
+      controller(EventPattern("orders", { quire: { retries: { attempts: 2 } } }), fail, Scope[scope]),
+      empty(),
+    ]);
 
     await lastValueFrom(new QuireClientProxy({ client }).emit("orders", "7"));
     await cluster.clock.advance("5 seconds");
@@ -75,7 +84,13 @@ for (const scope of ["DEFAULT", "REQUEST"]) {
 test("Fastify offers the client, reports its readiness, and closes it", async (context) => {
   const { client } = await start(context);
   const app = require("fastify")({ logger: { level: "warn" } });
-  await app.register(fastifyQuire, { client, closeClient: true, prefix: "/health", readinessPath: "/ready", logLevel: "error" });
+  await app.register(fastifyQuire, {
+    client,
+    closeClient: true,
+    prefix: "/health",
+    readinessPath: "/ready",
+    logLevel: "error",
+  });
 
   assert.equal(app.quire, client);
   assert.equal((await app.inject("/health/ready")).body, '{"state":"ready"}');
@@ -83,12 +98,22 @@ test("Fastify offers the client, reports its readiness, and closes it", async (c
   assert.equal(client.state, "closed");
 });
 
-test("the outbox delivers through pg, in binary mode and with other type parsers", { skip: withoutPostgres }, async (context) => {
+test("the outbox delivers through pg, in binary mode and with other type parsers", {
+  skip: withoutPostgres,
+}, async (context) => {
   const { client, orders } = await start(context);
   const server = await PostgresServer.start();
   context.after(() => server[Symbol.asyncDispose]());
   const { host, port, user, database } = server.pool().options;
-  const pool = new (require("pg").Pool)({ host, port, user, database, ssl: false, binary: true, types: { getTypeParser: () => () => "parsed" } });
+  const pool = new (require("pg").Pool)({
+    host,
+    port,
+    user,
+    database,
+    ssl: false,
+    binary: true,
+    types: { getTypeParser: () => () => "parsed" },
+  });
   const outbox = new Outbox();
   await outbox.install(pool);
   const connection = await pool.connect();

@@ -18,7 +18,10 @@ interface Starter {
   start(options?: ClusterOptions): Promise<Cluster>;
 }
 
-/** Connects like today's tests: with a `TurnClock`, without pings, and with group members in the test's thread. Only the test's wall clock remains. */
+/**
+ * Connects like today's tests: with a `TurnClock`, without pings, and with group members in the test's thread. Only the
+ * test's wall clock remains.
+ */
 export function withTurnClock(client: InstalledClient): typeof connectWith {
   const { startMemberHost: _, ...localMemberPorts } = client.systemClientPorts;
   return (options, ports) => {
@@ -27,7 +30,10 @@ export function withTurnClock(client: InstalledClient): typeof connectWith {
   };
 }
 
-/** Starts the brokers of a release's `TestCluster` with steady leaders, and with the listeners and defaults of `InProcessCluster`. */
+/**
+ * Starts the brokers of a release's `TestCluster` with steady leaders, and with the listeners and defaults of
+ * `InProcessCluster`.
+ */
 export function steadyClusters(released: Starter): Starter {
   return {
     async start(options = {}) {

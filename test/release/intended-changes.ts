@@ -8,11 +8,15 @@ interface IntendedChange {
   readonly reason: string;
 }
 
-const LONGER_LINES = { fails: /\n1 !== 2\n/, reason: "since 0.3.0, a line of 4 MB can be a record, so it fails alone; only a line of 18 MiB ends the input" };
+const LONGER_LINES = {
+  fails: /\n1 !== 2\n/,
+  reason: "since 0.3.0, a line of 4 MB can be a record, so it fails alone; only a line of 18 MiB ends the input",
+};
 
 /**
- * Only a corrected result, a new wording, or a difference between two releases belongs here. Any other failure is a break, and is fixed in the product.
- * A test ends at its expected failure, so a test of a later release, or of today, must check the rest.
+ * Only a corrected result, a new wording, or a difference between two releases belongs here. Any other failure is a
+ * break, and is fixed in the product. A test ends at its expected failure, so a test of a later release, or of today,
+ * must check the rest.
  */
 export const INTENDED_CHANGES: Readonly<Record<Release, readonly IntendedChange[]>> = {
   "0.1.0": [
@@ -27,8 +31,16 @@ export const INTENDED_CHANGES: Readonly<Record<Release, readonly IntendedChange[
       fails: /actual: 'quire: places\/0 has no offset 4 yet; its next record will have offset 3/,
       reason: "wording",
     },
-    { test: "wrong words are refused", fails: /: topik list: quire: there is no command quire topik; did you mean quire topic\?/, reason: "wording" },
-    { test: "groups are listed, described, reset and deleted", fails: /expression \/behind .*lag +2 records, the oldest is 90 s old/s, reason: "wording" },
+    {
+      test: "wrong words are refused",
+      fails: /: topik list: quire: there is no command quire topik; did you mean quire topic\?/,
+      reason: "wording",
+    },
+    {
+      test: "groups are listed, described, reset and deleted",
+      fails: /expression \/behind .*lag +2 records, the oldest is 90 s old/s,
+      reason: "wording",
+    },
     {
       test: "a produce stream answers each batch in band",
       fails: /^TypeError.*Cannot read properties of undefined \(reading 'records'\)/,

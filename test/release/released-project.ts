@@ -1,10 +1,23 @@
 /** Sets up the tests and examples of a release so that they use today's installed package. */
-import { appendFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { extract, RELEASES, type Release, type ReleasedVersion, transpile } from "../support/released-version.js";
 
-/** The source of each module that is replaced. It can import the release's own module as RELEASED. Fakes and other helpers remain those of the release. */
+/**
+ * The source of each module that is replaced. It can import the release's own module as RELEASED. Fakes and other
+ * helpers remain those of the release.
+ */
 type Replacements = Readonly<Record<string, string>>;
 
 const ADAPTERS = JSON.stringify(new URL("adapters.js", import.meta.url));
@@ -87,12 +100,16 @@ function helpers(installed: string): Record<Release, Replacements> {
       "src/client/connect.js": `${client} export const { connectWith } = client;`,
       "test/system/test-cluster.js": testCluster,
       // The package does not export its broker, so these brokers become processes.
-      "test/support/in-process-cluster.js": 'export { TestCluster as InProcessCluster } from "../system/test-cluster.js"; export const STEADY_LEADERS = [];',
+      "test/support/in-process-cluster.js":
+        'export { TestCluster as InProcessCluster } from "../system/test-cluster.js"; export const STEADY_LEADERS = [];',
     },
   };
 }
 
-/** Tests pass their clock to `connectWith`, with the other ports. Both are in the package, but in no entry point. Returns a module that exports them. */
+/**
+ * Tests pass their clock to `connectWith`, with the other ports. Both are in the package, but in no entry point.
+ * Returns a module that exports them.
+ */
 function exposeClientPorts(installed: string): URL {
   const folder = join(installed, "dist/package");
   const chunks = readdirSync(folder).flatMap((name) => (name.endsWith(".cjs") ? [join(folder, name)] : []));
@@ -117,17 +134,20 @@ export function addRelease(project: string, release: Release, built: ReleasedVer
   const installed = join(project, "node_modules/quiremq");
   cpSync(join(built.folder, "dist"), join(folder, "dist"), { recursive: true });
   extract({ commit: RELEASES[release].commit, paths: ". ':!src'" }, folder);
-  // With its own name, the release would import itself as `quiremq`. Tests compare the output of `quire --version` with this version.
+  // With its own name, the release would import itself as `quiremq`. Tests compare the output of `quire --version` with
+  // this version.
   const { version } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
   writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module", version }));
   mkdirSync(join(folder, "node_modules"));
   // The project may have installed a newer OpenTelemetry API, which would ignore the SDK of the clone.
-  for (const name of [".bin", "@opentelemetry"]) symlinkSync(resolve("node_modules", name), join(folder, "node_modules", name), "junction");
+  for (const name of [".bin", "@opentelemetry"])
+    symlinkSync(resolve("node_modules", name), join(folder, "node_modules", name), "junction");
   for (const sources of ["test", "examples"]) if (existsSync(join(folder, sources))) transpile(folder, sources);
   for (const [module, source] of Object.entries(entryPoints(installed))) {
     if (existsSync(join(folder, "dist", module))) replace(join(folder, "dist", module), source);
   }
-  for (const [module, source] of Object.entries(helpers(installed)[release])) replace(join(folder, "dist", module), source);
+  for (const [module, source] of Object.entries(helpers(installed)[release]))
+    replace(join(folder, "dist", module), source);
   return folder;
 }
 

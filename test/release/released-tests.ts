@@ -1,8 +1,9 @@
 import type { Release } from "../support/released-version.js";
 
 /**
- * The files of each release's `test` that use only its public interface: the entry points of the package, the command, and gRPC. A file that the next release
- * has not changed is listed only there. Most files that start three brokers, such as `system/public-protocol`, are left out: they race real deadlines.
+ * The files of each release's `test` that use only its public interface: the entry points of the package, the command,
+ * and gRPC. A file that the next release has not changed is listed only there. Most files that start three brokers,
+ * such as `system/public-protocol`, are left out: they race real deadlines.
  */
 export const RELEASED_TESTS: Readonly<Record<Release, readonly string[]>> = {
   "0.1.0": ["cli/commands", "client/read", "system/stubs", "client/consume", "cli/groups", "client/produce"],
@@ -69,7 +70,10 @@ const INTERNAL = [
   "the time to catch up is unknown",
 ];
 
-/** The beginnings of the names of tests that do not run, because they race real time or do not test the installed package. A released test cannot be repaired. */
+/**
+ * The beginnings of the names of tests that do not run, because they race real time or do not test the installed
+ * package. A released test cannot be repaired.
+ */
 export const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   "0.1.0": [
     // These race real time.

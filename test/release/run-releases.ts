@@ -1,4 +1,7 @@
-/** Runs the examples and the public-API tests of each release against today's installed package. `npm run test:releases` installs it. */
+/**
+ * Runs the examples and the public-API tests of each release against today's installed package. `npm run test:releases`
+ * installs it.
+ */
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
@@ -23,7 +26,9 @@ export async function runReleases(project: string, parts: readonly string[]): Pr
   isolateEnvironment(project);
   linkDevelopmentDependencies(project);
   for (const release of Object.keys(RELEASES) as Release[]) {
-    const tests = RELEASED_TESTS[release].filter((test) => parts.length === 0 || parts.some((part) => `${release}/${test}`.includes(part)));
+    const tests = RELEASED_TESTS[release].filter(
+      (test) => parts.length === 0 || parts.some((part) => `${release}/${test}`.includes(part)),
+    );
     if (tests.length === 0) continue;
     const built = releasedVersion(release);
     if (typeof built === "string") {
@@ -39,11 +44,16 @@ export async function runReleases(project: string, parts: readonly string[]): Pr
     process.chdir(CLONE);
   }
   const { passed, changed, leftOut, skipped, failed } = counts;
-  console.log(`\n${passed} passed, ${changed} changed on purpose, ${leftOut} left out, ${skipped} skipped, ${failed} failed`);
+  console.log(
+    `\n${passed} passed, ${changed} changed on purpose, ${leftOut} left out, ${skipped} skipped, ${failed} failed`,
+  );
   return failed === 0 && passed + skipped > 0;
 }
 
-/** Hides the settings and profiles of the person who runs the tests. Temporary folders are removed with the project, also those of a test that was killed. */
+/**
+ * Hides the settings and profiles of the person who runs the tests. Temporary folders are removed with the project,
+ * also those of a test that was killed.
+ */
 function isolateEnvironment(project: string): void {
   withoutCloud(process.env);
   for (const name of Object.keys(process.env)) if (name.startsWith("QUIRE_")) delete process.env[name];
@@ -71,8 +81,14 @@ async function runFiles(release: Release, tests: readonly string[], counts: Coun
     // A suite repeats the failures of its tests.
     if (type !== "test:fail" || Reflect.get(data.details.error, "failureType") === "subtestsFailed") continue;
     const failure = inspect(data.details.error.cause ?? data.details.error, { breakLength: Number.POSITIVE_INFINITY });
-    const change = INTENDED_CHANGES[release].find(({ test, fails }) => data.name.startsWith(test) && fails.test(failure));
-    console.log(change === undefined ? `✖ ${release} ${relative(".", data.file ?? "")}: ${data.name}\n${failure}\n` : `- ${data.name}: ${change.reason}`);
+    const change = INTENDED_CHANGES[release].find(
+      ({ test, fails }) => data.name.startsWith(test) && fails.test(failure),
+    );
+    console.log(
+      change === undefined
+        ? `✖ ${release} ${relative(".", data.file ?? "")}: ${data.name}\n${failure}\n`
+        : `- ${data.name}: ${change.reason}`,
+    );
     counts[change === undefined ? "failed" : "changed"] += 1;
   }
 }

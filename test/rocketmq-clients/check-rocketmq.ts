@@ -19,12 +19,17 @@ process.once("exit", () => {
 });
 
 // A consumer cannot start before its topic exists, and RocketMQ would create these only with the first dead letter.
-const deadLetterTopics = plans.filter(({ group }) => group.retry).map(({ group }) => ({ name: `%DLQ%${group.name}`, type: "NORMAL", queues: 1 }) as const);
+const deadLetterTopics = plans
+  .filter(({ group }) => group.retry)
+  .map(({ group }) => ({ name: `%DLQ%${group.name}`, type: "NORMAL", queues: 1 }) as const);
 const server = await startRocketmq({
   folder,
   key,
   topics: [...plans.map(({ topic }) => topic), ...deadLetterTopics],
-  groups: plans.flatMap(({ group, furtherGroups }) => [group, ...Array.from({ length: furtherGroups }, (_, index) => ({ name: `${group.name}_${index}` }))]),
+  groups: plans.flatMap(({ group, furtherGroups }) => [
+    group,
+    ...Array.from({ length: furtherGroups }, (_, index) => ({ name: `${group.name}_${index}` })),
+  ]),
   // By default, the broker refuses sends that have waited for 200 ms, which happens on a busy machine.
   settings: { transactionCheckInterval: 10_000, brokerFastFailureEnable: false, timerFlushIntervalMs: 600_000 },
   javaFlags: ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],

@@ -10,7 +10,9 @@ import { FILTERING } from "./scenarios/filtering.js";
 import type { Facts, Scenario } from "./scenarios/scenario.js";
 import { SENDING } from "./scenarios/sending.js";
 
-const SCENARIOS = Object.entries({ ...CONSUMING, ...SENDING, ...FILTERING }).filter(([name]) => new RegExp(process.env["SCENARIOS"] ?? "").test(name));
+const SCENARIOS = Object.entries({ ...CONSUMING, ...SENDING, ...FILTERING }).filter(([name]) =>
+  new RegExp(process.env["SCENARIOS"] ?? "").test(name),
+);
 
 /** A call that times out has an unknown outcome, so its scenario starts again with a new topic. */
 const ROUNDS = [1, 2, 3];
@@ -26,13 +28,23 @@ interface Side extends Pick<Target, "address" | "key"> {
   prepare?(plan: Plan): Promise<void>;
 }
 
-const planOf = (language: Language, name: string, { type = "NORMAL", queues = 1, group, furtherGroups = 1 }: Scenario, round: number): Plan => ({
+const planOf = (
+  language: Language,
+  name: string,
+  { type = "NORMAL", queues = 1, group, furtherGroups = 1 }: Scenario,
+  round: number,
+): Plan => ({
   topic: { name: `Topic_${language}_${name}_${round}`, type, queues },
-  group: { name: `GID_${language}_${name}_${round}`, backoff: language === "python" ? "CUSTOMIZED" : "EXPONENTIAL", ...group },
+  group: {
+    name: `GID_${language}_${name}_${round}`,
+    backoff: language === "python" ? "CUSTOMIZED" : "EXPONENTIAL",
+    ...group,
+  },
   furtherGroups,
 });
 
-export const plansOf = (language: Language): Plan[] => SCENARIOS.flatMap(([name, scenario]) => ROUNDS.map((round) => planOf(language, name, scenario, round)));
+export const plansOf = (language: Language): Plan[] =>
+  SCENARIOS.flatMap(([name, scenario]) => ROUNDS.map((round) => planOf(language, name, scenario, round)));
 
 export async function compare(language: Language, driver: Driver, { broker, prepare, ...access }: Side): Promise<void> {
   assert.ok(SCENARIOS.length > 0, "SCENARIOS matches no scenario");
@@ -45,10 +57,15 @@ export async function compare(language: Language, driver: Driver, { broker, prep
     const faults = await repeatAfterTimeout(ROUNDS.length, async (round) => {
       const plan = planOf(language, name, scenario, round);
       await prepare?.(plan);
-      return mismatches(await scenario.run(driver, { ...access, topic: plan.topic.name, group: plan.group.name }), expected);
+      return mismatches(
+        await scenario.run(driver, { ...access, topic: plan.topic.name, group: plan.group.name }),
+        expected,
+      );
     }).catch((error) => [String(error)]);
     if (faults.length > 0) failed.push(name);
-    console.log([`${language} on ${broker}: ${name} ${faults.length > 0 ? "FAILED" : "passed"}`, ...faults].join("\n    "));
+    console.log(
+      [`${language} on ${broker}: ${name} ${faults.length > 0 ? "FAILED" : "passed"}`, ...faults].join("\n    "),
+    );
   });
   await Promise.all(runs);
   assert.ok(failed.length === 0, `these scenarios have failed: ${failed.join(", ")}`);

@@ -1,6 +1,7 @@
 /**
- * Calls an official client in another process. Each call is a line of JSON, and its reply has the same `id`. Calls run side by side. A listener or a checker
- * asks a `question` under the id of the call that has opened its client. A `ref` is the number of an object in that process.
+ * Calls an official client in another process. Each call is a line of JSON, and its reply has the same `id`. Calls run
+ * side by side. A listener or a checker asks a `question` under the id of the call that has opened its client. A `ref`
+ * is the number of an object in that process.
  */
 import type { Program, ProgramOptions } from "../support/outside-clients/program.js";
 import { WAIT_MS_MAX } from "../support/until.js";
@@ -61,7 +62,10 @@ export class ClientError extends Error {
 
 export class Driver {
   readonly program: Program;
-  readonly #calls = new Map<number, { resolve(result: unknown): void; reject(error: Error): void; callback: Callback<string> | undefined }>();
+  readonly #calls = new Map<
+    number,
+    { resolve(result: unknown): void; reject(error: Error): void; callback: Callback<string> | undefined }
+  >();
   #opening: Promise<unknown> = Promise.resolve();
 
   constructor(start: (options: ProgramOptions) => Program) {
@@ -106,7 +110,9 @@ export class Driver {
   /** Clients start one after the other, because many handshakes at once would exceed their timeouts. */
   async #open(kind: string, target: Target, callback?: Callback<string>) {
     const opening = this.#opening.then(() =>
-      repeatAfterTimeout(OPENINGS_MAX, () => this.#call<number>({ op: kind, filter: "*", seconds: POLL_SECONDS, ...target }, callback)),
+      repeatAfterTimeout(OPENINGS_MAX, () =>
+        this.#call<number>({ op: kind, filter: "*", seconds: POLL_SECONDS, ...target }, callback),
+      ),
     );
     this.#opening = Promise.allSettled([opening]);
     const client = await opening;
@@ -128,13 +134,17 @@ export class Driver {
 
   async #handle(reply: Reply): Promise<void> {
     const call = this.#calls.get(reply.id);
-    if ("question" in reply) this.#write({ id: -1, op: "answer", ref: reply.question, verdict: await call?.callback?.(reply.message) });
+    if ("question" in reply)
+      this.#write({ id: -1, op: "answer", ref: reply.question, verdict: await call?.callback?.(reply.message) });
     else if (reply.error === undefined) call?.resolve(reply.result);
     else call?.reject(new ClientError(reply.error));
   }
 }
 
-export async function repeatAfterTimeout<Result>(roundsMax: number, run: (round: number) => Promise<Result>): Promise<Result> {
+export async function repeatAfterTimeout<Result>(
+  roundsMax: number,
+  run: (round: number) => Promise<Result>,
+): Promise<Result> {
   for (let round = 1; ; round++) {
     try {
       return await run(round);

@@ -2,7 +2,8 @@ import { type Installation, mavenJars, nodePackages, pythonPackages } from "../s
 import { javaCommand } from "../support/outside-clients/start-java.js";
 import { sourceOf } from "./source-of.js";
 
-const javaClient = (version: string) => mavenJars(sourceOf("java/pom.xml"), "rocketmq-client-java", version, sourceOf("java/RocketmqDriver.java"));
+const javaClient = (version: string) =>
+  mavenJars(sourceOf("java/pom.xml"), "rocketmq-client-java", version, sourceOf("java/RocketmqDriver.java"));
 
 export const CLIENTS = {
   java: javaClient("5.2.2"),

@@ -17,7 +17,9 @@ export interface Ledger {
 const MESSAGE_GROUPS = 6;
 const FAILED = Symbol();
 
-/** Any call may fail while a broker dies, but only an expired receipt handle may be reported as the client's mistake. */
+/**
+ * Any call may fail while a broker dies, but only an expired receipt handle may be reported as the client's mistake.
+ */
 async function attempt<Result>(call: Promise<Result>): Promise<Result | typeof FAILED> {
   try {
     return await call;
@@ -76,12 +78,14 @@ async function fifo(driver: Driver, target: Target): Promise<Ledger> {
     delivered,
     async send() {
       const n = promised.length;
-      if ((await attempt(producer.send({ body: `${n}`, messageGroup: `g${n % MESSAGE_GROUPS}` }))) !== FAILED) promised.push(n);
+      if ((await attempt(producer.send({ body: `${n}`, messageGroup: `g${n % MESSAGE_GROUPS}` }))) !== FAILED)
+        promised.push(n);
     },
     check(stored) {
       for (let group = 0; group < MESSAGE_GROUPS; group++) {
         // A message may be repeated, but not after its successor.
-        const orderOf = (numbers: readonly number[]) => numbers.filter((n) => n % MESSAGE_GROUPS === group).filter((n, at, all) => n !== all[at - 1]);
+        const orderOf = (numbers: readonly number[]) =>
+          numbers.filter((n) => n % MESSAGE_GROUPS === group).filter((n, at, all) => n !== all[at - 1]);
         const firsts = new Set(orderOf(stored));
         assert.deepEqual([...firsts], ascending(firsts), `message group ${group} is stored out of order`);
         assert.deepEqual(orderOf(delivered), orderOf(stored), `message group ${group} is delivered out of order`);
@@ -111,7 +115,10 @@ async function delayed(driver: Driver, target: Target): Promise<Ledger> {
   };
 }
 
-/** Commits the even numbers, and rolls back the odd ones and those whose send has failed. Every third outcome is left to the checker. */
+/**
+ * Commits the even numbers, and rolls back the odd ones and those whose send has failed. Every third outcome is left to
+ * the checker.
+ */
 async function halves(driver: Driver, target: Target): Promise<Ledger> {
   const outcomes: ("COMMIT" | "ROLLBACK")[] = [];
   const addChecker = () => driver.producer(target, ({ body }) => outcomes[Number(body)] ?? "UNKNOWN");
@@ -126,7 +133,8 @@ async function halves(driver: Driver, target: Target): Promise<Ledger> {
       const commits = receipt !== FAILED && n % 2 === 0;
       outcomes.push(commits ? "COMMIT" : "ROLLBACK");
       if (commits) promised.push(n);
-      if (receipt !== FAILED && n % 3 !== 0) await attempt(commits ? producer.commit(receipt) : producer.rollback(receipt));
+      if (receipt !== FAILED && n % 3 !== 0)
+        await attempt(commits ? producer.commit(receipt) : producer.rollback(receipt));
     },
     addChecker,
     check: (stored) => assert.deepEqual(ascending(stored), promised),

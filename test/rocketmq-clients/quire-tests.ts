@@ -20,10 +20,13 @@ const QUICK_CHECKS = [
 /** The Node and Python clients use no TLS by default. */
 const PLAIN_LOGINS = ["--tls-mode", "prefer", "--auth-allow-plaintext", "true"];
 
-const stageTest = stageTests("rocketmq", (secured, addresses) => Object.assign(new ClientStage(secured), { addresses }));
+const stageTest = stageTests("rocketmq", (secured, addresses) =>
+  Object.assign(new ClientStage(secured), { addresses }),
+);
 
 export function quireTests(language: Language): void {
-  const driverOn = (stage: ClientStage) => new Driver((options) => stage.start(language, driverCommand(language, stage.folder), options));
+  const driverOn = (stage: ClientStage) =>
+    new Driver((options) => stage.start(language, driverCommand(language, stage.folder), options));
 
   stageTest(
     "the scenarios have the same results as on RocketMQ, except for the listed differences",
@@ -39,7 +42,9 @@ export function quireTests(language: Language): void {
     "the ledger holds while each broker is killed",
     async (stage) => {
       // In this order, a client loses its broker twice, and stays connected while another broker dies once.
-      const balancer = await TcpProxy.start(...[1, 3, 2].map((nodeId) => splitAddress(stage.addresses[nodeId - 1] ?? "").port));
+      const balancer = await TcpProxy.start(
+        ...[1, 3, 2].map((nodeId) => splitAddress(stage.addresses[nodeId - 1] ?? "").port),
+      );
       try {
         // The Node client takes a list of addresses for one host name.
         const address = language === "node" ? balancer.address : stage.addresses.join(";");
@@ -73,7 +78,10 @@ async function prepare({ quire }: ClientStage, { topic, group: { name, fifo, ret
   const deadLetterTopic = `DLQ.${name}`;
   await quire.topic(topic.name).create({ partitions: topic.queues, timeoutMs: WAIT_MS_MAX });
   if (retry) await quire.topic(deadLetterTopic).create({ partitions: 1, timeoutMs: WAIT_MS_MAX });
-  const retries = retry && { deadLetterTopic, retries: { attempts: retry.attempts, delayMsMin: retry.delayMs, delayMsMax: retry.delayMs } };
+  const retries = retry && {
+    deadLetterTopic,
+    retries: { attempts: retry.attempts, delayMsMin: retry.delayMs, delayMsMax: retry.delayMs },
+  };
   if (fifo || retry)
     await quire
       .topic(topic.name)

@@ -1,4 +1,7 @@
-/** Starts the real RocketMQ, for comparisons and benchmarks. Its ports bind to all addresses, so it gets a network namespace that has only loopback. */
+/**
+ * Starts the real RocketMQ, for comparisons and benchmarks. Its ports bind to all addresses, so it gets a network
+ * namespace that has only loopback.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -62,11 +65,21 @@ export async function startRocketmq(options: ServerOptions): Promise<RocketmqSer
   }
   const command = [
     ...["unshare", "--map-root-user", "--net", "sh", "-c", 'echo $$ && ip link set lo up && exec "$@"', "sh"],
-    ...["java", "-Xmx2g", "-XX:-UsePerfData", `-Duser.home=${folder}`, `-Djava.io.tmpdir=${folder}`, `-Djdk.net.hosts.file=${join(folder, "hosts")}`],
+    ...[
+      "java",
+      "-Xmx2g",
+      "-XX:-UsePerfData",
+      `-Duser.home=${folder}`,
+      `-Djava.io.tmpdir=${folder}`,
+      `-Djdk.net.hosts.file=${join(folder, "hosts")}`,
+    ],
     ...["java.nio", "sun.nio.ch", "jdk.internal.ref"].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
     ...[...javaFlags, "-cp", [ROCKETMQ.folder, join(ROCKETMQ.folder, "*")].join(delimiter), "RocketmqServer"],
   ];
-  const program = new Program("RocketMQ", command, join(folder, "rocketmq.log"), { cwd: folder, env: { ROCKETMQ_HOME: folder } });
+  const program = new Program("RocketMQ", command, join(folder, "rocketmq.log"), {
+    cwd: folder,
+    env: { ROCKETMQ_HOME: folder },
+  });
   // This runs before the caller's own handler removes the folder.
   process.prependOnceListener("exit", () => void program.kill());
   try {
@@ -88,7 +101,8 @@ function filesOf({ topics, groups, syncFlush, key, settings }: ServerOptions): R
   const users = key && {
     authenticationEnabled: true,
     innerClientAuthenticationCredentials: JSON.stringify({ accessKey: key.id, secretKey: key.secret }),
-    authenticationMetadataProvider: "org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
+    authenticationMetadataProvider:
+      "org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
     initAuthenticationUser: JSON.stringify({ username: key.id, password: key.secret }),
   };
   const broker = {
@@ -127,7 +141,11 @@ function filesOf({ topics, groups, syncFlush, key, settings }: ServerOptions): R
       .map(([name, value]) => `${name}=${value}\n`)
       .join(""),
     "conf/rmq-proxy.json": JSON.stringify(proxy),
-    "store/config/topics.json": JSON.stringify({ topicConfigTable: Object.fromEntries(topics.map((topic) => [topic.name, topicOf(topic)])) }),
-    "store/config/subscriptionGroup.json": JSON.stringify({ subscriptionGroupTable: Object.fromEntries(groups.map((group) => [group.name, groupOf(group)])) }),
+    "store/config/topics.json": JSON.stringify({
+      topicConfigTable: Object.fromEntries(topics.map((topic) => [topic.name, topicOf(topic)])),
+    }),
+    "store/config/subscriptionGroup.json": JSON.stringify({
+      subscriptionGroupTable: Object.fromEntries(groups.map((group) => [group.name, groupOf(group)])),
+    }),
   };
 }

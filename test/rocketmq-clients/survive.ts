@@ -17,7 +17,11 @@ interface ClientTraits {
   readonly needsNewChecker: boolean;
 }
 
-export async function survive(stage: ClientStage, driver: Driver, { address, needsNewChecker }: ClientTraits): Promise<void> {
+export async function survive(
+  stage: ClientStage,
+  driver: Driver,
+  { address, needsNewChecker }: ClientTraits,
+): Promise<void> {
   const targetOf = async (topic: string, partitions = 3): Promise<Target> => {
     await stage.quire.topic(topic).create({ partitions, timeoutMs: WAIT_MS_MAX });
     if (topic === "Fifo") await stage.quire.topic(topic).queue(GROUP).create({ order: "key" });
@@ -25,7 +29,8 @@ export async function survive(stage: ClientStage, driver: Driver, { address, nee
   };
   const held = await repeatAfterTimeout(3, async (round) => holdMessage(driver, await targetOf(`Held${round}`, 1)));
   const ledgers = new Map<string, Ledger>();
-  for (const [topic, open] of Object.entries(LEDGERS)) ledgers.set(topic, await open(driver, { ...(await targetOf(topic)), allowsCopies: true }));
+  for (const [topic, open] of Object.entries(LEDGERS))
+    ledgers.set(topic, await open(driver, { ...(await targetOf(topic)), allowsCopies: true }));
 
   const stopSending = repeat([...ledgers.values()].map(({ send }) => send));
   const stopReceiving = repeat([...ledgers.values()].flatMap(({ receive }) => receive ?? []));
@@ -37,7 +42,10 @@ export async function survive(stage: ClientStage, driver: Driver, { address, nee
     if (needsNewChecker) await ledgers.get("Halves")?.addChecker?.();
     await repeatAfterTimeout(3, held.ack);
     await untilFinished(stage, held.topic);
-    await stage.until("all half messages are decided", async () => (await stage.quire.halfMessages().list("Halves")).messages.length === 0);
+    await stage.until(
+      "all half messages are decided",
+      async () => (await stage.quire.halfMessages().list("Halves")).messages.length === 0,
+    );
     for (const [topic, ledger] of ledgers) await audit(stage, topic, ledger);
   } finally {
     await Promise.all([stopSending(), stopReceiving()]);
@@ -68,18 +76,26 @@ function repeat(steps: readonly (() => Promise<void>)[]): () => Promise<void> {
 
 function untilProgress(stage: ClientStage, topic: string, { promised, delivered }: Ledger): Promise<void> {
   const before = promised.length;
-  return stage.until(`new messages of ${topic} are delivered`, () => promised.slice(before).filter((n) => delivered.includes(n)).length >= MESSAGES_PER_STEP);
+  return stage.until(
+    `new messages of ${topic} are delivered`,
+    () => promised.slice(before).filter((n) => delivered.includes(n)).length >= MESSAGES_PER_STEP,
+  );
 }
 
 const untilFinished = (stage: ClientStage, topic: string): Promise<void> =>
   stage.until(`the group has finished all messages of ${topic}`, async () => {
-    const { waiting, delayed, blocked, running, retrying, dead, unreportedPartitions } = await stage.quire.topic(topic).queue(GROUP).describe();
+    const { waiting, delayed, blocked, running, retrying, dead, unreportedPartitions } = await stage.quire
+      .topic(topic)
+      .queue(GROUP)
+      .describe();
     assert.equal(dead, 0, `${topic} has dead letters`);
     return waiting + delayed + blocked + running + retrying + unreportedPartitions === 0;
   });
 
 async function audit(stage: ClientStage, topic: string, { promised, delivered, check }: Ledger): Promise<void> {
-  await stage.until(`all acknowledged messages of ${topic} are delivered`, () => promised.every((n) => delivered.includes(n)));
+  await stage.until(`all acknowledged messages of ${topic} are delivered`, () =>
+    promised.every((n) => delivered.includes(n)),
+  );
   await untilFinished(stage, topic);
   const stored: number[] = [];
   for await (const { value } of stage.quire.topic<number>(topic).read({ to: "latest" })) stored.push(value);

@@ -7,7 +7,9 @@ import { startSystemCounts } from "../../scripts/bench/system-counts.js";
 test("the number of gRPC messages does not depend on how they are divided into writes", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(700)), fc.integer({ min: 1, max: 2_000 }), (lengths, writeBytes) => {
-      const bytes = Buffer.concat(lengths.flatMap((length) => [Buffer.of(1, 0, 0, length >> 8, length), Buffer.alloc(length)]));
+      const bytes = Buffer.concat(
+        lengths.flatMap((length) => [Buffer.of(1, 0, 0, length >> 8, length), Buffer.alloc(length)]),
+      );
       const count = messageCounter();
       let messages = 0;
 

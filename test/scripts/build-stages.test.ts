@@ -7,7 +7,10 @@ import { pathToFileURL } from "node:url";
 
 type Make = (isUnchanged: (file: string) => boolean) => string[];
 const { Stages } = (await import(pathToFileURL("scripts/build/stages.mjs").href)) as {
-  Stages: new (root: string, commonInputs: string[]) => { run(name: string, inputs: string[], make: Make): Promise<string[]> };
+  Stages: new (
+    root: string,
+    commonInputs: string[],
+  ) => { run(name: string, inputs: string[], make: Make): Promise<string[]> };
 };
 
 /** A project that is built already. Its only stage copies each changed input. */

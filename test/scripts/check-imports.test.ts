@@ -28,8 +28,13 @@ function problemsWith(files: Readonly<Record<string, string>>): string[] {
   }
 }
 
-function assertImports(file: string, { allowed, refused }: { allowed: readonly string[]; refused: readonly string[] }): void {
-  const problems = problemsWith({ [file]: [...allowed, ...refused].map((specifier) => `import "${specifier}";`).join("\n") });
+function assertImports(
+  file: string,
+  { allowed, refused }: { allowed: readonly string[]; refused: readonly string[] },
+): void {
+  const problems = problemsWith({
+    [file]: [...allowed, ...refused].map((specifier) => `import "${specifier}";`).join("\n"),
+  });
   assert.deepEqual(
     problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
     refused,
@@ -43,8 +48,14 @@ test("a refusal names the file, the import and the row", () => {
 });
 
 test("a file may import its own folder and the folders of its row, from any depth", () => {
-  assertImports("base/b.ts", { allowed: ["./a.js", "./deep/a.js", "node:fs"], refused: ["../core/types.js", "../../test/a.js"] });
-  assertImports("disk/x/y/b.ts", { allowed: ["../../a.js", "../app/a.js", "../../../base/deep/a.js"], refused: ["../../../app/a.js", "../../../base-2/a.js"] });
+  assertImports("base/b.ts", {
+    allowed: ["./a.js", "./deep/a.js", "node:fs"],
+    refused: ["../core/types.js", "../../test/a.js"],
+  });
+  assertImports("disk/x/y/b.ts", {
+    allowed: ["../../a.js", "../app/a.js", "../../../base/deep/a.js"],
+    refused: ["../../../app/a.js", "../../../base-2/a.js"],
+  });
 });
 
 test("a row that names a file allows no other file of that folder", () => {
@@ -84,7 +95,10 @@ test("a row can forbid all packages, also the modules of Node", () => {
 });
 
 test("a row can forbid single packages and scopes", () => {
-  assertImports("app/b.ts", { allowed: ["node:events", "protobufjs-other"], refused: ["@grpc/grpc-js", "protobufjs", "protobufjs/minimal.js"] });
+  assertImports("app/b.ts", {
+    allowed: ["node:events", "protobufjs-other"],
+    refused: ["@grpc/grpc-js", "protobufjs", "protobufjs/minimal.js"],
+  });
 });
 
 test("every form of import counts, but not one in a comment or a string", () => {

@@ -11,7 +11,9 @@ function problemsOf(code: string): string[] {
   const folder = mkdtempSync(join(tmpdir(), "quire-lists-"));
   try {
     writeFileSync(join(folder, "list.ts"), IMPORTS + code);
-    return checkLists(folder).map((problem) => /list.ts (.*) without the lines that contain "(\w+)"/.exec(problem)?.slice(1).join(": ") ?? problem);
+    return checkLists(folder).map(
+      (problem) => /list.ts (.*) without the lines that contain "(\w+)"/.exec(problem)?.slice(1).join(": ") ?? problem,
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -26,7 +28,10 @@ test("an entry without the name of its protocol is refused", () => {
 });
 
 test("a line with two protocols is refused", () => {
-  assert.deepEqual(problemsOf("export const list = [\n  amqpPart, mqttPart,\n];"), ["loses another protocol too: amqp", "loses another protocol too: mqtt"]);
+  assert.deepEqual(problemsOf("export const list = [\n  amqpPart, mqttPart,\n];"), [
+    "loses another protocol too: amqp",
+    "loses another protocol too: mqtt",
+  ]);
 });
 
 test("an entry of several lines is refused", () => {

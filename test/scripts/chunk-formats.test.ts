@@ -3,9 +3,13 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 
 type Convert = (text: string, requireOwn: (specifier: string) => string | undefined) => string;
-const { asCommonJs, asModule } = (await import(pathToFileURL("scripts/build/chunk-formats.mjs").href)) as Record<"asCommonJs" | "asModule", Convert>;
+const { asCommonJs, asModule } = (await import(pathToFileURL("scripts/build/chunk-formats.mjs").href)) as Record<
+  "asCommonJs" | "asModule",
+  Convert
+>;
 
-const requireOwn = (specifier: string): string | undefined => (specifier === "./own.js" ? 'require("./own.cjs")' : undefined);
+const requireOwn = (specifier: string): string | undefined =>
+  specifier === "./own.js" ? 'require("./own.cjs")' : undefined;
 const MODULES: Readonly<Record<string, object>> = { "./own.cjs": { a: 1, b: 2 }, other: { c: 3 } };
 
 function exportsOf(chunk: string): Record<string, unknown> {
@@ -31,6 +35,12 @@ test("text that only looks like an import or export stays as it is", () => {
 });
 
 test("an ES module requires only the package's own CommonJS, and a program keeps its first line", () => {
-  const lines = asModule('#!/usr/bin/env node\nimport { a } from "./own.js";\nimport { c } from "other";', requireOwn).split("\n");
-  assert.deepEqual([lines[0], ...lines.slice(-2)], ["#!/usr/bin/env node", 'const { a } = require("./own.cjs");', 'import { c } from "other";']);
+  const lines = asModule(
+    '#!/usr/bin/env node\nimport { a } from "./own.js";\nimport { c } from "other";',
+    requireOwn,
+  ).split("\n");
+  assert.deepEqual(
+    [lines[0], ...lines.slice(-2)],
+    ["#!/usr/bin/env node", 'const { a } = require("./own.cjs");', 'import { c } from "other";'],
+  );
 });

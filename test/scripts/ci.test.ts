@@ -5,7 +5,9 @@ import { test } from "node:test";
 
 const skip = spawnSync("bash", ["-c", "true"]).status !== 0 && "needs bash";
 
-/** Runs .ci/run with functions that print the commands instead of running them. A command that contains `failing` fails. */
+/**
+ * Runs .ci/run with functions that print the commands instead of running them. A command that contains `failing` fails.
+ */
 function run(args: string[] = [], failing = "nothing") {
   const stubs = `npm() { echo "npm $* \${QUIRE_THOROUGH-}"; [[ "$*" != *"${failing}"* ]]; }; node() { :; }
     for name in $(compgen -A function install_); do eval "$name() { :; }"; done`;
@@ -14,13 +16,15 @@ function run(args: string[] = [], failing = "nothing") {
   return spawnSync("bash", ["-c", script, ".ci/run", ...args], { env, encoding: "utf8" });
 }
 
-const simulationsIn = (output: string) => new Set(output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--[a-z]+/g) ?? []));
+const simulationsIn = (output: string) =>
+  new Set(output.match(/^npm run sim .*/gm)?.flatMap((line) => line.match(/--[a-z]+/g) ?? []));
 
 test("every run has the checks, all tests, a slice of each simulation and a client of each protocol", { skip }, () => {
   const { status, stdout } = run();
   assert.equal(status, 0);
   assert.match(stdout, /^npm run check .*^npm test -- --all/ms);
-  for (const protocol of ["kafka", "amqp", "mqtt", "rocketmq"]) assert.match(stdout, new RegExp(`^npm run test:${protocol} .*--only`, "m"));
+  for (const protocol of ["kafka", "amqp", "mqtt", "rocketmq"])
+    assert.match(stdout, new RegExp(`^npm run test:${protocol} .*--only`, "m"));
   assert.ok(simulationsIn(stdout).has("--queues"));
   assert.deepEqual(simulationsIn(stdout), simulationsIn(run(["simulation"]).stdout));
 });
@@ -28,7 +32,9 @@ test("every run has the checks, all tests, a slice of each simulation and a clie
 test("a release runs every suite of package.json, with more random cases", { skip }, () => {
   const { status, stdout } = run(["--release"]);
   assert.equal(status, 0);
-  const suites = Object.keys(JSON.parse(readFileSync("package.json", "utf8")).scripts).filter((name) => /^(test:|sim|model$|bench$)/.test(name));
+  const suites = Object.keys(JSON.parse(readFileSync("package.json", "utf8")).scripts).filter((name) =>
+    /^(test:|sim|model$|bench$)/.test(name),
+  );
   for (const suite of suites) assert.match(stdout, new RegExp(`^npm run ${suite} (?!.*--only).*1$`, "m"));
 });
 

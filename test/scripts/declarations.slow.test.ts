@@ -10,15 +10,31 @@ const TYPESCRIPT = "5.0.4";
 const TYPESCRIPT_OF_ALL = "5.4.5";
 
 function run(command: string, args: readonly string[]): { readonly code: number | null; readonly output: string } {
-  const { status, stdout } = spawnSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 16 * 1024 * 1024 });
+  const { status, stdout } = spawnSync(command, args, {
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "ignore"],
+    maxBuffer: 16 * 1024 * 1024,
+  });
   return { code: status, output: stdout };
 }
 
 /** Checks that the files compile with this release. The libraries of TypeScript itself need no check. */
 function assertCompiles(context: TestContext, release: string, args: readonly string[]): void {
   const tsc = ["--yes", `--package=typescript@${release}`, "--", "tsc"];
-  const options = ["--noEmit", "--strict", "--skipDefaultLibCheck", "--module", "nodenext", "--target", "es2022", "--types", "node"];
-  const result = run("npx", [...tsc, "--version"]).output.includes(release) ? run("npx", [...tsc, ...options, ...args]) : undefined;
+  const options = [
+    "--noEmit",
+    "--strict",
+    "--skipDefaultLibCheck",
+    "--module",
+    "nodenext",
+    "--target",
+    "es2022",
+    "--types",
+    "node",
+  ];
+  const result = run("npx", [...tsc, "--version"]).output.includes(release)
+    ? run("npx", [...tsc, ...options, ...args])
+    : undefined;
   if (result === undefined) context.skip(`npm cannot download TypeScript ${release} here`);
   else assert.deepEqual(result, { code: 0, output: "" });
 }
@@ -31,9 +47,13 @@ test(`the packed declarations of all entry points compile with TypeScript ${TYPE
   // The folder is in the project, so that the declarations find the types of Node and of the peer dependencies.
   const folder = mkdtempSync(join("dist", "packed-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
-  for (const file of packedFiles()) if (file === "package.json" || file.endsWith(".d.ts")) cpSync(file, join(folder, "node_modules", "quiremq", file));
+  for (const file of packedFiles())
+    if (file === "package.json" || file.endsWith(".d.ts")) cpSync(file, join(folder, "node_modules", "quiremq", file));
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   const program = join(folder, "program.ts");
-  writeFileSync(program, entryPoints.map(({ path }, at) => `export * as entry${at} from "${posix.join("quiremq", path)}";\n`).join(""));
+  writeFileSync(
+    program,
+    entryPoints.map(({ path }, at) => `export * as entry${at} from "${posix.join("quiremq", path)}";\n`).join(""),
+  );
   assertCompiles(context, TYPESCRIPT_OF_ALL, ["--lib", "es2022", program]);
 });

@@ -28,10 +28,18 @@ test("lines that were read as acknowledged have no differences", () => {
   assert.deepEqual(ledger().compare(whole), { sent: 5, acknowledged: 5, duplicates: 0, differences: [] });
 });
 test("a repeated line counts as a duplicate, not as a difference", () => {
-  assert.deepEqual(ledger().compare([...whole, { ...line(3, "b"), offset: 5 }]), { sent: 5, acknowledged: 5, duplicates: 1, differences: [] });
+  assert.deepEqual(ledger().compare([...whole, { ...line(3, "b"), offset: 5 }]), {
+    sent: 5,
+    acknowledged: 5,
+    duplicates: 1,
+    differences: [],
+  });
 });
 test("a lost line is a difference", () =>
-  assert.match(differences(whole.slice(0, 4)).join(), /line 4 was acknowledged at partition 0 offset 4, which contains nothing/));
+  assert.match(
+    differences(whole.slice(0, 4)).join(),
+    /line 4 was acknowledged at partition 0 offset 4, which contains nothing/,
+  ));
 test("another line at the acknowledged offset is a difference", () => {
   assert.match(
     differences(moved([line(0, "a"), line(2, "a"), line(1, "b"), line(3, "b"), line(4, "a")])).join(),
@@ -45,14 +53,20 @@ test("lines out of order are a difference only if they have the same key", () =>
   assert.match(other.compare(moved([line(2, "a"), line(0, "a")])).differences.join(), /line 0 of a comes after line 2/);
 });
 test("other bytes, another key, an unknown record and a gap are differences", () => {
-  assert.match(differences([{ ...line(0, "a"), bytes: Buffer.from("x") }, ...whole.slice(1)]).join(), /differs from the bytes that were sent/);
+  assert.match(
+    differences([{ ...line(0, "a"), bytes: Buffer.from("x") }, ...whole.slice(1)]).join(),
+    /differs from the bytes that were sent/,
+  );
   assert.match(differences([{ ...line(0, "z") }, ...whole.slice(1)]).join(), /the key z instead of a/);
   assert.match(differences([...whole, line(5, "a")]).join(), /never sent/);
   assert.match(differences(whole.slice(1)).join(), /read offset 1 instead of 0/);
 });
 test("of many differences, the first ones and the number of others are reported", () => {
   const none = new Ledger();
-  assert.equal(none.compare(Array.from({ length: 100 }, (_, number) => line(number, "a"))).differences.at(-1), "and 80 more");
+  assert.equal(
+    none.compare(Array.from({ length: 100 }, (_, number) => line(number, "a"))).differences.at(-1),
+    "and 80 more",
+  );
 });
 
 test("the pause after a kill is the longest one of a partition that the killed broker led", () => {

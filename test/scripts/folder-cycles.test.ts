@@ -1,11 +1,15 @@
-/** The folders of the broker and of the client form ladders, which their READMEs describe. Imports of types may point upwards. */
+/**
+ * The folders of the broker and of the client form ladders, which their READMEs describe. Imports of types may point
+ * upwards.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { test } from "node:test";
 
 /** These parts of the broker read each other's state, so they count as one folder. */
-const MODULES = /^(producers|group-offsets|queues|compaction|transactions|kafka-groups|kafka-transactions|copies\/state|tiers\/state)\/|^readable-range\./;
+const MODULES =
+  /^(producers|group-offsets|queues|compaction|transactions|kafka-groups|kafka-transactions|copies\/state|tiers\/state)\/|^readable-range\./;
 
 const folderOf = (file: string): string => (file.includes("/") ? file.slice(0, file.indexOf("/")) : "the root");
 
@@ -50,14 +54,23 @@ test("a cycle through the root is found, unless it is closed by an import of typ
       ["a/a.ts", 'import {\n  b,\n} from "../b/b.js";'],
       ["b/b.ts", `import ${kind}{ Low } from "../low.js";`],
     ]);
-  assert.deepEqual(importsInCycles(sources("")), ["top.ts imports a/a.js", "a/a.ts imports b/b.js", "b/b.ts imports low.js"]);
+  assert.deepEqual(importsInCycles(sources("")), [
+    "top.ts imports a/a.js",
+    "a/a.ts imports b/b.js",
+    "b/b.ts imports low.js",
+  ]);
   assert.deepEqual(importsInCycles(sources("type ")), []);
 });
 
-/** Returns the largest set of files that all reach each other through imports, including imports of types and `import()`. */
+/**
+ * Returns the largest set of files that all reach each other through imports, including imports of types and
+ * `import()`.
+ */
 function largestCircle(sources: ReadonlyMap<string, string>): string[] {
   const targetsOf = (file: string, code: string): string[] =>
-    [...code.matchAll(/(?:\bfrom |\bimport\()"(\.[^"]+)\.js"/g)].map(([, path = ""]) => `${posix.join(posix.dirname(file), path)}.ts`);
+    [...code.matchAll(/(?:\bfrom |\bimport\()"(\.[^"]+)\.js"/g)].map(
+      ([, path = ""]) => `${posix.join(posix.dirname(file), path)}.ts`,
+    );
   const imports = new Map([...sources].map(([file, code]) => [file, targetsOf(file, code)]));
   const reached = new Map(
     [...imports].map(([file, targets]) => {
@@ -71,12 +84,21 @@ function largestCircle(sources: ReadonlyMap<string, string>): string[] {
 }
 
 test("no circle of imports in the broker has more than 20 files, types included", () => {
-  const sources = new Map([...sourcesIn("src")].filter(([file]) => !/^(client|cli|console)\/|\/(client|web|generated)\//.test(file)));
+  const sources = new Map(
+    [...sourcesIn("src")].filter(([file]) => !/^(client|cli|console)\/|\/(client|web|generated)\//.test(file)),
+  );
   const circle = largestCircle(sources);
-  assert.ok(circle.length <= 20, `move the shared types of these files to a file of their own, or give one of them an interface:\n${circle.join("\n")}`);
+  assert.ok(
+    circle.length <= 20,
+    `move the shared types of these files to a file of their own, or give one of them an interface:\n${circle.join("\n")}`,
+  );
 });
 
 test("a circle that an import of types closes is found, without the files that only use it", () => {
-  const sources = { "a.ts": 'import { b } from "./x/b.js";', "x/b.ts": 'import type { A } from "../a.js";', "c.ts": 'import { a } from "./a.js";' };
+  const sources = {
+    "a.ts": 'import { b } from "./x/b.js";',
+    "x/b.ts": 'import type { A } from "../a.js";',
+    "c.ts": 'import { a } from "./a.js";',
+  };
   assert.deepEqual(largestCircle(new Map(Object.entries(sources))).sort(), ["a.ts", "x/b.ts"]);
 });

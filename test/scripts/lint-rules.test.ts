@@ -31,7 +31,10 @@ function writeProbe(path: string, lines: readonly string[]): void {
 
 function lint(): { file: string; line: number }[] {
   const biome = join(process.cwd(), "node_modules/.bin/biome");
-  const { stdout } = spawnSync(biome, ["lint", "--reporter=github", "--max-diagnostics=none", "."], { cwd: folder, encoding: "utf8" });
+  const { stdout } = spawnSync(biome, ["lint", "--reporter=github", "--max-diagnostics=none", "."], {
+    cwd: folder,
+    encoding: "utf8",
+  });
   const found = [...stdout.matchAll(/^::error title=[^,]+,file=([^,]+),line=(\d+)/gm)];
   return found.map(([, file, line]) => ({ file: relative(folder, String(file)), line: Number(line) }));
 }
@@ -47,8 +50,17 @@ writeProbe(
   "src/wire/long.ts",
   Array.from({ length: 401 }, (_, line) => `export const line${line} = ${line};`),
 );
-writeProbe("src/wire/long-function.ts", ["export function long(): void {", ...Array.from({ length: 71 }, () => `  console.log("x");`), "}"]);
-writeProbe("src/wire/floating.ts", ["const later = async (): Promise<void> => {};", "export const now = (): void => {", "  later();", "};"]);
+writeProbe("src/wire/long-function.ts", [
+  "export function long(): void {",
+  ...Array.from({ length: 71 }, () => `  console.log("x");`),
+  "}",
+]);
+writeProbe("src/wire/floating.ts", [
+  "const later = async (): Promise<void> => {};",
+  "export const now = (): void => {",
+  "  later();",
+  "};",
+]);
 const findings = lint();
 
 const linesOf = (file: string): number[] =>
@@ -58,7 +70,10 @@ const linesOf = (file: string): number[] =>
     .sort((a, b) => a - b);
 
 test("the clock, timers and random numbers may be used only through the ports", () => {
-  assert.deepEqual(new Set(linesOf("src/broker/clock.ts")), new Set(CLOCK_AND_RANDOMNESS.slice(1).map((_, at) => at + 1)));
+  assert.deepEqual(
+    new Set(linesOf("src/broker/clock.ts")),
+    new Set(CLOCK_AND_RANDOMNESS.slice(1).map((_, at) => at + 1)),
+  );
 });
 test("the system ports and the tests may use the clock directly", () => {
   assert.deepEqual(linesOf("src/base/system-ports.ts"), []);
@@ -66,5 +81,6 @@ test("the system ports and the tests may use the clock directly", () => {
 });
 test("import cycles are refused", () => assert.deepEqual(linesOf("src/wire/cycle-a.ts"), [1]));
 test("a file of more than 400 lines is refused", () => assert.deepEqual(linesOf("src/wire/long.ts").length, 1));
-test("a function of more than 70 lines is refused", () => assert.deepEqual(linesOf("src/wire/long-function.ts").length, 1));
+test("a function of more than 70 lines is refused", () =>
+  assert.deepEqual(linesOf("src/wire/long-function.ts").length, 1));
 test("a floating promise is refused", () => assert.deepEqual(linesOf("src/wire/floating.ts"), [3]));

@@ -8,7 +8,9 @@ interface Locked {
   readonly resolved?: string;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
-const lockfile = JSON.parse(readFileSync("package-lock.json", "utf8")) as { packages: Readonly<Record<string, Locked>> };
+const lockfile = JSON.parse(readFileSync("package-lock.json", "utf8")) as {
+  packages: Readonly<Record<string, Locked>>;
+};
 
 test("the lockfile contains the packages of every platform, because npm ci fails without them on all platforms", () => {
   const missing = Object.values(lockfile.packages).flatMap(({ optionalDependencies = {} }) =>
@@ -29,6 +31,9 @@ test("the AWS SDK runs on Node 20, and is no dependency that an installation cou
   assert.ok(sdk.length > 0);
   for (const [path, { dev, engines }] of sdk) {
     assert.ok(dev, path);
-    assert.ok(Number(/\d+/.exec(engines?.node ?? "0")) <= 20, `${path} needs Node ${engines?.node}; keep an older version`);
+    assert.ok(
+      Number(/\d+/.exec(engines?.node ?? "0")) <= 20,
+      `${path} needs Node ${engines?.node}; keep an older version`,
+    );
   }
 });

@@ -6,7 +6,9 @@ import type { ConnectOptions, Quire } from "../../src/client/index.js";
 import { startTestCluster } from "../../src/testing/index.js";
 import { until } from "../support/until.js";
 
-const snippets = [...readFileSync("README.md", "utf8").matchAll(/^```[jt]s\r?\n(.+?)^```/gms)].map(([, code = ""]) => code);
+const snippets = [...readFileSync("README.md", "utf8").matchAll(/^```[jt]s\r?\n(.+?)^```/gms)].map(
+  ([, code = ""]) => code,
+);
 
 /** Runs a snippet whose imports and free names are in `scope`. */
 async function run(snippet: string, scope: Readonly<Record<string, unknown>>): Promise<void> {
@@ -48,7 +50,10 @@ test("the snippets of the README run in their order against one new cluster", as
   assert.deepEqual(printed.splice(0), [["customer-7", order]]);
 
   // This program runs until its client is closed.
-  await Promise.all([run(group, scope), until(() => printed.length > 0, "the group has the order").then(() => clients.at(-1)?.close())]);
+  await Promise.all([
+    run(group, scope),
+    until(() => printed.length > 0, "the group has the order").then(() => clients.at(-1)?.close()),
+  ]);
   assert.deepEqual(printed.splice(0), [[order]]);
 
   await run(queue, scope);
@@ -58,7 +63,8 @@ test("the snippets of the README run in their order against one new cluster", as
 
   await run(transaction, scope);
   const invoices: unknown[] = [];
-  for await (const { value } of quire.topic("invoices").read({ from: "earliest" })) if (invoices.push(value) === 2) break;
+  for await (const { value } of quire.topic("invoices").read({ from: "earliest" }))
+    if (invoices.push(value) === 2) break;
   assert.deepEqual(invoices, [{ due: 90 }, { due: 15 }]);
 
   await run(table, scope);

@@ -9,9 +9,20 @@ test("a protocol takes its folder, its lines in the lists and its tests with it,
   const project = mkdtempSync(join(tmpdir(), "quire-test-"));
   t.after(() => rmSync(project, { recursive: true }));
   const code = "amqpPages,\nMqttMappings,\n";
-  const deleted = ["src/protocols/mqtt/a.ts", "test/protocols/mqtt/a.ts", "test/mqtt-clients/a.ts", "test/protocols/together/a.ts"];
+  const deleted = [
+    "src/protocols/mqtt/a.ts",
+    "test/protocols/mqtt/a.ts",
+    "test/mqtt-clients/a.ts",
+    "test/protocols/together/a.ts",
+  ];
   const lists = ["src/installed/a.ts", "test/support/installed/a.ts"];
-  const kept = ["src/protocols/amqp/a.ts", "src/installed/README.md", "test/protocols/amqp/a.ts", "test/installed/a.ts", "test/node/mqtt.test.ts"];
+  const kept = [
+    "src/protocols/amqp/a.ts",
+    "src/installed/README.md",
+    "test/protocols/amqp/a.ts",
+    "test/installed/a.ts",
+    "test/node/mqtt.test.ts",
+  ];
   for (const file of [...deleted, ...lists, ...kept]) {
     mkdirSync(dirname(join(project, file)), { recursive: true });
     writeFileSync(join(project, file), code);

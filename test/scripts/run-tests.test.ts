@@ -13,12 +13,18 @@ function run(files: Record<string, string>, options = {}) {
     mkdirSync(join(folder, "test/x"), { recursive: true });
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
     for (const [name, code] of Object.entries(files)) {
-      writeFileSync(join(folder, `test/x/${name}.test.js`), `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
+      writeFileSync(
+        join(folder, `test/x/${name}.test.js`),
+        `import { after, afterEach, before, describe, test } from "node:test";\n${code}`,
+      );
     }
     const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
       process.exitCode = (await runTests({ parts: [], withSlow: true, ...${JSON.stringify({ folder, ...options })} })) ? 0 : 1;`;
     writeFileSync(join(folder, "main.js"), main);
-    return spawnSync(process.execPath, [join(folder, "main.js")], { encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } });
+    return spawnSync(process.execPath, [join(folder, "main.js")], {
+      encoding: "utf8",
+      env: { ...process.env, NODE_TEST_CONTEXT: undefined },
+    });
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -43,10 +49,20 @@ test("files share a process, but each has its own hooks, and skipped tests are n
 });
 
 test("the quick run names only the files with a failed or skipped test", () => {
-  const files = { a: `test("t", () => {});`, b: `test("t", (t) => t.diagnostic("a figure"));`, c: `test("t", { skip: "needs a tool" }, () => {});` };
-  const { status, stdout } = run({ ...files, d: `test("t", () => { throw new Error("wrong"); });` }, { withSlow: false });
+  const files = {
+    a: `test("t", () => {});`,
+    b: `test("t", (t) => t.diagnostic("a figure"));`,
+    c: `test("t", { skip: "needs a tool" }, () => {});`,
+  };
+  const { status, stdout } = run(
+    { ...files, d: `test("t", () => { throw new Error("wrong"); });` },
+    { withSlow: false },
+  );
   assert.equal(status, 1, stdout);
-  assert.match(stdout, /^\.\.\n✔ test\/x\/c.test.ts .*\n {2}- t \(skipped: needs a tool\)\n✖ test\/x\/d.test.ts .*\n {2}✖ t\n +wrong\n/);
+  assert.match(
+    stdout,
+    /^\.\.\n✔ test\/x\/c.test.ts .*\n {2}- t \(skipped: needs a tool\)\n✖ test\/x\/d.test.ts .*\n {2}✖ t\n +wrong\n/,
+  );
   assert.doesNotMatch(stdout, /x\/[ab].test.ts/);
   assert.match(stdout, /The tests printed:\n +ℹ a figure\n/);
   assert.doesNotMatch(run(files, { withSlow: false }).stdout, /a figure/);
@@ -72,7 +88,8 @@ test("each kind of failure is reported with its file, and the other files still 
   };
   const { status, stdout } = run({ ...failures, empty: "", z: `test("t", () => {});` });
   assert.equal(status, 1);
-  for (const name of Object.keys(failures)) assert.match(stdout, new RegExp(`✖ test/x/${name}.test.ts.*\\n +Error: ${name}!`));
+  for (const name of Object.keys(failures))
+    assert.match(stdout, new RegExp(`✖ test/x/${name}.test.ts.*\\n +Error: ${name}!`));
   assert.match(stdout, /✖ test\/x\/empty.test.ts\n +Error: the file declares no test/);
   assert.match(stdout, /✔ test\/x\/z.test.ts/);
 });
@@ -108,5 +125,9 @@ test("groups stay within a folder, have even sizes, and follow the slow files", 
     ["test/protocols/x/system/a.slow.test.ts", "test/protocols/x/system/b.slow.test.ts"],
     ["test/fuzz/a.test.ts", "test/protocols/x/fuzz/a.test.ts"],
   ];
-  assert.deepEqual(groupsOf([...system, ...fuzz, "test/protocols/x/z.test.ts"]), [...system.map((file) => [file]), fuzz, ["test/protocols/x/z.test.ts"]]);
+  assert.deepEqual(groupsOf([...system, ...fuzz, "test/protocols/x/z.test.ts"]), [
+    ...system.map((file) => [file]),
+    fuzz,
+    ["test/protocols/x/z.test.ts"],
+  ]);
 });

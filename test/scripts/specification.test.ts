@@ -13,7 +13,9 @@ const DEPENDENCIES = {
 } as const;
 
 const { dependencies, bundleDependencies, bundledDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
-const shipped = ["dist/package", "dist/libraries"].flatMap((folder) => readdirSync(folder).map((name) => `${folder}/${name}`));
+const shipped = ["dist/package", "dist/libraries"].flatMap((folder) =>
+  readdirSync(folder).map((name) => `${folder}/${name}`),
+);
 const filesWith = (text: string): string[] => shipped.filter((file) => readFileSync(file).includes(text));
 
 for (const [name, [file, text]] of Object.entries(DEPENDENCIES)) {
@@ -27,5 +29,6 @@ for (const [name, [file, text]] of Object.entries(DEPENDENCIES)) {
 }
 
 test("the top level has the specified files and folders", () => {
-  for (const path of ["package.json", "tsconfig.json", "proto/", "src/", "test/", "deploy/", "scripts/", "README.md"]) assert.ok(existsSync(path), path);
+  for (const path of ["package.json", "tsconfig.json", "proto/", "src/", "test/", "deploy/", "scripts/", "README.md"])
+    assert.ok(existsSync(path), path);
 });

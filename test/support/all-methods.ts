@@ -9,7 +9,9 @@ import * as coreServices from "../../src/wire/services.js";
 async function rowsOf(protocol: string): Promise<MethodRow[]> {
   const folder = new URL(`../../src/protocols/${protocol}/service/`, import.meta.url);
   const files = readdirSync(folder).filter((file) => file.endsWith("-methods.js"));
-  const modules: Record<string, readonly MethodRow[]>[] = await Promise.all(files.map((file) => import(new URL(file, folder).href)));
+  const modules: Record<string, readonly MethodRow[]>[] = await Promise.all(
+    files.map((file) => import(new URL(file, folder).href)),
+  );
   return modules.flatMap((module) => Object.values(module).flat());
 }
 
@@ -17,10 +19,14 @@ async function rowsOf(protocol: string): Promise<MethodRow[]> {
 export const allMethods = createMethodTable((await Promise.all(protocols.map(({ name }) => rowsOf(name)))).flat());
 
 /** The definitions of the core's services, and of those that the installed protocols add. */
-export const allServices = [...new Set([...Object.values(coreServices), ...[...allMethods.values()].map(({ method }) => serviceOf(method))])];
+export const allServices = [
+  ...new Set([...Object.values(coreServices), ...[...allMethods.values()].map(({ method }) => serviceOf(method))]),
+];
 
 const METHODS_OF_PROTOCOLS = { amqp: /Amqp/, mqtt: /Mqtt/, rocketmq: /HalfMessage/ };
 
 /** Whether the method with this path or name belongs to the core or to an installed protocol. */
 export const isInstalled = (method: string): boolean =>
-  Object.entries(METHODS_OF_PROTOCOLS).every(([protocol, methods]) => !methods.test(method) || protocols.some(({ name }) => name === protocol));
+  Object.entries(METHODS_OF_PROTOCOLS).every(
+    ([protocol, methods]) => !methods.test(method) || protocols.some(({ name }) => name === protocol),
+  );

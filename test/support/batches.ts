@@ -10,7 +10,11 @@ export function batchOf(values: readonly string[], change: Partial<OfferedBatch>
   for (const value of values) encoder.append(undefined, value, 0);
   const body = encoder.take();
   return {
-    ...plainHeader(body, { recordCount: values.length, baseTimestampMs: BASE_TIMESTAMP_MS, maxTimestampMs: BASE_TIMESTAMP_MS }),
+    ...plainHeader(body, {
+      recordCount: values.length,
+      baseTimestampMs: BASE_TIMESTAMP_MS,
+      maxTimestampMs: BASE_TIMESTAMP_MS,
+    }),
     body,
     ...change,
   };

@@ -49,19 +49,25 @@ function browserFor(t: TestContext): Promise<Browser> {
   return browser;
 }
 
-/** Returns a check that fails if a script of the page has thrown since, or if the page has broken its security policy. */
+/**
+ * Returns a check that fails if a script of the page has thrown since, or if the page has broken its security policy.
+ */
 function watchErrors(page: Page): () => void {
   const errors: Error[] = [];
   page.on("pageerror", (error) => errors.push(error));
   page.on("console", (message) => {
-    if (message.type() === "error" && message.text().includes("Content Security Policy")) errors.push(new Error(message.text()));
+    if (message.type() === "error" && message.text().includes("Content Security Policy"))
+      errors.push(new Error(message.text()));
   });
   return () => {
     if (errors[0] !== undefined) throw errors[0];
   };
 }
 
-/** Opens an empty page with its own storage until the test ends. The test fails if a script of the page throws, or if the page breaks its security policy. */
+/**
+ * Opens an empty page with its own storage until the test ends. The test fails if a script of the page throws, or if
+ * the page breaks its security policy.
+ */
 export async function openPage(t: TestContext, options: BrowserContextOptions = {}): Promise<Page> {
   const page = await (await browserFor(t)).newPage(options);
   const checkErrors = watchErrors(page);
@@ -81,7 +87,10 @@ export class SharedPage {
     this.#create = create;
   }
 
-  /** Like `openPage`. The page still shows the previous test's document, but has lost its routes and storage, and makes no further requests. */
+  /**
+   * Like `openPage`. The page still shows the previous test's document, but has lost its routes and storage, and makes
+   * no further requests.
+   */
   async borrow(t: TestContext): Promise<Page> {
     const opened = await browserFor(t);
     const page = this.#pages.get(opened) ?? (await this.#create(opened));

@@ -12,8 +12,14 @@ export interface CertificateFiles {
 }
 
 /** Whom a certificate names, and how it differs from a good one. */
-export type CertificateRequest = ({ readonly broker: number; readonly hosts?: readonly string[] } | { readonly user: string }) & {
-  /** Counted from now, and rounded down to a whole second. A negative value makes an expired certificate. The default is a year. */
+export type CertificateRequest = (
+  | { readonly broker: number; readonly hosts?: readonly string[] }
+  | { readonly user: string }
+) & {
+  /**
+   * Counted from now, and rounded down to a whole second. A negative value makes an expired certificate. The default is
+   * a year.
+   */
   readonly expiresInMs?: number;
 };
 
@@ -21,7 +27,10 @@ export interface TestCertificates {
   readonly caFile: string;
   broker(nodeId: number): CertificateFiles;
   user(name: string): CertificateFiles;
-  /** Makes a further certificate with a new key, in new files. To renew a certificate, rename or copy them over the old ones. */
+  /**
+   * Makes a further certificate with a new key, in new files. To renew a certificate, rename or copy them over the old
+   * ones.
+   */
   issue(request: CertificateRequest): Promise<CertificateFiles>;
 }
 
@@ -29,7 +38,10 @@ export interface TestCertificates {
  * Makes an authority and certificates in `folder`. Those of brokers are valid for 127.0.0.1 and localhost. Each call
  * makes another authority, so a second call with another folder returns certificates that the first does not trust.
  */
-export async function makeCertificates(folder: string, holders: { brokers?: readonly number[]; users?: readonly string[] } = {}): Promise<TestCertificates> {
+export async function makeCertificates(
+  folder: string,
+  holders: { brokers?: readonly number[]; users?: readonly string[] } = {},
+): Promise<TestCertificates> {
   const startMs = Date.now() - 1_000 * DAY_MS;
   const authority = await createAuthority({ startMs, expiresMs: Date.now() + 3_650 * DAY_MS });
   const caFile = join(folder, "ca.crt");
@@ -39,7 +51,9 @@ export async function makeCertificates(folder: string, holders: { brokers?: read
 
   async function issue(request: CertificateRequest): Promise<CertificateFiles> {
     const holder: Holder =
-      "user" in request ? { kind: "user", name: request.user } : { kind: "broker", nodeId: request.broker, hosts: request.hosts ?? ["127.0.0.1", "localhost"] };
+      "user" in request
+        ? { kind: "user", name: request.user }
+        : { kind: "broker", nodeId: request.broker, hosts: request.hosts ?? ["127.0.0.1", "localhost"] };
     const path = join(folder, `${holder.kind}-${++issued}`);
     const files = { certFile: `${path}.crt`, keyFile: `${path}.key` };
     const key = createKey();
@@ -52,6 +66,7 @@ export async function makeCertificates(folder: string, holders: { brokers?: read
   const made = new Map<number | string, CertificateFiles>();
   for (const broker of holders.brokers ?? []) made.set(broker, await issue({ broker }));
   for (const user of holders.users ?? []) made.set(user, await issue({ user }));
-  const filesOf = (holder: number | string): CertificateFiles => made.get(holder) ?? assert.fail(`no certificate was made for ${holder}`);
+  const filesOf = (holder: number | string): CertificateFiles =>
+    made.get(holder) ?? assert.fail(`no certificate was made for ${holder}`);
   return { caFile, broker: filesOf, user: filesOf, issue };
 }

@@ -7,7 +7,8 @@ import { dirname, join, resolve } from "node:path";
 const FOLDER = resolve("dist/package");
 
 /** Returns the modules in a chunk, as paths below `src` without an ending. */
-export const modulesIn = (chunk: string): string[] => [...readFileSync(chunk, "utf8").matchAll(/^\/\/ dist\/src\/(.+)\.js$/gm)].map(([, path = ""]) => path);
+export const modulesIn = (chunk: string): string[] =>
+  [...readFileSync(chunk, "utf8").matchAll(/^\/\/ dist\/src\/(.+)\.js$/gm)].map(([, path = ""]) => path);
 
 /** Returns the absolute path of the chunk that contains a module. */
 export function chunkWith(module: string): string {
@@ -18,6 +19,8 @@ export function chunkWith(module: string): string {
 /** Returns the chunks that a CommonJS program has loaded at its end. */
 export function chunksLoadedBy(program: string): string[] {
   const report = 'process.on("exit", () => console.log(JSON.stringify(Object.keys(require.cache))));';
-  const files: string[] = JSON.parse(execFileSync(process.execPath, ["--eval", report + program], { encoding: "utf8" }));
+  const files: string[] = JSON.parse(
+    execFileSync(process.execPath, ["--eval", report + program], { encoding: "utf8" }),
+  );
   return files.filter((file) => dirname(file) === FOLDER);
 }

@@ -18,8 +18,12 @@ export interface Certificate {
 
 export const NODE_IDS = [1, 2, 3] as const;
 
-/** The series that count what a broker holds for requests and streams of clients. The suite's administrator only watches the metadata. */
-const HELD = /^(quire_\w*request_bytes|quire_memory_bytes\{purpose="(produce_inflight|subscribe)"|quire_client_streams\{(?!.*Watch)).* (?!0$)\S+$/gm;
+/**
+ * The series that count what a broker holds for requests and streams of clients. The suite's administrator only watches
+ * the metadata.
+ */
+const HELD =
+  /^(quire_\w*request_bytes|quire_memory_bytes\{purpose="(produce_inflight|subscribe)"|quire_client_streams\{(?!.*Watch)).* (?!0$)\S+$/gm;
 
 /** Three brokers in this process that require TLS and logins, with every listener of the table. */
 export class ContractCluster implements AsyncDisposable {
@@ -29,7 +33,13 @@ export class ContractCluster implements AsyncDisposable {
   readonly adminCertificate: Certificate;
   readonly #folder: string;
 
-  private constructor(parts: { brokers: InProcessCluster; admin: Quire; ca: Buffer; adminCertificate: Certificate; folder: string }) {
+  private constructor(parts: {
+    brokers: InProcessCluster;
+    admin: Quire;
+    ca: Buffer;
+    adminCertificate: Certificate;
+    folder: string;
+  }) {
     this.brokers = parts.brokers;
     this.admin = parts.admin;
     this.ca = parts.ca;
@@ -44,10 +54,26 @@ export class ContractCluster implements AsyncDisposable {
       http: true,
       flags: [
         ...STEADY_LEADERS,
-        ...["--tls-ca-file", caFile, "--tls-client-ca-file", caFile, "--auth-mode", "required", "--auth-administrators", "admin"],
+        ...[
+          "--tls-ca-file",
+          caFile,
+          "--tls-client-ca-file",
+          caFile,
+          "--auth-mode",
+          "required",
+          "--auth-administrators",
+          "admin",
+        ],
         ...["--http-open-metrics", "true", ...listeners.flatMap(({ name }) => [`--${name}-listen`, "127.0.0.1:0"])],
       ],
-      flagsOf: (id) => ["--tls-cert-file", broker(id).certFile, "--tls-key-file", broker(id).keyFile, "--audit-file", join(folder, `audit-${id}.log`)],
+      flagsOf: (id) => [
+        "--tls-cert-file",
+        broker(id).certFile,
+        "--tls-key-file",
+        broker(id).keyFile,
+        "--audit-file",
+        join(folder, `audit-${id}.log`),
+      ],
     });
     try {
       const admin = await brokers.connect({ tls: { caFile, ...user("admin") }, connectTimeoutMs: WAIT_MS_MAX });

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Replica } from "../../src/core/replica/replica-ports.js";
 
-/** Makes a log in memory behave as if all its entries were only on disk, and counts the calls of `read` and the entries that they return. */
+/**
+ * Makes a log in memory behave as if all its entries were only on disk, and counts the calls of `read` and the entries
+ * that they return.
+ */
 export function countDiskReads({ mock }: TestContext, log: Replica["log"]): { calls: number; entries: number } {
   const counts = { calls: 0, entries: 0 };
   const read = log.readCached.bind(log);

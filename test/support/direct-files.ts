@@ -11,7 +11,9 @@ import { type OpenFile, writeFully } from "../../src/core/storage/files.js";
 const ACCESS = 3;
 
 export const written = (file: OpenFile, chunks: readonly Buffer[], position: number): Promise<void> =>
-  new Promise((resolve, reject) => writeFully(file, chunks, position, (error) => (error === null ? resolve() : reject(error))));
+  new Promise((resolve, reject) =>
+    writeFully(file, chunks, position, (error) => (error === null ? resolve() : reject(error))),
+  );
 
 /** Returns bytes that depend on their position. */
 export function bytesOf(length: number, seed: number): Buffer {

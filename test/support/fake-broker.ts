@@ -11,9 +11,23 @@ import type {
   TopicMessage,
   WatchMetadataResponse,
 } from "../../src/wire/generated/messages.js";
-import type { Init, ProduceBatch, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "../../src/wire/messages/messages.js";
+import type {
+  Init,
+  ProduceBatch,
+  ProduceResponse,
+  ProduceResult,
+  RecordBatch,
+  StatusMessage,
+} from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
-import { adminService, clusterService, fetchService, groupService, produceService, statisticsService } from "../../src/wire/services.js";
+import {
+  adminService,
+  clusterService,
+  fetchService,
+  groupService,
+  produceService,
+  statisticsService,
+} from "../../src/wire/services.js";
 import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.js";
 import { answerUnary } from "./answer-unary.js";
 import { FakeCluster, type FakeNode, offsetOf } from "./fake-cluster.js";
@@ -66,13 +80,16 @@ class FakeBroker implements FakeNode {
     add(clusterService, broker.#clusterHandlers());
     add(adminService, broker.#adminHandlers());
     add(fetchService, {
-      Subscribe: (call: Parameters<Handlers<typeof fetchService>["Subscribe"]>[0]) => new FakeSubscriptions(broker, call),
+      Subscribe: (call: Parameters<Handlers<typeof fetchService>["Subscribe"]>[0]) =>
+        new FakeSubscriptions(broker, call),
       ListOffsets: broker.#listOffsets,
     });
     add(groupService, broker.#groupHandlers());
     add(statisticsService, cluster.statistics.handlers());
     const port = await new Promise<number>((resolve, reject) => {
-      broker.#server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, bound) => (error === null ? resolve(bound) : reject(error)));
+      broker.#server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, bound) =>
+        error === null ? resolve(bound) : reject(error),
+      );
     });
     broker.#proxy = await TcpProxy.start(port);
     return broker;
@@ -113,11 +130,19 @@ class FakeBroker implements FakeNode {
           };
           const exhaust = (): void => {
             isBroken = true;
-            call.emit("error", { code: grpc.status.RESOURCE_EXHAUSTED, details: "Sent message larger than max (5000000 vs. 4194304)" });
+            call.emit("error", {
+              code: grpc.status.RESOURCE_EXHAUSTED,
+              details: "Sent message larger than max (5000000 vs. 4194304)",
+            });
           };
           const result = await this.#take(batch, refusedRuns.has(run), { drop, exhaust });
           const error = result?.error;
-          if (error != null && !this.cluster.acceptsAfterRefusal && fromStatus(error as StatusMessage).retry !== "never") refusedRuns.add(run);
+          if (
+            error != null &&
+            !this.cluster.acceptsAfterRefusal &&
+            fromStatus(error as StatusMessage).retry !== "never"
+          )
+            refusedRuns.add(run);
           const response: Init<ProduceResponse> = { results: result === undefined ? [] : [result] };
           if (result !== undefined && !call.destroyed) call.write(response);
         });
@@ -138,11 +163,13 @@ class FakeBroker implements FakeNode {
     const refuse = (error: QuireError): Init<ProduceResult> => ({
       correlationId,
       error: toStatus(error),
-      leader: this.cluster.topics.has(topic) && this.staleMetadata === undefined ? this.cluster.hint(topic, partition) : null,
+      leader:
+        this.cluster.topics.has(topic) && this.staleMetadata === undefined ? this.cluster.hint(topic, partition) : null,
     });
     if (followsRefused) return refuse(new QuireError("EARLIER_BATCH_REFUSED", "a batch before this one was refused"));
     if (fault instanceof QuireError) return refuse(fault);
-    if (this.staleMetadata !== undefined) return refuse(new QuireError("LEADER_UNKNOWN", `broker ${this.nodeId} knows of no leader`));
+    if (this.staleMetadata !== undefined)
+      return refuse(new QuireError("LEADER_UNKNOWN", `broker ${this.nodeId} knows of no leader`));
     if (fault === "drop") drop();
     if (fault === "drop") return undefined;
     try {
@@ -162,7 +189,8 @@ class FakeBroker implements FakeNode {
     const { cluster } = this;
     const view = (requested: readonly string[], namedOnly = false): MetadataMessage => {
       const all = this.staleMetadata ?? cluster.metadata(this.nodeId);
-      const isIncluded = (name: string): boolean => name !== this.hiddenTopic && ((requested.length === 0 && !namedOnly) || requested.includes(name));
+      const isIncluded = (name: string): boolean =>
+        name !== this.hiddenTopic && ((requested.length === 0 && !namedOnly) || requested.includes(name));
       return { ...all, topics: all.topics.filter(({ name }) => isIncluded(name)) };
     };
     return {
@@ -226,14 +254,18 @@ class FakeBroker implements FakeNode {
         for (let added = partitions.length; added < topic.partitions; added++) cluster.addPartition(topic.name);
         return { topic: described(topic.name) };
       }),
-      TransferLeader: answerUnary(({ topic, partition, nodeId }: { topic: string; partition: number; nodeId: number }) => {
-        cluster.elect(topic, partition, nodeId);
-        return {};
-      }),
-      TrimRecords: answerUnary(({ topic, partition, beforeOffset }: { topic: string; partition: number; beforeOffset: number }) => {
-        cluster.partition(topic, partition).logStart = beforeOffset;
-        return { logStartOffset: beforeOffset };
-      }),
+      TransferLeader: answerUnary(
+        ({ topic, partition, nodeId }: { topic: string; partition: number; nodeId: number }) => {
+          cluster.elect(topic, partition, nodeId);
+          return {};
+        },
+      ),
+      TrimRecords: answerUnary(
+        ({ topic, partition, beforeOffset }: { topic: string; partition: number; beforeOffset: number }) => {
+          cluster.partition(topic, partition).logStart = beforeOffset;
+          return { logStartOffset: beforeOffset };
+        },
+      ),
       DeleteTopic: answerUnary(({ name }: { name: string }) => {
         if (!cluster.topics.delete(name)) throw new QuireError("TOPIC_NOT_FOUND", `no topic ${name}`);
         cluster.changed();
@@ -246,7 +278,8 @@ class FakeBroker implements FakeNode {
     const { groups } = this.cluster;
     const handlers: Pick<Handlers<typeof groupService>, "Join" | "CommitOffsets" | "FetchOffsets"> = {
       Join: (call) => groups.join(this, call),
-      CommitOffsets: (call, callback) => void groups.commit(this, call.request).then((answers) => callback(null, { answers })),
+      CommitOffsets: (call, callback) =>
+        void groups.commit(this, call.request).then((answers) => callback(null, { answers })),
       FetchOffsets: (call, callback) => callback(null, { answers: groups.fetch(call.request) }),
     };
     return {

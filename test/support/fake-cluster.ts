@@ -1,8 +1,18 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
 import { QuireError } from "../../src/base/errors.js";
 import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
-import type { BrokerMetadataMessage, MetadataMessage, TopicMetadataMessage } from "../../src/wire/generated/messages.js";
-import { NamedPosition, type PartitionLeaderMessage, type PositionMessage, type ProduceBatch, type RecordBatch } from "../../src/wire/messages/messages.js";
+import type {
+  BrokerMetadataMessage,
+  MetadataMessage,
+  TopicMetadataMessage,
+} from "../../src/wire/generated/messages.js";
+import {
+  NamedPosition,
+  type PartitionLeaderMessage,
+  type PositionMessage,
+  type ProduceBatch,
+  type RecordBatch,
+} from "../../src/wire/messages/messages.js";
 import { FakeGroups } from "./fake-groups.js";
 import { FakeStatistics } from "./fake-statistics.js";
 import type { TcpProxy } from "./tcp-proxy.js";
@@ -74,7 +84,10 @@ export class FakeCluster {
   readonly brokers: FakeNode[] = [];
   readonly groups = new FakeGroups(this);
   readonly statistics = new FakeStatistics();
-  readonly topics = new Map<string, { readonly topicId: string; readonly partitions: FakePartition[]; batchBytesMax: number }>();
+  readonly topics = new Map<
+    string,
+    { readonly topicId: string; readonly partitions: FakePartition[]; batchBytesMax: number }
+  >();
   /** The metadata streams. */
   readonly watchers = new Set<() => void>();
   /** The Subscribe streams, which also learn of new records. */
@@ -112,14 +125,28 @@ export class FakeCluster {
 
   partition(topic: string, partition: number): FakePartition {
     const found = this.topics.get(topic)?.partitions[partition];
-    if (found === undefined) throw new QuireError(this.topics.has(topic) ? "PARTITION_NOT_FOUND" : "TOPIC_NOT_FOUND", `no ${topic}/${partition}`);
+    if (found === undefined)
+      throw new QuireError(
+        this.topics.has(topic) ? "PARTITION_NOT_FOUND" : "TOPIC_NOT_FOUND",
+        `no ${topic}/${partition}`,
+      );
     return found;
   }
 
   /** Distributes the leaders evenly over the brokers. */
   createTopic(name: string, partitions = 1): void {
-    const made = (_: unknown, at: number): FakePartition => ({ leader: (at % this.brokers.length) + 1, term: 1, logStart: 0, nextOffset: 0, batches: [] });
-    this.topics.set(name, { topicId: `${name}-${this.topics.size}`, partitions: Array.from({ length: partitions }, made), batchBytesMax: 0 });
+    const made = (_: unknown, at: number): FakePartition => ({
+      leader: (at % this.brokers.length) + 1,
+      term: 1,
+      logStart: 0,
+      nextOffset: 0,
+      batches: [],
+    });
+    this.topics.set(name, {
+      topicId: `${name}-${this.topics.size}`,
+      partitions: Array.from({ length: partitions }, made),
+      batchBytesMax: 0,
+    });
     this.changed();
   }
 
@@ -167,11 +194,13 @@ export class FakeCluster {
     if (producerId === 0) return undefined;
     const key = `${place} ${producerId}`;
     let known = this.#producers.get(key);
-    if (known !== undefined && epoch < known.epoch) throw new QuireError("PRODUCER_FENCED", `epoch ${epoch} is older than ${known.epoch}`);
+    if (known !== undefined && epoch < known.epoch)
+      throw new QuireError("PRODUCER_FENCED", `epoch ${epoch} is older than ${known.epoch}`);
     if (known?.epoch !== epoch) known = { epoch, next: 0, written: new Map() };
     const offset = known.written.get(baseSequence);
     if (offset !== undefined) return offset;
-    if (baseSequence !== known.next) throw new QuireError("OUT_OF_ORDER_SEQUENCE", `received sequence ${baseSequence}, expected ${known.next}`);
+    if (baseSequence !== known.next)
+      throw new QuireError("OUT_OF_ORDER_SEQUENCE", `received sequence ${baseSequence}, expected ${known.next}`);
     known.next += batch.recordCount;
     known.written.set(baseSequence, this.#log(place).nextOffset);
     this.#producers.set(key, known);
@@ -230,14 +259,33 @@ export class FakeCluster {
   }
 
   metadata(nodeId: number): MetadataMessage {
-    const brokers: BrokerMetadataMessage[] = this.brokers.map((broker) => ({ nodeId: broker.nodeId, address: broker.address, rack: "", alive: true }));
+    const brokers: BrokerMetadataMessage[] = this.brokers.map((broker) => ({
+      nodeId: broker.nodeId,
+      address: broker.address,
+      rack: "",
+      alive: true,
+    }));
     const topics = [...this.topics.keys()].map((name) => this.topicMetadata(name));
-    return { clusterId: "fake", controllerNodeId: 1, brokers, topics, limits: null, answeredByNodeId: nodeId, moreTopics: false, featureLevel: 0 };
+    return {
+      clusterId: "fake",
+      controllerNodeId: 1,
+      brokers,
+      topics,
+      limits: null,
+      answeredByNodeId: nodeId,
+      moreTopics: false,
+      featureLevel: 0,
+    };
   }
 
   topicMetadata(name: string): TopicMetadataMessage {
     const topic = this.topics.get(name);
-    const partitions = (topic?.partitions ?? []).map(({ leader, term }, partition) => ({ partition, leaderNodeId: leader, term, replicaNodeIds: [1, 2, 3] }));
+    const partitions = (topic?.partitions ?? []).map(({ leader, term }, partition) => ({
+      partition,
+      leaderNodeId: leader,
+      term,
+      replicaNodeIds: [1, 2, 3],
+    }));
     return { name, topicId: topic?.topicId ?? "", partitions, batchBytesMax: topic?.batchBytesMax ?? 0 };
   }
 
@@ -248,6 +296,7 @@ export class FakeCluster {
 
 export function offsetOf(log: FakePartition, position: PositionMessage | null): number {
   if (position?.position === "offset") return position.offset;
-  if (position?.position === "timestampMs") return log.batches.find((batch) => batch.maxTimestampMs >= position.timestampMs)?.baseOffset ?? log.nextOffset;
+  if (position?.position === "timestampMs")
+    return log.batches.find((batch) => batch.maxTimestampMs >= position.timestampMs)?.baseOffset ?? log.nextOffset;
   return position?.position === "named" && position.named === NamedPosition.earliest ? log.logStart : log.nextOffset;
 }

@@ -1,5 +1,13 @@
 import { nodeId, type ReplicaSetId } from "../../src/base/ids.js";
-import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner, GroupsAdmin, GroupsView, GroupVersion } from "../../src/core/cluster/group-info.js";
+import type {
+  GroupChange,
+  GroupInfo,
+  GroupMemberInfo,
+  GroupOwner,
+  GroupsAdmin,
+  GroupsView,
+  GroupVersion,
+} from "../../src/core/cluster/group-info.js";
 import { applyGroupChange } from "../../src/core/cluster/metadata/group-change.js";
 
 const memberOf = (memberId: string): GroupMemberInfo => ({
@@ -30,14 +38,23 @@ export class FakeGroupsView implements GroupsView, GroupsAdmin {
       owners.set(replicaSetId, { memberId, generation: this.newestGeneration });
     }
     const ids = new Set([...owners.values()].map((owner) => owner.memberId));
-    this.#set({ ...groupOf(name, begunAfter), owners, generation: this.newestGeneration, members: new Map([...ids].map((id) => [id, memberOf(id)])) });
+    this.#set({
+      ...groupOf(name, begunAfter),
+      owners,
+      generation: this.newestGeneration,
+      members: new Map([...ids].map((id) => [id, memberOf(id)])),
+    });
     return this.newestGeneration;
   }
 
   /** Removes all members. Returns the generation, which a reset of offsets has too. */
   empty(name: string): number {
     this.newestGeneration += 1;
-    this.#set({ ...groupOf(name, this.#groups.get(name)?.begunAfter ?? this.newestGeneration - 1), generation: this.newestGeneration, emptySinceMs: 1 });
+    this.#set({
+      ...groupOf(name, this.#groups.get(name)?.begunAfter ?? this.newestGeneration - 1),
+      generation: this.newestGeneration,
+      emptySinceMs: 1,
+    });
     return this.newestGeneration;
   }
 

@@ -101,7 +101,8 @@ export class FakeGroups {
   /** Ends the streams of all members with the new coordinator's address. */
   moveCoordinator(nodeId: number): void {
     this.coordinator = nodeId;
-    for (const { members } of this.#groups.values()) for (const member of members.values()) this.#refuse(member.call, this.#notCoordinator());
+    for (const { members } of this.#groups.values())
+      for (const member of members.values()) this.#refuse(member.call, this.#notCoordinator());
   }
 
   /** Removes a member, like after a session timeout. */
@@ -133,7 +134,8 @@ export class FakeGroups {
       const member = entered && this.group(entered.group).members.get(entered.memberId);
       if (entered === undefined || member?.call !== call) return;
       if (request.step === "heartbeat") member.heartbeats += 1;
-      if (request.step === "holding") this.#setOwned(entered.group, entered.memberId, member, request.holding.partitions);
+      if (request.step === "holding")
+        this.#setOwned(entered.group, entered.memberId, member, request.holding.partitions);
       if (request.step !== "leave") return;
       this.#remove(entered.group, entered.memberId);
       call.end();
@@ -150,7 +152,10 @@ export class FakeGroups {
     call.on("end", disconnected);
   }
 
-  async commit(node: FakeNode, { group: name, memberId, commits }: CommitOffsetsRequest): Promise<Init<CommitAnswerMessage>[]> {
+  async commit(
+    node: FakeNode,
+    { group: name, memberId, commits }: CommitOffsetsRequest,
+  ): Promise<Init<CommitAnswerMessage>[]> {
     this.requests += 1;
     const answers: Init<CommitAnswerMessage>[] = [];
     for (const { topic, partition, generation, offset } of commits) {
@@ -179,7 +184,13 @@ export class FakeGroups {
       const { logStart, nextOffset } = this.#cluster.partition(topic, partition);
       if (generation > 0) this.group(name).offsets.set(place, { ...known, generation });
       const offset = known?.offset === undefined ? {} : { offset: known.offset };
-      return { ...offset, generation, logStartOffset: logStart, highWatermark: nextOffset, leader: this.#cluster.hint(topic, partition) };
+      return {
+        ...offset,
+        generation,
+        logStartOffset: logStart,
+        highWatermark: nextOffset,
+        leader: this.#cluster.hint(topic, partition),
+      };
     });
   }
 
@@ -252,12 +263,21 @@ export class FakeGroups {
     const topics = [...new Set([...members.values()].flatMap(({ enter }) => enter.topics))];
     const state = members.size === 0 ? GroupStateCode.empty : GroupStateCode.stable;
     const filter = this.filters.get(name) ?? null;
-    return { name, state, members: members.size, topics, coordinatorNodeId: this.coordinator, strategy: AssignmentStrategyCode.uniform, filter };
+    return {
+      name,
+      state,
+      members: members.size,
+      topics,
+      coordinatorNodeId: this.coordinator,
+      strategy: AssignmentStrategyCode.uniform,
+      filter,
+    };
   }
 
   #checkOwner(name: string, place: string, memberId: string, generation: number): QuireError | undefined {
     const { owners, offsets } = this.group(name);
-    if (generation < (offsets.get(place)?.generation ?? 0)) return new QuireError("STALE_GENERATION", `${place} has a newer owner than ${generation}`);
+    if (generation < (offsets.get(place)?.generation ?? 0))
+      return new QuireError("STALE_GENERATION", `${place} has a newer owner than ${generation}`);
     const owner = owners.get(place);
     if (owner?.memberId === memberId && owner.generation === generation) return undefined;
     return new QuireError("PARTITION_NOT_OWNED", `${place} is not ${memberId}'s`);
@@ -269,14 +289,27 @@ export class FakeGroups {
     const begun = enter.begin !== null && this.setsStartOffsets;
     if (begun) this.#setStartOffsets(enter);
     for (const [memberId, other] of members) {
-      if (enter.instanceId === "" || other.enter.instanceId !== enter.instanceId || memberId === enter.memberId) continue;
+      if (enter.instanceId === "" || other.enter.instanceId !== enter.instanceId || memberId === enter.memberId)
+        continue;
       this.#remove(enter.group, memberId);
-      this.#refuse(other.call, new QuireError("MEMBER_FENCED", `instance ${enter.instanceId} was taken over`, { details: { successor: enter.memberId } }));
+      this.#refuse(
+        other.call,
+        new QuireError("MEMBER_FENCED", `instance ${enter.instanceId} was taken over`, {
+          details: { successor: enter.memberId },
+        }),
+      );
     }
     const known = members.get(enter.memberId);
     clearTimeout(known?.expiry);
     const holding = new Set(known === undefined ? [] : enter.holding.map(placeOf));
-    members.set(enter.memberId, { enter, call, owned: holding, version: known?.version ?? 0, heartbeats: 0, expiry: undefined });
+    members.set(enter.memberId, {
+      enter,
+      call,
+      owned: holding,
+      version: known?.version ?? 0,
+      heartbeats: 0,
+      expiry: undefined,
+    });
     call.write({
       step: "entered",
       entered: {
@@ -299,7 +332,8 @@ export class FakeGroups {
       begun.add(topic);
       for (const partition of this.#cluster.topics.get(topic)?.partitions.keys() ?? []) {
         const place = `${topic}/${partition}`;
-        if (offsets.get(place)?.offset === undefined) offsets.set(place, { offset: this.#cluster.offsetAt(topic, partition, begin), generation: 0 });
+        if (offsets.get(place)?.offset === undefined)
+          offsets.set(place, { offset: this.#cluster.offsetAt(topic, partition, begin), generation: 0 });
       }
     }
   }
@@ -308,7 +342,8 @@ export class FakeGroups {
     const before = member.owned;
     member.owned = new Set(partitions.map(placeOf));
     const { owners } = this.group(name);
-    for (const place of before) if (!member.owned.has(place) && owners.get(place)?.memberId === memberId) owners.delete(place);
+    for (const place of before)
+      if (!member.owned.has(place) && owners.get(place)?.memberId === memberId) owners.delete(place);
     this.rebalance(name);
   }
 
@@ -325,7 +360,9 @@ export class FakeGroups {
     const { members, owners } = this.group(name);
     const ids = [...members.keys()];
     const topics = new Set([...members.values()].flatMap(({ enter }) => enter.topics));
-    const places = [...topics].flatMap((topic) => (this.#cluster.topics.get(topic)?.partitions ?? []).map((_, partition) => `${topic}/${partition}`));
+    const places = [...topics].flatMap((topic) =>
+      (this.#cluster.topics.get(topic)?.partitions ?? []).map((_, partition) => `${topic}/${partition}`),
+    );
     const targets = new Map(places.map((place, at) => [place, ids[at % ids.length]]));
     const generation = this.#generation + 1;
     for (const place of places) {
@@ -355,5 +392,8 @@ export class FakeGroups {
   }
 }
 
-const placeFrom = (place: string): { topic: string; partition: number } => ({ topic: place.split("/")[0] ?? "", partition: Number(place.split("/")[1]) });
+const placeFrom = (place: string): { topic: string; partition: number } => ({
+  topic: place.split("/")[0] ?? "",
+  partition: Number(place.split("/")[1]),
+});
 const placeOf = ({ topic, partition }: OwnedPartitionMessage): string => `${topic}/${partition}`;

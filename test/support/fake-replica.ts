@@ -1,5 +1,15 @@
 import { QuireError } from "../../src/base/errors.js";
-import { type LogIndex, logIndex, type Offset, offset, type ReplicaId, type ReplicaSetId, replicaId, type Term, term } from "../../src/base/ids.js";
+import {
+  type LogIndex,
+  logIndex,
+  type Offset,
+  offset,
+  type ReplicaId,
+  type ReplicaSetId,
+  replicaId,
+  type Term,
+  term,
+} from "../../src/base/ids.js";
 import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
 import type { RecordBatchHeader } from "../../src/base/records/record-batch.js";
 import { decodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
@@ -7,7 +17,14 @@ import { GroupOffsetTable } from "../../src/core/broker/group-offsets/group-offs
 import { PartitionState } from "../../src/core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../src/core/broker/producers/producer-table.js";
 import type { Configuration, Role } from "../../src/core/consensus/types.js";
-import { type Committed, EntryKind, type LeaderHint, type Placed, type Proposal, type Replica } from "../../src/core/replica/replica-ports.js";
+import {
+  type Committed,
+  EntryKind,
+  type LeaderHint,
+  type Placed,
+  type Proposal,
+  type Replica,
+} from "../../src/core/replica/replica-ports.js";
 import { installedModules } from "../../src/installed/state.js";
 import { batchOf, headerOf } from "./batches.js";
 import { version1Frame } from "./frames.js";
@@ -82,9 +99,18 @@ export class FakeReplica implements Replica {
       return;
     }
     const placed = { index: logIndex(this.log.lastIndex + 1), term: this.term, baseOffset: this.log.endOffset };
-    const frame = version1Frame({ ...placed, kind: proposal.kind, batch: proposal.batch ?? NO_BATCH, body: proposal.body });
+    const frame = version1Frame({
+      ...placed,
+      kind: proposal.kind,
+      batch: proposal.batch ?? NO_BATCH,
+      body: proposal.body,
+    });
     const { recordIndex, bodyFormat = frame.bodyFormat } = proposal;
-    this.frames.push(recordIndex === undefined && bodyFormat === frame.bodyFormat ? frame : { ...frame, version: 2, recordIndex, bodyFormat });
+    this.frames.push(
+      recordIndex === undefined && bodyFormat === frame.bodyFormat
+        ? frame
+        : { ...frame, version: 2, recordIndex, bodyFormat },
+    );
     options.placed?.(placed);
     this.#waiting.push({ placed, done });
     this.#onDisk.push(() => options.onDisk?.(placed));
@@ -109,7 +135,8 @@ export class FakeReplica implements Replica {
     while (this.#onDisk.length > 0) this.syncAll();
     for (const frame of this.frames.slice(this.commitIndex)) this.machine.apply(frame);
     this.commitIndex = this.log.lastIndex;
-    for (const frame of this.frames) if (frame.kind === EntryKind.trim) this.logStartOffset = decodeTrimEntry(frame.body);
+    for (const frame of this.frames)
+      if (frame.kind === EntryKind.trim) this.logStartOffset = decodeTrimEntry(frame.body);
     for (const { placed, done } of this.#waiting.splice(0)) done({ ...placed, replicasOnDisk: 2 });
     this.changed();
   }
@@ -219,13 +246,18 @@ export class FakeReplica implements Replica {
         return slice(from, through, bytesMax);
       },
       indexOfOffset: async (target) => {
-        const found = replica.frames.find((frame) => frame.index > replica.#dropped && frame.kind === EntryKind.records && endOffsetOf(frame) > target);
+        const found = replica.frames.find(
+          (frame) => frame.index > replica.#dropped && frame.kind === EntryKind.records && endOffsetOf(frame) > target,
+        );
         if (found === undefined) throw new Error(`no frame contains offset ${target}`);
         return found.index;
       },
       findTimestamp: async (timestampMs, from) =>
         replica.frames.find(
-          (frame) => frame.index > Math.max(replica.#dropped, from - 1) && frame.kind === EntryKind.records && frame.batch.maxTimestampMs >= timestampMs,
+          (frame) =>
+            frame.index > Math.max(replica.#dropped, from - 1) &&
+            frame.kind === EntryKind.records &&
+            frame.batch.maxTimestampMs >= timestampMs,
         ),
     };
   }

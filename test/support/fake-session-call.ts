@@ -16,14 +16,25 @@ import { recordingLogger } from "./recording-logger.js";
 const USER = "ada";
 type Denial = Pick<AccessRule, "operation" | "resource" | "name">;
 
-/** A stream of a user who may do everything, until the test denies something or sets a quota. Permissions and quotas are the real ones, on `clock`. */
+/**
+ * A stream of a user who may do everything, until the test denies something or sets a quota. Permissions and quotas are
+ * the real ones, on `clock`.
+ */
 export function fakeSessionCall(clock: Clock = new FakeClock()) {
   const access = new FakeAccess();
   const addRules = (deny: boolean, rules: readonly Denial[]): void =>
-    void access.apply({ kind: "change-rules", add: rules.map((rule) => ({ ...rule, principal: `user:${USER}`, deny })), remove: [] });
+    void access.apply({
+      kind: "change-rules",
+      add: rules.map((rule) => ({ ...rule, principal: `user:${USER}`, deny })),
+      remove: [],
+    });
   addRules(
     false,
-    (["topic", "group", "producer", "vhost", "exchange", "queue"] as const).map((resource) => ({ operation: "all", resource, name: "*" })),
+    (["topic", "group", "producer", "vhost", "exchange", "queue"] as const).map((resource) => ({
+      operation: "all",
+      resource,
+      name: "*",
+    })),
   );
   addRules(false, [{ operation: "all", resource: "mqtt", name: "#" }]);
   const audited: AuditEvent[] = [];
@@ -31,9 +42,20 @@ export function fakeSessionCall(clock: Clock = new FakeClock()) {
   const ended = new AbortController();
   const caller = { principal: USER, address: "client:1" };
   const context = { caller, forwarded: false, signal: ended.signal, remainingMs: () => Number.POSITIVE_INFINITY };
-  const view = { access, controller: undefined, ready: true, self: 1 } as unknown as ConstructorParameters<typeof Authorizer>[0]["view"];
-  const quotas = new Quotas({ access, clock, metrics: new MemoryMetrics(), logger: recordingLogger([]), waitingCallsMax: 100 });
-  const quota = callQuota(quotas.room, quotas.meter({ user: USER, clientId: "" }), { signal: ended.signal, throttled() {} });
+  const view = { access, controller: undefined, ready: true, self: 1 } as unknown as ConstructorParameters<
+    typeof Authorizer
+  >[0]["view"];
+  const quotas = new Quotas({
+    access,
+    clock,
+    metrics: new MemoryMetrics(),
+    logger: recordingLogger([]),
+    waitingCallsMax: 100,
+  });
+  const quota = callQuota(quotas.room, quotas.meter({ user: USER, clientId: "" }), {
+    signal: ended.signal,
+    throttled() {},
+  });
   /** The arguments of `turn` and `charge`. */
   const usages: Usage[] = [];
   const call: SessionCall = {
@@ -55,7 +77,8 @@ export function fakeSessionCall(clock: Clock = new FakeClock()) {
     audited,
     usages,
     deny: (denial: Denial): void => addRules(true, [denial]),
-    setQuota: (limits: Partial<Quota>): void => void access.apply({ kind: "set-quota", quota: { user: USER, clientId: "", ...NO_LIMITS, ...limits } }),
+    setQuota: (limits: Partial<Quota>): void =>
+      void access.apply({ kind: "set-quota", quota: { user: USER, clientId: "", ...NO_LIMITS, ...limits } }),
     end: (why = new QuireError("CANCELLED", "the call has ended")): void => ended.abort(why),
   };
 }

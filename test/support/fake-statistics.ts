@@ -18,7 +18,10 @@ export class FakeStatistics {
   groups: readonly Init<GroupStatisticsMessage>[] = [];
   queues: readonly Init<QueueStatisticsMessage>[] = [];
 
-  handlers(): Pick<Handlers<typeof statisticsService>, "GetClusterStatistics" | "ListTopicStatistics" | "ListGroupStatistics" | "ListQueueStatistics"> {
+  handlers(): Pick<
+    Handlers<typeof statisticsService>,
+    "GetClusterStatistics" | "ListTopicStatistics" | "ListGroupStatistics" | "ListQueueStatistics"
+  > {
     return {
       GetClusterStatistics: answerUnary(() => this.cluster),
       ListTopicStatistics: answerUnary(({ contains, pageSize }: ListTopicStatisticsRequest) => {
@@ -26,7 +29,9 @@ export class FakeStatistics {
         return { topics: selected.slice(0, pageSize), total: selected.length };
       }),
       ListGroupStatistics: answerUnary(({ contains, pageSize, withKafka }: ListGroupStatisticsRequest) => {
-        const selected = this.groups.filter(({ group = "", kafka }) => group.includes(contains) && (withKafka || kafka !== true));
+        const selected = this.groups.filter(
+          ({ group = "", kafka }) => group.includes(contains) && (withKafka || kafka !== true),
+        );
         return { groups: selected.slice(0, pageSize), total: selected.length };
       }),
       ListQueueStatistics: answerUnary(() => ({ queues: this.queues, total: this.queues.length })),

@@ -49,14 +49,30 @@ export class FakeSubscriptions {
       try {
         const log = this.#broker.cluster.partition(topic, partition);
         const offset = offsetOf(log, position);
-        if (log.leader !== this.#broker.nodeId) throw new QuireError("NOT_LEADER", `broker ${this.#broker.nodeId} does not lead`);
+        if (log.leader !== this.#broker.nodeId)
+          throw new QuireError("NOT_LEADER", `broker ${this.#broker.nodeId} does not lead`);
         if (offset < log.logStart || offset > log.nextOffset)
-          throw new QuireError("OFFSET_OUT_OF_RANGE", `offset ${offset} is not in ${log.logStart} to ${log.nextOffset}`);
-        this.#subscriptions.set(subscriptionId, { topic, partition, next: offset, bytesLeft: maxBytes || Number.POSITIVE_INFINITY });
+          throw new QuireError(
+            "OFFSET_OUT_OF_RANGE",
+            `offset ${offset} is not in ${log.logStart} to ${log.nextOffset}`,
+          );
+        this.#subscriptions.set(subscriptionId, {
+          topic,
+          partition,
+          next: offset,
+          bytesLeft: maxBytes || Number.POSITIVE_INFINITY,
+        });
         this.#broker.subscriptionsStarted += 1;
-        if (!this.#broker.isSilent) this.#call.write({ step: "started", started: { subscriptionId, offset, leader: this.#leader(topic, partition) } });
+        if (!this.#broker.isSilent)
+          this.#call.write({
+            step: "started",
+            started: { subscriptionId, offset, leader: this.#leader(topic, partition) },
+          });
       } catch (error) {
-        this.#call.write({ step: "end", end: { subscriptionId, error: toStatus(error as QuireError), leader: this.#leader(topic, partition) } });
+        this.#call.write({
+          step: "end",
+          end: { subscriptionId, error: toStatus(error as QuireError), leader: this.#leader(topic, partition) },
+        });
       }
     }
     this.#pump();
@@ -68,7 +84,9 @@ export class FakeSubscriptions {
   }
 
   #leader(topic: string, partition: number): PartitionLeaderMessage | null {
-    return this.#broker.cluster.topics.has(topic) && this.#broker.staleMetadata === undefined ? this.#broker.cluster.hint(topic, partition) : null;
+    return this.#broker.cluster.topics.has(topic) && this.#broker.staleMetadata === undefined
+      ? this.#broker.cluster.hint(topic, partition)
+      : null;
   }
 
   #pump(): void {
@@ -78,21 +96,38 @@ export class FakeSubscriptions {
       if (log === undefined || log.leader !== this.#broker.nodeId) {
         this.#subscriptions.delete(subscriptionId);
         const error =
-          log === undefined ? new QuireError("TOPIC_NOT_FOUND", "the topic was deleted") : new QuireError("NOT_LEADER", "another broker leads the partition");
-        this.#call.write({ step: "end", end: { subscriptionId, error: toStatus(error), leader: this.#leader(subscription.topic, subscription.partition) } });
+          log === undefined
+            ? new QuireError("TOPIC_NOT_FOUND", "the topic was deleted")
+            : new QuireError("NOT_LEADER", "another broker leads the partition");
+        this.#call.write({
+          step: "end",
+          end: {
+            subscriptionId,
+            error: toStatus(error),
+            leader: this.#leader(subscription.topic, subscription.partition),
+          },
+        });
         continue;
       }
       for (const batch of log.batches) {
         if (batch.baseOffset + batch.recordCount <= subscription.next || subscription.bytesLeft <= 0) continue;
         if (this.#sentBytes >= this.#creditBytes) return;
-        this.#send(subscriptionId, this.#broker.sendsDuplicates ? [batch, log.batches[0] ?? batch] : [batch], log.nextOffset);
+        this.#send(
+          subscriptionId,
+          this.#broker.sendsDuplicates ? [batch, log.batches[0] ?? batch] : [batch],
+          log.nextOffset,
+        );
         subscription.bytesLeft -= batch.body.length;
         subscription.next = batch.baseOffset + batch.recordCount;
       }
       const [first] = log.batches;
       if (first !== undefined && subscription.bytesLeft > 0 && subscription.next < log.nextOffset) {
         // A batch without records leads the client past a gap at the end.
-        this.#send(subscriptionId, [{ ...first, baseOffset: log.nextOffset, recordCount: 0, body: Buffer.alloc(0), crc32: 0 }], log.nextOffset);
+        this.#send(
+          subscriptionId,
+          [{ ...first, baseOffset: log.nextOffset, recordCount: 0, body: Buffer.alloc(0), crc32: 0 }],
+          log.nextOffset,
+        );
         subscription.next = log.nextOffset;
       }
     }

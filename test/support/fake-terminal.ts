@@ -23,7 +23,8 @@ export class FakeTerminal implements Terminal {
     // Each part after such a sequence is written from the beginning of a row.
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequences of a terminal begin with one
     const [, ...parts] = text.split(/\u001b\[(\d+);1H/);
-    for (let at = 0; at < parts.length; at += 2) this.#rows[Number(parts[at]) - 1] = stripVTControlCharacters(parts[at + 1] ?? "");
+    for (let at = 0; at < parts.length; at += 2)
+      this.#rows[Number(parts[at]) - 1] = stripVTControlCharacters(parts[at + 1] ?? "");
   }
 
   onKey(run: (key: string) => void): void {

@@ -3,7 +3,15 @@ import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term }
 import { MIB } from "../../src/base/limits.js";
 import { ProtocolSections } from "../../src/core/cluster/metadata/protocol-sections.js";
 import type { SectionKey } from "../../src/core/cluster/metadata/section-key.js";
-import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/core/cluster/view.js";
+import type {
+  BrokerInfo,
+  ClusterView,
+  PartitionInfo,
+  PartitionLeader,
+  TopicInfo,
+  TopicPartition,
+  ViewChange,
+} from "../../src/core/cluster/view.js";
 import { installedSections } from "../../src/installed/state.js";
 import { FakeAccess } from "./fake-access.js";
 
@@ -34,7 +42,14 @@ export class FakeView implements ClusterView {
   #nextSet = 1;
   #sorted: readonly TopicInfo[] | undefined;
 
-  constructor(self: number, brokers: readonly BrokerInfo[] = [brokerAt(1, "127.0.0.1:1"), brokerAt(2, "127.0.0.1:2"), brokerAt(3, "127.0.0.1:3")]) {
+  constructor(
+    self: number,
+    brokers: readonly BrokerInfo[] = [
+      brokerAt(1, "127.0.0.1:1"),
+      brokerAt(2, "127.0.0.1:2"),
+      brokerAt(3, "127.0.0.1:3"),
+    ],
+  ) {
     this.self = nodeId(self);
     this.controller = this.self;
     for (const broker of brokers) this.#brokers.set(broker.nodeId, broker);
@@ -66,7 +81,15 @@ export class FakeView implements ClusterView {
       replicas: replicas.length,
       writeQuorum: 2,
       readQuorum: 2,
-      settings: { retentionMs: 0, retentionBytes: 0, segmentBytes: MIB, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000, batchBytesMax: 2 * MIB },
+      settings: {
+        retentionMs: 0,
+        retentionBytes: 0,
+        segmentBytes: MIB,
+        segmentAgeMs: 0,
+        flush: "batch",
+        flushIntervalMs: 1_000,
+        batchBytesMax: 2 * MIB,
+      },
       createdMs: 1,
       version: 1,
       assignments,
@@ -107,7 +130,15 @@ export class FakeView implements ClusterView {
     this.changed();
   }
 
-  changed({ all = false, topics = [], leaders = [] }: { all?: boolean; topics?: readonly string[]; leaders?: readonly ReplicaSetId[] } = {}): void {
+  changed({
+    all = false,
+    topics = [],
+    leaders = [],
+  }: {
+    all?: boolean;
+    topics?: readonly string[];
+    leaders?: readonly ReplicaSetId[];
+  } = {}): void {
     this.version += 1;
     this.#sorted = undefined;
     for (const watcher of [...this.watchers]) watcher({ all, topics: new Set(topics), leaders: new Set(leaders) });

@@ -38,7 +38,9 @@ export class FaultyFiles extends ImageFiles {
   }
 
   override readAll(path: string): Promise<Buffer | undefined> {
-    return path === BOOT_ID && this.bootId !== undefined ? Promise.resolve(Buffer.from(this.bootId)) : super.readAll(path);
+    return path === BOOT_ID && this.bootId !== undefined
+      ? Promise.resolve(Buffer.from(this.bootId))
+      : super.readAll(path);
   }
 
   /** Returns the disk after a power cut. */

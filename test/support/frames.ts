@@ -69,7 +69,10 @@ export function frame({
     term: term(termOf),
     kind: kind ?? (records === 0 ? EntryKind.noOp : EntryKind.records),
     baseOffset: offset(baseOffset),
-    batch: records === 0 ? plainHeader(bytes) : plainHeader(bytes, { recordCount: records, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs }),
+    batch:
+      records === 0
+        ? plainHeader(bytes)
+        : plainHeader(bytes, { recordCount: records, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs }),
     body: bytes,
   });
   return versions === "mixed" ? mixedFrame(made) : made;

@@ -9,7 +9,9 @@ import { settingNames } from "../../src/node/settings.js";
 import { flagOf } from "../../src/server/config/settings.js";
 import { createLogger } from "../../src/server/observe/logger.js";
 
-const FLAGS = Object.fromEntries(["config", ...settingNames.map(flagOf)].map((flag) => [flag, { type: "string" as const }]));
+const FLAGS = Object.fromEntries(
+  ["config", ...settingNames.map(flagOf)].map((flag) => [flag, { type: "string" as const }]),
+);
 
 /** A line of a broker's log with its fields. */
 export interface LogLine {
@@ -58,12 +60,20 @@ export class InProcessBroker {
    */
   async start(once: readonly string[] = [], signal = new AbortController().signal): Promise<void> {
     assert.ok(!this.isRunning, `broker ${this.nodeId} is not running`);
-    const resolved = await resolveBrokerSettings(parseArgs({ args: [...this.flags, ...once], options: FLAGS }).values, {});
+    const resolved = await resolveBrokerSettings(
+      parseArgs({ args: [...this.flags, ...once], options: FLAGS }).values,
+      {},
+    );
     this.#log = [];
     const output = { writableLength: 0, write: (line: Buffer) => this.#log.push(JSON.parse(line.toString())) > 0 };
     const logger = createLogger({ level: resolved.config.log.level, format: "json", output });
     const server = await startServerConsole(resolved, logger);
-    const broker = await startBroker(resolved.config, { logger, metrics: server.metrics, httpAddress: server.address, signal }).catch(async (thrown) => {
+    const broker = await startBroker(resolved.config, {
+      logger,
+      metrics: server.metrics,
+      httpAddress: server.address,
+      signal,
+    }).catch(async (thrown) => {
       await server.stop();
       throw thrown;
     });

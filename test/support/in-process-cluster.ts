@@ -29,16 +29,21 @@ export interface ClusterOptions {
   readonly rocketmq?: boolean;
 }
 
-/** Flags for a test that sends requests to a leader or a follower, and restarts no broker: a slow machine then causes no election. */
+/**
+ * Flags for a test that sends requests to a leader or a follower, and restarts no broker: a slow machine then causes no
+ * election.
+ */
 export const STEADY_LEADERS: readonly string[] = ["--timing-election-timeout-ms", "60s"];
 
 type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt" | "rocketmq", string>>;
 
 /**
- * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their compiled code, so they need much less CPU
- * time than the processes of `TestCluster`, whose interface this class follows.
+ * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their
+ * compiled code, so they need much less CPU time than the processes of `TestCluster`, whose interface this class
+ * follows.
  *
- * A broker can be stopped and started, but not killed or paused. A test that blocks the event loop, for example with `spawnSync`, also blocks the brokers.
+ * A broker can be stopped and started, but not killed or paused. A test that blocks the event loop, for example with
+ * `spawnSync`, also blocks the brokers.
  */
 export class InProcessCluster implements AsyncDisposable {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
@@ -59,7 +64,9 @@ export class InProcessCluster implements AsyncDisposable {
     const cluster = new InProcessCluster(options);
     // The other founders would wait for ever for one that has failed.
     const failure = new AbortController();
-    const starts = founders.map((addresses) => cluster.#add(addresses, ["--peers", peers]).start(["--new-cluster", "true"], failure.signal));
+    const starts = founders.map((addresses) =>
+      cluster.#add(addresses, ["--peers", peers]).start(["--new-cluster", "true"], failure.signal),
+    );
     await Promise.all(starts.map((start) => start.catch((thrown: unknown) => failure.abort(thrown))));
     if (failure.signal.aborted) await cluster[Symbol.asyncDispose]();
     failure.signal.throwIfAborted();
@@ -162,6 +169,8 @@ export class InProcessCluster implements AsyncDisposable {
 }
 
 async function freeAddresses(): Promise<Addresses> {
-  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = "", rocketmq = ""] = (await freePorts(7)).map((port) => `127.0.0.1:${port}`);
+  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = "", rocketmq = ""] = (await freePorts(7)).map(
+    (port) => `127.0.0.1:${port}`,
+  );
   return { client, peer, http, kafka, amqp, mqtt, rocketmq };
 }

@@ -3,7 +3,12 @@ import { logIndex, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { type Clock, noOpMetrics } from "../../src/base/ports.js";
 import type { Frame } from "../../src/base/records/frame.js";
 import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.js";
-import { JOURNAL_LIMITS, type Journal, type JournalLimits, openJournal } from "../../src/core/storage/journal/journal.js";
+import {
+  JOURNAL_LIMITS,
+  type Journal,
+  type JournalLimits,
+  openJournal,
+} from "../../src/core/storage/journal/journal.js";
 import type { Log } from "../../src/core/storage/log.js";
 import { NOTE_DELAY_MS } from "../../src/core/storage/note-file.js";
 import type { ReplicaRecord } from "../../src/core/storage/replica-store.js";
@@ -18,7 +23,10 @@ export const JOURNAL_FOLDER = "/data/journal";
 const ENDS_FOLDER = "/data/logs";
 
 /** Returns the replica with this number, of the replica set with the same number. */
-export const recordOf = (number: number): ReplicaRecord => ({ replicaSetId: replicaSetId(number), replicaId: replicaId(number) });
+export const recordOf = (number: number): ReplicaRecord => ({
+  replicaSetId: replicaSetId(number),
+  replicaId: replicaId(number),
+});
 export const logFolderOf = (number: number): string => `/data/log${number}`;
 
 interface JournalDiskOptions {
@@ -59,10 +67,22 @@ export class JournalDisk {
   async openJournal(limits: Partial<JournalLimits> = {}): Promise<Journal> {
     const { files, store, clock } = this;
     const all = { ...JOURNAL_LIMITS, ...this.#options.limits, ...limits };
-    return openJournal({ files: new RetryingFiles(files, clock), folder: JOURNAL_FOLDER, store, clock, metrics: noOpMetrics, limits: all });
+    return openJournal({
+      files: new RetryingFiles(files, clock),
+      folder: JOURNAL_FOLDER,
+      store,
+      clock,
+      metrics: noOpMetrics,
+      limits: all,
+    });
   }
 
-  openLog(record: ReplicaRecord, journal: Journal | undefined, log = this.#options.log, endNote?: EndNote): Promise<TestLog> {
+  openLog(
+    record: ReplicaRecord,
+    journal: Journal | undefined,
+    log = this.#options.log,
+    endNote?: EndNote,
+  ): Promise<TestLog> {
     const { files, clock } = this;
     const folder = logFolderOf(record.replicaSetId);
     return openTestLog({
@@ -81,7 +101,9 @@ export class JournalDisk {
     await this.files.makeFolder(ENDS_FOLDER);
     const ends = await LogEnds.open(this.files, this.clock, `${ENDS_FOLDER}/ends`);
     const journal = this.#options.hasJournal === false ? undefined : await this.openJournal();
-    const logs = await Promise.all(this.records.map((record) => this.openLog(record, journal, undefined, ends.noteOf(record))));
+    const logs = await Promise.all(
+      this.records.map((record) => this.openLog(record, journal, undefined, ends.noteOf(record))),
+    );
     const close = async (): Promise<void> => {
       await Promise.all(logs.map(({ log }) => log.close()));
       await journal?.close();

@@ -1,7 +1,12 @@
 /** Journal files that are written by a test instead of a journal. */
 import type { Frame } from "../../src/base/records/frame.js";
 import { writeFile } from "../../src/core/storage/files.js";
-import { encodeFileHeader, encodeGroup, type JournalFileHeader, type JournalPart } from "../../src/core/storage/journal/journal-codec.js";
+import {
+  encodeFileHeader,
+  encodeGroup,
+  type JournalFileHeader,
+  type JournalPart,
+} from "../../src/core/storage/journal/journal-codec.js";
 import { journalName } from "../../src/core/storage/journal/journal-list.js";
 import type { FaultyFiles } from "./faulty-files.js";
 import { JOURNAL_FOLDER, recordOf } from "./journal-disk.js";
@@ -19,8 +24,14 @@ export function groupBytes(group: number, parts: readonly JournalPart[]): Buffer
 }
 
 /** Writes and syncs a journal file. */
-export async function writeJournalFile(files: FaultyFiles, header: JournalFileHeader, groups: readonly Buffer[]): Promise<void> {
+export async function writeJournalFile(
+  files: FaultyFiles,
+  header: JournalFileHeader,
+  groups: readonly Buffer[],
+): Promise<void> {
   await files.makeFolder(JOURNAL_FOLDER);
-  await writeFile(files, journalPath(header.number), Buffer.concat([encodeFileHeader(header), ...groups]), { sync: true });
+  await writeFile(files, journalPath(header.number), Buffer.concat([encodeFileHeader(header), ...groups]), {
+    sync: true,
+  });
   await files.syncFolder(JOURNAL_FOLDER);
 }

@@ -1,13 +1,21 @@
 import assert from "node:assert/strict";
 import type { Quire } from "../../src/client/index.js";
 import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
-import { KafkaConnection, type KafkaConnectionOptions } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
+import {
+  KafkaConnection,
+  type KafkaConnectionOptions,
+} from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import { TestCluster } from "../system/test-cluster.js";
 import { type ClusterOptions, InProcessCluster } from "./in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "./until.js";
 
-/** Brokers that listen for Kafka clients on free ports. Topics are not created automatically without `--kafka-auto-create-topics=true`. */
-export class KafkaCluster<Brokers extends InProcessCluster | TestCluster = InProcessCluster> implements AsyncDisposable {
+/**
+ * Brokers that listen for Kafka clients on free ports. Topics are not created automatically without
+ * `--kafka-auto-create-topics=true`.
+ */
+export class KafkaCluster<Brokers extends InProcessCluster | TestCluster = InProcessCluster>
+  implements AsyncDisposable
+{
   /** The brokers, their logs and their addresses for Quire's clients. */
   readonly brokers: Brokers;
   readonly quire: Quire;
@@ -18,7 +26,10 @@ export class KafkaCluster<Brokers extends InProcessCluster | TestCluster = InPro
     this.quire = quire;
   }
 
-  /** Starts brokers in this process. Resolves when each broker lists all brokers to Kafka clients. Default: three brokers. */
+  /**
+   * Starts brokers in this process. Resolves when each broker lists all brokers to Kafka clients. Default: three
+   * brokers.
+   */
   static async start(options: Omit<ClusterOptions, "kafka"> = {}): Promise<KafkaCluster> {
     return await KafkaCluster.#of(await InProcessCluster.start({ ...options, kafka: true }));
   }
@@ -109,7 +120,10 @@ export class KafkaCluster<Brokers extends InProcessCluster | TestCluster = InPro
   async #metadata(nodeId: number, topics: readonly string[]) {
     try {
       using connection = await KafkaConnection.open(this.address(nodeId));
-      return await connection.send(MetadataClient, 12, { topics: topics.map((name) => ({ name })), allowAutoTopicCreation: false });
+      return await connection.send(MetadataClient, 12, {
+        topics: topics.map((name) => ({ name })),
+        allowAutoTopicCreation: false,
+      });
     } catch {
       return undefined;
     }

@@ -56,7 +56,8 @@ function varint(value: number): Buffer {
   return Buffer.from([...bytes, Number(rest)]);
 }
 
-const sized = (bytes: Buffer | null): Buffer => (bytes === null ? varint(-1) : Buffer.concat([varint(bytes.length), bytes]));
+const sized = (bytes: Buffer | null): Buffer =>
+  bytes === null ? varint(-1) : Buffer.concat([varint(bytes.length), bytes]);
 
 export interface BatchOptions {
   readonly packing?: Packing;
@@ -68,17 +69,36 @@ export interface BatchOptions {
 }
 
 export function kafkaBatch(records: readonly KafkaRecord[], options: BatchOptions = {}): Buffer {
-  const { packing = "none", attributes = 0, producer: [id, epoch, sequence] = [-1, -1, -1], damage = (bytes) => bytes } = options;
+  const {
+    packing = "none",
+    attributes = 0,
+    producer: [id, epoch, sequence] = [-1, -1, -1],
+    damage = (bytes) => bytes,
+  } = options;
   const firstMs = records[0]?.timestampMs ?? -1;
   const maxMs = options.maxTimestampMs ?? records.reduce((max, { timestampMs }) => Math.max(max, timestampMs), -1);
   const encoded = records.map(({ key, value, headers, timestampMs }, at) => {
-    const fields = [Buffer.of(0), varint(timestampMs - firstMs), varint(at), sized(key), sized(value), varint(headers.length)];
+    const fields = [
+      Buffer.of(0),
+      varint(timestampMs - firstMs),
+      varint(at),
+      sized(key),
+      sized(value),
+      varint(headers.length),
+    ];
     return sized(Buffer.concat([...fields, ...headers.flatMap((header) => [sized(header.key), sized(header.value)])]));
   });
   const [code, pack] = PACKINGS[packing];
   const packed = damage(pack(Buffer.concat(encoded)));
   const envelope = [fixed(8, 0), fixed(4, 49 + packed.length), fixed(4, -1), Buffer.of(2), fixed(4, 0)];
-  const content = [fixed(2, attributes | code), fixed(4, records.length - 1), fixed(8, firstMs), fixed(8, maxMs), fixed(8, id), fixed(2, epoch)];
+  const content = [
+    fixed(2, attributes | code),
+    fixed(4, records.length - 1),
+    fixed(8, firstMs),
+    fixed(8, maxMs),
+    fixed(8, id),
+    fixed(2, epoch),
+  ];
   return resealed(Buffer.concat([...envelope, ...content, fixed(4, sequence), fixed(4, records.length), packed]));
 }
 
@@ -90,7 +110,10 @@ export function resealed(batch: Buffer): Buffer {
 
 /** Checks a batch that is uncompressed or has gzip, and returns its records. */
 export function recordsOfKafkaBatch(batch: Buffer): KafkaRecord[] {
-  assert.deepEqual([batch.readInt32BE(8), batch[16], batch.readUInt32BE(17)], [batch.length - 12, 2, crc32c(batch.subarray(21))]);
+  assert.deepEqual(
+    [batch.readInt32BE(8), batch[16], batch.readUInt32BE(17)],
+    [batch.length - 12, 2, crc32c(batch.subarray(21))],
+  );
   const bytes = batch.readInt16BE(21) === 1 ? gunzipSync(batch.subarray(61)) : batch.subarray(61);
   let at = 0;
   const number = (): number => {
@@ -111,7 +134,10 @@ export function recordsOfKafkaBatch(batch: Buffer): KafkaRecord[] {
     const timestampMs = Number(batch.readBigInt64BE(27)) + number();
     assert.equal(number(), position);
     const [key, value] = [field(), field()];
-    const headers = Array.from({ length: number() }, () => ({ key: field() ?? assert.fail("the key of a header is null"), value: field() }));
+    const headers = Array.from({ length: number() }, () => ({
+      key: field() ?? assert.fail("the key of a header is null"),
+      value: field(),
+    }));
     assert.equal(at, end);
     return { key, value, headers, timestampMs };
   });

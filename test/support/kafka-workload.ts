@@ -15,7 +15,10 @@ const BATCH_RECORDS = 2;
 /** The last version that names topics. */
 const BY_NAME = { maxVersion: 12 };
 
-/** An idempotent producer and a consumer of one partition, which repeat each request until it succeeds. The value of each record is its sequence number. */
+/**
+ * An idempotent producer and a consumer of one partition, which repeat each request until it succeeds. The value of
+ * each record is its sequence number.
+ */
 export class KafkaWorkload {
   /** The number of acknowledged records. */
   sent = 0;
@@ -25,12 +28,21 @@ export class KafkaWorkload {
   repeats = 0;
   readonly #cluster: KafkaCluster;
   readonly #at: KafkaPartition;
-  /** The acknowledged offsets. Each has a group of its own, because a commit that the client has given up may overwrite a later one, as in Kafka. */
+  /**
+   * The acknowledged offsets. Each has a group of its own, because a commit that the client has given up may overwrite
+   * a later one, as in Kafka.
+   */
   readonly #commits: number[] = [];
   #producer: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 
   constructor(access: Pick<KafkaAccess, "brokers" | "clock" | "connectSocket">, at: KafkaPartition) {
-    this.#cluster = new KafkaCluster({ ...access, tls: undefined, login: undefined, clientId: "workload", timeoutMs: TIMEOUT_MS });
+    this.#cluster = new KafkaCluster({
+      ...access,
+      tls: undefined,
+      login: undefined,
+      clientId: "workload",
+      timeoutMs: TIMEOUT_MS,
+    });
     this.#at = at;
   }
 
@@ -38,7 +50,14 @@ export class KafkaWorkload {
   async produce(): Promise<void> {
     const cluster = this.#cluster;
     const ask = async (address: string) =>
-      succeeded("asking for an id", await cluster.brokers.send(address, InitProducerIdClient, { transactionalId: null, producerId: -1, producerEpoch: -1 }));
+      succeeded(
+        "asking for an id",
+        await cluster.brokers.send(address, InitProducerIdClient, {
+          transactionalId: null,
+          producerId: -1,
+          producerEpoch: -1,
+        }),
+      );
     this.#producer ??= await this.#persist(() => cluster.askAny(ask));
     const sequences = Array.from({ length: BATCHES_IN_FLIGHT }, (_, at) => this.sent + at * BATCH_RECORDS);
     const offsets = await this.#persist(async () => {
@@ -65,7 +84,9 @@ export class KafkaWorkload {
       }
     }
     if (this.read === from) return;
-    await this.#persist(() => commitGroupOffsets(this.#cluster, this.#groupOf(this.read), [{ ...this.#at, offset: this.read }]));
+    await this.#persist(() =>
+      commitGroupOffsets(this.#cluster, this.#groupOf(this.read), [{ ...this.#at, offset: this.read }]),
+    );
     this.#commits.push(this.read);
   }
 
@@ -84,9 +105,16 @@ export class KafkaWorkload {
   async #send(sequence: number): Promise<number> {
     const { producerId, producerEpoch } = this.#producer ?? assert.fail();
     const values = Array.from({ length: BATCH_RECORDS }, (_, at) => kafkaRecord(null, String(sequence + at)));
-    const partitionData = [{ index: this.#at.partition, records: kafkaBatch(values, { producer: [producerId, producerEpoch, sequence] }) }];
+    const partitionData = [
+      { index: this.#at.partition, records: kafkaBatch(values, { producer: [producerId, producerEpoch, sequence] }) },
+    ];
     const request = { acks: -1, timeoutMs: TIMEOUT_MS / 2, topicData: [{ name: this.#at.topic, partitionData }] };
-    const { responses } = await this.#cluster.brokers.send(this.#cluster.leaderOf(this.#at), ProduceClient, request, BY_NAME);
+    const { responses } = await this.#cluster.brokers.send(
+      this.#cluster.leaderOf(this.#at),
+      ProduceClient,
+      request,
+      BY_NAME,
+    );
     return succeeded("producing", responses[0]?.partitionResponses[0]).baseOffset;
   }
 
@@ -94,10 +122,14 @@ export class KafkaWorkload {
     const { topic, partition } = this.#at;
     const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 65_536 }] }];
     const request = { replicaId: -1, maxWaitMs: 100, minBytes: 1, maxBytes: 65_536, topics };
-    const response = succeeded("fetching", await this.#cluster.brokers.send(this.#cluster.leaderOf(this.#at), FetchClient, request, BY_NAME));
+    const response = succeeded(
+      "fetching",
+      await this.#cluster.brokers.send(this.#cluster.leaderOf(this.#at), FetchClient, request, BY_NAME),
+    );
     let rest = succeeded("fetching", response.responses[0]?.partitions[0]).records ?? Buffer.alloc(0);
     const batches: Buffer[] = [];
-    for (; rest.length > 0; rest = rest.subarray(12 + rest.readInt32BE(8))) batches.push(rest.subarray(0, 12 + rest.readInt32BE(8)));
+    for (; rest.length > 0; rest = rest.subarray(12 + rest.readInt32BE(8)))
+      batches.push(rest.subarray(0, 12 + rest.readInt32BE(8)));
     return batches;
   }
 

@@ -12,4 +12,5 @@ export const largeValue = (seed: number, bytes = LARGE_BYTES): Buffer =>
   createCipheriv("aes-128-ctr", Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes));
 
 /** Identifies a value in an assertion, whose message would otherwise print megabytes. */
-export const digest = (value: Uint8Array | null | undefined): string => (value == null ? "none" : `${value.length} bytes, ${crc32(value)}`);
+export const digest = (value: Uint8Array | null | undefined): string =>
+  value == null ? "none" : `${value.length} bytes, ${crc32(value)}`;

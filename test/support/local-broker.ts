@@ -61,7 +61,10 @@ export interface LocalBrokerOptions {
 /**
  * One broker without a network: the real data plane and group coordinator, over fake replicas and a fake cluster view.
  */
-export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBytesMax = 8 * MIB, clock = systemClock }: LocalBrokerOptions = {}) {
+export function createLocalBroker(
+  context: TestContext,
+  { nodeId = 1, inflightBytesMax = 8 * MIB, clock = systemClock }: LocalBrokerOptions = {},
+) {
   const view = new FakeView(nodeId);
   const groups = new FakeGroupsView();
   const replicas = new Map<ReplicaSetId, FakeReplica>();
@@ -83,7 +86,15 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     metrics: noOpMetrics,
     settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
   });
-  const coordinator = new GroupCoordinator({ view, groups, admin: groups, clock, time, logger: silentLogger, metrics: noOpMetrics });
+  const coordinator = new GroupCoordinator({
+    view,
+    groups,
+    admin: groups,
+    clock,
+    time,
+    logger: silentLogger,
+    metrics: noOpMetrics,
+  });
   context.after(async () => {
     dataPlane.close();
     await coordinator.close();

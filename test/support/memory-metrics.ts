@@ -36,12 +36,17 @@ export class MemoryMetrics implements Metrics {
   }
 
   /** The recorded values of a histogram's series, in order. */
-  recorded<Name extends MetricName<"histogram", Table>>(name: Name, labels: LabelValues<Name, Table>): readonly number[] {
+  recorded<Name extends MetricName<"histogram", Table>>(
+    name: Name,
+    labels: LabelValues<Name, Table>,
+  ): readonly number[] {
     return this.#valuesOf(name, labels);
   }
 
   /** The present values of a gauge, or of a counter whose totals are kept elsewhere. */
-  read<Name extends MetricName<"gauge" | "counter", Table>>(name: Name): { readonly value: number; readonly labels: object }[] {
+  read<Name extends MetricName<"gauge" | "counter", Table>>(
+    name: Name,
+  ): { readonly value: number; readonly labels: object }[] {
     const series: { value: number; labels: object }[] = [];
     this.#gauges.get(name)?.((value, labels) => series.push({ value, labels }));
     return series;

@@ -38,7 +38,9 @@ export class MemoryStore implements ReplicaStore {
   }
 
   async saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
-    const kept = (this.#snapshots.get(id) ?? []).filter((old) => keep.includes(old.index) && old.index !== snapshot.index);
+    const kept = (this.#snapshots.get(id) ?? []).filter(
+      (old) => keep.includes(old.index) && old.index !== snapshot.index,
+    );
     this.#snapshots.set(id, [...kept, snapshot]);
   }
 

@@ -26,7 +26,8 @@ export class MemoryTierStore {
       const fault = this.faultOf(verb, key);
       if (fault === "full") throw new StoreFull("STORE_UNAVAILABLE", `cannot ${verb} ${key}: the store is full`);
       const result = fault === "down" ? undefined : carryOut();
-      if (fault !== undefined) throw new QuireError("STORE_UNAVAILABLE", `cannot ${verb} ${key}: the store does not answer`);
+      if (fault !== undefined)
+        throw new QuireError("STORE_UNAVAILABLE", `cannot ${verb} ${key}: the store does not answer`);
       return result as Result;
     };
     const list = (folder: string) => this.keys().flatMap((key) => (key.startsWith(`${folder}/`) ? { key } : []));

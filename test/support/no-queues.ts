@@ -15,7 +15,9 @@ const unused = (): never => {
 };
 
 /** The options of a data plane in a cluster without queue groups and transactions. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & TransactionOptions & Pick<DataPlaneOptions, "modules" | "queuePolicies"> = {
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> &
+  TransactionOptions &
+  Pick<DataPlaneOptions, "modules" | "queuePolicies"> = {
   modules: installedModules,
   isDeleted: () => false,
   askLeaders: () => [],

@@ -1,4 +1,7 @@
-/** Checks released requests between brokers against their table. Other releases rely on every column, so a change of a line is a fault. */
+/**
+ * Checks released requests between brokers against their table. Other releases rely on every column, so a change of a
+ * line is a fault.
+ */
 import assert from "node:assert/strict";
 import { ownCall } from "../../src/base/call-context.js";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
@@ -32,13 +35,18 @@ class RecordingPeers extends Peers {
     return ask;
   }
 
-  override defineForPartitions<Request extends { topic: string; partition: number }, Answer>(row: PartitionCall<Request, Answer>) {
+  override defineForPartitions<Request extends { topic: string; partition: number }, Answer>(
+    row: PartitionCall<Request, Answer>,
+  ) {
     const ask = super.defineForPartitions(row);
     this.#record(row, ({ requests }: { requests: Request[] }) => ask.each(requests, call));
     return ask;
   }
 
-  #record({ rpc = "operations", kind, featureLevel }: Pick<BrokerCall<never, unknown>, "rpc" | "kind" | "featureLevel">, send: Sender): void {
+  #record(
+    { rpc = "operations", kind, featureLevel }: Pick<BrokerCall<never, unknown>, "rpc" | "kind" | "featureLevel">,
+    send: Sender,
+  ): void {
     this.kinds.set(`${rpc}/${kind}`, { featureLevel, send });
   }
 }
@@ -57,17 +65,27 @@ function setUp() {
   const forwarder: PeersOptions["forwarder"] = {
     run: (_call, { to, writes, remote }) => remote(via(to, writes)),
     runAt: (_nodeId, _call, { writes, remote }) => remote(via("broker", writes)),
-    runEach: async (_call, { items, writes, remote }) => [...(await remote(via(items[0] ?? assert.fail(), writes), items))],
+    runEach: async (_call, { items, writes, remote }) => [
+      ...(await remote(via(items[0] ?? assert.fail(), writes), items)),
+    ],
   };
   const group = { id: 7, topic: "t", name: "q", settings: defaultQueueSettings("t", "q") };
   const queues = { view: { group: (id: number) => (id === 7 ? group : undefined), groupsOf: () => [group] } };
-  const view = { ready: true, featureLevel: NEWEST_FEATURE_LEVEL, topic: () => ({}), producerName: (id: number) => (id === 5 ? "p" : undefined) };
+  const view = {
+    ready: true,
+    featureLevel: NEWEST_FEATURE_LEVEL,
+    topic: () => ({}),
+    producerName: (id: number) => (id === 5 ? "p" : undefined),
+  };
   const parts = { view, queues } as unknown as Routing;
   const peers = new RecordingPeers({ view: parts.view, clock: new FakeClock(), forwarder, dialPipe: noPipes });
   return { sent, peers, routing: { ...parts, peers } };
 }
 
-/** A line of the table is `RPC JSON | destination | reads or writes | feature level | permissions`. Every kind that `define` adds must have one. */
+/**
+ * A line of the table is `RPC JSON | destination | reads or writes | feature level | permissions`. Every kind that
+ * `define` adds must have one.
+ */
 export async function checkPeerTable(define: (routing: never) => unknown, table: string): Promise<void> {
   const { sent, peers, routing } = setUp();
   define(routing as never);
@@ -78,7 +96,9 @@ export async function checkPeerTable(define: (routing: never) => unknown, table:
     const { featureLevel, send } = peers.kinds.get(`${rpc}/${kind}`) ?? assert.fail(`no row has the kind ${kind}`);
     unlisted.delete(`${rpc}/${kind}`);
     await send(request as never);
-    const needs = peers.needs(rpc as PeerRpc, JSON.parse(json)).map(({ operation, resource, name }) => `${operation} ${resource} ${name}`.trim());
+    const needs = peers
+      .needs(rpc as PeerRpc, JSON.parse(json))
+      .map(({ operation, resource, name }) => `${operation} ${resource} ${name}`.trim());
     assert.equal(`${sent.line} | ${sent.route} | ${featureLevel} | ${needs.join(", ") || "none"}`, expected);
   }
   assert.deepEqual([...unlisted], [], "every kind is in the table");

@@ -41,9 +41,19 @@ export class PostgresServer implements AsyncDisposable {
     return server;
   }
 
-  /** Names every part of the address, so that the variables of the person who runs the tests do not lead to another server. */
+  /**
+   * Names every part of the address, so that the variables of the person who runs the tests do not lead to another
+   * server.
+   */
   pool(config: pg.PoolConfig = {}): pg.Pool {
-    const pool = new pg.Pool({ ...config, host: this.#folder, port: 5432, user: "test", database: "postgres", ssl: false });
+    const pool = new pg.Pool({
+      ...config,
+      host: this.#folder,
+      port: 5432,
+      user: "test",
+      database: "postgres",
+      ssl: false,
+    });
     // Idle connections break when the server stops.
     pool.on("error", () => {});
     this.#pools.push(pool);
@@ -62,8 +72,25 @@ export class PostgresServer implements AsyncDisposable {
     if (user !== undefined) fs.chownSync(this.#folder, user.uid, user.gid);
     const data = path.join(this.#folder, "data");
     const options = { ...user, cwd: this.#folder, env: { PATH: process.env["PATH"] } };
-    await promisify(execFile)(path.join(programs ?? "", "initdb"), ["-D", data, "-U", "test", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"], options);
-    const settings = ["-D", data, "-k", this.#folder, "-p", "5432", "-c", "listen_addresses=", "-c", "fsync=off", "-c", "shared_buffers=16MB"];
+    await promisify(execFile)(
+      path.join(programs ?? "", "initdb"),
+      ["-D", data, "-U", "test", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"],
+      options,
+    );
+    const settings = [
+      "-D",
+      data,
+      "-k",
+      this.#folder,
+      "-p",
+      "5432",
+      "-c",
+      "listen_addresses=",
+      "-c",
+      "fsync=off",
+      "-c",
+      "shared_buffers=16MB",
+    ];
     this.#process = spawn(path.join(programs ?? "", "postgres"), settings, { ...options, stdio: "ignore" });
     const pool = this.pool();
     await until(() => pool.query("SELECT 1").then(Boolean, () => false), "PostgreSQL answers");

@@ -14,7 +14,9 @@ export interface CommandLine {
 }
 
 /** A piece of output, or the end of a command. */
-export type LoopMessage = { readonly stream: "stdout" | "stderr"; readonly text: string } | { readonly code: number | string };
+export type LoopMessage =
+  | { readonly stream: "stdout" | "stderr"; readonly text: string }
+  | { readonly code: number | string };
 
 /** The size of a pipe's buffer, so that large input arrives in pieces. */
 const CHUNK_BYTES = 65_536;
@@ -39,7 +41,10 @@ function* chunksOf(bytes: Buffer): Generator<Buffer> {
 
 async function run({ args, input, folder, environment, isTerminal }: CommandLine): Promise<void> {
   process.chdir(folder);
-  Object.defineProperty(process, "stdin", { configurable: true, value: Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }) });
+  Object.defineProperty(process, "stdin", {
+    configurable: true,
+    value: Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }),
+  });
   process.stdin.isTTY = isTerminal;
   const inherited = { ...process.env };
   Object.assign(process.env, environment);

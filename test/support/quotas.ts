@@ -5,7 +5,14 @@ import { FakeClock } from "./fake-clock.js";
 import { MemoryMetrics } from "./memory-metrics.js";
 import { recordingLogger } from "./recording-logger.js";
 
-export const NO_LIMITS = { bytesInPerSecond: 0, bytesOutPerSecond: 0, recordsInPerSecond: 0, recordsOutPerSecond: 0, requestsPerSecond: 0, connections: 0 };
+export const NO_LIMITS = {
+  bytesInPerSecond: 0,
+  bytesOutPerSecond: 0,
+  recordsInPerSecond: 0,
+  recordsOutPerSecond: 0,
+  requestsPerSecond: 0,
+  connections: 0,
+};
 
 /** Quotas whose time only the test moves. */
 export function createQuotas(waitingCallsMax = 10_000) {

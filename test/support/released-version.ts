@@ -1,5 +1,14 @@
 import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,8 +18,18 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 /** The data folders, backups, clients and brokers of these releases work with every later one. */
 export const RELEASES = {
   "0.1.0": { commit: "3cdeabf", paths: "src proto package.json tsconfig.json", main: "main.js", compile: transpile },
-  "0.2.0": { commit: "c0ded637", paths: "src proto scripts/lib package.json tsconfig.json", main: "quire.js", compile: transpileAndBundle },
-  "0.3.0": { commit: "5ad6bde8", paths: "src proto scripts package.json tsconfig.json", main: "quire.js", compile: generateAndTranspile },
+  "0.2.0": {
+    commit: "c0ded637",
+    paths: "src proto scripts/lib package.json tsconfig.json",
+    main: "quire.js",
+    compile: transpileAndBundle,
+  },
+  "0.3.0": {
+    commit: "5ad6bde8",
+    paths: "src proto scripts package.json tsconfig.json",
+    main: "quire.js",
+    compile: generateAndTranspile,
+  },
 } as const;
 
 export type Release = keyof typeof RELEASES;
@@ -24,10 +43,13 @@ export interface ReleasedVersion {
   readonly client: string;
 }
 
-/** Returns a release, which is built from the git history once. Returns a text with the reason if that is not possible. */
+/**
+ * Returns a release, which is built from the git history once. Returns a text with the reason if that is not possible.
+ */
 export function releasedVersion(release: Release = "0.1.0"): ReleasedVersion | string {
   const { commit, main } = RELEASES[release];
-  if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0) return `needs commit ${commit} in the git history`;
+  if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0)
+    return `needs commit ${commit} in the git history`;
   const folder = join(root, "dist", `released-${commit}`);
   if (!existsSync(folder)) build(release, folder);
   return { folder, program: join(folder, "dist/src/cli", main), client: join(folder, "dist/src/client/index.js") };
@@ -54,16 +76,29 @@ export function extract({ commit, paths }: { commit: string; paths: string }, fo
   run("sh", ["-c", `git -C "$0" archive ${commit} ${paths} | tar -x -C "$1"`, root, folder]);
 }
 
-/** Checks no types: that takes several times as long, and the types of a release need not match today's dependencies. */
+/**
+ * Checks no types: that takes several times as long, and the types of a release need not match today's dependencies.
+ */
 export function transpile(folder: string, sources = "src"): void {
   const { buildSync } = createRequire(import.meta.url)("esbuild") as typeof import("esbuild");
   const entryPoints = readdirSync(join(folder, sources), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".ts") && !file.endsWith(".d.ts"))
     .map((file) => join(sources, file));
-  buildSync({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", format: "esm", platform: "node", target: "es2023" });
+  buildSync({
+    absWorkingDir: folder,
+    entryPoints,
+    outbase: ".",
+    outdir: "dist",
+    format: "esm",
+    platform: "node",
+    target: "es2023",
+  });
 }
 
-/** Generates only the files that the tests load. The release has no console page, no gRPC reflection and no `quiremq/testing` here. */
+/**
+ * Generates only the files that the tests load. The release has no console page, no gRPC reflection and no
+ * `quiremq/testing` here.
+ */
 function transpileAndBundle(folder: string): void {
   transpile(folder);
   // The release's bundler of the client understands only the output of tsc.
@@ -82,7 +117,11 @@ function transpileAndBundle(folder: string): void {
 /** The release has no console page and no gRPC reflection here. */
 function generateAndTranspile(folder: string): void {
   const generate = (calls: string): void =>
-    run(process.execPath, ["--input-type=module", "--eval", `import * as generate from "./scripts/build/generate.mjs"; ${calls}`], folder);
+    run(
+      process.execPath,
+      ["--input-type=module", "--eval", `import * as generate from "./scripts/build/generate.mjs"; ${calls}`],
+      folder,
+    );
   generate("await generate.writeKafkaCodecs(); await generate.writeDescriptors(); generate.writeGoogleFiles();");
   transpile(folder);
   // The declaration of a bundle exports the same values from the original modules.

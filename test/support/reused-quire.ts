@@ -1,13 +1,16 @@
 /**
- * Runs command lines one after another in one child process, because most of the time of a short command goes into loading its code. Tests of pipes, of
- * `quire server`, and of signals during the start need `runQuire`. Commands that run at the same time need an instance each.
+ * Runs command lines one after another in one child process, because most of the time of a short command goes into
+ * loading its code. Tests of pipes, of `quire server`, and of signals during the start need `runQuire`. Commands that
+ * run at the same time need an instance each.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import type { CommandLine, LoopMessage } from "./quire-loop.js";
 import { type QuireResult, quireEnvironment, type RunQuireOptions } from "./run-quire.js";
 
-export interface ReusedQuireOptions extends Pick<RunQuireOptions, "input" | "folder" | "environment">, Partial<Pick<CommandLine, "isTerminal">> {
+export interface ReusedQuireOptions
+  extends Pick<RunQuireOptions, "input" | "folder" | "environment">,
+    Partial<Pick<CommandLine, "isTerminal">> {
   /** Called with all output of the command up to now. */
   readonly onOutput?: (written: Omit<QuireResult, "code">) => void;
 }
@@ -47,7 +50,12 @@ export class ReusedQuire implements AsyncDisposable {
       };
       const onExit = (code: number | null, signal: string | null): void => {
         if (signal !== null && child.killed) end(signal);
-        else reject(new Error(`the process ended with ${code ?? signal} during quire ${commandLine.args.join(" ")}: ${written.stderr}`));
+        else
+          reject(
+            new Error(
+              `the process ended with ${code ?? signal} during quire ${commandLine.args.join(" ")}: ${written.stderr}`,
+            ),
+          );
       };
       const onMessage = (message: LoopMessage): void => {
         if ("code" in message) return end(message.code);
@@ -59,7 +67,11 @@ export class ReusedQuire implements AsyncDisposable {
   }
 
   #start(): ChildProcess {
-    this.#child = fork(new URL("quire-loop.js", import.meta.url), { env: quireEnvironment(), execArgv: [], serialization: "advanced" });
+    this.#child = fork(new URL("quire-loop.js", import.meta.url), {
+      env: quireEnvironment(),
+      execArgv: [],
+      serialization: "advanced",
+    });
     return this.#child.once("exit", () => {
       this.#child = undefined;
     });

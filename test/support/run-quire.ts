@@ -3,8 +3,14 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { withoutCloud } from "./without-cloud.js";
 
-/** The folder of the shipped program. `npm run coverage` runs its modules instead, because the chunks have no source maps. */
-export const PROGRAM_FOLDER = new URL(process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/" : "../../package/", import.meta.url);
+/**
+ * The folder of the shipped program. `npm run coverage` runs its modules instead, because the chunks have no source
+ * maps.
+ */
+export const PROGRAM_FOLDER = new URL(
+  process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/" : "../../package/",
+  import.meta.url,
+);
 export const QUIRE = fileURLToPath(new URL("quire.js", PROGRAM_FOLDER));
 
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
@@ -12,7 +18,9 @@ export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles
 
 /** The environment of this process, without settings and profiles of Quire and AWS. */
 export const quireEnvironment = (): NodeJS.ProcessEnv => ({
-  ...Object.fromEntries(Object.entries(withoutCloud({ ...process.env })).filter(([name]) => !name.startsWith("QUIRE_"))),
+  ...Object.fromEntries(
+    Object.entries(withoutCloud({ ...process.env })).filter(([name]) => !name.startsWith("QUIRE_")),
+  ),
   ...NO_PROFILES,
 });
 

@@ -38,10 +38,23 @@ const KINDS = {
     program: "weed",
     condaPackage: "seaweedfs",
     ports: SEAWEED_PORTS.length,
-    settings: { AWS_ACCESS_KEY_ID: KEYS.accessKeyId, AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey, AWS_EC2_METADATA_DISABLED: "true" },
+    settings: {
+      AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
+      AWS_EC2_METADATA_DISABLED: "true",
+    },
     argumentsOf: (ports) => [
-      ...["server", "-s3", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3.port.iceberg=0", "-master.telemetry=false"],
-      // Without peers, the master does not wait for an election. A bucket and the filer's own log take up to seven volumes each.
+      ...[
+        "server",
+        "-s3",
+        "-dir=.",
+        "-ip=127.0.0.1",
+        "-ip.bind=127.0.0.1",
+        "-s3.port.iceberg=0",
+        "-master.telemetry=false",
+      ],
+      // Without peers, the master does not wait for an election. A bucket and the filer's own log take up to seven
+      // volumes each.
       ...["-master.peers=none", "-volume.max=100"],
       ...SEAWEED_PORTS.map((flag, at) => `-${flag}=${ports[at]}`),
     ],
@@ -54,7 +67,9 @@ export const S3_SERVERS = Object.keys(KINDS) as S3ServerName[];
 /** Returns why a server cannot run here, or undefined. */
 export function missingS3Server(name: S3ServerName): string | undefined {
   const { program, condaPackage } = KINDS[name];
-  const isInstalled = (process.env["PATH"] ?? "").split(path.delimiter).some((folder) => fs.existsSync(path.join(folder, program)));
+  const isInstalled = (process.env["PATH"] ?? "")
+    .split(path.delimiter)
+    .some((folder) => fs.existsSync(path.join(folder, program)));
   return isInstalled ? undefined : `${program} is not installed (conda-forge: ${condaPackage})`;
 }
 
@@ -64,7 +79,10 @@ export const withoutS3Server = missingS3Server("minio") ?? false;
 /** An S3 server on the loopback interface, with the bucket `backups`. */
 export class S3Server implements AsyncDisposable {
   readonly endpoint: string;
-  /** The variables with which the command line finds it. They replace every setting for S3 that the person who runs the tests may have. */
+  /**
+   * The variables with which the command line finds it. They replace every setting for S3 that the person who runs the
+   * tests may have.
+   */
   readonly environment: Readonly<Record<string, string>>;
   readonly #kind: ServerKind;
   readonly #ports: readonly number[];
@@ -120,7 +138,11 @@ export class S3Server implements AsyncDisposable {
   async #run(isReady: (bucket: S3mini) => Promise<boolean>): Promise<void> {
     const { program, settings, argumentsOf } = this.#kind;
     const env = { PATH: process.env["PATH"], HOME: this.#folder, TMPDIR: this.#folder, ...settings };
-    const child = spawn(program, argumentsOf(this.#ports), { env, cwd: this.#folder, stdio: ["ignore", "ignore", "pipe"] });
+    const child = spawn(program, argumentsOf(this.#ports), {
+      env,
+      cwd: this.#folder,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
     this.#process = child;
     let output = "";
     child.stderr.on("data", (text) => {

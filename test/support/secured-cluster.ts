@@ -14,8 +14,8 @@ import { WAIT_MS_MAX } from "./until.js";
 export const NODE_IDS = [1, 2, 3] as const;
 
 /**
- * Three brokers on loopback, with the files that `quire init` has written: TLS and logins are required, and `admin` has a certificate. A broker runs in this
- * process, unless a test needs to kill it.
+ * Three brokers on loopback, with the files that `quire init` has written: TLS and logins are required, and `admin` has
+ * a certificate. A broker runs in this process, unless a test needs to kill it.
  */
 export class SecuredCluster implements AsyncDisposable {
   readonly #parent = fs.mkdtempSync(join(os.tmpdir(), "quire-test-"));
@@ -34,7 +34,16 @@ export class SecuredCluster implements AsyncDisposable {
   static async start(flags: readonly string[] = []): Promise<SecuredCluster> {
     const cluster = new SecuredCluster(await freePortBase());
     try {
-      await cluster.succeed(["init", "localhost", "localhost", "localhost", "--folder", cluster.folder, "--port-base", String(cluster.#portBase)]);
+      await cluster.succeed([
+        "init",
+        "localhost",
+        "localhost",
+        "localhost",
+        "--folder",
+        cluster.folder,
+        "--port-base",
+        String(cluster.#portBase),
+      ]);
       await Promise.all(NODE_IDS.map((nodeId) => cluster.restart(nodeId, [...flags, "--new-cluster", "true"])));
       return cluster;
     } catch (error) {
@@ -58,7 +67,11 @@ export class SecuredCluster implements AsyncDisposable {
 
   /** The option `tls` of a client that logs in as the administrator. */
   get adminTls(): { caFile: string; certFile: string; keyFile: string } {
-    return { caFile: this.caFile, certFile: join(this.folder, "user-admin", "user.crt"), keyFile: join(this.folder, "user-admin", "user.key") };
+    return {
+      caFile: this.caFile,
+      certFile: join(this.folder, "user-admin", "user.crt"),
+      keyFile: join(this.folder, "user-admin", "user.key"),
+    };
   }
 
   isRunning(nodeId: number): boolean {
@@ -72,7 +85,9 @@ export class SecuredCluster implements AsyncDisposable {
 
   /** Stops a broker if it runs, and starts it in a process of its own. */
   restartAsProcess(nodeId: number, flags: readonly string[] = []): Promise<void> {
-    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, flags), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
+    return this.#replace(
+      new BrokerProcess({ ...this.#optionsOf(nodeId, flags), logFile: join(this.#parent, `broker-${nodeId}.log`) }),
+    );
   }
 
   /** Kills a broker that has a process of its own, and waits for its end. */
@@ -83,7 +98,10 @@ export class SecuredCluster implements AsyncDisposable {
     await broker.gone();
   }
 
-  /** Creates a client, which waits for a cluster that is still forming, and is closed with it. It has neither TLS nor credentials unless `options` say so. */
+  /**
+   * Creates a client, which waits for a cluster that is still forming, and is closed with it. It has neither TLS nor
+   * credentials unless `options` say so.
+   */
   async connect(options: Partial<ConnectOptions>): Promise<Quire> {
     const quire = await connect({ brokers: this.addresses, connectTimeoutMs: WAIT_MS_MAX, ...options });
     this.#clients.push(quire);
@@ -122,7 +140,11 @@ export class SecuredCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.allSettled(this.#clients.map((quire) => quire.close({ timeoutMs: 1_000 })));
     await this.commands.close();
-    await Promise.all([...this.#brokers.values()].map((broker) => (broker instanceof BrokerProcess ? this.kill(broker.nodeId) : broker.stop())));
+    await Promise.all(
+      [...this.#brokers.values()].map((broker) =>
+        broker instanceof BrokerProcess ? this.kill(broker.nodeId) : broker.stop(),
+      ),
+    );
     fs.rmSync(this.#parent, { recursive: true, force: true });
   }
 

@@ -80,7 +80,8 @@ export async function openTestLog({
     ...(endNote && { endNote }),
   });
   const settled = async (): Promise<void> => {
-    while (log.syncedIndex < log.lastIndex && failures.length === 0) await new Promise<void>((resolve) => wakes.push(resolve));
+    while (log.syncedIndex < log.lastIndex && failures.length === 0)
+      await new Promise<void>((resolve) => wakes.push(resolve));
   };
   return { log, synced, failures, damages, settled };
 }

@@ -9,7 +9,13 @@ import { until } from "./until.js";
 export { until };
 
 const definitions = grpc.loadPackageDefinition(
-  loadSync([...publicProtoFiles, "google/rpc/error_details.proto"], { includeDirs: [protoRoot], longs: Number, enums: Number, defaults: true, oneofs: true }),
+  loadSync([...publicProtoFiles, "google/rpc/error_details.proto"], {
+    includeDirs: [protoRoot],
+    longs: Number,
+    enums: Number,
+    defaults: true,
+    oneofs: true,
+  }),
 );
 
 /** A message of proto-loader, whose fields a test knows. */
@@ -35,22 +41,35 @@ export class Stubs {
   readonly #options: grpc.ChannelOptions;
   readonly #credentials: grpc.ChannelCredentials;
 
-  constructor(address: string, options: grpc.ChannelOptions = {}, credentials: grpc.ChannelCredentials = grpc.credentials.createInsecure()) {
+  constructor(
+    address: string,
+    options: grpc.ChannelOptions = {},
+    credentials: grpc.ChannelCredentials = grpc.credentials.createInsecure(),
+  ) {
     this.#credentials = credentials;
     this.#address = address;
     this.#options = options;
   }
 
   /** Calls a unary method, named `Service.Method`. Rejects with a QuireError. */
-  ask(name: string, request: Message, options: { metadata?: Headers; deadlineMs?: number; signal?: AbortSignal } = {}): Promise<Message> {
+  ask(
+    name: string,
+    request: Message,
+    options: { metadata?: Headers; deadlineMs?: number; signal?: AbortSignal } = {},
+  ): Promise<Message> {
     const [service = "", method = ""] = name.split(".");
     const metadata = metadataOf(options.metadata);
     const callOptions = options.deadlineMs === undefined ? {} : { deadline: Date.now() + options.deadlineMs };
     const answered = new Promise((resolve, reject) => {
-      const call = this.#client(service)[method](request, metadata, callOptions, (error: grpc.ServiceError | null, response: Message) => {
-        if (error === null) resolve(response);
-        else reject(fromGrpcError(error));
-      });
+      const call = this.#client(service)[method](
+        request,
+        metadata,
+        callOptions,
+        (error: grpc.ServiceError | null, response: Message) => {
+          if (error === null) resolve(response);
+          else reject(fromGrpcError(error));
+        },
+      );
       options.signal?.addEventListener("abort", () => call.cancel());
     });
     return answered.catch((error) => {
@@ -62,7 +81,9 @@ export class Stubs {
   open(name: string, request?: Message, headers?: Headers): Stream {
     const [service = "", method = ""] = name.split(".");
     const client = this.#client(service);
-    return new Stream(request === undefined ? client[method](metadataOf(headers)) : client[method](request, metadataOf(headers)));
+    return new Stream(
+      request === undefined ? client[method](metadataOf(headers)) : client[method](request, metadataOf(headers)),
+    );
   }
 
   /** Opens a bidirectional stream with encoded messages. */
@@ -147,7 +168,10 @@ export class Stream {
   }
 }
 
-/** Waits until a count has stayed the same for 200 ms, and for 40 turns of the event loop, because the process may stall for longer. */
+/**
+ * Waits until a count has stayed the same for 200 ms, and for 40 turns of the event loop, because the process may stall
+ * for longer.
+ */
 export async function stalls(count: () => number): Promise<void> {
   for (let last = count(), same = 0; same < 40; ) {
     await new Promise((resolve) => setTimeout(resolve, 5));

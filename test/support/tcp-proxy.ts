@@ -61,13 +61,18 @@ export class TcpProxy {
     this.#isLosingAnswers = true;
   }
 
-  /** Stops reading from the server and passes the bytes from the client, as if the client never read, until `restore`. */
+  /**
+   * Stops reading from the server and passes the bytes from the client, as if the client never read, until `restore`.
+   */
   holdAnswers(): void {
     this.#isHoldingAnswers = true;
     for (const [, server] of this.#pairs) server.pause();
   }
 
-  /** Passes this many further bytes from the client, and discards the rest, until `restore`. Resolves when they have passed. */
+  /**
+   * Passes this many further bytes from the client, and discards the rest, until `restore`. Resolves when they have
+   * passed.
+   */
   passOnly(bytes: number): Promise<void> {
     return new Promise((reached) => {
       this.#cut = { bytesLeft: bytes, reached };
@@ -104,9 +109,11 @@ export class TcpProxy {
       return;
     }
     const target = this.#target;
-    const server = net.connect(this.#targetPorts[target] ?? 0, "127.0.0.1").on("error", ({ code }: NodeJS.ErrnoException) => {
-      if (code === "ECONNREFUSED") this.#target = (target + 1) % this.#targetPorts.length;
-    });
+    const server = net
+      .connect(this.#targetPorts[target] ?? 0, "127.0.0.1")
+      .on("error", ({ code }: NodeJS.ErrnoException) => {
+        if (code === "ECONNREFUSED") this.#target = (target + 1) % this.#targetPorts.length;
+      });
     const pair = [client, server] as const;
     this.#pairs.add(pair);
     const end = (): void => {

@@ -8,10 +8,22 @@ import { resolve } from "../../src/node/settings.js";
 import { MemoryMetrics } from "./memory-metrics.js";
 import { Stubs } from "./stubs.js";
 
-/** Starts the only broker of a cluster in this process, with a topic `orders` of one partition, for tests that leave transactions open. */
-export async function startTransactionBroker(t: TestContext, moreFlags: Readonly<Record<string, string | number>> = {}) {
+/**
+ * Starts the only broker of a cluster in this process, with a topic `orders` of one partition, for tests that leave
+ * transactions open.
+ */
+export async function startTransactionBroker(
+  t: TestContext,
+  moreFlags: Readonly<Record<string, string | number>> = {},
+) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
-  const flags = { "data-folder": folder, "disk-reserve-bytes": 0, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0", ...moreFlags };
+  const flags = {
+    "data-folder": folder,
+    "disk-reserve-bytes": 0,
+    listen: "127.0.0.1:0",
+    "peer-listen": "127.0.0.1:0",
+    ...moreFlags,
+  };
   const metrics = new MemoryMetrics();
   const broker = await startBroker(resolve({ flags }).config, { metrics });
   const stubs = new Stubs(broker.address);
@@ -28,7 +40,13 @@ export async function startTransactionBroker(t: TestContext, moreFlags: Readonly
   const open = async (values: readonly string[], description = ""): Promise<string> => {
     const { producerId } = await stubs.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000, description });
     const records = values.map((value) => ({ value: Buffer.from(value) }));
-    await stubs.ask("ProduceService.Append", { topic: "orders", partition: 0, records, transactional: true, producerId });
+    await stubs.ask("ProduceService.Append", {
+      topic: "orders",
+      partition: 0,
+      records,
+      transactional: true,
+      producerId,
+    });
     return `${producerId}-0`;
   };
   return { address: broker.address, metrics, quire, orders: quire.topic<string>("orders", { serializer: text }), open };

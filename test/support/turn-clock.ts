@@ -4,11 +4,13 @@ import { FakeClock } from "./fake-clock.js";
 const TICK_MS = 5;
 
 /**
- * A clock for tests whose client and server share the process, and talk through real sockets. It moves by itself, but by at most one tick in each turn of
- * the event loop. A stall of the process therefore counts as one tick, and no time limit can pass while the bytes that meet it are waiting to be read.
+ * A clock for tests whose client and server share the process, and talk through real sockets. It moves by itself, but
+ * by at most one tick in each turn of the event loop. A stall of the process therefore counts as one tick, and no time
+ * limit can pass while the bytes that meet it are waiting to be read.
  *
- * The wall clock is the system's, because gRPC compares deadlines with it. A call with a short deadline can therefore still fail in a stall, and be
- * repeated. A test that counts such calls keeps the default limits, and passes them with `stall`.
+ * The wall clock is the system's, because gRPC compares deadlines with it. A call with a short deadline can therefore
+ * still fail in a stall, and be repeated. A test that counts such calls keeps the default limits, and passes them with
+ * `stall`.
  */
 export class TurnClock extends FakeClock {
   /** The factor by which a tick is longer than in real time. With 0, only `advance` and `stall` move the clock. */

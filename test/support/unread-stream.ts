@@ -13,7 +13,10 @@ export function openUnreadStream(context: TestContext, address: string, path: st
   const session = connect(`http://${address}`, { settings: { initialWindowSize: 0 }, maxSessionMemory: 1_000 });
   session.on("error", () => {});
   context.after(() => session.destroy());
-  const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" }, { endStream: false });
+  const stream = session.request(
+    { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" },
+    { endStream: false },
+  );
   stream.on("error", () => {});
   return stream;
 }

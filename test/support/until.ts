@@ -3,12 +3,18 @@
  */
 export const WAIT_MS_MAX = 120_000;
 
-/** The pause between two checks is a fifth of the time waited so far, within these limits, because many conditions make a call. */
+/**
+ * The pause between two checks is a fifth of the time waited so far, within these limits, because many conditions make
+ * a call.
+ */
 const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 200;
 
 /** Waits until `condition` is true. `what` names the condition in the error after a timeout. */
-export async function until(condition: () => boolean | Promise<boolean>, what: string = condition.toString()): Promise<void> {
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  what: string = condition.toString(),
+): Promise<void> {
   const startMs = performance.now();
   while (!(await condition())) {
     const waitedMs = performance.now() - startMs;

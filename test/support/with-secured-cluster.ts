@@ -25,11 +25,18 @@ export interface SecuredCluster {
 }
 
 /** Runs the command line, and returns its output. */
-export async function runQuire(args: readonly string[], variables: Readonly<Record<string, string>> = {}): Promise<string> {
-  return (await promisify(execFile)(process.execPath, [QUIRE, ...args], { env: { ...process.env, ...variables } })).stdout;
+export async function runQuire(
+  args: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [QUIRE, ...args], { env: { ...process.env, ...variables } }))
+    .stdout;
 }
 
-/** Runs `run` with a new cluster of three brokers whose certificates `quire certs` has made, and removes the cluster afterwards. */
+/**
+ * Runs `run` with a new cluster of three brokers whose certificates `quire certs` has made, and removes the cluster
+ * afterwards.
+ */
 export async function withSecuredCluster<Result>(
   protection: Protection,
   run: (secured: SecuredCluster) => Promise<Result>,
@@ -41,10 +48,16 @@ export async function withSecuredCluster<Result>(
   let admin: Quire | undefined;
   try {
     if (protection !== "none") await makeCertificates(certificateFolder);
-    const flagsOf = (nodeId: number): string[] => [...securityFlags(protection, certificateFolder, nodeId), ...furtherFlagsOf(nodeId)];
+    const flagsOf = (nodeId: number): string[] => [
+      ...securityFlags(protection, certificateFolder, nodeId),
+      ...furtherFlagsOf(nodeId),
+    ];
     cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf });
     const { caFile, certFile, keyFile } = holderFiles(certificateFolder, { kind: "user", name: "admin" });
-    admin = await connect({ brokers: cluster.addresses, ...(protection !== "none" && { tls: { caFile, certFile, keyFile } }) });
+    admin = await connect({
+      brokers: cluster.addresses,
+      ...(protection !== "none" && { tls: { caFile, certFile, keyFile } }),
+    });
     await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: COMPLETE_TIMEOUT_MS });
     return await run({ cluster, admin, caFile, certificateFolder });
   } finally {
@@ -56,7 +69,11 @@ export async function withSecuredCluster<Result>(
 
 export async function makeCertificates(folder: string): Promise<void> {
   await runQuire(["certs", "init", "--folder", folder]);
-  const holders = [...NODE_IDS.map((id) => ["--broker", String(id), "--host", "127.0.0.1"]), ["--user", "admin"], ["--user", "stranger"]];
+  const holders = [
+    ...NODE_IDS.map((id) => ["--broker", String(id), "--host", "127.0.0.1"]),
+    ["--user", "admin"],
+    ["--user", "stranger"],
+  ];
   await Promise.all(holders.map((holder) => runQuire(["certs", "issue", ...holder, "--folder", folder])));
 }
 
@@ -65,5 +82,7 @@ export function securityFlags(protection: Protection, folder: string, nodeId: nu
   if (protection === "none") return [];
   const { caFile, certFile, keyFile } = holderFiles(folder, { kind: "broker", nodeId, hosts: [] });
   const tls = ["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile];
-  return protection === "tls" ? tls : [...tls, "--tls-client-ca-file", caFile, "--auth-mode", "required", "--auth-administrators", "admin"];
+  return protection === "tls"
+    ? tls
+    : [...tls, "--tls-client-ca-file", caFile, "--auth-mode", "required", "--auth-administrators", "admin"];
 }

@@ -12,7 +12,12 @@ const commands = new ReusedQuire();
 after(() => Promise.all([stop(), commands.close()]));
 const [address = ""] = cluster.addresses;
 const { certFile, keyFile } = certificates.user("admin");
-const environment = { QUIRE_BROKERS: address, QUIRE_CA_FILE: certificates.caFile, QUIRE_CERT_FILE: certFile, QUIRE_KEY_FILE: keyFile };
+const environment = {
+  QUIRE_BROKERS: address,
+  QUIRE_CA_FILE: certificates.caFile,
+  QUIRE_CERT_FILE: certFile,
+  QUIRE_KEY_FILE: keyFile,
+};
 
 /** Runs a command, by default as the administrator, and checks its exit code. */
 async function quire(line: string, options: ReusedQuireOptions = {}, code = 0): Promise<QuireResult> {
@@ -20,7 +25,8 @@ async function quire(line: string, options: ReusedQuireOptions = {}, code = 0): 
   assert.equal(result.code, code, `${line}: ${result.stderr}`);
   return result;
 }
-const json = async (line: string, options?: ReusedQuireOptions): Promise<unknown> => JSON.parse((await quire(`${line} --json`, options)).stdout);
+const json = async (line: string, options?: ReusedQuireOptions): Promise<unknown> =>
+  JSON.parse((await quire(`${line} --json`, options)).stdout);
 
 describe("the commands for access", () => {
   test("login stores a token that later commands use, and logout revokes it", async () => {
@@ -29,11 +35,15 @@ describe("the commands for access", () => {
     const login = `login ann --brokers ${address} --ca-file ${certificates.caFile}`;
     await quire("user create ann --role shop", { input: "\uFEFFthe password\r\n" });
     await admin.topic("orders").create();
-    assert.match((await quire(`login ann --brokers ${address}`, { ...own, input: "the password" }, 6)).stderr, /unknown authority; set --ca-file/);
+    assert.match(
+      (await quire(`login ann --brokers ${address}`, { ...own, input: "the password" }, 6)).stderr,
+      /unknown authority; set --ca-file/,
+    );
     await quire(login, { ...own, input: "another password" }, 6);
     assert.equal((await quire(`${login} --profile default`, { ...own, input: "the password\n" })).stderr, "");
     await quire("login", { ...own, input: "the password\n" });
-    const tokens = async (): Promise<number | undefined> => (await admin.security.users({ prefix: "ann" }))[0]?.tokens.length;
+    const tokens = async (): Promise<number | undefined> =>
+      (await admin.security.users({ prefix: "ann" }))[0]?.tokens.length;
     assert.equal(await tokens(), 1, "the second login has revoked the first token");
     assert.equal(statSync(path).mode & 0o777, 0o600);
     assert.doesNotMatch(readFileSync(path, "utf8"), /the password/);
@@ -41,8 +51,14 @@ describe("the commands for access", () => {
     await quire("produce orders", { ...own, input: "1\n" }, 6);
     await quire("rule allow role:shop write --topic ord*");
     await quire("produce orders", { ...own, input: "1\n" });
-    assert.match((await quire("whoami", own)).stdout, /^User +ann, by token\n[\s\S]*\nrole:shop +allow +write +topic +ord\*\n$/);
-    assert.match((await quire(`whoami --brokers ${address.replace("127.0.0.1", "localhost")}`, own, 6)).stderr, /profile default was not used/);
+    assert.match(
+      (await quire("whoami", own)).stdout,
+      /^User +ann, by token\n[\s\S]*\nrole:shop +allow +write +topic +ord\*\n$/,
+    );
+    assert.match(
+      (await quire(`whoami --brokers ${address.replace("127.0.0.1", "localhost")}`, own, 6)).stderr,
+      /profile default was not used/,
+    );
 
     await quire("logout", own);
     assert.equal(await tokens(), 0);
@@ -60,9 +76,16 @@ describe("the commands for access", () => {
 
   test("tokens, rules, quotas and users are changed and listed", async () => {
     await admin.security.createUser("bot", { password: "the password" });
-    assert.deepEqual(await json("user update bot --no-password --role a --role b"), { name: "bot", roles: ["a", "b"], hasPassword: false, tokens: [] });
+    assert.deepEqual(await json("user update bot --no-password --role a --role b"), {
+      name: "bot",
+      roles: ["a", "b"],
+      hasPassword: false,
+      tokens: [],
+    });
     const secret = (await quire("token create --user bot --lifetime 1h")).stdout.trim();
-    const [{ id }] = (await json("token list", { environment: { ...environment, QUIRE_TOKEN: secret } })) as [{ id: string }];
+    const [{ id }] = (await json("token list", { environment: { ...environment, QUIRE_TOKEN: secret } })) as [
+      { id: string },
+    ];
     assert.match((await quire("token create --user ", {}, 2)).stderr, /--user is empty/);
     await quire(`token delete ${id}`);
     await quire(`token delete ${id}`, {}, 4);
@@ -72,7 +95,9 @@ describe("the commands for access", () => {
     assert.equal((await quire("rule deny bot read --topic t --group g")).stderr, "");
     await quire("rule remove bot read --topic t", {}, 4);
     await quire("rule remove bot read --topic t --deny");
-    assert.deepEqual(await json("rule list bot"), [{ principal: "user:bot", deny: true, operation: "read", resource: "group", name: "g" }]);
+    assert.deepEqual(await json("rule list bot"), [
+      { principal: "user:bot", deny: true, operation: "read", resource: "group", name: "g" },
+    ]);
 
     await quire("quota set --user bot --bytes-in 10MiB --connections 8");
     assert.match((await quire("quota list")).stdout, /\nbot +– +10 MiB( +–){4} +8\n$/);
@@ -84,7 +109,8 @@ describe("the commands for access", () => {
 
   test("an access key is shown once, listed and revoked", async () => {
     await admin.security.createUser("rocket");
-    const [, id, secret = ""] = /^(\w{16}) (\w{64})\n$/.exec((await quire("token create --user rocket --access-key")).stdout) ?? assert.fail();
+    const [, id, secret = ""] =
+      /^(\w{16}) (\w{64})\n$/.exec((await quire("token create --user rocket --access-key")).stdout) ?? assert.fail();
     assert.match((await quire("token list --user rocket")).stdout, new RegExp(`${id} +access key`));
     assert.ok(!JSON.stringify([await json("token list"), await json("user list")]).includes(secret));
     await quire(`token delete ${id}`);
@@ -92,7 +118,9 @@ describe("the commands for access", () => {
   });
 
   test("the workers of a benchmark log in like the command", async () => {
-    const { totals, options } = (await json("bench end-to-end --partitions 1 --rate 100 --duration 200ms --warm-up 0ms --tls")) as Record<string, object>;
+    const { totals, options } = (await json(
+      "bench end-to-end --partitions 1 --rate 100 --duration 200ms --warm-up 0ms --tls",
+    )) as Record<string, object>;
     assert.equal(Reflect.get(totals ?? {}, "missing"), 0);
     assert.ok(!("tls" in (options ?? {})));
   });

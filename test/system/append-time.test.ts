@@ -4,7 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type Quire, text } from "quiremq";
-import { KafkaBatchAt as At, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../src/base/records/kafka-batch.js";
+import {
+  KafkaBatchAt as At,
+  KafkaAttribute,
+  kafkaAttributesOf,
+  readInt64BE,
+} from "../../src/base/records/kafka-batch.js";
 import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
 import { ListOffsetsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-offsets.js";
 import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
@@ -16,7 +21,10 @@ import { until } from "../support/until.js";
 const TOPIC = "clicks";
 const folder = mkdtempSync(join(tmpdir(), "quire-append-time-"));
 const startedMs = Date.now();
-const batch = kafkaBatch([kafkaRecord("a", "1", 5), kafkaRecord("b", "2", 9)], { packing: "gzip", producer: [77, 0, 0] });
+const batch = kafkaBatch([kafkaRecord("a", "1", 5), kafkaRecord("b", "2", 9)], {
+  packing: "gzip",
+  producer: [77, 0, 0],
+});
 /** The acknowledged time of each offset. */
 const times = new Map<number, number>();
 let cluster: KafkaCluster;
@@ -29,13 +37,18 @@ async function command({ brokers }: KafkaCluster, ...words: string[]): Promise<v
 async function produce(): Promise<number> {
   await cluster.quire.topic(TOPIC).offsets("latest");
   const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records: batch }] }];
-  const { responses } = await (await cluster.connect()).send(ProduceClient, 9, { acks: -1, timeoutMs: 60_000, topicData });
+  const { responses } = await (await cluster.connect()).send(ProduceClient, 9, {
+    acks: -1,
+    timeoutMs: 60_000,
+    topicData,
+  });
   return responses[0]?.partitionResponses[0]?.logAppendTimeMs ?? -1;
 }
 
 async function timesIn(quire: Quire): Promise<Map<number, number>> {
   const read = new Map<number, number>();
-  for await (const record of quire.topic(TOPIC, { serializer: text }).read({ from: "earliest", to: "latest" })) read.set(record.offset, record.timestampMs);
+  for await (const record of quire.topic(TOPIC, { serializer: text }).read({ from: "earliest", to: "latest" }))
+    read.set(record.offset, record.timestampMs);
   return read;
 }
 
@@ -47,9 +60,14 @@ async function assertReadersAgree(on: KafkaCluster): Promise<void> {
       topics: [{ topic: TOPIC, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 }] }],
     });
     const read = responses[0]?.partitions[0]?.records ?? assert.fail("no records");
-    assert.deepEqual([kafkaAttributesOf(read) & KafkaAttribute.logAppendTime, readInt64BE(read, At.maxTimestamp)], [KafkaAttribute.logAppendTime, timestamp]);
+    assert.deepEqual(
+      [kafkaAttributesOf(read) & KafkaAttribute.logAppendTime, readInt64BE(read, At.maxTimestamp)],
+      [KafkaAttribute.logAppendTime, timestamp],
+    );
     assert.deepEqual(read, resealed(Buffer.from(read)));
-    const { topics } = await connection.send(ListOffsetsClient, 7, { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp }] }] });
+    const { topics } = await connection.send(ListOffsetsClient, 7, {
+      topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp }] }],
+    });
     assert.equal(topics[0]?.partitions[0]?.offset, [...times].find(([, ms]) => ms >= timestamp)?.[0]);
   }
 }
@@ -61,7 +79,9 @@ before(async () => {
   times.set(0, kafkaMs).set(1, kafkaMs);
   const quire = await cluster.brokers.connect({ compression: "gzip" });
   const topic = quire.topic(TOPIC, { serializer: text });
-  const sent = await Promise.all(["a", "c", "d"].map((key, timestampMs) => topic.send(key.repeat(5_000), { key, timestampMs })));
+  const sent = await Promise.all(
+    ["a", "c", "d"].map((key, timestampMs) => topic.send(key.repeat(5_000), { key, timestampMs })),
+  );
   for (const { offset, timestampMs } of sent) times.set(offset, timestampMs);
 });
 

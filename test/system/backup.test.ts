@@ -1,4 +1,7 @@
-/** Backups of a cluster of three brokers, restored into a single broker. Each test has topics and a destination of its own. */
+/**
+ * Backups of a cluster of three brokers, restored into a single broker. Each test has topics and a destination of its
+ * own.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -31,12 +34,17 @@ const { signal } = new AbortController();
 const commands = new ReusedQuire();
 
 before(async () => {
-  clusters = await Promise.all([InProcessCluster.start({ flags: ["--retention-check-ms", "200"] }), InProcessCluster.start({ brokers: 1 })]);
+  clusters = await Promise.all([
+    InProcessCluster.start({ flags: ["--retention-check-ms", "200"] }),
+    InProcessCluster.start({ brokers: 1 }),
+  ]);
   await clusters[0].untilComplete();
   [source, target] = await Promise.all([clusters[0].connect(), clusters[1].connect()]);
   stubs = new Stubs(clusters[0].addresses[0] as string);
 });
-after(() => Promise.all([stubs.close(), commands.close(), ...clusters.map((cluster) => cluster[Symbol.asyncDispose]())]));
+after(() =>
+  Promise.all([stubs.close(), commands.close(), ...clusters.map((cluster) => cluster[Symbol.asyncDispose]())]),
+);
 
 class Backups extends Destination {
   readonly #topics: string[];
@@ -51,10 +59,23 @@ class Backups extends Destination {
   }
 
   /** Restores the topics with a prefix before their names. */
-  async restore(prefix: string, given?: RestorePoint, options: Partial<RestoreOptions & RestoreChoices> = {}, into = target) {
+  async restore(
+    prefix: string,
+    given?: RestorePoint,
+    options: Partial<RestoreOptions & RestoreChoices> = {},
+    into = target,
+  ) {
     const point = given ?? (await pointAt(this, Number.POSITIVE_INFINITY));
     const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
-    const plan = await planRestore(into, this, point, { topics: [], renames, stateKinds, replicasMax: 1, groups: true, access: true, ...options });
+    const plan = await planRestore(into, this, point, {
+      topics: [],
+      renames,
+      stateKinds,
+      replicasMax: 1,
+      groups: true,
+      access: true,
+      ...options,
+    });
     await runRestore(into, this, plan, { signal, ...options });
     return plan;
   }
@@ -67,7 +88,8 @@ async function recordsOf<Value>(quire: Quire, topic: string) {
   }
   return records.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
 }
-const valuesOf = async <Value>(topic: string): Promise<Value[]> => (await recordsOf<Value>(target, topic)).map(({ value }) => value);
+const valuesOf = async <Value>(topic: string): Promise<Value[]> =>
+  (await recordsOf<Value>(target, topic)).map(({ value }) => value);
 
 async function offsetsOf(group: string, topic: string): Promise<number[]> {
   const { partitions } = await target.topic(topic).describe();
@@ -80,14 +102,19 @@ async function offsetsOf(group: string, topic: string): Promise<number[]> {
 async function begin() {
   let producerId = 0;
   await until("the coordinators have leaders", async () => {
-    ({ producerId } = await stubs.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 }).catch(() => ({ producerId: 0 })));
+    ({ producerId } = await stubs
+      .ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 })
+      .catch(() => ({ producerId: 0 })));
     return producerId > 0;
   });
   const participants: number[] = [];
   return {
     async write(topic: string, value: string): Promise<void> {
       const records = [{ value: Buffer.from(JSON.stringify(value)) }];
-      participants.push((await stubs.ask("ProduceService.Append", { topic, partition: 0, records, producerId, transactional: true })).participant);
+      participants.push(
+        (await stubs.ask("ProduceService.Append", { topic, partition: 0, records, producerId, transactional: true }))
+          .participant,
+      );
     },
     end: (commit: boolean) => stubs.ask("TransactionService.EndTransaction", { producerId, commit, participants }),
   };
@@ -103,21 +130,28 @@ async function moment(topic: string): Promise<number> {
 }
 
 const quire = (cluster: 0 | 1 | undefined, args: string[], environment = {}) =>
-  commands.run([...args, ...(cluster === undefined ? [] : ["--brokers", clusters[cluster].addresses.join()])], { environment });
+  commands.run([...args, ...(cluster === undefined ? [] : ["--brokers", clusters[cluster].addresses.join()])], {
+    environment,
+  });
 
 test("the command line brings back one topic alone, or a whole cluster: records, settings, offsets, users, rules and quotas", async () => {
   const folder = path.join(clusters[0].folder, "whole");
-  const { settings } = await source
-    .topic("shop")
-    .create({ partitions: 2, settings: { retentionMs: 86_400_000, cleanup: "compact-delete", compactionLagMs: 3_600_000 } });
+  const { settings } = await source.topic("shop").create({
+    partitions: 2,
+    settings: { retentionMs: 86_400_000, cleanup: "compact-delete", compactionLagMs: 3_600_000 },
+  });
   const zipping = await clusters[0].connect({ compression: "gzip" });
-  await Promise.all(Array.from({ length: 200 }, (_, n) => zipping.topic("shop").send({ n }, { key: `k${n}`, partition: n % 2 })));
+  await Promise.all(
+    Array.from({ length: 200 }, (_, n) => zipping.topic("shop").send({ n }, { key: `k${n}`, partition: n % 2 })),
+  );
   await source.topic("shop").trim(1, 30);
   await source.groups().reset("billing", { topics: ["shop"], to: { offset: 40 } });
   await source.topic("chosen").create({ replicas: 1 });
   await source.topic("chosen").send("only");
   await source.security.createUser("ada", { roles: ["ops"] });
-  await source.security.changeRules({ add: [{ principal: "role:ops", operation: "read", resource: "topic", name: "shop" }] });
+  await source.security.changeRules({
+    add: [{ principal: "role:ops", operation: "read", resource: "topic", name: "shop" }],
+  });
   await source.security.setQuota({ user: "ada", connections: 5 });
   assert.match((await quire(0, ["backup", "create", folder])).stdout, /^Backup \S+ is complete: 2 topics, \d+ records/);
 
@@ -128,7 +162,10 @@ test("the command line brings back one topic alone, or a whole cluster: records,
     /shop +create +2 +1 +1 .*1 user, 1 rule and 1 quota.*Nothing was changed/s,
   );
   for (const flags of ["--no-groups --no-access", "--groups=false --access=false"])
-    assert.match((await quire(1, ["restore", folder, ...`--replicas 1 --dry-run ${flags}`.split(" ")])).stdout, /shop +create +2 +1 +0 .* to copy\./s);
+    assert.match(
+      (await quire(1, ["restore", folder, ...`--replicas 1 --dry-run ${flags}`.split(" ")])).stdout,
+      /shop +create +2 +1 +0 .* to copy\./s,
+    );
   assert.deepEqual(await target.topics(), []);
   const accessOf = ({ security }: Quire) => Promise.all([security.users(), security.rules(), security.quotas()]);
   assert.equal((await quire(1, ["restore", folder, "--topic", "chosen"])).code, 0);
@@ -136,13 +173,21 @@ test("the command line brings back one topic alone, or a whole cluster: records,
   assert.deepEqual([await target.groups().list(), await accessOf(target)], [[], [[], [], []]]);
   assert.equal((await quire(1, ["restore", folder, "--replicas", "1"])).code, 0);
   assert.deepEqual(await recordsOf(target, "shop"), await recordsOf(source, "shop"));
-  assert.deepEqual([(await target.topic("shop").describe()).settings, await offsetsOf("billing", "shop")], [settings, [40, 40]]);
+  assert.deepEqual(
+    [(await target.topic("shop").describe()).settings, await offsetsOf("billing", "shop")],
+    [settings, [40, 40]],
+  );
   assert.deepEqual(await accessOf(target), await accessOf(source));
   await target.security.deleteUser("ada");
-  assert.deepEqual([(await quire(1, ["restore", folder, "--replicas", "1"])).code, await target.security.users()], [0, []]);
+  assert.deepEqual(
+    [(await quire(1, ["restore", folder, "--replicas", "1"])).code, await target.security.users()],
+    [0, []],
+  );
   assert.equal((await target.topic("shop").send({}, { key: "k", partition: 0 })).offset, 100);
 
-  const [chunk] = fs.readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => /-[0-9a-f]{64}$/.test(name));
+  const [chunk] = fs
+    .readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((name) => /-[0-9a-f]{64}$/.test(name));
   fs.writeFileSync(path.join(folder, chunk as string), "X", { flag: "r+" });
   const verified = await quire(undefined, ["backup", "verify", folder]);
   assert.deepEqual([verified.code, verified.stdout.includes(`${chunk} does not match its checksum`)], [1, true]);
@@ -150,7 +195,8 @@ test("the command line brings back one topic alone, or a whole cluster: records,
 
 test("a bucket serves as a destination", { skip: withoutS3Server }, async () => {
   await using server = await S3Server.start();
-  const run = async (cluster: 0 | 1 | undefined, ...args: string[]) => JSON.parse((await quire(cluster, [...args, "--json"], server.environment)).stdout);
+  const run = async (cluster: 0 | 1 | undefined, ...args: string[]) =>
+    JSON.parse((await quire(cluster, [...args, "--json"], server.environment)).stdout);
   const url = "s3://backups/quire";
   await source.topic("bucket").create({ replicas: 1 });
   for (const value of [1, 2]) {
@@ -166,20 +212,41 @@ test("a bucket serves as a destination", { skip: withoutS3Server }, async () => 
 test("amid transfers and moving leaders, every backup has whole transactions, with the offsets and jobs that they have committed", async () => {
   type Entry = { readonly id: string; readonly by: string; readonly amount: number };
   const [orders, ledger] = [source.topic<number>("bank.orders"), source.topic<Entry>("bank.ledger")];
-  await Promise.all([orders.create({ partitions: 2 }), ledger.create({ partitions: 4 }), source.topic("bank.mails").create()]);
-  const transfer = (by: string, { partition, offset }: { partition: number; offset: number }): [Entry, { partition: number }][] =>
-    [1, -1].map((sign, at) => [{ id: `${partition}:${offset}`, by, amount: sign * (offset + 1) }, { partition: (offset + at) % 4 }]);
+  await Promise.all([
+    orders.create({ partitions: 2 }),
+    ledger.create({ partitions: 4 }),
+    source.topic("bank.mails").create(),
+  ]);
+  const transfer = (
+    by: string,
+    { partition, offset }: { partition: number; offset: number },
+  ): [Entry, { partition: number }][] =>
+    [1, -1].map((sign, at) => [
+      { id: `${partition}:${offset}`, by, amount: sign * (offset + 1) },
+      { partition: (offset + at) % 4 },
+    ]);
   const running = await Promise.all([
-    orders.consume("teller", (record, { tx }) => transfer("teller", record).forEach((entry) => tx.send(ledger, ...entry)), {
+    orders.consume(
+      "teller",
+      (record, { tx }) => transfer("teller", record).forEach((entry) => tx.send(ledger, ...entry)),
+      {
+        transactional: true,
+        commitIntervalMs: 10,
+        from: "earliest",
+      },
+    ),
+    orders.work("clerk", (_, job) => transfer("clerk", job).forEach((entry) => job.tx.send(ledger, ...entry)), {
       transactional: true,
-      commitIntervalMs: 10,
-      from: "earliest",
+      concurrency: 8,
     }),
-    orders.work("clerk", (_, job) => transfer("clerk", job).forEach((entry) => job.tx.send(ledger, ...entry)), { transactional: true, concurrency: 8 }),
-    orders.consume("mailer", async ({ partition, offset }) => void (await source.topic("bank.mails").send(`${partition}:${offset}`)), {
-      from: "earliest",
-      commitIntervalMs: 10,
-    }),
+    orders.consume(
+      "mailer",
+      async ({ partition, offset }) => void (await source.topic("bank.mails").send(`${partition}:${offset}`)),
+      {
+        from: "earliest",
+        commitIntervalMs: 10,
+      },
+    ),
   ]);
   let sent = 0;
   let isDone = false;
@@ -192,7 +259,10 @@ test("amid transfers and moving leaders, every backup has whole transactions, wi
     for (let round = 0; round < 3; round++) {
       const seen = (await recordsOf(source, ledger.name)).length;
       await until("further committed transfers", async () => (await recordsOf(source, ledger.name)).length > seen + 40);
-      const [{ manifest }] = await Promise.all([backups.make(), ledger.transferLeader(round, 1 + (round % 3)).catch(() => {})]);
+      const [{ manifest }] = await Promise.all([
+        backups.make(),
+        ledger.transferLeader(round, 1 + (round % 3)).catch(() => {}),
+      ]);
       points.push(pointOf(manifest));
     }
   } finally {
@@ -206,15 +276,20 @@ test("amid transfers and moving leaders, every backup has whole transactions, wi
       recordsOf(target, `${n}.bank.orders`),
       valuesOf<string>(`${n}.bank.mails`),
     ]);
-    const idsOf = (places: readonly { partition: number; offset: number }[]) => places.map(({ partition, offset }) => `${partition}:${offset}`).sort();
+    const idsOf = (places: readonly { partition: number; offset: number }[]) =>
+      places.map(({ partition, offset }) => `${partition}:${offset}`).sort();
     const passed = async (group: string) =>
-      offsetsOf(group, `${n}.bank.orders`).then((at) => idsOf(all.filter(({ partition, offset }) => offset < (at[partition] ?? 0))));
+      offsetsOf(group, `${n}.bank.orders`).then((at) =>
+        idsOf(all.filter(({ partition, offset }) => offset < (at[partition] ?? 0))),
+      );
     const booked = (by: string) =>
       entries
         .filter((entry) => entry.by === by && entry.amount > 0)
         .map(({ id }) => id)
         .sort();
-    const waiting = new Set(idsOf(await target.topic(`${n}.bank.orders`).queue("clerk").jobs("waiting", { limit: 100_000 })));
+    const waiting = new Set(
+      idsOf(await target.topic(`${n}.bank.orders`).queue("clerk").jobs("waiting", { limit: 100_000 })),
+    );
     assert.ok(entries.length > 0);
     assert.equal(
       entries.reduce((sum, { amount }) => sum + amount, 0),
@@ -264,7 +339,10 @@ test("an open transaction holds up no backup, and is in the first one after its 
     (await recordsOf(target, "during.open")).map(({ offset, value }) => [offset, value]),
     [[1, "plain"]],
   );
-  assert.deepEqual([await valuesOf("after.open"), (await target.topic("after.open").offsets("latest")).get(0)], [["committed", "plain"], 3]);
+  assert.deepEqual(
+    [await valuesOf("after.open"), (await target.topic("after.open").offsets("latest")).get(0)],
+    [["committed", "plain"], 3],
+  );
 });
 
 test("a point in time has the records until then, no part of a later transaction, and the offsets of the backup before, which can also be chosen", async () => {
@@ -285,9 +363,13 @@ test("a point in time has the records until then, no part of a later transaction
   await Promise.all([source.topic("time.a").send("late"), source.topic("time.c").create()]);
   await source.groups().reset("timed", { topics: ["time.a"], to: "latest" });
   await backups.make();
-  const restore = async (...flags: string[]) => JSON.parse((await quire(1, ["restore", folder, "--replicas", "1", "--json", ...flags])).stdout);
+  const restore = async (...flags: string[]) =>
+    JSON.parse((await quire(1, ["restore", folder, "--replicas", "1", "--json", ...flags])).stdout);
   const { topics } = await restore("--time", new Date(timeMs).toISOString());
-  assert.deepEqual([topics.length, await valuesOf("time.a"), await valuesOf("time.b")], [2, ["old", "early", "in time"], ["early"]]);
+  assert.deepEqual(
+    [topics.length, await valuesOf("time.a"), await valuesOf("time.b")],
+    [2, ["old", "early", "in time"], ["early"]],
+  );
   assert.deepEqual(await offsetsOf("timed", "time.a"), [1]);
   const { backup } = await restore("--backup", manifest.id, "--topic", "time.a", "--rename", "time.a=older");
   assert.deepEqual([backup, await valuesOf("older")], [manifest.id, ["old"]]);
@@ -296,7 +378,9 @@ test("a point in time has the records until then, no part of a later transaction
 test("a queue group comes back with its settings, dead letters, schedules, and the delayed jobs that retention has passed", async () => {
   const topic = source.topic<string>("jobs");
   await topic.create({ settings: { retentionMs: 1_000, segmentAgeMs: 1_000 } });
-  const worker = await topic.work("run", (value, job) => (value === "bad" ? job.deadLetter("no good") : undefined), { retries: { attempts: 7 } });
+  const worker = await topic.work("run", (value, job) => (value === "bad" ? job.deadLetter("no good") : undefined), {
+    retries: { attempts: 7 },
+  });
   await topic.send("carried", { delayMs: 3_600_000, jobId: "one", priority: 3 });
   for (const value of ["good", "bad"]) await topic.send(value);
   await topic.schedule("yearly", "tick", { cron: "0 0 29 2 *", key: "k" });
@@ -313,7 +397,13 @@ test("a queue group comes back with its settings, dead letters, schedules, and t
     const queue = client.topic("jobs").queue("run");
     const { settings } = (await (await client.backupCalls()).queues()).find((each) => each.topic === "jobs") ?? {};
     const [delayed, dead] = [await queue.jobs("delayed"), await queue.jobs("dead")];
-    return { settings, delayed, dead, schedules: await client.schedules({ topic: "jobs" }), letters: await recordsOf(client, "jobs.run.dead") };
+    return {
+      settings,
+      delayed,
+      dead,
+      schedules: await client.schedules({ topic: "jobs" }),
+      letters: await recordsOf(client, "jobs.run.dead"),
+    };
   };
   const facts = await factsOf(target);
   assert.deepEqual([facts.delayed.length, facts.dead.length, facts], [2, 1, await factsOf(source)]);
@@ -321,7 +411,10 @@ test("a queue group comes back with its settings, dead letters, schedules, and t
   const beside = await source.topic("beside.jobs").queue("run").describe();
   assert.deepEqual([beside.waiting, beside.delayed, beside.dead], [1, 2, 1]);
   await backups.restore("bare.", undefined, { groups: false });
-  await assert.rejects(backups.restore("bare."), { reason: "TOPIC_ALREADY_EXISTS", message: /not the queue group run/ });
+  await assert.rejects(backups.restore("bare."), {
+    reason: "TOPIC_ALREADY_EXISTS",
+    message: /not the queue group run/,
+  });
   await backups.restore("");
   const ran: string[] = [];
   await target.topic<string>("jobs").work("run", (value) => void ran.push(value));
@@ -357,9 +450,13 @@ test("an interrupted backup and an interrupted restore continue, and a restore m
   const { manifest } = await backups.make({ chunkBytes: 1 });
   assert.ok(manifest.writtenBytes < 2_500_000, `${manifest.writtenBytes} bytes were written again`);
 
-  for (const prefix of ["", "mixed."]) await assert.rejects(backups.restore(prefix, undefined, interrupted(1_000_000)), { name: "AbortError" });
+  for (const prefix of ["", "mixed."])
+    await assert.rejects(backups.restore(prefix, undefined, interrupted(1_000_000)), { name: "AbortError" });
   const [{ action, bytes } = { action: "", bytes: 0 }] = (await backups.restore("")).topics;
-  assert.deepEqual([action, bytes < 2_500_000, await recordsOf(target, "long")], ["continue", true, await recordsOf(source, "long")]);
+  assert.deepEqual(
+    [action, bytes < 2_500_000, await recordsOf(target, "long")],
+    ["continue", true, await recordsOf(source, "long")],
+  );
   await target.topic("long").send("in use");
   await backups.restore("");
   await target.topic("mixed.long").send("foreign");
@@ -386,12 +483,21 @@ test("a topic that is created again is copied whole, pruning keeps what is neede
   assert.deepEqual([await valuesOf("0.again"), await valuesOf("1.again")], [["first"], ["second"]]);
   const { manifest } = await backups.make();
   const prune = (afterMs: number, dryRun: boolean) => pruneBackups(backups, { count: 1, afterMs }, { dryRun });
-  assert.deepEqual([(await prune(0, false)).deleted, (await prune(Number.POSITIVE_INFINITY, true)).files, (await backups.ids()).length], [[], 1, 3]);
+  assert.deepEqual(
+    [
+      (await prune(0, false)).deleted,
+      (await prune(Number.POSITIVE_INFINITY, true)).files,
+      (await backups.ids()).length,
+    ],
+    [[], 1, 3],
+  );
   await prune(Number.POSITIVE_INFINITY, false);
   const keys = [...filesOf(manifest).keys()];
   assert.deepEqual([await backups.ids(), [...(await backups.chunkSizes()).keys()]], [[manifest.id], keys]);
   await backups.store.delete(keys[0] as string);
-  assert.deepEqual((await verifyBackups(backups, [manifest.id], () => {}))[0]?.problems, [{ file: keys[0], problem: "is missing" }]);
+  assert.deepEqual((await verifyBackups(backups, [manifest.id], () => {}))[0]?.problems, [
+    { file: keys[0], problem: "is missing" },
+  ]);
   await assert.rejects(backups.restore("2."), { reason: "BACKUP_DAMAGED" });
   assert.deepEqual(await target.topics({ prefix: "2.again" }), []);
   await backups.store.put(`backups/${manifest.id}.jsonl`, Buffer.from("{}\n{}\n"));

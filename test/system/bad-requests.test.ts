@@ -4,21 +4,40 @@ import type * as grpc from "@grpc/grpc-js";
 import { isReason } from "../../src/base/errors.js";
 import { isInstalled } from "../support/all-methods.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { detailsOf, encode, failure, type Message, PlainClient, type ProtoField, type ProtoType, requestTypeOf } from "./plain-client.js";
+import {
+  detailsOf,
+  encode,
+  failure,
+  type Message,
+  PlainClient,
+  type ProtoField,
+  type ProtoType,
+  requestTypeOf,
+} from "./plain-client.js";
 import { until } from "./test-cluster.js";
 
 /*
- * These tests change one field of a valid request at a time, to each value of its type that is likely to be wrong, and send the request to the leader and to a broker that
- * forwards it. The answer must be an error with a reason or, if the value can be valid, a success. A refused request must not write a record.
+ * These tests change one field of a valid request at a time, to each value of its type that is likely to be wrong, and
+ * send the request to the leader and to a broker that forwards it. The answer must be an error with a reason or, if the
+ * value can be valid, a success. A refused request must not write a record.
  */
 
 const TOPIC = "target";
 /** The number of concurrent requests. */
 const CONCURRENCY = 8;
-/** The leader gets every case. The broker that forwards gets every invalid one, and one in this many of the others, because it runs the same checks. */
+/**
+ * The leader gets every case. The broker that forwards gets every invalid one, and one in this many of the others,
+ * because it runs the same checks.
+ */
 const FORWARD_EVERY = process.env["QUIRE_THOROUGH"] === "1" ? 1 : 5;
 const body = encode("quire.v1.Records", { records: [{ value: Buffer.from("x") }] });
-const batch = { base_timestamp_ms: 1_700_000_000_000, max_timestamp_ms: 1_700_000_000_000, record_count: 1, uncompressed_bytes: body.length, records: body };
+const batch = {
+  base_timestamp_ms: 1_700_000_000_000,
+  max_timestamp_ms: 1_700_000_000_000,
+  record_count: 1,
+  uncompressed_bytes: body.length,
+  records: body,
+};
 const compaction = { cleanup: 1, compaction_lag_ms: 0, tombstone_retention_ms: 60_000 };
 const settings = {
   retention_ms: 0,
@@ -38,11 +57,20 @@ const queue = { topic: "jobs", group: "workers" };
 
 /** A valid request of each method. */
 const requests: Readonly<Record<string, object>> = {
-  "AdminService.CreateTopic": { topic: { name: "made", partitions: 1, replicas: 3, write_quorum: 2, read_quorum: 2, settings }, validate_only: true },
+  "AdminService.CreateTopic": {
+    topic: { name: "made", partitions: 1, replicas: 3, write_quorum: 2, read_quorum: 2, settings },
+    validate_only: true,
+  },
   "AdminService.GetTopic": { name: TOPIC },
   "AdminService.ListTopics": { page_size: 10, page_token: "", name_prefix: "" },
   "AdminService.UpdateTopic": {
-    topic: { name: TOPIC, partitions: 3, write_quorum: 2, read_quorum: 2, settings: { ...settings, flush_mode: 1, timestamp_type: 1 } },
+    topic: {
+      name: TOPIC,
+      partitions: 3,
+      write_quorum: 2,
+      read_quorum: 2,
+      settings: { ...settings, flush_mode: 1, timestamp_type: 1 },
+    },
     update_mask: {
       paths: [
         "partitions",
@@ -61,7 +89,14 @@ const requests: Readonly<Record<string, object>> = {
   "ClusterService.WatchMetadata": { topics: [TOPIC] },
   "ProduceService.Append": {
     ...at,
-    records: [{ key: Buffer.from("k"), value: Buffer.from("v"), headers: [{ key: "h", value: Buffer.from("v") }], timestamp_ms: 1 }],
+    records: [
+      {
+        key: Buffer.from("k"),
+        value: Buffer.from("v"),
+        headers: [{ key: "h", value: Buffer.from("v") }],
+        timestamp_ms: 1,
+      },
+    ],
     acks: 0,
   },
   "ProduceService.Produce": { batches: [{ correlation_id: 1, ...at, acks: 0, timeout_ms: 10_000, run: 1, batch }] },
@@ -87,21 +122,36 @@ const requests: Readonly<Record<string, object>> = {
   "GroupService.FetchOffsets": { group: "none", member_id: "a", fetches: [{ ...at, generation: 0 }] },
   "GroupService.ListGroups": { page_size: 10, page_token: "", name_prefix: "" },
   "GroupService.DescribeGroup": { group: "none" },
-  "GroupService.ResetOffsets": { group: "idle", topics: [{ topic: TOPIC, partitions: [0] }], position: { offset: 0 }, validate_only: true },
+  "GroupService.ResetOffsets": {
+    group: "idle",
+    topics: [{ topic: TOPIC, partitions: [0] }],
+    position: { offset: 0 },
+    validate_only: true,
+  },
   "GroupService.DeleteGroup": { group: "none" },
-  "QueueService.ConfigureQueue": { ...queue, settings: { failures_max: 3, retry_delay_ms_min: 1, rate_period_ms: 1_000 } },
+  "QueueService.ConfigureQueue": {
+    ...queue,
+    settings: { failures_max: 3, retry_delay_ms_min: 1, rate_period_ms: 1_000 },
+  },
   "QueueService.Take": { ...queue, max_jobs: 1, lease_ms: 1_000, max_wait_ms: 0 },
   "QueueService.DescribeQueue": queue,
   "QueueService.ListQueues": { ...queue, page_size: 10, page_token: "" },
   "QueueService.GetJob": { ...queue, job: { job_id: "j", place: { partition: 0, offset: 0 } } },
-  "QueueService.AwaitJobs": { ...queue, group: "keeping", jobs: [{ job_id: "j", place: { partition: 0, offset: 0 } }], max_wait_ms: 0 },
+  "QueueService.AwaitJobs": {
+    ...queue,
+    group: "keeping",
+    jobs: [{ job_id: "j", place: { partition: 0, offset: 0 } }],
+    max_wait_ms: 0,
+  },
   "QueueService.ListJobs": { ...queue, state: 1, page_size: 10, page_token: "" },
   "QueueService.CancelJob": { ...queue, place: { partition: 0, offset: 0 } },
   "QueueService.RescheduleJob": { ...queue, place: { partition: 0, offset: 0 } },
   "QueueService.ResolveDeadLetters": { ...queue, all: true, page_token: "" },
   "QueueService.DrainQueue": queue,
   "QueueService.DeleteQueue": { ...queue, group: "none" },
-  "QueueService.SetSchedule": { schedule: { topic: queue.topic, name: "yearly", cron: "0 0 29 2 *", time_zone: "UTC", value: Buffer.from("v") } },
+  "QueueService.SetSchedule": {
+    schedule: { topic: queue.topic, name: "yearly", cron: "0 0 29 2 *", time_zone: "UTC", value: Buffer.from("v") },
+  },
   "QueueService.ListSchedules": { topic: queue.topic, page_size: 10, page_token: "" },
   "MqttService.SetMqttMappings": { mappings: [{ filter: "a/#", topic: TOPIC }] },
   "MqttService.ListMqttClients": {},
@@ -160,7 +210,8 @@ const UNCHECKED = [
 
 const SET_BY_BROKER = /^(topic\.(partition_states|amqp_queue)|schedule\.(held_by|authorship))/;
 /** An update ignores fields that are not in its mask. */
-const isIgnored = (method: string, field: string): boolean => method.endsWith("UpdateTopic") && /^topic\.(replicas$|settings\.kafka_configs)/.test(field);
+const isIgnored = (method: string, field: string): boolean =>
+  method.endsWith("UpdateTopic") && /^topic\.(replicas$|settings\.kafka_configs)/.test(field);
 
 interface Case {
   readonly field: string;
@@ -176,8 +227,12 @@ function* casesOf(type: ProtoType, valid: Message, path = ""): Generator<Case> {
   for (const field of fields) {
     const name = path === "" ? field.name : `${path}.${field.name}`;
     const given = valid[field.name];
-    const replaced = fields.filter((other) => other === field || (field.oneof !== undefined && other.oneof === field.oneof));
-    const rest: Message = Object.fromEntries(Object.entries(valid).filter(([other]) => replaced.every((gone) => gone.name !== other)));
+    const replaced = fields.filter(
+      (other) => other === field || (field.oneof !== undefined && other.oneof === field.oneof),
+    );
+    const rest: Message = Object.fromEntries(
+      Object.entries(valid).filter(([other]) => replaced.every((gone) => gone.name !== other)),
+    );
     const withValue: WithValue = (value) => ({ ...rest, [field.name]: value });
     if (given !== undefined) yield { field: name, value: "left out", request: rest, isInvalid: false };
     if (!field.isRepeated) {
@@ -186,16 +241,29 @@ function* casesOf(type: ProtoType, valid: Message, path = ""): Generator<Case> {
     }
     const [first, ...others] = given ?? [];
     yield { field: name, value: "none", request: withValue([]), isInvalid: false };
-    if (first !== undefined) yield { field: name, value: "too many", request: withValue(Array.from({ length: 10_100 }, () => first)), isInvalid: false };
+    if (first !== undefined)
+      yield {
+        field: name,
+        value: "too many",
+        request: withValue(Array.from({ length: 10_100 }, () => first)),
+        isInvalid: false,
+      };
     yield* valuesOf(field, first, `${name}[0]`, (value) => withValue([value, ...others]));
   }
 }
 
-function* valuesOf({ type, message }: ProtoField, given: Message, field: string, withValue: WithValue): Generator<Case> {
+function* valuesOf(
+  { type, message }: ProtoField,
+  given: Message,
+  field: string,
+  withValue: WithValue,
+): Generator<Case> {
   if (message === undefined) {
-    for (const value of UNUSUAL[type] ?? []) yield { field, value: describe(value), request: withValue(value), isInvalid: false };
+    for (const value of UNUSUAL[type] ?? [])
+      yield { field, value: describe(value), request: withValue(value), isInvalid: false };
     const isUnchecked = UNCHECKED.some((free) => free.test(field));
-    for (const value of INVALID[type] ?? []) yield { field, value: describe(value), request: withValue(value), isInvalid: !isUnchecked };
+    for (const value of INVALID[type] ?? [])
+      yield { field, value: describe(value), request: withValue(value), isInvalid: !isUnchecked };
     return;
   }
   yield { field, value: "empty", request: withValue({}), isInvalid: false };
@@ -217,9 +285,17 @@ before(async () => {
   clients = addresses.map((address) => new PlainClient(address));
   await clients[0]?.ask("quire.v1.AdminService.CreateTopic", { topic: { name: TOPIC, partitions: 3 } });
   await clients[0]?.ask("quire.v1.AdminService.CreateTopic", { topic: { name: queue.topic, partitions: 1 } });
-  await clients[0]?.ask("quire.v1.QueueService.ConfigureQueue", { ...queue, group: "keeping", settings: { keep_finished_ms: 60_000 } });
+  await clients[0]?.ask("quire.v1.QueueService.ConfigureQueue", {
+    ...queue,
+    group: "keeping",
+    settings: { keep_finished_ms: 60_000 },
+  });
   // Creates generation 1, which the requests below use. Brokers wait for a generation that they do not know yet.
-  const moved = await clients[0]?.ask("quire.v1.GroupService.ResetOffsets", { group: "moved", topics: [{ topic: TOPIC }], position: { offset: 0 } });
+  const moved = await clients[0]?.ask("quire.v1.GroupService.ResetOffsets", {
+    group: "moved",
+    topics: [{ topic: TOPIC }],
+    position: { offset: 0 },
+  });
   assert.deepEqual(
     moved?.answers.map(({ error }: Message) => error),
     [null, null, null],
@@ -244,8 +320,8 @@ async function outcomeOf(client: PlainClient, method: string, request: Message):
 }
 
 /**
- * Makes broker 1 the leader, and returns its outcome. An earlier test, or the return to the preferred leader, may have moved the leadership, and a new leader
- * serves only after its first commit.
+ * Makes broker 1 the leader, and returns its outcome. An earlier test, or the return to the preferred leader, may have
+ * moved the leadership, and a new leader serves only after its first commit.
  */
 async function outcomeOnLeader(first: PlainClient, method: string, request: Message): Promise<string> {
   let outcome = "";
@@ -258,7 +334,11 @@ async function outcomeOnLeader(first: PlainClient, method: string, request: Mess
 }
 
 const endOf = async (client: PlainClient): Promise<number> => {
-  const queries = [0, 1, 2].map((partition) => ({ topic: TOPIC, partition, position: { named: "NAMED_POSITION_LATEST" } }));
+  const queries = [0, 1, 2].map((partition) => ({
+    topic: TOPIC,
+    partition,
+    position: { named: "NAMED_POSITION_LATEST" },
+  }));
   const { answers } = await client.ask("quire.v1.FetchService.ListOffsets", { queries });
   return answers.reduce((sum: number, { offset }: Message) => sum + offset, 0);
 };
@@ -291,7 +371,8 @@ for (const [name, valid] of Object.entries(requests).filter(([method]) => isInst
         const { client, field, value, request, isInvalid } = next;
         const outcome = await outcomeOf(client, method, request).catch(String);
         if (!isReason(outcome) && outcome !== "ok") problems.push(`${field} ${value}: ${outcome}`);
-        if (outcome === "INTERNAL" || (isInvalid && outcome === "ok" && !isIgnored(method, field))) problems.push(`${field} ${value}: ${outcome}`);
+        if (outcome === "INTERNAL" || (isInvalid && outcome === "ok" && !isIgnored(method, field)))
+          problems.push(`${field} ${value}: ${outcome}`);
         const records = request.records ?? request.batches ?? [];
         // A repeated sequence of a producer is acknowledged without being written. After the first answer, a stream
         // ends, so the outcome of its other batches is unknown.
@@ -307,6 +388,9 @@ for (const [name, valid] of Object.entries(requests).filter(([method]) => isInst
     // Other services write no records, but batches of ended streams may still arrive during their tests.
     if (!method.startsWith("quire.v1.ProduceService.")) return;
     const grown = (await endOf(first)) - before;
-    assert.ok(grown >= written && grown <= written + unknown, `${written} records were acknowledged, ${unknown} may have been written, and ${grown} exist`);
+    assert.ok(
+      grown >= written && grown <= written + unknown,
+      `${written} records were acknowledged, ${unknown} may have been written, and ${grown} exist`,
+    );
   });
 }

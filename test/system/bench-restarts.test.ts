@@ -9,13 +9,21 @@ import { runQuire } from "../support/run-quire.js";
 import { namesOf, only, result } from "./run-bench.js";
 
 test("consume: reads all prepared records from disk while producers write", async () => {
-  const { phases, totals, figures } = await result("consume --cluster 1 --cold --bytes 2MB --rate 100 --duration 1s --warm-up 500ms --record-bytes 1KiB");
+  const { phases, totals, figures } = await result(
+    "consume --cluster 1 --cold --bytes 2MB --rate 100 --duration 1s --warm-up 500ms --record-bytes 1KiB",
+  );
   const [before, reading] = phases;
   assert.deepEqual(
     phases.map(({ name }) => name),
     ["before", "reading"],
   );
-  assert.ok(before?.consumed === null && before.acknowledged !== null && reading !== undefined && reading.consumed !== null && reading.acknowledged !== null);
+  assert.ok(
+    before?.consumed === null &&
+      before.acknowledged !== null &&
+      reading !== undefined &&
+      reading.consumed !== null &&
+      reading.acknowledged !== null,
+  );
   assert.ok(totals.consumed * 1024 >= 2e6 && totals.acknowledged > totals.consumed);
   assert.ok(Number(figures["readSeconds"]) > 0 && Number(figures["fillMegabytesPerSecond"]) > 0);
 });
@@ -40,7 +48,9 @@ test("recovery: measures the start of a broker with a large log, after a stop an
 });
 
 test("catch-up: measures until a follower that was down has all records", async () => {
-  const { phases, figures } = await result("catch-up --down 1s --duration 200ms --warm-up 200ms --rate 10 --record-bytes 128KiB");
+  const { phases, figures } = await result(
+    "catch-up --down 1s --duration 200ms --warm-up 200ms --rate 10 --record-bytes 128KiB",
+  );
   assert.deepEqual(
     phases.map(({ name, processes }) => [name, processes.length]),
     [
@@ -57,9 +67,17 @@ test("a benchmark removes the files of a killed one, and reports a broker that e
   try {
     const { pid = 0 } = spawnSync(process.execPath, ["-e", ""]);
     const kept = join(folder, `quire-bench-elsewhere-${pid}-a`);
-    for (const left of [kept, join(folder, `quire-bench-${hostname()}-${pid}-a`), join(folder, `quire-bench-${hostname()}-${process.pid}-a`)]) mkdirSync(left);
+    for (const left of [
+      kept,
+      join(folder, `quire-bench-${hostname()}-${pid}-a`),
+      join(folder, `quire-bench-${hostname()}-${process.pid}-a`),
+    ])
+      mkdirSync(left);
     const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.js", import.meta.url)}` };
-    const { code, stderr } = await runQuire(`bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "), { environment });
+    const { code, stderr } = await runQuire(
+      `bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "),
+      { environment },
+    );
     assert.equal(code, 1, stderr);
     assert.match(stderr, /Broker 3 ended with SIGKILL during the benchmark/);
     assert.deepEqual(readdirSync(folder).sort(), [basename(kept), `quire-bench-${hostname()}-${process.pid}-a`].sort());

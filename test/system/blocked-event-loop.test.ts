@@ -1,4 +1,7 @@
-/** A thread of the client renews leases and sessions while a handler blocks the event loop. The brokers are processes, so that they continue meanwhile. */
+/**
+ * A thread of the client renews leases and sessions while a handler blocks the event loop. The brokers are processes,
+ * so that they continue meanwhile.
+ */
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import type { Job } from "../../src/client/index.js";
@@ -8,12 +11,18 @@ import { createJobs, GROUP, gate, untilQueue } from "./queue-workload.js";
 import { startSecureBroker } from "./secure-broker.js";
 import { TestCluster, until } from "./test-cluster.js";
 
-/** The lease and the session, which is long enough for a thread on a busy machine. All tests share one block of more than twice this time. */
+/**
+ * The lease and the session, which is long enough for a thread on a busy machine. All tests share one block of more
+ * than twice this time.
+ */
 const LIMIT_MS = 5_000;
 const BLOCK_MS = 11_000;
 const TESTS = 4;
 
-const [cluster, secure] = await Promise.all([TestCluster.start({ flags: STEADY_LEADERS }), startSecureBroker([], TestCluster.start)]);
+const [cluster, secure] = await Promise.all([
+  TestCluster.start({ flags: STEADY_LEADERS }),
+  startSecureBroker([], TestCluster.start),
+]);
 after(() => Promise.all([cluster[Symbol.asyncDispose](), secure.stop()]));
 const quire = await cluster.connect();
 
@@ -46,10 +55,17 @@ describe("while a handler blocks the event loop", { concurrency: true, timeout: 
     await createJobs(secure.admin, "blocked");
     await security.createUser("blocked");
     await security.changeRules({
-      add: (["topic", "group"] as const).map((resource) => ({ principal: "user:blocked", operation: "all", resource, name: "*" })),
+      add: (["topic", "group"] as const).map((resource) => ({
+        principal: "user:blocked",
+        operation: "all",
+        resource,
+        name: "*",
+      })),
     });
     const { secret } = await security.createToken({ user: "blocked" });
-    const topic = (await secure.cluster.connect({ tls: { caFile: secure.certificates.caFile }, token: async () => secret })).topic("blocked");
+    const topic = (
+      await secure.cluster.connect({ tls: { caFile: secure.certificates.caFile }, token: async () => secret })
+    ).topic("blocked");
     await using worker = await topic.work(GROUP, blockTogether, { leaseMs: LIMIT_MS });
     await topic.send(1);
     await until("the verdict", () => Object.values(worker.results).some((count) => count > 0));
@@ -76,10 +92,14 @@ describe("while a handler blocks the event loop", { concurrency: true, timeout: 
   test("a consumer keeps its partitions for several session timeouts", async () => {
     const { topic } = await createJobs(quire, "consumed");
     const handled: number[] = [];
-    const handler = ({ value }: { value: number }): Promise<void> | undefined => (handled.push(value) === 1 ? blockTogether() : undefined);
+    const handler = ({ value }: { value: number }): Promise<void> | undefined =>
+      handled.push(value) === 1 ? blockTogether() : undefined;
     await using consumer = await topic.consume("blocked", handler, { from: "earliest", sessionTimeoutMs: LIMIT_MS });
     const state = async () => (await quire.groups().describe("blocked")).partitions[0];
-    await until("the consumer has the partition", async () => consumer.assignment().length === 1 && (await state())?.owner === consumer.memberId);
+    await until(
+      "the consumer has the partition",
+      async () => consumer.assignment().length === 1 && (await state())?.owner === consumer.memberId,
+    );
     const before = await state();
     await topic.send(1);
     await unblocked.opened;

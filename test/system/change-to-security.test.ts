@@ -7,16 +7,28 @@ import { CheckedLoad } from "./checked-load.js";
 
 /** Flags that undo every setting of security in a settings file. */
 const WITHOUT_SECURITY = openFlags({ QUIRE_CONFIG: "quire.yaml" });
-const between = (tlsMode: string): string[] => ["--tls-mode", tlsMode, "--auth-mode", "optional", "--security-required", "false"];
+const between = (tlsMode: string): string[] => [
+  "--tls-mode",
+  tlsMode,
+  "--auth-mode",
+  "optional",
+  "--security-required",
+  "false",
+];
 const PATIENT = { deliveryTimeoutMs: 60_000 };
 
 test("a cluster without security changes to TLS and logins one broker at a time, under load, and loses nothing", async () => {
   await using cluster = await SecuredCluster.start(WITHOUT_SECURITY);
-  const restartEach = async (flags: readonly string[], operator: Quire, loads: readonly CheckedLoad[]): Promise<void> => {
+  const restartEach = async (
+    flags: readonly string[],
+    operator: Quire,
+    loads: readonly CheckedLoad[],
+  ): Promise<void> => {
     for (const nodeId of NODE_IDS) {
       await cluster.restart(nodeId, flags);
       await cluster.untilComplete(operator);
-      for (const load of loads) await load.untilAcknowledged(`after the restart of broker ${nodeId} with [${flags.join(" ")}]`);
+      for (const load of loads)
+        await load.untilAcknowledged(`after the restart of broker ${nodeId} with [${flags.join(" ")}]`);
     }
   };
   const plain = await cluster.connect(PATIENT);
@@ -28,7 +40,9 @@ test("a cluster without security changes to TLS and logins one broker at a time,
   await restartEach(between("allow"), plain, [oldLoad]);
   const admin = await cluster.connect({ tls: cluster.adminTls });
   await admin.security.createUser("shop");
-  await admin.security.changeRules({ add: [{ principal: "user:shop", operation: "all", resource: "topic", name: "*" }] });
+  await admin.security.changeRules({
+    add: [{ principal: "user:shop", operation: "all", resource: "topic", name: "*" }],
+  });
   const { secret: token } = await admin.security.createToken({ user: "shop" });
   const shop = await cluster.connect({ ...PATIENT, tls: { caFile: cluster.caFile }, token });
   await using newLoad = new CheckedLoad(shop.topic("new"));
@@ -45,7 +59,8 @@ test("a cluster without security changes to TLS and logins one broker at a time,
   await oldLoad.check(shop.topic("old"));
 
   for (const address of cluster.addresses) {
-    const use = async (options: object): Promise<unknown> => (await cluster.connect({ brokers: [address], ...options })).cluster();
+    const use = async (options: object): Promise<unknown> =>
+      (await cluster.connect({ brokers: [address], ...options })).cluster();
     await assert.rejects(use({}), { reason: "ENCRYPTION_REQUIRED" }, address);
     await assert.rejects(use({ tls: { caFile: cluster.caFile } }), { reason: "CREDENTIALS_REQUIRED" }, address);
   }

@@ -49,7 +49,10 @@ export class CheckedLoad implements AsyncDisposable {
   /** Waits until a partition acknowledges a record that is sent from now on. */
   async untilAcknowledgedIn(partition: number): Promise<void> {
     const first = this.#next;
-    await this.#time.until(() => (this.#lastAcknowledged.get(partition) ?? -1) >= first, `partition ${partition} acknowledges a new record`);
+    await this.#time.until(
+      () => (this.#lastAcknowledged.get(partition) ?? -1) >= first,
+      `partition ${partition} acknowledges a new record`,
+    );
   }
 
   /** Stops sending and waits for every outcome. */

@@ -39,7 +39,11 @@ test("a reader can begin and end in any gap", async () => {
   for (let from = 0; from <= 8; from++) {
     for (let to = from; to <= 8; to++) {
       const expected = [1, 4].filter((offset) => offset >= from && offset < to);
-      assert.deepEqual(await offsets({ from: { offset: from }, to: { offset: to } }), expected, `from ${from} to ${to}`);
+      assert.deepEqual(
+        await offsets({ from: { offset: from }, to: { offset: to } }),
+        expected,
+        `from ${from} to ${to}`,
+      );
     }
   }
   assert.deepEqual(await offsets({ from: new Date(0), isolation: "uncommitted" }), [1, 4]);
@@ -72,13 +76,21 @@ for (const commit of ["after", "before", "manual"] as const) {
 }
 
 test("the command line shows the settings, and reads to the end", async () => {
-  const [described, consumed] = await Promise.all([run("topic", "describe", "prices"), run("consume", "prices", "--to-end")]);
-  assert.match(described.stdout, /^retention +does not apply\ncompaction +latest record of each key, tombstones for 1 s$/m);
+  const [described, consumed] = await Promise.all([
+    run("topic", "describe", "prices"),
+    run("consume", "prices", "--to-end"),
+  ]);
+  assert.match(
+    described.stdout,
+    /^retention +does not apply\ncompaction +latest record of each key, tombstones for 1 s$/m,
+  );
   assert.deepEqual([consumed.code, consumed.stdout], [0, "b1\na3\n"]);
 });
 
 const released = releasedVersion();
-test("the released client reads a compacted topic, and reaches an end after removed records", { skip: typeof released === "string" && released }, async () => {
+test("the released client reads a compacted topic, and reaches an end after removed records", {
+  skip: typeof released === "string" && released,
+}, async () => {
   const mixed = quire.topic<string>("released", { serializer: text });
   await mixed.create({ partitions: 1, settings: { cleanup: "compact", tombstoneRetentionMs: 1_000 } });
   await Promise.all(numbers(100).map((at) => mixed.send(`${at}`, { key: at % 2 === 0 ? "even" : `${at}` })));

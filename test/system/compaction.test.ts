@@ -34,12 +34,20 @@ test("a queue group and a consumer group that begin after compaction get the rem
   const left = await sendAlternating(topic, 3_000);
   await untilLeft(topic, left);
   const jobs: number[] = [];
-  await using _worker = await topic.work(GROUP, (value) => void jobs.push(value), { from: "earliest", concurrency: 100 });
-  const { totals } = await untilQueue(topic.queue(GROUP), ({ waiting, running, totals }) => waiting + running === 0 && totals.done > 0);
+  await using _worker = await topic.work(GROUP, (value) => void jobs.push(value), {
+    from: "earliest",
+    concurrency: 100,
+  });
+  const { totals } = await untilQueue(
+    topic.queue(GROUP),
+    ({ waiting, running, totals }) => waiting + running === 0 && totals.done > 0,
+  );
   assert.deepEqual([sorted(jobs), totals.done, totals.deadLettered], [left, left.length, 0]);
 
   const consumed: number[] = [];
-  await using _consumer = await topic.consume("readers", ({ value }) => void consumed.push(value), { from: "earliest" });
+  await using _consumer = await topic.consume("readers", ({ value }) => void consumed.push(value), {
+    from: "earliest",
+  });
   await until("the group has no lag", async () => (await quire.groups().describe("readers")).partitions[0]?.lag === 0);
   assert.deepEqual(consumed, left);
 });

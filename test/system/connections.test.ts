@@ -24,7 +24,9 @@ before(async () => {
   await cluster.untilComplete(admin);
   ca = readFileSync(cluster.caFile);
   await admin.topic("orders").create({ partitions: 1 });
-  await admin.security.changeRules({ add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders" }] });
+  await admin.security.changeRules({
+    add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders" }],
+  });
   for (const user of ["ada", "bob"]) await admin.security.createUser(user, { password: PASSWORD });
 });
 after(() => cluster[Symbol.asyncDispose]());
@@ -63,8 +65,23 @@ test("a Kafka consumer is listed as harmless text, and closed with a line in the
   const topics = ["orders", "salaries"].map((topic) => ({ topic, partitions: [{ partition: 0 }] }));
   const { id, address } = await listedWithRates(clientId, () => connection.send(FetchClient, 12, { topics }));
 
-  const text = await cluster.succeed(["connection", "list", "--protocol", "kafka", "--topic", "orders", "--sort", "rate"]);
-  assert.match(text, new RegExp(`^CONNECTION .*\n${id} +kafka +yes +ada \\(password\\) +till\u{FFFD}\\[2J\u{FFFD} .* topic orders\n$`, "u"));
+  const text = await cluster.succeed([
+    "connection",
+    "list",
+    "--protocol",
+    "kafka",
+    "--topic",
+    "orders",
+    "--sort",
+    "rate",
+  ]);
+  assert.match(
+    text,
+    new RegExp(
+      `^CONNECTION .*\n${id} +kafka +yes +ada \\(password\\) +till\u{FFFD}\\[2J\u{FFFD} .* topic orders\n$`,
+      "u",
+    ),
+  );
   const json = await cluster.succeed(["connection", "list", "--user", "ada", "--broker", "2", "--json"]);
   assert.deepEqual([JSON.parse(json).connections[0].clientId, /[^\n -~]/.test(json)], [clientId, false]);
   assert.match(await cluster.succeed(["connection", "list", "--limit", "1"]), /\nShowing 1 of \d+ connections/);
@@ -75,13 +92,26 @@ test("a Kafka consumer is listed as harmless text, and closed with a line in the
   assert.equal((await cluster.quire(["connection", "close", id])).code, 4);
   const closes = () => cluster.audited().filter(({ method }) => String(method).endsWith("CloseConnection"));
   await until(() => closes().length === 2);
-  assert.deepEqual(closes().find(({ outcome }) => outcome === "OK")?.["object"], { id, protocol: "kafka", address, user: "ada", clientId });
+  assert.deepEqual(closes().find(({ outcome }) => outcome === "OK")?.["object"], {
+    id,
+    protocol: "kafka",
+    address,
+    user: "ada",
+    clientId,
+  });
 });
 
 test("a gRPC connection shows all its users, who may not close it, and its stream learns why it ends", async (t) => {
-  const stubs = new Stubs(cluster.addresses[2] ?? "", { "grpc.use_local_subchannel_pool": 1 }, credentials.createSsl(ca));
+  const stubs = new Stubs(
+    cluster.addresses[2] ?? "",
+    { "grpc.use_local_subchannel_pool": 1 },
+    credentials.createSsl(ca),
+  );
   t.after(() => stubs.close());
-  const as = (user: string) => ({ authorization: `Basic ${Buffer.from(`${user}:${PASSWORD}`).toString("base64")}`, "quire-client-id": "proxy" });
+  const as = (user: string) => ({
+    authorization: `Basic ${Buffer.from(`${user}:${PASSWORD}`).toString("base64")}`,
+    "quire-client-id": "proxy",
+  });
   await stubs.ask("ClusterService.GetMetadata", {}, { metadata: as("bob") });
   const stream = stubs.open("ClusterService.WatchMetadata", {}, as("ada"));
   await stream.next();
@@ -91,7 +121,9 @@ test("a gRPC connection shows all its users, who may not close it, and its strea
     { nodeId, protocol, tls, user, credential, otherUsers },
     { nodeId: 3, protocol: "grpc", tls: true, user: "ada", credential: "password", otherUsers: ["bob"] },
   );
-  await refusal("PERMISSION_DENIED", () => stubs.ask("ConnectionService.CloseConnection", { id }, { metadata: as("ada") }));
+  await refusal("PERMISSION_DENIED", () =>
+    stubs.ask("ConnectionService.CloseConnection", { id }, { metadata: as("ada") }),
+  );
 
   await admin.connections().close(id);
   assert.match(String(await stream.endsWith("BROKER_UNREACHABLE")), /an administrator has closed this connection/);
@@ -101,8 +133,14 @@ test("the console searches and closes connections", async (t) => {
   const connection = await openKafka("Scanner");
   const { id } = await listed("Scanner");
   const api = await serveApi(t, admin);
-  await until(async () => ((await api.get("/connections?contains=scan&order=bytesIn")).json as ConnectionPage).items[0]?.id === id);
-  assert.deepEqual([(await api.get(`/connections/${id}/close`)).status, (await api.post("/connections/none/close", {})).status], [405, 400]);
+  await until(
+    async () =>
+      ((await api.get("/connections?contains=scan&order=bytesIn")).json as ConnectionPage).items[0]?.id === id,
+  );
+  assert.deepEqual(
+    [(await api.get(`/connections/${id}/close`)).status, (await api.post("/connections/none/close", {})).status],
+    [405, 400],
+  );
   assert.equal((await api.post(`/connections/${id}/close`, {})).status, 200);
   await connection.closed;
 });

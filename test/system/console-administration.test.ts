@@ -12,7 +12,12 @@ const PASSWORD = "the password of ada";
 type Scene = Awaited<ReturnType<typeof setUp>>;
 
 const post = (page: Page, path: string): Promise<number> =>
-  page.evaluate(async (to) => (await fetch(to, { method: "POST", headers: { "content-type": "application/json" }, body: '{"name":"ada"}' })).status, path);
+  page.evaluate(
+    async (to) =>
+      (await fetch(to, { method: "POST", headers: { "content-type": "application/json" }, body: '{"name":"ada"}' }))
+        .status,
+    path,
+  );
 
 async function redirect({ page, url }: Scene): Promise<void> {
   await page.goto(`${url}/login/callback?code=old&state=old`);
@@ -23,12 +28,21 @@ async function redirect({ page, url }: Scene): Promise<void> {
 
 async function usersAndTokens({ page, quire, broker }: Scene): Promise<void> {
   await page.getByRole("link", { name: "Access" }).click();
-  await change(page, "Create a user", "Create the user", { Name: "ada", "New password": "a first one", "Repeat the password": "a first one" });
-  await change(page, "Change password: ada", "Set the password", { "New password": PASSWORD, "Repeat the password": PASSWORD });
+  await change(page, "Create a user", "Create the user", {
+    Name: "ada",
+    "New password": "a first one",
+    "Repeat the password": "a first one",
+  });
+  await change(page, "Change password: ada", "Set the password", {
+    "New password": PASSWORD,
+    "Repeat the password": PASSWORD,
+  });
   await change(page, "Change roles: ada", "Change the roles", { Roles: "billing, ops" });
   await change(page, "Create a user", "Create the user", { Name: "bob" });
   await change(page, "Delete: bob", "Delete the user");
-  assert.deepEqual(await quire.security.users(), [{ name: "ada", roles: ["billing", "ops"], hasPassword: true, tokens: [] }]);
+  assert.deepEqual(await quire.security.users(), [
+    { name: "ada", roles: ["billing", "ops"], hasPassword: true, tokens: [] },
+  ]);
   await button(page, "Tokens").click();
   await change(page, "Create a token", "Create the token", { User: "ada", Description: MARKUP, "Valid for": "90 d" });
   const token = (await page.getByRole("group", { name: "Secret" }).locator("code").textContent()) ?? "";
@@ -46,7 +60,9 @@ async function rulesAndQuotas({ page, quire }: Scene): Promise<void> {
   await button(page, "Rules").click();
   await change(page, "Add a rule", "Add the rule", { Principal: "role:ops", Name: "orders*" });
   await change(page, /^Change: allow/, "Replace the rule", { Effect: ["deny"] });
-  assert.deepEqual(await quire.security.rules(), [{ principal: "role:ops", deny: true, operation: "read", resource: "topic", name: "orders*" }]);
+  assert.deepEqual(await quire.security.rules(), [
+    { principal: "role:ops", deny: true, operation: "read", resource: "topic", name: "orders*" },
+  ]);
   await change(page, /^Delete: deny/, "Delete the rule");
   await button(page, "Quotas").click();
   await change(page, "Add a quota", "Set the quota", { User: "ada", "Bytes in/s": "1,234,567 B" });
@@ -68,13 +84,26 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   await orders.queue("mail").create();
   await quire.groups().reset("billing", { topics: ["orders"], to: "earliest" });
   const advised: Partial<Problem>[] = [
-    { remedy: "`quire topic update orders --retention-size 20MiB --segment-size 10MiB`, `quire topic trim orders --before latest`" },
+    {
+      remedy:
+        "`quire topic update orders --retention-size 20MiB --segment-size 10MiB`, `quire topic trim orders --before latest`",
+    },
     { remedy: "`quire topic update orders --replicas 1`, `quire cluster rebalance`" },
     { remedy: "`quire topic update`", group: "billing" },
-    { remedy: "`quire queue update mail --topic orders --abandon-after 0`, `quire queue delete mail --topic orders`", topic: "orders", group: "mail" },
+    {
+      remedy: "`quire queue update mail --topic orders --abandon-after 0`, `quire queue delete mail --topic orders`",
+      topic: "orders",
+      group: "mail",
+    },
     { remedy: "`quire broker drain`", nodeId: 3 },
   ];
-  const problems = advised.map((problem, at) => ({ kind: `KIND_${at}`, severity: "warning", summary: "Something is wrong", sinceMs: Date.now(), ...problem }));
+  const problems = advised.map((problem, at) => ({
+    kind: `KIND_${at}`,
+    severity: "warning",
+    summary: "Something is wrong",
+    sinceMs: Date.now(),
+    ...problem,
+  }));
   await page.route("**/api/cluster", async (route) =>
     route.fulfill({ json: { ...(await (await route.fetch()).json()), problems, problemCount: problems.length } }),
   );
@@ -94,7 +123,9 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   );
   await quire.admin.waitForMoves();
   await change(page, "Rebalance", "Start the moves");
-  await until("the move", async () => (await orders.describe()).partitionStates.some((state) => state.replicas[0] !== 1));
+  await until("the move", async () =>
+    (await orders.describe()).partitionStates.some((state) => state.replicas[0] !== 1),
+  );
   await change(page, "Delete the group", "Delete the group");
   await until("the deletion", async () => (await quire.queues()).length === 0);
   await page.getByRole("link", { name: "Brokers", exact: true }).click();
@@ -105,20 +136,29 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
 }
 
 async function schemas({ page, quire }: Scene): Promise<void> {
-  const definition = (type: string): string => JSON.stringify({ title: MARKUP, type: "object", properties: { id: { type } } }, null, 2);
+  const definition = (type: string): string =>
+    JSON.stringify({ title: MARKUP, type: "object", properties: { id: { type } } }, null, 2);
   await page.getByRole("link", { name: "Schemas" }).click();
-  await change(page, "Register a schema", "Register the schema", { Subject: "orders", Definition: definition("string") });
+  await change(page, "Register a schema", "Register the schema", {
+    Subject: "orders",
+    Definition: definition("string"),
+  });
   await page.getByText(MARKUP).waitFor();
   await fill(page, "Register a version", { Definition: definition("number") });
   await button(page, "Check only").click();
   await page.getByText(/does not keep.*\$\.id/s).waitFor();
   await button(page, "Cancel").click();
   await change(page, "Change compatibility", "Change the compatibility", { "Later versions must keep": ["none"] });
-  await change(page, "Register a version", "Register the schema", { Format: ["protobuf"], Definition: 'syntax = "proto3"; message Order { string id = 1; }' });
+  await change(page, "Register a version", "Register the schema", {
+    Format: ["protobuf"],
+    Definition: 'syntax = "proto3"; message Order { string id = 1; }',
+  });
   await page.getByText("Protobuf, message Order").waitFor();
   await page.getByLabel("Version", { exact: true }).selectOption("1");
   await page.getByText(MARKUP).waitFor();
-  assert.deepEqual(await quire.schemas().subjects(), [{ subject: "orders", compatibility: "none", version: 2, format: "protobuf" }]);
+  assert.deepEqual(await quire.schemas().subjects(), [
+    { subject: "orders", compatibility: "none", version: 2, format: "protobuf" },
+  ]);
 }
 
 async function ordinaryUser({ page, quire, url }: Scene): Promise<void> {
@@ -132,7 +172,11 @@ async function ordinaryUser({ page, quire, url }: Scene): Promise<void> {
   await button(page, "Change password: ada").waitFor();
   assert.deepEqual(await page.getByRole("rowheader").allInnerTexts(), ["ada"]);
   assert.deepEqual(
-    [await button(page, "Create a user").isDisabled(), await button(page, "Delete: ada").count(), await post(page, "/api/users/delete")],
+    [
+      await button(page, "Create a user").isDisabled(),
+      await button(page, "Delete: ada").count(),
+      await post(page, "/api/users/delete"),
+    ],
     [true, 0, 403],
   );
   await button(page, "Tokens").click();

@@ -38,16 +38,46 @@ before(async () => {
     const [address = "", peer = "", http = ""] = addresses.slice(3 * (nodeId - 1));
     const { certFile, keyFile } = certificates.broker(nodeId);
     const flags = [
-      ...["--node-id", String(nodeId), "--data-folder", join(folder, `data-${nodeId}`), "--peers", `1@${addresses[1]},2@${addresses[4]}`],
-      ...["--listen", address, "--peer-listen", peer, "--http-listen", http, "--auth-mode", "required", "--auth-administrators", "admin"],
-      ...["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile, "--tls-client-ca-file", caFile],
+      ...[
+        "--node-id",
+        String(nodeId),
+        "--data-folder",
+        join(folder, `data-${nodeId}`),
+        "--peers",
+        `1@${addresses[1]},2@${addresses[4]}`,
+      ],
+      ...[
+        "--listen",
+        address,
+        "--peer-listen",
+        peer,
+        "--http-listen",
+        http,
+        "--auth-mode",
+        "required",
+        "--auth-administrators",
+        "admin",
+      ],
+      ...[
+        "--tls-cert-file",
+        certFile,
+        "--tls-key-file",
+        keyFile,
+        "--tls-ca-file",
+        caFile,
+        "--tls-client-ca-file",
+        caFile,
+      ],
       ...(nodeId === 1 ? ["--audit-file", auditFile] : []),
     ];
     return new InProcessBroker({ nodeId, address, flags });
   });
   [first, second] = [`https://${addresses[2]}`, `https://${addresses[5]}`];
   await Promise.all(brokers.map((broker) => broker.start()));
-  admin = await connect({ brokers: brokers.map(({ address }) => address), tls: { caFile, ...certificates.user("admin") } });
+  admin = await connect({
+    brokers: brokers.map(({ address }) => address),
+    tls: { caFile, ...certificates.user("admin") },
+  });
   for (const name of ["orders", "salaries"]) await admin.topic(name).create({ partitions: 1, replicas: 2 });
   await admin.topic("orders").send({ city: "Ulm" });
   await admin.security.createUser("ada", { password: PASSWORD });
@@ -78,7 +108,9 @@ async function logInAsAda(page: Page, password: string): Promise<void> {
   await page.keyboard.press("Enter");
 }
 
-test("a browser logs in, is offered what its user may do, and returns to the login", { skip: withoutBrowser }, async (t) => {
+test("a browser logs in, is offered what its user may do, and returns to the login", {
+  skip: withoutBrowser,
+}, async (t) => {
   const page = await openPage(t, { ignoreHTTPSErrors: true, viewport: { width: 1280, height: 800 } });
   const navigation = page.getByRole("navigation", { name: "Console" });
 
@@ -95,22 +127,34 @@ test("a browser logs in, is offered what its user may do, and returns to the log
 
   await t.test("a user of one topic reads and writes it, and is told what else needs a permission", async () => {
     assert.ok(await button(page, "Delete").isDisabled());
-    assert.equal(await button(page, "Delete").getAttribute("title"), "You lack the permission “delete” on the topic orders.");
+    assert.equal(
+      await button(page, "Delete").getAttribute("title"),
+      "You lack the permission “delete” on the topic orders.",
+    );
     assert.ok(await button(page, "Send a record").isEnabled());
     await page.getByRole("link", { name: "Records" }).click();
     await page.getByText("Ulm").waitFor();
     await navigation.getByRole("link", { name: "Topics" }).click();
     await page.getByText("1 topic", { exact: true }).waitFor();
-    assert.deepEqual([await button(page, "Create a topic").count(), await navigation.getByRole("link", { name: "Brokers" }).count()], [0, 0]);
+    assert.deepEqual(
+      [await button(page, "Create a topic").count(), await navigation.getByRole("link", { name: "Brokers" }).count()],
+      [0, 0],
+    );
     await page.goto(`${first}/brokers`);
     await page.getByText("You lack the permission “describe” on the cluster.").waitFor();
     const post = (path: string): Promise<number> =>
-      page.evaluate(async (to) => (await fetch(to, { method: "POST", headers: { "content-type": "application/json" }, body: "{}" })).status, path);
+      page.evaluate(
+        async (to) =>
+          (await fetch(to, { method: "POST", headers: { "content-type": "application/json" }, body: "{}" })).status,
+        path,
+      );
     assert.deepEqual([await post("/api/topics/orders/records"), await post("/api/topics/orders/delete")], [200, 403]);
   });
 
   await t.test("the audit log leads to the browser", () =>
-    until("the line", () => /"event":"login-refused".*"user":"ada".*"clientId":"console-127\.0\.0\.1"/.test(readFileSync(auditFile, "utf8"))),
+    until("the line", () =>
+      /"event":"login-refused".*"user":"ada".*"clientId":"console-127\.0\.0\.1"/.test(readFileSync(auditFile, "utf8")),
+    ),
   );
 
   await t.test("a token opens another broker of the same host, and a logout there ends only that session", async () => {
@@ -134,7 +178,11 @@ test("a browser logs in, is offered what its user may do, and returns to the log
 
 function ask(path: string, authorization?: string): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {
-    const options = { ca: readFileSync(caFile), agent: false, headers: authorization === undefined ? {} : { authorization } };
+    const options = {
+      ca: readFileSync(caFile),
+      agent: false,
+      headers: authorization === undefined ? {} : { authorization },
+    };
     get(first + path, options, (response) => {
       response.toArray().then((pieces) => resolve({ status: response.statusCode ?? 0, text: pieces.join("") }), reject);
     }).on("error", reject);
@@ -149,7 +197,10 @@ test("the metrics need a user who may describe the cluster, and stay available t
   };
   assert.match(await scrape(), /^quire_build_info/m);
   await admin.security.createUser("stranger", { password: PASSWORD });
-  await until("the refusal", async () => (await ask("/metrics", `Basic ${btoa(`stranger:${PASSWORD}`)}`)).status === 403);
+  await until(
+    "the refusal",
+    async () => (await ask("/metrics", `Basic ${btoa(`stranger:${PASSWORD}`)}`)).status === 403,
+  );
   assert.deepEqual([(await ask("/metrics")).status, (await ask("/livez")).status], [401, 200]);
   await brokers[1]?.stop();
   await until("the loss of the quorum", async () => /^quire_partitions_leaderless [1-9]/m.test(await scrape()));

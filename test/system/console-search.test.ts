@@ -17,12 +17,21 @@ test("the console finds records among hundreds of thousands in a real cluster", 
   const quire = await cluster.connect({ compression: "gzip" });
   const topic = quire.topic<string>("orders", { serializer: text });
   await topic.create({ partitions: 6, replicas: 1 });
-  const values = Array.from({ length: RECORDS }, (_, id) => `{"id":${id},"städte":["${id % 3 === 0 ? "KÖLN" : "Ulm"}"]}`);
-  await topic.sendAll(values, { key: (value) => `customer-${idOf(value) % 1_000}`, timestampMs: (value) => 1_000_000 + idOf(value) });
+  const values = Array.from(
+    { length: RECORDS },
+    (_, id) => `{"id":${id},"städte":["${id % 3 === 0 ? "KÖLN" : "Ulm"}"]}`,
+  );
+  await topic.sendAll(values, {
+    key: (value) => `customer-${idOf(value) % 1_000}`,
+    timestampMs: (value) => 1_000_000 + idOf(value),
+  });
   const api = await serveApi(context, await cluster.connect());
 
   await context.test("forward and backward, in the order of time", async () => {
-    const [newest, oldest] = [await api.search(`${SEARCH}?limit=1000`), await api.search(`${SEARCH}?from=earliest&limit=1000`)];
+    const [newest, oldest] = [
+      await api.search(`${SEARCH}?limit=1000`),
+      await api.search(`${SEARCH}?from=earliest&limit=1000`),
+    ];
     assert.deepEqual(
       idsOf(newest.records),
       Array.from({ length: 1_000 }, (_, at) => RECORDS - 1 - at),
@@ -51,7 +60,9 @@ test("the console finds records among hundreds of thousands in a real cluster", 
     const found: number[] = [];
     let resume = "";
     do {
-      const search = await api.search(`${SEARCH}?from=earliest&text=${encodeURIComponent('99,"STÄDTE":["köln')}&limit=300&scanMax=90000${resume}`);
+      const search = await api.search(
+        `${SEARCH}?from=earliest&text=${encodeURIComponent('99,"STÄDTE":["köln')}&limit=300&scanMax=90000${resume}`,
+      );
       found.push(...idsOf(search.records));
       resume = resumeOf(search.end) === "" ? "" : `&resume=${resumeOf(search.end)}`;
     } while (resume !== "");
@@ -78,7 +89,10 @@ test("the console finds records among hundreds of thousands in a real cluster", 
       const content = await (await fetch(`${api.url}${path}/${part}`)).arrayBuffer();
       return { encoding: "base64", data: Buffer.from(content).toString("base64") };
     };
-    const sent = (await api.post(SEARCH, { key: await download("key"), value: await download("value") })).json as { partition: number; offset: number };
+    const sent = (await api.post(SEARCH, { key: await download("key"), value: await download("value") })).json as {
+      partition: number;
+      offset: number;
+    };
     assert.equal(sent.partition, found?.partition);
     const again = (await api.get(`${SEARCH}/${sent.partition}/${sent.offset}`)).json as WholeRecord;
     assert.deepEqual([again.key, again.value], [found?.key, found?.value]);
@@ -88,8 +102,10 @@ test("the console finds records among hundreds of thousands in a real cluster", 
     const group = quire.groups();
     await group.reset("billing", { topics: ["orders"], to: { offset: 20_000 } });
     const reset = async (preview: boolean): Promise<ResetAnswer> =>
-      (await api.post("/groups/billing/reset", { topics: ["orders"], to: { timestampMs: 1_200_000 }, preview })).json as ResetAnswer;
-    const lag = async (): Promise<number> => (await group.describe("billing")).partitions.reduce((sum, partition) => sum + (partition.lag ?? 0), 0);
+      (await api.post("/groups/billing/reset", { topics: ["orders"], to: { timestampMs: 1_200_000 }, preview }))
+        .json as ResetAnswer;
+    const lag = async (): Promise<number> =>
+      (await group.describe("billing")).partitions.reduce((sum, partition) => sum + (partition.lag ?? 0), 0);
     const before = await lag();
     const preview = await reset(true);
     assert.equal(await lag(), before);

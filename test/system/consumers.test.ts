@@ -14,7 +14,8 @@ test("a static member that returns gets its former partitions at once, and the o
   const former = await topic.consume("static", () => {}, { instance: "restarted" });
   const fenced = assert.rejects(former.done, { reason: "MEMBER_FENCED" });
   const before = await untilStable(quire, "static", 2);
-  const owned = (group: GroupDescription, { memberId }: Consumer): [string, string][] => [...ownersOf(group)].filter(([, owner]) => owner.startsWith(memberId));
+  const owned = (group: GroupDescription, { memberId }: Consumer): [string, string][] =>
+    [...ownersOf(group)].filter(([, owner]) => owner.startsWith(memberId));
   const next = await topic.consume("static", () => {}, { instance: "restarted" });
   await fenced;
   const after = await untilStable(quire, "static", 2);
@@ -29,7 +30,9 @@ test("a static member that returns gets its former partitions at once, and the o
 test("a subscription by pattern includes new topics and new partitions", async () => {
   const first = await createTopic(quire, "orders.eu", 1);
   const received: string[] = [];
-  const consumer = await quire.consume<string>("pattern", { pattern: "orders.*" }, ({ value }, { topic }) => received.push(`${topic} ${value}`));
+  const consumer = await quire.consume<string>("pattern", { pattern: "orders.*" }, ({ value }, { topic }) =>
+    received.push(`${topic} ${value}`),
+  );
   await first.send("a");
   const second = await createTopic(quire, "orders.us", 1);
   await second.send("b");
@@ -68,7 +71,10 @@ test("members share partitions, return them when they leave, and continue at the
   const one = await topic.consume("shared", received.by("one"));
   const alone = ownersOf(await untilStable(quire, "shared", 1));
   // If this member did not leave the group when it closes, its partitions would have no owner until after this test.
-  const two = await topic.consume("shared", received.by("two"), { clientId: "the second", sessionTimeoutMs: 1_800_000 });
+  const two = await topic.consume("shared", received.by("two"), {
+    clientId: "the second",
+    sessionTimeoutMs: 1_800_000,
+  });
   const both = await untilStable(quire, "shared", 2);
   const kept = [...ownersOf(both)].filter(([place, owner]) => alone.get(place) === owner);
   assert.equal(kept.length, 3, "only the necessary partitions have a new owner");
@@ -105,7 +111,8 @@ test("the death of a coordinator delays no record and moves no partition", async
   // The coordinator should lead no partition, so that its death affects only the group.
   const coordinator = before.coordinator ?? 0;
   for (const { partition, leader, replicas } of await topic.partitions()) {
-    if (leader === coordinator) await topic.transferLeader(partition, replicas.find((nodeId) => nodeId !== coordinator) ?? 0);
+    if (leader === coordinator)
+      await topic.transferLeader(partition, replicas.find((nodeId) => nodeId !== coordinator) ?? 0);
   }
   const numbers = new NumberSender(topic, 4);
   await poll(() => received.records.length > 50);

@@ -62,7 +62,10 @@ test("two writers of the same records write each once, in several requests", asy
 
 test("a partition refuses a copy from another source, over records of its own, and after a producer has written", async () => {
   await copy("owned", [batchAt(0)], 1);
-  await assert.rejects(writerOf("owned", ["other"]), { reason: "NOT_A_COPY", message: /is a copy of the topic with the id source, not other/ });
+  await assert.rejects(writerOf("owned", ["other"]), {
+    reason: "NOT_A_COPY",
+    message: /is a copy of the topic with the id source, not other/,
+  });
   const writer = await writerOf("owned");
   await quire.topic("owned").send("own");
   await assert.rejects(writer.write({ batches: [batchAt(1), batchAt(2)], nextOffset: 3 }), {
@@ -80,7 +83,14 @@ test("a copy that begins inside a compressed batch has the later records with th
   const source = (await cluster.connect({ compression: "gzip" })).topic("jobs");
   await source.create();
   await Promise.all(
-    numbers(6).map((n) => source.send(`${n}`.repeat(1_000), { key: `k${n}`, headers: { n: `${n}` }, delayMs: n === 4 ? 3_600_000 : 0, priority: n })),
+    numbers(6).map((n) =>
+      source.send(`${n}`.repeat(1_000), {
+        key: `k${n}`,
+        headers: { n: `${n}` },
+        delayMs: n === 4 ? 3_600_000 : 0,
+        priority: n,
+      }),
+    ),
   );
   await source.trim(0, 2);
   const writer = await writerOf("jobs-copy");
@@ -103,9 +113,13 @@ test("a copy with gaps is compacted, and keeps its place for further records", a
   await quire.topic("keyed").create();
   await quire.topic("keyed").sendAll(["a", "b"], { key: String });
   const { batches: keyed } = await copier.read({ topic: "keyed", partition: 0 }, 0);
-  const keysAt = (offset: number): CopiedBatch[] => keyed.map((batch) => ({ ...batch, baseOffset: offset + batch.baseOffset }));
+  const keysAt = (offset: number): CopiedBatch[] =>
+    keyed.map((batch) => ({ ...batch, baseOffset: offset + batch.baseOffset }));
   await copy("compacted", [...keysAt(3), ...keysAt(9), ...keysAt(FAR)], 2 * FAR);
-  await until("the older records are removed", async () => (await offsetsOf(quire, "compacted")).join() === `${FAR},${FAR + 1}`);
+  await until(
+    "the older records are removed",
+    async () => (await offsetsOf(quire, "compacted")).join() === `${FAR},${FAR + 1}`,
+  );
   await copy("compacted", [batchAt(2 * FAR + 1)], 2 * FAR + 2);
   assert.deepEqual(await offsetsOf(quire, "compacted"), [FAR, FAR + 1, 2 * FAR + 1]);
 });
@@ -154,9 +168,22 @@ test("consumer groups and queue groups count and get only the records, also afte
 });
 
 test("a copy drops replaced jobs, and keeps the unique jobs that a group of its source has skipped", async () => {
-  const job = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "id", uniqueUntilMs: 0, isDuplicate: false };
+  const job = {
+    position: 0,
+    priority: 0,
+    dueMs: 0,
+    expiresMs: 0,
+    key: 0,
+    tenant: 0,
+    jobId: "id",
+    uniqueUntilMs: 0,
+    isDuplicate: false,
+  };
   const verdicts = [{}, { idMode: IdMode.replace, replaces: [0] }, { idMode: IdMode.unique, rivals: [1] }];
-  const batches = verdicts.map((verdict, at) => ({ ...batchAt(at), jobs: encodeJobIndex({ occurrence: undefined, jobs: [{ ...job, ...verdict }] }) }));
+  const batches = verdicts.map((verdict, at) => ({
+    ...batchAt(at),
+    jobs: encodeJobIndex({ occurrence: undefined, jobs: [{ ...job, ...verdict }] }),
+  }));
   await copy("verdicts", batches, 3);
   const topic = quire.topic("verdicts");
   const worker = await topic.work("workers", () => {}, { filter: { where: "kind IS NULL" } });
@@ -172,7 +199,17 @@ test("job ids work after the highest end of a copy", async () => {
 });
 
 test("a job id that is unique for longer than a replica can store is refused", async () => {
-  const job = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "id", uniqueUntilMs: 2 ** 48, isDuplicate: false };
+  const job = {
+    position: 0,
+    priority: 0,
+    dueMs: 0,
+    expiresMs: 0,
+    key: 0,
+    tenant: 0,
+    jobId: "id",
+    uniqueUntilMs: 2 ** 48,
+    isDuplicate: false,
+  };
   const jobs = encodeJobIndex({ occurrence: undefined, jobs: [job] });
   await assert.rejects(copy("unique", [{ ...batchAt(0), jobs }], 1), { reason: "INVALID_FIELD" });
 });

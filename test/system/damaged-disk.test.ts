@@ -26,7 +26,10 @@ async function filled(name: string): Promise<{ topic: Topic<string>; folder: str
   await topic.create({ partitions: 1, replicas: 3, settings: { segmentBytes: 1_048_576 } });
   for (let number = 0; number < RECORDS; number++) await topic.send(valueAt(number));
   const bytes = (folder: string): number =>
-    readdirSync(folder).reduce((sum, file) => sum + (statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0), 0);
+    readdirSync(folder).reduce(
+      (sum, file) => sum + (statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0),
+      0,
+    );
   const find = (): string | undefined =>
     readdirSync(logs, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && !older.includes(entry.name))
@@ -52,7 +55,8 @@ function flipBits(folder: string): void {
 /** Returns all records of a partition from its present leader. */
 async function readAll(topic: Topic<string>, partition: number): Promise<string[]> {
   const values: string[] = [];
-  for await (const record of topic.read({ from: "earliest", to: "latest", partitions: [partition] })) values.push(`${record.offset} ${record.value}`);
+  for await (const record of topic.read({ from: "earliest", to: "latest", partitions: [partition] }))
+    values.push(`${record.offset} ${record.value}`);
   return values;
 }
 

@@ -56,7 +56,9 @@ const flagsIn = (commandLine: string): Record<string, string> =>
  * Damages a random file in `folder`: changes a byte or a sector, cuts it short, or removes it. Returns a description.
  */
 function damageOneFile(folder: string, random: RandomStream): string {
-  const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => statSync(join(folder, name)).isFile());
+  const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) =>
+    statSync(join(folder, name)).isFile(),
+  );
   const name = random.pick(files.sort()) ?? "";
   const file = join(folder, name);
   const bytes = readFileSync(file);
@@ -66,7 +68,10 @@ function damageOneFile(folder: string, random: RandomStream): string {
   else if (kind === "length") writeFileSync(file, bytes.subarray(0, at));
   else {
     const from = kind === "byte" ? at : at - (at % SECTOR_BYTES);
-    writeFileSync(file, bytes.fill(random.below(256), from, Math.min(bytes.length, from + (kind === "byte" ? 1 : SECTOR_BYTES))));
+    writeFileSync(
+      file,
+      bytes.fill(random.below(256), from, Math.min(bytes.length, from + (kind === "byte" ? 1 : SECTOR_BYTES))),
+    );
   }
   return `${name}, ${kind} at ${at} of ${bytes.length}`;
 }
@@ -87,7 +92,11 @@ test("one damaged file while another broker is down neither loses nor changes an
     const folder = join(base, "round");
     const brokers: RunningBroker[] = [];
     const start = async (id: number): Promise<void> => {
-      brokers.push(await startBroker(resolve({ flags: { ...flags[id - 1], ...TIMING, "data-folder": join(folder, String(id)) } }).config));
+      brokers.push(
+        await startBroker(
+          resolve({ flags: { ...flags[id - 1], ...TIMING, "data-folder": join(folder, String(id)) } }).config,
+        ),
+      );
     };
     mkdirSync(folder);
     for (const id of [1, 2, 3]) cpSync(join(base, String(id)), join(folder, String(id)), { recursive: true });

@@ -8,7 +8,9 @@ import { runDemo } from "../../scripts/demo/run-demo.js";
 test("all acknowledged lines survive the death of two brokers, unchanged and in order for each key", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-demo-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const lines = Array.from({ length: 1_500 }, (_, number) => Buffer.from(number % 100 === 0 ? "" : `line ${number} \u00e4 ${"x".repeat(number % 300)}`));
+  const lines = Array.from({ length: 1_500 }, (_, number) =>
+    Buffer.from(number % 100 === 0 ? "" : `line ${number} \u00e4 ${"x".repeat(number % 300)}`),
+  );
   const messages: string[] = [];
   const result = await runDemo({ lines, folder, sendForMs: 3_000, printMessage: (text) => messages.push(text) });
   assert.deepEqual(result.differences, [], messages.join("\n"));

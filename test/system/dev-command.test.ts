@@ -28,7 +28,12 @@ interface Dev {
 }
 
 /** Starts `quire dev` and waits until it is ready. */
-async function startDev(folder: string, portBase: number, flags: readonly string[] = [], environment: Readonly<Record<string, string>> = {}): Promise<Dev> {
+async function startDev(
+  folder: string,
+  portBase: number,
+  flags: readonly string[] = [],
+  environment: Readonly<Record<string, string>> = {},
+): Promise<Dev> {
   let ended: Promise<QuireResult> | undefined;
   const ready = new Promise<{ child: ChildProcess; output: string }>((resolve, reject) => {
     ended = runQuire(["dev", "--data", folder, "--port-base", String(portBase), ...flags], {
@@ -64,7 +69,10 @@ function isRunning(pid: number): boolean {
 function runFirstProgram(folder: string, portBase: number): string {
   const program = /```js\n(.+?)```/s.exec(readFileSync("README.md", "utf8"))?.[1] ?? "";
   const file = join(folder, "first.mjs");
-  writeFileSync(file, program.replace('"quiremq"', JSON.stringify(import.meta.resolve("quiremq"))).replace("9701", String(portBase)));
+  writeFileSync(
+    file,
+    program.replace('"quiremq"', JSON.stringify(import.meta.resolve("quiremq"))).replace("9701", String(portBase)),
+  );
   return execFileSync(process.execPath, [file], { encoding: "utf8" });
 }
 
@@ -77,7 +85,8 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
   });
   const { portBase } = dev;
   const brokers = ["--brokers", [0, 1, 2].map((at) => `127.0.0.1:${portBase + at}`).join(",")];
-  const quire = (args: readonly string[], input = ""): Promise<QuireResult> => commands.run([...args, ...brokers], { input });
+  const quire = (args: readonly string[], input = ""): Promise<QuireResult> =>
+    commands.run([...args, ...brokers], { input });
   const succeed = async (args: readonly string[], input?: string): Promise<string> => {
     const { code, stdout, stderr } = await quire(args, input);
     assert.equal(code, 0, `quire ${args.join(" ")}: ${stderr}`);
@@ -89,8 +98,14 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
 
   assert.match(await succeed(["topic", "create", "orders", "--partitions", "3"]), /3 partitions, N=3 W=2 R=2/);
   await succeed(["produce", "orders"], "one\ntwo\nthree\n");
-  assert.match(await succeed(["cluster", "status", "--wait", "--timeout", "60s"]), /Every partition has a leader and all its replicas/);
-  assert.match(await succeed(["topic", "explain", "orders"]), /Now all 3 partitions: all replicas complete\. Writes continue if one broker fails/);
+  assert.match(
+    await succeed(["cluster", "status", "--wait", "--timeout", "60s"]),
+    /Every partition has a leader and all its replicas/,
+  );
+  assert.match(
+    await succeed(["topic", "explain", "orders"]),
+    /Now all 3 partitions: all replicas complete\. Writes continue if one broker fails/,
+  );
   assert.match(await succeed(["topic", "describe", "orders"]), /PARTITION +LEADER/);
   assert.match(await succeed(["topic", "list"]), /orders +3 +3 +2 +2/);
   assert.equal((await quire(["topic", "create", "orders"])).code, 5);
@@ -99,23 +114,40 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
   process.kill(pid, "SIGKILL");
   await succeed(["produce", "orders"], "four\n");
   assert.match((await succeed(["topic", "explain", "orders"])).toString(), /broker 1 down/);
-  assert.deepEqual((await succeed(["consume", "orders", "--count", "4"])).trim().split("\n").sort(), ["four", "one", "three", "two"]);
+  assert.deepEqual((await succeed(["consume", "orders", "--count", "4"])).trim().split("\n").sort(), [
+    "four",
+    "one",
+    "three",
+    "two",
+  ]);
 
   const stopped = await dev.stop();
   assert.equal(stopped.code, 0, stopped.stderr);
   assert.match(stopped.stderr, /Broker 1 ended unexpectedly \(SIGKILL\)\. Still running: 2 brokers/);
   assert.match(stopped.stderr, /Stopped\. The data stays in/);
 
-  // Settings for production in the environment change nothing: the brokers still serve callers without TLS and credentials, on loopback.
+  // Settings for production in the environment change nothing: the brokers still serve callers without TLS and
+  // credentials, on loopback.
   const production = join(folder, "production.yaml");
-  writeFileSync(production, JSON.stringify({ tls: { certFile: "a", keyFile: "b", caFile: "c", mode: "require" }, security: { required: true } }));
+  writeFileSync(
+    production,
+    JSON.stringify({
+      tls: { certFile: "a", keyFile: "b", caFile: "c", mode: "require" },
+      security: { required: true },
+    }),
+  );
   const kafka = [10, 11, 12].map((at) => `127.0.0.1:${portBase + at}`);
   dev = await startDev(folder, portBase, ["--kafka-port-base", String(portBase + 10)], {
     QUIRE_CONFIG: production,
     QUIRE_AUTH_MODE: "required",
     QUIRE_ADVERTISE: "127.0.0.1:1",
   });
-  assert.deepEqual((await succeed(["consume", "orders", "--to-end"])).trim().split("\n").sort(), ["four", "one", "three", "two"]);
+  assert.deepEqual((await succeed(["consume", "orders", "--to-end"])).trim().split("\n").sort(), [
+    "four",
+    "one",
+    "three",
+    "two",
+  ]);
   assert.equal(await succeed(["topic", "delete", "orders"]), "Topic orders and its records are deleted.\n");
   assert.equal((await quire(["topic", "describe", "orders"])).code, 4);
 
@@ -124,7 +156,8 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
 
   assert.ok(dev.output.includes(`bootstrap.servers=${kafka.join()}\n`));
   using connection = await KafkaConnection.open(kafka[0] ?? "", { timeoutMs: WAIT_MS_MAX });
-  const ask = () => connection.send(MetadataClient, 12, { topics: [{ name: "greetings" }], allowAutoTopicCreation: true });
+  const ask = () =>
+    connection.send(MetadataClient, 12, { topics: [{ name: "greetings" }], allowAutoTopicCreation: true });
   assert.notEqual((await ask()).topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.match(await succeed(["topic", "list"]), /greetings +1 +3/);
   await until(async () => (await ask()).brokers.map(({ host, port }) => `${host}:${port}`).join() === kafka.join());
@@ -145,7 +178,11 @@ test("the console of quire dev kills a broker and starts it again, and a paused 
     rmSync(folder, { recursive: true, force: true });
   });
   const change = async (nodeId: number, action: string): Promise<string | undefined> => {
-    const request = { method: "POST", headers: { "content-type": "application/json", origin: url }, body: JSON.stringify({ action }) };
+    const request = {
+      method: "POST",
+      headers: { "content-type": "application/json", origin: url },
+      body: JSON.stringify({ action }),
+    };
     const response = await fetch(`${url}/api/playground/brokers/${nodeId}`, request);
     const answer = (await response.json()) as PlaygroundAnswer;
     assert.equal(response.status, 200, JSON.stringify(answer));
@@ -162,7 +199,10 @@ test("the console of quire dev kills a broker and starts it again, and a paused 
   dev.child.kill("SIGKILL");
   await until(() => !pids.some(isRunning), "all brokers have ended");
   const { stderr } = await dev.ended;
-  assert.match(stderr, /Broker 1 was killed in the console, which can also start it again\.\nBroker 1 is running again\.\nBroker 2 is paused/);
+  assert.match(
+    stderr,
+    /Broker 1 was killed in the console, which can also start it again\.\nBroker 1 is running again\.\nBroker 2 is paused/,
+  );
   assert.doesNotMatch(stderr, /unexpectedly/);
 });
 
@@ -194,9 +234,24 @@ test("quire dev names a port that is in use, and how to choose others", async (t
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.after(() => server.close());
   const { port } = server.address() as { port: number };
-  const { code, stderr } = await commands.run(["dev", "--port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
+  const { code, stderr } = await commands.run([
+    "dev",
+    "--port-base",
+    String(Math.min(port, 65_400)),
+    "--data",
+    join(tmpdir(), "quire-never"),
+  ]);
   assert.equal(code, 2);
-  assert.match(stderr, /port \d+ is in use; is a cluster running here already\? To start another one, choose other ports: --port-base/);
-  const forKafka = await commands.run(["dev", "--kafka-port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
+  assert.match(
+    stderr,
+    /port \d+ is in use; is a cluster running here already\? To start another one, choose other ports: --port-base/,
+  );
+  const forKafka = await commands.run([
+    "dev",
+    "--kafka-port-base",
+    String(Math.min(port, 65_400)),
+    "--data",
+    join(tmpdir(), "quire-never"),
+  ]);
   assert.match(forKafka.stderr, /port \d+ is in use; .* --kafka-port-base/);
 });

@@ -20,7 +20,11 @@ test("a program that declares what it uses runs without the permission to create
   const schema = { format: "json-schema", definition: '{"type":"object"}' } as const;
   const declare = async (quire: Quire): Promise<void> => {
     for (const name of ["orders", "orders.failed", "orders.replies"]) {
-      assert.equal((await quire.topic(name).create({ partitions: 1, ifNotExists: true, settings: { recordBytesMax: 2_000_000 } })).name, name);
+      assert.equal(
+        (await quire.topic(name).create({ partitions: 1, ifNotExists: true, settings: { recordBytesMax: 2_000_000 } }))
+          .name,
+        name,
+      );
     }
     await quire.topic("orders").queue("pricing").create({ deadLetterTopic: "orders.failed" });
     assert.equal((await quire.schemas().register("orders", schema)).version, 1);
@@ -35,7 +39,11 @@ test("a program that declares what it uses runs without the permission to create
   const shop = await cluster.connect({ tls: { caFile: cluster.caFile }, token });
 
   await declare(shop);
-  const environment = { QUIRE_BROKERS: `grpcs://${cluster.addresses[0]}`, QUIRE_CA_FILE: cluster.caFile, QUIRE_TOKEN: token };
+  const environment = {
+    QUIRE_BROKERS: `grpcs://${cluster.addresses[0]}`,
+    QUIRE_CA_FILE: cluster.caFile,
+    QUIRE_TOKEN: token,
+  };
   for (const words of ["topic create orders", "queue create pricing --topic orders"]) {
     await cluster.succeed([...words.split(" "), "--if-not-exists"], { environment });
   }
@@ -56,7 +64,9 @@ test("cluster status explains the partitions that no topic has", async () => {
   await admin.transaction(async (tx) => {
     for (const partition of [0, 1]) await tx.send(topic, "paid", { partition });
   });
-  await until(async () => /REPLICAS and LEADS include \d+ internal partitions/.test((await cluster.quire(["cluster", "status"])).stdout));
+  await until(async () =>
+    /REPLICAS and LEADS include \d+ internal partitions/.test((await cluster.quire(["cluster", "status"])).stdout),
+  );
 });
 
 test("a broker process joins with the files of broker add, and accepts the administrator's profile", async () => {

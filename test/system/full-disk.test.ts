@@ -101,7 +101,11 @@ async function start(t: TestContext) {
   const topic = quire.topic<Uint8Array>("filling");
   await topic.create({ partitions: PARTITIONS, replicas: 3, settings: { segmentBytes: MIB } });
   // The first replica is the preferred leader. A leadership that is only transferred returns there after some seconds.
-  const moves = [0, 1, 2].map((partition) => ({ topic: topic.name, partition, target: [0, 1, 2].map((at) => ((partition + at) % 3) + 1) }));
+  const moves = [0, 1, 2].map((partition) => ({
+    topic: topic.name,
+    partition,
+    target: [0, 1, 2].map((at) => ((partition + at) % 3) + 1),
+  }));
   await quire.admin.startMoves(moves, { pin: true });
   await quire.admin.waitForMoves();
   for (const partition of [0, 1, 2]) await makeLeader(topic, partition, partition + 1);
@@ -114,7 +118,9 @@ function assertFull(error: number | QuireError | undefined, brokers: string): vo
   assert.deepEqual([error.reason, error.details["brokers"]], ["DISK_FULL", brokers], String(error));
 }
 
-test("a broker with a full disk refuses records while the others continue, and catches up when it has space, also after a restart", { skip }, async (t) => {
+test("a broker with a full disk refuses records while the others continue, and catches up when it has space, also after a restart", {
+  skip,
+}, async (t) => {
   const { cluster, disk, sender } = await start(t);
   await using _ = cluster;
   for (const nodeId of [1, 3]) disk(nodeId).resize(LARGE_BYTES);
@@ -123,7 +129,11 @@ test("a broker with a full disk refuses records while the others continue, and c
   const untilRefused = (hasNoRoom: () => boolean): Promise<void> =>
     until("broker 2 refuses records", async () => {
       await Promise.all([sender.send(0), sender.send(2)]);
-      assert.deepEqual([typeof sender.last[0], typeof sender.last[2]], ["number", "number"], sender.last.map(String).join());
+      assert.deepEqual(
+        [typeof sender.last[0], typeof sender.last[2]],
+        ["number", "number"],
+        sender.last.map(String).join(),
+      );
       return hasNoRoom();
     });
   await untilRefused(() => cluster.logOf(2).some(({ room }) => room === "none"));
@@ -139,17 +149,24 @@ test("a broker with a full disk refuses records while the others continue, and c
     const broker = (await quire.cluster()).brokers.find(({ nodeId }) => nodeId === 2);
     return broker?.alive === true && broker.conditions.join() === "behind";
   });
-  for (let count = 0; count < 10; count++) for (const partition of [0, 2]) assert.equal(typeof (await sender.send(partition)), "number");
+  for (let count = 0; count < 10; count++)
+    for (const partition of [0, 2]) assert.equal(typeof (await sender.send(partition)), "number");
   assert.ok(disk(2).freeBytes > RESERVE_BYTES / 3, `${disk(2).freeBytes} bytes are left`);
   disk(2).resize(LARGE_BYTES);
   await until("broker 2 accepts records again", async () => typeof (await sender.send(1)) === "number");
   // Without broker 1, a quorum needs broker 2, so it must have caught up.
   await cluster.broker(1).stop();
-  for (const partition of [0, 1, 2]) await until(`partition ${partition} accepts records`, async () => typeof (await sender.send(partition)) === "number");
+  for (const partition of [0, 1, 2])
+    await until(
+      `partition ${partition} accepts records`,
+      async () => typeof (await sender.send(partition)) === "number",
+    );
   await sender.check();
 });
 
-test("with all disks full, no record is lost, reads and elections continue, and retention and the deletion of a topic free space", { skip }, async (t) => {
+test("with all disks full, no record is lost, reads and elections continue, and retention and the deletion of a topic free space", {
+  skip,
+}, async (t) => {
   const { cluster, topic, sender } = await start(t);
   await using _ = cluster;
   await using killed = await SpawnedBroker.replace(cluster, 1);
@@ -162,7 +179,10 @@ test("with all disks full, no record is lost, reads and elections continue, and 
   await quire.topic("made-meanwhile").update({ settings: { retentionMs: 60_000 } });
 
   await killed.kill();
-  await until("partition 0 has another leader", async () => ![undefined, 1].includes((await topic.partitions())[0]?.leader ?? undefined));
+  await until(
+    "partition 0 has another leader",
+    async () => ![undefined, 1].includes((await topic.partitions())[0]?.leader ?? undefined),
+  );
   await sender.check();
   assert.equal((await refused(sender, 0)).reason, "DISK_FULL");
   await cluster.broker(1).start();
@@ -176,7 +196,11 @@ test("with all disks full, no record is lost, reads and elections continue, and 
   // Retention frees space.
   await topic.update({ settings: { retentionBytes: MIB } });
   await until("retention has freed space", async () => typeof (await sender.send(0)) === "number");
-  for (const partition of [1, 2]) await until(`partition ${partition} accepts records`, async () => typeof (await sender.send(partition)) === "number");
+  for (const partition of [1, 2])
+    await until(
+      `partition ${partition} accepts records`,
+      async () => typeof (await sender.send(partition)) === "number",
+    );
   // The deletion of a topic frees space.
   await topic.update({ settings: { retentionBytes: 0 } });
   assert.equal((await sender.fillUntilRefused([0]))[0]?.reason, "DISK_FULL");

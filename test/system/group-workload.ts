@@ -56,7 +56,12 @@ export class ReceivedNumbers {
 
 /** Returns the owner and the generation of each partition. */
 export const ownersOf = (group: GroupDescription): Map<string, string> =>
-  new Map(group.partitions.map(({ topic, partition, owner, generation }) => [`${topic}/${partition}`, `${owner} ${generation}`]));
+  new Map(
+    group.partitions.map(({ topic, partition, owner, generation }) => [
+      `${topic}/${partition}`,
+      `${owner} ${generation}`,
+    ]),
+  );
 
 /** Waits until the group is stable with this number of members. */
 export async function untilStable(quire: Quire, group: string, members: number): Promise<GroupDescription> {

@@ -17,7 +17,11 @@ const listedEverywhere = (addresses: readonly string[]): Promise<unknown[]> =>
       const stubs = new Stubs(address);
       const { groups } = await stubs.ask("GroupService.ListGroups", {});
       stubs.close();
-      return groups.map(({ name, state, coordinatorNodeId }: Record<string, unknown>) => [name, state, coordinatorNodeId]);
+      return groups.map(({ name, state, coordinatorNodeId }: Record<string, unknown>) => [
+        name,
+        state,
+        coordinatorNodeId,
+      ]);
     }),
   );
 const describe = (stubs: Stubs, group: string) => stubs.ask("GroupService.DescribeGroup", { group });
@@ -27,18 +31,24 @@ test("members share the partitions, also after members leave or die and after th
   const addresses = cluster.addresses;
   const stubs = new Stubs(addresses[0] ?? "");
   await stubs.ask("AdminService.CreateTopic", topic(12));
-  const join = (id: string, sessionTimeoutMs: number): RawMember => new RawMember({ addresses, group: "billing", id, sessionTimeoutMs });
+  const join = (id: string, sessionTimeoutMs: number): RawMember =>
+    new RawMember({ addresses, group: "billing", id, sessionTimeoutMs });
   // These sessions outlast the test, so only a member that leaves the group is replaced.
   const [a, b, c] = [join("a", LONG_SESSION_MS), join("b", LONG_SESSION_MS), join("c", LONG_SESSION_MS)];
   try {
     await until("each member has its share", () => shares([a, b, c]).join() === "4,4,4");
     const expected = (): string => JSON.stringify(Array(3).fill([["billing", STABLE, a.coordinator]]));
-    await until("all brokers return the same group", async () => JSON.stringify(await listedEverywhere(addresses)) === expected());
+    await until(
+      "all brokers return the same group",
+      async () => JSON.stringify(await listedEverywhere(addresses)) === expected(),
+    );
 
     const changes = [a.changes, b.changes];
     const coordinator = a.coordinator;
     await cluster.kill(coordinator);
-    await until("all members have joined at another broker", () => [a, b, c].every((member) => member.coordinator !== coordinator));
+    await until("all members have joined at another broker", () =>
+      [a, b, c].every((member) => member.coordinator !== coordinator),
+    );
     await sleep(500);
     assert.deepEqual([a.changes, b.changes], changes, "no member lost a partition in between");
     await cluster.broker(coordinator).start();
@@ -58,7 +68,12 @@ test("members share the partitions, also after members leave or die and after th
     const alive = new Stubs(addresses[a.coordinator - 1] ?? "");
     const { summary, members, partitions } = await describe(alive, "billing");
     assert.deepEqual([summary.state, members.length, partitions.length], [2, 1, 12]);
-    assert.ok(partitions.every(({ memberId, progress }: { memberId: string; progress: { error: unknown } }) => memberId === "a" && progress.error === null));
+    assert.ok(
+      partitions.every(
+        ({ memberId, progress }: { memberId: string; progress: { error: unknown } }) =>
+          memberId === "a" && progress.error === null,
+      ),
+    );
     alive.close();
   } finally {
     for (const member of [a, b, c]) member.vanish();
@@ -71,13 +86,17 @@ test("a broker that stops gracefully hands over its groups, and no member loses 
   const addresses = cluster.addresses;
   const stubs = new Stubs(addresses[0] ?? "");
   await stubs.ask("AdminService.CreateTopic", topic(6));
-  const members = ["a", "b"].map((id) => new RawMember({ addresses, group: "billing", id, sessionTimeoutMs: LONG_SESSION_MS }));
+  const members = ["a", "b"].map(
+    (id) => new RawMember({ addresses, group: "billing", id, sessionTimeoutMs: LONG_SESSION_MS }),
+  );
   try {
     await until("each member has its share", () => shares(members).join() === "3,3");
     const changes = members.map((member) => member.changes);
     const coordinator = members[0]?.coordinator ?? 0;
     const stopped = cluster.broker(coordinator).stop();
-    await until("all members have joined at another broker", () => members.every((member) => member.coordinator !== coordinator));
+    await until("all members have joined at another broker", () =>
+      members.every((member) => member.coordinator !== coordinator),
+    );
     assert.equal(ownedPartitions(members), 6);
     assert.deepEqual(
       members.map((member) => member.changes),
@@ -101,7 +120,12 @@ test("owners commit the offsets of a group, all brokers return them, and a reset
   await new Stubs(first).ask("AdminService.CreateTopic", topic(4));
   const quire = await cluster.connect();
   for (let i = 0; i < 40; i++) await quire.topic("orders").send(i, { partition: i % 4 });
-  const member = new RawMember({ addresses: [third, first, second], group: "billing", id: "a", sessionTimeoutMs: LONG_SESSION_MS });
+  const member = new RawMember({
+    addresses: [third, first, second],
+    group: "billing",
+    id: "a",
+    sessionTimeoutMs: LONG_SESSION_MS,
+  });
   try {
     await until("the member has all partitions", () => member.owned.size === 4);
     const commits = [...member.owned.values()].map((place) => ({ ...place, offset: 5 }));
@@ -119,19 +143,32 @@ test("owners commit the offsets of a group, all brokers return them, and a reset
     await until("the group is empty", async () => (await describe(stubs, "billing")).summary.state === 1);
     const { partitions } = await describe(stubs, "billing");
     assert.deepEqual(
-      partitions.map(({ progress }: { progress: { offset: number; highWatermark: number } }) => [progress.offset, progress.highWatermark]),
+      partitions.map(({ progress }: { progress: { offset: number; highWatermark: number } }) => [
+        progress.offset,
+        progress.highWatermark,
+      ]),
       Array(4).fill([5, 10]),
     );
-    const reset = await stubs.ask("GroupService.ResetOffsets", { group: "billing", topics: [{ topic: "orders" }], position: { offset: 2 } });
+    const reset = await stubs.ask("GroupService.ResetOffsets", {
+      group: "billing",
+      topics: [{ topic: "orders" }],
+      position: { offset: 2 },
+    });
     assert.deepEqual(
       reset.answers.map(({ offset, offsetBefore, error }: Record<string, unknown>) => [offsetBefore, offset, error]),
       Array(4).fill([5, 2, null]),
     );
     const elsewhere = new Stubs(third);
-    const after = await elsewhere.ask("GroupService.FetchOffsets", { group: "billing", fetches: [{ topic: "orders", partition: 1 }] });
+    const after = await elsewhere.ask("GroupService.FetchOffsets", {
+      group: "billing",
+      fetches: [{ topic: "orders", partition: 1 }],
+    });
     assert.equal(after.answers[0].offset, 2);
     await elsewhere.ask("GroupService.DeleteGroup", { group: "billing" });
-    await until("the group is deleted", async () => (await stubs.ask("GroupService.ListGroups", {})).groups.length === 0);
+    await until(
+      "the group is deleted",
+      async () => (await stubs.ask("GroupService.ListGroups", {})).groups.length === 0,
+    );
     elsewhere.close();
   } finally {
     member.vanish();

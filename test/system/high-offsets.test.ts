@@ -43,8 +43,10 @@ async function run({ addresses }: TestCluster | InProcessCluster, ...args: strin
 describe("across the boundary", { concurrency: true }, () => {
   test("consumers read every record, and lookups by time find each", async () => {
     const topic = await highTopic("plain");
-    for (const [at, value] of OFFSETS.entries()) assert.equal((await topic.send(value, { timestampMs: 1_000 + at })).offset, value);
-    for (const [at, offset] of OFFSETS.entries()) assert.equal((await topic.offsets({ timestampMs: 1_000 + at })).get(0), offset);
+    for (const [at, value] of OFFSETS.entries())
+      assert.equal((await topic.send(value, { timestampMs: 1_000 + at })).offset, value);
+    for (const [at, offset] of OFFSETS.entries())
+      assert.equal((await topic.offsets({ timestampMs: 1_000 + at })).get(0), offset);
     const handled: number[] = [];
     const consumer = await topic.consume("readers", ({ offset }) => void handled.push(offset), { from: "earliest" });
     await until("all records are handled", () => handled.length >= OFFSETS.length);
@@ -55,14 +57,25 @@ describe("across the boundary", { concurrency: true }, () => {
   test("a queue group keeps the order of a key through a retry, a dead letter and a delay", async () => {
     const topic = await highTopic("jobs");
     await Promise.all(
-      OFFSETS.map((value) => topic.send(value, { key: "k", jobId: `${value}`, deduplicateMs: 3_600_000, delayMs: value === END - 1 ? 50 : 0 })),
+      OFFSETS.map((value) =>
+        topic.send(value, {
+          key: "k",
+          jobId: `${value}`,
+          deduplicateMs: 3_600_000,
+          delayMs: value === END - 1 ? 50 : 0,
+        }),
+      ),
     );
     const handled: number[] = [];
     const handle = (value: number): void => {
       handled.push(value);
       if (value === BOUNDARY) throw new Error("failed");
     };
-    const worker = await topic.work("workers", handle, { order: "key", concurrency: 4, retries: { attempts: 2, delayMsMin: 10 } });
+    const worker = await topic.work("workers", handle, {
+      order: "key",
+      concurrency: 4,
+      retries: { attempts: 2, delayMsMin: 10 },
+    });
     await untilQueue(topic.queue("workers"), ({ dead }) => dead === 1 && handled.length > OFFSETS.length);
     await worker.close();
     assert.deepEqual(handled, sorted([...OFFSETS, BOUNDARY]));
@@ -86,14 +99,24 @@ describe("across the boundary", { concurrency: true }, () => {
 
   test("a Kafka consumer skips an aborted transaction, and commits", async (t) => {
     const topic = await highTopic("aborted");
-    const kafka = new kafkajs.Kafka({ brokers: cluster.addresses, logLevel: kafkajs.logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 20 } });
-    const [producer, consumer] = [kafka.producer({ transactionalId: "writer" }), kafka.consumer({ groupId: "kafka", maxWaitTimeInMs: 50 })];
+    const kafka = new kafkajs.Kafka({
+      brokers: cluster.addresses,
+      logLevel: kafkajs.logLevel.NOTHING,
+      retry: { initialRetryTime: 50, retries: 20 },
+    });
+    const [producer, consumer] = [
+      kafka.producer({ transactionalId: "writer" }),
+      kafka.consumer({ groupId: "kafka", maxWaitTimeInMs: 50 }),
+    ];
     const admin = kafka.admin();
     t.after(() => Promise.all([admin.disconnect(), producer.disconnect(), consumer.disconnect()]));
     await quire.transaction((tx) => tx.send(topic, FIRST));
     await Promise.all([admin.connect(), producer.connect()]);
     const transaction = await producer.transaction();
-    await transaction.send({ topic: "aborted", messages: OFFSETS.slice(1, -1).map((value) => ({ value: `${value}` })) });
+    await transaction.send({
+      topic: "aborted",
+      messages: OFFSETS.slice(1, -1).map((value) => ({ value: `${value}` })),
+    });
     await transaction.abort();
     await quire.transaction((tx) => tx.send(topic, END - 1));
     const handled: number[] = [];
@@ -101,7 +124,8 @@ describe("across the boundary", { concurrency: true }, () => {
     await consumer.run({ eachMessage: async ({ message }) => void handled.push(Number(message.offset)) });
     await until(
       "the group has committed",
-      async () => (await admin.fetchOffsets({ groupId: "kafka", topics: ["aborted"] }))[0]?.partitions[0]?.offset === `${END}`,
+      async () =>
+        (await admin.fetchOffsets({ groupId: "kafka", topics: ["aborted"] }))[0]?.partitions[0]?.offset === `${END}`,
     );
     assert.deepEqual(handled, [FIRST, END - 1]);
   });

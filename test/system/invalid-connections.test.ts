@@ -85,12 +85,18 @@ test("random bytes and invalid HTTP/2 frames disturb neither port", async () => 
     Buffer.concat([PREFACE, randomBytes(64 * 1024)]),
     Buffer.concat([PREFACE, settings, frame(0, 0, 1, Buffer.alloc(100), 0xffffff)]),
     Buffer.concat([PREFACE, settings, frame(1, 4, 1, randomBytes(200))]),
-    Buffer.concat([PREFACE, settings, frame(1, 0, 1, Buffer.alloc(10)), repeated(frame(9, 0, 1, Buffer.alloc(1_000)), 200)]),
+    Buffer.concat([
+      PREFACE,
+      settings,
+      frame(1, 0, 1, Buffer.alloc(10)),
+      repeated(frame(9, 0, 1, Buffer.alloc(1_000)), 200),
+    ]),
     Buffer.concat([PREFACE, settings, repeated(frame(6, 0, 0, Buffer.alloc(8)), 5_000)]),
     Buffer.concat([PREFACE, repeated(settings, 5_000)]),
     Buffer.concat([PREFACE, settings, repeated(frame(8, 0, 0, Buffer.from([0x7f, 255, 255, 255])), 10)]),
   ];
-  for (const port of ports()) await Promise.all(garbage.flatMap((bytes) => [sendBytes(port, bytes), sendBytes(port, bytes)]));
+  for (const port of ports())
+    await Promise.all(garbage.flatMap((bytes) => [sendBytes(port, bytes), sendBytes(port, bytes)]));
   await checkService();
 });
 
@@ -116,17 +122,27 @@ async function call(port: number, path: string, ...messages: readonly Buffer[]):
 test("invalid requests to the port for brokers are refused, and each reason is logged once", async () => {
   const [, peerPort = 0] = ports();
   const service = "/quire.internal.v1.PeerService";
-  const hello = (text: string): Buffer => Buffer.concat([Buffer.from([10, text.length + 4, 8, 1, 18, text.length]), Buffer.from(text)]);
+  const hello = (text: string): Buffer =>
+    Buffer.concat([Buffer.from([10, text.length + 4, 8, 1, 18, text.length]), Buffer.from(text)]);
   for (let round = 0; round < 15; round++) {
     for (const stream of ["Bulk", "Control"]) {
       assert.equal(await call(peerPort, `${service}/${stream}`, randomBytes(200)), grpc.status.INVALID_ARGUMENT);
-      assert.equal(await call(peerPort, `${service}/${stream}`, hello("another cluster")), grpc.status.FAILED_PRECONDITION);
+      assert.equal(
+        await call(peerPort, `${service}/${stream}`, hello("another cluster")),
+        grpc.status.FAILED_PRECONDITION,
+      );
     }
-    assert.notEqual(await call(peerPort, `${service}/Found`, Buffer.concat([Buffer.from([10, 100]), randomBytes(100)])), 0);
+    assert.notEqual(
+      await call(peerPort, `${service}/Found`, Buffer.concat([Buffer.from([10, 100]), randomBytes(100)])),
+      0,
+    );
     assert.notEqual(await call(peerPort, `${service}/RegisterBroker`, Buffer.from([10, 2, 8, 0])), 0);
     assert.equal(await call(peerPort, `${service}/Nothing`, randomBytes(10)), grpc.status.UNIMPLEMENTED);
     // Brokers forward only unary requests to this port.
-    assert.equal(await call(peerPort, "/quire.v1.ClusterService/WatchMetadata", Buffer.alloc(0)), grpc.status.UNIMPLEMENTED);
+    assert.equal(
+      await call(peerPort, "/quire.v1.ClusterService/WatchMetadata", Buffer.alloc(0)),
+      grpc.status.UNIMPLEMENTED,
+    );
   }
   const cutOff = cluster.logOf(TARGET).filter(({ msg }) => msg === "refused an invalid stream on the port for brokers");
   assert.deepEqual(cutOff.map(({ reason }) => reason).sort(), ["CLUSTER_MISMATCH", "INVALID_FIELD"]);
@@ -134,10 +150,21 @@ test("invalid requests to the port for brokers are refused, and each reason is l
 });
 
 /** Makes a gRPC call over plain HTTP/2. Returns the status, or "reset" without one. */
-async function callOverHttp2(port: number, path: string, headers: http2.OutgoingHttpHeaders, body: Buffer): Promise<string> {
+async function callOverHttp2(
+  port: number,
+  path: string,
+  headers: http2.OutgoingHttpHeaders,
+  body: Buffer,
+): Promise<string> {
   const session = http2.connect(`http://127.0.0.1:${port}`);
   session.on("error", () => {});
-  const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers", ...headers });
+  const stream = session.request({
+    ":method": "POST",
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+    ...headers,
+  });
   let status = "reset";
   const read = (fields: http2.IncomingHttpHeaders): void => {
     status = String(fields["grpc-status"] ?? status);
@@ -181,10 +208,12 @@ async function connectAndSend(port: number, bytes: Buffer): Promise<{ socket: ne
 }
 
 /** Opens 200 connections to each port. A system queues only a limited number of connections for a listener. */
-const connectMany = (bytes: Buffer) => Promise.all(ports().flatMap((port) => Array.from({ length: 200 }, () => connectAndSend(port, bytes))));
+const connectMany = (bytes: Buffer) =>
+  Promise.all(ports().flatMap((port) => Array.from({ length: 200 }, () => connectAndSend(port, bytes))));
 
 test("thousands of idle connections are accepted, and disturb no client", async (t) => {
-  // A connection that has sent its settings has no time limit, so all of them are open at once on a machine of any speed.
+  // A connection that has sent its settings has no time limit, so all of them are open at once on a machine of any
+  // speed.
   const greeting = Buffer.concat([PREFACE, frame(4, 0, 0, Buffer.alloc(0))]);
   const sockets: net.Socket[] = [];
   t.after(() => sockets.map((socket) => socket.destroy()));

@@ -1,4 +1,6 @@
-/** StreamJobs as a program in another language uses it: with generated stubs, through one broker that may lead nothing. */
+/**
+ * StreamJobs as a program in another language uses it: with generated stubs, through one broker that may lead nothing.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Quire } from "../../src/client/index.js";
@@ -48,11 +50,16 @@ test("a stream gets decoded jobs, whose tokens also Transact and Settle accept",
   await Promise.all(numbers(5).map((value) => topic.send(value, { key: "k", headers: { h: "v" } })));
   const stream = open(elsewhere, "tokens", { maxJobs: 3 });
   const [first, second, third] = await collect(stream, "jobs", 3);
-  assert.deepEqual([first.key.toString(), first.value.toString(), first.headers[0].key, first.attempt], ["k", "0", "h", 1]);
+  assert.deepEqual(
+    [first.key.toString(), first.value.toString(), first.headers[0].key, first.attempt],
+    ["k", "0", "h", 1],
+  );
 
   await elsewhere.ask("TransactionService.Transact", { progress: { jobTokens: [first.token] } });
   await elsewhere.ask("QueueService.Settle", { results: [{ token: second.token }] });
-  stream.send({ results: [{ token: first.token, outcome: Outcome.release }, { token: second.token }, { token: third.token }] });
+  stream.send({
+    results: [{ token: first.token, outcome: Outcome.release }, { token: second.token }, { token: third.token }],
+  });
   const verdicts = await collect(stream, "verdicts", 3);
   const rest = (await collect(stream, "jobs", 5)).slice(3);
   stream.send({ results: rest.map(({ token }) => ({ token })) });
@@ -69,7 +76,9 @@ test("a result pauses its tenant, or gets a verdict that says why it cannot", as
   const { topic, queue, elsewhere } = await create("pauses");
   const stream = open(elsewhere, "pauses");
   const pause = async (count: number): Promise<Message> => {
-    stream.send({ results: [{ token: (await collect(stream, "jobs", count)).at(-1).token, pauseTenantMs: 3_600_000 }] });
+    stream.send({
+      results: [{ token: (await collect(stream, "jobs", count)).at(-1).token, pauseTenantMs: 3_600_000 }],
+    });
     return (await collect(stream, "verdicts", count)).at(-1);
   };
   await topic.send(0);
@@ -129,15 +138,27 @@ test("results arrive through Settle, Transact and a stream, and any broker await
   const { topic, queue, elsewhere } = await create("results");
   await queue.create({ keepFinished: { ms: 3_600_000 }, retries: { attempts: 1 } });
   await Promise.all(numbers(6).map((value) => topic.send(value, { jobId: `j${value}` })));
-  const awaited = elsewhere.ask("QueueService.AwaitJobs", { topic: "results", group: GROUP, jobs: [{ jobId: "j0" }], maxWaitMs: 60_000 });
+  const awaited = elsewhere.ask("QueueService.AwaitJobs", {
+    topic: "results",
+    group: GROUP,
+    jobs: [{ jobId: "j0" }],
+    maxWaitMs: 60_000,
+  });
   const stream = open(elsewhere, "results", { maxJobs: 6 });
   const jobs = await collect(stream, "jobs", 6);
   const [first, second, third, fourth, large, failed] = jobs.map(({ token, value }) => ({ token, result: value }));
   assert.ok(jobs.every(({ wantsResult }) => wantsResult));
   await elsewhere.ask("QueueService.Settle", { results: [first] });
-  await elsewhere.ask("TransactionService.Transact", { progress: { jobTokens: [second?.token], jobResults: [second?.result] } });
+  await elsewhere.ask("TransactionService.Transact", {
+    progress: { jobTokens: [second?.token], jobResults: [second?.result] },
+  });
   stream.send({
-    results: [third, fourth, { ...large, result: Buffer.alloc(70_000) }, { ...failed, outcome: 1, error: "no", stack: "Traceback" }],
+    results: [
+      third,
+      fourth,
+      { ...large, result: Buffer.alloc(70_000) },
+      { ...failed, outcome: 1, error: "no", stack: "Traceback" },
+    ],
     leave: true,
   });
 

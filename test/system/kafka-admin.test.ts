@@ -30,7 +30,13 @@ let other: KafkaConnection;
 const admins: Admin[] = [];
 
 async function connectAdmin(sasl?: SASLOptions): Promise<Admin> {
-  const options = { brokers: cluster.addresses, logLevel: kafkajs.logLevel.NOTHING, connectionTimeout: 30_000, retry: { retries: 0 }, ...(sasl && { sasl }) };
+  const options = {
+    brokers: cluster.addresses,
+    logLevel: kafkajs.logLevel.NOTHING,
+    connectionTimeout: 30_000,
+    retry: { retries: 0 },
+    ...(sasl && { sasl }),
+  };
   const connected = new kafkajs.Kafka(options).admin();
   admins.push(connected);
   await connected.connect();
@@ -38,9 +44,22 @@ async function connectAdmin(sasl?: SASLOptions): Promise<Admin> {
 }
 
 before(async () => {
-  cluster = await KafkaCluster.start({ flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext=true", "--auth-administrators", "root"] });
+  cluster = await KafkaCluster.start({
+    flags: [
+      ...STEADY_LEADERS,
+      "--auth-mode",
+      "optional",
+      "--auth-allow-plaintext=true",
+      "--auth-administrators",
+      "root",
+    ],
+  });
   const { controllerId } = await (await cluster.connect()).send(MetadataClient, 12, { topics: [] });
-  [controller, other, admin] = await Promise.all([cluster.connect(controllerId), cluster.connect((controllerId % 3) + 1), connectAdmin()]);
+  [controller, other, admin] = await Promise.all([
+    cluster.connect(controllerId),
+    cluster.connect((controllerId % 3) + 1),
+    connectAdmin(),
+  ]);
 });
 
 after(async () => {
@@ -50,23 +69,42 @@ after(async () => {
 
 const newTopic = (name: string, fields: object = {}) => ({ name, numPartitions: -1, replicationFactor: -1, ...fields });
 const codesOf = (results: readonly { readonly errorCode: number }[]) => results.map(({ errorCode }) => errorCode);
-const metadataOf = async (connection: KafkaConnection, name: string) => (await connection.send(MetadataClient, 12, { topics: [{ name }] })).topics[0];
+const metadataOf = async (connection: KafkaConnection, name: string) =>
+  (await connection.send(MetadataClient, 12, { topics: [{ name }] })).topics[0];
 const auditLines = (event: string, method: string) =>
-  [1, 2, 3].flatMap((nodeId) => cluster.brokers.logOf(nodeId)).filter((line) => line["event"] === event && line["method"] === `kafka/${method}`);
+  [1, 2, 3]
+    .flatMap((nodeId) => cluster.brokers.logOf(nodeId))
+    .filter((line) => line["event"] === event && line["method"] === `kafka/${method}`);
 
 test("kafkajs creates, changes, grows and deletes a topic, which Quire's client sees with its own names", async () => {
   const name = "app-KSTREAM-changelog";
-  const configEntries = Object.entries({ "cleanup.policy": "compact", "message.timestamp.type": "CreateTime", "min.insync.replicas": "1" });
-  const topics = [{ topic: name, numPartitions: 2, replicationFactor: 2, configEntries: configEntries.map(([name, value]) => ({ name, value })) }];
+  const configEntries = Object.entries({
+    "cleanup.policy": "compact",
+    "message.timestamp.type": "CreateTime",
+    "min.insync.replicas": "1",
+  });
+  const topics = [
+    {
+      topic: name,
+      numPartitions: 2,
+      replicationFactor: 2,
+      configEntries: configEntries.map(([name, value]) => ({ name, value })),
+    },
+  ];
   assert.deepEqual([await admin.createTopics({ topics }), await admin.createTopics({ topics })], [true, false]);
   const topic = cluster.quire.topic(name);
   const created = await topic.describe();
   assert.deepEqual([created.replicas, created.writeQuorum, created.settings.cleanup], [2, 2, "compact"]);
 
-  await admin.alterConfigs({ validateOnly: false, resources: [{ type: TOPIC, name, configEntries: [{ name: "retention.ms", value: "-1" }] }] });
+  await admin.alterConfigs({
+    validateOnly: false,
+    resources: [{ type: TOPIC, name, configEntries: [{ name: "retention.ms", value: "-1" }] }],
+  });
   await admin.createPartitions({ topicPartitions: [{ topic: name, count: 3 }] });
   const { resources } = await admin.describeConfigs({ includeSynonyms: true, resources: [{ type: TOPIC, name }] });
-  const own = resources[0]?.configEntries.filter(({ isDefault }) => !isDefault).map(({ configName, configValue }) => `${configName}=${configValue}`);
+  const own = resources[0]?.configEntries
+    .filter(({ isDefault }) => !isDefault)
+    .map(({ configName, configValue }) => `${configName}=${configValue}`);
   assert.deepEqual(own, ["retention.ms=-1"]);
   assert.equal((await metadataOf(controller, name))?.partitions.length, 3);
 
@@ -85,7 +123,10 @@ test("each topic of a request has its own outcome, and one that is only validate
     [newTopic("e", { assignments: [{ partitionIndex: 1, brokerIds: [1] }] }), ErrorCode.INVALID_REPLICA_ASSIGNMENT],
     [newTopic("twice"), ErrorCode.INVALID_REQUEST],
   ];
-  const { topics } = await controller.send(CreateTopicsClient, 7, { validateOnly: true, topics: [...cases.map(([topic]) => topic), newTopic("twice")] });
+  const { topics } = await controller.send(CreateTopicsClient, 7, {
+    validateOnly: true,
+    topics: [...cases.map(([topic]) => topic), newTopic("twice")],
+  });
   assert.deepEqual(
     codesOf(topics),
     cases.map(([, code]) => code),
@@ -97,24 +138,37 @@ test("each topic of a request has its own outcome, and one that is only validate
 
 test("the log explains a refused configuration, because kafkajs does not show the broker's text", async () => {
   await admin.createTopics({ topics: [{ topic: "misspelled" }] });
-  await assert.rejects(admin.createTopics({ topics: [{ topic: "large", configEntries: [{ name: "max.message.bytes", value: "10 MiB" }] }] }));
+  await assert.rejects(
+    admin.createTopics({
+      topics: [{ topic: "large", configEntries: [{ name: "max.message.bytes", value: "10 MiB" }] }],
+    }),
+  );
   const resources = [{ type: TOPIC, name: "misspelled", configEntries: [{ name: "retention.mss", value: "1" }] }];
   await assert.rejects(admin.alterConfigs({ validateOnly: false, resources }));
-  const isLogged = (why: RegExp) => [1, 2, 3].some((nodeId) => cluster.brokers.logOf(nodeId).some((line) => why.test(String(line["why"]))));
-  await until(() => isLogged(/^topic "large": max.message.bytes/) && isLogged(/^topic "misspelled": .* did you mean retention.ms\?/));
+  const isLogged = (why: RegExp) =>
+    [1, 2, 3].some((nodeId) => cluster.brokers.logOf(nodeId).some((line) => why.test(String(line["why"]))));
+  await until(
+    () =>
+      isLogged(/^topic "large": max.message.bytes/) && isLogged(/^topic "misspelled": .* did you mean retention.ms\?/),
+  );
 });
 
 test("the controller places replicas as assigned and deletes by id, and other brokers refer to it", async () => {
   const request = { topics: [newTopic("placed", { assignments: [{ partitionIndex: 0, brokerIds: [3, 1] }] })] };
   assert.deepEqual(codesOf((await other.send(CreateTopicsClient, 7, request)).topics), [ErrorCode.NOT_CONTROLLER]);
   const topicId = (await controller.send(CreateTopicsClient, 7, request)).topics[0]?.topicId ?? "";
-  await controller.send(CreatePartitionsClient, 3, { topics: [{ name: "placed", count: 2, assignments: [{ brokerIds: [2, 3] }] }] });
+  await controller.send(CreatePartitionsClient, 3, {
+    topics: [{ name: "placed", count: 2, assignments: [{ brokerIds: [2, 3] }] }],
+  });
   const replicas = (await metadataOf(controller, "placed"))?.partitions.map(({ replicaNodes }) => replicaNodes.join());
   assert.deepEqual(replicas, ["3,1", "2,3"]);
 
-  const deleteById = async (connection: KafkaConnection) => (await connection.send(DeleteTopicsClient, 6, { topics: [{ name: null, topicId }] })).responses;
+  const deleteById = async (connection: KafkaConnection) =>
+    (await connection.send(DeleteTopicsClient, 6, { topics: [{ name: null, topicId }] })).responses;
   assert.deepEqual(codesOf(await deleteById(other)), [ErrorCode.NOT_CONTROLLER]);
-  assert.deepEqual(await deleteById(controller), [{ name: "placed", topicId, errorCode: ErrorCode.NONE, errorMessage: null }]);
+  assert.deepEqual(await deleteById(controller), [
+    { name: "placed", topicId, errorCode: ErrorCode.NONE, errorMessage: null },
+  ]);
   assert.deepEqual(codesOf(await deleteById(controller)), [ErrorCode.UNKNOWN_TOPIC_ID]);
 });
 
@@ -122,7 +176,12 @@ test("a broker that forwards a change shows it at once", async () => {
   await other.send(CreateTopicsClient, 2, { topics: [newTopic("edited", { replicationFactor: 1 })] });
   const resource = { resourceType: TOPIC, resourceName: "edited" };
   const append = { ...resource, configs: [{ name: "cleanup.policy", value: "compact", configOperation: 2 }] };
-  const policy = async () => (await other.send(DescribeConfigsClient, 4, { resources: [{ ...resource, configurationKeys: ["cleanup.policy"] }] })).results[0];
+  const policy = async () =>
+    (
+      await other.send(DescribeConfigsClient, 4, {
+        resources: [{ ...resource, configurationKeys: ["cleanup.policy"] }],
+      })
+    ).results[0];
   await other.send(IncrementalAlterConfigsClient, 1, { resources: [append], validateOnly: true });
   assert.equal((await policy())?.configs[0]?.value, "delete");
   const throttle = (resourceName: string, configOperation: number) => ({
@@ -130,7 +189,9 @@ test("a broker that forwards a change shows it at once", async () => {
     resourceName,
     configs: [{ name: "leader.replication.throttled.rate", value: "1", configOperation }],
   });
-  const { responses } = await other.send(IncrementalAlterConfigsClient, 1, { resources: [append, throttle("", 0), throttle("1", 1)] });
+  const { responses } = await other.send(IncrementalAlterConfigsClient, 1, {
+    resources: [append, throttle("", 0), throttle("1", 1)],
+  });
   assert.deepEqual(codesOf(responses), [ErrorCode.NONE, ErrorCode.INVALID_REQUEST, ErrorCode.NONE]);
   assert.equal((await policy())?.configs[0]?.value, "delete,compact");
 });
@@ -143,10 +204,18 @@ test("configurations that are set and deleted through different brokers at once 
   await other.send(CreateTopicsClient, 7, { topics: [newTopic("kept", { replicationFactor: 1, configs })] });
   const resource = { resourceType: TOPIC, resourceName: "kept" };
   const edit = (through: KafkaConnection, name: string, value: string | null) =>
-    through.send(IncrementalAlterConfigsClient, 1, { resources: [{ ...resource, configs: [{ name, value, configOperation: value === null ? 1 : 0 }] }] });
-  await Promise.all([edit(other, "segment.bytes", "100"), edit(controller, "compression.type", "lz4"), edit(other, "preallocate", null)]);
+    through.send(IncrementalAlterConfigsClient, 1, {
+      resources: [{ ...resource, configs: [{ name, value, configOperation: value === null ? 1 : 0 }] }],
+    });
+  await Promise.all([
+    edit(other, "segment.bytes", "100"),
+    edit(controller, "compression.type", "lz4"),
+    edit(other, "preallocate", null),
+  ]);
   const { results } = await controller.send(DescribeConfigsClient, 4, { resources: [resource] });
-  const own = results[0]?.configs.filter(({ configSource }) => configSource === 1).map(({ name, value }) => `${name}=${value}`);
+  const own = results[0]?.configs
+    .filter(({ configSource }) => configSource === 1)
+    .map(({ name, value }) => `${name}=${value}`);
   assert.deepEqual(own, ["segment.bytes=100", "message.timestamp.type=LogAppendTime", "compression.type=lz4"]);
 });
 
@@ -160,7 +229,9 @@ test("records are deleted up to an offset or to the end, and a broker reports th
 
   const outcomes: string[] = [];
   for (const offset of [1, 4, -1]) {
-    const { topics } = await other.send(DeleteRecordsClient, 2, { topics: [{ name: "trimmed", partitions: [{ partitionIndex: 0, offset }] }] });
+    const { topics } = await other.send(DeleteRecordsClient, 2, {
+      topics: [{ name: "trimmed", partitions: [{ partitionIndex: 0, offset }] }],
+    });
     outcomes.push(`${topics[0]?.partitions[0]?.errorCode} ${topics[0]?.partitions[0]?.lowWatermark}`);
   }
   assert.deepEqual(outcomes, ["0 1", `${ErrorCode.OFFSET_OUT_OF_RANGE} -1`, "0 3"]);
@@ -170,18 +241,31 @@ test("a user that Kafka's requests have created may do what its ACLs allow, and 
   await other.send(AlterUserScramCredentialsClient, 0, { upsertions: [upsertion("ann", 2, "ann's secret")] });
   const described = await other.send(DescribeUserScramCredentialsClient, 0, { users: null });
   assert.deepEqual(described.results[0]?.credentialInfos, [{ mechanism: 2, iterations: 4_096 }]);
-  const acl = { resourceType: TOPIC, resourceName: "Ann.", resourcePatternType: 4, principal: "User:ann", host: "*", operation: 5, permissionType: 3 };
-  const refused = await other.send(CreateAclsClient, 3, { creations: [acl, { ...acl, permissionType: 2, host: "192.0.2.1" }] });
+  const acl = {
+    resourceType: TOPIC,
+    resourceName: "Ann.",
+    resourcePatternType: 4,
+    principal: "User:ann",
+    host: "*",
+    operation: 5,
+    permissionType: 3,
+  };
+  const refused = await other.send(CreateAclsClient, 3, {
+    creations: [acl, { ...acl, permissionType: 2, host: "192.0.2.1" }],
+  });
   assert.deepEqual(codesOf(refused.results), [ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST]);
   await admin.createAcls({ acl: [acl] });
-  assert.deepEqual(await cluster.quire.security.rules(), [{ principal: "user:ann", deny: false, operation: "create", resource: "topic", name: "Ann.*" }]);
+  assert.deepEqual(await cluster.quire.security.rules(), [
+    { principal: "user:ann", deny: false, operation: "create", resource: "topic", name: "Ann.*" },
+  ]);
 
   await assert.rejects(connectAdmin({ mechanism: "scram-sha-256", username: "ann", password: "ann's secret" }), /SASL/);
   await connectAdmin({ mechanism: "plain", username: "ann", password: "ann's secret" });
   const ann = await connectAdmin({ mechanism: "scram-sha-512", username: "ann", password: "ann's secret" });
   const create = (topic: string) => ann.createTopics({ topics: [{ topic, replicationFactor: 1 }] });
   assert.ok(await create("Ann.own"));
-  const isDenied = (type: string) => (error: { type?: string; errors?: { type: string }[] }) => (error.errors?.[0] ?? error).type === type;
+  const isDenied = (type: string) => (error: { type?: string; errors?: { type: string }[] }) =>
+    (error.errors?.[0] ?? error).type === type;
   const configs = { validateOnly: false, resources: [{ type: TOPIC, name: "Ann.own", configEntries: [] }] };
   for (const ask of [
     () => create("foreign"),
@@ -192,7 +276,11 @@ test("a user that Kafka's requests have created may do what its ACLs allow, and 
   ]) {
     await assert.rejects(ask(), isDenied("TOPIC_AUTHORIZATION_FAILED"));
   }
-  for (const ask of [() => ann.createAcls({ acl: [acl] }), () => ann.describeAcls(acl), () => ann.deleteAcls({ filters: [acl] })]) {
+  for (const ask of [
+    () => ann.createAcls({ acl: [acl] }),
+    () => ann.describeAcls(acl),
+    () => ann.deleteAcls({ filters: [acl] }),
+  ]) {
     await assert.rejects(ask(), isDenied("CLUSTER_AUTHORIZATION_FAILED"));
   }
   const has = (event: string) => auditLines(event, "CreateTopics").some((line) => line["user"] === "ann");

@@ -42,7 +42,11 @@ async function fill(name: string, records: number): Promise<void> {
 
 async function commit(groupId: string, name: string, committedOffset: number): Promise<void> {
   using connection = await source.connect();
-  const request = { groupId, generationIdOrMemberEpoch: -1, topics: [{ name, partitions: [{ partitionIndex: 0, committedOffset }] }] };
+  const request = {
+    groupId,
+    generationIdOrMemberEpoch: -1,
+    topics: [{ name, partitions: [{ partitionIndex: 0, committedOffset }] }],
+  };
   await until(async () => {
     await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
     return (await connection.send(OffsetCommitClient, 9, request)).topics[0]?.partitions[0]?.errorCode === 0;
@@ -55,7 +59,10 @@ async function restoredOffset(groupId: string, name: string): Promise<number | u
   let offset: number | undefined;
   await until(async () => {
     await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
-    const { errorCode, topics } = await connection.send(OffsetFetchClient, 7, { groupId, topics: [{ name, partitionIndexes: [0] }] });
+    const { errorCode, topics } = await connection.send(OffsetFetchClient, 7, {
+      groupId,
+      topics: [{ name, partitionIndexes: [0] }],
+    });
     offset = topics[0]?.partitions[0]?.committedOffset;
     return errorCode === 0;
   }, "the coordinator answers");
@@ -65,9 +72,21 @@ async function restoredOffset(groupId: string, name: string): Promise<number | u
 const backUp = async (destination: Destination, topic: string) =>
   (await createBackup(source.quire, destination, { topics: [topic], full: false, stateKinds, signal })).manifest;
 
-function plan(destination: Destination, point: RestorePoint, prefix: string, { groups = true, into = target.quire } = {}) {
+function plan(
+  destination: Destination,
+  point: RestorePoint,
+  prefix: string,
+  { groups = true, into = target.quire } = {},
+) {
   const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
-  return planRestore(into, destination, point, { topics: [], renames, stateKinds, replicasMax: 1, groups, access: false });
+  return planRestore(into, destination, point, {
+    topics: [],
+    renames,
+    stateKinds,
+    replicasMax: 1,
+    groups,
+    access: false,
+  });
 }
 
 async function restore(...args: Parameters<typeof plan>): Promise<void> {
@@ -77,7 +96,9 @@ async function restore(...args: Parameters<typeof plan>): Promise<void> {
 test("the command line restores the offsets of groups with any id under another topic name, within the records, and moves no group back", async () => {
   await Promise.all([fill("shop", 10), fill("other", 1)]);
   await source.quire.topic("shop").trim(0, 2);
-  const committed = [ODD_ID, "", "__proto__", "beyond", "trimmed"].map((group, at) => [group, [3, 4, 5, 99, 1][at] as number] as const);
+  const committed = [ODD_ID, "", "__proto__", "beyond", "trimmed"].map(
+    (group, at) => [group, [3, 4, 5, 99, 1][at] as number] as const,
+  );
   for (const [group, offset] of committed) await commit(group, "shop", offset);
   await commit(ODD_ID, "other", 1);
   await source.quire.groups().reset("beyond", { topics: ["shop"], to: { offset: 6 } });
@@ -109,7 +130,12 @@ test("a backup has the offsets of a transaction together with its records, and n
   await Promise.all([fill("copy.in", 5), fill("copy.out", 0)]);
   await commit("copier", "copy.in", 1);
   const retry = { initialRetryTime: 50, maxRetryTime: 300, retries: 400 };
-  const kafka = new kafkajs.Kafka({ brokers: source.addresses, connectionTimeout: WAIT_MS_MAX, retry, logLevel: kafkajs.logLevel.NOTHING });
+  const kafka = new kafkajs.Kafka({
+    brokers: source.addresses,
+    connectionTimeout: WAIT_MS_MAX,
+    retry,
+    logLevel: kafkajs.logLevel.NOTHING,
+  });
   const producer = kafka.producer({
     transactionalId: "copier",
     transactionTimeout: 600_000,
@@ -120,7 +146,10 @@ test("a backup has the offsets of a transaction together with its records, and n
   await producer.connect();
   const transaction = await producer.transaction();
   await transaction.send({ topic: "copy.out", messages: [{ value: "1" }] });
-  await transaction.sendOffsets({ consumerGroupId: "copier", topics: [{ topic: "copy.in", partitions: [{ partition: 0, offset: "2" }] }] });
+  await transaction.sendOffsets({
+    consumerGroupId: "copier",
+    topics: [{ topic: "copy.in", partitions: [{ partition: 0, offset: "2" }] }],
+  });
   const destination = new Destination(new MemoryStore());
   const restored = async (prefix: string) => {
     await restore(destination, pointOf(await backUp(destination, "copy.*")), prefix);
@@ -140,7 +169,10 @@ test("a point in time has the offsets of the backup before, and a group that is 
   const earlier = await backUp(destination, "time");
   await Promise.all(["old", "new"].map((group) => commit(group, "time", 5)));
   const calls = await source.quire.backupCalls();
-  await until(async () => (await calls.capture([{ topic: "time", topicId: "", partition: 0 }])).timeMs > earlier.timeMs + 1, "the cluster time has passed");
+  await until(
+    async () => (await calls.capture([{ topic: "time", topicId: "", partition: 0 }])).timeMs > earlier.timeMs + 1,
+    "the cluster time has passed",
+  );
   await backUp(destination, "time");
   await restore(destination, await pointAt(destination, earlier.timeMs + 1), "between.");
   await restore(destination, await pointAt(destination, earlier.timeMs - 1), "first.");
@@ -161,16 +193,37 @@ test("a group with members and a cluster below level 7 stop the plan, unless gro
   const destination = new Destination(new MemoryStore());
   const manifest = await backUp(destination, "busy");
   using connection = await target.connect();
-  const join = { groupId, memberId: "a", memberEpoch: 0, rebalanceTimeoutMs: 600_000, subscribedTopicNames: ["busy"], topicPartitions: [] };
+  const join = {
+    groupId,
+    memberId: "a",
+    memberEpoch: 0,
+    rebalanceTimeoutMs: 600_000,
+    subscribedTopicNames: ["busy"],
+    topicPartitions: [],
+  };
   await until(async () => {
     await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
     return (await connection.send(ConsumerGroupHeartbeatClient, 1, join)).errorCode === 0;
   });
-  await assert.rejects(plan(destination, pointOf(manifest), ""), { reason: "GROUP_NOT_EMPTY", message: /^Kafka group "Pay\P{C}* busy" has members/u });
-  const older = { topics: async () => [], topic: () => ({ create: async () => {} }), backupCalls: async () => ({ featureLevel: 6 }) } as unknown as Quire;
-  await assert.rejects(plan(destination, pointOf(manifest), "", { into: older }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /has level 6/ });
+  await assert.rejects(plan(destination, pointOf(manifest), ""), {
+    reason: "GROUP_NOT_EMPTY",
+    message: /^Kafka group "Pay\P{C}* busy" has members/u,
+  });
+  const older = {
+    topics: async () => [],
+    topic: () => ({ create: async () => {} }),
+    backupCalls: async () => ({ featureLevel: 6 }),
+  } as unknown as Quire;
+  await assert.rejects(plan(destination, pointOf(manifest), "", { into: older }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /has level 6/,
+  });
   await restore(destination, pointOf(manifest), "bare.", { groups: false });
-  await restore(destination, pointOf(JSON.parse(JSON.stringify(manifest, (key, value) => (key === "kafkaGroups" ? undefined : value)))), "older.");
+  await restore(
+    destination,
+    pointOf(JSON.parse(JSON.stringify(manifest, (key, value) => (key === "kafkaGroups" ? undefined : value)))),
+    "older.",
+  );
   assert.deepEqual([await restoredOffset(groupId, "bare.busy"), await restoredOffset(groupId, "older.busy")], [-1, -1]);
 });
 
@@ -179,7 +232,9 @@ const LIMIT = "share.delivery.count.limit";
 /** Null deletes the configuration. */
 async function setLimit(cluster: KafkaCluster, resourceName: string, value: string | null): Promise<void> {
   using connection = await cluster.connect();
-  const resources = [{ resourceType: 32, resourceName, configs: [{ name: LIMIT, value, configOperation: Number(value === null) }] }];
+  const resources = [
+    { resourceType: 32, resourceName, configs: [{ name: LIMIT, value, configOperation: Number(value === null) }] },
+  ];
   assert.equal((await connection.send(IncrementalAlterConfigsClient, 1, { resources })).responses[0]?.errorCode, 0);
 }
 
@@ -188,14 +243,21 @@ test("a restore adds the configurations of share groups, and changes neither pre
   const restoredLimits = async (): Promise<string> => {
     using connection = await target.connect();
     const resources = names.map((resourceName) => ({ resourceType: 32, resourceName, configurationKeys: [LIMIT] }));
-    return (await connection.send(DescribeConfigsClient, 4, { resources })).results.map(({ configs }) => configs[0]?.value).join();
+    return (await connection.send(DescribeConfigsClient, 4, { resources })).results
+      .map(({ configs }) => configs[0]?.value)
+      .join();
   };
   for (const name of names) await setLimit(source, name, "7");
   await setLimit(target, "present", "9");
   await fill("mails", 1);
-  await (await source.quire.backupCalls()).configureQueue({ topic: "mails", group: "mailer", settings: { failuresMax: 3 } });
+  await (await source.quire.backupCalls()).configureQueue({
+    topic: "mails",
+    group: "mailer",
+    settings: { failuresMax: 3 },
+  });
   const destination = new Destination(new MemoryStore());
-  const { id } = (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
+  const { id } = (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal }))
+    .manifest;
   const whole = await destination.manifest(id);
   const manifest = { ...whole, topics: whole.topics.filter(({ name }) => name === "mails") };
   const { shareGroups: _, ...older } = manifest;
@@ -207,7 +269,10 @@ test("a restore adds the configurations of share groups, and changes neither pre
   assert.equal(await restoredLimits(), "7,9,5");
   await restore(destination, pointOf(manifest), "whole.");
   assert.equal(await restoredLimits(), "7,9,7");
-  assert.equal((await (await target.quire.backupCalls()).queues()).map(({ settings }) => settings.failuresMax).join(), "3,3,3");
+  assert.equal(
+    (await (await target.quire.backupCalls()).queues()).map(({ settings }) => settings.failuresMax).join(),
+    "3,3,3",
+  );
   await setLimit(target, "unused", null);
   await restore(destination, pointOf(manifest), "whole.");
   assert.equal(await restoredLimits(), "7,9,5");
@@ -216,7 +281,8 @@ test("a restore adds the configurations of share groups, and changes neither pre
 
 test("the configurations of share groups are checked, and listed beyond one page", async () => {
   const calls = await target.quire.backupCalls();
-  const add = (group: string, name: string, value: string) => calls.restoreShareConfigs({ group, configs: [{ name, value }] }, signal);
+  const add = (group: string, name: string, value: string) =>
+    calls.restoreShareConfigs({ group, configs: [{ name, value }] }, signal);
   await assert.rejects(add("many", LIMIT, "0"), { reason: "INVALID_FIELD" });
   await assert.rejects(add("many", "share.other", "1"), { reason: "INVALID_FIELD" });
   await assert.rejects(add("", LIMIT, "1"), { reason: "INVALID_NAME" });

@@ -25,7 +25,13 @@ before(async () => {
 });
 after(() => cluster[Symbol.asyncDispose]());
 
-const REQUEST = Buffer.concat(encodeRequest(MetadataClient, { apiVersion: 12, correlationId: 1, clientId: "c" }, { topics: [{ name: "bystander" }] }));
+const REQUEST = Buffer.concat(
+  encodeRequest(
+    MetadataClient,
+    { apiVersion: 12, correlationId: 1, clientId: "c" },
+    { topics: [{ name: "bystander" }] },
+  ),
+);
 
 function send(bytes: Buffer): Socket {
   const [host = "", port] = cluster.address(1).split(":");
@@ -44,7 +50,8 @@ function withLength(message: Buffer, length = message.length): Buffer {
 async function sendEach(requests: readonly Buffer[]): Promise<void> {
   for (let first = 0; first < requests.length; first += 50) {
     const sockets = requests.slice(first, first + 50).map(send);
-    for (const socket of sockets) socket.on("data", () => socket.destroy()).setTimeout(PATIENCE_MS, () => socket.destroy());
+    for (const socket of sockets)
+      socket.on("data", () => socket.destroy()).setTimeout(PATIENCE_MS, () => socket.destroy());
     await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.once("close", resolve))));
   }
 }
@@ -65,7 +72,9 @@ test("a wrong length, an unknown API and an unknown version close the connection
     return withLength(copy);
   };
   const lengths = [-1, 0, 3, message.length - 5, 2 ** 31 - 1].map((length) => withLength(message, length));
-  const sockets = [...lengths, changed(0, 999), changed(0, -1), changed(2, 99), changed(2, -1), changed(8, 30_000)].map(send);
+  const sockets = [...lengths, changed(0, 999), changed(0, -1), changed(2, 99), changed(2, -1), changed(8, 30_000)].map(
+    send,
+  );
   await until(() => sockets.every(({ destroyed }) => destroyed), "the broker has closed the connections");
   assert.deepEqual(new Set(sockets.map(({ bytesRead }) => bytesRead)), new Set([0]));
   await assertUnharmed();

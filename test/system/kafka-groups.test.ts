@@ -20,7 +20,11 @@ import type { TestCluster } from "./test-cluster.js";
 
 const TOPIC = "orders";
 const PARTITIONS = 4;
-const RETRIED: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS];
+const RETRIED: readonly number[] = [
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+];
 const retry = { retries: 200, initialRetryTime: 50, maxRetryTime: 200 };
 
 let cluster: KafkaCluster<TestCluster>;
@@ -28,7 +32,12 @@ let kafka: kafkajs.Kafka;
 
 before(async () => {
   cluster = await KafkaCluster.startProcesses();
-  kafka = new kafkajs.Kafka({ brokers: cluster.addresses, retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.NOTHING });
+  kafka = new kafkajs.Kafka({
+    brokers: cluster.addresses,
+    retry,
+    connectionTimeout: 10_000,
+    logLevel: kafkajs.logLevel.NOTHING,
+  });
   await cluster.quire.topic(TOPIC).create({ partitions: PARTITIONS });
 });
 after(() => cluster[Symbol.asyncDispose]());
@@ -51,21 +60,33 @@ async function ask<Answer extends { readonly errorCode: number }>(
 ): Promise<Answer> {
   let answer: Answer | undefined;
   await until(async () => {
-    using connection = await KafkaConnection.open(cluster.address(await coordinatorOf(groupId)), { timeoutMs: WAIT_MS_MAX });
+    using connection = await KafkaConnection.open(cluster.address(await coordinatorOf(groupId)), {
+      timeoutMs: WAIT_MS_MAX,
+    });
     answer = await send(connection);
     return !RETRIED.includes(answer?.errorCode ?? 0);
   }, `the coordinator of ${groupId} answers`);
   return answer ?? assert.fail("the response has no partition");
 }
 
-/** Makes a stable group of one static member, whose assignment is `tasks`. Returns what names the member in requests. */
+/**
+ * Makes a stable group of one static member, whose assignment is `tasks`. Returns what names the member in requests.
+ */
 async function joinAlone(groupId: string) {
   const protocol = { protocolType: "connect", protocols: [{ name: "sessioned", metadata: Buffer.of(1) }] };
   const member = { groupId, groupInstanceId: "worker", memberId: "", generationId: -1 };
   await ask(groupId, async (to) => {
-    const joined = await to.send(JoinGroupClient, 9, { ...member, memberId: "", sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, ...protocol });
+    const joined = await to.send(JoinGroupClient, 9, {
+      ...member,
+      memberId: "",
+      sessionTimeoutMs: 600_000,
+      rebalanceTimeoutMs: 600_000,
+      ...protocol,
+    });
     Object.assign(member, { memberId: joined.memberId, generationId: joined.generationId });
-    return joined.errorCode === 0 ? await to.send(SyncGroupClient, 5, { ...member, assignments: [{ ...member, assignment: Buffer.from("tasks") }] }) : joined;
+    return joined.errorCode === 0
+      ? await to.send(SyncGroupClient, 5, { ...member, assignments: [{ ...member, assignment: Buffer.from("tasks") }] })
+      : joined;
   });
   return member;
 }
@@ -78,19 +99,36 @@ async function assertContinues(member: Awaited<ReturnType<typeof joinAlone>>): P
 test("the log of a coordinator is cut, and its members and offsets survive the death of all brokers", async () => {
   const groupId = "busy";
   const member = await joinAlone(groupId);
-  const commit = async (partitions: readonly { partitionIndex: number; committedOffset: number; committedMetadata: string }[]): Promise<void> => {
-    const request = { ...member, generationIdOrMemberEpoch: member.generationId, topics: [{ name: TOPIC, partitions }] };
-    assert.equal((await ask(groupId, async (to) => (await to.send(OffsetCommitClient, 8, request)).topics[0]?.partitions[0])).errorCode, 0);
+  const commit = async (
+    partitions: readonly { partitionIndex: number; committedOffset: number; committedMetadata: string }[],
+  ): Promise<void> => {
+    const request = {
+      ...member,
+      generationIdOrMemberEpoch: member.generationId,
+      topics: [{ name: TOPIC, partitions }],
+    };
+    assert.equal(
+      (await ask(groupId, async (to) => (await to.send(OffsetCommitClient, 8, request)).topics[0]?.partitions[0]))
+        .errorCode,
+      0,
+    );
   };
   await commit([{ partitionIndex: 1, committedOffset: 7, committedMetadata: "in the snapshot" }]);
   // About 1 MiB for each commit, which leaves one offset.
-  const partitions = Array.from({ length: 256 }, () => ({ partitionIndex: 0, committedOffset: 1, committedMetadata: "x".repeat(4_000) }));
+  const partitions = Array.from({ length: 256 }, () => ({
+    partitionIndex: 0,
+    committedOffset: 1,
+    committedMetadata: "x".repeat(4_000),
+  }));
   for (let count = 0; count < 26; count++) await commit(partitions);
   const segmentBytes = (folder: string): number =>
     (fs.readdirSync(folder, { recursive: true }) as string[])
       .filter((name) => /\d{20}\.log$/.test(name) && !name.startsWith("journal"))
       .reduce((sum, name) => sum + (fs.statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
-  await until(() => [1, 2, 3].every((nodeId) => segmentBytes(cluster.brokers.dataFolder(nodeId)) < 20 * MIB), "each broker has deleted segments");
+  await until(
+    () => [1, 2, 3].every((nodeId) => segmentBytes(cluster.brokers.dataFolder(nodeId)) < 20 * MIB),
+    "each broker has deleted segments",
+  );
   assert.deepEqual(
     (await cluster.quire.topics()).map(({ name }) => name),
     [TOPIC],
@@ -100,7 +138,9 @@ test("the log of a coordinator is cut, and its members and offsets survive the d
   await Promise.all([1, 2, 3].map((nodeId) => cluster.kill(nodeId)));
   await cluster.startAll();
   await assertContinues(member);
-  const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: [{ name: TOPIC, partitionIndexes: [0, 1] }] }));
+  const { topics } = await ask(groupId, (to) =>
+    to.send(OffsetFetchClient, 7, { groupId, topics: [{ name: TOPIC, partitionIndexes: [0, 1] }] }),
+  );
   assert.deepEqual(
     topics[0]?.partitions.map(({ committedOffset, metadata }) => `${committedOffset} ${metadata}`),
     ["9 in the log", "7 in the snapshot"],
@@ -111,7 +151,8 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   const groupId = "Billing team";
   const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, retry });
   const admin = kafka.admin({ retry });
-  // kafkajs looks for another coordinator only when its retries are used up. It then restarts as a new member, even while it is being stopped.
+  // kafkajs looks for another coordinator only when its retries are used up. It then restarts as a new member, even
+  // while it is being stopped.
   let isRunning = true;
   const restarting = { ...retry, retries: 2, restartOnFailure: async () => isRunning };
   const options = { groupId, sessionTimeout: 600_000, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry: restarting };
@@ -123,14 +164,17 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   t.after(() => stop([producer, admin, ...consumers]));
   const received = new Set<string>();
   const shares = [0, 0];
-  // The sessions outlast the test, and a consumer that has lost its coordinator cannot leave. The test removes its member, like an administrator.
+  // The sessions outlast the test, and a consumer that has lost its coordinator cannot leave. The test removes its
+  // member, like an administrator.
   const stopped: string[] = [];
   const untilInGroup = (condition: () => boolean | Promise<boolean>, what: string): Promise<void> =>
     until(async () => {
-      for (const memberId of stopped.splice(0)) await ask(groupId, (to) => to.send(LeaveGroupClient, 2, { groupId, memberId }));
+      for (const memberId of stopped.splice(0))
+        await ask(groupId, (to) => to.send(LeaveGroupClient, 2, { groupId, memberId }));
       return await condition();
     }, what);
-  const untilShared = (): Promise<void> => untilInGroup(() => shares.every((count) => count === PARTITIONS / 2), "the consumers have equal shares");
+  const untilShared = (): Promise<void> =>
+    untilInGroup(() => shares.every((count) => count === PARTITIONS / 2), "the consumers have equal shares");
   await Promise.all(
     consumers.map(async (consumer, at) => {
       const memberIds = new Set<string>();
@@ -149,8 +193,12 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   );
   await Promise.all([producer.connect(), admin.connect(), untilShared()]);
   const sendAndCommit = async (round: number): Promise<void> => {
-    const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${round}/${partition}` }));
-    // A retry of kafkajs skips the brokers that have answered, so one call for all messages loses those whose partition has moved to such a broker.
+    const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({
+      partition,
+      value: `${round}/${partition}`,
+    }));
+    // A retry of kafkajs skips the brokers that have answered, so one call for all messages loses those whose partition
+    // has moved to such a broker.
     for (const message of messages) await producer.send({ topic: TOPIC, messages: [message] });
     await untilInGroup(async () => {
       const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }));
@@ -172,7 +220,10 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
 
   await untilShared();
   await stop(consumers);
-  await untilInGroup(async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty", "the group is empty");
+  await untilInGroup(
+    async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty",
+    "the group is empty",
+  );
   await admin.deleteGroups([groupId]);
   assert.deepEqual((await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }))).topics, []);
 });

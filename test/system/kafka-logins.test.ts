@@ -32,17 +32,30 @@ before(async () => {
   address = addressOf(2);
   ca = readFileSync(cluster.caFile);
   for (const name of ["orders", "salaries"]) await admin.topic(name).create({ partitions: 1 });
-  await admin.security.changeRules({ add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders*" }] });
+  await admin.security.changeRules({
+    add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders*" }],
+  });
   for (const user of ["ada", "bob"]) await admin.security.createUser(user, { password: PASSWORD });
-  await until(async () => (await topicsFor({ mechanism: "plain", username: "ada", password: PASSWORD }).catch(() => [])).length > 0);
+  await until(
+    async () =>
+      (await topicsFor({ mechanism: "plain", username: "ada", password: PASSWORD }).catch(() => [])).length > 0,
+  );
 });
 after(() => cluster[Symbol.asyncDispose]());
 
-const addressOf = (nodeId: number): string => String(cluster.logOf(nodeId).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
+const addressOf = (nodeId: number): string =>
+  String(cluster.logOf(nodeId).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
 
 async function topicsFor(sasl: SASLOptions): Promise<string[]> {
   const timeouts = { connectionTimeout: WAIT_MS_MAX, authenticationTimeout: WAIT_MS_MAX };
-  const client = new kafkajs.Kafka({ brokers: [address], ssl: { ca }, sasl, ...timeouts, retry: { retries: 0 }, logLevel: kafkajs.logLevel.NOTHING }).admin();
+  const client = new kafkajs.Kafka({
+    brokers: [address],
+    ssl: { ca },
+    sasl,
+    ...timeouts,
+    retry: { retries: 0 },
+    logLevel: kafkajs.logLevel.NOTHING,
+  }).admin();
   try {
     await client.connect();
     return await client.listTopics();
@@ -51,7 +64,8 @@ async function topicsFor(sasl: SASLOptions): Promise<string[]> {
   }
 }
 
-const open = (tls = {}): Promise<KafkaConnection> => KafkaConnection.open(address, { tls: { ca, ...tls }, timeoutMs: WAIT_MS_MAX });
+const open = (tls = {}): Promise<KafkaConnection> =>
+  KafkaConnection.open(address, { tls: { ca, ...tls }, timeoutMs: WAIT_MS_MAX });
 
 async function logIn(connection: KafkaConnection, user: string, secret: string) {
   await connection.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
@@ -77,23 +91,37 @@ test("a transactional id needs the permission to write on the producer of that n
   await logIn(connection, "ada", PASSWORD);
   const init = async (transactionalId: string | null) =>
     (await connection.send(InitProducerIdClient, 4, { transactionalId, transactionTimeoutMs: 1_000 })).errorCode;
-  const ended = await connection.send(EndTxnClient, 3, { transactionalId: "Payroll", producerId: 1, producerEpoch: 0, committed: true });
+  const ended = await connection.send(EndTxnClient, 3, {
+    transactionalId: "Payroll",
+    producerId: 1,
+    producerEpoch: 0,
+    committed: true,
+  });
   const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
   assert.deepEqual([await init("Payroll"), ended.errorCode], [denied, denied]);
   await until(async () => (await init(null)) === ErrorCode.NONE);
-  await admin.security.changeRules({ add: [{ principal: "user:ada", deny: false, operation: "write", resource: "producer", name: "Pay*" }] });
+  await admin.security.changeRules({
+    add: [{ principal: "user:ada", deny: false, operation: "write", resource: "producer", name: "Pay*" }],
+  });
   await until(async () => (await init("Payroll")) !== denied);
 });
 
 test("both passwords of a rotation work with SCRAM", async () => {
   await admin.security.createUser("cyd", { password: PASSWORD });
   await admin.security.updateUser("cyd", { password: "another long password", keepOldPasswordMs: 600_000 });
-  for (const password of [PASSWORD, "another long password"]) await topicsFor({ mechanism: "scram-sha-512", username: "cyd", password });
+  for (const password of [PASSWORD, "another long password"])
+    await topicsFor({ mechanism: "scram-sha-512", username: "cyd", password });
 });
 
 test("a wrong password and an unknown user get the same answer, and are audited", async () => {
-  await assert.rejects(topicsFor({ mechanism: "scram-sha-256", username: "bob", password: "wrong" }), /the user or the password is wrong/);
-  await assert.rejects(topicsFor({ mechanism: "scram-sha-256", username: "nobody", password: PASSWORD }), /the user or the password is wrong/);
+  await assert.rejects(
+    topicsFor({ mechanism: "scram-sha-256", username: "bob", password: "wrong" }),
+    /the user or the password is wrong/,
+  );
+  await assert.rejects(
+    topicsFor({ mechanism: "scram-sha-256", username: "nobody", password: PASSWORD }),
+    /the user or the password is wrong/,
+  );
   await until(() => cluster.audited().some(({ event, user }) => event === "login-refused" && user === "bob"));
 });
 
@@ -107,16 +135,25 @@ test("nothing is served without TLS, without a login, or in the middle of one", 
 });
 
 test("a certificate is a login", async () => {
-  using connection = await open({ cert: readFileSync(cluster.adminTls.certFile), key: readFileSync(cluster.adminTls.keyFile) });
+  using connection = await open({
+    cert: readFileSync(cluster.adminTls.certFile),
+    key: readFileSync(cluster.adminTls.keyFile),
+  });
   assert.equal((await connection.send(MetadataClient, 12, { topics: null })).topics.length, 2);
 });
 
 test("a user can neither describe nor create a topic without a rule, whether it exists or not", async () => {
   using connection = await open();
   await logIn(connection, "ada", PASSWORD);
-  const { topics } = await connection.send(MetadataClient, 12, { topics: ["salaries", "missing", "orders-new"].map((name) => ({ name })) });
+  const { topics } = await connection.send(MetadataClient, 12, {
+    topics: ["salaries", "missing", "orders-new"].map((name) => ({ name })),
+  });
   assert.deepEqual(new Set(topics.map(({ errorCode }) => errorCode)), new Set([ErrorCode.TOPIC_AUTHORIZATION_FAILED]));
-  await until(() => cluster.audited().some(({ event, method, name }) => event === "denied" && method === "kafka/Metadata" && name === "orders-new"));
+  await until(() =>
+    cluster
+      .audited()
+      .some(({ event, method, name }) => event === "denied" && method === "kafka/Metadata" && name === "orders-new"),
+  );
 });
 
 test("a connection can renew its login but not change its user, and ends when its token is revoked", async () => {
@@ -144,7 +181,13 @@ test("Produce needs write on its topic, Fetch by name or by id needs read, and L
     await admin.topic(name).send("secret");
   }
   await admin.security.changeRules({
-    add: operations.map((operation) => ({ principal: "user:bob", deny: false, operation, resource: "topic", name: operation })),
+    add: operations.map((operation) => ({
+      principal: "user:bob",
+      deny: false,
+      operation,
+      resource: "topic",
+      name: operation,
+    })),
   });
   const partitionData = [{ index: 0, records: kafkaBatch([kafkaRecord(null, "1")]) }];
   const partitions = [{ partition: 0, partitionMaxBytes: 1_000 }];
@@ -152,19 +195,28 @@ test("Produce needs write on its topic, Fetch by name or by id needs read, and L
   for (const nodeId of NODE_IDS) {
     using connection = await KafkaConnection.open(addressOf(nodeId), { tls: { ca }, timeoutMs: WAIT_MS_MAX });
     await logIn(connection, "bob", PASSWORD);
-    await until(async () => (await connection.send(MetadataClient, 12, { topics: null })).topics.some(({ name }) => name === "write"));
+    await until(async () =>
+      (await connection.send(MetadataClient, 12, { topics: null })).topics.some(({ name }) => name === "write"),
+    );
     const allowed = (results: readonly { errorCode: number }[]): string[] =>
       names.filter((_, at) => results[at]?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED);
 
-    const produced = await connection.send(ProduceClient, 11, { acks: -1, topicData: names.map((name) => ({ name, partitionData })) });
+    const produced = await connection.send(ProduceClient, 11, {
+      acks: -1,
+      topicData: names.map((name) => ({ name, partitionData })),
+    });
     assert.deepEqual(allowed(produced.responses.flatMap((topic) => topic.partitionResponses)), ["write"]);
     for (const version of [12, 13]) {
-      const { responses } = await connection.send(FetchClient, version, { topics: names.map((topic, at) => ({ topic, topicId: ids[at], partitions })) });
+      const { responses } = await connection.send(FetchClient, version, {
+        topics: names.map((topic, at) => ({ topic, topicId: ids[at], partitions })),
+      });
       const fetched = responses.flatMap((topic) => topic.partitions);
       assert.deepEqual(allowed(fetched), ["read"]);
       assert.ok(fetched.every(({ records }, at) => names[at] === "read" || !records?.length));
     }
-    const listed = await connection.send(ListOffsetsClient, 7, { topics: names.map((name) => ({ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] })) });
+    const listed = await connection.send(ListOffsetsClient, 7, {
+      topics: names.map((name) => ({ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] })),
+    });
     assert.deepEqual(allowed(listed.topics.flatMap((topic) => topic.partitions)), operations);
   }
   for (const name of ["nothing", "describe", "read"]) assert.equal((await admin.topic(name).send("second")).offset, 1);

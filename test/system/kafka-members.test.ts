@@ -32,7 +32,11 @@ after(() => Promise.all([commands.close(), cluster[Symbol.asyncDispose]()]));
 
 const quire = (...args: string[]) => commands.run([...args, `--brokers=${cluster.brokers.addresses.join()}`]);
 
-const PASSING: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS];
+const PASSING: readonly number[] = [
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+];
 
 /** Sends a request to the running brokers in turn, until the coordinator answers. */
 async function atCoordinator<Answer extends { readonly errorCode: number }>(
@@ -61,11 +65,19 @@ const heartbeat = (groupId: string, memberId: string, fields: object) =>
 async function commit(groupId: string, memberId: string, epoch: number): Promise<number> {
   const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, committedOffset: 3 }] }];
   const request = { groupId, memberId, generationIdOrMemberEpoch: epoch, topics };
-  return (await atCoordinator(async (connection) => (await connection.send(OffsetCommitClient, 9, request)).topics[0]?.partitions[0])).errorCode;
+  return (
+    await atCoordinator(
+      async (connection) => (await connection.send(OffsetCommitClient, 9, request)).topics[0]?.partitions[0],
+    )
+  ).errorCode;
 }
 
 const fetchOffsets = (groupId: string, memberId: string, memberEpoch: number) =>
-  atCoordinator(async (connection) => (await connection.send(OffsetFetchClient, 9, { groups: [{ groupId, memberId, memberEpoch, topics: null }] })).groups[0]);
+  atCoordinator(
+    async (connection) =>
+      (await connection.send(OffsetFetchClient, 9, { groups: [{ groupId, memberId, memberEpoch, topics: null }] }))
+        .groups[0],
+  );
 
 test("invalid heartbeats are refused with a reason, and create no member", async () => {
   const cases = [
@@ -83,11 +95,20 @@ test("invalid heartbeats are refused with a reason, and create no member", async
 });
 
 test("a group changes its protocol only while it is empty", async () => {
-  const request = { groupId: "mixed", sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, protocolType: "consumer", protocols: [{ name: "range" }] };
-  const tryClassic = async (): Promise<number> => (await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request))).errorCode;
+  const request = {
+    groupId: "mixed",
+    sessionTimeoutMs: 600_000,
+    rebalanceTimeoutMs: 600_000,
+    protocolType: "consumer",
+    protocols: [{ name: "range" }],
+  };
+  const tryClassic = async (): Promise<number> =>
+    (await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request))).errorCode;
   await heartbeat("mixed", "a", JOIN);
   assert.equal(await tryClassic(), ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
-  const deleted = await atCoordinator(async (connection) => (await connection.send(DeleteGroupsClient, 2, { groupsNames: ["mixed"] })).results[0]);
+  const deleted = await atCoordinator(
+    async (connection) => (await connection.send(DeleteGroupsClient, 2, { groupsNames: ["mixed"] })).results[0],
+  );
   assert.equal(deleted.errorCode, ErrorCode.NON_EMPTY_GROUP);
   await heartbeat("mixed", "a", { memberEpoch: -1 });
   assert.equal(await tryClassic(), ErrorCode.NONE);
@@ -102,7 +123,8 @@ test("a Kafka group and a Quire group with the same name are reset, listed and d
   await groups.reset("twin", { topics: { orders: [0] }, to: { offset: 8 }, kafka: true });
   const [moved] = await groups.reset("twin", { topics: { orders: [0] }, to: { offset: 6 }, kafka: true });
   assert.deepEqual([moved?.before, moved?.offset], [8, 6]);
-  const kinds = async (withKafka: boolean): Promise<unknown> => (await groups.list({ prefix: "twin", withKafka })).map(({ kafka }) => kafka?.protocol);
+  const kinds = async (withKafka: boolean): Promise<unknown> =>
+    (await groups.list({ prefix: "twin", withKafka })).map(({ kafka }) => kafka?.protocol);
   await until(async () => (await groups.list({ prefix: "twin" })).length === 1);
   assert.deepEqual(await kinds(true), [undefined, "classic"]);
   await until(async () => {
@@ -129,25 +151,44 @@ test("the members and the lag of a group with any name appear as text in the cli
   );
   assert.equal(memberList[0]?.clientId, "app\u001b[2J");
   await assert.rejects(cluster.quire.groups().delete(name, { kafka: true }), { reason: "GROUP_NOT_EMPTY" });
-  await assert.rejects(cluster.quire.groups().reset(name, { topics: ["orders"], to: "earliest", kafka: true }), { reason: "GROUP_NOT_EMPTY" });
+  await assert.rejects(cluster.quire.groups().reset(name, { topics: ["orders"], to: "earliest", kafka: true }), {
+    reason: "GROUP_NOT_EMPTY",
+  });
   const { stdout } = await quire("group", "describe", name);
   assert.match(stdout, /kind +kafka consumer\n.*lag +7 records/s);
   assert.ok(!stdout.includes("\u001b"));
   const series = 'quire_kafka_group_lag_records{group="Pay/\\"it\\"\\n\u001b[31m",topic="orders",partition="0"} 7';
-  const isExportedAt = async (address: string): Promise<boolean> => (await (await fetch(`http://${address}/metrics`)).text()).includes(series);
+  const isExportedAt = async (address: string): Promise<boolean> =>
+    (await (await fetch(`http://${address}/metrics`)).text()).includes(series);
   await until(async () => {
-    const { nodeId } = await atCoordinator(async (connection) => (await connection.send(ConsumerGroupDescribeClient, 1, { groupIds: [name] })).groups[0]);
+    const { nodeId } = await atCoordinator(
+      async (connection) => (await connection.send(ConsumerGroupDescribeClient, 1, { groupIds: [name] })).groups[0],
+    );
     return await isExportedAt(cluster.brokers.httpAddresses[nodeId - 1] ?? "");
   }, "the coordinator exports the lag");
 });
 
-/** Makes a stable classic group whose only member, of the client `till`, has partition 1 and has committed offset 3 of partition 0. Returns a function that removes the member. */
+/**
+ * Makes a stable classic group whose only member, of the client `till`, has partition 1 and has committed offset 3 of
+ * partition 0. Returns a function that removes the member.
+ */
 async function joinClassic(groupId: string): Promise<() => Promise<unknown>> {
   const protocols = [{ name: "range", metadata: encodeSubscription({ topics: ["orders"] }) }];
   const assignment = encodeAssignment({ assignedPartitions: [{ topic: "orders", partitions: [1] }] });
-  const request = { groupId, sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, protocolType: "consumer", protocols };
-  const { memberId, generationId } = await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request), "till");
-  await atCoordinator((connection) => connection.send(SyncGroupClient, 3, { groupId, memberId, generationId, assignments: [{ memberId, assignment }] }));
+  const request = {
+    groupId,
+    sessionTimeoutMs: 600_000,
+    rebalanceTimeoutMs: 600_000,
+    protocolType: "consumer",
+    protocols,
+  };
+  const { memberId, generationId } = await atCoordinator(
+    (connection) => connection.send(JoinGroupClient, 3, request),
+    "till",
+  );
+  await atCoordinator((connection) =>
+    connection.send(SyncGroupClient, 3, { groupId, memberId, generationId, assignments: [{ memberId, assignment }] }),
+  );
   assert.equal(await commit(groupId, memberId, generationId), ErrorCode.NONE);
   return () => atCoordinator((connection) => connection.send(LeaveGroupClient, 2, { groupId, memberId }));
 }
@@ -158,7 +199,10 @@ test("with --kafka, the command line shows a classic member, and resets and dele
   const describe = () => quire("group", "describe", "tills", "--kafka");
   const reset = () => quire("group", "reset", "tills", "--kafka", "--topic", "orders:0", "--to", "8");
   const remove = () => quire("group", "delete", "tills", "--kafka", "--yes");
-  assert.match((await quire("group", "describe", "tills")).stderr, /a Kafka group is also named tills\. To see it, add --kafka/);
+  assert.match(
+    (await quire("group", "describe", "tills")).stderr,
+    /a Kafka group is also named tills\. To see it, add --kafka/,
+  );
   const { stdout } = await describe();
   assert.match(stdout, /kind +kafka classic\nstate +stable\nstrategy +range\n/);
   assert.match(stdout, /^till-\S+ +- +till +\S*127\.0\.0\.1\S* +1 .* orders$/m);
@@ -179,7 +223,11 @@ test("the console shows a classic member, and resets and deletes its group only 
   const origin = `http://${cluster.brokers.httpAddresses[0]}`;
   const urlOf = (action: string): string => `${origin}/api/kafka-group${action}?${new URLSearchParams({ name })}`;
   const post = (action: string, body: object) =>
-    fetch(urlOf(action), { method: "POST", headers: { "content-type": "application/json", origin }, body: JSON.stringify(body) });
+    fetch(urlOf(action), {
+      method: "POST",
+      headers: { "content-type": "application/json", origin },
+      body: JSON.stringify(body),
+    });
   const describe = async () => (await (await fetch(urlOf(""))).json()) as GroupDescription;
   const reset = () => post("/reset", { topics: ["orders"], partition: 0, to: { offset: 8 }, preview: false });
   const remove = () => post("/delete", {});
@@ -198,7 +246,11 @@ test("the console shows a classic member, and resets and deletes its group only 
   });
 
   await leave();
-  assert.deepEqual(await (await reset()).json(), { partitions: [{ topic: "orders", partition: 0, before: 3, after: 8 }], again: 0, skipped: 5 });
+  assert.deepEqual(await (await reset()).json(), {
+    partitions: [{ topic: "orders", partition: 0, before: 3, after: 8 }],
+    again: 0,
+    skipped: 5,
+  });
   assert.equal((await describe()).partitions[0]?.committed, 8);
   assert.equal((await remove()).status, 200);
   assert.equal((await fetch(urlOf(""))).status, 404);
@@ -220,6 +272,8 @@ test("a revocation that began at one coordinator ends at the next, and offsets f
   assert.equal(await commit(group, "a", 1), ErrorCode.STALE_MEMBER_EPOCH);
   assert.equal((await fetchOffsets(group, "a", 1)).errorCode, ErrorCode.STALE_MEMBER_EPOCH);
   assert.equal((await fetchOffsets(group, "b", 2)).topics[0]?.partitions[0]?.committedOffset, 3);
-  const described = await atCoordinator(async (connection) => (await connection.send(ConsumerGroupDescribeClient, 1, { groupIds: [group] })).groups[0]);
+  const described = await atCoordinator(
+    async (connection) => (await connection.send(ConsumerGroupDescribeClient, 1, { groupIds: [group] })).groups[0],
+  );
   assert.deepEqual([described.groupState, described.groupEpoch, described.members.length], ["Stable", 2, 2]);
 });

@@ -27,7 +27,11 @@ after(() => cluster[Symbol.asyncDispose]());
 
 test("a client that is newer than the broker learns the versions of ApiVersions", async () => {
   const connection = await cluster.connect();
-  const tooNew = { ...ApiVersionsClient, flexibleFrom: Number.POSITIVE_INFINITY, readResponse: (reader: never) => ApiVersionsClient.readResponse(reader, 0) };
+  const tooNew = {
+    ...ApiVersionsClient,
+    flexibleFrom: Number.POSITIVE_INFINITY,
+    readResponse: (reader: never) => ApiVersionsClient.readResponse(reader, 0),
+  };
   const refused = await connection.send(tooNew, 99, {});
   assert.equal(refused.errorCode, ErrorCode.UNSUPPORTED_VERSION);
   assert.deepEqual(refused.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
@@ -40,16 +44,24 @@ test("a broker advertises exactly the requests and versions that docs/kafka.md l
       .find((text) => text.startsWith("What is served")) ?? "";
   const cells = [...section.matchAll(/^\| [a-z]+ \| (.+) \|$/gm)].map(([, cell]) => cell).join(", ");
   // Several names can share a range.
-  const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(([, name, min, max = min]) => `${name} ${min}–${max}`);
+  const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(
+    ([, name, min, max = min]) => `${name} ${min}–${max}`,
+  );
   const { apiKeys } = await (await cluster.connect()).send(ApiVersionsClient, 4, {});
   const nameOf = (key: number) => ALL_CODECS.find(({ client }) => client.key === key)?.client.name;
-  assert.deepEqual(apiKeys.map(({ apiKey, minVersion, maxVersion }) => `${nameOf(apiKey)} ${minVersion}–${maxVersion}`).sort(), documented.sort());
+  assert.deepEqual(
+    apiKeys.map(({ apiKey, minVersion, maxVersion }) => `${nameOf(apiKey)} ${minVersion}–${maxVersion}`).sort(),
+    documented.sort(),
+  );
 });
 
 test("each broker names all brokers with their advertised Kafka addresses, as does the command line", async () => {
   for (const nodeId of [2, 3]) {
     const connection = await cluster.connect(nodeId);
-    for (const { brokers } of [await connection.send(DescribeClusterClient, 2, {}), await connection.send(MetadataClient, 12, { topics: [] })]) {
+    for (const { brokers } of [
+      await connection.send(DescribeClusterClient, 2, {}),
+      await connection.send(MetadataClient, 12, { topics: [] }),
+    ]) {
       assert.deepEqual(
         brokers.map(({ host, port }) => `${host}:${port}`),
         [cluster.address(1), cluster.address(2), ADVERTISED],
@@ -81,8 +93,13 @@ test("topics are found by name and by id, and missing ones are created only on r
     (await connection.send(MetadataClient, 12, { topics, allowAutoTopicCreation })).topics;
   const [orders, missing, internal] = await ask([{ name: "orders" }, { name: "fresh" }, { name: "$transactions" }]);
   assert.equal(orders?.partitions.length, 3);
-  assert.deepEqual([missing?.errorCode, internal?.errorCode], [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION]);
-  const [byId, unknown] = await ask([orders?.topicId, "11111111-1111-1111-1111-111111111111"].map((topicId = "") => ({ name: null, topicId })));
+  assert.deepEqual(
+    [missing?.errorCode, internal?.errorCode],
+    [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION],
+  );
+  const [byId, unknown] = await ask(
+    [orders?.topicId, "11111111-1111-1111-1111-111111111111"].map((topicId = "") => ({ name: null, topicId })),
+  );
   assert.deepEqual([byId?.name, unknown?.errorCode], ["orders", ErrorCode.UNKNOWN_TOPIC_ID]);
   assert.equal((await ask([{ name: "fresh" }], true))[0]?.partitions.length, 1);
   for (const name of ["__consumer_offsets", "__transaction_state"])
@@ -100,7 +117,8 @@ test("after a leader is killed, its successor has a higher epoch, and no answer 
   const look = async () => {
     const { brokers, topics } = await connection.send(MetadataClient, 12, { topics: [{ name: "orders" }] });
     const partitions = topics[0]?.partitions ?? [];
-    for (const { leaderId } of partitions) assert.ok(leaderId === -1 || brokers.some(({ nodeId }) => nodeId === leaderId));
+    for (const { leaderId } of partitions)
+      assert.ok(leaderId === -1 || brokers.some(({ nodeId }) => nodeId === leaderId));
     return partitions[0] ?? assert.fail();
   };
   await until(async () => (await look()).leaderId === killed);

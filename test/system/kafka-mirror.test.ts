@@ -30,7 +30,9 @@ before(async () => {
   await old.untilComplete(source);
   await source.security.createUser("mover", { password: PASSWORD });
   const allowed = { principal: "user:mover", deny: false, operation: "all", name: "*" } as const;
-  await source.security.changeRules({ add: (["topic", "group"] as const).map((resource) => ({ ...allowed, resource })) });
+  await source.security.changeRules({
+    add: (["topic", "group"] as const).map((resource) => ({ ...allowed, resource })),
+  });
   sourceAddress = String(old.logOf(1).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
   const access = { clientId: "test", timeoutMs: WAIT_MS_MAX, clock: systemClock, login: undefined };
   kafka = {
@@ -44,7 +46,14 @@ after(async () => {
 });
 
 function mirror(line: string, { environment, ...options }: ReusedQuireOptions = {}): Promise<QuireResult> {
-  const sides = ["--source-kafka", sourceAddress, "--target-brokers", fresh.brokers.addresses.join(), "--target-kafka", fresh.address(1)];
+  const sides = [
+    "--source-kafka",
+    sourceAddress,
+    "--target-brokers",
+    fresh.brokers.addresses.join(),
+    "--target-kafka",
+    fresh.address(1),
+  ];
   const login = { QUIRE_SOURCE_CA_FILE: old.caFile, QUIRE_SOURCE_USER: "mover", QUIRE_SOURCE_PASSWORD: PASSWORD };
   return old.commands.run([...`mirror ${line} --interval 200ms --timeout 1min`.split(" "), ...sides], {
     environment: { ...login, ...environment },
@@ -63,7 +72,9 @@ test("a move keeps records, gaps, settings, and the offsets of Kafka's groups wi
   await commitGroupOffsets(kafka.source, "Billing App", [position]);
   const shared = { group: "mailer", configs: [{ name: "share.auto.offset.reset", value: "earliest" }] };
   await (await source.backupCalls()).restoreShareConfigs(shared);
-  await source.security.changeRules({ add: [{ principal: "user:mover", deny: false, operation: "describe", resource: "cluster", name: "" }] });
+  await source.security.changeRules({
+    add: [{ principal: "user:mover", deny: false, operation: "describe", resource: "cluster", name: "" }],
+  });
 
   const { code, stdout, stderr } = await mirror("shop.* --once --source-sasl SCRAM-SHA-512");
   assert.equal(code, 0, stderr);
@@ -73,7 +84,10 @@ test("a move keeps records, gaps, settings, and the offsets of Kafka's groups wi
   assert.match(stdout, /Copied 6 records .* of 1 group/);
   assert.deepEqual(await recordsOf(fresh.quire, "shop.Orders"), await recordsOf(source, "shop.Orders"));
   const copy = fresh.quire.topic("shop.Orders");
-  assert.deepEqual([await copy.offsets("earliest"), await copy.offsets("latest")], [await orders.offsets("earliest"), await orders.offsets("latest")]);
+  assert.deepEqual(
+    [await copy.offsets("earliest"), await copy.offsets("latest")],
+    [await orders.offsets("earliest"), await orders.offsets("latest")],
+  );
   assert.equal((await copy.describe()).settings.retentionMs, 86_400_000);
   assert.deepEqual(await fetchGroupOffsets(kafka.target, "Billing App"), [position]);
 });
@@ -86,10 +100,16 @@ test("delayed and unfinished jobs of a Quire source stay there, unless their opt
   await source.groups().reset("readers", { topics: ["jobs.plain"], to: "earliest" });
   for (const topic of [delayed, queued, plain]) await topic.send(1);
   await delayed.send(2, { delayMs: 86_400_000 });
-  const counts = () => Promise.all([delayed, queued, plain].map(async ({ name }) => (await offsetsOf(fresh.quire, name).catch(() => [])).length));
+  const counts = () =>
+    Promise.all(
+      [delayed, queued, plain].map(async ({ name }) => (await offsetsOf(fresh.quire, name).catch(() => [])).length),
+    );
 
   const refused = await mirror("jobs.* --once");
-  assert.match(refused.stderr, /jobs\.delayed\/0: .*offset 1 has a job that is not due yet.*--source-brokers.*--drop-job-options/);
+  assert.match(
+    refused.stderr,
+    /jobs\.delayed\/0: .*offset 1 has a job that is not due yet.*--source-brokers.*--drop-job-options/,
+  );
   assert.match(refused.stderr, /jobs\.queued: .*queue group workers has unfinished jobs/);
   const [copiedDelayed = 0, ...others] = await counts();
   assert.deepEqual([refused.code === 0, copiedDelayed < 2, others], [false, true, [0, 1]]);
@@ -104,9 +124,19 @@ test("the token of a secured target serves its Kafka listener too", async () => 
   const position = { topic: "back", partition: 0, offset: 1, metadata: "" };
   await commitGroupOffsets(kafka.target, "returning", [position]);
   const { secret } = await source.security.createToken({ user: "mover" });
-  const sides = ["--source-kafka", fresh.address(1), "--target-brokers", old.addresses.join(), "--target-kafka", sourceAddress];
+  const sides = [
+    "--source-kafka",
+    fresh.address(1),
+    "--target-brokers",
+    old.addresses.join(),
+    "--target-kafka",
+    sourceAddress,
+  ];
   const environment = { QUIRE_TARGET_CA_FILE: old.caFile, QUIRE_TARGET_TOKEN: secret };
-  const { code, stderr } = await old.commands.run([..."mirror back --once --prefix in. --timeout 1min".split(" "), ...sides], { environment });
+  const { code, stderr } = await old.commands.run(
+    [..."mirror back --once --prefix in. --timeout 1min".split(" "), ...sides],
+    { environment },
+  );
   assert.equal(code, 0, stderr);
   assert.deepEqual(await fetchGroupOffsets(kafka.source, "returning"), [{ ...position, topic: "in.back" }]);
 });
@@ -123,15 +153,22 @@ test("a running mirror follows new topics and records past the death of a leader
   await live.create({ partitions: 3 });
   const sendToAll = (value: number) => Promise.all([0, 1, 2].map((partition) => live.send(value, { partition })));
   const untilCopied = (count: number) =>
-    until(async () => (await offsetsOf(fresh.quire, "live.a").catch(() => [])).length === count, `${count} are copied`).catch((error: unknown) =>
-      assert.fail(`${error}; the mirror says: ${messages}`),
-    );
+    until(
+      async () => (await offsetsOf(fresh.quire, "live.a").catch(() => [])).length === count,
+      `${count} are copied`,
+    ).catch((error: unknown) => assert.fail(`${error}; the mirror says: ${messages}`));
   await sendToAll(0);
   await untilCopied(3);
 
   await fetchGroupOffsets(kafka.target, "busy");
   const protocols = [{ name: "range", metadata: encodeSubscription({ topics: ["live.a"] }) }];
-  const join = { groupId: "busy", sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: "consumer", protocols };
+  const join = {
+    groupId: "busy",
+    sessionTimeoutMs: 300_000,
+    rebalanceTimeoutMs: 300_000,
+    protocolType: "consumer",
+    protocols,
+  };
   assert.equal((await (await fresh.connect()).send(JoinGroupClient, 3, join)).errorCode, 0);
   await commitGroupOffsets(kafka.source, "busy", [{ topic: "live.a", partition: 0, offset: 1 }]);
   await until(() => messages.includes("group busy: has members in the target"), "the mirror tells of the group");

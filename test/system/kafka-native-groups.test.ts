@@ -9,7 +9,10 @@ import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
 import { DescribeGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-groups.js";
 import { ListGroupsClient } from "../../src/protocols/kafka/tools/wire-client/generated/list-groups.js";
 import { OffsetCommitClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-commit.js";
-import { OffsetFetchClient, type OffsetFetchRequest } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
+import {
+  OffsetFetchClient,
+  type OffsetFetchRequest,
+} from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
 import { SaslAuthenticateClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-authenticate.js";
 import { SaslHandshakeClient } from "../../src/protocols/kafka/tools/wire-client/generated/sasl-handshake.js";
 import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
@@ -42,7 +45,9 @@ before(async () => {
     await topic.create({ partitions: 3 });
     for (const partition of [0, 0, 0, 1, 2]) await topic.send("job", { partition });
     members.push(await topic.consume("shop-billing", () => {}, { from: "earliest" }));
-    members.push(await topic.work("shop-mailer", (_, job) => (job.offset === 1 ? job.retryAfter(3_600_000) : undefined)));
+    members.push(
+      await topic.work("shop-mailer", (_, job) => (job.offset === 1 ? job.retryAfter(3_600_000) : undefined)),
+    );
     members.push(await topic.work(name === "orders" ? "audit" : "shop-payroll", () => {}));
   }
   token = secret;
@@ -53,7 +58,10 @@ async function reconnect(): Promise<void> {
   for (const connection of connections.splice(0)) connection.close();
   for (const nodeId of NODE_IDS) {
     const address = String(cluster.logOf(nodeId).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
-    const connection = await KafkaConnection.open(address, { tls: { ca: readFileSync(cluster.caFile) }, timeoutMs: WAIT_MS_MAX });
+    const connection = await KafkaConnection.open(address, {
+      tls: { ca: readFileSync(cluster.caFile) },
+      timeoutMs: WAIT_MS_MAX,
+    });
     connections.push(connection);
     await connection.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
     await connection.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from(`\0token\0${token}`) });
@@ -98,15 +106,28 @@ test("each visible group is listed once, in a cluster that never had a Kafka gro
 test("a consumer group has its committed offsets, and a queue group those of its first unfinished jobs, in the visible topics", async () => {
   await eventually(offsets(7, { groupId: "shop-billing", topics: null }), ["orders 3,1,1"]);
   await eventually(offsets(7, { groupId: "shop-mailer", topics: null }), ["orders 1,1,1"]);
-  await eventually(offsets(1, { groupId: "shop-billing", topics: [...ORDERS, { name: "salaries", partitionIndexes: [0] }] }), ["orders 3,1,1"]);
-  assert.equal((await askAll(OffsetFetchClient, 7, { groupId: "audit", topics: null }))[0]?.errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
+  await eventually(
+    offsets(1, { groupId: "shop-billing", topics: [...ORDERS, { name: "salaries", partitionIndexes: [0] }] }),
+    ["orders 3,1,1"],
+  );
+  assert.equal(
+    (await askAll(OffsetFetchClient, 7, { groupId: "audit", topics: null }))[0]?.errorCode,
+    ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  );
 });
 
 test("members are described with their visible partitions", async () => {
   const described = async () =>
     (await askAll(DescribeGroupsClient, 5, { groups: ["shop-billing", "shop-mailer", "shop-payroll", "audit"] }))
-      .flatMap(({ groups }) => groups.flatMap((group) => group.members.map((member) => ({ ...group, ...decodeAssignment(member.memberAssignment) }))))
-      .map(({ groupId, assignedPartitions }) => `${groupId}:${assignedPartitions?.map(({ topic, partitions }) => `${topic} ${partitions}`)}`);
+      .flatMap(({ groups }) =>
+        groups.flatMap((group) =>
+          group.members.map((member) => ({ ...group, ...decodeAssignment(member.memberAssignment) })),
+        ),
+      )
+      .map(
+        ({ groupId, assignedPartitions }) =>
+          `${groupId}:${assignedPartitions?.map(({ topic, partitions }) => `${topic} ${partitions}`)}`,
+      );
   await eventually(described, ["shop-billing:", "shop-billing:orders 0,1,2", "shop-mailer:"]);
 });
 
@@ -117,7 +138,10 @@ test("a Kafka consumer with the same group id inherits no offsets, and its commi
   await eventually(offsets(1, { groupId, topics: ORDERS }), ["orders -1,-1,-1"]);
   for (const version of [0, 1]) {
     const committed = async () => {
-      await askAll(OffsetCommitClient, version, { groupId, topics: [{ name: "orders", partitions: [{ committedOffset: version + 1 }] }] });
+      await askAll(OffsetCommitClient, version, {
+        groupId,
+        topics: [{ name: "orders", partitions: [{ committedOffset: version + 1 }] }],
+      });
       return await offsets(version, { groupId, topics: ORDERS })();
     };
     await eventually(committed, [`orders ${version + 1},-1,-1`]);

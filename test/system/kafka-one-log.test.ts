@@ -39,7 +39,13 @@ async function create(name: string, settings: TopicSettings = {}): Promise<Topic
 }
 
 /** A record in the terms that all clients share. */
-type Plain = readonly [offset: number, key: string | null, value: string | null, timestampMs: number, headers: readonly (readonly [string, string | null])[]];
+type Plain = readonly [
+  offset: number,
+  key: string | null,
+  value: string | null,
+  timestampMs: number,
+  headers: readonly (readonly [string, string | null])[],
+];
 const textOf = (content: Buffer | string | null | undefined): string | null => content?.toString() ?? null;
 
 const ofQuire = ({ offset, keyBytes, valueBytes, timestampMs, headers }: ReceivedRecord<unknown>): Plain => [
@@ -129,7 +135,10 @@ async function sendNulls(name: string, packing: "none" | "lz4"): Promise<void> {
     headers: headers.map(([header, content]) => ({ key: Buffer.from(header), value: bytesOf(content) })),
   }));
   using connection = await cluster.connect();
-  await connection.send(ProduceClient, 11, { acks: -1, topicData: [{ name, partitionData: [{ index: 0, records: kafkaBatch(records, { packing }) }] }] });
+  await connection.send(ProduceClient, 11, {
+    acks: -1,
+    topicData: [{ name, partitionData: [{ index: 0, records: kafkaBatch(records, { packing }) }] }],
+  });
 }
 
 function sendWithKafka(topic: string, records: readonly Plain[], compression: number): Promise<unknown> {
@@ -137,14 +146,17 @@ function sendWithKafka(topic: string, records: readonly Plain[], compression: nu
     key,
     value,
     timestamp: `${timestampMs}`,
-    headers: Object.fromEntries(headers.map(([name]) => [name, headers.filter(([other]) => other === name).map(([, each]) => each ?? "")])),
+    headers: Object.fromEntries(
+      headers.map(([name]) => [name, headers.filter(([other]) => other === name).map(([, each]) => each ?? "")]),
+    ),
   }));
   return producer.send({ topic, messages, compression });
 }
 
 test("the TypeScript client, a gRPC client and a queue group read the records of a Kafka client, in every compression", async () => {
   const topic = await create("from-kafka");
-  for (let compression = 0; compression < 5; compression++) await sendWithKafka(topic.name, samplesFrom(0), compression);
+  for (let compression = 0; compression < 5; compression++)
+    await sendWithKafka(topic.name, samplesFrom(0), compression);
   // The TypeScript client converts the first batch, and the broker the second.
   for (const packing of ["none", "lz4"] as const) await sendNulls(topic.name, packing);
   const expected = [...[0, 3, 6, 9, 12].flatMap(samplesFrom), ...[15, 17].flatMap(nullsFrom)];
@@ -152,7 +164,8 @@ test("the TypeScript client, a gRPC client and a queue group read the records of
 
   const plain = new PlainClient(cluster.brokers.broker(1).address);
   try {
-    const fetch = async (more: object): Promise<Message[]> => (await plain.ask("quire.v1.FetchService.Fetch", { topic: topic.name, ...more })).batches;
+    const fetch = async (more: object): Promise<Message[]> =>
+      (await plain.ask("quire.v1.FetchService.Fetch", { topic: topic.name, ...more })).batches;
     assert.deepEqual((await fetch({})).flatMap(ofGrpc), expected);
     const formats = (await fetch({ kafka_compressions: 1 + 8 })).map(({ is_kafka_batch }) => is_kafka_batch);
     assert.deepEqual(formats, [true, false, false, true, false, true, true]);
@@ -177,7 +190,9 @@ test("a Kafka consumer reads the records of both kinds of client, also compresse
   await using compressing = await cluster.brokers.connect({ compression: "lz4" });
   const headers = [{ key: "none", value: "", isNull: true }];
   const value = "x".repeat(2_000);
-  await compressing.topic(topic.name, { serializer: bytes }).send(Buffer.from(value), { key: "own", timestampMs: 7, headers });
+  await compressing
+    .topic(topic.name, { serializer: bytes })
+    .send(Buffer.from(value), { key: "own", timestampMs: 7, headers });
   await until("the topic is compacted", async () => (await read(topic)).length === 3);
   const expected: Plain[] = [first, last, [4, "own", value, 7, [["none", null]]]];
   assert.deepEqual(await read(topic), expected);
@@ -201,8 +216,14 @@ test("a Kafka consumer tells null from empty in the records of the TypeScript cl
     value: bytesOf(value),
     headers: headers.map(([name, content]) => ({ key: name, value: bytesOf(content), is_null: content === null })),
   }));
-  const batch = { base_timestamp_ms: 9, record_count: records.length, records: encode("quire.v1.Records", { records }) };
-  const { results } = await plain.firstAnswer("quire.v1.ProduceService.Produce", { batches: [{ topic: topic.name, batch }] });
+  const batch = {
+    base_timestamp_ms: 9,
+    record_count: records.length,
+    records: encode("quire.v1.Records", { records }),
+  };
+  const { results } = await plain.firstAnswer("quire.v1.ProduceService.Produce", {
+    batches: [{ topic: topic.name, batch }],
+  });
   assert.ifError(results[0].error);
 
   await sendNulls(topic.name, "none");
@@ -215,11 +236,17 @@ test("the released client reads a Kafka batch that is much larger than a message
 }, async () => {
   const topic = await create("released");
   const value = "x".repeat(MIB / 4);
-  await producer.send({ topic: topic.name, compression: CompressionTypes.ZSTD, messages: Array.from({ length: 40 }, (_, at) => ({ key: `${at}`, value })) });
+  await producer.send({
+    topic: topic.name,
+    compression: CompressionTypes.ZSTD,
+    messages: Array.from({ length: 40 }, (_, at) => ({ key: `${at}`, value })),
+  });
   const client = await import(pathToFileURL((released as { client: string }).client).href);
   await using quire = await client.connect({ brokers: [cluster.brokers.broker(1).address] });
   let next = 3;
-  for await (const record of quire.topic(topic.name, { serializer: client.text }).read({ from: { offset: next }, to: "latest" })) {
+  for await (const record of quire
+    .topic(topic.name, { serializer: client.text })
+    .read({ from: { offset: next }, to: "latest" })) {
     assert.ok(record.offset === next && record.key === `${next++}` && record.value === value);
   }
   assert.equal(next, 40);

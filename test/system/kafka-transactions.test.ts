@@ -24,8 +24,14 @@ const clients: { disconnect(): Promise<void> }[] = [];
 
 before(async () => {
   cluster = await KafkaCluster.startProcesses();
-  kafka = new kafkajs.Kafka({ brokers: cluster.addresses, connectionTimeout: WAIT_MS_MAX, retry: RETRY, logLevel: kafkajs.logLevel.NOTHING });
-  for (const name of ["plain", "ends", "fenced", "late", "operated", "input", "killed"]) await cluster.quire.topic(name).create({ partitions: 1 });
+  kafka = new kafkajs.Kafka({
+    brokers: cluster.addresses,
+    connectionTimeout: WAIT_MS_MAX,
+    retry: RETRY,
+    logLevel: kafkajs.logLevel.NOTHING,
+  });
+  for (const name of ["plain", "ends", "fenced", "late", "operated", "input", "killed"])
+    await cluster.quire.topic(name).create({ partitions: 1 });
 });
 after(async () => {
   await Promise.all(clients.map((client) => client.disconnect()));
@@ -35,14 +41,21 @@ after(async () => {
 async function connect(transactionalId: string | undefined, transactionTimeout = MINUTES_MS): Promise<Producer> {
   const producer = kafka.producer({
     ...(transactionalId !== undefined && { transactionalId }),
-    ...{ transactionTimeout, idempotent: true, maxInFlightRequests: 1, retry: RETRY, createPartitioner: kafkajs.Partitioners.DefaultPartitioner },
+    ...{
+      transactionTimeout,
+      idempotent: true,
+      maxInFlightRequests: 1,
+      retry: RETRY,
+      createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+    },
   });
   clients.push(producer);
   await producer.connect();
   return producer;
 }
 
-const send = (by: Pick<Transaction, "send">, topic: string, value: number) => by.send({ topic, messages: [{ value: String(value) }] });
+const send = (by: Pick<Transaction, "send">, topic: string, value: number) =>
+  by.send({ topic, messages: [{ value: String(value) }] });
 
 async function begin(producer: Producer, topic: string, value: number): Promise<Transaction> {
   const transaction = await producer.transaction();
@@ -53,7 +66,8 @@ async function begin(producer: Producer, topic: string, value: number): Promise<
 /** Waits for the open transactions of the topic. */
 async function read(topic: string, options: ReadOptions = {}): Promise<number[]> {
   const values: number[] = [];
-  for await (const { value } of cluster.quire.topic<number>(topic).read({ to: "latest", ...options })) values.push(value);
+  for await (const { value } of cluster.quire.topic<number>(topic).read({ to: "latest", ...options }))
+    values.push(value);
   return values;
 }
 
@@ -75,7 +89,11 @@ const PASSING: readonly number[] = [
 ];
 
 /** Returns the first lasting error code of a request to a coordinator. */
-async function ask(kind: "group" | "transaction", key: string, request: (connection: KafkaConnection) => Promise<number | undefined>): Promise<number> {
+async function ask(
+  kind: "group" | "transaction",
+  key: string,
+  request: (connection: KafkaConnection) => Promise<number | undefined>,
+): Promise<number> {
   let code = -1;
   await until(async () => {
     code = (await request(await cluster.connect(await coordinatorOf(kind, key)))) ?? -1;
@@ -87,7 +105,11 @@ async function ask(kind: "group" | "transaction", key: string, request: (connect
 async function stableOffsetOf(groupId: string): Promise<[errorCode: number, offset: number | undefined]> {
   let offset: number | undefined;
   const code = await ask("group", groupId, async (connection) => {
-    const answer = await connection.send(OffsetFetchClient, 7, { groupId, topics: [{ name: "input", partitionIndexes: [0] }], requireStable: true });
+    const answer = await connection.send(OffsetFetchClient, 7, {
+      groupId,
+      topics: [{ name: "input", partitionIndexes: [0] }],
+      requireStable: true,
+    });
     offset = answer.topics[0]?.partitions[0]?.committedOffset;
     return answer.errorCode || answer.topics[0]?.partitions[0]?.errorCode;
   });
@@ -107,9 +129,12 @@ test("an idempotent producer gets an id and writes", async () => {
 
 test("readers of both protocols and queue workers get the committed transactions of one producer, and not its aborted ones", async () => {
   const jobs: number[] = [];
-  await using _worker = await cluster.quire.topic<number>("ends").work("workers", (value) => void jobs.push(value), { from: "earliest" });
+  await using _worker = await cluster.quire
+    .topic<number>("ends")
+    .work("workers", (value) => void jobs.push(value), { from: "earliest" });
   const producer = await connect("Any text / \u00e9");
-  for (const value of [1, 2, 3, 4, 5]) await (await begin(producer, "ends", value))[value % 2 === 1 ? "commit" : "abort"]();
+  for (const value of [1, 2, 3, 4, 5])
+    await (await begin(producer, "ends", value))[value % 2 === 1 ? "commit" : "abort"]();
   assert.deepEqual(
     [await read("ends"), await read("ends", { isolation: "uncommitted" })],
     [
@@ -189,19 +214,36 @@ test("wrong requests get the codes that Kafka's clients expect", async () => {
   let instance = { producerId: -1, producerEpoch: -1 };
   const init = (transactionTimeoutMs: number) =>
     coordinator(async (connection) => {
-      const { errorCode, producerId, producerEpoch } = await connection.send(InitProducerIdClient, 4, { transactionalId, transactionTimeoutMs });
+      const { errorCode, producerId, producerEpoch } = await connection.send(InitProducerIdClient, 4, {
+        transactionalId,
+        transactionTimeoutMs,
+      });
       instance = { producerId, producerEpoch };
       return errorCode;
     });
   const end = (change: object) =>
-    coordinator(async (connection) => (await connection.send(EndTxnClient, 3, { transactionalId, ...instance, committed: true, ...change })).errorCode);
+    coordinator(
+      async (connection) =>
+        (await connection.send(EndTxnClient, 3, { transactionalId, ...instance, committed: true, ...change }))
+          .errorCode,
+    );
   const hold = (change: object) =>
     ask("group", "raw", async (connection) => {
       const topics = [{ name: "input", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
-      return (await connection.send(TxnOffsetCommitClient, 3, { transactionalId, groupId: "raw", ...instance, topics, ...change })).topics[0]?.partitions[0]
-        ?.errorCode;
+      return (
+        await connection.send(TxnOffsetCommitClient, 3, {
+          transactionalId,
+          groupId: "raw",
+          ...instance,
+          topics,
+          ...change,
+        })
+      ).topics[0]?.partitions[0]?.errorCode;
     });
-  assert.deepEqual([await init(900_001), await init(MINUTES_MS)], [ErrorCode.INVALID_TRANSACTION_TIMEOUT, ErrorCode.NONE]);
+  assert.deepEqual(
+    [await init(900_001), await init(MINUTES_MS)],
+    [ErrorCode.INVALID_TRANSACTION_TIMEOUT, ErrorCode.NONE],
+  );
   let added: number[] = [];
   await coordinator(async (connection) => {
     const { resultsByTopicV3AndBelow } = await connection.send(AddPartitionsToTxnClient, 3, {
@@ -216,9 +258,17 @@ test("wrong requests get the codes that Kafka's clients expect", async () => {
   assert.deepEqual(added, [ErrorCode.OPERATION_NOT_ATTEMPTED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
   assert.deepEqual(
     [await end({}), await end({ producerEpoch: 9 }), await end({ producerId: 2 ** 40 }), await hold({})],
-    [ErrorCode.INVALID_TXN_STATE, ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_TXN_STATE],
+    [
+      ErrorCode.INVALID_TXN_STATE,
+      ErrorCode.PRODUCER_FENCED,
+      ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+      ErrorCode.INVALID_TXN_STATE,
+    ],
   );
-  await coordinator(async (connection) => (await connection.send(AddOffsetsToTxnClient, 3, { transactionalId, ...instance, groupId: "raw" })).errorCode);
+  await coordinator(
+    async (connection) =>
+      (await connection.send(AddOffsetsToTxnClient, 3, { transactionalId, ...instance, groupId: "raw" })).errorCode,
+  );
   assert.equal(await hold({ memberId: "gone", generationIdOrMemberEpoch: 3 }), ErrorCode.UNKNOWN_MEMBER_ID);
   assert.deepEqual([await end({}), await end({})], [ErrorCode.NONE, ErrorCode.NONE]);
 });

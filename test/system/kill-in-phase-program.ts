@@ -1,4 +1,7 @@
-/** Preloaded into `quire bench`: kills broker 3 at the end of a measured phase. A kill from outside would race with the end of the benchmark. */
+/**
+ * Preloaded into `quire bench`: kills broker 3 at the end of a measured phase. A kill from outside would race with the
+ * end of the benchmark.
+ */
 import assert from "node:assert/strict";
 import { subscribe } from "node:diagnostics_channel";
 import { type AnnouncedPhase, PHASE_CHANNEL } from "../../src/tools/bench/probes/announce-phase.js";

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ConsumerAction, type ConsumerFault, checkDeliveries, type PlacedRecord } from "../faults/kill-loops/check-deliveries.js";
+import {
+  type ConsumerAction,
+  type ConsumerFault,
+  checkDeliveries,
+  type PlacedRecord,
+} from "../faults/kill-loops/check-deliveries.js";
 import { GROUP, Scenario } from "../simulation/scenarios/scenario.js";
 
 const PARTITIONS = 4;
@@ -29,11 +34,17 @@ test("while consumers and brokers are killed in turn, every record is processed 
   Scenario.run(
     async (scenario, { topic }) => {
       const [sent, actions, faults]: [PlacedRecord[], ConsumerAction[], ConsumerFault[]] = [[], [], []];
-      const consumers = [await startConsumer(scenario, "after", actions), await startConsumer(scenario, "manual", actions)];
+      const consumers = [
+        await startConsumer(scenario, "after", actions),
+        await startConsumer(scenario, "manual", actions),
+      ];
       let isSending = true;
       const sending = (async () => {
         for (let value = 0; isSending; value++) {
-          const [{ partition, offset }] = await Promise.all([topic.send(value, { partition: value % PARTITIONS }), scenario.sleep(25)]);
+          const [{ partition, offset }] = await Promise.all([
+            topic.send(value, { partition: value % PARTITIONS }),
+            scenario.sleep(25),
+          ]);
           sent.push({ partition, offset, value: String(value) });
         }
       })();
@@ -43,13 +54,19 @@ test("while consumers and brokers are killed in turn, every record is processed 
         faults.push({ consumer: victim.name, atMs: scenario.world.nowMs, kind: "killed" });
         victim.die();
         broker.process?.die();
-        const [next] = await Promise.all([startConsumer(scenario, round % 2 === 0 ? "after" : "manual", actions), scenario.sleep(1_500)]);
+        const [next] = await Promise.all([
+          startConsumer(scenario, round % 2 === 0 ? "after" : "manual", actions),
+          scenario.sleep(1_500),
+        ]);
         consumers.push(next);
         broker.start();
       }
       isSending = false;
       await sending;
-      await scenario.until(() => new Set(actions.flatMap((action) => (action.kind === "processed" ? [action.value] : []))).size >= sent.length);
+      await scenario.until(
+        () =>
+          new Set(actions.flatMap((action) => (action.kind === "processed" ? [action.value] : []))).size >= sent.length,
+      );
 
       const { violations, processed } = checkDeliveries(sent, actions, faults);
       assert.deepEqual(violations, []);

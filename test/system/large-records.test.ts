@@ -50,7 +50,8 @@ function stubsAt(context: TestContext, address: string): Stubs {
 
 async function digestsIn(quire: Quire, name: string): Promise<string[]> {
   const digests: string[] = [];
-  for await (const { value } of quire.topic(name, { serializer: bytes }).read({ from: "earliest", to: "latest" })) digests.push(digest(value));
+  for await (const { value } of quire.topic(name, { serializer: bytes }).read({ from: "earliest", to: "latest" }))
+    digests.push(digest(value));
   return digests;
 }
 
@@ -106,13 +107,18 @@ test("a Kafka client asks with max.message.bytes, and exchanges 16 MiB with Quir
   } finally {
     await Promise.all([admin, producer, consumer].map((each) => each.disconnect()));
   }
-  assert.deepEqual([received, await digestsIn(cluster.quire, "kafka")], new Array(2).fill([LARGEST, LARGEST].map(digest)));
+  assert.deepEqual(
+    [received, await digestsIn(cluster.quire, "kafka")],
+    new Array(2).fill([LARGEST, LARGEST].map(digest)),
+  );
 });
 
 test("the command line creates a topic for large records, writes and reads one, and a backup restores both", async () => {
   await using commands = new ReusedQuire();
   const run = async (args: string[], input = ""): Promise<string> => {
-    const { code, stdout, stderr } = await commands.run([...args, "--brokers", cluster.brokers.broker(1).address], { input });
+    const { code, stdout, stderr } = await commands.run([...args, "--brokers", cluster.brokers.broker(1).address], {
+      input,
+    });
     assert.equal(code, 0, stderr);
     return stdout;
   };
@@ -123,9 +129,26 @@ test("the command line creates a topic for large records, writes and reads one, 
 
   const { signal } = new AbortController();
   const destination = new Destination(new MemoryStore());
-  const { manifest } = await createBackup(cluster.quire, destination, { topics: ["lines"], full: false, stateKinds, signal });
-  const choice = { topics: [], renames: new Map([["lines", "restored"]]), stateKinds, replicasMax: 1, groups: false, access: false };
-  await runRestore(cluster.quire, destination, await planRestore(cluster.quire, destination, pointOf(manifest), choice), { signal });
+  const { manifest } = await createBackup(cluster.quire, destination, {
+    topics: ["lines"],
+    full: false,
+    stateKinds,
+    signal,
+  });
+  const choice = {
+    topics: [],
+    renames: new Map([["lines", "restored"]]),
+    stateKinds,
+    replicasMax: 1,
+    groups: false,
+    access: false,
+  };
+  await runRestore(
+    cluster.quire,
+    destination,
+    await planRestore(cluster.quire, destination, pointOf(manifest), choice),
+    { signal },
+  );
 
   assert.ok((await run(["consume", "restored", "--from", "earliest", "--count", "1"])).includes(line));
 });
@@ -151,7 +174,11 @@ test("with logins, the first request of a connection may be large, and one witho
   await admin.topic("files").create({ ...LARGE_TOPIC, partitions: 1, replicas: 1 });
   const append = (...files: string[]): Promise<Message> => {
     const [key, cert] = files.map((file) => readFileSync(file));
-    const stubs = new Stubs(secured.addresses[0] as string, {}, credentials.createSsl(readFileSync(secured.caFile), key, cert));
+    const stubs = new Stubs(
+      secured.addresses[0] as string,
+      {},
+      credentials.createSsl(readFileSync(secured.caFile), key, cert),
+    );
     context.after(() => stubs.close());
     return stubs.ask("ProduceService.Append", { topic: "files", records: [{ value: VALUE }] });
   };
@@ -168,7 +195,8 @@ test("a compressed large record reaches a reader with a filter, and a worker", a
   const value = Buffer.alloc(LARGE_BYTES, "abc");
   await topic.send(value, { key: "a" });
   const received: string[] = [];
-  for await (const record of topic.read({ from: "earliest", to: "latest", filter: { key: "a" } })) received.push(digest(record.value));
+  for await (const record of topic.read({ from: "earliest", to: "latest", filter: { key: "a" } }))
+    received.push(digest(record.value));
   await topic.work("workers", (job) => void received.push(digest(job)));
   await until(() => received.length === 2);
   assert.deepEqual(received, [digest(value), digest(value)]);

@@ -80,7 +80,11 @@ test("a fault of a leader does not lose, reorder or change acknowledged records"
 test("all acknowledged records exist after all brokers were killed at once, also with deferred fsync, because the machine continues", async () => {
   const [synced, unsynced] = [quire.topic<Uint8Array>("synced"), quire.topic<Uint8Array>("unsynced")];
   await synced.create({ partitions: 4, replicas: 3 });
-  const { settings } = await unsynced.create({ partitions: 4, replicas: 3, settings: { flush: "interval", flushIntervalMs: 60_000 } });
+  const { settings } = await unsynced.create({
+    partitions: 4,
+    replicas: 3,
+    settings: { flush: "interval", flushIntervalMs: 60_000 },
+  });
   assert.deepEqual([settings.flush, settings.flushIntervalMs], ["interval", 60_000]);
   await using first = new CheckedLoad(synced);
   await using second = new CheckedLoad(unsynced);

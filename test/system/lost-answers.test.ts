@@ -17,7 +17,9 @@ test("an idempotent producer writes each record once and in order, although answ
         for (const at of numbers(count)) {
           const value = outcomes.length;
           outcomes.push(
-            topic.send(value, { partition: value % PARTITIONS }).then(({ partition, offset }) => acknowledged.set(value, `${partition}/${offset}`)),
+            topic
+              .send(value, { partition: value % PARTITIONS })
+              .then(({ partition, offset }) => acknowledged.set(value, `${partition}/${offset}`)),
           );
           if (at % 5 === 4) await scenario.sleep(5);
         }
@@ -40,7 +42,10 @@ test("an idempotent producer writes each record once and in order, although answ
       const read = new Map<number, string>();
       const last = new Map<number, number>();
       for await (const { value, partition, offset } of topic.read({ from: "earliest", to: "latest" })) {
-        assert.ok(value > (last.get(partition) ?? -1), `${value} at ${partition}/${offset} is repeated or out of order`);
+        assert.ok(
+          value > (last.get(partition) ?? -1),
+          `${value} at ${partition}/${offset} is repeated or out of order`,
+        );
         last.set(partition, value);
         read.set(value, `${partition}/${offset}`);
       }

@@ -1,4 +1,7 @@
-/** Brokers are lost for good, and an operator follows the commands that `quire doctor` prints. The tests depend on their order. */
+/**
+ * Brokers are lost for good, and an operator follows the commands that `quire doctor` prints. The tests depend on their
+ * order.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -19,11 +22,13 @@ const commands = new ReusedQuire();
 after(() => Promise.all([cluster[Symbol.asyncDispose](), commands.close()]));
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
-const doctor = (nodeId: number, ...words: string[]): Promise<QuireResult> => commands.run(["doctor", ...words, ...cluster.broker(nodeId).flags]);
+const doctor = (nodeId: number, ...words: string[]): Promise<QuireResult> =>
+  commands.run(["doctor", ...words, ...cluster.broker(nodeId).flags]);
 
 /** Runs the last command that the output names. */
 function follow({ stdout, stderr }: QuireResult): Promise<QuireResult> {
-  const command = [...stdout.matchAll(/^ {2}quire (doctor .*)$/gm)].at(-1)?.[1] ?? assert.fail(`no command in: ${stdout}${stderr}`);
+  const command =
+    [...stdout.matchAll(/^ {2}quire (doctor .*)$/gm)].at(-1)?.[1] ?? assert.fail(`no command in: ${stdout}${stderr}`);
   return commands.run(command.split(" "));
 }
 
@@ -35,7 +40,9 @@ async function valuesOf(quire: Quire, topic: string, partition = 0): Promise<unk
 
 async function consumed(quire: Quire, count: number): Promise<unknown[]> {
   const values: unknown[] = [];
-  const consumer = await quire.topic("orders").consume("billing", ({ value }) => void values.push(value), { from: "earliest" });
+  const consumer = await quire
+    .topic("orders")
+    .consume("billing", ({ value }) => void values.push(value), { from: "earliest" });
   await until("the group has its records", () => values.length >= count);
   await consumer.close();
   return values;
@@ -61,7 +68,11 @@ test("the doctor finds no problem with a running broker of a complete cluster", 
   const { stdout, code } = await doctor(1, "--json");
   const { isRunning, findings } = JSON.parse(stdout) as Examination;
   assert.deepEqual([code, isRunning], [0, true], stdout);
-  for (const fine of [/every replica is complete/, /^agrees with broker 2 .* broker 3/, /^broker 3 .* belongs to this cluster/]) {
+  for (const fine of [
+    /every replica is complete/,
+    /^agrees with broker 2 .* broker 3/,
+    /^broker 3 .* belongs to this cluster/,
+  ]) {
     assert.ok(
       findings.some(({ severity, summary }) => severity === "ok" && fine.test(summary)),
       `${fine} in ${stdout}`,
@@ -142,10 +153,16 @@ test("two survivors recover the partitions without a quorum from their surveys, 
   await Promise.all([doctor(2, "survey", second), doctor(3, "survey", third)]);
   const words = ["recover", "--lost", "1", "--surveys", second, third, "--json"];
   const { code, metadata, partitions } = JSON.parse((await doctor(2, ...words)).stdout) as LossReport;
-  const outcomeOf = (name: string): string[] => partitions.filter(({ topic }) => topic === name).map(({ action, loss }) => `${action} ${loss}`);
-  assert.deepEqual([metadata.loss, outcomeOf("orders"), outcomeOf("strict")], ["none", ["unchanged none"], ["forced none"]]);
+  const outcomeOf = (name: string): string[] =>
+    partitions.filter(({ topic }) => topic === name).map(({ action, loss }) => `${action} ${loss}`);
+  assert.deepEqual(
+    [metadata.loss, outcomeOf("orders"), outcomeOf("strict")],
+    ["none", ["unchanged none"], ["forced none"]],
+  );
 
-  for (const { stdout, stderr } of await Promise.all([2, 3].map((nodeId) => doctor(nodeId, ...words, "--confirm", code)))) {
+  for (const { stdout, stderr } of await Promise.all(
+    [2, 3].map((nodeId) => doctor(nodeId, ...words, "--confirm", code)),
+  )) {
     assert.match(stdout, /"state": "recovered"/, stderr);
   }
   fs.rmSync(cluster.dataFolder(1), { recursive: true });

@@ -26,7 +26,9 @@ async function machinesIn(folder: string): Promise<BrokerProcess[]> {
 /** Returns the ids of the processes that a machine has started for a broker. */
 function pidsOf({ logFile }: BrokerProcess, broker: number): number[] {
   const lines = readFileSync(logFile, "utf8").split("\n").slice(0, -1);
-  return lines.map((line) => JSON.parse(line) as { broker?: number; pid?: number }).flatMap((line) => (line.broker === broker ? (line.pid ?? []) : []));
+  return lines
+    .map((line) => JSON.parse(line) as { broker?: number; pid?: number })
+    .flatMap((line) => (line.broker === broker ? (line.pid ?? []) : []));
 }
 
 test("three machines of two brokers lose nothing with a whole machine, and each machine looks after its brokers", async (context) => {
@@ -43,11 +45,13 @@ test("three machines of two brokers lose nothing with a whole machine, and each 
   await Promise.all(machines.map((machine) => machine.start()));
   const client = await connect({ brokers: [one.address] });
   quire = client;
-  const connected = async (): Promise<string> => (await client.cluster()).brokers.flatMap(({ nodeId, alive }) => (alive ? nodeId : [])).join(" ");
+  const connected = async (): Promise<string> =>
+    (await client.cluster()).brokers.flatMap(({ nodeId, alive }) => (alive ? nodeId : [])).join(" ");
   await until(async () => (await connected()) === "1 2 3 1001 1002 1003");
   const topic = client.topic("orders", { serializer: bytes });
   await topic.create({ partitions: 6 });
-  for (const { replicas } of (await topic.describe()).partitionStates) assert.deepEqual(replicas.map((nodeId) => nodeId % 1_000).sort(), [1, 2, 3]);
+  for (const { replicas } of (await topic.describe()).partitionStates)
+    assert.deepEqual(replicas.map((nodeId) => nodeId % 1_000).sort(), [1, 2, 3]);
   await using load = new CheckedLoad(topic);
   await load.untilAcknowledged("by all brokers");
 

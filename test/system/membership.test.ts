@@ -35,7 +35,11 @@ test("a broker with a new disk returns with a new incarnation, copies all data, 
   await using commands = new ReusedQuire();
   const status = ["cluster", "status", "--check", "--brokers", cluster.addresses.join(",")];
   const missing = await commands.run(status);
-  assert.deepEqual([missing.code, missing.stdout], [3, `Broker ${lost}: ${PARTITIONS + 1} replicas incomplete (broker down)\n`], missing.stderr);
+  assert.deepEqual(
+    [missing.code, missing.stdout],
+    [3, `Broker ${lost}: ${PARTITIONS + 1} replicas incomplete (broker down)\n`],
+    missing.stderr,
+  );
   await cluster.broker(lost).start();
   const whole = await commands.run([...status, "--wait", "--timeout", "60s"]);
   assert.deepEqual([whole.code, whole.stdout], [0, ""], whole.stderr);

@@ -1,4 +1,6 @@
-/** One request for each unary method, with the permissions that docs/security.md promises to be necessary and enough. */
+/**
+ * One request for each unary method, with the permissions that docs/security.md promises to be necessary and enough.
+ */
 
 type Example = [method: string, request: object, needs: string[]];
 
@@ -12,16 +14,27 @@ const READS = ["read topic shop", "read group billing"];
 const WORKS = ["read topic shop", "read group mailer"];
 const onQueue = (operation: string): string[] => [`${operation} group mailer`, "describe topic shop"];
 
-/** The cluster has the topic `shop` with three partitions, the consumer group `billing`, the queue group `mailer` with the id 1, and a named producer. */
+/**
+ * The cluster has the topic `shop` with three partitions, the consumer group `billing`, the queue group `mailer` with
+ * the id 1, and a named producer.
+ */
 export const methodExamples = (namedId: number): Example[] => [...dataExamples(namedId), ...adminExamples];
 
 const dataExamples = (namedId: number): Example[] => [
   ["ProduceService.Append", { topic, partition: 1, records }, ["write topic shop"]],
-  ["ProduceService.Append", { topic, partition: 2, records, producerId: namedId }, ["write topic shop", "write producer till"]],
+  [
+    "ProduceService.Append",
+    { topic, partition: 2, records, producerId: namedId },
+    ["write topic shop", "write producer till"],
+  ],
   ["ProduceService.InitProducer", {}, []],
   ["ProduceService.InitProducer", { name: "scanner" }, ["write producer scanner"]],
   ["FetchService.Fetch", { topic }, ["read topic shop"]],
-  ["FetchService.ListOffsets", { queries: partitions.map((partition) => ({ topic, partition, position: earliest })) }, ["describe topic shop"]],
+  [
+    "FetchService.ListOffsets",
+    { queries: partitions.map((partition) => ({ topic, partition, position: earliest })) },
+    ["describe topic shop"],
+  ],
   ["BackupService.PauseCommits", { pauseMs: 1 }, ["alter cluster"]],
   ["BackupService.ResumeCommits", {}, ["alter cluster"]],
   ["BackupService.CapturePartitions", { partitions: [{ topic }] }, ["describe topic shop"]],
@@ -30,8 +43,16 @@ const dataExamples = (namedId: number): Example[] => [
   ["BackupService.RestoreJobs", { queueId: 1 }, onQueue("delete")],
   ["BackupService.ExportHalfMessages", { partition: { topic } }, ["read topic shop"]],
   ["BackupService.RestoreHalfMessages", { partition: { topic } }, ["write topic shop", "alter topic shop"]],
-  ["BackupService.ExportJobDetails", { partition: { topic }, groups: ["mailer"] }, ["read topic shop", "describe group mailer"]],
-  ["BackupService.ImportJobDetails", { partition: { topic }, groups: ["mailer"] }, ["write topic shop", "alter topic shop", "alter group mailer"]],
+  [
+    "BackupService.ExportJobDetails",
+    { partition: { topic }, groups: ["mailer"] },
+    ["read topic shop", "describe group mailer"],
+  ],
+  [
+    "BackupService.ImportJobDetails",
+    { partition: { topic }, groups: ["mailer"] },
+    ["write topic shop", "alter topic shop", "alter group mailer"],
+  ],
   ["BackupService.ListMqttSources", {}, []],
   ["BackupService.ListMqttSources", { withCoordinators: true }, ["describe cluster"]],
   ["BackupService.ExportMqttRetained", { topic }, ["read topic shop"]],
@@ -43,7 +64,11 @@ const dataExamples = (namedId: number): Example[] => [
   ["BackupService.RestoreShareConfigs", { group: "mailer" }, ["alter group mailer"]],
   ["CopyService.ReadCopy", { topic }, ["read topic shop"]],
   ["CopyService.WriteCopy", { topic }, ["write topic shop", "alter topic shop"]],
-  ["CopyService.WriteCopy", { topic, queuePositions: [{ group: "mailer" }] }, ["write topic shop", "alter topic shop", "alter group mailer"]],
+  [
+    "CopyService.WriteCopy",
+    { topic, queuePositions: [{ group: "mailer" }] },
+    ["write topic shop", "alter topic shop", "alter group mailer"],
+  ],
   ["GroupService.CommitOffsets", { group, memberId: "m", commits: [{ topic, generation: 1 }] }, READS],
   ["GroupService.FetchOffsets", { group, fetches: [{ topic }] }, ["describe topic shop", "describe group billing"]],
   ["GroupService.FetchOffsets", { group, memberId: "m", fetches: [{ topic, generation: 1 }] }, READS],
@@ -52,15 +77,27 @@ const dataExamples = (namedId: number): Example[] => [
   ["GroupService.ResetOffsets", { group, topics: [{ topic }], position: earliest }, READS],
   ["GroupService.DeleteGroup", { group: "old" }, ["delete group old"]],
   ["TransactionService.Transact", { topics: [{ topic, records }] }, ["write topic shop"]],
-  ["TransactionService.Transact", { progress: { offsets: [{ group: "sums", topic }] } }, ["read topic shop", "read group sums"]],
+  [
+    "TransactionService.Transact",
+    { progress: { offsets: [{ group: "sums", topic }] } },
+    ["read topic shop", "read group sums"],
+  ],
   ["TransactionService.RegisterProducer", { namedProducerId: namedId }, ["write producer till"]],
   ["TransactionService.AddProgress", { producerId: 99_999, progress: { jobTokens: ["1.0.1.0"] } }, WORKS],
-  ["TransactionService.AddProgress", { producerId: 99_999, progress: { jobs: [{ queueId: 1, leaseId: 1, offsets: [0] }] } }, WORKS],
+  [
+    "TransactionService.AddProgress",
+    { producerId: 99_999, progress: { jobs: [{ queueId: 1, leaseId: 1, offsets: [0] }] } },
+    WORKS,
+  ],
   ["TransactionService.EndTransaction", { producerId: 99_998 }, []],
   ["TransactionService.ListTransactions", {}, ["describe cluster"]],
   ["TransactionService.CountHalfMessages", {}, []],
   ["TransactionService.ListHalfMessages", { topic }, ["read topic shop"]],
-  ["TransactionService.DecideHalfMessage", { topic, transactionId: `0-${"0".repeat(32)}`, outcome: "committed" }, ["alter topic shop"]],
+  [
+    "TransactionService.DecideHalfMessage",
+    { topic, transactionId: `0-${"0".repeat(32)}`, outcome: "committed" },
+    ["alter topic shop"],
+  ],
   ["QueueService.Take", queue, WORKS],
   ["QueueService.Settle", { results: [{ token: "1.0.1.0" }] }, WORKS],
   ["QueueService.RenewLeases", { workers: [{ queueId: 999, workerId: "w" }] }, []],
@@ -83,7 +120,11 @@ const dataExamples = (namedId: number): Example[] => [
   ["QueueService.ResolveDeadLetters", { ...queue, all: true }, onQueue("alter")],
   ["QueueService.GetChildren", { topic, offsets: [0] }, ["read topic shop"]],
   ["QueueService.GetFlow", { topic }, ["read topic shop"]],
-  ["QueueService.SetSchedule", { schedule: { topic, name: "daily", everyMs: 86_400_000, value: Buffer.from("a record") } }, ["write topic shop"]],
+  [
+    "QueueService.SetSchedule",
+    { schedule: { topic, name: "daily", everyMs: 86_400_000, value: Buffer.from("a record") } },
+    ["write topic shop"],
+  ],
   ["QueueService.ListSchedules", {}, []],
   ["QueueService.DeleteSchedule", { topic, name: "old" }, ["write topic shop"]],
 ];
@@ -129,8 +170,16 @@ const adminExamples: Example[] = [
   ["MqttService.ListMqttRetained", {}, ["describe cluster"]],
   ["MqttService.DeleteMqttRetained", { filter: "none/#" }, ["alter cluster"]],
   ["AmqpService.ListAmqpObjects", { kind: "queue" }, []],
-  ["AmqpService.DeclareAmqpObject", { object: { exchange: { vhost: "/", name: "events", type: "topic" } } }, ["create exchange /:events"]],
-  ["AmqpService.DeleteAmqpObject", { object: { exchange: { vhost: "/", name: "events" } } }, ["delete exchange /:events"]],
+  [
+    "AmqpService.DeclareAmqpObject",
+    { object: { exchange: { vhost: "/", name: "events", type: "topic" } } },
+    ["create exchange /:events"],
+  ],
+  [
+    "AmqpService.DeleteAmqpObject",
+    { object: { exchange: { vhost: "/", name: "events" } } },
+    ["delete exchange /:events"],
+  ],
   ["AmqpService.PurgeAmqpQueue", { vhost: "/", name: "jobs" }, ["read queue /:jobs"]],
   ["AmqpService.ImportDefinitions", { json: '{"queues": []}' }, ["alter cluster"]],
   ["StatisticsService.GetClusterStatistics", {}, ["describe cluster"]],
@@ -152,7 +201,11 @@ const adminExamples: Example[] = [
   ["SecurityService.DeleteToken", { id: "0123456789abcdef" }, []],
   ["SecurityService.DeleteUser", { name: "new" }, ["alter cluster"]],
   ["SecurityService.ListUsers", {}, []],
-  ["SecurityService.ChangeRules", { remove: [{ principal: "user:*", operation: "alter", resource: "cluster" }] }, ["alter cluster"]],
+  [
+    "SecurityService.ChangeRules",
+    { remove: [{ principal: "user:*", operation: "alter", resource: "cluster" }] },
+    ["alter cluster"],
+  ],
   ["SecurityService.ListRules", {}, ["describe cluster"]],
   ["SecurityService.SetQuota", { quota: { user: "*" } }, ["alter cluster"]],
   ["SecurityService.ListQuotas", {}, ["describe cluster"]],

@@ -23,7 +23,10 @@ let source: Quire;
 let target: Quire;
 const commands = new ReusedQuire();
 before(async () => {
-  [a, b] = await Promise.all([InProcessCluster.start({ flags: ["--retention-check-ms", "300"] }), InProcessCluster.start()]);
+  [a, b] = await Promise.all([
+    InProcessCluster.start({ flags: ["--retention-check-ms", "300"] }),
+    InProcessCluster.start(),
+  ]);
   await Promise.all([a.untilComplete(), b.untilComplete()]);
   [source, target] = await Promise.all([a.connect({ compression: "lz4" }), b.connect()]);
 });
@@ -62,12 +65,18 @@ function start(context: TestContext, line: string, runner = commands) {
   return { end, reported };
 }
 
-const endsOf = async (quire: Quire, topic: string): Promise<string> => [...(await quire.topic(topic).offsets("latest")).values()].join();
+const endsOf = async (quire: Quire, topic: string): Promise<string> =>
+  [...(await quire.topic(topic).offsets("latest")).values()].join();
 const exists = async (topic: string): Promise<boolean> => (await target.topics()).some(({ name }) => name === topic);
 const untilCopied = (topic: string): Promise<void> =>
-  until(`${topic} is copied`, async () => (await exists(topic)) && (await endsOf(source, topic)) === (await endsOf(target, topic)));
+  until(
+    `${topic} is copied`,
+    async () => (await exists(topic)) && (await endsOf(source, topic)) === (await endsOf(target, topic)),
+  );
 const positionOf = async (group: string): Promise<number | undefined> =>
-  (await target.groups().list()).some(({ name }) => name === group) ? (await target.groups().describe(group)).partitions[0]?.committed : undefined;
+  (await target.groups().list()).some(({ name }) => name === group)
+    ? (await target.groups().describe(group)).partitions[0]?.committed
+    : undefined;
 
 async function filled(name: string, count: number, quire = source) {
   const topic = quire.topic<number>(name);
@@ -83,7 +92,10 @@ test("a migration keeps records, offsets, settings and the positions of both kin
   await source.transaction((tx) => tx.send(topic, 10, { key: "k", headers: { h: "v" }, timestampMs: 5 }));
   await source.groups().reset("billing", { topics: ["shop.orders"], to: { offset: 7 } });
   const stuck = gate();
-  const worker = await topic.work("mailer", (value) => (value === 6 ? stuck.opened : undefined), { concurrency: 20, retries: { attempts: 9 } });
+  const worker = await topic.work("mailer", (value) => (value === 6 ? stuck.opened : undefined), {
+    concurrency: 20,
+    retries: { attempts: 9 },
+  });
   await untilQueue(topic.queue("mailer"), ({ totals }) => totals.done === 8);
   await filled("shop.secret", 1);
 
@@ -112,8 +124,15 @@ test("the position of a queue group counts even if the group is brand new, and t
     const queuePositions = (at === 0 ? [group, "unknown"] : [group]).map((name) => ({ group: name, offset: 3 }));
     await callUnary(channel, copyService.WriteCopy, { topic: topic.name, partition: 0, queuePositions });
   }
-  const { queuePositions } = await callBroker(b.addresses[0] ?? "", copyService.ReadCopy, { topic: topic.name, partition: 0, withQueuePositions: true });
-  assert.deepEqual(Object.fromEntries(queuePositions.map(({ group, offset }) => [group, offset])), Object.fromEntries(groups.map((group) => [group, 3])));
+  const { queuePositions } = await callBroker(b.addresses[0] ?? "", copyService.ReadCopy, {
+    topic: topic.name,
+    partition: 0,
+    withQueuePositions: true,
+  });
+  assert.deepEqual(
+    Object.fromEntries(queuePositions.map(({ group, offset }) => [group, offset])),
+    Object.fromEntries(groups.map((group) => [group, 3])),
+  );
 });
 
 test("aborted and compacted records leave gaps in the copy, and tombstones are copied", async () => {
@@ -121,7 +140,13 @@ test("aborted and compacted records leave gaps in the copy, and tombstones are c
   const broker = a.addresses[0] as string;
   const { producerId } = await callBroker(broker, transactionService.RegisterProducer, {});
   const records = [{ value: Buffer.from("1") }];
-  const { participant } = await callBroker(broker, produceService.Append, { topic: "gaps.aborted", partition: 0, records, producerId, transactional: true });
+  const { participant } = await callBroker(broker, produceService.Append, {
+    topic: "gaps.aborted",
+    partition: 0,
+    records,
+    producerId,
+    transactional: true,
+  });
   await aborted.send(2);
   await callBroker(broker, transactionService.EndTransaction, { producerId, participants: [participant] });
   await table.create({ settings: { cleanup: "compact" } });
@@ -142,8 +167,12 @@ test("a running mirror follows topics, partitions, settings and resets, spares a
   await topic.update({ partitions: 2, settings: { retentionMs: 3_600_000 } });
   await topic.send(5, { partition: 1 });
   await untilCopied("live.a");
-  await until("the retention is copied", async () => (await target.topic("live.a").describe()).settings.retentionMs === 3_600_000);
-  const reset = (group: string, offset: number) => source.groups().reset(group, { topics: { "live.a": [0] }, to: { offset } });
+  await until(
+    "the retention is copied",
+    async () => (await target.topic("live.a").describe()).settings.retentionMs === 3_600_000,
+  );
+  const reset = (group: string, offset: number) =>
+    source.groups().reset(group, { topics: { "live.a": [0] }, to: { offset } });
   for (const offset of [4, 2]) {
     await reset("live-readers", offset);
     await until(`the position is ${offset}`, async () => (await positionOf("live-readers")) === offset);
@@ -165,11 +194,18 @@ test("a running mirror follows topics, partitions, settings and resets, spares a
   const { code, stderr } = await mirror.end("SIGTERM");
   stuck.open();
   await consumer.close();
-  assert.deepEqual([code, stderr], [0, "quire: group live-readers: has members in the target, so its positions are not copied\n"]);
+  assert.deepEqual(
+    [code, stderr],
+    [0, "quire: group live-readers: has members in the target, so its positions are not copied\n"],
+  );
 });
 
 test("a mirror tells of missed records, other writers and a source that was created again, and leaves their copies alone", async () => {
-  const [late, shared, again] = await Promise.all([filled("odd.late", 3), filled("odd.shared", 3), filled("odd.again", 3)]);
+  const [late, shared, again] = await Promise.all([
+    filled("odd.late", 3),
+    filled("odd.shared", 3),
+    filled("odd.again", 3),
+  ]);
   await completes("odd.*");
   await late.sendAll(numbers(4));
   await late.trim(0, 5);
@@ -187,7 +223,11 @@ test("a mirror tells of missed records, other writers and a source that was crea
   assert.match(stderr, /odd\.again: .* the source was deleted and created again/);
   assert.match(stderr, /odd\.taken: odd\.taken\/0 in the target has records of its own/);
   assert.deepEqual(await offsetsOf(target, "odd.late"), [0, 1, 2, 5, 6]);
-  assert.deepEqual(await Promise.all(["odd.shared", "odd.again", "odd.taken"].map((topic) => endsOf(target, topic))), ["4", "3", "1"]);
+  assert.deepEqual(await Promise.all(["odd.shared", "odd.again", "odd.taken"].map((topic) => endsOf(target, topic))), [
+    "4",
+    "3",
+    "1",
+  ]);
   assert.notEqual((await target.topic("odd.taken").describe()).settings.retentionMs, 1_000);
 });
 
@@ -209,7 +249,8 @@ test("every record is copied once, through kills of two mirrors and of leaders i
   await using inTarget = await SpawnedBroker.replace(b, 3);
   let isSending = true;
   const sending = (async () => {
-    for (let next = 0; isSending; next += 20) await Promise.all([topic.sendAll(numbers(20, next), { key: String }), sleep(100)]);
+    for (let next = 0; isSending; next += 20)
+      await Promise.all([topic.sendAll(numbers(20, next), { key: String }), sleep(100)]);
   })();
   context.after(() => {
     isSending = false;

@@ -13,7 +13,10 @@ interface MixedClusterOptions {
   readonly flagsOf?: (nodeId: number, folder: string) => readonly string[];
 }
 
-/** Three brokers on loopback, each of which runs the released version in a process of its own, or this version in the test's process. */
+/**
+ * Three brokers on loopback, each of which runs the released version in a process of its own, or this version in the
+ * test's process.
+ */
 export class MixedCluster implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   readonly #ports: readonly number[];
@@ -47,7 +50,10 @@ export class MixedCluster implements AsyncDisposable {
       ],
     };
     const logFile = join(this.folder, `broker-${nodeId}.log`);
-    const broker = version === "this" ? new InProcessBroker(options) : new BrokerProcess({ ...options, logFile, program: this.#releasedProgram });
+    const broker =
+      version === "this"
+        ? new InProcessBroker(options)
+        : new BrokerProcess({ ...options, logFile, program: this.#releasedProgram });
     this.#running.set(nodeId, broker);
     await broker.start();
   }
@@ -72,6 +78,12 @@ export class MixedCluster implements AsyncDisposable {
 
 /** Every broker is up, and no replica is known to lack anything. */
 export const isWhole = async (quire: Quire): Promise<boolean> => {
-  const { brokers, leaderlessPartitions, underReplicatedPartitions, controllerNodeId } = await quire.cluster({ timeoutMs: 5_000 });
-  return brokers.filter(({ alive }) => alive).length === NODE_IDS.length && leaderlessPartitions + underReplicatedPartitions === 0 && controllerNodeId !== 0;
+  const { brokers, leaderlessPartitions, underReplicatedPartitions, controllerNodeId } = await quire.cluster({
+    timeoutMs: 5_000,
+  });
+  return (
+    brokers.filter(({ alive }) => alive).length === NODE_IDS.length &&
+    leaderlessPartitions + underReplicatedPartitions === 0 &&
+    controllerNodeId !== 0
+  );
 };

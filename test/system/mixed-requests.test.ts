@@ -18,7 +18,8 @@ async function askForEverything(address: string, topic: string): Promise<void> {
   const broker = new Stubs(address);
   const ask = async (name: string, request: Message): Promise<Message> => {
     const response = await broker.ask(name, request, { deadlineMs: 20_000 });
-    for (const answer of [...(response.answers ?? []), ...(response.records ?? [])]) assert.equal(answer.error ?? null, null, `${name} at ${address}`);
+    for (const answer of [...(response.answers ?? []), ...(response.records ?? [])])
+      assert.equal(answer.error ?? null, null, `${name} at ${address}`);
     return response;
   };
   try {
@@ -28,7 +29,11 @@ async function askForEverything(address: string, topic: string): Promise<void> {
     for (const partition of PARTITIONS) {
       const leader = NODE_IDS[partition];
       await ask("AdminService.TransferLeader", { topic, partition, nodeId: leader });
-      const { records } = await ask("ProduceService.Append", { topic, partition, records: [{ value: Buffer.from(topic) }] });
+      const { records } = await ask("ProduceService.Append", {
+        topic,
+        partition,
+        records: [{ value: Buffer.from(topic) }],
+      });
       assert.equal(records[0].offset, 0);
       const { batches } = await ask("FetchService.Fetch", { topic, partition, offset: 0 });
       assert.equal(batches.length, 1);
@@ -50,7 +55,9 @@ async function askForEverything(address: string, topic: string): Promise<void> {
   }
 }
 
-test("every broker of a mixed cluster answers every request, also through brokers of the other version", { skip }, async () => {
+test("every broker of a mixed cluster answers every request, also through brokers of the other version", {
+  skip,
+}, async () => {
   await using cluster = new MixedCluster(await freePorts(2 * NODE_IDS.length), released.program);
   await Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, nodeId === 1 ? "released" : "this")));
   await using quire = await connect({ brokers: cluster.addresses });

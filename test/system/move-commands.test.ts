@@ -1,4 +1,7 @@
-/** One cluster grows, is rebalanced and shrinks by the commands of docs/scaling.md. Each test continues with the cluster that the last one has left. */
+/**
+ * One cluster grows, is rebalanced and shrinks by the commands of docs/scaling.md. Each test continues with the cluster
+ * that the last one has left.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -23,12 +26,17 @@ before(async () => {
   await quire.topic("orders").create({ partitions: 8 });
   await quire.topic("single").create({ replicas: 1 });
   const value = "x".repeat(100_000);
-  await Promise.all(Array.from({ length: RECORDS }, (_, at) => quire.topic("orders").send(value, { partition: at % 2 })));
+  await Promise.all(
+    Array.from({ length: RECORDS }, (_, at) => quire.topic("orders").send(value, { partition: at % 2 })),
+  );
 });
 after(() => Promise.all([cluster[Symbol.asyncDispose](), commands.close()]));
 
-const run = (line: string, through = cluster.addresses.join(), options: ReusedQuireOptions = {}): Promise<QuireResult> =>
-  commands.run([...line.split(" "), "--brokers", through], options);
+const run = (
+  line: string,
+  through = cluster.addresses.join(),
+  options: ReusedQuireOptions = {},
+): Promise<QuireResult> => commands.run([...line.split(" "), "--brokers", through], options);
 
 async function output(line: string, through?: string): Promise<string> {
   const { code, stdout, stderr } = await run(line, through);
@@ -57,14 +65,19 @@ test("Ctrl-C ends only the wait for a move, which is then listed, and can be can
   // The move cannot end while its broker is down.
   await cluster.broker(4).stop();
   const { opened: isWaiting, open } = gate();
-  const moving = run(`partition move orders --partition 0 --to ${target} --throttle 64KiB/s`, undefined, { onOutput: ({ stderr }) => stderr && open() });
+  const moving = run(`partition move orders --partition 0 --to ${target} --throttle 64KiB/s`, undefined, {
+    onOutput: ({ stderr }) => stderr && open(),
+  });
   await isWaiting;
   commands.signal("SIGINT");
   const interrupted = await moving;
   assert.equal(interrupted.code, 130);
   assert.match(interrupted.stdout, /1 partition to change, 1\.2 MB to copy: about \d+ s at up to 65\.5 kB\/s/);
   assert.match(interrupted.stderr, /to cancel: quire move cancel --topic orders --partition 0/);
-  assert.match(await output("move list"), new RegExp(`orders/0 +${present} +${target} +waiting .*broker 4 is not connected`));
+  assert.match(
+    await output("move list"),
+    new RegExp(`orders/0 +${present} +${target} +waiting .*broker 4 is not connected`),
+  );
   await until("the status counts the move", async () => (await quire.cluster()).movingPartitions === 1);
   assert.match(await output("move cancel --all"), /Cancelled 1 move\./);
   await quire.admin.throttleMoves(0);
@@ -90,7 +103,10 @@ test("a rebalance shows its plan, carries it out, and then has nothing to do", a
   const moves = placed.map((replicas, partition) => ({ topic: "orders", partition, target: replicas.toSorted() }));
   await quire.admin.startMoves(moves);
   await quire.admin.waitForMoves();
-  assert.match(await output("cluster rebalance"), /BROKER +REPLICAS +LEADS +SIZE.*orders\/\d.*The plan is carried out/s);
+  assert.match(
+    await output("cluster rebalance"),
+    /BROKER +REPLICAS +LEADS +SIZE.*orders\/\d.*The plan is carried out/s,
+  );
   await until("the plan is empty", async () => (await quire.admin.planRebalance()).partitions === 0);
 });
 
@@ -98,7 +114,10 @@ test("a drained broker names the partition that only it can lead, and a topic ge
   const [[holder = 0] = []] = await replicasOf("single");
   assert.match(await output(`broker drain ${holder}`), /must keep 1 partition .*: single\/0\./);
   assert.match(await output("cluster status"), /up, drained/);
-  assert.match(await output("topic update single --replicas 3"), /gets 3 replicas instead of 1, with W=2 and R=2.*N=1 W=1 R=1 +N=3 W=2 R=2/s);
+  assert.match(
+    await output("topic update single --replicas 3"),
+    /gets 3 replicas instead of 1, with W=2 and R=2.*N=1 W=1 R=1 +N=3 W=2 R=2/s,
+  );
   assert.equal((await quire.admin.waitForBroker(holder)).leaders, 0);
   assert.match(await output(`broker resume ${holder}`), /is active again/);
 });
@@ -109,8 +128,20 @@ test("each flag of an update changes its setting, and a later update keeps the o
     "--tombstone-retention 2h --segment-size 2MiB --segment-age 3h --flush interval --flush-interval 4s --batch-size 64KiB",
   ];
   const settings = {
-    ...{ retentionMs: 30 * 24 * HOUR_MS, retentionBytes: 10 * MIB, cleanup: "compact-delete", compactionLagMs: HOUR_MS, tombstoneRetentionMs: 2 * HOUR_MS },
-    ...{ segmentBytes: 2 * MIB, segmentAgeMs: 3 * HOUR_MS, flush: "interval", flushIntervalMs: 4_000, batchBytesMax: 64 * KIB },
+    ...{
+      retentionMs: 30 * 24 * HOUR_MS,
+      retentionBytes: 10 * MIB,
+      cleanup: "compact-delete",
+      compactionLagMs: HOUR_MS,
+      tombstoneRetentionMs: 2 * HOUR_MS,
+    },
+    ...{
+      segmentBytes: 2 * MIB,
+      segmentAgeMs: 3 * HOUR_MS,
+      flush: "interval",
+      flushIntervalMs: 4_000,
+      batchBytesMax: 64 * KIB,
+    },
   };
   const described = async () => {
     const { partitions, replicas, writeQuorum, readQuorum, settings } = await quire.topic("single").describe();
@@ -124,7 +155,10 @@ test("each flag of an update changes its setting, and a later update keeps the o
 
 test("the removal of the controller ends well for a command that knows only that broker, and can be repeated", async () => {
   const { controllerNodeId: leaving } = await quire.cluster();
-  assert.match(await output(`broker remove ${leaving}`, cluster.broker(leaving).address), /is removed, and may be switched off/);
+  assert.match(
+    await output(`broker remove ${leaving}`, cluster.broker(leaving).address),
+    /is removed, and may be switched off/,
+  );
   await cluster.kill(leaving);
   assert.equal(JSON.parse(await output(`broker remove ${leaving} --json`)).state, "removed");
   const ends = await quire.topic("orders").offsets("latest");
@@ -137,8 +171,13 @@ test("requests that cannot succeed are refused before a plan is shown", async ()
   await assert.rejects(admin.planRemoval(first ?? 0), { reason: "NOT_ENOUGH_BROKERS" });
   await assert.rejects(admin.planRemoval(first ?? 0, { successor: 9 }), /broker 9 cannot replace broker/);
   await assert.rejects(admin.planReplicas("orders", 4), { reason: "NOT_ENOUGH_BROKERS" });
-  await assert.rejects(admin.planMove({ topic: "orders", partition: 0, target: [first ?? 0, second ?? 0, 9] }), /broker 9, which does not belong/);
-  await assert.rejects(admin.planMove({ topic: "orders", partition: 8, target: [1] }), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(
+    admin.planMove({ topic: "orders", partition: 0, target: [first ?? 0, second ?? 0, 9] }),
+    /broker 9, which does not belong/,
+  );
+  await assert.rejects(admin.planMove({ topic: "orders", partition: 8, target: [1] }), {
+    reason: "PARTITION_NOT_FOUND",
+  });
   await assert.rejects(admin.drainBroker(9), { reason: "BROKER_NOT_FOUND" });
   await assert.rejects(admin.cancelMoves({ topic: "" }), /set one of topic and all/);
 });

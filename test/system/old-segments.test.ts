@@ -21,8 +21,16 @@ const DISK_BYTES_MAX = KEPT_BYTES + 2 * SEGMENT_BYTES + 4 * RECORD_BYTES;
  */
 function onDisk(cluster: InProcessCluster, nodeId: number): { bytes: number; files: string[] } {
   const logs = path.join(cluster.dataFolder(nodeId), "logs");
-  const files = fs.readdirSync(logs, { recursive: true, encoding: "utf8" }).filter((name) => !name.startsWith("0-") && /\.log$/.test(name));
-  return { files, bytes: files.reduce((sum, name) => sum + (fs.statSync(path.join(logs, name), { throwIfNoEntry: false })?.size ?? 0), 0) };
+  const files = fs
+    .readdirSync(logs, { recursive: true, encoding: "utf8" })
+    .filter((name) => !name.startsWith("0-") && /\.log$/.test(name));
+  return {
+    files,
+    bytes: files.reduce(
+      (sum, name) => sum + (fs.statSync(path.join(logs, name), { throwIfNoEntry: false })?.size ?? 0),
+      0,
+    ),
+  };
 }
 
 /** Whether a broker has some of the partition's segments, and none that retention should have deleted. */
@@ -86,7 +94,10 @@ test("retention deletes old segments on all disks, readers of them get an error,
       for await (const _ of topic.read({ from: { offset: first - 1 } })) assert.fail("a deleted record was read");
     },
     (error: QuireError) => {
-      assert.deepEqual([error.reason, Number(error.details["earliest"]), Number(error.details["latest"])], ["OFFSET_OUT_OF_RANGE", first, 100]);
+      assert.deepEqual(
+        [error.reason, Number(error.details["earliest"]), Number(error.details["latest"])],
+        ["OFFSET_OUT_OF_RANGE", first, 100],
+      );
       return true;
     },
   );

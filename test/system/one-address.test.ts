@@ -1,4 +1,7 @@
-/** Clients and commands with `direct: false`, in a cluster whose advertised addresses lead nowhere. Callers without credentials administer it. */
+/**
+ * Clients and commands with `direct: false`, in a cluster whose advertised addresses lead nowhere. Callers without
+ * credentials administer it.
+ */
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
@@ -18,7 +21,11 @@ let admin: Quire;
 before(async () => {
   advertised = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const flags = ["--auth-mode", "optional", "--auth-allow-plaintext", "true"];
-  cluster = await InProcessCluster.start({ flags, http: true, flagsOf: (nodeId) => ["--advertise", advertised[nodeId - 1] as string] });
+  cluster = await InProcessCluster.start({
+    flags,
+    http: true,
+    flagsOf: (nodeId) => ["--advertise", advertised[nodeId - 1] as string],
+  });
   await cluster.untilComplete();
   entrance = cluster.addresses[0] as string;
   admin = await connect({ brokers: [entrance], direct: false });
@@ -34,7 +41,12 @@ async function userWith(name: string, rules: { operation: "read" | "write"; reso
   await stubs.ask("SecurityService.SetUser", { name });
   await stubs.ask("SecurityService.ChangeRules", { add });
   const { secret } = await stubs.ask("SecurityService.CreateToken", { user: name });
-  return { stubs, token: secret as string, withdraw: () => stubs.ask("SecurityService.ChangeRules", { remove: add }), [Symbol.dispose]: () => stubs.close() };
+  return {
+    stubs,
+    token: secret as string,
+    withdraw: () => stubs.ask("SecurityService.ChangeRules", { remove: add }),
+    [Symbol.dispose]: () => stubs.close(),
+  };
 }
 
 test("a consumer on its own thread, and the commands for records and backups, reach all partitions", async () => {
@@ -42,7 +54,9 @@ test("a consumer on its own thread, and the commands for records and backups, re
   await topic.create({ partitions: 3 });
   for (const partition of [0, 1, 2]) await topic.send(`${partition}`.repeat(300_000), { partition });
   const handled = new Set<number>();
-  await using _consumer = await topic.consume("billing", ({ partition }) => handled.add(partition), { from: "earliest" });
+  await using _consumer = await topic.consume("billing", ({ partition }) => handled.add(partition), {
+    from: "earliest",
+  });
   await until("all records are handled", () => handled.size === 3);
 
   await using commands = new ReusedQuire();
@@ -52,7 +66,9 @@ test("a consumer on its own thread, and the commands for records and backups, re
     assert.equal(code, 0, stderr);
   };
   await run(["backup", "create", folder, "--no-direct"]);
-  await run(["restore", folder, "--topic", "orders", "--rename", "orders=restored", "--no-groups"], { QUIRE_DIRECT: "false" });
+  await run(["restore", folder, "--topic", "orders", "--rename", "orders=restored", "--no-groups"], {
+    QUIRE_DIRECT: "false",
+  });
   const values: string[] = [];
   for await (const { value } of admin.topic<string>("restored").read({ to: "latest" })) values.push(value);
   assert.deepEqual(
@@ -65,14 +81,23 @@ test("the broker in charge checks every message of a stream that another one pas
   await admin.topic("checked").create({ partitions: 3 });
   using owner = await userWith("owner", [{ operation: "write", resource: "topic", name: "checked" }]);
   using other = await userWith("other", [{ operation: "write", resource: "topic", name: "checked" }]);
-  const { producerId } = await owner.stubs.ask("ProduceService.InitProducer", {}, { metadata: { authorization: `Bearer ${owner.token}` } });
-  const stream = other.stubs.open("ProduceService.Produce", undefined, { authorization: `Bearer ${other.token}`, "quire-broker": advertised[1] as string });
+  const { producerId } = await owner.stubs.ask(
+    "ProduceService.InitProducer",
+    {},
+    { metadata: { authorization: `Bearer ${owner.token}` } },
+  );
+  const stream = other.stubs.open("ProduceService.Produce", undefined, {
+    authorization: `Bearer ${other.token}`,
+    "quire-broker": advertised[1] as string,
+  });
   const produce = async (topic: string, change = {}): Promise<string[]> => {
     const { body: records, ...header } = batchOf(["a"], change);
     stream.send({ batches: [0, 1, 2].map((partition) => ({ topic, partition, batch: { ...header, records } })) });
     const results: Message[] = [];
     while (results.length < 3) results.push(...(await stream.next()).results);
-    return results.map(({ error, leader }) => (error === null ? `written by ${leader.nodeId}` : fromStatus(error).reason));
+    return results.map(({ error, leader }) =>
+      error === null ? `written by ${leader.nodeId}` : fromStatus(error).reason,
+    );
   };
   const denied = Array(3).fill("PERMISSION_DENIED");
   await admin.topic("checked").transferLeader(0, 2);

@@ -1,4 +1,7 @@
-/** Permissions as a program in any language meets them: with generated stubs, through any broker. Callers without credentials administer this cluster. */
+/**
+ * Permissions as a program in any language meets them: with generated stubs, through any broker. Callers without
+ * credentials administer this cluster.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
@@ -18,14 +21,20 @@ let userCount = 0;
 const ask = (name: string, request: object): Promise<Message> => (brokers[0] as Stubs).ask(name, request);
 
 before(async () => {
-  cluster = await InProcessCluster.start({ flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
+  cluster = await InProcessCluster.start({
+    flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext", "true"],
+  });
   await cluster.untilComplete();
   admin = await cluster.connect();
   brokers = cluster.addresses.map((address) => new Stubs(address));
   for (const name of ["shop", "secret"]) await admin.topic(name).create({ partitions: 3 });
   for (const topic of ["shop", "secret"]) await ask("QueueService.ConfigureQueue", { topic, group: "mailer" });
   for (const group of ["billing", "secret"])
-    await ask("GroupService.ResetOffsets", { group, topics: [{ topic: "shop" }, { topic: "secret" }], position: { named: 1 } });
+    await ask("GroupService.ResetOffsets", {
+      group,
+      topics: [{ topic: "shop" }, { topic: "secret" }],
+      position: { named: 1 },
+    });
   namedId = (await ask("ProduceService.InitProducer", { name: "till" })).producerId;
 });
 after(async () => {
@@ -37,17 +46,24 @@ after(async () => {
 async function userWith(...permissions: string[]) {
   const name = `user-${++userCount}`;
   const rulesOf = (texts: string[]) =>
-    texts.map((text) => text.split(" ")).map(([operation, resource, object = ""]) => ({ principal: `user:${name}`, operation, resource, name: object }));
+    texts
+      .map((text) => text.split(" "))
+      .map(([operation, resource, object = ""]) => ({ principal: `user:${name}`, operation, resource, name: object }));
   await ask("SecurityService.SetUser", { name });
   if (permissions.length > 0) await ask("SecurityService.ChangeRules", { add: rulesOf(permissions) });
   const { secret } = await ask("SecurityService.CreateToken", { user: name });
   const metadata = { authorization: `Bearer ${secret}` };
-  await Promise.all(brokers.map((stubs) => until("the user", () => stubs.ask("SecurityService.GetCaller", {}, { metadata }).then(Boolean, () => false))));
+  await Promise.all(
+    brokers.map((stubs) =>
+      until("the user", () => stubs.ask("SecurityService.GetCaller", {}, { metadata }).then(Boolean, () => false)),
+    ),
+  );
   return {
     name,
     secret: secret as string,
     metadata,
-    ask: (method: string, request: object, broker = 0): Promise<Message> => (brokers[broker] as Stubs).ask(method, request, { metadata }),
+    ask: (method: string, request: object, broker = 0): Promise<Message> =>
+      (brokers[broker] as Stubs).ask(method, request, { metadata }),
     open: (method: string, request?: object, broker = 0) => (brokers[broker] as Stubs).open(method, request, metadata),
     grant: (...more: string[]) => ask("SecurityService.ChangeRules", { add: rulesOf(more) }),
     withdraw: (...fewer: string[]) => ask("SecurityService.ChangeRules", { remove: rulesOf(fewer) }),
@@ -56,18 +72,27 @@ async function userWith(...permissions: string[]) {
 
 const methodExamples = (id: number) => allExamples(id).filter(([method]) => isInstalled(method));
 const DENIED = { reason: "PERMISSION_DENIED" };
-const textOf = (value: unknown): string => (value instanceof QuireError ? `${value.reason} ${value.message}` : JSON.stringify(value));
+const textOf = (value: unknown): string =>
+  value instanceof QuireError ? `${value.reason} ${value.message}` : JSON.stringify(value);
 const auditLines = () => [1, 2, 3].flatMap((nodeId) => cluster.logOf(nodeId)).filter(({ part }) => part === "audit");
 /** Returns the index of the broker that leads partition 0. */
-const leaderOf = async (name: string): Promise<number> => (await ask("AdminService.GetTopic", { name })).topic.partitionStates[0].leaderNodeId - 1;
+const leaderOf = async (name: string): Promise<number> =>
+  (await ask("AdminService.GetTopic", { name })).topic.partitionStates[0].leaderNodeId - 1;
 
 test("there is an example for every unary method", () => {
-  const unary = [...allMethods].filter(([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !/\/(Watch|Follow)/.test(path));
-  assert.deepEqual(new Set(methodExamples(0).map(([method]) => method)), new Set(unary.map(([path]) => path.slice("/quire.v1.".length).replace("/", "."))));
+  const unary = [...allMethods].filter(
+    ([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !/\/(Watch|Follow)/.test(path),
+  );
+  assert.deepEqual(
+    new Set(methodExamples(0).map(([method]) => method)),
+    new Set(unary.map(([path]) => path.slice("/quire.v1.".length).replace("/", "."))),
+  );
 });
 
 test("every broker refuses a call that lacks any one of its permissions", async () => {
-  const cases = methodExamples(namedId).flatMap(([method, request, needs]) => needs.map((lacking) => ({ method, request, needs, lacking })));
+  const cases = methodExamples(namedId).flatMap(([method, request, needs]) =>
+    needs.map((lacking) => ({ method, request, needs, lacking })),
+  );
   // Many cases need the same permissions, and none of their calls changes anything.
   const users = new Map<string, ReturnType<typeof userWith>>();
   const sharedUserWith = (permissions: string[]): ReturnType<typeof userWith> => {
@@ -79,15 +104,26 @@ test("every broker refuses a call that lacks any one of its permissions", async 
     const user = await sharedUserWith(needs.filter((need) => need !== lacking));
     const [operation, resource, name = ""] = lacking.split(" ");
     // A name is not revealed to a user who has sent only its id.
-    const isHidden = /queueId|"1\.0\.1\.0"/.test(JSON.stringify(request)) || (resource === "producer" && !("name" in request));
+    const isHidden =
+      /queueId|"1\.0\.1\.0"/.test(JSON.stringify(request)) || (resource === "producer" && !("name" in request));
     const refusal = { ...DENIED, details: { user: user.name, operation, resource, name: isHidden ? "" : name } };
-    await Promise.all([0, 1, 2].map((broker) => assert.rejects(user.ask(method, request, broker), refusal, `${method} without ${lacking}`)));
+    await Promise.all(
+      [0, 1, 2].map((broker) =>
+        assert.rejects(user.ask(method, request, broker), refusal, `${method} without ${lacking}`),
+      ),
+    );
   };
   while (cases.length > 0) await Promise.all(cases.splice(0, 8).map(check));
 });
 
 test("the listed permissions are enough at every broker, including the one to which a request is forwarded", async () => {
-  const examples = await Promise.all(methodExamples(namedId).map(async ([method, request, needs]) => ({ method, request, user: await userWith(...needs) })));
+  const examples = await Promise.all(
+    methodExamples(namedId).map(async ([method, request, needs]) => ({
+      method,
+      request,
+      user: await userWith(...needs),
+    })),
+  );
   for (const { method, request, user } of examples) {
     for (const broker of [0, 1, 2]) {
       const outcome = textOf(await user.ask(method, request, broker).catch((error: unknown) => error));
@@ -108,22 +144,37 @@ test("a broker authorizes a forwarded request again, and a client cannot claim t
   const peer = new Stubs(described[await leaderOf("shop")].peerAddress);
   try {
     await peer.ask("FetchService.Fetch", { topic: "shop" }, { metadata: forwardedFor(other.name) });
-    await assert.rejects(peer.ask("FetchService.Fetch", { topic: "shop" }, { metadata: forwardedFor(user.name) }), DENIED);
+    await assert.rejects(
+      peer.ask("FetchService.Fetch", { topic: "shop" }, { metadata: forwardedFor(user.name) }),
+      DENIED,
+    );
   } finally {
     peer.close();
   }
   await assert.rejects(
-    (brokers[0] as Stubs).ask("FetchService.Fetch", { topic: "shop" }, { metadata: { ...user.metadata, ...forwardedFor(other.name) } }),
+    (brokers[0] as Stubs).ask(
+      "FetchService.Fetch",
+      { topic: "shop" },
+      { metadata: { ...user.metadata, ...forwardedFor(other.name) } },
+    ),
     DENIED,
   );
 });
 
 test("lists and descriptions leave out what the user may not see", async () => {
   for (const topic of ["shop", "secret"])
-    await ask("QueueService.SetSchedule", { schedule: { topic, name: "s", everyMs: 86_400_000, value: Buffer.from("x") } });
+    await ask("QueueService.SetSchedule", {
+      schedule: { topic, name: "s", everyMs: 86_400_000, value: Buffer.from("x") },
+    });
   const user = await userWith("describe topic shop", "describe group billing", "describe group mailer");
   const lists = [
-    ...["ClusterService.GetMetadata", "AdminService.ListTopics", "GroupService.ListGroups", "GroupService.DescribeGroup", "QueueService.ListQueues"],
+    ...[
+      "ClusterService.GetMetadata",
+      "AdminService.ListTopics",
+      "GroupService.ListGroups",
+      "GroupService.DescribeGroup",
+      "QueueService.ListQueues",
+    ],
     ...[
       "QueueService.ListSchedules",
       "StatisticsService.ListTopicStatistics",
@@ -137,7 +188,9 @@ test("lists and descriptions leave out what the user may not see", async () => {
     const text = textOf(await user.ask(method, request));
     assert.deepEqual([text.includes('"shop"'), text.includes("secret")], [true, false], method);
   }
-  assert.ok((await user.ask("QueueService.ListSchedules", {})).schedules.every(({ value }: Message) => value === undefined));
+  assert.ok(
+    (await user.ask("QueueService.ListSchedules", {})).schedules.every(({ value }: Message) => value === undefined),
+  );
   assert.deepEqual(
     (await user.ask("SecurityService.ListUsers", {})).users.map(({ name }: Message) => name),
     [user.name],
@@ -182,10 +235,19 @@ test("a watcher of the metadata learns only of its topics, and gets a new snapsh
 test("on a Produce stream a forbidden batch fails alone, also after a change of the rules", async () => {
   const user = await userWith("write topic shop");
   await admin.topic("shop").send("a record", { partition: 0 });
-  const [fetched] = (await ask("FetchService.Fetch", { topic: "shop", offset: (await admin.topic("shop").send("last", { partition: 0 })).offset })).batches;
+  const [fetched] = (
+    await ask("FetchService.Fetch", {
+      topic: "shop",
+      offset: (await admin.topic("shop").send("last", { partition: 0 })).offset,
+    })
+  ).batches;
   const stream = user.open("ProduceService.Produce", undefined, await leaderOf("shop"));
   const produce = async (topic: string): Promise<string> => {
-    stream.send({ batches: [{ topic, batch: { ...fetched, baseOffset: 0, term: 0, producerId: 0, producerEpoch: 0, baseSequence: 0 } }] });
+    stream.send({
+      batches: [
+        { topic, batch: { ...fetched, baseOffset: 0, term: 0, producerId: 0, producerEpoch: 0, baseSequence: 0 } },
+      ],
+    });
     const [{ error }] = (await stream.next()).results;
     return error === null ? "written" : fromStatus(error).reason;
   };
@@ -208,7 +270,10 @@ test("on a Send stream a forbidden request fails alone, and no user may write wi
   assert.equal(fromStatus((await send("secret")).error).reason, "PERMISSION_DENIED");
   const [{ offset }] = (await send("shop")).records;
   const [{ producerId }] = (await ask("FetchService.Fetch", { topic: "shop", offset })).batches;
-  await assert.rejects(user.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, producerEpoch: 1_000 }), DENIED);
+  await assert.rejects(
+    user.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, producerEpoch: 1_000 }),
+    DENIED,
+  );
   await user.withdraw("write topic shop");
   await until("the refusal", async () => (await send("shop")).error !== null);
   stream.call.cancel();
@@ -221,7 +286,8 @@ test("on a Subscribe stream a forbidden subscription ends alone, also in the mid
     await stream.until(() => stream.received.some(({ end }) => end?.subscriptionId === id));
     return fromStatus(stream.received.find(({ end }) => end?.subscriptionId === id).end.error).reason;
   };
-  for (const [at, topic] of ["secret", "shop"].entries()) stream.send({ add: { subscriptionId: at + 1, topic, position: { named: 2 } } });
+  for (const [at, topic] of ["secret", "shop"].entries())
+    stream.send({ add: { subscriptionId: at + 1, topic, position: { named: 2 } } });
   assert.equal(await endOf(1), "PERMISSION_DENIED");
   await stream.until(() => stream.received.some(({ started }) => started?.subscriptionId === 2));
   await user.withdraw("read topic shop");
@@ -239,19 +305,28 @@ test("members, workers, watchers of jobs and waiting readers need their permissi
   const openAll = () => {
     const work = user.open("QueueService.Work");
     work.send({ open: { queueId: 1, workerId: "w" }, ping: 1 });
-    return [work, user.open("QueueService.WatchJobs", { queueId: 1 }), ...[0, 1, 2].map((broker) => join({ topics: ["shop"] }, broker))];
+    return [
+      work,
+      user.open("QueueService.WatchJobs", { queueId: 1 }),
+      ...[0, 1, 2].map((broker) => join({ topics: ["shop"] }, broker)),
+    ];
   };
   for (const stream of openAll()) await stream.endsWith("PERMISSION_DENIED");
   await user.grant("read topic shop");
-  for (const broker of [0, 1, 2]) await until("the rule", async () => (await user.ask("SecurityService.GetCaller", {}, broker)).rules.length === 2);
+  for (const broker of [0, 1, 2])
+    await until("the rule", async () => (await user.ask("SecurityService.GetCaller", {}, broker)).rules.length === 2);
   await join({ pattern: "sh*p" }, 0).endsWith("PERMISSION_DENIED");
   const opened = openAll();
-  const isSettled = ({ received, ended }: (typeof opened)[number]) => ended !== undefined || received.some(({ step }) => step !== "heartbeat");
+  const isSettled = ({ received, ended }: (typeof opened)[number]) =>
+    ended !== undefined || received.some(({ step }) => step !== "heartbeat");
   await until("the streams", () => opened.every(isSettled));
   // Only the coordinator of the group admits the member.
   const admitted = opened.filter(({ ended }) => ended === undefined);
   assert.equal(admitted.length, 3);
-  const waiting = assert.rejects(user.ask("FetchService.Fetch", { topic: "shop", minBytes: 1_000_000, maxWaitMs: 20_000 }), DENIED);
+  const waiting = assert.rejects(
+    user.ask("FetchService.Fetch", { topic: "shop", minBytes: 1_000_000, maxWaitMs: 20_000 }),
+    DENIED,
+  );
   await user.withdraw("read topic shop");
   for (const stream of admitted) await stream.endsWith("PERMISSION_DENIED");
   await waiting;
@@ -296,34 +371,73 @@ test("the token of a deleted queue group does not fail the other results of a Se
 });
 
 test("no user writes with the producer id of another one, or with one that a named producer could get", async () => {
-  const [owner, other] = [await userWith("write topic shop"), await userWith("all topic *", "all group *", "all producer *")];
+  const [owner, other] = [
+    await userWith("write topic shop"),
+    await userWith("all topic *", "all group *", "all producer *"),
+  ];
   const records = [{ value: Buffer.from("1") }];
   const stream = other.open("ProduceService.Produce", undefined, await leaderOf("shop"));
-  const [batch] = (await ask("FetchService.Fetch", { topic: "shop", offset: (await admin.topic("shop").send("last", { partition: 0 })).offset })).batches;
+  const [batch] = (
+    await ask("FetchService.Fetch", {
+      topic: "shop",
+      offset: (await admin.topic("shop").send("last", { partition: 0 })).offset,
+    })
+  ).batches;
   const { producerId: first } = await owner.ask("ProduceService.InitProducer", { count: 3 }, 1);
   for (const broker of [0, 1, 2]) {
     const write = { topic: "shop", partition: 0, records, producerId: first + broker };
-    await assert.rejects(other.ask("ProduceService.Append", { ...write, producerEpoch: 5 }, broker), { ...DENIED, message: /was not issued to user/ });
-    stream.send({ batches: [{ topic: "shop", batch: { ...batch, baseOffset: 0, term: 0, producerId: write.producerId, producerEpoch: 5, baseSequence: 0 } }] });
+    await assert.rejects(other.ask("ProduceService.Append", { ...write, producerEpoch: 5 }, broker), {
+      ...DENIED,
+      message: /was not issued to user/,
+    });
+    stream.send({
+      batches: [
+        {
+          topic: "shop",
+          batch: { ...batch, baseOffset: 0, term: 0, producerId: write.producerId, producerEpoch: 5, baseSequence: 0 },
+        },
+      ],
+    });
     assert.equal(fromStatus((await stream.next()).results[0].error).reason, "PERMISSION_DENIED");
     await owner.ask("ProduceService.Append", write, broker);
     await owner.ask("TransactionService.Transact", { topics: [{ topic: "shop", partition: 0, records }] }, broker);
   }
   stream.call.cancel();
   const { producerId } = await owner.ask("TransactionService.RegisterProducer", {});
-  await assert.rejects(other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, transactional: true }), DENIED);
+  await assert.rejects(
+    other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, transactional: true }),
+    DENIED,
+  );
   const progress = { offsets: [{ group: "billing", topic: "shop", generation: 1, offset: 1 }] };
   await assert.rejects(other.ask("TransactionService.AddProgress", { producerId, epoch: 9, progress }), DENIED);
-  await assert.rejects(other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId: 2 ** 30 }), { reason: "NOT_READY" });
+  await assert.rejects(
+    other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId: 2 ** 30 }),
+    { reason: "NOT_READY" },
+  );
 });
 
 test("only its owner and users who may alter the cluster can end a transaction", async () => {
-  const [owner, other, operator] = [await userWith("write topic shop"), await userWith("all topic *"), await userWith("alter cluster")];
+  const [owner, other, operator] = [
+    await userWith("write topic shop"),
+    await userWith("all topic *"),
+    await userWith("alter cluster"),
+  ];
   const { producerId } = await owner.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });
-  const write = { topic: "shop", partition: 0, records: [{ value: Buffer.from("1") }], producerId, transactional: true };
-  const commit = { producerId, commit: true, participants: [(await owner.ask("ProduceService.Append", write)).participant] };
+  const write = {
+    topic: "shop",
+    partition: 0,
+    records: [{ value: Buffer.from("1") }],
+    producerId,
+    transactional: true,
+  };
+  const commit = {
+    producerId,
+    commit: true,
+    participants: [(await owner.ask("ProduceService.Append", write)).participant],
+  };
   for (const broker of [0, 1, 2]) {
-    for (const request of [commit, { producerId }]) await assert.rejects(other.ask("TransactionService.EndTransaction", request, broker), DENIED);
+    for (const request of [commit, { producerId }])
+      await assert.rejects(other.ask("TransactionService.EndTransaction", request, broker), DENIED);
   }
   const stream = other.open("TransactionService.EndTransactions");
   stream.send({ request: commit });
@@ -337,7 +451,13 @@ test("the audit log has one change for each request that ends the transaction of
   const [owner, operator] = [await userWith("write topic shop"), await userWith("alter cluster", "write topic shop")];
   const begin = async (user: typeof owner) => {
     const { producerId } = await user.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });
-    const write = { topic: "shop", partition: 0, records: [{ value: Buffer.from("1") }], producerId, transactional: true };
+    const write = {
+      topic: "shop",
+      partition: 0,
+      records: [{ value: Buffer.from("1") }],
+      producerId,
+      transactional: true,
+    };
     return { producerId, participants: [(await user.ask("ProduceService.Append", write)).participant] };
   };
   await operator.ask("TransactionService.EndTransaction", { ...(await begin(operator)), commit: true });
@@ -356,8 +476,11 @@ test("the audit log has one change for each request that ends the transaction of
   }
   stream.call.cancel();
 
-  const changes = (): Message[] => auditLines().filter((line) => line["event"] === "change" && line["user"] === operator.name);
-  await until("the last line", () => changes().some(({ object }) => object.producerId === (expected.at(-1) as unknown[])[1]));
+  const changes = (): Message[] =>
+    auditLines().filter((line) => line["event"] === "change" && line["user"] === operator.name);
+  await until("the last line", () =>
+    changes().some(({ object }) => object.producerId === (expected.at(-1) as unknown[])[1]),
+  );
   assert.deepEqual(
     changes().map(({ method, object, outcome }) => [method, object.producerId, outcome]),
     expected,
@@ -370,7 +493,8 @@ test("a user changes its own password only after logging in with one, and never 
   await assert.rejects(user.ask("SecurityService.SetUser", change), DENIED);
   await ask("SecurityService.SetUser", { name: user.name, password: "my first password" });
   const metadata = { authorization: `Basic ${btoa(`${user.name}:my first password`)}` };
-  const withPassword = (method: string, request: object) => (brokers[0] as Stubs).ask(`SecurityService.${method}`, request, { metadata });
+  const withPassword = (method: string, request: object) =>
+    (brokers[0] as Stubs).ask(`SecurityService.${method}`, request, { metadata });
   await assert.rejects(withPassword("SetUser", { ...change, roles: { names: ["ops"] } }), DENIED);
   await withPassword("CreateToken", {});
   await withPassword("SetUser", change);
@@ -385,11 +509,23 @@ test("the audit log has logins, refusals and changes with user, address and obje
     await assert.rejects(user.ask("AdminService.DeleteTopic", { name: "audited" }), DENIED);
     return own().some(({ event }) => event === "denied");
   });
-  const [login, change, denied] = ["login", "change", "denied"].map((event): Message => own().find((line) => line["event"] === event));
+  const [login, change, denied] = ["login", "change", "denied"].map(
+    (event): Message => own().find((line) => line["event"] === event),
+  );
   for (const line of [login, change, denied]) assert.match(line.address, /^127\.0\.0\.1:\d+$/);
-  assert.deepEqual([change.method, change.object.topic.name, change.outcome], ["/quire.v1.AdminService/CreateTopic", "audited", "OK"]);
+  assert.deepEqual(
+    [change.method, change.object.topic.name, change.outcome],
+    ["/quire.v1.AdminService/CreateTopic", "audited", "OK"],
+  );
   assert.deepEqual([denied.operation, denied.resource, denied.name], ["delete", "topic", "audited"]);
   const logs = textOf([1, 2, 3].map((nodeId) => cluster.logOf(nodeId)));
-  for (const hidden of [user.secret, "long password", "first password", "second password", "a record", '"type":"Buffer"'])
+  for (const hidden of [
+    user.secret,
+    "long password",
+    "first password",
+    "second password",
+    "a record",
+    '"type":"Buffer"',
+  ])
     assert.ok(!logs.includes(hidden), hidden);
 });

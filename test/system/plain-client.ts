@@ -12,12 +12,29 @@ import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
 // biome-ignore lint/suspicious/noExplicitAny: generated stubs have no types, and the assertions check the values.
 export type Message = any;
 
-const REFLECTION = path.join(path.dirname(createRequire(import.meta.url).resolve("@grpc/reflection/package.json")), "build", "proto");
-const files = [...publicProtoFiles, "google/rpc/status.proto", "google/rpc/error_details.proto", "grpc/reflection/v1/reflection.proto"];
-const definitions = loadSync(files, { includeDirs: [protoRoot, REFLECTION], longs: Number, enums: String, defaults: true, oneofs: true, keepCase: true });
+const REFLECTION = path.join(
+  path.dirname(createRequire(import.meta.url).resolve("@grpc/reflection/package.json")),
+  "build",
+  "proto",
+);
+const files = [
+  ...publicProtoFiles,
+  "google/rpc/status.proto",
+  "google/rpc/error_details.proto",
+  "grpc/reflection/v1/reflection.proto",
+];
+const definitions = loadSync(files, {
+  includeDirs: [protoRoot, REFLECTION],
+  longs: Number,
+  enums: String,
+  defaults: true,
+  oneofs: true,
+  keepCase: true,
+});
 const scope: Message = grpc.loadPackageDefinition(definitions);
 
-const typeNamed = (name: string): MessageTypeDefinition<object, object> => definitions[name] as MessageTypeDefinition<object, object>;
+const typeNamed = (name: string): MessageTypeDefinition<object, object> =>
+  definitions[name] as MessageTypeDefinition<object, object>;
 /** Returns the request type of a method. */
 export function requestTypeOf(method: string): ProtoType {
   const at = method.lastIndexOf(".");
@@ -82,7 +99,8 @@ export function failure(error: grpc.ServiceError): Failure {
   const [bytes] = error.metadata.get("grpc-status-details-bin");
   if (!(bytes instanceof Buffer)) throw new Error(`no details: ${error.message}`, { cause: error });
   const status = detailsOf(decode("google.rpc.Status", bytes));
-  if (status.code !== error.code) throw new Error(`the details have code ${status.code} and the call has ${error.code}`, { cause: error });
+  if (status.code !== error.code)
+    throw new Error(`the details have code ${status.code} and the call has ${error.code}`, { cause: error });
   return status;
 }
 
@@ -125,10 +143,17 @@ export class PlainClient {
     const path = `/${method.replace(/\.(\w+)$/, "/$1")}`;
     const raw = (bytes: Buffer): Buffer => bytes;
     return new Promise((resolve, reject) => {
-      stub.makeUnaryRequest(path, raw, raw, request, { deadline: Date.now() + 20_000 }, (error: grpc.ServiceError | null, answer?: Buffer) => {
-        if (error === null) resolve(answer ?? Buffer.alloc(0));
-        else reject(error);
-      });
+      stub.makeUnaryRequest(
+        path,
+        raw,
+        raw,
+        request,
+        { deadline: Date.now() + 20_000 },
+        (error: grpc.ServiceError | null, answer?: Buffer) => {
+          if (error === null) resolve(answer ?? Buffer.alloc(0));
+          else reject(error);
+        },
+      );
     });
   }
 

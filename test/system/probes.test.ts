@@ -21,7 +21,16 @@ test("the probes follow a broker from its start to its stop, which a browser wit
   const address = (at: number): string => `127.0.0.1:${ports[at]}`;
   const peers = `1@${address(2)},2@${address(3)}`;
   const [first, second] = [1, 2].map((nodeId) => {
-    const flags = ["--node-id", String(nodeId), "--data-folder", join(folder, String(nodeId)), "--peers", peers, "--listen", address(nodeId - 1)];
+    const flags = [
+      "--node-id",
+      String(nodeId),
+      "--data-folder",
+      join(folder, String(nodeId)),
+      "--peers",
+      peers,
+      "--listen",
+      address(nodeId - 1),
+    ];
     flags.push("--peer-listen", address(nodeId + 1), "--http-listen", address(nodeId + 3));
     return new BrokerProcess({ nodeId, address: address(nodeId - 1), flags, logFile: join(folder, `${nodeId}.log`) });
   });
@@ -46,7 +55,11 @@ test("the probes follow a broker from its start to its stop, which a browser wit
   await until("the broker has caught up", async () => (await probe(`${url}/completez`)) === "200 ok");
 
   const headers = { "content-type": "application/json", origin: url };
-  await until("the topic exists", async () => (await fetch(`${url}/api/topics`, { method: "POST", headers, body: '{"name":"t","ifNotExists":true}' })).ok);
+  await until(
+    "the topic exists",
+    async () =>
+      (await fetch(`${url}/api/topics`, { method: "POST", headers, body: '{"name":"t","ifNotExists":true}' })).ok,
+  );
   const live = await fetch(`${url}/api/topics/t/records?from=live`);
   const reader = live.body?.getReader();
   assert.ok(((await reader?.read())?.value?.length ?? 0) > 0);

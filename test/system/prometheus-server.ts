@@ -38,7 +38,11 @@ export class PrometheusServer implements AsyncDisposable {
 
     const [port] = await freePorts(1);
     const address = `127.0.0.1:${port}`;
-    const flags = [`--config.file=${join(folder, "prometheus.yml")}`, `--storage.tsdb.path=${join(folder, "prometheus")}`, `--web.listen-address=${address}`];
+    const flags = [
+      `--config.file=${join(folder, "prometheus.yml")}`,
+      `--storage.tsdb.path=${join(folder, "prometheus")}`,
+      `--web.listen-address=${address}`,
+    ];
     const log = openSync(join(folder, "prometheus.log"), "w");
     const server = new PrometheusServer(address, spawn("prometheus", flags, { stdio: ["ignore", log, log] }));
     closeSync(log);
@@ -53,14 +57,18 @@ export class PrometheusServer implements AsyncDisposable {
 
   /** Returns the labels of each time series that an expression returns now. */
   async series(expression: string): Promise<Labels[]> {
-    const { result } = (await this.#get(`query?query=${encodeURIComponent(expression)}`)) as { result: { metric: Labels }[] };
+    const { result } = (await this.#get(`query?query=${encodeURIComponent(expression)}`)) as {
+      result: { metric: Labels }[];
+    };
     return result.map(({ metric }) => metric);
   }
 
   /** Returns the firing alerts by name and the address of the broker. */
   async firing(): Promise<string[]> {
     const { alerts } = (await this.#get("alerts")) as { alerts: Alert[] };
-    return alerts.filter(({ state }) => state === "firing").map(({ labels }) => `${labels["alertname"]} ${labels["instance"] ?? ""}`);
+    return alerts
+      .filter(({ state }) => state === "firing")
+      .map(({ labels }) => `${labels["alertname"]} ${labels["instance"] ?? ""}`);
   }
 
   async #get(path: string): Promise<unknown> {

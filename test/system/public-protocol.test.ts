@@ -36,17 +36,26 @@ async function createTopic(name: string, partitions = 1): Promise<number[]> {
   return topic.partition_states.map((state: Message) => state.leader_node_id);
 }
 
-/** Creates a topic with one replica, and returns its broker. A stream needs the leader, and with more replicas, a pause of this broker would move the leadership. */
+/**
+ * Creates a topic with one replica, and returns its broker. A stream needs the leader, and with more replicas, a pause
+ * of this broker would move the leadership.
+ */
 async function createUnmovingTopic(name: string): Promise<number> {
-  const { topic } = await at(2).ask("quire.v1.AdminService.CreateTopic", { topic: { name, partitions: 1, replicas: 1 } });
+  const { topic } = await at(2).ask("quire.v1.AdminService.CreateTopic", {
+    topic: { name, partitions: 1, replicas: 1 },
+  });
   return topic.partition_states[0].leader_node_id;
 }
 
 const followerOf = (leader: number): number => (leader % 3) + 1;
-const record = (value: string, key?: string): object => ({ value: Buffer.from(value), ...(key !== undefined && { key: Buffer.from(key) }) });
+const record = (value: string, key?: string): object => ({
+  value: Buffer.from(value),
+  ...(key !== undefined && { key: Buffer.from(key) }),
+});
 const recordsOf = ({ records, compression }: Message): Message[] =>
   decode("quire.v1.Records", compression === "COMPRESSION_GZIP" ? gunzipSync(records) : records).records;
-const valuesOf = (batches: Message[]): string[] => batches.flatMap((batch) => recordsOf(batch).map(({ value }) => value.toString()));
+const valuesOf = (batches: Message[]): string[] =>
+  batches.flatMap((batch) => recordsOf(batch).map(({ value }) => value.toString()));
 
 test("records can be appended through one follower and fetched through another, with and without a given partition", async () => {
   const leaders = await createTopic("appended", 3);
@@ -65,10 +74,18 @@ test("records can be appended through one follower and fetched through another, 
     ],
   );
   assert.ok(records[0].replicas_on_disk >= 2, "W replicas have the record");
-  const keyed = await at(stranger).ask("quire.v1.ProduceService.Append", { topic: "appended", records: ["a", "b", "c", "a"].map((key) => record(key, key)) });
-  assert.equal(keyed.records[0].partition, keyed.records[3].partition, "records with the same key have the same partition");
+  const keyed = await at(stranger).ask("quire.v1.ProduceService.Append", {
+    topic: "appended",
+    records: ["a", "b", "c", "a"].map((key) => record(key, key)),
+  });
+  assert.equal(
+    keyed.records[0].partition,
+    keyed.records[3].partition,
+    "records with the same key have the same partition",
+  );
 
-  const fetch = (through: number) => at(through).ask("quire.v1.FetchService.Fetch", { topic: "appended", partition: 1, offset: 0 });
+  const fetch = (through: number) =>
+    at(through).ask("quire.v1.FetchService.Fetch", { topic: "appended", partition: 1, offset: 0 });
   const fetched = await fetch(followerOf(stranger));
   // An election may change the leader between two requests.
   await until(
@@ -88,24 +105,44 @@ test("a produce stream answers each batch, also compressed ones, and a fetch ret
   const body = encode("quire.v1.Records", { records: [record("a"), record("b")] });
   const packed = gzipSync(body);
   const plain = { base_timestamp_ms: 1_700_000_000_000, record_count: 2, records: body };
-  const batch = (correlation_id: number, given: object): object => ({ correlation_id, topic: "produced", partition: 0, batch: given });
+  const batch = (correlation_id: number, given: object): object => ({
+    correlation_id,
+    topic: "produced",
+    partition: 0,
+    batch: given,
+  });
   stream.send({
     batches: [
       batch(7, plain),
       // Its priority keeps this batch apart from the first.
-      batch(8, { ...plain, priority: 1, records: packed, compression: "COMPRESSION_GZIP", uncompressed_bytes: body.length, crc32: crc32(packed) }),
+      batch(8, {
+        ...plain,
+        priority: 1,
+        records: packed,
+        compression: "COMPRESSION_GZIP",
+        uncompressed_bytes: body.length,
+        crc32: crc32(packed),
+      }),
       batch(9, { ...plain, crc32: crc32(body) ^ 1 }),
     ],
   });
   const results = new Map<number, Message>();
-  while (results.size < 3) for (const result of (await stream.next()).results) results.set(result.correlation_id, result);
+  while (results.size < 3)
+    for (const result of (await stream.next()).results) results.set(result.correlation_id, result);
   stream.cancel();
   assert.deepEqual([results.get(7).base_offset, results.get(8).base_offset], [0, 2]);
   assert.deepEqual([results.get(7).error, results.get(8).error], [null, null]);
   assert.equal(results.get(8).leader.node_id, leader);
   const corrupt = detailsOf(results.get(9).error);
-  assert.deepEqual([corrupt.code, corrupt.ErrorInfo.reason, corrupt.ErrorInfo.domain], [grpc.status.INVALID_ARGUMENT, "CORRUPT_BATCH", "quire"]);
-  const { batches, high_watermark } = await at(leader).ask("quire.v1.FetchService.Fetch", { topic: "produced", partition: 0, offset: 0 });
+  assert.deepEqual(
+    [corrupt.code, corrupt.ErrorInfo.reason, corrupt.ErrorInfo.domain],
+    [grpc.status.INVALID_ARGUMENT, "CORRUPT_BATCH", "quire"],
+  );
+  const { batches, high_watermark } = await at(leader).ask("quire.v1.FetchService.Fetch", {
+    topic: "produced",
+    partition: 0,
+    offset: 0,
+  });
   assert.equal(high_watermark, 4);
   assert.deepEqual(valuesOf(batches), ["a", "b", "a", "b"]);
   assert.deepEqual([batches[0].records, batches[1].records], [body, packed]);
@@ -113,13 +150,21 @@ test("a produce stream answers each batch, also compressed ones, and a fetch ret
 
 test("an idempotent producer gets its id from any broker and writes each sequence once, and a named one fences its predecessor", async () => {
   const [leader = 0] = await createTopic("sequenced");
-  const init = (nodeId: number, request: object): Promise<Message> => at(nodeId).ask("quire.v1.ProduceService.InitProducer", request);
+  const init = (nodeId: number, request: object): Promise<Message> =>
+    at(nodeId).ask("quire.v1.ProduceService.InitProducer", request);
   const ids = await Promise.all([1, 2, 3, 1, 2, 3].map((nodeId) => init(nodeId, {})));
   assert.equal(new Set(ids.map(({ producer_id }) => producer_id)).size, ids.length);
-  const append = async (nodeId: number, { producer_id, epoch }: Message, base_sequence: number, values: string[]): Promise<number[]> => {
+  const append = async (
+    nodeId: number,
+    { producer_id, epoch }: Message,
+    base_sequence: number,
+    values: string[],
+  ): Promise<number[]> => {
     const producer = { producer_id, producer_epoch: epoch, base_sequence };
     const request = { topic: "sequenced", partition: 0, records: values.map((value) => record(value)), ...producer };
-    return (await at(nodeId).ask("quire.v1.ProduceService.Append", request)).records.map((appended: Message) => appended.offset);
+    return (await at(nodeId).ask("quire.v1.ProduceService.Append", request)).records.map(
+      (appended: Message) => appended.offset,
+    );
   };
   const refused = (reason: string) => (error: Message) => failure(error).ErrorInfo.reason === reason;
   const former = await init(leader, { name: "billing-1" });
@@ -132,7 +177,11 @@ test("an idempotent producer gets its id from any broker and writes each sequenc
   assert.ok(next.epoch >= former.epoch + former.epochs);
   assert.deepEqual(await append(leader, next, 0, ["d"]), [3]);
   await assert.rejects(append(leader, former, 3, ["e"]), refused("PRODUCER_FENCED"));
-  const { batches } = await at(leader).ask("quire.v1.FetchService.Fetch", { topic: "sequenced", partition: 0, offset: 0 });
+  const { batches } = await at(leader).ask("quire.v1.FetchService.Fetch", {
+    topic: "sequenced",
+    partition: 0,
+    offset: 0,
+  });
   assert.deepEqual(valuesOf(batches), ["a", "b", "c", "d"]);
   assert.deepEqual(
     batches.map((batch: Message) => [batch.producer_id, batch.producer_epoch, batch.base_sequence]),
@@ -152,9 +201,17 @@ test("records that the client has compressed are fetched unchanged, with each co
     await using quire = await cluster.connect({ compression });
     const topic = quire.topic<string>(`packed-${compression}`, { serializer: text });
     await Promise.all(values.map((value) => topic.send(value)));
-    const { batches } = await at(leader).ask("quire.v1.FetchService.Fetch", { topic: `packed-${compression}`, partition: 0, offset: 0 });
+    const { batches } = await at(leader).ask("quire.v1.FetchService.Fetch", {
+      topic: `packed-${compression}`,
+      partition: 0,
+      offset: 0,
+    });
     assert.ok(
-      batches.some((batch: Message) => batch.compression === `COMPRESSION_${compression.toUpperCase()}` && batch.records.length < batch.uncompressed_bytes),
+      batches.some(
+        (batch: Message) =>
+          batch.compression === `COMPRESSION_${compression.toUpperCase()}` &&
+          batch.records.length < batch.uncompressed_bytes,
+      ),
     );
     if (compression === "gzip") assert.deepEqual(valuesOf(batches), values);
     const read: string[] = [];
@@ -169,7 +226,9 @@ test("a produce stream to a follower answers with the address of the leader", as
   const records = encode("quire.v1.Records", { records: [record("a")] });
   let result: Message;
   await until("the follower knows the new topic and its leader", async () => {
-    stream.send({ batches: [{ correlation_id: 1, topic: "elsewhere", partition: 0, batch: { record_count: 1, records } }] });
+    stream.send({
+      batches: [{ correlation_id: 1, topic: "elsewhere", partition: 0, batch: { record_count: 1, records } }],
+    });
     [result] = (await stream.next()).results;
     return !["TOPIC_NOT_FOUND", "LEADER_UNKNOWN", "NOT_READY"].includes(detailsOf(result.error).ErrorInfo.reason);
   });
@@ -182,7 +241,12 @@ test("a produce stream to a follower answers with the address of the leader", as
 test("a subscription sends within its credit, reports when it has caught up, and ends on request", async () => {
   const leader = await createUnmovingTopic("subscribed");
   const values = Array.from({ length: 40 }, (_, number) => `${number}-${"x".repeat(1_000)}`);
-  for (const value of values) await at(leader).ask("quire.v1.ProduceService.Append", { topic: "subscribed", partition: 0, records: [record(value)] });
+  for (const value of values)
+    await at(leader).ask("quire.v1.ProduceService.Append", {
+      topic: "subscribed",
+      partition: 0,
+      records: [record(value)],
+    });
   const stream = at(leader).open("quire.v1.FetchService.Subscribe");
   const steps: Message[] = [];
   const next = async (): Promise<Message> => {
@@ -194,8 +258,13 @@ test("a subscription sends within its credit, reports when it has caught up, and
       }
     }
   };
-  const bytes = (): number => steps.flatMap((step) => step.batches?.batches ?? []).reduce((sum: number, batch: Message) => sum + batch.records.length, 0);
-  stream.send({ add: { subscription_id: 5, topic: "subscribed", partition: 0, position: { named: "NAMED_POSITION_EARLIEST" } } });
+  const bytes = (): number =>
+    steps
+      .flatMap((step) => step.batches?.batches ?? [])
+      .reduce((sum: number, batch: Message) => sum + batch.records.length, 0);
+  stream.send({
+    add: { subscription_id: 5, topic: "subscribed", partition: 0, position: { named: "NAMED_POSITION_EARLIEST" } },
+  });
   assert.deepEqual((await next()).started.offset, 0);
   stream.send({ credit: { total_bytes: 10_000 } });
   while (bytes() < 9_000) await next();
@@ -208,7 +277,11 @@ test("a subscription sends within its credit, reports when it has caught up, and
   while ((await next()).caught_up?.subscription_id !== 5);
   const got = steps.flatMap((step) => step.batches?.batches ?? []);
   assert.deepEqual(valuesOf(got), values);
-  await at(leader).ask("quire.v1.ProduceService.Append", { topic: "subscribed", partition: 0, records: [record("live")] });
+  await at(leader).ask("quire.v1.ProduceService.Append", {
+    topic: "subscribed",
+    partition: 0,
+    records: [record("live")],
+  });
   while ((await next()).batches === undefined);
   stream.send({ remove: { subscription_id: 5 } });
   while (steps.at(-1).end === undefined) await next();
@@ -220,9 +293,16 @@ test("offsets can be listed by name and by time through any broker, with an answ
   const [leader = 0] = await createTopic("listed");
   const times = [1_000, 2_000, 3_000];
   for (const timestamp_ms of times)
-    await at(leader).ask("quire.v1.ProduceService.Append", { topic: "listed", partition: 0, records: [{ ...record("x"), timestamp_ms }] });
+    await at(leader).ask("quire.v1.ProduceService.Append", {
+      topic: "listed",
+      partition: 0,
+      records: [{ ...record("x"), timestamp_ms }],
+    });
   const positions = [{ named: "NAMED_POSITION_EARLIEST" }, { named: "NAMED_POSITION_LATEST" }, { timestamp_ms: 1_500 }];
-  const queries = [...positions.map((position) => ({ topic: "listed", partition: 0, position })), { topic: "nothing", partition: 0, position: positions[0] }];
+  const queries = [
+    ...positions.map((position) => ({ topic: "listed", partition: 0, position })),
+    { topic: "nothing", partition: 0, position: positions[0] },
+  ];
   const { answers } = await at(followerOf(leader)).ask("quire.v1.FetchService.ListOffsets", { queries });
   assert.deepEqual(
     answers.slice(0, 3).map((answer: Message) => [answer.offset, answer.error]),
@@ -239,17 +319,33 @@ test("offsets can be listed by name and by time through any broker, with an answ
 test("errors have a reason, a domain and values in the common error model, also from forwarded requests", async () => {
   const [leader = 0] = await createTopic("refused");
   for (const nodeId of [leader, followerOf(leader)]) {
-    const range = await at(nodeId).refusal("quire.v1.FetchService.Fetch", { topic: "refused", partition: 0, offset: 12 });
-    assert.deepEqual([range.code, range.ErrorInfo.reason, range.ErrorInfo.domain], [grpc.status.OUT_OF_RANGE, "OFFSET_OUT_OF_RANGE", "quire"]);
+    const range = await at(nodeId).refusal("quire.v1.FetchService.Fetch", {
+      topic: "refused",
+      partition: 0,
+      offset: 12,
+    });
+    assert.deepEqual(
+      [range.code, range.ErrorInfo.reason, range.ErrorInfo.domain],
+      [grpc.status.OUT_OF_RANGE, "OFFSET_OUT_OF_RANGE", "quire"],
+    );
     assert.deepEqual([range.ErrorInfo.metadata.earliest, range.ErrorInfo.metadata.latest], ["0", "0"]);
-    const quorum = await at(nodeId).refusal("quire.v1.AdminService.CreateTopic", { topic: { name: "unsafe", replicas: 3, write_quorum: 1, read_quorum: 2 } });
+    const quorum = await at(nodeId).refusal("quire.v1.AdminService.CreateTopic", {
+      topic: { name: "unsafe", replicas: 3, write_quorum: 1, read_quorum: 2 },
+    });
     assert.deepEqual([quorum.code, quorum.ErrorInfo.reason], [grpc.status.INVALID_ARGUMENT, "INVALID_QUORUM"]);
     const twice = await at(nodeId).refusal("quire.v1.AdminService.CreateTopic", { topic: { name: "refused" } });
     assert.equal(twice.ErrorInfo.reason, "TOPIC_ALREADY_EXISTS");
-    const name = await at(nodeId).refusal("quire.v1.ProduceService.Append", { topic: "no spaces", records: [record("x")] });
+    const name = await at(nodeId).refusal("quire.v1.ProduceService.Append", {
+      topic: "no spaces",
+      records: [record("x")],
+    });
     assert.equal(name.ErrorInfo.reason, "INVALID_NAME");
     assert.equal(name.BadRequest?.field_violations[0].field, "topic");
-    const partition = await at(nodeId).refusal("quire.v1.ProduceService.Append", { topic: "refused", partition: 1, records: [record("x")] });
+    const partition = await at(nodeId).refusal("quire.v1.ProduceService.Append", {
+      topic: "refused",
+      partition: 1,
+      records: [record("x")],
+    });
     assert.deepEqual([partition.code, partition.ErrorInfo.reason], [grpc.status.NOT_FOUND, "PARTITION_NOT_FOUND"]);
   }
 });
@@ -259,18 +355,28 @@ test("unknown fields of a later version are ignored, and unknown enum values are
   const later = Buffer.from([0xba, 0x3e, 0x03, 1, 2, 3, 0xc0, 0x3e, 0x2a]); // field 999, bytes; field 1000, varint
   for (const nodeId of [leader, followerOf(leader)]) {
     const request = encode("quire.v1.AppendRequest", { topic: "later", partition: 0, records: [record("kept")] });
-    const answer = decode("quire.v1.AppendResponse", await at(nodeId).askBytes("quire.v1.ProduceService.Append", Buffer.concat([request, later])));
+    const answer = decode(
+      "quire.v1.AppendResponse",
+      await at(nodeId).askBytes("quire.v1.ProduceService.Append", Buffer.concat([request, later])),
+    );
     assert.equal(answer.records[0].error, null);
     const acks = Buffer.concat([request, Buffer.from([0x20, 0x63])]); // acks = 99
     const refused = await at(nodeId)
       .askBytes("quire.v1.ProduceService.Append", acks)
       .catch((error: grpc.ServiceError) => error);
-    assert.ok(refused instanceof Error && refused.code === grpc.status.INVALID_ARGUMENT && /acks is 99, which this broker does not know/.test(refused.details));
+    assert.ok(
+      refused instanceof Error &&
+        refused.code === grpc.status.INVALID_ARGUMENT &&
+        /acks is 99, which this broker does not know/.test(refused.details),
+    );
   }
   const { batches } = await at(leader).ask("quire.v1.FetchService.Fetch", { topic: "later", partition: 0, offset: 0 });
   assert.deepEqual(valuesOf(batches), ["kept", "kept"]);
   const metadata = Buffer.concat([encode("quire.v1.GetMetadataRequest", { topics: ["later"] }), later]);
-  const { metadata: known } = decode("quire.v1.GetMetadataResponse", await at(1).askBytes("quire.v1.ClusterService.GetMetadata", metadata));
+  const { metadata: known } = decode(
+    "quire.v1.GetMetadataResponse",
+    await at(1).askBytes("quire.v1.ClusterService.GetMetadata", metadata),
+  );
   assert.deepEqual(
     known.topics.map((topic: Message) => [topic.name, topic.partitions[0].leader_node_id]),
     [["later", leader]],
@@ -278,21 +384,31 @@ test("unknown fields of a later version are ignored, and unknown enum values are
 });
 
 test("on every broker, reflection lists the services, and the health service reports them as serving", async () => {
-  const services = ["quire.v1.ProduceService", "quire.v1.FetchService", "quire.v1.ClusterService", "quire.v1.AdminService"];
+  const services = [
+    "quire.v1.ProduceService",
+    "quire.v1.FetchService",
+    "quire.v1.ClusterService",
+    "quire.v1.AdminService",
+  ];
   const healthScope: Message = grpc.loadPackageDefinition(loadSync(healthProtoPath, { enums: String }));
   for (const { nodeId, address } of cluster.brokers) {
     const stream = at(nodeId).open("grpc.reflection.v1.ServerReflection.ServerReflectionInfo");
     stream.send({ list_services: "*" });
     const listed = (await stream.next()).list_services_response.service.map(({ name }: Message) => name);
-    for (const service of [...services, "grpc.health.v1.Health"]) assert.ok(listed.includes(service), `${service} in ${listed}`);
+    for (const service of [...services, "grpc.health.v1.Health"])
+      assert.ok(listed.includes(service), `${service} in ${listed}`);
     stream.send({ file_containing_symbol: "quire.v1.FetchService" });
     const described = await stream.next();
     assert.ok(described.file_descriptor_response.file_descriptor_proto.length > 0);
     stream.cancel();
-    const health = new healthScope.grpc.health.v1.Health(address, grpc.credentials.createInsecure(), { "grpc.enable_http_proxy": 0 });
+    const health = new healthScope.grpc.health.v1.Health(address, grpc.credentials.createInsecure(), {
+      "grpc.enable_http_proxy": 0,
+    });
     for (const service of ["", ...services]) {
       const status = await new Promise((resolve, reject) =>
-        health.check({ service }, (error: Error | null, response: Message) => (error ? reject(error) : resolve(response.status))),
+        health.check({ service }, (error: Error | null, response: Message) =>
+          error ? reject(error) : resolve(response.status),
+        ),
       );
       assert.equal(status, "SERVING", service);
     }
@@ -300,7 +416,8 @@ test("on every broker, reflection lists the services, and the health service rep
   }
 });
 
-const writeCopy = (request: Init<WriteCopyRequest>, address = cluster.broker(1).address) => callBroker(address, copyService.WriteCopy, request);
+const writeCopy = (request: Init<WriteCopyRequest>, address = cluster.broker(1).address) =>
+  callBroker(address, copyService.WriteCopy, request);
 
 test("every broker refuses a WriteCopy that expects another end, and names the real one", async () => {
   await using quire = await cluster.connect();
@@ -308,11 +425,17 @@ test("every broker refuses a WriteCopy that expects another end, and names the r
   await writeCopy({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(0, 3)] });
   for (const address of cluster.addresses) {
     const details = { topic: "ends", partition: "0", endOffset: "3" };
-    await assert.rejects(writeCopy({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(5)] }, address), (error: { reason: string; details: object }) => {
-      assert.equal(error.reason, "END_OFFSET_MISMATCH");
-      assert.deepEqual(Object.fromEntries(Object.entries(error.details).map(([key, value]) => [key, String(value)])), details);
-      return true;
-    });
+    await assert.rejects(
+      writeCopy({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(5)] }, address),
+      (error: { reason: string; details: object }) => {
+        assert.equal(error.reason, "END_OFFSET_MISMATCH");
+        assert.deepEqual(
+          Object.fromEntries(Object.entries(error.details).map(([key, value]) => [key, String(value)])),
+          details,
+        );
+        return true;
+      },
+    );
   }
   assert.deepEqual(await offsetsOf(quire, "ends"), [0, 1, 2]);
 });
@@ -330,6 +453,7 @@ test("a WriteCopy with an invalid part writes nothing", async () => {
     [{ batches: [{ ...batchAt(0), jobs: Buffer.from([1, 0, 1, 0]) }] }, "INVALID_FIELD"],
     [{ batches: [batchAt(0)], topicId: "another" }, "TOPIC_NOT_FOUND"],
   ];
-  for (const [request, reason] of refusals) await assert.rejects(writeCopy({ topic: "invalid", expectedEndOffset: 0, ...request }), { reason });
+  for (const [request, reason] of refusals)
+    await assert.rejects(writeCopy({ topic: "invalid", expectedEndOffset: 0, ...request }), { reason });
   assert.equal((await quire.topic("invalid").offsets("latest")).get(0), 0);
 });

@@ -59,10 +59,16 @@ test("a worker that closes hands its jobs over without waiting for their lease, 
 test("compressed batches are jobs like others, with their keys", async () => {
   const { queue } = await createJobs(quire, "compressed");
   const topic = (await cluster.connect({ compression: "gzip" })).topic<number>("compressed");
-  await topic.sendAll(numbers(1_000), { key: () => "one", job: (value) => (value % 2 === 0 ? { priority: 3 } : undefined) });
+  await topic.sendAll(numbers(1_000), {
+    key: () => "one",
+    job: (value) => (value % 2 === 0 ? { priority: 3 } : undefined),
+  });
   const got: number[] = [];
   const enough = gate();
-  const worker = await topic.work(GROUP, (value) => (got.length < 100 ? got.push(value) : enough.open()), { order: "key", concurrency: 10 });
+  const worker = await topic.work(GROUP, (value) => (got.length < 100 ? got.push(value) : enough.open()), {
+    order: "key",
+    concurrency: 10,
+  });
   await enough.opened;
   assert.ok((await queue.describe()).totals.done >= 100);
   assert.deepEqual(got, numbers(100));
@@ -107,7 +113,11 @@ test("retention deletes the segments around unfinished jobs and dead letters, wh
     [2, 2, 1_002],
   ]);
   await topic.trim(0, 1);
-  assert.equal((await untilQueue(queue, ({ delayed }) => delayed === 0)).totals.discarded, 1, "only an operator's trim discards a job");
+  assert.equal(
+    (await untilQueue(queue, ({ delayed }) => delayed === 0)).totals.discarded,
+    1,
+    "only an operator's trim discards a job",
+  );
   await worker.close();
 });
 
@@ -115,7 +125,11 @@ test("a schedule appends each occurrence once, also when its partition moves", a
   const { topic } = await createJobs(quire, "scheduled");
   const { nextMs = 0 } = await topic.schedule("tick", 7, { everyMs: 100, priority: 2 });
   const times: number[] = [];
-  const worker = await topic.work(GROUP, (value, job) => value === 7 && job.priority === 2 && times.push(job.timestampMs), { strict: true });
+  const worker = await topic.work(
+    GROUP,
+    (value, job) => value === 7 && job.priority === 2 && times.push(job.timestampMs),
+    { strict: true },
+  );
   await until("three occurrences", () => times.length >= 3);
   await topic.schedule("tick", 7, { everyMs: 100, priority: 2 });
   await topic.transferLeader(0, ((await topic.partitions())[0]?.replicas[1] as number) ?? 0);
@@ -167,7 +181,10 @@ test("bad input gets its named error, and changes nothing", async () => {
 test("a setting that the cluster refuses is named like its option", async () => {
   const { topic, queue } = await createJobs(quire, "naming");
   const refusals: [() => Promise<unknown>, RegExp][] = [
-    [() => topic.work(GROUP, () => {}, { afterDeadLetter: "hold" }), /^afterDeadLetter "hold" is set, but the group is not ordered/],
+    [
+      () => topic.work(GROUP, () => {}, { afterDeadLetter: "hold" }),
+      /^afterDeadLetter "hold" is set, but the group is not ordered/,
+    ],
     [() => queue.create({ retries: { delayMsMin: DAY_MS } }), /^retries\.delayMsMin is 86400000/],
     [() => queue.create({ deadLetterTopic: "naming" }), /^deadLetterTopic is naming/],
   ];

@@ -1,4 +1,7 @@
-/** Queue groups as a program in another language uses them: with generated stubs, through brokers that may not lead the partition. */
+/**
+ * Queue groups as a program in another language uses them: with generated stubs, through brokers that may not lead the
+ * partition.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
@@ -29,7 +32,8 @@ async function create(name: string) {
   const [atLeader, elsewhere] = [brokers[leader], brokers[(leader + 1) % 3]] as [Stubs, Stubs];
   const take = async (more: object = {}): Promise<Message[]> =>
     (await elsewhere.ask("QueueService.Take", { topic: name, group: GROUP, maxWaitMs: 60_000, ...more })).jobs;
-  const settle = async (...results: object[]): Promise<Message[]> => (await elsewhere.ask("QueueService.Settle", { results })).verdicts;
+  const settle = async (...results: object[]): Promise<Message[]> =>
+    (await elsewhere.ask("QueueService.Settle", { results })).verdicts;
   return { topic, queue, atLeader, elsewhere, take, settle };
 }
 
@@ -61,7 +65,10 @@ test("Append, Take and Settle are enough for a worker, with priorities, ids and 
   );
   const [high] = await take();
   const [low] = await take();
-  assert.deepEqual([String(high.value), String(high.key), high.priority, String(low.value), low.jobId, low.attempt], ["high", "k", 9, "low", "a", 1]);
+  assert.deepEqual(
+    [String(high.value), String(high.key), high.priority, String(low.value), low.jobId, low.attempt],
+    ["high", "k", 9, "low", "a", 1],
+  );
   assert.deepEqual(await take({ maxWaitMs: 0 }), []);
   await settle({ token: high.token }, { token: low.token, outcome: Outcome.fail, error: "busy", delayMs: 1 });
   const [again] = await take();
@@ -81,10 +88,16 @@ test("settling what one does not hold is LEASE_LOST and changes nothing, and a l
   for (const token of [first.token, retaken.token.replace(/0$/, "2"), retaken.token.replace(/0$/, "99")])
     await assert.rejects(settle({ token }), { reason: "LEASE_LOST" });
   await assert.rejects(settle({ token: "mine" }), { reason: "INVALID_FIELD" });
-  await assert.rejects(settle({ token: retaken.token, outcome: Outcome.progress, progress: 2 }), { reason: "INVALID_FIELD" });
+  await assert.rejects(settle({ token: retaken.token, outcome: Outcome.progress, progress: 2 }), {
+    reason: "INVALID_FIELD",
+  });
   await assert.rejects(take({ leaseMs: 499 }), { reason: "INVALID_FIELD" });
   assert.equal((await queue.describe()).totals.done, 0);
-  const verdicts = await settle({ token: second.token }, { token: first.token }, { token: retaken.token, outcome: Outcome.progress, progress: 0.5 });
+  const verdicts = await settle(
+    { token: second.token },
+    { token: first.token },
+    { token: retaken.token, outcome: Outcome.progress, progress: 0.5 },
+  );
   assert.deepEqual(
     verdicts.map(({ late, error }) => [late, error !== null]),
     [
@@ -122,7 +135,11 @@ test("a Work stream gets no more than its credit, is reminded of its jobs when i
   second.send({ leave: true });
   await second.endsWith("ok");
   await untilQueue(queue, ({ waiting, running }) => waiting === 4 && running === 0);
-  for (const message of [{ creditTotal: 1 }, { open: { ...open, leaseMs: 1 } }, { open, settlements: [{ leaseId, offsets: [-1] }] }]) {
+  for (const message of [
+    { creditTotal: 1 },
+    { open: { ...open, leaseMs: 1 } },
+    { open, settlements: [{ leaseId, offsets: [-1] }] },
+  ]) {
     const stream = atLeader.open("QueueService.Work");
     stream.send(message);
     await stream.endsWith("INVALID_FIELD");
@@ -131,13 +148,19 @@ test("a Work stream gets no more than its credit, is reminded of its jobs when i
 
 test("options out of range refuse their batch, and a batch that cannot be read becomes dead letters without stopping the others", async () => {
   const { topic, queue, atLeader, elsewhere, take } = await create("malformed");
-  await assert.rejects(elsewhere.ask("ProduceService.Append", { topic: "malformed", records: [{}, { job: { priority: 10 } }] }), { reason: "INVALID_FIELD" });
+  await assert.rejects(
+    elsewhere.ask("ProduceService.Append", { topic: "malformed", records: [{}, { job: { priority: 10 } }] }),
+    { reason: "INVALID_FIELD" },
+  );
   const stream = atLeader.open("ProduceService.Produce");
   const plain = { recordCount: 1, records: Buffer.of(10, 0) };
   const batches = [
     { batch: plain, jobs: [{ position: 1 }] },
     { batch: plain, jobs: [{ options: { delayMs: -1 } }] },
-    { batch: { ...plain, compression: 1, uncompressedBytes: 2, records: gzipSync(plain.records) }, jobs: [{ options: { priority: 1 } }] },
+    {
+      batch: { ...plain, compression: 1, uncompressedBytes: 2, records: gzipSync(plain.records) },
+      jobs: [{ options: { priority: 1 } }],
+    },
     { batch: { recordCount: 2, compression: 1, uncompressedBytes: 7, records: gzipSync("garbage") } },
   ];
   for (const batch of batches) {
@@ -175,7 +198,11 @@ test("a message of a Work stream settles a limited number of jobs", async () => 
   const { id } = (await atLeader.ask("QueueService.ConfigureQueue", { topic: "many", group: GROUP })).queue;
   const stream = atLeader.open("QueueService.Work");
   const settlement = { leaseId: 1, offsets: new Array(1_000).fill(0), outcome: Outcome.fail };
-  stream.send({ open: { queueId: id, workerId: "python-1" }, settlements: new Array(101).fill(settlement), leave: true });
+  stream.send({
+    open: { queueId: id, workerId: "python-1" },
+    settlements: new Array(101).fill(settlement),
+    leave: true,
+  });
   await stream.endsWith("INVALID_FIELD");
 });
 

@@ -4,7 +4,11 @@ import { until } from "../support/until.js";
 export const GROUP = "workers";
 
 /** Creates a topic of numbers, and returns it with the handle of its queue group. */
-export async function createJobs(quire: Quire, name: string, options: CreateTopicOptions = {}): Promise<{ topic: Topic<number>; queue: Queue }> {
+export async function createJobs(
+  quire: Quire,
+  name: string,
+  options: CreateTopicOptions = {},
+): Promise<{ topic: Topic<number>; queue: Queue }> {
   const topic = quire.topic<number>(name);
   await topic.create({ partitions: 1, ...options });
   return { topic, queue: topic.queue(GROUP) };
@@ -15,7 +19,11 @@ export const numbers = (count: number, first = 0): number[] => Array.from({ leng
 export const sorted = (values: Iterable<number>): number[] => [...values].sort((a, b) => a - b);
 
 /** Waits until all partitions report a state for which `holds` is true, and returns it. */
-export async function untilQueue(queue: Queue, holds: (description: QueueDescription) => boolean, wait = until): Promise<QueueDescription> {
+export async function untilQueue(
+  queue: Queue,
+  holds: (description: QueueDescription) => boolean,
+  wait = until,
+): Promise<QueueDescription> {
   let last: QueueDescription | undefined;
   await wait(async () => {
     last = await queue.describe();

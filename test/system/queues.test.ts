@@ -47,7 +47,10 @@ test("a job that fails is retried while others pass, then is a dead letter with 
   const worker = await topic.work(GROUP, handler, { retries: { attempts: 3, ...QUICK } });
   await untilQueue(queue, ({ totals }) => totals.deadLettered === 1 && totals.done === 1);
   const [listed] = await queue.jobs("dead");
-  assert.deepEqual([listed?.offset, listed?.id, listed?.attempts, listed?.deadReason, listed?.error], [0, "first", 3, "failed", "no such mailbox"]);
+  assert.deepEqual(
+    [listed?.offset, listed?.id, listed?.attempts, listed?.deadReason, listed?.error],
+    [0, "first", 3, "failed", "no such mailbox"],
+  );
   for await (const letter of quire.topic("failing.workers.dead").read({ from: "earliest", to: "latest" })) {
     const { "timestamp-ms": _, ...headers } = Object.fromEntries(
       letter.headers.map(({ key, value }) => [key.replace("quire-dead-letter-", ""), String(value)]),
@@ -112,7 +115,10 @@ test("higher priorities come first, and the lower ones get one job in sixteen", 
   const { topic, queue } = await createJobs(quire, "priorities");
   await topic.sendAll(numbers(400), { job: (value) => ({ priority: value < 200 ? 0 : 9 }) });
   await queue.create();
-  assert.deepEqual((await untilQueue(queue, ({ waiting }) => waiting === 400)).waitingByPriority, [200, 0, 0, 0, 0, 0, 0, 0, 0, 200]);
+  assert.deepEqual(
+    (await untilQueue(queue, ({ waiting }) => waiting === 400)).waitingByPriority,
+    [200, 0, 0, 0, 0, 0, 0, 0, 0, 200],
+  );
   const got: number[] = [];
   const worker = await topic.work(GROUP, (value) => got.push(value), { concurrency: 400 });
   await until("all jobs have run", () => got.length === 400);
@@ -124,7 +130,10 @@ test("a key or a tenant with a long backlog does not hold up a single job", asyn
   for (const by of ["key", "tenant"]) {
     const { topic } = await createJobs(quire, `fair-${by}`);
     const owner = (value: number): string => (value === 5_000 ? "small" : "large");
-    await topic.sendAll(numbers(5_001), by === "key" ? { key: owner } : { key: String, job: (value) => ({ tenant: owner(value) }) });
+    await topic.sendAll(
+      numbers(5_001),
+      by === "key" ? { key: owner } : { key: String, job: (value) => ({ tenant: owner(value) }) },
+    );
     const got: number[] = [];
     const single = gate();
     const worker = await topic.work(GROUP, (value) => got.push(value) && value === 5_000 && single.open());
@@ -149,7 +158,9 @@ test("with order by key, the jobs of a key run one after the other through retri
     done.set(key, [...(done.get(key) ?? []), value]);
   };
   await topic.sendAll(numbers(400), { key: (value) => `key-${value % 20}`, job: (value) => ({ priority: value % 3 }) });
-  const workers = await Promise.all([0, 1].map(() => topic.work(GROUP, handler, { order: "key", concurrency: 30, retries: QUICK })));
+  const workers = await Promise.all(
+    [0, 1].map(() => topic.work(GROUP, handler, { order: "key", concurrency: 30, retries: QUICK })),
+  );
   await untilQueue(queue, ({ totals }) => totals.done === 400);
   assert.equal(overlaps, 0);
   for (const values of done.values()) assert.deepEqual([values.length, values], [20, sorted(values)]);
@@ -160,7 +171,10 @@ test("a dead letter holds back the later jobs of its key until it is discarded, 
   const { topic, queue } = await createJobs(quire, "held");
   const got: number[] = [];
   await topic.sendAll([0, 1, 2], { key: (value) => (value < 2 ? "a" : "b") });
-  const worker = await topic.work(GROUP, (value, job) => (value === 0 ? job.deadLetter("no") : got.push(value)), { order: "key", afterDeadLetter: "hold" });
+  const worker = await topic.work(GROUP, (value, job) => (value === 0 ? job.deadLetter("no") : got.push(value)), {
+    order: "key",
+    afterDeadLetter: "hold",
+  });
   const { waiting } = await untilQueue(queue, ({ heldKeys, totals }) => heldKeys === 1 && totals.done === 1);
   assert.deepEqual([got, waiting], [[2], 1]);
   await queue.discardDead("all");
@@ -193,7 +207,10 @@ test("a job id is a duplicate within its time, and cancels a waiting or running 
   const third = await topic.send(2, { jobId: "a" });
   assert.deepEqual([first.duplicateOf, second.duplicateOf, third.duplicateOf], [undefined, first.offset, first.offset]);
   await topic.send(3, { jobId: "later", delayMs: DAY_MS });
-  assert.deepEqual([await queue.cancel("later"), await queue.cancel("later"), await queue.cancel("unknown")], ["waiting", undefined, undefined]);
+  assert.deepEqual(
+    [await queue.cancel("later"), await queue.cancel("later"), await queue.cancel("unknown")],
+    ["waiting", undefined, undefined],
+  );
   const reasons: string[] = [];
   const worker = await topic.work(GROUP, async (_, { signal }) => {
     await once(signal, "abort");
@@ -205,7 +222,10 @@ test("a job id is a duplicate within its time, and cancels a waiting or running 
   const { totals } = await untilQueue(queue, ({ totals }) => totals.cancelled === 2);
   assert.deepEqual([reasons, totals.duplicate, totals.done], [["JOB_CANCELLED"], 2, 0]);
   await topic.send(4, { jobId: "short", deduplicateMs: 1, delayMs: DAY_MS });
-  await until("the id is free again", async () => (await topic.send(5, { jobId: "short", delayMs: DAY_MS })).duplicateOf === undefined);
+  await until(
+    "the id is free again",
+    async () => (await topic.send(5, { jobId: "short", delayMs: DAY_MS })).duplicateOf === undefined,
+  );
   await worker.close();
 });
 
@@ -213,7 +233,10 @@ test("a job that nobody takes in time becomes a dead letter or disappears, even 
   const { topic, queue } = await createJobs(quire, "expiring");
   const discarding = topic.queue("discarding");
   await Promise.all([queue.create(), discarding.create({ onExpiry: "discard" })]);
-  await Promise.all([topic.send(0, { expiresAt: new Date(cluster.clock.now()) }), topic.send(1, { expiresAt: new Date(cluster.clock.now() + DAY_MS) })]);
+  await Promise.all([
+    topic.send(0, { expiresAt: new Date(cluster.clock.now()) }),
+    topic.send(1, { expiresAt: new Date(cluster.clock.now() + DAY_MS) }),
+  ]);
   assert.equal((await untilQueue(queue, ({ totals }) => totals.deadLettered === 1)).waiting, 1);
   assert.equal((await queue.jobs("dead"))[0]?.deadReason, "expired");
   assert.equal((await untilQueue(discarding, ({ totals }) => totals.expired === 1)).dead, 0);
@@ -231,7 +254,9 @@ test("the limit of concurrency counts across workers and partitions, and is used
     running -= 1;
   };
   await topic.sendAll(numbers(120), { key: String });
-  const workers = await Promise.all(numbers(3).map(() => topic.work(GROUP, handler, { concurrency: 10, limits: { concurrency: 4 } })));
+  const workers = await Promise.all(
+    numbers(3).map(() => topic.work(GROUP, handler, { concurrency: 10, limits: { concurrency: 4 } })),
+  );
   await untilQueue(queue, ({ totals }) => totals.done === 120);
   assert.equal(most, 4);
   await Promise.all(workers.map((worker) => worker.close()));
@@ -244,7 +269,9 @@ test("the limit of the rate counts across workers and partitions", async (t) => 
   const { topic, queue } = await createJobs(quire, "paced", { partitions: 6 });
   await topic.sendAll(numbers(60), { key: String });
   const startMs = cluster.clock.now();
-  const workers = await Promise.all(numbers(3).map(() => topic.work(GROUP, () => {}, { concurrency: 10, limits: { rate: 40 } })));
+  const workers = await Promise.all(
+    numbers(3).map(() => topic.work(GROUP, () => {}, { concurrency: 10, limits: { rate: 40 } })),
+  );
   await untilQueue(queue, ({ totals }) => totals.done === 60);
   assert.ok(cluster.clock.now() - startMs >= 1_400, `60 jobs took ${cluster.clock.now() - startMs} ms`);
   await Promise.all(workers.map((worker) => worker.close()));

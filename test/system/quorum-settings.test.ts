@@ -29,13 +29,19 @@ test("with W=3, no record is acknowledged or read while one of three brokers is 
       down?.process?.die();
       for (const outcome of await Promise.allSettled([1, 2, 3].map((value) => topic.send(value)))) {
         assert.equal(outcome.status, "rejected", "there is no acknowledgement without W replicas");
-        assert.ok(outcome.reason instanceof QuireError && ["WRITE_OUTCOME_UNKNOWN", "LEADER_UNKNOWN"].includes(outcome.reason.reason), String(outcome.reason));
+        assert.ok(
+          outcome.reason instanceof QuireError &&
+            ["WRITE_OUTCOME_UNKNOWN", "LEADER_UNKNOWN"].includes(outcome.reason.reason),
+          String(outcome.reason),
+        );
       }
-      // A leader that does not reach W replicas steps down, and none that could not commit is elected. So no broker knows
-      // the latest offset. A broker waits for a leader until just before the deadline, so its refusal can arrive too late.
+      // A leader that does not reach W replicas steps down, and none that could not commit is elected. So no broker
+      // knows the latest offset. A broker waits for a leader until just before the deadline, so its refusal can arrive
+      // too late.
       await scenario.until(async () => {
         const read = await valuesOf(topic).catch((error: QuireError) => error);
-        if (read instanceof Error) assert.ok(["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE", "DEADLINE"].includes(read.reason), String(read));
+        if (read instanceof Error)
+          assert.ok(["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE", "DEADLINE"].includes(read.reason), String(read));
         else assert.deepEqual(read, [0]);
         return read instanceof Error;
       });
@@ -51,7 +57,10 @@ test("with W=3, no record is acknowledged or read while one of three brokers is 
 test("changing W from 2 to 3 and back under load loses no acknowledged record", () =>
   Scenario.run(
     async (scenario, { quire, topic }) => {
-      const load = new CheckedLoad(quire.topic<Uint8Array>(topic.name), { sleep: (ms) => scenario.sleep(ms), until: (holds) => scenario.until(holds) });
+      const load = new CheckedLoad(quire.topic<Uint8Array>(topic.name), {
+        sleep: (ms) => scenario.sleep(ms),
+        until: (holds) => scenario.until(holds),
+      });
       await load.untilAcknowledged("with W=2");
       for (let round = 0; round < 2; round++) {
         assert.equal((await topic.update({ writeQuorum: 3 })).writeQuorum, 3);
@@ -72,7 +81,10 @@ test("changing W from 2 to 3 and back under load loses no acknowledged record", 
 
 test("acks=leader waits only for the leader's disk, acks=none for no disk, and acks=quorum for a quorum", () =>
   Scenario.run(async (scenario, { topic: quorum }) => {
-    const [{ topic: leader }, { topic: none }] = [await scenario.connect({ acks: "leader" }), await scenario.connect({ acks: "none" })];
+    const [{ topic: leader }, { topic: none }] = [
+      await scenario.connect({ acks: "leader" }),
+      await scenario.connect({ acks: "none" }),
+    ];
     for (const topic of [quorum, leader, none]) await topic.send(0);
     const followers = followersOf(scenario);
     for (const { process } of followers) process?.pause();

@@ -21,7 +21,8 @@ after(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-const setQuota = (clientId: string, limits: Partial<Quota>): Promise<unknown> => stubs.ask("SecurityService.SetQuota", { quota: { clientId, ...limits } });
+const setQuota = (clientId: string, limits: Partial<Quota>): Promise<unknown> =>
+  stubs.ask("SecurityService.SetQuota", { quota: { clientId, ...limits } });
 
 async function connectAs(clientId: string, options: Omit<ConnectOptions, "brokers"> = {}) {
   const events: ThrottleEvent[] = [];
@@ -42,7 +43,9 @@ test("calls above the rate of requests are delayed and answered, and both sides 
   const { quire, events } = await connectAs("asker");
   await setQuota("asker", { requestsPerSecond: 1 });
   // On a busy machine, a second may pass between two calls.
-  await until("a call is delayed", () => Promise.all(numbers(2).map(() => quire.topics())).then(() => events.length > 0));
+  await until("a call is delayed", () =>
+    Promise.all(numbers(2).map(() => quire.topics())).then(() => events.length > 0),
+  );
   assert.equal(events[0]?.quota, "requests_per_second");
   assert.ok(cluster.logOf(1).some(({ msg, clientId }) => /a quota slows/.test(msg) && clientId === "asker"));
 });

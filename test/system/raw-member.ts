@@ -102,7 +102,9 @@ export class RawMember {
     if (message.step !== "assignment") return;
     const { version, partitions } = message.assignment as { version: number; partitions: readonly OwnedPartition[] };
     const next = new Map(partitions.map((place) => [nameOf(place), place]));
-    const isSame = next.size === this.owned.size && [...next].every(([name, { generation }]) => this.owned.get(name)?.generation === generation);
+    const isSame =
+      next.size === this.owned.size &&
+      [...next].every(([name, { generation }]) => this.owned.get(name)?.generation === generation);
     if (!isSame) {
       this.changedMs = performance.now();
       this.changes += 1;
@@ -121,12 +123,15 @@ export class RawMember {
     const { addresses } = this.#options;
     const coordinator = refused?.details["coordinatorAddress"];
     this.#attempts += 1;
-    const address = coordinator === undefined ? (addresses[this.#attempts % addresses.length] ?? "") : String(coordinator);
+    const address =
+      coordinator === undefined ? (addresses[this.#attempts % addresses.length] ?? "") : String(coordinator);
     setTimeout(() => !this.#stopped && this.#open(address), coordinator === undefined ? 50 : 0);
   }
 }
 
 /** Returns the total number of partitions that the members own. */
-export const ownedPartitions = (members: readonly RawMember[]): number => members.reduce((sum, member) => sum + member.owned.size, 0);
+export const ownedPartitions = (members: readonly RawMember[]): number =>
+  members.reduce((sum, member) => sum + member.owned.size, 0);
 /** Returns the number of partitions of each member, in ascending order. */
-export const shares = (members: readonly RawMember[]): number[] => members.map((member) => member.owned.size).sort((a, b) => a - b);
+export const shares = (members: readonly RawMember[]): number[] =>
+  members.map((member) => member.owned.size).sort((a, b) => a - b);

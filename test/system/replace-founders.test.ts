@@ -22,13 +22,25 @@ test("all founders are replaced under load, and a founder's node id returns only
   await topic.create({ partitions: 3, replicas: 3 });
   await using load = new CheckedLoad(topic);
   const offsets: number[][] = [[], [], []];
-  await topic.consume("readers", ({ partition, offset }) => void offsets[partition]?.push(offset), { from: "earliest" });
+  await topic.consume("readers", ({ partition, offset }) => void offsets[partition]?.push(offset), {
+    from: "earliest",
+  });
   const nodeIds = async (): Promise<number[]> => (await quire.cluster()).brokers.map(({ nodeId }) => nodeId);
 
   for (const founder of [1, 2, 3]) {
     if (founder === 2) await cluster.broker(founder).stop();
     const { nodeId, address } = await cluster.join();
-    const { code, stderr } = await commands.run(["broker", "replace", `${founder}`, `${nodeId}`, "--yes", "--timeout", "2min", "--brokers", address]);
+    const { code, stderr } = await commands.run([
+      "broker",
+      "replace",
+      `${founder}`,
+      `${nodeId}`,
+      "--yes",
+      "--timeout",
+      "2min",
+      "--brokers",
+      address,
+    ]);
     assert.equal(code, 0, stderr);
     await until(`broker ${founder} has ended`, () => !cluster.broker(founder).isRunning && !first.isRunning);
   }
@@ -50,7 +62,10 @@ test("all founders are replaced under load, and a founder's node id returns only
   const again = new InProcessBroker({ nodeId: 2, address: cluster.broker(2).address, flags });
   try {
     await again.start();
-    await until("the new broker 2 is connected", async () => (await quire.cluster()).brokers.filter(({ alive }) => alive).length === 4);
+    await until(
+      "the new broker 2 is connected",
+      async () => (await quire.cluster()).brokers.filter(({ alive }) => alive).length === 4,
+    );
     assert.deepEqual(await nodeIds(), [2, 4, 5, 6]);
   } finally {
     await again.stop();

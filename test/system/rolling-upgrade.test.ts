@@ -43,7 +43,10 @@ test("a released cluster is upgraded one broker at a time under load, and loses 
   await moreRecords("at feature level 1");
   const jobs = quire.topic<number>("jobs");
   await jobs.create();
-  await assert.rejects(jobs.send(1, { delayMs: 1 }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /quire cluster upgrade/ });
+  await assert.rejects(jobs.send(1, { delayMs: 1 }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /quire cluster upgrade/,
+  });
   await assert.rejects(jobs.queue("workers").create(), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   await jobs.send(0);
   assert.equal(await quire.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
@@ -70,7 +73,9 @@ test("a program built with the released client works with a new cluster", { skip
   await topic.create({ partitions: 2 });
   for (let number = 0; number < 100; number++) await topic.send({ number }, { key: String(number) });
   const received = new Set<number>();
-  const consumer = await topic.consume("readers", (record) => void received.add(record.value?.number ?? -1), { from: "earliest" });
+  const consumer = await topic.consume("readers", (record) => void received.add(record.value?.number ?? -1), {
+    from: "earliest",
+  });
   await until("the group has all records", () => received.size === 100);
   await consumer.close();
   assert.deepEqual(

@@ -1,4 +1,7 @@
-/** Runs `quire bench`, and checks what all its results have in common. Most runs have a rate, because a run without one takes all the CPU that there is. */
+/**
+ * Runs `quire bench`, and checks what all its results have in common. Most runs have a rate, because a run without one
+ * takes all the CPU that there is.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -30,7 +33,12 @@ interface Result {
   readonly conditions: Readonly<Record<string, unknown>>;
   readonly options: Readonly<Record<string, unknown>>;
   readonly phases: readonly Phase[];
-  readonly totals: { readonly acknowledged: number; readonly consumed: number; readonly missing: number; readonly failed: number };
+  readonly totals: {
+    readonly acknowledged: number;
+    readonly consumed: number;
+    readonly missing: number;
+    readonly failed: number;
+  };
   readonly figures: Readonly<Record<string, number | readonly number[] | null>>;
 }
 
@@ -64,11 +72,20 @@ function isPlausible({ seconds, acknowledgementMs, endToEndMs, processes }: Phas
   for (const latency of [acknowledgementMs, endToEndMs]) {
     if (latency === null) continue;
     const { p50, p99, p999, max, samples } = latency;
-    assert.ok(0 < p50 && p50 <= p99 && p99 <= p999 && p999 <= max && max < 100_000 && samples > 0, JSON.stringify(latency));
+    assert.ok(
+      0 < p50 && p50 <= p99 && p99 <= p999 && p999 <= max && max < 100_000 && samples > 0,
+      JSON.stringify(latency),
+    );
   }
   for (const { name, cpuSeconds, peakBytes, residentBytes, loopDelayMsP99 } of processes) {
-    assert.ok(Number(cpuSeconds) >= 0 && Number(cpuSeconds) < seconds * 16, `${name} took ${cpuSeconds} s of CPU in ${seconds} s`);
-    assert.ok(Number(residentBytes) > 20e6 && Number(peakBytes) >= Number(residentBytes) * 0.9 && Number(peakBytes) < 2e9, `${name}: ${peakBytes} bytes`);
+    assert.ok(
+      Number(cpuSeconds) >= 0 && Number(cpuSeconds) < seconds * 16,
+      `${name} took ${cpuSeconds} s of CPU in ${seconds} s`,
+    );
+    assert.ok(
+      Number(residentBytes) > 20e6 && Number(peakBytes) >= Number(residentBytes) * 0.9 && Number(peakBytes) < 2e9,
+      `${name}: ${peakBytes} bytes`,
+    );
     assert.ok(Number(loopDelayMsP99) >= 0);
   }
 }

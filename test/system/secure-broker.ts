@@ -17,19 +17,39 @@ export interface SecureBroker {
 type StartCluster = (options: ClusterOptions) => Promise<SecureBroker["cluster"]>;
 
 /** Starts a cluster of one broker that requires TLS and logins, by default in this process. */
-export async function startSecureBroker(flags: readonly string[] = [], start: StartCluster = InProcessCluster.start): Promise<SecureBroker> {
+export async function startSecureBroker(
+  flags: readonly string[] = [],
+  start: StartCluster = InProcessCluster.start,
+): Promise<SecureBroker> {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   const certificates = await makeCertificates(folder, { brokers: [1], users: ["admin"] });
   const { caFile } = certificates;
   const { certFile, keyFile } = certificates.broker(1);
-  const tlsFlags = ["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile, "--tls-client-ca-file", caFile];
-  const cluster = await start({ brokers: 1, flags: [...tlsFlags, "--auth-mode", "required", "--auth-administrators", "admin", ...flags] });
+  const tlsFlags = [
+    "--tls-cert-file",
+    certFile,
+    "--tls-key-file",
+    keyFile,
+    "--tls-ca-file",
+    caFile,
+    "--tls-client-ca-file",
+    caFile,
+  ];
+  const cluster = await start({
+    brokers: 1,
+    flags: [...tlsFlags, "--auth-mode", "required", "--auth-administrators", "admin", ...flags],
+  });
   const stop = async (): Promise<void> => {
     await cluster[Symbol.asyncDispose]();
     rmSync(folder, { recursive: true });
   };
   try {
-    return { cluster, certificates, admin: await cluster.connect({ tls: { caFile, ...certificates.user("admin") } }), stop };
+    return {
+      cluster,
+      certificates,
+      admin: await cluster.connect({ tls: { caFile, ...certificates.user("admin") } }),
+      stop,
+    };
   } catch (thrown) {
     await stop();
     throw thrown;

@@ -49,7 +49,9 @@ test("in the cluster that quire init has written, the administrator creates a us
   assert.deepEqual(consumed.trim().split("\n").sort(), ["one", "two"]);
   assert.match(forbidden.stderr, /PERMISSION_DENIED/);
   assert.match(anonymous.stderr, /CREDENTIALS_REQUIRED/);
-  await until("the audit log has the refusal", () => cluster.audited().some(({ event, user }) => event === "denied" && user === "billing"));
+  await until("the audit log has the refusal", () =>
+    cluster.audited().some(({ event, user }) => event === "denied" && user === "billing"),
+  );
 });
 
 /** A user with a password that can be rotated, and a topic of the same name that it may use. */
@@ -58,9 +60,15 @@ async function rotatingUser(user: string): Promise<{ topic: Topic<Uint8Array>; r
   const passwordOf = (number: number): string => `password number ${number}`;
   await admin.topic(user).create({ partitions: 2, replicas: 3 });
   await admin.security.createUser(user, { password: passwordOf(generation) });
-  const allowAll = (resource: "topic" | "group") => ({ principal: `user:${user}`, operation: "all", resource, name: user }) as const;
+  const allowAll = (resource: "topic" | "group") =>
+    ({ principal: `user:${user}`, operation: "all", resource, name: user }) as const;
   await admin.security.changeRules({ add: [allowAll("topic"), allowAll("group")] });
-  const quire = await cluster.connect({ tls: { caFile: cluster.caFile }, user, password: () => passwordOf(generation), deliveryTimeoutMs: 60_000 });
+  const quire = await cluster.connect({
+    tls: { caFile: cluster.caFile },
+    user,
+    password: () => passwordOf(generation),
+    deliveryTimeoutMs: 60_000,
+  });
   async function rotatePassword(): Promise<void> {
     await admin.security.updateUser(user, { password: passwordOf(generation + 1), keepOldPasswordMs: 600_000 });
     generation += 1;
@@ -71,7 +79,9 @@ async function rotatingUser(user: string): Promise<{ topic: Topic<Uint8Array>; r
 /** Consumes a topic in a group of the same name, and notes which records have arrived. */
 async function consumeAll(topic: Topic<Uint8Array>) {
   const seen = new Set<string>();
-  const consumer = await topic.consume(topic.name, ({ partition, offset }) => void seen.add(`${partition}:${offset}`), { from: "earliest" });
+  const consumer = await topic.consume(topic.name, ({ partition, offset }) => void seen.add(`${partition}:${offset}`), {
+    from: "earliest",
+  });
   return {
     untilSeen: (count: number) => until("the consumer has every acknowledged record", () => seen.size >= count),
     [Symbol.asyncDispose]: () => consumer.close(),
@@ -80,16 +90,24 @@ async function consumeAll(topic: Topic<Uint8Array>) {
 
 /** Runs `quire certs`, and waits until each running broker has loaded the changed files. */
 async function rotateCertificates(args: readonly string[]): Promise<void> {
-  const loadsOf = (nodeId: number): number => cluster.logOf(nodeId).filter(({ msg }) => String(msg).startsWith("loaded the changed TLS files")).length;
-  const running = NODE_IDS.filter((nodeId) => cluster.isRunning(nodeId)).map((nodeId) => ({ nodeId, loads: loadsOf(nodeId) }));
+  const loadsOf = (nodeId: number): number =>
+    cluster.logOf(nodeId).filter(({ msg }) => String(msg).startsWith("loaded the changed TLS files")).length;
+  const running = NODE_IDS.filter((nodeId) => cluster.isRunning(nodeId)).map((nodeId) => ({
+    nodeId,
+    loads: loadsOf(nodeId),
+  }));
   await cluster.succeed(["certs", ...args, "--folder", cluster.folder]);
-  await until(`the brokers load the files of ${args.join(" ")}`, () => running.every(({ nodeId, loads }) => loadsOf(nodeId) > loads));
+  await until(`the brokers load the files of ${args.join(" ")}`, () =>
+    running.every(({ nodeId, loads }) => loadsOf(nodeId) > loads),
+  );
 }
 
 const TCP_TABLES = ["/proc/net/tcp", "/proc/net/tcp6"].filter((path) => existsSync(path));
 const ESTABLISHED = "01";
 
-/** Returns the connections that the brokers have accepted from clients and from each other, as the kernel lists them. */
+/**
+ * Returns the connections that the brokers have accepted from clients and from each other, as the kernel lists them.
+ */
 function connections(): string[] {
   const ports = NODE_IDS.flatMap((nodeId) => [cluster.portsOf(nodeId).client, cluster.portsOf(nodeId).peer]);
   return TCP_TABLES.flatMap((path) => readFileSync(path, "utf8").split("\n")).flatMap((line) => {
@@ -99,7 +117,9 @@ function connections(): string[] {
   });
 }
 
-test("a rotation of the password, all keys and the authority closes no connection", { skip: TCP_TABLES.length === 0 && "this is not Linux" }, async () => {
+test("a rotation of the password, all keys and the authority closes no connection", {
+  skip: TCP_TABLES.length === 0 && "this is not Linux",
+}, async () => {
   const { topic, rotatePassword } = await rotatingUser("steady");
   await using load = new CheckedLoad(topic);
   await using consumer = await consumeAll(topic);

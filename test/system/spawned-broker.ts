@@ -3,7 +3,10 @@ import { join } from "node:path";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import type { InProcessCluster } from "../support/in-process-cluster.js";
 
-/** One broker of an `InProcessCluster` in a process of its own, so that a test can kill it without paying for the processes of the other brokers. */
+/**
+ * One broker of an `InProcessCluster` in a process of its own, so that a test can kill it without paying for the
+ * processes of the other brokers.
+ */
 export class SpawnedBroker extends BrokerProcess implements AsyncDisposable {
   /** Does not start the broker. */
   constructor(cluster: InProcessCluster, nodeId: number) {

@@ -25,13 +25,19 @@ test("a dead broker is one problem that names its effect; after its return, no p
       const { dial } = scenario.network.portsOf(new Machine({ world: scenario.world, name: "observer" }).start());
       const [first = assert.fail(), ...others] = scenario.brokers;
       // Simulated brokers have no TLS, and their addresses are not on the loopback interface.
-      const problems = async () => (await quire.statistics().cluster()).problems.filter(({ kind }) => kind !== "BROKER_INSECURE");
+      const problems = async () =>
+        (await quire.statistics().cluster()).problems.filter(({ kind }) => kind !== "BROKER_INSECURE");
       await scenario.until(async () => (await problems()).length === 0);
       for (let second = 0; second < 20; second++) await Promise.all([topic.send(second), scenario.sleep(SECOND_MS)]);
-      // Each broker records a step by itself, so their values can differ. Broker 1 will copy those of one of the others.
+      // Each broker records a step by itself, so their values can differ. Broker 1 will copy those of one of the
+      // others.
       const histories = await Promise.all(others.map(({ address }) => recordsIn(dial(address, {}))));
-      const steps = [...(histories[0]?.keys() ?? [])].map((timeMs) => ({ timeMs, values: histories.map((history) => history.get(timeMs) ?? 0) }));
-      const { timeMs, values } = steps.find(({ values }) => values.every((value) => value > 0)) ?? assert.fail("the traffic is recorded");
+      const steps = [...(histories[0]?.keys() ?? [])].map((timeMs) => ({
+        timeMs,
+        values: histories.map((history) => history.get(timeMs) ?? 0),
+      }));
+      const { timeMs, values } =
+        steps.find(({ values }) => values.every((value) => value > 0)) ?? assert.fail("the traffic is recorded");
 
       first.process?.die();
       await scenario.until(async () => (await problems()).some(({ summary }) => summary.includes("6 partitions will")));

@@ -10,11 +10,12 @@ import type { ClusterOptions } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX, until as waitUntil } from "../support/until.js";
 
 /** Waits until `condition` returns true. @throws Error with `what` after a time limit */
-export const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> => waitUntil(condition, what);
+export const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> =>
+  waitUntil(condition, what);
 
 /**
- * Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. Each start costs about a second of CPU time,
- * so tests that need no signal use `InProcessCluster` or the in-memory cluster.
+ * Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. Each
+ * start costs about a second of CPU time, so tests that need no signal use `InProcessCluster` or the in-memory cluster.
  */
 export class TestCluster implements AsyncDisposable {
   readonly folder: string;
@@ -26,9 +27,25 @@ export class TestCluster implements AsyncDisposable {
     this.#local = local;
   }
 
-  static async start({ brokers = 3, flags = [], flagsOf = () => [], http = false, kafka = false }: ClusterOptions = {}): Promise<TestCluster> {
+  static async start({
+    brokers = 3,
+    flags = [],
+    flagsOf = () => [],
+    http = false,
+    kafka = false,
+  }: ClusterOptions = {}): Promise<TestCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
-    return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { listenerPortBases: { kafka: "free" } }) }));
+    return new TestCluster(
+      folder,
+      await LocalCluster.start({
+        folder,
+        brokers,
+        flags,
+        flagsOf,
+        http,
+        ...(kafka && { listenerPortBases: { kafka: "free" } }),
+      }),
+    );
   }
 
   get addresses(): string[] {
@@ -62,7 +79,9 @@ export class TestCluster implements AsyncDisposable {
   /** Returns the log of a broker since its last start. */
   logOf(nodeId: number): LogLine[] {
     const lines = fs.readFileSync(this.broker(nodeId).logFile, "utf8").split("\n");
-    return lines.filter((line) => line.startsWith("{") && line.endsWith("}")).map((line) => JSON.parse(line) as LogLine);
+    return lines
+      .filter((line) => line.startsWith("{") && line.endsWith("}"))
+      .map((line) => JSON.parse(line) as LogLine);
   }
 
   dataFolder(nodeId: number): string {

@@ -22,19 +22,32 @@ async function quire(line: string, succeeds = true): Promise<string> {
 
 async function start(t: TestContext, flags: Record<string, string> = {}) {
   const broker = await startTransactionBroker(t, flags);
-  return { ...broker, run: (line: string, succeeds?: boolean) => quire(`${line} --brokers ${broker.address}`, succeeds) };
+  return {
+    ...broker,
+    run: (line: string, succeeds?: boolean) => quire(`${line} --brokers ${broker.address}`, succeeds),
+  };
 }
 
-const withStore = () => ({ "tiering-store": mkdtempSync(join(root, "store-")), "tiering-upload-after-ms": "100ms", "retention-check-ms": "100ms" });
+const withStore = () => ({
+  "tiering-store": mkdtempSync(join(root, "store-")),
+  "tiering-upload-after-ms": "100ms",
+  "retention-check-ms": "100ms",
+});
 
 test("tiering is turned on, shown and turned off", async (t) => {
   const { run, orders, metrics } = await start(t, withStore());
   assert.match(await run("topic update orders --no-tiered"), /has these settings already/);
   assert.match(await run("topic update orders --tiered --no-tiered", false), /exclude each other/);
-  assert.match(await run("topic update orders --local-retention 6h"), /tiering on .* still deleted after 7.*--retention-time 0/);
+  assert.match(
+    await run("topic update orders --local-retention 6h"),
+    /tiering on .* still deleted after 7.*--retention-time 0/,
+  );
   await orders.send("a");
   await until("the record is uploaded", () => metrics.read("quire_tier_objects")[0]?.value === 1);
-  assert.match(await run("topic describe orders"), /in the store \d+ B in 1 object to upload nothing store requests \d+, 0 failed/);
+  assert.match(
+    await run("topic describe orders"),
+    /in the store \d+ B in 1 object to upload nothing store requests \d+, 0 failed/,
+  );
   assert.match(newRemovals(await orders.describe(), { retentionBytes: 2 ** 30 }).join(), /counts both tiers/);
   await run("topic update orders --no-tiered --local-retention-size 1GiB");
   const { tiered, localRetentionMs, localRetentionBytes } = (await orders.describe()).settings;
@@ -45,8 +58,17 @@ test("a cluster without a store refuses tiering, but accepts mirrors and restore
   const [source, target] = [await start(t, { ...withStore(), "topics-local-retention-ms": "1h" }), await start(t)];
   assert.match(await target.run("topic create events --tiered", false), /set tiering.store/);
   await source.orders.send("a");
-  assert.match(await quire(`mirror orders --source-brokers ${source.address} --target-brokers ${target.address} --prefix copy. --once`), /no object store/);
+  assert.match(
+    await quire(
+      `mirror orders --source-brokers ${source.address} --target-brokers ${target.address} --prefix copy. --once`,
+    ),
+    /no object store/,
+  );
   await source.run(`backup create ${join(root, "backup")}`);
-  assert.match(await target.run(`restore ${join(root, "backup")} --topic orders --rename orders=restored --yes`), /no object store/);
-  for (const name of ["copy.orders", "restored"]) assert.equal((await target.quire.topic(name).offsets("latest")).get(0), 1);
+  assert.match(
+    await target.run(`restore ${join(root, "backup")} --topic orders --rename orders=restored --yes`),
+    /no object store/,
+  );
+  for (const name of ["copy.orders", "restored"])
+    assert.equal((await target.quire.topic(name).offsets("latest")).get(0), 1);
 });

@@ -37,19 +37,27 @@ async function read(topic: string, options: ReadOptions = {}, client = quire): P
 }
 
 async function begin(registration: object = {}) {
-  const { producerId } = await ask("TransactionService.RegisterProducer", { timeoutMs: MINUTES_MS, description: "a test", ...registration });
+  const { producerId } = await ask("TransactionService.RegisterProducer", {
+    timeoutMs: MINUTES_MS,
+    description: "a test",
+    ...registration,
+  });
   const participants: number[] = [];
   return {
     producerId,
     async write(topic: string, records: object[]): Promise<void> {
-      participants.push((await ask("ProduceService.Append", { topic, partition: 0, records, producerId, transactional: true })).participant);
+      participants.push(
+        (await ask("ProduceService.Append", { topic, partition: 0, records, producerId, transactional: true }))
+          .participant,
+      );
     },
     async hold(progress: object): Promise<Message> {
       const [result] = (await ask("TransactionService.AddProgress", { producerId, progress })).results;
       if (result.error === null) participants.push(result.participant);
       return result;
     },
-    end: async (commit: boolean): Promise<boolean> => (await ask("TransactionService.EndTransaction", { producerId, commit, participants })).committed,
+    end: async (commit: boolean): Promise<boolean> =>
+      (await ask("TransactionService.EndTransaction", { producerId, commit, participants })).committed,
   };
 }
 
@@ -61,10 +69,14 @@ test("readers wait for an open transaction, which is listed, and get its records
   await quire.topic("waiting-a").send(4);
   const fetched = await ask("FetchService.Fetch", { topic: "waiting-a" });
   assert.deepEqual([fetched.batches, fetched.highWatermark], [[], 0]);
-  for (const _ of brokers) assert.equal((await ask("FetchService.Fetch", { topic: "waiting-a", uncommitted: true })).nextOffset, 3);
+  for (const _ of brokers)
+    assert.equal((await ask("FetchService.Fetch", { topic: "waiting-a", uncommitted: true })).nextOffset, 3);
   assert.deepEqual(await read("waiting-a", { isolation: "uncommitted" }), [1, 2, 4]);
   const listed = (await quire.transactions().list()).open.find(({ id }) => id === `${tx.producerId}-0`);
-  assert.deepEqual([listed?.description, listed?.records, listed?.partitionCount, listed?.timeoutMs], ["a test", 3, 2, MINUTES_MS]);
+  assert.deepEqual(
+    [listed?.description, listed?.records, listed?.partitionCount, listed?.timeoutMs],
+    ["a test", 3, 2, MINUTES_MS],
+  );
   const reading = read("waiting-a");
   assert.deepEqual([await tx.end(true), await tx.end(true), await tx.end(false)], [true, true, true]);
   assert.deepEqual([await reading, await read("waiting-b")], [[1, 2, 4], [3]]);
@@ -78,7 +90,11 @@ test("Transact reports a duplicate job id through every broker, but not that of 
   await aborted.end(false);
   const { offset, duplicateOf } = await quire.topic("ids").send(1, { jobId: "a" });
   assert.equal(duplicateOf, undefined);
-  for (const _ of brokers) assert.equal((await ask("TransactionService.Transact", { topics: [{ topic: "ids", records }] })).records[0].duplicateOf, offset);
+  for (const _ of brokers)
+    assert.equal(
+      (await ask("TransactionService.Transact", { topics: [{ topic: "ids", records }] })).records[0].duplicateOf,
+      offset,
+    );
 });
 
 test("aborted records reach no reader, consumer or worker, and count in no lag", async () => {
@@ -146,7 +162,14 @@ test("the next transaction of a producer is aborted when its stream has ended", 
   stream.send({ correlationId: 8, request: { producerId }, abortAfterStream: true });
   const { correlationId, response } = await stream.next();
   assert.deepEqual([correlationId, response.committed], [8, false]);
-  await ask("ProduceService.Append", { topic: "orphaned", partition: 0, records: recordsOf(1), producerId, producerEpoch: 1, transactional: true });
+  await ask("ProduceService.Append", {
+    topic: "orphaned",
+    partition: 0,
+    records: recordsOf(1),
+    producerId,
+    producerEpoch: 1,
+    transactional: true,
+  });
   stream.call.cancel();
   assert.deepEqual(await read("orphaned"), []);
 });
@@ -166,10 +189,15 @@ test("a client recovers after somebody else has aborted a much later epoch of it
 
 test("a new instance of a name fences the transactions of the earlier one", async () => {
   await create("fenced");
-  const { producerId: namedProducerId, epoch: namedProducerEpoch } = await ask("ProduceService.InitProducer", { name: "billing" });
+  const { producerId: namedProducerId, epoch: namedProducerEpoch } = await ask("ProduceService.InitProducer", {
+    name: "billing",
+  });
   const tx = await begin({ namedProducerId, namedProducerEpoch });
   await tx.write("fenced", recordsOf(1));
-  const [second, third] = [await cluster.connect({ producer: "billing" }), await cluster.connect({ producer: "billing" })];
+  const [second, third] = [
+    await cluster.connect({ producer: "billing" }),
+    await cluster.connect({ producer: "billing" }),
+  ];
   const send = (client: Quire, value: number) => client.transaction((each) => each.send(client.topic("fenced"), value));
   await send(second, 2);
   await assert.rejects(tx.end(true), { reason: "PRODUCER_FENCED" });
@@ -200,7 +228,8 @@ test("a held job cannot be settled; it runs again after an abort, and is done af
   await create("jobs", "results");
   await quire.topic("jobs").send(1);
   const take = async (): Promise<Message> =>
-    (await ask("QueueService.Take", { topic: "jobs", group: "takers", leaseMs: MINUTES_MS, maxWaitMs: 60_000 })).jobs[0];
+    (await ask("QueueService.Take", { topic: "jobs", group: "takers", leaseMs: MINUTES_MS, maxWaitMs: 60_000 }))
+      .jobs[0];
   const first = await take();
   const tx = await begin();
   assert.equal((await tx.hold({ jobTokens: [first.token] })).error, null);
@@ -208,7 +237,10 @@ test("a held job cannot be settled; it runs again after an abort, and is done af
   await tx.end(false);
   const second = await take();
   const finish = ({ token, attempt }: Message) =>
-    ask("TransactionService.Transact", { topics: [{ topic: "results", records: recordsOf(attempt) }], progress: { jobTokens: [token] } });
+    ask("TransactionService.Transact", {
+      topics: [{ topic: "results", records: recordsOf(attempt) }],
+      progress: { jobTokens: [token] },
+    });
   await assert.rejects(finish(first), { reason: "LEASE_LOST" });
   await finish(second);
   await assert.rejects(finish(second), { reason: "LEASE_LOST" });
@@ -225,8 +257,16 @@ test("invalid requests are refused with their reasons, and write nothing that co
     ["TransactionService.Transact", { topics: [good, { ...good, topic: "missing" }] }, "TOPIC_NOT_FOUND"],
     ["TransactionService.Transact", { topics: [good, { ...good, partition: 9 }] }, "PARTITION_NOT_FOUND"],
     ["TransactionService.Transact", { topics: [{ ...good, topic: "$transactions" }] }, "INVALID_NAME"],
-    ["TransactionService.Transact", { topics: [{ topic: "refused", records: [{ job: { idMode: 1 } }] }] }, "INVALID_FIELD"],
-    ["TransactionService.Transact", { topics: [good], progress: { offsets: [{ group: "g", topic: "refused", offset: 99 }] } }, "OFFSET_OUT_OF_RANGE"],
+    [
+      "TransactionService.Transact",
+      { topics: [{ topic: "refused", records: [{ job: { idMode: 1 } }] }] },
+      "INVALID_FIELD",
+    ],
+    [
+      "TransactionService.Transact",
+      { topics: [good], progress: { offsets: [{ group: "g", topic: "refused", offset: 99 }] } },
+      "OFFSET_OUT_OF_RANGE",
+    ],
     ["TransactionService.RegisterProducer", { timeoutMs: 1 }, "INVALID_FIELD"],
     ["TransactionService.EndTransaction", { producerId, commit: true }, "INVALID_FIELD"],
     ["TransactionService.EndTransaction", { producerId: 2 ** 40 }, "PRODUCER_NOT_FOUND"],
@@ -234,7 +274,8 @@ test("invalid requests are refused with their reasons, and write nothing that co
     ["ProduceService.Append", { ...good, partition: 0, producerId, acks: 1, transactional: true }, "INVALID_FIELD"],
     ["AdminService.DeleteTopic", { name: "$transactions" }, "INVALID_NAME"],
   ];
-  for (const [method, request, reason] of cases) await assert.rejects(ask(method, request), { reason }, JSON.stringify(request));
+  for (const [method, request, reason] of cases)
+    await assert.rejects(ask(method, request), { reason }, JSON.stringify(request));
   assert.deepEqual(await read("refused"), []);
 });
 
@@ -242,8 +283,13 @@ test("Transact names the record or the partition that is too large, and writes n
   await create("small", "large");
   const small = { topic: "small", records: recordsOf(1, 2) };
   const withLarge = (...sizes: number[]) =>
-    ask("TransactionService.Transact", { topics: [small, { topic: "large", records: sizes.map((bytes) => ({ value: Buffer.alloc(bytes) })) }] });
-  await assert.rejects(withLarge(1, 1_500_000), { reason: "RECORD_TOO_LARGE", message: /topics\[1\]\.records\[1\] is 15000\d\d bytes/ });
+    ask("TransactionService.Transact", {
+      topics: [small, { topic: "large", records: sizes.map((bytes) => ({ value: Buffer.alloc(bytes) })) }],
+    });
+  await assert.rejects(withLarge(1, 1_500_000), {
+    reason: "RECORD_TOO_LARGE",
+    message: /topics\[1\]\.records\[1\] is 15000\d\d bytes/,
+  });
   await assert.rejects(withLarge(900_000, 900_000, 900_000), {
     reason: "BATCH_TOO_LARGE",
     message: /the 3 records for large\/0 take 27000\d\d bytes; the limit is 2097152 .*RegisterProducer/,
@@ -255,7 +301,10 @@ test("Transact writes a flow only if its jobs name each other", async () => {
   const topic = "linked";
   await quire.topic(topic).create({ partitions: 2 });
   const send = (partition: number, ...links: object[]) => {
-    const records = links.map((link) => ({ value: Buffer.from("1"), job: { flow: { flowId: "f", group: "g", ...link } } }));
+    const records = links.map((link) => ({
+      value: Buffer.from("1"),
+      job: { flow: { flowId: "f", group: "g", ...link } },
+    }));
     return ask("TransactionService.Transact", { topics: [{ topic, partition, records }] });
   };
   const parent = { node: 0, children: [{ topic, partition: 0, node: 1 }] };

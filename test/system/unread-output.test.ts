@@ -12,7 +12,11 @@ import { QUIRE } from "../support/run-quire.js";
 import { until } from "./test-cluster.js";
 
 /** Starts a command that runs brokers, waits until it prints `ready`, and then closes its output. */
-async function startUnread(t: TestContext, args: readonly string[], ready: string): Promise<{ child: ChildProcess; output: string }> {
+async function startUnread(
+  t: TestContext,
+  args: readonly string[],
+  ready: string,
+): Promise<{ child: ChildProcess; output: string }> {
   const child = spawn(process.execPath, [QUIRE, ...args], { stdio: ["ignore", "pipe", "pipe"] });
   t.after(() => child.kill("SIGKILL"));
   let output = "";
@@ -50,7 +54,18 @@ function newFolder(t: TestContext): string {
 test("a broker whose log output is closed continues to serve, and stops on SIGHUP", async (t) => {
   const [port, peerPort] = await freePorts(2);
   const [address, peerAddress] = [`127.0.0.1:${port}`, `127.0.0.1:${peerPort}`];
-  const flags = ["--data-folder", join(newFolder(t), "1"), "--listen", address, "--peer-listen", peerAddress, "--http-listen", "off", "--log-level", "debug"];
+  const flags = [
+    "--data-folder",
+    join(newFolder(t), "1"),
+    "--listen",
+    address,
+    "--peer-listen",
+    peerAddress,
+    "--http-listen",
+    "off",
+    "--log-level",
+    "debug",
+  ];
   const { child } = await startUnread(t, ["server", ...flags], '"serving"');
   await writeRecord(address);
   assert.equal(child.exitCode, null);
@@ -61,7 +76,11 @@ test("a broker whose log output is closed continues to serve, and stops on SIGHU
 
 test("quire dev continues after its output is closed, and its brokers end when it is killed", async (t) => {
   const portBase = await freePortBase();
-  const { child, output } = await startUnread(t, ["dev", "--data", newFolder(t), "--port-base", String(portBase), "--verbose"], "Ctrl-C stops the cluster.");
+  const { child, output } = await startUnread(
+    t,
+    ["dev", "--data", newFolder(t), "--port-base", String(portBase), "--verbose"],
+    "Ctrl-C stops the cluster.",
+  );
   const pids = [...output.matchAll(/^\d +127\S+ +(\d+)/gm)].map(([, pid]) => Number(pid));
   assert.equal(pids.length, 3);
   await writeRecord(`127.0.0.1:${portBase}`);

@@ -30,10 +30,14 @@ async function leaveState(quire: Quire): Promise<void> {
   await mail.schedule("yearly", "greeting", { cron: "0 0 29 2 *", timeZone: "Europe/Berlin" });
   const worker = await mail.work(
     "mailer",
-    (value, job) => (value === "dead" ? job.deadLetter("on purpose") : value === "postponed" ? job.retryAfter(HOUR_MS) : undefined),
+    (value, job) =>
+      value === "dead" ? job.deadLetter("on purpose") : value === "postponed" ? job.retryAfter(HOUR_MS) : undefined,
     { order: "key", afterDeadLetter: "hold" },
   );
-  await untilQueue(mail.queue("mailer"), ({ dead, unwrittenDeadLetters, retrying, totals }) => dead + retrying + totals.done === 3 && !unwrittenDeadLetters);
+  await untilQueue(
+    mail.queue("mailer"),
+    ({ dead, unwrittenDeadLetters, retrying, totals }) => dead + retrying + totals.done === 3 && !unwrittenDeadLetters,
+  );
   await worker.close();
 
   const prices = quire.topic<number>("prices");
@@ -63,7 +67,9 @@ async function checkState(quire: Quire): Promise<void> {
 
   const ran: string[] = [];
   await mail.send("new", { key: "e" });
-  await using _worker = await mail.work("mailer", (value) => void (value !== "postponed" && ran.push(value)), { order: "key" });
+  await using _worker = await mail.work("mailer", (value) => void (value !== "postponed" && ran.push(value)), {
+    order: "key",
+  });
   await until("a job with another key has passed the held one", () => ran.includes("new"));
   await queue.retryDead("all");
   await until("the dead letter and the held job have run", () => ran.length >= 3);
@@ -89,8 +95,12 @@ async function checkJobFeaturesAreRefused(quire: Quire): Promise<void> {
   for (const call of calls) await assert.rejects(call, { reason: "FEATURE_LEVEL_UNSUPPORTED" }, String(call));
 }
 
-test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade, its client keeps working, and its backup is restored", { skip }, async () => {
-  await using cluster = new MixedCluster(await freePorts(2 * NODE_IDS.length), released.program, { releaseHasHttp: true });
+test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade, its client keeps working, and its backup is restored", {
+  skip,
+}, async () => {
+  await using cluster = new MixedCluster(await freePorts(2 * NODE_IDS.length), released.program, {
+    releaseHasHttp: true,
+  });
   await Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, "released")));
   const oldClient = (await import(pathToFileURL(released.client).href)) as typeof import("../../src/client/index.js");
   await using old = await oldClient.connect({ brokers: cluster.addresses });
@@ -99,23 +109,30 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   await settled("the released cluster is whole");
   await leaveState(old);
   const backup = join(cluster.folder, "backup");
-  const created = await runQuire(["backup", "create", backup, "--brokers", cluster.addresses.join()], { program: released.program });
+  const created = await runQuire(["backup", "create", backup, "--brokers", cluster.addresses.join()], {
+    program: released.program,
+  });
   assert.equal(created.code, 0, created.stderr);
 
-  // Both clients send and work throughout. Each job is copied in a transaction, so a repeated or missing one shows in `copies`.
+  // Both clients send and work throughout. Each job is copied in a transaction, so a repeated or missing one shows in
+  // `copies`.
   await quire.topic("jobs").create({ partitions: 3 });
   await quire.topic("copies").create({ partitions: 1 });
   for (const client of [old, quire])
-    await client
-      .topic<number>("jobs")
-      .work("copier", (value, { tx }) => tx.send(client.topic("copies"), value), { transactional: true, order: "key", concurrency: 4 });
+    await client.topic<number>("jobs").work("copier", (value, { tx }) => tx.send(client.topic("copies"), value), {
+      transactional: true,
+      order: "key",
+      concurrency: 4,
+    });
   let sent = 0;
   const round = async (): Promise<void> => {
     const values = numbers(JOBS_PER_ROUND, sent);
     sent += JOBS_PER_ROUND;
     await Promise.all(
       values.map((value) =>
-        (value % 2 === 0 ? old : quire).topic("jobs").send(value, { key: `key-${value % 5}`, priority: value % 3, tenant: `tenant-${value % 4}` }),
+        (value % 2 === 0 ? old : quire)
+          .topic("jobs")
+          .send(value, { key: `key-${value % 5}`, priority: value % 3, tenant: `tenant-${value % 4}` }),
       ),
     );
     await untilQueue(quire.topic("jobs").queue("copier"), ({ totals }) => totals.done === sent);
@@ -143,9 +160,13 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   await round();
 
   const copies: number[] = [];
-  for await (const { value } of quire.topic<number>("copies").read({ from: "earliest", to: "latest" })) copies.push(value ?? -1);
+  for await (const { value } of quire.topic<number>("copies").read({ from: "earliest", to: "latest" }))
+    copies.push(value ?? -1);
   assert.deepEqual(sorted(copies), numbers(sent));
-  assert.equal((await quire.topic("mail").send("again", { key: "a", jobId: "first", deduplicateMs: HOUR_MS })).duplicateOf, 0);
+  assert.equal(
+    (await quire.topic("mail").send("again", { key: "a", jobId: "first", deduplicateMs: HOUR_MS })).duplicateOf,
+    0,
+  );
   await checkState(quire);
   await assert.rejects(cluster.run(3, "released"), new RegExp(`feature level ${NEWEST_FEATURE_LEVEL}`));
 

@@ -1,4 +1,7 @@
-/** SecurityService and logins on real brokers, with generated stubs. Logins are optional, so that a call without credentials can create the users. */
+/**
+ * SecurityService and logins on real brokers, with generated stubs. Logins are optional, so that a call without
+ * credentials can create the users.
+ */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -17,10 +20,23 @@ let brokers: Stubs[];
 before(async () => {
   provider = await MockProvider.start(key);
   cluster = await InProcessCluster.start({
-    flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--jwt-issuer", provider.issuer, "--jwt-audience", "quire", "--log-level", "debug"],
+    flags: [
+      "--auth-mode",
+      "optional",
+      "--auth-allow-plaintext",
+      "true",
+      "--jwt-issuer",
+      provider.issuer,
+      "--jwt-audience",
+      "quire",
+      "--log-level",
+      "debug",
+    ],
   });
   await cluster.untilComplete();
-  brokers = cluster.addresses.map((address) => new Stubs(address, { "grpc.max_reconnect_backoff_ms": 100, "grpc.initial_reconnect_backoff_ms": 100 }));
+  brokers = cluster.addresses.map(
+    (address) => new Stubs(address, { "grpc.max_reconnect_backoff_ms": 100, "grpc.initial_reconnect_backoff_ms": 100 }),
+  );
 });
 after(async () => {
   for (const stubs of brokers) stubs.close();
@@ -34,7 +50,8 @@ const bearer = (secret: string): Headers => ({ authorization: `Bearer ${secret}`
 const at = (nodeId: number): Stubs => brokers[nodeId - 1] ?? assert.fail();
 const ask = (nodeId: number, method: string, request: object, metadata: Headers = {}): Promise<Message> =>
   at(nodeId).ask(`SecurityService.${method}`, request, { metadata, deadlineMs: 60_000 });
-const userAt = async (nodeId: number, headers: Headers): Promise<string> => (await ask(nodeId, "GetCaller", {}, headers)).user;
+const userAt = async (nodeId: number, headers: Headers): Promise<string> =>
+  (await ask(nodeId, "GetCaller", {}, headers)).user;
 const rule = { principal: "user:alice", deny: false, operation: "read", resource: "topic", name: "orders" };
 
 test("a password and a token that one broker has created work on the next one at once, and their revocation ends streams there", async () => {
@@ -42,12 +59,24 @@ test("a password and a token that one broker has created work on the next one at
     [1, 2, 3].map(async (nodeId) => {
       const [name, next] = [`moving-${nodeId}`, (nodeId % 3) + 1];
       const password = basic(`${name}:hunter2 hunter2`);
-      const { user } = await ask(nodeId, "SetUser", { name, password: "hunter2 hunter2", roles: { names: ["b", "a", "b"] }, mustBeNew: true });
+      const { user } = await ask(nodeId, "SetUser", {
+        name,
+        password: "hunter2 hunter2",
+        roles: { names: ["b", "a", "b"] },
+        mustBeNew: true,
+      });
       assert.deepEqual(user, { name, roles: ["a", "b"], hasPassword: true, tokens: [] });
       assert.equal(await userAt(next, password), name);
-      const { secret, token } = await ask(nodeId, "CreateToken", { description: "mine", lifetimeMs: 3_600_000 }, password);
+      const { secret, token } = await ask(
+        nodeId,
+        "CreateToken",
+        { description: "mine", lifetimeMs: 3_600_000 },
+        password,
+      );
       assert.equal(token.expiresMs - token.createdMs, 3_600_000);
-      const [ofToken, ofPassword] = [bearer(secret), password].map((headers) => at(next).open("ClusterService.WatchMetadata", {}, headers));
+      const [ofToken, ofPassword] = [bearer(secret), password].map((headers) =>
+        at(next).open("ClusterService.WatchMetadata", {}, headers),
+      );
       await Promise.all([ofToken?.next(), ofPassword?.next()]);
 
       await ask(nodeId, "DeleteToken", { id: token.id }, password);
@@ -60,7 +89,13 @@ test("a password and a token that one broker has created work on the next one at
 });
 
 test("a JWT logs in with the keys of its provider", async () => {
-  const jwt = await key.sign({ iss: provider.issuer, aud: "quire", sub: "Ann", groups: ["ops"], exp: Date.now() / 1_000 + 3_600 });
+  const jwt = await key.sign({
+    iss: provider.issuer,
+    aud: "quire",
+    sub: "Ann",
+    groups: ["ops"],
+    exp: Date.now() / 1_000 + 3_600,
+  });
   const { user, roles, credential } = await ask(2, "GetCaller", {}, bearer(jwt));
   assert.deepEqual([user, roles, credential], ["oidc:Ann", ["oidc:ops"], "jwt"]);
 });
@@ -69,7 +104,12 @@ test("each invalid request is refused with its field, and without its secret", a
   await ask(1, "SetUser", { name: "known" });
   const withRule = (change: object): object => ({ add: [rule, { ...rule, ...change }] });
   const invalid: [string, object, string, Reason?][] = [
-    ...["", "Upper", "a:b", "oidc:ann", "a".repeat(129)].map((name): [string, object, string, Reason] => ["SetUser", { name }, "name", "INVALID_NAME"]),
+    ...["", "Upper", "a:b", "oidc:ann", "a".repeat(129)].map((name): [string, object, string, Reason] => [
+      "SetUser",
+      { name },
+      "name",
+      "INVALID_NAME",
+    ]),
     ["SetUser", { name: "a", password: "hunter2" }, "password"],
     ["SetUser", { name: "a", password: "hunter2 hunter2\n" }, "password"],
     ["SetUser", { name: "a", password: "hunter2".repeat(200) }, "password"],
@@ -87,7 +127,11 @@ test("each invalid request is refused with its field, and without its secret", a
       withRule({ principal }),
       "add[1].principal",
     ]),
-    ...["", "a*b", "**", "my orders", "a".repeat(250)].map((name): [string, object, string] => ["ChangeRules", withRule({ name }), "add[1].name"]),
+    ...["", "a*b", "**", "my orders", "a".repeat(250)].map((name): [string, object, string] => [
+      "ChangeRules",
+      withRule({ name }),
+      "add[1].name",
+    ]),
     ["ChangeRules", withRule({ resource: "cluster" }), "add[1].name"],
     ["ChangeRules", withRule({ resource: "queue" }), "add[1].resource"],
     ["ChangeRules", withRule({ operation: "READ" }), "add[1].operation"],
@@ -156,7 +200,9 @@ test("credentials survive a restart and work on a broker without a controller, a
   await ask(1, "SetUser", { name: "lasting", password: "hunter2 before" });
   await ask(2, "SetUser", { name: "lasting", password: "hunter2 after", keepOldPasswordMs: 3_600_000 });
   const { secret } = await ask(3, "CreateToken", { user: "lasting" });
-  const accessKeys = await Promise.all([1, 2, 3].map((nodeId) => ask(nodeId, "CreateToken", { user: "lasting", accessKey: true })));
+  const accessKeys = await Promise.all(
+    [1, 2, 3].map((nodeId) => ask(nodeId, "CreateToken", { user: "lasting", accessKey: true })),
+  );
   const credentials = [basic("lasting:hunter2 before"), basic("lasting:hunter2 after"), bearer(secret)];
   await cluster.broker(1).stop();
   const firstLog = cluster.logOf(1);
@@ -169,21 +215,33 @@ test("credentials survive a restart and work on a broker without a controller, a
   );
   await Promise.all([cluster.broker(2).stop(), cluster.broker(3).stop()]);
   // The others may have handed the metadata log to broker 1, which gives it up without a quorum.
-  await until("broker 1 knows no controller", async () => !(await at(1).ask("ClusterService.GetMetadata", {})).metadata.controllerNodeId);
+  await until(
+    "broker 1 knows no controller",
+    async () => !(await at(1).ask("ClusterService.GetMetadata", {})).metadata.controllerNodeId,
+  );
   for (const headers of credentials) assert.equal(await userAt(1, headers), "lasting");
   await refusal("NOT_READY", () => userAt(1, basic("lasting:hunter2 newest")));
 
   await cluster.broker(1).stop();
-  const files = fs.readdirSync(cluster.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const files = fs
+    .readdirSync(cluster.folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile());
   const logs = Buffer.from(JSON.stringify([firstLog, ...[1, 2, 3].map((nodeId) => cluster.logOf(nodeId))]));
   const contents = [logs, ...files.map(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name)))];
   const isWritten = (text: string): boolean => contents.some((bytes) => bytes.includes(text));
-  const secrets = ["hunter2", secret.slice(-64), ...credentials.map(({ authorization = "" }) => authorization.slice("Basic ".length))];
+  const secrets = [
+    "hunter2",
+    secret.slice(-64),
+    ...credentials.map(({ authorization = "" }) => authorization.slice("Basic ".length)),
+  ];
   assert.deepEqual(secrets.filter(isWritten), []);
   const reports = contents.filter((bytes) => bytes === logs || bytes.includes('"event":'));
   assert.ok(
     accessKeys.every((each) => isWritten(each.secret) && !reports.some((bytes) => bytes.includes(each.secret))),
     "only the metadata has access keys",
   );
-  assert.ok(isWritten("SCRAM-SHA-512$") && isWritten('"login-refused"'), "the search covers the metadata and the audit log");
+  assert.ok(
+    isWritten("SCRAM-SHA-512$") && isWritten('"login-refused"'),
+    "the search covers the metadata and the audit log",
+  );
 });

@@ -35,7 +35,13 @@ test("debounced and rescheduled jobs of a limited tenant run exactly at their la
   for (const value of [1, 2]) await topic.send(value, { key: "k", jobId: "a", debounceMs: MINUTE_MS });
   const sent = await topic.send(3, { key: "k" });
   for (const delayMs of [10, 2 * DAY_MS, DAY_MS]) assert.equal(await queue.reschedule(sent, { delayMs }), true);
-  await quire.sendFlow({ topic, group: "workers", value: 5, jobId: "parent", children: [{ topic, group: "workers", value: 4, delayMs: 3 * DAY_MS }] });
+  await quire.sendFlow({
+    topic,
+    group: "workers",
+    value: 5,
+    jobId: "parent",
+    children: [{ topic, group: "workers", value: 4, delayMs: 3 * DAY_MS }],
+  });
   await topic.work("workers", (value) => void runs.push(`${value} at ${cluster.clock.now() - startMs}`));
   assert.equal(await queue.promote("parent"), false);
   await cluster.clock.advance(2 * DAY_MS);
@@ -88,7 +94,10 @@ test("a handler that waits for real time keeps its lease and its time limit, als
   const options = { leaseMs: 1_000, timeoutMs: 1_000 };
   await topic.work(
     "workers",
-    (_, job) => sleep(50).then(() => void job.settled.then((verdict) => results.add(`${job.attempt} ${job.signal.aborted} ${verdict}`))),
+    (_, job) =>
+      sleep(50).then(
+        () => void job.settled.then((verdict) => results.add(`${job.attempt} ${job.signal.aborted} ${verdict}`)),
+      ),
     options,
   );
   await topic.send(1);
@@ -99,7 +108,10 @@ test("a handler that waits for real time keeps its lease and its time limit, als
 test("the time limit of a handler passes with the clock", async (t) => {
   const { cluster, topic } = await clusterWithTopic(t);
   const signals: AbortSignal[] = [];
-  await topic.work("workers", (_, { signal }) => new Promise(() => signals.push(signal)), { timeoutMs: 10 * MINUTE_MS, retries: { attempts: 1 } });
+  await topic.work("workers", (_, { signal }) => new Promise(() => signals.push(signal)), {
+    timeoutMs: 10 * MINUTE_MS,
+    retries: { attempts: 1 },
+  });
   await topic.send(1);
   await cluster.clock.advance("9 minutes");
   assert.equal(signals[0]?.aborted, false);
@@ -140,9 +152,16 @@ test("within one advance, a parent goes on when its child expires or its child's
   await parts.create({ partitions: 1 });
   await parts.queue("run").create();
   const runs: string[] = [];
-  await topic.work("add", (value) => (value === 0 ? parts.delete() : runs.push(`${value} at ${Math.round((cluster.clock.now() - startMs) / MINUTE_MS)}`)));
+  await topic.work("add", (value) =>
+    value === 0 ? parts.delete() : runs.push(`${value} at ${Math.round((cluster.clock.now() - startMs) / MINUTE_MS)}`),
+  );
   const child = { topic: parts, group: "run", value: 0, onFailure: "ignore" } as const;
-  const sent = await quire.sendFlow({ topic, group: "add", value: 1, children: [{ ...child, expiresAt: new Date(startMs + 10 * MINUTE_MS) }] });
+  const sent = await quire.sendFlow({
+    topic,
+    group: "add",
+    value: 1,
+    children: [{ ...child, expiresAt: new Date(startMs + 10 * MINUTE_MS) }],
+  });
   await quire.sendFlow({ topic, group: "add", value: 2, children: [child] });
   await topic.send(0, { delayMs: 20 * MINUTE_MS });
   await cluster.clock.advance("2 days");
@@ -151,7 +170,10 @@ test("within one advance, a parent goes on when its child expires or its child's
 
 for (const expires of [true, false]) {
   test(`an idle consumer group ${expires ? "expires with the clock if the test sets its lifetime" : "outlasts a leap of the clock"}`, async (t) => {
-    const { cluster, quire, topic } = await clusterWithTopic(t, { brokers: 1, settings: expires ? { "groups.expireMs": "7d" } : {} });
+    const { cluster, quire, topic } = await clusterWithTopic(t, {
+      brokers: 1,
+      settings: expires ? { "groups.expireMs": "7d" } : {},
+    });
     await topic.send(1);
     const consumer = await topic.consume("readers", () => {});
     await cluster.clock.advance(0);

@@ -79,7 +79,10 @@ test("transactions, tables and compression work across a failover", async (t) =>
   const table = await doubles.table();
   const changes = new Inbox<string>();
   table.onChange(({ key }) => changes.add(key));
-  await topic.consume("doubling", ({ value }, { tx }) => tx.send(doubles, 2 * value, { key: `of ${value}` }), { transactional: true, from: "earliest" });
+  await topic.consume("doubling", ({ value }, { tx }) => tx.send(doubles, 2 * value, { key: `of ${value}` }), {
+    transactional: true,
+    from: "earliest",
+  });
   await quire.transaction((tx) => tx.send(topic, 1));
   cluster.kill(await leaderOf(topic));
   const compressing = await cluster.connect({ compression: "gzip" });

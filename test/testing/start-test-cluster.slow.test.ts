@@ -76,7 +76,11 @@ test("a broken invariant in a broker fails the test's calls and `stop`, and not 
   });
 
   await assert.rejects(topic.create(), QuireError);
-  const failure = { reason: "INTERNAL", message: "the test cluster with seed 5 has failed: InvariantError: offsets rise", cause: broken };
+  const failure = {
+    reason: "INTERNAL",
+    message: "the test cluster with seed 5 has failed: InvariantError: offsets rise",
+    cause: broken,
+  };
   await assert.rejects(cluster.clock.advance(1), failure);
   await assert.rejects(cluster.stop(), failure);
   assert.equal(warn.mock.callCount(), 1);
@@ -84,12 +88,17 @@ test("a broken invariant in a broker fails the test's calls and `stop`, and not 
 
 describe("beside each other", { concurrency: true }, () => {
   test("a process ends although its cluster was never stopped", async () => {
-    const { stdout } = await promisify(execFile)(process.execPath, [fileURLToPath(new URL("./forgetful-program.js", import.meta.url))]);
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      fileURLToPath(new URL("./forgetful-program.js", import.meta.url)),
+    ]);
     assert.equal(stdout, "forgotten\n");
   });
 
   test("settings reach the brokers", async (t) => {
-    const { quire, topic } = await clusterWithTopic(t, { brokers: 5, settings: { topics: { retentionMs: "3h" }, "retention.checkMs": "1s" } });
+    const { quire, topic } = await clusterWithTopic(t, {
+      brokers: 5,
+      settings: { topics: { retentionMs: "3h" }, "retention.checkMs": "1s" },
+    });
     assert.equal((await topic.describe()).settings.retentionMs, 10_800_000);
     assert.equal((await quire.cluster()).brokers.length, 5);
   });
@@ -107,14 +116,19 @@ describe("beside each other", { concurrency: true }, () => {
       [{ settings: { "kafka.listen": "127.0.0.1:0" } }, /settings has kafka.listen, which a test cluster cannot use/],
       [{ settings: { audit: { file: "audit.log" } } }, /settings has audit.file, which a test cluster cannot use/],
     ];
-    for (const [options, message] of cases) await assert.rejects(startTestCluster(options as TestClusterOptions), { reason: "INVALID_SETTING", message });
+    for (const [options, message] of cases)
+      await assert.rejects(startTestCluster(options as TestClusterOptions), { reason: "INVALID_SETTING", message });
   });
 
   test("invalid faults and durations are refused, and change nothing", async (t) => {
     const { cluster, topic } = await clusterWithTopic(t);
-    assert.throws(() => cluster.kill(4), { reason: "INVALID_SETTING", message: "the broker is 4; use a whole number from 1 to 3" });
+    assert.throws(() => cluster.kill(4), {
+      reason: "INVALID_SETTING",
+      message: "the broker is 4; use a whole number from 1 to 3",
+    });
     assert.throws(() => cluster.partition([1], [2, 0]), /the broker is 0/);
-    for (const groups of [[[1]], [[1], []], [[1], [1, 2]], [1, 2]]) assert.throws(() => cluster.partition(...(groups as number[][])), /two or more lists/);
+    for (const groups of [[[1]], [[1], []], [[1], [1, 2]], [1, 2]])
+      assert.throws(() => cluster.partition(...(groups as number[][])), /two or more lists/);
     cluster.kill(3);
     assert.throws(() => cluster.resume(3), /broker 3 was killed; start it with restart\(3\)/);
     for (const duration of ["10", "1 month", "-1 s", -1, Number.NaN, "101 years"])

@@ -1,4 +1,7 @@
-/** The run against one S3 server. `run-tiers.ts` starts it as the first process of new namespaces, so its end removes all processes and mounts. */
+/**
+ * The run against one S3 server. `run-tiers.ts` starts it as the first process of new namespaces, so its end removes
+ * all processes and mounts.
+ */
 import { appendFileSync, mkdirSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { bytes, connect } from "quiremq";
@@ -47,7 +50,14 @@ async function startBrokers(fail: (error: Error) => void): Promise<LocalCluster>
     folder,
     brokers: NODE_IDS.length,
     flags: [
-      ...["--tiering-store", "s3://backups/ledger", "--disk-reserve-bytes", String(RESERVE_BYTES), "--retention-check-ms", "200"],
+      ...[
+        "--tiering-store",
+        "s3://backups/ledger",
+        "--disk-reserve-bytes",
+        String(RESERVE_BYTES),
+        "--retention-check-ms",
+        "200",
+      ],
       // Orphans are collected during the run, so a deletion of the wrong object is noticed.
       ...["--tiering-collect-after-ms", "2s"],
     ],
@@ -68,14 +78,25 @@ function wipe(disk: string): void {
 }
 
 async function writeAndRead(store: S3Server, cluster: LocalCluster): Promise<void> {
-  const quire = await connect({ brokers: cluster.addresses, connectTimeoutMs: WAIT_MS_MAX, adminTimeoutMs: WAIT_MS_MAX, deliveryTimeoutMs: WAIT_MS_MAX });
+  const quire = await connect({
+    brokers: cluster.addresses,
+    connectTimeoutMs: WAIT_MS_MAX,
+    adminTimeoutMs: WAIT_MS_MAX,
+    deliveryTimeoutMs: WAIT_MS_MAX,
+  });
   const complete = () => untilComplete(quire, { brokers: NODE_IDS.length, timeoutMs: WAIT_MS_MAX });
   await complete();
   const topic = quire.topic("ledger", { serializer: bytes });
-  await topic.create({ partitions: PARTITIONS, replicas: NODE_IDS.length, settings: { segmentBytes: SEGMENT_BYTES, localRetentionBytes: MIB } });
+  await topic.create({
+    partitions: PARTITIONS,
+    replicas: NODE_IDS.length,
+    settings: { segmentBytes: SEGMENT_BYTES, localRetentionBytes: MIB },
+  });
   const ledger = new Ledger(topic);
-  const leader = async (): Promise<BrokerProcess> => cluster.broker((await topic.partitions()).find((state) => state.leader)?.leader ?? 1);
-  const untilWritten = (more: number, from = ledger.acknowledgedBytes) => until(() => ledger.acknowledgedBytes >= from + more, "the ledger grows");
+  const leader = async (): Promise<BrokerProcess> =>
+    cluster.broker((await topic.partitions()).find((state) => state.leader)?.leader ?? 1);
+  const untilWritten = (more: number, from = ledger.acknowledgedBytes) =>
+    until(() => ledger.acknowledgedBytes >= from + more, "the ledger grows");
 
   const faults = Object.entries<(victim: BrokerProcess) => Promise<unknown>>({
     "a leader is killed, and misses more than a disk holds": (victim) => restart(victim, () => untilWritten(diskBytes)),
@@ -86,12 +107,16 @@ async function writeAndRead(store: S3Server, cluster: LocalCluster): Promise<voi
       await store.restart();
     },
     "a leader is killed, and loses its disk": (victim) => restart(victim, wipe),
-    "all brokers and the store are killed": () => Promise.all([store.restart(), ...cluster.brokers.map((broker) => restart(broker))]),
+    "all brokers and the store are killed": () =>
+      Promise.all([store.restart(), ...cluster.brokers.map((broker) => restart(broker))]),
   });
   for (const [name, inject] of faults) {
     print(name);
     const victim = await leader();
-    await Promise.all([ledger.write((TIMES_THE_DISK * diskBytes) / faults.length), untilWritten(diskBytes).then(() => inject(victim))]);
+    await Promise.all([
+      ledger.write((TIMES_THE_DISK * diskBytes) / faults.length),
+      untilWritten(diskBytes).then(() => inject(victim)),
+    ]);
     await complete();
   }
 
@@ -105,7 +130,9 @@ async function writeAndRead(store: S3Server, cluster: LocalCluster): Promise<voi
     await until(() => ledger.readBytes === ledger.acknowledgedBytes, "the reader reaches the end");
   };
   await Promise.all([ledger.readBack(), disturb()]);
-  print(`success: ${Math.round(ledger.readBytes / MIB)} MiB were written and read back, with disks of ${diskBytes / MIB} MiB`);
+  print(
+    `success: ${Math.round(ledger.readBytes / MIB)} MiB were written and read back, with disks of ${diskBytes / MIB} MiB`,
+  );
 }
 
 try {

@@ -15,7 +15,10 @@ function valueAt(partition: number, offset: number): Buffer {
   return NOISE.subarray(start, start + 1 + ((number * 75_079) % VALUE_BYTES_MAX));
 }
 
-/** Records whose key and value follow from their partition and offset, so that a ledger of any size is checked without keeping it in memory. */
+/**
+ * Records whose key and value follow from their partition and offset, so that a ledger of any size is checked without
+ * keeping it in memory.
+ */
 export class Ledger {
   acknowledgedBytes = 0;
   readBytes = 0;

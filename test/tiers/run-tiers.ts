@@ -19,19 +19,36 @@ const DISK_MIB_MIN = 24;
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
-  .usage("npm run test:tiers -- [options]\n\nWrites twenty times a broker's disk to each S3 server while processes are killed, and reads it back.")
+  .usage(
+    "npm run test:tiers -- [options]\n\nWrites twenty times a broker's disk to each S3 server while processes are killed, and reads it back.",
+  )
   .options({
     only: { choices: S3_SERVERS, requiresArg: true, describe: "Only this server" },
-    "disk-mib": { type: "number", requiresArg: true, default: DISK_MIB_MIN, describe: "The size of each broker's disk, which is in memory" },
+    "disk-mib": {
+      type: "number",
+      requiresArg: true,
+      default: DISK_MIB_MIN,
+      describe: "The size of each broker's disk, which is in memory",
+    },
     keep: { type: "boolean", default: false, describe: "Keep the brokers' log also after a success" },
   })
-  .check(({ "disk-mib": size }) => (Number.isInteger(size) && size >= DISK_MIB_MIN) || `--disk-mib ${size} is not an integer of at least ${DISK_MIB_MIN}`)
+  .check(
+    ({ "disk-mib": size }) =>
+      (Number.isInteger(size) && size >= DISK_MIB_MIN) ||
+      `--disk-mib ${size} is not an integer of at least ${DISK_MIB_MIN}`,
+  )
   .strict()
   .parseAsync();
 const signal = interruption();
 
 function missingNamespaces(): string | undefined {
-  const { status, error, stderr } = spawnSync("unshare", [...NAMESPACES, "sh", "-c", 'ip link set lo up && mount -t tmpfs tmpfs "$0"', tmpdir()]);
+  const { status, error, stderr } = spawnSync("unshare", [
+    ...NAMESPACES,
+    "sh",
+    "-c",
+    'ip link set lo up && mount -t tmpfs tmpfs "$0"',
+    tmpdir(),
+  ]);
   return status === 0 ? undefined : `needs Linux, root, unshare and ip: ${error?.message ?? stderr.toString().trim()}`;
 }
 
@@ -39,11 +56,15 @@ async function run(server: S3ServerName): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "quire-tiers-"));
   const options: LedgerRun = { server, folder, diskBytes: args.diskMib * MIB };
   // Detached, because Ctrl-C would end the brokers one by one. The closed channel ends the run instead.
-  const child = spawn("unshare", [...NAMESPACES, process.execPath, "--enable-source-maps", PROGRAM, JSON.stringify(options)], {
-    stdio: ["ignore", "inherit", "inherit", "ipc"],
-    detached: true,
-    env: { PATH: process.env["PATH"], HOME: folder, TMPDIR: folder },
-  });
+  const child = spawn(
+    "unshare",
+    [...NAMESPACES, process.execPath, "--enable-source-maps", PROGRAM, JSON.stringify(options)],
+    {
+      stdio: ["ignore", "inherit", "inherit", "ipc"],
+      detached: true,
+      env: { PATH: process.env["PATH"], HOME: folder, TMPDIR: folder },
+    },
+  );
   signal.addEventListener("abort", () => child.connected && child.disconnect());
   const [code] = await once(child, "exit");
   if (code !== 0) process.exitCode ??= 1;

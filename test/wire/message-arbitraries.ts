@@ -1,10 +1,27 @@
-/** Arbitrary messages of the methods that have a hand-written codec. Both this codec and the generated one take them. */
+/**
+ * Arbitrary messages of the methods that have a hand-written codec. Both this codec and the generated one take them.
+ */
 import fc from "fast-check";
 
 export const int64 = fc.oneof(
   fc.integer(),
   fc.maxSafeInteger(),
-  fc.constantFrom(0, 1, -1, 127, 128, 2 ** 28 - 1, 2 ** 28, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 35, 2 ** 49, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER),
+  fc.constantFrom(
+    0,
+    1,
+    -1,
+    127,
+    128,
+    2 ** 28 - 1,
+    2 ** 28,
+    2 ** 31,
+    2 ** 32 - 1,
+    2 ** 32,
+    2 ** 35,
+    2 ** 49,
+    Number.MAX_SAFE_INTEGER,
+    Number.MIN_SAFE_INTEGER,
+  ),
 );
 export const int32 = fc.oneof(fc.integer(), fc.constantFrom(0, 1, -1, 2 ** 31 - 1, -(2 ** 31)));
 export const text = fc.string({ unit: "grapheme", maxLength: 40 });
@@ -37,9 +54,21 @@ const position = fc.oneof(
   record({ position: fc.constant("named" as const), named: int32 }),
   fc.constant({}),
 );
-const status = record({ code: int32, message: text, details: fc.array(record({ type_url: text, value: bytes }), { maxLength: 3 }) });
+const status = record({
+  code: int32,
+  message: text,
+  details: fc.array(record({ type_url: text, value: bytes }), { maxLength: 3 }),
+});
 
-const jobOptions = record({ priority: int32, delayMs: int64, deliverAtMs: int64, expiresAtMs: int64, jobId: text, deduplicateMs: int64, tenant: text });
+const jobOptions = record({
+  priority: int32,
+  delayMs: int64,
+  deliverAtMs: int64,
+  expiresAtMs: int64,
+  jobId: text,
+  deduplicateMs: int64,
+  tenant: text,
+});
 const job = fc.oneof(
   record({ position: int32, options: orNull(jobOptions) }),
   record({ position: int32, keyHash: fc.integer({ min: 0, max: 2 ** 32 - 1 }), options: orNull(jobOptions) }),
@@ -132,17 +161,39 @@ export const subscribeResponse = fc.oneof(
 
 const some = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(arbitrary, { maxLength: 3 });
 /** A message with or without an `optional` field. */
-const withOptional = <T extends object>(model: { [Key in keyof T]: fc.Arbitrary<T[Key]> }, name: string, arbitrary: fc.Arbitrary<number>) =>
-  fc.oneof(record(model), record({ ...model, [name]: arbitrary }));
+const withOptional = <T extends object>(
+  model: { [Key in keyof T]: fc.Arbitrary<T[Key]> },
+  name: string,
+  arbitrary: fc.Arbitrary<number>,
+) => fc.oneof(record(model), record({ ...model, [name]: arbitrary }));
 const leasedJobs = { partition: int32, leaseId: int64, offsets: some(int64) };
 const settlement = withOptional(
-  { ...leasedJobs, id: int64, outcome: int32, error: text, delayMs: int64, results: some(bytes), stack: text, pauseTenantMs: int64, tenant: int64 },
+  {
+    ...leasedJobs,
+    id: int64,
+    outcome: int32,
+    error: text,
+    delayMs: int64,
+    results: some(bytes),
+    stack: text,
+    pauseTenantMs: int64,
+    tenant: int64,
+  },
   "progress",
   fc.double(),
 );
 const open = record({ queueId: int64, workerId: text, description: text, leaseMs: int32 });
-export const workRequest = withOptional({ open: orNull(open), settlements: some(settlement), ping: int64, leave: fc.boolean() }, "creditTotal", int64);
-const columns = { baseTimestampsMs: some(int64), earlierAttempts: some(int32), priorities: some(int32), jobIds: some(text) };
+export const workRequest = withOptional(
+  { open: orNull(open), settlements: some(settlement), ping: int64, leave: fc.boolean() },
+  "creditTotal",
+  int64,
+);
+const columns = {
+  baseTimestampsMs: some(int64),
+  earlierAttempts: some(int32),
+  priorities: some(int32),
+  jobIds: some(text),
+};
 export const workResponse = withOptional(
   {
     reminders: some(record(leasedJobs)),
@@ -161,7 +212,16 @@ export const workResponse = withOptional(
     lost: some(record(leasedJobs)),
     cancelled: some(record(leasedJobs)),
     askedBack: some(record(leasedJobs)),
-    results: some(record({ id: int64, late: some(int64), lost: some(int64), settled: some(int64), error: orNull(status), leader: orNull(leader) })),
+    results: some(
+      record({
+        id: int64,
+        late: some(int64),
+        lost: some(int64),
+        settled: some(int64),
+        error: orNull(status),
+        leader: orNull(leader),
+      }),
+    ),
     pong: int64,
   },
   "waitingPriority",
@@ -169,7 +229,13 @@ export const workResponse = withOptional(
 );
 
 const appendRecord = fc.record(
-  { key: bytes, value: bytes, headers: fc.array(record({ key: text, value: bytes }), { maxLength: 2 }), timestampMs: int64, job: orNull(jobOptions) },
+  {
+    key: bytes,
+    value: bytes,
+    headers: fc.array(record({ key: text, value: bytes }), { maxLength: 2 }),
+    timestampMs: int64,
+    job: orNull(jobOptions),
+  },
   { requiredKeys: [] },
 );
 const appendRecords = fc.array(appendRecord, { maxLength: 3 });
@@ -188,8 +254,13 @@ export const appendRequest = fc.record(
   },
   { requiredKeys: [] },
 );
-export const sendRequest = fc.record({ topic: text, partition: int32, records: appendRecords, stopOnError: fc.boolean() }, { requiredKeys: [] });
+export const sendRequest = fc.record(
+  { topic: text, partition: int32, records: appendRecords, stopOnError: fc.boolean() },
+  { requiredKeys: [] },
+);
 export const transactRequest = record({
-  topics: fc.array(fc.record({ topic: text, partition: int32, records: appendRecords }, { requiredKeys: [] }), { maxLength: 3 }),
+  topics: fc.array(fc.record({ topic: text, partition: int32, records: appendRecords }, { requiredKeys: [] }), {
+    maxLength: 3,
+  }),
   progress: orNull(record({ jobTokens: fc.array(text, { maxLength: 2 }) })),
 });

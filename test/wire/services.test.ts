@@ -8,7 +8,15 @@ import { callUnary, openBidi } from "../../src/wire/call.js";
 import type { FetchService } from "../../src/wire/generated/services.js";
 import { type Handlers, MalformedRequest } from "../../src/wire/method.js";
 import { refuseMalformed } from "../../src/wire/server/refuse-malformed.js";
-import { adminService, clusterService, fetchService, groupService, produceService, securityService, statisticsService } from "../../src/wire/services.js";
+import {
+  adminService,
+  clusterService,
+  fetchService,
+  groupService,
+  produceService,
+  securityService,
+  statisticsService,
+} from "../../src/wire/services.js";
 import { fromGrpcError, toServiceError } from "../../src/wire/status.js";
 import { loadProto, publicProtoFiles } from "../support/load-proto.js";
 
@@ -29,18 +37,28 @@ test("every method of the .proto files has a definition", () => {
 });
 
 test("generated codecs write the same bytes as proto-loader, also for packed fields and numbers beyond 32 bits", () => {
-  const theirs = loadProto(publicProtoFiles)["quire.v1.ClusterService"] as Record<string, MethodDefinition<object, object>>;
+  const theirs = loadProto(publicProtoFiles)["quire.v1.ClusterService"] as Record<
+    string,
+    MethodDefinition<object, object>
+  >;
   const partitions = [{ partition: 1, leaderNodeId: 2, term: 2 ** 40, replicaNodeIds: [1, 2, 300] }];
-  const message = { metadata: { clusterId: "c", brokers: [{ nodeId: 1, alive: true }], topics: [{ name: "t", partitions }] } };
+  const message = {
+    metadata: { clusterId: "c", brokers: [{ nodeId: 1, alive: true }], topics: [{ name: "t", partitions }] },
+  };
   const bytes = clusterService.GetMetadata.responseSerialize(message);
   assert.deepEqual(bytes, theirs["GetMetadata"]?.responseSerialize(message));
-  assert.deepEqual(clusterService.GetMetadata.responseDeserialize(bytes), theirs["GetMetadata"]?.responseDeserialize(bytes));
+  assert.deepEqual(
+    clusterService.GetMetadata.responseDeserialize(bytes),
+    theirs["GetMetadata"]?.responseDeserialize(bytes),
+  );
 });
 
 test("messages with generated codecs match their types", () => {
   const { ListOffsets } = fetchService;
   const request = ListOffsets.requestDeserialize(
-    ListOffsets.requestSerialize({ queries: [{ topic: "t", position: { offset: 0 } }, { position: { named: 9 } }, {}] }),
+    ListOffsets.requestSerialize({
+      queries: [{ topic: "t", position: { offset: 0 } }, { position: { named: 9 } }, {}],
+    }),
   );
   assert.deepEqual(request, {
     queries: [
@@ -59,7 +77,9 @@ test("messages with generated codecs match their types", () => {
     ],
   );
   const { WatchMetadata } = clusterService;
-  const change = WatchMetadata.responseDeserialize(WatchMetadata.responseSerialize({ change: "heartbeat", heartbeat: {} }));
+  const change = WatchMetadata.responseDeserialize(
+    WatchMetadata.responseSerialize({ change: "heartbeat", heartbeat: {} }),
+  );
   assert.deepEqual(change, { change: "heartbeat", heartbeat: {} });
 });
 
@@ -73,7 +93,9 @@ test("an int64 beyond 2^53 in a generated message is refused with the field's pa
 
 test("a double with a fraction is as exact as it was sent", () => {
   const { FetchOffsets } = groupService;
-  const response = FetchOffsets.responseDeserialize(FetchOffsets.responseSerialize({ answers: [{ offset: 0, recordsPerSecond: 0.3 }] }));
+  const response = FetchOffsets.responseDeserialize(
+    FetchOffsets.responseSerialize({ answers: [{ offset: 0, recordsPerSecond: 0.3 }] }),
+  );
   assert.deepEqual([response.answers[0]?.offset, response.answers[0]?.recordsPerSecond], [0, 0.3]);
 });
 
@@ -82,18 +104,23 @@ async function withServer(run: (client: grpc.Client) => Promise<void>): Promise<
   const handlers: Handlers<FetchService> = {
     Follow: (call) => call.end(),
     Fetch: (call, done) => {
-      if (call.request.topic === "missing") done(toServiceError(new QuireError("TOPIC_NOT_FOUND", "no topic missing", { details: { topic: "missing" } })));
+      if (call.request.topic === "missing")
+        done(toServiceError(new QuireError("TOPIC_NOT_FOUND", "no topic missing", { details: { topic: "missing" } })));
       else if (call.request.topic !== "never") done(null, { highWatermark: call.request.offset });
     },
     Subscribe: (call) => {
-      call.on("data", (request) => call.write({ caughtUp: { subscriptionId: request.step === "credit" ? request.credit.totalBytes : 0 } }));
+      call.on("data", (request) =>
+        call.write({ caughtUp: { subscriptionId: request.step === "credit" ? request.credit.totalBytes : 0 } }),
+      );
       call.on("end", () => call.end());
     },
     ListOffsets: (_call, done) => done(null, { answers: [] }),
   };
   server.addService(fetchService, handlers);
   const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound)));
+    server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, bound) =>
+      error ? reject(error) : resolve(bound),
+    );
   });
   const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure());
   try {
@@ -111,14 +138,21 @@ test("unary calls answer, refuse with details, and end at their deadline or when
     assert.equal((await callUnary(client, fetchService.Fetch, { topic: "t", offset: 42 })).highWatermark, 42);
     await assert.rejects(
       callUnary(client, fetchService.Fetch, { topic: "missing" }),
-      (thrown) => reasonIs("TOPIC_NOT_FOUND")(thrown) && thrown instanceof QuireError && thrown.details["topic"] === "missing",
+      (thrown) =>
+        reasonIs("TOPIC_NOT_FOUND")(thrown) && thrown instanceof QuireError && thrown.details["topic"] === "missing",
     );
-    await assert.rejects(callUnary(client, fetchService.Fetch, { topic: "never" }, { deadline: Date.now() + 30 }), reasonIs("DEADLINE"));
+    await assert.rejects(
+      callUnary(client, fetchService.Fetch, { topic: "never" }, { deadline: Date.now() + 30 }),
+      reasonIs("DEADLINE"),
+    );
     const abort = new AbortController();
     const call = callUnary(client, fetchService.Fetch, { topic: "never" }, { signal: abort.signal });
     abort.abort();
     await assert.rejects(call, reasonIs("CANCELLED"));
-    await assert.rejects(callUnary(client, fetchService.Fetch, { topic: "never" }, { signal: AbortSignal.abort() }), reasonIs("CANCELLED"));
+    await assert.rejects(
+      callUnary(client, fetchService.Fetch, { topic: "never" }, { signal: AbortSignal.abort() }),
+      reasonIs("CANCELLED"),
+    );
     await assert.rejects(callUnary(client, clusterService.GetMetadata, {}), reasonIs("UNSUPPORTED"));
   }));
 
@@ -166,7 +200,9 @@ test("a refused connection and a server that stops during a call are both BROKER
   stopped.close();
 
   const server = new grpc.Server();
-  const arrived = new Promise<void>((resolve) => server.addService({ Fetch: fetchService.Fetch }, { Fetch: () => resolve() }));
+  const arrived = new Promise<void>((resolve) =>
+    server.addService({ Fetch: fetchService.Fetch }, { Fetch: () => resolve() }),
+  );
   const port = await new Promise<number>((resolve) =>
     server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)),
   );

@@ -19,7 +19,10 @@ const error = record({
   details: fc.dictionary(text, fc.oneof(text, fc.integer()), { maxKeys: 5, noNullPrototype: true }),
   retryAfterMs: fc.option(fc.nat(10_000_000), { nil: undefined }),
   fields: fc.array(record({ field: text, description: text }), { maxLength: 3 }),
-}).map(({ reason: why, message, retryAfterMs, ...rest }) => new QuireError(why, message, { ...rest, ...(retryAfterMs !== undefined && { retryAfterMs }) }));
+}).map(
+  ({ reason: why, message, retryAfterMs, ...rest }) =>
+    new QuireError(why, message, { ...rest, ...(retryAfterMs !== undefined && { retryAfterMs }) }),
+);
 
 const visible = (it: QuireError) => ({
   reason: it.reason,
@@ -41,8 +44,13 @@ test("an error stays the same as a message and as a status", () => {
 
 test("generated code reads the details of a status", () => {
   const definitions = loadProto(["google/rpc/status.proto", "google/rpc/error_details.proto"]);
-  const decode = (name: string, value: Buffer) => (definitions[`google.rpc.${name}`] as MessageTypeDefinition<object, object>).deserialize(value);
-  const original = new QuireError("THROTTLED", "wait", { details: { limit: 7 }, retryAfterMs: 1_250, fields: [{ field: "a.b", description: "is bad" }] });
+  const decode = (name: string, value: Buffer) =>
+    (definitions[`google.rpc.${name}`] as MessageTypeDefinition<object, object>).deserialize(value);
+  const original = new QuireError("THROTTLED", "wait", {
+    details: { limit: 7 },
+    retryAfterMs: 1_250,
+    fields: [{ field: "a.b", description: "is bad" }],
+  });
   const status = decode("Status", encode(writeStatusFields, toStatus(original))) as {
     code: number;
     message: string;
@@ -56,7 +64,10 @@ test("generated code reads the details of a status", () => {
   assert.deepEqual(JSON.parse(JSON.stringify(details)), [
     { name: "ErrorInfo", value: { metadata: { limit: "7" }, reason: "THROTTLED", domain: "quire" } },
     { name: "RetryInfo", value: { retryDelay: { seconds: 1, nanos: 250_000_000 } } },
-    { name: "BadRequest", value: { fieldViolations: [{ field: "a.b", description: "is bad", reason: "", localizedMessage: null }] } },
+    {
+      name: "BadRequest",
+      value: { fieldViolations: [{ field: "a.b", description: "is bad", reason: "", localizedMessage: null }] },
+    },
   ]);
 });
 
@@ -64,13 +75,19 @@ test("an unknown reason from a newer broker keeps its status, name and message",
   const status = toStatus(new QuireError("NOT_LEADER", "m", { details: { a: 1 } }));
   const info = Buffer.from(status.details[0]?.value ?? []);
   info.write("NEW_REASON", info.indexOf("NOT_LEADER"));
-  const error = fromStatus({ code: 14, message: "m", details: [{ type_url: "type.googleapis.com/google.rpc.ErrorInfo", value: info }] });
+  const error = fromStatus({
+    code: 14,
+    message: "m",
+    details: [{ type_url: "type.googleapis.com/google.rpc.ErrorInfo", value: info }],
+  });
   assert.equal(error.reason, "BROKER_UNREACHABLE");
   assert.deepEqual(error.details, { a: "1", reason: "NEW_REASON" });
 });
 
 test("a very long message with half a surrogate pair is cut and makes a valid trailer", () => {
-  const error = toServiceError(new QuireError("INVALID_NAME", `\ud800${"é".repeat(100_000)}`, { details: { name: "x".repeat(100_000) } }));
+  const error = toServiceError(
+    new QuireError("INVALID_NAME", `\ud800${"é".repeat(100_000)}`, { details: { name: "x".repeat(100_000) } }),
+  );
   assert.doesNotThrow(() => encodeURI(error.details));
   assert.ok(encodeURI(error.details).length < 8_000);
   assert.ok((error.metadata.get("grpc-status-details-bin")[0]?.length ?? 0) < 4_000);
@@ -89,10 +106,17 @@ test("the largest error fits into the 8 KiB of trailers that clients accept, and
 });
 
 test("an error without details becomes a QuireError with a reason", () => {
-  const grpcError = (code: number, details: string) => Object.assign(new Error(`${code} ${details}`), { code, details, metadata: new grpc.Metadata() });
+  const grpcError = (code: number, details: string) =>
+    Object.assign(new Error(`${code} ${details}`), { code, details, metadata: new grpc.Metadata() });
   const reasonOf = (thrown: unknown) => fromGrpcError(thrown).reason;
-  assert.equal(reasonOf(grpcError(14, "No connection established. Last error: connect ECONNREFUSED 127.0.0.1:1")), "BROKER_UNREACHABLE");
-  assert.equal(reasonOf(grpcError(13, "Received RST_STREAM with code 2 (Internal server error)")), "BROKER_UNREACHABLE");
+  assert.equal(
+    reasonOf(grpcError(14, "No connection established. Last error: connect ECONNREFUSED 127.0.0.1:1")),
+    "BROKER_UNREACHABLE",
+  );
+  assert.equal(
+    reasonOf(grpcError(13, "Received RST_STREAM with code 2 (Internal server error)")),
+    "BROKER_UNREACHABLE",
+  );
   assert.equal(reasonOf(grpcError(4, "Deadline exceeded after 0.1s")), "DEADLINE");
   assert.equal(reasonOf(grpcError(1, "Cancelled on client")), "CANCELLED");
   assert.equal(reasonOf(grpcError(12, "The server does not implement the method /x/Y")), "UNSUPPORTED");

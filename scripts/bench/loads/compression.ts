@@ -1,4 +1,7 @@
-/** Sends and reads JSON records with each compression. They are serialized beforehand and never parsed, because that costs the same with all. */
+/**
+ * Sends and reads JSON records with each compression. They are serialized beforehand and never parsed, because that
+ * costs the same with all.
+ */
 import { randomUUID } from "node:crypto";
 import { compressionOption } from "../../../src/cli/options/shared-options.js";
 import type { CompressionName, Quire, Topic } from "../../../src/client/index.js";
@@ -24,7 +27,9 @@ export const compression: Load = async (setup) => {
   const measure = async (name: CompressionName, durationMs: number): Promise<Figures> => {
     const topic = await cluster.createTopic(`json-${randomUUID()}`, { partitions: 6 });
     const producer = await connect({ brokers: cluster.local.addresses, compression: name });
-    const costs = await cluster.meter("record")(() => stream({ to: producer.topic(topic.name, { serializer: bytes }), from: topic }, values, durationMs));
+    const costs = await cluster.meter("record")(() =>
+      stream({ to: producer.topic(topic.name, { serializer: bytes }), from: topic }, values, durationMs),
+    );
     const [records, brokersUs] = [Number(costs["records"]), Number(costs[cpuLabel("record")])];
     const stored = await storedBytes(cluster.quire, topic.name, records);
     await Promise.all([producer.close(), topic.delete()]);
@@ -38,7 +43,8 @@ export const compression: Load = async (setup) => {
   const names = compressionOption.choices;
   const measureAll = async (seconds: number): Promise<Figures> => {
     const figures = {};
-    for (const name of names) Object.assign(figures, await leavingDiskQuiet(() => measure(name, (1_000 * seconds) / names.length)));
+    for (const name of names)
+      Object.assign(figures, await leavingDiskQuiet(() => measure(name, (1_000 * seconds) / names.length)));
     return figures;
   };
   if (!setup.isSmoke) await measureAll(setup.warmUpSeconds ?? WARM_UP_SECONDS);
@@ -46,7 +52,11 @@ export const compression: Load = async (setup) => {
 };
 
 /** The time ends when the reader has all records. */
-async function stream({ to, from }: Record<"to" | "from", Topic<Uint8Array>>, values: readonly Buffer[], durationMs: number): Promise<Work> {
+async function stream(
+  { to, from }: Record<"to" | "from", Topic<Uint8Array>>,
+  values: readonly Buffer[],
+  durationMs: number,
+): Promise<Work> {
   const [startMs, beforeUs] = [performance.now(), ownCpuUs()];
   const reader = from.read({ from: "earliest" });
   let [count, read] = [0, 0];
@@ -62,10 +72,14 @@ async function stream({ to, from }: Record<"to" | "from", Topic<Uint8Array>>, va
     await reader.close();
   };
   const receive = async (): Promise<void> => {
-    for await (const batch of reader.batches()) for (const record of batch) if (record.valueBytes !== undefined) read += 1;
+    for await (const batch of reader.batches())
+      for (const record of batch) if (record.valueBytes !== undefined) read += 1;
   };
   await Promise.all([send(), receive()]);
-  return { count, figures: { records: count, "records/s": perSecond(count, startMs), [CLIENT_CPU]: (ownCpuUs() - beforeUs) / count } };
+  return {
+    count,
+    figures: { records: count, "records/s": perSecond(count, startMs), [CLIENT_CPU]: (ownCpuUs() - beforeUs) / count },
+  };
 }
 
 async function storedBytes(quire: Quire, topic: string, records: number): Promise<number> {

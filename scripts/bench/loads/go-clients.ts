@@ -29,24 +29,48 @@ interface Shape {
 }
 
 const SMALL: Shape = { recordBytes: 1_024, isBulk: false };
-const LOADS = { "bulk, 100 B": { recordBytes: 100, isBulk: true }, "bulk, 1 KiB": { recordBytes: 1_024, isBulk: true }, "64 small clients": SMALL };
+const LOADS = {
+  "bulk, 100 B": { recordBytes: 100, isBulk: true },
+  "bulk, 1 KiB": { recordBytes: 1_024, isBulk: true },
+  "64 small clients": SMALL,
+};
 const PAIRS: ReadonlyMap<string, Shape> = new Map(
-  [true, false].flatMap((fsync) => Object.entries(LOADS).map(([name, shape]) => [`${name}, ${fsync ? "with" : "without"} fsync`, { ...shape, fsync }])),
+  [true, false].flatMap((fsync) =>
+    Object.entries(LOADS).map(([name, shape]) => [`${name}, ${fsync ? "with" : "without"} fsync`, { ...shape, fsync }]),
+  ),
 );
 
-const obstacle: NonNullable<Scenario["obstacle"]> = (peer) => (spawnSync("go", ["version"]).status === 0 ? peer && missingJava() : "needs Go");
+const obstacle: NonNullable<Scenario["obstacle"]> = (peer) =>
+  spawnSync("go", ["version"]).status === 0 ? peer && missingJava() : "needs Go";
 
 function goProgram(): string {
   const hash = createHash("sha256");
   for (const file of readdirSync(SOURCES)) hash.update(readFileSync(join(SOURCES, file)));
-  return join(cachedFolder(`go-load-${hash.digest("hex").slice(0, 12)}`, 'go -C "$1" build -buildvcs=false -o "$PWD/load" .', [SOURCES]), "load");
+  return join(
+    cachedFolder(`go-load-${hash.digest("hex").slice(0, 12)}`, 'go -C "$1" build -buildvcs=false -o "$PWD/load" .', [
+      SOURCES,
+    ]),
+    "load",
+  );
 }
 
 /** Creates a topic and connects the clients before `use`, and deletes the topic afterwards. */
-function withClients<Result>(setup: Setup, brokers: Brokers, shape: Shape, use: (run: (seconds: number) => Promise<Work>) => Promise<Result>): Promise<Result> {
+function withClients<Result>(
+  setup: Setup,
+  brokers: Brokers,
+  shape: Shape,
+  use: (run: (seconds: number) => Promise<Work>) => Promise<Result>,
+): Promise<Result> {
   const { recordBytes, isBulk, fsync = setup.fsync } = shape;
   const topic = `load-${randomUUID()}`;
-  const flags = { brokers: brokers.addresses.join(), topic, create: fsync ? 1 : NEVER, bytes: recordBytes, bulk: isBulk, clients: setup.isSmoke ? 4 : 64 };
+  const flags = {
+    brokers: brokers.addresses.join(),
+    topic,
+    create: fsync ? 1 : NEVER,
+    bytes: recordBytes,
+    bulk: isBulk,
+    clients: setup.isSmoke ? 4 : 64,
+  };
   const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
   return leavingDiskQuiet(async () => {
     const program = startProgram(goProgram(), args);
@@ -56,7 +80,10 @@ function withClients<Result>(setup: Setup, brokers: Brokers, shape: Shape, use: 
     await brokers.onTopic?.(topic, fsync);
     const result = await use(async (seconds) => {
       const { records, recordsPerSecond: rate, cpuSeconds } = await ask(String(seconds));
-      return { count: records, figures: { "records/s": rate, "MB/s": (rate * recordBytes) / 1e6, [CLIENT_CPU]: (1e6 * cpuSeconds) / records } };
+      return {
+        count: records,
+        figures: { "records/s": rate, "MB/s": (rate * recordBytes) / 1e6, [CLIENT_CPU]: (1e6 * cpuSeconds) / records },
+      };
     });
     program.stdin.end();
     if ((await exited)[0] !== 0) throw new Error(`the Go client has failed before it deleted ${topic}`);
@@ -69,7 +96,9 @@ function comparison(shapes: readonly Shape[]): Omit<Scenario, "title"> {
   const load: KafkaLoad = async (setup, brokers) => {
     const { warmUpSeconds = WARM_UP_SECONDS, turnSeconds = TURN_SECONDS, isSmoke } = setup;
     // Only the time under load counts, so a system that starts or creates topics slowly gets the same warm-up.
-    const mixed = isSmoke ? [] : Array.from({ length: Math.ceil(warmUpSeconds / WARM_UP_RUN_SECONDS / shapes.length) }, () => shapes).flat();
+    const mixed = isSmoke
+      ? []
+      : Array.from({ length: Math.ceil(warmUpSeconds / WARM_UP_RUN_SECONDS / shapes.length) }, () => shapes).flat();
     for (const shape of mixed) await withClients(setup, brokers, shape, (run) => run(warmUpSeconds / mixed.length));
     const seconds = isSmoke ? turnSeconds / shapes.length : turnSeconds;
     return (part = "") =>
@@ -91,8 +120,15 @@ async function coldAndWarm(setup: Setup): Promise<Figures> {
     const cold = await brokers.meter(() => run(turnSeconds));
     await run(warmUpSeconds);
     const warm = await brokers.meter(() => run(turnSeconds));
-    const both = (label: string) => ({ [`cold, ${label}`]: Number(cold[label]), [`warm, ${label}`]: Number(warm[label]) });
-    return { "cold, share of the warm rate": Number(cold["records/s"]) / Number(warm["records/s"]), ...both("records/s"), ...both(cpuLabel("record")) };
+    const both = (label: string) => ({
+      [`cold, ${label}`]: Number(cold[label]),
+      [`warm, ${label}`]: Number(warm[label]),
+    });
+    return {
+      "cold, share of the warm rate": Number(cold["records/s"]) / Number(warm["records/s"]),
+      ...both("records/s"),
+      ...both(cpuLabel("record")),
+    };
   });
 }
 

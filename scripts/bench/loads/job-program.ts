@@ -79,14 +79,20 @@ function countParent(results: readonly unknown[], onJob: () => void): void {
 async function quireFlows({ addresses, library, jobBytes }: JobPlan): Promise<JobClient> {
   const { connect, bytes } = (await import(library)) as Client;
   const client = await connect({ brokers: addresses });
-  const jobIn = (name: string) => ({ topic: client.topic(name, { serializer: bytes }), group: "workers", value: Buffer.alloc(jobBytes, "x") });
+  const jobIn = (name: string) => ({
+    topic: client.topic(name, { serializer: bytes }),
+    group: "workers",
+    value: Buffer.alloc(jobBytes, "x"),
+  });
   const [parent, child] = [jobIn("parents"), jobIn("children")];
   const flow = { ...parent, children: Array.from({ length: CHILDREN }, () => child) };
   const resultsOf = async (job: Job<unknown>): Promise<unknown[]> => (await job.children()).map(({ result }) => result);
   return {
     async work(onJob) {
       await child.topic.work("workers", () => RESULT, { concurrency: 1_000 });
-      await parent.topic.work("workers", async (_, job) => countParent(await resultsOf(job), onJob), { concurrency: 1_000 });
+      await parent.topic.work("workers", async (_, job) => countParent(await resultsOf(job), onJob), {
+        concurrency: 1_000,
+      });
     },
     send: (flows) => Promise.all(Array.from({ length: flows }, () => client.sendFlow(flow))),
     sendsMax: 20,
@@ -99,11 +105,17 @@ async function bullmqFlows({ addresses: [address = ""], library, jobBytes }: Job
   const [host, port] = address.split(":");
   const connection = { host, port: Number(port) };
   const producer = new FlowProducer({ connection });
-  const jobIn = (queueName: string) => ({ name: "job", queueName, data: "x".repeat(jobBytes), opts: { removeOnComplete: true } });
+  const jobIn = (queueName: string) => ({
+    name: "job",
+    queueName,
+    data: "x".repeat(jobBytes),
+    opts: { removeOnComplete: true },
+  });
   const flow = { ...jobIn("parents"), children: Array.from({ length: CHILDREN }, () => jobIn("children")) };
   return {
     async work(onJob) {
-      const runParent = async (job: { getChildrenValues(): Promise<object> }) => countParent(Object.values(await job.getChildrenValues()), onJob);
+      const runParent = async (job: { getChildrenValues(): Promise<object> }) =>
+        countParent(Object.values(await job.getChildrenValues()), onJob);
       await new Worker("children", async () => RESULT, { connection, concurrency: 100 }).waitUntilReady();
       await new Worker("parents", runParent, { connection, concurrency: 100 }).waitUntilReady();
     },
@@ -117,8 +129,11 @@ async function bullmqFlows({ addresses: [address = ""], library, jobBytes }: Job
 async function rabbitmq({ addresses, library, jobBytes }: JobPlan): Promise<JobClient> {
   const { connect } = createRequire(`${library}/`)("amqplib");
   const connections = await Promise.all(addresses.map((address) => connect(`amqp://${address}`, { noDelay: true })));
-  const channels = await Promise.all(RABBITMQ_QUEUES.map((_, at) => connections[at % connections.length].createConfirmChannel()));
-  for (const [at, queue] of RABBITMQ_QUEUES.entries()) await channels[at].assertQueue(queue, { durable: true, arguments: { "x-queue-type": "quorum" } });
+  const channels = await Promise.all(
+    RABBITMQ_QUEUES.map((_, at) => connections[at % connections.length].createConfirmChannel()),
+  );
+  for (const [at, queue] of RABBITMQ_QUEUES.entries())
+    await channels[at].assertQueue(queue, { durable: true, arguments: { "x-queue-type": "quorum" } });
   const value = Buffer.alloc(jobBytes, "x");
   let next = 0;
   return {
@@ -133,7 +148,8 @@ async function rabbitmq({ addresses, library, jobBytes }: JobPlan): Promise<JobC
     },
     send(jobs) {
       const at = next++ % channels.length;
-      for (let count = 0; count < jobs; count++) channels[at].sendToQueue(RABBITMQ_QUEUES[at], value, { persistent: true });
+      for (let count = 0; count < jobs; count++)
+        channels[at].sendToQueue(RABBITMQ_QUEUES[at], value, { persistent: true });
       return channels[at].waitForConfirms();
     },
     ...PEER_LIMITS,
@@ -161,7 +177,9 @@ function sendAllowed(): void {
 serveParent<JobCalls>({
   async work(plan) {
     const client = await SYSTEMS[plan.system](plan);
-    await client.work(plan.hasResults === true ? () => ({ sent: true, number: counts.received++ }) : () => void counts.received++);
+    await client.work(
+      plan.hasResults === true ? () => ({ sent: true, number: counts.received++ }) : () => void counts.received++,
+    );
   },
   received: () => counts.received,
   async prepareSender(plan) {

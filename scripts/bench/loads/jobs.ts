@@ -10,7 +10,10 @@ import type { JobCalls, JobPlan } from "./job-program.js";
 const PROGRAM = new URL("job-program.js", import.meta.url);
 const JOB_BYTES = 100;
 const PARTITIONS = 6;
-/** Under this load, five processes share the cores with V8's compiler, which then takes this long to optimize the brokers. */
+/**
+ * Under this load, five processes share the cores with V8's compiler, which then takes this long to optimize the
+ * brokers.
+ */
 const WARM_UP_SECONDS = 30;
 const POLL_MS = 50;
 
@@ -47,7 +50,12 @@ export const jobs =
     const cluster = await startCluster(setup);
     const topic = await cluster.createTopic("jobs", { partitions: PARTITIONS });
     await topic.queue("workers").create(settings);
-    const plan = { system: "quire", addresses: cluster.local.addresses, library: setup.build.client, ...choices } as const;
+    const plan = {
+      system: "quire",
+      addresses: cluster.local.addresses,
+      library: setup.build.client,
+      ...choices,
+    } as const;
     return await sendAndWork(setup, { plan, backlog: 200_000, meter: cluster.meter("job") });
   };
 
@@ -60,7 +68,9 @@ export const flows: Load = async (setup) => {
 
 /** Sends all jobs before the first is due. They exceed the brokers' caches, and run far from the order of the log. */
 export const delayedJobs: Load = async (setup) => async () => {
-  const { count, leadMs, spreadMs } = setup.isSmoke ? { count: 1_000, leadMs: 500, spreadMs: 500 } : { count: 1_000_000, leadMs: 20_000, spreadMs: 50_000 };
+  const { count, leadMs, spreadMs } = setup.isSmoke
+    ? { count: 1_000, leadMs: 500, spreadMs: 500 }
+    : { count: 1_000_000, leadMs: 20_000, spreadMs: 50_000 };
   await using cluster = await startCluster(setup);
   const topic = await cluster.createTopic("jobs", { partitions: PARTITIONS });
   const dueMsOf = (value: Uint8Array): number => (value as Buffer).readDoubleLE();
@@ -77,6 +87,9 @@ export const delayedJobs: Load = async (setup) => async () => {
     lateMs.length = 0;
     await topic.sendAll(values(Date.now() + leadMs), { job: (value) => ({ deliverAt: new Date(dueMsOf(value)) }) });
     await until(() => lateMs.length >= count, "all delayed jobs have run");
-    return { count, figures: { "late by, p99, ms": quantile(lateMs, 0.99), "late by, p50, ms": quantile(lateMs, 0.5) } };
+    return {
+      count,
+      figures: { "late by, p99, ms": quantile(lateMs, 0.99), "late by, p50, ms": quantile(lateMs, 0.5) },
+    };
   });
 };

@@ -4,7 +4,10 @@ import { missingJava } from "../java.js";
 import { startKafka } from "../peers/kafka.js";
 import type { Load, Meter, Setup, Turn } from "../scenario.js";
 
-/** Java needs this long to compile Kafka and its tools on two cores. After one minute, Kafka has only two thirds of its later rate. */
+/**
+ * Java needs this long to compile Kafka and its tools on two cores. After one minute, Kafka has only two thirds of its
+ * later rate.
+ */
 export const WARM_UP_SECONDS = 180;
 
 export interface Brokers {

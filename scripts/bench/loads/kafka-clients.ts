@@ -10,7 +10,10 @@ import { type Setup, type Work, warmUp } from "../scenario.js";
 import { type KafkaLoad, WARM_UP_SECONDS } from "./kafka-brokers.js";
 
 const PROGRAM = join(ROOT, "scripts", "bench", "loads", "KafkaLoad.java");
-/** With the brokers' settings, a client spends more than half of its time on garbage, because each batch of 512 KiB is a humongous object for G1. */
+/**
+ * With the brokers' settings, a client spends more than half of its time on garbage, because each batch of 512 KiB is a
+ * humongous object for G1.
+ */
 const CLIENT_HEAP = ["-Xms3g", "-Xmx3g", "-Xmn2g", "-XX:+UseParallelGC"];
 const STREAM_BYTES_MIN = 2e6;
 /** The time in which brokers delete the files of a topic. */
@@ -18,7 +21,9 @@ const DELETE_MS = 1_000;
 
 interface Java {
   /** Sends a command to `KafkaLoad.java`. */
-  ask(command: string): Promise<{ readonly records: number; readonly seconds: number; readonly recordsPerSecond: number }>;
+  ask(
+    command: string,
+  ): Promise<{ readonly records: number; readonly seconds: number; readonly recordsPerSecond: number }>;
   /** Creates a topic with the durability of the run, and returns its name. */
   createTopic(): Promise<string>;
 }
@@ -26,16 +31,23 @@ interface Java {
 /** Returns the function that runs some seconds of a load. */
 type JavaLoad = (java: Java, setup: Setup) => Promise<(durationMs: number) => Promise<Work>>;
 
-/** Kafka's tools take a number of records instead of a time, so each stream is sized by the speed of the previous one. */
+/**
+ * Kafka's tools take a number of records instead of a time, so each stream is sized by the speed of the previous one.
+ */
 export const javaTools = (recordBytes: number): KafkaLoad =>
   inJava(async ({ ask, createTopic }) => {
     let recordsPerMs = 0;
     return async (durationMs) => {
       const wanted = Math.ceil(Math.max(STREAM_BYTES_MIN / recordBytes, recordsPerMs * durationMs));
-      const { records, seconds, recordsPerSecond } = await ask(`stream ${await createTopic()} ${recordBytes} ${wanted}`);
+      const { records, seconds, recordsPerSecond } = await ask(
+        `stream ${await createTopic()} ${recordBytes} ${wanted}`,
+      );
       recordsPerMs = records / seconds / 1_000;
       await sleep(DELETE_MS);
-      return { count: records, figures: { "records/s": recordsPerSecond, "MB/s": (recordsPerSecond * recordBytes) / 1e6 } };
+      return {
+        count: records,
+        figures: { "records/s": recordsPerSecond, "MB/s": (recordsPerSecond * recordBytes) / 1e6 },
+      };
     };
   });
 
@@ -49,7 +61,13 @@ export const javaClients = inJava(async ({ ask, createTopic }, setup) => {
 
 function inJava(load: JavaLoad): KafkaLoad {
   return async (setup, { addresses, meter, onTopic }) => {
-    const java = startProgram("java", [...CLIENT_HEAP, ...kafkaClassPath(), PROGRAM, addresses.join(","), String(setup.fsync)]);
+    const java = startProgram("java", [
+      ...CLIENT_HEAP,
+      ...kafkaClassPath(),
+      PROGRAM,
+      addresses.join(","),
+      String(setup.fsync),
+    ]);
     const ask: Java["ask"] = askerOf(java, "KafkaLoad.java");
     const createTopic = async (): Promise<string> => {
       const name = `load-${randomUUID()}`;

@@ -6,12 +6,17 @@ import { type Load, perSecond, quantile, type Work, warmUp } from "../scenario.j
 
 const WARM_UP_SECONDS = 30;
 
-/** The load of `quire bench produce --producers 64 --under-way 1`, on brokers that stay warm and whose steps are counted. */
+/**
+ * The load of `quire bench produce --producers 64 --under-way 1`, on brokers that stay warm and whose steps are
+ * counted.
+ */
 export const manyClients: Load = async (setup) => {
   const { connect, bytes } = (await import(setup.build.client)) as Client;
   const cluster = await startCluster(setup);
   const { name } = await cluster.createTopic("load", { partitions: 6 });
-  const clients = await Promise.all(Array.from({ length: setup.isSmoke ? 4 : 64 }, () => connect({ brokers: cluster.local.addresses })));
+  const clients = await Promise.all(
+    Array.from({ length: setup.isSmoke ? 4 : 64 }, () => connect({ brokers: cluster.local.addresses })),
+  );
   const topics = clients.map((quire) => quire.topic(name, { serializer: bytes }));
   const value = new RecordValues(1_024).create(0);
   const run = async (durationMs: number): Promise<Work> => {

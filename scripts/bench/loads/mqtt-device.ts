@@ -1,4 +1,7 @@
-/** An MQTT 3.1.1 client that only counts. A library needs more CPU time for a message than the brokers do, and would be the limit of every comparison. */
+/**
+ * An MQTT 3.1.1 client that only counts. A library needs more CPU time for a message than the brokers do, and would be
+ * the limit of every comparison.
+ */
 import { connect, type Socket } from "node:net";
 import { generate } from "mqtt-packet";
 import { splitAddress } from "../../../src/base/address.js";
@@ -6,7 +9,10 @@ import { Head, NO_BYTES } from "../../../src/protocols/mqtt/listener/codec/packe
 import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
 
 const PAYLOAD = Buffer.alloc(100, "x");
-/** All devices share these, because a chunk is handled before the next one is read. An answer is never longer than its packet. */
+/**
+ * All devices share these, because a chunk is handled before the next one is read. An answer is never longer than its
+ * packet.
+ */
 const input = Buffer.allocUnsafe(64 * 1_024);
 const answers = Buffer.allocUnsafe(2 * input.length);
 let answerBytes = 0;
@@ -35,8 +41,15 @@ export class Device {
   #rest = NO_BYTES;
 
   constructor({ address, clientId, isLasting = false, ...local }: DeviceOptions) {
-    this.#socket = connect({ ...splitAddress(address), ...local, noDelay: true, onread: { buffer: input, callback: (bytes) => this.#read(bytes) } });
-    this.#socket.on("error", ({ message }) => this.fail(message)).on("end", () => this.fail("the broker has closed the connection"));
+    this.#socket = connect({
+      ...splitAddress(address),
+      ...local,
+      noDelay: true,
+      onread: { buffer: input, callback: (bytes) => this.#read(bytes) },
+    });
+    this.#socket
+      .on("error", ({ message }) => this.fail(message))
+      .on("end", () => this.fail("the broker has closed the connection"));
     this.#socket.write(generate({ cmd: "connect", clientId, clean: !isLasting, keepalive: 0 }));
   }
 

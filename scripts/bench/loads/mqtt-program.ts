@@ -76,7 +76,10 @@ async function forEachNumber(count: number, atOnce: number, act: (number: number
 }
 
 /** Connects again until `prepare` succeeds, because a cluster refuses clients while it starts or elects. */
-async function open(options: ConstructorParameters<typeof Device>[0], prepare = (device: Device) => device.connected()): Promise<Device> {
+async function open(
+  options: ConstructorParameters<typeof Device>[0],
+  prepare = (device: Device) => device.connected(),
+): Promise<Device> {
   for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(50)) {
     const device = new Device(options);
     const timer = setTimeout(() => device.fail(`no answer within ${PATIENCE_MS} ms`), PATIENCE_MS);
@@ -94,7 +97,11 @@ function checkConnections(): void {
   for (const { failure } of devices) if (failure !== undefined) throw failure;
 }
 
-const fleetDevice = (addresses: Addresses, number: number) => ({ address: pick(addresses, number), clientId: `device-${number}`, isLasting: true });
+const fleetDevice = (addresses: Addresses, number: number) => ({
+  address: pick(addresses, number),
+  clientId: `device-${number}`,
+  isLasting: true,
+});
 
 const calls = {
   checkConnections,
@@ -134,7 +141,13 @@ const calls = {
       if (performance.now() > endMs) throw new Error(`messages have not arrived within ${PATIENCE_MS} ms`);
     }
     const [count, { user, system }] = [total() - before, process.cpuUsage(cpu)];
-    return { count, figures: { "messages/s": perSecond(count, startMs), "CPU of the clients, µs per message": (user + system) / count } };
+    return {
+      count,
+      figures: {
+        "messages/s": perSecond(count, startMs),
+        "CPU of the clients, µs per message": (user + system) / count,
+      },
+    };
   },
 
   /** Adds connections that have one subscription each. */
@@ -142,7 +155,11 @@ const calls = {
     const first = devices.length;
     return forEachNumber(count, CONNECTING_AT_ONCE, async (at) => {
       const block = Math.floor((first + at) / PORTS_PER_LOCAL_ADDRESS);
-      const options = { address, clientId: `device-${first + at}`, ...(block > 0 && { localAddress: `127.0.0.${block + 1}` }) };
+      const options = {
+        address,
+        clientId: `device-${first + at}`,
+        ...(block > 0 && { localAddress: `127.0.0.${block + 1}` }),
+      };
       devices.push(await open(options, (device) => device.subscribe(`commands/${first + at}`, 0)));
     });
   },
@@ -156,7 +173,9 @@ const calls = {
   fillRetained: (addresses: Addresses, count: number): Promise<void> =>
     forEachNumber(Math.ceil(count / FILLING_AT_ONCE), 6, async (block) => {
       const from = block * FILLING_AT_ONCE;
-      const packets = Array.from({ length: Math.min(FILLING_AT_ONCE, count - from) }, (_, at) => encodeMessage(`status/${from + at}`, 1, true));
+      const packets = Array.from({ length: Math.min(FILLING_AT_ONCE, count - from) }, (_, at) =>
+        encodeMessage(`status/${from + at}`, 1, true),
+      );
       const publisher = await open({ address: pick(addresses, block), clientId: `filler-${block}` }, (device) => {
         device.publish(packets);
         return device.until(({ acknowledged }) => acknowledged === packets.length);
@@ -164,15 +183,21 @@ const calls = {
       publisher.drop();
     }),
 
-  /** Returns the time in which all these devices have resumed their sessions, received their retained messages, and published. */
+  /**
+   * Returns the time in which all these devices have resumed their sessions, received their retained messages, and
+   * published.
+   */
   async resume(addresses: Addresses, numbers: readonly number[]): Promise<number> {
     const startMs = performance.now();
     const resumeOne = async (number: number, at: number): Promise<void> => {
-      const resumed = await open({ ...fleetDevice(addresses, number), address: pick(addresses, at) }, async (device) => {
-        device.publish([encodeMessage(`sensors/${number}`, 1)]);
-        await device.subscribe(`status/${number}`, 0);
-        return await device.until(({ acknowledged, received }) => acknowledged > 0 && received > 0);
-      });
+      const resumed = await open(
+        { ...fleetDevice(addresses, number), address: pick(addresses, at) },
+        async (device) => {
+          device.publish([encodeMessage(`sensors/${number}`, 1)]);
+          await device.subscribe(`status/${number}`, 0);
+          return await device.until(({ acknowledged, received }) => acknowledged > 0 && received > 0);
+        },
+      );
       resumed.drop();
       if (!resumed.hadSession) throw new Error(`the session of device ${number} is lost`);
     };

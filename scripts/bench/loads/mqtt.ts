@@ -37,7 +37,8 @@ const onAllSystems = (loadOn: (start: (setup: Setup) => Promise<MqttServers>) =>
   peers: { mosquitto: loadOn(startMosquitto), nats: loadOn(startNats) },
 });
 
-export const residentBytes = async (pid: number): Promise<number> => 1_024 * Number(await runProgram("ps", ["-o", "rss=", "-p", String(pid)]));
+export const residentBytes = async (pid: number): Promise<number> =>
+  1_024 * Number(await runProgram("ps", ["-o", "rss=", "-p", String(pid)]));
 
 const flow = (plan: FlowPlan, brokers = 3) =>
   onAllSystems((start) => async (setup) => {
@@ -52,8 +53,10 @@ const flow = (plan: FlowPlan, brokers = 3) =>
     return await warmUp(setup, { warmUpSeconds: 20, meter, run: (durationMs) => clients.call("flow", durationMs) });
   });
 
-export const mqttPublish = (inflight: number) => flow({ publishers: 100, subscribersEach: 0, qos: 1, inflight, isLasting: false });
-export const mqttPairs = (qos: 1 | 2) => flow({ publishers: 100, subscribersEach: 1, qos, inflight: 20, isLasting: true });
+export const mqttPublish = (inflight: number) =>
+  flow({ publishers: 100, subscribersEach: 0, qos: 1, inflight, isLasting: false });
+export const mqttPairs = (qos: 1 | 2) =>
+  flow({ publishers: 100, subscribersEach: 1, qos, inflight: 20, isLasting: true });
 export const mqttFanOut = flow({ publishers: 1, subscribersEach: 1_000, qos: 0, inflight: 100, isLasting: false }, 1);
 
 /** Each turn has new servers, because a process keeps the memory of closed connections. */
@@ -77,7 +80,10 @@ export const mqttIdle = onAllSystems((start) => async (setup) => async () => {
   };
 });
 
-/** Fills the cluster once. Each turn kills the broker that leads the retained messages and its share of the coordinators. */
+/**
+ * Fills the cluster once. Each turn kills the broker that leads the retained messages and its share of the
+ * coordinators.
+ */
 export const mqttFleet: Load = async (setup) => {
   const count = setup.devices ?? (setup.isSmoke ? SMOKE_CLIENTS : 100_000);
   const { cluster, addresses, meter } = await startQuire(setup);
@@ -90,9 +96,14 @@ export const mqttFleet: Load = async (setup) => {
     }
     const [sessionRate, middleMs] = [perSecond(count, startMs), performance.now()];
     await clients.call("fillRetained", addresses, count);
-    return { count, figures: { "filling, sessions/s": sessionRate, "filling, retained names/s": perSecond(count, middleMs) } };
+    return {
+      count,
+      figures: { "filling, sessions/s": sessionRate, "filling, retained names/s": perSecond(count, middleMs) },
+    };
   });
-  const numbers = [...new Set(Array.from({ length: RETURNING_DEVICES }, (_, at) => Math.floor((at * count) / RETURNING_DEVICES)))];
+  const numbers = [
+    ...new Set(Array.from({ length: RETURNING_DEVICES }, (_, at) => Math.floor((at * count) / RETURNING_DEVICES))),
+  ];
   return async () => {
     await cluster.untilComplete();
     const { calmMs = Number.NaN, [PEAK_MEMORY]: peak = Number.NaN } = await meter(async () => ({
@@ -100,7 +111,9 @@ export const mqttFleet: Load = async (setup) => {
       figures: { calmMs: await clients.call("resume", addresses, numbers) },
     }));
     const memory = await Promise.all(cluster.local.brokers.map(({ pid }) => residentBytes(pid)));
-    const victim = cluster.local.broker((await cluster.quire.topic(DEFAULT_MQTT_TOPIC).describe()).partitionStates[0]?.leader ?? 1);
+    const victim = cluster.local.broker(
+      (await cluster.quire.topic(DEFAULT_MQTT_TOPIC).describe()).partitionStates[0]?.leader ?? 1,
+    );
     victim.signal("SIGKILL");
     const failoverMs = await clients.call("resume", addresses.toSpliced(victim.nodeId - 1, 1), numbers);
     await victim.gone();

@@ -14,11 +14,16 @@ interface Traffic {
 }
 
 /**
- * Sends records to all partitions in turn and reads them, while `operation` runs. Returns the longest waits of the clients.
+ * Sends records to all partitions in turn and reads them, while `operation` runs. Returns the longest waits of the
+ * clients.
  *
  * @throws Error if a client gets an error, or if a record is missing, repeated or out of order
  */
-async function waitsDuring(topic: Topic<Uint8Array>, { partitions, recordsPerSecond }: Traffic, operation: () => Promise<void>): Promise<Figures> {
+async function waitsDuring(
+  topic: Topic<Uint8Array>,
+  { partitions, recordsPerSecond }: Traffic,
+  operation: () => Promise<void>,
+): Promise<Figures> {
   const reader = topic.read({ from: "latest" });
   await reader.started();
   const sentMs: number[] = [];
@@ -31,7 +36,8 @@ async function waitsDuring(topic: Topic<Uint8Array>, { partitions, recordsPerSec
     const expected = Array.from({ length: partitions }, (_, partition) => partition);
     for await (const { partition, value } of reader) {
       const number = (value as Buffer).readDoubleLE();
-      if (number !== expected[partition]) throw new Error(`partition ${partition} has delivered record ${number} instead of ${expected[partition]}`);
+      if (number !== expected[partition])
+        throw new Error(`partition ${partition} has delivered record ${number} instead of ${expected[partition]}`);
       expected[partition] = number + partitions;
       noteWait("delivery", number);
       read += 1;
@@ -52,7 +58,10 @@ async function waitsDuring(topic: Topic<Uint8Array>, { partitions, recordsPerSec
     await reader.close();
   };
   await Promise.all([readAll(), operate()]);
-  return { "longest wait for an acknowledgement, ms": longestMs.acknowledgement, "longest wait for a delivery, ms": longestMs.delivery };
+  return {
+    "longest wait for an acknowledgement, ms": longestMs.acknowledgement,
+    "longest wait for a delivery, ms": longestMs.delivery,
+  };
 }
 
 async function untilPreferredLeaders(topic: Topic<Uint8Array>): Promise<void> {
@@ -60,7 +69,9 @@ async function untilPreferredLeaders(topic: Topic<Uint8Array>): Promise<void> {
 }
 
 export const rollingRestart: Load = async (setup) => async () => {
-  const traffic = setup.isSmoke ? { partitions: 3, recordsPerSecond: 100 } : { partitions: 48, recordsPerSecond: 4_800 };
+  const traffic = setup.isSmoke
+    ? { partitions: 3, recordsPerSecond: 100 }
+    : { partitions: 48, recordsPerSecond: 4_800 };
   await using cluster = await startCluster(setup);
   const topic = await cluster.createTopic("rolling", { partitions: traffic.partitions });
   return await waitsDuring(topic, traffic, async () => {
@@ -74,18 +85,26 @@ export const rollingRestart: Load = async (setup) => async () => {
 };
 
 export const grow: Load = async (setup) => async () => {
-  const { partitions, brokers, delay } = setup.isSmoke ? { partitions: 8, brokers: 4, delay: "1s" } : { partitions: 1_000, brokers: 6, delay: "15s" };
-  await using cluster = await startCluster(setup, { flags: ["--balance-delay-ms", delay, "--balance-disk-percent-max", "100"] });
+  const { partitions, brokers, delay } = setup.isSmoke
+    ? { partitions: 8, brokers: 4, delay: "1s" }
+    : { partitions: 1_000, brokers: 6, delay: "15s" };
+  await using cluster = await startCluster(setup, {
+    flags: ["--balance-delay-ms", delay, "--balance-disk-percent-max", "100"],
+  });
   const { local, quire } = cluster;
   const topic = await cluster.createTopic("grow", { partitions });
   // The partitions differ in size, so that equal numbers of replicas do not mean equal bytes.
   const value = Buffer.alloc(100_000);
-  for (let partition = 0; partition < partitions; partition++) await topic.sendAll(Array<Buffer>(1 + ((partition * 7) % 20)).fill(value), { partition });
+  for (let partition = 0; partition < partitions; partition++)
+    await topic.sendAll(Array<Buffer>(1 + ((partition * 7) % 20)).fill(value), { partition });
   let movesMs = 0;
   // Each record is a batch of its own. A thousand a second would keep two slow cores busy without any move.
   const waits = await waitsDuring(topic, { partitions, recordsPerSecond: 250 }, async () => {
     while (local.brokers.length < brokers) await local.join();
-    while (!(await topic.partitions()).some(({ replicas }) => replicas.includes(brokers)) && (await quire.admin.moves()).moves.length === 0)
+    while (
+      !(await topic.partitions()).some(({ replicas }) => replicas.includes(brokers)) &&
+      (await quire.admin.moves()).moves.length === 0
+    )
       await sleep(POLL_MS);
     const startMs = performance.now();
     await quire.admin.waitForMoves();
@@ -95,15 +114,21 @@ export const grow: Load = async (setup) => async () => {
   return { "time of the moves, s": movesMs / 1_000, ...waits };
 };
 
-const metricsAt = async (address: string | undefined): Promise<string> => await (await fetch(`http://${address}/metrics`)).text();
+const metricsAt = async (address: string | undefined): Promise<string> =>
+  await (await fetch(`http://${address}/metrics`)).text();
 
-/** Writes each key once, and then as many records with random keys, so that the records that remain are scattered over the batches. */
+/**
+ * Writes each key once, and then as many records with random keys, so that the records that remain are scattered over
+ * the batches.
+ */
 export const compaction: Load = async (setup) => async () => {
   const [keys, value] = [setup.isSmoke ? 5_000 : 1_000_000, Buffer.alloc(500, "x")];
   await using cluster = await startCluster(setup, { http: true, flags: ["--retention-check-ms", String(POLL_MS)] });
   const topic = await cluster.createTopic("compacted", { replicas: 1 });
   let sent = 0;
-  await topic.sendAll(Array<Buffer>(2 * keys).fill(value), { key: () => `key-${sent < keys ? sent++ : Math.floor(Math.random() * keys)}` });
+  await topic.sendAll(Array<Buffer>(2 * keys).fill(value), {
+    key: () => `key-${sent < keys ? sent++ : Math.floor(Math.random() * keys)}`,
+  });
   const isCompacted = async (): Promise<boolean> => {
     await sleep(POLL_MS);
     const pages = await Promise.all(cluster.local.httpAddresses.map(metricsAt));
@@ -118,11 +143,14 @@ export const compaction: Load = async (setup) => async () => {
 };
 
 export const scrape: Load = async (setup) => {
-  const { partitions, groups, scrapes } = setup.isSmoke ? { partitions: 10, groups: 2, scrapes: 3 } : { partitions: 1_000, groups: 100, scrapes: 30 };
+  const { partitions, groups, scrapes } = setup.isSmoke
+    ? { partitions: 10, groups: 2, scrapes: 3 }
+    : { partitions: 1_000, groups: 100, scrapes: 30 };
   const cluster = await startCluster(setup, { http: true });
   await cluster.createTopic("scraped", { partitions });
   const topics = { scraped: Array.from({ length: 10 }, (_, partition) => partition) };
-  for (let group = 0; group < groups; group++) await cluster.quire.groups().reset(`group-${group}`, { topics, to: "earliest" });
+  for (let group = 0; group < groups; group++)
+    await cluster.quire.groups().reset(`group-${group}`, { topics, to: "earliest" });
   return () =>
     cluster.meter("scrape")(async () => {
       const answersMs: number[] = [];
@@ -132,6 +160,9 @@ export const scrape: Load = async (setup) => {
         await metricsAt(cluster.local.httpAddresses[0]);
         answersMs.push(performance.now() - startMs);
       }
-      return { count: scrapes, figures: { "answer, p50, ms": quantile(answersMs, 0.5), "answer, longest, ms": quantile(answersMs, 1) } };
+      return {
+        count: scrapes,
+        figures: { "answer, p50, ms": quantile(answersMs, 0.5), "answer, longest, ms": quantile(answersMs, 1) },
+      };
     });
 };

@@ -29,16 +29,31 @@ const argumentsOf = (mode: string, flags: Flags): string[] => [
   ...Object.entries(flags).flatMap(([name, value]) => (value === true ? [`--${name}`] : [`--${name}`, String(value)])),
 ];
 
-async function run({ mode, flags, tiny, figuresOf }: Benchmark, setup: Setup, environment?: NodeJS.ProcessEnv): Promise<Figures> {
+async function run(
+  { mode, flags, tiny, figuresOf }: Benchmark,
+  setup: Setup,
+  environment?: NodeJS.ProcessEnv,
+): Promise<Figures> {
   const { build, fsync, isSmoke, warmUpSeconds, turnSeconds } = setup;
   const times = {
     ...(warmUpSeconds !== undefined && { "warm-up": `${Math.round(1_000 * warmUpSeconds)}ms` }),
     ...(turnSeconds !== undefined && { duration: `${Math.round(1_000 * turnSeconds)}ms` }),
   };
-  const all = { ...flags, ...(isSmoke && tiny), ...(mode !== "recovery" && times), ...(!fsync && { flush: "interval" }) };
+  const all = {
+    ...flags,
+    ...(isSmoke && tiny),
+    ...(mode !== "recovery" && times),
+    ...(!fsync && { flush: "interval" }),
+  };
   // The command fails if a record is refused or missing.
-  const output = await runProgram(build.node, [build.program, "bench", ...argumentsOf(mode, all), "--json"], environment);
-  const figures = Object.entries(figuresOf(JSON.parse(output) as BenchResult)).filter(([, value]) => value !== undefined);
+  const output = await runProgram(
+    build.node,
+    [build.program, "bench", ...argumentsOf(mode, all), "--json"],
+    environment,
+  );
+  const figures = Object.entries(figuresOf(JSON.parse(output) as BenchResult)).filter(
+    ([, value]) => value !== undefined,
+  );
   // JSON has null for a figure that the benchmark could not measure.
   return Object.fromEntries(figures.map(([label, value]) => [label, typeof value === "number" ? value : Number.NaN]));
 }
@@ -48,19 +63,31 @@ const quireBench = (benchmark: Benchmark): Pick<Scenario, "load" | "command"> =>
   load: async (setup) => () => run(benchmark, setup),
 });
 
-const phaseOf = ({ phases }: BenchResult, wanted: string): NamedPhase | undefined => phases.find(({ name }) => name === wanted);
+const phaseOf = ({ phases }: BenchResult, wanted: string): NamedPhase | undefined =>
+  phases.find(({ name }) => name === wanted);
 const isBroker = ({ name }: { readonly name: string }): boolean => name.startsWith("broker");
 
 function steadyFigures(result: BenchResult): Readonly<Record<string, unknown>> {
   // On a busy machine, the short phase of `--smoke` may have a rate of 0 although the load works.
   if (result.totals.acknowledged === 0) throw new Error("no record was acknowledged");
-  const { seconds = 0, acknowledged, consumed, acknowledgementMs, endToEndMs, processes = [] } = phaseOf(result, "measured") ?? {};
+  const {
+    seconds = 0,
+    acknowledged,
+    consumed,
+    acknowledgementMs,
+    endToEndMs,
+    processes = [],
+  } = phaseOf(result, "measured") ?? {};
   // If there is a consumer, records count only when it has read them.
   const rate = consumed ?? acknowledged;
   const records = (rate?.recordsPerSecond ?? 0) * seconds;
   const brokers = processes
     .filter(isBroker)
-    .map((each) => ({ ...each, syncs: (each.syncsPerSecond ?? 0) * seconds, messages: (each.messagesPerSecond ?? 0) * seconds }));
+    .map((each) => ({
+      ...each,
+      syncs: (each.syncsPerSecond ?? 0) * seconds,
+      messages: (each.messagesPerSecond ?? 0) * seconds,
+    }));
   const clientSeconds = processes.reduce((sum, each) => sum + (isBroker(each) ? 0 : each.cpuSeconds), 0);
   return {
     "records/s": rate?.recordsPerSecond,
@@ -82,7 +109,9 @@ const effectOf = (result: BenchResult, phase: string) => ({
 });
 
 const peakMemory = ({ phases }: BenchResult) => ({
-  [PEAK_MEMORY]: Math.max(...phases.flatMap(({ processes }) => processes.filter(isBroker).map(({ peakBytes }) => peakBytes / 1e6))),
+  [PEAK_MEMORY]: Math.max(
+    ...phases.flatMap(({ processes }) => processes.filter(isBroker).map(({ peakBytes }) => peakBytes / 1e6)),
+  ),
 });
 
 export const steady = (mode: "produce" | "end-to-end" | "latency", flags: Flags, tiny: Flags = {}) =>
@@ -96,8 +125,16 @@ export const overTls =
     await makeCertificates(folder);
     const { caFile } = holderFiles(folder, { kind: "user", name: "admin" });
     return async () => {
-      await using cluster = await startCluster(setup, { flagsOf: (nodeId) => securityFlags("tls", folder, nodeId), tls: { caFile } });
-      const benchmark = { mode: "end-to-end", flags: { ...flags, ...WARM, brokers: cluster.local.addresses.join(",") }, tiny: {}, figuresOf: steadyFigures };
+      await using cluster = await startCluster(setup, {
+        flagsOf: (nodeId) => securityFlags("tls", folder, nodeId),
+        tls: { caFile },
+      });
+      const benchmark = {
+        mode: "end-to-end",
+        flags: { ...flags, ...WARM, brokers: cluster.local.addresses.join(",") },
+        tiny: {},
+        figuresOf: steadyFigures,
+      };
       return await run(benchmark, setup, { QUIRE_CA_FILE: caFile });
     };
   };
@@ -124,7 +161,10 @@ export const coldRead = quireBench({
   mode: "consume",
   flags: { cold: true, bytes: "5GB", ...LOADED, ...WARM },
   tiny: { ...LIGHT, bytes: "5MB" },
-  figuresOf: (result) => ({ "read, MB/s": phaseOf(result, "reading")?.consumed?.megabytesPerSecond, ...effectOf(result, "reading") }),
+  figuresOf: (result) => ({
+    "read, MB/s": phaseOf(result, "reading")?.consumed?.megabytesPerSecond,
+    ...effectOf(result, "reading"),
+  }),
 });
 
 export const catchUp = quireBench({
@@ -142,7 +182,10 @@ export const replace = quireBench({
   mode: "replace",
   flags: { bytes: "2GB", ...LOADED, ...WARM },
   tiny: { ...LIGHT, bytes: "5MB" },
-  figuresOf: (result) => ({ "new broker fills at, MB/s": result.figures.replacedMegabytesPerSecond, ...effectOf(result, "replacing") }),
+  figuresOf: (result) => ({
+    "new broker fills at, MB/s": result.figures.replacedMegabytesPerSecond,
+    ...effectOf(result, "replacing"),
+  }),
 });
 
 export const restart = quireBench({

@@ -34,15 +34,30 @@ interface Brokers {
 }
 
 async function warmUpClient(setup: Setup, { addresses, meter, enter = [] }: Brokers): Promise<Turn> {
-  const client = mavenJars(sourceOf("java/pom.xml"), "rocketmq-client-java", CLIENT_VERSION, join(ROOT, "scripts/bench/loads/RocketmqLoad.java"));
+  const client = mavenJars(
+    sourceOf("java/pom.xml"),
+    "rocketmq-client-java",
+    CLIENT_VERSION,
+    join(ROOT, "scripts/bench/loads/RocketmqLoad.java"),
+  );
   await client.install();
   const [command = "", ...args] = [
-    ...[...enter, "java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", ...(setup.isSmoke ? ["-XX:TieredStopAtLevel=1"] : [])],
+    ...[
+      ...enter,
+      "java",
+      "-Xms1g",
+      "-Xmx1g",
+      "-XX:+UseParallelGC",
+      ...(setup.isSmoke ? ["-XX:TieredStopAtLevel=1"] : []),
+    ],
     // The client writes its log into the home folder.
     ...[`-Duser.home=${tmpdir()}`, "-cp", [client.folder, join(client.folder, "*")].join(delimiter)],
     ...["RocketmqLoad", addresses.join(";"), TOPIC, GROUP, String(setup.isSmoke ? 4 : SENDERS)],
   ];
-  const ask = askerOf<Record<"count" | "seconds" | "backlog", number>>(startProgram(command, args), "RocketmqLoad.java");
+  const ask = askerOf<Record<"count" | "seconds" | "backlog", number>>(
+    startProgram(command, args),
+    "RocketmqLoad.java",
+  );
   const run = async (durationMs: number): Promise<Work> => {
     const { count, seconds, backlog } = await ask(String(durationMs));
     return { count, figures: { "messages/s": count / seconds, "backlog after the last send, messages": backlog } };
@@ -53,14 +68,27 @@ async function warmUpClient(setup: Setup, { addresses, meter, enter = [] }: Brok
 const onQuire: Load = async (setup) => {
   const cluster = await startCluster(setup, { listenerPortBases: { rocketmq: "free" } });
   await cluster.createTopic(TOPIC, { partitions: PARTITIONS, replicas: 3 });
-  return await warmUpClient(setup, { addresses: cluster.local.listenerAddresses("rocketmq"), meter: cluster.meter("message") });
+  return await warmUpClient(setup, {
+    addresses: cluster.local.listenerAddresses("rocketmq"),
+    meter: cluster.meter("message"),
+  });
 };
 
 const onRocketmq: Load = async (setup) => {
   await ROCKETMQ.install();
   const topics = [{ name: TOPIC, type: "NORMAL", queues: PARTITIONS }] as const;
-  const server = await startRocketmq({ folder: createFolder("rocketmq"), topics, groups: [{ name: GROUP }], syncFlush: setup.fsync, settings: PEER_SETTINGS });
-  return await warmUpClient(setup, { addresses: [server.address], enter: server.enter, meter: cpuMeter([server], "message") });
+  const server = await startRocketmq({
+    folder: createFolder("rocketmq"),
+    topics,
+    groups: [{ name: GROUP }],
+    syncFlush: setup.fsync,
+    settings: PEER_SETTINGS,
+  });
+  return await warmUpClient(setup, {
+    addresses: [server.address],
+    enter: server.enter,
+    meter: cpuMeter([server], "message"),
+  });
 };
 
 export const rocketmq: Omit<Scenario, "title"> = {

@@ -1,4 +1,7 @@
-/** Clients of Send, Follow and StreamJobs. They encode a request once and decode little, so that the brokers set the pace. */
+/**
+ * Clients of Send, Follow and StreamJobs. They encode a request once and decode little, so that the brokers set the
+ * pace.
+ */
 import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import { openBidi, openServerStream } from "../../../src/wire/call.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
@@ -49,7 +52,10 @@ function received(records: number): void {
 
 function openSender({ address, topic, recordsPerRequest }: StreamPlan): () => Promise<void> {
   const { Send } = produceService;
-  const request = Send.requestSerialize({ topic, records: Array(recordsPerRequest).fill({ value: Buffer.alloc(RECORD_BYTES, "x") }) });
+  const request = Send.requestSerialize({
+    topic,
+    records: Array(recordsPerRequest).fill({ value: Buffer.alloc(RECORD_BYTES, "x") }),
+  });
   const stream = openBidi(channelTo(address), { ...undecoded(Send), requestSerialize: () => request });
   const waiting: (() => void)[] = [];
   stream.on("data", (response: Buffer) => {
@@ -80,7 +86,9 @@ function countField(message: Buffer, field: number): number {
 function openReceiver({ address, topic, receiver }: StreamPlan): Promise<unknown> {
   if (receiver === "Follow") {
     const stream = openServerStream(channelTo(address), undecoded(fetchService.Follow), { topic, start: { named: 1 } });
-    return new Promise((resolve) => stream.on("data", (response: Buffer) => resolve(received(countField(response, 1)))));
+    return new Promise((resolve) =>
+      stream.on("data", (response: Buffer) => resolve(received(countField(response, 1)))),
+    );
   }
   const stream = openBidi(channelTo(address), queueService.StreamJobs);
   stream.write({ open: { topic, group: "workers" }, maxJobs: JOBS_MAX });
@@ -105,11 +113,19 @@ serveParent<StreamCalls>({
       do {
         const startMs = performance.now();
         counts.sent += plan.recordsPerRequest;
-        const arrival = plan.receiver && new Promise<void>((resolve) => arriving.push({ count: counts.sent, arrived: resolve }));
-        await Promise.all([send().then(() => acknowledged.push(performance.now() - startMs)), arrival?.then(() => arrived.push(performance.now() - startMs))]);
+        const arrival =
+          plan.receiver && new Promise<void>((resolve) => arriving.push({ count: counts.sent, arrived: resolve }));
+        await Promise.all([
+          send().then(() => acknowledged.push(performance.now() - startMs)),
+          arrival?.then(() => arrived.push(performance.now() - startMs)),
+        ]);
       } while (performance.now() < endMs);
     };
     await Promise.all(senders.flatMap((send) => Array.from({ length: plan.requestsMax }, () => loop(send))));
-    return { count: counts.sent - before, acknowledgedMs: quantile(acknowledged, 0.5), receivedMs: quantile(arrived, 0.5) };
+    return {
+      count: counts.sent - before,
+      acknowledgedMs: quantile(acknowledged, 0.5),
+      receivedMs: quantile(arrived, 0.5),
+    };
   },
 });

@@ -25,10 +25,19 @@ export const streams =
     const cluster = await startCluster(setup);
     const start = async (topic: string, sizes: Pick<StreamPlan, "recordsPerRequest" | "requestsMax">) => {
       const worker = startWorker<StreamCalls>(PROGRAM, topic);
-      await worker.call("prepare", { address: await addressOf(cluster, topic, entrance), topic, connections: 1, receiver, ...sizes });
+      await worker.call("prepare", {
+        address: await addressOf(cluster, topic, entrance),
+        topic,
+        connections: 1,
+        receiver,
+        ...sizes,
+      });
       return worker;
     };
-    const [many, single] = [await start("many", { recordsPerRequest: 500, requestsMax: 16 }), await start("single", { recordsPerRequest: 1, requestsMax: 1 })];
+    const [many, single] = [
+      await start("many", { recordsPerRequest: 500, requestsMax: 16 }),
+      await start("single", { recordsPerRequest: 1, requestsMax: 1 }),
+    ];
     const run = async (durationMs: number): Promise<Work> => {
       const startMs = performance.now();
       const { count } = await many.call("run", 0.75 * durationMs);
@@ -36,7 +45,11 @@ export const streams =
       const { acknowledgedMs, receivedMs } = await single.call("run", 0.25 * durationMs);
       return {
         count,
-        figures: { "records/s": rate, "one at a time, acknowledgement, p50, ms": acknowledgedMs, "one at a time, arrival, p50, ms": receivedMs },
+        figures: {
+          "records/s": rate,
+          "one at a time, acknowledgement, p50, ms": acknowledgedMs,
+          "one at a time, arrival, p50, ms": receivedMs,
+        },
       };
     };
     return await warmUp(setup, { warmUpSeconds: WARM_UP_SECONDS, meter: cluster.meter("record"), run });
@@ -46,7 +59,13 @@ export const manyConnections: Load = async (setup) => {
   const cluster = await startCluster(setup);
   const worker = startWorker<StreamCalls>(PROGRAM, "senders");
   const address = await addressOf(cluster, "records", "follower");
-  await worker.call("prepare", { address, topic: "records", connections: setup.isSmoke ? 10 : 1_000, recordsPerRequest: 1, requestsMax: 1 });
+  await worker.call("prepare", {
+    address,
+    topic: "records",
+    connections: setup.isSmoke ? 10 : 1_000,
+    recordsPerRequest: 1,
+    requestsMax: 1,
+  });
   const run = async (durationMs: number): Promise<Work> => {
     const startMs = performance.now();
     const { count, acknowledgedMs } = await worker.call("run", durationMs);
@@ -56,7 +75,8 @@ export const manyConnections: Load = async (setup) => {
 };
 
 /** The bytes that this process has read, also from sockets. NaN without Linux's /proc. */
-const bytesRead = (): number => (process.platform === "linux" ? Number(/rchar: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))?.[1]) : Number.NaN);
+const bytesRead = (): number =>
+  process.platform === "linux" ? Number(/rchar: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))?.[1]) : Number.NaN;
 
 /** Reads a backlog again and again, and uses the one record in a hundred that has the wanted key. */
 export const filteredRead =
@@ -66,19 +86,27 @@ export const filteredRead =
     const topic = await cluster.createTopic("records", { partitions: 3 });
     const records = setup.isSmoke ? 1_000 : 500_000;
     let number = 0;
-    await topic.sendAll(Array(records).fill(Buffer.alloc(200, "x")), { key: () => `orders.${number % 100}.${number++}` });
+    await topic.sendAll(Array(records).fill(Buffer.alloc(200, "x")), {
+      key: () => `orders.${number % 100}.${number++}`,
+    });
     const run = async (durationMs: number): Promise<Work> => {
       const [startMs, cpu, bytes] = [performance.now(), process.cpuUsage(), bytesRead()];
       let count = 0;
       do {
         let matches = 0;
-        for await (const batch of topic.read({ to: "latest", ...(place === "broker" && { filter: { key: "orders.7.*" } }) }).batches())
+        for await (const batch of topic
+          .read({ to: "latest", ...(place === "broker" && { filter: { key: "orders.7.*" } }) })
+          .batches())
           for (const { key } of batch) if (key?.startsWith("orders.7.") === true) matches += 1;
-        if (matches !== records / 100) throw new Error(`the reader got ${matches} of ${records / 100} matching records`);
+        if (matches !== records / 100)
+          throw new Error(`the reader got ${matches} of ${records / 100} matching records`);
         count += records;
       } while (performance.now() < startMs + durationMs);
       const { user, system } = process.cpuUsage(cpu);
-      const costs = { "CPU of the reader, ns per record": (1_000 * (user + system)) / count, "bytes to the reader per record": (bytesRead() - bytes) / count };
+      const costs = {
+        "CPU of the reader, ns per record": (1_000 * (user + system)) / count,
+        "bytes to the reader per record": (bytesRead() - bytes) / count,
+      };
       return { count, figures: { "records/s": perSecond(count, startMs), ...costs } };
     };
     return await warmUp(setup, { warmUpSeconds: 5, meter: cluster.meter("record"), run });

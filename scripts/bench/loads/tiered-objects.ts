@@ -8,7 +8,12 @@ import { crc32 } from "../../../src/base/algorithms/crc32.js";
 import { sumOf } from "../../../src/base/algorithms/sum-of.js";
 import { type FoundManifest, newestManifest } from "../../../src/core/broker/tiers/attach/find-manifests.js";
 import { encodeManifest } from "../../../src/core/broker/tiers/objects/manifest.js";
-import { keyOf, nameOf, type ObjectKind, partitionFolder } from "../../../src/core/broker/tiers/objects/object-names.js";
+import {
+  keyOf,
+  nameOf,
+  type ObjectKind,
+  partitionFolder,
+} from "../../../src/core/broker/tiers/objects/object-names.js";
 import { type StoredPart, spanOf } from "../../../src/core/broker/tiers/state/stored-part.js";
 import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
 import { FolderStore } from "../../../src/core/object-store/folder-store.js";
@@ -38,7 +43,8 @@ async function uploadTemplate(cluster: Cluster, store: string): Promise<Template
 function generatePartition(store: string, { manifest, named }: Template, objects: number): void {
   const { pageParts, oldestParts, objectBytes: bytes } = tierLimits;
   let number = 0;
-  const nameFor = (kind: ObjectKind, { first, last }: Pick<StoredPart, "first" | "last">): string => nameOf({ ...named, kind, first, last, number: number++ });
+  const nameFor = (kind: ObjectKind, { first, last }: Pick<StoredPart, "first" | "last">): string =>
+    nameOf({ ...named, kind, first, last, number: number++ });
   const write = (name: string, content: Buffer): string => {
     const file = join(store, keyOf(partitionFolder(manifest.topic.topicId, manifest.partition), name));
     mkdirSync(dirname(file), { recursive: true });
@@ -47,7 +53,12 @@ function generatePartition(store: string, { manifest, named }: Template, objects
   };
   const [parts, end] = [[] as StoredPart[], objects * ENTRIES_PER_OBJECT];
   for (let start = 0; start < end; start += ENTRIES_PER_OBJECT) {
-    const range = { first: start + 1, last: start + ENTRIES_PER_OBJECT, startOffset: start, endOffset: start + ENTRIES_PER_OBJECT };
+    const range = {
+      first: start + 1,
+      last: start + ENTRIES_PER_OBJECT,
+      startOffset: start,
+      endOffset: start + ENTRIES_PER_OBJECT,
+    };
     parts.push({ ...(manifest.parts[0] as StoredPart), ...range, bytes, name: nameFor("log", range) });
     while (parts.length >= oldestParts + pageParts && parts.at(-pageParts)?.level === parts.at(-1)?.level) {
       const run = parts.splice(-pageParts);
@@ -55,19 +66,34 @@ function generatePartition(store: string, { manifest, named }: Template, objects
       parts.push({ ...span, name: write(nameFor("page", span), content), crc32: crc32(content) });
     }
   }
-  write(nameFor("manifest", { first: 1, last: end }), encodeManifest({ ...manifest, parts, end: { index: end, offset: end } }));
+  write(
+    nameFor("manifest", { first: 1, last: end }),
+    encodeManifest({ ...manifest, parts, end: { index: end, offset: end } }),
+  );
 }
 
-async function clusterWithHistory(setup: Setup, { partitions, objectsEach }: { readonly partitions: number; readonly objectsEach: number }) {
+async function clusterWithHistory(
+  setup: Setup,
+  { partitions, objectsEach }: { readonly partitions: number; readonly objectsEach: number },
+) {
   const store = createFolder("store");
   const cluster = await startCluster(setup, { flags: ["--tiering-store", store, "--tiering-upload-after-ms", "100"] });
   const { manifest, named } = await uploadTemplate(cluster, store);
   const topic = { ...manifest.topic, name: TOPIC, topicId: randomUUID(), partitions };
-  for (let partition = 0; partition < partitions; partition++) generatePartition(store, { named, manifest: { ...manifest, topic, partition } }, objectsEach);
-  await runProgram(process.execPath, [setup.build.program, "restore", "--attach", "--yes", "--brokers", cluster.local.addresses.join(",")]);
+  for (let partition = 0; partition < partitions; partition++)
+    generatePartition(store, { named, manifest: { ...manifest, topic, partition } }, objectsEach);
+  await runProgram(process.execPath, [
+    setup.build.program,
+    "restore",
+    "--attach",
+    "--yes",
+    "--brokers",
+    cluster.local.addresses.join(","),
+  ]);
   await cluster.untilComplete();
   const objects = partitions * objectsEach;
-  const counted = async (): Promise<number> => sumOf(await cluster.quire.statistics().partitions(TOPIC), ({ tier }) => tier?.objects ?? 0);
+  const counted = async (): Promise<number> =>
+    sumOf(await cluster.quire.statistics().partitions(TOPIC), ({ tier }) => tier?.objects ?? 0);
   await until(async () => (await counted()) >= objects, "the leaders know all objects");
   return { name: `${objects.toLocaleString("en")} generated objects`, cluster };
 }
@@ -75,7 +101,10 @@ async function clusterWithHistory(setup: Setup, { partitions, objectsEach }: { r
 export const tieredObjects: Load = async (setup) => {
   const partitions = setup.isSmoke ? 2 : 100;
   const objectsEach = Math.ceil((setup.objects ?? (setup.isSmoke ? 200 : 1_000_000)) / partitions);
-  const [long, short] = await Promise.all([clusterWithHistory(setup, { partitions, objectsEach }), clusterWithHistory(setup, { partitions, objectsEach: 1 })]);
+  const [long, short] = await Promise.all([
+    clusterWithHistory(setup, { partitions, objectsEach }),
+    clusterWithHistory(setup, { partitions, objectsEach: 1 }),
+  ]);
   return besideEachOther(long, short, async ({ cluster }) => {
     const broker = cluster.local.broker(3);
     await broker.stop();

@@ -19,7 +19,8 @@ const VALUE = randomBytes(KIB);
 const LATENCY_MS = 50;
 const TICK_MS = 5;
 
-export const missingMinio = (_peer: unknown, { folderStore }: Setup): string | undefined => (folderStore ? undefined : missingS3Server("minio"));
+export const missingMinio = (_peer: unknown, { folderStore }: Setup): string | undefined =>
+  folderStore ? undefined : missingS3Server("minio");
 
 /** Starts a store that ends with the side, and returns the brokers' flags for it. */
 async function startStore({ folderStore }: Setup, latencyMs = 0): Promise<string[]> {
@@ -27,17 +28,26 @@ async function startStore({ folderStore }: Setup, latencyMs = 0): Promise<string
   if (folderStore) return ["--tiering-store", createFolder("store")];
   const server = await S3Server.start();
   process.once("exit", () => void server.kill());
-  const proxy = latencyMs > 0 ? startWorker<SlowStoreCalls>(new URL("slow-store-program.js", import.meta.url), "proxy") : undefined;
-  Object.assign(withoutCloud(process.env), server.environment, proxy && { AWS_ENDPOINT_URL_S3: await proxy.call("listen", server.endpoint, latencyMs) });
+  const proxy =
+    latencyMs > 0 ? startWorker<SlowStoreCalls>(new URL("slow-store-program.js", import.meta.url), "proxy") : undefined;
+  Object.assign(
+    withoutCloud(process.env),
+    server.environment,
+    proxy && { AWS_ENDPOINT_URL_S3: await proxy.call("listen", server.endpoint, latencyMs) },
+  );
   return ["--tiering-store", "s3://backups/bench"];
 }
 
 /** A segment is as large as an object, so little remains on the disks. */
 const segmentBytesOf = ({ isSmoke }: Setup): number => (isSmoke ? MIB : 32 * MIB);
-const historyBytesOf = ({ megabytes, isSmoke }: Setup, usual: number): number => 1e6 * (megabytes ?? (isSmoke ? 8 : usual));
+const historyBytesOf = ({ megabytes, isSmoke }: Setup, usual: number): number =>
+  1e6 * (megabytes ?? (isSmoke ? 8 : usual));
 
 const createTopic = (cluster: Cluster, setup: Setup, name: "tiered" | "local", partitions: number): Promise<Bytes> =>
-  cluster.createTopic(name, { partitions, settings: { segmentBytes: segmentBytesOf(setup), ...(name === "tiered" && { localRetentionMs: 1_000 }) } });
+  cluster.createTopic(name, {
+    partitions,
+    settings: { segmentBytes: segmentBytesOf(setup), ...(name === "tiered" && { localRetentionMs: 1_000 }) },
+  });
 
 /** Returns the number of records. */
 async function sendWhile(topic: Bytes, goesOn: (sentBytes: number) => boolean, value = VALUE): Promise<number> {
@@ -55,20 +65,31 @@ async function untilOffloaded({ quire }: Cluster, setup: Setup, topic: Bytes): P
   let partitions: readonly PartitionStatistics[] = [];
   await until(async () => {
     partitions = await quire.statistics().partitions(topic.name);
-    return partitions.every(({ partition, latest, logBytes = Number.NaN }) => latest === ends.get(partition) && logBytes < segmentBytesOf(setup) + 4 * MIB);
+    return partitions.every(
+      ({ partition, latest, logBytes = Number.NaN }) =>
+        latest === ends.get(partition) && logBytes < segmentBytesOf(setup) + 4 * MIB,
+    );
   }, "the history is only in the store");
   return partitions;
 }
 
 /** Returns a turn that measures two cases in alternating order, and divides the first by the second. */
-export function besideEachOther<Case extends { readonly name: string }>(own: Case, other: Case, measure: (one: Case) => Promise<Figures>): Turn {
+export function besideEachOther<Case extends { readonly name: string }>(
+  own: Case,
+  other: Case,
+  measure: (one: Case) => Promise<Figures>,
+): Turn {
   const order = [own, other];
   return async () => {
     const figures = new Map<Case, Figures>();
     for (const one of order.reverse()) figures.set(one, await measure(one));
     const rows = Object.entries(figures.get(own) ?? {}).map(([label, value]) => {
       const compared = figures.get(other)?.[label] ?? Number.NaN;
-      return { [`${label}: ${own.name}`]: value, [`${label}: ${other.name}`]: compared, [`${label}: ratio`]: value / compared };
+      return {
+        [`${label}: ${own.name}`]: value,
+        [`${label}: ${other.name}`]: compared,
+        [`${label}: ratio`]: value / compared,
+      };
     });
     return Object.assign({}, ...rows);
   };
@@ -87,7 +108,10 @@ async function steadyWaitsMs(topic: Bytes, recordsPerSecond: number, durationMs:
 
 export const tieredProduce: Load = async (setup) => {
   const cluster = await startCluster(setup, { flags: await startStore(setup) });
-  const [tiered, local] = await Promise.all([createTopic(cluster, setup, "tiered", 3), createTopic(cluster, setup, "local", 3)]);
+  const [tiered, local] = await Promise.all([
+    createTopic(cluster, setup, "tiered", 3),
+    createTopic(cluster, setup, "local", 3),
+  ]);
   const flood = async (topic: Bytes, durationMs: number) => {
     const startMs = performance.now();
     const count = await sendWhile(topic, () => performance.now() < startMs + durationMs);
@@ -100,8 +124,14 @@ export const tieredProduce: Load = async (setup) => {
   const phaseMs = (1_000 * (setup.turnSeconds ?? 32)) / 4;
   return besideEachOther(tiered, local, async (topic) => {
     const waitsMs = await steadyWaitsMs(topic, setup.isSmoke ? 400 : 20_000, phaseMs);
-    const { rate = Number.NaN, [cpuLabel("record")]: cpuUs = Number.NaN } = await cluster.meter("record")(() => flood(topic, phaseMs));
-    return { "records/s": rate, "acknowledgement at a steady rate, p99, ms": quantile(waitsMs, 0.99), [cpuLabel("record")]: cpuUs };
+    const { rate = Number.NaN, [cpuLabel("record")]: cpuUs = Number.NaN } = await cluster.meter("record")(() =>
+      flood(topic, phaseMs),
+    );
+    return {
+      "records/s": rate,
+      "acknowledgement at a steady rate, p99, ms": quantile(waitsMs, 0.99),
+      [cpuLabel("record")]: cpuUs,
+    };
   });
 };
 
@@ -110,9 +140,13 @@ export const tieredRead: Load = async (setup) => {
   // No turn may find the records of the previous one in the cache. From 400 MB on, the cache has its default size.
   const cacheFlags = bytes < 400e6 ? ["--tiering-cache-bytes", String(Math.max(MIB, Math.round(bytes / 3)))] : [];
   const cluster = await startCluster(setup, { flags: [...(await startStore(setup, LATENCY_MS)), ...cacheFlags] });
-  const [tiered, local] = await Promise.all([createTopic(cluster, setup, "tiered", 1), createTopic(cluster, setup, "local", 1)]);
+  const [tiered, local] = await Promise.all([
+    createTopic(cluster, setup, "tiered", 1),
+    createTopic(cluster, setup, "local", 1),
+  ]);
   // The further records stay on the disks, and are not read.
-  for (const topic of [tiered, local]) await sendWhile(topic, (sentBytes) => sentBytes < bytes + segmentBytesOf(setup) + 4 * MIB);
+  for (const topic of [tiered, local])
+    await sendWhile(topic, (sentBytes) => sentBytes < bytes + segmentBytesOf(setup) + 4 * MIB);
   await untilOffloaded(cluster, setup, tiered);
   const turn = besideEachOther(tiered, local, async (topic) => {
     const startMs = performance.now();

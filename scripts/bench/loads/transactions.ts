@@ -28,7 +28,14 @@ export const smallTransactions: Load = async (setup) => {
     };
     await Promise.all(Array.from({ length: SMALL.concurrency }, commitInLoop));
     const count = commitsMs.length;
-    return { count, figures: { "transactions/s": perSecond(count, startMs), "p50, ms": quantile(commitsMs, 0.5), "p99, ms": quantile(commitsMs, 0.99) } };
+    return {
+      count,
+      figures: {
+        "transactions/s": perSecond(count, startMs),
+        "p50, ms": quantile(commitsMs, 0.5),
+        "p99, ms": quantile(commitsMs, 0.99),
+      },
+    };
   };
   return await warmUp(setup, { warmUpSeconds: SMALL.warmUpSeconds, meter: cluster.meter("transaction"), run });
 };
@@ -40,7 +47,11 @@ export const transform: Load = async (setup) => {
   const cluster = await startCluster(setup);
   const input = await cluster.createTopic("input", { partitions });
   await Promise.all(Array.from({ length: partitions }, (_, partition) => input.sendAll(values, { partition })));
-  return await warmUp(setup, { warmUpSeconds, meter: cluster.meter("record"), run: () => copy(cluster, input, values.length) });
+  return await warmUp(setup, {
+    warmUpSeconds,
+    meter: cluster.meter("record"),
+    run: () => copy(cluster, input, values.length),
+  });
 };
 
 /** The time runs from the first record to the last commit. */

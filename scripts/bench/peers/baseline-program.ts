@@ -1,7 +1,7 @@
 /**
- * A server or the clients of the baseline. Each client has a connection to each server, sends one record at a time, and waits for its acknowledgement. A server
- * appends a record to a file, sends it to both other servers, and acknowledges it when two of the three have synced it. There are no terms, offsets or
- * partitions, and there is no recovery.
+ * A server or the clients of the baseline. Each client has a connection to each server, sends one record at a time, and
+ * waits for its acknowledgement. A server appends a record to a file, sends it to both other servers, and acknowledges
+ * it when two of the three have synced it. There are no terms, offsets or partitions, and there is no recovery.
  */
 import { fdatasync, openSync, writev } from "node:fs";
 import { promisify } from "node:util";
@@ -34,7 +34,9 @@ const streamOfBytes = (path: string) => ({
 const METHODS = { produce: streamOfBytes("/quire.baseline/produce"), append: streamOfBytes("/quire.baseline/append") };
 
 function open(port: number, method: keyof typeof METHODS): Stream {
-  const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), { "grpc.use_local_subchannel_pool": 1 });
+  const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), {
+    "grpc.use_local_subchannel_pool": 1,
+  });
   // The other process may end first.
   return client.makeBidiStreamRequest(METHODS[method].path, same, same).on("error", () => {});
 }
@@ -47,7 +49,10 @@ function perTurn<Part>(send: (parts: Part[]) => void): (part: Part) => void {
   };
 }
 
-/** Returns a function that appends to a file in groups. During the write and sync of one group, the next one is collected. */
+/**
+ * Returns a function that appends to a file in groups. During the write and sync of one group, the next one is
+ * collected.
+ */
 function openLog(file: string, fsync: boolean): (batch: Buffer, onDurable: () => void) => void {
   const descriptor = openSync(file, "wx");
   const waiting: { readonly batch: Buffer; readonly onDurable: () => void }[] = [];
@@ -71,7 +76,10 @@ function openLog(file: string, fsync: boolean): (batch: Buffer, onDurable: () =>
   };
 }
 
-/** The calls whose records this server has not acknowledged yet, in order, and the number of records that each replica has synced. */
+/**
+ * The calls whose records this server has not acknowledged yet, in order, and the number of records that each replica
+ * has synced.
+ */
 const unanswered: ServerStream[] = [];
 const durable = [0, 0, 0];
 let acknowledged = 0;
@@ -97,7 +105,9 @@ function serve(file: string, fsync: boolean): Promise<number> {
       });
     },
     append(call: ServerStream) {
-      const answer = perTurn<number>((counts) => call.write(Buffer.from(String(counts.reduce((sum, count) => sum + count)))));
+      const answer = perTurn<number>((counts) =>
+        call.write(Buffer.from(String(counts.reduce((sum, count) => sum + count)))),
+      );
       call.on("error", () => {});
       call.on("data", (batch: Buffer) => append(batch, () => answer(batch.length / RECORD_BYTES)));
     },
@@ -142,7 +152,10 @@ async function send(durationMs: number): Promise<Work> {
   };
   await Promise.all(clients.map(sendInLoop));
   const rate = perSecond(waitsMs.length, startMs);
-  const latencies = { "acknowledgement, p50, ms": quantile(waitsMs, 0.5), "acknowledgement, p99, ms": quantile(waitsMs, 0.99) };
+  const latencies = {
+    "acknowledgement, p50, ms": quantile(waitsMs, 0.5),
+    "acknowledgement, p99, ms": quantile(waitsMs, 0.99),
+  };
   return { count: waitsMs.length, figures: { "records/s": rate, ...latencies } };
 }
 

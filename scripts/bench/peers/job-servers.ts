@@ -17,7 +17,8 @@ const START_MS_MAX = 180_000;
 const withoutCosts: Meter = async (work) => (await work()).figures;
 
 /** Installs a peer's client outside the project, which does not depend on it. */
-const install = (client: string): string => cachedFolder(client, 'npm install --silent --ignore-scripts --prefix . "$1"', [client]);
+const install = (client: string): string =>
+  cachedFolder(client, 'npm install --silent --ignore-scripts --prefix . "$1"', [client]);
 
 function checkInstalled(program: string, debianPackage: string): void {
   if (!existsSync(program)) throw new Error(`the peer needs ${program}, from Debian's package ${debianPackage}`);
@@ -25,10 +26,17 @@ function checkInstalled(program: string, debianPackage: string): void {
 
 const isListening = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => resolve(socket.destroy().destroyed)).on("error", () => resolve(false));
+    const socket = connect(port, "127.0.0.1", () => resolve(socket.destroy().destroyed)).on("error", () =>
+      resolve(false),
+    );
   });
 
-async function startServer(program: string, args: readonly string[], port: number, environment?: NodeJS.ProcessEnv): Promise<void> {
+async function startServer(
+  program: string,
+  args: readonly string[],
+  port: number,
+  environment?: NodeJS.ProcessEnv,
+): Promise<void> {
   const server = startProgram(program, args, environment);
   server.stdout.resume();
   for (const endMs = performance.now() + START_MS_MAX; !(await isListening(port)); await sleep(200)) {
@@ -36,7 +44,10 @@ async function startServer(program: string, args: readonly string[], port: numbe
   }
 }
 
-/** One Redis, which replicates nothing. With `--no-fsync` it writes nothing to disk, which is the fastest that BullMQ can be. */
+/**
+ * One Redis, which replicates nothing. With `--no-fsync` it writes nothing to disk, which is the fastest that BullMQ
+ * can be.
+ */
 async function startRedis(setup: Setup): Promise<{ readonly addresses: string[]; readonly library: string }> {
   checkInstalled(REDIS, "redis-server");
   const [port = 0] = await freePorts(1);
@@ -61,13 +72,21 @@ export const rabbitmqJobs: Load = async (setup) => {
   if (!setup.fsync) throw new Error("quorum queues always sync; leave out --no-fsync");
   const home = createFolder("rabbitmq");
   const [mapperPort = 0, ...ports] = await freePorts(7);
-  const nodes = ["a", "b", "c"].map((name, at) => ({ name: `${name}@localhost`, port: ports[at] ?? 0, peerPort: ports[at + 3] ?? 0 }));
+  const nodes = ["a", "b", "c"].map((name, at) => ({
+    name: `${name}@localhost`,
+    port: ports[at] ?? 0,
+    peerPort: ports[at + 3] ?? 0,
+  }));
   const members = nodes.map(({ name }, at) => `cluster_formation.classic_config.nodes.${at + 1} = ${name}`);
   await startServer("epmd", ["-address", "127.0.0.1", "-port", String(mapperPort)], mapperPort);
   for (const { name, port, peerPort } of nodes) {
     const folder = join(home, name);
     mkdirSync(folder);
-    const settings = [`listeners.tcp.default = 127.0.0.1:${port}`, "cluster_formation.peer_discovery_backend = classic_config", ...members];
+    const settings = [
+      `listeners.tcp.default = 127.0.0.1:${port}`,
+      "cluster_formation.peer_discovery_backend = classic_config",
+      ...members,
+    ];
     writeFileSync(join(folder, "rabbitmq.conf"), `${settings.join("\n")}\n`);
     await startServer(RABBITMQ, [], port, {
       HOME: home,
@@ -81,6 +100,10 @@ export const rabbitmqJobs: Load = async (setup) => {
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "-kernel inet_dist_use_interface {127,0,0,1}",
     });
   }
-  const plan = { system: "rabbitmq", addresses: nodes.map(({ port }) => `127.0.0.1:${port}`), library: install("amqplib@0.10") } as const;
+  const plan = {
+    system: "rabbitmq",
+    addresses: nodes.map(({ port }) => `127.0.0.1:${port}`),
+    library: install("amqplib@0.10"),
+  } as const;
   return await sendAndWork(setup, { plan, backlog: 30_000, meter: withoutCosts });
 };

@@ -29,7 +29,8 @@ const SETTINGS = [
   "offsets.topic.replication.factor=3",
   // The default of 50 partitions is meant for large clusters. Fewer ones make larger batches.
   "offsets.topic.num.partitions=6",
-  // The files of a deleted topic must be gone before the next turn. Kafka also polls at this interval, so 0 would cost it CPU time.
+  // The files of a deleted topic must be gone before the next turn. Kafka also polls at this interval, so 0 would cost
+  // it CPU time.
   "log.segment.delete.delay.ms=100",
   "log.initial.task.delay.ms=0",
   "group.initial.rebalance.delay.ms=0",
@@ -69,7 +70,15 @@ export async function startKafka(): Promise<Kafka> {
       `log.dirs=${join(folder, String(nodeId))}`,
     ];
     writeFileSync(file, [...SETTINGS, ...own, ""].join("\n"));
-    await runProgram("java", [...classPath, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", `--cluster-id=${clusterId}`, "--config", file]);
+    await runProgram("java", [
+      ...classPath,
+      "-XX:TieredStopAtLevel=1",
+      "kafka.tools.StorageTool",
+      "format",
+      `--cluster-id=${clusterId}`,
+      "--config",
+      file,
+    ]);
     const broker = startProgram("java", [...BROKER_HEAP, ...classPath, "kafka.Kafka", file]);
     broker.stdout.resume();
     return broker;

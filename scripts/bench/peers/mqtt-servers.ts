@@ -46,13 +46,22 @@ export async function startMosquitto(): Promise<MqttServers> {
   const script = 'micromamba create -yq -p "$PWD/prefix" --override-channels -c conda-forge "mosquitto=$1"';
   const program = join(cachedFolder(`mosquitto-peer-${MOSQUITTO}`, script, [MOSQUITTO]), "prefix/sbin/mosquitto");
   const ports = await freePorts(1);
-  const settings = [`listener ${ports[0]} 127.0.0.1`, "allow_anonymous true", "set_tcp_nodelay true", "max_queued_messages 1000000", "log_type error"];
+  const settings = [
+    `listener ${ports[0]} 127.0.0.1`,
+    "allow_anonymous true",
+    "set_tcp_nodelay true",
+    "max_queued_messages 1000000",
+    "log_type error",
+  ];
   return serversOf([startServer(program, () => [`user ${userInfo().username}`, ...settings])], ports);
 }
 
 /** Three servers, with three replicas of sessions and messages. */
 export async function startNats({ fsync }: Setup): Promise<MqttServers> {
-  const program = join(cachedFolder(`nats-peer-${NATS}`, 'GOBIN="$PWD" go install "github.com/nats-io/nats-server/v2@v$1"', [NATS]), "nats-server");
+  const program = join(
+    cachedFolder(`nats-peer-${NATS}`, 'GOBIN="$PWD" go install "github.com/nats-io/nats-server/v2@v$1"', [NATS]),
+    "nats-server",
+  );
   const [ports, ownPorts, routePorts] = [await freePorts(3), await freePorts(3), await freePorts(3)];
   const routes = routePorts.map((port) => `nats://${addressOf(port)}`).join(", ");
   const programs = ports.map((port, at) =>

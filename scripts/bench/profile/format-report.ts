@@ -5,7 +5,9 @@ import type { ProcessReport, Rates, Report, Table } from "./report.js";
 const SITE_SHARE_MIN = 0.01;
 
 const shown = (value: number | undefined, factor: number, digits: number): string =>
-  value === undefined ? "–" : (value * factor).toLocaleString("en", { minimumFractionDigits: digits, maximumFractionDigits: digits });
+  value === undefined
+    ? "–"
+    : (value * factor).toLocaleString("en", { minimumFractionDigits: digits, maximumFractionDigits: digits });
 
 function timeTables({ total, stages, sites }: Table): string[] {
   const head = ["µs/batch", "ns/byte", "%"];
@@ -22,13 +24,22 @@ function timeTables({ total, stages, sites }: Table): string[] {
 function bytesTable(title: string, bytes: Table | undefined): string[] {
   if (bytes === undefined) return [];
   const { total, sites } = bytes;
-  const cells = ({ perBatch, perByte, perSecond }: Rates): string[] => [shown(perBatch, 1, 0), shown(perByte, 1, 3), shown(perSecond, 1e-6, 1)];
-  const rows = sites.filter(({ perSecond }) => perSecond >= SITE_SHARE_MIN * total.perSecond).map((line) => [...cells(line), line.stage, line.site]);
+  const cells = ({ perBatch, perByte, perSecond }: Rates): string[] => [
+    shown(perBatch, 1, 0),
+    shown(perByte, 1, 3),
+    shown(perSecond, 1e-6, 1),
+  ];
+  const rows = sites
+    .filter(({ perSecond }) => perSecond >= SITE_SHARE_MIN * total.perSecond)
+    .map((line) => [...cells(line), line.stage, line.site]);
   return [table(["B/batch", "B/byte", "MB/s", title, ""], [...rows, [...cells(total), "total", ""]])];
 }
 
 function processParts({ name, loopKernelShare, time, objects, buffers, copies, checksums }: ProcessReport): string[] {
-  const kernel = loopKernelShare === undefined ? "" : `; the kernel has ${shown(loopKernelShare, 100, 0)} % of the event loop's time`;
+  const kernel =
+    loopKernelShare === undefined
+      ? ""
+      : `; the kernel has ${shown(loopKernelShare, 100, 0)} % of the event loop's time`;
   return [
     `== ${name}: ${shown(time.total.perSecond, 100, 1)} % of a core${kernel}`,
     ...timeTables(time),
@@ -40,11 +51,16 @@ function processParts({ name, loopKernelShare, time, objects, buffers, copies, c
 }
 
 function trafficText(traffic: Report["trafficPerSecond"]): string {
-  if (traffic === undefined) return "A broker has ended during the profile, and its count of batches is lost. There are no figures per batch and byte.";
+  if (traffic === undefined)
+    return (
+      "A broker has ended during the profile, and its count of batches is lost. " +
+      "There are no figures per batch and byte."
+    );
   const { batches, records, bytes } = traffic;
   if (batches === 0) return "The brokers got no batches.";
   return (
-    `${shown(bytes, 1e-6, 1)} MB/s and ${shown(records, 1, 0)} records/s, in ${shown(batches, 1, 0)} batches/s of ${shown(bytes / batches, 1, 0)} bytes. ` +
+    `${shown(bytes, 1e-6, 1)} MB/s and ${shown(records, 1, 0)} records/s, ` +
+    `in ${shown(batches, 1, 0)} batches/s of ${shown(bytes / batches, 1, 0)} bytes. ` +
     "All figures are per batch and byte of the whole cluster; ns/byte equals s/GB."
   );
 }

@@ -11,7 +11,10 @@ interface Probe {
   onAnswer: ((recorded: Recorded<Instrument> | undefined) => void) | undefined;
 }
 
-/** The connections to the probes in all processes of a side. Emits "phase began" with the name of the phase, and "phase ended". */
+/**
+ * The connections to the probes in all processes of a side. Emits "phase began" with the name of the phase, and "phase
+ * ended".
+ */
 export class ProbeServer extends EventEmitter implements AsyncDisposable {
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #probes = new Set<Probe>();
@@ -24,8 +27,14 @@ export class ProbeServer extends EventEmitter implements AsyncDisposable {
     return `--import=${new URL("./probe/probe-program.js", import.meta.url)}?port=${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Runs an instrument in all processes until `wait` resolves. Returns the recordings by the names of the processes that ran all the time. */
-  async record<Name extends Instrument>(instrument: Name, wait: () => Promise<unknown>): Promise<Map<string, Recorded<Name>>> {
+  /**
+   * Runs an instrument in all processes until `wait` resolves. Returns the recordings by the names of the processes
+   * that ran all the time.
+   */
+  async record<Name extends Instrument>(
+    instrument: Name,
+    wait: () => Promise<unknown>,
+  ): Promise<Map<string, Recorded<Name>>> {
     await this.#askAll({ ask: "start", instrument });
     await wait();
     return new Map((await this.#askAll({ ask: "stop" })) as [string, Recorded<Name>][]);
@@ -76,7 +85,10 @@ export class ProbeServer extends EventEmitter implements AsyncDisposable {
   }
 }
 
-/** Names a broker by its id, and a worker by its argument (`startWorker`). The side and `quire bench` are the "benchmark". */
+/**
+ * Names a broker by its id, and a worker by its argument (`startWorker`). The side and `quire bench` are the
+ * "benchmark".
+ */
 function nameOf([program = "", ...args]: readonly string[]): string {
   if (args[0] === "server") return `broker ${args[args.indexOf("--node-id") + 1]}`;
   return /^(side-program|quire)\.js$/.test(basename(program)) ? "benchmark" : (args[0] ?? basename(program, ".js"));

@@ -21,7 +21,11 @@ export async function profileSide(plan: SidePlan, signal: AbortSignal): Promise<
     throw new Error("the scenario has no measured phase to profile");
   };
   const interrupted = once(signal, "abort").then(() => Promise.reject(signal.reason));
-  const recording = await Promise.race([recordPhase(probes, plan.setup.turnSeconds ?? SECONDS), runTurn(), interrupted]);
+  const recording = await Promise.race([
+    recordPhase(probes, plan.setup.turnSeconds ?? SECONDS),
+    runTurn(),
+    interrupted,
+  ]);
   return createReport(recording, { sources: new SourceFiles(), sitesMax: SITES_MAX });
 }
 

@@ -4,10 +4,18 @@ import type { Instrument, Recorded, Recordings, Traffic } from "./probe/probe-me
 import type { SourceFiles } from "./source-files.js";
 import { STAGES } from "./stages.js";
 
-/** The recordings of each instrument, by the names of the processes. `lacksTraffic`: a broker has ended meanwhile, and its count of batches is lost. */
-export type Recording = { readonly [Name in Instrument]: ReadonlyMap<string, Recorded<Name>> } & { readonly lacksTraffic?: boolean };
+/**
+ * The recordings of each instrument, by the names of the processes. `lacksTraffic`: a broker has ended meanwhile, and
+ * its count of batches is lost.
+ */
+export type Recording = { readonly [Name in Instrument]: ReadonlyMap<string, Recorded<Name>> } & {
+  readonly lacksTraffic?: boolean;
+};
 
-/** Seconds or bytes, for each second, batch and byte of the cluster's traffic. The last two are undefined if there is no traffic, or it is unknown. */
+/**
+ * Seconds or bytes, for each second, batch and byte of the cluster's traffic. The last two are undefined if there is no
+ * traffic, or it is unknown.
+ */
 export interface Rates {
   readonly perSecond: number;
   readonly perBatch: number | undefined;
@@ -44,7 +52,10 @@ interface ReportOptions {
   readonly sitesMax: number;
 }
 
-/** The process of the scenario itself is shown only if it takes this share of a core, which it does if it is the client too. */
+/**
+ * The process of the scenario itself is shown only if it takes this share of a core, which it does if it is the client
+ * too.
+ */
 const BENCHMARK_SHARE_MIN = 0.05;
 const LINES: readonly string[] = [...STAGES, ...THREAD_LINES];
 
@@ -53,12 +64,18 @@ export function createReport(recording: Recording, { sources, sitesMax }: Report
     name !== "benchmark" || time.recording.cpuSeconds / time.seconds >= BENCHMARK_SHARE_MIN;
   const names = [...recording.time].filter(isShown).map(([name]) => name);
   const groupOf = (name: string): string => (name.startsWith("broker ") ? "mean of the brokers" : name);
-  const trafficOf = (all: ReadonlyMap<string, Recorded<Instrument>>): Traffic | undefined => (recording.lacksTraffic ? undefined : trafficPerSecond(all));
+  const trafficOf = (all: ReadonlyMap<string, Recorded<Instrument>>): Traffic | undefined =>
+    recording.lacksTraffic ? undefined : trafficPerSecond(all);
   const processes = [...new Set(names.sort().map(groupOf))].map((group): ProcessReport => {
     const members = names.filter((name) => groupOf(name) === group);
-    const tableFrom = <Name extends Instrument>(all: ReadonlyMap<string, Recorded<Name>>, costs: (recorded: Recordings[Name]) => readonly Cost[]): Table => {
+    const tableFrom = <Name extends Instrument>(
+      all: ReadonlyMap<string, Recorded<Name>>,
+      costs: (recorded: Recordings[Name]) => readonly Cost[],
+    ): Table => {
       const own = members.flatMap((name) => all.get(name) ?? []);
-      const perSecond = own.flatMap((each) => costs(each.recording).map((cost) => ({ ...cost, amount: cost.amount / each.seconds / own.length })));
+      const perSecond = own.flatMap((each) =>
+        costs(each.recording).map((cost) => ({ ...cost, amount: cost.amount / each.seconds / own.length })),
+      );
       return tableOf(perSecond, trafficOf(all), sitesMax);
     };
     const bytes = (what: keyof Recordings["bytes"]) =>
@@ -67,7 +84,10 @@ export function createReport(recording: Recording, { sources, sitesMax }: Report
       name: group,
       loopKernelShare: loopKernelShare(members.flatMap((name) => recording.time.get(name)?.recording.threads ?? [])),
       time: tableFrom(recording.time, (time) => timeCosts(time, sources)),
-      objects: recording.heap.size === 0 ? undefined : tableFrom(recording.heap, ({ head }) => costsOf(heapSamples(head), sources)),
+      objects:
+        recording.heap.size === 0
+          ? undefined
+          : tableFrom(recording.heap, ({ head }) => costsOf(heapSamples(head), sources)),
       buffers: bytes("buffers"),
       copies: bytes("copies"),
       checksums: bytes("checksums"),
@@ -78,7 +98,8 @@ export function createReport(recording: Recording, { sources, sitesMax }: Report
 
 /** Each process has recorded for a slightly different time. */
 function trafficPerSecond(all: ReadonlyMap<string, Recorded<Instrument>>): Traffic {
-  const rate = (field: keyof Traffic): number => [...all.values()].reduce((total, { traffic, seconds }) => total + traffic[field] / seconds, 0);
+  const rate = (field: keyof Traffic): number =>
+    [...all.values()].reduce((total, { traffic, seconds }) => total + traffic[field] / seconds, 0);
   return { batches: rate("batches"), records: rate("records"), bytes: rate("bytes") };
 }
 

@@ -3,7 +3,10 @@ import { parseSync } from "oxc-parser";
 import type { CodePosition } from "./probe/probe-messages.js";
 
 export interface Frame {
-  /** A path below `src` such as `core/broker/write/produce.ts`, or `scripts/…`, `npm:…` or `node:…`. Empty for native code. */
+  /**
+   * A path below `src` such as `core/broker/write/produce.ts`, or `scripts/…`, `npm:…` or `node:…`. Empty for native
+   * code.
+   */
   readonly file: string;
   readonly name: string;
 }
@@ -13,7 +16,10 @@ type Section = readonly [lineNumber: number, module: string];
 
 const SECTION_COMMENT = " dist/src/";
 
-/** Maps positions in compiled code to source files. In a chunk of the package, esbuild writes the path of each module in a comment above its code. */
+/**
+ * Maps positions in compiled code to source files. In a chunk of the package, esbuild writes the path of each module in
+ * a comment above its code.
+ */
 export class SourceFiles {
   readonly #chunks = new Map<string, readonly Section[]>();
 
@@ -30,7 +36,8 @@ export class SourceFiles {
 
   /** @param url a path, if the chunk is CommonJS and the position comes from a stack trace */
   #sectionsOf(url: string): readonly Section[] {
-    const sections = this.#chunks.get(url) ?? sectionsIn(readFileSync(url.startsWith("file:") ? new URL(url) : url, "utf8"));
+    const sections =
+      this.#chunks.get(url) ?? sectionsIn(readFileSync(url.startsWith("file:") ? new URL(url) : url, "utf8"));
     this.#chunks.set(url, sections);
     return sections;
   }

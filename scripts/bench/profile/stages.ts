@@ -30,8 +30,8 @@ export type Stage = (typeof STAGES)[number];
 type Rule = readonly [stage: Stage, file: RegExp, name?: RegExp];
 
 /**
- * The first rule that fits a frame gives its stage. Code that serves several stages has no rule, such as checksums, buffers, metrics and Node's streams: it
- * belongs to the stage of its caller.
+ * The first rule that fits a frame gives its stage. Code that serves several stages has no rule, such as checksums,
+ * buffers, metrics and Node's streams: it belongs to the stage of its caller.
  */
 const RULES: readonly Rule[] = [
   ["garbage collection", /^$/, /^\(garbage collector\)$/],
@@ -53,20 +53,37 @@ const RULES: readonly Rule[] = [
   ["receive", /^(api\/produce-stream|core\/links\/incoming-stream)/],
   ["receive", /^core\/links\//, /^#?(received|onMessage)/],
   ["apply", /^core\/(replica\/applie[rd]|broker\/partition\/partition-(state|snapshot))/],
-  ["read", /^(core\/broker\/(read\/|readable-range)|api\/(subscri|fetch)|server\/routing\/fetch|client\/(read|consume)\/)/],
-  // Both replication and consumers read the log, so reads belong to their callers. Appends to the cache have a caller in storage.
+  [
+    "read",
+    /^(core\/broker\/(read\/|readable-range)|api\/(subscri|fetch)|server\/routing\/fetch|client\/(read|consume)\/)/,
+  ],
+  // Both replication and consumers read the log, so reads belong to their callers. Appends to the cache have a caller
+  // in storage.
   ["append", /^core\/storage\/(?!cache\/|disk\/direct-read|segments\/(log-read|segment-walk|segmented-log))/],
   ["append", /^core\/storage\//, /append/i],
-  ["append", /^(core\/(broker\/(write\/produce|merge\/)|replica\/frames)|server\/routing\/append|client\/(produce\/(?!produce-connection)|topic\.ts))/],
+  [
+    "append",
+    /^(core\/(broker\/(write\/produce|merge\/)|replica\/frames)|server\/routing\/append|client\/(produce\/(?!produce-connection)|topic\.ts))/,
+  ],
   ["replicate", /^core\/(consensus|replica)\//],
-  ["send", /^(core\/links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/server\/write-together|client\/produce\/produce-connection)/],
+  [
+    "send",
+    /^(core\/links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/server\/write-together|client\/produce\/produce-connection)/,
+  ],
   ["receive", /^npm:@grpc\/grpc-js\/stream-decoder/],
-  ["send", /^(node:(net|internal\/(stream|http2))|npm:@grpc\/)/, /^(_?writev?|writev?Generic|afterWrite\w*|onWriteComplete|sendMessage\w*)$/],
+  [
+    "send",
+    /^(node:(net|internal\/(stream|http2))|npm:@grpc\/)/,
+    /^(_?writev?|writev?Generic|afterWrite\w*|onWriteComplete|sendMessage\w*)$/,
+  ],
 ];
 
 /** For stacks that no rule fits: callbacks of Node for sockets and files, before they reach code with a rule. */
 const LAST_RESORTS: readonly Rule[] = [
-  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|server\/listener\/grpc\/server-stream)/],
+  [
+    "receive",
+    /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|server\/listener\/grpc\/server-stream)/,
+  ],
   ["append", /^(core\/storage\/|node:(internal\/)?fs)/],
 ];
 
@@ -85,11 +102,16 @@ function firstFit(stack: readonly Frame[], rules: readonly Rule[]): Stage | unde
 }
 
 /** The innermost frame with a rule decides, so a stage does not include the stages that it calls. */
-export const stageOf = (stack: readonly Frame[]): Stage => firstFit(stack, RULES) ?? firstFit(stack, LAST_RESORTS) ?? "other code";
+export const stageOf = (stack: readonly Frame[]): Stage =>
+  firstFit(stack, RULES) ?? firstFit(stack, LAST_RESORTS) ?? "other code";
 
-const shown = ({ file, name }: Frame): string => (file === "" ? name : `${name} (${file.replace(/^npm:(@[^/]+\/)?/, "")})`);
+const shown = ({ file, name }: Frame): string =>
+  file === "" ? name : `${name} (${file.replace(/^npm:(@[^/]+\/)?/, "")})`;
 
-/** Names the innermost function of Quire or of a package. If that is a helper, or has called Node, the name begins with the function that it has called. */
+/**
+ * Names the innermost function of Quire or of a package. If that is a helper, or has called Node, the name begins with
+ * the function that it has called.
+ */
 export function siteOf(stack: readonly Frame[]): string {
   const frames = stack.filter(({ file }) => !PROBES.test(file));
   const [innermost] = frames;

@@ -13,7 +13,9 @@ type Listing = Pick<ConnectionQuery, "selection" | "order">;
 
 /** @throws QuireError INVALID_FIELD, INVALID_PAGE_TOKEN */
 export function parseConnectionQuery(request: ListConnectionsRequest): ConnectionQuery {
-  const order = CONNECTION_ORDERS[request.order] ?? refuseField("order", `is ${request.order}, which this broker does not know`, "use a ConnectionOrder");
+  const order =
+    CONNECTION_ORDERS[request.order] ??
+    refuseField("order", `is ${request.order}, which this broker does not know`, "use a ConnectionOrder");
   const selection = {
     id: textField(request.id, "id"),
     nodeId: request.nodeId === 0 ? undefined : nodeIdField(request.nodeId, "node_id"),
@@ -24,7 +26,12 @@ export function parseConnectionQuery(request: ListConnectionsRequest): Connectio
     contains: textField(request.contains, "contains"),
   };
   const token = decodePageToken(request.pageToken, textOf({ selection, order }), "selection and order");
-  return { selection, order, after: token && parsePlace(token.after), countMax: integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE) };
+  return {
+    selection,
+    order,
+    after: token && parsePlace(token.after),
+    countMax: integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE),
+  };
 }
 
 export const connectionQueryMessage = (query: ConnectionQuery): Init<ListConnectionsRequest> => ({
@@ -43,11 +50,17 @@ const textOf = ({ selection: { id, nodeId, user, protocol, clientId, topic, cont
 function parsePlace(text: string): ConnectionPlace {
   const [rank = Number.NaN, nodeId = Number.NaN, serial = Number.NaN] = text.split(" ").map(Number);
   if ([rank, nodeId, serial].every(Number.isFinite)) return { rank, nodeId, serial };
-  return refuseField("page_token", "was not made by this service", "use the next_page_token of the previous response", "INVALID_PAGE_TOKEN");
+  return refuseField(
+    "page_token",
+    "was not made by this service",
+    "use the next_page_token of the previous response",
+    "INVALID_PAGE_TOKEN",
+  );
 }
 
 function textField(text: string, field: string): string | undefined {
   const { selectionLength } = connectionLimits;
-  if (text.length > selectionLength) refuseField(field, `has ${text.length} characters`, `the limit is ${selectionLength}`);
+  if (text.length > selectionLength)
+    refuseField(field, `has ${text.length} characters`, `the limit is ${selectionLength}`);
   return text === "" ? undefined : text;
 }

@@ -3,21 +3,38 @@ import type { ConnectionDescription } from "../../base/connections/connection-de
 import { placeOf } from "../../base/connections/connection-query.js";
 import { limits } from "../../base/limits.js";
 import * as routing from "../../server/routing/connections.js";
-import type { CloseConnectionRequest, CloseConnectionResponse, ListConnectionsRequest, ListConnectionsResponse } from "../../wire/generated/messages.js";
+import type {
+  CloseConnectionRequest,
+  CloseConnectionResponse,
+  ListConnectionsRequest,
+  ListConnectionsResponse,
+} from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { fitting } from "../response-size.js";
 import { parseConnectionQuery, tokenAfter } from "./connection-queries.js";
 
-export async function listConnections(edge: Edge, request: ListConnectionsRequest, context: CallContext): Promise<Init<ListConnectionsResponse>> {
+export async function listConnections(
+  edge: Edge,
+  request: ListConnectionsRequest,
+  context: CallContext,
+): Promise<Init<ListConnectionsResponse>> {
   const query = parseConnectionQuery(request);
   const { connections: selected, hasMore, ...summary } = await routing.listConnections(edge, query, context);
   const connections = selected.slice(0, fitting(selected, limits.responseBytes, bytesOf));
   const last = hasMore || connections.length < selected.length ? connections.at(-1) : undefined;
-  return { ...summary, connections, nextPageToken: last === undefined ? "" : tokenAfter(query, placeOf(query.order, last)) };
+  return {
+    ...summary,
+    connections,
+    nextPageToken: last === undefined ? "" : tokenAfter(query, placeOf(query.order, last)),
+  };
 }
 
-export async function closeConnection(edge: Edge, { id }: CloseConnectionRequest, context: CallContext): Promise<Init<CloseConnectionResponse>> {
+export async function closeConnection(
+  edge: Edge,
+  { id }: CloseConnectionRequest,
+  context: CallContext,
+): Promise<Init<CloseConnectionResponse>> {
   return { connection: await routing.closeConnection(edge, id, context) };
 }
 

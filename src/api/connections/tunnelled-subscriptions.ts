@@ -1,6 +1,7 @@
 /**
- * Finds the subscriptions of a stream that the `Tunnel` passes on. Its handler runs on another broker, which does not have the client's connection. A
- * subscription is listed from its request on. If the other broker refuses it, the end of the subscription or of the stream removes it again.
+ * Finds the subscriptions of a stream that the `Tunnel` passes on. Its handler runs on another broker, which does not
+ * have the client's connection. A subscription is listed from its request on. If the other broker refuses it, the end
+ * of the subscription or of the stream removes it again.
  */
 
 import type { ConnectionSubscription } from "../../base/connections/connection-description.js";
@@ -20,11 +21,16 @@ export interface MessageObserver {
 }
 
 /** Returns undefined for a stream without subscriptions. */
-export function tunnelledSubscriptions(call: ActiveCall, queues: Pick<LocalQueues, "view">): MessageObserver | undefined {
+export function tunnelledSubscriptions(
+  call: ActiveCall,
+  queues: Pick<LocalQueues, "view">,
+): MessageObserver | undefined {
   if (call.method === fetchService.Subscribe.path) return ofSubscribe(call);
   if (call.method === groupService.Join.path) {
     return ofFirst(call, (message: JoinRequest) =>
-      message.step === "enter" && message.enter.group.length <= limits.topicNameLength ? groupSubscription(message.enter.group) : undefined,
+      message.step === "enter" && message.enter.group.length <= limits.topicNameLength
+        ? groupSubscription(message.enter.group)
+        : undefined,
     );
   }
   if (call.method !== queueService.Work.path) return undefined;
@@ -38,7 +44,10 @@ export function tunnelledSubscriptions(call: ActiveCall, queues: Pick<LocalQueue
 }
 
 /** For a stream with one subscription, which lasts until the stream ends. */
-function ofFirst<Request>(call: ActiveCall, find: (message: Request) => ConnectionSubscription | undefined): MessageObserver {
+function ofFirst<Request>(
+  call: ActiveCall,
+  find: (message: Request) => ConnectionSubscription | undefined,
+): MessageObserver {
   let release: (() => void) | undefined;
   call.onEnd(() => release?.());
   return {
@@ -58,7 +67,8 @@ function ofSubscribe(call: ActiveCall): MessageObserver {
     request(message: SubscribeRequest) {
       if (message.step !== "add" || releases.size >= limits.subscriptionsPerStream) return;
       const { subscriptionId, topic } = message.add;
-      if (isTopicName(topic) && !releases.has(subscriptionId)) releases.set(subscriptionId, call.context.subscriptions?.hold(topicSubscription(topic)));
+      if (isTopicName(topic) && !releases.has(subscriptionId))
+        releases.set(subscriptionId, call.context.subscriptions?.hold(topicSubscription(topic)));
     },
     response(message: SubscribeResponse) {
       if (message.step !== "end") return;

@@ -16,7 +16,10 @@ export interface FollowedPartition {
   readonly partition: number;
 }
 
-/** Decodes a batch once for all Follow streams of a broker. A stream does not keep the result while it waits, because a batch can grow to 64 MiB. */
+/**
+ * Decodes a batch once for all Follow streams of a broker. A stream does not keep the result while it waits, because a
+ * batch can grow to 64 MiB.
+ */
 export class DecodedBatches {
   readonly #clock: Clock;
   /** Errors are kept too, because a client that repeats its request would otherwise repeat the work. */
@@ -29,13 +32,20 @@ export class DecodedBatches {
   }
 
   /** Returns the records of a batch, or the reason why it cannot be decoded. */
-  recordsOf({ topicId, partition }: FollowedPartition, batch: FetchedBatch): EncodedRecords | QuireError | Promise<EncodedRecords | QuireError> {
+  recordsOf(
+    { topicId, partition }: FollowedPartition,
+    batch: FetchedBatch,
+  ): EncodedRecords | QuireError | Promise<EncodedRecords | QuireError> {
     const key = `${topicId}/${partition}/${batch.baseOffset}/${batch.recordCount}`;
     const known = this.#cache.find(key);
     if (known !== undefined) return known;
-    if (batch.compression !== Compression.none) return this.#cache.convert(key, () => this.#uncompress(partition, batch).catch(toRefusal));
+    if (batch.compression !== Compression.none)
+      return this.#cache.convert(key, () => this.#uncompress(partition, batch).catch(toRefusal));
     try {
-      return this.#cache.add(key, encoderOf(partition, batch, batch.body).advance(Number.POSITIVE_INFINITY) as EncodedRecords);
+      return this.#cache.add(
+        key,
+        encoderOf(partition, batch, batch.body).advance(Number.POSITIVE_INFINITY) as EncodedRecords,
+      );
     } catch (thrown) {
       return toRefusal(thrown);
     }
@@ -51,5 +61,8 @@ export class DecodedBatches {
   }
 }
 
-const encoderOf = (partition: number, { baseOffset, baseTimestampMs, recordCount }: FetchedBatch, body: Buffer): FollowedRecordsEncoder =>
-  new FollowedRecordsEncoder(body, { partition, baseOffset, baseTimestampMs, recordCount });
+const encoderOf = (
+  partition: number,
+  { baseOffset, baseTimestampMs, recordCount }: FetchedBatch,
+  body: Buffer,
+): FollowedRecordsEncoder => new FollowedRecordsEncoder(body, { partition, baseOffset, baseTimestampMs, recordCount });

@@ -15,7 +15,10 @@ import type { SubscribeMemory } from "../subscribe-stream.js";
 import type { DecodedBatches } from "./decoded-batches.js";
 import { AT_START, parseFollow, resumes } from "./parse-follow.js";
 
-/** The maximum time that the first message waits for the starts of all partitions. The others are then read without those that have no leader. */
+/**
+ * The maximum time that the first message waits for the starts of all partitions. The others are then read without
+ * those that have no leader.
+ */
 const START_WAIT_MS = 2_000;
 /** Offsets that advance without records wait this long for a message that can carry them. */
 const OFFSETS_LINGER_MS = 200;
@@ -29,7 +32,10 @@ export interface FollowShared {
   readonly decoded: DecodedBatches;
 }
 
-/** A Follow stream. It takes the next batches only while the client reads, and each message states the offsets that its records lead up to. */
+/**
+ * A Follow stream. It takes the next batches only while the client reads, and each message states the offsets that its
+ * records lead up to.
+ */
 export class FollowStream implements StreamHandler {
   readonly #shared: FollowShared;
   readonly #stream: ServerStream<Init<FollowResponse>>;
@@ -97,7 +103,10 @@ export class FollowStream implements StreamHandler {
     else this.#linger ??= this.#shared.edge.clock.after(OFFSETS_LINGER_MS, () => this.#flushOffsets());
   }
 
-  /** Adds the records of a batch from index `first` on to the next message, as far as they fit. Returns the index of the first one that is left. */
+  /**
+   * Adds the records of a batch from index `first` on to the next message, as far as they fit. Returns the index of the
+   * first one that is left.
+   */
   async #add(partition: number, batch: FetchedBatch, first: number): Promise<number> {
     const { baseOffset, recordCount } = batch;
     const records = await this.#shared.decoded.recordsOf({ topicId: this.#topicId, partition }, batch);
@@ -105,13 +114,16 @@ export class FollowStream implements StreamHandler {
     const { bytes, ends } = records;
     const start = ends[first - 1] ?? 0;
     const roomBytes = this.#shared.memory.shareBytes - this.#recordBytes;
-    const bytesMax = mayHaveLargeRecords(this.#shared.edge.view.topic(this.#topic)?.settings) ? limits.largeBatchBytes : limits.responseBytes;
+    const bytesMax = mayHaveLargeRecords(this.#shared.edge.view.topic(this.#topic)?.settings)
+      ? limits.largeBatchBytes
+      : limits.responseBytes;
     let [next, end] = [first, start];
     for (; next < recordCount; next++) {
       const recordEnd = ends[next] as number;
       const isOnly = next === first && this.#records.length === 0;
       const isTooLarge = recordEnd === end || recordEnd - end > bytesMax;
-      if (isTooLarge && isOnly) throw unreadable(tooLarge(bytesMax), partition, baseOffset + next, baseOffset + next + 1);
+      if (isTooLarge && isOnly)
+        throw unreadable(tooLarge(bytesMax), partition, baseOffset + next, baseOffset + next + 1);
       if (isTooLarge || (recordEnd - start > roomBytes && !isOnly)) break;
       end = recordEnd;
     }
@@ -130,7 +142,11 @@ export class FollowStream implements StreamHandler {
   }
 
   #flush(): void {
-    const message = { encodedRecords: this.#records, offsets: Object.fromEntries(this.#offsets), topicId: this.#topicId };
+    const message = {
+      encodedRecords: this.#records,
+      offsets: Object.fromEntries(this.#offsets),
+      topicId: this.#topicId,
+    };
     const bytes = MESSAGE_BYTES + this.#recordBytes + this.#offsets.size * OFFSET_BYTES;
     [this.#records, this.#recordBytes, this.#offsets] = [[], 0, new Map()];
     this.#linger?.cancel();
@@ -151,12 +167,21 @@ export class FollowStream implements StreamHandler {
 }
 
 const tooLarge = (limit: number): QuireError =>
-  new QuireError("RECORD_TOO_LARGE", `the record is above the limit of ${limit} bytes, and only Subscribe and Fetch can send it`, {
-    details: { limit },
-  });
+  new QuireError(
+    "RECORD_TOO_LARGE",
+    `the record is above the limit of ${limit} bytes, and only Subscribe and Fetch can send it`,
+    {
+      details: { limit },
+    },
+  );
 
 const unreadable = (cause: QuireError, partition: number, offset: number, nextOffset: number): QuireError =>
-  new QuireError(cause.reason, `partition ${partition} cannot be read at offset ${offset}: ${cause.message}; to skip it, continue at offset ${nextOffset}`, {
-    details: { ...cause.details, partition, offset, nextOffset },
-    cause,
-  });
+  new QuireError(
+    cause.reason,
+    `partition ${partition} cannot be read at offset ${offset}: ${cause.message}; ` +
+      `to skip it, continue at offset ${nextOffset}`,
+    {
+      details: { ...cause.details, partition, offset, nextOffset },
+      cause,
+    },
+  );

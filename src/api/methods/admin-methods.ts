@@ -19,8 +19,16 @@ export const clusterMethods: readonly MethodRow[] = [
     needs: ({ topics }) => topics.map((name) => onTopic("describe", name)),
     handle: getMetadata,
   }),
-  serverStream(clusterService.WatchMetadata, { needs: filtered, open: (edge, request, stream) => watchMetadata(edge, edge.metadataFeed, request, stream) }),
-  unary(clusterService.DescribeCluster, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: getClusterDescription }),
+  serverStream(clusterService.WatchMetadata, {
+    needs: filtered,
+    open: (edge, request, stream) => watchMetadata(edge, edge.metadataFeed, request, stream),
+  }),
+  unary(clusterService.DescribeCluster, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: getClusterDescription,
+  }),
 ];
 
 export const adminMethods: readonly MethodRow[] = [
@@ -31,8 +39,19 @@ export const adminMethods: readonly MethodRow[] = [
     change: (request) => (request.validateOnly ? undefined : request),
     handle: admin.createTopic,
   }),
-  unary(adminService.GetTopic, { deadlineMs: LOOKUP_MS, writes: false, needs: ({ name }) => [onTopic("describe", name)], handle: admin.getTopic }),
-  unary(adminService.ListTopics, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, isTunnelled: true, handle: admin.listTopics }),
+  unary(adminService.GetTopic, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: ({ name }) => [onTopic("describe", name)],
+    handle: admin.getTopic,
+  }),
+  unary(adminService.ListTopics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: filtered,
+    isTunnelled: true,
+    handle: admin.listTopics,
+  }),
   unary(adminService.UpdateTopic, {
     deadlineMs: ADMIN_MS,
     writes: true,
@@ -47,7 +66,13 @@ export const adminMethods: readonly MethodRow[] = [
     change: whole,
     handle: admin.deleteTopic,
   }),
-  unary(adminService.TransferLeader, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: admin.transferLeader }),
+  unary(adminService.TransferLeader, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: admin.transferLeader,
+  }),
   unary(adminService.TrimRecords, {
     deadlineMs: ADMIN_MS,
     writes: true,
@@ -55,18 +80,37 @@ export const adminMethods: readonly MethodRow[] = [
     change: whole,
     handle: admin.trimRecords,
   }),
-  unary(adminService.RaiseFeatureLevel, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: admin.raiseFeatureLevel }),
+  unary(adminService.RaiseFeatureLevel, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: admin.raiseFeatureLevel,
+  }),
 ];
 
 /** Brokers forward these requests through OperationsPeerService. */
 export const operationsMethods: readonly MethodRow[] = onlyFor("clients", [
-  unary(operationsService.SetBrokerState, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: operations.setBrokerState }),
-  unary(operationsService.GetBrokerState, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: operations.getBrokerState }),
+  unary(operationsService.SetBrokerState, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: operations.setBrokerState,
+  }),
+  unary(operationsService.GetBrokerState, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: operations.getBrokerState,
+  }),
   // A plan to rebalance names the partitions of all topics.
   unary(operationsService.PlanMoves, {
     deadlineMs: ADMIN_MS,
     writes: false,
-    needs: (request) => [request.goal === "replicaCount" ? onTopic("describe", request.replicaCount.topic) : onCluster("alter")],
+    needs: (request) => [
+      request.goal === "replicaCount" ? onTopic("describe", request.replicaCount.topic) : onCluster("alter"),
+    ],
     handle: planMoves,
   }),
   unary(operationsService.StartMoves, {
@@ -76,11 +120,46 @@ export const operationsMethods: readonly MethodRow[] = onlyFor("clients", [
     change: ({ moves, pin }) => ({ count: moves.length, first: moves.slice(0, AUDITED_MOVES_MAX), pin }),
     handle: operations.startMoves,
   }),
-  unary(operationsService.ListMoves, { deadlineMs: ADMIN_MS, writes: false, needs: ({ topic }) => [toListMoves(topic)], handle: operations.listMoves }),
-  unary(operationsService.CancelMoves, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: operations.cancelMoves }),
-  unary(operationsService.ThrottleMoves, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: operations.throttleMoves }),
+  unary(operationsService.ListMoves, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: ({ topic }) => [toListMoves(topic)],
+    handle: operations.listMoves,
+  }),
+  unary(operationsService.CancelMoves, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: operations.cancelMoves,
+  }),
+  unary(operationsService.ThrottleMoves, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: operations.throttleMoves,
+  }),
   // It changes nothing, but shows the topics of other clusters.
-  unary(operationsService.DescribeStore, { deadlineMs: ADMIN_MS, writes: false, needs: altersCluster, change: whole, handle: store.describeStore }),
-  unary(operationsService.TakeOverStore, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: store.takeOverStore }),
-  unary(operationsService.AttachTopic, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: store.attachTopic }),
+  unary(operationsService.DescribeStore, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: altersCluster,
+    change: whole,
+    handle: store.describeStore,
+  }),
+  unary(operationsService.TakeOverStore, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: store.takeOverStore,
+  }),
+  unary(operationsService.AttachTopic, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: store.attachTopic,
+  }),
 ]);

@@ -37,7 +37,13 @@ export const copyMethods: readonly MethodRow[] = [
 
 /** Brokers forward these calls only through the `Tunnel`. */
 export const backupMethods: readonly MethodRow[] = [
-  unary(backupService.PauseCommits, { deadlineMs: ADMIN_MS, writes: false, needs: altersCluster, change: whole, handle: backup.pauseCommits }),
+  unary(backupService.PauseCommits, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: altersCluster,
+    change: whole,
+    handle: backup.pauseCommits,
+  }),
   unary(backupService.ResumeCommits, {
     deadlineMs: APPEND_MS,
     writes: false,
@@ -50,7 +56,8 @@ export const backupMethods: readonly MethodRow[] = [
   unary(backupService.CapturePartitions, {
     deadlineMs: APPEND_MS,
     writes: false,
-    needs: ({ partitions, withHalfMessages }) => partitions.map(({ topic }) => onTopic(withHalfMessages ? "read" : "describe", topic)),
+    needs: ({ partitions, withHalfMessages }) =>
+      partitions.map(({ topic }) => onTopic(withHalfMessages ? "read" : "describe", topic)),
     isTunnelled: true,
     handle: backup.capturePartitions,
   }),
@@ -66,15 +73,26 @@ export const backupMethods: readonly MethodRow[] = [
     deadlineMs: ADMIN_MS,
     writes: false,
     needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")],
-    usage: { request: () => READ, response: ({ batches = [] }) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])), pacesResponse: true },
+    usage: {
+      request: () => READ,
+      response: ({ batches = [] }) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])),
+      pacesResponse: true,
+    },
     isTunnelled: true,
     handle: backup.exportBatches,
   }),
   unary(backupService.ExportJobDetails, {
     deadlineMs: APPEND_MS,
     writes: false,
-    needs: ({ partition, groups }) => [onTopic("read", partition?.topic ?? ""), ...groups.map((group) => onGroup("describe", group))],
-    usage: { request: () => READ, response: ({ details }) => ({ records: 0, bytes: details?.length ?? 0 }), pacesResponse: true },
+    needs: ({ partition, groups }) => [
+      onTopic("read", partition?.topic ?? ""),
+      ...groups.map((group) => onGroup("describe", group)),
+    ],
+    usage: {
+      request: () => READ,
+      response: ({ details }) => ({ records: 0, bytes: details?.length ?? 0 }),
+      pacesResponse: true,
+    },
     isTunnelled: true,
     handle: backup.exportJobDetails,
   }),
@@ -102,7 +120,12 @@ export const backupMethods: readonly MethodRow[] = [
     isTunnelled: true,
     handle: backup.restoreJobs,
   }),
-  unary(backupService.ListShareConfigs, { deadlineMs: ADMIN_MS, writes: false, needs: filtered, handle: listShareConfigs }),
+  unary(backupService.ListShareConfigs, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: filtered,
+    handle: listShareConfigs,
+  }),
   unary(backupService.RestoreShareConfigs, {
     deadlineMs: ADMIN_MS,
     writes: true,

@@ -26,12 +26,14 @@ export const groupMethods: readonly MethodRow[] = [
     needs: ({ group, commits }) => [onGroup("read", group), ...commits.map(({ topic }) => onTopic("read", topic))],
     handle: commitOffsets,
   }),
-  // A request from the owner of a partition also stores the owner's generation. It still counts as a read, because it can be repeated without harm.
+  // A request from the owner of a partition also stores the owner's generation. It still counts as a read, because it
+  // can be repeated without harm.
   unary(groupService.FetchOffsets, {
     deadlineMs: APPEND_MS,
     writes: false,
     // The request of a member stores its generation, which fences the former owner of the partition.
-    needs: ({ group, memberId, fetches }) => fetches.flatMap(({ topic }) => onQueue(memberId === "" ? "describe" : "read", { topic, group })),
+    needs: ({ group, memberId, fetches }) =>
+      fetches.flatMap(({ topic }) => onQueue(memberId === "" ? "describe" : "read", { topic, group })),
     handle: fetchOffsets,
   }),
   unary(groupService.ListGroups, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listGroups }),
@@ -44,8 +46,14 @@ export const groupMethods: readonly MethodRow[] = [
   unary(groupService.ResetOffsets, {
     deadlineMs: ADMIN_MS,
     writes: true,
-    needs: ({ group, kafkaGroup, topics }) => [onGroup("read", kafkaGroup ?? group), ...topics.map(({ topic }) => onTopic("read", topic))],
-    change: (request) => (request.validateOnly ? undefined : { ...request, topics: request.topics.map(({ kafkaMetadata: _, ...topic }) => topic) }),
+    needs: ({ group, kafkaGroup, topics }) => [
+      onGroup("read", kafkaGroup ?? group),
+      ...topics.map(({ topic }) => onTopic("read", topic)),
+    ],
+    change: (request) =>
+      request.validateOnly
+        ? undefined
+        : { ...request, topics: request.topics.map(({ kafkaMetadata: _, ...topic }) => topic) },
     handle: resetOffsets,
   }),
   unary(groupService.DeleteGroup, {
@@ -61,7 +69,10 @@ export const transactionMethods: readonly MethodRow[] = [
   unary(transactionService.Transact, {
     deadlineMs: APPEND_MS,
     writes: true,
-    needs: ({ topics, progress }, lookup) => [...topics.map(({ topic }) => onTopic("write", topic)), ...toProgress(progress, lookup)],
+    needs: ({ topics, progress }, lookup) => [
+      ...topics.map(({ topic }) => onTopic("write", topic)),
+      ...toProgress(progress, lookup),
+    ],
     usage: { request: ({ topics }) => writeOf(ofRecords(topics.flatMap(({ records }) => records))) },
     ids: ({ progress }) => ({ queues: queuesOf(progress) }),
     contentPath: [1, 3, 2], // topics.records.value
@@ -72,7 +83,8 @@ export const transactionMethods: readonly MethodRow[] = [
     writes: false,
     needs: ({ namedProducerId }, lookup) => asProducer(lookup, namedProducerId),
     ids: ({ namedProducerId }) => ({ producers: [namedProducerId] }),
-    handle: (edge, request, context) => transactions.registerProducer(edge, { ids: edge.producerIds, rate: edge.producerIdRate }, request, context),
+    handle: (edge, request, context) =>
+      transactions.registerProducer(edge, { ids: edge.producerIds, rate: edge.producerIdRate }, request, context),
   }),
   unary(transactionService.AddProgress, {
     deadlineMs: APPEND_MS,
@@ -82,7 +94,8 @@ export const transactionMethods: readonly MethodRow[] = [
     ids: ({ producerId, progress }) => ({ producers: [producerId], queues: queuesOf(progress) }),
     handle: transactions.addProgress,
   }),
-  // The coordinator lets only the user who registered a producer end its transactions, and users who may alter the cluster. Only they name no participants.
+  // The coordinator lets only the user who registered a producer end its transactions, and users who may alter the
+  // cluster. Only they name no participants.
   unary(transactionService.EndTransaction, {
     deadlineMs: APPEND_MS,
     writes: true,
@@ -94,7 +107,13 @@ export const transactionMethods: readonly MethodRow[] = [
   bidiStream(transactionService.EndTransactions, {
     steps: { correlationId: "follows", request: anyUser, abortAfterStream: "follows", clientLost: "follows" },
     isTunnelled: true,
-    open: (edge, stream) => new EndStream(edgeOfStream(edge, stream), stream, { isTunnelled: edge.tunnelEdge !== undefined }),
+    open: (edge, stream) =>
+      new EndStream(edgeOfStream(edge, stream), stream, { isTunnelled: edge.tunnelEdge !== undefined }),
   }),
-  unary(transactionService.ListTransactions, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: transactions.listTransactions }),
+  unary(transactionService.ListTransactions, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: transactions.listTransactions,
+  }),
 ];

@@ -2,7 +2,12 @@ import type { CallContext } from "../../base/call-context.js";
 import { awaitVersions } from "../../server/routing/await-brokers.js";
 import type { Lookup } from "../../server/routing/needs.js";
 import type { PeerRpc } from "../../server/routing/peers/peer-call.js";
-import { accessPeerService, operationsPeerService, queuePeerService, transactionPeerService } from "../../wire/services.js";
+import {
+  accessPeerService,
+  operationsPeerService,
+  queuePeerService,
+  transactionPeerService,
+} from "../../wire/services.js";
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.js";
 import { anyUser, toChangeAccess } from "../security/needs.js";
 
@@ -16,8 +21,11 @@ const carrying = (rpc: PeerRpc) => ({
   writes: true,
   needs: ({ json }: Json, { peers }: Lookup) => peers.needs(rpc, JSON.parse(json)),
   // A request can contain a whole record, so it is not parsed in vain.
-  ids: ({ json }: Json, { peers }: Lookup) => (peers.hasQueueIds(rpc) ? { queues: [peers.queueId(rpc, JSON.parse(json)) ?? 0] } : {}),
-  handle: async ({ peers }: Lookup, { json }: Json, call: CallContext) => ({ json: JSON.stringify(await peers.answer(rpc, JSON.parse(json), call)) }),
+  ids: ({ json }: Json, { peers }: Lookup) =>
+    peers.hasQueueIds(rpc) ? { queues: [peers.queueId(rpc, JSON.parse(json)) ?? 0] } : {},
+  handle: async ({ peers }: Lookup, { json }: Json, call: CallContext) => ({
+    json: JSON.stringify(await peers.answer(rpc, JSON.parse(json), call)),
+  }),
 });
 
 /** The requests of brokers to each other. */

@@ -1,5 +1,13 @@
 import { whole } from "../../server/listener/grpc/method-rules.js";
-import { onJobs, onQueue, onTopic, queueOf, toConfigureQueue, toFinishJobs, toListJobs } from "../../server/routing/needs.js";
+import {
+  onJobs,
+  onQueue,
+  onTopic,
+  queueOf,
+  toConfigureQueue,
+  toFinishJobs,
+  toListJobs,
+} from "../../server/routing/needs.js";
 import { queueService } from "../../wire/services.js";
 import { ofQueue } from "../await-named-ids.js";
 import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.js";
@@ -51,7 +59,14 @@ export const queueMethods: readonly MethodRow[] = [
   }),
   // One call renews the leases of all workers of a process. It skips those that may no longer open a Work stream.
   // It waits for no ids, because a broker has no leases of a group that it does not know.
-  unary(queueService.RenewLeases, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, isExempt: true, isTunnelled: true, handle: queues.renewLeases }),
+  unary(queueService.RenewLeases, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: filtered,
+    isExempt: true,
+    isTunnelled: true,
+    handle: queues.renewLeases,
+  }),
   serverStream(queueService.WatchJobs, {
     needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)),
     waits: true,
@@ -63,11 +78,19 @@ export const queueMethods: readonly MethodRow[] = [
     deadlineMs: ADMIN_MS,
     writes: true,
     needs: ({ topic, group, mustExist, settings }, lookup) =>
-      toConfigureQueue({ topic, name: group, create: mustExist ? undefined : "earliest", settings: settingsIn(settings) }, lookup),
+      toConfigureQueue(
+        { topic, name: group, create: mustExist ? undefined : "earliest", settings: settingsIn(settings) },
+        lookup,
+      ),
     change: whole,
     handle: queues.configureQueue,
   }),
-  unary(queueService.DescribeQueue, { deadlineMs: LOOKUP_MS, writes: false, needs: (queue) => onQueue("describe", queue), handle: queues.describeQueue }),
+  unary(queueService.DescribeQueue, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: (queue) => onQueue("describe", queue),
+    handle: queues.describeQueue,
+  }),
   unary(queueService.ListQueues, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: queues.listQueues }),
   unary(queueService.DeleteQueue, {
     deadlineMs: ADMIN_MS,
@@ -84,7 +107,13 @@ export const queueMethods: readonly MethodRow[] = [
     handle: queues.drainQueue,
   }),
   unary(queueService.GetJob, { deadlineMs: ADMIN_MS, writes: false, needs: toListJobs, handle: getJob }),
-  unary(queueService.AwaitJobs, { deadlineMs: TAKE_DEADLINE_MS, writes: false, needs: toListJobs, waits: true, handle: awaitJobs }),
+  unary(queueService.AwaitJobs, {
+    deadlineMs: TAKE_DEADLINE_MS,
+    writes: false,
+    needs: toListJobs,
+    waits: true,
+    handle: awaitJobs,
+  }),
   unary(queueService.ListJobs, { deadlineMs: ADMIN_MS, writes: false, needs: toListJobs, handle: listJobs }),
   unary(queueService.CancelJob, {
     deadlineMs: APPEND_MS,
@@ -108,14 +137,29 @@ export const queueMethods: readonly MethodRow[] = [
     handle: resolveDeadLetters,
   }),
   // The handler also checks the topics of the children whose results it shows.
-  unary(queueService.GetChildren, { deadlineMs: ADMIN_MS, writes: false, needs: ({ topic }) => [onTopic("read", topic)], handle: getChildren }),
+  unary(queueService.GetChildren, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: ({ topic }) => [onTopic("read", topic)],
+    handle: getChildren,
+  }),
   // The handler leaves out the jobs that the user may not list.
-  unary(queueService.GetFlow, { deadlineMs: ADMIN_MS, writes: false, needs: ({ topic }) => [onTopic("read", topic)], handle: getFlow }),
+  unary(queueService.GetFlow, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: ({ topic }) => [onTopic("read", topic)],
+    handle: getFlow,
+  }),
   unary(queueService.SetSchedule, {
     deadlineMs: ADMIN_MS,
     writes: true,
     needs: ({ schedule }) => [onTopic("write", schedule?.topic ?? "")],
-    change: ({ schedule }) => ({ topic: schedule?.topic, name: schedule?.name, cron: schedule?.cron, everyMs: schedule?.everyMs }),
+    change: ({ schedule }) => ({
+      topic: schedule?.topic,
+      name: schedule?.name,
+      cron: schedule?.cron,
+      everyMs: schedule?.everyMs,
+    }),
     handle: setSchedule,
   }),
   unary(queueService.ListSchedules, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listSchedules }),

@@ -47,7 +47,8 @@ export const produceMethods: readonly MethodRow[] = [
 export const fetchMethods: readonly MethodRow[] = [
   serverStream(fetchService.Follow, {
     needs: bySession,
-    open: (edge, request, stream) => new FollowStream({ edge, memory: edge.subscribeMemory, decoded: edge.decodedBatches }, request, stream),
+    open: (edge, request, stream) =>
+      new FollowStream({ edge, memory: edge.subscribeMemory, decoded: edge.decodedBatches }, request, stream),
   }),
   unary(fetchService.Fetch, {
     deadlineMs: FETCH_DEADLINE_MS,
@@ -61,7 +62,8 @@ export const fetchMethods: readonly MethodRow[] = [
     steps: { add: toSubscribe, seek: "follows", remove: "follows", credit: "follows", grant: "follows" },
     usage: {
       request: ({ step }) => (step === "credit" || step === "grant" ? undefined : REQUEST),
-      response: (message: Init<SubscribeResponse>) => ("batches" in message ? ofBatches(message.batches?.batches ?? []) : undefined),
+      response: (message: Init<SubscribeResponse>) =>
+        "batches" in message ? ofBatches(message.batches?.batches ?? []) : undefined,
     },
     isTunnelled: true,
     open: (edge, stream) => new SubscribeStream(edgeOfStream(edge, stream), edge.subscribeMemory, stream),

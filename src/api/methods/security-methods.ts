@@ -4,7 +4,15 @@ import { securityService } from "../../wire/services.js";
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../method-row.js";
 import { listQuotas, listRules, listUsers } from "../security/access-lists.js";
 import { getCaller } from "../security/get-caller.js";
-import { altersCluster, anyUser, describesCluster, filtered, toCreateToken, toDeleteToken, toSetUser } from "../security/needs.js";
+import {
+  altersCluster,
+  anyUser,
+  describesCluster,
+  filtered,
+  toCreateToken,
+  toDeleteToken,
+  toSetUser,
+} from "../security/needs.js";
 import { changeRules, setQuota } from "../security/rule-admin.js";
 import { createToken, deleteToken, deleteUser, setUser } from "../security/user-admin.js";
 
@@ -16,10 +24,21 @@ export const securityMethods: readonly MethodRow[] = onlyFor("clients", [
     writes: true,
     carriesSecret: ({ password }) => Boolean(password),
     needs: ({ name, roles }, _lookup, caller) => toSetUser({ user: name, setsRoles: roles !== null }, caller),
-    change: ({ name, password, keepOldPasswordMs, roles }) => ({ name, setsPassword: password !== undefined, keepOldPasswordMs, roles: roles?.names }),
+    change: ({ name, password, keepOldPasswordMs, roles }) => ({
+      name,
+      setsPassword: password !== undefined,
+      keepOldPasswordMs,
+      roles: roles?.names,
+    }),
     handle: setUser,
   }),
-  unary(securityService.DeleteUser, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: deleteUser }),
+  unary(securityService.DeleteUser, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: deleteUser,
+  }),
   unary(securityService.ListUsers, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listUsers }),
   unary(securityService.CreateToken, {
     deadlineMs: ADMIN_MS,
@@ -37,9 +56,32 @@ export const securityMethods: readonly MethodRow[] = onlyFor("clients", [
     change: ({ user, id }) => ({ user, id: isTokenId(id) ? id : undefined }),
     handle: deleteToken,
   }),
-  unary(securityService.ChangeRules, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, handle: changeRules }),
-  unary(securityService.ListRules, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listRules }),
+  unary(securityService.ChangeRules, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    handle: changeRules,
+  }),
+  unary(securityService.ListRules, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: listRules,
+  }),
   // It is exempt, so that an administrator can correct a quota that is too low.
-  unary(securityService.SetQuota, { deadlineMs: ADMIN_MS, writes: true, needs: altersCluster, change: whole, isExempt: true, handle: setQuota }),
-  unary(securityService.ListQuotas, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listQuotas }),
+  unary(securityService.SetQuota, {
+    deadlineMs: ADMIN_MS,
+    writes: true,
+    needs: altersCluster,
+    change: whole,
+    isExempt: true,
+    handle: setQuota,
+  }),
+  unary(securityService.ListQuotas, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: listQuotas,
+  }),
 ]);

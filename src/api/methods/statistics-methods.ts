@@ -17,8 +17,18 @@ import {
 } from "../statistics-service.js";
 
 export const statisticsMethods: readonly MethodRow[] = [
-  unary(statisticsService.GetClusterStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: getClusterStatistics }),
-  unary(statisticsService.ListTopicStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listTopicStatistics }),
+  unary(statisticsService.GetClusterStatistics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: getClusterStatistics,
+  }),
+  unary(statisticsService.ListTopicStatistics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: filtered,
+    handle: listTopicStatistics,
+  }),
   unary(statisticsService.ListPartitionStatistics, {
     deadlineMs: LOOKUP_MS,
     writes: false,
@@ -31,19 +41,38 @@ export const statisticsMethods: readonly MethodRow[] = [
     needs: ({ topic }) => (topic === "" ? [] : [onTopic("describe", topic)]),
     handle: listGroupStatistics,
   }),
-  unary(statisticsService.ListQueueStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listQueueStatistics }),
-  unary(statisticsService.GetHistory, { deadlineMs: LOOKUP_MS, writes: false, needs: toGetHistory, handle: getHistory }),
+  unary(statisticsService.ListQueueStatistics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: filtered,
+    handle: listQueueStatistics,
+  }),
+  unary(statisticsService.GetHistory, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: toGetHistory,
+    handle: getHistory,
+  }),
 ];
 
 export const connectionMethods: readonly MethodRow[] = [
-  unary(connectionService.ListConnections, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listConnections }),
+  unary(connectionService.ListConnections, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: listConnections,
+  }),
   unary(connectionService.CloseConnection, {
     deadlineMs: LOOKUP_MS,
     writes: true,
     needs: altersCluster,
     change: ({ id }) => ({ id: shortened(id) }),
     // The id alone would say nothing to a later reader, because the connection is gone.
-    changed: ({ connection: { protocol, address, user, clientId } }: { readonly connection: ConnectionDescription }) => ({ protocol, address, user, clientId }),
+    changed: ({
+      connection: { protocol, address, user, clientId },
+    }: {
+      readonly connection: ConnectionDescription;
+    }) => ({ protocol, address, user, clientId }),
     handle: closeConnection,
   }),
 ];

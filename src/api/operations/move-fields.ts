@@ -11,7 +11,10 @@ import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } 
 /** The replicas of the internal topic move like all others. */
 const movedTopic = (name: string, field: string): string => (isInternalTopic(name) ? name : topicName(name, field));
 
-export function moveField({ topic, topicId, partition, targetNodeIds }: PartitionTargetMessage, field: string): MoveRequest {
+export function moveField(
+  { topic, topicId, partition, targetNodeIds }: PartitionTargetMessage,
+  field: string,
+): MoveRequest {
   count(targetNodeIds, `${field}.target_node_ids`, 1, limits.replicasPerPartition);
   return {
     topic: movedTopic(topic, `${field}.topic`),
@@ -28,7 +31,13 @@ export const targetMessage = ({ topic, topicId = "", partition, target }: MoveRe
   targetNodeIds: target,
 });
 
-export function selectionField({ topic, partition }: { readonly topic: string; readonly partition?: number | undefined }): MoveSelection {
+export function selectionField({
+  topic,
+  partition,
+}: {
+  readonly topic: string;
+  readonly partition?: number | undefined;
+}): MoveSelection {
   if (topic === "" && partition !== undefined) refuseField("partition", "is set without a topic", "set topic too");
   return {
     topic: topic === "" ? undefined : movedTopic(topic, "topic"),
@@ -36,6 +45,8 @@ export function selectionField({ topic, partition }: { readonly topic: string; r
   };
 }
 
-export const successorField = (value: number, field: string): NodeId | undefined => (value === 0 ? undefined : nodeIdField(value, field));
+export const successorField = (value: number, field: string): NodeId | undefined =>
+  value === 0 ? undefined : nodeIdField(value, field);
 
-export const throttleField = (value: number, field: string): number => integer(value, field, 0, Number.MAX_SAFE_INTEGER);
+export const throttleField = (value: number, field: string): number =>
+  integer(value, field, 0, Number.MAX_SAFE_INTEGER);

@@ -16,13 +16,18 @@ import { integer, nodeIdField, refuseField, topicName } from "../validate.js";
 import { moveField, successorField, targetMessage, throttleField } from "./move-fields.js";
 
 /** Plans on this broker, from its own view and statistics, so that plans do not occupy the controller. */
-export async function planMoves(edge: Edge, request: PlanMovesRequest, context: CallContext): Promise<Init<PlanMovesResponse>> {
+export async function planMoves(
+  edge: Edge,
+  request: PlanMovesRequest,
+  context: CallContext,
+): Promise<Init<PlanMovesResponse>> {
   checkOperationsEnabled(edge.view);
   const goal = await goalOf(edge, request, context);
   const topic = goal.kind === "replica-count" ? goal.topic : undefined;
   const bytesPerSecond =
     request.bytesPerSecond === undefined
-      ? (await edge.controllerCalls.listMoves({ topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
+      ? (await edge.controllerCalls.listMoves({ topic, partition: undefined, after: undefined, count: 0 }, context))
+          .bytesPerSecond
       : throttleField(request.bytesPerSecond, "bytes_per_second");
   // The ids are read first, because a topic may be deleted and created again while the plan is computed.
   const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
@@ -30,7 +35,11 @@ export async function planMoves(edge: Edge, request: PlanMovesRequest, context: 
   const { work, moves, ...rest } = await previewMoves(edge, goal);
   return {
     ...rest,
-    moves: moves.map((move) => ({ move: targetMessage({ ...move, topicId: idOf(move.topic) }), presentNodeIds: move.present, bytes: move.bytes })),
+    moves: moves.map((move) => ({
+      move: targetMessage({ ...move, topicId: idOf(move.topic) }),
+      presentNodeIds: move.present,
+      bytes: move.bytes,
+    })),
     partitions: work.moves,
     estimatedMs: Math.min(Number.MAX_SAFE_INTEGER, estimateDurationMs(work, bytesPerSecond)),
     bytesPerSecond,
@@ -44,7 +53,10 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     case "removal": {
       const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
       const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
-      await edge.controllerCalls.checkRemoval({ nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains }, context);
+      await edge.controllerCalls.checkRemoval(
+        { nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains },
+        context,
+      );
       return { kind: "removal", nodeId, successor };
     }
     case "move": {
@@ -66,16 +78,23 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
 }
 
 /** Refuses a target that StartMoves would refuse, so that no plan is shown for it. */
-function checkTarget({ view }: Edge, { topic, partition, target }: ReturnType<typeof moveField>, replicas: number): void {
+function checkTarget(
+  { view }: Edge,
+  { topic, partition, target }: ReturnType<typeof moveField>,
+  replicas: number,
+): void {
   const field = "move.target_node_ids";
   const refuse = (why: string): never => {
     const description = `${topic}/${partition} cannot move to brokers ${target.join(", ")}: ${why}`;
     throw new QuireError("INVALID_FIELD", description, { details: { field }, fields: [{ field, description }] });
   };
-  if (target.length !== replicas || new Set(target).size !== replicas) refuse(`name ${plural(replicas, "different broker")}, one for each replica`);
+  if (target.length !== replicas || new Set(target).size !== replicas)
+    refuse(`name ${plural(replicas, "different broker")}, one for each replica`);
   for (const nodeId of target) {
     if (view.broker(nodeId) === undefined)
-      refuse(`the list names broker ${nodeId}, which does not belong to the cluster; quire cluster status lists the brokers`);
+      refuse(
+        `the list names broker ${nodeId}, which does not belong to the cluster; quire cluster status lists the brokers`,
+      );
   }
 }
 

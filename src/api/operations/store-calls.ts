@@ -18,29 +18,52 @@ function idField(topicId: string, field: string): string {
 function retentionField(request: messages.AttachTopicRequest, name: "retentionMs" | "retentionBytes", field: string) {
   const value = request[name];
   if (value === undefined) return {};
-  if (!isWithin(value, topicBounds[name])) refuseField(field, `is ${value}`, `use ${describeBounds(topicBounds[name])}`);
-  if (request.readOnly) refuseField(field, "does not apply to a read-only topic", "leave it out, or take the store over");
+  if (!isWithin(value, topicBounds[name]))
+    refuseField(field, `is ${value}`, `use ${describeBounds(topicBounds[name])}`);
+  if (request.readOnly)
+    refuseField(field, "does not apply to a read-only topic", "leave it out, or take the store over");
   return { [name]: value };
 }
 
-export async function describeStore(edge: Edge, request: messages.DescribeStoreRequest, context: CallContext): Promise<Init<messages.DescribeStoreResponse>> {
+export async function describeStore(
+  edge: Edge,
+  request: messages.DescribeStoreRequest,
+  context: CallContext,
+): Promise<Init<messages.DescribeStoreResponse>> {
   const afterTopicId = request.afterTopicId && idField(request.afterTopicId, "after_topic_id");
   checkTiersEnabled(edge.view);
   return await edge.controllerCalls.describeStore({ afterTopicId }, context);
 }
 
-export async function takeOverStore(edge: Edge, _request: Empty, context: CallContext): Promise<messages.TakeOverStoreResponse> {
+export async function takeOverStore(
+  edge: Edge,
+  _request: Empty,
+  context: CallContext,
+): Promise<messages.TakeOverStoreResponse> {
   checkTiersEnabled(edge.view);
   return { waitMs: await edge.controllerCalls.takeOverStore({}, context) };
 }
 
-export async function attachTopic(edge: Edge, request: messages.AttachTopicRequest, context: CallContext): Promise<Init<messages.AttachTopicResponse>> {
+export async function attachTopic(
+  edge: Edge,
+  request: messages.AttachTopicRequest,
+  context: CallContext,
+): Promise<Init<messages.AttachTopicResponse>> {
   const { name, readOnly, validateOnly } = request;
-  const [topicId, replicasMax] = [idField(request.topicId, "topic_id"), integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0)];
-  const retention = { ...retentionField(request, "retentionMs", "retention_ms"), ...retentionField(request, "retentionBytes", "retention_bytes") };
+  const [topicId, replicasMax] = [
+    idField(request.topicId, "topic_id"),
+    integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0),
+  ];
+  const retention = {
+    ...retentionField(request, "retentionMs", "retention_ms"),
+    ...retentionField(request, "retentionBytes", "retention_bytes"),
+  };
   if (name !== "") checkTopicName(name);
   checkTiersEnabled(edge.view);
-  const result = await edge.controllerCalls.attachTopic({ topicId, name, replicasMax, retention, readOnly, validateOnly }, context);
+  const result = await edge.controllerCalls.attachTopic(
+    { topicId, name, replicasMax, retention, readOnly, validateOnly },
+    context,
+  );
   if (!validateOnly && !result.wasPresent) await awaitAttached(edge, result.name, readOnly, context);
   return result;
 }

@@ -23,17 +23,31 @@ function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): Topi
   return at;
 }
 
-export async function getFlow(edge: Edge, request: messages.GetFlowRequest, context: CallContext): Promise<Init<messages.GetFlowResponse>> {
+export async function getFlow(
+  edge: Edge,
+  request: messages.GetFlowRequest,
+  context: CallContext,
+): Promise<Init<messages.GetFlowResponse>> {
   return { jobs: await listFlow(edge, partitionOf(edge, request), offsetField(request.offset, "offset"), context) };
 }
 
-export async function getChildren(edge: Edge, request: messages.GetChildrenRequest, context: CallContext): Promise<Init<messages.GetChildrenResponse>> {
+export async function getChildren(
+  edge: Edge,
+  request: messages.GetChildrenRequest,
+  context: CallContext,
+): Promise<Init<messages.GetChildrenResponse>> {
   const at = partitionOf(edge, request);
   count(request.offsets, "offsets", 1, queueLimits.jobsAtOnce);
   const offsets = request.offsets.map((offset) => offsetField(offset, "offsets"));
-  const pages = await askFlows(edge, { kind: "children", ...at, offsets, skip: integer(request.skip, "skip", 0, flowLimits.children) }, context);
+  const pages = await askFlows(
+    edge,
+    { kind: "children", ...at, offsets, skip: integer(request.skip, "skip", 0, flowLimits.children) },
+    context,
+  );
   // The whole call is refused, because a parent must not run with a result silently missing.
-  const sources = new Set(pages.flatMap(({ children }) => children.flatMap(({ topic, end }) => (end?.result || end?.error ? topic : []))));
+  const sources = new Set(
+    pages.flatMap(({ children }) => children.flatMap(({ topic, end }) => (end?.result || end?.error ? topic : []))),
+  );
   if (context.permissions !== undefined)
     checkPermissions(
       context.permissions,

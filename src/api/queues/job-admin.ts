@@ -32,7 +32,9 @@ class PlaceCursor {
   constructor({ view }: Edge, group: QueueGroupInfo, what: string, pageToken: string) {
     this.#selection = `${group.id} ${what}`;
     this.#partitions = view.topic(group.topic)?.partitions ?? 0;
-    const [partition = 0, offset = 0] = (decodePageToken(pageToken, this.#selection, "group and state")?.after ?? "0 0").split(" ").map(Number);
+    const [partition = 0, offset = 0] = (decodePageToken(pageToken, this.#selection, "group and state")?.after ?? "0 0")
+      .split(" ")
+      .map(Number);
     this.partition = partitionNumber(partition, "page_token");
     this.offset = offsetField(offset, "page_token");
     this.#end = Math.min(this.#partitions, partition + PARTITIONS_PER_PAGE);
@@ -43,7 +45,9 @@ class PlaceCursor {
   }
 
   get token(): string {
-    return this.partition < this.#partitions ? encodePageToken({ after: `${this.partition} ${this.offset}`, prefix: this.#selection }) : "";
+    return this.partition < this.#partitions
+      ? encodePageToken({ after: `${this.partition} ${this.offset}`, prefix: this.#selection })
+      : "";
   }
 
   /** Moves to an offset of the same partition or, without one, to the next partition. */
@@ -53,18 +57,34 @@ class PlaceCursor {
   }
 }
 
-export async function listJobs(edge: Edge, request: messages.ListJobsRequest, context: CallContext): Promise<Init<messages.ListJobsResponse>> {
-  const state = JOB_STATE_NAMES[request.state] ?? refuseField("state", `is ${request.state}`, `use a value from 0 to ${JOB_STATE_NAMES.length - 1}`);
+export async function listJobs(
+  edge: Edge,
+  request: messages.ListJobsRequest,
+  context: CallContext,
+): Promise<Init<messages.ListJobsResponse>> {
+  const state =
+    JOB_STATE_NAMES[request.state] ??
+    refuseField("state", `is ${request.state}`, `use a value from 0 to ${JOB_STATE_NAMES.length - 1}`);
   const size = integerOr(request.pageSize, "page_size", 1, queueLimits.jobsAtOnce, PAGE_SIZE);
   const search = jobSearch(request.search, size);
   const group = await newestQueueNamed(edge, request, context);
-  if (state === "finished" || (state === "dead" && request.newestFirst)) return await newestPage(edge, group, { ...request, state, search }, context);
-  if (request.newestFirst) refuseField("newest_first", `is set for ${state} jobs`, "only finished jobs and dead letters have this order");
+  if (state === "finished" || (state === "dead" && request.newestFirst))
+    return await newestPage(edge, group, { ...request, state, search }, context);
+  if (request.newestFirst)
+    refuseField("newest_first", `is set for ${state} jobs`, "only finished jobs and dead letters have this order");
   const cursor = new PlaceCursor(edge, group, state, request.pageToken);
   const jobs: ListedJob[] = [];
   for (let left = search.examined; cursor.hasMore && jobs.length < size && left > 0; ) {
     const { partition, offset: from } = cursor;
-    const asked = { kind: "list", topic: group.topic, group: group.id, partition, state, from, countMax: left } as const;
+    const asked = {
+      kind: "list",
+      topic: group.topic,
+      group: group.id,
+      partition,
+      state,
+      from,
+      countMax: left,
+    } as const;
     const listed = allAnswered(await askPartitions(edge, [asked], context)).flat();
     left -= listed.length;
     jobs.push(...listed.filter(search.matches).slice(0, size - jobs.length));
@@ -74,8 +94,13 @@ export async function listJobs(edge: Edge, request: messages.ListJobsRequest, co
   return { jobs: jobs.map(listedJobMessage), nextPageToken: cursor.token };
 }
 
-export async function cancelJob(edge: Edge, request: messages.CancelJobRequest, context: CallContext): Promise<Init<messages.CancelJobResponse>> {
-  if (request.job === undefined || (request.job === "jobId" && request.jobId === "")) refuseField("job", "is missing", "set job_id or place");
+export async function cancelJob(
+  edge: Edge,
+  request: messages.CancelJobRequest,
+  context: CallContext,
+): Promise<Init<messages.CancelJobResponse>> {
+  if (request.job === undefined || (request.job === "jobId" && request.jobId === ""))
+    refuseField("job", "is missing", "set job_id or place");
   const place = request.job === "place" ? placeField(request.place, "place") : undefined;
   const group = await newestQueueNamed(edge, request, context);
   const asked =
@@ -98,16 +123,30 @@ export async function resolveDeadLetters(
   if (!request.all) count(request.places, "places", 1, queueLimits.jobsAtOnce);
   const places = request.places.map((place, at) => placeField(place, `places[${at}]`));
   const group = await newestQueueNamed(edge, request, context);
-  const common = { kind: "resolve", topic: group.topic, group: group.id, action: request.discard ? "discard" : "retry" } as const;
+  const common = {
+    kind: "resolve",
+    topic: group.topic,
+    group: group.id,
+    action: request.discard ? "discard" : "retry",
+  } as const;
   if (!request.all) {
-    const offsetsIn = (partition: number): number[] => places.filter((place) => place.partition === partition).map(({ offset }) => offset);
-    const asked = [...new Set(places.map(({ partition }) => partition))].map((partition) => ({ ...common, partition, offsets: offsetsIn(partition) }));
-    return { count: allAnswered(await askPartitions(edge, asked, context)).reduce((sum, answer) => sum + answer.count, 0) };
+    const offsetsIn = (partition: number): number[] =>
+      places.filter((place) => place.partition === partition).map(({ offset }) => offset);
+    const asked = [...new Set(places.map(({ partition }) => partition))].map((partition) => ({
+      ...common,
+      partition,
+      offsets: offsetsIn(partition),
+    }));
+    return {
+      count: allAnswered(await askPartitions(edge, asked, context)).reduce((sum, answer) => sum + answer.count, 0),
+    };
   }
   const cursor = new PlaceCursor(edge, group, common.action, request.pageToken);
   // The call ends with the first change, so an error never hides one.
   while (cursor.hasMore) {
-    const [answer] = allAnswered(await askPartitions(edge, [{ ...common, partition: cursor.partition, from: cursor.offset }], context));
+    const [answer] = allAnswered(
+      await askPartitions(edge, [{ ...common, partition: cursor.partition, from: cursor.offset }], context),
+    );
     cursor.moveTo(answer?.next);
     if (answer !== undefined && answer.count > 0) return { count: answer.count, nextPageToken: cursor.token };
   }

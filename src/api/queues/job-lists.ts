@@ -12,7 +12,8 @@ import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { offsetField, refuseField } from "../validate.js";
 
-export const bytesOf = (base64: string | undefined): Buffer | undefined => (base64 === undefined ? undefined : Buffer.from(base64, "base64"));
+export const bytesOf = (base64: string | undefined): Buffer | undefined =>
+  base64 === undefined ? undefined : Buffer.from(base64, "base64");
 
 export const listedJobMessage = (job: ListedJob): Init<ListedJobMessage> => ({
   ...job,
@@ -31,7 +32,8 @@ export interface JobSearch {
 /** @throws QuireError INVALID_FIELD */
 export function jobSearch(text: string, size: number): JobSearch {
   if (text === "") return { size, examined: size, matches: () => true };
-  if (text.length > resultLimits.searchLength) refuseField("search", `has ${text.length} characters`, `the limit is ${resultLimits.searchLength}`);
+  if (text.length > resultLimits.searchLength)
+    refuseField("search", `has ${text.length} characters`, `the limit is ${resultLimits.searchLength}`);
   const wanted = text.toLowerCase();
   const matches = ({ jobId, error, key, value }: ListedJob): boolean =>
     [jobId, error, bytesOf(key), bytesOf(value)].some((field) => field?.toString().toLowerCase().includes(wanted));
@@ -47,7 +49,9 @@ export async function newestPage(
   checkResultsLevel(edge);
   const prefix = `${group.id} newest ${state}`;
   const after = decodePageToken(pageToken, prefix, "group, state and order")?.after.split(" ") ?? [];
-  const [timeMs = Number.MAX_SAFE_INTEGER, partition = 0, offset = 0] = after.map((part) => offsetField(Number(part), "page_token"));
+  const [timeMs = Number.MAX_SAFE_INTEGER, partition = 0, offset = 0] = after.map((part) =>
+    offsetField(Number(part), "page_token"),
+  );
   const below: EndKey = [timeMs, partition, offset];
   const page = await listNewest(edge, group, { state, below, size: search.examined }, context);
   const found = page.jobs.filter(({ job }) => search.matches(job));

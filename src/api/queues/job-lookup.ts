@@ -16,7 +16,11 @@ import { placeField } from "./job-admin.js";
 import { bytesOf, listedJobMessage } from "./job-lists.js";
 import { newestQueueNamed, type QueueName, queueNamed } from "./queue-fields.js";
 
-export async function getJob(edge: Edge, request: messages.GetJobRequest, context: CallContext): Promise<Init<messages.GetJobResponse>> {
+export async function getJob(
+  edge: Edge,
+  request: messages.GetJobRequest,
+  context: CallContext,
+): Promise<Init<messages.GetJobResponse>> {
   const reference = referenceField(required(request.job, "job"), "job");
   const group = await newestQueueNamed(edge, request, context);
   checkResultsLevel(edge);
@@ -25,16 +29,32 @@ export async function getJob(edge: Edge, request: messages.GetJobRequest, contex
   const { job, state, stack, result } = details;
   // Only the record has the text of the id, and retention may have deleted it.
   const jobId = job.jobId || (reference.jobId ?? "");
-  return { job: listedJobMessage({ ...job, jobId }), state: JOB_STATE_NAMES.indexOf(state), stack, result: bytesOf(result) };
+  return {
+    job: listedJobMessage({ ...job, jobId }),
+    state: JOB_STATE_NAMES.indexOf(state),
+    stack,
+    result: bytesOf(result),
+  };
 }
 
-export async function awaitJobs(edge: Edge, request: messages.AwaitJobsRequest, context: CallContext): Promise<Init<messages.AwaitJobsResponse>> {
+export async function awaitJobs(
+  edge: Edge,
+  request: messages.AwaitJobsRequest,
+  context: CallContext,
+): Promise<Init<messages.AwaitJobsResponse>> {
   count(request.jobs, "jobs", 1, queueLimits.jobsAtOnce);
   const jobs = request.jobs.map((job, at) => referenceField(job, `jobs[${at}]`));
   const ids = jobs.filter(({ offset }) => offset === undefined).length;
-  if (ids > resultLimits.idsAtOnce) refuseField("jobs", `has ${ids} items without a place`, `the limit is ${resultLimits.idsAtOnce}: send several requests`);
+  if (ids > resultLimits.idsAtOnce)
+    refuseField(
+      "jobs",
+      `has ${ids} items without a place`,
+      `the limit is ${resultLimits.idsAtOnce}: send several requests`,
+    );
   const waitMs = integer(request.maxWaitMs, "max_wait_ms", 0, resultLimits.waitMs);
-  const findings = await inKeepingQueue(edge, request, context, (group) => awaitAny(edge, group, { jobs, waitMs }, context));
+  const findings = await inKeepingQueue(edge, request, context, (group) =>
+    awaitAny(edge, group, { jobs, waitMs }, context),
+  );
   let bytes = 0;
   return {
     jobs: findings.map((finding) => {
@@ -42,13 +62,24 @@ export async function awaitJobs(edge: Edge, request: messages.AwaitJobsRequest, 
       if (finding instanceof QuireError) return {};
       const { partition, offset, outcome, result, error, deadReason } = finding;
       bytes += (result?.length ?? 0) + 3 * (error?.length ?? 0);
-      return { place: { partition, offset }, ...(bytes <= resultLimits.messageBytes && { outcome, result: bytesOf(result), error, deadReason }) };
+      return {
+        place: { partition, offset },
+        ...(bytes <= resultLimits.messageBytes && { outcome, result: bytesOf(result), error, deadReason }),
+      };
     }),
   };
 }
 
-/** Asks the controller only before a refusal, because the setting, the group or the partition of a job may be newer than the metadata of this broker. */
-async function inKeepingQueue(edge: Edge, name: QueueName, context: CallContext, find: (group: QueueGroupInfo) => Promise<Finding[]>): Promise<Finding[]> {
+/**
+ * Asks the controller only before a refusal, because the setting, the group or the partition of a job may be newer than
+ * the metadata of this broker.
+ */
+async function inKeepingQueue(
+  edge: Edge,
+  name: QueueName,
+  context: CallContext,
+  find: (group: QueueGroupInfo) => Promise<Finding[]>,
+): Promise<Finding[]> {
   const known = await queueNamed(edge, name, context);
   checkResultsLevel(edge);
   try {
@@ -61,12 +92,15 @@ async function inKeepingQueue(edge: Edge, name: QueueName, context: CallContext,
   if (newest.settings.keepFinishedMs) return await find(newest);
   const { topic, group } = name;
   const remedy = `set keepFinished, or run: quire queue update ${group} --topic ${topic} --keep-finished 1h`;
-  throw new QuireError("RESULT_NOT_KEPT", `queue group ${group} keeps no results; ${remedy}`, { details: { topic, group } });
+  throw new QuireError("RESULT_NOT_KEPT", `queue group ${group} keeps no results; ${remedy}`, {
+    details: { topic, group },
+  });
 }
 
 function referenceField({ jobId, place }: messages.JobReferenceMessage, field: string): JobReference {
   if (jobId === "" && place === null) refuseField(field, "is empty", "set job_id or place");
   const bytes = Buffer.byteLength(jobId);
-  if (bytes > queueLimits.nameBytes) refuseField(`${field}.job_id`, `has ${bytes} bytes`, `the limit is ${queueLimits.nameBytes}`);
+  if (bytes > queueLimits.nameBytes)
+    refuseField(`${field}.job_id`, `has ${bytes} bytes`, `the limit is ${queueLimits.nameBytes}`);
   return { jobId: jobId || undefined, ...(place && placeField(place, `${field}.place`)) };
 }

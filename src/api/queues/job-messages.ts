@@ -36,13 +36,22 @@ interface JobPlace {
 }
 
 /** Returns the error for a job whose result the verdict refuses. `remedy` says how to keep a lease. */
-export function refusalIn({ lost, settled, cancelled }: Verdict, { topic, partition, offset }: JobPlace, remedy: string): QuireError | undefined {
+export function refusalIn(
+  { lost, settled, cancelled }: Verdict,
+  { topic, partition, offset }: JobPlace,
+  remedy: string,
+): QuireError | undefined {
   const job = `the job at offset ${offset} of ${topic}/${partition}`;
   const details = { partition, offset };
-  if (cancelled.includes(offset)) return new QuireError("JOB_CANCELLED", `${job} was cancelled; stop it, and settle it with OUTCOME_RELEASE`, { details });
+  if (cancelled.includes(offset))
+    return new QuireError("JOB_CANCELLED", `${job} was cancelled; stop it, and settle it with OUTCOME_RELEASE`, {
+      details,
+    });
   if (settled.includes(offset)) {
     // The state does not tell a repeated result from one whose job was leased again.
-    const message = `${job} has a result already, or another worker has got it, so this result changes nothing; if the lease has ended, ${remedy}`;
+    const message =
+      `${job} has a result already, or another worker has got it, so this result changes nothing; ` +
+      `if the lease has ended, ${remedy}`;
     return new QuireError("LEASE_LOST", message, { details });
   }
   if (!lost.includes(offset)) return undefined;

@@ -22,17 +22,50 @@ export function parseResults(results: readonly JobResultMessage[], queueId: numb
   const lastByPartition = new Map<number, TokenSettlement>();
   for (const [at, result] of results.entries()) {
     const { partition, leaseId, offset } = ownToken(result.token, `results[${at}].token`, queueId);
-    const { outcome, error, delayMs, progress, results: returned, stack, pauseTenantMs } = resultFields(result, `results[${at}]`);
+    const {
+      outcome,
+      error,
+      delayMs,
+      progress,
+      results: returned,
+      stack,
+      pauseTenantMs,
+    } = resultFields(result, `results[${at}]`);
     const last = lastByPartition.get(partition);
-    const isSame = last?.leaseId === leaseId && last.outcome === outcome && last.error === error && last.delayMs === delayMs && last.progress === progress;
+    const isSame =
+      last?.leaseId === leaseId &&
+      last.outcome === outcome &&
+      last.error === error &&
+      last.delayMs === delayMs &&
+      last.progress === progress;
     // A job that occurs twice gets a verdict of its own each time.
-    if (isSame && last.pauseTenantMs === pauseTenantMs && stack === undefined && hasRoom(last, returned) && offset > (last.offsets.at(-1) as number)) {
+    if (
+      isSame &&
+      last.pauseTenantMs === pauseTenantMs &&
+      stack === undefined &&
+      hasRoom(last, returned) &&
+      offset > (last.offsets.at(-1) as number)
+    ) {
       last.offsets.push(offset);
       last.tokens.push(result.token);
       last.results?.push(returned?.[0] ?? null);
     } else {
-      const reported = { ...(returned && { results: [...returned] }), ...(stack && { stack }), ...(pauseTenantMs && { pauseTenantMs }) };
-      const settlement = { ...reported, partition, leaseId, offsets: [offset], tokens: [result.token], outcome, error, delayMs, progress };
+      const reported = {
+        ...(returned && { results: [...returned] }),
+        ...(stack && { stack }),
+        ...(pauseTenantMs && { pauseTenantMs }),
+      };
+      const settlement = {
+        ...reported,
+        partition,
+        leaseId,
+        offsets: [offset],
+        tokens: [result.token],
+        outcome,
+        error,
+        delayMs,
+        progress,
+      };
       lastByPartition.set(partition, settlement);
       settlements.push(settlement);
     }
@@ -42,7 +75,10 @@ export function parseResults(results: readonly JobResultMessage[], queueId: numb
 
 function hasRoom(settlement: TokenSettlement, results: EncodedResults | undefined): boolean {
   if (results === undefined) return settlement.stack === undefined;
-  return settlement.results !== undefined && resultBytesOf(settlement) + resultBytesOf({ results }) <= resultLimits.settlementBytes;
+  return (
+    settlement.results !== undefined &&
+    resultBytesOf(settlement) + resultBytesOf({ results }) <= resultLimits.settlementBytes
+  );
 }
 
 /** @throws QuireError INVALID_FIELD */
@@ -61,6 +97,7 @@ export function parseHeldTokens(tokens: readonly string[], queueId: number): Lea
 
 function ownToken(token: string, field: string, queueId: number): TokenContent {
   const content = parseJobToken(token, field);
-  if (content.group !== queueId || content.leaseId === 0) refuseField(field, `is ${JSON.stringify(token)}`, "use the token of a job of this queue group");
+  if (content.group !== queueId || content.leaseId === 0)
+    refuseField(field, `is ${JSON.stringify(token)}`, "use the token of a job of this queue group");
   return content;
 }

@@ -8,7 +8,13 @@ import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-
 import { findQueue } from "../../server/routing/queues/queue-groups.js";
 import { checkRelayLevel } from "../../server/routing/streams/relay-level.js";
 import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.js";
-import type { JobMessage, JobVerdictMessage, StreamJobsOpenMessage, StreamJobsRequest, StreamJobsResponse } from "../../wire/generated/messages.js";
+import type {
+  JobMessage,
+  JobVerdictMessage,
+  StreamJobsOpenMessage,
+  StreamJobsRequest,
+  StreamJobsResponse,
+} from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
@@ -36,7 +42,10 @@ class PendingJobsResponse {
   readonly verdicts: Init<JobVerdictMessage>[] = [];
 }
 
-/** A StreamJobs stream: a worker that reaches all partitions through this broker. What happens in one turn of the event loop is sent as one message. */
+/**
+ * A StreamJobs stream: a worker that reaches all partitions through this broker. What happens in one turn of the event
+ * loop is sent as one message.
+ */
 export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   workerId = "";
   description = "";
@@ -86,7 +95,9 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     this.#readOrPause();
   }
 
-  /** The worker keeps its leases, because grpc-js reports the death of a client and a cancelled call in the same way. */
+  /**
+   * The worker keeps its leases, because grpc-js reports the death of a client and a cancelled call in the same way.
+   */
   halfClosed(): void {
     this.#ending ??= "halfClose";
     if (!this.#isOpening) this.#endIfDone();
@@ -97,7 +108,8 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
 
   deliver(lease: LeaseDelivery): void {
     const jobs = jobsOf(this.#queueId, lease);
-    const bytes = lease.records.length + jobs.length * JOB_BYTES + lease.jobIds.reduce((sum, { length }) => sum + 3 * length, 0);
+    const bytes =
+      lease.records.length + jobs.length * JOB_BYTES + lease.jobIds.reduce((sum, { length }) => sum + 3 * length, 0);
     for (const { token } of jobs) this.#tokens.add(token);
     this.#add(bytes).jobs.push(...jobs);
   }
@@ -128,14 +140,21 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     const edge = this.#edge;
     const { session } = this.#stream;
     const [topic, name] = [topicName(open.topic, "open.topic"), queueGroupName(open.group, "open.group")];
-    if (open.workerId === "" && open.heldTokens.length > 0) refuseField("open.held_tokens", "is set without worker_id", "use the id of the earlier stream");
+    if (open.workerId === "" && open.heldTokens.length > 0)
+      refuseField("open.held_tokens", "is set without worker_id", "use the id of the earlier stream");
     this.workerId = open.workerId === "" ? edge.random.uuid() : memberIdField(open.workerId, "open.worker_id");
     this.leaseMs = leaseMsField(open.leaseMs, "open.lease_ms", queueLimits.leaseMs);
     this.description = descriptionField(open.description, "open.description") || session.caller.address;
     // A stream that will be refused must not create the group.
     await session.require(toWork(topic, name));
     checkRelayLevel(edge.view);
-    const group = await findQueue(edge, topic, name, { ...session, remainingMs: countdown(edge.clock, OPEN_MS) }, "earliest");
+    const group = await findQueue(
+      edge,
+      topic,
+      name,
+      { ...session, remainingMs: countdown(edge.clock, OPEN_MS) },
+      "earliest",
+    );
     if (this.#stream.hasEnded) return;
     this.held = parseHeldTokens(open.heldTokens, group.id);
     for (const token of open.heldTokens) this.#tokens.add(token);
@@ -147,7 +166,10 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     this.#apply(this.#opened, first);
   }
 
-  /** gRPC libraries answer the pings of HTTP/2 while their program is busy, so a client needs no code to keep its leases. */
+  /**
+   * gRPC libraries answer the pings of HTTP/2 while their program is busy, so a client needs no code to keep its
+   * leases.
+   */
   #renewWhileAlive(work: Work): void {
     const { clock, pingClient } = this.#edge;
     const { caller, signal } = this.#stream.context;
@@ -160,13 +182,22 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
       receivedBytes = pingClient?.(caller.address);
       silentMs = receivedBytes !== undefined && receivedBytes === before ? silentMs + periodMs : 0;
       if (silentMs < silentMsMax) return work.renew();
-      this.end(new QuireError("DEADLINE", `the client has answered no ping for ${Math.round(silentMs)} ms; ${LEASE_REMEDY} if it may pause for so long`));
+      this.end(
+        new QuireError(
+          "DEADLINE",
+          `the client has answered no ping for ${Math.round(silentMs)} ms; ${LEASE_REMEDY} if it may pause for so long`,
+        ),
+      );
     });
     onAbort(signal, () => timer.cancel());
   }
 
-  #apply({ group, work }: { readonly group: QueueGroupInfo; readonly work: Work }, { maxJobs, results, leave }: StreamJobsRequest): void {
-    if (this.#ending === "leave") refuseField("leave", "was set in an earlier message", "set it only in the last message");
+  #apply(
+    { group, work }: { readonly group: QueueGroupInfo; readonly work: Work },
+    { maxJobs, results, leave }: StreamJobsRequest,
+  ): void {
+    if (this.#ending === "leave")
+      refuseField("leave", "was set in an earlier message", "set it only in the last message");
     // All results are checked first, so that an invalid message changes nothing.
     const settlements = parseResults(results, group.id);
     if (maxJobs !== undefined) this.#jobsMax = integer(maxJobs, "max_jobs", 0, relayedWorkLimits.jobsPerWorker);
@@ -183,14 +214,20 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     const weight = weightOf(settlement);
     this.#settling += weight;
     const refuse = (token: string, thrown: unknown): void =>
-      void this.#add(TOKEN_BYTES + limits.errorBytes).verdicts.push({ token, error: toStatus(partRefused(thrown, this.#edge)) });
+      void this.#add(TOKEN_BYTES + limits.errorBytes).verdicts.push({
+        token,
+        error: toStatus(partRefused(thrown, this.#edge)),
+      });
     const judge = (verdict: Verdict): void => {
-      // A job that is no longer leased needs no release. This is how a client reports a job that Transact or Settle has finished.
-      const mayRefuse = outcome !== "release" && verdict.lost.length + verdict.settled.length + verdict.cancelled.length > 0;
+      // A job that is no longer leased needs no release. This is how a client reports a job that Transact or Settle has
+      // finished.
+      const mayRefuse =
+        outcome !== "release" && verdict.lost.length + verdict.settled.length + verdict.cancelled.length > 0;
       for (const [at, token] of tokens.entries()) {
         const offset = offsets[at] as number;
         const refusal = mayRefuse ? refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY) : undefined;
-        if (refusal === undefined) this.#add(TOKEN_BYTES).verdicts.push({ token, late: verdict.late.includes(offset) || undefined });
+        if (refusal === undefined)
+          this.#add(TOKEN_BYTES).verdicts.push({ token, late: verdict.late.includes(offset) || undefined });
         else refuse(token, refusal);
       }
     };

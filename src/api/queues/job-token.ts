@@ -10,7 +10,8 @@ export interface TokenContent {
 
 const TOKEN = /^(\d{1,15})\.(\d{1,4})\.(\d{1,15})\.(\d{1,15})$/;
 
-export const jobToken = ({ group, partition, leaseId, offset }: TokenContent): string => [group, partition, leaseId, offset].join(".");
+export const jobToken = ({ group, partition, leaseId, offset }: TokenContent): string =>
+  [group, partition, leaseId, offset].join(".");
 
 /** Returns the id of the queue group, or 0 for an invalid token. */
 export const queueOfToken = (token: string): number => Number(TOKEN.exec(token)?.[1] ?? 0);

@@ -47,19 +47,29 @@ export async function configureQueue(
   return { queue: queueMessage(group) };
 }
 
-export async function describeQueue(edge: Edge, request: messages.DescribeQueueRequest, context: CallContext): Promise<Init<messages.DescribeQueueResponse>> {
+export async function describeQueue(
+  edge: Edge,
+  request: messages.DescribeQueueRequest,
+  context: CallContext,
+): Promise<Init<messages.DescribeQueueResponse>> {
   const [queue] = await withStatus(edge, [await queueNamed(edge, request, context)], context);
   return { queue };
 }
 
-export async function listQueues(edge: Edge, request: messages.ListQueuesRequest, context: CallContext): Promise<Init<messages.ListQueuesResponse>> {
+export async function listQueues(
+  edge: Edge,
+  request: messages.ListQueuesRequest,
+  context: CallContext,
+): Promise<Init<messages.ListQueuesResponse>> {
   const { topic, group } = request;
   if (topic !== "") topicName(topic, "topic");
   if (group !== "") queueGroupName(group, "group");
   integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
   const page = new ListPage(request, `${topic} ${group}`);
   checkReady(edge.view);
-  const named = edge.queues.view.groups().filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+  const named = edge.queues.view
+    .groups()
+    .filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
   const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
   const hasAuthors = showsAuthors(request, context);
   const { items, nextPageToken } = page.ofNames(
@@ -70,15 +80,27 @@ export async function listQueues(edge: Edge, request: messages.ListQueuesRequest
   return { queues: await withStatus(edge, items, context, hasAuthors), nextPageToken };
 }
 
-export async function deleteQueue(edge: Edge, { topic, group }: messages.DeleteQueueRequest, context: CallContext): Promise<Empty> {
+export async function deleteQueue(
+  edge: Edge,
+  { topic, group }: messages.DeleteQueueRequest,
+  context: CallContext,
+): Promise<Empty> {
   const known = edge.queues.view.groupsOf(topic).find(({ name }) => name === group);
   if (known?.isShare === true) await checkNoConsumers(edge, known, context);
-  if (known?.settings.orderByKey === true && edge.view.featureLevel >= ROCKETMQ_LEVEL) await checkNoFifoConsumers(edge, known);
-  await routing.changeQueues(edge, { kind: "delete-queue", topic: topicName(topic, "topic"), name: queueGroupName(group, "group") }, context);
+  if (known?.settings.orderByKey === true && edge.view.featureLevel >= ROCKETMQ_LEVEL)
+    await checkNoFifoConsumers(edge, known);
+  await routing.changeQueues(
+    edge,
+    { kind: "delete-queue", topic: topicName(topic, "topic"), name: queueGroupName(group, "group") },
+    context,
+  );
   return {};
 }
 
-/** A member of a share group would create the group again at once, by default at the end of the topic, and silently skip the records in between. */
+/**
+ * A member of a share group would create the group again at once, by default at the end of the topic, and silently skip
+ * the records in between.
+ */
 async function checkNoConsumers(edge: Edge, group: QueueGroupInfo, context: CallContext): Promise<void> {
   const [report] = await routing.reportQueues(edge, [group], context);
   if ((report?.workers.length ?? 0) > 0) throw hasConsumers(group, "a Kafka share group");
@@ -91,10 +113,16 @@ async function checkNoFifoConsumers(edge: Edge, group: QueueGroupInfo): Promise<
 
 function hasConsumers({ name, topic }: QueueGroupInfo, kind: string): QuireError {
   const remedy = `stop them first, or discard its records with: quire queue drain ${name} --topic ${topic}`;
-  return new QuireError("GROUP_NOT_EMPTY", `queue group ${name} is ${kind} with consumers; ${remedy}`, { details: { group: name } });
+  return new QuireError("GROUP_NOT_EMPTY", `queue group ${name} is ${kind} with consumers; ${remedy}`, {
+    details: { group: name },
+  });
 }
 
-export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest, context: CallContext): Promise<Init<messages.DrainQueueResponse>> {
+export async function drainQueue(
+  edge: Edge,
+  request: messages.DrainQueueRequest,
+  context: CallContext,
+): Promise<Init<messages.DrainQueueResponse>> {
   const group = await newestQueueNamed(edge, request, context);
   // An empty request first, so that a partition without a leader refuses the call before anything is discarded.
   allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "begin" }), context));
@@ -102,11 +130,16 @@ export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest
   return { discarded: counts.reduce((sum, discarded) => sum + discarded, 0) };
 }
 
-export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesRequest, context: CallContext): Promise<Empty> {
+export async function renewLeases(
+  edge: Edge,
+  { workers }: messages.RenewLeasesRequest,
+  context: CallContext,
+): Promise<Empty> {
   count(workers, "workers", 1, RENEWALS_MAX);
   const { queues } = edge;
   for (const worker of workers) {
-    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, toWork, worker, edge) !== undefined) continue;
+    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, toWork, worker, edge) !== undefined)
+      continue;
     queues.queue(worker.queueId).renew(worker.workerId);
   }
   return {};
@@ -118,11 +151,19 @@ const queueMessage = ({ id, topic, name, settings, amqp, isShare }: QueueGroupIn
   ...(amqp && { amqpQueue: { vhost: amqp.vhost, name: amqp.name } }),
 });
 
-async function withStatus(edge: Edge, groups: readonly QueueGroupInfo[], context: CallContext, hasAuthors = false): Promise<Init<messages.QueueMessage>[]> {
+async function withStatus(
+  edge: Edge,
+  groups: readonly QueueGroupInfo[],
+  context: CallContext,
+  hasAuthors = false,
+): Promise<Init<messages.QueueMessage>[]> {
   const reports = await routing.reportQueues(edge, groups, context);
   return groups.map((group, at) => {
     const report = reports[at];
-    const unreportedPartitions = Math.max(0, (edge.view.topic(group.topic)?.partitions ?? 0) - (report?.partitions.length ?? 0));
+    const unreportedPartitions = Math.max(
+      0,
+      (edge.view.topic(group.topic)?.partitions ?? 0) - (report?.partitions.length ?? 0),
+    );
     const route = hasAuthors ? group.deadLetterRoute : undefined;
     return {
       ...queueMessage(group),

@@ -18,10 +18,18 @@ export interface QueueName {
   readonly group: string;
 }
 
-export const queueNamed = (edge: Edge, { topic, group }: QueueName, context: CallContext, create?: "earliest"): Promise<QueueGroupInfo> =>
+export const queueNamed = (
+  edge: Edge,
+  { topic, group }: QueueName,
+  context: CallContext,
+  create?: "earliest",
+): Promise<QueueGroupInfo> =>
   findQueue(edge, topicName(topic, "topic"), queueGroupName(group, "group"), context, create);
 
-/** Like `queueNamed`, for requests about jobs, which must reach the present group of that name and all of its partitions. */
+/**
+ * Like `queueNamed`, for requests about jobs, which must reach the present group of that name and all of its
+ * partitions.
+ */
 export async function newestQueueNamed(edge: Edge, name: QueueName, context: CallContext): Promise<QueueGroupInfo> {
   queueGroupName(name.group, "group");
   await catchUpWithTopic(edge, topicName(name.topic, "topic"), context);
@@ -34,7 +42,8 @@ export const leaseMsField = (value: number, field: string, otherwise: number): n
   integerOr(value, field, queueLimits.leaseMsMin, queueLimits.leaseMsMax, otherwise);
 
 export function descriptionField(value: string, field: string): string {
-  if (value.length > limits.topicNameLength) refuseField(field, `has ${value.length} characters`, `the limit is ${limits.topicNameLength}`);
+  if (value.length > limits.topicNameLength)
+    refuseField(field, `has ${value.length} characters`, `the limit is ${limits.topicNameLength}`);
   return value;
 }
 
@@ -44,14 +53,24 @@ export function resultFields(
   field: string,
 ): Omit<Settlement, keyof LeasedOffsets> {
   const { error, progress } = result;
-  const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
-  if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
+  const outcome =
+    OUTCOMES[result.outcome] ??
+    refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
+  if (progress !== undefined && !(progress >= 0 && progress <= 1))
+    refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
   const delayMs = integer(result.delayMs, `${field}.delay_ms`, 0, queueLimits.delayMs);
-  const reported = outcome === "done" ? singleResult(result.result) : result.stack && { stack: shortened(result.stack, resultLimits.stackLength) };
-  const pause = result.pauseTenantMs ? { pauseTenantMs: integer(result.pauseTenantMs, `${field}.pause_tenant_ms`, 0, queueLimits.delayMs) } : undefined;
+  const reported =
+    outcome === "done"
+      ? singleResult(result.result)
+      : result.stack && { stack: shortened(result.stack, resultLimits.stackLength) };
+  const pause = result.pauseTenantMs
+    ? { pauseTenantMs: integer(result.pauseTenantMs, `${field}.pause_tenant_ms`, 0, queueLimits.delayMs) }
+    : undefined;
   return { outcome, error: shortened(error), delayMs, progress, ...reported, ...pause };
 }
 
-/** Copies the beginning, because a slice keeps the whole text in memory, and thousands of results may wait for a leader. */
+/**
+ * Copies the beginning, because a slice keeps the whole text in memory, and thousands of results may wait for a leader.
+ */
 export const shortened = (text: string, lengthMax: number = queueLimits.errorLength): string =>
   text.length <= lengthMax ? text : Buffer.from(text.slice(0, lengthMax)).toString();

@@ -12,15 +12,21 @@ import { refuseField } from "../validate.js";
 import { placeField } from "./job-admin.js";
 import { newestQueueNamed } from "./queue-fields.js";
 
-export async function rescheduleJob(edge: Edge, request: RescheduleJobRequest, context: CallContext): Promise<Init<RescheduleJobResponse>> {
+export async function rescheduleJob(
+  edge: Edge,
+  request: RescheduleJobRequest,
+  context: CallContext,
+): Promise<Init<RescheduleJobResponse>> {
   const jobId = request.job === "jobId" ? request.jobId.slice(0, queueLimits.nameBytes + 1) : "";
   const place = request.job === "place" ? placeField(request.place, "place") : undefined;
   if (place === undefined && jobId === "") refuseField("job", "is missing", "set job_id or place");
   const time = { delayMs: request.delayMs, deliverAtMs: request.deliverAtMs };
   checkJobOptions({ ...NO_JOB_OPTIONS, ...time }, edge.time.now().latestMs + CLOCK_TOLERANCE_MS, PROTOCOL_NAMES);
   const group = await newestQueueNamed(edge, request, context);
-  if (edge.view.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(edge.view.featureLevel, "rescheduled jobs");
-  if (group.amqp !== undefined) refuseField("group", "serves an AMQP queue, whose messages keep their order", "publish the message again");
+  if (edge.view.featureLevel < JOB_FEATURES_LEVEL)
+    throw jobFeaturesNotEnabled(edge.view.featureLevel, "rescheduled jobs");
+  if (group.amqp !== undefined)
+    refuseField("group", "serves an AMQP queue, whose messages keep their order", "publish the message again");
   const asked =
     place === undefined
       ? forPartitions(edge, group, { kind: "reschedule", jobId, ...time })

@@ -6,12 +6,21 @@ import { refuseField } from "../validate.js";
 /** This many bytes of results count like one job toward the limits of unanswered settlements. */
 const BYTES_PER_JOB = 256;
 
-export const weightOf = (settlement: Settlement): number => settlement.offsets.length + Math.floor(resultBytesOf(settlement) / BYTES_PER_JOB);
+export const weightOf = (settlement: Settlement): number =>
+  settlement.offsets.length + Math.floor(resultBytesOf(settlement) / BYTES_PER_JOB);
 
-/** Converts the result of one job. A result that is too large becomes an error, because a refusal would run the job again. */
-export function singleResult(result: Buffer | undefined): { readonly results?: EncodedResults; readonly error?: string } {
+/**
+ * Converts the result of one job. A result that is too large becomes an error, because a refusal would run the job
+ * again.
+ */
+export function singleResult(result: Buffer | undefined): {
+  readonly results?: EncodedResults;
+  readonly error?: string;
+} {
   if (result === undefined || result.length === 0) return {};
-  return result.length > resultLimits.resultBytes ? { error: resultTooLarge(result.length) } : { results: [result.toString("base64")] };
+  return result.length > resultLimits.resultBytes
+    ? { error: resultTooLarge(result.length) }
+    : { results: [result.toString("base64")] };
 }
 
 /** Converts the results of several jobs. @param field the path of the message @throws QuireError INVALID_FIELD */
@@ -21,10 +30,17 @@ export function resultList(
 ): { readonly results: EncodedResults } | undefined {
   if (results.length === 0) return undefined;
   const name = `${field}.results`;
-  if (results.length !== offsets.length) refuseField(name, `has ${results.length} items`, `send one for each of the ${offsets.length} offsets, or none`);
+  if (results.length !== offsets.length)
+    refuseField(name, `has ${results.length} items`, `send one for each of the ${offsets.length} offsets, or none`);
   const bytes = resultBytesOf({ results });
-  if (bytes > resultLimits.settlementBytes) refuseField(name, `have ${bytes} bytes`, `the limit is ${resultLimits.settlementBytes}: divide the jobs`);
+  if (bytes > resultLimits.settlementBytes)
+    refuseField(name, `have ${bytes} bytes`, `the limit is ${resultLimits.settlementBytes}: divide the jobs`);
   const large = results.find(({ length }) => length > resultLimits.resultBytes);
-  if (large !== undefined) refuseField(name, `has an item of ${large.length} bytes`, `the limit is ${resultLimits.resultBytes}: send an error in its place`);
+  if (large !== undefined)
+    refuseField(
+      name,
+      `has an item of ${large.length} bytes`,
+      `the limit is ${resultLimits.resultBytes}: send an error in its place`,
+    );
   return { results: results.map((result) => (result.length === 0 ? null : result.toString("base64"))) };
 }

@@ -8,7 +8,13 @@ import { KIB, limits, queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
 import { checkRecurrence, nextOrObstacle } from "../../base/queues/recurrence.js";
-import { AUTHORS_DENIED, MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES, type ScheduleHolder } from "../../base/queues/schedule-rules.js";
+import {
+  AUTHORS_DENIED,
+  MISSED_OCCURRENCES,
+  SCHEDULE_OVERLAPS,
+  SCHEDULE_RULES,
+  type ScheduleHolder,
+} from "../../base/queues/schedule-rules.js";
 import { jobFeaturesNotEnabled, metadataBehind } from "../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
@@ -23,13 +29,18 @@ import { ListPage } from "../list-page.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
 import { count, refuseField, required, topicName } from "../validate.js";
 
-export async function setSchedule(edge: Edge, request: messages.SetScheduleRequest, context: CallContext): Promise<Init<messages.SetScheduleResponse>> {
+export async function setSchedule(
+  edge: Edge,
+  request: messages.SetScheduleRequest,
+  context: CallContext,
+): Promise<Init<messages.SetScheduleResponse>> {
   const schedule = parseSchedule(required(request.schedule, "schedule"), edge.time.now().latestMs);
   const nowMs = queueTime(edge);
   if (nowMs === 0) throw timeUnknown();
   checkReady(edge.view);
   const { featureLevel } = edge.view;
-  if ((schedule.overlap ?? schedule.missed) !== undefined && featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
+  if ((schedule.overlap ?? schedule.missed) !== undefined && featureLevel < JOB_FEATURES_LEVEL)
+    throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
   const refusal = edge.dataPlane.parts.subscribers?.orderRefusal(
     { topic: schedule.topic, key: request.schedule?.key, nowMs },
     { ...NO_JOB_OPTIONS, priority: request.schedule?.priority ?? 0 },
@@ -42,14 +53,23 @@ export async function setSchedule(edge: Edge, request: messages.SetScheduleReque
   return { schedule: scheduleMessage(edge, stored) };
 }
 
-export async function listSchedules(edge: Edge, request: messages.ListSchedulesRequest, context: CallContext): Promise<Init<messages.ListSchedulesResponse>> {
+export async function listSchedules(
+  edge: Edge,
+  request: messages.ListSchedulesRequest,
+  context: CallContext,
+): Promise<Init<messages.ListSchedulesResponse>> {
   const page = new ListPage(request, request.topic);
   checkReady(edge.view);
-  const topics = request.topic === "" ? edge.view.topics().map(({ name }) => name) : [topicName(request.topic, "topic")];
+  const topics =
+    request.topic === "" ? edge.view.topics().map(({ name }) => name) : [topicName(request.topic, "topic")];
   const sorted = topics
     .filter((topic) => maySee(context, "topic", topic))
     .flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
-  const { items, nextPageToken } = page.ofNames(sorted, fullName, (schedule) => KIB + JSON.stringify(schedule.record).length + authorsBytes(schedule));
+  const { items, nextPageToken } = page.ofNames(
+    sorted,
+    fullName,
+    (schedule) => KIB + JSON.stringify(schedule.record).length + authorsBytes(schedule),
+  );
   const held = items.some(({ cron, overlap, authors }) => cron !== "" || authors !== undefined || overlap !== undefined)
     ? await heldByLeaders(edge, context)
     : undefined;
@@ -71,22 +91,36 @@ interface Hold {
   readonly heldBy?: ScheduleHolder;
 }
 
-/** Returns the holds of schedules by their `fullName`. A leader may fail to interpret a schedule that this broker understands. */
+/**
+ * Returns the holds of schedules by their `fullName`. A leader may fail to interpret a schedule that this broker
+ * understands.
+ */
 async function heldByLeaders({ statistics }: Edge, context: CallContext): Promise<ReadonlyMap<string, Hold>> {
   const { brokers } = (await statistics.cluster()).snapshot;
   const holdOf = (broker: number, { why, heldBy }: HeldSchedule): Hold =>
-    heldBy ? { heldBy: { ...heldBy, group: maySee(context, "group", heldBy.group) ? heldBy.group : "" } } : { problem: heldText(broker, why) };
-  return new Map(brokers.flatMap(({ info, report }) => (report?.heldSchedules ?? []).map((held) => [fullName(held), holdOf(info.nodeId, held)] as const)));
+    heldBy
+      ? { heldBy: { ...heldBy, group: maySee(context, "group", heldBy.group) ? heldBy.group : "" } }
+      : { problem: heldText(broker, why) };
+  return new Map(
+    brokers.flatMap(({ info, report }) =>
+      (report?.heldSchedules ?? []).map((held) => [fullName(held), holdOf(info.nodeId, held)] as const),
+    ),
+  );
 }
 
 /** The record of a schedule is only for users who may read the topic, or set its schedules. */
 function visiblePart(schedule: ScheduleInfo, { permissions }: CallContext): ScheduleInfo {
   const toRead = onTopic("read", schedule.topic);
-  const showsRecord = permissions?.allows(permissions.allows(onTopic("write", schedule.topic)) ? implied(toRead) : toRead) ?? true;
+  const showsRecord =
+    permissions?.allows(permissions.allows(onTopic("write", schedule.topic)) ? implied(toRead) : toRead) ?? true;
   return showsRecord ? schedule : { ...schedule, record: { key: undefined, value: undefined, headers: [] } };
 }
 
-export async function deleteSchedule(edge: Edge, { topic, name }: messages.DeleteScheduleRequest, context: CallContext): Promise<Empty> {
+export async function deleteSchedule(
+  edge: Edge,
+  { topic, name }: messages.DeleteScheduleRequest,
+  context: CallContext,
+): Promise<Empty> {
   checkScheduleName(name);
   await changeQueues(edge, { kind: "delete-schedule", topic: topicName(topic, "topic"), name }, context);
   return {};
@@ -99,10 +133,15 @@ function parseSchedule(message: messages.ScheduleMessage, nowMs: number): Schedu
   checkRecurrence({ cron, timeZone, everyMs }, nowMs);
   checkJobOptions({ ...NO_JOB_OPTIONS, priority, tenant }, nowMs, PROTOCOL_NAMES);
   count(headers, "schedule.headers", 0, limits.headersPerRecord - 1);
-  const bytes = headers.reduce((sum, header) => sum + Buffer.byteLength(header.key) + header.value.length, (key?.length ?? 0) + (value?.length ?? 0));
+  const bytes = headers.reduce(
+    (sum, header) => sum + Buffer.byteLength(header.key) + header.value.length,
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );
   const limit = queueLimits.scheduleRecordBytes;
   if (bytes > limit) {
-    const message = `the record of schedule ${name} has ${bytes} bytes; the limit is ${limit}: store large data elsewhere and send its location`;
+    const message =
+      `the record of schedule ${name} has ${bytes} bytes; ` +
+      `the limit is ${limit}: store large data elsewhere and send its location`;
     throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit } });
   }
   const record = {
@@ -112,13 +151,28 @@ function parseSchedule(message: messages.ScheduleMessage, nowMs: number): Schedu
   };
   const overlap = choiceOf(SCHEDULE_OVERLAPS, message.overlap, "schedule.overlap");
   const missed = choiceOf(MISSED_OCCURRENCES, message.missed, "schedule.missed");
-  return { topic, name, cron, timeZone, everyMs, record, priority, tenant, ...(overlap !== "allow" && { overlap }), ...(missed !== "recent" && { missed }) };
+  return {
+    topic,
+    name,
+    cron,
+    timeZone,
+    everyMs,
+    record,
+    priority,
+    tenant,
+    ...(overlap !== "allow" && { overlap }),
+    ...(missed !== "recent" && { missed }),
+  };
 }
 
 const choiceOf = <Name>(names: readonly Name[], value: number, field: string): Name =>
   names[value] ?? refuseField(field, `is ${value}`, `use a value from 0 to ${names.length - 1}`);
 
-function scheduleMessage(edge: Edge, schedule: ScheduleInfo, { problem: leaderProblem, heldBy }: Hold = {}): Init<messages.ScheduleMessage> {
+function scheduleMessage(
+  edge: Edge,
+  schedule: ScheduleInfo,
+  { problem: leaderProblem, heldBy }: Hold = {},
+): Init<messages.ScheduleMessage> {
   const next = nextOrObstacle(schedule, Math.max(queueTime(edge), schedule.sinceMs));
   const problem = leaderProblem ?? (typeof next === "string" ? heldText(edge.view.self, next) : undefined);
   const { key, value, headers } = schedule.record;

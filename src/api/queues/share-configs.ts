@@ -5,14 +5,22 @@ import { limits } from "../../base/limits.js";
 import { checkQueueGroupName } from "../../base/names.js";
 import { SHARE_CONFIGS } from "../../base/queues/share-configs.js";
 import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.js";
-import type { ListShareConfigsRequest, ListShareConfigsResponse, RestoreShareConfigsRequest } from "../../wire/generated/messages.js";
+import type {
+  ListShareConfigsRequest,
+  ListShareConfigsResponse,
+  RestoreShareConfigsRequest,
+} from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, tokenAfterPage } from "../page-token.js";
 import { refuseField } from "../validate.js";
 
 /** Answers from the view, because backups must work without a controller. */
-export async function listShareConfigs(edge: Edge, { pageToken }: ListShareConfigsRequest, context: CallContext): Promise<Init<ListShareConfigsResponse>> {
+export async function listShareConfigs(
+  edge: Edge,
+  { pageToken }: ListShareConfigsRequest,
+  context: CallContext,
+): Promise<Init<ListShareConfigsResponse>> {
   const after = decodePageToken(pageToken, "")?.after ?? "";
   checkShareLevel(edge);
   const { view } = edge.queues;
@@ -20,14 +28,24 @@ export async function listShareConfigs(edge: Edge, { pageToken }: ListShareConfi
   const page = found.sort().slice(0, limits.pageSize);
   const groups = page.map((group) => {
     const chosen = view.shareSettings(group);
-    return { group, configs: SHARE_CONFIGS.flatMap(({ name, setting }) => (setting in chosen ? { name, value: String(chosen[setting]) } : [])) };
+    return {
+      group,
+      configs: SHARE_CONFIGS.flatMap(({ name, setting }) =>
+        setting in chosen ? { name, value: String(chosen[setting]) } : [],
+      ),
+    };
   });
   return { groups, nextPageToken: tokenAfterPage(page, found, "", (name) => name) };
 }
 
-export async function restoreShareConfigs(edge: Edge, { group, configs, replace }: RestoreShareConfigsRequest, context: CallContext): Promise<Empty> {
+export async function restoreShareConfigs(
+  edge: Edge,
+  { group, configs, replace }: RestoreShareConfigsRequest,
+  context: CallContext,
+): Promise<Empty> {
   checkQueueGroupName(group);
-  if (configs.length > SHARE_CONFIGS.length) refuseField("configs", `has ${configs.length} items`, `the limit is ${SHARE_CONFIGS.length}`);
+  if (configs.length > SHARE_CONFIGS.length)
+    refuseField("configs", `has ${configs.length} items`, `the limit is ${SHARE_CONFIGS.length}`);
   const settings = configs.map(({ name, value }, at) => {
     const { setting, allowed, parse } =
       SHARE_CONFIGS.find((config) => config.name === name) ??

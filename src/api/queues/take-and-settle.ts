@@ -8,7 +8,13 @@ import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { askPartitions } from "../../server/routing/queues/ask-partitions.js";
 import { take as takeLeases } from "../../server/routing/queues/take.js";
-import type { JobResultMessage, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/generated/messages.js";
+import type {
+  JobResultMessage,
+  SettleRequest,
+  SettleResponse,
+  TakeRequest,
+  TakeResponse,
+} from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
@@ -38,40 +44,65 @@ export async function take(edge: Edge, request: TakeRequest, context: CallContex
     return await takeFrom(known);
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
-    // The group may have been created again before the request. It is not created here, because that would undo a deletion during the wait.
+    // The group may have been created again before the request. It is not created here, because that would undo a
+    // deletion during the wait.
     return await takeFrom(await queueNamed(edge, request, context));
   }
 }
 
-export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
+export async function settle(
+  edge: Edge,
+  { results }: SettleRequest,
+  context: CallContext,
+): Promise<Init<SettleResponse>> {
   count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
   const requests = results.map((result, at) => settleRequest(edge, result, `results[${at}]`));
   const asked = requests.flatMap((request) => (request instanceof QuireError ? [] : request));
   const answers = await askPartitions(edge, asked, context);
   let next = 0;
-  const outcomes = requests.map((request) => (request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError)));
-  const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalOf(outcome, requests[at] as PartitionRequest<"settle">)));
+  const outcomes = requests.map((request) =>
+    request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError),
+  );
+  const errors = outcomes.map((outcome, at) =>
+    outcome instanceof QuireError ? outcome : refusalOf(outcome, requests[at] as PartitionRequest<"settle">),
+  );
   const [first] = errors;
   if (first !== undefined && errors.every((error) => error?.reason === first.reason)) throw first;
   return {
     verdicts: outcomes.map((outcome, at) => {
       const error = errors[at];
-      return error === undefined ? { late: (outcome as Verdict).late.length > 0 } : { error: toStatus(partRefused(error, edge)) };
+      return error === undefined
+        ? { late: (outcome as Verdict).late.length > 0 }
+        : { error: toStatus(partRefused(error, edge)) };
     }),
   };
 }
 
 /** Returns GROUP_NOT_FOUND instead of throwing it, because the other results may belong to other groups. */
-function settleRequest({ queues }: Edge, result: JobResultMessage, field: string): PartitionRequest<"settle"> | QuireError {
+function settleRequest(
+  { queues }: Edge,
+  result: JobResultMessage,
+  field: string,
+): PartitionRequest<"settle"> | QuireError {
   const { group, partition, leaseId, offset } = parseJobToken(result.token, `${field}.token`);
   const fields = resultFields(result, field);
   try {
-    return { kind: "settle", topic: queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
+    return {
+      kind: "settle",
+      topic: queues.queue(group).info.topic,
+      group,
+      partition,
+      leaseId,
+      offsets: [offset],
+      ...fields,
+    };
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND") return thrown;
     throw thrown;
   }
 }
 
-const refusalOf = (verdict: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined =>
-  refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY);
+const refusalOf = (
+  verdict: Verdict,
+  { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">,
+): QuireError | undefined => refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY);

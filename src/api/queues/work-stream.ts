@@ -6,7 +6,13 @@ import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from ".
 import { answerOf } from "../../server/listener/grpc/answer-of.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
 import { attachWorker } from "../../server/routing/queues/attach-worker.js";
-import type { SettlementMessage, SettlementResultMessage, WorkOpenMessage, WorkRequest, WorkResponse } from "../../wire/generated/messages.js";
+import type {
+  SettlementMessage,
+  SettlementResultMessage,
+  WorkOpenMessage,
+  WorkRequest,
+  WorkResponse,
+} from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { type Edge, refused } from "../edge.js";
 import { authorizeStream } from "../security/authorize-step.js";
@@ -22,7 +28,10 @@ const MESSAGE_BYTES = 512 * KIB;
 /** No further messages are read while this many settled jobs wait for their commit. */
 const SETTLING_MAX = 50_000;
 const SETTLEMENTS_PER_MESSAGE = 10_000;
-/** Each failed job becomes a step with its own copy of the error, so one message could otherwise become gigabytes of entries. */
+/**
+ * Each failed job becomes a step with its own copy of the error, so one message could otherwise become gigabytes of
+ * entries.
+ */
 const OFFSETS_PER_MESSAGE = 100_000;
 const OFFSET_BYTES = 10;
 const ITEM_BYTES = 40;
@@ -38,7 +47,10 @@ class PendingWorkResponse {
   waitingPriority: number | undefined;
 }
 
-/** A Work stream: the connection of one worker to this broker. What happens in one turn of the event loop is sent as one message. */
+/**
+ * A Work stream: the connection of one worker to this broker. What happens in one turn of the event loop is sent as one
+ * message.
+ */
 export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   workerId = "";
   description = "";
@@ -76,11 +88,17 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   }
 
   receive({ open, creditTotal, settlements, ping, leave }: WorkRequest): void {
-    if (this.#queue !== undefined && open !== null) refuseField("open", "is set again", "set it only in the first message");
+    if (this.#queue !== undefined && open !== null)
+      refuseField("open", "is set again", "set it only in the first message");
     const queue = this.#queue ?? this.#open(required(open, "open"));
     count(settlements, "settlements", 0, SETTLEMENTS_PER_MESSAGE);
     const offsets = settlements.reduce((sum, settlement) => sum + settlement.offsets.length, 0);
-    if (offsets > OFFSETS_PER_MESSAGE) refuseField("settlements", `have ${offsets} offsets`, `the limit is ${OFFSETS_PER_MESSAGE}: send several messages`);
+    if (offsets > OFFSETS_PER_MESSAGE)
+      refuseField(
+        "settlements",
+        `have ${offsets} offsets`,
+        `the limit is ${OFFSETS_PER_MESSAGE}: send several messages`,
+      );
     // All settlements are checked first, so that an invalid message changes nothing.
     const checked = settlements.map(parseSettlement);
     if (creditTotal !== undefined) this.#creditTotal = integer(creditTotal, "credit_total", 0, Number.MAX_SAFE_INTEGER);
@@ -100,7 +118,9 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     this.#readOrPause();
   }
 
-  /** The worker keeps its leases, because grpc-js reports the death of a client and a cancelled call in the same way. */
+  /**
+   * The worker keeps its leases, because grpc-js reports the death of a client and a cancelled call in the same way.
+   */
   halfClosed(): void {
     this.#stop(false);
   }
@@ -120,8 +140,14 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
 
   deliver(lease: LeaseDelivery): void {
     this.#used += lease.offsets.length;
-    const idBytes = lease.jobIds.reduce((sum, { length }) => sum + 3 * length, (lease.tenants?.length ?? 0) * OFFSET_BYTES);
-    if (!this.#isStopped) this.#add(lease.records.length + idBytes + (3 * lease.offsets.length + lease.expiresMs.length) * OFFSET_BYTES).leases.push(lease);
+    const idBytes = lease.jobIds.reduce(
+      (sum, { length }) => sum + 3 * length,
+      (lease.tenants?.length ?? 0) * OFFSET_BYTES,
+    );
+    if (!this.#isStopped)
+      this.#add(
+        lease.records.length + idBytes + (3 * lease.offsets.length + lease.expiresMs.length) * OFFSET_BYTES,
+      ).leases.push(lease);
   }
 
   revoke(jobs: LeasedOffsets, why: "lost" | "cancelled"): void {
@@ -170,7 +196,12 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
         if (id !== 0) this.#add(limits.errorBytes).results.push({ id, error, leader });
       } else if (id !== 0) {
         const { late, lost, settled } = outcome;
-        this.#add((late.length + lost.length + settled.length) * OFFSET_BYTES).results.push({ id, late, lost, settled });
+        this.#add((late.length + lost.length + settled.length) * OFFSET_BYTES).results.push({
+          id,
+          late,
+          lost,
+          settled,
+        });
       }
       this.#readOrPause();
       this.#endIfDone();
@@ -184,9 +215,16 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     }
   }
 
-  /** Another broker gives the credit that it has taken back to other leaders when the pong arrives, so the jobs that wait for their commit go first. */
+  /**
+   * Another broker gives the credit that it has taken back to other leaders when the pong arrives, so the jobs that
+   * wait for their commit go first.
+   */
   #answerPing(): void {
-    if (this.#ping === 0 || (this.#stream.context.forwarded && this.#reservedBytes > 0 && this.#used > this.#creditTotal)) return;
+    if (
+      this.#ping === 0 ||
+      (this.#stream.context.forwarded && this.#reservedBytes > 0 && this.#used > this.#creditTotal)
+    )
+      return;
     this.#add(0).pong = this.#ping;
     this.#ping = 0;
   }

@@ -1,7 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { NumberedSettlement, OpenWorkChannel, WorkerIdentity, WorkReport } from "../../server/routing/streams/work/work-channel.js";
+import type {
+  NumberedSettlement,
+  OpenWorkChannel,
+  WorkerIdentity,
+  WorkReport,
+} from "../../server/routing/streams/work/work-channel.js";
 import type { BrokerStreams } from "../../wire/broker-streams.js";
 import type { SettlementMessage, WorkResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
@@ -22,16 +27,23 @@ export function grpcWorkChannels(streams: BrokerStreams<BrokerInfo>): OpenWorkCh
         messagesByBroker.set(to.nodeId, messagesOfBroker() + 1);
         events.receive(reportOf(response));
       },
-      ended: (error) => events.ended(error ?? new QuireError("SHUTTING_DOWN", `broker ${to.nodeId} has ended the work stream`)),
+      ended: (error) =>
+        events.ended(error ?? new QuireError("SHUTTING_DOWN", `broker ${to.nodeId} has ended the work stream`)),
     });
     let open: WorkerIdentity | undefined = worker;
     return {
       messagesOfBroker,
       send({ creditTotal, settlements, ping }) {
         const unsent = settlements.map(settlementMessage);
-        stream.send({ open, creditTotal, settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf), ping });
+        stream.send({
+          open,
+          creditTotal,
+          settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf),
+          ping,
+        });
         open = undefined;
-        while (unsent.length > 0) stream.send({ settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf) });
+        while (unsent.length > 0)
+          stream.send({ settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf) });
       },
       close: () => stream.cancel(),
     };
@@ -44,13 +56,25 @@ const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessa
   results: settlement.results?.map((result) => Buffer.from(result ?? "", "base64")),
 });
 
-const reportOf = ({ reminders, leases, lost, cancelled, askedBack, results, pong, waitingPriority = -1 }: WorkResponse): WorkReport => ({
+const reportOf = ({
   reminders,
   leases,
   lost,
   cancelled,
   askedBack,
-  results: results.map((result) => ({ id: result.id, outcome: result.error === null ? result : fromStatus(result.error) })),
+  results,
+  pong,
+  waitingPriority = -1,
+}: WorkResponse): WorkReport => ({
+  reminders,
+  leases,
+  lost,
+  cancelled,
+  askedBack,
+  results: results.map((result) => ({
+    id: result.id,
+    outcome: result.error === null ? result : fromStatus(result.error),
+  })),
   pong,
   waitingPriority,
 });

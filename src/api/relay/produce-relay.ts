@@ -22,9 +22,10 @@ const BATCH_BYTES = 424;
 const JOB_BYTES = 320;
 
 /**
- * Sends this broker's batches on one Produce stream to each other broker. The leader answers each partition on its own, and stops reading only when its memory
- * for all producers is full. A partition has one batch in flight, so a stalled partition holds up no other. Large batches have a second stream, because
- * the leader has separate memory for them, and the others must not wait while it is full.
+ * Sends this broker's batches on one Produce stream to each other broker. The leader answers each partition on its own,
+ * and stops reading only when its memory for all producers is full. A partition has one batch in flight, so a stalled
+ * partition holds up no other. Large batches have a second stream, because the leader has separate memory for them, and
+ * the others must not wait while it is full.
  */
 export class ProduceRelay implements WriteRelay {
   readonly #streams: Streams;
@@ -94,7 +95,10 @@ class RelayStream {
     const batches: Init<ProduceBatch>[] = [];
     let bytes = 0;
     for (const [correlationId, { topic, topicId, partition, acks, timeoutMs, batch, jobs = [] }] of this.#unsent) {
-      const size = BATCH_BYTES + batch.body.length + jobs.reduce((sum, { options }) => sum + JOB_BYTES + (options == null ? 0 : jobFeaturesBytes(options)), 0);
+      const size =
+        BATCH_BYTES +
+        batch.body.length +
+        jobs.reduce((sum, { options }) => sum + JOB_BYTES + (options == null ? 0 : jobFeaturesBytes(options)), 0);
       if (batches.length > 0 && bytes + size > limits.sharedMessageBytes) break;
       this.#unsent.delete(correlationId);
       batches.push({ correlationId, topic, topicId, partition, acks: Acks[acks], timeoutMs, batch, jobs });

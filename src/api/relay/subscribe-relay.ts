@@ -2,7 +2,13 @@ import { QuireError } from "../../base/errors.js";
 import { type NodeId, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { PartitionRead, PartitionReadEvents, PartitionReadRequest, ReadBatches, RemoteReads } from "../../server/routing/streams/follow/partition-read.js";
+import type {
+  PartitionRead,
+  PartitionReadEvents,
+  PartitionReadRequest,
+  ReadBatches,
+  RemoteReads,
+} from "../../server/routing/streams/follow/partition-read.js";
 import type { BrokerStream, BrokerStreams } from "../../wire/broker-streams.js";
 import type { SubscribeBatches, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
@@ -11,7 +17,10 @@ import { positionMessage } from "../offset-messages.js";
 
 type Streams = Pick<BrokerStreams<BrokerInfo>, "open">;
 
-/** Reads the partitions of other brokers over one Subscribe stream to each, as this broker's own call. A further stream is opened only if one is full. */
+/**
+ * Reads the partitions of other brokers over one Subscribe stream to each, as this broker's own call. A further stream
+ * is opened only if one is full.
+ */
 export class SubscribeRelay implements RemoteReads {
   readonly #streams: Streams;
   readonly #open = new Set<RelayStream>();
@@ -21,7 +30,8 @@ export class SubscribeRelay implements RemoteReads {
   }
 
   open(broker: BrokerInfo, request: PartitionReadRequest, events: PartitionReadEvents): PartitionRead {
-    for (const stream of this.#open) if (stream.nodeId === broker.nodeId && !stream.isFull) return stream.add(request, events);
+    for (const stream of this.#open)
+      if (stream.nodeId === broker.nodeId && !stream.isFull) return stream.add(request, events);
     const stream: RelayStream = new RelayStream(this.#streams, broker, () => this.#open.delete(stream));
     this.#open.add(stream);
     return stream.add(request, events);
@@ -39,7 +49,10 @@ class RelayStream {
   constructor(streams: Streams, broker: BrokerInfo, closed: () => void) {
     this.nodeId = broker.nodeId;
     this.#closed = closed;
-    this.#stream = streams.open(broker, fetchService.Subscribe, { receive: (message) => this.#receive(message), ended: (error) => this.#ended(error) });
+    this.#stream = streams.open(broker, fetchService.Subscribe, {
+      receive: (message) => this.#receive(message),
+      ended: (error) => this.#ended(error),
+    });
     this.#stream.send({ step: "credit", credit: { totalBytes: Number.MAX_SAFE_INTEGER } });
   }
 
@@ -47,10 +60,23 @@ class RelayStream {
     return this.#reads.size >= limits.subscriptionsPerStream;
   }
 
-  add({ at: { topic, partition, uncommitted }, from, creditBytes }: PartitionReadRequest, events: PartitionReadEvents): PartitionRead {
+  add(
+    { at: { topic, partition, uncommitted }, from, creditBytes }: PartitionReadRequest,
+    events: PartitionReadEvents,
+  ): PartitionRead {
     const subscriptionId = ++this.#lastId;
     this.#reads.set(subscriptionId, events);
-    this.#stream.send({ step: "add", add: { subscriptionId, topic, partition, uncommitted, position: positionMessage(from), grantedBytes: creditBytes } });
+    this.#stream.send({
+      step: "add",
+      add: {
+        subscriptionId,
+        topic,
+        partition,
+        uncommitted,
+        position: positionMessage(from),
+        grantedBytes: creditBytes,
+      },
+    });
     return {
       grant: (bytes) => this.#stream.send({ step: "grant", grant: { subscriptionId, bytes } }),
       close: () => {
@@ -61,7 +87,8 @@ class RelayStream {
 
   #receive(message: SubscribeResponse): void {
     if (message.step === "batches") this.#reads.get(message.batches.subscriptionId)?.batches(readOf(message.batches));
-    else if (message.step === "started") this.#reads.get(message.started.subscriptionId)?.started(offset(message.started.offset), message.started.topicId);
+    else if (message.step === "started")
+      this.#reads.get(message.started.subscriptionId)?.started(offset(message.started.offset), message.started.topicId);
     else if (message.step === "end") {
       const { subscriptionId, error, leader } = message.end;
       const events = this.#reads.get(subscriptionId);
@@ -82,12 +109,18 @@ class RelayStream {
   }
 
   #lost(): QuireError {
-    return new QuireError("BROKER_UNREACHABLE", `broker ${this.nodeId} has ended a subscription`, { details: { nodeId: this.nodeId } });
+    return new QuireError("BROKER_UNREACHABLE", `broker ${this.nodeId} has ended a subscription`, {
+      details: { nodeId: this.nodeId },
+    });
   }
 }
 
 /** A last batch without records marks the end of a gap. */
 function readOf({ batches, highWatermark }: SubscribeBatches): ReadBatches {
   const { baseOffset = 0, recordCount = 0 } = batches.at(-1) ?? {};
-  return { batches: recordCount === 0 ? batches.slice(0, -1) : batches, nextOffset: offset(baseOffset + recordCount), readableOffset: offset(highWatermark) };
+  return {
+    batches: recordCount === 0 ? batches.slice(0, -1) : batches,
+    nextOffset: offset(baseOffset + recordCount),
+    readableOffset: offset(highWatermark),
+  };
 }

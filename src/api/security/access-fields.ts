@@ -8,13 +8,16 @@ import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/generated/m
 import { count, integer, oneOf, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
-const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, or is device:FLEET:NAME for a device and device:FLEET for its role`;
+const ANY_NAMES =
+  `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, ` +
+  "or is device:FLEET:NAME for a device and device:FLEET for its role";
 
 const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
 
 /** Checks the name of a stored user or of its role. @throws QuireError INVALID_NAME */
 export function storedName(name: string, field: string): string {
-  if (name.startsWith(JWT_PREFIX)) refuseField(field, shown(name), "the OpenID Connect provider manages such users and roles", "INVALID_NAME");
+  if (name.startsWith(JWT_PREFIX))
+    refuseField(field, shown(name), "the OpenID Connect provider manages such users and roles", "INVALID_NAME");
   return isStoredName(name) ? name : refuseField(field, shown(name), `use ${STORED_NAMES}`, "INVALID_NAME");
 }
 
@@ -25,8 +28,10 @@ export function rolesField(names: readonly string[], field: string): string[] {
 
 export function passwordField(password: string, field: string): string {
   const { passwordLengthMin, passwordBytes } = accessLimits;
-  if (Buffer.byteLength(password) > passwordBytes) refuseField(field, "is too long", `use at most ${passwordBytes} bytes`);
-  if ([...password].length < passwordLengthMin) refuseField(field, "is too short", `use at least ${passwordLengthMin} characters`);
+  if (Buffer.byteLength(password) > passwordBytes)
+    refuseField(field, "is too long", `use at most ${passwordBytes} bytes`);
+  if ([...password].length < passwordLengthMin)
+    refuseField(field, "is too short", `use at least ${passwordLengthMin} characters`);
   // RFC 7617 forbids them. The usual cause is the end of a line in a file.
   if (/\p{Cc}/u.test(password)) refuseField(field, "has a control character, such as a line break", "remove it");
   return password;
@@ -34,19 +39,26 @@ export function passwordField(password: string, field: string): string {
 
 export function descriptionField(description: string, field: string): string {
   const { tokenDescriptionLength } = accessLimits;
-  if (description.length > tokenDescriptionLength) refuseField(field, `has ${description.length} characters`, `use at most ${tokenDescriptionLength}`);
+  if (description.length > tokenDescriptionLength)
+    refuseField(field, `has ${description.length} characters`, `use at most ${tokenDescriptionLength}`);
   if (/\p{Cc}/u.test(description)) refuseField(field, "has a control character, such as a line break", "remove it");
   return description;
 }
 
 export const tokenIdField = (id: string, field: string): string =>
-  isTokenId(id) ? id : refuseField(field, "is not the id of a token", 'use the 16 hexadecimal digits that "quire token list" shows');
+  isTokenId(id)
+    ? id
+    : refuseField(field, "is not the id of a token", 'use the 16 hexadecimal digits that "quire token list" shows');
 
 export function principalField(principal: string, field: string): string {
   // Such a rule would apply to nobody, and a device that it should lock out would stay connected.
-  if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal)) refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
-  const isValid = principal === "user:*" || (/^(user|role):/.test(principal) && isAnyName(principal.slice("user:".length)));
-  return isValid ? principal : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${ANY_NAMES}`);
+  if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal))
+    refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
+  const isValid =
+    principal === "user:*" || (/^(user|role):/.test(principal) && isAnyName(principal.slice("user:".length)));
+  return isValid
+    ? principal
+    : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${ANY_NAMES}`);
 }
 
 export function rulesField(messages: ChangeRulesRequest["add"], field: string): AccessRule[] {
@@ -59,28 +71,49 @@ export function ruleField(message: ChangeRulesRequest["add"][number], path: stri
   const operation = oneOf([...OPERATIONS, "all" as const], message.operation, `${path}.operation`);
   const resource = oneOf(RESOURCES, message.resource, `${path}.resource`);
   if (resource === "queue" && message.name !== "*" && !message.name.includes(":")) {
-    refuseField(`${path}.resource`, shown(resource), "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group");
+    refuseField(
+      `${path}.resource`,
+      shown(resource),
+      "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group",
+    );
   }
   if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
-  return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
+  return {
+    principal,
+    deny: message.deny,
+    operation,
+    resource,
+    name: resourceName(resource, message.name, `${path}.name`),
+  };
 }
 
 function resourceName(resource: AccessRule["resource"], name: string, field: string): string {
   if (isRuleName(resource, name)) return name;
   if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
-  if (resource === "mqtt") return refuseField(field, shown(name), `it ${ruleFilterProblem(name)}; use a filter such as sensors/%u/#`);
+  if (resource === "mqtt")
+    return refuseField(field, shown(name), `it ${ruleFilterProblem(name)}; use a filter such as sensors/%u/#`);
   if (resource === "exchange" || resource === "queue")
     return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, with a final * for a prefix, or * alone");
-  return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
+  return refuseField(
+    field,
+    shown(name),
+    `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`,
+  );
 }
 
 export function quotaField(message: SetQuotaRequest["quota"], field: string): Quota {
   const quota = required(message, field);
   const { user, clientId } = quota;
-  if (user === "" && clientId === "") refuseField(field, "has neither a user nor a client id", "set at least one; * stands for each");
-  if (user !== "" && user !== "*" && !isAnyName(user)) refuseField(`${field}.user`, shown(user), `use *, or ${ANY_NAMES}`, "INVALID_NAME");
+  if (user === "" && clientId === "")
+    refuseField(field, "has neither a user nor a client id", "set at least one; * stands for each");
+  if (user !== "" && user !== "*" && !isAnyName(user))
+    refuseField(`${field}.user`, shown(user), `use *, or ${ANY_NAMES}`, "INVALID_NAME");
   if (!isClientId(clientId)) {
-    refuseField(`${field}.client_id`, shown(clientId), `use at most ${accessLimits.clientIdLength} printable ASCII characters`);
+    refuseField(
+      `${field}.client_id`,
+      shown(clientId),
+      `use at most ${accessLimits.clientIdLength} printable ASCII characters`,
+    );
   }
   const limit = (value: number, name: string): number => integer(value, `${field}.${name}`, 0, Number.MAX_SAFE_INTEGER);
   return {

@@ -15,7 +15,11 @@ import { principalField } from "./access-fields.js";
 const SELECTION_LENGTH_MAX = 100;
 
 /** A user who may not describe the cluster sees only itself. */
-export async function listUsers(edge: Edge, request: messages.ListUsersRequest, { caller, permissions }: CallContext): Promise<messages.ListUsersResponse> {
+export async function listUsers(
+  edge: Edge,
+  request: messages.ListUsersRequest,
+  { caller, permissions }: CallContext,
+): Promise<messages.ListUsersResponse> {
   const { namePrefix } = request;
   if (namePrefix.length > accessLimits.nameLength) {
     refuseField("name_prefix", `has ${namePrefix.length} characters`, `use at most ${accessLimits.nameLength}`);
@@ -32,17 +36,32 @@ export async function listRules(edge: Edge, request: messages.ListRulesRequest):
   const principal = request.principal && principalField(request.principal, "principal");
   const page = new ListPage(request, principal.slice(0, SELECTION_LENGTH_MAX));
   const access = await newestAccess(edge);
-  const { items, nextPageToken } = pageOf(page, [...(principal === "" ? access.rules() : access.rulesOf(principal))], ruleKey);
+  const { items, nextPageToken } = pageOf(
+    page,
+    [...(principal === "" ? access.rules() : access.rulesOf(principal))],
+    ruleKey,
+  );
   return { rules: items, nextPageToken };
 }
 
-export async function listQuotas(edge: Edge, request: messages.ListQuotasRequest): Promise<messages.ListQuotasResponse> {
+export async function listQuotas(
+  edge: Edge,
+  request: messages.ListQuotasRequest,
+): Promise<messages.ListQuotasResponse> {
   const page = new ListPage(request, "");
-  const { items, nextPageToken } = pageOf(page, [...(await newestAccess(edge)).quotas()], ({ user, clientId }) => `${user}\n${clientId}`);
+  const { items, nextPageToken } = pageOf(
+    page,
+    [...(await newestAccess(edge)).quotas()],
+    ({ user, clientId }) => `${user}\n${clientId}`,
+  );
   return { quotas: items, nextPageToken };
 }
 
-function pageOf<Item>(page: ListPage, all: readonly Item[], keyOf: (item: Item) => string): { items: Item[]; nextPageToken: string } {
+function pageOf<Item>(
+  page: ListPage,
+  all: readonly Item[],
+  keyOf: (item: Item) => string,
+): { items: Item[]; nextPageToken: string } {
   const sorted = all.map((item) => ({ key: keyOf(item), item })).sort((a, b) => (a.key < b.key ? -1 : 1));
   const { items, nextPageToken } = page.ofNames(
     sorted,

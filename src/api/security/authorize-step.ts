@@ -7,10 +7,18 @@ import type { Lookup } from "../../server/routing/needs.js";
 import type { Needs } from "./needs.js";
 
 /** Returns PERMISSION_DENIED if the caller may not take a step. */
-export const stepRefusal = <Step>({ permissions, caller }: CallContext, needs: Needs<Step>, step: Step, lookup: Lookup): QuireError | undefined =>
-  permissions?.refusal(needs(step, lookup, caller));
+export const stepRefusal = <Step>(
+  { permissions, caller }: CallContext,
+  needs: Needs<Step>,
+  step: Step,
+  lookup: Lookup,
+): QuireError | undefined => permissions?.refusal(needs(step, lookup, caller));
 
-/** Checks the step that opens a stream, and ends the stream when a permission for that step is withdrawn. @throws QuireError PERMISSION_DENIED */
+/**
+ * Checks the step that opens a stream, and ends the stream when a permission for that step is withdrawn.
+ *
+ * @throws QuireError PERMISSION_DENIED
+ */
 export function authorizeStream<Step>(
   stream: { readonly context: CallContext; fail(error: QuireError): void },
   needs: Needs<Step>,

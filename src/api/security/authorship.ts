@@ -1,6 +1,12 @@
 /** Shows the authors of routes to a backup, and takes them from a restore. */
 import type { CredentialKind, Permission } from "../../base/access/access.js";
-import { AUTHORS_MAX, type Author, type Authored, type Authorship, type WithAuthorship } from "../../base/access/authors.js";
+import {
+  AUTHORS_MAX,
+  type Author,
+  type Authored,
+  type Authorship,
+  type WithAuthorship,
+} from "../../base/access/authors.js";
 import { checkPermissions } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
 import { checkExactCopies } from "../../base/check-exact-copies.js";
@@ -15,13 +21,21 @@ const CREDENTIALS: readonly CredentialKind[] = ["password", "token", "certificat
 const AUTHORS_BYTES_MAX = 128 * KIB;
 
 /** Authors are for the users who may list the rules. */
-export const showsAuthors = ({ withAuthors }: { readonly withAuthors?: boolean | undefined }, { permissions }: CallContext): boolean =>
-  withAuthors === true && (permissions?.allows(onCluster("describe")) ?? true);
+export const showsAuthors = (
+  { withAuthors }: { readonly withAuthors?: boolean | undefined },
+  { permissions }: CallContext,
+): boolean => withAuthors === true && (permissions?.allows(onCluster("describe")) ?? true);
 
 /** At least the size of the field in a message. */
-export const authorsBytes = ({ authors }: Authored = {}): number => (authors === undefined ? 0 : Buffer.byteLength(JSON.stringify(authors)));
+export const authorsBytes = ({ authors }: Authored = {}): number =>
+  authors === undefined ? 0 : Buffer.byteLength(JSON.stringify(authors));
 
-export function authorshipField({ authorRights }: Edge, { authors }: Authored, needed: readonly Permission[], isImplied = false): WithAuthorship {
+export function authorshipField(
+  { authorRights }: Edge,
+  { authors }: Authored,
+  needed: readonly Permission[],
+  isImplied = false,
+): WithAuthorship {
   if (authors === undefined) return {};
   const messages = authors.map(({ user, credential = "", roles, hasUnknownRoles = false }) => ({
     ...{ user, credential, hasUnknownRoles },
@@ -30,7 +44,11 @@ export function authorshipField({ authorRights }: Edge, { authors }: Authored, n
   return { authorship: { authors: messages, isImplied, isSuspended: !authorRights.works(authors, needed) } };
 }
 
-/** A route gets the permissions of its authors, so naming them needs the same permission as a rule. @throws QuireError PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD */
+/**
+ * A route gets the permissions of its authors, so naming them needs the same permission as a rule.
+ *
+ * @throws QuireError PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD
+ */
 export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissions }: CallContext): Author[] {
   if (permissions !== undefined) checkPermissions(permissions, [onCluster("alter")]);
   checkReady(view);
@@ -39,9 +57,17 @@ export function parseAuthors({ view }: Edge, { authors }: Authorship, { permissi
   const parsed = authors.map(({ user, credential: given, hasOwnRoles, roles, hasUnknownRoles }): Author => {
     const credential = CREDENTIALS.find((kind) => kind === given);
     if (user === "") refuseField("authorship.authors.user", "is empty", "name a user");
-    if (credential === undefined && given !== "") refuseField("authorship.authors.credential", `is ${shown(given)}`, `use one of ${CREDENTIALS.join(", ")}`);
-    return { user, ...(credential && { credential }), ...(hasOwnRoles && { roles }), ...(hasUnknownRoles && { hasUnknownRoles }) };
+    if (credential === undefined && given !== "")
+      refuseField("authorship.authors.credential", `is ${shown(given)}`, `use one of ${CREDENTIALS.join(", ")}`);
+    return {
+      user,
+      ...(credential && { credential }),
+      ...(hasOwnRoles && { roles }),
+      ...(hasUnknownRoles && { hasUnknownRoles }),
+    };
   });
   const bytes = authorsBytes({ authors: parsed });
-  return bytes <= AUTHORS_BYTES_MAX ? parsed : refuseField("authorship.authors", `has ${bytes} bytes`, `the limit is ${AUTHORS_BYTES_MAX}`);
+  return bytes <= AUTHORS_BYTES_MAX
+    ? parsed
+    : refuseField("authorship.authors", `has ${bytes} bytes`, `the limit is ${AUTHORS_BYTES_MAX}`);
 }

@@ -1,9 +1,22 @@
-/** The permissions that several methods need. Those that requests between brokers need too are in server/routing/needs.ts. */
+/**
+ * The permissions that several methods need. Those that requests between brokers need too are in
+ * server/routing/needs.ts.
+ */
 
 import type { Permission } from "../../base/access/access.js";
 import type { Caller } from "../../base/call-context.js";
 import type { AccessCommand } from "../../core/cluster/access-info.js";
-import { asProducer, type Lookup, onCluster, onGroup, onJobs, onQueue, onTopic, queueOf, toFinishJobs } from "../../server/routing/needs.js";
+import {
+  asProducer,
+  type Lookup,
+  onCluster,
+  onGroup,
+  onJobs,
+  onQueue,
+  onTopic,
+  queueOf,
+  toFinishJobs,
+} from "../../server/routing/needs.js";
 import type { JoinRequestEnter, ProgressMessage } from "../../wire/generated/messages.js";
 import type { ProduceBatch } from "../../wire/messages/messages.js";
 import { parseJobToken } from "../queues/job-token.js";
@@ -16,8 +29,9 @@ export const anyUser = (): Permission[] => [];
 /** Every user may call the method, and its handler leaves out what the user may not see. */
 export const filtered = (): Permission[] => [];
 /**
- * The handler passes the call's `session` to functions that check permissions and charge quotas, such as those of `routing/streams`. For a stream, the pipeline
- * only logs the caller in and counts its connection, unless the row has a `usage`.
+ * The handler passes the call's `session` to functions that check permissions and charge quotas, such as those of
+ * `routing/streams`. For a stream, the pipeline only logs the caller in and counts its connection, unless the row has a
+ * `usage`.
  */
 export const bySession = (): Permission[] => [];
 export const describesCluster = (): Permission[] => [onCluster("describe")];
@@ -30,9 +44,12 @@ export const toProduce = ({ topic, batch }: ProduceBatch, lookup: Lookup): Permi
 
 export const toSubscribe = ({ topic }: { readonly topic: string }): Permission[] => [onTopic("read", topic)];
 
-export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup): Permission[] => onJobs("read", queueOf(lookup, queueId), lookup);
+export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup): Permission[] =>
+  onJobs("read", queueOf(lookup, queueId), lookup);
 
-/** A pattern also matches topics that are created later, so it needs the permission for all names that begin like it. */
+/**
+ * A pattern also matches topics that are created later, so it needs the permission for all names that begin like it.
+ */
 export function toEnter({ group, topics, pattern }: JoinRequestEnter): Permission[] {
   const names = pattern === "" ? topics : [pattern.replace(/\*.*/s, "*")];
   return [onGroup("read", group), ...names.map((name) => onTopic("read", name))];
@@ -41,23 +58,34 @@ export function toEnter({ group, topics, pattern }: JoinRequestEnter): Permissio
 /** @throws QuireError as `toFinishJobs`; INVALID_FIELD for a token */
 export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Permission[] {
   const { offsets = [], jobs = [], jobTokens = [] } = progress ?? {};
-  const queueIds = [...jobs.map(({ queueId }) => queueId), ...jobTokens.map((token, i) => parseJobToken(token, `progress.job_tokens[${i}]`).group)];
+  const queueIds = [
+    ...jobs.map(({ queueId }) => queueId),
+    ...jobTokens.map((token, i) => parseJobToken(token, `progress.job_tokens[${i}]`).group),
+  ];
   return [...offsets.flatMap((offset) => onQueue("read", offset)), ...toFinishJobs(queueIds, lookup)];
 }
 
-const unlessOwn = (user: string, { principal }: Caller): Permission[] => (user === "" || user === principal ? [] : [onCluster("alter")]);
+const unlessOwn = (user: string, { principal }: Caller): Permission[] =>
+  user === "" || user === principal ? [] : [onCluster("alter")];
 
-/** A user who changes its own password must have shown the present one, so that a stolen token cannot take over its user. */
-export const toSetUser = ({ user, setsRoles }: { readonly user: string; readonly setsRoles: boolean }, caller: Caller): Permission[] =>
-  setsRoles || caller.credential !== "password" ? [onCluster("alter")] : unlessOwn(user, caller);
+/**
+ * A user who changes its own password must have shown the present one, so that a stolen token cannot take over its
+ * user.
+ */
+export const toSetUser = (
+  { user, setsRoles }: { readonly user: string; readonly setsRoles: boolean },
+  caller: Caller,
+): Permission[] => (setsRoles || caller.credential !== "password" ? [onCluster("alter")] : unlessOwn(user, caller));
 
 /** A token cannot create another one, which would survive its revocation. */
-export const toCreateToken = (user: string, caller: Caller): Permission[] => (caller.credential === "token" ? [onCluster("alter")] : unlessOwn(user, caller));
+export const toCreateToken = (user: string, caller: Caller): Permission[] =>
+  caller.credential === "token" ? [onCluster("alter")] : unlessOwn(user, caller);
 
 export const toDeleteToken = unlessOwn;
 
 export function toChangeAccess(command: AccessCommand, caller: Caller): Permission[] {
-  if (command.kind === "set-user") return toSetUser({ user: command.user, setsRoles: command.roles !== undefined }, caller);
+  if (command.kind === "set-user")
+    return toSetUser({ user: command.user, setsRoles: command.roles !== undefined }, caller);
   if (command.kind === "create-token") return toCreateToken(command.user, caller);
   return command.kind === "delete-token" ? toDeleteToken(command.user, caller) : [onCluster("alter")];
 }

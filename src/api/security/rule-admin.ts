@@ -6,7 +6,11 @@ import type { Empty } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { quotaField, rulesField } from "./access-fields.js";
 
-export async function changeRules(edge: Edge, { add, remove }: ChangeRulesRequest, context: CallContext): Promise<ChangeRulesResponse> {
+export async function changeRules(
+  edge: Edge,
+  { add, remove }: ChangeRulesRequest,
+  context: CallContext,
+): Promise<ChangeRulesResponse> {
   const command = { kind: "change-rules", add: rulesField(add, "add"), remove: rulesField(remove, "remove") } as const;
   const { added = 0, removed = 0 } = await changeAccess(edge, command, context);
   return { added, removed };

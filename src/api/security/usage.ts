@@ -10,7 +10,11 @@ import type { Init, RecordBatch } from "../../wire/messages/messages.js";
 
 export const REQUEST: Usage = { requestsPerSecond: 1 };
 export const READ: Usage = { ...REQUEST, bytesOutPerSecond: 0, recordsOutPerSecond: 0 };
-export const writeOf = ({ records, bytes }: Amount): Usage => ({ ...REQUEST, bytesInPerSecond: bytes, recordsInPerSecond: records });
+export const writeOf = ({ records, bytes }: Amount): Usage => ({
+  ...REQUEST,
+  bytesInPerSecond: bytes,
+  recordsInPerSecond: records,
+});
 
 export function ofBatches(batches: readonly (Init<RecordBatch> | null)[]): Amount {
   let records = 0;

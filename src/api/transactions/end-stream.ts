@@ -28,7 +28,11 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   /** Whether the end of the stream means that the client has gone. */
   #endsWithClient: boolean;
 
-  constructor(edge: Edge, stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>, { isTunnelled = false } = {}) {
+  constructor(
+    edge: Edge,
+    stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>,
+    { isTunnelled = false } = {},
+  ) {
     this.#endsWithClient = !isTunnelled;
     this.#edge = edge;
     this.#stream = stream;
@@ -62,7 +66,8 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
 
   closed(): void {
     if (!this.#endsWithClient) return;
-    for (const producerId of this.#producers) this.#edge.transactions.producerLost(producerId, this.#stream.context.caller.principal);
+    for (const producerId of this.#producers)
+      this.#edge.transactions.producerLost(producerId, this.#stream.context.caller.principal);
   }
 
   #watch(producerId: number): void {
@@ -74,7 +79,12 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   async #answer({ correlationId, request }: EndTransactionsRequest): Promise<void> {
     const context = { ...this.#stream.context, remainingMs: countdown(this.#edge.clock, REQUEST_MS_MAX) };
     try {
-      const response = await endAs(this.#edge, required(request, "request"), context, transactionService.EndTransactions.path);
+      const response = await endAs(
+        this.#edge,
+        required(request, "request"),
+        context,
+        transactionService.EndTransactions.path,
+      );
       this.#stream.write({ correlationId, response }, RESPONSE_BYTES);
     } catch (thrown) {
       this.#stream.write({ correlationId, error: toStatus(partRefused(thrown, this.#edge)) }, RESPONSE_BYTES);

@@ -5,7 +5,16 @@ import type { ProgressMessage } from "../../wire/generated/messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 import { shortened } from "../queues/queue-fields.js";
 import { resultList, singleResult } from "../queues/result-fields.js";
-import { count, groupName, integer, memberIdField, offsetField, partitionNumber, refuseField, topicName } from "../validate.js";
+import {
+  count,
+  groupName,
+  integer,
+  memberIdField,
+  offsetField,
+  partitionNumber,
+  refuseField,
+  topicName,
+} from "../validate.js";
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseProgress(message: ProgressMessage | null, countMin: number): Progress {
@@ -13,13 +22,19 @@ export function parseProgress(message: ProgressMessage | null, countMin: number)
   count([...offsets, ...jobs, ...jobTokens], "progress", countMin, transactionLimits.progressPerRequest);
   if (jobResults.length > 0) count(jobResults, "progress.job_results", jobTokens.length, jobTokens.length);
   const bytes = jobs.reduce((sum, item) => sum + resultBytesOf(item), resultBytesOf({ results: jobResults }));
-  if (bytes > resultLimits.messageBytes) refuseField("progress", `has ${bytes} bytes of results`, `the limit is ${resultLimits.messageBytes}: send fewer jobs`);
+  if (bytes > resultLimits.messageBytes)
+    refuseField(
+      "progress",
+      `has ${bytes} bytes of results`,
+      `the limit is ${resultLimits.messageBytes}: send fewer jobs`,
+    );
   const seen = new Set<string>();
   return {
     offsets: offsets.map((item, i) => {
       const parsed = parseOffset(item, `progress.offsets[${i}]`);
       const key = `${parsed.group} ${parsed.topic} ${parsed.partition}`;
-      if (seen.has(key)) refuseField(`progress.offsets[${i}]`, "repeats a group and partition", "send one offset for each");
+      if (seen.has(key))
+        refuseField(`progress.offsets[${i}]`, "repeats a group and partition", "send one offset for each");
       seen.add(key);
       return parsed;
     }),
@@ -40,13 +55,16 @@ function parseOffset(item: ProgressMessage["offsets"][number], field: string): P
     partition: partitionNumber(item.partition, `${field}.partition`),
     generation: isMember ? integer(item.generation, `${field}.generation`, 1, Number.MAX_SAFE_INTEGER) : 0,
     offset,
-    firstOffset: item.firstOffset === undefined ? undefined : integer(item.firstOffset, `${field}.first_offset`, 0, offset),
+    firstOffset:
+      item.firstOffset === undefined ? undefined : integer(item.firstOffset, `${field}.first_offset`, 0, offset),
   };
 }
 
 function parseJobs(item: ProgressMessage["jobs"][number], field: string): Progress["jobs"][number] {
   count(item.offsets, `${field}.offsets`, 1, queueLimits.jobsAtOnce);
-  const offsets = [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort((a, b) => a - b);
+  const offsets = [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort(
+    (a, b) => a - b,
+  );
   const results = new Map(resultList(item, field)?.results.map((result, at) => [item.offsets[at], result]));
   return {
     group: integer(item.queueId, `${field}.queue_id`, 1, Number.MAX_SAFE_INTEGER),

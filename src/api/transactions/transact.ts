@@ -3,7 +3,12 @@ import { QuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { partitionRecords } from "../../server/routing/append.js";
 import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
-import type { PartitionAppend, PartitionRecords, PlainRecord, WrittenRecords } from "../../server/routing/plain-record.js";
+import type {
+  PartitionAppend,
+  PartitionRecords,
+  PlainRecord,
+  WrittenRecords,
+} from "../../server/routing/plain-record.js";
 import { findTopic } from "../../server/routing/topics.js";
 import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.js";
 import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.js";
@@ -23,7 +28,12 @@ interface Part extends PartitionRecords {
 }
 
 /** Writes records and progress as one transaction. All records of a partition become one batch. */
-export async function transact(edge: Edge, whole: WholeTransactions, request: TransactRequest, context: CallContext): Promise<Init<TransactResponse>> {
+export async function transact(
+  edge: Edge,
+  whole: WholeTransactions,
+  request: TransactRequest,
+  context: CallContext,
+): Promise<Init<TransactResponse>> {
   const nowMs = edge.time.now().latestMs;
   const progress = parseProgress(request.progress, 0);
   const total = checkTopics(request, nowMs);
@@ -48,8 +58,14 @@ function appendOf(edge: Edge, request: TransactRequest, part: Part, nowMs: numbe
   const batch = encodeBatch(part, nowMs, recordBytesMax, (position) => fieldOf(request, position));
   const bytes = batch.body.length;
   if (bytes <= limit) return { topic, partition, acks: "quorum", batch, records };
-  const message = `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); divide the transaction, or use Produce with RegisterProducer`;
-  throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field: "topics", description: message }] });
+  const message =
+    `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; ` +
+    `the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); ` +
+    "divide the transaction, or use Produce with RegisterProducer";
+  throw new QuireError("BATCH_TOO_LARGE", message, {
+    details: { bytes, limit },
+    fields: [{ field: "topics", description: message }],
+  });
 }
 
 /** `position` counts the records of all items of `topics`. */
@@ -74,7 +90,11 @@ function checkTopics({ topics }: TransactRequest, nowMs: number): number {
     total += records.length;
   });
   if (total > queueLimits.jobsPerBatch)
-    refuseField("topics", `has ${total} records`, `the limit is ${queueLimits.jobsPerBatch}: use Produce with RegisterProducer`);
+    refuseField(
+      "topics",
+      `has ${total} records`,
+      `the limit is ${queueLimits.jobsPerBatch}: use Produce with RegisterProducer`,
+    );
   return total;
 }
 
@@ -84,7 +104,10 @@ async function partsOf(edge: Edge, { topics }: TransactRequest, context: CallCon
   let first = 0;
   for (const { topic, partition, records } of topics) {
     await findTopic(edge, topic, context);
-    const divided = partition === undefined ? await partitionRecords(edge, topic, records, context) : [{ partition, positions: [...records.keys()], records }];
+    const divided =
+      partition === undefined
+        ? await partitionRecords(edge, topic, records, context)
+        : [{ partition, positions: [...records.keys()], records }];
     for (const each of divided) {
       const key = `${each.partition}/${topic}`;
       const part = parts.get(key) ?? { topic, partition: each.partition, positions: [], records: [] };

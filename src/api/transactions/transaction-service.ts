@@ -30,19 +30,33 @@ export async function registerProducer(
   const { description, namedProducerId } = request;
   const { timeoutMs: usualMs, timeoutMsMin, timeoutMsMax } = transactionLimits;
   const timeoutMs = integerOr(request.timeoutMs, "timeout_ms", timeoutMsMin, timeoutMsMax, usualMs);
-  if (description.length > DESCRIPTION_LENGTH_MAX) refuseField("description", `has ${description.length} characters`, `the limit is ${DESCRIPTION_LENGTH_MAX}`);
+  if (description.length > DESCRIPTION_LENGTH_MAX)
+    refuseField("description", `has ${description.length} characters`, `the limit is ${DESCRIPTION_LENGTH_MAX}`);
   if (namedProducerId === 0 && request.namedProducerEpoch !== 0)
     refuseField("named_producer_epoch", "is set without named_producer_id", "set both, or neither");
   const named =
     namedProducerId === 0
       ? undefined
-      : parseId({ producerId: namedProducerId, epoch: request.namedProducerEpoch }, "named_producer_id", "named_producer_epoch");
+      : parseId(
+          { producerId: namedProducerId, epoch: request.namedProducerEpoch },
+          "named_producer_id",
+          "named_producer_epoch",
+        );
   await rate.take(context, named === undefined ? 1 : COORDINATOR_PARTITIONS);
-  const producerId = await steps.registerProducer(edge, ids, { timeoutMs, description, named, owner: context.caller.principal }, context);
+  const producerId = await steps.registerProducer(
+    edge,
+    ids,
+    { timeoutMs, description, named, owner: context.caller.principal },
+    context,
+  );
   return { producerId, coordinator: leaderOf(edge.view, coordinatorOf(producerId)) };
 }
 
-export async function addProgress(edge: Edge, request: messages.AddProgressRequest, context: CallContext): Promise<Init<messages.AddProgressResponse>> {
+export async function addProgress(
+  edge: Edge,
+  request: messages.AddProgressRequest,
+  context: CallContext,
+): Promise<Init<messages.AddProgressResponse>> {
   const id = parseId(request);
   const parsed = parseProgress(request.progress, 1);
   edge.transactions.checkEnabled();
@@ -59,15 +73,19 @@ export async function addProgress(edge: Edge, request: messages.AddProgressReque
   };
 }
 
-export function endTransaction(edge: Edge, request: messages.EndTransactionRequest, context: CallContext): Promise<Init<messages.EndTransactionResponse>> {
+export function endTransaction(
+  edge: Edge,
+  request: messages.EndTransactionRequest,
+  context: CallContext,
+): Promise<Init<messages.EndTransactionResponse>> {
   // The row of the method makes every abort without participants a change.
   const isAudited = !request.commit && request.participants.length === 0;
   return endAs(edge, request, context, isAudited ? undefined : transactionService.EndTransaction.path);
 }
 
 /**
- * Only the coordinator knows the owner of a transaction. The request is therefore made in the caller's own name first, and repeated as an administrative
- * change if the transaction belongs to another user.
+ * Only the coordinator knows the owner of a transaction. The request is therefore made in the caller's own name first,
+ * and repeated as an administrative change if the transaction belongs to another user.
  *
  * @param method the method in the audit log; undefined if the call has a line there already
  */
@@ -78,14 +96,21 @@ export async function endAs(
   method: string | undefined,
 ): Promise<Init<messages.EndTransactionResponse>> {
   const id = parseId(request);
-  const participants = [...new Set(request.participants)].map((participant) => integer(participant, "participants", 1, Number.MAX_SAFE_INTEGER));
+  const participants = [...new Set(request.participants)].map((participant) =>
+    integer(participant, "participants", 1, Number.MAX_SAFE_INTEGER),
+  );
   // A commit without participants would report success, although none of its records counts.
   count(participants, "participants", request.commit ? 1 : 0, transactionLimits.participants);
   const { permissions, caller } = context;
-  const end = (user: string | undefined) => steps.endTransaction(edge, { ...id, commit: request.commit, participants, user }, context).catch(toQuireError);
+  const end = (user: string | undefined) =>
+    steps.endTransaction(edge, { ...id, commit: request.commit, participants, user }, context).catch(toQuireError);
   let ended = await end(caller.principal ?? ANONYMOUS);
   // `refusal` writes the audit log.
-  if (ended instanceof QuireError && ended.reason === "PERMISSION_DENIED" && permissions?.refusal([onCluster("alter")]) === undefined) {
+  if (
+    ended instanceof QuireError &&
+    ended.reason === "PERMISSION_DENIED" &&
+    permissions?.refusal([onCluster("alter")]) === undefined
+  ) {
     ended = await end(undefined);
     const outcome = ended instanceof QuireError ? ended.reason : "OK";
     if (method !== undefined) edge.audit?.({ event: "change", caller, fields: { method, object: request, outcome } });
@@ -94,13 +119,24 @@ export async function endAs(
   return { committed: ended.committed, coordinator: leaderOf(edge.view, coordinatorOf(id.producerId)) };
 }
 
-export async function listTransactions(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.ListTransactionsResponse>> {
+export async function listTransactions(
+  edge: Edge,
+  _request: Empty,
+  context: CallContext,
+): Promise<Init<messages.ListTransactionsResponse>> {
   const { open, ...figures } = await list.listTransactions(edge, context);
-  const transactions = open.map((each) => ({ ...each, partitions: each.partitions.filter(({ topic }) => maySee(context, "topic", topic)) }));
+  const transactions = open.map((each) => ({
+    ...each,
+    partitions: each.partitions.filter(({ topic }) => maySee(context, "topic", topic)),
+  }));
   return { transactions, ...figures };
 }
 
-const parseId = ({ producerId, epoch }: TransactionId, idField = "producer_id", epochField = "epoch"): TransactionId => ({
+const parseId = (
+  { producerId, epoch }: TransactionId,
+  idField = "producer_id",
+  epochField = "epoch",
+): TransactionId => ({
   producerId: integer(producerId, idField, 1, Number.MAX_SAFE_INTEGER),
   epoch: integer(epoch, epochField, 0, limits.sequenceMax),
 });

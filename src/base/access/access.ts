@@ -11,11 +11,14 @@ export type CoreResource = (typeof CORE_RESOURCES)[number];
 /** The AMQP objects, from feature level 9 on. scoped-rule-names.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
-/** `mqtt` covers MQTT topics, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates. */
+/**
+ * `mqtt` covers MQTT topics, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates.
+ */
 export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES, "mqtt"] as const;
 export type Resource = (typeof RESOURCES)[number];
 
-export const isCoreResource = (resource: Resource): resource is CoreResource => CORE_RESOURCES.some((each) => each === resource);
+export const isCoreResource = (resource: Resource): resource is CoreResource =>
+  CORE_RESOURCES.some((each) => each === resource);
 
 /** The kinds of credentials with which a user can log in. */
 export type CredentialKind = "password" | "token" | "certificate" | "jwt";
@@ -26,15 +29,24 @@ export interface Permission {
   readonly resource: Resource;
   /** Empty for the cluster. With a final `*`, the permission is for all names with this prefix. */
   readonly name: string;
-  /** Present if the request has an id in place of the name, such as `queue 7`. A refusal then reveals the name only to a user who may describe it. */
+  /**
+   * Present if the request has an id in place of the name, such as `queue 7`. A refusal then reveals the name only to a
+   * user who may describe it.
+   */
   readonly via?: string | undefined;
   /** Explains in a refusal why the request needs the permission. */
   readonly why?: string;
   /** The value of `%c` for the resource `mqtt`, whose `name` is an MQTT topic or filter. */
   readonly clientId?: string | undefined;
-  /** Present if another permission implies this one. It then needs no rule that allows it, but a denial still refuses it. Not for the resource `mqtt`. */
+  /**
+   * Present if another permission implies this one. It then needs no rule that allows it, but a denial still refuses
+   * it. Not for the resource `mqtt`.
+   */
   readonly isImplied?: true;
-  /** Present if the call needed no such permission in release 0.3.0. With `auth.strictRules: false`, only a denial refuses it. */
+  /**
+   * Present if the call needed no such permission in release 0.3.0. With `auth.strictRules: false`, only a denial
+   * refuses it.
+   */
   readonly isWaivable?: true;
 }
 
@@ -50,9 +62,15 @@ export interface Permissions {
   readonly rules: readonly AccessRule[];
   readonly ruleLists: RuleLists;
   allows(permission: Permission): boolean;
-  /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. Unlike `allows`, it applies waivers. */
+  /**
+   * Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. Unlike
+   * `allows`, it applies waivers.
+   */
   refusal(needed: readonly Permission[]): QuireError | undefined;
-  /** Calls `changed` after each change of the user's rules or roles, until the call ends or the returned function is called. */
+  /**
+   * Calls `changed` after each change of the user's rules or roles, until the call ends or the returned function is
+   * called.
+   */
   watch(changed: () => void): () => void;
 }
 
@@ -63,7 +81,10 @@ export interface AccessRule {
   readonly deny: boolean;
   readonly operation: Operation | "all";
   readonly resource: Resource;
-  /** A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. For `mqtt`, a filter in which a level may be `%u` or `%c`. */
+  /**
+   * A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. For `mqtt`, a filter in which
+   * a level may be `%u` or `%c`.
+   */
   readonly name: string;
 }
 
@@ -92,9 +113,16 @@ export interface Throttle {
 }
 
 /** Returns the principals by which rules can name a user. */
-export const principalsOf = (user: string, roles: readonly string[]): string[] => [`user:${user}`, "user:*", ...roles.map((role) => `role:${role}`)];
+export const principalsOf = (user: string, roles: readonly string[]): string[] => [
+  `user:${user}`,
+  "user:*",
+  ...roles.map((role) => `role:${role}`),
+];
 
-/** Whether `rules`, which all apply to one user, allow `permission`. Allowing any operation also allows `describe`. A denial implies nothing. */
+/**
+ * Whether `rules`, which all apply to one user, allow `permission`. Allowing any operation also allows `describe`. A
+ * denial implies nothing.
+ */
 export function allows(rules: Iterable<AccessRule>, { operation, resource, name, isImplied }: Permission): boolean {
   let isAllowed = isImplied === true;
   for (const rule of rules) {
@@ -108,4 +136,5 @@ export function allows(rules: Iterable<AccessRule>, { operation, resource, name,
   return isAllowed;
 }
 
-const matchesName = (pattern: string, name: string): boolean => (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name);
+const matchesName = (pattern: string, name: string): boolean =>
+  pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;

@@ -7,8 +7,9 @@ export interface Author extends Pick<Caller, "credential" | "roles" | "hasUnknow
 }
 
 /**
- * The users who have declared a route, newest first. It works while one of them has its permissions, so a program can change its user without a gap.
- * Undefined if no rule restricts the route: an administrator has declared it, or it is from below feature level 10.
+ * The users who have declared a route, newest first. It works while one of them has its permissions, so a program can
+ * change its user without a gap. Undefined if no rule restricts the route: an administrator has declared it, or it is
+ * from below feature level 10.
  */
 export type Authors = readonly Author[] | undefined;
 
@@ -39,9 +40,12 @@ export const AUTHORS_MAX = 4;
 
 /** Returns undefined for an anonymous caller. */
 export const authorOf = ({ principal: user, credential, roles, hasUnknownRoles }: Caller): Author | undefined =>
-  user === undefined ? undefined : { user, ...(credential && { credential }), ...(roles && { roles }), ...(hasUnknownRoles && { hasUnknownRoles }) };
+  user === undefined
+    ? undefined
+    : { user, ...(credential && { credential }), ...(roles && { roles }), ...(hasUnknownRoles && { hasUnknownRoles }) };
 
-const identityOf = ({ user, roles = [], hasUnknownRoles }: Author): string => JSON.stringify([user, [...roles].sort(), hasUnknownRoles]);
+const identityOf = ({ user, roles = [], hasUnknownRoles }: Author): string =>
+  JSON.stringify([user, [...roles].sort(), hasUnknownRoles]);
 
 /** Returns the authors after a further declaration: `known` itself if they stay the same. */
 export function joinAuthors(known: Authors, added: Authors): Authors {
@@ -54,4 +58,8 @@ export function joinAuthors(known: Authors, added: Authors): Authors {
 export const authorsIn = ({ authors }: Authored): Authored | undefined => authors && { authors };
 
 /** Like `authorsIn`. */
-export const authorshipIn = ({ authorship }: { readonly authorship?: Authorship | null | undefined }): WithAuthorship => (authorship ? { authorship } : {});
+export const authorshipIn = ({
+  authorship,
+}: {
+  readonly authorship?: Authorship | null | undefined;
+}): WithAuthorship => (authorship ? { authorship } : {});

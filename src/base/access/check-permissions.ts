@@ -7,8 +7,15 @@ export function checkPermissions(permissions: Permissions, needed: readonly Perm
   if (refusal !== undefined) throw refusal;
 }
 
-/** Calls `withdrawn` once, when a change of the rules denies one of the permissions. Returns a function that ends the watch. */
-export function whenWithdrawn(permissions: Permissions, needed: readonly Permission[], withdrawn: (refusal: QuireError) => void): () => void {
+/**
+ * Calls `withdrawn` once, when a change of the rules denies one of the permissions. Returns a function that ends the
+ * watch.
+ */
+export function whenWithdrawn(
+  permissions: Permissions,
+  needed: readonly Permission[],
+  withdrawn: (refusal: QuireError) => void,
+): () => void {
   const unwatch = permissions.watch(() => {
     const refusal = permissions.refusal(needed);
     if (refusal === undefined) return;

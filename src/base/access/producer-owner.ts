@@ -1,13 +1,17 @@
 /**
- * The owner of a producer id is part of the id: the upper bits are a hash of its name, and the lower 31 bits are a serial number. Every broker can therefore
- * check a batch without a table of owners, also before the first write of a producer. Secret ids would not help, because readers see them in batches.
+ * The owner of a producer id is part of the id: the upper bits are a hash of its name, and the lower 31 bits are a
+ * serial number. Every broker can therefore check a batch without a table of owners, also before the first write of a
+ * producer. Secret ids would not help, because readers see them in batches.
  *
- * Two owners have the same hash with a probability of 1 in 430,000, and can then use each other's ids. Ids below 2^46 have no owner. They belong to named
- * producers and to callers without a login, or are from an earlier release.
+ * Two owners have the same hash with a probability of 1 in 430,000, and can then use each other's ids. Ids below 2^46
+ * have no owner. They belong to named producers and to callers without a login, or are from an earlier release.
  */
 import { murmur2 } from "../algorithms/murmur2.js";
 
-/** The serial numbers repeat after this many ids. An id repeats only if the same owner gets the same number, and `ProducerIdRate` keeps that far apart. */
+/**
+ * The serial numbers repeat after this many ids. An id repeats only if the same owner gets the same number, and
+ * `ProducerIdRate` keeps that far apart.
+ */
 export const SERIAL_NUMBERS = 2 ** 31;
 const MARK_MIN = 2 ** 15;
 /** Released clients parse ids of at most 15 digits. */
@@ -22,25 +26,44 @@ export const ownedId = (reserved: number, owner: string | undefined): number =>
 export const hasOwner = (producerId: number): boolean => producerId >= MARK_MIN * SERIAL_NUMBERS;
 
 /** Returns a number that is the same for all ids of one owner, and for all ids without an owner. */
-export const ownerMarkOf = (producerId: number): number => (hasOwner(producerId) ? Math.floor(producerId / SERIAL_NUMBERS) : 0);
+export const ownerMarkOf = (producerId: number): number =>
+  hasOwner(producerId) ? Math.floor(producerId / SERIAL_NUMBERS) : 0;
 
-export const hasOtherOwner = (producerId: number, owner: string): boolean => hasOwner(producerId) && ownerMarkOf(producerId) !== markOf(owner);
+export const hasOtherOwner = (producerId: number, owner: string): boolean =>
+  hasOwner(producerId) && ownerMarkOf(producerId) !== markOf(owner);
 
-/** The owner of the brokers' own producers. No user can have this name, and therefore none can write with their ids or end their transactions. */
+/**
+ * The owner of the brokers' own producers. No user can have this name, and therefore none can write with their ids or
+ * end their transactions.
+ */
 export const BROKER_OWNER = ":broker";
 
-/** The owner of the producers with which brokers write the plain records of their clients. No user can have this name either. */
+/**
+ * The owner of the producers with which brokers write the plain records of their clients. No user can have this name
+ * either.
+ */
 export const WRITER_OWNER = ":writer";
 const WRITER_MARK = markOf(WRITER_OWNER);
 
 export const isWriterId = (producerId: number): boolean => ownerMarkOf(producerId) === WRITER_MARK;
 
-/** Returns the owner of a Kafka producer's ids. It is not a user, because every user with the permission may take over a transactional id. No user has such a name. */
+/**
+ * Returns the owner of a Kafka producer's ids. It is not a user, because every user with the permission may take over a
+ * transactional id. No user has such a name.
+ */
 export const transactionalOwner = (transactionalId: string): string => `:transactional ${transactionalId}`;
 
 /**
- * Whether a user may add a name to a table that all users share. Beyond its limit, the table has as much room again for users with less than a tenth of the
- * limit. One user can therefore use the whole limit, and cannot lock out the others.
+ * Whether a user may add a name to a table that all users share. Beyond its limit, the table has as much room again for
+ * users with less than a tenth of the limit. One user can therefore use the whole limit, and cannot lock out the
+ * others.
  */
-export const hasReserve = ({ size, owned, limit }: { readonly size: number; readonly owned: number; readonly limit: number }): boolean =>
-  size < 2 * limit && owned < limit / 10;
+export const hasReserve = ({
+  size,
+  owned,
+  limit,
+}: {
+  readonly size: number;
+  readonly owned: number;
+  readonly limit: number;
+}): boolean => size < 2 * limit && owned < limit / 10;

@@ -1,4 +1,7 @@
-/** The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would look like a pattern, and be none. */
+/**
+ * The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would
+ * look like a pattern, and be none.
+ */
 
 import { QuireError } from "../errors.js";
 import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
@@ -24,7 +27,8 @@ export function ruleFilterProblem(filter: string): string | undefined {
   if (bytes > FILTER_BYTES_MAX) return `has ${bytes} bytes; the limit is ${FILTER_BYTES_MAX}`;
   if (/[\p{Cc}\p{Cs}]/u.test(filter)) return "contains a control character";
   if (filter.endsWith("*")) return "ends with *, which is no wildcard in MQTT";
-  if (isShared(filter)) return "begins with $share; a shared subscription needs one rule for its filter and one for its group";
+  if (isShared(filter))
+    return "begins with $share; a shared subscription needs one rule for its filter and one for its group";
   // With `%u-%c`, the user `a` could choose a client id that gives it the names of the user `a-b`.
   if (/[^/]%[uc]|%[uc][^/]/.test(filter)) return "has %u or %c in a part of a level";
   return filterProblem(filter) ?? levelsProblem(filter);
@@ -34,16 +38,24 @@ export function isRuleName(resource: Resource, name: string): boolean {
   if (resource === "cluster") return name === "";
   if (resource === "mqtt") return ruleFilterProblem(name) === undefined;
   const stem = name.endsWith("*") ? name.slice(0, -1) : name;
-  // Without the colon after its virtual host, a name would match nothing, or other virtual hosts. A virtual host has no colon.
+  // Without the colon after its virtual host, a name would match nothing, or other virtual hosts. A virtual host has no
+  // colon.
   if ((resource === "exchange" || resource === "queue") && name !== "*" && !name.includes(":")) return false;
   if (resource === "vhost" && name.includes(":")) return false;
   const bytesMax = isCoreResource(resource) ? limits.topicNameLength : SCOPED_NAME_BYTES_MAX;
   return name !== "" && Buffer.byteLength(stem) <= bytesMax && (resource === "topic" ? TOPIC : TEXT).test(stem);
 }
 
-/** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+/**
+ * A broker of an earlier release could not remove a rule with a name that it refuses.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+ */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
-  if (featureLevel < MQTT_LEVEL && rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))) {
+  if (
+    featureLevel < MQTT_LEVEL &&
+    rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))
+  ) {
     throw levelNotReached("a rule for MQTT topics or for devices", { needed: MQTT_LEVEL, featureLevel });
   }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))
@@ -52,7 +64,9 @@ export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel
   if (rule === undefined) return;
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `a rule for ${JSON.stringify(rule.name)} needs feature level ${KAFKA_LEVEL}, because the name has characters besides a-z 0-9 . _ -, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `a rule for ${JSON.stringify(rule.name)} needs feature level ${KAFKA_LEVEL}, ` +
+      `because the name has characters besides a-z 0-9 . _ -, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: KAFKA_LEVEL } },
   );
 }

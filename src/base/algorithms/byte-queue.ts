@@ -17,7 +17,8 @@ export class ByteQueue {
     const parts: Buffer[] = [];
     for (let missing = count; missing > 0; ) {
       const first = this.#parts.at(0) as Buffer;
-      const part = this.#taken === 0 && first.length <= missing ? first : first.subarray(this.#taken, this.#taken + missing);
+      const part =
+        this.#taken === 0 && first.length <= missing ? first : first.subarray(this.#taken, this.#taken + missing);
       parts.push(part);
       missing -= part.length;
       this.#taken = (this.#taken + part.length) % first.length;

@@ -1,16 +1,23 @@
 import zlib from "node:zlib";
 import { QuireError } from "../errors.js";
 
-// Older releases of Node have no `zlib.crc32`. With a named import, they would report a missing export instead of the message below.
+// Older releases of Node have no `zlib.crc32`. With a named import, they would report a missing export instead of the
+// message below.
 if (zlib.crc32 === undefined) {
-  throw new QuireError("UNSUPPORTED", `Quire needs Node 20 (20.19 or later) or Node 22.12 or later; this is Node ${process.versions.node}`);
+  throw new QuireError(
+    "UNSUPPORTED",
+    `Quire needs Node 20 (20.19 or later) or Node 22.12 or later; this is Node ${process.versions.node}`,
+  );
 }
 
 /** This package uses the processor's carry-less multiplication, and is eight times as fast as Node's zlib on x64. */
 const FAST_PACKAGE = "@node-rs/crc32";
 /** Below this size, the call of the package costs more than it saves. */
 const FAST_BYTES_MIN = 512;
-/** zlib needs about as long for this many bytes as the package needs to load. Programs that move little data therefore never load it. */
+/**
+ * zlib needs about as long for this many bytes as the package needs to load. Programs that move little data therefore
+ * never load it.
+ */
 const LOAD_AFTER_BYTES = 8 * 1024 * 1024;
 
 type Crc32 = (bytes: Uint8Array, before: number) => number;
@@ -33,8 +40,9 @@ export function crc32(data: Uint8Array | string, before = 0): number {
 }
 
 /**
- * Loads the fast implementation. Resolves with false if the package is missing or has no build for this platform; `crc32` then continues with zlib. The name
- * is not a literal in `import`, because bundlers would try to include the binary files and fail.
+ * Loads the fast implementation. Resolves with false if the package is missing or has no build for this platform;
+ * `crc32` then continues with zlib. The name is not a literal in `import`, because bundlers would try to include the
+ * binary files and fail.
  */
 export function loadFastCrc32(): Promise<boolean> {
   loading ??= import(/* webpackIgnore: true */ /* @vite-ignore */ FAST_PACKAGE).then(

@@ -1,9 +1,13 @@
-/** The maximum number of slots that an empty queue keeps for reuse. A short queue that repeatedly fills and empties therefore allocates no memory. */
+/**
+ * The maximum number of slots that an empty queue keeps for reuse. A short queue that repeatedly fills and empties
+ * therefore allocates no memory.
+ */
 const KEPT_SLOTS = 8;
 
 /**
- * A first-in, first-out queue that reuses its memory. A plain array discards memory when it shrinks, and allocates new memory when it fills again. Discarded
- * memory in V8's old space can keep former elements alive until V8 collects the whole heap.
+ * A first-in, first-out queue that reuses its memory. A plain array discards memory when it shrinks, and allocates new
+ * memory when it fills again. Discarded memory in V8's old space can keep former elements alive until V8 collects the
+ * whole heap.
  */
 export class Fifo<Value> {
   /** Undefined while the queue has no memory. The length is a power of two. */
@@ -18,7 +22,9 @@ export class Fifo<Value> {
 
   /** Returns the value at position `at`, or undefined if there is none. The oldest value has position 0. */
   at(at: number): Value | undefined {
-    return at < 0 || at >= this.#size || this.#slots === undefined ? undefined : this.#slots[(this.#head + at) & (this.#slots.length - 1)];
+    return at < 0 || at >= this.#size || this.#slots === undefined
+      ? undefined
+      : this.#slots[(this.#head + at) & (this.#slots.length - 1)];
   }
 
   push(value: Value): void {

@@ -5,8 +5,9 @@ interface Cell<Value> {
 /**
  * A long-lived map for large values that stay only briefly.
  *
- * V8 copies the table of a `Map` after every few deletions, and the former table still refers to its values. Once the map is old, its tables are old too, so
- * nearly every value that passes through survives until V8 collects the whole heap. Here a former table keeps only empty cells.
+ * V8 copies the table of a `Map` after every few deletions, and the former table still refers to its values. Once the
+ * map is old, its tables are old too, so nearly every value that passes through survives until V8 collects the whole
+ * heap. Here a former table keeps only empty cells.
  */
 export class InFlightMap<Key extends number | string, Value extends object> {
   readonly #cells = new Map<Key, Cell<Value>>();

@@ -1,4 +1,7 @@
-/** A binary heap from which any item can be removed. Each item keeps its position in the field `place`, and -1 while it is not in the heap. */
+/**
+ * A binary heap from which any item can be removed. Each item keeps its position in the field `place`, and -1 while it
+ * is not in the heap.
+ */
 export class IndexedHeap<Place extends string, Item extends Record<Place, number>> {
   readonly #items: Item[] = [];
   readonly #place: Place;

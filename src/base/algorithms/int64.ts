@@ -1,4 +1,7 @@
-/** Reads and writes little-endian 64-bit integers as two halves, because a `BigInt` for each integer is measurably slower. */
+/**
+ * Reads and writes little-endian 64-bit integers as two halves, because a `BigInt` for each integer is measurably
+ * slower.
+ */
 import { assertSafeInteger } from "../assert.js";
 
 const TWO_32 = 2 ** 32;
@@ -11,8 +14,9 @@ export function writeInt64(into: Buffer, at: number, value: number): void {
 }
 
 /**
- * Reads an integer. Values from 0 to 2^32 − 1 are returned without arithmetic, because V8 may store a computed value as a double. If one object has a double in
- * a field, V8 uses 16 more bytes for that field in every object of the same shape.
+ * Reads an integer. Values from 0 to 2^32 − 1 are returned without arithmetic, because V8 may store a computed value as
+ * a double. If one object has a double in a field, V8 uses 16 more bytes for that field in every object of the same
+ * shape.
  */
 export function readInt64(from: Buffer, at: number): number {
   const low = from.readUInt32LE(at);

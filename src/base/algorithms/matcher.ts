@@ -1,6 +1,7 @@
 /**
- * Returns a function that checks whether a name matches `pattern`, in which `*` matches any number of characters. The function searches for each piece between
- * two stars once, from left to right, so its time is bounded. A regular expression with many stars could take extremely long.
+ * Returns a function that checks whether a name matches `pattern`, in which `*` matches any number of characters. The
+ * function searches for each piece between two stars once, from left to right, so its time is bounded. A regular
+ * expression with many stars could take extremely long.
  */
 export function matcher(pattern: string): (name: string) => boolean {
   const pieces = pattern.split("*");

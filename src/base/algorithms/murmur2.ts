@@ -1,5 +1,6 @@
 /**
- * Computes MurmurHash2 (32 bit, Austin Appleby) with the seed that Apache Kafka uses in `org.apache.kafka.common.utils.Utils.murmur2`.
+ * Computes MurmurHash2 (32 bit, Austin Appleby) with the seed that Apache Kafka uses in
+ * `org.apache.kafka.common.utils.Utils.murmur2`.
  *
  * @returns the hash as a signed 32-bit number, as in Kafka
  */

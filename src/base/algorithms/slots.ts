@@ -1,6 +1,9 @@
 import { Fifo } from "./fifo.js";
 
-/** Limits the number of tasks that run concurrently. Waiting tasks get a slot in the order in which they called `acquire`. */
+/**
+ * Limits the number of tasks that run concurrently. Waiting tasks get a slot in the order in which they called
+ * `acquire`.
+ */
 export class Slots {
   #free: number;
   readonly #waiting = new Fifo<() => void>();
@@ -9,7 +12,9 @@ export class Slots {
     this.#free = count;
   }
 
-  /** Takes a slot. Returns undefined if a slot was free, otherwise a promise that resolves when the caller has its slot. */
+  /**
+   * Takes a slot. Returns undefined if a slot was free, otherwise a promise that resolves when the caller has its slot.
+   */
   acquire(): Promise<void> | undefined {
     if (this.#free > 0) {
       this.#free -= 1;

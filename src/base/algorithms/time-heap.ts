@@ -39,7 +39,8 @@ export class TimeHeap {
   /** Removes the offsets for which `isKept` returns false, in linear time. */
   retain(isKept: (offset: number) => boolean): void {
     let size = 0;
-    for (let at = 0; at < this.#size; at++) if (isKept(this.#offsetAt(at))) this.#put(size++, this.#timeAt(at), this.#offsetAt(at));
+    for (let at = 0; at < this.#size; at++)
+      if (isKept(this.#offsetAt(at))) this.#put(size++, this.#timeAt(at), this.#offsetAt(at));
     this.#size = size;
     this.#resize(size);
     for (let at = (size >> 1) - 1; at >= 0; at--) this.#sink(at, this.#timeAt(at), this.#offsetAt(at));
@@ -48,7 +49,8 @@ export class TimeHeap {
   #sink(from: number, timeMs: number, offset: number): void {
     let at = from;
     for (let child = 2 * at + 1; child < this.#size; child = 2 * at + 1) {
-      if (child + 1 < this.#size && this.#isBefore(this.#timeAt(child + 1), this.#offsetAt(child + 1), child)) child += 1;
+      if (child + 1 < this.#size && this.#isBefore(this.#timeAt(child + 1), this.#offsetAt(child + 1), child))
+        child += 1;
       if (this.#isBefore(timeMs, offset, child)) break;
       this.#put(at, this.#timeAt(child), this.#offsetAt(child));
       at = child;

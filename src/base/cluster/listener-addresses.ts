@@ -17,9 +17,13 @@ export interface EncodedListeners extends HasListeners {
   readonly kafkaAddress?: string;
 }
 
-export const hasListeners = (listeners: AddressByProtocol): HasListeners => (Object.keys(listeners).length > 0 ? { listeners } : {});
+export const hasListeners = (listeners: AddressByProtocol): HasListeners =>
+  Object.keys(listeners).length > 0 ? { listeners } : {};
 
-export function encodeListeners<Broker extends HasListeners>({ listeners = {}, ...broker }: Broker): Omit<Broker, "listeners"> & EncodedListeners {
+export function encodeListeners<Broker extends HasListeners>({
+  listeners = {},
+  ...broker
+}: Broker): Omit<Broker, "listeners"> & EncodedListeners {
   const { kafka: kafkaAddress, ...others } = listeners;
   return { ...broker, ...(kafkaAddress !== undefined && { kafkaAddress }), ...hasListeners(others) };
 }
@@ -29,14 +33,18 @@ export const listenersIn = ({ kafkaAddress = "", listeners }: EncodedListeners):
   ...listeners,
 });
 
-export function decodeListeners<Broker extends EncodedListeners>(encoded: Broker): Omit<Broker, keyof EncodedListeners> & HasListeners {
+export function decodeListeners<Broker extends EncodedListeners>(
+  encoded: Broker,
+): Omit<Broker, keyof EncodedListeners> & HasListeners {
   const { kafkaAddress: _kafkaAddress, listeners: _listeners, ...broker } = encoded;
   return { ...broker, ...hasListeners(listenersIn(encoded)) };
 }
 
 /** Returns the addresses that the metadata stores at this feature level. */
 export const storedListeners = (listeners: AddressByProtocol, featureLevel: number): AddressByProtocol =>
-  Object.fromEntries(Object.entries(listeners).filter(([name]) => featureLevel >= (name === "kafka" ? KAFKA_LEVEL : LISTENERS_LEVEL)));
+  Object.fromEntries(
+    Object.entries(listeners).filter(([name]) => featureLevel >= (name === "kafka" ? KAFKA_LEVEL : LISTENERS_LEVEL)),
+  );
 
 /** Returns a field for each listener, such as `kafkaAddress`, for logs and for the JSON of `quire dev`. */
 export const addressFields = (listeners: AddressByProtocol = {}): Readonly<Record<string, string>> =>

@@ -34,7 +34,10 @@ export interface ConnectionDescription extends ConnectionRates {
   /** The user who has logged in last. Undefined if nobody has. */
   readonly user: string | undefined;
   readonly credential: CredentialKind | undefined;
-  /** Up to ten users who have logged in before `user`, the latest first. A proxy can use one gRPC connection for several users. */
+  /**
+   * Up to ten users who have logged in before `user`, the latest first. A proxy can use one gRPC connection for several
+   * users.
+   */
   readonly otherUsers: readonly string[];
   /** The name that the client gives itself, or an empty text. Nobody checks it. */
   readonly clientId: string;

@@ -18,10 +18,17 @@ export function parseConnectionId(id: string): ConnectionId {
   const [, nodeId, run, serial] = ID.exec(id) ?? [];
   if (run !== undefined) return { nodeId: Number(nodeId), run, serial: Number(serial) };
   const description = `${shown(id)} is not the id of a connection; use one from "quire connection list", such as 2-k3f9xa-17`;
-  throw new QuireError("INVALID_FIELD", description, { details: { field: "id" }, fields: [{ field: "id", description }] });
+  throw new QuireError("INVALID_FIELD", description, {
+    details: { field: "id" },
+    fields: [{ field: "id", description }],
+  });
 }
 
 export const connectionNotFound = (id: string): QuireError =>
-  new QuireError("CONNECTION_NOT_FOUND", `connection ${id} is not open; a client that connects again gets a new id, which "quire connection list" shows`, {
-    details: { id },
-  });
+  new QuireError(
+    "CONNECTION_NOT_FOUND",
+    `connection ${id} is not open; a client that connects again gets a new id, which "quire connection list" shows`,
+    {
+      details: { id },
+    },
+  );

@@ -1,5 +1,10 @@
 /** The pages of a list of connections. All brokers sort alike, so that one of them can merge their pages. */
-import type { ConnectionDescription, ConnectionOrder, ConnectionRates, ConnectionSelection } from "./connection-description.js";
+import type {
+  ConnectionDescription,
+  ConnectionOrder,
+  ConnectionRates,
+  ConnectionSelection,
+} from "./connection-description.js";
 import { parseConnectionId } from "./connection-id.js";
 
 /** The place of a connection in a sorted list. It stays valid when the connection closes. */
@@ -36,4 +41,5 @@ export function placeOf(order: ConnectionOrder, connection: ConnectionDescriptio
   return { rank: rankOf(order, connection.openedMs, connection), nodeId, serial };
 }
 
-export const comparePlaces = (a: ConnectionPlace, b: ConnectionPlace): number => a.rank - b.rank || a.nodeId - b.nodeId || a.serial - b.serial;
+export const comparePlaces = (a: ConnectionPlace, b: ConnectionPlace): number =>
+  a.rank - b.rank || a.nodeId - b.nodeId || a.serial - b.serial;

@@ -1,6 +1,9 @@
 import type { ConnectionSubscription } from "./connection-description.js";
 
-/** Notes what a connection reads, for the list of connections. Note a subscription only after its names and permissions were checked. */
+/**
+ * Notes what a connection reads, for the list of connections. Note a subscription only after its names and permissions
+ * were checked.
+ */
 export interface SubscriptionLog {
   /** Lists the subscription of a stream until the returned function is called. That function is idempotent. */
   hold(subscription: ConnectionSubscription): () => void;
@@ -10,8 +13,18 @@ export interface SubscriptionLog {
 
 export const topicSubscription = (topic: string): ConnectionSubscription => ({ kind: "topic", topic, group: "" });
 export const groupSubscription = (group: string): ConnectionSubscription => ({ kind: "group", topic: "", group });
-export const kafkaGroupSubscription = (group: string): ConnectionSubscription => ({ kind: "kafkaGroup", topic: "", group });
-export const queueSubscription = ({ topic, name }: { readonly topic: string; readonly name: string }): ConnectionSubscription => ({
+export const kafkaGroupSubscription = (group: string): ConnectionSubscription => ({
+  kind: "kafkaGroup",
+  topic: "",
+  group,
+});
+export const queueSubscription = ({
+  topic,
+  name,
+}: {
+  readonly topic: string;
+  readonly name: string;
+}): ConnectionSubscription => ({
   kind: "queue",
   topic,
   group: name,

@@ -1,4 +1,7 @@
-/** Comparisons of a part of a buffer. For short texts, they are faster than the native methods of `Buffer`, and they allocate nothing. */
+/**
+ * Comparisons of a part of a buffer. For short texts, they are faster than the native methods of `Buffer`, and they
+ * allocate nothing.
+ */
 
 export function equalsAt(bytes: Uint8Array, start: number, end: number, other: Uint8Array): boolean {
   return end - start === other.length && compareAt(bytes, start, end, other) === 0;

@@ -10,16 +10,18 @@ import { ABSENT, type HeaderValue, RecordFields } from "./record-fields.js";
 export interface RecordMatcher {
   readonly filter: Filter;
   /**
-   * An upper bound of the work of all calls so far, in steps of a few nanoseconds. A caller that matches many records pauses after every
-   * `filterLimits.stepsPerTurn`.
+   * An upper bound of the work of all calls so far, in steps of a few nanoseconds. A caller that matches many records
+   * pauses after every `filterLimits.stepsPerTurn`.
    */
   readonly steps: number;
   /**
-   * Whether the encoded `Record` from `start` to `end` matches, without its tag and length. A malformed record matches, so that its reader reports it instead of
-   * losing it.
+   * Whether the encoded `Record` from `start` to `end` matches, without its tag and length. A malformed record matches,
+   * so that its reader reports it instead of losing it.
    */
   matches(bytes: Buffer, start: number, end: number): boolean;
-  /** Like `matches`, for a `Records` message with one record, such as the bytes between two ends of a `RecordLayout`. */
+  /**
+   * Like `matches`, for a `Records` message with one record, such as the bytes between two ends of a `RecordLayout`.
+   */
   matchesItem(bytes: Buffer, start: number, end: number): boolean;
 }
 
@@ -58,9 +60,11 @@ class Matcher implements RecordMatcher {
     this.filter = filter;
     const { key, where } = filter;
     const separator = { field: `${field}.separator`, text: filter.separator ?? DEFAULT_SEPARATOR };
-    if (key === undefined && filter.separator !== undefined) refuseText(separator, undefined, "has no effect without a pattern of keys", "add the pattern");
+    if (key === undefined && filter.separator !== undefined)
+      refuseText(separator, undefined, "has no effect without a pattern of keys", "add the pattern");
     this.#key = key === undefined ? undefined : new KeyPattern({ field: `${field}.key`, text: key }, separator);
-    this.#where = where === undefined ? undefined : this.#compile(parseCondition({ field: `${field}.where`, text: where }));
+    this.#where =
+      where === undefined ? undefined : this.#compile(parseCondition({ field: `${field}.where`, text: where }));
     this.#stepsPerByte = Math.max(this.#stepsPerByte + this.#fields.headerCount, this.#key?.stepsPerByte ?? 0);
   }
 
@@ -69,7 +73,11 @@ class Matcher implements RecordMatcher {
     const isWellFormed = fields.read(bytes, start, end);
     this.steps += this.#stepsPerRecord + this.#stepsPerByte * (end - start - fields.valueBytes);
     if (!isWellFormed) return true;
-    if (this.#key !== undefined && (fields.keyStart === ABSENT || !this.#key.matches(bytes, fields.keyStart, fields.keyEnd))) return false;
+    if (
+      this.#key !== undefined &&
+      (fields.keyStart === ABSENT || !this.#key.matches(bytes, fields.keyStart, fields.keyEnd))
+    )
+      return false;
     return this.#where === undefined || this.#where(bytes) === TRUE;
   }
 
@@ -99,7 +107,8 @@ class Matcher implements RecordMatcher {
         const header = this.#fields.header(condition.name);
         const pattern = new LikePattern(condition.parts);
         this.#stepsPerByte += pattern.words;
-        return (bytes) => (header.start === ABSENT ? UNKNOWN : pattern.matches(bytes, header.start, header.end) ? TRUE : FALSE);
+        return (bytes) =>
+          header.start === ABSENT ? UNKNOWN : pattern.matches(bytes, header.start, header.end) ? TRUE : FALSE;
       }
       case "compare": {
         const { name, operator, value } = condition;

@@ -8,15 +8,22 @@ type Comparison = Extract<Condition, { kind: "compare" }>;
 const quoted = (text: string, quote: string): string => quote + text.replaceAll(quote, quote + quote) + quote;
 const nameText = (name: string): string => quoted(name, '"');
 
-/** The inverse of `parseCondition`. Stored filters are compared by their text, so the output for a condition must not change between releases. */
+/**
+ * The inverse of `parseCondition`. Stored filters are compared by their text, so the output for a condition must not
+ * change between releases.
+ */
 export function conditionText(condition: Condition): string {
   switch (condition.kind) {
     case "or":
       return listText(condition.parts) ?? condition.parts.map(conditionText).join(" OR ");
     case "and":
-      return condition.parts.map((part) => (part.kind === "and" ? conditionText(part) : factorText(part))).join(" AND ");
+      return condition.parts
+        .map((part) => (part.kind === "and" ? conditionText(part) : factorText(part)))
+        .join(" AND ");
     case "not":
-      return condition.part.kind === "null" ? `${nameText(condition.part.name)} IS NOT NULL` : `NOT ${factorText(condition.part)}`;
+      return condition.part.kind === "null"
+        ? `${nameText(condition.part.name)} IS NOT NULL`
+        : `NOT ${factorText(condition.part)}`;
     case "null":
       return `${nameText(condition.name)} IS NULL`;
     case "compare":
@@ -37,7 +44,12 @@ function factorText(condition: Condition): string {
 function listText(parts: readonly Condition[]): string | undefined {
   const [first] = parts;
   if (first?.kind !== "compare") return undefined;
-  if (!parts.every((part): part is Comparison => part.kind === "compare" && part.operator === "=" && part.name === first.name)) return undefined;
+  if (
+    !parts.every(
+      (part): part is Comparison => part.kind === "compare" && part.operator === "=" && part.name === first.name,
+    )
+  )
+    return undefined;
   return `${nameText(first.name)} IN (${parts.map(({ value }) => valueText(value)).join(", ")})`;
 }
 
@@ -47,6 +59,10 @@ function valueText(value: Value): string {
 }
 
 function patternText(parts: readonly number[]): string {
-  const bytes = parts.map((part) => (part === ANY_TEXT ? "%" : part === ANY_CHARACTER ? "_" : String.fromCharCode(part).replace(/[%_!]/, "!$&"))).join("");
+  const bytes = parts
+    .map((part) =>
+      part === ANY_TEXT ? "%" : part === ANY_CHARACTER ? "_" : String.fromCharCode(part).replace(/[%_!]/, "!$&"),
+    )
+    .join("");
   return valueText(Buffer.from(bytes, "latin1")) + (bytes.includes("!") ? " ESCAPE '!'" : "");
 }

@@ -17,7 +17,12 @@ const SIGN = /<>|!=|<=|>=|[=<>(),]/y;
 const SPACE = /\s*/y;
 const KEYWORD = /^(?:AND|OR|NOT|BETWEEN|IN|LIKE|ESCAPE|IS|NULL|TRUE|FALSE)$/i;
 
-/** Returns the tokens of a condition. The last one has the kind `end`. The sticky pattern `space` matches what lies between them. @throws QuireError INVALID_FIELD */
+/**
+ * Returns the tokens of a condition. The last one has the kind `end`. The sticky pattern `space` matches what lies
+ * between them.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function conditionTokens(source: FilterText, space = SPACE): Token[] {
   const tokens: Token[] = [];
   for (let at = 0; tokens.at(-1)?.kind !== "end"; ) {
@@ -47,7 +52,9 @@ function tokenAt(source: FilterText, start: number): Token {
   const word = matchAt(WORD, text, start);
   if (word === undefined) {
     const character = String.fromCodePoint(text.codePointAt(start) ?? 0);
-    const remedy = "&|!".includes(character) ? "write AND, OR and NOT" : `put text in 'single quotes', and such a name of a header in "double quotes"`;
+    const remedy = "&|!".includes(character)
+      ? "write AND, OR and NOT"
+      : `put text in 'single quotes', and such a name of a header in "double quotes"`;
     return refuseText(source, start, `has an unexpected ${shown(character)}`, remedy);
   }
   return KEYWORD.test(word) ? token("sign", word.toUpperCase()) : token("name", word);
@@ -59,6 +66,12 @@ function quoted(source: FilterText, start: number): { value: string; end: number
   const quote = text.charAt(start);
   let close = text.indexOf(quote, start + 1);
   while (close >= 0 && text[close + 1] === quote) close = text.indexOf(quote, close + 2);
-  if (close < 0) refuseText(source, start, "has a quote that is never closed", `close it with ${quote}, and write ${quote}${quote} for a quote within`);
+  if (close < 0)
+    refuseText(
+      source,
+      start,
+      "has a quote that is never closed",
+      `close it with ${quote}, and write ${quote}${quote} for a quote within`,
+    );
   return { value: text.slice(start + 1, close).replaceAll(quote + quote, quote), end: close + 1 };
 }

@@ -1,9 +1,15 @@
 import { QuireError } from "../errors.js";
 import { shown } from "../shown.js";
 
-/** Selects records on the broker. If both `key` and `where` are set, a record must match both. docs/filters.md describes the language. */
+/**
+ * Selects records on the broker. If both `key` and `where` are set, a record must match both. docs/filters.md describes
+ * the language.
+ */
 export interface Filter {
-  /** A pattern of keys, such as `orders.*.eu.#`. `*` or `+` stands for one level, and `#` for any number of levels. A backslash makes them literal. */
+  /**
+   * A pattern of keys, such as `orders.*.eu.#`. `*` or `+` stands for one level, and `#` for any number of levels. A
+   * backslash makes them literal.
+   */
   readonly key?: string;
   /** The character between the levels of `key`. Default: `.` */
   readonly separator?: string;
@@ -14,10 +20,12 @@ export interface Filter {
 export const DEFAULT_SEPARATOR = ".";
 
 /**
- * Returns the form in which a filter is stored and compared: without empty fields and without the default separator. Returns undefined if no field is set.
- * Accepts the message `quire.v1.Filter`. Does not check the filter.
+ * Returns the form in which a filter is stored and compared: without empty fields and without the default separator.
+ * Returns undefined if no field is set. Accepts the message `quire.v1.Filter`. Does not check the filter.
  */
-export function normalFilter(filter: { readonly [Field in keyof Filter]?: string | undefined } | null | undefined): Filter | undefined {
+export function normalFilter(
+  filter: { readonly [Field in keyof Filter]?: string | undefined } | null | undefined,
+): Filter | undefined {
   if (filter == null) return undefined;
   const { key, separator, where } = filter;
   const hasSeparator = !!separator && separator !== DEFAULT_SEPARATOR;
@@ -30,7 +38,8 @@ export const isSameFilter = (a: Filter | undefined, b: Filter | undefined): bool
   a?.key === b?.key && a?.separator === b?.separator && a?.where === b?.where;
 
 /** Returns the approximate size of a filter in a message or a snapshot. */
-export const filterBytes = (filter: Filter | undefined): number => (filter === undefined ? 0 : Buffer.byteLength(JSON.stringify(filter)));
+export const filterBytes = (filter: Filter | undefined): number =>
+  filter === undefined ? 0 : Buffer.byteLength(JSON.stringify(filter));
 
 /** Returns a filter as one line for people, such as `key orders.* where amount > 100`. */
 export function describeFilter(filter: Filter | undefined): string {
@@ -50,10 +59,19 @@ export interface FilterText {
 }
 
 /** `at` is an index into the text. The message counts characters from 1. @throws QuireError INVALID_FIELD */
-export function refuseText({ field, text }: FilterText, at: number | undefined, problem: string, remedy: string): never {
-  const place = at === undefined ? "" : at >= text.length ? " at its end" : ` at character ${[...text.slice(0, at)].length + 1}`;
+export function refuseText(
+  { field, text }: FilterText,
+  at: number | undefined,
+  problem: string,
+  remedy: string,
+): never {
+  const place =
+    at === undefined ? "" : at >= text.length ? " at its end" : ` at character ${[...text.slice(0, at)].length + 1}`;
   const description = `${problem}${place}; ${remedy}`;
-  throw new QuireError("INVALID_FIELD", `${field} ${shown(text)} ${description}`, { details: { field }, fields: [{ field, description }] });
+  throw new QuireError("INVALID_FIELD", `${field} ${shown(text)} ${description}`, {
+    details: { field },
+    fields: [{ field, description }],
+  });
 }
 
 /** @throws QuireError INVALID_FIELD */

@@ -5,9 +5,10 @@ import { checkText, type FilterText, refuseText } from "./filter.js";
 type Level = "one" | "many" | Uint8Array;
 
 /**
- * A pattern of keys, as an automaton whose states are the bits of one integer (Baeza-Yates and Gonnet, "A new approach to text searching", 1992). Bit i means
- * that the first i levels of the pattern, not counting `#`, have matched. A `#` lets its state stay. Each level of a key is compared at most once with each
- * level of the pattern, so nothing backtracks.
+ * A pattern of keys, as an automaton whose states are the bits of one integer (Baeza-Yates and Gonnet, "A new approach
+ * to text searching", 1992). Bit i means that the first i levels of the pattern, not counting `#`, have matched. A `#`
+ * lets its state stay. Each level of a key is compared at most once with each level of the pattern, so nothing
+ * backtracks.
  */
 export class KeyPattern {
   readonly #separator: number;
@@ -18,7 +19,12 @@ export class KeyPattern {
   /** @throws QuireError INVALID_FIELD */
   constructor(pattern: FilterText, separator: FilterText) {
     if (!/^[ -~]$/.test(separator.text) || "*+#\\".includes(separator.text))
-      refuseText(separator, undefined, "cannot separate levels", "use one printable ASCII character other than *, +, # and \\");
+      refuseText(
+        separator,
+        undefined,
+        "cannot separate levels",
+        "use one printable ASCII character other than *, +, # and \\",
+      );
     this.#separator = separator.text.charCodeAt(0);
     for (const level of parseLevels(pattern, separator.text)) {
       if (level === "many") this.#loops |= 1 << this.#literals.length;
@@ -58,10 +64,20 @@ function parseLevels(source: FilterText, separator: string): Level[] {
   checkText(source, filterLimits.keyBytes);
   const texts = source.text.split(separator);
   if (texts.length > filterLimits.keyLevels)
-    refuseText(source, undefined, `has ${texts.length} levels, and the limit is ${filterLimits.keyLevels}`, "replace some levels with #");
+    refuseText(
+      source,
+      undefined,
+      `has ${texts.length} levels, and the limit is ${filterLimits.keyLevels}`,
+      "replace some levels with #",
+    );
   // It is the wildcard of NATS. As a character, it would silently match nothing.
   if (texts.at(-1) === ">")
-    refuseText(source, source.text.length - 1, "has > as its last level", `write *${separator}# for one or more levels, or \\> for the character`);
+    refuseText(
+      source,
+      source.text.length - 1,
+      "has > as its last level",
+      `write *${separator}# for one or more levels, or \\> for the character`,
+    );
   let at = 0;
   return texts.map((text) => {
     const level = parseLevel(source, at, text, separator);
@@ -75,8 +91,16 @@ function parseLevel(source: FilterText, at: number, text: string, separator: str
   if (text === "#") return "many";
   const literal = text.replace(/\\[*+#>\\]?|[*#]/g, (found, index: number) => {
     if (found.length === 2) return found.slice(1);
-    if (found === "\\") return refuseText(source, at + index, "has a backslash that escapes nothing", "put it before *, +, #, > or another backslash");
-    const remedy = `a wildcard is a whole level between the separators "${separator}", so choose the separator of your keys, or write \\${found} for the character`;
+    if (found === "\\")
+      return refuseText(
+        source,
+        at + index,
+        "has a backslash that escapes nothing",
+        "put it before *, +, #, > or another backslash",
+      );
+    const remedy =
+      `a wildcard is a whole level between the separators "${separator}", so choose the separator of your keys, ` +
+      `or write \\${found} for the character`;
     return refuseText(source, at + index, `has ${found} within a level`, remedy);
   });
   return Buffer.from(literal);

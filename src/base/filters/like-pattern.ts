@@ -5,8 +5,9 @@ export const ANY_CHARACTER = -2;
 const isContinuation = (byte: number): boolean => (byte & 0xc0) === 0x80;
 
 /**
- * A pattern of LIKE, as an automaton whose states are bits, like `KeyPattern`. Bit i means that the first i parts, not counting `%`, have matched. `_` takes the
- * first byte of a character in UTF-8, and its state stays during the continuation bytes. A byte of a value takes one step for every 32 states.
+ * A pattern of LIKE, as an automaton whose states are bits, like `KeyPattern`. Bit i means that the first i parts, not
+ * counting `%`, have matched. `_` takes the first byte of a character in UTF-8, and its state stays during the
+ * continuation bytes. A byte of a value takes one step for every 32 states.
  */
 export class LikePattern {
   /** The number of 32-bit words in a set of states. */
@@ -54,7 +55,9 @@ export class LikePattern {
       let active = 0;
       for (let word = 0; word < words; word++) {
         const before = states[word] as number;
-        const after = (((before << 1) | carry) & (this.#entered[byte * words + word] as number)) | (before & (loops[word] as number));
+        const after =
+          (((before << 1) | carry) & (this.#entered[byte * words + word] as number)) |
+          (before & (loops[word] as number));
         states[word] = after;
         active |= after;
         carry = before >>> 31;

@@ -73,7 +73,12 @@ export class ConditionParser {
       this.#need(")", "AND, OR or a closing parenthesis");
       return inner;
     }
-    this.#limit(++this.#predicates, filterLimits.comparisons, "comparisons", "compare one header with several values by IN");
+    this.#limit(
+      ++this.#predicates,
+      filterLimits.comparisons,
+      "comparisons",
+      "compare one header with several values by IN",
+    );
     return this.test();
   }
 
@@ -109,7 +114,11 @@ export class ConditionParser {
       this.#need("AND", "AND and the upper bound");
       return { kind: "and", parts: [low, this.#comparison(name, "<=")] };
     }
-    this.#need("IN", `one of ${OPERATORS.join(" ")} BETWEEN IN LIKE IS, and put a name with other characters than letters, digits, _ and . in "double quotes"`);
+    this.#need(
+      "IN",
+      `one of ${OPERATORS.join(" ")} BETWEEN IN LIKE IS, and put a name with other characters than letters, ` +
+        'digits, _ and . in "double quotes"',
+    );
     this.#need("(", "a list in parentheses");
     const list = this.#joined("or", ",", () => this.#comparison(name, "="));
     this.#need(")", "a comma or a closing parenthesis");
@@ -123,7 +132,8 @@ export class ConditionParser {
 
   protected compared(name: string, operator: Operator, token: Token): Condition {
     const value = this.#value(token);
-    if (typeof value === "boolean" && operator !== "=" && operator !== "<>") this.refuse(token, `orders by ${token.value}`, "compare it with = or <>");
+    if (typeof value === "boolean" && operator !== "=" && operator !== "<>")
+      this.refuse(token, `orders by ${token.value}`, "compare it with = or <>");
     return { kind: "compare", name, operator, value };
   }
 
@@ -131,17 +141,23 @@ export class ConditionParser {
     const { kind, value } = token;
     if (kind === "text") return Buffer.from(value);
     if (kind === "hex") {
-      if (value.length % 2 !== 0 || /[^\da-f]/i.test(value)) this.refuse(token, "has invalid bytes", "write two hexadecimal digits for each, as in X'00ff'");
+      if (value.length % 2 !== 0 || /[^\da-f]/i.test(value))
+        this.refuse(token, "has invalid bytes", "write two hexadecimal digits for each, as in X'00ff'");
       return Buffer.from(value, "hex");
     }
     if (kind === "number") {
       // A larger number would equal its neighbours.
       if (Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER)
-        this.refuse(token, `has a number beyond ±${Number.MAX_SAFE_INTEGER}`, "put it in single quotes to compare it as text");
+        this.refuse(
+          token,
+          `has a number beyond ±${Number.MAX_SAFE_INTEGER}`,
+          "put it in single quotes to compare it as text",
+        );
       return Number(value);
     }
     if (kind === "sign" && (value === "TRUE" || value === "FALSE")) return value === "TRUE";
-    if (kind === "sign" && value === "NULL") this.refuse(token, "compares with NULL, which is never true,", "write IS NULL or IS NOT NULL");
+    if (kind === "sign" && value === "NULL")
+      this.refuse(token, "compares with NULL, which is never true,", "write IS NULL or IS NOT NULL");
     return this.expected("a number, TRUE, FALSE, or text in 'single quotes'", token);
   }
 
@@ -155,7 +171,8 @@ export class ConditionParser {
   #likeParts(): number[] {
     const pattern = this.pattern();
     const escaper = this.#take("ESCAPE") ? this.#text() : undefined;
-    if (escaper !== undefined && [...escaper.value].length !== 1) this.refuse(escaper, "has an ESCAPE that is not one character", "write ESCAPE '!'");
+    if (escaper !== undefined && [...escaper.value].length !== 1)
+      this.refuse(escaper, "has an ESCAPE that is not one character", "write ESCAPE '!'");
     const parts: number[] = [];
     const characters = [...pattern.value];
     for (let character = characters.shift(); character !== undefined; character = characters.shift()) {
@@ -198,7 +215,11 @@ export class ConditionParser {
 
   protected expected(wanted: string, token = this.next): never {
     const found = this.#source.text.slice(token.start, token.end);
-    return this.refuse(token, token.kind === "end" ? "is incomplete" : `has an unexpected ${shown(found)}`, `write ${wanted}`);
+    return this.refuse(
+      token,
+      token.kind === "end" ? "is incomplete" : `has an unexpected ${shown(found)}`,
+      `write ${wanted}`,
+    );
   }
 
   protected refuse({ start }: Token, problem: string, remedy: string): never {

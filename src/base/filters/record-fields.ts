@@ -42,13 +42,17 @@ function parseNumber(bytes: Buffer, start: number, end: number): number {
   if (end === start || end - start > NUMBER_BYTES_MAX) return Number.NaN;
   let whole = 0;
   let at = start;
-  for (; at < end && (bytes[at] as number) >= 0x30 && (bytes[at] as number) <= 0x39; at++) whole = whole * 10 + (bytes[at] as number) - 0x30;
+  for (; at < end && (bytes[at] as number) >= 0x30 && (bytes[at] as number) <= 0x39; at++)
+    whole = whole * 10 + (bytes[at] as number) - 0x30;
   if (at === end && end - start <= EXACT_DIGITS_MAX) return whole;
   const text = bytes.toString("latin1", start, end);
   return matchAt(NUMBER, text, 0) === text ? Number(text) : Number.NaN;
 }
 
-/** Finds the key and some headers in an encoded `Record`, without copying or allocating. Of repeated fields and headers, the last one counts. */
+/**
+ * Finds the key and some headers in an encoded `Record`, without copying or allocating. Of repeated fields and headers,
+ * the last one counts.
+ */
 export class RecordFields {
   readonly #headers: HeaderValue[] = [];
   keyStart = ABSENT;
@@ -73,7 +77,8 @@ export class RecordFields {
   /** Returns the start of the first record in a `Records` message, or `ABSENT`. `recordEnd` is then its end. */
   recordIn(bytes: Uint8Array, start: number, end: number): number {
     this.#at = start;
-    for (let tag = this.#field(bytes, end); tag > END; tag = this.#field(bytes, end)) if (tag === Tag.record) return this.#content;
+    for (let tag = this.#field(bytes, end); tag > END; tag = this.#field(bytes, end))
+      if (tag === Tag.record) return this.#content;
     return ABSENT;
   }
 
@@ -117,7 +122,8 @@ export class RecordFields {
       } else if (tag === Tag.isNull) isNull = this.#content !== 0;
     }
     for (const header of this.#headers) {
-      if (equalsAt(bytes, nameStart, nameEnd, header.name)) header.set(isNull && valueStart === valueEnd ? ABSENT : valueStart, valueEnd);
+      if (equalsAt(bytes, nameStart, nameEnd, header.name))
+        header.set(isNull && valueStart === valueEnd ? ABSENT : valueStart, valueEnd);
     }
     return true;
   }

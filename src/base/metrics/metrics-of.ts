@@ -1,5 +1,9 @@
 import type { Metrics } from "../ports.js";
 import type { MetricTable } from "./metrics.js";
 
-/** Returns the same port, typed with the names and labels of a protocol's table. The table must be listed in installed/metrics.ts. */
-export const metricsOf = <Table extends MetricTable>(metrics: Metrics, _table: Table): Metrics<Table> => metrics as unknown as Metrics<Table>;
+/**
+ * Returns the same port, typed with the names and labels of a protocol's table. The table must be listed in
+ * installed/metrics.ts.
+ */
+export const metricsOf = <Table extends MetricTable>(metrics: Metrics, _table: Table): Metrics<Table> =>
+  metrics as unknown as Metrics<Table>;

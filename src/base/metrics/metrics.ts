@@ -7,20 +7,26 @@ export interface Metric {
   readonly unit?: "seconds" | "bytes";
   readonly labels: readonly string[];
   readonly help: string;
-  /** The upper bounds of a histogram's buckets, in ascending order. Values above the last bound have a bucket of their own. */
+  /**
+   * The upper bounds of a histogram's buckets, in ascending order. Values above the last bound have a bucket of their
+   * own.
+   */
   readonly buckets?: readonly number[];
 }
 
 /** Bounds in seconds for durations of requests, from a write to a fast disk up to the usual timeout of a client. */
-const REQUEST_SECONDS = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
+const REQUEST_SECONDS = [
+  0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
+] as const;
 /** Bounds in seconds for durations of syncs to disk. */
 const SYNC_SECONDS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1] as const;
 
 /**
- * The metrics of a broker's core; each protocol has a table like it. The `Metrics` port takes its names and labels from this table. `unit`, `help` and `buckets` are for adapters that
- * export the metrics.
+ * The metrics of a broker's core; each protocol has a table like it. The `Metrics` port takes its names and labels from
+ * this table. `unit`, `help` and `buckets` are for adapters that export the metrics.
  *
- * Names follow the conventions of Prometheus: `quire_`, the measured quantity, the base unit, and `_total` for a counter.
+ * Names follow the conventions of Prometheus: `quire_`, the measured quantity, the base unit, and `_total` for a
+ * counter.
  */
 export const coreMetrics = {
   quire_build_info: {
@@ -63,21 +69,27 @@ export const coreMetrics = {
     unit: "seconds",
     labels: [],
     buckets: SYNC_SECONDS,
-    help: "Duration of the journal's syncs to disk, including the write. Small appends are acknowledged after such a sync.",
+    help:
+      "Duration of the journal's syncs to disk, including the write. " +
+      "Small appends are acknowledged after such a sync.",
   },
   quire_log_sync_duration_seconds: {
     type: "histogram",
     unit: "seconds",
     labels: [],
     buckets: SYNC_SECONDS,
-    help: "Duration of the syncs of segment files to disk, including a write just before. Large appends are acknowledged after such a sync.",
+    help:
+      "Duration of the syncs of segment files to disk, including a write just before. " +
+      "Large appends are acknowledged after such a sync.",
   },
   quire_produce_duration_seconds: {
     type: "histogram",
     unit: "seconds",
     labels: [],
     buckets: REQUEST_SECONDS,
-    help: "Time from the arrival of a batch of records at the broker until the producer's acknowledgement is ready. Refused batches do not count.",
+    help:
+      "Time from the arrival of a batch of records at the broker until the producer's acknowledgement is ready. " +
+      "Refused batches do not count.",
   },
   quire_commit_duration_seconds: {
     type: "histogram",
@@ -98,12 +110,16 @@ export const coreMetrics = {
     unit: "seconds",
     labels: [],
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
-    help: "Time from the acceptance of a batch by its leader until the batch is read for a consumer that had read all earlier records.",
+    help:
+      "Time from the acceptance of a batch by its leader until the batch " +
+      "is read for a consumer that had read all earlier records.",
   },
   quire_requests_refused_total: {
     type: "counter",
     labels: ["reason"],
-    help: "Client requests answered with an error, by reason. Refused parts of a request, such as batches, count separately.",
+    help:
+      "Client requests answered with an error, by reason. " +
+      "Refused parts of a request, such as batches, count separately.",
   },
   quire_quota_delay_seconds_total: {
     type: "counter",
@@ -114,12 +130,16 @@ export const coreMetrics = {
   quire_quota_refusals_total: {
     type: "counter",
     labels: ["quota", "user", "client_id"],
-    help: "Calls that exceeded a quota and were refused because they could not wait, by limit and by the quota's user and client id.",
+    help:
+      "Calls that exceeded a quota and were refused because they could not wait, " +
+      "by limit and by the quota's user and client id.",
   },
   quire_replication_lag_records: {
     type: "gauge",
     labels: ["broker"],
-    help: "Records that another broker lacks in the partitions that this broker leads. Estimated if the broker is far behind.",
+    help:
+      "Records that another broker lacks in the partitions that this broker leads. " +
+      "Estimated if the broker is far behind.",
   },
   quire_replication_lag_bytes: {
     type: "gauge",
@@ -132,7 +152,9 @@ export const coreMetrics = {
     unit: "seconds",
     labels: ["broker"],
     buckets: REQUEST_SECONDS,
-    help: "Time from sending entries to another broker until this broker knows that they are on the other broker's disk. A slow broker has the highest values.",
+    help:
+      "Time from sending entries to another broker until this broker knows that they " +
+      "are on the other broker's disk. A slow broker has the highest values.",
   },
   quire_partitions_led: {
     type: "gauge",
@@ -147,12 +169,16 @@ export const coreMetrics = {
   quire_partitions_leaderless: {
     type: "gauge",
     labels: [],
-    help: "Partitions of the whole cluster for which this broker knows no connected leader. They accept no records. Do not add up the values of several brokers.",
+    help:
+      "Partitions of the whole cluster for which this broker knows no connected leader. They accept no records. " +
+      "Do not add up the values of several brokers.",
   },
   quire_partitions_under_replicated: {
     type: "gauge",
     labels: [],
-    help: "Partitions led by this broker of which a replica is down or lacks records. A replica that is only a moment behind does not count.",
+    help:
+      "Partitions led by this broker of which a replica is down or lacks records. " +
+      "A replica that is only a moment behind does not count.",
   },
   quire_brokers: {
     type: "gauge",
@@ -172,7 +198,9 @@ export const coreMetrics = {
   quire_moves: {
     type: "gauge",
     labels: ["phase"],
-    help: "Partitions of the cluster that move to other brokers: waiting, copying or switching. Only the controller exports it.",
+    help:
+      "Partitions of the cluster that move to other brokers: waiting, copying or switching. " +
+      "Only the controller exports it.",
   },
   quire_moves_blocked: {
     type: "gauge",
@@ -193,12 +221,16 @@ export const coreMetrics = {
   quire_problems: {
     type: "gauge",
     labels: ["severity"],
-    help: "Problems of the whole cluster, as the console lists them. Only the controller exports them; without a controller, every broker does. Use the maximum.",
+    help:
+      "Problems of the whole cluster, as the console lists them. Only the controller exports them; " +
+      "without a controller, every broker does. Use the maximum.",
   },
   quire_compaction_passes_total: {
     type: "counter",
     labels: ["outcome"],
-    help: "Compaction passes over partitions that this broker leads: completed, interrupted (for example by an election) or failed.",
+    help:
+      "Compaction passes over partitions that this broker leads: completed, " +
+      "interrupted (for example by an election) or failed.",
   },
   quire_compaction_removed_records_total: {
     type: "counter",
@@ -226,13 +258,17 @@ export const coreMetrics = {
   quire_transactions_open: {
     type: "gauge",
     labels: [],
-    help: "Transactions that are open in the partitions that this broker leads. A transaction can count on several brokers.",
+    help:
+      "Transactions that are open in the partitions that this broker leads. " +
+      "A transaction can count on several brokers.",
   },
   quire_transaction_oldest_open_seconds: {
     type: "gauge",
     unit: "seconds",
     labels: [],
-    help: "Age of the oldest transaction that is open in a partition that this broker leads. 0 if there is none. Use the maximum, not the sum.",
+    help:
+      "Age of the oldest transaction that is open in a partition that this broker leads. 0 if there is none. " +
+      "Use the maximum, not the sum.",
   },
   quire_transaction_hold_duration_seconds: {
     type: "histogram",
@@ -258,7 +294,9 @@ export const coreMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: [],
-    help: "Time until this broker refuses records because its disk is full, at the present rate. Missing while the free space does not shrink.",
+    help:
+      "Time until this broker refuses records because its disk is full, at the present rate. " +
+      "Missing while the free space does not shrink.",
   },
   quire_disk_refuses_records: {
     type: "gauge",
@@ -268,7 +306,9 @@ export const coreMetrics = {
   quire_insecure: {
     type: "gauge",
     labels: ["missing"],
-    help: "1 if this broker listens beyond loopback and does not require what the label names (tls or logins), otherwise 0.",
+    help:
+      "1 if this broker listens beyond loopback and does not " +
+      "require what the label names (tls or logins), otherwise 0.",
   },
   quire_memory_bytes: {
     type: "gauge",
@@ -280,7 +320,9 @@ export const coreMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["kind"],
-    help: "Earliest expiry of the loaded certificates, in Unix time, by kind: broker, authority or client_authority. Absent without TLS.",
+    help:
+      "Earliest expiry of the loaded certificates, in Unix time, by kind: broker, authority or client_authority. " +
+      "Absent without TLS.",
   },
   quire_client_connections: {
     type: "gauge",
@@ -339,4 +381,6 @@ export type MetricTable = Readonly<Record<string, Metric>>;
 export type CoreMetrics = typeof coreMetrics;
 export type MetricName<Type extends Metric["type"] = Metric["type"], Table extends MetricTable = CoreMetrics> = string &
   { [Name in keyof Table]: Table[Name]["type"] & Type extends never ? never : Name }[keyof Table];
-export type LabelValues<Name extends keyof Table, Table extends MetricTable = CoreMetrics> = { readonly [Label in Table[Name]["labels"][number]]: string };
+export type LabelValues<Name extends keyof Table, Table extends MetricTable = CoreMetrics> = {
+  readonly [Label in Table[Name]["labels"][number]]: string;
+};

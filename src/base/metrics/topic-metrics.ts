@@ -31,7 +31,9 @@ export const topicMetrics = {
   quire_group_lag_records: {
     type: "gauge",
     labels: ["group", "topic", "partition"],
-    help: "Unprocessed records of a consumer group in the partitions that this broker leads. `partition` is empty if there are more than 1,000 series: the value is then that of the topic.",
+    help:
+      "Unprocessed records of a consumer group in the partitions that this broker leads. " +
+      "`partition` is empty if there are more than 1,000 series: the value is then that of the topic.",
   },
   quire_group_lag_seconds: {
     type: "gauge",
@@ -43,7 +45,9 @@ export const topicMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["group", "topic"],
-    help: "How long a consumer group has made no progress in a partition with unprocessed records, otherwise 0. Use the maximum, not the sum.",
+    help:
+      "How long a consumer group has made no progress in a partition with unprocessed records, otherwise 0. " +
+      "Use the maximum, not the sum.",
   },
   quire_group_rebalances_total: {
     type: "counter",
@@ -53,7 +57,9 @@ export const topicMetrics = {
   quire_queue_jobs: {
     type: "gauge",
     labels: ["group", "topic", "state"],
-    help: "Jobs of a queue group in the partitions that this broker leads, by state: waiting, delayed, running, retrying or dead.",
+    help:
+      "Jobs of a queue group in the partitions that this broker leads, by state: waiting, delayed, running, " +
+      "retrying or dead.",
   },
   quire_queue_oldest_waiting_seconds: {
     type: "gauge",
@@ -89,7 +95,9 @@ export const topicMetrics = {
   quire_queue_finished_jobs_total: {
     type: "counter",
     labels: ["group", "topic", "outcome"],
-    help: "Jobs that were finished while this broker led their partition, by outcome: done, dead_letter, expired, cancelled, duplicate, discarded or skipped.",
+    help:
+      "Jobs that were finished while this broker led their partition, by outcome: done, dead_letter, expired, " +
+      "cancelled, duplicate, discarded or skipped.",
   },
   quire_queue_failed_attempts_total: {
     type: "counter",
@@ -99,6 +107,8 @@ export const topicMetrics = {
   quire_queue_lost_leases_total: {
     type: "counter",
     labels: ["group", "topic"],
-    help: "Attempts whose lease ended without a result while this broker led their partition, usually because the worker had died.",
+    help:
+      "Attempts whose lease ended without a result while this broker led their partition, " +
+      "usually because the worker had died.",
   },
 } as const;

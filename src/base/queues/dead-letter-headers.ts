@@ -16,12 +16,20 @@ export interface DeadLetterOrigin {
   readonly omitted?: string;
 }
 
-/** Returns the headers of a record with those that describe it as a dead letter. If the record is a dead letter already, its former description is dropped. */
+/**
+ * Returns the headers of a record with those that describe it as a dead letter. If the record is a dead letter already,
+ * its former description is dropped.
+ */
 export function deadLetterHeaders<Header extends { readonly key: string }>(
   headers: readonly Header[],
   origin: DeadLetterOrigin,
 ): (Header | { readonly key: string; readonly value: Buffer })[] {
-  const added = Object.entries(origin).map(([name, value]) => ({ key: DEAD_LETTER_HEADER + name, value: Buffer.from(String(value)) }));
-  const kept = headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER)).slice(0, limits.headersPerRecord - added.length);
+  const added = Object.entries(origin).map(([name, value]) => ({
+    key: DEAD_LETTER_HEADER + name,
+    value: Buffer.from(String(value)),
+  }));
+  const kept = headers
+    .filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER))
+    .slice(0, limits.headersPerRecord - added.length);
   return [...kept, ...added];
 }

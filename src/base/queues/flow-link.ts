@@ -29,7 +29,10 @@ export const flowLimits = {
   /** The jobs of one flow, which are numbered from 0. */
   jobs: 50_000,
   children: 10_000,
-  /** A shared commit with this many jobs takes no further flow. If its own jobs filled a partition, it could never succeed. */
+  /**
+   * A shared commit with this many jobs takes no further flow. If its own jobs filled a partition, it could never
+   * succeed.
+   */
   jobsPerCommit: 10_000,
   /** The levels of a flow that the client sends, and that `GetFlow` follows. */
   depth: 1_000,
@@ -41,7 +44,10 @@ export const flowLimits = {
   backlogJobs: 500_000,
   /** The results of accepted flows may fill a partition up to here. */
   keptBytes: 128 * MIB,
-  /** A job that nobody needs is kept for at least this time. A backup reads the progress of all groups and flows within it. */
+  /**
+   * A job that nobody needs is kept for at least this time. A backup reads the progress of all groups and flows within
+   * it.
+   */
   keptMsMin: 10_000,
   /** Near `keptBytes`, only the leader keeps such jobs, up to this size. */
   forgottenBytes: 128 * MIB,
@@ -52,19 +58,31 @@ const FLOW_ID = /^[\w-]{1,64}$/;
 
 /** Returns an upper bound for the size of a link in a message. */
 export const flowLinkBytes = ({ flowId, group, parent, children }: FlowLink): number =>
-  children.reduce((sum, { topic }) => sum + RELATIVE_BYTES + topic.length, 2 * RELATIVE_BYTES + flowId.length + group.length + (parent?.topic.length ?? 0));
+  children.reduce(
+    (sum, { topic }) => sum + RELATIVE_BYTES + topic.length,
+    2 * RELATIVE_BYTES + flowId.length + group.length + (parent?.topic.length ?? 0),
+  );
 
-/** A parent has a lower number than its children, so no flow has a cycle. @throws QuireError INVALID_FIELD, INVALID_NAME */
+/**
+ * A parent has a lower number than its children, so no flow has a cycle.
+ *
+ * @throws QuireError INVALID_FIELD, INVALID_NAME
+ */
 export function checkFlowLink(link: FlowLink, bytesMax: number = flowLimits.linkBytes): void {
   const { flowId, node, group, parent, children } = link;
-  if (!FLOW_ID.test(flowId)) refuse("flow_id", "must have 1 to 64 of the characters A-Z a-z 0-9 _ -; use a random UUID");
+  if (!FLOW_ID.test(flowId))
+    refuse("flow_id", "must have 1 to 64 of the characters A-Z a-z 0-9 _ -; use a random UUID");
   checkQueueGroupName(group);
   checkRange("node", node, 0, flowLimits.jobs - 1);
-  if (children.length > flowLimits.children) refuse("children", `has ${children.length} jobs; the limit is ${flowLimits.children}: add a level of parents`);
+  if (children.length > flowLimits.children)
+    refuse("children", `has ${children.length} jobs; the limit is ${flowLimits.children}: add a level of parents`);
   const bytes = flowLinkBytes(link);
-  if (bytes > bytesMax) refuse("children", `take ${bytes} bytes to name; the limit is ${bytesMax}: add a level of parents`);
+  if (bytes > bytesMax)
+    refuse("children", `take ${bytes} bytes to name; the limit is ${bytesMax}: add a level of parents`);
   if (parent != null) checkRelative("parent", parent, 0, node - 1);
-  children.forEach((child, at) => checkRelative("children", child, (children[at - 1]?.node ?? node) + 1, flowLimits.jobs - 1));
+  children.forEach((child, at) =>
+    checkRelative("children", child, (children[at - 1]?.node ?? node) + 1, flowLimits.jobs - 1),
+  );
 }
 
 /** The topics of a copy may have longer names, so only its message limits the size of a link. */
@@ -73,7 +91,8 @@ export const checkCopiedLink = (link: FlowLink): void => checkFlowLink(link, Num
 export type RenameTopic = (topic: string) => string;
 
 /** Cuts a name that becomes too long. Such a topic has no copy, but the link must stay valid. */
-export const prefixedTopic = (prefix: string, topic: string): string => (prefix + topic).slice(0, limits.topicNameLength);
+export const prefixedTopic = (prefix: string, topic: string): string =>
+  (prefix + topic).slice(0, limits.topicNameLength);
 
 export function renamedLink(link: FlowLink, rename: RenameTopic): FlowLink {
   const renamed = (relative: FlowRelative): FlowRelative => ({ ...relative, topic: rename(relative.topic) });
@@ -87,9 +106,15 @@ export const linkedTopics = (links: readonly FlowLink[]): string[] => [
 
 /** The warning of a backup, a restore or a mirror. It follows the name of a topic. */
 export const cutFlowsText = (lacking: readonly string[]): string =>
-  `has flows with jobs in topics that are left out (${lacking.join(", ")}), and a missing child counts as failed; choose all topics of a flow`;
+  `has flows with jobs in topics that are left out (${lacking.join(", ")}), ` +
+  "and a missing child counts as failed; choose all topics of a flow";
 
-function checkRelative(field: string, { topic, partition, node, onFailure }: FlowRelative, nodeMin: number, nodeMax: number): void {
+function checkRelative(
+  field: string,
+  { topic, partition, node, onFailure }: FlowRelative,
+  nodeMin: number,
+  nodeMax: number,
+): void {
   checkTopicName(topic);
   checkRange(`${field}.partition`, partition, 0, 2 ** 31 - 1);
   checkRange(`${field}.node`, node, nodeMin, nodeMax);
@@ -97,10 +122,14 @@ function checkRelative(field: string, { topic, partition, node, onFailure }: Flo
 }
 
 function checkRange(field: string, value: number, min: number, max: number): void {
-  if (!Number.isInteger(value) || value < min || value > max) refuse(field, `is ${value}; use a whole number from ${min} to ${max}`);
+  if (!Number.isInteger(value) || value < min || value > max)
+    refuse(field, `is ${value}; use a whole number from ${min} to ${max}`);
 }
 
 function refuse(name: string, description: string): never {
   const field = `flow.${name}`;
-  throw new QuireError("INVALID_FIELD", `${field} ${description}`, { details: { field }, fields: [{ field, description }] });
+  throw new QuireError("INVALID_FIELD", `${field} ${description}`, {
+    details: { field },
+    fields: [{ field, description }],
+  });
 }

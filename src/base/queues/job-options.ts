@@ -1,4 +1,7 @@
-/** The options with which a record is delivered to queue groups. docs/protocols.md says what they mean for other readers. */
+/**
+ * The options with which a record is delivered to queue groups. docs/protocols.md says what they mean for other
+ * readers.
+ */
 
 import { QuireError } from "../errors.js";
 import { limits, queueLimits } from "../limits.js";
@@ -42,13 +45,24 @@ const FEATURE_NUMBERS_BYTES = 24;
 export const jobFeaturesBytes = (options: JobOptions): number =>
   hasJobFeatures(options) ? FEATURE_NUMBERS_BYTES + (options.flow == null ? 0 : flowLinkBytes(options.flow)) : 0;
 
-export const NO_JOB_OPTIONS: JobOptions = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
+export const NO_JOB_OPTIONS: JobOptions = {
+  priority: 0,
+  delayMs: 0,
+  deliverAtMs: 0,
+  expiresAtMs: 0,
+  jobId: "",
+  deduplicateMs: 0,
+  tenant: "",
+};
 
 /** The options of one record in a batch. */
 export interface BatchJob {
   /** The position of the record in the batch, from 0. */
   readonly position: number;
-  /** The `murmur2` of the record's key, with 1 in place of 0, or 0 without a key. Required in a compressed batch, whose keys the leader does not read. */
+  /**
+   * The `murmur2` of the record's key, with 1 in place of 0, or 0 without a key. Required in a compressed batch, whose
+   * keys the leader does not read.
+   */
   readonly keyHash?: number | undefined;
   readonly options: JobOptions | null;
 }
@@ -88,7 +102,8 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
   checkText(names.jobId, jobId);
   checkText(names.tenant, tenant);
   if (delayMs > 0 && deliverAtMs > 0) refuse(names.delayMs, `and ${names.deliverAtMs} are both set; set one of them`);
-  if (deliverAtMs > nowMs + queueLimits.delayMs) refuse(names.deliverAtMs, `is ${new Date(deliverAtMs).toISOString()}; it must be at most 366 days from now`);
+  if (deliverAtMs > nowMs + queueLimits.delayMs)
+    refuse(names.deliverAtMs, `is ${new Date(deliverAtMs).toISOString()}; it must be at most 366 days from now`);
   if (deduplicateMs > 0 && jobId === "") refuse(names.deduplicateMs, `is set without ${names.jobId}; set both`);
   if (hasJobFeatures(options)) checkFeatures(options, names);
 }
@@ -96,13 +111,16 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
 function checkFeatures(options: JobOptions, names: JobOptionNames): void {
   const { jobId, deduplicateMs, idMode = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow } = options;
   checkRange(names.idMode, idMode, IdMode.recall);
-  for (const name of ["failuresMax", "retryDelayMsMin", "retryDelayMsMax"] as const) checkRange(names[name], options[name] ?? 0, QUEUE_NUMBERS[name].max);
+  for (const name of ["failuresMax", "retryDelayMsMin", "retryDelayMsMax"] as const)
+    checkRange(names[name], options[name] ?? 0, QUEUE_NUMBERS[name].max);
   if (idMode !== IdMode.window && jobId === "") refuse(names.idMode, `is set without ${names.jobId}; set both`);
-  if (idMode !== IdMode.window && deduplicateMs > 0) refuse(names.deduplicateMs, `and ${names.idMode} are both set; set one of them`);
+  if (idMode !== IdMode.window && deduplicateMs > 0)
+    refuse(names.deduplicateMs, `and ${names.idMode} are both set; set one of them`);
   if (retryDelayMsMax > 0 && retryDelayMsMin > retryDelayMsMax)
     refuse(names.retryDelayMsMin, `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (flow == null) return;
-  if (idMode >= IdMode.replace) refuse(names.idMode, "would let a job of a flow replace another job; cancel that job instead");
+  if (idMode >= IdMode.replace)
+    refuse(names.idMode, "would let a job of a flow replace another job; cancel that job instead");
   checkFlowLink(flow);
 }
 
@@ -118,5 +136,8 @@ function checkText(name: string, value: unknown): void {
 }
 
 function refuse(field: string, problem: string): never {
-  throw new QuireError("INVALID_FIELD", `${field} ${problem}`, { details: { field }, fields: [{ field, description: problem }] });
+  throw new QuireError("INVALID_FIELD", `${field} ${problem}`, {
+    details: { field },
+    fields: [{ field, description: problem }],
+  });
 }

@@ -33,7 +33,8 @@ export type JobOutcome = (typeof JOB_OUTCOMES)[number];
 export type EncodedResults = readonly (string | null)[];
 
 export const resultTooLarge = (bytes: number): string =>
-  `the result has ${bytes} bytes, and the limit is ${resultLimits.resultBytes}; store it elsewhere, and return its address`;
+  `the result has ${bytes} bytes, and the limit is ${resultLimits.resultBytes}; ` +
+  "store it elsewhere, and return its address";
 
 interface WithResults {
   readonly results?: readonly ({ readonly length: number } | null | undefined)[] | undefined;

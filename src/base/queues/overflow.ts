@@ -1,6 +1,7 @@
 /**
- * A leader refuses a whole batch if some of its messages exceed a length limit, and names these in the error. The writer sends the others again. An
- * acknowledged batch therefore never contains a refused message, also when a later leader recognises it.
+ * A leader refuses a whole batch if some of its messages exceed a length limit, and names these in the error. The
+ * writer sends the others again. An acknowledged batch therefore never contains a refused message, also when a later
+ * leader recognises it.
  */
 import { QuireError } from "../errors.js";
 
@@ -25,6 +26,7 @@ export function overflowError({ message, details }: QuireError, positions: reado
 export function overflowOf({ reason, details }: QuireError, recordCount: number): Uint8Array | undefined {
   if (reason !== "QUEUE_FULL") return undefined;
   const flags = new Uint8Array(recordCount);
-  for (const [, first, last] of String(details["positions"]).matchAll(/(\d+)-(\d+)/g)) flags.fill(1, Number(first), Number(last) + 1);
+  for (const [, first, last] of String(details["positions"]).matchAll(/(\d+)-(\d+)/g))
+    flags.fill(1, Number(first), Number(last) + 1);
   return flags.includes(1) ? flags : undefined;
 }

@@ -8,11 +8,21 @@ export type PrioritySet = number;
 export const highestOf = (priorities: PrioritySet): number => 31 - Math.clz32(priorities);
 
 /** Always chooses the highest priority, as AMQP demands. */
-export const STRICT_PRIORITIES: Pick<PriorityShare, "choose" | "run" | "served"> = { choose: highestOf, run: () => Number.POSITIVE_INFINITY, served() {} };
+export const STRICT_PRIORITIES: Pick<PriorityShare, "choose" | "run" | "served"> = {
+  choose: highestOf,
+  run: () => Number.POSITIVE_INFINITY,
+  served() {},
+};
 
-/** Chooses the priority that is served next: the highest, but one job in sixteen goes to the lower ones in turn, so that none of them starves. */
+/**
+ * Chooses the priority that is served next: the highest, but one job in sixteen goes to the lower ones in turn, so that
+ * none of them starves.
+ */
 export class PriorityShare {
-  /** The jobs of the highest priority that the lower ones have not been compensated for. Negative if the lower ones are ahead. */
+  /**
+   * The jobs of the highest priority that the lower ones have not been compensated for. Negative if the lower ones are
+   * ahead.
+   */
   #lead = 0;
   #lastLower = 0;
 
@@ -26,7 +36,9 @@ export class PriorityShare {
 
   /** Returns how many jobs of the chosen priority may be served before the next choice. */
   run(priorities: PrioritySet): number {
-    return (priorities & (priorities - 1)) === 0 ? Number.POSITIVE_INFINITY : Math.max(1, JOBS_PER_LOWER_JOB - this.#lead);
+    return (priorities & (priorities - 1)) === 0
+      ? Number.POSITIVE_INFINITY
+      : Math.max(1, JOBS_PER_LOWER_JOB - this.#lead);
   }
 
   /** Notes that `count` jobs of `priority` were served while `priorities` had jobs. */

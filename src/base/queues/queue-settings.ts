@@ -29,7 +29,9 @@ export interface QueueSettings {
   readonly keepFinishedBytes?: number;
   /** Absent means 0. From feature level 9 on. */
   readonly abandonAfterMs?: number;
-  /** In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on. */
+  /**
+   * In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on.
+   */
   readonly filter?: Filter;
 }
 
@@ -40,7 +42,10 @@ export const QUEUE_NUMBERS = {
   failuresMax: { value: 3, min: 1, max: 1_000_000 },
   retryDelayMsMin: { value: 1_000, min: 1, max: queueLimits.delayMs },
   retryDelayMsMax: { value: 3_600_000, min: 1, max: queueLimits.delayMs },
-  /** With 1, no job would run alone before its last attempt, and one crash would make dead letters of all jobs that the worker has fetched. */
+  /**
+   * With 1, no job would run alone before its last attempt, and one crash would make dead letters of all jobs that the
+   * worker has fetched.
+   */
   lostLeasesMax: { value: 10, min: 2, max: 1_000_000 },
   concurrencyMax: { value: 0, min: 0, max: 1_000_000 },
   rateMax: { value: 0, min: 0, max: 1_000_000_000 },
@@ -51,7 +56,10 @@ export const QUEUE_NUMBERS = {
   abandonAfterMs: { value: 0, min: 0, max: queueLimits.delayMs },
 } as const;
 
-/** Committed metadata may have a lower number than a request may ask for. Refusing it during a replay would give later groups other ids. */
+/**
+ * Committed metadata may have a lower number than a request may ask for. Refusing it during a replay would give later
+ * groups other ids.
+ */
 const STORED_NUMBERS = { ...QUEUE_NUMBERS, lostLeasesMax: { ...QUEUE_NUMBERS.lostLeasesMax, min: 1 } };
 
 const DEAD_LETTER_SUFFIX = ".dead";
@@ -63,7 +71,8 @@ export const defaultQueueSettings = (topic: string, group: string): QueueSetting
   retryDelayMsMin: QUEUE_NUMBERS.retryDelayMsMin.value,
   retryDelayMsMax: QUEUE_NUMBERS.retryDelayMsMax.value,
   lostLeasesMax: QUEUE_NUMBERS.lostLeasesMax.value,
-  deadLetterTopic: `${topic}.${group}`.slice(0, limits.topicNameLength - DEAD_LETTER_SUFFIX.length) + DEAD_LETTER_SUFFIX,
+  deadLetterTopic:
+    `${topic}.${group}`.slice(0, limits.topicNameLength - DEAD_LETTER_SUFFIX.length) + DEAD_LETTER_SUFFIX,
   discardExpired: false,
   concurrencyMax: QUEUE_NUMBERS.concurrencyMax.value,
   rateMax: QUEUE_NUMBERS.rateMax.value,
@@ -78,8 +87,12 @@ export const isLimited = ({ concurrencyMax, rateMax }: QueueSettings): boolean =
 export const hasTenantLimits = ({ tenantConcurrencyMax = 0, tenantRateMax = 0 }: Partial<QueueSettings>): boolean =>
   tenantConcurrencyMax > 0 || tenantRateMax > 0;
 
-/** Whether a job is sent only after its lease is committed. Order and limits depend on it, because a new leader must know every running job. */
-export const isStrict = (settings: QueueSettings): boolean => settings.strict || settings.orderByKey || isLimited(settings) || hasTenantLimits(settings);
+/**
+ * Whether a job is sent only after its lease is committed. Order and limits depend on it, because a new leader must
+ * know every running job.
+ */
+export const isStrict = (settings: QueueSettings): boolean =>
+  settings.strict || settings.orderByKey || isLimited(settings) || hasTenantLimits(settings);
 
 /** Returns how long and how many finished jobs a group keeps, with the defaults. */
 export const keepingOf = ({
@@ -100,20 +113,34 @@ export function checkQueueNumbers(given: Partial<QueueSettings>): void {
 
 /** Checks the settings that a metadata command would leave. @throws QuireError INVALID_SETTING, INVALID_NAME */
 export function checkQueueSettings(settings: QueueSettings, topic: string): void {
-  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber({ [name]: bounds.value, ...settings }, name, bounds);
+  for (const [name, bounds] of Object.entries(STORED_NUMBERS))
+    checkNumber({ [name]: bounds.value, ...settings }, name, bounds);
   const { retryDelayMsMin, retryDelayMsMax, deadLetterTopic, holdKeys, orderByKey } = settings;
-  if (retryDelayMsMin > retryDelayMsMax) refuse("retryDelayMsMin", `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
+  if (retryDelayMsMin > retryDelayMsMax)
+    refuse("retryDelayMsMin", `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (holdKeys && !orderByKey) refuse("holdKeys", "is set, but the group is not ordered by key; set both, or neither");
   checkTopicName(deadLetterTopic);
-  if (deadLetterTopic === topic) refuse("deadLetterTopic", `is ${topic}, the topic of the jobs, where dead letters would run again; name another topic`);
+  if (deadLetterTopic === topic)
+    refuse(
+      "deadLetterTopic",
+      `is ${topic}, the topic of the jobs, where dead letters would run again; name another topic`,
+    );
 }
 
-function checkNumber(settings: Partial<QueueSettings>, name: string, { min, max }: { readonly min: number; readonly max: number }): void {
+function checkNumber(
+  settings: Partial<QueueSettings>,
+  name: string,
+  { min, max }: { readonly min: number; readonly max: number },
+): void {
   const value = settings[name as keyof typeof QUEUE_NUMBERS] as number;
-  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `is ${value}; use a whole number from ${min} to ${max}`);
+  if (!Number.isInteger(value) || value < min || value > max)
+    refuse(name, `is ${value}; use a whole number from ${min} to ${max}`);
 }
 
 function refuse(name: string, problem: string): never {
   const setting = name.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
-  throw new QuireError("INVALID_SETTING", `${setting} ${problem}`, { details: { setting }, fields: [{ field: `settings.${setting}`, description: problem }] });
+  throw new QuireError("INVALID_SETTING", `${setting} ${problem}`, {
+    details: { setting },
+    fields: [{ field: `settings.${setting}`, description: problem }],
+  });
 }

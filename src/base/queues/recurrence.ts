@@ -24,37 +24,46 @@ const FIXED_TIMES = { fixedTimeRule: "no-wildcard" } as const;
 const YEARS_OF_EVERY_CALENDAR = "2001-2028";
 
 /** Returns the first occurrence after `afterMs`, or undefined if there is none. Intervals count from `sinceMs`. */
-export function nextOccurrence({ cron, timeZone, everyMs, sinceMs }: Recurrence & { readonly sinceMs: number }, afterMs: number): number | undefined {
+export function nextOccurrence(
+  { cron, timeZone, everyMs, sinceMs }: Recurrence & { readonly sinceMs: number },
+  afterMs: number,
+): number | undefined {
   if (everyMs > 0) return sinceMs + (Math.floor((afterMs - sinceMs) / everyMs) + 1) * everyMs;
   const timeMs = nextOfCron(cron, timeZone || "UTC", afterMs);
   return timeMs !== undefined && timeMs > afterMs ? timeMs : undefined;
 }
 
 /**
- * Like `nextOccurrence`, for a stored recurrence. The broker that accepted it may have had another version of Node, with other time zones. Returns a text that
- * says why if this process finds no occurrence.
+ * Like `nextOccurrence`, for a stored recurrence. The broker that accepted it may have had another version of Node,
+ * with other time zones. Returns a text that says why if this process finds no occurrence.
  */
 export function nextOrObstacle(recurrence: Parameters<typeof nextOccurrence>[0], afterMs: number): number | string {
   const { cron, timeZone } = recurrence;
   try {
-    return nextOccurrence(recurrence, afterMs) ?? `${runtime()} finds no further time for ${JSON.stringify(cron)} in ${timeZone || "UTC"}`;
+    return (
+      nextOccurrence(recurrence, afterMs) ??
+      `${runtime()} finds no further time for ${JSON.stringify(cron)} in ${timeZone || "UTC"}`
+    );
   } catch (thrown) {
     if (!isTimeZone(timeZone)) return `${runtime()} does not know the time zone ${JSON.stringify(timeZone)}`;
     return `${runtime()} cannot read ${JSON.stringify(cron)} (${causeOf(thrown)})`;
   }
 }
 
-const runtime = (): string => `Node ${process.versions.node} with time zone data ${process.versions["tz"] ?? "of an unknown version"}`;
+const runtime = (): string =>
+  `Node ${process.versions.node} with time zone data ${process.versions["tz"] ?? "of an unknown version"}`;
 
-const causeOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message.replace(/^CronPattern: /, "") : String(thrown));
+const causeOf = (thrown: unknown): string =>
+  thrown instanceof Error ? thrown.message.replace(/^CronPattern: /, "") : String(thrown);
 
 /**
- * Passes over the times that summer time skips before it asks croner, which tries each of them for up to 400 years. That takes minutes for an expression
- * such as `* * 2 * 3 0L` in Europe/Berlin.
+ * Passes over the times that summer time skips before it asks croner, which tries each of them for up to 400 years.
+ * That takes minutes for an expression such as `* * 2 * 3 0L` in Europe/Berlin.
  */
 function nextOfCron(cron: string, timezone: string, afterMs: number): number | undefined {
   // Without a function to call, `Cron` starts no timer.
-  const ask = (): number | undefined => new Cron(cron, { timezone, ...FIXED_TIMES }).nextRun(new Date(afterMs))?.getTime();
+  const ask = (): number | undefined =>
+    new Cron(cron, { timezone, ...FIXED_TIMES }).nextRun(new Date(afterMs))?.getTime();
   const { isFixedTime } = new CronPattern(cron, undefined, FIXED_TIMES);
   const byWallClock = new Cron(cron, { utcOffset: 0 });
   let wallMs = wallClockOf(new CronDate(new Date(afterMs), timezone));
@@ -85,29 +94,37 @@ function clockChangeAfter(skippedMs: number, timezone: string): number {
 const nextQuarter = (wallMs: number): number => (Math.floor(wallMs / QUARTER_MS) + 1) * QUARTER_MS;
 
 /** Returns the time at which a clock in UTC shows the same as the local one. */
-const wallClockOf = ({ year, month, day, hour, minute, second }: CronDate): number => Date.UTC(year, month, day, hour, minute, second);
+const wallClockOf = ({ year, month, day, hour, minute, second }: CronDate): number =>
+  Date.UTC(year, month, day, hour, minute, second);
 
 /** @throws QuireError INVALID_SCHEDULE */
 export function checkRecurrence(recurrence: Recurrence, nowMs: number): void {
   const { cron, timeZone, everyMs } = recurrence;
-  if ((cron === "") === (everyMs === 0)) refuse("cron", "a schedule needs either a cron expression or an interval; set exactly one of them");
+  if ((cron === "") === (everyMs === 0))
+    refuse("cron", "a schedule needs either a cron expression or an interval; set exactly one of them");
   if (cron === "") {
     const { scheduleIntervalMsMin: min, delayMs: max } = queueLimits;
     if (!Number.isInteger(everyMs) || everyMs < min || everyMs > max)
       refuse("every_ms", `the interval is ${everyMs} ms; use a whole number from ${min} to ${max}`);
-    if (timeZone !== "") refuse("time_zone", "a time zone applies only to a cron expression; leave it out for an interval");
+    if (timeZone !== "")
+      refuse("time_zone", "a time zone applies only to a cron expression; leave it out for an interval");
     return;
   }
   const shown = JSON.stringify(cron.slice(0, CRON_LENGTH_MAX));
   const example = 'an example is "30 8 * * mon-fri": minute, hour, day of the month, month, day of the week';
   // croner would take a text with a colon for a single date.
-  if (cron.length > CRON_LENGTH_MAX || cron.includes(":")) refuse("cron", `${shown} is not a cron expression; ${example}`);
+  if (cron.length > CRON_LENGTH_MAX || cron.includes(":"))
+    refuse("cron", `${shown} is not a cron expression; ${example}`);
   // With a field for years, croner would search up to the year 9999, which takes seconds.
   const fields = cron.trim().split(/\s+/).length;
   // A single word may be a name such as @daily.
   if (fields > CRON_FIELDS_MAX || (fields > 1 && fields < CRON_FIELDS_MIN))
     refuse("cron", `${shown} has ${fields} fields; use five, or six of which the first are seconds`);
-  if (!isTimeZone(timeZone)) refuse("time_zone", `there is no time zone ${JSON.stringify(timeZone.slice(0, 100))}; use an IANA name such as "Europe/Berlin"`);
+  if (!isTimeZone(timeZone))
+    refuse(
+      "time_zone",
+      `there is no time zone ${JSON.stringify(timeZone.slice(0, 100))}; use an IANA name such as "Europe/Berlin"`,
+    );
   let next: number | undefined;
   let hasDay: boolean;
   try {
@@ -116,11 +133,19 @@ export function checkRecurrence(recurrence: Recurrence, nowMs: number): void {
   } catch (thrown) {
     refuse("cron", `${shown} is not a cron expression (${causeOf(thrown)}); ${example}`);
   }
-  if (!hasDay) refuse("cron", `the cron expression ${shown} never fires, because none of its days falls on one of its weekdays`);
-  if (next === undefined) refuse("cron", `the cron expression ${shown} never fires; check its day and month, and that summer time does not skip its hour`);
+  if (!hasDay)
+    refuse("cron", `the cron expression ${shown} never fires, because none of its days falls on one of its weekdays`);
+  if (next === undefined)
+    refuse(
+      "cron",
+      `the cron expression ${shown} never fires; check its day and month, and that summer time does not skip its hour`,
+    );
 }
 
-/** Returns false if `+` joins days and weekdays that never coincide. croner alone would search 400 years for them, which takes 0.4 seconds. */
+/**
+ * Returns false if `+` joins days and weekdays that never coincide. croner alone would search 400 years for them, which
+ * takes 0.4 seconds.
+ */
 function daysCoincide(cron: string, fields: number): boolean {
   if (!new CronPattern(cron).useAndLogic) return true;
   const withYears = `${fields < CRON_FIELDS_MAX ? "0 " : ""}${cron.trim()} ${YEARS_OF_EVERY_CALENDAR}`;

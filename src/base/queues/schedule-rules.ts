@@ -19,7 +19,8 @@ export interface ScheduleHolder {
 }
 
 export const describeHolder = ({ partition, offset, group }: ScheduleHolder): string =>
-  `its job ${partition}:${offset} ${group === "" ? "waits for a queue group" : `is unfinished in queue group ${group}`}`;
+  `its job ${partition}:${offset} ` +
+  `${group === "" ? "waits for a queue group" : `is unfinished in queue group ${group}`}`;
 
 /** The reason for which a leader holds a schedule after a change of the access rules. */
 export const AUTHORS_DENIED = "no user who has set it may still write the topic";

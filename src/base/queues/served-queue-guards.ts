@@ -1,4 +1,6 @@
-/** The general calls that would break a served queue through its topic or its group. They are refused for every user. */
+/**
+ * The general calls that would break a served queue through its topic or its group. They are refused for every user.
+ */
 import { QuireError } from "../errors.js";
 import { isSameFilter, normalFilter } from "../filters/filter.js";
 import { shellWord } from "../text/shell-word.js";
@@ -12,38 +14,68 @@ interface TopicShape {
 
 const ADOPT = "for that, create an ordinary topic, and declare a queue with the argument x-quire-topic";
 
-const refusal = (message: string, { vhost, name }: ScopedName): QuireError => new QuireError("PRECONDITION_FAILED", message, { details: { vhost, name } });
+const refusal = (message: string, { vhost, name }: ScopedName): QuireError =>
+  new QuireError("PRECONDITION_FAILED", message, { details: { vhost, name } });
 
 export const servedQueueCommand = (verb: "delete" | "purge", { vhost, name }: ScopedName): string =>
   `quire amqp queue ${verb} ${shellWord(name)}${vhost === "/" ? "" : ` --vhost ${shellWord(vhost)}`}`;
 
 /** @param part such as `topic orders` */
-export const servesQueue = (part: string, queue: ScopedName): string => `${part} serves the AMQP ${describeQueue(queue)}`;
+export const servesQueue = (part: string, queue: ScopedName): string =>
+  `${part} serves the AMQP ${describeQueue(queue)}`;
 
 export const partInUse = (part: string, queue: ScopedName): QuireError =>
-  refusal(`${servesQueue(part, queue)}, whose messages and bindings would be lost; delete that queue with: ${servedQueueCommand("delete", queue)}`, queue);
+  refusal(
+    `${servesQueue(part, queue)}, whose messages and bindings would be lost; ` +
+      `delete that queue with: ${servedQueueCommand("delete", queue)}`,
+    queue,
+  );
 
-/** Only changes count, so that a topic with such a setting from an earlier release can still be updated. @throws QuireError PRECONDITION_FAILED */
-export function checkOwnedTopicChange(owner: ScopedName | undefined, topic: TopicShape & { readonly name: string }, change: TopicShape): void {
+/**
+ * Only changes count, so that a topic with such a setting from an earlier release can still be updated.
+ *
+ * @throws QuireError PRECONDITION_FAILED
+ */
+export function checkOwnedTopicChange(
+  owner: ScopedName | undefined,
+  topic: TopicShape & { readonly name: string },
+  change: TopicShape,
+): void {
   const promise = brokenPromise(topic, change);
-  if (owner !== undefined && promise !== undefined) throw refusal(`${servesQueue(`topic ${topic.name}`, owner)}, ${promise}; ${ADOPT}`, owner);
+  if (owner !== undefined && promise !== undefined)
+    throw refusal(`${servesQueue(`topic ${topic.name}`, owner)}, ${promise}; ${ADOPT}`, owner);
 }
 
-function brokenPromise(before: TopicShape, { partitions = 0, settings: { cleanup = "delete", flush } = {} }: TopicShape): string | undefined {
-  if (partitions > (before.partitions ?? 1)) return `whose order and limits do not hold across ${partitions} partitions`;
-  if (cleanup !== "delete" && cleanup !== before.settings?.cleanup) return `whose messages lack the keys that the cleanup ${cleanup} needs`;
-  if (flush === "interval" && flush !== before.settings?.flush) return "whose confirmed messages could be lost with the flush interval";
+function brokenPromise(
+  before: TopicShape,
+  { partitions = 0, settings: { cleanup = "delete", flush } = {} }: TopicShape,
+): string | undefined {
+  if (partitions > (before.partitions ?? 1))
+    return `whose order and limits do not hold across ${partitions} partitions`;
+  if (cleanup !== "delete" && cleanup !== before.settings?.cleanup)
+    return `whose messages lack the keys that the cleanup ${cleanup} needs`;
+  if (flush === "interval" && flush !== before.settings?.flush)
+    return "whose confirmed messages could be lost with the flush interval";
   return undefined;
 }
 
 /** Returns the setting by which a change lets a group drop more jobs. */
-export function droppingSetting(before: QueueSettings, { filter: given, abandonAfterMs = 0 }: Partial<QueueSettings>): string | undefined {
+export function droppingSetting(
+  before: QueueSettings,
+  { filter: given, abandonAfterMs = 0 }: Partial<QueueSettings>,
+): string | undefined {
   const filter = normalFilter(given);
   if (filter !== undefined && !isSameFilter(filter, before.filter)) return "a filter";
-  return abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs || Number.POSITIVE_INFINITY) ? "abandonAfterMs" : undefined;
+  return abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs || Number.POSITIVE_INFINITY)
+    ? "abandonAfterMs"
+    : undefined;
 }
 
-/** An adopted topic keeps the records that its queue skips, so its group may have these settings. @throws QuireError PRECONDITION_FAILED */
+/**
+ * An adopted topic keeps the records that its queue skips, so its group may have these settings.
+ *
+ * @throws QuireError PRECONDITION_FAILED
+ */
 export function checkOwnedGroupChange(
   { name, amqp, settings }: { readonly name: string; readonly amqp?: ServedQueue; readonly settings: QueueSettings },
   change: Partial<QueueSettings>,
@@ -51,5 +83,8 @@ export function checkOwnedGroupChange(
   const setting = droppingSetting(settings, change);
   if (amqp?.ownsTopic !== true || setting === undefined) return;
   const remedy = "select messages with bindings, or let them expire with: quire amqp policy set";
-  throw refusal(`${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`, amqp);
+  throw refusal(
+    `${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`,
+    amqp,
+  );
 }

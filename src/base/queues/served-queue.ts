@@ -1,6 +1,7 @@
 /**
- * A queue group can serve a queue that the clients of a protocol have declared. The cluster metadata stores that queue with the group, in the field `amqp`, and
- * descriptions show its name as `amqpQueue`. Every build must therefore know these types. The behaviour comes from the protocol's `QueuePolicy`.
+ * A queue group can serve a queue that the clients of a protocol have declared. The cluster metadata stores that queue
+ * with the group, in the field `amqp`, and descriptions show its name as `amqpQueue`. Every build must therefore know
+ * these types. The behaviour comes from the protocol's `QueuePolicy`.
  */
 
 /** A name that is unique in a virtual host. */
@@ -17,16 +18,24 @@ export type QueueType = "classic" | "quorum" | "stream";
 export interface FormerTtl {
   readonly untilMs: number;
   readonly ttlMs?: number;
-  /** By partition. A restore gives all messages a new time of arrival, so these offsets replace `untilMs` for those without a delay. */
+  /**
+   * By partition. A restore gives all messages a new time of arrival, so these offsets replace `untilMs` for those
+   * without a delay.
+   */
   readonly endOffsets?: readonly number[];
 }
 
 /** The behaviour of a queue, from its arguments and its policy. An absent limit does not apply. */
 export interface QueueRules {
-  /** Classic and quorum queues are stored alike. The type decides defaults, and whether deliveries carry `x-delivery-count`. */
+  /**
+   * Classic and quorum queues are stored alike. The type decides defaults, and whether deliveries carry
+   * `x-delivery-count`.
+   */
   readonly type: QueueType;
   readonly messageTtlMs?: number;
-  /** Present if messages of a stored queue may have arrived with another TTL. Oldest first. From feature level 10 on. */
+  /**
+   * Present if messages of a stored queue may have arrived with another TTL. Oldest first. From feature level 10 on.
+   */
   readonly formerTtls?: readonly FormerTtl[];
   /** The time without a consumer, a get or a declaration after which the queue is deleted. */
   readonly expiresMs?: number;

@@ -6,8 +6,9 @@ const ENTRY_BYTES = 300;
 const RUNNING_MAX = 2;
 
 /**
- * Keeps recent batches in another format, so that all readers of a partition share one conversion. The oldest entries are dropped first. The newest entry stays
- * even if it exceeds the size of the cache, because a reader may need many reads for it.
+ * Keeps recent batches in another format, so that all readers of a partition share one conversion. The oldest entries
+ * are dropped first. The newest entry stays even if it exceeds the size of the cache, because a reader may need many
+ * reads for it.
  */
 export class ConversionCache<Converted> {
   readonly #bytesMax: number;
@@ -25,7 +26,10 @@ export class ConversionCache<Converted> {
     this.#bytesOf = bytesOf;
   }
 
-  /** Returns the key of a committed frame. The fragments of a chunk have the same index. `partition` must differ between topics that had the same name. */
+  /**
+   * Returns the key of a committed frame. The fragments of a chunk have the same index. `partition` must differ between
+   * topics that had the same name.
+   */
   static keyOf(partition: string | number, { index, term, baseOffset }: Frame): string {
     return `${partition}/${index}/${term}/${baseOffset}`;
   }

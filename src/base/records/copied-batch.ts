@@ -25,7 +25,10 @@ export interface CopiedBatch {
 export interface QueuePosition {
   readonly group: string;
   readonly offset: number;
-  /** The start and the end of each further range of finished jobs, in rising order. Only in writes, from feature level 9 on. */
+  /**
+   * The start and the end of each further range of finished jobs, in rising order. Only in writes, from feature level 9
+   * on.
+   */
   readonly finished?: readonly number[];
   /** Waiting jobs that become dead letters. Like `retried` and `freed` only in writes, from feature level 9 on. */
   readonly held?: readonly HeldDeadLetter[];
@@ -50,7 +53,10 @@ export const copyLimits = {
   batchesPerWrite: 1_000,
   origins: 16,
   originLength: 64,
-  /** The highest end of a copy. Job ids store offsets in 48 bits, and half of that range remains for the records that producers append later. */
+  /**
+   * The highest end of a copy. Job ids store offsets in 48 bits, and half of that range remains for the records that
+   * producers append later.
+   */
   offset: 2 ** 47,
 } as const;
 

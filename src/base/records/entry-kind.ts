@@ -21,7 +21,10 @@ export const EntryKind = {
   carriedRecords: 10,
   /** Changes to the state of a coordinator of transactions. From feature level 4 on. */
   coordinatorSteps: 11,
-  /** Offsets without records in a partition that is a copy. From feature level 6 on; from level 9 on, it may contain a hidden batch. */
+  /**
+   * Offsets without records in a partition that is a copy. From feature level 6 on; from level 9 on, it may contain a
+   * hidden batch.
+   */
   gap: 12,
   /** The topics of which a partition is a copy. From feature level 6 on. */
   origins: 13,

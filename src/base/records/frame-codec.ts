@@ -1,5 +1,6 @@
 /**
- * The layout of a frame: a header, the record index (only in version 2) and the body. Numbers are little-endian, and every int64 must be a safe integer.
+ * The layout of a frame: a header, the record index (only in version 2) and the body. Numbers are little-endian, and
+ * every int64 must be a safe integer.
  *
  * | at | bytes | field |
  * | --- | --- | --- |
@@ -44,11 +45,12 @@
  * | 120 | 4 | offset span, high 32 bits; 0 unless kind is `gap` |
  * | 124 | 4 | CRC-32 of bytes 0 to 123 |
  *
- * Later versions must keep the magic, the position of the version, and the CRC-32 of bytes 0 to 123 at position 124. Otherwise, brokers that do not
- * know a later version would treat its frames as damaged.
+ * Later versions must keep the magic, the position of the version, and the CRC-32 of bytes 0 to 123 at position 124.
+ * Otherwise, brokers that do not know a later version would treat its frames as damaged.
  *
- * Header, record index and body have separate checksums, for two reasons. A reader can check the headers without reading the bodies. Each replica can write the
- * number of its own write group into the header without computing the checksum of the body again.
+ * Header, record index and body have separate checksums, for two reasons. A reader can check the headers without
+ * reading the bodies. Each replica can write the number of its own write group into the header without computing the
+ * checksum of the body again.
  */
 
 import { crc32 } from "../algorithms/crc32.js";
@@ -67,14 +69,20 @@ export const FRAME_HEADER_BYTES_MAX = 128;
 const MAGIC = 0x4d524651;
 /** The first four bytes of every frame, by which recovery finds frames after damaged bytes. */
 export const FRAME_MAGIC: Buffer = Buffer.from("QFRM", "latin1");
-/** The maximum size of a frame's body and record index together. A reader treats a larger length as damage, before it allocates memory. */
+/**
+ * The maximum size of a frame's body and record index together. A reader treats a larger length as damage, before it
+ * allocates memory.
+ */
 export const FRAME_BODY_BYTES_MAX: number = limits.largeBatchBytes + limits.requestBytes;
 const KIND_MAX = Math.max(...Object.values(EntryKind));
 const BODY_FORMAT_MAX = Math.max(...Object.values(BodyFormat));
 const TRANSACTIONAL = 1;
 const SPAN_HIGH = 2 ** 32;
 
-/** The write group of a frame, and the frame's position in it. In the journal, the journal group takes the place of the write group. */
+/**
+ * The write group of a frame, and the frame's position in it. In the journal, the journal group takes the place of the
+ * write group.
+ */
 export interface WriteGroupMark {
   /** The number of the write group. Later write groups of the log have higher numbers. */
   readonly group: number;
@@ -91,13 +99,18 @@ export interface FrameHeader extends Omit<Frame, "recordIndex" | "body" | "omitt
   readonly bodyBytes: number;
 }
 
-/** The reason why bytes are not a valid header. `short`: there are too few bytes. `version`: the header is intact, but a newer release wrote it. */
+/**
+ * The reason why bytes are not a valid header. `short`: there are too few bytes. `version`: the header is intact, but a
+ * newer release wrote it.
+ */
 export type HeaderProblem = "short" | "magic" | "checksum" | "version" | "field";
 
-export const headerBytesOf = (version: FrameVersion): number => (version === 1 ? VERSION_1_HEADER_BYTES : FRAME_HEADER_BYTES_MAX);
+export const headerBytesOf = (version: FrameVersion): number =>
+  version === 1 ? VERSION_1_HEADER_BYTES : FRAME_HEADER_BYTES_MAX;
 
 /** Returns the size of a frame on disk and between brokers, without a body that was not read (`Frame.omittedBytes`). */
-export const frameBytes = (frame: Frame): number => headerBytesOf(frame.version) + (frame.recordIndex?.bytes.length ?? 0) + frame.body.length;
+export const frameBytes = (frame: Frame): number =>
+  headerBytesOf(frame.version) + (frame.recordIndex?.bytes.length ?? 0) + frame.body.length;
 
 const NO_BODY = Buffer.alloc(0);
 const NO_GROUP: WriteGroupMark = { group: 0, groupPosition: 0 };
@@ -117,10 +130,16 @@ export function writeFrameOutline(into: Buffer, at: number, frame: Frame, mark: 
   return end + frame.recordIndex.bytes.length;
 }
 
-/** Writes the header of `frame` at `at`. Returns the position after the header. The checksums of record index and body are taken from `frame`, not computed. */
+/**
+ * Writes the header of `frame` at `at`. Returns the position after the header. The checksums of record index and body
+ * are taken from `frame`, not computed.
+ */
 export function writeFrameHeader(into: Buffer, at: number, frame: Frame, mark: WriteGroupMark = NO_GROUP): number {
   const { batch, body } = frame;
-  assert(body.length <= FRAME_BODY_BYTES_MAX, () => `a frame's body of ${body.length} bytes is above ${FRAME_BODY_BYTES_MAX}`);
+  assert(
+    body.length <= FRAME_BODY_BYTES_MAX,
+    () => `a frame's body of ${body.length} bytes is above ${FRAME_BODY_BYTES_MAX}`,
+  );
   into.writeUInt32LE(MAGIC, at);
   into[at + 4] = frame.version;
   into[at + 5] = frame.kind;
@@ -150,7 +169,10 @@ export function writeFrameHeader(into: Buffer, at: number, frame: Frame, mark: W
 
 function writeVersion2Fields(into: Buffer, at: number, frame: Frame): void {
   const indexBytes = frame.recordIndex?.bytes.length ?? 0;
-  assert(indexBytes + frame.body.length <= FRAME_BODY_BYTES_MAX, () => `a frame's record index of ${indexBytes} bytes is too large`);
+  assert(
+    indexBytes + frame.body.length <= FRAME_BODY_BYTES_MAX,
+    () => `a frame's record index of ${indexBytes} bytes is too large`,
+  );
   writeInt64(into, at + 96, frame.acceptedTimeMs);
   into.writeUInt32LE(frame.offsetSpan % SPAN_HIGH, at + 104);
   into.writeUInt32LE(indexBytes, at + 108);
@@ -162,7 +184,10 @@ function writeVersion2Fields(into: Buffer, at: number, frame: Frame): void {
 }
 
 function assertFitsVersion1(frame: Frame): void {
-  assert(frame.recordIndex === undefined && !frame.isTransactional, "a frame of version 1 has no record index and no flags");
+  assert(
+    frame.recordIndex === undefined && !frame.isTransactional,
+    "a frame of version 1 has no record index and no flags",
+  );
   assert(frame.bodyFormat !== BodyFormat.kafkaBatch, "a frame of version 1 cannot hold a Kafka batch");
   assert(frame.offsetSpan === frame.batch.recordCount, "a frame of version 1 takes an offset for each record");
 }
@@ -179,7 +204,12 @@ export function readFrameHeader(from: Buffer, at: number): FrameHeader | HeaderP
   if (from.readUInt32LE(crcAt) !== crc32(from.subarray(at, crcAt))) return "checksum";
   if (from[at + 4] !== version) return "version";
   const header = readFields(from, at, version);
-  if (header.kind > KIND_MAX || header.bodyFormat > BODY_FORMAT_MAX || (version === 2 && (from[at + 117] ?? 0) > TRANSACTIONAL)) return "version";
+  if (
+    header.kind > KIND_MAX ||
+    header.bodyFormat > BODY_FORMAT_MAX ||
+    (version === 2 && (from[at + 117] ?? 0) > TRANSACTIONAL)
+  )
+    return "version";
   return isSane(header) ? header : "field";
 }
 
@@ -230,7 +260,18 @@ function readBatchHeader(from: Buffer, at: number): RecordBatchHeader {
 }
 
 /** Whether the numbers in a header are possible in a log. */
-function isSane({ kind, bodyBytes, recordIndexBytes, group, index, term: termOf, baseOffset, offsetSpan, acceptedTimeMs, batch }: FrameHeader): boolean {
+function isSane({
+  kind,
+  bodyBytes,
+  recordIndexBytes,
+  group,
+  index,
+  term: termOf,
+  baseOffset,
+  offsetSpan,
+  acceptedTimeMs,
+  batch,
+}: FrameHeader): boolean {
   return (
     kind >= 1 &&
     recordIndexBytes + bodyBytes <= FRAME_BODY_BYTES_MAX &&
@@ -250,8 +291,9 @@ function isSane({ kind, bodyBytes, recordIndexBytes, group, index, term: termOf,
 }
 
 /**
- * Returns the frame with this header and content. The content is the record index and the body, whose checksums are not checked here. An empty body is a shared
- * constant, not a slice of the content. Otherwise, the last frame of an idle log could keep the whole buffer of the content in memory for a long time.
+ * Returns the frame with this header and content. The content is the record index and the body, whose checksums are not
+ * checked here. An empty body is a shared constant, not a slice of the content. Otherwise, the last frame of an idle
+ * log could keep the whole buffer of the content in memory for a long time.
  */
 export function frameOf(header: FrameHeader, content: Buffer): Frame {
   const { recordIndexBytes, recordIndexCrc32 } = header;
@@ -267,7 +309,8 @@ export function frameOf(header: FrameHeader, content: Buffer): Frame {
     bodyFormat: header.bodyFormat,
     isTransactional: header.isTransactional,
     batch: header.batch,
-    recordIndex: recordIndexBytes === 0 ? undefined : { bytes: content.subarray(0, recordIndexBytes), crc32: recordIndexCrc32 },
+    recordIndex:
+      recordIndexBytes === 0 ? undefined : { bytes: content.subarray(0, recordIndexBytes), crc32: recordIndexCrc32 },
     body: body.length === 0 ? NO_BODY : body,
   };
 }
@@ -277,7 +320,10 @@ export function isContentIntact(header: FrameHeader, content: Buffer): boolean {
   const { recordIndexBytes, bodyBytes, batch } = header;
   if (content.length !== recordIndexBytes + bodyBytes) return false;
   if (recordIndexBytes === 0) return crc32(content) === batch.crc32;
-  return isRecordIndexIntact(header, content.subarray(0, recordIndexBytes)) && crc32(content.subarray(recordIndexBytes)) === batch.crc32;
+  return (
+    isRecordIndexIntact(header, content.subarray(0, recordIndexBytes)) &&
+    crc32(content.subarray(recordIndexBytes)) === batch.crc32
+  );
 }
 
 /** Whether a record index matches the length and the checksum in the header. */
@@ -285,8 +331,8 @@ export const isRecordIndexIntact = (header: FrameHeader, bytes: Buffer): boolean
   bytes.length === header.recordIndexBytes && (bytes.length === 0 || crc32(bytes) === header.recordIndexCrc32);
 
 /**
- * Decodes the frames that another broker has sent. `bytes` must consist of complete frames. All checksums are checked. Record indexes and bodies are slices of
- * `bytes`.
+ * Decodes the frames that another broker has sent. `bytes` must consist of complete frames. All checksums are checked.
+ * Record indexes and bodies are slices of `bytes`.
  *
  * @throws QuireError CORRUPT_BATCH with the position and the problem
  */
@@ -297,15 +343,22 @@ export function decodeFrames(bytes: Buffer): Frame[] {
     const header = readFrameHeader(bytes, at);
     if (typeof header === "string") throw corrupt(at, header);
     const content = contentAt(bytes, at, header);
-    if (!isContentIntact(header, content)) throw corrupt(at, at + header.bytes > bytes.length ? "short" : "body checksum");
+    if (!isContentIntact(header, content))
+      throw corrupt(at, at + header.bytes > bytes.length ? "short" : "body checksum");
     frames.push(frameOf(header, content));
     at += header.bytes;
   }
   return frames;
 }
 
-/** Returns the content of the frame at `at`: its record index and body. The content is incomplete if `from` ends before the frame does. */
-export const contentAt = (from: Buffer, at: number, header: FrameHeader): Buffer => from.subarray(at + headerBytesOf(header.version), at + header.bytes);
+/**
+ * Returns the content of the frame at `at`: its record index and body. The content is incomplete if `from` ends before
+ * the frame does.
+ */
+export const contentAt = (from: Buffer, at: number, header: FrameHeader): Buffer =>
+  from.subarray(at + headerBytesOf(header.version), at + header.bytes);
 
 const corrupt = (at: number, problem: string): QuireError =>
-  new QuireError("CORRUPT_BATCH", `the bytes at ${at} are not a frame (${problem}); send them again`, { details: { at, problem } });
+  new QuireError("CORRUPT_BATCH", `the bytes at ${at} are not a frame (${problem}); send them again`, {
+    details: { at, problem },
+  });

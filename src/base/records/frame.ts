@@ -3,7 +3,10 @@ import { EntryKind, type EntryKindCode } from "./entry-kind.js";
 import { KafkaCompression, kafkaCompressionOf } from "./kafka-batch.js";
 import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.js";
 
-/** The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0 can read only version 1. */
+/**
+ * The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0
+ * can read only version 1.
+ */
 export type FrameVersion = 1 | 2;
 
 /** The format of a frame's body. The numbers are stored on disk. */
@@ -12,14 +15,17 @@ export const BodyFormat = {
   none: 0,
   /** A serialized `Records` message (records.proto), which may be compressed. */
   quireRecords: 1,
-  /** A whole Kafka record batch (`kafka-batch.ts`), from feature level 7 on. The frame's compression is `none`, because the batch states its own. */
+  /**
+   * A whole Kafka record batch (`kafka-batch.ts`), from feature level 7 on. The frame's compression is `none`, because
+   * the batch states its own.
+   */
   kafkaBatch: 2,
 } as const;
 export type BodyFormatCode = (typeof BodyFormat)[keyof typeof BodyFormat];
 
 /**
- * An entry as a header and an opaque body. The layout is the same on disk and between brokers; `frame-codec.ts` describes it. Brokers never convert a frame to
- * another version.
+ * An entry as a header and an opaque body. The layout is the same on disk and between brokers; `frame-codec.ts`
+ * describes it. Brokers never convert a frame to another version.
  */
 export interface Frame {
   readonly version: FrameVersion;
@@ -46,7 +52,8 @@ export interface Frame {
   readonly isAborted?: true;
 }
 
-export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode => (kind === EntryKind.records ? BodyFormat.quireRecords : BodyFormat.none);
+export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode =>
+  kind === EntryKind.records ? BodyFormat.quireRecords : BodyFormat.none;
 
 /** Whether the frame has records that only queue groups and backups read. To all other readers, it is a gap. */
 export const isHiddenBatch = ({ kind, batch }: Frame): boolean => kind === EntryKind.gap && batch.recordCount > 0;
@@ -55,11 +62,15 @@ export const isHiddenBatch = ({ kind, batch }: Frame): boolean => kind === Entry
 export const hasRecords = (frame: Frame): boolean => frame.kind === EntryKind.records || isHiddenBatch(frame);
 
 /** Whether the body is a `Records` message as it is, or has no records. */
-export const hasPlainBody = ({ bodyFormat, batch }: Frame): boolean => batch.compression === Compression.none && bodyFormat !== BodyFormat.kafkaBatch;
+export const hasPlainBody = ({ bodyFormat, batch }: Frame): boolean =>
+  batch.compression === Compression.none && bodyFormat !== BodyFormat.kafkaBatch;
 
 /** Whether the records are compressed, in either format. */
 export const isCompressed = ({ bodyFormat, batch, body }: Frame): boolean =>
-  bodyFormat === BodyFormat.kafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : batch.compression !== Compression.none;
+  bodyFormat === BodyFormat.kafkaBatch
+    ? kafkaCompressionOf(body) !== KafkaCompression.none
+    : batch.compression !== Compression.none;
 
 /** Returns the offset after the frame's last record. */
-export const endOffsetOf = (frame: Pick<Frame, "baseOffset" | "offsetSpan">): Offset => (frame.baseOffset + frame.offsetSpan) as Offset;
+export const endOffsetOf = (frame: Pick<Frame, "baseOffset" | "offsetSpan">): Offset =>
+  (frame.baseOffset + frame.offsetSpan) as Offset;

@@ -1,6 +1,6 @@
 /**
- * The layout of Kafka's record batch of version 2, which is the body of a frame with `BodyFormat.kafkaBatch`. Numbers are big-endian.
- * protocols/kafka/listener/records/README.md describes how such a batch is stored.
+ * The layout of Kafka's record batch of version 2, which is the body of a frame with `BodyFormat.kafkaBatch`. Numbers
+ * are big-endian. protocols/kafka/listener/records/README.md describes how such a batch is stored.
  */
 
 /** The positions of the fields in the header. */
@@ -26,13 +26,20 @@ export const KafkaBatchAt = {
 export const KAFKA_MAGIC = 2;
 
 /** The bits of `attributes`. */
-export const KafkaAttribute = { compression: 7, logAppendTime: 8, transactional: 16, control: 32, deleteHorizon: 64 } as const;
+export const KafkaAttribute = {
+  compression: 7,
+  logAppendTime: 8,
+  transactional: 16,
+  control: 32,
+  deleteHorizon: 64,
+} as const;
 
 /** Kafka's numbers, which differ from those of `Compression`. */
 export const KafkaCompression = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 
 /** Returns a set of compressions as the field `kafka_compressions` of fetch.proto has it. */
-export const kafkaCompressionSet = (compressions: readonly number[]): number => compressions.reduce((set, compression) => set | (1 << compression), 0);
+export const kafkaCompressionSet = (compressions: readonly number[]): number =>
+  compressions.reduce((set, compression) => set | (1 << compression), 0);
 
 export const ALL_KAFKA_COMPRESSIONS = kafkaCompressionSet(Object.values(KafkaCompression));
 

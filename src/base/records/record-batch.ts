@@ -9,7 +9,9 @@ export type CompressionCode = (typeof Compression)[CompressionName];
 export const Acks = { quorum: 0, leader: 1, none: 2 } as const;
 export type AcksName = keyof typeof Acks;
 
-/** The producer's description of a batch, which lets brokers store, replicate and serve it without decoding its records. */
+/**
+ * The producer's description of a batch, which lets brokers store, replicate and serve it without decoding its records.
+ */
 export interface RecordBatchHeader {
   /** 1 to `limits.batchRecords`; 0 for an entry without records. */
   readonly recordCount: number;
@@ -21,7 +23,10 @@ export interface RecordBatchHeader {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
-  /** 0 to 255; 0 is the default. Brokers only store and return this number. The priorities of jobs are in the record index. */
+  /**
+   * 0 to 255; 0 is the default. Brokers only store and return this number. The priorities of jobs are in the record
+   * index.
+   */
   readonly priority: number;
   /** CRC-32 (zlib) of the body. */
   readonly crc32: number;
@@ -30,8 +35,9 @@ export interface RecordBatchHeader {
 }
 
 /**
- * An uncompressed index of the records in a batch. It has their options for queue groups (`core/broker/formats/job-index.ts`), the parts of a merged
- * batch (`merged-index.ts`) or both, or names the half message that the batch commits (`half-index.ts`).
+ * An uncompressed index of the records in a batch. It has their options for queue groups
+ * (`core/broker/formats/job-index.ts`), the parts of a merged batch (`merged-index.ts`) or both, or names the half
+ * message that the batch commits (`half-index.ts`).
  */
 export interface RecordIndex {
   readonly bytes: Buffer;
@@ -40,12 +46,16 @@ export interface RecordIndex {
 }
 
 /**
- * Returns the header of an uncompressed body, with the default priority and without an idempotent producer. `about` describes the records; it is omitted for
- * entries without records.
+ * Returns the header of an uncompressed body, with the default priority and without an idempotent producer. `about`
+ * describes the records; it is omitted for entries without records.
  */
 export const plainHeader = (
   body: Uint8Array,
-  about: Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs" | "maxTimestampMs"> = { recordCount: 0, baseTimestampMs: 0, maxTimestampMs: 0 },
+  about: Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs" | "maxTimestampMs"> = {
+    recordCount: 0,
+    baseTimestampMs: 0,
+    maxTimestampMs: 0,
+  },
 ): RecordBatchHeader => ({
   recordCount: about.recordCount,
   baseTimestampMs: about.baseTimestampMs,
@@ -60,13 +70,18 @@ export const plainHeader = (
 });
 
 /**
- * Returns a batch: the fields of its header, and its body. The third argument replaces the producer fields of the header. The fields are copied one by one,
- * because V8 creates a new hidden class for each object that is made by spreading. That costs microseconds here and in all code that reads the object.
+ * Returns a batch: the fields of its header, and its body. The third argument replaces the producer fields of the
+ * header. The fields are copied one by one, because V8 creates a new hidden class for each object that is made by
+ * spreading. That costs microseconds here and in all code that reads the object.
  */
 export const withBody = (
   header: RecordBatchHeader,
   body: Buffer,
-  { producerId, producerEpoch, baseSequence }: Pick<RecordBatchHeader, "producerId" | "producerEpoch" | "baseSequence"> = header,
+  {
+    producerId,
+    producerEpoch,
+    baseSequence,
+  }: Pick<RecordBatchHeader, "producerId" | "producerEpoch" | "baseSequence"> = header,
 ): RecordBatchHeader & { readonly body: Buffer } => ({
   recordCount: header.recordCount,
   compression: header.compression,

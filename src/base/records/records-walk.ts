@@ -3,7 +3,10 @@ export interface RecordsWalk {
   readonly records: number;
   /** The encoded size of the largest record. */
   readonly largestBytes: number;
-  /** The position of the largest record in the batch, counted from 0. If several records have that size, the position of the first one. */
+  /**
+   * The position of the largest record in the batch, counted from 0. If several records have that size, the position of
+   * the first one.
+   */
   readonly largest: number;
 }
 
@@ -12,8 +15,8 @@ const RECORDS_FIELD = 1;
 const RECORDS_TAG = RECORDS_FIELD * 8 + 2;
 
 /**
- * Reads only the top level of a serialized `Records` message (records.proto): the tag and the length of each record. Skips unknown fields, as protobuf
- * requires.
+ * Reads only the top level of a serialized `Records` message (records.proto): the tag and the length of each record.
+ * Skips unknown fields, as protobuf requires.
  *
  * @returns undefined if the top level is malformed
  */
@@ -54,12 +57,15 @@ export function walkRecords(body: Uint8Array): RecordsWalk | undefined {
   return at === body.length ? { records, largestBytes, largest } : undefined;
 }
 
-/** The position after the varint that was read last. `varint` cannot also return it without allocating an object for each record. */
+/**
+ * The position after the varint that was read last. `varint` cannot also return it without allocating an object for
+ * each record.
+ */
 let end = 0;
 
 /**
- * Returns the varint at `at` and sets `end`. Returns -1 if the varint is cut off or longer than ten bytes. Values above 2^53 are rounded; no valid length is
- * that large.
+ * Returns the varint at `at` and sets `end`. Returns -1 if the varint is cut off or longer than ten bytes. Values above
+ * 2^53 are rounded; no valid length is that large.
  */
 function varint(bytes: Uint8Array, at: number): number {
   // Tags and the lengths of small records have one byte.

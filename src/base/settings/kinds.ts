@@ -15,7 +15,10 @@ export interface Setting<T> {
   readonly default: T;
   /** The description in the help texts. */
   readonly doc: string;
-  /** Returns the parsed value, or a problem that completes an error message after the word `which`: `is outside 1 to 10`. A `doubt` completes a warning likewise. */
+  /**
+   * Returns the parsed value, or a problem that completes an error message after the word `which`:
+   * `is outside 1 to 10`. A `doubt` completes a warning likewise.
+   */
   parse(raw: unknown): { readonly value: T; readonly doubt?: string } | { readonly problem: string };
   show(value: T): string;
 }
@@ -27,7 +30,10 @@ export interface Founder {
   readonly address: string;
 }
 
-/** Releases 0.1.0 and 0.2.0 ignore a comma after any digit, and a broker must start with the same values after an upgrade. */
+/**
+ * Releases 0.1.0 and 0.2.0 ignore a comma after any digit, and a broker must start with the same values after an
+ * upgrade.
+ */
 const withoutCommas = (text: string): string => text.replaceAll(",", "_");
 
 function numeric(kind: {
@@ -48,9 +54,14 @@ function numeric(kind: {
       const text = typeof raw === "string" ? raw : "";
       const ambiguity = (kind.ambiguity ?? numberAmbiguity)(text);
       const value = typeof raw === "number" ? raw : kind.unit(withoutCommas(text));
-      if (value === undefined || !Number.isSafeInteger(value)) return { problem: ambiguity ?? `is not ${kind.example}` };
+      if (value === undefined || !Number.isSafeInteger(value))
+        return { problem: ambiguity ?? `is not ${kind.example}` };
       if (!isWithin(value, kind.bounds)) return { problem: ambiguity ?? `is outside ${range}` };
-      const doubt = ambiguity ?? (text !== "" && kind.unit(text) === undefined ? "has a comma that does not separate thousands; remove it" : undefined);
+      const doubt =
+        ambiguity ??
+        (text !== "" && kind.unit(text) === undefined
+          ? "has a comma that does not separate thousands; remove it"
+          : undefined);
       return doubt === undefined ? { value } : { value, doubt: `is read as ${kind.show(value)}, but ${doubt}` };
     },
     show: kind.show,
@@ -60,7 +71,14 @@ function numeric(kind: {
 type NumericOptions = { readonly default: number; readonly doc: string } & NumberBounds;
 
 export const integer = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
-  numeric({ default: preset, doc, bounds, example: "a whole number", unit: lenient.count, show: (value) => value.toLocaleString("en") });
+  numeric({
+    default: preset,
+    doc,
+    bounds,
+    example: "a whole number",
+    unit: lenient.count,
+    show: (value) => value.toLocaleString("en"),
+  });
 
 export const bytes = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
   numeric({ default: preset, doc, bounds, example: "a size such as 64MiB", unit: lenient.bytes, show: formatBytes });
@@ -76,7 +94,10 @@ export const duration = ({ default: preset, doc, ...bounds }: NumericOptions): S
     show: formatDuration,
   });
 
-/** Refuses an ambiguous value if the other reading is larger, because the setting would then delete records that the operator meant to keep. */
+/**
+ * Refuses an ambiguous value if the other reading is larger, because the setting would then delete records that the
+ * operator meant to keep.
+ */
 export const retention = (setting: Setting<number>): Setting<number> => ({
   ...setting,
   parse(raw) {
@@ -86,7 +107,12 @@ export const retention = (setting: Setting<number>): Setting<number> => ({
   },
 });
 
-export const text = (options: { default: string; doc: string; lengthMin?: number; lengthMax: number }): Setting<string> => ({
+export const text = (options: {
+  default: string;
+  doc: string;
+  lengthMin?: number;
+  lengthMax: number;
+}): Setting<string> => ({
   accepts: "text",
   default: options.default,
   doc: options.doc,
@@ -121,8 +147,17 @@ export const yesOrNo = (options: { default: boolean; doc: string }): Setting<boo
   show: String,
 });
 
-/** Returns a setting for an address (`host:port`). If `optional` is true, the address can be empty. If `canBeOff` is true, it can be the text `off`. */
-export const address = (options: { default: string; doc: string; portMin: 0 | 1; optional?: boolean; canBeOff?: boolean }): Setting<string> => ({
+/**
+ * Returns a setting for an address (`host:port`). If `optional` is true, the address can be empty. If `canBeOff` is
+ * true, it can be the text `off`.
+ */
+export const address = (options: {
+  default: string;
+  doc: string;
+  portMin: 0 | 1;
+  optional?: boolean;
+  canBeOff?: boolean;
+}): Setting<string> => ({
   accepts: options.canBeOff === true ? "host:port | off" : "host:port",
   default: options.default,
   doc: options.doc,
@@ -138,7 +173,12 @@ export const address = (options: { default: string; doc: string; portMin: 0 | 1;
 });
 
 /** Returns a setting for a list. Users can also write the list as text, with commas between the items. */
-function listOf<T>(options: { doc: string; accepts: string; parseItem: (item: string) => T | string; show: (item: T) => string }): Setting<readonly T[]> {
+function listOf<T>(options: {
+  doc: string;
+  accepts: string;
+  parseItem: (item: string) => T | string;
+  show: (item: T) => string;
+}): Setting<readonly T[]> {
   return {
     accepts: options.accepts,
     default: [],
@@ -148,7 +188,8 @@ function listOf<T>(options: { doc: string; accepts: string; parseItem: (item: st
       if (!Array.isArray(items)) return { problem: `is not a list of ${options.accepts}` };
       const value: T[] = [];
       for (const item of items) {
-        const parsed = typeof item === "string" ? options.parseItem(item.trim()) : `is not a list of ${options.accepts}`;
+        const parsed =
+          typeof item === "string" ? options.parseItem(item.trim()) : `is not a list of ${options.accepts}`;
         if (typeof parsed === "string") return { problem: `has ${shown(item)}, which ${parsed}` };
         value.push(parsed);
       }
@@ -158,7 +199,10 @@ function listOf<T>(options: { doc: string; accepts: string; parseItem: (item: st
   };
 }
 
-/** Returns a setting for a list of founders, such as `1@host:9801,2@host:9802`. Each id and each address can occur only once. */
+/**
+ * Returns a setting for a list of founders, such as `1@host:9801,2@host:9802`. Each id and each address can occur only
+ * once.
+ */
 export function founders(options: { doc: string }): Setting<readonly Founder[]> {
   const list = listOf<Founder>({
     doc: options.doc,
@@ -166,7 +210,8 @@ export function founders(options: { doc: string }): Setting<readonly Founder[]> 
     parseItem(item) {
       const [, id, where = ""] = /^(\d+)@(.+)$/.exec(item) ?? [];
       const nodeId = Number(id);
-      if (id === undefined || nodeId < 1 || nodeId > limits.nodeIdMax) return `is not id@host:port with an id from 1 to ${limits.nodeIdMax}`;
+      if (id === undefined || nodeId < 1 || nodeId > limits.nodeIdMax)
+        return `is not id@host:port with an id from 1 to ${limits.nodeIdMax}`;
       return addressProblem(where, { portMin: 1 }) ?? { nodeId, address: where };
     },
     show: (founder) => `${founder.nodeId}@${founder.address}`,
@@ -176,7 +221,9 @@ export function founders(options: { doc: string }): Setting<readonly Founder[]> 
     parse(raw) {
       const parsed = list.parse(raw);
       if ("problem" in parsed) return parsed;
-      const duplicate = firstDuplicate(parsed.value.map((founder) => `id ${founder.nodeId}`)) ?? firstDuplicate(parsed.value.map((founder) => founder.address));
+      const duplicate =
+        firstDuplicate(parsed.value.map((founder) => `id ${founder.nodeId}`)) ??
+        firstDuplicate(parsed.value.map((founder) => founder.address));
       return duplicate === undefined ? parsed : { problem: `has ${duplicate} twice` };
     },
   };
@@ -190,7 +237,12 @@ function textList(options: {
   normalize?: (item: string) => string;
 }): Setting<readonly string[]> {
   const { doc, accepts, problemOf, normalize = (item) => item } = options;
-  const list = listOf<{ text: string }>({ doc, accepts, parseItem: (item) => problemOf(item) ?? { text: normalize(item) }, show: (item) => item.text });
+  const list = listOf<{ text: string }>({
+    doc,
+    accepts,
+    parseItem: (item) => problemOf(item) ?? { text: normalize(item) },
+    show: (item) => item.text,
+  });
   return {
     accepts,
     default: [],
@@ -225,16 +277,26 @@ export const origins = ({ doc }: { doc: string }): Setting<readonly string[]> =>
     doc,
     accepts: "origin, …",
     problemOf: (item) =>
-      /^(\*|null|[a-z][\w+.-]*:\/\/[^\s/*]*)$/i.test(item) ? undefined : "is not an origin such as https://app.example.com, without a path",
+      /^(\*|null|[a-z][\w+.-]*:\/\/[^\s/*]*)$/i.test(item)
+        ? undefined
+        : "is not an origin such as https://app.example.com, without a path",
     normalize: (item) => item.toLowerCase(),
   });
 
 /** Returns a setting for a list of user names, such as `admin,oidc:ada`. */
 export const userNames = ({ doc }: { doc: string }): Setting<readonly string[]> =>
-  textList({ doc, accepts: "user, …", problemOf: (item) => (/^[^\s*]+$/.test(item) ? undefined : "is not the name of a user") });
+  textList({
+    doc,
+    accepts: "user, …",
+    problemOf: (item) => (/^[^\s*]+$/.test(item) ? undefined : "is not the name of a user"),
+  });
 
 /** Returns a setting for a list of fleets with a file each, such as `sensors=/etc/quire/sensors.crt`. */
-export const fleetFiles = ({ doc }: { doc: string }): Setting<readonly { readonly fleet: string; readonly file: string }[]> =>
+export const fleetFiles = ({
+  doc,
+}: {
+  doc: string;
+}): Setting<readonly { readonly fleet: string; readonly file: string }[]> =>
   listOf<{ fleet: string; file: string }>({
     doc,
     accepts: "fleet=file, …",
@@ -245,4 +307,5 @@ export const fleetFiles = ({ doc }: { doc: string }): Setting<readonly { readonl
     show: ({ fleet, file }) => `${fleet}=${file}`,
   });
 
-const firstDuplicate = (items: readonly string[]): string | undefined => items.find((item, at) => items.indexOf(item) !== at);
+const firstDuplicate = (items: readonly string[]): string | undefined =>
+  items.find((item, at) => items.indexOf(item) !== at);

@@ -1,10 +1,15 @@
-/** How a protocol declares its listener and its settings. server/config/README.md says what follows from a declaration. */
+/**
+ * How a protocol declares its listener and its settings. server/config/README.md says what follows from a declaration.
+ */
 import { assert } from "../assert.js";
 import type { Setting } from "./kinds.js";
 
 /** A protocol that a broker can serve beside gRPC, on a port of its own. */
 export interface ListenerRow {
-  /** The section of the protocol's settings, its flag, its key in the addresses of a broker, and its port in Kubernetes. Lower-case letters and digits. */
+  /**
+   * The section of the protocol's settings, its flag, its key in the addresses of a broker, and its port in Kubernetes.
+   * Lower-case letters and digits.
+   */
   readonly name: string;
   /** The name of the protocol in texts for people. */
   readonly title: string;
@@ -12,7 +17,10 @@ export interface ListenerRow {
   readonly usualPort: number;
   /** The feature level that a cluster needs to serve the protocol. */
   readonly featureLevel: number;
-  /** Whether clients connect to the leader of each partition. Each broker then needs the listener, at an address of its own. */
+  /**
+   * Whether clients connect to the leader of each partition. Each broker then needs the listener, at an address of its
+   * own.
+   */
   readonly clientsFindLeaders: boolean;
   /** Returns what a client needs to connect to these addresses, in the words of the protocol. */
   readonly connectWith: (addresses: readonly string[]) => string;
@@ -58,10 +66,15 @@ export interface CheckedConfig extends HasProtocols {
 
 export type ValueOf<S> = S extends Setting<infer T> ? T : never;
 
-export type SectionOf<Settings> = { readonly listen: string; readonly advertise: string } & { readonly [Key in keyof Settings]: ValueOf<Settings[Key]> };
+export type SectionOf<Settings> = { readonly listen: string; readonly advertise: string } & {
+  readonly [Key in keyof Settings]: ValueOf<Settings[Key]>;
+};
 
 /** Returns the checked values of a protocol's settings. */
-export function sectionOf<Settings>(config: HasProtocols, { name }: { readonly name: string; readonly settings: Settings }): SectionOf<Settings> {
+export function sectionOf<Settings>(
+  config: HasProtocols,
+  { name }: { readonly name: string; readonly settings: Settings },
+): SectionOf<Settings> {
   const section: SectionOf<Settings> | undefined = Reflect.get(config, name);
   assert(section !== undefined, () => `the configuration has the section ${name}`);
   return section;

@@ -24,5 +24,7 @@ export const formatDuration = (ms: number): string =>
 
 function formatExactly(value: number, units: readonly (readonly [string, number])[], plain: string): string {
   const unit = value === 0 ? undefined : units.find(([, factor]) => value % factor === 0);
-  return unit === undefined ? `${value.toLocaleString("en")} ${plain}` : `${(value / unit[1]).toLocaleString("en")} ${unit[0]}`;
+  return unit === undefined
+    ? `${value.toLocaleString("en")} ${plain}`
+    : `${(value / unit[1]).toLocaleString("en")} ${unit[0]}`;
 }

@@ -9,7 +9,10 @@ const graphemes = new Intl.Segmenter("en");
 /** Replaces characters that a terminal would not print, but obey. */
 export const printable = (text: string): string => text.replace(NOT_PRINTABLE, REPLACEMENT);
 
-/** Returns the number of columns that a text without control characters takes. Chinese characters, for example, take two. */
+/**
+ * Returns the number of columns that a text without control characters takes. Chinese characters, for example, take
+ * two.
+ */
 export const widthOf = (text: string): number => stringWidth(text);
 
 /** Cuts a text to `width` columns. The last column of a cut text is `…`. */
@@ -26,7 +29,10 @@ export function fitText(text: string, width: number): string {
   return `${kept}…`;
 }
 
-/** Breaks a text between words into lines of at most `width` columns. A longer word has a line of its own, and is not cut. */
+/**
+ * Breaks a text between words into lines of at most `width` columns. A longer word has a line of its own, and is not
+ * cut.
+ */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(" ")) {

@@ -10,7 +10,8 @@ const BYTE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB"] as const;
 const COUNT_UNITS = ["", " k", " M", " G", " T", " P"] as const;
 
 /** Rounds to three digits, without a fraction from 100 on. */
-const threeDigits = (value: number): string => value.toLocaleString("en", { maximumFractionDigits: value < 9.995 ? 2 : value < 99.95 ? 1 : 0 });
+const threeDigits = (value: number): string =>
+  value.toLocaleString("en", { maximumFractionDigits: value < 9.995 ? 2 : value < 99.95 ? 1 : 0 });
 
 function scaled(value: number, units: readonly string[]): { text: string; unit: string } {
   let rest = Math.abs(value);
@@ -20,7 +21,8 @@ function scaled(value: number, units: readonly string[]): { text: string; unit: 
     rest /= 1000;
     step++;
   }
-  const digits = step === 0 ? rest.toLocaleString("en", { maximumFractionDigits: rest < 10 ? 1 : 0 }) : threeDigits(rest);
+  const digits =
+    step === 0 ? rest.toLocaleString("en", { maximumFractionDigits: rest < 10 ? 1 : 0 }) : threeDigits(rest);
   return { text: `${value < 0 && digits !== "0" ? "−" : ""}${digits}`, unit: units[step] ?? "" };
 }
 
@@ -35,12 +37,14 @@ export function formatBytes(value: Maybe): string {
 export const formatByteRate = (value: Maybe): string => (isKnown(value) ? `${formatBytes(value)}/s` : UNKNOWN);
 
 /** A whole number with all its digits: `12,345`. */
-export const formatCount = (value: Maybe): string => (isKnown(value) ? value.toLocaleString("en", { maximumFractionDigits: 0 }) : UNKNOWN);
+export const formatCount = (value: Maybe): string =>
+  isKnown(value) ? value.toLocaleString("en", { maximumFractionDigits: 0 }) : UNKNOWN;
 
 /** `12.3 k`. Numbers below 10,000 keep all their digits. */
 export function formatAbout(value: Maybe): string {
   if (!isKnown(value)) return UNKNOWN;
-  if (Math.abs(value) < 9_999.5) return value.toLocaleString("en", { maximumFractionDigits: Math.abs(value) < 10 ? 1 : 0 });
+  if (Math.abs(value) < 9_999.5)
+    return value.toLocaleString("en", { maximumFractionDigits: Math.abs(value) < 10 ? 1 : 0 });
   const { text, unit } = scaled(value, COUNT_UNITS);
   return `${text}${unit}`;
 }
@@ -49,7 +53,8 @@ export function formatAbout(value: Maybe): string {
 export const formatRate = (value: Maybe): string => (isKnown(value) ? `${formatAbout(value)}/s` : UNKNOWN);
 
 /** A share from 0 to 1: `61 %`. */
-export const formatShare = (value: Maybe): string => (isKnown(value) ? `${value > 0 && value < 0.01 ? "< 1" : Math.round(value * 100)} %` : UNKNOWN);
+export const formatShare = (value: Maybe): string =>
+  isKnown(value) ? `${value > 0 && value < 0.01 ? "< 1" : Math.round(value * 100)} %` : UNKNOWN;
 
 const SECOND_MS = 1000;
 const MINUTE_MS = 60 * SECOND_MS;
@@ -73,10 +78,16 @@ export function formatDuration(value: Maybe): string {
 }
 
 /** `1 broker`, `3 brokers` */
-export const plural = (count: Maybe, thing: string, things = `${thing}s`): string => `${formatCount(count)} ${count === 1 ? thing : things}`;
+export const plural = (count: Maybe, thing: string, things = `${thing}s`): string =>
+  `${formatCount(count)} ${count === 1 ? thing : things}`;
 
 /** The lag of a group with a filter also counts the records that do not match, so it is only an upper bound. */
 export const lagBound = (lagRecords: Maybe, isFiltered = false): string => (isFiltered && lagRecords ? "≤ " : "");
 
-export const formatLag = ({ lagRecords, isFiltered }: { readonly lagRecords: Maybe; readonly isFiltered?: true }): string =>
-  `${lagBound(lagRecords, isFiltered)}${formatCount(lagRecords)}`;
+export const formatLag = ({
+  lagRecords,
+  isFiltered,
+}: {
+  readonly lagRecords: Maybe;
+  readonly isFiltered?: true;
+}): string => `${lagBound(lagRecords, isFiltered)}${formatCount(lagRecords)}`;

@@ -7,5 +7,7 @@ const NAMED_MAX = 5;
 export function namedThings(names: Iterable<string>, thing: string, before = ""): string[] {
   const all = [...new Set(names)].sort();
   const more = all.length > NAMED_MAX ? ` and ${formatCount(all.length - NAMED_MAX)} more` : "";
-  return all.length === 0 ? [] : [`${before} ${plural(all.length, thing)} (${printable(all.slice(0, NAMED_MAX).join(", "))}${more})`.trim()];
+  return all.length === 0
+    ? []
+    : [`${before} ${plural(all.length, thing)} (${printable(all.slice(0, NAMED_MAX).join(", "))}${more})`.trim()];
 }

@@ -13,12 +13,17 @@ export function suggest(wrong: string, known: readonly string[]): string | undef
   const exact = known.find((word) => plain(word) === meant || plain(word.replace(/^[a-z]+\./, "")) === meant);
   if (exact !== undefined) return exact;
   const nearest = closest(meant, known.map(plain));
-  return distance(meant, nearest) <= Math.max(2, meant.length / 3) ? known.find((word) => plain(word) === nearest) : undefined;
+  return distance(meant, nearest) <= Math.max(2, meant.length / 3)
+    ? known.find((word) => plain(word) === nearest)
+    : undefined;
 }
 
 const SUGGESTIONS_MAX = 5;
 
-/** For the names of flags and commands. Returns those that begin with `wrong`, otherwise the most similar one, otherwise those that share a word with it. */
+/**
+ * For the names of flags and commands. Returns those that begin with `wrong`, otherwise the most similar one, otherwise
+ * those that share a word with it.
+ */
 export function suggestions(wrong: string, known: readonly string[]): string[] {
   const start = wrong.toLowerCase();
   const longer = start.length < 2 ? [] : known.filter((name) => name.startsWith(start));

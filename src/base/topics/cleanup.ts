@@ -23,13 +23,22 @@ export function compactionOf(settings: CleanupSettings): CompactionSettings | un
 }
 
 /** Also applies to a topic that is not compacted now, because it may have been. */
-export const tombstoneRetentionOf = ({ tombstoneRetentionMs = TOMBSTONE_RETENTION_MS_DEFAULT }: CleanupSettings): number => tombstoneRetentionMs;
+export const tombstoneRetentionOf = ({
+  tombstoneRetentionMs = TOMBSTONE_RETENTION_MS_DEFAULT,
+}: CleanupSettings): number => tombstoneRetentionMs;
 
 /** Whether a topic deletes records by age and size. */
 export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";
 
-/** Whether a request needs the feature level of compaction. `cleanup: "delete"` does not, because every topic of a lower level behaves like that. */
-export const usesCompaction = ({ cleanup = "delete", compactionLagMs, tombstoneRetentionMs }: CleanupSettings = {}): boolean =>
+/**
+ * Whether a request needs the feature level of compaction. `cleanup: "delete"` does not, because every topic of a lower
+ * level behaves like that.
+ */
+export const usesCompaction = ({
+  cleanup = "delete",
+  compactionLagMs,
+  tombstoneRetentionMs,
+}: CleanupSettings = {}): boolean =>
   cleanup !== "delete" || compactionLagMs !== undefined || tombstoneRetentionMs !== undefined;
 
 /** 0 means no limit. */
@@ -40,4 +49,6 @@ export interface RetentionSettings {
 
 /** Whether a change lets retention delete records earlier. */
 export const shortensRetention = (before: RetentionSettings, change: RetentionSettings): boolean =>
-  (["retentionMs", "retentionBytes"] as const).some((name) => (change[name] || Number.POSITIVE_INFINITY) < (before[name] || Number.POSITIVE_INFINITY));
+  (["retentionMs", "retentionBytes"] as const).some(
+    (name) => (change[name] || Number.POSITIVE_INFINITY) < (before[name] || Number.POSITIVE_INFINITY),
+  );

@@ -1,6 +1,6 @@
 /**
- * The internal topic whose partitions coordinate transactions. It has no records. Its name is not valid for other topics, so no client can write, read or
- * delete it.
+ * The internal topic whose partitions coordinate transactions. It has no records. Its name is not valid for other
+ * topics, so no client can write, read or delete it.
  */
 export const COORDINATOR_TOPIC = "$transactions";
 
@@ -25,10 +25,14 @@ export const MQTT_TOPIC = "$mqtt";
 /** Never changes, because it assigns sessions to partitions. */
 export const MQTT_PARTITIONS = 24;
 
-/** The internal topics are created at their first use. They are hidden from users, but placed, balanced and repaired like all others. */
+/**
+ * The internal topics are created at their first use. They are hidden from users, but placed, balanced and repaired
+ * like all others.
+ */
 export const INTERNAL_TOPICS: readonly string[] = [COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC];
 
 /** The number of replicas that an internal topic gets when the cluster has grown to this number of machines. */
 export const COORDINATOR_REPLICAS = 3;
 
-export const isInternalTopic = (name: string): boolean => name === COORDINATOR_TOPIC || name === KAFKA_GROUPS_TOPIC || name === MQTT_TOPIC;
+export const isInternalTopic = (name: string): boolean =>
+  name === COORDINATOR_TOPIC || name === KAFKA_GROUPS_TOPIC || name === MQTT_TOPIC;

@@ -4,6 +4,8 @@ import type { CompactionSettings } from "./cleanup.js";
 /** Describes in sentences which records compaction keeps, for the command line and the console. */
 export function explainCompaction({ compactionLagMs, tombstoneRetentionMs }: CompactionSettings): string {
   const lag = compactionLagMs === 0 ? "" : ` when they are ${formatDuration(compactionLagMs)} old`;
-  const tombstones = `A reader that takes more than ${formatDuration(tombstoneRetentionMs)} to catch up can miss the deletion of a key.`;
+  const tombstones =
+    `A reader that takes more than ${formatDuration(tombstoneRetentionMs)} ` +
+    "to catch up can miss the deletion of a key.";
   return `keeps the latest record of each key, and removes earlier ones${lag}. ${tombstones}`;
 }

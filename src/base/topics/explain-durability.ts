@@ -15,7 +15,11 @@ export interface Explanation {
   /** The consequences for each number of brokers that are down, from 0 to N. */
   readonly brokersDown: readonly DownRow[];
   /** The consequences for each number of permanently lost disks, from 1 to N. */
-  readonly disksLost: readonly { readonly lost: number; readonly records: "safe" | "can be lost"; readonly elections: boolean }[];
+  readonly disksLost: readonly {
+    readonly lost: number;
+    readonly records: "safe" | "can be lost";
+    readonly elections: boolean;
+  }[];
 }
 
 interface DownRow {
@@ -46,7 +50,9 @@ export function explainDurability(settings: DurabilitySettings): Explanation {
       { about: "Never lost", text: crashes(settings) },
       {
         about: "Weaker acks",
-        text: "acks=leader can lose records if the leader fails before it has replicated them, or with its disk; acks=none can lose records in any failure.",
+        text:
+          "acks=leader can lose records if the leader fails before it has replicated them, or with its disk; " +
+          "acks=none can lose records in any failure.",
       },
     ],
     brokersDown: counts.map((down) => ({
@@ -72,13 +78,19 @@ function atLeast(count: number, n: number, thing: string): string {
 function acknowledgement({ quorum: { n, w }, flush, flushIntervalMs }: DurabilitySettings): string {
   const replicas = w === n ? (n === 1 ? "the only replica" : `all ${n} replicas`) : `${w} of ${n} replicas`;
   if (flush === "batch") return `when the record is on the disks of ${replicas}.`;
-  return `when ${replicas} ${w === 1 ? "has" : "have"} written the record. It is synced to disk at most ${formatDuration(flushIntervalMs)} later.`;
+  return (
+    `when ${replicas} ${w === 1 ? "has" : "have"} written the record. ` +
+    `It is synced to disk at most ${formatDuration(flushIntervalMs)} later.`
+  );
 }
 
 function elections({ quorum: { n, w, r } }: DurabilitySettings, survives: Tolerance): string {
   const when = `when ${atLeast(survives.downForElections + 1, n, "broker")} down`;
   if (survives.downForElections < survives.downForWrites) {
-    return `${when}, because R=${r}. A leader that is up continues, but a leader that fails is not replaced until ${r} brokers are up.`;
+    return (
+      `${when}, because R=${r}. ` +
+      `A leader that is up continues, but a leader that fails is not replaced until ${r} brokers are up.`
+    );
   }
   return w > r
     ? `${when}, because a new leader needs W=${w} replicas to write.`
@@ -91,9 +103,14 @@ function losses({ quorum: { n }, flush, flushIntervalMs }: DurabilitySettings, s
   // remain, which are fewer than R, because W + R > N. They cannot elect a leader.
   const stops = "The partition then stops: it elects no leader that lacks acknowledged records.";
   if (flush === "batch") return `${survives.disksLost === 0 ? "" : "only "}${disks}. ${stops}`;
-  const machines = atLeast(survives.powerLost + 1, n, "machine").replace(/ (is|are)$/, (verb) => (verb === " is" ? " loses" : " lose"));
+  const machines = atLeast(survives.powerLost + 1, n, "machine").replace(/ (is|are)$/, (verb) =>
+    verb === " is" ? " loses" : " lose",
+  );
   const atOnce = n === 1 || survives.powerLost === 0 ? "" : " at the same time";
-  return `${disks}. Up to the last ${formatDuration(flushIntervalMs)} of records can also be lost when ${machines} power${atOnce} (flush=interval).`;
+  return (
+    `${disks}. Up to the last ${formatDuration(flushIntervalMs)} of records ` +
+    `can also be lost when ${machines} power${atOnce} (flush=interval).`
+  );
 }
 
 const crashes = ({ flush }: DurabilitySettings): string =>

@@ -2,7 +2,10 @@ import { QuireError } from "../errors.js";
 import { KIB } from "../limits.js";
 import { shown } from "../shown.js";
 
-/** The configurations that Kafka clients have set for a topic, by name. They have no effect, and are kept only to be read back. In a change, null removes one. */
+/**
+ * The configurations that Kafka clients have set for a topic, by name. They have no effect, and are kept only to be
+ * read back. In a change, null removes one.
+ */
 export type KafkaConfigs = Readonly<Record<string, string | null>>;
 
 /** The limit for one topic, as JSON. All configurations of Kafka together take less than half of it. */
@@ -18,11 +21,21 @@ export function checkKafkaConfigs(configs: KafkaConfigs): KafkaConfigs {
   }
   const { length } = JSON.stringify(configs);
   if (length <= LENGTH_MAX) return configs;
-  throw new QuireError("INVALID_SETTING", `the Kafka configurations of the topic have ${length} characters; the limit is ${LENGTH_MAX}; delete some of them`, {
-    details: { setting: "kafkaConfigs" },
-  });
+  throw new QuireError(
+    "INVALID_SETTING",
+    `the Kafka configurations of the topic have ${length} characters; the limit is ${LENGTH_MAX}; delete some of them`,
+    {
+      details: { setting: "kafkaConfigs" },
+    },
+  );
 }
 
-/** Applies a change name by name, so that concurrent changes of different configurations both last. @throws QuireError INVALID_SETTING */
+/**
+ * Applies a change name by name, so that concurrent changes of different configurations both last.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
 export const kafkaConfigsAfter = (present: KafkaConfigs | undefined, change: KafkaConfigs): KafkaConfigs =>
-  checkKafkaConfigs(Object.fromEntries(Object.entries({ ...present, ...change }).filter(([, value]) => value !== null)));
+  checkKafkaConfigs(
+    Object.fromEntries(Object.entries({ ...present, ...change }).filter(([, value]) => value !== null)),
+  );

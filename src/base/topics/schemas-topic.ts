@@ -1,6 +1,7 @@
 /**
- * The topic of the schema registry. A version's number depends on all earlier records, so the calls that would remove some are refused for every user.
- * Sending stays, because clients register schemas that way. Deleting the whole topic stays, because it is the only way to remove schemas.
+ * The topic of the schema registry. A version's number depends on all earlier records, so the calls that would remove
+ * some are refused for every user. Sending stays, because clients register schemas that way. Deleting the whole topic
+ * stays, because it is the only way to remove schemas.
  */
 import { QuireError } from "../errors.js";
 import { type RetentionSettings, shortensRetention } from "./cleanup.js";
@@ -15,11 +16,19 @@ interface Settings extends RetentionSettings {
 const refusal = (cause: string): QuireError =>
   new QuireError(
     "PRECONDITION_FAILED",
-    `topic ${SCHEMAS_TOPIC} holds the schemas, which ${cause} could make unreadable; to remove them all, run: quire topic delete ${SCHEMAS_TOPIC}`,
+    `topic ${SCHEMAS_TOPIC} holds the schemas, which ${cause} could make unreadable; ` +
+      `to remove them all, run: quire topic delete ${SCHEMAS_TOPIC}`,
   );
 
-/** Only changes for the worse count, so that a topic with such a setting can be repaired. @throws QuireError PRECONDITION_FAILED */
-export function checkSchemasChange(topic: { readonly name: string; readonly settings: Settings }, change: Settings = {}): void {
+/**
+ * Only changes for the worse count, so that a topic with such a setting can be repaired.
+ *
+ * @throws QuireError PRECONDITION_FAILED
+ */
+export function checkSchemasChange(
+  topic: { readonly name: string; readonly settings: Settings },
+  change: Settings = {},
+): void {
   if (topic.name !== SCHEMAS_TOPIC) return;
   const { cleanup = "delete", flush } = change;
   if (shortensRetention(topic.settings, change)) throw refusal("a limit on retention");

@@ -12,7 +12,12 @@ export function sumTiers(parts: readonly { readonly tier?: TierSizes | null | un
   const tiers = parts.flatMap(({ tier }) => tier ?? []);
   if (tiers.length === 0) return undefined;
   const sum = (key: keyof TierSizes): number => sumOf(tiers, (tier) => tier[key]);
-  return { storedBytes: sum("storedBytes"), objects: sum("objects"), lagBytes: sum("lagBytes"), lagMs: Math.max(...tiers.map(({ lagMs }) => lagMs)) };
+  return {
+    storedBytes: sum("storedBytes"),
+    objects: sum("objects"),
+    lagBytes: sum("lagBytes"),
+    lagMs: Math.max(...tiers.map(({ lagMs }) => lagMs)),
+  };
 }
 
 /** Undefined if no broker has a store. `hitShare` is NaN before the first read. */
@@ -21,5 +26,10 @@ export function sumStores(brokers: readonly { readonly store?: StoreCounts }[]) 
   if (stores.length === 0) return undefined;
   const sum = (key: keyof StoreCounts): number => sumOf(stores, (store) => store[key]);
   const reads = sum("cacheHits") + sum("cacheMisses");
-  return { requests: sum("requests"), failedRequests: sum("failedRequests"), reads, hitShare: sum("cacheHits") / reads };
+  return {
+    requests: sum("requests"),
+    failedRequests: sum("failedRequests"),
+    reads,
+    hitShare: sum("cacheHits") / reads,
+  };
 }

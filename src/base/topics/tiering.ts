@@ -10,18 +10,30 @@ export interface TieringSettings {
 }
 
 /** Whether a request turns tiering on. A limit for the local tier does, unless the request also has `tiered`. */
-export const turnsTieringOn = ({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TieringSettings = {}): boolean =>
-  tiered ?? (localRetentionMs > 0 || localRetentionBytes > 0);
+export const turnsTieringOn = ({
+  tiered,
+  localRetentionMs = 0,
+  localRetentionBytes = 0,
+}: TieringSettings = {}): boolean => tiered ?? (localRetentionMs > 0 || localRetentionBytes > 0);
 
-export function withoutTiering<Settings extends TieringSettings>(settings: Settings): Omit<Settings, keyof TieringSettings> {
+export function withoutTiering<Settings extends TieringSettings>(
+  settings: Settings,
+): Omit<Settings, keyof TieringSettings> {
   const { tiered: _tiered, localRetentionMs: _ms, localRetentionBytes: _bytes, ...others } = settings;
   return others;
 }
 
-/** Returns the settings that create a topic like a described one. A local limit that is not in force would turn tiering on. */
-export const withActiveTiering = <Settings extends TieringSettings>(settings: Settings): Omit<Settings, keyof TieringSettings> & TieringSettings =>
+/**
+ * Returns the settings that create a topic like a described one. A local limit that is not in force would turn tiering
+ * on.
+ */
+export const withActiveTiering = <Settings extends TieringSettings>(
+  settings: Settings,
+): Omit<Settings, keyof TieringSettings> & TieringSettings =>
   settings.tiered === true ? settings : withoutTiering(settings);
 
 /** Whether a request may have failed only because the cluster has no store, or is too old for one. */
 export const isTieringRefused = (settings: TieringSettings | undefined, thrown: unknown): boolean =>
-  turnsTieringOn(settings) && thrown instanceof QuireError && (thrown.reason === "FEATURE_LEVEL_UNSUPPORTED" || thrown.details["setting"] === "tiered");
+  turnsTieringOn(settings) &&
+  thrown instanceof QuireError &&
+  (thrown.reason === "FEATURE_LEVEL_UNSUPPORTED" || thrown.details["setting"] === "tiered");

@@ -18,7 +18,11 @@ export const whoArgument = { type: "string", describe: WHO } as const;
 
 export const ruleArguments = {
   who: { ...whoArgument, demandOption: true },
-  operations: { type: "string", demandOption: true, describe: `One or more of ${ALL_OPERATIONS.join(", ")}, separated by commas` },
+  operations: {
+    type: "string",
+    demandOption: true,
+    describe: `One or more of ${ALL_OPERATIONS.join(", ")}, separated by commas`,
+  },
 } as const;
 
 const names = (describe: string) => ({ type: "string", array: true, requiresArg: true, describe }) as const;
@@ -37,9 +41,14 @@ export const resourceOptions = {
 export const principalOf = (who: string): string => (/^(user|role):/.test(who) ? who : `user:${who}`);
 
 /** Returns a rule for each operation and resource. @throws QuireError INVALID_FIELD */
-export function rulesOf(args: InferredOptionTypes<typeof ruleArguments & typeof resourceOptions>, deny: boolean): AccessRule[] {
+export function rulesOf(
+  args: InferredOptionTypes<typeof ruleArguments & typeof resourceOptions>,
+  deny: boolean,
+): AccessRule[] {
   const operations = [...new Set(args.operations.split(","))].map(
-    (word) => ALL_OPERATIONS.find((operation) => operation === word) ?? refuse(`${word} is not an operation; use ${ALL_OPERATIONS.join(", ")}`),
+    (word) =>
+      ALL_OPERATIONS.find((operation) => operation === word) ??
+      refuse(`${word} is not an operation; use ${ALL_OPERATIONS.join(", ")}`),
   );
   const resources = [
     ...(["topic", "group", "producer", ...AMQP_RESOURCES, "mqtt"] as const).flatMap((resource) =>
@@ -48,8 +57,13 @@ export function rulesOf(args: InferredOptionTypes<typeof ruleArguments & typeof 
     ...(args.cluster ? [{ resource: "cluster", name: "" } as const] : []),
   ];
   if (resources.length === 0)
-    refuse("the rule has no resource; give --topic, --group, --producer, --mqtt or --cluster, or for AMQP --vhost, --exchange or --queue");
-  return resources.flatMap((resource) => operations.map((operation) => ({ principal: principalOf(args.who), deny, operation, ...resource })));
+    refuse(
+      "the rule has no resource; " +
+        "give --topic, --group, --producer, --mqtt or --cluster, or for AMQP --vhost, --exchange or --queue",
+    );
+  return resources.flatMap((resource) =>
+    operations.map((operation) => ({ principal: principalOf(args.who), deny, operation, ...resource })),
+  );
 }
 
 export const quotaHolderOptions = {
@@ -58,8 +72,13 @@ export const quotaHolderOptions = {
 } as const;
 
 /** @throws QuireError INVALID_FIELD */
-export function quotaHolderOf({ user = "", "client-id": clientId = "" }: InferredOptionTypes<typeof quotaHolderOptions>): Pick<Quota, "user" | "clientId"> {
-  return user === "" && clientId === "" ? refuse("a quota belongs to a user, a client id or both; give --user or --client-id") : { user, clientId };
+export function quotaHolderOf({
+  user = "",
+  "client-id": clientId = "",
+}: InferredOptionTypes<typeof quotaHolderOptions>): Pick<Quota, "user" | "clientId"> {
+  return user === "" && clientId === ""
+    ? refuse("a quota belongs to a user, a client id or both; give --user or --client-id")
+    : { user, clientId };
 }
 
 function refuse(message: string): never {

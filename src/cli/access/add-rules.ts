@@ -4,19 +4,29 @@ import { plural, print, printJson, printMessage } from "../output/print.js";
 import { rulesTable } from "./access-output.js";
 
 /** The work of `rule allow` and `rule deny`. */
-export async function addRules(args: ConnectionArgs & { readonly json: boolean }, rules: readonly AccessRule[]): Promise<void> {
+export async function addRules(
+  args: ConnectionArgs & { readonly json: boolean },
+  rules: readonly AccessRule[],
+): Promise<void> {
   const { added } = await withQuire(args, async (quire) => {
     // Before the change, which may take the right to list users from the caller.
     const unknown = await unknownUser(quire, rules[0]?.principal ?? "");
     const result = await quire.security.changeRules({ add: rules });
-    if (unknown !== undefined) printMessage(`There is no user ${unknown} yet. Check the name, or run: quire user create ${unknown}`);
+    if (unknown !== undefined)
+      printMessage(`There is no user ${unknown} yet. Check the name, or run: quire user create ${unknown}`);
     return result;
   });
   if (args.json) return printJson({ added, rules });
-  print(`${rulesTable(rules)}\n\nAdded ${plural(added, "rule")}${added < rules.length ? `; ${rules.length - added} existed already` : ""}.`);
+  print(
+    `${rulesTable(rules)}\n\n` +
+      `Added ${plural(added, "rule")}${added < rules.length ? `; ${rules.length - added} existed already` : ""}.`,
+  );
 }
 
-/** A rule may come before its user, so a misspelt name is no error. Roles, `*` and the users of JWTs, whose names have a colon, are not stored. */
+/**
+ * A rule may come before its user, so a misspelt name is no error. Roles, `*` and the users of JWTs, whose names have a
+ * colon, are not stored.
+ */
 async function unknownUser(quire: Quire, principal: string): Promise<string | undefined> {
   const name = /^user:([^:*]+)$/.exec(principal)?.[1];
   if (name === undefined) return undefined;

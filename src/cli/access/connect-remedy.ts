@@ -2,7 +2,10 @@ import { QuireError } from "../../base/errors.js";
 import { type ChosenCluster, DEV_ADDRESSES, isProfileFor } from "./choose-cluster.js";
 import type { Profile } from "./profile.js";
 
-/** The names of the client's options in its messages, and their flags. Settings of brokers, such as `auth.allowPlaintext`, stay. */
+/**
+ * The names of the client's options in its messages, and their flags. Settings of brokers, such as
+ * `auth.allowPlaintext`, stay.
+ */
 const FLAGS: readonly (readonly [option: RegExp, flag: string])[] = [
   [/(?<![.\w/])caFile\b/g, "--ca-file"],
   [/(?<![.\w/])certFile\b/g, "--cert-file"],
@@ -12,16 +15,26 @@ const FLAGS: readonly (readonly [option: RegExp, flag: string])[] = [
   [/\bset tls\b(?!\.)/g, "set --tls"],
 ];
 
-/** Rewords an error of the client for the user of a command, and adds what this user can do. Returns other errors unchanged. */
+/**
+ * Rewords an error of the client for the user of a command, and adds what this user can do. Returns other errors
+ * unchanged.
+ */
 export function withRemedy(thrown: unknown, cluster: ChosenCluster, profile: Profile): unknown {
   if (!(thrown instanceof QuireError)) return thrown;
   const { reason, message, details } = thrown;
   if (reason === "BROKER_UNREACHABLE" && cluster.brokers === DEV_ADDRESSES) {
-    return new QuireError(reason, `${message}. Start a cluster with quire dev, or name the brokers of another one with --brokers`, { details, cause: thrown });
+    return new QuireError(
+      reason,
+      `${message}. Start a cluster with quire dev, or name the brokers of another one with --brokers`,
+      { details, cause: thrown },
+    );
   }
   if (thrown.status !== "UNAUTHENTICATED" && details["option"] !== "tls") return thrown;
   const reworded = FLAGS.reduce((text, [option, flag]) => text.replace(option, flag), message);
-  return new QuireError(reason, [reworded, ...adviceFor(thrown, cluster, profile)].join("\n"), { details, cause: thrown });
+  return new QuireError(reason, [reworded, ...adviceFor(thrown, cluster, profile)].join("\n"), {
+    details,
+    cause: thrown,
+  });
 }
 
 function adviceFor({ reason }: QuireError, cluster: ChosenCluster, profile: Profile): string[] {

@@ -44,10 +44,15 @@ const KINDS = {
 } as const satisfies Record<keyof ProfileSettings, string>;
 
 /** Reads the profile that `flag` or QUIRE_PROFILE names, or the default one. @throws QuireError INVALID_SETTING */
-export async function readProfile(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): Promise<Profile> {
+export async function readProfile(
+  flag: string | undefined,
+  environment: NodeJS.ProcessEnv = process.env,
+): Promise<Profile> {
   const chosen = flag ?? (environment["QUIRE_PROFILE"] || undefined);
   const name = chosen ?? "default";
-  const path = /[\\/]|\.ya?ml$/.test(name) ? resolve(name) : join(configFolder(environment), "quire", "profiles", `${name}.yaml`);
+  const path = /[\\/]|\.ya?ml$/.test(name)
+    ? resolve(name)
+    : join(configFolder(environment), "quire", "profiles", `${name}.yaml`);
   const settings = existsSync(path) ? parseSettings(contentOf(await readDocument(path), path), path) : undefined;
   return { name, path, isChosen: chosen !== undefined, settings };
 }
@@ -56,7 +61,11 @@ export async function readProfile(flag: string | undefined, environment: NodeJS.
 export const isExposed = ({ path, settings }: Profile): boolean =>
   settings?.token !== undefined && process.platform !== "win32" && (statSync(path).mode & 0o044) !== 0;
 
-/** Sets the given keys, and removes those that are undefined. The rest of the file stays as it is, including comments. @throws QuireError INVALID_SETTING */
+/**
+ * Sets the given keys, and removes those that are undefined. The rest of the file stays as it is, including comments.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
 export async function changeProfile({ path, settings }: Profile, changes: ProfileSettings): Promise<void> {
   const { Document } = await import("yaml");
   const document = settings === undefined ? new Document({}) : await readDocument(path);
@@ -74,7 +83,10 @@ export async function changeProfile({ path, settings }: Profile, changes: Profil
     renameSync(temporary, target);
   } catch (thrown) {
     if (existsSync(temporary)) rmSync(temporary);
-    throw problem(path, `cannot be written (${(thrown as NodeJS.ErrnoException).code}); check the permissions of its folder`);
+    throw problem(
+      path,
+      `cannot be written (${(thrown as NodeJS.ErrnoException).code}); check the permissions of its folder`,
+    );
   }
 }
 
@@ -98,7 +110,10 @@ async function readDocument(path: string): Promise<Document> {
   try {
     document = parseYaml(readSmallFile(path).toString(), { logLevel: "error" });
   } catch (thrown) {
-    throw problem(path, thrown instanceof YamlLimitError ? thrown.message : `cannot be read (${(thrown as NodeJS.ErrnoException).code})`);
+    throw problem(
+      path,
+      thrown instanceof YamlLimitError ? thrown.message : `cannot be read (${(thrown as NodeJS.ErrnoException).code})`,
+    );
   }
   const [error] = document.errors;
   // The message of the parser quotes the line, which may hold the token.
@@ -111,26 +126,36 @@ function contentOf(document: Document, path: string): unknown {
     return document.toJS() ?? {};
   } catch {
     // The message quotes the alias, which may be a token that begins with a star.
-    throw problem(path, "has an alias (*name) without an anchor, or more than 100 aliases; put a value that begins with * in quotes");
+    throw problem(
+      path,
+      "has an alias (*name) without an anchor, or more than 100 aliases; put a value that begins with * in quotes",
+    );
   }
 }
 
 function parseSettings(content: unknown, path: string): ProfileSettings {
   const keys = Object.keys(KINDS);
-  if (typeof content !== "object" || Array.isArray(content)) throw problem(path, `must consist of lines such as "tls: true", with the keys ${keys.join(", ")}`);
+  if (typeof content !== "object" || Array.isArray(content))
+    throw problem(path, `must consist of lines such as "tls: true", with the keys ${keys.join(", ")}`);
   const parse = (key: string, value: unknown): unknown => {
     if (!Object.hasOwn(KINDS, key)) {
       const meant = suggest(key, keys);
-      throw problem(path, `has the unknown key ${key.slice(0, 20)}; ${meant === undefined ? `its keys are ${keys.join(", ")}` : `did you mean ${meant}?`}`);
+      throw problem(
+        path,
+        `has the unknown key ${key.slice(0, 20)}; ` +
+          `${meant === undefined ? `its keys are ${keys.join(", ")}` : `did you mean ${meant}?`}`,
+      );
     }
     const kind = KINDS[key as keyof ProfileSettings];
     if (kind === "boolean" && typeof value === "boolean") return value;
     if (kind === "list" && Array.isArray(value) && value.every((each) => typeof each === "string")) return value;
-    if (kind === "boolean" || typeof value !== "string") throw problem(path, `needs ${kind === "boolean" ? "true or false" : `a ${kind}`} for ${key}`);
+    if (kind === "boolean" || typeof value !== "string")
+      throw problem(path, `needs ${kind === "boolean" ? "true or false" : `a ${kind}`} for ${key}`);
     if (kind === "list") return splitAddresses(value);
     return kind === "path" ? resolve(dirname(path), value) : value;
   };
   return Object.fromEntries(Object.entries(content as object).map(([key, value]) => [key, parse(key, value)]));
 }
 
-const problem = (path: string, what: string): QuireError => new QuireError("INVALID_SETTING", `profile ${path} ${what}`);
+const problem = (path: string, what: string): QuireError =>
+  new QuireError("INVALID_SETTING", `profile ${path} ${what}`);

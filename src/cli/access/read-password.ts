@@ -1,4 +1,7 @@
-/** Reads passwords from the terminal or from standard input. No flag takes one, because other users can see the arguments of a process. */
+/**
+ * Reads passwords from the terminal or from standard input. No flag takes one, because other users can see the
+ * arguments of a process.
+ */
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
@@ -12,12 +15,15 @@ import { accessLimits } from "../../base/limits.js";
  */
 export async function readPassword(...questions: readonly string[]): Promise<string> {
   const [password = "", ...repeated] = process.stdin.isTTY === true ? await askHidden(questions) : [await firstLine()];
-  if (password === "") throw new QuireError("INVALID_FIELD", "the password is empty; type it, or pipe it into the command");
-  if (repeated.some((again) => again !== password)) throw new QuireError("INVALID_FIELD", "the passwords differ; nothing was changed");
+  if (password === "")
+    throw new QuireError("INVALID_FIELD", "the password is empty; type it, or pipe it into the command");
+  if (repeated.some((again) => again !== password))
+    throw new QuireError("INVALID_FIELD", "the passwords differ; nothing was changed");
   return password;
 }
 
-export const readNewPassword = (user: string): Promise<string> => readPassword(`New password of ${user}: `, "The same again: ");
+export const readNewPassword = (user: string): Promise<string> =>
+  readPassword(`New password of ${user}: `, "The same again: ");
 
 async function askHidden(questions: readonly string[]): Promise<string[]> {
   // Readline turns off the echo of the terminal, and writes its own echo to this output.

@@ -6,19 +6,25 @@ import { locateBucket } from "../../core/object-store/locate-bucket.js";
 import type { Store } from "../../core/object-store/store.js";
 import { BACKUP_USE } from "../../core/object-store/store-use.js";
 
-export const destinationArgument = { destination: { type: "string", demandOption: true, describe: "A folder, or s3://BUCKET/PATH" } } as const;
+export const destinationArgument = {
+  destination: { type: "string", demandOption: true, describe: "A folder, or s3://BUCKET/PATH" },
+} as const;
 
 export const storeOptions = {
   "s3-endpoint": {
     type: "string",
     requiresArg: true,
     describe:
-      "Address of the S3 service. Default: AWS_ENDPOINT_URL. The keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role, the region from AWS_REGION",
+      "Address of the S3 service. Default: AWS_ENDPOINT_URL. " +
+      "The keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role, " +
+      "the region from AWS_REGION",
   },
   "s3-addressing": {
     choices: ADDRESSING_STYLES,
     requiresArg: true,
-    describe: "Whether the bucket is part of the path or of the host name (virtual). Default: auto, which is virtual at Amazon, Alibaba and Tencent",
+    describe:
+      "Whether the bucket is part of the path or of the host name (virtual). " +
+      "Default: auto, which is virtual at Amazon, Alibaba and Tencent",
   },
 } as const;
 

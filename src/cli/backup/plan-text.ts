@@ -9,7 +9,15 @@ import type { RestorePoint } from "../../tools/backup/restore-point.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { factsOf, leftOutText, timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access, parts, shareGroups = [], warnings = [], leftOut = [] }: RestorePlan) => ({
+export const planFacts = ({
+  point,
+  topics,
+  access,
+  parts,
+  shareGroups = [],
+  warnings = [],
+  leftOut = [],
+}: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -40,29 +48,48 @@ const warningText = (warning: string): string => paragraph(`Warning: ${printable
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
   const { topics, users, rules, quotas, shareGroups } = planFacts(plan);
-  const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
-    name === from ? name : `${name} (was ${from})`,
-    ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
-  ]);
-  const access = users + rules + quotas === 0 ? "" : `, with ${plural(users, "user")}, ${plural(rules, "rule")} and ${plural(quotas, "quota")}`;
+  const rows = topics.map(
+    ({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
+      name === from ? name : `${name} (was ${from})`,
+      ...[
+        action,
+        partitions,
+        replicas,
+        consumerGroups.length + kafkaGroups.length,
+        queueGroups.length,
+        schedules.length,
+        formatBytes(bytes),
+      ],
+    ],
+  );
+  const access =
+    users + rules + quotas === 0
+      ? ""
+      : `, with ${plural(users, "user")}, ${plural(rules, "rule")} and ${plural(quotas, "quota")}`;
   return [
     paragraph(pointText(plan.point, wantedMs)),
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
     ...(shareGroups === undefined
       ? []
-      : [`Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}. A group that already has any keeps its own.`]),
+      : [
+          `Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}. ` +
+            "A group that already has any keeps its own.",
+        ]),
     ...plan.parts.flatMap(({ report }) => [...(report?.lines ?? []), ...(report?.warnings ?? []).map(warningText)]),
     ...leftOutText("Not in the backup", plan.point.leftOut),
     ...leftOutText("Not restored", plan.leftOut),
     ...(plan.warnings ?? []).map(warningText),
-    ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
+    ...(plan.topics.some(({ milestones }) => milestones.length > 0)
+      ? ["The groups, schedules and users that an earlier run has completed are left out."]
+      : []),
   ].join("\n\n");
 }
 
 function pointText({ backup, laterBackup, timeMs, clusterId }: RestorePoint, wantedMs = timeMs): string {
   const state = `Cluster ${clusterId} at ${timeText(timeMs)}`;
-  if (laterBackup === undefined) return `${state}, from backup ${backup}.${wantedMs > timeMs ? ` No backup reaches ${timeText(wantedMs)}.` : ""}`;
+  if (laterBackup === undefined)
+    return `${state}, from backup ${backup}.${wantedMs > timeMs ? ` No backup reaches ${timeText(wantedMs)}.` : ""}`;
   const records = `${state}, with the records up to then from backup ${laterBackup}.`;
   if (backup === undefined) return `${records} No backup is older, so groups begin at the first record.`;
   return `${records} Groups continue where they were in backup ${backup}, and process the records since then again.`;

@@ -10,7 +10,16 @@ export function summaryOf(manifest: Manifest, kinds: readonly StateKind[]) {
   const chunks = topics.flatMap(({ partitions }) => partitions.flatMap(chunksOf));
   const records = sumOf(chunks, (chunk) => chunk.records);
   const bytes = sumOf([...chunks, ...filesIn(mqtt)], (file) => file.bytes);
-  return { id, timeMs, clusterId, topics: topics.map(({ name }) => name), records, bytes, writtenBytes, ...factsOf(partReports(manifest, kinds)) };
+  return {
+    id,
+    timeMs,
+    clusterId,
+    topics: topics.map(({ name }) => name),
+    records,
+    bytes,
+    writtenBytes,
+    ...factsOf(partReports(manifest, kinds)),
+  };
 }
 
 export const partReports = (manifest: Manifest, kinds: readonly StateKind[]) =>
@@ -19,7 +28,9 @@ export const partReports = (manifest: Manifest, kinds: readonly StateKind[]) =>
     return report === undefined ? [] : { field: part.field, report };
   });
 
-export const factsOf = (parts: readonly { readonly field: PartField; readonly report?: PartReport }[]): Partial<Record<PartField, object>> =>
+export const factsOf = (
+  parts: readonly { readonly field: PartField; readonly report?: PartReport }[],
+): Partial<Record<PartField, object>> =>
   Object.fromEntries(parts.flatMap(({ field, report }) => (report === undefined ? [] : [[field, report.facts]])));
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();

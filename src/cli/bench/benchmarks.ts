@@ -8,12 +8,25 @@ import { measureReplace } from "../../tools/bench/replace.js";
 import { measureSteady } from "../../tools/bench/steady-load.js";
 import type { ConsumingArgs, FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
 import { runBench } from "./run-bench.js";
-import { checkedTestbedOptions, consumeJobs, parseMeasuredTime, parseSize, parseTime, parseTiming, produceJobs, refuse, topicOptions } from "./workload.js";
+import {
+  checkedTestbedOptions,
+  consumeJobs,
+  parseMeasuredTime,
+  parseSize,
+  parseTime,
+  parseTiming,
+  produceJobs,
+  refuse,
+  topicOptions,
+} from "./workload.js";
 
 type CommonArgs = TestbedArgs & TopicArgs & ProducingArgs;
 type TimedArgs = CommonArgs & TimingArgs;
 
-/** With keys, every partition continuously receives records. In a failover, a partition without records would seem to pause. */
+/**
+ * With keys, every partition continuously receives records. In a failover, a partition without records would seem to
+ * pause.
+ */
 const KEYS_PER_PARTITION = { failover: 20, partitions: 10 } as const;
 
 export const benchProduce = (args: TimedArgs): Promise<void> =>
@@ -21,7 +34,12 @@ export const benchProduce = (args: TimedArgs): Promise<void> =>
     mode: "produce",
     testbed: checkedTestbedOptions(args),
     args,
-    plan: (target) => ({ topic: topicOptions(args), timing: parseTiming(args), jobs: produceJobs(args, target), rate: args.rate }),
+    plan: (target) => ({
+      topic: topicOptions(args),
+      timing: parseTiming(args),
+      jobs: produceJobs(args, target),
+      rate: args.rate,
+    }),
     measure: measureSteady,
   });
 
@@ -32,7 +50,8 @@ export const benchEndToEnd = (mode: "end-to-end" | "latency", args: TimedArgs & 
     testbed: checkedTestbedOptions(args),
     args,
     plan: (target) => {
-      if (mode === "latency" && args.rate < 1) refuse("latency needs a --rate of 1 or more; quire bench end-to-end runs as fast as possible");
+      if (mode === "latency" && args.rate < 1)
+        refuse("latency needs a --rate of 1 or more; quire bench end-to-end runs as fast as possible");
       const timing = parseTiming(args);
       const jobs = [...consumeJobs(args.consumers, args.partitions, "latest", target), ...produceJobs(args, target)];
       return { topic: topicOptions(args), timing, jobs, rate: args.rate };
@@ -40,7 +59,9 @@ export const benchEndToEnd = (mode: "end-to-end" | "latency", args: TimedArgs & 
     measure: measureSteady,
   });
 
-export const benchConsume = (args: TimedArgs & ConsumingArgs & FillingArgs & { readonly cold: boolean; readonly "drop-caches": boolean }): Promise<void> => {
+export const benchConsume = (
+  args: TimedArgs & ConsumingArgs & FillingArgs & { readonly cold: boolean; readonly "drop-caches": boolean },
+): Promise<void> => {
   const restart = args.cold || args["drop-caches"] ? { dropCaches: args["drop-caches"] } : undefined;
   return runBench({
     mode: "consume",
@@ -67,7 +88,12 @@ export const benchFailover = (args: TimedArgs & { readonly rounds: number }): Pr
     plan: (target) => {
       if (args.rate < 1 || args.rounds < 1) refuse("--rate and --rounds must be 1 or more");
       const keys = args.keys || args.partitions * KEYS_PER_PARTITION.failover;
-      return { topic: topicOptions(args), timing: parseTiming(args), producing: produceJobs({ ...args, keys }, target), rounds: args.rounds };
+      return {
+        topic: topicOptions(args),
+        timing: parseTiming(args),
+        producing: produceJobs({ ...args, keys }, target),
+        rounds: args.rounds,
+      };
     },
     measure: measureFailover,
   });
@@ -77,7 +103,11 @@ export const benchRecovery = (args: CommonArgs & FillingArgs): Promise<void> =>
     mode: "recovery",
     testbed: checkedTestbedOptions(args, { ownsBrokers: true }),
     args,
-    plan: (target) => ({ topic: topicOptions(args), bytes: parseSize("bytes", args.bytes), filling: produceJobs(args, target) }),
+    plan: (target) => ({
+      topic: topicOptions(args),
+      bytes: parseSize("bytes", args.bytes),
+      filling: produceJobs(args, target),
+    }),
     measure: measureRecovery,
   });
 
@@ -88,12 +118,19 @@ export const benchCatchUp = (args: TimedArgs & { readonly down: string }): Promi
     args,
     plan: (target) => {
       if (args.replicas === 1) refuse("with --replicas 1 no follower could catch up; use 2 or more");
-      return { topic: topicOptions(args), timing: parseTiming(args), downMs: parseMeasuredTime("down", args.down), producing: produceJobs(args, target) };
+      return {
+        topic: topicOptions(args),
+        timing: parseTiming(args),
+        downMs: parseMeasuredTime("down", args.down),
+        producing: produceJobs(args, target),
+      };
     },
     measure: measureCatchUp,
   });
 
-export const benchReplace = (args: TimedArgs & FillingArgs & { readonly throttle: string; readonly "low-priority": boolean }): Promise<void> =>
+export const benchReplace = (
+  args: TimedArgs & FillingArgs & { readonly throttle: string; readonly "low-priority": boolean },
+): Promise<void> =>
   runBench({
     mode: "replace",
     testbed: checkedTestbedOptions(args, { ownsBrokers: true, brokersMin: 3 }),
@@ -119,7 +156,10 @@ export const benchPartitions = (args: TimedArgs & { readonly settle: string }): 
       topic: { ...topicOptions(args), partitions: args.partitions },
       timing: parseTiming(args),
       settleMs: parseTime("settle", args.settle),
-      producing: args.rate > 0 ? produceJobs({ ...args, keys: args.keys || args.partitions * KEYS_PER_PARTITION.partitions }, target) : [],
+      producing:
+        args.rate > 0
+          ? produceJobs({ ...args, keys: args.keys || args.partitions * KEYS_PER_PARTITION.partitions }, target)
+          : [],
       rate: args.rate,
     }),
     measure: measurePartitions,

@@ -22,7 +22,8 @@ interface Bench<Plan> {
   readonly testbed: TestbedOptions & ClusterFlags;
   readonly args: Readonly<Record<string, unknown>> & { readonly compression?: CompressionName };
   /**
-   * Checks the options, and returns the plan of the benchmark. Also called before the testbed is opened, so that invalid options are found early.
+   * Checks the options, and returns the plan of the benchmark. Also called before the testbed is opened, so that
+   * invalid options are found early.
    *
    * @throws QuireError INVALID_FIELD, or the client's INVALID_SETTING
    */
@@ -33,17 +34,31 @@ interface Bench<Plan> {
 const NO_TARGET: Target = { connection: { brokers: [] }, topic: "" };
 
 /** Runs a benchmark in a testbed, removes the testbed, and prints the result. */
-export async function runBench<Plan>({ mode, testbed: testbedOptions, args, plan, measure }: Bench<Plan>): Promise<void> {
+export async function runBench<Plan>({
+  mode,
+  testbed: testbedOptions,
+  args,
+  plan,
+  measure,
+}: Bench<Plan>): Promise<void> {
   plan(NO_TARGET);
   const { compression = "none" } = args;
   await loadCompressor(compression);
   const signal = interruption();
   try {
-    const { measured, conditions, deaths } = await inTestbed(testbedOptions, signal, (testbed) => measure(testbed, plan(testbed.target)));
-    // The testbed is already removed. If printing fails because the output was closed, no processes or files are left behind.
-    printResult({ mode, conditions, options: optionsOf(args), figures: {}, ...measured }, { json: args["json"] === true });
-    for (const death of deaths) printMessage(`${death} during the benchmark. The figures are those of the remaining brokers.`);
-    if (measured.totals.failed > 0 || measured.totals.missing > 0 || deaths.length > 0) process.exitCode = ExitCode.failed;
+    const { measured, conditions, deaths } = await inTestbed(testbedOptions, signal, (testbed) =>
+      measure(testbed, plan(testbed.target)),
+    );
+    // The testbed is already removed. If printing fails because the output was closed, no processes or files are left
+    // behind.
+    printResult(
+      { mode, conditions, options: optionsOf(args), figures: {}, ...measured },
+      { json: args["json"] === true },
+    );
+    for (const death of deaths)
+      printMessage(`${death} during the benchmark. The figures are those of the remaining brokers.`);
+    if (measured.totals.failed > 0 || measured.totals.missing > 0 || deaths.length > 0)
+      process.exitCode = ExitCode.failed;
   } catch (thrown) {
     throw signal.aborted ? new QuireError("CANCELLED", "interrupted") : thrown;
   }
@@ -55,7 +70,11 @@ interface Outcome {
   readonly deaths: readonly string[];
 }
 
-async function inTestbed(options: TestbedOptions & ClusterFlags, signal: AbortSignal, run: (testbed: Testbed) => Promise<Measured>): Promise<Outcome> {
+async function inTestbed(
+  options: TestbedOptions & ClusterFlags,
+  signal: AbortSignal,
+  run: (testbed: Testbed) => Promise<Measured>,
+): Promise<Outcome> {
   const what = options.cluster > 0 ? `starting ${plural(options.cluster, "broker")}` : "connecting";
   const host = terminalHost(options);
   await using testbed = await showDuring(host, what, Testbed.open(options, host, signal));
@@ -73,8 +92,15 @@ const terminalHost = (flags: ClusterFlags): BenchHost => ({
   },
 });
 
-/** Returns the options to print with the result: all except the callbacks of the parser, output options, folders and those of the connection. */
+/**
+ * Returns the options to print with the result: all except the callbacks of the parser, output options, folders and
+ * those of the connection.
+ */
 const optionsOf = (args: Readonly<Record<string, unknown>>): Record<string, unknown> => {
   const { _, $0, json, data, profile, brokers, b, [UNPARSED]: unparsed, ...rest } = args;
-  return Object.fromEntries(Object.entries(rest).filter(([name, value]) => value !== undefined && typeof value !== "function" && !(name in tlsOptions)));
+  return Object.fromEntries(
+    Object.entries(rest).filter(
+      ([name, value]) => value !== undefined && typeof value !== "function" && !(name in tlsOptions),
+    ),
+  );
 };

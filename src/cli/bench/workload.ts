@@ -15,8 +15,17 @@ import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-
 
 /** The default number of brokers for a benchmark that needs its own cluster. */
 const OWN_BROKERS = 3;
-/** The highest accepted values of these options. A higher number is probably a typing error, and could use up the machine's memory. */
-const ARGUMENTS_MAX = { producers: 10_000, processes: 64, keys: 1_000_000, "under-way": 1_000_000, rate: 100_000_000 } as const;
+/**
+ * The highest accepted values of these options. A higher number is probably a typing error, and could use up the
+ * machine's memory.
+ */
+const ARGUMENTS_MAX = {
+  producers: 10_000,
+  processes: 64,
+  keys: 1_000_000,
+  "under-way": 1_000_000,
+  rate: 100_000_000,
+} as const;
 /** The minimum length of a measurement. The figures of a shorter one would be meaningless. */
 const MEASURED_MS_MIN = 100;
 
@@ -27,25 +36,40 @@ interface TestbedNeeds {
 }
 
 /** @throws QuireError INVALID_FIELD */
-export function testbedOptions(args: TestbedArgs, { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {}): TestbedOptions & ClusterFlags {
+export function testbedOptions(
+  args: TestbedArgs,
+  { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {},
+): TestbedOptions & ClusterFlags {
   const { cluster = 0, brokers, data, profile } = args;
-  if (cluster > 0 && brokers !== undefined) refuse("--cluster starts brokers, and --brokers names running ones; give one of them");
-  if (ownsBrokers && brokers !== undefined) refuse("this benchmark stops brokers, so it starts its own; leave out --brokers");
+  if (cluster > 0 && brokers !== undefined)
+    refuse("--cluster starts brokers, and --brokers names running ones; give one of them");
+  if (ownsBrokers && brokers !== undefined)
+    refuse("this benchmark stops brokers, so it starts its own; leave out --brokers");
   if (cluster > limits.replicasPerPartition) refuse(`--cluster ${cluster} is more than ${limits.replicasPerPartition}`);
   const own = ownsBrokers && cluster === 0 ? OWN_BROKERS : cluster;
   if (own > 0 && own < brokersMin) refuse(`--cluster ${own} is too few: this benchmark needs ${brokersMin} brokers`);
-  if (data !== undefined && own === 0) refuse("--data is the folder of the brokers that --cluster starts; give both, or leave out --data");
+  if (data !== undefined && own === 0)
+    refuse("--data is the folder of the brokers that --cluster starts; give both, or leave out --data");
   return { ...args, cluster: own, brokers, data, profile };
 }
 
-/** Checks the options of the cluster and the topic, and returns those of the testbed. @throws QuireError INVALID_FIELD */
-export function checkedTestbedOptions(args: TestbedArgs & TopicArgs, needs?: TestbedNeeds): TestbedOptions & ClusterFlags {
+/**
+ * Checks the options of the cluster and the topic, and returns those of the testbed.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export function checkedTestbedOptions(
+  args: TestbedArgs & TopicArgs,
+  needs?: TestbedNeeds,
+): TestbedOptions & ClusterFlags {
   const options = testbedOptions(args, needs);
   const { cluster } = options;
   const { partitions, replicas = 1 } = args;
-  if (partitions < 1 || partitions > limits.partitionsPerTopic) refuse(`--partitions ${partitions} is not from 1 to ${limits.partitionsPerTopic}`);
+  if (partitions < 1 || partitions > limits.partitionsPerTopic)
+    refuse(`--partitions ${partitions} is not from 1 to ${limits.partitionsPerTopic}`);
   const replicasMax = cluster > 0 ? cluster : limits.replicasPerPartition;
-  if (replicas < 1 || replicas > replicasMax) refuse(`--replicas ${replicas} is not from 1 to ${replicasMax}${cluster > 0 ? ", the number of brokers" : ""}`);
+  if (replicas < 1 || replicas > replicasMax)
+    refuse(`--replicas ${replicas} is not from 1 to ${replicasMax}${cluster > 0 ? ", the number of brokers" : ""}`);
   return options;
 }
 
@@ -65,13 +89,17 @@ export function produceJobs(args: ProducingArgs, target: Target): ProduceJob[] {
     const given = args[name as keyof typeof ARGUMENTS_MAX];
     if (given > max) refuse(`--${name} ${given} is more than ${max}`);
   }
-  if (rate > 0 && args["under-way"] > 0) refuse("--rate and --under-way exclude each other: at a fixed rate, clients do not wait for acknowledgements");
+  if (rate > 0 && args["under-way"] > 0)
+    refuse("--rate and --under-way exclude each other: at a fixed rate, clients do not wait for acknowledgements");
   const processes = Math.min(producers, Math.max(1, args.processes));
   const recordBytes = parseSize("record-bytes", args["record-bytes"]);
   const isJson = args.values === "json";
   const bytesMin = isJson ? JSON_BYTES_MIN : STAMP_BYTES;
   if (recordBytes < bytesMin || recordBytes > limits.recordBytes) {
-    refuse(`--record-bytes ${args["record-bytes"]} is not from ${bytesMin} to ${limits.recordBytes}${isJson ? ", which --values json needs" : ""}`);
+    refuse(
+      `--record-bytes ${args["record-bytes"]} is not from ${bytesMin} to ` +
+        `${limits.recordBytes}${isJson ? ", which --values json needs" : ""}`,
+    );
   }
   return shares(producers, processes).map((share) => ({
     kind: "produce",
@@ -87,8 +115,14 @@ export function produceJobs(args: ProducingArgs, target: Target): ProduceJob[] {
 }
 
 /** Returns a job for each consumer. @throws QuireError INVALID_FIELD */
-export function consumeJobs(consumers: number, partitions: number, from: ConsumeJob["from"], target: Target): ConsumeJob[] {
-  if (consumers < 1 || consumers > partitions) refuse(`--consumers ${consumers} is not from 1 to ${partitions}, the number of partitions`);
+export function consumeJobs(
+  consumers: number,
+  partitions: number,
+  from: ConsumeJob["from"],
+  target: Target,
+): ConsumeJob[] {
+  if (consumers < 1 || consumers > partitions)
+    refuse(`--consumers ${consumers} is not from 1 to ${partitions}, the number of partitions`);
   const all = Array.from({ length: partitions }, (_, partition) => partition);
   return Array.from({ length: consumers }, (_, at) => ({
     kind: "consume",
@@ -110,7 +144,8 @@ export function parseTiming(args: TimingArgs): Timing {
 /** Returns the length of a measurement in milliseconds. @throws QuireError INVALID_FIELD */
 export function parseMeasuredTime(flag: string, given: string): number {
   const ms = parseTime(flag, given);
-  if (ms < MEASURED_MS_MIN) refuse(`--${flag} ${given} is ${ms} ms, less than ${MEASURED_MS_MIN} ms; 5s is five seconds`);
+  if (ms < MEASURED_MS_MIN)
+    refuse(`--${flag} ${given} is ${ms} ms, less than ${MEASURED_MS_MIN} ms; 5s is five seconds`);
   return ms;
 }
 
@@ -121,14 +156,17 @@ function clientSettings(args: ProducingArgs): ClientSettings {
     compression: args.compression,
     ...(args["batch-bytes"] === undefined ? {} : { batchBytes: parseSize("batch-bytes", args["batch-bytes"]) }),
     ...(args.linger === undefined ? {} : { lingerMs: parseTime("linger", args.linger) }),
-    ...(args["delay-target"] === undefined ? {} : { sendDelayTargetMs: parseTime("delay-target", args["delay-target"]) }),
+    ...(args["delay-target"] === undefined
+      ? {}
+      : { sendDelayTargetMs: parseTime("delay-target", args["delay-target"]) }),
   };
   resolveOptions({ brokers: ["checked:1"], ...settings });
   return settings;
 }
 
 /** @throws QuireError INVALID_FIELD */
-export const parseSize = (flag: string, given: string): number => sizeOf(flag, given) ?? refuse(`--${flag} ${given} is not a size such as 100, 1KiB or 2GB`);
+export const parseSize = (flag: string, given: string): number =>
+  sizeOf(flag, given) ?? refuse(`--${flag} ${given} is not a size such as 100, 1KiB or 2GB`);
 /** Returns a duration in milliseconds. @throws QuireError INVALID_FIELD */
 export const parseTime = (flag: string, given: string): number =>
   durationOf(flag, given) ?? refuse(`--${flag} ${given} is not a duration such as 500ms or 10s`);

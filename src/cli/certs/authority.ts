@@ -1,6 +1,6 @@
 /**
- * Makes, renews and replaces the authority of a folder (certificate-folder.ts). A replacement has three steps, between which the operator hands out the changed
- * files. At every moment, everybody trusts all certificates that are in use.
+ * Makes, renews and replaces the authority of a folder (certificate-folder.ts). A replacement has three steps, between
+ * which the operator hands out the changed files. At every moment, everybody trusts all certificates that are in use.
  */
 import { existsSync, renameSync } from "node:fs";
 import { QuireError } from "../../base/errors.js";
@@ -16,7 +16,8 @@ export async function initAuthority(root: string, validity: Validity): Promise<W
   if (existsSync(folder)) {
     throw new QuireError(
       "INVALID_FIELD",
-      `${folder} exists, and an authority is never overwritten; use quire certs issue, renew or replace-authority, or another --folder`,
+      `${folder} exists, and an authority is never overwritten; ` +
+        "use quire certs issue, renew or replace-authority, or another --folder",
     );
   }
   const { key, certificate } = await createAuthority(validity);
@@ -25,7 +26,10 @@ export async function initAuthority(root: string, validity: Validity): Promise<W
   return [{ path: keyFile, content: "private key of the authority" }, writeTrusted(caFile, [certificate])];
 }
 
-/** Gives the signing authority a new expiry. Its name and key stay, so the old and the new `ca.crt` both verify old and new certificates. */
+/**
+ * Gives the signing authority a new expiry. Its name and key stay, so the old and the new `ca.crt` both verify old and
+ * new certificates.
+ */
 export async function extendAuthority(root: string, validity: Validity): Promise<WrittenFile[]> {
   const { trusted, signing } = readAuthorities(root);
   // An earlier expiry would end certificates that are issued already.
@@ -45,10 +49,15 @@ export async function addAuthority(root: string, validity: Validity): Promise<Wr
   const { nextKeyFile } = authorityFiles(root);
   const { key, certificate } = await createAuthority(validity);
   writeText(nextKeyFile, key, { isSecret: true });
-  return [{ path: nextKeyFile, content: "private key of the new authority" }, ...trustEverywhere(root, [...trusted, certificate])];
+  return [
+    { path: nextKeyFile, content: "private key of the new authority" },
+    ...trustEverywhere(root, [...trusted, certificate]),
+  ];
 }
 
-/** The second step: the new authority signs all certificates, and the key of the old one is deleted. It can be repeated. */
+/**
+ * The second step: the new authority signs all certificates, and the key of the old one is deleted. It can be repeated.
+ */
 export async function switchAuthority(root: string, renewal: Renewal): Promise<WrittenFile[]> {
   const { trusted, next } = readAuthorities(root);
   if (trusted.length === 1) throw wrongStep(root, "there is no new authority", "add");
@@ -66,7 +75,12 @@ export function retireAuthority(root: string): WrittenFile[] {
   if (next !== undefined) throw wrongStep(root, "the old authority still signs", "switch --new-key");
   const { name } = readCertificate(signing.certificate);
   const left = readIssued(root).find(({ issuer }) => issuer !== name);
-  if (left !== undefined) throw wrongStep(root, `the certificate of ${holderName(left.holder)} is still from the old authority`, "switch --new-key");
+  if (left !== undefined)
+    throw wrongStep(
+      root,
+      `the certificate of ${holderName(left.holder)} is still from the old authority`,
+      "switch --new-key",
+    );
   return trustEverywhere(root, [signing.certificate]);
 }
 
@@ -75,6 +89,9 @@ const wrongStep = (folder: string, problem: string, step: string): QuireError =>
 
 /** The file of the authority is written last, so that an interrupted step has not happened and can be repeated. */
 function trustEverywhere(root: string, trusted: readonly string[]): WrittenFile[] {
-  const caFiles = [...readIssued(root).flatMap(({ holder, files }) => (holder.kind === "device" ? [] : files.caFile)), authorityFiles(root).caFile];
+  const caFiles = [
+    ...readIssued(root).flatMap(({ holder, files }) => (holder.kind === "device" ? [] : files.caFile)),
+    authorityFiles(root).caFile,
+  ];
   return caFiles.map((caFile) => writeTrusted(caFile, trusted));
 }

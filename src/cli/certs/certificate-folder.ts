@@ -6,12 +6,19 @@
  *     user-ada/    ca.crt, user.crt, user.key
  *     device-s1/   device.crt, device.key; only in the folder of a fleet, whose authority does not vouch for the brokers
  *
- * The folder of a holder contains all that it needs and no other key, so it can be handed over as a whole. `ca.crt` lists the trusted authorities: one, or two
- * during a replacement. The one that matches `ca.key` signs.
+ * The folder of a holder contains all that it needs and no other key, so it can be handed over as a whole. `ca.crt`
+ * lists the trusted authorities: one, or two during a replacement. The one that matches `ca.key` signs.
  */
 import { join } from "node:path";
 import { QuireError } from "../../base/errors.js";
-import { type CertificateInfo, type Holder, type Identity, isPair, readCertificate, splitCertificates } from "./certificate.js";
+import {
+  type CertificateInfo,
+  type Holder,
+  type Identity,
+  isPair,
+  readCertificate,
+  splitCertificates,
+} from "./certificate.js";
 import { namesIn, orRefuse, readText } from "./files.js";
 
 export interface HolderFiles {
@@ -36,14 +43,21 @@ export interface Authorities {
   readonly next: Identity | undefined;
 }
 
-export const holderName = (holder: Holder): string => (holder.kind === "broker" ? `broker ${holder.nodeId}` : `${holder.kind} ${holder.name}`);
+export const holderName = (holder: Holder): string =>
+  holder.kind === "broker" ? `broker ${holder.nodeId}` : `${holder.kind} ${holder.name}`;
 
 export function authorityFiles(root: string): { folder: string; caFile: string; keyFile: string; nextKeyFile: string } {
   const folder = join(root, "authority");
-  return { folder, caFile: join(folder, "ca.crt"), keyFile: join(folder, "ca.key"), nextKeyFile: join(folder, "ca.next.key") };
+  return {
+    folder,
+    caFile: join(folder, "ca.crt"),
+    keyFile: join(folder, "ca.key"),
+    nextKeyFile: join(folder, "ca.next.key"),
+  };
 }
 
-export const holderFiles = (root: string, holder: Holder): HolderFiles => filesIn(join(root, holderName(holder).replace(" ", "-")), holder.kind);
+export const holderFiles = (root: string, holder: Holder): HolderFiles =>
+  filesIn(join(root, holderName(holder).replace(" ", "-")), holder.kind);
 
 /** Returns the paths of a holder's files if they are in `folder`. */
 export const filesIn = (folder: string, kind: string): HolderFiles => ({
@@ -58,16 +72,26 @@ export function readAuthorities(root: string): Authorities {
   const { caFile, keyFile, nextKeyFile } = authorityFiles(root);
   const key = readText(keyFile);
   if (key === undefined)
-    throw new QuireError("INVALID_FIELD", `${keyFile} does not exist; name the right folder with --folder, or make an authority with quire certs init`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `${keyFile} does not exist; name the right folder with --folder, or make an authority with quire certs init`,
+    );
   const trusted = splitCertificates(readText(caFile) ?? "");
   const withKey = (file: string, key: string | undefined): Identity | undefined =>
-    key === undefined ? undefined : orRefuse(`read ${file} and ${caFile}`, () => trusted.map((certificate) => ({ certificate, key })).find(isPair));
+    key === undefined
+      ? undefined
+      : orRefuse(`read ${file} and ${caFile}`, () => trusted.map((certificate) => ({ certificate, key })).find(isPair));
   const signing = withKey(keyFile, key);
-  if (signing === undefined) throw new QuireError("INVALID_FIELD", `${caFile} has no certificate for ${keyFile}; restore both from a copy`);
+  if (signing === undefined)
+    throw new QuireError("INVALID_FIELD", `${caFile} has no certificate for ${keyFile}; restore both from a copy`);
   return { trusted, signing, next: withKey(nextKeyFile, readText(nextKeyFile)) };
 }
 
-/** Returns the certificates of all brokers, then of all users, or those of all devices. @throws QuireError INVALID_FIELD if one of them is damaged */
+/**
+ * Returns the certificates of all brokers, then of all users, or those of all devices.
+ *
+ * @throws QuireError INVALID_FIELD if one of them is damaged
+ */
 export function readIssued(root: string): Issued[] {
   return namesIn(root).flatMap((name) => {
     const kind = /^(broker|user|device)-/.exec(name)?.[1];
@@ -78,7 +102,10 @@ export function readIssued(root: string): Issued[] {
     const { holder: named, ...info } = orRefuse(`read ${files.certFile}`, () => readCertificate(certificate));
     const holder: Holder | undefined = kind === "device" && named?.kind === "user" ? { ...named, kind } : named;
     if (holder?.kind !== kind)
-      throw new QuireError("INVALID_FIELD", `${files.certFile} is not the certificate of a ${kind}; remove its folder, and issue it again`);
+      throw new QuireError(
+        "INVALID_FIELD",
+        `${files.certFile} is not the certificate of a ${kind}; remove its folder, and issue it again`,
+      );
     return [{ ...info, holder, files, certificate }];
   });
 }

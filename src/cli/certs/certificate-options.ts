@@ -18,7 +18,12 @@ const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9]([a-z0
 const FOLDER_DEFAULT = "quire-cluster";
 
 export const folderOption = {
-  folder: { type: "string", requiresArg: true, default: FOLDER_DEFAULT, describe: "Folder of the authority and its certificates" },
+  folder: {
+    type: "string",
+    requiresArg: true,
+    default: FOLDER_DEFAULT,
+    describe: "Folder of the authority and its certificates",
+  },
 } as const;
 
 /** Returns the command line of `quire certs` with these words, for the authority in `folder`. */
@@ -26,10 +31,17 @@ export const certsCommand = (words: string, { folder }: { readonly folder: strin
   `quire certs ${words}${folder === FOLDER_DEFAULT ? "" : ` --folder ${shellWord(folder)}`}`;
 
 export const daysOption = {
-  days: { type: "number", requiresArg: true, default: CERTIFICATE_DAYS, describe: "Days until a certificate expires, at most until its authority does" },
+  days: {
+    type: "number",
+    requiresArg: true,
+    default: CERTIFICATE_DAYS,
+    describe: "Days until a certificate expires, at most until its authority does",
+  },
 } as const;
 
-export const newKeyOption = { "new-key": { type: "boolean", default: false, describe: "Also replace the private keys of brokers and users" } } as const;
+export const newKeyOption = {
+  "new-key": { type: "boolean", default: false, describe: "Also replace the private keys of brokers and users" },
+} as const;
 
 export const holderOptions = {
   broker: { type: "number", requiresArg: true, conflicts: "user", describe: "Node id of a broker" },
@@ -40,7 +52,12 @@ export const holderOptions = {
     describe: "Name or IP address at which clients or brokers reach the broker; can be given several times",
   },
   user: { type: "string", requiresArg: true, conflicts: "host", describe: "Name of a user" },
-  device: { type: "string", requiresArg: true, conflicts: ["broker", "host", "user"], describe: "Name of a device, in the --folder of its fleet" },
+  device: {
+    type: "string",
+    requiresArg: true,
+    conflicts: ["broker", "host", "user"],
+    describe: "Name of a device, in the --folder of its fleet",
+  },
 } as const;
 
 /** Returns the time from now until `days` later. @throws QuireError INVALID_FIELD */
@@ -56,16 +73,28 @@ export function checkHost(given: string): string {
   // The URL parser writes an IPv6 address in its shortest form, and only with hexadecimal digits.
   if (isIP(host) === 6 && URL.canParse(`http://[${host}]`)) return new URL(`http://[${host}]`).hostname.slice(1, -1);
   if (isIP(host) === 4 || (HOST_NAME.test(host) && !/^[\d.]+$/.test(host))) return host;
-  throw new QuireError("INVALID_FIELD", `${JSON.stringify(given)} is not a host; give a name such as broker-1.example or an IP address, without a port`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `${JSON.stringify(given)} is not a host; give a name such as broker-1.example or an IP address, without a port`,
+  );
 }
 
 /** @throws QuireError INVALID_FIELD */
 export function brokerHolder(nodeId: number, hosts: readonly string[]): Holder {
-  if (nodeId < 1 || nodeId > limits.nodeIdMax) throw new QuireError("INVALID_FIELD", `--broker ${nodeId} is not a node id from 1 to ${limits.nodeIdMax}`);
-  if (hosts.length === 0) throw new QuireError("INVALID_FIELD", "--broker needs --host, with each host in the broker's advertise, peerAdvertise and peers");
+  if (nodeId < 1 || nodeId > limits.nodeIdMax)
+    throw new QuireError("INVALID_FIELD", `--broker ${nodeId} is not a node id from 1 to ${limits.nodeIdMax}`);
+  if (hosts.length === 0)
+    throw new QuireError(
+      "INVALID_FIELD",
+      "--broker needs --host, with each host in the broker's advertise, peerAdvertise and peers",
+    );
   const checked = [...new Set(hosts.map(checkHost))];
   const wildcard = checked.find((host) => host === "0.0.0.0" || host === "::");
-  if (wildcard !== undefined) throw new QuireError("INVALID_FIELD", `nobody can connect to ${wildcard}; give the name or address of the broker's machine`);
+  if (wildcard !== undefined)
+    throw new QuireError(
+      "INVALID_FIELD",
+      `nobody can connect to ${wildcard}; give the name or address of the broker's machine`,
+    );
   return { kind: "broker", nodeId, hosts: checked };
 }
 
@@ -74,12 +103,16 @@ export function userHolder(name: string): Holder {
   if (isStoredName(name)) return { kind: "user", name };
   throw new QuireError(
     "INVALID_NAME",
-    `${JSON.stringify(name)} is not the name of a user; use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`,
+    `${JSON.stringify(name)} is not the name of a user; ` +
+      `use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`,
   );
 }
 
 /** @throws QuireError INVALID_NAME */
 export function deviceHolder(name: string): Holder {
   if (/^[\w.@-]{1,64}$/.test(name)) return { kind: "device", name };
-  throw new QuireError("INVALID_NAME", `${JSON.stringify(name)} is not the name of a device; use 1 to 64 characters from A-Z a-z 0-9 . _ - @`);
+  throw new QuireError(
+    "INVALID_NAME",
+    `${JSON.stringify(name)} is not the name of a device; use 1 to 64 characters from A-Z a-z 0-9 . _ - @`,
+  );
 }

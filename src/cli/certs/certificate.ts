@@ -1,4 +1,7 @@
-/** Makes X.509 certificates with ECDSA P-256 keys, which the TLS libraries of all languages accept. Reads and writes no files. */
+/**
+ * Makes X.509 certificates with ECDSA P-256 keys, which the TLS libraries of all languages accept. Reads and writes no
+ * files.
+ */
 // @peculiar/x509 needs this polyfill while it loads.
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle, X509Certificate } from "node:crypto";
@@ -35,16 +38,23 @@ export interface CertificateInfo {
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 /** Returns a new private key as PEM. */
-export const createKey = (): string => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+export const createKey = (): string =>
+  generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
 
-/** Makes an authority. Its name is derived from its key, because TLS libraries look an authority up by its name in a file that may hold several. */
+/**
+ * Makes an authority. Its name is derived from its key, because TLS libraries look an authority up by its name in a
+ * file that may hold several.
+ */
 export async function createAuthority(validity: Validity): Promise<Identity> {
   const key = createKey();
   const id = Buffer.from(await publicKeyOf(key).getKeyIdentifier()).toString("hex", 0, 4);
   return { key, certificate: await signAuthority(nameOf(`Quire authority ${id}`), key, validity) };
 }
 
-/** Returns a certificate with the name and key of `authority`. The old and the new one both verify everything that this key signs. */
+/**
+ * Returns a certificate with the name and key of `authority`. The old and the new one both verify everything that this
+ * key signs.
+ */
 export const renewAuthority = (authority: Identity, validity: Validity): Promise<string> =>
   signAuthority(new x509.X509Certificate(authority.certificate).subjectName, authority.key, validity);
 
@@ -95,7 +105,10 @@ function holderExtensions(holder: Holder): x509.Extension[] {
   const hosts = holder.hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? "dns" : "ip", value }));
   return [
     new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
-    new x509.SubjectAlternativeNameExtension([{ type: "url", value: `${BROKER_URI_PREFIX}${holder.nodeId}` }, ...hosts]),
+    new x509.SubjectAlternativeNameExtension([
+      { type: "url", value: `${BROKER_URI_PREFIX}${holder.nodeId}` },
+      ...hosts,
+    ]),
   ];
 }
 
@@ -109,27 +122,45 @@ interface Signing {
 }
 
 async function sign({ issuerKey, validity, ...fields }: Signing): Promise<string> {
-  const signingKey = await subtle.importKey("pkcs8", createPrivateKey(issuerKey).export({ type: "pkcs8", format: "der" }), ALGORITHM, false, ["sign"]);
+  const signingKey = await subtle.importKey(
+    "pkcs8",
+    createPrivateKey(issuerKey).export({ type: "pkcs8", format: "der" }),
+    ALGORITHM,
+    false,
+    ["sign"],
+  );
   const times = { notBefore: new Date(validity.startMs), notAfter: new Date(validity.expiresMs) };
-  const certificate = await x509.X509CertificateGenerator.create({ ...fields, ...times, signingKey, signingAlgorithm: ALGORITHM });
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...fields,
+    ...times,
+    signingKey,
+    signingAlgorithm: ALGORITHM,
+  });
   return `${certificate.toString("pem")}\n`;
 }
 
 /** The library would interpret quotes, backslashes and a leading `#` in a plain string. */
 const nameOf = (commonName: string): x509.Name => new x509.Name([{ CN: [{ utf8String: commonName }] }]);
 
-const publicKeyOf = (pem: string): x509.PublicKey => new x509.PublicKey(createPublicKey(pem).export({ type: "spki", format: "der" }));
+const publicKeyOf = (pem: string): x509.PublicKey =>
+  new x509.PublicKey(createPublicKey(pem).export({ type: "spki", format: "der" }));
 
 /** @throws Error if `pem` is not a certificate */
 export function readCertificate(pem: string): CertificateInfo {
   const certificate = new x509.X509Certificate(pem);
   const [commonName = ""] = certificate.subjectName.getField("CN");
   const [issuer = ""] = certificate.issuerName.getField("CN");
-  return { holder: holderOf(certificate, commonName), name: commonName, issuer, expiresMs: certificate.notAfter.getTime() };
+  return {
+    holder: holderOf(certificate, commonName),
+    name: commonName,
+    issuer,
+    expiresMs: certificate.notAfter.getTime(),
+  };
 }
 
 /** Whether `key` is the private key of `certificate`. @throws Error if one of them is not valid PEM */
-export const isPair = ({ certificate, key }: Identity): boolean => new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+export const isPair = ({ certificate, key }: Identity): boolean =>
+  new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
 
 /** Returns each certificate of a PEM file as PEM. */
 export const splitCertificates = (pem: string): string[] =>

@@ -4,12 +4,23 @@ import { createPublicKey } from "node:crypto";
 import { existsSync } from "node:fs";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
-import { createKey, type Holder, type Identity, issueCertificate, readCertificate, type Validity } from "./certificate.js";
+import {
+  createKey,
+  type Holder,
+  type Identity,
+  issueCertificate,
+  readCertificate,
+  type Validity,
+} from "./certificate.js";
 import { type HolderFiles, holderFiles, holderName, type Issued, readAuthorities } from "./certificate-folder.js";
 import { certsCommand } from "./certificate-options.js";
 import { createFolder, namesIn, orRefuse, readText, type WrittenFile, writeText } from "./files.js";
 
-/** Makes the folder of a holder, with a new key. @throws QuireError INVALID_FIELD if the folder exists, or the authority has expired */
+/**
+ * Makes the folder of a holder, with a new key.
+ *
+ * @throws QuireError INVALID_FIELD if the folder exists, or the authority has expired
+ */
 export async function issue(root: string, holder: Holder, validity: Validity): Promise<WrittenFile[]> {
   const { trusted, signing } = readAuthorities(root);
   checkUnexpired(signing, root);
@@ -19,7 +30,8 @@ export async function issue(root: string, holder: Holder, validity: Validity): P
     const option = holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--${holder.kind} ${holder.name}`;
     throw new QuireError(
       "INVALID_FIELD",
-      `${files.folder} exists; to replace the certificate of ${holderName(holder)}, use ${certsCommand(`renew ${option}`, { folder: root })}`,
+      `${files.folder} exists; to replace the certificate of ${holderName(holder)}, ` +
+        `use ${certsCommand(`renew ${option}`, { folder: root })}`,
     );
   }
   createFolder(files.folder);
@@ -32,17 +44,31 @@ function checkSeparate(root: string, { kind }: Holder): void {
   const other = namesIn(root).find((name) => (kind === "device" ? /^(broker|user)-/ : /^device-/).test(name));
   if (other === undefined) return;
   const remedy = "name another --folder; quire certs init --folder FLEET makes the authority of a fleet";
-  throw new QuireError("INVALID_FIELD", `${root} contains ${other}, and devices cannot share an authority with brokers or users; ${remedy}`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `${root} contains ${other}, and devices cannot share an authority with brokers or users; ${remedy}`,
+  );
 }
 
 export interface Renewal {
   readonly validity: Validity;
-  /** Otherwise the certificate is the only file that changes, so a reader can never see a certificate with the wrong key. */
+  /**
+   * Otherwise the certificate is the only file that changes, so a reader can never see a certificate with the wrong
+   * key.
+   */
   readonly hasNewKey: boolean;
 }
 
-/** Replaces certificates by ones that the present authority signs. @throws QuireError INVALID_FIELD if the authority has expired */
-export async function renew(root: string, issued: readonly Issued[], { validity, hasNewKey }: Renewal): Promise<WrittenFile[]> {
+/**
+ * Replaces certificates by ones that the present authority signs.
+ *
+ * @throws QuireError INVALID_FIELD if the authority has expired
+ */
+export async function renew(
+  root: string,
+  issued: readonly Issued[],
+  { validity, hasNewKey }: Renewal,
+): Promise<WrittenFile[]> {
   const { signing } = readAuthorities(root);
   checkUnexpired(signing, root);
   const written: WrittenFile[] = [];
@@ -53,7 +79,10 @@ export async function renew(root: string, issued: readonly Issued[], { validity,
   return written;
 }
 
-/** The key file counts if it is there, because an interrupted renewal may have replaced it. Otherwise it was moved to its holder, and the certificate has the public key. */
+/**
+ * The key file counts if it is there, because an interrupted renewal may have replaced it. Otherwise it was moved to
+ * its holder, and the certificate has the public key.
+ */
 function presentKey({ files, certificate }: Issued): string {
   const key = readText(files.keyFile);
   if (key !== undefined) orRefuse(`read ${files.keyFile}, which --new-key would replace`, () => createPublicKey(key));
@@ -79,14 +108,26 @@ async function writeCertificate({ signing, holder, files, validity, keyOf }: Cer
   }
   writeText(files.certFile, certificate);
   const hosts = holder.kind === "broker" ? ` at ${holder.hosts.join(", ")}` : "";
-  return [...written, { path: files.certFile, content: `certificate of ${holderName(holder)}${hosts}`, expiresMs: readCertificate(certificate).expiresMs }];
+  return [
+    ...written,
+    {
+      path: files.certFile,
+      content: `certificate of ${holderName(holder)}${hosts}`,
+      expiresMs: readCertificate(certificate).expiresMs,
+    },
+  ];
 }
 
 /** Writes a `ca.crt`. */
 export function writeTrusted(path: string, trusted: readonly string[]): WrittenFile {
   writeText(path, trusted.join(""));
-  const content = trusted.length === 1 ? "certificate of the authority" : "certificates of the old and the new authority";
-  return { path, content, expiresMs: Math.max(...trusted.map((certificate) => readCertificate(certificate).expiresMs)) };
+  const content =
+    trusted.length === 1 ? "certificate of the authority" : "certificates of the old and the new authority";
+  return {
+    path,
+    content,
+    expiresMs: Math.max(...trusted.map((certificate) => readCertificate(certificate).expiresMs)),
+  };
 }
 
 function checkUnexpired({ certificate }: Identity, folder: string): void {
@@ -94,6 +135,7 @@ function checkUnexpired({ certificate }: Identity, folder: string): void {
   if (expiresMs > systemClock.wallMs()) return;
   throw new QuireError(
     "INVALID_FIELD",
-    `the authority expired at ${new Date(expiresMs).toISOString()}; renew it with ${certsCommand("renew --authority", { folder })}`,
+    `the authority expired at ${new Date(expiresMs).toISOString()}; ` +
+      `renew it with ${certsCommand("renew --authority", { folder })}`,
   );
 }

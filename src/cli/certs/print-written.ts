@@ -12,7 +12,10 @@ export const writtenTable = (files: readonly WrittenFile[]): string =>
   );
 
 /** Prints what a command has written, and for people what to do next. */
-export function printWritten(files: readonly WrittenFile[], { json, next }: { json: boolean; next: readonly string[] }): void {
+export function printWritten(
+  files: readonly WrittenFile[],
+  { json, next }: { json: boolean; next: readonly string[] },
+): void {
   if (json) printJson({ files });
   else print([writtenTable(files), "", ...next.map(paragraph)].join("\n"));
 }
@@ -22,6 +25,9 @@ export function shortenedNote(files: readonly WrittenFile[], askedMs: number, fo
   const wholeSecondMs = askedMs - (askedMs % 1_000);
   const isShortened = files.some(({ expiresMs = askedMs }) => expiresMs < wholeSecondMs);
   return isShortened
-    ? [`No certificate outlives its authority, so this is earlier than you asked. \`${certsCommand("renew --authority", { folder })}\` extends the authority.`]
+    ? [
+        "No certificate outlives its authority, so this is earlier than you asked. " +
+          `\`${certsCommand("renew --authority", { folder })}\` extends the authority.`,
+      ]
     : [];
 }

@@ -14,14 +14,23 @@ export const lazyGroup =
   async (args) =>
     commandGroup(words, summary, await load(words, commands, args));
 
-/** Loads the command with which the arguments begin, or all commands if they begin with none. @throws QuireError INVALID_FIELD */
-export async function load(group: string, among: Commands, [word = "", ...rest]: readonly string[]): Promise<CommandModule[]> {
+/**
+ * Loads the command with which the arguments begin, or all commands if they begin with none.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export async function load(
+  group: string,
+  among: Commands,
+  [word = "", ...rest]: readonly string[],
+): Promise<CommandModule[]> {
   const name = withoutMark(word);
   const found = Object.hasOwn(among, name) ? among[name] : undefined;
   if (found !== undefined) return [await found(rest)];
   // The version needs no command, and loading all of them would take most of its time.
   if (name === "--version" && rest.length === 0) return [];
   const isCommand = name !== "" && !name.startsWith("-");
-  if (isCommand && !rest.includes("--help") && !rest.includes("-h")) throw unknownCommand(group, name, Object.keys(among));
+  if (isCommand && !rest.includes("--help") && !rest.includes("-h"))
+    throw unknownCommand(group, name, Object.keys(among));
   return await Promise.all(Object.values(among).map((each) => each([])));
 }

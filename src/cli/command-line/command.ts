@@ -20,7 +20,11 @@ export const ON_CHOSEN = "=onChosen";
 /** The command that a command line names, with its arguments. */
 export interface ChosenCommand {
   wantsJson(): boolean;
-  /** Makes the checks that yargs lacks, and returns the function that runs the command. @throws QuireError INVALID_FIELD */
+  /**
+   * Makes the checks that yargs lacks, and returns the function that runs the command.
+   *
+   * @throws QuireError INVALID_FIELD
+   */
   check(): () => Promise<void>;
 }
 
@@ -34,7 +38,9 @@ interface CommandSpec<P extends OptionTable, O extends OptionTable> {
   run(args: InferredOptionTypes<P> & InferredOptionTypes<O>): Promise<void>;
 }
 
-export function command<const P extends OptionTable, const O extends OptionTable>(spec: CommandSpec<P, O>): CommandModule {
+export function command<const P extends OptionTable, const O extends OptionTable>(
+  spec: CommandSpec<P, O>,
+): CommandModule {
   const words = commandWords(spec.usage);
   let parser: Argv | undefined;
   return {
@@ -48,7 +54,13 @@ export function command<const P extends OptionTable, const O extends OptionTable
         // `parseNumbers` needs the texts, because yargs would turn an empty one into 0.
         .string(numberNames(spec.options))
         .strict()
-        .fail(usageErrorHandler({ usage: spec.usage, options: Object.keys(spec.options), unknownFlags: () => unknownFlags(y) }))
+        .fail(
+          usageErrorHandler({
+            usage: spec.usage,
+            options: Object.keys(spec.options),
+            unknownFlags: () => unknownFlags(y),
+          }),
+        )
         .epilogue(EXIT_CODES_HELP);
       // The command and the description of an example are passed as one string. With two arguments, yargs would print
       // two columns and wrap long commands, and users could not copy them.
@@ -56,7 +68,8 @@ export function command<const P extends OptionTable, const O extends OptionTable
       return y;
     },
     handler: (args) => {
-      // yargs formats the help text when it has called a handler, in case the handler fails. This one never does, and formatting takes a tenth of a start.
+      // yargs formats the help text when it has called a handler, in case the handler fails. This one never does, and
+      // formatting takes a tenth of a start.
       parser?.wrap(null);
       for (const name of Object.keys(spec.options)) parser?.hide(name);
       (args[ON_CHOSEN] as (chosen: ChosenCommand) => void)({
@@ -67,7 +80,8 @@ export function command<const P extends OptionTable, const O extends OptionTable
           parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
           for (const name of Object.keys(spec.positionals ?? {})) {
             const given = args[name];
-            if (given !== undefined) args[name] = Array.isArray(given) ? given.map(withoutMark) : withoutMark(String(given));
+            if (given !== undefined)
+              args[name] = Array.isArray(given) ? given.map(withoutMark) : withoutMark(String(given));
           }
           // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
           return () => spec.run(args as unknown as InferredOptionTypes<P> & InferredOptionTypes<O>);
@@ -77,11 +91,20 @@ export function command<const P extends OptionTable, const O extends OptionTable
   };
 }
 
-/** yargs lists every declared option among the aliases. Its own keys, and those of this file, do not begin with a letter. */
+/**
+ * yargs lists every declared option among the aliases. Its own keys, and those of this file, do not begin with a
+ * letter.
+ */
 const unknownFlags = ({ parsed }: Argv): string[] =>
-  parsed === false ? [] : Object.keys(parsed.argv).filter((name) => /^[a-z]/i.test(name) && !Object.hasOwn(parsed.aliases, name));
+  parsed === false
+    ? []
+    : Object.keys(parsed.argv).filter((name) => /^[a-z]/i.test(name) && !Object.hasOwn(parsed.aliases, name));
 
-/** Defines a command that consists of other commands, such as `quire topic`. @param words all of its words: `queue dead` */
+/**
+ * Defines a command that consists of other commands, such as `quire topic`.
+ *
+ * @param words all of its words: `queue dead`
+ */
 export const commandGroup = (words: string, summary: string, commands: readonly CommandModule[]): CommandModule => ({
   command: words.slice(words.lastIndexOf(" ") + 1),
   describe: summary,
@@ -104,7 +127,8 @@ export const nameOf = ({ command: usage }: CommandModule): string => String(usag
  */
 function checkGivenOnce(args: Readonly<Record<string, unknown>>, options: OptionTable): void {
   for (const [name, { array }] of Object.entries(options)) {
-    if (array !== true && Array.isArray(args[name])) throw new QuireError("INVALID_FIELD", `--${name} is given ${args[name].length} times; give it once`);
+    if (array !== true && Array.isArray(args[name]))
+      throw new QuireError("INVALID_FIELD", `--${name} is given ${args[name].length} times; give it once`);
   }
 }
 
@@ -118,11 +142,13 @@ function parseSwitches(args: Record<string, unknown>, options: OptionTable): voi
     const [, name = "", value = ""] = /^--([^=]+)=(.*)$/s.exec(arg) ?? [];
     if (options[name]?.type !== "boolean") continue;
     if (/^(true|yes|on|1)$/i.test(value)) args[name] = true;
-    else if (!/^(false|no|off|0|)$/i.test(value)) throw new QuireError("INVALID_FIELD", `--${name} is ${value}; use true or false, or leave out the value`);
+    else if (!/^(false|no|off|0|)$/i.test(value))
+      throw new QuireError("INVALID_FIELD", `--${name} is ${value}; use true or false, or leave out the value`);
   }
 }
 
-const numberNames = (options: OptionTable): string[] => Object.keys(options).filter((name) => options[name]?.type === "number");
+const numberNames = (options: OptionTable): string[] =>
+  Object.keys(options).filter((name) => options[name]?.type === "number");
 
 /**
  * Replaces the texts of numeric options with numbers. Refuses numbers that are negative or not whole, because no option

@@ -8,9 +8,9 @@ export const ExitCode = {
   /** The arguments or settings are wrong. The same command would fail again. */
   usage: 2,
   /**
-   * The cluster cannot be reached, is unavailable or is overloaded. The same command may succeed later. `cluster status`
-   * also ends with this code if the controller or the leader of a partition is missing, and with `--check` if the
-   * cluster is not complete.
+   * The cluster cannot be reached, is unavailable or is overloaded. The same command may succeed later.
+   * `cluster status` also ends with this code if the controller or the leader of a partition is missing, and with
+   * `--check` if the cluster is not complete.
    */
   unavailable: 3,
   notFound: 4,
@@ -50,7 +50,8 @@ export const exitCodeOf = (thrown: unknown): ExitCode => BY_STATUS[toQuireError(
 export function reportError(thrown: unknown, { json }: { json: boolean }): void {
   const error = toQuireError(thrown);
   process.exitCode = exitCodeOf(error);
-  if (json) console.error(JSON.stringify({ error: { reason: error.reason, message: error.message, details: error.details } }));
+  if (json)
+    console.error(JSON.stringify({ error: { reason: error.reason, message: error.message, details: error.details } }));
   else for (const line of error.message.split("\n")) console.error(`quire: ${line}`);
   // An internal error is a bug, and a bug report needs the stack trace.
   if (error.reason === "INTERNAL" && error.cause instanceof Error) console.error(error.cause.stack);

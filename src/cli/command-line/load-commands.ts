@@ -109,7 +109,8 @@ const certsCommands: Commands = {
   issue: async () => (await import("../commands/certs-issue.js")).certsIssueCommand,
   list: async () => (await import("../commands/certs-list.js")).certsListCommand,
   renew: async () => (await import("../commands/certs-renew.js")).certsRenewCommand,
-  "replace-authority": async () => (await import("../commands/certs-replace-authority.js")).certsReplaceAuthorityCommand,
+  "replace-authority": async () =>
+    (await import("../commands/certs-replace-authority.js")).certsReplaceAuthorityCommand,
 };
 
 const userCommands: Commands = {
@@ -146,7 +147,11 @@ const recoveryCommands: Commands = {
 /** `quire doctor` is a command itself, and a group only if a word follows it. */
 async function doctorCommands(args: readonly string[]): Promise<CommandModule> {
   if (args[0] === undefined || args[0].startsWith("-")) return (await import("../commands/doctor.js")).doctorCommand;
-  return commandGroup("doctor", "Recover a cluster that has lost a quorum", await load("doctor", recoveryCommands, args));
+  return commandGroup(
+    "doctor",
+    "Recover a cluster that has lost a quorum",
+    await load("doctor", recoveryCommands, args),
+  );
 }
 
 const backupCommands: Commands = {

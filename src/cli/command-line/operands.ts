@@ -14,7 +14,9 @@ export function operandsFirst(args: readonly string[], names: readonly string[])
   const end = args.indexOf("--");
   if (end === -1) return [...args];
   const before = args.slice(0, end);
-  const operands = args.slice(end + 1).map((operand) => (operand.startsWith("-") || operand === "help" ? MARK + operand : operand));
+  const operands = args
+    .slice(end + 1)
+    .map((operand) => (operand.startsWith("-") || operand === "help" ? MARK + operand : operand));
   const command = Math.max(
     0,
     before.findIndex((arg) => names.includes(arg)),

@@ -6,11 +6,15 @@ import v8 from "node:v8";
  */
 const INTERRUPT_BUDGET = 16_000;
 /**
- * The bytes of bytecode that V8 may inline into one function. With V8's default of 920, a busy broker needs a tenth more
- * processor time and 15 MB more memory in its first minute, and is about a twentieth faster afterwards, which is near the noise of the measurement.
+ * The bytes of bytecode that V8 may inline into one function. With V8's default of 920, a busy broker needs a tenth
+ * more processor time and 15 MB more memory in its first minute, and is about a twentieth faster afterwards, which is
+ * near the noise of the measurement.
  */
 const INLINED_BYTES_MAX = 200;
-/** From this version of V8 on (Node 22), the first flag no longer exists, and a faster compiler optimizes functions early. */
+/**
+ * From this version of V8 on (Node 22), the first flag no longer exists, and a faster compiler optimizes functions
+ * early.
+ */
 const V8_WITHOUT_FLAGS = 12;
 
 /** The flags for this version of V8. */

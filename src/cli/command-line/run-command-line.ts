@@ -27,7 +27,11 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
   }
 }
 
-/** Runs no command. Returns undefined after it has printed a help text or the version. @throws QuireError INVALID_FIELD */
+/**
+ * Runs no command. Returns undefined after it has printed a help text or the version.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export async function parseCommandLine(args: readonly string[]): Promise<ChosenCommand | undefined> {
   const ordered = operandsFirst(args, commandNames);
   let chosen: ChosenCommand | undefined;
@@ -46,8 +50,8 @@ export async function parseCommandLine(args: readonly string[]): Promise<ChosenC
     .fail(usageErrorHandler({ usage: "", options: [] }))
     .help()
     .alias("h", "help")
-    // By default, yargs would report the version of the package in whose `node_modules` folder yargs is installed, which
-    // can be a program that uses Quire.
+    // By default, yargs would report the version of the package in whose `node_modules` folder yargs is installed,
+    // which can be a program that uses Quire.
     .version(version)
     .wrap(Math.min(WIDTH_MAX, process.stdout.columns ?? WIDTH_MAX))
     .epilogue(EXIT_CODES_HELP)

@@ -58,14 +58,21 @@ export const missingCommand = (commands: readonly string[]): string => `a comman
 /**
  * Clearer texts for messages of yargs that users could misunderstand. For example, yargs names options without dashes.
  */
-const REWORDED: readonly (readonly [message: RegExp, reworded: (found: readonly string[], usage: string) => string])[] = [
-  [/^Not enough non-option arguments/, (_, usage) => `an argument is missing: ${quire(usage)}`],
-  [/^Missing required arguments?: (.+)$/, ([, names = ""]) => `missing: ${names.replaceAll(/[^, ]+/g, "--$&")}`],
-  [/^Not enough arguments following: (.+)$/, ([, name]) => `--${name} needs a value`],
-  [/^Arguments (\S+) and (\S+) are mutually exclusive$/, ([, one, other]) => `--${one} and --${other} exclude each other; give one of them`],
-  [/Argument: (\S+), Given: (.+), Choices: (.+)$/, ([, name, given, choices]) => `--${name} is ${given}; use one of ${choices}`.replaceAll('"', "")],
-  [/^Unknown arguments?: (.+)$/, ([, names = ""]) => `unknown argument: ${names}`],
-];
+const REWORDED: readonly (readonly [message: RegExp, reworded: (found: readonly string[], usage: string) => string])[] =
+  [
+    [/^Not enough non-option arguments/, (_, usage) => `an argument is missing: ${quire(usage)}`],
+    [/^Missing required arguments?: (.+)$/, ([, names = ""]) => `missing: ${names.replaceAll(/[^, ]+/g, "--$&")}`],
+    [/^Not enough arguments following: (.+)$/, ([, name]) => `--${name} needs a value`],
+    [
+      /^Arguments (\S+) and (\S+) are mutually exclusive$/,
+      ([, one, other]) => `--${one} and --${other} exclude each other; give one of them`,
+    ],
+    [
+      /Argument: (\S+), Given: (.+), Choices: (.+)$/,
+      ([, name, given, choices]) => `--${name} is ${given}; use one of ${choices}`.replaceAll('"', ""),
+    ],
+    [/^Unknown arguments?: (.+)$/, ([, names = ""]) => `unknown argument: ${names}`],
+  ];
 
 interface Usage {
   /**
@@ -87,15 +94,20 @@ export function usageErrorHandler({ usage, options, unknownFlags }: Usage) {
     if (error !== undefined && error.name !== "YError") throw error;
     // An unknown flag takes the next word as its value, and yargs then reports only that this word is missing.
     const causes = text?.startsWith("Not enough non-option") ? (unknownFlags?.() ?? []) : [];
-    const message = causes.length > 0 ? `Unknown arguments: ${causes.join(", ")}` : withoutMark(text ?? error?.message ?? "");
+    const message =
+      causes.length > 0 ? `Unknown arguments: ${causes.join(", ")}` : withoutMark(text ?? error?.message ?? "");
     const [problem = message] = REWORDED.flatMap(([pattern, reworded]) => {
       const found = pattern.exec(message);
       return found === null ? [] : [reworded(found, usage)];
     });
     const unknown = /^Unknown arguments?: (.+)$/.exec(message)?.[1]?.split(", ") ?? [];
     // yargs removes the dashes of options, so a word that begins with a dash is an operand.
-    const meant = unknown.map((word) => (word.startsWith("-") ? [] : suggestions(word, [...options, "help", "version"])));
-    const remedies = meant.filter((names) => names.length > 0).map((names) => `; did you mean --${names.join(" or --")}?`);
+    const meant = unknown.map((word) =>
+      word.startsWith("-") ? [] : suggestions(word, [...options, "help", "version"]),
+    );
+    const remedies = meant
+      .filter((names) => names.length > 0)
+      .map((names) => `; did you mean --${names.join(" or --")}?`);
     throw usageError(`${problem}${remedies.join("")}`, usage);
   };
 }

@@ -12,9 +12,21 @@ export const applyCommand = command({
   positionals: { file: { type: "string", demandOption: true, describe: "YAML or JSON in the format of quire export" } },
   options: {
     ...dryRunOption,
-    check: { type: "boolean", default: false, describe: `Only compare, and exit with ${ExitCode.drift} if the cluster differs. Needs no right to change it` },
-    prune: { type: "boolean", default: false, describe: "Delete the objects that the file's sections do not list, with their data" },
-    "allow-loss": { type: "boolean", default: false, describe: "Accept changes that delete or endanger data, such as a shorter retention or fewer replicas" },
+    check: {
+      type: "boolean",
+      default: false,
+      describe: `Only compare, and exit with ${ExitCode.drift} if the cluster differs. Needs no right to change it`,
+    },
+    prune: {
+      type: "boolean",
+      default: false,
+      describe: "Delete the objects that the file's sections do not list, with their data",
+    },
+    "allow-loss": {
+      type: "boolean",
+      default: false,
+      describe: "Accept changes that delete or endanger data, such as a shorter retention or fewer replicas",
+    },
     ...yesOption,
     ...jsonOption,
     ...connectionOptions,
@@ -35,7 +47,8 @@ export const applyCommand = command({
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });
       if (plan.warning !== undefined && !args.json) printMessage(`quire: ${plan.warning}`);
       if (!args.json) for (const line of planLines(plan)) print(line);
-      const finish = (text: string, applied = false): void => (args.json ? printJson({ applied, ...planJson(plan) }) : print(text));
+      const finish = (text: string, applied = false): void =>
+        args.json ? printJson({ applied, ...planJson(plan) }) : print(text);
       if (plan.changes.length + plan.conflicts.length === 0) return finish("The cluster matches the file.");
       if (args.check) {
         process.exitCode = ExitCode.drift;

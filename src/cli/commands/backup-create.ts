@@ -13,8 +13,17 @@ export const backupCreateCommand = command({
   summary: "Write a consistent copy of the cluster while it works. Copies only what the destination lacks",
   positionals: destinationArgument,
   options: {
-    topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
-    full: { type: "boolean", default: false, describe: "Read all records again, for example after backup verify has found damage" },
+    topic: {
+      type: "string",
+      array: true,
+      requiresArg: true,
+      describe: "Only these topics, without users, rules and quotas; * matches any text",
+    },
+    full: {
+      type: "boolean",
+      default: false,
+      describe: "Read all records again, for example after backup verify has found damage",
+    },
     ...storeOptions,
     ...jsonOption,
     ...connectionOptions,
@@ -26,7 +35,10 @@ export const backupCreateCommand = command({
   ],
   async run(args) {
     // Loaded only here, because `--help` does not need gRPC.
-    const [{ createBackup }, { Destination }] = await Promise.all([import("../../tools/backup/create-backup.js"), import("../../tools/backup/destination.js")]);
+    const [{ createBackup }, { Destination }] = await Promise.all([
+      import("../../tools/backup/create-backup.js"),
+      import("../../tools/backup/destination.js"),
+    ]);
     const { stateKinds } = await import("../../installed/state-kinds.js");
     const destination = new Destination(await openStore(args));
     const signal = interruption();
@@ -34,20 +46,27 @@ export const backupCreateCommand = command({
     const onProgress = (share: number, bytes: number): void => bar.update(share, () => `${formatBytes(bytes)} written`);
     const result = await withQuire(
       args,
-      (quire) => createBackup(quire, destination, { topics: args.topic ?? [], full: args.full, stateKinds, signal, onProgress }),
+      (quire) =>
+        createBackup(quire, destination, { topics: args.topic ?? [], full: args.full, stateKinds, signal, onProgress }),
       signal,
     )
       .catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       })
       .finally(() => bar.stop());
-    if (result === undefined) return printMessage("Interrupted. The earlier backups are unchanged, and the same command continues this one.");
+    if (result === undefined)
+      return printMessage("Interrupted. The earlier backups are unchanged, and the same command continues this one.");
     const { manifest, leftOut, pausedMs, warnings } = result;
     const summary = summaryOf(manifest, stateKinds);
     if (args.json) return printJson({ ...summary, pausedMs, warnings, leftOut: manifest.leftOut });
     for (const warning of warnings) printMessage(`Warning: ${warning}.`);
-    const content = `${plural(summary.topics.length, "topic")}, ${plural(summary.records, "record")}, ${formatBytes(summary.bytes)}`;
-    print(`Backup ${summary.id} is complete: ${content}. Wrote ${formatBytes(summary.writtenBytes)} to ${destination.store.name}.`);
+    const content =
+      `${plural(summary.topics.length, "topic")}, ${plural(summary.records, "record")}, ` +
+      `${formatBytes(summary.bytes)}`;
+    print(
+      `Backup ${summary.id} is complete: ${content}. ` +
+        `Wrote ${formatBytes(summary.writtenBytes)} to ${destination.store.name}.`,
+    );
     for (const line of partReports(manifest, stateKinds).flatMap(({ report }) => report.lines)) print(line);
     for (const text of leftOutText("Not in the backup", leftOut)) print(text);
     if (pausedMs > 0) print(`Transactions waited for at most ${formatDuration(pausedMs)}.`);

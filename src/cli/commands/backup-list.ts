@@ -42,6 +42,9 @@ export const backupListCommand = command({
       ),
     );
     for (const { id, why } of unreadable) printMessage(`Backup ${id} is left out: ${why}.`);
-    for (const id of damaged) printMessage(`The manifest of backup ${id} is damaged; replace backups/${id}.jsonl with a good copy, or delete it.`);
+    for (const id of damaged)
+      printMessage(
+        `The manifest of backup ${id} is damaged; replace backups/${id}.jsonl with a good copy, or delete it.`,
+      );
   },
 });

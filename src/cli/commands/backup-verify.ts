@@ -25,17 +25,27 @@ export const backupVerifyCommand = command({
       import("../../tools/backup/destination.js"),
     ]);
     const destination = new Destination(await openStore(args));
-    const ids = args.backup === undefined ? (await destination.someIds()).slice(args.all === true ? 0 : -1) : [args.backup];
+    const ids =
+      args.backup === undefined ? (await destination.someIds()).slice(args.all === true ? 0 : -1) : [args.backup];
     const bar = showProgressBar("Verifying");
-    const backups = await verifyBackups(destination, ids, (id, share) => bar.update(share, () => id)).finally(() => bar.stop());
+    const backups = await verifyBackups(destination, ids, (id, share) => bar.update(share, () => id)).finally(() =>
+      bar.stop(),
+    );
     const isDamaged = backups.some(({ problems }) => problems.length > 0);
     if (isDamaged) process.exitCode = ExitCode.failed;
     if (args.json) return printJson({ backups });
     for (const { id, chunks, bytes, problems } of backups) {
-      print(problems.length === 0 ? `Backup ${id} is intact: ${plural(chunks, "chunk")}, ${formatBytes(bytes)}.` : `Backup ${id} is damaged:`);
+      print(
+        problems.length === 0
+          ? `Backup ${id} is intact: ${plural(chunks, "chunk")}, ${formatBytes(bytes)}.`
+          : `Backup ${id} is damaged:`,
+      );
       for (const { file, problem } of problems.slice(0, SHOWN_MAX)) print(`  ${file} ${problem}`);
       if (problems.length > SHOWN_MAX) print(`  and ${problems.length - SHOWN_MAX} more, which --json lists`);
     }
-    if (isDamaged) printMessage("Later backups would share the damaged chunks. Make an independent one with quire backup create --full.");
+    if (isDamaged)
+      printMessage(
+        "Later backups would share the damaged chunks. Make an independent one with quire backup create --full.",
+      );
   },
 });

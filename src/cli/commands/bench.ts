@@ -26,14 +26,24 @@ const consumeCommand = command({
   options: {
     ...consuming,
     ...filling,
-    cold: { type: "boolean", default: false, describe: "Restart the brokers first, so that they read from the page cache or disk" },
-    "drop-caches": { type: "boolean", default: false, describe: "Also empty the page cache of the whole machine; needs Linux and root" },
+    cold: {
+      type: "boolean",
+      default: false,
+      describe: "Restart the brokers first, so that they read from the page cache or disk",
+    },
+    "drop-caches": {
+      type: "boolean",
+      default: false,
+      describe: "Also empty the page cache of the whole machine; needs Linux and root",
+    },
     ...producing,
     ...topic,
     ...timing,
     ...testbed,
   },
-  examples: [["$0 bench consume --cluster 3 --bytes 5GB --cold --rate 50000", "also shows how reading affects producers"]],
+  examples: [
+    ["$0 bench consume --cluster 3 --bytes 5GB --cold --rate 50000", "also shows how reading affects producers"],
+  ],
   run: async (args) => (await benchmarks()).benchConsume(args),
 });
 
@@ -49,14 +59,26 @@ const latencyCommand = command({
   usage: "bench latency",
   summary: "Latency at a fixed rate, counted from the time at which each record was due",
   options: { ...producing, rate: totalRate(1_000), ...consuming, ...topic, ...timing, ...testbed },
-  examples: [["$0 bench latency --rate 50000 --record-bytes 1KiB --duration 1min", "until the acknowledgement, and until the consumer"]],
+  examples: [
+    [
+      "$0 bench latency --rate 50000 --record-bytes 1KiB --duration 1min",
+      "until the acknowledgement, and until the consumer",
+    ],
+  ],
   run: async (args) => (await benchmarks()).benchEndToEnd("latency", args),
 });
 
 const failoverCommand = command({
   usage: "bench failover",
   summary: "The pause in acknowledgements when a leader is killed",
-  options: { ...producing, rate: totalRate(1_000), rounds: countWithDefault(3, "Number of kills"), ...topic, ...timing, ...testbed },
+  options: {
+    ...producing,
+    rate: totalRate(1_000),
+    rounds: countWithDefault(3, "Number of kills"),
+    ...topic,
+    ...timing,
+    ...testbed,
+  },
   examples: [["$0 bench failover --partitions 100 --rate 20000", "starts its own cluster of three brokers"]],
   run: async (args) => (await benchmarks()).benchFailover(args),
 });
@@ -65,7 +87,12 @@ const recoveryCommand = command({
   usage: "bench recovery",
   summary: "The time that a broker with a large log needs to start",
   options: { ...filling, ...producing, ...topic, ...testbed },
-  examples: [["$0 bench recovery --bytes 10GB --partitions 1000 --record-bytes 10KiB", "starts its own cluster of three brokers"]],
+  examples: [
+    [
+      "$0 bench recovery --bytes 10GB --partitions 1000 --record-bytes 10KiB",
+      "starts its own cluster of three brokers",
+    ],
+  ],
   run: async (args) => (await benchmarks()).benchRecovery(args),
 });
 
@@ -80,7 +107,9 @@ const catchUpCommand = command({
     ...timing,
     ...testbed,
   },
-  examples: [["$0 bench catch-up --down 2min --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"]],
+  examples: [
+    ["$0 bench catch-up --down 2min --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"],
+  ],
   run: async (args) => (await benchmarks()).benchCatchUp(args),
 });
 
@@ -91,13 +120,23 @@ const replaceCommand = command({
     ...filling,
     ...producing,
     rate: totalRate(5_000),
-    throttle: { type: "string", default: "0", describe: "Bytes per second that each broker sends to the new one; 0 for no throttle" },
-    "low-priority": { type: "boolean", default: false, describe: "The new broker leaves the cores to the others, as if it had a machine of its own" },
+    throttle: {
+      type: "string",
+      default: "0",
+      describe: "Bytes per second that each broker sends to the new one; 0 for no throttle",
+    },
+    "low-priority": {
+      type: "boolean",
+      default: false,
+      describe: "The new broker leaves the cores to the others, as if it had a machine of its own",
+    },
     ...topic,
     ...timing,
     ...testbed,
   },
-  examples: [["$0 bench replace --bytes 10GB --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"]],
+  examples: [
+    ["$0 bench replace --bytes 10GB --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"],
+  ],
   run: async (args) => (await benchmarks()).benchReplace(args),
 });
 
@@ -112,7 +151,12 @@ const partitionsCommand = command({
     ...timing,
     ...testbed,
   },
-  examples: [["$0 bench partitions --cluster 3 --partitions 1000 --rate 5000", "idle, then with 5,000 records/s spread over all of them"]],
+  examples: [
+    [
+      "$0 bench partitions --cluster 3 --partitions 1000 --rate 5000",
+      "idle, then with 5,000 records/s spread over all of them",
+    ],
+  ],
   run: async (args) => (await benchmarks()).benchPartitions(args),
 });
 

@@ -37,7 +37,11 @@ export const brokerDrainCommand = command({
         }),
       });
     });
-    if (progress.state === "active") throw new QuireError("CONFLICT", `somebody has ended the drain of broker ${nodeId}; run the command again to drain it`);
+    if (progress.state === "active")
+      throw new QuireError(
+        "CONFLICT",
+        `somebody has ended the drain of broker ${nodeId}; run the command again to drain it`,
+      );
     if (args.json) printJson(progress);
     else print(textOf(progress).map(paragraph).join("\n"));
   },
@@ -45,15 +49,22 @@ export const brokerDrainCommand = command({
 
 function textOf({ nodeId, state, leaders, keptLeaders, kept }: BrokerProgress): string[] {
   if (state === "removed") return [`Broker ${nodeId} was removed from the cluster meanwhile.`];
-  if (state === "leaving") return [`Broker ${nodeId} is leaving, which drains it too. To wait until it may be switched off: quire broker remove ${nodeId}`];
+  if (state === "leaving")
+    return [
+      `Broker ${nodeId} is leaving, which drains it too. ` +
+        `To wait until it may be switched off: quire broker remove ${nodeId}`,
+    ];
   const resume = `To let it lead again: quire broker resume ${nodeId}`;
-  if (leaders > keptLeaders) return [`Broker ${nodeId} is being drained. To wait for the end: quire broker drain ${nodeId}`];
+  if (leaders > keptLeaders)
+    return [`Broker ${nodeId} is being drained. To wait for the end: quire broker drain ${nodeId}`];
   if (leaders === 0) return [`Broker ${nodeId} is drained, and leads nothing.`, resume];
   const names = kept.slice(0, KEPT_NAMED_MAX).map(({ topic, partition }) => `${topic}/${partition}`);
   const more = keptLeaders > names.length ? ` and ${formatCount(keptLeaders - names.length)} more` : "";
   return [
-    `Broker ${nodeId} is drained, but must keep ${plural(keptLeaders, "partition")} without a replica on another active, connected broker: ${names.join(", ")}${more}.`,
-    "While it is stopped, they may be unavailable. To avoid that, give their topics more replicas: quire topic update TOPIC --replicas 3",
+    `Broker ${nodeId} is drained, but must keep ${plural(keptLeaders, "partition")} without ` +
+      `a replica on another active, connected broker: ${names.join(", ")}${more}.`,
+    "While it is stopped, they may be unavailable. " +
+      "To avoid that, give their topics more replicas: quire topic update TOPIC --replicas 3",
     resume,
   ];
 }

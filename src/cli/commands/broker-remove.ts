@@ -5,7 +5,8 @@ import { withQuire } from "../options/connection.js";
 
 export const brokerRemoveCommand = command({
   usage: "broker remove <broker>",
-  summary: "Move all replicas of a broker to others, and remove it from the cluster. Returns when it may be switched off",
+  summary:
+    "Move all replicas of a broker to others, and remove it from the cluster. Returns when it may be switched off",
   positionals: brokerArgument,
   options: removalOptions,
   examples: [

@@ -8,7 +8,11 @@ export const brokerReplaceCommand = command({
   summary: "Give the replicas of a running or lost broker to another one, and remove it from the cluster",
   positionals: {
     old: { type: "string", demandOption: true, describe: "Node id of the broker to remove" },
-    new: { type: "string", demandOption: true, describe: "Node id of the broker that takes its place, which must have joined the cluster" },
+    new: {
+      type: "string",
+      demandOption: true,
+      describe: "Node id of the broker that takes its place, which must have joined the cluster",
+    },
   },
   options: removalOptions,
   examples: [["$0 broker replace 2 4", "if broker 2 is lost, broker 4 copies its partitions from the other replicas"]],

@@ -19,7 +19,10 @@ export const brokerResumeCommand = command({
     });
     if (args.json) return printJson({ nodeId, before, state: "active" });
     if (before === "active") return print(`Broker ${nodeId} is active already.`);
-    const rest = before === "leaving" ? "To return the replicas that have left it: quire cluster rebalance" : "Its leaderships return within seconds.";
+    const rest =
+      before === "leaving"
+        ? "To return the replicas that have left it: quire cluster rebalance"
+        : "Its leaderships return within seconds.";
     print(paragraph(`Broker ${nodeId} is active again. ${rest}`));
   },
 });

@@ -7,7 +7,11 @@ import { jsonOption } from "../options/shared-options.js";
 export const certsInitCommand = command({
   usage: "certs init",
   summary: "Make a private authority for the certificates of a cluster",
-  options: { ...folderOption, days: { ...daysOption.days, default: AUTHORITY_DAYS, describe: "Days until the authority expires" }, ...jsonOption },
+  options: {
+    ...folderOption,
+    days: { ...daysOption.days, default: AUTHORITY_DAYS, describe: "Days until the authority expires" },
+    ...jsonOption,
+  },
   examples: [["$0 certs init", "for a cluster that exists; quire init also does this for a new one"]],
   async run({ folder, days, json }) {
     printWritten(await initAuthority(folder, validFor(days)), {

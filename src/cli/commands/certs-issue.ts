@@ -1,7 +1,15 @@
 import { QuireError } from "../../base/errors.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";
-import { brokerHolder, daysOption, deviceHolder, folderOption, holderOptions, userHolder, validFor } from "../certs/certificate-options.js";
+import {
+  brokerHolder,
+  daysOption,
+  deviceHolder,
+  folderOption,
+  holderOptions,
+  userHolder,
+  validFor,
+} from "../certs/certificate-options.js";
 import { issue } from "../certs/issuing.js";
 import { printWritten, shortenedNote } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
@@ -19,17 +27,35 @@ export const certsIssueCommand = command({
   async run({ broker, host = [], user, device, days, folder, json }) {
     const client = user !== undefined ? userHolder(user) : device !== undefined ? deviceHolder(device) : undefined;
     const holder = broker !== undefined ? brokerHolder(broker, host) : client;
-    if (holder === undefined) throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user, or --device");
+    if (holder === undefined)
+      throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user, or --device");
     const validity = validFor(days);
     const written = await issue(folder, holder, validity);
-    printWritten(written, { json, next: [...shortenedNote(written, validity.expiresMs, folder), nextStep(holder, holderFiles(folder, holder).folder)] });
+    printWritten(written, {
+      json,
+      next: [
+        ...shortenedNote(written, validity.expiresMs, folder),
+        nextStep(holder, holderFiles(folder, holder).folder),
+      ],
+    });
   },
 });
 
 function nextStep(holder: Holder, folder: string): string {
   if (holder.kind === "device")
-    return `Give ${folder} and the cluster's ca.crt to the device. It logs in as device:FLEET:${holder.name} if tls.deviceCaFiles has FLEET=FILE, where FILE is the fleet's authority/ca.crt.`;
+    return (
+      `Give ${folder} and the cluster's ca.crt to the device. ` +
+      `It logs in as device:FLEET:${holder.name} if tls.deviceCaFiles has FLEET=FILE, ` +
+      "where FILE is the fleet's authority/ca.crt."
+    );
   if (holder.kind === "user")
-    return `Give ${folder} to the user. The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`;
-  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. To get the settings of a new broker too, delete that folder, and run "quire broker add HOST".`;
+    return (
+      `Give ${folder} to the user. ` +
+      `The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`
+    );
+  return (
+    `Copy the files in ${folder} to the broker's machine. ` +
+    "Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. " +
+    'To get the settings of a new broker too, delete that folder, and run "quire broker add HOST".'
+  );
 }

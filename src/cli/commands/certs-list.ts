@@ -16,7 +16,11 @@ export const certsListCommand = command({
   async run({ folder, json }) {
     const { trusted, signing, next } = readAuthorities(folder);
     const roleOf = (certificate: string): string =>
-      certificate === signing.certificate ? "authority" : certificate === next?.certificate ? "next authority" : "old authority";
+      certificate === signing.certificate
+        ? "authority"
+        : certificate === next?.certificate
+          ? "next authority"
+          : "old authority";
     const authorities = trusted.map((certificate) => {
       const { issuer, expiresMs } = readCertificate(certificate);
       return { holder: roleOf(certificate), hosts: [], issuer, expiresMs, path: authorityFiles(folder).caFile };
@@ -30,7 +34,13 @@ export const certsListCommand = command({
     }));
     const certificates = [...authorities, ...issued];
     if (json) return printJson({ certificates });
-    const rows = certificates.map(({ holder, hosts, issuer, expiresMs }) => [holder, formatDay(expiresMs), timeLeft(expiresMs), issuer, hosts.join(", ")]);
+    const rows = certificates.map(({ holder, hosts, issuer, expiresMs }) => [
+      holder,
+      formatDay(expiresMs),
+      timeLeft(expiresMs),
+      issuer,
+      hosts.join(", "),
+    ]);
     print(table(["HOLDER", "EXPIRES", "LEFT", "ISSUED BY", "HOSTS"], rows));
   },
 });

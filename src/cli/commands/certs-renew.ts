@@ -1,7 +1,15 @@
 import { QuireError } from "../../base/errors.js";
 import { extendAuthority } from "../certs/authority.js";
 import { holderName, type Issued, readAuthorities, readIssued } from "../certs/certificate-folder.js";
-import { AUTHORITY_DAYS, brokerHolder, daysOption, folderOption, holderOptions, newKeyOption, validFor } from "../certs/certificate-options.js";
+import {
+  AUTHORITY_DAYS,
+  brokerHolder,
+  daysOption,
+  folderOption,
+  holderOptions,
+  newKeyOption,
+  validFor,
+} from "../certs/certificate-options.js";
 import { renew } from "../certs/issuing.js";
 import { printWritten, shortenedNote } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
@@ -12,7 +20,11 @@ export const certsRenewCommand = command({
   summary: "Renew the certificates in a folder, or that of one broker, user or device",
   options: {
     ...holderOptions,
-    authority: { type: "boolean", default: false, describe: `First extend the authority to ${AUTHORITY_DAYS} days from now; its key stays` },
+    authority: {
+      type: "boolean",
+      default: false,
+      describe: `First extend the authority to ${AUTHORITY_DAYS} days from now; its key stays`,
+    },
     ...newKeyOption,
     ...daysOption,
     ...folderOption,
@@ -33,7 +45,8 @@ export const certsRenewCommand = command({
     const renewed = await renew(folder, selected, { validity, hasNewKey: args["new-key"] });
     const next = [
       ...shortenedNote(renewed, validity.expiresMs, folder),
-      "Copy the changed files to their brokers and users. Running brokers load them by themselves, and keep their connections.",
+      "Copy the changed files to their brokers and users. " +
+        "Running brokers load them by themselves, and keep their connections.",
       ...(authority ? ["Every client needs the new ca.crt before its old one expires. Until then, both work."] : []),
     ];
     printWritten([...extended, ...renewed], { json, next });
@@ -51,13 +64,19 @@ interface Selection {
 
 /** Returns the certificates to renew, with the hosts that they get. @throws QuireError INVALID_FIELD */
 function select({ folder, broker, host, user, device, authority }: Selection): Issued[] {
-  if (host !== undefined && broker === undefined) throw new QuireError("INVALID_FIELD", "--host needs --broker, because it replaces the hosts of one broker");
+  if (host !== undefined && broker === undefined)
+    throw new QuireError("INVALID_FIELD", "--host needs --broker, because it replaces the hosts of one broker");
   const name = Object.entries({ broker, user, device })
     .find(([, given]) => given !== undefined)
     ?.join(" ");
   const selected = readIssued(folder).filter(({ holder }) => name === undefined || holderName(holder) === name);
   if (selected.length === 0 && (name !== undefined || !authority)) {
-    throw new QuireError("INVALID_FIELD", `${folder} has no certificate of ${name ?? "a broker or user"}; make one with quire certs issue`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `${folder} has no certificate of ${name ?? "a broker or user"}; make one with quire certs issue`,
+    );
   }
-  return host === undefined || broker === undefined ? selected : selected.map((issued) => ({ ...issued, holder: brokerHolder(broker, host) }));
+  return host === undefined || broker === undefined
+    ? selected
+    : selected.map((issued) => ({ ...issued, holder: brokerHolder(broker, host) }));
 }

@@ -1,6 +1,13 @@
 import { QuireError } from "../../base/errors.js";
 import { addAuthority, retireAuthority, switchAuthority } from "../certs/authority.js";
-import { AUTHORITY_DAYS, certsCommand, daysOption, folderOption, newKeyOption, validFor } from "../certs/certificate-options.js";
+import {
+  AUTHORITY_DAYS,
+  certsCommand,
+  daysOption,
+  folderOption,
+  newKeyOption,
+  validFor,
+} from "../certs/certificate-options.js";
 import { printWritten } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -12,20 +19,33 @@ export const certsReplaceAuthorityCommand = command({
   options: { ...newKeyOption, ...daysOption, ...folderOption, ...jsonOption },
   examples: [
     ["$0 certs replace-authority add", "first: trust a new authority beside the old one"],
-    ["$0 certs replace-authority switch --new-key", "when everybody has the new ca.crt: let the new authority sign all certificates"],
+    [
+      "$0 certs replace-authority switch --new-key",
+      "when everybody has the new ca.crt: let the new authority sign all certificates",
+    ],
     ["$0 certs replace-authority retire", "when everybody uses the new certificates: stop trusting the old authority"],
   ],
   async run({ step, folder, days, json, "new-key": hasNewKey }) {
     if (step === "add") {
-      const next = `Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: ${certsCommand("replace-authority switch --new-key", { folder })}`;
+      const next =
+        "Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; " +
+        `Quire's own rereads a caFile. Then: ${certsCommand("replace-authority switch --new-key", { folder })}`;
       return printWritten(await addAuthority(folder, validFor(AUTHORITY_DAYS)), { json, next: [next] });
     }
     if (step === "switch") {
-      const next = `Copy the changed files to their brokers and users. When all use them: ${certsCommand("replace-authority retire", { folder })}`;
-      return printWritten(await switchAuthority(folder, { validity: validFor(days), hasNewKey }), { json, next: [next] });
+      const next =
+        "Copy the changed files to their brokers and users. " +
+        `When all use them: ${certsCommand("replace-authority retire", { folder })}`;
+      return printWritten(await switchAuthority(folder, { validity: validFor(days), hasNewKey }), {
+        json,
+        next: [next],
+      });
     }
-    if (step !== "retire") throw new QuireError("INVALID_FIELD", `there is no step ${step}; use add, switch and retire, in this order`);
-    const next = "Copy ca.crt to all brokers and all clients. They then refuse new connections with certificates of the old authority.";
+    if (step !== "retire")
+      throw new QuireError("INVALID_FIELD", `there is no step ${step}; use add, switch and retire, in this order`);
+    const next =
+      "Copy ca.crt to all brokers and all clients. " +
+      "They then refuse new connections with certificates of the old authority.";
     printWritten(retireAuthority(folder), { json, next: [next] });
   },
 });

@@ -8,7 +8,8 @@ import { planText } from "../moves/plan-text.js";
 import { withQuire } from "../options/connection.js";
 import { plural, print, printJson } from "../output/print.js";
 
-const BALANCED = "Nothing to move: the brokers are as even as their racks, their disks and the sizes of the partitions allow.";
+const BALANCED =
+  "Nothing to move: the brokers are as even as their racks, their disks and the sizes of the partitions allow.";
 
 export const clusterRebalanceCommand = command({
   usage: "cluster rebalance",
@@ -22,7 +23,8 @@ export const clusterRebalanceCommand = command({
     const args = { ...given, bytesPerSecond: throttleFrom(given) };
     await withQuire(args, async (quire) => {
       const plan = await quire.admin.planRebalance(estimateFor(args));
-      const report = (state: "planned" | "started" | "complete", text: string): void => (args.json ? printJson({ state, plan }) : print(text));
+      const report = (state: "planned" | "started" | "complete", text: string): void =>
+        args.json ? printJson({ state, plan }) : print(text);
       if (plan.partitions === 0) return report("complete", planText(BALANCED, plan));
       if (!(await approvePlan(quire, plan, args, { heading: "This plan evens out the brokers.", word: "rebalance" }))) {
         return args.json && args["dry-run"] ? report("planned", "") : undefined;
@@ -45,5 +47,9 @@ async function checkCarriedOut(quire: Quire, { moves }: MovePlan): Promise<void>
     return state !== undefined && (state.target ?? state.replicas).join() !== target.join();
   });
   if (others.length === 0) return;
-  throw new QuireError("CONFLICT", `${others.length} of ${plural(moves.length, "move")} were cancelled or replaced; run the command again for a new plan`);
+  throw new QuireError(
+    "CONFLICT",
+    `${others.length} of ${plural(moves.length, "move")} were cancelled or replaced; ` +
+      "run the command again for a new plan",
+  );
 }

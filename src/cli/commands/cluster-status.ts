@@ -20,9 +20,13 @@ import { upgradeAdvice } from "../status/upgrade-advice.js";
 
 const TIMEOUT_DEFAULT = "10s";
 const COMPLETE = "Every partition has a leader and all its replicas, and every replica is complete.";
-const INCOMPLETE = "Stop no other broker and replace no other disk until every replica is complete: quire cluster status --wait";
-const UNREPORTED = "Brokers of release 0.1.0 do not report whether their replicas are complete. Nothing else is missing, so the next broker can be upgraded.";
-const WAIT_IS_ENDLESS = "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";
+const INCOMPLETE =
+  "Stop no other broker and replace no other disk until every replica is complete: quire cluster status --wait";
+const UNREPORTED =
+  "Brokers of release 0.1.0 do not report whether their replicas are complete. " +
+  "Nothing else is missing, so the next broker can be upgraded.";
+const WAIT_IS_ENDLESS =
+  "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";
 
 /** What `--json` prints. */
 type Status = ClusterDescription & { readonly warnings: readonly SecurityWarning[] };
@@ -31,12 +35,20 @@ export const clusterStatusCommand = command({
   usage: "cluster status",
   summary: "Show the brokers, replicas that are not complete, warnings about security, and the next step of an upgrade",
   options: {
-    check: { type: "boolean", default: false, describe: "Print only the problems; exit code 3 if there are any, otherwise 0" },
+    check: {
+      type: "boolean",
+      default: false,
+      describe: "Print only the problems; exit code 3 if there are any, otherwise 0",
+    },
     wait: { type: "boolean", default: false, describe: "Wait until every replica is complete" },
     ...watchOption,
     ...jsonOption,
     ...connectionOptions,
-    timeout: { type: "string", requiresArg: true, describe: `Give up after this time. Default: ${TIMEOUT_DEFAULT}; with --wait, never` },
+    timeout: {
+      type: "string",
+      requiresArg: true,
+      describe: `Give up after this time. Default: ${TIMEOUT_DEFAULT}; with --wait, never`,
+    },
   },
   examples: [
     ["$0 cluster status --wait", "before you stop the next broker or replace the next disk"],
@@ -48,7 +60,8 @@ export const clusterStatusCommand = command({
     const isLongWait = args.wait && waitMs !== undefined && waitMs > TIMEOUT_MS_MAX;
     const connection = { ...args, timeout: isLongWait ? `${TIMEOUT_MS_MAX}ms` : (args.timeout ?? TIMEOUT_DEFAULT) };
     if (args.watch) {
-      if (args.check || args.wait) throw new QuireError("INVALID_FIELD", "--watch excludes --check and --wait, which end by themselves");
+      if (args.check || args.wait)
+        throw new QuireError("INVALID_FIELD", "--watch excludes --check and --wait, which end by themselves");
       const report = {
         title: "quire cluster status",
         get: statusOf,
@@ -58,7 +71,9 @@ export const clusterStatusCommand = command({
       return showReport({ ...connection, watch: true, json: args.json }, report);
     }
     const cluster = await withQuire(connection, async (quire) =>
-      args.wait ? { ...(await waitUntilComplete(quire, waitMs)), warnings: await securityWarnings(quire) } : await statusOf(quire),
+      args.wait
+        ? { ...(await waitUntilComplete(quire, waitMs)), warnings: await securityWarnings(quire) }
+        : await statusOf(quire),
     );
     const isUsable = cluster.leaderlessPartitions === 0 && cluster.controllerNodeId !== 0;
     if (args.check ? !isComplete(cluster) : !isUsable) process.exitCode = ExitCode.unavailable;
@@ -96,7 +111,9 @@ async function waitUntilComplete(quire: Quire, timeoutMs: number | undefined): P
         }
         const missingBytes = cluster.brokers.reduce((sum, broker) => sum + (broker.missingBytes ?? 0), 0);
         missingBytesMax = Math.max(missingBytesMax, missingBytes);
-        progress.update(missingBytesMax === 0 ? 0 : 1 - missingBytes / missingBytesMax, () => waitingText(cluster, missingBytes));
+        progress.update(missingBytesMax === 0 ? 0 : 1 - missingBytes / missingBytesMax, () =>
+          waitingText(cluster, missingBytes),
+        );
       },
     });
   } catch (thrown) {
@@ -112,7 +129,10 @@ function waitingText(cluster: ClusterDescription, missingBytes: number): string 
   const incomplete = brokers.filter((broker) => (broker.incompleteReplicas ?? 0) > 0);
   const remainingMs = Math.max(0, ...incomplete.map((broker) => broker.remainingMs ?? Number.POSITIVE_INFINITY));
   const left = remainingMs > 0 && Number.isFinite(remainingMs) ? `, about ${formatDuration(remainingMs)} left` : "";
-  return `${plural(incompleteReplicas, "replica")} incomplete${missingBytes > 0 ? `, ${formatBytes(missingBytes)} missing` : ""}${left}`;
+  return (
+    `${plural(incompleteReplicas, "replica")} ` +
+    `incomplete${missingBytes > 0 ? `, ${formatBytes(missingBytes)} missing` : ""}${left}`
+  );
 }
 
 function statusText(cluster: Status): string {
@@ -123,8 +143,13 @@ function statusText(cluster: Status): string {
   const protocols = servedProtocols(brokers);
   const hasMachines = brokers.some(({ machine }) => machine !== undefined);
   return [
-    `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
-    ...[...missing, ...metadataNote(cluster), missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
+    `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, ` +
+      `feature level ${featureLevel}`,
+    ...[
+      ...missing,
+      ...metadataNote(cluster),
+      missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE,
+    ].map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
     ...listenerAdvice(cluster).flatMap((advice) => ["", paragraph(advice)]),

@@ -23,7 +23,8 @@ export const clusterUpgradeCommand = command({
     print(
       paragraph(
         before === featureLevel
-          ? `Nothing to upgrade: the cluster uses feature level ${featureLevel}, the newest that its controller supports.`
+          ? `Nothing to upgrade: the cluster uses feature level ${featureLevel}, ` +
+              "the newest that its controller supports."
           : `The upgrade is finished: the cluster uses feature level ${featureLevel} instead of ${before}.`,
       ),
     );

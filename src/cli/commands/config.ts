@@ -19,7 +19,14 @@ export const configCommand = command({
     const { config, origins, warnings } = await resolveBrokerSettings(args, process.env);
     for (const warning of warnings) printMessage(`quire: warning: ${warning}`);
     if (args.json) {
-      printJson(Object.fromEntries(settingNames.map((name) => [name, { value: settingValue(config, name), from: origins[name], variable: variableOf(name) }])));
+      printJson(
+        Object.fromEntries(
+          settingNames.map((name) => [
+            name,
+            { value: settingValue(config, name), from: origins[name], variable: variableOf(name) },
+          ]),
+        ),
+      );
     } else {
       print(
         table(

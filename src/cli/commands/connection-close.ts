@@ -11,7 +11,9 @@ import { isAsked, isConfirmed } from "../output/prompt.js";
 export const connectionCloseCommand = command({
   usage: "connection close <id>",
   summary: "Close the connection of a client, which may then connect again",
-  positionals: { id: { type: "string", demandOption: true, describe: "Id from quire connection list, such as 2-k3f9xa-17" } },
+  positionals: {
+    id: { type: "string", demandOption: true, describe: "Id from quire connection list, such as 2-k3f9xa-17" },
+  },
   options: { ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 connection close 2-k3f9xa-17 --yes", "without confirmation; exit code 4 if it is not open"]],
   async run(args) {
@@ -21,7 +23,14 @@ export const connectionCloseCommand = command({
       if (isAsked(yes)) {
         const { items, unreportedBrokers } = await quire.connections().list({ id });
         if (items.length === 0 && unreportedBrokers.length === 0) throw connectionNotFound(id);
-        if (!(await isConfirmed({ question: `This closes connection ${id}${factsOf(items[0])}.\n${CLOSE_EFFECT}`, word: "close", yes }))) return;
+        if (
+          !(await isConfirmed({
+            question: `This closes connection ${id}${factsOf(items[0])}.\n${CLOSE_EFFECT}`,
+            word: "close",
+            yes,
+          }))
+        )
+          return;
       }
       await quire.connections().close(id);
       if (args.json) printJson({ id, closed: true });
@@ -33,5 +42,8 @@ export const connectionCloseCommand = command({
 function factsOf(connection: ConnectionDescription | undefined): string {
   if (connection === undefined) return "";
   const { protocol, address, user, clientId } = connection;
-  return printable(`: ${protocol} from ${address}${clientId === "" ? "" : `, client id ${clientId}`}${user === undefined ? "" : `, user ${user}`}`);
+  return printable(
+    `: ${protocol} from ` +
+      `${address}${clientId === "" ? "" : `, client id ${clientId}`}${user === undefined ? "" : `, user ${user}`}`,
+  );
 }

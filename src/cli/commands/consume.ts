@@ -27,22 +27,51 @@ export const consumeCommand = command({
       type: "string",
       requiresArg: true,
       describe:
-        "Only records with this text in key, value or headers, in any case. customer.id=7 also finds JSON values with this field. Downloads all records",
+        "Only records with this text in key, value or headers, in any case. " +
+        "customer.id=7 also finds JSON values with this field. Downloads all records",
     },
-    count: { type: "number", alias: "n", requiresArg: true, describe: "Stop after this many records; with --filter, after this many found ones" },
-    follow: { type: "boolean", alias: "f", default: false, describe: "Wait for new records after the last one. This is the default without --to-end" },
-    "to-end": { type: "boolean", default: false, describe: "Stop at the record that is the last one when the command starts" },
-    uncommitted: { type: "boolean", default: false, describe: "Do not wait for open transactions; also print their records, and those of aborted ones" },
+    count: {
+      type: "number",
+      alias: "n",
+      requiresArg: true,
+      describe: "Stop after this many records; with --filter, after this many found ones",
+    },
+    follow: {
+      type: "boolean",
+      alias: "f",
+      default: false,
+      describe: "Wait for new records after the last one. This is the default without --to-end",
+    },
+    "to-end": {
+      type: "boolean",
+      default: false,
+      describe: "Stop at the record that is the last one when the command starts",
+    },
+    uncommitted: {
+      type: "boolean",
+      default: false,
+      describe: "Do not wait for open transactions; also print their records, and those of aborted ones",
+    },
     ...partitionsOption,
     group: {
       type: "string",
       alias: "g",
       requiresArg: true,
-      describe: "Continue at the committed offsets of this consumer group. A printed record counts as processed. --from is for a new group",
+      describe:
+        "Continue at the committed offsets of this consumer group. A printed record counts as processed. " +
+        "--from is for a new group",
     },
     "key-separator": { type: "string", requiresArg: true, describe: "Print the key and this text before the value" },
-    tombstone: { type: "string", requiresArg: true, describe: "Print this text for a tombstone, which has no value. Default: nothing, or null with --json" },
-    json: { type: "boolean", default: false, describe: "Print each record as a JSON object with its key, offset, time and headers" },
+    tombstone: {
+      type: "string",
+      requiresArg: true,
+      describe: "Print this text for a tombstone, which has no value. Default: nothing, or null with --json",
+    },
+    json: {
+      type: "boolean",
+      default: false,
+      describe: "Print each record as a JSON object with its key, offset, time and headers",
+    },
     ...connectionOptions,
   },
   examples: [
@@ -58,10 +87,18 @@ export const consumeCommand = command({
     const from = parseOffsetOption("from", args.from, systemClock.wallMs());
     const countMax = args.count ?? Number.POSITIVE_INFINITY;
     if (countMax < 1) return;
-    if (args.follow && args["to-end"]) throw new QuireError("INVALID_FIELD", "--follow and --to-end exclude each other; give one of them");
+    if (args.follow && args["to-end"])
+      throw new QuireError("INVALID_FIELD", "--follow and --to-end exclude each other; give one of them");
     const signal = interruption();
     const format = args.json ? formatJsonRecord : plainLine(args["key-separator"], args.tombstone);
-    const job: Job = { ...args, selection: filterOf(args), from, countMax, signal, print: (record) => write(format(record)) };
+    const job: Job = {
+      ...args,
+      selection: filterOf(args),
+      from,
+      countMax,
+      signal,
+      print: (record) => write(format(record)),
+    };
     await (args.group === undefined ? consumeTopic(job) : consumeInGroup(args.group, job));
     // Without --count and --to-end, Ctrl-C is the normal way to end this command.
     const isEndless = args.count === undefined && !args["to-end"];
@@ -122,18 +159,30 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
  *
  * @throws QuireError INVALID_FIELD, the errors of `Topic.consume`, or the error that has ended the consumer
  */
-async function consumeInGroup(group: string, { topic, from, countMax, partition, filter, signal, print, ...args }: Job): Promise<void> {
+async function consumeInGroup(
+  group: string,
+  { topic, from, countMax, partition, filter, signal, print, ...args }: Job,
+): Promise<void> {
   if (filter !== undefined) {
     throw new QuireError(
       "INVALID_FIELD",
-      "--group and --filter exclude each other: the records that are not printed would count as processed, too. A group can select its records with --key and --where",
+      "--group and --filter exclude each other: the records that are not printed would count as processed, too. " +
+        "A group can select its records with --key and --where",
     );
   }
   if (from !== "earliest" && from !== "latest") {
-    throw new QuireError("INVALID_FIELD", "with --group, --from must be earliest or latest; quire group reset moves a group to another offset");
+    throw new QuireError(
+      "INVALID_FIELD",
+      "with --group, --from must be earliest or latest; quire group reset moves a group to another offset",
+    );
   }
-  if (partition !== undefined) throw new QuireError("INVALID_FIELD", "--group and --partition exclude each other: the group assigns the partitions");
-  if (args["to-end"]) throw new QuireError("INVALID_FIELD", "--group and --to-end exclude each other; use --count instead");
+  if (partition !== undefined)
+    throw new QuireError(
+      "INVALID_FIELD",
+      "--group and --partition exclude each other: the group assigns the partitions",
+    );
+  if (args["to-end"])
+    throw new QuireError("INVALID_FIELD", "--group and --to-end exclude each other; use --count instead");
   await withQuire(args, async (quire) => {
     let count = 0;
     let consumer: Consumer | undefined;
@@ -147,9 +196,14 @@ async function consumeInGroup(group: string, { topic, from, countMax, partition,
     };
     try {
       const warning = await filterChangeWarning(quire, group, args.selection.filter, signal);
-      consumer = await quire
-        .topic(topic)
-        .consume(group, handler, { from, signal, ...args.selection, ...isolationOf(args), concurrency: 1, clientId: `quire consume (${process.pid})` });
+      consumer = await quire.topic(topic).consume(group, handler, {
+        from,
+        signal,
+        ...args.selection,
+        ...isolationOf(args),
+        concurrency: 1,
+        clientId: `quire consume (${process.pid})`,
+      });
       if (warning !== undefined) printMessage(warning);
       if (count >= countMax) void consumer.close();
       await consumer.done;
@@ -161,12 +215,18 @@ async function consumeInGroup(group: string, { topic, from, countMax, partition,
   });
 }
 
-const isolationOf = ({ uncommitted }: Pick<Job, "uncommitted">) => ({ isolation: uncommitted ? "uncommitted" : "committed" }) as const;
+const isolationOf = ({ uncommitted }: Pick<Job, "uncommitted">) =>
+  ({ isolation: uncommitted ? "uncommitted" : "committed" }) as const;
 
 /** A command without an end gets no notice: it is often idle for hours, and each check asks all brokers. */
-function noticeOf(quire: Quire, job: Pick<Job, "topic" | "partition" | "countMax" | "to-end" | "uncommitted">): HoldUpNotice | undefined {
+function noticeOf(
+  quire: Quire,
+  job: Pick<Job, "topic" | "partition" | "countMax" | "to-end" | "uncommitted">,
+): HoldUpNotice | undefined {
   const hasEnd = job["to-end"] || Number.isFinite(job.countMax);
-  return hasEnd && !job.uncommitted ? new HoldUpNotice(quire, { topic: job.topic, partitions: job.partition }) : undefined;
+  return hasEnd && !job.uncommitted
+    ? new HoldUpNotice(quire, { topic: job.topic, partitions: job.partition })
+    : undefined;
 }
 
 async function write(line: Buffer | string): Promise<void> {
@@ -177,12 +237,13 @@ const NEWLINE = Buffer.from("\n");
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Returns a function that formats a record as a line with the unchanged bytes of the value. If `separator` is given, the
- * key and the separator precede the value.
+ * Returns a function that formats a record as a line with the unchanged bytes of the value. If `separator` is given,
+ * the key and the separator precede the value.
  */
 function plainLine(separator: string | undefined, tombstone = ""): (record: ReceivedRecord<unknown>) => Buffer {
   const marker = Buffer.from(tombstone);
-  const shown = ({ valueBytes, isTombstone }: ReceivedRecord<unknown>): Buffer => valueBytes ?? (isTombstone ? marker : NOTHING);
+  const shown = ({ valueBytes, isTombstone }: ReceivedRecord<unknown>): Buffer =>
+    valueBytes ?? (isTombstone ? marker : NOTHING);
   if (separator === undefined) return (record) => Buffer.concat([shown(record), NEWLINE]);
   const between = Buffer.from(separator);
   return (record) => Buffer.concat([record.keyBytes ?? NOTHING, between, shown(record), NEWLINE]);

@@ -25,23 +25,53 @@ export const devCommand = command({
   usage: "dev",
   summary: "Run a cluster of three brokers on this machine, with a console in the browser",
   options: {
-    data: { type: "string", requiresArg: true, default: ".quire", describe: "Folder for data and logs, which are kept between runs" },
+    data: {
+      type: "string",
+      requiresArg: true,
+      default: ".quire",
+      describe: "Folder for data and logs, which are kept between runs",
+    },
     "port-base": {
       type: "number",
       requiresArg: true,
       default: PORT_BASE,
       describe: "First of three ports for clients; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
-    ...listenerOptions({ usual: (port) => `on ports ${port} to ${port + BROKERS - 1}`, other: "First of three other ports" }),
+    ...listenerOptions({
+      usual: (port) => `on ports ${port} to ${port + BROKERS - 1}`,
+      other: "First of three other ports",
+    }),
     ...managementOptions,
-    tiered: { type: "boolean", default: false, describe: "Move the older records of new topics to a folder that stands in for S3" },
-    apply: { type: "string", requiresArg: true, describe: "File in the format of quire export, which is applied before the cluster is reported as ready" },
-    json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
-    verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
+    tiered: {
+      type: "boolean",
+      default: false,
+      describe: "Move the older records of new topics to a folder that stands in for S3",
+    },
+    apply: {
+      type: "string",
+      requiresArg: true,
+      describe: "File in the format of quire export, which is applied before the cluster is reported as ready",
+    },
+    json: {
+      type: "boolean",
+      default: false,
+      describe: "Print the addresses as JSON when the cluster is ready, for programs",
+    },
+    verbose: {
+      type: "boolean",
+      default: false,
+      describe: "Show the whole log of each broker, not only warnings and errors",
+    },
   },
   examples: [
     ["$0 dev", "three brokers with their data in ./.quire"],
-    ...listeners.map((row) => [`$0 dev --${row.name}`, `the same, for ${clientsOf(row)} too${row.dev === undefined ? "" : `; ${row.dev.effect}`}`] as const),
+    ...listeners.map(
+      (row) =>
+        [
+          `$0 dev --${row.name}`,
+          `the same, for ${clientsOf(row)} too${row.dev === undefined ? "" : `; ${row.dev.effect}`}`,
+        ] as const,
+    ),
     ["$0 dev --tiered", "the same, with tiered storage in ./.quire/store"],
     ["$0 dev --apply cluster.yaml", "the same, with the topics and other definitions of this file"],
     ["$0 dev --data /tmp/try --port-base 19701", "another cluster at the same time"],
@@ -85,11 +115,16 @@ export const devCommand = command({
     });
     if (cluster === undefined) return printMessage("Stopped before the cluster had started.");
     try {
-      await Promise.race([untilClusterComplete(cluster.addresses, { brokers: BROKERS, timeoutMs: FORM_TIMEOUT_MS, signal: stop.signal }), stop.requested]);
+      await Promise.race([
+        untilClusterComplete(cluster.addresses, { brokers: BROKERS, timeoutMs: FORM_TIMEOUT_MS, signal: stop.signal }),
+        stop.requested,
+      ]);
       if (!stop.signal.aborted) await Promise.race([applyFile?.(cluster.addresses, stop.signal), stop.requested]);
       if (stop.signal.aborted) return;
       devConsole = await startDevConsole(cluster);
-      const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault, args.tiered ? tiers.store : undefined);
+      const report = args.json
+        ? printReady
+        : (ready: Ready): void => reportReady(ready, hasOtherDefault, args.tiered ? tiers.store : undefined);
       report({ cluster, served, folder, tookMs: systemClock.monotonicMs() - startMs, consoleUrl: devConsole.url });
       // The console can start the brokers again, even after all of them have ended.
       await stop.requested;
@@ -97,7 +132,9 @@ export const devCommand = command({
       printMessage("Stopping …");
       await devConsole?.close();
       const isClean = await cluster.stop();
-      printMessage(`Stopped. The data stays in ${folder}.${isClean ? "" : " A broker did not stop in time and was killed."}`);
+      printMessage(
+        `Stopped. The data stays in ${folder}.${isClean ? "" : " A broker did not stop in time and was killed."}`,
+      );
     }
   },
 });
@@ -131,13 +168,24 @@ const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
   printJson({
     consoleUrl,
     folder,
-    brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({ nodeId, address, ...addressFields(cluster.listenersOf(nodeId)), pid })),
+    brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({
+      nodeId,
+      address,
+      ...addressFields(cluster.listenersOf(nodeId)),
+      pid,
+    })),
   });
 
-function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean, store: string | undefined): void {
+function reportReady(
+  { cluster, served, folder, tookMs, consoleUrl }: Ready,
+  hasOtherDefault: boolean,
+  store: string | undefined,
+): void {
   const [address = ""] = cluster.addresses;
   const flag = address.endsWith(`:${PORT_BASE}`) && !hasOtherDefault ? "" : ` --brokers ${address}`;
-  print(`Quire is running: ${plural(cluster.brokers.length, "broker")}, ready after ${(tookMs / 1000).toFixed(1)} s.\n`);
+  print(
+    `Quire is running: ${plural(cluster.brokers.length, "broker")}, ready after ${(tookMs / 1000).toFixed(1)} s.\n`,
+  );
   print(`Open ${consoleUrl} to see what the cluster does, and to kill brokers while the others go on.\n`);
   print(`Or try this in another terminal, with npx before quire unless it is installed globally:
 
@@ -147,7 +195,8 @@ function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, has
   quire top${flag}
 `);
   if (store !== undefined) print(tiersHint(store, flag));
-  for (const listener of served) print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
+  for (const listener of served)
+    print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
   for (const { name, fullTitle, path } of served.flatMap(({ management }) => management ?? [])) {
     const urls = cluster.listenerAddresses(name).map((each) => `http://${each}${path}`);
     if (urls.length > 0) print(`${fullTitle} is at ${urls.join(" ")}\n`);
@@ -155,7 +204,12 @@ function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, has
   print(
     table(
       ["BROKER", "CLIENTS", ...served.map(({ name }) => name.toUpperCase()), "PROCESS"],
-      cluster.brokers.map(({ nodeId, address, pid }) => [nodeId, address, ...served.map(({ name }) => cluster.listenersOf(nodeId)[name] ?? ""), pid]),
+      cluster.brokers.map(({ nodeId, address, pid }) => [
+        nodeId,
+        address,
+        ...served.map(({ name }) => cluster.listenersOf(nodeId)[name] ?? ""),
+        pid,
+      ]),
     ),
   );
   print(`\nData and logs: ${folder}\nCtrl-C stops the cluster.`);
@@ -171,7 +225,8 @@ interface Death {
 function reportDeath({ broker, how, others, consoleUrl }: Death): void {
   const left = others.filter((other) => other.isRunning).length;
   printMessage(
-    `Broker ${broker.nodeId} ended unexpectedly (${how}). Still running: ${left === 0 ? "none" : plural(left, "broker")}. Its log: ${broker.logFile}`,
+    `Broker ${broker.nodeId} ended unexpectedly (${how}). ` +
+      `Still running: ${left === 0 ? "none" : plural(left, "broker")}. Its log: ${broker.logFile}`,
   );
   if (consoleUrl !== undefined) printMessage(`To start it again, open ${consoleUrl}`);
   else if (left > 0) printMessage(`To start it again, in another terminal: ${broker.commandLine}`);

@@ -20,17 +20,35 @@ export const doctorRecoverCommand = command({
       demandOption: true,
       describe: "Node ids of the brokers whose data is lost for good: 2,3. none: logs are damaged",
     },
-    surveys: { type: "string", array: true, requiresArg: true, describe: "With several survivors: their files from quire doctor survey" },
-    confirm: { type: "string", requiresArg: true, describe: "Carry out the plan with this code. Without it, nothing changes" },
+    surveys: {
+      type: "string",
+      array: true,
+      requiresArg: true,
+      describe: "With several survivors: their files from quire doctor survey",
+    },
+    confirm: {
+      type: "string",
+      requiresArg: true,
+      describe: "Carry out the plan with this code. Without it, nothing changes",
+    },
     ...settingsFileOption,
     ...deepOption,
     ...jsonOption,
     ...brokerSettingOptions,
   },
   examples: [
-    ["$0 doctor recover --lost 2,3 --config /etc/quire/quire.yaml", "on the stopped survivor: report what is kept and lost, and print the code"],
-    ["$0 doctor recover --lost 2,3 --confirm 5f0c2a9e --config /etc/quire/quire.yaml", "recover; repeat the command if it is interrupted"],
-    ["$0 doctor recover --lost 3,4,5 --surveys /tmp/broker-*.survey --config /etc/quire/quire.yaml", "on each of several survivors"],
+    [
+      "$0 doctor recover --lost 2,3 --config /etc/quire/quire.yaml",
+      "on the stopped survivor: report what is kept and lost, and print the code",
+    ],
+    [
+      "$0 doctor recover --lost 2,3 --confirm 5f0c2a9e --config /etc/quire/quire.yaml",
+      "recover; repeat the command if it is interrupted",
+    ],
+    [
+      "$0 doctor recover --lost 3,4,5 --surveys /tmp/broker-*.survey --config /etc/quire/quire.yaml",
+      "on each of several survivors",
+    ],
   ],
   async run(args) {
     const lost = parseLost(args.lost);
@@ -44,7 +62,9 @@ export const doctorRecoverCommand = command({
       ...(surveyFiles.length > 0 ? ["--surveys", ...surveyFiles.map(shellWord)] : []),
       ...(args.deep ? ["--deep"] : []),
     ];
-    print(outcomeText(outcome, lost, (code) => doctorCommandWith(args)(`recover ${given.join(" ")} --confirm ${code}`)));
+    print(
+      outcomeText(outcome, lost, (code) => doctorCommandWith(args)(`recover ${given.join(" ")} --confirm ${code}`)),
+    );
   },
 });
 
@@ -55,17 +75,29 @@ function parseLost(text: string): number[] {
   throw new QuireError("INVALID_FIELD", `--lost ${text} is not a list of node ids; write it like 2,3, or none`);
 }
 
-function outcomeText(outcome: RecoveryOutcome, lost: readonly number[], confirmation: (code: string) => string): string {
+function outcomeText(
+  outcome: RecoveryOutcome,
+  lost: readonly number[],
+  confirmation: (code: string) => string,
+): string {
   switch (outcome.state) {
     case "planned": {
       const { report } = outcome;
       const where = report.survivors.length > 1 ? "on every survivor, with this code" : "here";
-      const question = `Nothing was changed. A recovery cannot be undone: the data folders of the lost brokers can never rejoin. To accept this, stop all programs that use the cluster, and run ${where}:`;
+      const question =
+        "Nothing was changed. A recovery cannot be undone: the data folders of the lost brokers can never rejoin. " +
+        `To accept this, stop all programs that use the cluster, and run ${where}:`;
       return `${lossText(report)}\n\n${paragraph(question)}\n  ${confirmation(report.code)}`;
     }
     case "not-needed": {
-      const replace = lost.length > 0 ? ` Then start ${brokersText(lost)} with an empty data folder, or use quire broker replace.` : "";
-      return paragraph(`No recovery is needed, and nothing was changed: the survivors have every quorum, and nothing is lost. Start them.${replace}`);
+      const replace =
+        lost.length > 0
+          ? ` Then start ${brokersText(lost)} with an empty data folder, or use quire broker replace.`
+          : "";
+      return paragraph(
+        "No recovery is needed, and nothing was changed: the survivors have every quorum, and nothing is lost. " +
+          `Start them.${replace}`,
+      );
     }
     case "recovered":
     case "finished":
@@ -80,7 +112,12 @@ function outcomeText(outcome: RecoveryOutcome, lost: readonly number[], confirma
 const nextSteps = (lost: readonly number[]): string =>
   [
     "If there are other survivors, run the same command there. Then start all survivors.",
-    ...(lost.length > 0 ? [`Start ${brokersText(lost)} with an empty data folder, on any machine, or add brokers and use quire broker replace.`] : []),
+    ...(lost.length > 0
+      ? [
+          `Start ${brokersText(lost)} with an empty data folder, on any machine, ` +
+            "or add brokers and use quire broker replace.",
+        ]
+      : []),
     "Wait until all replicas are filled: quire cluster status --wait",
     "Restart all programs that use the cluster.",
     "Make backups to a new destination from now on, because the cluster has a new id.",

@@ -17,12 +17,18 @@ export const doctorCommand = command({
     ...deepOption,
     ...jsonOption,
     ...connectionOptions,
-    brokers: { ...connectionOptions.brokers, describe: "Address at which the running broker is asked about its cluster. Default: its own" },
+    brokers: {
+      ...connectionOptions.brokers,
+      describe: "Address at which the running broker is asked about its cluster. Default: its own",
+    },
     timeout: { ...connectionOptions.timeout, default: "5s", describe: "Wait this long for the running broker" },
     ...brokerSettingOptions,
   },
   examples: [
-    ["$0 doctor --config /etc/quire/quire.yaml", "with the settings of quire server; changes nothing; exit code 1 if there is a problem"],
+    [
+      "$0 doctor --config /etc/quire/quire.yaml",
+      "with the settings of quire server; changes nothing; exit code 1 if there is a problem",
+    ],
     ["$0 doctor --config /etc/quire/quire.yaml --deep", "also verify every record of a stopped broker"],
     ["$0 doctor recover --help", "after brokers are lost for good, and with them a quorum"],
   ],
@@ -42,6 +48,9 @@ export const doctorCommand = command({
     print(findingsText(examination));
     const others = args.only === undefined ? machineBrokers(config).slice(1) : [];
     if (others.length > 0)
-      print(`\nThis was broker ${config.nodeId}. Check the others of this machine with --only: ${others.map(({ nodeId }) => nodeId).join(", ")}.`);
+      print(
+        `\nThis was broker ${config.nodeId}. ` +
+          `Check the others of this machine with --only: ${others.map(({ nodeId }) => nodeId).join(", ")}.`,
+      );
   },
 });

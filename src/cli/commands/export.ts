@@ -7,19 +7,30 @@ export const exportCommand = command({
   usage: "export",
   summary: "Print topics, queue groups, users and all other definitions as YAML, without secrets",
   options: {
-    schema: { type: "boolean", default: false, describe: "Print the JSON Schema of such files, for editors. Needs no cluster" },
+    schema: {
+      type: "boolean",
+      default: false,
+      describe: "Print the JSON Schema of such files, for editors. Needs no cluster",
+    },
     ...jsonOption,
     ...connectionOptions,
   },
   examples: [["$0 export > cluster.yaml", "a file to edit, to keep in version control, and to apply"]],
   async run(args) {
     const { stateKinds } = await import("../../installed/state-kinds.js");
-    if (args.schema) return printJson((await import("../../tools/cluster-file/cluster-file.js")).clusterFileSchema(stateKinds));
+    if (args.schema)
+      return printJson((await import("../../tools/cluster-file/cluster-file.js")).clusterFileSchema(stateKinds));
     const { exportCluster, exportText } = await import("../../tools/cluster-file/export-cluster.js");
     const { leftOutOfExport } = await import("../../tools/state-kinds/left-out.js");
-    const [exported, leftOut] = await withQuire(args, (quire) => Promise.all([exportCluster(quire, stateKinds), leftOutOfExport(quire, stateKinds)]));
-    if (leftOut.length > 0) printMessage(`quire: besides records, jobs, totals and producer state, the export leaves out ${leftOut.join("; ")}`);
-    if (exported.warning !== undefined) printMessage(`quire: the export is marked as partial, because ${exported.warning}`);
+    const [exported, leftOut] = await withQuire(args, (quire) =>
+      Promise.all([exportCluster(quire, stateKinds), leftOutOfExport(quire, stateKinds)]),
+    );
+    if (leftOut.length > 0)
+      printMessage(
+        `quire: besides records, jobs, totals and producer state, the export leaves out ${leftOut.join("; ")}`,
+      );
+    if (exported.warning !== undefined)
+      printMessage(`quire: the export is marked as partial, because ${exported.warning}`);
     if (args.json) return printJson({ ...(exported.warning !== undefined && { partial: true }), ...exported.sections });
     print(exportText(exported));
   },

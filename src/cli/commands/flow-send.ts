@@ -7,17 +7,28 @@ import { jsonOption } from "../options/shared-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { flowOfJson } from "../queues/flow-of-json.js";
 
-const WORDS = { content: "a flow as JSON", remedy: "see the example in quire flow send --help", sizeRemedy: "divide the flow into smaller ones" };
+const WORDS = {
+  content: "a flow as JSON",
+  remedy: "see the example in quire flow send --help",
+  sizeRemedy: "divide the flow into smaller ones",
+};
 
 export const flowSendCommand = command({
   usage: "flow send <file>",
   summary: "Send a tree of jobs, as a whole or not at all",
-  positionals: { file: { type: "string", demandOption: true, describe: "JSON with the fields of sendFlow, and with names of topics" } },
+  positionals: {
+    file: {
+      type: "string",
+      demandOption: true,
+      describe: "JSON with the fields of sendFlow, and with names of topics",
+    },
+  },
   options: { ...jsonOption, ...connectionOptions },
   examples: [
     [
       "$0 flow send report.json",
-      '{ "topic": "reports", "group": "render", "value": "May", "children": [\n#   { "topic": "queries", "group": "sql", "value": "sales", "onFailure": "hold" } ] }',
+      '{ "topic": "reports", "group": "render", "value": "May", "children": [\n' +
+        '#   { "topic": "queries", "group": "sql", "value": "sales", "onFailure": "hold" } ] }',
     ],
   ],
   async run(args) {
@@ -26,7 +37,10 @@ export const flowSendCommand = command({
       const flow = flowOfJson(json, (name) => quire.topic(name));
       const sent = await quire.sendFlow(flow);
       if (args.json) return printJson(sent);
-      print(`Sent ${plural(countOf(sent), "job")}. See quire flow show ${flow.group} --topic ${flow.topic.name} --job ${formatPlace(sent)}`);
+      print(
+        `Sent ${plural(countOf(sent), "job")}. ` +
+          `See quire flow show ${flow.group} --topic ${flow.topic.name} --job ${formatPlace(sent)}`,
+      );
     });
   },
 });

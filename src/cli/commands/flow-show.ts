@@ -26,7 +26,10 @@ export const flowShowCommand = command({
         const flow = await queue.flow(job);
         if (flow !== undefined) return flow;
         const name = typeof job === "string" ? printable(job) : formatPlace(job);
-        throw new QuireError("JOB_NOT_FOUND", `job ${name} of ${queueTitle(queue)} is unknown, is in no flow, or its flow is finished and no longer kept`);
+        throw new QuireError(
+          "JOB_NOT_FOUND",
+          `job ${name} of ${queueTitle(queue)} is unknown, is in no flow, or its flow is finished and no longer kept`,
+        );
       },
       json: (flow) => flow,
       text: (flow) => table(["TOPIC", "GROUP", "JOB", "ID", "STATE", "ON FAILURE", "ERROR"], rowsOf(flow, "", "")),
@@ -38,7 +41,11 @@ function rowsOf(job: FlowDescription, branch: string, indent: string): string[][
   const { topic, group = "-", id = "-", state, onFailure = "-", error = "-", children, childCount } = job;
   return [
     [branch + topic, group, job.offset < 0 ? "-" : formatPlace(job), printable(id), state, onFailure, printable(error)],
-    ...children.flatMap((child, at) => (at === childCount - 1 ? rowsOf(child, `${indent}└ `, `${indent}  `) : rowsOf(child, `${indent}├ `, `${indent}│ `))),
-    ...(children.length < childCount ? [[`${indent}└ and ${childCount - children.length} more`, "", "", "", "", "", ""]] : []),
+    ...children.flatMap((child, at) =>
+      at === childCount - 1 ? rowsOf(child, `${indent}└ `, `${indent}  `) : rowsOf(child, `${indent}├ `, `${indent}│ `),
+    ),
+    ...(children.length < childCount
+      ? [[`${indent}└ and ${childCount - children.length} more`, "", "", "", "", "", ""]]
+      : []),
   ];
 }

@@ -24,7 +24,11 @@ export const groupDescribeCommand = command({
   positionals: groupArgument,
   options: { ...kafkaOption, ...watchOption, ...jsonOption, ...connectionOptions },
   examples: [
-    ["$0 group describe billing", "LAG: records that wait. BEHIND: age of the oldest one.\n# CATCHES UP IN: time to process them at the present rate."],
+    [
+      "$0 group describe billing",
+      "LAG: records that wait. BEHIND: age of the oldest one.\n" +
+        "# CATCHES UP IN: time to process them at the present rate.",
+    ],
     ["$0 group describe billing --watch", "see whether a slow consumer catches up"],
   ],
   run: (args) =>
@@ -34,7 +38,10 @@ export const groupDescribeCommand = command({
         const group = await describe(quire, args);
         // With --watch, the note would be repeated, and would disturb the screen.
         if (!args.watch && group.kafka === undefined && (await hasKafkaGroup(quire, args.group))) {
-          printMessage(`Note: this is the Quire group, and a Kafka group is also named ${printable(args.group)}. To see it, add --kafka.`);
+          printMessage(
+            `Note: this is the Quire group, and a Kafka group is also named ${printable(args.group)}. ` +
+              "To see it, add --kafka.",
+          );
         }
         return { group, warnings: args.json ? [] : await blockedReaderLines(quire, group.partitions) };
       },
@@ -44,12 +51,16 @@ export const groupDescribeCommand = command({
 });
 
 /** Without `--kafka`, a Kafka group is shown if no Quire group has the name. */
-async function describe(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }): Promise<GroupDescription> {
+async function describe(
+  quire: Quire,
+  { group, kafka }: { readonly group: string; readonly kafka: boolean },
+): Promise<GroupDescription> {
   try {
     return await quire.groups().describe(group, { kafka });
   } catch (thrown) {
     if (kafka) throw thrown;
-    const mayBeKafka = thrown instanceof QuireError && (thrown.reason === "GROUP_NOT_FOUND" || thrown.reason === "INVALID_NAME");
+    const mayBeKafka =
+      thrown instanceof QuireError && (thrown.reason === "GROUP_NOT_FOUND" || thrown.reason === "INVALID_NAME");
     if (mayBeKafka && (await hasKafkaGroup(quire, group))) return await quire.groups().describe(group, { kafka: true });
     return await rethrowWithQueueHint(quire, thrown, { group, command: "describe" });
   }
@@ -65,7 +76,8 @@ function textOf(group: GroupDescription): string {
 }
 
 /**
- * Adds `catchUpMs`, `stuck` and `stuckSinceMs` to each partition, and replaces errors and infinite times, which JSON cannot represent.
+ * Adds `catchUpMs`, `stuck` and `stuckSinceMs` to each partition, and replaces errors and infinite times, which JSON
+ * cannot represent.
  */
 function jsonOf(group: GroupDescription): object {
   const partitions = group.partitions.map((partition) => {
@@ -93,9 +105,22 @@ function summaryOf(group: GroupDescription): string {
     ...(kafka === undefined ? [] : [["kind", kindOf(group)] as const]),
     ["state", state],
     ["strategy", printable(strategyOf(group))],
-    ...(filter === undefined ? [] : [["filter", `${printable(describeFilter(filter))} (lag and rate also count the records that do not match)`] as const]),
+    ...(filter === undefined
+      ? []
+      : [
+          [
+            "filter",
+            `${printable(describeFilter(filter))} (lag and rate also count the records that do not match)`,
+          ] as const,
+        ]),
     ["coordinator", coordinator === undefined ? "none" : `broker ${coordinator}`],
-    ["lag", total === 0 ? "none" : `${lagBound(total, filter !== undefined)}${plural(total, "record")}, the oldest is ${formatDuration(oldestMs)} old`],
+    [
+      "lag",
+      total === 0
+        ? "none"
+        : `${lagBound(total, filter !== undefined)}${plural(total, "record")}, ` +
+          `the oldest is ${formatDuration(oldestMs)} old`,
+    ],
     ["rate", `${formatAbout(rate)} records/s`],
   ]);
 }
@@ -152,12 +177,15 @@ function problemsOf({ partitions, memberList }: GroupDescription): string[] {
   const stuck = partitions.filter(isStuck);
   const byOwner = [...new Set(stuck.map(({ owner = "" }) => owner))].map((owner) => {
     const member = memberList.find(({ memberId }) => memberId === owner);
-    const name = member?.instance ?? (member?.clientId === "" || member === undefined ? owner : `${member.clientId} (${owner})`);
+    const name =
+      member?.instance ?? (member?.clientId === "" || member === undefined ? owner : `${member.clientId} (${owner})`);
     const places = stuck.filter((partition) => partition.owner === owner).map((partition) => placeOf(partition, nowMs));
     const shown = `${places.slice(0, PLACES_SHOWN_MAX).join(", ")}${places.length > PLACES_SHOWN_MAX ? " and others" : ""}`;
     // The text names the owner separately, because this member may have owned the partitions for a shorter time.
     return `Stuck: ${shown}. Owner: ${printable(name)}.`;
   });
-  const unknown = partitions.flatMap(({ topic, partition, error }) => (error === undefined ? [] : [`Unknown: ${topic}/${partition}: ${error.message}`]));
+  const unknown = partitions.flatMap(({ topic, partition, error }) =>
+    error === undefined ? [] : [`Unknown: ${topic}/${partition}: ${error.message}`],
+  );
   return [...byOwner, ...unknown.slice(0, ERRORS_SHOWN_MAX)];
 }

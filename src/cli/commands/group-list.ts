@@ -28,7 +28,15 @@ function textOf(groups: readonly GroupSummary[]): string {
     ["GROUP", ...ifMixed("KIND"), "STATE", "MEMBERS", "STRATEGY", "COORDINATOR", "TOPICS"],
     groups.map((group) => {
       const { name, state, members, coordinator, topics } = group;
-      return [name, ...ifMixed(kindOf(group)), state, members, strategyOf(group), coordinator ?? "none", topics.join(",")];
+      return [
+        name,
+        ...ifMixed(kindOf(group)),
+        state,
+        members,
+        strategyOf(group),
+        coordinator ?? "none",
+        topics.join(","),
+      ];
     }),
   );
 }

@@ -12,7 +12,13 @@ import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
 export const groupResetCommand = command({
   usage: "group reset <group>",
   summary: "Change the committed offsets of a consumer group that has no members",
-  positionals: { group: { type: "string", demandOption: true, describe: "Name of the consumer group, which is created if it does not exist" } },
+  positionals: {
+    group: {
+      type: "string",
+      demandOption: true,
+      describe: "Name of the consumer group, which is created if it does not exist",
+    },
+  },
   options: {
     topic: {
       type: "string",
@@ -21,7 +27,12 @@ export const groupResetCommand = command({
       requiresArg: true,
       describe: "A topic, or some of its partitions: orders:0,3; can be given several times",
     },
-    to: { type: "string", requiresArg: true, demandOption: true, describe: `First record to process: ${OFFSET_VALUES}` },
+    to: {
+      type: "string",
+      requiresArg: true,
+      demandOption: true,
+      describe: `First record to process: ${OFFSET_VALUES}`,
+    },
     ...kafkaOption,
     ...dryRunOption,
     ...jsonOption,
@@ -48,7 +59,13 @@ export const groupResetCommand = command({
     print(
       table(
         ["TOPIC", "PARTITION", "BEFORE", args["dry-run"] ? "WOULD BE" : "NOW", ""],
-        results.map(({ topic, partition, before, offset, error }) => [topic, partition, before ?? "-", offset ?? "unchanged", error?.message ?? ""]),
+        results.map(({ topic, partition, before, offset, error }) => [
+          topic,
+          partition,
+          before ?? "-",
+          offset ?? "unchanged",
+          error?.message ?? "",
+        ]),
       ),
     );
   },
@@ -63,7 +80,11 @@ function parseTopics(given: readonly string[]): ResetGroupOptions["topics"] {
   const topics = new Map<string, readonly number[]>();
   for (const text of given) {
     const [, name = "", list] = /^([^:]+)(?::(\d+(?:,\d+)*))?$/.exec(text) ?? [];
-    if (name === "") throw new QuireError("INVALID_FIELD", `--topic ${text} is neither a topic nor a topic with partitions, such as orders:0,3`);
+    if (name === "")
+      throw new QuireError(
+        "INVALID_FIELD",
+        `--topic ${text} is neither a topic nor a topic with partitions, such as orders:0,3`,
+      );
     const earlier = topics.get(name);
     const isWhole = list === undefined || earlier?.length === 0;
     topics.set(name, isWhole ? [] : [...(earlier ?? []), ...list.split(",").map(Number)]);

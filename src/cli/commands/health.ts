@@ -6,7 +6,9 @@ import { askProbe } from "../status/ask-probe.js";
 
 const PROBES = { live: "/livez", ready: "/readyz", complete: "/completez" } as const;
 /** The settings are accepted because the broker may have got its own as flags. `quire server --help` lists them. */
-const hiddenSettings = Object.fromEntries(Object.entries(brokerSettingOptions).map(([name, option]) => [name, { ...option, hidden: true }]));
+const hiddenSettings = Object.fromEntries(
+  Object.entries(brokerSettingOptions).map(([name, option]) => [name, { ...option, hidden: true }]),
+);
 
 export const healthCommand = command({
   usage: "health",
@@ -17,17 +19,23 @@ export const healthCommand = command({
       choices: ["live", "ready", "complete"],
       requiresArg: true,
       default: "ready",
-      describe: "live: the broker responds. ready: it serves clients. complete: its replicas have also caught up since its start",
+      describe:
+        "live: the broker responds. ready: it serves clients. " +
+        "complete: its replicas have also caught up since its start",
     },
     ...settingsFileOption,
   },
   examples: [
     ["$0 health", "as the health check of a container; exit code 3 if the broker is not ready"],
-    ["$0 health --check complete --config /etc/quire/quire.yaml", "after a restart, before the next broker is restarted"],
+    [
+      "$0 health --check complete --config /etc/quire/quire.yaml",
+      "after a restart, before the next broker is restarted",
+    ],
   ],
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
-    for (const broker of args.only === undefined ? machineBrokers(config) : [config]) await askProbe(broker, PROBES[args.check as keyof typeof PROBES]);
+    for (const broker of args.only === undefined ? machineBrokers(config) : [config])
+      await askProbe(broker, PROBES[args.check as keyof typeof PROBES]);
     print("ok");
   },
 });

@@ -12,7 +12,9 @@ import { print, printJson } from "../output/print.js";
 export const initCommand = command({
   usage: "init <hosts..>",
   summary: "Write the settings, certificates and administrator of a secure cluster of three brokers",
-  positionals: { hosts: { type: "string", array: true, demandOption: true, describe: "Names or IP addresses of the three machines" } },
+  positionals: {
+    hosts: { type: "string", array: true, demandOption: true, describe: "Names or IP addresses of the three machines" },
+  },
   options: {
     folder: { ...folderOption.folder, describe: "Folder to write into, which must be new or empty" },
     admin: { type: "string", requiresArg: true, default: "admin", describe: "Name of the administrator" },
@@ -20,9 +22,14 @@ export const initCommand = command({
       type: "number",
       requiresArg: true,
       default: PORT_BASE,
-      describe: "Port for clients, on localhost the first of three; the ports for brokers are 100 higher, and those for HTTP 100 lower",
+      describe:
+        "Port for clients, on localhost the first of three; " +
+        "the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
-    ...listenerOptions({ usual: (port) => `on port ${port}; on localhost, that is the first of three`, other: "Another port" }),
+    ...listenerOptions({
+      usual: (port) => `on port ${port}; on localhost, that is the first of three`,
+      other: "Another port",
+    }),
     ...jsonOption,
   },
   examples: [
@@ -31,7 +38,12 @@ export const initCommand = command({
   ],
   async run(args) {
     const { hosts, folder: root, admin: administrator } = args;
-    const plan = planCluster({ hosts, root, portBase: checkPortBase(args["port-base"]), listeners: chosenListeners(args) });
+    const plan = planCluster({
+      hosts,
+      root,
+      portBase: checkPortBase(args["port-base"]),
+      listeners: chosenListeners(args),
+    });
     const { files, profile } = await writeCluster(plan, { root, administrator });
     if (args.json) printJson({ files, profile });
     else print(`${writtenTable(files)}\n\nNext steps:\n\n${nextSteps(plan, { root, profile, administrator })}`);

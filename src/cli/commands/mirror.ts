@@ -28,15 +28,41 @@ const text = { type: "string", requiresArg: true } as const;
 export const mirrorCommand = command({
   usage: "mirror <topics..>",
   summary: "Keep copies of topics in another cluster up to date, with the same offsets",
-  positionals: { topics: { type: "string", array: true, demandOption: true, default: undefined, describe: "Names of topics, or patterns such as 'orders.*'" } },
+  positionals: {
+    topics: {
+      type: "string",
+      array: true,
+      demandOption: true,
+      default: undefined,
+      describe: "Names of topics, or patterns such as 'orders.*'",
+    },
+  },
   options: {
     "source-brokers": { ...text, describe: "Addresses of the cluster to copy from: host:port,…" },
-    "source-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_SOURCE_TOKEN work too" },
-    "source-kafka": { ...text, describe: "Copy from a Kafka cluster with these addresses. QUIRE_SOURCE_USER and QUIRE_SOURCE_PASSWORD are its login" },
-    "source-sasl": { ...text, choices: MECHANISMS, default: "PLAIN", describe: "Mechanism of the login at a Kafka cluster" },
+    "source-profile": {
+      ...text,
+      describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_SOURCE_TOKEN work too",
+    },
+    "source-kafka": {
+      ...text,
+      describe:
+        "Copy from a Kafka cluster with these addresses. QUIRE_SOURCE_USER and QUIRE_SOURCE_PASSWORD are its login",
+    },
+    "source-sasl": {
+      ...text,
+      choices: MECHANISMS,
+      default: "PLAIN",
+      describe: "Mechanism of the login at a Kafka cluster",
+    },
     "target-brokers": { ...text, describe: "Addresses of the cluster to copy to" },
-    "target-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_TARGET_TOKEN work too" },
-    "target-kafka": { ...text, describe: "Addresses of the target's Kafka listeners, which take the positions of Kafka's groups" },
+    "target-profile": {
+      ...text,
+      describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_TARGET_TOKEN work too",
+    },
+    "target-kafka": {
+      ...text,
+      describe: "Addresses of the target's Kafka listeners, which take the positions of Kafka's groups",
+    },
     "drop-job-options": {
       type: "boolean",
       default: false,
@@ -44,18 +70,37 @@ export const mirrorCommand = command({
     },
     exclude: { ...text, describe: "Leave out these topics or patterns: a,b,…" },
     prefix: { ...text, default: "", describe: "Put this text before the names of the copies" },
-    groups: { ...text, default: "*", describe: "Copy the positions of these consumer groups and queue groups: a,b,… or '' for none" },
+    groups: {
+      ...text,
+      default: "*",
+      describe: "Copy the positions of these consumer groups and queue groups: a,b,… or '' for none",
+    },
     "keep-settings": { type: "boolean", default: false, describe: "Leave the settings of existing copies as they are" },
-    once: { type: "boolean", default: false, describe: "Stop when everything that the source has at the start is copied" },
-    interval: { ...text, default: "5s", describe: "Time between two looks at topics and groups, and between two reports. Records are copied at once" },
+    once: {
+      type: "boolean",
+      default: false,
+      describe: "Stop when everything that the source has at the start is copied",
+    },
+    interval: {
+      ...text,
+      default: "5s",
+      describe: "Time between two looks at topics and groups, and between two reports. Records are copied at once",
+    },
     json: { type: "boolean", default: false, describe: "Print each report as one line of JSON" },
-    timeout: { ...text, default: "10s", describe: "Time limit for connecting, and for a request about topics or groups" },
+    timeout: {
+      ...text,
+      default: "10s",
+      describe: "Time limit for connecting, and for a request about topics or groups",
+    },
   },
   examples: [
     ["$0 mirror '*' --source-profile main --target-profile standby", "a standby cluster for all topics, until Ctrl-C"],
     ["$0 mirror orders 'payments.*' --source-profile old --target-profile new --once", "the last step of a migration"],
     ["$0 mirror '*' --source-kafka kafka-1:9092 --target-profile new --target-kafka quire-1:9092", "move from Kafka"],
-    ["$0 mirror 'sales.*' --source-profile paris --target-profile hub --prefix paris.", "collect the topics of several clusters"],
+    [
+      "$0 mirror 'sales.*' --source-profile paris --target-profile hub --prefix paris.",
+      "collect the topics of several clusters",
+    ],
   ],
   async run(args) {
     const { once, json, prefix, timeout } = args;
@@ -65,28 +110,51 @@ export const mirrorCommand = command({
     const { "source-kafka": sourceKafka, "target-kafka": targetKafka } = args;
     checkKafkaFlags({ sourceKafka, targetKafka, sourceBrokers: args["source-brokers"], groups: args.groups });
     const flag = sourceKafka === undefined ? undefined : "--source-kafka";
-    const from = await sideConnection("source", { brokers: sourceKafka ?? args["source-brokers"], flag, profile: args["source-profile"] });
+    const from = await sideConnection("source", {
+      brokers: sourceKafka ?? args["source-brokers"],
+      flag,
+      profile: args["source-profile"],
+    });
     const to = await sideConnection("target", { brokers: args["target-brokers"], profile: args["target-profile"] });
     const signal = once ? interruption() : regularStop();
     // A mirror must not end because the reader of its reports has.
     surviveClosedOutput();
     const run = async (source: MirrorSource, target: Quire): Promise<void> => {
       if (source.clusterId === target.clusterId && prefix === "") {
-        throw new QuireError("INVALID_SETTING", "source and target are the same cluster; name another target, or copy within the cluster with --prefix");
+        throw new QuireError(
+          "INVALID_SETTING",
+          "source and target are the same cluster; name another target, or copy within the cluster with --prefix",
+        );
       }
       const findings = new Findings((line) => printMessage(`quire: ${printable(line)}`));
-      const mirror = new Mirror({ source, target, choice, followsSettings: !args["keep-settings"], clock: systemClock, findings });
+      const mirror = new Mirror({
+        source,
+        target,
+        choice,
+        followsSettings: !args["keep-settings"],
+        clock: systemClock,
+        findings,
+      });
       await runMirror(mirror, { once, json, intervalMs, signal });
     };
     const { stateKinds, loadKafkaSource } = await import("../../installed/state-kinds.js");
     const limits = { timeout, signal };
     const fromQuire = (): Promise<void> =>
-      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(quireSource({ source, target, stateKinds }), target)));
+      withSide("source", from, limits, (source) =>
+        withSide("target", to, limits, (target) => run(quireSource({ source, target, stateKinds }), target)),
+      );
     const fromKafka = async (): Promise<void> => {
       const { withKafkaSource } = await loadKafkaSource();
       const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
       const { "source-sasl": mechanism, "drop-job-options": dropsJobOptions } = args;
-      const sides = { source: from.cluster, mechanism, target: listeners, dropsJobOptions, timeoutMs: timeoutMs(timeout), signal };
+      const sides = {
+        source: from.cluster,
+        mechanism,
+        target: listeners,
+        dropsJobOptions,
+        timeoutMs: timeoutMs(timeout),
+        signal,
+      };
       await withSide("target", to, limits, (target) => withKafkaSource(sides, target, (source) => run(source, target)));
     };
     await endedOrAborted(sourceKafka === undefined ? fromQuire() : fromKafka(), signal);
@@ -103,11 +171,13 @@ function checkKafkaFlags({
   const refuse = (message: string): never => {
     throw new QuireError("INVALID_SETTING", message);
   };
-  if (sourceKafka !== undefined && sourceBrokers !== undefined) refuse("give either --source-brokers or --source-kafka");
+  if (sourceKafka !== undefined && sourceBrokers !== undefined)
+    refuse("give either --source-brokers or --source-kafka");
   if (sourceKafka === undefined && targetKafka !== undefined) refuse("--target-kafka needs --source-kafka");
   if (sourceKafka !== undefined && targetKafka === undefined && listOf(groups).length > 0) {
     refuse(
-      "the positions of Kafka's groups are copied to the Kafka listener of the target; give its address with --target-kafka, or copy none with --groups ''",
+      "the positions of Kafka's groups are copied to the Kafka listener of the target; " +
+        "give its address with --target-kafka, or copy none with --groups ''",
     );
   }
 }

@@ -37,17 +37,26 @@ export const moveListCommand = command({
 
 function textOf({ moves, totals, bytesPerSecond }: MoveList): string {
   if (totals.moves === 0) return `Nothing is moving. Moves run ${throttleText(bytesPerSecond)}.`;
-  const rows = moves.map(({ topic, partition, present, target, phase, totalBytes, missingBytes = 0, obstacle = "" }) => [
-    `${topic}/${partition}`,
-    present.join(","),
-    target.join(","),
-    phase,
-    totalBytes === undefined ? "?" : totalBytes === 0 ? "-" : `${formatBytes(totalBytes - missingBytes)} of ${formatBytes(totalBytes)}`,
-    obstacle,
-  ]);
-  const more = totals.moves > moves.length ? `\n… and ${formatCount(totals.moves - moves.length)} more; --limit lists more` : "";
+  const rows = moves.map(
+    ({ topic, partition, present, target, phase, totalBytes, missingBytes = 0, obstacle = "" }) => [
+      `${topic}/${partition}`,
+      present.join(","),
+      target.join(","),
+      phase,
+      totalBytes === undefined
+        ? "?"
+        : totalBytes === 0
+          ? "-"
+          : `${formatBytes(totalBytes - missingBytes)} of ${formatBytes(totalBytes)}`,
+      obstacle,
+    ],
+  );
+  const more =
+    totals.moves > moves.length ? `\n… and ${formatCount(totals.moves - moves.length)} more; --limit lists more` : "";
   return [
-    paragraph(`${plural(totals.moves, "move")}, ${formatBytes(totals.missingBytes)} to copy ${throttleText(bytesPerSecond)}.`),
+    paragraph(
+      `${plural(totals.moves, "move")}, ${formatBytes(totals.missingBytes)} to copy ${throttleText(bytesPerSecond)}.`,
+    ),
     table(["PARTITION", "FROM", "TO", "PHASE", "COPIED", ""], rows) + more,
   ].join("\n\n");
 }

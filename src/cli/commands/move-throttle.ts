@@ -8,7 +8,13 @@ import { print, printJson } from "../output/print.js";
 export const moveThrottleCommand = command({
   usage: "move throttle <rate>",
   summary: "Limit the speed of present and future moves",
-  positionals: { rate: { type: "string", demandOption: true, describe: "Bytes per second for each broker, such as 50MB/s. 0: slow down only for producers" } },
+  positionals: {
+    rate: {
+      type: "string",
+      demandOption: true,
+      describe: "Bytes per second for each broker, such as 50MB/s. 0: slow down only for producers",
+    },
+  },
   options: { ...jsonOption, ...connectionOptions },
   examples: [["$0 move throttle 50MB/s", "records that producers write meanwhile do not count"]],
   async run(args) {

@@ -35,7 +35,9 @@ export const produceCommand = command({
     encoding: {
       type: "string",
       requiresArg: true,
-      describe: "Encoding of a text without a byte-order mark, such as windows-1252. Default: UTF-16 or UTF-8, detected. binary: send bytes unchanged",
+      describe:
+        "Encoding of a text without a byte-order mark, such as windows-1252. Default: UTF-16 or UTF-8, detected. " +
+        "binary: send bytes unchanged",
     },
     "key-field": {
       type: "string",
@@ -43,7 +45,11 @@ export const produceCommand = command({
       conflicts: "key-separator",
       describe: "This field of each JSON object, or this column, is the key; numbers stay as they are written",
     },
-    "key-separator": { type: "string", requiresArg: true, describe: "The text before this separator is the key, the text after it the value" },
+    "key-separator": {
+      type: "string",
+      requiresArg: true,
+      describe: "The text before this separator is the key, the text after it the value",
+    },
     tombstone: {
       type: "string",
       requiresArg: true,
@@ -54,13 +60,29 @@ export const produceCommand = command({
       default: false,
       describe: "Lines are records as quire consume --json prints them, with keys, headers and times",
     },
-    partition: { type: "number", requiresArg: true, describe: "Send all records to this partition. Default: the key decides" },
+    partition: {
+      type: "number",
+      requiresArg: true,
+      describe: "Send all records to this partition. Default: the key decides",
+    },
     ...priorityOption,
-    delay: { type: "string", requiresArg: true, describe: "Queue groups run the records after this time, such as 10min. Other readers get them at once" },
+    delay: {
+      type: "string",
+      requiresArg: true,
+      describe: "Queue groups run the records after this time, such as 10min. Other readers get them at once",
+    },
     ...sendJobOptions,
     compression: compressionOption,
-    producer: { type: "string", requiresArg: true, describe: "Name of this producer. A running producer with the same name is fenced: it can no longer send" },
-    "dry-run": { type: "boolean", default: false, describe: "Print the values instead of sending them. Needs no cluster" },
+    producer: {
+      type: "string",
+      requiresArg: true,
+      describe: "Name of this producer. A running producer with the same name is fenced: it can no longer send",
+    },
+    "dry-run": {
+      type: "boolean",
+      default: false,
+      describe: "Print the values instead of sending them. Needs no cluster",
+    },
     ...jsonOption,
     ...connectionOptions,
   },
@@ -89,7 +111,16 @@ export const produceCommand = command({
     const onChecked = (bytes: number): void => {
       source.totalBytes = bytes;
     };
-    const read = (input: Readable) => readInput(input, { ...choices, fileName: source.name, format, encoding, interrupted, say: printMessage, onChecked });
+    const read = (input: Readable) =>
+      readInput(input, {
+        ...choices,
+        fileName: source.name,
+        format,
+        encoding,
+        interrupted,
+        say: printMessage,
+        onChecked,
+      });
     if (args["dry-run"]) return await printValues(source, { format, read }, interrupted);
     const { showProgressBar } = await import("../output/progress-bar.js");
     let startMs = 0;
@@ -126,9 +157,19 @@ export const produceCommand = command({
   },
 });
 
-async function printValues(source: Source, reading: Pick<LineSenderOptions, "format" | "read">, interrupted: AbortSignal): Promise<void> {
-  const print = (line: Buffer) => new Promise((written) => process.stdout.write(Buffer.concat([line, Buffer.from("\n")]), written));
-  const sender = new LineSender({ ...reading, send: ({ value }) => print(value ?? Buffer.from("null")), onFailure: printMessage, onProgress() {} });
+async function printValues(
+  source: Source,
+  reading: Pick<LineSenderOptions, "format" | "read">,
+  interrupted: AbortSignal,
+): Promise<void> {
+  const print = (line: Buffer) =>
+    new Promise((written) => process.stdout.write(Buffer.concat([line, Buffer.from("\n")]), written));
+  const sender = new LineSender({
+    ...reading,
+    send: ({ value }) => print(value ?? Buffer.from("null")),
+    onFailure: printMessage,
+    onProgress() {},
+  });
   try {
     await sender.sendAll(source.stream, interrupted);
   } catch (thrown) {
@@ -140,17 +181,30 @@ async function printValues(source: Source, reading: Pick<LineSenderOptions, "for
 }
 
 /** @throws QuireError INVALID_FIELD */
-function lineFormat(field: string | undefined, separator: string | undefined, areRecords: boolean, tombstone: string | undefined): LineFormat {
+function lineFormat(
+  field: string | undefined,
+  separator: string | undefined,
+  areRecords: boolean,
+  tombstone: string | undefined,
+): LineFormat {
   if (tombstone !== undefined && separator === undefined) {
-    throw new QuireError("INVALID_FIELD", '--tombstone needs --key-separator; with --records, a tombstone has "value": null');
+    throw new QuireError(
+      "INVALID_FIELD",
+      '--tombstone needs --key-separator; with --records, a tombstone has "value": null',
+    );
   }
   if (areRecords) {
     if (field === undefined && separator === undefined) return { kind: "record" };
-    throw new QuireError("INVALID_FIELD", "with --records, each line contains its key; leave out --key-field and --key-separator");
+    throw new QuireError(
+      "INVALID_FIELD",
+      "with --records, each line contains its key; leave out --key-field and --key-separator",
+    );
   }
   if (field !== undefined) return { kind: "field", field };
   if (separator === "") throw new QuireError("INVALID_FIELD", "--key-separator is empty; give at least one character");
-  return separator === undefined ? { kind: "value" } : { kind: "separator", separator, ...(tombstone !== undefined && { tombstone: Buffer.from(tombstone) }) };
+  return separator === undefined
+    ? { kind: "value" }
+    : { kind: "separator", separator, ...(tombstone !== undefined && { tombstone: Buffer.from(tombstone) }) };
 }
 
 /** @throws QuireError INVALID_FIELD */
@@ -176,13 +230,22 @@ function openSource(file: string | undefined): Source {
     return { name: "standard input", stream: process.stdin, totalBytes: 0 };
   }
   try {
-    // A read of a file cannot be cancelled, so Ctrl-C would wait for the writer of a pipe. Other systems do not report the end of a named pipe to a socket.
+    // A read of a file cannot be cancelled, so Ctrl-C would wait for the writer of a pipe. Other systems do not report
+    // the end of a named pipe to a socket.
     if (process.platform === "linux" && statSync(file).isFIFO()) {
-      return { name: file, stream: new Socket({ fd: openSync(file, constants.O_RDONLY | constants.O_NONBLOCK), writable: false }), totalBytes: 0 };
+      return {
+        name: file,
+        stream: new Socket({ fd: openSync(file, constants.O_RDONLY | constants.O_NONBLOCK), writable: false }),
+        totalBytes: 0,
+      };
     }
     // A stream that opens the file itself would fail while the client connects, before anything listens for its errors.
     const fd = openSync(file, "r");
-    return { name: file, stream: createReadStream(file, { fd, highWaterMark: 256 * 1024 }), totalBytes: fstatSync(fd).size };
+    return {
+      name: file,
+      stream: createReadStream(file, { fd, highWaterMark: 256 * 1024 }),
+      totalBytes: fstatSync(fd).size,
+    };
   } catch (thrown) {
     throw cannotRead(file, thrown);
   }

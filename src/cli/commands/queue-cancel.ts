@@ -32,9 +32,17 @@ export const queueCancelCommand = command({
       if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
       const state = await queue.cancel(job);
       if (state === undefined) process.exitCode = ExitCode.notFound;
-      if (args.json) return printJson({ topic, group, cancelled: state !== undefined, wasRunning: state === "running" });
-      if (state === undefined) return printMessage(`quire: nothing was cancelled: job ${name} is unknown, finished or a dead letter in ${queueTitle(queue)}`);
-      print(state === "running" ? `Job ${name} is cancelled. It was running, and its worker is asked to stop it.` : `Job ${name} is cancelled.`);
+      if (args.json)
+        return printJson({ topic, group, cancelled: state !== undefined, wasRunning: state === "running" });
+      if (state === undefined)
+        return printMessage(
+          `quire: nothing was cancelled: job ${name} is unknown, finished or a dead letter in ${queueTitle(queue)}`,
+        );
+      print(
+        state === "running"
+          ? `Job ${name} is cancelled. It was running, and its worker is asked to stop it.`
+          : `Job ${name} is cancelled.`,
+      );
     });
   },
 });

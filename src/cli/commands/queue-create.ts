@@ -9,7 +9,10 @@ import { print, printJson, table } from "../output/print.js";
 import { queueArgument, queueTitle, queueWords } from "../queues/find-queue.js";
 
 const { "remove-filter": _, ...settingOptions } = queueSettingOptions;
-const DEFAULT_DELAYS = { delayMsMin: QUEUE_NUMBERS.retryDelayMsMin.value, delayMsMax: QUEUE_NUMBERS.retryDelayMsMax.value };
+const DEFAULT_DELAYS = {
+  delayMsMin: QUEUE_NUMBERS.retryDelayMsMin.value,
+  delayMsMax: QUEUE_NUMBERS.retryDelayMsMax.value,
+};
 
 export const queueCreateCommand = command({
   usage: "queue create <group>",
@@ -17,10 +20,24 @@ export const queueCreateCommand = command({
   positionals: queueArgument,
   options: {
     topic: { type: "string", requiresArg: true, demandOption: true, describe: "Topic of the group" },
-    order: { choices: ["none", "key"], default: "none", requiresArg: true, describe: "key: one job of each key runs at a time. It cannot change later" },
-    from: { choices: ["earliest", "latest"], default: "earliest", requiresArg: true, describe: "latest: skip the records that the topic already has" },
+    order: {
+      choices: ["none", "key"],
+      default: "none",
+      requiresArg: true,
+      describe: "key: one job of each key runs at a time. It cannot change later",
+    },
+    from: {
+      choices: ["earliest", "latest"],
+      default: "earliest",
+      requiresArg: true,
+      describe: "latest: skip the records that the topic already has",
+    },
     ...settingOptions,
-    "if-not-exists": { type: "boolean", default: false, describe: "Succeed if the group already exists, whatever its settings are" },
+    "if-not-exists": {
+      type: "boolean",
+      default: false,
+      describe: "Succeed if the group already exists, whatever its settings are",
+    },
     ...jsonOption,
     ...connectionOptions,
   } as const,
@@ -37,12 +54,17 @@ export const queueCreateCommand = command({
       // `create` would change an existing group, without the question that precedes a loss of jobs.
       const [existing] = await quire.queues({ topic, group });
       if (existing !== undefined) {
-        if (args["if-not-exists"]) return args.json ? printJson(existing) : print(`Nothing is changed: ${queueTitle(existing)} already exists.`);
+        if (args["if-not-exists"])
+          return args.json ? printJson(existing) : print(`Nothing is changed: ${queueTitle(existing)} already exists.`);
         const remedy = `change it with "quire queue update ${queueWords(args)}", or use a new group for another order`;
-        throw new QuireError("INCONSISTENT_GROUP", `${queueTitle(args)} already exists; ${remedy}`, { details: { group } });
+        throw new QuireError("INCONSISTENT_GROUP", `${queueTitle(args)} already exists; ${remedy}`, {
+          details: { group },
+        });
       }
       const created = await queue.create({ ...settings, order, from });
-      return args.json ? printJson(created) : print(`Created ${queueTitle(created)}.\n\n${table(["SETTING", "VALUE"], queueSettingRows(created))}`);
+      return args.json
+        ? printJson(created)
+        : print(`Created ${queueTitle(created)}.\n\n${table(["SETTING", "VALUE"], queueSettingRows(created))}`);
     });
   },
 });

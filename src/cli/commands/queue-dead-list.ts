@@ -9,7 +9,10 @@ export const queueDeadListCommand = command({
   options: jobListOptions,
   examples: [
     ["$0 queue dead list mailer --json", "with whole errors"],
-    ["$0 consume emails.mailer.dead --to-end --json", "the dead-letter topic has whole records, also retried and discarded ones"],
+    [
+      "$0 consume emails.mailer.dead --to-end --json",
+      "the dead-letter topic has whole records, also retried and discarded ones",
+    ],
   ],
   run: (args) => showJobs(args, "dead"),
 });

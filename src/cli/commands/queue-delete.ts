@@ -17,8 +17,12 @@ export const queueDeleteCommand = command({
     withQueue(args, async (queue, found) => {
       const { topic, group, waiting, delayed, running, retrying, dead } = found;
       if (found.amqpQueue !== undefined) throw partInUse(`queue group ${group}`, found.amqpQueue);
-      const jobs = `${countedJobs(waiting + delayed + running + retrying, found, "unfinished job")} and ${countedJobs(dead, found, "dead letter")}`;
-      const question = `This deletes ${queueTitle(found)} with ${jobs}, and ends its workers.\nA worker that starts later creates the group again, and may run finished jobs again.`;
+      const jobs =
+        `${countedJobs(waiting + delayed + running + retrying, found, "unfinished job")} ` +
+        `and ${countedJobs(dead, found, "dead letter")}`;
+      const question =
+        `This deletes ${queueTitle(found)} with ${jobs}, and ends its workers.\n` +
+        "A worker that starts later creates the group again, and may run finished jobs again.";
       if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
       await queue.delete();
       if (args.json) return printJson({ topic, deleted: group });

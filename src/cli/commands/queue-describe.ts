@@ -1,7 +1,14 @@
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import { formatDuration } from "../../base/text/exact-units.js";
 import type { QueueDescription } from "../../client/index.js";
-import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";
+import {
+  formatOldest,
+  formatReported,
+  formatWorkers,
+  queueCondition,
+  queueSettingRows,
+  queueTotalRows,
+} from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -19,7 +26,8 @@ export const queueDescribeCommand = command({
   examples: [
     [
       "$0 queue describe mailer",
-      "WAITING: due. DELAYED: not due yet. RUNNING: held by a worker.\n# RETRYING: failed, and waits for its next attempt. DEAD: given up.",
+      "WAITING: due. DELAYED: not due yet. RUNNING: held by a worker.\n" +
+        "# RETRYING: failed, and waits for its next attempt. DEAD: given up.",
     ],
     ["$0 queue describe mailer --watch", "see whether the workers catch up"],
   ],
@@ -60,7 +68,12 @@ function textOf(queue: QueueDescription, words: string): string {
 }
 
 const priorityTable = (queue: QueueDescription): string =>
-  table(["PRIORITY", "WAITING"], queue.waitingByPriority.flatMap((count, priority) => (count > 0 ? [[priority, formatReported(count, queue)]] : [])).reverse());
+  table(
+    ["PRIORITY", "WAITING"],
+    queue.waitingByPriority
+      .flatMap((count, priority) => (count > 0 ? [[priority, formatReported(count, queue)]] : []))
+      .reverse(),
+  );
 
 const workerTable = ({ workers }: QueueDescription): string =>
   table(
@@ -70,26 +83,57 @@ const workerTable = ({ workers }: QueueDescription): string =>
 
 /** Returns what keeps jobs from running, each with its remedy. */
 function notesOf(queue: QueueDescription, words: string): string[] {
-  const { unreportedPartitions, paused, waiting, workers, fullPartitions, heldKeys, unwrittenDeadLetters, deadLetterTopic, abandonAfterMs } = queue;
-  const abandonment = abandonAfterMs === undefined ? "" : ` After ${formatDuration(abandonAfterMs)} without one, retention discards them.`;
+  const {
+    unreportedPartitions,
+    paused,
+    waiting,
+    workers,
+    fullPartitions,
+    heldKeys,
+    unwrittenDeadLetters,
+    deadLetterTopic,
+    abandonAfterMs,
+  } = queue;
+  const abandonment =
+    abandonAfterMs === undefined
+      ? ""
+      : ` After ${formatDuration(abandonAfterMs)} without one, retention discards them.`;
   const hasRefusedLetters = queue.amqpQueue !== undefined && fullPartitions > 0 && unwrittenDeadLetters > 0;
   const letters = plural(unwrittenDeadLetters, "dead letter");
   const notes: readonly (readonly [applies: boolean, text: string])[] = [
     [
       unreportedPartitions > 0,
-      `Unknown: the numbers lack the jobs of ${plural(unreportedPartitions, "partition")}, whose leader does not answer. See quire cluster status`,
+      `Unknown: the numbers lack the jobs of ${plural(unreportedPartitions, "partition")}, ` +
+        "whose leader does not answer. See quire cluster status",
     ],
     [paused, `Paused: no jobs begin until quire queue resume ${words}`],
-    [!paused && unreportedPartitions === 0 && waiting > 0 && workers.length === 0, `No worker: jobs wait until a worker connects.${abandonment}`],
+    [
+      !paused && unreportedPartitions === 0 && waiting > 0 && workers.length === 0,
+      `No worker: jobs wait until a worker connects.${abandonment}`,
+    ],
     [
       fullPartitions > 0 && !hasRefusedLetters,
-      `Full: too many jobs run or have failed in ${plural(fullPartitions, "partition")}, where no new jobs begin. See quire queue jobs ${words} --state retrying`,
+      `Full: too many jobs run or have failed in ${plural(fullPartitions, "partition")}, ` +
+        `where no new jobs begin. See quire queue jobs ${words} --state retrying`,
     ],
-    [queue.unfiltered > 0, `Unfiltered: the numbers lack ${plural(queue.unfiltered, "record")} that the filter has not decided on yet.`],
-    [queue.blocked > 0, `Blocked: children hold back ${plural(queue.blocked, "delayed job")}. See quire queue jobs ${words} --state blocked`],
-    [heldKeys > 0, `Held: the jobs of ${plural(heldKeys, "key")} wait behind a dead letter. See quire queue dead list ${words}`],
+    [
+      queue.unfiltered > 0,
+      `Unfiltered: the numbers lack ${plural(queue.unfiltered, "record")} that the filter has not decided on yet.`,
+    ],
+    [
+      queue.blocked > 0,
+      `Blocked: children hold back ${plural(queue.blocked, "delayed job")}. ` +
+        `See quire queue jobs ${words} --state blocked`,
+    ],
+    [
+      heldKeys > 0,
+      `Held: the jobs of ${plural(heldKeys, "key")} wait behind a dead letter. See quire queue dead list ${words}`,
+    ],
     [hasRefusedLetters, `Refused: a full target or an access rule holds back ${letters}. See quire cluster status`],
-    [unwrittenDeadLetters > 0 && !hasRefusedLetters, `Unwritten: topic ${deadLetterTopic} has not acknowledged ${letters} yet.`],
+    [
+      unwrittenDeadLetters > 0 && !hasRefusedLetters,
+      `Unwritten: topic ${deadLetterTopic} has not acknowledged ${letters} yet.`,
+    ],
   ];
   return notes.flatMap(([applies, text]) => (applies ? text : []));
 }

@@ -17,7 +17,9 @@ export const queueDrainCommand = command({
     withQueue(args, async (queue, found) => {
       const { topic, group, waiting, delayed, retrying } = found;
       const now = countedJobs(waiting + delayed + retrying, found);
-      const question = `This discards all waiting, delayed and retrying jobs of ${queueTitle(found)}, at present ${now}. They will never run.`;
+      const question =
+        `This discards all waiting, delayed and retrying jobs of ${queueTitle(found)}, at present ${now}. ` +
+        "They will never run.";
       if (!(await isConfirmed({ question, word: group, yes: args.yes }))) return;
       const discarded = await queue.drain().catch(mayBePartial);
       if (args.json) return printJson({ topic, group, discarded });

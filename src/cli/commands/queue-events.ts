@@ -9,7 +9,18 @@ import { connectionOptions } from "../options/connection.js";
 import { plural, printMessage } from "../output/print.js";
 import { findQueue, queueArgument, queueTitle, queueTopicOption } from "../queues/find-queue.js";
 
-const KINDS = ["waiting", "started", "progress", "done", "failed", "lost", "dead", "expired", "cancelled", "duplicate"] as const satisfies JobEvent["kind"][];
+const KINDS = [
+  "waiting",
+  "started",
+  "progress",
+  "done",
+  "failed",
+  "lost",
+  "dead",
+  "expired",
+  "cancelled",
+  "duplicate",
+] as const satisfies JobEvent["kind"][];
 const KIND_WIDTH = Math.max(...KINDS.map((kind) => kind.length));
 
 export const queueEventsCommand = command({
@@ -17,7 +28,12 @@ export const queueEventsCommand = command({
   summary: "Print what happens to the jobs of a queue group from now on, until Ctrl-C",
   positionals: queueArgument,
   options: {
-    kind: { choices: KINDS, array: true, requiresArg: true, describe: "Only events of this kind; can be given several times" },
+    kind: {
+      choices: KINDS,
+      array: true,
+      requiresArg: true,
+      describe: "Only events of this kind; can be given several times",
+    },
     id: { type: "string", requiresArg: true, describe: "Only events of jobs with this id" },
     count: { type: "number", alias: "n", requiresArg: true, describe: "Stop after this many events" },
     ...queueTopicOption,
@@ -25,7 +41,10 @@ export const queueEventsCommand = command({
     ...connectionOptions,
   },
   examples: [
-    ["$0 queue events mailer --kind failed --kind dead", "errors as they happen. Events are not stored, so some are missing when a broker fails"],
+    [
+      "$0 queue events mailer --kind failed --kind dead",
+      "errors as they happen. Events are not stored, so some are missing when a broker fails",
+    ],
     ["$0 queue events mailer --id welcome-7 --json", "follow one job"],
   ],
   async run(args) {
@@ -39,7 +58,8 @@ export const queueEventsCommand = command({
       let missed = 0;
       for await (const event of events) {
         if (signal.aborted) return;
-        if (events.missed > missed) printMessage(`quire: ${plural(events.missed - missed, "event")} skipped, because the output is too slow`);
+        if (events.missed > missed)
+          printMessage(`quire: ${plural(events.missed - missed, "event")} skipped, because the output is too slow`);
         missed = events.missed;
         if (!kinds.has(event.kind) || (args.id !== undefined && event.id !== args.id)) continue;
         const line = args.json ? JSON.stringify({ ...event, id: event.id ?? null }) : lineOf(event);

@@ -22,7 +22,10 @@ export const queueJobCommand = command({
   positionals: queueArgument,
   options: {
     ...whichJobOptions,
-    wait: { type: "string", describe: "First wait for the result, optionally up to a time such as 5min. Fails if the job ends without one" },
+    wait: {
+      type: "string",
+      describe: "First wait for the result, optionally up to a time such as 5min. Fails if the job ends without one",
+    },
     ...queueTopicOption,
     ...jsonOption,
     ...connectionOptions,
@@ -35,11 +38,14 @@ export const queueJobCommand = command({
     const which = jobOf(args);
     const timeoutMs = durationWithin("wait", args.wait || undefined, { min: 1, max: DELAY_MS_MAX });
     await withQueue(args, async (queue, { topic, group }) => {
-      if (args.wait !== undefined) await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
+      if (args.wait !== undefined)
+        await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
       const job = await queue.job(which);
       if (job !== undefined) return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
       const name = typeof which === "string" ? printable(which) : formatPlace(which);
-      const message = `${queueTitle(queue)} has no job ${name}; to keep finished jobs, run: quire queue update ${group} --keep-finished 1h`;
+      const message =
+        `${queueTitle(queue)} has no job ${name}; ` +
+        `to keep finished jobs, run: quire queue update ${group} --keep-finished 1h`;
       throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
     });
   },
@@ -48,7 +54,9 @@ export const queueJobCommand = command({
 /** The message contains the error of a worker, which must not control the terminal. */
 function rethrowPrintable(thrown: unknown): never {
   if (!(thrown instanceof QuireError) || thrown.reason === "INTERNAL") throw thrown;
-  throw new QuireError(thrown.reason, printable(thrown.message.replace("(timeoutMs)", "(--wait)")), { details: thrown.details });
+  throw new QuireError(thrown.reason, printable(thrown.message.replace("(timeoutMs)", "(--wait)")), {
+    details: thrown.details,
+  });
 }
 
 /** `resultText` has the digits that parsing would round. */
@@ -77,6 +85,8 @@ function textOf(job: ShownJob): string {
     ["result", job.resultText],
     ["result in base64", job.resultBase64],
   ];
-  const list = properties(rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, printable(value)] as const])));
+  const list = properties(
+    rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, printable(value)] as const])),
+  );
   return stack === undefined ? list : `${list}\n\n${stack.split("\n").map(printable).join("\n")}`;
 }

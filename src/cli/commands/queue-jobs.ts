@@ -7,7 +7,14 @@ export const queueJobsCommand = command({
   usage: "queue jobs <group>",
   summary: "List the jobs of a queue group that are in one state",
   positionals: queueArgument,
-  options: { state: { choices: [...JOB_STATES, "blocked", "finished"] as const, default: JOB_STATES[0], describe: "State of the jobs" }, ...jobListOptions },
+  options: {
+    state: {
+      choices: [...JOB_STATES, "blocked", "finished"] as const,
+      default: JOB_STATES[0],
+      describe: "State of the jobs",
+    },
+    ...jobListOptions,
+  },
   examples: [
     ["$0 queue jobs mailer --state retrying", "jobs that have failed, with their errors and next attempts"],
     ["$0 queue jobs mailer --state running --watch", "workers and progress"],

@@ -23,9 +23,15 @@ export const queueListCommand = command({
   run: (args) =>
     showReport(args, {
       title: "quire queue list",
-      get: async (quire) => (await quire.queues(ifGiven("topic", args.topic))).filter(({ group }) => group.startsWith(args.prefix)),
+      get: async (quire) =>
+        (await quire.queues(ifGiven("topic", args.topic))).filter(({ group }) => group.startsWith(args.prefix)),
       json: (queues) => queues,
-      text: (queues) => (queues.length > 0 ? tableOf(queues) : args.topic === undefined && args.prefix === "" ? NONE : "No such queue groups."),
+      text: (queues) =>
+        queues.length > 0
+          ? tableOf(queues)
+          : args.topic === undefined && args.prefix === ""
+            ? NONE
+            : "No such queue groups.",
     }),
 });
 
@@ -33,7 +39,15 @@ const NONE = 'No queue groups. The first worker creates one: topic.work("NAME", 
 
 const tableOf = (queues: readonly QueueDescription[]): string =>
   table(
-    ["GROUP", "TOPIC", "STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS", ...servedQueueHead(queues)],
+    [
+      "GROUP",
+      "TOPIC",
+      "STATE",
+      ...JOB_STATES.map((state) => state.toUpperCase()),
+      "OLDEST",
+      "WORKERS",
+      ...servedQueueHead(queues),
+    ],
     queues.map((queue) => {
       const condition = queueCondition({ ...queue, workers: queue.workers.length });
       return [

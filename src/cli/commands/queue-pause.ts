@@ -14,6 +14,9 @@ export const queuePauseCommand = command({
     withQueue(args, async (queue, { topic, group, paused }) => {
       await queue.pause();
       if (args.json) return printJson({ topic, group, paused: true });
-      print(`Queue group ${group} ${paused ? "was paused already" : "is paused"}. No jobs begin until quire queue resume ${queueWords(args)}`);
+      print(
+        `Queue group ${group} ${paused ? "was paused already" : "is paused"}. ` +
+          `No jobs begin until quire queue resume ${queueWords(args)}`,
+      );
     }),
 });

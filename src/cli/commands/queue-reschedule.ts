@@ -19,7 +19,12 @@ export const queueRescheduleCommand = command({
   summary: "Move a waiting, delayed or retrying job to another time",
   positionals: queueArgument,
   options: {
-    delay: { type: "string", requiresArg: true, conflicts: "at", describe: "Run the job after this time, such as 10min" },
+    delay: {
+      type: "string",
+      requiresArg: true,
+      conflicts: "at",
+      describe: "Run the job after this time, such as 10min",
+    },
     at: { type: "string", requiresArg: true, describe: "Run the job at this time, such as 2030-01-31T08:00Z" },
     ...options,
   },
@@ -29,7 +34,9 @@ export const queueRescheduleCommand = command({
     const delayMs = durationWithin("delay", args.delay, { min: 0, max: queueLimits.delayMs });
     const time = delayMs === undefined ? { deliverAt: dateOf(args.at) } : { delayMs };
     const when = time.deliverAt === undefined ? `in ${args.delay}` : `at ${time.deliverAt.toISOString()}`;
-    await withQueue(args, async (queue) => report(queue, job, await queue.reschedule(job, time), { when, json: args.json }));
+    await withQueue(args, async (queue) =>
+      report(queue, job, await queue.reschedule(job, time), { when, json: args.json }),
+    );
   },
 });
 
@@ -41,7 +48,9 @@ export const queuePromoteCommand = command({
   examples: [["$0 queue promote mailer --job 3:1200", "a job from quire queue jobs"]],
   async run(args) {
     const job = jobOf(args);
-    await withQueue(args, async (queue) => report(queue, job, await queue.promote(job), { when: "now", json: args.json }));
+    await withQueue(args, async (queue) =>
+      report(queue, job, await queue.promote(job), { when: "now", json: args.json }),
+    );
   },
 });
 
@@ -53,10 +62,19 @@ function dateOf(text: string | undefined): Date {
   throw new QuireError("INVALID_FIELD", `--at ${text} is not a time such as 2030-01-31T08:00Z`);
 }
 
-function report(queue: Queue, job: string | JobPlace, rescheduled: boolean, { when, json }: { readonly when: string; readonly json: boolean }): void {
+function report(
+  queue: Queue,
+  job: string | JobPlace,
+  rescheduled: boolean,
+  { when, json }: { readonly when: string; readonly json: boolean },
+): void {
   const name = typeof job === "string" ? printable(job) : formatPlace(job);
   if (!rescheduled) process.exitCode = ExitCode.notFound;
   if (json) printJson({ topic: queue.topic, group: queue.group, rescheduled });
   else if (rescheduled) print(`Job ${name} is due ${when}.`);
-  else printMessage(`quire: nothing was changed: job ${name} is unknown, running, blocked, finished or a dead letter in ${queueTitle(queue)}`);
+  else
+    printMessage(
+      `quire: nothing was changed: job ${name} is unknown, running, blocked, ` +
+        `finished or a dead letter in ${queueTitle(queue)}`,
+    );
 }

@@ -34,13 +34,19 @@ export const queueUpdateCommand = command({
 
 function difference(before: QueueSummary, after: QueueSummary): string {
   const [former, present] = [new Map(queueSettingRows(before)), new Map(queueSettingRows(after))];
-  const changed = [...new Set([...present.keys(), ...former.keys()])].filter((name) => former.get(name) !== present.get(name));
+  const changed = [...new Set([...present.keys(), ...former.keys()])].filter(
+    (name) => former.get(name) !== present.get(name),
+  );
   const rows = changed.map((name) => [name, former.get(name) ?? "none", present.get(name) ?? "none"]);
   if (rows.length === 0) return `Queue group ${after.group} works as before.`;
   return [
     `Queue group ${after.group} is changed.`,
     table(["SETTING", "BEFORE", "NOW"], rows),
-    ...(changed.some((name) => name !== "filter") ? ["A worker whose program names one of these settings sets it again when it starts."] : []),
-    ...(changed.includes("filter") ? ["Running workers continue. A worker whose program names another filter cannot start."] : []),
+    ...(changed.some((name) => name !== "filter")
+      ? ["A worker whose program names one of these settings sets it again when it starts."]
+      : []),
+    ...(changed.includes("filter")
+      ? ["Running workers continue. A worker whose program names another filter cannot start."]
+      : []),
   ].join("\n\n");
 }

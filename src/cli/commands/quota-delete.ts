@@ -9,11 +9,15 @@ export const quotaDeleteCommand = command({
   usage: "quota delete",
   summary: "Delete the quota of a user or a client id",
   options: { ...quotaHolderOptions, ...jsonOption, ...connectionOptions },
-  examples: [["$0 quota delete --user importer", "exit code 4 if there is no quota with exactly this user and client id"]],
+  examples: [
+    ["$0 quota delete --user importer", "exit code 4 if there is no quota with exactly this user and client id"],
+  ],
   async run(args) {
     const holder = quotaHolderOf(args);
     const deleted = await withQuire(args, async ({ security }) => {
-      const exists = (await security.quotas()).some(({ user, clientId }) => user === holder.user && clientId === holder.clientId);
+      const exists = (await security.quotas()).some(
+        ({ user, clientId }) => user === holder.user && clientId === holder.clientId,
+      );
       // The list can be older than the controller's.
       await security.deleteQuota(holder);
       return exists;

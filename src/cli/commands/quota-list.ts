@@ -12,6 +12,8 @@ export const quotaListCommand = command({
   async run(args) {
     const quotas = await withQuire(args, (quire) => quire.security.quotas());
     if (args.json) return printJson(quotas);
-    print(quotas.length === 0 ? "No quotas. To set one: quire quota set --user NAME --bytes-in 10MiB" : quotasTable(quotas));
+    print(
+      quotas.length === 0 ? "No quotas. To set one: quire quota set --user NAME --bytes-in 10MiB" : quotasTable(quotas),
+    );
   },
 });

@@ -17,7 +17,11 @@ export const quotaSetCommand = command({
     "records-in": { type: "number", requiresArg: true, describe: "Records that it may write per second" },
     "records-out": { type: "number", requiresArg: true, describe: "Records that it may read per second" },
     requests: { type: "number", requiresArg: true, describe: "Requests per second" },
-    connections: { type: "number", requiresArg: true, describe: "Open connections. A client opens up to four to each broker" },
+    connections: {
+      type: "number",
+      requiresArg: true,
+      describe: "Open connections. A client opens up to four to each broker",
+    },
     ...jsonOption,
     ...connectionOptions,
   },
@@ -36,7 +40,10 @@ export const quotaSetCommand = command({
     };
     const quota = { ...quotaHolderOf(args), ...limits };
     if (Object.values(limits).every((limit) => limit === 0)) {
-      throw new QuireError("INVALID_FIELD", "the quota has no limit above 0; give one, such as --bytes-in 10MiB, or use quire quota delete");
+      throw new QuireError(
+        "INVALID_FIELD",
+        "the quota has no limit above 0; give one, such as --bytes-in 10MiB, or use quire quota delete",
+      );
     }
     await withQuire(args, (quire) => quire.security.setQuota(quota));
     if (args.json) return printJson(quota);
@@ -47,6 +54,7 @@ export const quotaSetCommand = command({
 /** @throws QuireError INVALID_FIELD */
 function bytesOf(flag: string, text: string | undefined): number {
   const bytes = text === undefined ? 0 : sizeOf(flag, text.replace(/\/s$/, ""));
-  if (bytes === undefined) throw new QuireError("INVALID_FIELD", `--${flag} ${text} is not a size such as 500KiB or 10MiB`);
+  if (bytes === undefined)
+    throw new QuireError("INVALID_FIELD", `--${flag} ${text} is not a size such as 500KiB or 10MiB`);
   return bytes;
 }

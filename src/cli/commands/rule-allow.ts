@@ -14,7 +14,10 @@ export const ruleAllowCommand = command({
     ["$0 rule allow billing read --topic orders --group billing", "a consumer or a worker"],
     ["$0 rule allow role:payments all --topic 'payments.*' --group 'payments.*'", "a team with its own prefix"],
     ["$0 rule allow role:sensors write --mqtt 'sensors/%u/#'", "each MQTT device under its own MQTT topic"],
-    ["$0 rule allow '*' describe --cluster --topic '*' --group '*'", "all users may watch the cluster, without seeing records"],
+    [
+      "$0 rule allow '*' describe --cluster --topic '*' --group '*'",
+      "all users may watch the cluster, without seeing records",
+    ],
   ],
   run: (args) => addRules(args, rulesOf(args, false)),
 });

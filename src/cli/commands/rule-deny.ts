@@ -9,6 +9,8 @@ export const ruleDenyCommand = command({
   summary: "Deny operations, even if another rule allows them",
   positionals: ruleArguments,
   options: { ...resourceOptions, ...jsonOption, ...connectionOptions },
-  examples: [["$0 rule deny role:support read,write --topic 'payments.*'", "an exception from a rule that allows all topics"]],
+  examples: [
+    ["$0 rule deny role:support read,write --topic 'payments.*'", "an exception from a rule that allows all topics"],
+  ],
   run: (args) => addRules(args, rulesOf(args, true)),
 });

@@ -12,7 +12,9 @@ export const ruleListCommand = command({
   options: { ...jsonOption, ...connectionOptions },
   examples: [["$0 rule list alice", "the rules that name alice herself, without those of her roles and of all users"]],
   async run(args) {
-    const rules = await withQuire(args, (quire) => quire.security.rules(args.who === undefined ? {} : { principal: principalOf(args.who) }));
+    const rules = await withQuire(args, (quire) =>
+      quire.security.rules(args.who === undefined ? {} : { principal: principalOf(args.who) }),
+    );
     if (args.json) return printJson(rules);
     print(rules.length === 0 ? "No rules. To add one: quire rule allow USER write --topic TOPIC" : rulesTable(rules));
   },

@@ -23,7 +23,9 @@ export const ruleRemoveCommand = command({
     // The user may still have the right, for example through a rule with `all` or `*`.
     if (missing > 0) process.exitCode = ExitCode.notFound;
     if (args.json) return printJson({ removed, missing });
-    const advice = `; ${missing} did not exist. A rule must be named exactly as quire rule list shows it${args.deny ? "" : ", and a denial needs --deny"}`;
+    const advice =
+      `; ${missing} did not exist. ` +
+      `A rule must be named exactly as quire rule list shows it${args.deny ? "" : ", and a denial needs --deny"}`;
     print(`Removed ${plural(removed, "rule")}${missing > 0 ? advice : ""}.`);
   },
 });

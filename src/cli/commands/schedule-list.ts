@@ -14,12 +14,19 @@ const CELL_WIDTH = 40;
 export const scheduleListCommand = command({
   usage: "schedule list",
   summary: "List schedules with their next occurrences",
-  options: { topic: { type: "string", requiresArg: true, describe: "Only the schedules of this topic" }, ...jsonOption, ...connectionOptions },
+  options: {
+    topic: { type: "string", requiresArg: true, describe: "Only the schedules of this topic" },
+    ...jsonOption,
+    ...connectionOptions,
+  },
   examples: [["$0 schedule list --topic emails", "NEXT is in the time zone of this computer"]],
   async run(args) {
     const schedules = await withQuire(args, (quire) => quire.schedules(ifGiven("topic", args.topic)));
     if (args.json) return printJson(schedules.map(scheduleJson));
-    if (schedules.length === 0) return print(`No schedules. To set one: quire schedule set ${args.topic ?? "TOPIC"} NAME --every 1h --value TEXT`);
+    if (schedules.length === 0)
+      return print(
+        `No schedules. To set one: quire schedule set ${args.topic ?? "TOPIC"} NAME --every 1h --value TEXT`,
+      );
     const nowMs = systemClock.wallMs();
     print(
       table(
@@ -40,7 +47,10 @@ export const scheduleListCommand = command({
     for (const { topic, name, problem, heldBy } of schedules) {
       const subject = `Schedule ${name} of topic ${topic}`;
       if (problem !== undefined) print(`${subject} is ${problem}.`);
-      if (heldBy !== undefined) print(`${subject} is held back (since ${formatFromNow(heldBy.sinceMs, nowMs)}), because ${describeHolder(heldBy)}.`);
+      if (heldBy !== undefined)
+        print(
+          `${subject} is held back (since ${formatFromNow(heldBy.sinceMs, nowMs)}), because ${describeHolder(heldBy)}.`,
+        );
     }
   },
 });

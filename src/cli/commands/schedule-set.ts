@@ -19,25 +19,52 @@ export const scheduleSetCommand = command({
   summary: "Let the cluster append a record again and again. Replaces a schedule with the same name",
   positionals: scheduleArguments,
   options: {
-    cron: { type: "string", requiresArg: true, conflicts: "every", describe: "Minute, hour, day of the month, month and day of the week, in quotes" },
-    "time-zone": { type: "string", requiresArg: true, conflicts: "every", describe: "Time zone of --cron, such as Europe/Berlin. Default: UTC" },
+    cron: {
+      type: "string",
+      requiresArg: true,
+      conflicts: "every",
+      describe: "Minute, hour, day of the month, month and day of the week, in quotes",
+    },
+    "time-zone": {
+      type: "string",
+      requiresArg: true,
+      conflicts: "every",
+      describe: "Time zone of --cron, such as Europe/Berlin. Default: UTC",
+    },
     every: { type: "string", requiresArg: true, describe: "Interval, such as 5min. It counts from now" },
-    overlap: { choices: SCHEDULE_OVERLAPS, default: "allow" as const, describe: "What an occurrence does while the previous job is unfinished" },
-    missed: { choices: MISSED_OCCURRENCES, default: "recent" as const, describe: "Occurrences to append late after an outage" },
+    overlap: {
+      choices: SCHEDULE_OVERLAPS,
+      default: "allow" as const,
+      describe: "What an occurrence does while the previous job is unfinished",
+    },
+    missed: {
+      choices: MISSED_OCCURRENCES,
+      default: "recent" as const,
+      describe: "Occurrences to append late after an outage",
+    },
     value: { type: "string", requiresArg: true, demandOption: true, describe: "Value of the record" },
     key: { type: "string", requiresArg: true, describe: "Key of the record" },
-    header: { type: "string", array: true, requiresArg: true, describe: "A header of the record as NAME=VALUE; can be given several times" },
+    header: {
+      type: "string",
+      array: true,
+      requiresArg: true,
+      describe: "A header of the record as NAME=VALUE; can be given several times",
+    },
     ...priorityOption,
     ...jsonOption,
     ...connectionOptions,
   },
   examples: [
-    [`$0 schedule set emails digest --cron "30 8 * * mon-fri" --time-zone Europe/Berlin --value '{"kind":"digest"}'`, "on workdays at 8:30"],
+    [
+      `$0 schedule set emails digest --cron "30 8 * * mon-fri" --time-zone Europe/Berlin --value '{"kind":"digest"}'`,
+      "on workdays at 8:30",
+    ],
     ["$0 schedule set checks ping --every 1min --value ping", "setting the same schedule again changes nothing"],
     ["$0 schedule set imports sync --every 5min --overlap skip --value sync", "never two at a time"],
   ],
   async run(args) {
-    if (args.cron === undefined && args.every === undefined) throw new QuireError("INVALID_FIELD", "the schedule has no time; give --cron or --every");
+    if (args.cron === undefined && args.every === undefined)
+      throw new QuireError("INVALID_FIELD", "the schedule has no time; give --cron or --every");
     const options: ScheduleOptions = {
       ...ifGiven("cron", args.cron),
       ...ifGiven("timeZone", args["time-zone"]),
@@ -52,7 +79,10 @@ export const scheduleSetCommand = command({
     const value = Buffer.from(args.value);
     const schedule = await withQuire(args, (quire) => quire.topic(args.topic).schedule(args.name, value, options));
     if (args.json) return printJson(scheduleJson(schedule));
-    print(`Schedule ${schedule.name} of topic ${schedule.topic} is set: ${formatRecurrence(schedule)}. Next: ${formatNext(schedule, systemClock.wallMs())}.`);
+    print(
+      `Schedule ${schedule.name} of topic ${schedule.topic} is set: ${formatRecurrence(schedule)}. ` +
+        `Next: ${formatNext(schedule, systemClock.wallMs())}.`,
+    );
   },
 });
 

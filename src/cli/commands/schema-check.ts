@@ -4,7 +4,13 @@ import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print } from "../output/print.js";
 import { printReport } from "../schemas/print-report.js";
-import { compatibilityOption, fileArgument, messageOption, readSchemaFile, subjectArgument } from "../schemas/schema-options.js";
+import {
+  compatibilityOption,
+  fileArgument,
+  messageOption,
+  readSchemaFile,
+  subjectArgument,
+} from "../schemas/schema-options.js";
 
 export const schemaCheckCommand = command({
   usage: "schema check <subject> <file>",
@@ -24,10 +30,15 @@ export const schemaCheckCommand = command({
     const report = await withQuire(args, (quire) => quire.schemas().check(subject, schema, { compatibility }));
     // A misspelt subject must not pass continuous integration.
     if (report.version === undefined && !args["allow-new"])
-      throw new QuireError("SCHEMA_NOT_FOUND", `subject ${subject} has no version to compare ${file} with; check its name, or add --allow-new`, {
-        details: { subject },
-      });
-    if (report.version === undefined && !json) return print(`${file} is valid. Subject ${subject} has no version to compare it with.`);
+      throw new QuireError(
+        "SCHEMA_NOT_FOUND",
+        `subject ${subject} has no version to compare ${file} with; check its name, or add --allow-new`,
+        {
+          details: { subject },
+        },
+      );
+    if (report.version === undefined && !json)
+      return print(`${file} is valid. Subject ${subject} has no version to compare it with.`);
     printReport(report, { file, previous: `version ${report.version} of subject ${subject}`, json });
   },
 });

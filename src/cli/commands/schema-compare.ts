@@ -11,10 +11,19 @@ export const schemaCompareCommand = command({
     new: { type: "string", demandOption: true, describe: "File with the changed schema" },
   },
   options: { compatibility: compatibilityOption("Default: backward"), ...messageOption, ...jsonOption },
-  examples: [["git show main:order.proto > old.proto\n$0 schema compare old.proto order.proto --compatibility full", "check the change of a branch"]],
+  examples: [
+    [
+      "git show main:order.proto > old.proto\n$0 schema compare old.proto order.proto --compatibility full",
+      "check the change of a branch",
+    ],
+  ],
   async run(args) {
     const { checkCompatibility } = await import("../../client/index.js");
-    const report = await checkCompatibility(await readSchemaFile(args.old, args.message), await readSchemaFile(args.new, args.message), args.compatibility);
+    const report = await checkCompatibility(
+      await readSchemaFile(args.old, args.message),
+      await readSchemaFile(args.new, args.message),
+      args.compatibility,
+    );
     printReport(report, { file: args.new, previous: args.old, json: args.json });
   },
 });

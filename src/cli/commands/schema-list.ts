@@ -12,7 +12,12 @@ export const schemaListCommand = command({
     const subjects = await withQuire(args, (quire) => quire.schemas().subjects());
     if (args.json) return printJson(subjects);
     if (subjects.length === 0) return print("No schemas. To register one: quire schema register SUBJECT FILE");
-    const rows = subjects.map(({ subject, version, format, compatibility }) => [subject, version, format, compatibility]);
+    const rows = subjects.map(({ subject, version, format, compatibility }) => [
+      subject,
+      version,
+      format,
+      compatibility,
+    ]);
     print(table(["SUBJECT", "VERSION", "FORMAT", "COMPATIBILITY"], rows));
   },
 });

@@ -9,7 +9,11 @@ export const schemaShowCommand = command({
   usage: "schema show <subject>",
   summary: "Print a schema as it was registered",
   positionals: subjectArgument,
-  options: { at: { type: "number", requiresArg: true, describe: "Number of the version. Default: the latest" }, ...jsonOption, ...connectionOptions },
+  options: {
+    at: { type: "number", requiresArg: true, describe: "Number of the version. Default: the latest" },
+    ...jsonOption,
+    ...connectionOptions,
+  },
   examples: [["$0 schema show orders --at 1 > order-1.json", "save the first version"]],
   async run(args) {
     const schema = await withQuire(args, (quire) => quire.schemas().get(args.subject, { version: args.at }));

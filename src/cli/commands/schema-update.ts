@@ -8,7 +8,11 @@ export const schemaUpdateCommand = command({
   usage: "schema update <subject>",
   summary: "Set the compatibility that later versions of a subject must keep",
   positionals: subjectArgument,
-  options: { compatibility: { ...compatibilityOption("none allows every change"), demandOption: true }, ...jsonOption, ...connectionOptions },
+  options: {
+    compatibility: { ...compatibilityOption("none allows every change"), demandOption: true },
+    ...jsonOption,
+    ...connectionOptions,
+  },
   examples: [["$0 schema update orders --compatibility full", "existing versions are not checked again"]],
   async run(args) {
     const { subject, compatibility } = args;

@@ -20,7 +20,10 @@ export const serverCommand = command({
     ["$0 server", "a cluster of one broker at 127.0.0.1:9701"],
     ["$0 server --config quire.yaml", "with the settings of a file"],
     ["$0 server --config quire.yaml --processes 8", "eight brokers, for a machine with 12 to 16 cores"],
-    ["$0 server --node-id 1 --peers 1@a:9801,2@b:9801,3@c:9801 --listen a:9701 --peer-listen a:9801", "the first of three brokers"],
+    [
+      "$0 server --node-id 1 --peers 1@a:9801,2@b:9801,3@c:9801 --listen a:9701 --peer-listen a:9801",
+      "the first of three brokers",
+    ],
   ],
   async run(args) {
     surviveClosedOutput();
@@ -30,13 +33,18 @@ export const serverCommand = command({
     } finally {
       // An open channel to the parent would keep this process running, even if the broker did not start.
       if (process.connected === true) process.disconnect();
-      // So would an attempt to connect to an address that has vanished, such as that of a replaced container: gRPC does not cancel it, and it lasts minutes.
+      // So would an attempt to connect to an address that has vanished, such as that of a replaced container: gRPC does
+      // not cancel it, and it lasts minutes.
       systemClock.after(EXIT_DELAY_MS, () => process.exit());
     }
   },
 });
 
-/** Runs a broker, or all brokers of this machine, until a stop is requested. @throws QuireError if the broker cannot start or cannot continue */
+/**
+ * Runs a broker, or all brokers of this machine, until a stop is requested.
+ *
+ * @throws QuireError if the broker cannot start or cannot continue
+ */
 async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise<void> {
   const resolved = await resolveBrokerSettings(args, process.env);
   const { config } = resolved;
@@ -47,10 +55,14 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   for (const problem of resolved.warnings) logger.warn({ problem }, "a setting is ambiguous");
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
   const stop = stopRequest();
-  if (config.processes > 1 && !isOneOfSeveral) return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
+  if (config.processes > 1 && !isOneOfSeveral)
+    return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
   const { startServerConsole } = await import("../local/server-console.js");
   // The thread of the console starts while this one loads the broker's program.
-  const [server, { startBroker }] = await Promise.all([startServerConsole(resolved, logger), import("../../node/broker.js")]);
+  const [server, { startBroker }] = await Promise.all([
+    startServerConsole(resolved, logger),
+    import("../../node/broker.js"),
+  ]);
   try {
     const options = { logger, metrics: server.metrics, httpAddress: server.address, signal: stop.signal };
     const broker = await startBroker(config, options).catch((thrown: unknown) => {
@@ -69,7 +81,11 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
 }
 
 /** @throws Error if the broker cannot continue */
-async function runUntilStopped(broker: RunningBroker, stopRequested: Promise<undefined>, logger: Logger): Promise<void> {
+async function runUntilStopped(
+  broker: RunningBroker,
+  stopRequested: Promise<undefined>,
+  logger: Logger,
+): Promise<void> {
   tellParent("ready");
   const failure = await Promise.race([broker.failed, stopRequested]);
   if (failure === undefined) logger.info({}, "stopping");
@@ -81,7 +97,8 @@ async function runUntilStopped(broker: RunningBroker, stopRequested: Promise<und
 }
 
 /** A removal is no failure: a supervisor that restarts failed processes must leave this broker off. */
-const isRemoval = (thrown: unknown): thrown is QuireError => thrown instanceof QuireError && thrown.reason === "BROKER_REMOVED";
+const isRemoval = (thrown: unknown): thrown is QuireError =>
+  thrown instanceof QuireError && thrown.reason === "BROKER_REMOVED";
 
 function reportRemoval({ message }: QuireError, logger: Logger): void {
   tellParent("removed");

@@ -8,15 +8,23 @@ import { print, printJson } from "../output/print.js";
 export const tokenDeleteCommand = command({
   usage: "token delete <id>",
   summary: "Revoke an API token or access key, and end the streams that it has opened",
-  positionals: { id: { type: "string", demandOption: true, describe: "Id of the token, as quire token list shows it" } },
+  positionals: {
+    id: { type: "string", demandOption: true, describe: "Id of the token, as quire token list shows it" },
+  },
   options: {
-    user: { type: "string", requiresArg: true, describe: "The user of the token. Default: the user that quire token list shows for it" },
+    user: {
+      type: "string",
+      requiresArg: true,
+      describe: "The user of the token. Default: the user that quire token list shows for it",
+    },
     ...jsonOption,
     ...connectionOptions,
   },
   examples: [["$0 token delete 5f1c9a7e20b4d836", "the id is also the part of the token after quire_"]],
   async run(args) {
-    await withQuire(args, async (quire) => quire.security.deleteToken(args.id, { user: args.user ?? (await ownerOf(quire, args.id)) }));
+    await withQuire(args, async (quire) =>
+      quire.security.deleteToken(args.id, { user: args.user ?? (await ownerOf(quire, args.id)) }),
+    );
     if (args.json) return printJson({ deleted: args.id });
     print(`Token ${args.id} is revoked.`);
   },

@@ -19,12 +19,21 @@ export const topCommand = command({
     filter: { type: "string", requiresArg: true, default: "", describe: "Only names that contain this text" },
     interval: { type: "string", requiresArg: true, default: "2s", describe: "Time between two measurements, from 1s" },
     once: { type: "boolean", default: false, describe: "Print the state once, and end" },
-    rows: { type: "number", requiresArg: true, default: 100, describe: `Maximum number of topics or groups to print, up to ${ROWS_MAX.toLocaleString("en")}` },
+    rows: {
+      type: "number",
+      requiresArg: true,
+      default: 100,
+      describe: `Maximum number of topics or groups to print, up to ${ROWS_MAX.toLocaleString("en")}`,
+    },
     ...jsonOption,
     ...connectionOptions,
   },
   examples: [
-    ["$0 top", "in a terminal. Keys: t g b w show topics, groups, brokers and work queues, s sorts, / filters, p pauses, q quits"],
+    [
+      "$0 top",
+      "in a terminal. " +
+        "Keys: t g b w show topics, groups, brokers and work queues, s sorts, / filters, p pauses, q quits",
+    ],
     ["$0 top groups --once", "the consumer groups that are furthest behind"],
     ["$0 top --json --interval 10s", "one JSON object per line, every ten seconds"],
   ],
@@ -33,7 +42,8 @@ export const topCommand = command({
     if (intervalMs === undefined || intervalMs < INTERVAL_MS_MIN || intervalMs > INTERVAL_MS_MAX) {
       throw new QuireError("INVALID_FIELD", `--interval ${args.interval} is not a duration from 1s to 1h`);
     }
-    if (args.rows < 1 || args.rows > ROWS_MAX) throw new QuireError("INVALID_FIELD", `--rows ${args.rows} is not a number from 1 to ${ROWS_MAX}`);
+    if (args.rows < 1 || args.rows > ROWS_MAX)
+      throw new QuireError("INVALID_FIELD", `--rows ${args.rows} is not a number from 1 to ${ROWS_MAX}`);
     await runTop({ ...args, intervalMs });
   },
 });

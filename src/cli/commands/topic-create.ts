@@ -15,7 +15,11 @@ export const topicCreateCommand = command({
     partitions: { type: "number", requiresArg: true, describe: "Number of partitions; more can be added later" },
     ...replicationOptions,
     ...topicSettingOptions,
-    "if-not-exists": { type: "boolean", default: false, describe: "Succeed if the topic already exists, whatever its settings are" },
+    "if-not-exists": {
+      type: "boolean",
+      default: false,
+      describe: "Succeed if the topic already exists, whatever its settings are",
+    },
     "dry-run": { type: "boolean", default: false, describe: "Check everything, and create nothing" },
     ...jsonOption,
     ...connectionOptions,
@@ -23,7 +27,10 @@ export const topicCreateCommand = command({
   examples: [
     ["$0 topic create orders --partitions 6", "with three replicas, or fewer if there are fewer brokers"],
     ["$0 topic create prices --cleanup compact", "keeps the latest record of each key"],
-    ["$0 topic create audit --replicas 5 --write-quorum 4 --read-quorum 3", "quire topic explain --replicas 5 … first shows what this means"],
+    [
+      "$0 topic create audit --replicas 5 --write-quorum 4 --read-quorum 3",
+      "quire topic explain --replicas 5 … first shows what this means",
+    ],
   ],
   async run(args) {
     checkTopicName(args.topic);
@@ -42,7 +49,10 @@ export const topicCreateCommand = command({
     if (args.json) return printJson(topic);
     const { name, partitions, replicas, writeQuorum, readQuorum } = topic;
     const quorum = `N=${replicas} W=${writeQuorum} R=${readQuorum}`;
-    print(`Topic ${name} ${args["dry-run"] ? "can be created" : "is ready"}: ${plural(partitions, "partition")}, ${quorum}.`);
+    print(
+      `Topic ${name} ${args["dry-run"] ? "can be created" : "is ready"}: ${plural(partitions, "partition")}, ` +
+        `${quorum}.`,
+    );
     if (!args["dry-run"]) print(`The failures that it survives: quire topic explain ${name}`);
     for (const line of tieringNotes(topic, settings)) print(line);
   },

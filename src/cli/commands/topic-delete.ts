@@ -11,7 +11,9 @@ export const topicDeleteCommand = command({
   options: { ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 topic delete orders --yes", "without confirmation"]],
   async run(args) {
-    const question = `This deletes topic ${args.topic} and all its records. If it is the topic of an AMQP queue, that queue is deleted too.`;
+    const question =
+      `This deletes topic ${args.topic} and all its records. ` +
+      "If it is the topic of an AMQP queue, that queue is deleted too.";
     if (!(await isConfirmed({ question, word: args.topic, yes: args.yes }))) return;
     await withQuire(args, (quire) => quire.topic(args.topic).delete());
     if (args.json) return printJson({ deleted: args.topic });

@@ -42,7 +42,11 @@ async function describe(quire: Quire, name: string): Promise<Described> {
   return {
     topic,
     tiers: topic.settings.tiered === undefined ? undefined : await tierStatusOf(quire, name),
-    partitions: topic.partitionStates.map((state) => ({ ...state, earliest: earliest?.get(state.partition), latest: latest?.get(state.partition) })),
+    partitions: topic.partitionStates.map((state) => ({
+      ...state,
+      earliest: earliest?.get(state.partition),
+      latest: latest?.get(state.partition),
+    })),
   };
 }
 
@@ -75,7 +79,9 @@ function textOf({ topic, partitions, tiers }: Described): string {
         latest ?? "?",
       ]),
     ),
-    ...(moving > 0 ? [`${plural(moving, "partition")} ${moving === 1 ? "is" : "are"} moving: quire move list --topic ${topic.name}`] : []),
+    ...(moving > 0
+      ? [`${plural(moving, "partition")} ${moving === 1 ? "is" : "are"} moving: quire move list --topic ${topic.name}`]
+      : []),
     ...(missing.length > 0 ? [missing.join("\n")] : []),
   ].join("\n\n");
 }

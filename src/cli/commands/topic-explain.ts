@@ -20,7 +20,9 @@ const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
 export const topicExplainCommand = command({
   usage: "topic explain [topic]",
   summary: "Show which failures stop writes, stop elections or lose data",
-  positionals: { topic: { type: "string", describe: "Name of the topic. Without it, only the given settings are explained" } },
+  positionals: {
+    topic: { type: "string", describe: "Name of the topic. Without it, only the given settings are explained" },
+  },
   options: { ...replicationOptions, ...flushOptions, ...jsonOption, ...connectionOptions },
   examples: [
     ["$0 topic explain orders", "a topic with its settings, and the failures that it survives now"],
@@ -29,14 +31,28 @@ export const topicExplainCommand = command({
   ],
   async run(args) {
     const { topic: name } = args;
-    const isUnchanged = args.replicas === undefined && args["write-quorum"] === undefined && args["read-quorum"] === undefined;
-    const topic = name === undefined ? undefined : await withQuire(args, (quire) => quire.topic(name).describe({ replicaStates: isUnchanged }));
+    const isUnchanged =
+      args.replicas === undefined && args["write-quorum"] === undefined && args["read-quorum"] === undefined;
+    const topic =
+      name === undefined
+        ? undefined
+        : await withQuire(args, (quire) => quire.topic(name).describe({ replicaStates: isUnchanged }));
     const settings = settingsOf(topic, args);
     const explanation = explainDurability(settings);
-    const now = topic !== undefined && isUnchanged ? currentTolerance(topic.partitionStates.map(replicasOf), explanation.tolerance) : [];
+    const now =
+      topic !== undefined && isUnchanged
+        ? currentTolerance(topic.partitionStates.map(replicasOf), explanation.tolerance)
+        : [];
     const store = topic && explainStore(topic.settings);
-    if (args.json) return printJson({ ...settings, ...explanation, ...(store !== undefined && { store }), ...(now.length > 0 && { now }) });
-    const title = name === undefined ? "These settings" : isUnchanged ? `Topic ${name}` : `Topic ${name} with these settings`;
+    if (args.json)
+      return printJson({
+        ...settings,
+        ...explanation,
+        ...(store !== undefined && { store }),
+        ...(now.length > 0 && { now }),
+      });
+    const title =
+      name === undefined ? "These settings" : isUnchanged ? `Topic ${name}` : `Topic ${name} with these settings`;
     print(explanationText(title, settings, explanation));
     if (store !== undefined) print(`\n${paragraph(`Store: ${store}`)}`);
     const compaction = topic && compactionOf(topic.settings);
@@ -63,10 +79,18 @@ function settingsOf(topic: TopicDescription | undefined, args: SettingArgs): Dur
   // With `--replicas`, the topic's W and R are not used, because they may be invalid for another N.
   const quorums = args.replicas === undefined ? topic : undefined;
   const interval = args["flush-interval"];
-  const flushIntervalMs = interval === undefined ? (topic?.settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT) : durationOf("flush-interval", interval);
-  if (flushIntervalMs === undefined) throw new QuireError("INVALID_FIELD", `--flush-interval ${interval} is not a duration such as 1s`);
+  const flushIntervalMs =
+    interval === undefined
+      ? (topic?.settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT)
+      : durationOf("flush-interval", interval);
+  if (flushIntervalMs === undefined)
+    throw new QuireError("INVALID_FIELD", `--flush-interval ${interval} is not a duration such as 1s`);
   return {
-    quorum: { n, w: args["write-quorum"] ?? quorums?.writeQuorum ?? majority(n), r: args["read-quorum"] ?? quorums?.readQuorum ?? majority(n) },
+    quorum: {
+      n,
+      w: args["write-quorum"] ?? quorums?.writeQuorum ?? majority(n),
+      r: args["read-quorum"] ?? quorums?.readQuorum ?? majority(n),
+    },
     flush: args.flush ?? topic?.settings.flush ?? "batch",
     flushIntervalMs,
   };

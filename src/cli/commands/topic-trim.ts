@@ -14,7 +14,12 @@ export const topicTrimCommand = command({
   summary: "Delete the oldest records of a topic. Queue groups lose the jobs among them",
   positionals: topicArgument,
   options: {
-    before: { type: "string", requiresArg: true, demandOption: true, describe: `First record to keep: ${OFFSET_VALUES}` },
+    before: {
+      type: "string",
+      requiresArg: true,
+      demandOption: true,
+      describe: `First record to keep: ${OFFSET_VALUES}`,
+    },
     ...partitionsOption,
     ...dryRunOption,
     ...yesOption,
@@ -51,8 +56,16 @@ export const topicTrimCommand = command({
     if (args.json) return printJson(results);
     print(
       table(
-        args["dry-run"] ? ["PARTITION", "EARLIEST", "WOULD BE", "WOULD DELETE", ""] : ["PARTITION", "EARLIEST BEFORE", "NOW", "DELETED", ""],
-        results.map(({ partition, before: earliest, now, records, error }) => [partition, earliest, now, records, error?.message ?? ""]),
+        args["dry-run"]
+          ? ["PARTITION", "EARLIEST", "WOULD BE", "WOULD DELETE", ""]
+          : ["PARTITION", "EARLIEST BEFORE", "NOW", "DELETED", ""],
+        results.map(({ partition, before: earliest, now, records, error }) => [
+          partition,
+          earliest,
+          now,
+          records,
+          error?.message ?? "",
+        ]),
       ),
     );
   },
@@ -67,7 +80,10 @@ async function jobWarning(quire: Quire, topic: string): Promise<string | undefin
   });
   if (queues.length === 0) return undefined;
   const groups = `queue ${queues.length === 1 ? "group" : "groups"} ${queues.map(({ group }) => group).join(", ")}`;
-  return `Trimming discards the unfinished jobs and dead letters of ${groups} among the deleted records, delayed jobs included.`;
+  return (
+    `Trimming discards the unfinished jobs and dead letters of ${groups} among the deleted records, ` +
+    "delayed jobs included."
+  );
 }
 
 /** The planned or completed trim of one partition. */
@@ -81,22 +97,31 @@ interface TrimStep {
 }
 
 /** @throws QuireError INVALID_FIELD, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, OFFSET_OUT_OF_RANGE */
-async function planTrim(topic: Topic<unknown>, before: OffsetOption, partitions: readonly number[] | undefined): Promise<TrimStep[]> {
+async function planTrim(
+  topic: Topic<unknown>,
+  before: OffsetOption,
+  partitions: readonly number[] | undefined,
+): Promise<TrimStep[]> {
   const earliest = await topic.offsets("earliest");
   const isOffset = typeof before === "object" && "offset" in before;
   if (isOffset && partitions === undefined && earliest.size > 1) {
     throw new QuireError(
       "INVALID_FIELD",
-      `--before ${before.offset} is an offset in one partition, but topic ${topic.name} has ${earliest.size}; name the partition with --partition`,
+      `--before ${before.offset} is an offset in one partition, but topic ${topic.name} has ${earliest.size}; ` +
+        "name the partition with --partition",
     );
   }
   const found = await topic.offsets(isOffset ? "latest" : before);
   return [...new Set(partitions ?? earliest.keys())].map((partition) => {
     const first = earliest.get(partition);
     const offset = found.get(partition);
-    if (first === undefined || offset === undefined) throw new QuireError("PARTITION_NOT_FOUND", `topic ${topic.name} has no partition ${partition}`);
+    if (first === undefined || offset === undefined)
+      throw new QuireError("PARTITION_NOT_FOUND", `topic ${topic.name} has no partition ${partition}`);
     if (isOffset && before.offset > offset) {
-      throw new QuireError("OFFSET_OUT_OF_RANGE", `--before ${before.offset} is beyond the end of ${topic.name}/${partition}, which is offset ${offset}`);
+      throw new QuireError(
+        "OFFSET_OUT_OF_RANGE",
+        `--before ${before.offset} is beyond the end of ${topic.name}/${partition}, which is offset ${offset}`,
+      );
     }
     return { partition, earliest: first, keepFrom: Math.max(first, isOffset ? before.offset : offset) };
   });

@@ -18,12 +18,21 @@ export const transactionListCommand = command({
     ["$0 transaction list", "the cluster aborts a transaction when OPEN FOR reaches TIMEOUT"],
     ["$0 transaction list --json", "with whole descriptions, and up to 20 partitions of each transaction"],
   ],
-  run: (args) => showReport(args, { title: "quire transaction list", get: (quire) => quire.transactions().list(), json: (list) => list, text: listText }),
+  run: (args) =>
+    showReport(args, {
+      title: "quire transaction list",
+      get: (quire) => quire.transactions().list(),
+      json: (list) => list,
+      text: listText,
+    }),
 });
 
 function listText(list: TransactionList): string {
   const notes = [omittedText(list), unreportedText(list), heldText(list)].filter((note) => note !== undefined);
-  return [list.open.length === 0 ? noneOpenText(list) : tableOf(list.open), ...(notes.length === 0 ? [] : ["", ...notes.map(paragraph)])].join("\n");
+  return [
+    list.open.length === 0 ? noneOpenText(list) : tableOf(list.open),
+    ...(notes.length === 0 ? [] : ["", ...notes.map(paragraph)]),
+  ].join("\n");
 }
 
 const tableOf = (open: readonly OpenTransaction[]): string =>

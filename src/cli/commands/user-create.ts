@@ -12,7 +12,12 @@ export const userCreateCommand = command({
   summary: "Create a user. Asks for the password, or reads it from standard input",
   positionals: userArgument,
   options: {
-    role: { type: "string", array: true, requiresArg: true, describe: "A role of the user, which rules can name; can be given several times" },
+    role: {
+      type: "string",
+      array: true,
+      requiresArg: true,
+      describe: "A role of the user, which rules can name; can be given several times",
+    },
     "no-password": { type: "boolean", default: false, describe: "For a user who logs in with tokens or a certificate" },
     ...jsonOption,
     ...connectionOptions,
@@ -24,9 +29,15 @@ export const userCreateCommand = command({
   async run(args) {
     const user = await withQuire(args, async (quire) => {
       const password = args["no-password"] ? undefined : await readNewPassword(args.user);
-      return await quire.security.createUser(args.user, { ...ifGiven("password", password), ...ifGiven("roles", args.role) });
+      return await quire.security.createUser(args.user, {
+        ...ifGiven("password", password),
+        ...ifGiven("roles", args.role),
+      });
     });
     if (args.json) return printJson(user);
-    print(`User ${user.name} is created with ${userSummary(user)}. To give it rights: quire rule allow ${user.name} write --topic TOPIC`);
+    print(
+      `User ${user.name} is created with ${userSummary(user)}. ` +
+        `To give it rights: quire rule allow ${user.name} write --topic TOPIC`,
+    );
   },
 });

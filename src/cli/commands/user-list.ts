@@ -13,7 +13,12 @@ export const userListCommand = command({
     const users = await withQuire(args, (quire) => quire.security.users({ prefix: args.prefix }));
     if (args.json) return printJson(users);
     if (users.length === 0) return print("No users. To create one: quire user create NAME");
-    const rows = users.map(({ name, roles, hasPassword, tokens }) => [name, formatRoles(roles), hasPassword ? "yes" : "no", tokens.length]);
+    const rows = users.map(({ name, roles, hasPassword, tokens }) => [
+      name,
+      formatRoles(roles),
+      hasPassword ? "yes" : "no",
+      tokens.length,
+    ]);
     print(table(["USER", "ROLES", "PASSWORD", "TOKENS"], rows));
   },
 });

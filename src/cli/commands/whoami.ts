@@ -19,7 +19,12 @@ export const whoamiCommand = command({
     const restricted = rules.length === 0 ? "none: no rule applies to this user" : "by these rules:";
     print(
       properties([
-        ["User", credential === undefined ? "not logged in" : printable(`${user}, by ${credential === "jwt" ? "JWT" : credential}`)],
+        [
+          "User",
+          credential === undefined
+            ? "not logged in"
+            : printable(`${user}, by ${credential === "jwt" ? "JWT" : credential}`),
+        ],
         ["Roles", printable(formatRoles(roles))],
         ["Brokers", `${brokers.join(", ")}, ${tls ? "with" : "without"} TLS`],
         ["Rights", unrestricted ? "all, regardless of rules" : restricted],

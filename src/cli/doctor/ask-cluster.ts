@@ -17,22 +17,37 @@ import { leaderlessSets, withMajority } from "./leaderless-sets.js";
 
 const addressOf = ({ advertise, listen }: Config): string => advertise || listen;
 
-/** @param first the first broker of the machine. A profile that names it also serves for the further brokers, whose addresses follow from its own */
+/**
+ * @param first the first broker of the machine. A profile that names it also serves for the further brokers, whose
+ *   addresses follow from its own
+ */
 export async function askCluster(config: Config, args: ConnectionArgs, first: Config): Promise<ClusterReport> {
   const { tls } = config;
   const usesTls = tls.certFile !== "" && tls.mode === "require";
   const asked = args.brokers ?? addressOf(config);
   try {
     const brokers = splitAddresses(asked);
-    const named = args.brokers === undefined && isProfileFor(await readProfile(args.profile), [addressOf(first)]) ? addressOf(first) : asked;
-    const { cluster, profile } = await connectionOf({ ...args, brokers: named, ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) });
-    return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, (quire) => report(quire, config));
+    const named =
+      args.brokers === undefined && isProfileFor(await readProfile(args.profile), [addressOf(first)])
+        ? addressOf(first)
+        : asked;
+    const { cluster, profile } = await connectionOf({
+      ...args,
+      brokers: named,
+      ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }),
+    });
+    return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, (quire) =>
+      report(quire, config),
+    );
   } catch (thrown) {
     const { status, reason, message } = toQuireError(thrown);
     const summary = `the broker does not report on its cluster: ${message.split(/; |\n/)[0]}`;
     // The command refused its own options or profile, which says nothing about the broker.
     if (reason === "INVALID_SETTING") {
-      const advice = { meaning: "The state of the cluster was not checked.", remedy: "Correct the profile or the options of this command." };
+      const advice = {
+        meaning: "The state of the cluster was not checked.",
+        remedy: "Correct the profile or the options of this command.",
+      };
       return { findings: [warning("cluster", `the broker was not asked: ${message}`, advice)], leaderless: [] };
     }
     if (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED") {
@@ -45,8 +60,14 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
     const remedy = "Mend the other problems first. If there are none, read the broker's log.";
     // A broker serves no client before the metadata has had a leader, so it cannot report a doubt in that log.
     const lacksMetadata = message.includes("has not read the cluster metadata");
-    const advice = { meaning: "Clients cannot use this broker.", remedy: lacksMetadata ? `${remedy} ${IF_DOUBT_HALTS}` : remedy };
-    return { findings: [problem("cluster", summary, advice)], leaderless: lacksMetadata ? [withMajority(config.peers.length)] : [] };
+    const advice = {
+      meaning: "Clients cannot use this broker.",
+      remedy: lacksMetadata ? `${remedy} ${IF_DOUBT_HALTS}` : remedy,
+    };
+    return {
+      findings: [problem("cluster", summary, advice)],
+      leaderless: lacksMetadata ? [withMajority(config.peers.length)] : [],
+    };
   }
 }
 
@@ -61,9 +82,16 @@ async function report(quire: Quire, config: Config): Promise<ClusterReport> {
   const isHalted = controllerNodeId === 0 || leaderlessPartitions > 0;
   const findings = (statistics?.problems ?? []).map(findingOf);
   if (isComplete(cluster))
-    findings.unshift(ok("cluster", `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`));
+    findings.unshift(
+      ok(
+        "cluster",
+        `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`,
+      ),
+    );
   else {
-    const meaning = isHalted ? "Without a leader, a partition cannot be written or read." : "The cluster tolerates fewer failures than it should.";
+    const meaning = isHalted
+      ? "Without a leader, a partition cannot be written or read."
+      : "The cluster tolerates fewer failures than it should.";
     const advice = { meaning, remedy: remedyFor(cluster.brokers, isHalted), command: "quire cluster status --wait" };
     findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join("\n"), advice));
   }
@@ -71,11 +99,16 @@ async function report(quire: Quire, config: Config): Promise<ClusterReport> {
   return { findings, brokers, leaderless: leaderlessSets(cluster, topics, config.peers.length) };
 }
 
-export function remedyFor(brokers: readonly Pick<ClusterDescription["brokers"][number], "alive" | "conditions">[], isHalted: boolean): string {
+export function remedyFor(
+  brokers: readonly Pick<ClusterDescription["brokers"][number], "alive" | "conditions">[],
+  isHalted: boolean,
+): string {
   const first = brokers.every(({ alive }) => alive)
     ? "Stop no broker until every replica is complete."
     : "Start all brokers, and stop none until every replica is complete.";
-  return isHalted && brokers.some(({ conditions }) => conditions.includes("doubt")) ? `${first} ${IF_DOUBT_HALTS}` : first;
+  return isHalted && brokers.some(({ conditions }) => conditions.includes("doubt"))
+    ? `${first} ${IF_DOUBT_HALTS}`
+    : first;
 }
 
 const findingOf = ({ kind, severity, summary, remedy }: Problem): Finding =>

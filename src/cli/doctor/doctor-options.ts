@@ -6,7 +6,10 @@ export const deepOption = {
   deep: { type: "boolean", default: false, describe: "Read all records and verify their checksums" },
 } as const;
 
-/** Returns a function that gives the command line of `quire doctor` with further words, and with the settings that `args` has. */
+/**
+ * Returns a function that gives the command line of `quire doctor` with further words, and with the settings that
+ * `args` has.
+ */
 export function doctorCommandWith(args: Readonly<Record<string, unknown>>): (words: string) => string {
   const settings = ["config", "only", ...settingNames.map(flagOf)].flatMap((flag) =>
     typeof args[flag] === "string" ? [`--${flag}`, shellWord(args[flag])] : [],

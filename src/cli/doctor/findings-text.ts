@@ -2,9 +2,17 @@ import type { Examination } from "../../tools/doctor/examine.js";
 import type { Finding } from "../../tools/doctor/finding.js";
 import { paragraph, plural, prose } from "../output/print.js";
 
-const LABELS: Readonly<Record<Finding["severity"], string>> = { ok: "ok", skipped: "-", warning: "WARNING", problem: "PROBLEM" };
+const LABELS: Readonly<Record<Finding["severity"], string>> = {
+  ok: "ok",
+  skipped: "-",
+  warning: "WARNING",
+  problem: "PROBLEM",
+};
 
-/** One line for each check, then the advice for warnings and problems. The problems come last, where a terminal shows them. */
+/**
+ * One line for each check, then the advice for warnings and problems. The problems come last, where a terminal shows
+ * them.
+ */
 export function findingsText({ nodeId, isRunning, findings }: Examination): string {
   const problems = findings.filter(({ severity }) => severity === "problem");
   const warnings = findings.filter(({ severity }) => severity === "warning");
@@ -19,4 +27,8 @@ export function findingsText({ nodeId, isRunning, findings }: Examination): stri
 
 /** The command is not wrapped, so that it can be copied. */
 const adviceText = ({ severity, check, summary, meaning, remedy, command }: Finding): string =>
-  [paragraph(`${LABELS[severity]} (${check}): ${summary}`), paragraph(`${meaning} ${remedy}`), ...(command === undefined ? [] : [`  ${command}`])].join("\n");
+  [
+    paragraph(`${LABELS[severity]} (${check}): ${summary}`),
+    paragraph(`${meaning} ${remedy}`),
+    ...(command === undefined ? [] : [`  ${command}`]),
+  ].join("\n");

@@ -14,19 +14,25 @@ type Topic = Pick<TopicDescription, "writeQuorum" | "readQuorum"> & {
 export const withMajority = (voters: number): Leaderless => ({ spare: Math.max(0, voters - majority(voters)) });
 
 /**
- * Describes the replica sets without a leader. Clients see neither the voters of the metadata nor the partitions of the coordinators, so their number is
- * estimated from below.
+ * Describes the replica sets without a leader. Clients see neither the voters of the metadata nor the partitions of the
+ * coordinators, so their number is estimated from below.
  *
  * @param founders the number of founders, or 0 if it is unknown
  */
-export function leaderlessSets({ controllerNodeId, leaderlessPartitions, brokers }: Cluster, topics: readonly Topic[], founders: number): Leaderless[] {
+export function leaderlessSets(
+  { controllerNodeId, leaderlessPartitions, brokers }: Cluster,
+  topics: readonly Topic[],
+  founders: number,
+): Leaderless[] {
   const sets = topics.flatMap(({ writeQuorum, readQuorum, partitionStates }) =>
     partitionStates
       .filter(({ leader }) => leader === undefined)
       // The voters of a moving partition may be the former or the next ones, and need the quorums of both.
       .map(
         ({ replicas, target }): Leaderless =>
-          target === undefined ? { brokers: replicas, spare: replicas.length - Math.max(writeQuorum, readQuorum) } : { spare: 0 },
+          target === undefined
+            ? { brokers: replicas, spare: replicas.length - Math.max(writeQuorum, readQuorum) }
+            : { spare: 0 },
       ),
   );
   const machines = new Set(brokers.map(({ nodeId, machine }) => machine ?? nodeId)).size;

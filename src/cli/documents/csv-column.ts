@@ -5,19 +5,27 @@ export type DecimalMark = (typeof MARKS)[number];
 
 /** Longer whole numbers are ids, which readers of JSON would round. */
 const DIGITS_MAX = 15;
-/** A leading zero or plus sign marks a postcode or a telephone number. An exponent needs a fraction or a sign, because 12e3 may be a code. */
+/**
+ * A leading zero or plus sign marks a postcode or a telephone number. An exponent needs a fraction or a sign, because
+ * 12e3 may be a code.
+ */
 const numberPattern = (mark: string, groups: string): RegExp =>
   new RegExp(
     `^(?<sign>[-−])?(?!\\d+e\\d)(?<whole>0|[1-9]\\d*|[1-9]\\d{0,2}(?:[${groups}\\s'’]\\d{3})+|(?=[${mark}]))(?<rest>(?:[${mark}]\\d+)?(?:e[-+]?\\d\\d?)?)$`,
     "i",
   );
-const NUMBERS: Readonly<Record<DecimalMark, RegExp>> = { point: numberPattern(".", ","), comma: numberPattern(",", ".") };
+const NUMBERS: Readonly<Record<DecimalMark, RegExp>> = {
+  point: numberPattern(".", ","),
+  comma: numberPattern(",", "."),
+};
 
 /** Returns the number as JSON, with all its digits. */
 function numberIn(text: string, mark: DecimalMark): string | undefined {
   const { sign, whole, rest = "" } = NUMBERS[mark].exec(text)?.groups ?? {};
   const digits = whole?.replace(/\D/g, "");
-  return digits === undefined || digits.length > DIGITS_MAX ? undefined : `${sign ? "-" : ""}${digits || "0"}${rest.replace(",", ".")}`;
+  return digits === undefined || digits.length > DIGITS_MAX
+    ? undefined
+    : `${sign ? "-" : ""}${digits || "0"}${rest.replace(",", ".")}`;
 }
 
 /** `point` and `comma` are numbers that only this mark explains. `either` depends on the mark, like 1.234. */
@@ -112,16 +120,25 @@ export class Column {
   type({ stated, ...ofFile }: KnownMarks): ColumnType {
     const { point, comma, either, whole, text, id, boolean } = this.#first;
     if ((point ?? comma ?? either ?? whole) === undefined) {
-      return (text ?? id) === undefined && boolean !== undefined ? { description: "boolean", jsonOf: (cell) => cell.trim().toLowerCase() || "null" } : TEXT;
+      return (text ?? id) === undefined && boolean !== undefined
+        ? { description: "boolean", jsonOf: (cell) => cell.trim().toLowerCase() || "null" }
+        : TEXT;
     }
     if (this.#noNumber !== undefined) return { ...TEXT, description: `text, because of ${this.#noNumber}` };
     const mark = stated ?? this.provenMark ?? this.#evidentMark(ofFile);
     const wrong = mark === "point" ? comma : point;
     if (wrong !== undefined) throw this.#refusal(`${wrong} is no number with --decimal ${mark}; correct the column`);
-    return { description: mark === "comma" ? "number with decimal comma" : "number", jsonOf: (cell) => numberIn(cell.trim(), mark) ?? "null" };
+    return {
+      description: mark === "comma" ? "number with decimal comma" : "number",
+      jsonOf: (cell) => numberIn(cell.trim(), mark) ?? "null",
+    };
   }
 
-  /** Other columns tell how the file writes numbers, but not that this column has numbers. @throws QuireError INVALID_FIELD */
+  /**
+   * Other columns tell how the file writes numbers, but not that this column has numbers.
+   *
+   * @throws QuireError INVALID_FIELD
+   */
   #evidentMark({ proven, usual }: KnownMarks): DecimalMark {
     const { either } = this.#first;
     if (this.#onlyMark === undefined && either !== undefined) {
@@ -132,7 +149,10 @@ export class Column {
     const mark = this.#onlyMark ?? "point";
     const changed = this.#changed[mark];
     if (changed === undefined || this.#isNoList || (this.#hasPair && usual === "comma")) return mark;
-    throw this.#refusal(`${changed} may be a number, an id or a list; read it as a number with --decimal ${this.#onlyMark ?? usual ?? mark}`);
+    throw this.#refusal(
+      `${changed} may be a number, an id or a list; ` +
+        `read it as a number with --decimal ${this.#onlyMark ?? usual ?? mark}`,
+    );
   }
 
   #refusal(problem: string): Error {

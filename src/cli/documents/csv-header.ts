@@ -1,4 +1,7 @@
-/** Judges whether a row names the columns. A header is not sent, so it needs evidence: `Ann,Oslo` above `Bob,Rome` may be a header or a record. */
+/**
+ * Judges whether a row names the columns. A header is not sent, so it needs evidence: `Ann,Oslo` above `Bob,Rome` may
+ * be a header or a record.
+ */
 import { isFilled, type Row } from "./csv-rows.js";
 
 /** Numbers, dates, times, mail addresses, URLs, JSON, UUIDs and hashes are no names of columns. */
@@ -33,7 +36,8 @@ const isValue = (cell: string): boolean => VALUE.test(cell) || MEASURE.test(cell
 export const isUsualName = (cell: string): boolean => USUAL_NAME.test(cell.replace(/(?<=[a-z])(?=[A-Z])/g, " "));
 const patternOf = (cell: string): string => cell.replace(/\d+/g, "0");
 const caseOf = (cell: string): string => `${/\p{Lu}/u.test(cell)} ${/\p{Ll}/u.test(cell)}`;
-const most = (cells: readonly string[], fits: (cell: string) => boolean): boolean => cells.length > 0 && 2 * cells.filter(fits).length >= cells.length;
+const most = (cells: readonly string[], fits: (cell: string) => boolean): boolean =>
+  cells.length > 0 && 2 * cells.filter(fits).length >= cells.length;
 
 /** `isExpected`: the user has said that there is a header. Returns undefined for a header. */
 export function headerDoubt(row: Row, below: readonly Row[], isExpected: boolean): HeaderDoubt | undefined {
@@ -45,10 +49,13 @@ export function headerDoubt(row: Row, below: readonly Row[], isExpected: boolean
   const hasValues = named.some(namesValues);
   const isShown = hasValues || named.some(({ head, cells }) => isUsualName(head) && !most(cells, isUsualName));
   const odd =
-    named.find(({ head, cells }) => VALUE.test(head) && !(isShown && PERIOD.test(head) && !most(cells, (cell) => PERIOD.test(cell)))) ??
-    (hasValues ? undefined : named.find(resemblesCells));
+    named.find(
+      ({ head, cells }) =>
+        VALUE.test(head) && !(isShown && PERIOD.test(head) && !most(cells, (cell) => PERIOD.test(cell))),
+    ) ?? (hasValues ? undefined : named.find(resemblesCells));
   if (odd !== undefined) {
-    const shapeOf = ({ cells }: Row): string => String(cells.map((cell) => [VALUE, PERIOD].map((kind) => kind.test(cell.trim()))));
+    const shapeOf = ({ cells }: Row): string =>
+      String(cells.map((cell) => [VALUE, PERIOD].map((kind) => kind.test(cell.trim()))));
     const isRecord = below.slice(0, 2).every((next) => shapeOf(next) === shapeOf(row));
     return { problem: `does not look like a header, because of ${JSON.stringify(odd.head.slice(0, 40))}`, isRecord };
   }
@@ -61,15 +68,20 @@ function namesValues({ head, cells }: Sample): boolean {
   if (isValue(head)) return false;
   if (!CODE.test(head) && most(cells, isValue)) return true;
   const pattern = patternOf(cells[0] ?? "");
-  return cells.length > 1 && !/\d/.test(head) && pattern.includes("0") && cells.every((cell) => patternOf(cell) === pattern);
+  return (
+    cells.length > 1 && !/\d/.test(head) && pattern.includes("0") && cells.every((cell) => patternOf(cell) === pattern)
+  );
 }
 
-const resemblesCells = ({ head, cells }: Sample): boolean => !PERIOD.test(head) && cells.some((cell) => patternOf(cell) === patternOf(head));
+const resemblesCells = ({ head, cells }: Sample): boolean =>
+  !PERIOD.test(head) && cells.some((cell) => patternOf(cell) === patternOf(head));
 
 /** The head is the only cell without a digit, with its case, or outside a few categories. */
 const standsOut = ({ head, cells }: Sample): boolean =>
   cells.length >= CELLS_MIN &&
-  (cells.every((cell) => /\d/.test(cell) !== /\d/.test(head) || caseOf(cell) !== caseOf(head)) || new Set(cells).size * CELLS_MIN <= cells.length);
+  (cells.every((cell) => /\d/.test(cell) !== /\d/.test(head) || caseOf(cell) !== caseOf(head)) ||
+    new Set(cells).size * CELLS_MIN <= cells.length);
 
 /** pandas and R number the rows in a first column without a name. */
-const hasRowNumbers = (row: Row, below: readonly Row[]): boolean => !isFilled(row.cells[0] ?? "") && /^[01]$/.test(below[0]?.cells[0] ?? "");
+const hasRowNumbers = (row: Row, below: readonly Row[]): boolean =>
+  !isFilled(row.cells[0] ?? "") && /^[01]$/.test(below[0]?.cells[0] ?? "");

@@ -31,8 +31,16 @@ interface Reading {
 const widthOf = ({ cells }: Row): number => cells.findLastIndex(isFilled) + 1;
 const isWide = ({ cells }: Row): boolean => cells.filter(isFilled).length > 1;
 
-/** `knownNames` are the columns that the user has named. Returns undefined for a text without rows. @throws QuireError INVALID_FIELD */
-export async function findLayout(text: HeldText, choices: LayoutChoices, knownNames: readonly string[]): Promise<Layout | undefined> {
+/**
+ * `knownNames` are the columns that the user has named. Returns undefined for a text without rows.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export async function findLayout(
+  text: HeldText,
+  choices: LayoutChoices,
+  knownNames: readonly string[],
+): Promise<Layout | undefined> {
   const readings: Reading[] = [];
   for (const delimiter of choices.delimiter ?? DELIMITERS)
     readings.push(readingOf(delimiter, await sampleOf(text, delimiter, choices.headerLine ?? 1), choices));
@@ -41,32 +49,56 @@ export async function findLayout(text: HeldText, choices: LayoutChoices, knownNa
   if (choices.headerLine !== undefined && header?.line !== choices.headerLine)
     throw refusal(`no row begins in line ${choices.headerLine}; correct --header-line`);
   if (header === undefined) return undefined;
-  const isSpaced = delimiter !== "\t" && header.cells.length > 1 && header.cells.slice(1).every((cell) => cell.startsWith(" "));
+  const isSpaced =
+    delimiter !== "\t" && header.cells.length > 1 && header.cells.slice(1).every((cell) => cell.startsWith(" "));
   const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined };
   if (choices.headerLine !== undefined) return layout;
   if (next !== undefined && further !== undefined && mayBeHeader(next, { above: header, below: further })) {
-    throw refusal(`the header may be in line ${header.line} or in line ${next.line}; choose one, such as --header-line ${next.line}`);
+    throw refusal(
+      `the header may be in line ${header.line} or in line ${next.line}; ` +
+        `choose one, such as --header-line ${next.line}`,
+    );
   }
   const others = rows.slice(headerAt + 1).filter((row) => !repeats(row, header));
-  const isExpected = (choices.hasHeader === true && headerAt === 0) || header.cells.some((cell) => knownNames.includes(cell.trim()));
-  return { ...layout, doubt: headerDoubt(header, others, isExpected) ?? (isExpected ? undefined : titleDoubt(rows[headerAt - 1], header)) };
+  const isExpected =
+    (choices.hasHeader === true && headerAt === 0) || header.cells.some((cell) => knownNames.includes(cell.trim()));
+  return {
+    ...layout,
+    doubt: headerDoubt(header, others, isExpected) ?? (isExpected ? undefined : titleDoubt(rows[headerAt - 1], header)),
+  };
 }
 
-/** A title is not sent, so it needs evidence too: `Ann,,` right above `Bob,absent,absent` may be a record with empty cells. */
+/**
+ * A title is not sent, so it needs evidence too: `Ann,,` right above `Bob,absent,absent` may be a record with empty
+ * cells.
+ */
 function titleDoubt(above: Row | undefined, header: Row): HeaderDoubt | undefined {
-  if (above === undefined || header.followsBlank || above.cells.length < header.cells.length || above.cells[0] === "sep=") return undefined;
+  if (
+    above === undefined ||
+    header.followsBlank ||
+    above.cells.length < header.cells.length ||
+    above.cells[0] === "sep="
+  )
+    return undefined;
   const isShown = header.cells.some((cell) => isUsualName(cell.trim())) && !isUsualName(above.cells[0]?.trim() ?? "");
   return isShown ? undefined : { problem: "may be a header below a title, or a record", isRecord: false };
 }
 
-/** A row of words may be the real header if a blank row precedes it, or if it fills the gaps of a row that names groups of columns. */
+/**
+ * A row of words may be the real header if a blank row precedes it, or if it fills the gaps of a row that names groups
+ * of columns.
+ */
 function mayBeHeader(row: Row, { above, below }: Readonly<Record<"above" | "below", Row>>): boolean {
   if (valueIn(row) !== undefined) return false;
   if (row.followsBlank && !below.followsBlank && row.cells.every(isFilled)) return true;
-  return valueIn(below) !== undefined && above.cells.some((cell, at) => at > 0 && !isFilled(cell) && isFilled(row.cells[at] ?? ""));
+  return (
+    valueIn(below) !== undefined &&
+    above.cells.some((cell, at) => at > 0 && !isFilled(cell) && isFilled(row.cells[at] ?? ""))
+  );
 }
 
-export const repeats = (row: Row, header: Row): boolean => header.cells.every((cell, at) => cell.trim() === row.cells[at]?.trim());
+export const repeats = (row: Row, header: Row): boolean =>
+  header.cells.every((cell, at) => cell.trim() === row.cells[at]?.trim());
 
 async function sampleOf(text: HeldText, delimiter: string, fromLine: number): Promise<Row[]> {
   const rows: Row[] = [];
@@ -85,19 +117,28 @@ async function sampleOf(text: HeldText, delimiter: string, fromLine: number): Pr
 function readingOf(delimiter: string, rows: readonly Row[], { headerLine }: LayoutChoices): Reading {
   const headerAt = headerLine === undefined ? headerIn(rows) : 0;
   const width = rows[headerAt]?.cells.length ?? 0;
-  return { delimiter, rows, headerAt, fitting: width > 1 ? rows.slice(headerAt).filter(({ cells }) => cells.length >= width).length : 0 };
+  return {
+    delimiter,
+    rows,
+    headerAt,
+    fitting: width > 1 ? rows.slice(headerAt).filter(({ cells }) => cells.length >= width).length : 0,
+  };
 }
 
 /** pandas and R give the first column no name, so their header of two columns has one cell, like a title. */
-const followsHeader = (row: Row, above: Row | undefined): boolean => above !== undefined && !row.followsBlank && widthOf(above) === 2 && row.cells.length === 2;
+const followsHeader = (row: Row, above: Row | undefined): boolean =>
+  above !== undefined && !row.followsBlank && widthOf(above) === 2 && row.cells.length === 2;
 
 /** A row of a title has one cell, or it is narrower than the header and a blank row separates them. */
 function headerIn(rows: readonly Row[]): number {
   const first = rows.findIndex(isWide);
   const isHeader = (row: Row, at: number): boolean =>
-    (at === first ? !followsHeader(row, rows[at - 1]) : at > first && row.followsBlank && rows.slice(0, at).every((above) => widthOf(above) < widthOf(row))) &&
+    (at === first
+      ? !followsHeader(row, rows[at - 1])
+      : at > first && row.followsBlank && rows.slice(0, at).every((above) => widthOf(above) < widthOf(row))) &&
     valueIn(row) === undefined &&
-    2 * rows.slice(at + 1).filter(({ cells }) => cells.length >= widthOf(row)).length >= Math.max(1, rows.length - at - 1);
+    2 * rows.slice(at + 1).filter(({ cells }) => cells.length >= widthOf(row)).length >=
+      Math.max(1, rows.length - at - 1);
   return first < 0 ? 0 : Math.max(0, rows.slice(0, TITLE_ROWS_MAX + 1).findLastIndex(isHeader));
 }
 

@@ -20,8 +20,12 @@ export interface Dialect {
 
 export const isFilled = (cell: string): boolean => cell.trim() !== "";
 
-/** The parser keeps the opening quote of a cell that goes on after its closing one. That is harmless within a line, as in `"Bob" Smith`. */
-const isRunaway = (cell: string, rawRow: string): boolean => cell.startsWith('"') && /[\r\n]/.test(cell) && !rawRow.includes(`"${cell.replaceAll('"', '""')}"`);
+/**
+ * The parser keeps the opening quote of a cell that goes on after its closing one. That is harmless within a line, as
+ * in `"Bob" Smith`.
+ */
+const isRunaway = (cell: string, rawRow: string): boolean =>
+  cell.startsWith('"') && /[\r\n]/.test(cell) && !rawRow.includes(`"${cell.replaceAll('"', '""')}"`);
 
 /** Yields the rows that have content. @throws QuireError INVALID_FIELD, after the rows before the mistake */
 export async function* csvRows(chunks: AsyncIterable<Buffer>, { delimiter, isSpaced }: Dialect): AsyncGenerator<Row[]> {
@@ -37,7 +41,14 @@ export async function* csvRows(chunks: AsyncIterable<Buffer>, { delimiter, isSpa
   };
   const lenient = { bom: true, record_delimiter: ["\r\n", "\n", "\r"], relax_column_count: true, relax_quotes: true };
   // The callbacks below get the errors too.
-  const parser = parse({ ...lenient, delimiter, raw: true, ltrim: isSpaced, max_record_size: INPUT_BYTES_MAX, on_record: take }).on("error", () => {});
+  const parser = parse({
+    ...lenient,
+    delimiter,
+    raw: true,
+    ltrim: isSpaced,
+    max_record_size: INPUT_BYTES_MAX,
+    on_record: take,
+  }).on("error", () => {});
   let failure: unknown;
   for await (const chunk of chunks) {
     failure = await new Promise((resolve) => parser.write(chunk, resolve));
@@ -47,5 +58,8 @@ export async function* csvRows(chunks: AsyncIterable<Buffer>, { delimiter, isSpa
   failure ||= await new Promise((resolve) => parser.end((error?: Error) => resolve(error)));
   yield rows;
   if (failure)
-    throw refusal(`the row in line ${line} does not end within the file or within ${formatBytes(INPUT_BYTES_MAX)}; check that its quotes are closed`);
+    throw refusal(
+      `the row in line ${line} does not end within the file or within ${formatBytes(INPUT_BYTES_MAX)}; ` +
+        "check that its quotes are closed",
+    );
 }

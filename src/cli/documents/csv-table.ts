@@ -19,7 +19,12 @@ export interface Table {
 }
 
 /** Reads all rows to find the types of the columns. @throws QuireError INVALID_FIELD */
-export async function readTable(text: HeldText, layout: Layout, { decimal, textColumns = [] }: TableChoices, knownNames: readonly string[]): Promise<Table> {
+export async function readTable(
+  text: HeldText,
+  layout: Layout,
+  { decimal, textColumns = [] }: TableChoices,
+  knownNames: readonly string[],
+): Promise<Table> {
   const { header, delimiter, hasTitle } = layout;
   const names = namesOf(layout, knownNames);
   const columns = names.map((name) => new Column(name));
@@ -36,13 +41,21 @@ export async function readTable(text: HeldText, layout: Layout, { decimal, textC
   const known = { stated: decimal, ...marksOf(typed, names.length > 1 ? delimiter : "") };
   const fields = columns.flatMap((column, at) => {
     if (column.isEmpty && !isFilled(header.cells[at] ?? "")) return [];
-    return { at, name: JSON.stringify(column.name), ...(textColumns.includes(column.name) ? TEXT : column.type(known)) };
+    return {
+      at,
+      name: JSON.stringify(column.name),
+      ...(textColumns.includes(column.name) ? TEXT : column.type(known)),
+    };
   });
-  const jsonOf = ({ cells }: Row): string => `{${fields.map((field) => `${field.name}:${field.jsonOf(cells[field.at] ?? "")}`).join()}}`;
+  const jsonOf = ({ cells }: Row): string =>
+    `{${fields.map((field) => `${field.name}:${field.jsonOf(cells[field.at] ?? "")}`).join()}}`;
   return {
-    description: `Columns in line ${header.line}${hasTitle ? ", below a title" : ""}: ${fields.map(({ name, description }) => `${name} (${description})`).join(", ")}`,
+    description:
+      `Columns in line ${header.line}${hasTitle ? ", below a title" : ""}: ` +
+      `${fields.map(({ name, description }) => `${name} (${description})`).join(", ")}`,
     async *records() {
-      for await (const group of rows()) yield group.map((row) => ({ number: row.line, text: Buffer.from(jsonOf(row)) }));
+      for await (const group of rows())
+        yield group.map((row) => ({ number: row.line, text: Buffer.from(jsonOf(row)) }));
     },
   };
 }
@@ -54,25 +67,38 @@ function marksOf(columns: readonly Column[], delimiter: string): KnownMarks {
 
 function namesOf({ header, isSpaced }: Layout, wanted: readonly string[]): string[] {
   // The header was read before the spaces were known, so its quotes are still there.
-  const names = header.cells.map((cell, at) => (isSpaced ? cell.trim().replace(/^"(.*)"$/, "$1") : cell.trim()) || `column${at + 1}`);
+  const names = header.cells.map(
+    (cell, at) => (isSpaced ? cell.trim().replace(/^"(.*)"$/, "$1") : cell.trim()) || `column${at + 1}`,
+  );
   const seen = new Set<string>();
   for (const [at, name] of names.entries()) {
     // A repeated name gets the number of its column, so that both cells are kept.
     let unique = name;
     while (seen.has(unique) || (unique !== name && names.includes(unique))) unique += `_${at + 1}`;
-    if (unique !== name && wanted.includes(name)) throw refusal(`line ${header.line} has two columns named ${JSON.stringify(name)}; rename one`);
+    if (unique !== name && wanted.includes(name))
+      throw refusal(`line ${header.line} has two columns named ${JSON.stringify(name)}; rename one`);
     seen.add(unique);
   }
   const unknown = wanted.find((name) => !seen.has(name));
-  if (unknown !== undefined) throw refusal(`no column is named ${JSON.stringify(unknown)}; line ${header.line} has ${JSON.stringify(names).slice(1, -1)}`);
+  if (unknown !== undefined)
+    throw refusal(
+      `no column is named ${JSON.stringify(unknown)}; line ${header.line} has ${JSON.stringify(names).slice(1, -1)}`,
+    );
   return [...seen];
 }
 
 function checkRow(row: Row, header: Row): void {
   const { line, cells } = row;
-  if (row.hasOpenQuote) throw refusal(`the row in line ${line} has a quote that is not closed; close it, and double the quotes within a cell`);
+  if (row.hasOpenQuote)
+    throw refusal(
+      `the row in line ${line} has a quote that is not closed; close it, and double the quotes within a cell`,
+    );
   if (header.cells.length > 1 && repeats(row, header)) throw refusal(`line ${line} repeats the header; remove it`);
-  if (cells.length > header.cells.findLastIndex(isFilled) && cells.findLastIndex(isFilled) < header.cells.length) return;
+  if (cells.length > header.cells.findLastIndex(isFilled) && cells.findLastIndex(isFilled) < header.cells.length)
+    return;
   const remedy = "correct the row, quote cells that contain the delimiter, or name the header with --header-line";
-  throw refusal(`the header in line ${header.line} has ${header.cells.length} cells, but line ${line} has ${cells.length}; ${remedy}`);
+  throw refusal(
+    `the header in line ${header.line} has ${header.cells.length} cells, but line ${line} has ${cells.length}; ` +
+      `${remedy}`,
+  );
 }

@@ -14,7 +14,10 @@ export const lineBreaksIn = (text: string): number => text.match(/\r\n?|\n/g)?.l
 
 export const refusal = (problem: string): QuireError => new QuireError("INVALID_FIELD", `${problem}. Nothing was sent`);
 
-/** A text that can be read several times, even if it comes from a pipe or its file changes. The rest of a large one is in a temporary file without a name. */
+/**
+ * A text that can be read several times, even if it comes from a pipe or its file changes. The rest of a large one is
+ * in a temporary file without a name.
+ */
 export class HeldText {
   readonly #start: Buffer[] = [];
   readonly #interrupted: AbortSignal;
@@ -79,7 +82,10 @@ export class HeldText {
       }
       await this.#file.appendFile(chunk);
     } catch (thrown) {
-      throw refusal(`cannot keep the input in ${tmpdir()} for its check: ${(thrown as Error).message}; set TMPDIR to a folder with more room`);
+      throw refusal(
+        `cannot keep the input in ${tmpdir()} for its check: ${(thrown as Error).message}; ` +
+          "set TMPDIR to a folder with more room",
+      );
     }
   }
 }

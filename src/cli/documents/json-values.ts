@@ -4,7 +4,12 @@ import { refusal } from "./held-text.js";
 
 const SPACES = " \t\r\n";
 
-/** Yields the elements of a JSON array, or the objects that follow each other, each as one line. Numbers stay as they are written. @throws QuireError */
+/**
+ * Yields the elements of a JSON array, or the objects that follow each other, each as one line. Numbers stay as they
+ * are written.
+ *
+ * @throws QuireError
+ */
 export async function* jsonValues(chunks: AsyncIterable<Buffer>): AsyncGenerator<NumberedLine[]> {
   const [decoder, splitter] = [new TextDecoder(), new Splitter()];
   for await (const chunk of chunks) yield splitter.write(decoder.decode(chunk, { stream: true }));
@@ -30,12 +35,14 @@ class Splitter {
       if (character === "\r" || (character === "\n" && this.#previous !== "\r")) this.#line += 1;
       this.#previous = character;
     }
-    if (this.#value.length > INPUT_BYTES_MAX) throw refusal(`the value in line ${this.#firstLine} is larger than ${formatBytes(INPUT_BYTES_MAX)}; split it`);
+    if (this.#value.length > INPUT_BYTES_MAX)
+      throw refusal(`the value in line ${this.#firstLine} is larger than ${formatBytes(INPUT_BYTES_MAX)}; split it`);
     return this.#found.splice(0);
   }
 
   end(): void {
-    if (this.#place === "array" || this.#value !== "") throw refusal(`the JSON is incomplete from line ${this.#firstLine} on; check that the file is whole`);
+    if (this.#place === "array" || this.#value !== "")
+      throw refusal(`the JSON is incomplete from line ${this.#firstLine} on; check that the file is whole`);
   }
 
   #addQuoted(character: string): void {
@@ -53,7 +60,11 @@ class Splitter {
     if (this.#depth > 0) this.#add(character);
     else if (this.#place === "array" && ",]".includes(character)) this.#endElement(character);
     else if (this.#place === "array" || (this.#place === "objects" && character === "{")) this.#add(character);
-    else throw refusal(`line ${this.#line} has ${JSON.stringify(character)} outside the JSON; give one array, or send each line with --format lines`);
+    else
+      throw refusal(
+        `line ${this.#line} has ${JSON.stringify(character)} outside the JSON; ` +
+          "give one array, or send each line with --format lines",
+      );
   }
 
   #endElement(character: string): void {
@@ -78,7 +89,10 @@ class Splitter {
     try {
       JSON.parse(this.#value);
     } catch (thrown) {
-      throw refusal(`the value in line ${this.#firstLine} is not JSON: ${(thrown as Error).message.replace(/ (in JSON )?at position.*/, "")}`);
+      throw refusal(
+        `the value in line ${this.#firstLine} is not JSON: ` +
+          `${(thrown as Error).message.replace(/ (in JSON )?at position.*/, "")}`,
+      );
     }
     this.#found.push({ number: this.#firstLine, text: Buffer.from(this.#value) });
     this.#value = "";

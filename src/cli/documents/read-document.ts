@@ -20,7 +20,11 @@ export type DocumentKind = "json" | "csv" | "csv-or-lines";
 type Records = () => AsyncIterable<NumberedLine[]> | [];
 
 /** Yields the first record only when all are known to be valid. @throws QuireError INVALID_FIELD */
-export async function* readDocument(decoded: DecodedText, kind: DocumentKind, options: DocumentOptions): AsyncGenerator<NumberedLine[]> {
+export async function* readDocument(
+  decoded: DecodedText,
+  kind: DocumentKind,
+  options: DocumentOptions,
+): AsyncGenerator<NumberedLine[]> {
   const text = new HeldText(options.interrupted);
   try {
     await text.fill(decoded);
@@ -47,7 +51,9 @@ async function rowsOf(text: HeldText, kind: DocumentKind, options: DocumentOptio
   const { line } = layout.header;
   const problem = `line ${line} ${layout.doubt.problem}`;
   if (kind === "csv" || !layout.doubt.isRecord)
-    throw refusal(`${problem}; name the header, such as --header-line ${line}, or send each line unchanged with --format lines`);
+    throw refusal(
+      `${problem}; name the header, such as --header-line ${line}, or send each line unchanged with --format lines`,
+    );
   say(`Each line is sent unchanged: ${problem}. --header-line names a header.`);
   return () => numbered(decodedLines({ encoding: "utf-8", chunks: text.chunks() }, INPUT_BYTES_MAX));
 }

@@ -11,7 +11,10 @@ export interface InputOptions extends DocumentOptions {
 }
 
 /** Yields the text of each record. @throws QuireError INVALID_FIELD, RECORD_TOO_LARGE */
-export async function* readInput(input: AsyncIterable<Buffer | string>, options: InputOptions): AsyncGenerator<NumberedLine[]> {
+export async function* readInput(
+  input: AsyncIterable<Buffer | string>,
+  options: InputOptions,
+): AsyncGenerator<NumberedLine[]> {
   if (options.encoding === "binary") return yield* numbered(binaryLines(input, undefined, INPUT_BYTES_MAX));
   const { encoding, chunks } = await decodeText(input, options.encoding);
   const rest = chunks[Symbol.asyncIterator]();
@@ -21,8 +24,13 @@ export async function* readInput(input: AsyncIterable<Buffer | string>, options:
     yield* { [Symbol.asyncIterator]: () => rest };
   };
   const [decoded, kind] = [{ encoding, chunks: all() }, options.kind ?? kindOf(start.toString().trim(), options)];
-  const likely = kind === "lines" && options.kind === undefined && options.format.kind === "value" && likelyKind(start.toString().trimStart());
-  if (likely) options.say(`Each line is sent unchanged. If the input is ${likely.toUpperCase()}, use --format ${likely}.`);
+  const likely =
+    kind === "lines" &&
+    options.kind === undefined &&
+    options.format.kind === "value" &&
+    likelyKind(start.toString().trimStart());
+  if (likely)
+    options.say(`Each line is sent unchanged. If the input is ${likely.toUpperCase()}, use --format ${likely}.`);
   if (kind === "lines") yield* numbered(decodedLines(decoded, INPUT_BYTES_MAX));
   else yield* (await import("./read-document.js")).readDocument(decoded, kind, options);
 }
@@ -33,17 +41,23 @@ function likelyKind(start: string): DocumentKind | undefined {
   return /^"?\p{L}[\p{L}\w "]*([,;\t]"?\p{L}[\p{L}\w "]*)+[\r\n]/u.test(start) ? "csv" : undefined;
 }
 
-/** A pipe may never end, and its lines may look like anything. So it is a document only if its first line cannot be the record that was meant. */
+/**
+ * A pipe may never end, and its lines may look like anything. So it is a document only if its first line cannot be the
+ * record that was meant.
+ */
 function kindOf(start: string, { fileName, format }: InputOptions): DocumentKind | "lines" {
   if (format.kind === "separator") return "lines";
   const [first = "", second] = start.split(/[\r\n]+/, 2).map((line) => line.trim());
   const needsObjects = format.kind === "record" || (format.kind === "field" && !/^\d+$/.test(format.field));
   const isJsonFile = /\.json$/i.test(fileName);
-  if (first === "[" || (needsObjects && /^\[\s*[{\]]/.test(first)) || (first === "{" && (needsObjects || isJsonFile))) return "json";
+  if (first === "[" || (needsObjects && /^\[\s*[{\]]/.test(first)) || (first === "{" && (needsObjects || isJsonFile)))
+    return "json";
   // Without a second line, the first one may only be cut off by the end of the chunk.
   if (second !== undefined && /^\[\s*\{(.*,)?$/.test(first)) return "json";
   if (isJsonFile && /^[[/`]/.test(first)) return first.endsWith("]") && second?.startsWith("[") ? "lines" : "json";
   if (format.kind === "record" || first.startsWith("{")) return "lines";
   if (/\.[ct]sv$/i.test(fileName)) return format.kind === "value" ? "csv-or-lines" : "csv";
-  return needsObjects && format.kind === "field" && first.split(/[,;\t|"]/).some((cell) => cell.trim() === format.field) ? "csv" : "lines";
+  return needsObjects && format.kind === "field" && first.split(/[,;\t|"]/).some((cell) => cell.trim() === format.field)
+    ? "csv"
+    : "lines";
 }

@@ -7,8 +7,13 @@ import type { CurrentTolerance } from "./current-tolerance.js";
 
 const PARTITIONS_SHOWN_MAX = 10;
 
-export function explanationText(title: string, { quorum: { n, w, r }, flush, flushIntervalMs }: DurabilitySettings, explanation: Explanation): string {
-  const flushed = flush === "batch" ? "fsync before acknowledgement" : `fsync within ${formatDuration(flushIntervalMs)}`;
+export function explanationText(
+  title: string,
+  { quorum: { n, w, r }, flush, flushIntervalMs }: DurabilitySettings,
+  explanation: Explanation,
+): string {
+  const flushed =
+    flush === "batch" ? "fsync before acknowledgement" : `fsync within ${formatDuration(flushIntervalMs)}`;
   return [
     paragraph(`${title}: N=${n} replicas, W=${w} to acknowledge, R=${r} to elect, ${flushed}`),
     "",
@@ -16,12 +21,20 @@ export function explanationText(title: string, { quorum: { n, w, r }, flush, flu
     "",
     table(
       ["BROKERS DOWN", "WRITES IF THE LEADER IS UP", "WRITES IF IT IS DOWN"],
-      explanation.brokersDown.map(({ down, leaderUp, leaderDown }) => [`${down} of ${n}`, leaderUp ?? "-", leaderDown ?? "-"]),
+      explanation.brokersDown.map(({ down, leaderUp, leaderDown }) => [
+        `${down} of ${n}`,
+        leaderUp ?? "-",
+        leaderDown ?? "-",
+      ]),
     ),
     "",
     table(
       ["DISKS PERMANENTLY LOST", "ACKNOWLEDGED RECORDS", "ELECTIONS"],
-      explanation.disksLost.map(({ lost, records, elections }) => [`${lost} of ${n}`, records, elections ? "go on" : "stop"]),
+      explanation.disksLost.map(({ lost, records, elections }) => [
+        `${lost} of ${n}`,
+        records,
+        elections ? "go on" : "stop",
+      ]),
     ),
   ].join("\n");
 }
@@ -33,19 +46,30 @@ export function currentToleranceText(states: readonly CurrentTolerance[]): strin
     const text = textOf(state);
     partitionsByText.set(text, [...(partitionsByText.get(text) ?? []), state.partition]);
   }
-  return prose([...partitionsByText].map(([text, partitions]) => [`Now ${nameOf(partitions, states.length)}: ${text}`]));
+  return prose(
+    [...partitionsByText].map(([text, partitions]) => [`Now ${nameOf(partitions, states.length)}: ${text}`]),
+  );
 }
 
 function textOf({ state, down, incomplete, mayStillFail }: CurrentTolerance): string {
-  if (state === "unknown") return "unknown whether replicas are complete, because a broker did not answer or runs an older release.";
+  if (state === "unknown")
+    return "unknown whether replicas are complete, because a broker did not answer or runs an older release.";
   const brokers = (nodeIds: readonly number[], condition: string): string[] =>
-    nodeIds.length === 0 ? [] : [`${nodeIds.length === 1 ? "broker" : "brokers"} ${[...nodeIds].sort((a, b) => a - b).join(", ")} ${condition}`];
+    nodeIds.length === 0
+      ? []
+      : [
+          `${nodeIds.length === 1 ? "broker" : "brokers"} ${[...nodeIds].sort((a, b) => a - b).join(", ")} ` +
+            `${condition}`,
+        ];
   const problems = [...brokers(down, "down"), ...brokers(incomplete, "incomplete")];
   const replicas = problems.length === 0 ? "all replicas complete" : problems.join("; ");
   if (state === "stopped") return `${replicas}. Writes are not possible.`;
   const more = problems.length === 0 ? "" : " more";
   if (mayStillFail === 0) return `${replicas}. One${more} failed broker stops writes or elections.`;
-  return `${replicas}. Writes continue if ${mayStillFail === 1 ? `one${more} broker fails` : `${mayStillFail}${more} brokers fail`}.`;
+  return (
+    `${replicas}. ` +
+    `Writes continue if ${mayStillFail === 1 ? `one${more} broker fails` : `${mayStillFail}${more} brokers fail`}.`
+  );
 }
 
 function nameOf(partitions: readonly number[], total: number): string {

@@ -1,4 +1,7 @@
-/** Adds a broker to the folder of `quire init`. It does not ask the cluster, because the authority's key is best kept on a machine without access to it. */
+/**
+ * Adds a broker to the folder of `quire init`. It does not ask the cluster, because the authority's key is best kept on
+ * a machine without access to it.
+ */
 
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -31,7 +34,9 @@ export async function addBroker(wishes: JoinWishes & { readonly like: string | u
   const paths = folders.map((name) => settingsFileOf({ folder: join(root, name) })).filter(existsSync);
   const like = wishes.like ?? paths[0];
   if (like === undefined) {
-    const remedy = "name the folder of quire init with --folder, or a copy of a broker's settings with --like. Without TLS, quire server --join is enough";
+    const remedy =
+      "name the folder of " +
+      "quire init with --folder, or a copy of a broker's settings with --like. Without TLS, quire server --join is enough";
     throw new QuireError("INVALID_FIELD", `${root} has no quire.yaml of a broker; ${remedy}`);
   }
   const file = readSettingsFile(like);
@@ -39,13 +44,19 @@ export async function addBroker(wishes: JoinWishes & { readonly like: string | u
   const configs = [model, ...paths.map((path) => resolve({ file: readSettingsFile(path) }).config)];
   const profiles = await profilesFor(root, configs.map(clientAddressOf));
   // A profile still counts a broker whose folder was moved to its machine.
-  const nodeIds = [...folders.map((name) => Number(name.split("-")[1])), ...profiles.map(({ settings }) => settings?.brokers?.length ?? 0)];
+  const nodeIds = [
+    ...folders.map((name) => Number(name.split("-")[1])),
+    ...profiles.map(({ settings }) => settings?.brokers?.length ?? 0),
+  ];
   const plan = planJoin(wishes, { model, configs, nodeIds });
   const settings = changedSettings(file.content as object, plan);
 
   const files = await issue(root, plan.holder, validFor(CERTIFICATE_DAYS));
   writeText(settingsFileOf(plan), settings, { isSecret: (statSync(like).mode & 0o004) === 0 });
-  files.push({ path: settingsFileOf(plan), content: `settings of broker ${plan.nodeId}, from those of broker ${model.nodeId}` });
+  files.push({
+    path: settingsFileOf(plan),
+    content: `settings of broker ${plan.nodeId}, from those of broker ${model.nodeId}`,
+  });
   if (!plan.isLocal) {
     const path = join(plan.folder, "quire.service");
     writeText(path, readText(join(dirname(like), "quire.service")) ?? unitText());

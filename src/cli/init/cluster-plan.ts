@@ -34,7 +34,10 @@ export interface BrokerPlan {
 }
 
 export interface ClusterPlan {
-  /** Whether all brokers run on this machine, on loopback. They then use their files where they are, and need no systemd. */
+  /**
+   * Whether all brokers run on this machine, on loopback. They then use their files where they are, and need no
+   * systemd.
+   */
   readonly isLocal: boolean;
   readonly brokers: readonly BrokerPlan[];
 }
@@ -49,14 +52,21 @@ interface Wishes {
 /** @throws QuireError INVALID_FIELD unless `hosts` are three different machines, or all this machine */
 export function planCluster({ hosts: given, root, portBase, listeners: chosen }: Wishes): ClusterPlan {
   if (given.length !== BROKERS) {
-    throw new QuireError("INVALID_FIELD", `give ${BROKERS} hosts, not ${given.length}; to try it on this machine: quire init localhost localhost localhost`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `give ${BROKERS} hosts, not ${given.length}; to try it on this machine: quire init localhost localhost localhost`,
+    );
   }
   const hosts = given.map(checkHost).map((host) => (isIP(host) === 6 ? `[${host}]` : host));
   const isLocal = hosts.every(isLoopbackHost);
   const unreachable = isLocal ? undefined : hosts.find(isLoopbackHost);
-  if (unreachable !== undefined) throw new QuireError("INVALID_FIELD", `other machines cannot reach ${unreachable}; give the name of each machine`);
+  if (unreachable !== undefined)
+    throw new QuireError("INVALID_FIELD", `other machines cannot reach ${unreachable}; give the name of each machine`);
   if (!isLocal && new Set(hosts).size < BROKERS)
-    throw new QuireError("INVALID_FIELD", "a host is given twice; give three different machines, or localhost three times");
+    throw new QuireError(
+      "INVALID_FIELD",
+      "a host is given twice; give three different machines, or localhost three times",
+    );
   const brokers = hosts.map((host, at): BrokerPlan => {
     const nodeId = at + 1;
     const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host]);
@@ -64,11 +74,30 @@ export function planCluster({ hosts: given, root, portBase, listeners: chosen }:
     const shift = isLocal ? at : 0;
     const client = portBase + shift;
     const listeners = chosen.map((listener) => ({ ...listener, port: listener.portBase + shift }));
-    const common = { nodeId, holder, host, folder, listeners, ports: { client, peer: client + PORT_DISTANCE, http: client - PORT_DISTANCE } };
+    const common = {
+      nodeId,
+      holder,
+      host,
+      folder,
+      listeners,
+      ports: { client, peer: client + PORT_DISTANCE, http: client - PORT_DISTANCE },
+    };
     if (isLocal)
-      return { ...common, listenHost: host, settingsFolder: resolve(folder), dataFolder: resolve(folder, "data"), auditFile: resolve(folder, "audit.log") };
+      return {
+        ...common,
+        listenHost: host,
+        settingsFolder: resolve(folder),
+        dataFolder: resolve(folder, "data"),
+        auditFile: resolve(folder, "audit.log"),
+      };
     const listenHost = host.startsWith("[") ? "[::]" : "0.0.0.0";
-    return { ...common, listenHost, settingsFolder: SETTINGS_FOLDER, dataFolder: DATA_FOLDER, auditFile: `${LOG_FOLDER}/audit.log` };
+    return {
+      ...common,
+      listenHost,
+      settingsFolder: SETTINGS_FOLDER,
+      dataFolder: DATA_FOLDER,
+      auditFile: `${LOG_FOLDER}/audit.log`,
+    };
   });
   return { isLocal, brokers };
 }

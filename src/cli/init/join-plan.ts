@@ -1,4 +1,6 @@
-/** Decides the node id of a broker that joins a cluster, and how its settings differ from those of an existing broker. */
+/**
+ * Decides the node id of a broker that joins a cluster, and how its settings differ from those of an existing broker.
+ */
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { hostOf, isLoopbackHost, isWildcard, portOf } from "../../base/address.js";
@@ -51,12 +53,19 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   const name = checkHost(wishes.host);
   const host = isIP(name) === 6 ? `[${name}]` : name;
   const isLocal = isLoopbackHost(hostOf(peerAddressOf(model)));
-  if (isLocal && !isLoopbackHost(host)) refuse(`${host} cannot reach this cluster, which listens on loopback; give localhost`);
+  if (isLocal && !isLoopbackHost(host))
+    refuse(`${host} cannot reach this cluster, which listens on loopback; give localhost`);
   if (!isLocal && isLoopbackHost(host)) refuse(`other machines cannot reach ${host}; give the name of the machine`);
-  if (model.tls.certFile === "") refuse(`broker ${model.nodeId} has no TLS; such a cluster grows with quire server --join`);
-  if (model.rack !== "" && wishes.rack === undefined) refuse(`broker ${model.nodeId} is in rack ${model.rack}; name the rack of the new broker with --rack`);
-  const twin = isLocal || wishes.nodeId !== undefined ? undefined : configs.find((config) => hostOf(clientAddressOf(config)) === host);
-  if (twin !== undefined) refuse(`${host} already has broker ${twin.nodeId}; for its successor on that machine, give a new --node-id`);
+  if (model.tls.certFile === "")
+    refuse(`broker ${model.nodeId} has no TLS; such a cluster grows with quire server --join`);
+  if (model.rack !== "" && wishes.rack === undefined)
+    refuse(`broker ${model.nodeId} is in rack ${model.rack}; name the rack of the new broker with --rack`);
+  const twin =
+    isLocal || wishes.nodeId !== undefined
+      ? undefined
+      : configs.find((config) => hostOf(clientAddressOf(config)) === host);
+  if (twin !== undefined)
+    refuse(`${host} already has broker ${twin.nodeId}; for its successor on that machine, give a new --node-id`);
   const nodeId = chooseNodeId(wishes.nodeId, known);
   const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host]);
   const { folder } = holderFiles(wishes.root, holder);
@@ -72,12 +81,18 @@ export function planJoin(wishes: JoinWishes, known: KnownCluster): JoinPlan {
   };
   // Without `join`, the broker would found a cluster of its own.
   if (changes.join.length === 0) refuse(`the cluster has no other broker than the one at ${host}; give another host`);
-  const notes = model.processes > 1 ? [`The setting processes: ${model.processes} is not copied, because each process needs a certificate.`] : [];
+  const notes =
+    model.processes > 1
+      ? [`The setting processes: ${model.processes} is not copied, because each process needs a certificate.`]
+      : [];
   return { nodeId, holder, host, folder, isLocal, address: addresses.advertise, changes, notes };
 }
 
 function chooseNodeId(given: number | undefined, { configs, nodeIds }: KnownCluster): number {
-  const used = [...nodeIds, ...configs.flatMap((config) => [...machineBrokers(config), ...config.peers]).map(({ nodeId }) => nodeId)];
+  const used = [
+    ...nodeIds,
+    ...configs.flatMap((config) => [...machineBrokers(config), ...config.peers]).map(({ nodeId }) => nodeId),
+  ];
   // The higher ids belong to the further processes of machines.
   const nodeId = given ?? Math.max(0, ...used.filter((id) => id < limits.nodeIdStep)) + 1;
   if (nodeId < 1 || nodeId > limits.nodeIdMax) refuse(`--node-id ${nodeId} is outside 1 to ${limits.nodeIdMax}`);
@@ -85,9 +100,14 @@ function chooseNodeId(given: number | undefined, { configs, nodeIds }: KnownClus
   return nodeId;
 }
 
-/** Returns the distance from the ports of the model to those of the new broker. @param neighbours the brokers on the same machine */
+/**
+ * Returns the distance from the ports of the model to those of the new broker.
+ *
+ * @param neighbours the brokers on the same machine
+ */
 function portShift(port: number | undefined, model: Config, neighbours: readonly Config[]): number {
-  const portsOf = (config: Config): number[] => listeningAddresses(config).flatMap(([, address]) => portOf(address) || []);
+  const portsOf = (config: Config): number[] =>
+    listeningAddresses(config).flatMap(([, address]) => portOf(address) || []);
   const taken = new Set([
     ...neighbours.flatMap(machineBrokers).flatMap(portsOf),
     ...neighbours.flatMap(({ peers }) => peers.map(({ address }) => portOf(address))),
@@ -95,11 +115,16 @@ function portShift(port: number | undefined, model: Config, neighbours: readonly
   for (let shift = port === undefined ? 0 : port - portOf(model.listen); ; shift++) {
     const clash = portsOf(model).find((each) => taken.has(each + shift));
     if (clash === undefined) return shift;
-    if (port !== undefined) refuse(`--port ${port} needs port ${clash + shift}, which another broker has; give another one`);
+    if (port !== undefined)
+      refuse(`--port ${port} needs port ${clash + shift}, which another broker has; give another one`);
   }
 }
 
-function addressesAt(host: string, shift: number, model: Config): { readonly advertise: string; readonly peerAdvertise: string } {
+function addressesAt(
+  host: string,
+  shift: number,
+  model: Config,
+): { readonly advertise: string; readonly peerAdvertise: string } {
   const moved = (address: string, to = host): string => `${to}:${portOf(address) && portOf(address) + shift}`;
   const listenHost = (address: string): string => {
     if (isWildcard(address)) return host.startsWith("[") ? "[::]" : hostOf(address);
@@ -107,8 +132,14 @@ function addressesAt(host: string, shift: number, model: Config): { readonly adv
     return isLoopbackHost(hostOf(address)) && !isLoopbackHost(host) ? hostOf(address) : host;
   };
   return {
-    ...Object.fromEntries(listeningAddresses(model).map(([setting, address]) => [setting, moved(address, listenHost(address))])),
-    ...Object.fromEntries(listenersOn(model).flatMap(({ name, advertise }) => (advertise === "" ? [] : [[`${name}.advertise`, moved(advertise)]]))),
+    ...Object.fromEntries(
+      listeningAddresses(model).map(([setting, address]) => [setting, moved(address, listenHost(address))]),
+    ),
+    ...Object.fromEntries(
+      listenersOn(model).flatMap(({ name, advertise }) =>
+        advertise === "" ? [] : [[`${name}.advertise`, moved(advertise)]],
+      ),
+    ),
     advertise: moved(clientAddressOf(model)),
     peerAdvertise: moved(peerAddressOf(model)),
   };
@@ -116,7 +147,12 @@ function addressesAt(host: string, shift: number, model: Config): { readonly adv
 
 function pathsIn(folder: string, { tls }: Config): Record<string, string> {
   const { certFile, keyFile, caFile } = filesIn(folder, "broker");
-  return { "tls.certFile": certFile, "tls.keyFile": keyFile, "tls.caFile": caFile, ...(tls.clientCaFile === tls.caFile && { "tls.clientCaFile": caFile }) };
+  return {
+    "tls.certFile": certFile,
+    "tls.keyFile": keyFile,
+    "tls.caFile": caFile,
+    ...(tls.clientCaFile === tls.caFile && { "tls.clientCaFile": caFile }),
+  };
 }
 
 function refuse(message: string): never {

@@ -7,22 +7,34 @@ import type { JoinPlan } from "./join-plan.js";
 
 type Step = readonly [text: string, commands: readonly string[]];
 
-const PROGRAM_COMMANDS = ["quire user create shop --no-password", "quire rule allow shop write --topic orders", "quire token create --user shop"];
+const PROGRAM_COMMANDS = [
+  "quire user create shop --no-password",
+  "quire rule allow shop write --topic orders",
+  "quire token create --user shop",
+];
 
 const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: { root: string; profile: string; administrator: string }): string {
+export function nextSteps(
+  plan: ClusterPlan,
+  { root, profile, administrator }: { root: string; profile: string; administrator: string },
+): string {
   const [first] = plan.brokers;
   const steps: readonly Step[] = [
     ...(plan.isLocal ? startHere(plan) : startOnMachines(plan.brokers, "each")),
-    ["Use the cluster as its administrator:", [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait"]],
+    [
+      "Use the cluster as its administrator:",
+      [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait"],
+    ],
     ["Give each program a user, its rights, a token, and ca.crt:", PROGRAM_COMMANDS],
     [
-      `To log in at the console, https://${first?.host}:${first?.ports.http}, let your browser trust ca.crt, and give the administrator a password:`,
+      `To log in at the console, https://${first?.host}:${first?.ports.http}, let your browser trust ca.crt, ` +
+        "and give the administrator a password:",
       [`quire user create ${administrator}`],
     ],
     [
-      `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
+      `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. ` +
+        `The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
       [certsCommand("renew", { folder: root })],
     ],
   ];
@@ -30,20 +42,30 @@ export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: {
 }
 
 export function joinSteps(plan: JoinPlan, profile: string | undefined): string {
-  const start: Step[] = plan.isLocal ? [["Start the broker in a terminal of its own:", [serverCommand(plan)]]] : startOnMachines([plan], "the");
+  const start: Step[] = plan.isLocal
+    ? [["Start the broker in a terminal of its own:", [serverCommand(plan)]]]
+    : startOnMachines([plan], "the");
   const status = `quire cluster status${profile === undefined ? "" : ` --profile ${quoted(profile)}`}`;
   return numbered([...start, [`Check that broker ${plan.nodeId} has joined:`, [status]]]);
 }
 
 const numbered = (steps: readonly Step[]): string =>
-  steps.map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`).join("\n\n");
+  steps
+    .map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`)
+    .join("\n\n");
 
-const serverCommand = (broker: Pick<BrokerPlan, "folder">): string => `quire server --config ${quoted(settingsFileOf(broker))}`;
+const serverCommand = (broker: Pick<BrokerPlan, "folder">): string =>
+  `quire server --config ${quoted(settingsFileOf(broker))}`;
 
-const startHere = ({ brokers }: ClusterPlan): Step[] => [["Start each broker in a terminal of its own:", brokers.map(serverCommand)]];
+const startHere = ({ brokers }: ClusterPlan): Step[] => [
+  ["Start each broker in a terminal of its own:", brokers.map(serverCommand)],
+];
 
 const startOnMachines = (brokers: readonly Pick<BrokerPlan, "folder" | "host">[], each: "each" | "the"): Step[] => [
-  [`Copy ${each} broker's folder to its machine:`, brokers.map(({ folder, host }) => `scp -r ${quoted(folder)} ${quoted(`${host}:quire-broker`)}`)],
+  [
+    `Copy ${each} broker's folder to its machine:`,
+    brokers.map(({ folder, host }) => `scp -r ${quoted(folder)} ${quoted(`${host}:quire-broker`)}`),
+  ],
   [
     `On ${each} machine, with Node and quire installed:`,
     [

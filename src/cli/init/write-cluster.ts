@@ -15,12 +15,16 @@ export interface WrittenCluster {
 }
 
 /** Writes all files of a new cluster. @throws QuireError INVALID_FIELD if `root` is not empty; INVALID_NAME */
-export async function writeCluster(plan: ClusterPlan, { root, administrator }: { root: string; administrator: string }): Promise<WrittenCluster> {
+export async function writeCluster(
+  plan: ClusterPlan,
+  { root, administrator }: { root: string; administrator: string },
+): Promise<WrittenCluster> {
   const user = userHolder(administrator);
   if (namesIn(root).length > 0) {
     throw new QuireError(
       "INVALID_FIELD",
-      `${root} is not empty, and nothing is overwritten; name another --folder, or add certificates with quire certs issue`,
+      `${root} is not empty, and nothing is overwritten; ` +
+        "name another --folder, or add certificates with quire certs issue",
     );
   }
   const validity = validFor(CERTIFICATE_DAYS);
@@ -31,11 +35,16 @@ export async function writeCluster(plan: ClusterPlan, { root, administrator }: {
   };
   for (const broker of plan.brokers) {
     files.push(...(await issue(root, broker.holder, validity)));
-    write({ path: settingsFileOf(broker), content: `settings of broker ${broker.nodeId}` }, settingsText(broker, plan, administrator));
+    write(
+      { path: settingsFileOf(broker), content: `settings of broker ${broker.nodeId}` },
+      settingsText(broker, plan, administrator),
+    );
     if (!plan.isLocal) write({ path: join(broker.folder, "quire.service"), content: "unit for systemd" }, unitText());
   }
   files.push(...(await issue(root, user, validity)));
   const profile = join(holderFiles(root, user).folder, "profile.yaml");
-  write({ path: profile, content: `profile of ${administrator} for the command line` }, profileText(plan), { isSecret: true });
+  write({ path: profile, content: `profile of ${administrator} for the command line` }, profileText(plan), {
+    isSecret: true,
+  });
   return { files, profile };
 }

@@ -12,7 +12,10 @@ const INVALID_UTF8 = Buffer.alloc(REPLACEMENT.length, 0xff);
 const NOT_TEXT: readonly (readonly [start: Buffer, remedy: string])[] = [
   [Buffer.of(0x1f, 0x8b), "gzip: unpack it first, as in gzip -dc FILE | quire produce TOPIC"],
   [Buffer.of(0x28, 0xb5, 0x2f, 0xfd), "zstd: unpack it first, as in zstd -dc FILE | quire produce TOPIC"],
-  [Buffer.from("PK\x03\x04"), "a zip archive or a workbook of a spreadsheet: first unpack it, or save it as CSV in UTF-8"],
+  [
+    Buffer.from("PK\x03\x04"),
+    "a zip archive or a workbook of a spreadsheet: first unpack it, or save it as CSV in UTF-8",
+  ],
   [Buffer.of(0xd0, 0xcf, 0x11, 0xe0), "an Office document: first save it as text or CSV in UTF-8"],
 ];
 
@@ -31,11 +34,18 @@ export interface DecodedText {
  *
  * @throws QuireError INVALID_FIELD for a known kind of file that is not text
  */
-export async function decodeText(input: AsyncIterable<Buffer | string>, stated: string | undefined): Promise<DecodedText> {
+export async function decodeText(
+  input: AsyncIterable<Buffer | string>,
+  stated: string | undefined,
+): Promise<DecodedText> {
   const chunks = inBytes(input);
   const start = await readStart(chunks);
   const known = NOT_TEXT.find(([begins]) => start.subarray(0, begins.length).equals(begins));
-  if (known !== undefined) throw new QuireError("INVALID_FIELD", `the input is not text but ${known[1]}; --encoding binary sends its bytes unchanged`);
+  if (known !== undefined)
+    throw new QuireError(
+      "INVALID_FIELD",
+      `the input is not text but ${known[1]}; --encoding binary sends its bytes unchanged`,
+    );
   const encoding = markedUnicode(start) ?? stated ?? unmarkedUnicode(start);
   const all = joined(start, chunks);
   return { encoding, chunks: encoding === "utf-8" ? all : decoded(all, encoding) };
@@ -75,6 +85,7 @@ async function* decoded(chunks: AsyncIterable<Buffer>, encoding: string): AsyncG
 
 function withInvalidUtf8(text: string): Buffer {
   const bytes = Buffer.from(text);
-  for (let at = bytes.indexOf(REPLACEMENT); at !== -1; at = bytes.indexOf(REPLACEMENT, at)) INVALID_UTF8.copy(bytes, at);
+  for (let at = bytes.indexOf(REPLACEMENT); at !== -1; at = bytes.indexOf(REPLACEMENT, at))
+    INVALID_UTF8.copy(bytes, at);
   return bytes;
 }

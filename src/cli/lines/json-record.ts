@@ -13,14 +13,24 @@ import type { LineRecord } from "./parse-line.js";
  */
 type Fields = Readonly<Record<string, unknown>>;
 
-export function formatJsonRecord({ partition, offset, timestampMs, keyBytes, valueBytes, headers }: ReceivedRecord<unknown>): string {
+export function formatJsonRecord({
+  partition,
+  offset,
+  timestampMs,
+  keyBytes,
+  valueBytes,
+  headers,
+}: ReceivedRecord<unknown>): string {
   const record = {
     partition,
     offset,
     timestamp: timestampMs === NO_TIMESTAMP ? null : new Date(timestampMs).toISOString(),
     ...bytesField("key", keyBytes),
     ...bytesField("value", valueBytes),
-    headers: headers.map((header) => ({ key: header.key, ...bytesField("value", header.isNull ? undefined : header.value) })),
+    headers: headers.map((header) => ({
+      key: header.key,
+      ...bytesField("value", header.isNull ? undefined : header.value),
+    })),
   };
   return `${JSON.stringify(record)}\n`;
 }
@@ -39,7 +49,8 @@ export function parseJsonRecord(line: Buffer): LineRecord {
   const { timestamp, headers = [] } = fields as { timestamp?: unknown; headers?: unknown };
   if (!Array.isArray(headers)) throw notRecord("its headers are not a list");
   const timestampMs = typeof timestamp === "string" && !hasImpossibleDay(timestamp) ? Date.parse(timestamp) : undefined;
-  if ((timestamp ?? undefined) !== undefined && !Number.isFinite(timestampMs)) throw notRecord("its timestamp is not a time");
+  if ((timestamp ?? undefined) !== undefined && !Number.isFinite(timestampMs))
+    throw notRecord("its timestamp is not a time");
   return {
     key: bytesIn(fields, "key") ?? undefined,
     value: bytesIn(fields, "value"),
@@ -82,4 +93,5 @@ function bytesIn(fields: Fields, name: string): Buffer | null {
   throw notRecord(`it has no ${name}`);
 }
 
-const notRecord = (why: string): QuireError => new QuireError("INVALID_FIELD", `is not a record as quire consume --json writes it: ${why}`);
+const notRecord = (why: string): QuireError =>
+  new QuireError("INVALID_FIELD", `is not a record as quire consume --json writes it: ${why}`);

@@ -19,8 +19,8 @@ export interface LineSenderOptions {
 
 /**
  * Sends lines as records, and waits for acknowledgements while too many lines are in flight. If a line fails, it is
- * counted, and sending continues. Sending ends if the topic or the partition does not exist, or if the cluster is too old
- * for the options of jobs.
+ * counted, and sending continues. Sending ends if the topic or the partition does not exist, or if the cluster is too
+ * old for the options of jobs.
  */
 export class LineSender {
   acknowledged = 0;
@@ -106,7 +106,8 @@ export class LineSender {
     }
     if (this.failed > FAILURES_SHOWN_MAX) return;
     this.#options.onFailure(`quire: line ${line}: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
-    if (this.failed === FAILURES_SHOWN_MAX) this.#options.onFailure("quire: further failures are counted and not shown");
+    if (this.failed === FAILURES_SHOWN_MAX)
+      this.#options.onFailure("quire: further failures are counted and not shown");
   }
 
   async #untilInFlightBelow(count: number): Promise<void> {
@@ -121,4 +122,7 @@ export class LineSender {
 
 const isFatal = (thrown: unknown): thrown is QuireError =>
   thrown instanceof QuireError &&
-  (["TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND", "FEATURE_LEVEL_UNSUPPORTED", "PERMISSION_DENIED"].includes(thrown.reason) || thrown.status === "UNAUTHENTICATED");
+  (["TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND", "FEATURE_LEVEL_UNSUPPORTED", "PERMISSION_DENIED"].includes(
+    thrown.reason,
+  ) ||
+    thrown.status === "UNAUTHENTICATED");

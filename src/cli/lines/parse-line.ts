@@ -5,7 +5,8 @@ import { parseJsonRecord } from "./json-record.js";
 /**
  * How a line becomes a record:
  * - `value`: the line is the value.
- * - `separator`: the key is the text before the first separator, and the value is the text after it. A value that equals `tombstone` stands for no value.
+ * - `separator`: the key is the text before the first separator, and the value is the text after it. A value that
+ *   equals `tombstone` stands for no value.
  * - `field`: the line is the value. It is a JSON object, and one of its fields is the key.
  * - `record`: the line is a whole record as JSON.
  */
@@ -59,7 +60,11 @@ function keyInField(line: Buffer, field: string): string {
   const value = isObject ? (parsed as Record<string, unknown>)[field] : undefined;
   if (typeof value === "number") return numberAsWritten(text, field);
   if (typeof value === "boolean") return String(value);
-  if (typeof value !== "string") throw new QuireError("INVALID_FIELD", `has no field ${JSON.stringify(field)} with a text or a number`);
+  if (typeof value !== "string")
+    throw new QuireError("INVALID_FIELD", `has no field ${JSON.stringify(field)} with a text or a number`);
   if (Buffer.from(value).toString() === value) return value;
-  throw new QuireError("INVALID_FIELD", `has half a character (an unpaired surrogate) in field ${JSON.stringify(field)}, which cannot be a key`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `has half a character (an unpaired surrogate) in field ${JSON.stringify(field)}, which cannot be a key`,
+  );
 }

@@ -3,8 +3,8 @@ import type { ReceivedRecord } from "../../client/index.js";
 type SearchedRecord = Pick<ReceivedRecord<unknown>, "keyBytes" | "valueBytes" | "headers">;
 
 /**
- * Returns a function that finds records with a text in their key, value or headers, without regard to case. A text such as `customer.id=7` also finds records whose
- * value is JSON with this field.
+ * Returns a function that finds records with a text in their key, value or headers, without regard to case. A text such
+ * as `customer.id=7` also finds records whose value is JSON with this field.
  */
 export function recordFilter(filter: string): (record: SearchedRecord) => boolean {
   const text = filter.toLowerCase();
@@ -28,7 +28,10 @@ function fieldFilter(filter: string): ((json: string) => boolean) | undefined {
     // Only JSON with escapes can have the value without containing its text. Parsing takes longer than this check.
     if (!lower.includes(expected) && !json.includes("\\")) return false;
     const value = valueAt(json, path);
-    if (typeof value !== "number") return (typeof value !== "object" || value === null) && value !== undefined && String(value).toLowerCase() === expected;
+    if (typeof value !== "number")
+      return (
+        (typeof value !== "object" || value === null) && value !== undefined && String(value).toLowerCase() === expected
+      );
     // `JSON.parse` rounds large numbers, so the digits must be in the text, too.
     return expected !== "" && Number(expected) === value && lower.includes(expected);
   };

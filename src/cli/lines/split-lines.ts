@@ -11,7 +11,8 @@ const BYTE_ORDER_MARK = Buffer.from("\uFEFF");
  * Reading ends with an error if a line has not ended after this many bytes. This is more than the limit for records, so
  * that the client refuses a record that is slightly too large. The client's error names the limit that applies.
  */
-const lineBytesMaxFor = (recordBytesMax = 0): number => Math.max(limits.requestBytes, recordBytesMax + limits.recordBytes);
+const lineBytesMaxFor = (recordBytesMax = 0): number =>
+  Math.max(limits.requestBytes, recordBytesMax + limits.recordBytes);
 /** The client may not know the topic's limit yet. */
 export const INPUT_BYTES_MAX = lineBytesMaxFor(limits.largeRecordBytes);
 /** The maximum length of the text that an error message shows before an invalid byte. */
@@ -36,7 +37,10 @@ export async function* numbered(groups: AsyncIterable<Buffer[]>): AsyncGenerator
  * @throws QuireError RECORD_TOO_LARGE for a line that is too long, INVALID_FIELD for a line that is not text. All lines
  * before it are yielded first.
  */
-export async function* decodedLines({ encoding, chunks }: DecodedText, bytesMax = lineBytesMaxFor()): AsyncGenerator<Buffer[]> {
+export async function* decodedLines(
+  { encoding, chunks }: DecodedText,
+  bytesMax = lineBytesMaxFor(),
+): AsyncGenerator<Buffer[]> {
   let count = 0;
   for await (const group of binaryLines(chunks, splitAtReturns, bytesMax)) {
     const invalid = group.findIndex((line) => !isUtf8(line));
@@ -94,7 +98,10 @@ function splitAtReturns(text: Buffer): Buffer[] {
 }
 
 function trimmed(line: Buffer): Buffer {
-  const start = line[0] === BYTE_ORDER_MARK[0] && line.subarray(0, BYTE_ORDER_MARK.length).equals(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK.length : 0;
+  const start =
+    line[0] === BYTE_ORDER_MARK[0] && line.subarray(0, BYTE_ORDER_MARK.length).equals(BYTE_ORDER_MARK)
+      ? BYTE_ORDER_MARK.length
+      : 0;
   const end = line.at(-1) === RETURN ? line.length - 1 : line.length;
   return end - start === line.length ? line : line.subarray(start, end);
 }
@@ -102,7 +109,8 @@ function trimmed(line: Buffer): Buffer {
 const tooLong = (number: number, bytesMax: number): QuireError =>
   new QuireError(
     "RECORD_TOO_LARGE",
-    `line ${number} is longer than ${formatBytes(bytesMax)}; ${sentBefore(number)}. Is the input text, with one record in a line?`,
+    `line ${number} is longer than ${formatBytes(bytesMax)}; ${sentBefore(number)}. ` +
+      "Is the input text, with one record in a line?",
   );
 
 function notText(line: Buffer, number: number, encoding: string): QuireError {
@@ -110,7 +118,8 @@ function notText(line: Buffer, number: number, encoding: string): QuireError {
   const where = before === "" ? "" : ` after ${JSON.stringify(before.slice(-CONTEXT_CHARACTERS_MAX))}`;
   return new QuireError(
     "INVALID_FIELD",
-    `line ${number} is not ${encoding} text${where}; ${sentBefore(number)}. Name the encoding, such as --encoding windows-1252, or send bytes unchanged with --encoding binary`,
+    `line ${number} is not ${encoding} text${where}; ${sentBefore(number)}. ` +
+      "Name the encoding, such as --encoding windows-1252, or send bytes unchanged with --encoding binary",
   );
 }
 

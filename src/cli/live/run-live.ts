@@ -24,7 +24,10 @@ export interface RunLiveOptions extends Timing {
   readonly terminal: Terminal;
 }
 
-/** Shows a view, and updates it at intervals. Resolves when the user quits or `signal` is aborted. The caller closes the terminal. */
+/**
+ * Shows a view, and updates it at intervals. Resolves when the user quits or `signal` is aborted. The caller closes the
+ * terminal.
+ */
 export async function runLive(view: LiveView, { terminal, clock, intervalMs, signal }: RunLiveOptions): Promise<void> {
   let isEnding = signal.aborted;
   /** Aborted to end the present pause or update early. */

@@ -36,7 +36,10 @@ interface ReportArgs extends ConnectionArgs {
   readonly json: boolean;
 }
 
-/** @throws QuireError if the first request fails. With `--watch`, later errors are shown, and the next request may succeed. */
+/**
+ * @throws QuireError if the first request fails. With `--watch`, later errors are shown, and the next request may
+ *   succeed.
+ */
 export async function showReport<Data>(args: ReportArgs, report: Report<Data>): Promise<void> {
   if (!args.watch) {
     const data = await withQuire(args, report.get);
@@ -57,10 +60,18 @@ async function watch<Data>(quire: Quire, { isJson, signal, ...report }: WatchJob
   if (!isJson && process.stdout.isTTY === true) {
     const terminal = openTerminal();
     try {
-      return await runLive(watchView({ title: report.title, latest: new Latest(first, systemClock), get: () => report.get(quire), text: report.text }), {
-        ...timing,
-        terminal,
-      });
+      return await runLive(
+        watchView({
+          title: report.title,
+          latest: new Latest(first, systemClock),
+          get: () => report.get(quire),
+          text: report.text,
+        }),
+        {
+          ...timing,
+          terminal,
+        },
+      );
     } finally {
       terminal.close();
     }

@@ -16,8 +16,8 @@ export interface Terminal {
 }
 
 /**
- * Control sequences of xterm, which other terminals share: the alternate screen keeps what was on the screen before, and without automatic wrapping, no line can take
- * two rows.
+ * Control sequences of xterm, which other terminals share: the alternate screen keeps what was on the screen before,
+ * and without automatic wrapping, no line can take two rows.
  */
 const OPEN = "\u001b[?1049h\u001b[?25l\u001b[?7l";
 const CLOSE = "\u001b[?7h\u001b[?25h\u001b[?1049l";
@@ -27,7 +27,10 @@ const DEFAULT_SIZE = { columns: 80, rows: 24 };
 /** The time after which a process that cannot be suspended shows its screen again. */
 const SUSPEND_MS = 100;
 
-/** Opens the terminal of this process. It is also closed if the process ends without calling `close`. Ctrl-Z suspends the process. */
+/**
+ * Opens the terminal of this process. It is also closed if the process ends without calling `close`. Ctrl-Z suspends
+ * the process.
+ */
 export function openTerminal(): Terminal {
   const { stdin, stdout } = process;
   const hasKeys = stdin.isTTY === true;
@@ -35,7 +38,8 @@ export function openTerminal(): Terminal {
   let changed = (): void => {};
   const show = (): void => {
     stdout.write(OPEN);
-    // The shell may have changed the mode while this process was suspended. Node then sets the same mode again only after another one.
+    // The shell may have changed the mode while this process was suspended. Node then sets the same mode again only
+    // after another one.
     if (hasKeys) stdin.setRawMode(false).setRawMode(true).resume();
     changed();
   };

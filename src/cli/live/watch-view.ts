@@ -22,7 +22,10 @@ export function watchView<Data>({ title, latest, get, text }: WatchViewOptions<D
       first = Math.max(0, Math.min(first, rows.total - rows.visible));
       const shown = all.slice(first, first + rows.visible).map((line): Line => [line]);
       const hidden = rows.total - first - shown.length;
-      const keys = hidden > 0 || first > 0 ? `lines ${first + 1} to ${first + shown.length} of ${rows.total}   ↑↓ scroll   q quit` : "q quit";
+      const keys =
+        hidden > 0 || first > 0
+          ? `lines ${first + 1} to ${first + shown.length} of ${rows.total}   ↑↓ scroll   q quit`
+          : "q quit";
       return [[{ text: title, style: "bold" }, "  ", statusOf(latest)], ...shown, [{ text: keys, style: "dim" }]];
     },
     press: (key) => {
@@ -34,4 +37,5 @@ export function watchView<Data>({ title, latest, get, text }: WatchViewOptions<D
   };
 }
 
-const statusOf = ({ time, warning }: Latest<unknown>): Span => (warning === undefined ? { text: time, style: "dim" } : { text: warning, style: "red" });
+const statusOf = ({ time, warning }: Latest<unknown>): Span =>
+  warning === undefined ? { text: time, style: "dim" } : { text: warning, style: "red" };

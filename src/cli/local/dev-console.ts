@@ -20,8 +20,8 @@ export interface DevConsole {
 const CLOSE_MS_MAX = 2_000;
 
 /**
- * Serves the console in this process, so that it survives the loss of any broker. Its port is the one below those on which the brokers serve theirs, or any free port if
- * that one is not available.
+ * Serves the console in this process, so that it survives the loss of any broker. Its port is the one below those on
+ * which the brokers serve theirs, or any free port if that one is not available.
  */
 export async function startDevConsole(cluster: LocalCluster): Promise<DevConsole> {
   const [first = ""] = cluster.httpAddresses;
@@ -34,7 +34,9 @@ export async function startDevConsole(cluster: LocalCluster): Promise<DevConsole
     playground: new LocalPlayground(cluster.brokers, reportChange),
     logger: createLogger({ level: "warn", format: "pretty", output: process.stderr }),
   };
-  const server = await startConsoleServer({ ...options, listen: `127.0.0.1:${port}` }).catch(() => startConsoleServer({ ...options, listen: "127.0.0.1:0" }));
+  const server = await startConsoleServer({ ...options, listen: `127.0.0.1:${port}` }).catch(() =>
+    startConsoleServer({ ...options, listen: "127.0.0.1:0" }),
+  );
   return {
     url: `http://${server.address}`,
     // Requests of the console may wait for brokers that are down.
@@ -49,4 +51,5 @@ const CHANGES: Readonly<Record<PlaygroundAction, string>> = {
   start: "is running again",
 };
 
-const reportChange = ({ nodeId }: BrokerProcess, action: PlaygroundAction): void => printMessage(`Broker ${nodeId} ${CHANGES[action]}.`);
+const reportChange = ({ nodeId }: BrokerProcess, action: PlaygroundAction): void =>
+  printMessage(`Broker ${nodeId} ${CHANGES[action]}.`);

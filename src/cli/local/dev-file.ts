@@ -7,7 +7,11 @@ import { planChanges } from "../../tools/cluster-file/plan-changes.js";
 import { planLines } from "../output/cluster-plan-text.js";
 import { printMessage } from "../output/print.js";
 
-/** Reads a cluster file before any broker starts, and returns the function that applies it. @throws QuireError INVALID_FIELD */
+/**
+ * Reads a cluster file before any broker starts, and returns the function that applies it.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
   const file = readClusterFile(path, stateKinds);
   return async (brokers, signal) => {

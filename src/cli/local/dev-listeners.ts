@@ -11,7 +11,9 @@ import { openFlags } from "./open-settings.js";
 export const managementOptions: Readonly<Record<string, Options>> = Object.fromEntries(
   listeners.flatMap(({ name, management: port }) => {
     if (port === undefined) return [];
-    const describe = `First of three ports for ${port.fullTitle}; implies --${name}. Default: ${port.usualPort}, or free ports with --${name}-port-base`;
+    const describe =
+      `First of three ports for ${port.fullTitle}; implies --${name}. ` +
+      `Default: ${port.usualPort}, or free ports with --${name}-port-base`;
     return [[`${port.name}-port-base`, { type: "number", requiresArg: true, describe }]];
   }),
 );
@@ -20,7 +22,9 @@ type Args = Readonly<Record<string, unknown>>;
 
 /** Returns the listeners that `quire dev` serves. @throws QuireError INVALID_FIELD */
 export function servedListeners(args: Args): ChosenListener[] {
-  const implied = listeners.filter(({ management }) => management !== undefined && args[`${management.name}-port-base`] !== undefined);
+  const implied = listeners.filter(
+    ({ management }) => management !== undefined && args[`${management.name}-port-base`] !== undefined,
+  );
   return chosenListeners({ ...args, ...Object.fromEntries(implied.map(({ name }) => [name, true])) });
 }
 
@@ -30,11 +34,17 @@ export const devListeners = (
   environment: NodeJS.ProcessEnv,
   args: Args = {},
 ): Pick<LocalClusterOptions, "listenerPortBases" | "flags"> => ({
-  listenerPortBases: Object.fromEntries([...chosen.map(({ name, portBase }) => [name, portBase]), ...chosen.flatMap((row) => managementPorts(row, args))]),
+  listenerPortBases: Object.fromEntries([
+    ...chosen.map(({ name, portBase }) => [name, portBase]),
+    ...chosen.flatMap((row) => managementPorts(row, args)),
+  ]),
   flags: [...openFlags(environment, chosen), ...chosen.flatMap((listener) => devFlags(listener, environment))],
 });
 
-/** A management port comes with its listener. If the listener does not use its usual ports, it takes free ones, so that a second cluster needs no further option. */
+/**
+ * A management port comes with its listener. If the listener does not use its usual ports, it takes free ones, so that
+ * a second cluster needs no further option.
+ */
 function managementPorts({ management, portBase, usualPort }: ChosenListener, args: Args): [string, number | "free"][] {
   if (management === undefined) return [];
   const option = `${management.name}-port-base`;

@@ -11,10 +11,15 @@ const QUICK: readonly (readonly [SettingName, string])[] = [
 ];
 
 /**
- * Returns the store of `quire dev`, and the flags for its brokers. With `--tiered`, a variable of the user wins. Without it, a store in the environment may be
- * that of production and is not used, but the folder of an earlier run is, because it holds records.
+ * Returns the store of `quire dev`, and the flags for its brokers. With `--tiered`, a variable of the user wins.
+ * Without it, a store in the environment may be that of production and is not used, but the folder of an earlier run
+ * is, because it holds records.
  */
-export function prepareDevTiers(folder: string, isTiered: boolean, environment: NodeJS.ProcessEnv): { readonly store: string; readonly flags: string[] } {
+export function prepareDevTiers(
+  folder: string,
+  isTiered: boolean,
+  environment: NodeJS.ProcessEnv,
+): { readonly store: string; readonly flags: string[] } {
   const own = join(folder, "store");
   const chosen = isTiered ? environment[variableOf("tiering.store")] : undefined;
   if (isTiered && !chosen) mkdirSync(own, { recursive: true });
@@ -22,7 +27,14 @@ export function prepareDevTiers(folder: string, isTiered: boolean, environment: 
   const quick = QUICK.filter(([name]) => isTiered && !(variableOf(name) in environment));
   // A copy of the folder has its own store.
   const detection = store === own ? [`--${flagOf("tiering.detectCopies")}=false`] : [];
-  return { store, flags: [`--${flagOf("tiering.store")}=${store}`, ...detection, ...quick.map(([name, value]) => `--${flagOf(name)}=${value}`)] };
+  return {
+    store,
+    flags: [
+      `--${flagOf("tiering.store")}=${store}`,
+      ...detection,
+      ...quick.map(([name, value]) => `--${flagOf(name)}=${value}`),
+    ],
+  };
 }
 
 export const tiersHint = (

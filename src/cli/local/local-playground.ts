@@ -1,5 +1,10 @@
 import { QuireError } from "../../base/errors.js";
-import { PLAYGROUND_ACTIONS, type Playground, type PlaygroundAction, type PlaygroundBroker } from "../../console/playground.js";
+import {
+  PLAYGROUND_ACTIONS,
+  type Playground,
+  type PlaygroundAction,
+  type PlaygroundBroker,
+} from "../../console/playground.js";
 import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
 import { resumeOnExit } from "./resume-on-exit.js";
 
@@ -17,7 +22,11 @@ export class LocalPlayground implements Playground {
   }
 
   brokers(): PlaygroundBroker[] {
-    return this.#brokers.map((broker) => ({ nodeId: broker.nodeId, address: broker.address, state: this.#stateOf(broker) }));
+    return this.#brokers.map((broker) => ({
+      nodeId: broker.nodeId,
+      address: broker.address,
+      state: this.#stateOf(broker),
+    }));
   }
 
   /** @throws QuireError INVALID_FIELD; NOT_READY if the broker does not start; UNSUPPORTED for a pause on Windows */
@@ -26,7 +35,8 @@ export class LocalPlayground implements Playground {
     if (broker === undefined) throw new QuireError("INVALID_FIELD", `there is no broker ${nodeId}`);
     const state = this.#stateOf(broker);
     const possible = PLAYGROUND_ACTIONS[state];
-    if (!possible.includes(action)) throw new QuireError("INVALID_FIELD", `broker ${nodeId} is ${state}; possible: ${possible.join(", ")}`);
+    if (!possible.includes(action))
+      throw new QuireError("INVALID_FIELD", `broker ${nodeId} is ${state}; possible: ${possible.join(", ")}`);
     await this.#apply(broker, action);
     this.#onChange(broker, action);
   }
@@ -44,7 +54,8 @@ export class LocalPlayground implements Playground {
       case "start":
         return await broker.start();
       case "pause":
-        if (process.platform === "win32") throw new QuireError("UNSUPPORTED", "Windows has no signal that pauses a process; kill the broker instead");
+        if (process.platform === "win32")
+          throw new QuireError("UNSUPPORTED", "Windows has no signal that pauses a process; kill the broker instead");
         broker.signal("SIGSTOP");
         this.#paused.set(broker, resumeOnExit(broker.pid));
         void broker.gone().then(() => this.#forgetPause(broker));

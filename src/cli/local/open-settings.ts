@@ -1,4 +1,7 @@
-/** Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for production. */
+/**
+ * Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for
+ * production.
+ */
 import type { Setting } from "../../base/settings/kinds.js";
 import type { ListenerRow } from "../../base/settings/protocol-settings.js";
 import { listeners, settings } from "../../node/settings.js";
@@ -8,14 +11,25 @@ import { flagOf, variableOf } from "../../server/config/settings.js";
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
 const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;
 
-/** Returns flags that undo the settings of security and of advertised addresses that `environment` may contain, and turn off all listeners but `served`. */
+/**
+ * Returns flags that undo the settings of security and of advertised addresses that `environment` may contain, and turn
+ * off all listeners but `served`.
+ */
 export function openFlags(environment: NodeJS.ProcessEnv, served: readonly ListenerRow[] = []): string[] {
-  const mayBeSet = (name: string): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
-  const kept = served.flatMap(({ name, management }) => [`${name}.listen`, ...(management === undefined ? [] : [`${name}.${management.key}`])]);
+  const mayBeSet = (name: string): boolean =>
+    environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
+  const kept = served.flatMap(({ name, management }) => [
+    `${name}.listen`,
+    ...(management === undefined ? [] : [`${name}.${management.key}`]),
+  ]);
   return Object.entries(settings)
-    .filter(([name]) => (OVERRIDDEN.test(name) || isListenerAddress(listeners, name)) && !kept.includes(name) && mayBeSet(name))
+    .filter(
+      ([name]) =>
+        (OVERRIDDEN.test(name) || isListenerAddress(listeners, name)) && !kept.includes(name) && mayBeSet(name),
+    )
     .map(([name, setting]) => `--${flagOf(name)}=${openValue(name, setting)}`);
 }
 
 /** The default of `tls.mode` is refused if it is given without a certificate. */
-const openValue = (name: string, setting: Setting<unknown>): string => (name === "tls.mode" ? "allow" : setting.show(setting.default));
+const openValue = (name: string, setting: Setting<unknown>): string =>
+  name === "tls.mode" ? "allow" : setting.show(setting.default);

@@ -31,10 +31,11 @@ const STARTING = "the broker starts: it reads its data, or waits for the other f
 const none: ServerConsole = { address: "", metrics: noOpMetrics, attach() {}, async stop() {} };
 
 /**
- * Serves HTTP for a broker that is about to start. If the default address is not available, the broker runs without HTTP: several brokers can run on one machine, and
- * settings that worked before there was HTTP still work.
+ * Serves HTTP for a broker that is about to start. If the default address is not available, the broker runs without
+ * HTTP: several brokers can run on one machine, and settings that worked before there was HTTP still work.
  *
- * @throws QuireError INVALID_SETTING if the user has set `http.listen` and the address is not available, or if the files of TLS cannot be used
+ * @throws QuireError INVALID_SETTING if the user has set `http.listen` and the address is not available, or if the
+ *   files of TLS cannot be used
  */
 export async function startServerConsole({ config, origins }: Resolved, logger: Logger): Promise<ServerConsole> {
   const { listen, hosts, readOnly } = config.http;
@@ -71,7 +72,10 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
     certificates?.follow((material) => server.renew(material));
     metrics.gauge("quire_build_info", (report) => report(1, { version, node_id: String(config.nodeId) }));
     const address = browserAddressOf(server.address, config);
-    logger.info({ http: `${certificates === undefined ? "http" : "https"}://${address}`, listen: server.address }, "serving the console, metrics and probes");
+    logger.info(
+      { http: `${certificates === undefined ? "http" : "https"}://${address}`, listen: server.address },
+      "serving the console, metrics and probes",
+    );
     return {
       address,
       metrics,
@@ -90,7 +94,11 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
     if (!(thrown instanceof CannotListenError)) throw thrown;
     if (isDefault && thrown.code === "EADDRINUSE") return withoutHttp(logger, listen, "another program uses the port");
     if (isDefault) return withoutHttp(logger, listen, `the address is not available (${thrown.message})`);
-    throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${thrown.message}; choose another address, or off (http.listen)`, { cause: thrown });
+    throw new QuireError(
+      "INVALID_SETTING",
+      `cannot listen at ${listen}: ${thrown.message}; choose another address, or off (http.listen)`,
+      { cause: thrown },
+    );
   }
 }
 
@@ -103,12 +111,23 @@ const securityOf = ({ auth, http, jwt, tls }: Config): ConsoleSecurity => ({
 });
 
 function withoutHttp(logger: Logger, listen: string, why: string): ServerConsole {
-  logger.warn({ listen }, `the console, metrics and probes are not served, because ${why}; set http.listen to another address, or to off`);
+  logger.warn(
+    { listen },
+    `the console, metrics and probes are not served, because ${why}; set http.listen to another address, or to off`,
+  );
   return none;
 }
 
-/** A wildcard address such as 0.0.0.0 has no host that browsers can use. The host at which clients reach the broker replaces it. */
-export function browserAddressOf(listen: string, { advertise, listen: forClients }: Pick<Config, "advertise" | "listen">): string {
+/**
+ * A wildcard address such as 0.0.0.0 has no host that browsers can use. The host at which clients reach the broker
+ * replaces it.
+ */
+export function browserAddressOf(
+  listen: string,
+  { advertise, listen: forClients }: Pick<Config, "advertise" | "listen">,
+): string {
   const host = hostOf(listen);
-  return host === "0.0.0.0" || host === "[::]" ? `${hostOf(advertise || forClients)}${listen.slice(host.length)}` : listen;
+  return host === "0.0.0.0" || host === "[::]"
+    ? `${hostOf(advertise || forClients)}${listen.slice(host.length)}`
+    : listen;
 }

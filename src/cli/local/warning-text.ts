@@ -10,6 +10,8 @@ export function warningText(line: string): string | undefined {
   if (typeof parsed !== "object" || parsed === null) return line;
   const { level, msg, time: _time, ...fields } = parsed as Record<string, unknown>;
   if (level !== "warn" && level !== "error") return undefined;
-  const details = Object.entries(fields).map(([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`);
+  const details = Object.entries(fields).map(
+    ([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`,
+  );
   return [`${level}:`, String(msg), ...details].join(" ");
 }

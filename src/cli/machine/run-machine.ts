@@ -9,14 +9,22 @@ import type { Config } from "../../server/config/settings.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
 
-/** Runs the brokers of this machine as child processes until `stopRequested` resolves. @throws QuireError NOT_READY if none of them can start */
+/**
+ * Runs the brokers of this machine as child processes until `stopRequested` resolves.
+ *
+ * @throws QuireError NOT_READY if none of them can start
+ */
 export async function runMachine(config: Config, stopRequested: Promise<unknown>, logger: Logger): Promise<void> {
   const newNodeIds = await newBrokers(config);
-  if (newNodeIds.length > 0) logger.info({ brokers: newNodeIds }, `these new brokers start when broker ${config.nodeId} serves`);
+  if (newNodeIds.length > 0)
+    logger.info({ brokers: newNodeIds }, `these new brokers start when broker ${config.nodeId} serves`);
   // A broker that advises to remove or empty its folder does not know what else is in it.
   const onFolderAdvice = (nodeId: number): void => {
     if (nodeId !== config.nodeId) return;
-    logger.warn({ broker: nodeId, folder: config.dataFolder }, "the data of the other brokers is in this broker's folder; if you empty it, keep broker-*");
+    logger.warn(
+      { broker: nodeId, folder: config.dataFolder },
+      "the data of the other brokers is in this broker's folder; if you empty it, keep broker-*",
+    );
   };
   const supervisor = new Supervisor({
     nodeIds: machineBrokers(config).map(({ nodeId }) => nodeId),
@@ -31,12 +39,23 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
   });
   void stopRequested.then(() => supervisor.stop());
   const outcome = await supervisor.ended;
-  if (outcome === "unstartable") throw new QuireError("NOT_READY", `none of the ${config.processes} brokers of this machine could start; the log says why`);
+  if (outcome === "unstartable")
+    throw new QuireError(
+      "NOT_READY",
+      `none of the ${config.processes} brokers of this machine could start; the log says why`,
+    );
   if (outcome === "unclean") process.exitCode = ExitCode.failed;
 }
 
-/** Repeats the command of this process for one broker. The broker stops when the channel to this process closes, so it also ends if this process is killed. */
-function startChild(nodeId: number, events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void }, logger: Logger): Child {
+/**
+ * Repeats the command of this process for one broker. The broker stops when the channel to this process closes, so it
+ * also ends if this process is killed.
+ */
+function startChild(
+  nodeId: number,
+  events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void },
+  logger: Logger,
+): Child {
   const args = [...process.execArgv, ...process.argv.slice(1), "--only", String(nodeId)];
   // A broker writes its log itself, so that its last lines do not depend on this process.
   const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"] });
@@ -54,12 +73,15 @@ function startChild(nodeId: number, events: ChildEvents & { readonly onFolderAdv
   };
   if (child.stderr) createInterface({ input: child.stderr }).on("line", onLine);
   const ended = new Promise<Parameters<ChildEvents["onEnd"]>[0]>((resolve) => {
-    child.once("exit", (code, signal) => resolve({ how: signal ?? `exit code ${code}`, isClean: code === ExitCode.ok }));
+    child.once("exit", (code, signal) =>
+      resolve({ how: signal ?? `exit code ${code}`, isClean: code === ExitCode.ok }),
+    );
     child.on("error", ({ message }) => resolve({ how: message, isClean: false }));
   });
   void ended.then(events.onEnd);
   return {
-    // A signal could be the second one, which ends a broker immediately: systemd and terminals send theirs to all processes.
+    // A signal could be the second one, which ends a broker immediately: systemd and terminals send theirs to all
+    // processes.
     stop: () => void (child.connected && child.disconnect()),
     kill: () => void child.kill("SIGKILL"),
   };

@@ -25,8 +25,8 @@ export interface SupervisorOptions {
   /** The first broker comes first. */
   readonly nodeIds: readonly number[];
   /**
-   * The further brokers that belong to no cluster yet. They wait until the first broker serves, because they join whichever cluster answers at its address.
-   * The others cannot wait: the first broker may need their votes.
+   * The further brokers that belong to no cluster yet. They wait until the first broker serves, because they join
+   * whichever cluster answers at its address. The others cannot wait: the first broker may need their votes.
    */
   readonly newNodeIds: readonly number[];
   readonly start: (nodeId: number, events: ChildEvents) => Child;
@@ -36,7 +36,10 @@ export interface SupervisorOptions {
   readonly logger: Logger;
 }
 
-/** `done`: all brokers have stopped cleanly or were removed. `unclean`: a broker failed or was killed while it stopped. `unstartable`: no broker could start. */
+/**
+ * `done`: all brokers have stopped cleanly or were removed. `unclean`: a broker failed or was killed while it stopped.
+ * `unstartable`: no broker could start.
+ */
 export type Outcome = "done" | "unclean" | "unstartable";
 
 interface Slot {
@@ -51,7 +54,10 @@ interface Slot {
   isRemoved: boolean;
 }
 
-/** Keeps the brokers of a machine running. The failure of one broker never stops the others, because they serve other partitions. */
+/**
+ * Keeps the brokers of a machine running. The failure of one broker never stops the others, because they serve other
+ * partitions.
+ */
 export class Supervisor {
   /** Resolves when no broker runs, and none will start again. */
   readonly ended: Promise<Outcome>;
@@ -70,7 +76,14 @@ export class Supervisor {
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
     });
-    const idle = { child: undefined, restart: undefined, readyMs: undefined, hasServed: false, hasFailed: false, isRemoved: false };
+    const idle = {
+      child: undefined,
+      restart: undefined,
+      readyMs: undefined,
+      hasServed: false,
+      hasFailed: false,
+      isRemoved: false,
+    };
     this.#slots = options.nodeIds.map((nodeId) => ({ ...idle, nodeId, restartMs: RESTART_MS_MIN }));
     this.#waiting = new Set(this.#slots.filter(({ nodeId }) => options.newNodeIds.includes(nodeId)));
     for (const slot of this.#slots) if (!this.#waiting.has(slot)) this.#start(slot);
@@ -83,7 +96,11 @@ export class Supervisor {
     this.#waiting.clear();
     this.#killTimer = clock.after(STOP_TIMEOUT_MS, () => {
       for (const { nodeId, child } of this.#slots) {
-        if (child !== undefined) logger.error({ broker: nodeId, afterMs: STOP_TIMEOUT_MS }, "the broker has not stopped in time, and is killed");
+        if (child !== undefined)
+          logger.error(
+            { broker: nodeId, afterMs: STOP_TIMEOUT_MS },
+            "the broker has not stopped in time, and is killed",
+          );
         child?.kill();
       }
     });
@@ -130,7 +147,8 @@ export class Supervisor {
       if (this.#slots.every(({ isRemoved }) => isRemoved)) this.stop();
     } else {
       slot.hasFailed = true;
-      if (this.#slots.some((each) => each.hasServed || !(each.hasFailed || this.#waiting.has(each)))) this.#restartLater(slot, how);
+      if (this.#slots.some((each) => each.hasServed || !(each.hasFailed || this.#waiting.has(each))))
+        this.#restartLater(slot, how);
       else this.#giveUp();
     }
   }
@@ -138,7 +156,10 @@ export class Supervisor {
   #restartLater(slot: Slot, how: string): void {
     const { clock, logger } = this.#options;
     if (slot.readyMs !== undefined && clock.monotonicMs() - slot.readyMs >= STABLE_MS) slot.restartMs = RESTART_MS_MIN;
-    logger.error({ broker: slot.nodeId, how, restartInMs: slot.restartMs }, "the broker has ended, and will start again");
+    logger.error(
+      { broker: slot.nodeId, how, restartInMs: slot.restartMs },
+      "the broker has ended, and will start again",
+    );
     slot.restart = clock.after(slot.restartMs, () => this.#start(slot));
     slot.restartMs = Math.min(2 * slot.restartMs, RESTART_MS_MAX);
   }

@@ -1,4 +1,7 @@
-/** Connects to the two clusters of a mirror. Each has its own flags and environment variables, so that no credential reaches the other one. */
+/**
+ * Connects to the two clusters of a mirror. Each has its own flags and environment variables, so that no credential
+ * reaches the other one.
+ */
 import { QuireError } from "../../base/errors.js";
 import type { Quire } from "../../client/index.js";
 import { type Side, sideError } from "../../tools/mirror/mirror-context.js";
@@ -14,7 +17,10 @@ export interface SideFlags {
   readonly profile: string | undefined;
 }
 
-/** Returns the variables of one side under their usual names: QUIRE_SOURCE_TOKEN as QUIRE_TOKEN. The usual ones themselves are left out. */
+/**
+ * Returns the variables of one side under their usual names: QUIRE_SOURCE_TOKEN as QUIRE_TOKEN. The usual ones
+ * themselves are left out.
+ */
 export function environmentOf(side: Side, environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const prefix = `QUIRE_${side.toUpperCase()}_`;
   return Object.fromEntries(
@@ -26,7 +32,10 @@ export function environmentOf(side: Side, environment: NodeJS.ProcessEnv): NodeJ
 }
 
 /** @throws QuireError INVALID_SETTING */
-export async function sideConnection(side: Side, { brokers, flag = `--${side}-brokers`, profile: name }: SideFlags): Promise<Connection> {
+export async function sideConnection(
+  side: Side,
+  { brokers, flag = `--${side}-brokers`, profile: name }: SideFlags,
+): Promise<Connection> {
   const environment = environmentOf(side, process.env);
   const addresses = brokers ?? environment["QUIRE_BROKERS"];
   if (addresses?.trim() === "") {
@@ -37,9 +46,13 @@ export async function sideConnection(side: Side, { brokers, flag = `--${side}-br
   const cluster = chooseCluster({ brokers }, environment, profile);
   // A default could make the mirror write to a cluster that the user has not thought of.
   if (addresses === undefined && (!profile.isChosen || cluster.brokers === DEV_ADDRESSES)) {
-    throw new QuireError("INVALID_SETTING", `the ${side} cluster is not named; give --${side}-brokers, or --${side}-profile with a profile that has brokers`);
+    throw new QuireError(
+      "INVALID_SETTING",
+      `the ${side} cluster is not named; give --${side}-brokers, or --${side}-profile with a profile that has brokers`,
+    );
   }
-  if (isExposed(profile)) printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
+  if (isExposed(profile))
+    printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
   return { profile, cluster };
 }
 

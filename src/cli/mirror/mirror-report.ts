@@ -1,7 +1,14 @@
 /** The state of a mirror, for programs and for people. */
 
 import { printable } from "../../base/text/fit-text.js";
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, plural } from "../../base/text/format.js";
+import {
+  formatByteRate,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatRate,
+  plural,
+} from "../../base/text/format.js";
 import type { Mirror } from "../../tools/mirror/mirror.js";
 import { table } from "../output/print.js";
 
@@ -56,7 +63,11 @@ export function reportOf(mirror: Mirror): MirrorReport {
     groups: mirror.groupCount,
     ...(mirror.isPreparing && { preparing: true }),
     topics,
-    problems: findings.problems.map(({ subject, error }) => ({ subject, reason: error.reason, message: error.message })),
+    problems: findings.problems.map(({ subject, error }) => ({
+      subject,
+      reason: error.reason,
+      message: error.message,
+    })),
   };
 }
 
@@ -71,8 +82,11 @@ export function statusLine(report: MirrorReport, previous: MirrorReport): string
     `${plural(topics.length, "topic")}, ${plural(groups, "group")}`,
     // With a problem, the source may have records of which the mirror does not know.
     lag > 0 ? `lag ${plural(lag, "record")}, ${formatDuration(lagMs)}` : first === undefined ? idle : "no known lag",
-    records > 0 && `copying ${formatRate(records / seconds)}, ${formatByteRate((report.copiedBytes - previous.copiedBytes) / seconds)}`,
-    first !== undefined && `${plural(problems.length, "problem")}: ${printable(first.subject)}${problems.length > 1 ? ", …" : ""}`,
+    records > 0 &&
+      `copying ${formatRate(records / seconds)}, ` +
+        `${formatByteRate((report.copiedBytes - previous.copiedBytes) / seconds)}`,
+    first !== undefined &&
+      `${plural(problems.length, "problem")}: ${printable(first.subject)}${problems.length > 1 ? ", …" : ""}`,
   ]
     .filter((part) => part !== false)
     .join(" · ");
@@ -87,6 +101,8 @@ export function summary({ topics, copiedRecords, copiedBytes, groups }: MirrorRe
     running ? formatCount(lag) : "stopped",
     formatCount(missed),
   ]);
-  const total = `Copied ${plural(copiedRecords, "record")} (${formatBytes(copiedBytes)}) and the positions of ${plural(groups, "group")}.`;
+  const total =
+    `Copied ${plural(copiedRecords, "record")} (${formatBytes(copiedBytes)}) ` +
+    `and the positions of ${plural(groups, "group")}.`;
   return rows.length === 0 ? total : `${table(["TOPIC", "COPY", "PARTITIONS", "LAG", "MISSED"], rows)}\n\n${total}`;
 }

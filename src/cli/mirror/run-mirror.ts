@@ -42,7 +42,8 @@ export async function runMirror(mirror: Mirror, options: RunOptions): Promise<vo
   const rest = others.length === 0 ? "" : `, and ${plural(others.length, "other problem")} above`;
   throw new QuireError(
     first.error.reason,
-    `the copy is not complete because of ${printable(first.subject)}${rest}; when that is solved, run the command again`,
+    `the copy is not complete because of ${printable(first.subject)}${rest}; ` +
+      "when that is solved, run the command again",
   );
 }
 
@@ -50,7 +51,10 @@ async function copyOnce(mirror: Mirror, signal: AbortSignal): Promise<void> {
   await mirror.nameLeftOut();
   await mirror.followTopics(true);
   if (mirror.topics.size === 0 && mirror.context.findings.problems.length === 0) {
-    throw new QuireError("TOPIC_NOT_FOUND", "the source has no topic to copy; quire topic list shows the topics that the user may see");
+    throw new QuireError(
+      "TOPIC_NOT_FOUND",
+      "the source has no topic to copy; quire topic list shows the topics that the user may see",
+    );
   }
   // Until a copy has its queue groups, compaction and retention remove the records of unfinished jobs.
   await mirror.followQueues();

@@ -12,17 +12,30 @@ export interface PlanArgs {
   readonly bytesPerSecond: number | undefined;
 }
 
-export const estimateFor = ({ bytesPerSecond }: PlanArgs): { readonly bytesPerSecond?: number } => (bytesPerSecond === undefined ? {} : { bytesPerSecond });
+export const estimateFor = ({ bytesPerSecond }: PlanArgs): { readonly bytesPerSecond?: number } =>
+  bytesPerSecond === undefined ? {} : { bytesPerSecond };
 
 /** Shows a plan and asks for confirmation. If the plan is to start, sets the throttle and returns true. */
-export async function approvePlan(quire: Quire, plan: MovePlan, args: PlanArgs, { heading, word }: { heading: string; word: string }): Promise<boolean> {
+export async function approvePlan(
+  quire: Quire,
+  plan: MovePlan,
+  args: PlanArgs,
+  { heading, word }: { heading: string; word: string },
+): Promise<boolean> {
   const text = planText(heading, plan);
   if (!args.json) print(`${text}\n`);
   if (args["dry-run"] === true) {
     if (!args.json) printMessage("Nothing was changed, because of --dry-run.");
     return false;
   }
-  if (!(await isConfirmed({ question: args.json ? text : "Clients can continue to work meanwhile.", word, yes: args.yes }))) return false;
+  if (
+    !(await isConfirmed({
+      question: args.json ? text : "Clients can continue to work meanwhile.",
+      word,
+      yes: args.yes,
+    }))
+  )
+    return false;
   if (args.bytesPerSecond !== undefined) await quire.admin.throttleMoves(args.bytesPerSecond);
   return true;
 }

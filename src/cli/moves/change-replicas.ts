@@ -4,7 +4,10 @@ import { plural, printMessage } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
 import { followMoves } from "./follow.js";
 
-/** Carries out a change of a topic that names its replicas. Returns the changed topic, or undefined if the user has not confirmed the plan. */
+/**
+ * Carries out a change of a topic that names its replicas. Returns the changed topic, or undefined if the user has not
+ * confirmed the plan.
+ */
 export async function changeReplicas(
   quire: Quire,
   before: TopicDescription,
@@ -17,7 +20,9 @@ export async function changeReplicas(
     checkQuorum({ n, w, r });
     const plan = await quire.admin.planReplicas(name, n, estimateFor(args));
     const loss = n < before.replicas ? " The other replicas are deleted, so the topic survives fewer failures." : "";
-    const heading = `Each partition of topic ${name} gets ${plural(n, "replica")} instead of ${before.replicas}, with W=${w} and R=${r}.${loss}`;
+    const heading =
+      `Each partition of topic ${name} gets ${plural(n, "replica")} instead of ${before.replicas}, ` +
+      `with W=${w} and R=${r}.${loss}`;
     if (!(await approvePlan(quire, plan, args, { heading, word: name }))) return undefined;
   } else if (args.bytesPerSecond !== undefined) await quire.admin.throttleMoves(args.bytesPerSecond);
   const after = await quire.topic(name).update(change);

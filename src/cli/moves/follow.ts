@@ -31,8 +31,17 @@ const BYTES_PER_COUNT = 100_000;
 /** A shorter time gives no useful rate. */
 const ESTIMATE_AFTER_MS = 3_000;
 
-/** Waits, with a bar on a terminal and with lines otherwise. @throws QuireError CANCELLED after Ctrl-C, which ends only the wait */
-export async function follow<Progress, Result>({ label, advice, wait, remainder }: Following<Progress, Result>): Promise<Result> {
+/**
+ * Waits, with a bar on a terminal and with lines otherwise.
+ *
+ * @throws QuireError CANCELLED after Ctrl-C, which ends only the wait
+ */
+export async function follow<Progress, Result>({
+  label,
+  advice,
+  wait,
+  remainder,
+}: Following<Progress, Result>): Promise<Result> {
   const signal = interruption();
   const bar = showProgressBar(label);
   const startMs = systemClock.monotonicMs();
@@ -58,7 +67,9 @@ export async function follow<Progress, Result>({ label, advice, wait, remainder 
   try {
     return await wait({ signal, onProgress, onError: ({ message }) => show(`no answer, trying again (${message})`) });
   } catch (thrown) {
-    throw signal.aborted ? new QuireError("CANCELLED", ["interrupted; the cluster continues without this command", ...advice].join("\n")) : thrown;
+    throw signal.aborted
+      ? new QuireError("CANCELLED", ["interrupted; the cluster continues without this command", ...advice].join("\n"))
+      : thrown;
   } finally {
     bar.stop();
   }
@@ -75,7 +86,10 @@ export function followMoves(quire: Quire, selection: MoveSelection, { canCancel 
   const flags = `${topic === undefined ? "" : ` --topic ${topic}`}${partition === undefined ? "" : ` --partition ${partition}`}`;
   return follow({
     label: "Moving",
-    advice: [`to wait again: quire move list --wait${flags}`, ...(canCancel ? [`to cancel: quire move cancel${flags || " --all"}`] : [])],
+    advice: [
+      `to wait again: quire move list --wait${flags}`,
+      ...(canCancel ? [`to cancel: quire move cancel${flags || " --all"}`] : []),
+    ],
     wait: (options) => quire.admin.waitForMoves({ ...selection, ...options }),
     remainder: movesRemainder,
   });

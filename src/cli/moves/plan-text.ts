@@ -18,12 +18,17 @@ export function planText(heading: string, plan: MovePlan): string {
       target.join(","),
       target.every((nodeId) => present.includes(nodeId)) ? "nothing" : formatBytes(bytes),
     ]);
-  const more = moves.length > rows.length ? `\n… and ${formatCount(moves.length - rows.length)} more; --dry-run --json lists all` : "";
+  const more =
+    moves.length > rows.length
+      ? `\n… and ${formatCount(moves.length - rows.length)} more; --dry-run --json lists all`
+      : "";
   return [
     paragraph(heading),
     ...(brokers.length === 0 ? [] : [loadTable(brokers)]),
     ...(rows.length === 0 ? [] : [table(["PARTITION", "FROM", "TO", "COPIES"], rows) + more]),
-    [...(plan.partitions === 0 ? [] : [totalText(plan)]), ...(partial ? [PARTIAL] : []), ...notes].map(paragraph).join("\n"),
+    [...(plan.partitions === 0 ? [] : [totalText(plan)]), ...(partial ? [PARTIAL] : []), ...notes]
+      .map(paragraph)
+      .join("\n"),
   ]
     .filter((part) => part !== "")
     .join("\n\n");
@@ -32,7 +37,8 @@ export function planText(heading: string, plan: MovePlan): string {
 const PARTIAL = "These are not all moves that the cluster needs. Run the command again afterwards.";
 
 const totalText = ({ partitions, bytes, estimatedMs, bytesPerSecond }: MovePlan): string =>
-  `${plural(partitions, "partition")} to change, ${formatBytes(bytes)} to copy: about ${formatDuration(estimatedMs)} ${throttleText(bytesPerSecond)}.`;
+  `${plural(partitions, "partition")} to change, ${formatBytes(bytes)} to copy: ` +
+  `about ${formatDuration(estimatedMs)} ${throttleText(bytesPerSecond)}.`;
 
 function loadTable(brokers: MovePlan["brokers"]): string {
   const columns: readonly ((load: BrokerLoad) => string)[] = [

@@ -12,41 +12,77 @@ export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fr
     const byDefault = setting.show(setting.default);
     return [
       flagOf(name),
-      { type: "string", requiresArg: true, group: "Settings:", describe: `${doc} ${accepts}${byDefault === "" ? "" : `; default ${byDefault}`}` },
+      {
+        type: "string",
+        requiresArg: true,
+        group: "Settings:",
+        describe: `${doc} ${accepts}${byDefault === "" ? "" : `; default ${byDefault}`}`,
+      },
     ];
   }),
 );
 
 export const settingsFileOption = {
-  config: { type: "string", alias: "c", requiresArg: true, describe: "File with settings, YAML or JSON; default: QUIRE_CONFIG" },
-  only: { type: "string", requiresArg: true, describe: "Node id of one broker of this machine, if the setting processes is above 1" },
+  config: {
+    type: "string",
+    alias: "c",
+    requiresArg: true,
+    describe: "File with settings, YAML or JSON; default: QUIRE_CONFIG",
+  },
+  only: {
+    type: "string",
+    requiresArg: true,
+    describe: "Node id of one broker of this machine, if the setting processes is above 1",
+  },
 } as const;
 
-/** Returns the settings from flags, the environment and the settings file. With `--only`, they are those of that broker. @throws QuireError INVALID_SETTING */
-export async function resolveBrokerSettings(args: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): Promise<Resolved> {
+/**
+ * Returns the settings from flags, the environment and the settings file. With `--only`, they are those of that broker.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
+export async function resolveBrokerSettings(
+  args: Readonly<Record<string, unknown>>,
+  environment: NodeJS.ProcessEnv,
+): Promise<Resolved> {
   const resolved = await resolveGiven(args, environment);
   if (args["only"] === undefined) return resolved;
   const brokers = machineBrokers(resolved.config);
   const config = brokers.find(({ nodeId }) => String(nodeId) === args["only"]);
   if (config === undefined) {
     const nodeIds = brokers.map(({ nodeId }) => nodeId).join(", ");
-    throw new QuireError("INVALID_SETTING", `--only is ${args["only"]}, which is not a broker of these settings; choose one of ${nodeIds}, or raise processes`);
+    throw new QuireError(
+      "INVALID_SETTING",
+      `--only is ${args["only"]}, which is not a broker of these settings; ` +
+        `choose one of ${nodeIds}, or raise processes`,
+    );
   }
   // A broker runs without HTTP if its default address is taken, and recognizes that address by its origin.
   const isDerived = (name: string): boolean =>
-    show(config, name) !== show(resolved.config, name) && !(name === "http.listen" && resolved.origins[name] === "default");
+    show(config, name) !== show(resolved.config, name) &&
+    !(name === "http.listen" && resolved.origins[name] === "default");
   return {
     ...resolved,
     config,
-    origins: { ...resolved.origins, ...Object.fromEntries(settingNames.filter(isDerived).map((name) => [name, "derived by processes"])) },
+    origins: {
+      ...resolved.origins,
+      ...Object.fromEntries(settingNames.filter(isDerived).map((name) => [name, "derived by processes"])),
+    },
   };
 }
 
-async function resolveGiven(args: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): Promise<Resolved> {
+async function resolveGiven(
+  args: Readonly<Record<string, unknown>>,
+  environment: NodeJS.ProcessEnv,
+): Promise<Resolved> {
   const name = typeof args["config"] === "string" ? args["config"] : environment["QUIRE_CONFIG"];
   const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
   if (name === undefined) return resolve({ environment, flags });
-  if (name === "") throw new QuireError("INVALID_SETTING", `${args["config"] === "" ? "--config" : "QUIRE_CONFIG"} is empty; name a file, or remove it`);
+  if (name === "")
+    throw new QuireError(
+      "INVALID_SETTING",
+      `${args["config"] === "" ? "--config" : "QUIRE_CONFIG"} is empty; name a file, or remove it`,
+    );
   // Loaded only for a file, because the YAML parser takes time to load.
   const { readSettingsFile } = await import("../../server/config/read-file.js");
   return resolve({ environment, flags, file: readSettingsFile(name) });

@@ -9,7 +9,11 @@ import { durationOf } from "./unit-options.js";
 
 /** Every command that connects takes these options, but only `quire login --help` lists them. */
 export const tlsOptions = {
-  "no-direct": { type: "boolean", describe: "Connect only to --brokers, such as a load balancer or a forwarded port. QUIRE_DIRECT=false does the same" },
+  "no-direct": {
+    type: "boolean",
+    describe:
+      "Connect only to --brokers, such as a load balancer or a forwarded port. QUIRE_DIRECT=false does the same",
+  },
   tls: { type: "boolean", describe: "Use TLS. The next four options imply it. Default: QUIRE_TLS" },
   "ca-file": {
     type: "string",
@@ -18,8 +22,15 @@ export const tlsOptions = {
   },
   "cert-file": { type: "string", requiresArg: true, describe: "Certificate of the user. Default: QUIRE_CERT_FILE" },
   "key-file": { type: "string", requiresArg: true, describe: "Key of this certificate. Default: QUIRE_KEY_FILE" },
-  "server-name": { type: "string", requiresArg: true, describe: "Name in the brokers' certificates, if it is not their host. Default: QUIRE_SERVER_NAME" },
-  "allow-plaintext": { type: "boolean", describe: "Send passwords and tokens without TLS. Default: QUIRE_ALLOW_PLAINTEXT" },
+  "server-name": {
+    type: "string",
+    requiresArg: true,
+    describe: "Name in the brokers' certificates, if it is not their host. Default: QUIRE_SERVER_NAME",
+  },
+  "allow-plaintext": {
+    type: "boolean",
+    describe: "Send passwords and tokens without TLS. Default: QUIRE_ALLOW_PLAINTEXT",
+  },
 } as const;
 
 export const hiddenTlsOptions = Object.fromEntries(
@@ -31,12 +42,14 @@ export const connectionOptions = {
     type: "string",
     alias: "b",
     requiresArg: true,
-    describe: "Addresses of one or more brokers: host:port,… Default: QUIRE_BROKERS, the profile, or the cluster of quire dev",
+    describe:
+      "Addresses of one or more brokers: host:port,… Default: QUIRE_BROKERS, the profile, or the cluster of quire dev",
   },
   profile: {
     type: "string",
     requiresArg: true,
-    describe: "Profile with brokers, TLS and login. quire login --help lists the other ways to give them, and --no-direct",
+    describe:
+      "Profile with brokers, TLS and login. quire login --help lists the other ways to give them, and --no-direct",
   },
   ...hiddenTlsOptions,
   timeout: { type: "string", requiresArg: true, default: "10s", describe: "Give up after this time" },
@@ -73,7 +86,8 @@ export function timeoutMs(timeout: string): number {
 /** @throws QuireError INVALID_SETTING */
 export async function connectionOf(args: Omit<ConnectionArgs, "timeout">): Promise<Connection> {
   const profile = await readProfile(args.profile);
-  if (isExposed(profile)) printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
+  if (isExposed(profile))
+    printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
   return { profile, cluster: chooseCluster(args, process.env, profile) };
 }
 
@@ -110,7 +124,9 @@ export async function withConnection<T>(
   try {
     return await run(quire);
   } catch (thrown) {
-    throw thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED" ? withRemedy(thrown, cluster, profile) : thrown;
+    throw thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED"
+      ? withRemedy(thrown, cluster, profile)
+      : thrown;
   } finally {
     await quire.close();
   }

@@ -9,16 +9,31 @@ export const filterOptions = {
     requiresArg: true,
     describe: "Only records whose key matches this pattern. * is one level and # any number of levels: 'orders.*.eu.#'",
   },
-  "level-separator": { type: "string", requiresArg: true, describe: "The character between the levels of --key. Default: ." },
-  where: { type: "string", requiresArg: true, describe: `Only records whose headers meet this SQL condition: "region = 'eu' AND amount > 100"` },
+  "level-separator": {
+    type: "string",
+    requiresArg: true,
+    describe: "The character between the levels of --key. Default: .",
+  },
+  where: {
+    type: "string",
+    requiresArg: true,
+    describe: `Only records whose headers meet this SQL condition: "region = 'eu' AND amount > 100"`,
+  },
 } as const;
 
 const FLAGS = { key: "key", separator: "level-separator", where: "where" } as const;
 
-/** Returns the options of the client for the filter on a command line. @throws QuireError INVALID_FIELD, which names the flag */
-export function filterOf(args: { readonly [Flag in keyof typeof filterOptions]: string | undefined }): { readonly filter?: Filter } {
+/**
+ * Returns the options of the client for the filter on a command line.
+ *
+ * @throws QuireError INVALID_FIELD, which names the flag
+ */
+export function filterOf(args: { readonly [Flag in keyof typeof filterOptions]: string | undefined }): {
+  readonly filter?: Filter;
+} {
   const empty = Object.values(FLAGS).find((flag) => args[flag] === "");
-  if (empty !== undefined) throw new QuireError("INVALID_FIELD", `--${empty} is empty; give it a value, or leave it out`);
+  if (empty !== undefined)
+    throw new QuireError("INVALID_FIELD", `--${empty} is empty; give it a value, or leave it out`);
   const filter = normalFilter({ key: args.key, separator: args["level-separator"], where: args.where });
   if (filter === undefined) return {};
   try {

@@ -7,12 +7,30 @@ export const inputOptions = {
     choices: ["lines", "csv", "json"],
     requiresArg: true,
     describe:
-      "A record is a line, a row of a table as a JSON object, or an element of a JSON array. Default: QUIRE_PRODUCE_FORMAT, or by the file's name and first line",
+      "A record is a line, a row of a table as a JSON object, or an element of a JSON array. " +
+      "Default: QUIRE_PRODUCE_FORMAT, or by the file's name and first line",
   },
-  delimiter: { type: "string", requiresArg: true, describe: "CSV: the character between cells, or tab. Default: detected" },
-  "header-line": { type: "number", requiresArg: true, describe: "CSV: the line with the names of the columns. Default: detected" },
-  decimal: { choices: ["point", "comma"], requiresArg: true, describe: "CSV: the decimal mark of numbers. Default: detected" },
-  text: { type: "string", array: true, requiresArg: true, describe: "CSV: this column stays text; can be given several times" },
+  delimiter: {
+    type: "string",
+    requiresArg: true,
+    describe: "CSV: the character between cells, or tab. Default: detected",
+  },
+  "header-line": {
+    type: "number",
+    requiresArg: true,
+    describe: "CSV: the line with the names of the columns. Default: detected",
+  },
+  decimal: {
+    choices: ["point", "comma"],
+    requiresArg: true,
+    describe: "CSV: the decimal mark of numbers. Default: detected",
+  },
+  text: {
+    type: "string",
+    array: true,
+    requiresArg: true,
+    describe: "CSV: this column stays text; can be given several times",
+  },
 } as const;
 
 interface InputArguments extends Pick<InputOptions, "delimiter" | "decimal" | "encoding"> {
@@ -32,16 +50,26 @@ export function inputChoicesOf(args: InputArguments, format: LineFormat, environ
   const kind = args.format ?? (ofCsv && "csv") ?? preset;
   if (ofCsv !== undefined && kind !== "csv") throw invalid(`--${ofCsv} is for CSV; leave it out, or use --format csv`);
   const isDocument = kind === "csv" || kind === "json";
-  if (isDocument && format.kind === "separator") throw invalid("--key-separator is for lines; for CSV and JSON, use --key-field");
+  if (isDocument && format.kind === "separator")
+    throw invalid("--key-separator is for lines; for CSV and JSON, use --key-field");
   if (isDocument && isBinary) throw invalid("CSV and JSON are text; leave out --encoding binary");
   const delimiter = args.delimiter?.replace(/^(tab|\\t)$/, "\t");
-  if (delimiter !== undefined && !/^[^"\r\n]$/u.test(delimiter)) throw invalid(`--delimiter is ${JSON.stringify(delimiter)}; give one character, or tab`);
-  return { kind, hasHeader: (args.format ?? preset) === "csv", delimiter, headerLine: args["header-line"], decimal: args.decimal, textColumns: args.text };
+  if (delimiter !== undefined && !/^[^"\r\n]$/u.test(delimiter))
+    throw invalid(`--delimiter is ${JSON.stringify(delimiter)}; give one character, or tab`);
+  return {
+    kind,
+    hasHeader: (args.format ?? preset) === "csv",
+    delimiter,
+    headerLine: args["header-line"],
+    decimal: args.decimal,
+    textColumns: args.text,
+  };
 }
 
 /** `lines` is for scripts of release 0.2.0, which sent every file line by line. */
 function presetFormat({ QUIRE_PRODUCE_FORMAT: name }: NodeJS.ProcessEnv): InputOptions["kind"] {
   const kind = inputOptions.format.choices.find((choice) => choice === name);
-  if (name && kind === undefined) throw new QuireError("INVALID_FIELD", `QUIRE_PRODUCE_FORMAT is ${JSON.stringify(name)}; use lines, csv or json`);
+  if (name && kind === undefined)
+    throw new QuireError("INVALID_FIELD", `QUIRE_PRODUCE_FORMAT is ${JSON.stringify(name)}; use lines, csv or json`);
   return kind;
 }

@@ -19,7 +19,10 @@ interface PortTexts {
 export function listenerOptions({ usual, other }: PortTexts): Readonly<Record<string, Options>> {
   const options = listeners.flatMap((row): [string, Options][] => [
     [row.name, { type: "boolean", default: false, describe: `Also serve ${clientsOf(row)}, ${usual(row.usualPort)}` }],
-    [`${row.name}-port-base`, { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.name}` }],
+    [
+      `${row.name}-port-base`,
+      { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.name}` },
+    ],
   ]);
   return Object.fromEntries(options);
 }

@@ -10,7 +10,9 @@ import { durationOf } from "./unit-options.js";
 export type OffsetOption = "earliest" | "latest" | { readonly offset: number } | { readonly timestampMs: number };
 
 /** The values that `parseOffsetOption` accepts, for help texts. */
-export const OFFSET_VALUES = "earliest, latest, an offset, an age (15m), or a time (2026-01-31T08:00Z; without Z in local time; or @ and ms since 1970)";
+export const OFFSET_VALUES =
+  "earliest, latest, an offset, an age (15m), or a time (2026-01-31T08:00Z; without Z in local time; " +
+  "or @ and ms since 1970)";
 
 /**
  * Parses `earliest`, `latest`, an offset (`1200`), an age (`15m`: the time 15 minutes ago) or a time
@@ -35,6 +37,7 @@ export function parseOffsetOption(flag: string, text: string, nowMs: number): Of
   }
   throw new QuireError(
     "INVALID_FIELD",
-    `--${flag} ${text} is not earliest, latest, an offset, an age such as 15m, or a time such as 2026-01-31T08:00Z or @1769846400000`,
+    `--${flag} ${text} is not earliest, latest, an offset, an age such as 15m, ` +
+      "or a time such as 2026-01-31T08:00Z or @1769846400000",
   );
 }

@@ -30,9 +30,19 @@ export const queueSettingOptions = {
     describe: "In a group that is ordered by key: whether the later jobs of a key pass a dead letter, or wait",
   },
   "dead-letter-topic": text("Topic to which dead letters are written"),
-  "on-expiry": { choices: ["dead-letter", "discard"], requiresArg: true, describe: "What happens to a job that expires" },
-  strict: { choices: ["yes", "no"], requiresArg: true, describe: "Whether a job is sent only after its lease is committed" },
-  "abandon-after": text("Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never"),
+  "on-expiry": {
+    choices: ["dead-letter", "discard"],
+    requiresArg: true,
+    describe: "What happens to a job that expires",
+  },
+  strict: {
+    choices: ["yes", "no"],
+    requiresArg: true,
+    describe: "Whether a job is sent only after its lease is committed",
+  },
+  "abandon-after": text(
+    "Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never",
+  ),
   "keep-finished": text("Time for which finished jobs and their results are kept, such as 1h. 0: none are kept"),
   "keep-finished-size": text("Maximum size of these jobs in each partition, such as 16MiB"),
   ...filterOptions,
@@ -43,19 +53,34 @@ export const queueSettingOptions = {
 function filterChange(args: InferredOptionTypes<typeof queueSettingOptions>): Pick<QueueOptions, "filter"> {
   const named = filterOf(args);
   if (args["remove-filter"] !== true) return named;
-  if (named.filter !== undefined) throw new QuireError("INVALID_FIELD", "--remove-filter excludes --key and --where; a new filter replaces the old one");
+  if (named.filter !== undefined)
+    throw new QuireError(
+      "INVALID_FIELD",
+      "--remove-filter excludes --key and --where; a new filter replaces the old one",
+    );
   return { filter: null };
 }
 
 /** @throws QuireError INVALID_FIELD */
-function keepingChange({ "keep-finished": time, "keep-finished-size": size }: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
+function keepingChange({
+  "keep-finished": time,
+  "keep-finished-size": size,
+}: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
   if (time === undefined && size === undefined) return {};
   const { min, max } = QUEUE_NUMBERS.keepFinishedBytes;
   const bytes = size === undefined ? undefined : (sizeOf("keep-finished-size", size) ?? 0);
   if (bytes !== undefined && (bytes < min || bytes > max)) {
-    throw new QuireError("INVALID_FIELD", `--keep-finished-size ${size} is not a size from ${formatBytes(min)} to ${formatBytes(max)}`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `--keep-finished-size ${size} is not a size from ${formatBytes(min)} to ${formatBytes(max)}`,
+    );
   }
-  return { keepFinished: { ...ifGiven("ms", durationWithin("keep-finished", time, QUEUE_NUMBERS.keepFinishedMs)), ...ifGiven("bytes", bytes) } };
+  return {
+    keepFinished: {
+      ...ifGiven("ms", durationWithin("keep-finished", time, QUEUE_NUMBERS.keepFinishedMs)),
+      ...ifGiven("bytes", bytes),
+    },
+  };
 }
 
 /** Like `namedQueueSettings`, but requires at least one. @throws QuireError INVALID_FIELD */
@@ -71,8 +96,14 @@ export function namedQueueSettings(args: InferredOptionTypes<typeof queueSetting
   return {
     retries: {
       ...ifGiven("attempts", numberWithin("attempts", args.attempts, QUEUE_NUMBERS.failuresMax)),
-      ...ifGiven("delayMsMin", durationWithin("retry-delay-min", args["retry-delay-min"], QUEUE_NUMBERS.retryDelayMsMin)),
-      ...ifGiven("delayMsMax", durationWithin("retry-delay-max", args["retry-delay-max"], QUEUE_NUMBERS.retryDelayMsMax)),
+      ...ifGiven(
+        "delayMsMin",
+        durationWithin("retry-delay-min", args["retry-delay-min"], QUEUE_NUMBERS.retryDelayMsMin),
+      ),
+      ...ifGiven(
+        "delayMsMax",
+        durationWithin("retry-delay-max", args["retry-delay-max"], QUEUE_NUMBERS.retryDelayMsMax),
+      ),
       ...ifGiven("lostLeases", numberWithin("lost-leases", args["lost-leases"], QUEUE_NUMBERS.lostLeasesMax)),
     },
     limits: {
@@ -81,9 +112,15 @@ export function namedQueueSettings(args: InferredOptionTypes<typeof queueSetting
       ...ifGiven("ratePeriodMs", durationWithin("rate-period", args["rate-period"], QUEUE_NUMBERS.ratePeriodMs)),
     },
     tenantLimits: {
-      ...ifGiven("concurrency", numberWithin("tenant-concurrency", args["tenant-concurrency"], QUEUE_NUMBERS.tenantConcurrencyMax)),
+      ...ifGiven(
+        "concurrency",
+        numberWithin("tenant-concurrency", args["tenant-concurrency"], QUEUE_NUMBERS.tenantConcurrencyMax),
+      ),
       ...ifGiven("rate", numberWithin("tenant-rate", args["tenant-rate"], QUEUE_NUMBERS.tenantRateMax)),
-      ...ifGiven("ratePeriodMs", durationWithin("tenant-rate-period", args["tenant-rate-period"], QUEUE_NUMBERS.tenantRatePeriodMs)),
+      ...ifGiven(
+        "ratePeriodMs",
+        durationWithin("tenant-rate-period", args["tenant-rate-period"], QUEUE_NUMBERS.tenantRatePeriodMs),
+      ),
     },
     ...ifGiven("afterDeadLetter", args["after-dead-letter"]),
     ...ifGiven("deadLetterTopic", args["dead-letter-topic"]),
@@ -96,7 +133,8 @@ export function namedQueueSettings(args: InferredOptionTypes<typeof queueSetting
 }
 
 /**
- * Refuses a change that contradicts the other settings. The cluster refuses it too, but with the names of the protocol instead of those of the options.
+ * Refuses a change that contradicts the other settings. The cluster refuses it too, but with the names of the protocol
+ * instead of those of the options.
  *
  * @throws QuireError INVALID_FIELD
  */
@@ -106,10 +144,15 @@ export function checkQueueChange(
 ): void {
   const { delayMsMin, delayMsMax } = { ...queue.retries, ...change.retries };
   if (delayMsMin > delayMsMax) {
-    const problem = `the first retry delay (${formatDuration(delayMsMin)}) would exceed the longest (${formatDuration(delayMsMax)})`;
+    const problem =
+      `the first retry delay (${formatDuration(delayMsMin)}) would ` +
+      `exceed the longest (${formatDuration(delayMsMax)})`;
     throw new QuireError("INVALID_FIELD", `${problem}; give both --retry-delay-min and --retry-delay-max`);
   }
   if (change.afterDeadLetter === "hold" && queue.order !== "key") {
-    throw new QuireError("INVALID_FIELD", `--after-dead-letter hold needs a group that is ordered by key, and ${queue.group} has no order`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `--after-dead-letter hold needs a group that is ordered by key, and ${queue.group} has no order`,
+    );
   }
 }

@@ -13,7 +13,11 @@ interface JsonFileWords {
   readonly sizeRemedy: string;
 }
 
-/** Reads JSON in any Unicode encoding, because PowerShell redirects output as UTF-16. @throws QuireError INVALID_FIELD */
+/**
+ * Reads JSON in any Unicode encoding, because PowerShell redirects output as UTF-16.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export async function readJsonFile(path: string, words: JsonFileWords): Promise<unknown> {
   const { remedy } = words;
   const bytes = await readBytes(path, words);
@@ -23,7 +27,10 @@ export async function readJsonFile(path: string, words: JsonFileWords): Promise<
   if (!/^\s*[[{]/.test(text)) refuse(`${path} is not JSON; ${remedy}`);
   // A replaced character would silently change a name or a value.
   const invalid = text.indexOf("\uFFFD");
-  if (invalid >= 0) refuse(`line ${lineAt(text, invalid)} of ${path} has a character that is not valid in UTF-8; save the file as UTF-8`);
+  if (invalid >= 0)
+    refuse(
+      `line ${lineAt(text, invalid)} of ${path} has a character that is not valid in UTF-8; save the file as UTF-8`,
+    );
   try {
     return JSON.parse(text);
   } catch (thrown) {
@@ -33,7 +40,8 @@ export async function readJsonFile(path: string, words: JsonFileWords): Promise<
     return refuse(
       isCut
         ? `${path} ends too early; ${remedy}`
-        : `${path} is not valid JSON${position ? ` in line ${lineAt(text, Number(position))}` : ""}; correct it, or ${remedy}`,
+        : `${path} is not valid JSON${position ? ` in line ${lineAt(text, Number(position))}` : ""}; ` +
+            `correct it, or ${remedy}`,
     );
   }
 }
@@ -50,7 +58,9 @@ async function readBytes(path: string, { content, sizeRemedy }: JsonFileWords): 
   } catch (thrown) {
     refuse(`cannot read ${path} (${(thrown as NodeJS.ErrnoException).code}); give the path of a file with ${content}`);
   }
-  return size > FILE_BYTES_MAX ? refuse(`${path} has more than ${FILE_BYTES_MAX / MIB} MiB; ${sizeRemedy}`) : Buffer.concat(chunks);
+  return size > FILE_BYTES_MAX
+    ? refuse(`${path} has more than ${FILE_BYTES_MAX / MIB} MiB; ${sizeRemedy}`)
+    : Buffer.concat(chunks);
 }
 
 const lineAt = (text: string, position: number): number => text.slice(0, position).split("\n").length;

@@ -8,13 +8,38 @@ import type { SendOptions } from "../../client/index.js";
 import { durationWithin, numberWithin } from "./job-options.js";
 
 export const sendJobOptions = {
-  "job-id": { type: "string", requiresArg: true, describe: "Job id of all records. Queue groups skip further jobs with this id for 5 minutes" },
-  unique: { type: "boolean", default: false, describe: "With --job-id: skip the job while another one with this id is unfinished" },
+  "job-id": {
+    type: "string",
+    requiresArg: true,
+    describe: "Job id of all records. Queue groups skip further jobs with this id for 5 minutes",
+  },
+  unique: {
+    type: "boolean",
+    default: false,
+    describe: "With --job-id: skip the job while another one with this id is unfinished",
+  },
   replace: { type: "boolean", default: false, describe: "With --job-id: cancel the waiting job with this id" },
-  debounce: { type: "string", requiresArg: true, conflicts: "delay", describe: "With --job-id: run only the last job, after this quiet time, such as 30s" },
-  attempts: { type: "number", requiresArg: true, describe: "Failures before a job becomes a dead letter. Default: as the queue group says" },
-  "retry-delay-min": { type: "string", requiresArg: true, describe: "Pause after the first failure of a job, such as 5s. Default: as the queue group says" },
-  "retry-delay-max": { type: "string", requiresArg: true, describe: "Longest pause after a failure of a job. Default: as the queue group says" },
+  debounce: {
+    type: "string",
+    requiresArg: true,
+    conflicts: "delay",
+    describe: "With --job-id: run only the last job, after this quiet time, such as 30s",
+  },
+  attempts: {
+    type: "number",
+    requiresArg: true,
+    describe: "Failures before a job becomes a dead letter. Default: as the queue group says",
+  },
+  "retry-delay-min": {
+    type: "string",
+    requiresArg: true,
+    describe: "Pause after the first failure of a job, such as 5s. Default: as the queue group says",
+  },
+  "retry-delay-max": {
+    type: "string",
+    requiresArg: true,
+    describe: "Longest pause after a failure of a job. Default: as the queue group says",
+  },
 } as const;
 
 type Args = Readonly<
@@ -25,7 +50,8 @@ type Args = Readonly<
 /** @throws QuireError INVALID_FIELD */
 export function sendJobOptionsOf(args: Args): SendOptions {
   const [mode, other] = (["unique", "replace", "debounce"] as const).filter((flag) => args[flag]);
-  if (other !== undefined) throw new QuireError("INVALID_FIELD", `--${mode} and --${other} are both given; give one of them`);
+  if (other !== undefined)
+    throw new QuireError("INVALID_FIELD", `--${mode} and --${other} are both given; give one of them`);
   if (mode !== undefined && !args["job-id"]) throw new QuireError("INVALID_FIELD", `--${mode} needs --job-id`);
   const retries = {
     ...ifGiven("attempts", numberWithin("attempts", args.attempts, QUEUE_NUMBERS.failuresMax)),

@@ -27,14 +27,20 @@ export const replicationOptions = {
 } as const;
 
 export const flushOptions = {
-  flush: { choices: ["batch", "interval"] as const, requiresArg: true, describe: "Sync records to disk before they are acknowledged (batch), or at intervals" },
+  flush: {
+    choices: ["batch", "interval"] as const,
+    requiresArg: true,
+    describe: "Sync records to disk before they are acknowledged (batch), or at intervals",
+  },
   "flush-interval": text("With --flush interval: maximum time before a record is synced, such as 1s"),
 } as const;
 
 export const topicSettingOptions = {
   "retention-time": text("How long records are kept, such as 7d. 0: without limit"),
   "retention-size": text("Size above which a partition deletes its oldest records, such as 10GiB. 0: no limit"),
-  "local-retention": text("Turns tiering on: how long uploaded records also stay on the brokers' disks, such as 6h. 0: no limit"),
+  "local-retention": text(
+    "Turns tiering on: how long uploaded records also stay on the brokers' disks, such as 6h. 0: no limit",
+  ),
   "local-retention-size": text("The same by the size of each replica, such as 10GiB. 0: no limit"),
   tiered: { type: "boolean", describe: "Upload records to the cluster's object store" },
   "no-tiered": { type: "boolean", describe: "Upload no records. Those in the store stay readable" },
@@ -57,7 +63,9 @@ export const topicSettingOptions = {
   },
 } as const;
 
-type SettingArgs = { readonly [Name in Exclude<keyof typeof topicSettingOptions, "tiered" | "no-tiered">]: string | undefined } & {
+type SettingArgs = {
+  readonly [Name in Exclude<keyof typeof topicSettingOptions, "tiered" | "no-tiered">]: string | undefined;
+} & {
   readonly tiered: boolean | undefined;
   readonly "no-tiered": boolean | undefined;
   readonly flush: TopicSettings["flush"] | undefined;
@@ -100,7 +108,8 @@ export function refuseBareTime(option: string, time: string | undefined): void {
 }
 
 function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | undefined {
-  if (tiered === true && isOff === true) throw new QuireError("INVALID_FIELD", "--tiered and --no-tiered exclude each other; use one of them");
+  if (tiered === true && isOff === true)
+    throw new QuireError("INVALID_FIELD", "--tiered and --no-tiered exclude each other; use one of them");
   return isOff === true ? false : tiered;
 }
 
@@ -108,30 +117,61 @@ function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | unde
 function parsed(flag: string, given: string | undefined, parse: typeof sizeOf, example: string): number | undefined {
   if (given === undefined) return undefined;
   const value = parse(flag, given);
-  if (value === undefined) throw new QuireError("INVALID_FIELD", `--${flag} ${given} is not valid; write it like ${example}`);
+  if (value === undefined)
+    throw new QuireError("INVALID_FIELD", `--${flag} ${given} is not valid; write it like ${example}`);
   return value;
 }
 
 /** Returns the partitions, quorums and settings of a topic, as rows of a table. */
-export function settingRows({ partitions, replicas, writeQuorum, readQuorum, settings }: TopicDescription): (readonly [name: string, value: string])[] {
-  const { flush = "batch", flushIntervalMs = 0, retentionMs = 0, retentionBytes = 0, segmentBytes = 0, segmentAgeMs = 0, batchBytesMax = 0 } = settings;
+export function settingRows({
+  partitions,
+  replicas,
+  writeQuorum,
+  readQuorum,
+  settings,
+}: TopicDescription): (readonly [name: string, value: string])[] {
+  const {
+    flush = "batch",
+    flushIntervalMs = 0,
+    retentionMs = 0,
+    retentionBytes = 0,
+    segmentBytes = 0,
+    segmentAgeMs = 0,
+    batchBytesMax = 0,
+  } = settings;
   const compaction = compactionOf(settings);
-  const retention = `${retentionMs === 0 ? "forever" : formatDuration(retentionMs)}, ${retentionBytes === 0 ? "any size" : formatBytes(retentionBytes)}`;
+  const retention =
+    `${retentionMs === 0 ? "forever" : formatDuration(retentionMs)}, ` +
+    `${retentionBytes === 0 ? "any size" : formatBytes(retentionBytes)}`;
   return [
     ["partitions", String(partitions)],
     ["quorum", `N=${replicas} W=${writeQuorum} R=${readQuorum}`],
-    ["flush", flush === "batch" ? "batch: before acknowledgement" : `interval: within ${formatDuration(flushIntervalMs)}`],
+    [
+      "flush",
+      flush === "batch" ? "batch: before acknowledgement" : `interval: within ${formatDuration(flushIntervalMs)}`,
+    ],
     ["retention", hasRetention(settings) ? retention : "does not apply"],
     ...tieringRows(settings),
     ["compaction", compaction === undefined ? "off" : compactionText(compaction)],
     ["segments", `${formatBytes(segmentBytes)}, ${segmentAgeMs === 0 ? "any age" : formatDuration(segmentAgeMs)}`],
     ["largest batch", formatBytes(batchBytesMax)],
     ...(settings.recordBytesMax ? [["largest record", formatBytes(settings.recordBytesMax)] as const] : []),
-    ...(settings.timestampType ? [["timestamps", usesAppendTime(settings) ? "append: set by the broker" : "create: set by the producer"] as const] : []),
+    ...(settings.timestampType
+      ? [
+          [
+            "timestamps",
+            usesAppendTime(settings) ? "append: set by the broker" : "create: set by the producer",
+          ] as const,
+        ]
+      : []),
   ];
 }
 
-function tieringRows({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TopicSettings): (readonly [string, string])[] {
+function tieringRows({
+  tiered,
+  localRetentionMs = 0,
+  localRetentionBytes = 0,
+}: TopicSettings): (readonly [string, string])[] {
   if (tiered === undefined && localRetentionMs + localRetentionBytes === 0) return [];
   const limits = [
     localRetentionMs === 0 ? "any age" : formatDuration(localRetentionMs),

@@ -1,9 +1,15 @@
-/** Options whose values have a unit. Each function returns undefined for a text that is no such value, because the caller knows the range and an example. */
+/**
+ * Options whose values have a unit. Each function returns undefined for a text that is no such value, because the
+ * caller knows the range and an example.
+ */
 import { QuireError } from "../../base/errors.js";
 import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
 import { durationAmbiguity, lenient, numberAmbiguity } from "../../base/text/parse-units.js";
 
-/** With these flags, the wrong reading of an ambiguous value deletes records, jobs or backups. The others only warn, because release 0.2.0 accepted such values. */
+/**
+ * With these flags, the wrong reading of an ambiguous value deletes records, jobs or backups. The others only warn,
+ * because release 0.2.0 accepted such values.
+ */
 const DELETING_FLAGS = [
   "abandon-after",
   "before",
@@ -20,14 +26,24 @@ const DELETING_FLAGS = [
 /** Returns milliseconds. @throws QuireError INVALID_FIELD */
 export function durationOf(flag: string, text: string): number | undefined {
   const ms = lenient.duration(text);
-  reportAmbiguity({ flag, text, ambiguity: durationAmbiguity(text), reading: ms === undefined ? undefined : formatDuration(ms) });
+  reportAmbiguity({
+    flag,
+    text,
+    ambiguity: durationAmbiguity(text),
+    reading: ms === undefined ? undefined : formatDuration(ms),
+  });
   return ms;
 }
 
 /** Returns bytes. @throws QuireError INVALID_FIELD */
 export function sizeOf(flag: string, text: string): number | undefined {
   const bytes = lenient.bytes(text);
-  reportAmbiguity({ flag, text, ambiguity: numberAmbiguity(text), reading: bytes === undefined ? undefined : formatBytes(bytes) });
+  reportAmbiguity({
+    flag,
+    text,
+    ambiguity: numberAmbiguity(text),
+    reading: bytes === undefined ? undefined : formatBytes(bytes),
+  });
   return bytes;
 }
 
@@ -49,6 +65,7 @@ interface GivenValue {
 
 function reportAmbiguity({ flag, text, ambiguity, reading }: GivenValue): void {
   if (ambiguity === undefined) return;
-  if (reading === undefined || DELETING_FLAGS.includes(flag)) throw new QuireError("INVALID_FIELD", `--${flag} ${text} ${ambiguity}`);
+  if (reading === undefined || DELETING_FLAGS.includes(flag))
+    throw new QuireError("INVALID_FIELD", `--${flag} ${text} ${ambiguity}`);
   console.error(`quire: warning: --${flag} ${text} is read as ${reading}, but ${ambiguity}`);
 }

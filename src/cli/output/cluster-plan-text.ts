@@ -15,7 +15,8 @@ export function planLines({ changes, unlisted }: Plan): string[] {
     ...losses.map((loss) => `    ! ${loss}`),
   ]);
   const rest = unlisted.length > UNLISTED_MAX ? ` and ${unlisted.length - UNLISTED_MAX} more` : "";
-  if (unlisted.length > 0) lines.push(`Not in the file, and kept: ${unlisted.slice(0, UNLISTED_MAX).join(", ")}${rest}.`);
+  if (unlisted.length > 0)
+    lines.push(`Not in the file, and kept: ${unlisted.slice(0, UNLISTED_MAX).join(", ")}${rest}.`);
   return lines.map((line) => printable(line));
 }
 

@@ -4,12 +4,18 @@ import { printable, widthOf } from "../../base/text/fit-text.js";
 
 export { plural } from "../../base/text/format.js";
 
-/** Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters. */
+/**
+ * Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters.
+ */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   // cli-table3 is not used, because its time grows with the square of the number of rows.
-  const lines = [head, ...rows].map((row) => row.map((cell) => printable(String(cell))).map((text) => ({ text, width: widthOf(text) })));
+  const lines = [head, ...rows].map((row) =>
+    row.map((cell) => printable(String(cell))).map((text) => ({ text, width: widthOf(text) })),
+  );
   const widths = head.map((_, at) => lines.reduce((most, cells) => Math.max(most, cells[at]?.width ?? 0), 1));
-  const padded = lines.map((cells) => cells.map(({ text, width }, at) => text + " ".repeat((widths[at] ?? width) - width)));
+  const padded = lines.map((cells) =>
+    cells.map(({ text, width }, at) => text + " ".repeat((widths[at] ?? width) - width)),
+  );
   return padded.map((cells) => cells.join(GAP).trimEnd()).join("\n");
 }
 
@@ -18,11 +24,16 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
  * the output is not a terminal.
  */
 export function prose(rows: readonly (readonly string[])[], terminalWidth = process.stdout.columns): string {
-  const widths = (rows[0] ?? []).slice(0, -1).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)) + GAP.length);
+  const widths = (rows[0] ?? [])
+    .slice(0, -1)
+    .map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)) + GAP.length);
   const left = (terminalWidth ?? Number.POSITIVE_INFINITY) - widths.reduce((sum, width) => sum + width, 0);
   // If too little width is left for the last column, the terminal wraps the lines.
   const isWrapped = left >= LAST_COLUMN_MIN && left < Number.POSITIVE_INFINITY;
-  return rendered(isWrapped ? { wordWrap: true, colWidths: [...widths.map((width) => width - GAP.length), left] } : {}, rows);
+  return rendered(
+    isWrapped ? { wordWrap: true, colWidths: [...widths.map((width) => width - GAP.length), left] } : {},
+    rows,
+  );
 }
 
 /** Wraps a text between words to the width of the terminal. */
@@ -32,9 +43,22 @@ const GAP = "  ";
 const LAST_COLUMN_MIN = 20;
 
 function rendered(options: TableConstructorOptions, rows: readonly (readonly (string | number)[])[]): string {
-  const none = { top: "", "top-mid": "", "top-left": "", "top-right": "", bottom: "", "bottom-mid": "", "bottom-left": "", "bottom-right": "" };
+  const none = {
+    top: "",
+    "top-mid": "",
+    "top-left": "",
+    "top-right": "",
+    bottom: "",
+    "bottom-mid": "",
+    "bottom-left": "",
+    "bottom-right": "",
+  };
   const lines = { left: "", "left-mid": "", mid: "", "mid-mid": "", right: "", "right-mid": "", middle: GAP };
-  const made = new Table({ ...options, chars: { ...none, ...lines }, style: { "padding-left": 0, "padding-right": 0, head: [], border: [] } });
+  const made = new Table({
+    ...options,
+    chars: { ...none, ...lines },
+    style: { "padding-left": 0, "padding-right": 0, head: [], border: [] },
+  });
   for (const row of rows) made.push(row.map(String));
   return made
     .toString()
@@ -55,7 +79,10 @@ export const print = (text: string): void => {
 
 /** Also escapes the control characters that JSON allows in a string, because terminals obey some of them. */
 export const jsonText = (value: unknown, indent?: number): string =>
-  String(JSON.stringify(value, null, indent)).replace(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+  String(JSON.stringify(value, null, indent)).replace(
+    /[\u007f-\u009f]/g,
+    (control) => `\\u00${control.charCodeAt(0).toString(16)}`,
+  );
 
 export const printJson = (value: unknown): void => print(jsonText(value, 2));
 

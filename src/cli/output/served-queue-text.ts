@@ -5,6 +5,8 @@ import { printable } from "../../base/text/fit-text.js";
 export const servedQueueHead = (rows: readonly { readonly amqpQueue?: ScopedName }[]): string[] =>
   rows.some(({ amqpQueue }) => amqpQueue) ? ["AMQP QUEUE"] : [];
 
-export const servedQueueCell = (queue: ScopedName | undefined): string[] => (queue === undefined ? [] : [printable(`${queue.name} in ${queue.vhost}`)]);
+export const servedQueueCell = (queue: ScopedName | undefined): string[] =>
+  queue === undefined ? [] : [printable(`${queue.name} in ${queue.vhost}`)];
 
-export const servedQueueRow = (queue: ScopedName | undefined): (readonly [string, string])[] => servedQueueCell(queue).map((text) => ["AMQP queue", text]);
+export const servedQueueRow = (queue: ScopedName | undefined): (readonly [string, string])[] =>
+  servedQueueCell(queue).map((text) => ["AMQP queue", text]);

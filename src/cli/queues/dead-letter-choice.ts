@@ -10,13 +10,25 @@ import { type QueueName, queueWords } from "./find-queue.js";
 export type DeadLetterChoice = "all" | readonly JobPlace[];
 
 export const deadLetterOptions = {
-  job: { type: "string", array: true, requiresArg: true, describe: "A dead letter by its partition and offset, such as 3:1200; can be given several times" },
+  job: {
+    type: "string",
+    array: true,
+    requiresArg: true,
+    describe: "A dead letter by its partition and offset, such as 3:1200; can be given several times",
+  },
   all: { type: "boolean", default: false, describe: "All dead letters of the group" },
 } as const;
 
 /** @throws QuireError INVALID_FIELD */
-export function deadLetterChoice({ job, all }: { readonly job: readonly string[] | undefined; readonly all: boolean }): DeadLetterChoice {
-  if (job !== undefined && all) throw new QuireError("INVALID_FIELD", "--job and --all exclude each other; give one of them");
+export function deadLetterChoice({
+  job,
+  all,
+}: {
+  readonly job: readonly string[] | undefined;
+  readonly all: boolean;
+}): DeadLetterChoice {
+  if (job !== undefined && all)
+    throw new QuireError("INVALID_FIELD", "--job and --all exclude each other; give one of them");
   if (job !== undefined) return [...new Map(job.map(parsePlace).map((place) => [formatPlace(place), place])).values()];
   if (all) return "all";
   throw new QuireError("INVALID_FIELD", "no dead letter is named; give --job PARTITION:OFFSET, or --all");

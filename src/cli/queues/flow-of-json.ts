@@ -5,17 +5,29 @@ import { shown } from "../../base/shown.js";
 import type { Flow } from "../../client/index.js";
 import { parseTime } from "../options/parse-time.js";
 
-/** Converts the names of topics and the times in the file of a flow. The client checks the rest. @throws QuireError INVALID_FIELD, INVALID_NAME */
-export function flowOfJson(json: unknown, topicOf: (name: string) => Flow["topic"], path: readonly number[] = []): Flow {
+/**
+ * Converts the names of topics and the times in the file of a flow. The client checks the rest.
+ *
+ * @throws QuireError INVALID_FIELD, INVALID_NAME
+ */
+export function flowOfJson(
+  json: unknown,
+  topicOf: (name: string) => Flow["topic"],
+  path: readonly number[] = [],
+): Flow {
   const refuse = (problem: string): never => {
-    throw new QuireError("INVALID_FIELD", `${path.length === 0 ? "the root" : `child ${path.slice(0, 20).join(".")}`} of the flow ${problem}`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `${path.length === 0 ? "the root" : `child ${path.slice(0, 20).join(".")}`} of the flow ${problem}`,
+    );
   };
   if (!isJsonObject(json)) return refuse(`is ${shown(json)}; use an object with topic, group, value and children`);
   if (path.length >= flowLimits.depth) return refuse(`is too deep; the limit is ${flowLimits.depth} levels`);
   const { topic, value, children = [] } = json;
   if (typeof topic !== "string") return refuse(`has the topic ${shown(topic)}; use the name of a topic`);
   if (value === undefined) return refuse("has no value; use any JSON, or null");
-  if (hasInexactNumber(value)) return refuse(`has a number beyond ${Number.MAX_SAFE_INTEGER}, whose digits would change; put it in quotes`);
+  if (hasInexactNumber(value))
+    return refuse(`has a number beyond ${Number.MAX_SAFE_INTEGER}, whose digits would change; put it in quotes`);
   if (!Array.isArray(children)) return refuse(`has the children ${shown(children)}; use a list`);
   const timeOf = (name: string): Date | undefined => {
     const text = json[name];

@@ -4,7 +4,8 @@ import { fitText, printable } from "../../base/text/fit-text.js";
 import { wholeCharacters } from "../../base/text/whole-characters.js";
 
 /** Returns a text as one line of at most `width` columns. */
-export const textCell = (text: string | undefined, width: number): string => (text === undefined ? "-" : fitText(printable(text.replace(/\s+/g, " ")), width));
+export const textCell = (text: string | undefined, width: number): string =>
+  text === undefined ? "-" : fitText(printable(text.replace(/\s+/g, " ")), width);
 
 /** Like `textCell`. Bytes that are not UTF-8 are shown as hexadecimal digits. */
 export function bytesCell(beginning: Uint8Array | undefined, width: number): string {

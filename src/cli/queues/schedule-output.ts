@@ -5,12 +5,26 @@ import { formatFromNow } from "../../console/web/model/queues.js";
 import { bytesField } from "../lines/json-record.js";
 import { topicArgument } from "../options/shared-options.js";
 
-export const scheduleArguments = { ...topicArgument, name: { type: "string", demandOption: true, describe: "Name of the schedule" } } as const;
+export const scheduleArguments = {
+  ...topicArgument,
+  name: { type: "string", demandOption: true, describe: "Name of the schedule" },
+} as const;
 
 /** Every schedule has the same fields. Keys and values are text or base64, as in `quire consume --json`. */
-export function scheduleJson({ keyBytes, valueBytes, headers: _headers, tenant: _tenant, ...schedule }: ScheduleDescription): object {
+export function scheduleJson({
+  keyBytes,
+  valueBytes,
+  headers: _headers,
+  tenant: _tenant,
+  ...schedule
+}: ScheduleDescription): object {
   return {
-    ...Object.fromEntries(Object.entries({ ...schedule, problem: schedule.problem, heldBy: schedule.heldBy }).map(([name, value]) => [name, value ?? null])),
+    ...Object.fromEntries(
+      Object.entries({ ...schedule, problem: schedule.problem, heldBy: schedule.heldBy }).map(([name, value]) => [
+        name,
+        value ?? null,
+      ]),
+    ),
     ...bytesField("key", keyBytes && Buffer.from(keyBytes)),
     ...bytesField("value", valueBytes && Buffer.from(valueBytes)),
   };

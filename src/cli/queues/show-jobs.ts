@@ -21,8 +21,16 @@ const WIDTH = { name: 32, error: 60, value: 40 };
 export const jobListOptions = {
   ...queueTopicOption,
   limit: { type: "number", alias: "n", requiresArg: true, default: 100, describe: "Maximum number of jobs" },
-  newest: { type: "boolean", default: false, describe: "List dead letters newest first, like finished jobs, instead of by partition and offset" },
-  search: { type: "string", requiresArg: true, describe: "Only jobs with this text in their id, error, or the start of key or value. Examines 10,000" },
+  newest: {
+    type: "boolean",
+    default: false,
+    describe: "List dead letters newest first, like finished jobs, instead of by partition and offset",
+  },
+  search: {
+    type: "string",
+    requiresArg: true,
+    describe: "Only jobs with this text in their id, error, or the start of key or value. Examines 10,000",
+  },
   ...watchOption,
   ...jsonOption,
   ...connectionOptions,
@@ -41,7 +49,8 @@ interface JobListArgs extends ConnectionArgs, QueueName {
 /** @throws QuireError as `findQueue` */
 export async function showJobs(args: JobListArgs, state: ListedState): Promise<void> {
   const { group, limit, newest, search = "" } = args;
-  if (newest && state !== "dead" && state !== "finished") throw new QuireError("INVALID_FIELD", "--newest needs --state dead or --state finished");
+  if (newest && state !== "dead" && state !== "finished")
+    throw new QuireError("INVALID_FIELD", "--newest needs --state dead or --state finished");
   numberWithin("limit", limit, LIMIT);
   await showReport(args, {
     title: `quire queue jobs ${group} --state ${state}`,
@@ -87,7 +96,12 @@ const COLUMNS: Readonly<Record<ListedState, readonly Column[]>> = {
     ["PROGRESS", ({ progress }) => (progress === undefined ? "-" : formatShare(progress))],
   ],
   retrying: [ATTEMPTS, time("NEXT ATTEMPT"), ERROR],
-  dead: [["REASON", (job) => `${job.amqpDeadReason ?? job.deadReason ?? "?"}${job.holdsKey ? ", holds its key" : ""}`], ATTEMPTS, time("DIED"), ERROR],
+  dead: [
+    ["REASON", (job) => `${job.amqpDeadReason ?? job.deadReason ?? "?"}${job.holdsKey ? ", holds its key" : ""}`],
+    ATTEMPTS,
+    time("DIED"),
+    ERROR,
+  ],
   blocked: [PRIORITY],
   finished: [
     ["OUTCOME", ({ outcome = "?" }) => outcome],
@@ -121,7 +135,11 @@ function textOf(
     columns.map(([head]) => head),
     jobs.map((job) => columns.map(([, cell]) => cell(job, nowMs))),
   );
-  if (state === "finished" || search !== "") return jobs.length < limit ? list : `${list}\n\nThe first ${limit.toLocaleString("en")}. --limit shows more.`;
+  if (state === "finished" || search !== "")
+    return jobs.length < limit ? list : `${list}\n\nThe first ${limit.toLocaleString("en")}. --limit shows more.`;
   if (jobs.length < limit || queue[state] <= limit) return list;
-  return `${list}\n\nThe first ${limit.toLocaleString("en")} of ${countedJobs(queue[state], queue, thing)}. --limit shows more.`;
+  return (
+    `${list}\n\nThe first ${limit.toLocaleString("en")} of ${countedJobs(queue[state], queue, thing)}. ` +
+    "--limit shows more."
+  );
 }

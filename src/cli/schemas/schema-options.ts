@@ -3,8 +3,12 @@ import { readFile } from "node:fs/promises";
 import { QuireError } from "../../base/errors.js";
 import type { Compatibility, SchemaSource } from "../../client/index.js";
 
-export const subjectArgument = { subject: { type: "string", demandOption: true, describe: "Name of the subject, usually that of the topic" } } as const;
-export const fileArgument = { file: { type: "string", demandOption: true, describe: "File with a JSON Schema, or a .proto file" } } as const;
+export const subjectArgument = {
+  subject: { type: "string", demandOption: true, describe: "Name of the subject, usually that of the topic" },
+} as const;
+export const fileArgument = {
+  file: { type: "string", demandOption: true, describe: "File with a JSON Schema, or a .proto file" },
+} as const;
 
 export const messageOption = {
   message: {
@@ -24,14 +28,22 @@ export const compatibilityOption = (ending: string) =>
 /** @throws QuireError INVALID_FIELD */
 export async function readSchemaFile(path: string, message: string | undefined): Promise<SchemaSource> {
   const isProtobuf = path.endsWith(".proto");
-  if (!isProtobuf && message !== undefined) throw new QuireError("INVALID_FIELD", `--message is for .proto files, and ${path} is none; leave it out`);
+  if (!isProtobuf && message !== undefined)
+    throw new QuireError("INVALID_FIELD", `--message is for .proto files, and ${path} is none; leave it out`);
   const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    throw new QuireError("INVALID_FIELD", `cannot read ${path} (${error.code}); give the path of a JSON Schema or a .proto file`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `cannot read ${path} (${error.code}); give the path of a JSON Schema or a .proto file`,
+    );
   });
   // Editors on Windows write a byte order mark.
   const definition = text.replace(/^\uFEFF/, "");
   if (!isProtobuf && isSample(definition))
-    throw new QuireError("INVALID_FIELD", `${path} looks like a value, because it has none of ${SIGNS_OF_SCHEMA.join(", ")}; give the path of a JSON Schema`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `${path} looks like a value, because it has none of ${SIGNS_OF_SCHEMA.join(", ")}; ` +
+        "give the path of a JSON Schema",
+    );
   return isProtobuf ? { format: "protobuf", definition, message } : { format: "json-schema", definition };
 }
 

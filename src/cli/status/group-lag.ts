@@ -1,7 +1,8 @@
 import { formatDuration } from "../../base/text/format.js";
 import type { GroupPartitionDescription } from "../../client/index.js";
 
-export type Lag = Pick<GroupPartitionDescription, "lag" | "lagMs" | "recordsPerSecond" | "owner"> & Partial<Pick<GroupPartitionDescription, "committedMs">>;
+export type Lag = Pick<GroupPartitionDescription, "lag" | "lagMs" | "recordsPerSecond" | "owner"> &
+  Partial<Pick<GroupPartitionDescription, "committedMs">>;
 
 /**
  * Returns the milliseconds until all records that wait now are processed, at the present rate. Undefined if the lag or
@@ -21,13 +22,16 @@ const STUCK_MS = 30_000;
 
 /** Whether a partition has an owner and a record that has waited for `STUCK_MS`, but no records are processed. */
 export const isStuck = (partition: Lag): boolean =>
-  partition.owner !== undefined && catchUpMs(partition) === Number.POSITIVE_INFINITY && (partition.lagMs ?? 0) >= STUCK_MS;
+  partition.owner !== undefined &&
+  catchUpMs(partition) === Number.POSITIVE_INFINITY &&
+  (partition.lagMs ?? 0) >= STUCK_MS;
 
 /**
- * Returns the time since which the next record has waited for its turn or for the end of its handler, in milliseconds since 1970: the time of the last commit, or of
- * the record if it is newer.
+ * Returns the time since which the next record has waited for its turn or for the end of its handler, in milliseconds
+ * since 1970: the time of the last commit, or of the record if it is newer.
  */
-export const waitingSinceMs = ({ lagMs = 0, committedMs = 0 }: Lag, nowMs: number): number => Math.min(nowMs, Math.max(nowMs - lagMs, committedMs));
+export const waitingSinceMs = ({ lagMs = 0, committedMs = 0 }: Lag, nowMs: number): number =>
+  Math.min(nowMs, Math.max(nowMs - lagMs, committedMs));
 
 /** Formats the result of `catchUpMs`. Without a finite time, the text is `no owner`, `stuck` or `?`. */
 export function catchUpText(partition: Lag): string {

@@ -36,16 +36,23 @@ interface Shortfall {
  * Whether the cluster has a controller, a leader for each partition, and only complete replicas. Always false if the
  * broker that answered runs an older release, which does not report on replicas.
  */
-export const isComplete = ({ incompleteReplicas, controllerNodeId, leaderlessPartitions }: ClusterDescription): boolean =>
-  incompleteReplicas === 0 && controllerNodeId !== 0 && leaderlessPartitions === 0;
+export const isComplete = ({
+  incompleteReplicas,
+  controllerNodeId,
+  leaderlessPartitions,
+}: ClusterDescription): boolean => incompleteReplicas === 0 && controllerNodeId !== 0 && leaderlessPartitions === 0;
 
 /**
  * Whether the cluster has a broker of release 0.1.0 and no known problem. Brokers of release 0.1.0 do not report on
  * their replicas, so the cluster is not shown as complete until all brokers are upgraded.
  */
 export function isUnreported({ brokers, controllerNodeId, leaderlessPartitions }: ClusterDescription): boolean {
-  const hasOldest = brokers.some(({ alive, featureLevel = OLDEST_FEATURE_LEVEL }) => alive && featureLevel === OLDEST_FEATURE_LEVEL);
-  const isMissing = brokers.some(({ alive, conditions }) => !alive || conditions.some((condition) => condition !== "unknown"));
+  const hasOldest = brokers.some(
+    ({ alive, featureLevel = OLDEST_FEATURE_LEVEL }) => alive && featureLevel === OLDEST_FEATURE_LEVEL,
+  );
+  const isMissing = brokers.some(
+    ({ alive, conditions }) => !alive || conditions.some((condition) => condition !== "unknown"),
+  );
   return hasOldest && !isMissing && controllerNodeId !== 0 && leaderlessPartitions === 0;
 }
 
@@ -54,10 +61,15 @@ export function missingInCluster(cluster: ClusterDescription): string[] {
   const { brokers, incompleteReplicas, controllerNodeId, leaderlessPartitions } = cluster;
   const lines = brokers
     .filter((broker) => (broker.incompleteReplicas ?? 0) > 0)
-    .map((broker) => `${lineOf({ ...broker, replicas: broker.incompleteReplicas ?? 0 })}${placesOn(broker.nodeId, cluster)}`);
-  if (incompleteReplicas === undefined) lines.push("Unknown whether replicas are complete: the broker that answered runs an older release.");
+    .map(
+      (broker) =>
+        `${lineOf({ ...broker, replicas: broker.incompleteReplicas ?? 0 })}${placesOn(broker.nodeId, cluster)}`,
+    );
+  if (incompleteReplicas === undefined)
+    lines.push("Unknown whether replicas are complete: the broker that answered runs an older release.");
   if (controllerNodeId === 0) lines.push("No controller: topics cannot be changed.");
-  if (leaderlessPartitions > 0) lines.push(`${plural(leaderlessPartitions, "partition")} without a leader: no reads and no writes.`);
+  if (leaderlessPartitions > 0)
+    lines.push(`${plural(leaderlessPartitions, "partition")} without a leader: no reads and no writes.`);
   return lines;
 }
 
@@ -86,7 +98,9 @@ function placeOf({ topic, partition }: { readonly topic: string; readonly partit
 
 /** Returns the reasons why replicas of a topic are not complete. */
 export function missingInTopic({ partitionStates }: TopicDescription): string[] {
-  const incomplete = partitionStates.flatMap(({ replicaStates = [] }) => replicaStates).filter(({ condition }) => condition !== "complete");
+  const incomplete = partitionStates
+    .flatMap(({ replicaStates = [] }) => replicaStates)
+    .filter(({ condition }) => condition !== "complete");
   const nodeIds = [...new Set(incomplete.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   return nodeIds.map((nodeId) => {
     const own = incomplete.filter((replica) => replica.nodeId === nodeId);
@@ -102,10 +116,22 @@ export function missingInTopic({ partitionStates }: TopicDescription): string[] 
   });
 }
 
-function lineOf({ nodeId, replicas, conditions, missingRecords = 0, missingBytes = 0, remainingMs }: Shortfall): string {
+function lineOf({
+  nodeId,
+  replicas,
+  conditions,
+  missingRecords = 0,
+  missingBytes = 0,
+  remainingMs,
+}: Shortfall): string {
   const isUnknown = conditions.every((condition) => condition === "unknown");
   // A small amount is shown in records, a large one in bytes.
-  const amount = missingRecords > 0 && missingBytes < MIB ? plural(missingRecords, "record") : missingBytes > 0 ? formatBytes(missingBytes) : "";
+  const amount =
+    missingRecords > 0 && missingBytes < MIB
+      ? plural(missingRecords, "record")
+      : missingBytes > 0
+        ? formatBytes(missingBytes)
+        : "";
   const parts = [
     `${plural(replicas, "replica")}${isUnknown ? "" : " incomplete"}`,
     ...(amount === "" ? [] : [`${amount} missing`]),

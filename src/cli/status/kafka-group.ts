@@ -4,7 +4,9 @@ import { printable } from "../../base/text/fit-text.js";
 import type { GroupSummary, Quire } from "../../client/index.js";
 import { printMessage } from "../output/print.js";
 
-export const kafkaOption = { kafka: { type: "boolean", default: false, describe: "The group is one of Kafka's clients" } } as const;
+export const kafkaOption = {
+  kafka: { type: "boolean", default: false, describe: "The group is one of Kafka's clients" },
+} as const;
 
 export const kindOf = ({ kafka }: GroupSummary): string => (kafka === undefined ? "quire" : `kafka ${kafka.protocol}`);
 export const strategyOf = ({ kafka, strategy }: GroupSummary): string => kafka?.assignor || (strategy ?? "-");
@@ -19,6 +21,10 @@ export async function hasKafkaGroup(quire: Quire, group: string): Promise<boolea
 }
 
 /** Prints a note if a command that changes a Quire group may have been meant for a Kafka group. */
-export async function noteKafkaGroup(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }): Promise<void> {
-  if (!kafka && (await hasKafkaGroup(quire, group))) printMessage(`Note: the Kafka group ${printable(group)} is not changed. To change it, add --kafka.`);
+export async function noteKafkaGroup(
+  quire: Quire,
+  { group, kafka }: { readonly group: string; readonly kafka: boolean },
+): Promise<void> {
+  if (!kafka && (await hasKafkaGroup(quire, group)))
+    printMessage(`Note: the Kafka group ${printable(group)} is not changed. To change it, add --kafka.`);
 }

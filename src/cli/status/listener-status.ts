@@ -8,15 +8,25 @@ import { clientsOf } from "../../server/config/listeners.js";
 type Broker = Pick<ClusterDescription["brokers"][number], "nodeId" | "listeners">;
 
 /** Returns the protocols that at least one broker serves, including those of a newer release. Each gets a column. */
-export const servedProtocols = (brokers: readonly Broker[]): string[] => [...new Set(brokers.flatMap((broker) => Object.keys(broker.listeners ?? {})))].sort();
+export const servedProtocols = (brokers: readonly Broker[]): string[] =>
+  [...new Set(brokers.flatMap((broker) => Object.keys(broker.listeners ?? {})))].sort();
 
 /** Returns a sentence for each reason why the clients of a served protocol cannot use the cluster. */
-export function listenerAdvice({ brokers, featureLevel }: { readonly brokers: readonly Broker[]; readonly featureLevel: number }): string[] {
+export function listenerAdvice({
+  brokers,
+  featureLevel,
+}: {
+  readonly brokers: readonly Broker[];
+  readonly featureLevel: number;
+}): string[] {
   const served = servedProtocols(brokers);
   return listeners.flatMap((row) => {
     if (!served.includes(row.name)) return [];
     if (featureLevel < row.featureLevel)
-      return [`${clientsOf(row)} need feature level ${row.featureLevel}. Upgrade all brokers, then run: quire cluster upgrade`];
+      return [
+        `${clientsOf(row)} need feature level ${row.featureLevel}. ` +
+          "Upgrade all brokers, then run: quire cluster upgrade",
+      ];
     return row.clientsFindLeaders ? unreachableLeaders(row, brokers) : [];
   });
 }
@@ -26,8 +36,15 @@ function unreachableLeaders(row: ListenerRow, brokers: readonly Broker[]): strin
   return [...new Set(brokers.map(addressOf))].flatMap((address) => {
     const ids = brokers.filter((broker) => addressOf(broker) === address).map(({ nodeId }) => nodeId);
     const named = ids.join(", ");
-    if (address === undefined) return [`${clientsOf(row)} cannot reach the partitions that these brokers lead: ${named}. Set ${row.name}.listen on them too.`];
+    if (address === undefined)
+      return [
+        `${clientsOf(row)} cannot reach the partitions that these brokers lead: ${named}. ` +
+          `Set ${row.name}.listen on them too.`,
+      ];
     if (ids.length === 1) return [];
-    return [`${clientsOf(row)} reach only one of the brokers ${named}, which all advertise ${address}. Give each its own ${row.name}.advertise.`];
+    return [
+      `${clientsOf(row)} reach only one of the brokers ${named}, which all advertise ${address}. ` +
+        `Give each its own ${row.name}.advertise.`,
+    ];
   });
 }

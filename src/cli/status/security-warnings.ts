@@ -1,4 +1,7 @@
-/** The problems of security, placement, transactions, queues and MQTT that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
+/**
+ * The problems of security, placement, transactions, queues and MQTT that `quire cluster status` shows. They never
+ * change its exit code, because scripts wait for it between restarts.
+ */
 import type { Problem, Quire } from "../../client/index.js";
 import { blocksReadersOf } from "../../console/web/model/blocked-readers.js";
 
@@ -16,7 +19,10 @@ const KINDS: readonly string[] = [
 /** A broker waits for a second for others that do not report. */
 const STATISTICS_MS_MAX = 3_000;
 
-/** Returns none if there are no statistics, as with brokers of release 0.1.0: the rest of the status matters most when a cluster is in trouble. */
+/**
+ * Returns none if there are no statistics, as with brokers of release 0.1.0: the rest of the status matters most when a
+ * cluster is in trouble.
+ */
 async function problemsOf(quire: Quire): Promise<readonly Problem[]> {
   const statistics = await quire
     .statistics()
@@ -26,7 +32,10 @@ async function problemsOf(quire: Quire): Promise<readonly Problem[]> {
 }
 
 /** Returns a line for each of these topics whose readers wait behind an open transaction. */
-export async function blockedReaderLines(quire: Quire, topics: readonly { readonly topic: string }[]): Promise<string[]> {
+export async function blockedReaderLines(
+  quire: Quire,
+  topics: readonly { readonly topic: string }[],
+): Promise<string[]> {
   return (await problemsOf(quire)).filter((problem) => blocksReadersOf(problem, topics)).map(warningLine);
 }
 

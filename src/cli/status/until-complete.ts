@@ -26,7 +26,8 @@ const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
 
 /**
- * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail, unless the user is refused.
+ * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail, unless
+ * the user is refused.
  *
  * @throws QuireError NOT_READY after `timeoutMs`, with the reasons why the cluster is not complete; or the abort reason
  * of `signal`
@@ -35,13 +36,18 @@ export async function untilComplete(quire: Quire, options: UntilCompleteOptions 
   const { timeoutMs = Number.POSITIVE_INFINITY, signal, brokers = 1, onIncomplete } = options;
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
   let missing = "no broker answered";
-  for (let pauseMs = PAUSE_MS_MIN; systemClock.monotonicMs() < deadlineMs; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+  for (
+    let pauseMs = PAUSE_MS_MIN;
+    systemClock.monotonicMs() < deadlineMs;
+    pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
+  ) {
     signal?.throwIfAborted();
     try {
       const cluster = await quire.cluster(signal === undefined ? {} : { signal });
       if (isComplete(cluster) && cluster.brokers.length >= brokers) return cluster;
       onIncomplete?.(cluster);
-      missing = missingInCluster(cluster).join("\n") || `${cluster.brokers.length} of ${plural(brokers, "broker")} have joined`;
+      missing =
+        missingInCluster(cluster).join("\n") || `${cluster.brokers.length} of ${plural(brokers, "broker")} have joined`;
     } catch (thrown) {
       signal?.throwIfAborted();
       const { status, retry, message } = toQuireError(thrown);
@@ -64,7 +70,11 @@ export async function untilClusterComplete(
 ): Promise<void> {
   const { connect } = await import("../../client/index.js");
   const { timeoutMs, signal } = options;
-  const quire = await connect({ brokers: addresses, connectTimeoutMs: timeoutMs, ...(signal !== undefined && { signal }) });
+  const quire = await connect({
+    brokers: addresses,
+    connectTimeoutMs: timeoutMs,
+    ...(signal !== undefined && { signal }),
+  });
   try {
     await untilComplete(quire, options);
   } finally {

@@ -7,7 +7,10 @@ type Broker = ClusterDescription["brokers"][number];
  * Returns a description of the next step of an upgrade. Empty if no broker supports a newer feature level than the
  * cluster uses.
  */
-export function upgradeAdvice({ featureLevel, brokers }: Pick<ClusterDescription, "featureLevel" | "brokers">): string[] {
+export function upgradeAdvice({
+  featureLevel,
+  brokers,
+}: Pick<ClusterDescription, "featureLevel" | "brokers">): string[] {
   const newest = Math.max(featureLevel, ...brokers.map((broker) => broker.featureLevel ?? 0));
   if (newest === featureLevel) return [];
   const unknown = brokers.filter((broker) => broker.featureLevel === undefined);
@@ -15,7 +18,11 @@ export function upgradeAdvice({ featureLevel, brokers }: Pick<ClusterDescription
   const upgraded = brokers.length - unknown.length - older.length;
   const title = `Upgrade to feature level ${newest}: supported by ${upgraded} of ${plural(brokers.length, "broker")}.`;
   if (upgraded === brokers.length) {
-    return [title, "Last step: quire cluster upgrade. Until then, each broker can return to its earlier release; afterwards none can."];
+    return [
+      title,
+      "Last step: quire cluster upgrade. Until then, each broker can return to its earlier release; " +
+        "afterwards none can.",
+    ];
   }
   return [
     title,
@@ -24,4 +31,5 @@ export function upgradeAdvice({ featureLevel, brokers }: Pick<ClusterDescription
   ];
 }
 
-const named = (brokers: readonly Broker[]): string => `${brokers.length === 1 ? "broker" : "brokers"} ${brokers.map(({ nodeId }) => nodeId).join(", ")}`;
+const named = (brokers: readonly Broker[]): string =>
+  `${brokers.length === 1 ? "broker" : "brokers"} ${brokers.map(({ nodeId }) => nodeId).join(", ")}`;

@@ -29,8 +29,15 @@ export interface Part {
   readonly width: number;
 }
 
-/** Formats a part of a table. The first line is the head. All rows decide on the widths of the columns, so these do not change when the user scrolls. */
-export function fitColumns<Row>(columns: readonly Column<Row>[], rows: readonly Row[], { first, end, width }: Part): Line[] {
+/**
+ * Formats a part of a table. The first line is the head. All rows decide on the widths of the columns, so these do not
+ * change when the user scrolls.
+ */
+export function fitColumns<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  { first, end, width }: Part,
+): Line[] {
   let fitted = columns.map((column): Fitted<Row> => {
     const cells = rows.map((row) => printableSpan(column.cell(row)));
     const natural = Math.max(column.head.length, column.widthUsual ?? 0, ...cells.map((cell) => widthOf(textOf(cell))));
@@ -50,7 +57,10 @@ export function fitColumns<Row>(columns: readonly Column<Row>[], rows: readonly 
     widest.width -= 1;
   }
   const lineOf = (cellOf: (column: Fitted<Row>) => Span): Line =>
-    fitted.flatMap((column, at) => [...(at === 0 ? [] : [" ".repeat(GAP)]), ...padded(cellOf(column), column, at === fitted.length - 1)]);
+    fitted.flatMap((column, at) => [
+      ...(at === 0 ? [] : [" ".repeat(GAP)]),
+      ...padded(cellOf(column), column, at === fitted.length - 1),
+    ]);
   const shown = rows.slice(first, end).map((_, at) => lineOf(({ cells }) => cells[first + at] ?? ""));
   return [lineOf(({ column }) => ({ text: column.head, style: "dim" })), ...shown];
 }
@@ -63,5 +73,6 @@ function padded<Row>(cell: Span, { column, width }: Fitted<Row>, isLast: boolean
   return isLast ? [span] : [span, space];
 }
 
-const printableSpan = (span: Span): Span => (typeof span === "string" ? printable(span) : { ...span, text: printable(span.text) });
+const printableSpan = (span: Span): Span =>
+  typeof span === "string" ? printable(span) : { ...span, text: printable(span.text) };
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);

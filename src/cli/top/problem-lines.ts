@@ -11,10 +11,14 @@ interface Space {
 }
 
 /**
- * Describes the problems, most urgent first. If there is too little space, the remedies of the last problems are left out first, then the last problems themselves. The
- * first problem is always shown, and keeps its remedy as long as possible.
+ * Describes the problems, most urgent first. If there is too little space, the remedies of the last problems are left
+ * out first, then the last problems themselves. The first problem is always shown, and keeps its remedy as long as
+ * possible.
  */
-export function problemLines({ problems, problemCount, measuredMs }: ClusterStatistics, { width, linesMax }: Space): Line[] {
+export function problemLines(
+  { problems, problemCount, measuredMs }: ClusterStatistics,
+  { width, linesMax }: Space,
+): Line[] {
   const shown: { readonly summary: readonly Line[]; readonly remedy: readonly Line[]; isWhole: boolean }[] = [];
   let left = linesMax;
   for (const problem of problems) {
@@ -39,14 +43,22 @@ export function problemLines({ problems, problemCount, measuredMs }: ClusterStat
   return hidden > 0 ? [...lines, [{ text: `  and ${plural(hidden, "more problem")}`, style: "dim" }]] : lines;
 }
 
-function summaryLines({ severity, summary, sinceMs }: Problem, { width, nowMs }: { readonly width: number; readonly nowMs: number }): Line[] {
+function summaryLines(
+  { severity, summary, sinceMs }: Problem,
+  { width, nowMs }: { readonly width: number; readonly nowMs: number },
+): Line[] {
   const { mark, style } = MARKS[severity === "critical" ? "bad" : "warning"];
-  return hanging(`${mark} ${summary} (since ${formatTime(sinceMs, nowMs, "local")})`, { indent: 0, width }).map((text) => [{ text, style }]);
+  return hanging(`${mark} ${summary} (since ${formatTime(sinceMs, nowMs, "local")})`, { indent: 0, width }).map(
+    (text) => [{ text, style }],
+  );
 }
 
-const remedyLines = (remedy: string, width: number): Line[] => hanging(`→ ${remedy}`, { indent: 2, width }).map((text) => [text]);
+const remedyLines = (remedy: string, width: number): Line[] =>
+  hanging(`→ ${remedy}`, { indent: 2, width }).map((text) => [text]);
 
 /** Wraps a text that begins with a sign. Its other lines begin below the first word. */
 function hanging(text: string, { indent, width }: { readonly indent: number; readonly width: number }): string[] {
-  return wrapText(printable(text), width - indent - 2).map((line, at) => `${" ".repeat(at === 0 ? indent : indent + 2)}${line}`);
+  return wrapText(printable(text), width - indent - 2).map(
+    (line, at) => `${" ".repeat(at === 0 ? indent : indent + 2)}${line}`,
+  );
 }

@@ -43,7 +43,12 @@ async function showScreen(source: StatisticsSource, { state, rows, signal, inter
   const first = await takeSample(source, state, { rowsMax: rows, signal });
   const terminal = openTerminal();
   try {
-    await runLive(topView(source, state, new Latest(first, systemClock)), { terminal, clock: systemClock, intervalMs, signal });
+    await runLive(topView(source, state, new Latest(first, systemClock)), {
+      terminal,
+      clock: systemClock,
+      intervalMs,
+      signal,
+    });
   } finally {
     terminal.close();
   }

@@ -1,7 +1,23 @@
 /** The columns of the lists in `quire top`. They have the words and numbers of the console's tables. */
 
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatLag, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
-import type { BrokerStatistics, GroupStatistics, QueueStatistics, StalledPartition, TopicStatistics, Traffic } from "../../client/index.js";
+import {
+  formatByteRate,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatLag,
+  formatRate,
+  formatShare,
+  UNKNOWN,
+} from "../../base/text/format.js";
+import type {
+  BrokerStatistics,
+  GroupStatistics,
+  QueueStatistics,
+  StalledPartition,
+  TopicStatistics,
+  Traffic,
+} from "../../client/index.js";
 import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.js";
 import { standOuts } from "../../console/web/model/comparison.js";
 import { type ConditionText, lagTrend, topicHealth } from "../../console/web/model/conditions.js";
@@ -16,7 +32,10 @@ export const MARKS = {
   bad: { mark: "■", style: "red" },
 } as const;
 
-const conditionSpan = ({ severity, text }: ConditionText): Span => ({ text: `${MARKS[severity].mark} ${text}`, style: MARKS[severity].style });
+const conditionSpan = ({ severity, text }: ConditionText): Span => ({
+  text: `${MARKS[severity].mark} ${text}`,
+  style: MARKS[severity].style,
+});
 
 /** The usual width of a rate in bytes. With it, the columns stay where they are when the rates change. */
 export const BYTE_RATE_WIDTH = "1.24 MB/s".length;
@@ -37,17 +56,38 @@ export const topicColumns: readonly Column<TopicStatistics>[] = [
   { head: "ON ALL DISKS", align: "right", importance: 6, cell: ({ diskBytes }) => formatBytes(diskBytes) },
   { head: "PARTITIONS", align: "right", importance: 5, cell: ({ partitions }) => formatCount(partitions) },
   { head: "REPLICAS", align: "right", importance: 4, cell: ({ replicas }) => formatCount(replicas) },
-  { head: "STATE", importance: 9, widthUsual: "▲ 12 lack a replica".length, cell: (topic) => conditionSpan(topicHealth(topic)) },
+  {
+    head: "STATE",
+    importance: 9,
+    widthUsual: "▲ 12 lack a replica".length,
+    cell: (topic) => conditionSpan(topicHealth(topic)),
+  },
 ];
 
 export const groupColumns = (nowMs: number): readonly Column<GroupStatistics>[] => [
-  { head: "CONSUMER GROUP", importance: 10, widthMin: 16, cell: ({ group, kafka }) => (kafka ? `${group} (Kafka)` : group) },
-  { head: "BEHIND", align: "right", importance: 9, widthUsual: "up to date".length, cell: ({ lagMs }) => (lagMs === 0 ? "up to date" : formatDuration(lagMs)) },
+  {
+    head: "CONSUMER GROUP",
+    importance: 10,
+    widthMin: 16,
+    cell: ({ group, kafka }) => (kafka ? `${group} (Kafka)` : group),
+  },
+  {
+    head: "BEHIND",
+    align: "right",
+    importance: 9,
+    widthUsual: "up to date".length,
+    cell: ({ lagMs }) => (lagMs === 0 ? "up to date" : formatDuration(lagMs)),
+  },
   { head: "LAG", align: "right", importance: 6, cell: formatLag },
   { head: "TREND", importance: 7, widthUsual: "↓ done in 10 min".length, cell: (group) => trendCell(group, nowMs) },
   { head: "PROCESSES", align: "right", importance: 4, cell: ({ recordsPerSecond }) => formatRate(recordsPerSecond) },
   { head: "MEMBERS", align: "right", importance: 3, cell: ({ members }) => formatCount(members) },
-  { head: "STUCK ON", importance: 8, widthMin: 32, cell: ({ stalled }) => (stalled === undefined ? "" : stalledText(stalled)) },
+  {
+    head: "STUCK ON",
+    importance: 8,
+    widthMin: 32,
+    cell: ({ stalled }) => (stalled === undefined ? "" : stalledText(stalled)),
+  },
 ];
 
 function trendCell(group: GroupStatistics, nowMs: number): Span {
@@ -58,7 +98,10 @@ function trendCell(group: GroupStatistics, nowMs: number): Span {
 const stalledText = ({ topic, partition, offset, clientId, memberId }: StalledPartition): string =>
   `${topic}/${partition} offset ${offset}, ${clientId ?? memberId ?? "no member"}`;
 
-const jobsColumn = (name: "waiting" | "delayed" | "running" | "retrying" | "dead" | "workers", importance: number): Column<QueueStatistics> => ({
+const jobsColumn = (
+  name: "waiting" | "delayed" | "running" | "retrying" | "dead" | "workers",
+  importance: number,
+): Column<QueueStatistics> => ({
   head: name.toUpperCase(),
   align: "right",
   importance,
@@ -102,7 +145,10 @@ export const brokerColumns = (all: readonly BrokerStatistics[]): readonly Column
       head: title.toUpperCase(),
       align: "right",
       importance: 8,
-      cell: (broker) => (found[all.indexOf(broker)] === undefined ? format(read(broker)) : conditionSpan({ severity: "warning", text: format(read(broker)) })),
+      cell: (broker) =>
+        found[all.indexOf(broker)] === undefined
+          ? format(read(broker))
+          : conditionSpan({ severity: "warning", text: format(read(broker)) }),
     };
   }),
   ...trafficColumns<BrokerStatistics>(6),

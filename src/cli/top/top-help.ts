@@ -20,4 +20,7 @@ const ROWS: readonly (readonly [name: string, meaning: string])[] = [
 
 const NAME_WIDTH = Math.max(...ROWS.map(([name]) => name.length)) + 2;
 
-export const HELP_LINES: readonly Line[] = ROWS.map(([name, meaning]) => [{ text: name.padEnd(NAME_WIDTH), style: "bold" }, meaning]);
+export const HELP_LINES: readonly Line[] = ROWS.map(([name, meaning]) => [
+  { text: name.padEnd(NAME_WIDTH), style: "bold" },
+  meaning,
+]);

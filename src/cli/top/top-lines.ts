@@ -32,7 +32,10 @@ export interface TopScreen {
 }
 
 /** Returns all lines of the screen, and the number of rows of the list that are visible. */
-export function topLines(screen: TopScreen, { columns: width, rows }: Size): { readonly lines: readonly Line[]; readonly visible: number } {
+export function topLines(
+  screen: TopScreen,
+  { columns: width, rows }: Size,
+): { readonly lines: readonly Line[]; readonly visible: number } {
   const { sample, state, warning } = screen;
   const above: Line[] = [
     ...(warning === undefined ? [] : [[{ text: warning, style: "red" } as const]]),
@@ -45,7 +48,10 @@ export function topLines(screen: TopScreen, { columns: width, rows }: Size): { r
   const visible = below - 2;
   const body = state.isHelp ? HELP_LINES : bodyLines(screen, { width, visible });
   const keys = state.isHelp ? HELP_KEYS : state.isTyping ? TYPING_KEYS : KEYS;
-  return { lines: [...above, ...Array.from({ length: below }, (_, at) => body[at] ?? []), [{ text: keys, style: "dim" }]], visible };
+  return {
+    lines: [...above, ...Array.from({ length: below }, (_, at) => body[at] ?? []), [{ text: keys, style: "dim" }]],
+    visible,
+  };
 }
 
 /** Returns a sample without a screen around it, for output that is not a terminal. */
@@ -67,14 +73,19 @@ function stateLines(cluster: ClusterStatistics, space: { readonly width: number;
   return [
     [
       { text: "● All is well", style: "green" },
-      { text: `  ${plural(brokers.length, "broker")}, ${plural(topics, "topic")}, ${plural(groups, "consumer group")}`, style: "dim" },
+      {
+        text: `  ${plural(brokers.length, "broker")}, ${plural(topics, "topic")}, ${plural(groups, "consumer group")}`,
+        style: "dim",
+      },
     ],
   ];
 }
 
 /** The numbers of the whole cluster, most important first. */
 function figuresOf({ traffic, brokers, partitions }: ClusterStatistics): (readonly [name: string, value: string])[] {
-  const fullest = brokers.map(diskUse).reduce((most, use) => ((use?.used ?? 0) > (most?.used ?? 0) ? use : most), undefined);
+  const fullest = brokers
+    .map(diskUse)
+    .reduce((most, use) => ((use?.used ?? 0) > (most?.used ?? 0) ? use : most), undefined);
   return [
     ["In", formatByteRate(traffic?.bytesIn).padEnd(BYTE_RATE_WIDTH)],
     ["Out", formatByteRate(traffic?.bytesOut).padEnd(BYTE_RATE_WIDTH)],
@@ -87,7 +98,9 @@ function figuresOf({ traffic, brokers, partitions }: ClusterStatistics): (readon
 }
 
 function figuresLine({ sample: { cluster }, state, time }: TopScreen, width: number): Line {
-  const right: Line = state.isPaused ? [{ text: "PAUSED", style: "inverse" }, ` ${time}`] : [{ text: time, style: "dim" }];
+  const right: Line = state.isPaused
+    ? [{ text: "PAUSED", style: "inverse" }, ` ${time}`]
+    : [{ text: time, style: "dim" }];
   const widthOfLine = (line: Line): number => line.reduce((sum, span) => sum + widthOf(textOf(span)), 0);
   const left: Span[] = [];
   for (const [name, value] of figuresOf(cluster)) {
@@ -98,22 +111,31 @@ function figuresLine({ sample: { cluster }, state, time }: TopScreen, width: num
   return [...left, " ".repeat(Math.max(0, width - widthOfLine([...left, ...right]))), ...right];
 }
 
-function bodyLines({ sample, state, first }: TopScreen, { width, visible }: { readonly width: number; readonly visible: number }): Line[] {
+function bodyLines(
+  { sample, state, first }: TopScreen,
+  { width, visible }: { readonly width: number; readonly visible: number },
+): Line[] {
   const { cluster, list, total } = sample;
   if (list.view !== state.view) return [viewLine(cluster, state, ""), ["…"]];
   const end = first + visible;
-  const place = total > visible ? `${formatCount(first + 1)}–${formatCount(Math.min(total, end))} of ${formatCount(total)}, ` : "";
+  const place =
+    total > visible ? `${formatCount(first + 1)}–${formatCount(Math.min(total, end))} of ${formatCount(total)}, ` : "";
   return [viewLine(cluster, state, place), ...listLines(sample, { first, end, width })];
 }
 
-function viewLine({ topics, groups, brokers, queues }: ClusterStatistics, { view, orders, filter, isTyping }: TopState, place: string): Line {
+function viewLine(
+  { topics, groups, brokers, queues }: ClusterStatistics,
+  { view, orders, filter, isTyping }: TopState,
+  place: string,
+): Line {
   const counts = { topics, groups, brokers: brokers.length, queues };
   const names = VIEWS.filter((name) => name !== "queues" || name === view || queues > 0).flatMap((name): Span[] => {
     const text = plural(counts[name], name.slice(0, -1));
     return [name === view ? { text: ` ${text.toUpperCase()} `, style: "inverse" } : ` ${text} `, " "];
   });
   const order = (ORDERS[view] as Readonly<Record<string, string>>)[orders[view]] ?? UNKNOWN;
-  const chosen: Span[] = isTyping || filter !== "" ? ["  filter: ", { text: `${filter}${isTyping ? "_" : ""}`, style: "bold" }] : [];
+  const chosen: Span[] =
+    isTyping || filter !== "" ? ["  filter: ", { text: `${filter}${isTyping ? "_" : ""}`, style: "bold" }] : [];
   return [...names, { text: ` ${place}${order}`, style: "dim" }, ...chosen];
 }
 

@@ -1,4 +1,11 @@
-import type { BrokerStatistics, ClusterStatistics, GroupStatistics, QueueStatistics, Statistics, TopicStatistics } from "../../client/index.js";
+import type {
+  BrokerStatistics,
+  ClusterStatistics,
+  GroupStatistics,
+  QueueStatistics,
+  Statistics,
+  TopicStatistics,
+} from "../../client/index.js";
 import { diskUse } from "../../console/web/model/broker-resources.js";
 import type { OrderOf, TopState } from "./top-state.js";
 
@@ -30,19 +37,30 @@ export async function takeSample(
 ): Promise<TopSample> {
   const page = { contains: state.filter, pageSize: rowsMax, ...limits };
   if (state.view === "topics") {
-    const [cluster, { items, total }] = await Promise.all([source.cluster(limits), source.topics({ ...page, order: state.orders.topics })]);
+    const [cluster, { items, total }] = await Promise.all([
+      source.cluster(limits),
+      source.topics({ ...page, order: state.orders.topics }),
+    ]);
     return { cluster, list: { view: "topics", rows: items }, total };
   }
   if (state.view === "groups") {
-    const [cluster, { items, total }] = await Promise.all([source.cluster(limits), source.groups({ ...page, withKafka: true, order: state.orders.groups })]);
+    const [cluster, { items, total }] = await Promise.all([
+      source.cluster(limits),
+      source.groups({ ...page, withKafka: true, order: state.orders.groups }),
+    ]);
     return { cluster, list: { view: "groups", rows: items }, total };
   }
   if (state.view === "queues") {
-    const [cluster, { items, total }] = await Promise.all([source.cluster(limits), source.queues({ ...page, order: state.orders.queues })]);
+    const [cluster, { items, total }] = await Promise.all([
+      source.cluster(limits),
+      source.queues({ ...page, order: state.orders.queues }),
+    ]);
     return { cluster, list: { view: "queues", rows: items }, total };
   }
   const cluster = await source.cluster(limits);
-  const rows = sortBrokers(cluster.brokers, state.orders.brokers).filter(({ nodeId, address }) => `${nodeId} ${address}`.includes(state.filter));
+  const rows = sortBrokers(cluster.brokers, state.orders.brokers).filter(({ nodeId, address }) =>
+    `${nodeId} ${address}`.includes(state.filter),
+  );
   return { cluster, list: { view: "brokers", rows }, total: rows.length };
 }
 

@@ -8,7 +8,12 @@ export const ORDERS = {
   topics: { traffic: "busiest first", size: "largest first", health: "problems first", name: "by name" },
   groups: { lagTime: "longest behind first", lagRecords: "most records behind first", name: "by name" },
   brokers: { number: "by number", traffic: "busiest first", disk: "fullest disk first", delay: "slowest first" },
-  queues: { oldestWaiting: "longest wait first", waiting: "most jobs first", dead: "most dead letters first", name: "by name" },
+  queues: {
+    oldestWaiting: "longest wait first",
+    waiting: "most jobs first",
+    dead: "most dead letters first",
+    name: "by name",
+  },
 } as const;
 
 type Orders = typeof ORDERS;
@@ -83,4 +88,5 @@ function typed(state: TopState, key: string): TopState {
 }
 
 /** Returns the element after `element`, or the first one after the last. */
-const after = <T extends string>(all: readonly T[], element: T): T => all[(all.indexOf(element) + 1) % all.length] ?? element;
+const after = <T extends string>(all: readonly T[], element: T): T =>
+  all[(all.indexOf(element) + 1) % all.length] ?? element;

@@ -35,7 +35,8 @@ export function topView(source: StatisticsSource, initial: TopState, latest: Lat
       const changed = next === undefined ? pressed(state, key) : state;
       if (changed === "quit") return "quit";
       if (next === undefined && changed === state) return undefined;
-      const isOtherList = changed.view !== state.view || changed.filter !== state.filter || changed.orders !== state.orders;
+      const isOtherList =
+        changed.view !== state.view || changed.filter !== state.filter || changed.orders !== state.orders;
       const isResumed = state.isPaused && !changed.isPaused;
       state = changed;
       first = isOtherList ? 0 : (next ?? first);

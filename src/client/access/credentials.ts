@@ -7,7 +7,10 @@ import { PassingError } from "./refusal.js";
 export interface Credential {
   /** Empty for a client without a secret. */
   readonly header: string;
-  /** The monotonic time until which a refusal is final, because this value has just replaced a refused one. 0 once a broker has accepted it. */
+  /**
+   * The monotonic time until which a refusal is final, because this value has just replaced a refused one. 0 once a
+   * broker has accepted it.
+   */
   lastTryUntilMs: number;
   state: "untried" | "accepted" | "refused";
 }
@@ -51,10 +54,17 @@ export class Credentials {
 
   /** Whether `renew` must be awaited before the next call. */
   get isDue(): boolean {
-    return this.#login !== undefined && (this.#current.header === "" || (this.#login.isRenewable && this.#current.state === "refused"));
+    return (
+      this.#login !== undefined &&
+      (this.#current.header === "" || (this.#login.isRenewable && this.#current.state === "refused"))
+    );
   }
 
-  /** Asks for a new value. Concurrent calls share one. @throws QuireError CREDENTIALS_REQUIRED if the program's function fails */
+  /**
+   * Asks for a new value. Concurrent calls share one.
+   *
+   * @throws QuireError CREDENTIALS_REQUIRED if the program's function fails
+   */
   renew(): Promise<void> {
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = undefined;
@@ -66,7 +76,11 @@ export class Credentials {
   replace(header: string): void {
     const { state, header: former } = this.#current;
     if (header === former && state !== "refused") return;
-    this.#current = { header, lastTryUntilMs: state === "refused" ? this.#clock.monotonicMs() + LAST_TRY_MS : 0, state: "untried" };
+    this.#current = {
+      header,
+      lastTryUntilMs: state === "refused" ? this.#clock.monotonicMs() + LAST_TRY_MS : 0,
+      state: "untried",
+    };
     for (const listener of this.#listeners) listener(header);
   }
 
@@ -90,7 +104,9 @@ export class Credentials {
       });
       this.replace(next);
     } catch (cause) {
-      const message = `the function for the password, token or JWT has failed: ${cause instanceof Error ? cause.message : String(cause)}`;
+      const message =
+        "the function for the password, token or JWT has failed: " +
+        `${cause instanceof Error ? cause.message : String(cause)}`;
       const error = new PassingError(new QuireError("CREDENTIALS_REQUIRED", message, { cause }));
       this.#logger.warn({ error }, "the client could not get new credentials; trying again");
       throw error;

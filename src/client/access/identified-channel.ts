@@ -14,12 +14,18 @@ interface Observer {
 }
 
 /**
- * Adds the client's credential and id to every call of `channel`. If a broker refuses a credential that can be replaced, the call ends with a `PassingError`
- * instead, so that callers repeat it like after any other interruption. `fromGrpcError` returns such an error unchanged.
+ * Adds the client's credential and id to every call of `channel`. If a broker refuses a credential that can be
+ * replaced, the call ends with a `PassingError` instead, so that callers repeat it like after any other interruption.
+ * `fromGrpcError` returns such an error unchanged.
  *
  * @param onUnreachable called when a call ends with BROKER_UNREACHABLE
  */
-export function identifiedChannel(channel: Channel, credentials: Credentials, clientId: string, onUnreachable?: () => void): RpcClient {
+export function identifiedChannel(
+  channel: Channel,
+  credentials: Credentials,
+  clientId: string,
+  onUnreachable?: () => void,
+): RpcClient {
   const begin = (metadata: grpc.Metadata): Observer => {
     const { current: credential, isLastTry } = credentials;
     if (credential.header !== "") metadata.set("authorization", credential.header);
@@ -27,7 +33,8 @@ export function identifiedChannel(channel: Channel, credentials: Credentials, cl
     let isAnswered = false;
     return {
       onAnswer: () => {
-        // A stream outlives its revocation by some seconds, so only its first answer says something about the credential.
+        // A stream outlives its revocation by some seconds, so only its first answer says something about the
+        // credential.
         if (isAnswered) return;
         isAnswered = true;
         credential.state = "accepted";
@@ -61,12 +68,17 @@ export function identifiedChannel(channel: Channel, credentials: Credentials, cl
     });
     return Reflect.apply(channel.makeUnaryRequest, channel, values);
   };
-  return { makeUnaryRequest, makeServerStreamRequest: stream("makeServerStreamRequest"), makeBidiStreamRequest: stream("makeBidiStreamRequest") } as RpcClient;
+  return {
+    makeUnaryRequest,
+    makeServerStreamRequest: stream("makeServerStreamRequest"),
+    makeBidiStreamRequest: stream("makeBidiStreamRequest"),
+  } as RpcClient;
 }
 
 function afterCertificateRefusal({ tls }: Channel, error: QuireError): QuireError {
   if (tls?.renewCertificate() === true) return new PassingError(error);
-  // A broker completes the handshake with any certificate, because the calls may have another credential. Without `tls.clientCaFile`, it asks for none.
+  // A broker completes the handshake with any certificate, because the calls may have another credential. Without
+  // `tls.clientCaFile`, it asks for none.
   const isUnverified = error.reason === "CREDENTIALS_REQUIRED" || error.details["problem"] !== undefined;
   return (isUnverified ? tls?.certificateRefusal() : undefined) ?? error;
 }

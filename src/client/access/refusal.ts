@@ -1,7 +1,10 @@
 /** Tells the security errors that end an operation from those that the client overcomes by itself. */
 import { QuireError, type Retry } from "../../base/errors.js";
 
-/** A security error after which a retry can succeed: with a new secret, or at another broker. It keeps its reason, for the case that the time runs out. */
+/**
+ * A security error after which a retry can succeed: with a new secret, or at another broker. It keeps its reason, for
+ * the case that the time runs out.
+ */
 export class PassingError extends QuireError {
   constructor({ reason, message, details, cause }: QuireError) {
     super(reason, message, { details, cause });
@@ -17,4 +20,5 @@ export const isRefusal = (error: QuireError): boolean =>
   error.retry === "never" && (error.status === "UNAUTHENTICATED" || error.status === "PERMISSION_DENIED");
 
 /** Whether no connection to a broker was made, or it was lost. Another broker can be tried without a pause. */
-export const isUnreachable = ({ reason }: QuireError): boolean => reason === "BROKER_UNREACHABLE" || reason === "TLS_FAILED";
+export const isUnreachable = ({ reason }: QuireError): boolean =>
+  reason === "BROKER_UNREACHABLE" || reason === "TLS_FAILED";

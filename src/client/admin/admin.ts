@@ -1,7 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
+import {
+  appendTimeNotEnabled,
+  compactionNotEnabled,
+  largeRecordsNotEnabled,
+  tiersNotEnabled,
+} from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
@@ -58,9 +63,11 @@ export class Admin {
       return topicDescription(created);
     } catch (error) {
       if (!(error instanceof QuireError)) throw error;
-      if (error.reason === "PERMISSION_DENIED" && options.ifNotExists === true) return await this.#existingTopic(name, options, error);
+      if (error.reason === "PERMISSION_DENIED" && options.ifNotExists === true)
+        return await this.#existingTopic(name, options, error);
       if (error.reason !== "TOPIC_ALREADY_EXISTS") throw error;
-      // An earlier attempt without an answer may have created the topic, unless the existing topic differs from the request.
+      // An earlier attempt without an answer may have created the topic, unless the existing topic differs from the
+      // request.
       const isCreated = mayBeCreated && error.details["asRequested"] !== "false";
       if (options.ifNotExists !== true && !isCreated) throw error;
       return await this.getTopic(name, options);
@@ -68,26 +75,39 @@ export class Admin {
   }
 
   /**
-   * Returns a topic to a user who may not create it. A missing topic and a hidden one give the same refusal. Looking before the attempt to create would avoid
-   * the refusal, but a lagging broker could then show a deleted topic to a user who wants to create it again.
+   * Returns a topic to a user who may not create it. A missing topic and a hidden one give the same refusal. Looking
+   * before the attempt to create would avoid the refusal, but a lagging broker could then show a deleted topic to a
+   * user who wants to create it again.
    */
   async #existingTopic(name: string, limits: CallLimits, refusal: QuireError): Promise<TopicDescription> {
     try {
       return await this.getTopic(name, limits);
     } catch (error) {
-      throw error instanceof QuireError && (error.reason === "TOPIC_NOT_FOUND" || error.reason === "PERMISSION_DENIED") ? refusal : error;
+      throw error instanceof QuireError && (error.reason === "TOPIC_NOT_FOUND" || error.reason === "PERMISSION_DENIED")
+        ? refusal
+        : error;
     }
   }
 
   /** @param confirmed whether to wait for a broker that is sure to know all partitions */
-  async getTopic(name: string, { replicaStates = false, ...limits }: DescribeTopicOptions, confirmed = false): Promise<TopicDescription> {
-    const { topic } = await this.#metadata.calls.call(adminService.GetTopic, { name, replicaStates, confirmed }, pickLimits(limits));
+  async getTopic(
+    name: string,
+    { replicaStates = false, ...limits }: DescribeTopicOptions,
+    confirmed = false,
+  ): Promise<TopicDescription> {
+    const { topic } = await this.#metadata.calls.call(
+      adminService.GetTopic,
+      { name, replicaStates, confirmed },
+      pickLimits(limits),
+    );
     return topicDescription(current(topic, "topic"));
   }
 
   async listTopics(prefix: string, limits: CallLimits): Promise<readonly TopicDescription[]> {
     const request = { pageSize: PAGE_SIZE, namePrefix: prefix };
-    const pages = await allPages((pageToken) => this.#metadata.calls.call(adminService.ListTopics, { ...request, pageToken }, pickLimits(limits)));
+    const pages = await allPages((pageToken) =>
+      this.#metadata.calls.call(adminService.ListTopics, { ...request, pageToken }, pickLimits(limits)),
+    );
     return pages.flatMap(({ topics }) => topics.map(topicDescription));
   }
 
@@ -97,7 +117,9 @@ export class Admin {
     checkNumbers(change);
     await this.#checkFeatureLevel(change);
     const { partitions, replicas, writeQuorum, readQuorum, settings = {} } = change;
-    const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(snakeCase);
+    const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(
+      snakeCase,
+    );
     const settingPaths = SETTING_NAMES.filter((field) => settings[field] !== undefined).map(
       (field) => `settings.${field === "flush" ? "flush_mode" : snakeCase(field)}`,
     );
@@ -130,7 +152,11 @@ export class Admin {
   async trim(topic: string, partition: number, beforeOffset: number, limits: CallLimits): Promise<number> {
     checkWholeNumber("partition", partition, 0);
     checkWholeNumber("beforeOffset", beforeOffset, 0);
-    const { logStartOffset } = await this.#metadata.calls.call(adminService.TrimRecords, { topic, partition, beforeOffset }, this.#limits(limits));
+    const { logStartOffset } = await this.#metadata.calls.call(
+      adminService.TrimRecords,
+      { topic, partition, beforeOffset },
+      this.#limits(limits),
+    );
     return logStartOffset;
   }
 
@@ -143,23 +169,38 @@ export class Admin {
       return (await this.#metadata.calls.call(adminService.RaiseFeatureLevel, {}, this.#limits(limits))).featureLevel;
     } catch (error) {
       if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-      throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", "the broker that answered runs a release without feature levels; upgrade every broker first", {
-        cause: error,
-      });
+      throw new QuireError(
+        "FEATURE_LEVEL_UNSUPPORTED",
+        "the broker that answered runs a release without feature levels; upgrade every broker first",
+        {
+          cause: error,
+        },
+      );
     }
   }
 
-  /** A broker of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+  /**
+   * A broker of an earlier release would ignore newer settings. Retention would then delete the records of a compacted
+   * topic.
+   *
+   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+   */
   async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
       if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
       if (usesAppendTime(settings) && level < APPEND_TIME_LEVEL) return appendTimeNotEnabled(level);
       if (turnsTieringOn(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
-      return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL ? largeRecordsNotEnabled(level) : undefined;
+      return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL
+        ? largeRecordsNotEnabled(level)
+        : undefined;
     };
     if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;
-    const { metadata } = await this.#metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 }, this.#limits(options));
+    const { metadata } = await this.#metadata.calls.call(
+      clusterService.GetMetadata,
+      { pageSize: 1 },
+      this.#limits(options),
+    );
     const refusal = refusalAt(Math.max(1, metadata?.featureLevel ?? 0));
     if (refusal !== undefined) throw refusal;
   }
@@ -168,11 +209,20 @@ export class Admin {
     return { timeoutMs: this.#adminTimeoutMs, ...pickLimits(limits) };
   }
 
-  /** Updates the topic in the metadata cache immediately, because the broker that sends metadata changes to this client may not know the new state yet. */
+  /**
+   * Updates the topic in the metadata cache immediately, because the broker that sends metadata changes to this client
+   * may not know the new state yet.
+   */
   #learn(topic: TopicMessage): void {
     const partitions = topic.partitionStates.map((state) => ({ ...state }));
     const { batchBytesMax = 0, recordBytesMax } = topic.settings ?? {};
-    this.#metadata.learn({ name: topic.name, topicId: topic.topicId, partitions, batchBytesMax, ...(recordBytesMax !== undefined && { recordBytesMax }) });
+    this.#metadata.learn({
+      name: topic.name,
+      topicId: topic.topicId,
+      partitions,
+      batchBytesMax,
+      ...(recordBytesMax !== undefined && { recordBytesMax }),
+    });
   }
 }
 
@@ -186,8 +236,8 @@ function current<T>(value: T | null, what: string): T {
 }
 
 /**
- * Refuses values that would have a different meaning in the request. For example, protobuf drops fractions, and 0 partitions mean the default number. The
- * broker checks the upper limits.
+ * Refuses values that would have a different meaning in the request. For example, protobuf drops fractions, and 0
+ * partitions mean the default number. The broker checks the upper limits.
  *
  * @throws QuireError INVALID_SETTING
  */
@@ -202,10 +252,16 @@ function checkNumbers(options: CreateTopicOptions): void {
     refuse("settings.tiered", `settings.tiered is ${shown(settings.tiered)}; use true or false`);
   }
   if (settings.timestampType !== undefined && !TIMESTAMP_TYPES.includes(settings.timestampType)) {
-    refuse("settings.timestampType", `settings.timestampType is ${shown(settings.timestampType)}; use "create" or "append"`);
+    refuse(
+      "settings.timestampType",
+      `settings.timestampType is ${shown(settings.timestampType)}; use "create" or "append"`,
+    );
   }
   if (settings.cleanup !== undefined && !CLEANUPS.includes(settings.cleanup)) {
-    refuse("settings.cleanup", `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`);
+    refuse(
+      "settings.cleanup",
+      `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`,
+    );
   }
 }
 

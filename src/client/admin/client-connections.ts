@@ -16,7 +16,10 @@ import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { StatisticsPage } from "./statistics-description.js";
 
 export interface ListConnectionsOptions extends ConnectionSelection, CallLimits {
-  /** Default: `age`. Rates change between two requests, so the pages of the other orders can repeat or miss a connection. */
+  /**
+   * Default: `age`. Rates change between two requests, so the pages of the other orders can repeat or miss a
+   * connection.
+   */
   readonly order?: ConnectionOrder | undefined;
   /** At most 1,000. Default: 100. */
   readonly pageSize?: number | undefined;
@@ -33,9 +36,25 @@ export interface ConnectionPage extends StatisticsPage<ConnectionDescription> {
 
 const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
 const NODE_ID = { value: 0, min: 1, max: limits.nodeIdMax };
-const LIST_NAMES = ["id", "nodeId", "user", "protocol", "clientId", "topic", "contains", "order", "pageSize", "after", "timeoutMs", "signal"];
+const LIST_NAMES = [
+  "id",
+  "nodeId",
+  "user",
+  "protocol",
+  "clientId",
+  "topic",
+  "contains",
+  "order",
+  "pageSize",
+  "after",
+  "timeoutMs",
+  "signal",
+];
 
-/** Lists and closes the connections of all clients of the cluster, in all protocols. `Quire.connections` returns this object. */
+/**
+ * Lists and closes the connections of all clients of the cluster, in all protocols. `Quire.connections` returns this
+ * object.
+ */
 export class ClientConnections {
   readonly #metadata: Metadata;
 
@@ -44,21 +63,51 @@ export class ClientConnections {
     this.#metadata = metadata;
   }
 
-  /** Returns a page of the open connections. @throws QuireError INVALID_SETTING, BROKER_NOT_FOUND; UNSUPPORTED if all brokers run an older release */
+  /**
+   * Returns a page of the open connections.
+   *
+   * @throws QuireError INVALID_SETTING, BROKER_NOT_FOUND; UNSUPPORTED if all brokers run an older release
+   */
   async list(options: ListConnectionsOptions = {}): Promise<ConnectionPage> {
     checkNames("list", options, LIST_NAMES);
-    const { id, nodeId, user, protocol, clientId, topic, contains, order = "age", pageSize = PAGE_SIZE.value, after, ...callLimits } = options;
-    if (!CONNECTION_ORDERS.includes(order)) refuse("order", `order is ${shown(order)}; use one of ${CONNECTION_ORDERS.join(", ")}`);
+    const {
+      id,
+      nodeId,
+      user,
+      protocol,
+      clientId,
+      topic,
+      contains,
+      order = "age",
+      pageSize = PAGE_SIZE.value,
+      after,
+      ...callLimits
+    } = options;
+    if (!CONNECTION_ORDERS.includes(order))
+      refuse("order", `order is ${shown(order)}; use one of ${CONNECTION_ORDERS.join(", ")}`);
     if (nodeId !== undefined) checkNumber("nodeId", nodeId, NODE_ID);
-    const paging = { order: CONNECTION_ORDERS.indexOf(order), pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after };
+    const paging = {
+      order: CONNECTION_ORDERS.indexOf(order),
+      pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
+      pageToken: after,
+    };
     const request = { id, nodeId, user, protocol, clientId, topic, contains, ...paging };
-    const page = await this.#metadata.calls.callUpgraded(connectionService.ListConnections, request, callLimits).catch(explainUnsupported);
+    const page = await this.#metadata.calls
+      .callUpgraded(connectionService.ListConnections, request, callLimits)
+      .catch(explainUnsupported);
     const { connections, nextPageToken, total, unreportedBrokers, outdatedBrokers } = page;
-    return { items: connections.map(connectionFrom), total, next: nextPageToken || undefined, unreportedBrokers, outdatedBrokers };
+    return {
+      items: connections.map(connectionFrom),
+      total,
+      next: nextPageToken || undefined,
+      unreportedBrokers,
+      outdatedBrokers,
+    };
   }
 
   /**
-   * Closes a connection. Most clients connect again at once; to keep one out, revoke its credential or its permissions first.
+   * Closes a connection. Most clients connect again at once; to keep one out, revoke its credential or its permissions
+   * first.
    *
    * @throws QuireError INVALID_FIELD, CONNECTION_NOT_FOUND; NOT_READY if the broker of the connection is down
    */
@@ -70,12 +119,15 @@ export class ClientConnections {
         mayBeClosed = true;
       });
     } catch (error) {
-      if (!(mayBeClosed && error instanceof QuireError && error.reason === "CONNECTION_NOT_FOUND")) explainUnsupported(error);
+      if (!(mayBeClosed && error instanceof QuireError && error.reason === "CONNECTION_NOT_FOUND"))
+        explainUnsupported(error);
     }
   }
 }
 
 function explainUnsupported(error: unknown): never {
   if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
-  throw new QuireError("UNSUPPORTED", "the brokers run a release that cannot list or close connections; upgrade them", { cause: error });
+  throw new QuireError("UNSUPPORTED", "the brokers run a release that cannot list or close connections; upgrade them", {
+    cause: error,
+  });
 }

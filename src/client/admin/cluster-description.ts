@@ -2,12 +2,19 @@ import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/br
 import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { BrokerDescriptionMessage as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/generated/messages.js";
+import type {
+  BrokerDescriptionMessage as BrokerMessage,
+  DescribeClusterResponse,
+  ReplicaStateMessage,
+} from "../../wire/generated/messages.js";
 
 export interface ReplicaDescription {
   /** The node id of the replica's broker. */
   readonly nodeId: number;
-  /** `complete`, or the reason why the replica may be incomplete. A complete replica has all committed records and, if it is a voter, takes part in votes. */
+  /**
+   * `complete`, or the reason why the replica may be incomplete. A complete replica has all committed records and, if
+   * it is a voter, takes part in votes.
+   */
   readonly condition: ReplicaCondition;
   /** The approximate number of records that the replica lacks. Missing if it is unknown. */
   readonly missingRecords?: number;
@@ -29,10 +36,16 @@ export interface BrokerDescription {
   readonly peerAddress: string;
   /** The address for Kafka's clients (`host:port`). Missing if the broker does not serve them. */
   readonly kafkaAddress?: string;
-  /** The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`. Missing if the broker serves none. */
+  /**
+   * The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`.
+   * Missing if the broker serves none.
+   */
   readonly listeners?: Readonly<Record<string, string>>;
   readonly rack: string;
-  /** The name of the machine, which is the same for brokers that fail together. Missing if no broker of the cluster names a machine. */
+  /**
+   * The name of the machine, which is the same for brokers that fail together. Missing if no broker of the cluster
+   * names a machine.
+   */
   readonly machine?: string;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
@@ -44,13 +57,24 @@ export interface BrokerDescription {
   readonly replicas: number;
   /** The number of partitions that the broker leads. */
   readonly leaders: number;
-  /** The number of replicas on the broker that are not known to be complete, including that of the cluster metadata. Missing if the release of the responding broker does not report it. */
+  /**
+   * The number of replicas on the broker that are not known to be complete, including that of the cluster metadata.
+   * Missing if the release of the responding broker does not report it.
+   */
   readonly incompleteReplicas?: number;
-  /** The approximate total number of records that the replicas on the broker lack. Missing if the number is unknown for any replica. */
+  /**
+   * The approximate total number of records that the replicas on the broker lack. Missing if the number is unknown for
+   * any replica.
+   */
   readonly missingRecords?: number;
-  /** The approximate total number of bytes that the replicas on the broker lack. Missing if the number is unknown for any replica. */
+  /**
+   * The approximate total number of bytes that the replicas on the broker lack. Missing if the number is unknown for
+   * any replica.
+   */
   readonly missingBytes?: number;
-  /** The estimated time in milliseconds until all replicas on the broker are complete. Missing if there is no estimate. */
+  /**
+   * The estimated time in milliseconds until all replicas on the broker are complete. Missing if there is no estimate.
+   */
   readonly remainingMs?: number;
   /** The conditions of the incomplete replicas on the broker, without duplicates. */
   readonly conditions: readonly ReplicaCondition[];
@@ -69,23 +93,35 @@ export interface ClusterDescription {
   readonly partitions: number;
   /** The number of partitions without a known leader. */
   readonly leaderlessPartitions: number;
-  /** The number of partitions with a replica that is known to be incomplete. The cluster metadata counts as one partition. */
+  /**
+   * The number of partitions with a replica that is known to be incomplete. The cluster metadata counts as one
+   * partition.
+   */
   readonly underReplicatedPartitions: number;
   /**
-   * The number of replicas that are not known to be complete, including those of the cluster metadata. 0 means that every replica has all records that were
-   * committed when the request arrived. Missing if the responding broker runs an earlier release that does not report it.
+   * The number of replicas that are not known to be complete, including those of the cluster metadata. 0 means that
+   * every replica has all records that were committed when the request arrived. Missing if the responding broker runs
+   * an earlier release that does not report it.
    */
   readonly incompleteReplicas?: number;
   /** The first 100 of the replicas that `incompleteReplicas` counts. */
   readonly incomplete: readonly IncompleteReplica[];
   /** The number of partitions that move to other brokers. */
   readonly movingPartitions: number;
-  /** The feature level, which selects the formats and features that the cluster uses. `Quire.raiseFeatureLevel` raises it after an upgrade. */
+  /**
+   * The feature level, which selects the formats and features that the cluster uses. `Quire.raiseFeatureLevel` raises
+   * it after an upgrade.
+   */
   readonly featureLevel: number;
 }
 
 /** @internal */
-export const replicaDescription = ({ nodeId, condition, missingRecords, missingBytes }: ReplicaStateMessage): ReplicaDescription => ({
+export const replicaDescription = ({
+  nodeId,
+  condition,
+  missingRecords,
+  missingBytes,
+}: ReplicaStateMessage): ReplicaDescription => ({
   nodeId,
   condition: conditionOfNumber(condition),
   ...(missingRecords !== undefined && { missingRecords }),
@@ -93,7 +129,12 @@ export const replicaDescription = ({ nodeId, condition, missingRecords, missingB
 });
 
 /** Copies the fields by name, because the protobuf decoder adds further properties for optional fields. @internal */
-export function clusterDescription({ brokers, incomplete, incompleteReplicas, ...rest }: DescribeClusterResponse): ClusterDescription {
+export function clusterDescription({
+  brokers,
+  incomplete,
+  incompleteReplicas,
+  ...rest
+}: DescribeClusterResponse): ClusterDescription {
   return {
     clusterId: rest.clusterId,
     controllerNodeId: rest.controllerNodeId,
@@ -105,7 +146,9 @@ export function clusterDescription({ brokers, incomplete, incompleteReplicas, ..
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     movingPartitions: rest.movingPartitions,
     featureLevel: rest.featureLevel || OLDEST_FEATURE_LEVEL,
-    incomplete: incomplete.flatMap(({ topic, partition, replica }) => (replica === null ? [] : [{ topic, partition, ...replicaDescription(replica) }])),
+    incomplete: incomplete.flatMap(({ topic, partition, replica }) =>
+      replica === null ? [] : [{ topic, partition, ...replicaDescription(replica) }],
+    ),
   };
 }
 

@@ -1,6 +1,11 @@
 import type { QuireError } from "../../base/errors.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import type { GroupMemberMessage, GroupPartitionMessage, GroupSummaryMessage, OffsetFetchAnswerMessage } from "../../wire/generated/messages.js";
+import type {
+  GroupMemberMessage,
+  GroupPartitionMessage,
+  GroupSummaryMessage,
+  OffsetFetchAnswerMessage,
+} from "../../wire/generated/messages.js";
 import { AssignmentStrategyCode, GroupStateCode } from "../../wire/messages/group-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { Strategy } from "../consume/consume-options.js";
@@ -62,25 +67,38 @@ export interface GroupPartitionDescription {
   readonly partition: number;
   /** The id of the member that owns the partition. Undefined if no member owns it. */
   readonly owner: string | undefined;
-  /** The id of the member to which the group coordinator will assign the partition next. Undefined if no change is planned or known. */
+  /**
+   * The id of the member to which the group coordinator will assign the partition next. Undefined if no change is
+   * planned or known.
+   */
   readonly next: string | undefined;
   readonly generation: number;
   /** The committed offset. Undefined if the group has none, or if `error` is set. */
   readonly committed: number | undefined;
-  /** The time at which the committed offset last changed, in milliseconds since 1970. Undefined if `committed` is undefined. */
+  /**
+   * The time at which the committed offset last changed, in milliseconds since 1970. Undefined if `committed` is
+   * undefined.
+   */
   readonly committedMs: number | undefined;
   /** The log start offset. */
   readonly earliest: number | undefined;
   /** The high watermark. */
   readonly latest: number | undefined;
   /**
-   * The number of records from the committed offset to the high watermark, whether or not they match the group's filter.
-   * Without a committed offset, the number of all records in the partition; undefined in a Kafka group, whose consumers then choose where they begin.
+   * The number of records from the committed offset to the high watermark, whether or not they match the group's
+   * filter. Without a committed offset, the number of all records in the partition; undefined in a Kafka group, whose
+   * consumers then choose where they begin.
    */
   readonly lag: number | undefined;
-  /** The approximate age in milliseconds of the oldest record that `lag` counts, according to its timestamp. 0 if `lag` is 0. */
+  /**
+   * The approximate age in milliseconds of the oldest record that `lag` counts, according to its timestamp. 0 if `lag`
+   * is 0.
+   */
   readonly lagMs: number | undefined;
-  /** The number of records per second that the group has processed, according to its commits. Normally covers the last 15 to 30 seconds. */
+  /**
+   * The number of records per second that the group has processed, according to its commits. Normally covers the last
+   * 15 to 30 seconds.
+   */
   readonly recordsPerSecond: number | undefined;
   /** The reason why the offsets and the lag in this partition are unknown. Undefined if they are known. */
   readonly error: QuireError | undefined;
@@ -96,7 +114,16 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
 }
 
 /** @internal */
-export function groupSummary({ name, state, members, topics, coordinatorNodeId, strategy, kafka, filter: message }: GroupSummaryMessage): GroupSummary {
+export function groupSummary({
+  name,
+  state,
+  members,
+  topics,
+  coordinatorNodeId,
+  strategy,
+  kafka,
+  filter: message,
+}: GroupSummaryMessage): GroupSummary {
   const filter = normalFilter(message);
   const stateName = nameOf(GroupStateCode, state) ?? "unspecified";
   const strategyName = nameOf(AssignmentStrategyCode, strategy) ?? "unspecified";
@@ -108,7 +135,9 @@ export function groupSummary({ name, state, members, topics, coordinatorNodeId, 
     coordinator: coordinatorNodeId === 0 ? undefined : coordinatorNodeId,
     strategy: strategyName === "unspecified" ? undefined : strategyName,
     ...(filter !== undefined && { filter }),
-    ...(kafka !== null && { kafka: { protocol: kafka.protocol, protocolType: kafka.protocolType, assignor: kafka.assignor } }),
+    ...(kafka !== null && {
+      kafka: { protocol: kafka.protocol, protocolType: kafka.protocolType, assignor: kafka.assignor },
+    }),
   };
 }
 
@@ -120,7 +149,14 @@ export const memberDescription = ({ instanceId, address, ...member }: GroupMembe
 });
 
 /** @internal */
-export function partitionDescription({ topic, partition, memberId, nextMemberId, generation, progress }: GroupPartitionMessage): GroupPartitionDescription {
+export function partitionDescription({
+  topic,
+  partition,
+  memberId,
+  nextMemberId,
+  generation,
+  progress,
+}: GroupPartitionMessage): GroupPartitionDescription {
   const known = progress === null || progress.error !== null ? undefined : progress;
   return {
     topic,

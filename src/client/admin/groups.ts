@@ -24,7 +24,8 @@ export interface GroupOptions extends CallLimits {
 
 export interface ResetGroupOptions extends GroupOptions {
   /**
-   * The topics whose offsets are reset: a list of names, or an object with the partition numbers of each topic. An empty list of numbers means all partitions.
+   * The topics whose offsets are reset: a list of names, or an object with the partition numbers of each topic. An
+   * empty list of numbers means all partitions.
    */
   readonly topics: Readonly<Record<string, readonly number[]>> | readonly string[];
   /** The new position. An offset must be at least the log start offset and at most the high watermark. */
@@ -38,7 +39,10 @@ export interface ResetPartition {
   readonly partition: number;
   /** The committed offset before the reset. Undefined if there was none, or if it is unknown. */
   readonly before: number | undefined;
-  /** The committed offset after the reset. With `validateOnly`, the offset that the reset would commit. Undefined if `error` is set. */
+  /**
+   * The committed offset after the reset. With `validateOnly`, the offset that the reset would commit. Undefined if
+   * `error` is set.
+   */
   readonly offset: number | undefined;
   readonly error: QuireError | undefined;
 }
@@ -57,38 +61,60 @@ export class Groups {
     this.#adminTimeoutMs = adminTimeoutMs;
   }
 
-  /** Returns all groups whose names begin with `prefix`, sorted by name. Default: all groups. `withKafka` adds the groups of Kafka's clients. */
-  async list(options: CallLimits & { readonly prefix?: string; readonly withKafka?: boolean } = {}): Promise<readonly GroupSummary[]> {
+  /**
+   * Returns all groups whose names begin with `prefix`, sorted by name. Default: all groups. `withKafka` adds the
+   * groups of Kafka's clients.
+   */
+  async list(
+    options: CallLimits & { readonly prefix?: string; readonly withKafka?: boolean } = {},
+  ): Promise<readonly GroupSummary[]> {
     const { prefix = "", withKafka = false, ...limits } = options;
     const own = await this.#list({ namePrefix: prefix, kafka: false }, limits);
     if (!withKafka) return own;
     // A broker of an older release lists its own groups again.
-    const others = (await this.#list({ namePrefix: prefix, kafka: true }, limits)).filter(({ kafka }) => kafka !== undefined);
+    const others = (await this.#list({ namePrefix: prefix, kafka: true }, limits)).filter(
+      ({ kafka }) => kafka !== undefined,
+    );
     return [...own, ...others].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   }
 
-  async #list(selection: { readonly namePrefix: string; readonly kafka: boolean }, limits: CallLimits): Promise<readonly GroupSummary[]> {
-    const pages = await allPages((pageToken) => this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, ...selection }, limits));
+  async #list(
+    selection: { readonly namePrefix: string; readonly kafka: boolean },
+    limits: CallLimits,
+  ): Promise<readonly GroupSummary[]> {
+    const pages = await allPages((pageToken) =>
+      this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, ...selection }, limits),
+    );
     return pages.flatMap(({ groups }) => groups.map(groupSummary));
   }
 
-  /** Returns the members of a group, and its partitions with their owners, offsets and lag. @throws QuireError GROUP_NOT_FOUND, INVALID_NAME */
+  /**
+   * Returns the members of a group, and its partitions with their owners, offsets and lag.
+   *
+   * @throws QuireError GROUP_NOT_FOUND, INVALID_NAME
+   */
   async describe(group: string, { kafka = false, ...limits }: GroupOptions = {}): Promise<GroupDescription> {
     const named = nameFields(group, kafka);
-    const pages = await allPages((pageToken) => this.#metadata.calls.call(groupService.DescribeGroup, { ...named, pageToken }, limits));
+    const pages = await allPages((pageToken) =>
+      this.#metadata.calls.call(groupService.DescribeGroup, { ...named, pageToken }, limits),
+    );
     const summary = pages.at(-1)?.summary ?? null;
     if (summary === null) throw new QuireError("INTERNAL", "the broker's answer lacks the group");
     return {
       ...groupSummary(summary),
       memberList: pages.flatMap(({ members }) => members).map(memberDescription),
-      partitions: pages.flatMap(({ partitions }) => partitions).map(kafka ? kafkaPartitionDescription : partitionDescription),
+      partitions: pages
+        .flatMap(({ partitions }) => partitions)
+        .map(kafka ? kafkaPartitionDescription : partitionDescription),
     };
   }
 
   /**
-   * Moves the committed offsets of a group, which must have no members. Creates the group if it does not exist. Returns a result for each partition.
+   * Moves the committed offsets of a group, which must have no members. Creates the group if it does not exist. Returns
+   * a result for each partition.
    *
-   * @throws QuireError GROUP_NOT_EMPTY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD, INVALID_NAME, INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
+   * @throws QuireError GROUP_NOT_EMPTY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD, INVALID_NAME,
+   *   INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
    */
   async reset(group: string, options: ResetGroupOptions): Promise<readonly ResetPartition[]> {
     checkNames("reset", options, RESET_NAMES);
@@ -104,25 +130,40 @@ export class Groups {
       position: toPositionMessage("to", to, ["timestampMs", "offset"]),
       validateOnly,
     };
-    const { answers } = await this.#metadata.calls.call(groupService.ResetOffsets, request, { timeoutMs: this.#adminTimeoutMs, ...limits });
+    const { answers } = await this.#metadata.calls.call(groupService.ResetOffsets, request, {
+      timeoutMs: this.#adminTimeoutMs,
+      ...limits,
+    });
     return answers.map(resetPartition);
   }
 
-  /** Deletes a group, which must have no members, and its committed offsets. @throws QuireError GROUP_NOT_FOUND, GROUP_NOT_EMPTY, INVALID_NAME */
+  /**
+   * Deletes a group, which must have no members, and its committed offsets.
+   *
+   * @throws QuireError GROUP_NOT_FOUND, GROUP_NOT_EMPTY, INVALID_NAME
+   */
   async delete(group: string, { kafka = false, ...limits }: GroupOptions = {}): Promise<void> {
     const named = nameFields(group, kafka);
     let mayBeDeleted = false;
     try {
-      await this.#metadata.calls.call(groupService.DeleteGroup, named, { timeoutMs: this.#adminTimeoutMs, ...limits }, () => {
-        mayBeDeleted = true;
-      });
+      await this.#metadata.calls.call(
+        groupService.DeleteGroup,
+        named,
+        { timeoutMs: this.#adminTimeoutMs, ...limits },
+        () => {
+          mayBeDeleted = true;
+        },
+      );
     } catch (error) {
       if (!(mayBeDeleted && error instanceof QuireError && error.reason === "GROUP_NOT_FOUND")) throw error;
     }
   }
 }
 
-/** A Kafka group has a field of its own, so that a broker of an older release refuses the request instead of changing the Quire group with that name. */
+/**
+ * A Kafka group has a field of its own, so that a broker of an older release refuses the request instead of changing
+ * the Quire group with that name.
+ */
 function nameFields(group: string, isKafka: boolean): { readonly group: string } | { readonly kafkaGroup: string } {
   if (isKafka) return { kafkaGroup: group };
   checkGroupName(group);

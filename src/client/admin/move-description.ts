@@ -1,6 +1,11 @@
 /** The types of `Quire.admin`, and their conversion from messages. */
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import type { GetBrokerStateResponse, ListMovesResponse, PartitionTargetMessage, PlanMovesResponse } from "../../wire/generated/messages.js";
+import type {
+  GetBrokerStateResponse,
+  ListMovesResponse,
+  PartitionTargetMessage,
+  PlanMovesResponse,
+} from "../../wire/generated/messages.js";
 import { MOVE_PHASES } from "../../wire/messages/operations-messages.js";
 
 /** The brokers on which a partition is to be. */
@@ -28,7 +33,10 @@ export interface BrokerLoad {
 }
 
 export interface MovePlan {
-  /** The moves to pass to `startMoves`. Empty in a plan for a removal or for another number of replicas, because the controller chooses those moves itself. */
+  /**
+   * The moves to pass to `startMoves`. Empty in a plan for a removal or for another number of replicas, because the
+   * controller chooses those moves itself.
+   */
   readonly moves: readonly PlannedMove[];
   /** The number of partitions that the plan changes. */
   readonly partitions: number;
@@ -48,7 +56,10 @@ export interface MovePlan {
 export interface MoveDescription extends PartitionTarget {
   /** The node ids of the brokers that have the replicas now. */
   readonly present: readonly number[];
-  /** `waiting` for its turn, `copying` records to the new replicas, or `switching` to them. A move that is switching cannot be cancelled. */
+  /**
+   * `waiting` for its turn, `copying` records to the new replicas, or `switching` to them. A move that is switching
+   * cannot be cancelled.
+   */
   readonly phase: "waiting" | "copying" | "switching";
   /** The number of bytes that the new replicas need together. Missing if it is unknown. */
   readonly totalBytes?: number;
@@ -90,7 +101,9 @@ export interface BrokerProgress {
   readonly replicas: number;
   /** The number of partitions that the broker leads. */
   readonly leaders: number;
-  /** The number of these partitions that no other broker can lead, because none with a replica is connected and active. */
+  /**
+   * The number of these partitions that no other broker can lead, because none with a replica is connected and active.
+   */
   readonly keptLeaders: number;
   /** The first 100 of the partitions that `keptLeaders` counts. */
   readonly kept: readonly { readonly topic: string; readonly partition: number }[];
@@ -105,7 +118,11 @@ const targetOf = (move: PartitionTargetMessage | null): PartitionTarget => ({
   target: move?.targetNodeIds ?? [],
 });
 
-const loadOf = (load: BrokerLoad | null): BrokerLoad => ({ replicas: load?.replicas ?? 0, leaders: load?.leaders ?? 0, bytes: load?.bytes ?? 0 });
+const loadOf = (load: BrokerLoad | null): BrokerLoad => ({
+  replicas: load?.replicas ?? 0,
+  leaders: load?.leaders ?? 0,
+  bytes: load?.bytes ?? 0,
+});
 
 /** @internal */
 export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
@@ -122,7 +139,14 @@ export const movePlan = ({ moves, brokers, ...rest }: PlanMovesResponse): MovePl
 });
 
 /** @internal */
-export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missingBytes, obstacle }: ListMovesResponse["moves"][number]): MoveDescription => ({
+export const moveDescription = ({
+  move,
+  presentNodeIds,
+  phase,
+  totalBytes,
+  missingBytes,
+  obstacle,
+}: ListMovesResponse["moves"][number]): MoveDescription => ({
   ...targetOf(move),
   present: presentNodeIds,
   phase: MOVE_PHASES[phase - 1] ?? "waiting",
@@ -132,7 +156,10 @@ export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missi
 });
 
 /** @internal */
-export const brokerProgress = (nodeId: number, { state, successorNodeId, moves, ...rest }: GetBrokerStateResponse): BrokerProgress => ({
+export const brokerProgress = (
+  nodeId: number,
+  { state, successorNodeId, moves, ...rest }: GetBrokerStateResponse,
+): BrokerProgress => ({
   nodeId,
   state: brokerStateOfNumber(state) ?? "active",
   ...(successorNodeId !== 0 && { successor: successorNodeId }),

@@ -44,11 +44,16 @@ export interface SuccessorOption {
 }
 
 export interface RemovalOptions extends SuccessorOption {
-  /** Allows a removal after which there are fewer machines or racks than replicas, so that several replicas fail together. Default: false. */
+  /**
+   * Allows a removal after which there are fewer machines or racks than replicas, so that several replicas fail
+   * together. Default: false.
+   */
   readonly allowFewerDomains?: boolean;
 }
 
-/** A wait has no time limit, and continues through failures of brokers. `timeoutMs` limits only each of its requests. */
+/**
+ * A wait has no time limit, and continues through failures of brokers. `timeoutMs` limits only each of its requests.
+ */
 export interface WaitOptions<Progress> extends CallLimits {
   /** Called at least every second while the wait continues and the cluster answers. */
   readonly onProgress?: (progress: Progress) => void;
@@ -62,9 +67,9 @@ const POLL_MS_MIN = 50;
 const POLL_MS_MAX = 1_000;
 
 /**
- * Drains and removes brokers, and moves partitions. A change resolves when the cluster has stored it. The cluster then carries it out, even if this client or
- * the controller ends; `waitForBroker` and `waitForMoves` wait for that. All methods can be repeated without harm, and throw FEATURE_LEVEL_UNSUPPORTED below
- * feature level 6.
+ * Drains and removes brokers, and moves partitions. A change resolves when the cluster has stored it. The cluster then
+ * carries it out, even if this client or the controller ends; `waitForBroker` and `waitForMoves` wait for that. All
+ * methods can be repeated without harm, and throw FEATURE_LEVEL_UNSUPPORTED below feature level 6.
  */
 export class Operations {
   readonly #metadata: Metadata;
@@ -80,7 +85,11 @@ export class Operations {
     this.#closing = closing;
   }
 
-  /** Moves the leaderships of a broker to others, until `resumeBroker`. The broker keeps its replicas. @throws QuireError BROKER_NOT_FOUND */
+  /**
+   * Moves the leaderships of a broker to others, until `resumeBroker`. The broker keeps its replicas.
+   *
+   * @throws QuireError BROKER_NOT_FOUND
+   */
   drainBroker(nodeId: number, limits: CallLimits = {}): Promise<void> {
     return this.#setState(nodeId, "drained", {}, limits);
   }
@@ -91,36 +100,50 @@ export class Operations {
   }
 
   /**
-   * Moves all replicas of a broker to others, and then removes it from the cluster. The broker need not be running. Does nothing if the cluster has no such
-   * broker.
+   * Moves all replicas of a broker to others, and then removes it from the cluster. The broker need not be running.
+   * Does nothing if the cluster has no such broker.
    *
-   * @throws QuireError NOT_ENOUGH_BROKERS if a topic needs the broker, its machine or its rack; INVALID_FIELD for an unfit successor
+   * @throws QuireError NOT_ENOUGH_BROKERS if a topic needs the broker, its machine or its rack; INVALID_FIELD for an
+   *   unfit successor
    */
   async removeBroker(nodeId: number, options: RemovalOptions & CallLimits = {}): Promise<void> {
     checkNames("removeBroker", options, ["successor", "allowFewerDomains", ...LIMIT_NAMES]);
     try {
       await this.#setState(nodeId, "leaving", options, options);
     } catch (error) {
-      if (!(error instanceof QuireError) || error.reason !== "BROKER_NOT_FOUND" || (await this.broker(nodeId, options)).state !== "removed") throw error;
+      if (
+        !(error instanceof QuireError) ||
+        error.reason !== "BROKER_NOT_FOUND" ||
+        (await this.broker(nodeId, options)).state !== "removed"
+      )
+        throw error;
     }
   }
 
   /** Returns the state of a broker, and the progress of its drain or removal. */
   async broker(nodeId: number, limits: CallLimits = {}): Promise<BrokerProgress> {
-    return brokerProgress(nodeId, await this.#call(operationsService.GetBrokerState, { nodeId: whole("nodeId", nodeId, 1) }, limits));
+    return brokerProgress(
+      nodeId,
+      await this.#call(operationsService.GetBrokerState, { nodeId: whole("nodeId", nodeId, 1) }, limits),
+    );
   }
 
   /**
-   * Waits until a drained broker leads only partitions that no other broker can lead, or until a leaving broker is removed and may be switched off. Also
-   * resolves if the broker is active, for example because somebody has resumed it, so check the returned state.
+   * Waits until a drained broker leads only partitions that no other broker can lead, or until a leaving broker is
+   * removed and may be switched off. Also resolves if the broker is active, for example because somebody has resumed
+   * it, so check the returned state.
    */
   async waitForBroker(nodeId: number, options: WaitOptions<BrokerProgress> = {}): Promise<BrokerProgress> {
     checkNames("waitForBroker", options, WAIT_NAMES);
-    const isDone = ({ state, leaders, keptLeaders }: BrokerProgress): boolean => state !== "leaving" && (state !== "drained" || leaders === keptLeaders);
+    const isDone = ({ state, leaders, keptLeaders }: BrokerProgress): boolean =>
+      state !== "leaving" && (state !== "drained" || leaders === keptLeaders);
     return await this.#poll(() => this.broker(nodeId, options), isDone, options);
   }
 
-  /** Returns few moves that spread bytes, replicas and preferred leaders evenly, and each partition over the racks. Changes nothing. */
+  /**
+   * Returns few moves that spread bytes, replicas and preferred leaders evenly, and each partition over the racks.
+   * Changes nothing.
+   */
   planRebalance(options: PlanOptions = {}): Promise<MovePlan> {
     return this.#plan({ rebalance: {} }, options);
   }
@@ -130,27 +153,43 @@ export class Operations {
     return await this.#plan({ removal: { nodeId: whole("nodeId", nodeId, 1), ...removalFields(options) } }, options);
   }
 
-  /** Returns the bytes and the time of one move. Changes nothing. @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD */
+  /**
+   * Returns the bytes and the time of one move. Changes nothing.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD
+   */
   async planMove(move: PartitionTarget, options: PlanOptions = {}): Promise<MovePlan> {
     return await this.#plan({ move: targetMessage(move) }, options);
   }
 
-  /** Returns the bytes and the time of `Topic.update({ replicas })`. Changes nothing. @throws QuireError TOPIC_NOT_FOUND */
+  /**
+   * Returns the bytes and the time of `Topic.update({ replicas })`. Changes nothing.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND
+   */
   async planReplicas(topic: string, replicas: number, options: PlanOptions = {}): Promise<MovePlan> {
     return await this.#plan({ replicaCount: { topic, replicas: whole("replicas", replicas, 1) } }, options);
   }
 
   /**
-   * Moves partitions to other brokers. A move replaces the earlier move of its partition. With `pin`, the cluster's automatic moves leave these partitions
-   * alone from now on; a later move without `pin` ends that. More than 1,000 moves take several requests, so a failure can leave some of them started.
+   * Moves partitions to other brokers. A move replaces the earlier move of its partition. With `pin`, the cluster's
+   * automatic moves leave these partitions alone from now on; a later move without `pin` ends that. More than 1,000
+   * moves take several requests, so a failure can leave some of them started.
    *
    * @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD
    */
-  async startMoves(moves: readonly PartitionTarget[], options: CallLimits & { readonly pin?: boolean } = {}): Promise<void> {
+  async startMoves(
+    moves: readonly PartitionTarget[],
+    options: CallLimits & { readonly pin?: boolean } = {},
+  ): Promise<void> {
     checkNames("startMoves", options, ["pin", ...LIMIT_NAMES]);
     const messages = moves.map(targetMessage);
     for (let first = 0; first < messages.length; first += bounds.movesPerRequest) {
-      await this.#call(operationsService.StartMoves, { moves: messages.slice(first, first + bounds.movesPerRequest), pin: options.pin === true }, options);
+      await this.#call(
+        operationsService.StartMoves,
+        { moves: messages.slice(first, first + bounds.movesPerRequest), pin: options.pin === true },
+        options,
+      );
     }
   }
 
@@ -163,7 +202,8 @@ export class Operations {
       const request = { ...selectionOf(options), pageSize: Math.min(bounds.pageSize, limit - moves.length), pageToken };
       const page = await this.#call(operationsService.ListMoves, request, options);
       moves.push(...page.moves.map(moveDescription));
-      if (page.nextPageToken === "" || moves.length >= limit) return { moves, totals: moveTotals(page.totals), bytesPerSecond: page.bytesPerSecond };
+      if (page.nextPageToken === "" || moves.length >= limit)
+        return { moves, totals: moveTotals(page.totals), bytesPerSecond: page.bytesPerSecond };
       pageToken = page.nextPageToken;
     }
   }
@@ -172,29 +212,39 @@ export class Operations {
   async waitForMoves(options: MoveSelection & WaitOptions<MoveTotals> = {}): Promise<void> {
     checkNames("waitForMoves", options, [...WAIT_NAMES, "topic", "partition"]);
     const request = { ...selectionOf(options), pageSize: 1 };
-    const ask = async (): Promise<MoveTotals> => moveTotals((await this.#call(operationsService.ListMoves, request, options)).totals);
+    const ask = async (): Promise<MoveTotals> =>
+      moveTotals((await this.#call(operationsService.ListMoves, request, options)).totals);
     await this.#poll(ask, ({ moves }) => moves === 0, options);
   }
 
   /**
-   * Cancels the moves of a topic or a partition, or all moves. A move continues if it is switching, takes a replica from a leaving broker, or changes the number
-   * of replicas. The cluster does not start cancelled moves again by itself.
+   * Cancels the moves of a topic or a partition, or all moves. A move continues if it is switching, takes a replica
+   * from a leaving broker, or changes the number of replicas. The cluster does not start cancelled moves again by
+   * itself.
    */
   async cancelMoves(
     selection: "all" | (MoveSelection & { readonly topic: string }),
     limits: CallLimits = {},
   ): Promise<{ readonly cancelled: number; readonly continuing: number }> {
     if (selection !== "all") checkNames("cancelMoves", selection, ["topic", "partition"]);
-    const { cancelled, continuing } = await this.#call(operationsService.CancelMoves, selection === "all" ? { all: true } : selectionOf(selection), limits);
+    const { cancelled, continuing } = await this.#call(
+      operationsService.CancelMoves,
+      selection === "all" ? { all: true } : selectionOf(selection),
+      limits,
+    );
     return { cancelled, continuing };
   }
 
   /**
-   * Limits the bytes per second that each broker sends to new replicas, for present and future moves. 0 means no throttle: moves then slow down only while
-   * producers' batches are late.
+   * Limits the bytes per second that each broker sends to new replicas, for present and future moves. 0 means no
+   * throttle: moves then slow down only while producers' batches are late.
    */
   async throttleMoves(bytesPerSecond: number, limits: CallLimits = {}): Promise<void> {
-    await this.#call(operationsService.ThrottleMoves, { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) }, limits);
+    await this.#call(
+      operationsService.ThrottleMoves,
+      { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) },
+      limits,
+    );
   }
 
   async #setState(nodeId: number, state: BrokerStateName, removal: RemovalOptions, limits: CallLimits): Promise<void> {
@@ -211,9 +261,16 @@ export class Operations {
     return movePlan(await this.#call(operationsService.PlanMoves, { ...goal, bytesPerSecond }, options));
   }
 
-  async #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, { timeoutMs, signal }: CallLimits): Promise<Response> {
+  async #call<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    { timeoutMs, signal }: CallLimits,
+  ): Promise<Response> {
     try {
-      return await this.#metadata.calls.call(method, request, { timeoutMs: timeoutMs ?? this.#adminTimeoutMs, ...(signal !== undefined && { signal }) });
+      return await this.#metadata.calls.call(method, request, {
+        timeoutMs: timeoutMs ?? this.#adminTimeoutMs,
+        ...(signal !== undefined && { signal }),
+      });
     } catch (error) {
       const { featureLevel } = this.#metadata.cache;
       // A broker of an older release does not know the service.
@@ -222,7 +279,11 @@ export class Operations {
     }
   }
 
-  async #poll<Progress>(ask: () => Promise<Progress>, isDone: (progress: Progress) => boolean, options: WaitOptions<Progress>): Promise<Progress> {
+  async #poll<Progress>(
+    ask: () => Promise<Progress>,
+    isDone: (progress: Progress) => boolean,
+    options: WaitOptions<Progress>,
+  ): Promise<Progress> {
     const ended = options.signal === undefined ? this.#closing : AbortSignal.any([options.signal, this.#closing]);
     for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
       const outcome = await ask().catch(toQuireError);
@@ -237,18 +298,29 @@ export class Operations {
   }
 }
 
-/** Refuses a number that the request would change, because protobuf drops fractions and high bits. @throws QuireError INVALID_SETTING */
+/**
+ * Refuses a number that the request would change, because protobuf drops fractions and high bits.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
 function whole(name: string, value: number, min: number, max = 2 ** 31 - 1): number {
-  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `${name} is ${shown(value)}; use a whole number from ${min} to ${max}`);
+  if (!Number.isInteger(value) || value < min || value > max)
+    refuse(name, `${name} is ${shown(value)}; use a whole number from ${min} to ${max}`);
   return value;
 }
 
-const removalFields = ({ successor, allowFewerDomains }: RemovalOptions): { readonly successorNodeId: number; readonly allowFewerDomains: boolean } => ({
+const removalFields = ({
+  successor,
+  allowFewerDomains,
+}: RemovalOptions): { readonly successorNodeId: number; readonly allowFewerDomains: boolean } => ({
   successorNodeId: successor === undefined ? 0 : whole("successor", successor, 1),
   allowFewerDomains: allowFewerDomains === true,
 });
 
-const selectionOf = ({ topic = "", partition }: MoveSelection): { readonly topic: string; readonly partition: number | undefined } => ({
+const selectionOf = ({
+  topic = "",
+  partition,
+}: MoveSelection): { readonly topic: string; readonly partition: number | undefined } => ({
   topic,
   partition: partition === undefined ? undefined : whole("partition", partition, 0),
 });

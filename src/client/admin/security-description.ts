@@ -33,12 +33,21 @@ export interface TokenDescription {
 }
 
 export interface CreatedToken extends TokenDescription {
-  /** The value for the option `token` of `connect`, or the secret of an access key. It is shown only once, and not enumerable, so logs and JSON omit it. */
+  /**
+   * The value for the option `token` of `connect`, or the secret of an access key. It is shown only once, and not
+   * enumerable, so logs and JSON omit it.
+   */
   readonly secret: string;
 }
 
 /** @internal */
-export const tokenDescription = ({ id, description, createdMs, expiresMs, accessKey }: TokenDescription): TokenDescription => ({
+export const tokenDescription = ({
+  id,
+  description,
+  createdMs,
+  expiresMs,
+  accessKey,
+}: TokenDescription): TokenDescription => ({
   id,
   description,
   createdMs,

@@ -9,7 +9,13 @@ import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { plaintextError } from "../options/security-options.js";
 import { allPages } from "../shared/all-pages.js";
-import { type Caller, type CreatedToken, tokenDescription, type UserDescription, userDescription } from "./security-description.js";
+import {
+  type Caller,
+  type CreatedToken,
+  tokenDescription,
+  type UserDescription,
+  userDescription,
+} from "./security-description.js";
 
 export interface CreateUserOptions extends CallLimits {
   /** Default: none. The user can then log in with a token or a certificate. */
@@ -20,7 +26,10 @@ export interface CreateUserOptions extends CallLimits {
 export interface UpdateUserOptions extends CallLimits {
   /** The new password. `null` removes the password. */
   readonly password?: string | null;
-  /** The time in milliseconds for which the former password stays valid. Default: 0, which also ends the streams that it has opened. */
+  /**
+   * The time in milliseconds for which the former password stays valid. Default: 0, which also ends the streams that it
+   * has opened.
+   */
   readonly keepOldPasswordMs?: number;
   /** Replaces all roles. */
   readonly roles?: readonly string[];
@@ -32,20 +41,31 @@ export interface CreateTokenOptions extends CallLimits {
   readonly description?: string;
   /** The time in milliseconds for which the token is valid. Default: until it is deleted. */
   readonly lifetimeMs?: number;
-  /** Creates an access key, which only RocketMQ clients can use. They take its `id` and its `secret`. Needs feature level 9. */
+  /**
+   * Creates an access key, which only RocketMQ clients can use. They take its `id` and its `secret`. Needs feature
+   * level 9.
+   */
   readonly accessKey?: boolean;
 }
 
 /** An access rule. `deny` is false by default, and a rule for the cluster needs no `name`. */
 export type RuleOptions = Omit<AccessRule, "deny" | "name"> & Partial<Pick<AccessRule, "deny" | "name">>;
 
-const QUOTA_NUMBERS = ["bytesInPerSecond", "bytesOutPerSecond", "recordsInPerSecond", "recordsOutPerSecond", "requestsPerSecond", "connections"] as const;
+const QUOTA_NUMBERS = [
+  "bytesInPerSecond",
+  "bytesOutPerSecond",
+  "recordsInPerSecond",
+  "recordsOutPerSecond",
+  "requestsPerSecond",
+  "connections",
+] as const;
 const WHOLE = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };
 const PAGE_SIZE = 1_000;
 
 /**
- * Administers users, API tokens, access rules and quotas. `Quire.security` is this object. Its methods reject with PERMISSION_DENIED if the client's user lacks
- * the right, and changes reject with FEATURE_LEVEL_UNSUPPORTED before the cluster is upgraded.
+ * Administers users, API tokens, access rules and quotas. `Quire.security` is this object. Its methods reject with
+ * PERMISSION_DENIED if the client's user lacks the right, and changes reject with FEATURE_LEVEL_UNSUPPORTED before the
+ * cluster is upgraded.
  */
 export class Security {
   readonly #calls: Calls;
@@ -64,8 +84,18 @@ export class Security {
 
   /** Returns the user as which this client is logged in, and its rights. */
   async caller(limits: CallLimits = {}): Promise<Caller> {
-    const { user, roles, credential, unrestricted, rules } = await this.#calls.callUpgraded(securityService.GetCaller, {}, limits);
-    return { user, roles, credential: (credential as CredentialKind) || undefined, unrestricted, rules: rules.map(accessRule) };
+    const { user, roles, credential, unrestricted, rules } = await this.#calls.callUpgraded(
+      securityService.GetCaller,
+      {},
+      limits,
+    );
+    return {
+      user,
+      roles,
+      credential: (credential as CredentialKind) || undefined,
+      unrestricted,
+      rules: rules.map(accessRule),
+    };
   }
 
   /** Whether a broker has `auth.strictRules: false`. @internal */
@@ -98,12 +128,18 @@ export class Security {
     }
   }
 
-  /** Changes the password or the roles of a user. Users may change their own password. @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED */
+  /**
+   * Changes the password or the roles of a user. Users may change their own password.
+   *
+   * @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED
+   */
   async updateUser(name: string, options: UpdateUserOptions): Promise<UserDescription> {
     checkNames("updateUser", options, ["password", "keepOldPasswordMs", "roles", ...LIMIT_NAMES]);
     const keepOldPasswordMs = checkNumber("keepOldPasswordMs", options.keepOldPasswordMs ?? 0, WHOLE);
     const request = { ...this.#userFields(name, options), keepOldPasswordMs, mustExist: true };
-    return userDescription(present((await this.#calls.call(securityService.SetUser, request, this.#limits(options))).user));
+    return userDescription(
+      present((await this.#calls.call(securityService.SetUser, request, this.#limits(options))).user),
+    );
   }
 
   /** Deletes a user with its tokens, rules and quotas, and ends its streams. @throws QuireError USER_NOT_FOUND */
@@ -111,14 +147,24 @@ export class Security {
     return this.#delete(securityService.DeleteUser, { name }, limits, "USER_NOT_FOUND");
   }
 
-  /** Creates an API token, which has the rights of its user. Users may create their own tokens. @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED */
+  /**
+   * Creates an API token, which has the rights of its user. Users may create their own tokens.
+   *
+   * @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED
+   */
   async createToken(options: CreateTokenOptions = {}): Promise<CreatedToken> {
     checkNames("createToken", options, ["user", "description", "lifetimeMs", "accessKey", ...LIMIT_NAMES]);
     if (!this.#options.maySendSecrets) throw plaintextError("the token");
     const { user = "", description, accessKey = false } = options;
-    if (typeof accessKey !== "boolean") refuse("accessKey", "accessKey must be true or false, because the cluster generates the key");
-    const lifetimeMs = options.lifetimeMs === undefined ? 0 : checkNumber("lifetimeMs", options.lifetimeMs, { ...WHOLE, min: 1 });
-    const { token, secret } = await this.#calls.call(securityService.CreateToken, { user, description, lifetimeMs, accessKey }, this.#limits(options));
+    if (typeof accessKey !== "boolean")
+      refuse("accessKey", "accessKey must be true or false, because the cluster generates the key");
+    const lifetimeMs =
+      options.lifetimeMs === undefined ? 0 : checkNumber("lifetimeMs", options.lifetimeMs, { ...WHOLE, min: 1 });
+    const { token, secret } = await this.#calls.call(
+      securityService.CreateToken,
+      { user, description, lifetimeMs, accessKey },
+      this.#limits(options),
+    );
     if (accessKey && !present(token).accessKey) {
       // An older broker has ignored the field, and created an API token.
       await this.deleteToken(present(token).id, { user, ...this.#limits(options) });
@@ -127,7 +173,11 @@ export class Security {
     return Object.defineProperty(tokenDescription(present(token)), "secret", { value: secret }) as CreatedToken;
   }
 
-  /** Revokes a token of `user`, by default of this client's user, and ends the streams that it has opened. @throws QuireError TOKEN_NOT_FOUND */
+  /**
+   * Revokes a token of `user`, by default of this client's user, and ends the streams that it has opened.
+   *
+   * @throws QuireError TOKEN_NOT_FOUND
+   */
   async deleteToken(id: string, options: CallLimits & { readonly user?: string } = {}): Promise<void> {
     checkNames("deleteToken", options, ["user", ...LIMIT_NAMES]);
     await this.#delete(securityService.DeleteToken, { user: options.user, id }, options, "TOKEN_NOT_FOUND");
@@ -140,7 +190,12 @@ export class Security {
     return pages.flatMap(({ rules }) => rules.map(accessRule));
   }
 
-  /** Adds and removes rules in one step. Returns the numbers of rules that were not present before, and of those that were. @throws QuireError INVALID_FIELD */
+  /**
+   * Adds and removes rules in one step. Returns the numbers of rules that were not present before, and of those that
+   * were.
+   *
+   * @throws QuireError INVALID_FIELD
+   */
   async changeRules(
     change: CallLimits & { readonly add?: readonly RuleOptions[]; readonly remove?: readonly RuleOptions[] },
   ): Promise<{ readonly added: number; readonly removed: number }> {
@@ -149,17 +204,28 @@ export class Security {
     for (const rule of [...add, ...remove]) {
       // A misspelt `deny` would otherwise allow the operation.
       checkNames("a rule", rule, ["principal", "deny", "operation", "resource", "name"]);
-      if (typeof (rule.deny ?? false) !== "boolean") refuse("deny", `deny is ${JSON.stringify(rule.deny)}; use true or false`);
+      if (typeof (rule.deny ?? false) !== "boolean")
+        refuse("deny", `deny is ${JSON.stringify(rule.deny)}; use true or false`);
     }
-    const { added, removed } = await this.#calls.call(securityService.ChangeRules, { add, remove }, this.#limits(change));
+    const { added, removed } = await this.#calls.call(
+      securityService.ChangeRules,
+      { add, remove },
+      this.#limits(change),
+    );
     return { added, removed };
   }
 
   async quotas(limits: CallLimits = {}): Promise<readonly Quota[]> {
-    return (await this.#pages(securityService.ListQuotas, {}, limits)).flatMap(({ quotas }) => quotas.map((quota) => ({ ...quota })));
+    return (await this.#pages(securityService.ListQuotas, {}, limits)).flatMap(({ quotas }) =>
+      quotas.map((quota) => ({ ...quota })),
+    );
   }
 
-  /** Replaces the quota of a user, a client id, or both. A limit that is left out does not apply. @throws QuireError INVALID_FIELD */
+  /**
+   * Replaces the quota of a user, a client id, or both. A limit that is left out does not apply.
+   *
+   * @throws QuireError INVALID_FIELD
+   */
   async setQuota(quota: Partial<Quota>, limits: CallLimits = {}): Promise<void> {
     checkNames("setQuota", quota, ["user", "clientId", ...QUOTA_NUMBERS]);
     for (const name of QUOTA_NUMBERS) checkNumber(name, quota[name] ?? 0, WHOLE);
@@ -167,20 +233,37 @@ export class Security {
   }
 
   /** Removes the quota that has exactly this user and client id, if there is one. */
-  deleteQuota({ user = "", clientId = "" }: Partial<Pick<Quota, "user" | "clientId">>, limits: CallLimits = {}): Promise<void> {
+  deleteQuota(
+    { user = "", clientId = "" }: Partial<Pick<Quota, "user" | "clientId">>,
+    limits: CallLimits = {},
+  ): Promise<void> {
     return this.setQuota({ user, clientId }, limits);
   }
 
-  #userFields(name: string, { password, roles }: UpdateUserOptions): { name: string; password?: string; roles?: { names: readonly string[] } } {
+  #userFields(
+    name: string,
+    { password, roles }: UpdateUserOptions,
+  ): { name: string; password?: string; roles?: { names: readonly string[] } } {
     if (password !== undefined && password !== null) {
-      if (typeof password !== "string" || password === "") refuse("password", "password must be a text that is not empty");
+      if (typeof password !== "string" || password === "")
+        refuse("password", "password must be a text that is not empty");
       if (!this.#options.maySendSecrets) throw plaintextError("the password");
     }
-    if (roles !== undefined && !Array.isArray(roles)) refuse("roles", `roles is ${JSON.stringify(roles)}; use a list of names`);
-    return { name, ...(password !== undefined && { password: password ?? "" }), ...(roles !== undefined && { roles: { names: roles } }) };
+    if (roles !== undefined && !Array.isArray(roles))
+      refuse("roles", `roles is ${JSON.stringify(roles)}; use a list of names`);
+    return {
+      name,
+      ...(password !== undefined && { password: password ?? "" }),
+      ...(roles !== undefined && { roles: { names: roles } }),
+    };
   }
 
-  async #delete<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, limits: CallLimits, missing: Reason): Promise<void> {
+  async #delete<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    limits: CallLimits,
+    missing: Reason,
+  ): Promise<void> {
     let mayBeDeleted = false;
     try {
       await this.#calls.call(method, request, this.#limits(limits), () => {
@@ -196,7 +279,9 @@ export class Security {
     request: Init<Request>,
     limits: CallLimits,
   ): Promise<Page[]> {
-    return allPages((pageToken) => this.#calls.callUpgraded(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits));
+    return allPages((pageToken) =>
+      this.#calls.callUpgraded(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits),
+    );
   }
 
   #limits({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): CallLimits {
@@ -206,7 +291,8 @@ export class Security {
 
 const hasReason = (error: unknown, reason: Reason): boolean => error instanceof QuireError && error.reason === reason;
 
-const accessRule = (rule: Readonly<Record<keyof AccessRule, string | boolean>>): AccessRule => ({ ...rule }) as AccessRule;
+const accessRule = (rule: Readonly<Record<keyof AccessRule, string | boolean>>): AccessRule =>
+  ({ ...rule }) as AccessRule;
 
 function present<T>(value: T | null): T {
   if (value === null) throw new QuireError("INTERNAL", "the broker's answer is incomplete");

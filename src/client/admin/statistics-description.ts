@@ -29,12 +29,18 @@ export interface Traffic {
   readonly bytesOut: number;
 }
 
-/** A broker and its resources. Everything after `alive` is undefined while the broker does not report it, for example because it is down. */
+/**
+ * A broker and its resources. Everything after `alive` is undefined while the broker does not report it, for example
+ * because it is down.
+ */
 export interface BrokerStatistics {
   readonly nodeId: number;
   /** The address for clients (`host:port`). */
   readonly address: string;
-  /** The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`. Missing if the broker serves none. */
+  /**
+   * The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`.
+   * Missing if the broker serves none.
+   */
   readonly listeners?: Readonly<Record<string, string>>;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
@@ -58,7 +64,10 @@ export interface BrokerStatistics {
   readonly diskBytes: number | undefined;
   /** The free space on that disk in bytes. */
   readonly diskFreeBytes: number | undefined;
-  /** The estimated time in milliseconds until the disk is full, at the present rate. Undefined also while the free space does not shrink. */
+  /**
+   * The estimated time in milliseconds until the disk is full, at the present rate. Undefined also while the free space
+   * does not shrink.
+   */
   readonly diskFullInMs: number | undefined;
   /** The memory of the process in bytes. */
   readonly memoryBytes: number | undefined;
@@ -66,7 +75,10 @@ export interface BrokerStatistics {
   readonly cpu: number | undefined;
   /** The 99th percentile of the delay of the broker's event loop in the last ten seconds, in milliseconds. */
   readonly eventLoopDelayMs: number | undefined;
-  /** The 99th percentile of the duration of syncs to disk in the last ten seconds, in milliseconds. Undefined also if there were none. */
+  /**
+   * The 99th percentile of the duration of syncs to disk in the last ten seconds, in milliseconds. Undefined also if
+   * there were none.
+   */
   readonly syncMs: number | undefined;
   /** The number of open streams of clients. */
   readonly streams: number | undefined;
@@ -78,7 +90,10 @@ export interface BrokerStatistics {
 export interface Problem {
   /** The kind of the problem, in capitals. `docs/monitoring.md` lists the kinds. */
   readonly kind: string;
-  /** `critical`: something does not work now, or records could be lost if one more broker fails. `warning`: something will stop working, or falls behind. */
+  /**
+   * `critical`: something does not work now, or records could be lost if one more broker fails. `warning`: something
+   * will stop working, or falls behind.
+   */
   readonly severity: "critical" | "warning";
   /** What is wrong, in one sentence. */
   readonly summary: string;
@@ -130,7 +145,10 @@ export interface TopicStatistics {
   readonly logBytes: number | undefined;
   /** The size of all replicas on all brokers in bytes. Undefined while it is unknown. */
   readonly diskBytes: number | undefined;
-  /** The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or while it is unknown. */
+  /**
+   * The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or
+   * while it is unknown.
+   */
   readonly tier?: TierStatistics;
   /** The number of partitions without a known leader, which accept no records. */
   readonly leaderlessPartitions: number;
@@ -150,7 +168,10 @@ export interface PartitionStatistics {
   readonly traffic: Traffic | undefined;
   /** The size of the leader's copy in bytes. */
   readonly logBytes: number | undefined;
-  /** The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or while it is unknown. */
+  /**
+   * The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or
+   * while it is unknown.
+   */
   readonly tier?: TierStatistics;
   /** The offset of the first record. */
   readonly earliest: number | undefined;
@@ -187,16 +208,25 @@ export interface GroupStatistics {
   readonly lagRecords: number | undefined;
   /** The age in milliseconds of the oldest unprocessed record. Undefined while it is unknown. */
   readonly lagMs: number | undefined;
-  /** The records per second by which the lag has grown in the last minute; negative if the group catches up. Undefined while it is unknown. */
+  /**
+   * The records per second by which the lag has grown in the last minute; negative if the group catches up. Undefined
+   * while it is unknown.
+   */
   readonly lagGrowth: number | undefined;
   /** The number of records per second that the group has processed. */
   readonly recordsPerSecond: number;
-  /** The partition in which the group has made no progress for the longest time; those with an owner come first. Undefined if it makes progress everywhere. */
+  /**
+   * The partition in which the group has made no progress for the longest time; those with an owner come first.
+   * Undefined if it makes progress everywhere.
+   */
   readonly stalled: StalledPartition | undefined;
 }
 
 export interface QueueStatistics
-  extends Pick<QueueDescription, "topic" | "group" | "paused" | "unreportedPartitions" | JobState | "oldestWaitingMs" | "heldKeys" | "fullPartitions"> {
+  extends Pick<
+    QueueDescription,
+    "topic" | "group" | "paused" | "unreportedPartitions" | JobState | "oldestWaitingMs" | "heldKeys" | "fullPartitions"
+  > {
   /** The number of workers that are connected or hold jobs. */
   readonly workers: number;
   /** Jobs per second that were done in the last ten seconds. Undefined while partitions are unreported. */
@@ -240,7 +270,10 @@ export interface ListGroupStatisticsOptions extends PageOptions {
 export interface ListQueueStatisticsOptions extends PageOptions {
   /** Selects the groups of this topic. Default: all groups. `contains` also finds a group by the name of its topic. */
   readonly topic?: string;
-  /** `oldestWaiting`: longest wait first. `waiting`, `dead`: most such jobs first. Default: `name`, which sorts by topic and name. */
+  /**
+   * `oldestWaiting`: longest wait first. `waiting`, `dead`: most such jobs first. Default: `name`, which sorts by topic
+   * and name.
+   */
   readonly order?: "name" | "oldestWaiting" | "waiting" | "dead";
 }
 
@@ -260,8 +293,8 @@ export interface History {
   /** The time in milliseconds that each value covers. */
   readonly stepMs: number;
   /**
-   * The mean values of each quantity, by name; undefined where a value is unknown. `Series.name` in `statistics.proto` lists the quantities. Empty if the brokers
-   * do not keep the history of the subject.
+   * The mean values of each quantity, by name; undefined where a value is unknown. `Series.name` in `statistics.proto`
+   * lists the quantities. Empty if the brokers do not keep the history of the subject.
    */
   readonly series: Readonly<Record<string, readonly (number | undefined)[]>>;
 }
@@ -270,7 +303,13 @@ const orUndefined = (text: string): string | undefined => (text === "" ? undefin
 const trafficOf = (message: TrafficMessage | null): Traffic | undefined => message ?? undefined;
 
 /** @internal */
-export const clusterStatistics = ({ traffic, brokers, problems, answeredByNodeId, ...rest }: GetClusterStatisticsResponse): ClusterStatistics => ({
+export const clusterStatistics = ({
+  traffic,
+  brokers,
+  problems,
+  answeredByNodeId,
+  ...rest
+}: GetClusterStatisticsResponse): ClusterStatistics => ({
   ...rest,
   traffic: trafficOf(traffic),
   brokers: brokers.map(brokerStatistics),
@@ -317,10 +356,32 @@ const problemOf = ({ severity, nodeId, topic, group, kafka, ...rest }: ProblemMe
 
 /** Copies the fields by name, because the protobuf decoder adds further properties for optional fields. @internal */
 export function topicStatistics(message: TopicStatisticsMessage): TopicStatistics {
-  const { topic, partitions, replicas, writeQuorum, readQuorum, logBytes, diskBytes, leaderlessPartitions, underReplicatedPartitions } = message;
+  const {
+    topic,
+    partitions,
+    replicas,
+    writeQuorum,
+    readQuorum,
+    logBytes,
+    diskBytes,
+    leaderlessPartitions,
+    underReplicatedPartitions,
+  } = message;
   const traffic = trafficOf(message.traffic);
   const tier = message.tier && { tier: message.tier };
-  return { topic, partitions, replicas, writeQuorum, readQuorum, traffic, ...tier, logBytes, diskBytes, leaderlessPartitions, underReplicatedPartitions };
+  return {
+    topic,
+    partitions,
+    replicas,
+    writeQuorum,
+    readQuorum,
+    traffic,
+    ...tier,
+    logBytes,
+    diskBytes,
+    leaderlessPartitions,
+    underReplicatedPartitions,
+  };
 }
 
 /** @internal */
@@ -343,7 +404,8 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
 
 /** @internal */
 export function groupStatistics(message: GroupStatisticsMessage): GroupStatistics {
-  const { group, kafka, isFiltered, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } = message;
+  const { group, kafka, isFiltered, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } =
+    message;
   return {
     group,
     ...(kafka && { kafka }),
@@ -378,5 +440,7 @@ const stalledPartition = ({ memberId, clientId, ...rest }: StalledPartitionMessa
 export const historyOf = ({ startMs, stepMs, series }: GetHistoryResponse): History => ({
   startMs,
   stepMs,
-  series: Object.fromEntries(series.map(({ name, values }) => [name, values.map((value) => (Number.isNaN(value) ? undefined : value))])),
+  series: Object.fromEntries(
+    series.map(({ name, values }) => [name, values.map((value) => (Number.isNaN(value) ? undefined : value))]),
+  ),
 });

@@ -31,7 +31,10 @@ const PAGE_SIZE = { value: 100, min: 1, max: 1_000 };
 const DURATION_MS = { value: 3_600_000, min: 60_000, max: 86_400_000 };
 const PAGE_NAMES = ["contains", "pageSize", "after", "order", "timeoutMs", "signal"];
 
-/** Reports rates, sizes, lag, problems and their history. `Quire.statistics` returns this object. All answers can be up to two seconds old. */
+/**
+ * Reports rates, sizes, lag, problems and their history. `Quire.statistics` returns this object. All answers can be up
+ * to two seconds old.
+ */
 export class Statistics {
   readonly #metadata: Metadata;
 
@@ -42,19 +45,34 @@ export class Statistics {
 
   /** Returns the state of the cluster and its brokers, and the problems that need attention. */
   async cluster(limits: CallLimits = {}): Promise<ClusterStatistics> {
-    return clusterStatistics(await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, {}, limits));
+    return clusterStatistics(
+      await this.#metadata.calls.callUpgraded(statisticsService.GetClusterStatistics, {}, limits),
+    );
   }
 
   /** Returns a page of topics with their rates and sizes. @throws QuireError INVALID_SETTING */
   async topics(options: ListTopicStatisticsOptions = {}): Promise<StatisticsPage<TopicStatistics>> {
     checkNames("topics", options, PAGE_NAMES);
     const { order = "name", contains = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
-    const request = { contains, pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after, order: codeOf(TopicOrderCode, order) };
-    const { topics, total, nextPageToken } = await this.#metadata.calls.callUpgraded(statisticsService.ListTopicStatistics, request, limits);
+    const request = {
+      contains,
+      pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
+      pageToken: after,
+      order: codeOf(TopicOrderCode, order),
+    };
+    const { topics, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+      statisticsService.ListTopicStatistics,
+      request,
+      limits,
+    );
     return { items: topics.map(topicStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
   }
 
-  /** Returns all partitions of a topic with their rates, sizes and offsets. @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME */
+  /**
+   * Returns all partitions of a topic with their rates, sizes and offsets.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME
+   */
   async partitions(topic: string, limits: CallLimits = {}): Promise<readonly PartitionStatistics[]> {
     checkTopicName(topic);
     const request = { topic, pageSize: PAGE_SIZE.max };
@@ -67,7 +85,15 @@ export class Statistics {
   /** Returns a page of consumer groups with their lag. @throws QuireError INVALID_SETTING, INVALID_NAME */
   async groups(options: ListGroupStatisticsOptions = {}): Promise<StatisticsPage<GroupStatistics>> {
     checkNames("groups", options, [...PAGE_NAMES, "topic", "withKafka"]);
-    const { order = "name", contains = "", topic = "", withKafka = false, pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
+    const {
+      order = "name",
+      contains = "",
+      topic = "",
+      withKafka = false,
+      pageSize = PAGE_SIZE.value,
+      after = "",
+      ...limits
+    } = options;
     if (topic !== "") checkTopicName(topic);
     const request = {
       contains,
@@ -77,7 +103,11 @@ export class Statistics {
       pageToken: after,
       order: codeOf(GroupOrderCode, order),
     };
-    const { groups, total, nextPageToken } = await this.#metadata.calls.callUpgraded(statisticsService.ListGroupStatistics, request, limits);
+    const { groups, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+      statisticsService.ListGroupStatistics,
+      request,
+      limits,
+    );
     return { items: groups.map(groupStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
   }
 
@@ -86,17 +116,31 @@ export class Statistics {
     checkNames("queues", options, [...PAGE_NAMES, "topic"]);
     const { order = "name", contains = "", topic = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
     if (topic !== "") checkTopicName(topic);
-    const request = { contains, topic, pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after, order: codeOf(QueueOrderCode, order) };
-    const { queues, total, nextPageToken } = await this.#metadata.calls.callUpgraded(statisticsService.ListQueueStatistics, request, limits);
+    const request = {
+      contains,
+      topic,
+      pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
+      pageToken: after,
+      order: codeOf(QueueOrderCode, order),
+    };
+    const { queues, total, nextPageToken } = await this.#metadata.calls.callUpgraded(
+      statisticsService.ListQueueStatistics,
+      request,
+      limits,
+    );
     return { items: queues.map(queueStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
   }
 
   /**
-   * Returns how the statistics of a subject have changed. `durationMs` is the length of the history in milliseconds, one minute to 24 hours. Default: one hour.
+   * Returns how the statistics of a subject have changed. `durationMs` is the length of the history in milliseconds,
+   * one minute to 24 hours. Default: one hour.
    *
    * @throws QuireError INVALID_SETTING, INVALID_NAME
    */
-  async history(subject: HistorySubject, { durationMs = DURATION_MS.value, ...limits }: CallLimits & { readonly durationMs?: number } = {}): Promise<History> {
+  async history(
+    subject: HistorySubject,
+    { durationMs = DURATION_MS.value, ...limits }: CallLimits & { readonly durationMs?: number } = {},
+  ): Promise<History> {
     const request = { ...subjectOf(subject), durationMs: checkNumber("durationMs", durationMs, DURATION_MS) };
     return historyOf(await this.#metadata.calls.callUpgraded(statisticsService.GetHistory, request, limits));
   }

@@ -1,34 +1,43 @@
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
-import { cleanupFrom, cleanupNumber, FlushMode, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
+import {
+  cleanupFrom,
+  cleanupNumber,
+  FlushMode,
+  timestampTypeFrom,
+  timestampTypeNumber,
+} from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 
 /**
- * The settings of a topic. Missing settings get their defaults in a new topic, and stay unchanged in an update. The configuration of the brokers can change the
- * defaults.
+ * The settings of a topic. Missing settings get their defaults in a new topic, and stay unchanged in an update. The
+ * configuration of the brokers can change the defaults.
  */
 export interface TopicSettings {
   /**
-   * The age in milliseconds after which records may be deleted. 1 s to 100 years, or 0 for no limit. Default: 7 days. The age counts from the time at which the
-   * cluster accepted the record, not from the record's timestamp.
+   * The age in milliseconds after which records may be deleted. 1 s to 100 years, or 0 for no limit. Default: 7 days.
+   * The age counts from the time at which the cluster accepted the record, not from the record's timestamp.
    */
   readonly retentionMs?: number;
   /**
-   * The size in bytes above which a partition deletes its oldest records. 1 MiB to 1 PiB, or 0 (default) for no limit. A partition can be larger, because its
-   * size is checked at intervals and only whole segments are deleted.
+   * The size in bytes above which a partition deletes its oldest records. 1 MiB to 1 PiB, or 0 (default) for no limit.
+   * A partition can be larger, because its size is checked at intervals and only whole segments are deleted.
    */
   readonly retentionBytes?: number;
   /** The size in bytes at which a partition begins a new segment file. 1 MiB to 1 GiB; default 128 MiB. */
   readonly segmentBytes?: number;
-  /** The age in milliseconds at which a partition begins a new segment file. 1 s to 100 years, or 0 for no limit. Default: 7 days. */
+  /**
+   * The age in milliseconds at which a partition begins a new segment file. 1 s to 100 years, or 0 for no limit.
+   * Default: 7 days.
+   */
   readonly segmentAgeMs?: number;
   /**
    * Determines when a replica syncs records to its disk.
    * - `batch` (default): before it acknowledges them.
-   * - `interval`: every `flushIntervalMs`. Records that were acknowledged since the last sync can be lost if W replicas (`writeQuorum`) lose power at the same
-   *   time.
+   * - `interval`: every `flushIntervalMs`. Records that were acknowledged since the last sync can be lost if W replicas
+   *   (`writeQuorum`) lose power at the same time.
    */
   readonly flush?: "batch" | "interval";
   /** The time in milliseconds between syncs, with `flush: "interval"`. 1 to 60,000; default 1,000. */
@@ -36,8 +45,9 @@ export interface TopicSettings {
   /** The maximum size of a batch in bytes. 1 KiB to 2 MiB; default 2 MiB. A broker can have a lower limit. */
   readonly batchBytesMax?: number;
   /**
-   * The maximum size of a record in bytes, with its key and headers. 1 KiB to 17 MiB, or 0 (default) for the limit of the brokers, which is at most 1 MiB. A
-   * batch may exceed `batchBytesMax` as far as the largest record needs. Needs feature level 9.
+   * The maximum size of a record in bytes, with its key and headers. 1 KiB to 17 MiB, or 0 (default) for the limit of
+   * the brokers, which is at most 1 MiB. A batch may exceed `batchBytesMax` as far as the largest record needs. Needs
+   * feature level 9.
    */
   readonly recordBytesMax?: number;
   /**
@@ -49,19 +59,26 @@ export interface TopicSettings {
   readonly cleanup?: "delete" | "compact" | "compact-delete";
   /** The minimum age in milliseconds of a record that compaction removes. 0 (default) to 100 years. */
   readonly compactionLagMs?: number;
-  /** The time in milliseconds for which a tombstone stays after compaction has removed the earlier records of its key. 1 s to 100 years; default 24 hours. */
+  /**
+   * The time in milliseconds for which a tombstone stays after compaction has removed the earlier records of its key. 1
+   * s to 100 years; default 24 hours.
+   */
   readonly tombstoneRetentionMs?: number;
   /**
-   * Whether records are uploaded to the cluster's object store (`tiering.store`). Uploaded records stay readable when this is turned off. `retentionMs` and
-   * `retentionBytes` apply to both tiers together. Default: false. A description lacks the setting if the topic was never tiered. Needs feature level 9.
+   * Whether records are uploaded to the cluster's object store (`tiering.store`). Uploaded records stay readable when
+   * this is turned off. `retentionMs` and `retentionBytes` apply to both tiers together. Default: false. A description
+   * lacks the setting if the topic was never tiered. Needs feature level 9.
    */
   readonly tiered?: boolean;
   /**
-   * The age in milliseconds after which uploaded records may be deleted from the disks of the brokers. 1 s to 100 years, or 0 (default) for no limit. A limit
-   * turns `tiered` on, unless the same call sets that too.
+   * The age in milliseconds after which uploaded records may be deleted from the disks of the brokers. 1 s to 100
+   * years, or 0 (default) for no limit. A limit turns `tiered` on, unless the same call sets that too.
    */
   readonly localRetentionMs?: number;
-  /** Like `localRetentionMs`, for the bytes that each replica keeps on its disk. 1 MiB to 1 PiB, or 0 (default) for no limit. */
+  /**
+   * Like `localRetentionMs`, for the bytes that each replica keeps on its disk. 1 MiB to 1 PiB, or 0 (default) for no
+   * limit.
+   */
   readonly localRetentionBytes?: number;
   /**
    * Determines the timestamp of new records. A description lacks the setting if it was never set.
@@ -78,14 +95,17 @@ export interface CreateTopicOptions extends CallLimits {
   readonly replicas?: number;
   /** The number of replicas that must have a record on disk before it is committed (W). Default: the majority. */
   readonly writeQuorum?: number;
-  /** The number of replicas that must take part in an election and confirm a linearizable read (R). Default: the majority. */
+  /**
+   * The number of replicas that must take part in an election and confirm a linearizable read (R). Default: the
+   * majority.
+   */
   readonly readQuorum?: number;
   readonly settings?: TopicSettings;
   /** Whether to check the request without creating the topic. Default: false. */
   readonly validateOnly?: boolean;
   /**
-   * Whether to return an existing topic with this name instead of failing with TOPIC_ALREADY_EXISTS. Its settings can differ from the requested ones. An
-   * existing topic needs only the permission to describe it. Default: false.
+   * Whether to return an existing topic with this name instead of failing with TOPIC_ALREADY_EXISTS. Its settings can
+   * differ from the requested ones. An existing topic needs only the permission to describe it. Default: false.
    */
   readonly ifNotExists?: boolean;
 }
@@ -94,8 +114,8 @@ export interface UpdateTopicOptions extends CallLimits {
   /** The new number of partitions. It cannot be lower than before. */
   readonly partitions?: number;
   /**
-   * The new number of replicas of each partition (N). W and R then default to the majority. The replicas are added or removed after the call;
-   * `Quire.admin.waitForMoves` waits for that.
+   * The new number of replicas of each partition (N). W and R then default to the majority. The replicas are added or
+   * removed after the call; `Quire.admin.waitForMoves` waits for that.
    */
   readonly replicas?: number;
   /** The number of replicas that must have a record on disk before it is committed (W). */
@@ -115,8 +135,8 @@ export interface PartitionDescription {
   readonly leader: number | undefined;
   readonly term: number;
   /**
-   * The condition of each replica, in the order of `replicas`. Present only if `DescribeTopicOptions.replicaStates` was true. Also missing if the responding
-   * broker runs an earlier release that does not report it.
+   * The condition of each replica, in the order of `replicas`. Present only if `DescribeTopicOptions.replicaStates` was
+   * true. Also missing if the responding broker runs an earlier release that does not report it.
    */
   readonly replicaStates?: readonly ReplicaDescription[];
 }
@@ -145,14 +165,19 @@ export interface TopicDescription {
 
 export interface DescribeTopicOptions extends CallLimits {
   /**
-   * Whether to return the condition of each replica (`PartitionDescription.replicaStates`). The request can then take a few seconds if a replica is incomplete.
-   * Default: false.
+   * Whether to return the condition of each replica (`PartitionDescription.replicaStates`). The request can then take a
+   * few seconds if a replica is incomplete. Default: false.
    */
   readonly replicaStates?: boolean;
 }
 
 /** @internal */
-export function settingsMessage({ flush, cleanup, timestampType, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
+export function settingsMessage({
+  flush,
+  cleanup,
+  timestampType,
+  ...numbers
+}: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
   return {
     ...numbers,
     flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush],
@@ -182,13 +207,15 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
       ...(timestampType !== undefined && { timestampType }),
       ...(settings?.tiered !== undefined && { tiered: settings.tiered }),
     },
-    partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
-      partition,
-      replicas: replicaNodeIds,
-      ...(targetNodeIds.length > 0 && { target: targetNodeIds }),
-      leader: leaderNodeId === 0 ? undefined : leaderNodeId,
-      term,
-      ...(replicaStates.length > 0 && { replicaStates: replicaStates.map(replicaDescription) }),
-    })),
+    partitionStates: partitionStates.map(
+      ({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
+        partition,
+        replicas: replicaNodeIds,
+        ...(targetNodeIds.length > 0 && { target: targetNodeIds }),
+        leader: leaderNodeId === 0 ? undefined : leaderNodeId,
+        term,
+        ...(replicaStates.length > 0 && { replicaStates: replicaStates.map(replicaDescription) }),
+      }),
+    ),
   };
 }

@@ -29,8 +29,8 @@ export interface TransactionList {
   /** The node ids of the brokers that did not answer. The partitions that they lead are missing. */
   readonly unreportedBrokers: readonly number[];
   /**
-   * For how many milliseconds transactions have held up the readers of a partition in the last one to two minutes, on the broker where it is longest. `count` is
-   * the number of such waits. Undefined if there was none.
+   * For how many milliseconds transactions have held up the readers of a partition in the last one to two minutes, on
+   * the broker where it is longest. `count` is the number of such waits. Undefined if there was none.
    */
   readonly held: { readonly count: number; readonly p50Ms: number; readonly p99Ms: number } | undefined;
 }
@@ -53,9 +53,19 @@ export class Transactions {
     const answer = await this.#metadata.calls.callUpgraded(transactionService.ListTransactions, {}, limits);
     const { transactions, total, unreportedBrokers, recentlyEnded, holdMsP50, holdMsP99 } = answer;
     return {
-      open: transactions.map(({ producerId, epoch, timeoutMs, description, openMs, records, partitionCount, partitions }) => {
-        return { id: transactionName({ producerId, epoch }), description, openMs, timeoutMs: timeoutMs || undefined, records, partitionCount, partitions };
-      }),
+      open: transactions.map(
+        ({ producerId, epoch, timeoutMs, description, openMs, records, partitionCount, partitions }) => {
+          return {
+            id: transactionName({ producerId, epoch }),
+            description,
+            openMs,
+            timeoutMs: timeoutMs || undefined,
+            records,
+            partitionCount,
+            partitions,
+          };
+        },
+      ),
       total,
       unreportedBrokers,
       held: recentlyEnded === 0 ? undefined : { count: recentlyEnded, p50Ms: holdMsP50, p99Ms: holdMsP99 },
@@ -63,8 +73,9 @@ export class Transactions {
   }
 
   /**
-   * Aborts a transaction. Its readers go on within a moment. Returns `committed` if the transaction was committed before.
-   * Take `id` from `list`: the abort also ends all lower epochs of the producer, even those that have not begun yet.
+   * Aborts a transaction. Its readers go on within a moment. Returns `committed` if the transaction was committed
+   * before. Take `id` from `list`: the abort also ends all lower epochs of the producer, even those that have not begun
+   * yet.
    *
    * @throws QuireError INVALID_FIELD, PRODUCER_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
    */
@@ -73,11 +84,15 @@ export class Transactions {
     if (producerId === undefined || epoch === undefined || epoch >= 2 ** 31) {
       throw new QuireError(
         "INVALID_FIELD",
-        `${JSON.stringify(String(id).slice(0, 100))} is not the id of a transaction; use one from the list, such as 1007-42`,
+        `${JSON.stringify(String(id).slice(0, 100))} is not the id of a transaction; ` +
+          "use one from the list, such as 1007-42",
       );
     }
     const request = { producerId, epoch, commit: false };
-    const { committed } = await this.#metadata.calls.call(transactionService.EndTransaction, request, { timeoutMs: this.#adminTimeoutMs, ...limits });
+    const { committed } = await this.#metadata.calls.call(transactionService.EndTransaction, request, {
+      timeoutMs: this.#adminTimeoutMs,
+      ...limits,
+    });
     return committed ? "committed" : "aborted";
   }
 }

@@ -75,7 +75,12 @@ export interface ExportedPage {
   readonly replacingOffset: number;
 }
 
-/** The calls of `quire backup` and `quire restore` that the rest of the client does not offer. backup.proto describes most of them. @internal */
+/**
+ * The calls of `quire backup` and `quire restore` that the rest of the client does not offer. backup.proto describes
+ * most of them.
+ *
+ * @internal
+ */
 export class BackupCalls {
   readonly #client: BackupClient;
   readonly #leaders: LeaderCalls;
@@ -100,14 +105,21 @@ export class BackupCalls {
 
   /** Asks a broker, because `featureLevel` may be older than an upgrade. */
   async currentLevel(): Promise<number> {
-    return (await this.#client.metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 })).metadata?.featureLevel || 1;
+    return (
+      (await this.#client.metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 })).metadata?.featureLevel || 1
+    );
   }
 
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
   async topics(): Promise<TopicDescription[]> {
     const { calls, cache } = this.#client.metadata;
     const pages = await allPages((pageToken) =>
-      calls.callAt(cache.address(cache.controllerNodeId), adminService.ListTopics, { pageToken, pageSize: limits.pageSize }, {}),
+      calls.callAt(
+        cache.address(cache.controllerNodeId),
+        adminService.ListTopics,
+        { pageToken, pageSize: limits.pageSize },
+        {},
+      ),
     );
     return pages.flatMap(({ topics }) => topics.map(topicDescription));
   }
@@ -135,7 +147,9 @@ export class BackupCalls {
     return (await this.#client.metadata.calls.call(backupService.ResumeCommits, { token })).undisturbed;
   }
 
-  /** Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time. */
+  /**
+   * Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time.
+   */
   async capture(
     places: readonly BackupPartitionMessage[],
     { withHalfMessages = false } = {},
@@ -159,7 +173,8 @@ export class BackupCalls {
         const leader = await this.#leaders.leaderOf(place);
         if (byLeader.get(leader)?.push(at) === undefined) byLeader.set(leader, [at]);
       }
-      for (const outcome of await Promise.allSettled([...byLeader.values()].map(askLeader))) if (outcome.status === "rejected") throw outcome.reason;
+      for (const outcome of await Promise.allSettled([...byLeader.values()].map(askLeader)))
+        if (outcome.status === "rejected") throw outcome.reason;
     });
     return { partitions, timeMs };
   }
@@ -172,19 +187,27 @@ export class BackupCalls {
   ): Promise<FinishedJobs[]> {
     const pages: FinishedJobs[] = [];
     for (let offset = from; ; ) {
-      const { finished, deadLetters, nextOffset } = await this.#leaders.transfer({ topic, partition }, backupService.CaptureJobs, {
-        queueId,
-        partition,
-        offset,
-        withoutDeadLetters,
-      });
+      const { finished, deadLetters, nextOffset } = await this.#leaders.transfer(
+        { topic, partition },
+        backupService.CaptureJobs,
+        {
+          queueId,
+          partition,
+          offset,
+          withoutDeadLetters,
+        },
+      );
       if (finished.length > 0) pages.push({ finished, deadLetters });
       if (nextOffset === 0) return pages;
       offset = nextOffset;
     }
   }
 
-  async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
+  async restoreJobs(
+    { id: queueId, topic }: Pick<RawQueue, "id" | "topic">,
+    partition: number,
+    jobs: FinishedJobs,
+  ): Promise<void> {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
   }
 
@@ -198,7 +221,11 @@ export class BackupCalls {
   /** Returns the pages of one pass. */
   async *exportDetails(partition: BackupPartitionMessage, request: DetailsRequest): AsyncGenerator<JobDetailsPage> {
     for (let { cursor } = request; ; ) {
-      const page = await this.#leaders.transfer(partition, backupService.ExportJobDetails, { ...request, partition, cursor });
+      const page = await this.#leaders.transfer(partition, backupService.ExportJobDetails, {
+        ...request,
+        partition,
+        cursor,
+      });
       // A slice would keep the whole response in memory.
       cursor = Buffer.from(page.cursor);
       yield { ...page, cursor };
@@ -213,12 +240,22 @@ export class BackupCalls {
     rename: RenameTopic,
   ): Promise<void> {
     const renames = page.linkedTopics.map((topic) => ({ topic, copy: rename(topic) }));
-    await this.#leaders.transfer(partition, backupService.ImportJobDetails, { partition, groups, details: page.details, renames });
+    await this.#leaders.transfer(partition, backupService.ImportJobDetails, {
+      partition,
+      groups,
+      details: page.details,
+      renames,
+    });
   }
 
   async export(
     partition: BackupPartitionMessage,
-    range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean; readonly withHidden?: boolean },
+    range: {
+      readonly offset: number;
+      readonly endOffset: number;
+      readonly carried?: boolean;
+      readonly withHidden?: boolean;
+    },
   ): Promise<ExportedPage> {
     const page = await this.#leaders.transfer(partition, backupService.ExportBatches, { partition, ...range });
     return { ...page, batches: storedBatches(page.batches) };
@@ -234,7 +271,10 @@ export class BackupCalls {
     return pages.flatMap(({ groups }) => groups.filter(({ kafka }) => kafka !== null));
   }
 
-  /** Returns the committed offsets of a Kafka group in the wanted topics, without those that open transactions hold. Empty if the group does not exist. */
+  /**
+   * Returns the committed offsets of a Kafka group in the wanted topics, without those that open transactions hold.
+   * Empty if the group does not exist.
+   */
   kafkaOffsets(group: string, isWanted: (topic: string) => boolean): Promise<KafkaPosition[]> {
     return this.#leaders.repeat(async () =>
       (await this.describeKafkaOffsets(group)).flatMap(({ committed, error, ...position }) => {
@@ -245,24 +285,38 @@ export class BackupCalls {
     );
   }
 
-  /** Like `kafkaOffsets`, but returns the errors of partitions. Such a partition shows no offset, even if the group has one. */
+  /**
+   * Like `kafkaOffsets`, but returns the errors of partitions. Such a partition shows no offset, even if the group has
+   * one.
+   */
   async describeKafkaOffsets(kafkaGroup: string): Promise<DescribedKafkaOffset[]> {
     const found: DescribedKafkaOffset[] = [];
     for (let pageToken = ""; ; ) {
-      const page = await this.#client.metadata.calls.call(groupService.DescribeGroup, { kafkaGroup, pageToken }).catch((thrown: unknown) => {
-        if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
-      });
+      const page = await this.#client.metadata.calls
+        .call(groupService.DescribeGroup, { kafkaGroup, pageToken })
+        .catch((thrown: unknown) => {
+          if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
+        });
       if (page === undefined) return [];
       for (const message of page.partitions) {
         const { topic, partition, committed, error } = partitionDescription(message);
-        found.push({ topic, partition, committed, error, ...(message.kafkaMetadata && { metadata: message.kafkaMetadata }) });
+        found.push({
+          topic,
+          partition,
+          committed,
+          error,
+          ...(message.kafkaMetadata && { metadata: message.kafkaMetadata }),
+        });
       }
       if (page.nextPageToken === "") return found;
       pageToken = page.nextPageToken;
     }
   }
 
-  /** Returns the errors of single partitions. The group must have no members. Leaves out the metadata below feature level 10. */
+  /**
+   * Returns the errors of single partitions. The group must have no members. Leaves out the metadata below feature
+   * level 10.
+   */
   async setKafkaOffsets(kafkaGroup: string, positions: readonly KafkaPosition[]): Promise<QuireError[]> {
     const errors: QuireError[] = [];
     for (const [topic, rest] of groupBy(positions, (position) => position.topic)) {
@@ -270,8 +324,19 @@ export class BackupCalls {
       while (rest.length > 0) {
         const own = rest.splice(0, hasMetadata ? kafkaGroupLimits.offsetMetadataAtOnce : rest.length);
         const kafkaMetadata = hasMetadata ? own.map(({ metadata = "" }) => metadata) : [];
-        const topics = [{ topic, partitions: own.map(({ partition }) => partition), offsets: own.map(({ offset }) => offset), kafkaMetadata }];
-        const { answers } = await this.#client.metadata.calls.call(groupService.ResetOffsets, { kafkaGroup, topics }, this.#adminLimits());
+        const topics = [
+          {
+            topic,
+            partitions: own.map(({ partition }) => partition),
+            offsets: own.map(({ offset }) => offset),
+            kafkaMetadata,
+          },
+        ];
+        const { answers } = await this.#client.metadata.calls.call(
+          groupService.ResetOffsets,
+          { kafkaGroup, topics },
+          this.#adminLimits(),
+        );
         for (const { error } of answers) if (error !== null) errors.push(fromStatus(error));
       }
     }
@@ -283,17 +348,30 @@ export class BackupCalls {
     if ((await this.currentLevel()) < SHARE_GROUPS_LEVEL) return [];
     const { calls, cache } = this.#client.metadata;
     const pages = await allPages((pageToken) =>
-      calls.callAt(cache.address(cache.controllerNodeId), backupService.ListShareConfigs, { pageToken }, this.#adminLimits()),
+      calls.callAt(
+        cache.address(cache.controllerNodeId),
+        backupService.ListShareConfigs,
+        { pageToken },
+        this.#adminLimits(),
+      ),
     );
     return pages.flatMap(({ groups }) => groups);
   }
 
-  async restoreShareConfigs(group: ShareGroupConfigs & { readonly replace?: boolean }, signal?: AbortSignal): Promise<void> {
-    await this.#client.metadata.calls.call(backupService.RestoreShareConfigs, group, { ...this.#adminLimits(), ...(signal && { signal }) });
+  async restoreShareConfigs(
+    group: ShareGroupConfigs & { readonly replace?: boolean },
+    signal?: AbortSignal,
+  ): Promise<void> {
+    await this.#client.metadata.calls.call(backupService.RestoreShareConfigs, group, {
+      ...this.#adminLimits(),
+      ...(signal && { signal }),
+    });
   }
 
   async queues(): Promise<RawQueue[]> {
-    const pages = await allPages((pageToken) => this.#client.metadata.calls.call(queueService.ListQueues, { pageToken, withAuthors: true }));
+    const pages = await allPages((pageToken) =>
+      this.#client.metadata.calls.call(queueService.ListQueues, { pageToken, withAuthors: true }),
+    );
     const queues = pages.flatMap((page) => page.queues);
     return queues.map(({ id, topic, group, settings, shareGroup, authorship }) => {
       const { filter: message, ...others } = settings ?? {};
@@ -315,7 +393,9 @@ export class BackupCalls {
   }
 
   async schedules(): Promise<RawSchedule[]> {
-    const pages = await allPages((pageToken) => this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken, withAuthors: true }));
+    const pages = await allPages((pageToken) =>
+      this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken, withAuthors: true }),
+    );
     const schedules = pages.flatMap((page) => page.schedules);
     return schedules.map(({ nextMs: _, problem: _problem, heldBy: _heldBy, authorship, ...schedule }) => ({
       ...withoutMarks(schedule),
@@ -324,13 +404,23 @@ export class BackupCalls {
   }
 
   async setSchedule({ authorship, ...schedule }: RawSchedule): Promise<void> {
-    await this.#client.metadata.calls.call(queueService.SetSchedule, { schedule, ...authorshipIn({ authorship }) }, this.#adminLimits());
+    await this.#client.metadata.calls.call(
+      queueService.SetSchedule,
+      { schedule, ...authorshipIn({ authorship }) },
+      this.#adminLimits(),
+    );
   }
 
   /** Captures as many of the first partitions as fit into a response. They must have the same leader. */
-  async #captureFirst(partitions: readonly BackupPartitionMessage[], withHalfMessages: boolean): Promise<CapturePartitionsResponse> {
+  async #captureFirst(
+    partitions: readonly BackupPartitionMessage[],
+    withHalfMessages: boolean,
+  ): Promise<CapturePartitionsResponse> {
     try {
-      return await this.#leaders.once(partitions[0] as BackupPartitionMessage, backupService.CapturePartitions, { partitions, withHalfMessages });
+      return await this.#leaders.once(partitions[0] as BackupPartitionMessage, backupService.CapturePartitions, {
+        partitions,
+        withHalfMessages,
+      });
     } catch (thrown) {
       if (partitions.length === 1 || !(thrown instanceof QuireError && isGrpcLimit(thrown))) throw thrown;
       this.#partitionsAtOnce = Math.ceil(partitions.length / 2);

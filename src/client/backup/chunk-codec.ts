@@ -3,13 +3,18 @@ import type { ExportedBatchMessage } from "../../wire/generated/messages.js";
 import { backupService } from "../../wire/services.js";
 
 /** @internal */
-export type StoredBatch = Omit<ExportedBatchMessage, "batch"> & { readonly batch: NonNullable<ExportedBatchMessage["batch"]> };
+export type StoredBatch = Omit<ExportedBatchMessage, "batch"> & {
+  readonly batch: NonNullable<ExportedBatchMessage["batch"]>;
+};
 
 /** The results of several calls, one after the other, are a chunk too. @internal */
-export const encodeChunk = (batches: readonly StoredBatch[]): Buffer => backupService.ExportBatches.responseSerialize({ batches });
+export const encodeChunk = (batches: readonly StoredBatch[]): Buffer =>
+  backupService.ExportBatches.responseSerialize({ batches });
 
 /** @throws Error if the bytes are no chunk @internal */
-export const decodeChunk = (bytes: Buffer): StoredBatch[] => storedBatches(backupService.ExportBatches.responseDeserialize(bytes).batches);
+export const decodeChunk = (bytes: Buffer): StoredBatch[] =>
+  storedBatches(backupService.ExportBatches.responseDeserialize(bytes).batches);
 
 /** @internal */
-export const storedBatches = (batches: readonly ExportedBatchMessage[]): StoredBatch[] => batches.filter((each): each is StoredBatch => each.batch !== null);
+export const storedBatches = (batches: readonly ExportedBatchMessage[]): StoredBatch[] =>
+  batches.filter((each): each is StoredBatch => each.batch !== null);

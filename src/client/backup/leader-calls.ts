@@ -48,14 +48,23 @@ export class LeaderCalls {
   ): Promise<Response> {
     const { options, ports, metadata, connections, closing } = this.#client;
     const address = await this.leaderOf(at);
-    if (address === "") throw new QuireError("LEADER_UNKNOWN", `${at.topic}/${at.partition} has no leader; try again when more brokers are up`);
+    if (address === "")
+      throw new QuireError(
+        "LEADER_UNKNOWN",
+        `${at.topic}/${at.partition} has no leader; try again when more brokers are up`,
+      );
     try {
       const channel = await abortable(connections.ready(address, "read", options.requestTimeoutMs), closing);
       return await callUnary(channel, method, request, { deadline: ports.clock.wallMs() + timeoutMs, signal: closing });
     } catch (thrown) {
       const { reason, details } = toQuireError(thrown);
       if (reason === "NOT_LEADER") {
-        const leader = { nodeId: Number(details["leaderNodeId"]), address: String(details["leaderAddress"]), term: Number(details["term"]), topicId: "" };
+        const leader = {
+          nodeId: Number(details["leaderNodeId"]),
+          address: String(details["leaderAddress"]),
+          term: Number(details["term"]),
+          topicId: "",
+        };
         metadata.hint(String(details["topic"]), Number(details["partition"]), leader);
       } else if (reason === "BROKER_UNREACHABLE" || reason === "DEADLINE") metadata.checkBroker(address);
       throw thrown;
@@ -63,14 +72,23 @@ export class LeaderCalls {
   }
 
   /** Repeats a call with records or a page of jobs, and adapts it to slow links and quotas. */
-  transfer<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+  transfer<Request, Response>(
+    at: Place,
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+  ): Promise<Response> {
     const { options, ports, metadata, closing } = this.#client;
-    return Transfers.of(metadata, ports.clock).run({ ...at, hasRecords: true, usualMs: options.requestTimeoutMs }, { signal: closing }, ({ timeoutMs }) =>
-      this.repeat(() => this.once(at, method, request, timeoutMs)),
+    return Transfers.of(metadata, ports.clock).run(
+      { ...at, hasRecords: true, usualMs: options.requestTimeoutMs },
+      { signal: closing },
+      ({ timeoutMs }) => this.repeat(() => this.once(at, method, request, timeoutMs)),
     );
   }
 
-  /** Repeats `attempt` until `deliveryTimeoutMs` after its first failure, unless the error shows that a retry cannot help. */
+  /**
+   * Repeats `attempt` until `deliveryTimeoutMs` after its first failure, unless the error shows that a retry cannot
+   * help.
+   */
   async repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const { options, ports, closing } = this.#client;
     let deadlineMs: number | undefined;
@@ -79,7 +97,13 @@ export class LeaderCalls {
         return await attempt();
       } catch (thrown) {
         deadlineMs ??= ports.clock.monotonicMs() + options.deliveryTimeoutMs;
-        if (!(thrown instanceof QuireError) || !mayRetryRead(thrown) || closing.aborted || ports.clock.monotonicMs() >= deadlineMs) throw thrown;
+        if (
+          !(thrown instanceof QuireError) ||
+          !mayRetryRead(thrown) ||
+          closing.aborted ||
+          ports.clock.monotonicMs() >= deadlineMs
+        )
+          throw thrown;
         await pause(ports.clock, retryDelayMs(failures, options, ports.random, thrown), closing);
       }
     }

@@ -40,6 +40,8 @@ export class StoreCalls {
 
   #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     const { metadata, options } = this.#client;
-    return new LeaderCalls(this.#client).repeat(() => metadata.calls.call(method, request, { timeoutMs: options.adminTimeoutMs }));
+    return new LeaderCalls(this.#client).repeat(() =>
+      metadata.calls.call(method, request, { timeoutMs: options.adminTimeoutMs }),
+    );
   }
 }

@@ -2,21 +2,30 @@ import { Fifo } from "../../base/algorithms/fifo.js";
 import { Compression, type CompressionCode, type CompressionName } from "../../base/records/record-batch.js";
 import { type Codec, loadCodec } from "../../wire/compression/codecs.js";
 
-/** Batches with fewer bytes are sent uncompressed, because compression would save less than the transfer to another thread costs. */
+/**
+ * Batches with fewer bytes are sent uncompressed, because compression would save less than the transfer to another
+ * thread costs.
+ */
 export const COMPRESS_BYTES_MIN = 1_024;
 /**
- * The maximum number of concurrent compressions. By default, libuv has four threads, so one remains free for the file access and name lookups of the program.
- * Each gzip compression uses 0.3 MB.
+ * The maximum number of concurrent compressions. By default, libuv has four threads, so one remains free for the file
+ * access and name lookups of the program. Each gzip compression uses 0.3 MB.
  */
 const RUNNING_MAX = 3;
 
 interface Task {
   readonly body: Buffer;
-  /** Called once, asynchronously, with the compressed body. Called with undefined if the compression failed or did not make the body smaller. */
+  /**
+   * Called once, asynchronously, with the compressed body. Called with undefined if the compression failed or did not
+   * make the body smaller.
+   */
   readonly done: (smaller: Buffer | undefined) => void;
 }
 
-/** Compresses the bodies of batches, several of them concurrently. Compressions start in the order of the calls, but may end in another order. */
+/**
+ * Compresses the bodies of batches, several of them concurrently. Compressions start in the order of the calls, but may
+ * end in another order.
+ */
 export class BatchCompressor {
   readonly code: CompressionCode;
   readonly #codec: Codec;

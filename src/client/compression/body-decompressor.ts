@@ -8,13 +8,20 @@ import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-batches/ka
 import type { RecordBatch } from "../../wire/messages/messages.js";
 
 /**
- * The uncompressed body of a batch, or the error if the body cannot be read. The error is thrown when the batch is iterated, so that a program that reads whole
- * batches can continue with the next one.
+ * The uncompressed body of a batch, or the error if the body cannot be read. The error is thrown when the batch is
+ * iterated, so that a program that reads whole batches can continue with the next one.
  */
 export type BatchBody = Buffer | QuireError;
 
-/** The Kafka batches that this client converts itself: those that Node can uncompress without a package. Brokers convert the others. */
-export const KAFKA_COMPRESSIONS = kafkaCompressionSet([KafkaCompression.none, KafkaCompression.gzip, ...(hasNativeZstd ? [KafkaCompression.zstd] : [])]);
+/**
+ * The Kafka batches that this client converts itself: those that Node can uncompress without a package. Brokers convert
+ * the others.
+ */
+export const KAFKA_COMPRESSIONS = kafkaCompressionSet([
+  KafkaCompression.none,
+  KafkaCompression.gzip,
+  ...(hasNativeZstd ? [KafkaCompression.zstd] : []),
+]);
 
 const isCompressed = ({ isKafkaBatch, compression, body }: RecordBatch): boolean =>
   isKafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : compression !== Compression.none;
@@ -26,8 +33,9 @@ interface PartitionBatch {
 }
 
 /**
- * Checks and uncompresses the bodies of received batches, and converts those of Kafka. Uncompresses the next batch while the program handles the current one. Each decompressor therefore
- * keeps at most two uncompressed bodies in memory, each of at most `limits.uncompressedBytes`.
+ * Checks and uncompresses the bodies of received batches, and converts those of Kafka. Uncompresses the next batch
+ * while the program handles the current one. Each decompressor therefore keeps at most two uncompressed bodies in
+ * memory, each of at most `limits.uncompressedBytes`.
  */
 export class BodyDecompressor {
   readonly #topic: string;
@@ -44,7 +52,8 @@ export class BodyDecompressor {
    */
   body(of: PartitionBatch, next: PartitionBatch | undefined): BatchBody | Promise<BatchBody> {
     const prepared = this.#next?.batch === of.batch ? this.#next.body : undefined;
-    this.#next = next === undefined || !isCompressed(next.batch) ? undefined : { batch: next.batch, body: this.#uncompress(next) };
+    this.#next =
+      next === undefined || !isCompressed(next.batch) ? undefined : { batch: next.batch, body: this.#uncompress(next) };
     return isCompressed(of.batch) ? (prepared ?? this.#uncompress(of)) : this.#plainBody(of);
   }
 
@@ -61,14 +70,20 @@ export class BodyDecompressor {
   #checkedBody({ partition, batch, damage }: PartitionBatch): BatchBody {
     if (damage !== undefined) return damage;
     if (batch.crc32 === undefined || crc32(batch.body) === batch.crc32) return batch.body;
-    return new QuireError("CORRUPT_BATCH", `${this.#describe(partition, batch)} does not match the checksum that its producer sent`);
+    return new QuireError(
+      "CORRUPT_BATCH",
+      `${this.#describe(partition, batch)} does not match the checksum that its producer sent`,
+    );
   }
 
   async #uncompress(of: PartitionBatch): Promise<BatchBody> {
     const compressed = this.#checkedBody(of);
     if (compressed instanceof QuireError) return compressed;
     const name = this.#describe(of.partition, of.batch);
-    return await (of.batch.isKafkaBatch ? kafkaToRecords(name, of.batch) : uncompressBatch(name, of.batch, compressed)).catch(toQuireError);
+    return await (of.batch.isKafkaBatch
+      ? kafkaToRecords(name, of.batch)
+      : uncompressBatch(name, of.batch, compressed)
+    ).catch(toQuireError);
   }
 
   #describe(partition: number, { baseOffset }: RecordBatch): string {

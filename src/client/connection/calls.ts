@@ -12,11 +12,14 @@ import { type Connections, closedError, type Purpose } from "./connections.js";
 
 export interface CallLimits {
   /**
-   * The time limit in milliseconds for each request of the call, including retries. A long list takes several requests. Default: `requestTimeoutMs` of
-   * `connect`, but `adminTimeoutMs` for requests that change something, and `deliveryTimeoutMs` for `Topic.offsets`.
+   * The time limit in milliseconds for each request of the call, including retries. A long list takes several requests.
+   * Default: `requestTimeoutMs` of `connect`, but `adminTimeoutMs` for requests that change something, and
+   * `deliveryTimeoutMs` for `Topic.offsets`.
    */
   readonly timeoutMs?: number;
-  /** If this signal is aborted, the call rejects with the signal's reason. The brokers may still carry out the request. */
+  /**
+   * If this signal is aborted, the call rejects with the signal's reason. The brokers may still carry out the request.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -33,8 +36,8 @@ interface Attempts {
 }
 
 /**
- * Makes unary calls. Any broker can answer them, because brokers forward requests to the broker in charge. A failed call can therefore be retried at another
- * broker.
+ * Makes unary calls. Any broker can answer them, because brokers forward requests to the broker in charge. A failed
+ * call can therefore be retried at another broker.
  *
  * @internal
  */
@@ -44,10 +47,18 @@ export class Calls {
   readonly #connections: Connections;
   readonly #addresses: () => readonly string[];
   readonly #closing: AbortSignal;
-  /** The address of the broker that answered the last successful call. Undefined after a call to this broker has failed. */
+  /**
+   * The address of the broker that answered the last successful call. Undefined after a call to this broker has failed.
+   */
   #preferred: string | undefined;
 
-  constructor(options: ClientOptions, ports: ClientPorts, connections: Connections, addresses: () => readonly string[], closing: AbortSignal) {
+  constructor(
+    options: ClientOptions,
+    ports: ClientPorts,
+    connections: Connections,
+    addresses: () => readonly string[],
+    closing: AbortSignal,
+  ) {
     this.#options = options;
     this.#ports = ports;
     this.#connections = connections;
@@ -56,12 +67,16 @@ export class Calls {
   }
 
   /**
-   * Sends a request and returns the response. Retries until the time limit, unless the error shows that a retry cannot help.
+   * Sends a request and returns the response. Retries until the time limit, unless the error shows that a retry cannot
+   * help.
    *
-   * @param onOutcomeUnknown only for requests that change something; called before a retry if the failed attempt may have been carried out
+   * @param onOutcomeUnknown only for requests that change something; called before a retry if the failed attempt may
+   *   have been carried out
    * @throws QuireError the error of the last attempt, or CANCELLED if the client is closed. Two errors are replaced:
-   * - Without `onOutcomeUnknown`, DEADLINE is replaced by the error of the previous attempt, if there was one, because that error names the cause.
-   * - With `onOutcomeUnknown`, an error of gRPC about a limit, such as the size of the response, is replaced by WRITE_OUTCOME_UNKNOWN.
+   * - Without `onOutcomeUnknown`, DEADLINE is replaced by the error of the previous attempt, if there was one, because
+   *   that error names the cause.
+   * - With `onOutcomeUnknown`, an error of gRPC about a limit, such as the size of the response, is replaced by
+   *   WRITE_OUTCOME_UNKNOWN.
    */
   call<Request, Response>(
     method: UnaryMethod<Request, Response>,
@@ -72,7 +87,10 @@ export class Calls {
     return this.#call(method, request, limits, { onOutcomeUnknown });
   }
 
-  /** Like `call`, for a request that brokers of older releases do not know. During an upgrade, a broker that knows it answers. */
+  /**
+   * Like `call`, for a request that brokers of older releases do not know. During an upgrade, a broker that knows it
+   * answers.
+   */
   callUpgraded<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
@@ -82,7 +100,10 @@ export class Calls {
     return this.#call(method, request, limits, { older: new Set(), onOutcomeUnknown });
   }
 
-  /** Like `call`, for a request with much data that may be repeated. The first attempt goes to the broker at `address`, which saves the forwarding. */
+  /**
+   * Like `call`, for a request with much data that may be repeated. The first attempt goes to the broker at `address`,
+   * which saves the forwarding.
+   */
   callAt<Request, Response>(
     address: string | undefined,
     method: UnaryMethod<Request, Response>,
@@ -93,9 +114,17 @@ export class Calls {
     return this.#call(method, request, limits, { first: address, purpose });
   }
 
-  #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, limits: CallLimits, attempts: Attempts): Promise<Response> {
-    const attempt = (signal: AbortSignal): Promise<Response> => this.#attempt(method, request, limits, { ...attempts, signal });
-    return limits.signal === undefined ? attempt(this.#closing) : withAnySignal([limits.signal, this.#closing], attempt);
+  #call<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    limits: CallLimits,
+    attempts: Attempts,
+  ): Promise<Response> {
+    const attempt = (signal: AbortSignal): Promise<Response> =>
+      this.#attempt(method, request, limits, { ...attempts, signal });
+    return limits.signal === undefined
+      ? attempt(this.#closing)
+      : withAnySignal([limits.signal, this.#closing], attempt);
   }
 
   async #attempt<Request, Response>(
@@ -117,8 +146,13 @@ export class Calls {
         const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
         const client = await abortable(this.#connections.ready(address, purpose, remainingMs), signal);
         isSent = true;
-        const response = await callUnary(client, method, request, { deadline: clock.wallMs() + Math.max(1, deadlineMs - clock.monotonicMs()), signal });
-        this.#preferred = hasUnavailableParts(response) ? addresses[(addresses.indexOf(address) + 1) % addresses.length] : address;
+        const response = await callUnary(client, method, request, {
+          deadline: clock.wallMs() + Math.max(1, deadlineMs - clock.monotonicMs()),
+          signal,
+        });
+        this.#preferred = hasUnavailableParts(response)
+          ? addresses[(addresses.indexOf(address) + 1) % addresses.length]
+          : address;
         return response;
       } catch (thrown) {
         limits.signal?.throwIfAborted();
@@ -129,15 +163,18 @@ export class Calls {
           older.add(address);
           continue;
         }
-        // If a broker is unreachable, there is no pause before the next attempt, which usually goes to another broker. After as many attempts as there are
-        // brokers, every retry follows a pause.
-        const delayMs = isUnreachable(error) && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
-        const clearest = onOutcomeUnknown === undefined && error.reason === "DEADLINE" ? (previousError ?? error) : error;
+        // If a broker is unreachable, there is no pause before the next attempt, which usually goes to another broker.
+        // After as many attempts as there are brokers, every retry follows a pause.
+        const delayMs =
+          isUnreachable(error) && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
+        const clearest =
+          onOutcomeUnknown === undefined && error.reason === "DEADLINE" ? (previousError ?? error) : error;
         if (!mayRetryRead(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
           throw onOutcomeUnknown !== undefined && isSent && isGrpcLimit(error) ? outcomeUnknown(error) : clearest;
         }
         previousError = clearest;
-        if (isSent && (error.reason === "BROKER_UNREACHABLE" || error.retry === "idempotent" || isGrpcLimit(error))) onOutcomeUnknown?.();
+        if (isSent && (error.reason === "BROKER_UNREACHABLE" || error.retry === "idempotent" || isGrpcLimit(error)))
+          onOutcomeUnknown?.();
         await pause(clock, delayMs, signal);
       }
     }
@@ -150,7 +187,10 @@ export class Calls {
   }
 }
 
-/** A broker that is cut off from the others still answers requests for offsets, with an error for each partition. The caller's retry must go elsewhere. */
+/**
+ * A broker that is cut off from the others still answers requests for offsets, with an error for each partition. The
+ * caller's retry must go elsewhere.
+ */
 const hasUnavailableParts = (response: unknown): boolean =>
   (response as { readonly answers?: readonly { readonly error: { readonly code: number } | null }[] }).answers?.some(
     ({ error }) => error?.code === GrpcStatus.UNAVAILABLE,
@@ -163,4 +203,8 @@ function without(addresses: readonly string[], excluded: ReadonlySet<string> | u
 }
 
 const outcomeUnknown = (cause: QuireError): QuireError =>
-  new QuireError("WRITE_OUTCOME_UNKNOWN", `the request may have been carried out: ${cause.message}; check the result before you repeat it`, { cause });
+  new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the request may have been carried out: ${cause.message}; check the result before you repeat it`,
+    { cause },
+  );

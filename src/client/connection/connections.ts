@@ -16,7 +16,10 @@ import { PingTimeout } from "./ping-timeout.js";
 
 export type Purpose = "control" | "write" | "read";
 
-/** The maximum time that `ready` waits for a connection. It is shorter for control requests, because any other broker can answer them. */
+/**
+ * The maximum time that `ready` waits for a connection. It is shorter for control requests, because any other broker
+ * can answer them.
+ */
 const CONNECT_MS_MAX: Readonly<Record<Purpose, number>> = { control: 2_000, write: 5_000, read: 5_000 };
 
 /** The time in which a closed channel can send its last bytes. */
@@ -36,8 +39,8 @@ interface Connection {
 }
 
 /**
- * The channels of a client or of its member host: one for each broker and purpose, created on first use. They have separate connections, so
- * that reads, writes and control requests do not delay each other.
+ * The channels of a client or of its member host: one for each broker and purpose, created on first use. They have
+ * separate connections, so that reads, writes and control requests do not delay each other.
  */
 export class Connections {
   readonly credentials: Credentials;
@@ -60,12 +63,13 @@ export class Connections {
   }
 
   /**
-   * Connects to a broker if necessary, and returns the channel, whose calls carry the client's credentials. After a failure, the channel continues to retry in
-   * the background.
+   * Connects to a broker if necessary, and returns the channel, whose calls carry the client's credentials. After a
+   * failure, the channel continues to retry in the background.
    *
-   * @throws QuireError BROKER_UNREACHABLE if a connection attempt fails or takes too long, or if `retain` closes the channel; CANCELLED if the client is closed;
-   * TLS_FAILED, which is a `PassingError` unless TLS fails with every broker; CREDENTIALS_REQUIRED if the program's function for the secret fails; for the
-   * purpose `write`, also the refusal of the credential
+   * @throws QuireError BROKER_UNREACHABLE if a connection attempt fails or takes too long, or if `retain` closes the
+   *   channel; CANCELLED if the client is closed; TLS_FAILED, which is a `PassingError` unless TLS fails with every
+   *   broker; CREDENTIALS_REQUIRED if the program's function for the secret fails; for the purpose `write`, also the
+   *   refusal of the credential
    */
   async ready(address: string, purpose: Purpose, timeoutMs: number = Number.POSITIVE_INFINITY): Promise<RpcClient> {
     if (this.credentials.isDue && !this.#isClosed) await this.#renewCredentials(timeoutMs);
@@ -110,7 +114,9 @@ export class Connections {
   #checkOpen(address: string, purpose: Purpose, connection: Connection): void {
     if (this.#isClosed) throw closedError();
     if (this.#connections.get(keyOf(address, purpose)) === connection) return;
-    throw new QuireError("BROKER_UNREACHABLE", `no broker of the cluster has the address ${address} any more`, { details: { address } });
+    throw new QuireError("BROKER_UNREACHABLE", `no broker of the cluster has the address ${address} any more`, {
+      details: { address },
+    });
   }
 
   get #isDoubtful(): boolean {
@@ -122,19 +128,23 @@ export class Connections {
     const renewing = this.credentials.renew();
     if (timeoutMs === Number.POSITIVE_INFINITY) return renewing;
     return new Promise((resolve, reject) => {
-      const late = new QuireError("CREDENTIALS_REQUIRED", "the function for the password, token or JWT has not returned in time");
+      const late = new QuireError(
+        "CREDENTIALS_REQUIRED",
+        "the function for the password, token or JWT has not returned in time",
+      );
       const timer = this.#ports.clock.after(timeoutMs, () => reject(new PassingError(late)));
       renewing.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 
   /**
-   * Finds out whether the broker refuses the credential, before records are sent with it. The refusal of a stream does not show whether its first records were
-   * written, because it may also come from a revocation.
+   * Finds out whether the broker refuses the credential, before records are sent with it. The refusal of a stream does
+   * not show whether its first records were written, because it may also come from a revocation.
    */
   async #checkCredential({ client }: Connection, deadline: number): Promise<void> {
     const failure = await callUnary(client, securityService.GetCaller, {}, { deadline }).catch(toQuireError);
-    // Other failures say nothing about the credential: an older release does not know the method, and a quota can delay it.
+    // Other failures say nothing about the credential: an older release does not know the method, and a quota can delay
+    // it.
     if (failure instanceof QuireError && failure.status === "UNAUTHENTICATED") throw failure;
   }
 
@@ -157,9 +167,14 @@ export class Connections {
     if (connection === undefined || connection.pingTimeoutMs !== connection.pingTimeout.ms) {
       const pingTimeout = connection?.pingTimeout ?? new PingTimeout(this.#options);
       const channel = this.#dial(address, this.#channelOptions(pingTimeout.ms));
-      assert(this.#options.tls === undefined || channel.tls !== undefined, "every wrapper of dial passes on the TLS settings");
+      assert(
+        this.#options.tls === undefined || channel.tls !== undefined,
+        "every wrapper of dial passes on the TLS settings",
+      );
       connection?.channel.close();
-      const client = identifiedChannel(channel, this.credentials, this.clientId, () => pingTimeout.onLost(this.#ports.clock.monotonicMs()));
+      const client = identifiedChannel(channel, this.credentials, this.clientId, () =>
+        pingTimeout.onLost(this.#ports.clock.monotonicMs()),
+      );
       connection = { channel, client, pingTimeout, pingTimeoutMs: pingTimeout.ms, hasWarned: false };
       this.#connections.set(key, connection);
     }
@@ -172,13 +187,18 @@ export class Connections {
     if (direct) return dial(address, channelOptions, tls?.());
     // The attempts of one channel try the given addresses in turn, beginning with the broker's own.
     let turn = brokers.includes(address) ? brokers.indexOf(address) : this.#connections.size;
-    return new IndirectChannel({ destination: address, clock, dial: () => dial(brokers[turn++ % brokers.length] as string, channelOptions, tls?.()) });
+    return new IndirectChannel({
+      destination: address,
+      clock,
+      dial: () => dial(brokers[turn++ % brokers.length] as string, channelOptions, tls?.()),
+    });
   }
 
   /** The usual reason is a container, a tunnel or a load balancer between the client and the cluster. */
   #withRemedy(error: QuireError, address: string): QuireError {
     const { direct = true, brokers } = this.#options;
-    if (error.reason !== "BROKER_UNREACHABLE" || !direct || brokers === undefined || brokers.includes(address)) return error;
+    if (error.reason !== "BROKER_UNREACHABLE" || !direct || brokers === undefined || brokers.includes(address))
+      return error;
     if (this.#reached.size === 0 || [...this.#reached].some((each) => !brokers.includes(each))) return error;
     const remedy = `if only ${brokers.join(", ")} can be reached from here, connect with direct: false (--no-direct)`;
     return new QuireError(error.reason, `${error.message}; ${remedy}`, { details: error.details });
@@ -189,8 +209,8 @@ export class Connections {
       ...clientChannelOptions,
       "grpc.keepalive_time_ms": this.#options.keepaliveTimeMs,
       "grpc.keepalive_timeout_ms": pingTimeoutMs,
-      // Gives each channel its own connection. By default, channels to the same address with equal options share one, also those of clients with different
-      // credentials.
+      // Gives each channel its own connection. By default, channels to the same address with equal options share one,
+      // also those of clients with different credentials.
       "grpc.use_local_subchannel_pool": 1,
       [DESTROY_SOCKETS_MS]: LAST_BYTES_MS,
     };

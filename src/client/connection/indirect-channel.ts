@@ -6,7 +6,10 @@ import { DESTINATION_KEY } from "../../wire/forwarding.js";
 import { clusterService } from "../../wire/services.js";
 import type { Channel, ChannelTls, RpcClient } from "../../wire/transport.js";
 
-/** A connection is kept for at least this time, because the failures of an election would otherwise cause a handshake for every retry. */
+/**
+ * A connection is kept for at least this time, because the failures of an election would otherwise cause a handshake
+ * for every retry.
+ */
 const AGE_MS_MIN = 1_000;
 
 export interface IndirectChannelOptions {
@@ -24,10 +27,11 @@ interface Connection {
 }
 
 /**
- * The channel to one broker with `direct: false`. It connects to any broker and names the destination in a header, and that broker passes the calls on.
+ * The channel to one broker with `direct: false`. It connects to any broker and names the destination in a header, and
+ * that broker passes the calls on.
  *
- * The broker in between may be cut off from the others, and still answer. After a failure, new calls therefore use a new connection, which a load balancer
- * gives to another broker. The calls in progress keep the old one.
+ * The broker in between may be cut off from the others, and still answer. After a failure, new calls therefore use a
+ * new connection, which a load balancer gives to another broker. The calls in progress keep the old one.
  */
 export class IndirectChannel implements Channel {
   readonly #options: IndirectChannelOptions;
@@ -81,7 +85,8 @@ export class IndirectChannel implements Channel {
       (values[metadataAt] as Metadata).set(DESTINATION_KEY, this.#options.destination);
       const call: EventEmitter = Reflect.apply(connection.channel[name], connection.channel, values);
       connection.calls += 1;
-      // The broker in between answers WatchMetadata itself, and the client ends this stream in order to ask another broker.
+      // The broker in between answers WatchMetadata itself, and the client ends this stream in order to ask another
+      // broker.
       const isWatch = values[0] === clusterService.WatchMetadata.path;
       return call.on("status", ({ code }: StatusObject) =>
         this.#ended(connection, isWatch || code === GrpcStatus.UNAVAILABLE || code === GrpcStatus.DEADLINE_EXCEEDED),

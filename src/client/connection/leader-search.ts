@@ -4,8 +4,8 @@ const SLOW_SEARCH_FACTOR = 10;
 const REPORT_GAP_MS_MIN = 1_500;
 
 /**
- * Paces the switches to other brokers while a partition has no leader that answers. Each outage begins with one quick round of all brokers, however soon it
- * follows the last one.
+ * Paces the switches to other brokers while a partition has no leader that answers. Each outage begins with one quick
+ * round of all brokers, however soon it follows the last one.
  */
 export class LeaderSearch {
   readonly #stallMs: number;
@@ -17,7 +17,10 @@ export class LeaderSearch {
     this.#stallMs = stallMs;
   }
 
-  /** Notes that a leader is still missing. The reports of an outage begin after `stallMs`, so a gap in them separates two outages. */
+  /**
+   * Notes that a leader is still missing. The reports of an outage begin after `stallMs`, so a gap in them separates
+   * two outages.
+   */
   report(nowMs: number): void {
     if (nowMs - this.#reportedAtMs >= Math.max(this.#stallMs, REPORT_GAP_MS_MIN)) this.#switches = 0;
     this.#reportedAtMs = nowMs;

@@ -30,12 +30,16 @@ export interface TopicRoute {
   readonly recordBytesMax?: number | undefined;
 }
 
-/** The time for which a snapshot may lack a topic that a response has described. After this time, the topic counts as deleted. */
+/**
+ * The time for which a snapshot may lack a topic that a response has described. After this time, the topic counts as
+ * deleted.
+ */
 const UNCONFIRMED_MS_MAX = 60_000;
 
 /**
- * The brokers, topics and partition leaders that this client knows from the metadata stream and from responses to its requests. A broker can send outdated
- * metadata, so a leader with a lower term never replaces one with a higher term. Performs no IO.
+ * The brokers, topics and partition leaders that this client knows from the metadata stream and from responses to its
+ * requests. A broker can send outdated metadata, so a leader with a lower term never replaces one with a higher term.
+ * Performs no IO.
  */
 export class MetadataCache {
   clusterId = "";
@@ -45,7 +49,10 @@ export class MetadataCache {
   featureLevel = 0;
   readonly #brokers = new Map<number, BrokerMetadataMessage>();
   readonly #topics = new Map<string, TopicRoute>();
-  /** The topics that are known from a response, but that no snapshot or delta has contained yet, with the monotonic time until which they are kept. */
+  /**
+   * The topics that are known from a response, but that no snapshot or delta has contained yet, with the monotonic time
+   * until which they are kept.
+   */
   readonly #unconfirmed = new Map<string, number>();
   /** The unconfirmed topics that the latest snapshot has lacked. */
   readonly #missing = new Set<string>();
@@ -56,8 +63,8 @@ export class MetadataCache {
   }
 
   /**
-   * Applies a snapshot from one broker, and removes topics that are missing from it. Keeps recent unconfirmed topics, which this broker may not know yet, and
-   * topics that sort after the last one of an incomplete snapshot.
+   * Applies a snapshot from one broker, and removes topics that are missing from it. Keeps recent unconfirmed topics,
+   * which this broker may not know yet, and topics that sort after the last one of an incomplete snapshot.
    */
   applySnapshot(snapshot: MetadataMessage): void {
     this.clusterId = snapshot.clusterId;
@@ -74,8 +81,8 @@ export class MetadataCache {
   }
 
   /**
-   * Removes the topics that the latest snapshot has lacked and that are no longer awaited. No delta reports a topic that was deleted before the snapshot.
-   * Returns whether a topic was removed.
+   * Removes the topics that the latest snapshot has lacked and that are no longer awaited. No delta reports a topic
+   * that was deleted before the snapshot. Returns whether a topic was removed.
    */
   forgetOverdueTopics(): boolean {
     const { size } = this.#missing;
@@ -114,12 +121,16 @@ export class MetadataCache {
     this.#topics.delete(name);
   }
 
-  /** Applies the partition leader that a broker named in a response. Returns whether the known leader or its term has changed. */
+  /**
+   * Applies the partition leader that a broker named in a response. Returns whether the known leader or its term has
+   * changed.
+   */
   applyHint(topic: string, partition: number, leader: PartitionLeaderMessage): boolean {
     const known = this.#topics.get(topic);
     const route = known?.partitions[partition];
     if (known === undefined || route === undefined) return false;
-    // The terms of a deleted topic can be higher than those of a new one with its name. Its leader would then hide the new leaders.
+    // The terms of a deleted topic can be higher than those of a new one with its name. Its leader would then hide the
+    // new leaders.
     if (leader.topicId !== "" && leader.topicId !== known.topicId) return false;
     if (leader.nodeId !== 0 && leader.address !== "" && !this.#brokers.has(leader.nodeId)) {
       this.#brokers.set(leader.nodeId, { nodeId: leader.nodeId, address: leader.address, rack: "", alive: true });
@@ -137,7 +148,9 @@ export class MetadataCache {
   leader(topic: string, partition: number): KnownLeader | undefined {
     const route = this.#topics.get(topic)?.partitions[partition];
     const address = route === undefined ? undefined : this.#brokers.get(route.nodeId)?.address;
-    return route === undefined || address === undefined ? undefined : { nodeId: route.nodeId, term: route.term, address };
+    return route === undefined || address === undefined
+      ? undefined
+      : { nodeId: route.nodeId, term: route.term, address };
   }
 
   address(nodeId: number): string | undefined {
@@ -155,7 +168,10 @@ export class MetadataCache {
     this.#applyTopic(topic);
   }
 
-  /** Adds or updates a topic. If a known topic has a new id, it was deleted and created again, so the leaders of the former topic are dropped. */
+  /**
+   * Adds or updates a topic. If a known topic has a new id, it was deleted and created again, so the leaders of the
+   * former topic are dropped.
+   */
   #applyTopic(topic: TopicMetadataMessage): void {
     const known = this.#topics.get(topic.name);
     const before = known?.topicId === topic.topicId ? known.partitions : [];
@@ -165,7 +181,13 @@ export class MetadataCache {
     );
     applyLeaders(partitions, topic.partitions);
     const { name, topicId, batchBytesMax, recordBytesMax } = topic;
-    this.#topics.set(name, { name, topicId, partitions, batchBytesMax, ...(recordBytesMax !== undefined && { recordBytesMax }) });
+    this.#topics.set(name, {
+      name,
+      topicId,
+      partitions,
+      batchBytesMax,
+      ...(recordBytesMax !== undefined && { recordBytesMax }),
+    });
   }
 
   #replaceBrokers(brokers: readonly BrokerMetadataMessage[]): void {
@@ -183,6 +205,7 @@ function applyLeaders(routes: PartitionRoute[], reported: readonly PartitionMeta
 
 /** Returns the leader with the higher term. If the terms are equal, returns `reported`, unless its `nodeId` is 0. */
 function newer(known: PartitionRoute, reported: PartitionRoute): PartitionRoute {
-  if (reported.term > known.term || (reported.term === known.term && reported.nodeId !== 0)) return { nodeId: reported.nodeId, term: reported.term };
+  if (reported.term > known.term || (reported.term === known.term && reported.nodeId !== 0))
+    return { nodeId: reported.nodeId, term: reported.term };
   return known;
 }

@@ -20,7 +20,10 @@ export interface MetadataStreamParts {
   readonly onEnd: (error: QuireError) => void;
 }
 
-/** Watches the cluster metadata at one broker. When the request changes, a new `WatchMetadata` call to the same broker replaces the current one. */
+/**
+ * Watches the cluster metadata at one broker. When the request changes, a new `WatchMetadata` call to the same broker
+ * replaces the current one.
+ */
 export class MetadataStream {
   readonly address: string;
   readonly #parts: MetadataStreamParts;
@@ -40,14 +43,17 @@ export class MetadataStream {
     this.#open();
     this.#silenceTimer = clock.every(silenceMs / 5, () => {
       if (clock.monotonicMs() - this.#lastResponseMs > silenceMs) {
-        this.stop(new QuireError("BROKER_UNREACHABLE", `broker at ${address} sent nothing for ${silenceMs} ms (silenceMs)`));
+        this.stop(
+          new QuireError("BROKER_UNREACHABLE", `broker at ${address} sent nothing for ${silenceMs} ms (silenceMs)`),
+        );
       }
     });
   }
 
   /**
-   * Replaces the current call with one for the new request, after the first response to the current call. Without this wait, frequent changes to the request
-   * could cancel every call before a distant broker responds. No change to the metadata is missed, because the first response to the new call is a snapshot.
+   * Replaces the current call with one for the new request, after the first response to the current call. Without this
+   * wait, frequent changes to the request could cancel every call before a distant broker responds. No change to the
+   * metadata is missed, because the first response to the new call is a snapshot.
    */
   changeRequest(): void {
     if (this.#isAnswered) this.#open();
@@ -81,7 +87,9 @@ export class MetadataStream {
     this.#isRequestOutdated = false;
     previous?.cancel();
     call.on("error", (error: grpc.ServiceError) => this.#end(call, fromGrpcError(error)));
-    call.on("end", () => this.#end(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the metadata stream`)));
+    call.on("end", () =>
+      this.#end(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the metadata stream`)),
+    );
     call.on("data", (response: WatchMetadataResponse) => {
       if (this.#call !== call) return;
       this.#lastResponseMs = clock.monotonicMs();

@@ -11,15 +11,20 @@ import { LeaderSearch } from "./leader-search.js";
 import type { MetadataCache } from "./metadata-cache.js";
 import { MetadataStream } from "./metadata-stream.js";
 
-/** The maximum number of topic names in one request. A client that uses more topics watches all topics of the cluster. */
+/**
+ * The maximum number of topic names in one request. A client that uses more topics watches all topics of the cluster.
+ */
 const TOPICS_PER_REQUEST = 10_000;
 /**
- * Topics that are added within this delay share one request. Each request names all topics that the client uses. To send long requests less often, the delay
- * grows by one millisecond for every `TOPICS_PER_DELAY_MS` topics.
+ * Topics that are added within this delay share one request. Each request names all topics that the client uses. To
+ * send long requests less often, the delay grows by one millisecond for every `TOPICS_PER_DELAY_MS` topics.
  */
 const REQUEST_DELAY_MS = 20;
 const TOPICS_PER_DELAY_MS = 10;
-/** The pause after a broker has refused the client. Brokers slow down the logins of a user and an address after failures, also those of other programs. */
+/**
+ * The pause after a broker has refused the client. Brokers slow down the logins of a user and an address after
+ * failures, also those of other programs.
+ */
 const REFUSED_PAUSE_MS = 5_000;
 
 export interface MetadataWatcherParts {
@@ -34,8 +39,8 @@ export interface MetadataWatcherParts {
 }
 
 /**
- * Keeps the metadata cache up to date through a stream from one broker. Switches to another broker if the stream ends or if the broker may have outdated
- * metadata.
+ * Keeps the metadata cache up to date through a stream from one broker. Switches to another broker if the stream ends
+ * or if the broker may have outdated metadata.
  */
 export class MetadataWatcher {
   readonly #parts: MetadataWatcherParts;
@@ -61,13 +66,20 @@ export class MetadataWatcher {
     return this.#isRefused;
   }
 
-  /** Whether a broker sends the metadata. A change to another broker does not count as an interruption if it takes less than `stallMs`. */
+  /**
+   * Whether a broker sends the metadata. A change to another broker does not count as an interruption if it takes less
+   * than `stallMs`.
+   */
   get isConnected(): boolean {
     const { ports, options } = this.#parts;
     return !this.#isRefused && ports.clock.monotonicMs() < this.#answeredUntilMs + options.stallMs;
   }
 
-  /** Watches one broker after another until the client is closed. @param onFailure called when the stream from a broker has ended or could not be opened */
+  /**
+   * Watches one broker after another until the client is closed.
+   *
+   * @param onFailure called when the stream from a broker has ended or could not be opened
+   */
   async run(onSnapshot: () => void, onFailure: (error: QuireError, address: string) => void): Promise<void> {
     const { options, ports, closing, addresses } = this.#parts;
     for (let failures = 0; !closing.aborted; ) {
@@ -94,7 +106,8 @@ export class MetadataWatcher {
       }
       this.#nextBroker += 1;
       failures += 1;
-      if (failures >= brokers.length) await pause(ports.clock, retryDelayMs(failures - brokers.length + 1, options, ports.random), closing);
+      if (failures >= brokers.length)
+        await pause(ports.clock, retryDelayMs(failures - brokers.length + 1, options, ports.random), closing);
     }
   }
 
@@ -103,16 +116,19 @@ export class MetadataWatcher {
     this.#topics.add(topic);
     // A snapshot for an earlier request can still arrive, and lacks the topic.
     this.#parts.cache.awaitConfirmation(topic);
-    this.#requestTimer ??= this.#parts.ports.clock.after(REQUEST_DELAY_MS + this.#topics.size / TOPICS_PER_DELAY_MS, () => {
-      this.#requestTimer = undefined;
-      this.#forgetMissingTopics();
-      if (!this.#isForAllTopics || this.#topics.size <= TOPICS_PER_REQUEST) this.#stream?.changeRequest();
-    });
+    this.#requestTimer ??= this.#parts.ports.clock.after(
+      REQUEST_DELAY_MS + this.#topics.size / TOPICS_PER_DELAY_MS,
+      () => {
+        this.#requestTimer = undefined;
+        this.#forgetMissingTopics();
+        if (!this.#isForAllTopics || this.#topics.size <= TOPICS_PER_REQUEST) this.#stream?.changeRequest();
+      },
+    );
   }
 
   /**
-   * Switches to another broker if `nodeId` is the watched broker. Called when broker `nodeId` does not answer or a produce stream to it has ended. The
-   * broker may then also miss changes to the metadata.
+   * Switches to another broker if `nodeId` is the watched broker. Called when broker `nodeId` does not answer or a
+   * produce stream to it has ended. The broker may then also miss changes to the metadata.
    */
   suspect(nodeId: number): void {
     const stream = this.#stream;
@@ -121,15 +137,19 @@ export class MetadataWatcher {
     stream.stop(new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} at ${stream.address} is suspected`));
   }
 
-  /** Switches to another broker if the watched one has this address and hangs. It could not report its own successor as the leader of a partition. */
+  /**
+   * Switches to another broker if the watched one has this address and hangs. It could not report its own successor as
+   * the leader of a partition.
+   */
   checkBroker(address: string): void {
     const { options, addresses } = this.#parts;
     if (this.#stream?.address === address && addresses().length > 1) this.#stream.ping(options.stallMs);
   }
 
   /**
-   * Switches to another broker if `addresses` does not contain the address of the watched broker, for example because the broker has restarted with a new
-   * address. The channel to the old address is closed, so a new request on that channel would throw.
+   * Switches to another broker if `addresses` does not contain the address of the watched broker, for example because
+   * the broker has restarted with a new address. The channel to the old address is closed, so a new request on that
+   * channel would throw.
    */
   leaveRemovedBroker(addresses: ReadonlySet<string>): void {
     const stream = this.#stream;
@@ -138,8 +158,9 @@ export class MetadataWatcher {
   }
 
   /**
-   * Switches to another broker, at most once per `stallMs`. Called while a partition has no leader that answers. The watched broker may be cut off together
-   * with the former leader. It then seems healthy, but never learns of the next leader.
+   * Switches to another broker, at most once per `stallMs`. Called while a partition has no leader that answers. The
+   * watched broker may be cut off together with the former leader. It then seems healthy, but never learns of the next
+   * leader.
    */
   searchLeader(): void {
     const { ports, addresses } = this.#parts;
@@ -147,7 +168,9 @@ export class MetadataWatcher {
     const brokers = addresses().length;
     this.#leaderSearch.report(nowMs);
     if (this.#stream === undefined || brokers < 2 || !this.#leaderSearch.takeSwitch(nowMs, brokers)) return;
-    this.#stream.stop(new QuireError("LEADER_UNKNOWN", `broker at ${this.#stream.address} knows no leader that answers`));
+    this.#stream.stop(
+      new QuireError("LEADER_UNKNOWN", `broker at ${this.#stream.address} knows no leader that answers`),
+    );
   }
 
   /** Watches one broker. Rejects when the stream ends. */
@@ -181,7 +204,8 @@ export class MetadataWatcher {
   /** If there are too many names for one request, forgets the topics that are not in the cache. */
   #forgetMissingTopics(): void {
     const { cache } = this.#parts;
-    if (this.#topics.size > TOPICS_PER_REQUEST) for (const name of this.#topics) if (cache.topic(name) === undefined) this.#topics.delete(name);
+    if (this.#topics.size > TOPICS_PER_REQUEST)
+      for (const name of this.#topics) if (cache.topic(name) === undefined) this.#topics.delete(name);
   }
 
   /** Returns a request for the topics that this client uses, or for all topics of the cluster if it uses too many. */
@@ -197,7 +221,10 @@ export class MetadataWatcher {
     if (response.change === "snapshot") {
       const { clusterId } = response.snapshot;
       if (cache.clusterId !== "" && cache.clusterId !== clusterId) {
-        return new QuireError("CLUSTER_MISMATCH", `broker at ${address} belongs to cluster ${clusterId}, the other brokers to ${cache.clusterId}`);
+        return new QuireError(
+          "CLUSTER_MISMATCH",
+          `broker at ${address} belongs to cluster ${clusterId}, the other brokers to ${cache.clusterId}`,
+        );
       }
       cache.applySnapshot(response.snapshot);
     } else if (response.change === "delta") {

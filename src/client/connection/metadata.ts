@@ -15,12 +15,19 @@ import type { Connections, Purpose } from "./connections.js";
 import { MetadataCache, type TopicRoute } from "./metadata-cache.js";
 import { MetadataWatcher } from "./metadata-watcher.js";
 
-/** A topic or partition counts as missing only if it is still unknown after this time, because some brokers apply new metadata later than others. */
+/**
+ * A topic or partition counts as missing only if it is still unknown after this time, because some brokers apply new
+ * metadata later than others.
+ */
 const LOOKUP_MS = 1_000;
 const LOOKUP_RETRY_MS = 100;
 
 export const topicReplaced = (topic: string): QuireError =>
-  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } });
+  new QuireError(
+    "TOPIC_NOT_FOUND",
+    `topic ${topic} was deleted, and another one has its name now; begin to read again`,
+    { details: { topic } },
+  );
 
 /** The listeners of running and recent checks, by topic or partition. */
 type Checks = Map<string, Set<(error: QuireError) => void>>;
@@ -32,8 +39,8 @@ interface Question {
 }
 
 /**
- * Keeps the client's knowledge of brokers, topics and partition leaders up to date. Changes arrive through a stream from one broker, through lookups, and in
- * responses that name a leader.
+ * Keeps the client's knowledge of brokers, topics and partition leaders up to date. Changes arrive through a stream
+ * from one broker, through lookups, and in responses that name a leader.
  */
 export class Metadata {
   readonly cache: MetadataCache;
@@ -55,13 +62,22 @@ export class Metadata {
     this.cache = new MetadataCache(ports.clock);
     const addresses = (): readonly string[] => this.addresses();
     this.calls = new Calls(options, ports, connections, addresses, closing);
-    this.#watcher = new MetadataWatcher({ options, ports, connections, closing, cache: this.cache, addresses, onChange: () => this.#changed() });
+    this.#watcher = new MetadataWatcher({
+      options,
+      ports,
+      connections,
+      closing,
+      cache: this.cache,
+      addresses,
+      onChange: () => this.#changed(),
+    });
   }
 
   /**
    * Begins to watch the metadata. Resolves after the first snapshot.
    *
-   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, or the function for its secret fails
+   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, or the
+   *   function for its secret fails
    */
   async start(signal?: AbortSignal): Promise<void> {
     const { connectTimeoutMs, brokers } = this.#options;
@@ -72,7 +88,8 @@ export class Metadata {
         if (error.message.startsWith(WRONG_PORT)) {
           const message = `${address} is the ${error.message}`;
           wrongPorts.set(address, message);
-          if (wrongPorts.size === brokers.length) reject(new QuireError("INVALID_SETTING", message, { details: { option: "brokers" } }));
+          if (wrongPorts.size === brokers.length)
+            reject(new QuireError("INVALID_SETTING", message, { details: { option: "brokers" } }));
           return;
         }
         if (isRefusal(error) || error.reason === "CREDENTIALS_REQUIRED") reject(error);
@@ -83,17 +100,31 @@ export class Metadata {
     const stopTimer = new AbortController();
     const timeout = pause(this.#ports.clock, connectTimeoutMs, stopTimer.signal);
     try {
-      const isConnected = await abortable(Promise.race([snapshot.then(() => true), timeout.then(() => false)]), signal ?? this.#closing);
+      const isConnected = await abortable(
+        Promise.race([snapshot.then(() => true), timeout.then(() => false)]),
+        signal ?? this.#closing,
+      );
       // A broker of an earlier release would ignore the destination of a call, and refuse it for ever.
-      if (isConnected && !this.#options.direct && this.cache.featureLevel < RELAY_LEVEL) throw relayNotEnabled(this.cache.featureLevel);
+      if (isConnected && !this.#options.direct && this.cache.featureLevel < RELAY_LEVEL)
+        throw relayNotEnabled(this.cache.featureLevel);
       if (isConnected) return;
       // A broker of an earlier release does not explain its ports.
       const isPeerPort = failure?.reason === "UNSUPPORTED";
-      const why = isPeerPort ? "this port is for other brokers (peerListen); clients use another one (listen)" : (failure?.message ?? "no response");
+      const why = isPeerPort
+        ? "this port is for other brokers (peerListen); clients use another one (listen)"
+        : (failure?.message ?? "no response");
       throw new QuireError(
         failure?.reason ?? "BROKER_UNREACHABLE",
-        `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ${[why, ...wrongPorts.values()].join("; ")}`,
-        { cause: failure, details: { ...(failure?.reason === "TLS_FAILED" && failure.details), brokers: brokers.join(","), connectTimeoutMs } },
+        `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ` +
+          `${[why, ...wrongPorts.values()].join("; ")}`,
+        {
+          cause: failure,
+          details: {
+            ...(failure?.reason === "TLS_FAILED" && failure.details),
+            brokers: brokers.join(","),
+            connectTimeoutMs,
+          },
+        },
       );
     } finally {
       stopTimer.abort();
@@ -126,24 +157,34 @@ export class Metadata {
     this.#changed();
   }
 
-  /** Watches the metadata at another broker if the current one is `nodeId`. Called when broker `nodeId` does not answer or a stream to it has ended. */
+  /**
+   * Watches the metadata at another broker if the current one is `nodeId`. Called when broker `nodeId` does not answer
+   * or a stream to it has ended.
+   */
   suspect(nodeId: number): void {
     this.#watcher.suspect(nodeId);
   }
 
-  /** Watches the metadata at another broker if the current one has this address and hangs. Called when the records from that broker stop. */
+  /**
+   * Watches the metadata at another broker if the current one has this address and hangs. Called when the records from
+   * that broker stop.
+   */
   checkBroker(address: string): void {
     this.#watcher.checkBroker(address);
   }
 
-  /** Watches the metadata at another broker, which may know newer leaders. Called repeatedly while no leader serves a partition. */
+  /**
+   * Watches the metadata at another broker, which may know newer leaders. Called repeatedly while no leader serves a
+   * partition.
+   */
   searchLeader(): void {
     this.#watcher.searchLeader();
   }
 
   /**
-   * Calls `onRefused` if the client lacks the leaders of a topic because it may no longer see them. The metadata stream does not tell: it leaves out a forbidden
-   * topic like a deleted one. Called repeatedly, with the same function, while no leader serves a partition.
+   * Calls `onRefused` if the client lacks the leaders of a topic because it may no longer see them. The metadata stream
+   * does not tell: it leaves out a forbidden topic like a deleted one. Called repeatedly, with the same function, while
+   * no leader serves a partition.
    */
   checkAccess(topic: string, onRefused: (error: QuireError) => void): void {
     const hasIdentity = this.#options.login !== undefined || this.#options.tls !== undefined;
@@ -152,12 +193,13 @@ export class Metadata {
   }
 
   /**
-   * Looks up a topic that is no longer in the cache, and calls `onMissing` if it does not exist. Called repeatedly, with the same function, while no leader
-   * serves a partition.
+   * Looks up a topic that is no longer in the cache, and calls `onMissing` if it does not exist. Called repeatedly,
+   * with the same function, while no leader serves a partition.
    */
   checkExistence(topic: string, onMissing: (error: QuireError) => void): void {
     if (this.cache.topic(topic) !== undefined || this.#watcher.isRefused) return;
-    const isVerdict = ({ reason }: QuireError): boolean => reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined;
+    const isVerdict = ({ reason }: QuireError): boolean =>
+      reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined;
     const ask = (): Promise<unknown> =>
       this.topic(topic).catch(async (thrown: unknown) => {
         if ((await this.#confirmedPartitions(topic)) === 0) throw thrown;
@@ -165,20 +207,28 @@ export class Metadata {
     this.#check(this.#existenceChecks, topic, onMissing, { ask, isVerdict });
   }
 
-  /** Like `checkExistence`, for a partition that the cached topic lacks. A topic never loses partitions, so another topic may have replaced it. */
+  /**
+   * Like `checkExistence`, for a partition that the cached topic lacks. A topic never loses partitions, so another
+   * topic may have replaced it.
+   */
   checkPartition(topic: string, partition: number, onMissing: (error: QuireError) => void): void {
     const route = this.cache.topic(topic);
     if (route === undefined || partition < route.partitions.length || this.#watcher.isRefused) return;
     const ask = async (): Promise<void> => {
       const partitions = await this.#confirmedPartitions(topic);
-      if (partitions !== undefined && partition >= partitions) throw partitions === 0 ? topicNotFound(topic) : topicReplaced(topic);
+      if (partitions !== undefined && partition >= partitions)
+        throw partitions === 0 ? topicNotFound(topic) : topicReplaced(topic);
     };
-    this.#check(this.#existenceChecks, `${topic}/${partition}`, onMissing, { ask, isVerdict: ({ reason }) => reason === "TOPIC_NOT_FOUND" });
+    this.#check(this.#existenceChecks, `${topic}/${partition}`, onMissing, {
+      ask,
+      isVerdict: ({ reason }) => reason === "TOPIC_NOT_FOUND",
+    });
   }
 
   /**
-   * Begins to follow a topic, and returns it with the leaders of its partitions. While the topic or `partition` is unknown, repeats the lookup for one second,
-   * because another client may have just created it. After this second, returns the topic even if `partition` is still unknown.
+   * Begins to follow a topic, and returns it with the leaders of its partitions. While the topic or `partition` is
+   * unknown, repeats the lookup for one second, because another client may have just created it. After this second,
+   * returns the topic even if `partition` is still unknown.
    *
    * @throws QuireError TOPIC_NOT_FOUND; PERMISSION_DENIED if the user may not describe the topic
    */
@@ -186,7 +236,8 @@ export class Metadata {
     const { clock } = this.#ports;
     this.follow(name);
     const deadlineMs = clock.monotonicMs() + LOOKUP_MS;
-    const isComplete = (route: TopicRoute | undefined): boolean => route !== undefined && partition < route.partitions.length;
+    const isComplete = (route: TopicRoute | undefined): boolean =>
+      route !== undefined && partition < route.partitions.length;
     let route = this.cache.topic(name);
     if (!isComplete(route)) route = await this.#fetch(name, limits);
     while (!isComplete(route) && clock.monotonicMs() < deadlineMs) {
@@ -198,7 +249,8 @@ export class Metadata {
   }
 
   /**
-   * Asks a broker for a topic, even if the topic is in the cache. If that broker does not know the topic, returns the result of `topic`.
+   * Asks a broker for a topic, even if the topic is in the cache. If that broker does not know the topic, returns the
+   * result of `topic`.
    *
    * @throws QuireError TOPIC_NOT_FOUND
    */
@@ -219,7 +271,9 @@ export class Metadata {
     return this.calls.callAt(this.cache.leader(topic, partition)?.address, method, request, limits, purpose);
   }
 
-  /** Returns the addresses of the known brokers, connected ones first, and then the addresses from the option `brokers`. */
+  /**
+   * Returns the addresses of the known brokers, connected ones first, and then the addresses from the option `brokers`.
+   */
   addresses(): readonly string[] {
     return [...new Set([...this.cache.brokers().map((broker) => broker.address), ...this.#options.brokers])];
   }
@@ -247,8 +301,8 @@ export class Metadata {
   }
 
   /**
-   * Returns the number of partitions of a topic, or 0 if it does not exist. Returns undefined if the broker knows no controller, because it may then be cut off
-   * and lack the newest topics.
+   * Returns the number of partitions of a topic, or 0 if it does not exist. Returns undefined if the broker knows no
+   * controller, because it may then be cut off and lack the newest topics.
    */
   async #confirmedPartitions(name: string): Promise<number | undefined> {
     const { metadata } = await this.calls.call(clusterService.GetMetadata, { topics: [name] });

@@ -6,8 +6,8 @@ const FACTOR_MAX = 16;
 type KeepaliveOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs">;
 
 /**
- * The time for the answer to a keepalive ping on a channel for records. A ping waits behind the records. On a slow link, a fixed timeout would end every
- * connection before its first large message has arrived.
+ * The time for the answer to a keepalive ping on a channel for records. A ping waits behind the records. On a slow
+ * link, a fixed timeout would end every connection before its first large message has arrived.
  */
 export class PingTimeout {
   readonly #options: KeepaliveOptions;

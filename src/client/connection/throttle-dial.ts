@@ -32,15 +32,19 @@ export function throttleDial(dial: Dial, { onThrottle, logger }: ThrottleOptions
     const channel = dial(address, options, tls);
     for (const name of METHODS) {
       const method = channel[name];
-      Reflect.set(channel, name, (path: string, serialize: unknown, deserialize: Deserialize, ...rest: unknown[]): unknown => {
-        const read: Deserialize = (bytes) => {
-          const message = deserialize(bytes);
-          report(message.throttle);
-          return message;
-        };
-        const call: NodeJS.EventEmitter = Reflect.apply(method, channel, [path, serialize, read, ...rest]);
-        return call.on("metadata", (headers: Metadata) => report(throttleInHeaders(headers)));
-      });
+      Reflect.set(
+        channel,
+        name,
+        (path: string, serialize: unknown, deserialize: Deserialize, ...rest: unknown[]): unknown => {
+          const read: Deserialize = (bytes) => {
+            const message = deserialize(bytes);
+            report(message.throttle);
+            return message;
+          };
+          const call: NodeJS.EventEmitter = Reflect.apply(method, channel, [path, serialize, read, ...rest]);
+          return call.on("metadata", (headers: Metadata) => report(throttleInHeaders(headers)));
+        },
+      );
     }
     return channel;
   };

@@ -25,8 +25,9 @@ const QUICK_MS = 2_000;
 const UNANSWERED: ReadonlySet<Reason> = new Set(["DEADLINE", "BROKER_UNREACHABLE", "WRITE_OUTCOME_UNKNOWN"]);
 
 /**
- * Adapts the calls of backups, restores and mirrors to slow links and quotas. A link is slow if a call with records gets no answer although its leader answers
- * a small one. Calls then get more time, and fewer run at once, because they would otherwise share the link until all have failed.
+ * Adapts the calls of backups, restores and mirrors to slow links and quotas. A link is slow if a call with records
+ * gets no answer although its leader answers a small one. Calls then get more time, and fewer run at once, because they
+ * would otherwise share the link until all have failed.
  *
  * @internal
  */
@@ -62,8 +63,10 @@ export class Transfers {
       try {
         return await (hasRecords ? this.#inTurn(attempt) : attempt());
       } catch (thrown) {
-        if (exceedsRate(thrown)) await pause(this.#clock, QUOTA_PAUSE_MS, limits.signal ?? new AbortController().signal);
-        else if (hasRecords && (await this.#slowsDown(transfer, limits, thrown)) && timeoutMs < TIMEOUT_MS_MAX) timeoutMs = grown(timeoutMs);
+        if (exceedsRate(thrown))
+          await pause(this.#clock, QUOTA_PAUSE_MS, limits.signal ?? new AbortController().signal);
+        else if (hasRecords && (await this.#slowsDown(transfer, limits, thrown)) && timeoutMs < TIMEOUT_MS_MAX)
+          timeoutMs = grown(timeoutMs);
         else throw thrown;
       }
     }
@@ -91,11 +94,15 @@ export class Transfers {
     for (; this.#running < this.#runningMax && this.#waiting.length > 0; this.#running++) this.#waiting.shift()?.();
   }
 
-  /** Returns whether a slow link explains a failure. An outage lifts the limit on calls, so that partitions without a leader do not hold up the others. */
+  /**
+   * Returns whether a slow link explains a failure. An outage lifts the limit on calls, so that partitions without a
+   * leader do not hold up the others.
+   */
   async #slowsDown({ topic, partition }: Transfer, limits: CallLimits, thrown: unknown): Promise<boolean> {
     if (!(thrown instanceof QuireError) || thrown.retry === "never") return false;
     const place = { topic, partition };
-    const probe = (): Promise<unknown> => this.#metadata.callLeader(place, copyService.ReadCopy, place, { ...limits, timeoutMs: PROBE_MS });
+    const probe = (): Promise<unknown> =>
+      this.#metadata.callLeader(place, copyService.ReadCopy, place, { ...limits, timeoutMs: PROBE_MS });
     const isSlow = UNANSWERED.has(thrown.reason) && (await probe().then(() => true, exceedsRate));
     limits.signal?.throwIfAborted();
     this.#runningMax = isSlow ? 1 : Number.POSITIVE_INFINITY;
@@ -108,4 +115,6 @@ const grown = (ms: number): number => Math.min(TIMEOUT_MS_MAX, Math.ceil(GROWTH 
 
 /** Waiting does not help against a quota on connections. */
 const exceedsRate = (thrown: unknown): boolean =>
-  thrown instanceof QuireError && thrown.reason === "THROTTLED" && String(thrown.details["quota"]).endsWith("_per_second");
+  thrown instanceof QuireError &&
+  thrown.reason === "THROTTLED" &&
+  String(thrown.details["quota"]).endsWith("_per_second");

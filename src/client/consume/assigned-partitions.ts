@@ -9,8 +9,16 @@ import type { PartitionProcessor } from "./partition-processor.js";
 
 export interface AssignedPartitionsParts extends ClaimParts {
   readonly committer: OffsetCommitter;
-  /** Starts to read and process a claimed partition. @param onFailure called with an error that must end the consumer */
-  readonly startProcessor: (commits: PartitionCommits, start: StartOffset, onFailure: (error: unknown) => void) => PartitionProcessor<unknown>;
+  /**
+   * Starts to read and process a claimed partition.
+   *
+   * @param onFailure called with an error that must end the consumer
+   */
+  readonly startProcessor: (
+    commits: PartitionCommits,
+    start: StartOffset,
+    onFailure: (error: unknown) => void,
+  ) => PartitionProcessor<unknown>;
   /** Called when the consumer has released or lost a partition. */
   readonly onReleased: (partition: OwnedPartition) => void;
   /** Called with an error that must end the consumer. */
@@ -29,21 +37,24 @@ interface Owned extends OwnedPartition {
   isReleased: boolean;
 }
 
-/** The pause before a partition is claimed again in the same generation, usually after its leader has refused a claim or a commit. */
+/**
+ * The pause before a partition is claimed again in the same generation, usually after its leader has refused a claim or
+ * a commit.
+ */
 const CLAIM_AGAIN_MS = 500;
 
 const keyOf = ({ topic, partition }: OwnedPartition): string => `${topic}/${partition}`;
 
 /**
- * Applies the assignments of one consumer. Claims new partitions and starts to process them. Releases revoked partitions after waiting for their handler calls
- * and commits. Other partitions continue without interruption.
+ * Applies the assignments of one consumer. Claims new partitions and starts to process them. Releases revoked
+ * partitions after waiting for their handler calls and commits. Other partitions continue without interruption.
  */
 export class AssignedPartitions {
   readonly #parts: AssignedPartitionsParts;
   readonly #owned = new Map<string, Owned>();
   /**
-   * The processors of lost partitions whose handlers are still running. If such a partition is assigned again, its new processor starts after the old one has
-   * ended.
+   * The processors of lost partitions whose handlers are still running. If such a partition is assigned again, its new
+   * processor starts after the old one has ended.
    */
   readonly #ending = new Map<string, PartitionProcessor<unknown>>();
   readonly #closed = new AbortController();
@@ -66,7 +77,8 @@ export class AssignedPartitions {
     this.#stream = stream;
     this.#version = version;
     this.#assignment = new Map(partitions.map((partition) => [keyOf(partition), partition]));
-    for (const owned of this.#owned.values()) if (this.#assignment.get(owned.key)?.generation !== owned.generation) this.#release(owned);
+    for (const owned of this.#owned.values())
+      if (this.#assignment.get(owned.key)?.generation !== owned.generation) this.#release(owned);
     this.#claim([...this.#assignment.values()].filter((partition) => !this.#owned.has(keyOf(partition))));
     this.#scheduleReport();
   }
@@ -91,7 +103,10 @@ export class AssignedPartitions {
     for (const owned of this.#owned.values()) if (owned.processor === processor) this.#lose(owned, error);
   }
 
-  /** Releases all partitions. Resolves when their handlers have ended and their offsets are committed. Waits at most `deliveryTimeoutMs` for the commits. */
+  /**
+   * Releases all partitions. Resolves when their handlers have ended and their offsets are committed. Waits at most
+   * `deliveryTimeoutMs` for the commits.
+   */
   async drain(): Promise<void> {
     this.#assignment = new Map();
     for (const owned of this.#owned.values()) this.#release(owned);
@@ -108,7 +123,16 @@ export class AssignedPartitions {
     if (partitions.length === 0 || this.#closed.signal.aborted) return;
     const claimed = partitions.map(({ topic, partition, generation }): Owned => {
       const key = keyOf({ topic, partition, generation });
-      return { topic, partition, generation, key, processor: undefined, commits: undefined, releasing: undefined, isReleased: false };
+      return {
+        topic,
+        partition,
+        generation,
+        key,
+        processor: undefined,
+        commits: undefined,
+        releasing: undefined,
+        isReleased: false,
+      };
     });
     for (const owned of claimed) this.#owned.set(owned.key, owned);
     const isNeeded = (owned: Owned): boolean => owned.releasing === undefined && !owned.isReleased;
@@ -122,11 +146,15 @@ export class AssignedPartitions {
       onLost: (owned: Owned, error: QuireError): void => this.#refused(owned, error),
     };
     for (const group of this.#byLeader(claimed)) {
-      claimPartitions(this.#parts, group, isNeeded, events, this.#closed.signal).catch((error: unknown) => this.#parts.onFailure(error));
+      claimPartitions(this.#parts, group, isNeeded, events, this.#closed.signal).catch((error: unknown) =>
+        this.#parts.onFailure(error),
+      );
     }
   }
 
-  /** Groups partitions by leader, so that a leader that does not answer delays only the claims of its own partitions. */
+  /**
+   * Groups partitions by leader, so that a leader that does not answer delays only the claims of its own partitions.
+   */
   #byLeader(partitions: readonly Owned[]): Iterable<readonly Owned[]> {
     const groups = new Map<number, Owned[]>();
     for (const owned of partitions) {
@@ -141,7 +169,9 @@ export class AssignedPartitions {
   #start(owned: Owned, start: StartOffset): void {
     const { committer, startProcessor, onFailure } = this.#parts;
     const { topic, partition, generation } = owned;
-    const commits = committer.track({ topic, partition, generation }, start.committed, (error) => this.#refused(owned, error));
+    const commits = committer.track({ topic, partition, generation }, start.committed, (error) =>
+      this.#refused(owned, error),
+    );
     owned.commits = commits;
     if (start.commitFirst >= 0) commits.markProcessed(start.commitFirst);
     owned.processor = startProcessor(commits, start, (error) => {
@@ -157,14 +187,19 @@ export class AssignedPartitions {
     await owned.processor?.stop();
     if (owned.commits?.isDirty === true && !owned.isReleased) {
       const { ports, options } = this.#parts;
-      // The wait is limited, because a partition without a leader accepts no commits. The next owner continues at the committed offset and may process some
-      // records again.
-      await Promise.race([owned.commits.settled().catch(() => {}), pause(ports.clock, options.deliveryTimeoutMs, this.#closed.signal)]);
+      // The wait is limited, because a partition without a leader accepts no commits. The next owner continues at the
+      // committed offset and may process some records again.
+      await Promise.race([
+        owned.commits.settled().catch(() => {}),
+        pause(ports.clock, options.deliveryTimeoutMs, this.#closed.signal),
+      ]);
     }
     this.#remove(owned);
   }
 
-  /** Handles a refused claim or commit. Claiming the partition again does not help a consumer that lacks the permission. */
+  /**
+   * Handles a refused claim or commit. Claiming the partition again does not help a consumer that lacks the permission.
+   */
   #refused(owned: Owned, error: QuireError): void {
     this.#lose(owned, error);
     if (isRefusal(error)) this.#parts.onFailure(error);
@@ -202,8 +237,8 @@ export class AssignedPartitions {
   }
 
   /**
-   * Claims a partition again after a pause, if it is still assigned in the same generation. Usually, its leader has refused a claim or a commit. Either the
-   * leader or the group coordinator then has outdated information.
+   * Claims a partition again after a pause, if it is still assigned in the same generation. Usually, its leader has
+   * refused a claim or a commit. Either the leader or the group coordinator then has outdated information.
    */
   #claimLater({ key, generation }: Owned): void {
     this.#parts.ports.clock.after(CLAIM_AGAIN_MS, () => {
@@ -220,7 +255,11 @@ export class AssignedPartitions {
     this.#parts.ports.clock.soon(() => {
       this.#isReportScheduled = false;
       if (this.#closed.signal.aborted) return;
-      const partitions = [...this.#owned.values()].map(({ topic, partition, generation }) => ({ topic, partition, generation }));
+      const partitions = [...this.#owned.values()].map(({ topic, partition, generation }) => ({
+        topic,
+        partition,
+        generation,
+      }));
       this.#parts.reportOwned(this.#stream, this.#version, partitions);
     });
   }

@@ -20,7 +20,10 @@ export interface ClaimParts {
   readonly group: string;
   readonly memberId: string;
   readonly from: "earliest" | "latest";
-  /** Returns whether the start offsets that the consumer requested are committed. If true, a partition without a committed offset was created later. */
+  /**
+   * Returns whether the start offsets that the consumer requested are committed. If true, a partition without a
+   * committed offset was created later.
+   */
   readonly hasGroupBegun: () => boolean;
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
@@ -32,7 +35,10 @@ export interface StartOffset {
   readonly position: PositionMessage;
   /** The committed offset; -1 if there is none. */
   readonly committed: number;
-  /** An offset to commit even if no record is processed, so that a later owner also begins there; -1 if this is not necessary. */
+  /**
+   * An offset to commit even if no record is processed, so that a later owner also begins there; -1 if this is not
+   * necessary.
+   */
   readonly commitFirst: number;
   readonly highWatermark: number;
 }
@@ -44,8 +50,9 @@ export interface ClaimEvents<Partition> {
 }
 
 /**
- * Claims assigned partitions at their leaders, and determines the position at which the consumer begins in each of them. After the claim, the leaders refuse
- * commits of former owners. Retries until each partition has a result or is no longer needed, or `signal` is aborted.
+ * Claims assigned partitions at their leaders, and determines the position at which the consumer begins in each of
+ * them. After the claim, the leaders refuse commits of former owners. Retries until each partition has a result or is
+ * no longer needed, or `signal` is aborted.
  *
  * @throws QuireError if the cluster refuses the client
  */
@@ -79,7 +86,8 @@ export async function claimPartitions<Partition extends OwnedPartition>(
     failures = failure === undefined ? 0 : failures + 1;
     if (failure === undefined || signal.aborted) continue;
     const details = { group, partitions: failed.length, failures, error: failure };
-    if (failures % FAILURES_PER_WARNING === 0) options.logger.warn(details, "assigned partitions could not be claimed for some time; trying again");
+    if (failures % FAILURES_PER_WARNING === 0)
+      options.logger.warn(details, "assigned partitions could not be claimed for some time; trying again");
     else options.logger.debug(details, "assigned partitions could not be claimed; trying again");
     await pause(ports.clock, retryDelayMs(failures, options, ports.random, failure), signal);
   }
@@ -115,14 +123,20 @@ function applyAnswer<Partition extends OwnedPartition>(
   return undefined;
 }
 
-function startOffset({ from, hasGroupBegun, group, options }: ClaimParts, { topic, partition }: OwnedPartition, answer: OffsetFetchAnswerMessage): StartOffset {
+function startOffset(
+  { from, hasGroupBegun, group, options }: ClaimParts,
+  { topic, partition }: OwnedPartition,
+  answer: OffsetFetchAnswerMessage,
+): StartOffset {
   const { offset: committed, highWatermark, logStartOffset } = answer;
-  if (committed !== undefined && committed >= logStartOffset) return { position: atOffset(committed), committed, commitFirst: -1, highWatermark };
+  if (committed !== undefined && committed >= logStartOffset)
+    return { position: atOffset(committed), committed, commitFirst: -1, highWatermark };
   if (committed !== undefined) {
     const details = { group, topic, partition, committed, logStartOffset, from };
     options.logger.warn(details, "records were deleted before the group processed them; continuing after them");
   }
   const isNewPartition = committed === undefined && hasGroupBegun();
-  if (from === "earliest" || isNewPartition) return { position: earliest, committed: committed ?? -1, commitFirst: -1, highWatermark };
+  if (from === "earliest" || isNewPartition)
+    return { position: earliest, committed: committed ?? -1, commitFirst: -1, highWatermark };
   return { position: atOffset(highWatermark), committed: committed ?? -1, commitFirst: highWatermark, highWatermark };
 }

@@ -36,8 +36,8 @@ export interface ConsumerParts {
   readonly committer: Committer;
   readonly sendDeadLetter: HandlerRunnerParts<unknown>["sendDeadLetter"];
   /**
-   * Called once, when the consumer has ended. The client does not handle `done` for this purpose, because an unhandled rejection of `done` must end the
-   * process.
+   * Called once, when the consumer has ended. The client does not handle `done` for this purpose, because an unhandled
+   * rejection of `done` must end the process.
    */
   readonly onEnd: (consumer: Consumer) => void;
 }
@@ -65,8 +65,9 @@ const CLOSE_MARGIN_MS = 5_000;
 const LEAVE_MS = 3_000;
 
 /**
- * A member of a consumer group, created by `Topic.consume` or `Quire.consume`. It processes records until `close` is called or an error ends it. After an
- * error, `done` rejects. If this rejection is not handled, the process ends, so that no program continues without its consumer.
+ * A member of a consumer group, created by `Topic.consume` or `Quire.consume`. It processes records until `close` is
+ * called or an error ends it. After an error, `done` rejects. If this rejection is not handled, the process ends, so
+ * that no program continues without its consumer.
  */
 export class Consumer implements AsyncDisposable {
   readonly group: string;
@@ -75,7 +76,8 @@ export class Consumer implements AsyncDisposable {
   /**
    * Resolves after `close`. Rejects if an error ends the consumer:
    * - a `HandlerFailure` if a record failed in every attempt and `onFailure` is `stop`
-   * - a QuireError SCHEMA_VIOLATION if a record does not fit the schema, `onInvalid` is `refuse` and `onFailure` is `stop`
+   * - a QuireError SCHEMA_VIOLATION if a record does not fit the schema, `onInvalid` is `refuse` and `onFailure` is
+   *   `stop`
    * - a QuireError DEADLINE if a handler call takes longer than `progressTimeoutMs`
    * - a QuireError MEMBER_FENCED if another consumer uses the same `instance`
    * - a QuireError PERMISSION_DENIED, CREDENTIALS_REFUSED or CREDENTIALS_EXPIRED if the client loses its access
@@ -105,7 +107,12 @@ export class Consumer implements AsyncDisposable {
   #failure: { readonly error: unknown } | undefined;
 
   /** @internal */
-  constructor(options: ResolvedConsumeOptions, parts: ConsumerParts, serializer: Serializer<unknown>, handler: Handler<unknown>) {
+  constructor(
+    options: ResolvedConsumeOptions,
+    parts: ConsumerParts,
+    serializer: Serializer<unknown>,
+    handler: Handler<unknown>,
+  ) {
     const { ports, metadata, connections } = parts;
     const { group, commitIntervalMs, progressTimeoutMs, readAheadBytes } = options;
     const clientOptions = readAheadBytes === undefined ? parts.options : { ...parts.options, readAheadBytes };
@@ -141,7 +148,13 @@ export class Consumer implements AsyncDisposable {
           onFailure: (error) => this.#failEvenIfClosing(error),
         })
       : undefined;
-    this.#processors = new PartitionProcessors(options, { ...shared, transactional }, serializer, runner, (topic, error) => this.#onReadFailure(topic, error));
+    this.#processors = new PartitionProcessors(
+      options,
+      { ...shared, transactional },
+      serializer,
+      runner,
+      (topic, error) => this.#onReadFailure(topic, error),
+    );
     this.#committer = new OffsetCommitter({ ...shared, commitIntervalMs });
     this.#partitions = new AssignedPartitions({
       ...shared,
@@ -153,11 +166,25 @@ export class Consumer implements AsyncDisposable {
       onFailure,
       reportOwned: (stream, version, partitions) => this.#member.reportOwned(stream, version, partitions),
     });
-    this.#hangTimer = ports.clock.every(Math.max(10, Math.min(1_000, progressTimeoutMs / 20)), () => this.#checkHanging());
+    this.#hangTimer = ports.clock.every(Math.max(10, Math.min(1_000, progressTimeoutMs / 20)), () =>
+      this.#checkHanging(),
+    );
     this.#stopListening = options.signal === undefined ? () => {} : onAbort(options.signal, () => void this.close());
     const { topics, pattern, instanceId, clientId = ports.processName(), strategy, sessionTimeoutMs, filter } = options;
     const begin = options.from === "latest" ? latest : null;
-    const plan = { group, memberId: this.memberId, topics, pattern, instanceId, clientId, strategy, sessionTimeoutMs, progressTimeoutMs, begin, filter };
+    const plan = {
+      group,
+      memberId: this.memberId,
+      topics,
+      pattern,
+      instanceId,
+      clientId,
+      strategy,
+      sessionTimeoutMs,
+      progressTimeoutMs,
+      begin,
+      filter,
+    };
     this.#member = parts.members.join(plan, activity, (event) => this.#onMemberEvent(event));
   }
 
@@ -168,7 +195,9 @@ export class Consumer implements AsyncDisposable {
     const stopTimer = new AbortController();
     const timeout = pause(ports.clock, options.adminTimeoutMs, stopTimer.signal).then(() => {
       if (stopTimer.signal.aborted) return;
-      const message = `group ${this.group} did not accept the consumer within ${options.adminTimeoutMs} ms (adminTimeoutMs)${this.#joinProblem}`;
+      const message =
+        `group ${this.group} did not accept the consumer within ${options.adminTimeoutMs} ` +
+        `ms (adminTimeoutMs)${this.#joinProblem}`;
       this.#settleJoined(new QuireError("DEADLINE", message));
     });
     try {
@@ -187,7 +216,8 @@ export class Consumer implements AsyncDisposable {
 
   /** Returns the partitions that are assigned to the consumer now. */
   assignment(): readonly AssignedPartition[] {
-    const known = (offset: number | undefined): number | undefined => (offset === undefined || offset < 0 ? undefined : offset);
+    const known = (offset: number | undefined): number | undefined =>
+      offset === undefined || offset < 0 ? undefined : offset;
     return this.#partitions.active.map(({ topic, partition, processor, commits }) => ({
       topic,
       partition,
@@ -198,29 +228,36 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Pauses the given partitions, or all partitions, including those that are assigned later. Running handler calls continue, but no further records are
-   * processed until `resume`. With `commit: "before"`, records whose offsets are already committed are still processed. The consumer keeps its partitions.
+   * Pauses the given partitions, or all partitions, including those that are assigned later. Running handler calls
+   * continue, but no further records are processed until `resume`. With `commit: "before"`, records whose offsets are
+   * already committed are still processed. The consumer keeps its partitions.
    */
   pause(partitions?: readonly PausedPartition[]): void {
     this.#setPaused(partitions, true);
   }
 
-  /** Resumes the given partitions, or all partitions. If all partitions were paused together, they can only be resumed together. */
+  /**
+   * Resumes the given partitions, or all partitions. If all partitions were paused together, they can only be resumed
+   * together.
+   */
   resume(partitions?: readonly PausedPartition[]): void {
     this.#setPaused(partitions, false);
   }
 
   /**
-   * Waits for the running handler calls, commits the offsets of the processed records, and leaves the group. The other members immediately take over the
-   * partitions. Can be called more than once. Never rejects.
+   * Waits for the running handler calls, commits the offsets of the processed records, and leaves the group. The other
+   * members immediately take over the partitions. Can be called more than once. Never rejects.
    *
-   * `timeoutMs` limits the wait for handler calls and commits, in milliseconds. Default: `drainTimeoutMs` plus 5 s. The signals of the handlers are aborted
-   * after `drainTimeoutMs` or `timeoutMs`, whichever is shorter. Other members continue at the committed offsets. A later call can shorten the wait.
+   * `timeoutMs` limits the wait for handler calls and commits, in milliseconds. Default: `drainTimeoutMs` plus 5 s. The
+   * signals of the handlers are aborted after `drainTimeoutMs` or `timeoutMs`, whichever is shorter. Other members
+   * continue at the committed offsets. A later call can shorten the wait.
    */
   close({ timeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     if (this.#closing === undefined || timeoutMs !== undefined) {
       const waitMs = timeoutMs ?? this.#options.drainTimeoutMs + CLOSE_MARGIN_MS;
-      void pause(calendarOf(this.#parts.ports.clock), waitMs, this.#drainEnded.signal).then(() => this.#drainEnded.abort());
+      void pause(calendarOf(this.#parts.ports.clock), waitMs, this.#drainEnded.signal).then(() =>
+        this.#drainEnded.abort(),
+      );
     }
     this.#closing ??= this.#close();
     return this.#closing;
@@ -262,16 +299,23 @@ export class Consumer implements AsyncDisposable {
         if (this.#closing === undefined) this.#partitions.assign(event.stream, event.version, event.partitions);
         break;
       case "fenced":
-        logger.warn({ group, memberId, error: event.error.message }, "the session of this consumer group member has expired; joining again");
+        logger.warn(
+          { group, memberId, error: event.error.message },
+          "the session of this consumer group member has expired; joining again",
+        );
         this.#partitions.loseAll(fromErrorMessage(event.error));
         break;
       case "disconnected":
         this.#joinProblem = `: ${event.error.message}`;
-        logger.debug({ group, memberId, address: event.address, error: event.error.message }, "the stream to the group coordinator ended");
+        logger.debug(
+          { group, memberId, address: event.address, error: event.error.message },
+          "the stream to the group coordinator ended",
+        );
         break;
       case "ended":
         this.#memberEnded.abort();
-        if (this.#closing === undefined) this.#expel(event.error === undefined ? closedError() : this.#withRecord(fromErrorMessage(event.error)));
+        if (this.#closing === undefined)
+          this.#expel(event.error === undefined ? closedError() : this.#withRecord(fromErrorMessage(event.error)));
         break;
       default:
         unreachable(event);
@@ -280,7 +324,8 @@ export class Consumer implements AsyncDisposable {
 
   /** Ends the consumer because it is no longer in the group and cannot join again. */
   #expel(error: QuireError): void {
-    // If the group never accepted the consumer, `joined` reports the error, so it must not also cause an unhandled rejection of `done`.
+    // If the group never accepted the consumer, `joined` reports the error, so it must not also cause an unhandled
+    // rejection of `done`.
     if (!this.#isJoined) this.done.catch(() => {});
     this.#partitions.close(error);
     this.#fail(error);
@@ -294,14 +339,21 @@ export class Consumer implements AsyncDisposable {
   #failEvenIfClosing(error: unknown): void {
     if (this.#failure !== undefined) return;
     this.#failure = { error };
-    this.#parts.options.logger.error({ group: this.group, memberId: this.memberId, error }, "an error ends the consumer");
+    this.#parts.options.logger.error(
+      { group: this.group, memberId: this.memberId, error },
+      "an error ends the consumer",
+    );
     void this.close();
   }
 
   #onReadFailure(topic: string, error: QuireError): void {
-    // The consumer continues, because the coordinator revokes the partitions of a deleted topic. A new topic with the same name gets new assignments.
+    // The consumer continues, because the coordinator revokes the partitions of a deleted topic. A new topic with the
+    // same name gets new assignments.
     if (error.reason === "TOPIC_NOT_FOUND" || error.reason === "PARTITION_NOT_FOUND")
-      this.#parts.options.logger.warn({ group: this.group, topic, error }, "stopped reading a partition because it or its topic was deleted");
+      this.#parts.options.logger.warn(
+        { group: this.group, topic, error },
+        "stopped reading a partition because it or its topic was deleted",
+      );
     else this.#fail(error);
   }
 
@@ -310,7 +362,10 @@ export class Consumer implements AsyncDisposable {
     for (const active of this.#partitions.active) active.processor?.pause(this.#processors.isPaused(active));
   }
 
-  /** Ends the consumer if a handler call hangs. The thread of the group member also detects such calls, but cannot name the record. */
+  /**
+   * Ends the consumer if a handler call hangs. The thread of the group member also detects such calls, but cannot name
+   * the record.
+   */
   #checkHanging(): void {
     const hang = this.#findHang();
     if (hang === undefined) return;
@@ -330,7 +385,14 @@ export class Consumer implements AsyncDisposable {
     if (hanging === undefined) return undefined;
     const { topic, partition, offset } = hanging;
     const runningMs = Math.round(nowMs - hanging.attemptSinceMs);
-    const message = `the handler has been processing offset ${offset} of ${topic}/${partition} for ${runningMs} ms; the limit is ${progressTimeoutMs} ms (progressTimeoutMs)`;
-    return { processor: hanging, error: new QuireError("DEADLINE", message, { details: { group: this.group, topic, partition, offset, progressTimeoutMs } }) };
+    const message =
+      `the handler has been processing offset ${offset} of ${topic}/${partition} for ${runningMs} ms; ` +
+      `the limit is ${progressTimeoutMs} ms (progressTimeoutMs)`;
+    return {
+      processor: hanging,
+      error: new QuireError("DEADLINE", message, {
+        details: { group: this.group, topic, partition, offset, progressTimeoutMs },
+      }),
+    };
   }
 }

@@ -29,24 +29,38 @@ export class Consumers {
   }
 
   /** Starts a consumer. Resolves when the group has accepted the consumer, and rejects if that fails. */
-  async start<Value>(options: ResolvedConsumeOptions, serializer: Serializer<Value>, handler: Handler<Value>): Promise<Consumer> {
-    if (typeof handler !== "function") throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
+  async start<Value>(
+    options: ResolvedConsumeOptions,
+    serializer: Serializer<Value>,
+    handler: Handler<Value>,
+  ): Promise<Consumer> {
+    if (typeof handler !== "function")
+      throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
     options.signal?.throwIfAborted();
     const { group, topics, onFailure, signal } = options;
     const { tracing, topicOfBytes } = this.#parts;
     const schema = schemaOf(serializer);
-    const needed = [...topics, ...(typeof onFailure === "object" ? [onFailure.deadLetter] : []), ...(schema?.deadLetterTopics ?? [])];
-    // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record has failed in every attempt.
+    const needed = [
+      ...topics,
+      ...(typeof onFailure === "object" ? [onFailure.deadLetter] : []),
+      ...(schema?.deadLetterTopics ?? []),
+    ];
+    // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record
+    // has failed in every attempt.
     await Promise.all(needed.map((topic) => this.#parts.metadata.topic(topic, signal === undefined ? {} : { signal })));
     if (options.isTransactional) checkTransactionsEnabled(this.#parts.metadata);
     if (this.#isClosed || this.#parts.closing.aborted) throw closedError();
     const parts: ConsumerParts = {
       ...this.#parts,
       sendDeadLetter: (deadLetterTopic, record, failure, tx) =>
-        tracing.sendFailed(record, (replaced) => sendDeadLetter(topicOfBytes(deadLetterTopic), record, failure, { group, replaced, tx })),
+        tracing.sendFailed(record, (replaced) =>
+          sendDeadLetter(topicOfBytes(deadLetterTopic), record, failure, { group, replaced, tx }),
+        ),
       onEnd: (consumer) => void this.#consumers.delete(consumer),
     };
-    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (context) => (context as TransactionalContext).tx) : handler;
+    const guarded = options.isTransactional
+      ? this.#parts.transactions.guard(handler, (context) => (context as TransactionalContext).tx)
+      : handler;
     const checked = schema === undefined ? guarded : checkedHandler(schema, guarded);
     const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, checked as Handler<unknown>);
     this.#consumers.add(consumer);
@@ -62,6 +76,9 @@ export class Consumers {
   /** Closes all consumers. `timeoutMs` is the option of `Consumer.close`. */
   async close(timeoutMs: number | undefined): Promise<void> {
     this.#isClosed = true;
-    if (this.hasAny) await Promise.all([...this.#consumers].map((consumer) => consumer.close(timeoutMs === undefined ? {} : { timeoutMs })));
+    if (this.hasAny)
+      await Promise.all(
+        [...this.#consumers].map((consumer) => consumer.close(timeoutMs === undefined ? {} : { timeoutMs })),
+      );
   }
 }

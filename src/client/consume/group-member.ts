@@ -23,26 +23,40 @@ export interface GroupMemberParts {
   readonly addresses: () => readonly string[];
 }
 
-type EventWithoutId = MemberEvent extends infer Event ? (Event extends { readonly id: number } ? Omit<Event, "id"> : never) : never;
+type EventWithoutId = MemberEvent extends infer Event
+  ? Event extends { readonly id: number }
+    ? Omit<Event, "id">
+    : never
+  : never;
 type Call = grpc.ClientDuplexStream<Init<JoinRequest>, JoinResponse>;
 
-/** The maximum time to wait for the coordinator to confirm that the member has left. Without a confirmation, the session expires later. */
+/**
+ * The maximum time to wait for the coordinator to confirm that the member has left. Without a confirmation, the session
+ * expires later.
+ */
 const LEAVE_MS = 2_000;
-/** The maximum number of consecutive redirects that the member follows without a pause. The limit is needed because two brokers may redirect to each other. */
+/**
+ * The maximum number of consecutive redirects that the member follows without a pause. The limit is needed because two
+ * brokers may redirect to each other.
+ */
 const REDIRECTS_MAX = 3;
 /**
- * A broker must answer within this fraction of the session timeout, or within `ANSWER_MS_MIN` if that is longer. The member then usually has time to join at
- * another broker before its session expires.
+ * A broker must answer within this fraction of the session timeout, or within `ANSWER_MS_MIN` if that is longer. The
+ * member then usually has time to join at another broker before its session expires.
  */
 const SESSION_PART = 1 / 3;
 const ANSWER_MS_MIN = 1_000;
-/** A coordinator counts as silent after this many heartbeat intervals without a message. `ANSWER_MS_MIN` can raise this limit, and `silenceMs` can lower it. */
+/**
+ * A coordinator counts as silent after this many heartbeat intervals without a message. `ANSWER_MS_MIN` can raise this
+ * limit, and `silenceMs` can lower it.
+ */
 const HEARTBEATS_MISSED = 2;
 const HANG_CHECKS_PER_TIMEOUT = 20;
 
 /**
- * Keeps a consumer in its group: finds the group coordinator, joins, sends heartbeats, reports the owned partitions, joins again after a failure, and leaves.
- * It does not process records. It can run in a separate thread, so that a consumer whose handler blocks the event loop stays in the group.
+ * Keeps a consumer in its group: finds the group coordinator, joins, sends heartbeats, reports the owned partitions,
+ * joins again after a failure, and leaves. It does not process records. It can run in a separate thread, so that a
+ * consumer whose handler blocks the event loop stays in the group.
  */
 export class GroupMember {
   readonly #plan: MemberPlan;
@@ -91,7 +105,10 @@ export class GroupMember {
     });
   }
 
-  /** Joins the group, and joins again after failures. Resolves after `leave`, `close`, or an error that prevents the member from joining again. */
+  /**
+   * Joins the group, and joins again after failures. Resolves after `leave`, `close`, or an error that prevents the
+   * member from joining again.
+   */
   async run(): Promise<void> {
     while (!this.#ended.signal.aborted) {
       const address = this.#chooseBroker();
@@ -107,13 +124,14 @@ export class GroupMember {
   }
 
   /**
-   * Reports the owned partitions after the consumer has applied the assignment `version` of `stream`. If the member has a newer stream, nothing is sent,
-   * because the consumer reports again after the first assignment of that stream.
+   * Reports the owned partitions after the consumer has applied the assignment `version` of `stream`. If the member has
+   * a newer stream, nothing is sent, because the consumer reports again after the first assignment of that stream.
    */
   reportOwned(stream: number, version: number, partitions: readonly OwnedPartitionMessage[]): void {
     this.#owned = partitions;
     if (stream === this.#stream && version === this.#newestVersion) this.#unconfirmed = [];
-    if (stream === this.#stream && this.#isJoined) this.#call?.write({ step: "holding", holding: { version, partitions } });
+    if (stream === this.#stream && this.#isJoined)
+      this.#call?.write({ step: "holding", holding: { version, partitions } });
   }
 
   /** Leaves the group. @param error the reason; undefined if the consumer has asked to leave */
@@ -149,12 +167,17 @@ export class GroupMember {
     this.#call = call;
     const timers: Timer[] = [];
     let lastResponseMs = clock.monotonicMs();
-    let silenceMs = Math.min(options.silenceMs, Math.max(ANSWER_MS_MIN, (this.#plan.sessionTimeoutMs || options.silenceMs) * SESSION_PART));
+    let silenceMs = Math.min(
+      options.silenceMs,
+      Math.max(ANSWER_MS_MIN, (this.#plan.sessionTimeoutMs || options.silenceMs) * SESSION_PART),
+    );
     try {
       return await new Promise<QuireError>((resolve) => {
         this.#endStream = resolve;
         call.on("error", (error: grpc.ServiceError) => resolve(fromGrpcError(error)));
-        call.on("end", () => resolve(new QuireError("SHUTTING_DOWN", `the coordinator at ${address} ended the stream`)));
+        call.on("end", () =>
+          resolve(new QuireError("SHUTTING_DOWN", `the coordinator at ${address} ended the stream`)),
+        );
         call.on("data", (response: JoinResponse) => {
           // A response of an earlier stream can arrive late.
           if (this.#call !== call) return;
@@ -162,16 +185,25 @@ export class GroupMember {
           if (response.step === "entered") {
             const { heartbeatIntervalMs } = response.entered;
             silenceMs = Math.min(options.silenceMs, Math.max(ANSWER_MS_MIN, HEARTBEATS_MISSED * heartbeatIntervalMs));
-            timers.push(clock.every(Math.max(10, heartbeatIntervalMs), () => call.write({ step: "heartbeat", heartbeat: {} })));
+            timers.push(
+              clock.every(Math.max(10, heartbeatIntervalMs), () => call.write({ step: "heartbeat", heartbeat: {} })),
+            );
           }
           this.#receive(response);
         });
         const checkSilence = (): void => {
           const silentMs = clock.monotonicMs() - lastResponseMs;
-          if (silentMs > silenceMs) resolve(new QuireError("BROKER_UNREACHABLE", `the coordinator at ${address} sent nothing for ${Math.round(silentMs)} ms`));
+          if (silentMs > silenceMs)
+            resolve(
+              new QuireError(
+                "BROKER_UNREACHABLE",
+                `the coordinator at ${address} sent nothing for ${Math.round(silentMs)} ms`,
+              ),
+            );
         };
         timers.push(clock.every(Math.max(20, Math.min(500, silenceMs / 5)), checkSilence));
-        // An empty filter asks for all records. Without the field, the coordinator would take this for a client that knows no filters.
+        // An empty filter asks for all records. Without the field, the coordinator would take this for a client that
+        // knows no filters.
         const { progressTimeoutMs: _, filter = {}, ...enter } = this.#plan;
         call.write({ step: "enter", enter: { ...enter, filter, holding: this.#holding() } });
       });
@@ -186,8 +218,8 @@ export class GroupMember {
 
   /** Returns the partitions with which the member enters the group. */
   #holding(): readonly OwnedPartitionMessage[] {
-    // A busy consumer may receive an assignment late, and only then begin to process the partitions in it. The coordinator must not treat these partitions as
-    // released, so they are included.
+    // A busy consumer may receive an assignment late, and only then begin to process the partitions in it. The
+    // coordinator must not treat these partitions as released, so they are included.
     const holding = union(this.#owned, this.#unconfirmed);
     // The coordinator treats an instance without partitions as new, and would let it fence its replacement.
     return holding.length === 0 && this.#plan.instanceId !== "" ? this.#assigned : holding;
@@ -202,7 +234,8 @@ export class GroupMember {
         this.#redirectsInRow = 0;
         if (this.#isLeaving) this.#call?.write({ step: "leave", leave: {} });
         const { coordinatorNodeId, sessionTimeoutMs, begun = false, isFiltered } = response.entered;
-        if (this.#plan.filter !== undefined && isFiltered !== true) return this.leave(filterIgnored(`broker ${coordinatorNodeId}`));
+        if (this.#plan.filter !== undefined && isFiltered !== true)
+          return this.leave(filterIgnored(`broker ${coordinatorNodeId}`));
         this.#onEvent({ type: "joined", coordinatorNodeId, sessionTimeoutMs, hasBegun: begun });
         break;
       }
@@ -221,7 +254,10 @@ export class GroupMember {
     }
   }
 
-  /** Handles the end of a stream. Ends the member if it cannot join again. Otherwise, pauses before the next attempt if necessary. */
+  /**
+   * Handles the end of a stream. Ends the member if it cannot join again. Otherwise, pauses before the next attempt if
+   * necessary.
+   */
   async #recover(error: QuireError, address: string): Promise<void> {
     if (this.#isLeaving && (error.retry === "never" || error.reason === "SHUTTING_DOWN")) return this.#end(undefined);
     const { options, random, clock } = this.#parts;
@@ -260,7 +296,10 @@ export class GroupMember {
   }
 }
 
-function union(some: readonly OwnedPartitionMessage[], others: readonly OwnedPartitionMessage[]): readonly OwnedPartitionMessage[] {
+function union(
+  some: readonly OwnedPartitionMessage[],
+  others: readonly OwnedPartitionMessage[],
+): readonly OwnedPartitionMessage[] {
   if (others.length === 0) return some;
   if (some.length === 0) return others;
   const all = new Map<string, OwnedPartitionMessage>();
@@ -271,6 +310,7 @@ function union(some: readonly OwnedPartitionMessage[], others: readonly OwnedPar
 const hangError = ({ group, progressTimeoutMs }: MemberPlan, stuckMs: number): QuireError =>
   new QuireError(
     "DEADLINE",
-    `a handler of group ${group} has not returned for ${Math.round(stuckMs)} ms; the limit is ${progressTimeoutMs} ms (progressTimeoutMs). The consumer has left the group`,
+    `a handler of group ${group} has not returned for ${Math.round(stuckMs)} ms; ` +
+      `the limit is ${progressTimeoutMs} ms (progressTimeoutMs). The consumer has left the group`,
     { details: { group, stuckMs: Math.round(stuckMs), progressTimeoutMs } },
   );

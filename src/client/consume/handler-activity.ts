@@ -3,11 +3,12 @@ const CHANGES = 0;
 const RUNNING = 1;
 
 /**
- * Counts handler calls in shared memory. The thread of the group member reads the counts and detects a handler that hangs, even if the handler blocks the main
- * thread. The memory has two numbers: a counter of starts and ends, which wraps around, and the number of running calls.
+ * Counts handler calls in shared memory. The thread of the group member reads the counts and detects a handler that
+ * hangs, even if the handler blocks the main thread. The memory has two numbers: a counter of starts and ends, which
+ * wraps around, and the number of running calls.
  *
- * Only one thread writes, and a reader never sees half of an element of an `Int32Array`. The writes therefore need no `Atomics`, which would take a tenth of
- * the time of a small record.
+ * Only one thread writes, and a reader never sees half of an element of an `Int32Array`. The writes therefore need no
+ * `Atomics`, which would take a tenth of the time of a small record.
  */
 export class HandlerActivity {
   readonly memory = new Int32Array(new SharedArrayBuffer(8));
@@ -44,8 +45,9 @@ export class HangDetector {
   }
 
   /**
-   * Compares the counts with those of the previous check. Returns the approximate time in milliseconds since a handler call last started or ended; 0 if no call
-   * is running. The time since the previous check counts as at most two intervals, because the whole process may have been suspended.
+   * Compares the counts with those of the previous check. Returns the approximate time in milliseconds since a handler
+   * call last started or ended; 0 if no call is running. The time since the previous check counts as at most two
+   * intervals, because the whole process may have been suspended.
    */
   check(nowMs: number): number {
     const changes = Atomics.load(this.#memory, CHANGES);

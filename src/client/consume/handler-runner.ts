@@ -16,10 +16,16 @@ export interface HandledPartition {
   readonly signal: AbortSignal;
   /** The start time of the current asynchronous attempt in monotonic milliseconds; 0 if there is none. */
   attemptSinceMs: number;
-  /** Whether the handler must not be called for this record any more, because the partition is being released or was lost. */
+  /**
+   * Whether the handler must not be called for this record any more, because the partition is being released or was
+   * lost.
+   */
   isGivenUp(record: ReceivedRecord<unknown>): boolean;
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext;
-  /** Discards what the handler has sent in its transaction, and returns a new one. Undefined unless the consumer is transactional. */
+  /**
+   * Discards what the handler has sent in its transaction, and returns a new one. Undefined unless the consumer is
+   * transactional.
+   */
   beginTransaction(): Transaction | undefined;
 }
 
@@ -30,7 +36,12 @@ export interface HandlerRunnerParts<Value> {
   readonly ports: ClientPorts;
   readonly logger: Logger;
   readonly schema?: TopicSchema | undefined;
-  readonly sendDeadLetter: (deadLetterTopic: string, record: ReceivedRecord<unknown>, failure: HandlerFailure, tx: Transaction | undefined) => Promise<void>;
+  readonly sendDeadLetter: (
+    deadLetterTopic: string,
+    record: ReceivedRecord<unknown>,
+    failure: HandlerFailure,
+    tx: Transaction | undefined,
+  ) => Promise<void>;
 }
 
 /** Calls the handler, repeats calls that fail, and applies `onFailure` to records that have failed in every attempt. */
@@ -42,8 +53,9 @@ export class HandlerRunner<Value> {
   }
 
   /**
-   * Calls the handler for a record, with retries. Returns whether the record was processed; false means that the partition was stopped first. Returns a promise
-   * only if the handler returns one or throws, which saves time for synchronous handlers.
+   * Calls the handler for a record, with retries. Returns whether the record was processed; false means that the
+   * partition was stopped first. Returns a promise only if the handler returns one or throws, which saves time for
+   * synchronous handlers.
    *
    * @throws HandlerFailure if every attempt fails and `onFailure` is `stop`; the error of `sendDeadLetter`
    */
@@ -61,7 +73,11 @@ export class HandlerRunner<Value> {
     return true;
   }
 
-  async #finishFirst(record: ReceivedRecord<Value>, partition: HandledPartition, result: PromiseLike<unknown>): Promise<boolean> {
+  async #finishFirst(
+    record: ReceivedRecord<Value>,
+    partition: HandledPartition,
+    result: PromiseLike<unknown>,
+  ): Promise<boolean> {
     try {
       await this.#awaitAttempt(partition, result);
       return true;
@@ -88,11 +104,16 @@ export class HandlerRunner<Value> {
     for (let attempt = 1; ; attempt++) {
       // A handler may throw because its signal was aborted. This does not count as a failure of the record.
       if (partition.signal.aborted) return false;
-      if (schema?.refusalOf(record) !== undefined) return await this.#leaveOut(schema, record, new HandlerFailure(record, attempt, failure), partition);
-      if (attempt >= attempts) return await this.#giveUp(record, new HandlerFailure(record, attempt, failure), partition.beginTransaction());
+      if (schema?.refusalOf(record) !== undefined)
+        return await this.#leaveOut(schema, record, new HandlerFailure(record, attempt, failure), partition);
+      if (attempt >= attempts)
+        return await this.#giveUp(record, new HandlerFailure(record, attempt, failure), partition.beginTransaction());
       if (partition.isGivenUp(record)) return false;
       const { topic, offset } = record;
-      logger.info({ group: options.group, topic, partition: record.partition, offset, attempt, error: messageOf(failure) }, "the handler failed; trying again");
+      logger.info(
+        { group: options.group, topic, partition: record.partition, offset, attempt, error: messageOf(failure) },
+        "the handler failed; trying again",
+      );
       await pause(calendarOf(ports.clock), retryDelayMs(attempt, delays, ports.random), partition.signal);
       if (partition.signal.aborted || partition.isGivenUp(record)) return false;
       activity.started();
@@ -110,13 +131,21 @@ export class HandlerRunner<Value> {
   }
 
   /** Applies `onInvalid` to a record that does not fit the schema. A retry would find the same problem. */
-  async #leaveOut(schema: TopicSchema, record: ReceivedRecord<Value>, failure: HandlerFailure, partition: HandledPartition): Promise<boolean> {
+  async #leaveOut(
+    schema: TopicSchema,
+    record: ReceivedRecord<Value>,
+    failure: HandlerFailure,
+    partition: HandledPartition,
+  ): Promise<boolean> {
     const { options, logger, sendDeadLetter } = this.#parts;
     const onInvalid = schema.onInvalid === "refuse" ? options.onFailure : schema.onInvalid;
     if (onInvalid === "stop") throw failure.cause;
     const tx = partition.beginTransaction();
     if (onInvalid !== "skip") await sendDeadLetter(onInvalid.deadLetter, record, failure, tx);
-    logger.warn({ group: options.group, error: messageOf(failure.cause), onInvalid }, "a record does not fit the schema; skipping it");
+    logger.warn(
+      { group: options.group, error: messageOf(failure.cause), onInvalid },
+      "a record does not fit the schema; skipping it",
+    );
     return true;
   }
 
@@ -126,7 +155,10 @@ export class HandlerRunner<Value> {
     if (onFailure === "stop") throw failure;
     const { topic, partition, offset, attempts } = failure;
     if (onFailure !== "skip") await sendDeadLetter(onFailure.deadLetter, record, failure, tx);
-    logger.warn({ group, topic, partition, offset, attempts, error: messageOf(failure.cause), onFailure }, "a record failed in every attempt; skipping it");
+    logger.warn(
+      { group, topic, partition, offset, attempts, error: messageOf(failure.cause), onFailure },
+      "a record failed in every attempt; skipping it",
+    );
     return true;
   }
 }

@@ -15,7 +15,10 @@ const CHECK_MS = 50;
 const BLOCKED_MS = 150;
 const WORKERS_PER_REQUEST = 5_000;
 
-/** Renews the leases of a client's workers while the client's own thread is blocked. Otherwise the workers renew them through their streams. */
+/**
+ * Renews the leases of a client's workers while the client's own thread is blocked. Otherwise the workers renew them
+ * through their streams.
+ */
 export class LeaseRenewer {
   readonly #parts: LeaseRenewerParts;
   readonly #workers = new Map<string, RenewalPlan & { renewedMs: number }>();
@@ -32,7 +35,8 @@ export class LeaseRenewer {
     this.alive();
     this.#timer ??= clock.every(CHECK_MS, () => this.#check());
     // The first renewal must not have to wait for a connection.
-    if (this.#workers.size === 1) for (const address of addresses()) connections.ready(address, "control").catch(() => {});
+    if (this.#workers.size === 1)
+      for (const address of addresses()) connections.ready(address, "control").catch(() => {});
   }
 
   delete(workerId: string): void {
@@ -53,11 +57,14 @@ export class LeaseRenewer {
     const nowMs = this.#parts.clock.monotonicMs();
     const blockedMs = nowMs - this.#aliveMs;
     if (blockedMs < BLOCKED_MS) return;
-    const due = [...this.#workers.values()].filter(({ renewedMs, leaseMs, blockedMsMax }) => blockedMs <= blockedMsMax && nowMs - renewedMs >= leaseMs / 4);
+    const due = [...this.#workers.values()].filter(
+      ({ renewedMs, leaseMs, blockedMsMax }) => blockedMs <= blockedMsMax && nowMs - renewedMs >= leaseMs / 4,
+    );
     for (const worker of due) worker.renewedMs = nowMs;
     for (let at = 0; at < due.length; at += WORKERS_PER_REQUEST) {
       const workers = due.slice(at, at + WORKERS_PER_REQUEST);
-      // A broker that does not answer gets the next renewal, and the worker learns from its stream if a lease has ended.
+      // A broker that does not answer gets the next renewal, and the worker learns from its stream if a lease has
+      // ended.
       for (const address of this.#parts.addresses()) this.#renew(address, workers).catch(() => {});
     }
   }

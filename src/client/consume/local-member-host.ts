@@ -3,11 +3,20 @@ import { Connections } from "../connection/connections.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { GroupMember } from "./group-member.js";
 import { LeaseRenewer } from "./lease-renewer.js";
-import type { HostEvent, MemberHost, MemberHostMessage, MemberOptions, MemberSecurity, StartMemberHost } from "./member-messages.js";
+import type {
+  HostEvent,
+  MemberHost,
+  MemberHostMessage,
+  MemberOptions,
+  MemberSecurity,
+  StartMemberHost,
+} from "./member-messages.js";
 
 export type MemberHostPorts = Pick<ClientPorts, "clock" | "random" | "dial">;
 
-/** Runs group members in the current thread. The members share connections, which the rest of the client does not use. */
+/**
+ * Runs group members in the current thread. The members share connections, which the rest of the client does not use.
+ */
 export class LocalMemberHost implements MemberHost {
   readonly #ports: MemberHostPorts;
   readonly #onEvent: (event: HostEvent) => void;
@@ -28,7 +37,11 @@ export class LocalMemberHost implements MemberHost {
     switch (message.type) {
       case "start":
         this.#shared = { options: message.options, connections: this.#connect(message.options, message.security) };
-        this.#renewer = new LeaseRenewer({ clock: this.#ports.clock, connections: this.#shared.connections, addresses: () => this.#addresses });
+        this.#renewer = new LeaseRenewer({
+          clock: this.#ports.clock,
+          connections: this.#shared.connections,
+          addresses: () => this.#addresses,
+        });
         break;
       case "credential":
         this.#shared?.connections.credentials.replace(message.header);
@@ -78,7 +91,10 @@ export class LocalMemberHost implements MemberHost {
         this.#asking = { resolve, reject };
         this.#onEvent({ type: "credential-needed", refused });
       });
-    return new Connections({ ...options, clientId, tls: tls && (() => tls), login: login && { ...login, header } }, this.#ports);
+    return new Connections(
+      { ...options, clientId, tls: tls && (() => tls), login: login && { ...login, header } },
+      this.#ports,
+    );
   }
 
   #join({ id, plan, owned, activity }: Extract<MemberHostMessage, { type: "join" }>): void {

@@ -6,7 +6,14 @@ import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { HandlerActivity } from "./handler-activity.js";
 import { startLocalMemberHost } from "./local-member-host.js";
-import type { HostEvent, MemberEvent, MemberHost, MemberPlan, RenewalPlan, StartMemberHost } from "./member-messages.js";
+import type {
+  HostEvent,
+  MemberEvent,
+  MemberHost,
+  MemberPlan,
+  RenewalPlan,
+  StartMemberHost,
+} from "./member-messages.js";
 import { warnWhenBlocked } from "./warn-when-blocked.js";
 
 interface Member {
@@ -23,8 +30,8 @@ export interface MemberHandle {
 }
 
 /**
- * The group members of one client. They share a `MemberHost`, which starts when the first member joins. If the thread of the host fails, the members
- * continue in the thread of the client.
+ * The group members of one client. They share a `MemberHost`, which starts when the first member joins. If the thread
+ * of the host fails, the members continue in the thread of the client.
  */
 export class MemberHandles {
   readonly #options: ClientOptions;
@@ -72,7 +79,10 @@ export class MemberHandles {
     const started = new Promise<void>((onStarted) => this.#renewals.set(workerId, { plan, onStarted }));
     if (this.#host === undefined) this.#start(this.#ports.startMemberHost ?? startLocalMemberHost(this.#ports));
     else this.#host.post({ type: "renew", plan });
-    return { started, stop: () => void (this.#renewals.delete(workerId) && this.#host?.post({ type: "stop-renewing", workerId })) };
+    return {
+      started,
+      stop: () => void (this.#renewals.delete(workerId) && this.#host?.post({ type: "stop-renewing", workerId })),
+    };
   }
 
   /** Tells the host that this thread is not blocked. */
@@ -94,12 +104,29 @@ export class MemberHandles {
       (event) => this.#onEvent(event),
       (error) => this.#continueLocally(error),
     );
-    const { brokers, direct, keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, tls, login } = this.#options;
+    const {
+      brokers,
+      direct,
+      keepaliveTimeMs,
+      keepaliveTimeoutMs,
+      retryDelayMsMin,
+      retryDelayMsMax,
+      silenceMs,
+      tls,
+      login,
+    } = this.#options;
     const { clientId, credentials } = this.#connections;
     const security = { tls: tls?.(), login: login && { isRenewable: login.isRenewable }, clientId };
     this.#host.post({
       type: "start",
-      options: { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, ...(!direct && { direct, brokers }) },
+      options: {
+        keepaliveTimeMs,
+        keepaliveTimeoutMs,
+        retryDelayMsMin,
+        retryDelayMsMax,
+        silenceMs,
+        ...(!direct && { direct, brokers }),
+      },
       security,
     });
     if (login !== undefined) this.#host.post({ type: "credential", header: credentials.current.header });
@@ -111,13 +138,18 @@ export class MemberHandles {
     for (const { plan } of this.#renewals.values()) this.#host.post({ type: "renew", plan });
   }
 
-  /** Moves the members to the thread of the client. They keep their partitions if they join again within the session timeout. */
+  /**
+   * Moves the members to the thread of the client. They keep their partitions if they join again within the session
+   * timeout.
+   */
   #continueLocally(error: unknown): void {
-    if ((error as NodeJS.ErrnoException | undefined)?.code === "MODULE_NOT_FOUND") this.#blockWatch = warnWhenBlocked(this.#ports.clock);
+    if ((error as NodeJS.ErrnoException | undefined)?.code === "MODULE_NOT_FOUND")
+      this.#blockWatch = warnWhenBlocked(this.#ports.clock);
     else
       this.#options.logger.warn(
         { error },
-        "the thread for consumer group members has failed; a handler that blocks the event loop may now lose its partitions or jobs",
+        "the thread for consumer group members has failed; " +
+          "a handler that blocks the event loop may now lose its partitions or jobs",
       );
     if (this.#host === undefined && this.#members.size === 0) return;
     this.#start(startLocalMemberHost(this.#ports));

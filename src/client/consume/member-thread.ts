@@ -1,4 +1,7 @@
-/** The program of the thread that runs the group members of a client. The members send heartbeats even while a handler blocks the main thread. */
+/**
+ * The program of the thread that runs the group members of a client. The members send heartbeats even while a handler
+ * blocks the main thread.
+ */
 import { parentPort } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
@@ -8,5 +11,7 @@ import type { MemberHostMessage } from "./member-messages.js";
 
 const port = parentPort;
 assert(port !== null, "this program runs in a worker thread");
-const host = new LocalMemberHost({ clock: systemClock, random: systemRandom, dial }, (event) => port.postMessage(event));
+const host = new LocalMemberHost({ clock: systemClock, random: systemRandom, dial }, (event) =>
+  port.postMessage(event),
+);
 port.on("message", (message: MemberHostMessage) => host.post(message));

@@ -30,9 +30,9 @@ const FAILURES_PER_WARNING = 20;
 const ANY_BROKER = "";
 
 /**
- * Commits the offsets of one consumer. Sends each leader one request at a time, with the offsets of many partitions. Records that are processed during a
- * request are covered by the next request. Failed commits are retried. If a broker permanently refuses a commit, no more offsets of that partition are
- * committed.
+ * Commits the offsets of one consumer. Sends each leader one request at a time, with the offsets of many partitions.
+ * Records that are processed during a request are covered by the next request. Failed commits are retried. If a broker
+ * permanently refuses a commit, no more offsets of that partition are committed.
  */
 export class OffsetCommitter {
   readonly #parts: OffsetCommitterParts;
@@ -52,10 +52,14 @@ export class OffsetCommitter {
    * Starts to commit the offsets of a partition.
    *
    * @param committed the committed offset; -1 if there is none
-   * @param onLost called at most once, if a broker permanently refuses a commit, usually because the partition has another owner
+   * @param onLost called at most once, if a broker permanently refuses a commit, usually because the partition has
+   *   another owner
    */
   track(owned: OwnedPartition, committed: number, onLost: (error: QuireError) => void): PartitionCommits {
-    return new PartitionCommits(owned, committed, { onChange: (commits, isUrgent) => this.#changed(commits, isUrgent), onLost });
+    return new PartitionCommits(owned, committed, {
+      onChange: (commits, isUrgent) => this.#changed(commits, isUrgent),
+      onLost,
+    });
   }
 
   close(): void {
@@ -96,8 +100,8 @@ export class OffsetCommitter {
   }
 
   /**
-   * Sends the offsets to commit, in one request for each leader that has no request in flight. After a failed commit, a partition is included again only when
-   * its retry delay has passed.
+   * Sends the offsets to commit, in one request for each leader that has no request in flight. After a failed commit, a
+   * partition is included again only when its retry delay has passed.
    */
   #commitAll(): void {
     const nowMs = this.#parts.ports.clock.monotonicMs();
@@ -106,8 +110,12 @@ export class OffsetCommitter {
       if (!commits.isDirty) this.#dirty.delete(commits);
       if (!commits.isDirty || commits.isInFlight || commits.retryMs > nowMs) continue;
       const { topic, partition } = commits.owned;
-      // After two failures in a row, the commit is sent to any broker, because another broker may still reach the leader.
-      const address = commits.failuresInRow > 1 ? ANY_BROKER : (this.#parts.metadata.cache.leader(topic, partition)?.address ?? ANY_BROKER);
+      // After two failures in a row, the commit is sent to any broker, because another broker may still reach the
+      // leader.
+      const address =
+        commits.failuresInRow > 1
+          ? ANY_BROKER
+          : (this.#parts.metadata.cache.leader(topic, partition)?.address ?? ANY_BROKER);
       if (this.#busy.has(address)) continue;
       const request = requests.get(address);
       if (request === undefined) requests.set(address, [commits]);
@@ -118,12 +126,13 @@ export class OffsetCommitter {
   }
 
   /**
-   * Schedules the next attempt for failed commits whose retry delay has not passed. Other commits may wait for a request in flight. They need no timer, because
-   * `#send` schedules them when the request ends.
+   * Schedules the next attempt for failed commits whose retry delay has not passed. Other commits may wait for a
+   * request in flight. They need no timer, because `#send` schedules them when the request ends.
    */
   #scheduleRetries(nowMs: number): void {
     let wakeMs = Number.POSITIVE_INFINITY;
-    for (const commits of this.#dirty) if (commits.isDirty && !commits.isInFlight && commits.retryMs > nowMs) wakeMs = Math.min(wakeMs, commits.retryMs);
+    for (const commits of this.#dirty)
+      if (commits.isDirty && !commits.isInFlight && commits.retryMs > nowMs) wakeMs = Math.min(wakeMs, commits.retryMs);
     if (wakeMs !== Number.POSITIVE_INFINITY) this.#schedule(Math.max(1, wakeMs - nowMs));
   }
 
@@ -154,25 +163,39 @@ export class OffsetCommitter {
   async #call(address: string, request: readonly PartitionCommits[]): Promise<CommitOffsetsResponse> {
     const { group, memberId, options, ports, metadata, connections } = this.#parts;
     const { signal } = this.#closed;
-    const message = { group, memberId, commits: request.map((commits) => ({ ...commits.owned, offset: commits.processed })) };
+    const message = {
+      group,
+      memberId,
+      commits: request.map((commits) => ({ ...commits.owned, offset: commits.processed })),
+    };
     if (address === ANY_BROKER) return await metadata.calls.call(groupService.CommitOffsets, message, { signal });
     const client = await abortable(connections.ready(address, "control", options.requestTimeoutMs), signal);
-    return await callUnary(client, groupService.CommitOffsets, message, { deadline: ports.clock.wallMs() + options.requestTimeoutMs, signal });
+    return await callUnary(client, groupService.CommitOffsets, message, {
+      deadline: ports.clock.wallMs() + options.requestTimeoutMs,
+      signal,
+    });
   }
 
   /** @param failure the error of the whole request */
-  #answered(commits: PartitionCommits, offset: number, answer: CommitAnswerMessage | undefined, failure: QuireError | undefined): void {
+  #answered(
+    commits: PartitionCommits,
+    offset: number,
+    answer: CommitAnswerMessage | undefined,
+    failure: QuireError | undefined,
+  ): void {
     const { options, ports, metadata } = this.#parts;
     const { topic, partition } = commits.owned;
     if (answer !== undefined && answer.leader !== null) metadata.hint(topic, partition, answer.leader);
     const error = failure ?? (answer?.error == null ? undefined : fromStatus(answer.error));
     if (error === undefined) return commits.onCommitted(Math.max(offset, answer?.offset ?? -1));
     if (this.#closed.signal.aborted) return;
-    // Only an error for this partition can mean that another member owns it. If the whole request failed, the commit is retried.
+    // Only an error for this partition can mean that another member owns it. If the whole request failed, the commit is
+    // retried.
     if (isRefusal(error) || (error.retry === "never" && failure === undefined)) return commits.onRefused(error);
     commits.failuresInRow += 1;
     const details = { topic, partition, offset, failures: commits.failuresInRow, error };
-    if (commits.failuresInRow % FAILURES_PER_WARNING === 0) options.logger.warn(details, "an offset could not be committed for some time; trying again");
+    if (commits.failuresInRow % FAILURES_PER_WARNING === 0)
+      options.logger.warn(details, "an offset could not be committed for some time; trying again");
     else options.logger.debug(details, "an offset could not be committed; trying again");
     const delayMs = commits.failuresInRow === 1 ? 0 : retryDelayMs(commits.failuresInRow, options, ports.random, error);
     commits.retryMs = ports.clock.monotonicMs() + delayMs;

@@ -2,13 +2,25 @@ import { Fifo } from "../../base/algorithms/fifo.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import type { ReadSession } from "../read/read-session.js";
 
-/** The share of each partition, as a fraction of `readAheadBytes`. A partition may have more while no other one needs the room. */
+/**
+ * The share of each partition, as a fraction of `readAheadBytes`. A partition may have more while no other one needs
+ * the room.
+ */
 const SHARE_PART = 1 / 4;
-/** While waiting batches hold less than this fraction of `readAheadBytes`, every broker has credit or gets some (`GRANT_PART` of its connection). */
+/**
+ * While waiting batches hold less than this fraction of `readAheadBytes`, every broker has credit or gets some
+ * (`GRANT_PART` of its connection).
+ */
 const HELD_PART = 1 / 2;
-/** The maximum total size of batches whose credit was returned before they were handled, as a multiple of `readAheadBytes`. */
+/**
+ * The maximum total size of batches whose credit was returned before they were handled, as a multiple of
+ * `readAheadBytes`.
+ */
 const RELEASED_WINDOWS_MAX = 4;
-/** After a drop, memory counts as tight until this many windows are handled. Buffers that empty at the same time would otherwise overflow in every round. */
+/**
+ * After a drop, memory counts as tight until this many windows are handled. Buffers that empty at the same time would
+ * otherwise overflow in every round.
+ */
 const TIGHT_WINDOWS = 64;
 
 /** The received batches of one partition. Apart from `take`, only `PartitionBuffers` changes it. */
@@ -35,14 +47,17 @@ export class PartitionBuffer {
 }
 
 /**
- * Divides the flow-control credit of a session among its partitions, so that a slow handler delays only its own partition. While every partition has work,
- * the credit alone limits the buffers. When one has none and the others hold the credit, these steps follow, each only if it is still needed:
+ * Divides the flow-control credit of a session among its partitions, so that a slow handler delays only its own
+ * partition. While every partition has work, the credit alone limits the buffers. When one has none and the others hold
+ * the credit, these steps follow, each only if it is still needed:
  *
  * 1. Partitions beyond their share are paused, and the credit of waiting batches is returned early.
- * 2. When half of the memory for such batches is used, a partition asks for no more than the rest of its share. Otherwise it would take all free credit.
+ * 2. When half of the memory for such batches is used, a partition asks for no more than the rest of its share.
+ *    Otherwise it would take all free credit.
  * 3. Batches beyond a share are dropped, and read again later.
  *
- * If even the shares exceed `RELEASED_WINDOWS_MAX`, slow handlers delay the other partitions that the same broker leads.
+ * If even the shares exceed `RELEASED_WINDOWS_MAX`, slow handlers delay the other partitions that the same broker
+ * leads.
  */
 export class PartitionBuffers {
   readonly #session: Pick<ReadSession, "release" | "pause" | "rewind">;
@@ -89,7 +104,10 @@ export class PartitionBuffers {
     for (const set of [this.#empty, this.#holding, this.#large]) set.delete(buffer);
   }
 
-  /** Frees credit for the partitions that wait for batches. Must be called after changes, when the session has no undistributed batch. */
+  /**
+   * Frees credit for the partitions that wait for batches. Must be called after changes, when the session has no
+   * undistributed batch.
+   */
   makeRoom(): void {
     if (!this.#lacksCredit) return;
     for (const buffer of this.#large) {

@@ -15,7 +15,9 @@ interface Waiter {
 export interface PartitionCommitsEvents {
   /** Called when there is an offset to commit. */
   onChange(commits: PartitionCommits, isUrgent: boolean): void;
-  /** Called at most once, when a broker has permanently refused a commit. Usually, the partition then has another owner. */
+  /**
+   * Called at most once, when a broker has permanently refused a commit. Usually, the partition then has another owner.
+   */
   onLost(error: QuireError): void;
 }
 
@@ -29,7 +31,10 @@ export class PartitionCommits {
   /** The latest range of offsets without records. */
   #gap: { readonly from: number; readonly to: number } | undefined;
   #error: QuireError | undefined;
-  /** Whether a commit of this partition is in flight. The `OffsetCommitter` uses this field, `failuresInRow` and `retryMs`. */
+  /**
+   * Whether a commit of this partition is in flight. The `OffsetCommitter` uses this field, `failuresInRow` and
+   * `retryMs`.
+   */
   isInFlight = false;
   failuresInRow = 0;
   retryMs = 0;
@@ -41,8 +46,8 @@ export class PartitionCommits {
   }
 
   /**
-   * The highest offset that was passed to `markProcessed` or `commit`; -1 before the first call. With the consumer option `commit: "before"`, records before
-   * this offset may not be processed yet.
+   * The highest offset that was passed to `markProcessed` or `commit`; -1 before the first call. With the consumer
+   * option `commit: "before"`, records before this offset may not be processed yet.
    */
   get processed(): number {
     return this.#processed;
@@ -76,14 +81,19 @@ export class PartitionCommits {
     if (Math.max(this.#processed, this.#committed) >= from) this.markProcessed(to);
   }
 
-  /** Marks all records before `offset` as processed, and commits this offset immediately. @throws QuireError if the offset can no longer be committed */
+  /**
+   * Marks all records before `offset` as processed, and commits this offset immediately.
+   *
+   * @throws QuireError if the offset can no longer be committed
+   */
   commit(offset: number): Promise<void> {
     this.markProcessed(offset);
     return this.settled(offset);
   }
 
   /**
-   * Commits immediately. Resolves when `offset` is committed. By default, `offset` is the offset after the last processed record.
+   * Commits immediately. Resolves when `offset` is committed. By default, `offset` is the offset after the last
+   * processed record.
    *
    * @throws QuireError if the offset can no longer be committed
    */

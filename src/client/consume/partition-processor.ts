@@ -19,7 +19,10 @@ import type { PartitionedReader } from "./partitioned-reader.js";
 import { RecordContext } from "./record-context.js";
 import { PartitionTransactions, type TransactionalCommits } from "./transactional-commits.js";
 
-/** The time after which a processor with synchronous handlers yields to the event loop. It is checked after every `RECORDS_PER_TURN_CHECK` records. */
+/**
+ * The time after which a processor with synchronous handlers yields to the event loop. It is checked after every
+ * `RECORDS_PER_TURN_CHECK` records.
+ */
 const TURN_MS = 10;
 const RECORDS_PER_TURN_CHECK = 32;
 
@@ -57,7 +60,10 @@ export class PartitionProcessor<Value> implements HandledPartition {
   readonly #releaseSlot = (): void => this.#parts.slots.release();
   #turnMs = 0;
   #recordsInTurn = 0;
-  /** With `commit: "before"`: the last committed offset. Records before this offset must be handled even if the processor is stopped. */
+  /**
+   * With `commit: "before"`: the last committed offset. Records before this offset must be handled even if the
+   * processor is stopped.
+   */
   #committedAhead = 0;
   #position: number;
   #highWatermark: number;
@@ -71,7 +77,8 @@ export class PartitionProcessor<Value> implements HandledPartition {
     this.topic = parts.commits.owned.topic;
     this.partition = parts.commits.owned.partition;
     this.#decompressor = new BodyDecompressor(this.topic);
-    this.#transactions = parts.transactional && new PartitionTransactions(parts.transactional, parts.commits, this.signal);
+    this.#transactions =
+      parts.transactional && new PartitionTransactions(parts.transactional, parts.commits, this.signal);
     this.#isPaused = isPaused;
     this.#position = position;
     this.#highWatermark = highWatermark;
@@ -86,13 +93,20 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.#highWatermark;
   }
 
-  /** A record that is committed ahead is given up only when the signal is aborted, because no other member receives it. */
+  /**
+   * A record that is committed ahead is given up only when the signal is aborted, because no other member receives it.
+   */
   isGivenUp(record: ReceivedRecord<unknown>): boolean {
     return this.#isStopping && (this.signal.aborted || record.offset >= this.#committedAhead);
   }
 
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext {
-    return new RecordContext(this.signal, record, attempt, this.#parts.options.commit === "manual" ? this.#parts.commits : this.beginTransaction());
+    return new RecordContext(
+      this.signal,
+      record,
+      attempt,
+      this.#parts.options.commit === "manual" ? this.#parts.commits : this.beginTransaction(),
+    );
   }
 
   beginTransaction(): Transaction | undefined {
@@ -117,8 +131,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   /**
-   * Stops after the current record. With `commit: "before"`, all records before the committed offset are handled first. Resolves when the last handler call has
-   * ended. After `drainTimeoutMs`, aborts the signal of the handler, and no further record is handled.
+   * Stops after the current record. With `commit: "before"`, all records before the committed offset are handled first.
+   * Resolves when the last handler call has ended. After `drainTimeoutMs`, aborts the signal of the handler, and no
+   * further record is handled.
    */
   async stop(): Promise<void> {
     const { ports, options } = this.#parts;
@@ -138,7 +153,10 @@ export class PartitionProcessor<Value> implements HandledPartition {
     await this.#ended?.catch(() => {});
   }
 
-  /** Stops immediately and aborts the signal of the running handler call. Called if the consumer has lost the partition or is ending. */
+  /**
+   * Stops immediately and aborts the signal of the running handler call. Called if the consumer has lost the partition
+   * or is ending.
+   */
   abort(error: QuireError): void {
     this.#isStopping = true;
     this.#drainTimer?.cancel();
@@ -176,9 +194,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   /**
-   * Moves the position past deleted records that the reader has skipped, unless the batch `next` comes before them. Commits the new position in every commit
-   * mode. Without this commit, the next owner would have to skip the deleted records again. With `from: "latest"`, the next owner would also skip records that
-   * were written in the meantime.
+   * Moves the position past deleted records that the reader has skipped, unless the batch `next` comes before them.
+   * Commits the new position in every commit mode. Without this commit, the next owner would have to skip the deleted
+   * records again. With `from: "latest"`, the next owner would also skip records that were written in the meantime.
    */
   #skipBefore(next: FetchedBatch | undefined): void {
     const offset = this.#parts.reader.skippedTo(this.partition);
@@ -206,7 +224,12 @@ export class PartitionProcessor<Value> implements HandledPartition {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
     if (from === to) return this.#passGap(to);
     const body = this.#decompressor.body(buffered, reader.peek(partition));
-    const batch = new ReceivedBatch({ topic, partition, from, to, highWatermark }, buffered.batch, body instanceof Promise ? await body : body, serializer);
+    const batch = new ReceivedBatch(
+      { topic, partition, from, to, highWatermark },
+      buffered.batch,
+      body instanceof Promise ? await body : body,
+      serializer,
+    );
     const records = batch[Symbol.iterator]();
     const schema = schemaOf(serializer);
     // A record that is left for a newer program must not be committed ahead.
@@ -222,7 +245,8 @@ export class PartitionProcessor<Value> implements HandledPartition {
       const isHandled = this.#handle(record);
       if (isHandled !== true && !(await isHandled)) return false;
       // The program never sees an invalid record, so it cannot commit it.
-      if (options.commit === "manual" && schema?.refusalOf(record) !== undefined) commits.markGap(record.offset, record.offset + 1);
+      if (options.commit === "manual" && schema?.refusalOf(record) !== undefined)
+        commits.markGap(record.offset, record.offset + 1);
       this.#tx?.end();
       this.#handled(record.offset, record.offset + 1, this.#tx);
       const room = this.#transactions?.room();
@@ -231,20 +255,31 @@ export class PartitionProcessor<Value> implements HandledPartition {
     }
   }
 
-  /** Waits until the partition is released. During a rolling deployment, a newer instance of the program then continues at this record. */
+  /**
+   * Waits until the partition is released. During a rolling deployment, a newer instance of the program then continues
+   * at this record.
+   */
   async #leaveForNewer({ offset }: ReceivedRecord<Value>, error: QuireError): Promise<false> {
     this.#position = offset;
-    warnVisibly(this.#parts.logger, { group: this.#parts.options.group, error }, "a partition waits for a consumer with a newer schema version");
+    warnVisibly(
+      this.#parts.logger,
+      { group: this.#parts.options.group, error },
+      "a partition waits for a consumer with a newer schema version",
+    );
     while (!this.#isStopping) await this.#change();
     return false;
   }
 
   /**
-   * Returns the next record, or undefined at the end of the batch. With `onFailure: "skip"`, skips the rest of the batch if it cannot be read.
+   * Returns the next record, or undefined at the end of the batch. With `onFailure: "skip"`, skips the rest of the
+   * batch if it cannot be read.
    *
    * @throws QuireError CORRUPT_BATCH, UNSUPPORTED
    */
-  #next(records: Iterator<ReceivedRecord<Value>, undefined>, batch: ReceivedBatch<Value>): ReceivedRecord<Value> | undefined {
+  #next(
+    records: Iterator<ReceivedRecord<Value>, undefined>,
+    batch: ReceivedBatch<Value>,
+  ): ReceivedRecord<Value> | undefined {
     try {
       return records.next().value;
     } catch (error) {
@@ -257,12 +292,14 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   /**
-   * Waits while the partition is paused. With `commit: "before"`, then commits up to `aheadRecords` records, beginning with this one. A record that is already
-   * committed skips both steps. Returns false if the record must not be handled.
+   * Waits while the partition is paused. With `commit: "before"`, then commits up to `aheadRecords` records, beginning
+   * with this one. A record that is already committed skips both steps. Returns false if the record must not be
+   * handled.
    */
   async #mayBegin(record: ReceivedRecord<Value>, batchEnd: number): Promise<boolean> {
     const { options, commits } = this.#parts;
-    // A record before the committed offset is not received again, so it is handled even if the processor is paused or stopping.
+    // A record before the committed offset is not received again, so it is handled even if the processor is paused or
+    // stopping.
     if (options.commit === "before" && record.offset < this.#committedAhead) return !this.signal.aborted;
     while (this.#isPaused && !this.#isStopping) await this.#change();
     if (this.#isStopping) return false;
@@ -303,8 +340,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   /**
-   * Waits for a slot, and while the partition is paused. Returns false if the record must not be handled any more. The slot is then free for another partition,
-   * and this partition can be released although the handlers of others are still running.
+   * Waits for a slot, and while the partition is paused. Returns false if the record must not be handled any more. The
+   * slot is then free for another partition, and this partition can be released although the handlers of others are
+   * still running.
    */
   async #waitForSlot(record: ReceivedRecord<Value>, slot: Promise<void>): Promise<boolean> {
     const { slots } = this.#parts;
@@ -327,7 +365,10 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.#isPaused && !this.#isStopping && record.offset >= this.#committedAhead;
   }
 
-  /** Moves past records that are aborted, compacted or skipped by the filter. With `commit: "manual"`, the program may not have finished the records before them. */
+  /**
+   * Moves past records that are aborted, compacted or skipped by the filter. With `commit: "manual"`, the program may
+   * not have finished the records before them.
+   */
   #passGap(next: number): true {
     if (this.#parts.options.commit === "manual") this.#parts.commits.markGap(this.#position, next);
     this.#handled(next, next);

@@ -23,8 +23,8 @@ interface PartitionName {
 const keyOf = ({ topic, partition }: PartitionName): string => `${topic}/${partition}`;
 
 /**
- * Starts the partition processors of one consumer and remembers which partitions are paused. All processors share the limit `concurrency`. The processors of
- * one topic share a reader.
+ * Starts the partition processors of one consumer and remembers which partitions are paused. All processors share the
+ * limit `concurrency`. The processors of one topic share a reader.
  */
 export class PartitionProcessors {
   readonly #options: ResolvedConsumeOptions;
@@ -54,7 +54,11 @@ export class PartitionProcessors {
   }
 
   /** @param onFailure called with an error that must end the consumer */
-  start(commits: PartitionCommits, start: StartOffset, onFailure: (error: unknown) => void): PartitionProcessor<unknown> {
+  start(
+    commits: PartitionCommits,
+    start: StartOffset,
+    onFailure: (error: unknown) => void,
+  ): PartitionProcessor<unknown> {
     const { owned } = commits;
     const { ports, options, transactional } = this.#parts;
     const reader = this.#reader(owned.topic);
@@ -94,7 +98,10 @@ export class PartitionProcessors {
     return this.#isPaused || this.#pausedPartitions.has(keyOf(partition));
   }
 
-  /** Marks the given partitions as paused or resumed. If `partitions` is undefined, marks all partitions, including those that are assigned later. */
+  /**
+   * Marks the given partitions as paused or resumed. If `partitions` is undefined, marks all partitions, including
+   * those that are assigned later.
+   */
   setPaused(partitions: readonly PartitionName[] | undefined, isPaused: boolean): void {
     if (partitions === undefined) {
       this.#isPaused = isPaused;
@@ -114,7 +121,9 @@ export class PartitionProcessors {
     const known = this.#readers.get(topic);
     if (known !== undefined) return known;
     const { from: outOfRange, isUncommitted: uncommitted, filter } = this.#options;
-    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange, uncommitted, filter }, (error) => this.#onReadFailure(topic, error));
+    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange, uncommitted, filter }, (error) =>
+      this.#onReadFailure(topic, error),
+    );
     this.#readers.set(topic, reader);
     return reader;
   }

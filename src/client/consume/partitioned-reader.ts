@@ -8,7 +8,10 @@ import { PartitionBuffer, PartitionBuffers } from "./partition-buffers.js";
 interface ReadPartition {
   readonly buffer: PartitionBuffer;
   readonly onChange: () => void;
-  /** The offset at which reading last continued after the requested offset was out of range; -1 if no offset was out of range. */
+  /**
+   * The offset at which reading last continued after the requested offset was out of range; -1 if no offset was out of
+   * range.
+   */
   skippedTo: number;
 }
 
@@ -19,7 +22,9 @@ export interface PartitionedReaderParts extends ReadSessionParts {
   readonly filter?: Filter | undefined;
 }
 
-/** Reads several partitions of one topic into separate buffers, so that a slow handler delays only its own partition. */
+/**
+ * Reads several partitions of one topic into separate buffers, so that a slow handler delays only its own partition.
+ */
 export class PartitionedReader {
   readonly #session: ReadSession;
   readonly #buffers: PartitionBuffers;
@@ -86,20 +91,27 @@ export class PartitionedReader {
     return this.#partitions.get(partition)?.buffer.waiting.at(0);
   }
 
-  /** Removes and returns the oldest batch of a partition. Call `release` after the batch is handled, before the next `shift`. */
+  /**
+   * Removes and returns the oldest batch of a partition. Call `release` after the batch is handled, before the next
+   * `shift`.
+   */
   shift(partition: number): FetchedBatch | undefined {
     return this.#partitions.get(partition)?.buffer.take();
   }
 
   /**
-   * Returns the offset at which reading last continued after the requested offset was out of range, usually because its record was deleted; -1 if no offset was
-   * out of range. The buffer can contain batches from before and after the returned offset.
+   * Returns the offset at which reading last continued after the requested offset was out of range, usually because its
+   * record was deleted; -1 if no offset was out of range. The buffer can contain batches from before and after the
+   * returned offset.
    */
   skippedTo(partition: number): number {
     return this.#partitions.get(partition)?.skippedTo ?? -1;
   }
 
-  /** Releases a batch that was handled, so that the broker can send more. Has no effect if its partition was removed meanwhile. */
+  /**
+   * Releases a batch that was handled, so that the broker can send more. Has no effect if its partition was removed
+   * meanwhile.
+   */
   release(batch: FetchedBatch): void {
     const read = this.#partitions.get(batch.partition);
     if (read?.buffer.handling !== batch) return;
@@ -123,7 +135,9 @@ export class PartitionedReader {
     this.#makeRoom();
   }
 
-  /** The first error is not enough, because the reader can outlast a deleted topic and read a new one of the same name. */
+  /**
+   * The first error is not enough, because the reader can outlast a deleted topic and read a new one of the same name.
+   */
   #failed(error: QuireError): void {
     if (this.#reportedReasons.has(error.reason)) return;
     this.#reportedReasons.add(error.reason);

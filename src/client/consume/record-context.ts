@@ -14,7 +14,12 @@ export class RecordContext implements TransactionalContext {
   readonly #tx: Transaction | undefined;
 
   /** @param means what the handler commits or sends with, if anything */
-  constructor(signal: AbortSignal, { topic, offset }: ReceivedRecord<unknown>, attempt: number, means: PartitionCommits | Transaction | undefined) {
+  constructor(
+    signal: AbortSignal,
+    { topic, offset }: ReceivedRecord<unknown>,
+    attempt: number,
+    means: PartitionCommits | Transaction | undefined,
+  ) {
     this.signal = signal;
     this.attempt = attempt;
     this.topic = topic;
@@ -29,8 +34,13 @@ export class RecordContext implements TransactionalContext {
   }
 
   async commit(): Promise<void> {
-    if (this.#tx !== undefined) throw new QuireError("UNSUPPORTED", "a transactional consumer commits by itself; do not call commit");
-    if (this.#commits === undefined) throw new QuireError("UNSUPPORTED", 'commits are automatic; use consume with commit: "manual" to commit yourself');
+    if (this.#tx !== undefined)
+      throw new QuireError("UNSUPPORTED", "a transactional consumer commits by itself; do not call commit");
+    if (this.#commits === undefined)
+      throw new QuireError(
+        "UNSUPPORTED",
+        'commits are automatic; use consume with commit: "manual" to commit yourself',
+      );
     await this.#commits.commit(this.#offset + 1);
   }
 }

@@ -41,8 +41,8 @@ export async function* recordLoop<Value>(
   } finally {
     const closed = consumer.close();
     queue.close();
-    // After a `break`, the current record does not count as processed. Its handler call ends here, because `consumer.close` would otherwise wait for it until
-    // `drainTimeoutMs` has passed.
+    // After a `break`, the current record does not count as processed. Its handler call ends here, because
+    // `consumer.close` would otherwise wait for it until `drainTimeoutMs` has passed.
     current?.refuse(loopEnded());
     await closed;
   }
@@ -69,14 +69,22 @@ class LoopQueue<Value> {
         stop.removeEventListener("abort", onStop);
         run();
       };
-      const offered: OfferedRecord<Value> = { record, done: () => settle(resolve), refuse: (error) => settle(() => reject(error)) };
+      const offered: OfferedRecord<Value> = {
+        record,
+        done: () => settle(resolve),
+        refuse: (error) => settle(() => reject(error)),
+      };
       stop.addEventListener("abort", onStop, { once: true });
       this.#offered.push(offered);
       this.#wake();
     });
   }
 
-  /** Waits for the next record. Returns undefined when the consumer has ended. @throws the error that ended the consumer */
+  /**
+   * Waits for the next record. Returns undefined when the consumer has ended.
+   *
+   * @throws the error that ended the consumer
+   */
   async next(): Promise<OfferedRecord<Value> | undefined> {
     for (;;) {
       const next = this.#offered.shift();

@@ -32,12 +32,21 @@ export const startMemberThread: StartMemberHost = (onEvent, onFailure) => {
 /** Starts the thread. Its program is large and is imported dynamically, so that only clients with consumers load it. */
 async function startWorker(): Promise<Worker> {
   const { program, location } = await import("./member-thread-program.js");
-  // Without NODE_OPTIONS, because it often preloads modules that are too large for this thread, such as an OpenTelemetry SDK.
+  // Without NODE_OPTIONS, because it often preloads modules that are too large for this thread, such as an
+  // OpenTelemetry SDK.
   const env = { ...process.env, NODE_OPTIONS: "" };
   const workerData = fileOfClient(location);
   // Yarn's Plug'n'Play finds packages through a preloaded module.
-  const execArgv = process.versions["pnp"] === undefined ? [] : ["--require", createRequire(workerData).resolve("pnpapi")];
-  const worker = new Worker(program, { eval: true, name: "quire group members", workerData, execArgv, env, resourceLimits: RESOURCE_LIMITS });
+  const execArgv =
+    process.versions["pnp"] === undefined ? [] : ["--require", createRequire(workerData).resolve("pnpapi")];
+  const worker = new Worker(program, {
+    eval: true,
+    name: "quire group members",
+    workerData,
+    execArgv,
+    env,
+    resourceLimits: RESOURCE_LIMITS,
+  });
   worker.unref();
   return worker;
 }

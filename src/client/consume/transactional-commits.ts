@@ -22,10 +22,16 @@ interface Range {
   offset: number;
 }
 
-/** With this many uncommitted bytes in one partition, or in all together, the consumer commits before the interval has passed, and waits if it cannot. */
+/**
+ * With this many uncommitted bytes in one partition, or in all together, the consumer commits before the interval has
+ * passed, and waits if it cannot.
+ */
 const PARTITION_BYTES_MAX = 4 * MIB;
 const CONSUMER_BYTES_MAX = 32 * MIB;
-/** After these errors, the consumer claims the partition again if it still owns it, and continues at the committed offset. */
+/**
+ * After these errors, the consumer claims the partition again if it still owns it, and continues at the committed
+ * offset.
+ */
 const LOSES_PARTITION: ReadonlySet<Reason> = new Set([
   "STALE_GENERATION",
   "PARTITION_NOT_OWNED",
@@ -36,7 +42,10 @@ const LOSES_PARTITION: ReadonlySet<Reason> = new Set([
   "CANCELLED",
 ]);
 
-/** Commits the progress of a transactional consumer together with the records that its handler has sent. All partitions commit at the same moments. */
+/**
+ * Commits the progress of a transactional consumer together with the records that its handler has sent. All partitions
+ * commit at the same moments.
+ */
 export class TransactionalCommits {
   readonly parts: TransactionalCommitsParts;
   /** The size of the records of all partitions that are not committed yet. */
@@ -63,7 +72,10 @@ export class TransactionalCommits {
   }
 }
 
-/** The processed records of one owned partition, until they are committed. One commit is in progress at a time, while the handler goes on. */
+/**
+ * The processed records of one owned partition, until they are committed. One commit is in progress at a time, while
+ * the handler goes on.
+ */
 export class PartitionTransactions {
   readonly #all: TransactionalCommits;
   readonly #commits: PartitionCommits;
@@ -99,7 +111,8 @@ export class PartitionTransactions {
 
   /** Returns undefined if the handler may go on now. Otherwise commits, and resolves when it may. */
   room(): Promise<void> | undefined {
-    if (this.#bytes < PARTITION_BYTES_MAX && (this.#all.bytes < CONSUMER_BYTES_MAX || this.#bytes === 0)) return undefined;
+    if (this.#bytes < PARTITION_BYTES_MAX && (this.#all.bytes < CONSUMER_BYTES_MAX || this.#bytes === 0))
+      return undefined;
     return this.#commitNow(this.#all.bytes >= CONSUMER_BYTES_MAX);
   }
 
@@ -112,7 +125,11 @@ export class PartitionTransactions {
     const { group, memberId, committer } = this.#all.parts;
     const range = this.#range;
     if (range === undefined || this.#committing !== undefined) return;
-    const request = { records: this.#records, bytes: this.#bytes, offset: { ...this.#commits.owned, group, memberId, ...range } };
+    const request = {
+      records: this.#records,
+      bytes: this.#bytes,
+      offset: { ...this.#commits.owned, group, memberId, ...range },
+    };
     this.#records = [];
     this.#bytes = 0;
     this.#range = undefined;
@@ -151,13 +168,18 @@ export class PartitionTransactions {
     this.#range = undefined;
     const { topic, partition } = this.#commits.owned;
     if (!LOSES_PARTITION.has(error.reason) && !showsDeleted(error, this.#commits.owned)) {
-      const message = `the output of offsets ${firstOffset} to ${offset - 1} of ${topic}/${partition} cannot be committed: ${error.message}`;
+      const message =
+        `the output of offsets ${firstOffset} to ${offset - 1} of ${topic}/${partition} cannot be committed: ` +
+        `${error.message}`;
       this.#all.parts.onFailure(new QuireError(error.reason, message, { details: error.details, cause: error }));
     }
     this.#commits.onRefused(error);
   }
 }
 
-/** Whether the error says that this partition is deleted. Its topic may have been created again with fewer partitions. */
+/**
+ * Whether the error says that this partition is deleted. Its topic may have been created again with fewer partitions.
+ */
 const showsDeleted = ({ reason, details }: QuireError, { topic, partition }: OwnedPartition): boolean =>
-  details["topic"] === topic && (reason === "TOPIC_NOT_FOUND" || (reason === "PARTITION_NOT_FOUND" && Number(details["partition"]) === partition));
+  details["topic"] === topic &&
+  (reason === "TOPIC_NOT_FOUND" || (reason === "PARTITION_NOT_FOUND" && Number(details["partition"]) === partition));

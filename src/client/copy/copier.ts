@@ -5,7 +5,12 @@ import type { Metadata } from "../connection/metadata.js";
 import { Transfers } from "../connection/transfers.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { CopyWriter } from "./copy-writer.js";
-import { type GroupPosition, type PositionOutcome, readGroupPositions, writeGroupPositions } from "./group-positions.js";
+import {
+  type GroupPosition,
+  type PositionOutcome,
+  readGroupPositions,
+  writeGroupPositions,
+} from "./group-positions.js";
 
 export interface CopiedPartition {
   readonly topic: string;
@@ -15,12 +20,18 @@ export interface CopiedPartition {
 }
 
 export interface ReadCopyOptions extends CallLimits {
-  /** The maximum size of the batches, up to the default of 1 MiB. One batch is returned even if it is larger. With 0, none is returned. */
+  /**
+   * The maximum size of the batches, up to the default of 1 MiB. One batch is returned even if it is larger. With 0,
+   * none is returned.
+   */
   readonly bytesMax?: number;
   /** The maximum time to wait until the partition ends after the offset. Default: 0. */
   readonly waitMs?: number;
   readonly withQueuePositions?: boolean;
-  /** Whether to return the batches that compaction keeps only for queue groups. Brokers that do not tell `compactedOffset` ignore it. */
+  /**
+   * Whether to return the batches that compaction keeps only for queue groups. Brokers that do not tell
+   * `compactedOffset` ignore it.
+   */
   readonly withHidden?: boolean;
 }
 
@@ -49,7 +60,10 @@ export interface ReadRange extends CopiedRange {
 /** The time for the answer to a read, after its wait. */
 const READ_MS = 30_000;
 
-/** Reads and writes partitions as raw batches with their offsets, for mirrors and backups. `Quire.copier` returns it. Needs feature level 6. */
+/**
+ * Reads and writes partitions as raw batches with their offsets, for mirrors and backups. `Quire.copier` returns it.
+ * Needs feature level 6.
+ */
 export class Copier {
   readonly #metadata: Metadata;
   readonly #ports: ClientPorts;
@@ -60,16 +74,40 @@ export class Copier {
   }
 
   /**
-   * Returns committed records from `offset` on, or from the log start offset if that is higher. No batch begins before it.
+   * Returns committed records from `offset` on, or from the log start offset if that is higher. No batch begins before
+   * it.
    *
-   * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
+   *   FEATURE_LEVEL_UNSUPPORTED
    */
-  read({ topic, topicId = "", partition }: CopiedPartition, offset: number, options: ReadCopyOptions = {}): Promise<ReadRange> {
-    const { bytesMax = copyLimits.readBytes, waitMs = 0, withQueuePositions = false, withHidden = false, ...limits } = options;
-    const request = { topic, topicId, partition, offset, maxBytes: bytesMax, maxWaitMs: waitMs, withQueuePositions, withHidden };
+  read(
+    { topic, topicId = "", partition }: CopiedPartition,
+    offset: number,
+    options: ReadCopyOptions = {},
+  ): Promise<ReadRange> {
+    const {
+      bytesMax = copyLimits.readBytes,
+      waitMs = 0,
+      withQueuePositions = false,
+      withHidden = false,
+      ...limits
+    } = options;
+    const request = {
+      topic,
+      topicId,
+      partition,
+      offset,
+      maxBytes: bytesMax,
+      maxWaitMs: waitMs,
+      withQueuePositions,
+      withHidden,
+    };
     const hasRecords = bytesMax > 0;
-    return Transfers.of(this.#metadata, this.#ports.clock).run({ topic, partition, hasRecords, usualMs: waitMs + READ_MS }, limits, (adapted) =>
-      this.#metadata.callLeader(request, copyService.ReadCopy, request, adapted, hasRecords ? "read" : "control"),
+    return Transfers.of(this.#metadata, this.#ports.clock).run(
+      { topic, partition, hasRecords, usualMs: waitMs + READ_MS },
+      limits,
+      (adapted) =>
+        this.#metadata.callLeader(request, copyService.ReadCopy, request, adapted, hasRecords ? "read" : "control"),
     );
   }
 
@@ -77,7 +115,8 @@ export class Copier {
    * Returns a writer that continues at the end of a partition.
    *
    * @param origins the id of the topic that is copied, followed by its own origins; empty to append to any partition
-   * @throws QuireError NOT_A_COPY if the partition has records that are no copies from this topic; TOPIC_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError NOT_A_COPY if the partition has records that are no copies from this topic; TOPIC_NOT_FOUND,
+   *   FEATURE_LEVEL_UNSUPPORTED
    */
   async writer(at: CopiedPartition, origins: readonly string[], limits: CallLimits = {}): Promise<CopyWriter> {
     const writer = new CopyWriter(this.#metadata, this.#ports.clock, at, origins.slice(0, copyLimits.origins));
@@ -86,16 +125,25 @@ export class Copier {
   }
 
   /** Returns the committed offsets of a consumer group in these partitions. Partitions without one are left out. */
-  groupPositions(group: string, partitions: readonly CopiedPartition[], limits: CallLimits = {}): Promise<GroupPosition[]> {
+  groupPositions(
+    group: string,
+    partitions: readonly CopiedPartition[],
+    limits: CallLimits = {},
+  ): Promise<GroupPosition[]> {
     return readGroupPositions(this.#metadata, group, partitions, limits);
   }
 
   /**
-   * Sets committed offsets of a consumer group, and creates the group if necessary. An offset outside of its partition gets an outcome with OFFSET_OUT_OF_RANGE.
+   * Sets committed offsets of a consumer group, and creates the group if necessary. An offset outside of its partition
+   * gets an outcome with OFFSET_OUT_OF_RANGE.
    *
    * @throws QuireError GROUP_NOT_EMPTY if the group has members; GROUP_KIND_MISMATCH, TOPIC_NOT_FOUND
    */
-  setGroupPositions(group: string, positions: readonly GroupPosition[], limits: CallLimits = {}): Promise<PositionOutcome[]> {
+  setGroupPositions(
+    group: string,
+    positions: readonly GroupPosition[],
+    limits: CallLimits = {},
+  ): Promise<PositionOutcome[]> {
     return writeGroupPositions(this.#metadata, group, positions, limits);
   }
 }

@@ -24,7 +24,12 @@ export class CopyWriter {
   #endOffset = 0;
   #logStartOffset = 0;
 
-  constructor(metadata: Metadata, clock: Clock, { topic, topicId = "", partition }: CopiedPartition, origins: readonly string[]) {
+  constructor(
+    metadata: Metadata,
+    clock: Clock,
+    { topic, topicId = "", partition }: CopiedPartition,
+    origins: readonly string[],
+  ) {
     this.#metadata = metadata;
     this.#clock = clock;
     this.#target = { topic, topicId, partition, origins };
@@ -42,8 +47,9 @@ export class CopyWriter {
   /**
    * Asks the leader for `endOffset`.
    *
-   * @throws QuireError NOT_A_COPY; END_OFFSET_MISMATCH if the partition has lost records, as a power failure can cause with `flush: interval`. `endOffset` is
-   * then lower than before, so the caller must drop the ranges that it has read.
+   * @throws QuireError NOT_A_COPY; END_OFFSET_MISMATCH if the partition has lost records, as a power failure can cause
+   *   with `flush: interval`. `endOffset` is then lower than before, so the caller must drop the ranges that it has
+   *   read.
    */
   async findEnd(limits: CallLimits = {}): Promise<void> {
     const known = this.#endOffset;
@@ -51,14 +57,19 @@ export class CopyWriter {
     if (endOffset >= known) return;
     this.#endOffset = endOffset;
     const { topic, partition } = this.#target;
-    throw new QuireError("END_OFFSET_MISMATCH", `${topic}/${partition} has lost the offsets ${endOffset} to ${known - 1}; copy them again`, {
-      details: { topic, partition, endOffset },
-    });
+    throw new QuireError(
+      "END_OFFSET_MISMATCH",
+      `${topic}/${partition} has lost the offsets ${endOffset} to ${known - 1}; copy them again`,
+      {
+        details: { topic, partition, endOffset },
+      },
+    );
   }
 
   /**
-   * Makes the partition end at `range.nextOffset` or later. The range must contain all records from `endOffset` on, and may have any size. Batches that the
-   * partition already has are skipped, whether a retry or another writer has appended them.
+   * Makes the partition end at `range.nextOffset` or later. The range must contain all records from `endOffset` on, and
+   * may have any size. Batches that the partition already has are skipped, whether a retry or another writer has
+   * appended them.
    *
    * @throws QuireError NOT_A_COPY; END_OFFSET_MISMATCH if the partition ends inside a batch; the errors of a write
    */
@@ -77,13 +88,17 @@ export class CopyWriter {
         if (!isMismatch || this.#clock.monotonicMs() - mismatchMs > patienceMs) throw thrown;
         // The end in the error may include entries that never commit.
         await this.findEnd(limits);
-        if (this.#endOffset === before) await pause(this.#clock, MISMATCH_PAUSE_MS, limits.signal ?? new AbortController().signal);
+        if (this.#endOffset === before)
+          await pause(this.#clock, MISMATCH_PAUSE_MS, limits.signal ?? new AbortController().signal);
       }
       if (this.#endOffset > before) mismatchMs = undefined;
     }
   }
 
-  /** Lets queue groups count their jobs before these offsets as done. A group that does not exist, or whose workers hold jobs here, is left as it is. */
+  /**
+   * Lets queue groups count their jobs before these offsets as done. A group that does not exist, or whose workers hold
+   * jobs here, is left as it is.
+   */
   async setQueuePositions(queuePositions: readonly QueuePosition[], limits: CallLimits = {}): Promise<void> {
     await this.#send({ queuePositions }, limits);
   }
@@ -104,9 +119,13 @@ export class CopyWriter {
     const firstOffset = missing[0]?.baseOffset ?? nextOffset;
     if (firstOffset < expectedEndOffset) {
       const { topic, partition } = this.#target;
-      throw new QuireError("END_OFFSET_MISMATCH", `${topic}/${partition} ends at offset ${expectedEndOffset}, inside the batch that begins at ${firstOffset}`, {
-        details: { topic, partition, endOffset: expectedEndOffset },
-      });
+      throw new QuireError(
+        "END_OFFSET_MISMATCH",
+        `${topic}/${partition} ends at offset ${expectedEndOffset}, inside the batch that begins at ${firstOffset}`,
+        {
+          details: { topic, partition, endOffset: expectedEndOffset },
+        },
+      );
     }
     const batches = missing.slice(0, fitting(missing));
     const endOffset = missing[batches.length]?.baseOffset ?? nextOffset;
@@ -116,8 +135,17 @@ export class CopyWriter {
   /** Returns the end in the answer, which may be older than that of a concurrent request. */
   async #send(request: Init<WriteCopyRequest>, limits: CallLimits): Promise<number> {
     const hasRecords = (request.batches?.length ?? 0) > 0;
-    const answer = await Transfers.of(this.#metadata, this.#clock).run({ ...this.#target, hasRecords, usualMs: WRITE_MS }, limits, (adapted) =>
-      this.#metadata.callLeader(this.#target, copyService.WriteCopy, { ...this.#target, ...request }, adapted, hasRecords ? "write" : "control"),
+    const answer = await Transfers.of(this.#metadata, this.#clock).run(
+      { ...this.#target, hasRecords, usualMs: WRITE_MS },
+      limits,
+      (adapted) =>
+        this.#metadata.callLeader(
+          this.#target,
+          copyService.WriteCopy,
+          { ...this.#target, ...request },
+          adapted,
+          hasRecords ? "write" : "control",
+        ),
     );
     this.#endOffset = Math.max(this.#endOffset, answer.endOffset);
     this.#logStartOffset = Math.max(this.#logStartOffset, answer.logStartOffset);

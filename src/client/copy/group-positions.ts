@@ -20,7 +20,12 @@ export interface PositionOutcome extends Partition {
   readonly error: QuireError | undefined;
 }
 
-export async function readGroupPositions(metadata: Metadata, group: string, partitions: readonly Partition[], limits: CallLimits): Promise<GroupPosition[]> {
+export async function readGroupPositions(
+  metadata: Metadata,
+  group: string,
+  partitions: readonly Partition[],
+  limits: CallLimits,
+): Promise<GroupPosition[]> {
   const positions: GroupPosition[] = [];
   for (const some of requestsOf(partitions)) {
     const fetches = some.map(({ topic, partition }) => ({ topic, partition }));
@@ -46,11 +51,13 @@ export async function writeGroupPositions(
       return { topic, partitions: own.map(({ partition }) => partition), offsets: own.map(({ offset }) => offset) };
     });
     const { answers } = await metadata.calls.call(groupService.ResetOffsets, { group, topics }, limits);
-    for (const { topic, partition, error } of answers) outcomes.push({ topic, partition, error: error === null ? undefined : fromStatus(error) });
+    for (const { topic, partition, error } of answers)
+      outcomes.push({ topic, partition, error: error === null ? undefined : fromStatus(error) });
   }
   return outcomes;
 }
 
 function* requestsOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
-  for (let at = 0; at < items.length; at += sharedLimits.offsetsPerRequest) yield items.slice(at, at + sharedLimits.offsetsPerRequest);
+  for (let at = 0; at < items.length; at += sharedLimits.offsetsPerRequest)
+    yield items.slice(at, at + sharedLimits.offsetsPerRequest);
 }

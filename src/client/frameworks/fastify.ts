@@ -23,9 +23,13 @@ const CONNECT_TIMEOUT_MS = 8_000;
 async function register(app: FastifyInstance, options: FastifyQuireOptions & RegisterOptions): Promise<void> {
   // Fastify passes its own options of `register` on, and `connect` refuses names that it does not know.
   const { readinessPath, closeTimeoutMs, prefix = "", logLevel, logSerializers, ...source } = options;
-  const logger = app.log.child({ plugin: "quiremq" }, { ...(logLevel && { level: logLevel }), ...(logSerializers && { serializers: logSerializers }) });
+  const logger = app.log.child(
+    { plugin: "quiremq" },
+    { ...(logLevel && { level: logLevel }), ...(logSerializers && { serializers: logSerializers }) },
+  );
   const { quire, close } = await openClient(source, { logger, connectTimeoutMs: CONNECT_TIMEOUT_MS });
-  // Fastify runs these hooks after the last request, in reverse order. `preClose` would be too early for requests that still send.
+  // Fastify runs these hooks after the last request, in reverse order. `preClose` would be too early for requests that
+  // still send.
   app.addHook("onClose", () => close(closeTimeoutMs));
   app.decorate("quire", quire);
   if (readinessPath === undefined) return;
@@ -33,11 +37,15 @@ async function register(app: FastifyInstance, options: FastifyQuireOptions & Reg
     scope.get(readinessPath, (_request, reply) => reply.code(quire.isReady ? 200 : 503).send({ state: quire.state }));
     done();
   };
-  // Fastify applies a prefix only to a plugin with a scope of its own. A probe comes every few seconds, and would fill the log.
+  // Fastify applies a prefix only to a plugin with a scope of its own. A probe comes every few seconds, and would fill
+  // the log.
   await app.register(addRoute, { prefix, logLevel: "warn" });
 }
 
-/** Connects a client, offers it as `app.quire`, and closes it with the application. Other plugins can depend on the name `quiremq`. */
+/**
+ * Connects a client, offers it as `app.quire`, and closes it with the application. Other plugins can depend on the name
+ * `quiremq`.
+ */
 export const fastifyQuire: FastifyPluginAsync<FastifyQuireOptions> = Object.assign(register, {
   // Without this mark, `app.quire` would be visible only inside of the plugin.
   [Symbol.for("skip-override")]: true,

@@ -14,7 +14,10 @@ export interface DeadLetterParts {
   readonly tx: Transaction | undefined;
 }
 
-/** Sends a record to the dead-letter topic, with headers that describe its origin and the failure. Resolves when the record is acknowledged or part of the transaction. */
+/**
+ * Sends a record to the dead-letter topic, with headers that describe its origin and the failure. Resolves when the
+ * record is acknowledged or part of the transaction.
+ */
 export async function sendDeadLetter(
   deadLetterTopic: Topic<Uint8Array | undefined>,
   record: ReceivedRecord<unknown>,

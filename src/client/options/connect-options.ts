@@ -9,75 +9,98 @@ import { checkNames, checkNumber, type NumberOption, refuse } from "./option-che
 import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.js";
 
 /**
- * The numeric options with their defaults and limits. Each comment repeats these numbers, because editors show users only the comment. A test compares the
- * comments with the code.
+ * The numeric options with their defaults and limits. Each comment repeats these numbers, because editors show users
+ * only the comment. A test compares the comments with the code.
  */
 const NUMBERS = {
-  /** Time limit in milliseconds from the `send` call until the record is acknowledged, including all waits and retries. Default 30,000; 100 to 3,600,000. */
+  /**
+   * Time limit in milliseconds from the `send` call until the record is acknowledged, including all waits and retries.
+   * Default 30,000; 100 to 3,600,000.
+   */
   deliveryTimeoutMs: { value: 30_000, min: 100, max: 3_600_000 },
   /**
-   * Time limit in milliseconds for most requests that change nothing, including retries. Also limits each single attempt to send a batch or to commit offsets.
-   * Default 10,000; 100 to 300,000.
+   * Time limit in milliseconds for most requests that change nothing, including retries. Also limits each single
+   * attempt to send a batch or to commit offsets. Default 10,000; 100 to 300,000.
    */
   requestTimeoutMs: { value: 10_000, min: 100, max: 300_000 },
   /**
-   * Time limit in milliseconds for a request that changes topics, consumer groups or the cluster, including retries. Also limits how long `consume` waits to
-   * join its group. Default 30,000; 100 to 600,000.
+   * Time limit in milliseconds for a request that changes topics, consumer groups or the cluster, including retries.
+   * Also limits how long `consume` waits to join its group. Default 30,000; 100 to 600,000.
    */
   adminTimeoutMs: { value: 30_000, min: 100, max: 600_000 },
   /** Time limit in milliseconds for `connect`. Default 10,000; 100 to 600,000. */
   connectTimeoutMs: { value: 10_000, min: 100, max: 600_000 },
   /**
-   * Time in milliseconds that a batch waits for more records when no other batch of its partition is in flight. Default 0; 0 to 10,000. If records with
-   * neither a key nor a chosen partition fill a batch within 5 ms, the next batches wait up to 5 ms even if this value is lower.
+   * Time in milliseconds that a batch waits for more records when no other batch of its partition is in flight. Default
+   * 0; 0 to 10,000. If records with neither a key nor a chosen partition fill a batch within 5 ms, the next batches
+   * wait up to 5 ms even if this value is lower.
    */
   lingerMs: { value: 0, min: 0, max: 10_000 },
   /** The size in bytes at which a batch is full, before compression. Default 262,144; 1,024 to 2,097,152. */
   batchBytes: { value: 256 * KIB, min: KIB, max: limits.batchBytes },
   /**
-   * The size in bytes at which a batch without keys is full while twice as many bytes of its topic are unacknowledged. It has no effect below `batchBytes`,
-   * or if `sendDelayTargetMs` is 0.
-   * Default 524,288; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default.
+   * The size in bytes at which a batch without keys is full while twice as many bytes of its topic are unacknowledged.
+   * It has no effect below `batchBytes`, or if `sendDelayTargetMs` is 0. Default 524,288; 1,024 to 2,097,152. If only
+   * `batchBytes` is set, that is the default.
    */
   fullSpeedBatchBytes: { value: 512 * KIB, min: KIB, max: limits.batchBytes },
-  /** The size in bytes at which a batch of a transaction is full. Default 1,048,576; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default. */
+  /**
+   * The size in bytes at which a batch of a transaction is full. Default 1,048,576; 1,024 to 2,097,152. If only
+   * `batchBytes` is set, that is the default.
+   */
   transactionBatchBytes: { value: MIB, min: KIB, max: limits.batchBytes },
   /**
-   * The maximum number of batches in flight per partition. Default 5; 1 to 100. With idempotence, values above 5 are refused, because brokers recognise only
-   * the retries of the last 5 batches.
+   * The maximum number of batches in flight per partition. Default 5; 1 to 100. With idempotence, values above 5 are
+   * refused, because brokers recognise only the retries of the last 5 batches.
    */
   inFlightBatchesMax: { value: 5, min: 1, max: 100 },
   /**
-   * The size in bytes of the send buffer, which holds records until they are acknowledged or rejected. While the buffer is full, `send` waits.
-   * Default 33,554,432; 1,048,576 to 4,294,967,296.
+   * The size in bytes of the send buffer, which holds records until they are acknowledged or rejected. While the buffer
+   * is full, `send` waits. Default 33,554,432; 1,048,576 to 4,294,967,296.
    */
   bufferBytesMax: { value: 32 * MIB, min: MIB, max: 4096 * MIB },
-  /** The maximum number of `send` calls that wait for room in the send buffer. Further calls are rejected with BUFFER_FULL. Default 10,000; 0 to 10,000,000. */
+  /**
+   * The maximum number of `send` calls that wait for room in the send buffer. Further calls are rejected with
+   * BUFFER_FULL. Default 10,000; 0 to 10,000,000.
+   */
   sendsWaitingMax: { value: 10_000, min: 0, max: 10_000_000 },
   /**
-   * The time in milliseconds that `sendAll` may add to each acknowledgement by sending faster than the brokers write. It takes values only as fast as this
-   * target allows. With 0, it fills the whole send buffer. `send` never waits for this target. Default 70; 0 to 60,000.
+   * The time in milliseconds that `sendAll` may add to each acknowledgement by sending faster than the brokers write.
+   * It takes values only as fast as this target allows. With 0, it fills the whole send buffer. `send` never waits for
+   * this target. Default 70; 0 to 60,000.
    */
   sendDelayTargetMs: { value: 70, min: 0, max: 60_000 },
-  /** The pause in milliseconds before the first retry. It doubles with each retry, and half of it is random. Default 20; 1 to 60,000. */
+  /**
+   * The pause in milliseconds before the first retry. It doubles with each retry, and half of it is random. Default 20;
+   * 1 to 60,000.
+   */
   retryDelayMsMin: { value: 20, min: 1, max: 60_000 },
-  /** The longest pause in milliseconds between retries, unless a broker asks for a longer one. Default 1,000; 1 to 60,000. */
+  /**
+   * The longest pause in milliseconds between retries, unless a broker asks for a longer one. Default 1,000; 1 to
+   * 60,000.
+   */
   retryDelayMsMax: { value: 1_000, min: 1, max: 60_000 },
-  /** Time in milliseconds without an answer from a leader after which the client asks other brokers for the current leader. Default 1,000; 50 to 60,000. */
+  /**
+   * Time in milliseconds without an answer from a leader after which the client asks other brokers for the current
+   * leader. Default 1,000; 50 to 60,000.
+   */
   stallMs: { value: 1_000, min: 50, max: 60_000 },
   /**
-   * The approximate number of bytes that each broker sends in advance to a reader, or to a consumer for each of its topics. Default 4,194,304; 65,536 to
-   * 1,073,741,824.
+   * The approximate number of bytes that each broker sends in advance to a reader, or to a consumer for each of its
+   * topics. Default 4,194,304; 65,536 to 1,073,741,824.
    */
   readAheadBytes: { value: 4 * MIB, min: 64 * KIB, max: 1024 * MIB },
   /**
-   * Time in milliseconds without a message from the broker after which the client reopens a stream. Brokers normally send a message at least every 5 s.
-   * Default 12,500; 100 to 600,000.
+   * Time in milliseconds without a message from the broker after which the client reopens a stream. Brokers normally
+   * send a message at least every 5 s. Default 12,500; 100 to 600,000.
    */
   silenceMs: { value: 2.5 * limits.streamHeartbeatMs, min: 100, max: 600_000 },
   /** The interval in milliseconds of HTTP/2 pings, which detect dead connections. Default 3,000; 100 to 600,000. */
   keepaliveTimeMs: { value: 3_000, min: 100, max: 600_000 },
-  /** Time in milliseconds without an answer to a ping after which the client closes the connection. Grows on slow links. Default 3,000; 100 to 600,000. */
+  /**
+   * Time in milliseconds without an answer to a ping after which the client closes the connection. Grows on slow links.
+   * Default 3,000; 100 to 600,000.
+   */
   keepaliveTimeoutMs: { value: 3_000, min: 100, max: 600_000 },
 } as const satisfies Record<string, NumberOption>;
 
@@ -91,8 +114,9 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
    */
   readonly brokers: readonly string[];
   /**
-   * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the addresses in `brokers`, such as a load balancer
-   * or a forwarded port, and the brokers pass its calls on to each other. That costs a further hop, and needs feature level 9. Default: true.
+   * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the
+   * addresses in `brokers`, such as a load balancer or a forwarded port, and the brokers pass its calls on to each
+   * other. That costs a further hop, and needs feature level 9. Default: true.
    */
   readonly direct?: boolean;
   /**
@@ -103,18 +127,20 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
    */
   readonly acks?: AcksName;
   /**
-   * The compression of the batches that this client sends. Default: `none`. Batches below 1 KiB, and those that compression would not shrink, are sent
-   * uncompressed. `zstd` before Node 22.15, and `lz4` without the package `lz4-napi`, run on the main thread.
+   * The compression of the batches that this client sends. Default: `none`. Batches below 1 KiB, and those that
+   * compression would not shrink, are sent uncompressed. `zstd` before Node 22.15, and `lz4` without the package
+   * `lz4-napi`, run on the main thread.
    */
   readonly compression?: CompressionName;
   /**
-   * Whether a record that is sent again after a failure is still written only once. Brokers recognise retries by a sequence number in each batch. Default:
-   * true, or false with `acks: "none"`.
+   * Whether a record that is sent again after a failure is still written only once. Brokers recognise retries by a
+   * sequence number in each batch. Default: true, or false with `acks: "none"`.
    */
   readonly idempotence?: boolean;
   /**
-   * The name of this client as a producer: 1 to 249 of the characters `a-z 0-9 . _ -`. When a client with a name begins to send, it fences earlier clients with
-   * the same name: their sends are rejected with PRODUCER_FENCED. Requires idempotence. Default: no name.
+   * The name of this client as a producer: 1 to 249 of the characters `a-z 0-9 . _ -`. When a client with a name begins
+   * to send, it fences earlier clients with the same name: their sends are rejected with PRODUCER_FENCED. Requires
+   * idempotence. Default: no name.
    */
   readonly producer?: string;
   /**
@@ -124,11 +150,14 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
    */
   readonly retryUnknown?: boolean;
   /**
-   * Whether the client creates OpenTelemetry spans for sent and consumed records, and adds their context to the headers of records. Has no effect unless the
-   * program has registered a tracer provider. Default: true.
+   * Whether the client creates OpenTelemetry spans for sent and consumed records, and adds their context to the headers
+   * of records. Has no effect unless the program has registered a tracer provider. Default: true.
    */
   readonly tracing?: boolean;
-  /** Called when a quota delays or refuses requests of this client, or holds back records for it. The client waits and retries on its own. */
+  /**
+   * Called when a quota delays or refuses requests of this client, or holds back records for it. The client waits and
+   * retries on its own.
+   */
   readonly onThrottle?: ((event: ThrottleEvent) => void) | undefined;
   /** Receives the client's log messages. Default: no logger. */
   readonly logger?: Logger;
@@ -155,11 +184,16 @@ const CONNECT_NAMES = [
   ...Object.keys(NUMBERS),
 ];
 
-/** Checks the options and adds the defaults. @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED, or INVALID_NAME for the name of the producer */
+/**
+ * Checks the options and adds the defaults.
+ *
+ * @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED, or INVALID_NAME for the name of the producer
+ */
 export function resolveOptions(given: ConnectOptions): ClientOptions {
   checkNames("connect", given, CONNECT_NAMES);
   const numbers: Record<string, number> = {};
-  for (const [name, option] of Object.entries(NUMBERS)) numbers[name] = checkNumber(name, given[name as keyof NumberOptions] ?? option.value, option);
+  for (const [name, option] of Object.entries(NUMBERS))
+    numbers[name] = checkNumber(name, given[name as keyof NumberOptions] ?? option.value, option);
   const { batchBytes, fullSpeedBatchBytes, transactionBatchBytes } = numbers as NumberOptions;
   const seeds = resolveBrokers(given.brokers, given.tls);
   const resolved: ClientOptions = {
@@ -178,33 +212,53 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
     onThrottle: given.onThrottle,
     logger: given.logger ?? silentLogger,
   };
-  if (!Object.hasOwn(Acks, resolved.acks)) refuse("acks", `acks is ${JSON.stringify(resolved.acks)}; use one of ${Object.keys(Acks).join(", ")}`);
+  if (!Object.hasOwn(Acks, resolved.acks))
+    refuse("acks", `acks is ${JSON.stringify(resolved.acks)}; use one of ${Object.keys(Acks).join(", ")}`);
   if (!Object.hasOwn(Compression, resolved.compression)) {
-    refuse("compression", `compression is ${JSON.stringify(resolved.compression)}; use one of ${Object.keys(Compression).join(", ")}`);
+    refuse(
+      "compression",
+      `compression is ${JSON.stringify(resolved.compression)}; use one of ${Object.keys(Compression).join(", ")}`,
+    );
   }
-  if (typeof resolved.direct !== "boolean") refuse("direct", `direct is ${JSON.stringify(resolved.direct)}; use true or false`);
-  if (typeof resolved.tracing !== "boolean") refuse("tracing", `tracing is ${JSON.stringify(resolved.tracing)}; use true or false`);
-  if (resolved.onThrottle !== undefined && typeof resolved.onThrottle !== "function") refuse("onThrottle", "onThrottle must be a function");
+  if (typeof resolved.direct !== "boolean")
+    refuse("direct", `direct is ${JSON.stringify(resolved.direct)}; use true or false`);
+  if (typeof resolved.tracing !== "boolean")
+    refuse("tracing", `tracing is ${JSON.stringify(resolved.tracing)}; use true or false`);
+  if (resolved.onThrottle !== undefined && typeof resolved.onThrottle !== "function")
+    refuse("onThrottle", "onThrottle must be a function");
   checkIdempotence(resolved);
   if (resolved.retryDelayMsMin > resolved.retryDelayMsMax) {
-    refuse("retryDelayMsMin", `retryDelayMsMin ${resolved.retryDelayMsMin} is above retryDelayMsMax ${resolved.retryDelayMsMax}`);
+    refuse(
+      "retryDelayMsMin",
+      `retryDelayMsMin ${resolved.retryDelayMsMin} is above retryDelayMsMax ${resolved.retryDelayMsMax}`,
+    );
   }
   return resolved;
 }
 
-assert(NUMBERS.inFlightBatchesMax.value <= limits.producerBatchesKept, "a partition remembers all batches that are in flight");
+assert(
+  NUMBERS.inFlightBatchesMax.value <= limits.producerBatchesKept,
+  "a partition remembers all batches that are in flight",
+);
 
 function checkIdempotence({ idempotence, producer, acks, inFlightBatchesMax }: ClientOptions): void {
-  if (typeof idempotence !== "boolean") refuse("idempotence", `idempotence is ${JSON.stringify(idempotence)}; use true or false`);
+  if (typeof idempotence !== "boolean")
+    refuse("idempotence", `idempotence is ${JSON.stringify(idempotence)}; use true or false`);
   if (typeof producer !== "string") refuse("producer", `producer is ${JSON.stringify(producer)}; use a name`);
   if (producer !== "") checkProducerName(producer);
-  if (producer !== "" && !idempotence) refuse("producer", `producer is ${producer}, but a producer name requires idempotence; do not set idempotence or acks`);
+  if (producer !== "" && !idempotence)
+    refuse(
+      "producer",
+      `producer is ${producer}, but a producer name requires idempotence; do not set idempotence or acks`,
+    );
   if (!idempotence) return;
-  if (acks === "none") refuse("idempotence", "idempotence requires acknowledgements; do not set idempotence, or set acks to quorum");
+  if (acks === "none")
+    refuse("idempotence", "idempotence requires acknowledgements; do not set idempotence, or set acks to quorum");
   if (inFlightBatchesMax > limits.producerBatchesKept) {
     refuse(
       "inFlightBatchesMax",
-      `inFlightBatchesMax is ${inFlightBatchesMax}; brokers remember the last ${limits.producerBatchesKept} batches of a producer: use at most ${limits.producerBatchesKept}, or idempotence: false`,
+      `inFlightBatchesMax is ${inFlightBatchesMax}; brokers remember the last ${limits.producerBatchesKept} ` +
+        `batches of a producer: use at most ${limits.producerBatchesKept}, or idempotence: false`,
     );
   }
 }

@@ -9,7 +9,8 @@ const EXAMPLE = `{ key: "orders.*" } or { where: "region = 'eu'" }`;
 /** Checks the option `filter` as a broker would, and returns it in normal form. @throws QuireError INVALID_SETTING */
 export function checkFilter(option: Filter | undefined): Filter | undefined {
   if (option === undefined) return undefined;
-  if (typeof option !== "object" || option === null) refuse("filter", `filter is ${shown(option)}; brokers evaluate it, so use an object such as ${EXAMPLE}`);
+  if (typeof option !== "object" || option === null)
+    refuse("filter", `filter is ${shown(option)}; brokers evaluate it, so use an object such as ${EXAMPLE}`);
   checkNames("filter", option, ["key", "separator", "where"]);
   for (const [name, text] of Object.entries(option)) {
     // An empty text is more likely an unset variable than a wish for all records.
@@ -17,7 +18,8 @@ export function checkFilter(option: Filter | undefined): Filter | undefined {
       refuse(`filter.${name}`, `filter.${name} is ${shown(text)}; use a text that is not empty`);
   }
   const filter = normalFilter(option);
-  if (filter === undefined) refuse("filter", `filter has neither key nor where; use ${EXAMPLE}, or leave it out to get all records`);
+  if (filter === undefined)
+    refuse("filter", `filter has neither key nor where; use ${EXAMPLE}, or leave it out to get all records`);
   try {
     compileFilter(filter);
   } catch (error) {

@@ -1,4 +1,7 @@
-/** Checks the options that users pass. An error about a number states its limits. An error about an unknown option says what to use instead. */
+/**
+ * Checks the options that users pass. An error about a number states its limits. An error about an unknown option says
+ * what to use instead.
+ */
 
 import { QuireError } from "../../base/errors.js";
 import { shortened, shown } from "../../base/shown.js";
@@ -14,10 +17,13 @@ export interface NumberOption {
 
 /** Refuses `options` if it is not an object or has a name that is not in `known`. @throws QuireError INVALID_SETTING */
 export function checkNames(what: string, options: object, known: readonly string[]): void {
-  if (typeof options === "function") refuse(what, `${what} takes an object of options as its last argument, and got a function; pass the handler first`);
-  if (typeof options !== "object" || options === null) refuse(what, `${what} takes an object of options: ${known.join(", ")}`);
+  if (typeof options === "function")
+    refuse(what, `${what} takes an object of options as its last argument, and got a function; pass the handler first`);
+  if (typeof options !== "object" || options === null)
+    refuse(what, `${what} takes an object of options: ${known.join(", ")}`);
   for (const name in options) {
-    if (!known.includes(name)) refuse(name, `${what} has no option ${shown(name)}; ${optionRemedy(what, name) ?? alternatives(name, known)}`);
+    if (!known.includes(name))
+      refuse(name, `${what} has no option ${shown(name)}; ${optionRemedy(what, name) ?? alternatives(name, known)}`);
   }
 }
 
@@ -28,7 +34,10 @@ function alternatives(name: string, known: readonly string[]): string {
 
 /** @throws QuireError INVALID_SETTING */
 export function refuse(option: string, message: string): never {
-  throw new QuireError("INVALID_SETTING", message, { details: { option: shortened(option) }, fields: [{ field: option, description: message }] });
+  throw new QuireError("INVALID_SETTING", message, {
+    details: { option: shortened(option) },
+    fields: [{ field: option, description: message }],
+  });
 }
 
 /** @throws QuireError INVALID_SETTING */

@@ -1,4 +1,7 @@
-/** Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the right ones. */
+/**
+ * Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the
+ * right ones.
+ */
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 
 const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
@@ -13,11 +16,31 @@ const REMEDIES: readonly (readonly [what: string, names: readonly string[], reme
   ["send", ["id", "deduplication"], "use jobId, alone or with unique, replace or debounceMs"],
   [
     "sendAll",
-    ["priority", "delayMs", "deliverAt", "expiresAt", "jobId", "deduplicateMs", "tenant", "unique", "replace", "debounceMs", "retries"],
+    [
+      "priority",
+      "delayMs",
+      "deliverAt",
+      "expiresAt",
+      "jobId",
+      "deduplicateMs",
+      "tenant",
+      "unique",
+      "replace",
+      "debounceMs",
+      "retries",
+    ],
     "return it from the option job: (value) => ({ … })",
   ],
-  ["sendFlow", ["name", "queueName", "data", "opts"], "write each job as { topic, group, value, children }, with the options of send beside them"],
-  ["sendFlow", ["failParentOnFailure", "ignoreDependencyOnFailure", "removeDependencyOnFailure"], 'use onFailure: "fail" or "ignore"'],
+  [
+    "sendFlow",
+    ["name", "queueName", "data", "opts"],
+    "write each job as { topic, group, value, children }, with the options of send beside them",
+  ],
+  [
+    "sendFlow",
+    ["failParentOnFailure", "ignoreDependencyOnFailure", "removeDependencyOnFailure"],
+    'use onFailure: "fail" or "ignore"',
+  ],
   ["sendFlow", ["0"], "it takes one flow, not a list: call tx.sendFlow for each in a transaction"],
   ["work", ["removeOnComplete", "removeOnFail"], KEEPING],
   ["work", ["batch", "batchSize", "batchWaitMs"], "use the method workBatches"],
@@ -28,10 +51,15 @@ const REMEDIES: readonly (readonly [what: string, names: readonly string[], reme
   ["work", ["schema", "onInvalid"], SCHEMA],
   ["consume", ["schema", "onInvalid"], SCHEMA],
   ["topic", ["def", "_def", "kind", "~standard"], "pass a schema as an option: quire.topic(name, { schema })"],
-  ["create", [...NUMBER_SETTINGS, "cleanup", "flush", "tiered"], "it is a setting of a topic: pass it in settings: { … }"],
+  [
+    "create",
+    [...NUMBER_SETTINGS, "cleanup", "flush", "tiered"],
+    "it is a setting of a topic: pass it in settings: { … }",
+  ],
   ["schedule", ["pattern"], "use cron"],
   ["schedule", ["tz"], "use timeZone"],
 ];
 
 /** @internal */
-export const optionRemedy = (what: string, name: string): string | undefined => REMEDIES.find((row) => row[0] === what && row[1].includes(name))?.[2];
+export const optionRemedy = (what: string, name: string): string | undefined =>
+  REMEDIES.find((row) => row[0] === what && row[1].includes(name))?.[2];

@@ -3,11 +3,19 @@ import { QuireError } from "../../base/errors.js";
 import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.js";
 import { checkNames, refuse } from "./option-checks.js";
 
-/** Certificates and keys are in PEM format. Files are read again for each new connection, so they can be renewed while the client runs. */
+/**
+ * Certificates and keys are in PEM format. Files are read again for each new connection, so they can be renewed while
+ * the client runs.
+ */
 export interface TlsOptions {
-  /** The certificates of the authorities that sign the brokers' certificates. Default: the authorities that Node trusts. */
+  /**
+   * The certificates of the authorities that sign the brokers' certificates. Default: the authorities that Node trusts.
+   */
   readonly ca?: string | Uint8Array | undefined;
-  /** The client's certificate. It logs the client in as the user in its common name, unless a password, token or JWT is given. */
+  /**
+   * The client's certificate. It logs the client in as the user in its common name, unless a password, token or JWT is
+   * given.
+   */
   readonly cert?: string | Uint8Array | undefined;
   /** The private key of the client's certificate. */
   readonly key?: string | Uint8Array | undefined;
@@ -22,8 +30,8 @@ export interface TlsOptions {
 }
 
 /**
- * A secret, or a function that returns the current one. The client calls the function again when a broker refuses the secret, and before a JWT expires. Calls
- * and streams then continue with the new secret.
+ * A secret, or a function that returns the current one. The client calls the function again when a broker refuses the
+ * secret, and before a JWT expires. Calls and streams then continue with the new secret.
  */
 export type Secret = string | (() => string | PromiseLike<string>);
 
@@ -40,7 +48,10 @@ export interface SecurityOptions {
   readonly jwt?: Secret | undefined;
   /** Whether secrets may be sent without TLS, where others on the network can read them. Default: false. */
   readonly allowPlaintext?: boolean | undefined;
-  /** Names this program for quotas and for operators: 1 to 128 visible ASCII characters. Default: the host name and the process id. */
+  /**
+   * Names this program for quotas and for operators: 1 to 128 visible ASCII characters. Default: the host name and the
+   * process id.
+   */
   readonly clientId?: string | undefined;
 }
 
@@ -66,14 +77,20 @@ export const SECURITY_NAMES = ["tls", "user", "password", "token", "jwt", "allow
 const PEM_NAMES = ["ca", "cert", "key"] as const;
 const SECRET_NAMES = ["password", "token", "jwt"] as const;
 
-/** No message repeats a value that may be a secret. @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED @internal */
+/**
+ * No message repeats a value that may be a secret.
+ *
+ * @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED
+ * @internal
+ */
 export function resolveSecurity(given: SecurityOptions): ResolvedSecurity {
   const { allowPlaintext = false, clientId } = given;
   if (typeof allowPlaintext !== "boolean") refuse("allowPlaintext", "allowPlaintext must be true or false");
   if (clientId !== undefined && !(typeof clientId === "string" && /^[!-~]{1,128}$/.test(clientId))) {
     refuse("clientId", `clientId is ${JSON.stringify(clientId)}; use 1 to 128 visible ASCII characters`);
   }
-  const tls = given.tls === undefined || given.tls === false ? undefined : resolveTls(given.tls === true ? {} : given.tls);
+  const tls =
+    given.tls === undefined || given.tls === false ? undefined : resolveTls(given.tls === true ? {} : given.tls);
   const login = resolveLogin(given);
   const maySendSecrets = tls !== undefined || allowPlaintext;
   if (login !== undefined && !maySendSecrets) throw plaintextError("the credentials");
@@ -82,17 +99,23 @@ export function resolveSecurity(given: SecurityOptions): ResolvedSecurity {
 
 /** @internal */
 export const plaintextError = (what: string): QuireError =>
-  new QuireError("ENCRYPTION_REQUIRED", `${what} would cross the network unencrypted; set tls, or allowPlaintext if the network is trusted`);
+  new QuireError(
+    "ENCRYPTION_REQUIRED",
+    `${what} would cross the network unencrypted; set tls, or allowPlaintext if the network is trusted`,
+  );
 
 function resolveTls(given: TlsOptions): ClientTls {
   checkNames("tls", given, [...PEM_NAMES, ...PEM_NAMES.map((name) => `${name}File`), "serverName"]);
   const tls: { -readonly [Name in keyof ClientTls]: string } = {};
   for (const name of PEM_NAMES) {
     const [pem, file] = [given[name], given[`${name}File`]];
-    if (pem !== undefined && file !== undefined) refuse(`tls.${name}`, `tls has both ${name} and ${name}File; use one of them`);
-    if (pem !== undefined) tls[name] = pem instanceof Uint8Array ? Buffer.from(pem).toString() : checkText(`tls.${name}`, pem);
+    if (pem !== undefined && file !== undefined)
+      refuse(`tls.${name}`, `tls has both ${name} and ${name}File; use one of them`);
+    if (pem !== undefined)
+      tls[name] = pem instanceof Uint8Array ? Buffer.from(pem).toString() : checkText(`tls.${name}`, pem);
     if (file === undefined) continue;
-    if (checkText(`tls.${name}File`, file).includes("-----")) refuse(`tls.${name}File`, `tls.${name}File must be a path; for PEM text, use tls.${name}`);
+    if (checkText(`tls.${name}File`, file).includes("-----"))
+      refuse(`tls.${name}File`, `tls.${name}File must be a path; for PEM text, use tls.${name}`);
     tls[`${name}File`] = resolve(file);
   }
   if (given.serverName !== undefined) tls.serverName = checkText("tls.serverName", given.serverName);
@@ -111,14 +134,19 @@ function resolveLogin(given: SecurityOptions): Login | undefined {
   const { user } = given;
   const [name, second] = SECRET_NAMES.filter((each) => given[each] !== undefined);
   if (second !== undefined) refuse(second, `both ${name} and ${second} are given; use one of them`);
-  if (user !== undefined && name !== "password") refuse("user", "user needs a password; a token, a JWT and a certificate name their user themselves");
+  if (user !== undefined && name !== "password")
+    refuse("user", "user needs a password; a token, a JWT and a certificate name their user themselves");
   if (name === undefined) return undefined;
-  if (name === "password" && (typeof user !== "string" || !/^[^:]+$/.test(user))) refuse("user", "password needs user, a name without a colon");
+  if (name === "password" && (typeof user !== "string" || !/^[^:]+$/.test(user)))
+    refuse("user", "password needs user, a name without a colon");
   const toHeader = (value: unknown): string => {
     const text = checkText(name, value);
     if (name === "password") return `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`;
-    // A token from a file often ends with a newline. grpc-js refuses other characters with an error that contains the whole value.
-    return /^[!-~]+$/.test(text.trim()) ? `Bearer ${text.trim()}` : refuse(name, `${name} must consist of visible ASCII characters, without "Bearer "`);
+    // A token from a file often ends with a newline. grpc-js refuses other characters with an error that contains the
+    // whole value.
+    return /^[!-~]+$/.test(text.trim())
+      ? `Bearer ${text.trim()}`
+      : refuse(name, `${name} must consist of visible ASCII characters, without "Bearer "`);
   };
   const secret = given[name];
   if (typeof secret === "function") return { isRenewable: true, header: async () => toHeader(await secret()) };

@@ -9,7 +9,10 @@ export interface Candidate {
 
 const BYTES_MAX = 4 * MIB;
 
-/** Returns the ids of the first candidates that form a delivery. A record that was refused before goes alone, so that it does not fail others again. */
+/**
+ * Returns the ids of the first candidates that form a delivery. A record that was refused before goes alone, so that it
+ * does not fail others again.
+ */
 export function chooseRecords(candidates: readonly Candidate[]): string[] {
   const ids: string[] = [];
   let total = 0;

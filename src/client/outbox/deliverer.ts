@@ -5,7 +5,10 @@ import type { ResolvedRelayOptions } from "./relay-options.js";
 import type { Delivery, OutboxState, RelayTables } from "./relay-tables.js";
 import type { TicketOutcome, Tickets } from "./tickets.js";
 
-/** The errors that one record can cause, and that do not pass by themselves. After all others, the records are tried again. */
+/**
+ * The errors that one record can cause, and that do not pass by themselves. After all others, the records are tried
+ * again.
+ */
 const REFUSALS: ReadonlySet<Reason> = new Set([
   "TOPIC_NOT_FOUND",
   "PARTITION_NOT_FOUND",
@@ -19,7 +22,10 @@ const REFUSALS: ReadonlySet<Reason> = new Set([
   "FEATURE_LEVEL_UNSUPPORTED",
 ]);
 
-/** Runs deliveries: opens one in SQL, commits it in Quire, and closes it in SQL. Any relay can continue after any of these steps. */
+/**
+ * Runs deliveries: opens one in SQL, commits it in Quire, and closes it in SQL. Any relay can continue after any of
+ * these steps.
+ */
 export class Deliverer {
   readonly #options: ResolvedRelayOptions;
   /** Halved after a refusal, until the refused record is alone, and after a delivery that takes too long. */
@@ -53,7 +59,11 @@ export class Deliverer {
       await tables.close(delivery, { kind: "delivered" });
     } else if (outcome === "void" && refusal !== undefined && rows.length === 1) {
       this.#recordsMax = recordsMax;
-      const isClosed = await tables.close(delivery, { kind: "refused", error: `${refusal.reason}: ${refusal.message}`, retryMs });
+      const isClosed = await tables.close(delivery, {
+        kind: "refused",
+        error: `${refusal.reason}: ${refusal.message}`,
+        retryMs,
+      });
       if (isClosed) onError(undeliverable(rows[0] as RecordRow, refusal));
     } else {
       if (refusal !== undefined) this.#recordsMax = Math.max(1, Math.floor(rows.length / 2));
@@ -63,7 +73,10 @@ export class Deliverer {
   }
 }
 
-/** After a refusal, the records are not free yet: another relay may have delivered them, or may still do so when the cause has gone. */
+/**
+ * After a refusal, the records are not free yet: another relay may have delivered them, or may still do so when the
+ * cause has gone.
+ */
 async function commit(
   tickets: Tickets,
   { ticket }: Delivery,
@@ -82,13 +95,19 @@ async function commit(
 }
 
 const undeliverable = ({ id, topic }: RecordRow, cause: QuireError): QuireError =>
-  new QuireError(cause.reason, `record ${id} of the outbox and the later ones for topic ${topic} wait until it is accepted or discarded: ${cause.message}`, {
-    details: { id, topic },
-    cause,
-  });
+  new QuireError(
+    cause.reason,
+    `record ${id} of the outbox and the later ones for topic ${topic} wait until it is accepted or discarded: ` +
+      `${cause.message}`,
+    {
+      details: { id, topic },
+      cause,
+    },
+  );
 
 const repeated = (count: number): QuireError =>
   new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
-    `${count} records of the outbox are sent again and may arrive twice, because the database was restored or copied, or its ticket topic was replaced`,
+    `${count} records of the outbox are sent again and may arrive twice, ` +
+      "because the database was restored or copied, or its ticket topic was replaced",
   );

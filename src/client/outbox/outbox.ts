@@ -44,7 +44,10 @@ type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
 
 const PARTITION = { value: 0, min: 0, max: 2 ** 31 - 1 };
 
-/** A table in PostgreSQL whose records reach Quire if and only if the SQL transaction that has written them commits. It holds no connection. */
+/**
+ * A table in PostgreSQL whose records reach Quire if and only if the SQL transaction that has written them commits. It
+ * holds no connection.
+ */
 export class Outbox {
   readonly #names: TableNames;
   readonly #insert: string;
@@ -57,7 +60,9 @@ export class Outbox {
     this.#names = tableNames(table);
     const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) SELECT ${WRITTEN_VALUES}
       WHERE coalesce($8::text = txid_current()::text, true) RETURNING ''::text AS id`;
-    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '')::text AS id FROM inserted` : insert;
+    this.#insert = notify
+      ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '')::text AS id FROM inserted`
+      : insert;
   }
 
   /** The SQL that `install` runs, for a migration tool. */
@@ -74,7 +79,8 @@ export class Outbox {
   /**
    * Writes a record in an open SQL transaction. The topic's serializer and schema apply now. No broker is asked.
    *
-   * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of the database library
+   * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of
+   *   the database library
    */
   async send<Value, Input = Value>(
     transaction: SqlTransaction,
@@ -96,15 +102,19 @@ export class Outbox {
   }
 
   /**
-   * Starts to deliver the records. Any number of processes may do so: one of them delivers, and another takes over when it fails. The relay keeps one
-   * connection of the pool, and closes with `quire`. It survives all failures after its start, and reports them to `onError`.
+   * Starts to deliver the records. Any number of processes may do so: one of them delivers, and another takes over when
+   * it fails. The relay keeps one connection of the pool, and closes with `quire`. It survives all failures after its
+   * start, and reports them to `onError`.
    *
-   * @throws QuireError INVALID_SETTING, FEATURE_LEVEL_UNSUPPORTED, PERMISSION_DENIED; or the error of `pg`, for example if the tables do not exist
+   * @throws QuireError INVALID_SETTING, FEATURE_LEVEL_UNSUPPORTED, PERMISSION_DENIED; or the error of `pg`, for example
+   *   if the tables do not exist
    */
   async relay(quire: Quire, pool: SqlPool, options: RelayOptions = {}): Promise<Relay> {
-    if (typeof quire?.transaction !== "function") refuse("quire", "the first argument of relay must be the result of connect");
+    if (typeof quire?.transaction !== "function")
+      refuse("quire", "the first argument of relay must be the result of connect");
     refuseLibrary("relay", pool);
-    if (typeof pool?.connect !== "function" || "escapeLiteral" in pool) refuse("pool", "the second argument of relay must be a Pool of pg, not a client");
+    if (typeof pool?.connect !== "function" || "escapeLiteral" in pool)
+      refuse("pool", "the second argument of relay must be a Pool of pg, not a client");
     return await Relay.start(quire, pool, this.#names, resolveRelayOptions(options));
   }
 
@@ -124,30 +134,49 @@ export class Outbox {
     return { pending: Number(totals?.pending), oldestPendingMs: Number(totals?.age ?? 0), undeliverable };
   }
 
-  /** Deletes an undeliverable record, so that the later ones of its topic go on. Returns false if no undeliverable record has this id. */
+  /**
+   * Deletes an undeliverable record, so that the later ones of its topic go on. Returns false if no undeliverable
+   * record has this id.
+   */
   async discard(database: SqlClient, id: string): Promise<boolean> {
     refuseLibrary("discard", database);
-    if (typeof id !== "string" || !/^\d{1,18}$/.test(id)) refuse("id", `id is ${JSON.stringify(id)}; use the id of an undeliverable record from status`);
-    return (await rowsOf(database, `DELETE FROM ${this.#names.records} WHERE id = $1 AND retry_at IS NOT NULL RETURNING 1`, [id])).length > 0;
+    if (typeof id !== "string" || !/^\d{1,18}$/.test(id))
+      refuse("id", `id is ${JSON.stringify(id)}; use the id of an undeliverable record from status`);
+    return (
+      (
+        await rowsOf(
+          database,
+          `DELETE FROM ${this.#names.records} WHERE id = $1 AND retry_at IS NOT NULL RETURNING 1`,
+          [id],
+        )
+      ).length > 0
+    );
   }
 
-  /** The relay sends the record in a transaction, so the same checks apply here, while the application can still roll back. */
+  /**
+   * The relay sends the record in a transaction, so the same checks apply here, while the application can still roll
+   * back.
+   */
   async #write(transaction: SqlTransaction, stage: (tx: Transaction) => void): Promise<void> {
     const sql = statementRunner(transaction);
     const tx = new Transaction();
     stage(tx);
     for (const record of tx.records) checkSize(record);
     const validation = tx.validated();
-    // The row would commit on its own if the transaction has ended. A caller that does not wait may end it during an asynchronous validation, and some
-    // libraries still run statements during or after their rollback. Two statements see the same id only within one transaction.
+    // The row would commit on its own if the transaction has ended. A caller that does not wait may end it during an
+    // asynchronous validation, and some libraries still run statements during or after their rollback. Two statements
+    // see the same id only within one transaction.
     const mayHaveEnded = validation !== undefined || sql.isLibrary;
-    const [[current]] = mayHaveEnded ? await Promise.all([sql.rows("SELECT txid_current()::text AS id", []), validation]) : [[]];
+    const [[current]] = mayHaveEnded
+      ? await Promise.all([sql.rows("SELECT txid_current()::text AS id", []), validation])
+      : [[]];
     for (const { topic, request } of tx.records) {
       if (request.partition !== undefined) checkNumber("partition", request.partition, PARTITION);
       if ((await sql.rows(this.#insert, [...rowValues(topic, request), current?.id ?? null])).length > 0) continue;
       throw new QuireError(
         "INVALID_TRANSACTION",
-        "the record is not written, because its SQL transaction has ended or never began; call send after BEGIN, and await it before COMMIT",
+        "the record is not written, because its SQL transaction has ended or never began; " +
+          "call send after BEGIN, and await it before COMMIT",
       );
     }
   }
@@ -155,14 +184,20 @@ export class Outbox {
 
 function refuseLibrary(method: string, database: unknown): void {
   const library = libraryOf(database);
-  if (library !== undefined) refuse("pool", `${method} cannot use ${library.name}; pass a Pool of pg for the same database`);
+  if (library !== undefined)
+    refuse("pool", `${method} cannot use ${library.name}; pass a Pool of pg for the same database`);
 }
 
-/** The client may not know the topic's limit, and a record that the relay cannot deliver must be refused here. The usual limit therefore applies to all topics. */
+/**
+ * The client may not know the topic's limit, and a record that the relay cannot deliver must be refused here. The usual
+ * limit therefore applies to all topics.
+ */
 function checkSize(record: Transaction["records"][number]): void {
   const limit = limits.recordBytes;
   if (record.bytes > limit) record.dropTraceHeaders();
   if (record.bytes <= limit) return;
-  const message = `a record of ${record.bytes} bytes is too large for the outbox; the limit is ${limit}; store large data elsewhere and send its location`;
+  const message =
+    `a record of ${record.bytes} bytes is too large for the outbox; the limit is ${limit}; ` +
+    "store large data elsewhere and send its location";
   throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes: record.bytes, limit } });
 }

@@ -18,31 +18,48 @@ export interface RecordRow {
 }
 
 /** The result of `READ_COLUMNS`, with bytes in base64. */
-export type SelectedRow = Omit<RecordRow, "key" | "value" | "timestamp_ms"> & Record<"key" | "value", string | null> & Record<"timestamp", string>;
+export type SelectedRow = Omit<RecordRow, "key" | "value" | "timestamp_ms"> &
+  Record<"key" | "value", string | null> &
+  Record<"timestamp", string>;
 
 export const WRITTEN_COLUMNS = "topic, partition, key, value, headers, job, timestamp_ms";
-export const WRITTEN_VALUES = "$1::text, $2::text::integer, decode($3, 'base64'), decode($4, 'base64'), $5::text::json, $6::text::json, $7::text::bigint";
+export const WRITTEN_VALUES =
+  "$1::text, $2::text::integer, decode($3, 'base64'), decode($4, 'base64'), $5::text::json, $6::text::json, " +
+  "$7::text::bigint";
 export const READ_COLUMNS = `id::text, topic, partition::text, encode(key, 'base64') AS key, encode(value, 'base64') AS value, headers::text, job::text,
   timestamp_ms::text AS timestamp`;
 
-/** The third element of a header that tracing has added. The relay leaves such headers out if the topic has no room for them. */
+/**
+ * The third element of a header that tracing has added. The relay leaves such headers out if the topic has no room for
+ * them.
+ */
 const TRACE = "trace";
 
 /**
- * The column `headers` also tells the format of its row: a list in format 1, and `{ format, headers }` from format 2 on, which adds job ids and retries.
- * A relay of release 0.2.0 would drop unknown job options and ignore a new column, but it refuses a row whose headers are not a list.
+ * The column `headers` also tells the format of its row: a list in format 1, and `{ format, headers }` from format 2
+ * on, which adds job ids and retries. A relay of release 0.2.0 would drop unknown job options and ignore a new column,
+ * but it refuses a row whose headers are not a list.
  */
 const FORMAT = 2;
 
-const base64 = (content: Uint8Array | string | undefined): string | null => (content === undefined ? null : Buffer.from(content).toString("base64"));
+const base64 = (content: Uint8Array | string | undefined): string | null =>
+  content === undefined ? null : Buffer.from(content).toString("base64");
 const bytesOf = (column: string | null): Buffer | null => (column === null ? null : Buffer.from(column, "base64"));
 
 /** The encoding of the session or the database could change or refuse other characters. */
-const asciiJson = (value: unknown): string => JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+const asciiJson = (value: unknown): string =>
+  JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** Returns the parameters of `WRITTEN_VALUES`. */
-export function rowValues(topic: string, { partition, key, value, headers, job, timestampMs, untraced }: WriteRequest): TextValues {
-  const list = headers.map((header, at) => [header.key, base64(header.value), ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE])]);
+export function rowValues(
+  topic: string,
+  { partition, key, value, headers, job, timestampMs, untraced }: WriteRequest,
+): TextValues {
+  const list = headers.map((header, at) => [
+    header.key,
+    base64(header.value),
+    ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE]),
+  ]);
   const fitsFirstFormat = job === undefined || (job.jobId === "" && !hasJobFeatures(job));
   return [
     topic,
@@ -62,14 +79,23 @@ export const decodedRow = ({ key, value, timestamp, ...others }: SelectedRow): R
   timestamp_ms: timestamp,
 });
 
-/** @throws QuireError INVALID_NAME or INVALID_FIELD if the row was changed by hand, UNSUPPORTED if it has a later format */
+/**
+ * @throws QuireError INVALID_NAME or INVALID_FIELD if the row was changed by hand, UNSUPPORTED if it has a later format
+ */
 export function recordOf(row: RecordRow): WriteRequest {
   checkTopicName(row.topic);
   const column: unknown = JSON.parse(row.headers);
   const { format = 1, headers = column }: { format?: number; headers?: unknown } = Object(column);
-  if (format > FORMAT) throw new QuireError("UNSUPPORTED", `the row has format ${format}, and this relay reads formats up to ${FORMAT}; upgrade the relay`);
+  if (format > FORMAT)
+    throw new QuireError(
+      "UNSUPPORTED",
+      `the row has format ${format}, and this relay reads formats up to ${FORMAT}; upgrade the relay`,
+    );
   if (!Array.isArray(headers) || !headers.every(isHeader))
-    throw new QuireError("INVALID_FIELD", "the column headers must be a list of pairs, each with a name and a value in base64");
+    throw new QuireError(
+      "INVALID_FIELD",
+      "the column headers must be a list of pairs, each with a name and a value in base64",
+    );
   const request = {
     key: row.key ?? undefined,
     value: row.value ?? undefined,
@@ -82,4 +108,5 @@ export function recordOf(row: RecordRow): WriteRequest {
   return own.length === headers.length ? request : { ...request, untraced: { ...request, headers: own } };
 }
 
-const isHeader = (pair: unknown): pair is [string, string, unknown?] => Array.isArray(pair) && typeof pair[0] === "string" && typeof pair[1] === "string";
+const isHeader = (pair: unknown): pair is [string, string, unknown?] =>
+  Array.isArray(pair) && typeof pair[0] === "string" && typeof pair[1] === "string";

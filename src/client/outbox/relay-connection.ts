@@ -6,7 +6,10 @@ import type { SqlClient, SqlPool, SqlPoolClient } from "./sql-client.js";
 /** Without a limit, a connection to a machine that has failed would hang until TCP gives up. */
 const QUERY_MS_MAX = 30_000;
 
-/** The connection of a relay, for its statements and its notifications. The statements thus find out when notifications can no longer arrive. */
+/**
+ * The connection of a relay, for its statements and its notifications. The statements thus find out when notifications
+ * can no longer arrive.
+ */
 export class RelayConnection implements SqlClient {
   readonly #client: SqlPoolClient;
   readonly #clock: Clock;
@@ -20,7 +23,13 @@ export class RelayConnection implements SqlClient {
   }
 
   /** `wake` is called for each notification, and when the connection breaks. */
-  static async open(pool: SqlPool, channel: string, wake: () => void, clock: Clock, signal: AbortSignal): Promise<RelayConnection> {
+  static async open(
+    pool: SqlPool,
+    channel: string,
+    wake: () => void,
+    clock: Clock,
+    signal: AbortSignal,
+  ): Promise<RelayConnection> {
     const connecting = pool.connect().then((client) => {
       // Without a listener, the error of a broken connection would end the process. The next statement reports it.
       client.on("error", wake);
@@ -42,7 +51,8 @@ export class RelayConnection implements SqlClient {
     const { signal } = this.#ended;
     signal.throwIfAborted();
     const timer = this.#clock.after(QUERY_MS_MAX, () => this.#ended.abort(unanswered()));
-    // `query_timeout` replaces a shorter limit of the application's pool. It cannot replace the timer, because `pg` ignores it before 8.13.
+    // `query_timeout` replaces a shorter limit of the application's pool. It cannot replace the timer, because `pg`
+    // ignores it before 8.13.
     const limited = { ...query, query_timeout: QUERY_MS_MAX };
     try {
       return await abortable(this.#client.query(limited), signal);
@@ -60,4 +70,5 @@ export class RelayConnection implements SqlClient {
   }
 }
 
-const unanswered = (): QuireError => new QuireError("DEADLINE", `PostgreSQL has not answered the relay within ${QUERY_MS_MAX} ms; check the database`);
+const unanswered = (): QuireError =>
+  new QuireError("DEADLINE", `PostgreSQL has not answered the relay within ${QUERY_MS_MAX} ms; check the database`);

@@ -3,9 +3,15 @@ import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 export interface RelayOptions {
   /** The time in milliseconds between looks at the table when no notification arrives. 10 to 60,000; default 1,000. */
   readonly pollMs?: number;
-  /** The time in milliseconds after which another relay takes over from one that is dead or paused. 100 to 3,600,000; default 5,000. */
+  /**
+   * The time in milliseconds after which another relay takes over from one that is dead or paused. 100 to 3,600,000;
+   * default 5,000.
+   */
   readonly leaseMs?: number;
-  /** The time in milliseconds between attempts to deliver a record that Quire has refused. 10 to 86,400,000; default 10,000. */
+  /**
+   * The time in milliseconds between attempts to deliver a record that Quire has refused. 10 to 86,400,000; default
+   * 10,000.
+   */
   readonly retryMs?: number;
   /** The time in milliseconds for which delivered records stay in the table. Default: one day. */
   readonly keepMs?: number;
@@ -29,7 +35,8 @@ const NUMBERS = {
 /** @throws QuireError INVALID_SETTING @internal */
 export function resolveRelayOptions(given: RelayOptions): ResolvedRelayOptions {
   checkNames("relay", given, [...Object.keys(NUMBERS), "onError"]);
-  const numberFor = (name: keyof typeof NUMBERS): number => checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
+  const numberFor = (name: keyof typeof NUMBERS): number =>
+    checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
   const { onError = (error: Error) => process.emitWarning(error.message, "QuireOutboxWarning") } = given;
   if (typeof onError !== "function") refuse("onError", `onError must be a function, not ${typeof onError}`);
   return {

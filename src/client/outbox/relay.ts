@@ -24,7 +24,10 @@ const CLEAN_UP_MS_MAX = 60_000;
 const CLEAN_UP_RECORDS = 20_000;
 const RELEASE_MS_MAX = 2_000;
 
-/** Delivers the records of an outbox while it has the lease. The lease only saves work: two relays that both deliver repeat no record. */
+/**
+ * Delivers the records of an outbox while it has the lease. The lease only saves work: two relays that both deliver
+ * repeat no record.
+ */
 export class Relay implements AsyncDisposable {
   readonly #id = systemRandom.uuid();
   readonly #quire: Quire;
@@ -63,7 +66,10 @@ export class Relay implements AsyncDisposable {
     return this.#isActive;
   }
 
-  /** Stops at once, gives up the lease, and ends the connection. The next relay finishes a delivery that is in progress. Never rejects. */
+  /**
+   * Stops at once, gives up the lease, and ends the connection. The next relay finishes a delivery that is in progress.
+   * Never rejects.
+   */
   close(): Promise<void> {
     this.#closing.abort();
     this.#woken.abort();
@@ -76,7 +82,13 @@ export class Relay implements AsyncDisposable {
 
   async #connect(): Promise<Session> {
     const { signal } = this.#closing;
-    const connection = await RelayConnection.open(this.#pool, this.#names.channel, () => this.#isActive && this.#woken.abort(), systemClock, signal);
+    const connection = await RelayConnection.open(
+      this.#pool,
+      this.#names.channel,
+      () => this.#isActive && this.#woken.abort(),
+      systemClock,
+      signal,
+    );
     try {
       const tables = new RelayTables(connection, this.#names);
       const { ticketTopic } = await abortable(tables.state(), signal);
@@ -115,7 +127,9 @@ export class Relay implements AsyncDisposable {
     const { leaseMs, pollMs, keepMs } = this.#options;
     const state = await tables.state();
     const isMine = state.relay === this.#id;
-    const isActive = (isMine && state.leaseLeftMs > leaseMs / 2) || ((isMine || state.leaseLeftMs === 0) && (await tables.lease(this.#id, leaseMs)));
+    const isActive =
+      (isMine && state.leaseLeftMs > leaseMs / 2) ||
+      ((isMine || state.leaseLeftMs === 0) && (await tables.lease(this.#id, leaseMs)));
     if (this.#closing.signal.aborted) return 0;
     this.#isActive = isActive;
     if (!isActive) return pollMs;
@@ -127,7 +141,9 @@ export class Relay implements AsyncDisposable {
     return hasMore ? 0 : Math.min(pollMs, leaseMs / 3);
   }
 
-  /** Also gives up the lease, because another relay may not have this one's problem. If that fails, the lease expires. */
+  /**
+   * Also gives up the lease, because another relay may not have this one's problem. If that fails, the lease expires.
+   */
   async #disconnect(): Promise<void> {
     const session = this.#session;
     this.#session = undefined;

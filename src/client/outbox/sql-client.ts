@@ -1,4 +1,7 @@
-/** The parts of the package `pg` that the outbox uses. The application passes its own objects, so the outbox loads no driver. */
+/**
+ * The parts of the package `pg` that the outbox uses. The application passes its own objects, so the outbox loads no
+ * driver.
+ */
 
 /** A `Client`, `PoolClient` or `Pool` of `pg`. */
 export interface SqlClient {
@@ -15,12 +18,16 @@ export interface SqlPool {
   connect(): Promise<SqlPoolClient>;
 }
 
-/** Takes the place of the application's type parsers. In binary mode, `pg` passes bytes, and those of a text are its UTF-8. */
+/**
+ * Takes the place of the application's type parsers. In binary mode, `pg` passes bytes, and those of a text are its
+ * UTF-8.
+ */
 const TEXT_PARSERS = { getTypeParser: () => String };
 
 /**
- * Returns the rows of a statement, whatever the application has configured. The statement must therefore cast each column that is used to text, in a form
- * that no setting of the session changes, and name it with one word, because some applications convert names to camel case.
+ * Returns the rows of a statement, whatever the application has configured. The statement must therefore cast each
+ * column that is used to text, in a form that no setting of the session changes, and name it with one word, because
+ * some applications convert names to camel case.
  *
  * @internal
  */

@@ -1,4 +1,7 @@
-/** The database libraries whose transactions the outbox accepts. It recognizes their objects by shape, and loads none of them. */
+/**
+ * The database libraries whose transactions the outbox accepts. It recognizes their objects by shape, and loads none of
+ * them.
+ */
 
 /** The argument of the function that `$transaction` runs, up to Prisma 7. */
 export interface PrismaTransaction {
@@ -9,7 +12,9 @@ export interface PrismaTransaction {
 /** The argument of the function that `transaction` runs, from Prisma 8 on. */
 export interface Prisma8Transaction {
   readonly invalidated: boolean;
-  readonly raw: { sql(parts: readonly string[], ...values: string[]): { returnsRow(columns: object): { build(): object } } };
+  readonly raw: {
+    sql(parts: readonly string[], ...values: string[]): { returnsRow(columns: object): { build(): object } };
+  };
   query(plan: object): PromiseLike<unknown>;
 }
 
@@ -34,7 +39,13 @@ export interface TypeOrmTransaction {
   release(): Promise<void>;
 }
 
-export type LibraryTransaction = PrismaTransaction | Prisma8Transaction | DrizzleTransaction | KyselyTransaction | KnexTransaction | TypeOrmTransaction;
+export type LibraryTransaction =
+  | PrismaTransaction
+  | Prisma8Transaction
+  | DrizzleTransaction
+  | KyselyTransaction
+  | KnexTransaction
+  | TypeOrmTransaction;
 
 /** The parameters of a statement. Text is the only type that all libraries and drivers pass unchanged. */
 export type TextValues = (string | null)[];
@@ -48,15 +59,16 @@ export interface SqlLibrary {
   owns(given: unknown): boolean;
   isTransaction(given: unknown): boolean;
   /**
-   * Runs a statement that has each of `$1`, `$2`, … once and in this order, has no question mark, and returns one column of text, `id`.
-   * Resolves with the rows or with an object that has `rows`, depending on the driver.
+   * Runs a statement that has each of `$1`, `$2`, … once and in this order, has no question mark, and returns one
+   * column of text, `id`. Resolves with the rows or with an object that has `rows`, depending on the driver.
    */
   run(transaction: LibraryTransaction, text: string, values: TextValues): PromiseLike<unknown>;
 }
 
 const PLACEHOLDER = /\$(\d+)/g;
 
-const member = (given: unknown, ...path: PropertyKey[]): unknown => path.reduce((owner, name) => Object(owner)[name], given);
+const member = (given: unknown, ...path: PropertyKey[]): unknown =>
+  path.reduce((owner, name) => Object(owner)[name], given);
 const hasMethod = (given: unknown, ...path: string[]): boolean => typeof member(given, ...path) === "function";
 /** A `DataSource`, a `QueryRunner` and a `Repository` each have an `EntityManager`. */
 const managerOf = (given: unknown): unknown => member(given, "manager") ?? given;
@@ -87,7 +99,8 @@ const LIBRARIES: readonly SqlLibrary[] = [
     source: "the tx of db.transaction(async (tx) => …)",
     owns: (given) => hasMethod(given, "dialect", "sqlToQuery"),
     isTransaction: (given) => hasMethod(given, "rollback"),
-    // Only Drizzle's own `sql` builds a statement with parameters. This object has the two methods that `execute` calls on such a statement.
+    // Only Drizzle's own `sql` builds a statement with parameters. This object has the two methods that `execute` calls
+    // on such a statement.
     run: (tx: DrizzleTransaction, sql, params) => tx.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) }),
   },
   {
@@ -97,7 +110,12 @@ const LIBRARIES: readonly SqlLibrary[] = [
     isTransaction: (given) => member(given, "isTransaction") === true,
     // The query has the form of `CompiledQuery.raw`. Plugins could change its result.
     run: (tx: KyselyTransaction, sql, parameters) =>
-      tx.withoutPlugins().executeQuery({ sql, parameters, query: { kind: "RawNode", sqlFragments: [sql], parameters: [] }, queryId: { queryId: "outbox" } }),
+      tx.withoutPlugins().executeQuery({
+        sql,
+        parameters,
+        query: { kind: "RawNode", sqlFragments: [sql], parameters: [] },
+        queryId: { queryId: "outbox" },
+      }),
   },
   {
     name: "Knex",

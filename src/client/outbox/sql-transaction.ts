@@ -2,7 +2,9 @@ import { refuse } from "../options/option-checks.js";
 import { rowsOf, type SqlClient } from "./sql-client.js";
 import { type LibraryTransaction, libraryOf, type TextValues } from "./sql-libraries.js";
 
-/** A transaction of Prisma, Drizzle, Kysely, Knex or TypeORM, or the client of `pg` on which a transaction has begun. */
+/**
+ * A transaction of Prisma, Drizzle, Kysely, Knex or TypeORM, or the client of `pg` on which a transaction has begun.
+ */
 export type SqlTransaction = SqlClient | LibraryTransaction;
 
 /** Runs statements in the application's transaction. @internal */
@@ -18,14 +20,21 @@ export function statementRunner(given: SqlTransaction): StatementRunner {
   if (library === undefined) return pgRunner(given as SqlClient);
   const { name, source } = library;
   if (!library.isTransaction(given))
-    refuse("client", `the first argument is not an open transaction of ${name}, and would commit the record on its own; pass ${source}`);
+    refuse(
+      "client",
+      `the first argument is not an open transaction of ${name}, and would commit the record on its own; ` +
+        `pass ${source}`,
+    );
   return {
     isLibrary: true,
     async rows(text, values) {
       const result = await library.run(given as LibraryTransaction, text, values);
       const rows: unknown = Array.isArray(result) ? result : Object(result).rows;
       if (Array.isArray(rows) && rows.every((row) => typeof row?.id === "string")) return rows;
-      return refuse("client", `${name} has returned rows in an unknown form; let its hooks leave the results of raw statements unchanged`);
+      return refuse(
+        "client",
+        `${name} has returned rows in an unknown form; let its hooks leave the results of raw statements unchanged`,
+      );
     },
   };
 }
@@ -34,7 +43,8 @@ function pgRunner(client: SqlClient): StatementRunner {
   if (typeof client?.query !== "function" || "idleCount" in client)
     refuse(
       "client",
-      "the first argument must be a transaction of Prisma, Drizzle, Kysely, Knex or TypeORM, or the pg client on which the transaction has begun; " +
+      "the first argument must be a transaction of Prisma, Drizzle, Kysely, Knex or TypeORM, " +
+        "or the pg client on which the transaction has begun; " +
         "a pool would commit the record on its own",
     );
   return { isLibrary: false, rows: (text, values) => rowsOf(client, text, values) };

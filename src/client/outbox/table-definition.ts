@@ -1,7 +1,16 @@
 import type { TableNames } from "./table-names.js";
 
-/** Returns one SQL statement that creates an outbox unless it exists. It takes no lock on an existing one, so every process can run it when it starts. */
-export const tableDefinition = ({ records, state, orderFunction, local, topicPrefix }: TableNames): string => `DO $outbox$
+/**
+ * Returns one SQL statement that creates an outbox unless it exists. It takes no lock on an existing one, so every
+ * process can run it when it starts.
+ */
+export const tableDefinition = ({
+  records,
+  state,
+  orderFunction,
+  local,
+  topicPrefix,
+}: TableNames): string => `DO $outbox$
 BEGIN
   IF to_regclass('${state}') IS NOT NULL THEN RETURN; END IF;
   BEGIN

@@ -11,14 +11,21 @@ export interface TableNames {
   readonly topicPrefix: string;
 }
 
-/** PostgreSQL cuts names after 63 bytes, and the table's name gets suffixes. These characters need no escapes in identifiers or strings. */
+/**
+ * PostgreSQL cuts names after 63 bytes, and the table's name gets suffixes. These characters need no escapes in
+ * identifiers or strings.
+ */
 const NAME = /^(?:([A-Za-z_][\w-]{0,62})\.)?([A-Za-z_][\w-]{0,47})$/;
 
 /** @throws QuireError INVALID_SETTING */
 export function tableNames(given: string): TableNames {
   const [, schema, table] = (typeof given === "string" && NAME.exec(given)) || [];
   if (table === undefined)
-    refuse("table", `table is ${JSON.stringify(given)}; use NAME or SCHEMA.NAME of letters, digits, _ and -, with at most 48 characters in NAME`);
+    refuse(
+      "table",
+      `table is ${JSON.stringify(given)}; ` +
+        "use NAME or SCHEMA.NAME of letters, digits, _ and -, with at most 48 characters in NAME",
+    );
   const local = (suffix: string): string => `"${table}${suffix}"`;
   const qualified = (suffix: string): string => (schema === undefined ? local(suffix) : `"${schema}".${local(suffix)}`);
   return {

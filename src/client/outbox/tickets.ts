@@ -19,8 +19,9 @@ const STEP = { void: 1, delivered: 2 } as const;
 const RETENTION_MS = 3_600_000;
 
 /**
- * Lets Quire accept each delivery at most once. The transaction of a delivery also moves the offset of a group past its ticket, on the condition that the
- * offset is not past it yet. Every repetition is therefore refused, by whichever relay and however late, and the refusal tells the first outcome.
+ * Lets Quire accept each delivery at most once. The transaction of a delivery also moves the offset of a group past its
+ * ticket, on the condition that the offset is not past it yet. Every repetition is therefore refused, by whichever
+ * relay and however late, and the refusal tells the first outcome.
  */
 export class Tickets {
   readonly #quire: Quire;
@@ -36,7 +37,12 @@ export class Tickets {
   /** Creates the topic only if it is missing, because the audit log records a refused attempt. */
   static async open(quire: Quire, name: string, signal: AbortSignal): Promise<Tickets> {
     const topic = quire.topic(name, { serializer: text });
-    const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete", flush: "batch" } as const;
+    const settings = {
+      retentionMs: RETENTION_MS,
+      segmentAgeMs: RETENTION_MS,
+      cleanup: "delete",
+      flush: "batch",
+    } as const;
     await topic.describe({ signal }).catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
       return topic.create({ partitions: 1, settings, ifNotExists: true, signal });
@@ -48,13 +54,19 @@ export class Tickets {
   async draw(): Promise<Ticket> {
     // The id is read first, so that an offset of a deleted topic never gets the id of its successor.
     const topicId = await this.#topicId();
-    const append = (tx: Transaction): void => Object.values(STEP).forEach(() => tx.send(this.#topic, "", { partition: 0 }));
+    const append = (tx: Transaction): void =>
+      Object.values(STEP).forEach(() => tx.send(this.#topic, "", { partition: 0 }));
     const [first, second] = (await this.#quire.transaction(append, { signal: this.#signal })).records;
-    if (first === undefined || second?.offset !== first.offset + 1) throw new QuireError("CONFLICT", "another relay has drawn a ticket at the same time");
+    if (first === undefined || second?.offset !== first.offset + 1)
+      throw new QuireError("CONFLICT", "another relay has drawn a ticket at the same time");
     return { topicId, offset: first.offset };
   }
 
-  /** Commits the records that `stage` adds, unless the ticket was used. @throws QuireError the errors of `Quire.transaction` */
+  /**
+   * Commits the records that `stage` adds, unless the ticket was used.
+   *
+   * @throws QuireError the errors of `Quire.transaction`
+   */
   deliver(ticket: Ticket, stage: (tx: Transaction) => void): Promise<TicketOutcome> {
     return this.#use(ticket, "delivered", stage);
   }
@@ -64,14 +76,27 @@ export class Tickets {
     return this.#use(ticket, "void", () => {});
   }
 
-  async #use({ topicId, offset }: Ticket, wanted: keyof typeof STEP, stage: (tx: Transaction) => void): Promise<TicketOutcome> {
+  async #use(
+    { topicId, offset }: Ticket,
+    wanted: keyof typeof STEP,
+    stage: (tx: Transaction) => void,
+  ): Promise<TicketOutcome> {
     const { name } = this.#topic;
     if (topicId !== (await this.#topicId())) return "unknown";
-    // The topic can still be replaced before the commit. In a shared group, this ticket would then use up the new topic's ticket with the same offset.
+    // The topic can still be replaced before the commit. In a shared group, this ticket would then use up the new
+    // topic's ticket with the same offset.
     const group = `${name}.${topicId}`;
     const run = (tx: Transaction): void => {
       stage(tx);
-      tx.offset = { group, memberId: "", generation: 0, topic: name, partition: 0, firstOffset: offset, offset: offset + STEP[wanted] };
+      tx.offset = {
+        group,
+        memberId: "",
+        generation: 0,
+        topic: name,
+        partition: 0,
+        firstOffset: offset,
+        offset: offset + STEP[wanted],
+      };
     };
     try {
       await this.#quire.transaction(run, { signal: this.#signal });
@@ -83,7 +108,10 @@ export class Tickets {
     }
   }
 
-  /** Asks the cluster each time. A relay does not notice that the topic was replaced, and the new topic uses the same offsets for other deliveries. */
+  /**
+   * Asks the cluster each time. A relay does not notice that the topic was replaced, and the new topic uses the same
+   * offsets for other deliveries.
+   */
   async #topicId(): Promise<string> {
     return (await this.#topic.describe({ signal: this.#signal })).topicId;
   }

@@ -1,14 +1,18 @@
 /**
- * The maximum wait in milliseconds that `AdaptiveLinger` returns. The wait is 0 if the last full batch took longer than `FILL_MS_MAX` to fill, or became full
- * more than `FILL_MS_MAX` ago.
+ * The maximum wait in milliseconds that `AdaptiveLinger` returns. The wait is 0 if the last full batch took longer than
+ * `FILL_MS_MAX` to fill, or became full more than `FILL_MS_MAX` ago.
  */
 const FILL_MS_MAX = 5;
-/** The wait that `AdaptiveLinger` returns is this many times as long as the last full batch took to fill, but at most `FILL_MS_MAX`. */
+/**
+ * The wait that `AdaptiveLinger` returns is this many times as long as the last full batch took to fill, but at most
+ * `FILL_MS_MAX`.
+ */
 const FILL_FACTOR = 2;
 
 /**
- * Calculates how long a new batch should wait for more records. Many small batches cost brokers more writes, syncs and messages than a few large ones. If
- * records fill a batch within milliseconds, fewer and larger batches save more time than the wait costs. If records arrive more slowly, the wait is 0.
+ * Calculates how long a new batch should wait for more records. Many small batches cost brokers more writes, syncs and
+ * messages than a few large ones. If records fill a batch within milliseconds, fewer and larger batches save more time
+ * than the wait costs. If records arrive more slowly, the wait is 0.
  */
 export class AdaptiveLinger {
   readonly #batchBytes: number;

@@ -3,7 +3,10 @@ import type { Metadata } from "../connection/metadata.js";
 import type { KnownLeader } from "../connection/metadata-cache.js";
 import { ConditionTimer } from "../shared/condition-timer.js";
 
-/** The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome counts as unknown. */
+/**
+ * The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome
+ * counts as unknown.
+ */
 const REPLACED_LEADER_MS = 200;
 
 export interface LeaderWatchParts {
@@ -16,7 +19,10 @@ export interface LeaderWatchParts {
   readonly onTopicLost: (error: QuireError) => void;
 }
 
-/** Compares the leader to which a partition sends with the one in the metadata, and notices a leader that is replaced or silent. */
+/**
+ * Compares the leader to which a partition sends with the one in the metadata, and notices a leader that is replaced or
+ * silent.
+ */
 export class LeaderWatch {
   readonly #parts: LeaderWatchParts;
   /** The leader that was used last. */
@@ -57,19 +63,25 @@ export class LeaderWatch {
   }
 
   /**
-   * Returns whether batches must stop waiting for a leader that was replaced and does not answer. Its process may be suspended, disconnected or dead.
+   * Returns whether batches must stop waiting for a leader that was replaced and does not answer. Its process may be
+   * suspended, disconnected or dead.
    *
    * @param awaited the address at which batches are in flight, if any
    */
   isReplaced(awaited: string | undefined, nowMs: number): boolean {
     const { known } = this;
-    const isElsewhere = awaited !== undefined && known !== undefined && known.address !== awaited && this.isLater(known);
+    const isElsewhere =
+      awaited !== undefined && known !== undefined && known.address !== awaited && this.isLater(known);
     if (this.#replaced.update(isElsewhere, nowMs) < REPLACED_LEADER_MS) return false;
     this.#replaced.reset();
     return true;
   }
 
-  /** Searches for the leader once batches have waited for `stallMs` without one. @param isWaiting whether they wait for an answer of the known leader */
+  /**
+   * Searches for the leader once batches have waited for `stallMs` without one.
+   *
+   * @param isWaiting whether they wait for an answer of the known leader
+   */
   searchIfSilent(isWaiting: boolean, nowMs: number): void {
     const { metadata, topic, stallMs, onTopicLost } = this.#parts;
     if (this.#silent.update(isWaiting || this.known === undefined, nowMs) < stallMs) return;

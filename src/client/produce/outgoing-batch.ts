@@ -12,7 +12,10 @@ import { jobSize } from "./record-size.js";
 import type { SendWindow, WindowEntry } from "./send-window.js";
 import type { BatchSequence } from "./sequence-counter.js";
 
-/** A record before it is encoded. Strings are written as UTF-8. An undefined `key` or `value` means that the record has no key or no value. */
+/**
+ * A record before it is encoded. Strings are written as UTF-8. An undefined `key` or `value` means that the record has
+ * no key or no value.
+ */
 export interface OutgoingRecord {
   readonly key: Uint8Array | undefined;
   readonly value: Uint8Array | string | undefined;
@@ -24,8 +27,8 @@ export interface OutgoingRecord {
 /** Receives the outcomes of records. One call reports consecutive records of a batch that share this completion. */
 export interface Completion {
   /**
-   * `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicateOf` is about this first record.
-   * `appendTimeMs` is set if the leader has replaced the timestamps.
+   * `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicateOf` is about
+   * this first record. `appendTimeMs` is set if the leader has replaced the timestamps.
    */
   acknowledged(partition: number, baseOffset: number, count: number, duplicateOf?: number, appendTimeMs?: number): void;
   rejected(error: QuireError, count: number): void;
@@ -88,7 +91,13 @@ export class OutgoingBatch implements QueuedBatch {
   readonly #compression: BatchCompression | undefined;
   #isCompressing = false;
 
-  constructor(partition: number, times: BatchTimes, baseTimestampMs: number, pool: EncoderPool, compression?: BatchCompression) {
+  constructor(
+    partition: number,
+    times: BatchTimes,
+    baseTimestampMs: number,
+    pool: EncoderPool,
+    compression?: BatchCompression,
+  ) {
     this.partition = partition;
     this.lingersUntilMs = times.lingersUntilMs;
     this.deadlineMs = times.deadlineMs;
@@ -120,7 +129,12 @@ export class OutgoingBatch implements QueuedBatch {
   /** Adds a record, and returns its encoded size in bytes. */
   add(record: OutgoingRecord, completion: Completion): number {
     assert(this.#encoder !== undefined && this.#message === undefined, "a closed batch takes no records");
-    let bytes = this.#encoder.append(record.key, record.value, record.timestampMs - this.#baseTimestampMs, record.headers);
+    let bytes = this.#encoder.append(
+      record.key,
+      record.value,
+      record.timestampMs - this.#baseTimestampMs,
+      record.headers,
+    );
     if (record.job !== undefined) {
       const keyHash = this.#compression && (record.key === undefined ? 0 : murmur2(record.key) >>> 0 || 1);
       this.jobs ??= [];
@@ -159,13 +173,22 @@ export class OutgoingBatch implements QueuedBatch {
   }
 
   acknowledge(baseOffset: number, duplicates: readonly Duplicate[] = [], appendTimeMs?: number): void {
-    // The encoder's buffer can be reused only when no stream needs its bytes. After a single attempt, the answer proves that they were sent. After several
-    // attempts, an earlier stream may still hold them.
+    // The encoder's buffer can be reused only when no stream needs its bytes. After a single attempt, the answer proves
+    // that they were sent. After several attempts, an earlier stream may still hold them.
     if (this.attempts === 1) this.#giveBackEncoder();
     if (!this.#settle("acknowledged")) return;
-    const originals = duplicates.length === 0 ? undefined : new Map(duplicates.map(({ position, originalOffset }) => [position, originalOffset]));
+    const originals =
+      duplicates.length === 0
+        ? undefined
+        : new Map(duplicates.map(({ position, originalOffset }) => [position, originalOffset]));
     for (const { completion, first, count } of this.#spans) {
-      completion.acknowledged(this.partition, baseOffset < 0 ? -1 : baseOffset + first, count, originals?.get(first), appendTimeMs);
+      completion.acknowledged(
+        this.partition,
+        baseOffset < 0 ? -1 : baseOffset + first,
+        count,
+        originals?.get(first),
+        appendTimeMs,
+      );
     }
     this.#notifySettled();
   }
@@ -187,7 +210,11 @@ export class OutgoingBatch implements QueuedBatch {
     const { isRoomy } = this.#encoder;
     const body = isRoomy ? this.#encoder.take() : this.#encoder.body;
     if (isRoomy) this.#giveBackEncoder();
-    const header = plainHeader(body, { recordCount: this.#records, baseTimestampMs: this.#baseTimestampMs, maxTimestampMs: this.#maxTimestampMs });
+    const header = plainHeader(body, {
+      recordCount: this.#records,
+      baseTimestampMs: this.#baseTimestampMs,
+      maxTimestampMs: this.#maxTimestampMs,
+    });
     return withBody(header, body);
   }
 

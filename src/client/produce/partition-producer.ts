@@ -53,7 +53,10 @@ export interface PartitionProducerParts {
 }
 
 export interface AppendOptions {
-  /** The time at which the program sent the record, in monotonic milliseconds. The delivery timeout of a batch counts from the `sentMs` of its first record. */
+  /**
+   * The time at which the program sent the record, in monotonic milliseconds. The delivery timeout of a batch counts
+   * from the `sentMs` of its first record.
+   */
   readonly sentMs: number;
   /** An upper bound for the encoded size of the record, in bytes. */
   readonly bytesAtMost: number;
@@ -69,16 +72,25 @@ export interface AppendOptions {
 }
 
 /**
- * The first record of a batch sets the batch's deadline, so later records can get less than the full delivery timeout. A record joins an open batch only if it
- * gets at least this fraction of the timeout, counted from the time at which it was sent.
+ * The first record of a batch sets the batch's deadline, so later records can get less than the full delivery timeout.
+ * A record joins an open batch only if it gets at least this fraction of the timeout, counted from the time at which it
+ * was sent.
  */
 const TIMEOUT_PART_MIN = 0.9;
 
-/** A broker accepts no gap within an epoch, so it has written the earlier batch too. A retry of that batch only returns its offset. */
+/**
+ * A broker accepts no gap within an epoch, so it has written the earlier batch too. A retry of that batch only returns
+ * its offset.
+ */
 const provesWritten = ({ sequence }: OutgoingBatch, earlier: OutgoingBatch): boolean =>
-  earlier.outcomeUnknown && sequence !== undefined && earlier.sequence?.epochs === sequence.epochs && earlier.sequence.epoch === sequence.epoch;
+  earlier.outcomeUnknown &&
+  sequence !== undefined &&
+  earlier.sequence?.epochs === sequence.epochs &&
+  earlier.sequence.epoch === sequence.epoch;
 
-/** Sends the records of one partition to its leader in batches. Retries until each record is acknowledged or rejected. */
+/**
+ * Sends the records of one partition to its leader in batches. Retries until each record is acknowledged or rejected.
+ */
 export class PartitionProducer {
   readonly topic: string;
   readonly partition: number;
@@ -93,10 +105,19 @@ export class PartitionProducer {
     this.topic = topic;
     this.partition = partition;
     this.#parts = parts;
-    this.#queue = new PartitionQueue<OutgoingBatch>({ inFlightMax: parts.options.inFlightBatchesMax, firstRun: parts.released.firstRun });
+    this.#queue = new PartitionQueue<OutgoingBatch>({
+      inFlightMax: parts.options.inFlightBatchesMax,
+      firstRun: parts.released.firstRun,
+    });
     this.#sequences = new SequenceCounter(parts.released);
     const onTopicLost = (error: QuireError): void => this.rejectWaiting(error);
-    this.#leader = new LeaderWatch({ topic, partition, metadata: parts.metadata, stallMs: parts.options.stallMs, onTopicLost });
+    this.#leader = new LeaderWatch({
+      topic,
+      partition,
+      metadata: parts.metadata,
+      stallMs: parts.options.stallMs,
+      onTopicLost,
+    });
   }
 
   get isEmpty(): boolean {
@@ -114,8 +135,8 @@ export class PartitionProducer {
   }
 
   /**
-   * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first check the size of the record and whether the
-   * send buffer has room.
+   * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first
+   * check the size of the record and whether the send buffer has room.
    */
   append(
     record: OutgoingRecord,
@@ -124,7 +145,11 @@ export class PartitionProducer {
   ): number {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
-    if (batch === undefined || batch.bytes + bytesAtMost > batchBytesMax || sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs) {
+    if (
+      batch === undefined ||
+      batch.bytes + bytesAtMost > batchBytesMax ||
+      sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs
+    ) {
       if (batch !== undefined && window !== undefined) window.fullBatches += 1;
       batch = this.#begin(record, sentMs, lingerMs);
       batch.window = window;
@@ -133,11 +158,18 @@ export class PartitionProducer {
     }
     const bytes = batch.add(record, completion);
     buffer.add(bytes);
-    if (batch.bytes >= Math.min(batchBytes ?? options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) this.closeBatch();
+    if (
+      batch.bytes >= Math.min(batchBytes ?? options.batchBytes, batchBytesMax) ||
+      batch.records >= limits.batchRecords
+    )
+      this.closeBatch();
     return bytes;
   }
 
-  /** Adds a record to the open batch if that has less than `bytesMax` so far, and room for further records. Returns its encoded size, or 0 if it was not added. */
+  /**
+   * Adds a record to the open batch if that has less than `bytesMax` so far, and room for further records. Returns its
+   * encoded size, or 0 if it was not added.
+   */
   extend(record: OutgoingRecord, completion: Completion, bytesMax: number): number {
     const batch = this.#queue.open;
     if (batch === undefined || batch.bytes >= bytesMax || batch.records + 1 >= limits.batchRecords) return 0;
@@ -156,8 +188,8 @@ export class PartitionProducer {
   }
 
   /**
-   * Sends all batches that can be sent now. Returns the monotonic time at which to call this method again, or infinity if no batch can be sent before the next
-   * event, such as an answer.
+   * Sends all batches that can be sent now. Returns the monotonic time at which to call this method again, or infinity
+   * if no batch can be sent before the next event, such as an answer.
    */
   send(nowMs: number, isFlushing: boolean): number {
     const { identity, connectionTo } = this.#parts;
@@ -181,7 +213,8 @@ export class PartitionProducer {
       if (batch === undefined) break;
       batch.attempts += 1;
       // With its sequence, the batch would be refused as fenced, because the batch before it has begun a new epoch.
-      if (batch.sequence !== undefined && !batch.outcomeUnknown && this.#sequences.followsGap(batch.sequence)) batch.sequence = undefined;
+      if (batch.sequence !== undefined && !batch.outcomeUnknown && this.#sequences.followsGap(batch.sequence))
+        batch.sequence = undefined;
       if (epochs !== undefined) batch.sequence ??= this.#sequences.next(epochs, batch.records);
       this.#sendBatch(connection, batch, nowMs);
     }
@@ -190,8 +223,10 @@ export class PartitionProducer {
 
   onResult(batch: OutgoingBatch, result: ProduceResult, nodeId: number): void {
     const { metadata, onChange } = this.#parts;
-    // A broker that has just deleted the topic does not name its id, so the cache could not tell that the answer is about a former topic.
-    if (result.leader !== null && batch.topicId === metadata.cache.topic(this.topic)?.topicId) metadata.hint(this.topic, this.partition, result.leader);
+    // A broker that has just deleted the topic does not name its id, so the cache could not tell that the answer is
+    // about a former topic.
+    if (result.leader !== null && batch.topicId === metadata.cache.topic(this.topic)?.topicId)
+      metadata.hint(this.topic, this.partition, result.leader);
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
       this.#leader.endSilence();
@@ -207,7 +242,9 @@ export class PartitionProducer {
     onChange(this);
   }
 
-  /** Handles a batch in flight that will get no answer. Queues it for a retry, or rejects it if a retry is not allowed. */
+  /**
+   * Handles a batch in flight that will get no answer. Queues it for a retry, or rejects it if a retry is not allowed.
+   */
   onOutcomeUnknown(batch: OutgoingBatch, cause: QuireError): void {
     const { options, onChange } = this.#parts;
     const unknown = outcomeUnknownError(this, cause.message, cause);
@@ -235,8 +272,8 @@ export class PartitionProducer {
   }
 
   /**
-   * Rejects expired batches, stops waiting for a leader that was replaced, and starts a search for the leader if none answers. Called regularly while there are
-   * batches.
+   * Rejects expired batches, stops waiting for a leader that was replaced, and starts a search for the leader if none
+   * answers. Called regularly while there are batches.
    */
   onTick(nowMs: number): void {
     this.#expire(nowMs);
@@ -264,8 +301,8 @@ export class PartitionProducer {
   }
 
   /**
-   * Resolves when all batches that are queued now are acknowledged or rejected. Waits for each batch and not only for the last one, because `rejectWaiting` can
-   * reject the last one while earlier ones are in flight.
+   * Resolves when all batches that are queued now are acknowledged or rejected. Waits for each batch and not only for
+   * the last one, because `rejectWaiting` can reject the last one while earlier ones are in flight.
    */
   async settled(): Promise<void> {
     await Promise.all(this.#queue.batches().map((batch) => new Promise<void>((resolve) => batch.whenSettled(resolve))));
@@ -304,7 +341,8 @@ export class PartitionProducer {
         partition: this.partition,
         acks: Acks[options.acks],
         timeoutMs: Math.max(1, Math.ceil(Math.min(options.requestTimeoutMs, batch.deadlineMs - nowMs))),
-        // A stream has one run for each partition, which belongs to the records outside of transactions. Sequences alone keep the order of a transaction.
+        // A stream has one run for each partition, which belongs to the records outside of transactions. Sequences
+        // alone keep the order of a transaction.
         run: transactional ? 0 : this.#queue.run,
         batch: withSequence(batch.message(), batch.sequence),
         jobs: batch.jobs,
@@ -319,13 +357,20 @@ export class PartitionProducer {
     if (error.status === "RESOURCE_EXHAUSTED") this.#leader.endSilence();
     if (error.retry === "idempotent") batch.outcomeUnknown = true;
     const { sequence, outcomeUnknown } = batch;
-    // Another partition may have renewed the epochs, which fences the earlier ones of a named producer in all partitions.
-    const isCurrent = sequence !== undefined && this.#sequences.isCurrent(sequence) && sequence.epochs === identity?.epochs();
+    // Another partition may have renewed the epochs, which fences the earlier ones of a named producer in all
+    // partitions.
+    const isCurrent =
+      sequence !== undefined && this.#sequences.isCurrent(sequence) && sequence.epochs === identity?.epochs();
     const isTopicReplaced = batch.topicId !== (metadata.cache.topic(this.topic)?.topicId ?? batch.topicId);
     const verdict =
       outcomeUnknown && isTopicReplaced
         ? "unknown"
-        : verdictOnWrite(error, { hasSequence: sequence !== undefined, isCurrent, outcomeUnknown, retryUnknown: options.retryUnknown });
+        : verdictOnWrite(error, {
+            hasSequence: sequence !== undefined,
+            isCurrent,
+            outcomeUnknown,
+            retryUnknown: options.retryUnknown,
+          });
     if (!batch.isSettled && (verdict === "resend" || verdict === "renumber")) {
       if (verdict === "renumber") {
         this.#sequences.leaveGap(sequence);
@@ -336,7 +381,8 @@ export class PartitionProducer {
     }
     // The topic was deleted, and may have been created again. The next send looks the topic up.
     if (error.reason === "TOPIC_NOT_FOUND") metadata.cache.forgetTopic(this.topic);
-    // With idempotence, a batch that is never written leaves a gap in the sequences, so the run cannot continue after it.
+    // With idempotence, a batch that is never written leaves a gap in the sequences, so the run cannot continue after
+    // it.
     this.#queue.rejected(batch, error.retry === "never" && sequence === undefined);
     const mayBeWritten = verdict === "unknown" || (outcomeUnknown && (sequence !== undefined || isRefusal(error)));
     batch.reject(mayBeWritten ? outcomeUnknownError(this, error.message, error) : error);
@@ -344,13 +390,22 @@ export class PartitionProducer {
     if (verdict === "fenced") onFenced(error);
   }
 
-  /** Queues the batch for a retry after a pause. There is no pause if a later leader is known, or after the first failure if another broker leads. */
+  /**
+   * Queues the batch for a retry after a pause. There is no pause if a later leader is known, or after the first
+   * failure if another broker leads.
+   */
   #retry(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
     const { options, ports } = this.#parts;
     this.#queue.failed(batch);
     const leader = this.#leader.known;
-    if (leader !== undefined && (this.#leader.isLater(leader) || (leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1))) return;
-    this.#queue.pauseUntil(ports.clock.monotonicMs() + retryDelayMs(this.#queue.failuresInRow, options, ports.random, error));
+    if (
+      leader !== undefined &&
+      (this.#leader.isLater(leader) || (leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1))
+    )
+      return;
+    this.#queue.pauseUntil(
+      ports.clock.monotonicMs() + retryDelayMs(this.#queue.failuresInRow, options, ports.random, error),
+    );
   }
 
   /** Gives up the sequence of a batch that is not sent again, and frees its memory. */
@@ -375,7 +430,12 @@ export class PartitionProducer {
       const isInFlight = this.#queue.inFlight.includes(batch);
       const connectionError = this.#connection?.lastError ?? identity?.error;
       batch.reject(
-        deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError, openingError: this.#openingError() }),
+        deadlineError(this, batch, {
+          isInFlight,
+          deliveryTimeoutMs: options.deliveryTimeoutMs,
+          connectionError,
+          openingError: this.#openingError(),
+        }),
       );
       if (!isInFlight) this.#giveUp(batch);
     }
@@ -392,6 +452,7 @@ export class PartitionProducer {
     if (!this.#leader.isReplaced(connection?.address, nowMs) || connection === undefined) return;
     connection.forget((attempt) => attempt.partition === this);
     const message = `broker ${connection.nodeId} no longer leads ${this.topic}/${this.partition} and does not answer`;
-    for (const batch of [...this.#queue.inFlight]) this.onOutcomeUnknown(batch, new QuireError("BROKER_UNREACHABLE", message));
+    for (const batch of [...this.#queue.inFlight])
+      this.onOutcomeUnknown(batch, new QuireError("BROKER_UNREACHABLE", message));
   }
 }

@@ -14,25 +14,33 @@ export interface QueuedBatch {
 }
 
 export interface PartitionQueueOptions {
-  /** The maximum number of batches in flight. At the beginning and after a failure, the maximum is 1 until the leader accepts a batch. */
+  /**
+   * The maximum number of batches in flight. At the beginning and after a failure, the maximum is 1 until the leader
+   * accepts a batch.
+   */
   readonly inFlightMax: number;
   /** The number of the first run. Default: 1. */
   readonly firstRun?: number;
 }
 
 /**
- * Queues the batches of one partition. Decides which batch `PartitionProducer` sends next, and how an answer affects the other batches.
+ * Queues the batches of one partition. Decides which batch `PartitionProducer` sends next, and how an answer affects
+ * the other batches.
  *
- * To keep the records in order, batches are sent in numbered runs. A run begins with the oldest batch that is not acknowledged, and has no gaps. A broker that
- * refuses a batch for a temporary reason also refuses all later batches with the same run number. The next run begins only after every batch of the previous
- * run has been answered or given up. At the beginning and after a failure, only one batch is in flight until the leader accepts it, because a leader that
- * refuses it would also refuse further batches.
+ * To keep the records in order, batches are sent in numbered runs. A run begins with the oldest batch that is not
+ * acknowledged, and has no gaps. A broker that refuses a batch for a temporary reason also refuses all later batches
+ * with the same run number. The next run begins only after every batch of the previous run has been answered or given
+ * up. At the beginning and after a failure, only one batch is in flight until the leader accepts it, because a leader
+ * that refuses it would also refuse further batches.
  */
 export class PartitionQueue<Batch extends QueuedBatch> {
   readonly #options: PartitionQueueOptions;
   #nextOrder = 0;
   #open: Batch | undefined;
-  /** Closed batches that wait to be sent, oldest first. When a new run begins, the failed batches are added at the front. */
+  /**
+   * Closed batches that wait to be sent, oldest first. When a new run begins, the failed batches are added at the
+   * front.
+   */
   #waiting: Batch[] = [];
   /** Sent batches without an answer, oldest first. */
   #inFlight: Batch[] = [];
@@ -93,8 +101,8 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   }
 
   /**
-   * Returns the next batch to send, if one can be sent now, and counts it as in flight. Returns the open batch only when no other batch is in flight. Until
-   * then, new records join it.
+   * Returns the next batch to send, if one can be sent now, and counts it as in flight. Returns the open batch only
+   * when no other batch is in flight. Until then, new records join it.
    *
    * @param isFlushing whether to ignore `lingersUntilMs`
    */
@@ -112,8 +120,8 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   }
 
   /**
-   * Returns the monotonic time at which to call `take` again. Undefined while a batch is in flight or the next one is being compressed, because `take` is then
-   * called after the answer or the compression.
+   * Returns the monotonic time at which to call `take` again. Undefined while a batch is in flight or the next one is
+   * being compressed, because `take` is then called after the answer or the compression.
    */
   wakeMs(): number | undefined {
     if (this.#inFlight.length > 0 || this.#waiting[0]?.isReady === false) return undefined;
@@ -122,15 +130,18 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   }
 
   /**
-   * Removes a batch that was written. Also removes and returns the earlier batches that have failed: those whose outcome the broker reported as unknown, and
-   * refused ones if the broker ignores run numbers. The caller must reject them, because a retry could write them out of order.
+   * Removes a batch that was written. Also removes and returns the earlier batches that have failed: those whose
+   * outcome the broker reported as unknown, and refused ones if the broker ignores run numbers. The caller must reject
+   * them, because a retry could write them out of order.
    *
    * @param provesWritten whether an earlier batch stays for a retry, because the broker will recognise it as written
    */
   acknowledged(batch: Batch, provesWritten?: (acknowledged: Batch, earlier: Batch) => boolean): readonly Batch[] {
     this.#removeInFlight(batch);
     this.#failuresInRow = 0;
-    const overtaken = this.#failed.filter((failed) => failed.order < batch.order && provesWritten?.(batch, failed) !== true);
+    const overtaken = this.#failed.filter(
+      (failed) => failed.order < batch.order && provesWritten?.(batch, failed) !== true,
+    );
     if (overtaken.length > 0) this.#failed = this.#failed.filter((failed) => !overtaken.includes(failed));
     this.#window = this.#isRunBroken ? 1 : this.#options.inFlightMax;
     return overtaken;
@@ -159,7 +170,10 @@ export class PartitionQueue<Batch extends QueuedBatch> {
     this.#resumeMs = resumeMs;
   }
 
-  /** Lets the pauses begin with the shortest again. A new leader often refuses its first batch, but is ready a moment later. */
+  /**
+   * Lets the pauses begin with the shortest again. A new leader often refuses its first batch, but is ready a moment
+   * later.
+   */
   forgetFailures(): void {
     this.#failuresInRow = 0;
   }
@@ -169,8 +183,8 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   }
 
   /**
-   * Returns the batches whose deadline has passed, and removes those that are not in flight. Batches in flight stay until they are answered, which keeps the
-   * order.
+   * Returns the batches whose deadline has passed, and removes those that are not in flight. Batches in flight stay
+   * until they are answered, which keeps the order.
    */
   expire(nowMs: number): readonly Batch[] {
     const isExpired = (batch: Batch): boolean => batch.deadlineMs <= nowMs;

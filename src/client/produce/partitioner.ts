@@ -2,19 +2,24 @@ import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { Random } from "../../base/ports.js";
 
 const HANDOVER_MS_MAX = 5;
-/** A partition or leader gets no further records while it has this many more unanswered batches than it would have at the pace of the fastest one. */
+/**
+ * A partition or leader gets no further records while it has this many more unanswered batches than it would have at
+ * the pace of the fastest one.
+ */
 export const SURPLUS_BATCHES_MAX = 4;
 
 /** The leader of each partition. */
 type Leaders = readonly { readonly nodeId: number }[];
 
 /**
- * Chooses a partition for each record of a topic. A record with a key goes to the same partition as with Kafka's default partitioner. Records without a key go
- * to one partition until they fill a batch, which makes batches large, and then to another one (the sticky partitioner of KIP-480, as improved by KIP-794).
+ * Chooses a partition for each record of a topic. A record with a key goes to the same partition as with Kafka's
+ * default partitioner. Records without a key go to one partition until they fill a batch, which makes batches large,
+ * and then to another one (the sticky partitioner of KIP-480, as improved by KIP-794).
  *
- * The next sticky partition is chosen from two random ones: the one with fewer unanswered batches (Mitzenmacher, The Power of Two Choices in Randomized Load
- * Balancing). Partitions of equal speed therefore get about the same number of records. Both choices can be slow, however, and even a small share of the
- * records would fill the send buffer behind a very slow broker. A partition or leader with a backlog is therefore passed over.
+ * The next sticky partition is chosen from two random ones: the one with fewer unanswered batches (Mitzenmacher, The
+ * Power of Two Choices in Randomized Load Balancing). Partitions of equal speed therefore get about the same number of
+ * records. Both choices can be slow, however, and even a small share of the records would fill the send buffer behind a
+ * very slow broker. A partition or leader with a backlog is therefore passed over.
  */
 export class Partitioner {
   readonly #random: Random;
@@ -29,9 +34,14 @@ export class Partitioner {
 
   /**
    * @param pendingBatches returns how many batches of a partition are not answered yet
-   * @param leadersUnderLoad returns undefined while too few bytes are unanswered for a backlog, which saves a visit to every partition
+   * @param leadersUnderLoad returns undefined while too few bytes are unanswered for a backlog, which saves a visit to
+   *   every partition
    */
-  constructor(random: Random, pendingBatches: (partition: number) => number, leadersUnderLoad: () => Leaders | undefined = () => undefined) {
+  constructor(
+    random: Random,
+    pendingBatches: (partition: number) => number,
+    leadersUnderLoad: () => Leaders | undefined = () => undefined,
+  ) {
     this.#random = random;
     this.#pendingBatches = pendingBatches;
     this.#leadersUnderLoad = leadersUnderLoad;
@@ -50,11 +60,12 @@ export class Partitioner {
   }
 
   /**
-   * Must be called before a record without a key begins a batch, because another partition then makes no batch smaller. An idle partition is left
-   * once it has got a record, which spreads the records of a slow producer.
+   * Must be called before a record without a key begins a batch, because another partition then makes no batch smaller.
+   * An idle partition is left once it has got a record, which spreads the records of a slow producer.
    *
-   * Returns how long the batch should wait for more records, in milliseconds. In a busy partition, it would have waited for the batch in flight. It waits about
-   * as long in the next one, because each change would otherwise cost a round of replication for a few records.
+   * Returns how long the batch should wait for more records, in milliseconds. In a busy partition, it would have waited
+   * for the batch in flight. It waits about as long in the next one, because each change would otherwise cost a round
+   * of replication for a few records.
    */
   beginBatch(partitions: number, nowMs: number): number {
     const lastBatchMs = nowMs - this.#batchBeganMs;
@@ -68,8 +79,8 @@ export class Partitioner {
   }
 
   /**
-   * Counts the bytes of a record in the sticky partition. After `batchBytes`, another partition is chosen: with the next batch if this one has room and leaves
-   * next, and otherwise at once.
+   * Counts the bytes of a record in the sticky partition. After `batchBytes`, another partition is chosen: with the
+   * next batch if this one has room and leaves next, and otherwise at once.
    */
   add(bytes: number, partitions: number, batchBytes: number, hasOpenBatch: boolean): void {
     this.#bytes += bytes;
@@ -88,7 +99,10 @@ export class Partitioner {
     this.#sticky = leaders === undefined ? chosen : this.#withoutBacklog(chosen, leaders);
   }
 
-  /** Returns `chosen`, or the partition with the fewest batches among those without a backlog. That can be the current one. */
+  /**
+   * Returns `chosen`, or the partition with the fewest batches among those without a backlog. That can be the current
+   * one.
+   */
   #withoutBacklog(chosen: number, leaders: Leaders): number {
     const loads = new Map<number, { partitions: number; batches: number }>();
     const partitions = leaders.map(({ nodeId }, partition) => {
@@ -102,7 +116,10 @@ export class Partitioner {
     const fewest = partitions.reduce((min, { batches }) => Math.min(min, batches), Number.POSITIVE_INFINITY);
     // Leaders count too, because one batch in each of many partitions can fill the buffer.
     const meanMin = Math.min(...[...loads.values()].map((leader) => leader.batches / leader.partitions));
-    const free = partitions.filter(({ batches, leader }) => Math.max(batches - fewest, leader.batches - leader.partitions * meanMin) < SURPLUS_BATCHES_MAX);
+    const free = partitions.filter(
+      ({ batches, leader }) =>
+        Math.max(batches - fewest, leader.batches - leader.partitions * meanMin) < SURPLUS_BATCHES_MAX,
+    );
     if (free.length === 0 || free.some(({ partition }) => partition === chosen)) return chosen;
     const freeFewest = free.reduce((min, { batches }) => Math.min(min, batches), Number.POSITIVE_INFINITY);
     const best = free.filter(({ batches }) => batches === freeFewest);

@@ -4,8 +4,9 @@ interface PinnedBatch {
 }
 
 /**
- * Measures the pinned batches in a window: those whose partition is given by a key or by the program. Fast partitions acknowledge them at once while a slow one
- * builds a queue, so the delays of the acknowledged batches show that queue much too late.
+ * Measures the pinned batches in a window: those whose partition is given by a key or by the program. Fast partitions
+ * acknowledge them at once while a slow one builds a queue, so the delays of the acknowledged batches show that queue
+ * much too late.
  */
 export class PinnedLoad {
   /** Oldest first. */

@@ -49,8 +49,8 @@ export interface ProduceConnectionEvents<Token> {
   /** Called with the broker's result for an attempt, unless `forget` has removed the attempt. */
   onResult(token: Token, result: ProduceResult): void;
   /**
-   * Called when the stream has ended or could not be opened. `unanswered` contains the attempts without a result, oldest first. Their outcome is unknown.
-   * Afterwards, `open` can be called again.
+   * Called when the stream has ended or could not be opened. `unanswered` contains the attempts without a result,
+   * oldest first. Their outcome is unknown. Afterwards, `open` can be called again.
    */
   onClosed(error: QuireError, unanswered: readonly Token[]): void;
 }
@@ -58,8 +58,8 @@ export interface ProduceConnectionEvents<Token> {
 type Call = grpc.ClientDuplexStream<Init<ProduceRequest>, ProduceResponse>;
 
 /**
- * Sends batches to one broker on a `Produce` stream, and finds the attempt to which each result belongs. `PartitionProducer` orders the batches and retries
- * them.
+ * Sends batches to one broker on a `Produce` stream, and finds the attempt to which each result belongs.
+ * `PartitionProducer` orders the batches and retries them.
  */
 export class ProduceConnection<Token extends object> {
   readonly nodeId: number;
@@ -98,11 +98,16 @@ export class ProduceConnection<Token extends object> {
     return this.#call !== undefined && !this.#isOutdated && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX;
   }
 
-  /** The reason why batches are late: a quota, or else the error of the last stream that failed or could not be opened. */
+  /**
+   * The reason why batches are late: a quota, or else the error of the last stream that failed or could not be opened.
+   */
   get lastError(): QuireError | undefined {
-    if (this.#throttle === undefined || !this.isThrottled(this.#parts.ports.clock.monotonicMs())) return this.#lastError;
+    if (this.#throttle === undefined || !this.isThrottled(this.#parts.ports.clock.monotonicMs()))
+      return this.#lastError;
     const { quota, limit } = this.#throttle;
-    const message = `a quota limits ${quota} to ${limit} at the broker at ${this.address}; send less, or raise the quota or deliveryTimeoutMs`;
+    const message =
+      `a quota limits ${quota} to ${limit} at the broker at ${this.address}; ` +
+      "send less, or raise the quota or deliveryTimeoutMs";
     return new QuireError("THROTTLED", message, { details: { quota, limit } });
   }
 
@@ -112,8 +117,8 @@ export class ProduceConnection<Token extends object> {
   }
 
   /**
-   * Starts to open the stream if it is closed. `onWritable` or `onClosed` reports the result. During the pause after a failure, does nothing and returns the
-   * monotonic time at which the pause ends. Otherwise returns infinity.
+   * Starts to open the stream if it is closed. `onWritable` or `onClosed` reports the result. During the pause after a
+   * failure, does nothing and returns the monotonic time at which the pause ends. Otherwise returns infinity.
    */
   open(nowMs: number): number {
     if (this.#resumeMs > nowMs) return this.#resumeMs;
@@ -126,7 +131,9 @@ export class ProduceConnection<Token extends object> {
   send(token: Token, produce: OutgoingProduce): void {
     assert(this.#call !== undefined, "batches are sent on an open stream");
     const bytes =
-      produce.batch.body.length + ENVELOPE_BYTES + (produce.jobs?.reduce((sum, { options }) => sum + (options === null ? 0 : jobSize(options)), 0) ?? 0);
+      produce.batch.body.length +
+      ENVELOPE_BYTES +
+      (produce.jobs?.reduce((sum, { options }) => sum + (options === null ? 0 : jobSize(options)), 0) ?? 0);
     if (this.#pendingBytes > 0 && this.#pendingBytes + bytes > limits.sharedMessageBytes) this.flush();
     const correlationId = this.#nextCorrelationId++;
     if (this.#unanswered.size === 0) this.#lastResponseMs = this.#parts.ports.clock.monotonicMs();
@@ -154,10 +161,14 @@ export class ProduceConnection<Token extends object> {
 
   /** Removes the attempts for which `isForgotten` returns true. Their results are ignored. */
   forget(isForgotten: (token: Token) => boolean): void {
-    for (const [correlationId, token] of this.#unanswered) if (isForgotten(token)) this.#unanswered.delete(correlationId);
+    for (const [correlationId, token] of this.#unanswered)
+      if (isForgotten(token)) this.#unanswered.delete(correlationId);
   }
 
-  /** Whether attempts have been unanswered for `stallMs` while the broker sent nothing. Returns true at most once per `stallMs`. */
+  /**
+   * Whether attempts have been unanswered for `stallMs` while the broker sent nothing. Returns true at most once per
+   * `stallMs`.
+   */
   isStalled(nowMs: number): boolean {
     const { stallMs } = this.#parts.options;
     const silentMs = this.#unanswered.size === 0 ? 0 : nowMs - this.#lastResponseMs;
@@ -176,8 +187,8 @@ export class ProduceConnection<Token extends object> {
   }
 
   /**
-   * Whether the client has a newer credential than the stream. The stream is then replaced as soon as all batches are answered. If it ran until its credential
-   * expires, the outcome of the batches in flight would be unknown.
+   * Whether the client has a newer credential than the stream. The stream is then replaced as soon as all batches are
+   * answered. If it ran until its credential expires, the outcome of the batches in flight would be unknown.
    */
   get #isOutdated(): boolean {
     return this.#header !== this.#parts.connections.credentials.current.header;
@@ -220,7 +231,9 @@ export class ProduceConnection<Token extends object> {
       }
     });
     call.on("error", (error: grpc.ServiceError) => this.#lost(call, fromGrpcError(error)));
-    call.on("end", () => this.#lost(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the produce stream`)));
+    call.on("end", () =>
+      this.#lost(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the produce stream`)),
+    );
   }
 
   #lost(call: Call, error: QuireError): void {
@@ -247,15 +260,17 @@ export class ProduceConnection<Token extends object> {
   }
 
   /**
-   * Reports the failure, and sets the pause before the next attempt to connect. If the first failure leaves batches unanswered, there is no pause, so that
-   * these batches are soon sent again.
+   * Reports the failure, and sets the pause before the next attempt to connect. If the first failure leaves batches
+   * unanswered, there is no pause, so that these batches are soon sent again.
    */
   #failed(error: QuireError, unanswered: readonly Token[]): void {
     const { ports, options } = this.#parts;
     this.#failuresInRow += 1;
     this.#lastError = error;
     if (unanswered.length === 0 || this.#failuresInRow > 1) {
-      this.#resumeMs = ports.clock.monotonicMs() + retryDelayMs(this.#failuresInRow, options, ports.random, "quota" in error.details ? error : undefined);
+      this.#resumeMs =
+        ports.clock.monotonicMs() +
+        retryDelayMs(this.#failuresInRow, options, ports.random, "quota" in error.details ? error : undefined);
     }
     this.#events.onClosed(error, unanswered);
   }

@@ -11,7 +11,10 @@ export interface ProducerIdentityEvents {
   onRefused(error: QuireError): void;
 }
 
-/** Requests a producer id and its epochs from the cluster: before the first record is sent, and again after all epochs have been used. */
+/**
+ * Requests a producer id and its epochs from the cluster: before the first record is sent, and again after all epochs
+ * have been used.
+ */
 export class ProducerIdentity {
   readonly #calls: Calls;
   /** Empty for a producer without a name. */
@@ -22,15 +25,23 @@ export class ProducerIdentity {
   #error: QuireError | undefined;
   #requesting: Promise<void> | undefined;
 
-  constructor(calls: Calls, { producer, requestTimeoutMs, deliveryTimeoutMs }: ClientOptions, events: ProducerIdentityEvents) {
+  constructor(
+    calls: Calls,
+    { producer, requestTimeoutMs, deliveryTimeoutMs }: ClientOptions,
+    events: ProducerIdentityEvents,
+  ) {
     this.#calls = calls;
     this.#name = producer;
-    // The request times out before the sends that wait for it, so that the errors of these sends can name the error of the request.
+    // The request times out before the sends that wait for it, so that the errors of these sends can name the error of
+    // the request.
     this.#timeoutMs = Math.min(requestTimeoutMs, deliveryTimeoutMs / 2);
     this.#events = events;
   }
 
-  /** The error of the last completed request for a producer id. Undefined if that request succeeded, or if none has ended yet. */
+  /**
+   * The error of the last completed request for a producer id. Undefined if that request succeeded, or if none has
+   * ended yet.
+   */
   get error(): QuireError | undefined {
     return this.#error;
   }
@@ -62,7 +73,11 @@ export class ProducerIdentity {
   async #request(): Promise<void> {
     try {
       // A retry may get a second id. This is harmless, because nothing was written with the first one.
-      const { producerId, epoch, epochs } = await this.#calls.call(produceService.InitProducer, { name: this.#name }, { timeoutMs: this.#timeoutMs });
+      const { producerId, epoch, epochs } = await this.#calls.call(
+        produceService.InitProducer,
+        { name: this.#name },
+        { timeoutMs: this.#timeoutMs },
+      );
       this.#epochs = { producerId, firstEpoch: epoch, lastEpoch: epoch + epochs - 1 };
       this.#error = undefined;
       this.#events.onKnown();

@@ -29,7 +29,8 @@ export interface TransactionOfPartition {
 const TICK_MS = 100;
 
 /**
- * Sends all records of one client. Each partition has a `PartitionProducer`, and each broker has a `ProduceConnection`. All partitions share one timer.
+ * Sends all records of one client. Each partition has a `PartitionProducer`, and each broker has a `ProduceConnection`.
+ * All partitions share one timer.
  */
 export class Producer {
   readonly buffer: SendBuffer;
@@ -56,13 +57,22 @@ export class Producer {
   #isClosed = false;
   #fencedBy: QuireError | undefined;
 
-  constructor(options: ClientOptions, ports: ClientPorts, metadata: Metadata, connections: Connections, compressor?: BatchCompressor) {
+  constructor(
+    options: ClientOptions,
+    ports: ClientPorts,
+    metadata: Metadata,
+    connections: Connections,
+    compressor?: BatchCompressor,
+  ) {
     this.#options = options;
     this.#ports = ports;
     this.#metadata = metadata;
     this.#connections = connections;
     this.buffer = new SendBuffer(options.bufferBytesMax, options.sendsWaitingMax);
-    const identityEvents = { onKnown: () => this.#scheduleAll(), onRefused: (error: QuireError) => this.#rejectWaiting(error) };
+    const identityEvents = {
+      onKnown: () => this.#scheduleAll(),
+      onRefused: (error: QuireError) => this.#rejectWaiting(error),
+    };
     this.#identity = options.idempotence ? new ProducerIdentity(metadata.calls, options, identityEvents) : undefined;
     this.#parts = {
       options,
@@ -90,22 +100,35 @@ export class Producer {
     return this.#isStopped;
   }
 
-  /** The error with which a broker reported that another client uses the name of this producer. All later records are rejected with it. */
+  /**
+   * The error with which a broker reported that another client uses the name of this producer. All later records are
+   * rejected with it.
+   */
   get fencedBy(): QuireError | undefined {
     return this.#fencedBy;
   }
 
   partition(topic: string, partition: number, transaction?: TransactionOfPartition): PartitionProducer {
     this.#metadata.follow(topic);
-    return new PartitionProducer(topic, partition, transaction === undefined ? this.#parts : this.#partsFor(transaction));
+    return new PartitionProducer(
+      topic,
+      partition,
+      transaction === undefined ? this.#parts : this.#partsFor(transaction),
+    );
   }
 
-  /** Returns the id and the epochs of the client's name, or undefined if it has none. @throws QuireError the error of the request for them */
+  /**
+   * Returns the id and the epochs of the client's name, or undefined if it has none.
+   *
+   * @throws QuireError the error of the request for them
+   */
   async namedInstance(): Promise<ProducerEpochs | undefined> {
     return this.#options.producer === "" ? undefined : await this.#identity?.known();
   }
 
-  /** Resolves when every record that is in the send buffer now, or waits for room there, is acknowledged or rejected. */
+  /**
+   * Resolves when every record that is in the send buffer now, or waits for room there, is acknowledged or rejected.
+   */
   async flush(): Promise<void> {
     this.#flushes += 1;
     try {
@@ -136,11 +159,31 @@ export class Producer {
   }
 
   #partsFor({ epochs, timeoutMs, onAccepted, onGap }: TransactionOfPartition): PartitionProducerParts {
-    const { ports, metadata, buffer, encoders, released, compressor, connectionTo, onBusy, onIdle, onChange } = this.#parts;
-    const options = this.#transactionOptions.get(timeoutMs) ?? { ...this.#options, acks: "quorum", deliveryTimeoutMs: timeoutMs };
+    const { ports, metadata, buffer, encoders, released, compressor, connectionTo, onBusy, onIdle, onChange } =
+      this.#parts;
+    const options = this.#transactionOptions.get(timeoutMs) ?? {
+      ...this.#options,
+      acks: "quorum",
+      deliveryTimeoutMs: timeoutMs,
+    };
     this.#transactionOptions.set(timeoutMs, options);
     const identity = { epochs: () => epochs, renew: onGap, error: undefined };
-    return { options, ports, metadata, buffer, encoders, released, compressor, identity, onAccepted, connectionTo, onFenced: onGap, onBusy, onIdle, onChange };
+    return {
+      options,
+      ports,
+      metadata,
+      buffer,
+      encoders,
+      released,
+      compressor,
+      identity,
+      onAccepted,
+      connectionTo,
+      onFenced: onGap,
+      onBusy,
+      onIdle,
+      onChange,
+    };
   }
 
   /** Schedules one call to `#run` for all partitions that change in this turn of the event loop. */
@@ -196,7 +239,10 @@ export class Producer {
       onClosed: (error, unanswered) => {
         if (!isRefusal(error)) this.#metadata.suspect(nodeId);
         // Only a credential that expires or is revoked ends a stream that the broker has accepted.
-        const isUnread = error.reason === "CREDENTIALS_REQUIRED" || error.reason === "ENCRYPTION_REQUIRED" || error.reason === "TLS_FAILED";
+        const isUnread =
+          error.reason === "CREDENTIALS_REQUIRED" ||
+          error.reason === "ENCRYPTION_REQUIRED" ||
+          error.reason === "TLS_FAILED";
         for (const { partition, batch } of unanswered) {
           if (isUnread) partition.onUnread(batch, error, nodeId);
           else partition.onOutcomeUnknown(batch, error);
@@ -212,12 +258,16 @@ export class Producer {
 
   #fence(error: QuireError): void {
     this.#fencedBy = error;
-    this.#options.logger.error({ error, producer: this.#options.producer }, "another client uses the name of this producer; this client can no longer send");
+    this.#options.logger.error(
+      { error, producer: this.#options.producer },
+      "another client uses the name of this producer; this client can no longer send",
+    );
     this.#rejectWaiting(error);
   }
 
   #rejectLedBy(nodeId: number, error: QuireError): void {
-    for (const each of this.#busy) if (this.#metadata.cache.leader(each.topic, each.partition)?.nodeId === nodeId) each.rejectWaiting(error);
+    for (const each of this.#busy)
+      if (this.#metadata.cache.leader(each.topic, each.partition)?.nodeId === nodeId) each.rejectWaiting(error);
   }
 
   #rejectWaiting(error: QuireError): void {

@@ -1,8 +1,9 @@
 import type { ProducerEpochs } from "./sequence-counter.js";
 
 /**
- * The highest epoch and run number of all released partition producers. Brokers still remember these numbers, so a new partition producer begins above them. In
- * a used epoch, a broker would take new batches for duplicates, and acknowledge them without writing them.
+ * The highest epoch and run number of all released partition producers. Brokers still remember these numbers, so a new
+ * partition producer begins above them. In a used epoch, a broker would take new batches for duplicates, and
+ * acknowledge them without writing them.
  */
 export class ReleasedNumbers {
   readonly #epochs = new WeakMap<ProducerEpochs, number>();

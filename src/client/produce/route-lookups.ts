@@ -4,8 +4,9 @@ import type { ClientOptions } from "../options/connect-options.js";
 import type { SendBuffer, WaitingSend } from "./send-buffer.js";
 
 /**
- * Delays sends while their topic or partition is being looked up. The client does not know a topic before its first use, and another client may have just added
- * a partition. Keeps the order of the sends. For each topic, records with a total size of `bufferBytesMax` can wait, and then `sendsWaitingMax` further sends.
+ * Delays sends while their topic or partition is being looked up. The client does not know a topic before its first
+ * use, and another client may have just added a partition. Keeps the order of the sends. For each topic, records with a
+ * total size of `bufferBytesMax` can wait, and then `sendsWaitingMax` further sends.
  */
 export class RouteLookups {
   readonly #topic: string;
@@ -46,8 +47,8 @@ export class RouteLookups {
   }
 
   /**
-   * Looks up the topic, and then admits the send when the send buffer has room. Refuses the send if the lookup fails, for example because the topic does not
-   * exist.
+   * Looks up the topic, and then admits the send when the send buffer has room. Refuses the send if the lookup fails,
+   * for example because the topic does not exist.
    *
    * @param bytes the size of the record
    */
@@ -55,7 +56,10 @@ export class RouteLookups {
     this.#wait(this.lookUpTopic(), send, bytes);
   }
 
-  /** Begins or joins the lookup of the topic. Callbacks of this promise and waiting sends continue in the order in which they were added. */
+  /**
+   * Begins or joins the lookup of the topic. Callbacks of this promise and waiting sends continue in the order in which
+   * they were added.
+   */
   lookUpTopic(): Promise<void> {
     this.#topicLookup ??= this.#lookUp(() => {
       this.#topicLookup = undefined;
@@ -63,9 +67,13 @@ export class RouteLookups {
     return this.#topicLookup;
   }
 
-  /** Looks up the partition, and then admits the send when the send buffer has room, even if the partition does not exist. */
+  /**
+   * Looks up the partition, and then admits the send when the send buffer has room, even if the partition does not
+   * exist.
+   */
   waitForPartition(partition: number, send: WaitingSend, bytes: number): void {
-    const lookup = this.#partitionLookups.get(partition) ?? this.#lookUp(() => this.#partitionLookups.delete(partition), partition);
+    const lookup =
+      this.#partitionLookups.get(partition) ?? this.#lookUp(() => this.#partitionLookups.delete(partition), partition);
     this.#partitionLookups.set(partition, lookup);
     this.#wait(lookup, send, bytes);
   }
@@ -76,8 +84,11 @@ export class RouteLookups {
   }
 
   #lookUp(done: () => void, partition?: number): Promise<void> {
-    const lookup = this.#metadata.topic(this.#topic, { timeoutMs: this.#options.deliveryTimeoutMs }, partition).then(() => {});
-    // `done` is registered first, so it runs before the waiting sends continue. Later sends therefore do not join a lookup that has ended.
+    const lookup = this.#metadata
+      .topic(this.#topic, { timeoutMs: this.#options.deliveryTimeoutMs }, partition)
+      .then(() => {});
+    // `done` is registered first, so it runs before the waiting sends continue. Later sends therefore do not join a
+    // lookup that has ended.
     lookup.then(done, done);
     return lookup;
   }
@@ -105,7 +116,9 @@ export class RouteLookups {
   }
 
   #tooManySends(): QuireError {
-    const message = `${this.#bytes} bytes wait until the partitions of topic ${this.#topic} are known (bufferBytesMax, sendsWaitingMax)`;
+    const message =
+      `${this.#bytes} bytes wait until the partitions of topic ${this.#topic} are known (bufferBytesMax, ` +
+      "sendsWaitingMax)";
     return new QuireError("BUFFER_FULL", `${message}; await the promises that send returns, or use sendAll`);
   }
 }

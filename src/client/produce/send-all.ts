@@ -18,16 +18,21 @@ export interface SendAllOptions<Value> {
   readonly timestampMs?: (value: Value) => number | undefined;
   /** Returns the options with which queue groups deliver each record, such as `priority` and `delayMs`. */
   readonly job?: (value: Value) => SendJobOptions | undefined;
-  /** The number of the partition for all records. Default: the partition of each record's key, or any partition if there is no key. */
+  /**
+   * The number of the partition for all records. Default: the partition of each record's key, or any partition if there
+   * is no key.
+   */
   readonly partition?: number;
   /**
-   * Called when records are acknowledged. `acknowledged` is the number of all records acknowledged so far, and `partition` is the partition of the latest ones.
-   * If it throws, `sendAll` takes no further values, and rejects with that error.
+   * Called when records are acknowledged. `acknowledged` is the number of all records acknowledged so far, and
+   * `partition` is the partition of the latest ones. If it throws, `sendAll` takes no further values, and rejects with
+   * that error.
    */
   readonly onProgress?: (acknowledged: number, partition: number) => void;
   /**
-   * Cancels `sendAll`, which then rejects with the signal's reason. While `sendAll` waits for an asynchronous iterable, it rejects only when the iterable
-   * yields a value or ends. Records that are already in the send buffer may still be written.
+   * Cancels `sendAll`, which then rejects with the signal's reason. While `sendAll` waits for an asynchronous iterable,
+   * it rejects only when the iterable yields a value or ends. Records that are already in the send buffer may still be
+   * written.
    */
   readonly signal?: AbortSignal;
 }
@@ -35,10 +40,13 @@ export interface SendAllOptions<Value> {
 export interface SendAllResult {
   readonly records: number;
   /**
-   * The number and the offsets of the sent records, by partition number. Other records can be between `firstOffset` and `lastOffset`. Both offsets are -1 with
-   * `acks: "none"`.
+   * The number and the offsets of the sent records, by partition number. Other records can be between `firstOffset` and
+   * `lastOffset`. Both offsets are -1 with `acks: "none"`.
    */
-  readonly partitions: ReadonlyMap<number, { readonly records: number; readonly firstOffset: number; readonly lastOffset: number }>;
+  readonly partitions: ReadonlyMap<
+    number,
+    { readonly records: number; readonly firstOffset: number; readonly lastOffset: number }
+  >;
 }
 
 const SEND_ALL_NAMES = [...SEND_NAMES, "job", "onProgress"];
@@ -48,7 +56,9 @@ const PER_VALUE_NAMES = ["key", "headers", "timestampMs", "job"] as const;
 const RECORDS_PER_TURN = 1_000;
 /** The time after which the event loop can run other work, however few records there were. */
 const TURN_MS_MAX = 50;
-/** The clock is usually read once for this many records, because reading it costs as much as encoding a small record. */
+/**
+ * The clock is usually read once for this many records, because reading it costs as much as encoding a small record.
+ */
 const RECORDS_PER_CLOCK_READ = 8;
 
 /** @internal */
@@ -102,7 +112,10 @@ async function sendAsync<Value>(
   }
 }
 
-/** Begins to send in a callback of the topic's lookup. After an `await`, the sends that have joined the lookup later would come first. */
+/**
+ * Begins to send in a callback of the topic's lookup. After an `await`, the sends that have joined the lookup later
+ * would come first.
+ */
 async function sendAfterLookup<Value>(
   values: Iterable<Value>,
   options: SendAllOptions<Value>,
@@ -133,7 +146,10 @@ function resumed<Value>(first: IteratorResult<Value>, iterator: Iterator<Value>)
   return { [Symbol.iterator]: () => ({ next, return: () => iterator.return?.() ?? { done: true, value: undefined } }) };
 }
 
-/** Sends the values of a synchronous iterable without a promise for each record, which allows up to a million records per second. */
+/**
+ * Sends the values of a synchronous iterable without a promise for each record, which allows up to a million records
+ * per second.
+ */
 async function sendSync<Value>(
   values: Iterable<Value>,
   options: SendAllOptions<Value>,
@@ -146,8 +162,8 @@ async function sendSync<Value>(
   let sentMs = 0;
   const pace = new Pace(writer.window, signal);
   const turn = new Turn(clock);
-  // The window does not interrupt the records of the first turn. If the topic is known and there is room, they are in the send buffer when the program calls
-  // `send`, `flush` or `close`.
+  // The window does not interrupt the records of the first turn. If the topic is known and there is room, they are in
+  // the send buffer when the program calls `send`, `flush` or `close`.
   let isPaced = false;
   for (const value of values) {
     const isTurnOver: boolean = ++records % RECORDS_PER_TURN === 0 || (isPaced && wallMs >= 0 && turn.isLong(sentMs));
@@ -159,7 +175,8 @@ async function sendSync<Value>(
     if (outcome.hasFailed) return;
     // The first record can wait for room, which `flush` also waits for.
     isPaced ||= isTurnOver || (mustWait && records > 1);
-    const nowMs = mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
+    const nowMs =
+      mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
     const isSameMoment = nowMs === wallMs;
     if (!isSameMoment) sentMs = clock.monotonicMs();
     wallMs = nowMs;
@@ -174,7 +191,10 @@ async function sendSync<Value>(
   }
 }
 
-/** Measures how long `sendAll` has blocked the event loop. In that time, no batch is sent, but the delivery timeouts run. */
+/**
+ * Measures how long `sendAll` has blocked the event loop. In that time, no batch is sent, but the delivery timeouts
+ * run.
+ */
 class Turn {
   readonly #clock: Clock;
   #beganMs: number | undefined;
@@ -198,7 +218,10 @@ class Turn {
   }
 }
 
-/** Makes one call of `sendAll` wait for the window. After each wait, the call may fill a batch, so several calls take turns. */
+/**
+ * Makes one call of `sendAll` wait for the window. After each wait, the call may fill a batch, so several calls take
+ * turns.
+ */
 class Pace {
   readonly #window: SendWindow | undefined;
   readonly #signal: AbortSignal | undefined;
@@ -233,7 +256,12 @@ function room(writer: TopicWriter, signal: AbortSignal | undefined): Promise<voi
   return signal === undefined ? hasRoom : abortable(hasRoom, signal);
 }
 
-const bulkRequest = <Value>(value: Value, serializer: Serializer<Value>, nowMs: number, options: SendAllOptions<Value>): WriteRequest =>
+const bulkRequest = <Value>(
+  value: Value,
+  serializer: Serializer<Value>,
+  nowMs: number,
+  options: SendAllOptions<Value>,
+): WriteRequest =>
   writeRequest(
     value,
     serializer,
@@ -301,7 +329,11 @@ class BulkCompletion implements Completion {
     this.#checkDone();
   }
 
-  /** Waits until every record is acknowledged or rejected. @throws QuireError the first failure, with the number of acknowledged records */
+  /**
+   * Waits until every record is acknowledged or rejected.
+   *
+   * @throws QuireError the first failure, with the number of acknowledged records
+   */
   async result(): Promise<SendAllResult> {
     await new Promise<void>((resolve) => {
       this.#done = resolve;
@@ -310,11 +342,15 @@ class BulkCompletion implements Completion {
     const failure = this.#failure;
     if (failure === undefined && this.#progressFailure !== undefined) throw this.#progressFailure.thrown;
     if (failure === undefined) return { records: this.#acknowledged, partitions: this.#partitions };
-    throw new QuireError(failure.reason, `${this.#acknowledged} of ${this.#sent} records were acknowledged; the first failure: ${failure.message}`, {
-      cause: failure,
-      fields: failure.fields,
-      details: { ...failure.details, acknowledged: this.#acknowledged, notAcknowledged: this.#rejected },
-    });
+    throw new QuireError(
+      failure.reason,
+      `${this.#acknowledged} of ${this.#sent} records were acknowledged; the first failure: ${failure.message}`,
+      {
+        cause: failure,
+        fields: failure.fields,
+        details: { ...failure.details, acknowledged: this.#acknowledged, notAcknowledged: this.#rejected },
+      },
+    );
   }
 
   #checkDone(): void {

@@ -9,7 +9,10 @@ export interface WaitingSend {
   refuse(error: QuireError): void;
 }
 
-/** Limits the memory for records that are not acknowledged yet. While the buffer is full, sends wait in order. The number of waiting sends is limited, too. */
+/**
+ * Limits the memory for records that are not acknowledged yet. While the buffer is full, sends wait in order. The
+ * number of waiting sends is limited, too.
+ */
 export class SendBuffer {
   readonly #bytesMax: number;
   readonly #waitingMax: number;
@@ -26,7 +29,10 @@ export class SendBuffer {
     return this.#bytes;
   }
 
-  /** Whether a record can be added now. False while sends wait, because the record would overtake them. The total size can exceed the limit by one record. */
+  /**
+   * Whether a record can be added now. False while sends wait, because the record would overtake them. The total size
+   * can exceed the limit by one record.
+   */
   get hasRoom(): boolean {
     return this.#bytes < this.#bytesMax && this.#waiting.size === 0;
   }
@@ -35,9 +41,13 @@ export class SendBuffer {
   wait(send: WaitingSend): void {
     if (this.#waiting.size < this.#waitingMax) this.#waiting.push(send);
     else {
-      const message = `${this.#bytes} bytes are not acknowledged yet (bufferBytesMax ${this.#bytesMax}), and ${this.#waiting.size} sends wait for room (sendsWaitingMax)`;
+      const message =
+        `${this.#bytes} bytes are not acknowledged yet (bufferBytesMax ${this.#bytesMax}), ` +
+        `and ${this.#waiting.size} sends wait for room (sendsWaitingMax)`;
       const details = { bufferedBytes: this.#bytes, bufferBytesMax: this.#bytesMax, sendsWaitingMax: this.#waitingMax };
-      send.refuse(new QuireError("BUFFER_FULL", `${message}; await the promises that send returns, or use sendAll`, { details }));
+      send.refuse(
+        new QuireError("BUFFER_FULL", `${message}; await the promises that send returns, or use sendAll`, { details }),
+      );
     }
   }
 
@@ -47,10 +57,14 @@ export class SendBuffer {
     return new Promise((resolve) => this.#waiting.push({ sentMs, admit: resolve, refuse: () => resolve() }));
   }
 
-  /** Returns the lowest `sentMs` of the waiting sends, or infinity. A send that has waited for a lookup can be behind later ones. */
+  /**
+   * Returns the lowest `sentMs` of the waiting sends, or infinity. A send that has waited for a lookup can be behind
+   * later ones.
+   */
   oldestWaitingMs(): number {
     let oldestMs = Number.POSITIVE_INFINITY;
-    for (let at = 0; at < this.#waiting.size; at++) oldestMs = Math.min(oldestMs, (this.#waiting.at(at) as WaitingSend).sentMs);
+    for (let at = 0; at < this.#waiting.size; at++)
+      oldestMs = Math.min(oldestMs, (this.#waiting.at(at) as WaitingSend).sentMs);
     return oldestMs;
   }
 
@@ -70,7 +84,11 @@ export class SendBuffer {
 
   /** Refuses waiting sends that began before `sentMs`. */
   expire(sentMs: number, error: () => QuireError): void {
-    for (let oldest = this.#waiting.at(0); oldest !== undefined && oldest.sentMs < sentMs; oldest = this.#waiting.at(0)) {
+    for (
+      let oldest = this.#waiting.at(0);
+      oldest !== undefined && oldest.sentMs < sentMs;
+      oldest = this.#waiting.at(0)
+    ) {
       this.#waiting.shift();
       oldest.refuse(error());
     }

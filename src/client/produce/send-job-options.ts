@@ -4,7 +4,10 @@ import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import { shown } from "../../base/shown.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 
-/** How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its place in the log. */
+/**
+ * How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its
+ * place in the log.
+ */
 export interface SendJobOptions {
   /** From 0 (default) to 9, which is delivered first. One job in sixteen goes to the lower priorities. */
   readonly priority?: number | undefined;
@@ -15,22 +18,30 @@ export interface SendJobOptions {
   /** If no worker has taken the job by then, it becomes a dead letter or is discarded (`onExpiry`). */
   readonly expiresAt?: Date | undefined;
   /**
-   * Identifies the job for `Queue.cancel` and in events, in at most 128 bytes. For `deduplicateMs`, queue groups skip later records with this id in the same
-   * partition. Without a key, the id chooses the partition.
+   * Identifies the job for `Queue.cancel` and in events, in at most 128 bytes. For `deduplicateMs`, queue groups skip
+   * later records with this id in the same partition. Without a key, the id chooses the partition.
    */
   readonly jobId?: string | undefined;
   /** At most 366 days; default 300,000. */
   readonly deduplicateMs?: number | undefined;
-  /** Whose job this is, in at most 128 bytes. A tenant with many waiting jobs does not hold up the others. Default: each key is a tenant. */
+  /**
+   * Whose job this is, in at most 128 bytes. A tenant with many waiting jobs does not hold up the others. Default: each
+   * key is a tenant.
+   */
   readonly tenant?: string | undefined;
   /** Whether the job is skipped while another one with its `jobId` is unfinished, instead of for `deduplicateMs`. */
   readonly unique?: boolean | undefined;
   /** Whether the job replaces a waiting one with its `jobId`. */
   readonly replace?: boolean | undefined;
-  /** Of several jobs with one `jobId`, only the last one runs, after this quiet time. The same as `replace` with `delayMs`. */
+  /**
+   * Of several jobs with one `jobId`, only the last one runs, after this quiet time. The same as `replace` with
+   * `delayMs`.
+   */
   readonly debounceMs?: number | undefined;
   /** Replaces the `retries` of the queue groups for this job. */
-  readonly retries?: { readonly attempts?: number; readonly delayMsMin?: number; readonly delayMsMax?: number } | undefined;
+  readonly retries?:
+    | { readonly attempts?: number; readonly delayMsMin?: number; readonly delayMsMax?: number }
+    | undefined;
 }
 
 export const JOB_NAMES = [
@@ -68,7 +79,15 @@ const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayM
 export function jobOptionsOf(given: SendJobOptions, nowMs: number): JobOptions | undefined {
   const { unique, replace, debounceMs, retries } = given;
   const hasFeatures = (unique ?? replace ?? debounceMs ?? retries) !== undefined;
-  const { priority = 0, delayMs = debounceMs ?? 0, deliverAt, expiresAt, jobId = "", deduplicateMs = 0, tenant = "" } = given;
+  const {
+    priority = 0,
+    delayMs = debounceMs ?? 0,
+    deliverAt,
+    expiresAt,
+    jobId = "",
+    deduplicateMs = 0,
+    tenant = "",
+  } = given;
   if (
     !hasFeatures &&
     priority === 0 &&
@@ -95,11 +114,18 @@ export function jobOptionsOf(given: SendJobOptions, nowMs: number): JobOptions |
   return options;
 }
 
-function idModeOf({ unique = false, debounceMs, replace = debounceMs !== undefined, delayMs }: SendJobOptions): Partial<JobOptions> {
+function idModeOf({
+  unique = false,
+  debounceMs,
+  replace = debounceMs !== undefined,
+  delayMs,
+}: SendJobOptions): Partial<JobOptions> {
   if (typeof unique !== "boolean") refuse("unique", `unique is ${shown(unique)}; use true or false`);
   if (typeof replace !== "boolean") refuse("replace", `replace is ${shown(replace)}; use true or false`);
-  if (debounceMs !== undefined && (delayMs !== undefined || !replace)) refuse("debounceMs", "debounceMs sets replace and delayMs; leave these out");
-  if (unique && replace) refuse("unique", "unique keeps the first job, and replace or debounceMs the last one; set one of them");
+  if (debounceMs !== undefined && (delayMs !== undefined || !replace))
+    refuse("debounceMs", "debounceMs sets replace and delayMs; leave these out");
+  if (unique && replace)
+    refuse("unique", "unique keeps the first job, and replace or debounceMs the last one; set one of them");
   return unique || replace ? { idMode: unique ? IdMode.unique : IdMode.replace } : {};
 }
 
@@ -117,5 +143,8 @@ function timeOf(field: string, date: Date | undefined): number {
   // 0 would mean that the time is not set.
   if (date instanceof Date && !Number.isNaN(date.getTime())) return Math.max(1, date.getTime());
   const description = `is ${shown(date)}; use a valid Date`;
-  throw new QuireError("INVALID_FIELD", `${field} ${description}`, { details: { field }, fields: [{ field, description }] });
+  throw new QuireError("INVALID_FIELD", `${field} ${description}`, {
+    details: { field },
+    fields: [{ field, description }],
+  });
 }

@@ -11,13 +11,16 @@ import type { WriteRequest } from "./topic-writer.js";
 
 /** The key of a record. A string is written as UTF-8. */
 export type Key = string | Uint8Array;
-/** The headers of a record: an object with names and values, or a list, in which names can repeat. Strings are written as UTF-8. In a list, an empty value with `isNull` is null for Kafka's clients. */
+/**
+ * The headers of a record: an object with names and values, or a list, in which names can repeat. Strings are written
+ * as UTF-8. In a list, an empty value with `isNull` is null for Kafka's clients.
+ */
 export type Headers = Readonly<Record<string, string | Uint8Array>> | readonly HeaderContent[];
 
 export interface SendOptions extends SendJobOptions {
   /**
-   * The key of the record. If `partition` is not set, records with the same key go to the same partition and stay in order. Adding partitions to the topic can
-   * change the partition of a key.
+   * The key of the record. If `partition` is not set, records with the same key go to the same partition and stay in
+   * order. Adding partitions to the topic can change the partition of a key.
    */
   readonly key?: Key | undefined;
   readonly headers?: Headers;
@@ -34,7 +37,10 @@ export interface SendResult {
   readonly partition: number;
   /** The offset of the record, or -1 with `acks: "none"`. */
   readonly offset: number;
-  /** The timestamp of the record, in milliseconds since 1970. With the topic setting `timestampType: "append"`, the leader's, unless `acks` is `none`. */
+  /**
+   * The timestamp of the record, in milliseconds since 1970. With the topic setting `timestampType: "append"`, the
+   * leader's, unless `acks` is `none`.
+   */
   readonly timestampMs: number;
   /** The offset of an earlier record with the same `jobId`. The record is then written, but queue groups skip it. */
   readonly duplicateOf?: number;
@@ -47,7 +53,9 @@ const NO_HEADERS: readonly HeaderContent[] = [];
 /** @throws QuireError INVALID_SETTING @internal */
 export const checkSendOptions = (options: SendOptions): void => checkNames("send", options, ALL_NAMES);
 
-type RecordOptions = { readonly [Name in "key" | "headers" | "timestampMs" | "partition"]?: SendOptions[Name] | undefined };
+type RecordOptions = {
+  readonly [Name in "key" | "headers" | "timestampMs" | "partition"]?: SendOptions[Name] | undefined;
+};
 
 /**
  * Returns the request to write a value. Serializes the value, and checks the key, headers and timestamp of its record.
@@ -83,15 +91,24 @@ function validated(request: WriteRequest, schema: TopicSchema): WriteRequest {
 /** The options of `Topic.send`, except the key. */
 export type TombstoneOptions = Omit<SendOptions, "key">;
 
-/** Returns the options that send a tombstone. @throws QuireError INVALID_FIELD without a key, because the record would delete nothing @internal */
-export const withTombstoneKey = (key: Key, options: TombstoneOptions): SendOptions => ({ ...options, key: keyBytes(key) });
+/**
+ * Returns the options that send a tombstone.
+ *
+ * @throws QuireError INVALID_FIELD without a key, because the record would delete nothing
+ * @internal
+ */
+export const withTombstoneKey = (key: Key, options: TombstoneOptions): SendOptions => ({
+  ...options,
+  key: keyBytes(key),
+});
 
 /** Programs without types may use `text` for numbers, for example. */
 function checkValue(value: unknown): Uint8Array | string | undefined {
   if (typeof value === "string" || value instanceof Uint8Array || value === undefined) return value;
   throw new QuireError(
     "INVALID_FIELD",
-    `the serializer returned ${value === null ? "null" : `a ${typeof value}`}; it must return a string, bytes or undefined`,
+    `the serializer returned ${value === null ? "null" : `a ${typeof value}`}; ` +
+      "it must return a string, bytes or undefined",
     {
       fields: [{ field: "value", description: "not a string or bytes" }],
     },
@@ -101,12 +118,18 @@ function checkValue(value: unknown): Uint8Array | string | undefined {
 /** The writer checks the range, because it knows the partitions of the topic. */
 function checkPartition(partition: number): number {
   if (typeof partition === "number") return partition;
-  return refuse("partition", `partition is ${typeof partition === "string" ? "the text " : ""}${shown(partition)}; use a number`);
+  return refuse(
+    "partition",
+    `partition is ${typeof partition === "string" ? "the text " : ""}${shown(partition)}; use a number`,
+  );
 }
 
 function checkTimestamp(timestampMs: number): number {
   if (Number.isSafeInteger(timestampMs) && timestampMs >= 0 && timestampMs <= limits.timestampMsMax) return timestampMs;
-  return refuse("timestampMs", `timestampMs is ${shown(timestampMs)}; use whole milliseconds since 1970, at most ${limits.timestampMsMax}`);
+  return refuse(
+    "timestampMs",
+    `timestampMs is ${shown(timestampMs)}; use whole milliseconds since 1970, at most ${limits.timestampMsMax}`,
+  );
 }
 
 function keyBytes(key: unknown): Uint8Array {
@@ -119,17 +142,23 @@ function keyBytes(key: unknown): Uint8Array {
 
 /** @throws QuireError INVALID_FIELD @internal */
 export function headerList(headers: Headers): readonly HeaderContent[] {
-  if (typeof headers !== "object" || headers === null) refuseHeaders(`headers must be an object or a list, not ${headers === null ? "null" : typeof headers}`);
+  if (typeof headers !== "object" || headers === null)
+    refuseHeaders(`headers must be an object or a list, not ${headers === null ? "null" : typeof headers}`);
   const list = Array.isArray(headers)
     ? (headers as readonly HeaderContent[])
     : Object.entries(headers as Record<string, string | Uint8Array>).map(([key, value]) => ({ key, value }));
-  if (list.length > limits.headersPerRecord) refuseHeaders(`a record has ${list.length} headers; the limit is ${limits.headersPerRecord}`);
+  if (list.length > limits.headersPerRecord)
+    refuseHeaders(`a record has ${list.length} headers; the limit is ${limits.headersPerRecord}`);
   for (const header of list) {
-    if (typeof header !== "object" || header === null) refuseHeaders(`a header in the list is ${shown(header)}; use { key, value }`);
+    if (typeof header !== "object" || header === null)
+      refuseHeaders(`a header in the list is ${shown(header)}; use { key, value }`);
     const { key, value } = header;
     const isContent = typeof value === "string" || value instanceof Uint8Array;
     if (typeof key === "string" && isContent) continue;
-    refuseHeaders(`header ${typeof key === "string" ? shortened(key) : shown(key)} is ${typeof value}; its key must be text, and its value text or bytes`);
+    refuseHeaders(
+      `header ${typeof key === "string" ? shortened(key) : shown(key)} is ${typeof value}; ` +
+        "its key must be text, and its value text or bytes",
+    );
   }
   return list;
 }
@@ -152,7 +181,9 @@ export class SendCompletion implements Completion {
 
   acknowledged(partition: number, offset: number, _count: number, duplicateOf?: number, appendTimeMs?: number): void {
     const timestampMs = appendTimeMs ?? this.#timestampMs;
-    this.#resolve(duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf });
+    this.#resolve(
+      duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf },
+    );
   }
 
   rejected(error: QuireError): void {

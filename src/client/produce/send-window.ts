@@ -9,7 +9,10 @@ const BATCHES_MIN = 2;
 const OVERDUE_DELAYS = 3;
 /** The fraction of the target for which a batch may wait for more records. */
 const LINGER_PART = 0.25;
-/** Batches are large only while the bytes of this many are in flight. With fewer, brokers would be idle while the next one fills. */
+/**
+ * Batches are large only while the bytes of this many are in flight. With fewer, brokers would be idle while the next
+ * one fills.
+ */
 const LARGE_BATCHES_MIN = 2;
 
 /** A batch's stay in the window. */
@@ -20,26 +23,34 @@ export interface WindowEntry {
   readonly enteredMs: number;
   /** Whether a key or the program has chosen the partition. */
   readonly isPinned: boolean;
-  /** Whether the partition has been stalled during the stay. The delay of such a batch says nothing about the other partitions. */
+  /**
+   * Whether the partition has been stalled during the stay. The delay of such a batch says nothing about the other
+   * partitions.
+   */
   isStalled: boolean;
 }
 
-export type SendWindowOptions = Pick<ClientOptions, "sendDelayTargetMs" | "batchBytes" | "fullSpeedBatchBytes" | "bufferBytesMax">;
+export type SendWindowOptions = Pick<
+  ClientOptions,
+  "sendDelayTargetMs" | "batchBytes" | "fullSpeedBatchBytes" | "bufferBytesMax"
+>;
 
 /**
- * Counts the bytes of one topic's batches from their closing to their outcome, and tells `sendAll` when to take no further values. It never delays or refuses a
- * record that the program has handed over, because the record would wait just as long in another place.
+ * Counts the bytes of one topic's batches from their closing to their outcome, and tells `sendAll` when to take no
+ * further values. It never delays or refuses a record that the program has handed over, because the record would wait
+ * just as long in another place.
  *
- * A partition is stalled if one of its batches is overdue and a later batch has been acknowledged. Its batches do not count until it has an outcome again. An
- * unavailable partition therefore stops the others only when it has filled the send buffer.
+ * A partition is stalled if one of its batches is overdue and a later batch has been acknowledged. Its batches do not
+ * count until it has an outcome again. An unavailable partition therefore stops the others only when it has filled the
+ * send buffer.
  *
- * A pinned batch does not stall a partition that still answers. Its records cannot go elsewhere, so the slow partition must set the pace. Other records avoid a
- * slow partition, and its pace would cost them throughput.
+ * A pinned batch does not stall a partition that still answers. Its records cannot go elsewhere, so the slow partition
+ * must set the pace. Other records avoid a slow partition, and its pace would cost them throughput.
  */
 export class SendWindow {
   /**
-   * The number of batches that records have filled. `sendAll` waits only when it has changed. A wait at any other record would make batches smaller, which
-   * costs throughput, most of all with keys and many partitions.
+   * The number of batches that records have filled. `sendAll` waits only when it has changed. A wait at any other
+   * record would make batches smaller, which costs throughput, most of all with keys and many partitions.
    */
   fullBatches = 0;
   readonly #clock: Clock;
@@ -67,14 +78,25 @@ export class SendWindow {
     this.#largeBatchBytes = fullSpeedBatchBytes;
     this.#clock = clock;
     this.#lingerMs = sendDelayTargetMs * LINGER_PART;
-    this.#controller = new WindowController({ targetMs: sendDelayTargetMs, bytesMin: BATCHES_MIN * batchBytes, bytesMax: bufferBytesMax });
+    this.#controller = new WindowController({
+      targetMs: sendDelayTargetMs,
+      bytesMin: BATCHES_MIN * batchBytes,
+      bytesMax: bufferBytesMax,
+    });
   }
 
   /** Counts a batch that accepts no more records. */
   enter(partition: number, bytes: number, isPinned = false): WindowEntry {
     const enteredMs = this.#clock.monotonicMs();
     this.#findStalled(enteredMs);
-    const entry = { partition, bytes, loadBytes: this.#bytes + bytes, enteredMs, isPinned, isStalled: this.#stalledPartitions.has(partition) };
+    const entry = {
+      partition,
+      bytes,
+      loadBytes: this.#bytes + bytes,
+      enteredMs,
+      isPinned,
+      isStalled: this.#stalledPartitions.has(partition),
+    };
     if (entry.isStalled) return entry;
     this.#bytes += bytes;
     this.#entries.add(entry);
@@ -92,7 +114,10 @@ export class SendWindow {
     if (outcome === "acknowledged" && !entry.isStalled) {
       const pinned = { oldestMs, waitedByteMs: this.#pinned.takeWaitedByteMs(nowMs) };
       if (enteredMs > this.#overtakerMs) [this.#overtakerMs, this.#overtakerDelayMs] = [enteredMs, nowMs - enteredMs];
-      this.#controller.acknowledged({ bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes, pinned }, nowMs);
+      this.#controller.acknowledged(
+        { bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes, pinned },
+        nowMs,
+      );
       this.#findStalled(nowMs);
     }
     if (this.#bytes < this.#controller.refillBytes) this.#open();
@@ -103,24 +128,25 @@ export class SendWindow {
   }
 
   /**
-   * Returns how long a new batch should wait for more records. A small window leaves partitions idle, and they would send a part of a batch whenever `sendAll`
-   * yields to the event loop. The wait is 0 unless `sendAll` has just waited for the window.
+   * Returns how long a new batch should wait for more records. A small window leaves partitions idle, and they would
+   * send a part of a batch whenever `sendAll` yields to the event loop. The wait is 0 unless `sendAll` has just waited
+   * for the window.
    */
   lingerMs(nowMs: number): number {
     return nowMs - this.#openedMs < this.#controller.expectedDelayMs ? this.#lingerMs : 0;
   }
 
   /**
-   * The size at which a batch without keys is full. The window keeps few batches in flight, so few of them share a message and a sync. Larger ones make up for
-   * that while the brokers have enough to do.
+   * The size at which a batch without keys is full. The window keeps few batches in flight, so few of them share a
+   * message and a sync. Larger ones make up for that while the brokers have enough to do.
    */
   get batchBytes(): number {
     return this.#bytes >= LARGE_BATCHES_MIN * this.#largeBatchBytes ? this.#largeBatchBytes : this.#batchBytes;
   }
 
   /**
-   * Resolves at once if the window is not full, and otherwise when a part of it is free or its batches are overdue. The next batch then shows whether other
-   * partitions answer, like the tail loss probe of TCP (RFC 8985).
+   * Resolves at once if the window is not full, and otherwise when a part of it is free or its batches are overdue. The
+   * next batch then shows whether other partitions answer, like the tail loss probe of TCP (RFC 8985).
    */
   room(): Promise<void> {
     if (!this.isFull) return Promise.resolve();
@@ -145,8 +171,12 @@ export class SendWindow {
 
   #findStalled(nowMs: number): void {
     const overdueMs = nowMs - OVERDUE_DELAYS * this.#controller.expectedDelayMs;
-    // The expected delay grows with the backlog of a slow partition that still answers, so its batches would never be overdue.
-    const unpinnedOverdueMs = Math.max(overdueMs, nowMs - OVERDUE_DELAYS * Math.max(this.#controller.goalMs, this.#overtakerDelayMs));
+    // The expected delay grows with the backlog of a slow partition that still answers, so its batches would never be
+    // overdue.
+    const unpinnedOverdueMs = Math.max(
+      overdueMs,
+      nowMs - OVERDUE_DELAYS * Math.max(this.#controller.goalMs, this.#overtakerDelayMs),
+    );
     for (const entry of this.#entries) {
       if (entry.enteredMs > unpinnedOverdueMs || entry.enteredMs >= this.#overtakerMs) return;
       const isAnswering = (this.#acknowledgedMs.get(entry.partition) ?? overdueMs) > overdueMs;

@@ -17,9 +17,9 @@ export interface BatchSequence {
 }
 
 /**
- * Numbers the records that an idempotent producer sends to one partition. A batch that the client gives up may leave a gap in the sequences, and the broker
- * refuses all sequences after a gap. The next batch therefore begins a new epoch at sequence 0. The new epoch also prevents the broker from writing the
- * given-up batch later (KIP-360).
+ * Numbers the records that an idempotent producer sends to one partition. A batch that the client gives up may leave a
+ * gap in the sequences, and the broker refuses all sequences after a gap. The next batch therefore begins a new epoch
+ * at sequence 0. The new epoch also prevents the broker from writing the given-up batch later (KIP-360).
  */
 export class SequenceCounter {
   readonly #released: ReleasedNumbers;
@@ -40,7 +40,10 @@ export class SequenceCounter {
     return this.#epoch === epochs.lastEpoch && this.#needsEpoch;
   }
 
-  /** Returns a new sequence for a batch with this number of records. Begins a new epoch if one is needed. `isExhausted` must be false. */
+  /**
+   * Returns a new sequence for a batch with this number of records. Begins a new epoch if one is needed. `isExhausted`
+   * must be false.
+   */
   next(epochs: ProducerEpochs, records: number): BatchSequence {
     if (this.#epochs !== epochs) this.#begin(epochs, this.#released.firstEpoch(epochs));
     else if (this.#needsEpoch) this.#begin(epochs, this.#epoch + 1);
@@ -90,8 +93,15 @@ export class SequenceCounter {
 
 type BatchMessage = ReturnType<typeof withBody>;
 
-/** Returns the message of a batch with its sequence added. Without idempotence, `sequence` is undefined and the message is unchanged. */
+/**
+ * Returns the message of a batch with its sequence added. Without idempotence, `sequence` is undefined and the message
+ * is unchanged.
+ */
 export const withSequence = (message: BatchMessage, sequence: BatchSequence | undefined): BatchMessage =>
   sequence === undefined
     ? message
-    : withBody(message, message.body, { producerId: sequence.epochs.producerId, producerEpoch: sequence.epoch, baseSequence: sequence.baseSequence });
+    : withBody(message, message.body, {
+        producerId: sequence.epochs.producerId,
+        producerEpoch: sequence.epoch,
+        baseSequence: sequence.baseSequence,
+      });

@@ -38,7 +38,10 @@ interface Run {
   readonly options: Required<AppendOptions>;
 }
 
-/** Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its partition. */
+/**
+ * Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its
+ * partition.
+ */
 export class TopicWriter {
   /** Undefined if `sendDelayTargetMs` is 0. */
   readonly window: SendWindow | undefined;
@@ -71,14 +74,18 @@ export class TopicWriter {
     this.#partitioner = new Partitioner(
       ports.random,
       (partition) => this.#partitions[partition]?.size ?? 0,
-      () => (producer.buffer.bytes < SURPLUS_BATCHES_MAX * options.batchBytes ? undefined : metadata.cache.topic(topic)?.partitions),
+      () =>
+        producer.buffer.bytes < SURPLUS_BATCHES_MAX * options.batchBytes
+          ? undefined
+          : metadata.cache.topic(topic)?.partitions,
     );
     this.#lookups = new RouteLookups(topic, options, metadata, producer.buffer);
     this.#validations = new ValidationQueue(topic, options, ports.clock);
   }
 
   /**
-   * Whether a record can be added now, without a wait for room or for a lookup of the topic. The record may still have to wait for a lookup of its partition.
+   * Whether a record can be added now, without a wait for room or for a lookup of the topic. The record may still have
+   * to wait for a lookup of its partition.
    */
   get hasRoom(): boolean {
     return this.#isOpen && this.#hasRoomInLookups && this.#validations.isEmpty;
@@ -88,7 +95,10 @@ export class TopicWriter {
     return !this.#producer.isStopped && this.#isRouted && this.#producer.buffer.hasRoom;
   }
 
-  /** The records of a topic lookup that has just ended do not count. They would overtake a `sendAll` that was called before them. */
+  /**
+   * The records of a topic lookup that has just ended do not count. They would overtake a `sendAll` that was called
+   * before them.
+   */
   get #hasRoomInLookups(): boolean {
     return !this.#lookups.hasPartitions || this.#lookups.hasRoom;
   }
@@ -98,14 +108,16 @@ export class TopicWriter {
   }
 
   /**
-   * Writes a record, if necessary after a wait for room or for a lookup of its topic or partition. `completion` receives the outcome. Never throws.
+   * Writes a record, if necessary after a wait for room or for a lookup of its topic or partition. `completion`
+   * receives the outcome. Never throws.
    *
    * @param sentMs the monotonic time at which the program sent the record
    */
   write(request: WriteRequest, completion: Completion, sentMs: number): void {
     this.#run = undefined;
     if (sentMs > this.#sentMs) this.#sentMs = sentMs;
-    if (request.validation !== undefined || !this.#validations.isEmpty) this.#writeValidated(request, completion, sentMs);
+    if (request.validation !== undefined || !this.#validations.isEmpty)
+      this.#writeValidated(request, completion, sentMs);
     else if (this.#isOpen) this.#append(request, completion, sentMs);
     else {
       const admit = (): void => this.#append(request, completion, sentMs);
@@ -113,7 +125,10 @@ export class TopicWriter {
     }
   }
 
-  /** Whether `extend` may be called. Implies `hasRoom`. Counts only if the event loop has not gone on since the last `write`. */
+  /**
+   * Whether `extend` may be called. Implies `hasRoom`. Counts only if the event loop has not gone on since the last
+   * `write`.
+   */
   get canExtend(): boolean {
     return this.#run !== undefined && !this.#producer.isStopped && this.#producer.buffer.hasRoom;
   }
@@ -121,9 +136,14 @@ export class TopicWriter {
   /** Like `write`, but much faster for a record that just joins the batch of the one before it. */
   extend(request: WriteRequest, completion: Completion, sentMs: number): void {
     const run = this.#run;
-    const isPlain = request.key === undefined && request.partition === undefined && request.job === undefined && request.validation === undefined;
+    const isPlain =
+      request.key === undefined &&
+      request.partition === undefined &&
+      request.job === undefined &&
+      request.validation === undefined;
     const bytesAtMost = recordSizeAtMost(request);
-    if (run === undefined || !isPlain || bytesAtMost > run.recordBytesMax) return this.write(request, completion, sentMs);
+    if (run === undefined || !isPlain || bytesAtMost > run.recordBytesMax)
+      return this.write(request, completion, sentMs);
     const { batchBytes, batchBytesMax } = run.options;
     const bytes = run.producer.extend(request, completion, Math.min(batchBytes, batchBytesMax) - bytesAtMost);
     if (bytes === 0) this.write(request, completion, sentMs);
@@ -133,7 +153,8 @@ export class TopicWriter {
   /**
    * Resolves when the topic is known and there is memory for another record.
    *
-   * @throws QuireError if the lookup of the topic fails, the client is closing, too many sends are waiting, or the wait takes longer than `deliveryTimeoutMs`
+   * @throws QuireError if the lookup of the topic fails, the client is closing, too many sends are waiting, or the wait
+   *   takes longer than `deliveryTimeoutMs`
    */
   room(): Promise<void> {
     if (this.hasRoom) return Promise.resolve();
@@ -146,7 +167,9 @@ export class TopicWriter {
     if (this.#isOpen && this.#hasRoomInLookups) return Promise.resolve();
     // The memory is full of records whose partitions are being looked up.
     if (this.#isOpen) return this.#lookups.settled().then(() => this.room());
-    return new Promise((resolve, reject) => this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }));
+    return new Promise((resolve, reject) =>
+      this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }),
+    );
   }
 
   /** Whether a record would now wait for the lookup of the topic. */
@@ -165,7 +188,9 @@ export class TopicWriter {
 
   /** Resolves when the current validations, and the lookups of the topic and its partitions, have ended. */
   lookupsDone(): Promise<void> {
-    return this.#validations.isEmpty ? this.#lookups.settled() : this.#validations.settled().then(() => this.#lookups.settled());
+    return this.#validations.isEmpty
+      ? this.#lookups.settled()
+      : this.#validations.settled().then(() => this.#lookups.settled());
   }
 
   /** Keeps this writer from being released until `use` has ended. */
@@ -178,10 +203,15 @@ export class TopicWriter {
     }
   }
 
-  /** Whether the last send was before this monotonic time, the writer is not held, and no record is in a validation, a lookup or a batch. */
+  /**
+   * Whether the last send was before this monotonic time, the writer is not held, and no record is in a validation, a
+   * lookup or a batch.
+   */
   isIdleSince(sinceMs: number): boolean {
     const isWaiting = this.#lookups.hasTopic || this.#lookups.hasPartitions || !this.#validations.isEmpty;
-    return this.#sentMs < sinceMs && this.#holds === 0 && !isWaiting && this.#partitions.every(({ isEmpty }) => isEmpty);
+    return (
+      this.#sentMs < sinceMs && this.#holds === 0 && !isWaiting && this.#partitions.every(({ isEmpty }) => isEmpty)
+    );
   }
 
   /** Allows another writer for the topic. This one must be idle, and must not be used again. */
@@ -207,7 +237,10 @@ export class TopicWriter {
     if (validation instanceof QuireError) return refuse(validation);
     if (this.#producer.isStopped) return refuse(closedError());
     const append = (): void => this.#append(request, completion, sentMs);
-    const admit = (): void => (this.#isRouted && this.#producer.buffer.hasRoom ? append() : this.#enqueue({ sentMs, admit: append, refuse }, request));
+    const admit = (): void =>
+      this.#isRouted && this.#producer.buffer.hasRoom
+        ? append()
+        : this.#enqueue({ sentMs, admit: append, refuse }, request);
     this.#validations.add({ sentMs, admit, refuse }, recordSize(request), validation);
   }
 
@@ -217,7 +250,8 @@ export class TopicWriter {
   }
 
   #enqueue(send: WaitingSend, request: WriteRequest | undefined): void {
-    // The cache forgets a topic that the client has only created or changed. After the wait, it would then count as deleted.
+    // The cache forgets a topic that the client has only created or changed. After the wait, it would then count as
+    // deleted.
     this.#metadata.follow(this.#topic);
     if (this.#isRouted) this.#producer.buffer.wait(send);
     else this.#lookups.waitForTopic(send, request === undefined ? RECORD_ENVELOPE_BYTES : recordSize(request));
@@ -226,19 +260,27 @@ export class TopicWriter {
   #append(request: WriteRequest, completion: Completion, sentMs: number, isLookedUp = false): void {
     const route = this.#metadata.cache.topic(this.#topic);
     if (route === undefined) {
-      completion.rejected(new QuireError("TOPIC_NOT_FOUND", `topic ${this.#topic} was deleted`, { details: { topic: this.#topic } }), 1);
+      completion.rejected(
+        new QuireError("TOPIC_NOT_FOUND", `topic ${this.#topic} was deleted`, { details: { topic: this.#topic } }),
+        1,
+      );
       return;
     }
     const { partition } = request;
     if (partition !== undefined && !isLookedUp && this.#needsLookup(partition, route)) {
       const admit = (): void => this.#append(request, completion, sentMs, true);
-      this.#lookups.waitForPartition(partition, { sentMs, admit, refuse: (error) => completion.rejected(error, 1) }, recordSize(request));
+      this.#lookups.waitForPartition(
+        partition,
+        { sentMs, admit, refuse: (error) => completion.rejected(error, 1) },
+        recordSize(request),
+      );
       return;
     }
     const bytesAtMost = recordSizeAtMost(request);
     const error = this.#check(request, route, bytesAtMost) ?? this.#producer.fencedBy;
     if (error !== undefined) {
-      if (error.reason === "RECORD_TOO_LARGE" && request.untraced !== undefined) this.#append(request.untraced, completion, sentMs, isLookedUp);
+      if (error.reason === "RECORD_TOO_LARGE" && request.untraced !== undefined)
+        this.#append(request.untraced, completion, sentMs, isLookedUp);
       else completion.rejected(error, 1);
       return;
     }
@@ -248,13 +290,24 @@ export class TopicWriter {
     const partitions = route.partitions.length;
     const key = request.key ?? (request.job?.jobId ? Buffer.from(request.job.jobId) : undefined);
     if (partition === undefined && key === undefined) {
-      // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the next one. A batch that waits for more
-      // records would then only lose time.
-      const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
+      // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the
+      // next one. A batch that waits for more records would then only lose time.
+      const adaptiveMs =
+        this.#producer.buffer.bytes > 0
+          ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0)
+          : 0;
       const beginsBatch = this.#partitions[this.#partitioner.sticky]?.hasOpenBatch === false;
       const handoverMs = beginsBatch ? this.#partitioner.beginBatch(partitions, sentMs) : 0;
       const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
-      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs), window, isPinned: false };
+      const options = {
+        sentMs,
+        bytesAtMost,
+        batchBytesMax,
+        batchBytes,
+        lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs),
+        window,
+        isPinned: false,
+      };
       this.#appendAnywhere(request, completion, options, route);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
@@ -263,15 +316,25 @@ export class TopicWriter {
   }
 
   /**
-   * Whether a record for `partition` must wait for a lookup of this partition. During the lookup, all records that name the partition wait, which keeps their
-   * order. A number that cannot be a partition is not looked up.
+   * Whether a record for `partition` must wait for a lookup of this partition. During the lookup, all records that name
+   * the partition wait, which keeps their order. A number that cannot be a partition is not looked up.
    */
   #needsLookup(partition: number, route: TopicRoute): boolean {
-    return this.#lookups.hasPartition(partition) || (Number.isSafeInteger(partition) && partition >= route.partitions.length);
+    return (
+      this.#lookups.hasPartition(partition) || (Number.isSafeInteger(partition) && partition >= route.partitions.length)
+    );
   }
 
-  /** Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three times too high for ASCII text. */
-  #appendAnywhere(request: WriteRequest, completion: Completion, options: Required<AppendOptions>, route: TopicRoute): void {
+  /**
+   * Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three
+   * times too high for ASCII text.
+   */
+  #appendAnywhere(
+    request: WriteRequest,
+    completion: Completion,
+    options: Required<AppendOptions>,
+    route: TopicRoute,
+  ): void {
     const partitions = route.partitions.length;
     const producer = this.#partition(this.#partitioner.choose(undefined, partitions));
     const run = { producer, partitions, recordBytesMax: recordBytesMaxOf(this.#metadata.cache, route), options };
@@ -305,9 +368,13 @@ export class TopicWriter {
     // A leader with an older release would ignore the options, and deliver a delayed job immediately.
     const { featureLevel } = this.#metadata.cache;
     if (request.job !== undefined && featureLevel < QUEUES_LEVEL) return queuesNotEnabled(Math.max(1, featureLevel));
-    if (request.job !== undefined && featureLevel < JOB_FEATURES_LEVEL && hasJobFeatures(request.job)) return jobFeaturesNotEnabled(featureLevel);
+    if (request.job !== undefined && featureLevel < JOB_FEATURES_LEVEL && hasJobFeatures(request.job))
+      return jobFeaturesNotEnabled(featureLevel);
     const { partition } = request;
-    if (partition !== undefined && (!Number.isInteger(partition) || partition < 0 || partition >= route.partitions.length)) {
+    if (
+      partition !== undefined &&
+      (!Number.isInteger(partition) || partition < 0 || partition >= route.partitions.length)
+    ) {
       return partitionNotFound(this.#topic, partition, route.partitions.length);
     }
     return undefined;
@@ -315,14 +382,19 @@ export class TopicWriter {
 }
 
 /**
- * The size up to which a batch is filled. A larger record has a batch of its own. The limit of the brokers can be lower than that of a topic, if it was lowered
- * after the topic was created.
+ * The size up to which a batch is filled. A larger record has a batch of its own. The limit of the brokers can be lower
+ * than that of a topic, if it was lowered after the topic was created.
  */
 export const batchBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
-  Math.min(cache.limits?.batchBytesMax || limits.batchBytes, route.batchBytesMax || limits.batchBytes, limits.batchBytes);
+  Math.min(
+    cache.limits?.batchBytesMax || limits.batchBytes,
+    route.batchBytesMax || limits.batchBytes,
+    limits.batchBytes,
+  );
 
 export const recordBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
-  route.recordBytesMax || Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(cache, route));
+  route.recordBytesMax ||
+  Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(cache, route));
 
 export function recordTooLarge(topic: string, bytes: number, limit: number): QuireError {
   const message = `a record of ${bytes} bytes is too large for topic ${topic}; the limit is ${limit}; ${LARGE_RECORD_REMEDY}`;

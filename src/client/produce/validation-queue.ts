@@ -14,8 +14,9 @@ interface Entry {
 }
 
 /**
- * Delays the sends of a topic while an asynchronous validator runs, and admits them in their order, although validations end in any order. Records with a total
- * size of `bufferBytesMax` can wait, and then `sendsWaitingMax` further sends.
+ * Delays the sends of a topic while an asynchronous validator runs, and admits them in their order, although
+ * validations end in any order. Records with a total size of `bufferBytesMax` can wait, and then `sendsWaitingMax`
+ * further sends.
  */
 export class ValidationQueue {
   readonly #topic: string;
@@ -43,9 +44,16 @@ export class ValidationQueue {
     const isExcess = this.#bytes >= bufferBytesMax;
     if (isExcess && this.#excessSends >= sendsWaitingMax) {
       const message = `${this.#bytes} bytes wait for the validator of topic ${this.#topic} (bufferBytesMax, sendsWaitingMax)`;
-      return send.refuse(new QuireError("BUFFER_FULL", `${message}; await the promises that send returns, or use sendAll`));
+      return send.refuse(
+        new QuireError("BUFFER_FULL", `${message}; await the promises that send returns, or use sendAll`),
+      );
     }
-    const entry: Entry = { send, bytes, isExcess, outcome: validation === undefined ? { error: undefined } : undefined };
+    const entry: Entry = {
+      send,
+      bytes,
+      isExcess,
+      outcome: validation === undefined ? { error: undefined } : undefined,
+    };
     this.#bytes += bytes;
     if (isExcess) this.#excessSends += 1;
     this.#entries.push(entry);
@@ -56,7 +64,12 @@ export class ValidationQueue {
   /** Resolves when every send that waits now has been admitted or refused. */
   settled(): Promise<void> {
     return new Promise((resolve) => {
-      this.#entries.push({ send: { sentMs: 0, admit: resolve, refuse: () => resolve() }, bytes: 0, isExcess: false, outcome: { error: undefined } });
+      this.#entries.push({
+        send: { sentMs: 0, admit: resolve, refuse: () => resolve() },
+        bytes: 0,
+        isExcess: false,
+        outcome: { error: undefined },
+      });
       this.#advance();
     });
   }
@@ -87,9 +100,14 @@ export class ValidationQueue {
 
   #limitWait(entry: Entry): void {
     const { deliveryTimeoutMs } = this.#options;
-    this.#timer ??= this.#clock.after(Math.max(1, entry.send.sentMs + deliveryTimeoutMs - this.#clock.monotonicMs()), () => {
-      const message = `the validator of topic ${this.#topic} did not answer within ${deliveryTimeoutMs} ms (deliveryTimeoutMs); the record was not sent`;
-      this.#settle(entry, new QuireError("DEADLINE", message));
-    });
+    this.#timer ??= this.#clock.after(
+      Math.max(1, entry.send.sentMs + deliveryTimeoutMs - this.#clock.monotonicMs()),
+      () => {
+        const message =
+          `the validator of topic ${this.#topic} did not answer within ${deliveryTimeoutMs} ` +
+          "ms (deliveryTimeoutMs); the record was not sent";
+        this.#settle(entry, new QuireError("DEADLINE", message));
+      },
+    );
   }
 }

@@ -14,11 +14,16 @@ export interface WindowSample {
   readonly delayMs: number;
   /** The bytes that are still in the window at the acknowledgement. */
   readonly remainingBytes: number;
-  /** The measurements of `PinnedLoad`. `oldestMs` includes this batch, and `waitedByteMs` counts from the last sample. */
+  /**
+   * The measurements of `PinnedLoad`. `oldestMs` includes this batch, and `waitedByteMs` counts from the last sample.
+   */
   readonly pinned?: { readonly oldestMs: number; readonly waitedByteMs: number };
 }
 
-/** The mean load and delay of a round, weighted by bytes. By Little's law, their quotient is the rate of the acknowledgements. */
+/**
+ * The mean load and delay of a round, weighted by bytes. By Little's law, their quotient is the rate of the
+ * acknowledgements.
+ */
 type Round = Omit<WindowSample, "bytes" | "pinned">;
 
 interface Probe {
@@ -26,7 +31,10 @@ interface Probe {
   readonly delayMs: number;
   /** The highest rate since the round that started the probe, in bytes per millisecond. */
   readonly rate: number;
-  /** The limit for the window after the probe. If the rate has fallen during the probe, the former rate times the new delay would be far too much. */
+  /**
+   * The limit for the window after the probe. If the rate has fallen during the probe, the former rate times the new
+   * delay would be far too much.
+   */
   readonly bytesMax: number;
 }
 
@@ -40,26 +48,36 @@ const USED_PART = 0.6;
 const IDLE_PART = 0.25;
 /** If half the window leaves more than this fraction of the delay, the rest is not a queue that the window causes. */
 const DRAINED_PART = 0.75;
-/** A window that falls below this fraction of its peak during several long rounds starts a probe, because the cause can be a longer base delay. */
+/**
+ * A window that falls below this fraction of its peak during several long rounds starts a probe, because the cause can
+ * be a longer base delay.
+ */
 const FALLEN_PART = 0.7;
 const LONG_ROUNDS_FOR_PROBE = 4;
-/** A single long round is usually a pause of some process. It shrinks the window only if its delay is this many times too long. */
+/**
+ * A single long round is usually a pause of some process. It shrinks the window only if its delay is this many times
+ * too long.
+ */
 const OUTLIER_FACTOR = 2;
 /** The first probe accepts no base delay that is this many times longer than the target after the fastest batch. */
 const IMPLAUSIBLE_FACTOR = 4;
 const PROBE_INTERVAL_MS_MIN = 5_000;
 /** A probe costs the throughput of about two base delays. This many lie between two probes. */
 const PROBE_INTERVAL_DELAYS = 100;
-/** A base delay that has risen can be the effect of a short stall. It is checked after this fraction of the interval. */
+/**
+ * A base delay that has risen can be the effect of a short stall. It is checked after this fraction of the interval.
+ */
 const RECHECK_PART = 0.2;
 
 /**
- * Calculates how many unacknowledged bytes keep the brokers busy without a long queue: the rate times the sum of base delay and target. The product is that of
- * BBR (Cardwell et al., BBR: Congestion-Based Congestion Control), and the target above the base delay is that of LEDBAT (RFC 6817). The target is not 0,
- * because brokers need a short queue to write and replicate in large steps.
+ * Calculates how many unacknowledged bytes keep the brokers busy without a long queue: the rate times the sum of base
+ * delay and target. The product is that of BBR (Cardwell et al., BBR: Congestion-Based Congestion Control), and the
+ * target above the base delay is that of LEDBAT (RFC 6817). The target is not 0, because brokers need a short queue to
+ * write and replicate in large steps.
  *
- * The base delay is the delay without a queue. A probe finds it by halving the window until the delay no longer follows. It is a mean, not BBR's minimum: one
- * near leader among distant ones, or one fast sync among slow ones, would make all other delays look like a queue.
+ * The base delay is the delay without a queue. A probe finds it by halving the window until the delay no longer
+ * follows. It is a mean, not BBR's minimum: one near leader among distant ones, or one fast sync among slow ones, would
+ * make all other delays look like a queue.
  */
 export class WindowController {
   readonly #options: WindowControllerOptions;
@@ -92,8 +110,8 @@ export class WindowController {
   }
 
   /**
-   * The load below which a full window is filled again. The gap is half of the queue, so the brokers stay busy. Batches then leave in groups that share messages
-   * and syncs, instead of one for each acknowledgement.
+   * The load below which a full window is filled again. The gap is half of the queue, so the brokers stay busy. Batches
+   * then leave in groups that share messages and syncs, instead of one for each acknowledgement.
    */
   get refillBytes(): number {
     return this.#bytes * (1 - this.#options.targetMs / 2 / this.goalMs);
@@ -108,7 +126,8 @@ export class WindowController {
   acknowledged(sample: WindowSample, nowMs: number): void {
     this.#recentDelayMs = Math.max(this.#recentDelayMs, sample.delayMs);
     this.#fastestMs = Math.min(this.#fastestMs, sample.delayMs);
-    // Later batches of fast partitions can use up `skipBytes`. The old queue of a slow partition would then be taken for the base delay.
+    // Later batches of fast partitions can use up `skipBytes`. The old queue of a slow partition would then be taken
+    // for the base delay.
     const hasOldBatches = sample.pinned !== undefined && sample.pinned.oldestMs <= this.#halvedMs;
     if (this.#skipBytes > 0 || hasOldBatches) {
       this.#skipBytes -= sample.bytes;
@@ -136,7 +155,8 @@ export class WindowController {
     sums.waited += pinned?.waitedByteMs ?? 0;
     if (sums.batches < ROUND_BATCHES_MIN || sums.bytes < remainingBytes) return undefined;
     this.#sums = { batches: 0, bytes: 0, load: 0, delay: 0, waited: 0 };
-    // By Little's law, both sums are equal in a steady state. While a queue grows, only `waited` includes the batches in it.
+    // By Little's law, both sums are equal in a steady state. While a queue grows, only `waited` includes the batches
+    // in it.
     const delay = Math.max(sums.delay, sums.waited);
     return { loadBytes: sums.load / sums.bytes, delayMs: Math.max(DELAY_MS_MIN, delay / sums.bytes), remainingBytes };
   }
@@ -152,8 +172,10 @@ export class WindowController {
     const halfwayBytes = (Math.min(this.#bytes, loadBytes) + wantedBytes) / 2;
     this.#longRounds = delayMs > this.goalMs ? this.#longRounds + 1 : 0;
     // Only a long delay shrinks the window. A low rate alone can mean that the program has little to send.
-    if (this.#longRounds > 1 || delayMs > this.goalMs * OUTLIER_FACTOR) this.#resize(Math.min(this.#bytes, halfwayBytes));
-    else if (delayMs < this.#baseMs + targetMs * IDLE_PART) this.#resize(Math.max(this.#bytes, wantedBytes, 2 * loadBytes));
+    if (this.#longRounds > 1 || delayMs > this.goalMs * OUTLIER_FACTOR)
+      this.#resize(Math.min(this.#bytes, halfwayBytes));
+    else if (delayMs < this.#baseMs + targetMs * IDLE_PART)
+      this.#resize(Math.max(this.#bytes, wantedBytes, 2 * loadBytes));
     else if (this.#longRounds === 0) this.#resize(Math.max(this.#bytes, (this.#bytes + wantedBytes) / 2));
     this.#peakBytes = Math.max(this.#peakBytes, this.#bytes);
     const hasFallen = this.#longRounds >= LONG_ROUNDS_FOR_PROBE && this.#bytes < this.#peakBytes * FALLEN_PART;
@@ -164,8 +186,10 @@ export class WindowController {
     const rate = Math.max(probe.rate, round.loadBytes / round.delayMs);
     // Beside the target, a short base delay matters too little to pay throughput for a more exact value.
     const canHalve = this.#bytes > this.#options.bytesMin && round.delayMs > this.#options.targetMs / 3;
-    // The first probe begins with a full send buffer. Its queues drain unevenly, so a delay that has not followed may still be the rest of the longest one.
-    const isImplausible = this.#nextProbeMs === 0 && round.delayMs > (this.#fastestMs + this.#options.targetMs) * IMPLAUSIBLE_FACTOR;
+    // The first probe begins with a full send buffer. Its queues drain unevenly, so a delay that has not followed may
+    // still be the rest of the longest one.
+    const isImplausible =
+      this.#nextProbeMs === 0 && round.delayMs > (this.#fastestMs + this.#options.targetMs) * IMPLAUSIBLE_FACTOR;
     if (canHalve && (isImplausible || round.delayMs < probe.delayMs * DRAINED_PART)) {
       this.#halve(round, { rate, bytesMax: probe.bytesMax }, nowMs);
       return;

@@ -12,39 +12,59 @@ interface BatchHistory {
   readonly lastError: QuireError | undefined;
 }
 
-export function outcomeUnknownError({ topic, partition }: PartitionId, why: string, cause: QuireError | undefined): QuireError {
-  const message = `records for ${topic}/${partition} may or may not have been written: ${why}; read them back before you send them again`;
+export function outcomeUnknownError(
+  { topic, partition }: PartitionId,
+  why: string,
+  cause: QuireError | undefined,
+): QuireError {
+  const message =
+    `records for ${topic}/${partition} may or may not have been written: ${why}; ` +
+    "read them back before you send them again";
   return new QuireError("WRITE_OUTCOME_UNKNOWN", message, { details: { topic, partition }, cause });
 }
 
-/** Returns the error for records that failed and cannot be sent again, because later records of the same partition were written. */
+/**
+ * Returns the error for records that failed and cannot be sent again, because later records of the same partition were
+ * written.
+ */
 export function overtakenError(id: PartitionId, { outcomeUnknown, lastError }: BatchHistory): QuireError {
   const why = lastError?.message ?? "no answer";
-  if (outcomeUnknown) return outcomeUnknownError(id, `records that were sent later were written first (${why})`, lastError);
+  if (outcomeUnknown)
+    return outcomeUnknownError(id, `records that were sent later were written first (${why})`, lastError);
   const { topic, partition } = id;
-  const message = `not written: ${topic}/${partition} refused these records (${why}) and then accepted later ones; a retry would write them out of order`;
+  const message =
+    `not written: ${topic}/${partition} refused these records (${why}) and then accepted later ones; ` +
+    "a retry would write them out of order";
   return new QuireError("OUT_OF_ORDER_SEQUENCE", message, { details: { topic, partition }, cause: lastError });
 }
 
 export function bufferFullError(deliveryTimeoutMs: number, bytes: number): QuireError {
-  const message = `the send buffer had no room within ${deliveryTimeoutMs} ms (deliveryTimeoutMs); ${bytes} bytes are not acknowledged yet`;
+  const message =
+    `the send buffer had no room within ${deliveryTimeoutMs} ms (deliveryTimeoutMs); ` +
+    `${bytes} bytes are not acknowledged yet`;
   return new QuireError("BUFFER_FULL", message);
 }
 
 export interface DeadlineFacts {
   readonly isInFlight: boolean;
   readonly deliveryTimeoutMs: number;
-  /** The last error of the connection to the leader or of the request for a producer id. Undefined if there was none. */
+  /**
+   * The last error of the connection to the leader or of the request for a producer id. Undefined if there was none.
+   */
   readonly connectionError: QuireError | undefined;
   /** The error that keeps the stream to the leader from being opened. */
   readonly openingError?: QuireError | undefined;
 }
 
 /**
- * Returns the error for a batch whose deadline has passed. The reason is WRITE_OUTCOME_UNKNOWN if the batch may have been written. Otherwise, it is the reason
- * of the last failure, or LEADER_UNKNOWN if there was no failure.
+ * Returns the error for a batch whose deadline has passed. The reason is WRITE_OUTCOME_UNKNOWN if the batch may have
+ * been written. Otherwise, it is the reason of the last failure, or LEADER_UNKNOWN if there was no failure.
  */
-export function deadlineError(id: PartitionId, { outcomeUnknown, lastError }: BatchHistory, facts: DeadlineFacts): QuireError {
+export function deadlineError(
+  id: PartitionId,
+  { outcomeUnknown, lastError }: BatchHistory,
+  facts: DeadlineFacts,
+): QuireError {
   const limit = `within ${facts.deliveryTimeoutMs} ms (deliveryTimeoutMs)`;
   const { connectionError, openingError } = facts;
   const last = lastError ?? connectionError ?? (openingError?.status === "UNAUTHENTICATED" ? openingError : undefined);
@@ -52,7 +72,9 @@ export function deadlineError(id: PartitionId, { outcomeUnknown, lastError }: Ba
   const { topic, partition } = id;
   if (last === undefined) {
     const why = openingError === undefined ? "" : `: ${openingError.message}`;
-    return new QuireError("LEADER_UNKNOWN", `${topic}/${partition} had no reachable leader ${limit}${why}`, { details: { topic, partition } });
+    return new QuireError("LEADER_UNKNOWN", `${topic}/${partition} had no reachable leader ${limit}${why}`, {
+      details: { topic, partition },
+    });
   }
   const message = `${topic}/${partition} did not accept the records ${limit}; the last error was: ${last.message}`;
   return new QuireError(last.reason, message, { cause: last, details: { ...last.details, topic, partition } });

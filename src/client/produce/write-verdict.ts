@@ -14,7 +14,10 @@ export type WriteVerdict = "resend" | "renumber" | "reject" | "unknown" | "fence
 export interface WriteFacts {
   /** Whether the batch has a sequence, which idempotent producers assign. */
   readonly hasSequence: boolean;
-  /** Whether the epoch of the sequence is the newest that this client has used in the partition, and the client has not requested new epochs since. */
+  /**
+   * Whether the epoch of the sequence is the newest that this client has used in the partition, and the client has not
+   * requested new epochs since.
+   */
   readonly isCurrent: boolean;
   /** Whether an attempt may have written the batch. */
   readonly outcomeUnknown: boolean;
@@ -22,8 +25,8 @@ export interface WriteFacts {
 }
 
 /**
- * Returns the verdict on a failed write. A batch that may have been written is sent again only if it has a sequence, or if the user accepts duplicates
- * (`retryUnknown`).
+ * Returns the verdict on a failed write. A batch that may have been written is sent again only if it has a sequence, or
+ * if the user accepts duplicates (`retryUnknown`).
  */
 export function verdictOnWrite(error: QuireError, facts: WriteFacts): WriteVerdict {
   const { retry } = error;
@@ -43,7 +46,8 @@ export function verdictOnWrite(error: QuireError, facts: WriteFacts): WriteVerdi
 function verdictOnSequence({ reason }: QuireError, { isCurrent, outcomeUnknown }: WriteFacts): WriteVerdict {
   switch (reason) {
     case "OUT_OF_ORDER_SEQUENCE":
-      // If every attempt was refused, the batch was not written and can get new sequences. Otherwise, a retry with new sequences could write it twice.
+      // If every attempt was refused, the batch was not written and can get new sequences. Otherwise, a retry with new
+      // sequences could write it twice.
       return outcomeUnknown ? "unknown" : "renumber";
     case "PRODUCER_FENCED":
       return isCurrent ? "fenced" : "unknown";

@@ -4,8 +4,9 @@ import type { Job } from "./job.js";
 import { type CheckReturned, failureIn, firstFailureIn, isSettlement } from "./returned-failures.js";
 
 /**
- * Runs a batch of jobs. They are done when the handler returns or its promise is fulfilled, and have failed if it throws. A returned array with one element for
- * each job has their results. An element that is an `Error`, a promise that rejects, or a rejection from `Promise.allSettled` fails only its own job.
+ * Runs a batch of jobs. They are done when the handler returns or its promise is fulfilled, and have failed if it
+ * throws. A returned array with one element for each job has their results. An element that is an `Error`, a promise
+ * that rejects, or a rejection from `Promise.allSettled` fails only its own job.
  */
 export type BatchHandler<Value> = (values: Value[], jobs: Job<Value>[]) => unknown;
 
@@ -98,7 +99,10 @@ function settle(member: Member, outcome: unknown, isSettled: boolean): void {
   else member.reject(failure.reason);
 }
 
-/** An array of another length is usually returned by accident, such as the rows of an insert. It is ignored unless that would hide a failure. */
+/**
+ * An array of another length is usually returned by accident, such as the rows of an insert. It is ignored unless that
+ * would hide a failure.
+ */
 async function outcomesOf(returned: unknown, jobs: number, checkReturned: CheckReturned): Promise<readonly unknown[]> {
   if (!Array.isArray(returned)) {
     checkReturned(returned);
@@ -112,6 +116,8 @@ async function outcomesOf(returned: unknown, jobs: number, checkReturned: CheckR
     checkReturned(elements.flat());
     return [];
   }
-  const problem = `the handler returned ${returned.length} elements for ${jobs} jobs, among them an error; return one element for each job`;
+  const problem =
+    `the handler returned ${returned.length} elements for ${jobs} jobs, among them an error; ` +
+    "return one element for each job";
   throw new QuireError("INVALID_SETTING", problem, { cause: failure.reason });
 }

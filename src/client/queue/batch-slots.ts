@@ -6,8 +6,9 @@ import type { Job } from "./job.js";
 import type { CheckReturned } from "./returned-failures.js";
 
 /**
- * Tells a `JobRunner` when to begin jobs, so that they form batches. Jobs wait for their batch in the runner's buffer, and have not begun until then. They can
- * therefore expire, be cancelled or be returned without an attempt, and their timeouts do not run.
+ * Tells a `JobRunner` when to begin jobs, so that they form batches. Jobs wait for their batch in the runner's buffer,
+ * and have not begun until then. They can therefore expire, be cancelled or be returned without an attempt, and their
+ * timeouts do not run.
  *
  * @internal
  */
@@ -20,7 +21,10 @@ export class BatchSlots {
   /** The sealed calls of which some job has not ended. */
   #busy = 0;
   #open: BatchCall | undefined;
-  /** Runs only while a slot is free, because the worker fetches few jobs before. Returned jobs do not reset it, or a process that often blocks would run none. */
+  /**
+   * Runs only while a slot is free, because the worker fetches few jobs before. Returned jobs do not reset it, or a
+   * process that often blocks would run none.
+   */
   #timer: Timer | undefined;
   #hasWaited = false;
 

@@ -10,13 +10,17 @@ const BLOCKED_MS = 250;
 export type Freshness = "current" | "unconfirmed" | "stale";
 
 /**
- * Notices that the event loop was blocked, so that the messages of one stream may have waited unread. The pong of a later ping shows that all of them are
- * read. All times are monotonic, and `confirmedMs` is the time at which the last answered ping was sent.
+ * Notices that the event loop was blocked, so that the messages of one stream may have waited unread. The pong of a
+ * later ping shows that all of them are read. All times are monotonic, and `confirmedMs` is the time at which the last
+ * answered ping was sent.
  */
 export class BlockWatch {
   #awakeMs = Number.NEGATIVE_INFINITY;
   #endMs = Number.NEGATIVE_INFINITY;
-  /** Jobs wait for the pong of a ping from this time on. Further blocks do not move it meanwhile, or no job would begin in a process that blocks all the time. */
+  /**
+   * Jobs wait for the pong of a ping from this time on. Further blocks do not move it meanwhile, or no job would begin
+   * in a process that blocks all the time.
+   */
   #barrierMs = Number.NEGATIVE_INFINITY;
 
   /** The end of the last block. */

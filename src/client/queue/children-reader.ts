@@ -51,7 +51,12 @@ export class ChildrenReader {
 
   /** Returns the reads that need a further call. */
   async #fetch(partition: number, asked: readonly Read[]): Promise<Read[]> {
-    const request = { topic: this.#topic, partition, offsets: asked.map(({ offset }) => offset), skip: asked[0]?.children.length };
+    const request = {
+      topic: this.#topic,
+      partition,
+      offsets: asked.map(({ offset }) => offset),
+      skip: asked[0]?.children.length,
+    };
     const { parents } = await this.#metadata.calls.callUpgraded(queueService.GetChildren, request, {});
     return asked.filter(({ offset, children, resolve, reject }, at) => {
       const page = parents[at];
@@ -68,5 +73,6 @@ export class ChildrenReader {
 const forgotten = (topic: string, { partition, offset }: JobPlace): QuireError =>
   new QuireError(
     "JOB_NOT_FOUND",
-    `the children of job ${partition}:${offset} in topic ${topic} are no longer kept, because all queue groups of that time had finished the job; send the flow again`,
+    `the children of job ${partition}:${offset} in topic ${topic} are no longer kept, ` +
+      "because all queue groups of that time had finished the job; send the flow again",
   );

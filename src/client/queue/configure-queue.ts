@@ -20,8 +20,17 @@ export interface QueueConfiguration extends WithAuthorship {
   readonly shareGroup?: true;
 }
 
-/** Creates or changes a queue group. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, and the errors of `ConfigureQueue` @internal */
-export async function configureQueue(client: Metadata, request: QueueConfiguration, limits: CallLimits): Promise<QueueMessage> {
+/**
+ * Creates or changes a queue group.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, and the errors of `ConfigureQueue`
+ * @internal
+ */
+export async function configureQueue(
+  client: Metadata,
+  request: QueueConfiguration,
+  limits: CallLimits,
+): Promise<QueueMessage> {
   if (changesKeeping(request.settings)) await checkResultsLevel(client, limits);
   // A broker of an earlier release would ignore the filter, and create a group that gets all records.
   if (normalFilter(request.settings.filter) !== undefined) {

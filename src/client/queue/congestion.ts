@@ -4,11 +4,12 @@ const SILENCE_FACTOR = 8;
 const FAILURES_UNTIL_STUCK = 3;
 
 /**
- * Limits the jobs in flight from one broker after they have come too late. A pong waits behind the jobs, and a worker returns jobs that arrive without a
- * recent pong. On a slow link, the broker would otherwise send the same jobs for ever.
+ * Limits the jobs in flight from one broker after they have come too late. A pong waits behind the jobs, and a worker
+ * returns jobs that arrive without a recent pong. On a slow link, the broker would otherwise send the same jobs for
+ * ever.
  *
- * The limit is the number of jobs that have arrived in about the last quarter of a lease, so the jobs in flight take about that long. On a fast link, it
- * doubles with each round trip. All times are monotonic.
+ * The limit is the number of jobs that have arrived in about the last quarter of a lease, so the jobs in flight take
+ * about that long. On a fast link, it doubles with each round trip. All times are monotonic.
  */
 export class Congestion {
   readonly #leaseMs: number;

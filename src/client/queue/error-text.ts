@@ -14,10 +14,17 @@ export function errorText(thrown: unknown): string {
   }
 }
 
-/** Node's network errors need their causes: `fetch` says only "fetch failed", and a refused connection can be an `AggregateError` without a message. */
+/**
+ * Node's network errors need their causes: `fetch` says only "fetch failed", and a refused connection can be an
+ * `AggregateError` without a message.
+ */
 function withCauses(thrown: unknown, causesLeft: number): string {
   if (typeof thrown !== "object" || thrown === null) return String(thrown);
-  const { name, message, cause = thrown instanceof AggregateError ? thrown.errors[0] : undefined } = thrown as Partial<Error>;
+  const {
+    name,
+    message,
+    cause = thrown instanceof AggregateError ? thrown.errors[0] : undefined,
+  } = thrown as Partial<Error>;
   if (typeof message !== "string") return inspect(thrown, { breakLength: Number.POSITIVE_INFINITY });
   const text = message || (name ?? "Error");
   const causeText = cause === undefined || causesLeft === 0 ? "" : withCauses(cause, causesLeft - 1);
@@ -28,7 +35,11 @@ function withCauses(thrown: unknown, causesLeft: number): string {
 export function stackText(thrown: unknown): string {
   const stacks: string[] = [];
   try {
-    for (let error = thrown as Error | undefined; typeof error?.stack === "string" && stacks.length <= CAUSES_MAX; error = error.cause as Error | undefined) {
+    for (
+      let error = thrown as Error | undefined;
+      typeof error?.stack === "string" && stacks.length <= CAUSES_MAX;
+      error = error.cause as Error | undefined
+    ) {
       // A long message would leave no room for the frames.
       const frames = Math.max(0, error.stack.indexOf("\n    at "));
       stacks.push(error.stack.slice(0, Math.min(frames, queueLimits.errorLength)) + error.stack.slice(frames));

@@ -3,8 +3,21 @@ import type { FlowJobMessage } from "../../wire/generated/messages.js";
 import { decodeResult } from "./job-result.js";
 import type { JobPlace, JobState } from "./queue-description.js";
 
-/** A `blocked` job waits for children. A `missing` one was deleted before it had ended. `pending` stands for any unfinished state. */
-export type FlowJobState = JobState | "blocked" | "pending" | "done" | "cancelled" | "expired" | "duplicate" | "discarded" | "skipped" | "missing";
+/**
+ * A `blocked` job waits for children. A `missing` one was deleted before it had ended. `pending` stands for any
+ * unfinished state.
+ */
+export type FlowJobState =
+  | JobState
+  | "blocked"
+  | "pending"
+  | "done"
+  | "cancelled"
+  | "expired"
+  | "duplicate"
+  | "discarded"
+  | "skipped"
+  | "missing";
 
 /** `offset` is -1 if it is unknown. */
 interface FlowMember extends JobPlace {
@@ -50,7 +63,13 @@ export function flowDescription(jobs: readonly FlowJobMessage[]): FlowDescriptio
   const nodes: (FlowDescription & { readonly children: FlowDescription[] })[] = [];
   for (const job of jobs) {
     const onFailure = job.parent < 0 ? undefined : ON_FAILURE[job.onFailure];
-    const node = { ...memberOf(job), group: job.group || undefined, onFailure, childCount: job.childCount, children: [] };
+    const node = {
+      ...memberOf(job),
+      group: job.group || undefined,
+      onFailure,
+      childCount: job.childCount,
+      children: [],
+    };
     nodes[job.parent]?.children.push(node);
     nodes.push(node);
   }

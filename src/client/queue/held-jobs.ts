@@ -35,11 +35,17 @@ export class HeldJobs implements LeaseOwner {
   readonly isTransactional: boolean;
   readonly #parts: HeldJobsParts;
   readonly #leases = new InFlightMap<string, HeldLease>();
-  /** The leases that have ended before the worker received them, oldest first. They may still arrive on the stream of a former leader. */
+  /**
+   * The leases that have ended before the worker received them, oldest first. They may still arrive on the stream of a
+   * former leader.
+   */
   readonly #unreceived = new Set<string>();
   /** The partitions whose leader has sent reminders since the last check. It may not have come to all leases yet. */
   readonly #reminding = new Set<number>();
-  /** The common source of each partition's leases, or "unchecked" if they may differ or be orphaned. Saves `checkOrphans` from visiting every lease. */
+  /**
+   * The common source of each partition's leases, or "unchecked" if they may differ or be orphaned. Saves
+   * `checkOrphans` from visiting every lease.
+   */
   readonly #sources = new Map<number, LeaseSource | "unchecked">();
   /** Undefined while the worker has paused no tenant recently. */
   #pauses: TenantPauses | undefined;
@@ -54,15 +60,18 @@ export class HeldJobs implements LeaseOwner {
   /** Gives up all running jobs. */
   interrupt(reason: Error): void {
     for (const lease of [...this.#leases.values()]) {
-      for (const stage of lease.stages) if (typeof stage === "object") this.#parts.runner.interrupt(lease, stage, reason);
+      for (const stage of lease.stages)
+        if (typeof stage === "object") this.#parts.runner.interrupt(lease, stage, reason);
     }
   }
 
   received(message: LeaseMessage, source: LeaseSource, nowMs: number): void {
     const { runner, results } = this.#parts;
     const { partition, leaseId: id, offsets } = message;
-    // A lease that was long on its way may have ended. A later pong would not show it, because the broker may no longer lead the partition.
-    if (this.#unreceived.delete(keyOf(partition, id)) || !source.isConfirmed(nowMs)) return results.release(partition, id, [...offsets]);
+    // A lease that was long on its way may have ended. A later pong would not show it, because the broker may no longer
+    // lead the partition.
+    if (this.#unreceived.delete(keyOf(partition, id)) || !source.isConfirmed(nowMs))
+      return results.release(partition, id, [...offsets]);
     const lease = new HeldLease(message, source, nowMs, this);
     this.#leases.set(keyOf(partition, id), lease);
     this.#noteSource(lease);
@@ -110,7 +119,10 @@ export class HeldJobs implements LeaseOwner {
     }
   }
 
-  /** Stops the jobs of leases that no leader has known of for a whole lease time. `elapsedMs` is the time since the last call. */
+  /**
+   * Stops the jobs of leases that no leader has known of for a whole lease time. `elapsedMs` is the time since the last
+   * call.
+   */
   checkOrphans(elapsedMs: number): void {
     // With few leases, visiting them is cheaper, and forgets the partitions that have none.
     if (this.#leases.size < this.#sources.size || this.#mayHaveOrphans()) {
@@ -139,7 +151,8 @@ export class HeldJobs implements LeaseOwner {
     const isKnown = this.#pauses.has(tenant);
     this.#pauses.add(tenant, pauseTenantMs);
     if (!isKnown)
-      for (const held of this.#leases.values()) if (held.firstBuffered >= 0 && held.tenants.includes(tenant)) this.#releasePaused(held, this.#pauses);
+      for (const held of this.#leases.values())
+        if (held.firstBuffered >= 0 && held.tenants.includes(tenant)) this.#releasePaused(held, this.#pauses);
     this.#parts.onProgress();
   }
 
@@ -162,7 +175,8 @@ export class HeldJobs implements LeaseOwner {
 
   #checkOrphan(lease: HeldLease, elapsedMs: number): void {
     lease.orphanedMs = lease.source === this.#parts.sourceOf(lease.partition) ? 0 : lease.orphanedMs + elapsedMs;
-    if (lease.orphanedMs >= this.#parts.leaseMs) lease.offsets.forEach((_, position) => this.#revoke(lease, position, "orphaned"));
+    if (lease.orphanedMs >= this.#parts.leaseMs)
+      lease.offsets.forEach((_, position) => this.#revoke(lease, position, "orphaned"));
   }
 
   #noteSource({ partition, source, orphanedMs }: HeldLease): void {
@@ -172,7 +186,8 @@ export class HeldJobs implements LeaseOwner {
 
   #noteUnreceived(partition: number, leaseId: number): void {
     this.#unreceived.add(keyOf(partition, leaseId));
-    if (this.#unreceived.size > UNRECEIVED_MAX) this.#unreceived.delete(this.#unreceived.values().next().value as string);
+    if (this.#unreceived.size > UNRECEIVED_MAX)
+      this.#unreceived.delete(this.#unreceived.values().next().value as string);
   }
 
   #revoke(lease: HeldLease, position: number, why: "lost" | "cancelled" | "orphaned"): void {
@@ -188,6 +203,13 @@ export class HeldJobs implements LeaseOwner {
     const name = `the job at offset ${offset} of ${topic}/${partition}`;
     const details = { partition, offset };
     if (why === "cancelled") job.abort(new QuireError("JOB_CANCELLED", `${name} was cancelled`, { details }));
-    else job.abort(new QuireError("LEASE_LOST", `${name} may run elsewhere, because the worker could not renew its lease in time (leaseMs)`, { details }));
+    else
+      job.abort(
+        new QuireError(
+          "LEASE_LOST",
+          `${name} may run elsewhere, because the worker could not renew its lease in time (leaseMs)`,
+          { details },
+        ),
+      );
   }
 }

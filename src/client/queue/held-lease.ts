@@ -26,11 +26,17 @@ export interface LeaseSource {
   /** Whether the broker has confirmed the worker's leases so recently that they cannot have ended unnoticed. */
   isConfirmed(nowMs: number): boolean;
   freshness(receivedMs: number, nowMs: number): Freshness;
-  /** Returns the earliest time at which the broker may have sent a message that has just been received, apart from its time in the network. */
+  /**
+   * Returns the earliest time at which the broker may have sent a message that has just been received, apart from its
+   * time in the network.
+   */
   earliestSentMs(receivedMs: number): number;
 }
 
-/** A job is an object only while it runs. Objects that waited for a slot or an answer would outlive garbage collections, at a quarter of a busy worker's time. */
+/**
+ * A job is an object only while it runs. Objects that waited for a slot or an answer would outlive garbage collections,
+ * at a quarter of a busy worker's time.
+ */
 export type Stage = "buffered" | Job<unknown> | "settling" | "ended";
 
 /** Jobs of one partition that a worker has received together. A job is named by its position in `offsets`. */
@@ -96,7 +102,10 @@ export class HeldLease {
   /** Whether these are the jobs that have not ended, in the same order. */
   hasExactly(offsets: readonly number[]): boolean {
     let at = 0;
-    return offsets.length === this.#open && this.#stages.every((stage, position) => stage === "ended" || this.offsets[position] === offsets[at++]);
+    return (
+      offsets.length === this.#open &&
+      this.#stages.every((stage, position) => stage === "ended" || this.offsets[position] === offsets[at++])
+    );
   }
 
   attemptAt(position: number): number {
@@ -108,7 +117,9 @@ export class HeldLease {
     const message = this.#unread?.message;
     if (message === undefined || message.sentMs === 0) return false;
     const expiresMs = message.expiresMs[this.#first] ?? 0;
-    return expiresMs !== 0 && expiresMs <= (clock.calendar === undefined ? nowMs + this.#clockOffsetMs : clock.wallMs());
+    return (
+      expiresMs !== 0 && expiresMs <= (clock.calendar === undefined ? nowMs + this.#clockOffsetMs : clock.wallMs())
+    );
   }
 
   /** Makes the first buffered job a running one. */
@@ -142,7 +153,11 @@ export class HeldLease {
 
   pauseTenant(position: number, pauseMs: number): void {
     if (this.tenants.length === 0)
-      refuse("tenantLimits", "pauseTenant needs a group with tenantLimits; to pause without a real limit, set tenantLimits: { concurrency: 1_000_000 }");
+      refuse(
+        "tenantLimits",
+        "pauseTenant needs a group with tenantLimits; " +
+          "to pause without a real limit, set tenantLimits: { concurrency: 1_000_000 }",
+      );
     if (pauseMs > 0) this.#owner.pauseTenant(this, position, pauseMs);
   }
 

@@ -13,9 +13,15 @@ export interface IsolatedWorker {
 /** The time for which a suspect waits for the running jobs. It doubles after each wait in vain. */
 const WAIT_MS_MIN = 1_000;
 const WAIT_MS_MAX = 10_000;
-/** After this many waits in vain, which take about five minutes, a suspect begins beside the remaining jobs. They may never end. */
+/**
+ * After this many waits in vain, which take about five minutes, a suspect begins beside the remaining jobs. They may
+ * never end.
+ */
 const FAILED_WAITS_MAX = 9;
-/** The waits are forgotten when no suspect has come for this time. A returned suspect may wait in each of 2,000 other processes before it comes again. */
+/**
+ * The waits are forgotten when no suspect has come for this time. A returned suspect may wait in each of 2,000 other
+ * processes before it comes again.
+ */
 const FORGET_MS = 2_000 * WAIT_MS_MAX;
 /** Other jobs begin again when a suspect has run for this time. */
 const ALONE_MS_MAX = 10_000;
@@ -32,9 +38,10 @@ interface Suspect {
 }
 
 /**
- * Lets a suspect, a job that may be what ends its workers, run while no other job runs in the process. One instance serves all workers of all clients. A
- * suspect reserves the process: no other job begins while it waits for the running ones, or runs. Both times are bounded, and reservations take at most a
- * quarter of a busy process's time. Two suspects never run together, and only a suspect can lose its last lease.
+ * Lets a suspect, a job that may be what ends its workers, run while no other job runs in the process. One instance
+ * serves all workers of all clients. A suspect reserves the process: no other job begins while it waits for the running
+ * ones, or runs. Both times are bounded, and reservations take at most a quarter of a busy process's time. Two suspects
+ * never run together, and only a suspect can lose its last lease.
  *
  * @internal
  */
@@ -59,13 +66,20 @@ export class Isolation {
 
   /** Whether the waiting suspect may begin. */
   get mayBegin(): boolean {
-    return [...this.#workers].every((worker) => worker.isQuiet()) || (this.#failedWaits >= FAILED_WAITS_MAX && this.hasWaitEnded);
+    return (
+      [...this.#workers].every((worker) => worker.isQuiet()) ||
+      (this.#failedWaits >= FAILED_WAITS_MAX && this.hasWaitEnded)
+    );
   }
 
   /** Whether the waiting suspect must be returned unless it begins now. */
   get hasWaitEnded(): boolean {
     const waitMs = Math.min(WAIT_MS_MAX, WAIT_MS_MIN * 2 ** this.#failedWaits);
-    return this.#suspect !== undefined && this.#suspect.begunMs === undefined && this.#clock.monotonicMs() - this.#suspect.sinceMs >= waitMs;
+    return (
+      this.#suspect !== undefined &&
+      this.#suspect.begunMs === undefined &&
+      this.#clock.monotonicMs() - this.#suspect.sinceMs >= waitMs
+    );
   }
 
   /** Returns the function that removes the worker again. */

@@ -23,7 +23,13 @@ export interface JobCommitsParts extends Pick<ResultSenderParts, "onVerdict"> {
 const JOBS_MAX = 20_000;
 const BYTES_MAX = 32 * MIB;
 /** The errors that are no failure of the job. */
-const BLAMELESS: ReadonlySet<Reason> = new Set(["LEASE_LOST", "WRITE_OUTCOME_UNKNOWN", "CANCELLED", "GROUP_NOT_FOUND", "PRODUCER_FENCED"]);
+const BLAMELESS: ReadonlySet<Reason> = new Set([
+  "LEASE_LOST",
+  "WRITE_OUTCOME_UNKNOWN",
+  "CANCELLED",
+  "GROUP_NOT_FOUND",
+  "PRODUCER_FENCED",
+]);
 const RUN_AGAIN: JobResult = { outcome: "retry", delayMs: 0 };
 
 /** Commits the successes of a transactional worker together with the records that its handler has sent. */
@@ -62,7 +68,15 @@ export class JobCommits {
       onVerdict(lease, position, DONE, verdict);
       onChange();
     };
-    const job = { topic, queueId, partition, leaseId, offset: lease.offsets[position] as number, result: result.value, error: result.error };
+    const job = {
+      topic,
+      queueId,
+      partition,
+      leaseId,
+      offset: lease.offsets[position] as number,
+      result: result.value,
+      error: result.error,
+    };
     committer.add({ records, bytes, job, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#closed.signal, done });
   }
 
@@ -71,9 +85,13 @@ export class JobCommits {
     this.#closed.abort();
   }
 
-  /** Ends the lease of the job, in case it still has one. This changes nothing if the transaction is committed after all. */
+  /**
+   * Ends the lease of the job, in case it still has one. This changes nothing if the transaction is committed after
+   * all.
+   */
   #failed({ partition, id, offsets }: HeldLease, position: number, error: QuireError): JobVerdict {
-    const result: JobResult = BLAMELESS.has(error.reason) || isRefusal(error) ? RUN_AGAIN : { outcome: "fail", error: errorText(error) };
+    const result: JobResult =
+      BLAMELESS.has(error.reason) || isRefusal(error) ? RUN_AGAIN : { outcome: "fail", error: errorText(error) };
     this.#parts.results.release(partition, id, [offsets[position] as number], result);
     if (error.reason === "PRODUCER_FENCED" || isRefusal(error)) this.#parts.onFailure(error);
     return error.reason === "WRITE_OUTCOME_UNKNOWN" ? "unknown" : "lost";

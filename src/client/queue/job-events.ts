@@ -32,8 +32,8 @@ const CHECK_MS = 250;
 const BUFFERED_MAX = 100_000;
 
 /**
- * What happens to the jobs of a queue group, for a `for await` loop. The events of one job are in order. They are not stored, so some may be missing when a
- * broker fails.
+ * What happens to the jobs of a queue group, for a `for await` loop. The events of one job are in order. They are not
+ * stored, so some may be missing when a broker fails.
  */
 export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
   readonly #parts: JobEventsParts;
@@ -66,14 +66,23 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
   /** Resolves when every broker has answered or failed once. @throws QuireError DEADLINE after `timeoutMs` @internal */
   async started(timeoutMs: number): Promise<void> {
     const timer = this.#parts.ports.clock.after(timeoutMs, () => {
-      this.#stop(new QuireError("DEADLINE", `no answer from ${this.#awaited().join(", ")} within ${timeoutMs} ms (timeoutMs); try again, or wait longer`));
+      this.#stop(
+        new QuireError(
+          "DEADLINE",
+          `no answer from ${this.#awaited().join(", ")} within ${timeoutMs} ms (timeoutMs); try again, or wait longer`,
+        ),
+      );
     });
     while (this.#end === undefined && this.#awaited().length > 0) await this.#changed();
     timer.cancel();
     if (this.#end?.error !== undefined) throw this.#end.error;
   }
 
-  /** Ends when `close` is called or the loop is left. @throws QuireError GROUP_NOT_FOUND if the group is deleted; PERMISSION_DENIED, CREDENTIALS_REFUSED */
+  /**
+   * Ends when `close` is called or the loop is left.
+   *
+   * @throws QuireError GROUP_NOT_FOUND if the group is deleted; PERMISSION_DENIED, CREDENTIALS_REFUSED
+   */
   async *[Symbol.asyncIterator](): AsyncIterator<JobEvent> {
     try {
       while (this.#events.size > 0 || this.#end === undefined) {
@@ -96,7 +105,9 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
   }
 
   #awaited(): string[] {
-    return [...this.#streams].flatMap(([address, { hasAnswered }]) => (hasAnswered || this.#failedOnce.has(address) ? [] : address));
+    return [...this.#streams].flatMap(([address, { hasAnswered }]) =>
+      hasAnswered || this.#failedOnce.has(address) ? [] : address,
+    );
   }
 
   #changed(): Promise<void> {
@@ -117,9 +128,11 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
     const { metadata, options } = this.#parts;
     for (const [address, stream] of this.#streams) {
       stream.silentMs += CHECK_MS;
-      if (stream.silentMs > options.silenceMs) this.#lost(address, stream, new QuireError("BROKER_UNREACHABLE", `broker at ${address} sent nothing`));
+      if (stream.silentMs > options.silenceMs)
+        this.#lost(address, stream, new QuireError("BROKER_UNREACHABLE", `broker at ${address} sent nothing`));
     }
-    for (const { address, alive } of metadata.cache.brokers()) if (alive && !this.#streams.has(address)) this.#open(address);
+    for (const { address, alive } of metadata.cache.brokers())
+      if (alive && !this.#streams.has(address)) this.#open(address);
   }
 
   #open(address: string): void {
@@ -153,7 +166,8 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
     // The credential has been replaced. Events are not stored, so a pause would miss some.
     if (error.status === "UNAUTHENTICATED" && stream.hasAnswered) return this.#open(address);
     // The broker does not know a group that was just created. `started` must go on waiting for it.
-    if (error.reason === "NOT_READY" && !stream.hasAnswered && stream.silentMs < 4 * CHECK_MS) return this.#reopen(address, stream);
+    if (error.reason === "NOT_READY" && !stream.hasAnswered && stream.silentMs < 4 * CHECK_MS)
+      return this.#reopen(address, stream);
     this.#failedOnce.add(address);
     this.#wake();
   }

@@ -19,17 +19,28 @@ interface NamedJob {
 }
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED @internal */
-export const checkResultsLevel = (metadata: Metadata, limits: CallLimits): Promise<void> => checkJobFeatures(metadata, "results and lookups of jobs", limits);
+export const checkResultsLevel = (metadata: Metadata, limits: CallLimits): Promise<void> =>
+  checkJobFeatures(metadata, "results and lookups of jobs", limits);
 
-/** Checks the id here, because a broker would refuse all waits that share its call. @throws QuireError INVALID_SETTING @internal */
+/**
+ * Checks the id here, because a broker would refuse all waits that share its call.
+ *
+ * @throws QuireError INVALID_SETTING
+ * @internal
+ */
 export function referenceToId(jobId: string): JobReferenceMessage {
   const bytes = Buffer.byteLength(jobId);
-  if (bytes === 0 || bytes > queueLimits.nameBytes) refuse("job", `the job id has ${bytes} bytes; an id has 1 to ${queueLimits.nameBytes}`);
+  if (bytes === 0 || bytes > queueLimits.nameBytes)
+    refuse("job", `the job id has ${bytes} bytes; an id has 1 to ${queueLimits.nameBytes}`);
   return { jobId, place: null };
 }
 
 /** @internal */
-export async function getJob(metadata: Metadata, request: NamedJob, limits: CallLimits): Promise<JobDetails | undefined> {
+export async function getJob(
+  metadata: Metadata,
+  request: NamedJob,
+  limits: CallLimits,
+): Promise<JobDetails | undefined> {
   await checkResultsLevel(metadata, limits);
   const { job, state, stack, result } = await metadata.calls.call(queueService.GetJob, request, limits);
   return job === null
@@ -44,18 +55,30 @@ export async function getJob(metadata: Metadata, request: NamedJob, limits: Call
 }
 
 /** Returns the result of a job that has ended, or throws the reason why it has none. @internal */
-export function resultOf({ topic, group, job }: NamedJob, { outcome, result, error, deadReason, place }: AwaitedJobMessage): unknown {
+export function resultOf(
+  { topic, group, job }: NamedJob,
+  { outcome, result, error, deadReason, place }: AwaitedJobMessage,
+): unknown {
   if (outcome === "done" && error === "") return decodeResult(result);
   const name = `job ${job.jobId || `${job.place?.partition}:${job.place?.offset}`} of queue group ${group}`;
   const inGroup = { details: { topic, group } };
-  const failed = (how: string): QuireError => new QuireError("JOB_FAILED", `${name} ${how}${error && `: ${error}`}`, { details: { ...place, outcome } });
+  const failed = (how: string): QuireError =>
+    new QuireError("JOB_FAILED", `${name} ${how}${error && `: ${error}`}`, { details: { ...place, outcome } });
   switch (outcome) {
     case "done":
       throw new QuireError("RESULT_NOT_KEPT", `${name} is done, but ${error}`, inGroup);
     case "forgotten":
-      throw new QuireError("RESULT_NOT_KEPT", `${name} has ended or was skipped, and its outcome is not kept; raise keepFinished, or ask sooner`, inGroup);
+      throw new QuireError(
+        "RESULT_NOT_KEPT",
+        `${name} has ended or was skipped, and its outcome is not kept; raise keepFinished, or ask sooner`,
+        inGroup,
+      );
     case "unknown":
-      throw new QuireError("JOB_NOT_FOUND", `${name} is unknown: it was not sent yet, or is no longer kept (keepFinished)`, inGroup);
+      throw new QuireError(
+        "JOB_NOT_FOUND",
+        `${name} is unknown: it was not sent yet, or is no longer kept (keepFinished)`,
+        inGroup,
+      );
     case "cancelled":
       throw new QuireError("JOB_CANCELLED", `${name} was cancelled or replaced`, { details: { ...place } });
     case "dead":

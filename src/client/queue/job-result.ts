@@ -4,7 +4,12 @@ import { resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
 import { checkNothingIsLost } from "../shared/serializers.js";
 import { errorText } from "./error-text.js";
 
-/** Returns the bytes of a result, or the reason why it cannot be stored. Never throws, because the job is done either way. @internal */
+/**
+ * Returns the bytes of a result, or the reason why it cannot be stored. Never throws, because the job is done either
+ * way.
+ *
+ * @internal
+ */
 export function encodeResult(returned: unknown): { readonly value: Buffer } | { readonly error: string } {
   try {
     const json = JSON.stringify(returned);
@@ -17,7 +22,11 @@ export function encodeResult(returned: unknown): { readonly value: Buffer } | { 
   }
 }
 
-/** Returns the bytes themselves if they are not JSON, because workers in other languages may use any format. @internal */
+/**
+ * Returns the bytes themselves if they are not JSON, because workers in other languages may use any format.
+ *
+ * @internal
+ */
 export function decodeResult(bytes: Uint8Array | undefined): unknown {
   if (bytes === undefined || bytes.length === 0) return undefined;
   const copy = Buffer.from(bytes);

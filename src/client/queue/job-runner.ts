@@ -28,7 +28,9 @@ const SLICE_MS = 5;
 /** A job that has waited this long for a free slot is returned, because another worker may be idle. */
 const WAIT_MS_MAX = 250;
 const INTERRUPTED: JobResult = { outcome: "retry", delayMs: 0 };
-/** The result of a suspect for which the process has no time now. The broker then offers it to the next worker in turn. */
+/**
+ * The result of a suspect for which the process has no time now. The broker then offers it to the next worker in turn.
+ */
 const DECLINED: JobResult = { outcome: "release", delayMs: 1_000 };
 
 /** Calls the handler for the jobs that a worker has received, in their order, up to `concurrency` at a time. */
@@ -53,7 +55,9 @@ export class JobRunner {
 
   /** The jobs that wait or run. Infinity while the worker must get no further ones. */
   get held(): number {
-    return this.#parts.isolation.isReserved ? Number.POSITIVE_INFINITY : this.#buffered + (this.#parts.batches?.occupied ?? this.#running);
+    return this.#parts.isolation.isReserved
+      ? Number.POSITIVE_INFINITY
+      : this.#buffered + (this.#parts.batches?.occupied ?? this.#running);
   }
 
   /** The jobs that wait. */
@@ -84,14 +88,21 @@ export class JobRunner {
 
   /** Returns the jobs of the leases for which `isSurplus` is true, from the oldest on. */
   releaseBuffered(isSurplus: (lease: HeldLease) => boolean): void {
-    for (let lease = this.#next(); lease !== undefined && isSurplus(lease); lease = this.#next()) this.#releaseFirst(lease);
+    for (let lease = this.#next(); lease !== undefined && isSurplus(lease); lease = this.#next())
+      this.#releaseFirst(lease);
   }
 
-  /** Returns the jobs that have waited too long, unless they all begin soon anyway. The brokers keep a history of each returned job until it runs again. */
+  /**
+   * Returns the jobs that have waited too long, unless they all begin soon anyway. The brokers keep a history of each
+   * returned job until it runs again.
+   */
   releaseOverdue(nowMs: number, startsPerMs: number): void {
     if (this.#buffered <= startsPerMs * WAIT_MS_MAX || this.#parts.batches?.hasFreeSlot === true) return;
     this.releaseBuffered(
-      (lease) => !lease.isAlone && nowMs - lease.receivedMs >= WAIT_MS_MAX && lease.source.freshness(lease.receivedMs, nowMs) !== "unconfirmed",
+      (lease) =>
+        !lease.isAlone &&
+        nowMs - lease.receivedMs >= WAIT_MS_MAX &&
+        lease.source.freshness(lease.receivedMs, nowMs) !== "unconfirmed",
     );
   }
 
@@ -117,7 +128,8 @@ export class JobRunner {
         continue;
       }
       if (freshness === "unconfirmed") break;
-      // After a pause of this process, the lease may have ended, and the next job of the same key may have run elsewhere.
+      // After a pause of this process, the lease may have ended, and the next job of the same key may have run
+      // elsewhere.
       if (!lease.source.isConfirmed(nowMs) || (lease.isAlone && !isolation.mayBegin)) break;
       if (batches?.isOpen !== true && this.#mustPause(lease, nowMs)) break;
       if (lease.isAlone) isolation.begin();
@@ -132,7 +144,10 @@ export class JobRunner {
   }
 
   #mustPause({ isAlone }: HeldLease, nowMs: number): boolean {
-    return this.#parts.batches?.mayOpen(this.#buffered, isAlone, this.#restart) === false || nowMs - this.#beginSlice(nowMs) > SLICE_MS;
+    return (
+      this.#parts.batches?.mayOpen(this.#buffered, isAlone, this.#restart) === false ||
+      nowMs - this.#beginSlice(nowMs) > SLICE_MS
+    );
   }
 
   readonly #restart = (): void => this.start();
@@ -205,7 +220,11 @@ export class JobRunner {
     this.#counts.ended += 1;
     this.#parts.batches?.ended(job);
     if (lease.isAlone) this.#parts.isolation.end(lease);
-    this.#parts.report(lease, job.position, isDiscarded(job) && result !== job.chosen ? { ...result, discards: true } : result);
+    this.#parts.report(
+      lease,
+      job.position,
+      isDiscarded(job) && result !== job.chosen ? { ...result, discards: true } : result,
+    );
     this.start();
   }
 }
@@ -218,7 +237,9 @@ const interrupted = (job: Job<unknown>): JobResult => (job.isBeingValidated ? RE
 const done = (job: Job<unknown>, returned: unknown): JobResult =>
   returned === undefined || !job.lease.wantsResults ? DONE : { outcome: "done", ...encodeResult(returned) };
 
-const success = (job: Job<unknown>, returned: unknown): JobResult => job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : done(job, returned));
+const success = (job: Job<unknown>, returned: unknown): JobResult =>
+  job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : done(job, returned));
 
 const failure = (job: Job<unknown>, thrown: unknown): JobResult =>
-  job.chosen ?? (job.isInterrupted ? interrupted(job) : { outcome: "fail", error: errorText(thrown), stack: stackText(thrown) });
+  job.chosen ??
+  (job.isInterrupted ? interrupted(job) : { outcome: "fail", error: errorText(thrown), stack: stackText(thrown) });

@@ -20,8 +20,8 @@ export interface WorkerTick {
 }
 
 /**
- * Decides how many jobs a worker asks for. Beyond its slots, it fetches what it completes in one tick. If it still runs dry while jobs wait, the brokers take
- * longer than that to answer, and it fetches for more ticks.
+ * Decides how many jobs a worker asks for. Beyond its slots, it fetches what it completes in one tick. If it still runs
+ * dry while jobs wait, the brokers take longer than that to answer, and it fetches for more ticks.
  *
  * @internal
  */
@@ -58,7 +58,8 @@ export class JobWindow {
 
   tick({ elapsedMs, started, ended, buffered, running, isAwaited }: WorkerTick): void {
     const ticks = Math.max(1, elapsedMs / TICK_MS);
-    if (isAwaited && buffered === 0 && running < this.#concurrency) this.#ticksAhead = Math.min(TICKS_AHEAD_MAX, this.#ticksAhead + 1);
+    if (isAwaited && buffered === 0 && running < this.#concurrency)
+      this.#ticksAhead = Math.min(TICKS_AHEAD_MAX, this.#ticksAhead + 1);
     else if (!isAwaited || buffered > started / ticks) this.#ticksAhead = Math.max(1, this.#ticksAhead - 1);
     this.#startsPerTick = Math.max(started / ticks, this.#startsPerTick / 2);
     // Jobs that end together now and then say nothing about the next ones, so one round of the slots does not count.

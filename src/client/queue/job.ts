@@ -22,7 +22,9 @@ export interface JobResult {
   readonly delayMs?: number;
   readonly progress?: number;
   readonly pause?: { readonly tenant: number; readonly pauseTenantMs: number };
-  /** The worker has discarded the records that the handler has sent, so the job is `lost` whatever the broker answers. */
+  /**
+   * The worker has discarded the records that the handler has sent, so the job is `lost` whatever the broker answers.
+   */
   readonly discards?: true;
 }
 
@@ -54,8 +56,22 @@ export class Job<Value> extends ReceivedRecord<Value> {
   #resolve: ((verdict: JobVerdict) => void) | undefined;
 
   /** Creates the job at a position of a lease, whose record `cursor` is at. @internal */
-  constructor(lease: JobLease, message: JobColumns, at: number, cursor: RecordsCursor, body: BodyCopier, serializer: Serializer<Value>) {
-    super(lease, message.offsets[at] as number, (message.baseTimestampsMs[at] ?? 0) + cursor.timestampDeltaMs, cursor, body, serializer);
+  constructor(
+    lease: JobLease,
+    message: JobColumns,
+    at: number,
+    cursor: RecordsCursor,
+    body: BodyCopier,
+    serializer: Serializer<Value>,
+  ) {
+    super(
+      lease,
+      message.offsets[at] as number,
+      (message.baseTimestampsMs[at] ?? 0) + cursor.timestampDeltaMs,
+      cursor,
+      body,
+      serializer,
+    );
     this.lease = lease;
     this.position = at;
     this.id = at < message.jobIds.length ? message.jobIds[at] || undefined : undefined;
@@ -64,8 +80,9 @@ export class Job<Value> extends ReceivedRecord<Value> {
   }
 
   /**
-   * Aborted when the handler should stop: the job was cancelled (JOB_CANCELLED), its lease is lost (LEASE_LOST), it has reached `timeoutMs` (DEADLINE), or the
-   * worker closes and waits no longer (CANCELLED). If a handler has used the signal and it is aborted, the job does not count as done, however the handler ends.
+   * Aborted when the handler should stop: the job was cancelled (JOB_CANCELLED), its lease is lost (LEASE_LOST), it has
+   * reached `timeoutMs` (DEADLINE), or the worker closes and waits no longer (CANCELLED). If a handler has used the
+   * signal and it is aborted, the job does not count as done, however the handler ends.
    */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
@@ -76,8 +93,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
   }
 
   /**
-   * The signal for code that wraps the program's handler. Using it does not keep the job from being done. It ignores a lost lease unless the handler has used
-   * `signal`, because the handler's success may still count.
+   * The signal for code that wraps the program's handler. Using it does not keep the job from being done. It ignores a
+   * lost lease unless the handler has used `signal`, because the handler's success may still count.
    * @internal
    */
   get stopSignal(): AbortSignal {
@@ -89,7 +106,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
   }
 
   /**
-   * The records that the handler sends through this transaction are committed together with the job's success, and are discarded after any other result.
+   * The records that the handler sends through this transaction are committed together with the job's success, and are
+   * discarded after any other result.
    *
    * @throws QuireError INVALID_TRANSACTION unless the worker has `transactional: true`
    */
@@ -100,7 +118,10 @@ export class Job<Value> extends ReceivedRecord<Value> {
     return this.usedTx;
   }
 
-  /** Resolves after the handler has ended, when the cluster has answered its result. The handler itself must not wait for it. */
+  /**
+   * Resolves after the handler has ended, when the cluster has answered its result. The handler itself must not wait
+   * for it.
+   */
   get settled(): Promise<JobVerdict> {
     this.#settled ??= new Promise((resolve) => {
       this.#resolve = resolve;
@@ -109,15 +130,22 @@ export class Job<Value> extends ReceivedRecord<Value> {
     return this.#settled;
   }
 
-  /** Lets the job run again after a delay, when the handler has ended. This does not count as a failure. @throws QuireError INVALID_SETTING */
+  /**
+   * Lets the job run again after a delay, when the handler has ended. This does not count as a failure.
+   *
+   * @throws QuireError INVALID_SETTING
+   */
   retryAfter(delayMs: number): void {
     const rounded = typeof delayMs === "number" ? Math.ceil(delayMs) : delayMs;
-    this.chosen = { outcome: "retry", delayMs: checkNumber("the delay of retryAfter", rounded, { value: 0, min: 0, max: queueLimits.delayMs }) };
+    this.chosen = {
+      outcome: "retry",
+      delayMs: checkNumber("the delay of retryAfter", rounded, { value: 0, min: 0, max: queueLimits.delayMs }),
+    };
   }
 
   /**
-   * Hands out no further job of this job's tenant for a time, from now on and to any worker of the group. Never shortens a pause. This job ends as it would
-   * otherwise; call `retryAfter` to run it again.
+   * Hands out no further job of this job's tenant for a time, from now on and to any worker of the group. Never
+   * shortens a pause. This job ends as it would otherwise; call `retryAfter` to run it again.
    *
    * @throws QuireError INVALID_SETTING, also unless the group has `tenantLimits`
    */
@@ -132,14 +160,18 @@ export class Job<Value> extends ReceivedRecord<Value> {
     this.chosen = { outcome: "deadLetter", error: String(reason) };
   }
 
-  /** Returns the children of a job in a flow with their results, in the order in which they were sent. Other jobs have none. */
+  /**
+   * Returns the children of a job in a flow with their results, in the order in which they were sent. Other jobs have
+   * none.
+   */
   children<Result = unknown>(): Promise<readonly ChildJob<Result>[]> {
     return this.lease.children.read(this) as Promise<ChildJob<Result>[]>;
   }
 
   /** Tells operators and listeners how far the job is, from 0 to 1. @throws QuireError INVALID_SETTING */
   progress(part: number): void {
-    if (typeof part !== "number" || !(part >= 0 && part <= 1)) refuse("progress", `progress is ${part}; use a number from 0 to 1`);
+    if (typeof part !== "number" || !(part >= 0 && part <= 1))
+      refuse("progress", `progress is ${part}; use a number from 0 to 1`);
     this.reportedProgress = part;
     if (this.isRunning) this.lease.onProgress(this);
   }
@@ -158,7 +190,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
   abort(reason: Error): void {
     this.#abortedBy ??= reason;
     this.#controller?.abort(reason);
-    if (this.#controller !== undefined || !(reason instanceof QuireError && reason.reason === "LEASE_LOST")) this.#stopController?.abort(reason);
+    if (this.#controller !== undefined || !(reason instanceof QuireError && reason.reason === "LEASE_LOST"))
+      this.#stopController?.abort(reason);
   }
 
   /** @internal */
@@ -175,7 +208,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
 }
 
 /** @internal */
-export const attemptAt = (earlierAttempts: readonly number[], at: number): number => (at < earlierAttempts.length ? (earlierAttempts[at] as number) + 1 : 1);
+export const attemptAt = (earlierAttempts: readonly number[], at: number): number =>
+  at < earlierAttempts.length ? (earlierAttempts[at] as number) + 1 : 1;
 
 /** The lease of a job, as the job sees it. @internal */
 export interface JobLease {

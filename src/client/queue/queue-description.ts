@@ -7,7 +7,10 @@ import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */
-export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "tenantLimits" | "abandonAfterMs" | "filter" | "keepFinished">> {
+export interface QueueSummary
+  extends Required<
+    Omit<QueueOptions, "retries" | "limits" | "tenantLimits" | "abandonAfterMs" | "filter" | "keepFinished">
+  > {
   readonly topic: string;
   readonly group: string;
   readonly paused: boolean;
@@ -55,11 +58,17 @@ export interface QueueDescription extends QueueSummary {
   /** The number of partitions that begin no new jobs, because too many run or wait for a retry. */
   readonly fullPartitions: number;
   readonly totals: QueueTotals;
-  /** Up to 100 workers that are connected or hold jobs, those with the most jobs first. `description` is empty if a worker is not connected. */
+  /**
+   * Up to 100 workers that are connected or hold jobs, those with the most jobs first. `description` is empty if a
+   * worker is not connected.
+   */
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
 
-/** What has happened since a group was created. Each finished job is counted in one of the first seven numbers, and once more each time it was `revived`. */
+/**
+ * What has happened since a group was created. Each finished job is counted in one of the first seven numbers, and once
+ * more each time it was `revived`.
+ */
 export interface QueueTotals {
   readonly done: number;
   readonly deadLettered: number;
@@ -78,10 +87,16 @@ export interface QueueTotals {
 
 export type JobState = "waiting" | "delayed" | "running" | "retrying" | "dead";
 
-/** Why a job is a dead letter: it has `failed` too often, its handler has `rejected` it, it has `lost` too many leases, has `expired`, or is `unreadable`. */
+/**
+ * Why a job is a dead letter: it has `failed` too often, its handler has `rejected` it, it has `lost` too many leases,
+ * has `expired`, or is `unreadable`.
+ */
 export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable";
 
-/** The reasons of AMQP queues. They are not values of `DeadReason`, because a program that handles each of those would no longer compile. */
+/**
+ * The reasons of AMQP queues. They are not values of `DeadReason`, because a program that handles each of those would
+ * no longer compile.
+ */
 const NEAREST_REASONS = { maxlen: "expired", delivery_limit: "failed" } as const;
 
 /** The place of a job. The result of `send` is one. */
@@ -97,10 +112,16 @@ export interface JobDescription extends JobPlace {
   readonly attempts: number;
   /** When the job is or was due, has begun, or has ended, in milliseconds since 1970. */
   readonly timeMs: number | undefined;
-  /** The last error. Reason, error and time are known for the newest 1,000 dead letters of a partition, and otherwise only in the dead-letter topic. */
+  /**
+   * The last error. Reason, error and time are known for the newest 1,000 dead letters of a partition, and otherwise
+   * only in the dead-letter topic.
+   */
   readonly error: string | undefined;
   readonly deadReason: DeadReason | undefined;
-  /** Present if a limit of an AMQP queue has removed the job. `deadReason` is then `expired` for the length, and `failed` for the deliveries. */
+  /**
+   * Present if a limit of an AMQP queue has removed the job. `deadReason` is then `expired` for the length, and
+   * `failed` for the deliveries.
+   */
   readonly amqpDeadReason?: "maxlen" | "delivery_limit";
   /** Whether the dead letter holds back the later jobs of its key. */
   readonly holdsKey: boolean;
@@ -121,7 +142,9 @@ export interface JobDescription extends JobPlace {
 /** A replaced job counts as `cancelled`. */
 export type JobOutcome = "done" | "cancelled" | "expired" | "discarded" | "duplicate";
 
-/** A `jobId`, which names the newest job with it, or the result of `send`. The result of a duplicate names the original. */
+/**
+ * A `jobId`, which names the newest job with it, or the result of `send`. The result of a duplicate names the original.
+ */
 export type JobReference = string | (JobPlace & { readonly duplicateOf?: number });
 
 export interface JobDetails<Result = unknown> extends JobDescription {
@@ -135,11 +158,21 @@ export interface JobDetails<Result = unknown> extends JobDescription {
 }
 
 /**
- * Something that has happened to a job. After `failed` and `lost`, the job is `waiting` again or `dead`. `started` means that a worker has received the job; if
- * the worker returns it, the job is `waiting` again.
+ * Something that has happened to a job. After `failed` and `lost`, the job is `waiting` again or `dead`. `started`
+ * means that a worker has received the job; if the worker returns it, the job is `waiting` again.
  */
 export interface JobEvent extends JobPlace {
-  readonly kind: "waiting" | "started" | "progress" | "done" | "failed" | "lost" | "dead" | "expired" | "cancelled" | "duplicate";
+  readonly kind:
+    | "waiting"
+    | "started"
+    | "progress"
+    | "done"
+    | "failed"
+    | "lost"
+    | "dead"
+    | "expired"
+    | "cancelled"
+    | "duplicate";
   readonly id: string | undefined;
   readonly timeMs: number;
   /** The running or the last attempt; 0 before the first. */
@@ -152,7 +185,15 @@ export interface JobEvent extends JobPlace {
 
 /** @internal */
 export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: QueueMessage): QueueSummary {
-  const { failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, lostLeasesMax = 0, concurrencyMax = 0, rateMax = 0, ratePeriodMs = 0 } = settings ?? {};
+  const {
+    failuresMax = 0,
+    retryDelayMsMin = 0,
+    retryDelayMsMax = 0,
+    lostLeasesMax = 0,
+    concurrencyMax = 0,
+    rateMax = 0,
+    ratePeriodMs = 0,
+  } = settings ?? {};
   const tenantLimits = tenantLimitsOf(settings ?? {});
   const { keepFinishedMs: ms, keepFinishedBytes: bytes } = keepingOf(settings ?? {});
   const filter = normalFilter(settings?.filter);
@@ -162,7 +203,12 @@ export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: 
     paused: settings?.paused ?? false,
     order: settings?.orderByKey === true ? "key" : "none",
     afterDeadLetter: settings?.holdKeys === true ? "hold" : "pass",
-    retries: { attempts: failuresMax, delayMsMin: retryDelayMsMin, delayMsMax: retryDelayMsMax, lostLeases: lostLeasesMax },
+    retries: {
+      attempts: failuresMax,
+      delayMsMin: retryDelayMsMin,
+      delayMsMax: retryDelayMsMax,
+      lostLeases: lostLeasesMax,
+    },
     deadLetterTopic: settings?.deadLetterTopic ?? "",
     onExpiry: settings?.discardExpired === true ? "discard" : "deadLetter",
     limits: { concurrency: concurrencyMax, rate: rateMax, ratePeriodMs },
@@ -177,7 +223,8 @@ export function queueSummary({ topic, group, settings, amqpQueue, shareGroup }: 
 }
 
 /** @internal */
-export const queueDescription = (message: QueueMessage): QueueDescription => ({ ...queueSummary(message), ...message.status }) as QueueDescription;
+export const queueDescription = (message: QueueMessage): QueueDescription =>
+  ({ ...queueSummary(message), ...message.status }) as QueueDescription;
 
 /** @internal */
 export const jobDescription = (job: ListedJobMessage): JobDescription => ({
@@ -200,12 +247,23 @@ export const jobDescription = (job: ListedJobMessage): JobDescription => ({
 });
 
 function reasonsOf(reason: string): Pick<JobDescription, "deadReason" | "amqpDeadReason"> {
-  if (reason === "maxlen" || reason === "delivery_limit") return { deadReason: NEAREST_REASONS[reason], amqpDeadReason: reason };
+  if (reason === "maxlen" || reason === "delivery_limit")
+    return { deadReason: NEAREST_REASONS[reason], amqpDeadReason: reason };
   return { deadReason: (reason || undefined) as DeadReason | undefined };
 }
 
 /** Returns nothing for a kind of a later release. @internal */
-export function jobEvent({ kind: number, partition, offset, jobId, timeMs, attempt, progress, error, dueMs }: JobEventMessage): JobEvent[] {
+export function jobEvent({
+  kind: number,
+  partition,
+  offset,
+  jobId,
+  timeMs,
+  attempt,
+  progress,
+  error,
+  dueMs,
+}: JobEventMessage): JobEvent[] {
   const kind = JOB_EVENT_KINDS[number];
   if (kind === undefined) return [];
   return [

@@ -28,7 +28,14 @@ import {
   queueSummary,
 } from "./queue-description.js";
 import type { ResultWaits } from "./result-waits.js";
-import { checkQueueName, isSecond, QUEUE_NAMES, type QueueOptions, rethrowWithOptionName, settingsOf } from "./work-options.js";
+import {
+  checkQueueName,
+  isSecond,
+  QUEUE_NAMES,
+  type QueueOptions,
+  rethrowWithOptionName,
+  settingsOf,
+} from "./work-options.js";
 
 export interface ListQueuesOptions extends CallLimits {
   /** Only the groups of this topic. */
@@ -42,7 +49,10 @@ export interface ListJobsOptions extends CallLimits {
   readonly limit?: number;
   /** Sorts dead letters by their time, as finished jobs always are. */
   readonly order?: "newest";
-  /** Only jobs whose id, error, key preview or value preview contains this text, in any case. About the first 10,000 jobs are examined. */
+  /**
+   * Only jobs whose id, error, key preview or value preview contains this text, in any case. About the first 10,000
+   * jobs are examined.
+   */
   readonly search?: string;
 }
 
@@ -55,7 +65,10 @@ export interface QueueParts extends JobEventsParts {
 const SEARCH_PAGES = 10;
 const COUNT = { value: 100, min: 1, max: Number.MAX_SAFE_INTEGER };
 
-/** Shows and administers one queue group. `Topic.queue` returns this object. Its methods throw GROUP_NOT_FOUND if the group does not exist, except `create`. */
+/**
+ * Shows and administers one queue group. `Topic.queue` returns this object. Its methods throw GROUP_NOT_FOUND if the
+ * group does not exist, except `create`.
+ */
 export class Queue {
   readonly topic: string;
   readonly group: string;
@@ -70,12 +83,15 @@ export class Queue {
   }
 
   /**
-   * Creates the group without starting a worker, or changes the given settings if it exists. From then on, retention keeps the records until the group has
-   * finished them.
+   * Creates the group without starting a worker, or changes the given settings if it exists. From then on, retention
+   * keeps the records until the group has finished them.
    *
-   * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH, FEATURE_LEVEL_UNSUPPORTED
+   * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, GROUP_KIND_MISMATCH,
+   *   FEATURE_LEVEL_UNSUPPORTED
    */
-  async create(options: QueueOptions & CallLimits & { readonly from?: "earliest" | "latest" } = {}): Promise<QueueSummary> {
+  async create(
+    options: QueueOptions & CallLimits & { readonly from?: "earliest" | "latest" } = {},
+  ): Promise<QueueSummary> {
     checkNames("create", options, [...QUEUE_NAMES, ...LIMIT_NAMES, "from"]);
     const fromLatest = isSecond("from", options.from, ["earliest", "latest"]) ?? false;
     return queueSummary(await this.#configure({ settings: settingsOf(options), fromLatest }, options));
@@ -88,7 +104,9 @@ export class Queue {
   }
 
   async describe(limits: CallLimits = {}): Promise<QueueDescription> {
-    return queueDescription((await this.#calls.call(queueService.DescribeQueue, this.#name, limits)).queue as QueueMessage);
+    return queueDescription(
+      (await this.#calls.call(queueService.DescribeQueue, this.#name, limits)).queue as QueueMessage,
+    );
   }
 
   /** Stops handing out jobs. Those that workers hold go on. */
@@ -107,38 +125,57 @@ export class Queue {
 
   /** Deletes the group with the state of its jobs, and ends its workers. The records stay in the topic. */
   async delete(limits: CallLimits = {}): Promise<void> {
-    await deleteOnce((onOutcomeUnknown) => this.#calls.call(queueService.DeleteQueue, this.#name, this.#limits(limits), onOutcomeUnknown));
-  }
-
-  /** Looks a job up by its `jobId` or by the result of `send`. Returns undefined if it is unknown, or finished and not kept (see `keepFinished`). */
-  async job<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<JobDetails<Result> | undefined> {
-    checkNames("job", limits, LIMIT_NAMES);
-    return (await getJob(this.#parts.metadata, { ...this.#name, job: referenceTo(job) }, limits)) as JobDetails<Result> | undefined;
+    await deleteOnce((onOutcomeUnknown) =>
+      this.#calls.call(queueService.DeleteQueue, this.#name, this.#limits(limits), onOutcomeUnknown),
+    );
   }
 
   /**
-   * Waits until a job is done, through retries and failovers, and returns what its handler has returned. The group needs `keepFinished`. An id follows a
-   * replaced job to its successor. `timeoutMs` limits the whole wait, which has no limit by default.
+   * Looks a job up by its `jobId` or by the result of `send`. Returns undefined if it is unknown, or finished and not
+   * kept (see `keepFinished`).
+   */
+  async job<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<JobDetails<Result> | undefined> {
+    checkNames("job", limits, LIMIT_NAMES);
+    return (await getJob(this.#parts.metadata, { ...this.#name, job: referenceTo(job) }, limits)) as
+      | JobDetails<Result>
+      | undefined;
+  }
+
+  /**
+   * Waits until a job is done, through retries and failovers, and returns what its handler has returned. The group
+   * needs `keepFinished`. An id follows a replaced job to its successor. `timeoutMs` limits the whole wait, which has
+   * no limit by default.
    *
    * @throws QuireError JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND, RESULT_NOT_KEPT, DEADLINE
    */
   async result<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<Result> {
     checkNames("result", limits, LIMIT_NAMES);
-    if (limits.timeoutMs !== undefined) checkNumber("timeoutMs", limits.timeoutMs, { value: 0, min: 1, max: DELAY_MS_MAX });
+    if (limits.timeoutMs !== undefined)
+      checkNumber("timeoutMs", limits.timeoutMs, { value: 0, min: 1, max: DELAY_MS_MAX });
     const named = { ...this.#name, job: referenceTo(job) };
     await checkResultsLevel(this.#parts.metadata, limits);
     return resultOf(named, await this.#parts.resultWaits.ended(named, limits)) as Result;
   }
 
-  /** Returns the first `limit` jobs in a state (default 100), sorted by partition and offset. Finished jobs come newest first. */
-  async jobs(state: JobState | "blocked" | "finished", options: ListJobsOptions = {}): Promise<readonly JobDescription[]> {
+  /**
+   * Returns the first `limit` jobs in a state (default 100), sorted by partition and offset. Finished jobs come newest
+   * first.
+   */
+  async jobs(
+    state: JobState | "blocked" | "finished",
+    options: ListJobsOptions = {},
+  ): Promise<readonly JobDescription[]> {
     checkNames("jobs", options, [...LIMIT_NAMES, "limit", "order", "search"]);
     const { order, search = "" } = options;
     const newestFirst = order !== undefined;
     if (typeof search !== "string") refuse("search", `search must be a text, not ${typeof search}`);
     if (newestFirst && !(order === "newest" && (state === "dead" || state === "finished")))
-      refuse("order", `order is ${JSON.stringify(order)} for ${state} jobs; the only order is "newest", for dead and finished ones`);
-    if (!JOB_STATE_NAMES.includes(state)) refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
+      refuse(
+        "order",
+        `order is ${JSON.stringify(order)} for ${state} jobs; the only order is "newest", for dead and finished ones`,
+      );
+    if (!JOB_STATE_NAMES.includes(state))
+      refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
     const limit = checkNumber("limit", options.limit ?? COUNT.value, COUNT);
     if (state === "blocked") await checkJobFeatures(this.#parts.metadata, "flows", options);
     if (state === "finished" || newestFirst || search !== "") await checkResultsLevel(this.#parts.metadata, options);
@@ -146,7 +183,12 @@ export class Queue {
     let pagesLeft = search === "" ? Number.POSITIVE_INFINITY : SEARCH_PAGES;
     let pageToken = "";
     do {
-      const request = { ...this.#name, state: JOB_STATE_NAMES.indexOf(state), pageSize: Math.min(limit - jobs.length, queueLimits.jobsAtOnce), pageToken };
+      const request = {
+        ...this.#name,
+        state: JOB_STATE_NAMES.indexOf(state),
+        pageSize: Math.min(limit - jobs.length, queueLimits.jobsAtOnce),
+        pageToken,
+      };
       const page = await this.#calls.call(queueService.ListJobs, { ...request, newestFirst, search }, options);
       jobs.push(...page.jobs.map(jobDescription));
       pageToken = page.nextPageToken;
@@ -155,28 +197,40 @@ export class Queue {
   }
 
   /**
-   * Cancels a job, given by its `jobId` or by the result of `send`. Returns the state in which it was: a `running` job's signal is aborted, and it does not run
-   * again. Returns undefined if the job is unknown, finished or a dead letter. The result of a duplicate `send` cancels the first job with its id.
+   * Cancels a job, given by its `jobId` or by the result of `send`. Returns the state in which it was: a `running`
+   * job's signal is aborted, and it does not run again. Returns undefined if the job is unknown, finished or a dead
+   * letter. The result of a duplicate `send` cancels the first job with its id.
    */
   async cancel(job: JobReference, limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
     const which = whichJob(job);
-    const { cancelled, wasRunning } = await this.#calls.call(queueService.CancelJob, { ...this.#name, ...which }, this.#limits(limits), () => {});
+    const { cancelled, wasRunning } = await this.#calls.call(
+      queueService.CancelJob,
+      { ...this.#name, ...which },
+      this.#limits(limits),
+      () => {},
+    );
     return !cancelled ? undefined : wasRunning ? "running" : "waiting";
   }
 
   /**
-   * Moves a waiting, delayed or retrying job to another time, in this group only. Returns false if the job is unknown or in another state.
+   * Moves a waiting, delayed or retrying job to another time, in this group only. Returns false if the job is unknown
+   * or in another state.
    *
    * @throws QuireError QUOTA_EXCEEDED if too many jobs of the partition are rescheduled or have failed
    */
-  async reschedule(job: JobReference, options: CallLimits & ({ readonly delayMs: number } | { readonly deliverAt: Date })): Promise<boolean> {
+  async reschedule(
+    job: JobReference,
+    options: CallLimits & ({ readonly delayMs: number } | { readonly deliverAt: Date }),
+  ): Promise<boolean> {
     checkNames("reschedule", options, [...LIMIT_NAMES, "delayMs", "deliverAt"]);
     const time: SendJobOptions = options;
-    if ((time.delayMs ?? time.deliverAt) === undefined) refuse("delayMs", "reschedule needs a time; set delayMs or deliverAt");
+    if ((time.delayMs ?? time.deliverAt) === undefined)
+      refuse("delayMs", "reschedule needs a time; set delayMs or deliverAt");
     // The broker checks how far ahead the time is.
     const { delayMs, deliverAtMs } = jobOptionsOf(time, Number.POSITIVE_INFINITY) ?? {};
     const request = { ...this.#name, ...whichJob(job), delayMs, deliverAtMs };
-    return (await this.#calls.callUpgraded(queueService.RescheduleJob, request, this.#limits(options), () => {})).rescheduled;
+    return (await this.#calls.callUpgraded(queueService.RescheduleJob, request, this.#limits(options), () => {}))
+      .rescheduled;
   }
 
   /** Makes a delayed or retrying job due now, like `reschedule` without a delay. */
@@ -184,24 +238,40 @@ export class Queue {
     return this.reschedule(job, { ...limits, delayMs: 0 });
   }
 
-  /** Lets dead letters run again, in this group only and with all their attempts. Returns their number. @throws QuireError THROTTLED if no worker takes them */
+  /**
+   * Lets dead letters run again, in this group only and with all their attempts. Returns their number.
+   *
+   * @throws QuireError THROTTLED if no worker takes them
+   */
   retryDead(jobs: "all" | readonly JobPlace[], limits: CallLimits = {}): Promise<number> {
     return this.#resolve(jobs, false, limits);
   }
 
-  /** Removes dead letters from the group, which also frees the keys that they hold. Returns their number. Their copies in the dead-letter topic stay. */
+  /**
+   * Removes dead letters from the group, which also frees the keys that they hold. Returns their number. Their copies
+   * in the dead-letter topic stay.
+   */
   discardDead(jobs: "all" | readonly JobPlace[], limits: CallLimits = {}): Promise<number> {
     return this.#resolve(jobs, true, limits);
   }
 
-  /** Returns the whole flow that a job belongs to, from its root. Undefined if the job is in no flow, or is finished and no longer kept. */
+  /**
+   * Returns the whole flow that a job belongs to, from its root. Undefined if the job is in no flow, or is finished and
+   * no longer kept.
+   */
   async flow(which: string | JobPlace, limits: CallLimits = {}): Promise<FlowDescription | undefined> {
     const job = typeof which === "string" ? await this.job(which, limits) : which;
     if (typeof which === "string" && job === undefined) return undefined;
-    return flowDescription((await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job as JobPlace) }, limits)).jobs);
+    return flowDescription(
+      (await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job as JobPlace) }, limits))
+        .jobs,
+    );
   }
 
-  /** Resolves when the brokers report what happens to the jobs. Close the result, or leave its loop, when it is no longer needed. */
+  /**
+   * Resolves when the brokers report what happens to the jobs. Close the result, or leave its loop, when it is no
+   * longer needed.
+   */
   async events(limits: CallLimits = {}): Promise<JobEvents> {
     const { id } = await this.#configure({ settings: {}, mustExist: true }, limits);
     const events = new JobEvents(this.#parts, id, limits.signal);
@@ -222,17 +292,27 @@ export class Queue {
   }
 
   #configure(request: Omit<QueueConfiguration, "topic" | "group">, limits: CallLimits): Promise<QueueMessage> {
-    return configureQueue(this.#parts.metadata, { ...this.#name, ...request }, this.#limits(limits)).catch(rethrowWithOptionName);
+    return configureQueue(this.#parts.metadata, { ...this.#name, ...request }, this.#limits(limits)).catch(
+      rethrowWithOptionName,
+    );
   }
 
   async #resolve(jobs: "all" | readonly JobPlace[], discard: boolean, limits: CallLimits): Promise<number> {
-    if (jobs !== "all" && !Array.isArray(jobs)) refuse("jobs", 'name the dead letters as a list of partitions and offsets, or as "all"');
-    const call = (which: object) => this.#calls.call(queueService.ResolveDeadLetters, { ...this.#name, discard, ...which }, this.#limits(limits), () => {});
+    if (jobs !== "all" && !Array.isArray(jobs))
+      refuse("jobs", 'name the dead letters as a list of partitions and offsets, or as "all"');
+    const call = (which: object) =>
+      this.#calls.call(
+        queueService.ResolveDeadLetters,
+        { ...this.#name, discard, ...which },
+        this.#limits(limits),
+        () => {},
+      );
     let count = 0;
     if (jobs !== "all") {
       // The dead letters of a key must stay in order across calls.
       const places = jobs.map(placeOf).sort((a, b) => a.offset - b.offset);
-      for (let at = 0; at < places.length; at += queueLimits.jobsAtOnce) count += (await call({ places: places.slice(at, at + queueLimits.jobsAtOnce) })).count;
+      for (let at = 0; at < places.length; at += queueLimits.jobsAtOnce)
+        count += (await call({ places: places.slice(at, at + queueLimits.jobsAtOnce) })).count;
       return count;
     }
     for (const page of await allPages((pageToken) => call({ all: true, pageToken }))) count += page.count;
@@ -246,9 +326,14 @@ const PARTITION = { ...WHOLE, max: 2 ** 31 - 1 };
 
 function placeOf(job: JobPlace): JobPlace {
   if (job instanceof Promise) refuse("job", "the job is a promise; await it, and pass its result");
-  if (typeof job === "number") refuse("job", `the job is the number ${job}; pass the result of send, or of queue.job with the jobId as a string`);
-  if (typeof job === "string") refuse("job", `the job is the id ${shown(job)}; look it up with queue.job, and pass the result`);
-  return { partition: checkNumber("partition", job?.partition, PARTITION), offset: checkNumber("offset", job?.offset, WHOLE) };
+  if (typeof job === "number")
+    refuse("job", `the job is the number ${job}; pass the result of send, or of queue.job with the jobId as a string`);
+  if (typeof job === "string")
+    refuse("job", `the job is the id ${shown(job)}; look it up with queue.job, and pass the result`);
+  return {
+    partition: checkNumber("partition", job?.partition, PARTITION),
+    offset: checkNumber("offset", job?.offset, WHOLE),
+  };
 }
 
 /** The result of a duplicate `send` stands for the first job with its id. */
@@ -256,9 +341,12 @@ const originalOf = (job: Exclude<JobReference, string>): JobPlace =>
   placeOf(job?.duplicateOf == null ? job : { partition: job.partition, offset: job.duplicateOf });
 
 const whichJob = (job: JobReference) =>
-  typeof job === "string" ? ({ job: "jobId", jobId: job } as const) : ({ job: "place", place: originalOf(job) } as const);
+  typeof job === "string"
+    ? ({ job: "jobId", jobId: job } as const)
+    : ({ job: "place", place: originalOf(job) } as const);
 
-const referenceTo = (job: JobReference): JobReferenceMessage => (typeof job === "string" ? referenceToId(job) : { jobId: "", place: originalOf(job) });
+const referenceTo = (job: JobReference): JobReferenceMessage =>
+  typeof job === "string" ? referenceToId(job) : { jobId: "", place: originalOf(job) };
 
 /** Calls `remove`. If its first attempt may have succeeded, it is no error that the retry finds nothing. @internal */
 export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promise<unknown>): Promise<void> {
@@ -275,6 +363,8 @@ export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promi
 /** Implements `Quire.queues`. @internal */
 export async function listQueues({ calls }: Metadata, options: ListQueuesOptions): Promise<QueueDescription[]> {
   checkNames("queues", options, [...LIMIT_NAMES, "topic", "group"]);
-  const pages = await allPages((pageToken) => calls.callUpgraded(queueService.ListQueues, { topic: options.topic, group: options.group, pageToken }, options));
+  const pages = await allPages((pageToken) =>
+    calls.callUpgraded(queueService.ListQueues, { topic: options.topic, group: options.group, pageToken }, options),
+  );
   return pages.flatMap(({ queues }) => queues.map(queueDescription));
 }

@@ -75,7 +75,15 @@ export class ResultSender {
     let settlement = this.#open.get(lease);
     if (settlement?.result !== result || settlement.jobs.valueBytes + value.length > resultLimits.settlementBytes) {
       const jobs = { lease, positions: [], verdicts: new Verdicts(), values: [], valueBytes: 0 };
-      settlement = { partition: lease.partition, leaseId: lease.id, result, offsets: [], jobs, link: undefined, wasSent: false };
+      settlement = {
+        partition: lease.partition,
+        leaseId: lease.id,
+        result,
+        offsets: [],
+        jobs,
+        link: undefined,
+        wasSent: false,
+      };
       this.#open.set(lease, settlement);
       this.#unsent.push(settlement);
     }
@@ -91,9 +99,21 @@ export class ResultSender {
   }
 
   /** A pause precedes the results that wait, because each of them may let another job of the tenant begin. */
-  pause({ partition, id: leaseId, offsets }: HeldLease, position: number, pause: NonNullable<JobResult["pause"]>): void {
+  pause(
+    { partition, id: leaseId, offsets }: HeldLease,
+    position: number,
+    pause: NonNullable<JobResult["pause"]>,
+  ): void {
     const result = { outcome: "progress", pause } as const;
-    this.#unsent.unshift({ partition, leaseId, result, offsets: [offsets[position] as number], jobs: undefined, link: undefined, wasSent: false });
+    this.#unsent.unshift({
+      partition,
+      leaseId,
+      result,
+      offsets: [offsets[position] as number],
+      jobs: undefined,
+      link: undefined,
+      wasSent: false,
+    });
   }
 
   /** Only the latest progress of a job is sent, and it is not sent again if it gets lost. */
@@ -151,21 +171,26 @@ export class ResultSender {
     }
     const verdicts = new Map<number, JobVerdict>();
     for (const offset of late) verdicts.set(offset, "late");
-    // A success that has counted has finished its job. After another result, the job may be in a later attempt, where the broker no longer knows this one.
-    for (const offset of lost) verdicts.set(offset, settlement.wasSent && settlement.result.outcome !== "done" ? "unknown" : "lost");
+    // A success that has counted has finished its job. After another result, the job may be in a later attempt, where
+    // the broker no longer knows this one.
+    for (const offset of lost)
+      verdicts.set(offset, settlement.wasSent && settlement.result.outcome !== "done" ? "unknown" : "lost");
     for (const offset of settled) verdicts.set(offset, settlement.wasSent ? "unknown" : "lost");
     this.#judge(settlement, verdicts.size === 0 ? ACCEPTED : (offset) => verdicts.get(offset) ?? "accepted");
   }
 
   /** Gives up all settlements. */
   close(): void {
-    for (const settlement of [...this.#unsent.splice(0), ...this.#refused.splice(0), ...this.#unanswered.values()]) this.#judge(settlement, () => "unknown");
+    for (const settlement of [...this.#unsent.splice(0), ...this.#refused.splice(0), ...this.#unanswered.values()])
+      this.#judge(settlement, () => "unknown");
     this.#unanswered.clear();
   }
 
   /** An older cluster delays only retries. An attempt too many is better than a job that returns in a loop. */
   #outcomeOf({ outcome, delayMs }: JobResult): JobResult["outcome"] {
-    return outcome === "release" && delayMs !== undefined && this.#parts.featureLevel() < DELAYED_RELEASE_LEVEL ? "retry" : outcome;
+    return outcome === "release" && delayMs !== undefined && this.#parts.featureLevel() < DELAYED_RELEASE_LEVEL
+      ? "retry"
+      : outcome;
   }
 
   #judge({ jobs, offsets, result }: Settlement, answerFor: (offset: number) => JobVerdict): void {
@@ -180,9 +205,13 @@ export class ResultSender {
   #sendProgress(job: Job<unknown>): void {
     const { partition, id: leaseId } = job.lease;
     this.#progressed.delete(job);
-    this.#parts
-      .toLeader(partition)
-      ?.settle({ partition, leaseId, offsets: [job.offset], outcome: OUTCOMES.indexOf("progress"), progress: job.reportedProgress });
+    this.#parts.toLeader(partition)?.settle({
+      partition,
+      leaseId,
+      offsets: [job.offset],
+      outcome: OUTCOMES.indexOf("progress"),
+      progress: job.reportedProgress,
+    });
   }
 }
 

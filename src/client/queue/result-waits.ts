@@ -29,7 +29,10 @@ interface Poll {
 /** The length of one long poll. It also bounds the wait at a leader that is cut off. */
 const POLL_MS = 5_000;
 const RETRY_MS = 250;
-/** Each open call beyond these holds the next ones back for a millisecond, so that a trickle of long waits gathers in few calls. */
+/**
+ * Each open call beyond these holds the next ones back for a millisecond, so that a trickle of long waits gathers in
+ * few calls.
+ */
 const PROMPT_CALLS = 64;
 const CALLS_MAX = 1_000;
 
@@ -45,8 +48,15 @@ export class ResultWaits {
     this.#parts = parts;
   }
 
-  /** Resolves when the job has an outcome. @throws QuireError DEADLINE, THROTTLED, and the final errors of `AwaitJobs` */
-  async ended(which: Pick<Wait, "topic" | "group" | "job">, { timeoutMs, signal }: CallLimits): Promise<AwaitedJobMessage> {
+  /**
+   * Resolves when the job has an outcome.
+   *
+   * @throws QuireError DEADLINE, THROTTLED, and the final errors of `AwaitJobs`
+   */
+  async ended(
+    which: Pick<Wait, "topic" | "group" | "job">,
+    { timeoutMs, signal }: CallLimits,
+  ): Promise<AwaitedJobMessage> {
     signal?.throwIfAborted();
     if (this.#open.size >= resultLimits.waits) {
       const message = `this client awaits ${resultLimits.waits} results, which is the limit; await some of them first`;
@@ -63,7 +73,10 @@ export class ResultWaits {
           settle(outcome);
         };
       const wait: Wait = { ...which, resolve: ending(resolve), reject: ending(reject) };
-      const timer = timeoutMs === undefined ? undefined : calendarOf(this.#parts.ports.clock).after(timeoutMs, () => wait.reject(timedOut(wait, timeoutMs)));
+      const timer =
+        timeoutMs === undefined
+          ? undefined
+          : calendarOf(this.#parts.ports.clock).after(timeoutMs, () => wait.reject(timedOut(wait, timeoutMs)));
       const stopListening = signal && onAbort(signal, () => wait.reject(signal.reason));
       this.#open.add(wait);
       this.#send([wait]);
@@ -92,8 +105,12 @@ export class ResultWaits {
       const leader = place && (cache.topic(wait.topic)?.partitions[place.partition]?.nodeId ?? 0);
       const key = `${wait.topic} ${wait.group} ${leader}`;
       const last = lastByKey.get(key);
-      if (last !== undefined && last.waits.length < (place === null ? resultLimits.idsAtOnce : queueLimits.jobsAtOnce)) last.waits.push(wait);
-      else polls.push(lastByKey.set(key, { address: leader ? cache.address(leader) : undefined, waits: [wait] }).get(key) as Poll);
+      if (last !== undefined && last.waits.length < (place === null ? resultLimits.idsAtOnce : queueLimits.jobsAtOnce))
+        last.waits.push(wait);
+      else
+        polls.push(
+          lastByKey.set(key, { address: leader ? cache.address(leader) : undefined, waits: [wait] }).get(key) as Poll,
+        );
     }
     return polls;
   }
@@ -105,8 +122,19 @@ export class ResultWaits {
     this.#calls += 1;
     try {
       // Ids are first turned into places, so that the wait itself goes to the leader.
-      const request = { topic, group, jobs: waits.map((wait) => wait.job), maxWaitMs: job.place === null ? 0 : POLL_MS };
-      const { jobs } = await metadata.calls.callAt(address, queueService.AwaitJobs, request, { timeoutMs: POLL_MS + options.requestTimeoutMs }, "read");
+      const request = {
+        topic,
+        group,
+        jobs: waits.map((wait) => wait.job),
+        maxWaitMs: job.place === null ? 0 : POLL_MS,
+      };
+      const { jobs } = await metadata.calls.callAt(
+        address,
+        queueService.AwaitJobs,
+        request,
+        { timeoutMs: POLL_MS + options.requestTimeoutMs },
+        "read",
+      );
       waits.forEach((wait, at) => {
         const answer = jobs[at];
         wait.problem = undefined;
@@ -125,4 +153,8 @@ export class ResultWaits {
 }
 
 const timedOut = ({ group, problem }: Wait, timeoutMs: number): QuireError =>
-  new QuireError("DEADLINE", `queue group ${group} had no result within ${timeoutMs} ms (timeoutMs); ${problem?.message ?? "the job is not cancelled"}`);
+  new QuireError(
+    "DEADLINE",
+    `queue group ${group} had no result within ${timeoutMs} ms (timeoutMs); ` +
+      `${problem?.message ?? "the job is not cancelled"}`,
+  );

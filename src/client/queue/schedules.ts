@@ -29,10 +29,12 @@ export interface ScheduleOptions extends CallLimits {
   /** An interval in milliseconds, from 100 to 366 days. It counts from the time at which it was set. */
   readonly everyMs?: number;
   /**
-   * What happens to an occurrence while some queue group has not finished the previous one's job, or the topic has no queue group yet.
+   * What happens to an occurrence while some queue group has not finished the previous one's job, or the topic has no
+   * queue group yet.
    * - `allow` (default): it is appended.
    * - `skip`: it is dropped.
-   * - `wait`: the newest such occurrence is appended when the job is finished. With `missed: "all"`, each of them is, one job at a time.
+   * - `wait`: the newest such occurrence is appended when the job is finished. With `missed: "all"`, each of them is,
+   *   one job at a time.
    */
   readonly overlap?: ScheduleOverlap;
   /**
@@ -63,23 +65,44 @@ export interface ScheduleDescription {
   /** Absent if there are none. */
   readonly headers?: readonly { readonly key: string; readonly value: Uint8Array }[];
   readonly tenant?: string;
-  /** The time of the next occurrence, in milliseconds since 1970. Undefined if there is none, or if there is a `problem`. */
+  /**
+   * The time of the next occurrence, in milliseconds since 1970. Undefined if there is none, or if there is a
+   * `problem`.
+   */
   readonly nextMs: number | undefined;
-  /** Present if a broker cannot interpret the schedule, for example because its Node lacks the time zone. Says which broker and why. */
+  /**
+   * Present if a broker cannot interpret the schedule, for example because its Node lacks the time zone. Says which
+   * broker and why.
+   */
   readonly problem?: string;
   /** Present in `Quire.schedules` while `overlap` holds the schedule back. It can be a few seconds old. */
   readonly heldBy?: ScheduleHolder;
 }
 
-const SCHEDULE_NAMES = ["cron", "timeZone", "everyMs", "overlap", "missed", "key", "headers", "priority", "tenant", "timeoutMs", "signal"];
+const SCHEDULE_NAMES = [
+  "cron",
+  "timeZone",
+  "everyMs",
+  "overlap",
+  "missed",
+  "key",
+  "headers",
+  "priority",
+  "tenant",
+  "timeoutMs",
+  "signal",
+];
 const INTERVAL = { value: 0, min: queueLimits.scheduleIntervalMsMin, max: queueLimits.delayMs };
 
-const bytesOf = (content: Uint8Array | string): Uint8Array => (typeof content === "string" ? Buffer.from(content) : content);
+const bytesOf = (content: Uint8Array | string): Uint8Array =>
+  typeof content === "string" ? Buffer.from(content) : content;
 
 /** Returns the number of a choice in the protocol. */
 function numberOf(option: string, given: string | undefined, choices: readonly string[]): number {
   const number = given === undefined ? 0 : choices.indexOf(given);
-  return number >= 0 ? number : refuse(option, `${option} is ${JSON.stringify(given)}; use one of ${choices.join(", ")}`);
+  return number >= 0
+    ? number
+    : refuse(option, `${option} is ${JSON.stringify(given)}; use one of ${choices.join(", ")}`);
 }
 
 /** Sets, lists and deletes schedules. `Topic` and `Quire` document the methods. @internal */
@@ -92,7 +115,13 @@ export class Schedules {
     this.#timeoutMs = adminTimeoutMs;
   }
 
-  async set<Value>(topic: string, name: string, value: Value, serializer: Serializer<Value>, options: ScheduleOptions): Promise<ScheduleDescription> {
+  async set<Value>(
+    topic: string,
+    name: string,
+    value: Value,
+    serializer: Serializer<Value>,
+    options: ScheduleOptions,
+  ): Promise<ScheduleDescription> {
     checkScheduleName(String(name));
     checkNames("schedule", options, SCHEDULE_NAMES);
     const { cron = "", timeZone = "", everyMs } = options;
@@ -102,7 +131,10 @@ export class Schedules {
     const missed = numberOf("missed", options.missed, MISSED_OCCURRENCES);
     const record = writeRequest(value, serializer, 0, options, options);
     const { validation } = record;
-    const invalid = validation instanceof Promise ? await (options.signal === undefined ? validation : abortable(validation, options.signal)) : validation;
+    const invalid =
+      validation instanceof Promise
+        ? await (options.signal === undefined ? validation : abortable(validation, options.signal))
+        : validation;
     if (invalid !== undefined) throw invalid;
     const schedule = {
       topic,
@@ -119,19 +151,30 @@ export class Schedules {
       tenant: record.job?.tenant,
     };
     if (overlap + missed > 0) await checkJobFeatures(this.#metadata, SCHEDULE_RULES, options);
-    const response = await this.#metadata.calls.call(queueService.SetSchedule, { schedule }, { timeoutMs: this.#timeoutMs, ...options });
+    const response = await this.#metadata.calls.call(
+      queueService.SetSchedule,
+      { schedule },
+      { timeoutMs: this.#timeoutMs, ...options },
+    );
     return scheduleDescription(response.schedule as ScheduleMessage);
   }
 
   async list(topic: string, limits: CallLimits): Promise<ScheduleDescription[]> {
-    const pages = await allPages((pageToken) => this.#metadata.calls.callUpgraded(queueService.ListSchedules, { topic, pageToken }, limits));
+    const pages = await allPages((pageToken) =>
+      this.#metadata.calls.callUpgraded(queueService.ListSchedules, { topic, pageToken }, limits),
+    );
     return pages.flatMap(({ schedules }) => schedules.map(scheduleDescription));
   }
 
   delete(topic: string, name: string, limits: CallLimits): Promise<void> {
     const { calls } = this.#metadata;
     return deleteOnce((onOutcomeUnknown) =>
-      calls.call(queueService.DeleteSchedule, { topic, name }, { timeoutMs: this.#timeoutMs, ...limits }, onOutcomeUnknown),
+      calls.call(
+        queueService.DeleteSchedule,
+        { topic, name },
+        { timeoutMs: this.#timeoutMs, ...limits },
+        onOutcomeUnknown,
+      ),
     );
   }
 }

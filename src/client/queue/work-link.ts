@@ -99,24 +99,48 @@ export class WorkLink implements LeaseSource {
   /** Sends the settlements, the credit if it has changed, and a ping if one is due. */
   flush(nowMs: number, open?: WorkOpenMessage): void {
     this.#blocks.awake(nowMs, this.#confirmedMs);
-    const isPingDue = this.#pingMs < this.#blocks.endMs || nowMs - this.#pingMs >= Math.min(this.#parts.open.leaseMs / 3, PING_MS_MAX);
-    if (this.#call === undefined || !(isPingDue || this.#settlements.length > 0 || this.#creditTotal !== this.#sentCreditTotal)) return;
+    const isPingDue =
+      this.#pingMs < this.#blocks.endMs || nowMs - this.#pingMs >= Math.min(this.#parts.open.leaseMs / 3, PING_MS_MAX);
+    if (
+      this.#call === undefined ||
+      !(isPingDue || this.#settlements.length > 0 || this.#creditTotal !== this.#sentCreditTotal)
+    )
+      return;
     if (isPingDue) this.#pingMs = Math.floor(nowMs);
     this.#sentCreditTotal = this.#creditTotal;
     // 0 would mean that there is no ping.
-    this.#call.write({ open, creditTotal: this.#creditTotal, settlements: this.#nextSettlements(), ping: isPingDue ? this.#pingMs + 1 : 0 });
+    this.#call.write({
+      open,
+      creditTotal: this.#creditTotal,
+      settlements: this.#nextSettlements(),
+      ping: isPingDue ? this.#pingMs + 1 : 0,
+    });
     while (this.#settlements.length > 0) this.#call.write({ settlements: this.#nextSettlements() });
   }
 
-  /** Ends the stream if the broker has not answered for too long. `elapsedMs` does not include times in which the event loop was blocked. */
+  /**
+   * Ends the stream if the broker has not answered for too long. `elapsedMs` does not include times in which the event
+   * loop was blocked.
+   */
   checkSilence(nowMs: number, elapsedMs: number): void {
     this.#silentMs = this.#call === undefined || this.#confirmedMs >= this.#pingMs ? 0 : this.#silentMs + elapsedMs;
-    if (this.#silentMs <= Math.min(this.congestion.silenceMsMax(nowMs), Math.max(this.#parts.open.leaseMs, PING_MS_MAX))) return;
+    if (
+      this.#silentMs <= Math.min(this.congestion.silenceMsMax(nowMs), Math.max(this.#parts.open.leaseMs, PING_MS_MAX))
+    )
+      return;
     if (this.hasAnswered) this.congestion.failed(nowMs);
-    this.close(new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(this.#silentMs)} ms`));
+    this.close(
+      new QuireError(
+        "BROKER_UNREACHABLE",
+        `broker at ${this.address} sent nothing for ${Math.round(this.#silentMs)} ms`,
+      ),
+    );
   }
 
-  /** Tells the broker that the worker has left. The broker then returns jobs that were still on their way, and ends the stream. */
+  /**
+   * Tells the broker that the worker has left. The broker then returns jobs that were still on their way, and ends the
+   * stream.
+   */
   leave(): void {
     if (this.#call === undefined) this.close(new QuireError("CANCELLED", "the worker has closed"));
     this.#call?.write({ leave: true });
@@ -134,7 +158,11 @@ export class WorkLink implements LeaseSource {
 
   #nextSettlements(): Init<SettlementMessage>[] {
     let count = 0;
-    for (let offsets = 0; count < Math.min(this.#settlements.length, SETTLEMENTS_MAX) && offsets < OFFSETS_MAX; count++) {
+    for (
+      let offsets = 0;
+      count < Math.min(this.#settlements.length, SETTLEMENTS_MAX) && offsets < OFFSETS_MAX;
+      count++
+    ) {
       offsets += this.#settlements[count]?.offsets?.length ?? 0;
     }
     return takeMessage(this.#settlements, count, resultBytesOf);
@@ -160,7 +188,9 @@ export class WorkLink implements LeaseSource {
       onResponse(this, response);
     });
     call.on("error", (error: grpc.ServiceError) => this.close(fromGrpcError(error)));
-    call.on("end", () => this.close(new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the work stream`)));
+    call.on("end", () =>
+      this.close(new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the work stream`)),
+    );
     this.flush(ports.clock.monotonicMs(), open);
     onOpen(this);
   }

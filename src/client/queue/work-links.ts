@@ -15,7 +15,10 @@ export interface WorkLinksParts extends WorkLinkParts {
   readonly onRefused: (error: QuireError) => void;
 }
 
-/** The streams of one worker: one to each broker that leads a partition of the topic. Divides the worker's room between them. */
+/**
+ * The streams of one worker: one to each broker that leads a partition of the topic. Divides the worker's room between
+ * them.
+ */
 export class WorkLinks {
   readonly #parts: WorkLinksParts;
   readonly #links = new Map<number, WorkLink>();
@@ -39,11 +42,16 @@ export class WorkLinks {
 
   /** Returns the open stream to the leader of a partition. */
   toLeader(partition: number): WorkLink | undefined {
-    const link = this.#links.get(this.#parts.metadata.cache.topic(this.#parts.topic)?.partitions[partition]?.nodeId ?? 0);
+    const link = this.#links.get(
+      this.#parts.metadata.cache.topic(this.#parts.topic)?.partitions[partition]?.nodeId ?? 0,
+    );
     return link?.isOpen === true ? link : undefined;
   }
 
-  /** Opens streams to new leaders, and closes those to brokers that lead nothing. `elapsedMs` is the time since the last call of the timer, or 0. */
+  /**
+   * Opens streams to new leaders, and closes those to brokers that lead nothing. `elapsedMs` is the time since the last
+   * call of the timer, or 0.
+   */
   update(nowMs: number, elapsedMs: number): void {
     const { metadata, topic, options, onRefused } = this.#parts;
     const leaders = new Set(metadata.cache.topic(topic)?.partitions.map(({ nodeId }) => nodeId) ?? [0]);
@@ -55,7 +63,8 @@ export class WorkLinks {
     }
     for (const nodeId of leaders) this.#open(nodeId, nowMs);
     // A deleted topic has no leaders, and only a stream tells the worker that its group is deleted too.
-    if (metadata.cache.topic(topic) === undefined) for (const { nodeId } of metadata.cache.brokers()) this.#open(nodeId, nowMs);
+    if (metadata.cache.topic(topic) === undefined)
+      for (const { nodeId } of metadata.cache.brokers()) this.#open(nodeId, nowMs);
     const isServed = [...leaders].every((nodeId) => this.#links.get(nodeId)?.isConfirmed(nowMs) === true);
     this.#unservedMs = isServed ? 0 : this.#unservedMs + elapsedMs;
     if (this.#unservedMs < options.stallMs) return;
@@ -63,16 +72,20 @@ export class WorkLinks {
     metadata.checkAccess(topic, onRefused);
   }
 
-  /** Notes that jobs have arrived. Those that a broker sends beside more urgent ones count as these, or they would use up the turns of the other brokers. */
+  /**
+   * Notes that jobs have arrived. Those that a broker sends beside more urgent ones count as these, or they would use
+   * up the turns of the other brokers.
+   */
   served(link: WorkLink, { priorities, offsets }: LeaseMessage): void {
     const priority = Math.max(link.waitingPriority, priorities[0] ?? 0);
     this.#share.served(this.#waitingPriorities() | (1 << priority), priority, offsets.length);
   }
 
   /**
-   * Gives the brokers credit for `room` jobs. It goes to those that have the most urgent jobs waiting. A broker without waiting jobs gets some too, so that its
-   * next job needs no further message; the worker returns what it then has too much. Credit is taken back only if `mayLower`, because a quick handler would
-   * otherwise cause two messages to each broker for each job.
+   * Gives the brokers credit for `room` jobs. It goes to those that have the most urgent jobs waiting. A broker without
+   * waiting jobs gets some too, so that its next job needs no further message; the worker returns what it then has too
+   * much. Credit is taken back only if `mayLower`, because a quick handler would otherwise cause two messages to each
+   * broker for each job.
    */
   divide(room: number, mayLower: boolean, nowMs: number): void {
     const links = this.all.filter((link) => link.isOpen).sort((a, b) => a.servedMs - b.servedMs);
@@ -92,7 +105,8 @@ export class WorkLinks {
 
   #waitingPriorities(): number {
     let priorities = 0;
-    for (const { waitingPriority } of this.#links.values()) if (waitingPriority >= 0) priorities |= 1 << waitingPriority;
+    for (const { waitingPriority } of this.#links.values())
+      if (waitingPriority >= 0) priorities |= 1 << waitingPriority;
     return priorities;
   }
 
@@ -101,14 +115,21 @@ export class WorkLinks {
     if (address === undefined || this.#links.has(nodeId) || nowMs < (this.#failures.get(nodeId)?.resumeMs ?? 0)) return;
     this.#links.set(
       nodeId,
-      new WorkLink(nodeId, address, this.#congestionOf(nodeId), { ...this.#parts, onClosed: (link, error) => this.#closed(link, error) }),
+      new WorkLink(nodeId, address, this.#congestionOf(nodeId), {
+        ...this.#parts,
+        onClosed: (link, error) => this.#closed(link, error),
+      }),
     );
   }
 
   #congestionOf(nodeId: number): Congestion {
     const { topic, options, open } = this.#parts;
     const { leaseMs } = open;
-    const warn = (): void => options.logger.warn({ topic, nodeId, leaseMs }, "jobs from a broker do not arrive within leaseMs; raise it if the link is slow");
+    const warn = (): void =>
+      options.logger.warn(
+        { topic, nodeId, leaseMs },
+        "jobs from a broker do not arrive within leaseMs; raise it if the link is slow",
+      );
     const congestion = this.#congestions.get(nodeId) ?? new Congestion({ leaseMs, silenceMs: options.silenceMs }, warn);
     this.#congestions.set(nodeId, congestion);
     return congestion;
@@ -119,7 +140,10 @@ export class WorkLinks {
     this.#links.delete(link.nodeId);
     const count = link.hasAnswered ? 0 : (this.#failures.get(link.nodeId)?.count ?? 0) + 1;
     // A worker that waits too long would lose leases that a returning broker has kept.
-    const delayMs = count === 0 ? 0 : Math.min(retryDelayMs(count, options, ports.random), Math.max(500, this.#parts.open.leaseMs / 3));
+    const delayMs =
+      count === 0
+        ? 0
+        : Math.min(retryDelayMs(count, options, ports.random), Math.max(500, this.#parts.open.leaseMs / 3));
     this.#failures.set(link.nodeId, { count, resumeMs: ports.clock.monotonicMs() + delayMs });
     if (error.status === "UNAVAILABLE") metadata.suspect(link.nodeId);
     onClosed(link, error);

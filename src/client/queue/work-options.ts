@@ -7,14 +7,20 @@ import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { Job } from "./job.js";
 
-/** The settings of a queue group. They are stored in the cluster, and apply to all of its workers. Settings that are left out keep their values. */
+/**
+ * The settings of a queue group. They are stored in the cluster, and apply to all of its workers. Settings that are
+ * left out keep their values.
+ */
 export interface QueueOptions {
   /**
-   * `key`: the jobs of a key run one after the other, in the order in which they were sent. A delayed job joins this order when it is due. The order of a group
-   * cannot change. Default: `none`.
+   * `key`: the jobs of a key run one after the other, in the order in which they were sent. A delayed job joins this
+   * order when it is due. The order of a group cannot change. Default: `none`.
    */
   readonly order?: "none" | "key";
-  /** With `order: "key"`, whether the later jobs of a key `pass` a dead letter (default), or are on `hold` until it is retried or discarded. */
+  /**
+   * With `order: "key"`, whether the later jobs of a key `pass` a dead letter (default), or are on `hold` until it is
+   * retried or discarded.
+   */
   readonly afterDeadLetter?: "pass" | "hold";
   readonly retries?: QueueRetries;
   /** Keeps finished jobs with what their handlers have returned, for `Queue.job` and `Queue.result`. Off by default. */
@@ -25,21 +31,26 @@ export interface QueueOptions {
   readonly onExpiry?: "deadLetter" | "discard";
   /** Limits for all workers together. */
   readonly limits?: QueueLimits;
-  /** Limits for each tenant, across all workers. The tenant of a job is its `tenant` or else its key. All jobs with neither count as one tenant. */
+  /**
+   * Limits for each tenant, across all workers. The tenant of a job is its `tenant` or else its key. All jobs with
+   * neither count as one tenant.
+   */
   readonly tenantLimits?: QueueLimits;
   /**
-   * Whether a job is sent only after its lease is on the disks of W replicas. No attempt is then uncounted when a broker fails, and each job begins one commit
-   * later. Always so with an order or a limit. Default: false.
+   * Whether a job is sent only after its lease is on the disks of W replicas. No attempt is then uncounted when a
+   * broker fails, and each job begins one commit later. Always so with an order or a limit. Default: false.
    */
   readonly strict?: boolean;
   /**
-   * The time in milliseconds for which jobs may wait without a worker, at most 366 days. After it, retention discards the group's jobs. 0: never. Setting it
-   * needs `alter` on the topic. Default: 0 if the creator of the group has that permission, otherwise 35 days.
+   * The time in milliseconds for which jobs may wait without a worker, at most 366 days. After it, retention discards
+   * the group's jobs. 0: never. Setting it needs `alter` on the topic. Default: 0 if the creator of the group has that
+   * permission, otherwise 35 days.
    */
   readonly abandonAfterMs?: number;
   /**
-   * Only records that match are jobs; the brokers finish the others as `skipped`. `null`: no filter, the default. Only `Queue.update` changes the filter of a
-   * group. Elsewhere, another filter than that of the group fails with INCONSISTENT_GROUP.
+   * Only records that match are jobs; the brokers finish the others as `skipped`. `null`: no filter, the default. Only
+   * `Queue.update` changes the filter of a group. Elsewhere, another filter than that of the group fails with
+   * INCONSISTENT_GROUP.
    */
   readonly filter?: Filter | null;
 }
@@ -54,11 +65,17 @@ export interface KeepFinished {
 export interface QueueRetries {
   /** The number of times that the handler may throw before the job is a dead letter. 1 to 1,000,000; default 3. */
   readonly attempts?: number;
-  /** The pause in milliseconds after the first failure. It doubles with each further one, and half of it is random. Default: 1,000. */
+  /**
+   * The pause in milliseconds after the first failure. It doubles with each further one, and half of it is random.
+   * Default: 1,000.
+   */
   readonly delayMsMin?: number;
   /** The longest pause in milliseconds, at most 366 days. Default: one hour. */
   readonly delayMsMax?: number;
-  /** The number of times that a worker may die with the job before it is a dead letter. These do not count as `attempts`. 2 to 1,000,000; default 10. */
+  /**
+   * The number of times that a worker may die with the job before it is a dead letter. These do not count as
+   * `attempts`. 2 to 1,000,000; default 10.
+   */
   readonly lostLeases?: number;
 }
 
@@ -73,15 +90,20 @@ export interface QueueLimits {
 
 export interface WorkOptions extends QueueOptions {
   /**
-   * Whether the records that the handler sends through `job.tx` are committed together with the job's success. They are then written exactly once, however often
-   * the job runs. Default: false.
+   * Whether the records that the handler sends through `job.tx` are committed together with the job's success. They are
+   * then written exactly once, however often the job runs. Default: false.
    */
   readonly transactional?: boolean;
   /** The maximum number of handler calls that this worker runs at the same time. 1 to 100,000; default 1. */
   readonly concurrency?: number;
-  /** The time in milliseconds after which the jobs of a dead worker run elsewhere. It does not limit a handler. 500 to 43,200,000; default 10,000. */
+  /**
+   * The time in milliseconds after which the jobs of a dead worker run elsewhere. It does not limit a handler. 500 to
+   * 43,200,000; default 10,000.
+   */
   readonly leaseMs?: number;
-  /** The time in milliseconds after which a job's signal is aborted and the attempt has failed. Default: 0, no limit. */
+  /**
+   * The time in milliseconds after which a job's signal is aborted and the attempt has failed. Default: 0, no limit.
+   */
   readonly timeoutMs?: number;
   /** The time in milliseconds for which leases are renewed while the event loop is blocked. Default: 300,000. */
   readonly blockedMsMax?: number;
@@ -103,9 +125,14 @@ export interface ResolvedWorkOptions {
   readonly blockedMsMax: number;
   readonly fromLatest: boolean;
   readonly isTransactional: boolean;
-  /** Whether the handler gets no value and reads `job.value` itself, so that it can catch the error of the serializer. */
+  /**
+   * Whether the handler gets no value and reads `job.value` itself, so that it can catch the error of the serializer.
+   */
   readonly defersValue?: true;
-  /** Whether nobody waits for a job any more. It is then done without a check of its schema, which would return a newer version again and again. */
+  /**
+   * Whether nobody waits for a job any more. It is then done without a check of its schema, which would return a newer
+   * version again and again.
+   */
   readonly isObsolete?: (job: Job<unknown>) => boolean;
   /** Called for a job that does not fit the schema, before `onInvalid` applies. */
   readonly reportInvalid?: (job: Job<unknown>, error: QuireError) => Promise<void>;
@@ -141,18 +168,30 @@ export const QUEUE_NAMES = [
 const KEEP_FINISHED = { ms: "keepFinishedMs", bytes: "keepFinishedBytes" } as const;
 /** @internal */
 export const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
-const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
+const RETRIES = {
+  attempts: "failuresMax",
+  delayMsMin: "retryDelayMsMin",
+  delayMsMax: "retryDelayMsMax",
+  lostLeases: "lostLeasesMax",
+} as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
-const TENANT_LIMITS = { concurrency: "tenantConcurrencyMax", rate: "tenantRateMax", ratePeriodMs: "tenantRatePeriodMs" } as const;
+const TENANT_LIMITS = {
+  concurrency: "tenantConcurrencyMax",
+  rate: "tenantRateMax",
+  ratePeriodMs: "tenantRatePeriodMs",
+} as const;
 
 /** @throws QuireError INVALID_NAME, INVALID_SETTING @internal */
 export function resolveWorkOptions(topic: string, group: string, given: WorkOptions): ResolvedWorkOptions {
   checkQueueName(group);
   checkNames("work", given, WORK_NAMES);
-  const numberFor = (name: keyof typeof NUMBERS): number => checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
+  const numberFor = (name: keyof typeof NUMBERS): number =>
+    checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
   const { clientId, signal, transactional = false } = given;
-  if (typeof transactional !== "boolean") refuse("transactional", `transactional is ${JSON.stringify(transactional)}; use true or false`);
-  if (signal !== undefined && typeof signal?.addEventListener !== "function") refuse("signal", "signal must be an AbortSignal, such as controller.signal");
+  if (typeof transactional !== "boolean")
+    refuse("transactional", `transactional is ${JSON.stringify(transactional)}; use true or false`);
+  if (signal !== undefined && typeof signal?.addEventListener !== "function")
+    refuse("signal", "signal must be an AbortSignal, such as controller.signal");
   if (clientId !== undefined && (typeof clientId !== "string" || clientId.length > limits.topicNameLength))
     refuse("clientId", `clientId must be a text of at most ${limits.topicNameLength} characters`);
   return {
@@ -172,7 +211,8 @@ export function resolveWorkOptions(topic: string, group: string, given: WorkOpti
 
 /** @throws QuireError INVALID_NAME @internal */
 export function checkQueueName(group: string): void {
-  if (typeof group !== "string") throw new QuireError("INVALID_NAME", `the name of a group must be a string, not ${typeof group}`);
+  if (typeof group !== "string")
+    throw new QuireError("INVALID_NAME", `the name of a group must be a string, not ${typeof group}`);
   checkQueueGroupName(group);
 }
 
@@ -190,26 +230,35 @@ export function settingsOf({
   abandonAfterMs,
   filter,
 }: QueueOptions): Partial<QueueSettings> {
-  if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "string") refuse("deadLetterTopic", "deadLetterTopic must be the name of a topic");
-  if (strict !== undefined && typeof strict !== "boolean") refuse("strict", `strict is ${JSON.stringify(strict)}; use true or false`);
+  if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "string")
+    refuse("deadLetterTopic", "deadLetterTopic must be the name of a topic");
+  if (strict !== undefined && typeof strict !== "boolean")
+    refuse("strict", `strict is ${JSON.stringify(strict)}; use true or false`);
   const settings: { -readonly [Name in keyof QueueSettings]?: QueueSettings[Name] | undefined } = {
     orderByKey: isSecond("order", order, ["none", "key"]),
     holdKeys: isSecond("afterDeadLetter", afterDeadLetter, ["pass", "hold"]),
     discardExpired: isSecond("onExpiry", onExpiry, ["deadLetter", "discard"]),
     deadLetterTopic,
     strict,
-    abandonAfterMs: abandonAfterMs === undefined ? undefined : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
+    abandonAfterMs:
+      abandonAfterMs === undefined
+        ? undefined
+        : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
     filter: filter === null ? {} : checkFilter(filter),
     ...numbersOf("keepFinished", keepFinished, KEEP_FINISHED),
     ...numbersOf("retries", retries, RETRIES),
     ...numbersOf("limits", given, LIMITS),
     ...numbersOf("tenantLimits", tenantLimits, TENANT_LIMITS),
   };
-  if (settings.holdKeys === true && order === "none") refuse("afterDeadLetter", 'afterDeadLetter "hold" needs order "key"');
+  if (settings.holdKeys === true && order === "none")
+    refuse("afterDeadLetter", 'afterDeadLetter "hold" needs order "key"');
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 }
 
-/** The settings that only the cluster can check, because they depend on stored ones: their names in the protocol, and as options. */
+/**
+ * The settings that only the cluster can check, because they depend on stored ones: their names in the protocol, and as
+ * options.
+ */
 const OPTION_BY_SETTING: Readonly<Record<string, readonly [option: string, shown: string]>> = {
   hold_keys: ["afterDeadLetter", 'afterDeadLetter "hold"'],
   retry_delay_ms_min: ["retries.delayMsMin", "retries.delayMsMin"],
@@ -226,13 +275,22 @@ export function rethrowWithOptionName(thrown: unknown): never {
 }
 
 /** Returns whether `value` is the second of two choices; undefined if it is not given. @internal */
-export function isSecond(name: string, value: string | undefined, [first, second]: readonly [string, string]): boolean | undefined {
+export function isSecond(
+  name: string,
+  value: string | undefined,
+  [first, second]: readonly [string, string],
+): boolean | undefined {
   if (value === undefined) return undefined;
-  if (value !== first && value !== second) refuse(name, `${name} is ${JSON.stringify(value)}; use "${first}" or "${second}"`);
+  if (value !== first && value !== second)
+    refuse(name, `${name} is ${JSON.stringify(value)}; use "${first}" or "${second}"`);
   return value === second;
 }
 
-function numbersOf(what: string, given: object, names: Readonly<Record<string, keyof typeof QUEUE_NUMBERS>>): Partial<QueueSettings> {
+function numbersOf(
+  what: string,
+  given: object,
+  names: Readonly<Record<string, keyof typeof QUEUE_NUMBERS>>,
+): Partial<QueueSettings> {
   checkNames(what, given, Object.keys(names));
   const entries = Object.entries(names).flatMap(([name, setting]) => {
     const value = (given as Record<string, unknown>)[name];

@@ -52,7 +52,10 @@ const LEAVE_MS = 500;
 /** A member of a queue group. `Topic.work` starts it. */
 export class Worker implements AsyncDisposable {
   readonly id: string;
-  /** Resolves when the worker has closed. Rejects if it cannot go on, for example with GROUP_NOT_FOUND after its group was deleted, or PERMISSION_DENIED. */
+  /**
+   * Resolves when the worker has closed. Rejects if it cannot go on, for example with GROUP_NOT_FOUND after its group
+   * was deleted, or PERMISSION_DENIED.
+   */
   readonly done: Promise<void>;
   readonly #options: ResolvedWorkOptions;
   readonly #parts: WorkerParts;
@@ -105,9 +108,19 @@ export class Worker implements AsyncDisposable {
       onChange: () => this.#committed(),
       onFailure: (error) => this.#leaveWith(error),
     });
-    const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
+    const report = (lease: HeldLease, position: number, result: JobResult): void =>
+      this.#report(lease, position, result);
     const checkReturned = warnOnceOfReturned(parts.options.logger, options.group);
-    this.#runner = new JobRunner({ clock: ports.clock, isolation, concurrency, timeoutMs, batches, run, report, checkReturned });
+    this.#runner = new JobRunner({
+      clock: ports.clock,
+      isolation,
+      concurrency,
+      timeoutMs,
+      batches,
+      run,
+      report,
+      checkReturned,
+    });
     this.#held = new HeldJobs({
       clock: ports.clock,
       topic,
@@ -143,8 +156,9 @@ export class Worker implements AsyncDisposable {
   }
 
   /**
-   * Takes no further jobs, returns those that have not begun, and waits for the running ones. After `timeoutMs` (default 30,000), their signals are aborted
-   * and they run again elsewhere, without a failure. A later call with `timeoutMs` can shorten the wait. Never rejects.
+   * Takes no further jobs, returns those that have not begun, and waits for the running ones. After `timeoutMs`
+   * (default 30,000), their signals are aborted and they run again elsewhere, without a failure. A later call with
+   * `timeoutMs` can shorten the wait. Never rejects.
    */
   close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkNames("close", options, ["timeoutMs"]);
@@ -154,7 +168,10 @@ export class Worker implements AsyncDisposable {
       this.#enter("draining", timeoutMs, interrupt);
       this.#flush(true);
     } else if (this.#phase === "draining" && options.timeoutMs !== undefined) {
-      const timer = calendarOf(this.#parts.ports.clock).after(timeoutMs, () => this.#phase === "draining" && interrupt());
+      const timer = calendarOf(this.#parts.ports.clock).after(
+        timeoutMs,
+        () => this.#phase === "draining" && interrupt(),
+      );
       this.#cleanUps.push(() => timer.cancel());
     }
     return new Promise((resolve) => (this.#phase === "closed" ? resolve() : this.#cleanUps.push(resolve)));
@@ -169,7 +186,13 @@ export class Worker implements AsyncDisposable {
     // While the event loop was blocked, no answer could be read.
     const runningMs = Math.min(elapsedMs, 2 * TICK_MS);
     const { buffered, running } = this.#runner;
-    this.#window.tick({ elapsedMs, ...this.#runner.takeCounts(), buffered, running, isAwaited: this.#links.hasWaitingJobs });
+    this.#window.tick({
+      elapsedMs,
+      ...this.#runner.takeCounts(),
+      buffered,
+      running,
+      isAwaited: this.#links.hasWaitingJobs,
+    });
     this.#runner.releaseOverdue(this.#parts.ports.clock.monotonicMs(), this.#window.startsPerMs);
     this.#parts.isolation.tick();
     if (this.#phase === "working") this.#runner.checkSuspect();
@@ -200,7 +223,10 @@ export class Worker implements AsyncDisposable {
     this.#flushSoon();
   }
 
-  /** Ends a worker whose streams still work. It returns its jobs, because the end of their leases would count as an attempt. */
+  /**
+   * Ends a worker whose streams still work. It returns its jobs, because the end of their leases would count as an
+   * attempt.
+   */
   #leaveWith(error: QuireError): void {
     this.#failure ??= error;
     void this.close();
@@ -255,7 +281,8 @@ export class Worker implements AsyncDisposable {
     if (this.#phase === "closed") return;
     if (this.#phase === "leaving") return void (this.#links.all.length === 0 && this.#end());
     this.#parts.options.logger.debug({ address: link.address, why: error.message }, "a work stream has ended");
-    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT" || isRefusal(error)) return this.#fail(error);
+    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT" || isRefusal(error))
+      return this.#fail(error);
     this.#runner.releaseBuffered((lease) => lease.source === link);
     this.#parts.ports.clock.soon(() => this.#follow(0));
   }
@@ -275,9 +302,14 @@ export class Worker implements AsyncDisposable {
     if (!isWorking) this.#runner.releaseBuffered(() => true);
     this.#results.flush();
     const nowMs = this.#parts.ports.clock.monotonicMs();
-    this.#links.divide(isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0, mayLowerCredit, nowMs);
+    this.#links.divide(
+      isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0,
+      mayLowerCredit,
+      nowMs,
+    );
     for (const link of this.#links.all) link.flush(nowMs);
-    if (this.#phase === "draining" && this.#runner.running === 0) this.#enter("answering", ANSWERS_MS, () => this.#end());
+    if (this.#phase === "draining" && this.#runner.running === 0)
+      this.#enter("answering", ANSWERS_MS, () => this.#end());
     if (this.#phase === "answering" && this.#isSettled) this.#leave();
   }
 

@@ -21,7 +21,8 @@ import { warnOnceOfReturned } from "./returned-failures.js";
 import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.js";
 import { Worker, type WorkerParts } from "./worker.js";
 
-export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections" | "committer"> {
+export interface WorkersParts
+  extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections" | "committer"> {
   readonly members: MemberHandles;
   readonly tracing: Tracing;
   readonly transactions: Pick<TransactionRunner, "guard">;
@@ -32,9 +33,13 @@ export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "m
 const ALIVE_MS = 100;
 
 function checkHandler(handler: unknown): void {
-  if (typeof handler !== "function") throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
+  if (typeof handler !== "function")
+    throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
   if (types.isGeneratorFunction(handler)) {
-    throw new QuireError("INVALID_SETTING", "the handler is a generator function, so its jobs would count as done without running; use an async function");
+    throw new QuireError(
+      "INVALID_SETTING",
+      "the handler is a generator function, so its jobs would count as done without running; use an async function",
+    );
   }
 }
 
@@ -56,7 +61,12 @@ export class Workers {
   }
 
   /** Creates or configures the group, and starts a worker. */
-  async start<Value>(options: ResolvedWorkOptions, serializer: Serializer<Value>, handler: JobHandler<Value>, batches?: BatchSlots): Promise<Worker> {
+  async start<Value>(
+    options: ResolvedWorkOptions,
+    serializer: Serializer<Value>,
+    handler: JobHandler<Value>,
+    batches?: BatchSlots,
+  ): Promise<Worker> {
     checkHandler(handler);
     const { topic, group, settings, fromLatest, leaseMs, blockedMsMax, signal } = options;
     const { metadata, ports, members, tracing, closing } = this.#parts;
@@ -65,7 +75,9 @@ export class Workers {
     await metadata.topic(topic, limits);
     const schema = schemaOf(serializer);
     for (const needed of schema?.deadLetterTopics ?? []) await metadata.topic(needed, limits);
-    const queue = await configureQueue(metadata, { topic, group, settings, fromLatest }, limits).catch(rethrowWithOptionName);
+    const queue = await configureQueue(metadata, { topic, group, settings, fromLatest }, limits).catch(
+      rethrowWithOptionName,
+    );
     if (this.#isClosed) throw closedError();
     const id = ports.random.uuid();
     const queueId = queue.id;
@@ -79,9 +91,14 @@ export class Workers {
       throw thrown;
     }
     const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (job) => job.usedTx) : handler;
-    const unchecked = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
-    const checked = schema === undefined ? undefined : checkedJobs(schema, options, this.#parts.options.logger, unchecked);
-    const call = checked === undefined ? unchecked : (job: Job<unknown>): unknown => (options.isObsolete?.(job) === true ? undefined : checked(job));
+    const unchecked = (job: Job<unknown>): unknown =>
+      guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
+    const checked =
+      schema === undefined ? undefined : checkedJobs(schema, options, this.#parts.options.logger, unchecked);
+    const call =
+      checked === undefined
+        ? unchecked
+        : (job: Job<unknown>): unknown => (options.isObsolete?.(job) === true ? undefined : checked(job));
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       isolation: this.#isolation,
@@ -101,7 +118,10 @@ export class Workers {
     return worker;
   }
 
-  /** Like `start`. Each job still passes the schema, its span and its transaction on its own, and then joins the call of `handler`. */
+  /**
+   * Like `start`. Each job still passes the schema, its span and its transaction on its own, and then joins the call of
+   * `handler`.
+   */
   startBatches<Value>(
     options: ResolvedWorkOptions & { readonly batch: BatchShape },
     serializer: Serializer<Value>,
@@ -109,10 +129,17 @@ export class Workers {
   ): Promise<Worker> {
     checkHandler(handler);
     const { ports, tracing, transactions } = this.#parts;
-    const guarded = (options.isTransactional ? transactions.guard(handler, () => undefined) : handler) as BatchHandler<unknown>;
+    const guarded = (
+      options.isTransactional ? transactions.guard(handler, () => undefined) : handler
+    ) as BatchHandler<unknown>;
     const traced: BatchHandler<unknown> = (values, jobs) =>
       tracing.isActive ? tracing.batch(options, jobs, () => guarded(values, jobs)) : guarded(values, jobs);
-    const batches = new BatchSlots(options.batch, ports.clock, traced, warnOnceOfReturned(this.#parts.options.logger, options.group));
+    const batches = new BatchSlots(
+      options.batch,
+      ports.clock,
+      traced,
+      warnOnceOfReturned(this.#parts.options.logger, options.group),
+    );
     return this.start(options, serializer, batches.arrive as JobHandler<Value>, batches);
   }
 

@@ -15,8 +15,8 @@ import { atOffset, earliest, latest } from "./topic-position.js";
 const QUERIES_PER_REQUEST = 1_000;
 
 /**
- * Converts positions to offsets. A reader converts `latest` and start times before it subscribes. These positions change while records are written, so a retry
- * could otherwise begin at another record.
+ * Converts positions to offsets. A reader converts `latest` and start times before it subscribes. These positions
+ * change while records are written, so a retry could otherwise begin at another record.
  */
 export class OffsetLookup {
   readonly #metadata: Metadata;
@@ -33,10 +33,11 @@ export class OffsetLookup {
   }
 
   /**
-   * Returns the offset of `position` in each partition. Repeats failed queries, for example for a partition without a leader.
+   * Returns the offset of `position` in each partition. Repeats failed queries, for example for a partition without a
+   * leader.
    *
-   * @throws QuireError if a retry cannot help or the time limit has passed. Default limit: `deliveryTimeoutMs`. If the time ends during a retry, the error is that
-   * of the previous attempt, because it names the cause.
+   * @throws QuireError if a retry cannot help or the time limit has passed. Default limit: `deliveryTimeoutMs`. If the
+   *   time ends during a retry, the error is that of the previous attempt, because it names the cause.
    */
   async offsets(
     topic: string,
@@ -53,19 +54,29 @@ export class OffsetLookup {
       const asked = partitions.filter((partition) => !offsets.has(partition)).slice(0, QUERIES_PER_REQUEST);
       const queries = asked.map((partition) => ({ topic, partition, position, uncommitted: this.#uncommitted }));
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
-      // A broker that forwards the request to a leader that is cut off waits until the time limit. A search by time can need that long.
-      const timeoutMs = position.position === "timestampMs" ? remainingMs : Math.min(remainingMs, attempt * this.#options.requestTimeoutMs);
-      const response = await this.#metadata.calls.call(fetchService.ListOffsets, { queries }, { ...limits, timeoutMs }).catch((error: unknown) => {
-        if (!(error instanceof QuireError) || limits.signal?.aborted === true) throw error;
-        if (error.reason !== "DEADLINE" || failure === undefined) failure = error;
-        if (timeoutMs === remainingMs || signal.aborted || !mayRetryRead(error)) throw failure;
-      });
+      // A broker that forwards the request to a leader that is cut off waits until the time limit. A search by time can
+      // need that long.
+      const timeoutMs =
+        position.position === "timestampMs"
+          ? remainingMs
+          : Math.min(remainingMs, attempt * this.#options.requestTimeoutMs);
+      const response = await this.#metadata.calls
+        .call(fetchService.ListOffsets, { queries }, { ...limits, timeoutMs })
+        .catch((error: unknown) => {
+          if (!(error instanceof QuireError) || limits.signal?.aborted === true) throw error;
+          if (error.reason !== "DEADLINE" || failure === undefined) failure = error;
+          if (timeoutMs === remainingMs || signal.aborted || !mayRetryRead(error)) throw failure;
+        });
       if (response === undefined) continue;
       const { answers } = response;
       failure = undefined;
       for (const [at, partition] of asked.entries()) {
         const answer = answers[at];
-        if (answer === undefined) throw new QuireError("INTERNAL", `the broker answered ${answers.length} of ${asked.length} queries for offsets`);
+        if (answer === undefined)
+          throw new QuireError(
+            "INTERNAL",
+            `the broker answered ${answers.length} of ${asked.length} queries for offsets`,
+          );
         if (answer.leader !== null) this.#metadata.hint(topic, partition, answer.leader);
         if (answer.error === null) offsets.set(partition, answer.offset);
         else failure = fromStatus(answer.error);
@@ -87,9 +98,15 @@ export class OffsetLookup {
     signal: AbortSignal,
   ): Promise<ReadonlyMap<number, PositionMessage>> {
     if (from === undefined || from === "earliest") return new Map(partitions.map((partition) => [partition, earliest]));
-    if (typeof from === "object" && "offset" in from) return new Map(partitions.map((partition) => [partition, atOffset(from.offset)]));
+    if (typeof from === "object" && "offset" in from)
+      return new Map(partitions.map((partition) => [partition, atOffset(from.offset)]));
     if (typeof from === "object" && "offsets" in from) {
-      return new Map(partitions.map((partition) => [partition, from.offsets[partition] === undefined ? earliest : atOffset(from.offsets[partition])]));
+      return new Map(
+        partitions.map((partition) => [
+          partition,
+          from.offsets[partition] === undefined ? earliest : atOffset(from.offsets[partition]),
+        ]),
+      );
     }
     const timestampMs = startTimeOf(from);
     const position: PositionMessage = timestampMs === undefined ? latest : { position: "timestampMs", timestampMs };

@@ -4,7 +4,14 @@ import { limits } from "../../base/limits.js";
 import { filterIgnored } from "../../base/refusals.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { readBatch } from "../../wire/codecs/batch-codec.js";
-import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages/messages.js";
+import type {
+  PartitionLeaderMessage,
+  PositionMessage,
+  RecordBatch,
+  SubscribeBatches,
+  SubscribeEnd,
+  SubscribeStarted,
+} from "../../wire/messages/messages.js";
 import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
 import { fromStatus } from "../../wire/status.js";
 import { type Metadata, topicReplaced } from "../connection/metadata.js";
@@ -19,7 +26,10 @@ import { atOffset, earliest, latest } from "./topic-position.js";
 export interface FetchedBatch {
   readonly partition: number;
   readonly batch: RecordBatch;
-  /** The first offset to read. `to` is the offset after the last one. The batch may contain records before and after this range. */
+  /**
+   * The first offset to read. `to` is the offset after the last one. The batch may contain records before and after
+   * this range.
+   */
   readonly from: number;
   readonly to: number;
   readonly highWatermark: number;
@@ -50,18 +60,26 @@ export interface PartitionSubscriptionParts {
   readonly onBatch: (batch: FetchedBatch) => void;
   /** Whether the newest batch of a partition, which is a gap, still waits for the program. */
   readonly isWaiting: (gap: FetchedBatch) => boolean;
-  /** Called when the next offset was out of range, usually because its record was deleted, and reading continues at `offset`. */
+  /**
+   * Called when the next offset was out of range, usually because its record was deleted, and reading continues at
+   * `offset`.
+   */
   readonly onSkip: (partition: number, offset: number) => void;
   /** Called when the first subscription has converted a named position or a time to an offset. */
   readonly onStart: (partition: number, offset: number) => void;
   /** Called when `subscribe` should be called again. */
   readonly onChange: () => void;
-  /** Called when a subscription starts at or after the end offset. The partition is then done without a further batch. */
+  /**
+   * Called when a subscription starts at or after the end offset. The partition is then done without a further batch.
+   */
   readonly onDone: () => void;
   readonly onFailure: (error: QuireError) => void;
 }
 
-/** Keeps a partition subscribed at its leader. Subscribes again at the next offset after a stream breaks or the leader changes. */
+/**
+ * Keeps a partition subscribed at its leader. Subscribes again at the next offset after a stream breaks or the leader
+ * changes.
+ */
 export class PartitionSubscription {
   readonly partition: number;
   readonly #parts: PartitionSubscriptionParts;
@@ -110,14 +128,20 @@ export class PartitionSubscription {
   }
 
   /**
-   * Subscribes at the current leader if this is necessary and possible. Returns the monotonic time in milliseconds at which to call this method again, or
-   * infinity if no call is needed before the next event.
+   * Subscribes at the current leader if this is necessary and possible. Returns the monotonic time in milliseconds at
+   * which to call this method again, or infinity if no call is needed before the next event.
    */
   subscribe(nowMs: number): number {
     if (this.#isDone || this.#isPaused) return Number.POSITIVE_INFINITY;
     const { topic, metadata, connectionTo, hasRoom, bytesMaxOf, uncommitted, filter } = this.#parts;
     const leader = metadata.cache.leader(topic, this.partition);
-    if (this.#connection !== undefined && leader !== undefined && leader.address !== this.#connection.address && leader.term > this.#term) this.#unsubscribe();
+    if (
+      this.#connection !== undefined &&
+      leader !== undefined &&
+      leader.address !== this.#connection.address &&
+      leader.term > this.#term
+    )
+      this.#unsubscribe();
     if (this.#connection !== undefined) return Number.POSITIVE_INFINITY;
     // Refusals during an election say nothing about its winner.
     if (leader !== undefined && leader.term > this.#term) {
@@ -127,8 +151,8 @@ export class PartitionSubscription {
     if (this.#resumeMs > nowMs) return this.#resumeMs;
     if (leader === undefined) return Number.POSITIVE_INFINITY;
     const connection = connectionTo(leader.address);
-    // Opens no stream while too many bytes wait for the program. On each new stream, the broker may send `readAheadBytes`, so the number of waiting bytes would
-    // otherwise grow with every stream that breaks.
+    // Opens no stream while too many bytes wait for the program. On each new stream, the broker may send
+    // `readAheadBytes`, so the number of waiting bytes would otherwise grow with every stream that breaks.
     if (!connection.isOpen) return hasRoom() ? connection.open(nowMs) : Number.POSITIVE_INFINITY;
     this.#connection = connection;
     this.#isEnding = false;
@@ -145,7 +169,10 @@ export class PartitionSubscription {
     this.#unsubscribe();
   }
 
-  /** Pauses or resumes the partition. A paused partition has no subscription, but receives the batches that are in transit. */
+  /**
+   * Pauses or resumes the partition. A paused partition has no subscription, but receives the batches that are in
+   * transit.
+   */
   pause(isPaused: boolean): void {
     if (this.#isPaused === isPaused || this.#isDone) return;
     this.#isPaused = isPaused;
@@ -153,7 +180,10 @@ export class PartitionSubscription {
     else this.#parts.onChange();
   }
 
-  /** Takes back the newest batch, and continues at `offset`, the end of the one before. Returns false and does nothing if that would repeat a skip. */
+  /**
+   * Takes back the newest batch, and continues at `offset`, the end of the one before. Returns false and does nothing
+   * if that would repeat a skip.
+   */
   rewind(offset: number): boolean {
     if (this.#consecutiveBatches < 2) return false;
     this.#consecutiveBatches -= 1;
@@ -178,7 +208,17 @@ export class PartitionSubscription {
       }
       // After aborted or skipped records, a batch may be empty, or begin beyond the end.
       const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
-      this.#deliver({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber, damage });
+      this.#deliver({
+        partition: this.partition,
+        batch,
+        from,
+        to,
+        highWatermark,
+        leaderTerm: this.#term,
+        connection,
+        callNumber,
+        damage,
+      });
       hasNews = true;
       this.#failuresInRow = 0;
       this.#next = to;
@@ -219,7 +259,10 @@ export class PartitionSubscription {
 
   onEnd({ error: status, leader }: SubscribeEnd, address: string): void {
     const { topic, outOfRange, options, onChange, onFailure } = this.#parts;
-    const error = status === null ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`) : fromStatus(status);
+    const error =
+      status === null
+        ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`)
+        : fromStatus(status);
     const isPassed = this.#passUnreadable(error);
     this.#connection = undefined;
     if (leader !== null) this.#hint(leader);
@@ -248,7 +291,10 @@ export class PartitionSubscription {
     this.#connection = undefined;
   }
 
-  /** Starts a search for the leader if no leader has served the partition for `stallMs`, and fails if the partition was deleted. Called regularly. */
+  /**
+   * Starts a search for the leader if no leader has served the partition for `stallMs`, and fails if the partition was
+   * deleted. Called regularly.
+   */
   onTick(nowMs: number): void {
     const { topic, options, metadata, hasRoom, onFailure } = this.#parts;
     const isServed = this.#connection !== undefined && this.#failuresInRow === 0;
@@ -262,7 +308,10 @@ export class PartitionSubscription {
     metadata.checkPartition(topic, this.partition, onFailure);
   }
 
-  /** Extends a waiting gap instead of adding another one. Gaps use no credit, so a filter would add them without limit while the program is busy. */
+  /**
+   * Extends a waiting gap instead of adding another one. Gaps use no credit, so a filter would add them without limit
+   * while the program is busy.
+   */
   #deliver(fetched: FetchedBatch): void {
     const isGap = fetched.batch.recordCount === 0;
     if (isGap && this.#gap !== undefined && this.#consecutiveBatches > 0 && this.#parts.isWaiting(this.#gap)) {
@@ -274,12 +323,20 @@ export class PartitionSubscription {
     this.#parts.onBatch(fetched);
   }
 
-  /** Delivers a batch that the broker's filter cannot read as a damaged one. The program can then skip it, as without a filter. */
+  /**
+   * Delivers a batch that the broker's filter cannot read as a damaged one. The program can then skip it, as without a
+   * filter.
+   */
   #passUnreadable(error: QuireError): boolean {
     const [from, to] = [Number(error.details["offset"]), Number(error.details["nextOffset"])];
     if (error.reason !== "CORRUPT_BATCH" || !(to > from)) return false;
     // The timestamps are unknown, so a start time must not skip the batch.
-    const batch = { ...readBatch(new ProtoReader(Buffer.alloc(0))), baseOffset: from, recordCount: to - from, maxTimestampMs: limits.timestampMsMax };
+    const batch = {
+      ...readBatch(new ProtoReader(Buffer.alloc(0))),
+      baseOffset: from,
+      recordCount: to - from,
+      maxTimestampMs: limits.timestampMsMax,
+    };
     return this.onBatches({ batches: [batch], highWatermark: to }, error);
   }
 

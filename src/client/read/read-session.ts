@@ -23,8 +23,8 @@ export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" 
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
   readonly uncommitted: boolean;
   /**
-   * Called when the next offset of a partition was out of range, usually because its record was deleted, and reading continues at `offset`. Batches that arrive
-   * after this call begin at `offset` or later.
+   * Called when the next offset of a partition was out of range, usually because its record was deleted, and reading
+   * continues at `offset`. Batches that arrive after this call begin at `offset` or later.
    */
   readonly onSkip?: (partition: number, offset: number) => void;
   /** Called with the offset at which a partition begins, if its start position is not an offset. */
@@ -46,8 +46,9 @@ export interface ReadSessionParts {
 const tickMs = (silenceMs: number): number => Math.max(20, Math.min(1_000, silenceMs / 5));
 
 /**
- * Reads several partitions of one topic, and keeps their batches until the program takes them. The memory is limited: each broker sends about
- * `readAheadBytes` in advance, and no stream is opened while that many bytes wait for the program.
+ * Reads several partitions of one topic, and keeps their batches until the program takes them. The memory is limited:
+ * each broker sends about `readAheadBytes` in advance, and no stream is opened while that many bytes wait for the
+ * program.
  */
 export class ReadSession {
   readonly #plan: ReadPlan;
@@ -70,7 +71,10 @@ export class ReadSession {
   #isClosed = false;
   #failure: QuireError | undefined;
 
-  /** @param onChange called when there are new batches, when a partition has reached its end, after a failure, and after `close` */
+  /**
+   * @param onChange called when there are new batches, when a partition has reached its end, after a failure, and after
+   *   `close`
+   */
   constructor(plan: ReadPlan, parts: ReadSessionParts, onChange: () => void) {
     const { options, ports, metadata } = parts;
     this.#plan = plan;
@@ -112,7 +116,11 @@ export class ReadSession {
 
   /** Whether every partition has reached its end offset and all batches were taken. */
   get isDone(): boolean {
-    return this.#batches.size === 0 && !this.#plan.includesNewPartitions && [...this.#subscriptions.values()].every(({ isDone }) => isDone);
+    return (
+      this.#batches.size === 0 &&
+      !this.#plan.includesNewPartitions &&
+      [...this.#subscriptions.values()].every(({ isDone }) => isDone)
+    );
   }
 
   /** The batch that `shift` returns next. */
@@ -135,7 +143,10 @@ export class ReadSession {
     connection.release(batch.body.length, callNumber);
   }
 
-  /** Starts to read a partition at `position`. If the session already reads the partition, its batches are dropped first. */
+  /**
+   * Starts to read a partition at `position`. If the session already reads the partition, its batches are dropped
+   * first.
+   */
   add(partition: number, position: PositionMessage): void {
     this.remove(partition);
     this.#add(partition, position);
@@ -202,7 +213,10 @@ export class ReadSession {
     let wakeMs = Number.POSITIVE_INFINITY;
     for (const subscription of this.#subscriptions.values()) wakeMs = Math.min(wakeMs, subscription.subscribe(nowMs));
     this.#retryTimer?.cancel();
-    this.#retryTimer = wakeMs === Number.POSITIVE_INFINITY ? undefined : clock.after(Math.max(1, wakeMs - nowMs), () => this.#schedule());
+    this.#retryTimer =
+      wakeMs === Number.POSITIVE_INFINITY
+        ? undefined
+        : clock.after(Math.max(1, wakeMs - nowMs), () => this.#schedule());
   }
 
   #addNewPartitions(): void {
@@ -228,7 +242,12 @@ export class ReadSession {
         onClosed: (error, subscriptions) => {
           for (const subscription of subscriptions) subscription.onConnectionClosed();
           options.logger.debug({ address, error }, "the subscribe stream ended");
-          if (error.reason === "UNSUPPORTED" || error.reason === "INVALID_FIELD" || (isRefusal(error) && this.#needs(address))) this.#fail(error);
+          if (
+            error.reason === "UNSUPPORTED" ||
+            error.reason === "INVALID_FIELD" ||
+            (isRefusal(error) && this.#needs(address))
+          )
+            this.#fail(error);
           else this.#schedule();
         },
       },
@@ -240,7 +259,9 @@ export class ReadSession {
   /** Whether a broker leads a partition that is still being read. */
   #needs(address: string): boolean {
     const { cache } = this.#parts.metadata;
-    return [...this.#subscriptions.values()].some(({ isDone, partition }) => !isDone && cache.leader(this.#plan.topic, partition)?.address === address);
+    return [...this.#subscriptions.values()].some(
+      ({ isDone, partition }) => !isDone && cache.leader(this.#plan.topic, partition)?.address === address,
+    );
   }
 
   #tick(): void {

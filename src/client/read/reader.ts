@@ -31,11 +31,12 @@ export interface ReaderParts<Value> {
 }
 
 /**
- * Reads a topic. The records of each partition arrive in order. A reader can be iterated once, by record or by batch. After a lost connection or a change of
- * leader, it continues at the next record.
+ * Reads a topic. The records of each partition arrive in order. A reader can be iterated once, by record or by batch.
+ * After a lost connection or a change of leader, it continues at the next record.
  *
- * The iteration ends when every partition has reached `to`, or when the reader or the client is closed. It throws the reason of an aborted signal, or a
- * QuireError if retries do not help, for example TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH or SCHEMA_VIOLATION.
+ * The iteration ends when every partition has reached `to`, or when the reader or the client is closed. It throws the
+ * reason of an aborted signal, or a QuireError if retries do not help, for example TOPIC_NOT_FOUND,
+ * OFFSET_OUT_OF_RANGE, CORRUPT_BATCH or SCHEMA_VIOLATION.
  */
 export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, AsyncDisposable {
   readonly #parts: ReaderParts<Value>;
@@ -58,8 +59,8 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   }
 
   /**
-   * Starts to fetch records. Resolves when the start and end positions are fixed. With `from: "latest"`, the reader receives every record that is sent
-   * afterwards. This call is optional, because the iteration also starts the reader.
+   * Starts to fetch records. Resolves when the start and end positions are fixed. With `from: "latest"`, the reader
+   * receives every record that is sent afterwards. This call is optional, because the iteration also starts the reader.
    */
   async started(): Promise<void> {
     await this.#start();
@@ -77,7 +78,10 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     return undefined;
   }
 
-  /** Iterates over the records in batches. This is faster than record by record, because promises are needed for each batch and not for each record. */
+  /**
+   * Iterates over the records in batches. This is faster than record by record, because promises are needed for each
+   * batch and not for each record.
+   */
   async *batches(): AsyncGenerator<ReceivedBatch<Value>, undefined> {
     if (this.#isIterated) throw new QuireError("UNSUPPORTED", "a reader can be iterated once; call read() again");
     this.#isIterated = true;
@@ -100,7 +104,12 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
           const first = startTime?.firstOffset(fetched, body) ?? fetched.from;
           if (first < fetched.to) {
             const { partition, to, highWatermark } = fetched;
-            const batch = new ReceivedBatch({ topic, partition, from: first, to, highWatermark }, fetched.batch, body, serializer);
+            const batch = new ReceivedBatch(
+              { topic, partition, from: first, to, highWatermark },
+              fetched.batch,
+              body,
+              serializer,
+            );
             if (schema === undefined) yield batch;
             else yield* this.#checked(schema, batch);
           }
@@ -158,7 +167,9 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   }
 
   #start(): Promise<ReadSession> {
-    this.#starting ??= withAnySignal([this.#parts.closing, this.#closed.signal, this.#options.signal], (stop) => this.#open(stop));
+    this.#starting ??= withAnySignal([this.#parts.closing, this.#closed.signal, this.#options.signal], (stop) =>
+      this.#open(stop),
+    );
     return this.#starting;
   }
 
@@ -175,15 +186,24 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     if (to === "latest" && outOfRange === "error") checkStartOffsets(topic, startPositions, endOffsets);
     stop.throwIfAborted();
     const includesNewPartitions = partitions === undefined && to === undefined;
-    const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions, outOfRange, uncommitted, filter: this.#filter };
+    const plan: ReadPlan = {
+      topic,
+      startPositions,
+      endOffsets,
+      includesNewPartitions,
+      outOfRange,
+      uncommitted,
+      filter: this.#filter,
+    };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#sessionChanged());
     this.#stopListening = onAbort(closing, this.#close);
     return this.#session;
   }
 
   /**
-   * Returns the topic with all partitions to read. Cached metadata is enough for a reader that begins at the earliest record and has no end: partitions that
-   * are missing from the cache are added later, and are also read from their earliest record.
+   * Returns the topic with all partitions to read. Cached metadata is enough for a reader that begins at the earliest
+   * record and has no end: partitions that are missing from the cache are added later, and are also read from their
+   * earliest record.
    */
   #route(limits: CallLimits): Promise<TopicRoute> {
     const { topic, metadata } = this.#parts;
@@ -216,17 +236,25 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
 }
 
 /**
- * Refuses start offsets after the end of a partition, for a reader with `to: "latest"`. The reader has no records to read in such a partition and does not
- * subscribe to it, so no broker would refuse the offset.
+ * Refuses start offsets after the end of a partition, for a reader with `to: "latest"`. The reader has no records to
+ * read in such a partition and does not subscribe to it, so no broker would refuse the offset.
  *
  * @throws QuireError OFFSET_OUT_OF_RANGE
  */
-function checkStartOffsets(topic: string, startPositions: ReadPlan["startPositions"], endOffsets: ReadPlan["endOffsets"]): void {
+function checkStartOffsets(
+  topic: string,
+  startPositions: ReadPlan["startPositions"],
+  endOffsets: ReadPlan["endOffsets"],
+): void {
   for (const [partition, start] of startPositions) {
     const latest = endOffsets.get(partition);
     if (start.position !== "offset" || latest === undefined || start.offset <= latest) continue;
-    throw new QuireError("OFFSET_OUT_OF_RANGE", `${topic}/${partition} has no offset ${start.offset} yet; its next record will have offset ${latest}`, {
-      details: { topic, partition, offset: start.offset, latest },
-    });
+    throw new QuireError(
+      "OFFSET_OUT_OF_RANGE",
+      `${topic}/${partition} has no offset ${start.offset} yet; its next record will have offset ${latest}`,
+      {
+        details: { topic, partition, offset: start.offset, latest },
+      },
+    );
   }
 }

@@ -20,22 +20,40 @@ export interface RecordPlace {
   readonly timestampMs: number;
 }
 
-/** The size of the pieces in which keys and values are copied out of a batch. One copy for each record would cost more. */
+/**
+ * The size of the pieces in which keys and values are copied out of a batch. One copy for each record would cost more.
+ */
 const PIECE_BYTES = 8 * KIB;
 /** The maximum size of a key or value that is copied as part of a piece. Larger ones are copied separately. */
 const SHARED_BYTES_MAX = PIECE_BYTES / 2;
 
-/** Returns a copy that fills its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then keep the whole pool in memory. @internal */
+/**
+ * Returns a copy that fills its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then
+ * keep the whole pool in memory.
+ *
+ * @internal
+ */
 export function copyOf(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   bytes.copy(copy);
   return copy;
 }
 
-/** The class with which `subarray` creates a `Buffer`. Called directly, it spares the getter `buffer`, which runs in V8's C++ code. */
-const BufferView = Reflect.get(Buffer, Symbol.species) as new (memory: ArrayBufferLike, start: number, length: number) => Buffer;
+/**
+ * The class with which `subarray` creates a `Buffer`. Called directly, it spares the getter `buffer`, which runs in
+ * V8's C++ code.
+ */
+const BufferView = Reflect.get(Buffer, Symbol.species) as new (
+  memory: ArrayBufferLike,
+  start: number,
+  length: number,
+) => Buffer;
 
-/** Copies keys and values out of the body of a batch. A slice of the body would keep the whole batch in memory. @internal */
+/**
+ * Copies keys and values out of the body of a batch. A slice of the body would keep the whole batch in memory.
+ *
+ * @internal
+ */
 export class BodyCopier {
   readonly #body: Buffer;
   #piece: ArrayBufferLike | undefined;
@@ -58,7 +76,10 @@ export class BodyCopier {
   }
 }
 
-/** A record that a reader or consumer has received. It keeps its whole batch in memory until its key or value is first used or `detach` is called. */
+/**
+ * A record that a reader or consumer has received. It keeps its whole batch in memory until its key or value is first
+ * used or `detach` is called.
+ */
 export class ReceivedRecord<Value> implements RecordPlace {
   readonly topic: string;
   readonly partition: number;
@@ -115,12 +136,19 @@ export class ReceivedRecord<Value> implements RecordPlace {
     return this.#valueBytes;
   }
 
-  /** Whether the record has a key and no value. In a compacted topic and in a table, such a record deletes its key. An empty value is a value. */
+  /**
+   * Whether the record has a key and no value. In a compacted topic and in a table, such a record deletes its key. An
+   * empty value is a value.
+   */
   get isTombstone(): boolean {
     return this.#keyStart >= 0 && this.#valueStart < 0;
   }
 
-  /** The value, converted by the serializer. @throws QuireError CORRUPT_BATCH if the serializer throws; `cause` is the error of the serializer */
+  /**
+   * The value, converted by the serializer.
+   *
+   * @throws QuireError CORRUPT_BATCH if the serializer throws; `cause` is the error of the serializer
+   */
   get value(): Value {
     if (this.#value === undefined) {
       try {
@@ -163,7 +191,11 @@ export class ReceivedRecord<Value> implements RecordPlace {
 /** @param cause the error of the serializer @internal */
 export function unreadableValue({ topic, partition, offset }: RecordPlace, cause: unknown): QuireError {
   const why = cause instanceof Error ? cause.message : String(cause);
-  return new QuireError("CORRUPT_BATCH", `the value at offset ${offset} of ${topic}/${partition} cannot be read: ${why}; valueBytes has its bytes`, { cause });
+  return new QuireError(
+    "CORRUPT_BATCH",
+    `the value at offset ${offset} of ${topic}/${partition} cannot be read: ${why}; valueBytes has its bytes`,
+    { cause },
+  );
 }
 
 const NO_HEADERS: readonly RecordHeader[] = [];
@@ -172,7 +204,9 @@ function copiedHeaders(cursor: RecordsCursor): readonly RecordHeader[] {
   const headers = cursor.headers();
   return headers.length === 0
     ? NO_HEADERS
-    : headers.map(({ key, value, isNull }) => (isNull ? { key, value: Buffer.from(value), isNull } : { key, value: Buffer.from(value) }));
+    : headers.map(({ key, value, isNull }) =>
+        isNull ? { key, value: Buffer.from(value), isNull } : { key, value: Buffer.from(value) },
+      );
 }
 
 /** Consecutive records of one partition. Each record is decoded when the iteration reaches it. */
@@ -216,7 +250,12 @@ export class ReceivedBatch<Value> implements Iterable<ReceivedRecord<Value>> {
   /** Returns a batch of some consecutive records of this one. @internal */
   part(records: readonly ReceivedRecord<Value>[]): ReceivedBatch<Value> {
     const from = records[0]?.offset ?? this.to;
-    const part = new ReceivedBatch({ ...this, from, to: from + records.length }, this.#batch, this.#body, this.#serializer);
+    const part = new ReceivedBatch(
+      { ...this, from, to: from + records.length },
+      this.#batch,
+      this.#body,
+      this.#serializer,
+    );
     part.#records = records;
     return part;
   }
@@ -226,7 +265,11 @@ export class ReceivedBatch<Value> implements Iterable<ReceivedRecord<Value>> {
     return new ReceivedBatch({ ...this, from }, this.#batch, damage, this.#serializer);
   }
 
-  /** Iterates over the records. @throws QuireError CORRUPT_BATCH if the batch is damaged; UNSUPPORTED if this program cannot decompress the batch */
+  /**
+   * Iterates over the records.
+   *
+   * @throws QuireError CORRUPT_BATCH if the batch is damaged; UNSUPPORTED if this program cannot decompress the batch
+   */
   [Symbol.iterator](): Iterator<ReceivedRecord<Value>, undefined> {
     return this.#records?.values() ?? new BatchIterator(this, this.#batch, this.#body, this.#serializer);
   }
@@ -283,7 +326,15 @@ class BatchIterator<Value> implements IterableIterator<ReceivedRecord<Value>, un
       if (!cursor.next()) throw this.#tooFewRecords();
       const offset = baseOffset + this.#read++;
       if (offset >= range.to) break;
-      if (offset >= range.from) return new ReceivedRecord(range, offset, baseTimestampMs + cursor.timestampDeltaMs, cursor, this.#body, this.#serializer);
+      if (offset >= range.from)
+        return new ReceivedRecord(
+          range,
+          offset,
+          baseTimestampMs + cursor.timestampDeltaMs,
+          cursor,
+          this.#body,
+          this.#serializer,
+        );
     }
     this.#read = recordCount;
     return undefined;
@@ -292,6 +343,9 @@ class BatchIterator<Value> implements IterableIterator<ReceivedRecord<Value>, un
   #tooFewRecords(): QuireError {
     const { topic, partition } = this.#range;
     const { baseOffset, recordCount } = this.#batch;
-    return new QuireError("CORRUPT_BATCH", `the batch at offset ${baseOffset} of ${topic}/${partition} has ${this.#read} records instead of ${recordCount}`);
+    return new QuireError(
+      "CORRUPT_BATCH",
+      `the batch at offset ${baseOffset} of ${topic}/${partition} has ${this.#read} records instead of ${recordCount}`,
+    );
   }
 }

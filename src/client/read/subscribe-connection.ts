@@ -18,7 +18,10 @@ import type { Connections } from "../connection/connections.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 
-/** The broker gets new credit in portions of at least this fraction of `readAheadBytes`. New credit after every batch would cost too many messages. */
+/**
+ * The broker gets new credit in portions of at least this fraction of `readAheadBytes`. New credit after every batch
+ * would cost too many messages.
+ */
 const GRANT_PART = 1 / 4;
 const SILENCE_FACTOR_MAX = 8;
 
@@ -26,7 +29,10 @@ export interface SubscribeConnectionParts {
   readonly address: string;
   readonly connections: Connections;
   readonly ports: ClientPorts;
-  /** `readAheadBytes` limits the bytes that the broker has sent and that are not released yet. The broker may exceed this limit by one batch. */
+  /**
+   * `readAheadBytes` limits the bytes that the broker has sent and that are not released yet. The broker may exceed
+   * this limit by one batch.
+   */
   readonly options: ClientOptions;
 }
 
@@ -39,15 +45,24 @@ export interface SubscribeConnectionEvents<Subscriber> {
   onStarted(subscriber: Subscriber, started: SubscribeStarted): void;
   /** Called when the broker has ended a subscription. */
   onEnd(subscriber: Subscriber, end: SubscribeEnd): void;
-  /** Called when no message has followed the last batches for half of `stallMs`. Either there are no more records, or the broker hangs. */
+  /**
+   * Called when no message has followed the last batches for half of `stallMs`. Either there are no more records, or
+   * the broker hangs.
+   */
   onStall(): void;
-  /** Called when the stream could not be opened or has ended, which also ends its subscriptions. `open` can then be called again. */
+  /**
+   * Called when the stream could not be opened or has ended, which also ends its subscriptions. `open` can then be
+   * called again.
+   */
   onClosed(error: QuireError, subscribers: readonly Subscriber[]): void;
 }
 
 type Call = grpc.ClientDuplexStream<Init<SubscribeRequest>, SubscribeResponse>;
 
-/** Receives batches of many partitions from one broker through a `Subscribe` stream. Credit limits the number of bytes that the broker sends. */
+/**
+ * Receives batches of many partitions from one broker through a `Subscribe` stream. Credit limits the number of bytes
+ * that the broker sends.
+ */
 export class SubscribeConnection<Subscriber> {
   readonly address: string;
   readonly #parts: SubscribeConnectionParts;
@@ -59,7 +74,10 @@ export class SubscribeConnection<Subscriber> {
   #isClosed = false;
   #nextSubscriptionId = 1;
   #lastResponseMs = 0;
-  /** Multiplies `silenceMs`, and doubles after each silent stream. On a slow link, one message can take longer than `silenceMs` in every attempt. */
+  /**
+   * Multiplies `silenceMs`, and doubles after each silent stream. On a slow link, one message can take longer than
+   * `silenceMs` in every attempt.
+   */
   #silenceFactor = 1;
   /** Whether batches have arrived since the last `onStall`. */
   #isFlowing = false;
@@ -67,7 +85,10 @@ export class SubscribeConnection<Subscriber> {
   #resumeMs = 0;
   /** The number of the current call. Credit from batches of earlier calls is ignored. */
   #callNumber = 0;
-  /** The number of bytes that were released on the current call. `#grantedBytes` is the total that the broker may send on it. */
+  /**
+   * The number of bytes that were released on the current call. `#grantedBytes` is the total that the broker may send
+   * on it.
+   */
   #releasedBytes = 0;
   #grantedBytes = 0;
 
@@ -86,8 +107,9 @@ export class SubscribeConnection<Subscriber> {
   }
 
   /**
-   * Opens the stream if it is neither open nor being opened. `onOpen` or `onClosed` then reports the result. During the pause after a failure, does nothing and
-   * returns the end of the pause in monotonic milliseconds. Otherwise, returns infinity.
+   * Opens the stream if it is neither open nor being opened. `onOpen` or `onClosed` then reports the result. During the
+   * pause after a failure, does nothing and returns the end of the pause in monotonic milliseconds. Otherwise, returns
+   * infinity.
    */
   open(nowMs: number): number {
     if (this.#resumeMs > nowMs) return this.#resumeMs;
@@ -113,7 +135,10 @@ export class SubscribeConnection<Subscriber> {
     this.#subscribers.delete(subscriptionId);
   }
 
-  /** Returns credit to the broker for `bytes` that were received in call `callNumber`. Has no effect if that call has ended. */
+  /**
+   * Returns credit to the broker for `bytes` that were received in call `callNumber`. Has no effect if that call has
+   * ended.
+   */
   release(bytes: number, callNumber: number): void {
     if (callNumber !== this.#callNumber) return;
     this.#releasedBytes += bytes;
@@ -131,7 +156,10 @@ export class SubscribeConnection<Subscriber> {
     }
     if (call === undefined || silentMs <= this.#silenceFactor * this.#parts.options.silenceMs) return;
     this.#silenceFactor = Math.min(2 * this.#silenceFactor, SILENCE_FACTOR_MAX);
-    this.#lost(call, new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(silentMs)} ms`));
+    this.#lost(
+      call,
+      new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(silentMs)} ms`),
+    );
   }
 
   /** Closes the connection permanently, without further events. */
@@ -168,7 +196,9 @@ export class SubscribeConnection<Subscriber> {
       this.#receive(response);
     });
     call.on("error", (error: grpc.ServiceError) => this.#lost(call, fromGrpcError(error)));
-    call.on("end", () => this.#lost(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the subscribe stream`)));
+    call.on("end", () =>
+      this.#lost(call, new QuireError("SHUTTING_DOWN", `broker at ${this.address} ended the subscribe stream`)),
+    );
     this.#grant();
     this.#events.onOpen();
   }
@@ -218,14 +248,18 @@ export class SubscribeConnection<Subscriber> {
     this.#failed(error);
   }
 
-  /** Ends all subscriptions and sets the pause before the next attempt. The first failure in a row causes no pause if the stream had subscriptions. */
+  /**
+   * Ends all subscriptions and sets the pause before the next attempt. The first failure in a row causes no pause if
+   * the stream had subscriptions.
+   */
   #failed(error: QuireError): void {
     const { ports, options } = this.#parts;
     const subscribers = [...this.#subscribers.values()];
     this.#subscribers.clear();
     this.#failuresInRow += 1;
     const isFirst = this.#failuresInRow === 1 && subscribers.length > 0;
-    this.#resumeMs = ports.clock.monotonicMs() + (isFirst ? 0 : retryDelayMs(this.#failuresInRow, options, ports.random));
+    this.#resumeMs =
+      ports.clock.monotonicMs() + (isFirst ? 0 : retryDelayMs(this.#failuresInRow, options, ports.random));
     this.#events.onClosed(error, subscribers);
   }
 }

@@ -3,8 +3,8 @@ import { NamedPosition, type PositionMessage } from "../../wire/messages/message
 import { refuse } from "../options/option-checks.js";
 
 /**
- * A position in each partition of a topic: the first record that is kept, the end, or the first batch with a record at or after the given time. If there is no
- * such batch, a time means the end.
+ * A position in each partition of a topic: the first record that is kept, the end, or the first batch with a record at
+ * or after the given time. If there is no such batch, a time means the end.
  */
 export type TopicPosition = "earliest" | "latest" | Date | { readonly timestampMs: number };
 
@@ -21,7 +21,8 @@ export const atOffset = (offset: number): PositionMessage => ({ position: "offse
  * @param option the name of the option, for the error message
  * @param fields the fields that are accepted if `position` is an object
  * @internal
- * @throws QuireError INVALID_SETTING, also for an invalid `Date`, which would otherwise become 1970 and select the earliest record
+ * @throws QuireError INVALID_SETTING, also for an invalid `Date`, which would otherwise become 1970 and select the
+ *   earliest record
  */
 export function toPositionMessage(
   option: string,
@@ -43,5 +44,7 @@ export function toPositionMessage(
   if (!Number.isSafeInteger(value) || Number(value) < 0) {
     return refuse(`${option}.${field}`, `${option}.${field} is ${shown(value)}; use a whole number of 0 or more`);
   }
-  return field === "offset" ? { position: "offset", offset: Number(value) } : { position: "timestampMs", timestampMs: Number(value) };
+  return field === "offset"
+    ? { position: "offset", offset: Number(value) }
+    : { position: "timestampMs", timestampMs: Number(value) };
 }

@@ -4,7 +4,8 @@ import type { SchemaNode } from "./json-schema-parser.js";
 
 const SIZES: Partial<Record<Case["kind"], string>> = { string: "Length", array: "Items", object: "Properties" };
 
-const limitsOf = (nodes: readonly SchemaNode[], name: string): number[] => nodes.flatMap(({ keywords }) => (keywords[name] as number | undefined) ?? []);
+const limitsOf = (nodes: readonly SchemaNode[], name: string): number[] =>
+  nodes.flatMap(({ keywords }) => (keywords[name] as number | undefined) ?? []);
 
 /** Returns the reader's limits that the case does not keep, such as `maxLength 10`. @internal */
 export function unmetBounds(given: Case, reader: SchemaNode): string[] {
@@ -23,10 +24,12 @@ export function unmetBounds(given: Case, reader: SchemaNode): string[] {
       [-1, "maximum", "exclusiveMaximum"],
     ] as const) {
       // With the sign, a maximum is the minimum of the negated numbers.
-      const lowest = (keyword: string): number => limitsOf(certain(given.nodes), keyword).reduce((a, b) => Math.max(a, sign * b), Number.NEGATIVE_INFINITY);
+      const lowest = (keyword: string): number =>
+        limitsOf(certain(given.nodes), keyword).reduce((a, b) => Math.max(a, sign * b), Number.NEGATIVE_INFINITY);
       const above = lowest(exclusiveName);
       let from = given.only === undefined ? lowest(name) : sign * (given.only.value as number);
-      if (given.kind === "integer") from = Math.max(Math.ceil(from), Number.isSafeInteger(Math.floor(above)) ? Math.floor(above) + 1 : above);
+      if (given.kind === "integer")
+        from = Math.max(Math.ceil(from), Number.isSafeInteger(Math.floor(above)) ? Math.floor(above) + 1 : above);
       check(name, (limit) => Math.max(from, above) >= sign * limit);
       check(exclusiveName, (limit) => from > sign * limit || above >= sign * limit);
     }

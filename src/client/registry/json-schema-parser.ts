@@ -8,8 +8,8 @@ export class SchemaNode {
   readonly id: number;
   readonly keywords: Keywords = Object.create(null);
   /**
-   * Set if validators disagree about the node: it has an unknown keyword, which may also widen it (`nullable`), or keywords beside `$ref` that its draft ignores.
-   * The text describes the cause.
+   * Set if validators disagree about the node: it has an unknown keyword, which may also widen it (`nullable`), or
+   * keywords beside `$ref` that its draft ignores. The text describes the cause.
    */
   doubt: string | undefined;
 
@@ -40,9 +40,13 @@ type Draft = "6" | "7" | "2019-09" | "2020-12";
 type JsonObject = Readonly<Record<string, unknown>>;
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(" "));
-const ANNOTATIONS = words("$schema $id $anchor $comment $defs definitions title description default examples example deprecated readOnly writeOnly");
+const ANNOTATIONS = words(
+  "$schema $id $anchor $comment $defs definitions title description " +
+    "default examples example deprecated readOnly writeOnly",
+);
 const ONE_SCHEMA = words(
-  "additionalProperties items additionalItems not if then else contains propertyNames unevaluatedProperties unevaluatedItems contentSchema",
+  "additionalProperties items additionalItems not if then else contains " +
+    "propertyNames unevaluatedProperties unevaluatedItems contentSchema",
 );
 const SCHEMA_LISTS = words("allOf anyOf oneOf prefixItems");
 const SCHEMA_MAPS = words("properties patternProperties dependentSchemas dependencies");
@@ -52,7 +56,8 @@ const TEXTS = words("pattern format contentEncoding contentMediaType");
 const TYPES = words("null boolean integer number string array object");
 const DEPTH_MAX = 200;
 
-const isTextList = (value: unknown): value is string[] => Array.isArray(value) && value.every((each) => typeof each === "string");
+const isTextList = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((each) => typeof each === "string");
 
 function invalid(problem: string): never {
   throw new QuireError("INVALID_SCHEMA", `the JSON Schema ${problem}`);
@@ -72,14 +77,20 @@ export function parseJsonSchema(text: string): SchemaNode {
 
 function checkDepth(value: unknown, depth: number): void {
   if (depth > DEPTH_MAX) invalid(`is nested more than ${DEPTH_MAX} levels deep; move parts to $defs`);
-  if (typeof value === "object" && value !== null) for (const inner of Object.values(value)) checkDepth(inner, depth + 1);
+  if (typeof value === "object" && value !== null)
+    for (const inner of Object.values(value)) checkDepth(inner, depth + 1);
 }
 
 function draftOf(document: unknown): Draft {
   const uri = isJsonObject(document) ? document["$schema"] : undefined;
   if (uri === undefined) return "2020-12";
-  const found = typeof uri === "string" ? /^https?:\/\/json-schema\.org\/draft(?:-0([67])|\/(2019-09|2020-12))\/schema#?$/.exec(uri) : null;
-  return found === null ? invalid(`has $schema ${JSON.stringify(uri)}; use draft 6, 7, 2019-09 or 2020-12`) : ((found[1] ?? found[2]) as Draft);
+  const found =
+    typeof uri === "string"
+      ? /^https?:\/\/json-schema\.org\/draft(?:-0([67])|\/(2019-09|2020-12))\/schema#?$/.exec(uri)
+      : null;
+  return found === null
+    ? invalid(`has $schema ${JSON.stringify(uri)}; use draft 6, 7, 2019-09 or 2020-12`)
+    : ((found[1] ?? found[2]) as Draft);
 }
 
 class Parser {
@@ -98,8 +109,10 @@ class Parser {
 
   parse(): SchemaNode {
     const root = this.#node(this.#document, "#");
-    for (let next = this.#unfilled.pop(); next !== undefined; next = this.#unfilled.pop()) this.#fill(next.node, next.source, next.at);
-    if (this.#hasReference && this.#hasInnerId) invalid("has $id below its root, which changes the meaning of $ref; remove the inner $id");
+    for (let next = this.#unfilled.pop(); next !== undefined; next = this.#unfilled.pop())
+      this.#fill(next.node, next.source, next.at);
+    if (this.#hasReference && this.#hasInnerId)
+      invalid("has $id below its root, which changes the meaning of $ref; remove the inner $id");
     return root;
   }
 
@@ -117,32 +130,43 @@ class Parser {
   #fill(node: SchemaNode, source: JsonObject, at: string): void {
     const { keywords } = node;
     this.#noteId(source);
-    if (source !== this.#document && "$schema" in source && draftOf(source) !== this.#draft) invalid(`changes its draft at ${at}; use one draft`);
+    if (source !== this.#document && "$schema" in source && draftOf(source) !== this.#draft)
+      invalid(`changes its draft at ${at}; use one draft`);
     const isTuple = Array.isArray(source["items"]);
     if (isTuple && (this.#draft === "2020-12" || "prefixItems" in source))
       invalid(`has a list at ${at}/items; use only prefixItems, or name an earlier draft in $schema`);
     for (const [name, value] of Object.entries(source)) {
       if (ANNOTATIONS.has(name) || name.startsWith("x-") || (name === "additionalItems" && !isTuple)) continue;
-      if (name === "prefixItems" && this.#draft !== "2020-12") invalid(`has prefixItems at ${at}, which draft ${this.#draft} lacks; use a list in items`);
+      if (name === "prefixItems" && this.#draft !== "2020-12")
+        invalid(`has prefixItems at ${at}, which draft ${this.#draft} lacks; use a list in items`);
       const modern = isTuple && name === "items" ? "prefixItems" : name === "additionalItems" ? "items" : name;
       keywords[modern] = this.#keyword(node, modern, value, `${at}/${name}`);
     }
     const names = Object.keys(keywords);
     if (this.#draft === "6" || this.#draft === "7") {
-      if (keywords.$ref !== undefined && names.length > 1) node.doubt = `keywords beside $ref, which draft ${this.#draft} ignores`;
+      if (keywords.$ref !== undefined && names.length > 1)
+        node.doubt = `keywords beside $ref, which draft ${this.#draft} ignores`;
     }
     // The same keyword has no effect, or another one, in other drafts.
     if (names.some((name) => /^(unevaluated|dependen|m..Contains$|if$)/.test(name))) keywords["$draft"] = this.#draft;
   }
 
   #keyword(node: SchemaNode, name: string, value: unknown, at: string): unknown {
-    const expect = (isRight: boolean, what: string): unknown => (isRight ? value : invalid(`has a wrong value at ${at}; use ${what}`));
+    const expect = (isRight: boolean, what: string): unknown =>
+      isRight ? value : invalid(`has a wrong value at ${at}; use ${what}`);
     if (ONE_SCHEMA.has(name)) return this.#node(value, at);
     if (SCHEMA_LISTS.has(name))
-      return (expect(Array.isArray(value), "a list of schemas") as unknown[]).map((each, index) => this.#node(each, `${at}/${index}`));
+      return (expect(Array.isArray(value), "a list of schemas") as unknown[]).map((each, index) =>
+        this.#node(each, `${at}/${index}`),
+      );
     if (SCHEMA_MAPS.has(name)) {
       const entries = Object.entries(expect(isJsonObject(value), "an object of schemas") as JsonObject);
-      return new Map(entries.map(([key, each]) => [key, name === "dependencies" && isTextList(each) ? each : this.#node(each, `${at}/${key}`)]));
+      return new Map(
+        entries.map(([key, each]) => [
+          key,
+          name === "dependencies" && isTextList(each) ? each : this.#node(each, `${at}/${key}`),
+        ]),
+      );
     }
     if (NUMBERS.has(name)) return expect(Number.isFinite(value), "a number");
     if (COUNTS.has(name)) return expect(Number.isInteger(value) && (value as number) >= 0, "a whole number, 0 or more");
@@ -176,11 +200,13 @@ class Parser {
   /** Another file could change without a check, so references must stay in this one. */
   #resolve(reference: string): SchemaNode {
     this.#hasReference = true;
-    if (reference !== "#" && !reference.startsWith("#/")) invalid(`refers to ${reference}; copy that schema to $defs, and refer to #/$defs/NAME`);
+    if (reference !== "#" && !reference.startsWith("#/"))
+      invalid(`refers to ${reference}; copy that schema to $defs, and refer to #/$defs/NAME`);
     let target = this.#document;
     for (const segment of decoded(reference).split("/").slice(1)) {
       const key = segment.replaceAll("~1", "/").replaceAll("~0", "~");
-      if (typeof target !== "object" || target === null || !Object.hasOwn(target, key)) invalid(`refers to ${reference}, which does not exist`);
+      if (typeof target !== "object" || target === null || !Object.hasOwn(target, key))
+        invalid(`refers to ${reference}, which does not exist`);
       target = (target as JsonObject)[key];
       this.#noteId(target);
     }
@@ -188,7 +214,13 @@ class Parser {
   }
 
   #noteId(source: unknown): void {
-    if (source !== this.#document && isJsonObject(source) && typeof source["$id"] === "string" && !source["$id"].startsWith("#")) this.#hasInnerId = true;
+    if (
+      source !== this.#document &&
+      isJsonObject(source) &&
+      typeof source["$id"] === "string" &&
+      !source["$id"].startsWith("#")
+    )
+      this.#hasInnerId = true;
   }
 }
 

@@ -11,7 +11,9 @@ const FURTHER_FILES = new Map<string, readonly protobuf.INamespace[]>([
 ]);
 
 const { nestingLimit, recursionLimit } = protobuf.util;
-const TOO_DEEP = `it is nested too deeply; the limit is ${nestingLimit} levels for messages, and ${recursionLimit} for options and packages`;
+const TOO_DEEP =
+  "it is nested too deeply; " +
+  `the limit is ${nestingLimit} levels for messages, and ${recursionLimit} for options and packages`;
 
 /**
  * Returns the message type of the records.
@@ -36,17 +38,24 @@ export function parseProtobuf(text: string, message: string | undefined, formerN
   } catch (thrown) {
     // The library reports malformed text with errors of several classes.
     const why = (thrown as Error).message;
-    throw new QuireError("INVALID_SCHEMA", `the Protobuf file cannot be read: ${why === "max depth exceeded" ? TOO_DEEP : why}`);
+    throw new QuireError(
+      "INVALID_SCHEMA",
+      `the Protobuf file cannot be read: ${why === "max depth exceeded" ? TOO_DEEP : why}`,
+    );
   }
   const [type, other] = candidates.filter((each) => each instanceof protobuf.Type);
   // A guess could compare the wrong type, and miss a breaking change of the right one.
   if (type !== undefined && other !== undefined)
     throw new QuireError(
       "INVALID_SCHEMA",
-      `the Protobuf file has several messages, such as ${type.name} and ${other.name}; name the type of the records (message, or --message)`,
+      `the Protobuf file has several messages, such as ${type.name} and ${other.name}; ` +
+        "name the type of the records (message, or --message)",
     );
   if (type !== undefined) return type;
-  throw new QuireError("INVALID_SCHEMA", `the Protobuf file has no message${message === undefined ? "" : ` ${message}`}; name the type of the records`);
+  throw new QuireError(
+    "INVALID_SCHEMA",
+    `the Protobuf file has no message${message === undefined ? "" : ` ${message}`}; name the type of the records`,
+  );
 }
 
 /** Another file could change without a check. */
@@ -54,10 +63,13 @@ function wellKnown(file: string): readonly protobuf.INamespace[] {
   const common = file.startsWith("google/protobuf/") ? protobuf.common.get(file) : null;
   // `@grpc/proto-loader` adds these files to `protobuf.common`, but without the files that they need.
   const files = FURTHER_FILES.get(file) ?? (common === null ? undefined : [common]);
-  if (files === undefined) throw new Error(`it imports ${file}, which is not a well-known type; copy the imported messages into the file`);
+  if (files === undefined)
+    throw new Error(`it imports ${file}, which is not a well-known type; copy the imported messages into the file`);
   return files;
 }
 
-const inner = ({ nested }: protobuf.INamespace, name: string): protobuf.INamespace => nested?.[name] as protobuf.INamespace;
+const inner = ({ nested }: protobuf.INamespace, name: string): protobuf.INamespace =>
+  nested?.[name] as protobuf.INamespace;
 
-const typesIn = (file: protobuf.INamespace): protobuf.INamespace["nested"] => inner(inner(file, "google"), "protobuf").nested;
+const typesIn = (file: protobuf.INamespace): protobuf.INamespace["nested"] =>
+  inner(inner(file, "google"), "protobuf").nested;

@@ -8,11 +8,14 @@
 export type Compatibility = "backward" | "forward" | "full" | "none";
 
 export type SchemaSource =
-  /** A JSON Schema of draft 6, 7, 2019-09 or 2020-12 (default), as text or as an object. It must not refer to other files. */
+  /**
+   * A JSON Schema of draft 6, 7, 2019-09 or 2020-12 (default), as text or as an object. It must not refer to other
+   * files.
+   */
   | { readonly format: "json-schema"; readonly definition: string | object }
   /**
-   * The text of a `.proto` file, which imports only Google's well-known types. `message` is the type of the records. Default: that of the previous version, or
-   * the only message of the file.
+   * The text of a `.proto` file, which imports only Google's well-known types. `message` is the type of the records.
+   * Default: that of the previous version, or the only message of the file.
    */
   | { readonly format: "protobuf"; readonly definition: string; readonly message?: string | undefined };
 

@@ -7,13 +7,23 @@ import type { CallLimits } from "../connection/calls.js";
 import { checkNames, checkNumber } from "../options/option-checks.js";
 import type { Topic } from "../topic.js";
 import { checkCompatibilityName, compare, isSameText, toStored } from "./compatibility.js";
-import type { Compatibility, CompatibilityReport, SchemaSource, SchemaVersion, StoredSchema, SubjectDescription } from "./schema-description.js";
+import type {
+  Compatibility,
+  CompatibilityReport,
+  SchemaSource,
+  SchemaVersion,
+  StoredSchema,
+  SubjectDescription,
+} from "./schema-description.js";
 import type { RegisteredSchema, SchemasParts, SubjectReport } from "./schemas.js";
 import { applyChange, emptySubject, type Subject, type SubjectChange, toChange } from "./subject-log.js";
 
 const VERSIONS_MAX = 1_000;
 const POSITIVE = { value: 1, min: 1, max: 2 ** 31 - 1 };
-/** With `acks` below `quorum`, a change that was sent may not be readable yet, or may be lost. It is sent again after this time. */
+/**
+ * With `acks` below `quorum`, a change that was sent may not be readable yet, or may be lost. It is sent again after
+ * this time.
+ */
 const RESEND_MS = 200;
 
 /** Runs one call within its limits. @internal */
@@ -27,10 +37,17 @@ export async function withStore<Result>(
   const timeoutMs = checkNumber("timeoutMs", limits.timeoutMs ?? parts.timeoutMs, POSITIVE);
   const timeout = new AbortController();
   const timer = parts.ports.clock.after(timeoutMs, () =>
-    timeout.abort(new QuireError("DEADLINE", `topic ${SCHEMAS_TOPIC} did not answer within ${timeoutMs} ms (timeoutMs); repeating the call is safe`)),
+    timeout.abort(
+      new QuireError(
+        "DEADLINE",
+        `topic ${SCHEMAS_TOPIC} did not answer within ${timeoutMs} ms (timeoutMs); repeating the call is safe`,
+      ),
+    ),
   );
   try {
-    return await withAnySignal([timeout.signal, parts.closing, limits.signal], (signal) => run(new SchemaStore(parts, signal)));
+    return await withAnySignal([timeout.signal, parts.closing, limits.signal], (signal) =>
+      run(new SchemaStore(parts, signal)),
+    );
   } finally {
     timer.cancel();
   }
@@ -57,10 +74,19 @@ export class SchemaStore {
       if (known !== undefined) return { ...known, isNew: state.created.has(id) };
       const latest = state.versions.at(-1);
       if (state.versions.length >= VERSIONS_MAX)
-        throw new QuireError("INVALID_SCHEMA", `subject ${subject} has ${VERSIONS_MAX} versions, which is the limit; continue under another subject`);
+        throw new QuireError(
+          "INVALID_SCHEMA",
+          `subject ${subject} has ${VERSIONS_MAX} versions, which is the limit; continue under another subject`,
+        );
       const report = await compare(latest, schema, chosen ?? state.compatibility);
       if (!report.isCompatible) throw incompatible(subject, state.versions.length, report);
-      state = await this.#propose({ subject, revision: state.revision + 1, id, compatibility: report.compatibility, schema });
+      state = await this.#propose({
+        subject,
+        revision: state.revision + 1,
+        id,
+        compatibility: report.compatibility,
+        schema,
+      });
     }
   }
 
@@ -77,7 +103,11 @@ export class SchemaStore {
     const found = versions[(version ?? versions.length) - 1];
     if (found !== undefined) return found;
     const details = { subject, version: version ?? 0 };
-    throw new QuireError("SCHEMA_NOT_FOUND", `subject ${subject} has no version ${version}; its latest version is ${versions.length}`, { details });
+    throw new QuireError(
+      "SCHEMA_NOT_FOUND",
+      `subject ${subject} has no version ${version}; its latest version is ${versions.length}`,
+      { details },
+    );
   }
 
   async versions(subject: string): Promise<readonly SchemaVersion[]> {
@@ -86,14 +116,17 @@ export class SchemaStore {
 
   async subjects(): Promise<SubjectDescription[]> {
     return [...(await this.#read(undefined)).values()]
-      .flatMap(({ versions, compatibility }) => versions.slice(-1).map(({ subject, version, format }) => ({ subject, compatibility, version, format })))
+      .flatMap(({ versions, compatibility }) =>
+        versions.slice(-1).map(({ subject, version, format }) => ({ subject, compatibility, version, format })),
+      )
       .sort((a, b) => (a.subject < b.subject ? -1 : 1));
   }
 
   async setCompatibility(subject: string, compatibility: Compatibility): Promise<void> {
     checkCompatibilityName(compatibility);
     let state = existing(subject, await this.#subject(subject));
-    while (state.compatibility !== compatibility) state = await this.#propose({ subject, revision: state.revision + 1, compatibility });
+    while (state.compatibility !== compatibility)
+      state = await this.#propose({ subject, revision: state.revision + 1, compatibility });
   }
 
   /** Appends a change, and returns the subject afterwards. Another change may have come first. */
@@ -112,10 +145,23 @@ export class SchemaStore {
     const signal = this.#signal;
     const { settings } = await this.#topic.describe({ signal }).catch((error: unknown) => {
       if (!isMissing(error)) throw error;
-      return this.#topic.create({ partitions: 1, settings: { retentionMs: 0, retentionBytes: 0, cleanup: "delete" }, ifNotExists: true, signal });
+      return this.#topic.create({
+        partitions: 1,
+        settings: { retentionMs: 0, retentionBytes: 0, cleanup: "delete" },
+        ifNotExists: true,
+        signal,
+      });
     });
-    if (settings.retentionMs || settings.retentionBytes || (settings.cleanup ?? "delete") !== "delete" || settings.flush === "interval")
-      throw new QuireError("INVALID_SETTING", `topic ${SCHEMAS_TOPIC} can lose schemas; give it unlimited retention, the cleanup delete and the flush batch`);
+    if (
+      settings.retentionMs ||
+      settings.retentionBytes ||
+      (settings.cleanup ?? "delete") !== "delete" ||
+      settings.flush === "interval"
+    )
+      throw new QuireError(
+        "INVALID_SETTING",
+        `topic ${SCHEMAS_TOPIC} can lose schemas; give it unlimited retention, the cleanup delete and the flush batch`,
+      );
   }
 
   async #subject(subject: string): Promise<Subject> {
@@ -127,7 +173,12 @@ export class SchemaStore {
   async #read(only: string | undefined): Promise<Map<string, Subject>> {
     const subjects = new Map<string, Subject>();
     try {
-      for await (const { value, timestampMs } of this.#topic.read({ partitions: [0], from: { offset: 0 }, to: "latest", signal: this.#signal })) {
+      for await (const { value, timestampMs } of this.#topic.read({
+        partitions: [0],
+        from: { offset: 0 },
+        to: "latest",
+        signal: this.#signal,
+      })) {
         const change = toChange(value);
         if (change === undefined || (only !== undefined && change.subject !== only)) continue;
         const state = subjects.get(change.subject) ?? emptySubject();
@@ -148,7 +199,9 @@ const isMissing = (error: unknown): boolean => error instanceof QuireError && er
 
 function existing(subject: string, state: Subject): Subject {
   if (state.versions.length > 0) return state;
-  throw new QuireError("SCHEMA_NOT_FOUND", `subject ${subject} does not exist; register a schema to create it`, { details: { subject } });
+  throw new QuireError("SCHEMA_NOT_FOUND", `subject ${subject} does not exist; register a schema to create it`, {
+    details: { subject },
+  });
 }
 
 /** Ignores the layout of JSON and the ends of lines, which differ between tools and systems. */
@@ -165,7 +218,8 @@ function isSameSchema(known: StoredSchema, given: StoredSchema): boolean {
 
 function incompatible(subject: string, version: number, { compatibility, problems }: CompatibilityReport): QuireError {
   const lines = [
-    `the schema does not keep ${compatibility} compatibility with version ${version} of subject ${subject}; change the schema or the subject's compatibility`,
+    `the schema does not keep ${compatibility} compatibility with version ${version} of subject ${subject}; ` +
+      "change the schema or the subject's compatibility",
     ...problems.map(({ path, reason }) => `${path}: ${reason}`),
   ];
   const fields = problems.map(({ path, reason }) => ({ field: path, description: reason }));

@@ -1,4 +1,7 @@
-/** The records of the topic `quire.schemas`, and the rule by which their order decides. docs/schemas.md describes both for other languages. */
+/**
+ * The records of the topic `quire.schemas`, and the rule by which their order decides. docs/schemas.md describes both
+ * for other languages.
+ */
 import { COMPATIBILITIES, type Compatibility, type SchemaVersion, type StoredSchema } from "./schema-description.js";
 
 /** The value of a record. @internal */
@@ -23,7 +26,12 @@ export interface Subject {
 }
 
 /** @internal */
-export const emptySubject = (): Subject => ({ revision: 0, compatibility: "backward", versions: [], created: new Map() });
+export const emptySubject = (): Subject => ({
+  revision: 0,
+  compatibility: "backward",
+  versions: [],
+  created: new Map(),
+});
 
 /** Returns undefined for a malformed record, which every reader ignores. @internal */
 export function toChange(value: unknown): SubjectChange | undefined {
@@ -34,24 +42,38 @@ export function toChange(value: unknown): SubjectChange | undefined {
     ((schema?.format === "json-schema" || schema?.format === "protobuf") &&
       typeof schema.definition === "string" &&
       typeof (schema.message ?? "") === "string");
-  return typeof subject === "string" && typeof revision === "number" && COMPATIBILITIES.includes(compatibility) && isSchema
+  return typeof subject === "string" &&
+    typeof revision === "number" &&
+    COMPATIBILITIES.includes(compatibility) &&
+    isSchema
     ? (value as SubjectChange)
     : undefined;
 }
 
 /**
- * Applies a change if its sender has seen all earlier changes of the subject. Of two changes that were checked against the same state, only the first in the
- * topic counts.
+ * Applies a change if its sender has seen all earlier changes of the subject. Of two changes that were checked against
+ * the same state, only the first in the topic counts.
  *
  * @internal
  */
-export function applyChange(state: Subject, { subject, revision, id, compatibility, schema }: SubjectChange, timestampMs: number): void {
+export function applyChange(
+  state: Subject,
+  { subject, revision, id, compatibility, schema }: SubjectChange,
+  timestampMs: number,
+): void {
   if (revision !== state.revision + 1) return;
   state.revision = revision;
   state.compatibility = compatibility;
   if (schema === undefined) return;
   const { format, definition, message } = schema;
-  const version = { subject, version: state.versions.length + 1, format, definition, ...(message && { message }), registeredMs: timestampMs };
+  const version = {
+    subject,
+    version: state.versions.length + 1,
+    format,
+    definition,
+    ...(message && { message }),
+    registeredMs: timestampMs,
+  };
   state.versions.push(version);
   state.created.set(id, version);
 }

@@ -27,7 +27,10 @@ export class Canceller {
     try {
       await Promise.all((await this.#groupsOf(topic.name)).map(({ group }) => topic.queue(group).cancel(place)));
     } catch (thrown) {
-      this.#logger.warn({ topic: topic.name, error: toQuireError(thrown) }, "a request could not be cancelled; it may run until its deadline");
+      this.#logger.warn(
+        { topic: topic.name, error: toQuireError(thrown) },
+        "a request could not be cancelled; it may run until its deadline",
+      );
     }
   }
 

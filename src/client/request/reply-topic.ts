@@ -18,11 +18,20 @@ const RETENTION_MS = 3_600_000;
 export function replyTopicName(topic: string): string {
   const lengthMax = limits.topicNameLength - SUFFIX.length;
   if (topic.length <= lengthMax) return topic + SUFFIX;
-  throw new QuireError("INVALID_NAME", `topic name ${topic} is ${topic.length} characters long; a topic for requests can have at most ${lengthMax}`);
+  throw new QuireError(
+    "INVALID_NAME",
+    `topic name ${topic} is ${topic.length} characters long; a topic for requests can have at most ${lengthMax}`,
+  );
 }
 
-/** Returns the number of partitions of the reply topic. Creates it only if it is missing, because the audit log records a refused attempt. */
-export async function ensureReplyTopic(requests: Pick<Topic<unknown>, "describe">, replies: ReplyTopic): Promise<number> {
+/**
+ * Returns the number of partitions of the reply topic. Creates it only if it is missing, because the audit log records
+ * a refused attempt.
+ */
+export async function ensureReplyTopic(
+  requests: Pick<Topic<unknown>, "describe">,
+  replies: ReplyTopic,
+): Promise<number> {
   try {
     return (await replies.describe()).partitions;
   } catch (thrown) {
@@ -30,5 +39,6 @@ export async function ensureReplyTopic(requests: Pick<Topic<unknown>, "describe"
   }
   const { partitions, replicas, writeQuorum, readQuorum } = await requests.describe();
   const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete" } as const;
-  return (await replies.create({ partitions, replicas, writeQuorum, readQuorum, settings, ifNotExists: true })).partitions;
+  return (await replies.create({ partitions, replicas, writeQuorum, readQuorum, settings, ifNotExists: true }))
+    .partitions;
 }

@@ -18,7 +18,10 @@ export interface TextHeader {
   readonly value: string;
 }
 
-/** Where the reply to a request goes, and until when. It names no topic, so a requester cannot make a responder write anywhere else. */
+/**
+ * Where the reply to a request goes, and until when. It names no topic, so a requester cannot make a responder write
+ * anywhere else.
+ */
 export interface ReplyAddress {
   readonly id: string;
   readonly partition: number;
@@ -40,13 +43,20 @@ export const requestIdOf = (headers: readonly RecordHeader[]): string | undefine
 export function replyAddressOf(headers: readonly RecordHeader[]): ReplyAddress | undefined {
   const id = requestIdOf(headers);
   if (id === undefined) return undefined;
-  if (id.length > ID_BYTES_MAX || !/^[!-~]+$/.test(id)) throw invalid(ID, id, `1 to ${ID_BYTES_MAX} printable ASCII characters without spaces`);
-  return { id, partition: numberOf(headers, PARTITION, 2 ** 31 - 1) ?? 0, deadlineMs: numberOf(headers, DEADLINE, limits.timestampMsMax) };
+  if (id.length > ID_BYTES_MAX || !/^[!-~]+$/.test(id))
+    throw invalid(ID, id, `1 to ${ID_BYTES_MAX} printable ASCII characters without spaces`);
+  return {
+    id,
+    partition: numberOf(headers, PARTITION, 2 ** 31 - 1) ?? 0,
+    deadlineMs: numberOf(headers, DEADLINE, limits.timestampMsMax),
+  };
 }
 
 export const replyHeaders = (id: string): TextHeader[] => [{ key: ID, value: id }];
 
-/** Describes what a handler has thrown. Stack and causes stay with the responder, because they may contain its secrets. */
+/**
+ * Describes what a handler has thrown. Stack and causes stay with the responder, because they may contain its secrets.
+ */
 export function errorHeaders(thrown: unknown): TextHeader[] {
   try {
     const { message, name, code, reason } = Object(thrown) as Record<string, unknown>;
@@ -54,7 +64,9 @@ export function errorHeaders(thrown: unknown): TextHeader[] {
     return [
       { key: ERROR, value: shortened(typeof message === "string" ? message : String(thrown)) },
       ...(typeof name === "string" ? [{ key: ERROR_NAME, value: shortened(name) }] : []),
-      ...(typeof shownCode === "string" || typeof shownCode === "number" ? [{ key: ERROR_CODE, value: shortened(String(shownCode)) }] : []),
+      ...(typeof shownCode === "string" || typeof shownCode === "number"
+        ? [{ key: ERROR_CODE, value: shortened(String(shownCode)) }]
+        : []),
     ];
   } catch {
     return [{ key: ERROR, value: "the handler threw a value that is not an error" }];
@@ -71,9 +83,11 @@ export function errorOf(topic: string, headers: readonly RecordHeader[]): QuireE
   return new QuireError("REQUEST_FAILED", `the responder of ${topic} failed: ${message}`, { details });
 }
 
-const shortened = (text: string): string => wholeCharacters(Buffer.from(text.slice(0, ERROR_BYTES_MAX)).subarray(0, ERROR_BYTES_MAX)).toString();
+const shortened = (text: string): string =>
+  wholeCharacters(Buffer.from(text.slice(0, ERROR_BYTES_MAX)).subarray(0, ERROR_BYTES_MAX)).toString();
 
-const textOf = (headers: readonly RecordHeader[], name: string): string | undefined => headers.find(({ key }) => key === name)?.value.toString();
+const textOf = (headers: readonly RecordHeader[], name: string): string | undefined =>
+  headers.find(({ key }) => key === name)?.value.toString();
 
 function numberOf(headers: readonly RecordHeader[], name: string, max: number): number | undefined {
   const text = textOf(headers, name);
@@ -83,4 +97,6 @@ function numberOf(headers: readonly RecordHeader[], name: string, max: number): 
 }
 
 const invalid = (name: string, text: string, wanted: string): QuireError =>
-  new QuireError("INVALID_FIELD", `header ${name} is ${JSON.stringify(text.slice(0, 40))}; use ${wanted}`, { details: { field: name } });
+  new QuireError("INVALID_FIELD", `header ${name} is ${JSON.stringify(text.slice(0, 40))}; use ${wanted}`, {
+    details: { field: name },
+  });

@@ -43,13 +43,18 @@ export class Requester {
     onAbort(parts.closing, () => [...this.#inboxes.values()].forEach((inbox) => inbox.end(closedError())));
   }
 
-  async request<Value, Input, Reply>(topic: Topic<Value, Input>, value: Input, options: RequestOptions<Reply>): Promise<Reply> {
+  async request<Value, Input, Reply>(
+    topic: Topic<Value, Input>,
+    value: Input,
+    options: RequestOptions<Reply>,
+  ): Promise<Reply> {
     checkNames("request", options, NAMES);
     const { signal, key, priority, replySerializer = json<Reply>() } = options;
     const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? TIMEOUT.value, TIMEOUT);
     // A responder may pass on the headers of its own request.
     const headers = headerList(options.headers ?? []).filter((header) => !isRequestHeader(header.key));
-    if (typeof replySerializer?.deserialize !== "function") refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
+    if (typeof replySerializer?.deserialize !== "function")
+      refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
     signal?.throwIfAborted();
     const { ports, closing } = this.#parts;
     if (closing.aborted) throw closedError();
@@ -58,9 +63,12 @@ export class Requester {
     const deadlineMs = Math.ceil(ports.clock.wallMs()) + timeoutMs;
     const send = topic.sendLater(value, { key, priority, headers, expiresAt: new Date(deadlineMs) });
     const inbox = this.#inboxOf(topic);
-    // The inbox may call from the context of another request, so the record is sent here, where the span of the caller is active.
+    // The inbox may call from the context of another request, so the record is sent here, where the span of the caller
+    // is active.
     const [ready, replied] = [deferred<number | undefined>(), deferred<ReceivedRecord<unknown>>()];
-    const sent = ready.promise.then((partition) => (partition === undefined ? undefined : send(requestHeaders({ id, partition, deadlineMs }))));
+    const sent = ready.promise.then((partition) =>
+      partition === undefined ? undefined : send(requestHeaders({ id, partition, deadlineMs })),
+    );
     sent.catch(replied.reject);
     const timer = calendarOf(ports.clock).after(timeoutMs, () => replied.reject(unanswered(topic.name, timeoutMs)));
     const stopListening = signal && onAbort(signal, () => replied.reject(signal.reason));
@@ -89,7 +97,12 @@ export class Requester {
     const { name } = requests;
     let inbox = this.#inboxes.get(name);
     if (inbox === undefined) {
-      inbox = new Inbox({ requests, replies: this.#parts.replyTopicOf(name), ports: this.#parts.ports, onEnd: () => this.#inboxes.delete(name) });
+      inbox = new Inbox({
+        requests,
+        replies: this.#parts.replyTopicOf(name),
+        ports: this.#parts.ports,
+        onEnd: () => this.#inboxes.delete(name),
+      });
       this.#inboxes.set(name, inbox);
     }
     return inbox;
@@ -107,7 +120,11 @@ function replyValue<Reply>(topic: string, reply: ReceivedRecord<unknown>, serial
 }
 
 /** Node 20 lacks `Promise.withResolvers`. */
-function deferred<Result>(): { readonly promise: Promise<Result>; readonly resolve: (result: Result) => void; readonly reject: (error: unknown) => void } {
+function deferred<Result>(): {
+  readonly promise: Promise<Result>;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: unknown) => void;
+} {
   let resolve: (result: Result) => void = () => {};
   let reject: (error: unknown) => void = () => {};
   const promise = new Promise<Result>((fulfil, fail) => {
@@ -118,7 +135,14 @@ function deferred<Result>(): { readonly promise: Promise<Result>; readonly resol
 }
 
 const unanswered = (topic: string, timeoutMs: number): QuireError =>
-  new QuireError("DEADLINE", `the request to ${topic} got no reply within ${timeoutMs} ms (timeoutMs), and may have run; check that a responder is running`);
+  new QuireError(
+    "DEADLINE",
+    `the request to ${topic} got no reply within ${timeoutMs} ms (timeoutMs), and may have run; ` +
+      "check that a responder is running",
+  );
 
 const tooMany = (): QuireError =>
-  new QuireError("BUFFER_FULL", `the request was not sent, because ${PENDING_MAX} requests of this client are pending; await some of them first`);
+  new QuireError(
+    "BUFFER_FULL",
+    `the request was not sent, because ${PENDING_MAX} requests of this client are pending; await some of them first`,
+  );

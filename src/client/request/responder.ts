@@ -26,11 +26,15 @@ export function workOptionsOf<Reply>(handler: unknown, options: RespondOptions<R
   if (typeof handler !== "function") refuse("handler", `the handler must be a function, not ${typeof handler}`);
   checkNames("respond", options, NAMES);
   const { replySerializer = json(), concurrency = CONCURRENCY, ...others } = options;
-  if (typeof replySerializer?.serialize !== "function") refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
+  if (typeof replySerializer?.serialize !== "function")
+    refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
   return { ...others, concurrency, onExpiry: "discard" };
 }
 
-/** Runs the job of one request. The job is done only when its reply is acknowledged, so another responder takes over if this one dies before. */
+/**
+ * Runs the job of one request. The job is done only when its reply is acknowledged, so another responder takes over if
+ * this one dies before.
+ */
 export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>): Promise<void> {
   const address = addressOf(job);
   if (address instanceof QuireError) return job.deadLetter(address.message);
@@ -39,7 +43,8 @@ export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>,
   // A request can expire after the worker has fetched it.
   if (leftMs <= 0) return;
   const deadline = new AbortController();
-  const timer = leftMs > TIMER_MS_MAX ? undefined : calendarOf(parts.clock).after(leftMs, () => deadline.abort(expired()));
+  const timer =
+    leftMs > TIMER_MS_MAX ? undefined : calendarOf(parts.clock).after(leftMs, () => deadline.abort(expired()));
   const reply = await callHandler(parts, job, contextOf(job, address, deadline.signal));
   timer?.cancel();
   // Either nobody waits, or the job runs again. An error caused by the signal must not overtake the reply of that run.
@@ -47,12 +52,17 @@ export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>,
   try {
     await sendReply(parts.replies, job, address, reply);
   } catch (thrown) {
-    parts.logger.warn({ topic: parts.replies.name, why: toQuireError(thrown).message }, "a reply could not be sent, so its request may run again");
+    parts.logger.warn(
+      { topic: parts.replies.name, why: toQuireError(thrown).message },
+      "a reply could not be sent, so its request may run again",
+    );
     throw thrown;
   }
 }
 
-/** Tells the requester that its request does not fit the responder's schema. It would otherwise wait until its deadline. */
+/**
+ * Tells the requester that its request does not fit the responder's schema. It would otherwise wait until its deadline.
+ */
 export async function refuseRequest(replies: ReplyTopic, job: Job<unknown>, error: QuireError): Promise<void> {
   const address = addressOf(job);
   if (address !== undefined && !(address instanceof QuireError)) await sendReply(replies, job, address, failure(error));
@@ -79,7 +89,11 @@ interface Outcome {
 
 const failure = (thrown: unknown): Outcome => ({ value: undefined, headers: errorHeaders(thrown) });
 
-async function callHandler<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>, context: RequestContext): Promise<Outcome> {
+async function callHandler<Value, Reply>(
+  parts: ResponderParts<Value, Reply>,
+  job: Job<Value>,
+  context: RequestContext,
+): Promise<Outcome> {
   const { handler, replySerializer = json<Reply>() } = parts;
   try {
     const reply = await handler(job.value, context);
@@ -89,8 +103,14 @@ async function callHandler<Value, Reply>(parts: ResponderParts<Value, Reply>, jo
   }
 }
 
-async function sendReply<Value>(replies: ReplyTopic, job: Job<Value>, { id, partition }: ReplyAddress, reply: Outcome): Promise<void> {
-  const send = ({ value, headers }: Outcome): Promise<unknown> => replies.send(value, { partition, headers: [...replyHeaders(id), ...headers] });
+async function sendReply<Value>(
+  replies: ReplyTopic,
+  job: Job<Value>,
+  { id, partition }: ReplyAddress,
+  reply: Outcome,
+): Promise<void> {
+  const send = ({ value, headers }: Outcome): Promise<unknown> =>
+    replies.send(value, { partition, headers: [...replyHeaders(id), ...headers] });
   try {
     await send(reply);
   } catch (thrown) {
@@ -101,7 +121,10 @@ async function sendReply<Value>(replies: ReplyTopic, job: Job<Value>, { id, part
   }
 }
 
-/** Uses the job's signal only if the handler does. The job would otherwise run again after a lost lease, although the handler has succeeded. */
+/**
+ * Uses the job's signal only if the handler does. The job would otherwise run again after a lost lease, although the
+ * handler has succeeded.
+ */
 function contextOf<Value>(job: Job<Value>, address?: ReplyAddress, deadline?: AbortSignal): RequestContext {
   let signal: AbortSignal | undefined;
   let stopSignal: AbortSignal | undefined;

@@ -6,7 +6,10 @@ import { calendarOf } from "../shared/calendar-of.js";
 
 type Respond<Value> = (value: Value, job: Job<Value>) => Promise<void>;
 
-/** Knows which workers of a client are responders, and closes them last. A handler that still runs may send a request that only this process answers. */
+/**
+ * Knows which workers of a client are responders, and closes them last. A handler that still runs may send a request
+ * that only this process answers.
+ */
 export class Responders {
   readonly #clock: Clock;
   /** The requests that each responder is running. */
@@ -16,7 +19,10 @@ export class Responders {
     this.#clock = clock;
   }
 
-  async start<Value>(respond: (job: Job<Value>) => Promise<void>, startWorker: (handler: Respond<Value>) => Promise<Worker>): Promise<Worker> {
+  async start<Value>(
+    respond: (job: Job<Value>) => Promise<void>,
+    startWorker: (handler: Respond<Value>) => Promise<Worker>,
+  ): Promise<Worker> {
     const running = new Set<Promise<void>>();
     const worker = await startWorker((_, job) => {
       const responding: Promise<void> = respond(job).finally(() => running.delete(responding));
@@ -28,12 +34,17 @@ export class Responders {
   }
 
   /**
-   * Closes workers within a common time limit. A responder stays open until `consumersClosed` has resolved, and the handlers that the other workers are running
-   * now have ended. Later requests do not keep it open, because a busy process would never close.
+   * Closes workers within a common time limit. A responder stays open until `consumersClosed` has resolved, and the
+   * handlers that the other workers are running now have ended. Later requests do not keep it open, because a busy
+   * process would never close.
    *
    * @throws QuireError INVALID_SETTING
    */
-  async closeLast(workers: readonly Worker[], limitMs = CLOSE_MS.value, consumersClosed?: Promise<unknown>): Promise<void> {
+  async closeLast(
+    workers: readonly Worker[],
+    limitMs = CLOSE_MS.value,
+    consumersClosed?: Promise<unknown>,
+  ): Promise<void> {
     // `Quire.close` also takes Infinity.
     const timeoutMs = Math.min(limitMs, CLOSE_MS.max);
     const awaited = new Map<Worker, Promise<unknown>>();
@@ -46,7 +57,9 @@ export class Responders {
     }
     for (const responder of workers.filter((worker) => this.#running.has(worker))) {
       const callers = [...awaited].flatMap(([worker, ended]) => (worker === responder ? [] : [ended]));
-      closed.push(this.#closeAfter(responder, consumersClosed === undefined ? callers : [...callers, consumersClosed], timeoutMs));
+      closed.push(
+        this.#closeAfter(responder, consumersClosed === undefined ? callers : [...callers, consumersClosed], timeoutMs),
+      );
     }
     await Promise.all(closed);
   }

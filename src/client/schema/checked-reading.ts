@@ -15,7 +15,9 @@ const LEFT_FOR_NEWER: JobResult = { outcome: "release", delayMs: 5_000 };
 const whenKnown = (verdict: Verdict, next: (error: QuireError | undefined) => unknown): unknown =>
   verdict instanceof Promise ? verdict.then(next) : next(verdict);
 
-/** Returns a handler that throws for an invalid record. `HandlerRunner` recognizes this error, and applies `onInvalid`. */
+/**
+ * Returns a handler that throws for an invalid record. `HandlerRunner` recognizes this error, and applies `onInvalid`.
+ */
 export const checkedHandler =
   <Value>(schema: TopicSchema, handler: Handler<Value>): Handler<Value> =>
   (record, context) =>
@@ -37,7 +39,8 @@ export function checkedJobs(
   return (job) => {
     const newer = schema.tooNew(job);
     if (newer !== undefined) {
-      if (!hasWarned) warnVisibly(logger, { group, error: newer }, "returning jobs with a newer schema version to the queue");
+      if (!hasWarned)
+        warnVisibly(logger, { group, error: newer }, "returning jobs with a newer schema version to the queue");
       hasWarned = true;
       job.chosen = LEFT_FOR_NEWER;
       return undefined;
@@ -48,14 +51,17 @@ export function checkedJobs(
       job.isBeingValidated = false;
       if (error === undefined) return run(job);
       const dispose = (): unknown =>
-        schema.onInvalid === "refuse" ? job.deadLetter(error.message) : schema.dispose(job, error, group, job.lease.isTransactional ? job.tx : undefined);
+        schema.onInvalid === "refuse"
+          ? job.deadLetter(error.message)
+          : schema.dispose(job, error, group, job.lease.isTransactional ? job.tx : undefined);
       return reportInvalid === undefined ? dispose() : reportInvalid(job, error).then(dispose);
     });
   };
 }
 
 /**
- * Divides a batch into runs of valid records. The records before an invalid one are yielded first, so that a reader gets them even if it then ends.
+ * Divides a batch into runs of valid records. The records before an invalid one are yielded first, so that a reader
+ * gets them even if it then ends.
  *
  * @throws the reason of `stop`, instead of waiting for a validator or a dead letter
  */
@@ -94,7 +100,10 @@ export async function* checkedBatches<Value>(
 export const endOfKnownVersions = (schema: TopicSchema, batch: ReceivedBatch<unknown>): number =>
   recordsOf(batch).records.find((record) => schema.tooNew(record) !== undefined)?.offset ?? batch.to;
 
-function recordsOf<Value>(batch: ReceivedBatch<Value>): { readonly records: ReceivedRecord<Value>[]; readonly damage?: QuireError } {
+function recordsOf<Value>(batch: ReceivedBatch<Value>): {
+  readonly records: ReceivedRecord<Value>[];
+  readonly damage?: QuireError;
+} {
   const records: ReceivedRecord<Value>[] = [];
   try {
     for (const record of batch) records.push(record);

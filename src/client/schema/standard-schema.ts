@@ -1,6 +1,6 @@
 /**
- * A validator that implements version 1 of [Standard Schema](https://standardschema.dev), such as a schema of Zod, Valibot or ArkType. Only the part that the
- * client uses is declared, so that the client's types need no other package.
+ * A validator that implements version 1 of [Standard Schema](https://standardschema.dev), such as a schema of Zod,
+ * Valibot or ArkType. Only the part that the client uses is declared, so that the client's types need no other package.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
@@ -10,7 +10,9 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-export type Validation<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly ValidationIssue[] };
+export type Validation<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly ValidationIssue[] };
 
 export interface ValidationIssue {
   readonly message: string;

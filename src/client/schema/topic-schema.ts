@@ -13,7 +13,10 @@ import type { Validation } from "./standard-schema.js";
 export const VERSION_HEADER = "quire-schema-version";
 const VERSION_TEXT = /^[1-9]\d{0,8}$/;
 
-/** Undefined for a valid value. It is a promise only if the validator or `upgrade` has returned one, so that synchronous schemas need none. */
+/**
+ * Undefined for a valid value. It is a promise only if the validator or `upgrade` has returned one, so that synchronous
+ * schemas need none.
+ */
 export type Verdict = QuireError | undefined | Promise<QuireError | undefined>;
 
 export interface TopicSchemaParts {
@@ -22,16 +25,23 @@ export interface TopicSchemaParts {
   readonly topicOfBytes: (name: string) => Topic<Uint8Array | undefined>;
 }
 
-/** Unlike `json()`, it writes all strings as JSON, for the validators of other languages, and also null, which would otherwise be a tombstone. */
+/**
+ * Unlike `json()`, it writes all strings as JSON, for the validators of other languages, and also null, which would
+ * otherwise be a tombstone.
+ */
 const exactJson: Serializer<unknown> = {
   serialize: (value) => (typeof value === "string" || value === null ? JSON.stringify(value) : json().serialize(value)),
   deserialize: (bytes) => json().deserialize(bytes),
 };
 
 /** Returns the schema if `serializer` belongs to a topic with one. */
-export const schemaOf = (serializer: Serializer<unknown>): TopicSchema | undefined => (serializer instanceof TopicSchema ? serializer : undefined);
+export const schemaOf = (serializer: Serializer<unknown>): TopicSchema | undefined =>
+  serializer instanceof TopicSchema ? serializer : undefined;
 
-/** Validates the values of a topic. It takes the place of the topic's serializer, and therefore reaches every part that sends or reads. */
+/**
+ * Validates the values of a topic. It takes the place of the topic's serializer, and therefore reaches every part that
+ * sends or reads.
+ */
 export class TopicSchema implements Serializer<unknown> {
   readonly onInvalid: OnInvalid;
   readonly header: { readonly key: string; readonly value: Buffer };
@@ -66,15 +76,18 @@ export class TopicSchema implements Serializer<unknown> {
   }
 
   /**
-   * Validates a serialized value as readers will see it. Validating the program's object instead would accept values that JSON changes, such as a `Date`, and
-   * that no reader can use. Never throws or rejects.
+   * Validates a serialized value as readers will see it. Validating the program's object instead would accept values
+   * that JSON changes, such as a `Date`, and that no reader can use. Never throws or rejects.
    */
   checkSent(written: Uint8Array | string | undefined): Verdict {
     const { topic } = this.#parts;
-    const judge = ({ issues }: Validation<unknown>): QuireError | undefined => (issues ? invalidValue(topic, { issues }) : undefined);
+    const judge = ({ issues }: Validation<unknown>): QuireError | undefined =>
+      issues ? invalidValue(topic, { issues }) : undefined;
     const failed = (cause: unknown): QuireError => invalidValue(topic, { step: "the validation failed", cause });
     try {
-      const result = this.#options.schema["~standard"].validate(this.deserialize(written === undefined ? undefined : Buffer.from(written)));
+      const result = this.#options.schema["~standard"].validate(
+        this.deserialize(written === undefined ? undefined : Buffer.from(written)),
+      );
       return isThenable(result) ? Promise.resolve(result).then(judge).catch(failed) : judge(result);
     } catch (cause) {
       return failed(cause);
@@ -91,12 +104,16 @@ export class TopicSchema implements Serializer<unknown> {
   /**
    * Upgrades and validates a record. If it fits, the schema's output becomes its value.
    *
-   * @throws the error of a validator that throws. It may have failed for a passing reason, so the record does not count as invalid.
+   * @throws the error of a validator that throws. It may have failed for a passing reason, so the record does not count
+   *   as invalid.
    */
   checkReceived(record: ReceivedRecord<unknown>, bytes = record.valueBytes): Verdict {
     if (record.isTombstone) return undefined;
     const version = versionOf(record);
-    if (version === undefined) return this.#refuse(record, { issues: [{ message: `the header ${VERSION_HEADER} is not a number from 1 to 999999999` }] });
+    if (version === undefined)
+      return this.#refuse(record, {
+        issues: [{ message: `the header ${VERSION_HEADER} is not a number from 1 to 999999999` }],
+      });
     let value: unknown;
     let step = "the serializer failed";
     try {
@@ -120,12 +137,22 @@ export class TopicSchema implements Serializer<unknown> {
     return this.#refusals.get(record);
   }
 
-  /** Applies `onInvalid` for a reader, table or worker. @throws `error` with `refuse`, or the error of sending the dead letter */
+  /**
+   * Applies `onInvalid` for a reader, table or worker.
+   *
+   * @throws `error` with `refuse`, or the error of sending the dead letter
+   */
   async dispose(record: ReceivedRecord<unknown>, error: QuireError, group = "", tx?: Transaction): Promise<void> {
     const { onInvalid } = this;
     const { logger, topicOfBytes } = this.#parts;
     if (onInvalid === "refuse") throw error;
-    if (onInvalid !== "skip") await sendDeadLetter(topicOfBytes(onInvalid.deadLetter), record, { cause: error, attempts: 1 }, { group, replaced: [], tx });
+    if (onInvalid !== "skip")
+      await sendDeadLetter(
+        topicOfBytes(onInvalid.deadLetter),
+        record,
+        { cause: error, attempts: 1 },
+        { group, replaced: [], tx },
+      );
     logger.warn({ ...error.details, error: error.message, onInvalid }, "a record does not fit the schema; skipping it");
   }
 

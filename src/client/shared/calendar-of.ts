@@ -1,4 +1,7 @@
 import type { Clock } from "../../base/ports.js";
 
-/** Returns the timers for waits on a user's code, and for delays that it has chosen. In a test cluster, they must not fire early because brokers hurry. */
+/**
+ * Returns the timers for waits on a user's code, and for delays that it has chosen. In a test cluster, they must not
+ * fire early because brokers hurry.
+ */
 export const calendarOf = (clock: Clock): Pick<Clock, "after"> => clock.calendar ?? clock;

@@ -3,7 +3,10 @@ import type { Dial } from "../../wire/transport.js";
 import type { StartMemberHost } from "../consume/member-messages.js";
 import type { Isolation } from "../queue/isolation.js";
 
-/** The ports through which the client uses time, randomness, the network, its process and threads. The simulation replaces them. */
+/**
+ * The ports through which the client uses time, randomness, the network, its process and threads. The simulation
+ * replaces them.
+ */
 export interface ClientPorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -12,7 +15,10 @@ export interface ClientPorts {
   readonly hold: () => () => void;
   /** Returns the name by which operators find this process. */
   readonly processName: () => string;
-  /** Starts the member host, which joins groups and sends heartbeats for this client's consumers. Default: a host in the client's own thread. */
+  /**
+   * Starts the member host, which joins groups and sends heartbeats for this client's consumers. Default: a host in the
+   * client's own thread.
+   */
   readonly startMemberHost?: StartMemberHost;
   /** Shared by all clients of the process. Default: one for this client. @internal */
   readonly isolation?: Isolation;

@@ -2,7 +2,9 @@
 export class ConditionTimer {
   #sinceMs: number | undefined;
 
-  /** Updates the condition. Returns how many milliseconds it has been true without interruption, or 0 if it is false. */
+  /**
+   * Updates the condition. Returns how many milliseconds it has been true without interruption, or 0 if it is false.
+   */
   update(isTrue: boolean, nowMs: number): number {
     if (isTrue) this.#sinceMs ??= nowMs;
     else this.#sinceMs = undefined;

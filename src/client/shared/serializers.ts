@@ -5,8 +5,8 @@ import { jsonText } from "./json-text.js";
 /** Converts the values of a topic to bytes and back. */
 export interface Serializer<Value> {
   /**
-   * Returns the value as bytes, or as a string, which is written as UTF-8. Undefined means that the record has no value. If this method throws, the record is
-   * not sent, and `send` rejects with the error.
+   * Returns the value as bytes, or as a string, which is written as UTF-8. Undefined means that the record has no
+   * value. If this method throws, the record is not sent, and `send` rejects with the error.
    */
   serialize(value: Value): Uint8Array | string | undefined;
   /** Returns the value of a record. `bytes` is undefined if the record has no value. */
@@ -14,10 +14,12 @@ export interface Serializer<Value> {
 }
 
 /**
- * Returns the default serializer. It writes `null` as a record without a value, bytes unchanged, and other values as JSON. A string is always read back as that
- * string: it is written unchanged, or in quotes if it would otherwise be read as another value, like `"7"`.
+ * Returns the default serializer. It writes `null` as a record without a value, bytes unchanged, and other values as
+ * JSON. A string is always read back as that string: it is written unchanged, or in quotes if it would otherwise be
+ * read as another value, like `"7"`.
  *
- * To send text that is already JSON, use the serializer `text`. To read bytes as bytes whatever they contain, use `bytes`.
+ * To send text that is already JSON, use the serializer `text`. To read bytes as bytes whatever they contain, use
+ * `bytes`.
  */
 export function json<Value>(): Serializer<Value> {
   return jsonSerializer as Serializer<Value>;
@@ -46,10 +48,15 @@ const jsonSerializer: Serializer<unknown> = {
   },
 };
 
-/** Matches every JSON text and few other strings, because a `JSON.parse` that throws costs more than sending a record. */
+/**
+ * Matches every JSON text and few other strings, because a `JSON.parse` that throws costs more than sending a record.
+ */
 const MAYBE_JSON = /^\s*(?:[{["]|(?:-?\d[\d.eE+-]*|true|false|null)\s*$)/;
 
-/** Other strings get no quotes, so that Kafka clients and `quire consume` see plain text. UTF-8 has no bytes for half of a surrogate pair, but JSON has an escape. */
+/**
+ * Other strings get no quotes, so that Kafka clients and `quire consume` see plain text. UTF-8 has no bytes for half of
+ * a surrogate pair, but JSON has an escape.
+ */
 function needsQuotes(value: string): boolean {
   if (!(value as string & { isWellFormed(): boolean }).isWellFormed()) return true;
   if (!MAYBE_JSON.test(value)) return false;
@@ -61,7 +68,9 @@ function needsQuotes(value: string): boolean {
   }
 }
 
-/** `QUIRE_JSON_STRINGS=raw` is for programs of release 0.2.0 that call `send(JSON.stringify(x))` and expect to read `x`. */
+/**
+ * `QUIRE_JSON_STRINGS=raw` is for programs of release 0.2.0 that call `send(JSON.stringify(x))` and expect to read `x`.
+ */
 function quotesStrings(): boolean {
   const mode = process.env["QUIRE_JSON_STRINGS"] || "quoted";
   if (mode === "quoted" || mode === "raw") return mode === "quoted";
@@ -74,22 +83,34 @@ let hasWarnedOfNull = false;
 function warnOfNull(value: unknown): void {
   if (hasWarnedOfNull || (typeof value !== "number" && kindOf(value) !== "Date")) return;
   hasWarnedOfNull = true;
-  process.emitWarning(`${value} is sent as null, because JSON cannot express it; check the value before you send it`, "QuireWarning");
+  process.emitWarning(
+    `${value} is sent as null, because JSON cannot express it; check the value before you send it`,
+    "QuireWarning",
+  );
 }
 
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
-/** Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map` that no reader needs. @internal */
+/**
+ * Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map`
+ * that no reader needs.
+ *
+ * @internal
+ */
 export function checkNothingIsLost(value: unknown): void {
   if (typeof value === "number") refuseValue(`the number ${value}`);
   const kind = kindOf(value);
   if ((kind === "Map" || kind === "Set") && (value as ReadonlySet<unknown>).size === 0) return;
-  if (kind === "Promise") throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");
+  if (kind === "Promise")
+    throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");
   if (kind !== "Object") refuseValue(kind === "Date" ? "an invalid Date" : `a value of type ${kind}`);
 }
 
 function refuseValue(what: string): never {
-  throw new QuireError("INVALID_FIELD", `${what} cannot be written as JSON; send a plain object, array, string, finite number, boolean, null or Uint8Array`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `${what} cannot be written as JSON; send a plain object, array, string, finite number, boolean, null or Uint8Array`,
+  );
 }
 
 /** Writes and reads strings as UTF-8. A record without a value is read as an empty string. */

@@ -16,7 +16,8 @@ export interface RecordTarget<Value> {
 }
 
 /**
- * Validates the records of a batch before any is applied, because a partition can begin a new pass while a validator runs.
+ * Validates the records of a batch before any is applied, because a partition can begin a new pass while a validator
+ * runs.
  *
  * @throws QuireError SCHEMA_TOO_NEW, SCHEMA_VIOLATION, or the error of the validator or of sending a dead letter
  * @internal
@@ -38,15 +39,30 @@ export async function checkRecords<Value>(
   }
 }
 
-/** Applies a record to the rows of a table. Ignores a record without a key. @throws QuireError TABLE_FULL, or the error of `onInvalid` @internal */
-export function applyRecord<Value>(target: RecordTarget<Value>, record: ReceivedRecord<Value>, { pass, repeatsBefore }: PartitionProgress): void {
+/**
+ * Applies a record to the rows of a table. Ignores a record without a key.
+ *
+ * @throws QuireError TABLE_FULL, or the error of `onInvalid`
+ * @internal
+ */
+export function applyRecord<Value>(
+  target: RecordTarget<Value>,
+  record: ReceivedRecord<Value>,
+  { pass, repeatsBefore }: PartitionProgress,
+): void {
   const { rows, onInvalid } = target;
   const { topic, partition, offset, keyBytes } = record;
   if (keyBytes === undefined) return;
   const isRepeated = offset < repeatsBefore;
   if (!isUtf8(keyBytes)) {
     if (!isRepeated)
-      onInvalid(new QuireError("INVALID_FIELD", `the key at offset ${offset} of ${topic}/${partition} is not UTF-8; a table needs text`), record);
+      onInvalid(
+        new QuireError(
+          "INVALID_FIELD",
+          `the key at offset ${offset} of ${topic}/${partition} is not UTF-8; a table needs text`,
+        ),
+        record,
+      );
     return;
   }
   const key = keyBytes.toString();
@@ -60,10 +76,14 @@ export function applyRecord<Value>(target: RecordTarget<Value>, record: Received
 }
 
 /**
- * Returns undefined for a tombstone and for an invalid value. Keeping the previous value instead would make tables differ, because compaction removes that
- * value for those that are opened later.
+ * Returns undefined for a tombstone and for an invalid value. Keeping the previous value instead would make tables
+ * differ, because compaction removes that value for those that are opened later.
  */
-function rowOf<Value>({ serializer, onInvalid, hasOwnOnInvalid }: RecordTarget<Value>, record: ReceivedRecord<Value>, pass: number): Row<Value> | undefined {
+function rowOf<Value>(
+  { serializer, onInvalid, hasOwnOnInvalid }: RecordTarget<Value>,
+  record: ReceivedRecord<Value>,
+  pass: number,
+): Row<Value> | undefined {
   const { partition, offset, timestampMs, keyBytes, valueBytes } = record;
   if (valueBytes === undefined) return undefined;
   const schema = schemaOf(serializer);
@@ -74,13 +94,27 @@ function rowOf<Value>({ serializer, onInvalid, hasOwnOnInvalid }: RecordTarget<V
   }
   let value: Value;
   try {
-    value = schema !== undefined ? record.value : serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
+    value =
+      schema !== undefined
+        ? record.value
+        : serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
   } catch (cause) {
     onInvalid(unreadableValue(record, cause), record);
     return undefined;
   }
-  return { value, partition, offset, timestampMs, bytes: (keyBytes?.length ?? 0) + valueBytes.length, pass, older: undefined };
+  return {
+    value,
+    partition,
+    offset,
+    timestampMs,
+    bytes: (keyBytes?.length ?? 0) + valueBytes.length,
+    pass,
+    older: undefined,
+  };
 }
 
-/** The bytes of a record share their memory with neighbouring records. A value that refers to them would keep all of it. */
-const mayKeepBytes = (serializer: Serializer<unknown>, bytes: Buffer): boolean => serializer !== text && (serializer !== json() || !isUtf8(bytes));
+/**
+ * The bytes of a record share their memory with neighbouring records. A value that refers to them would keep all of it.
+ */
+const mayKeepBytes = (serializer: Serializer<unknown>, bytes: Buffer): boolean =>
+  serializer !== text && (serializer !== json() || !isUtf8(bytes));

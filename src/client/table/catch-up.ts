@@ -21,7 +21,12 @@ export interface CatchUpParts<Value> extends ReaderParts<Value> {
 /** The minimum time between two checks that a table makes by itself. */
 const CHECK_PAUSE_MS = 1_000;
 
-/** Waits until a table is current, and removes the keys whose tombstones it has missed. `PartitionProgress` has the rules. @internal */
+/**
+ * Waits until a table is current, and removes the keys whose tombstones it has missed. `PartitionProgress` has the
+ * rules.
+ *
+ * @internal
+ */
 export class CatchUp<Value> {
   readonly #parts: CatchUpParts<Value>;
   readonly #feed: TableFeed<Value>;
@@ -38,13 +43,24 @@ export class CatchUp<Value> {
     this.#stop = stop;
   }
 
-  /** Resolves when the table has all records that were committed before the call. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
+  /**
+   * Resolves when the table has all records that were committed before the call.
+   *
+   * @throws QuireError DEADLINE, TOPIC_NOT_FOUND
+   */
   toEnd(limits: CallLimits): Promise<void> {
     return this.#within(limits, "", (signal) => this.#check(signal, true));
   }
 
-  /** Resolves when the table has a record that was just written, or a later one of its key. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
-  toRecord({ partition, offset }: { readonly partition: number; readonly offset: number }, limits: CallLimits): Promise<void> {
+  /**
+   * Resolves when the table has a record that was just written, or a later one of its key.
+   *
+   * @throws QuireError DEADLINE, TOPIC_NOT_FOUND
+   */
+  toRecord(
+    { partition, offset }: { readonly partition: number; readonly offset: number },
+    limits: CallLimits,
+  ): Promise<void> {
     return this.#within(limits, "the record is written, but ", async (signal) => {
       this.#feed.include(partition + 1);
       const progress = this.#feed.partitions[partition];
@@ -53,7 +69,11 @@ export class CatchUp<Value> {
     });
   }
 
-  /** Follows added partitions, and checks the table after gaps and if the topic seems to be gone. @throws an error that must end the table */
+  /**
+   * Follows added partitions, and checks the table after gaps and if the topic seems to be gone.
+   *
+   * @throws an error that must end the table
+   */
   async watch(): Promise<void> {
     const { topic, metadata, ports, options } = this.#parts;
     const [feed, stop] = [this.#feed, this.#stop];
@@ -65,7 +85,11 @@ export class CatchUp<Value> {
     onAbort(stop, metadata.onChange(follow));
     follow();
     while (!stop.aborted) {
-      await feed.until(() => metadata.cache.topic(topic)?.topicId !== this.#topicId || feed.partitions.some(({ isInDoubt }) => isInDoubt), stop);
+      await feed.until(
+        () =>
+          metadata.cache.topic(topic)?.topicId !== this.#topicId || feed.partitions.some(({ isInDoubt }) => isInDoubt),
+        stop,
+      );
       await this.#check(stop).catch((error: unknown) => {
         if (!(error instanceof QuireError) || !mayRetryRead(error)) throw error;
         options.logger.debug({ topic, error }, "the table could not be checked");
@@ -84,25 +108,34 @@ export class CatchUp<Value> {
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
       const { restarts } = feed;
-      const ends = await this.#ask(() => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal), signal);
+      const ends = await this.#ask(
+        () => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal),
+        signal,
+      );
       const isReached = allReached(partitions, ends);
       // After a new pass has begun, the end offsets may belong to records that no longer exist.
-      const isOutdated = (): boolean => feed.restarts !== restarts && partitions.some(({ pass }, at) => pass !== passes[at]);
+      const isOutdated = (): boolean =>
+        feed.restarts !== restarts && partitions.some(({ pass }, at) => pass !== passes[at]);
       while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
       signal.throwIfAborted();
       if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
     }
   }
 
-  /** Repeats a request that a broker refuses because it does not know the topic or a new partition yet, although this client does. */
+  /**
+   * Repeats a request that a broker refuses because it does not know the topic or a new partition yet, although this
+   * client does.
+   */
   async #ask<Answer>(request: () => Promise<Answer>, signal: AbortSignal): Promise<Answer> {
     const { topic, metadata, ports, options } = this.#parts;
     for (let attempt = 1; ; attempt++) {
       try {
         return await request();
       } catch (error) {
-        const isMissing = error instanceof QuireError && (error.reason === "PARTITION_NOT_FOUND" || error.reason === "TOPIC_NOT_FOUND");
-        if (!isMissing || this.#topicId === undefined || metadata.cache.topic(topic)?.topicId !== this.#topicId) throw error;
+        const isMissing =
+          error instanceof QuireError && (error.reason === "PARTITION_NOT_FOUND" || error.reason === "TOPIC_NOT_FOUND");
+        if (!isMissing || this.#topicId === undefined || metadata.cache.topic(topic)?.topicId !== this.#topicId)
+          throw error;
       }
       await pause(ports.clock, retryDelayMs(attempt, options, ports.random), signal);
       signal.throwIfAborted();
@@ -116,7 +149,10 @@ export class CatchUp<Value> {
     const repetitions = this.#repetitions;
     for (const [partition, progress] of partitions.entries()) {
       if (progress.mayHaveMissedTombstone(tombstoneRetentionMs)) {
-        options.logger.info({ topic, partition }, "the table may have missed a tombstone, and reads the partition again");
+        options.logger.info(
+          { topic, partition },
+          "the table may have missed a tombstone, and reads the partition again",
+        );
         this.#repetitions += 1;
         this.#feed.readAgain(partition, true);
       } else if (progress.confirm(asked, tombstoneRetentionMs)) completed.set(partition, progress.pass);
@@ -125,13 +161,25 @@ export class CatchUp<Value> {
     return this.#repetitions === repetitions;
   }
 
-  /** Begins to read new partitions, and returns the present `tombstoneRetentionMs`. @throws QuireError TOPIC_NOT_FOUND */
+  /**
+   * Begins to read new partitions, and returns the present `tombstoneRetentionMs`.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND
+   */
   async #describe(signal: AbortSignal, needsAllPartitions: boolean): Promise<number> {
     const { topic, admin, metadata, options } = this.#parts;
-    const { topicId, partitions, settings } = await admin.getTopic(topic, { timeoutMs: options.deliveryTimeoutMs, signal }, needsAllPartitions);
+    const { topicId, partitions, settings } = await admin.getTopic(
+      topic,
+      { timeoutMs: options.deliveryTimeoutMs, signal },
+      needsAllPartitions,
+    );
     this.#topicId ??= topicId;
     if (topicId !== this.#topicId) {
-      throw new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; open a new table`, { details: { topic } });
+      throw new QuireError(
+        "TOPIC_NOT_FOUND",
+        `topic ${topic} was deleted, and another one has its name now; open a new table`,
+        { details: { topic } },
+      );
     }
     // The metadata stream may come from a broker that is cut off, and never name the leaders of the new partitions.
     if (partitions > this.#feed.partitions.length) await metadata.topic(topic, { signal }, partitions - 1);
@@ -140,7 +188,11 @@ export class CatchUp<Value> {
   }
 
   /** Runs `wait` with a signal that is aborted after the time limit, by the caller, and when the table ends. */
-  async #within({ timeoutMs, signal }: CallLimits, outcome: string, wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  async #within(
+    { timeoutMs, signal }: CallLimits,
+    outcome: string,
+    wait: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
     const { topic, options, ports } = this.#parts;
     const limitMs = timeoutMs ?? options.deliveryTimeoutMs;
     const repetitions = this.#repetitions;
@@ -148,9 +200,15 @@ export class CatchUp<Value> {
     const timer = ports.clock.after(limitMs, () => {
       const why =
         this.#repetitions - repetitions > this.#feed.partitions.length
-          ? "reading it takes more than half of the time for which tombstones stay; raise the topic's tombstoneRetentionMs"
+          ? "reading it takes more than half of the time for which tombstones stay; " +
+            "raise the topic's tombstoneRetentionMs"
           : "an open transaction, a partition without a leader or a cluster without a controller may hold it up";
-      ended.abort(new QuireError("DEADLINE", `${outcome}the table of topic ${topic} has not caught up within ${limitMs} ms (timeoutMs); ${why}`));
+      ended.abort(
+        new QuireError(
+          "DEADLINE",
+          `${outcome}the table of topic ${topic} has not caught up within ${limitMs} ms (timeoutMs); ${why}`,
+        ),
+      );
     });
     const signals = signal === undefined ? [this.#stop] : [this.#stop, signal];
     const listeners = signals.map((source) => onAbort(source, () => ended.abort(source.reason)));
@@ -164,7 +222,10 @@ export class CatchUp<Value> {
   }
 }
 
-/** Returns a test of whether all partitions have reached their ends. It runs after each batch, so it begins with the partition that was behind last time. */
+/**
+ * Returns a test of whether all partitions have reached their ends. It runs after each batch, so it begins with the
+ * partition that was behind last time.
+ */
 function allReached(partitions: readonly PartitionProgress[], ends: ReadonlyMap<number, number>): () => boolean {
   let at = 0;
   return () => {

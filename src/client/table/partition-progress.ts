@@ -1,10 +1,16 @@
-/** A moment by both clocks. The monotonic one stands still while the machine is suspended, and the wall clock can be set back. @internal */
+/**
+ * A moment by both clocks. The monotonic one stands still while the machine is suspended, and the wall clock can be set
+ * back.
+ *
+ * @internal
+ */
 export interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-const elapsedMs = (from: Moment, to: Moment): number => Math.max(to.monotonicMs - from.monotonicMs, to.wallMs - from.wallMs);
+const elapsedMs = (from: Moment, to: Moment): number =>
+  Math.max(to.monotonicMs - from.monotonicMs, to.wallMs - from.wallMs);
 
 /** The offsets of a received batch, and the partition as its leader saw it. */
 interface ReadRange {
@@ -17,12 +23,15 @@ interface ReadRange {
 /**
  * How far a table has read a partition, and whether gaps in the offsets can hide something from it. Performs no IO.
  *
- * A gap may have contained the tombstone of a key that the table has. That is impossible for `tombstoneRetentionMs` after two moments:
+ * A gap may have contained the tombstone of a key that the table has. That is impossible for `tombstoneRetentionMs`
+ * after two moments:
  * - the moment before which the table has read all committed records, because later tombstones are younger;
- * - the beginning of a pass from the earliest offset, because a tombstone stays that long after the earlier records of its key were removed. This holds
- *   only while the leader stays the same. A former leader may have sent records that its successor had removed long ago.
+ * - the beginning of a pass from the earliest offset, because a tombstone stays that long after the earlier records of
+ *   its key were removed. This holds only while the leader stays the same. A former leader may have sent records that
+ *   its successor had removed long ago.
  *
- * After any other gap, the table makes a new pass over the partition, and then removes the keys that this pass has not seen.
+ * After any other gap, the table makes a new pass over the partition, and then removes the keys that this pass has not
+ * seen.
  *
  * @internal
  */
@@ -32,10 +41,16 @@ export class PartitionProgress {
   /** The records before this offset were already read in an earlier pass. */
   repeatsBefore = 0;
   #position = 0;
-  /** A record in a gap was replaced by a later one before this offset. Until the table is there, it can lack a key that was never deleted. */
+  /**
+   * A record in a gap was replaced by a later one before this offset. Until the table is there, it can lack a key that
+   * was never deleted.
+   */
   #completeAt = 0;
   #safeSince: Moment;
-  /** The topic's `tombstoneRetentionMs` at `#safeSince`, if known. A later increase does not bring back the tombstones that were removed before it. */
+  /**
+   * The topic's `tombstoneRetentionMs` at `#safeSince`, if known. A later increase does not bring back the tombstones
+   * that were removed before it.
+   */
   #safeForMs = Number.POSITIVE_INFINITY;
   /** The time of the latest gap since `confirm`. */
   #gap: Moment | undefined;
@@ -76,12 +91,14 @@ export class PartitionProgress {
   /** Half of the time is a margin for the difference between the clocks of the brokers and this one. */
   mayHaveMissedTombstone(tombstoneRetentionMs: number): boolean {
     const safeForMs = Math.min(this.#safeForMs, tombstoneRetentionMs);
-    return this.#gap !== undefined && (this.#hasGapOfOtherLeader || elapsedMs(this.#safeSince, this.#gap) > safeForMs / 2);
+    return (
+      this.#gap !== undefined && (this.#hasGapOfOtherLeader || elapsedMs(this.#safeSince, this.#gap) > safeForMs / 2)
+    );
   }
 
   /**
-   * Notes that the table has all records that were committed before `asked`, and has missed no tombstone. Returns whether this completes a repeated pass, so
-   * that the rows it has not seen must be removed.
+   * Notes that the table has all records that were committed before `asked`, and has missed no tombstone. Returns
+   * whether this completes a repeated pass, so that the rows it has not seen must be removed.
    */
   confirm(asked: Moment, tombstoneRetentionMs: number): boolean {
     const completesRepetition = this.pass > 0 && !this.#isPassConfirmed;
@@ -94,7 +111,10 @@ export class PartitionProgress {
     return completesRepetition;
   }
 
-  /** @param keepsOffsets false if the former position is outside the partition, so that the offsets of the rows say nothing about the present records */
+  /**
+   * @param keepsOffsets false if the former position is outside the partition, so that the offsets of the rows say
+   *   nothing about the present records
+   */
   beginPass(now: Moment, keepsOffsets: boolean): void {
     this.pass += 1;
     this.repeatsBefore = keepsOffsets ? Math.max(this.repeatsBefore, this.#position) : 0;

@@ -66,7 +66,10 @@ export class TableFeed<Value> {
     this.#session.add(partition, earliest);
   }
 
-  /** Resolves when `condition` is true, which is tested after each progress of `partition`. Rejects with the signal's reason. */
+  /**
+   * Resolves when `condition` is true, which is tested after each progress of `partition`. Rejects with the signal's
+   * reason.
+   */
   until(condition: () => boolean, signal: AbortSignal, partition: number | "any" = "any"): Promise<void> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
@@ -108,7 +111,12 @@ export class TableFeed<Value> {
     const progress = this.partitions[fetched.partition] as PartitionProgress;
     const { pass } = progress;
     const body = await this.#decompressor.body(fetched, this.#session.first);
-    let records: Iterable<ReceivedRecord<Value>> = new ReceivedBatch({ topic, ...fetched }, fetched.batch, body, serializer);
+    let records: Iterable<ReceivedRecord<Value>> = new ReceivedBatch(
+      { topic, ...fetched },
+      fetched.batch,
+      body,
+      serializer,
+    );
     const schema = schemaOf(serializer);
     if (schema !== undefined && progress.pass === pass) {
       const decoded = [...records];

@@ -5,14 +5,14 @@ import type { ReceivedRecord } from "../read/received-record.js";
 
 export interface TableOptions {
   /**
-   * The maximum size of the table in bytes: its keys and serialized values, and 200 bytes for each key. A table that outgrows it ends with TABLE_FULL. 1 KiB to
-   * 2 GiB; default 256 MiB.
+   * The maximum size of the table in bytes: its keys and serialized values, and 200 bytes for each key. A table that
+   * outgrows it ends with TABLE_FULL. 1 KiB to 2 GiB; default 256 MiB.
    */
   readonly bytesMax?: number;
   /**
-   * Called for a record whose key is not UTF-8 or whose value the serializer refuses. Such a value removes its key from the table. If the function throws, the
-   * table ends with that error. Default: a warning in the log. It is also called for a value that does not fit the schema, and then
-   * replaces `onInvalid` of the topic.
+   * Called for a record whose key is not UTF-8 or whose value the serializer refuses. Such a value removes its key from
+   * the table. If the function throws, the table ends with that error. Default: a warning in the log. It is also called
+   * for a value that does not fit the schema, and then replaces `onInvalid` of the topic.
    */
   readonly onInvalid?: (error: QuireError, record: ReceivedRecord<unknown>) => void;
   /** The time limit in milliseconds for reading the present records. Default: 5 minutes. */
@@ -31,9 +31,15 @@ export function checkTimeout(timeoutMs: number | undefined): void {
 }
 
 /** @throws QuireError INVALID_SETTING @internal */
-export function resolveTableOptions(options: TableOptions): TableOptions & { readonly bytesMax: number; readonly timeoutMs: number } {
+export function resolveTableOptions(
+  options: TableOptions,
+): TableOptions & { readonly bytesMax: number; readonly timeoutMs: number } {
   checkNames("table", options, ["bytesMax", "onInvalid", "timeoutMs", "signal"]);
   const { bytesMax = BYTES_MAX.value, timeoutMs = TIMEOUT_MS.value, onInvalid } = options;
   if (onInvalid !== undefined && typeof onInvalid !== "function") refuse("onInvalid", "onInvalid must be a function");
-  return { ...options, bytesMax: checkNumber("bytesMax", bytesMax, BYTES_MAX), timeoutMs: checkNumber("timeoutMs", timeoutMs, TIMEOUT_MS) };
+  return {
+    ...options,
+    bytesMax: checkNumber("bytesMax", bytesMax, BYTES_MAX),
+    timeoutMs: checkNumber("timeoutMs", timeoutMs, TIMEOUT_MS),
+  };
 }

@@ -32,8 +32,9 @@ const VACATED_PART = 1 / 64;
 /**
  * The content of a table. Performs no IO.
  *
- * After partitions were added, a key can have a row in several partitions. The row with the latest timestamp is then visible, and a tombstone removes only the
- * row of its own partition. If it hid the other rows too, they would reappear in every table that is opened after compaction has removed the tombstone.
+ * After partitions were added, a key can have a row in several partitions. The row with the latest timestamp is then
+ * visible, and a tombstone removes only the row of its own partition. If it hid the other rows too, they would reappear
+ * in every table that is opened after compaction has removed the tombstone.
  *
  * @internal
  */
@@ -84,7 +85,11 @@ export class TableRows<Value> {
     return row;
   }
 
-  /** Replaces the row of a key in a partition, or removes it if `row` is undefined. @throws QuireError TABLE_FULL, without changing anything */
+  /**
+   * Replaces the row of a key in a partition, or removes it if `row` is undefined.
+   *
+   * @throws QuireError TABLE_FULL, without changing anything
+   */
   replace(key: string, partition: number, row: Row<Value> | undefined): void {
     const bytes = this.#bytes + sizeOf(row) - sizeOf(this.find(key, partition));
     if (bytes > this.#bytesMax) throw this.#full(bytes);
@@ -104,17 +109,23 @@ export class TableRows<Value> {
     }
   }
 
-  /** Removes the rows that the given pass over their partition has not seen. @param passes by partition number; other partitions keep their rows */
+  /**
+   * Removes the rows that the given pass over their partition has not seen.
+   *
+   * @param passes by partition number; other partitions keep their rows
+   */
   removeUnseen(passes: ReadonlyMap<number, number>): void {
     for (const key of this.#visible.keys()) {
       // The oldest row goes first, so that it does not become visible for a moment.
-      for (const { partition, pass } of this.rowsOf(key).reverse()) if (pass < (passes.get(partition) ?? 0)) this.replace(key, partition, undefined);
+      for (const { partition, pass } of this.rowsOf(key).reverse())
+        if (pass < (passes.get(partition) ?? 0)) this.replace(key, partition, undefined);
     }
   }
 
   /**
-   * Keeps the entry of a deleted key for a while, so that the key can use it again. V8 leaves each deleted entry of a `Map` in the key's bucket until the map
-   * is full, so a key that is set and deleted repeatedly in a large table would become slower each time.
+   * Keeps the entry of a deleted key for a while, so that the key can use it again. V8 leaves each deleted entry of a
+   * `Map` in the key's bucket until the map is full, so a key that is set and deleted repeatedly in a large table would
+   * become slower each time.
    */
   #vacate(key: string): void {
     this.#visible.set(key, undefined);
@@ -130,7 +141,8 @@ export class TableRows<Value> {
     const [topic, limit] = [this.#topic, this.#bytesMax];
     return new QuireError(
       "TABLE_FULL",
-      `the table of topic ${topic} has ${this.#size} keys and would grow to ${bytes} bytes; the limit is ${limit} (bytesMax). Raise it, or use read()`,
+      `the table of topic ${topic} has ${this.#size} keys and would grow to ${bytes} bytes; ` +
+        `the limit is ${limit} (bytesMax). Raise it, or use read()`,
       { details: { topic, limit } },
     );
   }

@@ -10,7 +10,10 @@ import { type TableChange, type TableListener, TableRows } from "./table-rows.js
 
 export interface TableWriteOptions {
   readonly headers?: Headers;
-  /** The time limit in milliseconds for the table to show the record, after it was acknowledged. Default: `deliveryTimeoutMs`. */
+  /**
+   * The time limit in milliseconds for the table to show the record, after it was acknowledged. Default:
+   * `deliveryTimeoutMs`.
+   */
   readonly timeoutMs?: number;
   /** Cancels the call, which then rejects with the signal's reason. The record may still be written. */
   readonly signal?: AbortSignal;
@@ -23,17 +26,18 @@ export interface TableParts<Value, Input> extends CatchUpParts<Value> {
 }
 
 /**
- * The newest value of each key of a topic, in memory and kept up to date. `Topic.table` creates it. It contains only committed records, and is read like a
- * `Map`, but its keys have no defined order. The values are shared, so the program must not change them.
+ * The newest value of each key of a topic, in memory and kept up to date. `Topic.table` creates it. It contains only
+ * committed records, and is read like a `Map`, but its keys have no defined order. The values are shared, so the
+ * program must not change them.
  *
- * After it has ended, the table keeps its last content. After an error, `done` rejects. If this rejection is not handled, the process ends, so that no program
- * continues with outdated values without knowing it.
+ * After it has ended, the table keeps its last content. After an error, `done` rejects. If this rejection is not
+ * handled, the process ends, so that no program continues with outdated values without knowing it.
  */
 export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
   readonly topic: string;
   /**
-   * Resolves when the table or its client was closed. Rejects with the error that has ended the table: a QuireError such as TABLE_FULL, TOPIC_NOT_FOUND,
-   * PERMISSION_DENIED or CORRUPT_BATCH, or the error of `onInvalid`.
+   * Resolves when the table or its client was closed. Rejects with the error that has ended the table: a QuireError
+   * such as TABLE_FULL, TOPIC_NOT_FOUND, PERMISSION_DENIED or CORRUPT_BATCH, or the error of `onInvalid`.
    */
   readonly done: Promise<void>;
   readonly #parts: TableParts<Value, Input>;
@@ -45,7 +49,10 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   #hasFailed = false;
 
   /** @internal */
-  static async open<Value, Input>(parts: TableParts<Value, Input>, options: TableOptions): Promise<Table<Value, Input>> {
+  static async open<Value, Input>(
+    parts: TableParts<Value, Input>,
+    options: TableOptions,
+  ): Promise<Table<Value, Input>> {
     const { timeoutMs, signal, ...resolved } = resolveTableOptions(options);
     const limits = { timeoutMs, ...(signal !== undefined && { signal }) };
     await parts.metadata.topic(parts.topic, limits);
@@ -63,7 +70,10 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
     return table;
   }
 
-  private constructor(parts: TableParts<Value, Input>, { bytesMax, onInvalid }: TableOptions & { readonly bytesMax: number }) {
+  private constructor(
+    parts: TableParts<Value, Input>,
+    { bytesMax, onInvalid }: TableOptions & { readonly bytesMax: number },
+  ) {
     const { topic, serializer, options, closing } = parts;
     const stop = this.#stop.signal;
     this.topic = topic;
@@ -73,10 +83,17 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
         for (const listener of [...this.#listeners]) this.#call(listener, change);
       },
     });
-    const warn = (error: QuireError): void => options.logger.warn({ topic, error }, "the table leaves out an invalid record");
-    const feed = new TableFeed(parts, { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn, hasOwnOnInvalid: onInvalid !== undefined }, stop);
+    const warn = (error: QuireError): void =>
+      options.logger.warn({ topic, error }, "the table leaves out an invalid record");
+    const feed = new TableFeed(
+      parts,
+      { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn, hasOwnOnInvalid: onInvalid !== undefined },
+      stop,
+    );
     this.#catchUp = new CatchUp(parts, feed, this.#rows, stop);
-    this.done = new Promise((resolve, reject) => onAbort(stop, () => (this.#hasFailed ? reject(stop.reason) : resolve())));
+    this.done = new Promise((resolve, reject) =>
+      onAbort(stop, () => (this.#hasFailed ? reject(stop.reason) : resolve())),
+    );
     onAbort(
       stop,
       onAbort(closing, () => this.#stop.abort(closing.reason)),
@@ -123,19 +140,25 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   }
 
   /**
-   * Calls `listener` after each change, until the returned function is called. With `existing`, it is first called for every present key. The table does not
-   * wait for a promise of the listener, and writes its errors to the log. A table that has fallen behind can leave out values that compaction has removed.
+   * Calls `listener` after each change, until the returned function is called. With `existing`, it is first called for
+   * every present key. The table does not wait for a promise of the listener, and writes its errors to the log. A table
+   * that has fallen behind can leave out values that compaction has removed.
    */
-  onChange(listener: (change: TableChange<Value>) => unknown, options: { readonly existing?: boolean } = {}): () => void {
+  onChange(
+    listener: (change: TableChange<Value>) => unknown,
+    options: { readonly existing?: boolean } = {},
+  ): () => void {
     checkNames("onChange", options, ["existing"]);
     const registered = { onChange: listener };
-    if (options.existing === true) for (const [key, value] of this) this.#call(registered, { kind: "set", key, value, previous: undefined });
+    if (options.existing === true)
+      for (const [key, value] of this) this.#call(registered, { kind: "set", key, value, previous: undefined });
     this.#listeners.add(registered);
     return () => void this.#listeners.delete(registered);
   }
 
   /**
-   * Writes a value. Resolves when it is acknowledged, and the table has this value or a later one. Of concurrent writes to a key, the last one wins.
+   * Writes a value. Resolves when it is acknowledged, and the table has this value or a later one. Of concurrent writes
+   * to a key, the last one wins.
    *
    * @throws QuireError the errors of `Topic.send` and `sync`
    */
@@ -149,7 +172,8 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   }
 
   /**
-   * Resolves when the table contains every record that was acknowledged or committed before the call, by any client. Default limit: `deliveryTimeoutMs`.
+   * Resolves when the table contains every record that was acknowledged or committed before the call, by any client.
+   * Default limit: `deliveryTimeoutMs`.
    *
    * @throws QuireError DEADLINE, CANCELLED if the table is closed, or the error that has ended the table
    */
@@ -169,7 +193,12 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
     return this.close();
   }
 
-  async #write(call: string, key: string, options: TableWriteOptions, send: (options: TombstoneOptions) => Promise<SendResult>): Promise<void> {
+  async #write(
+    call: string,
+    key: string,
+    options: TableWriteOptions,
+    send: (options: TombstoneOptions) => Promise<SendResult>,
+  ): Promise<void> {
     checkNames(call, options, ["headers", "timeoutMs", "signal"]);
     checkTimeout(options.timeoutMs);
     checkKey(key);
@@ -178,14 +207,18 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
     const { headers: __, ...limits } = options;
     const known = this.#rows.rowsOf(key).map(({ partition }) => partition);
     const sent = await send(sendOptions);
-    // Since partitions were added, the key may have another partition. Compaction would keep its former record for ever.
+    // Since partitions were added, the key may have another partition. Compaction would keep its former record for
+    // ever.
     const former = known.filter((partition) => partition !== sent.partition);
-    const tombstones = await Promise.all(former.map((partition) => this.#parts.sendTombstone(key, { ...sendOptions, partition })));
+    const tombstones = await Promise.all(
+      former.map((partition) => this.#parts.sendTombstone(key, { ...sendOptions, partition })),
+    );
     await Promise.all([sent, ...tombstones].map((record) => this.#catchUp.toRecord(record, limits)));
   }
 
   #call({ onChange }: TableListener<Value>, change: TableChange<Value>): void {
-    const report = (error: unknown): void => this.#parts.options.logger.error({ topic: this.topic, key: change.key, error }, "a listener of the table failed");
+    const report = (error: unknown): void =>
+      this.#parts.options.logger.error({ topic: this.topic, key: change.key, error }, "a listener of the table failed");
     try {
       const result = onChange(change);
       if (result instanceof Promise) result.catch(report);
@@ -201,9 +234,16 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   };
 }
 
-/** Half of a surrogate pair would be written as another character, so that `get` would not find the key. @throws QuireError INVALID_FIELD */
+/**
+ * Half of a surrogate pair would be written as another character, so that `get` would not find the key.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 function checkKey(key: unknown): void {
   if (typeof key === "string" && Buffer.from(key).toString() === key) return;
-  const what = typeof key === "string" ? "has half of a surrogate pair" : `is ${key === null ? "null" : `of type ${typeof key}`}`;
-  throw new QuireError("INVALID_FIELD", `the key ${what}; the keys of a table are text`, { fields: [{ field: "key", description: "not text" }] });
+  const what =
+    typeof key === "string" ? "has half of a surrogate pair" : `is ${key === null ? "null" : `of type ${typeof key}`}`;
+  throw new QuireError("INVALID_FIELD", `the key ${what}; the keys of a table are text`, {
+    fields: [{ field: "key", description: "not text" }],
+  });
 }

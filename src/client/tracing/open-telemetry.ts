@@ -22,7 +22,10 @@ interface Registry {
   readonly propagation?: TextMapPropagator;
 }
 
-/** The global symbol under which all copies and versions 1.x of `@opentelemetry/api` share what the application has registered. */
+/**
+ * The global symbol under which all copies and versions 1.x of `@opentelemetry/api` share what the application has
+ * registered.
+ */
 const REGISTRY: unique symbol = Symbol.for("opentelemetry.js.api.1");
 /** The key of the span in a context. It is the same in all copies of the API. */
 const SPAN_KEY = Symbol.for("OpenTelemetry Context Key SPAN");
@@ -30,7 +33,10 @@ const SPAN_KEY = Symbol.for("OpenTelemetry Context Key SPAN");
 const SUPPRESS_KEY = Symbol.for("OpenTelemetry SDK Context Key SUPPRESS_TRACING");
 const ERROR: SpanStatusCode = 2;
 const SCOPE = "quiremq";
-/** The version of the semantic conventions that the names of spans and attributes follow. Collectors can translate them into those of other versions. */
+/**
+ * The version of the semantic conventions that the names of spans and attributes follow. Collectors can translate them
+ * into those of other versions.
+ */
 const SCHEMA_URL = "https://opentelemetry.io/schemas/1.45.0";
 
 const registry = (): Registry | undefined => (globalThis as { readonly [REGISTRY]?: Registry })[REGISTRY];
@@ -45,8 +51,9 @@ const headerGetter: TextMapGetter<readonly HeaderContent[]> = {
 };
 
 /**
- * The OpenTelemetry of the application. Uses the registered objects directly instead of importing `@opentelemetry/api`. Therefore, it loads nothing, and also
- * works in bundles and with several copies of the API, whose newer versions refuse to use what an older one has registered.
+ * The OpenTelemetry of the application. Uses the registered objects directly instead of importing `@opentelemetry/api`.
+ * Therefore, it loads nothing, and also works in bundles and with several copies of the API, whose newer versions
+ * refuse to use what an older one has registered.
  *
  * An error of OpenTelemetry is logged and goes no further.
  */
@@ -66,8 +73,12 @@ export class OpenTelemetry {
 
   /** Starts a span whose parent is the span in `parent`. */
   startSpan(name: string, options: SpanOptions, parent: Context): StartedSpan {
-    const span = this.#attempt(() => registry()?.trace?.getTracer(SCOPE, undefined, { schemaUrl: SCHEMA_URL }).startSpan(name, options, parent));
-    return new StartedSpan(span, span === undefined ? parent : parent.setValue(SPAN_KEY, span), (use) => this.#attempt(use));
+    const span = this.#attempt(() =>
+      registry()?.trace?.getTracer(SCOPE, undefined, { schemaUrl: SCHEMA_URL }).startSpan(name, options, parent),
+    );
+    return new StartedSpan(span, span === undefined ? parent : parent.setValue(SPAN_KEY, span), (use) =>
+      this.#attempt(use),
+    );
   }
 
   /** The context of the caller. */
@@ -101,7 +112,11 @@ export class OpenTelemetry {
   /** Returns the headers that carry `context` to the consumers of a record. */
   toHeaders(context: Context): readonly HeaderContent[] {
     const headers: HeaderContent[] = [];
-    this.#attempt(() => registry()?.propagation?.inject(context, headers, { set: (_, key, value) => void headers.push({ key, value: String(value) }) }));
+    this.#attempt(() =>
+      registry()?.propagation?.inject(context, headers, {
+        set: (_, key, value) => void headers.push({ key, value: String(value) }),
+      }),
+    );
     return headers;
   }
 

@@ -32,14 +32,17 @@ interface Attempt {
 export type AddHeaders = (request: WriteRequest) => WriteRequest;
 
 /**
- * Creates the spans of one client while the application has registered a tracer provider. Check `isActive` before every call, because the provider can be
- * registered at any time. An error of OpenTelemetry never fails a send or a handler.
+ * Creates the spans of one client while the application has registered a tracer provider. Check `isActive` before every
+ * call, because the provider can be registered at any time. An error of OpenTelemetry never fails a send or a handler.
  */
 export class Tracing {
   readonly #isEnabled: boolean;
   readonly #telemetry: OpenTelemetry;
   readonly #producer: Attributes;
-  /** The cluster is known by the first address of `connect`, because the broker that will get a record is unknown when the span starts. */
+  /**
+   * The cluster is known by the first address of `connect`, because the broker that will get a record is unknown when
+   * the span starts.
+   */
   readonly #server: Attributes;
   /** The contexts in which the handler last failed, by record. */
   readonly #failures = new WeakMap<ReceivedRecord<unknown>, Context>();
@@ -50,7 +53,10 @@ export class Tracing {
     this.#producer = producer === "" ? {} : { "messaging.client.id": producer };
     const [address = ""] = brokers;
     const colon = address.lastIndexOf(":");
-    this.#server = { "server.address": address.slice(0, colon).replace(/^\[|\]$/g, ""), "server.port": Number(address.slice(colon + 1)) };
+    this.#server = {
+      "server.address": address.slice(0, colon).replace(/^\[|\]$/g, ""),
+      "server.port": Number(address.slice(colon + 1)),
+    };
   }
 
   get isActive(): boolean {
@@ -59,21 +65,31 @@ export class Tracing {
 
   /** Returns a `dial` for the client's own requests, which get no spans. */
   dial(dial: Dial): Dial {
-    return untracedDial(dial, (call) => (this.isActive ? this.#telemetry.within(OpenTelemetry.untraced, call) : call()));
+    return untracedDial(dial, (call) =>
+      this.isActive ? this.#telemetry.within(OpenTelemetry.untraced, call) : call(),
+    );
   }
 
   /**
-   * Traces one record. The span ends when the promise of `write` is settled. If the program has put a context into the headers, the record keeps it, and the
-   * span has a link to it.
+   * Traces one record. The span ends when the promise of `write` is settled. If the program has put a context into the
+   * headers, the record keeps it, and the span has a link to it.
    */
-  async send(topic: string, request: WriteRequest, write: (request: WriteRequest) => Promise<SendResult>): Promise<SendResult> {
+  async send(
+    topic: string,
+    request: WriteRequest,
+    write: (request: WriteRequest) => Promise<SendResult>,
+  ): Promise<SendResult> {
     const links = this.#linksOf(request, this.#telemetry.headerNames());
     const hasContext = links.length > 0;
     const span = this.#startSend(topic, request.partition, hasContext ? CLIENT : PRODUCER, links);
-    return await ended(span, write(hasContext ? request : withHeaders(request, this.#telemetry.toHeaders(span.context))), ({ partition, offset }) => ({
-      "messaging.destination.partition.id": String(partition),
-      ...(offset < 0 ? {} : { "messaging.quire.offset": offset }),
-    }));
+    return await ended(
+      span,
+      write(hasContext ? request : withHeaders(request, this.#telemetry.toHeaders(span.context))),
+      ({ partition, offset }) => ({
+        "messaging.destination.partition.id": String(partition),
+        ...(offset < 0 ? {} : { "messaging.quire.offset": offset }),
+      }),
+    );
   }
 
   /** Traces a record of a transaction. The span ends at once, because the record is sent together with many others. */
@@ -95,7 +111,8 @@ export class Tracing {
     const headers = this.#telemetry.toHeaders(span.context);
     let records = 0;
     const { onProgress } = options;
-    const report = (...progress: [number, number]): void => this.#telemetry.within(span.context, () => onProgress?.(...progress));
+    const report = (...progress: [number, number]): void =>
+      this.#telemetry.within(span.context, () => onProgress?.(...progress));
     const sent = write(onProgress === undefined ? options : { ...options, onProgress: report }, (request) => {
       records += 1;
       return this.#linksOf(request, names).length > 0 ? request : withHeaders(request, headers);
@@ -106,11 +123,18 @@ export class Tracing {
   /** Returns a handler that calls `handler` within a span. */
   handler(consumer: TracedConsumer, handler: Handler<unknown>): Handler<unknown> {
     if (!this.#isEnabled) return handler;
-    return (record, context) => (this.isActive ? this.#process(consumer, record, context, () => handler(record, context)) : handler(record, context));
+    return (record, context) =>
+      this.isActive
+        ? this.#process(consumer, record, context, () => handler(record, context))
+        : handler(record, context);
   }
 
   /** Calls `run`, the handler of a job, within a span. */
-  job(worker: TracedConsumer, job: ReceivedRecord<unknown> & { readonly attempt: number; readonly abortedBy: Error | undefined }, run: () => unknown): unknown {
+  job(
+    worker: TracedConsumer,
+    job: ReceivedRecord<unknown> & { readonly attempt: number; readonly abortedBy: Error | undefined },
+    run: () => unknown,
+  ): unknown {
     const signal = {
       get aborted(): boolean {
         return job.abortedBy !== undefined;
@@ -119,8 +143,14 @@ export class Tracing {
     return this.#process(worker, job, { attempt: job.attempt, signal }, run);
   }
 
-  /** Calls `run`, the handler of a batch, within a span. The span begins a trace, with links to the traces of the jobs. */
-  batch({ topic, group }: { readonly topic: string; readonly group: string }, jobs: readonly ReceivedRecord<unknown>[], run: () => unknown): Promise<unknown> {
+  /**
+   * Calls `run`, the handler of a batch, within a span. The span begins a trace, with links to the traces of the jobs.
+   */
+  batch(
+    { topic, group }: { readonly topic: string; readonly group: string },
+    jobs: readonly ReceivedRecord<unknown>[],
+    run: () => unknown,
+  ): Promise<unknown> {
     const telemetry = this.#telemetry;
     const attributes = {
       ...this.#attributes("process", topic, undefined),
@@ -128,23 +158,29 @@ export class Tracing {
       "messaging.batch.message_count": jobs.length,
     };
     const links = jobs.flatMap(({ headers }) => telemetry.linksTo(telemetry.fromHeaders(headers)));
-    const span = telemetry.startSpan(`process ${topic}`, { kind: CONSUMER, attributes, links }, telemetry.fromHeaders([]));
+    const span = telemetry.startSpan(
+      `process ${topic}`,
+      { kind: CONSUMER, attributes, links },
+      telemetry.fromHeaders([]),
+    );
     const returned = telemetry.within(span.context, async () => await run());
     return ended(span, returned, () => ({}));
   }
 
   /**
-   * Calls `send`, which sends a failed record to another topic. Its span becomes a child of the span in which the handler failed last. `replaced` are the names
-   * of the headers that belong to the earlier context.
+   * Calls `send`, which sends a failed record to another topic. Its span becomes a child of the span in which the
+   * handler failed last. `replaced` are the names of the headers that belong to the earlier context.
    */
   sendFailed<Result>(record: ReceivedRecord<unknown>, send: (replaced: readonly string[]) => Result): Result {
     const context = this.#failures.get(record);
-    return context === undefined || !this.isActive ? send([]) : this.#telemetry.within(context, () => send(this.#telemetry.headerNames()));
+    return context === undefined || !this.isActive
+      ? send([])
+      : this.#telemetry.within(context, () => send(this.#telemetry.headerNames()));
   }
 
   /**
-   * The record's own context is the parent of the span, which continues the trace of the producer. The conventions also allow a link alone, for handlers that
-   * run within another span. The handlers of a consumer do not.
+   * The record's own context is the parent of the span, which continues the trace of the producer. The conventions also
+   * allow a link alone, for handlers that run within another span. The handlers of a consumer do not.
    */
   #process(consumer: TracedConsumer, record: ReceivedRecord<unknown>, context: Attempt, run: () => unknown): unknown {
     const { topic, partition, offset } = record;
@@ -156,7 +192,11 @@ export class Tracing {
       "messaging.quire.offset": offset,
       "messaging.quire.attempt": context.attempt,
     };
-    const span = this.#telemetry.startSpan(`process ${topic}`, { kind: CONSUMER, attributes, links: this.#telemetry.linksTo(parent) }, parent);
+    const span = this.#telemetry.startSpan(
+      `process ${topic}`,
+      { kind: CONSUMER, attributes, links: this.#telemetry.linksTo(parent) },
+      parent,
+    );
     const fail = (error: unknown): void => {
       // A handler that ends because it should is no failure.
       if (context.signal.aborted || (error instanceof QuireError && error.reason === "CANCELLED")) return span.end();
@@ -176,9 +216,14 @@ export class Tracing {
     });
   }
 
-  /** Returns a link to the span that the record's own headers name, if any. Some headers of a context, such as `baggage`, name no span. */
+  /**
+   * Returns a link to the span that the record's own headers name, if any. Some headers of a context, such as
+   * `baggage`, name no span.
+   */
   #linksOf({ headers }: WriteRequest, names: readonly string[]): Link[] {
-    return headers.some(({ key }) => names.includes(key)) ? this.#telemetry.linksTo(this.#telemetry.fromHeaders(headers)) : [];
+    return headers.some(({ key }) => names.includes(key))
+      ? this.#telemetry.linksTo(this.#telemetry.fromHeaders(headers))
+      : [];
   }
 
   #startSend(topic: string, partition: number | undefined, kind: SpanKind, links: Link[]): StartedSpan {
@@ -200,7 +245,11 @@ export class Tracing {
 }
 
 /** Ends the span with the outcome of `sent`, and returns this outcome. */
-const ended = <Result>(span: StartedSpan, sent: Promise<Result>, attributes: (result: Result) => Attributes): Promise<Result> =>
+const ended = <Result>(
+  span: StartedSpan,
+  sent: Promise<Result>,
+  attributes: (result: Result) => Attributes,
+): Promise<Result> =>
   settled(
     sent,
     (result) => span.end(attributes(result)),
@@ -208,7 +257,11 @@ const ended = <Result>(span: StartedSpan, sent: Promise<Result>, attributes: (re
   );
 
 /** Calls a function with the outcome of `promise`, and then has the same outcome. */
-async function settled<Result>(promise: PromiseLike<Result>, onResult: (result: Result) => void, onError: (error: unknown) => void): Promise<Result> {
+async function settled<Result>(
+  promise: PromiseLike<Result>,
+  onResult: (result: Result) => void,
+  onError: (error: unknown) => void,
+): Promise<Result> {
   let result: Result;
   try {
     result = await promise;
@@ -220,7 +273,10 @@ async function settled<Result>(promise: PromiseLike<Result>, onResult: (result: 
   return result;
 }
 
-/** Adds the headers that the record lacks, unless it would then have too many. If it becomes too large, `untraced` is sent instead. */
+/**
+ * Adds the headers that the record lacks, unless it would then have too many. If it becomes too large, `untraced` is
+ * sent instead.
+ */
 function withHeaders(request: WriteRequest, headers: readonly HeaderContent[]): WriteRequest {
   const added = headers.filter(({ key }) => !request.headers.some((own) => own.key === key));
   if (added.length === 0 || request.headers.length + added.length > limits.headersPerRecord) return request;

@@ -4,8 +4,9 @@ import type { Dial } from "../../wire/transport.js";
 const METHODS = ["ready", "makeUnaryRequest", "makeServerStreamRequest", "makeBidiStreamRequest"] as const;
 
 /**
- * Returns a `dial` whose channels call these methods within `run`. There, the application's instrumentation of gRPC and of the network creates no spans. They
- * would otherwise flood the traces: a consumer commits ten times per second, and a stream lasts for hours and then ends with an error.
+ * Returns a `dial` whose channels call these methods within `run`. There, the application's instrumentation of gRPC and
+ * of the network creates no spans. They would otherwise flood the traces: a consumer commits ten times per second, and
+ * a stream lasts for hours and then ends with an error.
  */
 export function untracedDial(dial: Dial, run: <Result>(call: () => Result) => Result): Dial {
   return (address, options, tls) => {

@@ -14,10 +14,22 @@ type Fates = (request: CommitRequest) => Fate;
 
 const COMMITTED: Fate = { kind: "committed" };
 /** The refusals of a batch that concern only its attempt. */
-const PASSING: ReadonlySet<Reason> = new Set(["TRANSACTION_ABORTED", "OUT_OF_ORDER_SEQUENCE", "DUPLICATE_SEQUENCE", "PRODUCER_FENCED"]);
+const PASSING: ReadonlySet<Reason> = new Set([
+  "TRANSACTION_ABORTED",
+  "OUT_OF_ORDER_SEQUENCE",
+  "DUPLICATE_SEQUENCE",
+  "PRODUCER_FENCED",
+]);
 
-/** Runs one transaction of the cluster for requests whose records are placed. Resolves with the fate of each request, and never rejects. */
-export async function attemptCommit(parts: AttemptParts, requests: readonly CommitRequest[], timeoutMs: number): Promise<Fates> {
+/**
+ * Runs one transaction of the cluster for requests whose records are placed. Resolves with the fate of each request,
+ * and never rejects.
+ */
+export async function attemptCommit(
+  parts: AttemptParts,
+  requests: readonly CommitRequest[],
+  timeoutMs: number,
+): Promise<Fates> {
   let producer: RegisteredProducer;
   try {
     producer = await parts.producers.take(timeoutMs);
@@ -48,9 +60,13 @@ async function prepare(
   participants: Set<number>,
 ): Promise<Fates | undefined> {
   const { calls } = parts.metadata;
-  const [refusal, failure] = await Promise.all([holdOffsets(calls, producer, requests, participants), writeRecords(parts, producer, requests, participants)]);
+  const [refusal, failure] = await Promise.all([
+    holdOffsets(calls, producer, requests, participants),
+    writeRecords(parts, producer, requests, participants),
+  ]);
   if (failure === undefined) {
-    // Jobs come last, because an abort ends the leases of held jobs. After a refused record, its job can thus still fail, and the others can be repeated.
+    // Jobs come last, because an abort ends the leases of held jobs. After a refused record, its job can thus still
+    // fail, and the others can be repeated.
     const first = refusal ?? (await holdJobs(calls, producer, requests, participants));
     return first && afterRefusal(first);
   }
@@ -61,12 +77,21 @@ async function prepare(
   return (request) => (causes.has(request) ? fate : innocent(error));
 }
 
-/** Returns the requests that may have caused a failure. Requests share batches, and a compacted topic refuses a whole batch for one record without a key. */
-function possibleCauses(requests: readonly CommitRequest[], { topic, partition, error }: WriteFailure): ReadonlySet<CommitRequest> {
+/**
+ * Returns the requests that may have caused a failure. Requests share batches, and a compacted topic refuses a whole
+ * batch for one record without a key.
+ */
+function possibleCauses(
+  requests: readonly CommitRequest[],
+  { topic, partition, error }: WriteFailure,
+): ReadonlySet<CommitRequest> {
   const isInPartition = (record: StagedRecord): boolean => record.topic === topic && record.partition === partition;
   const writers = requests.filter(({ records }) => records.some(isInPartition));
-  const keyless = writers.filter(({ records }) => records.some((record) => isInPartition(record) && record.key === undefined));
-  const isRecordRefused = error.reason === "INVALID_FIELD" && error.fields.some(({ field }) => field === "batch.records");
+  const keyless = writers.filter(({ records }) =>
+    records.some((record) => isInPartition(record) && record.key === undefined),
+  );
+  const isRecordRefused =
+    error.reason === "INVALID_FIELD" && error.fields.some(({ field }) => field === "batch.records");
   return new Set(isRecordRefused && keyless.length > 0 ? keyless : writers);
 }
 
@@ -93,6 +118,7 @@ const afterRefusal =
     return own === undefined ? innocent(error) : fateAfter(own);
   };
 
-const fateAfter = (error: QuireError): Fate => (error.retry === "never" ? { kind: "failed", error } : { kind: "again", error, isSuspect: true });
+const fateAfter = (error: QuireError): Fate =>
+  error.retry === "never" ? { kind: "failed", error } : { kind: "again", error, isSuspect: true };
 
 const innocent = (error: QuireError): Fate => ({ kind: "again", error, isSuspect: false });

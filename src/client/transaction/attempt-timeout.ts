@@ -6,12 +6,16 @@ const TIMEOUT_MS_MAX = 8_000;
 const EXTENDED_MS_MAX = 512_000;
 /** A larger attempt gets more time in proportion. */
 const USUAL_BYTES = 8 * MIB;
-/** The slowest link for which attempts get more time. Only large attempts do, because a broker that is cut off looks like a slow link. */
+/**
+ * The slowest link for which attempts get more time. Only large attempts do, because a broker that is cut off looks
+ * like a slow link.
+ */
 const BYTES_PER_MS_MIN = 32;
 
 /**
- * Chooses the timeout of an attempt to commit. If this client dies, readers wait that long, so it is short: four times the recent durations. An attempt that
- * exceeds it is only repeated. Timeouts are whole powers of two seconds, because each one needs producers of its own.
+ * Chooses the timeout of an attempt to commit. If this client dies, readers wait that long, so it is short: four times
+ * the recent durations. An attempt that exceeds it is only repeated. Timeouts are whole powers of two seconds, because
+ * each one needs producers of its own.
  */
 export class AttemptTimeout {
   #recentMs = 0;
@@ -20,7 +24,8 @@ export class AttemptTimeout {
 
   /** @param remainingMs the time until the last deadline of the attempt's requests */
   forBytes(bytes: number, remainingMs = Number.POSITIVE_INFINITY): number {
-    const usualMs = Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, 4 * this.#recentMs)) * Math.max(1, bytes / USUAL_BYTES);
+    const usualMs =
+      Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, 4 * this.#recentMs)) * Math.max(1, bytes / USUAL_BYTES);
     const wantedMs = Math.max(usualMs, Math.min(this.#extendedMs, remainingMs));
     return TIMEOUT_MS_MIN * 2 ** Math.ceil(Math.log2(wantedMs / TIMEOUT_MS_MIN));
   }
@@ -30,12 +35,18 @@ export class AttemptTimeout {
     this.#extendedMs = Math.min(this.#extendedMs, Math.max(4 * durationMs, this.#extendedMs * 0.9));
   }
 
-  /** Notes that an attempt has ended before its records were answered. Each repetition would fill a slow link and fail in the same way. */
+  /**
+   * Notes that an attempt has ended before its records were answered. Each repetition would fill a slow link and fail
+   * in the same way.
+   */
   unanswered({ timeoutMs, bytes }: { readonly timeoutMs: number; readonly bytes: number }): void {
     if (timeoutMs >= TIMEOUT_MS_MAX) this.#extendTo(Math.min(4 * timeoutMs, bytes / BYTES_PER_MS_MIN));
   }
 
-  /** Notes that a quota has made an attempt fail. Without more time, each repetition would use up the quota and fail in the same way. */
+  /**
+   * Notes that a quota has made an attempt fail. Without more time, each repetition would use up the quota and fail in
+   * the same way.
+   */
   throttled(durationMs: number): void {
     this.#extendTo(4 * durationMs);
   }

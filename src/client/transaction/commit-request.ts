@@ -35,7 +35,10 @@ export interface CommitRequest {
   readonly deadlineMs: number;
   /** If this signal is aborted, no further attempt begins. */
   readonly signal: AbortSignal | undefined;
-  /** Called once: without an error after the commit, with WRITE_OUTCOME_UNKNOWN if the request may be committed, otherwise with the reason why it is not. */
+  /**
+   * Called once: without an error after the commit, with WRITE_OUTCOME_UNKNOWN if the request may be committed,
+   * otherwise with the reason why it is not.
+   */
   readonly done: (error: QuireError | undefined) => void;
 }
 

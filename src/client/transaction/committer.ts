@@ -34,11 +34,17 @@ interface Waiting {
   /** The monotonic time before which no attempt begins. Infinity during the lookup of a topic. */
   resumeMs: number;
   lastError: QuireError | undefined;
-  /** Names the last attempt if a taken job id has aborted it. Its requests are repeated without new ones, whose ids could abort them again and again. */
+  /**
+   * Names the last attempt if a taken job id has aborted it. Its requests are repeated without new ones, whose ids
+   * could abort them again and again.
+   */
   cohort: symbol | undefined;
 }
 
-/** The number of concurrent attempts, for suspect requests and for the others each. Requests that wait meanwhile share the next attempt. */
+/**
+ * The number of concurrent attempts, for suspect requests and for the others each. Requests that wait meanwhile share
+ * the next attempt.
+ */
 const ATTEMPTS_MAX = 2;
 /** An attempt takes no further request when it has this many bytes or requests. */
 const ATTEMPT_BYTES = 8 * MIB;
@@ -46,8 +52,9 @@ const ATTEMPT_REQUESTS = 20_000;
 const TICK_MS = 50;
 
 /**
- * Commits the transactions of one client. Those that are ready at the same time share one transaction of the cluster, which makes small ones cheap. If it is
- * aborted, only the request that has caused this fails, and the others are repeated. A suspect request does not share attempts with the others.
+ * Commits the transactions of one client. Those that are ready at the same time share one transaction of the cluster,
+ * which makes small ones cheap. If it is aborted, only the request that has caused this fails, and the others are
+ * repeated. A suspect request does not share attempts with the others.
  */
 export class Committer {
   readonly #parts: CommitterParts;
@@ -68,16 +75,33 @@ export class Committer {
   constructor(parts: CommitterParts) {
     const { options, ports, metadata, producer } = parts;
     this.#streams = new EndStreams(parts.connections, ports.clock);
-    const producers = new RegisteredProducers({ ...parts, streams: this.#streams, named: () => producer.namedInstance() });
+    const producers = new RegisteredProducers({
+      ...parts,
+      streams: this.#streams,
+      named: () => producer.namedInstance(),
+    });
     this.#parts = parts;
-    this.#attemptParts = { producer, metadata, producers, clock: ports.clock, batchBytes: options.transactionBatchBytes };
+    this.#attemptParts = {
+      producer,
+      metadata,
+      producers,
+      clock: ports.clock,
+      batchBytes: options.transactionBatchBytes,
+    };
     metadata.onChange(() => this.#waiting.length > 0 && this.#schedule());
   }
 
   add(request: CommitRequest): void {
     if (this.#isStopped) return request.done(closedError());
     this.#unsettled += 1;
-    this.#waiting.push({ request, failures: 0, isSuspect: false, resumeMs: 0, lastError: undefined, cohort: undefined });
+    this.#waiting.push({
+      request,
+      failures: 0,
+      isSuspect: false,
+      resumeMs: 0,
+      lastError: undefined,
+      cohort: undefined,
+    });
     this.#schedule();
   }
 
@@ -109,7 +133,8 @@ export class Committer {
     const nowMs = ports.clock.monotonicMs();
     const usual = this.#begin("usual", nowMs);
     const suspect = this.#begin("suspect", nowMs);
-    if (this.#leaderless.update(usual.lacksLeader || suspect.lacksLeader, nowMs) >= options.stallMs) metadata.searchLeader();
+    if (this.#leaderless.update(usual.lacksLeader || suspect.lacksLeader, nowMs) >= options.stallMs)
+      metadata.searchLeader();
     if (this.#waiting.length === 0) return;
     this.#timer ??= ports.clock.after(TICK_MS, () => {
       this.#timer = undefined;
@@ -126,8 +151,16 @@ export class Committer {
     let lacksLeader = false;
     const mayBegin = this.#running[kind] < ATTEMPTS_MAX;
     for (const waiting of this.#waiting.splice(0)) {
-      const hasRoom = mayBegin && bytes < ATTEMPT_BYTES && taken.length < ATTEMPT_REQUESTS && (taken[0] ?? waiting).cohort === waiting.cohort;
-      const isDue = hasRoom && waiting.isSuspect === (kind === "suspect") && waiting.resumeMs <= nowMs && isFirstOfSource(waiting.request, sources);
+      const hasRoom =
+        mayBegin &&
+        bytes < ATTEMPT_BYTES &&
+        taken.length < ATTEMPT_REQUESTS &&
+        (taken[0] ?? waiting).cohort === waiting.cohort;
+      const isDue =
+        hasRoom &&
+        waiting.isSuspect === (kind === "suspect") &&
+        waiting.resumeMs <= nowMs &&
+        isFirstOfSource(waiting.request, sources);
       const state = this.#reasonToEnd(waiting, nowMs) ?? (isDue ? this.#place(waiting, placer) : "later");
       lacksLeader ||= state === "leaderless";
       if (state instanceof QuireError) this.#settle(waiting, state);
@@ -144,13 +177,18 @@ export class Committer {
 
   #reasonToEnd({ request, lastError, resumeMs }: Waiting, nowMs: number): QuireError | undefined {
     if (resumeMs === Number.NEGATIVE_INFINITY) return lastError;
-    if (request.signal?.aborted === true) return new QuireError("CANCELLED", "the transaction was cancelled before its commit");
+    if (request.signal?.aborted === true)
+      return new QuireError("CANCELLED", "the transaction was cancelled before its commit");
     if (nowMs < request.deadlineMs) return undefined;
     const limit = `${this.#parts.options.deliveryTimeoutMs} ms (deliveryTimeoutMs)`;
     const why = lastError?.message ?? "one of its partitions has no leader, or earlier transactions take too long";
-    return new QuireError("TRANSACTION_ABORTED", `the transaction has no effect, because it could not be committed within ${limit}; the last cause: ${why}`, {
-      cause: lastError,
-    });
+    return new QuireError(
+      "TRANSACTION_ABORTED",
+      `the transaction has no effect, because it could not be committed within ${limit}; the last cause: ${why}`,
+      {
+        cause: lastError,
+      },
+    );
   }
 
   #place(waiting: Waiting, placer: RecordPlacer): "ready" | "leaderless" | "later" | QuireError {
@@ -213,14 +251,20 @@ export class Committer {
         this.#settle(waiting, fate.kind === "failed" ? fate.error : undefined);
         return false;
       case "again":
-        options.logger.debug({ error: fate.error, failures: waiting.failures }, "an attempt to commit a transaction was aborted; trying again");
+        options.logger.debug(
+          { error: fate.error, failures: waiting.failures },
+          "an attempt to commit a transaction was aborted; trying again",
+        );
         waiting.cohort = fate.error.reason === "JOB_ALREADY_EXISTS" ? attempt : undefined;
         // Each such attempt ends another request, so a pause would gain nothing.
         if (waiting.cohort !== undefined) return true;
         waiting.failures += 1;
         waiting.lastError = fate.error;
         waiting.isSuspect = fate.isSuspect;
-        waiting.resumeMs = waiting.failures === 1 ? 0 : ports.clock.monotonicMs() + retryDelayMs(waiting.failures - 1, options, ports.random);
+        waiting.resumeMs =
+          waiting.failures === 1
+            ? 0
+            : ports.clock.monotonicMs() + retryDelayMs(waiting.failures - 1, options, ports.random);
         return true;
       default:
         return unreachable(fate);
@@ -236,10 +280,16 @@ export class Committer {
 }
 
 function isCausedByQuota(error: unknown): boolean {
-  return error instanceof QuireError && ((error.reason === "THROTTLED" && "quota" in error.details) || isCausedByQuota(error.cause));
+  return (
+    error instanceof QuireError &&
+    ((error.reason === "THROTTLED" && "quota" in error.details) || isCausedByQuota(error.cause))
+  );
 }
 
-/** A transaction has one offset for each group and partition. Two consumers of this client may both have one, if the former owner does not know its loss yet. */
+/**
+ * A transaction has one offset for each group and partition. Two consumers of this client may both have one, if the
+ * former owner does not know its loss yet.
+ */
 function isFirstOfSource({ offset }: CommitRequest, sources: Set<string>): boolean {
   return offset === undefined || sources.size < sources.add(`${offset.group} ${offset.topic} ${offset.partition}`).size;
 }

@@ -2,7 +2,12 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { openBidi } from "../../wire/call.js";
-import type { EndTransactionRequest, EndTransactionResponse, EndTransactionsRequest, EndTransactionsResponse } from "../../wire/generated/messages.js";
+import type {
+  EndTransactionRequest,
+  EndTransactionResponse,
+  EndTransactionsRequest,
+  EndTransactionsResponse,
+} from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { transactionService } from "../../wire/services.js";
 import { fromGrpcError, fromStatus } from "../../wire/status.js";
@@ -14,7 +19,9 @@ interface Stream {
   readonly unanswered: Map<number, (outcome: EndTransactionResponse | QuireError) => void>;
 }
 
-/** Ends transactions on one stream for each broker. A unary call would cost as much as the replication of the commit. */
+/**
+ * Ends transactions on one stream for each broker. A unary call would cost as much as the replication of the commit.
+ */
 export class EndStreams {
   readonly #connections: Connections;
   readonly #clock: Clock;
@@ -27,12 +34,21 @@ export class EndStreams {
     this.#clock = clock;
   }
 
-  /** Sends a request once. A stream that does not answer in time is closed, because its connection may be broken. @throws QuireError */
+  /**
+   * Sends a request once. A stream that does not answer in time is closed, because its connection may be broken.
+   *
+   * @throws QuireError
+   */
   async end(address: string, request: EndTransactionRequest, timeoutMs: number): Promise<EndTransactionResponse> {
     const stream = this.#streams.get(address) ?? (await this.#open(address, timeoutMs));
     const correlationId = this.#nextId++;
     return await new Promise((resolve, reject) => {
-      const late = (): void => this.#end(address, stream, new QuireError("DEADLINE", `broker at ${address} did not answer within ${timeoutMs} ms`));
+      const late = (): void =>
+        this.#end(
+          address,
+          stream,
+          new QuireError("DEADLINE", `broker at ${address} did not answer within ${timeoutMs} ms`),
+        );
       const timer = this.#clock.after(timeoutMs, late);
       stream.unanswered.set(correlationId, (outcome) => {
         timer.cancel();
@@ -58,7 +74,9 @@ export class EndStreams {
       stream.unanswered.get(correlationId)?.(error === null ? (response as EndTransactionResponse) : fromStatus(error));
     });
     stream.call.on("error", (error: grpc.ServiceError) => this.#end(address, stream, fromGrpcError(error)));
-    stream.call.on("end", () => this.#end(address, stream, new QuireError("SHUTTING_DOWN", `broker at ${address} ended the stream for commits`)));
+    stream.call.on("end", () =>
+      this.#end(address, stream, new QuireError("SHUTTING_DOWN", `broker at ${address} ended the stream for commits`)),
+    );
     return stream;
   }
 

@@ -1,4 +1,11 @@
-import { checkFlowLink, type FlowLink, type FlowRelative, flowLimits, ON_FAILURE, type OnChildFailure } from "../../base/queues/flow-link.js";
+import {
+  checkFlowLink,
+  type FlowLink,
+  type FlowRelative,
+  flowLimits,
+  ON_FAILURE,
+  type OnChildFailure,
+} from "../../base/queues/flow-link.js";
 import { NO_JOB_OPTIONS } from "../../base/queues/job-options.js";
 import { shown } from "../../base/shown.js";
 import { checkNames, refuse } from "../options/option-checks.js";
@@ -48,7 +55,12 @@ const NAMES = [
 ];
 const SAMPLE_ID = "0".repeat(36);
 
-/** The records of one flow in a transaction. They get their links in each attempt to commit, because a link names partitions. @internal */
+/**
+ * The records of one flow in a transaction. They get their links in each attempt to commit, because a link names
+ * partitions.
+ *
+ * @internal
+ */
 export class FlowPlan {
   readonly #nodes: Node[] = [];
 
@@ -63,22 +75,45 @@ export class FlowPlan {
 
   /** Must be called when all records have their partitions. */
   link(flowId: string): void {
-    for (const node of this.#nodes) node.record.job = { ...(node.record.job ?? NO_JOB_OPTIONS), flow: linkOf(node, flowId) };
+    for (const node of this.#nodes)
+      node.record.job = { ...(node.record.job ?? NO_JOB_OPTIONS), flow: linkOf(node, flowId) };
   }
 
   #add(flow: Flow, parent: Node | undefined, depth: number, stage: Stage): Node {
     checkNames("sendFlow", flow, NAMES);
-    const { topic, group = parent?.record.topic === topic?.name ? parent?.group : undefined, value, children = [], onFailure = "fail", ...options } = flow;
-    if (typeof topic?.queue !== "function") refuse("topic", `topic is ${shown(topic)}; give each job of the flow the result of quire.topic(name)`);
-    if (typeof group !== "string") refuse("group", `group is ${shown(group)}; name the queue group that runs this job of the flow`);
+    const {
+      topic,
+      group = parent?.record.topic === topic?.name ? parent?.group : undefined,
+      value,
+      children = [],
+      onFailure = "fail",
+      ...options
+    } = flow;
+    if (typeof topic?.queue !== "function")
+      refuse("topic", `topic is ${shown(topic)}; give each job of the flow the result of quire.topic(name)`);
+    if (typeof group !== "string")
+      refuse("group", `group is ${shown(group)}; name the queue group that runs this job of the flow`);
     if (!Array.isArray(children)) refuse("children", `children is ${shown(children)}; use a list of jobs`);
-    if (!ON_FAILURE.includes(onFailure)) refuse("onFailure", `onFailure is ${shown(onFailure)}; use one of ${ON_FAILURE.join(", ")}`);
+    if (!ON_FAILURE.includes(onFailure))
+      refuse("onFailure", `onFailure is ${shown(onFailure)}; use one of ${ON_FAILURE.join(", ")}`);
     if (parent === undefined && flow.onFailure !== undefined)
       refuse("onFailure", "onFailure is set on the root of the flow; set it on the children that may fail");
-    if (depth > flowLimits.depth) refuse("children", `the flow has more than ${flowLimits.depth} levels, or contains itself; let a handler send the rest`);
-    if (this.#nodes.length === flowLimits.jobs) refuse("children", `the flow has more than ${flowLimits.jobs} jobs; divide it into smaller ones`);
+    if (depth > flowLimits.depth)
+      refuse(
+        "children",
+        `the flow has more than ${flowLimits.depth} levels, or contains itself; let a handler send the rest`,
+      );
+    if (this.#nodes.length === flowLimits.jobs)
+      refuse("children", `the flow has more than ${flowLimits.jobs} jobs; divide it into smaller ones`);
     const record = stage(topic as Topic<unknown>, value, options);
-    const node: Node = { record, number: this.#nodes.length, group, onFailure: ON_FAILURE.indexOf(onFailure), parent, children: [] };
+    const node: Node = {
+      record,
+      number: this.#nodes.length,
+      group,
+      onFailure: ON_FAILURE.indexOf(onFailure),
+      parent,
+      children: [],
+    };
     this.#nodes.push(node);
     for (const child of children) node.children.push(this.#add(child, node, depth + 1, stage));
     // A refusal by a broker would abort the transactions that share the commit.

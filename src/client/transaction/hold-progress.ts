@@ -1,4 +1,7 @@
-/** Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to `participants`. */
+/**
+ * Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to
+ * `participants`.
+ */
 
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
@@ -32,7 +35,12 @@ export function holdOffsets(
   participants: Set<number>,
 ): Promise<Refusal | undefined> {
   const items = requests.filter(({ offset }) => offset !== undefined).map((request): Item => [request]);
-  return hold(calls, producer, { items, toMessage: (some) => ({ offsets: some.map(([{ offset }]) => offset as OffsetProgress) }) }, participants);
+  return hold(
+    calls,
+    producer,
+    { items, toMessage: (some) => ({ offsets: some.map(([{ offset }]) => offset as OffsetProgress) }) },
+    participants,
+  );
 }
 
 export function holdJobs(
@@ -46,10 +54,16 @@ export function holdJobs(
     const results = resultBytesIn(item) === 0 ? [] : item.map(({ job }) => job?.result ?? Buffer.alloc(0));
     return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset), results, error };
   };
-  return hold(calls, producer, { items: byLease(requests), toMessage: (some) => ({ jobs: some.map(jobsOf) }) }, participants);
+  return hold(
+    calls,
+    producer,
+    { items: byLease(requests), toMessage: (some) => ({ jobs: some.map(jobsOf) }) },
+    participants,
+  );
 }
 
-const resultBytesIn = (requests: readonly CommitRequest[]): number => requests.reduce((sum, { job }) => sum + (job?.result?.length ?? 0), 0);
+const resultBytesIn = (requests: readonly CommitRequest[]): number =>
+  requests.reduce((sum, { job }) => sum + (job?.result?.length ?? 0), 0);
 
 function byLease(requests: readonly CommitRequest[]): Item[] {
   const open = new Map<string, [CommitRequest, ...CommitRequest[]]>();
@@ -77,13 +91,20 @@ function byPermission(items: readonly Item[]): Item[][] {
   return [...lists.values()];
 }
 
-async function hold(calls: Calls, producer: RegisteredProducer, { items, toMessage }: Holding, participants: Set<number>): Promise<Refusal | undefined> {
+async function hold(
+  calls: Calls,
+  producer: RegisteredProducer,
+  { items, toMessage }: Holding,
+  participants: Set<number>,
+): Promise<Refusal | undefined> {
   const { producerId, epoch, timeoutMs } = producer;
   const byRequest = new Map<CommitRequest, QuireError>();
   const unasked: Item[][] = [];
   while (items.length > 0) unasked.push(takeMessage(items, transactionLimits.progressPerRequest, resultBytesIn));
   for (let asked = unasked.shift(); asked !== undefined; asked = unasked.shift()) {
-    const answer = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: toMessage(asked) }, { timeoutMs }).catch(toQuireError);
+    const answer = await calls
+      .call(transactionService.AddProgress, { producerId, epoch, progress: toMessage(asked) }, { timeoutMs })
+      .catch(toQuireError);
     // One missing permission refuses the whole call, and must not end the other consumers and workers of this client.
     const parts = answer instanceof QuireError && answer.reason === "PERMISSION_DENIED" ? byPermission(asked) : [];
     if (parts.length > 1) {
@@ -97,7 +118,8 @@ async function hold(calls: Calls, producer: RegisteredProducer, { items, toMessa
       const error = result?.error ? fromStatus(result.error) : toQuireError(answer);
       const lost = new Set(result?.lostOffsets);
       first ??= error;
-      for (const request of item) if (lost.size === 0 || lost.has((request.job as JobProgress).offset)) byRequest.set(request, error);
+      for (const request of item)
+        if (lost.size === 0 || lost.has((request.job as JobProgress).offset)) byRequest.set(request, error);
     });
     if (first !== undefined) return { error: first, byRequest };
   }

@@ -11,7 +11,10 @@ import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
 import type { CommitRequest } from "./commit-request.js";
 import type { StagedRecord } from "./staged-record.js";
 
-/** Chooses the partitions of the records in one attempt. The records of a topic without a key share a partition, which keeps the participants few. */
+/**
+ * Chooses the partitions of the records in one attempt. The records of a topic without a key share a partition, which
+ * keeps the participants few.
+ */
 export class RecordPlacer {
   readonly #metadata: Metadata;
   readonly #random: Random;
@@ -28,9 +31,9 @@ export class RecordPlacer {
   }
 
   /**
-   * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that began without them would hold up the
-   * readers of its other partitions. Returns a record whose topic or partition must be looked up first, and `later` if the attempt has no room for the
-   * partitions or flows of the request.
+   * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that
+   * began without them would hold up the readers of its other partitions. Returns a record whose topic or partition
+   * must be looked up first, and `later` if the attempt has no room for the partitions or flows of the request.
    *
    * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND, INVALID_TRANSACTION, TRANSACTION_TOO_LARGE
    */
@@ -40,7 +43,8 @@ export class RecordPlacer {
     const source = offset ?? job;
     // A deleted source gets no leader again. The attempt begins, and its refusal ends the request.
     const sourceRoute = source && cache.topic(source.topic)?.partitions[source.partition];
-    let isReady = source === undefined || sourceRoute === undefined || cache.leader(source.topic, source.partition) !== undefined;
+    let isReady =
+      source === undefined || sourceRoute === undefined || cache.leader(source.topic, source.partition) !== undefined;
     const participants = new Set<unknown>();
     if (source !== undefined) participants.add(sourceRoute ?? source);
     let previous: StagedRecord | undefined;
@@ -52,12 +56,14 @@ export class RecordPlacer {
       if (route === undefined) return record;
       if (record.job !== undefined) checkLevel(record.job, cache.featureLevel);
       const partitions = route.partitions.length;
-      if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0)) throw partitionNotFound(topic, partition, partitions);
+      if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0))
+        throw partitionNotFound(topic, partition, partitions);
       if (partition !== undefined && partition >= partitions) return record;
       const bytesMax = recordBytesMaxOf(cache, route);
       if (record.bytes > bytesMax) record.dropTraceHeaders();
       if (record.bytes > bytesMax) throw recordTooLarge(topic, record.bytes, bytesMax);
-      record.partition = partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
+      record.partition =
+        partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
       if (previous?.partition !== record.partition || previous.topic !== topic) {
         isReady &&= cache.leader(topic, record.partition) !== undefined;
         participants.add(route.partitions[record.partition]);
@@ -66,7 +72,8 @@ export class RecordPlacer {
     }
     if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
     for (const { flow } of records) {
-      if (flow !== undefined && cache.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(cache.featureLevel, "flows");
+      if (flow !== undefined && cache.featureLevel < JOB_FEATURES_LEVEL)
+        throw jobFeaturesNotEnabled(cache.featureLevel, "flows");
       flow?.link(this.#random.uuid());
     }
     if (!isReady) return "leaderless";
@@ -75,7 +82,10 @@ export class RecordPlacer {
     return this.#admit(participants);
   }
 
-  /** Returns false if a flow has an id of another request. That request may still fail, so it must not make the flow fail. */
+  /**
+   * Returns false if a flow has an id of another request. That request may still fail, so it must not make the flow
+   * fail.
+   */
   #claimIds(records: readonly StagedRecord[]): boolean {
     if (records.some(({ topic, job }) => job?.flow != null && this.#jobIds.has(`${topic}/${job.jobId}`))) return false;
     for (const { topic, job } of records) if (job?.jobId) this.#jobIds.add(`${topic}/${job.jobId}`);
@@ -94,7 +104,8 @@ export class RecordPlacer {
     let partition = this.#keyless.get(topic);
     if (partition !== undefined) return partition;
     partition = this.#random.below(partitions);
-    for (let tried = 1; tried < partitions && this.#metadata.cache.leader(topic, partition) === undefined; tried++) partition = (partition + 1) % partitions;
+    for (let tried = 1; tried < partitions && this.#metadata.cache.leader(topic, partition) === undefined; tried++)
+      partition = (partition + 1) % partitions;
     this.#keyless.set(topic, partition);
     return partition;
   }
@@ -109,11 +120,13 @@ function checkLevel(job: JobOptions, featureLevel: number): void {
 const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireError =>
   new QuireError(
     "INVALID_TRANSACTION",
-    `topic ${topic} is from a client of cluster ${clusterId}, but the transaction runs in cluster ${ownId}; use topic.send for other clusters`,
+    `topic ${topic} is from a client of cluster ${clusterId}, but the transaction runs in cluster ${ownId}; ` +
+      "use topic.send for other clusters",
   );
 
 const tooManyPartitions = (count: number): QuireError =>
   new QuireError(
     "TRANSACTION_TOO_LARGE",
-    `the transaction would have ${count} partitions, and the limit is ${transactionLimits.participants}; divide it into smaller ones`,
+    `the transaction would have ${count} partitions, and the limit is ${transactionLimits.participants}; ` +
+      "divide it into smaller ones",
   );

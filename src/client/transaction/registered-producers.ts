@@ -34,7 +34,10 @@ export interface RegisteredProducersParts {
   readonly named: () => Promise<ProducerEpochs | undefined>;
 }
 
-/** The time limit of the first request to a coordinator. It doubles with each further one. A broker that hangs is replaced within about this time. */
+/**
+ * The time limit of the first request to a coordinator. It doubles with each further one. A broker that hangs is
+ * replaced within about this time.
+ */
 const CALL_MS_MIN = 1_000;
 
 /** Registers the producers for the transactions of one client, reuses them, and ends their transactions. */
@@ -51,11 +54,20 @@ export class RegisteredProducers {
     const { ports, metadata, options } = this.#parts;
     const usedMs = ports.clock.wallMs();
     const named = await this.#parts.named();
-    this.#idle = this.#idle.filter((idle) => Math.abs(usedMs - idle.usedMs) < transactionLimits.producerReuseMs && idle.named === named);
+    this.#idle = this.#idle.filter(
+      (idle) => Math.abs(usedMs - idle.usedMs) < transactionLimits.producerReuseMs && idle.named === named,
+    );
     const at = this.#idle.findLastIndex((idle) => idle.timeoutMs === timeoutMs);
     if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
-    const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);
-    const request = { timeoutMs, description, namedProducerId: named?.producerId, namedProducerEpoch: named?.firstEpoch };
+    const description = (
+      options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`
+    ).slice(0, limits.topicNameLength);
+    const request = {
+      timeoutMs,
+      description,
+      namedProducerId: named?.producerId,
+      namedProducerEpoch: named?.firstEpoch,
+    };
     const { producerId, coordinator } = await metadata.calls
       .callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs })
       .catch((thrown: unknown) => {
@@ -67,15 +79,22 @@ export class RegisteredProducers {
   /**
    * Commits the present transaction of a producer. Repeats the request for `deliveryTimeoutMs`.
    *
-   * @throws QuireError WRITE_OUTCOME_UNKNOWN; TRANSACTION_ABORTED if another attempt can help; otherwise the reason why none can
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN; TRANSACTION_ABORTED if another attempt can help; otherwise the reason why
+   *   none can
    */
   async commit(producer: RegisteredProducer, participants: readonly number[]): Promise<void> {
     const { options, ports, closing } = this.#parts;
     const deadlineMs = ports.clock.monotonicMs() + options.deliveryTimeoutMs;
     for (let attempt = 1; ; attempt++) {
-      const error = await this.#end(producer, true, participants, Math.min(options.requestTimeoutMs, CALL_MS_MIN * 2 ** (attempt - 1)));
+      const error = await this.#end(
+        producer,
+        true,
+        participants,
+        Math.min(options.requestTimeoutMs, CALL_MS_MIN * 2 ** (attempt - 1)),
+      );
       if (error === undefined) return;
-      if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? fenced(options.producer, error) : aborted(error);
+      if (error.reason === "PRODUCER_FENCED")
+        throw (await this.#parts.named()) === producer.named ? fenced(options.producer, error) : aborted(error);
       if (error.reason === "TRANSACTION_ABORTED" || error.reason === "INVALID_FIELD") throw error;
       // A coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
       const isFinal = error.reason === "PRODUCER_NOT_FOUND" || isRefusal(error) || closing.aborted;
@@ -90,10 +109,16 @@ export class RegisteredProducers {
   }
 
   /**
-   * Returns the error of the request. A producer is used again only if the request has succeeded. After a refused commit, its next epochs may be aborted too:
-   * anybody who writes with its id and a later epoch makes that epoch time out, which aborts all earlier ones.
+   * Returns the error of the request. A producer is used again only if the request has succeeded. After a refused
+   * commit, its next epochs may be aborted too: anybody who writes with its id and a later epoch makes that epoch time
+   * out, which aborts all earlier ones.
    */
-  async #end(producer: RegisteredProducer, commit: boolean, participants: readonly number[], timeoutMs: number): Promise<QuireError | undefined> {
+  async #end(
+    producer: RegisteredProducer,
+    commit: boolean,
+    participants: readonly number[],
+    timeoutMs: number,
+  ): Promise<QuireError | undefined> {
     const { metadata, streams, ports } = this.#parts;
     const { producerId, epoch } = producer;
     // Every broker forwards the request.
@@ -116,7 +141,8 @@ export class RegisteredProducers {
 const fenced = (name: string, cause: unknown): QuireError =>
   new QuireError(
     "PRODUCER_FENCED",
-    `the transaction has no effect, because another client has taken over the producer name ${name}; connect again to take it back`,
+    `the transaction has no effect, because another client has taken over the producer name ${name}; ` +
+      "connect again to take it back",
     {
       cause,
     },
@@ -127,7 +153,8 @@ const aborted = (cause: QuireError): QuireError => new QuireError("TRANSACTION_A
 const outcomeUnknown = (cause: QuireError): QuireError =>
   new QuireError(
     "WRITE_OUTCOME_UNKNOWN",
-    `the transaction may or may not be committed, completely in either case; its coordinator did not answer: ${cause.message}`,
+    "the transaction may or may not be committed, completely in either case; " +
+      `its coordinator did not answer: ${cause.message}`,
     {
       cause,
     },

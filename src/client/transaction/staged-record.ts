@@ -11,11 +11,12 @@ const SHARED_BYTES_MAX = STAGING_BLOCK_BYTES / 8;
 const NO_HEADERS: readonly HeaderContent[] = [];
 const RELEASED = Symbol("released");
 
-const ownBytes = <Given>(content: Given): Given | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);
+const ownBytes = <Given>(content: Given): Given | Buffer =>
+  content instanceof Uint8Array ? Buffer.from(content) : content;
 
 /**
- * A record that waits for the commit of its transaction. It has copies of all bytes, because the program may reuse its buffers meanwhile. Records outlive
- * garbage collections while they wait, so a plain one is a single object.
+ * A record that waits for the commit of its transaction. It has copies of all bytes, because the program may reuse its
+ * buffers meanwhile. Records outlive garbage collections while they wait, so a plain one is a single object.
  *
  * @internal
  */
@@ -43,12 +44,18 @@ export class StagedRecord implements OutgoingRecord {
   readonly #start: number = 0;
   readonly #end: number = 0;
 
-  constructor(topic: string, { key, value, headers, timestampMs, partition, job, untraced }: WriteRequest, bytes: number, clusterId?: string) {
+  constructor(
+    topic: string,
+    { key, value, headers, timestampMs, partition, job, untraced }: WriteRequest,
+    bytes: number,
+    clusterId?: string,
+  ) {
     this.topic = topic;
     this.clusterId = clusterId;
     this.bytes = bytes;
     this.key = ownBytes(key);
-    this.headers = headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
+    this.headers =
+      headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
     this.#ownHeaders = (untraced?.headers ?? headers).length;
     this.timestampMs = timestampMs;
     this.job = job;
@@ -78,7 +85,9 @@ export class StagedRecord implements OutgoingRecord {
   get request(): WriteRequest {
     const { key, value, headers, timestampMs, chosenPartition, job } = this;
     const request = { key, value, headers, timestampMs, partition: chosenPartition, job };
-    return headers.length === this.#ownHeaders ? request : { ...request, untraced: { ...request, headers: headers.slice(0, this.#ownHeaders) } };
+    return headers.length === this.#ownHeaders
+      ? request
+      : { ...request, untraced: { ...request, headers: headers.slice(0, this.#ownHeaders) } };
   }
 
   /** Gives up the value, whose memory other records may then use. */

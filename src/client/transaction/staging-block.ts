@@ -9,8 +9,9 @@ let open: StagingBlock | undefined;
 const spare: WeakRef<StagingBlock>[] = [];
 
 /**
- * Memory for the values of staged records. Values share blocks, because allocating a buffer costs more than copying some kilobytes. Blocks are reused, because
- * they live long enough to become old objects, and V8 collects its whole heap for every few dozen megabytes of such buffers.
+ * Memory for the values of staged records. Values share blocks, because allocating a buffer costs more than copying
+ * some kilobytes. Blocks are reused, because they live long enough to become old objects, and V8 collects its whole
+ * heap for every few dozen megabytes of such buffers.
  *
  * A block with a value that is never released is not reused. The garbage collector frees it.
  *
@@ -22,7 +23,10 @@ export class StagingBlock {
   end = 0;
   #values = 0;
 
-  /** Copies a value into a block, and returns that block. The copy ends at `end`, and does not change until it is released. */
+  /**
+   * Copies a value into a block, and returns that block. The copy ends at `end`, and does not change until it is
+   * released.
+   */
   static add(value: Uint8Array): StagingBlock {
     if (open === undefined || open.end + value.length > STAGING_BLOCK_BYTES) open = emptyBlock();
     open.memory.set(value, open.end);

@@ -14,9 +14,14 @@ import type { StagedRecord } from "./staged-record.js";
 import { Transaction, withValidations } from "./transaction.js";
 
 export interface TransactionOptions {
-  /** The time in milliseconds that the function may take. It holds up no reader meanwhile. 1 to 900,000; default 15,000. */
+  /**
+   * The time in milliseconds that the function may take. It holds up no reader meanwhile. 1 to 900,000; default 15,000.
+   */
   readonly timeoutMs?: number;
-  /** Aborts the transaction, which then rejects with the signal's reason. A transaction that is already being committed ends as if there were no signal. */
+  /**
+   * Aborts the transaction, which then rejects with the signal's reason. A transaction that is already being committed
+   * ends as if there were no signal.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -35,10 +40,16 @@ export class TransactionRunner {
   readonly #committer: Committer;
   readonly #clock: Clock;
   readonly #options: ClientOptions;
-  /** Finds nested transactions. It is enabled only while a function runs, because it slows down all promises of the process in Node 20. */
+  /**
+   * Finds nested transactions. It is enabled only while a function runs, because it slows down all promises of the
+   * process in Node 20.
+   */
   readonly #enclosing = new AsyncLocalStorage<Transaction>();
   readonly #running = new Set<Transaction>();
-  /** Whether the handler of a transactional consumer or worker is being called. Following it beyond its first `await` would cost too much for each record. */
+  /**
+   * Whether the handler of a transactional consumer or worker is being called. Following it beyond its first `await`
+   * would cost too much for each record.
+   */
   #isInHandler = false;
   #isStopped = false;
   #whenIdle: (() => void) | undefined;
@@ -50,8 +61,8 @@ export class TransactionRunner {
   }
 
   /**
-   * Returns a handler that refuses transactions of its own, because they would be repeated with each call. It ends when the records of its transaction are
-   * validated.
+   * Returns a handler that refuses transactions of its own, because they would be repeated with each call. It ends when
+   * the records of its transaction are validated.
    */
   guard<First, Second>(
     handler: (first: First, second: Second) => unknown,
@@ -78,7 +89,10 @@ export class TransactionRunner {
     await this.#committer.stop();
   }
 
-  async run<Returned>(run: (tx: Transaction) => Returned | PromiseLike<Returned>, options: TransactionOptions): Promise<TransactionResult<Returned>> {
+  async run<Returned>(
+    run: (tx: Transaction) => Returned | PromiseLike<Returned>,
+    options: TransactionOptions,
+  ): Promise<TransactionResult<Returned>> {
     if (typeof run !== "function") refuse("run", `a transaction needs a function, not ${typeof run}`);
     checkNames("transaction", options, ["timeoutMs", "signal"]);
     const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? TIMEOUT.value, TIMEOUT);
@@ -92,7 +106,9 @@ export class TransactionRunner {
     this.#running.add(tx);
     try {
       const returned = withValidations(this.#enclosing.run(tx, run, tx), () => tx);
-      value = isThenable(returned) ? await this.#within(returned as PromiseLike<Returned>, timeoutMs, signal) : (returned as Returned);
+      value = isThenable(returned)
+        ? await this.#within(returned as PromiseLike<Returned>, timeoutMs, signal)
+        : (returned as Returned);
     } finally {
       tx.end();
       this.#running.delete(tx);
@@ -105,7 +121,11 @@ export class TransactionRunner {
     return { value, records: tx.records.map(resultOf) };
   }
 
-  #within<Returned>(returned: PromiseLike<Returned>, timeoutMs: number, signal: AbortSignal | undefined): Promise<Returned> {
+  #within<Returned>(
+    returned: PromiseLike<Returned>,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Returned> {
     let stopListening = (): void => {};
     let cancel = (): void => {};
     const ended = new Promise<Returned>((resolve, reject) => {
@@ -138,8 +158,12 @@ const resultOf = ({ partition, offset, timestampMs, duplicateOf }: StagedRecord)
 const nested = (): QuireError =>
   new QuireError(
     "INVALID_TRANSACTION",
-    "a transaction cannot begin inside another one or a transactional handler, because they would commit separately; use the outer tx instead",
+    "a transaction cannot begin inside another one or a transactional handler, " +
+      "because they would commit separately; use the outer tx instead",
   );
 
 const abandoned = (timeoutMs: number): QuireError =>
-  new QuireError("TRANSACTION_ABORTED", `the function of the transaction did not end within ${timeoutMs} ms (timeoutMs); none of its records was sent`);
+  new QuireError(
+    "TRANSACTION_ABORTED",
+    `the function of the transaction did not end within ${timeoutMs} ms (timeoutMs); none of its records was sent`,
+  );

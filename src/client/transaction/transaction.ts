@@ -18,12 +18,18 @@ export type TransactionSendOptions = Omit<SendOptions, "signal">;
 /** Keeps the compiler from widening `Value` to fit a wrong value, like `NoInfer` of TypeScript 5.4. */
 type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
 
-/** The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a failure of the cluster. */
+/**
+ * The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a
+ * failure of the cluster.
+ */
 const RECORDS_MAX = 1_000_000;
 const BYTES_MAX = 64 * MIB;
 const NAMES = ["key", "headers", "timestampMs", "partition", ...JOB_NAMES];
 
-/** Collects records that are written together or not at all. It is valid until the function or handler that has received it ends. */
+/**
+ * Collects records that are written together or not at all. It is valid until the function or handler that has received
+ * it ends.
+ */
 export class Transaction {
   /** @internal */
   readonly records: StagedRecord[] = [];
@@ -36,19 +42,27 @@ export class Transaction {
   #validations: Promise<QuireError | undefined>[] | undefined;
 
   /**
-   * Adds a record. Nothing is sent before the function or handler has ended, so there is nothing to await. If an asynchronous validator refuses the value,
-   * the function or handler counts as having thrown that error at its end.
+   * Adds a record. Nothing is sent before the function or handler has ended, so there is nothing to await. If an
+   * asynchronous validator refuses the value, the function or handler counts as having thrown that error at its end.
    *
-   * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD,
-   * SCHEMA_VIOLATION
+   * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE,
+   *   INVALID_SETTING, INVALID_FIELD, SCHEMA_VIOLATION
    */
-  send<Value, Input = Value>(topic: Topic<Value, Input>, value: Exactly<Input>, options: TransactionSendOptions = {}): void {
+  send<Value, Input = Value>(
+    topic: Topic<Value, Input>,
+    value: Exactly<Input>,
+    options: TransactionSendOptions = {},
+  ): void {
     checkTopic(topic);
     checkNames("tx.send", options, NAMES);
     this.add(topic.name, topic.prepare(value, options), topic.clusterId, topic.recordBytesMax);
   }
 
-  /** Adds the records of a flow, like `Quire.sendFlow`. If it throws, it has added none. @throws QuireError the errors of `send` */
+  /**
+   * Adds the records of a flow, like `Quire.sendFlow`. If it throws, it has added none.
+   *
+   * @throws QuireError the errors of `send`
+   */
   sendFlow(flow: Flow): void {
     this.addFlow(flow);
   }
@@ -69,7 +83,11 @@ export class Transaction {
   }
 
   /** Adds a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
-  sendTombstone<Value, Input = Value>(topic: Topic<Value, Input>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): void {
+  sendTombstone<Value, Input = Value>(
+    topic: Topic<Value, Input>,
+    key: Key,
+    options: Omit<TransactionSendOptions, "key"> = {},
+  ): void {
     checkTopic(topic);
     this.send(topic.withoutValues(), undefined, withTombstoneKey(key, options));
   }
@@ -90,7 +108,11 @@ export class Transaction {
     }
   }
 
-  /** Ends the transaction. Returns a promise if validators are still running, which rejects if one refuses its value. @internal */
+  /**
+   * Ends the transaction. Returns a promise if validators are still running, which rejects if one refuses its value.
+   *
+   * @internal
+   */
   validated(): Promise<void> | undefined {
     this.end();
     return this.#validations && firstRefusal(this.#validations);
@@ -125,16 +147,19 @@ export function withValidations(returned: unknown, txOf: () => Transaction | und
 
 function checkTopic<Value, Input>(topic: Topic<Value, Input>): void {
   if (isThenable(topic)) refuse("topic", "the topic is a promise; await it, and pass its result");
-  if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${shown(topic)}`);
+  if (typeof topic?.prepare !== "function")
+    refuse("topic", `the topic must be the result of quire.topic(name), not ${shown(topic)}`);
 }
 
 const usedAfterEnd = (topic: string): QuireError =>
   new QuireError(
     "INVALID_TRANSACTION",
-    `the record for topic ${topic} was not sent, because its transaction has ended; use tx only until its function returns, and await everything that uses it`,
+    `the record for topic ${topic} was not sent, because its transaction has ended; ` +
+      "use tx only until its function returns, and await everything that uses it",
   );
 
-const tooLarge = (size: string): QuireError => new QuireError("TRANSACTION_TOO_LARGE", `the transaction would have ${size}; divide it into smaller ones`);
+const tooLarge = (size: string): QuireError =>
+  new QuireError("TRANSACTION_TOO_LARGE", `the transaction would have ${size}; divide it into smaller ones`);
 
 /** @internal */
 export const notTransactional = (call: "consume" | "work"): QuireError =>

@@ -29,8 +29,8 @@ export interface WriteFailure {
 }
 
 /**
- * Writes placed records in the present transaction of a producer, sets their offsets, and adds their partitions to `participants`. Resolves when all are
- * acknowledged, or at the first failure, after which nothing more is sent.
+ * Writes placed records in the present transaction of a producer, sets their offsets, and adds their partitions to
+ * `participants`. Resolves when all are acknowledged, or at the first failure, after which nothing more is sent.
  */
 export function writeRecords(
   parts: WriteParts,
@@ -59,7 +59,12 @@ export function writeRecords(
       const completion = new PartitionCompletion(records, attempt, (error) =>
         error === undefined ? --unwritten === 0 && resolve(undefined) : fail(first, forTransaction(first, error)),
       );
-      const transaction: TransactionOfPartition = { epochs, timeoutMs, onAccepted: (id) => participants.add(id), onGap: () => fail(first, gap(first)) };
+      const transaction: TransactionOfPartition = {
+        epochs,
+        timeoutMs,
+        onAccepted: (id) => participants.add(id),
+        onGap: () => fail(first, gap(first)),
+      };
       const sender = parts.producer.partition(first.topic, first.partition, transaction);
       senders.push(sender);
       append(parts, sender, records, completion);
@@ -68,10 +73,16 @@ export function writeRecords(
 }
 
 /**
- * Briefly waits for the batches in flight, and keeps them from being repeated. The abort then names all participants. An unnamed one would keep its job ids
- * locked until it asks the coordinator.
+ * Briefly waits for the batches in flight, and keeps them from being repeated. The abort then names all participants.
+ * An unnamed one would keep its job ids locked until it asks the coordinator.
  */
-function stopSenders(clock: Clock, senders: readonly PartitionProducer[], error: QuireError, done: () => void, leftMs = STOP_MS_MAX): void {
+function stopSenders(
+  clock: Clock,
+  senders: readonly PartitionProducer[],
+  error: QuireError,
+  done: () => void,
+  leftMs = STOP_MS_MAX,
+): void {
   clock.after(STOP_STEP_MS, () => {
     for (const sender of senders) sender.rejectWaiting(error);
     if (leftMs <= 0 || senders.every(({ isEmpty }) => isEmpty)) done();
@@ -83,18 +94,26 @@ function byPartition(requests: readonly CommitRequest[]): StagedRecord[][] {
   const topics = new Map<string, Map<number, StagedRecord[]>>();
   for (const { records } of requests) {
     for (const record of records) {
-      const partitions = topics.get(record.topic) ?? (topics.set(record.topic, new Map()).get(record.topic) as Map<number, StagedRecord[]>);
+      const partitions =
+        topics.get(record.topic) ??
+        (topics.set(record.topic, new Map()).get(record.topic) as Map<number, StagedRecord[]>);
       if (partitions.get(record.partition)?.push(record) === undefined) partitions.set(record.partition, [record]);
     }
   }
   return [...topics.values()].flatMap((partitions) => [...partitions.values()]);
 }
 
-function append({ metadata, clock, batchBytes }: WriteParts, sender: PartitionProducer, records: readonly StagedRecord[], completion: Completion): void {
+function append(
+  { metadata, clock, batchBytes }: WriteParts,
+  sender: PartitionProducer,
+  records: readonly StagedRecord[],
+  completion: Completion,
+): void {
   const route = metadata.cache.topic(sender.topic);
   const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(metadata.cache, route);
   const sentMs = clock.monotonicMs();
-  for (const record of records) sender.append(record, completion, { sentMs, bytesAtMost: record.bytes, batchBytesMax, batchBytes, lingerMs: 0 });
+  for (const record of records)
+    sender.append(record, completion, { sentMs, bytesAtMost: record.bytes, batchBytesMax, batchBytes, lingerMs: 0 });
   sender.closeBatch();
 }
 
@@ -105,13 +124,23 @@ class PartitionCompletion implements Completion {
   readonly #done: (error: QuireError | undefined) => void;
   #acknowledged = 0;
 
-  constructor(records: readonly StagedRecord[], attempt: { readonly hasFailed: boolean }, done: (error: QuireError | undefined) => void) {
+  constructor(
+    records: readonly StagedRecord[],
+    attempt: { readonly hasFailed: boolean },
+    done: (error: QuireError | undefined) => void,
+  ) {
     this.#records = records;
     this.#attempt = attempt;
     this.#done = done;
   }
 
-  acknowledged(_partition: number, baseOffset: number, count: number, duplicateOf?: number, appendTimeMs?: number): void {
+  acknowledged(
+    _partition: number,
+    baseOffset: number,
+    count: number,
+    duplicateOf?: number,
+    appendTimeMs?: number,
+  ): void {
     // The records may already have their offsets from the next attempt.
     if (this.#attempt.hasFailed) return;
     (this.#records[this.#acknowledged] as StagedRecord).duplicateOf = duplicateOf;
@@ -128,7 +157,10 @@ class PartitionCompletion implements Completion {
   }
 }
 
-/** Rewords the error of a producer. The records of a failed attempt never count, and its time limit is not `deliveryTimeoutMs`. */
+/**
+ * Rewords the error of a producer. The records of a failed attempt never count, and its time limit is not
+ * `deliveryTimeoutMs`.
+ */
 function forTransaction({ topic, partition }: StagedRecord, error: QuireError): QuireError {
   const { reason, details, cause } = error;
   const message =

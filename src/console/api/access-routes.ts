@@ -8,18 +8,30 @@ import { listRoute } from "./list-route.js";
 import type { ListedToken, ListedUser } from "./messages.js";
 import { changeRoute, type Route } from "./routes.js";
 
-const QUOTA_LIMITS = ["bytesInPerSecond", "bytesOutPerSecond", "recordsInPerSecond", "recordsOutPerSecond", "requestsPerSecond", "connections"];
+const QUOTA_LIMITS = [
+  "bytesInPerSecond",
+  "bytesOutPerSecond",
+  "recordsInPerSecond",
+  "recordsOutPerSecond",
+  "requestsPerSecond",
+  "connections",
+];
 
-const listUsers = async (quire: Quire): Promise<ListedUser[]> => (await quire.security.users()).map((user) => ({ ...user, tokens: user.tokens.length }));
+const listUsers = async (quire: Quire): Promise<ListedUser[]> =>
+  (await quire.security.users()).map((user) => ({ ...user, tokens: user.tokens.length }));
 
 const listTokens = async (quire: Quire): Promise<ListedToken[]> =>
   (await quire.security.users()).flatMap(({ name, tokens }) => tokens.map((token) => ({ ...token, user: name })));
 
 const rolesOf = (fields: Fields): string[] | undefined =>
-  fields.list("roles", accessLimits.rolesPerUser)?.map((role) => (typeof role === "string" ? role : fields.refuse("roles", "use a list of names")));
+  fields
+    .list("roles", accessLimits.rolesPerUser)
+    ?.map((role) => (typeof role === "string" ? role : fields.refuse("roles", "use a list of names")));
 
 const rulesOf = (fields: Fields, name: string): AccessRule[] =>
-  (fields.objects(name, accessLimits.rulesPerRequest, ["principal", "deny", "operation", "resource", "name"]) ?? []).map((rule) => ({
+  (
+    fields.objects(name, accessLimits.rulesPerRequest, ["principal", "deny", "operation", "resource", "name"]) ?? []
+  ).map((rule) => ({
     principal: rule.requiredText("principal"),
     deny: rule.required("deny", rule.flag("deny")),
     operation: rule.required("operation", rule.oneOf("operation", [...OPERATIONS, "all"])),
@@ -28,15 +40,28 @@ const rulesOf = (fields: Fields, name: string): AccessRule[] =>
   }));
 
 const createUser = (quire: Quire, fields: Fields) =>
-  quire.security.createUser(fields.requiredText("name"), given({ password: fields.text("password"), roles: rolesOf(fields) }));
+  quire.security.createUser(
+    fields.requiredText("name"),
+    given({ password: fields.text("password"), roles: rolesOf(fields) }),
+  );
 
 function updateUser(quire: Quire, fields: Fields) {
-  const [password, keepOldPasswordMs] = [fields.isNull("password") ? null : fields.text("password"), fields.wholeNumber("keepOldPasswordMs")];
-  return quire.security.updateUser(fields.requiredText("name"), given({ password, keepOldPasswordMs, roles: rolesOf(fields) }));
+  const [password, keepOldPasswordMs] = [
+    fields.isNull("password") ? null : fields.text("password"),
+    fields.wholeNumber("keepOldPasswordMs"),
+  ];
+  return quire.security.updateUser(
+    fields.requiredText("name"),
+    given({ password, keepOldPasswordMs, roles: rolesOf(fields) }),
+  );
 }
 
 async function createToken(quire: Quire, fields: Fields): Promise<CreatedToken> {
-  const options = given({ description: fields.text("description"), lifetimeMs: fields.wholeNumber("lifetimeMs"), accessKey: fields.flag("accessKey") });
+  const options = given({
+    description: fields.text("description"),
+    lifetimeMs: fields.wholeNumber("lifetimeMs"),
+    accessKey: fields.flag("accessKey"),
+  });
   const token = await quire.security.createToken({ user: fields.requiredText("user"), ...options });
   // The secret is not enumerable.
   return { ...token, secret: token.secret };
@@ -44,21 +69,35 @@ async function createToken(quire: Quire, fields: Fields): Promise<CreatedToken> 
 
 async function setQuota(quire: Quire, fields: Fields): Promise<void> {
   const [user, clientId] = [fields.requiredText("user"), fields.requiredText("clientId")];
-  if (fields.flag("isNew") && (await quire.security.quotas()).some((quota) => quota.user === user && quota.clientId === clientId)) {
+  if (
+    fields.flag("isNew") &&
+    (await quire.security.quotas()).some((quota) => quota.user === user && quota.clientId === clientId)
+  ) {
     throw new HttpError(409, "this user and client id have a quota already; change it in the list");
   }
-  await quire.security.setQuota({ user, clientId, ...Object.fromEntries(QUOTA_LIMITS.map((name) => [name, fields.wholeNumber(name) ?? 0])) });
+  await quire.security.setQuota({
+    user,
+    clientId,
+    ...Object.fromEntries(QUOTA_LIMITS.map((name) => [name, fields.wholeNumber(name) ?? 0])),
+  });
 }
 
-const hasPassword = (body: unknown): boolean => typeof body === "object" && body !== null && "password" in body && body.password !== null;
+const hasPassword = (body: unknown): boolean =>
+  typeof body === "object" && body !== null && "password" in body && body.password !== null;
 
 export const accessRoutes: readonly Route[] = [
   listRoute("/users", listUsers, ({ name, roles }) => [name, ...roles]),
   { ...changeRoute("/users", ["name", "password", "roles"], createUser), carriesSecret: hasPassword },
-  { ...changeRoute("/users/update", ["name", "password", "keepOldPasswordMs", "roles"], updateUser), carriesSecret: hasPassword },
+  {
+    ...changeRoute("/users/update", ["name", "password", "keepOldPasswordMs", "roles"], updateUser),
+    carriesSecret: hasPassword,
+  },
   changeRoute("/users/delete", ["name"], (quire, fields) => quire.security.deleteUser(fields.requiredText("name"))),
   listRoute("/tokens", listTokens, ({ id, user, description }) => [id, user, description]),
-  { ...changeRoute("/tokens", ["user", "description", "lifetimeMs", "accessKey"], createToken), carriesSecret: () => true },
+  {
+    ...changeRoute("/tokens", ["user", "description", "lifetimeMs", "accessKey"], createToken),
+    carriesSecret: () => true,
+  },
   changeRoute("/tokens/delete", ["user", "id"], (quire, fields) =>
     quire.security.deleteToken(fields.requiredText("id"), { user: fields.requiredText("user") }),
   ),
@@ -67,7 +106,9 @@ export const accessRoutes: readonly Route[] = [
     (quire) => quire.security.rules(),
     ({ principal, resource, name }) => [principal, `${resource} ${name}`],
   ),
-  changeRoute("/rules", ["add", "remove"], (quire, fields) => quire.security.changeRules({ add: rulesOf(fields, "add"), remove: rulesOf(fields, "remove") })),
+  changeRoute("/rules", ["add", "remove"], (quire, fields) =>
+    quire.security.changeRules({ add: rulesOf(fields, "add"), remove: rulesOf(fields, "remove") }),
+  ),
   listRoute(
     "/quotas",
     (quire) => quire.security.quotas(),

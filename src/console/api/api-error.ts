@@ -41,9 +41,15 @@ export interface ErrorAnswer {
 export function errorAnswer(thrown: unknown): ErrorAnswer {
   if (thrown instanceof QuireError) {
     // These two concern the connection from the console to a broker, so other credentials would not help.
-    const status = thrown.reason === "TLS_FAILED" || thrown.reason === "ENCRYPTION_REQUIRED" ? 502 : HTTP_STATUS[thrown.status];
+    const status =
+      thrown.reason === "TLS_FAILED" || thrown.reason === "ENCRYPTION_REQUIRED" ? 502 : HTTP_STATUS[thrown.status];
     return { status, error: { reason: thrown.reason, message: thrown.message }, isUnexpected: false };
   }
-  if (thrown instanceof HttpError) return { status: thrown.status, error: { reason: "HTTP", message: thrown.message }, isUnexpected: false };
-  return { status: 500, error: { reason: "INTERNAL", message: "the console has failed; the log of the broker has the cause" }, isUnexpected: true };
+  if (thrown instanceof HttpError)
+    return { status: thrown.status, error: { reason: "HTTP", message: thrown.message }, isUnexpected: false };
+  return {
+    status: 500,
+    error: { reason: "INTERNAL", message: "the console has failed; the log of the broker has the cause" },
+    isUnexpected: true,
+  };
 }

@@ -1,7 +1,14 @@
 import { CLEANUPS } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import { TIMESTAMP_TYPES } from "../../base/topics/timestamp-type.js";
-import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
+import type {
+  CreateTopicOptions,
+  Quire,
+  ResetGroupOptions,
+  ResetPartition,
+  TopicSettings,
+  UpdateTopicOptions,
+} from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
 import { kafkaGroupOf } from "./read-routes.js";
@@ -14,11 +21,15 @@ const TOPICS_PER_RESET = 1_000;
 /** The requests that change topics and groups. */
 export const changeRoutes: readonly Route[] = [
   changeRoute("/topics", CREATE_FIELDS, createTopic),
-  changeRoute("/topics/:topic/update", UPDATE_FIELDS, (quire, fields, { topic }) => quire.topic(topic).update(updateOptions(fields))),
+  changeRoute("/topics/:topic/update", UPDATE_FIELDS, (quire, fields, { topic }) =>
+    quire.topic(topic).update(updateOptions(fields)),
+  ),
   changeRoute("/topics/:topic/delete", [], (quire, _, { topic }) => quire.topic(topic).delete()),
   changeRoute("/topics/:topic/trim", ["partition", "beforeOffset"], async (quire, fields, { topic }) => {
     const [partition, beforeOffset] = [fields.wholeNumber("partition"), fields.wholeNumber("beforeOffset")];
-    await quire.topic(topic).trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
+    await quire
+      .topic(topic)
+      .trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
   }),
   changeRoute("/topics/:topic/trim-all", [], async (quire, _, request) => {
     const topic = quire.topic(request.topic);
@@ -26,11 +37,23 @@ export const changeRoutes: readonly Route[] = [
   }),
   changeRoute("/topics/:topic/move-leader", ["partition", "nodeId"], (quire, fields, { topic }) => {
     const [partition, nodeId] = [fields.wholeNumber("partition"), fields.wholeNumber("nodeId", { min: 1 })];
-    return quire.topic(topic).transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
+    return quire
+      .topic(topic)
+      .transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
   }),
-  { kind: "change", path: "/groups/:group/reset", run: (quire, { group, body }) => resetGroup(quire, { group, kafka: false }, body) },
-  { kind: "change", path: "/kafka-group/reset", run: (quire, { query, body }) => resetGroup(quire, { group: kafkaGroupOf(query), kafka: true }, body) },
-  changeRoute("/kafka-group/delete", [], (quire, _, { query }) => quire.groups().delete(kafkaGroupOf(query), { kafka: true })),
+  {
+    kind: "change",
+    path: "/groups/:group/reset",
+    run: (quire, { group, body }) => resetGroup(quire, { group, kafka: false }, body),
+  },
+  {
+    kind: "change",
+    path: "/kafka-group/reset",
+    run: (quire, { query, body }) => resetGroup(quire, { group: kafkaGroupOf(query), kafka: true }, body),
+  },
+  changeRoute("/kafka-group/delete", [], (quire, _, { query }) =>
+    quire.groups().delete(kafkaGroupOf(query), { kafka: true }),
+  ),
   changeRoute("/groups/:group/delete", [], (quire, _, { group }) => quire.groups().delete(group)),
 ];
 
@@ -41,13 +64,19 @@ function createTopic(quire: Quire, fields: Fields) {
 }
 
 function updateOptions(fields: Fields): UpdateTopicOptions {
-  const [partitions, writeQuorum, readQuorum] = [fields.wholeNumber("partitions"), fields.wholeNumber("writeQuorum"), fields.wholeNumber("readQuorum")];
+  const [partitions, writeQuorum, readQuorum] = [
+    fields.wholeNumber("partitions"),
+    fields.wholeNumber("writeQuorum"),
+    fields.wholeNumber("readQuorum"),
+  ];
   return given({
     partitions,
     replicas: fields.wholeNumber("replicas"),
     writeQuorum,
     readQuorum,
-    settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"])),
+    settings: settingsOf(
+      fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"]),
+    ),
   });
 }
 
@@ -63,11 +92,16 @@ function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   });
 }
 
-async function resetGroup(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }, body: unknown): Promise<ResetAnswer> {
+async function resetGroup(
+  quire: Quire,
+  { group, kafka }: { readonly group: string; readonly kafka: boolean },
+  body: unknown,
+): Promise<ResetAnswer> {
   const fields = Fields.ofBody(body, ["topics", "partition", "to", "preview"]);
   const names = fields.required("topics", fields.list("topics", TOPICS_PER_RESET));
   const [first] = names;
-  if (typeof first !== "string" || !names.every((name) => typeof name === "string")) return fields.refuse("topics", "use a list of topic names");
+  if (typeof first !== "string" || !names.every((name) => typeof name === "string"))
+    return fields.refuse("topics", "use a list of topic names");
   const partition = fields.wholeNumber("partition");
   if (partition !== undefined && names.length > 1) return fields.refuse("partition", "name a single topic with it");
   const topics = partition === undefined ? names : { [first]: [partition] };
@@ -85,7 +119,13 @@ async function resetGroup(quire: Quire, { group, kafka }: { readonly group: stri
     else again += from - offset;
   }
   return {
-    partitions: partitions.map(({ topic, partition, before, offset, error }) => ({ topic, partition, before, after: offset, error: error?.message })),
+    partitions: partitions.map(({ topic, partition, before, offset, error }) => ({
+      topic,
+      partition,
+      before,
+      after: offset,
+      error: error?.message,
+    })),
     again,
     skipped,
   };
@@ -101,13 +141,18 @@ function resetPosition(fields: Fields): ResetGroupOptions["to"] {
   return fields.refuse("to", 'use "earliest", "latest", { timestampMs } or { offset }');
 }
 
-/** Returns the offset of the first record in each partition, because deleted records are neither processed again nor skipped. */
+/**
+ * Returns the offset of the first record in each partition, because deleted records are neither processed again nor
+ * skipped.
+ */
 async function startOffsets(quire: Quire, partitions: readonly ResetPartition[]): Promise<ReadonlyMap<string, number>> {
   const starts = new Map<string, number>();
   for (const topic of new Set(partitions.map((partition) => partition.topic))) {
     const reset = partitions.filter((partition) => partition.topic === topic && partition.error === undefined);
     if (reset.length === 0) continue;
-    const offsets = await quire.topic(topic).offsets("earliest", { partitions: reset.map(({ partition }) => partition) });
+    const offsets = await quire
+      .topic(topic)
+      .offsets("earliest", { partitions: reset.map(({ partition }) => partition) });
     for (const [partition, offset] of offsets) starts.set(`${topic}/${partition}`, offset);
   }
   return starts;

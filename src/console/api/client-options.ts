@@ -4,7 +4,10 @@ import type { ConsoleSecurity } from "../console-security.js";
 import type { Credentials } from "./login/credentials.js";
 
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Readers of the client fetch this much in advance from each broker. Its default, 4 MiB, is for programs with few readers. */
+/**
+ * Readers of the client fetch this much in advance from each broker. Its default, 4 MiB, is for programs with few
+ * readers.
+ */
 const READ_AHEAD_BYTES = MIB;
 
 /** The person or monitoring system for which a client connects. */
@@ -14,9 +17,17 @@ export interface Login {
   readonly address: string;
 }
 
-/** Returns the options of a client of the console. The client has the rights of `login`, or those of an anonymous caller. */
-export function clientOptions(brokers: readonly string[], { brokerTls, allowPlaintext }: ConsoleSecurity, login?: Login): ConnectOptions {
-  // With `tls.mode` allow, other brokers may have no certificate yet. Only secrets that must not travel in plain text need TLS then.
+/**
+ * Returns the options of a client of the console. The client has the rights of `login`, or those of an anonymous
+ * caller.
+ */
+export function clientOptions(
+  brokers: readonly string[],
+  { brokerTls, allowPlaintext }: ConsoleSecurity,
+  login?: Login,
+): ConnectOptions {
+  // With `tls.mode` allow, other brokers may have no certificate yet. Only secrets that must not travel in plain text
+  // need TLS then.
   const usesTls = brokerTls !== undefined && (brokerTls.mode !== "allow" || (login !== undefined && !allowPlaintext));
   return {
     brokers,

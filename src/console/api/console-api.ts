@@ -62,7 +62,10 @@ export interface ConsoleApiParts {
 }
 
 /** Connects to the cluster at the first request. */
-export function createConsoleApi(options: ConsoleApiOptions, parts: ConsoleApiParts = { connect, clock: systemClock }): ConsoleApi {
+export function createConsoleApi(
+  options: ConsoleApiOptions,
+  parts: ConsoleApiParts = { connect, clock: systemClock },
+): ConsoleApi {
   return new ClusterConsoleApi(options, parts);
 }
 
@@ -157,7 +160,11 @@ class ClusterConsoleApi implements ConsoleApi {
   }
 
   async #route(visitor: Visitor, request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
-    const { route, values } = findRoute(this.#routes, request.method ?? "GET", url.pathname.replace(/^\/api(?=\/)/, ""));
+    const { route, values } = findRoute(
+      this.#routes,
+      request.method ?? "GET",
+      url.pathname.replace(/^\/api(?=\/)/, ""),
+    );
     const isChange = route.kind.endsWith("change");
     if (isChange && visitor.user !== "") {
       this.#options.logger?.info(
@@ -168,12 +175,17 @@ class ClusterConsoleApi implements ConsoleApi {
     const bodyBytes = isChange ? Number(request.headers["content-length"] ?? 0) : 0;
     this.#memory.reserve((route.memoryBytes ?? 0) + BODY_COPIES * bodyBytes, response);
     const body = bodyBytes === 0 ? undefined : await readJsonBody(request);
-    if (route.carriesSecret?.(body) && !maySendSecrets(request, this.#options.security ?? NO_SECURITY)) throw new HttpError(403, NEEDS_HTTPS);
+    if (route.carriesSecret?.(body) && !maySendSecrets(request, this.#options.security ?? NO_SECURITY))
+      throw new HttpError(403, NEEDS_HTTPS);
     const common = { ...values, query: url.searchParams, body, signal: visitor.signal };
     switch (route.kind) {
       case "read": {
         const read = () => visitor.use(async (quire) => Buffer.from(toJson(await route.run(quire, common))));
-        return sendJson(response, 200, await this.#reads.read(`${visitor.key} ${this.#changeCount} ${url.pathname}${url.search}`, read));
+        return sendJson(
+          response,
+          200,
+          await this.#reads.read(`${visitor.key} ${this.#changeCount} ${url.pathname}${url.search}`, read),
+        );
       }
       case "change": {
         const answer = await visitor.use((quire) => route.run(quire, common));

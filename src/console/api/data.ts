@@ -19,9 +19,10 @@ const DELETE = 0x7f;
 /**
  * Describes a key, a value or the value of a header.
  *
- * Text is valid UTF-8 without control characters other than tabs and line ends. JSON is an object or a list. Other JSON values, such as `7` or `true`, are text,
- * because most programs that write them mean text. If a value is larger than 64 KiB and than its preview, only its first and last characters tell JSON from
- * text. The text of JSON is never parsed and written again, which would round its numbers.
+ * Text is valid UTF-8 without control characters other than tabs and line ends. JSON is an object or a list. Other JSON
+ * values, such as `7` or `true`, are text, because most programs that write them mean text. If a value is larger than
+ * 64 KiB and than its preview, only its first and last characters tell JSON from text. The text of JSON is never parsed
+ * and written again, which would round its numbers.
  */
 export function dataOf(bytes: Buffer | undefined, previewBytes: number): Data {
   if (bytes === undefined) return NONE;
@@ -34,7 +35,8 @@ function isText(bytes: Buffer): boolean {
   if (!isUtf8(bytes)) return false;
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at] ?? 0;
-    if ((byte < 0x20 && byte !== TAB && byte !== LINE_FEED && byte !== CARRIAGE_RETURN) || byte === DELETE) return false;
+    if ((byte < 0x20 && byte !== TAB && byte !== LINE_FEED && byte !== CARRIAGE_RETURN) || byte === DELETE)
+      return false;
   }
   return true;
 }
@@ -65,7 +67,10 @@ function isJson(bytes: Buffer, parsedBytes: number): boolean {
   }
 }
 
-export function recordOf({ partition, offset, timestampMs, keyBytes, valueBytes, headers }: ReceivedRecord<unknown>, previewBytes: number): FoundRecord {
+export function recordOf(
+  { partition, offset, timestampMs, keyBytes, valueBytes, headers }: ReceivedRecord<unknown>,
+  previewBytes: number,
+): FoundRecord {
   return {
     partition,
     offset,

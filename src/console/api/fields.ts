@@ -9,26 +9,38 @@ export function refuseField(field: string, value: unknown, remedy: string): neve
 }
 
 /**
- * Reads the fields of a request. Unknown and invalid fields are refused with the name, the value and the remedy, because a misspelt field could otherwise
- * change something else than the user wants. All methods return undefined if the field is missing, and throw INVALID_FIELD if it is invalid.
+ * Reads the fields of a request. Unknown and invalid fields are refused with the name, the value and the remedy,
+ * because a misspelt field could otherwise change something else than the user wants. All methods return undefined if
+ * the field is missing, and throw INVALID_FIELD if it is invalid.
  */
 export class Fields {
   readonly #path: string;
   readonly #values: Readonly<Record<string, unknown>>;
   readonly #areNumbersText: boolean;
 
-  private constructor(path: string, values: Readonly<Record<string, unknown>>, known: readonly string[], areNumbersText: boolean) {
+  private constructor(
+    path: string,
+    values: Readonly<Record<string, unknown>>,
+    known: readonly string[],
+    areNumbersText: boolean,
+  ) {
     this.#path = path;
     this.#values = values;
     this.#areNumbersText = areNumbersText;
     const unknown = Object.keys(values).find((name) => !known.includes(name));
     if (unknown !== undefined)
-      refuseField(path + shortened(unknown), values[unknown], `there is no such field; use ${known.length === 0 ? "none" : known.join(", ")}`);
+      refuseField(
+        path + shortened(unknown),
+        values[unknown],
+        `there is no such field; use ${known.length === 0 ? "none" : known.join(", ")}`,
+      );
   }
 
   /** Reads an object of a JSON body. */
   static ofBody(body: unknown, known: readonly string[]): Fields {
-    return isJsonObject(body) ? new Fields("", body, known, false) : refuseField("the body", body, "send a JSON object");
+    return isJsonObject(body)
+      ? new Fields("", body, known, false)
+      : refuseField("the body", body, "send a JSON object");
   }
 
   static ofQuery(query: URLSearchParams, known: readonly string[]): Fields {
@@ -63,15 +75,24 @@ export class Fields {
   }
 
   flag(name: string): boolean | undefined {
-    const parsed = (value: unknown): unknown => (this.#areNumbersText && (value === "true" || value === "false") ? value === "true" : value);
-    return this.#read(name, "use true or false", (value) => (typeof parsed(value) === "boolean" ? parsed(value) === true : undefined));
+    const parsed = (value: unknown): unknown =>
+      this.#areNumbersText && (value === "true" || value === "false") ? value === "true" : value;
+    return this.#read(name, "use true or false", (value) =>
+      typeof parsed(value) === "boolean" ? parsed(value) === true : undefined,
+    );
   }
 
   wholeNumber(name: string, { min = 0, max = Number.MAX_SAFE_INTEGER } = {}): number | undefined {
-    const remedy = max === Number.MAX_SAFE_INTEGER ? `use a whole number of ${min} or more` : `use a whole number from ${min} to ${max}`;
+    const remedy =
+      max === Number.MAX_SAFE_INTEGER
+        ? `use a whole number of ${min} or more`
+        : `use a whole number from ${min} to ${max}`;
     return this.#read(name, remedy, (value) => {
-      const number = this.#areNumbersText && typeof value === "string" && /^\d{1,16}$/.test(value) ? Number(value) : value;
-      return typeof number === "number" && Number.isSafeInteger(number) && number >= min && number <= max ? number : undefined;
+      const number =
+        this.#areNumbersText && typeof value === "string" && /^\d{1,16}$/.test(value) ? Number(value) : value;
+      return typeof number === "number" && Number.isSafeInteger(number) && number >= min && number <= max
+        ? number
+        : undefined;
     });
   }
 
@@ -85,7 +106,9 @@ export class Fields {
   }
 
   list(name: string, lengthMax: number): readonly unknown[] | undefined {
-    return this.#read(name, `use a list of at most ${lengthMax} items`, (value) => (Array.isArray(value) && value.length <= lengthMax ? value : undefined));
+    return this.#read(name, `use a list of at most ${lengthMax} items`, (value) =>
+      Array.isArray(value) && value.length <= lengthMax ? value : undefined,
+    );
   }
 
   /** Reads a list of objects. */
@@ -96,7 +119,11 @@ export class Fields {
     });
   }
 
-  /** Returns `value`, which one of the other methods has read. @throws QuireError INVALID_FIELD if the field is missing */
+  /**
+   * Returns `value`, which one of the other methods has read.
+   *
+   * @throws QuireError INVALID_FIELD if the field is missing
+   */
   required<Value>(name: string, value: Value | undefined): Value {
     return value ?? refuseField(this.#path + name, undefined, "every request needs it");
   }

@@ -4,7 +4,16 @@ import { wholeCharacters } from "../../base/text/whole-characters.js";
 import { type JobDescription, type JobDetails, type JobPlace, type Queue, QuireError } from "../../client/index.js";
 import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
 import { Fields, given } from "./fields.js";
-import type { CancelAnswer, CountAnswer, Data, FlowAnswer, JobAnswer, JobsAnswer, ListedJob, WholeJob } from "./messages.js";
+import type {
+  CancelAnswer,
+  CountAnswer,
+  Data,
+  FlowAnswer,
+  JobAnswer,
+  JobsAnswer,
+  ListedJob,
+  WholeJob,
+} from "./messages.js";
 import { queueChange, queueOf } from "./queue-routes.js";
 import type { Route } from "./routes.js";
 
@@ -12,7 +21,11 @@ import type { Route } from "./routes.js";
 const ANSWER_BYTES = 4 * MIB;
 const PLACE_FIELDS = ["partition", "offset"];
 
-const read = (part: string, known: readonly string[], run: (queue: Queue, fields: Fields) => Promise<unknown>): Route => ({
+const read = (
+  part: string,
+  known: readonly string[],
+  run: (queue: Queue, fields: Fields) => Promise<unknown>,
+): Route => ({
   kind: "read",
   path: `/queues/:topic/:group/${part}`,
   memoryBytes: ANSWER_BYTES,
@@ -26,7 +39,11 @@ export const jobRoutes: readonly Route[] = [
     const job = await queue.job(fields.text("id") ?? placeOf(fields));
     return { job: job && wholeJob(job) };
   }),
-  read("flow", PLACE_FIELDS, async (queue, fields): Promise<FlowAnswer> => ({ root: await queue.flow(placeOf(fields)) })),
+  read(
+    "flow",
+    PLACE_FIELDS,
+    async (queue, fields): Promise<FlowAnswer> => ({ root: await queue.flow(placeOf(fields)) }),
+  ),
   queueChange("cancel", ["job"], async (queue, fields): Promise<CancelAnswer> => {
     const state = await queue.cancel(fields.isText("job") ? (fields.text("job") ?? "") : jobOf(fields));
     return { cancelled: state !== undefined, wasRunning: state === "running" };
@@ -34,16 +51,30 @@ export const jobRoutes: readonly Route[] = [
   queueChange("reschedule", ["job", "delayMs", "deliverAtMs"], async (queue, fields): Promise<CountAnswer> => {
     const atMs = fields.wholeNumber("deliverAtMs");
     if (atMs !== undefined && fields.has("delayMs")) fields.refuse("delayMs", "set either delayMs or deliverAtMs");
-    const time = atMs === undefined ? { delayMs: fields.required("delayMs", fields.wholeNumber("delayMs")) } : { deliverAt: new Date(atMs) };
+    const time =
+      atMs === undefined
+        ? { delayMs: fields.required("delayMs", fields.wholeNumber("delayMs")) }
+        : { deliverAt: new Date(atMs) };
     return { count: Number(await queue.reschedule(jobOf(fields), time)) };
   }),
-  queueChange("retry-dead", ["job"], async (queue, fields): Promise<CountAnswer> => ({ count: await queue.retryDead(deadLettersOf(fields)) })),
-  queueChange("discard-dead", ["job"], async (queue, fields): Promise<CountAnswer> => ({ count: await queue.discardDead(deadLettersOf(fields)) })),
+  queueChange(
+    "retry-dead",
+    ["job"],
+    async (queue, fields): Promise<CountAnswer> => ({ count: await queue.retryDead(deadLettersOf(fields)) }),
+  ),
+  queueChange(
+    "discard-dead",
+    ["job"],
+    async (queue, fields): Promise<CountAnswer> => ({ count: await queue.discardDead(deadLettersOf(fields)) }),
+  ),
 ];
 
 async function listJobs(queue: Queue, fields: Fields): Promise<JobsAnswer> {
   const state = fields.required("state", fields.oneOf("state", [...JOB_STATES, "blocked", "finished"] as const));
-  const options = given({ limit: fields.wholeNumber("limit", { min: 1, max: queueLimits.jobsAtOnce }), search: fields.text("search") });
+  const options = given({
+    limit: fields.wholeNumber("limit", { min: 1, max: queueLimits.jobsAtOnce }),
+    search: fields.text("search"),
+  });
   if (state === "dead") {
     try {
       return { jobs: (await queue.jobs(state, { ...options, order: "newest" })).map(listedJob), isNewestFirst: true };
@@ -64,7 +95,9 @@ const jobOf = (fields: Fields): JobPlace => placeOf(fields.required("job", field
 
 function deadLettersOf(fields: Fields): "all" | readonly JobPlace[] {
   if (fields.isText("job")) return fields.required("job", fields.oneOf("job", ["all"] as const));
-  return fields.isList("job") ? fields.required("job", fields.objects("job", queueLimits.jobsAtOnce, PLACE_FIELDS)).map(placeOf) : [jobOf(fields)];
+  return fields.isList("job")
+    ? fields.required("job", fields.objects("job", queueLimits.jobsAtOnce, PLACE_FIELDS)).map(placeOf)
+    : [jobOf(fields)];
 }
 
 /** Describes data of which the broker has sent only the beginning. */
@@ -72,7 +105,14 @@ function previewOf(beginning: Uint8Array | undefined, bytes = beginning?.length 
   return { ...dataOf(beginning && wholeCharacters(beginning), LIST_PREVIEW_BYTES), bytes };
 }
 
-const listedJob = ({ keyPreview, valuePreview, valueBytes, resultPreview, resultBytes, ...job }: JobDescription): ListedJob => ({
+const listedJob = ({
+  keyPreview,
+  valuePreview,
+  valueBytes,
+  resultPreview,
+  resultBytes,
+  ...job
+}: JobDescription): ListedJob => ({
   ...job,
   key: previewOf(keyPreview),
   value: previewOf(valuePreview, valueBytes),

@@ -3,7 +3,9 @@ import { QuireError } from "../../client/index.js";
 
 /** Converts an answer to JSON. Errors in it become `ApiError`, without their stacks and details. */
 export const toJson = (value: unknown): string =>
-  JSON.stringify(value, (_, item: unknown) => (item instanceof QuireError ? { reason: item.reason, message: item.message } : item));
+  JSON.stringify(value, (_, item: unknown) =>
+    item instanceof QuireError ? { reason: item.reason, message: item.message } : item,
+  );
 
 export function sendJson(response: ServerResponse, status: number, json: string | Buffer): void {
   response.writeHead(status, {

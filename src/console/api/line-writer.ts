@@ -14,11 +14,19 @@ export class LineWriter<Line> {
     this.#response = response;
     this.#signal = signal;
     // Without the last header, nginx would hold back lines until it has several kilobytes.
-    response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store", "x-accel-buffering": "no" });
+    response.writeHead(200, {
+      "content-type": "application/x-ndjson",
+      "cache-control": "no-store",
+      "x-accel-buffering": "no",
+    });
     response.flushHeaders();
   }
 
-  /** Writes a line. Resolves when the connection accepts more. @throws the reason of the signal, for example because the browser has closed the request */
+  /**
+   * Writes a line. Resolves when the connection accepts more.
+   *
+   * @throws the reason of the signal, for example because the browser has closed the request
+   */
   async write(line: Line): Promise<void> {
     this.#signal.throwIfAborted();
     if (this.#response.write(`${toJson(line)}\n`)) return;

@@ -1,5 +1,6 @@
 /**
- * The JSON that the console's page exchanges with its server. Every path is below `/api`. Errors are `ApiError` with a matching HTTP status.
+ * The JSON that the console's page exchanges with its server. Every path is below `/api`. Errors are `ApiError` with a
+ * matching HTTP status.
  *
  * | Request | Response |
  * | --- | --- |
@@ -52,8 +53,9 @@
  *
  * Each protocol lists its requests in `web/NAME-answers.ts` of its folder.
  *
- * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
- * login and logout. All requests but the first five get 401 if their session has ended, or if they have none and `auth.mode` is required.
+ * The server refuses every `POST` with 403 if it comes from another site or lacks the header
+ * `Content-Type: application/json`. A read-only console accepts only login and logout. All requests but the first five
+ * get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
 
 import type { AccessRule, CredentialKind } from "../../base/access/access.js";
@@ -94,7 +96,11 @@ export interface SessionAnswer {
   /** The user of an active session. */
   readonly user?: string;
   /** The rights of that user. Absent while the cluster does not answer. */
-  readonly rights?: { readonly unrestricted: boolean; readonly rules: readonly AccessRule[]; readonly credential?: CredentialKind | undefined };
+  readonly rights?: {
+    readonly unrestricted: boolean;
+    readonly rules: readonly AccessRule[];
+    readonly credential?: CredentialKind | undefined;
+  };
   /** The host of the OpenID Connect provider, if the console can redirect to it. */
   readonly provider?: string;
 }
@@ -149,22 +155,29 @@ export interface FoundRecord {
   readonly headers: readonly { readonly name: string; readonly value: Data }[];
 }
 
-/** A record with whole key, value and headers: `preview` is complete up to 1 MB. Larger values can only be downloaded. */
+/**
+ * A record with whole key, value and headers: `preview` is complete up to 1 MB. Larger values can only be downloaded.
+ */
 export interface WholeRecord extends FoundRecord {}
 
-/** A search in the records of a topic. Records are found in the order of their timestamps, newest first with `newest`. */
+/**
+ * A search in the records of a topic. Records are found in the order of their timestamps, newest first with `newest`.
+ */
 export interface RecordQuery {
   /** The partition to search. Default: all partitions. */
   readonly partition?: number;
   /**
-   * Where to begin: `newest` (default) searches back from the newest record; `earliest`, an offset (with `partition`) or a time in milliseconds search forward;
-   * `live` waits for new records until the request is closed, and ignores `limit` and `scanMax`. If more than 250 records per second match, only the newest of
-   * them are sent.
+   * Where to begin: `newest` (default) searches back from the newest record; `earliest`, an offset (with `partition`)
+   * or a time in milliseconds search forward; `live` waits for new records until the request is closed, and ignores
+   * `limit` and `scanMax`. If more than 250 records per second match, only the newest of them are sent.
    */
   readonly from?: "newest" | "earliest" | "live" | `offset:${number}` | `time:${number}`;
   /** The exact key. Only the partition of this key is searched, unless `partition` or `allPartitions` is set. */
   readonly key?: string;
-  /** Whether to search a key in all partitions: its records can be elsewhere if their producer chose the partition, or if partitions were added. */
+  /**
+   * Whether to search a key in all partitions: its records can be elsewhere if their producer chose the partition, or
+   * if partitions were added.
+   */
   readonly allPartitions?: boolean;
   /** Text in key, value or headers, without regard to case. */
   readonly text?: string;
@@ -172,7 +185,9 @@ export interface RecordQuery {
   readonly limit?: number;
   /** The search ends after this many scanned records, and can be continued. Default: 100,000. */
   readonly scanMax?: number;
-  /** `SearchLine.resume` of an earlier search, to continue it. `from` is then ignored; the other fields stay the same. */
+  /**
+   * `SearchLine.resume` of an earlier search, to continue it. `from` is then ignored; the other fields stay the same.
+   */
   readonly resume?: string;
 }
 
@@ -184,7 +199,9 @@ export type SearchLine =
       /** An estimate. */
       readonly total: number;
       readonly matches: number;
-      /** Only in the first line of a live search: the partitions that it does not follow, because they have no leader. */
+      /**
+       * Only in the first line of a live search: the partitions that it does not follow, because they have no leader.
+       */
       readonly unavailable?: readonly number[];
     }
   | {
@@ -244,7 +261,8 @@ export interface ResetAnswer {
 export type ListedState = JobState | "blocked" | "finished";
 
 /** A job with the first 256 bytes of its key, value and result. */
-export interface ListedJob extends Omit<JobDescription, "keyPreview" | "valuePreview" | "valueBytes" | "resultPreview" | "resultBytes"> {
+export interface ListedJob
+  extends Omit<JobDescription, "keyPreview" | "valuePreview" | "valueBytes" | "resultPreview" | "resultBytes"> {
   readonly key: Data;
   readonly value: Data;
   readonly result: Data;

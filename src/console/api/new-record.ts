@@ -9,14 +9,19 @@ const DATA_FIELDS: readonly (keyof NewData)[] = ["encoding", "data"];
 export const RECORD_FIELDS = ["key", "value", "headers", "priority", "tenant"];
 
 /** Writes bytes unchanged, and undefined as a record without a value. */
-export const unchanged: Serializer<Uint8Array | undefined> = { serialize: (value) => value, deserialize: (read) => read };
+export const unchanged: Serializer<Uint8Array | undefined> = {
+  serialize: (value) => value,
+  deserialize: (read) => read,
+};
 
 /** Reads the fields that a record and a schedule share. @throws QuireError INVALID_FIELD */
 export function newRecordOf(fields: Fields) {
   const [key, value] = [fields.object("key", DATA_FIELDS), fields.object("value", DATA_FIELDS)];
   const headers = fields.objects("headers", HEADERS_MAX, ["name", "value"])?.map((header) => ({
     key: header.required("name", header.text("name")),
-    ...(header.isNull("value") ? NULL_HEADER : { value: contentOf(header.required("value", header.object("value", DATA_FIELDS))) }),
+    ...(header.isNull("value")
+      ? NULL_HEADER
+      : { value: contentOf(header.required("value", header.object("value", DATA_FIELDS))) }),
   }));
   return given({
     key: key && contentOf(key),

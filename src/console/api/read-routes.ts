@@ -8,7 +8,8 @@ export const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
 const CLUSTER_TIMEOUT_MS = 4_000;
 const SUBJECTS = ["cluster", "nodeId", "topic", "group", "kafkaGroup"];
 
-export const pageOf = (fields: Fields) => given({ contains: fields.text("contains"), after: fields.text("after"), pageSize: fields.wholeNumber("pageSize") });
+export const pageOf = (fields: Fields) =>
+  given({ contains: fields.text("contains"), after: fields.text("after"), pageSize: fields.wholeNumber("pageSize") });
 
 /** The name of a Kafka group is a parameter, because it can be any text. */
 export const kafkaGroupOf = (query: URLSearchParams): string => Fields.ofQuery(query, ["name"]).text("name") ?? "";
@@ -33,21 +34,39 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
       "/cluster",
       [],
       async (quire) =>
-        ({ ...(await quire.statistics().cluster({ timeoutMs: CLUSTER_TIMEOUT_MS })), clusterId: quire.clusterId, ...console }) satisfies ClusterAnswer,
+        ({
+          ...(await quire.statistics().cluster({ timeoutMs: CLUSTER_TIMEOUT_MS })),
+          clusterId: quire.clusterId,
+          ...console,
+        }) satisfies ClusterAnswer,
     ),
     readRoute("/topics", PAGE_FIELDS, (quire, fields) =>
-      quire.statistics().topics({ ...pageOf(fields), ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }) }),
+      quire
+        .statistics()
+        .topics({
+          ...pageOf(fields),
+          ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }),
+        }),
     ),
     readRoute("/topics/:topic", [], async (quire, _, { topic: name }) => {
-      const [topic, partitions] = await Promise.all([quire.topic(name).describe(), quire.statistics().partitions(name)]);
+      const [topic, partitions] = await Promise.all([
+        quire.topic(name).describe(),
+        quire.statistics().partitions(name),
+      ]);
       return { topic, partitions } satisfies TopicAnswer;
     }),
     readRoute("/groups", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
       const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);
-      return await quire.statistics().groups({ withKafka: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
+      return await quire
+        .statistics()
+        .groups({ withKafka: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
     }),
     readRoute("/groups/:group", [], (quire, _, { group }) => quire.groups().describe(group)),
-    { kind: "read", path: "/kafka-group", run: (quire, { query }) => quire.groups().describe(kafkaGroupOf(query), { kafka: true }) },
+    {
+      kind: "read",
+      path: "/kafka-group",
+      run: (quire, { query }) => quire.groups().describe(kafkaGroupOf(query), { kafka: true }),
+    },
     readRoute("/queues", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
       const order = fields.oneOf("order", ["name", "oldestWaiting", "waiting", "dead"]);
       return await quire.statistics().queues({ ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });

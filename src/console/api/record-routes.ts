@@ -12,7 +12,10 @@ import type { ApiRequest, PathValues, Route } from "./routes.js";
 import { timelyBatches } from "./timely-batches.js";
 
 const TIMEOUT_MS = 10_000;
-/** A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. A large record exceeds it, but is only previewed or downloaded. */
+/**
+ * A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. A large
+ * record exceeds it, but is only previewed or downloaded.
+ */
 const RECORD_MEMORY_BYTES = 7 * limits.recordBytes;
 const EXTENSIONS: Readonly<Record<Data["kind"], string>> = { json: "json", text: "txt", binary: "bin", none: "bin" };
 const PATH = "/topics/:topic/records/:partition/:offset";
@@ -38,7 +41,10 @@ export function recordRoutes(clock: Clock): readonly Route[] {
       memoryBytes: RECORD_MEMORY_BYTES,
       async run(quire, request) {
         Fields.ofQuery(request.query, []);
-        return recordOf(await readRecord(quire, request, clock, request.signal), WHOLE_PREVIEW_BYTES) satisfies WholeRecord;
+        return recordOf(
+          await readRecord(quire, request, clock, request.signal),
+          WHOLE_PREVIEW_BYTES,
+        ) satisfies WholeRecord;
       },
     },
     download("key"),
@@ -48,11 +54,18 @@ export function recordRoutes(clock: Clock): readonly Route[] {
 }
 
 /** @throws QuireError OFFSET_OUT_OF_RANGE if the record was deleted, compacted or aborted, or is not written yet */
-async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: AbortSignal): Promise<ReceivedRecord<unknown>> {
+async function readRecord(
+  quire: Quire,
+  at: PathValues,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<ReceivedRecord<unknown>> {
   const { topic: name, partition, offset } = at;
   const topic = quire.topic(name, { serializer: bytes });
-  const latest = (await topic.offsets("latest", { partitions: [partition], signal, timeoutMs: TIMEOUT_MS })).get(partition) ?? 0;
-  const missing = (why: string): QuireError => new QuireError("OFFSET_OUT_OF_RANGE", `${name}/${partition} has no record at offset ${offset}; ${why}`);
+  const latest =
+    (await topic.offsets("latest", { partitions: [partition], signal, timeoutMs: TIMEOUT_MS })).get(partition) ?? 0;
+  const missing = (why: string): QuireError =>
+    new QuireError("OFFSET_OUT_OF_RANGE", `${name}/${partition} has no record at offset ${offset}; ${why}`);
   if (offset >= latest) throw missing(`its next record will have offset ${latest}`);
   const only = { partitions: [partition], from: { offset }, to: { offset: offset + 1 }, signal };
   try {
@@ -65,7 +78,10 @@ async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: Ab
   throw missing("compaction has removed it, or the transaction that wrote it was aborted");
 }
 
-/** Sends bytes as a file, which no browser opens as a page. Names of topics have no characters that end the name of a file. */
+/**
+ * Sends bytes as a file, which no browser opens as a page. Names of topics have no characters that end the name of a
+ * file.
+ */
 export function sendDownload(response: ServerResponse, fileName: string, content: Buffer): void {
   response.writeHead(200, {
     "content-type": "application/octet-stream",
@@ -80,7 +96,13 @@ export function sendDownload(response: ServerResponse, fileName: string, content
 async function sendRecord(quire: Quire, { topic, body, signal }: ApiRequest): Promise<SentAnswer> {
   const fields = Fields.ofBody(body, ["partition", ...RECORD_FIELDS, "jobId", "delayMs"]);
   const { value, ...record } = newRecordOf(fields);
-  const options = given({ partition: fields.wholeNumber("partition"), jobId: fields.text("jobId"), delayMs: fields.wholeNumber("delayMs") });
-  const { partition, offset, duplicateOf } = await quire.topic(topic, { serializer: unchanged }).send(value, { ...record, ...options, signal });
+  const options = given({
+    partition: fields.wholeNumber("partition"),
+    jobId: fields.text("jobId"),
+    delayMs: fields.wholeNumber("delayMs"),
+  });
+  const { partition, offset, duplicateOf } = await quire
+    .topic(topic, { serializer: unchanged })
+    .send(value, { ...record, ...options, signal });
   return { partition, offset, duplicateOf };
 }

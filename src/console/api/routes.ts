@@ -19,7 +19,10 @@ export interface ApiRequest extends PathValues {
   readonly query: URLSearchParams;
   /** The parsed JSON of a `POST`. */
   readonly body: unknown;
-  /** Aborted when the browser closes the request, the session ends or the console closes. A `read` outlasts its request, because others may wait for the result. */
+  /**
+   * Aborted when the browser closes the request, the session ends or the console closes. A `read` outlasts its request,
+   * because others may wait for the result.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -28,8 +31,8 @@ export interface StreamRequest extends ApiRequest {
 }
 
 /**
- * The kinds that end in `change` answer `POST`, which the server refuses if the console is read-only or another site sends the request. All others answer `GET`,
- * and must change nothing.
+ * The kinds that end in `change` answer `POST`, which the server refuses if the console is read-only or another site
+ * sends the request. All others answer `GET`, and must change nothing.
  *
  * - `read`: identical requests of one visitor share one result.
  * - `stream`, `stream-change`: the route writes the response itself.
@@ -63,7 +66,16 @@ export const changeRoute = (path: string, known: readonly string[], run: Run): R
   run: (quire, request) => run(quire, Fields.ofBody(request.body, known), request),
 });
 
-const NO_VALUES: PathValues = { topic: "", group: "", schedule: "", transaction: "", connection: "", partition: 0, offset: 0, nodeId: 0 };
+const NO_VALUES: PathValues = {
+  topic: "",
+  group: "",
+  schedule: "",
+  transaction: "",
+  connection: "",
+  partition: 0,
+  offset: 0,
+  nodeId: 0,
+};
 const isNumber = (name: string): boolean => typeof NO_VALUES[name as keyof PathValues] === "number";
 
 /** Splits a path into decoded segments. @throws HttpError 400 */
@@ -75,7 +87,11 @@ function segmentsOf(path: string): string[] {
     } catch {
       throw new HttpError(400, `the path has the invalid encoding ${JSON.stringify(segment.slice(0, 100))}`);
     }
-    if (decoded.includes("/")) throw new HttpError(400, `${JSON.stringify(decoded.slice(0, 100))} in the path contains a slash; no name can have one`);
+    if (decoded.includes("/"))
+      throw new HttpError(
+        400,
+        `${JSON.stringify(decoded.slice(0, 100))} in the path contains a slash; no name can have one`,
+      );
     return decoded;
   });
 }
@@ -98,7 +114,11 @@ const wholeNumber = (name: string, text: string): number => {
 };
 
 /** Finds the route of a request. @throws HttpError 400, 404, 405 */
-export function findRoute(routes: readonly Route[], method: string, path: string): { readonly route: Route; readonly values: PathValues } {
+export function findRoute(
+  routes: readonly Route[],
+  method: string,
+  path: string,
+): { readonly route: Route; readonly values: PathValues } {
   const segments = segmentsOf(path);
   let isOtherMethod = false;
   for (const route of routes) {

@@ -19,7 +19,12 @@ export const scheduleRoutes: readonly Route[] = [
     async run(quire, { topic, query }): Promise<SchedulesAnswer> {
       const contains = Fields.ofQuery(query, ["contains"]).text("contains") ?? "";
       const schedules = (await quire.schedules({ topic })).filter(({ name }) => name.includes(contains));
-      return { schedules: schedules.slice(0, SCHEDULES_SHOWN_MAX).map((schedule) => shownSchedule(schedule, LIST_PREVIEW_BYTES)), total: schedules.length };
+      return {
+        schedules: schedules
+          .slice(0, SCHEDULES_SHOWN_MAX)
+          .map((schedule) => shownSchedule(schedule, LIST_PREVIEW_BYTES)),
+        total: schedules.length,
+      };
     },
   },
   {
@@ -30,22 +35,43 @@ export const scheduleRoutes: readonly Route[] = [
       Fields.ofQuery(query, []);
       const schedule = await find(quire, { topic, name });
       if (schedule === undefined) throw missing(name);
-      const headers = (schedule.headers ?? []).map(({ key, value }) => ({ name: key, value: dataOf(Buffer.from(value), WHOLE_PREVIEW_BYTES) }));
+      const headers = (schedule.headers ?? []).map(({ key, value }) => ({
+        name: key,
+        value: dataOf(Buffer.from(value), WHOLE_PREVIEW_BYTES),
+      }));
       return { ...shownSchedule(schedule, WHOLE_PREVIEW_BYTES), headers };
     },
   },
   { kind: "change", path: PATH, run: setSchedule },
-  changeRoute(`${PATH}/:schedule/delete`, [], (quire, _, { topic, schedule }) => quire.topic(topic).unschedule(schedule)),
+  changeRoute(`${PATH}/:schedule/delete`, [], (quire, _, { topic, schedule }) =>
+    quire.topic(topic).unschedule(schedule),
+  ),
 ];
 
-const find = async (quire: Quire, { topic, name }: Pick<ScheduleDescription, "topic" | "name">): Promise<ScheduleDescription | undefined> =>
+const find = async (
+  quire: Quire,
+  { topic, name }: Pick<ScheduleDescription, "topic" | "name">,
+): Promise<ScheduleDescription | undefined> =>
   (await quire.schedules({ topic })).find((schedule) => schedule.name === name);
 
-const missing = (name: string): HttpError => new HttpError(404, `the topic has no schedule ${name}; it may have been deleted`);
+const missing = (name: string): HttpError =>
+  new HttpError(404, `the topic has no schedule ${name}; it may have been deleted`);
 
-/** The cluster has one call to create and to replace. The check of `isNew` therefore catches mistakes, but not a simultaneous change. */
+/**
+ * The cluster has one call to create and to replace. The check of `isNew` therefore catches mistakes, but not a
+ * simultaneous change.
+ */
 async function setSchedule(quire: Quire, { topic, body }: ApiRequest): Promise<void> {
-  const fields = Fields.ofBody(body, ["name", "isNew", "cron", "timeZone", "everyMs", "overlap", "missed", ...RECORD_FIELDS]);
+  const fields = Fields.ofBody(body, [
+    "name",
+    "isNew",
+    "cron",
+    "timeZone",
+    "everyMs",
+    "overlap",
+    "missed",
+    ...RECORD_FIELDS,
+  ]);
   const [name, isNew] = [fields.required("name", fields.text("name")), fields.required("isNew", fields.flag("isNew"))];
   const { value, ...record } = newRecordOf(fields);
   const times = given({
@@ -56,12 +82,16 @@ async function setSchedule(quire: Quire, { topic, body }: ApiRequest): Promise<v
     missed: fields.oneOf("missed", MISSED_OCCURRENCES),
   });
   const exists = (await find(quire, { topic, name })) !== undefined;
-  if (isNew && exists) throw new HttpError(409, `the schedule ${name} exists already; change it, or choose another name`);
+  if (isNew && exists)
+    throw new HttpError(409, `the schedule ${name} exists already; change it, or choose another name`);
   if (!isNew && !exists) throw missing(name);
   await quire.topic(topic, { serializer: unchanged }).schedule(name, value, { ...times, ...record });
 }
 
-const shownSchedule = ({ keyBytes, valueBytes, headers: _, ...schedule }: ScheduleDescription, previewBytes: number): ListedSchedule => ({
+const shownSchedule = (
+  { keyBytes, valueBytes, headers: _, ...schedule }: ScheduleDescription,
+  previewBytes: number,
+): ListedSchedule => ({
   ...schedule,
   key: dataOf(keyBytes && Buffer.from(keyBytes), previewBytes),
   value: dataOf(valueBytes && Buffer.from(valueBytes), previewBytes),

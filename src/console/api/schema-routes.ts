@@ -11,7 +11,9 @@ const COMPATIBILITIES: readonly Compatibility[] = ["backward", "forward", "full"
 function sourceOf(fields: Fields): SchemaSource {
   const format = fields.required("format", fields.oneOf("format", ["json-schema", "protobuf"] as const));
   const definition = fields.requiredText("definition");
-  return format === "protobuf" ? { format, definition, message: fields.text("message") || undefined } : { format, definition };
+  return format === "protobuf"
+    ? { format, definition, message: fields.text("message") || undefined }
+    : { format, definition };
 }
 
 /** The requests of the pages for schemas. */
@@ -27,16 +29,28 @@ export const schemaRoutes: readonly Route[] = [
     memoryBytes: limits.responseBytes,
     async run(quire, { query }): Promise<SchemaAnswer> {
       const fields = Fields.ofQuery(query, ["subject", "version"]);
-      const schema = await quire.schemas().get(fields.requiredText("subject"), { version: fields.wholeNumber("version", { min: 1 }) });
+      const schema = await quire
+        .schemas()
+        .get(fields.requiredText("subject"), { version: fields.wholeNumber("version", { min: 1 }) });
       const latest = (await quire.schemas().subjects()).find(({ subject }) => subject === schema.subject);
-      if (latest === undefined) throw new QuireError("SCHEMA_NOT_FOUND", `subject ${schema.subject} was deleted with its topic`);
+      if (latest === undefined)
+        throw new QuireError("SCHEMA_NOT_FOUND", `subject ${schema.subject} was deleted with its topic`);
       return { ...schema, compatibility: latest.compatibility, latestVersion: latest.version };
     },
   },
-  changeRoute("/schemas", SOURCE_FIELDS, (quire, fields) => quire.schemas().register(fields.requiredText("subject"), sourceOf(fields))),
+  changeRoute("/schemas", SOURCE_FIELDS, (quire, fields) =>
+    quire.schemas().register(fields.requiredText("subject"), sourceOf(fields)),
+  ),
   // A check changes nothing, but a definition does not fit into a query.
-  changeRoute("/schemas/check", SOURCE_FIELDS, (quire, fields) => quire.schemas().check(fields.requiredText("subject"), sourceOf(fields))),
+  changeRoute("/schemas/check", SOURCE_FIELDS, (quire, fields) =>
+    quire.schemas().check(fields.requiredText("subject"), sourceOf(fields)),
+  ),
   changeRoute("/schemas/update", ["subject", "compatibility"], (quire, fields) =>
-    quire.schemas().setCompatibility(fields.requiredText("subject"), fields.required("compatibility", fields.oneOf("compatibility", COMPATIBILITIES))),
+    quire
+      .schemas()
+      .setCompatibility(
+        fields.requiredText("subject"),
+        fields.required("compatibility", fields.oneOf("compatibility", COMPATIBILITIES)),
+      ),
   ),
 ];

@@ -3,7 +3,10 @@ import type { Quire } from "../../client/index.js";
 
 const IDLE_MS_DEFAULT = 600_000;
 
-/** One client for all requests with the same credentials. It connects at the first request, and again after it was idle or could not connect. */
+/**
+ * One client for all requests with the same credentials. It connects at the first request, and again after it was idle
+ * or could not connect.
+ */
 export class SharedClient {
   readonly #connect: () => Promise<Quire>;
   readonly #clock: Clock;
@@ -19,7 +22,11 @@ export class SharedClient {
     this.#idleMs = idleMs;
   }
 
-  /** Calls `run` with the client, which stays connected until the promise of `run` is settled. @throws QuireError if the cluster does not answer */
+  /**
+   * Calls `run` with the client, which stays connected until the promise of `run` is settled.
+   *
+   * @throws QuireError if the cluster does not answer
+   */
   async use<Result>(run: (quire: Quire) => Promise<Result>): Promise<Result> {
     this.#idle?.cancel();
     this.#users += 1;
@@ -27,7 +34,8 @@ export class SharedClient {
       return await run(await this.#connected());
     } finally {
       this.#users -= 1;
-      if (this.#users === 0 && this.#quire !== undefined) this.#idle = this.#clock.after(this.#idleMs, () => void this.close());
+      if (this.#users === 0 && this.#quire !== undefined)
+        this.#idle = this.#clock.after(this.#idleMs, () => void this.close());
     }
   }
 

@@ -5,17 +5,27 @@ import { QuireError, type ReadOptions, type ReceivedBatch, type Topic } from "..
 const SILENCE_MS = 10_000;
 
 /**
- * Reads records like `Topic.read`, but fails when no batch arrives for ten seconds. A reader would wait for a partition without a leader forever.
+ * Reads records like `Topic.read`, but fails when no batch arrives for ten seconds. A reader would wait for a partition
+ * without a leader forever.
  *
  * @throws QuireError DEADLINE, or the errors of a reader
  */
-export async function* timelyBatches<Value>(topic: Topic<Value>, options: ReadOptions, clock: Clock): AsyncGenerator<ReceivedBatch<Value>, undefined> {
+export async function* timelyBatches<Value>(
+  topic: Topic<Value>,
+  options: ReadOptions,
+  clock: Clock,
+): AsyncGenerator<ReceivedBatch<Value>, undefined> {
   const silence = new AbortController();
   const signal = options.signal === undefined ? silence.signal : AbortSignal.any([options.signal, silence.signal]);
   const batches = topic.read({ ...options, signal }).batches();
   const seconds = SILENCE_MS / 1_000;
   const end = (): void =>
-    silence.abort(new QuireError("DEADLINE", `${topic.name} sent no records for ${seconds} s; a partition may have no leader at present`));
+    silence.abort(
+      new QuireError(
+        "DEADLINE",
+        `${topic.name} sent no records for ${seconds} s; a partition may have no leader at present`,
+      ),
+    );
   try {
     for (;;) {
       const timer = clock.after(SILENCE_MS, end);

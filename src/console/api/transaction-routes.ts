@@ -7,6 +7,8 @@ export const transactionRoutes: readonly Route[] = [
   changeRoute(
     "/transactions/:transaction/abort",
     [],
-    async (quire, _, { transaction }): Promise<AbortAnswer> => ({ outcome: await quire.transactions().abort(transaction) }),
+    async (quire, _, { transaction }): Promise<AbortAnswer> => ({
+      outcome: await quire.transactions().abort(transaction),
+    }),
   ),
 ];

@@ -2,7 +2,10 @@ import type { Quire } from "../../client/index.js";
 import type { HttpError } from "./api-error.js";
 import type { SharedClient } from "./shared-client.js";
 
-/** The sender of a request: one session, or all anonymous browsers together. Visitors share neither a client nor an answer. */
+/**
+ * The sender of a request: one session, or all anonymous browsers together. Visitors share neither a client nor an
+ * answer.
+ */
 export class Visitor {
   /** Differs from the key of every other visitor. It is no secret. */
   readonly key: string;

@@ -7,8 +7,8 @@ interface Choice {
 }
 
 /**
- * Returns the item of `offers` with the highest weight, and the first one among equals. Returns undefined if the header accepts none of them. Parameters other
- * than `q` are ignored.
+ * Returns the item of `offers` with the highest weight, and the first one among equals. Returns undefined if the header
+ * accepts none of them. Parameters other than `q` are ignored.
  */
 export function preferred<const T extends string>(header: string | undefined, offers: readonly T[]): T | undefined {
   const choices = (header ?? "").split(",").map(parse);
@@ -20,7 +20,10 @@ export function preferred<const T extends string>(header: string | undefined, of
   return best?.offer;
 }
 
-/** The most specific choice counts: `text/plain` before `text/*` before `*`. If a type is listed several times, its highest weight counts. */
+/**
+ * The most specific choice counts: `text/plain` before `text/*` before `*`. If a type is listed several times, its
+ * highest weight counts.
+ */
 function weightOf(offer: string, choices: readonly Choice[]): number {
   const group = `${offer.split("/")[0]}/*`;
   for (const name of [offer, group, "*/*", "*"]) {

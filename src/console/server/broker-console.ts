@@ -31,8 +31,8 @@ export class CannotListenError extends Error {
 }
 
 /**
- * Serves the console, the metrics and the probes of a broker in a thread of its own. Requests therefore neither delay the broker's event loop nor use up its
- * memory. A thread that ends is started again.
+ * Serves the console, the metrics and the probes of a broker in a thread of its own. Requests therefore neither delay
+ * the broker's event loop nor use up its memory. A thread that ends is started again.
  */
 export class BrokerConsole {
   readonly #options: BrokerConsoleOptions;
@@ -74,8 +74,22 @@ export class BrokerConsole {
 
   /** Starts the thread, and resolves when it listens. */
   #start(): Promise<void> {
-    const { hosts, ports, readOnly, security, logger, program = packageFile("dist/package/console-thread.js") } = this.#options;
-    const data: ThreadOptions = { listen: this.#address, tls: this.#tls, hosts, ports, readOnly, ...(security !== undefined && { security }) };
+    const {
+      hosts,
+      ports,
+      readOnly,
+      security,
+      logger,
+      program = packageFile("dist/package/console-thread.js"),
+    } = this.#options;
+    const data: ThreadOptions = {
+      listen: this.#address,
+      tls: this.#tls,
+      hosts,
+      ports,
+      readOnly,
+      ...(security !== undefined && { security }),
+    };
     const worker = new Worker(program, {
       name: "console",
       workerData: data,
@@ -110,7 +124,10 @@ export class BrokerConsole {
   #ended(error: unknown): void {
     if (this.#stopped) return;
     const { clock, logger } = this.#options;
-    logger.error({ error, retryMs: RESTART_PAUSE_MS }, "the thread of the console ended; the broker goes on, and starts it again");
+    logger.error(
+      { error, retryMs: RESTART_PAUSE_MS },
+      "the thread of the console ended; the broker goes on, and starts it again",
+    );
     this.#restart = clock.after(RESTART_PAUSE_MS, () => {
       this.#start().catch((problem: unknown) => this.#ended(problem));
     });

@@ -14,10 +14,16 @@ export interface BrokerState {
   readonly address: string;
 }
 
-/** What the console's server asks the broker beside it. The answers come from the broker's event loop, and can therefore take long. */
+/**
+ * What the console's server asks the broker beside it. The answers come from the broker's event loop, and can therefore
+ * take long.
+ */
 export interface BrokerSource {
   state(): Promise<BrokerState>;
-  /** Why the next broker of a rolling restart must wait. Undefined if the broker is ready and its replicas have caught up. */
+  /**
+   * Why the next broker of a rolling restart must wait. Undefined if the broker is ready and its replicas have caught
+   * up.
+   */
   notCaughtUp(): Promise<string | undefined>;
   metrics(): Promise<readonly MetricFamily[]>;
 }
@@ -31,7 +37,8 @@ type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<vo
 /** Returns the function that answers each path. */
 export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answer>> {
   const underWay = new Map<string, Promise<MetricsAnswer | undefined>>();
-  // Concurrent requests for the same format share one answer, so that many of them need no more time and memory than one.
+  // Concurrent requests for the same format share one answer, so that many of them need no more time and memory than
+  // one.
   const metricsAs = (format: MetricsFormat, isCompressed: boolean): Promise<MetricsAnswer | undefined> => {
     const key = `${format} ${isCompressed}`;
     const answer = underWay.get(key) ?? readMetrics(broker, format, isCompressed).finally(() => underWay.delete(key));
@@ -53,7 +60,9 @@ export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answ
       sendText(response, (await within(ANSWER_TIMEOUT_MS, answer)) ?? NO_SURVEY);
     },
     async "/metrics"(request, response) {
-      const isOpenMetrics = preferred(request.headers.accept, ["text/plain", "application/openmetrics-text"]) === "application/openmetrics-text";
+      const isOpenMetrics =
+        preferred(request.headers.accept, ["text/plain", "application/openmetrics-text"]) ===
+        "application/openmetrics-text";
       const isCompressed = preferred(request.headers["accept-encoding"], ["gzip"]) !== undefined;
       const answer = await metricsAs(isOpenMetrics ? "openmetrics" : "prometheus", isCompressed);
       if (answer === undefined) return sendText(response, NO_ANSWER);
@@ -70,7 +79,11 @@ interface MetricsAnswer {
   readonly content: Buffer;
 }
 
-async function readMetrics(broker: BrokerSource, format: MetricsFormat, isCompressed: boolean): Promise<MetricsAnswer | undefined> {
+async function readMetrics(
+  broker: BrokerSource,
+  format: MetricsFormat,
+  isCompressed: boolean,
+): Promise<MetricsAnswer | undefined> {
   const families = await within(METRICS_TIMEOUT_MS, broker.metrics());
   if (families === undefined) return undefined;
   // Loaded at the first request, because a broker without monitoring does not need its 10 MB.
@@ -83,7 +96,10 @@ const OK = { status: 200, text: "ok" };
 const NO_ANSWER = { status: 503, text: "the broker's event loop does not answer" };
 const NO_SURVEY = { status: 503, text: "the brokers have not reported on their replicas in time" };
 
-function sendText(response: ServerResponse, { status, text }: { readonly status: number; readonly text: string }): void {
+function sendText(
+  response: ServerResponse,
+  { status, text }: { readonly status: number; readonly text: string },
+): void {
   response.writeHead(status, { "Content-Type": "text/plain; charset=utf-8" }).end(`${text}\n`);
 }
 

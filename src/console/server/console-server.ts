@@ -66,7 +66,11 @@ const KEEP_ALIVE_MS = 30_000;
 /** The address with which a search is continued has a position for each partition of the topic. */
 const HEADER_BYTES_MAX = 128 * KIB;
 
-/** Serves the console, its API, and the metrics and probes of a broker. @throws Error of Node, such as EADDRINUSE, if the address is not available */
+/**
+ * Serves the console, its API, and the metrics and probes of a broker.
+ *
+ * @throws Error of Node, such as EADDRINUSE, if the address is not available
+ */
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { listen, logger, timeouts = TIMEOUTS } = options;
   const api = new LazyApi(options);
@@ -82,16 +86,21 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   };
   const server = createServer(limits, (request, response) => {
     answer(request, response).catch((error: unknown) => {
-      logger.error({ error, method: request.method, path: request.url?.split("?")[0] }, "the console could not answer a request");
+      logger.error(
+        { error, method: request.method, path: request.url?.split("?")[0] },
+        "the console could not answer a request",
+      );
       if (response.headersSent) response.destroy();
-      else sendProblem(response, { status: 500, message: "the console could not answer; the log of the broker says why" });
+      else
+        sendProblem(response, { status: 500, message: "the console could not answer; the log of the broker says why" });
     });
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.timeout = IDLE_MS_MAX;
   // The gates hand over a connection paused, with its first bytes put back.
   server.on("connection", (socket) => socket.resume());
-  const protocolGate = options.ports && new ProtocolGate({ name: "http", ports: options.ports, clock: systemClock, logger });
+  const protocolGate =
+    options.ports && new ProtocolGate({ name: "http", ports: options.ports, clock: systemClock, logger });
   protocolGate?.guard(server);
   const gate = options.https && serveHttps(server, options.https, logger, protocolGate);
   const port = await listenAt(server, listen);
@@ -107,7 +116,10 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   };
 }
 
-function answerer({ listen, hosts, readOnly, security = NO_SECURITY, broker, webFolder = WEB_FOLDER }: ConsoleServerOptions, api: LazyApi) {
+function answerer(
+  { listen, hosts, readOnly, security = NO_SECURITY, broker, webFolder = WEB_FOLDER }: ConsoleServerOptions,
+  api: LazyApi,
+) {
   const probes = broker === undefined ? {} : brokerProbes(broker);
   const areMetricsOpen = security.authMode !== "required" || security.openMetrics;
   const rules = { hosts: [listen, ...hosts].map(hostNameOf), readOnly };
@@ -123,20 +135,23 @@ function answerer({ listen, hosts, readOnly, security = NO_SECURITY, broker, web
     const probe = Object.hasOwn(probes, path) ? probes[path] : undefined;
     const isForApi = path.startsWith("/api/");
     const refusal = refusalOf({ method, isForApi, isForSession: SESSION_PATHS.includes(path), headers }, rules);
-    // Monitoring systems call a broker by any host name. Browsers do so only after DNS rebinding, and they always send the header `Accept-Language`.
-    const isFromMonitoring = probe !== undefined && isRead && (path !== "/metrics" || headers["accept-language"] === undefined);
+    // Monitoring systems call a broker by any host name. Browsers do so only after DNS rebinding, and they always send
+    // the header `Accept-Language`.
+    const isFromMonitoring =
+      probe !== undefined && isRead && (path !== "/metrics" || headers["accept-language"] === undefined);
     if (refusal !== undefined && !isFromMonitoring) return sendProblem(response, refusal);
     if (isForApi) return api.handle(request, response, url);
     if (!isRead) return sendProblem(response, NOT_ALLOWED);
     if (path === "/metrics" && !areMetricsOpen && !(await api.admitScraper(request, response))) return;
     if (probe !== undefined) return probe(request, response);
-    if (!(await serveFile(request, response, { folder: webFolder, path }))) sendProblem(response, { status: 404, message: `there is no ${path}` });
+    if (!(await serveFile(request, response, { folder: webFolder, path })))
+      sendProblem(response, { status: 404, message: `there is no ${path}` });
   };
 }
 
 /**
- * Waits for the answers to earlier requests of the same connection (pipelining). Until then, a response does not learn that its connection has closed, so it
- * would keep its memory and its search forever.
+ * Waits for the answers to earlier requests of the same connection (pipelining). Until then, a response does not learn
+ * that its connection has closed, so it would keep its memory and its search forever.
  */
 async function turnOf(response: ServerResponse): Promise<void> {
   if (response.socket === null) await once(response, "socket");
@@ -191,14 +206,23 @@ class LazyApi {
     const { readOnly, security = NO_SECURITY, playground, logger } = this.#options;
     const { createConsoleApi } = await import("../api/console-api.js");
     const onUnexpectedError = (error: unknown): void => logger.error({ error }, "the console's API has failed");
-    return createConsoleApi({ brokers, readOnly, security, logger, onUnexpectedError, ...(playground && { playground }) });
+    return createConsoleApi({
+      brokers,
+      readOnly,
+      security,
+      logger,
+      onUnexpectedError,
+      ...(playground && { playground }),
+    });
   }
 }
 
 /** Sends the problem as the API sends its errors. */
 function sendProblem(response: ServerResponse, { status, message }: HttpProblem): void {
   const body: ApiError = { reason: "HTTP", message };
-  response.writeHead(status, { "Content-Type": "application/json; charset=utf-8", "Cache-Control": "no-store" }).end(JSON.stringify(body));
+  response
+    .writeHead(status, { "Content-Type": "application/json; charset=utf-8", "Cache-Control": "no-store" })
+    .end(JSON.stringify(body));
 }
 
 const listenAt = (server: Server, address: string): Promise<number> =>

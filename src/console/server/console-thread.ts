@@ -10,7 +10,10 @@ import type { Answers, FromThread, ThreadOptions, ToThread } from "./thread-mess
 /** Questions to the broker, whose answers its event loop sends when it has time. */
 class Questions {
   readonly #port: MessagePort;
-  readonly #open = new Map<number, { readonly resolve: (answer: never) => void; readonly reject: (error: Error) => void }>();
+  readonly #open = new Map<
+    number,
+    { readonly resolve: (answer: never) => void; readonly reject: (error: Error) => void }
+  >();
   #count = 0;
 
   constructor(port: MessagePort) {
@@ -38,10 +41,19 @@ function loggerFor(send: (message: FromThread) => void, own: object = {}): Logge
   const log =
     (level: "debug" | "info" | "warn" | "error") =>
     (fields: object, message: string): void => {
-      const plain = Object.entries({ ...own, ...fields }).map(([name, value]) => [name, value instanceof Error ? describeError(value) : value]);
+      const plain = Object.entries({ ...own, ...fields }).map(([name, value]) => [
+        name,
+        value instanceof Error ? describeError(value) : value,
+      ]);
       send({ kind: "log", level, fields: Object.fromEntries(plain), message });
     };
-  return { debug: log("debug"), info: log("info"), warn: log("warn"), error: log("error"), child: (fields) => loggerFor(send, { ...own, ...fields }) };
+  return {
+    debug: log("debug"),
+    info: log("info"),
+    warn: log("warn"),
+    error: log("error"),
+    child: (fields) => loggerFor(send, { ...own, ...fields }),
+  };
 }
 
 /** Returns options whose material follows the broker's renewals. */
@@ -61,7 +73,11 @@ async function run(port: MessagePort, options: ThreadOptions): Promise<void> {
       ...options,
       https: options.tls && httpsOf(port, options.tls),
       brokers: async () => [(await questions.ask("state")).address].filter((broker) => broker !== ""),
-      broker: { state: () => questions.ask("state"), notCaughtUp: () => questions.ask("notCaughtUp"), metrics: () => questions.ask("metrics") },
+      broker: {
+        state: () => questions.ask("state"),
+        notCaughtUp: () => questions.ask("notCaughtUp"),
+        metrics: () => questions.ask("metrics"),
+      },
       logger: loggerFor(send),
     });
     send({ kind: "listening", address });

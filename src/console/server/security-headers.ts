@@ -1,4 +1,6 @@
-/** Sent with every answer. The page loads nothing from elsewhere, and contains neither inline scripts nor inline styles. */
+/**
+ * Sent with every answer. The page loads nothing from elsewhere, and contains neither inline scripts nor inline styles.
+ */
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   "Content-Security-Policy": [
     "default-src 'none'",

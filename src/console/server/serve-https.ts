@@ -13,13 +13,20 @@ export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;
 const CONNECTIONS_PER_STAGE = 48;
 
 /** Makes `server` accept HTTPS. The socket of a request that has used it is a `TLSSocket`. */
-export function serveHttps(server: Server, options: HttpsOptions, logger: Logger, protocolGate?: ProtocolGate): Pick<TlsGate, "close"> {
+export function serveHttps(
+  server: Server,
+  options: HttpsOptions,
+  logger: Logger,
+  protocolGate?: ProtocolGate,
+): Pick<TlsGate, "close"> {
   const gate = new TlsGate({
     ...options,
     audience: "browsers",
     clock: systemClock,
     limits: { connectionsPerStage: CONNECTIONS_PER_STAGE },
-    onFailure: limitFailureLog(systemClock, (fields) => logger.info(fields, "refused a connection on the port for HTTP")),
+    onFailure: limitFailureLog(systemClock, (fields) =>
+      logger.info(fields, "refused a connection on the port for HTTP"),
+    ),
     refusePlaintext: protocolGate?.before(refusePlaintext) ?? refusePlaintext,
     // The order of the server decides, so only gRPC clients get HTTP/2, in which they learn their port.
     ...(protocolGate && { protocols: ["http/1.1", "h2"] }),
@@ -28,10 +35,21 @@ export function serveHttps(server: Server, options: HttpsOptions, logger: Logger
   return gate;
 }
 
-/** Does not redirect, because a program would follow the redirect and continue to send its credentials without TLS first. */
+/**
+ * Does not redirect, because a program would follow the redirect and continue to send its credentials without TLS
+ * first.
+ */
 function refusePlaintext(socket: Socket): void {
-  const error: ApiError = { reason: "ENCRYPTION_REQUIRED", message: "this broker accepts only connections with TLS; use https:// in place of http://" };
+  const error: ApiError = {
+    reason: "ENCRYPTION_REQUIRED",
+    message: "this broker accepts only connections with TLS; use https:// in place of http://",
+  };
   const body = JSON.stringify(error);
-  const headers = ["HTTP/1.1 400 Bad Request", "Content-Type: application/json; charset=utf-8", `Content-Length: ${body.length}`, "Connection: close"];
+  const headers = [
+    "HTTP/1.1 400 Bad Request",
+    "Content-Type: application/json; charset=utf-8",
+    `Content-Length: ${body.length}`,
+    "Connection: close",
+  ];
   socket.resume().end(`${headers.join("\r\n")}\r\n\r\n${body}`);
 }

@@ -19,10 +19,16 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 /** Endings of compressed copies, by content encoding. The smallest comes first. */
 const COPIES = { br: ".br", gzip: ".gz" } as const;
-/** Matches the files of the page: those below `assets`, whose names contain a hash of their content, and a few beside `index.html`, such as its icon. */
+/**
+ * Matches the files of the page: those below `assets`, whose names contain a hash of their content, and a few beside
+ * `index.html`, such as its icon.
+ */
 const FILE = /^\/(assets\/)?[\w-][\w.-]*\.[a-z0-9]+$/i;
 
-/** Answers a GET or HEAD request with a file of `folder`. Paths that can be routes of the page get `index.html`. Returns false if there is no such file. */
+/**
+ * Answers a GET or HEAD request with a file of `folder`. Paths that can be routes of the page get `index.html`. Returns
+ * false if there is no such file.
+ */
 export async function serveFile(
   request: IncomingMessage,
   response: ServerResponse,
@@ -30,9 +36,17 @@ export async function serveFile(
 ): Promise<boolean> {
   const isAsset = path.startsWith("/assets/");
   const type = TYPES[extname(path)];
-  if (type !== undefined && FILE.test(path) && (await serve(request, response, { file: join(folder, path), type, isAsset }))) return true;
+  if (
+    type !== undefined &&
+    FILE.test(path) &&
+    (await serve(request, response, { file: join(folder, path), type, isAsset }))
+  )
+    return true;
   const isRoute = !isAsset && (extname(path) === "" || request.headers.accept?.includes("text/html") === true);
-  return isRoute && serve(request, response, { file: join(folder, "index.html"), type: TYPES[".html"] ?? "", isAsset: false });
+  return (
+    isRoute &&
+    serve(request, response, { file: join(folder, "index.html"), type: TYPES[".html"] ?? "", isAsset: false })
+  );
 }
 
 interface File {
@@ -42,7 +56,11 @@ interface File {
   readonly isAsset: boolean;
 }
 
-async function serve(request: IncomingMessage, response: ServerResponse, { file, type, isAsset }: File): Promise<boolean> {
+async function serve(
+  request: IncomingMessage,
+  response: ServerResponse,
+  { file, type, isAsset }: File,
+): Promise<boolean> {
   const found = await readBest(file, request.headers["accept-encoding"]);
   if (found === undefined) return false;
   const etag = `"${createHash("sha256").update(found.bytes).digest("base64url").slice(0, 22)}"`;
@@ -78,7 +96,12 @@ async function read(file: string): Promise<Buffer | undefined> {
   try {
     return await readFile(file);
   } catch (error) {
-    if (error instanceof Error && "code" in error && ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"].includes(String(error.code))) return undefined;
+    if (
+      error instanceof Error &&
+      "code" in error &&
+      ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"].includes(String(error.code))
+    )
+      return undefined;
     throw error;
   }
 }

@@ -28,7 +28,12 @@ export type FromThread =
   | { readonly kind: "listening"; readonly address: string }
   | { readonly kind: "cannotListen"; readonly code: string; readonly message: string }
   | { readonly kind: "question"; readonly id: number; readonly question: keyof Answers }
-  | { readonly kind: "log"; readonly level: "debug" | "info" | "warn" | "error"; readonly fields: object; readonly message: string };
+  | {
+      readonly kind: "log";
+      readonly level: "debug" | "info" | "warn" | "error";
+      readonly fields: object;
+      readonly message: string;
+    };
 
 export type ToThread =
   | { readonly kind: "renewed"; readonly material: TlsMaterial }

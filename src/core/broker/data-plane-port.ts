@@ -1,6 +1,6 @@
 /**
- * The interface of the data plane for the gRPC services: requests to write and read partitions. If another broker leads the partition, a request is refused
- * with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
+ * The interface of the data plane for the gRPC services: requests to write and read partitions. If another broker leads
+ * the partition, a request is refused with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
 
 import type { QuireError } from "../../base/errors.js";
@@ -27,7 +27,10 @@ export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "c
   readonly kafka?: KafkaRecords | undefined;
 }
 
-/** The facts about the records of a Kafka batch that the limits of a topic need. For a compressed batch, they are 0 and -1. */
+/**
+ * The facts about the records of a Kafka batch that the limits of a topic need. For a compressed batch, they are 0 and
+ * -1.
+ */
 export interface KafkaRecords {
   readonly largestBytes: number;
   /** The position of the first record without a key, or -1. */
@@ -38,11 +41,14 @@ export interface ProduceRequest extends TopicPartition {
   /** The id that the topic must have; otherwise the leader refuses the batch with NOT_READY. */
   readonly topicId?: string | undefined;
   readonly acks: AcksName;
-  /** The time limit in milliseconds. If an admitted batch is not confirmed within this time, the answer is WRITE_OUTCOME_UNKNOWN. */
+  /**
+   * The time limit in milliseconds. If an admitted batch is not confirmed within this time, the answer is
+   * WRITE_OUTCOME_UNKNOWN.
+   */
   readonly timeoutMs: number;
   /**
-   * The term that the leader must have; otherwise it refuses the batch with STALE_TERM. This keeps the order of batches that a producer sends without waiting
-   * for answers.
+   * The term that the leader must have; otherwise it refuses the batch with STALE_TERM. This keeps the order of batches
+   * that a producer sends without waiting for answers.
    */
   readonly ifTerm?: Term;
   readonly batch: OfferedBatch;
@@ -54,7 +60,10 @@ export interface ProduceRequest extends TopicPartition {
 
 /** A request with what `AppendTimes` adds. */
 export interface PreparedRequest extends ProduceRequest {
-  /** Set if the batch has the leader's time, and called unless the batch is refused or a retry. A merge calls it again, with the time of the entry. */
+  /**
+   * Set if the batch has the leader's time, and called unless the batch is refused or a retry. A merge calls it again,
+   * with the time of the entry.
+   */
   readonly onStampUsed?: (timeMs: number) => void;
   /** Whether the limit on memory has admitted the batch already. */
   readonly hasWaited?: boolean;
@@ -70,7 +79,10 @@ export interface ProduceResult {
   readonly duplicates?: readonly Duplicate[];
   /** For a batch of a transaction, the number by which the transaction knows this partition. */
   readonly participant?: number;
-  /** The timestamp of all records, if the leader has set it. Also absent for the retry of a batch that can no longer be read. */
+  /**
+   * The timestamp of all records, if the leader has set it. Also absent for the retry of a batch that can no longer be
+   * read.
+   */
   readonly appendTimeMs?: number;
 }
 
@@ -79,17 +91,23 @@ export interface ReadTarget extends TopicPartition {
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted?: boolean | undefined;
   /**
-   * The Kafka batches that the reader understands, with the bit `1 << KafkaCompression[name]` for each compression. It gets the others in Quire's format.
-   * Undefined: it gets all batches as they are stored.
+   * The Kafka batches that the reader understands, with the bit `1 << KafkaCompression[name]` for each compression. It
+   * gets the others in Quire's format. Undefined: it gets all batches as they are stored.
    */
   readonly kafkaCompressions?: number | undefined;
-  /** Whether the reader stores the batches elsewhere, which changes how Kafka batches are converted (`kafka-conversions.ts`). */
+  /**
+   * Whether the reader stores the batches elsewhere, which changes how Kafka batches are converted
+   * (`kafka-conversions.ts`).
+   */
   readonly isCopy?: boolean;
   /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). */
   readonly withHidden?: boolean;
   /** With `uncommitted`, still passes the batches that the object store knows as aborted. */
   readonly withoutAborted?: boolean;
-  /** The reader gets only the matching records, consecutive ones as an uncompressed batch. Its position passes the others. */
+  /**
+   * The reader gets only the matching records, consecutive ones as an uncompressed batch. Its position passes the
+   * others.
+   */
   readonly filter?: RecordMatcher | undefined;
 }
 
@@ -123,7 +141,10 @@ export interface OffsetRange {
 
 export interface ConfirmedRange extends OffsetRange {
   readonly term: Term;
-  /** Only if an object store has records: the first offset on the leader's disk, and the offset after the last stored record. */
+  /**
+   * Only if an object store has records: the first offset on the leader's disk, and the offset after the last stored
+   * record.
+   */
   readonly tiers?: { readonly localOffset: number; readonly storedOffset: number };
 }
 
@@ -145,7 +166,10 @@ export interface FetchedPartition extends Pick<FetchResult, "frames" | "nextOffs
 }
 
 export interface MultiFetcher {
-  /** Returns one outcome for each target, in the same order. The wait also ends with the first error, and when `signal` is aborted. Calls must not overlap. */
+  /**
+   * Returns one outcome for each target, in the same order. The wait also ends with the first error, and when `signal`
+   * is aborted. Calls must not overlap.
+   */
   fetch(request: MultiFetch, signal: AbortSignal): Promise<(FetchedPartition | QuireError)[]>;
 }
 
@@ -155,27 +179,34 @@ export type Position =
   | { readonly kind: "offset"; readonly offset: Offset }
   | { readonly kind: "timestamp"; readonly timestampMs: number };
 
-/** A search by time that ignores the offsets before `from`. Unlike a `Position`, it cannot be forwarded to another broker. */
+/**
+ * A search by time that ignores the offsets before `from`. Unlike a `Position`, it cannot be forwarded to another
+ * broker.
+ */
 export interface TimeFrom {
   readonly kind: "timestamp";
   readonly timestampMs: number;
   readonly from?: Offset;
 }
 
-/** Reads one partition continuously, for a subscription. Call `next` until it resolves with undefined, and then wait for the callback of `onReady`. */
+/**
+ * Reads one partition continuously, for a subscription. Call `next` until it resolves with undefined, and then wait for
+ * the callback of `onReady`.
+ */
 export interface PartitionReader {
   readonly position: Offset;
   /** Whether `next` has returned undefined only because the records are on their way from the object store. */
   readonly waitsForStore?: boolean;
   /**
-   * Returns the next batches: at least one, and more up to a total of `bytesMax`. The batches are empty if only aborted records were passed. Returns undefined
-   * if there are no further records yet. Calls must not overlap.
+   * Returns the next batches: at least one, and more up to a total of `bytesMax`. The batches are empty if only aborted
+   * records were passed. Returns undefined if there are no further records yet. Calls must not overlap.
    */
   next(bytesMax: number): Promise<FetchResult | undefined>;
   seek(offset: Offset): void;
   /**
-   * Sets the callback for further records. After `next` has returned undefined, the callback is called once: when there may be more records, or when `next`
-   * would throw an error, for example because this broker no longer leads the partition.
+   * Sets the callback for further records. After `next` has returned undefined, the callback is called once: when there
+   * may be more records, or when `next` would throw an error, for example because this broker no longer leads the
+   * partition.
    */
   onReady(ready: () => void): void;
   close(): void;
@@ -189,21 +220,32 @@ export interface DataPlane extends GroupOffsets, Copies {
   /**
    * Writes a batch. `done` is called exactly once with the outcome, possibly before this function returns.
    *
-   * @returns the term in which the leader has accepted the batch; undefined if the batch was refused or is not appended yet
+   * @returns the term in which the leader has accepted the batch; undefined if the batch was refused or is not appended
+   *   yet
    * @throws QuireError THROTTLED if `inflightBytes` has reached `inflightBytesMax`; `done` is then not called
    */
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined;
   /** Like `produce`, for a Kafka batch in the open transaction of a transactional id. Reports THROTTLED to `done`. */
-  produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void;
-  /** The total size of the batches that are being written. New batches are admitted only while this size is below `inflightBytesMax`. */
+  produceInTransaction(
+    request: ProduceRequest,
+    transactionalId: string,
+    done: (outcome: ProduceResult | Error) => void,
+  ): void;
+  /**
+   * The total size of the batches that are being written. New batches are admitted only while this size is below
+   * `inflightBytesMax`.
+   */
   readonly inflightBytes: number;
   readonly inflightBytesMax: number;
   /**
-   * Calls `run` once, when `inflightBytes` is below `inflightBytesMax`. Waiting callbacks are called in the order of their registration. The returned function
-   * cancels the call.
+   * Calls `run` once, when `inflightBytes` is below `inflightBytesMax`. Waiting callbacks are called in the order of
+   * their registration. The returned function cancels the call.
    */
   onDrain(run: () => void): () => void;
-  /** The counterparts of these three members for large batches, which have a separate budget. The sizes are those at the time of the access. See `fullAdmissionFor`. */
+  /**
+   * The counterparts of these three members for large batches, which have a separate budget. The sizes are those at the
+   * time of the access. See `fullAdmissionFor`.
+   */
   readonly largeAdmission: ProduceAdmission;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
   /** Returns an object for the successive fetches of one consumer. */
@@ -213,11 +255,18 @@ export interface DataPlane extends GroupOffsets, Copies {
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /**
-   * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads.
-   * `signal` ends a long search by time with CANCELLED.
+   * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first
+   * confirm that this broker still leads. `signal` ends a long search by time with CANCELLED.
    */
-  listOffset(at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
-  /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups before it are discarded. Resolves with the resulting log start offset. */
+  listOffset(
+    at: ReadTarget,
+    position: Position | TimeFrom,
+    signal?: AbortSignal,
+  ): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
+  /**
+   * Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups
+   * before it are discarded. Resolves with the resulting log start offset.
+   */
   trim(at: TopicPartition, before: Offset): Promise<Offset>;
 }
 

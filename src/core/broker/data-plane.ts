@@ -60,7 +60,10 @@ import { produceInTransaction } from "./write/produce-in-transaction.js";
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly queuePolicies: LocalQueuesOptions["queuePolicies"];
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
-  /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new batch, so it must be cheap. */
+  /**
+   * Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new
+   * batch, so it must be cheap.
+   */
   readonly hasRoom: (bytes: number) => boolean;
   readonly hasRoomAt: (broker: NodeId) => boolean;
   readonly onCommitted?: ProduceOptions["onCommitted"];
@@ -74,7 +77,9 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
   readonly modules: readonly PartitionModule[];
 }
 
-/** The time limit for a trim, for the commit of a group offset, and for the confirmation that this broker still leads. */
+/**
+ * The time limit for a trim, for the commit of a group offset, and for the confirmation that this broker still leads.
+ */
 const CONFIRM_MS_MAX = 10_000;
 
 /** Writes and reads the partitions that this broker leads. */
@@ -102,7 +107,19 @@ export class LocalDataPlane implements DataPlane {
   readonly #confirm: ConfirmOptions;
 
   constructor(options: DataPlaneOptions) {
-    const { view, replicaOf, clock, hasRoom, hasRoomAt, recordBytesMax, batchBytesMax, inflightBytesMax, fetchWaitersMax, groups, metrics } = options;
+    const {
+      view,
+      replicaOf,
+      clock,
+      hasRoom,
+      hasRoomAt,
+      recordBytesMax,
+      batchBytesMax,
+      inflightBytesMax,
+      fetchWaitersMax,
+      groups,
+      metrics,
+    } = options;
     this.leaderships = new ModuleLeaderships(options, options.modules);
     this.partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
@@ -127,10 +144,27 @@ export class LocalDataPlane implements DataPlane {
       traffic: this.traffic,
       ...ownRecords,
     });
-    const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
+    const shared = {
+      ...this.#confirm,
+      watch: this.#watch,
+      clock,
+      pace: this.pace,
+      leaderships: this.leaderships,
+      traffic: this.traffic,
+    };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
-    this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
-    const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers };
+    this.transactions = new LocalTransactions({
+      ...options,
+      ...this.#confirm,
+      groupOffsets: this.#groupOffsets,
+      queues: this.queues,
+    });
+    const modules = {
+      queues: this.queues,
+      transactions: this.transactions,
+      refusedBatches: new RefusedBatches(clock),
+      mergers,
+    };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     const onCommitted = (bytes: number, tookMs: number): void => {
@@ -156,12 +190,20 @@ export class LocalDataPlane implements DataPlane {
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
-    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, parts: this.parts });
+    this.backup = new LocalBackup({
+      ...this.#fetch,
+      records: options.records,
+      view,
+      groups,
+      queues: this.queues,
+      parts: this.parts,
+    });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
     this.#appendTimes = new AppendTimes(this.#produce, {
       records: options.records,
       time: options.time,
-      fetch: (request) => fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
+      fetch: (request) =>
+        fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
     });
     this.services = {
       ...options,
@@ -193,7 +235,11 @@ export class LocalDataPlane implements DataPlane {
     return this.#appendTimes.produce(request, done);
   }
 
-  produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void {
+  produceInTransaction(
+    request: ProduceRequest,
+    transactionalId: string,
+    done: (outcome: ProduceResult | Error) => void,
+  ): void {
     produceInTransaction(this.#produce, this.#appendTimes, request, transactionalId, done);
   }
 
@@ -232,7 +278,10 @@ export class LocalDataPlane implements DataPlane {
     );
   }
 
-  /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */
+  /**
+   * Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log
+   * start offset.
+   */
   async expire(at: TopicPartition, segments: readonly SegmentInfo[]): Promise<Offset> {
     const { replica } = this.partitions.serving(at);
     const before = await this.queues.beforeRetention(replica, segments);
@@ -241,7 +290,10 @@ export class LocalDataPlane implements DataPlane {
     return await trim({ ...this.#confirm, parts: this.parts, timeoutMs: CONFIRM_MS_MAX }, at, before);
   }
 
-  /** Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old enough. */
+  /**
+   * Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old
+   * enough.
+   */
   async completeSegment(at: TopicPartition): Promise<void> {
     await proposeTrim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, toOffset(0));
   }
@@ -254,9 +306,14 @@ export class LocalDataPlane implements DataPlane {
     return this.#groupOffsets.committedOffset(query);
   }
 
-  /** Refuses all further requests, and wakes those that wait for records, for the disk or for the cluster metadata. Call this before the replicas stop. */
+  /**
+   * Refuses all further requests, and wakes those that wait for records, for the disk or for the cluster metadata. Call
+   * this before the replicas stop.
+   */
   close(): void {
-    const why = new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
+    const why = new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", {
+      retryAfterMs: 100,
+    });
     this.partitions.close(why);
     this.queues.close(why);
     this.transactions.close();

@@ -18,7 +18,10 @@ export interface LeaderServices extends ConfirmOptions {
   readonly records: RecordCodec;
   readonly traffic: TrafficCounters;
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
-  /** Whether the cluster metadata shows that the partition was deleted. False for a partition that this broker does not know yet. */
+  /**
+   * Whether the cluster metadata shows that the partition was deleted. False for a partition that this broker does not
+   * know yet.
+   */
   readonly isDeleted: (id: ReplicaSetId) => boolean;
   /** Its reads do not count as those of consumers. */
   readonly cursor: (at: TopicPartition, position: Offset) => Cursor;

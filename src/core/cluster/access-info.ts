@@ -21,7 +21,10 @@ export interface PasswordVerifiers {
   readonly sha512: string;
 }
 
-/** Has at least one verifier. One is missing only after a change through `SetUser.verifiers`, and both only if it is `imported`. */
+/**
+ * Has at least one verifier. One is missing only after a change through `SetUser.verifiers`, and both only if it is
+ * `imported`.
+ */
 export interface StoredPassword extends Partial<PasswordVerifiers> {
   /** A later password has a higher id. */
   readonly id: number;
@@ -72,13 +75,17 @@ export interface SetUser {
   /** Absent: no change. Null: the user has no password. */
   readonly password?: PasswordVerifiers | null;
   /**
-   * In place of `password`, from feature level 7 on: sets single verifiers, or removes them with null. Kafka's clients never send the password itself. A
-   * verifier that is not named stays, unless a new one replaces a password that was set as a whole.
+   * In place of `password`, from feature level 7 on: sets single verifiers, or removes them with null. Kafka's clients
+   * never send the password itself. A verifier that is not named stays, unless a new one replaces a password that was
+   * set as a whole.
    */
   readonly verifiers?: { readonly [Hash in keyof PasswordVerifiers]?: string | null };
   /** In place of `password`, from feature level 9 on: see `StoredPassword.imported`. */
   readonly imported?: string;
-  /** From feature level 9 on: `password` has the verifiers of the imported password with this id. It revokes nothing, and is ignored if that one is gone. */
+  /**
+   * From feature level 9 on: `password` has the verifiers of the imported password with this id. It revokes nothing,
+   * and is ignored if that one is gone.
+   */
   readonly replacesImported?: number;
   /** How long the present password stays valid beside the new one. Absent or 0: it is revoked. */
   readonly keepOldPasswordMs?: number;
@@ -136,7 +143,13 @@ export const describeUser = ({ name, roles, password, tokens }: StoredUser): Use
   name,
   roles,
   hasPassword: password !== undefined,
-  tokens: tokens.map(({ id, description, createdMs, expiresMs, secret }) => ({ id, description, createdMs, expiresMs, accessKey: secret !== undefined })),
+  tokens: tokens.map(({ id, description, createdMs, expiresMs, secret }) => ({
+    id,
+    description,
+    createdMs,
+    expiresMs,
+    accessKey: secret !== undefined,
+  })),
 });
 
 export interface AccessChange {
@@ -151,7 +164,10 @@ export interface AccessChange {
 
 /** Changes users, rules and quotas. Only the controller accepts these requests, like those of `ClusterAdmin`. */
 export interface AccessAdmin {
-  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, USER_NOT_FOUND, USER_ALREADY_EXISTS, TOKEN_NOT_FOUND, QUOTA_EXCEEDED, CONFLICT */
+  /**
+   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, USER_NOT_FOUND, USER_ALREADY_EXISTS, TOKEN_NOT_FOUND, QUOTA_EXCEEDED,
+   *   CONFLICT
+   */
   changeAccess(command: AccessCommand): Promise<AccessChange>;
   /** Returns an `AccessView.version` that includes every change that was acknowledged before the call. */
   newestAccessVersion(): Promise<number>;

@@ -1,10 +1,15 @@
-/** The port for what the cluster remembers about its automatic moves, so that every controller continues where the last one stopped. */
+/**
+ * The port for what the cluster remembers about its automatic moves, so that every controller continues where the last
+ * one stopped.
+ */
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 
 export interface BalanceNotes {
   /** The brokers that have joined, and still wait for their share of the partitions. */
   readonly newcomers: ReadonlySet<NodeId>;
-  /** The brokers off which an operator has cancelled moves. Their disks are not relieved until they have had room again. */
+  /**
+   * The brokers off which an operator has cancelled moves. Their disks are not relieved until they have had room again.
+   */
   readonly declinedReliefs: ReadonlySet<NodeId>;
   /** The partitions that an operator has placed. No automatic plan changes them. */
   readonly pinned: ReadonlySet<ReplicaSetId>;
@@ -22,6 +27,8 @@ export interface BalanceChange {
 export interface BalanceAdmin {
   /** Returns the notes as this broker knows them. */
   balanceNotes(): BalanceNotes;
-  /** Only the controller accepts this request, like those of `ClusterAdmin`. Requires `OPERATIONS_LEVEL`. Idempotent. */
+  /**
+   * Only the controller accepts this request, like those of `ClusterAdmin`. Requires `OPERATIONS_LEVEL`. Idempotent.
+   */
   changeBalanceNotes(change: BalanceChange): Promise<void>;
 }

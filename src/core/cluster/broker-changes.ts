@@ -14,8 +14,9 @@ const RETRY_MS_MIN = 50;
 const RETRY_MS_MAX = 1_000;
 
 /**
- * Chooses the voters of the metadata, and removes leaving brokers that nothing depends on any more. Exists on every broker, but acts only on the controller.
- * It keeps no state, so the next controller continues where this one has stopped. The reconciler changes the configuration to the chosen voters.
+ * Chooses the voters of the metadata, and removes leaving brokers that nothing depends on any more. Exists on every
+ * broker, but acts only on the controller. It keeps no state, so the next controller continues where this one has
+ * stopped. The reconciler changes the configuration to the chosen voters.
  */
 export class BrokerChanges {
   readonly #options: Options;
@@ -27,7 +28,13 @@ export class BrokerChanges {
     const { view, clock } = options;
     this.#options = options;
     this.#leader = new MetadataLeader(options);
-    this.#work = new WorkQueue({ clock, concurrency: 1, retryMsMin: RETRY_MS_MIN, retryMsMax: RETRY_MS_MAX, run: () => this.#run() });
+    this.#work = new WorkQueue({
+      clock,
+      concurrency: 1,
+      retryMsMin: RETRY_MS_MIN,
+      retryMsMax: RETRY_MS_MAX,
+      run: () => this.#run(),
+    });
     // Watchers are also called after each configuration entry of the metadata.
     this.#unwatch = view.watch(() => this.#work.add("brokers"));
     this.#work.add("brokers");
@@ -67,11 +74,19 @@ export class BrokerChanges {
     logger.info({ voters: voters.join(","), before: before.join(",") }, "chose other voters of the metadata");
   }
 
-  /** The configuration need not be committed yet. The command follows it in the log, so the command commits only together with it. */
+  /**
+   * The configuration need not be committed yet. The command follows it in the log, so the command commits only
+   * together with it.
+   */
   async #removeIfUnused(nodeId: NodeId): Promise<void> {
     const { machine, logger } = this.#options;
     const { brokers, topics } = machine.state.sections;
-    if (brokers.voters.includes(nodeId) || votes(this.#leader.check().configuration, nodeId) || hasPartitionsOn(nodeId, topics.all.values())) return;
+    if (
+      brokers.voters.includes(nodeId) ||
+      votes(this.#leader.check().configuration, nodeId) ||
+      hasPartitionsOn(nodeId, topics.all.values())
+    )
+      return;
     await this.#leader.propose({ kind: "remove-broker", nodeId });
     logger.info({ nodeId }, "broker removed");
   }

@@ -20,27 +20,31 @@ export interface ClusterClockOptions {
 /** The time between two announcements of this broker's clock. */
 const PERIOD_MS = 10_000;
 /**
- * A peer's clock is ignored after more than this many periods without an announcement. Periods in which this process was suspended do not count, because it
- * could not receive announcements.
+ * A peer's clock is ignored after more than this many periods without an announcement. Periods in which this process
+ * was suspended do not count, because it could not receive announcements.
  */
 const SILENT_PERIODS_MAX = 3;
 /**
- * The number of readings that are kept for each peer's clock. The highest reading is used, because it is the most accurate: the delay of a message makes a
- * clock appear slow.
+ * The number of readings that are kept for each peer's clock. The highest reading is used, because it is the most
+ * accurate: the delay of a message makes a clock appear slow.
  */
 const READINGS_KEPT = 3;
 /**
- * A peer that has been connected for this time without announcing its clock is assumed to run a release that does not announce clocks. Such peers are not
- * counted when a majority is computed.
+ * A peer that has been connected for this time without announcing its clock is assumed to run a release that does not
+ * announce clocks. Such peers are not counted when a majority is computed.
  */
 const MUTE_MS = PERIOD_MS;
 const SAVE_MS = 60_000;
 
 const JUMPED =
-  "the system clock has jumped, or this broker was off. Until the clock is trusted again, the age of records increases only while the broker runs. " +
+  "the system clock has jumped, or this broker was off. " +
+  "Until the clock is trusted again, the age of records increases only while the broker runs. " +
   `Correct the clock if it is wrong. A clock is trusted after ${STEADY_MS / 3_600_000} hours without a jump`;
 
-/** Provides cluster time on this broker. Collects readings of the other brokers' clocks, and logs when this broker's system clock differs from cluster time. */
+/**
+ * Provides cluster time on this broker. Collects readings of the other brokers' clocks, and logs when this broker's
+ * system clock differs from cluster time.
+ */
 export class ClusterClock implements ClusterTime {
   readonly #options: ClusterClockOptions;
   #state: TimeState;
@@ -48,7 +52,10 @@ export class ClusterClock implements ClusterTime {
   /** The `earliestMs` of the last returned `Moment`. */
   #lastMs = 0;
   #peers: ClockPeers | undefined;
-  /** The machines of the peers. A peer that is missing here does not count, because it may share the machine of another broker. */
+  /**
+   * The machines of the peers. A peer that is missing here does not count, because it may share the machine of another
+   * broker.
+   */
   #machines: ReadonlyMap<NodeId, string> = new Map();
   #ownMachine: string | undefined;
   /** The last readings of each peer's clock, newest first. */
@@ -56,11 +63,14 @@ export class ClusterClock implements ClusterTime {
   /** The monotonic time since which each peer has been connected without announcing its clock. */
   readonly #muteSinceMs = new Map<NodeId, number>();
   readonly #timers: Timer[] = [];
-  /** Whether `#report` has logged that the system clock differs from cluster time, and has not logged yet that they agree again. */
+  /**
+   * Whether `#report` has logged that the system clock differs from cluster time, and has not logged yet that they
+   * agree again.
+   */
   #isStray = false;
   /**
-   * Whether enough system clocks to compute cluster time were known at least once since this broker started. Before that, the time is uncertain, because the
-   * broker may have been off for any length of time.
+   * Whether enough system clocks to compute cluster time were known at least once since this broker started. Before
+   * that, the time is uncertain, because the broker may have been off for any length of time.
    */
   #isConfirmed = false;
 
@@ -72,7 +82,8 @@ export class ClusterClock implements ClusterTime {
   private constructor(options: ClusterClockOptions, savedMs: number | undefined) {
     this.#options = options;
     this.#startedMs = options.clock.monotonicMs();
-    this.#state = savedMs === undefined ? unknownTime : { ...unknownTime, offsetMs: savedMs - options.clock.monotonicMs() };
+    this.#state =
+      savedMs === undefined ? unknownTime : { ...unknownTime, offsetMs: savedMs - options.clock.monotonicMs() };
   }
 
   /** Begins to exchange clock readings with the other brokers, and to save cluster time regularly. */
@@ -83,7 +94,8 @@ export class ClusterClock implements ClusterTime {
     this.#timers.push(
       clock.every(PERIOD_MS, () => {
         peers.announceClock();
-        for (const [peer, reading] of this.#readings) if (++reading.silentPeriods > SILENT_PERIODS_MAX) this.#readings.delete(peer);
+        for (const [peer, reading] of this.#readings)
+          if (++reading.silentPeriods > SILENT_PERIODS_MAX) this.#readings.delete(peer);
         this.#check();
       }),
       clock.every(SAVE_MS, () => void this.#save()),
@@ -104,21 +116,33 @@ export class ClusterClock implements ClusterTime {
     this.#check();
   }
 
-  /** Returns the present cluster time. Its earliest bound does not go back, except to correct an error of at least `AGREEMENT_MS`. */
+  /**
+   * Returns the present cluster time. Its earliest bound does not go back, except to correct an error of at least
+   * `AGREEMENT_MS`.
+   */
   now(): Moment {
     const { clock } = this.#options;
     // The brokers of a test cluster share one clock, whose jumps are intended.
     if (clock.calendar !== undefined) return { earliestMs: clock.wallMs(), latestMs: clock.wallMs(), isCertain: true };
     const { offsetMs, basis } = this.#state;
     if (offsetMs === undefined) return { earliestMs: 0, latestMs: clock.wallMs(), isCertain: false };
-    if (!this.#isConfirmed) return { earliestMs: 0, latestMs: Math.max(clock.wallMs(), Math.floor(clock.monotonicMs() + offsetMs)), isCertain: false };
+    if (!this.#isConfirmed)
+      return {
+        earliestMs: 0,
+        latestMs: Math.max(clock.wallMs(), Math.floor(clock.monotonicMs() + offsetMs)),
+        isCertain: false,
+      };
     const nowMs = Math.floor(clock.monotonicMs() + offsetMs);
     if (nowMs > this.#lastMs || !agrees(nowMs, this.#lastMs)) this.#lastMs = nowMs;
     const earliestMs = this.#lastMs;
     if (basis === "majority") return { earliestMs, latestMs: earliestMs, isCertain: true };
-    // Without a majority of clocks, the time is uncertain until this broker has run for `STEADY_MS`. The clock may still be corrected, or be outvoted when the
-    // other brokers announce their clocks.
-    return { earliestMs, latestMs: Math.max(earliestMs, clock.wallMs()), isCertain: clock.monotonicMs() - this.#startedMs >= STEADY_MS };
+    // Without a majority of clocks, the time is uncertain until this broker has run for `STEADY_MS`. The clock may
+    // still be corrected, or be outvoted when the other brokers announce their clocks.
+    return {
+      earliestMs,
+      latestMs: Math.max(earliestMs, clock.wallMs()),
+      isCertain: clock.monotonicMs() - this.#startedMs >= STEADY_MS,
+    };
   }
 
   async close(): Promise<void> {
@@ -134,7 +158,9 @@ export class ClusterClock implements ClusterTime {
     const monotonicMs = clock.monotonicMs();
     const ownOffsetMs = clock.wallMs() - monotonicMs;
     this.#forgetAllBut(new Set(peers.peers));
-    const announcing = [...peers.peers].filter((peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs));
+    const announcing = [...peers.peers].filter(
+      (peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs),
+    );
     this.#state = timeAfter(this.#state, {
       monotonicMs,
       ownOffsetMs,
@@ -157,7 +183,8 @@ export class ClusterClock implements ClusterTime {
 
   /** The clock of a removed broker must not count towards a majority of the remaining brokers. */
   #forgetAllBut(peers: ReadonlySet<NodeId>): void {
-    for (const byPeer of [this.#readings, this.#muteSinceMs]) for (const peer of byPeer.keys()) if (!peers.has(peer)) byPeer.delete(peer);
+    for (const byPeer of [this.#readings, this.#muteSinceMs])
+      for (const peer of byPeer.keys()) if (!peers.has(peer)) byPeer.delete(peer);
   }
 
   #isMute(peer: NodeId, isUp: boolean, nowMs: number): boolean {
@@ -180,11 +207,15 @@ export class ClusterClock implements ClusterTime {
     const times = { systemClock: isoTime(clock.wallMs()), clusterTime: isoTime(clock.monotonicMs() + offsetMs) };
     if (stray === undefined) logger.info(times, "the system clock agrees with cluster time again");
     else if (basis === "majority")
-      logger.warn(times, "the system clock differs from the clocks of the other brokers and is ignored; correct it, for example with NTP");
+      logger.warn(
+        times,
+        "the system clock differs from the clocks of the other brokers and is ignored; " +
+          "correct it, for example with NTP",
+      );
     else {
       const aheadMs = stray.offsetMs - offsetMs;
-      // No warning is logged if the system clock is less than a day ahead of cluster time. Such a difference is normal, for example after the machine was off
-      // for a night.
+      // No warning is logged if the system clock is less than a day ahead of cluster time. Such a difference is normal,
+      // for example after the machine was off for a night.
       logger[aheadMs > 0 && aheadMs < STEADY_MS ? "info" : "warn"](times, JUMPED);
     }
   }
@@ -196,7 +227,10 @@ export class ClusterClock implements ClusterTime {
     await this.#options.saved
       .save(earliestMs)
       .catch((error: unknown) =>
-        this.#options.logger.debug({ error }, "cluster time was not saved; after a restart, the broker continues from an earlier saved time"),
+        this.#options.logger.debug(
+          { error },
+          "cluster time was not saved; after a restart, the broker continues from an earlier saved time",
+        ),
       );
   }
 }

@@ -1,8 +1,8 @@
 /**
  * Computes cluster time from the brokers' clocks. The functions are pure. `cluster-clock.ts` reads the clocks.
  *
- * Each system clock is compared with this broker's monotonic clock, which never jumps. The difference (`…OffsetMs`) is nearly constant until the system clock
- * is set.
+ * Each system clock is compared with this broker's monotonic clock, which never jumps. The difference (`…OffsetMs`) is
+ * nearly constant until the system clock is set.
  *
  * | Machines in the cluster | Known clocks | Cluster time |
  * | --- | --- | --- |
@@ -11,27 +11,37 @@
  * | 1 or 2 | any | This broker's system clock, while it advances like the monotonic clock. |
  * | 1 or 2 | any, after a jump of the system clock | Advances with the monotonic clock until the system clock agrees or has been steady for `STEADY_MS`. |
  *
- * The system clock is also compared with the last saved time, so a restart can count as a jump. If the only broker of a cluster was off or suspended for a
- * week, its records do not immediately become a week older. This delay protects the records if the clock is wrong.
+ * The system clock is also compared with the last saved time, so a restart can count as a jump. If the only broker of a
+ * cluster was off or suspended for a week, its records do not immediately become a week older. This delay protects the
+ * records if the clock is wrong.
  */
 import { majority } from "../../base/topics/quorum-settings.js";
 
-/** Two clocks agree if they differ by less than this. The delay of a message and the duration of a quick restart are shorter. */
+/**
+ * Two clocks agree if they differ by less than this. The delay of a message and the duration of a quick restart are
+ * shorter.
+ */
 export const AGREEMENT_MS = 120_000;
 /**
- * In a cluster of one or two machines, a clock that has jumped is trusted again after this time without another jump. An operator has this long to read the log
- * and set the clock.
+ * In a cluster of one or two machines, a clock that has jumped is trusted again after this time without another jump.
+ * An operator has this long to read the log and set the clock.
  */
 export const STEADY_MS = 86_400_000;
 /** The minimum number of clocks among which a wrong one can be outvoted. */
 const CLOCKS_MIN = 3;
 
-/** The known clocks, one for each machine. `ownOffsetMs` and `peerOffsetsMs` contain the time of a system clock minus that of this broker's monotonic clock. */
+/**
+ * The known clocks, one for each machine. `ownOffsetMs` and `peerOffsetsMs` contain the time of a system clock minus
+ * that of this broker's monotonic clock.
+ */
 export interface Clocks {
   readonly monotonicMs: number;
   readonly ownOffsetMs: number;
   readonly peerOffsetsMs: readonly number[];
-  /** The number of machines in the cluster, including this one. Connected brokers that do not announce their clocks are not counted. */
+  /**
+   * The number of machines in the cluster, including this one. Connected brokers that do not announce their clocks are
+   * not counted.
+   */
   readonly machines: number;
 }
 
@@ -39,13 +49,13 @@ export interface TimeState {
   /** Cluster time minus this broker's monotonic clock; undefined while unknown. */
   readonly offsetMs: number | undefined;
   /**
-   * The clocks that determine cluster time. The value is `own clock` even while that clock is ignored after a jump. It is `monotonic clock` while too few
-   * system clocks are known.
+   * The clocks that determine cluster time. The value is `own clock` even while that clock is ignored after a jump. It
+   * is `monotonic clock` while too few system clocks are known.
    */
   readonly basis: "majority" | "own clock" | "monotonic clock";
   /**
-   * Set while this broker's system clock differs from cluster time. `offsetMs` is the system clock minus the monotonic clock, and `sinceMs` is the monotonic
-   * time at which this difference was first found.
+   * Set while this broker's system clock differs from cluster time. `offsetMs` is the system clock minus the monotonic
+   * clock, and `sinceMs` is the monotonic time at which this difference was first found.
    */
   readonly stray: { readonly offsetMs: number; readonly sinceMs: number } | undefined;
 }
@@ -57,9 +67,14 @@ export const agrees = (aMs: number, bMs: number): boolean => Math.abs(aMs - bMs)
 export function timeAfter(before: TimeState, clocks: Clocks): TimeState {
   const { ownOffsetMs, peerOffsetsMs, machines, monotonicMs } = clocks;
   const known = [ownOffsetMs, ...peerOffsetsMs];
-  const isMajority = known.length >= CLOCKS_MIN ? known.length >= majority(machines) : machines === CLOCKS_MIN && areTwoThatAgree(known);
+  const isMajority =
+    known.length >= CLOCKS_MIN ? known.length >= majority(machines) : machines === CLOCKS_MIN && areTwoThatAgree(known);
   const basis = isMajority ? "majority" : machines < CLOCKS_MIN ? "own clock" : "monotonic clock";
-  const offsets = { majority: () => lowerMedian(known), "own clock": () => offsetAlone(before, clocks), "monotonic clock": () => before.offsetMs };
+  const offsets = {
+    majority: () => lowerMedian(known),
+    "own clock": () => offsetAlone(before, clocks),
+    "monotonic clock": () => before.offsetMs,
+  };
   const offsetMs = offsets[basis]();
   if (offsetMs === undefined || agrees(ownOffsetMs, offsetMs)) return { offsetMs, basis, stray: undefined };
   const isSteady = before.stray !== undefined && agrees(before.stray.offsetMs, ownOffsetMs);
@@ -67,18 +82,22 @@ export function timeAfter(before: TimeState, clocks: Clocks): TimeState {
 }
 
 /**
- * Whether two clocks are known and agree. In a cluster of three machines, they are a majority. Cluster time is therefore known while one of them is down, even
- * after a restart of the others.
+ * Whether two clocks are known and agree. In a cluster of three machines, they are a majority. Cluster time is
+ * therefore known while one of them is down, even after a restart of the others.
  */
 const areTwoThatAgree = ([a, b]: readonly number[]): boolean => a !== undefined && b !== undefined && agrees(a, b);
 
 function offsetAlone({ offsetMs, stray }: TimeState, { ownOffsetMs, monotonicMs }: Clocks): number {
   if (offsetMs === undefined || agrees(offsetMs, ownOffsetMs)) return ownOffsetMs;
-  const isSteady = stray !== undefined && agrees(stray.offsetMs, ownOffsetMs) && monotonicMs - stray.sinceMs >= STEADY_MS;
+  const isSteady =
+    stray !== undefined && agrees(stray.offsetMs, ownOffsetMs) && monotonicMs - stray.sinceMs >= STEADY_MS;
   return isSteady ? ownOffsetMs : offsetMs;
 }
 
-/** Returns the median. For an even number of clocks, it is the earlier of the two middle ones, so that records expire late rather than early. */
+/**
+ * Returns the median. For an even number of clocks, it is the earlier of the two middle ones, so that records expire
+ * late rather than early.
+ */
 function lowerMedian(offsetsMs: readonly number[]): number {
   const sorted = [...offsetsMs].sort((a, b) => a - b);
   return sorted[(sorted.length - 1) >> 1] as number;

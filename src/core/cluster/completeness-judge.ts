@@ -10,8 +10,8 @@ export interface ReplicaSetMembers {
 }
 
 /**
- * The term and the commit index that a leader had when it first reported in a survey. A complete replica is in this term and has all entries up to this log
- * index.
+ * The term and the commit index that a leader had when it first reported in a survey. A complete replica is in this
+ * term and has all entries up to this log index.
  */
 interface Goal {
   readonly term: Term;
@@ -56,14 +56,17 @@ function addTo<Item>(lists: Map<ReplicaSetId, Item[]>, item: Item, id: ReplicaSe
 export interface Evidence {
   readonly reports: Reports;
   /**
-   * The goal of each replica set in this survey. A goal does not change within a term. If it followed the commit index, replicas might never reach it under
-   * load.
+   * The goal of each replica set in this survey. A goal does not change within a term. If it followed the commit index,
+   * replicas might never reach it under load.
    */
   readonly goals: Goals;
   readonly isAlive: (nodeId: NodeId) => boolean;
 }
 
-/** Returns the replicas of the given replica sets that are not known to be complete. Adds the goals of new terms to `evidence.goals`. */
+/**
+ * Returns the replicas of the given replica sets that are not known to be complete. Adds the goals of new terms to
+ * `evidence.goals`.
+ */
 export function judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): IncompleteReplica[] {
   const { reports, goals } = evidence;
   const incomplete: IncompleteReplica[] = [];
@@ -74,21 +77,32 @@ export function judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): I
       const replica = replicas.find((reported) => reported.nodeId === nodeId)?.replica;
       const lag = reports.lagging(replicaSetId).find((other) => other.nodeId === nodeId);
       const condition =
-        ownCondition(nodeId, replica, evidence) ?? conditionInSet(replica, lag, goal) ?? (isFullyReported(nodeIds, evidence) ? "leaderless" : "unknown");
-      if (condition !== "complete") incomplete.push({ replicaSetId, nodeId, condition, missing: condition === "down" ? undefined : lag?.missing });
+        ownCondition(nodeId, replica, evidence) ??
+        conditionInSet(replica, lag, goal) ??
+        (isFullyReported(nodeIds, evidence) ? "leaderless" : "unknown");
+      if (condition !== "complete")
+        incomplete.push({ replicaSetId, nodeId, condition, missing: condition === "down" ? undefined : lag?.missing });
     }
   }
   return incomplete;
 }
 
 /** Returns the replica's problem if it can be seen without the leader's report, otherwise undefined. */
-function ownCondition(nodeId: NodeId, replica: OwnReplica | undefined, { reports, isAlive }: Evidence): ReplicaCondition | undefined {
+function ownCondition(
+  nodeId: NodeId,
+  replica: OwnReplica | undefined,
+  { reports, isAlive }: Evidence,
+): ReplicaCondition | undefined {
   if (!isAlive(nodeId)) return "down";
   if (!reports.has(nodeId)) return "unknown";
   return replica === undefined || replica.condition === "complete" ? undefined : replica.condition;
 }
 
-function conditionInSet(replica: OwnReplica | undefined, lag: IncompleteReplica | undefined, goal: Goal | undefined): ReplicaCondition | undefined {
+function conditionInSet(
+  replica: OwnReplica | undefined,
+  lag: IncompleteReplica | undefined,
+  goal: Goal | undefined,
+): ReplicaCondition | undefined {
   if (goal === undefined) return undefined;
   // Only the leader's report can contain these two conditions.
   if (lag?.condition === "joining" || lag?.condition === "snapshot") return lag.condition;
@@ -101,8 +115,8 @@ const isFullyReported = (nodeIds: readonly NodeId[], { reports, isAlive }: Evide
   nodeIds.every((nodeId) => !isAlive(nodeId) || reports.has(nodeId));
 
 /**
- * Returns the goal of a replica set. Adds it to `goals` first if the leader has a new term. Returns undefined if the reports do not prove which replica is the
- * newest leader.
+ * Returns the goal of a replica set. Adds it to `goals` first if the leader has a new term. Returns undefined if the
+ * reports do not prove which replica is the newest leader.
  */
 function goalOf(replicaSetId: ReplicaSetId, replicas: readonly Reported[], goals: Goals): Goal | undefined {
   const leader = replicas.find(({ replica }) => isNewest(replica, replicas))?.replica;
@@ -116,11 +130,15 @@ function goalOf(replicaSetId: ReplicaSetId, replicas: readonly Reported[], goals
 }
 
 /**
- * Whether the replica is a leader, and the reports prove that no later term has a leader. A leader of a later term would need the votes of R voters, which
- * would then be in that term. This is impossible if more than N − R voters are still in this replica's term.
+ * Whether the replica is a leader, and the reports prove that no later term has a leader. A leader of a later term
+ * would need the votes of R voters, which would then be in that term. This is impossible if more than N − R voters are
+ * still in this replica's term.
  */
 function isNewest({ leading, term }: OwnReplica, replicas: readonly Reported[]): boolean {
   if (leading === undefined) return false;
   const { voters, readQuorum } = leading;
-  return replicas.filter(({ replica }) => replica.term === term && voters.includes(replica.replicaId)).length > voters.length - readQuorum;
+  return (
+    replicas.filter(({ replica }) => replica.term === term && voters.includes(replica.replicaId)).length >
+    voters.length - readQuorum
+  );
 }

@@ -8,13 +8,19 @@ import type { ClusterView, TopicInfo } from "./view.js";
 
 export interface Completeness {
   readonly incomplete: readonly IncompleteReplica[];
-  /** The estimated time until all replicas of a broker are complete, at the rate measured during the survey. Brokers without a known rate are left out. */
+  /**
+   * The estimated time until all replicas of a broker are complete, at the rate measured during the survey. Brokers
+   * without a known rate are left out.
+   */
   readonly remainingMs: ReadonlyMap<NodeId, number>;
 }
 
 export interface CompletenessSurveyOptions {
   readonly view: ClusterView;
-  /** Requests the report of a live broker, which may be this one, on the given replica sets. An empty list means all replica sets. */
+  /**
+   * Requests the report of a live broker, which may be this one, on the given replica sets. An empty list means all
+   * replica sets.
+   */
   readonly report: (from: NodeId, ids: readonly ReplicaSetId[]) => Promise<CompletenessReport>;
   /** Returns the brokers whose replicas of the cluster metadata should be voters. */
   readonly metadataVoters: () => readonly NodeId[];
@@ -22,8 +28,8 @@ export interface CompletenessSurveyOptions {
 }
 
 /**
- * The time after which a survey does not collect the reports again. It is long enough for replicas that are slightly behind to reach the commit index from the
- * beginning of the survey.
+ * The time after which a survey does not collect the reports again. It is long enough for replicas that are slightly
+ * behind to reach the commit index from the beginning of the survey.
  */
 const REACH_MS_MAX = 1_000;
 const RATE_MS_MIN = REACH_MS_MAX / 2;
@@ -33,8 +39,8 @@ const PAUSE_MS_MAX = 250;
 const SETS_PER_TURN = 1_000;
 
 /**
- * Finds incomplete replicas. Collects the reports of all live brokers, and collects them again for up to about a second while an incomplete replica may still
- * become complete.
+ * Finds incomplete replicas. Collects the reports of all live brokers, and collects them again for up to about a second
+ * while an incomplete replica may still become complete.
  */
 export class CompletenessSurvey {
   readonly #options: CompletenessSurveyOptions;
@@ -46,8 +52,8 @@ export class CompletenessSurvey {
   }
 
   /**
-   * Surveys all replicas of the cluster, including those of its metadata. A call during a running survey gets the result of the next survey, because the
-   * reports of the running survey may be older than the call.
+   * Surveys all replicas of the cluster, including those of its metadata. A call during a running survey gets the
+   * result of the next survey, because the reports of the running survey may be older than the call.
    */
   ofCluster(): Promise<Completeness> {
     this.#next ??= this.#running.then(() => {
@@ -59,7 +65,10 @@ export class CompletenessSurvey {
         .brokers()
         .map(({ nodeId }) => nodeId)
         .filter((nodeId) => voters.includes(nodeId) || view.isAlive(nodeId));
-      const answer = this.#survey([{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...allTopics(view).flatMap(membersOf)], []);
+      const answer = this.#survey(
+        [{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...allTopics(view).flatMap(membersOf)],
+        [],
+      );
       this.#running = answer.catch(() => undefined);
       return answer;
     });
@@ -80,7 +89,11 @@ export class CompletenessSurvey {
     const goals: Goals = new Map();
     let incomplete = await this.#judgeAll(sets, about, goals);
     const before = missingBytes(incomplete);
-    for (let pauseMs = PAUSE_MS_MIN; incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    for (
+      let pauseMs = PAUSE_MS_MIN;
+      incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX;
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
+    ) {
       await delay(clock, pauseMs);
       const open = new Set(incomplete.map(({ replicaSetId }) => replicaSetId));
       const rest = sets.filter(({ replicaSetId }) => open.has(replicaSetId));
@@ -89,7 +102,11 @@ export class CompletenessSurvey {
     return { incomplete, remainingMs: remaining(before, missingBytes(incomplete), clock.monotonicMs() - beganMs) };
   }
 
-  async #judgeAll(sets: readonly ReplicaSetMembers[], about: readonly ReplicaSetId[], goals: Goals): Promise<readonly IncompleteReplica[]> {
+  async #judgeAll(
+    sets: readonly ReplicaSetMembers[],
+    about: readonly ReplicaSetId[],
+    goals: Goals,
+  ): Promise<readonly IncompleteReplica[]> {
     const { view, report, clock } = this.#options;
     const reports = new Reports();
     const alive = view.brokers().filter(({ nodeId }) => view.isAlive(nodeId));
@@ -98,13 +115,18 @@ export class CompletenessSurvey {
     const incomplete: IncompleteReplica[] = [];
     for (let at = 0; at < sets.length; at += SETS_PER_TURN) {
       if (at > 0) await new Promise<void>((resolve) => clock.soon(resolve));
-      incomplete.push(...judge(sets.slice(at, at + SETS_PER_TURN), { reports, goals, isAlive: (id) => view.isAlive(id) }));
+      incomplete.push(
+        ...judge(sets.slice(at, at + SETS_PER_TURN), { reports, goals, isAlive: (id) => view.isAlive(id) }),
+      );
     }
     return incomplete;
   }
 }
 
-/** Whether the replica may become complete during the survey. A replica takes longer if its broker is down or a report is missing. */
+/**
+ * Whether the replica may become complete during the survey. A replica takes longer if its broker is down or a report
+ * is missing.
+ */
 const mayReach = ({ condition }: IncompleteReplica): boolean => condition !== "down" && condition !== "unknown";
 
 const membersOf = ({ assignments }: TopicInfo): ReplicaSetMembers[] =>

@@ -1,17 +1,26 @@
 /**
- * Defines which replicas are complete. A survey asks all brokers for reports on their replicas. A replica is complete if it has on disk every entry that was
- * committed when the survey began, is in the term of its leader, and votes if it should be a voter. Entries that are committed during the survey do not count.
- * Otherwise, a replica that is a few milliseconds behind might never be complete under load.
+ * Defines which replicas are complete. A survey asks all brokers for reports on their replicas. A replica is complete
+ * if it has on disk every entry that was committed when the survey began, is in the term of its leader, and votes if it
+ * should be a voter. Entries that are committed during the survey do not count. Otherwise, a replica that is a few
+ * milliseconds behind might never be complete under load.
  *
- * Every broker reports on its own replicas, and reports the commit index of each replica set that it leads. The replicas exchange no messages for this, so
- * sleeping replica sets are not woken.
+ * Every broker reports on its own replicas, and reports the commit index of each replica set that it leads. The
+ * replicas exchange no messages for this, so sleeping replica sets are not woken.
  *
- * Two decisions deliberately require less than a complete replica: when a learner may vote (`learner-catch-up.ts`), and when a voter may become the leader
- * (`transfer-leader.ts`).
+ * Two decisions deliberately require less than a complete replica: when a learner may vote (`learner-catch-up.ts`), and
+ * when a voter may become the leader (`transfer-leader.ts`).
  */
 
 import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
-import { indexPlus, type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId, type Term } from "../../base/ids.js";
+import {
+  indexPlus,
+  type LogIndex,
+  logIndex,
+  type NodeId,
+  type ReplicaId,
+  type ReplicaSetId,
+  type Term,
+} from "../../base/ids.js";
 import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 
@@ -30,8 +39,8 @@ export interface IncompleteReplica {
 }
 
 /**
- * The part of a report that only a leader provides. A former leader that has not learned of the new term provides this part too. The reports of the voters then
- * show the new term.
+ * The part of a report that only a leader provides. A former leader that has not learned of the new term provides this
+ * part too. The reports of the voters then show the new term.
  */
 export interface Leading {
   readonly committed: LogIndex;
@@ -64,11 +73,16 @@ export interface ReportOptions {
 }
 
 /** Returns this broker's report on the given replica sets, or on all if the list is empty. */
-export function reportCompleteness({ host, targetOf }: ReportOptions, ids: readonly ReplicaSetId[]): CompletenessReport {
+export function reportCompleteness(
+  { host, targetOf }: ReportOptions,
+  ids: readonly ReplicaSetId[],
+): CompletenessReport {
   const replicas = ids.length === 0 ? [...host.all()] : ids.flatMap((id) => host.get(id) ?? []);
   return {
     own: replicas.map(ownReplica),
-    lagging: replicas.filter(({ serving }) => serving).flatMap((leader) => lagging(leader, targetOf(leader.replicaSetId))),
+    lagging: replicas
+      .filter(({ serving }) => serving)
+      .flatMap((leader) => lagging(leader, targetOf(leader.replicaSetId))),
   };
 }
 
@@ -79,7 +93,13 @@ function ownReplica(replica: Replica): OwnReplica {
     replicaId,
     term,
     match: replica.progressOf(replicaId)?.match ?? logIndex(0),
-    leading: serving ? { committed: commitIndex, voters: configuration.voters.map((voter) => voter.replicaId), readQuorum: configuration.r } : undefined,
+    leading: serving
+      ? {
+          committed: commitIndex,
+          voters: configuration.voters.map((voter) => voter.replicaId),
+          readQuorum: configuration.r,
+        }
+      : undefined,
     condition: failure !== undefined ? "failed" : log.doubt !== undefined ? "doubt" : "complete",
   };
 }
@@ -89,15 +109,29 @@ function lagging(leader: Replica, target: TargetConfiguration | undefined): Inco
   const { voters = [], learners = [] } = target ?? {};
   return [...voters, ...learners].flatMap((member): IncompleteReplica[] => {
     // A replica that has not been added to the configuration of its replica set is assumed to have no entries.
-    const { match, takesSnapshot, votes } = leader.progressOf(member.replicaId) ?? { match: logIndex(0), takesSnapshot: false, votes: false };
+    const { match, takesSnapshot, votes } = leader.progressOf(member.replicaId) ?? {
+      match: logIndex(0),
+      takesSnapshot: false,
+      votes: false,
+    };
     const isMeantToVote = voters.includes(member);
     const condition = takesSnapshot ? "snapshot" : isMeantToVote && !votes ? "joining" : "behind";
     if (condition === "behind" && (match === undefined || match >= commitIndex)) return [];
-    return [{ replicaSetId, nodeId: member.nodeId, condition, missing: match === undefined ? undefined : amountAfter(log, copiedAfter(leader, match)) }];
+    return [
+      {
+        replicaSetId,
+        nodeId: member.nodeId,
+        condition,
+        missing: match === undefined ? undefined : amountAfter(log, copiedAfter(leader, match)),
+      },
+    ];
   });
 }
 
-/** Returns the log index after which a follower copies entries. One that is empty, or behind the leader's log, skips those in the object store. */
+/**
+ * Returns the log index after which a follower copies entries. One that is empty, or behind the leader's log, skips
+ * those in the object store.
+ */
 export const copiedAfter = ({ log, machine }: Pick<Replica, "log" | "machine">, match: LogIndex): LogIndex =>
   match === 0 || match < log.logStart.index ? logIndex(Math.max(match, machine.storedThrough?.() ?? 0)) : match;
 
@@ -107,13 +141,17 @@ type MeasuredLog = Pick<Replica["log"], "logStart" | "startOffset" | "endOffset"
 export function amountAfter(log: MeasuredLog & Pick<Replica["log"], "readCached">, match: LogIndex): Amount {
   const { records, bytes } = estimateAfter(log, match);
   const next = indexPlus(match, 1);
-  const frame = match < log.logStart.index || match >= log.lastIndex ? undefined : log.readCached(next, next, 1, "outline")?.[0];
-  return { records: frame === undefined ? Math.ceil(records) : log.endOffset - frame.baseOffset, bytes: Math.ceil(bytes) };
+  const frame =
+    match < log.logStart.index || match >= log.lastIndex ? undefined : log.readCached(next, next, 1, "outline")?.[0];
+  return {
+    records: frame === undefined ? Math.ceil(records) : log.endOffset - frame.baseOffset,
+    bytes: Math.ceil(bytes),
+  };
 }
 
 /**
- * Estimates how many records and bytes a log contains after the log index `match`, without reading it. They are assumed to be spread evenly over the entries of
- * each segment. The results are not rounded.
+ * Estimates how many records and bytes a log contains after the log index `match`, without reading it. They are assumed
+ * to be spread evenly over the entries of each segment. The results are not rounded.
  */
 export function estimateAfter(log: MeasuredLog, match: LogIndex): Amount {
   const closed = log.segments();

@@ -5,17 +5,19 @@ import type { BrokerInfo } from "./view.js";
 export type Located = Pick<BrokerInfo, "nodeId" | "machine">;
 
 /**
- * Returns the name of a broker's machine. A broker that names none has a machine of its own, named after it. Further brokers can therefore join that machine
- * without a change to the first one.
+ * Returns the name of a broker's machine. A broker that names none has a machine of its own, named after it. Further
+ * brokers can therefore join that machine without a change to the first one.
  */
 export const machineOf = ({ nodeId, machine }: Located): string => machine ?? `broker-${nodeId}`;
 
 /** Returns a text that is the same for all brokers of a rack. A machine without a rack counts as a rack of its own. */
-export const rackKeyOf = (broker: Located & Pick<BrokerInfo, "rack">): string => (broker.rack === "" ? `machine ${machineOf(broker)}` : `rack ${broker.rack}`);
+export const rackKeyOf = (broker: Located & Pick<BrokerInfo, "rack">): string =>
+  broker.rack === "" ? `machine ${machineOf(broker)}` : `rack ${broker.rack}`;
 
 export const countMachines = (brokers: readonly Located[]): number => new Set(brokers.map(machineOf)).size;
 
-export const countRacks = (brokers: readonly (Located & Pick<BrokerInfo, "rack">)[]): number => new Set(brokers.map(rackKeyOf)).size;
+export const countRacks = (brokers: readonly (Located & Pick<BrokerInfo, "rack">)[]): number =>
+  new Set(brokers.map(rackKeyOf)).size;
 
 /** Returns the number of brokers on the machine of each broker, by node id. */
 export function brokersPerMachine(brokers: readonly Located[]): ReadonlyMap<number, number> {
@@ -32,5 +34,8 @@ interface Domains {
   readonly rack: unknown;
 }
 
-/** Returns how bad it is that two brokers have replicas of the same partition. 0 if they share neither machine nor rack. */
-export const closeness = (a: Domains, b: Domains): number => (a.machine === b.machine ? MACHINE_WEIGHT : 0) + (a.rack === b.rack ? 1 : 0);
+/**
+ * Returns how bad it is that two brokers have replicas of the same partition. 0 if they share neither machine nor rack.
+ */
+export const closeness = (a: Domains, b: Domains): number =>
+  (a.machine === b.machine ? MACHINE_WEIGHT : 0) + (a.rack === b.rack ? 1 : 0);

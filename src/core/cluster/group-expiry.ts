@@ -12,7 +12,10 @@ export interface GroupExpiryOptions {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly logger: Logger;
-  /** The time for which a group must have been empty before it is deleted. This time starts again when the group's offsets are reset. */
+  /**
+   * The time for which a group must have been empty before it is deleted. This time starts again when the group's
+   * offsets are reset.
+   */
   readonly expireMs: number;
 }
 
@@ -20,7 +23,10 @@ const CHECKS_PER_EXPIRY = 10;
 const CHECK_MS_MIN = 100;
 const CHECK_MS_MAX = 60_000;
 
-/** Deletes consumer groups that have had no members for `expireMs`. The leaders of partitions then delete the committed offsets of these groups. */
+/**
+ * Deletes consumer groups that have had no members for `expireMs`. The leaders of partitions then delete the committed
+ * offsets of these groups.
+ */
 export class GroupExpiry {
   readonly #options: GroupExpiryOptions;
   readonly #timer: Timer;
@@ -53,7 +59,8 @@ export class GroupExpiry {
   }
 
   /**
-   * Deletes a group if its version has not changed since the check. If it has changed, members may have joined the group, or its offsets may have been reset.
+   * Deletes a group if its version has not changed since the check. If it has changed, members may have joined the
+   * group, or its offsets may have been reset.
    */
   async #delete(name: string, version: number): Promise<void> {
     const { admin, logger, expireMs } = this.#options;

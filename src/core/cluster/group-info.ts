@@ -1,6 +1,7 @@
 /**
- * Consumer groups in the cluster metadata, and the ports to read and change them. The metadata contains everything that another broker needs to become a
- * group's coordinator immediately. Committed offsets are stored in the partitions, because they change too often for the metadata.
+ * Consumer groups in the cluster metadata, and the ports to read and change them. The metadata contains everything that
+ * another broker needs to become a group's coordinator immediately. Committed offsets are stored in the partitions,
+ * because they change too often for the metadata.
  */
 import type { Filter } from "../../base/filters/filter.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
@@ -25,7 +26,10 @@ export interface GroupMemberInfo extends GroupSubscription {
 
 export interface GroupOwner {
   readonly memberId: string;
-  /** The generation in which the partition was assigned. All consumer groups of the cluster share one counter for generations. */
+  /**
+   * The generation in which the partition was assigned. All consumer groups of the cluster share one counter for
+   * generations.
+   */
   readonly generation: number;
 }
 
@@ -34,8 +38,8 @@ export interface GroupInfo {
   /** Starts at 1 and rises with every change. */
   readonly version: number;
   /**
-   * The newest generation in the cluster when the group was created. A commit from this generation or an older one belongs to a deleted group with the same
-   * name.
+   * The newest generation in the cluster when the group was created. A commit from this generation or an older one
+   * belongs to a deleted group with the same name.
    */
   readonly begunAfter: number;
   /** The group's newest generation; 0 before the first. */
@@ -47,22 +51,27 @@ export interface GroupInfo {
   readonly filter?: Filter;
   readonly members: ReadonlyMap<string, GroupMemberInfo>;
   /**
-   * The owner of each assigned partition. The key is the partition's replica set, because a topic's name can be used again. A partition is released before it
-   * gets another owner, because its owner may still be reading it. Only a new instance of a static member takes over partitions directly.
+   * The owner of each assigned partition. The key is the partition's replica set, because a topic's name can be used
+   * again. A partition is released before it gets another owner, because its owner may still be reading it. Only a new
+   * instance of a static member takes over partitions directly.
    */
   readonly owners: ReadonlyMap<ReplicaSetId, GroupOwner>;
   /**
-   * The topics in which the group may have committed offsets, by name or pattern. These topics need no start offsets (`missingStartOffsets`). Only the newest
-   * `limits.topicsPerSubscription` items are kept.
+   * The topics in which the group may have committed offsets, by name or pattern. These topics need no start offsets
+   * (`missingStartOffsets`). Only the newest `limits.topicsPerSubscription` items are kept.
    */
   readonly topics: readonly string[];
-  /** The time at which the group became empty or its offsets were last reset, in milliseconds since 1970 by cluster time. 0 while the group has members. */
+  /**
+   * The time at which the group became empty or its offsets were last reset, in milliseconds since 1970 by cluster
+   * time. 0 while the group has members.
+   */
   readonly emptySinceMs: number;
 }
 
 /**
- * A change to a consumer group. It is applied completely or not at all, in the order `left`, `released`, `entered`, `assigned`. `version` must be the group's
- * present version. Of two concurrent changes, only one can therefore succeed, even if two brokers act as the group's coordinator.
+ * A change to a consumer group. It is applied completely or not at all, in the order `left`, `released`, `entered`,
+ * `assigned`. `version` must be the group's present version. Of two concurrent changes, only one can therefore succeed,
+ * even if two brokers act as the group's coordinator.
  */
 export interface GroupChange {
   readonly group: string;
@@ -71,8 +80,8 @@ export interface GroupChange {
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
   /**
-   * The time of the change: the latest bound of cluster time. At feature level 2 and above, the metadata instead contains the time at which the controller
-   * appended the command.
+   * The time of the change: the latest bound of cluster time. At feature level 2 and above, the metadata instead
+   * contains the time at which the controller appended the command.
    */
   readonly nowMs: number;
   /** The new filter of a group without members; null removes it. Absent if it stays. From feature level 9 on. */
@@ -81,8 +90,8 @@ export interface GroupChange {
   readonly left?: readonly string[];
   readonly released?: readonly ReplicaSetId[];
   /**
-   * New members, and present members whose properties have changed. A new member with the instance id of a present member replaces that member, and gets that
-   * member's partitions in a new generation.
+   * New members, and present members whose properties have changed. A new member with the instance id of a present
+   * member replaces that member, and gets that member's partitions in a new generation.
    */
   readonly entered?: readonly GroupMemberInfo[];
   /** The new owners of partitions that have no owner. All these partitions get the same new generation. */
@@ -90,24 +99,25 @@ export interface GroupChange {
   /** Topic names and patterns to add to `GroupInfo.topics`. */
   readonly topics?: readonly string[];
   /**
-   * Whether the group gets a new generation even if no partition is assigned. Used to commit offsets for a group without members. A change with
-   * `newGeneration` is refused if the group has members.
+   * Whether the group gets a new generation even if no partition is assigned. Used to commit offsets for a group
+   * without members. A change with `newGeneration` is refused if the group has members.
    */
   readonly newGeneration?: boolean;
 }
 
 export interface GroupsView {
   /**
-   * The newest generation in this view, including the generations of deleted groups. A known group that is missing from this view was deleted if this number is
-   * higher than the group's `begunAfter`. Otherwise, the group is not in the view yet.
+   * The newest generation in this view, including the generations of deleted groups. A known group that is missing from
+   * this view was deleted if this number is higher than the group's `begunAfter`. Otherwise, the group is not in the
+   * view yet.
    */
   readonly newestGeneration: number;
   group(name: string): GroupInfo | undefined;
   /** Returns all groups, sorted by name. */
   groups(): readonly GroupInfo[];
   /**
-   * Calls `changed` synchronously after each change, with the names of the changed groups, until the returned function is called. After a snapshot, all groups
-   * count as changed.
+   * Calls `changed` synchronously after each change, with the names of the changed groups, until the returned function
+   * is called. After a snapshot, all groups count as changed.
    */
   watchGroups(changed: (names: readonly string[]) => void): () => void;
 }
@@ -117,24 +127,28 @@ export type GroupVersion = Pick<GroupInfo, "name" | "begunAfter" | "version">;
 
 export interface GroupVersionAdmin {
   /**
-   * Returns the version of a group that includes every acknowledged change. A missing group has version 0, and `begunAfter` is the newest generation.
+   * Returns the version of a group that includes every acknowledged change. A missing group has version 0, and
+   * `begunAfter` is the newest generation.
    * @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY unless this broker is the controller
    */
   newestGroupVersion(name: string): Promise<GroupVersion>;
 }
 
 /**
- * Changes consumer groups through the controller. Both methods can throw NOT_LEADER, LEADER_UNKNOWN or NOT_READY while the controller changes, and
- * WRITE_OUTCOME_UNKNOWN.
+ * Changes consumer groups through the controller. Both methods can throw NOT_LEADER, LEADER_UNKNOWN or NOT_READY while
+ * the controller changes, and WRITE_OUTCOME_UNKNOWN.
  */
 export interface GroupsAdmin {
   /**
    * Creates or changes a consumer group, and returns the changed group.
    * @param before the group at `change.version`; undefined if the change creates it
-   * @throws QuireError INVALID_NAME, CONFLICT (the group has another version, or a partition cannot be assigned), GROUP_NOT_EMPTY (a new generation for a group
-   * with members), QUOTA_EXCEEDED
+   * @throws QuireError INVALID_NAME, CONFLICT (the group has another version, or a partition cannot be assigned),
+   *   GROUP_NOT_EMPTY (a new generation for a group with members), QUOTA_EXCEEDED
    */
   changeGroup(change: GroupChange, before: GroupInfo | undefined): Promise<GroupInfo>;
-  /** @param version the group is deleted only if it still has this version @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, GROUP_NOT_EMPTY, CONFLICT */
+  /**
+   * @param version the group is deleted only if it still has this version
+   * @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, GROUP_NOT_EMPTY, CONFLICT
+   */
   deleteGroup(name: string, version?: number): Promise<void>;
 }

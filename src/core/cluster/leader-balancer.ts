@@ -7,7 +7,10 @@ import type { TopicPartition } from "./view.js";
 export interface BalancerSettings {
   /** The time between two checks while a partition is not led by its preferred broker. */
   readonly periodMs: number;
-  /** The minimum time for which the present leader must have led, and the preferred broker must have been connected, before a leadership is moved. */
+  /**
+   * The minimum time for which the present leader must have led, and the preferred broker must have been connected,
+   * before a leadership is moved.
+   */
   readonly stableMs: number;
   /** The maximum number of transfers in one check. They run one after the other. */
   readonly transfersMax: number;
@@ -15,7 +18,13 @@ export interface BalancerSettings {
   readonly retryMsMin: number;
   readonly retryMsMax: number;
 }
-export const BALANCER_DEFAULTS: BalancerSettings = { periodMs: 3_000, stableMs: 8_000, transfersMax: 50, retryMsMin: 10_000, retryMsMax: 300_000 };
+export const BALANCER_DEFAULTS: BalancerSettings = {
+  periodMs: 3_000,
+  stableMs: 8_000,
+  transfersMax: 50,
+  retryMsMin: 10_000,
+  retryMsMax: 300_000,
+};
 
 /** After this time, a new replica has the records that most consumers read, and an even load matters more. */
 const SHORT_LOG_MS = 600_000;
@@ -29,7 +38,10 @@ export interface Misplaced {
   readonly ledForMs: number;
   /** Undefined while the preferred broker is not connected. */
   readonly preferredAliveForMs: number | undefined;
-  /** The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while the preferred broker's disk has no room for records. */
+  /**
+   * The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while
+   * the preferred broker's disk has no room for records.
+   */
   readonly holdMs: number;
 }
 
@@ -40,7 +52,10 @@ export interface TransferPlan {
 }
 
 /** Chooses the leaderships that can be moved to their preferred brokers now. */
-export function planTransfers(misplaced: Iterable<Misplaced>, { stableMs, transfersMax }: Pick<BalancerSettings, "stableMs" | "transfersMax">): TransferPlan {
+export function planTransfers(
+  misplaced: Iterable<Misplaced>,
+  { stableMs, transfersMax }: Pick<BalancerSettings, "stableMs" | "transfersMax">,
+): TransferPlan {
   const transfers: Misplaced[] = [];
   let checkAgain = false;
   for (const candidate of misplaced) {
@@ -58,7 +73,10 @@ export interface LeaderBalancerOptions {
   readonly transfer: (leader: NodeId, at: TopicPartition, to: NodeId) => Promise<void>;
   /** Whether a broker's disk has room for records. A broker without room would refuse them, so it should not lead. */
   readonly hasRoom: (broker: NodeId) => boolean;
-  /** Whether the preferred broker has much less of a tiered topic on its disk than the leader, so that it would serve recent records from the store. */
+  /**
+   * Whether the preferred broker has much less of a tiered topic on its disk than the leader, so that it would serve
+   * recent records from the store.
+   */
   readonly hasShortLog?: (topic: string, brokers: Pick<Misplaced, "leader" | "preferred">) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -66,8 +84,8 @@ export interface LeaderBalancerOptions {
 }
 
 /**
- * Moves leaderships back to the preferred brokers, unless these are drained or leaving. Exists on every broker, but only the controller moves leaderships.
- * Sets no timer while every partition is led by its preferred broker.
+ * Moves leaderships back to the preferred brokers, unless these are drained or leaving. Exists on every broker, but
+ * only the controller moves leaderships. Sets no timer while every partition is led by its preferred broker.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
@@ -94,7 +112,14 @@ export class LeaderBalancer {
 
   #arm(): void {
     const { view, clock } = this.#options;
-    if (this.#stopped || this.#busy || this.#timer !== undefined || view.controller !== view.self || view.misplaced().size === 0) return;
+    if (
+      this.#stopped ||
+      this.#busy ||
+      this.#timer !== undefined ||
+      view.controller !== view.self ||
+      view.misplaced().size === 0
+    )
+      return;
     this.#timer = clock.after(this.#settings.periodMs, () => {
       this.#timer = undefined;
       this.#busy = true;
@@ -107,7 +132,8 @@ export class LeaderBalancer {
 
   async #check(): Promise<boolean> {
     const { view, transfer, logger, clock } = this.#options;
-    for (const notes of [this.#failures, this.#shortSinceMs]) for (const id of notes.keys()) if (!view.misplaced().has(id)) notes.delete(id);
+    for (const notes of [this.#failures, this.#shortSinceMs])
+      for (const id of notes.keys()) if (!view.misplaced().has(id)) notes.delete(id);
     if (view.controller !== view.self) return false;
     const { transfers, checkAgain } = planTransfers(this.#misplaced(), this.#settings);
     for (const { at, leader, preferred, replicaSetId } of transfers) {
@@ -116,9 +142,15 @@ export class LeaderBalancer {
         await transfer(leader, at, preferred);
         logger.debug({ ...at, to: preferred }, "leadership moved to the preferred broker");
       } catch (error) {
-        const delayMs = Math.min((this.#failures.get(replicaSetId)?.delayMs ?? this.#settings.retryMsMin / 2) * 2, this.#settings.retryMsMax);
+        const delayMs = Math.min(
+          (this.#failures.get(replicaSetId)?.delayMs ?? this.#settings.retryMsMin / 2) * 2,
+          this.#settings.retryMsMax,
+        );
         this.#failures.set(replicaSetId, { delayMs, untilMs: clock.monotonicMs() + delayMs });
-        logger.info({ ...at, to: preferred, why: toQuireError(error).message, retryInMs: delayMs }, "could not move leadership to the preferred broker");
+        logger.info(
+          { ...at, to: preferred, why: toQuireError(error).message, retryInMs: delayMs },
+          "could not move leadership to the preferred broker",
+        );
       }
     }
     return checkAgain || transfers.length > 0;
@@ -141,7 +173,10 @@ export class LeaderBalancer {
       const leader = view.leader(replicaSetId)?.nodeId;
       if (found === undefined || preferred === undefined || leader === undefined) continue;
       if (view.broker(preferred)?.state !== undefined) continue;
-      const untilMs = Math.max(this.#failures.get(replicaSetId)?.untilMs ?? nowMs, this.#shortUntilMs(replicaSetId, found.topic.name, { leader, preferred }));
+      const untilMs = Math.max(
+        this.#failures.get(replicaSetId)?.untilMs ?? nowMs,
+        this.#shortUntilMs(replicaSetId, found.topic.name, { leader, preferred }),
+      );
       yield {
         at: { topic: found.topic.name, partition: found.partition.partition },
         replicaSetId,

@@ -10,8 +10,8 @@ interface Row {
 }
 
 /**
- * The known leader of each replica set. The announcement with the highest term wins. A row is kept after its leader has resigned, so that a late announcement
- * for an older term is ignored.
+ * The known leader of each replica set. The announcement with the highest term wins. A row is kept after its leader has
+ * resigned, so that a late announcement for an older term is ignored.
  */
 export class LeaderTable {
   readonly #rows = new Map<ReplicaSetId, Row>();
@@ -27,8 +27,8 @@ export class LeaderTable {
   }
 
   /**
-   * Sets the leader of a replica set. Does nothing if a later term, or a leader of the same term, is known. Returns whether the known leader or its term has
-   * changed.
+   * Sets the leader of a replica set. Does nothing if a later term, or a leader of the same term, is known. Returns
+   * whether the known leader or its term has changed.
    */
   claim(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
     const row = this.#rows.get(id);
@@ -38,8 +38,8 @@ export class LeaderTable {
   }
 
   /**
-   * Removes the broker `nodeId` as the leader of a replica set. Does nothing if another leader or a later term is known. Returns whether the known leader has
-   * changed.
+   * Removes the broker `nodeId` as the leader of a replica set. Does nothing if another leader or a later term is
+   * known. Returns whether the known leader has changed.
    */
   resign(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
     const row = this.#rows.get(id);
@@ -49,8 +49,8 @@ export class LeaderTable {
   }
 
   /**
-   * Applies an announcement by the broker `from`. `full` means that `list` contains all leaderships of that broker. Returns the replica sets whose known leader
-   * or its term has changed.
+   * Applies an announcement by the broker `from`. `full` means that `list` contains all leaderships of that broker.
+   * Returns the replica sets whose known leader or its term has changed.
    */
   announced(from: NodeId, list: readonly Leadership[], full: boolean, nowMs: number): ReplicaSetId[] {
     const changed: ReplicaSetId[] = [];
@@ -62,7 +62,8 @@ export class LeaderTable {
       }
     }
     for (const { replicaSetId, term, leads } of list) {
-      if (leads ? this.claim(replicaSetId, from, term, nowMs) : this.resign(replicaSetId, from, term, nowMs)) changed.push(replicaSetId);
+      if (leads ? this.claim(replicaSetId, from, term, nowMs) : this.resign(replicaSetId, from, term, nowMs))
+        changed.push(replicaSetId);
     }
     return changed;
   }

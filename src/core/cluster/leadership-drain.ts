@@ -15,14 +15,18 @@ export interface LeadershipDrainOptions {
   readonly logger: Logger;
 }
 
-/** The maximum number of concurrent transfers. More of them would wait for the same disks, and each partition would pause for longer. */
+/**
+ * The maximum number of concurrent transfers. More of them would wait for the same disks, and each partition would
+ * pause for longer.
+ */
 const CONCURRENCY = 16;
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 2_000;
 
 /**
- * Hands over all leaderships of this broker while it is drained or leaving, including that of the metadata and those that it wins later. Keeps a leadership if
- * no broker in normal service can take it. Sets a timer only after a failed transfer.
+ * Hands over all leaderships of this broker while it is drained or leaving, including that of the metadata and those
+ * that it wins later. Keeps a leadership if no broker in normal service can take it. Sets a timer only after a failed
+ * transfer.
  */
 export class LeadershipDrain {
   readonly #options: LeadershipDrainOptions;
@@ -33,7 +37,13 @@ export class LeadershipDrain {
   constructor(options: LeadershipDrainOptions) {
     const { view, clock } = options;
     this.#options = options;
-    this.#work = new WorkQueue({ clock, concurrency: 1, retryMsMin: RETRY_MS_MIN, retryMsMax: RETRY_MS_MAX, run: () => this.#handOverAll() });
+    this.#work = new WorkQueue({
+      clock,
+      concurrency: 1,
+      retryMsMin: RETRY_MS_MIN,
+      retryMsMax: RETRY_MS_MAX,
+      run: () => this.#handOverAll(),
+    });
     const check = (): void => {
       if (this.#isDraining) this.#work.add("leaderships");
     };
@@ -80,15 +90,18 @@ export class LeadershipDrain {
         return "moved";
       } catch (error) {
         loads.set(to, (loads.get(to) ?? 0) - 1);
-        this.#options.logger.debug({ replicaSetId, to, why: toQuireError(error).message }, "could not hand over a leadership");
+        this.#options.logger.debug(
+          { replicaSetId, to, why: toQuireError(error).message },
+          "could not hand over a leadership",
+        );
       }
     }
     return takers.length === 0 ? "kept" : "failed";
   }
 
   /**
-   * Returns the brokers that may take a leadership, the best first. The preferred broker comes before those with fewer leaderships, because the balancer would
-   * move the leadership to it anyway.
+   * Returns the brokers that may take a leadership, the best first. The preferred broker comes before those with fewer
+   * leaderships, because the balancer would move the leadership to it anyway.
    */
   #takersOf({ replicaSetId, configuration }: Replica, loads: ReadonlyMap<NodeId, number>): NodeId[] {
     const { view, hasRoom } = this.#options;

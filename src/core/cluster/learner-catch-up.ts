@@ -7,12 +7,16 @@ interface Round {
   readonly sinceMs: number;
 }
 
-/** The time limit of a round. It must be longer than the longest pause between two checks. Otherwise, a learner could complete a round in time, but be checked too late. */
+/**
+ * The time limit of a round. It must be longer than the longest pause between two checks. Otherwise, a learner could
+ * complete a round in time, but be checked too late.
+ */
 const ROUND_MS_MAX = 2_000;
 
 /**
- * Decides whether a learner has caught up. It has caught up if it has all committed entries. Under load, this may never happen. It is therefore also enough if,
- * within the time limit of a round, the learner receives all entries that the leader had when the round began (Ongaro's dissertation, section 4.2.1).
+ * Decides whether a learner has caught up. It has caught up if it has all committed entries. Under load, this may never
+ * happen. It is therefore also enough if, within the time limit of a round, the learner receives all entries that the
+ * leader had when the round began (Ongaro's dissertation, section 4.2.1).
  */
 export class LearnerCatchUp {
   readonly #roundMsMax: number;
@@ -22,7 +26,11 @@ export class LearnerCatchUp {
     this.#roundMsMax = roundMsMax;
   }
 
-  isCaughtUp(leader: Pick<Replica, "replicaSetId" | "matchOf" | "log" | "commitIndex">, learner: ReplicaId, nowMs: number): boolean {
+  isCaughtUp(
+    leader: Pick<Replica, "replicaSetId" | "matchOf" | "log" | "commitIndex">,
+    learner: ReplicaId,
+    nowMs: number,
+  ): boolean {
     const rounds = this.#rounds.get(leader.replicaSetId) ?? new Map<ReplicaId, Round>();
     this.#rounds.set(leader.replicaSetId, rounds);
     const match = leader.matchOf(learner);

@@ -8,7 +8,10 @@ interface AccessSource {
   watch(changed: () => void): unknown;
 }
 
-/** This broker's view of users, rules and quotas. Unlike the section of the metadata, it stays the same object when a snapshot is restored. */
+/**
+ * This broker's view of users, rules and quotas. Unlike the section of the metadata, it stays the same object when a
+ * snapshot is restored.
+ */
 export class LocalAccess implements IdentityView {
   readonly #source: AccessSource;
   readonly #watchers = new Set<() => void>();

@@ -32,8 +32,8 @@ interface PendingChange extends ViewChange {
 }
 
 /**
- * The maximum number of changed topics that are inserted into the sorted list one by one. If one command changes more topics, the whole list is sorted again,
- * because each insertion moves the rest of the list.
+ * The maximum number of changed topics that are inserted into the sorted list one by one. If one command changes more
+ * topics, the whole list is sorted again, because each insertion moves the rest of the list.
  */
 const INSERTED_MAX = 16;
 
@@ -45,9 +45,9 @@ interface Link {
 }
 
 /**
- * This broker's view of the cluster. Topics and brokers come from the metadata that this broker has applied. Leaders come from the announcements of other
- * brokers and from this broker's own replicas. Another broker counts as alive while the link to it is up. The cost of a leadership change does not depend on
- * the number of partitions.
+ * This broker's view of the cluster. Topics and brokers come from the metadata that this broker has applied. Leaders
+ * come from the announcements of other brokers and from this broker's own replicas. Another broker counts as alive
+ * while the link to it is up. The cost of a leadership change does not depend on the number of partitions.
  */
 export class LocalView implements ClusterView, GroupsView {
   readonly self: NodeId;
@@ -96,14 +96,16 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   /**
-   * Becomes true when this broker has applied all entries that the metadata's leader has reported as committed, and the metadata contains this broker's present
-   * incarnation. Before that, the local log may be old, or shortened by damage, so a topic that is missing from it may exist.
+   * Becomes true when this broker has applied all entries that the metadata's leader has reported as committed, and the
+   * metadata contains this broker's present incarnation. Before that, the local log may be old, or shortened by damage,
+   * so a topic that is missing from it may exist.
    */
   get ready(): boolean {
     // A failed replica applies no further entries, so this view may be out of date.
     if (this.#metadataReplica?.failure !== undefined) return false;
     if (this.#ready || this.#metadataReplica === undefined) return this.#ready;
-    this.#ready = this.#metadataReplica.current && this.#metadata.brokers.all.get(this.self)?.incarnation === this.#incarnation;
+    this.#ready =
+      this.#metadataReplica.current && this.#metadata.brokers.all.get(this.self)?.incarnation === this.#incarnation;
     return this.#ready;
   }
 
@@ -145,7 +147,10 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#links.get(nodeId)?.incarnation;
   }
 
-  /** Returns the time since the link to a broker came up; undefined while the link is down. Infinity for this broker itself. */
+  /**
+   * Returns the time since the link to a broker came up; undefined while the link is down. Infinity for this broker
+   * itself.
+   */
   aliveForMs(nodeId: NodeId): number | undefined {
     if (nodeId === this.self) return Number.POSITIVE_INFINITY;
     const link = this.#links.get(nodeId);
@@ -153,7 +158,9 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   topics(): readonly StoredTopic[] {
-    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].filter(({ name }) => !isInternalTopic(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#sortedTopics ??= [...this.#metadata.topics.all.values()]
+      .filter(({ name }) => !isInternalTopic(name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
     return this.#sortedTopics;
   }
 
@@ -184,7 +191,9 @@ export class LocalView implements ClusterView, GroupsView {
     return { nodeId: leader.nodeId, term: leader.term };
   }
 
-  /** Returns the time since this broker learned of the leader of a replica set's present term; 0 if no leader is known. */
+  /**
+   * Returns the time since this broker learned of the leader of a replica set's present term; 0 if no leader is known.
+   */
   ledForMs(id: ReplicaSetId): number {
     const leader = this.#leaders.leader(id);
     return leader === undefined ? 0 : this.#clock.monotonicMs() - leader.sinceMs;
@@ -229,8 +238,8 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   /**
-   * Sets the local replica of the metadata. The view is then not ready until this replica is current. Must be called again when a blank replica has replaced a
-   * damaged one. Idempotent.
+   * Sets the local replica of the metadata. The view is then not ready until this replica is current. Must be called
+   * again when a blank replica has replaced a damaged one. Idempotent.
    */
   attachMetadata(replica: MetadataReplica): void {
     if (replica === this.#metadataReplica) return;
@@ -238,7 +247,10 @@ export class LocalView implements ClusterView, GroupsView {
     this.#ready = false;
   }
 
-  /** Updates the known leader of a replica set after the role, term, leader, `serving` or `failure` of this broker's replica has changed. */
+  /**
+   * Updates the known leader of a replica set after the role, term, leader, `serving` or `failure` of this broker's
+   * replica has changed.
+   */
   onOwnReplica({
     replicaSetId,
     role,
@@ -252,15 +264,20 @@ export class LocalView implements ClusterView, GroupsView {
     let changed = false;
     if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term, nowMs);
     if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
-    if (!leads && leader !== null && leader.nodeId !== this.self) changed = this.#leaders.claim(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
-    // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has changed.
+    if (!leads && leader !== null && leader.nodeId !== this.self)
+      changed = this.#leaders.claim(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
+    // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has
+    // changed.
     if (changed || replicaSetId === METADATA_REPLICA_SET) this.#leadersChanged([replicaSetId]);
   }
 
-  /** Updates the known leaders after an announcement by another broker. `full` means that `list` contains all leaderships of that broker. */
+  /**
+   * Updates the known leaders after an announcement by another broker. `full` means that `list` contains all
+   * leaderships of that broker.
+   */
   onLeaderships(from: NodeId, list: readonly Leadership[], full: boolean): void {
-    // Deleted replica sets are ignored. Otherwise, their rows could stay in the table forever. Announcements of this broker itself are ignored too, because its
-    // leaderships are known from its replicas.
+    // Deleted replica sets are ignored. Otherwise, their rows could stay in the table forever. Announcements of this
+    // broker itself are ignored too, because its leaderships are known from its replicas.
     const known = list.filter((line) => !this.#machine.state.isDeleted(line.replicaSetId));
     const changed = from === this.self ? [] : this.#leaders.announced(from, known, full, this.#clock.monotonicMs());
     if (changed.length > 0) this.#leadersChanged(changed);
@@ -278,7 +295,8 @@ export class LocalView implements ClusterView, GroupsView {
   #metadataChanged(change: MetadataChange): void {
     for (const changed of [...this.#metadataWatchers]) changed(change);
     const { all, brokers, replicaSets, groups } = change;
-    // Watchers of topics, brokers and leaders are not called when only consumer groups have changed, which happens often.
+    // Watchers of topics, brokers and leaders are not called when only consumer groups have changed, which happens
+    // often.
     if (groups.length === 0 || all || brokers || replicaSets.length > 0) this.#clusterChanged(change);
     if (groups.length > 0) this.#groupsChanged(groups);
   }
@@ -295,7 +313,10 @@ export class LocalView implements ClusterView, GroupsView {
     for (const name of topics) pending.topics.add(name);
   }
 
-  /** Returns the sorted list with the named topics inserted, replaced or removed. Returns undefined if all topics must be sorted again. */
+  /**
+   * Returns the sorted list with the named topics inserted, replaced or removed. Returns undefined if all topics must
+   * be sorted again.
+   */
   #sortedWith(names: readonly string[]): readonly StoredTopic[] | undefined {
     if (this.#sortedTopics === undefined || names.length === 0) return this.#sortedTopics;
     if (names.length > INSERTED_MAX) return undefined;
@@ -326,8 +347,8 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   /**
-   * Schedules a call of the watchers for the end of this turn of the event loop, if none is scheduled. Returns the change that is passed to them. Callers add
-   * to this change.
+   * Schedules a call of the watchers for the end of this turn of the event loop, if none is scheduled. Returns the
+   * change that is passed to them. Callers add to this change.
    */
   #notifySoon(): PendingChange {
     if (this.#pending !== undefined) return this.#pending;

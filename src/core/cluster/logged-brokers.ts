@@ -10,12 +10,13 @@ const READ_BYTES_MAX = MIB;
 const REGISTRATION = Buffer.from('"register-broker"');
 
 /**
- * Returns the brokers that are registered in the entries of the metadata's log that are not applied yet, the latest registration of each. Reads nothing if the
- * applied metadata has all members of the log's configuration.
+ * Returns the brokers that are registered in the entries of the metadata's log that are not applied yet, the latest
+ * registration of each. Reads nothing if the applied metadata has all members of the log's configuration.
  *
- * After a crash, a broker applies these entries only when a leader reports them as committed. If the voters have changed in them, the applied metadata names
- * only former brokers, and the present voters could never connect to each other and elect that leader. The log has the registration of each of its voters,
- * because a broker is registered before it becomes a member.
+ * After a crash, a broker applies these entries only when a leader reports them as committed. If the voters have
+ * changed in them, the applied metadata names only former brokers, and the present voters could never connect to each
+ * other and elect that leader. The log has the registration of each of its voters, because a broker is registered
+ * before it becomes a member.
  *
  * @throws QuireError an error of `Log.read`; UNSUPPORTED for a command of a newer release
  */
@@ -24,7 +25,12 @@ export async function loggedBrokers(
   applied: Iterable<StoredBroker>,
 ): Promise<BrokerInfo[]> {
   const known = new Set([...applied].map(({ metadataReplicaId }) => metadataReplicaId));
-  if ([...configuration.voters, ...configuration.learners, ...(configuration.incoming?.voters ?? [])].every(({ replicaId }) => known.has(replicaId))) return [];
+  if (
+    [...configuration.voters, ...configuration.learners, ...(configuration.incoming?.voters ?? [])].every(
+      ({ replicaId }) => known.has(replicaId),
+    )
+  )
+    return [];
   const brokers = new Map<number, BrokerInfo>();
   const through = log.lastIndex;
   for (let next = indexPlus(appliedIndex, 1); next <= through; ) {

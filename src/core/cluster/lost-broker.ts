@@ -5,4 +5,5 @@ const PREFIX = "lost-";
 
 export const lostIncarnation = (clusterId: string, nodeId: number): string => `${PREFIX}${nodeId}-${clusterId}`;
 
-export const isLost = (broker: Pick<BrokerInfo, "incarnation"> | undefined): boolean => broker?.incarnation.startsWith(PREFIX) === true;
+export const isLost = (broker: Pick<BrokerInfo, "incarnation"> | undefined): boolean =>
+  broker?.incarnation.startsWith(PREFIX) === true;

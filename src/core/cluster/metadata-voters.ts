@@ -1,4 +1,6 @@
-/** Decides which brokers vote on the cluster metadata. The function is pure. `broker-changes.ts` stores its decision. */
+/**
+ * Decides which brokers vote on the cluster metadata. The function is pure. `broker-changes.ts` stores its decision.
+ */
 
 import type { NodeId } from "../../base/ids.js";
 import { majority } from "../../base/topics/quorum-settings.js";
@@ -17,8 +19,9 @@ export interface VoterCandidate extends Pick<BrokerInfo, "nodeId" | "rack" | "ma
 const VOTERS_MIN = 3;
 
 /**
- * Returns the brokers that should vote, sorted by node id; undefined if the choice should stay as it is. Leaving brokers are replaced, and the voters are on as
- * many machines and in as many racks as possible. A voter that is only down is not replaced, because it usually returns.
+ * Returns the brokers that should vote, sorted by node id; undefined if the choice should stay as it is. Leaving
+ * brokers are replaced, and the voters are on as many machines and in as many racks as possible. A voter that is only
+ * down is not replaced, because it usually returns.
  *
  * @param founders the number of founders, which is the number of voters that the operator has asked for
  */
@@ -46,7 +49,8 @@ export function planVoters(brokers: readonly VoterCandidate[], founders: number)
     voters.push(others.reduce((best, broker) => (isBefore(rankOf(broker), rankOf(best)) ? broker : best)));
   }
   if (voters.length === chosen.length && voters.every(({ isChosen }) => isChosen)) return undefined;
-  // A joint configuration needs a quorum of the new voters too. Without one, no change of the metadata could commit any more.
+  // A joint configuration needs a quorum of the new voters too. Without one, no change of the metadata could commit any
+  // more.
   if (voters.filter(({ isAlive }) => isAlive).length < majority(voters.length)) return undefined;
   return voters.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
 }

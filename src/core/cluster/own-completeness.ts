@@ -10,10 +10,11 @@ export interface OwnCompletenessOptions {
 }
 
 /**
- * Tells an orchestrator, such as Kubernetes, when this broker has caught up after its start, so that the next broker may be restarted.
+ * Tells an orchestrator, such as Kubernetes, when this broker has caught up after its start, so that the next broker
+ * may be restarted.
  *
- * Only the replicas of this broker count, and only until they have been complete once. Otherwise one broker that is down, or a burst of records, would take
- * healthy brokers out of service.
+ * Only the replicas of this broker count, and only until they have been complete once. Otherwise one broker that is
+ * down, or a burst of records, would take healthy brokers out of service.
  */
 export class OwnCompleteness {
   readonly #options: OwnCompletenessOptions;
@@ -39,13 +40,21 @@ export class OwnCompleteness {
       return undefined;
     }
     const conditions = [...new Set(awaited.map(({ condition }) => condition))].join(", ");
-    return `${awaited.length === 1 ? "1 replica of this broker is" : `${awaited.length} replicas of this broker are`} not complete yet (${conditions})`;
+    return (
+      `${awaited.length === 1 ? "1 replica of this broker is" : `${awaited.length} replicas of this broker are`} ` +
+      `not complete yet (${conditions})`
+    );
   }
 }
 
-/** Leaves out replicas that may need a broker that is down. Waiting for them would stop the rolling restart that repairs that broker. */
+/**
+ * Leaves out replicas that may need a broker that is down. Waiting for them would stop the rolling restart that repairs
+ * that broker.
+ */
 function awaitedReplicas(self: NodeId, incomplete: readonly IncompleteReplica[]): IncompleteReplica[] {
-  const lackBroker = new Set(incomplete.filter(({ condition }) => condition === "down").map(({ replicaSetId }) => replicaSetId));
+  const lackBroker = new Set(
+    incomplete.filter(({ condition }) => condition === "down").map(({ replicaSetId }) => replicaSetId),
+  );
   const isBlocked = ({ replicaSetId, condition }: IncompleteReplica): boolean =>
     lackBroker.has(replicaSetId) && (condition === "leaderless" || condition === "doubt");
   return incomplete.filter((replica) => replica.nodeId === self && !isBlocked(replica));

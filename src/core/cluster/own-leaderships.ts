@@ -3,7 +3,10 @@ import type { Clock } from "../../base/ports.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { Leadership } from "./view.js";
 
-/** The replica sets that this broker leads. All changes within one turn of the event loop are announced to the other brokers in one list. */
+/**
+ * The replica sets that this broker leads. All changes within one turn of the event loop are announced to the other
+ * brokers in one list.
+ */
 export class OwnLeaderships {
   readonly #clock: Clock;
   readonly #announce: (changes: readonly Leadership[]) => void;
@@ -20,7 +23,13 @@ export class OwnLeaderships {
   }
 
   /** Updates the leaderships after the role, term, `serving` or failure of a replica has changed. */
-  changed({ replicaSetId, role, serving, term, failure }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "failure">): void {
+  changed({
+    replicaSetId,
+    role,
+    serving,
+    term,
+    failure,
+  }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "failure">): void {
     const leads = role === "leader" && serving && failure === undefined;
     const before = this.#led.get(replicaSetId);
     if (!leads && before !== undefined) this.removed(replicaSetId);

@@ -26,18 +26,24 @@ const REPORTS_PER_EXPIRY = 8;
 const CHECKS_PER_EXPIRY = 32;
 const CHECK_MS_MIN = 100;
 const CHECK_MS_MAX = 10_000;
-/** The number of checks for which a new controller forgets nothing. Meanwhile, the brokers repeat the reports that failed while there was no controller. */
+/**
+ * The number of checks for which a new controller forgets nothing. Meanwhile, the brokers repeat the reports that
+ * failed while there was no controller.
+ */
 const GRACE_CHECKS = 12;
 
 /**
- * Forgets the names of producers that have been unused for `expireMs`, from feature level 4 on. A name is used when it is initialized, and when its id is noted
- * in `ProducerUses`. A batch of a fenced instance counts too, so that the instance stays fenced while it tries to write.
+ * Forgets the names of producers that have been unused for `expireMs`, from feature level 4 on. A name is used when it
+ * is initialized, and when its id is noted in `ProducerUses`. A batch of a fenced instance counts too, so that the
+ * instance stays fenced while it tries to write.
  *
- * Every broker reports the uses that it has noted, but only if the recorded use is older than a fraction of `expireMs`. The recorded use can therefore be that
- * much older than the last one, and the controller waits that much longer. A failed report is repeated at each check. Notes are kept in memory, so a broker
- * that stops loses those that it has not reported yet; the producer's next batch makes up for them.
+ * Every broker reports the uses that it has noted, but only if the recorded use is older than a fraction of `expireMs`.
+ * The recorded use can therefore be that much older than the last one, and the controller waits that much longer. A
+ * failed report is repeated at each check. Notes are kept in memory, so a broker that stops loses those that it has not
+ * reported yet; the producer's next batch makes up for them.
  *
- * An instance whose name is forgotten continues to write with its id. The next instance gets a new id, and does not fence it.
+ * An instance whose name is forgotten continues to write with its id. The next instance gets a new id, and does not
+ * fence it.
  */
 export class ProducerNameExpiry {
   readonly #options: ProducerNameExpiryOptions;
@@ -71,7 +77,10 @@ export class ProducerNameExpiry {
       await this.#reportUses(now);
       if (!this.#stopped) await this.#expire(now);
     } catch (thrown) {
-      logger.debug({ why: toQuireError(thrown).message }, "could not update the names of producers; the next check tries again");
+      logger.debug(
+        { why: toQuireError(thrown).message },
+        "could not update the names of producers; the next check tries again",
+      );
     } finally {
       this.#busy = false;
     }
@@ -101,6 +110,7 @@ export class ProducerNameExpiry {
     const undated = [...producers.named.values()].filter(({ usedMs }) => usedMs === undefined);
     const usedBeforeMs = earliestMs - expireMs - this.#lagMsMax;
     if (undated.length > 0) await admin.recordProducerUse(undated.map(({ producerId }) => producerId));
-    else if (this.#led.checks > GRACE_CHECKS && producers.usedBefore(usedBeforeMs).length > 0) await admin.forgetProducerNames(usedBeforeMs);
+    else if (this.#led.checks > GRACE_CHECKS && producers.usedBefore(usedBeforeMs).length > 0)
+      await admin.forgetProducerNames(usedBeforeMs);
   }
 }

@@ -10,8 +10,8 @@ export class ProducerUses {
   }
 
   /**
-   * Notes a use of a producer id, which keeps its name from expiring. Returns the named producer; undefined if the id has no name, as far as this broker knows.
-   * Reads no clock, because it runs for every batch.
+   * Notes a use of a producer id, which keeps its name from expiring. Returns the named producer; undefined if the id
+   * has no name, as far as this broker knows. Reads no clock, because it runs for every batch.
    */
   note(producerId: number): NamedProducer | undefined {
     const producer = this.#producers().named.get(producerId);

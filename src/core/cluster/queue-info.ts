@@ -1,4 +1,7 @@
-/** Queue groups and schedules in the cluster metadata, and the ports to read and change them. The state of jobs is in the partitions. */
+/**
+ * Queue groups and schedules in the cluster metadata, and the ports to read and change them. The state of jobs is in
+ * the partitions.
+ */
 
 import type { Authored, Authors } from "../../base/access/authors.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
@@ -76,7 +79,10 @@ export interface QueuesView {
   configuredShareGroups(): readonly string[];
   /** Whether the group or schedule was deleted. False for an id that newer metadata may contain. */
   isDeleted(id: number): boolean;
-  /** Returns the groups and schedules that were created, changed or deleted after a version. Undefined if they are too many, or a snapshot has brought them. */
+  /**
+   * Returns the groups and schedules that were created, changed or deleted after a version. Undefined if they are too
+   * many, or a snapshot has brought them.
+   */
   changedSince(version: number): readonly { readonly id: number; readonly topic: string }[] | undefined;
 }
 
@@ -89,18 +95,29 @@ export interface ConfigureQueue {
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;
   /** Replaces defaults if the command creates the group. From feature level 9 on. */
-  readonly defaults?: Partial<Pick<QueueSettings, "abandonAfterMs" | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter">>;
+  readonly defaults?: Partial<
+    Pick<
+      QueueSettings,
+      "abandonAfterMs" | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter"
+    >
+  >;
   /** For a group that the command creates at `earliest`, or restarts. From feature level 9 on, like `restarts`. */
   readonly startOffsets?: readonly number[];
   /** Replaces an existing group by a new one with the same settings. */
   readonly restarts?: boolean;
   /** For a group that the command creates. From feature level 9 on. */
   readonly isShare?: true;
-  /** Present if the command declares the route of the dead letters. A restore or the controller sets it, from feature level 10 on. */
+  /**
+   * Present if the command declares the route of the dead letters. A restore or the controller sets it, from feature
+   * level 10 on.
+   */
   readonly by?: (Authored & Partial<Pick<DeadLetterRoute, "isChosen">>) | undefined;
 }
 
-/** From feature level 9 on. Its result has the id 0. An empty change is not written, and only returns the controller's version. */
+/**
+ * From feature level 9 on. Its result has the id 0. An empty change is not written, and only returns the controller's
+ * version.
+ */
 export interface ConfigureShareGroup {
   readonly kind: "configure-share-group";
   readonly name: string;
@@ -118,7 +135,10 @@ export interface DeleteQueue {
 export interface SetSchedule {
   readonly kind: "set-schedule";
   readonly schedule: ScheduleSpec;
-  /** The time by which jobs are due. The time of the entry would not do: it is an upper bound, which one wrong clock can raise. */
+  /**
+   * The time by which jobs are due. The time of the entry would not do: it is an upper bound, which one wrong clock can
+   * raise.
+   */
   readonly nowMs: number;
   /** A restore or the controller sets them, from feature level 10 on. */
   readonly authors?: Authors;
@@ -144,6 +164,9 @@ export interface QueuesAdmin {
   changeQueues(command: QueueCommand): Promise<QueueChange>;
   /** Returns the term in which this broker is the controller. */
   controllerTerm(): number;
-  /** Resolves when a quorum has confirmed that this broker is still the controller, and its metadata has every acknowledged change. */
+  /**
+   * Resolves when a quorum has confirmed that this broker is still the controller, and its metadata has every
+   * acknowledged change.
+   */
   confirmController(): Promise<void>;
 }

@@ -1,7 +1,15 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Logger } from "../../base/ports.js";
-import type { Configuration, LogSettings, Member, QuorumSet, Replica, ReplicaManager, ReplicaRecord } from "../replica/replica-ports.js";
+import type {
+  Configuration,
+  LogSettings,
+  Member,
+  QuorumSet,
+  Replica,
+  ReplicaManager,
+  ReplicaRecord,
+} from "../replica/replica-ports.js";
 import { handOver } from "./controller/transfer-leader.js";
 import { LearnerCatchUp } from "./learner-catch-up.js";
 import { isLost } from "./lost-broker.js";
@@ -19,7 +27,10 @@ export interface ReconcilerOptions {
   readonly host: ReplicaManager;
   /** Returns all replicas on this broker's disk. */
   readonly stored: () => Promise<readonly ReplicaRecord[]>;
-  /** The log settings for replicas whose topic is not in the local metadata yet. Such replicas sync every batch, whatever `flush` says. */
+  /**
+   * The log settings for replicas whose topic is not in the local metadata yet. Such replicas sync every batch,
+   * whatever `flush` says.
+   */
   readonly logSettings: LogSettings;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -30,25 +41,30 @@ export interface ReconcilerOptions {
 }
 
 /**
- * The maximum number of replica sets that are reconciled concurrently. Each new replica waits for several syncs, and the file system combines the syncs of
- * concurrent starts. With this limit, replicas start about 1.6 times as fast as with a limit of 8.
+ * The maximum number of replica sets that are reconciled concurrently. Each new replica waits for several syncs, and
+ * the file system combines the syncs of concurrent starts. With this limit, replicas start about 1.6 times as fast as
+ * with a limit of 8.
  */
 const CONCURRENCY = 24;
-/** The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log from disk. */
+/**
+ * The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log
+ * from disk.
+ */
 const RESUMES_MAX = 8;
 const RETRY_MS_MIN = 50;
 /** Half of the time limit of a round of `LearnerCatchUp`. */
 const RETRY_MS_MAX = 1_000;
 /**
- * A placeholder for the initial configuration of a replica on disk whose topic is not in the local metadata yet. Such a replica reads its configuration from
- * its snapshot and its log.
+ * A placeholder for the initial configuration of a replica on disk whose topic is not in the local metadata yet. Such a
+ * replica reads its configuration from its snapshot and its log.
  */
 const NOBODY: Configuration = { voters: [], learners: [], w: 1, r: 1 };
 const withoutLearners = ({ voters, w, r }: QuorumSet): Configuration => ({ voters, learners: [], w, r });
 
 /**
- * Starts, updates and removes the replicas of this broker according to the metadata. Also changes the configurations of the replica sets that this broker
- * leads. Examines all replica sets after a start or a restored snapshot, and otherwise only those that have changed. Sets no timer when there is no work.
+ * Starts, updates and removes the replicas of this broker according to the metadata. Also changes the configurations of
+ * the replica sets that this broker leads. Examines all replica sets after a start or a restored snapshot, and
+ * otherwise only those that have changed. Sets no timer when there is no work.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
@@ -57,7 +73,10 @@ export class Reconciler {
   readonly #stored = new Map<ReplicaSetId, ReplicaId>();
   /** The log settings with which each replica was started or last updated. */
   readonly #settings = new Map<ReplicaSetId, LogSettings>();
-  /** The last local replica of the metadata that has caught up. After a damaged replica was replaced, the new replica has to catch up too. */
+  /**
+   * The last local replica of the metadata that has caught up. After a damaged replica was replaced, the new replica
+   * has to catch up too.
+   */
   #freshMetadata: Pick<Replica, "current"> | undefined;
   #unwatch: () => void = () => undefined;
   /** The last logged failure of each replica set. The next attempt does not log the same failure again. */
@@ -85,8 +104,9 @@ export class Reconciler {
   }
 
   /**
-   * Opens the replicas on disk of all partitions that were not deleted, and begins to follow changes to the metadata. Does not wait for current metadata first,
-   * because elections need these replicas. Resolves when all of them that can be opened are running. The replica of the metadata itself is started elsewhere.
+   * Opens the replicas on disk of all partitions that were not deleted, and begins to follow changes to the metadata.
+   * Does not wait for current metadata first, because elections need these replicas. Resolves when all of them that can
+   * be opened are running. The replica of the metadata itself is started elsewhere.
    */
   async start(): Promise<void> {
     for (const { replicaSetId, replicaId } of await this.#options.stored()) {
@@ -99,8 +119,9 @@ export class Reconciler {
   }
 
   /**
-   * Queues the replica set for a check of its configuration if `replica` leads and is `serving`. Also remembers the local replica of the cluster metadata once
-   * that replica has caught up. Must be called when the role, `serving` or `current` of a replica has changed.
+   * Queues the replica set for a check of its configuration if `replica` leads and is `serving`. Also remembers the
+   * local replica of the cluster metadata once that replica has caught up. Must be called when the role, `serving` or
+   * `current` of a replica has changed.
    */
   leadershipChanged(replica: Pick<Replica, "replicaSetId" | "role" | "serving" | "current">): void {
     if (replica.replicaSetId === METADATA_REPLICA_SET) this.#noteFreshness(replica);
@@ -128,7 +149,8 @@ export class Reconciler {
       onReplaced(
         new QuireError(
           "CLUSTER_MISMATCH",
-          `another disk has replaced the disk of broker ${self}; empty this data folder before the broker starts with it again`,
+          `another disk has replaced the disk of broker ${self}; ` +
+            "empty this data folder before the broker starts with it again",
           {
             details: { nodeId: self, incarnation },
           },
@@ -142,7 +164,8 @@ export class Reconciler {
   *#all(): Iterable<ReplicaSetId> {
     yield METADATA_REPLICA_SET;
     yield* this.#stored.keys();
-    for (const topic of this.#options.machine.state.sections.topics.all.values()) for (const partition of topic.assignments) yield partition.replicaSetId;
+    for (const topic of this.#options.machine.state.sections.topics.all.values())
+      for (const partition of topic.assignments) yield partition.replicaSetId;
   }
 
   async #reconcile(id: ReplicaSetId): Promise<"done" | "again"> {
@@ -162,7 +185,13 @@ export class Reconciler {
     const { host, onRemoved } = this.#options;
     const assigned = this.#assignedReplica(id);
     const running = host.get(id) !== undefined;
-    const action = planReplica({ assigned, stored: this.#stored.get(id), running, deleted: this.#isObsolete(id), fresh: this.#isFresh() });
+    const action = planReplica({
+      assigned,
+      stored: this.#stored.get(id),
+      running,
+      deleted: this.#isObsolete(id),
+      fresh: this.#isFresh(),
+    });
     if (action === "wait") return "again";
     if (action === "remove") {
       await host.remove(id);
@@ -181,8 +210,8 @@ export class Reconciler {
   }
 
   /**
-   * Returns the replica that the metadata assigns to this broker. Returns undefined while the metadata lacks this disk's incarnation, because the assigned
-   * replicas are then those of the former disk.
+   * Returns the replica that the metadata assigns to this broker. Returns undefined while the metadata lacks this
+   * disk's incarnation, because the assigned replicas are then those of the former disk.
    */
   #assignedReplica(id: ReplicaSetId): ReplicaId | undefined {
     const { machine, self, incarnation } = this.#options;
@@ -205,7 +234,9 @@ export class Reconciler {
     return metadata === this.#freshMetadata;
   }
 
-  /** When the metadata has caught up, queues the stored replicas, whose logs may then use the `flush` of their topics. */
+  /**
+   * When the metadata has caught up, queues the stored replicas, whose logs may then use the `flush` of their topics.
+   */
   #noteFreshness(metadata: Pick<Replica, "current">): void {
     if (!metadata.current || metadata === this.#freshMetadata) return;
     this.#freshMetadata = metadata;
@@ -216,7 +247,8 @@ export class Reconciler {
     const found = this.#options.machine.state.sections.topics.partitionOf(id);
     const logSettings = this.#settingsOf(id) ?? { ...this.#options.logSettings, flush: "batch" };
     const initial: Configuration = found === undefined ? NOBODY : withoutLearners(found.partition.initial);
-    // `#stored` is updated before the start, because even a failed start may have written data that must be removed later.
+    // `#stored` is updated before the start, because even a failed start may have written data that must be removed
+    // later.
     this.#stored.set(id, replicaId);
     const seed = this.#options.machine.state.sections.store.seeds.get(id);
     await this.#options.host.start({ replicaSetId: id, replicaId, initial, logSettings, ...(seed && { seed }) });
@@ -247,19 +279,25 @@ export class Reconciler {
       this.#catchUp.forget(id);
       return "done";
     }
-    // The present configuration may be based on newer metadata than this broker has applied. In that case, a change now could restore an older configuration.
+    // The present configuration may be based on newer metadata than this broker has applied. In that case, a change now
+    // could restore an older configuration.
     const basis = host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0;
     if ((replica.configuration.basis ?? 0) > basis) return "again";
     const isCaughtUp = (learner: ReplicaId): boolean => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs());
     const hasNoDisk = (nodeId: NodeId): boolean => isLost(machine.state.sections.brokers.all.get(nodeId));
-    const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp, hasNoDisk), replica.configuration, replica.replicaId);
+    const plan = planExit(
+      planConfiguration(replica.configuration, target, isCaughtUp, hasNoDisk),
+      replica.configuration,
+      replica.replicaId,
+    );
     if (plan.kind === "wait") return "again";
     this.#catchUp.forget(id);
     if (plan.kind === "done") return "done";
     if (plan.kind === "hand-over") return await this.#handOver(replica, plan.candidates);
     const change = { replicaSetId: id, from: describe(replica.configuration), to: describe(plan.target) };
     logger.info(change, "changing the members of a replica set");
-    // `stop` does not wait for the change, because a change without a quorum may take a long time to fail. The next leader completes or repeats the change.
+    // `stop` does not wait for the change, because a change without a quorum may take a long time to fail. The next
+    // leader completes or repeats the change.
     const changed = replica.reconfigure({ ...plan.target, basis }).then(() => true);
     if (await Promise.race([changed, this.#stopping])) logger.info(change, "changed the members of a replica set");
     this.#work.add(id);
@@ -282,14 +320,21 @@ export class Reconciler {
     const { reason, message } = toQuireError(error);
     if (this.#failures.get(id) === message) return;
     this.#failures.set(id, message);
-    this.#options.logger.warn({ replicaSetId: id, reason, why: message }, "could not reconcile a replica set yet; trying again");
+    this.#options.logger.warn(
+      { replicaSetId: id, reason, why: message },
+      "could not reconcile a replica set yet; trying again",
+    );
   }
 }
 
 const sameSettings = (a: LogSettings, b: LogSettings): boolean =>
-  a.segmentBytes === b.segmentBytes && a.segmentAgeMs === b.segmentAgeMs && a.flush === b.flush && a.flushIntervalMs === b.flushIntervalMs;
+  a.segmentBytes === b.segmentBytes &&
+  a.segmentAgeMs === b.segmentAgeMs &&
+  a.flush === b.flush &&
+  a.flushIntervalMs === b.flushIntervalMs;
 
 const describe = ({ voters, learners, w, r }: TargetConfiguration): string => {
-  const names = (members: typeof voters): string => members.map(({ replicaId, nodeId }) => `${replicaId}@${nodeId}`).join(" ");
+  const names = (members: typeof voters): string =>
+    members.map(({ replicaId, nodeId }) => `${replicaId}@${nodeId}`).join(" ");
   return `voters ${names(voters)}, learners ${names(learners) || "none"}, W=${w} R=${r}`;
 };

@@ -34,17 +34,21 @@ interface Findings {
 const PERIOD_MS = 1_000;
 
 /**
- * Surveys the replication of the partitions that this broker leads, from what it knows as their leader. Unlike `CompletenessSurvey`, this survey asks no other
- * broker.
+ * Surveys the replication of the partitions that this broker leads, from what it knows as their leader. Unlike
+ * `CompletenessSurvey`, this survey asks no other broker.
  *
- * Under load, every follower lacks the entries of the last milliseconds. A partition therefore counts as under-replicated only if a follower still lacks an
- * entry that was already committed in the previous survey. A new leader has the same time to learn about the logs of its followers.
+ * Under load, every follower lacks the entries of the last milliseconds. A partition therefore counts as
+ * under-replicated only if a follower still lacks an entry that was already committed in the previous survey. A new
+ * leader has the same time to learn about the logs of its followers.
  */
 export class ReplicationSurvey {
   readonly #options: SurveyOptions;
   #state: ReplicationState | undefined;
   #surveyedMs = 0;
-  /** For each partition that was not fully replicated in the last survey: the commit index that all followers have to reach. */
+  /**
+   * For each partition that was not fully replicated in the last survey: the commit index that all followers have to
+   * reach.
+   */
   #goals: ReadonlyMap<ReplicaSetId, LogIndex> = new Map();
 
   constructor(options: SurveyOptions) {
@@ -72,7 +76,13 @@ export class ReplicationSurvey {
       this.#surveyFollowers(replica, findings);
     }
     this.#goals = findings.goals;
-    return { led, replicas, underReplicated: findings.underReplicated, leaderless: this.#leaderless(), missing: findings.missing };
+    return {
+      led,
+      replicas,
+      underReplicated: findings.underReplicated,
+      leaderless: this.#leaderless(),
+      missing: findings.missing,
+    };
   }
 
   #surveyFollowers(leader: Replica, { goals, underReplicated, missing }: Findings): void {
@@ -81,7 +91,10 @@ export class ReplicationSurvey {
     let common: LogIndex | undefined = commitIndex;
     let isAnyDown = false;
     // The new replicas of a move come on top of a complete set.
-    const joining = configuration.learners.length === 0 ? undefined : this.#options.view.partitionOf(replicaSetId)?.partition.move?.joining;
+    const joining =
+      configuration.learners.length === 0
+        ? undefined
+        : this.#options.view.partitionOf(replicaSetId)?.partition.move?.joining;
     for (const members of [configuration.voters, configuration.learners]) {
       for (const { replicaId, nodeId } of members) {
         if (replicaId === leader.replicaId || joining?.some((replica) => replica.replicaId === replicaId)) continue;
@@ -107,7 +120,8 @@ export class ReplicationSurvey {
   #leaderless(): number {
     const { view } = this.#options;
     let leaderless = 0;
-    for (const { assignments } of allTopics(view)) for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
+    for (const { assignments } of allTopics(view))
+      for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
     return leaderless;
   }
 }

@@ -7,7 +7,10 @@ export interface StoreNotes {
   readonly claim: Claim | undefined;
   /** The ids of the deleted topics that may still have objects. */
   readonly deleted: ReadonlySet<string>;
-  /** The partitions that begin from the store, until their first election. With null, the replicas wait until the controller has read the manifest. */
+  /**
+   * The partitions that begin from the store, until their first election. With null, the replicas wait until the
+   * controller has read the manifest.
+   */
   readonly seeds: ReadonlyMap<ReplicaSetId, Seed | null>;
 }
 

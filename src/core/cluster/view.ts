@@ -1,6 +1,7 @@
 /**
- * The ports of the control plane: a broker's view of its cluster, and the requests that change the cluster. Topics and brokers come from the
- * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
+ * The ports of the control plane: a broker's view of its cluster, and the requests that change the cluster. Topics and
+ * brokers come from the replicated metadata. Leaders are soft state that the leaders themselves announce; the highest
+ * term wins.
  */
 
 import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
@@ -20,48 +21,66 @@ export interface BrokerInfo {
   readonly address: string;
   /** `host:port` for other brokers. */
   readonly peerAddress: string;
-  /** `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores (`storedListeners`). */
+  /**
+   * `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores
+   * (`storedListeners`).
+   */
   readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */
   readonly rack: string;
   /** Absent if the broker names no machine, and below `MACHINES_LEVEL`. `machineOf` supplies the default. */
   readonly machine?: string;
   /**
-   * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no other broker can. A `leaving` broker is
-   * drained too, gets no new replicas, and is removed from the cluster when it has none left.
+   * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no
+   * other broker can. A `leaving` broker is drained too, gets no new replicas, and is removed from the cluster when it
+   * has none left.
    */
   readonly state?: "drained" | "leaving";
-  /** The broker that takes the replicas of a leaving broker, if one was named. It belongs to the cluster and is not leaving. */
+  /**
+   * The broker that takes the replicas of a leaving broker, if one was named. It belongs to the cluster and is not
+   * leaving.
+   */
   readonly successor?: NodeId;
 }
 
 export interface TopicSettings extends TieringSettings {
-  /** The age at which records expire. Only whole segments are deleted, so a record can stay longer. 0: records never expire by age. */
+  /**
+   * The age at which records expire. Only whole segments are deleted, so a record can stay longer. 0: records never
+   * expire by age.
+   */
   readonly retentionMs: number;
   /**
-   * The size to which retention reduces a partition. Its oldest segment is deleted if the later segments together have at least this size. 0 means no limit.
+   * The size to which retention reduces a partition. Its oldest segment is deleted if the later segments together have
+   * at least this size. 0 means no limit.
    */
   readonly retentionBytes: number;
   readonly segmentBytes: number;
   readonly segmentAgeMs: number;
   /**
-   * `batch`, the default: records are synced before they are acknowledged. `interval`: records are synced every `flushIntervalMs`, so acknowledged records can
-   * be lost if W brokers lose power at the same time.
+   * `batch`, the default: records are synced before they are acknowledged. `interval`: records are synced every
+   * `flushIntervalMs`, so acknowledged records can be lost if W brokers lose power at the same time.
    */
   readonly flush: "batch" | "interval";
   readonly flushIntervalMs: number;
   /** The maximum size of the body of a batch, unless `recordBytesMax` needs more. */
   readonly batchBytesMax: number;
-  /** The maximum size of a record, in place of the brokers' limit; 0 selects that limit again. Absent unless it was set. See `sizeLimitsOf`. */
+  /**
+   * The maximum size of a record, in place of the brokers' limit; 0 selects that limit again. Absent unless it was set.
+   * See `sizeLimitsOf`.
+   */
   readonly recordBytesMax?: number;
   /**
-   * `delete`, the default: retention removes records. `compact`: compaction keeps the latest record of each key, and retention does not apply.
-   * `compact-delete`: both remove records. This setting and the next two are absent unless they were set; `compactionOf` supplies their defaults.
+   * `delete`, the default: retention removes records. `compact`: compaction keeps the latest record of each key, and
+   * retention does not apply. `compact-delete`: both remove records. This setting and the next two are absent unless
+   * they were set; `compactionOf` supplies their defaults.
    */
   readonly cleanup?: Cleanup;
   /** The minimum age of a record that compaction removes. */
   readonly compactionLagMs?: number;
-  /** How long a tombstone, a record with a key and without a value, stays after the earlier records of its key were removed. */
+  /**
+   * How long a tombstone, a record with a key and without a value, stays after the earlier records of its key were
+   * removed.
+   */
   readonly tombstoneRetentionMs?: number;
   /** Absent unless it was set. Default: `create`. */
   readonly timestampType?: TimestampType;
@@ -94,7 +113,10 @@ export interface PartitionInfo {
 export interface PartitionMove {
   /** The brokers that have the replicas when the move is complete, starting with the preferred leader. */
   readonly target: readonly NodeId[];
-  /** New replicas that are being filled. They count in no quorum, and are not in `PartitionInfo.replicas` yet. Empty while the move waits for its turn. */
+  /**
+   * New replicas that are being filled. They count in no quorum, and are not in `PartitionInfo.replicas` yet. Empty
+   * while the move waits for its turn.
+   */
   readonly joining: readonly ReplicaAssignment[];
   /** Former replicas that may still vote or lead. They are not in `PartitionInfo.replicas` any more. */
   readonly leaving: readonly ReplicaAssignment[];
@@ -104,9 +126,15 @@ export interface TopicInfo extends TopicSpec {
   /** Unique. Unlike the name, the id is not used again after the topic is deleted. */
   readonly topicId: string;
   readonly createdMs: number;
-  /** The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half messages use only these. */
+  /**
+   * The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half
+   * messages use only these.
+   */
   readonly originalPartitions?: number;
-  /** Set for a topic that was attached from the store of another cluster. It accepts no records, and changes nothing in the store. */
+  /**
+   * Set for a topic that was attached from the store of another cluster. It accepts no records, and changes nothing in
+   * the store.
+   */
   readonly isReadOnly?: true;
   /** Rises with every change to the topic. */
   readonly version: number;
@@ -130,7 +158,10 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** The topics and leaders that have changed since a watcher was last called, so that the watcher need not examine the whole view. */
+/**
+ * The topics and leaders that have changed since a watcher was last called, so that the watcher need not examine the
+ * whole view.
+ */
 export interface ViewChange {
   /** Whether a snapshot has replaced the cluster metadata. Any topic or leader may then have changed. */
   readonly all: boolean;
@@ -147,13 +178,19 @@ export interface ClusterView {
   readonly version: number;
   /** The broker that leads the cluster metadata; undefined if it is unknown or not connected. */
   readonly controller: NodeId | undefined;
-  /** Whether this broker has caught up with the cluster metadata. If it has not, a topic that is missing from this view may exist. */
+  /**
+   * Whether this broker has caught up with the cluster metadata. If it has not, a topic that is missing from this view
+   * may exist.
+   */
   readonly ready: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;
-  /** Returns a protocol's section of the metadata, for reading. A snapshot replaces it, so callers must not keep it. A change calls the watchers. */
+  /**
+   * Returns a protocol's section of the metadata, for reading. A snapshot replaces it, so callers must not keep it. A
+   * change calls the watchers.
+   */
   section<Section extends object>(key: SectionKey<Section>): Readonly<Section>;
   /** Returns `ProtocolSection.version`; 0 if the protocol is not installed. */
   sectionVersion(field: SectionField): number;
@@ -182,41 +219,53 @@ export interface ClusterView {
 }
 
 /**
- * Changes the cluster. Only the controller accepts these requests, except `transferLeader`. Other brokers refuse them with NOT_LEADER, which names the
- * controller, or with LEADER_UNKNOWN. A controller that was just elected refuses them with NOT_READY. Changes to the metadata can also fail with an error of
- * `Replica.propose`, such as WRITE_OUTCOME_UNKNOWN. All errors are QuireErrors.
+ * Changes the cluster. Only the controller accepts these requests, except `transferLeader`. Other brokers refuse them
+ * with NOT_LEADER, which names the controller, or with LEADER_UNKNOWN. A controller that was just elected refuses them
+ * with NOT_READY. Changes to the metadata can also fail with an error of `Replica.propose`, such as
+ * WRITE_OUTCOME_UNKNOWN. All errors are QuireErrors.
  */
 export interface ClusterAdmin {
-  /** @throws QuireError INVALID_NAME, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, NOT_ENOUGH_BROKERS, TOPIC_ALREADY_EXISTS, QUOTA_EXCEEDED, CONFLICT */
+  /**
+   * @throws QuireError INVALID_NAME, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, NOT_ENOUGH_BROKERS,
+   *   TOPIC_ALREADY_EXISTS, QUOTA_EXCEEDED, CONFLICT
+   */
   createTopic(spec: TopicRequest): Promise<TopicInfo>;
   /**
    * Changes a topic. Fields that are missing from `change` keep their values. Partitions can be added but not removed.
-   * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
+   * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, QUOTA_EXCEEDED,
+   *   CONFLICT
    */
   updateTopic(name: string, change: TopicChange): Promise<TopicInfo>;
-  /** With `topicId`, from feature level 7 on, another topic of that name counts as missing. @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND */
+  /**
+   * With `topicId`, from feature level 7 on, another topic of that name counts as missing.
+   *
+   * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND
+   */
   deleteTopic(name: string, topicId?: string): Promise<void>;
   /** Moves the leadership of a partition to the broker `to`. Must be called on the partition's leader. */
   transferLeader(at: TopicPartition, to: NodeId): Promise<void>;
   /**
-   * Registers a new broker, or updates the addresses and the rack of a known broker. If a known broker has another incarnation, its disk is new, and all its
-   * replicas are replaced by new ones. Idempotent.
+   * Registers a new broker, or updates the addresses and the rack of a known broker. If a known broker has another
+   * incarnation, its disk is new, and all its replicas are replaced by new ones. Idempotent.
    * @param featureLevel the newest feature level that the broker supports
-   * @throws QuireError CONFLICT while the broker with the former disk is running, or if the feature level is raised meanwhile; CLUSTER_MISMATCH for a disk that
-   * was replaced; BROKER_REMOVED for the disk of a removed broker; FEATURE_LEVEL_UNSUPPORTED if the broker does not support the cluster's feature level;
-   * INVALID_FIELD; QUOTA_EXCEEDED
+   * @throws QuireError CONFLICT while the broker with the former disk is running, or if the feature level is raised
+   *   meanwhile; CLUSTER_MISMATCH for a disk that was replaced; BROKER_REMOVED for the disk of a removed broker;
+   *   FEATURE_LEVEL_UNSUPPORTED if the broker does not support the cluster's feature level; INVALID_FIELD;
+   *   QUOTA_EXCEEDED
    */
   registerBroker(broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration>;
   /**
-   * Raises the cluster's feature level to the newest level that the controller supports, and returns that level. Idempotent.
-   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED while a broker is not connected or does not support that level; CONFLICT if a broker with a new disk registers
-   * meanwhile
+   * Raises the cluster's feature level to the newest level that the controller supports, and returns that level.
+   * Idempotent.
+   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED while a broker is not connected or does not support that level;
+   *   CONFLICT if a broker with a new disk registers meanwhile
    */
   raiseFeatureLevel(): Promise<number>;
   /** Reserves `count` consecutive producer ids. No id is reserved twice. @throws QuireError INVALID_FIELD */
   reserveProducerIds(count: number): Promise<ProducerInfo>;
   /**
-   * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former instance.
+   * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former
+   * instance.
    * @param owner the user who asks, only from feature level 9 on
    * @throws QuireError INVALID_NAME, QUOTA_EXCEEDED
    */
@@ -233,13 +282,16 @@ export interface ProducerInfo {
 }
 
 export interface BrokerRegistration {
-  /** The id with which the broker creates its replica of the cluster metadata. It does not change while the broker keeps its disk. */
+  /**
+   * The id with which the broker creates its replica of the cluster metadata. It does not change while the broker keeps
+   * its disk.
+   */
   readonly metadataReplicaId: ReplicaId;
 }
 
 /**
- * The properties of a new topic. Defaults: one partition; three replicas, or one per broker in a smaller cluster; majorities as W and R. Missing `settings` get
- * the defaults in the controller's configuration.
+ * The properties of a new topic. Defaults: one partition; three replicas, or one per broker in a smaller cluster;
+ * majorities as W and R. Missing `settings` get the defaults in the controller's configuration.
  */
 export interface TopicRequest {
   readonly name: string;
@@ -261,7 +313,9 @@ export interface TopicChange {
   readonly placements?: readonly (readonly NodeId[])[];
   /** Another number of replicas starts a move of every partition. W and R then default to the majority. */
   readonly replicas?: number;
-  /** With another number of replicas: the brokers to which each existing partition moves, if the caller chooses them. */
+  /**
+   * With another number of replicas: the brokers to which each existing partition moves, if the caller chooses them.
+   */
   readonly targets?: readonly (readonly NodeId[])[];
   readonly writeQuorum?: number;
   readonly readQuorum?: number;

@@ -3,7 +3,10 @@ import type { Clock, Timer } from "../../base/ports.js";
 export interface WorkQueueOptions<Key> {
   readonly clock: Clock;
   readonly concurrency: number;
-  /** The pause after the first attempt that returns `again`. The pause doubles after each further such attempt, up to `retryMsMax`. */
+  /**
+   * The pause after the first attempt that returns `again`. The pause doubles after each further such attempt, up to
+   * `retryMsMax`.
+   */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
   /** Works on a key. The result `again` means that another attempt is needed later. Must not reject. */
@@ -11,8 +14,8 @@ export interface WorkQueueOptions<Key> {
 }
 
 /**
- * Works on several keys concurrently, but never twice on the same key at the same time. Unfinished keys are tried again later. The queue uses one timer for all
- * keys, and starts it only if a key has to be tried again.
+ * Works on several keys concurrently, but never twice on the same key at the same time. Unfinished keys are tried again
+ * later. The queue uses one timer for all keys, and starts it only if a key has to be tried again.
  */
 export class WorkQueue<Key> {
   readonly #options: WorkQueueOptions<Key>;

@@ -9,7 +9,10 @@ export interface FollowOptions {
   readonly term: Term;
   /** Null while the leader of the term is unknown. */
   readonly leader: Member | null;
-  /** The sender of the message that makes this replica a follower. If the sender is the target of a leadership transfer, the transfer counts as successful. */
+  /**
+   * The sender of the message that makes this replica a follower. If the sender is the target of a leadership transfer,
+   * the transfer counts as successful.
+   */
   readonly cause?: ReplicaId;
 }
 
@@ -42,8 +45,9 @@ export function adoptTerm<P>(state: State<P>, term: Term, cause: ReplicaId): voi
 }
 
 /**
- * Discards this replica's state about the former leader. Called in every new term, because entries that matched that leader's log may differ from the next
- * leader's (safety rule 4), and its rounds of read confirmations do not confirm reads of the next leader (safety rule 9).
+ * Discards this replica's state about the former leader. Called in every new term, because entries that matched that
+ * leader's log may differ from the next leader's (safety rule 4), and its rounds of read confirmations do not confirm
+ * reads of the next leader (safety rule 9).
  */
 export function forgetFormerLeader<P>({ following, commit }: State<P>): void {
   following.verified = commit;
@@ -53,14 +57,19 @@ export function forgetFormerLeader<P>({ following, commit }: State<P>): void {
   following.leaderCommit = undefined;
 }
 
-/** Ends this replica's leadership, if it leads. Fails all reads, because another leader may have been elected already, and ends any transfer. */
+/**
+ * Ends this replica's leadership, if it leads. Fails all reads, because another leader may have been elected already,
+ * and ends any transfer.
+ */
 function endLeadership<P>(state: State<P>, cause: ReplicaId | undefined): void {
   const { leadership } = state;
   if (leadership === undefined) return;
   state.leadership = undefined;
   const { reads, transfer } = leadership;
-  for (const id of [...(reads.confirming?.ids ?? []), ...reads.waiting]) state.effects.push({ kind: "read-failed", id });
+  for (const id of [...(reads.confirming?.ids ?? []), ...reads.waiting])
+    state.effects.push({ kind: "read-failed", id });
   reads.confirming = undefined;
   reads.waiting = [];
-  if (transfer !== undefined) state.effects.push({ kind: "transfer-ended", id: transfer.id, done: cause === transfer.to });
+  if (transfer !== undefined)
+    state.effects.push({ kind: "transfer-ended", id: transfer.id, done: cause === transfer.to });
 }

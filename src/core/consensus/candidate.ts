@@ -14,7 +14,10 @@ import type { Member, Message, Role } from "./types.js";
 type PreVoteReply = Extract<Message, { kind: "pre-vote-reply" }>;
 type VoteReply = Extract<Message, { kind: "vote-reply" }>;
 
-/** Asks the other voters whether they would vote for this replica. The election follows if a quorum of max(W, R) voters agrees. */
+/**
+ * Asks the other voters whether they would vote for this replica. The election follows if a quorum of max(W, R) voters
+ * agrees.
+ */
 export function startPreVote<P>(state: State<P>): void {
   beginCampaign(state, "pre-candidate");
   sendToVoters(state, { kind: "pre-vote", term: nextTerm(state), last: state.log.last });
@@ -42,7 +45,10 @@ function beginCampaign<P>(state: State<P>, role: Role): void {
   announceRole(state);
 }
 
-/** Requests the votes of the other voters if this replica is a candidate and has just saved its own vote. A sole voter becomes the leader immediately. */
+/**
+ * Requests the votes of the other voters if this replica is a candidate and has just saved its own vote. A sole voter
+ * becomes the leader immediately.
+ */
 export function requestVotes<P>(state: State<P>): void {
   const { campaign, log } = state;
   if (state.role !== "candidate" || campaign.ownVotePending === undefined || !isSaved(state)) return;
@@ -81,7 +87,8 @@ const nextTerm = <P>(state: State<P>): Term => term(termOf(state) + 1);
 
 export function tickCandidate<P>(state: State<P>): void {
   const { campaign } = state;
-  // The timeout starts after the candidate's own vote is on disk. Otherwise, each timeout would give a slow disk another term to write.
+  // The timeout starts after the candidate's own vote is on disk. Otherwise, each timeout would give a slow disk
+  // another term to write.
   if (campaign.ownVotePending !== undefined) return;
   campaign.elapsedTicks++;
   if (campaign.elapsedTicks >= campaign.timeoutTicks && isPromotable(state)) startPreVote(state);

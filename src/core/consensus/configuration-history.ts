@@ -64,7 +64,9 @@ export class ConfigurationHistory {
   /** Returns the member `id` from the newest configuration that contains it. */
   formerMember(id: ReplicaId): Member | undefined {
     for (let at = this.#history.length - 1; at >= 0; at--) {
-      const found = membersOf(this.#history[at]?.configuration ?? this.current).find((member) => member.replicaId === id);
+      const found = membersOf(this.#history[at]?.configuration ?? this.current).find(
+        (member) => member.replicaId === id,
+      );
       if (found !== undefined) return found;
     }
     return undefined;

@@ -26,7 +26,8 @@ export function leaveJoint({ incoming, learners, basis }: Configuration): Config
   return { ...incoming, learners, ...(basis !== undefined && { basis }) };
 }
 
-export const includes = (members: readonly Member[], id: ReplicaId): boolean => members.some((member) => member.replicaId === id);
+export const includes = (members: readonly Member[], id: ReplicaId): boolean =>
+  members.some((member) => member.replicaId === id);
 
 /** Whether `id` is a voter of the configuration or, if it is joint, of its incoming set. */
 export const isVoterOf = ({ voters, incoming }: Configuration, id: ReplicaId): boolean =>
@@ -41,7 +42,8 @@ export function membersOf({ voters, incoming, learners }: Configuration): readon
 
 /** Whether both configurations have the same voters, W and R, and the same incoming set. */
 export const hasSameQuorums = (a: Configuration, b: Configuration): boolean =>
-  isSameSet(a, b) && (a.incoming === undefined ? b.incoming === undefined : b.incoming !== undefined && isSameSet(a.incoming, b.incoming));
+  isSameSet(a, b) &&
+  (a.incoming === undefined ? b.incoming === undefined : b.incoming !== undefined && isSameSet(a.incoming, b.incoming));
 
 /** Whether all sets of both configurations have the same voters. W and R may differ. */
 export const hasSameVoters = (a: Configuration, b: Configuration): boolean =>

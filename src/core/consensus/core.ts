@@ -1,4 +1,7 @@
-/** The consensus core of one replica. `types.ts` defines its events and effects, and `README.md` lists the functions that keep each safety rule. */
+/**
+ * The consensus core of one replica. `types.ts` defines its events and effects, and `README.md` lists the functions
+ * that keep each safety rule.
+ */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, ReplicaId, Term } from "../../base/ids.js";
 import { restartElectionTimer } from "./election-timer.js";
@@ -7,7 +10,19 @@ import { handleEvent } from "./handle-event.js";
 import { countVoters } from "./quorum.js";
 import { matchOf } from "./replication.js";
 import { createState, isCurrent, isServing, type State, termOf } from "./state.js";
-import type { Configuration, CoreOptions, Doubt, Effect, Event, HardState, InitialState, LogPosition, Member, MemberProgress, Role } from "./types.js";
+import type {
+  Configuration,
+  CoreOptions,
+  Doubt,
+  Effect,
+  Event,
+  HardState,
+  InitialState,
+  LogPosition,
+  Member,
+  MemberProgress,
+  Role,
+} from "./types.js";
 
 export interface Core<P = unknown> {
   /** Handles one event. Returns the effects, which must be carried out in the order given. */
@@ -24,7 +39,10 @@ export interface Core<P = unknown> {
   /** The configuration in force, committed or not. */
   readonly configuration: Configuration;
   readonly isConfigurationCommitted: boolean;
-  /** This replica leads and has committed an entry of its own term. Linearizable reads and reconfigurations require both (safety rules 6 and 9). */
+  /**
+   * This replica leads and has committed an entry of its own term. Linearizable reads and reconfigurations require both
+   * (safety rules 6 and 9).
+   */
   readonly serving: boolean;
   /**
    * This replica has committed every entry that its leader has reported as committed, including one of the leader's own
@@ -52,11 +70,16 @@ export interface Core<P = unknown> {
    * lost. Probes do not count. 0 if this replica does not lead.
    */
   inflightBytes(to: ReplicaId): number;
-  /** Returns the number of voters that are known to have the entry at `index` on disk. 0 if this replica does not lead. */
+  /**
+   * Returns the number of voters that are known to have the entry at `index` on disk. 0 if this replica does not lead.
+   */
   replicasOnDisk(index: LogIndex): number;
 }
 
-/** Creates the core of a replica from its state on disk. The replica begins as a follower or learner without a known leader. */
+/**
+ * Creates the core of a replica from its state on disk. The replica begins as a follower or learner without a known
+ * leader.
+ */
 export function createCore<P = unknown>(initial: InitialState, options: CoreOptions): Core<P> {
   return new ReplicaCore<P>(initial, options);
 }
@@ -115,14 +138,22 @@ class ReplicaCore<P> implements Core<P> {
 
   matchOf(replica: ReplicaId): LogIndex | undefined {
     const { leadership, membership } = this.#state;
-    return leadership === undefined || membership.member(replica) === undefined ? undefined : matchOf(this.#state, replica);
+    return leadership === undefined || membership.member(replica) === undefined
+      ? undefined
+      : matchOf(this.#state, replica);
   }
 
   progressOf(replica: ReplicaId): MemberProgress | undefined {
     const { self, leadership, membership, commit, doubt } = this.#state;
     const votes = membership.isSettledVoter(replica, commit);
     if (replica === self)
-      return { match: agreedIndex(this.#state), probableMatch: this.lastIndex, takesSnapshot: false, isInDoubt: doubt !== undefined, votes };
+      return {
+        match: agreedIndex(this.#state),
+        probableMatch: this.lastIndex,
+        takesSnapshot: false,
+        isInDoubt: doubt !== undefined,
+        votes,
+      };
     const progress = leadership?.progress.get(replica);
     if (progress === undefined) return undefined;
     const { agreed: match, probableMatch, flow, isInDoubt } = progress;
@@ -133,7 +164,8 @@ class ReplicaCore<P> implements Core<P> {
     const { leadership, membership } = this.#state;
     if (leadership === undefined) return 0;
     const { voters, incoming } = membership.current;
-    const all = incoming === undefined ? voters : membership.members.filter((member) => membership.isVoter(member.replicaId));
+    const all =
+      incoming === undefined ? voters : membership.members.filter((member) => membership.isVoter(member.replicaId));
     return countVoters({ voters: all, w: 1, r: 1 }, (id) => matchOf(this.#state, id) >= index);
   }
 
@@ -146,7 +178,10 @@ class ReplicaCore<P> implements Core<P> {
     const { commit } = state;
     if (state.effects.length === 0) state.effects = [];
     handleEvent(state, event);
-    assert(state.commit >= commit && state.commit <= state.log.lastIndex, "the commit index never decreases and is within the log");
+    assert(
+      state.commit >= commit && state.commit <= state.log.lastIndex,
+      "the commit index never decreases and is within the log",
+    );
     saveHardState(state);
     const { effects } = state;
     // An idle core must not keep the effects of its last step in memory, because they hold payloads. It must not keep
@@ -160,11 +195,17 @@ class ReplicaCore<P> implements Core<P> {
 /** The empty list of effects that all cores share between steps. */
 const NO_EFFECTS = Object.freeze<never[]>([]) as never[];
 
-/** If the term or the vote has changed, adds the effect that saves both. This effect comes first, because votes and acknowledgements wait for the write. */
+/**
+ * If the term or the vote has changed, adds the effect that saves both. This effect comes first, because votes and
+ * acknowledgements wait for the write.
+ */
 function saveHardState<P>(state: State<P>): void {
   const { hardState, saving } = state;
   if (hardState.term === saving.term && hardState.votedFor === saving.votedFor) return;
-  assert(hardState.term > saving.term || saving.votedFor === null, "the term never decreases, and the vote never changes within a term");
+  assert(
+    hardState.term > saving.term || saving.votedFor === null,
+    "the term never decreases, and the vote never changes within a term",
+  );
   state.saving = hardState;
   state.effects.unshift({ kind: "save-hard-state", hardState });
 }

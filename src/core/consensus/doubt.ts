@@ -22,10 +22,10 @@
  * **How the doubt ends without a leader.** If all replicas lose power in the middle of a write group, all may be in
  * doubt, and none can lead. D then asks the other voters for the ends of their logs. Before a voter replies, it enters
  * a term above all terms in which D acknowledged the lost entries, so it will never acknowledge another entry in those
- * terms. Let e be a lost entry that committed with D's acknowledgement. Any N - W + 1 voters with whole logs include one
- * of the W voters that have e. By safety rule 4, a log has every committed entry that a less up-to-date log has. So the
- * most up-to-date log among the replies has e, and so has every log that is at least as up to date. The end of the most
- * up-to-date log is the floor. (A reply may report an end that is not synced yet: that can only raise the floor.)
+ * terms. Let e be a lost entry that committed with D's acknowledgement. Any N - W + 1 voters with whole logs include
+ * one of the W voters that have e. By safety rule 4, a log has every committed entry that a less up-to-date log has. So
+ * the most up-to-date log among the replies has e, and so has every log that is at least as up to date. The end of the
+ * most up-to-date log is the floor. (A reply may report an end that is not synced yet: that can only raise the floor.)
  *
  * If fewer logs are whole but all voters have replied, this conclusion holds while fewer than W disks are damaged.
  * Quire promises no more than that. If W or more disks are damaged, including D's, there is no floor, and the replica
@@ -88,10 +88,15 @@ function queryTails<P>(state: State<P>, doubt: DoubtState): void {
   doubt.waitTicks = 2 * state.options.heartbeatTicks;
   const { leader, following } = state;
   if (leader !== null && !following.isSuspect) {
-    if (doubt.goal?.term !== termOf(state)) send(state, leader, { kind: "tail-query", term: termOf(state), nonce: doubt.nonce });
+    if (doubt.goal?.term !== termOf(state))
+      send(state, leader, { kind: "tail-query", term: termOf(state), nonce: doubt.nonce });
     return;
   }
-  sendToVoters(state, { kind: "tail-query", term: term(Math.max(termOf(state), doubt.bootTerm + 1)), nonce: doubt.nonce });
+  sendToVoters(state, {
+    kind: "tail-query",
+    term: term(Math.max(termOf(state), doubt.bootTerm + 1)),
+    nonce: doubt.nonce,
+  });
 }
 
 /**
@@ -112,7 +117,8 @@ export function onTailQuery<P>(state: State<P>, from: Member, query: TailQuery):
     kind: "tail-reply",
     term: termOf(state),
     nonce: query.nonce,
-    // Includes entries that are not synced: if this replica leads now or later, they can commit before they are on its own disk.
+    // Includes entries that are not synced: if this replica leads now or later, they can commit before they are on its
+    // own disk.
     last: log.last,
     configuration: membership.current,
     log: doubt?.kind ?? "whole",
@@ -128,8 +134,14 @@ export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply):
     doubt.answers.set(from.replicaId, reply);
     doubt.floor = ownFloor(state, doubt);
   }
-  // Checks both `leads` and the known leader: `leads` is always true in replies from release 0.1.0, and the known leader may have restarted.
-  if (reply.leads && from.replicaId === state.leader?.replicaId && reply.term === termOf(state) && doubt.goal?.term !== reply.term) {
+  // Checks both `leads` and the known leader: `leads` is always true in replies from release 0.1.0, and the known
+  // leader may have restarted.
+  if (
+    reply.leads &&
+    from.replicaId === state.leader?.replicaId &&
+    reply.term === termOf(state) &&
+    doubt.goal?.term !== reply.term
+  ) {
     doubt.goal = { term: reply.term, index: logIndex(reply.last.index) };
   }
   tryToEndDoubt(state);
@@ -141,7 +153,11 @@ export function tryToEndDoubt<P>(state: State<P>): void {
   if (doubt === undefined || following.installing !== undefined) return;
   doubt.floor ??= ownFloor(state, doubt);
   const { goal, floor } = doubt;
-  const isRepaired = goal !== undefined && goal.term === termOf(state) && goal.index <= following.verified && goal.index <= log.syncedIndex;
+  const isRepaired =
+    goal !== undefined &&
+    goal.term === termOf(state) &&
+    goal.index <= following.verified &&
+    goal.index <= log.syncedIndex;
   if (!isRepaired && (floor === undefined || compareLogs(log.synced, floor) < 0)) return;
   state.doubt = undefined;
   state.effects.push({ kind: "doubt-lifted" });
@@ -153,8 +169,14 @@ const ownFloor = <P>({ self, membership }: State<P>, { kind, answers }: DoubtSta
 /** The end of a voter's log, the configuration in that log, and whether the log is whole. */
 export type Tail = Pick<TailReply, "last" | "configuration" | "log">;
 
-/** Returns the floor: the most up-to-date log end among the replies. Undefined if the replies do not suffice, or if this replica is not a voter. */
-export function floorOf(own: Omit<Tail, "last"> & { readonly self: ReplicaId }, replies: ReadonlyMap<ReplicaId, Tail>): LogPosition | undefined {
+/**
+ * Returns the floor: the most up-to-date log end among the replies. Undefined if the replies do not suffice, or if this
+ * replica is not a voter.
+ */
+export function floorOf(
+  own: Omit<Tail, "last"> & { readonly self: ReplicaId },
+  replies: ReadonlyMap<ReplicaId, Tail>,
+): LogPosition | undefined {
   if (!isVoterOf(own.configuration, own.self)) return undefined;
   let floor: LogPosition = { index: logIndex(0), term: term(0) };
   const differing: Configuration[] = [];
@@ -165,9 +187,15 @@ export function floorOf(own: Omit<Tail, "last"> & { readonly self: ReplicaId }, 
   if (!differing.every((configuration) => hasSameVoters(configuration, own.configuration))) return undefined;
   const conditionOf = (id: ReplicaId): Tail["log"] | undefined => (id === own.self ? own.log : replies.get(id)?.log);
   const isEnough = (set: QuorumSet): boolean => {
-    if (differing.length === 0 && countVoters(set, (id) => conditionOf(id) === "whole") >= set.voters.length - set.w + 1) return true;
+    if (
+      differing.length === 0 &&
+      countVoters(set, (id) => conditionOf(id) === "whole") >= set.voters.length - set.w + 1
+    )
+      return true;
     const haveAllReplied = countVoters(set, (id) => conditionOf(id) !== undefined) === set.voters.length;
     return haveAllReplied && countVoters(set, (id) => conditionOf(id) === "damaged") < set.w;
   };
-  return [own.configuration, ...differing].every((configuration) => everySet(configuration, isEnough)) ? floor : undefined;
+  return [own.configuration, ...differing].every((configuration) => everySet(configuration, isEnough))
+    ? floor
+    : undefined;
 }

@@ -33,7 +33,8 @@ export function restartElectionTimer<P>(state: State<P>): void {
   campaign.isExtended = false;
   const spread = suspicionTicks * 2 ** Math.min(campaign.attempts, 16);
   if (state.membership.isSoleVoter(state.self)) campaign.timeoutTicks = 1;
-  else if ((leader !== null && !following.isSuspect) || spread >= electionTicks) campaign.timeoutTicks = electionTicks + random(electionTicks);
+  else if ((leader !== null && !following.isSuspect) || spread >= electionTicks)
+    campaign.timeoutTicks = electionTicks + random(electionTicks);
   else campaign.timeoutTicks = suspicionTicks + random(spread);
   const { preferredLeader, attempts } = campaign;
   if (preferredLeader === undefined || attempts > 0 || termOf(state) > 0) return;
@@ -42,8 +43,9 @@ export function restartElectionTimer<P>(state: State<P>): void {
 }
 
 /**
- * Gives the election of a leadership transfer an ordinary election timeout more. The short timeout is meant for a failed leader. It would let a slow disk hand
- * the leadership to any replica, after the transfer was reported as done. A broken link to the target ends the extension.
+ * Gives the election of a leadership transfer an ordinary election timeout more. The short timeout is meant for a
+ * failed leader. It would let a slow disk hand the leadership to any replica, after the transfer was reported as done.
+ * A broken link to the target ends the extension.
  */
 export function extendForTransfer<P>({ campaign, options }: State<P>): void {
   campaign.timeoutTicks += options.electionTicks;

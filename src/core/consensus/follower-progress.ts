@@ -30,14 +30,22 @@ export class FollowerProgress {
   isDown = false;
   /** Whether the member has replied in this term, and since its link was last down. */
   hasReplied = false;
-  /** The member's last reply confirmed no round, which is the sign of a replica in doubt. Only a hint for the choice of a successor. */
+  /**
+   * The member's last reply confirmed no round, which is the sign of a replica in doubt. Only a hint for the choice of
+   * a successor.
+   */
   isInDoubt = false;
-  /** The value of `next` when the core last requested entries or a snapshot for this member. Undefined after the runner has reported the result. */
+  /**
+   * The value of `next` when the core last requested entries or a snapshot for this member. Undefined after the runner
+   * has reported the result.
+   */
   requested: LogIndex | undefined;
   readonly #options: CoreOptions;
   readonly #inflight = new Fifo<{ readonly through: LogIndex; readonly bytes: number }>();
   #inflightBytes = 0;
-  /** Ticks until the leader sends entries, a probe or a snapshot to this member again. A reply can end the wait earlier. */
+  /**
+   * Ticks until the leader sends entries, a probe or a snapshot to this member again. A reply can end the wait earlier.
+   */
   #waitTicks = 0;
   /** Ticks without a new acknowledgement while messages are in flight. */
   #stalledTicks = 0;
@@ -48,7 +56,10 @@ export class FollowerProgress {
     this.#options = options;
   }
 
-  /** Ticks after which a message without a reply counts as lost: half an election timeout, which is long enough for a slow sync. */
+  /**
+   * Ticks after which a message without a reply counts as lost: half an election timeout, which is long enough for a
+   * slow sync.
+   */
   get #lossTicks(): number {
     return Math.max(2, this.#options.electionTicks >> 1);
   }
@@ -58,7 +69,10 @@ export class FollowerProgress {
     return this.flow === "probe" && this.next > indexPlus(this.match, 1) ? undefined : this.match;
   }
 
-  /** The last entry that the member probably has. While the member's broker is down, this is the last entry that it acknowledged before. */
+  /**
+   * The last entry that the member probably has. While the member's broker is down, this is the last entry that it
+   * acknowledged before.
+   */
   get probableMatch(): LogIndex {
     return this.flow === "probe" ? indexPlus(this.next, -1) : this.match;
   }
@@ -68,7 +82,9 @@ export class FollowerProgress {
   }
 
   get isWindowFull(): boolean {
-    return this.#inflight.size >= this.#options.inflightMessagesMax || this.#inflightBytes >= this.#options.inflightBytesMax;
+    return (
+      this.#inflight.size >= this.#options.inflightMessagesMax || this.#inflightBytes >= this.#options.inflightBytesMax
+    );
   }
 
   get inflightBytes(): number {
@@ -77,7 +93,9 @@ export class FollowerProgress {
 
   /** Whether the member has all entries through `last`, and nothing is in flight to it. */
   isCaughtUp(last: LogIndex): boolean {
-    return this.flow === "replicate" && this.match === last && this.requested === undefined && this.#inflight.size === 0;
+    return (
+      this.flow === "replicate" && this.match === last && this.requested === undefined && this.#inflight.size === 0
+    );
   }
 
   becomeProbe(next: LogIndex): void {
@@ -131,14 +149,18 @@ export class FollowerProgress {
     this.next = indexPlus(through, 1);
   }
 
-  /** Handles the acknowledgement of all entries through `match`. Returns whether some of them were not acknowledged before. */
+  /**
+   * Handles the acknowledgement of all entries through `match`. Returns whether some of them were not acknowledged
+   * before.
+   */
   acknowledge(match: LogIndex): boolean {
     const hasAdvanced = match > this.match;
     if (hasAdvanced) {
       this.match = match;
       this.#stalledTicks = 0;
     }
-    while ((this.#inflight.at(0)?.through ?? Number.POSITIVE_INFINITY) <= match) this.#inflightBytes -= this.#inflight.shift()?.bytes ?? 0;
+    while ((this.#inflight.at(0)?.through ?? Number.POSITIVE_INFINITY) <= match)
+      this.#inflightBytes -= this.#inflight.shift()?.bytes ?? 0;
     if (this.next <= match) this.next = indexPlus(match, 1);
     if (this.flow === "probe") {
       this.flow = "replicate";

@@ -5,19 +5,32 @@ import { becomeFollower } from "./become-follower.js";
 import { startElection } from "./candidate.js";
 import { queryLeaderSoon, tryToEndDoubt } from "./doubt.js";
 import { onLeaderContact } from "./election-timer.js";
-import { announceConfiguration, commitThrough, isPromotable, isSaved, type State, send, setTicking, termOf } from "./state.js";
+import {
+  announceConfiguration,
+  commitThrough,
+  isPromotable,
+  isSaved,
+  type State,
+  send,
+  setTicking,
+  termOf,
+} from "./state.js";
 import type { Entry, LogPosition, Member, Message, SnapshotMeta } from "./types.js";
 
 type Append<P> = Extract<Message<P>, { kind: "append" }>;
 type Heartbeat = Extract<Message, { kind: "heartbeat" }>;
 type Snapshot<P> = Extract<Message<P>, { kind: "snapshot" }>;
 
-/** Accepts the sender as the leader of the message's term. If that term is over, replies with the current term and returns false. */
+/**
+ * Accepts the sender as the leader of the message's term. If that term is over, replies with the current term and
+ * returns false.
+ */
 function follow<P>(state: State<P>, from: Member, message: Append<P> | Heartbeat | Snapshot<P>): boolean {
   const term = termOf(state);
   if (message.term < term) {
     // The reply would depose the leader before the target of its transfer can ask for votes.
-    if (state.campaign.ownVotePending?.isTransfer !== true) send(state, from, { kind: "heartbeat-reply", term, round: 0 });
+    if (state.campaign.ownVotePending?.isTransfer !== true)
+      send(state, from, { kind: "heartbeat-reply", term, round: 0 });
     return false;
   }
   state.campaign.blocksCandidate = false;
@@ -27,7 +40,10 @@ function follow<P>(state: State<P>, from: Member, message: Append<P> | Heartbeat
     queryLeaderSoon(state);
     return true;
   }
-  assert(state.leader.replicaId === from.replicaId, () => `replicas ${state.leader?.replicaId} and ${from.replicaId} both lead term ${term}`);
+  assert(
+    state.leader.replicaId === from.replicaId,
+    () => `replicas ${state.leader?.replicaId} and ${from.replicaId} both lead term ${term}`,
+  );
   if (state.following.isSuspect) queryLeaderSoon(state);
   onLeaderContact(state);
   return true;
@@ -38,7 +54,8 @@ export function onAppend<P>(state: State<P>, from: Member, append: Append<P>): v
   setTicking(state, true);
   const { following, log } = state;
   const { previous, entries } = append;
-  if (following.leaderCommit === undefined || append.commit > following.leaderCommit) following.leaderCommit = append.commit;
+  if (following.leaderCommit === undefined || append.commit > following.leaderCommit)
+    following.leaderCommit = append.commit;
   if (append.round > following.round) following.round = append.round;
   if (following.installing !== undefined) return;
   // The leader's log has all entries that are committed here. The logs can differ only after them.
@@ -56,7 +73,9 @@ export function onAppend<P>(state: State<P>, from: Member, append: Append<P>): v
   if (log.syncedIndex >= following.verified) acknowledge(state);
 }
 
-/** Whether the entries follow `previous` without a gap, and their terms neither decrease nor exceed the sender's term. */
+/**
+ * Whether the entries follow `previous` without a gap, and their terms neither decrease nor exceed the sender's term.
+ */
 function isWellFormed<P>({ term, previous, entries }: Append<P>): boolean {
   let last = previous;
   for (const entry of entries) {
@@ -66,7 +85,10 @@ function isWellFormed<P>({ term, previous, entries }: Append<P>): boolean {
   return last.term <= term;
 }
 
-/** Rejects an append because this log has no entry that matches `previous`. The hint is the last position at which the logs may still match. */
+/**
+ * Rejects an append because this log has no entry that matches `previous`. The hint is the last position at which the
+ * logs may still match.
+ */
 function reject<P>(state: State<P>, from: Member, previous: LogPosition): void {
   const { log, commit, following } = state;
   let hint = log.lastAtMost(lower(previous.index, log.lastIndex), previous.term);
@@ -96,20 +118,27 @@ function storeEntries<P>(state: State<P>, entries: readonly Entry<P>[]): void {
   state.effects.push({ kind: "append", entries: missing });
   const latest = missing.findLast((entry) => entry.configuration !== undefined);
   if (latest === undefined) return;
-  for (const { index, configuration } of missing) if (configuration !== undefined) state.membership.adopt(index, configuration);
+  for (const { index, configuration } of missing)
+    if (configuration !== undefined) state.membership.adopt(index, configuration);
   announceConfiguration(state);
 }
 
 function truncate<P>(state: State<P>, from: LogIndex): void {
   const { commit, following, log, membership } = state;
   assert(from > commit, () => `entry ${from} is committed through ${commit} and never truncated`);
-  assert(from > following.verified, () => `entry ${from} came from this term's leader, which never overwrites its own log`);
+  assert(
+    from > following.verified,
+    () => `entry ${from} came from this term's leader, which never overwrites its own log`,
+  );
   state.effects.push({ kind: "truncate", from });
   log.truncate(from);
   if (membership.truncate(from)) announceConfiguration(state);
 }
 
-/** Returns the log index through which the log on this replica's disk is known to equal the leader's. The leader may be this replica. */
+/**
+ * Returns the log index through which the log on this replica's disk is known to equal the leader's. The leader may be
+ * this replica.
+ */
 export const agreedIndex = <P>({ role, following, log }: State<P>): LogIndex =>
   role === "leader" ? log.syncedIndex : lower(following.verified, log.syncedIndex);
 
@@ -125,10 +154,18 @@ export function acknowledge<P>(state: State<P>): void {
   if (match <= following.acknowledged && !isReply) return;
   following.acknowledged = match;
   if (match === following.verified) following.isReplyDue = false;
-  send(state, leader, { kind: "append-reply", term: termOf(state), match, round: confirmedRound(state, following.round) });
+  send(state, leader, {
+    kind: "append-reply",
+    term: termOf(state),
+    match,
+    round: confirmedRound(state, following.round),
+  });
 }
 
-/** Returns the round of read confirmations to repeat in a reply. This is 0 for a replica in doubt, which must not confirm reads (safety rule 10). */
+/**
+ * Returns the round of read confirmations to repeat in a reply. This is 0 for a replica in doubt, which must not
+ * confirm reads (safety rule 10).
+ */
 const confirmedRound = <P>({ doubt }: State<P>, round: number): number => (doubt === undefined ? round : 0);
 
 export function onHeartbeat<P>(state: State<P>, from: Member, heartbeat: Heartbeat): void {
@@ -152,7 +189,8 @@ export function onSnapshot<P>(state: State<P>, from: Member, message: Snapshot<P
   const { snapshot } = message;
   if (following.installing !== undefined) return;
   following.isReplyDue = true;
-  // All entries that a snapshot covers are committed. If the log has the last of them, it has all of them and needs no snapshot.
+  // All entries that a snapshot covers are committed. If the log has the last of them, it has all of them and needs no
+  // snapshot.
   if (snapshot.index <= state.commit || log.termAt(snapshot.index) === snapshot.term) {
     commitThrough(state, snapshot.index);
     acknowledge(state);
@@ -162,7 +200,9 @@ export function onSnapshot<P>(state: State<P>, from: Member, message: Snapshot<P
   state.effects.push({ kind: "install-snapshot", from, snapshot, state: message.state });
 }
 
-/** Adopts the position and the configuration of a snapshot that has replaced log and state on disk, and acknowledges it. */
+/**
+ * Adopts the position and the configuration of a snapshot that has replaced log and state on disk, and acknowledges it.
+ */
 export function onSnapshotInstalled<P>(state: State<P>, snapshot: SnapshotMeta): void {
   const { following, log, membership } = state;
   if (following.installing?.index !== snapshot.index || following.installing.term !== snapshot.term) return;
@@ -181,7 +221,11 @@ export function onSnapshotInstalled<P>(state: State<P>, snapshot: SnapshotMeta):
  * Starts an election immediately, because the leader transfers its leadership to this replica (safety rule 8). Skips
  * the pre-vote, because the other followers would refuse it.
  */
-export function onTimeoutNow<P>(state: State<P>, from: Member, message: Extract<Message, { kind: "timeout-now" }>): void {
+export function onTimeoutNow<P>(
+  state: State<P>,
+  from: Member,
+  message: Extract<Message, { kind: "timeout-now" }>,
+): void {
   if (message.term > termOf(state)) becomeFollower(state, { term: message.term, leader: from, cause: from.replicaId });
   if (message.term !== termOf(state) || state.leader?.replicaId !== from.replicaId || !isPromotable(state)) return;
   setTicking(state, true);

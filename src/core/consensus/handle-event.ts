@@ -5,7 +5,16 @@ import { onPreVoteReply, onVoteReply, requestVotes, tickCandidate } from "./cand
 import { onTailQuery, onTailReply, tickDoubt, tryToEndDoubt } from "./doubt.js";
 import { restartElectionTimer } from "./election-timer.js";
 import { acknowledge, onAppend, onHeartbeat, onSnapshot, onSnapshotInstalled, onTimeoutNow } from "./follower.js";
-import { onAppendReply, onHeartbeatReply, onMemberDown, onMemberUp, read, remindOfLeader, tickLeader, transfer } from "./leader.js";
+import {
+  onAppendReply,
+  onHeartbeatReply,
+  onMemberDown,
+  onMemberUp,
+  read,
+  remindOfLeader,
+  tickLeader,
+  transfer,
+} from "./leader.js";
 import { onLeaderDown, tickFollower } from "./leader-failure.js";
 import { advanceCommit, propose, reconfigure } from "./leader-log.js";
 import { askForHeartbeat } from "./quiescence.js";
@@ -156,7 +165,8 @@ function onCompacted<P>(state: State<P>, logStart: LogPosition): void {
 
 function onPeerDown<P>(state: State<P>, nodeId: NodeId): void {
   if (state.leadership !== undefined) {
-    for (const member of state.leadership.progress.values()) if (member.member.nodeId === nodeId) onMemberDown(state, state.leadership, member);
+    for (const member of state.leadership.progress.values())
+      if (member.member.nodeId === nodeId) onMemberDown(state, state.leadership, member);
   } else if (state.leader?.nodeId === nodeId) {
     onLeaderDown(state);
   } else if (hasPreferredLeader(state, nodeId)) {
@@ -167,7 +177,9 @@ function onPeerDown<P>(state: State<P>, nodeId: NodeId): void {
   }
 }
 
-/** Whether this replica has voted for the target of a leadership transfer on the given broker, and still waits for it. */
+/**
+ * Whether this replica has voted for the target of a leadership transfer on the given broker, and still waits for it.
+ */
 const awaitsTarget = <P>({ campaign, hardState: { votedFor }, membership }: State<P>, nodeId: NodeId): boolean =>
   campaign.isExtended && votedFor !== null && membership.member(votedFor)?.nodeId === nodeId;
 
@@ -181,20 +193,23 @@ function hasPreferredLeader<P>(state: State<P>, nodeId: NodeId): boolean {
 function onPeerUp<P>(state: State<P>, nodeId: NodeId): void {
   if (state.role === "learner") seekLeader(state, nodeId);
   if (state.leadership !== undefined) {
-    for (const member of state.leadership.progress.values()) if (member.member.nodeId === nodeId) onMemberUp(state, state.leadership, member);
+    for (const member of state.leadership.progress.values())
+      if (member.member.nodeId === nodeId) onMemberUp(state, state.leadership, member);
   } else if (state.leader === null && state.role !== "candidate" && !state.campaign.isExtended) {
-    // A replica on that broker may grant a missing vote or know the leader, so this replica campaigns again after a short pause.
+    // A replica on that broker may grant a missing vote or know the leader, so this replica campaigns again after a
+    // short pause.
     state.campaign.attempts = 0;
     restartElectionTimer(state);
   }
 }
 
 /**
- * Lets a learner that has lost its leader ask the voter on the given broker for a heartbeat. A learner usually sends no pre-votes, and a leader that has not
- * noticed the broken link would sleep until the next write.
+ * Lets a learner that has lost its leader ask the voter on the given broker for a heartbeat. A learner usually sends no
+ * pre-votes, and a leader that has not noticed the broken link would sleep until the next write.
  */
 function seekLeader<P>(state: State<P>, nodeId: NodeId): void {
   const { leader, following, membership } = state;
   if (leader !== null && !following.isSuspect) return;
-  for (const member of membership.members) if (member.nodeId === nodeId && membership.isVoter(member.replicaId)) askForHeartbeat(state, member);
+  for (const member of membership.members)
+    if (member.nodeId === nodeId && membership.isVoter(member.replicaId)) askForHeartbeat(state, member);
 }

@@ -2,7 +2,10 @@
 import { startPreVote } from "./candidate.js";
 import { announceRole, isPromotable, type State, setTicking } from "./state.js";
 
-/** Counts the ticks since the leader's last message. After the election timeout, starts a pre-vote or, if this replica may not campaign, forgets the leader. */
+/**
+ * Counts the ticks since the leader's last message. After the election timeout, starts a pre-vote or, if this replica
+ * may not campaign, forgets the leader.
+ */
 export function tickFollower<P>(state: State<P>): void {
   const { campaign, following } = state;
   following.silentTicks++;
@@ -20,7 +23,10 @@ export function tickFollower<P>(state: State<P>): void {
   if (state.doubt === undefined && following.installing === undefined) setTicking(state, false);
 }
 
-/** Schedules a pre-vote within a few ticks, because the link to the leader's broker broke. A message from the leader cancels the pre-vote. */
+/**
+ * Schedules a pre-vote within a few ticks, because the link to the leader's broker broke. A message from the leader
+ * cancels the pre-vote.
+ */
 export function onLeaderDown<P>(state: State<P>): void {
   const { campaign, following, options } = state;
   setTicking(state, true);

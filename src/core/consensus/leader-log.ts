@@ -6,8 +6,24 @@ import { wakeUp } from "./quiescence.js";
 import { quorumIndex } from "./quorum.js";
 import { beginRound, endRound } from "./read-index.js";
 import { matchOf, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
-import { announceConfiguration, commitThrough, isServing, type Leadership, nextIndex, type State, send, termOf } from "./state.js";
-import { type Configuration, type Entry, EntryKind, type Event, type LogPosition, type ProposalRefusal } from "./types.js";
+import {
+  announceConfiguration,
+  commitThrough,
+  isServing,
+  type Leadership,
+  nextIndex,
+  type State,
+  send,
+  termOf,
+} from "./state.js";
+import {
+  type Configuration,
+  type Entry,
+  EntryKind,
+  type Event,
+  type LogPosition,
+  type ProposalRefusal,
+} from "./types.js";
 
 type Propose<P> = Extract<Event<P>, { kind: "propose" }>;
 type Reconfigure = Extract<Event, { kind: "reconfigure" }>;
@@ -56,16 +72,25 @@ function refusalOfChange<P>(state: State<P>): ProposalRefusal | undefined {
 }
 
 /** Appends an entry of the leader's term. The leader counts its own copy only after the sync (safety rule 2). */
-export function appendOwn<P>(state: State<P>, kind: Entry["kind"], payload: P | null, configuration?: Configuration): LogPosition {
+export function appendOwn<P>(
+  state: State<P>,
+  kind: Entry["kind"],
+  payload: P | null,
+  configuration?: Configuration,
+): LogPosition {
   const index = nextIndex(state);
   const term = termOf(state);
   state.log.append(index, term);
-  const entry: Entry<P> = configuration === undefined ? { index, term, kind, payload } : { index, term, kind, payload, configuration };
+  const entry: Entry<P> =
+    configuration === undefined ? { index, term, kind, payload } : { index, term, kind, payload, configuration };
   state.effects.push({ kind: "append", entries: [entry] });
   return { index, term };
 }
 
-/** Commits the entries that a quorum of W voters has on disk, if the last of them is of the leader's own term (safety rule 3). */
+/**
+ * Commits the entries that a quorum of W voters has on disk, if the last of them is of the leader's own term (safety
+ * rule 3).
+ */
 export function advanceCommit<P>(state: State<P>): void {
   const { leadership } = state;
   if (leadership === undefined) return;
@@ -92,7 +117,8 @@ function completeChange<P>(state: State<P>, leadership: Leadership): void {
   if (membership.isVoter(state.self)) return;
   sendHeartbeats(state, leadership);
   const successor = membership.current.voters.find(
-    ({ replicaId }) => matchOf(state, replicaId) === state.log.lastIndex && leadership.progress.get(replicaId)?.isInDoubt === false,
+    ({ replicaId }) =>
+      matchOf(state, replicaId) === state.log.lastIndex && leadership.progress.get(replicaId)?.isInDoubt === false,
   );
   if (successor !== undefined) send(state, successor, { kind: "timeout-now", term: termOf(state) });
   becomeFollower(state, { term: termOf(state), leader: null });

@@ -8,8 +8,8 @@ import { type Leadership, type State, send, termOf } from "./state.js";
 import type { RequestId } from "./types.js";
 
 /**
- * Begins a transfer. Refuses if another transfer is in progress, or if `to` is this leader, is down or silent, is in doubt, or will not be a
- * voter after the current reconfiguration.
+ * Begins a transfer. Refuses if another transfer is in progress, or if `to` is this leader, is down or silent, is in
+ * doubt, or will not be a voter after the current reconfiguration.
  */
 export function beginTransfer<P>(state: State<P>, leadership: Leadership, id: RequestId, to: ReplicaId): void {
   const { voters, incoming } = state.membership.current;
@@ -17,7 +17,14 @@ export function beginTransfer<P>(state: State<P>, leadership: Leadership, id: Re
   const progress = leadership.progress.get(to);
   // Otherwise, each repetition of a failed transfer would stop proposals for another election timeout.
   const isSilent = (progress?.silentTicks ?? 0) >= state.options.electionTicks - state.options.heartbeatTicks;
-  if (leadership.transfer !== undefined || !isTarget || progress === undefined || progress.isDown || isSilent || progress.isInDoubt) {
+  if (
+    leadership.transfer !== undefined ||
+    !isTarget ||
+    progress === undefined ||
+    progress.isDown ||
+    isSilent ||
+    progress.isInDoubt
+  ) {
     state.effects.push({ kind: "transfer-ended", id, done: false });
     return;
   }
@@ -43,5 +50,6 @@ export function tickTransfer<P>(state: State<P>, leadership: Leadership): void {
   const { transfer } = leadership;
   if (transfer === undefined) return;
   transfer.ticks++;
-  if (transfer.ticks >= state.options.electionTicks || leadership.progress.get(transfer.to) === undefined) giveUpTransfer(state, leadership);
+  if (transfer.ticks >= state.options.electionTicks || leadership.progress.get(transfer.to) === undefined)
+    giveUpTransfer(state, leadership);
 }

@@ -14,10 +14,16 @@ import { EntryKind, type Event, type Member, type Message } from "./types.js";
 type AppendReply = Extract<Message, { kind: "append-reply" }>;
 type HeartbeatReply = Extract<Message, { kind: "heartbeat-reply" }>;
 
-/** Makes this replica the leader, and begins its term with a no-op: earlier entries commit only with an entry of this term (safety rule 3). */
+/**
+ * Makes this replica the leader, and begins its term with a no-op: earlier entries commit only with an entry of this
+ * term (safety rule 3).
+ */
 export function becomeLeader<P>(state: State<P>): void {
   const self = state.membership.formerMember(state.self);
-  assert(self !== undefined && state.doubt === undefined, "a leader is a member, or was one until the last change, and its log is whole");
+  assert(
+    self !== undefined && state.doubt === undefined,
+    "a leader is a member, or was one until the last change, and its log is whole",
+  );
   state.role = "leader";
   state.leader = self;
   state.campaign.votes = undefined;
@@ -73,15 +79,16 @@ export function onHeartbeatReply<P>(state: State<P>, from: Member, { round }: He
   const isFirstReply = state.leadership?.progress.get(from.replicaId)?.hasReplied === false;
   const member = onMemberContact(state, from, round);
   if (member === undefined) return;
-  // A broker drops the messages for a replica that is not open yet. Later replies prove no loss: they also overtake a slow sync.
+  // A broker drops the messages for a replica that is not open yet. Later replies prove no loss: they also overtake a
+  // slow sync.
   if (isFirstReply) member.onProbeLost();
   replicateTo(state, member);
 }
 
 /**
- * Updates the progress of a member that has replied in this term, and answers the reads that a quorum has now confirmed.
- * `round` is the round of read confirmations that the reply confirms. Returns the progress; undefined if this replica
- * does not lead, or if the sender is not a member.
+ * Updates the progress of a member that has replied in this term, and answers the reads that a quorum has now
+ * confirmed. `round` is the round of read confirmations that the reply confirms. Returns the progress; undefined if
+ * this replica does not lead, or if the sender is not a member.
  */
 function onMemberContact<P>(state: State<P>, from: Member, round: number): FollowerProgress | undefined {
   const { leadership } = state;
@@ -130,9 +137,16 @@ export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
   promptTarget(state, leadership);
 }
 
-/** Check-quorum (safety rule 5): whether this leader and the members that replied within the last election timeout include a quorum of W voters. */
+/**
+ * Check-quorum (safety rule 5): whether this leader and the members that replied within the last election timeout
+ * include a quorum of W voters.
+ */
 const reachesQuorum = <P>(state: State<P>, { progress }: Leadership): boolean =>
-  hasQuorum(state.membership.current, "commit", (id) => id === state.self || (progress.get(id)?.silentTicks ?? Infinity) < state.options.electionTicks);
+  hasQuorum(
+    state.membership.current,
+    "commit",
+    (id) => id === state.self || (progress.get(id)?.silentTicks ?? Infinity) < state.options.electionTicks,
+  );
 
 /**
  * Stops replication to a member while the link to its broker is down. Discards the member's acknowledgements, because

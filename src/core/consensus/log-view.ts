@@ -2,7 +2,10 @@ import { assert } from "../../base/assert.js";
 import { indexPlus, type LogIndex, logIndex, type Term } from "../../base/ids.js";
 import type { LogPosition, TermRun } from "./types.js";
 
-/** Compares two logs by their last entries: first the terms, then the log indexes (safety rule 4). Negative if `a` is less up to date. */
+/**
+ * Compares two logs by their last entries: first the terms, then the log indexes (safety rule 4). Negative if `a` is
+ * less up to date.
+ */
 export const compareLogs = (a: LogPosition, b: LogPosition): number => a.term - b.term || a.index - b.index;
 
 export interface LogViewOptions {
@@ -13,8 +16,8 @@ export interface LogViewOptions {
 
 /**
  * The properties of a log that consensus needs: its start and end, its synced part, and the term of every entry. Terms
- * are stored as term runs, so appending within a term allocates nothing, and finding the term of a recent entry needs no
- * search.
+ * are stored as term runs, so appending within a term allocates nothing, and finding the term of a recent entry needs
+ * no search.
  */
 export class LogView {
   #start: LogPosition;
@@ -100,7 +103,10 @@ export class LogView {
     while ((this.#runs.at(-1)?.first ?? 0) >= from) this.#runs.pop();
   }
 
-  /** Marks the entries through `last` as synced, unless they were replaced in the meantime. Returns whether the synced part has grown. */
+  /**
+   * Marks the entries through `last` as synced, unless they were replaced in the meantime. Returns whether the synced
+   * part has grown.
+   */
   markSynced(last: LogPosition): boolean {
     if (last.index <= this.#syncedIndex || this.termAt(last.index) !== last.term) return false;
     this.#syncedIndex = last.index;
@@ -113,7 +119,8 @@ export class LogView {
     assert(this.termAt(start.index) === start.term, "a new log start is an entry of the log");
     this.#runs = this.#runs.filter((_, at) => (this.#runs[at + 1]?.first ?? this.#lastIndex + 1) > start.index + 1);
     const first = this.#runs[0];
-    if (first !== undefined && first.first <= start.index) this.#runs[0] = { term: first.term, first: indexPlus(start.index, 1) };
+    if (first !== undefined && first.first <= start.index)
+      this.#runs[0] = { term: first.term, first: indexPlus(start.index, 1) };
     this.#start = start;
     if (this.#syncedIndex < start.index) this.#syncedIndex = start.index;
   }

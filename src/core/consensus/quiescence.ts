@@ -14,14 +14,21 @@ export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void 
   const { log, commit, options, membership } = state;
   const { progress, reads, transfer, idleTicks } = leadership;
   if (idleTicks < options.quiesceTicks || commit !== log.lastIndex || log.syncedIndex !== log.lastIndex) return;
-  if (membership.current.incoming !== undefined || transfer !== undefined || reads.confirming !== undefined || reads.waiting.length > 0) return;
+  if (
+    membership.current.incoming !== undefined ||
+    transfer !== undefined ||
+    reads.confirming !== undefined ||
+    reads.waiting.length > 0
+  )
+    return;
   for (const member of progress.values()) {
     if (!member.isDown && (!member.isCaughtUp(log.lastIndex) || member.silentTicks >= options.electionTicks)) return;
   }
   // A leader without a quorum needs ticks to step down (safety rule 5).
   if (!hasQuorum(membership.current, "commit", (id) => id === state.self || progress.get(id)?.isDown === false)) return;
   for (const { member, isDown } of progress.values()) {
-    if (!isDown) send(state, member, { kind: "heartbeat", term: termOf(state), commit, round: leadership.round, quiesce: true });
+    if (!isDown)
+      send(state, member, { kind: "heartbeat", term: termOf(state), commit, round: leadership.round, quiesce: true });
   }
   leadership.isAsleep = true;
   setTicking(state, false);
@@ -40,7 +47,10 @@ export function wakeUp<P>(state: State<P>, leadership: Leadership): void {
   setTicking(state, true);
 }
 
-/** Makes `member` wake and send heartbeats, if it leads. Uses a tail query, which changes nothing at other replicas. The reply is ignored. */
+/**
+ * Makes `member` wake and send heartbeats, if it leads. Uses a tail query, which changes nothing at other replicas. The
+ * reply is ignored.
+ */
 export function askForHeartbeat<P>(state: State<P>, member: Member): void {
   send(state, member, { kind: "tail-query", term: termOf(state), nonce: 0 });
 }

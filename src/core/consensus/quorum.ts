@@ -1,12 +1,15 @@
 /**
  * Counts voters. W voters commit an entry; R voters elect a leader or confirm reads. A joint configuration has two sets
- * of voters and needs a quorum of each. `base/topics/quorum-settings.ts` checks which pairs of W and R are safe (Howard,
- * Flexible Paxos).
+ * of voters and needs a quorum of each. `base/topics/quorum-settings.ts` checks which pairs of W and R are safe
+ * (Howard, Flexible Paxos).
  */
 import { type LogIndex, logIndex, type ReplicaId } from "../../base/ids.js";
 import type { Configuration, QuorumSet } from "./types.js";
 
-/** `pre-vote` needs the larger of W and R, so that a replica that wins the election can also commit entries (safety rule 5). */
+/**
+ * `pre-vote` needs the larger of W and R, so that a replica that wins the election can also commit entries (safety rule
+ * 5).
+ */
 export type QuorumKind = "commit" | "election" | "pre-vote";
 
 export function quorumSize(set: QuorumSet, kind: QuorumKind): number {
@@ -31,8 +34,11 @@ export function countVoters(set: QuorumSet, counts: (replica: ReplicaId) => bool
 }
 
 /** Whether the voters for which `counts` returns true are a quorum of every set in the configuration. */
-export const hasQuorum = (configuration: Configuration, kind: QuorumKind, counts: (replica: ReplicaId) => boolean): boolean =>
-  everySet(configuration, (set) => countVoters(set, counts) >= quorumSize(set, kind));
+export const hasQuorum = (
+  configuration: Configuration,
+  kind: QuorumKind,
+  counts: (replica: ReplicaId) => boolean,
+): boolean => everySet(configuration, (set) => countVoters(set, counts) >= quorumSize(set, kind));
 
 /** Returns the highest log index that W voters of every set in the configuration have on disk. */
 export function quorumIndex(configuration: Configuration, matchOf: (replica: ReplicaId) => LogIndex): LogIndex {

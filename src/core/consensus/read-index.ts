@@ -36,11 +36,18 @@ export function beginRound<P>(state: State<P>, leadership: Leadership): boolean 
   return !endRound(state, leadership);
 }
 
-/** Ends the round and answers its reads if a quorum of R voters, including the leader, has confirmed the round. Returns whether the round ended. */
+/**
+ * Ends the round and answers its reads if a quorum of R voters, including the leader, has confirmed the round. Returns
+ * whether the round ended.
+ */
 export function endRound<P>(state: State<P>, { reads, progress }: Leadership): boolean {
   const { confirming } = reads;
   if (confirming === undefined) return false;
-  const isConfirmed = hasQuorum(state.membership.current, "election", (id) => id === state.self || (progress.get(id)?.round ?? 0) >= confirming.round);
+  const isConfirmed = hasQuorum(
+    state.membership.current,
+    "election",
+    (id) => id === state.self || (progress.get(id)?.round ?? 0) >= confirming.round,
+  );
   if (!isConfirmed) return false;
   reads.confirming = undefined;
   for (const id of confirming.ids) state.effects.push({ kind: "read-ready", id, index: confirming.index });
@@ -48,8 +55,9 @@ export function endRound<P>(state: State<P>, { reads, progress }: Leadership): b
 }
 
 /**
- * Counts one tick, and fails the reads of a round that has lasted too long. A leader that reaches W voters but not R keeps its leadership. Its reads would
- * otherwise stay in memory, and keep the replica set awake. Returns whether a new round has begun that members must confirm.
+ * Counts one tick, and fails the reads of a round that has lasted too long. A leader that reaches W voters but not R
+ * keeps its leadership. Its reads would otherwise stay in memory, and keep the replica set awake. Returns whether a new
+ * round has begun that members must confirm.
  */
 export function tickRound<P>(state: State<P>, leadership: Leadership): boolean {
   const { confirming } = leadership.reads;

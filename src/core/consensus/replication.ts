@@ -9,7 +9,10 @@ type AppendReply = Extract<Message, { kind: "append-reply" }>;
 type Replicated = Extract<Event, { kind: "replicated" }>;
 type SnapshotSent = Extract<Event, { kind: "snapshot-sent" }>;
 
-/** Adds new members of the configuration in force to the leader's `progress`, and removes former ones. New members are probed from the end of the log. */
+/**
+ * Adds new members of the configuration in force to the leader's `progress`, and removes former ones. New members are
+ * probed from the end of the log.
+ */
 export function trackMembers<P>(state: State<P>, { progress }: Leadership): void {
   const { members } = state.membership;
   for (const id of progress.keys()) if (state.membership.member(id) === undefined) progress.delete(id);
@@ -24,7 +27,13 @@ export function sendHeartbeats<P>(state: State<P>, leadership: Leadership): void
   const { commit } = state;
   const { round, progress } = leadership;
   for (const { member, match } of progress.values()) {
-    send(state, member, { kind: "heartbeat", term: termOf(state), commit: match < commit ? match : commit, round, quiesce: false });
+    send(state, member, {
+      kind: "heartbeat",
+      term: termOf(state),
+      commit: match < commit ? match : commit,
+      round,
+      quiesce: false,
+    });
   }
 }
 
@@ -32,7 +41,10 @@ export function replicateToAll<P>(state: State<P>, { progress }: Leadership): vo
   for (const member of progress.values()) replicateTo(state, member);
 }
 
-/** Sends one member the next entries, a probe or a snapshot, unless `progress` shows that nothing is left to send or that the leader must wait. */
+/**
+ * Sends one member the next entries, a probe or a snapshot, unless `progress` shows that nothing is left to send or
+ * that the leader must wait.
+ */
 export function replicateTo<P>(state: State<P>, progress: FollowerProgress): void {
   const { log, leadership } = state;
   assert(leadership !== undefined, "only a leader replicates");
@@ -84,8 +96,15 @@ export function onSnapshotSent<P>(state: State<P>, { to, term, snapshot }: Snaps
   else progress.onSnapshotSent(snapshot.index);
 }
 
-/** Handles a member's reply to an append in this term. Returns whether the member has acknowledged more entries. The leader may then be able to commit more. */
-export function onAcknowledgement<P>(state: State<P>, progress: FollowerProgress, { match, rejected }: AppendReply): boolean {
+/**
+ * Handles a member's reply to an append in this term. Returns whether the member has acknowledged more entries. The
+ * leader may then be able to commit more.
+ */
+export function onAcknowledgement<P>(
+  state: State<P>,
+  progress: FollowerProgress,
+  { match, rejected }: AppendReply,
+): boolean {
   if (rejected !== undefined) {
     onRejection(state, progress, rejected);
     return false;
@@ -93,18 +112,23 @@ export function onAcknowledgement<P>(state: State<P>, progress: FollowerProgress
   // A follower cannot match entries beyond the end of the leader's log, so such a reply is invalid.
   if (match > state.log.lastIndex) return false;
   const hasAdvanced = progress.acknowledge(match);
-  if (progress.flow === "snapshot" && progress.requested === undefined && match >= state.log.start.index) progress.leaveSnapshot();
+  if (progress.flow === "snapshot" && progress.requested === undefined && match >= state.log.start.index)
+    progress.leaveSnapshot();
   replicateTo(state, progress);
   return hasAdvanced;
 }
 
 /**
- * Handles the rejection of an append: the member's log lacks the entry at `previous`. The leader probes the member again
- * from an earlier entry. If `previous` is the last entry that the member has acknowledged, the member has lost this entry,
- * or the reply is very late. In both cases the acknowledgement no longer counts. The member's hint and the leader's
- * search each skip whole terms (Ongaro's dissertation, 3.5).
+ * Handles the rejection of an append: the member's log lacks the entry at `previous`. The leader probes the member
+ * again from an earlier entry. If `previous` is the last entry that the member has acknowledged, the member has lost
+ * this entry, or the reply is very late. In both cases the acknowledgement no longer counts. The member's hint and the
+ * leader's search each skip whole terms (Ongaro's dissertation, 3.5).
  */
-function onRejection<P>(state: State<P>, progress: FollowerProgress, { previous, hint }: NonNullable<AppendReply["rejected"]>): void {
+function onRejection<P>(
+  state: State<P>,
+  progress: FollowerProgress,
+  { previous, hint }: NonNullable<AppendReply["rejected"]>,
+): void {
   const { flow, match, next } = progress;
   if (flow === "snapshot" || previous < match) return;
   if (flow === "probe" && previous !== next - 1) return;

@@ -7,7 +7,19 @@ import { indexPlus, type LogIndex, logIndex, type ReplicaId, type Term } from ".
 import { ConfigurationHistory } from "./configuration-history.js";
 import type { FollowerProgress } from "./follower-progress.js";
 import { LogView } from "./log-view.js";
-import type { CoreOptions, Doubt, Effect, HardState, InitialState, LogPosition, Member, Message, RequestId, Role, SnapshotMeta } from "./types.js";
+import type {
+  CoreOptions,
+  Doubt,
+  Effect,
+  HardState,
+  InitialState,
+  LogPosition,
+  Member,
+  Message,
+  RequestId,
+  Role,
+  SnapshotMeta,
+} from "./types.js";
 
 /** The state that a follower keeps about the leader of its term. */
 export interface Following {
@@ -23,9 +35,15 @@ export interface Following {
   leaderCommit: LogIndex | undefined;
   /** Ticks since the leader's last message. */
   silentTicks: number;
-  /** The link to the leader's broker has broken since the leader's last message. The leader is then not protected from elections. */
+  /**
+   * The link to the leader's broker has broken since the leader's last message. The leader is then not protected from
+   * elections.
+   */
   isSuspect: boolean;
-  /** The snapshot that is being installed; undefined if there is none. The log accepts no entries during an installation. */
+  /**
+   * The snapshot that is being installed; undefined if there is none. The log accepts no entries during an
+   * installation.
+   */
   installing: SnapshotMeta | undefined;
 }
 
@@ -68,8 +86,13 @@ export interface Campaign {
 export interface Reads {
   /** The reads that wait for the next round of confirmations. */
   waiting: RequestId[];
-  /** The current round of confirmations, the reads that it confirms, their read point (`index`), and its age. Undefined between rounds. */
-  confirming: { readonly round: number; readonly index: LogIndex; readonly ids: readonly RequestId[]; ticks: number } | undefined;
+  /**
+   * The current round of confirmations, the reads that it confirms, their read point (`index`), and its age. Undefined
+   * between rounds.
+   */
+  confirming:
+    | { readonly round: number; readonly index: LogIndex; readonly ids: readonly RequestId[]; ticks: number }
+    | undefined;
 }
 
 export interface Transfer {
@@ -83,7 +106,10 @@ export interface Leadership {
   readonly progress: Map<ReplicaId, FollowerProgress>;
   /** The log index of the no-op with which the leader began its term. */
   readonly termStart: LogIndex;
-  /** The newest round of read confirmations. It begins at 1, so that only a replica in doubt replies to a heartbeat with 0. */
+  /**
+   * The newest round of read confirmations. It begins at 1, so that only a replica in doubt replies to a heartbeat
+   * with 0.
+   */
   round: number;
   readonly reads: Reads;
   transfer: Transfer | undefined;
@@ -97,9 +123,15 @@ export type TailReply = Extract<Message, { kind: "tail-reply" }>;
 
 /** A doubt, and the replies of the other replicas so far. `doubt.ts` explains how they end the doubt. */
 export interface DoubtState extends Doubt {
-  /** The term of this replica when its log was opened. All entries that may be missing were acknowledged in this term or an earlier one. */
+  /**
+   * The term of this replica when its log was opened. All entries that may be missing were acknowledged in this term or
+   * an earlier one.
+   */
   readonly bootTerm: Term;
-  /** A random number that identifies this doubt, so that late replies to an earlier doubt are ignored. Undefined before the first query. */
+  /**
+   * A random number that identifies this doubt, so that late replies to an earlier doubt are ignored. Undefined before
+   * the first query.
+   */
   nonce: number | undefined;
   /** The newest reply of each replica in a term above `bootTerm`. */
   readonly answers: Map<ReplicaId, TailReply>;
@@ -142,7 +174,10 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
   assert(options.electionTicks >= 3 * options.heartbeatTicks, "three heartbeats fit into an election timeout");
   assert(options.inflightMessagesMax >= 1 && options.inflightBytesMax >= 1, "a window holds at least one message");
   const log = new LogView({ start: initial.logStart, lastIndex: initial.lastIndex, runs: initial.termRuns });
-  assert(initial.doubt !== undefined || initial.commitIndex <= log.lastIndex, "a whole log holds every entry that is known to be committed");
+  assert(
+    initial.doubt !== undefined || initial.commitIndex <= log.lastIndex,
+    "a whole log holds every entry that is known to be committed",
+  );
   const membership = new ConfigurationHistory(initial.configurations);
   assert(membership.index <= log.lastIndex, "the configuration in force is in the log");
   const commit = logIndex(Math.max(log.start.index, Math.min(initial.commitIndex, log.lastIndex)));
@@ -208,7 +243,8 @@ export function send<P>(state: State<P>, to: Member, message: Message<P>): void 
 
 export function sendToVoters<P>(state: State<P>, message: Message<P>): void {
   const { membership, self } = state;
-  for (const member of membership.members) if (member.replicaId !== self && membership.isVoter(member.replicaId)) send(state, member, message);
+  for (const member of membership.members)
+    if (member.replicaId !== self && membership.isVoter(member.replicaId)) send(state, member, message);
 }
 
 export function setTicking<P>(state: State<P>, needed: boolean): void {
@@ -217,30 +253,42 @@ export function setTicking<P>(state: State<P>, needed: boolean): void {
   state.effects.push({ kind: "ticking", needed });
 }
 
-/** Whether this replica may start an election: the configuration allows it or it is a member that blocks a candidate, and the log is whole and not being replaced. */
+/**
+ * Whether this replica may start an election: the configuration allows it or it is a member that blocks a candidate,
+ * and the log is whole and not being replaced.
+ */
 export function isPromotable<P>(state: State<P>): boolean {
   const { membership, self, commit, campaign } = state;
-  const mayCampaign = membership.mayCampaign(self, commit) || (campaign.blocksCandidate && membership.member(self) !== undefined);
+  const mayCampaign =
+    membership.mayCampaign(self, commit) || (campaign.blocksCandidate && membership.member(self) !== undefined);
   return mayCampaign && state.doubt === undefined && state.following.installing === undefined;
 }
 
 /** Whether this replica leads and has committed an entry of its own term (safety rule 3). */
-export const isServing = <P>(state: State<P>): boolean => state.leadership !== undefined && state.commit >= state.leadership.termStart;
+export const isServing = <P>(state: State<P>): boolean =>
+  state.leadership !== undefined && state.commit >= state.leadership.termStart;
 
 /** Whether the current term and vote are on disk, so that messages may depend on them (safety rule 2). */
-export const isSaved = <P>({ hardState, saved }: State<P>): boolean => saved.term === hardState.term && saved.votedFor === hardState.votedFor;
+export const isSaved = <P>({ hardState, saved }: State<P>): boolean =>
+  saved.term === hardState.term && saved.votedFor === hardState.votedFor;
 
 /**
  * Whether this replica has committed an entry of its leader's term, and every entry that the leader has reported as
  * committed. Both conditions are necessary:
- * - Until a leader has committed an entry of its own term, its commit index may be lower than that of an earlier leader.
- * - After a restart, this replica's commit index is the log index of its newest snapshot. The last entry in the snapshot
- *   may be of the leader's term, although the leader has committed later entries.
+ * - Until a leader has committed an entry of its own term, its commit index may be lower than that of an earlier
+ *   leader.
+ * - After a restart, this replica's commit index is the log index of its newest snapshot. The last entry in the
+ *   snapshot may be of the leader's term, although the leader has committed later entries.
  */
 export function isCurrent<P>(state: State<P>): boolean {
   const { leader, leadership, following, commit, log } = state;
   if (leadership !== undefined) return isServing(state);
-  return leader !== null && following.leaderCommit !== undefined && commit >= following.leaderCommit && log.termAt(commit) === termOf(state);
+  return (
+    leader !== null &&
+    following.leaderCommit !== undefined &&
+    commit >= following.leaderCommit &&
+    log.termAt(commit) === termOf(state)
+  );
 }
 
 /** Raises the commit index to `index`, unless it is that high already. */
@@ -261,7 +309,11 @@ export function commitThrough<P>(state: State<P>, index: LogIndex): void {
  */
 export function announceConfiguration<P>(state: State<P>): void {
   const { membership, commit } = state;
-  state.effects.push({ kind: "configuration", configuration: membership.current, committed: membership.index <= commit });
+  state.effects.push({
+    kind: "configuration",
+    configuration: membership.current,
+    committed: membership.index <= commit,
+  });
   if (state.role !== "follower" && state.role !== "learner") return;
   const role = membership.isVoter(state.self) ? "follower" : "learner";
   if (role === state.role) return;

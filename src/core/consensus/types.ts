@@ -58,7 +58,10 @@ export interface Configuration extends QuorumSet {
 
 /** The state of one member's log, compared with the leader's. */
 export interface MemberProgress {
-  /** The log on the member's disk equals the leader's log through this index. Undefined while the leader still searches for the last common entry. */
+  /**
+   * The log on the member's disk equals the leader's log through this index. Undefined while the leader still searches
+   * for the last common entry.
+   */
   readonly match: LogIndex | undefined;
   /** The best guess at `match`, also while that is unknown. Only for statistics. */
   readonly probableMatch: LogIndex;
@@ -70,13 +73,19 @@ export interface MemberProgress {
   readonly votes: boolean;
 }
 
-/** The term and vote of a replica. They must be on disk before the replica sends a message that depends on them (safety rule 2). */
+/**
+ * The term and vote of a replica. They must be on disk before the replica sends a message that depends on them (safety
+ * rule 2).
+ */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: ReplicaId | null;
 }
 
-/** Consecutive entries of one term, from `first` to the entry before the next term run. A list of term runs gives the term of every entry in little space. */
+/**
+ * Consecutive entries of one term, from `first` to the entry before the next term run. A list of term runs gives the
+ * term of every entry in little space.
+ */
 export interface TermRun {
   readonly term: Term;
   readonly first: LogIndex;
@@ -99,7 +108,10 @@ export interface SnapshotMeta extends LogPosition {
  * as if its log were whole. `doubt.ts` explains when the doubt ends, and why that is safe.
  */
 export interface Doubt {
-  /** `torn`: a power loss that interrupted the last writes can explain the loss. `damaged`: synced data is missing or unreadable. */
+  /**
+   * `torn`: a power loss that interrupted the last writes can explain the loss. `damaged`: synced data is missing or
+   * unreadable.
+   */
   readonly kind: "torn" | "damaged";
   /** The log index of the first entry that may be missing. */
   readonly from: LogIndex;
@@ -121,9 +133,9 @@ export interface InitialState {
   readonly configurations: readonly { readonly index: LogIndex; readonly configuration: Configuration }[];
   readonly doubt?: Doubt;
   /**
-   * The replica that should become the first leader of a new replica set. It campaigns on its first tick. While its broker
-   * is up, the other replicas wait several election timeouts longer. Without this preference, the leaders of many new
-   * partitions would be spread unevenly over the brokers, and thousands of leadership transfers would follow.
+   * The replica that should become the first leader of a new replica set. It campaigns on its first tick. While its
+   * broker is up, the other replicas wait several election timeouts longer. Without this preference, the leaders of
+   * many new partitions would be spread unevenly over the brokers, and thousands of leadership transfers would follow.
    */
   readonly preferredLeader?: ReplicaId;
 }
@@ -135,9 +147,14 @@ export interface CoreOptions {
   readonly quiesceTicks: number;
   /** The maximum number of append messages in flight to one follower. */
   readonly inflightMessagesMax: number;
-  /** The maximum size of the entries in flight to one follower, in bytes. The last message may raise the total above this maximum. */
+  /**
+   * The maximum size of the entries in flight to one follower, in bytes. The last message may raise the total above
+   * this maximum.
+   */
   readonly inflightBytesMax: number;
-  /** Returns a uniformly distributed whole number `n` with `0 <= n < bound`. The core has no other source of randomness. */
+  /**
+   * Returns a uniformly distributed whole number `n` with `0 <= n < bound`. The core has no other source of randomness.
+   */
   readonly random: (bound: number) => number;
 }
 
@@ -159,7 +176,10 @@ export type Message<P = unknown> =
       readonly previous: LogPosition;
       readonly commit: LogIndex;
       readonly entries: readonly Entry<P>[];
-      /** The number of the newest round of read confirmations. A reply with this number or a higher one confirms the round. */
+      /**
+       * The number of the newest round of read confirmations. A reply with this number or a higher one confirms the
+       * round.
+       */
       readonly round: number;
     }
   | {
@@ -167,14 +187,20 @@ export type Message<P = unknown> =
       readonly term: Term;
       /** The follower has the leader's entries through this index on disk. 0 in a rejection. */
       readonly match: LogIndex;
-      /** Present in a rejection: the `previous.index` of the rejected append, and the last position at which the logs may match. */
+      /**
+       * Present in a rejection: the `previous.index` of the rejected append, and the last position at which the logs
+       * may match.
+       */
       readonly rejected?: { readonly previous: LogIndex; readonly hint: LogPosition };
       readonly round: number;
     }
   | {
       readonly kind: "heartbeat";
       readonly term: Term;
-      /** The leader's commit index, limited to the entries that the follower has acknowledged. The follower's later entries may differ from the leader's. */
+      /**
+       * The leader's commit index, limited to the entries that the follower has acknowledged. The follower's later
+       * entries may differ from the leader's.
+       */
       readonly commit: LogIndex;
       readonly round: number;
       /** The replica set is idle. A follower that has all entries on disk may then stop its ticks. */
@@ -184,14 +210,17 @@ export type Message<P = unknown> =
   | { readonly kind: "snapshot"; readonly term: Term; readonly snapshot: SnapshotMeta; readonly state: P }
   | { readonly kind: "timeout-now"; readonly term: Term }
   /**
-   * Asks for the end of the receiver's log. Sent by a replica in doubt (safety rule 10), and to wake a leader. Before the receiver replies,
-   * it enters `term`, unless its own term is higher.
+   * Asks for the end of the receiver's log. Sent by a replica in doubt (safety rule 10), and to wake a leader. Before
+   * the receiver replies, it enters `term`, unless its own term is higher.
    */
   | { readonly kind: "tail-query"; readonly term: Term; readonly nonce: number }
   | {
       readonly kind: "tail-reply";
       readonly term: Term;
-      /** The nonce of the query, a whole number below 2^31. A reply with another nonce belongs to an earlier doubt and is ignored. */
+      /**
+       * The nonce of the query, a whole number below 2^31. A reply with another nonce belongs to an earlier doubt and
+       * is ignored.
+       */
       readonly nonce: number;
       /** The position of the sender's last entry, on disk or not. */
       readonly last: LogPosition;
@@ -199,44 +228,76 @@ export type Message<P = unknown> =
       readonly configuration: Configuration;
       /** `whole` unless the sender is in doubt itself. */
       readonly log: "whole" | Doubt["kind"];
-      /** The sender is the leader of `term`. Always true in replies from release 0.1.0, which does not send this field. */
+      /**
+       * The sender is the leader of `term`. Always true in replies from release 0.1.0, which does not send this field.
+       */
       readonly leads: boolean;
     };
 
-/** Identifies a request to the core and the effect that answers it. Unique within one replica, and never sent to other replicas. */
+/**
+ * Identifies a request to the core and the effect that answers it. Unique within one replica, and never sent to other
+ * replicas.
+ */
 export type RequestId = number;
 
 export type Event<P = unknown> =
   | { readonly kind: "message"; readonly from: Member; readonly message: Message<P> }
   | { readonly kind: "tick" }
   /** With `isFollowed`, another proposal comes at once, and followers get both entries in one message. */
-  | { readonly kind: "propose"; readonly id: RequestId; readonly entry: EntryKindCode; readonly payload: P; readonly isFollowed?: boolean | undefined }
+  | {
+      readonly kind: "propose";
+      readonly id: RequestId;
+      readonly entry: EntryKindCode;
+      readonly payload: P;
+      readonly isFollowed?: boolean | undefined;
+    }
   /** Changes voters, W, R or learners. Uses a joint configuration unless only learners change. */
   | { readonly kind: "reconfigure"; readonly id: RequestId; readonly target: Omit<Configuration, "incoming"> }
-  /** Requests a linearizable read. R voters must confirm the leader in a round that begins after the request (safety rule 9). */
+  /**
+   * Requests a linearizable read. R voters must confirm the leader in a round that begins after the request (safety
+   * rule 9).
+   */
   | { readonly kind: "read"; readonly id: RequestId }
   | { readonly kind: "transfer"; readonly id: RequestId; readonly to: ReplicaId }
-  /** The entries through `last` are synced or, with `flush: interval`, at least written. Truncated entries are not reported. */
+  /**
+   * The entries through `last` are synced or, with `flush: interval`, at least written. Truncated entries are not
+   * reported.
+   */
   | { readonly kind: "synced"; readonly last: LogPosition }
   | { readonly kind: "hard-state-saved"; readonly hardState: HardState }
   /**
    * The result of the `replicate` effect with the same `to` and `term`. `bytes` is the size of the sent entries, and
    * `through` is the log index of the last one. `through` is absent if nothing was sent.
    */
-  | { readonly kind: "replicated"; readonly to: ReplicaId; readonly term: Term; readonly through?: LogIndex; readonly bytes: number }
-  /** The result of the `send-snapshot` effect with the same `to` and `term`. `snapshot` is absent if no snapshot was sent. */
+  | {
+      readonly kind: "replicated";
+      readonly to: ReplicaId;
+      readonly term: Term;
+      readonly through?: LogIndex;
+      readonly bytes: number;
+    }
+  /**
+   * The result of the `send-snapshot` effect with the same `to` and `term`. `snapshot` is absent if no snapshot was
+   * sent.
+   */
   | { readonly kind: "snapshot-sent"; readonly to: ReplicaId; readonly term: Term; readonly snapshot?: LogPosition }
   | { readonly kind: "snapshot-installed"; readonly snapshot: SnapshotMeta }
   /** The entries through `logStart` were dropped from the log. */
   | { readonly kind: "compacted"; readonly logStart: LogPosition }
-  /** The link to a broker broke or went silent (`peer-down`), or works again (`peer-up`). Safety does not depend on these hints. */
+  /**
+   * The link to a broker broke or went silent (`peer-down`), or works again (`peer-up`). Safety does not depend on
+   * these hints.
+   */
   | { readonly kind: "peer-down"; readonly nodeId: NodeId }
   | { readonly kind: "peer-up"; readonly nodeId: NodeId };
 
 export type ProposalRefusal = "not-leader" | "transferring" | "reconfiguring" | "term-not-committed" | "invalid";
 
 export type Effect<P = unknown> =
-  /** Save term and vote on disk, then report `hard-state-saved`. If several of these writes are in progress, only the newest matters. */
+  /**
+   * Save term and vote on disk, then report `hard-state-saved`. If several of these writes are in progress, only the
+   * newest matters.
+   */
   | { readonly kind: "save-hard-state"; readonly hardState: HardState }
   /**
    * Remove the entries from log index `from` on. They are not committed, and conflict with the leader's log. The
@@ -269,7 +330,10 @@ export type Effect<P = unknown> =
   | { readonly kind: "refused"; readonly id: RequestId; readonly why: ProposalRefusal }
   /** The read may be answered from any state that includes the entries through `index`. */
   | { readonly kind: "read-ready"; readonly id: RequestId; readonly index: LogIndex }
-  /** With `isOverdue`, too few voters have confirmed the read in time. Otherwise this replica does not lead, or too many reads wait. */
+  /**
+   * With `isOverdue`, too few voters have confirmed the read in time. Otherwise this replica does not lead, or too many
+   * reads wait.
+   */
   | { readonly kind: "read-failed"; readonly id: RequestId; readonly isOverdue?: true }
   | { readonly kind: "transfer-ended"; readonly id: RequestId; readonly done: boolean }
   /** The role, term or leader may have changed. `leader` is null while unknown. */

@@ -1,4 +1,7 @@
-/** How a replica replies to candidates. A pre-vote changes neither term nor vote. A vote is on disk before it is sent (safety rules 2, 4 and 5). */
+/**
+ * How a replica replies to candidates. A pre-vote changes neither term nor vote. A vote is on disk before it is sent
+ * (safety rules 2, 4 and 5).
+ */
 import { becomeFollower } from "./become-follower.js";
 import { acceptsLog } from "./doubt.js";
 import { extendForTransfer, restartElectionTimer, shieldsLeader } from "./election-timer.js";
@@ -18,8 +21,8 @@ export function onPreVote<P>(state: State<P>, from: Member, { term: proposed, la
   }
   if (!shieldsLeader(state) && compareLogs(last, state.log.last) < 0) state.campaign.blocksCandidate = true;
   if (state.ticking || !(state.membership.isVoter(from.replicaId) || state.campaign.blocksCandidate)) return;
-  // The leader of a sleeping replica set may have failed. This replica needs ticks to notice that. A working leader must wake too, because its silence would
-  // look like a failure, and the candidate may be unable to reach it.
+  // The leader of a sleeping replica set may have failed. This replica needs ticks to notice that. A working leader
+  // must wake too, because its silence would look like a failure, and the candidate may be unable to reach it.
   setTicking(state, true);
   if (state.role === "follower" && state.leader !== null) askForHeartbeat(state, state.leader);
 }

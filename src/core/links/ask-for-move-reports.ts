@@ -9,7 +9,10 @@ interface Options {
   readonly peerClient: PeerClient;
 }
 
-/** A healthy broker answers much faster, because it reads only from memory. All moves wait this long for a broker that hangs. */
+/**
+ * A healthy broker answers much faster, because it reads only from memory. All moves wait this long for a broker that
+ * hangs.
+ */
 const TIMEOUT_MS = 2_000;
 
 /** Returns the function that asks the leaders of moving partitions for their reports. */
@@ -19,5 +22,12 @@ export const askForMoveReports =
     if (from === view.self) return local.report(replicaSetIds);
     const address = view.broker(from)?.peerAddress;
     if (address === undefined) return [];
-    return (await peerClient.call(address, peerService.ReportMoves, { replicaSetIds }, { nodeId: from, timeoutMs: TIMEOUT_MS })).reports;
+    return (
+      await peerClient.call(
+        address,
+        peerService.ReportMoves,
+        { replicaSetIds },
+        { nodeId: from, timeoutMs: TIMEOUT_MS },
+      )
+    ).reports;
   };

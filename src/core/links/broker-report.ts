@@ -1,6 +1,6 @@
 /**
- * The statistics that a broker reports about itself and about the partitions that it leads. Other brokers receive them as `ReportStatisticsResponse` and
- * `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
+ * The statistics that a broker reports about itself and about the partitions that it leads. Other brokers receive them
+ * as `ReportStatisticsResponse` and `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
 
 import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
@@ -27,7 +27,9 @@ export type DamagedObject = TopicPartition & TierReport["damaged"][number];
 export interface StoreReport {
   readonly counts: StoreCounts;
   readonly uploadAfterMs: number;
-  /** The error of the partition whose work has failed for the longest time, and that time. Empty and 0 if none fails. */
+  /**
+   * The error of the partition whose work has failed for the longest time, and that time. Empty and 0 if none fails.
+   */
   readonly failure: string;
   readonly failingMs: number;
   readonly damaged: readonly DamagedObject[];
@@ -38,7 +40,10 @@ export interface ResourceReport {
   /** Undefined if the file system does not report its size. */
   readonly diskBytes?: number | undefined;
   readonly diskFreeBytes?: number | undefined;
-  /** The time until the disk refuses records, at the present rate (`DiskTrend`). Undefined while the free space does not shrink. */
+  /**
+   * The time until the disk refuses records, at the present rate (`DiskTrend`). Undefined while the free space does not
+   * shrink.
+   */
   readonly diskFullInMs?: number | undefined;
   readonly memoryBytes: number;
   /** The processor time of the process as a share of one core. */
@@ -99,7 +104,10 @@ export interface FollowerReport {
   readonly nodeId: number;
   /** The number of replicas that lack records. While the other broker is not connected, all its replicas count. */
   readonly incomplete: number;
-  /** The 90th percentile of the time until records are on the other broker's disk. Undefined if none were sent in the last seconds. */
+  /**
+   * The 90th percentile of the time until records are on the other broker's disk. Undefined if none were sent in the
+   * last seconds.
+   */
   readonly delayMs?: number | undefined;
 }
 
@@ -114,7 +122,10 @@ export interface TopicReport extends Traffic {
   readonly tier?: TierSizes | null;
   /** The size of all replicas on the broker. */
   readonly logBytes: number;
-  /** The number of partitions that the broker leads and of which another replica lacks records, although all their brokers are connected. */
+  /**
+   * The number of partitions that the broker leads and of which another replica lacks records, although all their
+   * brokers are connected.
+   */
   readonly incomplete: number;
 }
 
@@ -129,7 +140,10 @@ export interface GroupReport {
   /** The age of the oldest unprocessed record. Undefined if it is unknown. */
   readonly lagMs?: number | undefined;
   readonly recordsPerSecond: number;
-  /** The partition in which the group has made no progress for the longest time. Undefined if it makes progress everywhere. */
+  /**
+   * The partition in which the group has made no progress for the longest time. Undefined if it makes progress
+   * everywhere.
+   */
   readonly stalledPartition?: number | undefined;
   readonly stalledOffset: number;
   readonly stalledSinceMs: number;
@@ -144,7 +158,12 @@ export interface KafkaGroupReport {
   /** Whether the lag is known in all partitions. */
   readonly isComplete: boolean;
   /** The members that own the stalled partitions of `topics`. */
-  readonly stalledOwners: readonly { readonly topic: string; readonly partition: number; readonly memberId: string; readonly clientId: string }[];
+  readonly stalledOwners: readonly {
+    readonly topic: string;
+    readonly partition: number;
+    readonly memberId: string;
+    readonly clientId: string;
+  }[];
 }
 
 /** A queue group in the partitions that a broker leads. `QueueStatus` in queue.proto describes the numbers of jobs. */

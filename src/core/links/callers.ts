@@ -11,7 +11,10 @@ export interface CallersOptions {
   readonly handshakeMs: number;
 }
 
-/** Reports the brokers of running clusters that look for this broker before it belongs to a cluster. They call in a probe, or try to open a link. */
+/**
+ * Reports the brokers of running clusters that look for this broker before it belongs to a cluster. They call in a
+ * probe, or try to open a link.
+ */
 export class Callers {
   readonly #options: CallersOptions;
 
@@ -32,6 +35,12 @@ export class Callers {
       if (toNodeId === nodeId) this.note(peerAddress);
       throw refusal;
     };
-    new IncomingStream(kind, call, { onHello, onMessage: ignore, onMalformed: ignore, onClosed: ignore }, clock, handshakeMs);
+    new IncomingStream(
+      kind,
+      call,
+      { onHello, onMessage: ignore, onMalformed: ignore, onClosed: ignore },
+      clock,
+      handshakeMs,
+    );
   }
 }

@@ -3,12 +3,23 @@ import { QuireError } from "../../base/errors.js";
 /**
  * Checks that a broker speaks for itself.
  *
- * @param certified the node id in the certificate of the connection. Undefined without TLS; `tls.mode` decides whether such a connection is accepted
+ * @param certified the node id in the certificate of the connection. Undefined without TLS; `tls.mode` decides whether
+ *   such a connection is accepted
  * @throws QuireError CLUSTER_MISMATCH
  */
-export function checkClaim({ claimed, certified }: { readonly claimed: number; readonly certified: number | undefined }): void {
+export function checkClaim({
+  claimed,
+  certified,
+}: {
+  readonly claimed: number;
+  readonly certified: number | undefined;
+}): void {
   if (certified === undefined || certified === claimed) return;
-  throw new QuireError("CLUSTER_MISMATCH", `the sender claims to be broker ${claimed}, but its certificate is that of broker ${certified}`, {
-    details: { theirs: claimed, expected: certified },
-  });
+  throw new QuireError(
+    "CLUSTER_MISMATCH",
+    `the sender claims to be broker ${claimed}, but its certificate is that of broker ${certified}`,
+    {
+      details: { theirs: claimed, expected: certified },
+    },
+  );
 }

@@ -23,7 +23,12 @@ const Own = {
 } as const;
 const Lead = { committed: varintField(1), voter: varintField(2), readQuorum: varintField(3) } as const;
 const Lagging = { replicaSetId: varintField(1), replica: bytesField(2) } as const;
-const State = { nodeId: varintField(1), condition: varintField(2), missingRecords: varintField(3), missingBytes: varintField(4) } as const;
+const State = {
+  nodeId: varintField(1),
+  condition: varintField(2),
+  missingRecords: varintField(3),
+  missingBytes: varintField(4),
+} as const;
 
 /** The sizes of the smallest valid items: see `ProtoReader.item`. */
 const BytesMin = { own: 4, lagging: 6 } as const;
@@ -109,7 +114,14 @@ function readOwn(reader: ProtoReader): OwnReplica {
     else if (tag === Own.leading) leading = readLeading(reader.message());
     else reader.skip(tag);
   }
-  return { replicaSetId: replicaSetId(set), replicaId: replicaId(replica), term: term(inTerm), match: logIndex(match), condition, leading };
+  return {
+    replicaSetId: replicaSetId(set),
+    replicaId: replicaId(replica),
+    term: term(inTerm),
+    match: logIndex(match),
+    condition,
+    leading,
+  };
 }
 
 function readLeading(reader: ProtoReader): Leading {

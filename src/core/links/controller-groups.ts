@@ -28,9 +28,9 @@ export class ControllerGroups implements GroupsAdmin {
   }
 
   /**
-   * @throws QuireError if the controller is unknown or refuses the change; WRITE_OUTCOME_UNKNOWN if the controller did not
-   * answer, or if the group was deleted and created again. It is safe to send the same change again, because the controller
-   * refuses a change that is based on an older version of the group.
+   * @throws QuireError if the controller is unknown or refuses the change; WRITE_OUTCOME_UNKNOWN if the controller did
+   *   not answer, or if the group was deleted and created again. It is safe to send the same change again, because the
+   *   controller refuses a change that is based on an older version of the group.
    */
   async changeGroup(change: GroupChange, before: GroupInfo | undefined): Promise<GroupInfo> {
     const { local } = this.#options;
@@ -43,10 +43,13 @@ export class ControllerGroups implements GroupsAdmin {
         `group ${change.group} was deleted and created again at the same time; read its current state, then try again`,
       );
     }
-    // The controller has accepted the change, so this broker can derive the group's new state from the change. For a new
-    // group, `generation` may be 0. `applyGroupChange` needs the cluster's next generation at the time of the change,
-    // which is `begunAfter` + 1.
-    return applyGroupChange(before, change, { generation: before === undefined ? begunAfter + 1 : generation, exists: (id) => id > replicaSetId(0) });
+    // The controller has accepted the change, so this broker can derive the group's new state from the change. For a
+    // new group, `generation` may be 0. `applyGroupChange` needs the cluster's next generation at the time of the
+    // change, which is `begunAfter` + 1.
+    return applyGroupChange(before, change, {
+      generation: before === undefined ? begunAfter + 1 : generation,
+      exists: (id) => id > replicaSetId(0),
+    });
   }
 
   async deleteGroup(name: string, version?: number): Promise<void> {
@@ -65,13 +68,21 @@ export class ControllerGroups implements GroupsAdmin {
 
   async #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     try {
-      return await this.#options.peerClient.call(this.#controllerAddress(), method, request, { nodeId: this.#options.view.controller, timeoutMs: TIMEOUT_MS });
+      return await this.#options.peerClient.call(this.#controllerAddress(), method, request, {
+        nodeId: this.#options.view.controller,
+        timeoutMs: TIMEOUT_MS,
+      });
     } catch (thrown) {
       const error = toQuireError(thrown);
-      if (error.reason !== "DEADLINE" && error.reason !== "BROKER_UNREACHABLE" && error.reason !== "CANCELLED") throw error;
-      throw new QuireError("WRITE_OUTCOME_UNKNOWN", `the controller did not answer (${error.message}); the group may or may not have been changed`, {
-        cause: error,
-      });
+      if (error.reason !== "DEADLINE" && error.reason !== "BROKER_UNREACHABLE" && error.reason !== "CANCELLED")
+        throw error;
+      throw new QuireError(
+        "WRITE_OUTCOME_UNKNOWN",
+        `the controller did not answer (${error.message}); the group may or may not have been changed`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 

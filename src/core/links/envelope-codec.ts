@@ -1,6 +1,15 @@
 /** Encodes and decodes `Envelope` (peer.proto), a message between two replicas of one replica set. */
 import { assert, unreachable } from "../../base/assert.js";
-import { type LogIndex, logIndex, type Offset, offset, replicaId, replicaSetId, type Term, term } from "../../base/ids.js";
+import {
+  type LogIndex,
+  logIndex,
+  type Offset,
+  offset,
+  replicaId,
+  replicaSetId,
+  type Term,
+  term,
+} from "../../base/ids.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
 import type { Frame } from "../../base/records/frame.js";
 import { decodeFrames, headerBytesOf, writeFrameHeader } from "../../base/records/frame-codec.js";
@@ -19,7 +28,9 @@ interface Position {
   readonly term: Term;
 }
 
-/** One part of a snapshot. A small snapshot has only one part. The parts of a large one arrive in order on one stream. */
+/**
+ * One part of a snapshot. A small snapshot has only one part. The parts of a large one arrive in order on one stream.
+ */
 export interface SnapshotPart {
   readonly envelope: Omit<ReplicaEnvelope, "message">;
   readonly term: Term;
@@ -31,7 +42,12 @@ export interface SnapshotPart {
   readonly part: Buffer;
 }
 
-const Envelope = { replicaSetId: varintField(1), from: varintField(2), to: varintField(3), term: varintField(4) } as const;
+const Envelope = {
+  replicaSetId: varintField(1),
+  from: varintField(2),
+  to: varintField(3),
+  term: varintField(4),
+} as const;
 const Kind = {
   preVote: bytesField(5),
   preVoteReply: bytesField(6),
@@ -48,7 +64,11 @@ const Kind = {
 } as const;
 
 /** Writes the fields of an envelope. If the message is a snapshot, writes only `part` of its state. */
-export function writeEnvelope(sink: Sink, envelope: ReplicaEnvelope, part: { readonly offset: number; readonly bytes: number }): void {
+export function writeEnvelope(
+  sink: Sink,
+  envelope: ReplicaEnvelope,
+  part: { readonly offset: number; readonly bytes: number },
+): void {
   const { message } = envelope;
   sink.integer(Envelope.replicaSetId, envelope.replicaSetId);
   sink.integer(Envelope.from, envelope.from);
@@ -73,7 +93,10 @@ export function writeEnvelope(sink: Sink, envelope: ReplicaEnvelope, part: { rea
   }
 }
 
-function writeSmall(sink: Sink, message: Exclude<Message, Append | Of<"append-reply"> | Of<"snapshot"> | Of<"tail-reply">>): void {
+function writeSmall(
+  sink: Sink,
+  message: Exclude<Message, Append | Of<"append-reply"> | Of<"snapshot"> | Of<"tail-reply">>,
+): void {
   switch (message.kind) {
     case "pre-vote":
       sink.begin(Kind.preVote);
@@ -119,7 +142,12 @@ function writePosition(sink: Sink, tag: number, position: Position): void {
   sink.end();
 }
 
-const AppendField = { previous: bytesField(1), commit: varintField(2), round: varintField(3), frames: bytesField(4) } as const;
+const AppendField = {
+  previous: bytesField(1),
+  commit: varintField(2),
+  round: varintField(3),
+  frames: bytesField(4),
+} as const;
 
 function writeAppend(sink: Sink, message: Append): void {
   sink.begin(Kind.append);
@@ -137,7 +165,10 @@ function writeAppend(sink: Sink, message: Append): void {
   sink.end();
 }
 
-/** Returns an entry's payload, which must be a frame. Entries that are sent come from the log, so their payload is always a frame. */
+/**
+ * Returns an entry's payload, which must be a frame. Entries that are sent come from the log, so their payload is
+ * always a frame.
+ */
 export function frameOf(payload: Payload | null): Frame {
   assert(payload !== null && "index" in payload, "an entry that is sent has a log index");
   return payload;
@@ -168,7 +199,11 @@ const PartField = {
   part: bytesField(6),
 } as const;
 
-function writeSnapshotPart(sink: Sink, message: Of<"snapshot">, part: { readonly offset: number; readonly bytes: number }): void {
+function writeSnapshotPart(
+  sink: Sink,
+  message: Of<"snapshot">,
+  part: { readonly offset: number; readonly bytes: number },
+): void {
   const { state } = message;
   assert("state" in state, "a snapshot that is sent has a state");
   sink.begin(Kind.snapshotPart);
@@ -182,7 +217,13 @@ function writeSnapshotPart(sink: Sink, message: Of<"snapshot">, part: { readonly
 }
 
 const LogStates = ["whole", "torn", "damaged"] as const satisfies readonly Of<"tail-reply">["log"][];
-const TailField = { nonce: varintField(1), last: bytesField(2), configuration: bytesField(3), log: varintField(4), follows: varintField(5) } as const;
+const TailField = {
+  nonce: varintField(1),
+  last: bytesField(2),
+  configuration: bytesField(3),
+  log: varintField(4),
+  follows: varintField(5),
+} as const;
 
 function writeTailReply(sink: Sink, message: Of<"tail-reply">): void {
   sink.begin(Kind.tailReply);
@@ -215,7 +256,12 @@ export function readEnvelope(reader: ProtoReader): ReplicaEnvelope | SnapshotPar
   if (body === undefined) throw new MalformedError("an envelope has no message of a known kind");
   const head = { replicaSetId: replicaSetId(set), from: replicaId(from), to: replicaId(to) };
   if (kind === Kind.snapshotPart) return readSnapshotPart(body, head, term(termOf));
-  return { replicaSetId: head.replicaSetId, from: head.from, to: head.to, message: readMessage(kind, body, term(termOf)) };
+  return {
+    replicaSetId: head.replicaSetId,
+    from: head.from,
+    to: head.to,
+    message: readMessage(kind, body, term(termOf)),
+  };
 }
 
 function natural(reader: ProtoReader): number {
@@ -273,7 +319,13 @@ function readMessage(kind: number, body: ProtoReader, termOf: Term): Message {
     case Kind.appendReply:
       return readAppendReply(fields, termOf);
     case Kind.heartbeat:
-      return { kind: "heartbeat", term: termOf, commit: logIndex(numberOf(fields, 1)), round: numberOf(fields, 2), quiesce: numberOf(fields, 3) !== 0 };
+      return {
+        kind: "heartbeat",
+        term: termOf,
+        commit: logIndex(numberOf(fields, 1)),
+        round: numberOf(fields, 2),
+        quiesce: numberOf(fields, 3) !== 0,
+      };
     case Kind.heartbeatReply:
       return { kind: "heartbeat-reply", term: termOf, round: numberOf(fields, 1) };
     case Kind.timeoutNow:
@@ -291,18 +343,33 @@ function readAppend(fields: Fields, termOf: Term): Append {
   let last = previous;
   for (const frame of decodeFrames(bytesOf(fields, 4))) {
     if (frame.index !== last.index + 1 || frame.term < last.term || frame.term > termOf) {
-      throw new MalformedError(`entry ${frame.index}/${frame.term} cannot follow ${last.index}/${last.term} in an append of term ${termOf}`);
+      throw new MalformedError(
+        `entry ${frame.index}/${frame.term} cannot follow ${last.index}/${last.term} in an append of term ${termOf}`,
+      );
     }
     const { index, kind } = frame;
-    if (kind === EntryKind.configuration) entries.push({ index, term: frame.term, kind, payload: frame, configuration: decodeConfiguration(frame.body) });
+    if (kind === EntryKind.configuration)
+      entries.push({ index, term: frame.term, kind, payload: frame, configuration: decodeConfiguration(frame.body) });
     else entries.push({ index, term: frame.term, kind, payload: frame });
     last = frame;
   }
-  return { kind: "append", term: termOf, previous, commit: logIndex(numberOf(fields, 2)), round: numberOf(fields, 3), entries };
+  return {
+    kind: "append",
+    term: termOf,
+    previous,
+    commit: logIndex(numberOf(fields, 2)),
+    round: numberOf(fields, 3),
+    entries,
+  };
 }
 
 function readAppendReply(fields: Fields, termOf: Term): Of<"append-reply"> {
-  const reply = { kind: "append-reply", term: termOf, match: logIndex(numberOf(fields, 1)), round: numberOf(fields, 2) } as const;
+  const reply = {
+    kind: "append-reply",
+    term: termOf,
+    match: logIndex(numberOf(fields, 1)),
+    round: numberOf(fields, 2),
+  } as const;
   const rejected = fields.messages[3];
   if (rejected === undefined) return reply;
   const rejection = readFields(rejected);
@@ -313,7 +380,15 @@ function readTailReply(fields: Fields, termOf: Term): Of<"tail-reply"> {
   const log = LogStates[numberOf(fields, 4) - 1];
   if (log === undefined) throw new MalformedError("a tail reply has no known log state");
   const configuration = decodeConfiguration(bytesOf(fields, 3));
-  return { kind: "tail-reply", term: termOf, nonce: numberOf(fields, 1), last: positionOf(fields, 2), configuration, log, leads: numberOf(fields, 5) === 0 };
+  return {
+    kind: "tail-reply",
+    term: termOf,
+    nonce: numberOf(fields, 1),
+    last: positionOf(fields, 2),
+    configuration,
+    log,
+    leads: numberOf(fields, 5) === 0,
+  };
 }
 
 function readSnapshotPart(body: ProtoReader, envelope: SnapshotPart["envelope"], termOf: Term): SnapshotPart {
@@ -321,7 +396,8 @@ function readSnapshotPart(body: ProtoReader, envelope: SnapshotPart["envelope"],
   const part = bytesOf(fields, 6);
   const stateBytes = numberOf(fields, 4);
   const partOffset = numberOf(fields, 5);
-  if (partOffset + part.length > stateBytes) throw new MalformedError(`a part of a snapshot ends at byte ${partOffset + part.length} of ${stateBytes}`);
+  if (partOffset + part.length > stateBytes)
+    throw new MalformedError(`a part of a snapshot ends at byte ${partOffset + part.length} of ${stateBytes}`);
   return {
     envelope,
     term: termOf,

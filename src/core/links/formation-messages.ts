@@ -12,7 +12,10 @@ import type { BrokerMessage, ProbeResponse } from "./peer-service.js";
 /** The values of `FormationState` in peer.proto, in order. The first one has the number 1. */
 const STATES = ["empty", "joining", "formed"] as const satisfies readonly FormationState[];
 
-export const brokerMessage = (broker: BrokerInfo, featureLevel: number): BrokerMessage => ({ ...encodeListeners(broker), featureLevel });
+export const brokerMessage = (broker: BrokerInfo, featureLevel: number): BrokerMessage => ({
+  ...encodeListeners(broker),
+  featureLevel,
+});
 
 export const probeResponse = ({ broker, featureLevel, state, ...answer }: ProbeAnswer): Init<ProbeResponse> => ({
   ...answer,
@@ -21,9 +24,19 @@ export const probeResponse = ({ broker, featureLevel, state, ...answer }: ProbeA
 });
 
 /** @throws QuireError UNSUPPORTED, INVALID_FIELD */
-export function probeAnswerFrom({ broker, state: stateNumber, founders, clusterId, foundingRecord }: ProbeResponse): ProbeAnswer {
+export function probeAnswerFrom({
+  broker,
+  state: stateNumber,
+  founders,
+  clusterId,
+  foundingRecord,
+}: ProbeResponse): ProbeAnswer {
   const state = STATES[stateNumber - 1];
-  if (state === undefined) throw new QuireError("UNSUPPORTED", `the broker is in formation state ${stateNumber}, which this release does not know`);
+  if (state === undefined)
+    throw new QuireError(
+      "UNSUPPORTED",
+      `the broker is in formation state ${stateNumber}, which this release does not know`,
+    );
   return {
     broker: brokerInfoFrom(broker),
     featureLevel: featureLevelFrom(broker),
@@ -39,7 +52,8 @@ export const featureLevelFrom = (broker: BrokerMessage | null): number => broker
 /** @throws QuireError INVALID_FIELD */
 export function brokerInfoFrom(broker: BrokerMessage | null): BrokerInfo {
   if (broker === null) throw invalid("broker", "is missing");
-  if (broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax) throw invalid("broker.node_id", `is ${broker.nodeId}; it must be from 1 to ${limits.nodeIdMax}`);
+  if (broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax)
+    throw invalid("broker.node_id", `is ${broker.nodeId}; it must be from 1 to ${limits.nodeIdMax}`);
   const { incarnation, address, peerAddress, rack, machine = "" } = broker;
   for (const [field, value] of Object.entries({ incarnation, address, peer_address: peerAddress }))
     if (value === "") throw invalid(`broker.${field}`, "is empty");

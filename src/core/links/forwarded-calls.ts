@@ -31,13 +31,24 @@ export class ForwardedCalls {
    *
    * @throws QuireError the refusal of the broker; `NoAnswerError` if no answer came
    */
-  async call<Request, Response>(to: BrokerInfo, context: CallContext, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+  async call<Request, Response>(
+    to: BrokerInfo,
+    context: CallContext,
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+  ): Promise<Response> {
     this.#metrics.counter("quire_requests_forwarded_total", { method: method.path }).add();
     const featureLevel = this.#view.featureLevelOf(to.nodeId);
     // Without the feature level, this broker cannot know which address accepts forwarded requests.
-    if (featureLevel === undefined) throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
+    if (featureLevel === undefined)
+      throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
     const address = featureLevel >= PEER_FORWARDING_LEVEL ? to.peerAddress : to.address;
-    const options = { nodeId: to.nodeId, timeoutMs: context.remainingMs(), signal: context.signal, metadata: forwardingHeaders(context.caller) };
+    const options = {
+      nodeId: to.nodeId,
+      timeoutMs: context.remainingMs(),
+      signal: context.signal,
+      metadata: forwardingHeaders(context.caller),
+    };
     try {
       return await this.#client.call(address, method, request, options);
     } catch (thrown) {
@@ -51,10 +62,12 @@ export class ForwardedCalls {
  * Whether the call ended without an answer from the broker: the connection failed, the deadline passed, the call was
  * cancelled, or it exceeded a limit of gRPC.
  */
-const isUnanswered = (error: QuireError): boolean => ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"].includes(error.reason) || isGrpcLimit(error);
+const isUnanswered = (error: QuireError): boolean =>
+  ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"].includes(error.reason) || isGrpcLimit(error);
 
 /**
  * Whether the call ended before its channel was connected. grpc-js shows this only in the text of the error. A test
  * checks that the text has not changed.
  */
-const wasNeverSent = (error: QuireError): boolean => error.reason === "BROKER_UNREACHABLE" && /^No connection established/.test(error.message);
+const wasNeverSent = (error: QuireError): boolean =>
+  error.reason === "BROKER_UNREACHABLE" && /^No connection established/.test(error.message);

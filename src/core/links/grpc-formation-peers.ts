@@ -20,11 +20,16 @@ export class GrpcFormationPeers implements FormationPeers {
   }
 
   async probe(peerAddress: string, nodeId?: number): Promise<ProbeAnswer> {
-    return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, {}, { nodeId, timeoutMs: TIMEOUT_MS }));
+    return probeAnswerFrom(
+      await this.#client.call(peerAddress, peerService.Probe, {}, { nodeId, timeoutMs: TIMEOUT_MS }),
+    );
   }
 
   /** A probe that tells a founder about the cluster of the broker at `caller`. */
-  async call({ peerAddress, nodeId }: FoundingPeer, { caller, timeoutMs }: { readonly caller: string; readonly timeoutMs: number }): Promise<ProbeAnswer> {
+  async call(
+    { peerAddress, nodeId }: FoundingPeer,
+    { caller, timeoutMs }: { readonly caller: string; readonly timeoutMs: number },
+  ): Promise<ProbeAnswer> {
     return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, { caller }, { nodeId, timeoutMs }));
   }
 
@@ -41,7 +46,12 @@ export class GrpcFormationPeers implements FormationPeers {
   }
 
   async #register(address: string, broker: BrokerMessage, metadata: Metadata): Promise<BrokerRegistration> {
-    const { metadataReplicaId } = await this.#client.call(address, peerService.RegisterBroker, { broker }, { timeoutMs: TIMEOUT_MS, metadata });
+    const { metadataReplicaId } = await this.#client.call(
+      address,
+      peerService.RegisterBroker,
+      { broker },
+      { timeoutMs: TIMEOUT_MS, metadata },
+    );
     return { metadataReplicaId: replicaId(metadataReplicaId) };
   }
 }

@@ -52,7 +52,9 @@ export class IncomingStream {
     this.kind = kind;
     this.#call = call;
     this.#owner = owner;
-    this.#handshake = clock.after(handshakeMs, () => this.refuse(new QuireError("DEADLINE", `no Hello arrived within ${handshakeMs} ms`)));
+    this.#handshake = clock.after(handshakeMs, () =>
+      this.refuse(new QuireError("DEADLINE", `no Hello arrived within ${handshakeMs} ms`)),
+    );
     call.on("data", (bytes: Buffer) => this.#received(bytes));
     for (const event of ["cancelled", "end", "error", "close"]) call.on(event, () => this.#ended());
   }
@@ -84,7 +86,11 @@ export class IncomingStream {
       }
     } catch (thrown) {
       this.#owner.onMalformed(this, thrown);
-      this.refuse(new QuireError("INVALID_FIELD", "a broker of this protocol version does not send these bytes", { cause: thrown }));
+      this.refuse(
+        new QuireError("INVALID_FIELD", "a broker of this protocol version does not send these bytes", {
+          cause: thrown,
+        }),
+      );
       return;
     }
     if (message.hello !== undefined) this.#receivedHello(message.hello);

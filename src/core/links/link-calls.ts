@@ -11,11 +11,13 @@ export interface LinkCallsOptions<Request, Answer> {
   readonly random: Random;
 }
 
-type Note<Request, Answer> = { readonly id: string; readonly request: Request } | { readonly id: string; readonly answer: Answer };
+type Note<Request, Answer> =
+  | { readonly id: string; readonly request: Request }
+  | { readonly id: string; readonly answer: Answer };
 
 /**
- * Small requests and their answers, as JSON on the control streams of the links. They share the messages of the replicas, and cost a fraction of a unary call.
- * A request or its answer may be lost. Requires feature level 4.
+ * Small requests and their answers, as JSON on the control streams of the links. They share the messages of the
+ * replicas, and cost a fraction of a unary call. A request or its answer may be lost. Requires feature level 4.
  */
 export class LinkCalls<Request, Answer> {
   readonly #options: LinkCallsOptions<Request, Answer>;
@@ -34,7 +36,8 @@ export class LinkCalls<Request, Answer> {
     this.#prefix ??= random.uuid();
     const id = `${this.#prefix} ${++this.#count}`;
     return new Promise((resolve, reject) => {
-      if (!send(to, JSON.stringify({ id, request }))) throw new QuireError("BROKER_UNREACHABLE", `broker ${to} is not connected`, { details: { nodeId: to } });
+      if (!send(to, JSON.stringify({ id, request })))
+        throw new QuireError("BROKER_UNREACHABLE", `broker ${to} is not connected`, { details: { nodeId: to } });
       const timer = clock.after(timeoutMs, () => {
         this.#waiting.delete(id);
         reject(new QuireError("DEADLINE", `broker ${to} did not answer within ${timeoutMs} ms`));

@@ -10,7 +10,14 @@ import { fromGrpcError } from "../../wire/status.js";
 import type { Channel, Dial } from "../../wire/transport.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { frameOf } from "./envelope-codec.js";
-import { decodePeerMessage, type EnvelopePart, encodePeerMessage, type Hello, PROTOCOL_VERSION, partsOf } from "./peer-message-codec.js";
+import {
+  decodePeerMessage,
+  type EnvelopePart,
+  encodePeerMessage,
+  type Hello,
+  PROTOCOL_VERSION,
+  partsOf,
+} from "./peer-message-codec.js";
 import { PeerSendQueue } from "./peer-send-queue.js";
 import { peerService, type StreamKind } from "./peer-service.js";
 import type { PeerTiming } from "./peer-timing.js";
@@ -58,7 +65,10 @@ export class OutgoingStream {
   /** The number of ticks since the last heartbeat. */
   #heartbeatTicks = 0;
   readonly #heartbeatTicksMax: number;
-  /** For each unanswered heartbeat, the total size of the envelopes and of the pieces before it. The answer confirms that the peer has received them. */
+  /**
+   * For each unanswered heartbeat, the total size of the envelopes and of the pieces before it. The answer confirms
+   * that the peer has received them.
+   */
   readonly #heartbeats: { readonly bytes: number; readonly pieceBytes: number }[] = [];
   #confirmedBytes = 0;
   #isConfirmationWanted = false;
@@ -112,8 +122,13 @@ export class OutgoingStream {
   push(envelope: ReplicaEnvelope): boolean {
     const { message } = envelope;
     const first = message.kind === "append" ? message.entries[0] : undefined;
-    const isCut = first !== undefined && isLarge(frameOf(first.payload).body.length) && (this.#peer?.featureLevel ?? 0) >= LARGE_RECORDS_LEVEL;
-    return isCut ? this.#pieces.push(partsOf(envelope)[0] as EnvelopePart, this.sendQueue.pushedBytes) : this.sendQueue.push(envelope);
+    const isCut =
+      first !== undefined &&
+      isLarge(frameOf(first.payload).body.length) &&
+      (this.#peer?.featureLevel ?? 0) >= LARGE_RECORDS_LEVEL;
+    return isCut
+      ? this.#pieces.push(partsOf(envelope)[0] as EnvelopePart, this.sendQueue.pushedBytes)
+      : this.sendQueue.push(envelope);
   }
 
   flush(): void {
@@ -145,20 +160,25 @@ export class OutgoingStream {
   }
 
   /**
-   * Sends a heartbeat if one is due, and closes the stream if the peer does not answer heartbeats. A busy stream needs them too, because a broken connection
-   * accepts small messages for a long time.
+   * Sends a heartbeat if one is due, and closes the stream if the peer does not answer heartbeats. A busy stream needs
+   * them too, because a broken connection accepts small messages for a long time.
    */
   tick(nowMs: number): void {
     if (this.#closed || this.#peer === undefined) return;
     const [oldest] = this.#heartbeats;
-    const bytesAhead = oldest === undefined ? 0 : oldest.bytes - this.#confirmedBytes + oldest.pieceBytes - this.#pieces.confirmedBytes;
-    const timeoutMs = this.#options.timing.cutMs + Math.min(this.#options.graceMsMax, Math.floor(bytesAhead / BYTES_PER_MS_MIN));
+    const bytesAhead =
+      oldest === undefined ? 0 : oldest.bytes - this.#confirmedBytes + oldest.pieceBytes - this.#pieces.confirmedBytes;
+    const timeoutMs =
+      this.#options.timing.cutMs + Math.min(this.#options.graceMsMax, Math.floor(bytesAhead / BYTES_PER_MS_MIN));
     if (this.#heartbeats.length > 0 && nowMs - this.#answeredMs > timeoutMs) {
       this.#hasTimedOut = true;
       this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer a heartbeat within ${timeoutMs} ms`));
       return;
     }
-    if ((this.#isConfirmationWanted || this.#heartbeatTicks >= this.#heartbeatTicksMax) && this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
+    if (
+      (this.#isConfirmationWanted || this.#heartbeatTicks >= this.#heartbeatTicksMax) &&
+      this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX
+    ) {
       this.#sendHeartbeat(nowMs);
     }
     this.#heartbeatTicks += 1;
@@ -189,8 +209,8 @@ export class OutgoingStream {
   }
 
   /**
-   * Adds the time for a TLS handshake, which a busy machine may not finish within `handshakeMs`, however often it begins again. A peer that accepts no
-   * connection keeps the short limit, so a repaired network is noticed early.
+   * Adds the time for a TLS handshake, which a busy machine may not finish within `handshakeMs`, however often it
+   * begins again. A peer that accepts no connection keeps the short limit, so a repaired network is noticed early.
    */
   #extendHandshake(): void {
     if (this.#closed || this.#peer !== undefined) return;
@@ -206,7 +226,9 @@ export class OutgoingStream {
     this.#write(HEARTBEAT, () => {});
   }
 
-  /** A heartbeat follows each piece. Its answer makes room for another piece, and shows that a slow connection works. */
+  /**
+   * A heartbeat follows each piece. Its answer makes room for another piece, and shows that a slow connection works.
+   */
   #sendPieces(): void {
     while (this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
       const piece = this.#pieces.take(this.sendQueue.dequeuedBytes);
@@ -217,7 +239,9 @@ export class OutgoingStream {
   }
 
   #failAfter(ms: number): Timer {
-    return this.#options.clock.after(ms, () => this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${ms} ms`)));
+    return this.#options.clock.after(ms, () =>
+      this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${ms} ms`)),
+    );
   }
 
   #write(message: Buffer, taken: () => void): void {
@@ -249,7 +273,11 @@ export class OutgoingStream {
       if (hello === undefined) throw new QuireError("INVALID_FIELD", "the first message of the peer is not a Hello");
       checkHello(hello, this.#options.hello.toNodeId, this.#options.hello.clusterId);
     } catch (thrown) {
-      this.fail(thrown instanceof QuireError ? thrown : new QuireError("INVALID_FIELD", "the peer uses another protocol", { cause: thrown }));
+      this.fail(
+        thrown instanceof QuireError
+          ? thrown
+          : new QuireError("INVALID_FIELD", "the peer uses another protocol", { cause: thrown }),
+      );
       return;
     }
     this.#handshake.cancel();
@@ -267,20 +295,29 @@ export function checkHello(hello: Hello, nodeId: number, clusterId: string): voi
   if (hello.protocolVersion !== PROTOCOL_VERSION) {
     throw new QuireError(
       "UNSUPPORTED",
-      `the peer uses protocol version ${hello.protocolVersion}, this broker ${PROTOCOL_VERSION}; run the same release on both`,
+      `the peer uses protocol version ${hello.protocolVersion}, this broker ${PROTOCOL_VERSION}; ` +
+        "run the same release on both",
       {
         details: { theirs: hello.protocolVersion, ours: PROTOCOL_VERSION },
       },
     );
   }
   if (hello.clusterId !== clusterId) {
-    throw new QuireError("CLUSTER_MISMATCH", `the peer belongs to cluster ${hello.clusterId}, this broker to ${clusterId}; check its address`, {
-      details: { theirs: hello.clusterId, ours: clusterId },
-    });
+    throw new QuireError(
+      "CLUSTER_MISMATCH",
+      `the peer belongs to cluster ${hello.clusterId}, this broker to ${clusterId}; check its address`,
+      {
+        details: { theirs: hello.clusterId, ours: clusterId },
+      },
+    );
   }
   if (hello.nodeId !== nodeId) {
-    throw new QuireError("CLUSTER_MISMATCH", `broker ${hello.nodeId} answered at the address of broker ${nodeId}; check the address`, {
-      details: { theirs: hello.nodeId, expected: nodeId },
-    });
+    throw new QuireError(
+      "CLUSTER_MISMATCH",
+      `broker ${hello.nodeId} answered at the address of broker ${nodeId}; check the address`,
+      {
+        details: { theirs: hello.nodeId, expected: nodeId },
+      },
+    );
   }
 }

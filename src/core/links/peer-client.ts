@@ -11,7 +11,10 @@ import type { Channel, Dial } from "../../wire/transport.js";
 export interface PeerCallOptions {
   /** The call fails with DEADLINE after this time. */
   readonly timeoutMs: number;
-  /** The broker that must answer, if it is known. With TLS, nothing is sent to a broker whose certificate names another one. */
+  /**
+   * The broker that must answer, if it is known. With TLS, nothing is sent to a broker whose certificate names another
+   * one.
+   */
   readonly nodeId?: number | undefined;
   readonly metadata?: Metadata;
   readonly signal?: AbortSignal;
@@ -35,8 +38,8 @@ interface Connection {
  */
 const IDLE_MS_MAX = 60_000;
 /**
- * A connection is replaced when a call reaches its deadline and no answer has arrived on the connection for at least this
- * time. The time before the call does not count. A network failure can break a connection without an error.
+ * A connection is replaced when a call reaches its deadline and no answer has arrived on the connection for at least
+ * this time. The time before the call does not count. A network failure can break a connection without an error.
  */
 const SILENT_MS_MAX = 1_000;
 /** A call that fails with one of these error reasons counts as unanswered. */
@@ -54,8 +57,8 @@ const LARGE_RESPONSES: ReadonlySet<string> = new Set(
 
 /**
  * Sends unary requests to other brokers, over one connection for each address. These connections are separate from
- * those of `PeerLink`, so that a large request does not delay votes and heartbeats. Fetches have a second connection, because large requests and large
- * responses on one connection can block each other for ever.
+ * those of `PeerLink`, so that a large request does not delay votes and heartbeats. Fetches have a second connection,
+ * because large requests and large responses on one connection can block each other for ever.
  */
 export class PeerClient {
   readonly #dial: Dial;
@@ -64,7 +67,10 @@ export class PeerClient {
   readonly #connections = new Map<string, Connection>();
   #idleTimer: Timer | undefined;
 
-  /** With `verifiesNodes`, `dial` checks the node id in a handshake, so calls that expect different brokers cannot share a connection. */
+  /**
+   * With `verifiesNodes`, `dial` checks the node id in a handshake, so calls that expect different brokers cannot share
+   * a connection.
+   */
   constructor(dial: Dial, clock: Clock, { verifiesNodes = false } = {}) {
     this.#verifiesNodes = verifiesNodes;
     this.#dial = dial;
@@ -78,12 +84,19 @@ export class PeerClient {
     request: Init<Request>,
     { timeoutMs, nodeId, ...options }: PeerCallOptions,
   ): Promise<Response> {
-    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined, LARGE_RESPONSES.has(method.path));
+    const connection = this.#connection(
+      address,
+      this.#verifiesNodes ? nodeId : undefined,
+      LARGE_RESPONSES.has(method.path),
+    );
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
     let failure: string | undefined;
     try {
-      return await callUnary(connection.channel, method, request, { ...options, deadline: this.#clock.wallMs() + timeoutMs });
+      return await callUnary(connection.channel, method, request, {
+        ...options,
+        deadline: this.#clock.wallMs() + timeoutMs,
+      });
     } catch (thrown) {
       const error = toQuireError(thrown);
       failure = error.reason;
@@ -105,13 +118,22 @@ export class PeerClient {
     const key = `${nodeId ?? ""}@${address}${isForFetches ? " fetches" : ""}`;
     const known = this.#connections.get(key);
     if (known !== undefined) return known;
-    const connection = { key, channel: this.#dial(address, { ...peerChannelOptions, [EXPECTED_NODE]: nodeId }), calls: 0, endedMs: 0, answeredMs: 0 };
+    const connection = {
+      key,
+      channel: this.#dial(address, { ...peerChannelOptions, [EXPECTED_NODE]: nodeId }),
+      calls: 0,
+      endedMs: 0,
+      answeredMs: 0,
+    };
     this.#connections.set(key, connection);
     this.#idleTimer ??= this.#clock.every(IDLE_MS_MAX, () => this.#closeIdle());
     return connection;
   }
 
-  #callEnded(connection: Connection, { startedMs, failure }: { readonly startedMs: number; readonly failure: string | undefined }): void {
+  #callEnded(
+    connection: Connection,
+    { startedMs, failure }: { readonly startedMs: number; readonly failure: string | undefined },
+  ): void {
     const nowMs = this.#clock.monotonicMs();
     connection.calls -= 1;
     connection.endedMs = nowMs;
@@ -119,7 +141,8 @@ export class PeerClient {
     const isSilent = failure === "DEADLINE" && nowMs - Math.max(startedMs, connection.answeredMs) >= SILENT_MS_MAX;
     // Removes the broken connection, so that the next call opens a new one. gRPC would wait before it reconnects, and
     // calls would fail in the meantime.
-    if ((failure === "BROKER_UNREACHABLE" || isSilent) && this.#connections.get(connection.key) === connection) this.#connections.delete(connection.key);
+    if ((failure === "BROKER_UNREACHABLE" || isSilent) && this.#connections.get(connection.key) === connection)
+      this.#connections.delete(connection.key);
     if (connection.calls === 0 && this.#connections.get(connection.key) !== connection) connection.channel.close();
   }
 

@@ -2,7 +2,9 @@ import type { QuireError } from "../../base/errors.js";
 import type { Random, Timer } from "../../base/ports.js";
 import { OutgoingStream, type OutgoingStreamEvents, type OutgoingStreamOptions } from "./outgoing-stream.js";
 
-/** The grace of a bulk stream, as a multiple of `cutMs`, by the number of its predecessors in a row that have timed out. */
+/**
+ * The grace of a bulk stream, as a multiple of `cutMs`, by the number of its predecessors in a row that have timed out.
+ */
 const GRACE_FACTORS = [0, 3, 15, 63];
 
 export interface PeerDialerOptions extends Omit<OutgoingStreamOptions, "address" | "graceMsMax"> {
@@ -21,11 +23,14 @@ export class PeerDialer {
   #stream: OutgoingStream | undefined;
   #pause: Timer | undefined;
   #failures = 0;
-  /** A slow link looks like a broken connection. Without more time for the next stream, a large message would never arrive. */
+  /**
+   * A slow link looks like a broken connection. Without more time for the next stream, a large message would never
+   * arrive.
+   */
   #timeoutsInRow = 0;
   /**
-   * The number of attempts without an answer since the last `redial`. It selects the address from the list. As long as the
-   * list does not change, the dialer therefore stays at an address that has answered.
+   * The number of attempts without an answer since the last `redial`. It selects the address from the list. As long as
+   * the list does not change, the dialer therefore stays at an address that has answered.
    */
   #unanswered = 0;
   #address = "";
@@ -58,7 +63,11 @@ export class PeerDialer {
     const addresses = this.#options.addresses();
     this.#address = addresses[this.#unanswered % addresses.length] ?? "";
     this.#stream = new OutgoingStream(
-      { ...this.#options, address: this.#address, graceMsMax: (GRACE_FACTORS[this.#timeoutsInRow] ?? 0) * this.#options.timing.cutMs },
+      {
+        ...this.#options,
+        address: this.#address,
+        graceMsMax: (GRACE_FACTORS[this.#timeoutsInRow] ?? 0) * this.#options.timing.cutMs,
+      },
       {
         onOpen: () => {
           this.#openedMs = this.#options.clock.monotonicMs();
@@ -103,8 +112,8 @@ export class PeerDialer {
       this.#timeoutsInRow = this.#stream?.hasTimedOut ? Math.min(this.#timeoutsInRow + 1, GRACE_FACTORS.length - 1) : 0;
     this.#stream = undefined;
     if (this.#openedMs === undefined) this.#unanswered += 1;
-    // A stream that closes soon after its handshake counts as a failure too. Otherwise, the pauses would not grow if the
-    // peer closed every stream.
+    // A stream that closes soon after its handshake counts as a failure too. Otherwise, the pauses would not grow if
+    // the peer closed every stream.
     if (this.#openedMs !== undefined && clock.monotonicMs() - this.#openedMs > timing.backoffMsMax) this.#failures = 0;
     const pauseMs = Math.min(timing.backoffMsMax, timing.backoffMsMin * 2 ** Math.min(this.#failures, 16));
     this.#failures += 1;

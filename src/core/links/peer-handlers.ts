@@ -56,7 +56,8 @@ export interface PeerHandlersOptions {
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
 }
 
-const notInCluster = (): QuireError => new QuireError("NOT_READY", "this broker does not belong to a cluster yet; try again", { retryAfterMs: 200 });
+const notInCluster = (): QuireError =>
+  new QuireError("NOT_READY", "this broker does not belong to a cluster yet; try again", { retryAfterMs: 200 });
 
 export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerService> {
   const accept = (kind: StreamKind, call: IncomingCall): void => {
@@ -97,10 +98,13 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
         if (completeness === undefined) throw notInCluster();
         return completeness.report(call.request);
       }),
-    ReportMoves: (call, done) => answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
+    ReportMoves: (call, done) =>
+      answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
     ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
-    ReportPartitions: (call, done) => answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
-    ReportHistory: (call, done) => answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),
+    ReportPartitions: (call, done) =>
+      answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
+    ReportHistory: (call, done) =>
+      answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),
     Relay: (call) => servePipe(call, options.pipeServer?.("Relay")),
     MqttPipe: (call) => servePipe(call, options.pipeServer?.("MqttPipe")),
   };
@@ -120,14 +124,19 @@ function answer<Response>(done: grpc.sendUnaryData<Response>, work: () => Promis
 }
 
 /** Registers a broker, or forwards the request to the controller. A forwarded request is not forwarded again. */
-async function register(options: PeerHandlersOptions, message: BrokerMessage | null, headers: grpc.Metadata): Promise<BrokerRegistration> {
+async function register(
+  options: PeerHandlersOptions,
+  message: BrokerMessage | null,
+  headers: grpc.Metadata,
+): Promise<BrokerRegistration> {
   const broker = brokerInfoFrom(message);
   const featureLevel = featureLevelFrom(message);
   const admin = adminOf(options);
   const wasForwarded = isForwarded(headers);
   const certified = connectionOf(headers).nodeId;
   // A member that forwards a registration has checked the certificate of the broker that registers.
-  if (!(wasForwarded && certified !== undefined && options.isMember(certified))) checkClaim({ claimed: broker.nodeId, certified });
+  if (!(wasForwarded && certified !== undefined && options.isMember(certified)))
+    checkClaim({ claimed: broker.nodeId, certified });
   try {
     return await admin.registerBroker(broker, featureLevel);
   } catch (thrown) {
@@ -144,7 +153,8 @@ async function register(options: PeerHandlersOptions, message: BrokerMessage | n
  */
 async function changeGroup(options: PeerHandlersOptions, body: Buffer): Promise<ChangeGroupResponse> {
   const command = decodeCommand(body);
-  if (command.kind !== "change-group") throw new QuireError("INVALID_FIELD", `command is ${command.kind}; it must be change-group`);
+  if (command.kind !== "change-group")
+    throw new QuireError("INVALID_FIELD", `command is ${command.kind}; it must be change-group`);
   const { generation, begunAfter } = await adminOf(options).changeGroup(command.change);
   return { generation, begunAfter };
 }

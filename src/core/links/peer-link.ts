@@ -38,7 +38,10 @@ export interface PeerNetworkEvents extends PeerEvents {
   onNote(from: NodeId, note: string): void;
   /** Called each time a peer refuses a stream because this broker was removed from the cluster. */
   onRemoved(): void;
-  /** Called each time the broker at this address refuses a stream because it belongs to another cluster, or is another broker. */
+  /**
+   * Called each time the broker at this address refuses a stream because it belongs to another cluster, or is another
+   * broker.
+   */
   onMismatch?(address: string): void;
 }
 
@@ -61,8 +64,8 @@ export interface PeerLinkOptions {
 
 const KINDS = ["bulk", "control"] as const satisfies readonly StreamKind[];
 /**
- * A list of all leaderships is divided into messages with at most this many, which keeps each message far below the size
- * limit.
+ * A list of all leaderships is divided into messages with at most this many, which keeps each message far below the
+ * size limit.
  */
 const LEADERSHIPS_PER_MESSAGE = 50_000;
 /** Problems that are normal while brokers start and stop. `report` does not log them as warnings. */
@@ -76,7 +79,9 @@ export class PeerLink {
   readonly #incoming: Partial<Record<StreamKind, IncomingStream>> = {};
   #state: "down" | "up" | "silent" = "down";
   #incarnation = "";
-  /** The start of the timeout for a silent peer. Messages from the peer and pauses of this process restart the timeout. */
+  /**
+   * The start of the timeout for a silent peer. Messages from the peer and pauses of this process restart the timeout.
+   */
   #receivedMs: number;
   #isFlushPending = false;
   readonly #peerLeaderships = new Map<ReplicaSetId, Term>();
@@ -186,7 +191,8 @@ export class PeerLink {
         this.report(
           new QuireError(
             "CONFLICT",
-            `broker ${this.nodeId} connected with another incarnation; if two brokers with this node id run, give one of them another node id`,
+            `broker ${this.nodeId} connected with another incarnation; ` +
+              "if two brokers with this node id run, give one of them another node id",
           ),
         );
       former.refuse(new QuireError("CONFLICT", `a newer ${kind} stream of broker ${this.nodeId} replaced this one`));
@@ -194,7 +200,11 @@ export class PeerLink {
     this.#incoming[stream.kind] = stream;
     this.#noteReceived();
     // If the peer has moved, its Hello may be the only source of the new address.
-    if (hello !== undefined && addressProblem(hello.peerAddress, { portMin: 1 }) === undefined && this.#addresses.setAnnounced(hello.peerAddress))
+    if (
+      hello !== undefined &&
+      addressProblem(hello.peerAddress, { portMin: 1 }) === undefined &&
+      this.#addresses.setAnnounced(hello.peerAddress)
+    )
       this.#redial();
     this.start();
     this.#review();
@@ -240,20 +250,26 @@ export class PeerLink {
     for (const kind of KINDS) this.#dialers[kind].tick(nowMs);
     const silentMs = nowMs - this.#receivedMs;
     if (silentMs > timing.silentMs && this.#state === "up") this.#goDown("silent");
-    if (silentMs > timing.cutMs) this.#closeStreams(new QuireError("BROKER_UNREACHABLE", `broker ${this.nodeId} sent nothing for ${Math.round(silentMs)} ms`));
+    if (silentMs > timing.cutMs)
+      this.#closeStreams(
+        new QuireError("BROKER_UNREACHABLE", `broker ${this.nodeId} sent nothing for ${Math.round(silentMs)} ms`),
+      );
     this.#watchOneWay(nowMs);
   }
 
   /** Logs a problem if this broker can connect to the peer, but the peer does not connect to this broker. */
   #watchOneWay(nowMs: number): void {
-    const isOneWay = KINDS.every((kind) => this.#dialers[kind].open !== undefined) && KINDS.some((kind) => this.#incoming[kind] === undefined);
+    const isOneWay =
+      KINDS.every((kind) => this.#dialers[kind].open !== undefined) &&
+      KINDS.some((kind) => this.#incoming[kind] === undefined);
     if (!isOneWay) this.#oneWaySinceMs = undefined;
     else this.#oneWaySinceMs ??= nowMs;
     if (this.#oneWaySinceMs === undefined || nowMs - this.#oneWaySinceMs < this.#options.timing.cutMs) return;
     this.report(
       new QuireError(
         "BROKER_UNREACHABLE",
-        `this broker reaches broker ${this.nodeId}, but broker ${this.nodeId} does not reach this broker; check the peer address of this broker (peerAdvertise)`,
+        `this broker reaches broker ${this.nodeId}, but broker ${this.nodeId} does not reach this broker; ` +
+          "check the peer address of this broker (peerAdvertise)",
       ),
       "one way",
     );
@@ -287,7 +303,12 @@ export class PeerLink {
   report(error: QuireError, problem: string = error.reason): void {
     if (this.#loggedProblems.has(problem)) return;
     this.#loggedProblems.add(problem);
-    const fields = { peer: this.nodeId, address: this.#dialers.control.address, reason: error.reason, why: error.message };
+    const fields = {
+      peer: this.nodeId,
+      address: this.#dialers.control.address,
+      reason: error.reason,
+      why: error.message,
+    };
     if (EXPECTED.has(problem)) this.#options.logger.info(fields, "peer not reachable");
     else this.#options.logger.warn(fields, "peer link failed");
   }
@@ -309,7 +330,8 @@ export class PeerLink {
         // `#review` must come first: it logs "peer down", and `report` then does not also log that the peer is
         // unreachable.
         this.#review();
-        if (error.reason === "CLUSTER_MISMATCH" && kind === "control") this.#options.events.onMismatch?.(this.#dialers.control.address);
+        if (error.reason === "CLUSTER_MISMATCH" && kind === "control")
+          this.#options.events.onMismatch?.(this.#dialers.control.address);
         if (error.reason === "BROKER_REMOVED") this.#options.events.onRemoved();
         else this.report(error);
       },
@@ -319,7 +341,10 @@ export class PeerLink {
   #announceAll(): void {
     const all = this.#options.leaderships();
     for (let at = 0; at < all.length || at === 0; at += LEADERSHIPS_PER_MESSAGE) {
-      this.#dialers.control.open?.sendQueue.pushLeaderships({ full: at === 0, leaderships: all.slice(at, at + LEADERSHIPS_PER_MESSAGE) });
+      this.#dialers.control.open?.sendQueue.pushLeaderships({
+        full: at === 0,
+        leaderships: all.slice(at, at + LEADERSHIPS_PER_MESSAGE),
+      });
     }
     this.#flushSoon();
   }
@@ -341,14 +366,18 @@ export class PeerLink {
     if (!isComplete) this.#goDown("closed");
     // During an upgrade of the peer, a stream to its former process can still be open. The lowest feature level is safe
     // for both processes.
-    else if (this.#state !== "up") this.#goUp(first.incarnation, Math.min(...hellos.map((hello) => hello?.featureLevel ?? OLDEST_FEATURE_LEVEL)));
+    else if (this.#state !== "up")
+      this.#goUp(first.incarnation, Math.min(...hellos.map((hello) => hello?.featureLevel ?? OLDEST_FEATURE_LEVEL)));
   }
 
   #goUp(incarnation: string, featureLevel: number): void {
     this.#state = "up";
     this.#incarnation = incarnation;
     this.#loggedProblems.clear();
-    this.#options.logger.info({ peer: this.nodeId, address: this.#dialers.control.address, incarnation, featureLevel }, "peer up");
+    this.#options.logger.info(
+      { peer: this.nodeId, address: this.#dialers.control.address, incarnation, featureLevel },
+      "peer up",
+    );
     this.#options.events.onPeerUp(this.nodeId, incarnation, featureLevel);
     const leaderships = [...this.#peerLeaderships].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true }));
     if (this.isUp) this.#options.events.onLeaderships(this.nodeId, incarnation, leaderships, true);

@@ -88,7 +88,8 @@ export function partsOf(envelope: ReplicaEnvelope): EnvelopePart[] {
     for (const entry of message.entries) bytes += frameBytes(frameOf(entry.payload));
     return [{ envelope, part: WHOLE, bytes }];
   }
-  if (message.kind !== "snapshot" || !("state" in message.state)) return [{ envelope, part: WHOLE, bytes: ENVELOPE_BYTES }];
+  if (message.kind !== "snapshot" || !("state" in message.state))
+    return [{ envelope, part: WHOLE, bytes: ENVELOPE_BYTES }];
   const total = message.state.state.length;
   const partBytes = total <= SNAPSHOT_WHOLE_BYTES_MAX ? total : SNAPSHOT_PART_BYTES;
   const envelopes: EnvelopePart[] = [];
@@ -129,7 +130,8 @@ const BytesMin = { envelope: 6, leadership: 4 } as const;
 export const encodePeerMessage = (message: OutgoingMessage): Buffer => encode(writeMessage, message);
 
 /** Does not copy the bodies of large frames. */
-export const encodePeerMessageInParts = (message: OutgoingMessage): Uint8Array[] => encodeInParts(writeMessage, message);
+export const encodePeerMessageInParts = (message: OutgoingMessage): Uint8Array[] =>
+  encodeInParts(writeMessage, message);
 
 function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.hello !== undefined) {
@@ -214,7 +216,15 @@ function readPiece(reader: ProtoReader): Piece {
 }
 
 function readHello(reader: ProtoReader): Hello {
-  const hello = { protocolVersion: 0, clusterId: "", nodeId: 0, incarnation: "", toNodeId: 0, peerAddress: "", featureLevel: OLDEST_FEATURE_LEVEL };
+  const hello = {
+    protocolVersion: 0,
+    clusterId: "",
+    nodeId: 0,
+    incarnation: "",
+    toNodeId: 0,
+    peerAddress: "",
+    featureLevel: OLDEST_FEATURE_LEVEL,
+  };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === HelloField.protocolVersion) hello.protocolVersion = reader.int32();
     else if (tag === HelloField.clusterId) hello.clusterId = reader.string();
@@ -249,6 +259,7 @@ function readLeadership(reader: ProtoReader): Leadership {
     else if (tag === LeadershipField.leads) leads = reader.bool();
     else reader.skip(tag);
   }
-  if (set < 0 || termOf < 0) throw new MalformedError(`a leadership has replica set ${set} and term ${termOf}; both are at least 0`);
+  if (set < 0 || termOf < 0)
+    throw new MalformedError(`a leadership has replica set ${set} and term ${termOf}; both are at least 0`);
   return { replicaSetId: replicaSetId(set), term: term(termOf), leads };
 }

@@ -18,7 +18,9 @@ import type { StreamKind } from "./peer-service.js";
 import { checkPeerTiming, type PeerTiming } from "./peer-timing.js";
 
 export interface PeerNetworkOptions {
-  readonly self: Pick<Hello, "clusterId" | "incarnation" | "peerAddress" | "featureLevel"> & { readonly nodeId: NodeId };
+  readonly self: Pick<Hello, "clusterId" | "incarnation" | "peerAddress" | "featureLevel"> & {
+    readonly nodeId: NodeId;
+  };
   readonly events: PeerNetworkEvents;
   readonly admission: Admission;
   readonly dial: Dial;
@@ -55,8 +57,9 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #timing: PeerTiming;
   readonly #links = new Map<NodeId, PeerLink>();
   /**
-   * The links to brokers that have connected to this broker, but are not among the peers yet. A new broker knows only the founders, and a broker that was down
-   * knows only the brokers of that time. If all of them were replaced, the metadata can arrive only through such a link.
+   * The links to brokers that have connected to this broker, but are not among the peers yet. A new broker knows only
+   * the founders, and a broker that was down knows only the brokers of that time. If all of them were replaced, the
+   * metadata can arrive only through such a link.
    */
   readonly #provisional = new Map<NodeId, { readonly incarnation: string; seenMs: number }>();
   readonly #linkOf = new Map<IncomingStream, PeerLink>();
@@ -77,13 +80,22 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     this.#ticker = options.clock.every(this.#timing.heartbeatMs, () => this.#tick());
   }
 
-  /** Adds, changes and removes links, so that each broker in `peers` except this one has a link. Keeps provisional links. */
+  /**
+   * Adds, changes and removes links, so that each broker in `peers` except this one has a link. Keeps provisional
+   * links.
+   */
   setPeers(peers: readonly Peer[]): void {
     if (this.#stopped) return;
-    const others = new Map(peers.filter((peer) => peer.nodeId !== this.#options.self.nodeId).map((peer) => [peer.nodeId, peer.addresses]));
+    const others = new Map(
+      peers.filter((peer) => peer.nodeId !== this.#options.self.nodeId).map((peer) => [peer.nodeId, peer.addresses]),
+    );
     for (const link of this.#links.values()) {
       const provisional = this.#provisional.get(link.nodeId);
-      if (!others.has(link.nodeId) && (provisional === undefined || this.#options.admission.isRemoved(provisional.incarnation))) this.#remove(link);
+      if (
+        !others.has(link.nodeId) &&
+        (provisional === undefined || this.#options.admission.isRemoved(provisional.incarnation))
+      )
+        this.#remove(link);
     }
     for (const [node, addresses] of others) {
       this.#provisional.delete(node);
@@ -186,17 +198,27 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     try {
       checkClaim({ claimed: hello.nodeId, certified: stream.certifiedNodeId });
       checkHello(hello, link?.nodeId ?? hello.nodeId, self.clusterId);
-      // This check comes first, because a broker that returns after a long time may find other brokers at the addresses that it knows.
+      // This check comes first, because a broker that returns after a long time may find other brokers at the addresses
+      // that it knows.
       if (admission.isRemoved(hello.incarnation)) throw brokerRemoved(hello.nodeId);
       if (hello.toNodeId !== self.nodeId) {
-        throw new QuireError("CLUSTER_MISMATCH", `broker ${self.nodeId} is at this address, not broker ${hello.toNodeId}; check the address`, {
-          details: { ours: self.nodeId, expected: hello.toNodeId },
-        });
+        throw new QuireError(
+          "CLUSTER_MISMATCH",
+          `broker ${self.nodeId} is at this address, not broker ${hello.toNodeId}; check the address`,
+          {
+            details: { ours: self.nodeId, expected: hello.toNodeId },
+          },
+        );
       }
       link ??= this.#provisionalLink(hello);
-      if (link === undefined) throw new QuireError("NOT_READY", `broker ${self.nodeId} does not know yet that broker ${hello.nodeId} belongs to this cluster`);
+      if (link === undefined)
+        throw new QuireError(
+          "NOT_READY",
+          `broker ${self.nodeId} does not know yet that broker ${hello.nodeId} belongs to this cluster`,
+        );
     } catch (thrown) {
-      if (thrown instanceof QuireError && thrown.reason !== "NOT_READY" && thrown.reason !== "BROKER_REMOVED") this.#reportRefusal(hello, thrown);
+      if (thrown instanceof QuireError && thrown.reason !== "NOT_READY" && thrown.reason !== "BROKER_REMOVED")
+        this.#reportRefusal(hello, thrown);
       throw thrown;
     }
     this.#linkOf.set(stream, link);
@@ -220,11 +242,19 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     link?.detach(stream);
   }
 
-  /** A broker gets the id of the cluster only as a founder or through a committed registration, so the sender of this Hello is a member, or was one. */
+  /**
+   * A broker gets the id of the cluster only as a founder or through a committed registration, so the sender of this
+   * Hello is a member, or was one.
+   */
   #provisionalLink({ nodeId: id, incarnation, peerAddress, featureLevel }: Hello): PeerLink | undefined {
     const { self, admission, clock } = this.#options;
-    const isValid = id >= 1 && id <= limits.nodeIdMax && id !== self.nodeId && addressProblem(peerAddress, { portMin: 1 }) === undefined;
-    if (!isValid || featureLevel < OPERATIONS_LEVEL || this.#provisional.size >= limits.brokersPerCluster) return undefined;
+    const isValid =
+      id >= 1 &&
+      id <= limits.nodeIdMax &&
+      id !== self.nodeId &&
+      addressProblem(peerAddress, { portMin: 1 }) === undefined;
+    if (!isValid || featureLevel < OPERATIONS_LEVEL || this.#provisional.size >= limits.brokersPerCluster)
+      return undefined;
     if (!admission.admitsUnknown(incarnation)) return undefined;
     const link = this.#link(nodeId(id), [peerAddress]);
     this.#links.set(link.nodeId, link);
@@ -261,7 +291,10 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     if (this.#loggedRefusals.has(key)) return;
     if (this.#loggedRefusals.size >= LOGGED_REFUSALS_MAX) this.#loggedRefusals.clear();
     this.#loggedRefusals.add(key);
-    this.#options.logger.warn({ peer: hello?.nodeId, reason: error.reason, why: error.message }, "refused an invalid stream on the port for brokers");
+    this.#options.logger.warn(
+      { peer: hello?.nodeId, reason: error.reason, why: error.message },
+      "refused an invalid stream on the port for brokers",
+    );
   }
 
   #tick(): void {

@@ -12,7 +12,10 @@ const pipeEnded = (): QuireError => new QuireError("BROKER_UNREACHABLE", "the ot
 export const dialledPipe =
   (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo, method: PipeRpc): OpenBytePipe =>
   (events) => {
-    const stream = streams.open(to, peerService[method], { receive: ({ data }) => events.receive(data), ended: (error) => events.ended(error ?? pipeEnded()) });
+    const stream = streams.open(to, peerService[method], {
+      receive: ({ data }) => events.receive(data),
+      ended: (error) => events.ended(error ?? pipeEnded()),
+    });
     return { send: (data, sent) => stream.send({ data }, sent), close: () => stream.cancel() };
   };
 

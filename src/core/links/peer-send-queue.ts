@@ -1,6 +1,12 @@
 import { limits, MIB } from "../../base/limits.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { type EnvelopePart, encodePeerMessage, type LeadershipsMessage, type OutgoingMessage, partsOf } from "./peer-message-codec.js";
+import {
+  type EnvelopePart,
+  encodePeerMessage,
+  type LeadershipsMessage,
+  type OutgoingMessage,
+  partsOf,
+} from "./peer-message-codec.js";
 
 /** The maximum total size of the parts in one message. A larger part has a message of its own. */
 const MESSAGE_BYTES = limits.sharedMessageBytes;
@@ -51,8 +57,8 @@ export class PeerSendQueue {
   }
 
   /**
-   * Queues an envelope for the next `flush`. Returns false if the queue is full. The last envelope may exceed the limit,
-   * because appends can keep a busy queue from ever having room for a large snapshot.
+   * Queues an envelope for the next `flush`. Returns false if the queue is full. The last envelope may exceed the
+   * limit, because appends can keep a busy queue from ever having room for a large snapshot.
    */
   push(envelope: ReplicaEnvelope): boolean {
     if (this.bytes >= this.#bytesMax) return false;
@@ -81,7 +87,9 @@ export class PeerSendQueue {
     return true;
   }
 
-  /** Queues a status, even if the queue is full. The queue keeps only one status, in which new values replace old ones. */
+  /**
+   * Queues a status, even if the queue is full. The queue keeps only one status, in which new values replace old ones.
+   */
   pushStatus(status: Status): void {
     this.#status = { ...this.#status, ...status };
   }
@@ -100,7 +108,12 @@ export class PeerSendQueue {
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
       this.#notesBytes = 0;
-      const message = encodePeerMessage({ envelopes: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
+      const message = encodePeerMessage({
+        envelopes: this.#take(),
+        notes,
+        ...(leaderships && { leaderships }),
+        ...status,
+      });
       this.#inFlightBytes += message.length;
       this.#write(message, () => {
         this.#inFlightBytes -= message.length;

@@ -18,7 +18,10 @@ export class PeerServer {
   constructor(options: PeerHandlersOptions, createServer: CreateServer, clock: Clock) {
     this.#server = createServer(peerServerOptions);
     this.#clock = clock;
-    this.#server.addService(loadedService(peerService), createPeerHandlers(options) as unknown as UntypedServiceImplementation);
+    this.#server.addService(
+      loadedService(peerService),
+      createPeerHandlers(options) as unknown as UntypedServiceImplementation,
+    );
   }
 
   /** @throws QuireError INVALID_SETTING if the address is not available */

@@ -47,8 +47,8 @@ export interface RelayChunk {
 type Empty = Record<never, never>;
 
 /**
- * `Bulk` and `Control` deliver undecoded messages. `IncomingStream` and `OutgoingStream` decode them, so that a malformed
- * message is logged and closes the stream.
+ * `Bulk` and `Control` deliver undecoded messages. `IncomingStream` and `OutgoingStream` decode them, so that a
+ * malformed message is logged and closes the stream.
  */
 export type PeerService = {
   readonly Bulk: BidiMethod<Buffer, Buffer>;
@@ -60,7 +60,10 @@ export type PeerService = {
   readonly DeleteGroup: UnaryMethod<DeleteGroupRequest, Empty>;
   readonly RecordProducerUse: UnaryMethod<{ readonly producerIds: readonly number[] }, Empty>;
   readonly ReportCompleteness: UnaryMethod<readonly ReplicaSetId[], CompletenessReport>;
-  readonly ReportMoves: UnaryMethod<{ readonly replicaSetIds: readonly ReplicaSetId[] }, { readonly reports: readonly MoveReport[] }>;
+  readonly ReportMoves: UnaryMethod<
+    { readonly replicaSetIds: readonly ReplicaSetId[] },
+    { readonly reports: readonly MoveReport[] }
+  >;
   readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;
@@ -68,7 +71,10 @@ export type PeerService = {
   readonly Relay: BidiMethod<RelayChunk, RelayChunk>;
 };
 
-const bytes = { encode: (message: Uint8Array): Buffer => message as Buffer, decode: (message: Buffer): Buffer => message };
+const bytes = {
+  encode: (message: Uint8Array): Buffer => message as Buffer,
+  decode: (message: Buffer): Buffer => message,
+};
 const stream = { request: bytes, response: bytes };
 
 export const peerService = service<PeerService>("quire.internal.v1.PeerService", {

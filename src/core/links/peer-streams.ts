@@ -16,7 +16,10 @@ import { fromGrpcError } from "../../wire/status.js";
 import type { Channel, Dial } from "../../wire/transport.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 
-/** Finds a connection that has broken while the link to its broker stayed up. The timeout is long, because a ping waits behind the records. */
+/**
+ * Finds a connection that has broken while the link to its broker stayed up. The timeout is long, because a ping waits
+ * behind the records.
+ */
 const KEEPALIVE: ChannelOptions = { "grpc.keepalive_time_ms": 5_000, "grpc.keepalive_timeout_ms": 20_000 };
 
 export interface PeerStreamsOptions {
@@ -36,8 +39,9 @@ interface Connection {
 }
 
 /**
- * Opens streams of the public API at the peer addresses of other brokers. Their connections are separate from those for replication and for unary requests.
- * Produce streams have their own, because large messages in both directions of one connection can block each other for ever.
+ * Opens streams of the public API at the peer addresses of other brokers. Their connections are separate from those for
+ * replication and for unary requests. Produce streams have their own, because large messages in both directions of one
+ * connection can block each other for ever.
  */
 export class PeerStreams implements BrokerStreams<BrokerInfo> {
   readonly #options: PeerStreamsOptions;
@@ -57,7 +61,9 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     caller?: Caller,
     headers?: Metadata,
   ): BrokerStream<Request> {
-    return this.#open(to, method.path, events, (channel) => openBidi(channel, method, { metadata: forwardingHeaders(caller, headers) }));
+    return this.#open(to, method.path, events, (channel) =>
+      openBidi(channel, method, { metadata: forwardingHeaders(caller, headers) }),
+    );
   }
 
   openServerStream<Request, Response>(
@@ -67,7 +73,9 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     events: BrokerStreamEvents<Response>,
     caller?: Caller,
   ): Pick<BrokerStream<never>, "read" | "cancel"> {
-    return this.#open(to, method.path, events, (channel) => openServerStream(channel, method, request, { metadata: forwardingHeaders(caller) }));
+    return this.#open(to, method.path, events, (channel) =>
+      openServerStream(channel, method, request, { metadata: forwardingHeaders(caller) }),
+    );
   }
 
   /** Ends all streams. */
@@ -99,7 +107,12 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
       if (!isOpen()) return;
       cancel();
       // A new channel connects at once. This one would fail its calls until its pause is over.
-      if (error?.reason === "BROKER_UNREACHABLE" && connection.streams.size === 0 && this.#connections.get(key) === connection) this.#drop(key, error);
+      if (
+        error?.reason === "BROKER_UNREACHABLE" &&
+        connection.streams.size === 0 &&
+        this.#connections.get(key) === connection
+      )
+        this.#drop(key, error);
       events.ended(error);
     };
     connection.streams.add(end);
@@ -124,7 +137,12 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
 
   #connect(key: string, to: BrokerInfo): Connection {
     const { dial, windowBytes = limits.flowControlWindowBytes } = this.#options;
-    const channel = dial(to.peerAddress, { ...peerChannelOptions, ...KEEPALIVE, "grpc-node.flow_control_window": windowBytes, [EXPECTED_NODE]: to.nodeId });
+    const channel = dial(to.peerAddress, {
+      ...peerChannelOptions,
+      ...KEEPALIVE,
+      "grpc-node.flow_control_window": windowBytes,
+      [EXPECTED_NODE]: to.nodeId,
+    });
     const connection: Connection = { to, channel, streams: new Set() };
     this.#connections.set(key, connection);
     return connection;
@@ -149,4 +167,5 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
   }
 }
 
-const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "this broker is shutting down", { retryAfterMs: 100 });
+const stopping = (): QuireError =>
+  new QuireError("SHUTTING_DOWN", "this broker is shutting down", { retryAfterMs: 100 });

@@ -28,7 +28,13 @@ export interface PeerTiming {
  * Derives the timeouts from the election settings. A peer becomes `silent` after the election timeout, the minimum time
  * after which a follower replaces a silent leader.
  */
-export function peerTimingOf({ heartbeatMs, electionTimeoutMs }: { readonly heartbeatMs: number; readonly electionTimeoutMs: number }): PeerTiming {
+export function peerTimingOf({
+  heartbeatMs,
+  electionTimeoutMs,
+}: {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+}): PeerTiming {
   return {
     heartbeatMs: Math.floor(Math.min(1.5 * heartbeatMs, electionTimeoutMs / 3)),
     bulkHeartbeatMs: electionTimeoutMs,

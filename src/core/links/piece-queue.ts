@@ -3,7 +3,10 @@ import { KIB, MIB } from "../../base/limits.js";
 import { type EnvelopePart, encodePeerMessageInParts, type Piece } from "./peer-message-codec.js";
 
 const PIECE_BYTES = 256 * KIB;
-/** The size of the pieces whose arrival is not confirmed. An entry of another replica set waits behind at most this much, however much the sockets buffer. */
+/**
+ * The size of the pieces whose arrival is not confirmed. An entry of another replica set waits behind at most this
+ * much, however much the sockets buffer.
+ */
 const WINDOW_BYTES = MIB;
 /** Leaders keep below this size (`ReplicationBudget.large`), unless their terms end while their entries wait here. */
 const QUEUED_BYTES_MAX = 64 * MIB;
@@ -13,10 +16,16 @@ interface Waiting {
   readonly after: number;
 }
 
-/** The appends with a large entry that wait for a bulk stream, cut into pieces. The pieces are slices of the entry, not copies. */
+/**
+ * The appends with a large entry that wait for a bulk stream, cut into pieces. The pieces are slices of the entry, not
+ * copies.
+ */
 export class PieceQueue {
   readonly #waiting = new Fifo<Waiting>();
-  /** The total size of all pieces that were ever queued, the part of it that was sent or dropped, and the part of that which the peer has confirmed. */
+  /**
+   * The total size of all pieces that were ever queued, the part of it that was sent or dropped, and the part of that
+   * which the peer has confirmed.
+   */
   pushedBytes = 0;
   dequeuedBytes = 0;
   confirmedBytes = 0;
@@ -28,7 +37,8 @@ export class PieceQueue {
   /**
    * Returns false if the queue is full.
    *
-   * @param after the position in the stream's send queue that the append must not overtake, because a follower would reject it without the entries before it
+   * @param after the position in the stream's send queue that the append must not overtake, because a follower would
+   *   reject it without the entries before it
    */
   push(item: EnvelopePart, after: number): boolean {
     if (this.bytes >= QUEUED_BYTES_MAX) return false;
@@ -49,7 +59,8 @@ export class PieceQueue {
   /** Returns the next piece, if the window has room and the send queue has reached its position. */
   take(queuePosition: number): Piece | undefined {
     const next = this.#waiting.at(0);
-    if (next === undefined || next.after > queuePosition || this.dequeuedBytes - this.confirmedBytes >= WINDOW_BYTES) return undefined;
+    if (next === undefined || next.after > queuePosition || this.dequeuedBytes - this.confirmedBytes >= WINDOW_BYTES)
+      return undefined;
     this.#waiting.shift();
     this.dequeuedBytes += next.piece.data.length;
     return next.piece;

@@ -16,8 +16,18 @@ const TIMEOUT_MS = 5_000;
  * Records the use of named producers through the controller, which may be this broker. Requires feature level 4.
  * @throws QuireError if the controller is unknown, refuses or does not answer. It is safe to repeat the report
  */
-export async function reportProducerUse({ view, local, peerClient }: ReportProducerUseOptions, producerIds: readonly number[]): Promise<void> {
-  const other = view.controller === undefined || view.controller === view.self ? undefined : view.broker(view.controller);
+export async function reportProducerUse(
+  { view, local, peerClient }: ReportProducerUseOptions,
+  producerIds: readonly number[],
+): Promise<void> {
+  const other =
+    view.controller === undefined || view.controller === view.self ? undefined : view.broker(view.controller);
   if (other === undefined) await local.recordProducerUse(producerIds);
-  else await peerClient.call(other.peerAddress, peerService.RecordProducerUse, { producerIds }, { nodeId: other.nodeId, timeoutMs: TIMEOUT_MS });
+  else
+    await peerClient.call(
+      other.peerAddress,
+      peerService.RecordProducerUse,
+      { producerIds },
+      { nodeId: other.nodeId, timeoutMs: TIMEOUT_MS },
+    );
 }

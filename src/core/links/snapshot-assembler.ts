@@ -13,8 +13,8 @@ interface Assembly {
 }
 
 /**
- * Joins the parts of snapshots that arrive on one incoming stream. The parts of a snapshot arrive in order, but the last
- * ones may be missing, because the sender drops its queue when the link goes down.
+ * Joins the parts of snapshots that arrive on one incoming stream. The parts of a snapshot arrive in order, but the
+ * last ones may be missing, because the sender drops its queue when the link goes down.
  */
 export class SnapshotAssembler {
   readonly #assemblies = new Map<number, Assembly>();
@@ -36,11 +36,13 @@ export class SnapshotAssembler {
     const assembly = this.#assemblies.get(set);
     // A part is useless if the first part of its snapshot is missing.
     if (assembly === undefined) return undefined;
-    if (!continues(assembly, part)) throw new MalformedError(`a part of a snapshot of replica set ${set} does not continue the part before it`);
+    if (!continues(assembly, part))
+      throw new MalformedError(`a part of a snapshot of replica set ${set} does not continue the part before it`);
     assembly.parts.push(part.part);
     assembly.bytes += part.part.length;
     this.#bytes += part.part.length;
-    if (this.#bytes > UNFINISHED_BYTES_MAX) throw new MalformedError(`unfinished snapshots exceed ${UNFINISHED_BYTES_MAX} bytes`);
+    if (this.#bytes > UNFINISHED_BYTES_MAX)
+      throw new MalformedError(`unfinished snapshots exceed ${UNFINISHED_BYTES_MAX} bytes`);
     if (assembly.bytes < part.stateBytes) return undefined;
     this.#forget(set);
     return whole(assembly.first, Buffer.concat(assembly.parts));

@@ -18,7 +18,9 @@ export interface Credentials {
 
 export class NoCredentials extends Error {
   constructor(why: string) {
-    super(`set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give the machine or pod a role (${why})`);
+    super(
+      `set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give the machine or pod a role (${why})`,
+    );
   }
 }
 
@@ -26,14 +28,27 @@ const SEARCH_MS_MAX = 30_000;
 const REQUEST_MS_MAX = 5_000;
 /** Protects the source of the keys while it fails, or while a policy refuses every request. */
 const SEARCH_PERIOD_MS_MIN = 10_000;
-/** Keys are replaced this long before they expire. Keys without an expiry are read again at this period, because files change. */
+/**
+ * Keys are replaced this long before they expire. Keys without an expiry are read again at this period, because files
+ * change.
+ */
 const REFRESH_MS = 300_000;
 
-/** Keys in variables come first, even beside AWS_PROFILE. The library reads only the variables of the process, so another `environment` rules it out. */
+/**
+ * Keys in variables come first, even beside AWS_PROFILE. The library reads only the variables of the process, so
+ * another `environment` rules it out.
+ */
 export function credentialsOf(environment: NodeJS.ProcessEnv, region: string, clock: Clock = systemClock): Credentials {
-  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_SESSION_TOKEN: sessionToken } = environment;
+  const {
+    AWS_ACCESS_KEY_ID: accessKeyId,
+    AWS_SECRET_ACCESS_KEY: secretAccessKey,
+    AWS_SESSION_TOKEN: sessionToken,
+  } = environment;
   if (accessKeyId && secretAccessKey)
-    return { keys: async () => ({ accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }), renew: () => false };
+    return {
+      keys: async () => ({ accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }),
+      renew: () => false,
+    };
   // With half a pair, the role of the machine is hardly what the user wants.
   if (accessKeyId || secretAccessKey || environment !== process.env)
     return { keys: () => Promise.reject(new NoCredentials("a variable is missing")), renew: () => false };
@@ -44,7 +59,12 @@ export function credentialsOf(environment: NodeJS.ProcessEnv, region: string, cl
 async function searchKeys(region: string): Promise<Keys> {
   const { defaultProvider } = await import("@aws-sdk/credential-provider-node");
   const requestHandler = { connectionTimeout: REQUEST_MS_MAX, socketTimeout: REQUEST_MS_MAX };
-  return await defaultProvider({ ignoreCache: true, maxRetries: 2, parentClientConfig: { region }, clientConfig: { requestHandler } })();
+  return await defaultProvider({
+    ignoreCache: true,
+    maxRetries: 2,
+    parentClientConfig: { region },
+    clientConfig: { requestHandler },
+  })();
 }
 
 /** Requests use the old keys during a search, and after its failure, until they expire or are refused. */

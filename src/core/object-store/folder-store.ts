@@ -15,7 +15,10 @@ export class FolderStore implements Store {
   readonly #use: StoreUse;
   readonly #partialFolder: string | undefined;
 
-  /** @param partialFolder the folder in the store for files that are being written. Without it, they are beside their targets. */
+  /**
+   * @param partialFolder the folder in the store for files that are being written. Without it, they are beside their
+   *   targets.
+   */
   constructor(folder: string, use = BACKUP_USE, partialFolder?: string) {
     this.#use = use;
     this.#partialFolder = partialFolder;
@@ -26,7 +29,8 @@ export class FolderStore implements Store {
   /** A crash can leave a file that ends in `.partial`. `prune` or `SharedFolder` removes it. */
   async put(key: string, content: Buffer): Promise<void> {
     const file = this.#path(key);
-    const stem = this.#partialFolder === undefined ? file : path.join(this.#path(this.#partialFolder), path.basename(file));
+    const stem =
+      this.#partialFolder === undefined ? file : path.join(this.#path(this.#partialFolder), path.basename(file));
     const partial = `${stem}.${systemRandom.uuid()}.partial`;
     try {
       await makeFolder(path.dirname(file));
@@ -43,7 +47,9 @@ export class FolderStore implements Store {
 
   async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
     const file = this.#path(key);
-    return await (range === undefined ? fs.readFile(file) : readRange(file, range)).catch(unlessMissing(this.#use, "read", file));
+    return await (range === undefined ? fs.readFile(file) : readRange(file, range)).catch(
+      unlessMissing(this.#use, "read", file),
+    );
   }
 
   list(folder: string): Promise<StoredFile[]> {
@@ -53,7 +59,9 @@ export class FolderStore implements Store {
   async *pages(folder: string): AsyncIterable<StoredFile[]> {
     const files: StoredFile[] = [];
     const where = this.#path(folder);
-    for (const entry of (await fs.readdir(where, { withFileTypes: true }).catch(unlessMissing(this.#use, "list", where))) ?? []) {
+    for (const entry of (await fs
+      .readdir(where, { withFileTypes: true })
+      .catch(unlessMissing(this.#use, "list", where))) ?? []) {
       const key = `${folder}/${entry.name}`;
       if (!/^[\w-][\w.-]*$/.test(entry.name)) continue;
       if (entry.isDirectory()) yield* this.pages(key);

@@ -7,7 +7,10 @@ const SILENCE_MS_MAX = 60_000;
 /** Quick answers do not shorten the limits again, because only some objects may be slow. */
 const KEPT_MS = 600_000;
 
-/** Doubles the time limits of a kind of request after each timeout. With fixed limits, every attempt at a slow store would fail in the same way. */
+/**
+ * Doubles the time limits of a kind of request after each timeout. With fixed limits, every attempt at a slow store
+ * would fail in the same way.
+ */
 export class Patience {
   readonly #use: StoreUse;
   readonly #clock: Pick<Clock, "after">;
@@ -18,7 +21,11 @@ export class Patience {
     this.#clock = clock;
   }
 
-  async run<Result>(verb: Verb, bytes: number | undefined, request: (limits: TimeLimits) => Promise<Result>): Promise<Result> {
+  async run<Result>(
+    verb: Verb,
+    bytes: number | undefined,
+    request: (limits: TimeLimits) => Promise<Result>,
+  ): Promise<Result> {
     const factor = this.#extended.get(verb)?.factor ?? 1;
     const usual = this.#use.limitsOf(verb, bytes);
     const silenceMs = Math.max(usual.silenceMs, Math.min(factor * usual.silenceMs, SILENCE_MS_MAX));
@@ -33,6 +40,9 @@ export class Patience {
   #extend(verb: Verb, factor: number): void {
     const former = this.#extended.get(verb);
     former?.timer.cancel();
-    this.#extended.set(verb, { factor: Math.max(factor, former?.factor ?? 1), timer: this.#clock.after(KEPT_MS, () => this.#extended.delete(verb)) });
+    this.#extended.set(verb, {
+      factor: Math.max(factor, former?.factor ?? 1),
+      timer: this.#clock.after(KEPT_MS, () => this.#extended.delete(verb)),
+    });
   }
 }

@@ -4,15 +4,24 @@ import type { HttpAnswer } from "./send-http.js";
 import type { ByteRange, StoredFile } from "./store.js";
 
 /**
- * The codes that are worth a retry whatever their status. The AWS SDKs for JavaScript and Go retry those for timeouts and throttling, and botocore also
- * BadDigest. IncompleteBody means that the upload was cut, and the S3 reference advises a retry of OperationAborted.
+ * The codes that are worth a retry whatever their status. The AWS SDKs for JavaScript and Go retry those for timeouts
+ * and throttling, and botocore also BadDigest. IncompleteBody means that the upload was cut, and the S3 reference
+ * advises a retry of OperationAborted.
  */
 const TRANSIENT_CODE =
   /^(RequestTimeout|SlowDown|Throttl|RequestThrottled|TooManyRequests|(Request|Bandwidth|)LimitExceeded|PriorRequestNotComplete|BadDigest|IncompleteBody|OperationAborted)/;
 const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/;
 const ERROR_BYTES_MAX = 16_384;
 const MESSAGE_COLUMNS_MAX = 300;
-const ENTITIES: Readonly<Record<string, string>> = { lt: "<", gt: ">", amp: "&", quot: '"', apos: "'", "#34": '"', "#39": "'" };
+const ENTITIES: Readonly<Record<string, string>> = {
+  lt: "<",
+  gt: ">",
+  amp: "&",
+  quot: '"',
+  apos: "'",
+  "#34": '"',
+  "#39": "'",
+};
 
 export class S3Refusal extends Error {
   readonly status: number;
@@ -34,26 +43,37 @@ export class S3Refusal extends Error {
     this.retryAfterMs = 1_000 * (Number(headers["retry-after"]) || 0);
   }
 
-  /** Ceph answers QuotaExceeded, and MinIO XMinioAdminBucketQuotaExceeded or XMinioStorageFull. 507 is HTTP's "Insufficient Storage". */
+  /**
+   * Ceph answers QuotaExceeded, and MinIO XMinioAdminBucketQuotaExceeded or XMinioStorageFull. 507 is HTTP's
+   * "Insufficient Storage".
+   */
   get isFull(): boolean {
     return this.status === 507 || (this.status !== 429 && /QuotaExceeded|StorageFull/.test(this.code));
   }
 
   get isDenial(): boolean {
-    return this.status === 401 || this.status === 403 || /^(ExpiredToken|InvalidToken|TokenRefreshRequired)$/.test(this.code);
+    return (
+      this.status === 401 || this.status === 403 || /^(ExpiredToken|InvalidToken|TokenRefreshRequired)$/.test(this.code)
+    );
   }
 
-  /** Like the AWS SDKs, this counts an error in an answer with status 200 as an internal error. 501 means that the service lacks a feature. */
+  /**
+   * Like the AWS SDKs, this counts an error in an answer with status 200 as an internal error. 501 means that the
+   * service lacks a feature.
+   */
   get isTransient(): boolean {
     const { status, code } = this;
-    return status < 300 || status === 408 || status === 429 || (status >= 500 && status !== 501) || TRANSIENT_CODE.test(code);
+    return (
+      status < 300 || status === 408 || status === 429 || (status >= 500 && status !== 501) || TRANSIENT_CODE.test(code)
+    );
   }
 }
 
 /** @throws S3Refusal, like the functions below */
 export function checked(answer: HttpAnswer): HttpAnswer {
   // No file that Quire writes begins like an XML document.
-  if (answer.status >= 300 || ERROR_DOCUMENT.test(answer.body.toString("utf8", 0, ERROR_BYTES_MAX))) throw new S3Refusal(answer);
+  if (answer.status >= 300 || ERROR_DOCUMENT.test(answer.body.toString("utf8", 0, ERROR_BYTES_MAX)))
+    throw new S3Refusal(answer);
   return answer;
 }
 
@@ -65,7 +85,8 @@ export function rangeOf(answer: HttpAnswer, { from, to }: ByteRange): Buffer {
   if (status !== 206) return Buffer.from(checked(answer).body.subarray(from, to));
   const [, first, size] = /^bytes (\d+)-\d+\/(\d+|\*)$/.exec(headers["content-range"] ?? "") ?? [];
   const end = size === "*" ? to : Math.min(to, Number(size));
-  if (Number(first) !== from || from + body.length < end) throw new S3Refusal(answer, `not the bytes from ${from} to ${to}`);
+  if (Number(first) !== from || from + body.length < end)
+    throw new S3Refusal(answer, `not the bytes from ${from} to ${to}`);
   return body.subarray(0, to - from);
 }
 
@@ -77,17 +98,24 @@ export function pageOf(answer: HttpAnswer): { readonly files: StoredFile[]; read
   const files = xml
     .split(/<Contents[\s>]/)
     .slice(1)
-    .map((row) => ({ key: elementOf(row, "Key"), bytes: Number(elementOf(row, "Size")), modifiedMs: Date.parse(elementOf(row, "LastModified")) }));
+    .map((row) => ({
+      key: elementOf(row, "Key"),
+      bytes: Number(elementOf(row, "Size")),
+      modifiedMs: Date.parse(elementOf(row, "LastModified")),
+    }));
   if (files.some(({ key }) => key === "")) throw new S3Refusal(answer, "a list with an object that has no key");
   return { files, token: elementOf(xml, "IsTruncated") === "false" ? "" : elementOf(xml, "NextContinuationToken") };
 }
 
 const isWholePage = (xml: string): boolean =>
-  /(<\/ListBucketResult>|<ListBucketResult[^>]*\/>)\s*$/.test(xml) && (!xml.includes("<IsTruncated>true<") || /<NextContinuationToken>[^<]/.test(xml));
+  /(<\/ListBucketResult>|<ListBucketResult[^>]*\/>)\s*$/.test(xml) &&
+  (!xml.includes("<IsTruncated>true<") || /<NextContinuationToken>[^<]/.test(xml));
 
 function elementOf(xml: string, name: string): string {
   const text = new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? "";
-  return text.replace(/&(#?\w+);/g, (entity, key: string) => (Object.hasOwn(ENTITIES, key) ? (ENTITIES[key] as string) : entity));
+  return text.replace(/&(#?\w+);/g, (entity, key: string) =>
+    Object.hasOwn(ENTITIES, key) ? (ENTITIES[key] as string) : entity,
+  );
 }
 
 const shown = (text: string): string => fitText(printable(text.replace(/\s+/g, " ").trim()), MESSAGE_COLUMNS_MAX);

@@ -36,9 +36,19 @@ class Sha256 {
 let library: Promise<typeof import("@smithy/signature-v4")> | undefined;
 
 /** The signature covers the session token and the checksum of the body, so the body needs no second hash. */
-export async function signed({ url, region }: BucketLocation, { method, path, query = {}, headers }: S3Request, credentials: Keys) {
+export async function signed(
+  { url, region }: BucketLocation,
+  { method, path, query = {}, headers }: S3Request,
+  credentials: Keys,
+) {
   library ??= import("@smithy/signature-v4");
-  const signer = new (await library).SignatureV4({ service: "s3", region, credentials, sha256: Sha256, uriEscapePath: false });
+  const signer = new (await library).SignatureV4({
+    service: "s3",
+    region,
+    credentials,
+    sha256: Sha256,
+    uriEscapePath: false,
+  });
   const { protocol, host, hostname, pathname, href } = new URL(`${url}/${path}`);
   const request = await signer.sign({
     method,
@@ -53,8 +63,9 @@ export async function signed({ url, region }: BucketLocation, { method, path, qu
 }
 
 /**
- * The service refuses a damaged upload by this header, and Object Lock requires one. Every service knows MD5, but Node.js lacks it in FIPS mode. The event
- * loop runs between the slices. `crypto.subtle` would use another thread, but copies its input first, and has no MD5.
+ * The service refuses a damaged upload by this header, and Object Lock requires one. Every service knows MD5, but
+ * Node.js lacks it in FIPS mode. The event loop runs between the slices. `crypto.subtle` would use another thread, but
+ * copies its input first, and has no MD5.
  */
 export async function checksumHeader(content: Buffer): Promise<Record<string, string>> {
   const [name, algorithm] = getFips() === 0 ? ["content-md5", "md5"] : ["x-amz-checksum-sha256", "sha256"];

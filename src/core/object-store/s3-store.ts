@@ -55,7 +55,16 @@ export class S3Store implements Store {
 
   async put(key: string, body: Buffer): Promise<void> {
     const path = this.#path(key);
-    await this.#call({ verb: "write", key, bytes: body.length, method: "PUT", path, headers: await checksumHeader(body), body, resultOf: checked });
+    await this.#call({
+      verb: "write",
+      key,
+      bytes: body.length,
+      method: "PUT",
+      path,
+      headers: await checksumHeader(body),
+      body,
+      resultOf: checked,
+    });
   }
 
   async get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined> {
@@ -68,7 +77,16 @@ export class S3Store implements Store {
       this.ignoresRanges ||= answer.status === 200 && content.length < answer.body.length;
       return content;
     };
-    return await this.#call({ verb: "read", key, bytes: range && range.to - range.from, method: "GET", path: this.#path(key), headers, into, resultOf });
+    return await this.#call({
+      verb: "read",
+      key,
+      bytes: range && range.to - range.from,
+      method: "GET",
+      path: this.#path(key),
+      headers,
+      into,
+      resultOf,
+    });
   }
 
   /** Each page has its own attempts, so that a service that throttles cannot keep a long listing from ending. */
@@ -77,7 +95,15 @@ export class S3Store implements Store {
     let token = "";
     do {
       const query: Record<string, string> = token === "" ? first : { "continuation-token": token, ...first };
-      const page = await this.#call({ verb: "list", key: folder, bytes: 0, method: "GET", path: "", query, resultOf: pageOf });
+      const page = await this.#call({
+        verb: "list",
+        key: folder,
+        bytes: 0,
+        method: "GET",
+        path: "",
+        query,
+        resultOf: pageOf,
+      });
       yield page.files.map((file) => ({ ...file, key: file.key.slice(this.#options.prefix.length) }));
       token = page.token;
     } while (token !== "");
@@ -90,8 +116,10 @@ export class S3Store implements Store {
   /** Never deletes a version: a bucket has versions so that a mistake or an intruder cannot destroy its content. */
   async delete(key: string): Promise<void> {
     // Google Cloud Storage answers 404 to the deletion of a missing object.
-    const resultOf = (answer: HttpAnswer) => !this.#isMissing(answer) && checked(answer).headers["x-amz-delete-marker"] === "true";
-    if (await this.#call({ verb: "delete", key, bytes: 0, method: "DELETE", path: this.#path(key), resultOf })) this.keepsDeletedFiles = true;
+    const resultOf = (answer: HttpAnswer) =>
+      !this.#isMissing(answer) && checked(answer).headers["x-amz-delete-marker"] === "true";
+    if (await this.#call({ verb: "delete", key, bytes: 0, method: "DELETE", path: this.#path(key), resultOf }))
+      this.keepsDeletedFiles = true;
   }
 
   #path(key: string): string {
@@ -130,7 +158,8 @@ export class S3Store implements Store {
         const refusal = thrown instanceof S3Refusal ? thrown : undefined;
         if (refusal?.isFull) throw thrown;
         const mayPass = refusal === undefined || refusal.isTransient || (refusal.isDenial && credentials.renew(keys));
-        if (!mayPass || attempt >= use.attemptsMax || (!this.#hasAnswered && attempt >= UNANSWERED_ATTEMPTS_MAX)) throw thrown;
+        if (!mayPass || attempt >= use.attemptsMax || (!this.#hasAnswered && attempt >= UNANSWERED_ATTEMPTS_MAX))
+          throw thrown;
         const askedMs = Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, use.retryDelayMsMax));
         await pause(this.#ports.clock, retryDelayMs(attempt, use, systemRandom) + askedMs, signal);
       }
@@ -142,7 +171,9 @@ export class S3Store implements Store {
     const { url, headers } = await signed(this.#options, call, keys);
     if (body !== undefined) headers["content-type"] = "application/octet-stream";
     const answer = await this.#patience.run(call.verb, call.bytes, ({ silenceMs, attemptMs }) =>
-      within(this.#ports.clock, attemptMs, outer, (signal) => this.#ports.send({ method, url, headers, body, into, silenceMs, signal })),
+      within(this.#ports.clock, attemptMs, outer, (signal) =>
+        this.#ports.send({ method, url, headers, body, into, silenceMs, signal }),
+      ),
     );
     this.#hasAnswered = true;
     return answer;
@@ -153,22 +184,36 @@ export class S3Store implements Store {
     const { words } = use;
     const { origin } = new URL(url);
     if (stopped?.aborted) return storeError(use, `${what}: ${words.program} is stopping`, cause);
-    if (cause instanceof NoCredentials) return storeError(use, `${what} without keys; ${cause.message}`, cause, "PERMISSION_DENIED");
+    if (cause instanceof NoCredentials)
+      return storeError(use, `${what} without keys; ${cause.message}`, cause, "PERMISSION_DENIED");
     if (!(cause instanceof S3Refusal)) {
       // The error for a host with several addresses has no message.
       const { message, code } = cause as NodeJS.ErrnoException;
-      return storeError(use, `${what}: ${message || code}; check that ${origin} can be reached${words.again || ` (${words.endpoint})`}`, cause);
+      return storeError(
+        use,
+        `${what}: ${message || code}; check that ${origin} can be reached${words.again || ` (${words.endpoint})`}`,
+        cause,
+      );
     }
-    if (cause.code === "NoSuchBucket") return storeError(use, `${origin} has no bucket ${bucket}; create it first`, cause, "BACKUP_NOT_FOUND");
+    if (cause.code === "NoSuchBucket")
+      return storeError(use, `${origin} has no bucket ${bucket}; create it first`, cause, "BACKUP_NOT_FOUND");
     if (cause.isFull) return storeFull(use, `${what}: ${origin} answered ${cause.message}`, cause);
     const failure = (remedy: string, reason?: QuireError["reason"]) =>
       storeError(use, `${what}: ${origin} answered ${cause.message}; ${remedy}`, cause, reason);
     if (cause.isTransient) return failure(`${use.attemptsMax} attempts have failed, so ${words.later}`);
     if (cause.code === "RequestTimeTooSkewed") return failure("set the clock of this machine");
-    if (cause.code === "InvalidObjectState") return failure("bring the file back from its archive, and give the bucket no rule that archives objects");
-    if (cause.code === "ExpiredToken") return failure("renew AWS_SESSION_TOKEN, or use a profile or a role, whose keys are refreshed", "PERMISSION_DENIED");
+    if (cause.code === "InvalidObjectState")
+      return failure("bring the file back from its archive, and give the bucket no rule that archives objects");
+    if (cause.code === "ExpiredToken")
+      return failure(
+        "renew AWS_SESSION_TOKEN, or use a profile or a role, whose keys are refreshed",
+        "PERMISSION_DENIED",
+      );
     if (cause.isDenial)
-      return failure("check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket, or the profile or role", "PERMISSION_DENIED");
+      return failure(
+        "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket, or the profile or role",
+        "PERMISSION_DENIED",
+      );
     if (cause.region !== "" && cause.region !== region)
       return failure(`the bucket is in ${cause.region}, so set ${words.region} and ${words.endpoint} to that region`);
     return failure(`check ${words.endpoint}, ${words.addressing} and the region, which is ${region} (${words.region})`);

@@ -22,10 +22,18 @@ export interface HttpAnswer {
 
 const BODY_BYTES_MAX = 2 ** 30;
 
-/** Unlike `fetch`, this does not copy an upload, and copies an answer once. It follows no redirect, and rejects a body that is cut short. */
+/**
+ * Unlike `fetch`, this does not copy an upload, and copies an answer once. It follows no redirect, and rejects a body
+ * that is cut short.
+ */
 export function sendHttp({ method, url, headers, body, into, silenceMs, signal }: HttpRequest): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https:") ? https : http).request(url, { method, headers, signal, timeout: silenceMs });
+    const request = (url.startsWith("https:") ? https : http).request(url, {
+      method,
+      headers,
+      signal,
+      timeout: silenceMs,
+    });
     const fail = (error: unknown): void => {
       reject(error);
       request.destroy();

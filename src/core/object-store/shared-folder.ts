@@ -9,7 +9,10 @@ import { type ByteRange, listAll, type Store, type StoredFile } from "./store.js
 import { BROKER_USE, storeError, type Verb, within } from "./store-use.js";
 
 export interface SharedFolderOptions {
-  /** A folder in the store that exists from the first object on. Its absence tells a bare mount point from missing objects. */
+  /**
+   * A folder in the store that exists from the first object on. Its absence tells a bare mount point from missing
+   * objects.
+   */
   readonly landmark: string;
   /** Whether the caller knows that the landmark has been created. */
   readonly holdsObjects: () => boolean;
@@ -98,7 +101,9 @@ export class SharedFolder implements Store {
       return await this.#patience.run(verb, bytes, ({ callMs }) => within(clock, callMs, stopped, inTurn));
     } catch (thrown) {
       if (thrown instanceof QuireError) throw thrown;
-      const why = stopped.aborted ? "the broker is stopping" : `${(thrown as Error).message}; check the file system of tiering.store`;
+      const why = stopped.aborted
+        ? "the broker is stopping"
+        : `${(thrown as Error).message}; check the file system of tiering.store`;
       throw storeError(BROKER_USE, `cannot ${verb} ${path.join(this.name, key)}: ${why}`, thrown);
     }
   }
@@ -113,7 +118,11 @@ export class SharedFolder implements Store {
     } catch (thrown) {
       if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") throw thrown;
       if (isExpected)
-        throw storeError(BROKER_USE, `${landmark} is missing; mount the folder of tiering.store, or create ${landmark} if its content is lost`, thrown);
+        throw storeError(
+          BROKER_USE,
+          `${landmark} is missing; mount the folder of tiering.store, or create ${landmark} if its content is lost`,
+          thrown,
+        );
     }
   }
 

@@ -1,4 +1,7 @@
-/** A backup waits out an outage. A broker gives up early, because its callers retry and its readers wait. Their errors name different settings. */
+/**
+ * A backup waits out an outage. A broker gives up early, because its callers retry and its readers wait. Their errors
+ * name different settings.
+ */
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { StoreFull } from "../../base/store-failures.js";
@@ -20,11 +23,19 @@ export interface StoreUse {
   readonly attemptsMax: number;
   readonly retryDelayMsMin: number;
   readonly retryDelayMsMax: number;
-  /** Whether a 404 without the code NoSuchKey, which a proxy without a route also sends, means that an object is missing. */
+  /**
+   * Whether a 404 without the code NoSuchKey, which a proxy without a route also sends, means that an object is
+   * missing.
+   */
   readonly trustsAny404: boolean;
   /** Replaces the reasons of all failed calls. */
   readonly reason?: QuireError["reason"];
-  readonly words: Readonly<Record<"store" | "program" | "endpoint" | "setEndpoint" | "addressing" | "region" | "again" | "later" | "makeRoom", string>>;
+  readonly words: Readonly<
+    Record<
+      "store" | "program" | "endpoint" | "setEndpoint" | "addressing" | "region" | "again" | "later" | "makeRoom",
+      string
+    >
+  >;
 }
 
 export const BACKUP_USE: StoreUse = {
@@ -76,11 +87,19 @@ export const BROKER_USE: StoreUse = {
   },
 };
 
-export const storeError = (use: StoreUse, message: string, cause?: unknown, reason: QuireError["reason"] = "BACKUP_STORE_FAILED"): QuireError =>
-  new QuireError(use.reason ?? reason, message, { cause });
+export const storeError = (
+  use: StoreUse,
+  message: string,
+  cause?: unknown,
+  reason: QuireError["reason"] = "BACKUP_STORE_FAILED",
+): QuireError => new QuireError(use.reason ?? reason, message, { cause });
 
 export const storeFull = (use: StoreUse, what: string, cause: unknown): StoreFull =>
-  new StoreFull(use.reason ?? "BACKUP_STORE_FAILED", `${what}; the store is full, so give it more space, or ${use.words.makeRoom}`, { cause });
+  new StoreFull(
+    use.reason ?? "BACKUP_STORE_FAILED",
+    `${what}; the store is full, so give it more space, or ${use.words.makeRoom}`,
+    { cause },
+  );
 
 export class NoAnswer extends Error {
   constructor(ms: number) {
@@ -89,7 +108,12 @@ export class NoAnswer extends Error {
 }
 
 /** Rejects after `ms`, or when `outer` is aborted, even if `run` ignores its signal. */
-export async function within<T>(clock: Pick<Clock, "after">, ms: number, outer: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function within<T>(
+  clock: Pick<Clock, "after">,
+  ms: number,
+  outer: AbortSignal | undefined,
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   outer?.throwIfAborted();
   const late = new AbortController();
   const timer = clock.after(ms, () => late.abort(new NoAnswer(ms)));

@@ -13,7 +13,10 @@ export interface ByteRange {
   readonly to: number;
 }
 
-/** The files of a destination. A key is a relative path with `/`. All methods throw BACKUP_STORE_FAILED or PERMISSION_DENIED, or the reason of their `StoreUse`. */
+/**
+ * The files of a destination. A key is a relative path with `/`. All methods throw BACKUP_STORE_FAILED or
+ * PERMISSION_DENIED, or the reason of their `StoreUse`.
+ */
 export interface Store {
   /** The destination as the user has named it. */
   readonly name: string;
@@ -23,7 +26,10 @@ export interface Store {
   readonly ignoresRanges?: boolean;
   /** Creates or replaces a file. It appears whole or not at all, and is durable when the call resolves. */
   put(key: string, content: Buffer): Promise<void>;
-  /** Returns undefined for a missing file, and fewer bytes if the file ends before `range.to`. The result may be a part of `into`. */
+  /**
+   * Returns undefined for a missing file, and fewer bytes if the file ends before `range.to`. The result may be a part
+   * of `into`.
+   */
   get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the files in and below a folder, in any order. Listed files may be deleted meanwhile. */
   pages(folder: string): AsyncIterable<StoredFile[]>;
@@ -36,7 +42,10 @@ export interface Store {
 /** Keys contain parts of manifests, which must not lead out of the destination. @throws QuireError BACKUP_DAMAGED */
 export function checkedKey(key: string): string {
   if (key.split("/").every((part) => /^[\w-][\w.-]*$/.test(part))) return key;
-  throw new QuireError("BACKUP_DAMAGED", `a backup names the file ${JSON.stringify(key)}, which Quire never writes; use another backup`);
+  throw new QuireError(
+    "BACKUP_DAMAGED",
+    `a backup names the file ${JSON.stringify(key)}, which Quire never writes; use another backup`,
+  );
 }
 
 export const byKey = (a: StoredFile, b: StoredFile): number => (a.key < b.key ? -1 : 1);

@@ -1,5 +1,13 @@
 import { QuireError } from "../../base/errors.js";
-import { type LogIndex, logIndex, type Offset, offset, type ReplicaId, type ReplicaSetId, type Term } from "../../base/ids.js";
+import {
+  type LogIndex,
+  logIndex,
+  type Offset,
+  offset,
+  type ReplicaId,
+  type ReplicaSetId,
+  type Term,
+} from "../../base/ids.js";
 import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
@@ -33,7 +41,10 @@ export interface AppliedStateListener {
   fail(error: Error): void;
 }
 
-/** The applied state of one replica. Applies committed entries to the state machine, and saves snapshots of it, so that the log can be cut. */
+/**
+ * The applied state of one replica. Applies committed entries to the state machine, and saves snapshots of it, so that
+ * the log can be cut.
+ */
 export class AppliedState implements Offloading {
   readonly #options: AppliedStateOptions;
   readonly #applier: Applier;
@@ -80,7 +91,9 @@ export class AppliedState implements Offloading {
   }
   get logStartOffset(): Offset {
     const { log, machine } = this.#options;
-    return log.startOffset > this.#firstBatchOffset && !machine.storedThrough?.() ? log.startOffset : (machine.logStartOffset?.() ?? offset(0));
+    return log.startOffset > this.#firstBatchOffset && !machine.storedThrough?.()
+      ? log.startOffset
+      : (machine.logStartOffset?.() ?? offset(0));
   }
   get #firstBatchOffset(): Offset {
     const { machine } = this.#options;
@@ -120,7 +133,8 @@ export class AppliedState implements Offloading {
   }
 
   /**
-   * Replaces the snapshots and the log on disk with the given snapshot. No entries are applied until `restore` is called.
+   * Replaces the snapshots and the log on disk with the given snapshot. No entries are applied until `restore` is
+   * called.
    *
    * @throws QuireError REPLICA_FAILED if the snapshot ends before the applied records. The disk is then left as it is,
    * because it may have the only copy of these records.
@@ -130,7 +144,8 @@ export class AppliedState implements Offloading {
     if (payload.nextOffset < nextOffset) {
       throw new QuireError(
         "REPLICA_FAILED",
-        `the leader's snapshot at entry ${meta.index} ends at offset ${payload.nextOffset}, but this replica has committed records up to offset ${nextOffset}: ${LOST_ENTRIES_ADVICE}`,
+        `the leader's snapshot at entry ${meta.index} ends at offset ${payload.nextOffset}, ` +
+          `but this replica has committed records up to offset ${nextOffset}: ${LOST_ENTRIES_ADVICE}`,
         { details: { index: meta.index, term: meta.term, offset: payload.nextOffset, nextOffset } },
       );
     }
@@ -150,23 +165,32 @@ export class AppliedState implements Offloading {
   }
 
   /**
-   * Waits until all tasks of `Snapshots` have ended. With `withCheckpoint`, also saves a snapshot of the present state if
-   * all applied entries are synced. The next start then need not apply them again.
+   * Waits until all tasks of `Snapshots` have ended. With `withCheckpoint`, also saves a snapshot of the present state
+   * if all applied entries are synced. The next start then need not apply them again.
    */
   async settle({ withCheckpoint }: { withCheckpoint: boolean }): Promise<void> {
     await this.#snapshots.settled();
-    if (!withCheckpoint || this.appliedIndex > this.#options.log.syncedIndex || !this.#snapshots.isNews(this.appliedIndex)) return;
+    if (
+      !withCheckpoint ||
+      this.appliedIndex > this.#options.log.syncedIndex ||
+      !this.#snapshots.isNews(this.appliedIndex)
+    )
+      return;
     this.#saveSnapshot();
     await this.#snapshots.settled();
   }
 
   #checkpointAfter(frame: Frame): void {
-    if (frame.kind === EntryKind.trim || frame.kind === EntryKind.compactionStep) this.#cutBefore(this.#firstBatchOffset);
+    if (frame.kind === EntryKind.trim || frame.kind === EntryKind.compactionStep)
+      this.#cutBefore(this.#firstBatchOffset);
     const isDue = this.#snapshots.isDue(frame.index, frame.omittedBytes ?? frame.body.length);
     if (this.#changesSoleVoter(frame) || isDue) this.#checkpoint();
   }
 
-  /** Such a change needs a snapshot. If the log is too damaged to be opened, the newest snapshot decides whether other voters can replace it. */
+  /**
+   * Such a change needs a snapshot. If the log is too damaged to be opened, the newest snapshot decides whether other
+   * voters can replace it.
+   */
   #changesSoleVoter({ kind, index }: Frame): boolean {
     if (kind !== EntryKind.configuration) return false;
     const before = this.#soleVoter;
@@ -181,7 +205,8 @@ export class AppliedState implements Offloading {
 
   #cutBefore(start: Offset): void {
     const needed = this.#options.machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
-    // A log that begins after `start` continues a store. Even its segments without records wait for their upload, because readers go from index to index.
+    // A log that begins after `start` continues a store. Even its segments without records wait for their upload,
+    // because readers go from index to index.
     this.#snapshots.cutBefore(start, logIndex(Math.min(this.appliedIndex, needed - 1)));
   }
 
@@ -193,4 +218,5 @@ export class AppliedState implements Offloading {
   }
 }
 
-const soleVoterOf = ({ voters }: Snapshot["configuration"]): ReplicaId | undefined => (voters.length === 1 ? voters[0]?.replicaId : undefined);
+const soleVoterOf = ({ voters }: Snapshot["configuration"]): ReplicaId | undefined =>
+  voters.length === 1 ? voters[0]?.replicaId : undefined;

@@ -11,7 +11,10 @@ import type { StateMachine } from "./replica-ports.js";
 
 /** The maximum size of the frames that are taken from memory at a time. */
 const CACHED_BYTES_MAX = 4 * MIB;
-/** The maximum size of one read from disk, unless a single frame is larger. Omitted bodies of record batches do not count (`StateMachine.detail`). */
+/**
+ * The maximum size of one read from disk, unless a single frame is larger. Omitted bodies of record batches do not
+ * count (`StateMachine.detail`).
+ */
 const READ_BYTES_MAX = 128 * KIB;
 
 export interface ApplierOptions {
@@ -20,7 +23,11 @@ export interface ApplierOptions {
   /** Limits the concurrent reads from disk of all replicas that share these slots. */
   readonly reads: Slots;
   /** The snapshot from which `machine` was restored. */
-  readonly restoredFrom: { readonly index: LogIndex; readonly nextOffset: Offset; readonly configuration: Configuration };
+  readonly restoredFrom: {
+    readonly index: LogIndex;
+    readonly nextOffset: Offset;
+    readonly configuration: Configuration;
+  };
   readonly applied: (frame: Frame) => void;
   /** Called after one or more entries were applied, once for all of them. */
   readonly advanced: () => void;
@@ -29,8 +36,8 @@ export interface ApplierOptions {
 
 /**
  * Applies committed entries in log order, each exactly once. Recent entries come from memory and are applied
- * immediately. Older ones are read from disk and applied in small parts, so that catching up never blocks the event loop
- * for long.
+ * immediately. Older ones are read from disk and applied in small parts, so that catching up never blocks the event
+ * loop for long.
  */
 export class Applier {
   readonly #options: ApplierOptions;
@@ -40,7 +47,10 @@ export class Applier {
   #configuration: Configuration;
   /** The log index through which entries are committed and can be applied. */
   #target: LogIndex;
-  /** Entries are being read or applied. If `#target` rises in the meantime, the additional entries are applied afterwards. */
+  /**
+   * Entries are being read or applied. If `#target` rises in the meantime, the additional entries are applied
+   * afterwards.
+   */
   #isBusy = false;
   #isPaused = false;
   #isStopped = false;
@@ -153,8 +163,14 @@ export class Applier {
   #apply(frames: readonly Frame[]): void {
     for (const frame of frames) {
       if (!this.#mayApply) return;
-      assert(frame.index === this.#appliedIndex + 1, () => `entry ${frame.index} is applied after ${this.#appliedIndex}`);
-      assert(frame.baseOffset === this.#nextOffset, () => `entry ${frame.index} begins at offset ${frame.baseOffset}; the next offset is ${this.#nextOffset}`);
+      assert(
+        frame.index === this.#appliedIndex + 1,
+        () => `entry ${frame.index} is applied after ${this.#appliedIndex}`,
+      );
+      assert(
+        frame.baseOffset === this.#nextOffset,
+        () => `entry ${frame.index} begins at offset ${frame.baseOffset}; the next offset is ${this.#nextOffset}`,
+      );
       try {
         if (frame.kind === EntryKind.configuration) this.#configuration = decodeConfiguration(frame.body);
         this.#options.machine.apply(frame);

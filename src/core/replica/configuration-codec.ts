@@ -40,7 +40,8 @@ const setToJson = (set: QuorumSet): QuorumSetJson => ({ voters: set.voters.map(m
  */
 function setFromJson(json: QuorumSetJson): QuorumSet {
   const voters = membersFromJson(json.voters);
-  if (typeof json.w !== "number" || typeof json.r !== "number") throw new QuireError("LOG_CORRUPT", "a configuration entry lacks the size of a quorum");
+  if (typeof json.w !== "number" || typeof json.r !== "number")
+    throw new QuireError("LOG_CORRUPT", "a configuration entry lacks the size of a quorum");
   const problem = voters.length === 0 ? undefined : quorumProblem({ n: voters.length, w: json.w, r: json.r });
   if (problem !== undefined) throw new QuireError("LOG_CORRUPT", `a configuration entry is unsafe: ${problem}`);
   return { voters, w: json.w, r: json.r };
@@ -57,7 +58,10 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   return Buffer.from(JSON.stringify(json));
 }
 
-/** @throws QuireError LOG_CORRUPT if the bytes are not a valid configuration, or have a version that this build does not know */
+/**
+ * @throws QuireError LOG_CORRUPT if the bytes are not a valid configuration, or have a version that this build does not
+ *   know
+ */
 export function decodeConfiguration(body: Buffer): Configuration {
   let json: ConfigurationJson;
   try {
@@ -66,10 +70,14 @@ export function decodeConfiguration(body: Buffer): Configuration {
     throw new QuireError("LOG_CORRUPT", "a configuration entry is not readable", { cause });
   }
   if (json?.v !== 1) {
-    throw new QuireError("LOG_CORRUPT", `a configuration entry has version ${typeof json?.v === "number" ? json.v : "none"}; this build reads version 1`);
+    throw new QuireError(
+      "LOG_CORRUPT",
+      `a configuration entry has version ${typeof json?.v === "number" ? json.v : "none"}; this build reads version 1`,
+    );
   }
   const { basis } = json;
-  if (basis !== undefined && !Number.isSafeInteger(basis)) throw new QuireError("LOG_CORRUPT", "a configuration entry has a basis that is not a whole number");
+  if (basis !== undefined && !Number.isSafeInteger(basis))
+    throw new QuireError("LOG_CORRUPT", "a configuration entry has a basis that is not a whole number");
   return {
     ...setFromJson(json),
     learners: membersFromJson(json.learners),

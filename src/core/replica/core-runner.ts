@@ -3,7 +3,17 @@ import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { offset, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Core } from "../consensus/core.js";
-import type { Effect, Entry, Event, HardState, LogPosition, Member, Message, RequestId, SnapshotMeta } from "../consensus/types.js";
+import type {
+  Effect,
+  Entry,
+  Event,
+  HardState,
+  LogPosition,
+  Member,
+  Message,
+  RequestId,
+  SnapshotMeta,
+} from "../consensus/types.js";
 import type { Frame } from "../storage/log.js";
 import { AppliedState, type AppliedStateListener, type AppliedStateOptions } from "./applied-state.js";
 import { type FrameOptions, framesOf } from "./frames.js";
@@ -20,7 +30,10 @@ export interface CoreRunnerOptions extends AppliedStateOptions {
   readonly replicaId: ReplicaId;
   readonly core: Core<Payload>;
   readonly peers: Peers;
-  /** Limits the memory for replication. All partition replicas of this broker share one budget, and the cluster metadata has its own. */
+  /**
+   * Limits the memory for replication. All partition replicas of this broker share one budget, and the cluster metadata
+   * has its own.
+   */
   readonly budget: ReplicationBudget;
   readonly delays: ReplicationDelays;
   readonly frames: FrameOptions;
@@ -45,8 +58,9 @@ export interface CoreRunnerListener {
 }
 
 /**
- * Passes events to the consensus core of one replica, and carries out the effects in order. Sends only the messages that
- * the core requests, and reports `hard-state-saved` only after term and vote are on disk. Safety rule 2 depends on both.
+ * Passes events to the consensus core of one replica, and carries out the effects in order. Sends only the messages
+ * that the core requests, and reports `hard-state-saved` only after term and vote are on disk. Safety rule 2 depends on
+ * both.
  */
 export class CoreRunner implements AppliedStateListener {
   readonly state: AppliedState;
@@ -114,7 +128,10 @@ export class CoreRunner implements AppliedStateListener {
     this.#replicator.updateBudget();
   }
 
-  /** Waits until the writes of term, vote and snapshots have ended. With `withCheckpoint`, these may include a last snapshot of the state. */
+  /**
+   * Waits until the writes of term, vote and snapshots have ended. With `withCheckpoint`, these may include a last
+   * snapshot of the state.
+   */
   async settle({ withCheckpoint }: { withCheckpoint: boolean }): Promise<void> {
     await Promise.all([this.#savingHardState, this.state.settle({ withCheckpoint })]);
   }
@@ -180,7 +197,8 @@ export class CoreRunner implements AppliedStateListener {
         return;
       case "read-failed":
         if (effect.isOverdue) pending.readFailed(effect.id, readOverdue());
-        else pending.readFailed(effect.id, this.#options.core.role === "leader" ? tooManyReads() : notLeader(this.leader));
+        else
+          pending.readFailed(effect.id, this.#options.core.role === "leader" ? tooManyReads() : notLeader(this.leader));
         return;
       case "transfer-ended":
         pending.transferEnded(effect.id, effect.done);
@@ -209,12 +227,17 @@ export class CoreRunner implements AppliedStateListener {
     );
   }
 
-  /** Runs a change to the log. If it fails, for example because the log is damaged, stops the replica. Returns whether the replica still runs. */
+  /**
+   * Runs a change to the log. If it fails, for example because the log is damaged, stops the replica. Returns whether
+   * the replica still runs.
+   */
   #changeLog(change: () => void): boolean {
     try {
       change();
     } catch (error) {
-      this.#listener.fail(error as Error, { isLogDamaged: error instanceof QuireError && error.reason === "LOG_CORRUPT" });
+      this.#listener.fail(error as Error, {
+        isLogDamaged: error instanceof QuireError && error.reason === "LOG_CORRUPT",
+      });
     }
     return !this.#isStopped;
   }

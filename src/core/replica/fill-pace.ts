@@ -8,15 +8,16 @@ const WAIT_MS_MAX = 500;
 /** Unused allowance is kept for this time. Timers fire late, and the rate would otherwise stay below the throttle. */
 const SAVED_MS_MAX = 50;
 /**
- * Without a throttle, the lowest rate is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN`. The growth of the logs
- * is sent in addition. However late batches are, the pace thus lets learners fill more than three times as fast as producers write.
+ * Without a throttle, the lowest rate is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second ×
+ * `WRITTEN_TIMES_MIN`. The growth of the logs is sent in addition. However late batches are, the pace thus lets
+ * learners fill more than three times as fast as producers write.
  */
 const BYTES_PER_SECOND_MIN = 40 * MIB;
 const WRITTEN_TIMES_MIN = 2.3;
 
 /**
- * Limits the reads from disk with which this broker fills learners: to the operator's throttle or, without one, to a rate that yields to producers. All replica
- * sets share the limit, in the order in which they ask.
+ * Limits the reads from disk with which this broker fills learners: to the operator's throttle or, without one, to a
+ * rate that yields to producers. All replica sets share the limit, in the order in which they ask.
  */
 export class FillPace {
   readonly #clock: Pick<Clock, "monotonicMs" | "after">;
@@ -32,7 +33,9 @@ export class FillPace {
   constructor(clock: Pick<Clock, "monotonicMs" | "after">, throttle: () => number) {
     this.#clock = clock;
     this.#throttle = throttle;
-    this.#yielding = new YieldingRate(clock, (committed) => Math.max(BYTES_PER_SECOND_MIN, committed * WRITTEN_TIMES_MIN));
+    this.#yielding = new YieldingRate(clock, (committed) =>
+      Math.max(BYTES_PER_SECOND_MIN, committed * WRITTEN_TIMES_MIN),
+    );
   }
 
   get isLimited(): boolean {
@@ -56,7 +59,8 @@ export class FillPace {
     this.#debtBytes += bytes;
     this.#yielding.read(bytes);
     if (bytes >= 0 || this.#timer === undefined) return;
-    // The wait was computed with the returned bytes. If it continued, a small partition would take as long as a full read.
+    // The wait was computed with the returned bytes. If it continued, a small partition would take as long as a full
+    // read.
     this.#timer.cancel();
     this.#timer = undefined;
     this.#serve();
@@ -88,7 +92,9 @@ export class FillPace {
   #waitMs(): number {
     const bytesPerMs = this.#bytesPerSecond() / 1_000;
     const nowMs = this.#clock.monotonicMs();
-    this.#debtBytes = Number.isFinite(bytesPerMs) ? Math.max(this.#debtBytes - (nowMs - this.#updatedMs) * bytesPerMs, -SAVED_MS_MAX * bytesPerMs) : 0;
+    this.#debtBytes = Number.isFinite(bytesPerMs)
+      ? Math.max(this.#debtBytes - (nowMs - this.#updatedMs) * bytesPerMs, -SAVED_MS_MAX * bytesPerMs)
+      : 0;
     this.#updatedMs = nowMs;
     return this.#debtBytes <= 0 ? 0 : this.#debtBytes / bytesPerMs;
   }

@@ -18,11 +18,13 @@ export interface FrameOptions {
 const EMPTY = Buffer.alloc(0);
 
 const isFrame = (payload: Payload | null): payload is Frame => payload !== null && "index" in payload;
-const isProposal = (payload: Payload | null): payload is Proposal => payload !== null && "kind" in payload && !("index" in payload);
+const isProposal = (payload: Payload | null): payload is Proposal =>
+  payload !== null && "kind" in payload && !("index" in payload);
 
 /** Ends the message of an error for two replicas that disagree about committed entries. */
 export const LOST_ENTRIES_ADVICE =
-  "one of the two disks has lost synced entries, for example because it was replaced with an old copy; compare the replicas, and empty the data folder of the broker whose disk has lost entries";
+  "one of the two disks has lost synced entries, for example because it was replaced with an old copy; " +
+  "compare the replicas, and empty the data folder of the broker whose disk has lost entries";
 
 /** Returns the frames of entries that are appended together. The first frame begins at `nextOffset`. */
 export function framesOf(entries: readonly Entry<Payload>[], nextOffset: Offset, options: FrameOptions): Frame[] {
@@ -47,13 +49,21 @@ function checkOffset(frame: Frame, nextOffset: Offset): Frame {
   if (baseOffset === nextOffset) return frame;
   throw new QuireError(
     "REPLICA_FAILED",
-    `entry ${index} of term ${term} begins at offset ${baseOffset} in the leader's log, but the next offset of this log is ${nextOffset}: ${LOST_ENTRIES_ADVICE}`,
+    `entry ${index} of term ${term} begins at offset ${baseOffset} in the leader's log, ` +
+      `but the next offset of this log is ${nextOffset}: ${LOST_ENTRIES_ADVICE}`,
     { details: { index, term, offset: baseOffset, nextOffset } },
   );
 }
 
-/** Creates the frame of a new entry. A leader assigns the offset only here, because the offset depends on the preceding entries. */
-function newFrame({ index, term, kind, payload, configuration }: Entry<Payload>, baseOffset: Offset, { featureLevel, time }: FrameOptions): Frame {
+/**
+ * Creates the frame of a new entry. A leader assigns the offset only here, because the offset depends on the preceding
+ * entries.
+ */
+function newFrame(
+  { index, term, kind, payload, configuration }: Entry<Payload>,
+  baseOffset: Offset,
+  { featureLevel, time }: FrameOptions,
+): Frame {
   const proposal = isProposal(payload) ? payload : undefined;
   const body = configuration === undefined ? (proposal?.body ?? EMPTY) : encodeConfiguration(configuration);
   const batch = proposal?.batch ?? plainHeader(body);

@@ -3,7 +3,10 @@ import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
 
 type Records = Map<ReplicaSetId, ReplicaRecord>;
 
-/** The replicas on this broker's disk. The list is kept in memory, because a starting broker looks up thousands of replicas. */
+/**
+ * The replicas on this broker's disk. The list is kept in memory, because a starting broker looks up thousands of
+ * replicas.
+ */
 export class KnownReplicas {
   readonly #store: Pick<ReplicaStore, "replicas">;
   #loading: Promise<Records> | undefined;

@@ -19,9 +19,13 @@ export interface ClaimsOf {
  * report. A sleeping follower gets no heartbeats, so it cannot notice the resignation by itself. Followers that get
  * ticks notice it when the heartbeats stop.
  */
-export function orphansOf(replicas: ReadonlyMap<ReplicaSetId, LocalReplica>, { broker, claims, isComplete }: ClaimsOf): Set<LocalReplica> {
+export function orphansOf(
+  replicas: ReadonlyMap<ReplicaSetId, LocalReplica>,
+  { broker, claims, isComplete }: ClaimsOf,
+): Set<LocalReplica> {
   const orphans = new Set<LocalReplica>();
-  if (isComplete) for (const replica of replicas.values()) if (isSleepingFollowerOf(replica, broker)) orphans.add(replica);
+  if (isComplete)
+    for (const replica of replicas.values()) if (isSleepingFollowerOf(replica, broker)) orphans.add(replica);
   for (const { replicaSetId, leads } of claims) {
     const replica = replicas.get(replicaSetId);
     if (replica === undefined) continue;

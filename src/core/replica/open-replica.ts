@@ -18,11 +18,17 @@ import { type CutPolicy, usableSnapshots } from "./snapshot-plan.js";
 import { installingKey } from "./snapshots.js";
 
 const LOG_BEGINNING: LogPosition = { index: logIndex(0), term: term(0) };
-/** The maximum size of one read in the search for configurations, unless a single frame is larger. Omitted bodies of record batches do not count. */
+/**
+ * The maximum size of one read in the search for configurations, unless a single frame is larger. Omitted bodies of
+ * record batches do not count.
+ */
 const READ_BYTES_MAX = 128 * KIB;
 
 export interface LogFactory {
-  /** Opens the log of a replica, or creates it if it does not exist. If the replica is not new, the created log is in doubt. */
+  /**
+   * Opens the log of a replica, or creates it if it does not exist. If the replica is not new, the created log is in
+   * doubt.
+   */
   open(record: ReplicaRecord, settings: LogSettings, callbacks: LogCallbacks): Promise<Log>;
   /** Moves a closed log to another folder, and returns that folder. */
   setAside(record: ReplicaRecord): Promise<string>;
@@ -31,7 +37,10 @@ export interface LogFactory {
 
 export interface OpenOptions {
   readonly spec: ReplicaSpec;
-  /** The replica of set `spec.replicaSetId` that this broker has on disk, if any. Its id may differ from `spec.replicaId`. */
+  /**
+   * The replica of set `spec.replicaSetId` that this broker has on disk, if any. Its id may differ from
+   * `spec.replicaId`.
+   */
   readonly known: ReplicaRecord | undefined;
   /** The replica that should become the first leader of a new replica set. */
   readonly preferredLeader: ReplicaId | undefined;
@@ -52,8 +61,8 @@ export interface OpenOptions {
 /**
  * Opens a replica, or creates it. Its state begins with the newest snapshot that matches the log. Later entries are
  * applied after they are known to be committed; before that, they are read only for their configurations. If damage
- * prevents the opening or a read of the log, and there may be other voters, the log is set aside, and the replica begins
- * again without entries.
+ * prevents the opening or a read of the log, and there may be other voters, the log is set aside, and the replica
+ * begins again without entries.
  */
 export async function openReplica(options: OpenOptions): Promise<LocalReplica> {
   await deleteFormer(options);
@@ -62,7 +71,8 @@ export async function openReplica(options: OpenOptions): Promise<LocalReplica> {
   try {
     return await openLog(options, (found) => damage.push(found));
   } catch (error) {
-    // The log of a sole replica is not set aside: no other replica has its entries, and another attempt may be able to read them.
+    // The log of a sole replica is not set aside: no other replica has its entries, and another attempt may be able to
+    // read them.
     if (!damage.includes(error as QuireError) || !(await mayHaveOtherVoters(options))) throw error;
   }
   await setAside(options, options.spec);
@@ -73,11 +83,15 @@ export async function openReplica(options: OpenOptions): Promise<LocalReplica> {
  * Moves a damaged log to another folder, where an operator can inspect it. The replica then begins again without
  * entries. It is in doubt until the other replicas have shown what its log lacks (safety rule 10).
  */
-export async function setAside({ logs, logger }: Pick<OpenOptions, "logs" | "logger">, { replicaSetId, replicaId }: ReplicaRecord): Promise<void> {
+export async function setAside(
+  { logs, logger }: Pick<OpenOptions, "logs" | "logger">,
+  { replicaSetId, replicaId }: ReplicaRecord,
+): Promise<void> {
   const aside = await logs.setAside({ replicaSetId, replicaId });
   logger.error(
     { replicaSetId, replicaId, aside },
-    "a damaged log was moved to another folder, and the replica gets its entries from the other replicas; delete that folder when you no longer need it",
+    "a damaged log was moved to another folder, and the replica gets its entries from the other replicas; " +
+      "delete that folder when you no longer need it",
   );
 }
 
@@ -114,7 +128,8 @@ async function openLog(options: OpenOptions, foundDamage: (error: QuireError) =>
   try {
     replica = await createReplica(log, options);
   } catch (error) {
-    // The caller may open the log again, which is possible only after it is closed. An error of `close` is ignored, because the first error says more.
+    // The caller may open the log again, which is possible only after it is closed. An error of `close` is ignored,
+    // because the first error says more.
     await log.close().catch(() => undefined);
     throw error;
   }
@@ -186,7 +201,10 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
  *
  * @throws QuireError LOG_CORRUPT if no snapshot matches the log, although the log is not known to be damaged
  */
-async function startingSnapshots({ spec, store, machine, logger }: OpenOptions, log: Log): Promise<readonly [Snapshot, ...Snapshot[]]> {
+async function startingSnapshots(
+  { spec, store, machine, logger }: OpenOptions,
+  log: Log,
+): Promise<readonly [Snapshot, ...Snapshot[]]> {
   const { replicaSetId, replicaId } = spec;
   const saved = await store.snapshots(replicaSetId, (snapshot) => usableSnapshots([snapshot], log).length > 0);
   const [newest, ...older] = usableSnapshots(saved, log);
@@ -194,10 +212,15 @@ async function startingSnapshots({ spec, store, machine, logger }: OpenOptions, 
   if (log.doubt?.kind !== "damaged") {
     throw new QuireError(
       "LOG_CORRUPT",
-      `replica ${replicaId} of set ${replicaSetId} has no snapshot between log indexes ${log.logStart.index} and ${log.lastIndex}; remove this broker's data folder and restart the broker, which then gets its data from the other brokers`,
+      `replica ${replicaId} of set ${replicaSetId} has no snapshot between log indexes ` +
+        `${log.logStart.index} and ${log.lastIndex}; ` +
+        "remove this broker's data folder and restart the broker, which then gets its data from the other brokers",
     );
   }
-  logger.error({ replicaSetId, replicaId, doubt: log.doubt }, "a log is lost, and the replica gets its entries from the other replicas");
+  logger.error(
+    { replicaSetId, replicaId, doubt: log.doubt },
+    "a log is lost, and the replica gets its entries from the other replicas",
+  );
   const initial = initialSnapshot(spec, machine);
   // The snapshot is saved first, because a log must never be without one. After a crash between the two steps, the next
   // start repeats them if the snapshot does not match the log.
@@ -214,11 +237,17 @@ const initialSnapshot = (spec: ReplicaSpec, machine: StateMachine): Snapshot => 
   state: machine.blank(),
 });
 
-/** Deletes this broker's former replica of the same set, if there is one with another id. Ids are never used again, so no replica needs the former log. */
+/**
+ * Deletes this broker's former replica of the same set, if there is one with another id. Ids are never used again, so
+ * no replica needs the former log.
+ */
 async function deleteFormer({ spec, known, store, logs, logger }: OpenOptions): Promise<void> {
   const { replicaSetId, replicaId } = spec;
   if (known === undefined || known.replicaId === replicaId) return;
-  logger.info({ replicaSetId, former: known.replicaId, replicaId }, "a replica of this broker was replaced; its former log is deleted");
+  logger.info(
+    { replicaSetId, former: known.replicaId, replicaId },
+    "a replica of this broker was replaced; its former log is deleted",
+  );
   await logs.delete(known);
   await store.removeReplica(replicaSetId);
 }
@@ -230,7 +259,10 @@ async function createIfAbsent({ spec, known, store, machine }: OpenOptions): Pro
   const start = { index: logIndex(seed.index), term: term(seed.term), nextOffset: offset(seed.nextOffset) };
   // With this mark, `finishInstallation` moves the start of the log, also after a crash.
   await store.put(installingKey(replicaSetId), Buffer.from(JSON.stringify(start)));
-  await store.createReplica({ replicaSetId, replicaId }, { ...start, configuration: spec.initial, state: inflateSync(Buffer.from(seed.state, "base64")) });
+  await store.createReplica(
+    { replicaSetId, replicaId },
+    { ...start, configuration: spec.initial, state: inflateSync(Buffer.from(seed.state, "base64")) },
+  );
 }
 
 /**
@@ -245,18 +277,24 @@ export async function finishInstallation(
   const mark = await store.get(installingKey(spec.replicaSetId));
   if (mark === undefined || mark.length === 0) return;
   const start = JSON.parse(mark.toString()) as Snapshot;
-  const isSaved = (await store.snapshots(spec.replicaSetId, () => false)).some((snapshot) => snapshot.index === start.index && snapshot.term === start.term);
+  const isSaved = (await store.snapshots(spec.replicaSetId, () => false)).some(
+    (snapshot) => snapshot.index === start.index && snapshot.term === start.term,
+  );
   if (isSaved) await log.reset({ index: start.index, term: start.term }, start.nextOffset);
   await store.put(installingKey(spec.replicaSetId), Buffer.alloc(0));
 }
 
-async function configurationsAfter(log: Log, after: LogIndex): Promise<{ index: LogIndex; configuration: Configuration }[]> {
+async function configurationsAfter(
+  log: Log,
+  after: LogIndex,
+): Promise<{ index: LogIndex; configuration: Configuration }[]> {
   const found: { index: LogIndex; configuration: Configuration }[] = [];
   let next = indexPlus(after, 1);
   while (next <= log.lastIndex) {
     const frames = await log.read(next, log.lastIndex, READ_BYTES_MAX, "outline");
     for (const frame of frames) {
-      if (frame.kind === EntryKind.configuration) found.push({ index: frame.index, configuration: decodeConfiguration(frame.body) });
+      if (frame.kind === EntryKind.configuration)
+        found.push({ index: frame.index, configuration: decodeConfiguration(frame.body) });
     }
     assert(frames.length > 0, "reading an entry of the log returns it");
     next = indexPlus(next, frames.length);

@@ -20,11 +20,20 @@ interface Transfer {
 
 type Request = ProposalRequest | Read | Transfer;
 
-/** The requests of a replica that have no answer yet. A proposal whose entry is in the log waits in `WaitingProposals` instead. */
+/**
+ * The requests of a replica that have no answer yet. A proposal whose entry is in the log waits in `WaitingProposals`
+ * instead.
+ */
 export class PendingRequests {
-  /** The newest request. The core answers nearly every request before the next one arrives, so `#older` is rarely needed. */
+  /**
+   * The newest request. The core answers nearly every request before the next one arrives, so `#older` is rarely
+   * needed.
+   */
   #newest: { readonly id: RequestId; readonly request: Request } | undefined;
-  /** The older requests. The map is created when it is needed, because most of a broker's thousands of replicas get no requests at all. */
+  /**
+   * The older requests. The map is created when it is needed, because most of a broker's thousands of replicas get no
+   * requests at all.
+   */
   #older: Map<RequestId, Request> | undefined;
   /** Confirmed reads whose read point is not applied yet, in the order of their read points. */
   readonly #unapplied: { index: LogIndex; read: Read }[] = [];

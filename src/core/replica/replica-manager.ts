@@ -12,7 +12,15 @@ import { KnownReplicas } from "./known-replicas.js";
 import { type LeadershipClaim, orphansOf } from "./leadership-claims.js";
 import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
 import type { LocalReplica } from "./replica.js";
-import { EntryKind, type Peers, type Replica, type ReplicaEnvelope, type ReplicaManager, type ReplicaSpec, type StateMachine } from "./replica-ports.js";
+import {
+  EntryKind,
+  type Peers,
+  type Replica,
+  type ReplicaEnvelope,
+  type ReplicaManager,
+  type ReplicaSpec,
+  type StateMachine,
+} from "./replica-ports.js";
 import { ReplicaTicker } from "./replica-ticker.js";
 import { ReplicationBudget } from "./replication-budget.js";
 import { ReplicationDelays } from "./replication-delays.js";
@@ -27,32 +35,47 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as used. */
+  /**
+   * Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as
+   * used.
+   */
   readonly takesRecords: (bytes: number) => boolean;
   /** Returns the throttle for filling the learners of partitions; 0 if there is none. */
   readonly fillBytesPerSecond?: () => number;
   readonly tickMs: number;
   readonly core: Omit<CoreOptions, "random">;
   readonly machineFor: (replicaSetId: ReplicaSetId) => { machine: StateMachine; cutPolicy: CutPolicy };
-  /** Called when the role, term, leader or `serving` of a replica may have changed, and when the replica is `current` for the first time. */
+  /**
+   * Called when the role, term, leader or `serving` of a replica may have changed, and when the replica is `current`
+   * for the first time.
+   */
   readonly leadershipChanged: (replica: Replica) => void;
 }
 
 const STOPS_MAX = 16;
 
-/** Manages all replicas of this broker: opens, ticks, stops and removes them, and passes them the events of the links to other brokers. */
+/**
+ * Manages all replicas of this broker: opens, ticks, stops and removes them, and passes them the events of the links to
+ * other brokers.
+ */
 export class LocalReplicaManager implements ReplicaManager {
   readonly #options: ReplicaManagerOptions;
   readonly #core: CoreOptions;
   readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
-  /** The last task of each replica set. The tasks of one set run one after the other, because its log must not be opened while it is being removed. */
+  /**
+   * The last task of each replica set. The tasks of one set run one after the other, because its log must not be opened
+   * while it is being removed.
+   */
   readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
   /**
-   * The pre-vote for the first term of each replica set that is being opened. Brokers create their replicas at about the same time, and the first candidate
-   * would otherwise often have to wait for its next attempt.
+   * The pre-vote for the first term of each replica set that is being opened. Brokers create their replicas at about
+   * the same time, and the first candidate would otherwise often have to wait for its next attempt.
    */
   readonly #earlyPreVotes = new Map<ReplicaSetId, { readonly from: NodeId; readonly envelope: ReplicaEnvelope }>();
-  /** The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is opened again later. */
+  /**
+   * The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is
+   * opened again later.
+   */
   readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
   readonly #down = new Set<NodeId>();
   readonly #ticker: ReplicaTicker;
@@ -69,7 +92,10 @@ export class LocalReplicaManager implements ReplicaManager {
     this.#core = { ...core, random: (bound) => random.below(bound) };
     this.#ticker = new ReplicaTicker(clock, tickMs);
     this.#known = new KnownReplicas(store);
-    this.#budget = new ReplicationBudget(core.inflightBytesMax, options.fillBytesPerSecond && new FillPace(clock, options.fillBytesPerSecond));
+    this.#budget = new ReplicationBudget(
+      core.inflightBytesMax,
+      options.fillBytesPerSecond && new FillPace(clock, options.fillBytesPerSecond),
+    );
     this.#delays = new ReplicationDelays(options);
     this.#electionsWon = options.metrics.counter("quire_elections_won_total", {});
     this.#failures = options.metrics.counter("quire_replicas_failed_total", {});
@@ -96,7 +122,8 @@ export class LocalReplicaManager implements ReplicaManager {
   start(spec: ReplicaSpec): Promise<LocalReplica> {
     this.update(spec.replicaSetId, spec.logSettings);
     const running = this.#replicas.get(spec.replicaSetId);
-    if (running !== undefined && running.replicaId === spec.replicaId && !this.#tasks.has(spec.replicaSetId)) return Promise.resolve(running);
+    if (running !== undefined && running.replicaId === spec.replicaId && !this.#tasks.has(spec.replicaSetId))
+      return Promise.resolve(running);
     return this.#enqueue(spec.replicaSetId, () => this.#open(spec));
   }
 
@@ -111,8 +138,9 @@ export class LocalReplicaManager implements ReplicaManager {
   }
 
   /**
-   * Passes a message from another broker to the replica that it is addressed to. Drops the message if that replica is not
-   * open on this broker (except a first pre-vote while it opens), or if the disk has no room for the records in the message.
+   * Passes a message from another broker to the replica that it is addressed to. Drops the message if that replica is
+   * not open on this broker (except a first pre-vote while it opens), or if the disk has no room for the records in the
+   * message.
    */
   receive(from: NodeId, envelope: ReplicaEnvelope): void {
     const replica = this.#replicas.get(envelope.replicaSetId);
@@ -123,8 +151,8 @@ export class LocalReplicaManager implements ReplicaManager {
     // disk to its peers separately, and the leader sends the entries again when there is room.
     if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
     replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message: envelope.message });
-    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life. After a late heartbeat, a follower
-    // would sleep although its leader is gone.
+    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life.
+    // After a late heartbeat, a follower would sleep although its leader is gone.
     if (this.#down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
   }
 
@@ -157,7 +185,10 @@ export class LocalReplicaManager implements ReplicaManager {
     }
   }
 
-  /** Stops all replicas, several at a time. If some fail to stop, the others are still stopped, and the first error is thrown at the end. */
+  /**
+   * Stops all replicas, several at a time. If some fail to stop, the others are still stopped, and the first error is
+   * thrown at the end.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#ticker.stop();
@@ -166,7 +197,8 @@ export class LocalReplicaManager implements ReplicaManager {
     const replicas = [...this.#replicas.values()];
     const errors: unknown[] = [];
     const workers = Array.from({ length: STOPS_MAX }, async () => {
-      for (let replica = replicas.pop(); replica !== undefined; replica = replicas.pop()) await replica.stop().catch((error) => errors.push(error));
+      for (let replica = replicas.pop(); replica !== undefined; replica = replicas.pop())
+        await replica.stop().catch((error) => errors.push(error));
     });
     await Promise.all(workers);
     this.#replicas.clear();
@@ -175,7 +207,8 @@ export class LocalReplicaManager implements ReplicaManager {
 
   #holdPreVote(from: NodeId, envelope: ReplicaEnvelope): void {
     const { replicaSetId, message } = envelope;
-    if (message.kind === "pre-vote" && message.term === 1 && this.#tasks.has(replicaSetId)) this.#earlyPreVotes.set(replicaSetId, { from, envelope });
+    if (message.kind === "pre-vote" && message.term === 1 && this.#tasks.has(replicaSetId))
+      this.#earlyPreVotes.set(replicaSetId, { from, envelope });
   }
 
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
@@ -198,7 +231,11 @@ export class LocalReplicaManager implements ReplicaManager {
     const { logger, logs, store } = this.#options;
     const replica = this.#forget(id);
     // The data is deleted even if the replica does not stop cleanly.
-    await replica?.stop().catch((error: unknown) => logger.warn({ replicaSetId: id, error }, "a replica to be removed did not stop cleanly"));
+    await replica
+      ?.stop()
+      .catch((error: unknown) =>
+        logger.warn({ replicaSetId: id, error }, "a replica to be removed did not stop cleanly"),
+      );
     const record = await this.#known.get(id);
     if (record === undefined) return;
     await logs.delete(record);
@@ -270,8 +307,9 @@ export class LocalReplicaManager implements ReplicaManager {
   }
 
   /**
-   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep while the broker of one is down, and
-   * would accept a transfer to that member. `#down` does not suffice here, because it lacks the brokers that have never connected to this process.
+   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep
+   * while the broker of one is down, and would accept a transfer to that member. `#down` does not suffice here, because
+   * it lacks the brokers that have never connected to this process.
    */
   #reportDownMembers(replica: Replica): void {
     const { self, peers } = this.#options;
@@ -314,7 +352,8 @@ function newRecordBytes({ log }: LocalReplica, { message }: ReplicaEnvelope): nu
   if (message.kind !== "append") return 0;
   let bytes = 0;
   for (const { kind, index, payload } of message.entries) {
-    if (kind === EntryKind.records && index > log.lastIndex && payload !== null && "body" in payload) bytes += payload.body.length;
+    if (kind === EntryKind.records && index > log.lastIndex && payload !== null && "body" in payload)
+      bytes += payload.body.length;
   }
   return bytes;
 }
@@ -322,7 +361,12 @@ function newRecordBytes({ log }: LocalReplica, { message }: ReplicaEnvelope): nu
 const hasMemberOn = (replica: LocalReplica, nodeId: NodeId): boolean => {
   const { voters, learners, incoming } = replica.configuration;
   const isThere = (member: { nodeId: NodeId }): boolean => member.nodeId === nodeId;
-  return voters.some(isThere) || learners.some(isThere) || (incoming?.voters.some(isThere) ?? false) || replica.leader?.nodeId === nodeId;
+  return (
+    voters.some(isThere) ||
+    learners.some(isThere) ||
+    (incoming?.voters.some(isThere) ?? false) ||
+    replica.leader?.nodeId === nodeId
+  );
 };
 
 /**
@@ -333,7 +377,8 @@ function refuseOlder({ replicaSetId, replicaId }: ReplicaSpec, known: ReplicaRec
   if (known === undefined || known.replicaId <= replicaId) return;
   throw new QuireError(
     "CONFLICT",
-    `replica ${known.replicaId} of set ${replicaSetId} is on this disk; replica ${replicaId} is older and is not created again`,
+    `replica ${known.replicaId} of set ${replicaSetId} is on this disk; ` +
+      `replica ${replicaId} is older and is not created again`,
     { details: { replicaSetId, replicaId, known: known.replicaId } },
   );
 }

@@ -8,7 +8,16 @@ import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "..
 import type { BodyFormatCode } from "../../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.js";
 import type { Seed } from "../../base/topics/stored-topics.js";
-import type { Configuration, EntryKindCode, Member, MemberProgress, Message, QuorumSet, Role, SnapshotMeta } from "../consensus/types.js";
+import type {
+  Configuration,
+  EntryKindCode,
+  Member,
+  MemberProgress,
+  Message,
+  QuorumSet,
+  Role,
+  SnapshotMeta,
+} from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";
 
@@ -40,11 +49,17 @@ export interface ProposeOptions {
   readonly isFollowed?: boolean;
 }
 export interface Committed extends Placed {
-  /** The number of voters that were known to have the entry on disk when it was applied. 0 if this replica had lost its leadership by then. */
+  /**
+   * The number of voters that were known to have the entry on disk when it was applied. 0 if this replica had lost its
+   * leadership by then.
+   */
   readonly replicasOnDisk: number;
 }
 
-/** Builds the state of a replica from its committed entries. Must be deterministic, because all replicas must reach the same state from the same entries. */
+/**
+ * Builds the state of a replica from its committed entries. Must be deterministic, because all replicas must reach the
+ * same state from the same entries.
+ */
 export interface StateMachine {
   /** `outline` if `apply` does not need the bodies of record batches, otherwise `whole`. */
   readonly detail: ReadDetail;
@@ -55,11 +70,19 @@ export interface StateMachine {
   blank(): Buffer;
   /** Replaces the state with that of a snapshot. */
   restore(state: Buffer): void;
-  /** Returns the first offset that no `trim` entry has removed. Only the state machine of a partition has this method. */
+  /**
+   * Returns the first offset that no `trim` entry has removed. Only the state machine of a partition has this method.
+   */
   logStartOffset?(): Offset;
-  /** Returns the first offset whose batch the log must keep. Earlier records are trimmed, or compaction has copied them to later entries. */
+  /**
+   * Returns the first offset whose batch the log must keep. Earlier records are trimmed, or compaction has copied them
+   * to later entries.
+   */
   firstBatchOffset?(): Offset;
-  /** Returns the log index of the oldest entry without records that the state still refers to. The log keeps this entry. Infinity if there is none. */
+  /**
+   * Returns the log index of the oldest entry without records that the state still refers to. The log keeps this entry.
+   * Infinity if there is none.
+   */
   oldestNeededIndex?(): number;
   /** Returns the log index through which an object store has all needed entries; 0 if it has none. */
   storedThrough?(): number;
@@ -121,7 +144,9 @@ export interface Replica {
   readonly machine: StateMachine;
   /** Undefined after the replica has stopped. */
   readonly offloading?: Offloading | undefined;
-  /** The error that has stopped the replica permanently, for example a failed sync. Undefined while the replica works. */
+  /**
+   * The error that has stopped the replica permanently, for example a failed sync. Undefined while the replica works.
+   */
   readonly failure: Error | undefined;
 
   /**
@@ -133,7 +158,10 @@ export interface Replica {
    */
   propose(proposal: Proposal, done: (outcome: Committed | Error) => void, options?: ProposeOptions): void;
 
-  /** Returns a linearizable read point. Resolves when the state of this replica includes everything that was acknowledged before the call. */
+  /**
+   * Returns a linearizable read point. Resolves when the state of this replica includes everything that was
+   * acknowledged before the call.
+   */
   readIndex(): Promise<LogIndex>;
   /**
    * Returns the log index through which the given replica is known to have the leader's log on disk. Undefined if this
@@ -148,8 +176,9 @@ export interface Replica {
   reconfigure(target: Omit<Configuration, "incoming">): Promise<void>;
   transfer(to: ReplicaId): Promise<boolean>;
   /**
-   * Calls `changed` whenever the high watermark, role, leader or log start may have changed, until the returned function is called. `beforeTransfer` is called
-   * at the last moment at which entries can be proposed before a transfer.
+   * Calls `changed` whenever the high watermark, role, leader or log start may have changed, until the returned
+   * function is called. `beforeTransfer` is called at the last moment at which entries can be proposed before a
+   * transfer.
    */
   watch(changed: () => void, beforeTransfer?: () => void): () => void;
   /** Calls the `changed` functions of `watch`, after a change to the readable records that no entry has caused. */
@@ -160,8 +189,8 @@ export interface ReplicaManager {
   get(id: ReplicaSetId): Replica | undefined;
   all(): Iterable<Replica>;
   /**
-   * Opens the replica, or creates it with an empty log and the configuration `spec.initial`. Deletes an older replica of the
-   * same set on this broker, but refuses to replace a newer one. Idempotent.
+   * Opens the replica, or creates it with an empty log and the configuration `spec.initial`. Deletes an older replica
+   * of the same set on this broker, but refuses to replace a newer one. Idempotent.
    */
   start(spec: ReplicaSpec): Promise<Replica>;
   update(id: ReplicaSetId, logSettings: LogSettings): void;
@@ -184,16 +213,19 @@ export interface ReplicaSpec {
 
 /** Links to the other brokers. Sending never blocks. Messages may be lost; consensus repeats them. */
 export interface Peers {
-  /** Sends a message. Returns false if the message was dropped immediately, because there is no link or its queue is full. */
+  /**
+   * Sends a message. Returns false if the message was dropped immediately, because there is no link or its queue is
+   * full.
+   */
   send(to: NodeId, envelope: ReplicaEnvelope): boolean;
   /**
-   * Returns the size, in bytes, of the messages with entries or snapshots that are queued for a broker, without large entries. Infinity
-   * without a link, so that nothing is read from disk for that broker.
+   * Returns the size, in bytes, of the messages with entries or snapshots that are queued for a broker, without large
+   * entries. Infinity without a link, so that nothing is read from disk for that broker.
    */
   queuedBytes(to: NodeId): number;
   /**
-   * Returns a function that tells whether the entries and snapshots sent to the broker so far may still be in transit. If it is called repeatedly, its result
-   * becomes false soon after they have arrived or were lost.
+   * Returns a function that tells whether the entries and snapshots sent to the broker so far may still be in transit.
+   * If it is called repeatedly, its result becomes false soon after they have arrived or were lost.
    *
    * @param withLarge includes large entries, and after their arrival the time that a slow disk needs for one
    */
@@ -208,7 +240,10 @@ export interface ReplicaEnvelope {
   readonly to: ReplicaId;
   readonly message: Message<Payload>;
 }
-/** The content of an entry or of a snapshot message. An entry contains a `Proposal` until its leader appends it, and a `Frame` afterwards. */
+/**
+ * The content of an entry or of a snapshot message. An entry contains a `Proposal` until its leader appends it, and a
+ * `Frame` afterwards.
+ */
 export type Payload = Frame | SnapshotPayload | Proposal;
 export interface SnapshotPayload {
   readonly nextOffset: Offset;
@@ -227,5 +262,18 @@ export interface PeerEvents {
 }
 
 export { EntryKind } from "../consensus/types.js";
-/** Exported again, because the import rules do not let all users of these ports import the files that define these types. */
-export type { Configuration, Frame, LogSettings, Member, MemberProgress, QuorumSet, ReadDetail, ReplicaRecord, SnapshotMeta };
+/**
+ * Exported again, because the import rules do not let all users of these ports import the files that define these
+ * types.
+ */
+export type {
+  Configuration,
+  Frame,
+  LogSettings,
+  Member,
+  MemberProgress,
+  QuorumSet,
+  ReadDetail,
+  ReplicaRecord,
+  SnapshotMeta,
+};

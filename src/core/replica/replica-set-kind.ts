@@ -7,4 +7,5 @@ export type ReplicaSetKind = "metadata" | "partition";
  * Returns the kind of a replica set. The id alone determines the kind, because a broker opens the replicas on its disk
  * while its cluster metadata may still be out of date. A new kind therefore needs its own range of ids.
  */
-export const replicaSetKind = (id: ReplicaSetId): ReplicaSetKind => (id === METADATA_REPLICA_SET ? "metadata" : "partition");
+export const replicaSetKind = (id: ReplicaSetId): ReplicaSetKind =>
+  id === METADATA_REPLICA_SET ? "metadata" : "partition";

@@ -8,7 +8,16 @@ import type { Log } from "../storage/log.js";
 import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
 import { PendingRequests } from "./pending-requests.js";
 import { notLeader, unknownOutcome } from "./replica-errors.js";
-import type { Committed, LeaderHint, Offloading, Payload, Proposal, ProposeOptions, Replica, StateMachine } from "./replica-ports.js";
+import type {
+  Committed,
+  LeaderHint,
+  Offloading,
+  Payload,
+  Proposal,
+  ProposeOptions,
+  Replica,
+  StateMachine,
+} from "./replica-ports.js";
 import { WaitingProposals } from "./waiting-proposals.js";
 
 export interface LocalReplicaOptions extends CoreRunnerOptions {
@@ -20,15 +29,24 @@ export interface LocalReplicaOptions extends CoreRunnerOptions {
 export interface ReplicaEvents {
   /** Called when the replica's need for ticks may have changed. */
   ticking(replica: Replica, needed: boolean): void;
-  /** Called when the replica's role, term, leader or `serving` may have changed, and when the replica is `current` for the first time. */
+  /**
+   * Called when the replica's role, term, leader or `serving` may have changed, and when the replica is `current` for
+   * the first time.
+   */
   leadershipChanged(replica: Replica): void;
   /** Called after a reconfiguration was proposed, which may have added members. */
   reconfigured(replica: Replica): void;
-  /** Called when an error has stopped the replica permanently. `isLogDamaged`: the log must be replaced if there are other voters. */
+  /**
+   * Called when an error has stopped the replica permanently. `isLogDamaged`: the log must be replaced if there are
+   * other voters.
+   */
   failed(replica: Replica, why: { isLogDamaged: boolean }): void;
 }
 
-/** One replica of this broker. It accepts and answers requests, and reports changes; `CoreRunner` runs its consensus core. */
+/**
+ * One replica of this broker. It accepts and answers requests, and reports changes; `CoreRunner` runs its consensus
+ * core.
+ */
 export class LocalReplica implements Replica, CoreRunnerListener {
   readonly replicaSetId: ReplicaSetId;
   readonly replicaId: ReplicaId;
@@ -115,13 +133,23 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return this.#core.progressOf(replica);
   }
 
-  propose(proposal: Proposal, done: (outcome: Committed | Error) => void, { placed, onDisk, isFollowed }: ProposeOptions = {}): void {
+  propose(
+    proposal: Proposal,
+    done: (outcome: Committed | Error) => void,
+    { placed, onDisk, isFollowed }: ProposeOptions = {},
+  ): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) {
       done(refusal);
       return;
     }
-    this.step({ kind: "propose", id: this.#pending.addProposal({ done, placed, onDisk }), entry: proposal.kind, payload: proposal, isFollowed });
+    this.step({
+      kind: "propose",
+      id: this.#pending.addProposal({ done, placed, onDisk }),
+      entry: proposal.kind,
+      payload: proposal,
+      isFollowed,
+    });
   }
 
   reconfigure(target: Omit<Configuration, "incoming">): Promise<void> {
@@ -129,7 +157,11 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       const done = (outcome: Committed | Error): void => (outcome instanceof Error ? reject(outcome) : resolve());
-      this.step({ kind: "reconfigure", id: this.#pending.addProposal({ done, placed: undefined, onDisk: undefined }), target });
+      this.step({
+        kind: "reconfigure",
+        id: this.#pending.addProposal({ done, placed: undefined, onDisk: undefined }),
+        target,
+      });
       this.#events.reconfigured(this);
     });
   }
@@ -137,7 +169,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   readIndex(): Promise<LogIndex> {
     const refusal = this.#refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
-    return new Promise((resolve, reject) => this.step({ kind: "read", id: this.#pending.addRead({ resolve, reject }) }));
+    return new Promise((resolve, reject) =>
+      this.step({ kind: "read", id: this.#pending.addRead({ resolve, reject }) }),
+    );
   }
 
   transfer(to: ReplicaId): Promise<boolean> {
@@ -204,7 +238,10 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     await this.log.close();
   }
 
-  /** Stops the runner and fails all requests. The outcome of proposals in the log is unknown; pending proposals were not appended. */
+  /**
+   * Stops the runner and fails all requests. The outcome of proposals in the log is unknown; pending proposals were not
+   * appended.
+   */
   #end(why: string): void {
     this.#runner.stop();
     this.#waiting.failAll((at) => unknownOutcome(at, why));
@@ -217,13 +254,18 @@ export class LocalReplica implements Replica, CoreRunnerListener {
 
   #refusal(): QuireError | undefined {
     if (this.#failure !== undefined)
-      return new QuireError("REPLICA_FAILED", `this broker's replica stopped: ${this.#failure.message}`, { cause: this.#failure });
+      return new QuireError("REPLICA_FAILED", `this broker's replica stopped: ${this.#failure.message}`, {
+        cause: this.#failure,
+      });
     if (this.#isStopped) return new QuireError("SHUTTING_DOWN", "this broker is stopping");
     if (this.#core.role !== "leader") return notLeader(this.leader);
     return undefined;
   }
 
-  /** Reports when `serving` changes, and when this replica is `current` for the first time. The core has no effects for either. */
+  /**
+   * Reports when `serving` changes, and when this replica is `current` for the first time. The core has no effects for
+   * either.
+   */
   onStep(): void {
     const isServing = this.serving;
     const isCurrent = this.#wasCurrent || this.current;

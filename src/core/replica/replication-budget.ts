@@ -4,9 +4,15 @@ import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { FillPace } from "./fill-pace.js";
 
-/** The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger frame. */
+/**
+ * The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger
+ * frame.
+ */
 const FOLLOWER_READS_MAX = 16;
-/** The maximum number of concurrent reads from disk for applying entries. When a broker starts, thousands of replicas may need such a read. */
+/**
+ * The maximum number of concurrent reads from disk for applying entries. When a broker starts, thousands of replicas
+ * may need such a read.
+ */
 const APPLY_READS_MAX = 16;
 
 interface Destination {
@@ -28,7 +34,10 @@ export class Inflight {
   readonly #bytesMax: number;
   readonly #destinations = new Map<NodeId, Destination>();
 
-  /** @param bytesMax the limit for each receiving broker. The last send may exceed it, and so may bytes that are moved here from another `Inflight` */
+  /**
+   * @param bytesMax the limit for each receiving broker. The last send may exceed it, and so may bytes that are moved
+   *   here from another `Inflight`
+   */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
@@ -98,8 +107,8 @@ export class ReplicationBudget {
   }
 
   /**
-   * Reserves a read for a follower. The caller must call `endRead` after the read. Returns false if too many reads are in
-   * progress. The caller then tries again on a later tick.
+   * Reserves a read for a follower. The caller must call `endRead` after the read. Returns false if too many reads are
+   * in progress. The caller then tries again on a later tick.
    */
   tryBeginRead(): boolean {
     if (this.#reads >= FOLLOWER_READS_MAX) return false;

@@ -1,7 +1,10 @@
 import type { LogIndex, NodeId } from "../../base/ids.js";
 import type { Clock, Histogram, Metrics } from "../../base/ports.js";
 
-/** Measures how long each other broker takes to have entries on its disk. A slow disk or a slow network link shows as the delay of its broker. */
+/**
+ * Measures how long each other broker takes to have entries on its disk. A slow disk or a slow network link shows as
+ * the delay of its broker.
+ */
 export class ReplicationDelays {
   readonly #clock: Clock;
   readonly #metrics: Metrics;
@@ -24,11 +27,15 @@ export class ReplicationDelays {
 
   /** Removes the metric of a broker that has left the cluster. */
   forget(broker: NodeId): void {
-    if (this.#seconds.delete(broker)) this.#metrics.removeHistogram("quire_replication_delay_seconds", { broker: String(broker) });
+    if (this.#seconds.delete(broker))
+      this.#metrics.removeHistogram("quire_replication_delay_seconds", { broker: String(broker) });
   }
 }
 
-/** Measures one message to a follower at a time. Messages that are sent while another one is measured are not measured, so that each message costs little. */
+/**
+ * Measures one message to a follower at a time. Messages that are sent while another one is measured are not measured,
+ * so that each message costs little.
+ */
 export class ReplicationDelay {
   readonly #clock: Clock;
   readonly #seconds: Histogram;
@@ -53,8 +60,9 @@ export class ReplicationDelay {
   }
 
   /**
-   * Ends the measurement if the follower has acknowledged the entry. `match` is the last entry that the follower has acknowledged, undefined if this replica no
-   * longer leads. The leader sets it to 0 when the follower's broker goes down. The measurement is then discarded, because it would contain the downtime.
+   * Ends the measurement if the follower has acknowledged the entry. `match` is the last entry that the follower has
+   * acknowledged, undefined if this replica no longer leads. The leader sets it to 0 when the follower's broker goes
+   * down. The measurement is then discarded, because it would contain the downtime.
    */
   acknowledged(match: LogIndex | undefined): void {
     if (this.#through === undefined) return;

@@ -22,9 +22,15 @@ const READ_BYTES_MAX = APPEND_BYTES_MAX / 2;
  * repeats its request after a heartbeat interval.
  */
 const LINK_BYTES_MAX = 16 * MIB;
-/** The maximum growth of a log that is exempt from the throttle at once, for example after the broker of a learner was down. */
+/**
+ * The maximum growth of a log that is exempt from the throttle at once, for example after the broker of a learner was
+ * down.
+ */
 const GROWTH_BYTES_MAX = 256 * MIB;
-/** Fewer bytes than this are sent again even if they may be in transit, because a copy costs less than the wait for a confirmation. */
+/**
+ * Fewer bytes than this are sent again even if they may be in transit, because a copy costs less than the wait for a
+ * confirmation.
+ */
 const TRACKED_BYTES_MIN = 16 * KIB;
 
 export interface ReplicatorOptions {
@@ -36,7 +42,10 @@ export interface ReplicatorOptions {
   readonly matchOf: (to: ReplicaId) => LogIndex | undefined;
   readonly isLearner: (to: ReplicaId) => boolean;
   readonly delays: ReplicationDelays;
-  /** Whether this replica still leads in the given term. Entries that were read for one term must not be sent in another. */
+  /**
+   * Whether this replica still leads in the given term. Entries that were read for one term must not be sent in
+   * another.
+   */
   readonly leads: (term: Term) => boolean;
   readonly send: (to: Member, message: Message<Payload>) => boolean;
   readonly peers: Pick<Peers, "queuedBytes" | "takesRecords" | "trackTransit">;
@@ -48,8 +57,9 @@ export interface ReplicatorOptions {
 type Replicate = Extract<Effect<Payload>, { kind: "replicate" }>;
 
 /**
- * Consecutive entries, or a snapshot, that were sent to one follower. The core repeats a message after a fixed time without a reply. On a slow link, the
- * copies would queue up behind the original and leave no bandwidth for new entries, so nothing is repeated while it is in transit.
+ * Consecutive entries, or a snapshot, that were sent to one follower. The core repeats a message after a fixed time
+ * without a reply. On a slow link, the copies would queue up behind the original and leave no bandwidth for new
+ * entries, so nothing is repeated while it is in transit.
  */
 interface Transfer {
   readonly term: Term;
@@ -61,8 +71,9 @@ const delaysRepetition = (transfer: Transfer | undefined, term: Term): boolean =
   transfer?.term === term && transfer.bytes >= TRACKED_BYTES_MIN && transfer.isInTransit?.() === true;
 
 /**
- * A large entry that a follower has not acknowledged yet. The transfer may outlast the core's timeout, so the core's next request is held back
- * until the transfer has ended. Later entries would overtake it, and a repetition would double its cost.
+ * A large entry that a follower has not acknowledged yet. The transfer may outlast the core's timeout, so the core's
+ * next request is held back until the transfer has ended. Later entries would overtake it, and a repetition would
+ * double its cost.
  */
 interface LargeTransfer extends Transfer {
   readonly index: LogIndex;
@@ -80,7 +91,10 @@ interface Sent {
   large?: LargeTransfer | undefined;
   /** The last request whose first entry was a record batch for which the follower's disk had no room. */
   heldUp?: Replicate;
-  /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
+  /**
+   * For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that
+   * were not read yet.
+   */
   growth?: { logBytes: number; unreadBytes: number } | undefined;
 }
 
@@ -109,20 +123,27 @@ export class Replicator {
     const entries = sent?.entries;
     const isRepetition = entries !== undefined && next > entries.after && next <= entries.through;
     if (isRepetition && delaysRepetition(entries, effect.term)) return this.#sendNothing(effect);
-    // If the next entry is in memory, this follower has nearly caught up, and no longer waits behind followers that need reads from disk.
+    // If the next entry is in memory, this follower has nearly caught up, and no longer waits behind followers that
+    // need reads from disk.
     const isCatchingUp = this.#inflightTo(effect.to) === budget.catchUp;
-    if (isCatchingUp && next > log.logStart.index && log.readCached(next, next, 1, "outline") !== undefined) this.#countIn(effect.to, budget.cached);
+    if (isCatchingUp && next > log.logStart.index && log.readCached(next, next, 1, "outline") !== undefined)
+      this.#countIn(effect.to, budget.cached);
     this.#inflightTo(effect.to).whenRoom(effect.to.nodeId, () => this.#sendEntries(effect));
   }
 
-  /** Updates the budget after the core has handled an event. Bytes that are no longer in flight make room for other followers. */
+  /**
+   * Updates the budget after the core has handled an event. Bytes that are no longer in flight make room for other
+   * followers.
+   */
   updateBudget(): void {
     if (this.#sent === undefined) return;
     for (const sent of this.#sent.values()) {
       const { to, bytes, delay } = sent;
       this.#count(to, this.#options.inflightBytes(to.replicaId));
-      // An acknowledgement reduces the bytes in flight. They are 0 while the leader does not know whether the message was lost.
-      if (delay.isMeasuring && (sent.bytes < bytes || sent.bytes === 0)) delay.acknowledged(this.#options.matchOf(to.replicaId));
+      // An acknowledgement reduces the bytes in flight. They are 0 while the leader does not know whether the message
+      // was lost.
+      if (delay.isMeasuring && (sent.bytes < bytes || sent.bytes === 0))
+        delay.acknowledged(this.#options.matchOf(to.replicaId));
       if (sent.large !== undefined && this.#hasEnded(to, sent.large)) this.#endLarge(sent);
     }
   }
@@ -143,17 +164,27 @@ export class Replicator {
     else this.#sendNothing(held);
   }
 
-  /** Sends the requested entries. Runs when there is room in the budget. By then, the term may be over and the log may have changed. */
+  /**
+   * Sends the requested entries. Runs when there is room in the budget. By then, the term may be over and the log may
+   * have changed.
+   */
   #sendEntries(effect: Replicate, isPaced = false): void {
     const { log, peers, budget, leads } = this.#options;
     const { nodeId } = effect.to;
     const from = indexPlus(effect.previous.index, 1);
-    // The log may already begin after `from`. The core learns this after the new log start is on disk, and then requests a snapshot.
-    if (!leads(effect.term) || from <= log.logStart.index || peers.queuedBytes(nodeId) >= LINK_BYTES_MAX || this.#isStillHeldUp(effect)) {
+    // The log may already begin after `from`. The core learns this after the new log start is on disk, and then
+    // requests a snapshot.
+    if (
+      !leads(effect.term) ||
+      from <= log.logStart.index ||
+      peers.queuedBytes(nodeId) >= LINK_BYTES_MAX ||
+      this.#isStillHeldUp(effect)
+    ) {
       this.#sendNothing(effect);
       return;
     }
-    // A follower whose disk is full accepts no records. For it, one frame is enough to see whether the next entry is a record batch.
+    // A follower whose disk is full accepts no records. For it, one frame is enough to see whether the next entry is a
+    // record batch.
     const bytesMax = peers.takesRecords(nodeId) ? APPEND_BYTES_MAX : 1;
     const frames = log.readCached(from, effect.through, bytesMax);
     if (frames !== undefined) {
@@ -161,7 +192,8 @@ export class Replicator {
       this.#sendFrames(effect, frames);
       return;
     }
-    // Other reads may have used up the room while this one waited for the throttle. It then waits for both again, so that it exceeds neither.
+    // Other reads may have used up the room while this one waited for the throttle. It then waits for both again, so
+    // that it exceeds neither.
     if (this.#inflightTo(effect.to) !== budget.catchUp || (isPaced && !budget.catchUp.hasRoom(nodeId))) {
       this.#countIn(effect.to, budget.catchUp);
       budget.catchUp.whenRoom(nodeId, () => this.#sendEntries(effect));
@@ -174,8 +206,9 @@ export class Replicator {
   }
 
   /**
-   * Returns the function that accounts for the bytes of a read; undefined if the read must wait for the throttle first. The growth of the log is exempt from
-   * the throttle. Otherwise a learner would never catch up with producers that write faster.
+   * Returns the function that accounts for the bytes of a read; undefined if the read must wait for the throttle first.
+   * The growth of the log is exempt from the throttle. Otherwise a learner would never catch up with producers that
+   * write faster.
    */
   #payerFor({ to }: Replicate, isPaced: boolean): ((bytes: number) => void) | undefined {
     const { budget, log, isLearner } = this.#options;
@@ -201,7 +234,8 @@ export class Replicator {
     const { nodeId } = effect.to;
     const from = indexPlus(effect.previous.index, 1);
     budget.catchUp.count(nodeId, READ_BYTES_MAX);
-    // The most that the read can return is paid in advance, so that the throttle does not start further reads before this one has ended.
+    // The most that the read can return is paid in advance, so that the throttle does not start further reads before
+    // this one has ended.
     pay(bytesMax);
     log
       .read(from, effect.through, bytesMax)
@@ -224,15 +258,22 @@ export class Replicator {
 
   sendSnapshot(to: Member, term: Term): void {
     const { step, send, leads, snapshotForFollower, failed, peers } = this.#options;
-    if (delaysRepetition(this.#sent?.get(to.replicaId)?.snapshot, term)) return step({ kind: "snapshot-sent", to: to.replicaId, term });
+    if (delaysRepetition(this.#sent?.get(to.replicaId)?.snapshot, term))
+      return step({ kind: "snapshot-sent", to: to.replicaId, term });
     snapshotForFollower().then((snapshot) => {
       if (snapshot === undefined || !leads(term)) {
         step({ kind: "snapshot-sent", to: to.replicaId, term });
         return;
       }
       const { index, term: at, configuration, nextOffset, state } = snapshot;
-      const isSent = send(to, { kind: "snapshot", term, snapshot: { index, term: at, configuration }, state: { nextOffset, state } });
-      if (isSent) this.#sentTo(to).snapshot = { term, bytes: state.length, isInTransit: peers.trackTransit?.(to.nodeId) };
+      const isSent = send(to, {
+        kind: "snapshot",
+        term,
+        snapshot: { index, term: at, configuration },
+        state: { nextOffset, state },
+      });
+      if (isSent)
+        this.#sentTo(to).snapshot = { term, bytes: state.length, isInTransit: peers.trackTransit?.(to.nodeId) };
       step({ kind: "snapshot-sent", to: to.replicaId, term, ...(isSent && { snapshot: { index, term: at } }) });
     }, failed);
   }
@@ -241,16 +282,22 @@ export class Replicator {
     this.#options.step({ kind: "replicated", to: to.replicaId, term, bytes: 0 });
   }
 
-  /** Sends the frames. A follower whose disk is full gets only those before the first record batch, for example trims, which free space. */
+  /**
+   * Sends the frames. A follower whose disk is full gets only those before the first record batch, for example trims,
+   * which free space.
+   */
   #sendFrames(effect: Replicate, frames: readonly Frame[]): void {
-    const records = this.#options.peers.takesRecords(effect.to.nodeId) ? -1 : frames.findIndex((frame) => frame.kind === EntryKind.records);
+    const records = this.#options.peers.takesRecords(effect.to.nodeId)
+      ? -1
+      : frames.findIndex((frame) => frame.kind === EntryKind.records);
     if (records === 0) {
       this.#sentTo(effect.to).heldUp = effect;
       return this.#sendNothing(effect);
     }
     // A large frame exceeds the size of every read, so it comes alone.
     const [first] = frames;
-    if (first === undefined || !isLarge(first.body.length)) this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
+    if (first === undefined || !isLarge(first.body.length))
+      this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
     else if (this.#options.budget.large.hasRoom(effect.to.nodeId)) this.#sendLarge(effect, first);
     else this.#awaitLargeRoom(effect, first.body.length);
   }
@@ -277,7 +324,8 @@ export class Replicator {
   #sendLarge(effect: Replicate, frame: Frame): void {
     const { to, term, previous, commit, round } = effect;
     const { send, peers, budget, step } = this.#options;
-    if (!send(to, { kind: "append", term, previous, commit, round, entries: [entryOf(frame)] })) return this.#sendNothing(effect);
+    if (!send(to, { kind: "append", term, previous, commit, round, entries: [entryOf(frame)] }))
+      return this.#sendNothing(effect);
     const sent = this.#sentTo(to);
     const bytes = frame.body.length;
     budget.large.count(to.nodeId, bytes);
@@ -286,15 +334,27 @@ export class Replicator {
     step({ kind: "replicated", to: to.replicaId, term, bytes: 0, through: frame.index });
   }
 
-  /** Whether the next entry is known to be a record batch for a full disk. The core repeats its request with every heartbeat, and each would read the batch. */
+  /**
+   * Whether the next entry is known to be a record batch for a full disk. The core repeats its request with every
+   * heartbeat, and each would read the batch.
+   */
   #isStillHeldUp({ to, term, previous }: Replicate): boolean {
     const heldUp = this.#sent?.get(to.replicaId)?.heldUp;
-    return heldUp?.term === term && heldUp.previous.index === previous.index && !this.#options.peers.takesRecords(to.nodeId);
+    return (
+      heldUp?.term === term && heldUp.previous.index === previous.index && !this.#options.peers.takesRecords(to.nodeId)
+    );
   }
 
   #sendAppend(effect: Replicate, frames: readonly Frame[]): void {
     const { to, term, previous, commit, round } = effect;
-    const isSent = this.#options.send(to, { kind: "append", term, previous, commit, round, entries: frames.map(entryOf) });
+    const isSent = this.#options.send(to, {
+      kind: "append",
+      term,
+      previous,
+      commit,
+      round,
+      entries: frames.map(entryOf),
+    });
     const last = frames.at(-1);
     let bytes = 0;
     for (const frame of frames) bytes += frame.body.length;
@@ -310,7 +370,13 @@ export class Replicator {
     const sent = this.#sentTo(to);
     const earlier = sent.entries?.term === term && sent.entries.through === previous.index ? sent.entries : undefined;
     const isInTransit = this.#options.peers.trackTransit?.(to.nodeId);
-    sent.entries = { term, after: earlier?.after ?? previous.index, through, bytes: (earlier?.bytes ?? 0) + bytes, isInTransit };
+    sent.entries = {
+      term,
+      after: earlier?.after ?? previous.index,
+      through,
+      bytes: (earlier?.bytes ?? 0) + bytes,
+      isInTransit,
+    };
   }
 
   #inflightTo(to: Member): Inflight {
@@ -334,7 +400,8 @@ export class Replicator {
   #count(to: Member, bytes: number): void {
     const before = this.#counted(to);
     if (bytes === before) return;
-    // The object is changed in place, and kept when its bytes fall to 0, because this method runs for every append message.
+    // The object is changed in place, and kept when its bytes fall to 0, because this method runs for every append
+    // message.
     const sent = this.#sentTo(to);
     sent.bytes = bytes;
     sent.inflight.count(to.nodeId, bytes - before);

@@ -3,11 +3,20 @@ import { MIB } from "../../base/limits.js";
 import type { Log } from "../storage/log.js";
 import type { Snapshot } from "../storage/replica-store.js";
 
-/** The number of applied bytes after which a new snapshot is taken. A restart applies at most about this many bytes again. */
+/**
+ * The number of applied bytes after which a new snapshot is taken. A restart applies at most about this many bytes
+ * again.
+ */
 const CHECKPOINT_BYTES = 16 * MIB;
-/** After a large snapshot, this many times its size is applied before the next one, so that snapshots remain a small part of the writes. */
+/**
+ * After a large snapshot, this many times its size is applied before the next one, so that snapshots remain a small
+ * part of the writes.
+ */
 const BYTES_PER_SNAPSHOT_BYTE = 8;
-/** The maximum number of snapshots at the ends of segments. A log with more segments can be cut only at some of their ends. */
+/**
+ * The maximum number of snapshots at the ends of segments. A log with more segments can be cut only at some of their
+ * ends.
+ */
 const SEGMENT_END_SNAPSHOTS_MAX = 64;
 /** This many of the newest ones always stay, because compaction and trims often cut a log close to its end. */
 const NEWEST_END_SNAPSHOTS = 16;
@@ -28,7 +37,8 @@ export type PlannedLog = Pick<Log, "logStart" | "lastIndex" | "syncedIndex" | "s
  * saves them. Five kinds are kept:
  *
  * - the one at the log start, for followers that need dropped entries;
- * - the newest one whose entries an object store has, which such followers get instead, and the marked ones that will succeed it;
+ * - the newest one whose entries an object store has, which such followers get instead, and the marked ones that will
+ *   succeed it;
  * - those at the ends of whole segments, where the log may be cut;
  * - the newest one, where a restart begins;
  * - the newest one within the synced part of the log, where a restart after a power loss begins.
@@ -50,7 +60,10 @@ export class SnapshotPlan {
     this.#newest = this.#saved.at(-1) ?? log.logStart.index;
   }
 
-  /** Counts `bytes`, the size of the entries applied since the last call. Returns whether a snapshot is due after the entry at `index`. */
+  /**
+   * Counts `bytes`, the size of the entries applied since the last call. Returns whether a snapshot is due after the
+   * entry at `index`.
+   */
   isDue(index: LogIndex, bytes: number): boolean {
     this.#bytesSince += bytes;
     if (!this.isNews(index)) return false;
@@ -85,7 +98,9 @@ export class SnapshotPlan {
     const ends = new Map(this.#log.segments().map((segment, i) => [segment.last.index, i + 1]));
     const newestSynced = index > syncedIndex ? this.#saved.findLast((at) => at <= syncedIndex) : undefined;
     const isNeeded = (at: LogIndex): boolean =>
-      at === logStart.index || at === newestSynced || (at > logStart.index && (at === this.#storedAt || this.#marked?.includes(at) === true));
+      at === logStart.index ||
+      at === newestSynced ||
+      (at > logStart.index && (at === this.#storedAt || this.#marked?.includes(at) === true));
     const places = this.#saved.flatMap((at) => ends.get(at) ?? []);
     const keptPlaces = new Set(thinnedEvenly(places));
     return this.#saved.filter((at) => isNeeded(at) || keptPlaces.has(ends.get(at) ?? 0));
@@ -103,7 +118,9 @@ export class SnapshotPlan {
 
   /** Returns the snapshot that followers would newly get if an object store had the entries through `index`. */
   newStoredAt(index: LogIndex): LogIndex | undefined {
-    return this.#saved.findLast((at) => at <= Math.min(index, this.#log.syncedIndex) && at > Math.max(this.#storedAt, this.#log.logStart.index));
+    return this.#saved.findLast(
+      (at) => at <= Math.min(index, this.#log.syncedIndex) && at > Math.max(this.#storedAt, this.#log.logStart.index),
+    );
   }
 
   /** Returns whether followers get another snapshot from now on. */
@@ -127,18 +144,23 @@ export class SnapshotPlan {
   cutAt(policy: CutPolicy, upTo: LogIndex): LogIndex | undefined {
     const { syncedIndex, logStart } = this.#log;
     if (policy === "state") return this.#saved.findLast((at) => at > logStart.index && at <= syncedIndex);
-    // `at < syncedIndex` shows that all entries through `at` are on disk. With `flush: interval`, `syncedIndex` also counts
-    // entries that are written but not synced. Even then, the segment that ends at `at` was synced before the next segment
-    // was written.
+    // `at < syncedIndex` shows that all entries through `at` are on disk. With `flush: interval`, `syncedIndex` also
+    // counts entries that are written but not synced. Even then, the segment that ends at `at` was synced before the
+    // next segment was written.
     return this.#saved.findLast((at) => at <= upTo && at > logStart.index && at < syncedIndex && this.#endsSegment(at));
   }
 
   /** Returns the log index of the snapshot for a follower that needs dropped entries. */
   forFollower(policy: CutPolicy): LogIndex | undefined {
-    return policy === "state" ? this.#saved.at(-1) : this.#saved.find((at) => at === Math.max(this.#storedAt, this.#log.logStart.index));
+    return policy === "state"
+      ? this.#saved.at(-1)
+      : this.#saved.find((at) => at === Math.max(this.#storedAt, this.#log.logStart.index));
   }
 
-  /** Whether a whole segment ends at `index`. Uses a binary search, because this runs for every entry and a log may have many segments. */
+  /**
+   * Whether a whole segment ends at `index`. Uses a binary search, because this runs for every entry and a log may have
+   * many segments.
+   */
   #endsSegment(index: LogIndex): boolean {
     const segments = this.#log.segments();
     let low = 0;
@@ -155,9 +177,10 @@ export class SnapshotPlan {
 }
 
 /**
- * Reduces the places at which a log can be cut to `SEGMENT_END_SNAPSHOTS_MAX`. A place is the number of segments before it. Each step removes the place that
- * leaves the smallest gap, so no new gap exceeds a 24th of the log. Old places must stay as dense as newer ones: retention cuts at the old end, and frees
- * nothing if every place is removed before its segment expires.
+ * Reduces the places at which a log can be cut to `SEGMENT_END_SNAPSHOTS_MAX`. A place is the number of segments before
+ * it. Each step removes the place that leaves the smallest gap, so no new gap exceeds a 24th of the log. Old places
+ * must stay as dense as newer ones: retention cuts at the old end, and frees nothing if every place is removed before
+ * its segment expires.
  */
 function thinnedEvenly(places: readonly number[]): number[] {
   const kept = [...places];
@@ -169,8 +192,8 @@ function thinnedEvenly(places: readonly number[]): number[] {
 }
 
 /**
- * Returns the snapshots that match the log, newest first. A restart begins from the first one. A snapshot matches if the
- * log has the same term at the snapshot's log index. After a power loss, the log may end before a snapshot, or have
+ * Returns the snapshots that match the log, newest first. A restart begins from the first one. A snapshot matches if
+ * the log has the same term at the snapshot's log index. After a power loss, the log may end before a snapshot, or have
  * an entry of another term at the snapshot's log index. After a cut, the log may begin after a snapshot.
  */
 export const usableSnapshots = (snapshots: readonly Snapshot[], log: PlannedLog): readonly Snapshot[] =>

@@ -54,7 +54,8 @@ export class Snapshots {
     const { store, replicaSetId, cutPolicy, failed } = this.#options;
     this.#plan.taken(snapshot.index, snapshot.state.length);
     this.#enqueue(async () => {
-      // With `state`, this snapshot is skipped if a newer one is waiting to be saved, so a slow disk has fewer snapshots to write.
+      // With `state`, this snapshot is skipped if a newer one is waiting to be saved, so a slow disk has fewer
+      // snapshots to write.
       if (cutPolicy === "state" && this.#plan.isOutdated(snapshot.index)) return;
       const kept = this.#plan.keptBeside(snapshot.index);
       if (kept === undefined) return;
@@ -67,7 +68,10 @@ export class Snapshots {
     this.#plan.mark(index);
   }
 
-  /** Notes that an object store has the entries through `index`. The core then takes the first entry for dropped, so that an empty follower gets a snapshot. */
+  /**
+   * Notes that an object store has the entries through `index`. The core then takes the first entry for dropped, so
+   * that an empty follower gets a snapshot.
+   */
   noteStored(index: LogIndex): void {
     const { log, compacted, failed } = this.#options;
     if (this.#plan.newStoredAt(index) === undefined) return;
@@ -96,13 +100,15 @@ export class Snapshots {
   }
 
   /**
-   * Drops the segments that end by `through` and have no records at or after `start`, if the snapshots allow a cut there. All
-   * replicas have the same `start`, but each one cuts at the ends of its own segments. Called after trims, and also after
-   * snapshots, because segments may have no records at all: the offset commits of consumer groups must not fill the disk
-   * of a partition that gets no records.
+   * Drops the segments that end by `through` and have no records at or after `start`, if the snapshots allow a cut
+   * there. All replicas have the same `start`, but each one cuts at the ends of its own segments. Called after trims,
+   * and also after snapshots, because segments may have no records at all: the offset commits of consumer groups must
+   * not fill the disk of a partition that gets no records.
    */
   cutBefore(start: Offset, through: LogIndex): void {
-    const last = this.#options.log.segments().findLast((segment) => segment.endOffset <= start && segment.last.index <= through);
+    const last = this.#options.log
+      .segments()
+      .findLast((segment) => segment.endOffset <= start && segment.last.index <= through);
     if (last !== undefined) this.#cut(last.last.index);
   }
 
@@ -143,7 +149,9 @@ export class Snapshots {
     });
   }
 
-  /** Runs the task after all earlier ones. If one of them failed, the task does not run, and fails with the same error. */
+  /**
+   * Runs the task after all earlier ones. If one of them failed, the task does not run, and fails with the same error.
+   */
   #enqueue<T>(task: () => Promise<T>): Promise<T> {
     const done = this.#lastTask.then(task);
     this.#lastTask = done;

@@ -44,14 +44,21 @@ export class WaitingProposals {
 
   /** Calls `onDisk` for the proposals through log index `index`, whose entries are on this replica's disk. */
   synced(index: LogIndex): void {
-    for (let next = this.#queue.at(this.#onDiskCount); next !== undefined && next.at.index <= index; next = this.#queue.at(this.#onDiskCount)) {
+    for (
+      let next = this.#queue.at(this.#onDiskCount);
+      next !== undefined && next.at.index <= index;
+      next = this.#queue.at(this.#onDiskCount)
+    ) {
       this.#onDiskCount += 1;
       next.onDisk?.(next.at);
       next.onDisk = undefined;
     }
   }
 
-  /** Answers the proposals whose outcome is certain now that the committed entry with this log index and term is applied. */
+  /**
+   * Answers the proposals whose outcome is certain now that the committed entry with this log index and term is
+   * applied.
+   */
   applied(index: LogIndex, term: Term, replicasOnDisk: (index: LogIndex) => number): void {
     for (let first = this.#queue.at(0); first !== undefined && first.at.index <= index; first = this.#queue.at(0)) {
       this.#queue.shift();
@@ -84,7 +91,8 @@ export class WaitingProposals {
       return;
     }
     this.#orphanTicks += 1;
-    if (this.#orphanTicks >= ORPHAN_TICKS) this.failAll((at) => unknownOutcome(at, "this broker lost the partition's leadership"));
+    if (this.#orphanTicks >= ORPHAN_TICKS)
+      this.failAll((at) => unknownOutcome(at, "this broker lost the partition's leadership"));
   }
 
   failAll(error: (at: Placed) => Error): void {
@@ -114,7 +122,11 @@ export class WaitingProposals {
   /** Removes the proposals at or after log index `from` from the queue, and returns them in log order. */
   #takeFrom(from: LogIndex): WaitingProposal[] {
     const taken: WaitingProposal[] = [];
-    for (let last = this.#queue.at(this.#queue.size - 1); last !== undefined && last.at.index >= from; last = this.#queue.at(this.#queue.size - 1)) {
+    for (
+      let last = this.#queue.at(this.#queue.size - 1);
+      last !== undefined && last.at.index >= from;
+      last = this.#queue.at(this.#queue.size - 1)
+    ) {
       this.#queue.pop();
       taken.push(last);
     }
@@ -124,7 +136,12 @@ export class WaitingProposals {
 }
 
 /** Reports a proposal as committed if its entry is the one at this position, and otherwise as not written. */
-function answer({ at, done }: WaitingProposal, { index, term }: LogPosition, replicasOnDisk: (index: LogIndex) => number): void {
-  if (at.index === index && at.term === term) done({ index, term, baseOffset: at.baseOffset, replicasOnDisk: replicasOnDisk(index) });
+function answer(
+  { at, done }: WaitingProposal,
+  { index, term }: LogPosition,
+  replicasOnDisk: (index: LogIndex) => number,
+): void {
+  if (at.index === index && at.term === term)
+    done({ index, term, baseOffset: at.baseOffset, replicasOnDisk: replicasOnDisk(index) });
   else done(notWritten(at));
 }

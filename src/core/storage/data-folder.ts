@@ -33,30 +33,48 @@ interface DataFolderOptions {
 /**
  * Opens the data folder of a broker. An empty folder is assigned to this broker.
  *
- * @throws QuireError DATA_FOLDER_IN_USE; DATA_FOLDER_MISMATCH if the folder belongs to another broker, has an unknown format, or contains data without a
- * readable identity; LOG_CORRUPT if the database is damaged beyond repair; DISK_FULL
+ * @throws QuireError DATA_FOLDER_IN_USE; DATA_FOLDER_MISMATCH if the folder belongs to another broker, has an unknown
+ *   format, or contains data without a readable identity; LOG_CORRUPT if the database is damaged beyond repair;
+ *   DISK_FULL
  */
 export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
   try {
     return await open(options);
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
-    throw new QuireError("DISK_FULL", `the disk of ${options.folder} is full, so the broker cannot start; free some space, but delete nothing in this folder`, {
-      details: { folder: options.folder },
-      cause: error,
-    });
+    throw new QuireError(
+      "DISK_FULL",
+      `the disk of ${options.folder} is full, so the broker cannot start; ` +
+        "free some space, but delete nothing in this folder",
+      {
+        details: { folder: options.folder },
+        cause: error,
+      },
+    );
   }
 }
 
-/** Whether an error or one of its causes reports a full disk. Node sets an error code, but LevelDB mentions the full disk only in the message. */
+/**
+ * Whether an error or one of its causes reports a full disk. Node sets an error code, but LevelDB mentions the full
+ * disk only in the message.
+ */
 const isOutOfSpace = (error: unknown): boolean =>
-  error instanceof Error && (("code" in error && error.code === "ENOSPC") || /no space left on device/i.test(error.message) || isOutOfSpace(error.cause));
+  error instanceof Error &&
+  (("code" in error && error.code === "ENOSPC") ||
+    /no space left on device/i.test(error.message) ||
+    isOutOfSpace(error.cause));
 
 async function open(options: DataFolderOptions): Promise<DataFolder> {
   const { files, openStore, folder, nodeId, pid, logger } = options;
   // The identity is checked before anything is written, so that the folder of another broker stays unchanged.
   await readIdentity(files, folder, nodeId);
-  const store = await lockFolder({ files, openStore, folder, pid, onDamaged: (what) => logger.error({ folder }, what) });
+  const store = await lockFolder({
+    files,
+    openStore,
+    folder,
+    pid,
+    onDamaged: (what) => logger.error({ folder }, what),
+  });
   try {
     return new DataFolder(files, folder, store, await loadIdentity(options, store));
   } catch (error) {
@@ -66,30 +84,45 @@ async function open(options: DataFolderOptions): Promise<DataFolder> {
 }
 
 /**
- * Returns the identity of a locked folder, or creates one if the folder is unused. Restores the identity file from the copy in the store if the file is missing
- * or damaged.
+ * Returns the identity of a locked folder, or creates one if the folder is unused. Restores the identity file from the
+ * copy in the store if the file is missing or damaged.
  */
 async function loadIdentity(options: DataFolderOptions, store: ReplicaStore): Promise<Identity> {
   const { files, folder, nodeId, logger } = options;
   const found = await readIdentity(files, folder, nodeId);
   const copy = await readIdentityCopy(store, folder, nodeId);
-  if (found === "damaged") logger.error({ folder }, "the identity file was damaged; it is restored from its copy in the database");
+  if (found === "damaged")
+    logger.error({ folder }, "the identity file was damaged; it is restored from its copy in the database");
   const known = typeof found === "object" ? found : (copy ?? (await newIdentity(options, store, found)));
   // The copy has a higher format if the identity file was replaced by an outdated one, for example from a backup.
   const identity = withFormat(known, copy?.formatVersion ?? OLDEST_DATA_FORMAT);
   if (found !== identity) await writeIdentity(files, folder, identity);
-  // If the incarnations differ, the identity file comes from another disk. It does not overwrite the copy, because only the copy has the identity of this disk.
+  // If the incarnations differ, the identity file comes from another disk. It does not overwrite the copy, because only
+  // the copy has the identity of this disk.
   const isOfThisDisk = copy === undefined || copy.incarnation === identity.incarnation;
   if (isOfThisDisk && JSON.stringify(copy) !== JSON.stringify(identity)) await writeIdentityCopy(store, identity);
   return identity;
 }
 
-/** Creates an identity for an unused folder. @throws QuireError DATA_FOLDER_MISMATCH if the folder contains data but no readable identity */
-async function newIdentity({ files, folder, nodeId, random }: DataFolderOptions, store: ReplicaStore, found: "damaged" | undefined): Promise<Identity> {
+/**
+ * Creates an identity for an unused folder.
+ *
+ * @throws QuireError DATA_FOLDER_MISMATCH if the folder contains data but no readable identity
+ */
+async function newIdentity(
+  { files, folder, nodeId, random }: DataFolderOptions,
+  store: ReplicaStore,
+  found: "damaged" | undefined,
+): Promise<Identity> {
   const logs = (await files.list(`${folder}/${LOGS}`)) ?? [];
   if (found === "damaged" || logs.length > 0 || (await store.replicas()).length > 0) {
     const what = found === "damaged" ? "its identity file is damaged" : "it contains replicas but no identity file";
-    throw mismatch(folder, what, "restore that file, or remove the folder and restart this broker, which then gets its data from the other brokers");
+    throw mismatch(
+      folder,
+      what,
+      "restore that file, or remove the folder and restart this broker, " +
+        "which then gets its data from the other brokers",
+    );
   }
   await makeLastingFolder(files, `${folder}/${LOGS}`);
   return { formatVersion: OLDEST_DATA_FORMAT, nodeId, incarnation: random.uuid() };
@@ -105,7 +138,10 @@ export class DataFolder {
   readonly #files: Files;
   readonly #folder: string;
   #identity: Identity;
-  /** Settles after the last requested change to the identity. Changes are made one at a time, because each is based on the result of the previous one. */
+  /**
+   * Settles after the last requested change to the identity. Changes are made one at a time, because each is based on
+   * the result of the previous one.
+   */
   #changed: Promise<void> = Promise.resolve();
 
   constructor(files: Files, folder: string, store: ReplicaStore, identity: Identity) {
@@ -130,14 +166,17 @@ export class DataFolder {
     return this.#change((identity) => inCluster(this.#folder, identity, clusterId));
   }
 
-  /** Binds the folder to another cluster. Only for a recovery, which gives the cluster a new id. Resolves when the id is on disk. */
+  /**
+   * Binds the folder to another cluster. Only for a recovery, which gives the cluster a new id. Resolves when the id is
+   * on disk.
+   */
   changeCluster(clusterId: string): Promise<void> {
     return this.#change((identity) => ({ ...identity, clusterId }));
   }
 
   /**
-   * Raises the format of the folder to at least `formatVersion`. Resolves when the new format is on disk. Releases that do not know the format refuse the
-   * folder from then on. Idempotent.
+   * Raises the format of the folder to at least `formatVersion`. Resolves when the new format is on disk. Releases that
+   * do not know the format refuse the folder from then on. Idempotent.
    */
   raiseFormat(formatVersion: 1 | 2): Promise<void> {
     return this.#change((identity) => withFormat(identity, formatVersion));

@@ -6,7 +6,10 @@ interface DiskSpaceOptions {
   readonly files: Files;
   readonly folder: string;
   readonly clock: Clock;
-  /** The free space in bytes below which leaders on this broker admit no records. Below half of this value, followers accept no records either. */
+  /**
+   * The free space in bytes below which leaders on this broker admit no records. Below half of this value, followers
+   * accept no records either.
+   */
   readonly reserveBytes: number;
   /** The number of brokers that write to this disk, including this one. */
   readonly brokers: number;
@@ -15,19 +18,20 @@ interface DiskSpaceOptions {
 /** The age at which a measurement of the free space is outdated. */
 const FRESH_MS = 500;
 /**
- * After the free space has fallen below a bound, it must reach this multiple of the bound before records are accepted again. Without this margin, `room` could
- * change with each deleted segment.
+ * After the free space has fallen below a bound, it must reach this multiple of the bound before records are accepted
+ * again. Without this margin, `room` could change with each deleted segment.
  */
 const RESUME_FACTOR = 1.25;
 const NONE_FACTOR = 0.5;
 const UNLIMITED: FileSystemSpace = { sizeBytes: Number.POSITIVE_INFINITY, freeBytes: Number.POSITIVE_INFINITY };
 
 /**
- * Decides whether the disk has room for more records. Records are refused before the disk is full. Otherwise, a log could fail to write an entry, and would
- * then accept no entries until the broker restarts.
+ * Decides whether the disk has room for more records. Records are refused before the disk is full. Otherwise, a log
+ * could fail to write an entry, and would then accept no entries until the broker restarts.
  *
- * The free space is measured when records arrive, so an idle broker does nothing. While the free space is low, a timer also measures it for the callers of
- * `watch`, because producers may have stopped sending. Bytes that were accepted since the last measurement count as used.
+ * The free space is measured when records arrive, so an idle broker does nothing. While the free space is low, a timer
+ * also measures it for the callers of `watch`, because producers may have stopped sending. Bytes that were accepted
+ * since the last measurement count as used.
  */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
@@ -57,7 +61,9 @@ export class DiskSpace {
     return this.#takes(bytes, ["enough"]);
   }
 
-  /** Whether a follower on this broker may accept this many bytes that a leader has admitted. If so, they count as used. */
+  /**
+   * Whether a follower on this broker may accept this many bytes that a leader has admitted. If so, they count as used.
+   */
   takes(bytes: number): boolean {
     return this.#takes(bytes, ["enough", "low"]);
   }
@@ -70,7 +76,8 @@ export class DiskSpace {
   }
 
   /**
-   * Measures the free space now. Must be called once before the first record. If the file system does not report its free space, the space counts as unlimited.
+   * Measures the free space now. Must be called once before the first record. If the file system does not report its
+   * free space, the space counts as unlimited.
    */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
@@ -111,7 +118,8 @@ export class DiskSpace {
 
   #judge(bytes: number): void {
     const { reserveBytes, brokers } = this.#options;
-    // The other brokers may have accepted as many bytes since the measurement, so each one counts on its share of the room only.
+    // The other brokers may have accepted as many bytes since the measurement, so each one counts on its share of the
+    // room only.
     const leftBytes = this.#measured.freeBytes - (this.#takenBytes + bytes) * brokers;
     const below = (bound: number, isBelow: boolean): boolean => leftBytes < bound * (isBelow ? RESUME_FACTOR : 1);
     const before = this.#room;

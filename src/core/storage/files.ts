@@ -1,33 +1,49 @@
 /**
- * The file port, through which storage accesses all files except its databases. Tests use the port to simulate a faulty disk. `disk/node-files.ts` is the
- * adapter for a real disk. Errors are those of the operating system (`code` EIO, ENOSPC, …), unless `disk/retrying-files.ts` converts them.
+ * The file port, through which storage accesses all files except its databases. Tests use the port to simulate a faulty
+ * disk. `disk/node-files.ts` is the adapter for a real disk. Errors are those of the operating system (`code` EIO,
+ * ENOSPC, …), unless `disk/retrying-files.ts` converts them.
  */
 import { dirname } from "node:path";
 
 /** Methods on the hot path take callbacks, because a promise per write has a measurable cost. */
 export interface OpenFile {
   /**
-   * Writes the chunks one after the other, beginning at `position`. Like the system call, it may write only a part; `writeFully` writes everything.
+   * Writes the chunks one after the other, beginning at `position`. Like the system call, it may write only a part;
+   * `writeFully` writes everything.
    *
    * @param isSyncNext the caller calls `sync` next, so the write may do the work of that sync, and may fail like it
    */
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void, isSyncNext?: boolean): void;
-  /** Syncs the file (fdatasync). When `done` is called without an error, all written bytes and the length of the file are on disk. */
+  write(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+    isSyncNext?: boolean,
+  ): void;
+  /**
+   * Syncs the file (fdatasync). When `done` is called without an error, all written bytes and the length of the file
+   * are on disk.
+   */
   sync(done: (error: Error | null) => void): void;
   /**
-   * Reads up to `into.length` bytes. Like the system call, it may read fewer bytes, even before the end of the file; `readFully` reads everything.
+   * Reads up to `into.length` bytes. Like the system call, it may read fewer bytes, even before the end of the file;
+   * `readFully` reads everything.
    *
    * @param isReadOnce the bytes are unlikely to be read again soon, so the system's page cache need not keep them
    */
-  read(into: Buffer, position: number, done: (error: Error | null, bytesRead: number) => void, isReadOnce?: boolean): void;
+  read(
+    into: Buffer,
+    position: number,
+    done: (error: Error | null, bytesRead: number) => void,
+    isReadOnce?: boolean,
+  ): void;
   /** Shortens the file to `bytes`. Resolves when the new length is on disk. */
   truncate(bytes: number): Promise<void>;
   close(): Promise<void>;
 }
 
 /**
- * `read`: an existing file, for reading. `write`: an existing file, for reading and writing. `create`: a new file, which must not exist. `replace`: a new file,
- * or an existing one that is emptied.
+ * `read`: an existing file, for reading. `write`: an existing file, for reading and writing. `create`: a new file,
+ * which must not exist. `replace`: a new file, or an existing one that is emptied.
  */
 export type OpenMode = "read" | "write" | "create" | "replace";
 
@@ -39,9 +55,14 @@ export interface Files {
   size(path: string): Promise<number | undefined>;
   /** Returns the contents of a file, or undefined if the file does not exist. */
   readAll(path: string): Promise<Buffer | undefined>;
-  /** Returns `bytes` bytes, or fewer at the end of the file. Blocks the process. Only for the rare truncation of entries that are no longer in memory. */
+  /**
+   * Returns `bytes` bytes, or fewer at the end of the file. Blocks the process. Only for the rare truncation of entries
+   * that are no longer in memory.
+   */
   readSync(path: string, position: number, bytes: number): Buffer;
-  /** Creates a folder and its missing parent folders, which only this user may open. Does nothing if the folder exists. */
+  /**
+   * Creates a folder and its missing parent folders, which only this user may open. Does nothing if the folder exists.
+   */
   makeFolder(path: string): Promise<void>;
   /** Removes a folder with its contents. Does nothing if the folder does not exist. */
   removeFolder(path: string): Promise<void>;
@@ -61,7 +82,13 @@ export interface FileSystemSpace {
 }
 
 /** Writes all chunks, in several calls if necessary. */
-export function writeFully(file: OpenFile, chunks: readonly Buffer[], position: number, done: (error: Error | null) => void, isSyncNext = false): void {
+export function writeFully(
+  file: OpenFile,
+  chunks: readonly Buffer[],
+  position: number,
+  done: (error: Error | null) => void,
+  isSyncNext = false,
+): void {
   const total = totalBytes(chunks);
   const wrote = (error: Error | null, written: number): void => {
     if (error !== null) return done(error);
@@ -78,7 +105,10 @@ export function totalBytes(chunks: readonly Buffer[]): number {
   return total;
 }
 
-/** Returns the first `bytes` bytes of a list of chunks, without copying them. The list must contain at least that many bytes. */
+/**
+ * Returns the first `bytes` bytes of a list of chunks, without copying them. The list must contain at least that many
+ * bytes.
+ */
 export function firstBytesOf(chunks: readonly Buffer[], bytes: number): readonly Buffer[] {
   const first: Buffer[] = [];
   let left = bytes;
@@ -115,9 +145,15 @@ export function readFully(file: OpenFile, into: Buffer, position: number, isRead
   });
 }
 
-export const syncFile = (file: OpenFile): Promise<void> => new Promise((resolve, reject) => file.sync((error) => (error === null ? resolve() : reject(error))));
+export const syncFile = (file: OpenFile): Promise<void> =>
+  new Promise((resolve, reject) => file.sync((error) => (error === null ? resolve() : reject(error))));
 
-export async function withFile<T>(files: Files, path: string, mode: OpenMode, use: (file: OpenFile) => Promise<T>): Promise<T> {
+export async function withFile<T>(
+  files: Files,
+  path: string,
+  mode: OpenMode,
+  use: (file: OpenFile) => Promise<T>,
+): Promise<T> {
   const file = await files.open(path, mode);
   try {
     return await use(file);
@@ -129,8 +165,9 @@ export async function withFile<T>(files: Files, path: string, mode: OpenMode, us
 /**
  * Creates a folder. Resolves when its name is on disk. The name of its parent folder must already be on disk.
  *
- * If the sync fails, the new folder is removed, so that the next attempt creates it again: a second sync alone would succeed without writing the name (safety
- * rule 11). A folder that existed before stays, because it may be a link or a mount point. So does one that another process has begun to use.
+ * If the sync fails, the new folder is removed, so that the next attempt creates it again: a second sync alone would
+ * succeed without writing the name (safety rule 11). A folder that existed before stays, because it may be a link or a
+ * mount point. So does one that another process has begun to use.
  */
 export async function makeLastingFolder(files: Files, path: string): Promise<void> {
   const isNew = (await files.list(path)) === undefined;
@@ -166,7 +203,9 @@ export async function replaceFile(files: Files, folder: string, name: string, by
 export async function writeFile(files: Files, path: string, bytes: Buffer, { sync }: { sync: boolean }): Promise<void> {
   const file = await files.open(path, "replace");
   try {
-    await new Promise<void>((resolve, reject) => writeFully(file, [bytes], 0, (error) => (error === null ? resolve() : reject(error))));
+    await new Promise<void>((resolve, reject) =>
+      writeFully(file, [bytes], 0, (error) => (error === null ? resolve() : reject(error))),
+    );
     if (sync) await syncFile(file);
   } finally {
     await file.close();

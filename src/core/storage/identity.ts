@@ -5,8 +5,8 @@ import { type Files, replaceFile } from "./files.js";
 import type { ReplicaStore } from "./replica-store.js";
 
 /**
- * The first format of a data folder, and the only one that release 0.1.0 knows. A folder gets format 2 before a broker writes anything to it that release 0.1.0
- * would treat as damage, such as a frame of version 2.
+ * The first format of a data folder, and the only one that release 0.1.0 knows. A folder gets format 2 before a broker
+ * writes anything to it that release 0.1.0 would treat as damage, such as a frame of version 2.
  */
 export const OLDEST_DATA_FORMAT = 1;
 export const NEWEST_DATA_FORMAT = 2;
@@ -16,7 +16,10 @@ export interface Identity {
   /** The format of the folder. A release that does not know this format refuses to open the folder. */
   readonly formatVersion: number;
   readonly nodeId: NodeId;
-  /** The random id of the folder, created when the folder is first used. A broker with a new, empty disk has another incarnation. */
+  /**
+   * The random id of the folder, created when the folder is first used. A broker with a new, empty disk has another
+   * incarnation.
+   */
   readonly incarnation: string;
   /** Absent until the broker belongs to a cluster. */
   readonly clusterId?: string;
@@ -31,7 +34,11 @@ const COPY_KEY = "identity";
  *
  * @throws QuireError DATA_FOLDER_MISMATCH if the folder belongs to another broker or has an unknown format
  */
-export async function readIdentity(files: Files, folder: string, nodeId: NodeId): Promise<Identity | "damaged" | undefined> {
+export async function readIdentity(
+  files: Files,
+  folder: string,
+  nodeId: NodeId,
+): Promise<Identity | "damaged" | undefined> {
   const bytes = await files.readAll(`${folder}/${NAME}`);
   if (bytes === undefined) return undefined;
   const identity = decodeCheckedJson(bytes) as Identity | undefined;
@@ -39,11 +46,16 @@ export async function readIdentity(files: Files, folder: string, nodeId: NodeId)
 }
 
 /**
- * Reads the copy of the identity in the store. Returns undefined if the store has no copy, for example because only release 0.1.0 has used the folder.
+ * Reads the copy of the identity in the store. Returns undefined if the store has no copy, for example because only
+ * release 0.1.0 has used the folder.
  *
  * @throws QuireError DATA_FOLDER_MISMATCH if the folder belongs to another broker or has an unknown format
  */
-export async function readIdentityCopy(store: Pick<ReplicaStore, "get">, folder: string, nodeId: NodeId): Promise<Identity | undefined> {
+export async function readIdentityCopy(
+  store: Pick<ReplicaStore, "get">,
+  folder: string,
+  nodeId: NodeId,
+): Promise<Identity | undefined> {
   const bytes = await store.get(COPY_KEY);
   return bytes && checkIdentity(folder, JSON.parse(bytes.toString()) as Identity, nodeId);
 }
@@ -59,26 +71,39 @@ function checkIdentity(folder: string, identity: Identity, nodeId: NodeId): Iden
     );
   }
   if (identity.nodeId !== nodeId) {
-    throw mismatch(folder, `it belongs to broker ${identity.nodeId}, and this is broker ${nodeId}`, "give each broker its own data folder, or correct nodeId", {
-      found: identity.nodeId,
-      nodeId,
-    });
+    throw mismatch(
+      folder,
+      `it belongs to broker ${identity.nodeId}, and this is broker ${nodeId}`,
+      "give each broker its own data folder, or correct nodeId",
+      {
+        found: identity.nodeId,
+        nodeId,
+      },
+    );
   }
   return identity;
 }
 
 /** Writes the identity file. Resolves when it is on disk. */
-export const writeIdentity = (files: Files, folder: string, identity: Identity): Promise<void> => replaceFile(files, folder, NAME, encodeCheckedJson(identity));
+export const writeIdentity = (files: Files, folder: string, identity: Identity): Promise<void> =>
+  replaceFile(files, folder, NAME, encodeCheckedJson(identity));
 
 /** Writes the copy of the identity to the store. Resolves when the copy is on disk. */
 export const writeIdentityCopy = (store: Pick<ReplicaStore, "put">, identity: Identity): Promise<void> =>
   store.put(COPY_KEY, Buffer.from(JSON.stringify(identity)));
 
-/** Returns the identity with its format raised to at least `formatVersion`. Returns the same object if the format is already that high. */
+/**
+ * Returns the identity with its format raised to at least `formatVersion`. Returns the same object if the format is
+ * already that high.
+ */
 export const withFormat = (identity: Identity, formatVersion: number): Identity =>
   identity.formatVersion >= formatVersion ? identity : { ...identity, formatVersion };
 
-/** Returns the identity with this cluster id. @throws QuireError DATA_FOLDER_MISMATCH if the folder belongs to another cluster */
+/**
+ * Returns the identity with this cluster id.
+ *
+ * @throws QuireError DATA_FOLDER_MISMATCH if the folder belongs to another cluster
+ */
 export function inCluster(folder: string, identity: Identity, clusterId: string): Identity {
   if (identity.clusterId === clusterId) return identity;
   if (identity.clusterId !== undefined) {
@@ -95,5 +120,12 @@ export function inCluster(folder: string, identity: Identity, clusterId: string)
   return { ...identity, clusterId };
 }
 
-export const mismatch = (folder: string, found: string, remedy: string, details: Readonly<Record<string, string | number>> = {}): QuireError =>
-  new QuireError("DATA_FOLDER_MISMATCH", `the data folder ${folder} cannot be used: ${found}; ${remedy}`, { details: { folder, ...details } });
+export const mismatch = (
+  folder: string,
+  found: string,
+  remedy: string,
+  details: Readonly<Record<string, string | number>> = {},
+): QuireError =>
+  new QuireError("DATA_FOLDER_MISMATCH", `the data folder ${folder} cannot be used: ${found}; ${remedy}`, {
+    details: { folder, ...details },
+  });

@@ -7,15 +7,15 @@ export interface Note {
 }
 
 /**
- * The delay before a `NoteFile` writes changed notes. Without the delay, the end of a log would be written after every write group. When records are small,
- * these writes would take a twentieth of a broker's processor time.
+ * The delay before a `NoteFile` writes changed notes. Without the delay, the end of a log would be written after every
+ * write group. When records are small, these writes would take a twentieth of a broker's processor time.
  */
 export const NOTE_DELAY_MS = 20;
 
 /**
- * Writes notes, such as the end of each log, at little cost, because the file is not synced. The notes survive a crash of the process, but changes in the
- * last milliseconds before the crash may be lost. After a power failure, the file may contain older notes. Therefore, a note must stay true when it is
- * outdated.
+ * Writes notes, such as the end of each log, at little cost, because the file is not synced. The notes survive a crash
+ * of the process, but changes in the last milliseconds before the crash may be lost. After a power failure, the file
+ * may contain older notes. Therefore, a note must stay true when it is outdated.
  */
 export class NoteFile {
   readonly #file: OpenFile;

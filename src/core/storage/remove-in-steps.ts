@@ -4,8 +4,9 @@ import type { Files } from "./files.js";
 const STEP_BYTES = MIB;
 
 /**
- * Removes a file that nobody reads and that recovery ignores. The file is shortened step by step first, because a file system that discards freed blocks
- * delays all syncs of its disk meanwhile: by 25 ms for a journal file, but by only a few for a step.
+ * Removes a file that nobody reads and that recovery ignores. The file is shortened step by step first, because a file
+ * system that discards freed blocks delays all syncs of its disk meanwhile: by 25 ms for a journal file, but by only a
+ * few for a step.
  */
 export async function removeInSteps(files: Files, path: string): Promise<void> {
   // The steps only spare other writers, so the file is removed even if one fails.

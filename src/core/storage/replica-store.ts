@@ -1,6 +1,6 @@
 /**
- * The port for the keyed data of one broker, such as the hard states and snapshots of its replicas. The adapter is `database/level-store.ts`, where the changes
- * of many replicas share a write and a sync.
+ * The port for the keyed data of one broker, such as the hard states and snapshots of its replicas. The adapter is
+ * `database/level-store.ts`, where the changes of many replicas share a write and a sync.
  */
 import type { LogIndex, Offset, ReplicaId, ReplicaSetId } from "../../base/ids.js";
 import type { HardState, SnapshotMeta } from "../consensus/types.js";
@@ -32,13 +32,20 @@ export interface ReplicaStore {
   /**
    * Returns the snapshots of a replica, newest first. Every replica has at least one.
    *
-   * @param isWanted if given, only the newest snapshot that it accepts is sure to have its state. All states together may take gigabytes
+   * @param isWanted if given, only the newest snapshot that it accepts is sure to have its state. All states together
+   *   may take gigabytes
    */
   snapshots(replicaSetId: ReplicaSetId, isWanted?: (snapshot: Snapshot) => boolean): Promise<readonly Snapshot[]>;
-  /** Atomically adds a snapshot and removes all others whose log index is not in `keep`. Resolves when the change is on disk. */
+  /**
+   * Atomically adds a snapshot and removes all others whose log index is not in `keep`. Resolves when the change is on
+   * disk.
+   */
   saveSnapshot(replicaSetId: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void>;
 
-  /** Returns a value that was saved with `put`, such as the broker's cluster membership; undefined if the key has no value. */
+  /**
+   * Returns a value that was saved with `put`, such as the broker's cluster membership; undefined if the key has no
+   * value.
+   */
   get(key: string): Promise<Buffer | undefined>;
   /** Saves a value. Resolves when it is on disk. */
   put(key: string, value: Buffer): Promise<void>;
@@ -49,6 +56,7 @@ export interface ReplicaStore {
  * Opens or creates the database in a folder.
  *
  * @param onDamaged called with a message to log when a copy of the database is damaged and the other copy is used
- * @throws QuireError DATA_FOLDER_IN_USE if another process has the database open, LOG_CORRUPT if the database is damaged beyond repair
+ * @throws QuireError DATA_FOLDER_IN_USE if another process has the database open, LOG_CORRUPT if the database is
+ *   damaged beyond repair
  */
 export type OpenStore = (folder: string, onDamaged?: (what: string) => void) => Promise<ReplicaStore>;

@@ -23,11 +23,14 @@ interface SegmentedLogsOptions {
   /** The journal that all logs share for small appends. Without a journal, every append is synced in its own log. */
   readonly journal?: { readonly folder: string; readonly appendBytesMax: number };
   /**
-   * Raises the data folder to format 2, which release 0.1.0 refuses to open. Each log calls this function before it writes its first frame of version 2,
-   * because release 0.1.0 would treat such a frame as damage.
+   * Raises the data folder to format 2, which release 0.1.0 refuses to open. Each log calls this function before it
+   * writes its first frame of version 2, because release 0.1.0 would treat such a frame as damage.
    */
   readonly raiseDataFormat: () => Promise<void>;
-  /** The size of the tail cache, in bytes, for all logs together. Frames that are not yet in their log's segments stay in memory even beyond this size. */
+  /**
+   * The size of the tail cache, in bytes, for all logs together. Frames that are not yet in their log's segments stay
+   * in memory even beyond this size.
+   */
   readonly cacheBytes: number;
 }
 
@@ -65,8 +68,8 @@ export class SegmentedLogs {
   }
 
   /**
-   * Opens the log of a replica, or creates it. While the replica's term is 0, its log may be missing, because the replica has acknowledged nothing. In a later
-   * term, a missing log counts as lost: the new log is in doubt.
+   * Opens the log of a replica, or creates it. While the replica's term is 0, its log may be missing, because the
+   * replica has acknowledged nothing. In a later term, a missing log counts as lost: the new log is in doubt.
    */
   async open(record: ReplicaRecord, settings: LogSettings, callbacks: LogCallbacks): Promise<Log> {
     const { clock, time, store, raiseDataFormat } = this.#options;
@@ -75,11 +78,33 @@ export class SegmentedLogs {
     this.#ends ??= this.#openEnds();
     await this.#makeFolder();
     const { term } = await store.hardState(record.replicaSetId);
-    const [tailCache, openSegments, folder, bootId] = [this.#tailCache, this.#openSegments, this.#folderOf(record), await this.#bootId];
+    const [tailCache, openSegments, folder, bootId] = [
+      this.#tailCache,
+      this.#openSegments,
+      this.#folderOf(record),
+      await this.#bootId,
+    ];
     const journal = await this.#openJournal();
     const endNote = (await this.#ends)?.noteOf(record);
-    const shared = { files, clock, time, tailCache, openSegments, syncSeconds: this.#syncSeconds, bootId, raiseDataFormat };
-    const options = { ...shared, logsFolder: this.#logsFolder, folder, settings, callbacks, isNew: term === 0, ...(endNote && { endNote }) };
+    const shared = {
+      files,
+      clock,
+      time,
+      tailCache,
+      openSegments,
+      syncSeconds: this.#syncSeconds,
+      bootId,
+      raiseDataFormat,
+    };
+    const options = {
+      ...shared,
+      logsFolder: this.#logsFolder,
+      folder,
+      settings,
+      callbacks,
+      isNew: term === 0,
+      ...(endNote && { endNote }),
+    };
     return openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
   }
 
@@ -91,8 +116,8 @@ export class SegmentedLogs {
   }
 
   /**
-   * Moves the files of a closed log to another folder and returns that folder. Replaces the files that an earlier call has moved there. Discards the log's
-   * entries in the journal.
+   * Moves the files of a closed log to another folder and returns that folder. Replaces the files that an earlier call
+   * has moved there. Discards the log's entries in the journal.
    */
   async setAside(record: ReplicaRecord): Promise<string> {
     const { files } = this.#options;
@@ -120,11 +145,15 @@ export class SegmentedLogs {
     await (await this.#ends)?.forget(record);
   }
 
-  /** Creates the folder of all logs if it is missing, and resolves when its name is on disk. After a rejection, the next call tries again. */
+  /**
+   * Creates the folder of all logs if it is missing, and resolves when its name is on disk. After a rejection, the next
+   * call tries again.
+   */
   #makeFolder(): Promise<void> {
     const { folder } = this.#options;
     const make = async (): Promise<void> => {
-      // Nothing is put into the folder before its name is on disk. An empty one may be from a process that ended before the sync.
+      // Nothing is put into the folder before its name is on disk. An empty one may be from a process that ended before
+      // the sync.
       if (((await this.#files.list(folder)) ?? []).length === 0) await makeLastingFolder(this.#files, folder);
     };
     this.#folderMade ??= make().catch((error: unknown) => {
@@ -135,8 +164,8 @@ export class SegmentedLogs {
   }
 
   /**
-   * Opens the file with the end of each log. Resolves with undefined after a disk error, because the file is needed only to detect a log that was cut off
-   * between two entries.
+   * Opens the file with the end of each log. Resolves with undefined after a disk error, because the file is needed
+   * only to detect a log that was cut off between two entries.
    */
   async #openEnds(): Promise<LogEnds | undefined> {
     const { folder, clock } = this.#options;
@@ -149,8 +178,8 @@ export class SegmentedLogs {
   }
 
   /**
-   * Opens the journal if it is not open yet. Must be called before a log is opened, because the journal may contain entries that the previous process did not
-   * write to the log's segments.
+   * Opens the journal if it is not open yet. Must be called before a log is opened, because the journal may contain
+   * entries that the previous process did not write to the log's segments.
    */
   async #openJournal(): Promise<Journal | undefined> {
     const { journal, store, clock, metrics } = this.#options;

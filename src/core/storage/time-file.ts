@@ -1,4 +1,7 @@
-/** The file in which a broker regularly saves the cluster time. A starting broker compares its clock with the saved time. The file may be missing. */
+/**
+ * The file in which a broker regularly saves the cluster time. A starting broker compares its clock with the saved
+ * time. The file may be missing.
+ */
 import { decodeCheckedJson, encodeCheckedJson } from "./checked-json.js";
 import { type Files, replaceFile } from "./files.js";
 

@@ -38,7 +38,10 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
       return amqp;
     },
     amqpAdmin: amqpAdmin(core),
-    relay: { pipeTo: core.peers.pipe("Relay", (pipe) => amqp.temporary.accept(pipe)), electionTimeoutMs: config.timing.electionTimeoutMs },
+    relay: {
+      pipeTo: core.peers.pipe("Relay", (pipe) => amqp.temporary.accept(pipe)),
+      electionTimeoutMs: config.timing.electionTimeoutMs,
+    },
     amqpConfirmNeeds: confirmNeeds,
     suspendedRouteMs,
   };
@@ -46,7 +49,11 @@ function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
   return routing;
 }
 
-async function listenForManagement(host: Host, routing: AmqpRouting, { ports, sockets, guards }: ManagementParts): Promise<Listener | undefined> {
+async function listenForManagement(
+  host: Host,
+  routing: AmqpRouting,
+  { ports, sockets, guards }: ManagementParts,
+): Promise<Listener | undefined> {
   const { http, advertise } = host.config;
   const amqp = amqpConfig(host.config);
   const listen = amqp.managementListen;

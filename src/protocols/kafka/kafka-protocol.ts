@@ -4,7 +4,12 @@ import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
 import { defineKafkaCalls } from "./service/group-requests.js";
-import { deleteKafkaGroup, describeKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "./service/kafka-group-admin.js";
+import {
+  deleteKafkaGroup,
+  describeKafkaGroup,
+  listKafkaGroups,
+  resetKafkaOffsets,
+} from "./service/kafka-group-admin.js";
 import { KafkaGroupLags } from "./service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
 import type { KafkaRouting } from "./service/kafka-routing.js";
@@ -35,7 +40,11 @@ export const kafkaProtocol: Protocol = {
   },
 };
 
-async function listen({ config, topicDefaults, replicas, statistics }: Host, routing: KafkaRouting, parts: ListenerParts): Promise<Listener> {
+async function listen(
+  { config, topicDefaults, replicas, statistics }: Host,
+  routing: KafkaRouting,
+  parts: ListenerParts,
+): Promise<Listener> {
   const { KafkaListener } = await import("./listener/server/listener.js");
   const kafka = kafkaConfig(config);
   return new KafkaListener({

@@ -31,7 +31,14 @@ export const mqttProtocol: Protocol = {
   },
 };
 
-function createMqttRouting({ routing: core, config, leaderServices, records, replicas, logger }: Host): MqttRouting<MqttParts> {
+function createMqttRouting({
+  routing: core,
+  config,
+  leaderServices,
+  records,
+  replicas,
+  logger,
+}: Host): MqttRouting<MqttParts> {
   const { strictMessages, emojiNames } = mqttConfig(config);
   const routing: MqttRouting<MqttParts> = {
     ...core,
@@ -52,10 +59,22 @@ function createMqttRouting({ routing: core, config, leaderServices, records, rep
   return routing;
 }
 
-async function listen({ config }: Host, routing: MqttRouting<MqttParts>, { port, sockets }: ListenerParts): Promise<Listener> {
+async function listen(
+  { config }: Host,
+  routing: MqttRouting<MqttParts>,
+  { port, sockets }: ListenerParts,
+): Promise<Listener> {
   const { hostSessions, mqttListener } = await import("./listener/mqtt-listener.js");
   const { clock, random } = routing;
   const settings = mqttConfig(config);
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
-  return mqttListener({ port: { ...port, fleet: settings }, sockets, hosts, settings, sessions: hostSessions(routing), clock, random });
+  return mqttListener({
+    port: { ...port, fleet: settings },
+    sockets,
+    hosts,
+    settings,
+    sessions: hostSessions(routing),
+    clock,
+    random,
+  });
 }

@@ -35,7 +35,11 @@ export const rocketmqProtocol: Protocol = {
   },
 };
 
-async function listen({ config }: Host, routing: RocketmqRouting, parts: ListenerParts & GrpcPortParts): Promise<Listener> {
+async function listen(
+  { config }: Host,
+  routing: RocketmqRouting,
+  parts: ListenerParts & GrpcPortParts,
+): Promise<Listener> {
   const { rocketmqListener } = await import("./listener/rocketmq-listener.js");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
   const settings = { ...rocketmqConfig(config), recordBytesMax: config.produce.recordBytesMax };

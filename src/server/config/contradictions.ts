@@ -9,7 +9,9 @@ import { machineContradictions } from "./machine-contradictions.js";
 import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
 
-/** An upper bound for the difference, in bytes, between the size of a batch with one record and the size of that record. */
+/**
+ * An upper bound for the difference, in bytes, between the size of a batch with one record and the size of that record.
+ */
 const BATCH_OVERHEAD_BYTES = 1024;
 
 export const contradictions = (resolved: Resolved): string[] => [
@@ -25,18 +27,24 @@ export const contradictions = (resolved: Resolved): string[] => [
 function times({ config: { timing: times } }: Resolved): string[] {
   const problems: string[] = [];
   for (const [name, value] of Object.entries(times)) {
-    if (value % timing.tickMs !== 0) problems.push(`timing.${name} is ${formatDuration(value)}; it must be a multiple of ${timing.tickMs} ms`);
+    if (value % timing.tickMs !== 0)
+      problems.push(`timing.${name} is ${formatDuration(value)}; it must be a multiple of ${timing.tickMs} ms`);
   }
   const { heartbeatMs, electionTimeoutMs, suspicionMs } = times;
   if (heartbeatMs * 3 > electionTimeoutMs) {
-    const remedy = `set timing.electionTimeoutMs to ${formatDuration(heartbeatMs * 3)} or more, or timing.heartbeatMs to ${formatDuration(Math.floor(electionTimeoutMs / 3))} or less`;
+    const remedy =
+      `set timing.electionTimeoutMs to ${formatDuration(heartbeatMs * 3)} or more, ` +
+      `or timing.heartbeatMs to ${formatDuration(Math.floor(electionTimeoutMs / 3))} or less`;
     problems.push(
-      `three heartbeats (timing.heartbeatMs, ${formatDuration(heartbeatMs)}) do not fit into timing.electionTimeoutMs, ${formatDuration(electionTimeoutMs)}; ${remedy}`,
+      `three heartbeats (timing.heartbeatMs, ${formatDuration(heartbeatMs)}) do not fit ` +
+        `into timing.electionTimeoutMs, ${formatDuration(electionTimeoutMs)}; ${remedy}`,
     );
   }
   if (suspicionMs > electionTimeoutMs) {
     problems.push(
-      `timing.suspicionMs, ${formatDuration(suspicionMs)}, is above timing.electionTimeoutMs, ${formatDuration(electionTimeoutMs)}; set timing.suspicionMs to ${formatDuration(electionTimeoutMs)} or less`,
+      `timing.suspicionMs, ${formatDuration(suspicionMs)}, is above timing.electionTimeoutMs, ` +
+        `${formatDuration(electionTimeoutMs)}; ` +
+        `set timing.suspicionMs to ${formatDuration(electionTimeoutMs)} or less`,
     );
   }
   return problems;
@@ -46,7 +54,8 @@ function sizes({ config: { produce } }: Resolved): string[] {
   const problems: string[] = [];
   if (produce.recordBytesMax + BATCH_OVERHEAD_BYTES > produce.batchBytesMax) {
     problems.push(
-      `a record of produce.recordBytesMax, ${formatBytes(produce.recordBytesMax)}, does not fit into a batch of produce.batchBytesMax, ${formatBytes(produce.batchBytesMax)}; ` +
+      `a record of produce.recordBytesMax, ${formatBytes(produce.recordBytesMax)}, ` +
+        `does not fit into a batch of produce.batchBytesMax, ${formatBytes(produce.batchBytesMax)}; ` +
         `set the first to ${formatBytes(produce.batchBytesMax - BATCH_OVERHEAD_BYTES)} or less`,
     );
   }
@@ -54,7 +63,8 @@ function sizes({ config: { produce } }: Resolved): string[] {
 }
 
 /** Whether servers at the two addresses would need the same port of the same interface. */
-const collide = (a: string, b: string): boolean => portOf(a) !== 0 && portOf(a) === portOf(b) && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
+const collide = (a: string, b: string): boolean =>
+  portOf(a) !== 0 && portOf(a) === portOf(b) && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
 
 /** Returns the setting whose server needs the port of `http.listen`, if there is one. */
 export function httpPortTakenBy({ http, listen, peerListen }: Config): "listen" | "peerListen" | undefined {
@@ -66,19 +76,27 @@ export function httpPortTakenBy({ http, listen, peerListen }: Config): "listen" 
 function addressing({ config, origins }: Resolved): string[] {
   const problems: string[] = [];
   const { listen, peerListen } = config;
-  if (collide(listen, peerListen)) problems.push(`listen and peerListen are both port ${portOf(listen)}; set different ports`);
+  if (collide(listen, peerListen))
+    problems.push(`listen and peerListen are both port ${portOf(listen)}; set different ports`);
   const sameAsHttp = httpPortTakenBy(config);
   // Without a choice of the user, the broker runs without HTTP: settings that worked before there was HTTP still work.
   if (sameAsHttp !== undefined && origins["http.listen"] !== "default") {
-    problems.push(`http.listen and ${sameAsHttp} are both port ${portOf(config.http.listen)}; set different ports, or http.listen to off`);
+    problems.push(
+      `http.listen and ${sameAsHttp} are both port ${portOf(config.http.listen)}; ` +
+        "set different ports, or http.listen to off",
+    );
   }
   if (isWildcard(listen) && config.advertise === "") {
-    problems.push(`listen is ${listen}, which no client can dial; set advertise to this machine's name, such as broker-1.example:${portOf(listen) || 9701}`);
+    problems.push(
+      `listen is ${listen}, which no client can dial; ` +
+        `set advertise to this machine's name, such as broker-1.example:${portOf(listen) || 9701}`,
+    );
   }
   const isFounder = config.peers.some((founder) => founder.nodeId === config.nodeId);
   if (isWildcard(peerListen) && config.peerAdvertise === "" && !isFounder) {
     problems.push(
-      `peerListen is ${peerListen}, which no broker can dial; set peerAdvertise to this machine's name, such as broker-1.example:${portOf(peerListen) || 9801}`,
+      `peerListen is ${peerListen}, which no broker can dial; ` +
+        `set peerAdvertise to this machine's name, such as broker-1.example:${portOf(peerListen) || 9801}`,
     );
   }
   return problems;
@@ -103,10 +121,16 @@ function membership({ config, origins }: Resolved): string[] {
   if (peers.length === 0 && join.length === 0) return [];
   const problems: string[] = [];
   if (origins.nodeId === "default") {
-    problems.push("nodeId is not set, and each broker of a cluster needs its own; set --node-id, QUIRE_NODE_ID or nodeId in the file");
+    problems.push(
+      "nodeId is not set, and each broker of a cluster needs its own; " +
+        "set --node-id, QUIRE_NODE_ID or nodeId in the file",
+    );
   }
   if (peers.length > 0 && origins.nodeId !== "default" && !peers.some((founder) => founder.nodeId === nodeId)) {
-    problems.push(`nodeId ${nodeId} is not among peers (${peers.map((founder) => founder.nodeId).join(", ")}); add ${nodeId}@host:port, or set join instead`);
+    problems.push(
+      `nodeId ${nodeId} is not among peers (${peers.map((founder) => founder.nodeId).join(", ")}); ` +
+        `add ${nodeId}@host:port, or set join instead`,
+    );
   }
   return problems;
 }

@@ -14,7 +14,13 @@ export interface Exposure {
 
 export function exposureOf(config: Config): Exposure {
   const { tls, auth } = config;
-  const addresses = listeningAddresses(config).flatMap(([, address]) => (isLoopbackHost(hostOf(address)) ? [] : [address]));
+  const addresses = listeningAddresses(config).flatMap(([, address]) =>
+    isLoopbackHost(hostOf(address)) ? [] : [address],
+  );
   const isReachable = addresses.length > 0;
-  return { addresses, lacksTls: isReachable && (tls.certFile === "" || tls.mode !== "require"), lacksLogins: isReachable && auth.mode !== "required" };
+  return {
+    addresses,
+    lacksTls: isReachable && (tls.certFile === "" || tls.mode !== "require"),
+    lacksLogins: isReachable && auth.mode !== "required",
+  };
 }

@@ -1,25 +1,41 @@
 /** The listeners of a configuration: the ports of protocols beside gRPC. */
-import { type HasProtocols, type ListenerRow, type ManagementPort, type ProtocolSettings, sectionOf } from "../../base/settings/protocol-settings.js";
+import {
+  type HasProtocols,
+  type ListenerRow,
+  type ManagementPort,
+  type ProtocolSettings,
+  sectionOf,
+} from "../../base/settings/protocol-settings.js";
 
 export const clientsOf = ({ title }: ListenerRow): string => `${title}'s clients`;
 
 /** Returns the keys of a protocol's settings that are addresses of the broker. */
-export const addressKeysOf = ({ management }: ListenerRow): string[] => ["listen", "advertise", ...(management === undefined ? [] : [management.key])];
+export const addressKeysOf = ({ management }: ListenerRow): string[] => [
+  "listen",
+  "advertise",
+  ...(management === undefined ? [] : [management.key]),
+];
 
 /** Whether a setting is `NAME.listen` or `NAME.advertise` of a listener, or the address of its management port. */
 export const isListenerAddress = (listeners: readonly ListenerRow[], setting: string): boolean =>
   listeners.some((row) => addressKeysOf(row).some((key) => setting === `${row.name}.${key}`));
 
 /** Returns the value of the protocol's setting with this key, which must be an address. */
-export const addressOf = (config: HasProtocols, protocol: ProtocolSettings, key: string): string => String(sectionOf(config, protocol)[key]);
+export const addressOf = (config: HasProtocols, protocol: ProtocolSettings, key: string): string =>
+  String(sectionOf(config, protocol)[key]);
 
 /** A row with the values of its two settings. */
 export type ConfiguredListener = ListenerRow & { readonly listen: string; readonly advertise: string };
 
 export const listenersOf = (config: HasProtocols): ConfiguredListener[] =>
-  config.protocols.map((row) => ({ ...row, listen: sectionOf(config, row).listen, advertise: sectionOf(config, row).advertise }));
+  config.protocols.map((row) => ({
+    ...row,
+    listen: sectionOf(config, row).listen,
+    advertise: sectionOf(config, row).advertise,
+  }));
 
-export const listenersOn = (config: HasProtocols): ConfiguredListener[] => listenersOf(config).filter(({ listen }) => listen !== "off");
+export const listenersOn = (config: HasProtocols): ConfiguredListener[] =>
+  listenersOf(config).filter(({ listen }) => listen !== "off");
 
 /** A management port with the name and the value of its setting. */
 type ConfiguredManagementPort = ManagementPort & { readonly setting: string; readonly listen: string };
@@ -27,7 +43,10 @@ type ConfiguredManagementPort = ManagementPort & { readonly setting: string; rea
 export const managementPortsOf = (config: HasProtocols): ConfiguredManagementPort[] =>
   config.protocols.flatMap((row) => {
     const port = row.management;
-    return port === undefined ? [] : [{ ...port, setting: `${row.name}.${port.key}`, listen: addressOf(config, row, port.key) }];
+    return port === undefined
+      ? []
+      : [{ ...port, setting: `${row.name}.${port.key}`, listen: addressOf(config, row, port.key) }];
   });
 
-export const managementPortsOn = (config: HasProtocols): ConfiguredManagementPort[] => managementPortsOf(config).filter(({ listen }) => listen !== "off");
+export const managementPortsOn = (config: HasProtocols): ConfiguredManagementPort[] =>
+  managementPortsOf(config).filter(({ listen }) => listen !== "off");

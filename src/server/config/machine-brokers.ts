@@ -1,6 +1,6 @@
 /**
- * Derives the settings of each broker of a machine from the one set of settings that has `processes`. Data folders and certificates depend on these rules, so
- * the rules can never change.
+ * Derives the settings of each broker of a machine from the one set of settings that has `processes`. Data folders and
+ * certificates depend on these rules, so the rules can never change.
  */
 
 import { basename, dirname, join } from "node:path";
@@ -13,7 +13,10 @@ import type { Config } from "./settings.js";
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
 export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + place * limits.nodeIdStep;
 
-/** The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue` names it. */
+/**
+ * The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue`
+ * names it.
+ */
 export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
 
 export const isBrokerFolder = (name: string): boolean => /^broker-\d+$/.test(name);
@@ -26,7 +29,9 @@ function furtherBroker(first: Config, place: number): Config {
   const { http, tls, peers } = first;
   const nodeId = nodeIdAt(first, place);
   const shifted = (address: string, by = place): string =>
-    address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
+    address === "" || address === "off" || portOf(address) === 0
+      ? address
+      : `${hostOf(address)}:${portOf(address) + by}`;
   const shiftedSection = (protocol: ProtocolSettings): object => ({
     ...sectionOf(first, protocol),
     ...Object.fromEntries(addressKeysOf(protocol).map((key) => [key, shifted(addressOf(first, protocol, key))])),
@@ -35,7 +40,9 @@ function furtherBroker(first: Config, place: number): Config {
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
   const firstAddress = peerAdvertise || first.peerListen;
   const named = [...new Set([firstAddress, ...peers.map(({ address }) => address), ...first.join])];
-  const onMachine = Array.from({ length: first.processes }, (_, at) => shifted(firstAddress, at)).filter((_, at) => at !== place);
+  const onMachine = Array.from({ length: first.processes }, (_, at) => shifted(firstAddress, at)).filter(
+    (_, at) => at !== place,
+  );
   return {
     ...first,
     nodeId,

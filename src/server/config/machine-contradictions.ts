@@ -13,10 +13,15 @@ export function machineContradictions({ config }: Resolved): string[] {
   const problems = portProblems(config);
   if (nodeId >= limits.nodeIdStep) {
     problems.push(
-      `nodeId is ${nodeId}; with processes above 1 the limit is ${limits.nodeIdStep - 1}, because the further brokers add multiples of ${limits.nodeIdStep} to it: use a broker with a lower node id, or start each broker by itself with the same value of machine`,
+      `nodeId is ${nodeId}; with processes above 1 the limit is ${limits.nodeIdStep - 1}, ` +
+        `because the further brokers add multiples of ${limits.nodeIdStep} to it: ` +
+        "use a broker with a lower node id, or start each broker by itself with the same value of machine",
     );
   }
-  if (portOf(peerListen) === 0) problems.push("peerListen has port 0, so the further brokers of this machine cannot find the first one; set a port");
+  if (portOf(peerListen) === 0)
+    problems.push(
+      "peerListen has port 0, so the further brokers of this machine cannot find the first one; set a port",
+    );
   return problems;
 }
 
@@ -27,20 +32,32 @@ function portProblems(config: Config): string[] {
   const founder = peers.find((peer) => peer.nodeId === nodeId)?.address ?? "";
   const ofListeners = Object.fromEntries(listenersOf(config).map((row) => [`${row.name}.advertise`, row.advertise]));
   const advertised = Object.entries({ advertise, peerAdvertise, ...ofListeners, peers: founder }).filter(hasPort);
-  const ports = ([name, address]: NamedAddress): string => `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
+  const ports = ([name, address]: NamedAddress): string =>
+    `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
   const overlap = ([, a]: NamedAddress, [, b]: NamedAddress): boolean =>
     Math.abs(portOf(a) - portOf(b)) < processes && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
   const apart = `set ports that are at least ${processes} apart`;
-  const otherFounders = peers.filter((peer) => peer.nodeId !== nodeId).map((peer): NamedAddress => [`broker ${peer.nodeId}`, peer.address]);
+  const otherFounders = peers
+    .filter((peer) => peer.nodeId !== nodeId)
+    .map((peer): NamedAddress => [`broker ${peer.nodeId}`, peer.address]);
   return [
     ...[...listening, ...advertised]
       .filter(([, address]) => portOf(address) + processes - 1 > PORT_MAX)
-      .map((named) => `${processes} processes need the ports ${ports(named)}; the limit is ${PORT_MAX}: set a lower port`),
+      .map(
+        (named) => `${processes} processes need the ports ${ports(named)}; the limit is ${PORT_MAX}: set a lower port`,
+      ),
     ...listening.flatMap((a, at) =>
-      listening.slice(at + 1).flatMap((b) => (overlap(a, b) ? `${processes} processes need the ports ${ports(a)} and ${ports(b)}; ${apart}` : [])),
+      listening
+        .slice(at + 1)
+        .flatMap((b) =>
+          overlap(a, b) ? `${processes} processes need the ports ${ports(a)} and ${ports(b)}; ${apart}` : [],
+        ),
     ),
     ...otherFounders
       .filter((other) => portOf(other[1]) > portOf(founder) && overlap(["peers", founder], other))
-      .map(([name, address]) => `${processes} processes need the ports ${ports(["peers", founder])}, but ${name} has ${address}; ${apart}`),
+      .map(
+        ([name, address]) =>
+          `${processes} processes need the ports ${ports(["peers", founder])}, but ${name} has ${address}; ${apart}`,
+      ),
   ];
 }

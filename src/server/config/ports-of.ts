@@ -19,8 +19,13 @@ export const consolePorts = ({ client, http }: { readonly client: string; readon
 export const portsOf = (config: Config): PortDirectory => ({
   ...consolePorts({ client: config.advertise || config.listen, http: config.http.listen }),
   peer: entry("other brokers", "peerListen", config.peerListen, config.peerAdvertise),
-  ...Object.fromEntries(managementPortsOf(config).map(({ name, fullTitle, setting, listen }) => [name, entry(fullTitle, setting, listen)])),
   ...Object.fromEntries(
-    listenersOf(config).map(({ name, title, listen, advertise }) => [name, entry(`${title} clients`, `${name}.listen`, listen, advertise)]),
+    managementPortsOf(config).map(({ name, fullTitle, setting, listen }) => [name, entry(fullTitle, setting, listen)]),
+  ),
+  ...Object.fromEntries(
+    listenersOf(config).map(({ name, title, listen, advertise }) => [
+      name,
+      entry(`${title} clients`, `${name}.listen`, listen, advertise),
+    ]),
   ),
 });

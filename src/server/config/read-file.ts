@@ -9,7 +9,8 @@ import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.js";
 /**
  * Reads a settings file in YAML or JSON. The text can have any Unicode encoding, but UTF-32 needs a byte-order mark.
  *
- * @throws QuireError INVALID_SETTING if the file cannot be read or parsed, or if it is empty. An empty file has probably been truncated.
+ * @throws QuireError INVALID_SETTING if the file cannot be read or parsed, or if it is empty. An empty file has
+ *   probably been truncated.
  */
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
@@ -21,13 +22,18 @@ export function readSettingsFile(name: string): { name: string; content: unknown
     if (warning !== undefined) process.emitWarning(abridged(warning.message), warning.name);
     keepAmbiguousNumbers(document);
     const content: unknown = document.toJS({ reviver: keepDigits });
-    if ((content ?? undefined) === undefined && !text.includes("#")) throw new Error("it is empty; write {} to use the defaults, or do not specify a file");
+    if ((content ?? undefined) === undefined && !text.includes("#"))
+      throw new Error("it is empty; write {} to use the defaults, or do not specify a file");
     return { name, content };
   } catch (thrown) {
     const why = thrown instanceof Error ? (thrown.message.split("\n")[0] ?? "") : String(thrown);
-    throw new QuireError("INVALID_SETTING", `cannot read settings from ${name}: ${thrown instanceof YamlLimitError ? "it " : ""}${why.replace(/:$/, "")}`, {
-      cause: thrown,
-    });
+    throw new QuireError(
+      "INVALID_SETTING",
+      `cannot read settings from ${name}: ${thrown instanceof YamlLimitError ? "it " : ""}${why.replace(/:$/, "")}`,
+      {
+        cause: thrown,
+      },
+    );
   }
 }
 
@@ -53,7 +59,8 @@ function keepDigits(_key: unknown, value: unknown): unknown {
 export function unicodeText(bytes: Buffer): string {
   const encoding = markedUnicode(bytes) ?? unmarkedUnicode(bytes);
   const decoder = decoderOf(encoding);
-  // The parser does not accept `\r` alone as a line end, so a comment in the first line would hide the rest of the file.
+  // The parser does not accept `\r` alone as a line end, so a comment in the first line would hide the rest of the
+  // file.
   const text = (decoder.write(bytes) + decoder.end()).replace(/\r\n?/g, "\n");
   const invalid = text.split("\n").findIndex((line) => line.includes("\uFFFD"));
   if (invalid !== -1) throw new Error(`line ${invalid + 1} is not text in ${encoding}; save the file as UTF-8`);

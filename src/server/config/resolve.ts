@@ -1,4 +1,7 @@
-/** Combines the settings from the file, the environment and flags into one checked configuration, with the source of each value. */
+/**
+ * Combines the settings from the file, the environment and flags into one checked configuration, with the source of
+ * each value.
+ */
 
 import { QuireError } from "../../base/errors.js";
 import type { Setting } from "../../base/settings/kinds.js";
@@ -30,7 +33,9 @@ const CONNECTION_VARIABLES = [
 /** Environment variables that begin with `QUIRE_` and are not settings. */
 const OTHER_VARIABLES = [
   "QUIRE_CONFIG",
-  ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) => CONNECTION_VARIABLES.map((name) => prefix + name)),
+  ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) =>
+    CONNECTION_VARIABLES.map((name) => prefix + name),
+  ),
   "QUIRE_JSON_STRINGS",
   "QUIRE_PRODUCE_FORMAT",
 ];
@@ -39,8 +44,8 @@ const PROBLEMS_LISTED_MAX = 20;
 
 export interface Sources {
   /**
-   * The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or written with dots (`log.level`).
-   * `origin` names the source in errors if the content is not from a real file.
+   * The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or
+   * written with dots (`log.level`). `origin` names the source in errors if the content is not from a real file.
    */
   readonly file?: { readonly name: string; readonly content: unknown; readonly origin?: string };
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -56,14 +61,19 @@ interface Given {
 }
 
 /**
- * Returns the value and the source of each setting. Flags override the environment, the environment overrides the file, and the file overrides defaults.
+ * Returns the value and the source of each setting. Flags override the environment, the environment overrides the file,
+ * and the file overrides defaults.
  *
  * @throws QuireError INVALID_SETTING with one line for each problem
  */
 export function resolveSettings({ settings, protocols }: SettingTable, sources: Sources): Resolved {
   const problems: string[] = [];
   const warnings: string[] = [];
-  const given = [...fromFile(settings, sources, problems), ...fromEnvironment(settings, sources, problems), ...fromFlags(settings, sources, problems)];
+  const given = [
+    ...fromFile(settings, sources, problems),
+    ...fromEnvironment(settings, sources, problems),
+    ...fromFlags(settings, sources, problems),
+  ];
   const values: Record<string, unknown> = {};
   const origins: Record<string, string> = {};
   for (const [name, setting] of Object.entries(settings)) {
@@ -79,12 +89,16 @@ export function resolveSettings({ settings, protocols }: SettingTable, sources: 
   }
   const resolved = { config: nest({ ...values, protocols }), origins: origins as Resolved["origins"], warnings };
   if (problems.length === 0) problems.push(...contradictions(resolved));
-  if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
+  if (problems.length > 0)
+    throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
   return resolved;
 }
 
 /** @throws QuireError INVALID_SETTING if a variable that begins with `QUIRE_` is unknown */
-export function checkVariables({ settings }: SettingTable, environment: Readonly<Record<string, string | undefined>>): void {
+export function checkVariables(
+  { settings }: SettingTable,
+  environment: Readonly<Record<string, string | undefined>>,
+): void {
   const problems: string[] = [];
   fromEnvironment(settings, { environment }, problems);
   if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems));
@@ -93,7 +107,10 @@ export function checkVariables({ settings }: SettingTable, environment: Readonly
 /** A file that is not meant for Quire has a problem in each line. */
 function listed(problems: readonly string[]): string {
   const more = problems.length - PROBLEMS_LISTED_MAX;
-  return [...problems.slice(0, PROBLEMS_LISTED_MAX), ...(more > 0 ? [`and ${more.toLocaleString("en")} more`] : [])].join("\n");
+  return [
+    ...problems.slice(0, PROBLEMS_LISTED_MAX),
+    ...(more > 0 ? [`and ${more.toLocaleString("en")} more`] : []),
+  ].join("\n");
 }
 
 export function settingValue(config: Config, name: string): unknown {
@@ -102,7 +119,10 @@ export function settingValue(config: Config, name: string): unknown {
 
 const unknown = (what: string, wrong: string, known: readonly string[]): string => {
   const meant = suggest(wrong, known);
-  return `${what} ${shortened(wrong)} is not a setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`;
+  return (
+    `${what} ${shortened(wrong)} is not a ` +
+    `setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`
+  );
 };
 
 function fromFile(settings: SettingsByName, { file }: Sources, problems: string[]): Given[] {
@@ -124,13 +144,14 @@ function fromFile(settings: SettingsByName, { file }: Sources, problems: string[
 }
 
 /**
- * Returns the settings of a file by their full names, such as `log.level`. An object in place of a setting's value is kept, and the parser of the setting then
- * refuses it.
+ * Returns the settings of a file by their full names, such as `log.level`. An object in place of a setting's value is
+ * kept, and the parser of the setting then refuses it.
  */
 export function flatten(settings: SettingsByName, content: object, prefix = ""): [string, unknown][] {
   return Object.entries(content).flatMap(([key, value]) => {
     const name = `${prefix}${key}`;
-    const isSection = typeof value === "object" && value !== null && !Array.isArray(value) && !Object.hasOwn(settings, name);
+    const isSection =
+      typeof value === "object" && value !== null && !Array.isArray(value) && !Object.hasOwn(settings, name);
     return isSection ? flatten(settings, value, `${name}.`) : [[name, value] as [string, unknown]];
   });
 }
@@ -171,6 +192,7 @@ function nest(values: Readonly<Record<string, unknown>>): Config {
     if (section === undefined || inner === undefined) config[name] = value;
     else config[section] = { ...(config[section] as object | undefined), [inner]: value };
   }
-  // The cast is safe, because `values` has a checked value for each setting in the table from which the type `Config` is derived.
+  // The cast is safe, because `values` has a checked value for each setting in the table from which the type `Config`
+  // is derived.
   return config as unknown as Config;
 }

@@ -1,4 +1,6 @@
-/** Finds settings of security that cannot work together, or that promise a protection which the broker would not have. */
+/**
+ * Finds settings of security that cannot work together, or that promise a protection which the broker would not have.
+ */
 import { DEVICE_PREFIX } from "../../base/access/access-names.js";
 import { isLoopbackHost } from "../../base/address.js";
 import type { Resolved } from "./settings.js";
@@ -15,25 +17,37 @@ export const securityContradictions = (resolved: Resolved): string[] => [
 ];
 
 function tls({ config: { tls: files }, origins }: Resolved): string[] {
-  const missing = (["certFile", "keyFile", "caFile"] as const).filter((name) => files[name] === "").map((name) => `tls.${name}`);
+  const missing = (["certFile", "keyFile", "caFile"] as const)
+    .filter((name) => files[name] === "")
+    .map((name) => `tls.${name}`);
   if (missing.length === 0) return [];
-  if (missing.length < 3) return [`TLS needs a certificate, its key and the authority of the brokers; also set ${missing.join(" and ")}`];
+  if (missing.length < 3)
+    return [`TLS needs a certificate, its key and the authority of the brokers; also set ${missing.join(" and ")}`];
   const problems: string[] = [];
-  if (files.clientCaFile !== "") problems.push(`tls.clientCaFile is set, but users can show certificates only with TLS; ${SET_TLS}`);
-  if (origins["tls.mode"] !== "default" && files.mode !== "allow") problems.push(`tls.mode is ${files.mode}, but this broker has no certificate; ${SET_TLS}`);
+  if (files.clientCaFile !== "")
+    problems.push(`tls.clientCaFile is set, but users can show certificates only with TLS; ${SET_TLS}`);
+  if (origins["tls.mode"] !== "default" && files.mode !== "allow")
+    problems.push(`tls.mode is ${files.mode}, but this broker has no certificate; ${SET_TLS}`);
   return problems;
 }
 
 function logins({ config }: Resolved): string[] {
   const { mode, allowPlaintext } = config.auth;
   if (mode === "off" || allowPlaintext || config.tls.certFile !== "") return [];
-  return [`auth.mode is ${mode}, but nobody can log in, because credentials need TLS; ${SET_TLS}, or auth.allowPlaintext to true if the network encrypts`];
+  return [
+    `auth.mode is ${mode}, but nobody can log in, because credentials need TLS; ` +
+      `${SET_TLS}, or auth.allowPlaintext to true if the network encrypts`,
+  ];
 }
 
 function fleets({ config: { tls: files, auth } }: Resolved): string[] {
   const problems = auth.administrators
     .filter((name) => name.startsWith(DEVICE_PREFIX))
-    .map((name) => `auth.administrators has ${name}, so the authority of a fleet could issue an administrator's certificate; remove it`);
+    .map(
+      (name) =>
+        `auth.administrators has ${name}, ` +
+        "so the authority of a fleet could issue an administrator's certificate; remove it",
+    );
   if (files.deviceCaFiles.length > 0 && files.certFile === "")
     problems.push(`tls.deviceCaFiles is set, but devices can show certificates only with TLS; ${SET_TLS}`);
   return problems;
@@ -42,14 +56,23 @@ function fleets({ config: { tls: files, auth } }: Resolved): string[] {
 function jwt({ config }: Resolved): string[] {
   const { issuer, audience, keysUrl, clientId, clientSecretFile } = config.jwt;
   if (issuer === "") {
-    const needless = (["audience", "keysUrl", "clientId", "clientSecretFile"] as const).filter((name) => config.jwt[name] !== "");
-    return needless.map((name) => `jwt.${name} is set, but no JWT is accepted without jwt.issuer; set it to the URL of the provider`);
+    const needless = (["audience", "keysUrl", "clientId", "clientSecretFile"] as const).filter(
+      (name) => config.jwt[name] !== "",
+    );
+    return needless.map(
+      (name) => `jwt.${name} is set, but no JWT is accepted without jwt.issuer; set it to the URL of the provider`,
+    );
   }
   return [
     ...(audience === ""
-      ? ["jwt.issuer is set without jwt.audience, so JWTs for any other program would log in; set jwt.audience to Quire's name at the provider"]
+      ? [
+          "jwt.issuer is set without jwt.audience, so JWTs for any other program would log in; " +
+            "set jwt.audience to Quire's name at the provider",
+        ]
       : []),
-    ...(clientSecretFile !== "" && clientId === "" ? ["jwt.clientSecretFile is set without jwt.clientId; set it to the console's id at the provider"] : []),
+    ...(clientSecretFile !== "" && clientId === ""
+      ? ["jwt.clientSecretFile is set without jwt.clientId; set it to the console's id at the provider"]
+      : []),
     ...urlProblems("jwt.issuer", issuer),
     ...(keysUrl === "" ? [] : urlProblems("jwt.keysUrl", keysUrl)),
   ];
@@ -58,8 +81,11 @@ function jwt({ config }: Resolved): string[] {
 function urlProblems(name: string, text: string): string[] {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === "https:") return [];
-  if (url?.protocol !== "http:") return [`${name} is ${JSON.stringify(text)}, which is not a URL such as https://login.example`];
-  return isLoopbackHost(url.hostname) ? [] : [`${name} is ${text}, so the provider's keys could be replaced on their way; use https:`];
+  if (url?.protocol !== "http:")
+    return [`${name} is ${JSON.stringify(text)}, which is not a URL such as https://login.example`];
+  return isLoopbackHost(url.hostname)
+    ? []
+    : [`${name} is ${text}, so the provider's keys could be replaced on their way; use https:`];
 }
 
 function required({ config: { security, tls: files, auth } }: Resolved): string[] {

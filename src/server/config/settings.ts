@@ -1,6 +1,7 @@
 /**
- * The settings of a broker's core: kind, unit, default, bounds and description of each. The names are those in the settings file. The environment variable for
- * `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag is `--produce-batch-bytes-max`.
+ * The settings of a broker's core: kind, unit, default, bounds and description of each. The names are those in the
+ * settings file. The environment variable for `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag
+ * is `--produce-batch-bytes-max`.
  */
 
 import { KIB, limits, MIB, timing } from "../../base/limits.js";
@@ -33,18 +34,34 @@ const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_
 
 const settingsBeforeProtocols = {
   nodeId: {
-    ...integer({ default: 1, min: 1, max: limits.nodeIdMax, doc: "Number of this broker. It is unique in the cluster and never changes." }),
+    ...integer({
+      default: 1,
+      min: 1,
+      max: limits.nodeIdMax,
+      doc: "Number of this broker. It is unique in the cluster and never changes.",
+    }),
     show: (nodeId: number): string => String(nodeId),
   },
   dataFolder: text({
     default: "quire-data",
     lengthMin: 1,
     lengthMax: 4_096,
-    doc: "Folder for all data of this broker. Other brokers cannot use it, even after this broker has stopped. Only the broker's user can open a new folder.",
+    doc:
+      "Folder for all data of this broker. Other brokers cannot use it, even after this broker has stopped. " +
+      "Only the broker's user can open a new folder.",
   }),
   listen: address({ default: "127.0.0.1:9701", portMin: 0, doc: "Address on which this broker listens for clients." }),
-  advertise: address({ default: "", portMin: 1, optional: true, doc: "Address at which clients reach this broker, if it is not `listen`." }),
-  peerListen: address({ default: "127.0.0.1:9801", portMin: 0, doc: "Address on which this broker listens for other brokers." }),
+  advertise: address({
+    default: "",
+    portMin: 1,
+    optional: true,
+    doc: "Address at which clients reach this broker, if it is not `listen`.",
+  }),
+  peerListen: address({
+    default: "127.0.0.1:9801",
+    portMin: 0,
+    doc: "Address on which this broker listens for other brokers.",
+  }),
   peerAdvertise: address({
     default: "",
     portMin: 1,
@@ -52,26 +69,40 @@ const settingsBeforeProtocols = {
     doc: "Address at which other brokers reach this broker, if it is neither its address in `peers` nor `peerListen`.",
   }),
   peers: founders({
-    doc: "Founders of the cluster, including this broker. All founders need the same list. Without it, the broker joins a cluster (`join`) or forms a cluster of one broker.",
+    doc:
+      "Founders of the cluster, including this broker. All founders need the same list. " +
+      "Without it, the broker joins a cluster (`join`) or forms a cluster of one broker.",
   }),
   join: addresses({
-    doc: "Peer addresses of brokers in a running cluster, which this broker joins. With `peers` too, the founders create a cluster only if none answers here.",
+    doc:
+      "Peer addresses of brokers in a running cluster, which this broker joins. " +
+      "With `peers` too, the founders create a cluster only if none answers here.",
   }),
   newCluster: yesOrNo({
     default: false,
-    doc: "Lets founders with empty data folders create a cluster at once, even if a running cluster contacts them. Set it for one start only.",
+    doc:
+      "Lets founders with empty data folders create a cluster at once, even if a running cluster contacts them. " +
+      "Set it for one start only.",
   }),
-  rack: text({ default: "", lengthMax: 255, doc: "Rack of this broker. The replicas of a partition are spread over racks." }),
+  rack: text({
+    default: "",
+    lengthMax: 255,
+    doc: "Rack of this broker. The replicas of a partition are spread over racks.",
+  }),
   machine: text({
     default: "",
     lengthMax: 255,
-    doc: "Name of this broker's machine. Replicas are spread over machines. The brokers of `processes` share a machine automatically.",
+    doc:
+      "Name of this broker's machine. Replicas are spread over machines. " +
+      "The brokers of `processes` share a machine automatically.",
   }),
   processes: integer({
     default: 1,
     min: 1,
     max: limits.processesPerMachine,
-    doc: "Number of brokers that `quire server` runs on this machine. Each additional one adds 1,000 to the node id and 1 to every port.",
+    doc:
+      "Number of brokers that `quire server` runs on this machine. " +
+      "Each additional one adds 1,000 to the node id and 1 to every port.",
   }),
 
   "http.listen": address({
@@ -81,57 +112,116 @@ const settingsBeforeProtocols = {
     doc: "Address at which this broker serves the console, metrics and probes over HTTP. off: disabled.",
   }),
   "http.hosts": hostNames({
-    doc: "Additional host names for the console. IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
+    doc:
+      "Additional host names for the console. " +
+      "IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
   }),
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console is read-only." }),
-  "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required." }),
+  "http.openMetrics": yesOrNo({
+    default: false,
+    doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required.",
+  }),
 } as const;
 
 const settingsAfterProtocols = {
-  "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
+  "tls.certFile": file(
+    "PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change.",
+  ),
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
   "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),
-  "tls.clientCaFile": file("PEM file with the authorities that issue the certificates of users. Without it, no user can log in with a certificate."),
+  "tls.clientCaFile": file(
+    "PEM file with the authorities that issue the certificates of users. " +
+      "Without it, no user can log in with a certificate.",
+  ),
   "tls.deviceCaFiles": fleetFiles({
-    doc: "PEM files with the authorities of fleets. Their certificates log in as `device:FLEET:NAME` with the role `device:FLEET`, and need no stored user.",
+    doc:
+      "PEM files with the authorities of fleets. " +
+      "Their certificates log in as `device:FLEET:NAME` with the role `device:FLEET`, and need no stored user.",
   }),
   "tls.mode": choice({
     default: "require",
     of: ["allow", "prefer", "require"],
-    doc: "For migrating to TLS. allow: accept connections with and without TLS, and connect to brokers without it. prefer: accept both, and connect with TLS. require: accept only TLS.",
+    doc:
+      "For migrating to TLS. allow: accept connections with and without TLS, and connect to brokers without it. " +
+      "prefer: accept both, and connect with TLS. require: accept only TLS.",
   }),
 
   "auth.mode": choice({
     default: "off",
     of: ["off", "optional", "required"],
-    doc: "off: everybody may do everything. optional: rules apply to callers with credentials, and all others may do everything. required: every caller must log in.",
+    doc:
+      "off: everybody may do everything. optional: rules apply to callers with credentials, " +
+      "and all others may do everything. required: every caller must log in.",
   }),
-  "auth.administrators": userNames({ doc: "Users who may do everything, regardless of rules. They can log in with a certificate before any user is stored." }),
-  "auth.allowPlaintext": yesOrNo({ default: false, doc: "Whether passwords and tokens are accepted on connections without TLS." }),
+  "auth.administrators": userNames({
+    doc:
+      "Users who may do everything, regardless of rules. " +
+      "They can log in with a certificate before any user is stored.",
+  }),
+  "auth.allowPlaintext": yesOrNo({
+    default: false,
+    doc: "Whether passwords and tokens are accepted on connections without TLS.",
+  }),
   "auth.strictRules": yesOrNo({
     default: true,
-    doc: "Whether a missing rule that release 0.3.0 did not need refuses a call or stops a route. false: it causes a warning. Denials always hold.",
+    doc:
+      "Whether a missing rule that release 0.3.0 did not need refuses a call or stops a route. " +
+      "false: it causes a warning. Denials always hold.",
   }),
-  "jwt.issuer": text({ default: "", lengthMax: 2_048, doc: "URL of the OpenID Connect provider whose JWTs are accepted." }),
+  "jwt.issuer": text({
+    default: "",
+    lengthMax: 2_048,
+    doc: "URL of the OpenID Connect provider whose JWTs are accepted.",
+  }),
   "jwt.audience": text({ default: "", lengthMax: 2_048, doc: "Audience that a JWT must name." }),
-  "jwt.keysUrl": text({ default: "", lengthMax: 2_048, doc: "URL of the provider's keys (JWKS), if it is not the one in the provider's discovery document." }),
-  "jwt.userClaim": text({ default: "sub", lengthMin: 1, lengthMax: 255, doc: "Claim with the user's name. Rules name this user as `user:oidc:NAME`." }),
-  "jwt.rolesClaim": text({ default: "groups", lengthMax: 255, doc: "Claim with the user's roles. Rules name such a role as `role:oidc:NAME`." }),
+  "jwt.keysUrl": text({
+    default: "",
+    lengthMax: 2_048,
+    doc: "URL of the provider's keys (JWKS), if it is not the one in the provider's discovery document.",
+  }),
+  "jwt.userClaim": text({
+    default: "sub",
+    lengthMin: 1,
+    lengthMax: 255,
+    doc: "Claim with the user's name. Rules name this user as `user:oidc:NAME`.",
+  }),
+  "jwt.rolesClaim": text({
+    default: "groups",
+    lengthMax: 255,
+    doc: "Claim with the user's roles. Rules name such a role as `role:oidc:NAME`.",
+  }),
   "jwt.missingRoles": choice({
     default: "unknown",
     of: ["unknown", "none"],
-    doc: "What a JWT without `jwt.rolesClaim` means. unknown: the user may have any role, so the denials of all roles apply. none: the user has no role; use it only if the provider always sends the roles that a user has.",
+    doc:
+      "What a JWT without `jwt.rolesClaim` means. unknown: the user may have any role, " +
+      "so the denials of all roles apply. none: the user has no role; " +
+      "use it only if the provider always sends the roles that a user has.",
   }),
-  "jwt.clientId": text({ default: "", lengthMax: 2_048, doc: "Client id of the console at the provider. With it, the console offers a login by redirect." }),
+  "jwt.clientId": text({
+    default: "",
+    lengthMax: 2_048,
+    doc: "Client id of the console at the provider. With it, the console offers a login by redirect.",
+  }),
   "jwt.clientSecretFile": file("File with the secret of `jwt.clientId`, if the provider requires one."),
-  "jwt.scopes": text({ default: "profile email", lengthMax: 2_048, doc: "Scopes that the console requests besides `openid`, separated by spaces." }),
+  "jwt.scopes": text({
+    default: "profile email",
+    lengthMax: 2_048,
+    doc: "Scopes that the console requests besides `openid`, separated by spaces.",
+  }),
   "jwt.loginParameters": text({
     default: "",
     lengthMax: 2_048,
     doc: "Further parameters for the provider's login page, such as `access_type=offline&prompt=consent`.",
   }),
-  "audit.file": file("File to which the audit log is appended. Without it, the lines are part of the broker's log while `auth.mode` is not off."),
-  "security.required": yesOrNo({ default: false, doc: "Whether the broker refuses to start without required TLS and required logins." }),
+  "audit.file": file(
+    "File to which the audit log is appended. " +
+      "Without it, the lines are part of the broker's log while `auth.mode` is not off.",
+  ),
+  "security.required": yesOrNo({
+    default: false,
+    doc: "Whether the broker refuses to start without required TLS and required logins.",
+  }),
 
   "log.level": choice({ default: "info", of: ["debug", "info", "warn", "error"], doc: "Lowest level that is logged." }),
   "log.format": choice({
@@ -140,7 +230,13 @@ const settingsAfterProtocols = {
     doc: "json: for machines. pretty: for people. auto: pretty at a terminal, otherwise json.",
   }),
 
-  "topics.retentionMs": retention(duration({ default: 7 * DAY_MS, ...topicBounds.retentionMs, doc: "How long a new topic keeps its records. 0: no limit." })),
+  "topics.retentionMs": retention(
+    duration({
+      default: 7 * DAY_MS,
+      ...topicBounds.retentionMs,
+      doc: "How long a new topic keeps its records. 0: no limit.",
+    }),
+  ),
   "topics.retentionBytes": retention(
     bytes({
       default: 0,
@@ -151,7 +247,9 @@ const settingsAfterProtocols = {
   "topics.localRetentionMs": duration({
     default: 0,
     ...topicBounds.localRetentionMs,
-    doc: "With `tiering.store`, makes new topics tiered, and keeps their records on the disks for this time. 0: new topics are not tiered.",
+    doc:
+      "With `tiering.store`, makes new topics tiered, and keeps their records on the disks for this time. " +
+      "0: new topics are not tiered.",
   }),
   "topics.segmentBytes": bytes({
     default: 128 * MIB,
@@ -166,7 +264,9 @@ const settingsAfterProtocols = {
   "topics.flush": choice({
     default: "batch",
     of: ["batch", "interval"],
-    doc: "batch: sync records to disk before they are acknowledged. interval: sync at intervals; the newest acknowledged records can be lost if W brokers lose power at the same time.",
+    doc:
+      "batch: sync records to disk before they are acknowledged. interval: sync at intervals; " +
+      "the newest acknowledged records can be lost if W brokers lose power at the same time.",
   }),
   "topics.flushIntervalMs": duration({
     default: SECOND_MS,
@@ -185,7 +285,9 @@ const settingsAfterProtocols = {
     default: 128 * MIB,
     min: 1024,
     max: 4 * GIB,
-    doc: "Memory for keys while a partition is compacted, at about 13 bytes for each key. A partition with more new keys takes several passes.",
+    doc:
+      "Memory for keys while a partition is compacted, at about 13 bytes for each key. " +
+      "A partition with more new keys takes several passes.",
   }),
 
   "produce.recordBytesMax": bytes({
@@ -194,24 +296,37 @@ const settingsAfterProtocols = {
     max: limits.recordBytes,
     doc: "Maximum size of a record, including its key and headers, unless its topic sets recordBytesMax.",
   }),
-  "produce.batchBytesMax": bytes({ default: limits.batchBytes, min: 2 * KIB, max: limits.batchBytes, doc: "Maximum size of a batch of records." }),
+  "produce.batchBytesMax": bytes({
+    default: limits.batchBytes,
+    min: 2 * KIB,
+    max: limits.batchBytes,
+    doc: "Maximum size of a batch of records.",
+  }),
   "produce.inflightBytesMax": bytes({
     default: 16 * MIB,
     min: 4 * MIB,
     max: 4 * GIB,
-    doc: "Maximum total size of the batches that this broker has accepted from producers. A batch counts until it is committed or has failed. Above this limit, producers wait. Records of Send streams that wait for their leaders have a separate limit of the same size, and batches above 2 MiB one of twice the size.",
+    doc:
+      "Maximum total size of the batches that this broker has accepted from producers. " +
+      "A batch counts until it is committed or has failed. Above this limit, producers wait. " +
+      "Records of Send streams that wait for their leaders have a separate limit of the same size, " +
+      "and batches above 2 MiB one of twice the size.",
   }),
   "producers.expireMs": duration({
     default: 7 * DAY_MS,
     min: SECOND_MS,
     max: 3650 * DAY_MS,
-    doc: "A partition forgets an idempotent producer that has written nothing for this long. The cluster forgets a producer name that is unused for this long.",
+    doc:
+      "A partition forgets an idempotent producer that has written nothing for this long. " +
+      "The cluster forgets a producer name that is unused for this long.",
   }),
   "producers.perPartitionMax": integer({
     default: limits.producersPerPartition,
     min: 1,
     max: limits.producersPerPartition,
-    doc: "Maximum number of idempotent producers that a partition remembers. Above this limit, it forgets those that have been idle longest.",
+    doc:
+      "Maximum number of idempotent producers that a partition remembers. " +
+      "Above this limit, it forgets those that have been idle longest.",
   }),
   "groups.expireMs": duration({
     default: 7 * DAY_MS,
@@ -229,13 +344,18 @@ const settingsAfterProtocols = {
     default: 4 * MIB,
     min: 64 * KIB,
     max: GIB,
-    doc: "Maximum size of the entries of all partitions that are sent to one other broker and are not yet on its disk. Replicas that catch up from this broker's disk may add half as much. A higher limit helps if brokers are far apart.",
+    doc:
+      "Maximum size of the entries of all partitions that are sent to one other broker " +
+      "and are not yet on its disk. Replicas that catch up from this broker's disk may add half as much. " +
+      "A higher limit helps if brokers are far apart.",
   }),
   "journal.appendBytesMax": bytes({
     default: limits.journalAppendBytes,
     min: 0,
     max: 256 * KIB,
-    doc: "Appends up to this size go to a journal, in which all partitions share syncs. 0: each partition is synced separately.",
+    doc:
+      "Appends up to this size go to a journal, in which all partitions share syncs. " +
+      "0: each partition is synced separately.",
   }),
   "disk.reserveBytes": bytes({
     default: 256 * MIB,
@@ -243,14 +363,22 @@ const settingsAfterProtocols = {
     max: 1024 * GIB,
     doc: "Free disk space below which the broker refuses records from producers.",
   }),
-  "balance.newBrokers": yesOrNo({ default: true, doc: "Whether new brokers automatically receive their share of the existing partitions." }),
+  "balance.newBrokers": yesOrNo({
+    default: true,
+    doc: "Whether new brokers automatically receive their share of the existing partitions.",
+  }),
   "balance.delayMs": duration({
     default: 60 * SECOND_MS,
     min: 100,
     max: DAY_MS,
-    doc: "Time from the last join of a broker until new brokers receive their share. Brokers that join within this time share one plan.",
+    doc:
+      "Time from the last join of a broker until new brokers receive their share. " +
+      "Brokers that join within this time share one plan.",
   }),
-  "balance.fullDisks": yesOrNo({ default: true, doc: "Whether replicas move automatically from a nearly full disk to brokers with room." }),
+  "balance.fullDisks": yesOrNo({
+    default: true,
+    doc: "Whether replicas move automatically from a nearly full disk to brokers with room.",
+  }),
   "balance.diskPercentMax": integer({
     default: 85,
     min: 10,
@@ -302,14 +430,19 @@ type Settings = typeof coreSettings;
 export type SettingName = keyof Settings;
 type TopLevel = { readonly [K in SettingName as K extends `${string}.${string}` ? never : K]: ValueOf<Settings[K]> };
 type SectionName = SettingName extends infer K ? (K extends `${infer Section}.${string}` ? Section : never) : never;
-type Section<S extends string> = { readonly [K in SettingName as K extends `${S}.${infer Name}` ? Name : never]: ValueOf<Settings[K]> };
+type Section<S extends string> = {
+  readonly [K in SettingName as K extends `${S}.${infer Name}` ? Name : never]: ValueOf<Settings[K]>;
+};
 
 /** The checked values of all settings. Settings with a dot in their name are nested: `config.produce.batchBytesMax`. */
 export type Config = TopLevel & HasProtocols & { readonly [S in SectionName]: Section<S> };
 
 export interface Resolved {
   readonly config: Config;
-  /** The source of each value as text for users: `default`, `file quire.yaml`, `environment QUIRE_NODE_ID`, `flag --node-id`. */
+  /**
+   * The source of each value as text for users: `default`, `file quire.yaml`, `environment QUIRE_NODE_ID`,
+   * `flag --node-id`.
+   */
   readonly origins: Readonly<Record<SettingName, string> & Record<string, string>>;
   /** One line for each value that was accepted although it is ambiguous. */
   readonly warnings: readonly string[];
@@ -326,7 +459,8 @@ export const settingTable = (protocols: readonly ProtocolSettings[]): SettingTab
   settings: { ...settingsBeforeProtocols, ...listenerSettings(protocols), ...settingsAfterProtocols },
 });
 
-const words = (name: string): string => name.replace(/[.]/g, "-").replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+const words = (name: string): string =>
+  name.replace(/[.]/g, "-").replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 /** Returns the flag of a setting without its leading dashes: `produce-batch-bytes-max` for `produce.batchBytesMax`. */
 export const flagOf = (name: string): string => words(name);
 /** Returns the environment variable of a setting: `QUIRE_PRODUCE_BATCH_BYTES_MAX` for `produce.batchBytesMax`. */

@@ -9,9 +9,15 @@ export const tieringSettings = {
   "tiering.store": text({
     default: "",
     lengthMax: 4_096,
-    doc: "Store for the history of tiered topics: `s3://BUCKET/PREFIX`, or a folder that all brokers share. All brokers need the same one.",
+    doc:
+      "Store for the history of tiered topics: `s3://BUCKET/PREFIX`, or a folder that all brokers share. " +
+      "All brokers need the same one.",
   }),
-  "tiering.endpoint": text({ default: "", lengthMax: 1_024, doc: "Address of the S3 service. Defaults to `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`." }),
+  "tiering.endpoint": text({
+    default: "",
+    lengthMax: 1_024,
+    doc: "Address of the S3 service. Defaults to `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`.",
+  }),
   "tiering.region": text({
     default: "",
     lengthMax: 64,
@@ -38,5 +44,10 @@ export const tieringSettings = {
     default: true,
     doc: "Whether a copied data folder or a changed address stops deletions from the store until a takeover.",
   }),
-  "tiering.cacheBytes": bytes({ default: 128 * MIB, min: MIB, max: 65_536 * MIB, doc: "Memory for records that are read from the store." }),
+  "tiering.cacheBytes": bytes({
+    default: 128 * MIB,
+    min: MIB,
+    max: 65_536 * MIB,
+    doc: "Memory for records that are read from the store.",
+  }),
 } as const;

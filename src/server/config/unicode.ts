@@ -12,12 +12,14 @@ const MARKS: readonly (readonly [encoding: Unicode, mark: Buffer])[] = [
 const SAMPLE_BYTES_MAX = 64 * 1024;
 
 /** Returns the encoding that a byte-order mark at the start of the text declares. Undefined if there is no mark. */
-export const markedUnicode = (start: Buffer): Unicode | undefined => MARKS.find(([, mark]) => start.subarray(0, mark.length).equals(mark))?.[0];
+export const markedUnicode = (start: Buffer): Unicode | undefined =>
+  MARKS.find(([, mark]) => start.subarray(0, mark.length).equals(mark))?.[0];
 
 /**
- * Returns the probable encoding of text without a byte-order mark: UTF-8 or UTF-16. In UTF-16, each ASCII character has a zero byte: the second byte in
- * UTF-16LE, the first in UTF-16BE. Text counts as UTF-16 if at least a quarter of its characters have such a zero byte, because text in any script has line
- * ends, digits and punctuation. Characters such as U+3000 have their zero byte in the other position, so a few of these are allowed.
+ * Returns the probable encoding of text without a byte-order mark: UTF-8 or UTF-16. In UTF-16, each ASCII character has
+ * a zero byte: the second byte in UTF-16LE, the first in UTF-16BE. Text counts as UTF-16 if at least a quarter of its
+ * characters have such a zero byte, because text in any script has line ends, digits and punctuation. Characters such
+ * as U+3000 have their zero byte in the other position, so a few of these are allowed.
  */
 export function unmarkedUnicode(start: Buffer): Unicode {
   const bytes = start.subarray(0, SAMPLE_BYTES_MAX);

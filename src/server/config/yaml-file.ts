@@ -1,4 +1,7 @@
-/** Reads the YAML of settings files and profiles within limits. The parser recurses for each level, and compares each key with all earlier ones. */
+/**
+ * Reads the YAML of settings files and profiles within limits. The parser recurses for each level, and compares each
+ * key with all earlier ones.
+ */
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, type DocumentOptions, Lexer, type ParseOptions, Parser, parseDocument, visit } from "yaml";
 import { KIB } from "../../base/limits.js";
@@ -10,7 +13,11 @@ const DEPTH_MAX = 20;
 /** The message completes a sentence that begins with the file, and quotes nothing of its content. */
 export class YamlLimitError extends Error {}
 
-/** Does not ask for the size of the file, because a pipe or a device has none. @throws YamlLimitError, or the error of the file system */
+/**
+ * Does not ask for the size of the file, because a pipe or a device has none.
+ *
+ * @throws YamlLimitError, or the error of the file system
+ */
 export function readSmallFile(path: string, bytesMax = FILE_BYTES_MAX): Buffer {
   const bytes = Buffer.alloc(bytesMax + 1);
   const descriptor = openSync(path, "r");
@@ -39,16 +46,22 @@ function checkDepth(text: string): void {
   for (const token of new Lexer().lex(text)) {
     Array.from(parser.next(token));
     // The stack also holds the document and the innermost value.
-    if (parser.stack.length > DEPTH_MAX + 2) throw new YamlLimitError(`is nested more than ${DEPTH_MAX} levels deep; settings need at most 3`);
+    if (parser.stack.length > DEPTH_MAX + 2)
+      throw new YamlLimitError(`is nested more than ${DEPTH_MAX} levels deep; settings need at most 3`);
   }
 }
 
-/** An alias in an anchored value can make a value that contains itself, or one that is deeper or larger than the limits allow. */
+/**
+ * An alias in an anchored value can make a value that contains itself, or one that is deeper or larger than the limits
+ * allow.
+ */
 function checkAliases(document: Document): void {
   visit(document, {
     Alias(_, __, path) {
       if (path.some((outer) => "anchor" in outer && outer.anchor !== undefined)) {
-        throw new YamlLimitError("has an alias (*name) inside a value with an anchor (&name); write the value in its place");
+        throw new YamlLimitError(
+          "has an alias (*name) inside a value with an anchor (&name); write the value in its place",
+        );
       }
     },
   });

@@ -25,7 +25,10 @@ export interface ClientSessionOptions {
   readonly fleet?: FleetSettings | undefined;
   /** Closes the connection at once, because its login was revoked or has expired. */
   disconnect(why: QuireError): void;
-  /** Puts the connection into the list of connections. Absent if a gRPC server has accepted it, because that server lists it. */
+  /**
+   * Puts the connection into the list of connections. Absent if a gRPC server has accepted it, because that server
+   * lists it.
+   */
   readonly listing?: Pick<AcceptedConnection, "traffic" | "close">;
 }
 
@@ -38,7 +41,10 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The login, permissions, quotas and audit lines of one connection, in any protocol that logs in once for each connection. */
+/**
+ * The login, permissions, quotas and audit lines of one connection, in any protocol that logs in once for each
+ * connection.
+ */
 export class ClientSession {
   readonly login: SessionLogin;
   readonly #guards: ClientGuards;
@@ -55,7 +61,15 @@ export class ClientSession {
     this.#guards = guards;
     this.#clock = clock;
     this.#options = options;
-    this.#listed = listing && guards.connections.add({ traffic: listing.traffic, close: listing.close, protocol, address, isEncrypted: security.isEncrypted });
+    this.#listed =
+      listing &&
+      guards.connections.add({
+        traffic: listing.traffic,
+        close: listing.close,
+        protocol,
+        address,
+        isEncrypted: security.isEncrypted,
+      });
     this.login = new SessionLogin(guards, options, this);
   }
 
@@ -64,17 +78,26 @@ export class ClientSession {
     return this.#options.address;
   }
 
-  /** Aborted with the reason when the client has gone, its login has ended, or the broker stops. Requests should end their waits then. */
+  /**
+   * Aborted with the reason when the client has gone, its login has ended, or the broker stops. Requests should end
+   * their waits then.
+   */
   get signal(): AbortSignal {
     return this.#cancelled.signal;
   }
 
-  /** Aborted by `close`. For work that continues after the client has gone, such as writes that it does not wait for. */
+  /**
+   * Aborted by `close`. For work that continues after the client has gone, such as writes that it does not wait for.
+   */
   get closed(): AbortSignal {
     return this.#closed.signal;
   }
 
-  /** Returns the quotas of the user with this client id, and counts the connection for them. @throws QuireError THROTTLED if they allow no further connection */
+  /**
+   * Returns the quotas of the user with this client id, and counts the connection for them.
+   *
+   * @throws QuireError THROTTLED if they allow no further connection
+   */
   quotaOf(givenId: string): SessionQuota {
     const [user, clientId] = [this.login.user, boundedClientId(givenId)];
     const known = this.#quota;
@@ -85,7 +108,11 @@ export class ClientSession {
     return this.#quota;
   }
 
-  /** Begins a request or a subscription, if the login is still valid. @throws QuireError the refusal of the login, NOT_READY, THROTTLED */
+  /**
+   * Begins a request or a subscription, if the login is still valid.
+   *
+   * @throws QuireError the refusal of the login, NOT_READY, THROTTLED
+   */
   call(name: string, { clientId, timeoutMs, signal }: CallOptions): SessionCall {
     const { authorizer, audit } = this.#guards;
     this.login.checkValid();
@@ -98,7 +125,13 @@ export class ClientSession {
     if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
       return new LastingCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
     }
-    const context = { caller, forwarded: false, signal: signal ?? this.signal, remainingMs: countdown(this.#clock, timeoutMs), subscriptions };
+    const context = {
+      caller,
+      forwarded: false,
+      signal: signal ?? this.signal,
+      remainingMs: countdown(this.#clock, timeoutMs),
+      subscriptions,
+    };
     const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
     return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(context), { auditChange });
   }
@@ -146,6 +179,8 @@ export class ClientSession {
   #callerOf(clientId: string): Caller {
     const { address } = this.#options;
     const login = this.login.current;
-    return login === undefined ? { principal: this.login.user, address } : { address, ...callerOf(login), ...(clientId !== "" && { clientId }) };
+    return login === undefined
+      ? { principal: this.login.user, address }
+      : { address, ...callerOf(login), ...(clientId !== "" && { clientId }) };
   }
 }

@@ -10,14 +10,21 @@ export type ReportClose = (host: string, error: unknown, clientId?: string) => v
 /** Returns "a Kafka" or "an AMQP". */
 export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test(title) ? "an" : "a"} ${title}`;
 
-/** Returns the function that logs and counts why the connections of one protocol are closed. A broken invariant stops the process. */
+/**
+ * Returns the function that logs and counts why the connections of one protocol are closed. A broken invariant stops
+ * the process.
+ */
 export function closeReports(
   { name, title }: ListenerPort,
   protocol: Pick<SocketProtocol, "closed">,
   { clock, logger, metrics }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
 ): ReportClose {
-  const logClose = limitFailureLog(clock, (fields) => logger.warn(fields, `closed the connection of ${withArticle(title)} client`));
-  const logFault = limitFailureLog(clock, (fields) => logger.error(fields, `unexpected failure of ${withArticle(title)} request`));
+  const logClose = limitFailureLog(clock, (fields) =>
+    logger.warn(fields, `closed the connection of ${withArticle(title)} client`),
+  );
+  const logFault = limitFailureLog(clock, (fields) =>
+    logger.error(fields, `unexpected failure of ${withArticle(title)} request`),
+  );
   return (host, error, clientId) => {
     const broken = error instanceof QuireError ? error.cause : error;
     if (broken instanceof InvariantError) {
@@ -30,7 +37,8 @@ export function closeReports(
     metrics.counter("quire_connections_closed_total", { protocol: name, reason }).add();
     protocol.closed?.(reason);
     if (reason === "internal") logFault(host, String(error instanceof Error ? error.stack : error));
-    else if (reason !== "idle" && reason !== "not_ready") logClose(host, (error as Error).message, clientId === undefined ? {} : { clientId });
+    else if (reason !== "idle" && reason !== "not_ready")
+      logClose(host, (error as Error).message, clientId === undefined ? {} : { clientId });
   };
 }
 

@@ -11,5 +11,8 @@ export function clusterRefusal(
   if (!ready) return new ConnectionRefusal("not_ready", "the broker is catching up with the cluster metadata");
   if (featureLevel >= needed) return undefined;
   const remedy = "upgrade all brokers, then run: quire cluster upgrade";
-  return new ConnectionRefusal("feature_level", `${title} clients need feature level ${needed}, and the cluster has level ${featureLevel}; ${remedy}`);
+  return new ConnectionRefusal(
+    "feature_level",
+    `${title} clients need feature level ${needed}, and the cluster has level ${featureLevel}; ${remedy}`,
+  );
 }

@@ -15,12 +15,13 @@ interface LastingCallParts extends Pick<SessionCall, "caller" | "subscriptions">
 const forever = (): number => Number.POSITIVE_INFINITY;
 
 /**
- * A call that lasts as long as its connection, and needs little memory meanwhile. The members of a `SessionCall` must be own properties that need no `this`.
- * Here they are getters, which all instances share, and which create functions and the signal only on use.
+ * A call that lasts as long as its connection, and needs little memory meanwhile. The members of a `SessionCall` must
+ * be own properties that need no `this`. Here they are getters, which all instances share, and which create functions
+ * and the signal only on use.
  */
 export class LastingCall implements SessionCall {
-  static readonly #getters = Object.entries(Object.getOwnPropertyDescriptors(LastingCall.prototype)).flatMap(([name, { get }]) =>
-    get === undefined ? [] : [{ name, descriptor: { get, enumerable: true } }],
+  static readonly #getters = Object.entries(Object.getOwnPropertyDescriptors(LastingCall.prototype)).flatMap(
+    ([name, { get }]) => (get === undefined ? [] : [{ name, descriptor: { get, enumerable: true } }]),
   );
 
   readonly caller: Caller;

@@ -1,7 +1,10 @@
 import { setMaxListeners } from "node:events";
 import type { QuireError } from "../../base/errors.js";
 
-/** An `AbortController` that creates its signal on first use. A signal takes about 700 bytes, and an idle device needs none. */
+/**
+ * An `AbortController` that creates its signal on first use. A signal takes about 700 bytes, and an idle device needs
+ * none.
+ */
 export class LazyAbort {
   #controller: AbortController | undefined;
   #reason: QuireError | undefined;

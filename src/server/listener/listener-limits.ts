@@ -1,7 +1,10 @@
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { STRANGER_CONNECTIONS_MAX } from "../../wire/server/stranger-limits.js";
 
-/** The limits of all protocols on sockets together. The ports for fleets count their connections and unsent bytes separately. */
+/**
+ * The limits of all protocols on sockets together. The ports for fleets count their connections and unsent bytes
+ * separately.
+ */
 export interface ListenerLimits {
   readonly connections: number;
   /** The number of connections that must log in and have not done so. A further one closes the oldest. */
@@ -16,11 +19,17 @@ export interface ListenerLimits {
   readonly unfinishedBytes: number;
   /** The size of the unsent responses of all connections above which memory counts as short. */
   readonly unsentBytes: number;
-  /** While memory is short, a connection is closed after this time without reading its responses, or without a further byte of its request. */
+  /**
+   * While memory is short, a connection is closed after this time without reading its responses, or without a further
+   * byte of its request.
+   */
   readonly stalledMs: number;
 }
 
-/** A request of this size never waits for memory, so heartbeats pass. It is also the limit before a login, which a JWT with many roles fits. */
+/**
+ * A request of this size never waits for memory, so heartbeats pass. It is also the limit before a login, which a JWT
+ * with many roles fits.
+ */
 export const SMALL_REQUEST_BYTES = 32 * KIB;
 
 export const listenerLimits: ListenerLimits = {
@@ -35,7 +44,10 @@ export const listenerLimits: ListenerLimits = {
   stalledMs: 5_000,
 };
 
-/** Marks a port for many small clients that may all connect at once. All such ports of a broker have the same settings, and share their limits. */
+/**
+ * Marks a port for many small clients that may all connect at once. All such ports of a broker have the same settings,
+ * and share their limits.
+ */
 export interface FleetSettings {
   readonly connectionsMax: number;
   /** Admits clients without credentials under the rules of this user. If it is empty, `auth.mode` decides. */

@@ -17,7 +17,10 @@ export interface Listener {
   readonly connections?: number;
   /** @throws QuireError INVALID_SETTING if the address is not available */
   start(): Promise<void>;
-  /** Refuses new connections, ends the waits of requests, and closes each connection after its responses, or after `graceMs`. */
+  /**
+   * Refuses new connections, ends the waits of requests, and closes each connection after its responses, or after
+   * `graceMs`.
+   */
   stop(graceMs: number): Promise<void>;
 }
 
@@ -79,7 +82,10 @@ export interface AcceptedSocket {
   /** The protocol reads it when it is ready, and needs no listener for its errors. */
   readonly socket: ByteSocket;
   readonly session: ClientSession;
-  /** Logs and counts the error that closes the connection. Call it at most once. An error that is no `ConnectionRefusal` or `QuireError` counts as a fault of the broker. */
+  /**
+   * Logs and counts the error that closes the connection. Call it at most once. An error that is no `ConnectionRefusal`
+   * or `QuireError` counts as a fault of the broker.
+   */
   failed(error: unknown): void;
   /** Call it once, after `accept` has returned, when the socket is closed and no request is in progress. */
   ended(): void;
@@ -87,7 +93,11 @@ export interface AcceptedSocket {
 
 export interface ProtocolConnection {
   readonly unsentBytes: number;
-  /** Closes a connection that makes no progress. One periodic call replaces timers for each request. @param hasTooMuchUnsent see `ListenerLimits.unsentBytes` */
+  /**
+   * Closes a connection that makes no progress. One periodic call replaces timers for each request.
+   *
+   * @param hasTooMuchUnsent see `ListenerLimits.unsentBytes`
+   */
   inspect(elapsedMs: number, limits: ListenerLimits, hasTooMuchUnsent: boolean): void;
   /** Answers the requests in progress, starts no others, and closes. */
   drain(why: QuireError): void;

@@ -14,13 +14,18 @@ export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolG
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
   const server = createServer(options, (socket) => accept(socket, peerOf(socket)));
   const descriptorsMax = isForFleet ? await readDescriptorsMax() : undefined;
-  if (descriptorsMax !== undefined) server.maxConnections = Math.floor(descriptorsMax * fleetLimits.descriptorShareWithHandshakes);
+  if (descriptorsMax !== undefined)
+    server.maxConnections = Math.floor(descriptorsMax * fleetLimits.descriptorShareWithHandshakes);
   const limits = { ...(isForFleet && { queue: fleetLimits.tlsQueue }), ...tls?.limits };
   const refuse = (socket: Socket): void => void socket.destroy();
-  const gate = tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: protocolGate?.before(refuse) ?? refuse });
+  const gate =
+    tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: protocolGate?.before(refuse) ?? refuse });
   protocolGate?.guard(server);
   gate?.guard(server);
-  await once(server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }), "listening");
+  await once(
+    server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }),
+    "listening",
+  );
   server.on("error", failed);
   return {
     descriptorsMax,
@@ -40,5 +45,9 @@ async function readDescriptorsMax(): Promise<number | undefined> {
 
 function peerOf(socket: Socket): Peer {
   const { remoteAddress: host = "unknown", remotePort } = socket;
-  return { host, address: `${isIPv6(host) ? `[${host}]` : host}:${remotePort}`, security: securityOf(socket, "clients") };
+  return {
+    host,
+    address: `${isIPv6(host) ? `[${host}]` : host}:${remotePort}`,
+    security: securityOf(socket, "clients"),
+  };
 }

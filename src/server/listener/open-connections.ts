@@ -12,14 +12,20 @@ interface Stranger {
   ageMs: number;
 }
 
-/** The connections that share limits: those of fleets, or those of all other protocols on sockets. One timer checks them all, and runs only while there are any. */
+/**
+ * The connections that share limits: those of fleets, or those of all other protocols on sockets. One timer checks them
+ * all, and runs only while there are any.
+ */
 export class OpenConnections {
   readonly #clock: Clock;
   readonly #limits: ListenerLimits;
   readonly #all = new Set<ProtocolConnection>();
   /** The connections that had no login when they were last seen, oldest first. */
   readonly #strangers = new Map<ProtocolConnection, Stranger>();
-  /** The strangers of a fleet that were not closed for newer ones, because they wait for the broker. The oldest are next to be checked. */
+  /**
+   * The strangers of a fleet that were not closed for newer ones, because they wait for the broker. The oldest are next
+   * to be checked.
+   */
   readonly #spared = new Map<ProtocolConnection, Stranger>();
   readonly #isFleet: boolean;
   #room: { readonly connections: number; readonly remedy: string };
@@ -40,7 +46,9 @@ export class OpenConnections {
   /** Undefined if there is room for a further connection. */
   refusal(): ConnectionRefusal | undefined {
     const { connections, remedy } = this.#room;
-    return this.#all.size < connections ? undefined : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit${remedy}`);
+    return this.#all.size < connections
+      ? undefined
+      : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit${remedy}`);
   }
 
   add(connection: ProtocolConnection, session: ClientSession): void {
@@ -53,7 +61,8 @@ export class OpenConnections {
       this.#strangers.delete(oldest);
       const { login } = stranger.session;
       if (this.#isFleet && login.isBeingChecked) this.#spared.set(oldest, stranger);
-      else if (login.isStranger) oldest.close(new ConnectionRefusal("too_many", `${strangers} newer connections have not logged in either`));
+      else if (login.isStranger)
+        oldest.close(new ConnectionRefusal("too_many", `${strangers} newer connections have not logged in either`));
     }
     this.#strangers.set(connection, { session, ageMs: 0 });
   }
@@ -75,13 +84,16 @@ export class OpenConnections {
     const count = (connection: ProtocolConnection): void => {
       unsentBytes += connection.unsentBytes;
     };
-    const inspect = (connection: ProtocolConnection): void => connection.inspect(INSPECT_MS, this.#limits, unsentBytes > this.#limits.unsentBytes);
+    const inspect = (connection: ProtocolConnection): void =>
+      connection.inspect(INSPECT_MS, this.#limits, unsentBytes > this.#limits.unsentBytes);
     const finish = (): void => {
       this.#isInspecting = false;
       this.#age(this.#strangers);
       this.#age(this.#spared);
     };
-    visitInTurns(this.#clock, this.#all.values(), count, () => visitInTurns(this.#clock, this.#all.values(), inspect, finish));
+    visitInTurns(this.#clock, this.#all.values(), count, () =>
+      visitInTurns(this.#clock, this.#all.values(), inspect, finish),
+    );
   }
 
   #age(strangers: Map<ProtocolConnection, Stranger>): void {
@@ -89,7 +101,8 @@ export class OpenConnections {
     for (const [connection, stranger] of strangers) {
       stranger.ageMs += INSPECT_MS;
       if (!stranger.session.login.isStranger) strangers.delete(connection);
-      else if (stranger.ageMs > limits.loginMs) connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));
+      else if (stranger.ageMs > limits.loginMs)
+        connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));
     }
   }
 }

@@ -1,8 +1,9 @@
 import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
 
 /**
- * Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival. A request counts as at most half of the
- * budget, so that every request fits, and no single one stops all others. Small requests never wait, so they take no room from large ones, which they could starve.
+ * Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival.
+ * A request counts as at most half of the budget, so that every request fits, and no single one stops all others. Small
+ * requests never wait, so they take no room from large ones, which they could starve.
  */
 export class RequestBudget {
   readonly #bytesMax: number;
@@ -28,7 +29,10 @@ export class RequestBudget {
     return this.#waiting.size > 0;
   }
 
-  /** Returns whether the bytes were taken. If not, they are taken later, and `granted` is called, unless `cancel` is called before. */
+  /**
+   * Returns whether the bytes were taken. If not, they are taken later, and `granted` is called, unless `cancel` is
+   * called before.
+   */
   take(bytes: number, granted: () => void): boolean {
     if (bytes > SMALL_REQUEST_BYTES && (this.hasWaiters || !this.#fits(this.#largeBytes, bytes))) {
       this.#waiting.set(granted, bytes);
@@ -47,7 +51,10 @@ export class RequestBudget {
     if (this.hasWaiters) this.#grant();
   }
 
-  /** Moves a request that waits, for example for its quota, to a second budget of the same size, where it delays no other client. Returns false if that one is full. */
+  /**
+   * Moves a request that waits, for example for its quota, to a second budget of the same size, where it delays no
+   * other client. Returns false if that one is full.
+   */
   setAside(bytes: number): boolean {
     if (bytes > SMALL_REQUEST_BYTES) {
       if (!this.#fits(this.#asideBytes, bytes)) return false;

@@ -6,8 +6,8 @@ import type { ByteSocket } from "./socket-port.js";
 const STEP_BYTES = 256 * KIB;
 
 /**
- * Passes responses to a socket in steps, without a copy. A socket reports nothing until all its bytes are sent, so a client that reads a large response slowly
- * would otherwise look like one that reads nothing.
+ * Passes responses to a socket in steps, without a copy. A socket reports nothing until all its bytes are sent, so a
+ * client that reads a large response slowly would otherwise look like one that reads nothing.
  */
 export class ResponseWriter {
   readonly #socket: ByteSocket;
@@ -37,7 +37,11 @@ export class ResponseWriter {
   /** Call it when the socket has drained. */
   step(): void {
     const socket = this.#socket;
-    for (let part = this.#parts.at(0); part !== undefined && socket.writable && socket.writableLength < STEP_BYTES; part = this.#parts.at(0)) {
+    for (
+      let part = this.#parts.at(0);
+      part !== undefined && socket.writable && socket.writableLength < STEP_BYTES;
+      part = this.#parts.at(0)
+    ) {
       const piece = part.length <= STEP_BYTES ? part : part.subarray(this.#at, this.#at + STEP_BYTES);
       this.#cork();
       socket.write(piece);

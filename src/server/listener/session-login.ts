@@ -29,7 +29,10 @@ interface LoginOwner {
 }
 
 /** Takes the client's next message, and returns the answer. @throws QuireError like `SessionLogin.logIn` */
-export type SaslLogin = (message: Buffer, clientId: string) => Promise<{ readonly answer: Buffer; readonly isComplete: boolean }>;
+export type SaslLogin = (
+  message: Buffer,
+  clientId: string,
+) => Promise<{ readonly answer: Buffer; readonly isComplete: boolean }>;
 
 /** Finds out who uses a connection. Its user never changes, but can log in again with newer credentials. */
 export class SessionLogin {
@@ -75,7 +78,10 @@ export class SessionLogin {
     return this.#isAnonymous;
   }
 
-  /** Whether the client must log in, and has not done so. A trusted certificate counts before its user is checked, because a client may wait with its first request. */
+  /**
+   * Whether the client must log in, and has not done so. A trusted certificate counts before its user is checked,
+   * because a client may wait with its first request.
+   */
   get isStranger(): boolean {
     return !this.isAdmitted && this.#policy.isRequired && this.#options.security.certificate === undefined;
   }
@@ -100,9 +106,11 @@ export class SessionLogin {
   }
 
   /**
-   * Without credentials, uses the certificate or admits an anonymous client, as `auth.mode` or the fleet allows. Ignores credentials if the mode is off.
+   * Without credentials, uses the certificate or admits an anonymous client, as `auth.mode` or the fleet allows.
+   * Ignores credentials if the mode is off.
    *
-   * @throws QuireError with the status UNAUTHENTICATED if another attempt would fail too; ENCRYPTION_REQUIRED; others for a temporary problem
+   * @throws QuireError with the status UNAUTHENTICATED if another attempt would fail too; ENCRYPTION_REQUIRED; others
+   *   for a temporary problem
    */
   async logIn(secret: Credentials | undefined, clientId: string): Promise<void> {
     const { logins } = this.#policy;
@@ -111,9 +119,15 @@ export class SessionLogin {
     if (logins === undefined) return;
     const connection = this.#connection(clientId);
     const policy = fleet?.anonymousUser ? { ...this.#policy, isRequired: false } : this.#policy;
-    const credentials = credentialsToCheck(policy, { security, messages, connection: () => connection, readSecret: secret && (() => secret) });
+    const credentials = credentialsToCheck(policy, {
+      security,
+      messages,
+      connection: () => connection,
+      readSecret: secret && (() => secret),
+    });
     const login = credentials && (await this.#check(logins, credentials, connection));
-    if (this.isAdmitted && this.#login?.user !== login?.user) throw credentialsRefused("the user of a connection cannot change; connect again");
+    if (this.isAdmitted && this.#login?.user !== login?.user)
+      throw credentialsRefused("the user of a connection cannot change; connect again");
     this.#login = login;
     this.#isAnonymous = login === undefined;
     this.#owner.identified(login, clientId);
@@ -123,12 +137,22 @@ export class SessionLogin {
     if (fleet !== undefined) this.#seen = undefined;
   }
 
-  /** For a protocol whose clients can send only a password: an API token or a JWT may take its place. @throws QuireError like `logIn` */
-  logInWithPassword({ user, password }: { readonly user: string; readonly password: string }, clientId: string): Promise<void> {
+  /**
+   * For a protocol whose clients can send only a password: an API token or a JWT may take its place.
+   *
+   * @throws QuireError like `logIn`
+   */
+  logInWithPassword(
+    { user, password }: { readonly user: string; readonly password: string },
+    clientId: string,
+  ): Promise<void> {
     return this.logIn(credentialsInPassword(user, password), clientId);
   }
 
-  /** Returns the audited refusal if the client must not send a secret. A protocol with a handshake thus refuses before the secret travels. */
+  /**
+   * Returns the audited refusal if the client must not send a secret. A protocol with a handshake thus refuses before
+   * the secret travels.
+   */
   secretRefusal(clientId: string): QuireError | undefined {
     if (this.acceptsSecrets) return undefined;
     return this.#refused(new QuireError("ENCRYPTION_REQUIRED", this.#options.messages.encryptionRequired), clientId);
@@ -150,7 +174,11 @@ export class SessionLogin {
     };
   }
 
-  /** The watch needs up to a second, in which a revoked user could undo the revocation. @throws QuireError CREDENTIALS_REQUIRED, or the reason for which the login has ended */
+  /**
+   * The watch needs up to a second, in which a revoked user could undo the revocation.
+   *
+   * @throws QuireError CREDENTIALS_REQUIRED, or the reason for which the login has ended
+   */
   checkValid(): void {
     if (!this.isAdmitted) throw new QuireError("CREDENTIALS_REQUIRED", this.#options.messages.credentialsRequired);
     const refusal = this.#login && this.#policy.logins?.refusalOf(this.#login);
@@ -171,7 +199,11 @@ export class SessionLogin {
     this.#checks += 1;
     try {
       // A client with a certificate may send its records and close at once, so only the check of a secret is cancelled.
-      return await logins.logIn(credentials, connection, (credentials.kind === "certificate" ? new AbortController() : this.#cancelled).signal);
+      return await logins.logIn(
+        credentials,
+        connection,
+        (credentials.kind === "certificate" ? new AbortController() : this.#cancelled).signal,
+      );
     } finally {
       this.#checks -= 1;
       if (this.#checks === 0) this.#cancelled.forgetSignal();
@@ -191,6 +223,11 @@ export class SessionLogin {
   #connection(given: string): LoginConnection {
     const clientId = boundedClientId(given);
     this.#seen ??= new Set();
-    return { address: this.#options.address, isOfFleet: this.#options.fleet !== undefined, ...(clientId !== "" && { clientId }), seen: this.#seen };
+    return {
+      address: this.#options.address,
+      isOfFleet: this.#options.fleet !== undefined,
+      ...(clientId !== "" && { clientId }),
+      seen: this.#seen,
+    };
   }
 }

@@ -22,7 +22,10 @@ class Waits implements TurnOptions {
   }
 }
 
-/** The quotas of one client on one connection. Debts belong to the client, so they also delay its requests on a new connection. */
+/**
+ * The quotas of one client on one connection. Debts belong to the client, so they also delay its requests on a new
+ * connection.
+ */
 export class SessionQuota {
   readonly #quotas: Quotas;
   readonly #meter: Meter;
@@ -48,7 +51,10 @@ export class SessionQuota {
     return this.#meter.isLimited;
   }
 
-  /** Counts a request before it starts. Returns undefined if it need not wait, and otherwise a promise that `giveUp` rejects. */
+  /**
+   * Counts a request before it starts. Returns undefined if it need not wait, and otherwise a promise that `giveUp`
+   * rejects.
+   */
   turn(usage: Usage, giveUp: AbortSignal): Promise<void> | undefined {
     if (!this.isLimited) return undefined;
     this.#endPause?.();
@@ -60,7 +66,10 @@ export class SessionQuota {
     });
   }
 
-  /** Returns how long a request with these debts would wait, for a protocol that lets the client pause by itself. 0 while a request waits already. */
+  /**
+   * Returns how long a request with these debts would wait, for a protocol that lets the client pause by itself. 0
+   * while a request waits already.
+   */
   announcePause(debts: Usage): number {
     if (!this.isLimited || this.#waits > 0 || this.#isClosed) return 0;
     this.#endPause?.();

@@ -1,11 +1,17 @@
-/** The port through which listeners accept connections. `node-sockets.ts` is the adapter for a real network; the simulated network has the other. */
+/**
+ * The port through which listeners accept connections. `node-sockets.ts` is the adapter for a real network; the
+ * simulated network has the other.
+ */
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { ConnectionSecurity } from "../../wire/tls/connection-security.js";
 import type { PortTls } from "../../wire/tls/tls-gate.js";
 import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 
-/** A stream of bytes in both directions. It stays writable after the other side has ended its direction. A reset is an `error`, which `close` follows. */
+/**
+ * A stream of bytes in both directions. It stays writable after the other side has ended its direction. A reset is an
+ * `error`, which `close` follows.
+ */
 export type ByteSocket = Duplex & Pick<Socket, "destroySoon" | "bytesRead" | "bytesWritten">;
 
 export interface Peer {

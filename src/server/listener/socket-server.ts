@@ -9,7 +9,14 @@ import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { clusterRefusal } from "./cluster-refusal.js";
 import type { ConnectionRefusal } from "./connection-refusal.js";
-import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
+import type {
+  ListenerPort,
+  OpenSession,
+  ProtocolConnection,
+  SocketListener,
+  SocketProtocol,
+  Sockets,
+} from "./listener.js";
 import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.js";
 import { OpenConnections } from "./open-connections.js";
 import { RequestBudget } from "./request-budget.js";
@@ -28,7 +35,10 @@ export interface SocketServerOptions {
   readonly limits?: Partial<ListenerLimits>;
 }
 
-/** Accepts the connections of all protocols on sockets. A broker has one, so that its limits hold for all of them together. */
+/**
+ * Accepts the connections of all protocols on sockets. A broker has one, so that its limits hold for all of them
+ * together.
+ */
 export class SocketServer implements Sockets {
   readonly budget: RequestBudget;
   readonly #options: SocketServerOptions;
@@ -41,7 +51,11 @@ export class SocketServer implements Sockets {
     this.#options = options;
     this.budget = new RequestBudget(limits.unfinishedBytes);
     this.#open = new OpenConnections(options.clock, limits, "others");
-    this.#fleet = new OpenConnections(options.clock, { ...limits, strangers: fleetLimits.strangers, ...options.limits }, "fleet");
+    this.#fleet = new OpenConnections(
+      options.clock,
+      { ...limits, strangers: fleetLimits.strangers, ...options.limits },
+      "fleet",
+    );
   }
 
   /** By the name of their protocol. */
@@ -51,7 +65,12 @@ export class SocketServer implements Sockets {
 
   serve(port: ListenerPort, protocol: SocketProtocol): SocketListener {
     const open = port.fleet === undefined ? this.#open : this.#fleet;
-    const listener = new PortListener(port, protocol, { ...this.#options, logger: this.#options.logger.child({ part: port.name }) }, open);
+    const listener = new PortListener(
+      port,
+      protocol,
+      { ...this.#options, logger: this.#options.logger.child({ part: port.name }) },
+      open,
+    );
     this.#listeners.set(port.name, listener);
     return listener;
   }
@@ -90,17 +109,26 @@ class PortListener implements SocketListener {
       accept: (socket, peer) => this.#accept(socket, peer),
       failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),
     }).catch((cause: Error) => {
-      throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, { details: { setting }, cause });
+      throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, {
+        details: { setting },
+        cause,
+      });
     });
     if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, this.#listening);
   }
 
   #limitFleet(connectionsMax: number, { descriptorsMax = Number.POSITIVE_INFINITY }: ListeningPort): void {
     const room = Math.floor(descriptorsMax * fleetLimits.descriptorShare);
-    if (room >= connectionsMax) return this.#open.limitTo(connectionsMax, `raise ${this.#port.name}.connectionsMax, or add brokers`);
-    const remedy = `raise the limit of open files from ${descriptorsMax} to ${Math.ceil(connectionsMax / fleetLimits.descriptorShare)}`;
+    if (room >= connectionsMax)
+      return this.#open.limitTo(connectionsMax, `raise ${this.#port.name}.connectionsMax, or add brokers`);
+    const remedy =
+      `raise the limit of open files from ${descriptorsMax} to ` +
+      `${Math.ceil(connectionsMax / fleetLimits.descriptorShare)}`;
     this.#open.limitTo(room, remedy);
-    this.#options.logger.info({ connections: room, connectionsMax }, `open files limit the number of connections; for more, ${remedy}`);
+    this.#options.logger.info(
+      { connections: room, connectionsMax },
+      `open files limit the number of connections; for more, ${remedy}`,
+    );
   }
 
   async stop(graceMs: number): Promise<void> {
@@ -137,7 +165,15 @@ class PortListener implements SocketListener {
     const { name, fleet } = this.#port;
     const listing = { traffic: socket, close: (why: QuireError) => this.#dismiss(connection, session, why) };
     const disconnect = (why: QuireError): void => connection.close(why);
-    const session: ClientSession = this.#options.openSession({ protocol: name, fleet, messages, address, security, disconnect, listing });
+    const session: ClientSession = this.#options.openSession({
+      protocol: name,
+      fleet,
+      messages,
+      address,
+      security,
+      disconnect,
+      listing,
+    });
     const connection: ProtocolConnection = this.#protocol.accept({
       socket,
       session,
@@ -148,7 +184,10 @@ class PortListener implements SocketListener {
     this.#open.add(connection, session);
   }
 
-  /** Closes a connection for an administrator. Draining lets the protocol send the reason, but a client that does not read could prolong it. */
+  /**
+   * Closes a connection for an administrator. Draining lets the protocol send the reason, but a client that does not
+   * read could prolong it.
+   */
   #dismiss(connection: ProtocolConnection, session: ClientSession, why: QuireError): void {
     const grace = this.#options.clock.after(connectionLimits.closeGraceMs, () => connection.close());
     onAbort(session.closed, () => grace.cancel());

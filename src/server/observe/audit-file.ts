@@ -6,8 +6,9 @@ import type { Logger } from "../../base/ports.js";
 const WAITING_LENGTH_MAX = 8 * MIB;
 
 /**
- * Appends JSON lines to a file that only its owner can read. The file is reopened for each write, so that logrotate can rename it without a signal. Lines
- * that cannot be written go to the broker's log, because a full disk must neither stop the broker nor hide a change.
+ * Appends JSON lines to a file that only its owner can read. The file is reopened for each write, so that logrotate can
+ * rename it without a signal. Lines that cannot be written go to the broker's log, because a full disk must neither
+ * stop the broker nor hide a change.
  */
 export class AuditFile {
   readonly #path: string;
@@ -24,7 +25,9 @@ export class AuditFile {
   /** @throws QuireError INVALID_SETTING if the file cannot be written */
   static async open(path: string, logger: Logger): Promise<AuditFile> {
     await append(path, "").catch((cause: Error) => {
-      const message = `cannot write the audit log ${path}: ${cause.message}; create its folder, or choose another file (audit.file)`;
+      const message =
+        `cannot write the audit log ${path}: ${cause.message}; ` +
+        "create its folder, or choose another file (audit.file)";
       throw new QuireError("INVALID_SETTING", message, { details: { setting: "audit.file" }, cause });
     });
     return new AuditFile(path, logger);
@@ -54,7 +57,8 @@ export class AuditFile {
   }
 
   #divert(lines: readonly string[], why: string): void {
-    for (const line of lines) this.#logger.error({ file: this.#path, why, audit: JSON.parse(line) }, "cannot write this line to the audit log");
+    for (const line of lines)
+      this.#logger.error({ file: this.#path, why, audit: JSON.parse(line) }, "cannot write this line to the audit log");
   }
 }
 

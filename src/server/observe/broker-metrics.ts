@@ -70,8 +70,8 @@ interface Metric {
 }
 
 /**
- * Keeps the metrics of a broker as plain numbers until somebody collects them. The number of series of each metric is limited. The metric
- * `quire_series_omitted` counts the series that are missing for this reason.
+ * Keeps the metrics of a broker as plain numbers until somebody collects them. The number of series of each metric is
+ * limited. The metric `quire_series_omitted` counts the series that are missing for this reason.
  */
 export class BrokerMetrics implements Metrics {
   readonly #clock: Clock;
@@ -79,7 +79,11 @@ export class BrokerMetrics implements Metrics {
   readonly #seriesMax: number;
   readonly #metrics = new Map<MetricName, Metric>();
 
-  constructor({ clock, table = coreMetrics, seriesMax = SERIES_MAX }: { readonly clock: Clock; readonly table?: MetricTable; readonly seriesMax?: number }) {
+  constructor({
+    clock,
+    table = coreMetrics,
+    seriesMax = SERIES_MAX,
+  }: { readonly clock: Clock; readonly table?: MetricTable; readonly seriesMax?: number }) {
     this.#clock = clock;
     this.#table = table;
     this.#seriesMax = seriesMax;
@@ -90,18 +94,28 @@ export class BrokerMetrics implements Metrics {
   }
 
   histogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): Histogram {
-    return this.#seriesOf(name, labels, (labelValues) => new HistogramSeries(labelValues, this.#declarationOf(name).buckets));
+    return this.#seriesOf(
+      name,
+      labels,
+      (labelValues) => new HistogramSeries(labelValues, this.#declarationOf(name).buckets),
+    );
   }
 
   removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void {
     this.#metrics.get(name)?.series.delete(JSON.stringify(valuesOf(this.#declarationOf(name).labels, labels)));
   }
 
-  gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void {
+  gauge<Name extends MetricName<"gauge">>(
+    name: Name,
+    read: (report: (value: number, labels: LabelValues<Name>) => void) => void,
+  ): void {
     this.#metric(name).readers.push(read);
   }
 
-  total<Name extends MetricName<"counter">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void {
+  total<Name extends MetricName<"counter">>(
+    name: Name,
+    read: (report: (value: number, labels: LabelValues<Name>) => void) => void,
+  ): void {
     this.#metric(name).readers.push(read);
   }
 

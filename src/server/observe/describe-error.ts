@@ -3,8 +3,9 @@ import { QuireError } from "../../base/errors.js";
 const CAUSES_MAX = 4;
 
 /**
- * Describes any thrown value in one line, for example `NOT_LEADER: broker 1 does not lead orders/0`, followed by up to three causes. For an error other than
- * `QuireError`, the line also names the place where the error was thrown, because such an error may be a bug.
+ * Describes any thrown value in one line, for example `NOT_LEADER: broker 1 does not lead orders/0`, followed by up to
+ * three causes. For an error other than `QuireError`, the line also names the place where the error was thrown, because
+ * such an error may be a bug.
  */
 export function describeError(thrown: unknown): string {
   const parts: string[] = [];

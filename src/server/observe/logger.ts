@@ -20,7 +20,10 @@ type Output = Pick<Writable, "write" | "writableLength"> & { readonly isTTY?: bo
 /** While at least this many bytes wait to be written to the output, further lines are dropped. */
 const WAITING_BYTES_MAX = MIB;
 
-/** Creates a logger whose methods pass each line to the output before they return, so that the last lines before a crash are not lost. */
+/**
+ * Creates a logger whose methods pass each line to the output before they return, so that the last lines before a crash
+ * are not lost.
+ */
 export function createLogger({ level, format, output = process.stdout }: LoggerOptions): Logger {
   const forPeople = format === "pretty" || (format === "auto" && output.isTTY === true);
   const lines = bounded(output);
@@ -37,7 +40,10 @@ export function createLogger({ level, format, output = process.stdout }: LoggerO
   );
 }
 
-/** Returns a stream that passes lines to the output. While too many lines wait in the output's buffer, the stream drops further ones. */
+/**
+ * Returns a stream that passes lines to the output. While too many lines wait in the output's buffer, the stream drops
+ * further ones.
+ */
 const bounded = (output: Output): Writable =>
   new Writable({
     write(line: Buffer, _encoding, done) {

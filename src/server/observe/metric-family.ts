@@ -1,8 +1,8 @@
 import type { Metric } from "../../base/metrics/metrics.js";
 
 /**
- * All time series of one metric at one moment. Numbers and texts are in flat lists, which a broker passes to another thread several times faster than an object
- * for each series.
+ * All time series of one metric at one moment. Numbers and texts are in flat lists, which a broker passes to another
+ * thread several times faster than an object for each series.
  */
 export interface MetricFamily {
   readonly name: string;
@@ -14,8 +14,8 @@ export interface MetricFamily {
   /** For each series, the value of each label, in the order of `labels`. */
   readonly labelValues: readonly string[];
   /**
-   * For each series of a counter or gauge, its value. For each series of a histogram, the number of values in each bucket alone, the number above the last
-   * bound, and the sum of all values.
+   * For each series of a counter or gauge, its value. For each series of a histogram, the number of values in each
+   * bucket alone, the number above the last bound, and the sum of all values.
    */
   readonly numbers: readonly number[];
 }

@@ -1,5 +1,13 @@
 /** Writes metrics in the text formats of Prometheus, with `prom-client`. */
-import { Counter, collectDefaultMetrics, Gauge, Histogram, type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
+import {
+  Counter,
+  collectDefaultMetrics,
+  Gauge,
+  Histogram,
+  type OpenMetricsContentType,
+  openMetricsContentType,
+  Registry,
+} from "prom-client";
 import type { MetricFamily } from "./metric-family.js";
 
 export type MetricsFormat = "prometheus" | "openmetrics";
@@ -18,7 +26,10 @@ const PROCESS_METRICS = [
   "process_max_fds",
   "nodejs_version_info",
 ] as const;
-/** prom-client also measures the delays of this thread's event loop, which nobody reads. With this period, its timer never runs. */
+/**
+ * prom-client also measures the delays of this thread's event loop, which nobody reads. With this period, its timer
+ * never runs.
+ */
 const NEVER_MS = 2 ** 30;
 
 let processRegistry: Registry | undefined;
@@ -64,7 +75,13 @@ class CollectedHistogram extends Histogram {
   readonly #family: MetricFamily;
 
   constructor(family: MetricFamily, registry: AnyRegistry) {
-    super({ name: family.name, help: family.help, labelNames: family.labels, buckets: [...family.buckets], registers: [registry] });
+    super({
+      name: family.name,
+      help: family.help,
+      labelNames: family.labels,
+      buckets: [...family.buckets],
+      registers: [registry],
+    });
     this.#family = family;
   }
 

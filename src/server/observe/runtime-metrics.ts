@@ -1,8 +1,14 @@
-/** Metrics of the thread that runs the broker, with the names that prom-client gives them: processor time, memory, garbage collection and event loop delay. */
+/**
+ * Metrics of the thread that runs the broker, with the names that prom-client gives them: processor time, memory,
+ * garbage collection and event loop delay.
+ */
 import { monitorEventLoopDelay, PerformanceObserver, performanceConstants } from "../../base/system-ports.js";
 import type { MetricFamily } from "./metric-family.js";
 
-/** How often the delay of the event loop is measured. prom-client's default of 10 ms would wake an idle broker 100 times a second. */
+/**
+ * How often the delay of the event loop is measured. prom-client's default of 10 ms would wake an idle broker 100 times
+ * a second.
+ */
 const DELAY_PERIOD_MS = 100;
 const GC_BUCKETS = [0.0001, 0.001, 0.01, 0.1, 1];
 const GC_KINDS = new Map([
@@ -26,12 +32,32 @@ export function measureRuntime(): RuntimeMetrics {
       const { user, system } = process.cpuUsage();
       const { heapTotal, heapUsed, external } = process.memoryUsage();
       const families = [
-        value("counter", "process_cpu_user_seconds_total", "Processor time of this process in user mode, in seconds.", user / 1e6),
-        value("counter", "process_cpu_system_seconds_total", "Processor time of this process in system mode, in seconds.", system / 1e6),
-        value("counter", "process_cpu_seconds_total", "Processor time of this process, in seconds.", (user + system) / 1e6),
+        value(
+          "counter",
+          "process_cpu_user_seconds_total",
+          "Processor time of this process in user mode, in seconds.",
+          user / 1e6,
+        ),
+        value(
+          "counter",
+          "process_cpu_system_seconds_total",
+          "Processor time of this process in system mode, in seconds.",
+          system / 1e6,
+        ),
+        value(
+          "counter",
+          "process_cpu_seconds_total",
+          "Processor time of this process, in seconds.",
+          (user + system) / 1e6,
+        ),
         value("gauge", "nodejs_heap_size_total_bytes", "Size of the JavaScript heap of the broker.", heapTotal),
         value("gauge", "nodejs_heap_size_used_bytes", "Used part of the JavaScript heap of the broker.", heapUsed),
-        value("gauge", "nodejs_external_memory_bytes", "Memory of buffers and other objects outside the JavaScript heap.", external),
+        value(
+          "gauge",
+          "nodejs_external_memory_bytes",
+          "Memory of buffers and other objects outside the JavaScript heap.",
+          external,
+        ),
         ...delaysOf(delay),
         collections.family(),
       ];
@@ -59,8 +85,18 @@ function delaysOf(delay: ReturnType<typeof monitorEventLoopDelay>): MetricFamily
     value("gauge", "nodejs_eventloop_lag_mean_seconds", `Mean delay ${since}`, seconds(delay.mean)),
     value("gauge", "nodejs_eventloop_lag_max_seconds", `Maximum delay ${since}`, seconds(delay.max)),
     value("gauge", "nodejs_eventloop_lag_p50_seconds", `Median delay ${since}`, seconds(delay.percentile(50))),
-    value("gauge", "nodejs_eventloop_lag_p90_seconds", `90th percentile of the delay ${since}`, seconds(delay.percentile(90))),
-    value("gauge", "nodejs_eventloop_lag_p99_seconds", `99th percentile of the delay ${since}`, seconds(delay.percentile(99))),
+    value(
+      "gauge",
+      "nodejs_eventloop_lag_p90_seconds",
+      `90th percentile of the delay ${since}`,
+      seconds(delay.percentile(90)),
+    ),
+    value(
+      "gauge",
+      "nodejs_eventloop_lag_p99_seconds",
+      `99th percentile of the delay ${since}`,
+      seconds(delay.percentile(99)),
+    ),
   ];
 }
 
@@ -85,7 +121,11 @@ function measureCollections(): { family(): MetricFamily; close(): void } {
   observer.observe({ entryTypes: ["gc"] });
   return {
     family: () => ({
-      ...{ name: "nodejs_gc_duration_seconds", type: "histogram", help: "Duration of the broker's garbage collections, by kind." },
+      ...{
+        name: "nodejs_gc_duration_seconds",
+        type: "histogram",
+        help: "Duration of the broker's garbage collections, by kind.",
+      },
       ...{ labels: ["kind"], buckets: GC_BUCKETS, labelValues: kinds, numbers },
     }),
     close: () => observer.disconnect(),

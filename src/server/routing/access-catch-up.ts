@@ -17,8 +17,8 @@ export interface AccessCatchUpOptions {
 const CATCH_UP_MS_MAX = 2_000;
 
 /**
- * Brings this broker's users, rules and quotas up to date, for example before a login is refused. Callers share their requests to the controller, so a broker
- * has at most one in progress, however many logins fail.
+ * Brings this broker's users, rules and quotas up to date, for example before a login is refused. Callers share their
+ * requests to the controller, so a broker has at most one in progress, however many logins fail.
  */
 export class AccessCatchUp {
   readonly #options: AccessCatchUpOptions;
@@ -29,7 +29,10 @@ export class AccessCatchUp {
     this.#options = options;
   }
 
-  /** Resolves with true when the view has every change that was acknowledged before the call, and with false if the controller does not confirm this in time. */
+  /**
+   * Resolves with true when the view has every change that was acknowledged before the call, and with false if the
+   * controller does not confirm this in time.
+   */
   run(): Promise<boolean> {
     // A request that is already in progress may miss a change that was acknowledged after it began.
     this.#next ??= this.#running.then(() => {
@@ -46,9 +49,19 @@ export class AccessCatchUp {
     // Below this level there are no users, and the controller may not know the request.
     if (view.featureLevel < SECURITY_LEVEL) return view.ready;
     const { signal } = new AbortController();
-    const context: CallContext = { caller: { principal: undefined, address: "" }, forwarded: false, signal, remainingMs: countdown(clock, CATCH_UP_MS_MAX) };
+    const context: CallContext = {
+      caller: { principal: undefined, address: "" },
+      forwarded: false,
+      signal,
+      remainingMs: countdown(clock, CATCH_UP_MS_MAX),
+    };
     const newest = await forwarder
-      .run(context, { to: "controller", writes: false, local: () => accessAdmin.newestAccessVersion(), remote: (broker) => broker.newestAccessVersion() })
+      .run(context, {
+        to: "controller",
+        writes: false,
+        local: () => accessAdmin.newestAccessVersion(),
+        remote: (broker) => broker.newestAccessVersion(),
+      })
       .catch(() => undefined);
     if (newest === undefined) return false;
     const isCurrent = (): boolean => view.access.version >= newest;

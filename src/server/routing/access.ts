@@ -20,8 +20,16 @@ export function checkUsersEnabled(view: ClusterView): void {
   if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
 }
 
-/** Sends the command to the controller, and waits until the brokers have applied it. @throws QuireError see `AccessAdmin.changeAccess` */
-export async function changeAccess(routing: Routing, command: AccessCommand, context: CallContext): Promise<AccessChange> {
+/**
+ * Sends the command to the controller, and waits until the brokers have applied it.
+ *
+ * @throws QuireError see `AccessAdmin.changeAccess`
+ */
+export async function changeAccess(
+  routing: Routing,
+  command: AccessCommand,
+  context: CallContext,
+): Promise<AccessChange> {
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
   if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
@@ -35,7 +43,8 @@ export async function changeAccess(routing: Routing, command: AccessCommand, con
     remote: (broker) => broker.changeAccess(command),
   });
   const isVisible = (): boolean => view.access.version >= change.version;
-  if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  if (!isVisible())
+    await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
   await awaitBrokers(routing, { accessVersion: change.version }, context);
   return change;
 }

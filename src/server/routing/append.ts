@@ -3,14 +3,22 @@ import type { CallContext } from "../../base/call-context.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
-import { jobsOf, type PartitionAppend, type PartitionRecords, type PlainRecord, type WrittenRecords } from "./plain-record.js";
+import {
+  jobsOf,
+  type PartitionAppend,
+  type PartitionRecords,
+  type PlainRecord,
+  type WrittenRecords,
+} from "./plain-record.js";
 import type { RemoteBroker } from "./remote-broker.js";
 import type { Routing } from "./routing.js";
 
 /**
- * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition.
+ * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records
+ * go to one random partition.
  *
- * @throws QuireError NOT_READY for a key or a job id until the view is ready, because the view may lack partitions that were added long ago
+ * @throws QuireError NOT_READY for a key or a job id until the view is ready, because the view may lack partitions that
+ *   were added long ago
  */
 export async function partitionRecords(
   routing: Routing,
@@ -19,13 +27,18 @@ export async function partitionRecords(
   context: CallContext,
 ): Promise<readonly PartitionRecords[]> {
   const { view, topicLookup } = routing;
-  // If the cluster view lacks a new topic, its number of partitions is unknown. Without this lookup, all records would go to partition 0.
+  // If the cluster view lacks a new topic, its number of partitions is unknown. Without this lookup, all records would
+  // go to partition 0.
   if (view.topic(topic) === undefined) await topicLookup.catchUp([topic], context);
   return distributeRecords(routing, topic, records);
 }
 
 /** Like `partitionRecords`, by the cluster view as it is. */
-export function distributeRecords(routing: Routing, topic: string, records: readonly PlainRecord[]): readonly PartitionRecords[] {
+export function distributeRecords(
+  routing: Routing,
+  topic: string,
+  records: readonly PlainRecord[],
+): readonly PartitionRecords[] {
   const { view } = routing;
   // If the topic does not exist, any partition will do: the data plane refuses the append.
   const partitions = view.topic(topic)?.partitions ?? 1;
@@ -56,12 +69,17 @@ function randomPartition({ view, random }: Routing, topic: string, partitions: n
 }
 
 /** Writes a batch through the leader of its partition. */
-export async function append(routing: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {
+export async function append(
+  routing: Routing,
+  request: PartitionAppend,
+  context: CallContext,
+): Promise<WrittenRecords> {
   const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
   const { topic, topicId, partition, acks, batch, records, isTransactional } = request;
   const hasJobs = records.some(({ job }) => job != null);
   // A leader with an older release would ignore the options.
-  if (hasJobs && view.featureLevel < QUEUES_LEVEL) throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
+  if (hasJobs && view.featureLevel < QUEUES_LEVEL)
+    throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
   if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job))) checkJobFeaturesEnabled(view);
   // A leader with an older release would make the records visible immediately.
   if (isTransactional === true) transactions.checkEnabled();
@@ -71,8 +89,18 @@ export async function append(routing: Routing, request: PartitionAppend, context
     writes: true,
     local: () =>
       new Promise((resolve, reject) => {
-        dataPlane.produce({ topic, topicId, partition, acks, timeoutMs: Math.max(1, context.remainingMs()), batch, jobs, isTransactional }, (outcome) =>
-          outcome instanceof Error ? reject(outcome) : resolve(outcome),
+        dataPlane.produce(
+          {
+            topic,
+            topicId,
+            partition,
+            acks,
+            timeoutMs: Math.max(1, context.remainingMs()),
+            batch,
+            jobs,
+            isTransactional,
+          },
+          (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)),
         );
       }),
     remote: async (broker: RemoteBroker) => {

@@ -2,7 +2,11 @@ import { toQuireError } from "../../base/errors.js";
 import type { SessionCall } from "../security/session-call.js";
 
 /** Runs a change, and records it with its outcome. @param object undefined for a request that only validates */
-export async function audited<T>(call: Pick<SessionCall, "auditChange">, object: object | undefined, change: () => Promise<T>): Promise<T> {
+export async function audited<T>(
+  call: Pick<SessionCall, "auditChange">,
+  object: object | undefined,
+  change: () => Promise<T>,
+): Promise<T> {
   let outcome = "OK";
   try {
     return await change();

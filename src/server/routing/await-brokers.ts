@@ -1,4 +1,7 @@
-/** Lets a change wait until every broker has applied it. This is for changes that streams, commits and descriptions rely on, because those do not ask the controller first. */
+/**
+ * Lets a change wait until every broker has applied it. This is for changes that streams, commits and descriptions rely
+ * on, because those do not ask the controller first.
+ */
 
 import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
 import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
@@ -8,13 +11,29 @@ import { awaitGroups, awaitView } from "./await-view.js";
 import type { ViewVersions } from "./request-types.js";
 import type { Routing } from "./routing.js";
 
-const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, amqpVersion: 0, mqttVersion: 0, topic: "", topicId: "", topicVersion: 0 };
+const ANY: ViewVersions = {
+  accessVersion: 0,
+  generation: 0,
+  featureLevel: 0,
+  amqpVersion: 0,
+  mqttVersion: 0,
+  topic: "",
+  topicId: "",
+  topicVersion: 0,
+};
 
 /** A broker that hangs delays a change by this time. */
 export const BROKER_WAIT_MS_MAX = 1_000;
 
-/** Waits until all connected brokers have these versions. Returns the other brokers that have not answered, which is no error: the change is committed. */
-export async function awaitBrokers({ view, clock, forwarder }: Routing, versions: Partial<ViewVersions>, context: CallContext): Promise<NodeId[]> {
+/**
+ * Waits until all connected brokers have these versions. Returns the other brokers that have not answered, which is no
+ * error: the change is committed.
+ */
+export async function awaitBrokers(
+  { view, clock, forwarder }: Routing,
+  versions: Partial<ViewVersions>,
+  context: CallContext,
+): Promise<NodeId[]> {
   // Below this level there are neither users nor transactions, and a broker may not know the request.
   if (view.featureLevel < TRANSACTIONS_LEVEL) return [];
   // The change may have deleted the caller.

@@ -2,7 +2,10 @@ import type { Clock } from "../../base/ports.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 
-/** Waits until the cluster view changes and `shows` then returns true. Also resolves after `waitMs`, and when `signal` is aborted. */
+/**
+ * Waits until the cluster view changes and `shows` then returns true. Also resolves after `waitMs`, and when `signal`
+ * is aborted.
+ */
 export function awaitView(
   { view, clock }: { readonly view: ClusterView; readonly clock: Clock },
   waitMs: number,
@@ -26,7 +29,11 @@ export function awaitView(
 }
 
 /** Resolves when `shows` returns true, now or after a change of the consumer groups. Also resolves after `waitMs`. */
-export function awaitGroups({ groups, clock }: { readonly groups: GroupsView; readonly clock: Clock }, waitMs: number, shows: () => boolean): Promise<void> {
+export function awaitGroups(
+  { groups, clock }: { readonly groups: GroupsView; readonly clock: Clock },
+  waitMs: number,
+  shows: () => boolean,
+): Promise<void> {
   return new Promise((resolve) => {
     if (shows()) return resolve();
     const end = (): void => {

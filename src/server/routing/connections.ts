@@ -2,7 +2,12 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { connectionNotFound, parseConnectionId } from "../../base/connections/connection-id.js";
-import { type ConnectionQuery, comparePlaces, placeOf, type SelectedConnections } from "../../base/connections/connection-query.js";
+import {
+  type ConnectionQuery,
+  comparePlaces,
+  placeOf,
+  type SelectedConnections,
+} from "../../base/connections/connection-query.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { CONNECTIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
@@ -31,9 +36,16 @@ export interface ClusterConnections extends SelectedConnections {
 type Report = SelectedConnections | "unreported" | "outdated";
 
 /** Asks each broker for its part of a page, and merges the parts. @throws QuireError BROKER_NOT_FOUND, NOT_READY */
-export async function listConnections(routing: ConnectionRouting, query: ConnectionQuery, context: CallContext): Promise<ClusterConnections> {
+export async function listConnections(
+  routing: ConnectionRouting,
+  query: ConnectionQuery,
+  context: CallContext,
+): Promise<ClusterConnections> {
   const brokers = context.forwarded ? [routing.view.self] : selectedBrokers(routing.view, query);
-  const soon: CallContext = { ...context, remainingMs: () => Math.min(connectionLimits.reportMs, context.remainingMs() * 0.5) };
+  const soon: CallContext = {
+    ...context,
+    remainingMs: () => Math.min(connectionLimits.reportMs, context.remainingMs() * 0.5),
+  };
   const reports = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, query, soon)));
   const parts = reports.filter((report) => typeof report !== "string");
   return {
@@ -47,13 +59,20 @@ function selectedBrokers(view: ClusterView, { selection: { id, nodeId } }: Conne
   checkReady(view);
   const all = view.brokers().map((broker) => broker.nodeId);
   if (nodeId !== undefined && !all.some((each) => each === nodeId)) {
-    throw new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; its brokers are ${all.join(", ")}`, { details: { nodeId } });
+    throw new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; its brokers are ${all.join(", ")}`, {
+      details: { nodeId },
+    });
   }
   const ofId = id === undefined ? undefined : parseConnectionId(id).nodeId;
   return all.filter((each) => each === (nodeId ?? each) && each === (ofId ?? each));
 }
 
-async function reportOf({ view, forwarder, connections }: ConnectionRouting, nodeId: NodeId, query: ConnectionQuery, context: CallContext): Promise<Report> {
+async function reportOf(
+  { view, forwarder, connections }: ConnectionRouting,
+  nodeId: NodeId,
+  query: ConnectionQuery,
+  context: CallContext,
+): Promise<Report> {
   if (nodeId === view.self) return connections.list(query);
   if (isOutdated(view, nodeId)) return "outdated";
   try {
@@ -63,11 +82,17 @@ async function reportOf({ view, forwarder, connections }: ConnectionRouting, nod
   }
 }
 
-/** The page ends with the first part that has more connections: its next one may precede the rest of the other parts. */
+/**
+ * The page ends with the first part that has more connections: its next one may precede the rest of the other parts.
+ */
 function mergeParts(parts: readonly SelectedConnections[], { order, countMax }: ConnectionQuery): SelectedConnections {
   const sorted = parts
     .flatMap(({ connections, hasMore }) =>
-      connections.map((connection, at) => ({ connection, place: placeOf(order, connection), endsPage: hasMore && at === connections.length - 1 })),
+      connections.map((connection, at) => ({
+        connection,
+        place: placeOf(order, connection),
+        endsPage: hasMore && at === connections.length - 1,
+      })),
     )
     .sort((a, b) => comparePlaces(a.place, b.place));
   const end = sorted.findIndex(({ endsPage }) => endsPage);
@@ -80,7 +105,11 @@ function mergeParts(parts: readonly SelectedConnections[], { order, countMax }: 
 }
 
 /** @throws QuireError INVALID_FIELD, CONNECTION_NOT_FOUND, NOT_READY, WRITE_OUTCOME_UNKNOWN */
-export async function closeConnection({ view, forwarder, connections }: ConnectionRouting, id: string, context: CallContext): Promise<ConnectionDescription> {
+export async function closeConnection(
+  { view, forwarder, connections }: ConnectionRouting,
+  id: string,
+  context: CallContext,
+): Promise<ConnectionDescription> {
   const owner = parseConnectionId(id).nodeId;
   if (owner === view.self || context.forwarded) return connections.close(id);
   checkReady(view);
@@ -94,14 +123,23 @@ export async function closeConnection({ view, forwarder, connections }: Connecti
   } catch (thrown) {
     if (!(thrown instanceof NoAnswerError)) throw thrown;
     if (!thrown.wasSent) throw notConnected(nodeId, id);
-    throw new QuireError("WRITE_OUTCOME_UNKNOWN", `broker ${nodeId} did not answer; connection ${id} may or may not be closed`, { cause: thrown });
+    throw new QuireError(
+      "WRITE_OUTCOME_UNKNOWN",
+      `broker ${nodeId} did not answer; connection ${id} may or may not be closed`,
+      { cause: thrown },
+    );
   }
 }
 
-const isOutdated = (view: ClusterView, nodeId: NodeId): boolean => (view.featureLevelOf(nodeId) ?? CONNECTIONS_LEVEL) < CONNECTIONS_LEVEL;
+const isOutdated = (view: ClusterView, nodeId: NodeId): boolean =>
+  (view.featureLevelOf(nodeId) ?? CONNECTIONS_LEVEL) < CONNECTIONS_LEVEL;
 
 const notConnected = (nodeId: NodeId, id: string): QuireError =>
-  new QuireError("NOT_READY", `connection ${id} belongs to broker ${nodeId}, which is down or cut off; if it is down, its connections have ended`, {
-    details: { nodeId },
-    retryAfterMs: 5_000,
-  });
+  new QuireError(
+    "NOT_READY",
+    `connection ${id} belongs to broker ${nodeId}, which is down or cut off; if it is down, its connections have ended`,
+    {
+      details: { nodeId },
+      retryAfterMs: 5_000,
+    },
+  );

@@ -5,10 +5,17 @@ import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../..
 import { findQueue } from "./queues/queue-groups.js";
 import type { Routing } from "./routing.js";
 
-export function readCopy({ clock, dataPlane, forwarder }: Routing, request: CopyRead, context: CallContext): Promise<CopyReadResult> {
+export function readCopy(
+  { clock, dataPlane, forwarder }: Routing,
+  request: CopyRead,
+  context: CallContext,
+): Promise<CopyReadResult> {
   const waitMs = countdown(clock, request.maxWaitMs);
   // The last tenth of the remaining time is reserved for the answer.
-  const withinDeadline = (): CopyRead => ({ ...request, maxWaitMs: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)) });
+  const withinDeadline = (): CopyRead => ({
+    ...request,
+    maxWaitMs: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)),
+  });
   return forwarder.run(context, {
     to: request,
     writes: false,
@@ -39,8 +46,15 @@ export function writeCopy(routing: Routing, request: CopyWrite, context: CallCon
   });
 }
 
-/** The leader ignores the position of a queue group that it does not know, so it first asks the controller for such groups. */
-async function learnGroups(routing: Routing, { topic, queuePositions }: CopyWrite, context: CallContext): Promise<void> {
+/**
+ * The leader ignores the position of a queue group that it does not know, so it first asks the controller for such
+ * groups.
+ */
+async function learnGroups(
+  routing: Routing,
+  { topic, queuePositions }: CopyWrite,
+  context: CallContext,
+): Promise<void> {
   for (const { group } of queuePositions) {
     await findQueue(routing, topic, group, { ...context, forwarded: false }).catch((thrown: unknown) => {
       if (toQuireError(thrown).reason !== "GROUP_NOT_FOUND") throw thrown;

@@ -8,7 +8,13 @@ import { isPattern } from "../../core/broker/groups/missing-start-offsets.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import { groupNotFound } from "../../core/cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../core/cluster/view.js";
-import type { DescribedMember, DescribedPartition, GroupDescription, GroupPlace, GroupSummary } from "./group-description.js";
+import type {
+  DescribedMember,
+  DescribedPartition,
+  GroupDescription,
+  GroupPlace,
+  GroupSummary,
+} from "./group-description.js";
 import { committedOffsets } from "./group-offsets.js";
 import { newestGroup } from "./newest-group.js";
 import type { GroupOffset } from "./request-types.js";
@@ -25,14 +31,22 @@ const PARTITIONS_MAX = 10_000;
 const UNAVAILABLE: ReadonlySet<Reason> = new Set(["BROKER_UNREACHABLE", "SHUTTING_DOWN", "NOT_READY", "DEADLINE"]);
 
 /**
- * Returns the part of a consumer group's description that follows `after`. The group coordinator answers, because only it knows the members' streams and the
- * target assignment. If the coordinator cannot be reached, this broker answers from the cluster metadata.
+ * Returns the part of a consumer group's description that follows `after`. The group coordinator answers, because only
+ * it knows the members' streams and the target assignment. If the coordinator cannot be reached, this broker answers
+ * from the cluster metadata.
  */
-export async function describeGroup(routing: Routing, name: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
+export async function describeGroup(
+  routing: Routing,
+  name: string,
+  after: GroupPlace,
+  context: CallContext,
+): Promise<GroupDescription> {
   const { view, groups, forwarder, coordinator } = routing;
   const known = groups.group(name) ?? (context.forwarded ? undefined : await newestGroup(routing, name, context));
-  const coordinatorId = known === undefined || known.members.size === 0 ? view.self : chooseCoordinator(view, name, known);
-  const broker = context.forwarded || coordinatorId === undefined ? undefined : forwarder.broker(coordinatorId, context);
+  const coordinatorId =
+    known === undefined || known.members.size === 0 ? view.self : chooseCoordinator(view, name, known);
+  const broker =
+    context.forwarded || coordinatorId === undefined ? undefined : forwarder.broker(coordinatorId, context);
   if (broker !== undefined) {
     try {
       return await broker.describeGroup(name, after);
@@ -43,18 +57,34 @@ export async function describeGroup(routing: Routing, name: string, after: Group
   const runner = coordinator.runner(name);
   const group = runner?.group ?? known;
   if (group === undefined) throw groupNotFound(name);
-  // The summary is created before the queries to the leaders. Otherwise, its state could be newer than the owners in `group`.
+  // The summary is created before the queries to the leaders. Otherwise, its state could be newer than the owners in
+  // `group`.
   const summary = visibleSummary(summarizeGroup(routing, group), context);
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
-  const described = after.memberId === END ? [] : describeMembers(routing, group, runner).filter(({ memberId }) => memberId > after.memberId);
-  const members = context.permissions === undefined ? described : described.map((member) => ({ ...member, topics: member.topics.filter(isVisible) }));
-  const all = after.topic === END ? [] : partitionsOf(routing, group, runner, after).filter(({ topic }) => isVisible(topic));
+  const described =
+    after.memberId === END
+      ? []
+      : describeMembers(routing, group, runner).filter(({ memberId }) => memberId > after.memberId);
+  const members =
+    context.permissions === undefined
+      ? described
+      : described.map((member) => ({ ...member, topics: member.topics.filter(isVisible) }));
+  const all =
+    after.topic === END ? [] : partitionsOf(routing, group, runner, after).filter(({ topic }) => isVisible(topic));
   const partitions = await describePartitions(routing, group, runner, all.slice(0, PARTITIONS_MAX), context);
   const last = all.length > PARTITIONS_MAX ? partitions.at(-1) : undefined;
-  return { summary, members, partitions, next: last === undefined ? lastPlace : { memberId: END, topic: last.topic, partition: last.partition } };
+  return {
+    summary,
+    members,
+    partitions,
+    next: last === undefined ? lastPlace : { memberId: END, topic: last.topic, partition: last.partition },
+  };
 }
 
-/** Summarizes a consumer group. Only the group coordinator knows whether the group is `reconciling`. Other brokers report `stable` instead. */
+/**
+ * Summarizes a consumer group. Only the group coordinator knows whether the group is `reconciling`. Other brokers
+ * report `stable` instead.
+ */
 export function summarizeGroup({ coordinator }: Routing, group: GroupInfo): GroupSummary {
   const isSettled = coordinator.runner(group.name)?.isSettled ?? true;
   const isEmpty = group.members.size === 0;
@@ -109,14 +139,23 @@ interface GroupPartition extends TopicPartition {
 }
 
 /** Returns the partitions of the group's topics, sorted by topic and partition. Begins after the partition `after`. */
-export function partitionsOf({ view }: Routing, group: GroupInfo, runner: GroupRunner | undefined, after: TopicPartition): GroupPartition[] {
+export function partitionsOf(
+  { view }: Routing,
+  group: GroupInfo,
+  runner: GroupRunner | undefined,
+  after: TopicPartition,
+): GroupPartition[] {
   const names = new Set(topicsOf(group));
   for (const id of [...group.owners.keys(), ...(runner?.target?.keys() ?? [])]) {
     const topic = view.partitionOf(id)?.topic.name;
     if (topic !== undefined) names.add(topic);
   }
-  const patterns = [...new Set([...group.topics, ...[...group.members.values()].map(({ pattern }) => pattern)])].filter(isPattern).map(matcher);
-  const topics = view.topics().filter(({ name }) => name >= after.topic && (names.has(name) || patterns.some((matches) => matches(name))));
+  const patterns = [...new Set([...group.topics, ...[...group.members.values()].map(({ pattern }) => pattern)])]
+    .filter(isPattern)
+    .map(matcher);
+  const topics = view
+    .topics()
+    .filter(({ name }) => name >= after.topic && (names.has(name) || patterns.some((matches) => matches(name))));
   const partitions = topics.flatMap(({ name, assignments }) =>
     assignments.map(({ partition, replicaSetId }) => ({ topic: name, partition, id: replicaSetId })),
   );
@@ -131,11 +170,18 @@ async function describePartitions(
   context: CallContext,
 ): Promise<DescribedPartition[]> {
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, group: group.name, owner: undefined }));
-  // These queries are new requests. They may be forwarded to the leaders of the partitions even if another broker forwarded the request for the description.
+  // These queries are new requests. They may be forwarded to the leaders of the partitions even if another broker
+  // forwarded the request for the description.
   const offsets = await committedOffsets(routing, queries, { ...context, forwarded: false });
   return partitions.map(({ topic, partition, id }, i): DescribedPartition => {
     const owner = group.owners.get(id);
     const next = runner?.target?.get(id);
-    return { topic, partition, owner, nextMemberId: next === owner?.memberId ? undefined : next, committed: offsets[i] as GroupOffset | QuireError };
+    return {
+      topic,
+      partition,
+      owner,
+      nextMemberId: next === owner?.memberId ? undefined : next,
+      committed: offsets[i] as GroupOffset | QuireError,
+    };
   });
 }

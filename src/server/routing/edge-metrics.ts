@@ -2,8 +2,9 @@ import type { QuireError } from "../../base/errors.js";
 import type { Counter, Histogram, Metrics } from "../../base/ports.js";
 
 /**
- * Counts the errors that clients get, and measures how long producers wait. A forwarded request counts only on the broker that the client has asked, because
- * that broker passes the answer on. The services for forwarded requests therefore get an object without real metrics.
+ * Counts the errors that clients get, and measures how long producers wait. A forwarded request counts only on the
+ * broker that the client has asked, because that broker passes the answer on. The services for forwarded requests
+ * therefore get an object without real metrics.
  */
 export class EdgeMetrics {
   readonly produceSeconds: Histogram;

@@ -17,25 +17,35 @@ import { checkReady } from "./topics.js";
 export interface GroupEntry extends Omit<MemberRequest, "holding"> {
   /** The partitions from an earlier stream that the consumer still processes. */
   readonly holding: readonly Owned[];
-  /** The position at which the group begins in partitions without a committed offset. Undefined if each member decides for itself. */
+  /**
+   * The position at which the group begins in partitions without a committed offset. Undefined if each member decides
+   * for itself.
+   */
   readonly begin: Position | undefined;
 }
 
 /** A checked request to enter a group, for the group coordinator. */
 export interface PreparedEntry {
   readonly request: MemberRequest;
-  /** Whether the start offsets that the consumer requested are committed. Must be called when the consumer has entered. */
+  /**
+   * Whether the start offsets that the consumer requested are committed. Must be called when the consumer has entered.
+   */
   readonly hasStartOffsets: () => boolean;
 }
 
 /**
- * Prepares a consumer to enter a group. Checks that this broker knows the consumer's topics and partitions. Commits the start offsets of the group if the
- * consumer requests them.
+ * Prepares a consumer to enter a group. Checks that this broker knows the consumer's topics and partitions. Commits the
+ * start offsets of the group if the consumer requests them.
  *
- * @throws QuireError NOT_READY (also if this broker does not know the newest generation of the consumer's partitions yet), TOPIC_NOT_FOUND, and the errors of
- * `GroupCoordinator.check` and `StartOffsets.begin`
+ * @throws QuireError NOT_READY (also if this broker does not know the newest generation of the consumer's partitions
+ *   yet), TOPIC_NOT_FOUND, and the errors of `GroupCoordinator.check` and `StartOffsets.begin`
  */
-export async function prepareEntry(routing: Routing, startOffsets: StartOffsets, entry: GroupEntry, context: CallContext): Promise<PreparedEntry> {
+export async function prepareEntry(
+  routing: Routing,
+  startOffsets: StartOffsets,
+  entry: GroupEntry,
+  context: CallContext,
+): Promise<PreparedEntry> {
   const { view, groups, coordinator, topicLookup } = routing;
   const { group, member, strategy, filter, begin } = entry;
   // The view may still have the members that were stopped to change the filter.
@@ -44,7 +54,8 @@ export async function prepareEntry(routing: Routing, startOffsets: StartOffsets,
     checkReady(view);
     checkGenerations(view, groups, entry.holding);
     // A member whose session has expired is no longer in the group, but it still has partitions, unlike a new one.
-    if (entry.holding.length === 0) checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
+    if (entry.holding.length === 0)
+      checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
     return { group, member, strategy, filter, holding: [...replicaSetsOf(view, entry.holding)] };
   });
   if (begin === undefined) return { request, hasStartOffsets: () => false };
@@ -59,16 +70,20 @@ export function replicaSetsOf(view: ClusterView, partitions: readonly TopicParti
 }
 
 /**
- * Refuses a consumer that received a partition in a newer generation than this broker knows. This broker may not know the topic of the partition yet, and would
- * consider the partition released while the consumer still processes it.
+ * Refuses a consumer that received a partition in a newer generation than this broker knows. This broker may not know
+ * the topic of the partition yet, and would consider the partition released while the consumer still processes it.
  */
 function checkGenerations({ self }: ClusterView, { newestGeneration }: GroupsView, holding: readonly Owned[]): void {
   const generation = holding.reduce((newest, held) => Math.max(newest, held.generation), 0);
   if (generation <= newestGeneration) return;
-  throw new QuireError("NOT_READY", `broker ${self} knows generations up to ${newestGeneration} and not ${generation} yet; try again in a moment`, {
-    details: { generation, newestGeneration },
-    retryAfterMs: 100,
-  });
+  throw new QuireError(
+    "NOT_READY",
+    `broker ${self} knows generations up to ${newestGeneration} and not ${generation} yet; try again in a moment`,
+    {
+      details: { generation, newestGeneration },
+      retryAfterMs: 100,
+    },
+  );
 }
 
 /** Refuses topics that do not exist. A member that enters again may keep its subscription to a deleted topic. */

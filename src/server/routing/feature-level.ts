@@ -8,12 +8,18 @@ import type { Routing } from "./routing.js";
 /** The maximum time that an answer waits for this broker to apply the new level. */
 const VISIBLE_MS_MAX = 2_000;
 
-/** Raises the cluster's feature level, and returns the new level. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, CONFLICT */
+/**
+ * Raises the cluster's feature level, and returns the new level.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, CONFLICT
+ */
 export async function raiseClusterFeatureLevel(routing: Routing, context: CallContext): Promise<number> {
   const { view, admin, forwarder } = routing;
   const ofController = view.controller === undefined ? undefined : view.featureLevelOf(view.controller);
-  // A controller with an older release does not know the request. This check throws an error that names the brokers to upgrade.
-  if (ofController !== undefined && ofController < NEWEST_FEATURE_LEVEL) checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
+  // A controller with an older release does not know the request. This check throws an error that names the brokers to
+  // upgrade.
+  if (ofController !== undefined && ofController < NEWEST_FEATURE_LEVEL)
+    checkFeatureLevelSupport(view, NEWEST_FEATURE_LEVEL);
   const level = await forwarder.run(context, {
     to: "controller",
     writes: true,
@@ -21,7 +27,8 @@ export async function raiseClusterFeatureLevel(routing: Routing, context: CallCo
     remote: (broker) => broker.raiseFeatureLevel(),
   });
   const isVisible = (): boolean => view.featureLevel >= level;
-  if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  if (!isVisible())
+    await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
   if (!context.forwarded) await awaitBrokers(routing, { featureLevel: level }, context);
   return level;
 }

@@ -18,7 +18,8 @@ export interface FetchedRecords extends Omit<FetchResult, "frames"> {
 }
 
 /**
- * Returns the batch of a frame. Copies each field by name, because object spread would make V8 create a hidden class for every batch, which takes microseconds.
+ * Returns the batch of a frame. Copies each field by name, because object spread would make V8 create a hidden class
+ * for every batch, which takes microseconds.
  */
 export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Frame): FetchedBatch => ({
   baseOffset,
@@ -37,8 +38,15 @@ export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Fram
   isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
 });
 
-/** Returns the batches of frames for a broker. `Subscribers` obey the expiry of jobs, so the batches of their topics have it. */
-export function batchesForBroker({ parts }: Pick<DataPlane, "parts">, topic: string, frames: readonly Frame[]): FetchedBatch[] {
+/**
+ * Returns the batches of frames for a broker. `Subscribers` obey the expiry of jobs, so the batches of their topics
+ * have it.
+ */
+export function batchesForBroker(
+  { parts }: Pick<DataPlane, "parts">,
+  topic: string,
+  frames: readonly Frame[],
+): FetchedBatch[] {
   if (parts.subscribers?.reads(topic) !== true) return frames.map(fetchedBatch);
   return frames.map((frame) => {
     const expiries = encodeExpiries(frame);

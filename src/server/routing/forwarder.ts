@@ -25,14 +25,20 @@ export type Destination = TopicPartition | "controller";
 
 export interface ForwardableRequest<Answer> {
   readonly to: Destination;
-  /** Whether the request changes something. If such a request was sent and no answer arrives, its outcome is unknown. */
+  /**
+   * Whether the request changes something. If such a request was sent and no answer arrives, its outcome is unknown.
+   */
   readonly writes: boolean;
-  /** The maximum time that the request waits at the broker in charge, for example for records. It does not count as waiting for a leader. Default: 0. */
+  /**
+   * The maximum time that the request waits at the broker in charge, for example for records. It does not count as
+   * waiting for a leader. Default: 0.
+   */
   readonly waitMsMax?: number;
   /**
    * Answers the request on this broker.
    *
-   * @throws QuireError with a reason in `NOT_IN_CHARGE` if this broker is not in charge or not ready. The request then has had no effect.
+   * @throws QuireError with a reason in `NOT_IN_CHARGE` if this broker is not in charge or not ready. The request then
+   *   has had no effect.
    */
   local(): Promise<Answer>;
   /** Answers the request through the broker in charge. */
@@ -49,7 +55,10 @@ export interface ForwardableItems<Item extends TopicPartition, Answer> {
   readonly itemsPerCall: number;
 }
 
-/** The maximum number of items of one request that this broker answers concurrently. More of them would delay other requests. */
+/**
+ * The maximum number of items of one request that this broker answers concurrently. More of them would delay other
+ * requests.
+ */
 const LOCAL_ITEMS_AT_A_TIME = 64;
 
 /** The pause between two attempts doubles from the minimum to the maximum. */
@@ -57,15 +66,20 @@ const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 320;
 
 /**
- * The error reasons of a broker that is not in charge of a request or not ready. The request has had no effect, and another attempt may succeed.
+ * The error reasons of a broker that is not in charge of a request or not ready. The request has had no effect, and
+ * another attempt may succeed.
  */
 const NOT_IN_CHARGE: ReadonlySet<Reason> = new Set(["NOT_LEADER", "LEADER_UNKNOWN", "NOT_READY"]);
-/** Like `NOT_IN_CHARGE`, but for refusals by another broker. That broker may also be stopping, or its replica may have failed. */
+/**
+ * Like `NOT_IN_CHARGE`, but for refusals by another broker. That broker may also be stopping, or its replica may have
+ * failed.
+ */
 const REMOTE_NOT_IN_CHARGE: ReadonlySet<Reason> = new Set([...NOT_IN_CHARGE, "SHUTTING_DOWN", "REPLICA_FAILED"]);
 
 /**
- * Answers requests on this broker or through the broker in charge. Briefly waits while the broker in charge is unknown or not ready. Repeats a request only if
- * the previous attempt had no effect, or if the request changes nothing. All other retries are left to the client.
+ * Answers requests on this broker or through the broker in charge. Briefly waits while the broker in charge is unknown
+ * or not ready. Repeats a request only if the previous attempt had no effect, or if the request changes nothing. All
+ * other retries are left to the client.
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -90,7 +104,10 @@ export class Forwarder {
   }
 
   /** Answers a request for many partitions. Returns one outcome for each item, in the order of the items. */
-  async runEach<Item extends TopicPartition, Answer>(context: CallContext, request: ForwardableItems<Item, Answer>): Promise<(Answer | QuireError)[]> {
+  async runEach<Item extends TopicPartition, Answer>(
+    context: CallContext,
+    request: ForwardableItems<Item, Answer>,
+  ): Promise<(Answer | QuireError)[]> {
     const search = new LeaderSearch(this.#options, context);
     const outcomes: (Answer | QuireError)[] = [];
     let open: readonly number[] = request.items.map((_, position) => position);
@@ -101,7 +118,11 @@ export class Forwarder {
   }
 
   /** Answers a request on the given broker, which may be this one, with a single attempt. */
-  async runAt<Answer>(nodeId: NodeId, context: CallContext, request: Pick<ForwardableRequest<Answer>, "writes" | "local" | "remote">): Promise<Answer> {
+  async runAt<Answer>(
+    nodeId: NodeId,
+    context: CallContext,
+    request: Pick<ForwardableRequest<Answer>, "writes" | "local" | "remote">,
+  ): Promise<Answer> {
     if (nodeId === this.#options.view.self) return await request.local();
     const broker = this.broker(nodeId, context);
     if (broker === undefined) throw notConnected(nodeId);
@@ -118,12 +139,22 @@ export class Forwarder {
     return broker && this.#options.connect(broker, context);
   }
 
-  /** Tries once to answer the request. Returns the answer, or the error after which this broker may try again. Throws every other error. */
-  async #attempt<Answer>(context: CallContext, request: ForwardableRequest<Answer>): Promise<{ answer: Answer } | { refusal: QuireError }> {
+  /**
+   * Tries once to answer the request. Returns the answer, or the error after which this broker may try again. Throws
+   * every other error.
+   */
+  async #attempt<Answer>(
+    context: CallContext,
+    request: ForwardableRequest<Answer>,
+  ): Promise<{ answer: Answer } | { refusal: QuireError }> {
     const { to } = request;
     let refusal: QuireError;
     try {
-      return { answer: await (to === "controller" ? request.local() : this.#options.topicLookup.withNewest([to.topic], context, request.local)) };
+      return {
+        answer: await (to === "controller"
+          ? request.local()
+          : this.#options.topicLookup.withNewest([to.topic], context, request.local)),
+      };
     } catch (thrown) {
       refusal = toQuireError(thrown);
       if (!NOT_IN_CHARGE.has(refusal.reason) || context.forwarded) throw thrown;
@@ -143,23 +174,33 @@ export class Forwarder {
   }
 
   /**
-   * Checks a leader's answer that a topic or partition is missing. The leader of a deleted topic may not know yet that the topic was created again, and does not
-   * ask the controller for a forwarded request. Returns undefined if the answer holds, and otherwise the error after which this broker may try again.
+   * Checks a leader's answer that a topic or partition is missing. The leader of a deleted topic may not know yet that
+   * the topic was created again, and does not ask the controller for a forwarded request. Returns undefined if the
+   * answer holds, and otherwise the error after which this broker may try again.
    *
    * @param topicId the topic whose leader was asked
    */
-  async #outdated(at: TopicPartition, topicId: string | undefined, context: CallContext): Promise<QuireError | undefined> {
+  async #outdated(
+    at: TopicPartition,
+    topicId: string | undefined,
+    context: CallContext,
+  ): Promise<QuireError | undefined> {
     const lookup = await this.#options.topicLookup.checkMissing([at.topic], context).catch(toQuireError);
     if (lookup instanceof QuireError) return lookup;
     const newestId = this.#topicIdOf(at);
-    return newestId === undefined || newestId === topicId ? undefined : metadataBehind(this.#options.view.self, at.topic);
+    return newestId === undefined || newestId === topicId
+      ? undefined
+      : metadataBehind(this.#options.view.self, at.topic);
   }
 
   #topicIdOf({ topic }: TopicPartition): string | undefined {
     return this.#options.view.topic(topic)?.topicId;
   }
 
-  /** Tries once to answer the items at the positions `open`, and stores their outcomes. Returns the positions of the items to try again. */
+  /**
+   * Tries once to answer the items at the positions `open`, and stores their outcomes. Returns the positions of the
+   * items to try again.
+   */
   async #attemptEach<Item extends TopicPartition, Answer>(
     context: CallContext,
     request: ForwardableItems<Item, Answer>,
@@ -174,13 +215,18 @@ export class Forwarder {
       this.#calls(request, others, stillOpen).map(async ({ broker, positions }) => {
         const asked = positions.map((position) => items[position] as Item);
         const topicIds = asked.map((item) => this.#topicIdOf(item));
-        const answers = await request.remote(this.#options.connect(broker, context), asked).catch((thrown: unknown) => judgeFailure(thrown, request));
+        const answers = await request
+          .remote(this.#options.connect(broker, context), asked)
+          .catch((thrown: unknown) => judgeFailure(thrown, request));
         const judged = positions.map(async (position, i) => {
           const isAnswered = !("isOpen" in answers);
           const answer = isAnswered ? answers[i] : answers.error;
           const outdated = isMissing(answer) ? await this.#outdated(asked[i] as Item, topicIds[i], context) : undefined;
           const outcome = outdated ?? answer;
-          outcomes[position] = outcome !== undefined ? outcome : new QuireError("INTERNAL", `broker ${broker.nodeId} did not answer for this partition`);
+          outcomes[position] =
+            outcome !== undefined
+              ? outcome
+              : new QuireError("INTERNAL", `broker ${broker.nodeId} did not answer for this partition`);
           if (isAnswered ? hasReason(REMOTE_NOT_IN_CHARGE, outcome) : answers.isOpen) stillOpen.push(position);
         });
         await Promise.all(judged);
@@ -218,7 +264,9 @@ export class Forwarder {
     const calls: { broker: BrokerInfo; positions: number[] }[] = [];
     for (const position of others) {
       const broker = this.#brokerInCharge(items[position] as Item);
-      const call = calls.find((begun) => begun.broker.nodeId === broker?.nodeId && begun.positions.length < itemsPerCall);
+      const call = calls.find(
+        (begun) => begun.broker.nodeId === broker?.nodeId && begun.positions.length < itemsPerCall,
+      );
       if (broker === undefined) stillOpen.push(position);
       else if (call === undefined) calls.push({ broker, positions: [position] });
       else call.positions.push(position);
@@ -256,8 +304,8 @@ class LeaderSearch {
   }
 
   /**
-   * Waits until the cluster view changes or the pause is over. Returns false if no time is left for another attempt, or if the caller has cancelled the
-   * request.
+   * Waits until the cluster view changes or the pause is over. Returns false if no time is left for another attempt, or
+   * if the caller has cancelled the request.
    */
   async pause(): Promise<boolean> {
     const leftMs = Math.min(this.#endMs, this.#deadlineMs) - this.#options.clock.monotonicMs();
@@ -270,23 +318,33 @@ class LeaderSearch {
 }
 
 /** Returns the error to report for a failed call, and whether another attempt may succeed. */
-function judgeFailure(thrown: unknown, { writes }: { readonly writes: boolean }): { error: QuireError; isOpen: boolean } {
+function judgeFailure(
+  thrown: unknown,
+  { writes }: { readonly writes: boolean },
+): { error: QuireError; isOpen: boolean } {
   const error = toQuireError(thrown);
   if (!(error instanceof NoAnswerError)) return { error, isOpen: REMOTE_NOT_IN_CHARGE.has(error.reason) };
   const isOpen = !error.wasSent || (error.reason === "BROKER_UNREACHABLE" && !writes);
   return { error: !isOpen && writes ? outcomeUnknown(error) : error, isOpen };
 }
 
-/** Returns the error as the outcome of one item. Throws if an invariant is broken, because this must stop the process. */
+/**
+ * Returns the error as the outcome of one item. Throws if an invariant is broken, because this must stop the process.
+ */
 function toOutcome(thrown: unknown): QuireError {
   const error = toQuireError(thrown);
   if (error.cause instanceof InvariantError) throw error;
   return error;
 }
 
-const hasReason = (reasons: ReadonlySet<Reason>, outcome: unknown): boolean => outcome instanceof QuireError && reasons.has(outcome.reason);
+const hasReason = (reasons: ReadonlySet<Reason>, outcome: unknown): boolean =>
+  outcome instanceof QuireError && reasons.has(outcome.reason);
 
 const outcomeUnknown = (cause: QuireError): QuireError =>
-  new QuireError("WRITE_OUTCOME_UNKNOWN", `the broker in charge did not answer (${cause.message}); the request may or may not have been carried out`, {
-    cause,
-  });
+  new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the broker in charge did not answer (${cause.message}); the request may or may not have been carried out`,
+    {
+      cause,
+    },
+  );

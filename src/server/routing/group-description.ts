@@ -43,7 +43,10 @@ export interface DescribedPartition extends TopicPartition {
   readonly metadata?: string;
 }
 
-/** The last member and the last partition in one part of a consumer group's description. The next part continues after them, in sorted order. */
+/**
+ * The last member and the last partition in one part of a consumer group's description. The next part continues after
+ * them, in sorted order.
+ */
 export interface GroupPlace extends TopicPartition {
   readonly memberId: string;
 }

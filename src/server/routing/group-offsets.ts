@@ -6,7 +6,8 @@ import type { CommitResult, GroupOffset } from "./request-types.js";
 import type { Routing } from "./routing.js";
 
 /**
- * Commits or resets offsets of one consumer group and member through the leaders of the partitions. Returns one outcome for each commit, in the same order.
+ * Commits or resets offsets of one consumer group and member through the leaders of the partitions. Returns one outcome
+ * for each commit, in the same order.
  */
 export function commitOffsets(
   { view, dataPlane, forwarder }: Routing,
@@ -26,8 +27,8 @@ export function commitOffsets(
 }
 
 /**
- * Reads the committed offsets of one consumer group from the leaders of the partitions. Returns one outcome for each query, in the same order. All queries have
- * the same owner, or none.
+ * Reads the committed offsets of one consumer group from the leaders of the partitions. Returns one outcome for each
+ * query, in the same order. All queries have the same owner, or none.
  */
 export function committedOffsets(
   { view, dataPlane, forwarder }: Routing,
@@ -37,7 +38,8 @@ export function committedOffsets(
   return forwarder.runEach<CommittedOffsetQuery, GroupOffset>(context, {
     items: queries,
     itemsPerCall: limits.offsetsPerRequest,
-    // A query from the owner of a partition also stores the owner's generation at the leader. The query can be repeated without harm.
+    // A query from the owner of a partition also stores the owner's generation at the leader. The query can be repeated
+    // without harm.
     writes: false,
     local: async (query) => {
       const { term, nextOffset: _, ...committed } = await dataPlane.committedOffset(query);

@@ -19,7 +19,11 @@ export interface InternalTopic {
   readonly partitions: number;
 }
 
-/** Resolves when this broker knows the topic. @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED, and the errors of creating a topic */
+/**
+ * Resolves when this broker knows the topic.
+ *
+ * @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED, and the errors of creating a topic
+ */
 export type EnsureTopic = (context: CallContext) => Promise<void>;
 
 /** `kind` names the request that asks the controller to create the topic. */
@@ -29,17 +33,29 @@ export function defineInternalTopic(
 ): EnsureTopic {
   const { view, peers } = routing;
   const answer = (): Promise<void> => createInternalTopic(routing, topic);
-  const create = peers.define({ kind, rpc: "transactions", featureLevel, to: "controller", writes: false, needs: () => [], answer });
+  const create = peers.define({
+    kind,
+    rpc: "transactions",
+    featureLevel,
+    to: "controller",
+    writes: false,
+    needs: () => [],
+    answer,
+  });
   const exists = (): boolean => view.topic(topic.name) !== undefined;
   return async (context) => {
     if (exists()) return;
     await create({}, context);
-    if (!exists()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, exists);
+    if (!exists())
+      await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, exists);
     if (!exists()) throw metadataBehind(view.self, topic.name);
   };
 }
 
-/** Must be called on the controller. A cluster of five machines or more gets five replicas, so that coordinators survive as much as its best topics. */
+/**
+ * Must be called on the controller. A cluster of five machines or more gets five replicas, so that coordinators survive
+ * as much as its best topics.
+ */
 export async function createInternalTopic({ view, admin }: Routing, topic: InternalTopic): Promise<void> {
   const machines = countMachines(view.brokers().filter((broker) => broker.state !== "leaving" && !isLost(broker)));
   try {

@@ -7,8 +7,9 @@ import { type IssuedIds, showsIds } from "./operations/shows-ids.js";
 import type { Routing } from "./routing.js";
 
 /**
- * Waits until this broker's cluster view shows ids, for at most `CATCH_UP_MS_MAX`. The wait ends early if the controller does not know them either. Never
- * rejects: the request is refused where the id is used. Returns undefined if there is nothing to wait for.
+ * Waits until this broker's cluster view shows ids, for at most `CATCH_UP_MS_MAX`. The wait ends early if the
+ * controller does not know them either. Never rejects: the request is refused where the id is used. Returns undefined
+ * if there is nothing to wait for.
  */
 export function awaitIds(routing: Routing, ids: IssuedIds, context: CallContext): Promise<void> | undefined {
   // A broker that is starting may need long, and its refusal sends the client to another one.

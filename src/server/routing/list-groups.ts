@@ -5,10 +5,15 @@ import type { GroupState, GroupSummary } from "./group-description.js";
 import type { GroupSelection } from "./request-types.js";
 import type { Routing } from "./routing.js";
 
-/** The maximum time for the answer of a group coordinator. Without this answer, the states of its groups are unknown. */
+/**
+ * The maximum time for the answer of a group coordinator. Without this answer, the states of its groups are unknown.
+ */
 const STATES_MS_MAX = 1_000;
 
-/** Summarizes `groups`, which `selection` has selected from this broker's cluster view. The state of a group with members comes from its group coordinator. */
+/**
+ * Summarizes `groups`, which `selection` has selected from this broker's cluster view. The state of a group with
+ * members comes from its group coordinator.
+ */
 export async function summarizeGroups(
   routing: Routing,
   groups: readonly GroupInfo[],
@@ -17,7 +22,9 @@ export async function summarizeGroups(
 ): Promise<GroupSummary[]> {
   const { view } = routing;
   const isElsewhere = ({ members, coordinator }: GroupInfo): boolean => members.size > 0 && coordinator !== view.self;
-  const states = context.forwarded ? new Map<string, GroupState>() : await remoteStates(routing, groups.filter(isElsewhere), selection, context);
+  const states = context.forwarded
+    ? new Map<string, GroupState>()
+    : await remoteStates(routing, groups.filter(isElsewhere), selection, context);
   return groups.map((group) => {
     const summary = summarizeGroup(routing, group);
     return isElsewhere(group) ? { ...summary, state: states.get(group.name) } : summary;

@@ -4,7 +4,10 @@ import { limits } from "../../base/limits.js";
 import type { ListedOffset, OffsetQuery } from "./request-types.js";
 import type { Routing } from "./routing.js";
 
-/** Looks up the offsets of positions, through the leaders of the partitions. Returns one outcome for each query, in the same order. */
+/**
+ * Looks up the offsets of positions, through the leaders of the partitions. Returns one outcome for each query, in the
+ * same order.
+ */
 export function listOffsets(
   { view, dataPlane, forwarder }: Routing,
   queries: readonly OffsetQuery[],

@@ -1,4 +1,6 @@
-/** Calls `map` for each item, with at most `atATime` calls in progress. Returns the results in the order of the items. */
+/**
+ * Calls `map` for each item, with at most `atATime` calls in progress. Returns the results in the order of the items.
+ */
 export async function mapSome<T, U>(items: readonly T[], atATime: number, map: (item: T) => Promise<U>): Promise<U[]> {
   const results: U[] = [];
   let next = 0;

@@ -1,4 +1,7 @@
-/** The permissions that several methods and requests between brokers need, and those that depend on the cluster metadata. */
+/**
+ * The permissions that several methods and requests between brokers need, and those that depend on the cluster
+ * metadata.
+ */
 
 import type { Operation, Permission } from "../../base/access/access.js";
 import { isSameFilter, normalFilter } from "../../base/filters/filter.js";
@@ -21,7 +24,8 @@ export const onCluster = (operation: Operation): Permission => ({ operation, res
 export const brokersOnly = (): Permission[] => [onCluster("alter")];
 
 /** Users who change the replicas of their topic may follow its moves. */
-export const toListMoves = (topic: string | undefined): Permission => (topic ? onTopic("describe", topic) : onCluster("describe"));
+export const toListMoves = (topic: string | undefined): Permission =>
+  topic ? onTopic("describe", topic) : onCluster("describe");
 
 export interface QueueName {
   readonly topic: string;
@@ -39,14 +43,20 @@ export const onQueue = (operation: Operation, { topic, group, via }: QueueName):
 /** Like `onQueue`, for a request that takes, changes or discards jobs. They may be the messages of an AMQP queue. */
 export function onJobs(operation: "read" | "alter" | "delete", queue: QueueName, { queues }: Lookup): Permission[] {
   const group = queues.view.groupsOf(queue.topic).find(({ name }) => name === queue.group);
-  return [...onQueue(operation, queue), ...(operation === "delete" ? toDrainOwnedGroup(group) : toUseOwnedGroup(group))];
+  return [
+    ...onQueue(operation, queue),
+    ...(operation === "delete" ? toDrainOwnedGroup(group) : toUseOwnedGroup(group)),
+  ];
 }
 
 /** A copy can finish and postpone the jobs of its groups, which may be the messages of an AMQP queue. */
 export const toWriteCopy = (topic: string, groups: readonly string[], { queues }: Lookup): Permission[] => [
   onTopic("write", topic),
   onTopic("alter", topic),
-  ...groups.flatMap((group) => [onGroup("alter", group), ...toUseOwnedGroup(queues.view.groupsOf(topic).find(({ name }) => name === group))]),
+  ...groups.flatMap((group) => [
+    onGroup("alter", group),
+    ...toUseOwnedGroup(queues.view.groupsOf(topic).find(({ name }) => name === group)),
+  ]),
 ];
 
 /** @throws QuireError GROUP_NOT_FOUND, or NOT_READY if this broker does not know the id yet */
@@ -60,29 +70,52 @@ export const toListJobs = ({ topic, group, via }: QueueName): Permission[] => [
   { ...onTopic("read", topic), via },
 ];
 
-/** The id of a named producer needs the same permission as its name, because a batch with a higher epoch would fence the owner. */
+/**
+ * The id of a named producer needs the same permission as its name, because a batch with a higher epoch would fence the
+ * owner.
+ */
 export function asProducer({ view }: Lookup, producerId: number): Permission[] {
   const name = producerId === 0 ? undefined : view.producerName(producerId);
   return name === undefined ? [] : [{ ...onProducer(name), via: `id ${producerId}` }];
 }
 
-/** The handlers refuse the jobs of a deleted group one by one, so that the others count. @throws QuireError NOT_READY as `queueOf` */
+/**
+ * The handlers refuse the jobs of a deleted group one by one, so that the others count.
+ *
+ * @throws QuireError NOT_READY as `queueOf`
+ */
 export const toFinishJobs = (queueIds: readonly number[], lookup: Lookup): Permission[] =>
-  [...new Set(queueIds)].flatMap((id) => (lookup.queues.view.isDeleted(id) ? [] : onJobs("read", queueOf(lookup, id), lookup)));
+  [...new Set(queueIds)].flatMap((id) =>
+    lookup.queues.view.isDeleted(id) ? [] : onJobs("read", queueOf(lookup, id), lookup),
+  );
 
 /**
- * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a worker, and so does a request that changes
- * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
- * `abandonAfterMs` says how long the group may suspend retention, so more than a reader's default needs the permission to change retention.
+ * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a
+ * worker, and so does a request that changes nothing. Brokers write dead letters in their own name, so naming a topic
+ * for them needs the permissions to read the jobs and to write there. `abandonAfterMs` says how long the group may
+ * suspend retention, so more than a reader's default needs the permission to change retention.
  */
-export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
+export function toConfigureQueue(
+  { topic, name, create, settings }: Omit<ConfigureQueue, "kind">,
+  { view, queues }: Lookup,
+): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
-  const before = { abandonAfterMs: 0, ...TENANT_DEFAULTS, ...keepingOf({}), ...(known?.settings ?? defaultQueueSettings(topic, name)) };
-  const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
+  const before = {
+    abandonAfterMs: 0,
+    ...TENANT_DEFAULTS,
+    ...keepingOf({}),
+    ...(known?.settings ?? defaultQueueSettings(topic, name)),
+  };
+  const given = Object.keys(before).filter(
+    (key) => settings[key as keyof QueueSettings] !== undefined,
+  ) as (keyof QueueSettings)[];
   const changes = given.filter((key) => key !== "filter" && (known === undefined || settings[key] !== before[key]));
-  if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter)) changes.push("filter");
+  if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter))
+    changes.push("filter");
   const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
-  const keepsLonger = changes.includes("abandonAfterMs") && (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
+  const keepsLonger =
+    changes.includes("abandonAfterMs") &&
+    (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
   const needed = [...onQueue(operation, { topic, group: name }), ...(keepsLonger ? [onTopic("alter", topic)] : [])];
   if (known !== undefined && changes.length > 0) needed.push(...toChangeOwnedGroup(known, settings));
   const { deadLetterTopic = before.deadLetterTopic } = settings;

@@ -9,15 +9,17 @@ import type { TopicVersion } from "./operations/controller-calls.js";
 import type { Routing } from "./routing.js";
 import { findTopic } from "./topics.js";
 
-/** Like `findTopic`, after `catchUpWithTopic`. It always asks the controller, so it is only for administrative requests. */
+/**
+ * Like `findTopic`, after `catchUpWithTopic`. It always asks the controller, so it is only for administrative requests.
+ */
 export async function newestTopic(routing: Routing, name: string, context: CallContext): Promise<TopicInfo> {
   await catchUpWithTopic(routing, name, context);
   return await findTopic(routing, name, context);
 }
 
 /**
- * Waits until this broker's cluster view shows the acknowledged changes of a topic's partitions, settings and queue groups. Leaves the view as it is if the
- * controller is unknown or does not answer in time, and below feature level 6.
+ * Waits until this broker's cluster view shows the acknowledged changes of a topic's partitions, settings and queue
+ * groups. Leaves the view as it is if the controller is unknown or does not answer in time, and below feature level 6.
  *
  * @throws QuireError NOT_READY if the view does not catch up in time
  */
@@ -30,7 +32,8 @@ export async function catchUpWithTopic(routing: Routing, name: string, context: 
 }
 
 /**
- * Like `catchUpWithTopic`, but needs the answer of a controller that a quorum has just confirmed. Does nothing below feature level 6.
+ * Like `catchUpWithTopic`, but needs the answer of a controller that a quorum has just confirmed. Does nothing below
+ * feature level 6.
  *
  * @throws QuireError NOT_READY
  */
@@ -38,16 +41,27 @@ export async function confirmTopic(routing: Routing, name: string, context: Call
   const { view, clock } = routing;
   if (view.featureLevel < OPERATIONS_LEVEL) return;
   const remainingMs = countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
-  const newest = await routing.controllerCalls.topicVersion({ name, confirmed: true }, { ...context, remainingMs }).catch((thrown: unknown) => {
-    const cause = toQuireError(thrown);
-    throw new QuireError("NOT_READY", `broker ${view.self} cannot confirm the partitions of topic ${name} with a controller: ${cause.message}`, { cause });
-  });
-  const isCurrent = (): boolean => (newest === null ? view.topic(name) === undefined : showsVersion(routing, name, newest));
+  const newest = await routing.controllerCalls
+    .topicVersion({ name, confirmed: true }, { ...context, remainingMs })
+    .catch((thrown: unknown) => {
+      const cause = toQuireError(thrown);
+      throw new QuireError(
+        "NOT_READY",
+        `broker ${view.self} cannot confirm the partitions of topic ${name} with a controller: ${cause.message}`,
+        { cause },
+      );
+    });
+  const isCurrent = (): boolean =>
+    newest === null ? view.topic(name) === undefined : showsVersion(routing, name, newest);
   if (!isCurrent()) await awaitView(routing, remainingMs(), context.signal, isCurrent);
   if (!isCurrent()) throw metadataBehind(view.self, name);
 }
 
-function showsVersion({ view, queues }: Routing, name: string, { topicId, version, queuesVersion }: TopicVersion): boolean {
+function showsVersion(
+  { view, queues }: Routing,
+  name: string,
+  { topicId, version, queuesVersion }: TopicVersion,
+): boolean {
   const shown = view.topic(name);
   return shown?.topicId === topicId && shown.version >= version && queues.view.version >= queuesVersion;
 }

@@ -10,7 +10,13 @@ export class PendingBatch<Outcome> {
   readonly queue: PendingBatch<Outcome>[];
   outcome: Outcome | undefined;
 
-  constructor(order: OutcomeOrder<Outcome>, queue: PendingBatch<Outcome>[], correlationId: number, topic: string, partition: number) {
+  constructor(
+    order: OutcomeOrder<Outcome>,
+    queue: PendingBatch<Outcome>[],
+    correlationId: number,
+    topic: string,
+    partition: number,
+  ) {
     this.#order = order;
     this.queue = queue;
     this.correlationId = correlationId;
@@ -26,8 +32,8 @@ export class PendingBatch<Outcome> {
 }
 
 /**
- * Delivers the outcomes of each partition in the order of its batches. Outcomes can become known in another order, because a refusal is immediate, while
- * earlier batches still wait for their quorum.
+ * Delivers the outcomes of each partition in the order of its batches. Outcomes can become known in another order,
+ * because a refusal is immediate, while earlier batches still wait for their quorum.
  */
 export class OutcomeOrder<Outcome> {
   readonly #deliver: (outcome: Outcome) => void;

@@ -1,8 +1,9 @@
 /**
  * The permissions on a protocol's object that a general call on its topic or group needs.
  *
- * Some general calls equal a call of the owner: deleting a queue's own topic deletes the queue as a whole, and a drain purges it. Programs rely on them, so
- * they stay, for the users who may make the owner's call. The controller refuses those without such an equal: see base/queues/served-queue-guards.ts.
+ * Some general calls equal a call of the owner: deleting a queue's own topic deletes the queue as a whole, and a drain
+ * purges it. Programs rely on them, so they stay, for the users who may make the owner's call. The controller refuses
+ * those without such an equal: see base/queues/served-queue-guards.ts.
  */
 import { type Permission, waivable } from "../../base/access/access.js";
 import { onQueue } from "../../base/access/scoped-rule-names.js";
@@ -13,7 +14,8 @@ import { shortensRetention } from "../../base/topics/cleanup.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
 
-export const queueOwning = (view: ClusterView, topic: string) => view.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
+export const queueOwning = (view: ClusterView, topic: string) =>
+  view.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
 
 const like = (verb: "delete" | "purge", part: string, queue: ScopedName): Permission => ({
   ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
@@ -36,15 +38,28 @@ export const toTrimOwnedTopic = (view: ClusterView, topic: string): Permission[]
 export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings = {} }: TopicChange): Permission[] {
   const queue = queueOwning(view, topic);
   if (queue === undefined || queue.group !== undefined) return [];
-  return shortensRetention(view.topic(topic)?.settings ?? {}, settings) ? [like("delete", `topic ${topic}`, queue)] : [];
+  return shortensRetention(view.topic(topic)?.settings ?? {}, settings)
+    ? [like("delete", `topic ${topic}`, queue)]
+    : [];
 }
 
 export const toDrainOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
   group?.amqp === undefined ? [] : [like("purge", `queue group ${group.name}`, group.amqp)];
 
 /** Workers and operators of other protocols need no rule for the queue, but a denial holds for them too. */
-export const toUseOwnedGroup = (group: QueueGroupInfo | undefined, operation: "read" | "create" = "read"): Permission[] =>
-  group?.amqp === undefined ? [] : [{ ...onQueue(operation, group.amqp), isImplied: true, why: servesQueue(`queue group ${group.name}`, group.amqp) }];
+export const toUseOwnedGroup = (
+  group: QueueGroupInfo | undefined,
+  operation: "read" | "create" = "read",
+): Permission[] =>
+  group?.amqp === undefined
+    ? []
+    : [
+        {
+          ...onQueue(operation, group.amqp),
+          isImplied: true,
+          why: servesQueue(`queue group ${group.name}`, group.amqp),
+        },
+      ];
 
 export const toChangeOwnedGroup = (group: QueueGroupInfo, change: Partial<QueueSettings>): Permission[] => [
   ...toUseOwnedGroup(group, "create"),

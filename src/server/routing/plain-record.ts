@@ -32,7 +32,10 @@ export interface PartitionAppend extends TopicPartition {
   readonly isTransactional?: boolean;
 }
 
-/** The offset of the first record, and the number of replicas that are known to have the records on disk. With `acks=none`, these are -1 and 0. */
+/**
+ * The offset of the first record, and the number of replicas that are known to have the records on disk. With
+ * `acks=none`, these are -1 and 0.
+ */
 export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates" | "participant">;
 
 export const jobsOf = (records: readonly PlainRecord[]): BatchJob[] =>

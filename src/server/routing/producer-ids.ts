@@ -8,12 +8,16 @@ import type { ProducerInfo } from "../../core/cluster/view.js";
 import type { Routing } from "./routing.js";
 import { fenceEarlier } from "./transactions/transaction-steps.js";
 
-/** The maximum time that this broker waits for a block of ids. All callers share the wait, so none of their deadlines applies to it. */
+/**
+ * The maximum time that this broker waits for a block of ids. All callers share the wait, so none of their deadlines
+ * applies to it.
+ */
 const BLOCK_MS_MAX = 5_000;
 
 /**
- * Provides ids for idempotent producers. The controller gives each broker blocks of ids, so that a thousand new producers need only one entry in the log of the
- * cluster metadata. The unused ids of a block are lost when the broker stops, which does no harm.
+ * Provides ids for idempotent producers. The controller gives each broker blocks of ids, so that a thousand new
+ * producers need only one entry in the log of the cluster metadata. The unused ids of a block are lost when the broker
+ * stops, which does no harm.
  */
 export class ProducerIds {
   readonly #routing: Routing;
@@ -26,7 +30,8 @@ export class ProducerIds {
   }
 
   /**
-   * Returns the first of `count` consecutive unused ids. Reserves more ids at the controller when this broker has too few left.
+   * Returns the first of `count` consecutive unused ids. Reserves more ids at the controller when this broker has too
+   * few left.
    *
    * @param owner the only user who may write with the ids; undefined for all users
    */
@@ -43,7 +48,10 @@ export class ProducerIds {
     return { producerId: ownedId(first, owner), epoch: 0, epochs: limits.sequenceMax };
   }
 
-  /** Returns an unused id that belongs to a coordinator, and uses up one for each coordinator. Participants find the coordinator by the id. */
+  /**
+   * Returns an unused id that belongs to a coordinator, and uses up one for each coordinator. Participants find the
+   * coordinator by the id.
+   */
   async takeFor(coordinator: number, owner: string | undefined): Promise<number> {
     const { producerId: first } = await this.take(owner, COORDINATOR_PARTITIONS);
     return first + ((coordinator - coordinatorOf(first).partition + COORDINATOR_PARTITIONS) % COORDINATOR_PARTITIONS);
@@ -60,14 +68,20 @@ export class ProducerIds {
     });
   }
 
-  /** Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former instance. */
+  /**
+   * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former
+   * instance.
+   */
   initNamed(name: string, context: CallContext): Promise<ProducerInfo> {
     const { admin, forwarder, view } = this.#routing;
     return forwarder.run(context, {
       to: "controller",
       writes: true,
       local: async () => {
-        const instance = await admin.initProducer(name, view.featureLevel >= PRODUCER_SHARES_LEVEL ? context.caller.principal : undefined);
+        const instance = await admin.initProducer(
+          name,
+          view.featureLevel >= PRODUCER_SHARES_LEVEL ? context.caller.principal : undefined,
+        );
         await fenceEarlier(this.#routing, instance, context);
         return instance;
       },
@@ -78,7 +92,9 @@ export class ProducerIds {
   async #fetchBlock(): Promise<void> {
     const { clock } = this.#routing;
     const giveUp = new AbortController();
-    const timer = clock.after(BLOCK_MS_MAX, () => giveUp.abort(new QuireError("DEADLINE", "the controller did not provide producer ids in time; try again")));
+    const timer = clock.after(BLOCK_MS_MAX, () =>
+      giveUp.abort(new QuireError("DEADLINE", "the controller did not provide producer ids in time; try again")),
+    );
     const context = ownCall(countdown(clock, BLOCK_MS_MAX), giveUp.signal);
     try {
       const { producerId } = await this.reserve(limits.producerIdsAtOnce, context);

@@ -7,16 +7,32 @@ import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../..
 import type { FetchRequest } from "../../core/broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../../core/cluster/access-info.js";
-import type { BrokerInfo, ClusterView, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
+import type {
+  BrokerInfo,
+  ClusterView,
+  ProducerInfo,
+  TopicChange,
+  TopicInfo,
+  TopicPartition,
+  TopicRequest,
+} from "../../core/cluster/view.js";
 import type { FetchedRecords } from "./fetched-batch.js";
 import type { GroupDescription, GroupPlace, GroupState } from "./group-description.js";
 import type { PeerMessage, PeerRpc } from "./peers/peer-call.js";
 import type { PartitionAppend, WrittenRecords } from "./plain-record.js";
-import type { CommitResult, GroupOffset, GroupSelection, ListedOffset, OffsetQuery, TopicDescription, ViewVersions } from "./request-types.js";
+import type {
+  CommitResult,
+  GroupOffset,
+  GroupSelection,
+  ListedOffset,
+  OffsetQuery,
+  TopicDescription,
+  ViewVersions,
+} from "./request-types.js";
 
 /**
- * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the caller of this call. The other broker answers
- * a request or refuses it, and never forwards it again.
+ * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the
+ * caller of this call. The other broker answers a request or refuses it, and never forwards it again.
  *
  * Every method throws the refusal of that broker as a `QuireError`, or a `NoAnswerError` if no answer came.
  */
@@ -42,9 +58,15 @@ export interface RemoteBroker {
   /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries. */
   listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]>;
 
-  /** Returns one outcome for each commit, in the same order. Takes at most `limits.offsetsPerRequest` commits, all of one consumer group and member. */
+  /**
+   * Returns one outcome for each commit, in the same order. Takes at most `limits.offsetsPerRequest` commits, all of
+   * one consumer group and member.
+   */
   commitOffsets(commits: readonly OffsetCommit[]): Promise<readonly (CommitResult | QuireError)[]>;
-  /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries, all of one consumer group and owner. */
+  /**
+   * Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries, all of one
+   * consumer group and owner.
+   */
   committedOffsets(queries: readonly CommittedOffsetQuery[]): Promise<readonly (GroupOffset | QuireError)[]>;
   /** Returns the states of the selected groups that the other broker coordinates, by group name. */
   groupStates(selection: GroupSelection): Promise<ReadonlyMap<string, GroupState>>;

@@ -1,4 +1,7 @@
-/** Requests and answers that `RemoteBroker` shares with the functions of this folder. It cannot import those, because they use it. */
+/**
+ * Requests and answers that `RemoteBroker` shares with the functions of this folder. It cannot import those, because
+ * they use it.
+ */
 import type { NodeId, Offset } from "../../base/ids.js";
 import type { Position, ReadTarget } from "../../core/broker/data-plane-port.js";
 import type { CommittedOffset } from "../../core/broker/group-offsets/group-offsets-port.js";
@@ -44,7 +47,10 @@ export interface OffsetQuery extends TopicPartition, Pick<ReadTarget, "uncommitt
 
 export interface ListedOffset {
   readonly offset: Offset;
-  /** The largest timestamp of the batch that a search by timestamp has found. Undefined for other positions, and if no batch was found. */
+  /**
+   * The largest timestamp of the batch that a search by timestamp has found. Undefined for other positions, and if no
+   * batch was found.
+   */
   readonly timestampMs: number | undefined;
   /** The leader that answered. */
   readonly leader: PartitionLeader;

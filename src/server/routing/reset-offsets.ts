@@ -31,8 +31,8 @@ export interface ResetResult extends TopicPartition {
 }
 
 /**
- * Moves the committed offsets of a consumer group without members, forward or back. Creates the group if it does not exist. The group gets a new generation, so
- * that former members can no longer commit.
+ * Moves the committed offsets of a consumer group without members, forward or back. Creates the group if it does not
+ * exist. The group gets a new generation, so that former members can no longer commit.
  *
  * @throws QuireError GROUP_NOT_EMPTY, and the errors of `changeGroup`
  */
@@ -61,7 +61,15 @@ export async function resetOffsets(
   if (validateOnly || found.length === 0) return results;
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const { generation } = await changeGroup(routing, { name, before: group }, { topics, newGeneration: true }, context);
-  const commits = found.map(({ i, offset }): OffsetCommit => ({ ...(partitions[i] as TopicPartition), group: name, memberId: "", generation, offset }));
+  const commits = found.map(
+    ({ i, offset }): OffsetCommit => ({
+      ...(partitions[i] as TopicPartition),
+      group: name,
+      memberId: "",
+      generation,
+      offset,
+    }),
+  );
   const outcomes = await commitOffsets(routing, commits, context);
   for (const [k, { i }] of found.entries()) {
     const outcome = outcomes[k];

@@ -89,7 +89,21 @@ export function createRouting(
   broker: LocalBroker,
   { connect, dialPipe, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions,
 ): Routing {
-  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
+  const {
+    view,
+    admin,
+    dataPlane,
+    groups,
+    groupsAdmin,
+    coordinator,
+    queues,
+    queuesAdmin,
+    transactions,
+    accessAdmin,
+    clock,
+    time,
+    random,
+  } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
   const routing: Routing = {

@@ -2,7 +2,10 @@ import { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
 import type { ProduceRequest } from "../../core/broker/data-plane-port.js";
 
-/** A stream forgets completed runs only when it has this many, so that a busy producer does not pay for each of its partitions again and again. */
+/**
+ * A stream forgets completed runs only when it has this many, so that a busy producer does not pay for each of its
+ * partitions again and again.
+ */
 export const RUNS_KEPT = 10_000;
 
 interface Run {
@@ -15,10 +18,12 @@ interface Run {
 }
 
 /**
- * Keeps the batches of one stream in order when some are refused. A producer sends a run: several batches of one partition, without waiting for their outcomes.
- * A new leader that is not ready yet could refuse the first batch, and accept the second one a moment later. The second batch would then be stored first.
- * A refusal therefore breaks the run, unless the refused batch can never be written. Every later batch of a broken run is refused too. The producer continues
- * with a new run, which has another number. A batch is also refused if it would be appended in a different term than the earlier batches of its run.
+ * Keeps the batches of one stream in order when some are refused. A producer sends a run: several batches of one
+ * partition, without waiting for their outcomes. A new leader that is not ready yet could refuse the first batch, and
+ * accept the second one a moment later. The second batch would then be stored first. A refusal therefore breaks the
+ * run, unless the refused batch can never be written. Every later batch of a broken run is refused too. The producer
+ * continues with a new run, which has another number. A batch is also refused if it would be appended in a different
+ * term than the earlier batches of its run.
  */
 export class Runs {
   /** The newest run of each partition. */
@@ -32,7 +37,8 @@ export class Runs {
   }
 
   /**
-   * Passes the batch to `append`, which returns the term in which the batch was appended. Batches with run number 0 are not kept in order.
+   * Passes the batch to `append`, which returns the term in which the batch was appended. Batches with run number 0 are
+   * not kept in order.
    *
    * @throws QuireError EARLIER_BATCH_REFUSED
    */
@@ -54,7 +60,8 @@ export class Runs {
     if (run === undefined || run.number !== number) return;
     // The producer may continue the run without a batch that can never be written.
     if (error.retry !== "never") run.isBroken = true;
-    // The topic of a batch that can never be written may not exist. Without this deletion, every invented topic name would take memory.
+    // The topic of a batch that can never be written may not exist. Without this deletion, every invented topic name
+    // would take memory.
     else if (run.term === undefined && !run.isBroken) this.#byPartition.delete(key);
   }
 
@@ -68,9 +75,13 @@ export class Runs {
     return run;
   }
 
-  /** Bounds the memory for short-lived topics. No batch of an unbroken run without pending batches is sent again, so none can be overtaken. */
+  /**
+   * Bounds the memory for short-lived topics. No batch of an unbroken run without pending batches is sent again, so
+   * none can be overtaken.
+   */
   #forgetCompleted(): void {
-    for (const [key, { topic, partition, isBroken }] of this.#byPartition) if (!isBroken && !this.#isPending(topic, partition)) this.#byPartition.delete(key);
+    for (const [key, { topic, partition, isBroken }] of this.#byPartition)
+      if (!isBroken && !this.#isPending(topic, partition)) this.#byPartition.delete(key);
     this.#sizeMax = Math.max(RUNS_KEPT, 2 * this.#byPartition.size);
   }
 }
@@ -80,11 +91,15 @@ const keyOf = ({ topic, partition }: ProduceRequest): string => `${partition}/${
 const earlierBatchRefused = ({ topic, partition }: ProduceRequest): QuireError =>
   new QuireError(
     "EARLIER_BATCH_REFUSED",
-    `an earlier batch for ${topic}/${partition} was refused, and this one is refused to keep the order; send them again, in order, as another run`,
+    `an earlier batch for ${topic}/${partition} was refused, and this one is refused to keep the order; ` +
+      "send them again, in order, as another run",
     { details: { topic, partition } },
   );
 
-const inTerm = ({ topic, topicId, partition, acks, timeoutMs, batch, jobs, isTransactional }: ProduceRequest, ifTerm: Term): Required<ProduceRequest> => ({
+const inTerm = (
+  { topic, topicId, partition, acks, timeoutMs, batch, jobs, isTransactional }: ProduceRequest,
+  ifTerm: Term,
+): Required<ProduceRequest> => ({
   topic,
   topicId,
   partition,

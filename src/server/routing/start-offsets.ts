@@ -21,8 +21,9 @@ const CONFLICT_PAUSE_MS = 25;
 const STEP_MS_MAX = 10_000;
 
 /**
- * Commits the start offsets that a consumer requests before it enters its group: one in each partition of its topics. If a partition has no committed offset
- * afterwards, the partition was created later, and the group reads it from its first record.
+ * Commits the start offsets that a consumer requests before it enters its group: one in each partition of its topics.
+ * If a partition has no committed offset afterwards, the partition was created later, and the group reads it from its
+ * first record.
  */
 export class StartOffsets {
   readonly #routing: Routing;
@@ -34,15 +35,17 @@ export class StartOffsets {
   }
 
   /**
-   * Commits the missing start offsets of the topics to which the member subscribes (`missingStartOffsets`). Resolves with true when none is missing. Resolves
-   * with false if the group already has members, and one of these conditions applies: the members have no assignment yet, one of them owns one of the
-   * partitions, or the leader of a partition runs release 0.1.0. May be repeated, because committed offsets are not replaced. The work continues if the member
+   * Commits the missing start offsets of the topics to which the member subscribes (`missingStartOffsets`). Resolves
+   * with true when none is missing. Resolves with false if the group already has members, and one of these conditions
+   * applies: the members have no assignment yet, one of them owns one of the partitions, or the leader of a partition
+   * runs release 0.1.0. May be repeated, because committed offsets are not replaced. The work continues if the member
    * disconnects, so that the offsets are committed when it enters again.
    *
    * @throws QuireError the reason why an offset could not be committed; the member can enter again
    */
   async begin({ group, member }: MemberRequest, at: Position): Promise<boolean> {
-    for (let before = this.#underWay.get(group); before !== undefined; before = this.#underWay.get(group)) await before.catch(() => false);
+    for (let before = this.#underWay.get(group); before !== undefined; before = this.#underWay.get(group))
+      await before.catch(() => false);
     if (this.#missing(group, member).marks.length === 0) return true;
     const context = ownCall(() => STEP_MS_MAX);
     const work = this.#begin(group, member, at, context).finally(() => this.#underWay.delete(group));
@@ -50,7 +53,10 @@ export class StartOffsets {
     return work;
   }
 
-  /** Returns a check of whether the present start offsets of a group still exist. The group can be deleted until a member has entered it. */
+  /**
+   * Returns a check of whether the present start offsets of a group still exist. The group can be deleted until a
+   * member has entered it.
+   */
   stillExist(name: string): () => boolean {
     const group = this.#group(name);
     if (group === undefined) return () => true;
@@ -62,13 +68,18 @@ export class StartOffsets {
     const before = this.#group(name);
     // A commit needs a generation. A group with members gets its first generation only with their first assignment.
     if (before?.generation === 0 && before.members.size > 0) return false;
-    const group = before !== undefined && before.generation > 0 ? before : await changeGroup(this.#routing, { name, before }, { newGeneration: true }, context);
+    const group =
+      before !== undefined && before.generation > 0
+        ? before
+        : await changeGroup(this.#routing, { name, before }, { newGeneration: true }, context);
     const { topics, marks } = this.#missing(name, member);
-    const partitions = topics.flatMap(({ name: topic, assignments }) => assignments.map(({ partition }) => ({ topic, partition })));
+    const partitions = topics.flatMap(({ name: topic, assignments }) =>
+      assignments.map(({ partition }) => ({ topic, partition })),
+    );
     for (let from = 0; from < partitions.length; from += PARTITIONS_AT_A_TIME) {
       const refusal = await this.#commit(group, partitions.slice(from, from + PARTITIONS_AT_A_TIME), at, context);
-      // This refusal means that a member already owns the partition, or that the leader runs release 0.1.0, which accepts start offsets only for groups without
-      // members.
+      // This refusal means that a member already owns the partition, or that the leader runs release 0.1.0, which
+      // accepts start offsets only for groups without members.
       if (refusal?.reason === "GROUP_NOT_EMPTY") return this.#missing(name, member).marks.length === 0;
       if (refusal !== undefined) throw refusal.retry === "never" ? changedMeanwhile(name, refusal) : refusal;
     }
@@ -77,7 +88,10 @@ export class StartOffsets {
     return true;
   }
 
-  /** Adds `marks` to `GroupInfo.topics` after the start offsets are committed. Tries again if another request changes the group at the same time. */
+  /**
+   * Adds `marks` to `GroupInfo.topics` after the start offsets are committed. Tries again if another request changes
+   * the group at the same time.
+   */
   async #mark(group: GroupInfo, marks: readonly string[], context: CallContext): Promise<void> {
     const { name } = group;
     for (let attempt = 1; ; attempt++) {
@@ -92,16 +106,23 @@ export class StartOffsets {
     }
   }
 
-  /** Start offsets end with their group. A new group of the same name would read the marked topics from their first records. */
+  /**
+   * Start offsets end with their group. A new group of the same name would read the marked topics from their first
+   * records.
+   */
   #checkExists(group: GroupInfo): void {
-    if (!this.#exists(group)) throw changedMeanwhile(group.name, new QuireError("GROUP_NOT_FOUND", "the group was deleted"));
+    if (!this.#exists(group))
+      throw changedMeanwhile(group.name, new QuireError("GROUP_NOT_FOUND", "the group was deleted"));
   }
 
   #exists({ name, begunAfter }: Pick<GroupInfo, "name" | "begunAfter">): boolean {
     return this.#group(name)?.begunAfter === begunAfter;
   }
 
-  /** Returns the newest state of a group. The group coordinator knows its own changes before the cluster view shows them. */
+  /**
+   * Returns the newest state of a group. The group coordinator knows its own changes before the cluster view shows
+   * them.
+   */
   #group(name: string): GroupInfo | undefined {
     const { coordinator, groups } = this.#routing;
     const own = coordinator.runner(name)?.group;
@@ -124,7 +145,14 @@ export class StartOffsets {
     const commits: OffsetCommit[] = [];
     for (const [i, found] of (await listOffsets(this.#routing, queries, context)).entries()) {
       if (found instanceof QuireError) return found;
-      commits.push({ ...(partitions[i] as TopicPartition), group, generation, memberId: "", offset: found.offset, ifNone: true });
+      commits.push({
+        ...(partitions[i] as TopicPartition),
+        group,
+        generation,
+        memberId: "",
+        offset: found.offset,
+        ifNone: true,
+      });
     }
     const outcomes = await commitOffsets(this.#routing, commits, context);
     return outcomes.find((outcome) => outcome instanceof QuireError);
@@ -132,8 +160,13 @@ export class StartOffsets {
 }
 
 const changedMeanwhile = (group: string, cause: QuireError): QuireError =>
-  new QuireError("CONFLICT", `group ${group} or its topics were changed while the start offsets of the group were set (${cause.message}); join again`, {
-    details: { group },
-    retryAfterMs: 50,
-    cause,
-  });
+  new QuireError(
+    "CONFLICT",
+    `group ${group} or its topics were changed while the start offsets of the group were set (${cause.message}); ` +
+      "join again",
+    {
+      details: { group },
+      retryAfterMs: 50,
+      cause,
+    },
+  );

@@ -3,12 +3,26 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, Offset } from "../../base/ids.js";
-import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, metadataNotRead, tiersNotEnabled, topicNotFound } from "../../base/refusals.js";
+import {
+  appendTimeNotEnabled,
+  compactionNotEnabled,
+  largeRecordsNotEnabled,
+  metadataNotRead,
+  tiersNotEnabled,
+  topicNotFound,
+} from "../../base/refusals.js";
 import { usesCompaction } from "../../base/topics/cleanup.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../base/topics/tiering.js";
 import { usesAppendTime } from "../../base/topics/timestamp-type.js";
-import type { ClusterView, PartitionInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
+import type {
+  ClusterView,
+  PartitionInfo,
+  TopicChange,
+  TopicInfo,
+  TopicPartition,
+  TopicRequest,
+} from "../../core/cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
 import { toDeleteOwnedTopic, toTrimOwnedTopic, toUpdateOwnedTopic } from "./owner-permissions.js";
@@ -29,28 +43,40 @@ export const describeTopic = (view: ClusterView, { assignments, ...topic }: Topi
 const VISIBLE_MS_MAX = 10_000;
 
 /**
- * Creates a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows a leader for each partition, so that the caller can use the
- * topic immediately. With `validateOnly`, only checks the request.
+ * Creates a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows a leader for each
+ * partition, so that the caller can use the topic immediately. With `validateOnly`, only checks the request.
  */
-export async function createTopic(routing: Routing, request: TopicRequest, context: CallContext): Promise<TopicDescription> {
+export async function createTopic(
+  routing: Routing,
+  request: TopicRequest,
+  context: CallContext,
+): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, request.settings);
   const created = await forwarder.run(context, {
     to: "controller",
     writes: true,
     local: async () => describeTopic(view, await admin.createTopic(request)),
-    remote: (broker) => (request.placements === undefined ? broker.createTopic(request) : refuseToForward("chosen brokers")),
+    remote: (broker) =>
+      request.placements === undefined ? broker.createTopic(request) : refuseToForward("chosen brokers"),
   });
-  // Only the broker to which the client is connected waits, because the client most likely sends its next request there.
+  // Only the broker to which the client is connected waits, because the client most likely sends its next request
+  // there.
   if (request.validateOnly === true || context.forwarded) return created;
   return await awaitTopic(routing, context, created, undefined);
 }
 
 /**
- * Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a leader for each new partition. It also waits
- * briefly for the other brokers. Unlike a missing topic, an outdated one gives them no reason to ask the controller.
+ * Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a
+ * leader for each new partition. It also waits briefly for the other brokers. Unlike a missing topic, an outdated one
+ * gives them no reason to ask the controller.
  */
-export async function updateTopic(routing: Routing, name: string, change: TopicChange, context: CallContext): Promise<TopicDescription> {
+export async function updateTopic(
+  routing: Routing,
+  name: string,
+  change: TopicChange,
+  context: CallContext,
+): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, change.settings);
   if (context.permissions !== undefined) checkPermissions(context.permissions, toUpdateOwnedTopic(view, name, change));
@@ -73,10 +99,22 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
   return shown;
 }
 
-/** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic, and briefly for the others. */
-export async function deleteTopic(routing: Routing, name: string, context: CallContext, onlyId?: string): Promise<void> {
+/**
+ * Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic,
+ * and briefly for the others.
+ */
+export async function deleteTopic(
+  routing: Routing,
+  name: string,
+  context: CallContext,
+  onlyId?: string,
+): Promise<void> {
   const { view, admin, forwarder } = routing;
-  if (context.permissions !== undefined) checkPermissions(context.permissions, [...(routing.toDeleteTopic?.(name) ?? []), ...toDeleteOwnedTopic(view, name)]);
+  if (context.permissions !== undefined)
+    checkPermissions(context.permissions, [
+      ...(routing.toDeleteTopic?.(name) ?? []),
+      ...toDeleteOwnedTopic(view, name),
+    ]);
   const topicId = view.topic(name)?.topicId;
   await forwarder.run(context, {
     to: "controller",
@@ -86,14 +124,24 @@ export async function deleteTopic(routing: Routing, name: string, context: CallC
   });
   if (context.forwarded) return;
   const isGone = (): boolean => topicId === undefined || view.topic(name)?.topicId !== topicId;
-  await Promise.all([awaitChange(routing, context, isGone), awaitBrokers(routing, { topic: name, topicId: topicId ?? "" }, context)]);
+  await Promise.all([
+    awaitChange(routing, context, isGone),
+    awaitBrokers(routing, { topic: name, topicId: topicId ?? "" }, context),
+  ]);
 }
 
 /** Waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows an attached topic with its leaders. */
-export function awaitAttached(routing: Routing, name: string, isReadOnly: boolean, context: CallContext): Promise<void> {
+export function awaitAttached(
+  routing: Routing,
+  name: string,
+  isReadOnly: boolean,
+  context: CallContext,
+): Promise<void> {
   return awaitChange(routing, context, () => {
     const topic = routing.view.topic(name);
-    return topic !== undefined && (topic.isReadOnly === true) === isReadOnly && hasLeaders(routing.view, topic.assignments);
+    return (
+      topic !== undefined && (topic.isReadOnly === true) === isReadOnly && hasLeaders(routing.view, topic.assignments)
+    );
   });
 }
 
@@ -107,7 +155,12 @@ export function findTopic({ view, topicLookup }: Routing, name: string, context:
   });
 }
 
-export function transferLeader({ admin, forwarder }: Routing, at: TopicPartition, to: NodeId, context: CallContext): Promise<void> {
+export function transferLeader(
+  { admin, forwarder }: Routing,
+  at: TopicPartition,
+  to: NodeId,
+  context: CallContext,
+): Promise<void> {
   return forwarder.run(context, {
     to: at,
     writes: true,
@@ -117,7 +170,12 @@ export function transferLeader({ admin, forwarder }: Routing, at: TopicPartition
 }
 
 /** Moves the log start offset of a partition forward, and returns the new one. */
-export function trim({ view, dataPlane, forwarder }: Routing, at: TopicPartition, before: Offset, context: CallContext): Promise<Offset> {
+export function trim(
+  { view, dataPlane, forwarder }: Routing,
+  at: TopicPartition,
+  before: Offset,
+  context: CallContext,
+): Promise<Offset> {
   return forwarder.run(context, {
     to: at,
     writes: true,
@@ -135,12 +193,18 @@ export function checkReady(view: ClusterView): void {
   if (!view.ready) throw metadataNotRead(view.self);
 }
 
-/** A controller of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+/**
+ * A controller of an earlier release would ignore newer settings. Retention would then delete the records of a
+ * compacted topic.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+ */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
   if (usesCompaction(settings) && !allSupport(view, OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
   if (usesAppendTime(settings) && !allSupport(view, APPEND_TIME_LEVEL)) throw appendTimeNotEnabled(view.featureLevel);
   if (turnsTieringOn(settings) && !allSupport(view, TIERS_LEVEL)) throw tiersNotEnabled(view.featureLevel);
-  if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL)) throw largeRecordsNotEnabled(view.featureLevel);
+  if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL))
+    throw largeRecordsNotEnabled(view.featureLevel);
 }
 
 function allSupport(view: ClusterView, level: number): boolean {
@@ -150,7 +214,10 @@ function allSupport(view: ClusterView, level: number): boolean {
   return view.brokers().every(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) >= level);
 }
 
-/** Forwarded requests have no fields for what only Kafka's clients ask. These clients send their request to the controller themselves. */
+/**
+ * Forwarded requests have no fields for what only Kafka's clients ask. These clients send their request to the
+ * controller themselves.
+ */
 const refuseToForward = (what: string): Promise<never> =>
   Promise.reject(new QuireError("UNSUPPORTED", `only the controller accepts a request with ${what}; send it there`));
 
@@ -158,10 +225,16 @@ const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[]): bo
   partitions.every(({ replicaSetId }) => view.leader(replicaSetId) !== undefined);
 
 /**
- * Waits until the cluster view shows the controller's answer `changed`, with leaders for the partitions that `before` lacks, or shows that the topic was deleted
- * afterwards. Returns the newest description. Topics are compared by id, because the view may still have a deleted topic of the same name.
+ * Waits until the cluster view shows the controller's answer `changed`, with leaders for the partitions that `before`
+ * lacks, or shows that the topic was deleted afterwards. Returns the newest description. Topics are compared by id,
+ * because the view may still have a deleted topic of the same name.
  */
-async function awaitTopic(routing: Routing, context: CallContext, changed: TopicDescription, before: TopicInfo | undefined): Promise<TopicDescription> {
+async function awaitTopic(
+  routing: Routing,
+  context: CallContext,
+  changed: TopicDescription,
+  before: TopicInfo | undefined,
+): Promise<TopicDescription> {
   const { view } = routing;
   let wasShown = before !== undefined;
   await awaitChange(routing, context, () => {
@@ -174,7 +247,10 @@ async function awaitTopic(routing: Routing, context: CallContext, changed: Topic
   return topic?.topicId === changed.topicId && topic.version >= changed.version ? describeTopic(view, topic) : changed;
 }
 
-/** Waits for at most `VISIBLE_MS_MAX` until `shows` returns true. The change that the caller waits for is already committed. */
+/**
+ * Waits for at most `VISIBLE_MS_MAX` until `shows` returns true. The change that the caller waits for is already
+ * committed.
+ */
 async function awaitChange(routing: Routing, context: CallContext, shows: () => boolean): Promise<void> {
   if (shows()) return;
   await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, shows);

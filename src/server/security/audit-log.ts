@@ -6,10 +6,16 @@ import type { Audit, AuditEvent } from "./audit.js";
 const OBJECT_LENGTH_MAX = 256 * KIB;
 /** An invalid request has changed nothing, and any user can send one about its own tokens. */
 const INVALID_OBJECT_LENGTH_MAX = KIB;
-/** The maximum number of refusals in one second. Anybody can cause them, and must not be able to fill the disk or to displace other lines. */
+/**
+ * The maximum number of refusals in one second. Anybody can cause them, and must not be able to fill the disk or to
+ * displace other lines.
+ */
 const REFUSALS_PER_SECOND = 100;
 
-/** Turns events into the lines of the audit log. Refusals above a limit are only counted, in a line with the event `omitted`. */
+/**
+ * Turns events into the lines of the audit log. Refusals above a limit are only counted, in a line with the event
+ * `omitted`.
+ */
 export class AuditLog {
   readonly #clock: Clock;
   readonly #write: (line: Readonly<Record<string, unknown>>) => void;
@@ -34,14 +40,28 @@ export class AuditLog {
   /** Reports the omitted refusals, and begins a new second. */
   flush(): void {
     this.#timer?.cancel();
-    if (this.#refusals > REFUSALS_PER_SECOND) this.#write({ event: "omitted", refusals: this.#refusals - REFUSALS_PER_SECOND });
+    if (this.#refusals > REFUSALS_PER_SECOND)
+      this.#write({ event: "omitted", refusals: this.#refusals - REFUSALS_PER_SECOND });
     this.#refusals = 0;
   }
 }
 
-function lineOf({ event, caller: { principal, credential, address, clientId }, fields }: AuditEvent): Readonly<Record<string, unknown>> {
-  const line = { event, user: principal ?? null, credential, address, ...(clientId !== undefined && { clientId }), ...fields };
+function lineOf({
+  event,
+  caller: { principal, credential, address, clientId },
+  fields,
+}: AuditEvent): Readonly<Record<string, unknown>> {
+  const line = {
+    event,
+    user: principal ?? null,
+    credential,
+    address,
+    ...(clientId !== undefined && { clientId }),
+    ...fields,
+  };
   const object = JSON.stringify(fields["object"]) ?? "";
   const lengthMax = String(fields["outcome"]).startsWith("INVALID_") ? INVALID_OBJECT_LENGTH_MAX : OBJECT_LENGTH_MAX;
-  return object.length <= lengthMax ? line : { ...line, object: undefined, objectBeginning: object.slice(0, lengthMax) };
+  return object.length <= lengthMax
+    ? line
+    : { ...line, object: undefined, objectBeginning: object.slice(0, lengthMax) };
 }

@@ -52,7 +52,8 @@ const LISTED_MAX = 20;
 export const isRemoved = (access: IdentityView, { user, credential }: Author): boolean =>
   (credential !== undefined && isStoredName(user) && access.user(user) === undefined) || isLockedOut(access, user);
 
-export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists => ruleListsOf(access, { ...author, principal: author.user });
+export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists =>
+  ruleListsOf(access, { ...author, principal: author.user });
 
 /** Decides by the present rules whether the authors of a route may still use it, and reports the refusals. */
 export class AuthorRights {
@@ -69,14 +70,18 @@ export class AuthorRights {
   get suspended(): string[] {
     const { view, clock } = this.#options;
     if (this.#version !== view.access.version) return [];
-    return [...this.#reported].flatMap(([message, { lastMs }]) => (clock.monotonicMs() - lastMs < RECENT_MS ? message : [])).slice(0, LISTED_MAX);
+    return [...this.#reported]
+      .flatMap(([message, { lastMs }]) => (clock.monotonicMs() - lastMs < RECENT_MS ? message : []))
+      .slice(0, LISTED_MAX);
   }
 
   /** Returns the authors of a route that this caller declares. */
   authorsFor(caller: Caller): Authors {
     const { view, administrators } = this.#options;
     const author = authorOf(caller);
-    return author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL ? undefined : [author];
+    return author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL
+      ? undefined
+      : [author];
   }
 
   /** Whether one author has all the permissions. Reports nothing. */
@@ -91,7 +96,9 @@ export class AuthorRights {
 
   /** Whether an implied permission can make a difference for these authors. */
   hasDenials(authors: Authors): boolean {
-    return authors?.some((author) => hasDenials({ ruleLists: rulesOfAuthor(this.#options.view.access, author) })) === true;
+    return (
+      authors?.some((author) => hasDenials({ ruleLists: rulesOfAuthor(this.#options.view.access, author) })) === true
+    );
   }
 
   /** Like `works`, for a move. Counts a refusal. */
@@ -99,7 +106,10 @@ export class AuthorRights {
     return this.suspension(route, needed)?.refuse();
   }
 
-  /** Like `works`, for a caller that remembers the result. Reports a waiver, and audits a suspension once for each version of the rules. */
+  /**
+   * Like `works`, for a caller that remembers the result. Reports a waiver, and audits a suspension once for each
+   * version of the rules.
+   */
   suspension({ kind, title, authors }: AuthoredRoute, needed: readonly Permission[]): Suspension | undefined {
     const [author] = authors ?? [];
     const lacking = author && this.#missing(author, needed);
@@ -116,13 +126,18 @@ export class AuthorRights {
     this.#version = view.access.version;
     // A denial comes first, because no other change would resume the route.
     const { operation, resource, name } = this.#missing(author, needed.map(implied)) ?? lacking;
-    const cause = isRemoved(view.access, author) ? "is deleted or locked out" : `may not ${operation} ${resource} ${JSON.stringify(name)}`;
+    const cause = isRemoved(view.access, author)
+      ? "is deleted or locked out"
+      : `may not ${operation} ${resource} ${JSON.stringify(name)}`;
     const message = `${title} is suspended, because its author ${user} ${cause}`;
     const known = this.#reported.get(message);
     if (known !== undefined) return known;
     audit?.({ event: "denied", caller, fields: { ...use, operation, resource, name } });
     const remedy = `restore the permission, or declare it again as a user who has it${isWaivable ? `; ${WAIVER_HINT}` : ""}`;
-    const reported = this.#counting(kind, new QuireError("PERMISSION_DENIED", `${message}; ${remedy}`, { details: { user, operation, resource, name } }));
+    const reported = this.#counting(
+      kind,
+      new QuireError("PERMISSION_DENIED", `${message}; ${remedy}`, { details: { user, operation, resource, name } }),
+    );
     this.#reported.set(message, reported);
     return reported;
   }
@@ -144,7 +159,12 @@ export class AuthorRights {
   /** Whether an author only lacks rules that allow the permissions. Locking a device out is a denial. */
   #isWaivable(authors: Authors, needed: readonly Permission[]): boolean {
     const undenied = needed.map(implied);
-    return authors?.some((author) => !isLockedOut(this.#options.view.access, author.user) && this.#missing(author, undenied) === undefined) ?? true;
+    return (
+      authors?.some(
+        (author) =>
+          !isLockedOut(this.#options.view.access, author.user) && this.#missing(author, undenied) === undefined,
+      ) ?? true
+    );
   }
 
   #missing(author: Author, needed: readonly Permission[]): Permission | undefined {

@@ -28,7 +28,12 @@ export interface GrantedAccess extends CallAccess, Pick<CallContext, "permission
   newestRules(): Promise<void>;
 }
 
-export const FULL_ACCESS: GrantedAccess = { may: async () => true, require: () => undefined, whenWithdrawn: () => () => {}, newestRules: async () => {} };
+export const FULL_ACCESS: GrantedAccess = {
+  may: async () => true,
+  require: () => undefined,
+  whenWithdrawn: () => () => {},
+  newestRules: async () => {},
+};
 
 /** Applies the rules of the cluster to the calls of all protocols. */
 export class Authorizer {
@@ -73,7 +78,12 @@ export class Restriction implements UserPermissionsOptions {
   #denials = 0;
   #caughtUp: Promise<unknown> | undefined;
 
-  constructor(options: AuthorizerOptions, call: AuthorizedCall, caller: UserPermissionsOptions["caller"], method: string) {
+  constructor(
+    options: AuthorizerOptions,
+    call: AuthorizedCall,
+    caller: UserPermissionsOptions["caller"],
+    method: string,
+  ) {
     this.call = call;
     this.caller = caller;
     this.#options = options;
@@ -84,7 +94,10 @@ export class Restriction implements UserPermissionsOptions {
     return this.#options.view.access;
   }
 
-  /** A request can name thousands of resources. It asks the controller once, and only its first denials are audited. A stream has neither limit. */
+  /**
+   * A request can name thousands of resources. It asks the controller once, and only its first denials are audited. A
+   * stream has neither limit.
+   */
   get #isRequest(): boolean {
     return Number.isFinite(this.call.remainingMs());
   }
@@ -105,7 +118,8 @@ export class Restriction implements UserPermissionsOptions {
     const { permissions } = this;
     const newestRules = async (): Promise<void> => {
       const { view, catchUp } = this.#options;
-      if (view.controller !== undefined && (this.#caughtUp === undefined || !this.#isRequest)) this.#caughtUp = catchUp();
+      if (view.controller !== undefined && (this.#caughtUp === undefined || !this.#isRequest))
+        this.#caughtUp = catchUp();
       await this.#caughtUp;
     };
     return {
@@ -116,7 +130,9 @@ export class Restriction implements UserPermissionsOptions {
         if (permissions.allows(permission)) return true;
         await newestRules();
         // A refusal costs an error with its stack.
-        return this.#denials >= AUDITED_DENIALS_MAX && this.#isRequest ? permissions.allows(permission) : permissions.refusal([permission]) === undefined;
+        return this.#denials >= AUDITED_DENIALS_MAX && this.#isRequest
+          ? permissions.allows(permission)
+          : permissions.refusal([permission]) === undefined;
       },
       require(needed) {
         if (needed.every((permission) => permissions.allows(permission))) return undefined;

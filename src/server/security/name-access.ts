@@ -8,7 +8,9 @@ import { allowsName, type Placeholders, placeholdersOf } from "./name-rules.js";
 import type { SessionCall } from "./session-call.js";
 import { listsAllow, permissionDenied } from "./user-permissions.js";
 
-/** After this many denials of a connection, only the 32nd, the 64th and so on reach the controller and the audit log. */
+/**
+ * After this many denials of a connection, only the 32nd, the 64th and so on reach the controller and the audit log.
+ */
 const REPORTED_DENIALS = 16;
 
 interface NameTopics {
@@ -56,24 +58,31 @@ export class NameAccess {
     if (permissions === undefined || (operation === "write" && this.mayPublish(nameOrFilter))) return undefined;
     const needed: Permission[] = [{ operation, resource: "mqtt", name: nameOrFilter, clientId: this.#values.clientId }];
     // Otherwise any reader of the names could join the group of a service, and take its messages.
-    if (operation === "read" && isShared(nameOrFilter)) needed.push({ operation, resource: "group", name: nameOrFilter.split("/")[1] ?? "" });
+    if (operation === "read" && isShared(nameOrFilter))
+      needed.push({ operation, resource: "group", name: nameOrFilter.split("/")[1] ?? "" });
     if (operation === "write") needed.push(onTopicOf(this.#topics, operation, nameOrFilter));
     else if (hasDenials(permissions)) {
       const topics = new Set(this.#topics.sourcesOf(withoutShare(nameOrFilter)).map(({ topic }) => topic));
       // As with names, a partial denial refuses only a shared subscription.
-      if (topics.size === 1 || isShared(nameOrFilter)) for (const name of topics) needed.push(implied({ operation, resource: "topic", name }));
+      if (topics.size === 1 || isShared(nameOrFilter))
+        for (const name of topics) needed.push(implied({ operation, resource: "topic", name }));
     }
     const missing = needed.find((permission) => !permissions.allows(permission));
     if (missing === undefined) return undefined;
     this.#denials += 1;
     const isReported = this.#denials <= REPORTED_DENIALS || Number.isInteger(Math.log2(this.#denials));
-    return isReported ? this.#call.require(needed) : Promise.reject(permissionDenied({ ...caller, principal: caller.principal ?? "" }, missing));
+    return isReported
+      ? this.#call.require(needed)
+      : Promise.reject(permissionDenied({ ...caller, principal: caller.principal ?? "" }, missing));
   }
 }
 
 /** Whether a will may be sent now. */
 export function mayPublishAs(
-  { view: { access }, administrators }: { readonly view: Pick<ClusterView, "access">; readonly administrators?: readonly string[] },
+  {
+    view: { access },
+    administrators,
+  }: { readonly view: Pick<ClusterView, "access">; readonly administrators?: readonly string[] },
   author: Author | undefined,
   { clientId, name }: { readonly clientId: string; readonly name: string },
   topics: NameTopics,

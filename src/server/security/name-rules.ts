@@ -52,12 +52,16 @@ type Tries = Readonly<Record<"read" | "write", { readonly allowed: Level; readon
 const compiled = new WeakMap<readonly AccessRule[], Tries>();
 
 function compile(rules: readonly AccessRule[]): Tries {
-  const tries = { read: { allowed: new Level(), denied: new Level() }, write: { allowed: new Level(), denied: new Level() } };
+  const tries = {
+    read: { allowed: new Level(), denied: new Level() },
+    write: { allowed: new Level(), denied: new Level() },
+  };
   for (const { principal, resource, operation, deny, name } of rules) {
     for (const each of ["read", "write"] as const) {
       if (resource !== "mqtt" || (operation !== each && operation !== "all")) continue;
       const trie = deny ? tries[each].denied : tries[each].allowed;
-      // A rule for all users needs the whole name. Otherwise the device `ada` would get the names of the stored user `ada`.
+      // A rule for all users needs the whole name. Otherwise the device `ada` would get the names of the stored user
+      // `ada`.
       if (principal === "user:*") trie.add(name, "user");
       if (principal !== "user:*" || deny) trie.add(name, "ownName");
     }
@@ -94,7 +98,9 @@ export function allowsName(lists: RuleLists, operation: "read" | "write", text: 
 export const deniesPartOf = (lists: RuleLists, filter: string, values: Placeholders): boolean =>
   lists.some((rules) => overlaps((compiled.get(rules) ?? compile(rules)).read.denied, filter.split("/"), 0, values));
 
-/** A denial is read broadly: its wildcards also match a leading `$`, and a placeholder without a value acts like `#`. */
+/**
+ * A denial is read broadly: its wildcards also match a leading `$`, and a placeholder without a value acts like `#`.
+ */
 function covers(node: Level, levels: readonly string[], at: number, values: Placeholders, isDenial: boolean): boolean {
   const text = levels[at];
   if (text === undefined) return node.isEnd;
@@ -104,7 +110,8 @@ function covers(node: Level, levels: readonly string[], at: number, values: Plac
   if (node.hasRest) return true;
   for (const { of, next } of node.variables) {
     if (isDenial && of !== "+" && values[of] === undefined) return true;
-    if ((of === "+" ? text !== "#" : text === values[of]) && covers(next, levels, at + 1, values, isDenial)) return true;
+    if ((of === "+" ? text !== "#" : text === values[of]) && covers(next, levels, at + 1, values, isDenial))
+      return true;
   }
   return false;
 }
@@ -115,7 +122,8 @@ function overlaps(node: Level, levels: readonly string[], at: number, values: Pl
   if (node.hasRest || (text === "#" && node.isEnd)) return true;
   const continuesWith = (level: string | undefined, next: Level): boolean => {
     if (level === undefined) return true;
-    if (text !== "+" && text !== "#") return (level === text || level === "+") && overlaps(next, levels, at + 1, values);
+    if (text !== "+" && text !== "#")
+      return (level === text || level === "+") && overlaps(next, levels, at + 1, values);
     return !(at === 0 && level.startsWith("$")) && (text === "#" || overlaps(next, levels, at + 1, values));
   };
   for (const [level, next] of node.literals ?? []) if (continuesWith(level, next)) return true;

@@ -10,7 +10,9 @@ const known = new WeakMap<Rules, { readonly version: number; readonly denials: r
 export function roleDenials(access: Rules): readonly AccessRule[] {
   const found = known.get(access);
   if (found?.version === access.version) return found.denials;
-  const denials = [...access.rules()].filter(({ deny, principal }) => deny && principal.startsWith(`role:${JWT_PREFIX}`));
+  const denials = [...access.rules()].filter(
+    ({ deny, principal }) => deny && principal.startsWith(`role:${JWT_PREFIX}`),
+  );
   known.set(access, { version: access.version, denials });
   return denials;
 }

@@ -13,8 +13,8 @@ interface RuleIndex {
 const indexes = new WeakMap<readonly AccessRule[], RuleIndex>();
 
 /**
- * Adds to `found` the rules that may concern `permission`. The time does not grow with the number of rules, except for a permission whose name is a prefix.
- * `rules` must not change, because its index is kept.
+ * Adds to `found` the rules that may concern `permission`. The time does not grow with the number of rules, except for
+ * a permission whose name is a prefix. `rules` must not change, because its index is kept.
  */
 export function findRules(rules: readonly AccessRule[], { name }: Permission, found: AccessRule[]): void {
   if (rules.length <= UNINDEXED_MAX || name.endsWith("*")) {
@@ -23,7 +23,8 @@ export function findRules(rules: readonly AccessRule[], { name }: Permission, fo
   }
   const { byName, prefixLengths } = indexOf(rules);
   found.push(...(byName.get(name) ?? []));
-  for (const length of prefixLengths) if (length <= name.length) found.push(...(byName.get(`${name.slice(0, length)}*`) ?? []));
+  for (const length of prefixLengths)
+    if (length <= name.length) found.push(...(byName.get(`${name.slice(0, length)}*`) ?? []));
 }
 
 function indexOf(rules: readonly AccessRule[]): RuleIndex {

@@ -9,7 +9,9 @@ export const WAIVER_HINT = "release 0.3.0 needed no rule for this, and auth.stri
 /** The number of waivers that are remembered, so that a repeated one adds no line. */
 const REPORTED_MAX = 10_000;
 
-/** Reports the missing rules that `auth.strictRules: false` tolerates. A broker with strict rules has no such object. */
+/**
+ * Reports the missing rules that `auth.strictRules: false` tolerates. A broker with strict rules has no such object.
+ */
 export class RuleWaivers {
   readonly #audit: Audit;
   readonly #logger: Logger;
@@ -21,7 +23,11 @@ export class RuleWaivers {
   }
 
   /** @param use names the call or the route that lacks the permission */
-  report(caller: Caller, use: { readonly method: string; readonly route?: string }, { operation, resource, name }: Permission): void {
+  report(
+    caller: Caller,
+    use: { readonly method: string; readonly route?: string },
+    { operation, resource, name }: Permission,
+  ): void {
     const fields = { ...use, operation, resource, name };
     const key = JSON.stringify([caller.principal, fields]);
     if (this.#reported.has(key)) return;

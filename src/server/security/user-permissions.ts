@@ -1,4 +1,12 @@
-import { type AccessRule, allows, implied, type Permission, type Permissions, principalsOf, type RuleLists } from "../../base/access/access.js";
+import {
+  type AccessRule,
+  allows,
+  implied,
+  type Permission,
+  type Permissions,
+  principalsOf,
+  type RuleLists,
+} from "../../base/access/access.js";
 import { isShared, withoutShare } from "../../base/access/level-filters.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
@@ -45,7 +53,8 @@ export class UserPermissions implements Permissions {
     const { caller } = this.#options;
     // A call that is refused anyway reports no waiver.
     const firm = needed.find((permission) => !this.allows(permission.isWaivable ? implied(permission) : permission));
-    const missing = firm ?? needed.find((permission) => !this.allows(permission) && this.#options.waive?.(permission) !== true);
+    const missing =
+      firm ?? needed.find((permission) => !this.allows(permission) && this.#options.waive?.(permission) !== true);
     if (missing === undefined) return undefined;
     const hint = firm === undefined ? `; ${WAIVER_HINT}` : "";
     const error = permissionDenied(caller, missing, hint);
@@ -76,7 +85,8 @@ export class UserPermissions implements Permissions {
     if (access.version === this.#version) return this.#ruleLists;
     this.#version = access.version;
     const lists = ruleListsOf(access, caller);
-    if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at])) this.#ruleLists = lists;
+    if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at]))
+      this.#ruleLists = lists;
     return this.#ruleLists;
   }
 
@@ -85,7 +95,10 @@ export class UserPermissions implements Permissions {
     const values = placeholdersOf(this.#options.caller.principal, clientId);
     if (operation === "write" || !isShared(name)) return allowsName(this.ruleLists, operation, name, values);
     // A member that may not receive some of its group's messages would discard them for all members.
-    return allowsName(this.ruleLists, operation, withoutShare(name), values) && !deniesPartOf(this.ruleLists, withoutShare(name), values);
+    return (
+      allowsName(this.ruleLists, operation, withoutShare(name), values) &&
+      !deniesPartOf(this.ruleLists, withoutShare(name), values)
+    );
   }
 }
 
@@ -96,16 +109,24 @@ export function listsAllow(lists: RuleLists, permission: Permission): boolean {
   return allows(found, permission);
 }
 
-export function ruleListsOf(access: IdentityView, caller: Omit<UserPermissionsOptions["caller"], "address">): RuleLists {
+export function ruleListsOf(
+  access: IdentityView,
+  caller: Omit<UserPermissionsOptions["caller"], "address">,
+): RuleLists {
   const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
   const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
   // `filter` reserves room for 17 elements, and the copy has none to spare. Each MQTT connection keeps such an array.
-  return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles].filter(({ length }) => length > 0).slice();
+  return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles]
+    .filter(({ length }) => length > 0)
+    .slice();
 }
 
 function mqttAction(operation: Permission["operation"], name: string): string {
   if (operation !== "read") return `publish to the MQTT topic ${JSON.stringify(name)}`;
-  return `subscribe to the MQTT filter ${JSON.stringify(name)}: one rule must allow all its MQTT topics${isShared(name) ? ", and no rule may deny any of them" : ""}`;
+  return (
+    `subscribe to the MQTT filter ${JSON.stringify(name)}: ` +
+    `one rule must allow all its MQTT topics${isShared(name) ? ", and no rule may deny any of them" : ""}`
+  );
 }
 
 export function permissionDenied(
@@ -118,7 +139,11 @@ export function permissionDenied(
   const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
   const object = resource === "cluster" ? "the cluster" : named;
   const action = resource === "mqtt" ? mqttAction(operation, name) : `${operation} ${object}`;
-  const note = hasUnknownRoles ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply" : "";
-  const message = `user ${user} may not ${action}${why === undefined ? "" : `: ${why}`}${note}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"${hint}`;
+  const note = hasUnknownRoles
+    ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply"
+    : "";
+  const message =
+    `user ${user} may not ${action}${why === undefined ? "" : `: ${why}`}${note}; ` +
+    `"quire whoami" shows its rules, and an administrator changes them with "quire rule"${hint}`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
 }

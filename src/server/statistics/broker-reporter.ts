@@ -8,7 +8,14 @@ import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import { earliestOffset } from "../../core/broker/readable-range.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
 import type { ClusterView } from "../../core/cluster/view.js";
-import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, SecurityReport, TopicReport } from "../../core/links/broker-report.js";
+import type {
+  BrokerReport,
+  FollowerReport,
+  PartitionReport,
+  PartitionsQuery,
+  SecurityReport,
+  TopicReport,
+} from "../../core/links/broker-report.js";
 import type { ReplicaManager } from "../../core/replica/replica-ports.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
@@ -138,8 +145,10 @@ export class BrokerReporter {
   }
 
   async #make(): Promise<MadeReport> {
-    const { view, rates, followerDelays, lags, resources, streams, refusesRecords, httpAddress, release, clock } = this.#options;
-    if (!view.ready) throw new QuireError("NOT_READY", "this broker has not read the cluster's metadata yet", { retryAfterMs: 500 });
+    const { view, rates, followerDelays, lags, resources, streams, refusesRecords, httpAddress, release, clock } =
+      this.#options;
+    if (!view.ready)
+      throw new QuireError("NOT_READY", "this broker has not read the cluster's metadata yet", { retryAfterMs: 500 });
     rates.update();
     followerDelays.update();
     const tiers = new TierMeter(this.#options.store);
@@ -161,7 +170,8 @@ export class BrokerReporter {
       logBytes: sum("logBytes"),
       streams: streams(),
       refusesRecords: refusesRecords(),
-      // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command accepts.
+      // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command
+      // accepts.
       topics: topics.filter(({ topic }) => !isInternalTopic(topic)),
       groups: measured.reported,
       queues: queues.map((queue) => queue.report),
@@ -200,7 +210,8 @@ export class BrokerReporter {
         addTier(row, tiers.measure(replica, at.topic, at.partition.partition));
         const nodeIds = incomplete.of(replica, at.partition);
         // The snapshot adds the partitions with a broker that is down.
-        if (nodeIds.length > 0 && at.partition.replicas.every(({ nodeId }) => view.isAlive(nodeId))) row.incomplete += 1;
+        if (nodeIds.length > 0 && at.partition.replicas.every(({ nodeId }) => view.isAlive(nodeId)))
+          row.incomplete += 1;
         for (const { nodeId } of at.partition.replicas) {
           if (nodeIds.includes(nodeId) || !view.isAlive(nodeId)) lacking.set(nodeId, (lacking.get(nodeId) ?? 0) + 1);
         }
@@ -208,7 +219,11 @@ export class BrokerReporter {
       yield;
     }
     const others = view.brokers().filter(({ nodeId }) => nodeId !== view.self);
-    const followers = others.map(({ nodeId }) => ({ nodeId, incomplete: lacking.get(nodeId) ?? 0, delayMs: followerDelays.of(nodeId) }));
+    const followers = others.map(({ nodeId }) => ({
+      nodeId,
+      incomplete: lacking.get(nodeId) ?? 0,
+      delayMs: followerDelays.of(nodeId),
+    }));
     return { topics: [...rows.values()], followers, count };
   }
 }

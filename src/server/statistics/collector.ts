@@ -14,7 +14,10 @@ export interface CollectorOptions {
   readonly groups: GroupsView;
   /** Returns all queue groups, sorted by topic and name. */
   readonly queues: () => readonly QueueGroupInfo[];
-  /** Requests the report of a connected broker, which may be this one. Fails after about a second if the broker does not answer. */
+  /**
+   * Requests the report of a connected broker, which may be this one. Fails after about a second if the broker does not
+   * answer.
+   */
   readonly ask: (broker: NodeId) => Promise<BrokerReport>;
   readonly clock: Clock;
 }
@@ -29,11 +32,17 @@ interface Asked {
   running: Promise<void> | undefined;
   /** Whether the last request failed. Further requests are sent, but nothing waits for them. */
   hasFailed: boolean;
-  /** When the first of the requests ended that got no answer. A broker that starts or runs an older release refuses the request, and is not silent. */
+  /**
+   * When the first of the requests ended that got no answer. A broker that starts or runs an older release refuses the
+   * request, and is not silent.
+   */
   silentSinceMs: number | undefined;
 }
 
-/** Collects the reports of all connected brokers, at most once per second and only when somebody asks. All requests share the result. */
+/**
+ * Collects the reports of all connected brokers, at most once per second and only when somebody asks. All requests
+ * share the result.
+ */
 export class Collector {
   readonly #options: CollectorOptions;
   readonly #placements: Placements;
@@ -70,12 +79,23 @@ export class Collector {
       return { info, isAlive, report: asked?.report, silentSinceMs: asked?.silentSinceMs };
     });
     const { self, controller } = view;
-    return await runSliced(clock, combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues: queues() }));
+    return await runSliced(
+      clock,
+      combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues: queues() }),
+    );
   }
 
-  /** Requests a new report. Resolves at once if the broker did not answer the last request, so that a paused broker delays only one collection. */
+  /**
+   * Requests a new report. Resolves at once if the broker did not answer the last request, so that a paused broker
+   * delays only one collection.
+   */
   async #ask(nodeId: NodeId): Promise<void> {
-    const asked = this.#asked.get(nodeId) ?? { report: undefined, running: undefined, hasFailed: false, silentSinceMs: undefined };
+    const asked = this.#asked.get(nodeId) ?? {
+      report: undefined,
+      running: undefined,
+      hasFailed: false,
+      silentSinceMs: undefined,
+    };
     this.#asked.set(nodeId, asked);
     const ended = (report: BrokerReport | undefined, error?: unknown): void => {
       asked.report = report;

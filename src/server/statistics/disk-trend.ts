@@ -14,11 +14,11 @@ interface Sample {
 }
 
 /**
- * Estimates when the free space of a disk ends. Expired records are deleted in whole segments, often of many partitions at once, so the free space goes up and
- * down although the disk does not fill. Only its lowest values show a trend.
+ * Estimates when the free space of a disk ends. Expired records are deleted in whole segments, often of many partitions
+ * at once, so the free space goes up and down although the disk does not fill. Only its lowest values show a trend.
  *
- * The rate is that of the last hour, or that of the last seconds if it is higher. The first alone would promise hours to a disk that has just begun to fill
- * within minutes.
+ * The rate is that of the last hour, or that of the last seconds if it is higher. The first alone would promise hours
+ * to a disk that has just begun to fill within minutes.
  */
 export class DiskTrend {
   readonly #samples: Sample[] = [];
@@ -35,8 +35,19 @@ export class DiskTrend {
     while (atMs - (this.#lows[0] as Low).atMs > SAMPLE_MS) this.#lows.shift();
   }
 
-  /** Returns the time until only `reserveBytes` are left. Undefined while the free space does not shrink, or the trend is not known yet. */
-  fullInMs({ freeBytes, reserveBytes, atMs }: { readonly freeBytes: number; readonly reserveBytes: number; readonly atMs: number }): number | undefined {
+  /**
+   * Returns the time until only `reserveBytes` are left. Undefined while the free space does not shrink, or the trend
+   * is not known yet.
+   */
+  fullInMs({
+    freeBytes,
+    reserveBytes,
+    atMs,
+  }: {
+    readonly freeBytes: number;
+    readonly reserveBytes: number;
+    readonly atMs: number;
+  }): number | undefined {
     const bytesPerMs = Math.max(this.#rateOfHour({ freeBytes, atMs }), this.#recentRate());
     if (bytesPerMs === 0) return undefined;
     const fullInMs = Math.round(Math.max(0, freeBytes - reserveBytes) / bytesPerMs);
@@ -53,7 +64,8 @@ export class DiskTrend {
 
   /** Returns the lower rate of the last two steps, because a single large file is no trend. */
   #recentRate(): number {
-    const stepBefore = (later: Low | undefined): Low | undefined => later && this.#lows.findLast(({ atMs }) => later.atMs - atMs >= STEP_MS);
+    const stepBefore = (later: Low | undefined): Low | undefined =>
+      later && this.#lows.findLast(({ atMs }) => later.atMs - atMs >= STEP_MS);
     const last = this.#lows.at(-1);
     const middle = stepBefore(last);
     const first = stepBefore(middle);
@@ -66,4 +78,5 @@ const rateBetween = (before: Low, after: Low): number =>
   after.freeBytes < before.freeBytes ? (before.freeBytes - after.freeBytes) / (after.atMs - before.atMs) : 0;
 
 type Low = Pick<Sample, "atMs" | "freeBytes">;
-const lowest = (samples: readonly Low[]): Low => samples.reduce((low, sample) => (sample.freeBytes <= low.freeBytes ? sample : low));
+const lowest = (samples: readonly Low[]): Low =>
+  samples.reduce((low, sample) => (sample.freeBytes <= low.freeBytes ? sample : low));

@@ -13,13 +13,19 @@ export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "top
 }
 
 /** Returns a key that tells a Kafka group from a Quire group with the same name, and sorts right after it. */
-export const groupKeyOf = ({ name, kafka }: Pick<GroupFacts, "name" | "kafka">): string => (kafka === undefined ? name : `${name}\0`);
+export const groupKeyOf = ({ name, kafka }: Pick<GroupFacts, "name" | "kafka">): string =>
+  kafka === undefined ? name : `${name}\0`;
 
 /** No group of Quire begins after this generation, so the history of a Kafka group has a key of its own. */
 export const KAFKA_BEGUN_AFTER = -1;
 
-export function kafkaGroupFacts({ group, members, isComplete, stalledOwners }: KafkaGroupReport, topics: ReadonlyMap<string, Placement>): GroupFacts {
-  const owners = new Map(stalledOwners.map((owner) => [topics.get(owner.topic)?.topic.assignments[owner.partition]?.replicaSetId, owner]));
+export function kafkaGroupFacts(
+  { group, members, isComplete, stalledOwners }: KafkaGroupReport,
+  topics: ReadonlyMap<string, Placement>,
+): GroupFacts {
+  const owners = new Map(
+    stalledOwners.map((owner) => [topics.get(owner.topic)?.topic.assignments[owner.partition]?.replicaSetId, owner]),
+  );
   return {
     name: group,
     begunAfter: KAFKA_BEGUN_AFTER,

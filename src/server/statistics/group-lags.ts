@@ -5,7 +5,13 @@ import { GroupOffsetWriter } from "../../core/broker/group-offsets/group-offset-
 import { isDeletedGroup } from "../../core/broker/group-offsets/group-owners.js";
 import { runSliced, type Sliced } from "../../core/broker/groups/sliced.js";
 import type { ModuleLeaderships } from "../../core/broker/partition/module-leaderships.js";
-import { abortedOffsets, compactedOffset, countAbsent, earliestOffset, readableOffset } from "../../core/broker/readable-range.js";
+import {
+  abortedOffsets,
+  compactedOffset,
+  countAbsent,
+  earliestOffset,
+  readableOffset,
+} from "../../core/broker/readable-range.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { GroupReport } from "../../core/links/broker-report.js";
@@ -40,11 +46,15 @@ export interface MeasuredLags {
 }
 
 export const PARTITION_LAGS_MAX = 1_000;
-/** A group that has waited longer than this at the same record makes no progress. Consumers that process records commit at least every few seconds. */
+/**
+ * A group that has waited longer than this at the same record makes no progress. Consumers that process records commit
+ * at least every few seconds.
+ */
 export const STALLED_MS = 10_000;
 /**
- * The maximum number of times that are read from the logs for one measurement, and the time after which no further read begins. A slow disk must not delay the
- * report, because the broker would seem to hang. The other groups keep the time of a record that they have processed since.
+ * The maximum number of times that are read from the logs for one measurement, and the time after which no further read
+ * begins. A slow disk must not delay the report, because the broker would seem to hang. The other groups keep the time
+ * of a record that they have processed since.
  */
 const READS_MAX = 500;
 const READ_MS_MAX = 250;
@@ -64,7 +74,10 @@ interface Behind {
   readonly end: Offset;
   /** The last time at which the group moved on, in milliseconds since 1970. */
   readonly movedMs: number;
-  /** The time at which the leader accepted the record at `next`. Unlike its timestamp, this time does not depend on the producer. */
+  /**
+   * The time at which the leader accepted the record at `next`. Unlike its timestamp, this time does not depend on the
+   * producer.
+   */
   acceptedMs: number | undefined;
   /** The time of a record that the group has processed since, if `acceptedMs` is unknown. */
   readonly formerMs: number | undefined;
@@ -103,8 +116,8 @@ class Measurement {
 }
 
 /**
- * Measures how far consumer groups are behind in the partitions that this broker leads. Groups that keep up need no reads, because the state of a partition
- * contains their committed offsets.
+ * Measures how far consumer groups are behind in the partitions that this broker leads. Groups that keep up need no
+ * reads, because the state of a partition contains their committed offsets.
  */
 export class GroupLags {
   readonly #options: GroupLagsOptions;
@@ -177,7 +190,11 @@ export class GroupLags {
   #inTurn(unknown: readonly Behind[]): readonly Behind[] {
     const others = unknown.filter(({ formerMs }) => formerMs !== undefined);
     const first = this.#reads % Math.max(1, others.length);
-    return [...unknown.filter(({ formerMs }) => formerMs === undefined), ...others.slice(first), ...others.slice(0, first)].slice(0, READS_MAX);
+    return [
+      ...unknown.filter(({ formerMs }) => formerMs === undefined),
+      ...others.slice(first),
+      ...others.slice(0, first),
+    ].slice(0, READS_MAX);
   }
 
   #recordsOf(writer: GroupOffsetWriter): NextRecords {
@@ -195,8 +212,15 @@ interface Compared extends Pick<Behind, "writer" | "records" | "row" | "lag"> {
   readonly nowMs: number;
 }
 
-/** Sets the lag of a group in one partition, and adds it to the group's row. If the group is behind, adds it to `behind` too. */
-function compare(committed: GroupOffset, { replica, writer, records, row, lag, nowMs }: Compared, behind: Behind[]): void {
+/**
+ * Sets the lag of a group in one partition, and adds it to the group's row. If the group is behind, adds it to `behind`
+ * too.
+ */
+function compare(
+  committed: GroupOffset,
+  { replica, writer, records, row, lag, nowMs }: Compared,
+  behind: Behind[],
+): void {
   const { group } = row;
   const aborted = abortedOffsets(replica);
   const next = offset(aborted.nextGap(Math.max(committed.offset ?? 0, earliestOffset(replica))));
@@ -242,7 +266,9 @@ function addAge({ row, lag, next, movedMs, formerMs, acceptedMs = formerMs }: Be
 }
 
 /** Returns all reports, and those of topics that a consumer of the group reads. */
-function* reportsOf(rows: Measurement["rows"]): Sliced<{ readonly groups: readonly GroupReport[]; readonly read: ReadonlySet<GroupReport> }> {
+function* reportsOf(
+  rows: Measurement["rows"],
+): Sliced<{ readonly groups: readonly GroupReport[]; readonly read: ReadonlySet<GroupReport> }> {
   const groups: GroupReport[] = [];
   const read = new Set<GroupReport>();
   for (const ofTopic of rows.values()) {

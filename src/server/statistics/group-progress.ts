@@ -18,7 +18,10 @@ export interface GroupProgress {
   /** Undefined while it is unknown in one of the partitions. */
   readonly lagMs: number | undefined;
   readonly recordsPerSecond: number;
-  /** The partition in which the group has made no progress for the longest time. Partitions with an owner come first, because they have a stuck consumer. */
+  /**
+   * The partition in which the group has made no progress for the longest time. Partitions with an owner come first,
+   * because they have a stuck consumer.
+   */
   readonly stalled: StalledAt | undefined;
 }
 
@@ -47,11 +50,15 @@ export function ownerOf(
 }
 
 /** Whether records wait in a partition without an owner, for example in a topic that the group no longer reads. */
-export const isUnread = (group: GroupState, { topic, stalledPartition: partition }: GroupReport, snapshot: Pick<Snapshot, "topics">): boolean =>
-  partition !== undefined && ownerOf(group, { topic, partition }, snapshot) === undefined;
+export const isUnread = (
+  group: GroupState,
+  { topic, stalledPartition: partition }: GroupReport,
+  snapshot: Pick<Snapshot, "topics">,
+): boolean => partition !== undefined && ownerOf(group, { topic, partition }, snapshot) === undefined;
 
 /** Returns the partition in which the group has made no progress for the longest time. */
-export const longestStalled = (reports: readonly GroupReport[]): StalledAt | undefined => reports.reduce<StalledAt | undefined>(longerStalled, undefined);
+export const longestStalled = (reports: readonly GroupReport[]): StalledAt | undefined =>
+  reports.reduce<StalledAt | undefined>(longerStalled, undefined);
 
 function combine(group: GroupState, snapshot: Pick<Snapshot, "topics">, topic?: string): GroupProgress {
   const reports = topic === undefined ? group.reports : group.reports.filter((report) => report.topic === topic);
@@ -59,18 +66,27 @@ function combine(group: GroupState, snapshot: Pick<Snapshot, "topics">, topic?: 
   // A leader that does not report may be the only one that knows the group's offsets in a topic.
   const read = topic === undefined ? [...topics, ...group.info.topics] : [topic];
   const isSummedUp = topic !== undefined && group.reports.some((report) => report.topic === OTHER_TOPICS);
-  const isKnown = !isSummedUp && group.info.kafka?.isComplete !== false && read.every((name) => snapshot.topics.get(name)?.isReported !== false);
+  const isKnown =
+    !isSummedUp &&
+    group.info.kafka?.isComplete !== false &&
+    read.every((name) => snapshot.topics.get(name)?.isReported !== false);
   return {
     group,
     topics,
     lagRecords: isKnown ? reports.reduce((sum, { lagRecords }) => sum + lagRecords, 0) : undefined,
-    lagMs: isKnown && reports.every(({ lagMs }) => lagMs !== undefined) ? reports.reduce((max, { lagMs = 0 }) => Math.max(max, lagMs), 0) : undefined,
+    lagMs:
+      isKnown && reports.every(({ lagMs }) => lagMs !== undefined)
+        ? reports.reduce((max, { lagMs = 0 }) => Math.max(max, lagMs), 0)
+        : undefined,
     recordsPerSecond: reports.reduce((sum, { recordsPerSecond }) => sum + recordsPerSecond, 0),
     stalled: longestStalled(reports.filter((report) => !isUnread(group, report, snapshot))) ?? longestStalled(reports),
   };
 }
 
-function longerStalled(stalled: StalledAt | undefined, { topic, stalledPartition, stalledOffset, stalledSinceMs }: GroupReport): StalledAt | undefined {
+function longerStalled(
+  stalled: StalledAt | undefined,
+  { topic, stalledPartition, stalledOffset, stalledSinceMs }: GroupReport,
+): StalledAt | undefined {
   if (stalledPartition === undefined || (stalled !== undefined && stalled.sinceMs <= stalledSinceMs)) return stalled;
   return { topic, partition: stalledPartition, offset: stalledOffset, sinceMs: stalledSinceMs };
 }

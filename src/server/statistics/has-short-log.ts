@@ -8,8 +8,15 @@ const LACKING_BYTES_MIN = 64 * MIB;
 /** The leader balancer asks for each partition. */
 const means = new WeakMap<TopicState, ReadonlyMap<NodeId, number>>();
 
-/** Whether the preferred broker's replicas of a topic have less than half the size of the leader's, on average. Followers report no single partitions. */
-export function hasShortLog(snapshot: Snapshot | undefined, topic: string, { leader, preferred }: Record<"leader" | "preferred", NodeId>): boolean {
+/**
+ * Whether the preferred broker's replicas of a topic have less than half the size of the leader's, on average.
+ * Followers report no single partitions.
+ */
+export function hasShortLog(
+  snapshot: Snapshot | undefined,
+  topic: string,
+  { leader, preferred }: Record<"leader" | "preferred", NodeId>,
+): boolean {
   const state = snapshot?.topics.get(topic);
   if (snapshot === undefined || state?.tier === undefined) return false;
   const sizes = means.get(state) ?? meanSizes(snapshot, state);
@@ -19,6 +26,12 @@ export function hasShortLog(snapshot: Snapshot | undefined, topic: string, { lea
 }
 
 function meanSizes({ brokers }: Snapshot, { topic: { name, assignments } }: TopicState): Map<NodeId, number> {
-  const countOn = (broker: NodeId): number => assignments.filter(({ replicas }) => replicas.some(({ nodeId }) => nodeId === broker)).length || 1;
-  return new Map(brokers.map(({ info, report }) => [info.nodeId, (report?.topics.find(({ topic }) => topic === name)?.logBytes ?? 0) / countOn(info.nodeId)]));
+  const countOn = (broker: NodeId): number =>
+    assignments.filter(({ replicas }) => replicas.some(({ nodeId }) => nodeId === broker)).length || 1;
+  return new Map(
+    brokers.map(({ info, report }) => [
+      info.nodeId,
+      (report?.topics.find(({ topic }) => topic === name)?.logBytes ?? 0) / countOn(info.nodeId),
+    ]),
+  );
 }

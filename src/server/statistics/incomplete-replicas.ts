@@ -3,7 +3,10 @@ import type { Clock } from "../../base/ports.js";
 import type { ClusterView, PartitionInfo } from "../../core/cluster/view.js";
 import type { Replica } from "../../core/replica/replica-ports.js";
 
-/** The time in which a follower must reach the commit index of its leader. Under load, followers always lack the newest entries for a moment. */
+/**
+ * The time in which a follower must reach the commit index of its leader. Under load, followers always lack the newest
+ * entries for a moment.
+ */
 const REACH_MS = 1_000;
 
 interface Goal {
@@ -31,7 +34,11 @@ export class IncompleteReplicas {
     for (const { replicaId, nodeId } of replicas) {
       if (replicaId === leader.replicaId || !this.#view.isAlive(nodeId)) continue;
       const progress = leader.progressOf(replicaId);
-      const isComplete = progress?.votes === true && !progress.takesSnapshot && progress.match !== undefined && progress.match >= (goal ?? 0);
+      const isComplete =
+        progress?.votes === true &&
+        !progress.takesSnapshot &&
+        progress.match !== undefined &&
+        progress.match >= (goal ?? 0);
       if (!isComplete) incomplete.push(nodeId);
     }
     return incomplete;

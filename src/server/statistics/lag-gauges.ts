@@ -24,7 +24,8 @@ export function addLagGauges(addGauge: AddGauge, measured: () => Lags | undefine
   });
   addGauge("lag_seconds", (each) => {
     const sorted = lags().toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
-    for (const { group, topic, partition, lagMs } of sorted) if (lagMs !== undefined) each(lagMs / 1_000, { group, topic, partition });
+    for (const { group, topic, partition, lagMs } of sorted)
+      if (lagMs !== undefined) each(lagMs / 1_000, { group, topic, partition });
   });
   addGauge("stalled_seconds", (each) => {
     const nowMs = clock.wallMs();
@@ -33,7 +34,8 @@ export function addLagGauges(addGauge: AddGauge, measured: () => Lags | undefine
       ...{ group, topic },
       seconds: stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000,
     }));
-    for (const { group, topic, seconds } of stalled.sort((a, b) => b.seconds - a.seconds)) each(seconds, { group, topic, partition: "" });
+    for (const { group, topic, seconds } of stalled.sort((a, b) => b.seconds - a.seconds))
+      each(seconds, { group, topic, partition: "" });
   });
 }
 
@@ -41,5 +43,7 @@ export function addLagGauges(addGauge: AddGauge, measured: () => Lags | undefine
 function lagsOf(lags: Lags | undefined): readonly Lag[] {
   if (lags === undefined) return [];
   const { groups, partitions } = lags;
-  return partitions.length > 0 ? partitions.map((lag) => ({ ...lag, partition: String(lag.partition) })) : groups.map((lag) => ({ ...lag, partition: "" }));
+  return partitions.length > 0
+    ? partitions.map((lag) => ({ ...lag, partition: String(lag.partition) }))
+    : groups.map((lag) => ({ ...lag, partition: "" }));
 }

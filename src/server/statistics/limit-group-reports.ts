@@ -10,16 +10,21 @@ const NAME_BYTES = 252;
 const NUMBERS_BYTES = 60;
 
 assert(
-  REPORTS_MAX * (2 * NAME_BYTES + NUMBERS_BYTES) + limits.groups * (NAME_BYTES + NUMBERS_BYTES) < limits.peerMessageBytes,
+  REPORTS_MAX * (2 * NAME_BYTES + NUMBERS_BYTES) + limits.groups * (NAME_BYTES + NUMBERS_BYTES) <
+    limits.peerMessageBytes,
   "the reports on consumer groups fit into a message between brokers",
 );
 
 /**
- * Keeps the most urgent reports, and sums up the others for each group. The lag of every group in all its topics therefore stays exact.
+ * Keeps the most urgent reports, and sums up the others for each group. The lag of every group in all its topics
+ * therefore stays exact.
  *
  * @param read the reports on topics that a consumer of the group reads
  */
-export function* limitGroupReports(reports: readonly GroupReport[], read: ReadonlySet<GroupReport>): Sliced<readonly GroupReport[]> {
+export function* limitGroupReports(
+  reports: readonly GroupReport[],
+  read: ReadonlySet<GroupReport>,
+): Sliced<readonly GroupReport[]> {
   if (reports.length <= REPORTS_MAX) return reports;
   const byUrgency: [GroupReport[], GroupReport[], GroupReport[], GroupReport[]] = [[], [], [], []];
   for (const report of reports) {

@@ -1,6 +1,8 @@
 import type { Offset } from "../../base/ids.js";
 
-/** If the last measurement is not older than this, a record that arrived later needs no read: its time is interpolated. */
+/**
+ * If the last measurement is not older than this, a record that arrived later needs no read: its time is interpolated.
+ */
 const INTERPOLATED_MS_MAX = 2_000;
 
 interface KnownTime {
@@ -8,7 +10,10 @@ interface KnownTime {
   readonly acceptedMs: number;
 }
 
-/** Remembers when the leader accepted the next records of the consumer groups in one partition, so that each of them is read at most once. */
+/**
+ * Remembers when the leader accepted the next records of the consumer groups in one partition, so that each of them is
+ * read at most once.
+ */
 export class NextRecords {
   readonly #times = new Map<string, KnownTime>();
   /** When groups without a committed offset were first seen, in milliseconds since 1970. */
@@ -17,7 +22,11 @@ export class NextRecords {
   #end = 0;
 
   /** Returns the time of the record at `offset`, if it is known without a read. `end` is the readable offset. */
-  timeOf(group: string, offset: Offset, { end, nowMs }: { readonly end: Offset; readonly nowMs: number }): number | undefined {
+  timeOf(
+    group: string,
+    offset: Offset,
+    { end, nowMs }: { readonly end: Offset; readonly nowMs: number },
+  ): number | undefined {
     const known = this.#times.get(group);
     if (known?.offset === offset) return known.acceptedMs;
     const elapsedMs = nowMs - this.#measuredMs;
@@ -53,6 +62,7 @@ export class NextRecords {
   measured(end: Offset, nowMs: number, exists: (group: string) => boolean): void {
     this.#end = end;
     this.#measuredMs = nowMs;
-    for (const known of [this.#times, this.#begun]) for (const group of known.keys()) if (!exists(group)) known.delete(group);
+    for (const known of [this.#times, this.#begun])
+      for (const group of known.keys()) if (!exists(group)) known.delete(group);
   }
 }

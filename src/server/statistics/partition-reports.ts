@@ -18,7 +18,10 @@ interface Answer {
 const FRESH_MS = 1_000;
 const ANSWERS_MAX = 100;
 
-/** Requests reports on single partitions from their leaders. Requests for the same partitions within a second share the answer. */
+/**
+ * Requests reports on single partitions from their leaders. Requests for the same partitions within a second share the
+ * answer.
+ */
 export class PartitionReports {
   readonly #options: PartitionReportsOptions;
   /** The newest answer is the last one. */
@@ -46,7 +49,8 @@ export class PartitionReports {
   async #collect(query: PartitionsQuery): Promise<ReadonlyMap<number, PartitionReport>> {
     const { view, ask } = this.#options;
     const leaders = new Set<NodeId>();
-    for (const { replicaSetId } of view.topic(query.topic)?.assignments.slice(query.first, query.first + query.count) ?? []) {
+    for (const { replicaSetId } of view.topic(query.topic)?.assignments.slice(query.first, query.first + query.count) ??
+      []) {
       const leader = view.leader(replicaSetId);
       if (leader !== undefined) leaders.add(leader.nodeId);
     }

@@ -108,7 +108,8 @@ export class Placements {
     }
     placement.degraded += 1;
     // After a recovery, the leader acknowledges alone until enough brokers have taken the places of the lost ones.
-    const isAlone = alive < placement.topic.writeQuorum && replicas.some(({ nodeId }) => isLost(this.#view.broker(nodeId)));
+    const isAlone =
+      alive < placement.topic.writeQuorum && replicas.some(({ nodeId }) => isLost(this.#view.broker(nodeId)));
     const writeQuorum = isAlone ? 1 : placement.topic.writeQuorum;
     if (leader !== undefined && alive < writeQuorum) placement.blocked += 1;
     const isStopped = leader === undefined || alive < writeQuorum;

@@ -21,8 +21,9 @@ interface Sample {
 /**
  * Counts what happens in a queue group while this broker leads its partitions.
  *
- * The replicated totals belong to partitions. Their sum on a broker would jump whenever a leader moves, and Prometheus would take each jump for finished jobs
- * or a restart. These counters add only what a total has grown by during a leadership. They miss what happens between the last update and its end.
+ * The replicated totals belong to partitions. Their sum on a broker would jump whenever a leader moves, and Prometheus
+ * would take each jump for finished jobs or a restart. These counters add only what a total has grown by during a
+ * leadership. They miss what happens between the last update and its end.
  */
 export class QueueCounters {
   #totals = noTotals();

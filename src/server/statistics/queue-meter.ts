@@ -6,7 +6,10 @@ import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
 import { type Leadership, QueueCounters } from "./queue-counters.js";
 
-/** A report waits this long for the numbers of jobs, because counting may read from the disk. Then it uses the last ones. */
+/**
+ * A report waits this long for the numbers of jobs, because counting may read from the disk. Then it uses the last
+ * ones.
+ */
 const WAIT_MS_MAX = 300;
 /** Older numbers of jobs count as unknown. */
 const AGE_MS_MAX = 30_000;
@@ -73,12 +76,26 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     const led = [...queue.dispatchers.values()].filter(({ partition }) => partition.isLed);
     counters.update(led, nowMs);
     const last = this.#jobs.get(queue);
-    const isValid = last !== undefined && nowMs - last.atMs < AGE_MS_MAX && last.report.partitions.every((partition) => queue.dispatchers.has(partition));
+    const isValid =
+      last !== undefined &&
+      nowMs - last.atMs < AGE_MS_MAX &&
+      last.report.partitions.every((partition) => queue.dispatchers.has(partition));
     const jobs = isValid ? last.report : undefined;
-    const { waiting = 0, delayed = 0, running = 0, retrying = 0, oldestWaitingMs = 0, heldKeys = 0, fullPartitions = 0 } = jobs ?? {};
+    const {
+      waiting = 0,
+      delayed = 0,
+      running = 0,
+      retrying = 0,
+      oldestWaitingMs = 0,
+      heldKeys = 0,
+      fullPartitions = 0,
+    } = jobs ?? {};
     // The unwritten dead letters of an AMQP queue are only on their way to its exchange.
     const dead = (jobs?.dead ?? 0) - (queue.info.amqp === undefined ? 0 : (jobs?.unwrittenDeadLetters ?? 0));
-    const unusedSinceMs = led.reduce((first, { state }) => Math.min(first, state.unusedSinceMs || first), Number.POSITIVE_INFINITY);
+    const unusedSinceMs = led.reduce(
+      (first, { state }) => Math.min(first, state.unusedSinceMs || first),
+      Number.POSITIVE_INFINITY,
+    );
     // A worker that uses Take has no connection. It shows only while it holds jobs or waits for some.
     const workers = Math.max(queue.takers.length, jobs?.workers.length ?? 0, Number(queue.hasDemand));
     const report: QueueGroupReport = {
@@ -93,7 +110,10 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
       heldKeys,
       fullPartitions,
       // An AMQP channel that only gets single messages, or has cancelled its consumer, does not count as a consumer.
-      workers: queue.info.amqp === undefined ? workers : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
+      workers:
+        queue.info.amqp === undefined
+          ? workers
+          : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
       ...counters.recent(nowMs),
       ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),
     };

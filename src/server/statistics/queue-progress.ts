@@ -2,7 +2,8 @@ import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { QueueGroupReport } from "../../core/links/broker-report.js";
 
 /** A queue group in all partitions whose leaders have reported. */
-export interface QueueProgress extends Omit<QueueGroupReport, "id" | "partitions" | "donePerSecond" | "failedPerSecond"> {
+export interface QueueProgress
+  extends Omit<QueueGroupReport, "id" | "partitions" | "donePerSecond" | "failedPerSecond"> {
   readonly info: QueueGroupInfo;
   /** The jobs of these partitions are missing from all numbers. */
   readonly unreportedPartitions: number;
@@ -14,7 +15,11 @@ export interface QueueProgress extends Omit<QueueGroupReport, "id" | "partitions
 type Quantity = Exclude<keyof QueueGroupReport, "deadLetterAgeMs" | "unusedSinceMs">;
 
 /** @param partitions the number of partitions of the group's topic */
-export function queueProgressOf(info: QueueGroupInfo, partitions: number, reports: readonly QueueGroupReport[]): QueueProgress {
+export function queueProgressOf(
+  info: QueueGroupInfo,
+  partitions: number,
+  reports: readonly QueueGroupReport[],
+): QueueProgress {
   const sum = (name: Quantity): number => reports.reduce((total, report) => total + report[name], 0);
   const most = (name: Quantity): number => reports.reduce((highest, report) => Math.max(highest, report[name]), 0);
   const unreportedPartitions = Math.max(0, partitions - sum("partitions"));

@@ -1,4 +1,7 @@
-/** The upper bound of the first bucket in seconds, and the ratio between the bounds of adjacent buckets. The last bucket ends at about 30 minutes. */
+/**
+ * The upper bound of the first bucket in seconds, and the ratio between the bounds of adjacent buckets. The last bucket
+ * ends at about 30 minutes.
+ */
 const FIRST_SECONDS = 0.00001;
 const RATIO = 1.1;
 const BUCKETS = 200;
@@ -10,7 +13,8 @@ export class RecentDurations {
   #total = 0;
 
   record(seconds: number): void {
-    const bucket = seconds <= FIRST_SECONDS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log(seconds / FIRST_SECONDS) / LOG_RATIO));
+    const bucket =
+      seconds <= FIRST_SECONDS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log(seconds / FIRST_SECONDS) / LOG_RATIO));
     this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
     this.#total += 1;
   }

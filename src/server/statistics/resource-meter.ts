@@ -70,12 +70,17 @@ export class ResourceMeter {
     this.update();
     const { sizeBytes, freeBytes } = disk.measured;
     const atMs = clock.monotonicMs();
-    // Network file systems without a limit claim a size such as 8 EiB. Other brokers and clients refuse a whole message that contains such a number.
+    // Network file systems without a limit claim a size such as 8 EiB. Other brokers and clients refuse a whole message
+    // that contains such a number.
     const isKnown = Number.isSafeInteger(freeBytes) && Number.isSafeInteger(sizeBytes);
     if (isKnown) this.#trend.add(freeBytes, atMs);
     const [a, b] = [this.#earlier, this.#later];
     return {
-      ...(isKnown && { diskBytes: sizeBytes, diskFreeBytes: freeBytes, diskFullInMs: this.#trend.fullInMs({ freeBytes, reserveBytes, atMs }) }),
+      ...(isKnown && {
+        diskBytes: sizeBytes,
+        diskFreeBytes: freeBytes,
+        diskFullInMs: this.#trend.fullInMs({ freeBytes, reserveBytes, atMs }),
+      }),
       memoryBytes: usage?.memoryBytes() ?? 0,
       cpu: (a.cpu + b.cpu) / 2,
       eventLoopDelayMs: Math.max(a.eventLoopDelayMs, b.eventLoopDelayMs),

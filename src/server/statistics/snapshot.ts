@@ -1,11 +1,22 @@
 import type { NodeId } from "../../base/ids.js";
-import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import {
+  COORDINATOR_TOPIC,
+  isInternalTopic,
+  KAFKA_GROUPS_TOPIC,
+  MQTT_TOPIC,
+} from "../../base/topics/coordinator-topic.js";
 import { sumTiers, type TierSizes } from "../../base/topics/tier-sums.js";
 import type { Sliced } from "../../core/broker/groups/sliced.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { BrokerReport, GroupReport, QueueGroupReport, TopicReport, Traffic } from "../../core/links/broker-report.js";
+import type {
+  BrokerReport,
+  GroupReport,
+  QueueGroupReport,
+  TopicReport,
+  Traffic,
+} from "../../core/links/broker-report.js";
 import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
 import { progressOf } from "./group-progress.js";
 import type { Placement } from "./placements.js";
@@ -18,7 +29,10 @@ export interface BrokerState {
   readonly isAlive: boolean;
   /** Undefined if the broker did not report, for example because it is down, silent, or runs an older release. */
   readonly report: BrokerReport | undefined;
-  /** The time since which the broker is connected, but does not answer, in milliseconds since 1970. Undefined if it answers. */
+  /**
+   * The time since which the broker is connected, but does not answer, in milliseconds since 1970. Undefined if it
+   * answers.
+   */
   readonly silentSinceMs: number | undefined;
   readonly traffic: Traffic | undefined;
 }
@@ -85,8 +99,18 @@ export interface SnapshotParts {
 }
 
 /** Combines the reports of the brokers. */
-export function* combine({ measuredMs, self, controller, brokers, placements, groups, queues }: SnapshotParts): Sliced<Snapshot> {
-  const states = brokers.map((broker): BrokerState => ({ ...broker, traffic: broker.report && sum(broker.report.topics) }));
+export function* combine({
+  measuredMs,
+  self,
+  controller,
+  brokers,
+  placements,
+  groups,
+  queues,
+}: SnapshotParts): Sliced<Snapshot> {
+  const states = brokers.map(
+    (broker): BrokerState => ({ ...broker, traffic: broker.report && sum(broker.report.topics) }),
+  );
   const reported = new Set(states.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
   const reports = new Map<string, TopicReport[]>();
   for (const { report } of states) {
@@ -114,7 +138,8 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
   const own = groups.map((info): GroupState => ({ info, reports: progress.get(info.name) ?? [] }));
   for (const state of withKafkaGroups(own, states, placements)) {
     groupStates.set(groupKeyOf(state.info), state);
-    // Computed here, where other work can run in between, because the problems and lists need the progress of all groups at once.
+    // Computed here, where other work can run in between, because the problems and lists need the progress of all
+    // groups at once.
     progressOf(state, { topics });
     yield;
   }
@@ -129,18 +154,30 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     mqttCoordinators: placements.get(MQTT_TOPIC),
     groups: groupStates,
     queues: yield* combineQueues(queues, states, placements),
-    traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
+    traffic: [...leaders].every((leader) => reported.has(leader))
+      ? sum(states.flatMap(({ traffic }) => traffic ?? []))
+      : undefined,
   };
 }
 
-function withKafkaGroups(own: readonly GroupState[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): readonly GroupState[] {
+function withKafkaGroups(
+  own: readonly GroupState[],
+  brokers: readonly BrokerState[],
+  placements: SnapshotParts["placements"],
+): readonly GroupState[] {
   const reports = brokers.flatMap(({ report }) => report?.kafkaGroups ?? []);
   if (reports.length === 0) return own;
-  const others = reports.map((report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }));
+  const others = reports.map(
+    (report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }),
+  );
   return [...own, ...others].sort((a, b) => (groupKeyOf(a.info) < groupKeyOf(b.info) ? -1 : 1));
 }
 
-function* combineQueues(queues: readonly QueueGroupInfo[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): Sliced<QueueProgress[]> {
+function* combineQueues(
+  queues: readonly QueueGroupInfo[],
+  brokers: readonly BrokerState[],
+  placements: SnapshotParts["placements"],
+): Sliced<QueueProgress[]> {
   const reports = new Map<number, QueueGroupReport[]>();
   for (const { report } of brokers) {
     for (const queue of report?.queues ?? []) {
@@ -151,7 +188,8 @@ function* combineQueues(queues: readonly QueueGroupInfo[], brokers: readonly Bro
   const all: QueueProgress[] = [];
   for (const info of queues) {
     const placement = placements.get(info.topic);
-    if (placement !== undefined) all.push(queueProgressOf(info, placement.topic.partitions, reports.get(info.id) ?? []));
+    if (placement !== undefined)
+      all.push(queueProgressOf(info, placement.topic.partitions, reports.get(info.id) ?? []));
     yield;
   }
   return all;
@@ -159,7 +197,8 @@ function* combineQueues(queues: readonly QueueGroupInfo[], brokers: readonly Bro
 
 function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
   const { topic, leaderless, degraded, leaders, holders } = placement;
-  const total = (key: "leaders" | "ledBytes" | "logBytes" | "incomplete"): number => reports.reduce((all, report) => all + report[key], 0);
+  const total = (key: "leaders" | "ledBytes" | "logBytes" | "incomplete"): number =>
+    reports.reduce((all, report) => all + report[key], 0);
   const led = total("leaders");
   // While a leadership moves, neither the former nor the new leader may have reported the partition.
   const isTrafficKnown = led + leaderless >= topic.partitions && [...leaders].every((nodeId) => reported.has(nodeId));

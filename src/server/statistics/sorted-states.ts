@@ -8,7 +8,8 @@ export type GroupOrder = "name" | "lagTime" | "lagRecords";
 export type QueueOrder = "name" | "oldestWaiting" | "waiting" | "dead";
 
 const trafficOf = ({ traffic }: TopicState): number => (traffic === undefined ? 0 : bytesOfTraffic(traffic));
-const troubleOf = ({ leaderless, blocked, underReplicated }: TopicState): number => 1e6 * (leaderless + blocked) + underReplicated;
+const troubleOf = ({ leaderless, blocked, underReplicated }: TopicState): number =>
+  1e6 * (leaderless + blocked) + underReplicated;
 
 const topicOrders: Readonly<Record<Exclude<TopicOrder, "name">, (a: TopicState, b: TopicState) => number>> = {
   traffic: (a, b) => trafficOf(b) - trafficOf(a),
@@ -32,7 +33,10 @@ function descending(a = Number.MAX_VALUE, b = Number.MAX_VALUE): number {
   return b - a;
 }
 
-/** The topics and groups of one snapshot in all requested orders. Each order is computed once and shared by all requests. */
+/**
+ * The topics and groups of one snapshot in all requested orders. Each order is computed once and shared by all
+ * requests.
+ */
 export class SortedStates {
   readonly #snapshot: Snapshot;
   readonly #topics = new Map<TopicOrder, readonly TopicState[]>();
@@ -73,7 +77,9 @@ export class SortedStates {
 
   /** Returns the groups that have offsets in a topic, with their progress in this topic alone. */
   groupsOf(topic: string, order: GroupOrder): readonly GroupProgress[] {
-    const readers = [...this.#snapshot.groups.values()].filter(({ reports }) => reports.some((report) => report.topic === topic));
+    const readers = [...this.#snapshot.groups.values()].filter(({ reports }) =>
+      reports.some((report) => report.topic === topic),
+    );
     const progress = readers.map((group) => progressOf(group, this.#snapshot, topic));
     return order === "name" ? progress : progress.sort(groupOrders[order]);
   }

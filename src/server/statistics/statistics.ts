@@ -43,7 +43,11 @@ export class Statistics {
   async cluster(): Promise<ClusterStatistics> {
     const snapshot = await this.#collector.snapshot();
     if (this.#last?.snapshot !== snapshot)
-      this.#last = { snapshot, sorted: new SortedStates(snapshot), problems: this.#problems.problemsIn(snapshot, this.#protocolProblems?.()) };
+      this.#last = {
+        snapshot,
+        sorted: new SortedStates(snapshot),
+        problems: this.#problems.problemsIn(snapshot, this.#protocolProblems?.()),
+      };
     return this.#last;
   }
 

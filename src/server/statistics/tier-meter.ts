@@ -25,15 +25,24 @@ export class TierMeter {
     this.#store = store;
   }
 
-  /** Undefined if tiering is off and the store has nothing. The sizes come from the replicated state, which a broker without a store has too. */
+  /**
+   * Undefined if tiering is off and the store has nothing. The sizes come from the replicated state, which a broker
+   * without a store has too.
+   */
   measure(replica: Replica, { name: topic, settings }: TopicInfo, partition: number): TierSizes | undefined {
     if (settings.tiered === undefined) return undefined;
     const { lagBytes = 0, lagMs = 0, failure, damaged = [] } = this.#store?.reportOf(replica) ?? {};
     if (failure !== undefined && failure.forMs >= (this.#failure?.forMs ?? 0)) this.#failure = failure;
-    for (const object of damaged.slice(0, DAMAGED_MAX - this.#damaged.length)) this.#damaged.push({ topic, partition, ...object });
+    for (const object of damaged.slice(0, DAMAGED_MAX - this.#damaged.length))
+      this.#damaged.push({ topic, partition, ...object });
     const parts = storedParts(replica);
     if (!settings.tiered && parts.length === 0) return undefined;
-    return { storedBytes: sumOf(parts, ({ bytes }) => bytes), objects: sumOf(parts, ({ objects }) => objects), lagBytes, lagMs };
+    return {
+      storedBytes: sumOf(parts, ({ bytes }) => bytes),
+      objects: sumOf(parts, ({ objects }) => objects),
+      lagBytes,
+      lagMs,
+    };
   }
 
   /** Covers the partitions that were measured. Null without a store. */
@@ -41,6 +50,12 @@ export class TierMeter {
     if (this.#store === undefined) return null;
     const { counts, uploadAfterMs } = this.#store;
     const { message = "", forMs = 0 } = this.#failure ?? {};
-    return { counts: counts(), uploadAfterMs, failure: message.slice(0, FAILURE_LENGTH_MAX), failingMs: forMs, damaged: this.#damaged };
+    return {
+      counts: counts(),
+      uploadAfterMs,
+      failure: message.slice(0, FAILURE_LENGTH_MAX),
+      failingMs: forMs,
+      damaged: this.#damaged,
+    };
   }
 }

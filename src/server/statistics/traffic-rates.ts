@@ -7,7 +7,10 @@ import { NO_TRAFFIC } from "./traffic.js";
 
 /** The time between two samples. A rate covers one to two of these intervals, which is the last ten seconds. */
 const SAMPLE_MS = 5_000;
-/** The shortest time over which a rate is calculated. Without this limit, the first batches of a partition would result in an enormous rate. */
+/**
+ * The shortest time over which a rate is calculated. Without this limit, the first batches of a partition would result
+ * in an enormous rate.
+ */
 const SPAN_MS_MIN = 1_000;
 
 interface Sample {
@@ -63,7 +66,11 @@ export class TrafficRates {
   }
 }
 
-/** Returns the totals as an object that does not change. Most partitions are idle, and their last copy is used again. */
+/**
+ * Returns the totals as an object that does not change. Most partitions are idle, and their last copy is used again.
+ */
 function copyOf({ recordsIn, bytesIn, recordsOut, bytesOut }: PartitionTraffic, last: Traffic | undefined): Traffic {
-  return last?.recordsIn === recordsIn && last.recordsOut === recordsOut ? last : { recordsIn, bytesIn, recordsOut, bytesOut };
+  return last?.recordsIn === recordsIn && last.recordsOut === recordsOut
+    ? last
+    : { recordsIn, bytesIn, recordsOut, bytesOut };
 }

@@ -7,7 +7,8 @@ export interface Fault {
   readonly writtenBytes?: number;
 }
 
-export const failure = (code: string, path: string): Error => Object.assign(new Error(`${code}: simulated, ${path}`), { code });
+export const failure = (code: string, path: string): Error =>
+  Object.assign(new Error(`${code}: simulated, ${path}`), { code });
 
 export interface DiskOptions {
   /** The unit that a power cut keeps or loses as a whole: 512 or 4096. */
@@ -187,7 +188,9 @@ export class DiskImage {
 
   /** Returns a disk with the same files. From here on, names change on each disk independently. */
   fork(): DiskImage {
-    return this.#with(this.#root.clone(memoized((entry, copy) => (entry instanceof Inode ? entry : entry.clone(copy)))));
+    return this.#with(
+      this.#root.clone(memoized((entry, copy) => (entry instanceof Inode ? entry : entry.clone(copy)))),
+    );
   }
 
   /** Returns an independent disk with the same contents and the same unsynced changes. */
@@ -245,7 +248,8 @@ export class DiskImage {
 
 const partsOf = (path: string): string[] => path.split("/").filter((part) => part !== "");
 
-const bytesIn = (folder: Folder): number => folder.entries().reduce((sum, entry) => sum + (entry instanceof Folder ? bytesIn(entry) : entry.length), 0);
+const bytesIn = (folder: Folder): number =>
+  folder.entries().reduce((sum, entry) => sum + (entry instanceof Folder ? bytesIn(entry) : entry.length), 0);
 
 /** Copies an entry once, even if it has one name on the platter and another in memory. */
 function memoized(make: (entry: Entry, copy: (entry: Entry) => Entry) => Entry): (entry: Entry) => Entry {

@@ -176,7 +176,8 @@ class FolderCrash {
       const shown = this.#shownAt.get(entry);
       const isRenamed = shown !== undefined && (shown.folder !== folder || shown.name !== name);
       const after = this.#afterOf(folder);
-      if (isRenamed && !this.#placed.has(entry) && after !== undefined && after.get(name) === undefined) this.#place(entry, folder, name);
+      if (isRenamed && !this.#placed.has(entry) && after !== undefined && after.get(name) === undefined)
+        this.#place(entry, folder, name);
       if (entry instanceof Folder) this.#placeRenamed(entry, seen);
     }
   }

@@ -118,7 +118,10 @@ export abstract class ImageFiles implements Files {
   }
 
   space(path: string): Promise<FileSystemSpace> {
-    return this.#promise("look", path, () => ({ sizeBytes: this.image.capacityBytes, freeBytes: this.image.freeBytes }));
+    return this.#promise("look", path, () => ({
+      sizeBytes: this.image.capacityBytes,
+      freeBytes: this.image.freeBytes,
+    }));
   }
 
   #promise<T>(operation: Operation, path: string, effect: () => T): Promise<T> {
@@ -126,7 +129,9 @@ export abstract class ImageFiles implements Files {
   }
 
   #settled<T>(call: Call<T>): Promise<T> {
-    return new Promise((resolve, reject) => this.carryOut(call, (error, value) => (error === null ? resolve(value as T) : reject(error))));
+    return new Promise((resolve, reject) =>
+      this.carryOut(call, (error, value) => (error === null ? resolve(value as T) : reject(error))),
+    );
   }
 }
 
@@ -145,7 +150,8 @@ class ImageFile implements OpenFile {
 
   write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
     const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
-    const writeSome = (upTo: number): number => this.#image.write(this.#inode, beginning(chunks, upTo), position, this.#path);
+    const writeSome = (upTo: number): number =>
+      this.#image.write(this.#inode, beginning(chunks, upTo), position, this.#path);
     const call: Call<number> = {
       operation: "write",
       path: this.#path,
@@ -200,7 +206,9 @@ class ImageFile implements OpenFile {
 
   #settled(operation: Operation, effect: () => void): Promise<void> {
     const call: Call<void> = { operation, path: this.#path, bytes: 0, effect };
-    return new Promise((resolve, reject) => this.#carryOut(call, (error) => (error === null ? resolve() : reject(error))));
+    return new Promise((resolve, reject) =>
+      this.#carryOut(call, (error) => (error === null ? resolve() : reject(error))),
+    );
   }
 }
 

@@ -109,7 +109,8 @@ export class Inode {
     const next = this.#layers[this.#layers.indexOf(layer) + 1];
     if (next === undefined) return [];
     const sectors = [...layer.former.keys()];
-    for (let sector = this.#sectorsIn(layer.base); sector * this.sectorBytes < next.base; sector++) sectors.push(sector);
+    for (let sector = this.#sectorsIn(layer.base); sector * this.sectorBytes < next.base; sector++)
+      sectors.push(sector);
     return sectors;
   }
 

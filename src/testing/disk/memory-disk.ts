@@ -9,7 +9,10 @@ import { type Call, type Done, ImageFiles } from "./image-files.js";
 
 const CAPACITY_BYTES = 1024 * MIB;
 
-/** The disk of a broker in a test cluster. It outlives the broker's processes. Unlike the disk of the simulation, it has no faults and takes no time. */
+/**
+ * The disk of a broker in a test cluster. It outlives the broker's processes. Unlike the disk of the simulation, it has
+ * no faults and takes no time.
+ */
 export class MemoryDisk {
   readonly #image = new DiskImage({ capacityBytes: CAPACITY_BYTES, sectorBytes: 4096 });
   readonly #databases = new Map<string, { readonly values: Map<string, Buffer>; openings: number }>();
@@ -71,7 +74,8 @@ class MemoryFiles extends ImageFiles {
 }
 
 function databaseOf(values: Map<string, Buffer>, files: MemoryFiles): Database {
-  const entries = (prefix: string): [string, Buffer][] => [...values].filter(([key]) => key.startsWith(prefix)).sort(([a], [b]) => (a < b ? -1 : 1));
+  const entries = (prefix: string): [string, Buffer][] =>
+    [...values].filter(([key]) => key.startsWith(prefix)).sort(([a], [b]) => (a < b ? -1 : 1));
   return {
     get: (key) => files.run(() => values.get(key)),
     batch: (changes) =>

@@ -18,7 +18,10 @@ export class PagedBytes {
       const within = at % PAGE_BYTES;
       const bytes = Math.min(into.length - done, PAGE_BYTES - within);
       const page = this.#pages[Math.floor(at / PAGE_BYTES)];
-      const copied = page === undefined || within >= page.length ? 0 : page.copy(into, done, within, Math.min(page.length, within + bytes));
+      const copied =
+        page === undefined || within >= page.length
+          ? 0
+          : page.copy(into, done, within, Math.min(page.length, within + bytes));
       if (copied < bytes) into.fill(0, done + copied, done + bytes);
       done += bytes;
     }
@@ -61,7 +64,11 @@ export class PagedBytes {
     const page = this.#pages[number];
     const isLargeEnough = page !== undefined && end <= page.length;
     if (isLargeEnough && this.#isOwn[number] === true) return page;
-    const bytes = isLargeEnough ? page.length : number > 0 ? PAGE_BYTES : Math.min(PAGE_BYTES, Math.max(FIRST_BYTES, 2 * end));
+    const bytes = isLargeEnough
+      ? page.length
+      : number > 0
+        ? PAGE_BYTES
+        : Math.min(PAGE_BYTES, Math.max(FIRST_BYTES, 2 * end));
     const own = Buffer.alloc(bytes);
     page?.copy(own);
     this.#pages[number] = own;

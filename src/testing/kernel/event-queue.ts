@@ -46,7 +46,8 @@ export interface EventOptions {
   readonly run: () => void;
 }
 
-const isBefore = (a: SimEvent, b: SimEvent): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence);
+const isBefore = (a: SimEvent, b: SimEvent): boolean =>
+  a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence);
 
 /** Events in the order of their times; events of the same time in the order of their creation. A binary heap. */
 export class EventQueue {

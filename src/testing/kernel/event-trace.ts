@@ -72,7 +72,9 @@ export class EventTrace {
 
   /** The last lines, oldest first. */
   lines(): string[] {
-    return (this.#lines?.items() ?? []).map(({ atMs, actor, text }) => `${atMs.toFixed(3).padStart(12)} ${actor.padEnd(10)} ${text}`);
+    return (this.#lines?.items() ?? []).map(
+      ({ atMs, actor, text }) => `${atMs.toFixed(3).padStart(12)} ${actor.padEnd(10)} ${text}`,
+    );
   }
 
   /** The hash of a name that occurs often, such as a path or an actor. */

@@ -79,7 +79,10 @@ export abstract class ClientCall extends EventEmitter implements StreamEnd {
     this.#endpoint = endpoint;
     this.#stream = endpoint.openStream(this);
     const timeoutMs = Math.max(0, Math.ceil(this.#deadline - this.channel.process.clock.wallMs()));
-    endpoint.send({ kind: "headers", stream: this.#stream, path: this.path, metadata: this.#metadata, timeoutMs }, HEADERS_BYTES);
+    endpoint.send(
+      { kind: "headers", stream: this.#stream, path: this.path, metadata: this.#metadata, timeoutMs },
+      HEADERS_BYTES,
+    );
     this.outgoing.connect();
   }
 
@@ -139,7 +142,9 @@ export abstract class ClientCall extends EventEmitter implements StreamEnd {
     }
     const { sendBytesMax } = this.channel;
     if (bytes.length <= sendBytesMax) return bytes;
-    this.abort(statusOf(StatusCode.RESOURCE_EXHAUSTED, `Attempted to send message with a size larger than ${sendBytesMax}`));
+    this.abort(
+      statusOf(StatusCode.RESOURCE_EXHAUSTED, `Attempted to send message with a size larger than ${sendBytesMax}`),
+    );
     return undefined;
   }
 
@@ -154,12 +159,18 @@ export abstract class ClientCall extends EventEmitter implements StreamEnd {
   #receivedMessage(bytes: Buffer): boolean {
     const { receiveBytesMax } = this.channel;
     if (bytes.length <= receiveBytesMax) return this.receivedBytes(bytes);
-    this.abort(statusOf(StatusCode.RESOURCE_EXHAUSTED, `Received message larger than max (${bytes.length} vs ${receiveBytesMax})`));
+    this.abort(
+      statusOf(
+        StatusCode.RESOURCE_EXHAUSTED,
+        `Received message larger than max (${bytes.length} vs ${receiveBytesMax})`,
+      ),
+    );
     return true;
   }
 
   #transmit(bytes: Buffer): void {
-    if (!this.channel.intercept(this, bytes)) this.#endpoint?.send({ kind: "message", stream: this.#stream, bytes }, bytes.length + 1);
+    if (!this.channel.intercept(this, bytes))
+      this.#endpoint?.send({ kind: "message", stream: this.#stream, bytes }, bytes.length + 1);
     // An intercepted message does not count for the flow-control window.
     else nextTick(this.channel.process, () => this.outgoing.grow(bytes.length));
   }
@@ -170,7 +181,12 @@ export abstract class ClientCall extends EventEmitter implements StreamEnd {
     const timeoutMs = this.#deadline - clock.wallMs();
     const overdue = (): void => {
       const waited = this.#endpoint === undefined ? ",Waiting for LB pick" : "";
-      this.abort(statusOf(StatusCode.DEADLINE_EXCEEDED, `Deadline exceeded after ${(Math.max(0, timeoutMs) / 1_000).toFixed(3)}s${waited}`));
+      this.abort(
+        statusOf(
+          StatusCode.DEADLINE_EXCEEDED,
+          `Deadline exceeded after ${(Math.max(0, timeoutMs) / 1_000).toFixed(3)}s${waited}`,
+        ),
+      );
     };
     if (timeoutMs <= 0) nextTick(this.channel.process, overdue);
     else this.#timer = clock.after(timeoutMs, overdue);
@@ -227,7 +243,8 @@ export class UnaryClientCall<Request, Response> extends ClientCall {
 
   protected override finished(status: StatusObject): void {
     if (status.code !== StatusCode.OK) this.#answered(errorOf(status));
-    else if (this.#response === undefined) this.#answered(errorOf({ ...status, code: StatusCode.UNIMPLEMENTED, details: "No message received" }));
+    else if (this.#response === undefined)
+      this.#answered(errorOf({ ...status, code: StatusCode.UNIMPLEMENTED, details: "No message received" }));
     else this.#answered(null, this.#response.message);
     this.emit("status", status);
   }

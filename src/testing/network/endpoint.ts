@@ -159,7 +159,12 @@ export class Endpoint implements PipeEnd {
    * something.
    */
   breakAfter(delayMs: number): void {
-    this.#context.world.after(delayMs, "connection breaks", () => this.process.deliver(() => this.#break("reset")), this.process.kernel);
+    this.#context.world.after(
+      delayMs,
+      "connection breaks",
+      () => this.process.deliver(() => this.#break("reset")),
+      this.process.kernel,
+    );
   }
 
   /**

@@ -1,7 +1,11 @@
 /** The statuses and errors of grpc-js. */
 import { Metadata, type ServiceError, status as StatusCode, type StatusObject } from "@grpc/grpc-js";
 
-export const statusOf = (code: StatusCode, details: string): StatusObject => ({ code, details, metadata: new Metadata() });
+export const statusOf = (code: StatusCode, details: string): StatusObject => ({
+  code,
+  details,
+  metadata: new Metadata(),
+});
 
 export const okStatus = (): StatusObject => statusOf(StatusCode.OK, "OK");
 

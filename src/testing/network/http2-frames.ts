@@ -2,7 +2,13 @@
 import type { Metadata, StatusObject } from "@grpc/grpc-js";
 
 export type Frame =
-  | { readonly kind: "headers"; readonly stream: number; readonly path: string; readonly metadata: Metadata; readonly timeoutMs: number }
+  | {
+      readonly kind: "headers";
+      readonly stream: number;
+      readonly path: string;
+      readonly metadata: Metadata;
+      readonly timeoutMs: number;
+    }
   | { readonly kind: "message"; readonly stream: number; readonly bytes: Buffer }
   | { readonly kind: "half-close"; readonly stream: number }
   | { readonly kind: "trailers"; readonly stream: number; readonly status: StatusObject }

@@ -127,7 +127,15 @@ export class Incoming {
   }
 
   #endIfEmpty(): void {
-    if (!this.#ending || this.#ended || this.#gone || this.#flowing !== true || this.#resuming || this.#queue.length > 0) return;
+    if (
+      !this.#ending ||
+      this.#ended ||
+      this.#gone ||
+      this.#flowing !== true ||
+      this.#resuming ||
+      this.#queue.length > 0
+    )
+      return;
     this.#ended = true;
     nextTick(this.#options.process, () => {
       if (!this.#gone) this.#options.emitEnd();

@@ -91,7 +91,12 @@ export class Link {
     const waiting = [...this.#stalled];
     this.#stalled.clear();
     for (const stalled of waiting) {
-      world.after(this.#context.draw({ min: 0, max: noticedMsMax }), "retransmission", () => stalled.resume(), stalled.actor);
+      world.after(
+        this.#context.draw({ min: 0, max: noticedMsMax }),
+        "retransmission",
+        () => stalled.resume(),
+        stalled.actor,
+      );
     }
   }
 

@@ -32,7 +32,10 @@ export class MessageFaults {
   rates: MessageRates = noMessageFaults;
   readonly #context: NetworkContext;
   /** By receiving process: the latest stream of each kind from each other process. */
-  readonly #streams = new Map<SimProcess, { readonly path: string; readonly from: SimProcess; readonly call: StreamServerCall }[]>();
+  readonly #streams = new Map<
+    SimProcess,
+    { readonly path: string; readonly from: SimProcess; readonly call: StreamServerCall }[]
+  >();
   #copiedBytes = 0;
 
   constructor(context: NetworkContext) {
@@ -110,5 +113,7 @@ function isWholeEnvelopes(bytes: Buffer): boolean {
   if (bytes.length === 0) return false;
   const { hello, leaderships, envelopes } = decodePeerMessage(bytes);
   if (hello !== undefined || leaderships !== undefined || envelopes.length === 0) return false;
-  return envelopes.every((envelope) => !("part" in envelope) || (envelope.partOffset === 0 && envelope.part.length === envelope.stateBytes));
+  return envelopes.every(
+    (envelope) => !("part" in envelope) || (envelope.partOffset === 0 && envelope.part.length === envelope.stateBytes),
+  );
 }

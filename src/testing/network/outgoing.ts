@@ -30,7 +30,13 @@ export class Outgoing {
   #gone = false;
 
   /** While `connected` is false, messages wait for `connect`. */
-  constructor(process: SimProcess, windowBytes: number, connected: boolean, transmit: (bytes: Buffer) => void, onDrain: () => void) {
+  constructor(
+    process: SimProcess,
+    windowBytes: number,
+    connected: boolean,
+    transmit: (bytes: Buffer) => void,
+    onDrain: () => void,
+  ) {
     this.#process = process;
     this.#window = windowBytes;
     this.#connected = connected;

@@ -53,7 +53,9 @@ export abstract class ServerCall extends EventEmitter implements StreamEnd {
     const { clock } = endpoint.process;
     this.#deadline = clock.wallMs() + frame.timeoutMs;
     if (frame.timeoutMs !== Number.POSITIVE_INFINITY) {
-      this.#timer = clock.after(frame.timeoutMs, () => this.finish(statusOf(StatusCode.DEADLINE_EXCEEDED, "Deadline exceeded")));
+      this.#timer = clock.after(frame.timeoutMs, () =>
+        this.finish(statusOf(StatusCode.DEADLINE_EXCEEDED, "Deadline exceeded")),
+      );
     }
     this.outgoing = new Outgoing(
       endpoint.process,
@@ -117,7 +119,12 @@ export abstract class ServerCall extends EventEmitter implements StreamEnd {
   protected deserialized(bytes: Buffer): { readonly message: unknown } | undefined {
     const { receiveBytesMax, method } = this.options;
     if (bytes.length > receiveBytesMax) {
-      this.finish(statusOf(StatusCode.RESOURCE_EXHAUSTED, `Received message larger than max (${bytes.length} vs ${receiveBytesMax})`));
+      this.finish(
+        statusOf(
+          StatusCode.RESOURCE_EXHAUSTED,
+          `Received message larger than max (${bytes.length} vs ${receiveBytesMax})`,
+        ),
+      );
       return undefined;
     }
     try {
@@ -140,7 +147,9 @@ export abstract class ServerCall extends EventEmitter implements StreamEnd {
     }
     const { sendBytesMax } = this.options;
     if (bytes.length <= sendBytesMax) return bytes;
-    this.finish(statusOf(StatusCode.RESOURCE_EXHAUSTED, `Sent message larger than max (${bytes.length + 5} vs. ${sendBytesMax})`));
+    this.finish(
+      statusOf(StatusCode.RESOURCE_EXHAUSTED, `Sent message larger than max (${bytes.length + 5} vs. ${sendBytesMax})`),
+    );
     return undefined;
   }
 
@@ -206,7 +215,10 @@ export class UnaryServerCall extends ServerCall {
 /** A server stream or a bidirectional one. */
 export class StreamServerCall extends ServerCall {
   request: unknown;
-  /** How many messages a paused call reads ahead, as in Node's streams; `src/server/listener/grpc/server-stream.ts` lowers it. */
+  /**
+   * How many messages a paused call reads ahead, as in Node's streams; `src/server/listener/grpc/server-stream.ts`
+   * lowers it.
+   */
   readonly _readableState: { highWaterMark: number };
   readonly #incoming: Incoming;
   #pendingStatus: StatusObject = okStatus();
@@ -244,7 +256,9 @@ export class StreamServerCall extends ServerCall {
   override received(frame: StreamFrame): boolean {
     switch (frame.kind) {
       case "message":
-        return this.options.method.requestStream ? this.#incoming.push(frame.bytes) : this.#receivedRequest(frame.bytes);
+        return this.options.method.requestStream
+          ? this.#incoming.push(frame.bytes)
+          : this.#receivedRequest(frame.bytes);
       case "half-close":
         this.#incoming.end();
         return true;

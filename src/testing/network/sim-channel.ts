@@ -57,8 +57,14 @@ export class SimChannel implements CallChannel, EndpointOwner {
     this.receiveBytesMax = options["grpc.max_receive_message_length"] ?? RECEIVE_BYTES_MAX;
     this.#address = address;
     this.#network = network;
-    this.#backoffMs = { min: options["grpc.initial_reconnect_backoff_ms"] ?? 1_000, max: options["grpc.max_reconnect_backoff_ms"] ?? 120_000 };
-    this.#keepalive = { afterMs: options["grpc.keepalive_time_ms"] ?? 0, timeoutMs: options["grpc.keepalive_timeout_ms"] ?? 20_000 };
+    this.#backoffMs = {
+      min: options["grpc.initial_reconnect_backoff_ms"] ?? 1_000,
+      max: options["grpc.max_reconnect_backoff_ms"] ?? 120_000,
+    };
+    this.#keepalive = {
+      afterMs: options["grpc.keepalive_time_ms"] ?? 0,
+      timeoutMs: options["grpc.keepalive_timeout_ms"] ?? 20_000,
+    };
   }
 
   makeUnaryRequest<Request, Response>(
@@ -197,7 +203,9 @@ export class SimChannel implements CallChannel, EndpointOwner {
     const backoffMs = Math.min(max, min * BACKOFF_FACTOR ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, 30);
     const jitterMs = backoffMs * BACKOFF_JITTER;
-    this.#backoff = this.process.clock.after(backoffMs + this.#network.random.between(-jitterMs, jitterMs), () => this.#connect());
+    this.#backoff = this.process.clock.after(backoffMs + this.#network.random.between(-jitterMs, jitterMs), () =>
+      this.#connect(),
+    );
   }
 
   #lost(): void {
@@ -225,7 +233,10 @@ export class SimChannel implements CallChannel, EndpointOwner {
         this.#watchers = this.#watchers.filter((watcher) => watcher !== changed);
         reject(unreachable(this.#address, "there was no connection in time"));
       };
-      const timer = deadline === Number.POSITIVE_INFINITY ? undefined : clock.after(Math.max(0, deadline - clock.wallMs()), overdue);
+      const timer =
+        deadline === Number.POSITIVE_INFINITY
+          ? undefined
+          : clock.after(Math.max(0, deadline - clock.wallMs()), overdue);
       this.#watchers.push(changed);
     });
   }

@@ -135,13 +135,15 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     const to = hostOf(address);
     const there = this.link(process.name, to);
     const back = this.link(to, process.name);
-    const answer = (result: Endpoint | string): void => back.carry(true, "connected", () => process.deliver(() => done(result)), process.kernel);
+    const answer = (result: Endpoint | string): void =>
+      back.carry(true, "connected", () => process.deliver(() => done(result)), process.kernel);
     const ask = (retryAfterMs: number): void =>
       there.carry(false, "connect", () => {
         const server = this.#listeners.get(address);
         if (server === undefined) {
           if (this.#hosts.get(to)?.isOn === true) answer(`connect ECONNREFUSED ${address}`);
-          else if (retryAfterMs <= SYN_RETRY_MS_MAX) this.#context.world.after(retryAfterMs, "connect again", () => ask(2 * retryAfterMs), process.kernel);
+          else if (retryAfterMs <= SYN_RETRY_MS_MAX)
+            this.#context.world.after(retryAfterMs, "connect again", () => ask(2 * retryAfterMs), process.kernel);
           else answer(`connect ETIMEDOUT ${address}`);
           return;
         }
@@ -180,7 +182,12 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
 
   #accept(client: SimProcess, owner: EndpointOwner, server: Acceptor, there: Link, back: Link): Endpoint {
     const clientSide = new Endpoint(client, this.#context, owner, this.#connectionsOf(client).endpoints);
-    const serverSide = new Endpoint(server.process, this.#context, server, this.#connectionsOf(server.process).endpoints);
+    const serverSide = new Endpoint(
+      server.process,
+      this.#context,
+      server,
+      this.#connectionsOf(server.process).endpoints,
+    );
     Endpoint.connect(this.#context, clientSide, serverSide, there, back);
     owner.onCreated?.(clientSide);
     server.accept(serverSide);
@@ -199,7 +206,8 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
       host.isOn = false;
       host.gone.push(...endpoints);
       // These clients get no answer and give up.
-      for (const answer of connecting) this.#context.world.after(SYN_RETRY_MS_MAX, "connect timeout", () => answer("connect ETIMEDOUT"));
+      for (const answer of connecting)
+        this.#context.world.after(SYN_RETRY_MS_MAX, "connect timeout", () => answer("connect ETIMEDOUT"));
     } else for (const answer of connecting) answer("read ECONNRESET");
     for (const endpoint of endpoints) endpoint.died(death);
   }
@@ -211,7 +219,8 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new QuireError(
         "INVALID_SETTING",
-        `cannot listen at ${address}: ${why}; stop the process that listens there, or choose another address (${setting})`,
+        `cannot listen at ${address}: ${why}; ` +
+          `stop the process that listens there, or choose another address (${setting})`,
         {
           details: { setting, address },
           cause,

@@ -28,9 +28,13 @@ export interface ServerNetwork {
 
 const RECEIVE_BYTES_MAX = 4 * 1024 * 1024;
 
-const bytesMax = (given: unknown, otherwise: number): number => (typeof given === "number" && given >= 0 ? given : otherwise);
+const bytesMax = (given: unknown, otherwise: number): number =>
+  typeof given === "number" && given >= 0 ? given : otherwise;
 
-/** A gRPC server like those of `src/wire/server/grpc-server.ts`: it rejects malformed requests before they reach a handler. */
+/**
+ * A gRPC server like those of `src/wire/server/grpc-server.ts`: it rejects malformed requests before they reach a
+ * handler.
+ */
 export class SimServer implements Acceptor, RpcServer {
   readonly process: SimProcess;
   readonly #network: ServerNetwork;
@@ -60,13 +64,21 @@ export class SimServer implements Acceptor, RpcServer {
     for (const [name, method] of Object.entries(service)) {
       const handler = implementation[name] ?? implementation[method.originalName ?? name];
       if (handler === undefined) continue;
-      if (method.requestStream && !method.responseStream) throw new Error(`${method.path}: the simulation does not support client streams with one response`);
+      if (method.requestStream && !method.responseStream)
+        throw new Error(`${method.path}: the simulation does not support client streams with one response`);
       if (this.#methods.has(method.path)) throw new Error(`Method handler for ${method.path} already provided.`);
-      this.#methods.set(method.path, { method: method as Method, handler: handler.bind(implementation) as unknown as Handler });
+      this.#methods.set(method.path, {
+        method: method as Method,
+        handler: handler.bind(implementation) as unknown as Handler,
+      });
     }
   }
 
-  bindAsync(address: string, _credentials: ServerCredentials, bound: (error: Error | null, port: number) => void): void {
+  bindAsync(
+    address: string,
+    _credentials: ServerCredentials,
+    bound: (error: Error | null, port: number) => void,
+  ): void {
     let port = 0;
     let error: Error | null = null;
     try {
@@ -123,7 +135,8 @@ export class SimServer implements Acceptor, RpcServer {
       receiveBytesMax: bytesMax(this.#options["grpc.max_receive_message_length"], RECEIVE_BYTES_MAX),
       ended: (call: ServerCall) => this.#network.callEnded(call),
     };
-    const call = method.requestStream || method.responseStream ? new StreamServerCall(options) : new UnaryServerCall(options);
+    const call =
+      method.requestStream || method.responseStream ? new StreamServerCall(options) : new UnaryServerCall(options);
     if (!call.isOver) this.#network.callStarted(call);
     return method.requestStream;
   }

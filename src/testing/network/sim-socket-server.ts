@@ -4,8 +4,16 @@ import type { SimProcess } from "../kernel/sim-process.js";
 import type { Acceptor, ServerNetwork } from "./sim-server.js";
 import { SimSocket, SOCKET_OWNER, type SocketNetwork } from "./sim-socket.js";
 
-/** The adapter of `ListenSockets` for the simulated network, which has no TLS. @throws Error if the address is not available */
-export function listenSimSockets(process: SimProcess, network: ServerNetwork & SocketNetwork, { address, accept }: ListenOptions): ListeningPort {
+/**
+ * The adapter of `ListenSockets` for the simulated network, which has no TLS.
+ *
+ * @throws Error if the address is not available
+ */
+export function listenSimSockets(
+  process: SimProcess,
+  network: ServerNetwork & SocketNetwork,
+  { address, accept }: ListenOptions,
+): ListeningPort {
   let accepted = 0;
   const server: Acceptor = {
     ...SOCKET_OWNER,

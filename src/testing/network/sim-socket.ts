@@ -39,14 +39,19 @@ export class SimSocket extends Duplex implements ByteSocket, StreamEnd {
   /** The socket emits `connect` or `error`. Writes wait until then. */
   static connect(process: SimProcess, network: SocketNetwork, address: string): SimSocket {
     const socket = new SimSocket(network);
-    network.connect(process, address, { ...SOCKET_OWNER, onCreated: (endpoint) => socket.#attach(endpoint) }, (result) => {
-      if (typeof result === "string") return void socket.destroy(socketError(result));
-      if (socket.destroyed) return result.cut("reset");
-      socket.#isConnected = true;
-      socket.emit("connect");
-      socket.#whenConnected?.();
-      socket.#deliver();
-    });
+    network.connect(
+      process,
+      address,
+      { ...SOCKET_OWNER, onCreated: (endpoint) => socket.#attach(endpoint) },
+      (result) => {
+        if (typeof result === "string") return void socket.destroy(socketError(result));
+        if (socket.destroyed) return result.cut("reset");
+        socket.#isConnected = true;
+        socket.emit("connect");
+        socket.#whenConnected?.();
+        socket.#deliver();
+      },
+    );
     return socket;
   }
 

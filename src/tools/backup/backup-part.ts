@@ -1,4 +1,7 @@
-/** The interface through which a protocol adds its state to a backup. The engine itself captures records, offsets and jobs. */
+/**
+ * The interface through which a protocol adds its state to a backup. The engine itself captures records, offsets and
+ * jobs.
+ */
 import type { BackupCalls } from "../../client/backup/backup-calls.js";
 import type { Quire } from "../../client/index.js";
 import type { NamedRoute } from "../state-kinds/authored-routes.js";
@@ -33,7 +36,10 @@ export interface PartRun extends CopyRun {
 
 export interface CapturedPart {
   addTo(manifest: Manifest): Manifest;
-  /** Called after the offsets are captured. Names what has changed since, such as "the MQTT mappings"; the whole capture is then repeated. */
+  /**
+   * Called after the offsets are captured. Names what has changed since, such as "the MQTT mappings"; the whole capture
+   * is then repeated.
+   */
   changedSince?(): Promise<string | undefined>;
   /** Whether release 0.3.0 would lose some of the saved state, and must therefore refuse the backup. */
   readonly needsLevel10?: boolean;
@@ -60,7 +66,8 @@ export interface RestoreTarget {
 }
 
 /**
- * The stages of a restore in which parts run. They follow the records and offsets, in this order, and precede the schedules and the end of the pauses.
+ * The stages of a restore in which parts run. They follow the records and offsets, in this order, and precede the
+ * schedules and the end of the pauses.
  *
  * - `progress`: the part continues at offsets.
  * - `routes`: the part moves records in the name of authors, who exist by then.
@@ -78,7 +85,10 @@ export interface PlannedPart {
   /** Called with the ids of the half messages that the attached records of a partition have committed. */
   committedInStore?(topic: PlannedTopic, partition: number, ids: readonly string[]): Promise<void>;
   /** Absent if there is nothing to restore. `run` can be repeated, and returns warnings. */
-  readonly restore?: { readonly stage: RestoreStage; run(signal: AbortSignal, authors: AuthorsPlan | undefined): Promise<readonly string[] | undefined> };
+  readonly restore?: {
+    readonly stage: RestoreStage;
+    run(signal: AbortSignal, authors: AuthorsPlan | undefined): Promise<readonly string[] | undefined>;
+  };
 }
 
 /** The parts belong to the format, so a build without a protocol still knows that a backup has its part. */
@@ -96,7 +106,11 @@ export const partsOf = (kinds: readonly StateKind[]): BackupPart[] => kinds.flat
 /** Returns the parts that the backup has, and that none of the kinds can restore. */
 export function missingParts({ manifests: { earlier, later }, topics }: RestorePoint, kinds: readonly StateKind[]) {
   const isSaved = (field: PartField): boolean =>
-    field === "halfMessages" ? topics.flatMap(halfFilesOf).length > 0 : (earlier?.[field] ?? later?.[field]) !== undefined;
-  const fields = (Object.keys(FORMAT_PARTS) as PartField[]).filter((field) => isSaved(field) && !partsOf(kinds).some((part) => part.field === field));
+    field === "halfMessages"
+      ? topics.flatMap(halfFilesOf).length > 0
+      : (earlier?.[field] ?? later?.[field]) !== undefined;
+  const fields = (Object.keys(FORMAT_PARTS) as PartField[]).filter(
+    (field) => isSaved(field) && !partsOf(kinds).some((part) => part.field === field),
+  );
   return fields.map((field) => ({ field, ...FORMAT_PARTS[field] }));
 }

@@ -6,7 +6,10 @@ import { saveFile } from "./save-file.js";
 
 const PARTITIONS_AT_ONCE = 32;
 
-/** Saves the job details of partitions. Each pass adds only the changes, so the one during the pause of commits is short. */
+/**
+ * Saves the job details of partitions. Each pass adds only the changes, so the one during the pause of commits is
+ * short.
+ */
 export class DetailsCapture {
   /** Whether any saved job has a parent or a child. */
   hasFlows = false;
@@ -29,7 +32,10 @@ export class DetailsCapture {
   async pass(places: readonly BackupPartition[], seen: readonly CapturedPartition[]): Promise<void> {
     const run = this.#run;
     this.mayLackEnds = false;
-    const wanted = places.filter(({ topicId, partition }, at) => seen[at]?.hasJobDetails === true || this.#saved.has(chainName(topicId, partition)));
+    const wanted = places.filter(
+      ({ topicId, partition }, at) =>
+        seen[at]?.hasJobDetails === true || this.#saved.has(chainName(topicId, partition)),
+    );
     if (wanted.length === 0) return;
     const [{ partitions }, queues] = await Promise.all([run.calls.capture(wanted), run.calls.queues()]);
     await forEachLimited(wanted.entries(), PARTITIONS_AT_ONCE, async ([at, place]) => {
@@ -39,10 +45,18 @@ export class DetailsCapture {
       saved.earlier = saved.files.length;
       const groups = queues.filter(({ topic }) => topic === place.topic).map(({ group }) => group);
       const request = { groups, cursor: saved.cursor, endOffset: partitions[at]?.endOffset ?? 0 };
-      for await (const { details, postponements, cursor, linkedTopics, mayLackEnds } of run.calls.exportDetails(place, request)) {
+      for await (const { details, postponements, cursor, linkedTopics, mayLackEnds } of run.calls.exportDetails(
+        place,
+        request,
+      )) {
         run.signal.throwIfAborted();
         if (details.length > 0) saved.files.push({ ...(await saveFile(run, detailsKey, details)), linkedTopics });
-        if (postponements.length > 0) saved.files.push({ ...(await saveFile(run, detailsKey, postponements)), linkedTopics: [], hasPostponements: true });
+        if (postponements.length > 0)
+          saved.files.push({
+            ...(await saveFile(run, detailsKey, postponements)),
+            linkedTopics: [],
+            hasPostponements: true,
+          });
         saved.cursor = cursor;
         this.mayLackEnds ||= mayLackEnds;
         this.hasFlows ||= linkedTopics.length > 0;

@@ -1,11 +1,20 @@
-/** Captures a consistent state of a cluster: everything of a backup but the records. README.md explains the order of the steps. */
+/**
+ * Captures a consistent state of a cluster: everything of a backup but the records. README.md explains the order of the
+ * steps.
+ */
 
 import { authorshipIn } from "../../base/access/authors.js";
 import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { systemClock } from "../../base/system-ports.js";
-import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../../client/backup/backup-calls.js";
+import type {
+  BackupCalls,
+  BackupPartition,
+  CapturedPartition,
+  FinishedJobs,
+  RawQueue,
+} from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 import type { DetailsCapture } from "./capture-details.js";
 import { forEachLimited } from "./for-each-limited.js";
@@ -14,7 +23,10 @@ import { chainName, type DetailsFile, type GroupOffset, type QueueBackup } from 
 
 export interface CapturedTopic {
   readonly description: TopicDescription;
-  readonly partitions: readonly (CapturedPartition & { readonly kafkaGroups: readonly GroupOffset[]; readonly details: readonly DetailsFile[] })[];
+  readonly partitions: readonly (CapturedPartition & {
+    readonly kafkaGroups: readonly GroupOffset[];
+    readonly details: readonly DetailsFile[];
+  })[];
   readonly queues: readonly QueueBackup[];
 }
 
@@ -31,16 +43,32 @@ export interface Capture {
 /** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
 const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
 const CALLS_AT_ONCE = 32;
-const SLOW_FLOWS = `the capture took more than ${flowLimits.keptMsMin / 1_000} s, or brokers forgot finished flows sooner, so flows that advanced meanwhile may fail after a restore; back up again, or choose fewer topics`;
-const EARLY_OFFSETS = "the offsets of Kafka's groups were read before the pause of commits, so transactional consumers may repeat records after a restore";
+const SLOW_FLOWS =
+  `the capture took more than ${flowLimits.keptMsMin / 1_000} s, or brokers forgot finished flows sooner, ` +
+  "so flows that advanced meanwhile may fail after a restore; back up again, or choose fewer topics";
+const EARLY_OFFSETS =
+  "the offsets of Kafka's groups were read before the pause of commits, " +
+  "so transactional consumers may repeat records after a restore";
 
-export const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
+export const placesOf = ({
+  name,
+  topicId,
+  partitions,
+}: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
 
-/** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */
-export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean, details?: DetailsCapture): Promise<Capture> {
+/**
+ * @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a
+ *   deletion during the capture
+ */
+export async function capture(
+  calls: BackupCalls,
+  isWanted: (topic: string) => boolean,
+  details?: DetailsCapture,
+): Promise<Capture> {
   const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
-  // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
+  // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is
+  // unavailable.
   const rehearsed = await list();
   const places = rehearsed.flatMap(placesOf);
   const { partitions: seen } = await calls.capture(places);
@@ -62,13 +90,23 @@ export async function capture(calls: BackupCalls, isWanted: (topic: string) => b
     const tookMs = systemClock.wallMs() - beganMs;
     const mayLackEnds = details?.hasFlows === true && (tookMs >= flowLimits.keptMsMin || details.mayLackEnds);
     if ((needsPause && !isUndisturbed) || (mayLackEnds && !isLast)) continue;
-    return { ...outcome.value, beganMs, pausedMs: needsPause ? tookMs : 0, warnings: outcome.value.warnings.concat(mayLackEnds ? SLOW_FLOWS : []) };
+    return {
+      ...outcome.value,
+      beganMs,
+      pausedMs: needsPause ? tookMs : 0,
+      warnings: outcome.value.warnings.concat(mayLackEnds ? SLOW_FLOWS : []),
+    };
   }
   const causes = `an election, another backup, or more than ${backupLimits.pauseMsMax / 1_000} s for all partitions`;
-  throw new QuireError("NOT_READY", `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; try again, or choose fewer topics`);
+  throw new QuireError(
+    "NOT_READY",
+    `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; ` +
+      "try again, or choose fewer topics",
+  );
 }
 
-const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
+const hasTransactions = (partitions: readonly CapturedPartition[]): boolean =>
+  partitions.some((partition) => partition.hasTransactions);
 
 async function captureOnce(
   calls: BackupCalls,
@@ -78,10 +116,17 @@ async function captureOnce(
 ): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
   const known = await list();
   const knownPlaces = known.flatMap(placesOf);
-  const [progress, queues, kafka] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known), early ?? captureKafkaOffsets(calls, known)]);
-  const groups = new Map(knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]));
+  const [progress, queues, kafka] = await Promise.all([
+    calls.capture(knownPlaces),
+    captureQueues(calls, known),
+    early ?? captureKafkaOffsets(calls, known),
+  ]);
+  const groups = new Map(
+    knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]),
+  );
   await details?.pass(knownPlaces, progress.partitions);
-  // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
+  // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the
+  // first dead letter.
   const topics = await list();
   const places = topics.flatMap(placesOf);
   const ends = await calls.capture(places, { withHalfMessages: true });
@@ -92,7 +137,10 @@ async function captureOnce(
       partitions: partitions.splice(0, description.partitions).map((partition, at) => {
         const chain = chainName(description.topicId, at);
         // Kafka's clients may commit an offset beyond the end.
-        const kafkaGroups = (kafka.offsets.get(chain) ?? []).map((saved) => ({ ...saved, offset: Math.min(saved.offset, partition.endOffset) }));
+        const kafkaGroups = (kafka.offsets.get(chain) ?? []).map((saved) => ({
+          ...saved,
+          offset: Math.min(saved.offset, partition.endOffset),
+        }));
         return { ...partition, groups: groups.get(chain) ?? [], kafkaGroups, details: details?.filesOf(chain) ?? [] };
       }),
       queues: queues.get(description.topicId) ?? [],
@@ -103,16 +151,24 @@ async function captureOnce(
 }
 
 /** Returns the queue groups by the id of their topic. */
-async function captureQueues(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Map<string, QueueBackup[]>> {
+async function captureQueues(
+  calls: BackupCalls,
+  topics: readonly TopicDescription[],
+): Promise<Map<string, QueueBackup[]>> {
   const byTopic = new Map(topics.map(({ name }): [string, QueueBackup[]] => [name, []]));
   const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions]));
   const wanted: { queue: RawQueue; partition: number; jobs: FinishedJobs[][] }[] = [];
   for (const queue of await calls.queues()) {
     const jobs: FinishedJobs[][] = [];
-    byTopic
-      .get(queue.topic)
-      ?.push({ group: queue.group, settings: queue.settings, ...(queue.shareGroup && { shareGroup: true }), ...authorshipIn(queue), jobs });
-    for (let partition = 0; partition < (sizes.get(queue.topic) ?? 0); partition++) wanted.push({ queue, partition, jobs });
+    byTopic.get(queue.topic)?.push({
+      group: queue.group,
+      settings: queue.settings,
+      ...(queue.shareGroup && { shareGroup: true }),
+      ...authorshipIn(queue),
+      jobs,
+    });
+    for (let partition = 0; partition < (sizes.get(queue.topic) ?? 0); partition++)
+      wanted.push({ queue, partition, jobs });
   }
   await forEachLimited(wanted, CALLS_AT_ONCE, async ({ queue, partition, jobs }) => {
     jobs[partition] = await calls.captureJobs(queue, partition);

@@ -30,9 +30,19 @@ export class ChunkWriter {
     const last = batches.at(-1);
     if (last === undefined) return;
     const part = encodeChunk(batches);
-    const { bytes = 0, records = 0, acceptedMsMax = 0, hasTransactions = false, hasHidden, hasJobFeatures } = this.#summary ?? {};
+    const {
+      bytes = 0,
+      records = 0,
+      acceptedMsMax = 0,
+      hasTransactions = false,
+      hasHidden,
+      hasJobFeatures,
+    } = this.#summary ?? {};
     const jobs = batches.flatMap(({ batch }) => jobsOf(batch).filter(usesJobFeatures));
-    const linked = new Set([...(this.#summary?.linkedTopics ?? []), ...linkedTopics(jobs.flatMap(({ flow }) => flow ?? []))]);
+    const linked = new Set([
+      ...(this.#summary?.linkedTopics ?? []),
+      ...linkedTopics(jobs.flatMap(({ flow }) => flow ?? [])),
+    ]);
     this.#parts.push(part);
     this.#summary = {
       bytes: bytes + part.length,

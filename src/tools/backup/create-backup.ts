@@ -44,7 +44,10 @@ export interface BackupOptions extends WithStateKinds {
 
 export interface BackupResult {
   readonly manifest: Manifest;
-  /** `manifest.leftOut`, but with the state that all backups lack only in the first one of a destination, and in a full one. */
+  /**
+   * `manifest.leftOut`, but with the state that all backups lack only in the first one of a destination, and in a full
+   * one.
+   */
   readonly leftOut: readonly string[];
   readonly pausedMs: number;
   readonly warnings: readonly string[];
@@ -64,8 +67,15 @@ const CAPTURES_MAX = 5;
 /** A backup that is killed loses the work of at most this time. */
 const NOTE_MS = 10_000;
 
-/** @throws QuireError BACKUP_IN_PROGRESS, CLUSTER_MISMATCH, and the errors of the cluster and the store; the reason of the signal */
-export async function createBackup(quire: Quire, destination: Destination, options: BackupOptions): Promise<BackupResult> {
+/**
+ * @throws QuireError BACKUP_IN_PROGRESS, CLUSTER_MISMATCH, and the errors of the cluster and the store; the reason of
+ *   the signal
+ */
+export async function createBackup(
+  quire: Quire,
+  destination: Destination,
+  options: BackupOptions,
+): Promise<BackupResult> {
   namePatterns(options.topics).checkAllMatch(
     (await quire.topics()).map(({ name }) => name),
     "the cluster",
@@ -81,8 +91,18 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     const shareGroups = options.topics.length === 0 ? configured : shareGroupsOf(configured, topics);
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
-    const own: Manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access };
-    const content = { ...parts.reduce((manifest, part) => part.addTo(manifest), own), ...(shareGroups.length > 0 && { shareGroups }) };
+    const own: Manifest = {
+      id,
+      clusterId: quire.clusterId,
+      timeMs: captured.timeMs,
+      writtenBytes: run.writtenBytes,
+      topics,
+      access,
+    };
+    const content = {
+      ...parts.reduce((manifest, part) => part.addTo(manifest), own),
+      ...(shareGroups.length > 0 && { shareGroups }),
+    };
     const { special, usual } = await leftOutOfBackup(quire, content, options);
     const leftOut = [...special, ...usual];
     const manifest = { ...content, ...(leftOut.length > 0 && { leftOut }) };
@@ -90,8 +110,18 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     checkLock();
     await destination.commit(manifest, { needsLevel10: parts.some(({ needsLevel10 }) => needsLevel10) });
     for (const warning of await destination.forgetUnfinished()) run.warnings.add(warning);
-    const warnings = [...run.warnings, ...captured.warnings, ...parts.flatMap((part) => part.warnings ?? []), ...cutFlows];
-    return { manifest, leftOut: newest === undefined || options.full ? leftOut : special, pausedMs: captured.pausedMs, warnings };
+    const warnings = [
+      ...run.warnings,
+      ...captured.warnings,
+      ...parts.flatMap((part) => part.warnings ?? []),
+      ...cutFlows,
+    ];
+    return {
+      manifest,
+      leftOut: newest === undefined || options.full ? leftOut : special,
+      pausedMs: captured.pausedMs,
+      warnings,
+    };
   });
 }
 
@@ -128,13 +158,19 @@ class BackupRun implements PartRun {
   async begin(newest: string | undefined): Promise<void> {
     if (this.#options.full) return;
     this.sizes = await this.#destination.chunkSizes();
-    const unfinished = await this.#destination.unfinished().catch((thrown: unknown) => void this.warnings.add(faultOf(thrown).message));
-    const manifest = unfinished === undefined && newest !== undefined ? await this.#destination.manifestOrDamage(newest) : undefined;
+    const unfinished = await this.#destination
+      .unfinished()
+      .catch((thrown: unknown) => void this.warnings.add(faultOf(thrown).message));
+    const manifest =
+      unfinished === undefined && newest !== undefined ? await this.#destination.manifestOrDamage(newest) : undefined;
     if (manifest instanceof QuireError)
       return void this.warnings.add(
-        `the manifest of backup ${newest} is ${manifest.reason === "BACKUP_DAMAGED" ? "damaged" : "unreadable"}, so everything was read again`,
+        `the manifest of backup ${newest} is ${manifest.reason === "BACKUP_DAMAGED" ? "damaged" : "unreadable"}, ` +
+          "so everything was read again",
       );
-    const chains = manifest?.topics.flatMap(({ topicId, partitions }) => partitions.map(({ chain }, at) => [chainName(topicId, at), chain] as const));
+    const chains = manifest?.topics.flatMap(({ topicId, partitions }) =>
+      partitions.map(({ chain }, at) => [chainName(topicId, at), chain] as const),
+    );
     this.chains = unfinished ?? new Map(chains);
   }
 
@@ -144,7 +180,10 @@ class BackupRun implements PartRun {
     this.#options.onProgress?.(this.#offsets.done / Math.max(1, this.#offsets.total), this.writtenBytes);
   }
 
-  /** Notes the progress in the destination meanwhile. A note that cannot be written only means that more is copied again. */
+  /**
+   * Notes the progress in the destination meanwhile. A note that cannot be written only means that more is copied
+   * again.
+   */
   async copyAll(): Promise<Copied> {
     let noting = Promise.resolve();
     let notedBytes = 0;
@@ -168,20 +207,28 @@ class BackupRun implements PartRun {
     }
   }
 
-  /** Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only what is new, so it is much shorter. */
+  /**
+   * Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only
+   * what is new, so it is much shorter.
+   */
   async #attempt(isLast: boolean): Promise<Copied | undefined> {
     try {
       // In the order of the kinds, which is that of their fields in the manifest.
       const parts: (CapturedPart | undefined)[] = [];
       const captureParts = async (phase: BackupPart["phase"], topics: Capture["topics"]): Promise<void> => {
-        for (const [at, part] of partsOf(this.#options.stateKinds).entries()) if (part.phase === phase) parts[at] = await part.capture(this, topics);
+        for (const [at, part] of partsOf(this.#options.stateKinds).entries())
+          if (part.phase === phase) parts[at] = await part.capture(this, topics);
       };
       await captureParts("before-offsets", []);
       const captured = await capture(this.calls, this.isWanted, new DetailsCapture(this));
       for (const part of parts) {
         const changed = await part?.changedSince?.();
         if (changed === undefined) continue;
-        if (isLast) throw new QuireError("NOT_READY", `${changed} were changed during the last of ${CAPTURES_MAX} captures; try again`);
+        if (isLast)
+          throw new QuireError(
+            "NOT_READY",
+            `${changed} were changed during the last of ${CAPTURES_MAX} captures; try again`,
+          );
         return undefined;
       }
       await captureParts("after-offsets", captured.topics);
@@ -189,11 +236,20 @@ class BackupRun implements PartRun {
       const [first] = outdated;
       if (first === undefined) return { topics, captured, parts: parts.filter((part) => part !== undefined) };
       if (!isLast) return undefined;
-      const lostJobs = `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; try again, or pause its queue groups meanwhile`;
+      const lostJobs =
+        `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; ` +
+        "try again, or pause its queue groups meanwhile";
       const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;
       throw new QuireError("NOT_READY", first.outdatedBy === "compaction" ? compacted : lostJobs);
     } catch (thrown) {
-      if (isLast || !(thrown instanceof QuireError && ["TOPIC_NOT_FOUND", "GROUP_NOT_FOUND", "PRECONDITION_FAILED"].includes(thrown.reason))) throw thrown;
+      if (
+        isLast ||
+        !(
+          thrown instanceof QuireError &&
+          ["TOPIC_NOT_FOUND", "GROUP_NOT_FOUND", "PRECONDITION_FAILED"].includes(thrown.reason)
+        )
+      )
+        throw thrown;
       return undefined;
     }
   }
@@ -201,24 +257,48 @@ class BackupRun implements PartRun {
   async #copy({ topics, beganMs }: Capture): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
     const schedules = await this.calls.schedules();
     const kafkaConfigs = await readKafkaConfigs(this.calls, topics);
-    const total = sumOf(topics, ({ partitions }) => sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset));
+    const total = sumOf(topics, ({ partitions }) =>
+      sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset),
+    );
     this.#offsets = { done: 0, total };
     const copies = topics.map(({ description, partitions, queues }) =>
-      partitions.map((captured, at) => new PartitionCopy(this, description, at, { ...captured, unfinished: new UnfinishedJobs(queues, at) }, beganMs)),
+      partitions.map(
+        (captured, at) =>
+          new PartitionCopy(
+            this,
+            description,
+            at,
+            { ...captured, unfinished: new UnfinishedJobs(queues, at) },
+            beganMs,
+          ),
+      ),
     );
     const copied = new Map<PartitionCopy, PartitionBackup>();
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, (copy) => copy.copyCarried());
-    await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, async (copy) => void copied.set(copy, await copy.copyLog()));
+    await forEachLimited(
+      copies.flat(),
+      PARTITIONS_AT_ONCE,
+      async (copy) => void copied.set(copy, await copy.copyLog()),
+    );
     return {
-      topics: topics.map(({ description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs }, queues, partitions }, at) => ({
-        ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
-        partitions: (copies[at] ?? []).map((copy, n) => {
-          const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
-          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };
+      topics: topics.map(
+        (
+          {
+            description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs },
+            queues,
+            partitions,
+          },
+          at,
+        ) => ({
+          ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
+          partitions: (copies[at] ?? []).map((copy, n) => {
+            const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
+            return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };
+          }),
+          schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
+          ...(kafkaConfigs.has(name) && { kafkaConfigs: kafkaConfigs.get(name) }),
         }),
-        schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
-        ...(kafkaConfigs.has(name) && { kafkaConfigs: kafkaConfigs.get(name) }),
-      })),
+      ),
       outdated: copies.flat().filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy !== undefined),
     };
   }
@@ -231,16 +311,27 @@ const scheduleBackup = ({ topic: _, key, value, headers, ...rest }: RawSchedule)
   headers: headers.map((header) => ({ key: header.key, value: header.value.toString("base64") })),
 });
 
-async function readKafkaConfigs(calls: BackupCalls, topics: Capture["topics"]): Promise<Map<string, Record<string, string>>> {
+async function readKafkaConfigs(
+  calls: BackupCalls,
+  topics: Capture["topics"],
+): Promise<Map<string, Record<string, string>>> {
   const found = new Map<string, Record<string, string>>();
-  await forEachLimited(calls.featureLevel < KAFKA_CONFIGS_LEVEL ? [] : topics, CALLS_AT_ONCE, async ({ description: { name } }) => {
-    const configs = await calls.kafkaConfigs(name);
-    if (Object.keys(configs).length > 0) found.set(name, configs);
-  });
+  await forEachLimited(
+    calls.featureLevel < KAFKA_CONFIGS_LEVEL ? [] : topics,
+    CALLS_AT_ONCE,
+    async ({ description: { name } }) => {
+      const configs = await calls.kafkaConfigs(name);
+      if (Object.keys(configs).length > 0) found.set(name, configs);
+    },
+  );
   return found;
 }
 
 async function readAccess({ security }: Quire): Promise<AccessBackup> {
   const [users, rules, quotas] = await Promise.all([security.users(), security.rules(), security.quotas()]);
-  return { users: users.map(({ name, roles, hasPassword, tokens }) => ({ name, roles, hasPassword, tokens: tokens.length })), rules, quotas };
+  return {
+    users: users.map(({ name, roles, hasPassword, tokens }) => ({ name, roles, hasPassword, tokens: tokens.length })),
+    rules,
+    quotas,
+  };
 }

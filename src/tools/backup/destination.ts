@@ -4,7 +4,16 @@ import { decodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.j
 import type { Store } from "../../core/object-store/store.js";
 import { decodeDocument, encodeDocument, sha256 } from "./document.js";
 import { hasJobFeatures, savedTopic } from "./job-features.js";
-import { type Chain, type Chains, type Chunk, detailsFilesOf, halfFilesOf, type Manifest, type SavedFile, timeOf } from "./manifest.js";
+import {
+  type Chain,
+  type Chains,
+  type Chunk,
+  detailsFilesOf,
+  halfFilesOf,
+  type Manifest,
+  type SavedFile,
+  timeOf,
+} from "./manifest.js";
 import { savedRoutes } from "./plan-authors.js";
 
 const OWNER = "cluster.jsonl";
@@ -27,7 +36,10 @@ export class Destination {
     const owner = await this.#read<{ clusterId: string }>(OWNER);
     if (owner === undefined) return await this.store.put(OWNER, encodeDocument({ clusterId }));
     if (owner.clusterId === clusterId) return;
-    throw new QuireError("CLUSTER_MISMATCH", `${this.store.name} has the backups of cluster ${owner.clusterId}, not of ${clusterId}; use another destination`);
+    throw new QuireError(
+      "CLUSTER_MISMATCH",
+      `${this.store.name} has the backups of cluster ${owner.clusterId}, not of ${clusterId}; use another destination`,
+    );
   }
 
   /** Returns the ids of the backups, the oldest first. */
@@ -40,14 +52,20 @@ export class Destination {
   async someIds(): Promise<string[]> {
     const ids = await this.ids();
     if (ids.length > 0) return ids;
-    throw new QuireError("BACKUP_NOT_FOUND", `${this.store.name} has no complete backup; check the destination, or run quire backup create`);
+    throw new QuireError(
+      "BACKUP_NOT_FOUND",
+      `${this.store.name} has no complete backup; check the destination, or run quire backup create`,
+    );
   }
 
   /** @throws QuireError BACKUP_NOT_FOUND, BACKUP_DAMAGED, UNSUPPORTED */
   async manifest(id: string): Promise<Manifest> {
     const manifest = Number.isNaN(timeOf(id)) ? undefined : await this.#read<Manifest>(manifestKey(id));
     if (manifest !== undefined) return manifest;
-    throw new QuireError("BACKUP_NOT_FOUND", `${this.store.name} has no backup ${id}; quire backup list shows its backups`);
+    throw new QuireError(
+      "BACKUP_NOT_FOUND",
+      `${this.store.name} has no backup ${id}; quire backup list shows its backups`,
+    );
   }
 
   /** Like `manifest`, but returns the error for a damaged or unreadable one. */
@@ -57,7 +75,9 @@ export class Destination {
 
   /** Completes a backup. All its chunks must be written. @param ofParts what the parts of protocols need */
   async commit(manifest: Manifest, ofParts: { readonly needsLevel10: boolean }): Promise<void> {
-    const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
+    const hasHidden = manifest.topics.some(({ partitions }) =>
+      partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)),
+    );
     await this.store.put(
       manifestKey(manifest.id),
       encodeDocument(manifest, {
@@ -65,7 +85,9 @@ export class Destination {
         hasAmqp: manifest.amqp !== undefined,
         hasMqtt: manifest.mqtt !== undefined,
         hasJobFeatures:
-          manifest.topics.map(savedTopic).some(hasJobFeatures) || manifest.topics.flatMap(halfFilesOf).length > 0 || manifest.shareGroups !== undefined,
+          manifest.topics.map(savedTopic).some(hasJobFeatures) ||
+          manifest.topics.flatMap(halfFilesOf).length > 0 ||
+          manifest.shareGroups !== undefined,
         needsLevel10: ofParts.needsLevel10 || hasStateOfLevel10(manifest),
       }),
     );
@@ -87,13 +109,18 @@ export class Destination {
   /** Returns what an interrupted backup has copied. A damaged note only means that it is copied again. */
   async unfinished(): Promise<Chains | undefined> {
     const note = await this.#read<{ chains: [string, Chain][] }>(UNFINISHED).catch(damageOf);
-    return note === undefined || note instanceof QuireError || note.chains.length === 0 ? undefined : new Map(note.chains);
+    return note === undefined || note instanceof QuireError || note.chains.length === 0
+      ? undefined
+      : new Map(note.chains);
   }
 
   noteUnfinished(chains: Chains): Promise<void> {
     const hasHidden = [...chains.values()].some(({ chunks }) => anyHidden(chunks));
     const hasFeatures = [...chains.values()].some(({ chunks }) => chunks.some((chunk) => chunk.hasJobFeatures));
-    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }, { hasHidden, hasJobFeatures: hasFeatures }));
+    return this.store.put(
+      UNFINISHED,
+      encodeDocument({ chains: [...chains] }, { hasHidden, hasJobFeatures: hasFeatures }),
+    );
   }
 
   /** Returns the size of every chunk, by its key. */
@@ -109,13 +136,17 @@ export class Destination {
   /** @throws QuireError BACKUP_DAMAGED */
   async content(key: string, file: SavedFile): Promise<Buffer> {
     const bytes = await this.store.get(key);
-    if (bytes === undefined || sha256(bytes) !== file.sha256) throw this.damaged(key, bytes === undefined ? "is missing" : "does not match its checksum");
+    if (bytes === undefined || sha256(bytes) !== file.sha256)
+      throw this.damaged(key, bytes === undefined ? "is missing" : "does not match its checksum");
     return bytes;
   }
 
   damaged(key: string, problem: string): QuireError {
-    const remedy = "replace it with a good copy, or use another backup: quire backup verify --all shows which are intact";
-    return new QuireError("BACKUP_DAMAGED", `${this.store.name}/${key} ${problem}; ${remedy}`, { details: { file: key, problem } });
+    const remedy =
+      "replace it with a good copy, or use another backup: quire backup verify --all shows which are intact";
+    return new QuireError("BACKUP_DAMAGED", `${this.store.name}/${key} ${problem}; ${remedy}`, {
+      details: { file: key, problem },
+    });
   }
 
   async #read<Content>(key: string): Promise<Content | undefined> {

@@ -1,5 +1,12 @@
-/** Runs `work` for each item, at most `limit` at a time. After a failure, begins no more, waits for the running ones, and throws the first error. */
-export async function forEachLimited<Item>(items: Iterable<Item>, limit: number, work: (item: Item) => Promise<void>): Promise<void> {
+/**
+ * Runs `work` for each item, at most `limit` at a time. After a failure, begins no more, waits for the running ones,
+ * and throws the first error.
+ */
+export async function forEachLimited<Item>(
+  items: Iterable<Item>,
+  limit: number,
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
   const rest = items[Symbol.iterator]();
   const failures: unknown[] = [];
   const run = async (): Promise<void> => {

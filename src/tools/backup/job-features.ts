@@ -4,7 +4,11 @@ import { changesKeeping, hasTenantLimits } from "../../base/queues/queue-setting
 import { type Chunk, chunksOf, type DetailsFile, type TopicBackup } from "./manifest.js";
 
 interface SavedTopic extends Pick<TopicBackup, "name" | "queues" | "schedules"> {
-  readonly partitions: readonly { readonly carried: readonly Chunk[]; readonly chunks: readonly Chunk[]; readonly details?: readonly DetailsFile[] }[];
+  readonly partitions: readonly {
+    readonly carried: readonly Chunk[];
+    readonly chunks: readonly Chunk[];
+    readonly details?: readonly DetailsFile[];
+  }[];
 }
 
 export const savedTopic = (topic: TopicBackup): SavedTopic => ({
@@ -16,24 +20,30 @@ export const hasFeaturesInRecords = ({ partitions }: SavedTopic): boolean =>
   partitions.some(({ carried, chunks }) => [...carried, ...chunks].some(({ hasJobFeatures }) => hasJobFeatures));
 
 export const hasFeaturesInGroups = ({ partitions, queues }: SavedTopic): boolean =>
-  partitions.some(({ details = [] }) => details.length > 0) || queues.some(({ settings }) => changesKeeping(settings) || hasTenantLimits(settings));
+  partitions.some(({ details = [] }) => details.length > 0) ||
+  queues.some(({ settings }) => changesKeeping(settings) || hasTenantLimits(settings));
 
 export const hasJobFeatures = (topic: SavedTopic): boolean =>
-  hasFeaturesInRecords(topic) || hasFeaturesInGroups(topic) || topic.schedules.some(({ overlap, missed }) => overlap || missed);
+  hasFeaturesInRecords(topic) ||
+  hasFeaturesInGroups(topic) ||
+  topic.schedules.some(({ overlap, missed }) => overlap || missed);
 
 /** Returns a warning for each topic whose flows have jobs outside of these topics. */
 export function cutFlowWarnings(topics: readonly SavedTopic[]): string[] {
   const chosen = new Set(topics.map(({ name }) => name));
   return topics.flatMap(({ name, partitions }) => {
     const files = partitions.flatMap(({ carried, chunks, details = [] }) => [...carried, ...chunks, ...details]);
-    const lacking = [...new Set(files.flatMap(({ linkedTopics = [] }) => linkedTopics))].filter((topic) => !chosen.has(topic));
+    const lacking = [...new Set(files.flatMap(({ linkedTopics = [] }) => linkedTopics))].filter(
+      (topic) => !chosen.has(topic),
+    );
     return lacking.length === 0 ? [] : `${name} ${cutFlowsText(lacking)}`;
   });
 }
 
 /**
- * Returns the names for the links of one topic. A topic that keeps its name takes the place of the original, and so keeps its links to the topics that are
- * not restored. A renamed one may stand beside the original, so those links must lead nowhere.
+ * Returns the names for the links of one topic. A topic that keeps its name takes the place of the original, and so
+ * keeps its links to the topics that are not restored. A renamed one may stand beside the original, so those links must
+ * lead nowhere.
  *
  * @param names the names of all restored topics, by those in the backup
  */

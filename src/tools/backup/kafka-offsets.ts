@@ -1,4 +1,7 @@
-/** Captures and restores the offsets of Kafka's groups. Their coordinators store them, so the capture of a partition lacks them. */
+/**
+ * Captures and restores the offsets of Kafka's groups. Their coordinators store them, so the capture of a partition
+ * lacks them.
+ */
 import { QuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
 import type { BackupCalls, KafkaPosition } from "../../client/backup/backup-calls.js";
@@ -18,7 +21,10 @@ const CALLS_AT_ONCE = 32;
 /** Names a group for the terminal. Its id is any text. */
 export const kafkaGroupText = (group: string): string => `Kafka group ${printable(JSON.stringify(group))}`;
 
-export async function captureKafkaOffsets(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<KafkaOffsets> {
+export async function captureKafkaOffsets(
+  calls: BackupCalls,
+  topics: readonly TopicDescription[],
+): Promise<KafkaOffsets> {
   const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
   const offsets = new Map<string, GroupOffset[]>();
   const warnings: string[] = [];
@@ -26,22 +32,35 @@ export async function captureKafkaOffsets(calls: BackupCalls, topics: readonly T
     try {
       for (const { topic, partition, ...committed } of await calls.kafkaOffsets(group, (name) => ids.has(name))) {
         const chain = chainName(ids.get(topic) as string, partition);
-        if (offsets.get(chain)?.push({ group, ...committed }) === undefined) offsets.set(chain, [{ group, ...committed }]);
+        if (offsets.get(chain)?.push({ group, ...committed }) === undefined)
+          offsets.set(chain, [{ group, ...committed }]);
       }
     } catch (thrown) {
       // The id that one consumer has chosen must not stop all backups.
-      if (!(thrown instanceof QuireError && thrown.reason === "INVALID_NAME" && group.endsWith("*"))) throw aboutGroup(group, thrown);
-      warnings.push(`${kafkaGroupText(group)} is not in the backup, because its id ends in *; back up as an administrator`);
+      if (!(thrown instanceof QuireError && thrown.reason === "INVALID_NAME" && group.endsWith("*")))
+        throw aboutGroup(group, thrown);
+      warnings.push(
+        `${kafkaGroupText(group)} is not in the backup, because its id ends in *; back up as an administrator`,
+      );
     }
   });
   return { offsets, warnings };
 }
 
-/** Needs the restored records. Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */
-export async function restoreKafkaOffsets(calls: BackupCalls, topics: readonly { name: string; source: TopicPoint }[], signal: AbortSignal): Promise<void> {
+/**
+ * Needs the restored records. Leaves the offsets alone that a group has already, so that a repeated restore moves no
+ * group back.
+ */
+export async function restoreKafkaOffsets(
+  calls: BackupCalls,
+  topics: readonly { name: string; source: TopicPoint }[],
+  signal: AbortSignal,
+): Promise<void> {
   const byGroup = new Map<string, KafkaPosition[]>();
   for (const { name: topic, source } of topics.filter((each) => kafkaGroupsOf(each.source).length > 0)) {
-    const { partitions: now } = await calls.capture(source.partitions.map((_, partition) => ({ topic, topicId: "", partition })));
+    const { partitions: now } = await calls.capture(
+      source.partitions.map((_, partition) => ({ topic, topicId: "", partition })),
+    );
     for (const [partition, { kafkaGroups = [] }] of source.partitions.entries()) {
       for (const { group, offset, metadata } of kafkaGroups) {
         const position = { topic, partition, metadata, offset: Math.max(offset, now[partition]?.startOffset ?? 0) };
@@ -70,5 +89,7 @@ export const kafkaGroupsOf = ({ partitions }: TopicPoint): string[] =>
 /** The message of a broker can contain the id as it is. */
 function aboutGroup(group: string, thrown: unknown): unknown {
   if (!(thrown instanceof QuireError)) return thrown;
-  return new QuireError(thrown.reason, `${kafkaGroupText(group)}: ${printable(thrown.message)}`, { details: thrown.details });
+  return new QuireError(thrown.reason, `${kafkaGroupText(group)}: ${printable(thrown.message)}`, {
+    details: thrown.details,
+  });
 }

@@ -25,7 +25,10 @@ export interface Chunk extends Range, SavedFile {
   readonly hasTransactions: boolean;
   /** Set if it has records that compaction keeps only for queue groups. */
   readonly hasHidden?: true;
-  /** Set if it has flows, unique or replacing jobs, or jobs with their own retries. From format 5 on, like the next field. */
+  /**
+   * Set if it has flows, unique or replacing jobs, or jobs with their own retries. From format 5 on, like the next
+   * field.
+   */
   readonly hasJobFeatures?: true;
   /** The topics of the parents and children of its jobs. */
   readonly linkedTopics?: readonly string[];
@@ -38,7 +41,10 @@ export interface Chain {
   readonly chunks: readonly Chunk[];
   /** The offset up to which the partition was read. */
   readonly to: number;
-  /** Since this time, by the clock of the machine that runs the backup, compaction may have removed records that the chunks contain. */
+  /**
+   * Since this time, by the clock of the machine that runs the backup, compaction may have removed records that the
+   * chunks contain.
+   */
   readonly sinceMs: number;
   /** The version of the topic at `sinceMs`. */
   readonly version: number;
@@ -46,7 +52,9 @@ export interface Chain {
   readonly compactedOffset: number;
   /** The size of the chunks after the partition was last read from its start. 0 until that read has ended. */
   readonly fullBytes: number;
-  /** Whether all chunks were read with the records that compaction keeps only for queue groups. Absent in older backups. */
+  /**
+   * Whether all chunks were read with the records that compaction keeps only for queue groups. Absent in older backups.
+   */
   readonly withHidden?: boolean;
 }
 
@@ -94,7 +102,11 @@ interface ServedQueueBackup {
   readonly ownsTopic: boolean;
 }
 
-export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"> {
+export interface TopicBackup
+  extends Pick<
+    TopicDescription,
+    "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"
+  > {
   readonly partitions: readonly PartitionBackup[];
   readonly queues: readonly QueueBackup[];
   readonly schedules: readonly ScheduleBackup[];
@@ -105,7 +117,12 @@ export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" |
 }
 
 export interface AccessBackup {
-  readonly users: readonly { readonly name: string; readonly roles: readonly string[]; readonly hasPassword: boolean; readonly tokens: number }[];
+  readonly users: readonly {
+    readonly name: string;
+    readonly roles: readonly string[];
+    readonly hasPassword: boolean;
+    readonly tokens: number;
+  }[];
   readonly rules: readonly AccessRule[];
   readonly quotas: readonly Quota[];
 }
@@ -122,7 +139,9 @@ export interface Manifest {
   readonly access?: AccessBackup | undefined;
   /** From format 3 on. The protocol's `BackupPart` has the type. */
   readonly amqp?: object | undefined;
-  /** From format 4 on. The protocol's `BackupPart` has the type, and lists its files in fields with the name `files`. */
+  /**
+   * From format 4 on. The protocol's `BackupPart` has the type, and lists its files in fields with the name `files`.
+   */
   readonly mqtt?: object | undefined;
   /** From format 5 on. Absent if no share group has configurations. */
   readonly shareGroups?: readonly ShareGroupConfigs[];
@@ -137,21 +156,31 @@ export const chainName = (topicId: string, partition: number): string => `${topi
 
 export const chunksOf = ({ carried, chain, tail }: PartitionBackup): Chunk[] => [...carried, ...chain.chunks, ...tail];
 
-export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string => `chunks/${chain}/${from}-${to}-${sha256}`;
+export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string =>
+  `chunks/${chain}/${from}-${to}-${sha256}`;
 
 export const mqttKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("mqtt", { from: 0, to: bytes, sha256 });
 
 export const detailsKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("jobs", { from: 0, to: bytes, sha256 });
 
-export const detailsFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "details">[] }): DetailsFile[] =>
-  partitions.flatMap(({ details = [] }) => details);
+export const detailsFilesOf = ({
+  partitions,
+}: {
+  readonly partitions: readonly Pick<PartitionBackup, "details">[];
+}): DetailsFile[] => partitions.flatMap(({ details = [] }) => details);
 
 export const halfKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("half", { from: 0, to: bytes, sha256 });
 
-export const halfFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "halfMessages">[] }): SavedFile[] =>
-  partitions.flatMap(({ halfMessages = [] }) => halfMessages);
+export const halfFilesOf = ({
+  partitions,
+}: {
+  readonly partitions: readonly Pick<PartitionBackup, "halfMessages">[];
+}): SavedFile[] => partitions.flatMap(({ halfMessages = [] }) => halfMessages);
 
-/** Returns the files of a part without knowing its type. Otherwise `prune` would delete the files of a protocol that its build lacks. */
+/**
+ * Returns the files of a part without knowing its type. Otherwise `prune` would delete the files of a protocol that its
+ * build lacks.
+ */
 export const filesIn = (part: unknown): SavedFile[] =>
   typeof part === "object" && part !== null
     ? Object.entries(part).flatMap(([name, value]) => (name === "files" ? (value as SavedFile[]) : filesIn(value)))
@@ -161,7 +190,9 @@ export const filesIn = (part: unknown): SavedFile[] =>
 export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
   new Map([
     ...topics.flatMap(({ topicId, partitions }) =>
-      partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
+      partitions.flatMap((partition, at) =>
+        chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const),
+      ),
     ),
     ...topics.flatMap(detailsFilesOf).map((file) => [detailsKey(file), file] as const),
     ...topics.flatMap(halfFilesOf).map((file) => [halfKey(file), file] as const),
@@ -169,8 +200,11 @@ export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
   ]);
 
 /** Ids sort by time: `20260131-080000-123`, in UTC. */
-export const idOf = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:Z]/g, "").replace(/[T.]/g, "-");
+export const idOf = (timeMs: number): string =>
+  new Date(timeMs).toISOString().replace(/[-:Z]/g, "").replace(/[T.]/g, "-");
 
 /** Returns NaN for a text that is no id. */
 export const timeOf = (id: string): number =>
-  /^\d{8}-\d{6}-\d{3}$/.test(id) ? Date.parse(id.replace(/(....)(..)(..)-(..)(..)(..)-(...)/, "$1-$2-$3T$4:$5:$6.$7Z")) : Number.NaN;
+  /^\d{8}-\d{6}-\d{3}$/.test(id)
+    ? Date.parse(id.replace(/(....)(..)(..)-(..)(..)(..)-(...)/, "$1-$2-$3T$4:$5:$6.$7Z"))
+    : Number.NaN;

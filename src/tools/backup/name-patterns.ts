@@ -16,7 +16,9 @@ export function namePatterns(patterns: readonly string[]): NamePatterns {
     checkAllMatch(names, where) {
       const unmatched = patterns.find((_, at) => !names.some((name) => matchers[at]?.(name)));
       if (unmatched !== undefined)
-        throw new QuireError("TOPIC_NOT_FOUND", `${where} has no topic ${unmatched}; check --topic`, { details: { topic: unmatched } });
+        throw new QuireError("TOPIC_NOT_FOUND", `${where} has no topic ${unmatched}; check --topic`, {
+          details: { topic: unmatched },
+        });
     },
   };
 }

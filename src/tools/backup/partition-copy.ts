@@ -4,7 +4,12 @@ import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { batchEnd, type Range } from "../../base/records/copied-batch.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatCount } from "../../base/text/format.js";
-import type { BackupCalls, BackupPartition, CapturedPartition, ExportedPage } from "../../client/backup/backup-calls.js";
+import type {
+  BackupCalls,
+  BackupPartition,
+  CapturedPartition,
+  ExportedPage,
+} from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 import type { Store } from "../../core/object-store/store.js";
 import { ChunkWriter } from "./chunk-writer.js";
@@ -18,7 +23,10 @@ export interface CopyRun {
   readonly store: Store;
   /** Updated after every chunk, so that it always says where a backup can continue. */
   readonly chains: Chains;
-  /** The carried records before `to` that this run has copied, by `chainName`. A later capture needs no others there, because jobs only get finished. */
+  /**
+   * The carried records before `to` that this run has copied, by `chainName`. A later capture needs no others there,
+   * because jobs only get finished.
+   */
   readonly carried: Map<string, { readonly chunks: readonly Chunk[]; readonly to: number }>;
   /** The sizes of the chunks in the store, by their keys. */
   readonly sizes: Map<string, number>;
@@ -33,9 +41,15 @@ type Captured = CapturedPartition & { readonly unfinished: UnfinishedJobs };
 
 /** Copies one partition up to the end that the capture has found. */
 export class PartitionCopy {
-  /** Set if this copy does not fit its capture any more. The next copy needs a new capture, and continues with the chunks of this one. */
+  /**
+   * Set if this copy does not fit its capture any more. The next copy needs a new capture, and continues with the
+   * chunks of this one.
+   */
   outdatedBy: "compaction" | undefined;
-  /** Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished, with its output. */
+  /**
+   * Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished,
+   * with its output.
+   */
   lacksJobs = false;
   readonly #run: CopyRun;
   readonly #topic: TopicDescription;
@@ -63,7 +77,9 @@ export class PartitionCopy {
     return `${this.#place.topic}/${this.#place.partition}`;
   }
 
-  /** Copies the records that only queue groups keep. They disappear when their jobs are finished, so this comes first. */
+  /**
+   * Copies the records that only queue groups keep. They disappear when their jobs are finished, so this comes first.
+   */
   copyCarried(): Promise<void> {
     return this.#extendCarried(this.#captured.hasCarriedRecords);
   }
@@ -72,7 +88,9 @@ export class PartitionCopy {
     const { endOffset, open, groups } = this.#captured;
     if (this.#captured.hasHiddenJobs && !this.#withHidden) {
       const remedy = "run quire cluster upgrade, and back up again";
-      this.#run.warnings.add(`the backup may lack the unfinished jobs of ${this.name} whose records compaction has replaced; ${remedy}`);
+      this.#run.warnings.add(
+        `the backup may lack the unfinished jobs of ${this.name} whose records compaction has replaced; ${remedy}`,
+      );
     }
     let chain = await this.#earlierChain();
     this.#run.advance(chain.to - this.#startOffset, 0);
@@ -99,17 +117,31 @@ export class PartitionCopy {
 
   #newChain(): Chain {
     const { version } = this.#topic;
-    return { chunks: [], to: this.#startOffset, sinceMs: systemClock.wallMs(), version, compactedOffset: 0, fullBytes: 0, withHidden: this.#withHidden };
+    return {
+      chunks: [],
+      to: this.#startOffset,
+      sinceMs: systemClock.wallMs(),
+      version,
+      compactedOffset: 0,
+      fullBytes: 0,
+      withHidden: this.#withHidden,
+    };
   }
 
   async #earlierChain(): Promise<Chain> {
     const { chains, sizes, warnings } = this.#run;
     const earlier = chains.get(this.#name);
     const startOffset = this.#startOffset;
-    if (earlier !== undefined && earlier.to < startOffset) warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
+    if (earlier !== undefined && earlier.to < startOffset)
+      warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
     if (this.#captured.hasHiddenJobs && this.#withHidden && earlier?.withHidden !== true) return this.#newChain();
     const isStored = (chunk: Chunk): boolean => sizes.get(chunkKey(this.#name, chunk)) === chunk.bytes;
-    const chain = usableChain(earlier, { topic: this.#topic, startOffset, settledOffset: this.#settledOffset, isStored });
+    const chain = usableChain(earlier, {
+      topic: this.#topic,
+      startOffset,
+      settledOffset: this.#settledOffset,
+      isStored,
+    });
     return chain !== undefined && (await this.#hasSameHistory(chain)) ? chain : this.#newChain();
   }
 
@@ -135,7 +167,10 @@ export class PartitionCopy {
       this.#run.chains.delete(this.#name);
       if (earlier.chunks.length > 0) throw new TombstoneMissed();
       const remedy = "raise tombstoneRetentionMs of the topic above the time that a backup takes";
-      throw new QuireError("NOT_READY", `compaction may have removed tombstones of ${this.name} while the backup read it; ${remedy}`);
+      throw new QuireError(
+        "NOT_READY",
+        `compaction may have removed tombstones of ${this.name} while the backup read it; ${remedy}`,
+      );
     };
     const onChunk = (chunk: Chunk): void => {
       chain = { ...chain, chunks: [...chain.chunks, chunk], to: chunk.to };
@@ -143,25 +178,41 @@ export class PartitionCopy {
     };
     await this.#copy({ from: chain.to, to: this.#settledOffset }, { onPage, onChunk });
     const fullBytes = chain.fullBytes || sumOf(chain.chunks, ({ bytes }) => bytes);
-    chain = { ...chain, to: Math.max(chain.to, this.#settledOffset), sinceMs: this.#capturedMs, version: this.#topic.version, fullBytes };
+    chain = {
+      ...chain,
+      to: Math.max(chain.to, this.#settledOffset),
+      sinceMs: this.#capturedMs,
+      version: this.#topic.version,
+      fullBytes,
+    };
     this.#run.chains.set(this.#name, chain);
     return chain;
   }
 
   async #copy(
     { from, to }: Range,
-    { carried = false, onPage, onChunk }: { carried?: boolean; onPage?: (page: ExportedPage, offset: number) => void; onChunk?: (chunk: Chunk) => void },
+    {
+      carried = false,
+      onPage,
+      onChunk,
+    }: { carried?: boolean; onPage?: (page: ExportedPage, offset: number) => void; onChunk?: (chunk: Chunk) => void },
   ): Promise<Chunk[]> {
     const run = this.#run;
     const writer = new ChunkWriter(run.store, this.#name, from);
     const chunks: Chunk[] = [];
     for (let offset = from; offset < to; ) {
       run.signal.throwIfAborted();
-      const page = await run.calls.export(this.#place, { offset, endOffset: to, carried, withHidden: this.#withHidden });
+      const page = await run.calls.export(this.#place, {
+        offset,
+        endOffset: to,
+        carried,
+        withHidden: this.#withHidden,
+      });
       onPage?.(page, offset);
       // A record after the capture may have replaced one before it, whose key would be missing.
       if (page.replacingOffset > this.#settledOffset) this.outdatedBy = "compaction";
-      if (carried || offset < page.compactedOffset) this.lacksJobs ||= gapsOf(page, offset).some((gap) => this.#captured.unfinished.hasAnyIn(gap));
+      if (carried || offset < page.compactedOffset)
+        this.lacksJobs ||= gapsOf(page, offset).some((gap) => this.#captured.unfinished.hasAnyIn(gap));
       writer.add(page.batches);
       run.advance(carried ? 0 : page.nextOffset - offset, 0);
       offset = page.nextOffset;
@@ -185,7 +236,10 @@ export class PartitionCopy {
   }
 
   #lost(from: number, to: number, when: string): string {
-    return `offsets ${formatCount(from)} to ${formatCount(to - 1)} of ${this.name} were deleted ${when}, before they were copied`;
+    return (
+      `offsets ${formatCount(from)} to ${formatCount(to - 1)} of ${this.name} were deleted ${when}, ` +
+      "before they were copied"
+    );
   }
 }
 
@@ -197,4 +251,5 @@ function gapsOf({ batches, nextOffset }: ExportedPage, offset: number): Range[] 
 
 class TombstoneMissed extends Error {}
 
-const isOutOfRange = (thrown: unknown): thrown is QuireError => thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE";
+const isOutOfRange = (thrown: unknown): thrown is QuireError =>
+  thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE";

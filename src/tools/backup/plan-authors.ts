@@ -3,7 +3,13 @@ import { allows, principalsOf } from "../../base/access/access.js";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
 import { AUTHORS_LEVEL } from "../../base/feature-level.js";
 import type { Quire } from "../../client/index.js";
-import { deadLetterRoutes, liftedSuspensions, type NamedRoute, namedRoutes, scheduleRoutes } from "../state-kinds/authored-routes.js";
+import {
+  deadLetterRoutes,
+  liftedSuspensions,
+  type NamedRoute,
+  namedRoutes,
+  scheduleRoutes,
+} from "../state-kinds/authored-routes.js";
 import type { TopicBackup } from "./manifest.js";
 
 export interface AuthorsPlan {
@@ -20,17 +26,26 @@ export const savedRoutes = (topics: readonly Pick<TopicBackup, "name" | "queues"
   ]);
 
 /** Returns the field for the request that restores a route. */
-export const keptAuthors = (plan: AuthorsPlan | undefined, { authorship }: { readonly authorship?: Authorship | undefined }): WithAuthorship =>
-  authorship !== undefined && plan?.kept.has(authorship) === true ? { authorship } : {};
+export const keptAuthors = (
+  plan: AuthorsPlan | undefined,
+  { authorship }: { readonly authorship?: Authorship | undefined },
+): WithAuthorship => (authorship !== undefined && plan?.kept.has(authorship) === true ? { authorship } : {});
 
 /** @param hasAccess whether the restore brings the users and rules */
-export async function planAuthors(quire: Quire, routes: readonly NamedRoute[], hasAccess: boolean): Promise<AuthorsPlan | undefined> {
+export async function planAuthors(
+  quire: Quire,
+  routes: readonly NamedRoute[],
+  hasAccess: boolean,
+): Promise<AuthorsPlan | undefined> {
   if (routes.length === 0) return undefined;
   const obstacle = await obstacleIn(quire);
-  if (obstacle !== undefined) return { kept: new Set(), leftOut: [...leftOut(routes, obstacle), ...liftedSuspensions(routes)], warnings: [] };
+  if (obstacle !== undefined)
+    return { kept: new Set(), leftOut: [...leftOut(routes, obstacle), ...liftedSuspensions(routes)], warnings: [] };
   const isKnown = hasAccess ? () => true : await knownTo(quire);
   // A working route would stop with authors that the cluster lacks. A suspended one must not resume without them.
-  const kept = new Set(routes.flatMap(({ authorship }) => (authorship.isSuspended || authorship.authors.some(isKnown) ? authorship : [])));
+  const kept = new Set(
+    routes.flatMap(({ authorship }) => (authorship.isSuspended || authorship.authors.some(isKnown) ? authorship : [])),
+  );
   const suspended = routes.filter(({ authorship }) => authorship.isSuspended);
   const dependent = hasAccess ? [] : routes.filter(({ authorship }) => kept.has(authorship));
   const dropped = routes.filter(({ authorship }) => !kept.has(authorship));
@@ -38,24 +53,32 @@ export async function planAuthors(quire: Quire, routes: readonly NamedRoute[], h
     kept,
     leftOut: leftOut(dropped, "the cluster lacks these users"),
     warnings: [
-      ...namedRoutes(suspended, "at the time of the backup, rules had suspended").map((text) => `${text}; such routes keep their authors`),
+      ...namedRoutes(suspended, "at the time of the backup, rules had suspended").map(
+        (text) => `${text}; such routes keep their authors`,
+      ),
       ...namedRoutes(dependent, "the rules of this cluster decide whether the authors may use"),
     ],
   };
 }
 
 const leftOut = (routes: readonly NamedRoute[], reason: string): string[] =>
-  namedRoutes(routes, "the authors of").map((text) => `${text}, because ${reason}; no rule for them will stop such a route`);
+  namedRoutes(routes, "the authors of").map(
+    (text) => `${text}, because ${reason}; no rule for them will stop such a route`,
+  );
 
 async function obstacleIn(quire: Quire): Promise<string | undefined> {
-  if ((await quire.backupCalls()).featureLevel < AUTHORS_LEVEL) return `the cluster is below feature level ${AUTHORS_LEVEL}`;
+  if ((await quire.backupCalls()).featureLevel < AUTHORS_LEVEL)
+    return `the cluster is below feature level ${AUTHORS_LEVEL}`;
   const { unrestricted, rules, user } = await quire.security.caller();
-  return unrestricted || allows(rules, { operation: "alter", resource: "cluster", name: "" }) ? undefined : `user ${user} may not alter the cluster`;
+  return unrestricted || allows(rules, { operation: "alter", resource: "cluster", name: "" })
+    ? undefined
+    : `user ${user} may not alter the cluster`;
 }
 
 /** The users of JWTs and devices are not stored, so only rules name them. */
 async function knownTo({ security }: Quire): Promise<(author: Authorship["authors"][number]) => boolean> {
   const [users, rules] = await Promise.all([security.users(), security.rules()]);
   const known = new Set([...users.map(({ name }) => `user:${name}`), ...rules.map(({ principal }) => principal)]);
-  return ({ user, roles, hasOwnRoles }) => (hasOwnRoles ? principalsOf(user, roles) : [`user:${user}`]).some((principal) => known.has(principal));
+  return ({ user, roles, hasOwnRoles }) =>
+    (hasOwnRoles ? principalsOf(user, roles) : [`user:${user}`]).some((principal) => known.has(principal));
 }

@@ -25,8 +25,16 @@ interface Plan extends Pick<Pruned, "deleted" | "kept"> {
 
 const DELETIONS_AT_ONCE = 16;
 
-/** Deletes backups, and the chunks that no other backup needs. @throws QuireError BACKUP_DAMAGED if the chunks of a kept backup are unknown */
-export async function pruneBackups(destination: Destination, keep: Keep, { dryRun }: { readonly dryRun: boolean }): Promise<Pruned> {
+/**
+ * Deletes backups, and the chunks that no other backup needs.
+ *
+ * @throws QuireError BACKUP_DAMAGED if the chunks of a kept backup are unknown
+ */
+export async function pruneBackups(
+  destination: Destination,
+  keep: Keep,
+  { dryRun }: { readonly dryRun: boolean },
+): Promise<Pruned> {
   // Nothing is written to a folder that is no destination, not even a lock.
   await destination.someIds();
   if (dryRun) return summaryOf(await planPrune(destination, keep));
@@ -51,7 +59,9 @@ function pruneLocked(destination: Destination, keep: Keep): Promise<Plan | undef
     failures.throwFirst();
     return plan;
   };
-  return withLock(destination.store, "quire backup prune", run).catch((thrown: unknown) => (thrown instanceof StoreFull ? undefined : Promise.reject(thrown)));
+  return withLock(destination.store, "quire backup prune", run).catch((thrown: unknown) =>
+    thrown instanceof StoreFull ? undefined : Promise.reject(thrown),
+  );
 }
 
 /** Deletes one file at a time until the lock fits. No backup can begin before then, because it needs a lock too. */
@@ -67,12 +77,21 @@ async function pruneFull(destination: Destination, keep: Keep): Promise<Plan> {
   return plan;
 }
 
-/** The manifests go first, so that no backup is left without its chunks. Returns the keys that may be deleted afterwards. */
-async function deleteManifests(destination: Destination, { deleted, unneeded }: Plan, failures: StoreFailures): Promise<Set<string>> {
+/**
+ * The manifests go first, so that no backup is left without its chunks. Returns the keys that may be deleted
+ * afterwards.
+ */
+async function deleteManifests(
+  destination: Destination,
+  { deleted, unneeded }: Plan,
+  failures: StoreFailures,
+): Promise<Set<string>> {
   const keys = new Set(unneeded.keys());
   for (const id of deleted) {
     const failure = await failures.attempt(() => destination.deleteManifest(id));
-    if (failure !== undefined) for (const key of filesOf(await destination.manifest(id).catch(() => Promise.reject(failure))).keys()) keys.delete(key);
+    if (failure !== undefined)
+      for (const key of filesOf(await destination.manifest(id).catch(() => Promise.reject(failure))).keys())
+        keys.delete(key);
   }
   return keys;
 }
@@ -82,9 +101,12 @@ async function planPrune(destination: Destination, { count, afterMs }: Keep): Pr
   const ids = await destination.someIds();
   const kept = ids.filter((id, at) => at >= ids.length - count || timeOf(id) > afterMs);
   const deleted = ids.filter((id) => !kept.includes(id));
-  const unneeded = new Map([...(await destination.chunkSizes())].filter(([key]) => /\/\d+-\d+-[0-9a-f]{64}(\..*\.partial)?$/.test(key)));
+  const unneeded = new Map(
+    [...(await destination.chunkSizes())].filter(([key]) => /\/\d+-\d+-[0-9a-f]{64}(\..*\.partial)?$/.test(key)),
+  );
   for (const id of kept) for (const key of filesOf(await destination.manifest(id)).keys()) unneeded.delete(key);
-  for (const [name, { chunks }] of (await destination.unfinished()) ?? []) for (const chunk of chunks) unneeded.delete(chunkKey(name, chunk));
+  for (const [name, { chunks }] of (await destination.unfinished()) ?? [])
+    for (const chunk of chunks) unneeded.delete(chunkKey(name, chunk));
   for (const { key, bytes } of await store.list("backups")) if (key.endsWith(".partial")) unneeded.set(key, bytes);
   return { deleted, kept, unneeded };
 }

@@ -5,8 +5,8 @@ import { chunkKey } from "./manifest.js";
 import type { PartitionPoint } from "./restore-point.js";
 
 /**
- * Leaves out the dead letters whose records the backup lacks, for example because compaction had replaced them. Such a dead letter would stop retention, and
- * its retry would stop the group.
+ * Leaves out the dead letters whose records the backup lacks, for example because compaction had replaced them. Such a
+ * dead letter would stop retention, and its retry would stop the group.
  */
 export async function restorableJobs(
   { destination, signal }: { readonly destination: Destination; readonly signal: AbortSignal },
@@ -25,7 +25,10 @@ export async function restorableJobs(
     const isGapless = chunk.from > startOffset && chunk.records === chunk.to - chunk.from;
     const ranges = isGapless
       ? [chunk]
-      : (await destination.batches(chunkKey(chain, chunk), chunk)).map(({ batch }) => ({ from: batch.baseOffset, to: batchEnd(batch) }));
+      : (await destination.batches(chunkKey(chain, chunk), chunk)).map(({ batch }) => ({
+          from: batch.baseOffset,
+          to: batchEnd(batch),
+        }));
     for (const offset of within(ranges, wanted)) found.add(offset);
   }
   return pages.map((page) => ({ ...page, deadLetters: page.deadLetters.filter(({ offset }) => found.has(offset)) }));

@@ -6,7 +6,8 @@ import type { AccessBackup } from "./manifest.js";
 const RULES_AT_ONCE = 100;
 
 /**
- * Adds the users, rules and quotas that the cluster lacks. Rules that deny come last, because they may apply to the user who restores.
+ * Adds the users, rules and quotas that the cluster lacks. Rules that deny come last, because they may apply to the
+ * user who restores.
  *
  * @returns the users who had a password or tokens, and have none now
  */
@@ -17,22 +18,37 @@ export async function restoreAccess(security: Security, { users, rules, quotas }
   for (const quota of quotas) if (!limited.has(`${quota.user} ${quota.clientId}`)) await security.setQuota(quota);
   const ordered = rules.toSorted((a, b) => Number(a.deny) - Number(b.deny));
   while (ordered.length > 0) await security.changeRules({ add: ordered.splice(0, RULES_AT_ONCE) });
-  const canLogIn = (name: string): boolean => existing.get(name)?.hasPassword === true || (existing.get(name)?.tokens.length ?? 0) > 0;
-  return users.filter(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0) && !canLogIn(name)).map(({ name }) => name);
+  const canLogIn = (name: string): boolean =>
+    existing.get(name)?.hasPassword === true || (existing.get(name)?.tokens.length ?? 0) > 0;
+  return users
+    .filter(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0) && !canLogIn(name))
+    .map(({ name }) => name);
 }
 
 /**
- * Runs before any route moves a record, because a route must meet neither a missing user nor a missing denial. The quotas, and the denials that would only
- * hinder the user who restores, are left for `restoreAccess`.
+ * Runs before any route moves a record, because a route must meet neither a missing user nor a missing denial. The
+ * quotas, and the denials that would only hinder the user who restores, are left for `restoreAccess`.
  */
-export async function restoreAccessOfAuthors(security: Security, { users, rules }: AccessBackup, routes: Iterable<Authorship>): Promise<void> {
+export async function restoreAccessOfAuthors(
+  security: Security,
+  { users, rules }: AccessBackup,
+  routes: Iterable<Authorship>,
+): Promise<void> {
   const caller = await security.caller();
   const storedRoles = new Map([...users, ...(await security.users())].map(({ name, roles }) => [name, roles]));
   const principals = ({ user, roles }: { readonly user: string; readonly roles: readonly string[] }) =>
     principalsOf(user, [...roles, ...(storedRoles.get(user) ?? [])]);
   const authors = [...routes].flatMap((route) => route.authors);
-  const [own, ofAuthors] = [new Set(caller.unrestricted ? [] : principals(caller)), new Set(authors.flatMap(principals))];
+  const [own, ofAuthors] = [
+    new Set(caller.unrestricted ? [] : principals(caller)),
+    new Set(authors.flatMap(principals)),
+  ];
   const hasUnknownRoles = authors.some((author) => author.hasUnknownRoles);
-  const canWait = (principal: string): boolean => own.has(principal) && !ofAuthors.has(principal) && !(hasUnknownRoles && principal.startsWith("role:"));
-  await restoreAccess(security, { users, rules: rules.filter(({ deny, principal }) => !(deny && canWait(principal))), quotas: [] });
+  const canWait = (principal: string): boolean =>
+    own.has(principal) && !ofAuthors.has(principal) && !(hasUnknownRoles && principal.startsWith("role:"));
+  await restoreAccess(security, {
+    users,
+    rules: rules.filter(({ deny, principal }) => !(deny && canWait(principal))),
+    quotas: [],
+  });
 }

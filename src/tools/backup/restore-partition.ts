@@ -20,8 +20,17 @@ export interface RestoreRun {
   advance(bytes: number): void;
 }
 
-/** Appends the records that a partition lacks, with one chunk in memory at a time. @throws QuireError BACKUP_DAMAGED, and the errors of the writer */
-export async function restorePartition(run: RestoreRun, chain: string, partition: PartitionPoint, writer: CopyWriter): Promise<void> {
+/**
+ * Appends the records that a partition lacks, with one chunk in memory at a time.
+ *
+ * @throws QuireError BACKUP_DAMAGED, and the errors of the writer
+ */
+export async function restorePartition(
+  run: RestoreRun,
+  chain: string,
+  partition: PartitionPoint,
+  writer: CopyWriter,
+): Promise<void> {
   const { destination, point, signal, rename } = run;
   const { startOffset: logStartOffset, endOffset, carried, chunks } = partition;
   const wanted = chunksFrom(partition, writer.endOffset);
@@ -29,7 +38,9 @@ export async function restorePartition(run: RestoreRun, chain: string, partition
   const isInLog = ({ batch }: StoredBatch): boolean => batchEnd(batch) > logStartOffset;
   // The log may start inside a batch, which then also contains the last carried records.
   const first = wanted.some((chunk) => carried.includes(chunk)) ? chunks[0] : undefined;
-  const carriedEnd = (first && (await destination.batches(chunkKey(chain, first), first)).find(isInLog)?.batch.baseOffset) ?? logStartOffset;
+  const carriedEnd =
+    (first && (await destination.batches(chunkKey(chain, first), first)).find(isInLog)?.batch.baseOffset) ??
+    logStartOffset;
   for (const chunk of wanted) {
     signal.throwIfAborted();
     const [from, to] = [writer.endOffset, carried.includes(chunk) ? carriedEnd : (chunk.usedTo ?? endOffset)];

@@ -2,7 +2,13 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import { FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, SHARE_GROUPS_LEVEL, WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import {
+  FILTERS_LEVEL,
+  JOB_FEATURES_LEVEL,
+  KAFKA_LEVEL,
+  SHARE_GROUPS_LEVEL,
+  WHOLE_COPIES_LEVEL,
+} from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
@@ -40,7 +46,10 @@ export interface RestoreChoices extends WithStateKinds {
 export interface PlannedTopic {
   readonly name: string;
   readonly source: TopicPoint;
-  /** `fill`: the topic exists, and is empty or has only attached records. `continue`: an earlier run of the same restore has begun it. */
+  /**
+   * `fill`: the topic exists, and is empty or has only attached records. `continue`: an earlier run of the same restore
+   * has begun it.
+   */
   readonly action: "create" | "fill" | "continue";
   readonly options: CreateTopicOptions & { readonly replicas: number };
   /** The partitions store this text, by which brokers refuse to mix this restore with any other data. */
@@ -77,10 +86,20 @@ const CALLS_AT_ONCE = 16;
 export const chunksFrom = ({ carried, chunks, endOffset }: PartitionPoint, offset: number): PointChunk[] =>
   offset >= endOffset ? [] : [...carried, ...chunks].filter(({ from, to }) => to > offset && from < endOffset);
 
-export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [...new Set(partitions.flatMap(({ groups }) => groups.map(({ group }) => group)))];
+export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [
+  ...new Set(partitions.flatMap(({ groups }) => groups.map(({ group }) => group))),
+];
 
-/** @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED, INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-export async function planRestore(quire: Quire, destination: Destination, point: RestorePoint, choices: RestoreChoices): Promise<RestorePlan> {
+/**
+ * @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED,
+ *   INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED
+ */
+export async function planRestore(
+  quire: Quire,
+  destination: Destination,
+  point: RestorePoint,
+  choices: RestoreChoices,
+): Promise<RestorePlan> {
   const { featureLevel } = await quire.backupCalls();
   const saved = chooseTopics(point, choices);
   const sources = saved.map((topic) => topicAtLevel(topic, featureLevel));
@@ -91,23 +110,40 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   const topics: PlannedTopic[] = [];
   await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
     const name = choices.renames.get(chosen.name) ?? chosen.name;
-    const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
+    const origin =
+      RESTORE_ORIGIN_PREFIX +
+      sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
     const isOrdinary = !choices.groups || name !== chosen.name || lacksAmqp;
     const amqpQueue = isOrdinary ? chosen.amqpQueues?.find(({ ownsTopic }) => ownsTopic) : undefined;
-    const wanted = topicOptions({ ...chosen, settings: withActiveTiering(settingsForCopy({ ...chosen, amqpQueue })) }, choices.replicasMax);
+    const wanted = topicOptions(
+      { ...chosen, settings: withActiveTiering(settingsForCopy({ ...chosen, amqpQueue })) },
+      choices.replicasMax,
+    );
     const found = existing.get(name);
     const options = found === undefined ? await checkCreation(quire, name, wanted) : wanted;
-    const attached = found && (await planAttached(quire, found, choices.groups ? chosen : withoutGroups(chosen), point));
+    const attached =
+      found && (await planAttached(quire, found, choices.groups ? chosen : withoutGroups(chosen), point));
     const whole = attached?.source ?? chosen;
-    const { action, ends, milestones } = found === undefined ? MISSING : await inspect(quire, found, whole, origin, attached);
+    const { action, ends, milestones } =
+      found === undefined ? MISSING : await inspect(quire, found, whole, origin, attached);
     const source = choices.groups && !milestones.includes(Milestone.groups) ? whole : withoutGroups(whole);
-    if (ends.some((end, n) => end > (attached?.partitions[n]?.endOffset ?? 0))) await checkQueues(quire, name, source, attached);
+    if (ends.some((end, n) => end > (attached?.partitions[n]?.endOffset ?? 0)))
+      await checkQueues(quire, name, source, attached);
     if (attached !== undefined && action === "fill") await checkNoQueues(quire, name, source);
     const bytes = sumOf(
       source.partitions.flatMap((partition, n) => chunksFrom(partition, ends[n] ?? 0)),
       (chunk) => chunk.bytes,
     );
-    topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes, milestones, attached };
+    topics[at] = {
+      name,
+      source,
+      action,
+      options: { ...options, replicas: found?.replicas ?? options.replicas },
+      origin,
+      bytes,
+      milestones,
+      attached,
+    };
   });
   await checkGroups(quire, topics);
   await checkSchedules(quire, topics);
@@ -116,22 +152,42 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkFilters(quire, topics);
   await checkJobFeatures(quire, topics);
   for (const file of topics.flatMap(({ source }) => detailsFilesOf(source))) checkFile(detailsKey(file), file);
-  const copied = topics.flatMap(({ name, source, action, attached }) => (attached || action === "continue" || name !== source.name ? [] : source));
-  const ofStore = [...topics.flatMap(({ action, attached }) => (action === "fill" && attached?.warnings) || []), ...(await unattachedWarnings(quire, copied))];
+  const copied = topics.flatMap(({ name, source, action, attached }) =>
+    attached || action === "continue" || name !== source.name ? [] : source,
+  );
+  const ofStore = [
+    ...topics.flatMap(({ action, attached }) => (action === "fill" && attached?.warnings) || []),
+    ...(await unattachedWarnings(quire, copied)),
+  ];
   const warnings = [
     ...ofStore,
     ...cutFlowWarnings(sources),
     ...untieredWarnings(topics),
     ...levelWarnings(choices.groups ? saved : saved.map(withoutGroups), featureLevel),
   ];
-  const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
-  const target = { quire, destination, point, choices, topics, checkFile, checkLevel: (level: number, subject: string) => checkLevel(quire, level, subject) };
+  const needsAccess =
+    choices.access &&
+    choices.topics.length === 0 &&
+    !topics.some(({ milestones }) => milestones.includes(Milestone.access));
+  const target = {
+    quire,
+    destination,
+    point,
+    choices,
+    topics,
+    checkFile,
+    checkLevel: (level: number, subject: string) => checkLevel(quire, level, subject),
+  };
   const parts = [];
   for (const part of partsOf(choices.stateKinds)) parts.push({ field: part.field, ...(await part.plan(target)) });
   const shareGroups = choices.groups ? await shareGroupsToRestore(quire, point, topics, choices) : [];
   const access = needsAccess ? point.access : undefined;
   const restored = topics.map(({ name, source }) => ({ ...source, name }));
-  const authors = await planAuthors(quire, [...savedRoutes(restored), ...parts.flatMap(({ routes = [] }) => routes)], access !== undefined);
+  const authors = await planAuthors(
+    quire,
+    [...savedRoutes(restored), ...parts.flatMap(({ routes = [] }) => routes)],
+    access !== undefined,
+  );
   return {
     point,
     topics,
@@ -144,11 +200,19 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   };
 }
 
-async function shareGroupsToRestore(quire: Quire, { shareGroups = [] }: RestorePoint, topics: readonly PlannedTopic[], choices: RestoreChoices) {
-  const isWhole = choices.topics.length === 0 && (topics.length === 0 || topics.some(({ milestones }) => !milestones.includes(Milestone.groups)));
+async function shareGroupsToRestore(
+  quire: Quire,
+  { shareGroups = [] }: RestorePoint,
+  topics: readonly PlannedTopic[],
+  choices: RestoreChoices,
+) {
+  const isWhole =
+    choices.topics.length === 0 &&
+    (topics.length === 0 || topics.some(({ milestones }) => !milestones.includes(Milestone.groups)));
   const sources = topics.map(({ source }) => source);
   const wanted = isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
-  if (wanted.length > 0) await checkLevel(quire, SHARE_GROUPS_LEVEL, "the backup has configurations of share groups, which need");
+  if (wanted.length > 0)
+    await checkLevel(quire, SHARE_GROUPS_LEVEL, "the backup has configurations of share groups, which need");
   return wanted;
 }
 
@@ -162,8 +226,10 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: Res
   const names = chosen.map(({ name }) => renames.get(name) ?? name);
   for (const [from, to] of renames) {
     checkTopicName(to);
-    if (!chosen.some(({ name }) => name === from)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: ${from} is not among the restored topics`);
-    if (names.indexOf(to) !== names.lastIndexOf(to)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: two topics would have the name ${to}`);
+    if (!chosen.some(({ name }) => name === from))
+      throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: ${from} is not among the restored topics`);
+    if (names.indexOf(to) !== names.lastIndexOf(to))
+      throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: two topics would have the name ${to}`);
   }
   return chosen;
 }
@@ -173,12 +239,25 @@ const withoutGroups = (topic: TopicPoint): TopicPoint => ({
   queues: [],
   amqpQueues: [],
   schedules: [],
-  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [], details: [], halfMessages: [] })),
+  partitions: topic.partitions.map((partition) => ({
+    ...partition,
+    groups: [],
+    kafkaGroups: [],
+    details: [],
+    halfMessages: [],
+  })),
 });
 
 /** With fewer replicas, the quorums become majorities. */
-function topicOptions({ partitions, replicas, writeQuorum, readQuorum, settings }: TopicPoint, replicasMax = replicas): PlannedTopic["options"] {
-  return { partitions: partitions.length, settings, ...(replicasMax < replicas ? { replicas: replicasMax } : { replicas, writeQuorum, readQuorum }) };
+function topicOptions(
+  { partitions, replicas, writeQuorum, readQuorum, settings }: TopicPoint,
+  replicasMax = replicas,
+): PlannedTopic["options"] {
+  return {
+    partitions: partitions.length,
+    settings,
+    ...(replicasMax < replicas ? { replicas: replicasMax } : { replicas, writeQuorum, readQuorum }),
+  };
 }
 
 type CheckFile = (key: string, file: SavedFile) => void;
@@ -201,28 +280,46 @@ function checkChunks(checkFile: CheckFile, topics: readonly TopicPoint[]): void 
 const untieredWarnings = (topics: readonly PlannedTopic[]): string[] =>
   topics
     .filter(({ source, options }) => source.settings.tiered === true && options.settings?.tiered !== true)
-    .map(({ name }) => `topic ${name} was tiered, but this cluster has no object store, so its disks must hold the whole history`);
+    .map(
+      ({ name }) =>
+        `topic ${name} was tiered, but this cluster has no object store, so its disks must hold the whole history`,
+    );
 
 /** Returns the options that the cluster accepts. */
-async function checkCreation(quire: Quire, name: string, options: PlannedTopic["options"]): Promise<PlannedTopic["options"]> {
+async function checkCreation(
+  quire: Quire,
+  name: string,
+  options: PlannedTopic["options"],
+): Promise<PlannedTopic["options"]> {
   try {
     await quire.topic(name).create({ ...options, validateOnly: true });
     return options;
   } catch (thrown) {
-    if (isTieringRefused(options.settings, thrown)) return await checkCreation(quire, name, { ...options, settings: withoutTiering(options.settings ?? {}) });
+    if (isTieringRefused(options.settings, thrown))
+      return await checkCreation(quire, name, { ...options, settings: withoutTiering(options.settings ?? {}) });
     if (!(thrown instanceof QuireError && thrown.reason === "NOT_ENOUGH_BROKERS")) throw thrown;
     const { details } = thrown;
-    const message = `topic ${name} has ${options.replicas} replicas, and the cluster has room for ${details["brokers"]}; add brokers, or use --replicas ${details["brokers"]}`;
+    const message =
+      `topic ${name} has ${options.replicas} replicas, and the cluster has room for ${details["brokers"]}; ` +
+      `add brokers, or use --replicas ${details["brokers"]}`;
     throw new QuireError(thrown.reason, message, { details });
   }
 }
 
 /** Examines a topic that exists. @throws QuireError TOPIC_ALREADY_EXISTS unless the restore can use the topic */
-async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint, origin: string, attached?: AttachedPlan): Promise<Inspected> {
+async function inspect(
+  quire: Quire,
+  found: TopicDescription,
+  source: TopicPoint,
+  origin: string,
+  attached?: AttachedPlan,
+): Promise<Inspected> {
   const refuse = (problem: string): never => {
     if (attached !== undefined) refuseAttached(found.name, source.name, problem);
     const remedy = `delete it, restore under another name with --rename ${source.name}=NAME, or choose other topics with --topic`;
-    throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${found.name} exists and ${problem}; ${remedy}`, { details: { topic: found.name } });
+    throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${found.name} exists and ${problem}; ${remedy}`, {
+      details: { topic: found.name },
+    });
   };
   const ends: number[] = [];
   let isBegun = false;
@@ -231,68 +328,103 @@ async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint
     const { origins } = await quire.copier().read({ topic: found.name, partition }, 0, { bytesMax: 0 });
     if (origins[0] !== origin && origins.length > 0) refuse("belongs to another restore or to a mirror");
     if (origins[0] !== origin && latest > (attached?.partitions[partition]?.endOffset ?? 0))
-      refuse(attached === undefined ? "has records" : "has got new records since, or was attached below feature level 10");
+      refuse(
+        attached === undefined ? "has records" : "has got new records since, or was attached below feature level 10",
+      );
     isBegun ||= origins[0] === origin;
     if (partition === 0) milestones = origins.slice(1);
     ends[partition] = latest;
   }
   // Its clients would mix new messages with the restored ones, and its limits would apply to half of them.
-  if (!isBegun && found.amqpQueue !== undefined) refuse(`belongs to the AMQP queue ${found.amqpQueue.name} in ${found.amqpQueue.vhost}`);
-  if (found.partitions !== source.partitions.length) refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
+  if (!isBegun && found.amqpQueue !== undefined)
+    refuse(`belongs to the AMQP queue ${found.amqpQueue.name} in ${found.amqpQueue.vhost}`);
+  if (found.partitions !== source.partitions.length)
+    refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
   return { action: isBegun ? "continue" : "fill", ends, milestones };
 }
 
-/** Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all again. */
-async function checkQueues(quire: Quire, name: string, { queues, name: saved }: TopicPoint, attached?: AttachedPlan): Promise<void> {
+/**
+ * Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all
+ * again.
+ */
+async function checkQueues(
+  quire: Quire,
+  name: string,
+  { queues, name: saved }: TopicPoint,
+  attached?: AttachedPlan,
+): Promise<void> {
   const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
   const missing = queues.find(({ group }) => !existing.some((queue) => queue.group === group));
   if (missing === undefined) return;
   const problem = `has restored records but not the queue group ${missing.group}, which would run its finished jobs again`;
   if (attached !== undefined) refuseAttached(name, saved, problem, "use --no-groups");
-  throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${name} ${problem}; delete the topic and restore it anew, or use --no-groups`, {
-    details: { topic: name },
-  });
+  throw new QuireError(
+    "TOPIC_ALREADY_EXISTS",
+    `topic ${name} ${problem}; delete the topic and restore it anew, or use --no-groups`,
+    {
+      details: { topic: name },
+    },
+  );
 }
 
 /** A group that a worker has created on an attached topic is already running the finished jobs. */
 async function checkNoQueues(quire: Quire, name: string, { queues, name: saved }: TopicPoint): Promise<void> {
   const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
   const early = existing.find(({ group }) => queues.some((queue) => queue.group === group));
-  if (early !== undefined) refuseAttached(name, saved, `has the queue group ${early.group} already`, "stop its workers and delete the group");
+  if (early !== undefined)
+    refuseAttached(name, saved, `has the queue group ${early.group} already`, "stop its workers and delete the group");
 }
 
 /** Offsets can be set only for a group without members. It is better to say so before the records are copied. */
 async function checkGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const wanted = new Set(topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => consumerGroupsOf(source)));
-  const busy = wanted.size === 0 ? undefined : (await quire.groups().list()).find(({ name, members }) => members > 0 && wanted.has(name));
+  const wanted = new Set(
+    topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => consumerGroupsOf(source)),
+  );
+  const busy =
+    wanted.size === 0
+      ? undefined
+      : (await quire.groups().list()).find(({ name, members }) => members > 0 && wanted.has(name));
   if (busy === undefined) return;
-  throw new QuireError("GROUP_NOT_EMPTY", `consumer group ${busy.name} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`);
+  throw new QuireError(
+    "GROUP_NOT_EMPTY",
+    `consumer group ${busy.name} has members, so its offsets cannot be restored; ` +
+      "stop its consumers, or use --no-groups",
+  );
 }
 
 async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   if (topics.every(({ source }) => kafkaGroupsOf(source).length === 0)) return;
   const calls = await quire.backupCalls();
   if (calls.featureLevel < KAFKA_LEVEL) {
-    const problem = `the backup has Kafka's groups, which need feature level ${KAFKA_LEVEL}, and the cluster has level ${calls.featureLevel}`;
-    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, { details: { featureLevel: KAFKA_LEVEL } });
+    const problem =
+      `the backup has Kafka's groups, which need feature level ${KAFKA_LEVEL}, ` +
+      `and the cluster has level ${calls.featureLevel}`;
+    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
+      details: { featureLevel: KAFKA_LEVEL },
+    });
   }
-  const wanted = new Set(topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)));
+  const wanted = new Set(
+    topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)),
+  );
   const busy = (await calls.kafkaGroups()).find(({ name, members }) => members > 0 && wanted.has(name));
   if (busy === undefined) return;
   throw new QuireError(
     "GROUP_NOT_EMPTY",
-    `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`,
+    `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; ` +
+      "stop its consumers, or use --no-groups",
   );
 }
 
 async function checkSchedules(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.flatMap(({ source }) => source.schedules).find(({ overlap, missed }) => overlap || missed);
-  if (found !== undefined) await checkLevel(quire, JOB_FEATURES_LEVEL, `schedule ${found.name} has the option overlap or missed, which needs`);
+  if (found !== undefined)
+    await checkLevel(quire, JOB_FEATURES_LEVEL, `schedule ${found.name} has the option overlap or missed, which needs`);
 }
 
 async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.flatMap(({ source }) => source.queues).find(({ settings }) => settings.filter !== undefined);
-  if (found !== undefined) await checkLevel(quire, FILTERS_LEVEL, `queue group ${found.group} has a filter, which needs`);
+  if (found !== undefined)
+    await checkLevel(quire, FILTERS_LEVEL, `queue group ${found.group} has a filter, which needs`);
 }
 
 /** `subject` ends with the verb of which the level is the object. */
@@ -300,12 +432,22 @@ async function checkLevel(quire: Quire, level: number, subject: string): Promise
   const { featureLevel } = await quire.backupCalls();
   if (featureLevel >= level) return;
   const problem = `${subject} feature level ${level}, and the cluster has level ${featureLevel}`;
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, { details: { featureLevel: level } });
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
+    details: { featureLevel: level },
+  });
 }
 
 async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
-  const found = topics.find(({ source }) => source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)));
-  if (found !== undefined) await checkLevel(quire, WHOLE_COPIES_LEVEL, `${found.source.name} has jobs whose records compaction has replaced, which need`);
+  const found = topics.find(
+    ({ source }) =>
+      source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)),
+  );
+  if (found !== undefined)
+    await checkLevel(
+      quire,
+      WHOLE_COPIES_LEVEL,
+      `${found.source.name} has jobs whose records compaction has replaced, which need`,
+    );
 }
 
 async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
@@ -313,8 +455,15 @@ async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): 
   const [inRecords, inGroups] = [sources.find(hasFeaturesInRecords), sources.find(hasFeaturesInGroups)];
   const { featureLevel } = await quire.backupCalls();
   if (inRecords !== undefined && featureLevel < JOB_FEATURES_LEVEL) {
-    throw jobFeaturesNotEnabled(featureLevel, `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`);
+    throw jobFeaturesNotEnabled(
+      featureLevel,
+      `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`,
+    );
   }
   if (inGroups !== undefined)
-    await checkLevel(quire, JOB_FEATURES_LEVEL, `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`);
+    await checkLevel(
+      quire,
+      JOB_FEATURES_LEVEL,
+      `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`,
+    );
 }

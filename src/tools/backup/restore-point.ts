@@ -20,7 +20,11 @@ export interface PointChunk extends Chunk {
   readonly usedTo?: number;
 }
 
-export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups" | "details" | "halfMessages"> {
+export interface PartitionPoint
+  extends Pick<
+    PartitionBackup,
+    "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups" | "details" | "halfMessages"
+  > {
   /** They may overlap, and reach beyond `endOffset`. */
   readonly chunks: readonly PointChunk[];
   readonly omitted: readonly Range[];
@@ -41,15 +45,25 @@ export interface RestorePoint extends Pick<Manifest, "shareGroups" | "leftOut"> 
   readonly access: AccessBackup | undefined;
   /** The manifests of `backup` and `laterBackup`, in which the parts of protocols find their state. */
   readonly manifests: { readonly earlier: Manifest | undefined; readonly later: Manifest | undefined };
-  /** For each producer id, the first epoch whose transaction has a batch after `timeMs`. A producer has one transaction at a time. */
+  /**
+   * For each producer id, the first epoch whose transaction has a batch after `timeMs`. A producer has one transaction
+   * at a time.
+   */
   readonly lateEpochs: ReadonlyMap<number, number>;
 }
 
-const isIn = (ranges: readonly Range[], offset: number): boolean => ranges.some(({ from, to }) => from <= offset && offset < to);
+const isIn = (ranges: readonly Range[], offset: number): boolean =>
+  ranges.some(({ from, to }) => from <= offset && offset < to);
 
 /** Whether a batch of a chunk is restored. */
-export const belongsTo = (point: RestorePoint, { endOffset, omitted }: PartitionPoint, { batch, producerId, epoch }: StoredBatch): boolean =>
-  batch.baseOffset < endOffset && !isIn(omitted, batch.baseOffset) && epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
+export const belongsTo = (
+  point: RestorePoint,
+  { endOffset, omitted }: PartitionPoint,
+  { batch, producerId, epoch }: StoredBatch,
+): boolean =>
+  batch.baseOffset < endOffset &&
+  !isIn(omitted, batch.baseOffset) &&
+  epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
 
 export function pointOf(manifest: Manifest): RestorePoint {
   const { id, timeMs, clusterId, topics, access, shareGroups = [], leftOut = [] } = manifest;
@@ -68,7 +82,11 @@ export function pointOf(manifest: Manifest): RestorePoint {
   };
 }
 
-const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): PartitionPoint => ({ ...rest, chunks: [...chain.chunks, ...tail], omitted: open });
+const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): PartitionPoint => ({
+  ...rest,
+  chunks: [...chain.chunks, ...tail],
+  omitted: open,
+});
 
 /** Returns the last backup until a time, with the records that the next backup has from then up to that time. */
 export async function pointAt(destination: Destination, timeMs: number): Promise<RestorePoint> {
@@ -86,7 +104,11 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     for (const [at, partition] of topic.partitions.entries()) {
       const [chain, saved] = [chainName(topic.topicId, at), before?.partitions[at]];
       const endOffset = await scan.endOf(chain, partition, saved?.endOffset ?? 0);
-      const point = joined(saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) }, partition, endOffset);
+      const point = joined(
+        saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) },
+        partition,
+        endOffset,
+      );
       // The half messages of the earlier backup may be among the added records.
       partitions.push({ ...point, halfMessages: partition.halfMessages });
     }
@@ -106,8 +128,16 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
   };
 }
 
-/** Leaves out the ranges of open transactions from which the later backup has a carried record. Only a committed record becomes a job. */
-async function withoutCarried(destination: Destination, chain: string, open: readonly Range[], later: PartitionBackup): Promise<readonly Range[]> {
+/**
+ * Leaves out the ranges of open transactions from which the later backup has a carried record. Only a committed record
+ * becomes a job.
+ */
+async function withoutCarried(
+  destination: Destination,
+  chain: string,
+  open: readonly Range[],
+  later: PartitionBackup,
+): Promise<readonly Range[]> {
   let rest = open;
   for (const chunk of later.carried) {
     if (!rest.some(({ from, to }) => from < chunk.to && chunk.from < to)) continue;
@@ -117,14 +147,24 @@ async function withoutCarried(destination: Destination, chain: string, open: rea
   return rest;
 }
 
-/** The progress in the later backup may be ahead of the time, so groups without an earlier backup begin at the start. */
-function topicAt(before: TopicBackup | undefined, later: TopicBackup, partitions: readonly PartitionPoint[]): TopicPoint {
-  if (before === undefined) return { ...later, partitions, queues: later.queues.map((queue) => ({ ...queue, jobs: [] })) };
+/**
+ * The progress in the later backup may be ahead of the time, so groups without an earlier backup begin at the start.
+ */
+function topicAt(
+  before: TopicBackup | undefined,
+  later: TopicBackup,
+  partitions: readonly PartitionPoint[],
+): TopicPoint {
+  if (before === undefined)
+    return { ...later, partitions, queues: later.queues.map((queue) => ({ ...queue, jobs: [] })) };
   const hasGrown = partitions.slice(before.partitions.length).some(({ endOffset }) => endOffset > 0);
   return { ...before, partitions: hasGrown ? partitions : partitions.slice(0, before.partitions.length) };
 }
 
-/** The chunks of the earlier backup come first, because retention and compaction have had less time to remove records from them. */
+/**
+ * The chunks of the earlier backup come first, because retention and compaction have had less time to remove records
+ * from them.
+ */
 function joined(earlier: PartitionBackup | undefined, later: PartitionBackup, endOffset: number): PartitionPoint {
   const { chunks, omitted, carried } = wholePartition(later);
   const groups = joinedGroups(earlier?.groups, later.groups);
@@ -133,15 +173,28 @@ function joined(earlier: PartitionBackup | undefined, later: PartitionBackup, en
     const startOffset = Math.min(later.startOffset, endOffset);
     return { startOffset, endOffset, carried, chunks, omitted, groups, kafkaGroups };
   }
-  // Only the later backup knows which open transactions have committed, so the earlier tail supplies only the records that were deleted since.
+  // Only the later backup knows which open transactions have committed, so the earlier tail supplies only the records
+  // that were deleted since.
   const known = Math.min(Math.max(later.startOffset, earlier.chain.to), earlier.endOffset);
   const tail = earlier.tail.filter(({ from }) => from < known).map((chunk) => ({ ...chunk, usedTo: known }));
-  const open = earlier.open.filter(({ from }) => from < known).map(({ from, to }) => ({ from, to: Math.min(to, known) }));
+  const open = earlier.open
+    .filter(({ from }) => from < known)
+    .map(({ from, to }) => ({ from, to: Math.min(to, known) }));
   const rest = [...carried, ...chunks].filter(({ to }) => to > known);
-  return { ...wholePartition(earlier), endOffset, groups, kafkaGroups, chunks: [...earlier.chain.chunks, ...tail, ...rest], omitted: [...open, ...omitted] };
+  return {
+    ...wholePartition(earlier),
+    endOffset,
+    groups,
+    kafkaGroups,
+    chunks: [...earlier.chain.chunks, ...tail, ...rest],
+    omitted: [...open, ...omitted],
+  };
 }
 
-/** A group that only the later backup has begins at the first record. Without an offset, its consumers could begin at the end and skip the added records. */
+/**
+ * A group that only the later backup has begins at the first record. Without an offset, its consumers could begin at
+ * the end and skip the added records.
+ */
 function joinedGroups(earlier: readonly GroupOffset[] = [], later: readonly GroupOffset[] = []): GroupOffset[] {
   const known = new Set(earlier.map(({ group }) => group));
   return [...earlier, ...later.filter(({ group }) => !known.has(group)).map(({ group }) => ({ group, offset: 0 }))];

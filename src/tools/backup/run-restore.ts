@@ -1,4 +1,7 @@
-/** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
+/**
+ * Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption.
+ * README.md explains the order.
+ */
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
@@ -31,8 +34,16 @@ const PARTITIONS_AT_ONCE = 4;
 const CALLS_AT_ONCE = 16;
 const NO_JOBS = { finished: [], deadLetters: [] };
 
-/** @returns the users who need a new password or token @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal */
-export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, options: RestoreOptions): Promise<string[]> {
+/**
+ * @returns the users who need a new password or token
+ * @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal
+ */
+export async function runRestore(
+  quire: Quire,
+  destination: Destination,
+  plan: RestorePlan,
+  options: RestoreOptions,
+): Promise<string[]> {
   const { signal, onProgress, onWarning } = options;
   const calls = await quire.backupCalls();
   const isWhole = calls.featureLevel >= WHOLE_COPIES_LEVEL;
@@ -43,7 +54,9 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
     onProgress?.(doneBytes / totalBytes, doneBytes);
   };
   const names = new Map(plan.topics.map(({ source, name }) => [source.name, name]));
-  const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, { ...plan, rename: linkNames(names, topic.source.name) }, topic));
+  const topics = plan.topics.map(
+    (topic) => new TopicRestore(quire, calls, { ...plan, rename: linkNames(names, topic.source.name) }, topic),
+  );
   // Before the topics, because a waiting share consumer chooses its start as soon as its topic exists.
   await forEachLimited(plan.shareGroups ?? [], CALLS_AT_ONCE, (group) => calls.restoreShareConfigs(group, signal));
   for (const stage of deadLetterTopicsFirst(topics)) {
@@ -59,10 +72,12 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   await restoreKafkaOffsets(calls, plan.topics, signal);
   const restoreParts = async (stage: RestoreStage): Promise<void> => {
     for (const { restore } of plan.parts)
-      if (restore?.stage === stage) for (const warning of (await restore.run(signal, plan.authors)) ?? []) onWarning?.(warning);
+      if (restore?.stage === stage)
+        for (const warning of (await restore.run(signal, plan.authors)) ?? []) onWarning?.(warning);
   };
   await restoreParts("progress");
-  if (plan.access !== undefined && plan.authors !== undefined) await restoreAccessOfAuthors(quire.security, plan.access, plan.authors.kept);
+  if (plan.access !== undefined && plan.authors !== undefined)
+    await restoreAccessOfAuthors(quire.security, plan.access, plan.authors.kept);
   await restoreParts("routes");
   await restoreParts("writes");
   const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
@@ -77,11 +92,16 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   return usersWithoutSecrets;
 }
 
-/** A group that is resumed, or whose topic gets a new record, writes expired jobs to its dead-letter topic. That topic must be complete by then. */
+/**
+ * A group that is resumed, or whose topic gets a new record, writes expired jobs to its dead-letter topic. That topic
+ * must be complete by then.
+ */
 function* deadLetterTopicsFirst(topics: readonly TopicRestore[]): Generator<readonly TopicRestore[]> {
   for (let rest = topics; rest.length > 0; ) {
     const waiting = new Set(rest.map(({ planned }) => planned.source.name));
-    const ready = rest.filter(({ planned: { source } }) => !source.queues.some(({ settings }) => waiting.has(settings.deadLetterTopic ?? "")));
+    const ready = rest.filter(
+      ({ planned: { source } }) => !source.queues.some(({ settings }) => waiting.has(settings.deadLetterTopic ?? "")),
+    );
     const stage = new Set(ready.length > 0 ? ready : rest);
     yield [...stage];
     rest = rest.filter((topic) => !stage.has(topic));
@@ -113,7 +133,8 @@ class TopicRestore {
     const { topicId, partitions, queues } = this.planned.source;
     for (const queue of queues) {
       const jobs = [];
-      for (const [at, partition] of partitions.entries()) jobs.push(await restorableJobs(run, chainName(topicId, at), partition, queue.jobs[at] ?? []));
+      for (const [at, partition] of partitions.entries())
+        jobs.push(await restorableJobs(run, chainName(topicId, at), partition, queue.jobs[at] ?? []));
       this.#queues.push({ ...queue, jobs });
     }
   }
@@ -128,23 +149,34 @@ class TopicRestore {
         .copier()
         .writer({ topic: name, topicId, partition }, [this.planned.origin], { signal })
         .catch((thrown: unknown) => {
-          const { reason, details } = thrown instanceof QuireError ? thrown : { reason: "", details: {} as QuireError["details"] };
-          if (reason !== "NOT_A_COPY" || details["origin"] !== this.planned.origin || Number(details["copiedEndOffset"]) < endOffset) throw thrown;
+          const { reason, details } =
+            thrown instanceof QuireError ? thrown : { reason: "", details: {} as QuireError["details"] };
+          if (
+            reason !== "NOT_A_COPY" ||
+            details["origin"] !== this.planned.origin ||
+            Number(details["copiedEndOffset"]) < endOffset
+          )
+            throw thrown;
           return undefined;
         });
     });
     await this.#addKafkaConfigs();
-    const hasRecords = this.#writers.some((writer, at) => writer === undefined || writer.endOffset > (attached?.partitions[at]?.endOffset ?? 0));
+    const hasRecords = this.#writers.some(
+      (writer, at) => writer === undefined || writer.endOffset > (attached?.partitions[at]?.endOffset ?? 0),
+    );
     for (const queue of hasRecords || milestones.includes(Milestone.attachedJobs) ? [] : await this.#queuesToSetUp()) {
       const id = await this.#calls.configureQueue(this.#pausedQueue(queue));
       await forEachLimited(source.partitions.keys(), CALLS_AT_ONCE, async (partition) => {
         const pages = queue.jobs[partition] ?? [];
-        // Even an empty page waits until the group has begun in the partition. Only then does it keep the records that `fill` lets expire.
-        for (const page of pages.length > 0 ? pages : [NO_JOBS]) await this.#calls.restoreJobs({ id, topic: name }, partition, page);
+        // Even an empty page waits until the group has begun in the partition. Only then does it keep the records that
+        // `fill` lets expire.
+        for (const page of pages.length > 0 ? pages : [NO_JOBS])
+          await this.#calls.restoreJobs({ id, topic: name }, partition, page);
       });
     }
     // An attached topic may get no records that would show this progress.
-    if (attached !== undefined && source.queues.length > 0) await addMilestone(this.#quire, [this.planned], Milestone.attachedJobs, signal);
+    if (attached !== undefined && source.queues.length > 0)
+      await addMilestone(this.#quire, [this.planned], Milestone.attachedJobs, signal);
   }
 
   async fill(run: RestoreRun, at: number): Promise<void> {
@@ -155,22 +187,34 @@ class TopicRestore {
     await restorePartition({ ...run, rename: this.#plan.rename }, chainName(source.topicId, at), partition, writer);
     const { carried, startOffset } = partition;
     // The first batch may have records that were trimmed. A trim would also discard the jobs among carried records.
-    if (carried.length === 0 && writer.logStartOffset < startOffset) return void (await this.#quire.topic(name).trim(at, startOffset));
-    // Readers must not get carried records, which could bring back a deleted key. One call for each chunk keeps the calls short.
-    for (const end of [...carried.map(({ to }) => Math.min(to, startOffset)), startOffset]) await writer.expire(end, { signal: run.signal });
+    if (carried.length === 0 && writer.logStartOffset < startOffset)
+      return void (await this.#quire.topic(name).trim(at, startOffset));
+    // Readers must not get carried records, which could bring back a deleted key. One call for each chunk keeps the
+    // calls short.
+    for (const end of [...carried.map(({ to }) => Math.min(to, startOffset)), startOffset])
+      await writer.expire(end, { signal: run.signal });
   }
 
   /** All topics must have their records, because an imported child reports to its parent at once. */
   async addDetails({ destination, signal }: Pick<RestoreRun, "destination" | "signal">): Promise<void> {
     const { name: topic, source } = this.planned;
     const groups = source.queues.map(({ group }) => group);
-    await forEachLimited(source.partitions.entries(), PARTITIONS_AT_ONCE, async ([partition, { details: files = [] }]) => {
-      for (const file of files) {
-        signal.throwIfAborted();
-        const details = await destination.content(detailsKey(file), file);
-        await this.#calls.importDetails({ topic, topicId: "", partition }, { ...file, details }, groups, this.#plan.rename);
-      }
-    });
+    await forEachLimited(
+      source.partitions.entries(),
+      PARTITIONS_AT_ONCE,
+      async ([partition, { details: files = [] }]) => {
+        for (const file of files) {
+          signal.throwIfAborted();
+          const details = await destination.content(detailsKey(file), file);
+          await this.#calls.importDetails(
+            { topic, topicId: "", partition },
+            { ...file, details },
+            groups,
+            this.#plan.rename,
+          );
+        }
+      },
+    );
   }
 
   /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */
@@ -179,25 +223,35 @@ class TopicRestore {
     const groups = consumerGroupsOf(source);
     if (groups.length === 0) return;
     const { topicId } = await this.#quire.topic(topic).describe({ signal });
-    const { partitions: now } = await this.#calls.capture(source.partitions.map((_, partition) => ({ topic, topicId, partition })));
+    const { partitions: now } = await this.#calls.capture(
+      source.partitions.map((_, partition) => ({ topic, topicId, partition })),
+    );
     for (const group of groups) {
       const positions = source.partitions.flatMap(({ groups: saved }, partition) => {
         const offset = saved.find((each) => each.group === group)?.offset;
         const { groups: present = [], startOffset = 0 } = now[partition] ?? {};
-        return offset === undefined || present.some((each) => each.group === group) ? [] : { topic, partition, offset: Math.max(offset, startOffset) };
+        return offset === undefined || present.some((each) => each.group === group)
+          ? []
+          : { topic, partition, offset: Math.max(offset, startOffset) };
       });
-      for (const { error } of await this.#quire.copier().setGroupPositions(group, positions, { signal })) if (error !== undefined) throw error;
+      for (const { error } of await this.#quire.copier().setGroupPositions(group, positions, { signal }))
+        if (error !== undefined) throw error;
     }
   }
 
-  /** Ends the pause of `begin`. A group that has done jobs was started by an earlier run, so its present pause is that of an operator. */
+  /**
+   * Ends the pause of `begin`. A group that has done jobs was started by an earlier run, so its present pause is that
+   * of an operator.
+   */
   async startJobs(signal: AbortSignal): Promise<void> {
     const { name: topic, source } = this.planned;
     signal.throwIfAborted();
     for (const { group } of source.queues.filter(({ settings }) => settings.paused !== true)) {
-      if (this.#plan.parts.some(({ paused }) => paused?.some((held) => held.topic === topic && held.group === group))) continue;
+      if (this.#plan.parts.some(({ paused }) => paused?.some((held) => held.topic === topic && held.group === group)))
+        continue;
       const queue = this.#quire.topic(topic).queue(group);
-      if (this.planned.action !== "continue" || (await queue.describe({ signal })).totals.done === 0) await queue.resume({ signal });
+      if (this.planned.action !== "continue" || (await queue.describe({ signal })).totals.done === 0)
+        await queue.resume({ signal });
     }
   }
 
@@ -206,7 +260,9 @@ class TopicRestore {
     const { name: topic, source } = this.planned;
     signal.throwIfAborted();
     const names = new Set(existing.filter((schedule) => schedule.topic === topic).map(({ name }) => name));
-    for (const { key, value, headers, authorship, ...schedule } of source.schedules.filter(({ name }) => !names.has(name))) {
+    for (const { key, value, headers, authorship, ...schedule } of source.schedules.filter(
+      ({ name }) => !names.has(name),
+    )) {
       await this.#calls.setSchedule({
         ...schedule,
         ...keptAuthors(this.#plan.authors, { authorship }),
@@ -225,13 +281,20 @@ class TopicRestore {
     if (planned === undefined || milestones.includes(Milestone.groups)) return;
     for (let offset = planned.indexFrom; offset < planned.endOffset; ) {
       signal.throwIfAborted();
-      const { nextOffset, committedHalfMessages } = await this.#calls.indexAttachedJobs({ topic, topicId: "", partition }, offset);
-      for (const part of this.#plan.parts) await part.committedInStore?.(this.planned, partition, committedHalfMessages);
+      const { nextOffset, committedHalfMessages } = await this.#calls.indexAttachedJobs(
+        { topic, topicId: "", partition },
+        offset,
+      );
+      for (const part of this.#plan.parts)
+        await part.committedInStore?.(this.planned, partition, committedHalfMessages);
       offset = nextOffset;
     }
   }
 
-  /** Present texts stay. A text that contradicts the settings of a prepared topic is harmless, because Kafka clients then get the settings. */
+  /**
+   * Present texts stay. A text that contradicts the settings of a prepared topic is harmless, because Kafka clients
+   * then get the settings.
+   */
   async #addKafkaConfigs(): Promise<void> {
     const { name, source, milestones } = this.planned;
     if (source.kafkaConfigs === undefined || milestones.length > 0) return;
@@ -253,7 +316,10 @@ class TopicRestore {
     const restored = this.#plan.topics.find((each) => each.source.name === saved)?.name;
     const deadLetterTopic = restored ?? (saved === `${source.name}.${group}.dead` ? undefined : saved);
     // A group from an older release may have a lower number than a request may set.
-    const lostLeasesMax = Math.max(settings.lostLeasesMax ?? QUEUE_NUMBERS.lostLeasesMax.value, QUEUE_NUMBERS.lostLeasesMax.min);
+    const lostLeasesMax = Math.max(
+      settings.lostLeasesMax ?? QUEUE_NUMBERS.lostLeasesMax.value,
+      QUEUE_NUMBERS.lostLeasesMax.min,
+    );
     return {
       topic,
       group,

@@ -9,19 +9,31 @@ export function topicAtLevel(topic: TopicPoint, featureLevel: number): TopicPoin
   return {
     ...topic,
     kafkaConfigs: featureLevel < KAFKA_CONFIGS_LEVEL ? undefined : topic.kafkaConfigs,
-    partitions: topic.partitions.map(({ details = [], ...rest }) => ({ ...rest, details: details.filter(({ hasPostponements }) => !hasPostponements) })),
+    partitions: topic.partitions.map(({ details = [], ...rest }) => ({
+      ...rest,
+      details: details.filter(({ hasPostponements }) => !hasPostponements),
+    })),
   };
 }
 
 export function levelWarnings(topics: readonly TopicPoint[], featureLevel: number): string[] {
   const lacking = (level: number, state: string, has: (topic: TopicPoint) => boolean): string[] => {
     const names = featureLevel < level ? topics.filter(has).map(({ name }) => name) : [];
-    return namedThings(names, "topic", `${state} in`).map((text) => `${text} need feature level ${level}, and are left out; run quire cluster upgrade first`);
+    return namedThings(names, "topic", `${state} in`).map(
+      (text) => `${text} need feature level ${level}, and are left out; run quire cluster upgrade first`,
+    );
   };
-  const hasMetadata = ({ partitions }: TopicPoint): boolean => partitions.some(({ kafkaGroups = [] }) => kafkaGroups.some(({ metadata }) => metadata));
+  const hasMetadata = ({ partitions }: TopicPoint): boolean =>
+    partitions.some(({ kafkaGroups = [] }) => kafkaGroups.some(({ metadata }) => metadata));
   return [
-    ...lacking(EXACT_COPIES_LEVEL, "the due times and attempts of postponed jobs", (topic) => detailsFilesOf(topic).some((file) => file.hasPostponements)),
+    ...lacking(EXACT_COPIES_LEVEL, "the due times and attempts of postponed jobs", (topic) =>
+      detailsFilesOf(topic).some((file) => file.hasPostponements),
+    ),
     ...lacking(EXACT_COPIES_LEVEL, "the metadata of Kafka offsets", hasMetadata),
-    ...lacking(KAFKA_CONFIGS_LEVEL, "the texts of Kafka configurations", ({ kafkaConfigs }) => kafkaConfigs !== undefined),
+    ...lacking(
+      KAFKA_CONFIGS_LEVEL,
+      "the texts of Kafka configurations",
+      ({ kafkaConfigs }) => kafkaConfigs !== undefined,
+    ),
   ];
 }

@@ -1,7 +1,10 @@
 import type { Range } from "../../base/records/copied-batch.js";
 import type { QueueBackup } from "./manifest.js";
 
-/** The jobs of one partition that a capture has as unfinished or as dead letters in at least one queue group. A backup needs their records. */
+/**
+ * The jobs of one partition that a capture has as unfinished or as dead letters in at least one queue group. A backup
+ * needs their records.
+ */
 export class UnfinishedJobs {
   /** For each group, the finished ranges in rising order. */
   readonly #finished: readonly (readonly Range[])[];
@@ -9,7 +12,9 @@ export class UnfinishedJobs {
 
   constructor(queues: readonly Pick<QueueBackup, "jobs">[], partition: number) {
     this.#finished = queues.map(({ jobs }) => (jobs[partition] ?? []).flatMap(({ finished }) => finished));
-    const dead = queues.flatMap(({ jobs }) => (jobs[partition] ?? []).flatMap(({ deadLetters }) => deadLetters.map(({ offset }) => offset)));
+    const dead = queues.flatMap(({ jobs }) =>
+      (jobs[partition] ?? []).flatMap(({ deadLetters }) => deadLetters.map(({ offset }) => offset)),
+    );
     this.#dead = dead.sort((a, b) => a - b);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Lets one command at a time change a destination. Each writes a file of its own, and then looks for others. Of two commands at least one sees the other, so the
- * store needs no conditional writes, which not every S3 service has.
+ * Lets one command at a time change a destination. Each writes a file of its own, and then looks for others. Of two
+ * commands at least one sees the other, so the store needs no conditional writes, which not every S3 service has.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -19,7 +19,11 @@ const RELEASED = Buffer.from("{}");
 export type CheckLock = () => void;
 
 /** @param what the command, for the error that another one gets @throws QuireError BACKUP_IN_PROGRESS */
-export async function withLock<Result>(store: Store, what: string, run: (check: CheckLock) => Promise<Result>): Promise<Result> {
+export async function withLock<Result>(
+  store: Store,
+  what: string,
+  run: (check: CheckLock) => Promise<Result>,
+): Promise<Result> {
   const key = `locks/${systemRandom.uuid()}.json`;
   const content = Buffer.from(JSON.stringify({ what, host: os.hostname(), pid: process.pid, pidSpace: pidSpace() }));
   let renewedMs = systemClock.wallMs();
@@ -38,7 +42,11 @@ export async function withLock<Result>(store: Store, what: string, run: (check: 
   try {
     await refuseOthers(store, key);
     return await run(() => {
-      if (!isHeld()) throw new QuireError("BACKUP_STORE_FAILED", `the lock of ${store.name} was not renewed for ${STALE_MS / 2_000} s; run the command again`);
+      if (!isHeld())
+        throw new QuireError(
+          "BACKUP_STORE_FAILED",
+          `the lock of ${store.name} was not renewed for ${STALE_MS / 2_000} s; run the command again`,
+        );
     });
   } finally {
     timer.cancel();
@@ -71,12 +79,18 @@ export async function refuseOthers(store: Store, own?: string): Promise<void> {
 async function holderOf(store: Store, { key }: StoredFile): Promise<string | undefined> {
   const bytes = await store.get(key);
   if (bytes === undefined || bytes.equals(RELEASED)) return undefined;
-  const [, what, host, pid, space] = /^\{"what":"([^"]*)","host":"([^"]*)","pid":([1-9]\d*),"pidSpace":"([^"]*)"\}$/.exec(bytes.toString()) ?? [];
+  const [, what, host, pid, space] =
+    /^\{"what":"([^"]*)","host":"([^"]*)","pid":([1-9]\d*),"pidSpace":"([^"]*)"\}$/.exec(bytes.toString()) ?? [];
   if (pid === undefined) return "another command";
-  return host === os.hostname() && space === pidSpace() && !isRunning(Number(pid)) ? undefined : `${what} (process ${pid} on ${host})`;
+  return host === os.hostname() && space === pidSpace() && !isRunning(Number(pid))
+    ? undefined
+    : `${what} (process ${pid} on ${host})`;
 }
 
-/** Names the processes that this one can see. Containers and cloned machines can share a host name without seeing each other. Empty without /proc. */
+/**
+ * Names the processes that this one can see. Containers and cloned machines can share a host name without seeing each
+ * other. Empty without /proc.
+ */
 function pidSpace(): string {
   try {
     return `${fs.readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()} ${fs.readlinkSync("/proc/self/ns/pid")}`;

@@ -5,13 +5,14 @@ import { join, resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
 
 /**
- * The beginning of the names of all folders that `createBenchFolder` creates. It contains the host name, because the parent folder may be shared with other
- * machines. Their folders must not be removed, because this machine cannot check whether their benchmarks still run.
+ * The beginning of the names of all folders that `createBenchFolder` creates. It contains the host name, because the
+ * parent folder may be shared with other machines. Their folders must not be removed, because this machine cannot check
+ * whether their benchmarks still run.
  */
 const PREFIX = `quire-bench-${hostname()}-`;
 /**
- * The disk space that is needed in addition to the records, for batch headers, journals and the space that brokers keep free (`disk.reserveBytes`): a fixed
- * amount, and a share of the records' size.
+ * The disk space that is needed in addition to the records, for batch headers, journals and the space that brokers keep
+ * free (`disk.reserveBytes`): a fixed amount, and a share of the records' size.
  */
 const SPARE_BYTES = 1_500_000_000;
 const SPARE_SHARE = 0.05;
@@ -49,7 +50,10 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Returns the total size of the files in a folder and its subfolders. Files that are deleted during the call do not count. */
+/**
+ * Returns the total size of the files in a folder and its subfolders. Files that are deleted during the call do not
+ * count.
+ */
 export function folderBytes(folder: string): number {
   let bytes = 0;
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
@@ -68,12 +72,24 @@ export const inMegabytes = (bytes: number): string => `${Math.floor(bytes / 1e6)
  * @param copies the number of replicas on this disk
  * @throws QuireError DISK_FULL
  */
-export function checkFreeSpace({ bytes, copies, freeBytes, folder }: { bytes: number; copies: number; freeBytes: number; folder: string }): void {
+export function checkFreeSpace({
+  bytes,
+  copies,
+  freeBytes,
+  folder,
+}: {
+  bytes: number;
+  copies: number;
+  freeBytes: number;
+  folder: string;
+}): void {
   const needed = bytes * copies * (1 + SPARE_SHARE) + SPARE_BYTES;
   if (needed <= freeBytes) return;
   throw new QuireError(
     "DISK_FULL",
-    `${inMegabytes(bytes)} of records on ${copies} brokers need about ${inMegabytes(needed)}, but the disk of ${folder} has ${inMegabytes(freeBytes)} free; reduce --bytes, or set --data to a folder on a larger disk`,
+    `${inMegabytes(bytes)} of records on ${copies} brokers need about ${inMegabytes(needed)}, ` +
+      `but the disk of ${folder} has ${inMegabytes(freeBytes)} free; ` +
+      "reduce --bytes, or set --data to a folder on a larger disk",
     { details: { needed: Math.ceil(needed), free: freeBytes } },
   );
 }

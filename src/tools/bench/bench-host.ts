@@ -8,7 +8,10 @@ export interface BenchHost {
   /** Returns the cluster to measure if the benchmark starts none. */
   runningCluster(): Promise<RunningCluster>;
   /** Resolves when `brokers` brokers have joined the cluster and every replica is complete. */
-  untilComplete(addresses: readonly string[], options: { readonly brokers: number; readonly timeoutMs: number; readonly signal: AbortSignal }): Promise<void>;
+  untilComplete(
+    addresses: readonly string[],
+    options: { readonly brokers: number; readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<void>;
 }
 
 interface RunningCluster {

@@ -10,7 +10,10 @@ export interface Conditions {
   readonly processor: string;
   readonly cores: number;
   readonly memoryBytes: number;
-  /** The load average of the last minute before the measurement, which shows how busy the machine already was. Undefined on Windows. */
+  /**
+   * The load average of the last minute before the measurement, which shows how busy the machine already was. Undefined
+   * on Windows.
+   */
   readonly loadAverage: number | undefined;
   /** The file system of the brokers' data; undefined for brokers that the benchmark did not start. */
   readonly fileSystem: string | undefined;

@@ -22,7 +22,10 @@ interface ConsumePlan {
 }
 
 /** Measures how fast a topic is read from its start. Also measures how that affects the producers, if there are any. */
-export async function measureConsume(testbed: Testbed, { topic, timing, bytes, filling, producing, consuming, restart }: ConsumePlan): Promise<Measured> {
+export async function measureConsume(
+  testbed: Testbed,
+  { topic, timing, bytes, filling, producing, consuming, restart }: ConsumePlan,
+): Promise<Measured> {
   testbed.checkFreeSpace(bytes, topic.replicas);
   await testbed.createTopic(topic);
   const filled = await fillTopic(testbed, filling, bytes);
@@ -36,14 +39,24 @@ export async function measureConsume(testbed: Testbed, { topic, timing, bytes, f
   const phase = await measurePhase(testbed, load, "reading", async () => {
     const startMs = machineMonotonicMs();
     load.begin();
-    await showDuring(testbed.host, "reading", load.consumeUpTo(ends), () => load.now("consume").records / Math.max(1, written));
+    await showDuring(
+      testbed.host,
+      "reading",
+      load.consumeUpTo(ends),
+      () => load.now("consume").records / Math.max(1, written),
+    );
     readSeconds = (machineMonotonicMs() - startMs) / 1e3;
   });
   const totals = await load.end();
   const missing = Math.max(0, written - totals.consumed);
   return {
     phases: [...before, phase],
-    totals: { ...totals, acknowledged: totals.acknowledged + filled.totals.acknowledged, failed: totals.failed + filled.totals.failed, missing },
+    totals: {
+      ...totals,
+      acknowledged: totals.acknowledged + filled.totals.acknowledged,
+      failed: totals.failed + filled.totals.failed,
+      missing,
+    },
     figures: { fillMegabytesPerSecond: filled.megabytesPerSecond, readSeconds },
   };
 }
@@ -71,6 +84,10 @@ function dropPageCache(): void {
   try {
     writeFileSync("/proc/sys/vm/drop_caches", "1");
   } catch (cause) {
-    throw new QuireError("INVALID_FIELD", "--drop-caches empties the page cache of the whole machine, which needs Linux and root", { cause });
+    throw new QuireError(
+      "INVALID_FIELD",
+      "--drop-caches empties the page cache of the whole machine, which needs Linux and root",
+      { cause },
+    );
   }
 }

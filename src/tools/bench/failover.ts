@@ -15,7 +15,10 @@ interface FailoverPlan {
 }
 
 /** Measures how long acknowledgements pause when a leader is killed. */
-export async function measureFailover(testbed: Testbed, { topic, timing, producing, rounds }: FailoverPlan): Promise<Measured> {
+export async function measureFailover(
+  testbed: Testbed,
+  { topic, timing, producing, rounds }: FailoverPlan,
+): Promise<Measured> {
   await testbed.createTopic(topic);
   const phases: NamedPhase[] = [];
   const pauses: number[] = [];
@@ -24,9 +27,17 @@ export async function measureFailover(testbed: Testbed, { topic, timing, produci
     const round = await failoverRound(testbed, producing, `round ${number}`, timing);
     phases.push(round.phase);
     pauses.push(round.pauseMs);
-    totals = { ...round.totals, acknowledged: totals.acknowledged + round.totals.acknowledged, failed: totals.failed + round.totals.failed };
+    totals = {
+      ...round.totals,
+      acknowledged: totals.acknowledged + round.totals.acknowledged,
+      failed: totals.failed + round.totals.failed,
+    };
   }
-  return { phases, totals, figures: { longestPauseMsMedian: median(pauses), longestPauseMsMax: Math.max(...pauses), longestPausesMs: pauses } };
+  return {
+    phases,
+    totals,
+    figures: { longestPauseMsMedian: median(pauses), longestPauseMsMax: Math.max(...pauses), longestPausesMs: pauses },
+  };
 }
 
 interface Round {
@@ -36,7 +47,12 @@ interface Round {
 }
 
 /** Kills the leader of partition 0 after a third of the measured time, and restarts it after the measurement. */
-async function failoverRound(testbed: Testbed, jobs: readonly ProduceJob[], name: string, { warmUpMs, measuredMs }: Timing): Promise<Round> {
+async function failoverRound(
+  testbed: Testbed,
+  jobs: readonly ProduceJob[],
+  name: string,
+  { warmUpMs, measuredMs }: Timing,
+): Promise<Round> {
   const load = await Load.start(testbed, jobs);
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: warmUpMs });
   const [state] = await testbed.topic.partitions({ signal: testbed.signal });
@@ -44,7 +60,10 @@ async function failoverRound(testbed: Testbed, jobs: readonly ProduceJob[], name
   const phase = await measurePhase(testbed, load, name, async () => {
     await watchForSamples(testbed, load, `${name}, before`, measuredMs / 3);
     leader.signal("SIGKILL");
-    await watchLoad(testbed, load, { what: `${name}, broker ${leader.nodeId} killed`, timeoutMs: (measuredMs * 2) / 3 });
+    await watchLoad(testbed, load, {
+      what: `${name}, broker ${leader.nodeId} killed`,
+      timeoutMs: (measuredMs * 2) / 3,
+    });
   });
   const pauseMs = load.longestPauseMs;
   const totals = await load.end();

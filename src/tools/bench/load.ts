@@ -62,14 +62,18 @@ export class Load {
   }
 
   /**
-   * The longest time in milliseconds without an acknowledgement in any one partition during the last phase. It is meaningful only at a fixed rate with keys
-   * for every partition.
+   * The longest time in milliseconds without an acknowledgement in any one partition during the last phase. It is
+   * meaningful only at a fixed rate with keys for every partition.
    */
   get longestPauseMs(): number {
     return this.#longestPauseMs;
   }
 
-  /** Kills the previous load, and starts a worker for each job. Resolves when all workers have begun. @throws QuireError if a worker cannot connect */
+  /**
+   * Kills the previous load, and starts a worker for each job. Resolves when all workers have begun.
+   *
+   * @throws QuireError if a worker cannot connect
+   */
   static async start(testbed: Testbed, jobs: readonly Job[]): Promise<Load> {
     const load = new Load(testbed);
     testbed.use(load);
@@ -82,7 +86,9 @@ export class Load {
   async add(jobs: readonly Job[]): Promise<void> {
     for (const job of jobs) {
       const name = `${job.kind === "produce" ? "producer" : "consumer"} ${this.#workersOf(job.kind).length + 1}`;
-      const worker = new LoadWorker(name, job, this.#testbed.probes.nodeArguments, ({ latenciesUs }) => this.#latencies[job.kind].addAll(latenciesUs));
+      const worker = new LoadWorker(name, job, this.#testbed.probes.nodeArguments, ({ latenciesUs }) =>
+        this.#latencies[job.kind].addAll(latenciesUs),
+      );
       this.#workers.push(worker);
       this.#isUnconfirmed ||= job.kind === "produce" && job.client.acks !== "quorum";
       this.#waiting.push(worker);
@@ -100,13 +106,19 @@ export class Load {
     return this.#workers.length > 0;
   }
 
-  /** Whether the producers, and the consumers if there are any, have reported a timed record in the current phase. Also true after a failed send. */
+  /**
+   * Whether the producers, and the consumers if there are any, have reported a timed record in the current phase. Also
+   * true after a failed send.
+   */
   get hasSamples(): boolean {
     const hasGrown = (worker: LoadWorker, field: "records" | "failed"): boolean =>
       (worker.last?.[field] ?? 0) > (this.#reportsAtStart.get(worker)?.[field] ?? 0);
     const isSampled = (kind: Kind): boolean =>
-      this.#latencies[kind].summary !== undefined && this.#workersOf(kind).some((worker) => hasGrown(worker, "records"));
-    return this.#workers.some((worker) => hasGrown(worker, "failed")) || this.#workers.every(({ kind }) => isSampled(kind));
+      this.#latencies[kind].summary !== undefined &&
+      this.#workersOf(kind).some((worker) => hasGrown(worker, "records"));
+    return (
+      this.#workers.some((worker) => hasGrown(worker, "failed")) || this.#workers.every(({ kind }) => isSampled(kind))
+    );
   }
 
   /** Returns the numbers of records and bytes in the latest reports, and the latencies of the current phase. */
@@ -126,7 +138,8 @@ export class Load {
   /** Returns the figures since `startPhase`, and updates `longestPauseMs`. */
   async endPhase(): Promise<Phase> {
     const [reports, probed] = await Promise.all([this.#reports(), this.#testbed.probes.figures()]);
-    const pairs = (kind: Kind) => this.#workersOf(kind).flatMap((worker) => pairOf(this.#reportsAtStart.get(worker), reports.get(worker)));
+    const pairs = (kind: Kind) =>
+      this.#workersOf(kind).flatMap((worker) => pairOf(this.#reportsAtStart.get(worker), reports.get(worker)));
     const [produced, consumed] = [pairs("produce"), pairs("consume")];
     const seconds = (machineMonotonicMs() - this.#phaseStartMs) / 1e3;
     this.#longestPauseMs = Math.max(0, ...[...reports.values()].map((report) => report.longestPauseMs));
@@ -150,14 +163,21 @@ export class Load {
     await Promise.all(this.#workersOf("consume").map((worker) => worker.stop(ends)));
   }
 
-  /** Stops the producers, and then the consumers when they have read the whole topic or receive no more records. @throws QuireError if a worker failed */
+  /**
+   * Stops the producers, and then the consumers when they have read the whole topic or receive no more records.
+   *
+   * @throws QuireError if a worker failed
+   */
   async end(): Promise<Totals> {
     const produced = await Promise.all(this.#workersOf("produce").map((worker) => worker.stop()));
     const hasConsumers = this.#workersOf("consume").length > 0;
-    const ends = !hasConsumers ? {} : await (this.#isUnconfirmed ? this.#testbed.finalEndOffsets() : this.#testbed.endOffsets());
+    const ends = !hasConsumers
+      ? {}
+      : await (this.#isUnconfirmed ? this.#testbed.finalEndOffsets() : this.#testbed.endOffsets());
     const consumed = await Promise.all(this.#workersOf("consume").map((worker) => worker.stop(ends)));
     this.kill();
-    const sum = (reports: readonly WorkerReport[], field: "records" | "failed"): number => reports.reduce((total, report) => total + report[field], 0);
+    const sum = (reports: readonly WorkerReport[], field: "records" | "failed"): number =>
+      reports.reduce((total, report) => total + report[field], 0);
     const acknowledged = sum(produced, "records");
     return {
       acknowledged,
@@ -181,7 +201,8 @@ export class Load {
   }
 }
 
-const bytesOf = (pairs: readonly (readonly [WorkerReport, WorkerReport])[]): number => pairs.reduce((total, [from, to]) => total + to.bytes - from.bytes, 0);
+const bytesOf = (pairs: readonly (readonly [WorkerReport, WorkerReport])[]): number =>
+  pairs.reduce((total, [from, to]) => total + to.bytes - from.bytes, 0);
 
 const pairOf = (from: WorkerReport | undefined, to: WorkerReport | undefined): [WorkerReport, WorkerReport][] =>
   from === undefined || to === undefined ? [] : [[from, to]];

@@ -19,17 +19,25 @@ interface PartitionsPlan {
 }
 
 /**
- * The maximum time to wait for the preferred leaders. While thousands of partitions are created, some elect another leader. These leaderships move to the
- * preferred brokers gradually, and until then the brokers are not idle.
+ * The maximum time to wait for the preferred leaders. While thousands of partitions are created, some elect another
+ * leader. These leaderships move to the preferred brokers gradually, and until then the brokers are not idle.
  */
 const LEADERS_TIMEOUT_MS = 600_000;
 const LEADERS_CHECK_MS = 10_000;
 
-/** Measures the cost of many partitions: during their creation, while they are idle, and with producers also under a load on all of them. */
-export async function measurePartitions(testbed: Testbed, { topic, timing, settleMs, producing, rate }: PartitionsPlan): Promise<Measured> {
+/**
+ * Measures the cost of many partitions: during their creation, while they are idle, and with producers also under a
+ * load on all of them.
+ */
+export async function measurePartitions(
+  testbed: Testbed,
+  { topic, timing, settleMs, producing, rate }: PartitionsPlan,
+): Promise<Measured> {
   const { measuredMs } = timing;
   const noLoad = await Load.start(testbed, []);
-  const empty = await measurePhase(testbed, noLoad, "without the topic", () => pause(testbed, "without the topic", Math.min(measuredMs, settleMs)));
+  const empty = await measurePhase(testbed, noLoad, "without the topic", () =>
+    pause(testbed, "without the topic", Math.min(measuredMs, settleMs)),
+  );
   const startMs = systemClock.monotonicMs();
   await showDuring(testbed.host, `creating ${plural(topic.partitions, "partition")}`, testbed.createTopic(topic));
   const createMs = systemClock.monotonicMs() - startMs;
@@ -38,7 +46,10 @@ export async function measurePartitions(testbed: Testbed, { topic, timing, settl
     : undefined;
   await pause(testbed, "settling", settleMs);
   const idle = await measurePhase(testbed, noLoad, "idle", () => pause(testbed, "idle", measuredMs));
-  const loaded = producing.length > 0 ? await measureSteadyLoad(testbed, producing, timing, rate) : { phases: [], totals: NO_RECORDS };
+  const loaded =
+    producing.length > 0
+      ? await measureSteadyLoad(testbed, producing, timing, rate)
+      : { phases: [], totals: NO_RECORDS };
   return {
     phases: [empty, idle, ...loaded.phases],
     totals: loaded.totals,
@@ -67,7 +78,8 @@ async function untilPreferredLeaders(testbed: Testbed): Promise<number> {
     if (elapsedMs > LEADERS_TIMEOUT_MS) {
       throw new QuireError(
         "DEADLINE",
-        `after ${Math.round(elapsedMs / 1e3)} s, ${plural(misplaced, "partition")} still have a leader that is not the preferred one`,
+        `after ${Math.round(elapsedMs / 1e3)} s, ` +
+          `${plural(misplaced, "partition")} still have a leader that is not the preferred one`,
       );
     }
     await testbed.wait(LEADERS_CHECK_MS);

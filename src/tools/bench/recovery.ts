@@ -45,7 +45,10 @@ export async function measureRecovery(testbed: Testbed, { topic, bytes, filling 
 }
 
 /** Starts the broker. Returns the times until it listens for clients, and until the cluster is complete. */
-async function restart(testbed: Testbed, broker: BrokerProcess): Promise<{ readonly listensMs: number; readonly completeMs: number }> {
+async function restart(
+  testbed: Testbed,
+  broker: BrokerProcess,
+): Promise<{ readonly listensMs: number; readonly completeMs: number }> {
   const startMs = machineMonotonicMs();
   await broker.start();
   const listensMs = machineMonotonicMs() - startMs;

@@ -42,7 +42,9 @@ export async function measureReplace(
   const filled = await fillTopic(testbed, filling, bytes);
   const load = await Load.start(testbed, producing);
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: timing.warmUpMs });
-  const before = await measurePhase(testbed, load, "before", () => watchForSamples(testbed, load, "before", timing.measuredMs));
+  const before = await measurePhase(testbed, load, "before", () =>
+    watchForSamples(testbed, load, "before", timing.measuredMs),
+  );
   const lost = cluster.broker(cluster.brokers.length);
   lost.signal("SIGKILL");
   await lost.gone();
@@ -55,17 +57,29 @@ export async function measureReplace(
 
   const startMs = machineMonotonicMs();
   let isRemoved = false;
-  const share = (): number => (isRemoved ? 1 : Math.min(0.99, folderBytes(testbed.dataFolder(added.nodeId)) / logBytes));
+  const share = (): number =>
+    isRemoved ? 1 : Math.min(0.99, folderBytes(testbed.dataFolder(added.nodeId)) / logBytes);
   const replace = async (): Promise<void> => {
     await admin.removeBroker(lost.nodeId, { successor: added.nodeId, signal });
     await admin.waitForBroker(lost.nodeId, { signal });
     isRemoved = true;
   };
-  const watch = (): Promise<void> => watchLoad(testbed, load, { what: `broker ${added.nodeId} replaces it`, timeoutMs: Number.POSITIVE_INFINITY, share });
-  const replacing = await measurePhase(testbed, load, "replacing", async () => void (await Promise.all([replace(), watch()])));
+  const watch = (): Promise<void> =>
+    watchLoad(testbed, load, {
+      what: `broker ${added.nodeId} replaces it`,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      share,
+    });
+  const replacing = await measurePhase(
+    testbed,
+    load,
+    "replacing",
+    async () => void (await Promise.all([replace(), watch()])),
+  );
   const replacedMs = machineMonotonicMs() - startMs;
   const megabytesPerSecond = folderBytes(testbed.dataFolder(added.nodeId)) / 1e3 / replacedMs;
-  const ratio = (a: number | undefined, b: number | undefined): number | undefined => (a === undefined || !b ? undefined : a / b);
+  const ratio = (a: number | undefined, b: number | undefined): number | undefined =>
+    a === undefined || !b ? undefined : a / b;
   return {
     phases: [before, replacing],
     totals: await load.end(),
@@ -83,5 +97,6 @@ export async function measureReplace(
 /** On Linux, each thread has a priority of its own, and new threads inherit it. */
 function lowerPriority(pid: number): void {
   const threads = `/proc/${pid}/task`;
-  for (const id of existsSync(threads) ? readdirSync(threads) : [pid]) setPriority(Number(id), constants.priority.PRIORITY_LOW);
+  for (const id of existsSync(threads) ? readdirSync(threads) : [pid])
+    setPriority(Number(id), constants.priority.PRIORITY_LOW);
 }

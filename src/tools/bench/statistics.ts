@@ -73,8 +73,14 @@ export interface FollowerSize {
   readonly leader: number;
 }
 
-/** Returns the time until a follower lacked at most `slackBytes`, and the rate at which its data grew until then. Undefined if it always lacked more. */
-export function catchUpSpeed(observed: readonly FollowerSize[], slackBytes: number): { readonly ms: number; readonly bytesPerSecond: number } | undefined {
+/**
+ * Returns the time until a follower lacked at most `slackBytes`, and the rate at which its data grew until then.
+ * Undefined if it always lacked more.
+ */
+export function catchUpSpeed(
+  observed: readonly FollowerSize[],
+  slackBytes: number,
+): { readonly ms: number; readonly bytesPerSecond: number } | undefined {
   const [first] = observed;
   const last = observed.find(({ follower, leader }) => leader - follower <= slackBytes);
   if (first === undefined || last === undefined) return undefined;

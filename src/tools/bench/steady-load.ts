@@ -31,11 +31,21 @@ export async function measureSteady(testbed: Testbed, { topic, timing, jobs, rat
  *
  * @param rate the intended records per second; 0 for as many as possible
  */
-export async function measureSteadyLoad(testbed: Testbed, jobs: readonly Job[], { warmUpMs, measuredMs }: Timing, rate = 0): Promise<Measured> {
+export async function measureSteadyLoad(
+  testbed: Testbed,
+  jobs: readonly Job[],
+  { warmUpMs, measuredMs }: Timing,
+  rate = 0,
+): Promise<Measured> {
   const load = await Load.start(testbed, jobs);
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: warmUpMs });
-  const phase = await measurePhase(testbed, load, "measured", () => watchForSamples(testbed, load, "measuring", measuredMs));
-  const figures = rate > 0 && phase.acknowledged !== undefined ? { acknowledgedOfWanted: phase.acknowledged.recordsPerSecond / rate } : {};
+  const phase = await measurePhase(testbed, load, "measured", () =>
+    watchForSamples(testbed, load, "measuring", measuredMs),
+  );
+  const figures =
+    rate > 0 && phase.acknowledged !== undefined
+      ? { acknowledgedOfWanted: phase.acknowledged.recordsPerSecond / rate }
+      : {};
   return { phases: [phase], totals: await load.end(), figures };
 }
 
@@ -47,7 +57,11 @@ export async function fillTopic(
 ): Promise<{ readonly totals: Totals; readonly megabytesPerSecond: number | undefined }> {
   const load = await Load.start(testbed, jobs);
   const phase = await measurePhase(testbed, load, "filling", () =>
-    watchLoad(testbed, load, { what: "filling", timeoutMs: FILL_TIMEOUT_MS, share: () => load.now("produce").bytes / bytes }),
+    watchLoad(testbed, load, {
+      what: "filling",
+      timeoutMs: FILL_TIMEOUT_MS,
+      share: () => load.now("produce").bytes / bytes,
+    }),
   );
   return { totals: await load.end(), megabytesPerSecond: phase.acknowledged?.megabytesPerSecond };
 }

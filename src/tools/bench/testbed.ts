@@ -52,7 +52,10 @@ interface Parts {
   readonly deaths: readonly string[];
 }
 
-/** The environment of a benchmark: a new or running cluster, a topic, and probes in all processes that the benchmark starts. */
+/**
+ * The environment of a benchmark: a new or running cluster, a topic, and probes in all processes that the benchmark
+ * starts.
+ */
 export class Testbed implements AsyncDisposable {
   readonly options: TestbedOptions;
   readonly host: BenchHost;
@@ -93,19 +96,34 @@ export class Testbed implements AsyncDisposable {
     let cluster: LocalCluster | undefined;
     try {
       if (folder !== undefined) {
-        const onDeath = ({ nodeId }: { readonly nodeId: number }, how: string): number => deaths.push(`Broker ${nodeId} ended with ${how}`);
-        cluster = await LocalCluster.start({ folder, brokers: options.cluster, nodeArguments: probes.nodeArguments, onDeath });
-        await host.untilComplete(cluster.addresses, { brokers: options.cluster, timeoutMs: COMPLETE_TIMEOUT_MS, signal });
+        const onDeath = ({ nodeId }: { readonly nodeId: number }, how: string): number =>
+          deaths.push(`Broker ${nodeId} ended with ${how}`);
+        cluster = await LocalCluster.start({
+          folder,
+          brokers: options.cluster,
+          nodeArguments: probes.nodeArguments,
+          onDeath,
+        });
+        await host.untilComplete(cluster.addresses, {
+          brokers: options.cluster,
+          timeoutMs: COMPLETE_TIMEOUT_MS,
+          signal,
+        });
       }
       // The benchmark's own brokers get no credential of the user.
       const running = cluster === undefined ? await host.runningCluster() : undefined;
       const connection = running?.connection ?? { brokers: cluster?.addresses ?? [] };
-      const quire = await connect({ ...connection, adminTimeoutMs: ADMIN_TIMEOUT_MS, signal }).catch((thrown: unknown) => {
-        throw running === undefined ? thrown : running.withRemedy(thrown);
-      });
+      const quire = await connect({ ...connection, adminTimeoutMs: ADMIN_TIMEOUT_MS, signal }).catch(
+        (thrown: unknown) => {
+          throw running === undefined ? thrown : running.withRemedy(thrown);
+        },
+      );
       const testbed = new Testbed({ options, host, signal, probes, quire, connection, cluster, folder, deaths });
       if (testbed.conditions.fileSystem === MEMORY_FILE_SYSTEM) {
-        host.warn("The brokers' data is in memory (tmpfs), where a sync takes no time. To measure a disk, name a folder on it with --data.");
+        host.warn(
+          "The brokers' data is in memory (tmpfs), where a sync takes no time. " +
+            "To measure a disk, name a folder on it with --data.",
+        );
       }
       return testbed;
     } catch (thrown) {
@@ -125,7 +143,9 @@ export class Testbed implements AsyncDisposable {
     return this.#cluster !== undefined;
   }
 
-  /** The free space on the disk of the benchmark's own brokers. Undefined if the benchmark measures a running cluster. */
+  /**
+   * The free space on the disk of the benchmark's own brokers. Undefined if the benchmark measures a running cluster.
+   */
   get freeBytes(): number | undefined {
     return this.#folder === undefined ? undefined : freeBytesOf(this.#folder, statfsSync(this.#folder));
   }
@@ -138,7 +158,12 @@ export class Testbed implements AsyncDisposable {
    */
   checkFreeSpace(bytes: number, replicas = DEFAULT_REPLICAS): void {
     if (this.#folder === undefined) return;
-    checkFreeSpace({ bytes, copies: Math.min(replicas, this.options.cluster), freeBytes: this.freeBytes ?? 0, folder: dirname(this.#folder) });
+    checkFreeSpace({
+      bytes,
+      copies: Math.min(replicas, this.options.cluster),
+      freeBytes: this.freeBytes ?? 0,
+      folder: dirname(this.#folder),
+    });
   }
 
   dataFolder(nodeId: number): string {
@@ -158,7 +183,11 @@ export class Testbed implements AsyncDisposable {
 
   /** Resolves when all brokers of the benchmark have joined the cluster and every replica is complete. */
   async untilComplete(): Promise<void> {
-    await this.host.untilComplete(this.cluster.addresses, { brokers: this.options.cluster, timeoutMs: COMPLETE_TIMEOUT_MS, signal: this.signal });
+    await this.host.untilComplete(this.cluster.addresses, {
+      brokers: this.options.cluster,
+      timeoutMs: COMPLETE_TIMEOUT_MS,
+      signal: this.signal,
+    });
   }
 
   /** Returns the offset after the last record of each partition. */
@@ -167,15 +196,21 @@ export class Testbed implements AsyncDisposable {
   }
 
   /**
-   * Returns the end offsets after they have stopped changing, or after `UNCHANGED_TIMEOUT_MS`. Records that were sent without waiting for a quorum may be
-   * committed after their producer has stopped.
+   * Returns the end offsets after they have stopped changing, or after `UNCHANGED_TIMEOUT_MS`. Records that were sent
+   * without waiting for a quorum may be committed after their producer has stopped.
    */
   async finalEndOffsets(): Promise<Record<number, number>> {
     let ends = await this.endOffsets();
-    for (let unchangedMs = 0, elapsedMs = 0; unchangedMs < UNCHANGED_MS && elapsedMs < UNCHANGED_TIMEOUT_MS; elapsedMs += CHECK_MS) {
+    for (
+      let unchangedMs = 0, elapsedMs = 0;
+      unchangedMs < UNCHANGED_MS && elapsedMs < UNCHANGED_TIMEOUT_MS;
+      elapsedMs += CHECK_MS
+    ) {
       await this.wait(CHECK_MS);
       const now = await this.endOffsets();
-      unchangedMs = Object.entries(now).every(([partition, end]) => ends[Number(partition)] === end) ? unchangedMs + CHECK_MS : 0;
+      unchangedMs = Object.entries(now).every(([partition, end]) => ends[Number(partition)] === end)
+        ? unchangedMs + CHECK_MS
+        : 0;
       ends = now;
     }
     return ends;
@@ -194,7 +229,9 @@ export class Testbed implements AsyncDisposable {
 
   /** Returns the names of the benchmark's running brokers and of its workers, by process id. */
   processNames(): ReadonlyMap<number, string> {
-    const brokers = (this.#cluster?.brokers ?? []).filter((broker) => broker.isRunning).map((broker) => [broker.pid, `broker ${broker.nodeId}`] as const);
+    const brokers = (this.#cluster?.brokers ?? [])
+      .filter((broker) => broker.isRunning)
+      .map((broker) => [broker.pid, `broker ${broker.nodeId}`] as const);
     return new Map([...brokers, ...this.#workerNames]);
   }
 
@@ -216,7 +253,9 @@ export class Testbed implements AsyncDisposable {
     const { profile } = this.options;
     if (profile === undefined) return;
     const names = this.processNames();
-    await this.probes.saveProfiles((pid) => resolve(profile, `${`${names.get(pid) ?? `process ${pid}`} ${phase}`.replaceAll(" ", "-")}.cpuprofile`));
+    await this.probes.saveProfiles((pid) =>
+      resolve(profile, `${`${names.get(pid) ?? `process ${pid}`} ${phase}`.replaceAll(" ", "-")}.cpuprofile`),
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -239,7 +278,11 @@ function createProfileFolder(folder: string): void {
     mkdirSync(folder, { recursive: true });
     accessSync(folder, constants.W_OK);
   } catch (cause) {
-    throw new QuireError("INVALID_FIELD", `--profile ${folder} is not a folder with write permission: ${String(cause)}`, { cause });
+    throw new QuireError(
+      "INVALID_FIELD",
+      `--profile ${folder} is not a folder with write permission: ${String(cause)}`,
+      { cause },
+    );
   }
 }
 

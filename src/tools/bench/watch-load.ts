@@ -10,7 +10,10 @@ import type { NamedPhase } from "./result.js";
 import type { Testbed } from "./testbed.js";
 
 const POLL_MS = 100;
-/** The time without progress after which a load counts as failed. The cluster is then probably down, or the disks are full. */
+/**
+ * The time without progress after which a load counts as failed. The cluster is then probably down, or the disks are
+ * full.
+ */
 const STALLED_MS_MAX = 60_000;
 /** The time between two updates of the progress bar: twice the period of the workers' reports. */
 const SHOW_EVERY_MS = 500;
@@ -19,8 +22,8 @@ interface Watch {
   readonly what: string;
   readonly timeoutMs: number;
   /**
-   * Returns the completed share of the work. The phase ends when the share is 1 or more, or after `timeoutMs`. Without this function, the phase always lasts
-   * `timeoutMs`.
+   * Returns the completed share of the work. The phase ends when the share is 1 or more, or after `timeoutMs`. Without
+   * this function, the phase always lasts `timeoutMs`.
    */
   readonly share?: () => number;
 }
@@ -28,7 +31,8 @@ interface Watch {
 /**
  * Waits for the end of a phase, and shows the rates and the latency of the load.
  *
- * @throws QuireError NOT_READY if `share` is given and the load makes no progress for `STALLED_MS_MAX`; or the signal's reason if the benchmark is interrupted
+ * @throws QuireError NOT_READY if `share` is given and the load makes no progress for `STALLED_MS_MAX`; or the signal's
+ *   reason if the benchmark is interrupted
  */
 export async function watchLoad(testbed: Testbed, load: Load, { what, timeoutMs, share }: Watch): Promise<void> {
   const startMs = systemClock.monotonicMs();
@@ -52,7 +56,8 @@ export async function watchLoad(testbed: Testbed, load: Load, { what, timeoutMs,
         return `${perSecond("produce")} acknowledged/s  ${perSecond("consume")} consumed/s  p99 ${latency} ms`;
       });
       if (produce.records + consume.records > before.produce + before.consume) lastChangeMs = now.atMs;
-      else if (share !== undefined && load.hasWorkers && now.atMs - lastChangeMs > STALLED_MS_MAX) throw stalled(what, testbed);
+      else if (share !== undefined && load.hasWorkers && now.atMs - lastChangeMs > STALLED_MS_MAX)
+        throw stalled(what, testbed);
       before = now;
     }
   } finally {
@@ -60,7 +65,10 @@ export async function watchLoad(testbed: Testbed, load: Load, { what, timeoutMs,
   }
 }
 
-/** Waits for `ms`, and then until the phase has samples, but for at most `STALLED_MS_MAX` more. A phase without samples would measure nothing. */
+/**
+ * Waits for `ms`, and then until the phase has samples, but for at most `STALLED_MS_MAX` more. A phase without samples
+ * would measure nothing.
+ */
 export async function watchForSamples(testbed: Testbed, load: Load, what: string, ms: number): Promise<void> {
   await watchLoad(testbed, load, { what, timeoutMs: ms });
   const endMs = systemClock.monotonicMs() + STALLED_MS_MAX;
@@ -69,11 +77,19 @@ export async function watchForSamples(testbed: Testbed, load: Load, what: string
 
 function stalled(what: string, { freeBytes }: Testbed): QuireError {
   const space = freeBytes === undefined ? "" : `; the brokers' disk has ${inMegabytes(freeBytes)} free`;
-  return new QuireError("NOT_READY", `${what}: no record was acknowledged or consumed for ${STALLED_MS_MAX / 1e3} s${space}`);
+  return new QuireError(
+    "NOT_READY",
+    `${what}: no record was acknowledged or consumed for ${STALLED_MS_MAX / 1e3} s${space}`,
+  );
 }
 
 /** Shows a progress bar until `work` settles. @param share returns the completed share of the work, if known */
-export async function showDuring<T>(host: BenchHost, what: string, work: Promise<T>, share: (elapsedMs: number) => number = () => 0): Promise<T> {
+export async function showDuring<T>(
+  host: BenchHost,
+  what: string,
+  work: Promise<T>,
+  share: (elapsedMs: number) => number = () => 0,
+): Promise<T> {
   const progress = host.showProgress(what);
   const startMs = systemClock.monotonicMs();
   const timer = systemClock.every(SHOW_EVERY_MS, () => {
@@ -93,7 +109,12 @@ export const pause = (testbed: Testbed, what: string, ms: number): Promise<void>
   showDuring(testbed.host, what, testbed.wait(ms), (elapsedMs) => elapsedMs / ms);
 
 /** Measures a running load until `wait` resolves. */
-export async function measurePhase(testbed: Testbed, load: Load, name: string, wait: () => Promise<void>): Promise<NamedPhase> {
+export async function measurePhase(
+  testbed: Testbed,
+  load: Load,
+  name: string,
+  wait: () => Promise<void>,
+): Promise<NamedPhase> {
   await load.startPhase();
   await testbed.startProfiles();
   await announcePhase(name, wait, testbed.processNames());

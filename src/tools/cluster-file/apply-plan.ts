@@ -8,13 +8,17 @@ import { lackOf } from "./sections/sections.js";
  *
  * @throws QuireError PERMISSION_DENIED, INVALID_FIELD
  */
-export async function checkPlan(plan: Plan, { allowsLoss }: { readonly allowsLoss: boolean }): Promise<() => Promise<void>> {
+export async function checkPlan(
+  plan: Plan,
+  { allowsLoss }: { readonly allowsLoss: boolean },
+): Promise<() => Promise<void>> {
   const { file, cluster, changes } = plan;
   const problems = [...plan.conflicts];
   let isDenied = false;
   for (const { label, needs, losses = [], rehearse } of changes) {
     const line = file.trees.get(label)?.line;
-    if (losses.length > 0 && !allowsLoss) problems.push({ line, text: `${label}: ${losses.join(" ")} To accept that, use quire apply with --allow-loss` });
+    if (losses.length > 0 && !allowsLoss)
+      problems.push({ line, text: `${label}: ${losses.join(" ")} To accept that, use quire apply with --allow-loss` });
     const lack = lackOf(needs, cluster);
     isDenied ||= lack !== undefined;
     try {
@@ -36,7 +40,9 @@ async function runChanges({ file, changes }: Plan): Promise<void> {
       if (!(thrown instanceof QuireError)) throw thrown;
       // An earlier deletion may have included the object, such as an exchange that is deleted with its last binding.
       if (kind === "delete" && thrown.status === "NOT_FOUND") continue;
-      const [failure] = problemLines(file.path, [{ line: lineOf(file.trees.get(label), thrown), text: `${label}: ${thrown.message}` }]);
+      const [failure] = problemLines(file.path, [
+        { line: lineOf(file.trees.get(label), thrown), text: `${label}: ${thrown.message}` },
+      ]);
       const message = `${failure}\n${done} of ${changes.length} changes are made; to continue, apply the file again`;
       throw new QuireError(thrown.reason, message, { cause: thrown, details: thrown.details });
     }

@@ -50,26 +50,40 @@ export function readClusterFile(path: string, kinds: readonly StateKind[]): Clus
   try {
     content = unicodeText(readSmallFile(path, FILE_BYTES_MAX));
   } catch (thrown) {
-    throw new QuireError("INVALID_FIELD", `cannot read ${path}: ${thrown instanceof YamlLimitError ? "it " : ""}${(thrown as Error).message}`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `cannot read ${path}: ${thrown instanceof YamlLimitError ? "it " : ""}${(thrown as Error).message}`,
+    );
   }
   return parseClusterFile({ path, content }, kinds);
 }
 
 /** @throws QuireError INVALID_FIELD with a line for each problem */
-export function parseClusterFile({ path, content }: Record<"path" | "content", string>, kinds: readonly StateKind[]): ClusterFile {
+export function parseClusterFile(
+  { path, content }: Record<"path" | "content", string>,
+  kinds: readonly StateKind[],
+): ClusterFile {
   const known = sectionsOf(kinds);
   const top = topOf(known);
   const problems: Problem[] = [];
-  const file = { path, known, isPartial: false, sections: new Map<Section, Map<string, unknown>>(), trees: new Map<string, Tree>() };
+  const file = {
+    path,
+    known,
+    isPartial: false,
+    sections: new Map<Section, Map<string, unknown>>(),
+    trees: new Map<string, Tree>(),
+  };
   // Text from a web page is indented with no-break spaces. Those within values stay.
   const spaced = content.replace(/^[ \u00A0-]*(\w+:\u00A0+)?/gm, (start) => start.replaceAll("\u00A0", " "));
   collecting(problems, () => {
     const root = yamlTree(spaced);
-    if (root.kind !== "map") throw new LineError(1, "the file has no sections, such as topics; to see an example, run: quire export");
+    if (root.kind !== "map")
+      throw new LineError(1, "the file has no sections, such as topics; to see an example, run: quire export");
     for (const [key, tree] of root.fields) {
       const section = known.find((each) => each.key === key);
       file.trees.set(key, tree);
-      if (section !== undefined) collecting(problems, () => file.sections.set(section, readEntries(section, tree, file.trees, problems)));
+      if (section !== undefined)
+        collecting(problems, () => file.sections.set(section, readEntries(section, tree, file.trees, problems)));
       else if (key === "partial") file.isPartial = top.partial.read(tree, key, problems);
       else if (key !== "$schema" && !ANCHORS.test(key)) problems.push(unknownName(key, tree, Object.keys(top)));
     }
@@ -78,7 +92,12 @@ export function parseClusterFile({ path, content }: Record<"path" | "content", s
   return file;
 }
 
-function readEntries(section: Section, sectionTree: Tree, trees: Map<string, Tree>, problems: Problem[]): Map<string, unknown> {
+function readEntries(
+  section: Section,
+  sectionTree: Tree,
+  trees: Map<string, Tree>,
+  problems: Problem[],
+): Map<string, unknown> {
   const entries = new Map<string, unknown>();
   for (const tree of itemsOf(sectionTree, section.key)) {
     const known = problems.length;
@@ -87,7 +106,11 @@ function readEntries(section: Section, sectionTree: Tree, trees: Map<string, Tre
     try {
       section.check(entry);
       const label = section.label(entry);
-      if (entries.has(label)) problems.push({ line: tree.line, text: `${label} is also in line ${trees.get(label)?.line}; keep one of them` });
+      if (entries.has(label))
+        problems.push({
+          line: tree.line,
+          text: `${label} is also in line ${trees.get(label)?.line}; keep one of them`,
+        });
       entries.set(label, entry);
       trees.set(label, tree);
     } catch (thrown) {
@@ -100,15 +123,22 @@ function readEntries(section: Section, sectionTree: Tree, trees: Map<string, Tre
 
 /** Returns the line of the setting that an error names, or else that of the entry. */
 export function lineOf(entry: Tree | undefined, error: QuireError): number | undefined {
-  const path = String(error.details["setting"] ?? error.fields[0]?.field).replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-  return path.split(/[.[]/).reduce((tree, name) => (tree?.kind === "map" && tree.fields.get(name)) || tree, entry)?.line;
+  const path = String(error.details["setting"] ?? error.fields[0]?.field).replace(/_(.)/g, (_, letter: string) =>
+    letter.toUpperCase(),
+  );
+  return path.split(/[.[]/).reduce((tree, name) => (tree?.kind === "map" && tree.fields.get(name)) || tree, entry)
+    ?.line;
 }
 
 /** Uses the form `FILE:LINE:`, which editors link. */
 export function problemLines(path: string, problems: readonly Problem[]): string[] {
   const sorted = problems.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0));
-  const lines = [...new Set(sorted.map(({ line, text }) => printable(`${path}${line === undefined ? "" : `:${line}`}: ${text}`)))];
-  return lines.length > PROBLEMS_MAX ? [...lines.slice(0, PROBLEMS_MAX), `and ${lines.length - PROBLEMS_MAX} more`] : lines;
+  const lines = [
+    ...new Set(sorted.map(({ line, text }) => printable(`${path}${line === undefined ? "" : `:${line}`}: ${text}`))),
+  ];
+  return lines.length > PROBLEMS_MAX
+    ? [...lines.slice(0, PROBLEMS_MAX), `and ${lines.length - PROBLEMS_MAX} more`]
+    : lines;
 }
 
 export const problemsError = (reason: Reason, path: string, problems: readonly Problem[]): QuireError =>

@@ -17,7 +17,9 @@ export async function exportCluster(quire: Quire, kinds: readonly StateKind[]): 
   const cluster = await clusterOf(quire, sectionsOf(kinds));
   const sections: Record<string, object[]> = {};
   for (const section of cluster.sections.filter((each) => isListable(each, cluster))) {
-    const own = (await section.list(cluster)).filter((found) => !section.isInternal?.(found) || section.hasOwnSettings?.(found));
+    const own = (await section.list(cluster)).filter(
+      (found) => !section.isInternal?.(found) || section.hasOwnSettings?.(found),
+    );
     const labelled = [...new Map(own.map((found) => [section.label(found), found]))];
     if (!section.isOrdered) labelled.sort(([a], [b]) => (a < b ? -1 : 1));
     sections[section.key] = labelled.map(([, found]) => section.shape.write(found) as object);
@@ -26,7 +28,9 @@ export async function exportCluster(quire: Quire, kinds: readonly StateKind[]): 
 }
 
 export function exportText({ sections, warning }: Export): string {
-  const parts = Object.entries(sections).map(([key, entries]) => (entries.length === 0 ? `${key}: []` : `${key}:\n${entries.map(entryText).join("\n")}`));
+  const parts = Object.entries(sections).map(([key, entries]) =>
+    entries.length === 0 ? `${key}: []` : `${key}:\n${entries.map(entryText).join("\n")}`,
+  );
   return [...(warning === undefined ? [] : [`# ${warning}\npartial: true`]), ...parts].join("\n\n");
 }
 

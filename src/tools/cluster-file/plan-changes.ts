@@ -33,10 +33,13 @@ export type PlanOptions = Pick<Planning, "prunes" | "environment">;
 export async function planChanges(quire: Quire, file: ClusterFile, options: PlanOptions): Promise<Plan> {
   const cluster = await clusterOf(quire, file.known);
   // A deletion also affects the objects that refer to the deleted one.
-  const affected = file.known.filter((each) => file.sections.has(each) || (options.prunes && each.refersTo?.some((other) => file.sections.has(other))));
+  const affected = file.known.filter(
+    (each) => file.sections.has(each) || (options.prunes && each.refersTo?.some((other) => file.sections.has(other))),
+  );
   const warning = partialView(affected, cluster);
   checkComparable(file, cluster);
-  if (options.prunes && warning !== undefined) throw new QuireError("PERMISSION_DENIED", `${warning}; --prune needs a user who does`);
+  if (options.prunes && warning !== undefined)
+    throw new QuireError("PERMISSION_DENIED", `${warning}; --prune needs a user who does`);
   if (options.prunes && file.isPartial) {
     throw problemsError("INVALID_FIELD", file.path, [
       { line: file.trees.get("partial")?.line, text: "--prune needs a complete file; export as an administrator" },
@@ -44,8 +47,11 @@ export async function planChanges(quire: Quire, file: ClusterFile, options: Plan
   }
   const found = new Map<Section, Map<string, unknown>>();
   // The rules tell what new roles mean for the caller.
-  for (const section of new Set(affected.flatMap((each) => [each, ...(each === users ? [rules] : (each.refersTo ?? []))]))) {
-    if (isListable(section, cluster)) found.set(section, new Map((await section.list(cluster)).map((each) => [section.label(each), each])));
+  for (const section of new Set(
+    affected.flatMap((each) => [each, ...(each === users ? [rules] : (each.refersTo ?? []))]),
+  )) {
+    if (isListable(section, cluster))
+      found.set(section, new Map((await section.list(cluster)).map((each) => [section.label(each), each])));
   }
   const planning = {
     ...cluster,
@@ -61,8 +67,13 @@ function checkComparable(file: ClusterFile, cluster: Cluster): void {
   for (const [section, entries] of file.sections) {
     if (entries.size === 0 || isListable(section, cluster)) continue;
     const [line, hidden] = [file.trees.get(section.key)?.line, partialView([section], cluster)];
-    if (hidden !== undefined) throw problemsError("PERMISSION_DENIED", file.path, [{ line, text: `${hidden}; remove the section, or log in as another user` }]);
-    const text = `${section.key} need feature level ${section.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
+    if (hidden !== undefined)
+      throw problemsError("PERMISSION_DENIED", file.path, [
+        { line, text: `${hidden}; remove the section, or log in as another user` },
+      ]);
+    const text =
+      `${section.key} need feature level ${section.featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade";
     throw problemsError("FEATURE_LEVEL_UNSUPPORTED", file.path, [{ line, text }]);
   }
 }
@@ -94,10 +105,13 @@ class Planner {
     if (prunes) this.#choosePruned(unlisted);
     this.#checkReferences();
     if (locksCallerOut(this.#planning, prunes && this.#file.sections.has(rules))) {
-      const text = `this would lock out user ${caller.user}, who applies the file; keep its right to alter the cluster, or log in as another user`;
+      const text =
+        `this would lock out user ${caller.user}, who applies the file; ` +
+        "keep its right to alter the cluster, or log in as another user";
       this.#conflicts.push({ line: (this.#file.trees.get(rules.key) ?? this.#file.trees.get(users.key))?.line, text });
     }
-    // Access changes last, so that the caller's permissions stay as they were checked. A user's denials exist before the user does.
+    // Access changes last, so that the caller's permissions stay as they were checked. A user's denials exist before
+    // the user does.
     const access: Section[] = [rules, users, quotas];
     const data = sections.filter((section) => !access.includes(section));
     const changes = [
@@ -113,7 +127,8 @@ class Planner {
     for (const label of unlisted) this.#pruned.add(label);
     const spared = this.#remaining().flatMap(({ section, entry }) => section.keeps?.(entry) ?? []);
     const fixed = this.#planning.sections.flatMap(({ neverPruned = [] }) => neverPruned);
-    for (const label of [...spared, ...fixed, users.label({ name: this.#planning.caller.user })]) this.#pruned.delete(label);
+    for (const label of [...spared, ...fixed, users.label({ name: this.#planning.caller.user })])
+      this.#pruned.delete(label);
   }
 
   /** Returns the objects as the plan leaves them, without the internal ones that the file does not list. */
@@ -121,7 +136,11 @@ class Planner {
     return this.#planning.sections.flatMap((section) => {
       const [found, wanted] = [this.#planning.found(section), this.#planning.wanted(section)];
       const staying = [...found].filter(([label, each]) => !this.#pruned.has(label) && !section.isInternal?.(each));
-      return [...new Map([...staying, ...wanted])].map(([label, entry]) => ({ section, label, entry: Object.assign({}, found.get(label), entry) }));
+      return [...new Map([...staying, ...wanted])].map(([label, entry]) => ({
+        section,
+        label,
+        entry: Object.assign({}, found.get(label), entry),
+      }));
     });
   }
 
@@ -130,8 +149,10 @@ class Planner {
     const known = new Set(sections.flatMap((section) => [...found(section).keys(), ...wanted(section).keys()]));
     const deletedWith = new Map<string | undefined, string>();
     for (const section of sections) {
-      for (const [label, entry] of wanted(section)) if (section.createsWith && !found(section).has(label)) known.add(section.createsWith(entry));
-      for (const [label, each] of found(section)) if (this.#pruned.has(label)) deletedWith.set(section.deletesWith?.(each), label);
+      for (const [label, entry] of wanted(section))
+        if (section.createsWith && !found(section).has(label)) known.add(section.createsWith(entry));
+      for (const [label, each] of found(section))
+        if (this.#pruned.has(label)) deletedWith.set(section.deletesWith?.(each), label);
     }
     const deleted = new Set([...this.#pruned, ...deletedWith.keys()]);
     for (const { section, label, entry } of this.#remaining()) {
@@ -139,9 +160,16 @@ class Planner {
       const remedy = line === undefined ? `add the section ${section.key} to prune that too` : "remove this entry too";
       const owner = [label, ...(section.keeps?.(entry) ?? [])].map((each) => deletedWith.get(each)).find(Boolean);
       if (owner !== undefined)
-        this.#conflicts.push({ line, text: `--prune would delete ${owner}, and with it data of ${label}; list the queue, or ${remedy}` });
+        this.#conflicts.push({
+          line,
+          text: `--prune would delete ${owner}, and with it data of ${label}; list the queue, or ${remedy}`,
+        });
       for (const used of section.uses?.(entry, this.#planning) ?? []) {
-        if (deleted.has(used)) this.#conflicts.push({ line, text: `--prune would delete ${used}, which ${label} needs; list it, or ${remedy}` });
+        if (deleted.has(used))
+          this.#conflicts.push({
+            line,
+            text: `--prune would delete ${used}, which ${label} needs; list it, or ${remedy}`,
+          });
         else if (line !== undefined && !known.has(used))
           this.#conflicts.push({ line, text: `${label} needs ${used}, which was not found; add it to the file` });
       }
@@ -154,10 +182,14 @@ class Planner {
       for (const [label, wanted] of ranked(section, this.#planning.wanted(section))) {
         const found = this.#planning.found(section).get(label);
         const plain = found === undefined ? [] : differencesOf(section.shape, { wanted, found });
-        const differences = found === undefined ? [] : (section.compare?.({ wanted, found, differences: plain }, this.#planning) ?? plain);
+        const differences =
+          found === undefined
+            ? []
+            : (section.compare?.({ wanted, found, differences: plain }, this.#planning) ?? plain);
         if (found !== undefined && differences.length === 0) continue;
         const action = await this.#attempt(label, () => section.set({ wanted, found, differences }, this.#planning));
-        if (action !== undefined) changes.push({ ...action, kind: found === undefined ? "create" : "update", label, differences });
+        if (action !== undefined)
+          changes.push({ ...action, kind: found === undefined ? "create" : "update", label, differences });
       }
     }
     return changes.sort((a, b) => Number(a.isLate ?? false) - Number(b.isLate ?? false));
@@ -167,7 +199,9 @@ class Planner {
     const changes: Change[] = [];
     for (const section of sections) {
       for (const [label, found] of ranked(section, this.#planning.found(section)).reverse()) {
-        const action = this.#pruned.has(label) ? await this.#attempt(label, () => section.remove(found, this.#planning)) : undefined;
+        const action = this.#pruned.has(label)
+          ? await this.#attempt(label, () => section.remove(found, this.#planning))
+          : undefined;
         if (action !== undefined) changes.push({ ...action, kind: "delete", label, differences: [] });
       }
     }

@@ -12,18 +12,30 @@ export interface Clocks {
 
 /** The clocks of other brokers are known to a second. */
 const DRIFT_MS_MAX = 5_000;
-const SET_CLOCK = { remedy: "Let NTP set the clock of the machine that is wrong.", command: "sudo timedatectl set-ntp true" };
+const SET_CLOCK = {
+  remedy: "Let NTP set the clock of the machine that is wrong.",
+  command: "sudo timedatectl set-ntp true",
+};
 
 export function checkClock({ nowMs, savedMs, peers }: Clocks): Finding[] {
   const findings: Finding[] = [];
   if (savedMs !== undefined && savedMs - nowMs >= AGREEMENT_MS) {
-    const meaning = "The clock was set back, or was ahead earlier. Certificates may seem invalid, and one or two brokers cannot outvote the wrong time.";
-    findings.push(problem("clock", `the clock is ${formatDuration(savedMs - nowMs)} behind the time that the broker saved last`, { meaning, ...SET_CLOCK }));
+    const meaning =
+      "The clock was set back, or was ahead earlier. " +
+      "Certificates may seem invalid, and one or two brokers cannot outvote the wrong time.";
+    findings.push(
+      problem("clock", `the clock is ${formatDuration(savedMs - nowMs)} behind the time that the broker saved last`, {
+        meaning,
+        ...SET_CLOCK,
+      }),
+    );
   }
   for (const { name, aheadMs } of peers) {
     if (Math.abs(aheadMs) <= DRIFT_MS_MAX) continue;
     const summary = `the clock is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "behind" : "ahead of"} that of ${name}`;
-    const meaning = `Retention, delays and schedules follow the clocks of the majority. Clocks that differ by ${formatDuration(AGREEMENT_MS)} do not count as agreeing.`;
+    const meaning =
+      "Retention, delays and schedules follow the clocks of the majority. " +
+      `Clocks that differ by ${formatDuration(AGREEMENT_MS)} do not count as agreeing.`;
     findings.push((Math.abs(aheadMs) >= AGREEMENT_MS ? problem : warning)("clock", summary, { meaning, ...SET_CLOCK }));
   }
   if (findings.length > 0) return findings;

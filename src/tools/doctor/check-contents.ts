@@ -29,23 +29,35 @@ const AWAIT_REPAIR = {
   command: "quire cluster status --wait",
 };
 
-export async function checkContents(options: ContentsOptions): Promise<{ readonly findings: readonly Finding[]; readonly contents?: FolderContents }> {
+export async function checkContents(
+  options: ContentsOptions,
+): Promise<{ readonly findings: readonly Finding[]; readonly contents?: FolderContents }> {
   const { config, isDeep, doctorCommand } = options;
   try {
     return await withDiskCopy(config, async (copy) => {
       const pending = await loadPendingRecovery(copy.disk.folder.store);
       if (pending !== undefined) {
-        const advice = { meaning: "The broker does not start before it is finished.", remedy: "Finish it.", command: doctorCommand(pending.command) };
+        const advice = {
+          meaning: "The broker does not start before it is finished.",
+          remedy: "Finish it.",
+          command: doctorCommand(pending.command),
+        };
         return { findings: [problem("folder", "a recovery was interrupted", advice)] };
       }
       const findings = [checkDatabases(copy), await checkJournal(copy)];
       const contents = await readContents(copy.disk, isDeep);
-      return contents === undefined ? { findings } : { findings: [...findings, ...checkLogs(contents, options)], contents };
+      return contents === undefined
+        ? { findings }
+        : { findings: [...findings, ...checkLogs(contents, options)], contents };
     });
   } catch (error) {
     const thrown = explainUnusable(config.dataFolder, error);
     if (thrown instanceof Error && "errno" in thrown) {
-      const advice = { meaning: "The databases and logs were not checked.", remedy: "Look for errors of the disk.", command: "sudo dmesg --level=err,warn" };
+      const advice = {
+        meaning: "The databases and logs were not checked.",
+        remedy: "Look for errors of the disk.",
+        command: "sudo dmesg --level=err,warn",
+      };
       return { findings: [problem("folder", thrown.message, advice)] };
     }
     if (!(thrown instanceof QuireError)) throw thrown;
@@ -57,9 +69,12 @@ export async function checkContents(options: ContentsOptions): Promise<{ readonl
 function lostFolder(message: string, { dataFolder }: Config): Finding {
   const folder = resolve(dataFolder);
   return problem("database", message.split("; ")[0] ?? message, {
-    meaning: "The broker does not start, because it has lost its votes. With an empty folder, it gets its data from the other brokers.",
+    meaning:
+      "The broker does not start, because it has lost its votes. " +
+      "With an empty folder, it gets its data from the other brokers.",
     remedy:
-      "If the other brokers serve all partitions, move the folder away and start the broker. Otherwise keep the folder, and count this broker as lost: see docs/disasters.md.",
+      "If the other brokers serve all partitions, move the folder away and start the broker. " +
+      "Otherwise keep the folder, and count this broker as lost: see docs/disasters.md.",
     command: moveAwayCommand(folder, "broken"),
   });
 }
@@ -76,10 +91,19 @@ async function checkJournal({ disk: { folder }, files }: DiskCopy): Promise<Find
   const { files: numbers, group } = await JournalList.load(folder.store);
   if (numbers.length === 0) return ok("journal", "empty");
   const ends = await readJournalEnds(files, folder.journal);
-  const { isDamaged } = await recoverJournal({ files, folder: folder.journal, listed: numbers, group, replicas: await folder.store.replicas(), ends });
+  const { isDamaged } = await recoverJournal({
+    files,
+    folder: folder.journal,
+    listed: numbers,
+    group,
+    replicas: await folder.store.replicas(),
+    ends,
+  });
   if (!isDamaged) return ok("journal", `${plural(numbers.length, "file")}, intact`);
   return warning("journal", `a file in ${folder.journal} is missing or damaged`, {
-    meaning: "Any log of this broker may lack its newest entries. Its replicas do not count until other brokers have completed them.",
+    meaning:
+      "Any log of this broker may lack its newest entries. " +
+      "Its replicas do not count until other brokers have completed them.",
     ...AWAIT_REPAIR,
   });
 }
@@ -96,16 +120,20 @@ function hasOtherVoters({ log, damage, replicaId, replicaSetId }: Copy, { metada
 export function checkLogs(contents: FolderContents, { config, isDeep, doctorCommand }: ContentsOptions): Finding[] {
   const { metadata } = contents;
   const copies = contents.copies.filter(({ replicaSetId }) => !metadata.isDeleted(replicaSetId));
-  const names = (some: readonly Copy[]): string => listed(some.map(({ replicaSetId }) => replicaSetName(metadata, replicaSetId)));
+  const names = (some: readonly Copy[]): string =>
+    listed(some.map(({ replicaSetId }) => replicaSetName(metadata, replicaSetId)));
   const isDamaged = ({ damage, log }: Copy): boolean => damage !== undefined || log?.doubt === "damaged";
   const shared = copies.filter((copy) => hasOtherVoters(copy, contents));
-  const findings = copies.filter((copy) => isDamaged(copy) && !hasOtherVoters(copy, contents)).map((copy) => soleDamage(copy, contents, doctorCommand));
+  const findings = copies
+    .filter((copy) => isDamaged(copy) && !hasOtherVoters(copy, contents))
+    .map((copy) => soleDamage(copy, contents, doctorCommand));
   const hidden = shared.filter(({ log }) => log?.damagedBefore !== undefined && log.doubt !== "damaged");
   for (const copy of hidden) findings.push(hiddenDamage(copy, contents, config));
   const damaged = shared.filter((copy) => isDamaged(copy) && !hidden.includes(copy));
   if (damaged.length > 0) {
     const meaning =
-      "Acknowledged entries are missing on this disk. The broker usually gets them from the other replicas; until then these replicas do not count.";
+      "Acknowledged entries are missing on this disk. The broker usually gets them from the other replicas; " +
+      "until then these replicas do not count.";
     findings.push(problem("logs", `damaged: ${names(damaged)}`, { meaning, ...AWAIT_REPAIR }));
   }
   const torn = shared.filter((copy) => copy.log?.doubt === "torn" && !isDamaged(copy));
@@ -115,26 +143,45 @@ export function checkLogs(contents: FolderContents, { config, isDeep, doctorComm
   }
   if (findings.length > 0) return findings;
   const size = formatBytes(copies.reduce((sum, { log }) => sum + (log?.bytes ?? 0), 0));
-  return [ok("logs", `${plural(copies.length, "log")}, ${size}; ${isDeep ? "all checksums are right" : "their ends are intact (--deep reads all records)"}`)];
+  return [
+    ok(
+      "logs",
+      `${plural(copies.length, "log")}, ${size}; ` +
+        `${isDeep ? "all checksums are right" : "their ends are intact (--deep reads all records)"}`,
+    ),
+  ];
 }
 
-/** A broker finds damage before the checkpoint only when it reads there, and counts the replica as complete until then. */
+/**
+ * A broker finds damage before the checkpoint only when it reads there, and counts the replica as complete until then.
+ */
 function hiddenDamage(copy: Copy, { metadata }: FolderContents, { dataFolder }: Config): Finding {
   const folder = resolve(dataFolder, "logs", logKeyOf(copy));
   return problem("logs", `${replicaSetName(metadata, copy.replicaSetId)} is damaged: ${copy.damage?.split("; ")[0]}`, {
-    meaning: "The broker does not notice this until it reads there. Until then, the partition has one copy less than it reports.",
-    remedy: "If the other replicas are complete, set the log aside and start the broker, which then fills the replica again.",
+    meaning:
+      "The broker does not notice this until it reads there. " +
+      "Until then, the partition has one copy less than it reports.",
+    remedy:
+      "If the other replicas are complete, set the log aside and start the broker, which then fills the replica again.",
     command: `mv -T ${shellWord(folder)} ${shellWord(`${folder}.damaged`)}`,
   });
 }
 
-function soleDamage({ replicaSetId, log, damage }: Copy, { metadata }: FolderContents, doctorCommand: ContentsOptions["doctorCommand"]): Finding {
-  const summary = `${replicaSetName(metadata, replicaSetId)} is damaged, and has no other replica${damage === undefined ? "" : `: ${damage.split("; ")[0]}`}`;
+function soleDamage(
+  { replicaSetId, log, damage }: Copy,
+  { metadata }: FolderContents,
+  doctorCommand: ContentsOptions["doctorCommand"],
+): Finding {
+  const summary =
+    `${replicaSetName(metadata, replicaSetId)} is damaged, ` +
+    `and has no other replica${damage === undefined ? "" : `: ${damage.split("; ")[0]}`}`;
   const found = replicaSetId === METADATA_REPLICA_SET ? undefined : metadata.sections.topics.partitionOf(replicaSetId);
   if (found !== undefined && log?.damagedBefore !== undefined && log.doubt !== "damaged") {
     return problem("logs", summary, {
       meaning: `Readers cannot pass the damage, which lies before offset ${log.damagedBefore}.`,
-      remedy: "Start the broker, copy the records before the damage with quire consume, then delete them and the damaged segment.",
+      remedy:
+        "Start the broker, " +
+        "copy the records before the damage with quire consume, then delete them and the damaged segment.",
       command: `quire topic trim ${found.topic.name} --partition ${found.partition.partition} --before ${log.damagedBefore}`,
     });
   }

@@ -14,7 +14,10 @@ const FREE_SHARE_MIN = 0.1;
 const SYNCS = 9;
 /** Local SSDs need a millisecond or two, and rotating disks about ten. */
 const SYNC_MS_MAX = 25;
-/** Linux's `O_TMPFILE`, which Node does not export. It creates a file without a name, so the data folder does not change. */
+/**
+ * Linux's `O_TMPFILE`, which Node does not export. It creates a file without a name, so the data folder does not
+ * change.
+ */
 const UNNAMED_FILE = 0o20000000 | constants.O_DIRECTORY | constants.O_RDWR;
 /** The files that a broker needs besides one for each log: segments that are read, databases and connections. */
 const SPARE_FILES = 1_024;
@@ -32,7 +35,9 @@ export async function checkDisk({ config, pid }: DiskOptions): Promise<Finding[]
   const limits = await readFile(`/proc/${pid ?? "self"}/limits`, "utf8").catch(() => "");
   return [
     judgeSpace(await nodeFiles.space(folder), config.disk.reserveBytes),
-    mounts === undefined ? skipped("disk", "this system does not name the type of the file system") : judgeMount(mounts, folder),
+    mounts === undefined
+      ? skipped("disk", "this system does not name the type of the file system")
+      : judgeMount(mounts, folder),
     judgeSync(await measureSync(folder)),
     judgeOpenFiles(limits, { logs, whose: pid === undefined ? "this shell" : "the broker" }),
   ];
@@ -43,19 +48,27 @@ export function judgeSpace({ freeBytes, sizeBytes }: FileSystemSpace, reserveByt
   const summary = `${formatBytes(freeBytes)} of ${formatBytes(sizeBytes)} free`;
   const next = {
     remedy:
-      "Enlarge the disk, or delete records with quire topic trim or a shorter retention. Delete no file in the data folder. This shows the largest topics:",
+      "Enlarge the disk, or delete records with " +
+      "quire topic trim or a shorter retention. Delete no file in the data folder. This shows the largest topics:",
     command: "quire top",
   };
   if (freeBytes < reserveBytes) {
-    return problem("disk", summary, { meaning: `The broker refuses records below disk.reserveBytes, ${formatBytes(reserveBytes)}.`, ...next });
+    return problem("disk", summary, {
+      meaning: `The broker refuses records below disk.reserveBytes, ${formatBytes(reserveBytes)}.`,
+      ...next,
+    });
   }
   if (freeBytes >= sizeBytes * FREE_SHARE_MIN) return ok("disk", summary);
-  return warning("disk", summary, { meaning: `The broker will refuse records below disk.reserveBytes, ${formatBytes(reserveBytes)}.`, ...next });
+  return warning("disk", summary, {
+    meaning: `The broker will refuse records below disk.reserveBytes, ${formatBytes(reserveBytes)}.`,
+    ...next,
+  });
 }
 
 /** @param mounts the text of `/proc/self/mounts` */
 export function judgeMount(mounts: string, folder: string): Finding {
-  const unescaped = (text: string): string => text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+  const unescaped = (text: string): string =>
+    text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
   const [mount] = mounts
     .split("\n")
     .map((line) => line.split(" "))
@@ -76,10 +89,15 @@ export function judgeMount(mounts: string, folder: string): Finding {
       command: "sudo dmesg --level=err,warn",
     });
   }
-  if (["tmpfs", "ramfs"].includes(type)) return warning("disk", summary, { meaning: "All data is lost when the machine restarts.", remedy });
-  if (type === "overlay") return warning("disk", summary, { meaning: "All data is lost when the container is removed.", remedy });
+  if (["tmpfs", "ramfs"].includes(type))
+    return warning("disk", summary, { meaning: "All data is lost when the machine restarts.", remedy });
+  if (type === "overlay")
+    return warning("disk", summary, { meaning: "All data is lost when the container is removed.", remedy });
   if (/^(nfs|cifs|smb|9p|fuse\.)/.test(type))
-    return warning("disk", summary, { meaning: "Its syncs are slow, and its syncs and locks may not be reliable.", remedy });
+    return warning("disk", summary, {
+      meaning: "Its syncs are slow, and its syncs and locks may not be reliable.",
+      remedy,
+    });
   if (options.includes("nobarrier") || options.includes("barrier=0")) {
     const meaning = "A sync does not flush the disk's cache, so a loss of power can lose acknowledged records.";
     return warning("disk", `${summary} is mounted without barriers`, {
@@ -90,7 +108,9 @@ export function judgeMount(mounts: string, folder: string): Finding {
   return ok("disk", summary);
 }
 
-/** Returns the median time of a small write with its sync, or undefined if no file without a name can be written there. */
+/**
+ * Returns the median time of a small write with its sync, or undefined if no file without a name can be written there.
+ */
 async function measureSync(folder: string): Promise<number | undefined> {
   if (process.platform !== "linux") return undefined;
   let file: FileHandle | undefined;
@@ -112,21 +132,32 @@ async function measureSync(folder: string): Promise<number | undefined> {
 }
 
 export function judgeSync(medianMs: number | undefined): Finding {
-  if (medianMs === undefined) return skipped("disk", "the time of a sync cannot be measured without a change to the data folder");
+  if (medianMs === undefined)
+    return skipped("disk", "the time of a sync cannot be measured without a change to the data folder");
   const summary = `a sync takes ${formatDuration(medianMs)}`;
   if (medianMs <= SYNC_MS_MAX) return ok("disk", summary);
-  return warning("disk", summary, { meaning: "Every acknowledgement waits for a sync.", remedy: "Use a local SSD that no other program keeps busy." });
+  return warning("disk", summary, {
+    meaning: "Every acknowledgement waits for a sync.",
+    remedy: "Use a local SSD that no other program keeps busy.",
+  });
 }
 
 /** @param limits the text of `/proc/PID/limits` */
-export function judgeOpenFiles(limits: string, { logs, whose }: { readonly logs: number; readonly whose: string }): Finding {
+export function judgeOpenFiles(
+  limits: string,
+  { logs, whose }: { readonly logs: number; readonly whose: string },
+): Finding {
   // Node raises its soft limit to the hard limit when it starts.
   const limit = Number(/^Max open files\s+\S+\s+(\d+)/m.exec(limits)?.[1]);
   if (Number.isNaN(limit)) return skipped("disk", "the limit of open files is unknown");
   const summary = `${whose} may open ${formatCount(limit)} files`;
   if (limit > logs + SPARE_FILES) return ok("disk", summary);
   return warning("disk", summary, {
-    meaning: `The broker needs one for each of its ${formatCount(logs)} logs and for each connection. At the limit, replicas stop and connections fail.`,
-    remedy: "Set LimitNOFILE=262144 in the unit of systemd, or --ulimit nofile=262144 for a container, and restart the broker.",
+    meaning:
+      `The broker needs one for each of its ${formatCount(logs)} logs and for each connection. ` +
+      "At the limit, replicas stop and connections fail.",
+    remedy:
+      "Set LimitNOFILE=262144 in the unit of systemd, or --ulimit nofile=262144 for a container, " +
+      "and restart the broker.",
   });
 }

@@ -1,4 +1,7 @@
-/** The checks of a data folder that are possible while its broker runs: identity, owner and modes, and the remains of earlier failures. */
+/**
+ * The checks of a data folder that are possible while its broker runs: identity, owner and modes, and the remains of
+ * earlier failures.
+ */
 import { type Dirent, lstatSync, readdirSync, statSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
@@ -30,17 +33,26 @@ interface Entry {
   readonly size: number;
 }
 
-/** The folder of a machine's first broker contains those of the further ones, which are checked by themselves, and their data after `moveAwayCommand`. */
+/**
+ * The folder of a machine's first broker contains those of the further ones, which are checked by themselves, and their
+ * data after `moveAwayCommand`.
+ */
 const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolder(name.replace(/\..*/, ""));
 
-/** Returns the shell command that moves a broker's data to a folder beside its own. The data of further brokers stays, because they may be running. */
+/**
+ * Returns the shell command that moves a broker's data to a folder beside its own. The data of further brokers stays,
+ * because they may be running.
+ */
 export function moveAwayCommand(folder: string, suffix: string): string {
   const [from, to] = [shellWord(folder), shellWord(`${folder}.${suffix}`)];
   // A mount point cannot be moved. If a link were moved, the broker would start on another disk.
   const found = lstatSync(folder);
   const isMovable = found.isDirectory() && found.dev === statSync(dirname(folder)).dev;
   if (isMovable && readdirSync(folder).every(isOwn)) return `mv ${from} ${to}`;
-  return `mkdir -m 700 ${to} && find ${from}/ -mindepth 1 -maxdepth 1 ! -name 'broker-*' ! -name lost+found -exec mv {} ${to} \\;`;
+  return (
+    `mkdir -m 700 ${to} && find ${from}/ -mindepth 1 -maxdepth 1 ` +
+    `! -name 'broker-*' ! -name lost+found -exec mv {} ${to} \\;`
+  );
 }
 
 export async function checkFolder(config: Config, isRunning: boolean): Promise<FolderCheck> {
@@ -50,7 +62,11 @@ export async function checkFolder(config: Config, isRunning: boolean): Promise<F
     if (names === undefined || !names.some(isOwn)) return { findings: [await checkUnused(folder)], isReadable: false };
     const identity = await readIdentity(nodeFiles, folder, nodeId(config.nodeId));
     const entries = await entriesOf(folder);
-    const findings = [checkIdentity(folder, identity, isRunning), ...checkOwner(folder, entries), ...checkRemains(folder, entries, isRunning)];
+    const findings = [
+      checkIdentity(folder, identity, isRunning),
+      ...checkOwner(folder, entries),
+      ...checkRemains(folder, entries, isRunning),
+    ];
     return { findings, isReadable: true, ...(typeof identity === "object" && { identity }) };
   } catch (thrown) {
     return { findings: [await explain(folder, thrown)], isReadable: false };
@@ -75,8 +91,11 @@ async function checkUnused(folder: string): Promise<Finding> {
     });
   }
   return warning("folder", `${folder} has no data`, {
-    meaning: "The broker starts with a new disk. If the cluster knows its node id, the former disk can never be used again.",
-    remedy: "If this broker has run before, check the setting dataFolder, and that its disk is mounted. A new broker needs nothing.",
+    meaning:
+      "The broker starts with a new disk. If the cluster knows its node id, the former disk can never be used again.",
+    remedy:
+      "If this broker has run before, check the setting dataFolder, and that its disk is mounted. " +
+      "A new broker needs nothing.",
   });
 }
 
@@ -84,9 +103,15 @@ async function explain(folder: string, thrown: unknown): Promise<Finding> {
   const { code, message } = thrown as NodeJS.ErrnoException;
   if (code === undefined) return refusal("folder", toQuireError(thrown).message);
   const meaning = "The data folder was not checked. The broker does not start if it gets the same error.";
-  if (code !== "EACCES") return problem("folder", message, { meaning, remedy: "Check the setting dataFolder, and the kernel's log for errors of the disk." });
+  if (code !== "EACCES")
+    return problem("folder", message, {
+      meaning,
+      remedy: "Check the setting dataFolder, and the kernel's log for errors of the disk.",
+    });
   const owner = (await stat(folder).catch(() => undefined))?.uid;
-  const remedy = `Run quire doctor as the user that runs the broker${owner === undefined ? "" : ` (user ${owner} owns the folder)`}. That user must own all files.`;
+  const remedy =
+    `Run quire doctor as the user that runs the broker${owner === undefined ? "" : ` (user ${owner} owns the folder)`}. ` +
+    "That user must own all files.";
   return problem("folder", message, { meaning, remedy });
 }
 
@@ -100,7 +125,8 @@ function checkIdentity(folder: string, identity: Identity | "damaged" | undefine
   const cluster = identity.clusterId === undefined ? "no cluster yet" : `cluster ${identity.clusterId}`;
   return ok(
     "folder",
-    `${folder} belongs to broker ${identity.nodeId} of ${cluster}, has format ${identity.formatVersion}, and is ${isRunning ? "in use" : "not in use"}`,
+    `${folder} belongs to broker ${identity.nodeId} of ${cluster}, has format ${identity.formatVersion}, ` +
+      `and is ${isRunning ? "in use" : "not in use"}`,
   );
 }
 
@@ -111,7 +137,9 @@ async function entriesOf(path: string, kind?: Dirent): Promise<Entry[]> {
     const entries = [{ path, uid, mode, size }];
     if (kind?.isFile() === true) return entries;
     const inside = (await readdir(path, { withFileTypes: true })).filter(({ name }) => isOwn(name));
-    for (const each of inside) if (each.isFile() || each.isDirectory()) for (const entry of await entriesOf(join(path, each.name), each)) entries.push(entry);
+    for (const each of inside)
+      if (each.isFile() || each.isDirectory())
+        for (const entry of await entriesOf(join(path, each.name), each)) entries.push(entry);
     return entries;
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code === "ENOENT") return [];
@@ -129,7 +157,9 @@ function checkOwner(folder: string, [top, ...inside]: readonly Entry[]): Finding
   if (foreign.length > 0) {
     findings.push(
       problem("folder", `user ${owner} owns the data folder, but not ${listed(foreign)}`, {
-        meaning: "The broker cannot write these files. This happens after a broker was once started by another user, such as root.",
+        meaning:
+          "The broker cannot write these files. " +
+          "This happens after a broker was once started by another user, such as root.",
         remedy: "Give all files to the user that runs the broker.",
         command: `sudo chown -R ${owner} ${shellWord(folder)}`,
       }),
@@ -137,11 +167,19 @@ function checkOwner(folder: string, [top, ...inside]: readonly Entry[]): Finding
   }
   const locked = [top, ...inside].filter(({ mode }) => (mode & 0o600) !== 0o600).map(({ path }) => path);
   if (locked.length > 0) {
-    const advice = { meaning: "The broker cannot use these files.", remedy: "Permit it.", command: `chmod -R u+rwX ${shellWord(folder)}` };
+    const advice = {
+      meaning: "The broker cannot use these files.",
+      remedy: "Permit it.",
+      command: `chmod -R u+rwX ${shellWord(folder)}`,
+    };
     findings.push(problem("folder", `the owner may not read and write ${listed(locked)}`, advice));
   }
   if ((top.mode & 0o002) !== 0) {
-    const advice = { meaning: "They can replace its records and users.", remedy: "Close the folder.", command: `chmod o-rwx ${shellWord(folder)}` };
+    const advice = {
+      meaning: "They can replace its records and users.",
+      remedy: "Close the folder.",
+      command: `chmod o-rwx ${shellWord(folder)}`,
+    };
     findings.push(warning("folder", "all users of this machine may write to the data folder", advice));
   }
   return findings;
@@ -149,31 +187,50 @@ function checkOwner(folder: string, [top, ...inside]: readonly Entry[]): Finding
 
 function checkRemains(folder: string, entries: readonly Entry[], isRunning: boolean): Finding[] {
   const findings: Finding[] = [];
-  const marked = entries.filter(({ path }) => [FAILED_NAME, UNSURE_NAME].some((name) => path.endsWith(`/${name}`))).map(({ path }) => dirname(path));
+  const marked = entries
+    .filter(({ path }) => [FAILED_NAME, UNSURE_NAME].some((name) => path.endsWith(`/${name}`)))
+    .map(({ path }) => dirname(path));
   const failed = marked.filter((log) => /\/logs\/\d+-\d+$/.test(log));
   if (failed.length > 0) {
     findings.push(
       problem("logs", `a write, a sync or the opening has failed in ${listed(failed)}`, {
         meaning: "These replicas have stopped, and continue at the next start. The disk was full or reports errors.",
-        remedy: `Look for the cause in the broker's log and the kernel's. Free space or replace the disk, then ${isRunning ? "restart" : "start"} the broker.`,
+        remedy:
+          "Look for the cause in the broker's log and the kernel's. " +
+          `Free space or replace the disk, then ${isRunning ? "restart" : "start"} the broker.`,
         command: "sudo dmesg --level=err,warn",
       }),
     );
   }
   const sizeOf = (paths: readonly string[]): string =>
-    formatBytes(entries.reduce((sum, { path, size }) => sum + (paths.some((each) => path.startsWith(`${each}/`)) ? size : 0), 0));
+    formatBytes(
+      entries.reduce((sum, { path, size }) => sum + (paths.some((each) => path.startsWith(`${each}/`)) ? size : 0), 0),
+    );
   const remedy = "Delete the files when quire cluster status shows that every replica is complete.";
   const damaged = entries.map(({ path }) => path).filter((path) => /\/logs\/\d+-\d+\.damaged$/.test(path));
   if (damaged.length > 0) {
     const meaning =
-      "The broker has found damage there, and has filled the replicas again from the others. A disk that damages data repeatedly needs replacing.";
+      "The broker has found damage there, and has filled the replicas again from the others. " +
+      "A disk that damages data repeatedly needs replacing.";
     const command = `rm -r ${shellWord(join(folder, "logs"))}/*.damaged`;
-    findings.push(warning("logs", `${plural(damaged.length, "damaged log")} set aside, ${sizeOf(damaged)}`, { meaning, remedy, command }));
+    findings.push(
+      warning("logs", `${plural(damaged.length, "damaged log")} set aside, ${sizeOf(damaged)}`, {
+        meaning,
+        remedy,
+        command,
+      }),
+    );
   }
   const unused = join(folder, UNUSED_LOGS);
   if (entries.some(({ path }) => path === unused)) {
     const meaning = "The recovery has used the more complete logs of other brokers. These files only take space.";
-    findings.push(warning("logs", `logs from before a recovery are kept, ${sizeOf([unused])}`, { meaning, remedy, command: `rm -r ${shellWord(unused)}` }));
+    findings.push(
+      warning("logs", `logs from before a recovery are kept, ${sizeOf([unused])}`, {
+        meaning,
+        remedy,
+        command: `rm -r ${shellWord(unused)}`,
+      }),
+    );
   }
   return findings;
 }

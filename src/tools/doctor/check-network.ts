@@ -22,7 +22,8 @@ export interface ProbedPeer extends PeerAddress {
   readonly probe: Probe;
 }
 
-export const peerName = ({ nodeId, address }: PeerAddress): string => (nodeId === undefined ? `the broker at ${address}` : `broker ${nodeId} at ${address}`);
+export const peerName = ({ nodeId, address }: PeerAddress): string =>
+  nodeId === undefined ? `the broker at ${address}` : `broker ${nodeId} at ${address}`;
 
 /** The address at which clients reach the broker. */
 export const clientAddressOf = ({ advertise, listen }: Config): string => advertise || listen;
@@ -35,25 +36,39 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
   const listening = listeningAddresses(config);
   for (const [setting, address] of isRunning ? [] : listening) {
     const meaning = setting === "http.listen" ? "The broker cannot serve its console, metrics and probes." : undefined;
-    await freeAddress(setting, address).catch((thrown: unknown) => findings.push(refusal("network", toQuireError(thrown).message, meaning)));
+    await freeAddress(setting, address).catch((thrown: unknown) =>
+      findings.push(refusal("network", toQuireError(thrown).message, meaning)),
+    );
   }
   const advertised = [
     ["Clients", clientAddressOf(config), "listen and advertise"],
     ["Other brokers", peerAddressOf(config), "peerListen, peerAdvertise and peers"],
-    ...listenersOn(config).map((one) => [clientsOf(one), advertisedAddress(config, one), `${one.name}.listen and ${one.name}.advertise`] as const),
+    ...listenersOn(config).map(
+      (one) =>
+        [clientsOf(one), advertisedAddress(config, one), `${one.name}.listen and ${one.name}.advertise`] as const,
+    ),
   ] as const;
   for (const [who, address, settings] of advertised.filter(([, address]) => !address.endsWith(":0"))) {
     const why = (await whyUnresolved(address)) ?? (isRunning ? await whyUnreachable(address) : undefined);
     if (why === undefined) continue;
     findings.push(
       problem("network", `this broker's address ${address}: ${why}`, {
-        meaning: `${who} cannot reach the broker there. A broker opens its port for clients only when it belongs to a cluster.`,
+        meaning:
+          `${who} cannot reach the broker there. ` +
+          "A broker opens its port for clients only when it belongs to a cluster.",
         remedy: `Check the settings ${settings}, DNS and the firewall, and read the broker's log.`,
       }),
     );
   }
   if (findings.length > 0) return findings;
-  return [ok("network", isRunning ? "the broker accepts connections at its addresses" : `can listen at ${listening.map(([, at]) => at).join(", ")}`)];
+  return [
+    ok(
+      "network",
+      isRunning
+        ? "the broker accepts connections at its addresses"
+        : `can listen at ${listening.map(([, at]) => at).join(", ")}`,
+    ),
+  ];
 }
 
 export interface PeerSituation {
@@ -67,7 +82,11 @@ export function judgePeer(peer: ProbedPeer, situation: PeerSituation): Finding {
   const { probe, address } = peer;
   if (probe.kind === "answer") return judgeAnswer(peer, probe.answer, situation);
   const meaning = "This broker cannot replicate with it.";
-  if (probe.kind === "name") return problem("network", `${peerName(peer)}: ${probe.why}`, { meaning, remedy: "Correct the name in DNS, or in peers or join." });
+  if (probe.kind === "name")
+    return problem("network", `${peerName(peer)}: ${probe.why}`, {
+      meaning,
+      remedy: "Correct the name in DNS, or in peers or join.",
+    });
   if (probe.kind === "connection") {
     const remedy = "Start that broker, or open the firewall for its port. If it runs, use quire doctor on its machine.";
     return problem("network", `${peerName(peer)}: ${probe.why}`, { meaning, remedy });
@@ -75,28 +94,42 @@ export function judgePeer(peer: ProbedPeer, situation: PeerSituation): Finding {
   const tlsFailure = situation.tlsFailureAt(address);
   return problem(
     "network",
-    `${peerName(peer)} accepts connections, but ${tlsFailure === undefined ? `does not answer: ${probe.why}` : `TLS fails: ${tlsFailure}`}`,
+    `${peerName(peer)} accepts connections, ` +
+      `but ${tlsFailure === undefined ? `does not answer: ${probe.why}` : `TLS fails: ${tlsFailure}`}`,
     {
       meaning,
-      remedy: "Check that this is its port for brokers, and that both brokers have the same tls.mode and certificates from the same authority.",
+      remedy:
+        "Check that this is its port for brokers, " +
+        "and that both brokers have the same tls.mode and certificates from the same authority.",
     },
   );
 }
 
-function judgeAnswer(peer: PeerAddress, { broker, clusterId, foundingRecord }: ProbeAnswer, { config, identity }: PeerSituation): Finding {
+function judgeAnswer(
+  peer: PeerAddress,
+  { broker, clusterId, foundingRecord }: ProbeAnswer,
+  { config, identity }: PeerSituation,
+): Finding {
   const name = peerName(peer);
   const own = identity?.clusterId;
   const recoveredFrom = (foundingRecord && decodeFoundingRecord(foundingRecord).recoveredFrom) ?? [];
   if (own !== undefined && recoveredFrom.includes(own)) {
     const folder = resolve(config.dataFolder);
     return problem("network", `${name} has recovered the cluster without this data folder`, {
-      meaning: "The folder can never rejoin, and the broker stops when it meets that cluster. The folder may contain records that the recovery lost.",
-      remedy: "If this broker is a survivor of that recovery, run the same quire doctor recover here. Otherwise move the folder away, and start the broker.",
+      meaning:
+        "The folder can never rejoin, and the broker stops when it meets that cluster. " +
+        "The folder may contain records that the recovery lost.",
+      remedy:
+        "If this broker is a survivor of that recovery, " +
+        "run the same quire doctor recover here. Otherwise move the folder away, and start the broker.",
       command: moveAwayCommand(folder, "lost"),
     });
   }
   if (peer.nodeId !== undefined && broker.nodeId !== peer.nodeId) {
-    const advice = { meaning: "The brokers refuse this connection.", remedy: "Correct peers, or the node id of that broker." };
+    const advice = {
+      meaning: "The brokers refuse this connection.",
+      remedy: "Correct peers, or the node id of that broker.",
+    };
     return problem("network", `broker ${broker.nodeId} answers at ${peer.address}, not broker ${peer.nodeId}`, advice);
   }
   if (own !== undefined && clusterId !== undefined && clusterId !== own) {
@@ -113,5 +146,8 @@ function judgeAnswer(peer: PeerAddress, { broker, clusterId, foundingRecord }: P
     });
   }
   const usesTls = config.tls.certFile !== "" && config.tls.mode !== "allow";
-  return ok("network", `${name} answers${usesTls ? " with TLS" : ""}${own === undefined ? "" : ", and belongs to this cluster"}`);
+  return ok(
+    "network",
+    `${name} answers${usesTls ? " with TLS" : ""}${own === undefined ? "" : ", and belongs to this cluster"}`,
+  );
 }

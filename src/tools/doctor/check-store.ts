@@ -13,7 +13,9 @@ import { type Finding, ok, problem, refusal, warning } from "./finding.js";
 const CONTENT = Buffer.from("A probe of quire doctor. It can be deleted.\n");
 const RANGE = { from: 2, to: 7 } as const;
 const FOLDER_MS_MAX = 30_000;
-const MEANING = "Uploads wait, the disks fill, and history cannot be read. The doctor uses its own variables and user, which may differ from the broker's.";
+const MEANING =
+  "Uploads wait, the disks fill, and history cannot be read. " +
+  "The doctor uses its own variables and user, which may differ from the broker's.";
 
 export async function checkStore(config: Config): Promise<Finding[]> {
   const { store } = config.tiering;
@@ -21,18 +23,28 @@ export async function checkStore(config: Config): Promise<Finding[]> {
   const probes = `probe-${systemRandom.uuid()}`;
   try {
     if (locateBucket(config.tiering, process.env, BROKER_USE) !== undefined)
-      return await probeStore(await loadTierStore(config, { stopped: new AbortController().signal, holdsObjects: () => false }), probes);
+      return await probeStore(
+        await loadTierStore(config, { stopped: new AbortController().signal, holdsObjects: () => false }),
+        probes,
+      );
   } catch (thrown) {
     return [refusal("store", (thrown as Error).message)];
   }
-  return await within(systemClock, FOLDER_MS_MAX, undefined, () => probeFolder(store, probes)).catch(({ message }: Error) => [
-    problem("store", `cannot use ${store}: ${message}`, { meaning: MEANING, remedy: "Check the folder of tiering.store and its file system." }),
-  ]);
+  return await within(systemClock, FOLDER_MS_MAX, undefined, () => probeFolder(store, probes)).catch(
+    ({ message }: Error) => [
+      problem("store", `cannot use ${store}: ${message}`, {
+        meaning: MEANING,
+        remedy: "Check the folder of tiering.store and its file system.",
+      }),
+    ],
+  );
 }
 
 /** Leaves no folder behind, because the broker could not write to one that root has created. */
 async function probeFolder(root: string, probes: string): Promise<Finding[]> {
-  const entries = await fs.readdir(root).catch((thrown: NodeJS.ErrnoException) => (thrown.code === "ENOENT" ? undefined : Promise.reject(thrown)));
+  const entries = await fs
+    .readdir(root)
+    .catch((thrown: NodeJS.ErrnoException) => (thrown.code === "ENOENT" ? undefined : Promise.reject(thrown)));
   const unused = warning("store", `${root} ${entries === undefined ? "does not exist" : "is empty"}`, {
     meaning: "Either nothing has been uploaded yet, or the folder is not mounted.",
     remedy: "Check that tiering.store is the same shared folder on all brokers.",
@@ -79,8 +91,10 @@ async function faultOf(store: Store, folder: string): Promise<string | undefined
   const key = `${folder}/probe`;
   await store.put(key, CONTENT);
   try {
-    if (!(await store.get(key, RANGE))?.equals(CONTENT.subarray(RANGE.from, RANGE.to))) return "does not return the bytes that were just written";
-    if (!(await store.list(folder)).some((file) => file.key === key)) return "does not list an object that was just written";
+    if (!(await store.get(key, RANGE))?.equals(CONTENT.subarray(RANGE.from, RANGE.to)))
+      return "does not return the bytes that were just written";
+    if (!(await store.list(folder)).some((file) => file.key === key))
+      return "does not list an object that was just written";
   } finally {
     await store.delete(key);
   }

@@ -1,4 +1,7 @@
-/** Opens the data folder of a broker without changing it. LevelDB writes whenever it opens a database, so it only gets copies. */
+/**
+ * Opens the data folder of a broker without changing it. LevelDB writes whenever it opens a database, so it only gets
+ * copies.
+ */
 import { existsSync } from "node:fs";
 import { cp, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -33,12 +36,19 @@ export function withDiskCopy<T>(config: Config, use: (copy: DiskCopy) => Promise
     const databaseDamage: string[] = [];
     const openStore: OpenStore = async () => {
       for (const name of DATABASES) await copyDatabase(join(dataFolder, name), join(temporary, name));
-      return openLevelStore(join(temporary, "db"), (what) => databaseDamage.push(withRealPaths(what))).catch((thrown: unknown) => {
-        throw thrown instanceof QuireError ? new QuireError(thrown.reason, withRealPaths(thrown.message)) : thrown;
-      });
+      return openLevelStore(join(temporary, "db"), (what) => databaseDamage.push(withRealPaths(what))).catch(
+        (thrown: unknown) => {
+          throw thrown instanceof QuireError ? new QuireError(thrown.reason, withRealPaths(thrown.message)) : thrown;
+        },
+      );
     };
     const files = new OverlayFiles(systemPorts.files);
-    const disk = await openDisk({ config, ports: { ...systemPorts, files, openStore }, logger: silentLogger, metrics: noOpMetrics });
+    const disk = await openDisk({
+      config,
+      ports: { ...systemPorts, files, openStore },
+      logger: silentLogger,
+      metrics: noOpMetrics,
+    });
     try {
       return await use({ disk, files, databaseDamage });
     } finally {
@@ -49,15 +59,21 @@ export function withDiskCopy<T>(config: Config, use: (copy: DiskCopy) => Promise
 
 async function copyDatabase(from: string, to: string): Promise<void> {
   if (!existsSync(from)) return;
-  await cp(from, to, { recursive: true, dereference: true, filter: (path) => basename(path) !== LOCK }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOSPC") throw error;
-    throw new QuireError("DISK_FULL", `${tmpdir()} has no room for a copy of ${from}; set TMPDIR to a folder on another disk`);
-  });
+  await cp(from, to, { recursive: true, dereference: true, filter: (path) => basename(path) !== LOCK }).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOSPC") throw error;
+      throw new QuireError(
+        "DISK_FULL",
+        `${tmpdir()} has no room for a copy of ${from}; set TMPDIR to a folder on another disk`,
+      );
+    },
+  );
 }
 
 /**
- * Whether a process has the data folder open. Node cannot test a lock, so LevelDB opens an empty database whose lock file is a link to the real one. Unlike the
- * process id in the folder, this also finds a broker in another container. False if this user may not open the lock file.
+ * Whether a process has the data folder open. Node cannot test a lock, so LevelDB opens an empty database whose lock
+ * file is a link to the real one. Unlike the process id in the folder, this also finds a broker in another container.
+ * False if this user may not open the lock file.
  */
 export async function isInUse(dataFolder: string): Promise<boolean> {
   for (const lock of DATABASES.map((name) => resolve(dataFolder, name, LOCK)).filter((path) => existsSync(path))) {
@@ -76,7 +92,11 @@ export async function isInUse(dataFolder: string): Promise<boolean> {
 /** Only this user can read the folder. The databases contain the hashes of passwords. */
 async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), "quire-doctor-")).catch(({ message }: Error) => {
-    throw new QuireError("INVALID_SETTING", `cannot create a temporary folder: ${message}; set TMPDIR to a folder that has room, and that this user may write`);
+    throw new QuireError(
+      "INVALID_SETTING",
+      `cannot create a temporary folder: ${message}; ` +
+        "set TMPDIR to a folder that has room, and that this user may write",
+    );
   });
   try {
     return await use(folder);

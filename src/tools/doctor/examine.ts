@@ -49,7 +49,10 @@ export interface Examination {
   readonly findings: readonly Finding[];
 }
 
-const NEEDS_STOP = skipped("logs", "the databases, the journal and the logs are checked only while the broker is stopped");
+const NEEDS_STOP = skipped(
+  "logs",
+  "the databases, the journal and the logs are checked only while the broker is stopped",
+);
 
 export async function examine(options: ExamineOptions): Promise<Examination> {
   const { config } = options;
@@ -70,7 +73,9 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ),
   );
   const clocks = peers.flatMap(({ probe, ...peer }) =>
-    probe.kind === "answer" && probe.clockAheadMs !== undefined ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }] : [],
+    probe.kind === "answer" && probe.clockAheadMs !== undefined
+      ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }]
+      : [],
   );
   const lost = (known ?? []).filter(isLost);
   const missing = await missingBrokers(peers, folder.identity, options.machine);
@@ -80,13 +85,20 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ...folder.findings,
     ...(isRunning ? [NEEDS_STOP] : (stored?.findings ?? [])),
     ...(await checkDisk({ config, pid: isRunning ? await brokerPid(config) : undefined })),
-    ...checkClock({ savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(), nowMs: systemClock.wallMs(), peers: clocks }),
+    ...checkClock({
+      savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(),
+      nowMs: systemClock.wallMs(),
+      peers: clocks,
+    }),
     ...(await checkOwnAddresses(config, isRunning)),
     ...network,
     ...(await checkStore(config)),
     ...(isRunning ? [] : lost.map(stillLost)),
     ...(cluster?.findings ?? []),
-    ...checkQuorums({ missing, lost: lost.map(({ nodeId }) => nodeId), copies: copiesInUse(stored?.contents), cluster }, options.doctorCommand),
+    ...checkQuorums(
+      { missing, lost: lost.map(({ nodeId }) => nodeId), copies: copiesInUse(stored?.contents), cluster },
+      options.doctorCommand,
+    ),
   ];
   return { nodeId: config.nodeId, isRunning, findings };
 }
@@ -94,7 +106,8 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
 /** A broker deletes the other copies when it starts. */
 const copiesInUse = (contents: FolderContents | undefined): readonly Copy[] =>
   contents?.copies.filter(
-    ({ replicaSetId, replicaId }) => !contents.metadata.isDeleted(replicaSetId) && !contents.metadata.isMovedAway(replicaSetId, replicaId),
+    ({ replicaSetId, replicaId }) =>
+      !contents.metadata.isDeleted(replicaSetId) && !contents.metadata.isMovedAway(replicaSetId, replicaId),
   ) ?? [];
 
 const stillLost = ({ nodeId }: KnownBroker): Finding =>
@@ -103,8 +116,14 @@ const stillLost = ({ nodeId }: KnownBroker): Finding =>
     remedy: `Start it with an empty data folder, or add a broker and run quire broker replace ${nodeId} NEW.`,
   });
 
-/** Returns the addresses of the other brokers. `peers` may still name founders that were removed, so it counts in full only if no brokers are known. */
-export function peerAddresses({ nodeId: self, peers, join }: Config, known: readonly KnownBroker[] | undefined): PeerAddress[] {
+/**
+ * Returns the addresses of the other brokers. `peers` may still name founders that were removed, so it counts in full
+ * only if no brokers are known.
+ */
+export function peerAddresses(
+  { nodeId: self, peers, join }: Config,
+  known: readonly KnownBroker[] | undefined,
+): PeerAddress[] {
   const configured = peers.filter(({ nodeId }) => known?.some((broker) => broker.nodeId === nodeId) ?? true);
   const all = [
     ...(known ?? []).map(({ nodeId, peerAddress }) => ({ nodeId, address: peerAddress })),
@@ -124,10 +143,16 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
     };
   }
   try {
-    const probed = await Promise.all(addresses.map(async (peer): Promise<ProbedPeer> => ({ ...peer, probe: await probeBroker(transport.dial, peer.address) })));
+    const probed = await Promise.all(
+      addresses.map(
+        async (peer): Promise<ProbedPeer> => ({ ...peer, probe: await probeBroker(transport.dial, peer.address) }),
+      ),
+    );
     // A broker that has moved answers at one of its two addresses, which is enough.
     const answering = new Set(probed.filter(({ probe }) => probe.kind === "answer").map(({ nodeId }) => nodeId));
-    const peers = probed.filter(({ nodeId, probe }) => probe.kind === "answer" || nodeId === undefined || !answering.has(nodeId));
+    const peers = probed.filter(
+      ({ nodeId, probe }) => probe.kind === "answer" || nodeId === undefined || !answering.has(nodeId),
+    );
     const network = peers.map((peer) => judgePeer(peer, { config, identity, tlsFailureAt: transport.tlsFailureAt }));
     return { certificates: checkExpiries(transport.certificateExpiries(), systemClock.wallMs()), network, peers };
   } finally {
@@ -136,15 +161,20 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
 }
 
 /**
- * Returns the brokers that are gone, or have lost their data. A broker that accepts connections is there, even if TLS fails or it does not answer in time. The
- * brokers of a machine stop together, so one of this machine is not missing while its data folder is here. A recovery that named such a broker as lost would
- * discard its records.
+ * Returns the brokers that are gone, or have lost their data. A broker that accepts connections is there, even if TLS
+ * fails or it does not answer in time. The brokers of a machine stop together, so one of this machine is not missing
+ * while its data folder is here. A recovery that named such a broker as lost would discard its records.
  */
-async function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undefined, machine: readonly Config[]): Promise<number[]> {
+async function missingBrokers(
+  peers: readonly ProbedPeer[],
+  identity: Identity | undefined,
+  machine: readonly Config[],
+): Promise<number[]> {
   if (identity?.clusterId === undefined) return [];
   const missing = new Set(peers.flatMap(({ nodeId }) => nodeId ?? []));
   for (const { nodeId = 0, probe } of peers) {
-    if (probe.kind === "protocol" || (probe.kind === "answer" && probe.answer.clusterId !== undefined)) missing.delete(nodeId);
+    if (probe.kind === "protocol" || (probe.kind === "answer" && probe.answer.clusterId !== undefined))
+      missing.delete(nodeId);
   }
   for (const { nodeId, dataFolder } of machine) {
     const found = await readIdentity(nodeFiles, dataFolder, asNodeId(nodeId)).catch(() => undefined);
@@ -153,7 +183,10 @@ async function missingBrokers(peers: readonly ProbedPeer[], identity: Identity |
   return [...missing].sort((a, b) => a - b);
 }
 
-/** Returns undefined if the process id in the folder is not that of a broker here, for example because the broker runs in another container. */
+/**
+ * Returns undefined if the process id in the folder is not that of a broker here, for example because the broker runs
+ * in another container.
+ */
 async function brokerPid({ dataFolder }: Config): Promise<number | undefined> {
   const textOf = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
   const pid = Number(await textOf(`${dataFolder}/broker.pid`));

@@ -7,7 +7,10 @@ import { TransactionalIds } from "../../core/broker/kafka-transactions/transacti
 import type { PartitionState } from "../../core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../core/broker/producers/producer-table.js";
 import { CoordinatorState } from "../../core/broker/transactions/coordinator/coordinator-state.js";
-import { CoordinatedOffsets, type GroupOffsetList } from "../../core/broker/transactions/participant/coordinated-offsets.js";
+import {
+  CoordinatedOffsets,
+  type GroupOffsetList,
+} from "../../core/broker/transactions/participant/coordinated-offsets.js";
 import { OpenTransactions } from "../../core/broker/transactions/participant/open-transactions.js";
 import { type ClusterMembership, decodeClusterMembership } from "../../core/cluster/formation/cluster-membership.js";
 import type { MetadataState } from "../../core/cluster/metadata/metadata-state.js";
@@ -17,16 +20,28 @@ import { type ReplicaCopy, readReplicaCopy } from "./replica-copy.js";
 
 /** The parts of a partition's state that refer to the cluster metadata or to other partitions. */
 export interface PartitionFacts {
-  readonly groups: readonly { readonly name: string; readonly offset: number | undefined; readonly generation: number }[];
+  readonly groups: readonly {
+    readonly name: string;
+    readonly offset: number | undefined;
+    readonly generation: number;
+  }[];
   readonly producerIdMax: number;
-  /** The newest epoch of each producer that has used more than its first one, and the epochs of its open transactions. */
+  /**
+   * The newest epoch of each producer that has used more than its first one, and the epochs of its open transactions.
+   */
   readonly epochs: readonly (readonly [producerId: number, epoch: number])[];
   readonly openTransactions: readonly string[];
   /** The transactions that this partition has committed as their coordinator, and whose markers may be missing. */
   readonly committing: readonly string[];
-  /** The epoch of the next transaction of each Kafka producer that this partition coordinates. Absent in the surveys of earlier releases. */
+  /**
+   * The epoch of the next transaction of each Kafka producer that this partition coordinates. Absent in the surveys of
+   * earlier releases.
+   */
   readonly nextEpochs?: readonly (readonly [producerId: number, epoch: number])[];
-  /** The highest replica set that a transaction or an offset of a Kafka group names. Absent in the surveys of earlier releases. */
+  /**
+   * The highest replica set that a transaction or an offset of a Kafka group names. Absent in the surveys of earlier
+   * releases.
+   */
   readonly replicaSetIdMax?: number;
   /** The offsets of the Kafka groups that this partition coordinates. Absent in the surveys of earlier releases. */
   readonly kafkaOffsets?: readonly GroupOffsetList[];
@@ -66,21 +81,38 @@ function factsOf(state: PartitionState): PartitionFacts {
   const kafkaIds = [...state.stateOf(TransactionalIds).all.values()];
   const kafkaTransactions = kafkaIds.flatMap(({ transaction }) => transaction ?? []);
   const kafkaOffsets = state.find(CoordinatedOffsets)?.listOffsets() ?? [];
-  const participants = [...coordinator.committing.values(), ...kafkaTransactions].flatMap((transaction) => transaction.participants);
-  const ids = [...producers.map(([id]) => id), ...open.map(({ producerId }) => producerId), ...coordinator.producers.keys()];
+  const participants = [...coordinator.committing.values(), ...kafkaTransactions].flatMap(
+    (transaction) => transaction.participants,
+  );
+  const ids = [
+    ...producers.map(([id]) => id),
+    ...open.map(({ producerId }) => producerId),
+    ...coordinator.producers.keys(),
+  ];
   return {
-    groups: [...state.stateOf(GroupOffsetTable).entries()].map(([name, { offset, generation }]) => ({ name, offset, generation })),
+    groups: [...state.stateOf(GroupOffsetTable).entries()].map(([name, { offset, generation }]) => ({
+      name,
+      offset,
+      generation,
+    })),
     producerIdMax: maxOf(ids),
-    epochs: [...producers, ...open.map(({ producerId, epoch }) => [producerId, epoch] as const)].filter(([, epoch]) => epoch > 0),
+    epochs: [...producers, ...open.map(({ producerId, epoch }) => [producerId, epoch] as const)].filter(
+      ([, epoch]) => epoch > 0,
+    ),
     openTransactions: open.map(transactionName),
-    committing: [...coordinator.committing.keys(), ...kafkaTransactions.filter(({ isCommitted }) => isCommitted).map(transactionName)],
+    committing: [
+      ...coordinator.committing.keys(),
+      ...kafkaTransactions.filter(({ isCommitted }) => isCommitted).map(transactionName),
+    ],
     nextEpochs: kafkaIds.map(({ producerId, nextEpoch }) => [producerId, nextEpoch]),
     replicaSetIdMax: maxOf([...participants, ...kafkaOffsets.flatMap(({ offsets }) => offsets.map(([id]) => id))]),
     kafkaOffsets,
   };
 }
 
-/** Returns the highest number, or 0. `Math.max` cannot take as many arguments as a cluster has replicas or producers. */
+/**
+ * Returns the highest number, or 0. `Math.max` cannot take as many arguments as a cluster has replicas or producers.
+ */
 export const maxOf = (numbers: readonly number[]): number => numbers.reduce((max, number) => Math.max(max, number), 0);
 
 /** Returns the name by which an operator knows a replica set. */

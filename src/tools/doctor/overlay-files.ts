@@ -1,5 +1,12 @@
 import { basename, dirname, resolve } from "node:path";
-import { type FileSystemSpace, type Files, type OpenFile, type OpenMode, readFully, withFile } from "../../core/storage/files.js";
+import {
+  type FileSystemSpace,
+  type Files,
+  type OpenFile,
+  type OpenMode,
+  readFully,
+  withFile,
+} from "../../core/storage/files.js";
 
 /** A file that was written or renamed: the first bytes of a real file, and the writes on top of them. */
 interface ChangedFile {
@@ -10,8 +17,9 @@ interface ChangedFile {
 }
 
 /**
- * Reads real files, and keeps all changes in memory. The broker's own code can therefore open a data folder, with all the repairs of a start, while the folder
- * stays as it is. A start writes little more than the journal's entries and the checkpoints.
+ * Reads real files, and keeps all changes in memory. The broker's own code can therefore open a data folder, with all
+ * the repairs of a start, while the folder stays as it is. A start writes little more than the journal's entries and
+ * the checkpoints.
  */
 export class OverlayFiles implements Files {
   readonly #real: Files;
@@ -24,7 +32,10 @@ export class OverlayFiles implements Files {
 
   async open(path: string, mode: OpenMode): Promise<OpenFile> {
     if (mode === "read" && this.#get(path) === undefined) return this.#real.open(path, "read");
-    const file = mode === "read" || mode === "write" ? await this.#existing(path) : { source: path, sourceBytes: 0, size: 0, writes: [] };
+    const file =
+      mode === "read" || mode === "write"
+        ? await this.#existing(path)
+        : { source: path, sourceBytes: 0, size: 0, writes: [] };
     this.#set(path, file);
     return {
       write: (chunks, position, done) => {
@@ -43,7 +54,10 @@ export class OverlayFiles implements Files {
       truncate: async (size) => {
         file.size = size;
         file.sourceBytes = Math.min(file.sourceBytes, size);
-        file.writes = file.writes.map(({ position, bytes }) => ({ position, bytes: bytes.subarray(0, Math.max(0, size - position)) }));
+        file.writes = file.writes.map(({ position, bytes }) => ({
+          position,
+          bytes: bytes.subarray(0, Math.max(0, size - position)),
+        }));
       },
       close: async () => undefined,
     };
@@ -53,7 +67,9 @@ export class OverlayFiles implements Files {
     const real = await this.#real.list(folder);
     const changes = this.#changes.get(resolve(folder));
     if (real === undefined && this.#get(folder) !== "folder") return undefined;
-    return [...new Set([...(real ?? []), ...(changes?.keys() ?? [])])].filter((name) => changes?.get(name) !== "removed");
+    return [...new Set([...(real ?? []), ...(changes?.keys() ?? [])])].filter(
+      (name) => changes?.get(name) !== "removed",
+    );
   }
 
   async size(path: string): Promise<number | undefined> {
@@ -73,7 +89,12 @@ export class OverlayFiles implements Files {
     if (file === undefined) return this.#real.readSync(path, position, bytes);
     if (typeof file !== "object") throw missing(path);
     const wanted = Math.min(bytes, file.sourceBytes - position);
-    return withWrites(file, wanted > 0 ? this.#real.readSync(file.source, position, wanted) : Buffer.alloc(0), position, bytes);
+    return withWrites(
+      file,
+      wanted > 0 ? this.#real.readSync(file.source, position, wanted) : Buffer.alloc(0),
+      position,
+      bytes,
+    );
   }
 
   async makeFolder(path: string): Promise<void> {
@@ -119,7 +140,10 @@ export class OverlayFiles implements Files {
 
   async #read(file: ChangedFile, position: number, bytes: number): Promise<Buffer> {
     const wanted = Math.min(bytes, file.sourceBytes - position);
-    const real = wanted > 0 ? await withFile(this.#real, file.source, "read", (open) => readFully(open, Buffer.alloc(wanted), position)) : Buffer.alloc(0);
+    const real =
+      wanted > 0
+        ? await withFile(this.#real, file.source, "read", (open) => readFully(open, Buffer.alloc(wanted), position))
+        : Buffer.alloc(0);
     return withWrites(file, real, position, bytes);
   }
 }
@@ -135,4 +159,5 @@ function withWrites({ size, writes }: ChangedFile, real: Buffer, position: numbe
   return result;
 }
 
-const missing = (path: string): Error => Object.assign(new Error(`ENOENT: no such file or directory, open '${path}'`), { code: "ENOENT" });
+const missing = (path: string): Error =>
+  Object.assign(new Error(`ENOENT: no such file or directory, open '${path}'`), { code: "ENOENT" });

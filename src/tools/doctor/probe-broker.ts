@@ -42,18 +42,27 @@ export const whyUnresolved = (address: string): Promise<string | undefined> =>
 /** Returns undefined if the address accepts a connection. */
 export function whyUnreachable(address: string): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ host: plainHostOf(address), port: Number(address.slice(address.lastIndexOf(":") + 1)), timeout: TIMEOUT_MS });
+    const socket = connect({
+      host: plainHostOf(address),
+      port: Number(address.slice(address.lastIndexOf(":") + 1)),
+      timeout: TIMEOUT_MS,
+    });
     const end = (why?: string): void => {
       socket.destroy();
       resolve(why);
     };
     socket.on("connect", () => end());
     socket.on("timeout", () => end("no answer"));
-    socket.on("error", ({ code, message }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "nothing listens there" : (code ?? message)));
+    socket.on("error", ({ code, message }: NodeJS.ErrnoException) =>
+      end(code === "ECONNREFUSED" ? "nothing listens there" : (code ?? message)),
+    );
   });
 }
 
-/** The other broker's clock comes from the header `date`, which Node's HTTP/2 server adds to every response. It has whole seconds. */
+/**
+ * The other broker's clock comes from the header `date`, which Node's HTTP/2 server adds to every response. It has
+ * whole seconds.
+ */
 async function ask(dial: Dial, address: string): Promise<Probe> {
   const channel = dial(address, peerChannelOptions);
   const { path, requestSerialize, responseDeserialize } = peerService.Probe;
@@ -61,8 +70,14 @@ async function ask(dial: Dial, address: string): Promise<Probe> {
   try {
     const response = await new Promise<ReturnType<typeof responseDeserialize>>((resolve, reject) => {
       const options = { deadline: systemClock.wallMs() + TIMEOUT_MS };
-      const call = channel.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, new grpc.Metadata(), options, (error, value) =>
-        value === undefined ? reject(error && fromGrpcError(error)) : resolve(value),
+      const call = channel.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        {},
+        new grpc.Metadata(),
+        options,
+        (error, value) => (value === undefined ? reject(error && fromGrpcError(error)) : resolve(value)),
       );
       call.on("metadata", (headers: grpc.Metadata) => {
         const dateMs = Date.parse(String(headers.get("date")[0]));

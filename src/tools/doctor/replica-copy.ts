@@ -49,13 +49,29 @@ export interface LogExtent {
 }
 
 /** With these settings, an appended entry continues the newest segment. */
-const LOG_SETTINGS: LogSettings = { segmentBytes: Number.MAX_SAFE_INTEGER, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000 };
+const LOG_SETTINGS: LogSettings = {
+  segmentBytes: Number.MAX_SAFE_INTEGER,
+  segmentAgeMs: 0,
+  flush: "batch",
+  flushIntervalMs: 1_000,
+};
 const READ_BYTES_MAX = MIB;
 
-/** Opens a log as a starting broker does, and closes it after `use`. @throws QuireError LOG_CORRUPT; the error of a failed write */
-export async function withLog<T>({ logs, folder: { store } }: Disk, { replicaSetId, replicaId }: ReplicaRecord, use: (log: Log) => Promise<T>): Promise<T> {
+/**
+ * Opens a log as a starting broker does, and closes it after `use`.
+ *
+ * @throws QuireError LOG_CORRUPT; the error of a failed write
+ */
+export async function withLog<T>(
+  { logs, folder: { store } }: Disk,
+  { replicaSetId, replicaId }: ReplicaRecord,
+  use: (log: Log) => Promise<T>,
+): Promise<T> {
   const failures: Error[] = [];
-  const log = await logs.open({ replicaSetId, replicaId }, LOG_SETTINGS, { onSynced: () => undefined, onFailed: (error) => failures.push(error) });
+  const log = await logs.open({ replicaSetId, replicaId }, LOG_SETTINGS, {
+    onSynced: () => undefined,
+    onFailed: (error) => failures.push(error),
+  });
   let result: T;
   try {
     await finishInstallation({ spec: { replicaSetId }, store }, log);
@@ -68,11 +84,17 @@ export async function withLog<T>({ logs, folder: { store } }: Disk, { replicaSet
 }
 
 /**
- * Leaves `machine` in the state after the last entry. `disk` must be a `DiskCopy`, because a log is cut before the first entry that cannot be read.
+ * Leaves `machine` in the state after the last entry. `disk` must be a `DiskCopy`, because a log is cut before the
+ * first entry that cannot be read.
  *
  * @param isDeep whether to verify the checksums of all entries
  */
-export async function readReplicaCopy(disk: Disk, record: ReplicaRecord, machine: StateMachine, isDeep: boolean): Promise<ReplicaCopy> {
+export async function readReplicaCopy(
+  disk: Disk,
+  record: ReplicaRecord,
+  machine: StateMachine,
+  isDeep: boolean,
+): Promise<ReplicaCopy> {
   const { store } = disk.folder;
   const { term } = await store.hardState(record.replicaSetId);
   const snapshots = await store.snapshots(record.replicaSetId);
@@ -84,7 +106,11 @@ export async function readReplicaCopy(disk: Disk, record: ReplicaRecord, machine
       const { damage: cutDamage, ...extent } = await replay(log, snapshot, machine);
       const found = isDeep ? await findDamage(log) : undefined;
       const damage = cutDamage ?? found?.damage;
-      return { ...known, log: { ...extent, ...(found && { damagedBefore: found.before }) }, ...(damage !== undefined && { damage }) };
+      return {
+        ...known,
+        log: { ...extent, ...(found && { damagedBefore: found.before }) },
+        ...(damage !== undefined && { damage }),
+      };
     });
   } catch (thrown) {
     if (!isDamage(thrown)) throw thrown;
@@ -92,17 +118,25 @@ export async function readReplicaCopy(disk: Disk, record: ReplicaRecord, machine
   }
 }
 
-async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Promise<LogExtent & { readonly damage: string | undefined }> {
+async function replay(
+  log: Log,
+  snapshot: Snapshot,
+  machine: StateMachine,
+): Promise<LogExtent & { readonly damage: string | undefined }> {
   machine.restore(snapshot.state);
   const committed = { index: snapshot.index, term: snapshot.term };
   let { configuration, nextOffset: endOffset } = snapshot;
   let last = committed;
-  const damage = await visit(log, { from: indexPlus(snapshot.index, 1), through: log.lastIndex, detail: machine.detail }, (frame) => {
-    if (frame.kind === EntryKind.configuration) configuration = decodeConfiguration(frame.body);
-    machine.apply(frame);
-    last = { index: frame.index, term: frame.term };
-    endOffset = endOffsetOf(frame);
-  });
+  const damage = await visit(
+    log,
+    { from: indexPlus(snapshot.index, 1), through: log.lastIndex, detail: machine.detail },
+    (frame) => {
+      if (frame.kind === EntryKind.configuration) configuration = decodeConfiguration(frame.body);
+      machine.apply(frame);
+      last = { index: frame.index, term: frame.term };
+      endOffset = endOffsetOf(frame);
+    },
+  );
   if (damage !== undefined) log.truncate(indexPlus(last.index, 1));
   let lastAcceptedMs = 0;
   if (last.index > log.logStart.index) {
@@ -111,26 +145,51 @@ async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Prom
     });
   }
   const doubt = damage === undefined ? log.doubt?.kind : "damaged";
-  // Compaction keeps records in later entries, so a log may have records before its first batch. If damage has removed these entries, the state still
-  // names the batches or chunks that they had replaced, which are dropped.
+  // Compaction keeps records in later entries, so a log may have records before its first batch. If damage has removed
+  // these entries, the state still names the batches or chunks that they had replaced, which are dropped.
   const kept = beginningOf(log, machine);
-  const lacksRecords = kept.startOffset > (machine.firstBatchOffset?.() ?? 0) || (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) < kept.first;
+  const lacksRecords =
+    kept.startOffset > (machine.firstBatchOffset?.() ?? 0) ||
+    (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) < kept.first;
   const startOffset = lacksRecords ? offset(kept.startOffset) : (machine.logStartOffset?.() ?? log.startOffset);
-  const notes = { ...(doubt && { doubt }), ...(kept.first <= log.logStart.index && { localStartOffset: offset(localStartOf({ log, machine }).offset) }) };
+  const notes = {
+    ...(doubt && { doubt }),
+    ...(kept.first <= log.logStart.index && { localStartOffset: offset(localStartOf({ log, machine }).offset) }),
+  };
   const { logStart: start, termRuns, bytes } = log;
-  return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...notes, damage };
+  return {
+    start,
+    committed,
+    last,
+    termRuns: [...termRuns],
+    startOffset,
+    endOffset,
+    bytes,
+    lastAcceptedMs,
+    configuration,
+    ...notes,
+    damage,
+  };
 }
 
 /** Returns the first entry in either tier. The stored entries count only if they reach the local log. */
-function beginningOf({ logStart, startOffset }: Log, machine: StateMachine): { readonly first: number; readonly startOffset: number } {
+function beginningOf(
+  { logStart, startOffset }: Log,
+  machine: StateMachine,
+): { readonly first: number; readonly startOffset: number } {
   const { parts } = findState({ machine }, TierState) ?? new TierState();
   const [oldest, through] = [parts[0], parts.at(-1)?.last ?? 0];
-  return oldest !== undefined && oldest.first <= logStart.index && through >= logStart.index ? oldest : { first: logStart.index + 1, startOffset };
+  return oldest !== undefined && oldest.first <= logStart.index && through >= logStart.index
+    ? oldest
+    : { first: logStart.index + 1, startOffset };
 }
 
 /** Reads all entries, and returns the last damage with the end of its segment. */
 async function findDamage(log: Log): Promise<{ readonly damage: string; readonly before: Offset } | undefined> {
-  const ends = [...log.segments().map(({ last, endOffset }) => ({ through: last.index, endOffset })), { through: log.lastIndex, endOffset: log.endOffset }];
+  const ends = [
+    ...log.segments().map(({ last, endOffset }) => ({ through: last.index, endOffset })),
+    { through: log.lastIndex, endOffset: log.endOffset },
+  ];
   let found: { damage: string; before: Offset } | undefined;
   let from = indexPlus(log.logStart.index, 1);
   for (const { through, endOffset } of ends) {
@@ -147,14 +206,22 @@ interface Range {
   readonly detail: ReadDetail;
 }
 
-/** Calls `onFrame` for each entry before the first damaged one. Returns the description of that damage, if there is any. */
-async function visit(log: Log, { from, through, detail }: Range, onFrame: (frame: Frame) => void): Promise<string | undefined> {
+/**
+ * Calls `onFrame` for each entry before the first damaged one. Returns the description of that damage, if there is any.
+ */
+async function visit(
+  log: Log,
+  { from, through, detail }: Range,
+  onFrame: (frame: Frame) => void,
+): Promise<string | undefined> {
   let isCareful = false;
   for (let next = from; next <= through; ) {
-    const frames: Frame[] | string = await log.read(next, isCareful ? next : through, READ_BYTES_MAX, detail).catch((thrown: unknown) => {
-      if (!isDamage(thrown)) throw thrown;
-      return thrown.message;
-    });
+    const frames: Frame[] | string = await log
+      .read(next, isCareful ? next : through, READ_BYTES_MAX, detail)
+      .catch((thrown: unknown) => {
+        if (!isDamage(thrown)) throw thrown;
+        return thrown.message;
+      });
     if (typeof frames === "string") {
       if (isCareful) return frames;
       // A failed read does not return the intact entries before the damage, so they are read one at a time.

@@ -15,16 +15,21 @@ const MAIN = packageFile("dist/package/main.js");
  * - `max-semi-space-size`: half of the memory for new objects. With Node's default of 16 MiB, a broker needs 24 MiB
  *   more memory and is not faster.
  * - `initial-old-space-size`: the memory for old objects below which V8 does not collect all objects. Buffers count as
- *   old objects, also the up to 32 MiB of dead ones that wait for the next collection of new objects. If the heap (about
- *   30 MiB) leaves no more room than that, V8 collects everything many times a second, which takes a third to a half of
- *   a busy broker's time. It does so after 64 MiB of further buffers in any case, so more room brings little.
+ *   old objects, also the up to 32 MiB of dead ones that wait for the next collection of new objects. If the heap
+ *   (about 30 MiB) leaves no more room than that, V8 collects everything many times a second, which takes a third to a
+ *   half of a busy broker's time. It does so after 64 MiB of further buffers in any case, so more room brings little.
  * - `heap-growing-percent`: how much the heap may grow between two collections of all objects. Without this limit, V8
  *   lets a heap that changes slowly grow to several times its size: a broker with 10,000 partitions that uses 130 MiB
  *   grows to 430 MiB.
  * - `no-allocation-site-pretenuring`: V8 otherwise creates objects as old ones if earlier objects from the same place
  *   in the code lived long. Only a collection of all objects then frees the messages to which they refer.
  */
-const MEMORY_ARGUMENTS = ["--no-allocation-site-pretenuring", "--max-semi-space-size=4", "--initial-old-space-size=96", "--heap-growing-percent=30"];
+const MEMORY_ARGUMENTS = [
+  "--no-allocation-site-pretenuring",
+  "--max-semi-space-size=4",
+  "--initial-old-space-size=96",
+  "--heap-growing-percent=30",
+];
 /** If a broker does not start, the error message shows this many lines from the end of its output. */
 const LAST_LINES_MAX = 10;
 const STOP_TIMEOUT_MS = 15_000;
@@ -98,7 +103,16 @@ export class BrokerProcess {
     this.#expectedToEnd = false;
     this.#lastLines = [];
     const { launcher = [], node = process.execPath, nodeArguments = [], program: main = MAIN, flags } = this.#options;
-    const [program = node, ...args] = [...launcher, node, ...MEMORY_ARGUMENTS, ...nodeArguments, main, "server", ...flags, ...once];
+    const [program = node, ...args] = [
+      ...launcher,
+      node,
+      ...MEMORY_ARGUMENTS,
+      ...nodeArguments,
+      main,
+      "server",
+      ...flags,
+      ...once,
+    ];
     const child = spawn(program, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: { UV_THREADPOOL_SIZE: "16", ...process.env },
@@ -158,7 +172,9 @@ export class BrokerProcess {
   async #untilGone(child: ChildProcess): Promise<void> {
     // The event "close" of the process is not used, because Node does not emit it after this process has closed the
     // channel.
-    const outputEnds = [child.stdout, child.stderr].map((stream) => (stream === null ? undefined : once(stream, "close")));
+    const outputEnds = [child.stdout, child.stderr].map((stream) =>
+      stream === null ? undefined : once(stream, "close"),
+    );
     const how = await new Promise<string>((resolve) => {
       child.once("exit", (code, signal) => resolve(signal ?? `exit code ${code}`));
       child.once("error", (error) => resolve(error.message));

@@ -16,7 +16,8 @@ export async function checkPorts(ports: readonly number[], portBase: number, opt
     if (await isFree(port)) continue;
     throw new QuireError(
       "INVALID_SETTING",
-      `port ${port} is in use; is a cluster running here already? To start another one, choose other ports: ${option} ${portBase + 1000}`,
+      `port ${port} is in use; ` +
+        `is a cluster running here already? To start another one, choose other ports: ${option} ${portBase + 1000}`,
     );
   }
 }
@@ -43,13 +44,19 @@ let block = { next: 0, end: 0 };
  * @throws QuireError INVALID_SETTING if there are no such ports
  */
 export async function freePorts(count: number): Promise<number[]> {
-  assert(count >= 1 && count < BLOCK_PORTS, () => `${count} ports are requested, at least 1 and fewer than ${BLOCK_PORTS}`);
+  assert(
+    count >= 1 && count < BLOCK_PORTS,
+    () => `${count} ports are requested, at least 1 and fewer than ${BLOCK_PORTS}`,
+  );
   for (let tries = 0; tries <= BLOCKS; tries += 1) {
     const ports = await takeFromBlock(count);
     if (ports !== undefined) return ports;
     block = await claimBlock();
   }
-  throw new QuireError("INVALID_SETTING", `no ${count} consecutive ports between ${PORT_MIN} and ${PORT_END} are free; choose the ports yourself`);
+  throw new QuireError(
+    "INVALID_SETTING",
+    `no ${count} consecutive ports between ${PORT_MIN} and ${PORT_END} are free; choose the ports yourself`,
+  );
 }
 
 /** Takes `count` consecutive free ports from the block and returns them. Returns undefined if the block has too few. */
@@ -69,7 +76,10 @@ async function claimBlock(): Promise<{ next: number; end: number }> {
     const first = PORT_MIN + ((process.pid + at) % BLOCKS) * BLOCK_PORTS;
     if (await isClaimed(first)) return { next: first + 1, end: first + BLOCK_PORTS };
   }
-  throw new QuireError("INVALID_SETTING", `other processes use or have reserved all ports between ${PORT_MIN} and ${PORT_END}; choose the ports yourself`);
+  throw new QuireError(
+    "INVALID_SETTING",
+    `other processes use or have reserved all ports between ${PORT_MIN} and ${PORT_END}; choose the ports yourself`,
+  );
 }
 
 /** If a port is free, occupies the port until this process ends. Returns whether the port was free. */

@@ -10,11 +10,20 @@ export interface LocalClusterOptions {
   /** The folder for the data folder and the log file of each broker. */
   readonly folder: string;
   readonly brokers: number;
-  /** The first port for clients. The ports for brokers are 100 higher, and those for HTTP 100 lower. Default: any free ports. */
+  /**
+   * The first port for clients. The ports for brokers are 100 higher, and those for HTTP 100 lower. Default: any free
+   * ports.
+   */
   readonly portBase?: number;
-  /** Whether the brokers serve their console, metrics and probes. Default: false, unless `flags` contain `--http-listen`. */
+  /**
+   * Whether the brokers serve their console, metrics and probes. Default: false, unless `flags` contain
+   * `--http-listen`.
+   */
   readonly http?: boolean;
-  /** The listeners that are on, by the name of their protocol: the first port of each, or `free` for any free ports. Default: none. */
+  /**
+   * The listeners that are on, by the name of their protocol: the first port of each, or `free` for any free ports.
+   * Default: none.
+   */
   readonly listenerPortBases?: Readonly<Record<string, number | "free">>;
   /** Further flags of `quire server`, for every broker. */
   readonly flags?: readonly string[];
@@ -54,7 +63,8 @@ export class LocalCluster {
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
     const cluster = new LocalCluster(options);
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
-    // Empty folders mean a new cluster here, even if a broker that had joined the last one still runs. An older program may not know the flag.
+    // Empty folders mean a new cluster here, even if a broker that had joined the last one still runs. An older program
+    // may not know the flag.
     const once = options.program === undefined ? ["--new-cluster", "true"] : [];
     try {
       // The first failure ends the wait, because the founders of a new cluster would wait for the missing one for ever.
@@ -104,12 +114,18 @@ export class LocalCluster {
     return stopped.every(Boolean);
   }
 
-  /** Starts another broker with the next node id and free ports, and resolves when it has joined and listens for clients. */
+  /**
+   * Starts another broker with the next node id and free ports, and resolves when it has joined and listens for
+   * clients.
+   */
   async join(): Promise<BrokerProcess> {
     const [client = 0, peer = 0] = await freePorts(2);
     const anyPorts = Object.fromEntries(Object.keys(this.listenersOf(1)).map((name) => [name, "free" as const]));
     const [listeners = {}] = await chooseListenerPorts(anyPorts, 1);
-    const broker = this.#add({ client, peer, http: undefined, listeners }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
+    const broker = this.#add({ client, peer, http: undefined, listeners }, [
+      "--join",
+      this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(","),
+    ]);
     await broker.start();
     return broker;
   }
@@ -152,7 +168,10 @@ interface Ports {
 }
 
 /** Returns the addresses of the listeners of each broker. */
-async function chooseListenerPorts(portBases: NonNullable<LocalClusterOptions["listenerPortBases"]>, brokers: number): Promise<AddressByProtocol[]> {
+async function chooseListenerPorts(
+  portBases: NonNullable<LocalClusterOptions["listenerPortBases"]>,
+  brokers: number,
+): Promise<AddressByProtocol[]> {
   const addresses = Array.from({ length: brokers }, (): Record<string, string> => ({}));
   for (const [name, portBase] of Object.entries(portBases)) {
     const ports = portBase === "free" ? await freePorts(brokers) : addresses.map((_, at) => portBase + at);
@@ -162,7 +181,11 @@ async function chooseListenerPorts(portBases: NonNullable<LocalClusterOptions["l
   return addresses;
 }
 
-async function choosePorts({ brokers, portBase, http = false }: LocalClusterOptions): Promise<Omit<Ports, "listeners">[]> {
+async function choosePorts({
+  brokers,
+  portBase,
+  http = false,
+}: LocalClusterOptions): Promise<Omit<Ports, "listeners">[]> {
   const each = Array.from({ length: brokers }, (_, at) => at);
   if (portBase === undefined) {
     const free = await freePorts((http ? 3 : 2) * brokers);

@@ -5,7 +5,18 @@ import { rethrowWithOptionName, settingsOf } from "../../client/queue/work-optio
 import { at, type MirrorContext } from "./mirror-context.js";
 
 const optionsOf = (
-  { order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, tenantLimits, strict, filter, keepFinished }: QueueSummary,
+  {
+    order,
+    afterDeadLetter,
+    retries,
+    deadLetterTopic,
+    onExpiry,
+    limits,
+    tenantLimits,
+    strict,
+    filter,
+    keepFinished,
+  }: QueueSummary,
   prefix = "",
 ): QueueOptions => ({
   order,
@@ -31,8 +42,14 @@ export async function configureQueue(
   const queue = target.topic(topic).queue(original.group);
   const options = optionsOf(original, choice.prefix);
   if (copy !== undefined && !followsSettings) return;
-  const created = { topic, group: original.group, settings: settingsOf(options), ...(original.shareGroup && { shareGroup: original.shareGroup }) };
-  if (copy === undefined) await at("target", (await target.backupCalls()).configureQueue(created).catch(rethrowWithOptionName));
+  const created = {
+    topic,
+    group: original.group,
+    settings: settingsOf(options),
+    ...(original.shareGroup && { shareGroup: original.shareGroup }),
+  };
+  if (copy === undefined)
+    await at("target", (await target.backupCalls()).configureQueue(created).catch(rethrowWithOptionName));
   else if (!isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.update(options));
   if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
 }

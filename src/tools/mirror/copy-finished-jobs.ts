@@ -1,4 +1,7 @@
-/** Makes the jobs that are finished in the source count as done in the copy. No done job becomes unfinished there, so two mirrors cannot undo each other. */
+/**
+ * Makes the jobs that are finished in the source count as done in the copy. No done job becomes unfinished there, so
+ * two mirrors cannot undo each other.
+ */
 
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
@@ -9,9 +12,15 @@ import { at, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
 
 const SKIPPED_JOBS =
-  "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
-const REPLACED_JOBS = `has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; finish them in the source before you switch, or bring both clusters to feature level ${WHOLE_COPIES_LEVEL} and delete the copy of the topic`;
-const REPEATED_JOBS = `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; run quire cluster upgrade there`;
+  "has unfinished jobs that workers in the target would not get, " +
+  "such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const REPLACED_JOBS =
+  "has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; " +
+  "finish them in the source before you switch, " +
+  `or bring both clusters to feature level ${WHOLE_COPIES_LEVEL} and delete the copy of the topic`;
+const REPEATED_JOBS =
+  `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; ` +
+  "run quire cluster upgrade there";
 /** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
 const CHECKED_RANGES_MAX = 16;
 
@@ -26,7 +35,10 @@ export interface ProgressBound {
   readonly finished?: ReadonlyMap<string, readonly Range[]>;
 }
 
-/** A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group is there already. */
+/**
+ * A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group
+ * is there already.
+ */
 export async function copyFinishedJobs(
   context: MirrorContext,
   mirrored: MirroredPartition,
@@ -36,8 +48,11 @@ export async function copyFinishedJobs(
   const { writer } = mirrored.partition;
   const { queuePositions } = await mirrored.partition.look(true);
   const end = Math.min(bound.end, writer.endOffset);
-  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, end) }));
-  // A job that counts as done can no longer become a dead letter. So dead letters are written first, and no later state of the source is used.
+  const positions = queuePositions
+    .filter(({ group }) => groups.has(group))
+    .map(({ group, offset }) => ({ group, offset: Math.min(offset, end) }));
+  // A job that counts as done can no longer become a dead letter. So dead letters are written first, and no later state
+  // of the source is used.
   const known = new Map(bound.finished);
   for (const position of positions) {
     let finished = known.get(position.group);
@@ -51,7 +66,8 @@ export async function copyFinishedJobs(
     position.offset = without([{ from: 0, to: position.offset }], finished)[0]?.from ?? position.offset;
   }
   if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
-  for (const { group, offset } of positions) if (offset < end) await copyRanges(context, mirrored, { group, from: offset, to: end, known: known.get(group) });
+  for (const { group, offset } of positions)
+    if (offset < end) await copyRanges(context, mirrored, { group, from: offset, to: end, known: known.get(group) });
 }
 
 interface GroupRange extends Range {
@@ -60,11 +76,18 @@ interface GroupRange extends Range {
   readonly known: readonly Range[] | undefined;
 }
 
-async function copyRanges(context: MirrorContext, { copy, partition }: MirroredPartition, { group, from, to, known }: GroupRange): Promise<void> {
+async function copyRanges(
+  context: MirrorContext,
+  { copy, partition }: MirroredPartition,
+  { group, from, to, known }: GroupRange,
+): Promise<void> {
   const { source, target, findings } = context;
   const subject = `queue group ${group} of ${partition.source.topic}`;
   // The target is read first, because another mirror may finish further jobs there at any time.
-  const { finished: present } = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
+  const { finished: present } = await at(
+    "target",
+    context.finishedInTarget({ ...partition.source, topic: copy, group }, from),
+  );
   const { finished } = await at("source", source.finishedJobs({ ...partition.source, group }, from));
   const missing = without(without(known ?? finished, present), [
     { from: 0, to: from },
@@ -85,13 +108,20 @@ async function copyRanges(context: MirrorContext, { copy, partition }: MirroredP
 }
 
 /**
- * Returns the notice for ranges that are unfinished only in the source, if they have jobs. A group that began after compaction counts removed records as
- * unfinished, which are none.
+ * Returns the notice for ranges that are unfinished only in the source, if they have jobs. A group that began after
+ * compaction counts removed records as unfinished, which are none.
  */
-async function noticeOfSkipped({ source }: MirrorContext, partition: PartitionMirror, unfinished: readonly Range[]): Promise<string | undefined> {
+async function noticeOfSkipped(
+  { source }: MirrorContext,
+  partition: PartitionMirror,
+  unfinished: readonly Range[],
+): Promise<string | undefined> {
   let seesHidden = true;
   for (const { from, to } of unfinished.slice(0, CHECKED_RANGES_MAX)) {
-    const { batches, logStartOffset, compactedOffset } = await at("source", source.read(partition.source, from, { bytesMax: 1, withHidden: true }));
+    const { batches, logStartOffset, compactedOffset } = await at(
+      "source",
+      source.read(partition.source, from, { bytesMax: 1, withHidden: true }),
+    );
     if (from < logStartOffset) return SKIPPED_JOBS;
     const [first] = batches;
     if (first !== undefined && first.baseOffset < to) return first.hidden === true ? REPLACED_JOBS : SKIPPED_JOBS;

@@ -1,4 +1,7 @@
-/** Copies the dead letters that hold keys. If they counted as done like the others, the target would run the jobs that wait behind them. */
+/**
+ * Copies the dead letters that hold keys. If they counted as done like the others, the target would run the jobs that
+ * wait behind them.
+ */
 
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
@@ -9,7 +12,8 @@ import type { JobProgress } from "./mirror-source.js";
 import type { PartitionMirror } from "./partition-mirror.js";
 
 const UNHELD_KEYS =
-  "has dead letters that hold keys only in the source, so workers in the target would run the jobs behind them; retry or discard these dead letters in the source, and let the retried ones finish before you switch";
+  "has dead letters that hold keys only in the source, so workers in the target would run the jobs behind them; " +
+  "retry or discard these dead letters in the source, and let the retried ones finish before you switch";
 
 export interface MirroredPartition {
   /** The name of the topic in the target. */
@@ -17,11 +21,20 @@ export interface MirroredPartition {
   readonly partition: PartitionMirror;
 }
 
-/** Copies the changes before the offset `end`. Returns the jobs that were finished in the source when its dead letters were read. */
-export async function copyHeldLetters(context: MirrorContext, mirrored: MirroredPartition, group: string, end: number): Promise<readonly Range[]> {
+/**
+ * Copies the changes before the offset `end`. Returns the jobs that were finished in the source when its dead letters
+ * were read.
+ */
+export async function copyHeldLetters(
+  context: MirrorContext,
+  mirrored: MirroredPartition,
+  group: string,
+  end: number,
+): Promise<readonly Range[]> {
   const { source, target, findings } = context;
   const { source: place, writer } = mirrored.partition;
-  const readCopy = (): Promise<JobProgress> => at("target", context.finishedInTarget({ ...place, topic: mirrored.copy, group }, 0, { withHeld: true }));
+  const readCopy = (): Promise<JobProgress> =>
+    at("target", context.finishedInTarget({ ...place, topic: mirrored.copy, group }, 0, { withHeld: true }));
   // The target is read first, so that a dead letter which only the target has is no newer one from another mirror.
   const copy = await readCopy();
   const original = await at("source", source.finishedJobs({ ...place, group }, 0, { withHeld: true }));
@@ -30,8 +43,10 @@ export async function copyHeldLetters(context: MirrorContext, mirrored: Mirrored
   if (lacking.length + gone.length > 0 && (await target.backupCalls()).featureLevel >= WHOLE_COPIES_LEVEL) {
     const retried = unfinished(gone, original);
     const change = { group, offset: 0 };
-    for (const some of pages(except(gone, retried))) await at("target", writer.setQueuePositions([{ ...change, freed: offsetsOf(some) }]));
-    for (const some of pages(retried)) await at("target", writer.setQueuePositions([{ ...change, retried: offsetsOf(some) }]));
+    for (const some of pages(except(gone, retried)))
+      await at("target", writer.setQueuePositions([{ ...change, freed: offsetsOf(some) }]));
+    for (const some of pages(retried))
+      await at("target", writer.setQueuePositions([{ ...change, retried: offsetsOf(some) }]));
     const storable = await withRecords(context, mirrored, unfinished(lacking, copy));
     for (const held of pages(storable)) await at("target", writer.setQueuePositions([{ ...change, held }]));
     if (storable.length > 0) lacking = except(lacking, (await readCopy()).held);
@@ -56,11 +71,19 @@ function unfinished(letters: Letters, { finished }: JobProgress): Letters {
 }
 
 function* pages(letters: Letters): Generator<Letters> {
-  for (let first = 0; first < letters.length; first += backupLimits.deadLettersAtOnce) yield letters.slice(first, first + backupLimits.deadLettersAtOnce);
+  for (let first = 0; first < letters.length; first += backupLimits.deadLettersAtOnce)
+    yield letters.slice(first, first + backupLimits.deadLettersAtOnce);
 }
 
-/** A group that began after compaction counts removed records as unfinished. A dead letter without its record would stop the group when it is retried. */
-async function withRecords({ target }: MirrorContext, { copy, partition }: MirroredPartition, letters: Letters): Promise<Letters> {
+/**
+ * A group that began after compaction counts removed records as unfinished. A dead letter without its record would stop
+ * the group when it is retried.
+ */
+async function withRecords(
+  { target }: MirrorContext,
+  { copy, partition }: MirroredPartition,
+  letters: Letters,
+): Promise<Letters> {
   const place = { topic: copy, partition: partition.source.partition };
   const found: HeldDeadLetter[] = [];
   for (const [i, letter] of letters.entries()) {

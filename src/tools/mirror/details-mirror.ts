@@ -5,9 +5,13 @@ import type { ProgressBound } from "./copy-finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
 
-const OLD_TARGET = `has kept results, rescheduled or postponed jobs, or flows that are not copied, because the target lacks feature level ${JOB_FEATURES_LEVEL}; run quire cluster upgrade there`;
+const OLD_TARGET =
+  "has kept results, rescheduled or postponed jobs, or flows that are not copied, " +
+  `because the target lacks feature level ${JOB_FEATURES_LEVEL}; run quire cluster upgrade there`;
 
-const EARLY_JOBS = `has postponed jobs that would run at once in the target, because it lacks feature level ${EXACT_COPIES_LEVEL}; run quire cluster upgrade there`;
+const EARLY_JOBS =
+  `has postponed jobs that would run at once in the target, because it lacks feature level ${EXACT_COPIES_LEVEL}; ` +
+  "run quire cluster upgrade there";
 
 type Pages = (readonly [PartitionMirror, Buffer])[];
 
@@ -39,16 +43,24 @@ export class DetailsMirror {
   }
 
   /** Returns the progress that the next pass covers. A partition without `finished` has no details. */
-  async begin(partitions: readonly PartitionMirror[], groups: readonly string[]): Promise<Map<PartitionMirror, ProgressBound>> {
-    const isUpgraded = this.#hasSkippedPostponements && (await this.#context.target.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
+  async begin(
+    partitions: readonly PartitionMirror[],
+    groups: readonly string[],
+  ): Promise<Map<PartitionMirror, ProgressBound>> {
+    const isUpgraded =
+      this.#hasSkippedPostponements && (await this.#context.target.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
     // The pages of failed rounds would pile up.
-    if (isUpgraded || this.#postponements.covered.length > 0 || groups.some((group) => !this.#groups.includes(group))) this.reset();
+    if (isUpgraded || this.#postponements.covered.length > 0 || groups.some((group) => !this.#groups.includes(group)))
+      this.reset();
     this.#groups = groups;
     // The ends come first, so that the answer below covers all flows before them.
-    const bounds = new Map(partitions.map((partition): [PartitionMirror, ProgressBound] => [partition, { end: partition.writer.endOffset }]));
+    const bounds = new Map(
+      partitions.map((partition): [PartitionMirror, ProgressBound] => [partition, { end: partition.writer.endOffset }]),
+    );
     const ends = [...bounds.values()].map(({ end }) => end).join();
     // Without groups, only a new record can bring the first details.
-    if (groups.length > 0 || ends !== this.#askedEnds) await this.#find(partitions.filter((each) => !this.#cursors.has(each) && each.writer.endOffset > 0));
+    if (groups.length > 0 || ends !== this.#askedEnds)
+      await this.#find(partitions.filter((each) => !this.#cursors.has(each) && each.writer.endOffset > 0));
     this.#askedEnds = ends;
     await this.pass(bounds).finally(() => {
       this.#postponements = { covered: this.#postponements.ahead, ahead: [] };
@@ -56,7 +68,11 @@ export class DetailsMirror {
     for (const [partition, { end }] of bounds) {
       if (!this.#cursors.has(partition)) continue;
       const finished = new Map<string, readonly Range[]>();
-      for (const group of groups) finished.set(group, (await at("source", this.#context.source.finishedJobs({ ...partition.source, group }, 0))).finished);
+      for (const group of groups)
+        finished.set(
+          group,
+          (await at("source", this.#context.source.finishedJobs({ ...partition.source, group }, 0))).finished,
+        );
       bounds.set(partition, { end, finished });
     }
     return bounds;
@@ -69,7 +85,12 @@ export class DetailsMirror {
     for (const [partition, cursor] of this.#cursors) {
       const calls = await target.backupCalls();
       const copy = { ...this.#copy, partition: partition.source.partition };
-      const pages = source.details?.export(partition.source, { groups, cursor, endOffset: bounds?.get(partition)?.end ?? partition.writer.endOffset }) ?? [];
+      const pages =
+        source.details?.export(partition.source, {
+          groups,
+          cursor,
+          endOffset: bounds?.get(partition)?.end ?? partition.writer.endOffset,
+        }) ?? [];
       for await (const page of pages) {
         for (const topic of page.linkedTopics) {
           this.linkedTopics.add(topic);
@@ -83,7 +104,10 @@ export class DetailsMirror {
     }
   }
 
-  /** Writes the postponements. The finished jobs from `begin` must be in the copy, or a job could take its key ahead of an earlier one. */
+  /**
+   * Writes the postponements. The finished jobs from `begin` must be in the copy, or a job could take its key ahead of
+   * an earlier one.
+   */
   async finish(): Promise<void> {
     const { target, findings } = this.#context;
     for (const [{ source }, details] of this.#postponements.covered) {
@@ -101,7 +125,8 @@ export class DetailsMirror {
     if (source.details === undefined || partitions.length === 0) return;
     const found = await at("source", source.details.exist(partitions.map((partition) => partition.source)));
     for (const partition of partitions.filter((_, i) => found[i])) {
-      if ((await target.backupCalls()).featureLevel < JOB_FEATURES_LEVEL) findings.notice(partition.source.topic, OLD_TARGET);
+      if ((await target.backupCalls()).featureLevel < JOB_FEATURES_LEVEL)
+        findings.notice(partition.source.topic, OLD_TARGET);
       else this.#cursors.set(partition, Buffer.alloc(0));
     }
   }

@@ -9,7 +9,10 @@ export interface Problem {
 /** The number of notices that are remembered. After that many, one may be told again. */
 const NOTICES_MAX = 100_000;
 
-/** The problems of a mirror, and the things that it leaves out on purpose. Tells each once, although every round finds it again. */
+/**
+ * The problems of a mirror, and the things that it leaves out on purpose. Tells each once, although every round finds
+ * it again.
+ */
 export class Findings {
   readonly #tell: (line: string) => void;
   readonly #problems = new Map<string, QuireError>();
@@ -33,7 +36,8 @@ export class Findings {
     const known = this.#problems.get(subject);
     this.#problems.set(subject, error);
     // An outage takes many forms, which are all the same news.
-    const isSame = known !== undefined && (known.reason === error.reason || (known.retry !== "never" && error.retry !== "never"));
+    const isSame =
+      known !== undefined && (known.reason === error.reason || (known.retry !== "never" && error.retry !== "never"));
     if (!isSame) this.#tell(`${subject}: ${error.message}`);
   }
 
@@ -43,7 +47,8 @@ export class Findings {
 
   /** Drops the problems of subjects that are no longer mirrored. */
   forget(isGone: (subject: string) => boolean): void {
-    if (!this.#isClosed) for (const subject of this.#problems.keys()) if (isGone(subject)) this.#problems.delete(subject);
+    if (!this.#isClosed)
+      for (const subject of this.#problems.keys()) if (isGone(subject)) this.#problems.delete(subject);
   }
 
   notice(subject: string, text: string): void {

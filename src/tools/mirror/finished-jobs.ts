@@ -16,12 +16,17 @@ export class FinishedJobsReader {
   }
 
   /** Returns the progress from an offset on. `held` is empty without `withHeld`. @throws QuireError GROUP_NOT_FOUND */
-  async read({ topic, group, partition }: QueuePartition, from: number, { withHeld = false } = {}): Promise<JobProgress> {
+  async read(
+    { topic, group, partition }: QueuePartition,
+    from: number,
+    { withHeld = false } = {},
+  ): Promise<JobProgress> {
     const calls = await this.#quire.backupCalls();
     const name = `${topic}/${group}`;
     const capture = async (): Promise<JobProgress> => {
       const id = this.#ids.get(name);
-      if (id === undefined) throw new QuireError("GROUP_NOT_FOUND", `queue group ${group} of ${topic} has just been deleted`);
+      if (id === undefined)
+        throw new QuireError("GROUP_NOT_FOUND", `queue group ${group} of ${topic} has just been deleted`);
       const pages = await calls.captureJobs({ id, topic }, partition, { from, withoutDeadLetters: !withHeld });
       return {
         finished: pages.flatMap(({ finished }) => finished),

@@ -6,7 +6,10 @@ import type { TopicMirror } from "./topic-mirror.js";
 
 /** A group has no members in the target, so it expires there (`groups.expireMs`) unless its positions are set again. */
 const RENEW_MS = 600_000;
-/** The number of deleted groups whose positions are remembered. A group that is created again may begin earlier, which is a reset too. */
+/**
+ * The number of deleted groups whose positions are remembered. A group that is created again may begin earlier, which
+ * is a reset too.
+ */
 const DELETED_MAX = 1_000;
 
 interface Wanted extends MirroredPosition {
@@ -23,14 +26,23 @@ interface CopiedGroup {
 }
 
 /**
- * Decides whether the position of a group in the target is set. It moves back only from where this mirror has put it, because the group was then reset in the
- * source. Any other position ahead of the source is the work of consumers in the target.
+ * Decides whether the position of a group in the target is set. It moves back only from where this mirror has put it,
+ * because the group was then reset in the source. Any other position ahead of the source is the work of consumers in
+ * the target.
  */
-export const shouldMove = ({ wanted, present, copied }: { wanted: number; present: number | undefined; copied: number | undefined }): boolean =>
-  present === undefined || present < wanted || (present > wanted && present === copied);
+export const shouldMove = ({
+  wanted,
+  present,
+  copied,
+}: {
+  wanted: number;
+  present: number | undefined;
+  copied: number | undefined;
+}): boolean => present === undefined || present < wanted || (present > wanted && present === copied);
 
 /**
- * A group names its topics without their ids, so its positions may belong to a topic that was created again after the round began.
+ * A group names its topics without their ids, so its positions may belong to a topic that was created again after the
+ * round began.
  *
  * @throws QuireError TOPIC_NOT_FOUND
  */
@@ -80,7 +92,8 @@ export class GroupMirror {
   }
 
   #noteDeletions(existing: ReadonlySet<string>): void {
-    for (const [name, group] of this.#copied) if (!existing.has(name) && this.#copied.delete(name)) this.#deleted.set(name, group);
+    for (const [name, group] of this.#copied)
+      if (!existing.has(name) && this.#copied.delete(name)) this.#deleted.set(name, group);
     for (const [name, group] of this.#deleted) {
       if (existing.has(name)) this.#copied.set(name, group);
       if (existing.has(name) || this.#deleted.size > DELETED_MAX) this.#deleted.delete(name);
@@ -95,20 +108,32 @@ export class GroupMirror {
     const due = renews ? wanted : wanted.filter(({ key, offset }) => copied.offsets.get(key) !== offset);
     await checkSameTopics(due);
     if (due.length > 0 && !(await this.#set(group, due, renews))) return;
-    // A group that was created again commits in one partition after the other, so a position stays known while the source has none.
-    const offsets = new Map([...(copied?.offsets ?? [])].filter(([key]) => copyIds.has(key.slice(0, key.lastIndexOf("/")))));
+    // A group that was created again commits in one partition after the other, so a position stays known while the
+    // source has none.
+    const offsets = new Map(
+      [...(copied?.offsets ?? [])].filter(([key]) => copyIds.has(key.slice(0, key.lastIndexOf("/")))),
+    );
     for (const { key, offset } of wanted) offsets.set(key, offset);
     if (wanted.length > 0) this.#copied.set(group, { offsets, renewedMs: renews ? nowMs : copied.renewedMs });
     if (failure !== undefined) throw new QuireError(failure.reason, `source: ${failure.message}`, { cause: failure });
   }
 
-  /** Returns the positions in the source, but none beyond the copied records, which consumers in the target would otherwise skip. */
-  async #wanted(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<{ wanted: Wanted[]; failure: QuireError | undefined }> {
+  /**
+   * Returns the positions in the source, but none beyond the copied records, which consumers in the target would
+   * otherwise skip.
+   */
+  async #wanted(
+    group: string,
+    topics: ReadonlyMap<string, TopicMirror>,
+  ): Promise<{ wanted: Wanted[]; failure: QuireError | undefined }> {
     const described = await at("source", this.#groups.inSource(group)).catch((thrown: unknown) => {
       if (hasReason(thrown, "GROUP_NOT_FOUND")) return [];
       // The id that one Kafka consumer has chosen must not fail every mirror.
       if (!(hasReason(thrown, "INVALID_NAME") && group.endsWith("*"))) throw thrown;
-      this.#context.findings.notice(`${this.#kind} ${group}`, "is not copied, because its id ends in *; mirror as an administrator");
+      this.#context.findings.notice(
+        `${this.#kind} ${group}`,
+        "is not copied, because its id ends in *; mirror as an administrator",
+      );
       return [];
     });
     const wanted: Wanted[] = [];
@@ -121,7 +146,14 @@ export class GroupMirror {
       if (committed === undefined) continue;
       const { writer } = partitionMirror;
       const offset = Math.min(Math.max(committed, writer.logStartOffset), writer.endOffset);
-      wanted.push({ topic: mirror.copy.name, partition, offset, metadata, key: `${mirror.copy.topicId}/${partition}`, mirror: partitionMirror });
+      wanted.push({
+        topic: mirror.copy.name,
+        partition,
+        offset,
+        metadata,
+        key: `${mirror.copy.topicId}/${partition}`,
+        mirror: partitionMirror,
+      });
     }
     return { wanted, failure };
   }
@@ -136,7 +168,10 @@ export class GroupMirror {
     const inTarget = new Map(found.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
     const positions = due.filter(({ topic, partition, offset: wanted, key }) => {
       const present = inTarget.get(`${topic}/${partition}`);
-      return (renews && present === wanted) || shouldMove({ wanted, present, copied: this.#copied.get(group)?.offsets.get(key) });
+      return (
+        (renews && present === wanted) ||
+        shouldMove({ wanted, present, copied: this.#copied.get(group)?.offsets.get(key) })
+      );
     });
     try {
       await at("target", this.#groups.setInTarget(group, positions));

@@ -37,10 +37,18 @@ export const at = <T>(side: Side, request: Promise<T>): Promise<T> =>
     throw thrown instanceof QuireError ? sideError(side, thrown) : thrown;
   });
 
-export const hasReason = (thrown: unknown, reason: QuireError["reason"]): thrown is QuireError => thrown instanceof QuireError && thrown.reason === reason;
+export const hasReason = (thrown: unknown, reason: QuireError["reason"]): thrown is QuireError =>
+  thrown instanceof QuireError && thrown.reason === reason;
 
-/** Runs a task of a round when it has a slot. A `QuireError` becomes the problem of the subject, until the task succeeds in a later round. */
-export async function attempt({ tasks, findings }: MirrorContext, subject: string, task: () => Promise<void>): Promise<void> {
+/**
+ * Runs a task of a round when it has a slot. A `QuireError` becomes the problem of the subject, until the task succeeds
+ * in a later round.
+ */
+export async function attempt(
+  { tasks, findings }: MirrorContext,
+  subject: string,
+  task: () => Promise<void>,
+): Promise<void> {
   await tasks.acquire();
   try {
     await task();
@@ -53,11 +61,15 @@ export async function attempt({ tasks, findings }: MirrorContext, subject: strin
   }
 }
 
-/** Like `attempt`, for state that release 0.3.0 did not copy. If the target waives the rules that are new since then, a missing one is only a notice. */
+/**
+ * Like `attempt`, for state that release 0.3.0 did not copy. If the target waives the rules that are new since then, a
+ * missing one is only a notice.
+ */
 export const attemptWaivable = (context: MirrorContext, subject: string, task: () => Promise<void>): Promise<void> =>
   attempt(context, subject, () =>
     task().catch(async (thrown: unknown) => {
-      if (!hasReason(thrown, "PERMISSION_DENIED") || !(await at("target", context.target.security.waivesRules()))) throw thrown;
+      if (!hasReason(thrown, "PERMISSION_DENIED") || !(await at("target", context.target.security.waivesRules())))
+        throw thrown;
       context.findings.notice(subject, `is not copied: ${thrown.message}`);
     }),
   );

@@ -35,11 +35,17 @@ export interface MirrorSource {
   topics(isChosen: (name: string) => boolean): Promise<readonly SourceTopic[]>;
   /** Like `Copier.read`. */
   read(at: CopiedPartition, offset: number, options: ReadCopyOptions): Promise<ReadRange>;
-  /** Returns the offset after the last acknowledged record of each partition, including the records of open transactions. */
+  /**
+   * Returns the offset after the last acknowledged record of each partition, including the records of open
+   * transactions.
+   */
   endOffsets(topic: string): Promise<ReadonlyMap<number, number>>;
   /** Returns the queue groups of one topic, or of all. */
   queues(topic?: string): Promise<readonly QueueDescription[]>;
-  /** Whether queue groups may need records that compaction has replaced. Even brokers that do not return hidden batches tell this. */
+  /**
+   * Whether queue groups may need records that compaction has replaced. Even brokers that do not return hidden batches
+   * tell this.
+   */
   hasHiddenJobs(at: CopiedPartition): Promise<boolean>;
   /** Like `FinishedJobsReader.read`. */
   finishedJobs(at: QueuePartition, from: number, options?: { readonly withHeld: boolean }): Promise<JobProgress>;
@@ -72,7 +78,10 @@ export interface SourcePosition extends Omit<MirroredPosition, "offset"> {
   readonly error?: QuireError | undefined;
 }
 
-/** The consumer groups of the source, and the groups of the same kind in the target. Quire's kind and Kafka's kind have separate offsets. */
+/**
+ * The consumer groups of the source, and the groups of the same kind in the target. Quire's kind and Kafka's kind have
+ * separate offsets.
+ */
 export interface MirroredGroups {
   list(): Promise<readonly string[]>;
   /** @throws QuireError GROUP_NOT_FOUND */

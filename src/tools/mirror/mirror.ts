@@ -25,12 +25,16 @@ const UNMARKED_MS_MAX = 30_000;
 const belongsToAmqpQueue = (topic: string, { vhost, name }: ScopedName): QuireError =>
   new QuireError(
     "NOT_A_COPY",
-    `${topic} in the target belongs to the AMQP queue ${shown(name)} in ${shown(vhost)}. After a failover, stop this mirror; otherwise delete that queue, or use --prefix`,
+    `${topic} in the target belongs to the AMQP queue ${shown(name)} in ${shown(vhost)}. ` +
+      "After a failover, stop this mirror; otherwise delete that queue, or use --prefix",
   );
 
 export type MirrorOptions = Omit<MirrorContext, "finishedInTarget" | "ranges" | "tasks" | "copied">;
 
-/** Keeps the chosen topics of the target like those of the source. Records are copied all the time, everything else when the caller asks for it. */
+/**
+ * Keeps the chosen topics of the target like those of the source. Records are copied all the time, everything else when
+ * the caller asks for it.
+ */
 export class Mirror {
   readonly context: MirrorContext;
   /** By their names in the source. */
@@ -55,7 +59,10 @@ export class Mirror {
       copied: { records: 0, bytes: 0 },
     };
     const { groups, kafkaGroups } = options.source;
-    this.#groups = [new GroupMirror(this.context, groups, "group"), ...(kafkaGroups ? [new GroupMirror(this.context, kafkaGroups, "Kafka group")] : [])];
+    this.#groups = [
+      new GroupMirror(this.context, groups, "group"),
+      ...(kafkaGroups ? [new GroupMirror(this.context, kafkaGroups, "Kafka group")] : []),
+    ];
     this.#shares = new ShareMirror(this.context);
   }
 
@@ -76,7 +83,10 @@ export class Mirror {
    */
   async followTopics(isLast = false): Promise<void> {
     const { source, target, choice, findings } = this.context;
-    const [all, targets] = await Promise.all([at("source", source.topics(choice.hasTopic)), at("target", target.topics())]);
+    const [all, targets] = await Promise.all([
+      at("source", source.topics(choice.hasTopic)),
+      at("target", target.topics()),
+    ]);
     const chosen = new Map(all.map((topic) => [topic.name, topic]));
     for (const [name, mirror] of this.topics) {
       if (chosen.has(name)) continue;
@@ -86,7 +96,10 @@ export class Mirror {
     // The subjects of topics are their names. All others contain a space or a slash.
     findings.forget((subject) => !/[ /]/.test(subject) && !chosen.has(subject) && !choice.named.includes(subject));
     for (const name of choice.named.filter((named) => !chosen.has(named))) {
-      findings.problem(name, new QuireError("TOPIC_NOT_FOUND", "the source has no topic with this name that the user may see"));
+      findings.problem(
+        name,
+        new QuireError("TOPIC_NOT_FOUND", "the source has no topic with this name that the user may see"),
+      );
     }
     this.#hasNewTopics ||= all.some((topic) => this.#isNew(topic));
     const postponed = this.#postponed;
@@ -96,14 +109,19 @@ export class Mirror {
       byId: new Map(targets.map((topic) => [topic.topicId, topic])),
       mayPostpone: (topicId: string): boolean => !isLast && !postponed.has(topicId),
     };
-    await Promise.all([...chosen.values()].map((topic) => attempt(this.context, topic.name, () => this.#follow(topic, round))));
+    await Promise.all(
+      [...chosen.values()].map((topic) => attempt(this.context, topic.name, () => this.#follow(topic, round))),
+    );
   }
 
   /** Copies the positions of groups. */
   async followGroups(): Promise<void> {
     // A changed share configuration changes queue groups, whose own settings must win.
     const shares = this.#shares.round(this.#queues.flatMap(({ group, shareGroup }) => (shareGroup ? group : [])));
-    await Promise.all([...this.#groups.map((groups) => groups.round(this.topics)), shares.then(() => this.followQueues())]);
+    await Promise.all([
+      ...this.#groups.map((groups) => groups.round(this.topics)),
+      shares.then(() => this.followQueues()),
+    ]);
     this.#hasNewTopics = false;
   }
 
@@ -118,31 +136,44 @@ export class Mirror {
     this.#queues = (await mirrorQueues(this.context, this.topics, this.#queues)) ?? this.#queues;
   }
 
-  /** Updates the lag of partitions that wait for the target or for a slot, and therefore do not read. Their own problems tell of a source that fails. */
+  /**
+   * Updates the lag of partitions that wait for the target or for a slot, and therefore do not read. Their own problems
+   * tell of a source that fails.
+   */
   async lookAtSources(): Promise<void> {
     for (const { partitions, isRunning } of this.topics.values()) {
-      if (isRunning) await Promise.allSettled(partitions.filter(({ lag }) => lag > 0).map((partition) => partition.look()));
+      if (isRunning)
+        await Promise.allSettled(partitions.filter(({ lag }) => lag > 0).map((partition) => partition.look()));
     }
   }
 
   /**
-   * Resolves when every record that was acknowledged before the call is copied, except in partitions with a problem. Waits for transactions that are open,
-   * because they may commit.
+   * Resolves when every record that was acknowledged before the call is copied, except in partitions with a problem.
+   * Waits for transactions that are open, because they may commit.
    */
   async untilCaughtUp(signal: AbortSignal): Promise<void> {
     const { source, clock, findings } = this.context;
     const goals: Goal[] = [];
     const addGoals = async (mirror: TopicMirror): Promise<void> => {
-      for (const [partition, end] of await at("source", source.endOffsets(mirror.source.name))) goals.push({ mirror, partition, end });
+      for (const [partition, end] of await at("source", source.endOffsets(mirror.source.name)))
+        goals.push({ mirror, partition, end });
     };
     const running = [...this.topics.values()].filter(({ isRunning }) => isRunning);
-    await Promise.all(running.map((mirror) => attempt(this.context, `end of ${mirror.source.name}`, () => addGoals(mirror))));
-    const isMissed = ({ mirror, partition, end }: Goal): boolean => mirror.isRunning && (mirror.partitions[partition]?.writer.endOffset ?? 0) < end;
-    const isWorking = ({ mirror, partition }: Goal): boolean => partition < mirror.partitions.length && !findings.has(`${mirror.source.name}/${partition}`);
-    while (!signal.aborted && goals.some((goal) => isMissed(goal) && isWorking(goal))) await pause(clock, CAUGHT_UP_CHECK_MS, signal);
+    await Promise.all(
+      running.map((mirror) => attempt(this.context, `end of ${mirror.source.name}`, () => addGoals(mirror))),
+    );
+    const isMissed = ({ mirror, partition, end }: Goal): boolean =>
+      mirror.isRunning && (mirror.partitions[partition]?.writer.endOffset ?? 0) < end;
+    const isWorking = ({ mirror, partition }: Goal): boolean =>
+      partition < mirror.partitions.length && !findings.has(`${mirror.source.name}/${partition}`);
+    while (!signal.aborted && goals.some((goal) => isMissed(goal) && isWorking(goal)))
+      await pause(clock, CAUGHT_UP_CHECK_MS, signal);
     // The problem of a partition may pass before the command ends, and the copy would then seem complete.
     for (const { mirror, partition, end } of goals.filter(isMissed)) {
-      findings.problem(`end of ${mirror.source.name}`, new QuireError("NOT_READY", `partition ${partition} was not copied up to offset ${end}`));
+      findings.problem(
+        `end of ${mirror.source.name}`,
+        new QuireError("NOT_READY", `partition ${partition} was not copied up to offset ${end}`),
+      );
     }
   }
 
@@ -168,7 +199,12 @@ export class Mirror {
       throw belongsToAmqpQueue(copyName, copy.amqpQueue);
     }
     for (const notice of source.notices ?? []) this.context.findings.notice(source.name, notice);
-    if (mirror === undefined || copy === undefined || mirror.source.topicId !== source.topicId || mirror.copy.topicId !== copy.topicId) {
+    if (
+      mirror === undefined ||
+      copy === undefined ||
+      mirror.source.topicId !== source.topicId ||
+      mirror.copy.topicId !== copy.topicId
+    ) {
       if (mirror !== undefined) this.#drop(mirror);
       this.#hasNewTopics ||= mirror !== undefined;
       const origins = await this.#originsOf(source, round);
@@ -180,20 +216,33 @@ export class Mirror {
     await mirror.follow(source, copy, { isNew: !round.byName.has(copyName) });
   }
 
-  /** Returns the origins of a source topic, or undefined if it must not be copied: it came from the target, or it is too new to tell. */
-  async #originsOf({ name, topicId, createdMs }: SourceTopic, { byId, mayPostpone }: Round): Promise<readonly string[] | undefined> {
+  /**
+   * Returns the origins of a source topic, or undefined if it must not be copied: it came from the target, or it is too
+   * new to tell.
+   */
+  async #originsOf(
+    { name, topicId, createdMs }: SourceTopic,
+    { byId, mayPostpone }: Round,
+  ): Promise<readonly string[] | undefined> {
     const { source, choice, findings, clock } = this.context;
     if (byId.has(this.#loops.get(topicId) ?? "")) return undefined;
-    const { origins, endOffset } = await at("source", source.read({ topic: name, topicId, partition: 0 }, 0, { bytesMax: 0 }));
+    const { origins, endOffset } = await at(
+      "source",
+      source.read({ topic: name, topicId, partition: 0 }, 0, { bytesMax: 0 }),
+    );
     // Only a pattern can match the copies of copies for ever.
     if (choice.named.includes(name)) return origins;
     const original = origins.map((id) => byId.get(id)).find((topic) => topic !== undefined);
     if (original !== undefined) {
       this.#loops.set(topicId, original.topicId);
-      findings.notice(name, `is left out, because it is a copy of ${original.name} in the target, and its records would go round in a loop`);
+      findings.notice(
+        name,
+        `is left out, because it is a copy of ${original.name} in the target, and its records would go round in a loop`,
+      );
       return undefined;
     }
-    if (origins.length > 0 || endOffset > 0 || clock.wallMs() - createdMs > UNMARKED_MS_MAX || !mayPostpone(topicId)) return origins;
+    if (origins.length > 0 || endOffset > 0 || clock.wallMs() - createdMs > UNMARKED_MS_MAX || !mayPostpone(topicId))
+      return origins;
     this.#postponed.add(topicId);
     return undefined;
   }

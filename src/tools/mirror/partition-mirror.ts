@@ -12,11 +12,14 @@ import { prepareJobFeatures } from "./prepare-job-features.js";
 const IDLE_MS = 30_000;
 const RETRY_MS = 1_000;
 /**
- * If this time passes from the request for one range to the arrival of the next, the source may have restarted and lost records. The client hides such an
- * outage, because it repeats its requests.
+ * If this time passes from the request for one range to the arrival of the next, the source may have restarted and lost
+ * records. The client hides such an outage, because it repeats its requests.
  */
 const OUTAGE_MS_MIN = 1_000;
-/** The time after which an idle partition is compared with its source again, which may have lost records and grown to the same end. */
+/**
+ * The time after which an idle partition is compared with its source again, which may have lost records and grown to
+ * the same end.
+ */
 const IDLE_CHECK_MS = 300_000;
 /** After this wait for a slot, the slots may have been held by partitions without a leader. */
 const LONG_WAIT_MS_MIN = 10_000;
@@ -62,10 +65,15 @@ export class PartitionMirror {
     return Math.max(0, this.#sourceEnd - this.writer.endOffset);
   }
 
-  /** The time for which the mirror has known of records that are still not copied. The oldest of them is at least this old. */
+  /**
+   * The time for which the mirror has known of records that are still not copied. The oldest of them is at least this
+   * old.
+   */
   get lagMs(): number {
     const oldest = this.#oldest;
-    return oldest === undefined || oldest.end <= this.writer.endOffset ? 0 : this.#context.clock.monotonicMs() - oldest.seenMs;
+    return oldest === undefined || oldest.end <= this.writer.endOffset
+      ? 0
+      : this.#context.clock.monotonicMs() - oldest.seenMs;
   }
 
   /** Asks for the state of the source without reading records. Keeps the lag up to date while the copying waits. */
@@ -73,7 +81,11 @@ export class PartitionMirror {
     return this.#read(0, { bytesMax: 0, withQueuePositions });
   }
 
-  /** Finds the lag. A copy without lag is compared with its source now, and any other before its first write. @throws QuireError NOT_A_COPY */
+  /**
+   * Finds the lag. A copy without lag is compared with its source now, and any other before its first write.
+   *
+   * @throws QuireError NOT_A_COPY
+   */
   async open(): Promise<void> {
     const { endOffset } = await this.look();
     this.#wasSourceNew = endOffset === 0;
@@ -112,22 +124,27 @@ export class PartitionMirror {
           await writing;
           next = this.writer.endOffset;
           await this.#untilRecords(next);
-          // A copy may have lost its leader during the wait. The write would then hold a slot until it fails, and many such writes would hold all slots.
-          if (next < this.#sourceEnd && clock.monotonicMs() - readMs >= OUTAGE_MS_MIN) await at("target", this.writer.findEnd());
+          // A copy may have lost its leader during the wait. The write would then hold a slot until it fails, and many
+          // such writes would hold all slots.
+          if (next < this.#sourceEnd && clock.monotonicMs() - readMs >= OUTAGE_MS_MIN)
+            await at("target", this.writer.findEnd());
           continue;
         }
         await this.#takeSlot();
         const askedMs = clock.monotonicMs();
-        const [range] = await Promise.all([this.#read(next, { withHidden: true }), writing]).catch((thrown: unknown) => {
-          ranges.release();
-          throw thrown;
-        });
+        const [range] = await Promise.all([this.#read(next, { withHidden: true }), writing]).catch(
+          (thrown: unknown) => {
+            ranges.release();
+            throw thrown;
+          },
+        );
         const mayFollowOutage = clock.monotonicMs() - readMs >= OUTAGE_MS_MIN;
         readMs = askedMs;
         writing = this.#write(range, mayFollowOutage).finally(() => ranges.release());
         // The failure is thrown where `writing` is awaited, which may be after the wait for a slot.
         writing.catch(() => {});
-        // The source has lost records that were not copied yet. Without a wait, this loop would ask for them without a pause.
+        // The source has lost records that were not copied yet. Without a wait, this loop would ask for them without a
+        // pause.
         if (range.endOffset <= next) await writing.then(() => this.#untilRecords(next));
         next = Math.max(range.nextOffset, this.writer.endOffset);
       }
@@ -136,7 +153,10 @@ export class PartitionMirror {
     }
   }
 
-  /** The outage that has held up the slots may include this partition. It would then hold its slot just as long, and so would each one after it. */
+  /**
+   * The outage that has held up the slots may include this partition. It would then hold its slot just as long, and so
+   * would each one after it.
+   */
   async #takeSlot(): Promise<void> {
     const { ranges, clock } = this.#context;
     const beganMs = clock.monotonicMs();
@@ -174,7 +194,8 @@ export class PartitionMirror {
   async #read(offset: number, options: ReadCopyOptions): Promise<ReadRange> {
     const range = await at("source", this.#context.source.read(this.source, offset, options));
     this.#sourceEnd = Math.max(this.#sourceEnd, range.endOffset);
-    if ((this.#oldest?.end ?? 0) <= this.writer.endOffset) this.#oldest = { end: this.#sourceEnd, seenMs: this.#context.clock.monotonicMs() };
+    if ((this.#oldest?.end ?? 0) <= this.writer.endOffset)
+      this.#oldest = { end: this.#sourceEnd, seenMs: this.#context.clock.monotonicMs() };
     return range;
   }
 
@@ -182,7 +203,11 @@ export class PartitionMirror {
     const { copied, findings } = this.#context;
     const { writer } = this;
     if (mayFollowOutage) await checkSameHistory(this.#context, this.#options, writer.endOffset);
-    const storable = await prepareHiddenJobs(this.#context, this.#options, await prepareJobFeatures(this.#context, range));
+    const storable = await prepareHiddenJobs(
+      this.#context,
+      this.#options,
+      await prepareJobFeatures(this.#context, range),
+    );
     if (this.#options.signal.aborted) return;
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
@@ -202,7 +227,8 @@ export class PartitionMirror {
     this.missed += to - from;
     this.#context.findings.notice(
       this.#subject,
-      `the source deleted offsets ${formatCount(from)} to ${formatCount(to - 1)} before they were copied, so the copy lacks their records; keep the retention of the source longer than any outage of the mirror`,
+      `the source deleted offsets ${formatCount(from)} to ${formatCount(to - 1)} before they were copied, ` +
+        "so the copy lacks their records; keep the retention of the source longer than any outage of the mirror",
     );
   }
 }

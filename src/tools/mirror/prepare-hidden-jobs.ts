@@ -1,4 +1,7 @@
-/** Hidden batches are jobs whose records compaction has replaced. Only the queue groups that have begun in a copy before such a batch get its jobs. */
+/**
+ * Hidden batches are jobs whose records compaction has replaced. Only the queue groups that have begun in a copy before
+ * such a batch get its jobs.
+ */
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import type { CopiedPartition, CopiedRange } from "../../client/copy/copier.js";
@@ -10,8 +13,15 @@ interface Partitions extends Readonly<Record<"source" | "copy", CopiedPartition>
   readonly writer: CopyWriter;
 }
 
-/** Makes the copy ready for the hidden batches of a range, and returns what it can store. `copyFinishedJobs` reports the jobs that a group does not get. */
-export async function prepareHiddenJobs(context: MirrorContext, partitions: Partitions, range: CopiedRange): Promise<CopiedRange> {
+/**
+ * Makes the copy ready for the hidden batches of a range, and returns what it can store. `copyFinishedJobs` reports the
+ * jobs that a group does not get.
+ */
+export async function prepareHiddenJobs(
+  context: MirrorContext,
+  partitions: Partitions,
+  range: CopiedRange,
+): Promise<CopiedRange> {
   const visible = range.batches.filter(({ hidden }) => hidden !== true);
   if (visible.length === range.batches.length) return range;
   if ((await context.target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) return { ...range, batches: visible };
@@ -20,10 +30,16 @@ export async function prepareHiddenJobs(context: MirrorContext, partitions: Part
 }
 
 async function beginGroups(context: MirrorContext, { source, copy, writer }: Partitions): Promise<void> {
-  const originals = (await at("source", context.source.queues(source.topic))).filter(({ group }) => context.choice.hasGroup(group));
+  const originals = (await at("source", context.source.queues(source.topic))).filter(({ group }) =>
+    context.choice.hasGroup(group),
+  );
   if (originals.length === 0) return;
-  const existing = new Set((await at("target", context.target.queues({ topic: copy.topic }))).map(({ group }) => group));
-  for (const original of originals) if (!existing.has(original.group)) await configureQueue(context, copy.topic, original, undefined).catch(ignoreRefusal);
+  const existing = new Set(
+    (await at("target", context.target.queues({ topic: copy.topic }))).map(({ group }) => group),
+  );
+  for (const original of originals)
+    if (!existing.has(original.group))
+      await configureQueue(context, copy.topic, original, undefined).catch(ignoreRefusal);
   // The position 0 changes nothing, but is answered only when the group has begun in the partition.
   await at("target", writer.setQueuePositions(originals.map(({ group }) => ({ group, offset: 0 }))));
 }

@@ -7,11 +7,13 @@ import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import { type Configured, copyJobs, TopicJobs } from "./topic-jobs.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
-const DELETED = "was deleted in the source; delete it in the target too, where its unfinished jobs keep retention from deleting records";
+const DELETED =
+  "was deleted in the source; " +
+  "delete it in the target too, where its unfinished jobs keep retention from deleting records";
 
 /**
- * Copies the queue groups of topics: their settings, their job details and their finished jobs. Returns the groups, or undefined if
- * they cannot be listed.
+ * Copies the queue groups of topics: their settings, their job details and their finished jobs. Returns the groups, or
+ * undefined if they cannot be listed.
  *
  * @param previous the last list that was returned
  */
@@ -25,7 +27,9 @@ export async function mirrorQueues(
   let groups = undefined as readonly QueueDescription[] | undefined;
   let copies: readonly QueueDescription[] = [];
   await attempt(context, "queue groups", async () => {
-    const chosen = (await at("source", source.queues())).filter(({ topic, group }) => topics.get(topic)?.isRunning === true && choice.hasGroup(group));
+    const chosen = (await at("source", source.queues())).filter(
+      ({ topic, group }) => topics.get(topic)?.isRunning === true && choice.hasGroup(group),
+    );
     copies = chosen.length === 0 ? [] : await at("target", target.queues());
     groups = chosen;
     const subjects = new Set(groups.length === 0 ? [] : running().map((mirror) => subjectOf(mirror.source.name)));
@@ -33,12 +37,19 @@ export async function mirrorQueues(
   });
   if (groups === undefined) return undefined;
   const existing = new Set<string>(groups.map(nameOf));
-  for (const gone of previous) if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone))) findings.notice(nameOf(gone), DELETED);
+  for (const gone of previous)
+    if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone)))
+      findings.notice(nameOf(gone), DELETED);
   const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
   // A topic without groups may have parents whose first worker has not started yet.
-  const all = (existing.size === 0 ? [] : running()).map((mirror) => new TopicJobs(context, mirror, subjectOf(mirror.source.name)));
+  const all = (existing.size === 0 ? [] : running()).map(
+    (mirror) => new TopicJobs(context, mirror, subjectOf(mirror.source.name)),
+  );
   const follow = (mirror: TopicMirror): Promise<Configured> =>
-    configureGroups(context, mirror, { groups: groupsByTopic.get(mirror.source.name) ?? [], copies: copiesByTopic.get(mirror.copy.name) ?? [] });
+    configureGroups(context, mirror, {
+      groups: groupsByTopic.get(mirror.source.name) ?? [],
+      copies: copiesByTopic.get(mirror.copy.name) ?? [],
+    });
   await copyJobs(all, follow);
   return groups;
 }
@@ -69,10 +80,13 @@ async function configureGroups(
       context.findings.notice(nameOf(original), "has workers in the target, so it is not copied");
       continue;
     }
-    if (copy === undefined || (context.followsSettings && !isDeepStrictEqual(copy.keepFinished, original.keepFinished))) mirror.details.reset();
+    if (copy === undefined || (context.followsSettings && !isDeepStrictEqual(copy.keepFinished, original.keepFinished)))
+      mirror.details.reset();
     try {
       await configureQueue(context, mirror.copy.name, original, copy);
-      followed.set(original.group, { mayHoldKeys: original.afterDeadLetter === "hold" || original.heldKeys + (copy?.heldKeys ?? 0) > 0 });
+      followed.set(original.group, {
+        mayHoldKeys: original.afterDeadLetter === "hold" || original.heldKeys + (copy?.heldKeys ?? 0) > 0,
+      });
     } catch (thrown) {
       if (!(thrown instanceof QuireError && thrown.retry === "never")) throw thrown;
       refusal ??= thrown;

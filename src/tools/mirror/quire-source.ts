@@ -9,7 +9,11 @@ import { sideError } from "./mirror-context.js";
 import type { MirrorSource } from "./mirror-source.js";
 
 /** Returns a Quire cluster as the source of a mirror. */
-export function quireSource({ source, target, stateKinds }: Record<"source" | "target", Quire> & WithStateKinds): MirrorSource {
+export function quireSource({
+  source,
+  target,
+  stateKinds,
+}: Record<"source" | "target", Quire> & WithStateKinds): MirrorSource {
   const copier = source.copier();
   const jobs = new FinishedJobsReader(source);
   let searches = 0;
@@ -18,7 +22,11 @@ export function quireSource({ source, target, stateKinds }: Record<"source" | "t
     async topics(isChosen) {
       const chosen = (await source.topics()).filter(({ name }) => isChosen(name));
       const notices = await Promise.all(stateKinds.map(({ mirror }) => mirror.topicNotices?.(source)));
-      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), notices: notices.flatMap((noticeOf) => noticeOf?.(topic) ?? []) }));
+      return chosen.map((topic) => ({
+        ...topic,
+        settings: settingsForCopy(topic),
+        notices: notices.flatMap((noticeOf) => noticeOf?.(topic) ?? []),
+      }));
     },
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
@@ -30,7 +38,9 @@ export function quireSource({ source, target, stateKinds }: Record<"source" | "t
     finishedJobs: (at, from, options) => jobs.read(at, from, options),
     details: {
       async exist(places) {
-        const { partitions } = await (await source.backupCalls()).capture(places.map((place) => ({ topicId: "", ...place })));
+        const { partitions } = await (await source.backupCalls()).capture(
+          places.map((place) => ({ topicId: "", ...place })),
+        );
         return partitions.map(({ hasJobDetails }) => hasJobDetails === true);
       },
       async *export(place, request) {
@@ -53,14 +63,17 @@ export function quireSource({ source, target, stateKinds }: Record<"source" | "t
     kafkaGroups: {
       async list() {
         const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
-        return Math.min(from.featureLevel, to.featureLevel) < KAFKA_LEVEL ? [] : (await from.kafkaGroups()).map(({ name }) => name);
+        return Math.min(from.featureLevel, to.featureLevel) < KAFKA_LEVEL
+          ? []
+          : (await from.kafkaGroups()).map(({ name }) => name);
       },
       inSource: async (group) => (await source.backupCalls()).describeKafkaOffsets(group),
       async inTarget(group, partitions) {
         const topics = new Set(partitions.map(({ topic }) => topic));
         return await (await target.backupCalls()).kafkaOffsets(group, (topic) => topics.has(topic));
       },
-      setInTarget: async (group, positions) => checkPositions(await (await target.backupCalls()).setKafkaOffsets(group, positions)),
+      setInTarget: async (group, positions) =>
+        checkPositions(await (await target.backupCalls()).setKafkaOffsets(group, positions)),
     },
     shareConfigs: async () => (await source.backupCalls()).shareConfigs(),
     kafkaConfigs: async (topic) => (await source.backupCalls()).kafkaConfigs(topic),

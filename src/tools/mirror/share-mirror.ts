@@ -11,7 +11,10 @@ const byGroup = (all: readonly ShareGroupConfigs[]) => new Map(all.map(({ group,
 /** Copies the configurations of Kafka's share groups. They belong to names, which may not read any topic yet. */
 export class ShareMirror {
   readonly #context: MirrorContext;
-  /** The groups whose configurations in the target are known to come from the source, so that their removal is copied too. */
+  /**
+   * The groups whose configurations in the target are known to come from the source, so that their removal is copied
+   * too.
+   */
   #copied = new Set<string>();
 
   constructor(context: MirrorContext) {
@@ -26,7 +29,9 @@ export class ShareMirror {
       const subjects = new Set(changes.map(({ group }) => SUBJECT + group));
       this.#context.findings.forget((subject) => subject.startsWith(SUBJECT) && !subjects.has(subject));
     });
-    await Promise.all(changes.map((change) => attemptWaivable(this.#context, SUBJECT + change.group, () => this.#write(change))));
+    await Promise.all(
+      changes.map((change) => attemptWaivable(this.#context, SUBJECT + change.group, () => this.#write(change))),
+    );
   }
 
   async #changes(mirrored: readonly string[]): Promise<Change[]> {
@@ -43,12 +48,18 @@ export class ShareMirror {
     const needed = new Set(queues.flatMap(({ topic, group }) => (choice.hasTopic(topic) ? group : [])));
     return names
       .filter((group) => !isSame(group) && (needed.has(group) || !reading.has(group)))
-      .map((group) => ({ group, configs: wanted.get(group) ?? [], replace: present.has(group), isNeeded: needed.has(group) }));
+      .map((group) => ({
+        group,
+        configs: wanted.get(group) ?? [],
+        replace: present.has(group),
+        isNeeded: needed.has(group),
+      }));
   }
 
   async #write({ isNeeded, ...change }: Change): Promise<void> {
     const { target, findings } = this.#context;
-    const tell = (why: string): void => findings.notice(SUBJECT + change.group, `its configurations are not copied: ${why}`);
+    const tell = (why: string): void =>
+      findings.notice(SUBJECT + change.group, `its configurations are not copied: ${why}`);
     try {
       const obstacle = await this.#obstacle(change);
       if (obstacle !== undefined) return tell(obstacle);
@@ -64,10 +75,14 @@ export class ShareMirror {
   async #obstacle({ group, replace }: Pick<Change, "group" | "replace">): Promise<string | undefined> {
     const { target, choice, followsSettings } = this.#context;
     const level = replace ? EXACT_COPIES_LEVEL : SHARE_GROUPS_LEVEL;
-    if ((await target.backupCalls()).featureLevel < level) return `the target lacks feature level ${level}; run quire cluster upgrade there`;
+    if ((await target.backupCalls()).featureLevel < level)
+      return `the target lacks feature level ${level}; run quire cluster upgrade there`;
     // With a prefix, the name may also serve the target's own topics, or those of another source.
-    if (replace && (!followsSettings || (choice.prefix !== "" && !this.#copied.has(group)))) return "the target keeps its own";
-    return (await at("target", target.queues({ group }))).some(({ workers }) => workers.length > 0) ? "it has members in the target" : undefined;
+    if (replace && (!followsSettings || (choice.prefix !== "" && !this.#copied.has(group))))
+      return "the target keeps its own";
+    return (await at("target", target.queues({ group }))).some(({ workers }) => workers.length > 0)
+      ? "it has members in the target"
+      : undefined;
   }
 }
 

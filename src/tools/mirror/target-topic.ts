@@ -7,14 +7,24 @@ import type { SourceTopic } from "./mirror-source.js";
 
 export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
 
-/** Leaves out what an older target does not know. Copied records keep their timestamps anyway, and a record that is too large is refused by itself. */
-export function settingsAtLevel(settings: TopicSettings, { featureLevel }: { readonly featureLevel: number }): TopicSettings {
+/**
+ * Leaves out what an older target does not know. Copied records keep their timestamps anyway, and a record that is too
+ * large is refused by itself.
+ */
+export function settingsAtLevel(
+  settings: TopicSettings,
+  { featureLevel }: { readonly featureLevel: number },
+): TopicSettings {
   const { timestampType: _type, recordBytesMax: _bytes, ...known } = settings;
   return featureLevel < APPEND_TIME_LEVEL ? known : settings;
 }
 
 /** Creates the copy. It is tiered like the source if the target has a store. */
-export async function createCopy(context: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
+export async function createCopy(
+  context: MirrorContext,
+  source: SourceTopic,
+  copy: Topic<unknown>,
+): Promise<TopicDescription> {
   try {
     return await createReplicated(context, { ...source, settings: withActiveTiering(source.settings) }, copy);
   } catch (thrown) {
@@ -25,8 +35,15 @@ export async function createCopy(context: MirrorContext, source: SourceTopic, co
   return created;
 }
 
-/** Creates the copy with the replicas and quorums of the source, or with the defaults of a target that has too few brokers for them. */
-async function createReplicated({ findings, target }: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
+/**
+ * Creates the copy with the replicas and quorums of the source, or with the defaults of a target that has too few
+ * brokers for them.
+ */
+async function createReplicated(
+  { findings, target }: MirrorContext,
+  source: SourceTopic,
+  copy: Topic<unknown>,
+): Promise<TopicDescription> {
   const { partitions, settings, replicas, writeQuorum, readQuorum } = source;
   const options = { partitions, settings: settingsAtLevel(settings, await target.backupCalls()), ifNotExists: true };
   const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
@@ -36,7 +53,10 @@ async function createReplicated({ findings, target }: MirrorContext, source: Sou
     if (!hasReason(thrown, "NOT_ENOUGH_BROKERS")) throw thrown;
   }
   const created = await at("target", copy.create(options));
-  findings.notice(source.name, `the target has too few brokers for ${replicas} replicas, so the copy has ${created.replicas}`);
+  findings.notice(
+    source.name,
+    `the target has too few brokers for ${replicas} replicas, so the copy has ${created.replicas}`,
+  );
   return created;
 }
 
@@ -44,7 +64,11 @@ async function createReplicated({ findings, target }: MirrorContext, source: Sou
 export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
   // A source omits the default type of timestamps.
   const defaults = copy.timestampType && { timestampType: "create" };
-  const wanted = { ...defaults, ...withActiveTiering(source), ...(source.tiered === false && copy.tiered === true && { tiered: false }) };
+  const wanted = {
+    ...defaults,
+    ...withActiveTiering(source),
+    ...(source.tiered === false && copy.tiered === true && { tiered: false }),
+  };
   const changed = Object.entries(wanted).filter(([name, value]) => copy[name as keyof TopicSettings] !== value);
   return changed.length === 0 ? undefined : Object.fromEntries(changed);
 }

@@ -27,10 +27,20 @@ const PREFIX = /^[A-Za-z0-9._-]*$/;
 
 /** @throws QuireError INVALID_NAME */
 export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): TopicChoice {
-  if (!PREFIX.test(prefix)) throw new QuireError("INVALID_NAME", `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`);
+  if (!PREFIX.test(prefix))
+    throw new QuireError(
+      "INVALID_NAME",
+      `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`,
+    );
   const [isIncluded, isExcluded] = [anyOf(topics), anyOf(exclude)];
   const hasTopic = (name: string): boolean => isIncluded(name) && !isExcluded(name);
-  return { patterns: topics, named: topics.filter((name) => !name.includes("*") && hasTopic(name)), prefix, hasTopic, hasGroup: anyOf(groups) };
+  return {
+    patterns: topics,
+    named: topics.filter((name) => !name.includes("*") && hasTopic(name)),
+    prefix,
+    hasTopic,
+    hasGroup: anyOf(groups),
+  };
 }
 
 function anyOf(patterns: readonly string[]): (name: string) => boolean {
@@ -38,7 +48,8 @@ function anyOf(patterns: readonly string[]): (name: string) => boolean {
   if (invalid !== undefined) {
     throw new QuireError(
       "INVALID_NAME",
-      `${JSON.stringify(invalid)} is neither a name nor a pattern; use characters from A-Z a-z 0-9 . _ -, and * for any text`,
+      `${JSON.stringify(invalid)} is neither a name nor a pattern; use characters from A-Z a-z 0-9 . ` +
+        "_ -, and * for any text",
     );
   }
   const matchers = patterns.map(matcher);

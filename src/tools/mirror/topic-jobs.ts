@@ -1,4 +1,7 @@
-/** Copies job details and finished jobs in an order that leaves flows whole wherever a disaster stops it. README.md explains the order. */
+/**
+ * Copies job details and finished jobs in an order that leaves flows whole wherever a disaster stops it. README.md
+ * explains the order.
+ */
 import { QuireError } from "../../base/errors.js";
 import { copyFinishedJobs, type FollowedGroup, type ProgressBound } from "./copy-finished-jobs.js";
 import type { MirrorContext } from "./mirror-context.js";
@@ -69,7 +72,8 @@ export class TopicJobs {
     const copy = this.#mirror.copy.name;
     await this.#run(async () => {
       if (!areFlowsCopied || this.#followed.size === 0 || this.#bounds.size === 0) return;
-      for (const [partition, bound] of this.#bounds) await copyFinishedJobs(this.#context, { copy, partition }, this.#followed, bound);
+      for (const [partition, bound] of this.#bounds)
+        await copyFinishedJobs(this.#context, { copy, partition }, this.#followed, bound);
       await this.#mirror.details.finish();
     });
     if (this.#problem === undefined) this.#context.findings.solved(this.#subject);

@@ -42,18 +42,23 @@ export class TopicMirror {
     return !this.#stop.signal.aborted;
   }
 
-  /** Begins to copy the partitions that are not copied yet, and updates the copy. It is changed only after its partitions have shown that it is one. */
+  /**
+   * Begins to copy the partitions that are not copied yet, and updates the copy. It is changed only after its
+   * partitions have shown that it is one.
+   */
   async follow(source: SourceTopic, copy: TopicDescription, { isNew }: { readonly isNew: boolean }): Promise<void> {
     if (this.#halted !== undefined) throw this.#halted;
     if (copy.partitions > source.partitions && this.partitions.length === 0) {
       throw new QuireError(
         "PARTITION_NOT_FOUND",
-        `${copy.name} has ${copy.partitions} partitions in the target and ${source.partitions} in the source, so keys would change their partitions; delete it in the target, or use --prefix`,
+        `${copy.name} has ${copy.partitions} partitions in the target and ${source.partitions} in the source, ` +
+          "so keys would change their partitions; delete it in the target, or use --prefix",
       );
     }
     const { target, followsSettings } = this.#context;
     await this.#open(Math.min(source.partitions, copy.partitions));
-    if (source.partitions > copy.partitions) await at("target", target.topic(copy.name).update({ partitions: source.partitions }));
+    if (source.partitions > copy.partitions)
+      await at("target", target.topic(copy.name).update({ partitions: source.partitions }));
     await this.#open(source.partitions);
     if (followsSettings) await this.#followSettings(source, copy);
     if (followsSettings || isNew) await this.#followKafkaConfigs(source);
@@ -79,10 +84,19 @@ export class TopicMirror {
     const { source, target, findings } = this.#context;
     if (source.kafkaConfigs === undefined || version === this.#configsVersion) return;
     const calls = await target.backupCalls();
-    const [wanted, present] = await Promise.all([at("source", source.kafkaConfigs(name)), at("target", calls.kafkaConfigs(this.copy.name))]);
-    const changes = Object.keys({ ...present, ...wanted }).flatMap((config) => (wanted[config] === present[config] ? [] : [[config, wanted[config]]]));
+    const [wanted, present] = await Promise.all([
+      at("source", source.kafkaConfigs(name)),
+      at("target", calls.kafkaConfigs(this.copy.name)),
+    ]);
+    const changes = Object.keys({ ...present, ...wanted }).flatMap((config) =>
+      wanted[config] === present[config] ? [] : [[config, wanted[config]]],
+    );
     if (changes.length > 0 && calls.featureLevel < KAFKA_CONFIGS_LEVEL)
-      return findings.notice(name, `the texts of its Kafka configurations are not copied, because the target lacks feature level ${KAFKA_CONFIGS_LEVEL}`);
+      return findings.notice(
+        name,
+        "the texts of its Kafka configurations are not copied, " +
+          `because the target lacks feature level ${KAFKA_CONFIGS_LEVEL}`,
+      );
     if (changes.length > 0) await at("target", calls.setKafkaConfigs(this.copy.name, Object.fromEntries(changes)));
     this.#configsVersion = version;
   }
@@ -136,7 +150,8 @@ export class TopicMirror {
     const where = `${this.copy.name}/${partition} in the target`;
     const why =
       origin === this.source.topicId
-        ? `a producer has written to ${where} at offset ${copiedEndOffset}, so the copying has stopped. After a failover, stop this mirror; otherwise ${remedy}`
+        ? `a producer has written to ${where} at offset ${copiedEndOffset}, so the copying has stopped. ` +
+          `After a failover, stop this mirror; otherwise ${remedy}`
         : `${where} ${foreignOrigin(origin)}; ${remedy}`;
     return new QuireError("NOT_A_COPY", why, { details: error.details, cause: error });
   }
@@ -147,5 +162,8 @@ function foreignOrigin(origin: unknown): string {
   if (typeof origin !== "string" || origin === "") return "has records of its own";
   // restore-plan.ts gives a restore this prefix.
   if (origin.startsWith("restore-")) return "was restored from a backup, which a mirror cannot continue";
-  return `is a copy of another topic (id ${origin}): the source was deleted and created again, or it is in another cluster`;
+  return (
+    `is a copy of another topic (id ${origin}): the source was deleted and created again, ` +
+    "or it is in another cluster"
+  );
 }

@@ -15,8 +15,12 @@ async function keptAccess({ quire: { security }, plan: { access: saved } }: Rest
   const nameOf = ({ user, clientId }: Quota): string => `${user} ${clientId}`;
   const ownRoles = new Map((await security.users()).map(({ name, roles }) => [name, roles]));
   const ownQuotas = new Map((await security.quotas()).map((quota) => [nameOf(quota), quota]));
-  const keptRoles = saved.users.flatMap(({ name, roles }) => (isDeepStrictEqual(new Set(ownRoles.get(name) ?? roles), new Set(roles)) ? [] : name));
-  const keptQuotas = saved.quotas.flatMap((quota) => (isDeepStrictEqual(ownQuotas.get(nameOf(quota)) ?? quota, quota) ? [] : nameOf(quota).trim()));
+  const keptRoles = saved.users.flatMap(({ name, roles }) =>
+    isDeepStrictEqual(new Set(ownRoles.get(name) ?? roles), new Set(roles)) ? [] : name,
+  );
+  const keptQuotas = saved.quotas.flatMap((quota) =>
+    isDeepStrictEqual(ownQuotas.get(nameOf(quota)) ?? quota, quota) ? [] : nameOf(quota).trim(),
+  );
   return [...namedThings(keptRoles, "user", "the roles of"), ...namedThings(keptQuotas, "quota")];
 }
 
@@ -27,7 +31,9 @@ export const access: StateKind = {
     copied: "unless you use `--topic`",
     find: ({ quire, manifest }) => (manifest.access === undefined ? accessOf(quire) : []),
     notChosen: ({ plan, choices }) =>
-      !(choices.access && choices.topics.length === 0) && Object.values(plan.point.access ?? {}).flat().length > 0 ? ["users, rules and quotas"] : [],
+      !(choices.access && choices.topics.length === 0) && Object.values(plan.point.access ?? {}).flat().length > 0
+        ? ["users, rules and quotas"]
+        : [],
     kept: keptAccess,
   },
   mirror: { omitted: "", find: ({ source, target }) => accessOf(source, target) },
@@ -38,7 +44,10 @@ const namedSecrets = (names: readonly string[]): string[] => namedThings(names, 
 
 const hasSecret = ({ hasPassword, tokens }: UserDescription): boolean => hasPassword || tokens.length > 0;
 
-/** Names the users whom the target has too, but without any secret. The search of `access` names missing users, and a denied list. */
+/**
+ * Names the users whom the target has too, but without any secret. The search of `access` names missing users, and a
+ * denied list.
+ */
 async function lackingSecrets({ source, target, featureLevel }: MirrorView): Promise<string[]> {
   if (featureLevel < SECURITY_LEVEL) return [];
   try {
@@ -57,12 +66,17 @@ export const secrets: StateKind = {
   storedIn: { fields: ["access"] },
   backup: {
     omitted: "`restore` lists the users who need new ones",
-    find: ({ manifest }) => namedSecrets(manifest.access?.users.flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0 ? name : [])) ?? []),
+    find: ({ manifest }) =>
+      namedSecrets(
+        manifest.access?.users.flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0 ? name : [])) ??
+          [],
+      ),
   },
   mirror: { omitted: "", find: lackingSecrets },
   definition: {
     omitted: "",
-    find: async ({ quire }) => namedSecrets((await quire.security.users()).flatMap((user) => (hasSecret(user) ? user.name : []))),
+    find: async ({ quire }) =>
+      namedSecrets((await quire.security.users()).flatMap((user) => (hasSecret(user) ? user.name : []))),
   },
 };
 
@@ -73,13 +87,20 @@ export const authors: StateKind = {
   backup: {
     copied: "",
     find: ({ quire, manifest }) =>
-      manifest.amqp !== undefined || manifest.topics.some(({ queues, schedules }) => queues.length + schedules.length > 0) ? hiddenAuthors(quire) : [],
+      manifest.amqp !== undefined ||
+      manifest.topics.some(({ queues, schedules }) => queues.length + schedules.length > 0)
+        ? hiddenAuthors(quire)
+        : [],
   },
   mirror: {
     omitted: "",
     find: ({ source, hasTopic, hasGroup }) =>
       suspendedIn(source, async () =>
-        deadLetterRoutes((await (await source.backupCalls()).queues()).filter(({ topic, group }) => hasTopic(topic) && hasGroup(group))),
+        deadLetterRoutes(
+          (await (await source.backupCalls()).queues()).filter(
+            ({ topic, group }) => hasTopic(topic) && hasGroup(group),
+          ),
+        ),
       ),
   },
   definition: { omitted: "", find: ({ quire, routes }) => suspendedIn(quire, routes) },

@@ -11,14 +11,19 @@ export interface NamedRoute {
 }
 
 /** Returns the items that have authors. */
-export const authoredRoutes = <Item extends WithAuthorship>(items: readonly Item[], titleOf: (item: Item) => string): NamedRoute[] =>
+export const authoredRoutes = <Item extends WithAuthorship>(
+  items: readonly Item[],
+  titleOf: (item: Item) => string,
+): NamedRoute[] =>
   items.flatMap((item) => (item.authorship === undefined ? [] : { title: titleOf(item), authorship: item.authorship }));
 
-export const deadLetterRoutes = (queues: readonly (Record<"topic" | "group", string> & WithAuthorship)[]): NamedRoute[] =>
-  authoredRoutes(queues, ({ group, topic }) => `dead letters of ${group} of ${topic}`);
+export const deadLetterRoutes = (
+  queues: readonly (Record<"topic" | "group", string> & WithAuthorship)[],
+): NamedRoute[] => authoredRoutes(queues, ({ group, topic }) => `dead letters of ${group} of ${topic}`);
 
-export const scheduleRoutes = (schedules: readonly (Record<"topic" | "name", string> & WithAuthorship)[]): NamedRoute[] =>
-  authoredRoutes(schedules, ({ name, topic }) => `schedule ${name} of ${topic}`);
+export const scheduleRoutes = (
+  schedules: readonly (Record<"topic" | "name", string> & WithAuthorship)[],
+): NamedRoute[] => authoredRoutes(schedules, ({ name, topic }) => `schedule ${name} of ${topic}`);
 
 export function namedRoutes(routes: readonly NamedRoute[], before = "", thing = "route"): string[] {
   const titles = routes.map(({ title }) => title);
@@ -28,7 +33,9 @@ export function namedRoutes(routes: readonly NamedRoute[], before = "", thing = 
 /** For a copy without authors. */
 export function liftedSuspensions(routes: readonly NamedRoute[]): string[] {
   const suspended = routes.filter(({ authorship }) => authorship.isSuspended);
-  return namedRoutes(suspended, "the authors of", "suspended route").map((text) => `${text}, so that the copies will move records again`);
+  return namedRoutes(suspended, "the authors of", "suspended route").map(
+    (text) => `${text}, so that the copies will move records again`,
+  );
 }
 
 /** Lists have no authors for a user who may not describe the cluster. */

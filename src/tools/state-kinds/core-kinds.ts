@@ -1,5 +1,15 @@
 import { access, authors, secrets } from "./access-kinds.js";
-import { abandonment, counters, deadLetters, jobErrors, jobs, pauses, queueGroups, schedules, shareConfigs } from "./queue-kinds.js";
+import {
+  abandonment,
+  counters,
+  deadLetters,
+  jobErrors,
+  jobs,
+  pauses,
+  queueGroups,
+  schedules,
+  shareConfigs,
+} from "./queue-kinds.js";
 import type { StateKind } from "./state-kind.js";
 import { cluster, consumerGroups, origins, producers, records, schemas, topics, transactions } from "./topic-kinds.js";
 

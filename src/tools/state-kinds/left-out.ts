@@ -1,4 +1,7 @@
-/** Names the state that a backup, a restore, a mirror or an export leaves out, in the order of the kinds. Topics that were not chosen are not named. */
+/**
+ * Names the state that a backup, a restore, a mirror or an export leaves out, in the order of the kinds. Topics that
+ * were not chosen are not named.
+ */
 import type { Quire } from "../../client/index.js";
 import { missingParts } from "../backup/backup-part.js";
 import type { Manifest } from "../backup/manifest.js";
@@ -10,8 +13,11 @@ import type { BackupView, ExportView, MirrorView, StateKind, WithStateKinds } fr
 const HIDDEN = "hidden topics and groups";
 
 /** Returns a search for each kind, by its name. */
-const searchesOf = (kinds: readonly StateKind[], find: (kind: StateKind) => readonly string[] | Promise<readonly string[]> | undefined, suffix = "") =>
-  Object.fromEntries(kinds.map((kind) => [kind.name + suffix, async () => (await find(kind)) ?? []]));
+const searchesOf = (
+  kinds: readonly StateKind[],
+  find: (kind: StateKind) => readonly string[] | Promise<readonly string[]> | undefined,
+  suffix = "",
+) => Object.fromEntries(kinds.map((kind) => [kind.name + suffix, async () => (await find(kind)) ?? []]));
 
 function once<Result>(load: () => Promise<Result>): () => Promise<Result> {
   let result: Promise<Result> | undefined;
@@ -31,9 +37,13 @@ export async function leftOutOfBackup(
   const hasQueues = manifest.topics.some(({ queues }) => queues.length > 0);
   const queues = once(async () => (hasQueues ? (await quire.queues()).filter(({ topic }) => saved.has(topic)) : []));
   const view: BackupView = { quire, featureLevel: (await quire.backupCalls()).featureLevel, manifest, queues };
-  const searches = (areUsual: boolean) => searchesOf(stateKinds, ({ isUsual = false, backup }) => (isUsual === areUsual ? backup.find?.(view) : []));
+  const searches = (areUsual: boolean) =>
+    searchesOf(stateKinds, ({ isUsual = false, backup }) => (isUsual === areUsual ? backup.find?.(view) : []));
   const hidden = () => hiddenFromUser(quire, patterns.length === 0 ? ["*"] : patterns);
-  const [special, usual] = await Promise.all([findLeftOut({ [HIDDEN]: hidden, ...searches(false) }), findLeftOut(searches(true))]);
+  const [special, usual] = await Promise.all([
+    findLeftOut({ [HIDDEN]: hidden, ...searches(false) }),
+    findLeftOut(searches(true)),
+  ]);
   return { special, usual };
 }
 
@@ -46,7 +56,9 @@ export async function leftOutOfRestore(quire: Quire, plan: RestorePlan, choices:
   return [
     ...stateKinds.flatMap(({ backup }) => backup.notChosen?.(view) ?? []),
     ...plan.parts.flatMap(({ leftOut }) => leftOut),
-    ...missingParts(plan.point, stateKinds).map(({ title, protocol }) => `${title}, because this build of Quire lacks ${protocol}`),
+    ...missingParts(plan.point, stateKinds).map(
+      ({ title, protocol }) => `${title}, because this build of Quire lacks ${protocol}`,
+    ),
     ...(plan.authors?.leftOut ?? []),
     ...(await findLeftOut(searchesOf(stateKinds, kept, " that the cluster has already"))),
   ];
@@ -61,13 +73,26 @@ export async function leftOutOfMirror(
   { isFirst }: { readonly isFirst: boolean },
 ): Promise<string[]> {
   const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
-  const queues = once(async () => (await source.queues()).filter(({ topic, group }) => hasTopic(topic) && hasGroup(group)));
-  const view: MirrorView = { source, target, featureLevel: Math.min(from.featureLevel, to.featureLevel), hasTopic, hasGroup, queues };
+  const queues = once(async () =>
+    (await source.queues()).filter(({ topic, group }) => hasTopic(topic) && hasGroup(group)),
+  );
+  const view: MirrorView = {
+    source,
+    target,
+    featureLevel: Math.min(from.featureLevel, to.featureLevel),
+    hasTopic,
+    hasGroup,
+    queues,
+  };
   const searches = searchesOf(stateKinds, ({ isUsual, mirror }) => (isUsual && !isFirst ? [] : mirror.find?.(view)));
   return await findLeftOut({ [HIDDEN]: () => hiddenFromUser(source, patterns), ...searches });
 }
 
 export function leftOutOfExport(quire: Quire, stateKinds: readonly StateKind[]): Promise<string[]> {
-  const view: ExportView = { quire, routes: async () => (await Promise.all(stateKinds.map(({ definition }) => definition.routes?.(quire) ?? []))).flat() };
+  const view: ExportView = {
+    quire,
+    routes: async () =>
+      (await Promise.all(stateKinds.map(({ definition }) => definition.routes?.(quire) ?? []))).flat(),
+  };
   return findLeftOut(searchesOf(stateKinds, ({ definition }) => definition.find?.(view)));
 }

@@ -16,7 +16,10 @@ export const queueGroups: StateKind = {
   backup: {
     copied: "",
     notChosen: ({ choices, saved }) =>
-      namedQueues(choices.groups ? [] : saved.flatMap(({ name: topic, queues }) => queues.map(({ group }) => ({ topic, group }))), ""),
+      namedQueues(
+        choices.groups ? [] : saved.flatMap(({ name: topic, queues }) => queues.map(({ group }) => ({ topic, group }))),
+        "",
+      ),
   },
   mirror: { copied: "without deletions, and only while the group has no workers in the target" },
   definition: {
@@ -44,7 +47,8 @@ export const pauses: StateKind = {
 export const jobs: StateKind = {
   name: "jobs",
   title:
-    "finished and unfinished jobs with their options, attempts and due times; [flows](#flows-and-results), kept results, pauses of tenants, unique and replaced jobs",
+    "finished and unfinished jobs with their options, attempts and due times; " +
+    "[flows](#flows-and-results), kept results, pauses of tenants, unique and replaced jobs",
   storedIn: { modules: ["queues", "flows"] },
   backup: { copied: "but not the used rates of tenants; running jobs repeat their attempt" },
   mirror: { copied: "like a backup" },
@@ -83,7 +87,10 @@ export const abandonment: StateKind = {
 async function findRetrying({ queues, featureLevel }: BackupView | MirrorView): Promise<string[]> {
   const retrying = (await queues()).filter((queue) => queue.retrying > 0);
   if (featureLevel < EXACT_COPIES_LEVEL)
-    return namedQueues(retrying, `below feature level ${EXACT_COPIES_LEVEL}, the due times and attempts of postponed jobs in`);
+    return namedQueues(
+      retrying,
+      `below feature level ${EXACT_COPIES_LEVEL}, the due times and attempts of postponed jobs in`,
+    );
   const failing = retrying.filter(({ totals }) => totals.failedAttempts > 0);
   return namedQueues(failing, "the last errors of retrying jobs in");
 }
@@ -120,11 +127,18 @@ export const schedules: StateKind = {
   backup: {
     copied: "but no occurrences between the backup and the restore; the first new one does not wait for a restored job",
     notChosen: ({ choices, saved }) =>
-      namedThings(choices.groups ? [] : saved.flatMap((topic) => topic.schedules.map(({ name }) => `${name} of ${topic.name}`)), "schedule"),
+      namedThings(
+        choices.groups ? [] : saved.flatMap((topic) => topic.schedules.map(({ name }) => `${name} of ${topic.name}`)),
+        "schedule",
+      ),
     async kept({ quire, plan }) {
       const filled = plan.topics.filter(({ action }) => action === "fill");
-      const wanted = filled.flatMap(({ name: topic, source }) => source.schedules.map(({ name }) => `${name} of ${topic}`));
-      const own = new Set(wanted.length === 0 ? [] : (await quire.schedules()).map(({ name, topic }) => `${name} of ${topic}`));
+      const wanted = filled.flatMap(({ name: topic, source }) =>
+        source.schedules.map(({ name }) => `${name} of ${topic}`),
+      );
+      const own = new Set(
+        wanted.length === 0 ? [] : (await quire.schedules()).map(({ name, topic }) => `${name} of ${topic}`),
+      );
       const kept = wanted.filter((name) => own.has(name));
       return namedThings(kept, "schedule");
     },
@@ -132,7 +146,9 @@ export const schedules: StateKind = {
   mirror: {
     omitted: "",
     async find({ source, hasTopic }) {
-      const names = (await source.schedules()).flatMap(({ topic, name }) => (hasTopic(topic) ? `${name} of ${topic}` : []));
+      const names = (await source.schedules()).flatMap(({ topic, name }) =>
+        hasTopic(topic) ? `${name} of ${topic}` : [],
+      );
       return namedThings(names, "schedule");
     },
   },
@@ -160,7 +176,9 @@ export const shareConfigs: StateKind = {
       // Only a backup of the whole cluster has `access`.
       if (access !== undefined) return [];
       const saved = new Set(shareGroups.map(({ group }) => group));
-      return namedShareGroups((await (await quire.backupCalls()).shareConfigs()).filter(({ group }) => !saved.has(group)));
+      return namedShareGroups(
+        (await (await quire.backupCalls()).shareConfigs()).filter(({ group }) => !saved.has(group)),
+      );
     },
     notChosen({ plan, choices, saved }) {
       const used = new Set(saved.flatMap(({ queues }) => queues.map(({ group }) => group)));
@@ -169,8 +187,12 @@ export const shareConfigs: StateKind = {
     },
     async kept({ quire, plan: { shareGroups = [] } }) {
       if (shareGroups.length === 0) return [];
-      const own = new Map((await (await quire.backupCalls()).shareConfigs()).map(({ group, configs }) => [group, configs]));
-      return namedShareGroups(shareGroups.filter(({ group, configs }) => !isDeepStrictEqual(own.get(group) ?? configs, configs)));
+      const own = new Map(
+        (await (await quire.backupCalls()).shareConfigs()).map(({ group, configs }) => [group, configs]),
+      );
+      return namedShareGroups(
+        shareGroups.filter(({ group, configs }) => !isDeepStrictEqual(own.get(group) ?? configs, configs)),
+      );
     },
   },
   mirror: { copied: "with `--prefix` or `--keep-settings`, those of the target stay" },

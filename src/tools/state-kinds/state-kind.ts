@@ -1,4 +1,7 @@
-/** Declares a kind of stored state, and what a backup, a mirror and an export do with it. `installed/state-kinds.ts` lists all kinds. */
+/**
+ * Declares a kind of stored state, and what a backup, a mirror and an export do with it. `installed/state-kinds.ts`
+ * lists all kinds.
+ */
 import type { QueueDescription, Quire, TopicDescription } from "../../client/index.js";
 import type { BackupPart } from "../backup/backup-part.js";
 import type { Manifest } from "../backup/manifest.js";
@@ -13,19 +16,30 @@ export interface StateKind {
   readonly name: string;
   /** The first cell of its row in the manual. Default: the name. */
   readonly title?: string;
-  /** The partition modules, and the fields of a metadata snapshot, that hold the state. A test requires a kind for each of them. */
+  /**
+   * The partition modules, and the fields of a metadata snapshot, that hold the state. A test requires a kind for each
+   * of them.
+   */
   readonly storedIn: { readonly modules?: readonly string[]; readonly fields?: readonly string[] };
-  /** Set for state that every busy cluster has. Only the first backup of a destination, a full one, and the start of a mirror name it. */
+  /**
+   * Set for state that every busy cluster has. Only the first backup of a destination, a full one, and the start of a
+   * mirror name it.
+   */
   readonly isUsual?: true;
   readonly backup: Handling<BackupView> & InBackup;
-  readonly mirror: (Handling<MirrorView> & Partial<InMirror>) | ({ readonly omitted: string; readonly find?: never } & InMirror);
+  readonly mirror:
+    | (Handling<MirrorView> & Partial<InMirror>)
+    | ({ readonly omitted: string; readonly find?: never } & InMirror);
   readonly definition: Handling<ExportView> & InDefinition;
 }
 
 /** Returns texts for people that name the state which the cluster has and the copy lacks. Empty if there is none. */
 type Search<View> = (view: View) => readonly string[] | Promise<readonly string[]>;
 
-/** `copied` and `omitted` are the remark that follows "yes" or "no" in the manual, and may be empty. Omitted state needs a search, or the reason why it has none. */
+/**
+ * `copied` and `omitted` are the remark that follows "yes" or "no" in the manual, and may be empty. Omitted state needs
+ * a search, or the reason why it has none.
+ */
 type Handling<View> =
   | { readonly copied: string; readonly find?: Search<View> }
   | { readonly omitted: string; readonly find: Search<View> }

@@ -6,7 +6,10 @@ import { placesOf } from "../backup/capture.js";
 import { topics as topicsSection } from "../cluster-file/sections/topics.js";
 import type { StateKind } from "./state-kind.js";
 
-export const NO_DEFINITION = { omitted: "", notNamedBecause: "nobody expects records, jobs, totals or producer state in a file of definitions" };
+export const NO_DEFINITION = {
+  omitted: "",
+  notNamedBecause: "nobody expects records, jobs, totals or producer state in a file of definitions",
+};
 
 export const topics: StateKind = {
   name: "settings of topics",
@@ -22,7 +25,10 @@ export const topics: StateKind = {
       ),
   },
   mirror: { copied: "also added partitions, changed settings and Kafka configurations, but no deletions" },
-  definition: { copied: "without those that AMQP queues and outboxes create", file: { position: 10, sections: [topicsSection] } },
+  definition: {
+    copied: "without those that AMQP queues and outboxes create",
+    file: { position: 10, sections: [topicsSection] },
+  },
 };
 
 export const records: StateKind = {
@@ -40,7 +46,9 @@ export const consumerGroups: StateKind = {
   backup: {
     copied: "",
     notChosen({ choices, saved }) {
-      const offsets = saved.flatMap(({ partitions }) => partitions.flatMap(({ groups, kafkaGroups = [] }) => [...groups, ...kafkaGroups]));
+      const offsets = saved.flatMap(({ partitions }) =>
+        partitions.flatMap(({ groups, kafkaGroups = [] }) => [...groups, ...kafkaGroups]),
+      );
       return namedThings(choices.groups ? [] : offsets.map(({ group }) => group), "consumer group");
     },
   },
@@ -54,7 +62,8 @@ export const consumerGroups: StateKind = {
   },
 };
 
-const hasSchemas = async (quire: Quire): Promise<boolean> => (await quire.topics({ prefix: SCHEMAS_TOPIC })).some(({ name }) => name === SCHEMAS_TOPIC);
+const hasSchemas = async (quire: Quire): Promise<boolean> =>
+  (await quire.topics({ prefix: SCHEMAS_TOPIC })).some(({ name }) => name === SCHEMAS_TOPIC);
 const SCHEMAS = `the schemas in the topic ${SCHEMAS_TOPIC}`;
 const WITH_THEIR_TOPIC = `if the topic \`${SCHEMAS_TOPIC}\` is chosen`;
 
@@ -63,9 +72,13 @@ export const schemas: StateKind = {
   storedIn: {},
   backup: {
     copied: WITH_THEIR_TOPIC,
-    find: async ({ quire, manifest }) => (!manifest.topics.some(({ name }) => name === SCHEMAS_TOPIC) && (await hasSchemas(quire)) ? [SCHEMAS] : []),
+    find: async ({ quire, manifest }) =>
+      !manifest.topics.some(({ name }) => name === SCHEMAS_TOPIC) && (await hasSchemas(quire)) ? [SCHEMAS] : [],
   },
-  mirror: { copied: WITH_THEIR_TOPIC, find: async ({ source, hasTopic }) => (!hasTopic(SCHEMAS_TOPIC) && (await hasSchemas(source)) ? [SCHEMAS] : []) },
+  mirror: {
+    copied: WITH_THEIR_TOPIC,
+    find: async ({ source, hasTopic }) => (!hasTopic(SCHEMAS_TOPIC) && (await hasSchemas(source)) ? [SCHEMAS] : []),
+  },
   definition: { omitted: "", find: async ({ quire }) => ((await hasSchemas(quire)) ? ["schemas"] : []) },
 };
 
@@ -100,7 +113,9 @@ export const transactions: StateKind = {
   backup: {
     omitted: "",
     find({ manifest }) {
-      const names = manifest.topics.flatMap(({ name, partitions }) => (partitions.some(({ open }) => open.length > 0) ? name : []));
+      const names = manifest.topics.flatMap(({ name, partitions }) =>
+        partitions.some(({ open }) => open.length > 0) ? name : [],
+      );
       return namedThings(names, "topic", "open transactions in");
     },
   },
@@ -112,7 +127,9 @@ const OF_THIS_CLUSTER = { omitted: "", notNamedBecause: "every cluster has its o
 
 export const cluster: StateKind = {
   name: "brokers",
-  title: "brokers with their settings and certificates, the feature level, the placement and moves of replicas, and the claim on the object store",
+  title:
+    "brokers with their settings and certificates, the feature level, the placement and moves of replicas, " +
+    "and the claim on the object store",
   storedIn: {
     fields: [
       ...["version", "clusterId", "featureLevel", "nextReplicaId", "nextReplicaSetId"],

@@ -9,8 +9,8 @@ import { certificateRefused, explainTlsError } from "./tls-failure.js";
 const HANDSHAKE_MS = 10_000;
 
 /**
- * Establishes TLS for one channel of a client. Unlike the credentials of grpc-js, these read their files for each connection, and keep the cause of a failed
- * handshake.
+ * Establishes TLS for one channel of a client. Unlike the credentials of grpc-js, these read their files for each
+ * connection, and keep the cause of a failed handshake.
  */
 export class ClientTlsCredentials extends ChannelCredentials implements ChannelTls {
   readonly #address: string;
@@ -74,7 +74,13 @@ export class ClientTlsCredentials extends ChannelCredentials implements ChannelT
     const host = this.#tls.serverName ?? this.#address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
     // RFC 6066 allows no IP address as a server name.
     const name = isIP(host) === 0 ? { host, servername: host } : { host };
-    const socket = connect({ ...name, socket: plain, secureContext: context, ALPNProtocols: ["h2"], rejectUnauthorized: true });
+    const socket = connect({
+      ...name,
+      socket: plain,
+      secureContext: context,
+      ALPNProtocols: ["h2"],
+      rejectUnauthorized: true,
+    });
     this.#sockets.set(socket, cert);
     this.#lastCert = cert;
     return new Promise((resolve, reject) => {

@@ -2,7 +2,10 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContext } from "node:tls";
 
-/** Each of the authority, the certificate and the key is given as PEM text or as a file. The settings are plain data, so that another thread can get them. */
+/**
+ * Each of the authority, the certificate and the key is given as PEM text or as a file. The settings are plain data, so
+ * that another thread can get them.
+ */
 export interface ClientTls {
   readonly ca?: string;
   readonly cert?: string;
@@ -24,7 +27,8 @@ interface LoadedTls {
 const lastLoaded = new WeakMap<ClientTls, LoadedTls>();
 
 /**
- * Reads the files again. If they are unusable, returns the last usable state, because a renewal replaces the key and the certificate one after the other.
+ * Reads the files again. If they are unusable, returns the last usable state, because a renewal replaces the key and
+ * the certificate one after the other.
  *
  * @throws Error if the settings have never been usable. The message contains no part of a key.
  * @internal
@@ -50,13 +54,18 @@ function readPem(tls: ClientTls, name: "ca" | "cert" | "key", label: string): st
   try {
     if (file !== undefined) text = readFileSync(file, "utf8");
   } catch (thrown) {
-    throw new Error(`${name}File ${file} cannot be read (${(thrown as NodeJS.ErrnoException).code}); check the path and its permissions`);
+    throw new Error(
+      `${name}File ${file} cannot be read (${(thrown as NodeJS.ErrnoException).code}); ` +
+        "check the path and its permissions",
+    );
   }
   // Node ignores an authority that is not PEM, and would then report every broker as unknown.
   if (text === undefined || text.includes(`${label}-----`)) return text;
   const what = label.toLowerCase();
   throw new Error(
-    file === undefined ? `${name} contains no ${what} in PEM format; for a path, use ${name}File` : `${name}File ${file} contains no ${what} in PEM format`,
+    file === undefined
+      ? `${name} contains no ${what} in PEM format; for a path, use ${name}File`
+      : `${name}File ${file} contains no ${what} in PEM format`,
   );
 }
 
@@ -65,6 +74,9 @@ function createContext(ca: string | undefined, cert: string | undefined, key: st
     return createSecureContext({ ca, cert, key, minVersion: "TLSv1.2" });
   } catch (thrown) {
     const { code, reason } = thrown as { code?: string; reason?: string };
-    throw new Error(`the client's certificate and key cannot be used (${reason ?? code}); they must belong together, and the key must not be encrypted`);
+    throw new Error(
+      `the client's certificate and key cannot be used (${reason ?? code}); ` +
+        "they must belong together, and the key must not be encrypted",
+    );
   }
 }

@@ -17,7 +17,8 @@ class GrpcChannel extends grpc.Client implements Channel {
   constructor(address: string, options: grpc.ChannelOptions, credentials: grpc.ChannelCredentials) {
     const delayMs: number | undefined = options[DESTROY_SOCKETS_MS];
     const sockets = new AbortController();
-    const channel = delayMs === undefined ? { target: address, options } : abortableSockets(address, options, sockets.signal);
+    const channel =
+      delayMs === undefined ? { target: address, options } : abortableSockets(address, options, sockets.signal);
     super(channel.target, credentials, channel.options);
     this.#destroySockets = () => delayMs !== undefined && systemClock.after(delayMs, () => sockets.abort());
     this.tls = credentials instanceof ClientTlsCredentials ? credentials : undefined;
@@ -26,7 +27,8 @@ class GrpcChannel extends grpc.Client implements Channel {
 
   override close(): void {
     super.close();
-    // grpc-js resolves an IP address in an immediate that `close` does not cancel. Its result opens the channel again, which would then reconnect for ever.
+    // grpc-js resolves an IP address in an immediate that `close` does not cancel. Its result opens the channel again,
+    // which would then reconnect for ever.
     systemClock.soon(() => super.close());
     this.#destroySockets();
   }
@@ -38,7 +40,8 @@ class GrpcChannel extends grpc.Client implements Channel {
       if (channel.getConnectivityState(false) === SHUTDOWN) throw new QuireError("CANCELLED", "the channel was closed");
       const state = channel.getConnectivityState(true);
       if (state === READY) return;
-      if (state === TRANSIENT_FAILURE) throw this.tls?.failure ?? unreachable(this.#address, "the connection was refused or lost");
+      if (state === TRANSIENT_FAILURE)
+        throw this.tls?.failure ?? unreachable(this.#address, "the connection was refused or lost");
       await new Promise<void>((resolve, reject) => {
         channel.watchConnectivityState(state, deadline, (error) => {
           if (error === undefined || error === null) resolve();

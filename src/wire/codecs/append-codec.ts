@@ -1,4 +1,7 @@
-/** The decoders of the requests with records that are not encoded as a batch. They can have a million records, and a generated decoder makes two objects of each. */
+/**
+ * The decoders of the requests with records that are not encoded as a batch. They can have a million records, and a
+ * generated decoder makes two objects of each.
+ */
 import type { AppendRecordMessage, AppendRequest, TransactRequest } from "../generated/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
@@ -22,7 +25,13 @@ const Append = {
 } as const;
 const Transact = { topics: bytesField(1), progress: bytesField(2) } as const;
 const Topic = { topic: bytesField(1), partition: varintField(2), records: bytesField(3) } as const;
-const Field = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampMs: varintField(4), job: bytesField(5) } as const;
+const Field = {
+  key: bytesField(1),
+  value: bytesField(2),
+  headers: bytesField(3),
+  timestampMs: varintField(4),
+  job: bytesField(5),
+} as const;
 /** The tag, the length and a name of one character. */
 const TOPIC_BYTES_MIN = 5;
 const EMPTY_RECORD: AppendRecordMessage = { headers: [], job: null };

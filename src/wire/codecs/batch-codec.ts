@@ -1,5 +1,12 @@
 /** The codecs of `RecordBatch`, `PartitionLeader`, `Position` and `google.rpc.Status`. */
-import type { AnyMessage, Init, PartitionLeaderMessage, PositionMessage, RecordBatch, StatusMessage } from "../messages/messages.js";
+import type {
+  AnyMessage,
+  Init,
+  PartitionLeaderMessage,
+  PositionMessage,
+  RecordBatch,
+  StatusMessage,
+} from "../messages/messages.js";
 import type { ProtoReader } from "../protobuf/proto-reader.js";
 import type { Sink } from "../protobuf/proto-writer.js";
 import { bytesField, fixed32Field, varintField } from "../protobuf/tags.js";
@@ -116,7 +123,12 @@ function readBatchField(reader: ProtoReader, tag: number, batch: Mutable<RecordB
   }
 }
 
-const Leader = { nodeId: varintField(1), address: bytesField(2), term: varintField(3), topicId: bytesField(4) } as const;
+const Leader = {
+  nodeId: varintField(1),
+  address: bytesField(2),
+  term: varintField(3),
+  topicId: bytesField(4),
+} as const;
 
 export function writeLeader(sink: Sink, tag: number, leader: Init<PartitionLeaderMessage> | null | undefined): void {
   if (leader == null) return;
@@ -146,7 +158,8 @@ export function writePosition(sink: Sink, tag: number, position: Init<PositionMe
   if (position == null) return;
   sink.begin(tag);
   if ("offset" in position && position.offset !== undefined) sink.alwaysInteger(Position.offset, position.offset);
-  if ("timestampMs" in position && position.timestampMs !== undefined) sink.alwaysInteger(Position.timestampMs, position.timestampMs);
+  if ("timestampMs" in position && position.timestampMs !== undefined)
+    sink.alwaysInteger(Position.timestampMs, position.timestampMs);
   if ("named" in position && position.named !== undefined) sink.alwaysInteger(Position.named, position.named);
   sink.end();
 }

@@ -1,7 +1,10 @@
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { RecordField, RecordsCursor } from "./records-codec.js";
 
-/** Sets the timestamp deltas in a `Records` message to 0. Each varint keeps its length, which protobuf allows, so no size changes. */
+/**
+ * Sets the timestamp deltas in a `Records` message to 0. Each varint keeps its length, which protobuf allows, so no
+ * size changes.
+ */
 export class DeltaClearing {
   /** The given buffer as long as no record has a delta, and then a copy. */
   output: Buffer;

@@ -1,4 +1,11 @@
-import type { FetchRequest, FetchResponse, FilterMessage, Init, PartitionLeaderMessage, RecordBatch } from "../messages/messages.js";
+import type {
+  FetchRequest,
+  FetchResponse,
+  FilterMessage,
+  Init,
+  PartitionLeaderMessage,
+  RecordBatch,
+} from "../messages/messages.js";
 import type { Codec } from "../method.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, type Sink } from "../protobuf/proto-writer.js";
@@ -33,7 +40,16 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
-    const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0, uncommitted: false, kafkaCompressions: 0 };
+    const request = {
+      topic: "",
+      partition: 0,
+      offset: 0,
+      maxBytes: 0,
+      minBytes: 0,
+      maxWaitMs: 0,
+      uncommitted: false,
+      kafkaCompressions: 0,
+    };
     let filter: FilterMessage | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.topic) request.topic = reader.string();
@@ -68,7 +84,13 @@ export const fetchResponseCodec: Codec<FetchResponse> = {
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: RecordBatch[] = [];
-    const response = { batches, highWatermark: 0, logStartOffset: 0, nextOffset: 0, leader: null as PartitionLeaderMessage | null };
+    const response = {
+      batches,
+      highWatermark: 0,
+      logStartOffset: 0,
+      nextOffset: 0,
+      leader: null as PartitionLeaderMessage | null,
+    };
     let isFiltered: boolean | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Response.batches) batches.push(readBatch(reader.item(BytesMin.batch)));

@@ -1,4 +1,7 @@
-/** The message `Filter` within hand-written codecs. A `Filter` of `base/filters` is a valid message, and `normalFilter` converts a message to it. */
+/**
+ * The message `Filter` within hand-written codecs. A `Filter` of `base/filters` is a valid message, and `normalFilter`
+ * converts a message to it.
+ */
 import type { FilterMessage, Init } from "../messages/messages.js";
 import type { ProtoReader } from "../protobuf/proto-reader.js";
 import type { Sink } from "../protobuf/proto-writer.js";

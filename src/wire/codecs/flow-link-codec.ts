@@ -5,10 +5,25 @@ import type { ProtoReader } from "../protobuf/proto-reader.js";
 import type { Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 
-const Link = { flowId: bytesField(1), node: varintField(2), group: bytesField(3), parent: bytesField(4), children: bytesField(5) } as const;
-const Relative = { topic: bytesField(1), partition: varintField(2), node: varintField(3), onFailure: varintField(4) } as const;
+const Link = {
+  flowId: bytesField(1),
+  node: varintField(2),
+  group: bytesField(3),
+  parent: bytesField(4),
+  children: bytesField(5),
+} as const;
+const Relative = {
+  topic: bytesField(1),
+  partition: varintField(2),
+  node: varintField(3),
+  onFailure: varintField(4),
+} as const;
 
-export function writeFlowLink(sink: Sink, tag: number, { flowId, node, group, parent, children = [] }: Init<FlowLink>): void {
+export function writeFlowLink(
+  sink: Sink,
+  tag: number,
+  { flowId, node, group, parent, children = [] }: Init<FlowLink>,
+): void {
   sink.begin(tag);
   sink.string(Link.flowId, flowId);
   sink.integer(Link.node, node);
@@ -35,7 +50,8 @@ export function readFlowLink(reader: ProtoReader): FlowLink {
     else if (tag === Link.node) link.node = reader.int32();
     else if (tag === Link.group) link.group = reader.string();
     else if (tag === Link.parent) link.parent = readRelative(reader.message());
-    else if (tag === Link.children && link.children.length <= flowLimits.children) link.children.push(readRelative(reader.message()));
+    else if (tag === Link.children && link.children.length <= flowLimits.children)
+      link.children.push(readRelative(reader.message()));
     else reader.skip(tag);
   }
   return link;

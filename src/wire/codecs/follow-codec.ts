@@ -1,4 +1,7 @@
-/** The encoder of `FollowResponse` (fetch.proto). The body of a batch is converted to its field `records` once, and then serves every stream that follows the partition. */
+/**
+ * The encoder of `FollowResponse` (fetch.proto). The body of a batch is converted to its field `records` once, and then
+ * serves every stream that follows the partition.
+ */
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
@@ -9,7 +12,12 @@ import { bytesField, varintField } from "../protobuf/tags.js";
 import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.js";
 import { writeThrottle } from "./throttle.js";
 
-const Response = { records: bytesField(1), offsets: bytesField(2), topicId: bytesField(3), throttle: bytesField(4) } as const;
+const Response = {
+  records: bytesField(1),
+  offsets: bytesField(2),
+  topicId: bytesField(3),
+  throttle: bytesField(4),
+} as const;
 const MapEntry = { key: varintField(1), value: varintField(2) } as const;
 const Field = {
   key: bytesField(1),
@@ -25,7 +33,10 @@ const NULL_BYTES = 2;
 
 export interface EncodedRecords {
   readonly bytes: Buffer;
-  /** The position after each record. A record begins where the one before it ends. One that is too large for any topic is left out, and has no bytes. */
+  /**
+   * The position after each record. A record begins where the one before it ends. One that is too large for any topic
+   * is left out, and has no bytes.
+   */
   readonly ends: Int32Array;
 }
 
@@ -37,8 +48,8 @@ export interface BatchPlace {
 }
 
 /**
- * Re-encodes each field instead of copying whole records. Brokers do not check compressed batches, and a client's decoder refuses a whole message for one header
- * whose key is not UTF-8.
+ * Re-encodes each field instead of copying whole records. Brokers do not check compressed batches, and a client's
+ * decoder refuses a whole message for one header whose key is not UTF-8.
  */
 export class FollowedRecordsEncoder {
   readonly #body: Buffer;
@@ -52,7 +63,8 @@ export class FollowedRecordsEncoder {
   /** @param body uncompressed. @throws QuireError CORRUPT_BATCH */
   constructor(body: Buffer, place: BatchPlace) {
     const { recordCount } = place;
-    if (2 * recordCount > body.length) throw new QuireError("CORRUPT_BATCH", `the batch states ${recordCount} records in ${body.length} bytes`);
+    if (2 * recordCount > body.length)
+      throw new QuireError("CORRUPT_BATCH", `the batch states ${recordCount} records in ${body.length} bytes`);
     this.#body = body;
     this.#place = place;
     this.#cursor = new RecordsCursor(body);
@@ -60,20 +72,26 @@ export class FollowedRecordsEncoder {
     this.#buffer = Buffer.allocUnsafe(body.length + recordCount * ADDED_BYTES);
   }
 
-  /** Converts about this many further bytes. Returns the result at the end of the body. @throws QuireError CORRUPT_BATCH */
+  /**
+   * Converts about this many further bytes. Returns the result at the end of the body.
+   *
+   * @throws QuireError CORRUPT_BATCH
+   */
   advance(bytes: number): EncodedRecords | undefined {
     const cursor = this.#cursor;
     const { recordCount } = this.#place;
     const sliceEnd = cursor.end + bytes;
     while (cursor.next()) {
-      if (this.#count === recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
+      if (this.#count === recordCount)
+        throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
       const valueBytes = cursor.valueStart < 0 ? 0 : cursor.valueEnd - cursor.valueStart;
       // Larger headers could take gigabytes as objects.
       if (cursor.bytes - valueBytes <= limits.responseBytes && cursor.bytes <= limits.largeBatchBytes) this.#append();
       this.#ends[this.#count++] = this.#length;
       if (cursor.end >= sliceEnd) return undefined;
     }
-    if (this.#count < recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${recordCount}`);
+    if (this.#count < recordCount)
+      throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${recordCount}`);
     return { bytes: this.#buffer.subarray(0, this.#length), ends: this.#ends };
   }
 
@@ -127,12 +145,17 @@ export class FollowedRecordsEncoder {
 }
 
 const sizeOf = ({ key, value, isNull }: Header): number =>
-  (key === "" ? 0 : fieldSize(Buffer.byteLength(key))) + (value.length === 0 ? 0 : fieldSize(value.length)) + (isNull === true ? NULL_BYTES : 0);
+  (key === "" ? 0 : fieldSize(Buffer.byteLength(key))) +
+  (value.length === 0 ? 0 : fieldSize(value.length)) +
+  (isNull === true ? NULL_BYTES : 0);
 
 /** Takes the records from `encodedRecords`, and does not copy large slices. */
 export const encodeFollowResponse = (response: Init<FollowResponse>): Buffer => encode(writeResponse, response);
 
-function writeResponse(sink: Sink, { records = [], encodedRecords = [], offsets = {}, topicId, throttle }: Init<FollowResponse>): void {
+function writeResponse(
+  sink: Sink,
+  { records = [], encodedRecords = [], offsets = {}, topicId, throttle }: Init<FollowResponse>,
+): void {
   assert(records.length === 0, "the records of a response are encoded before");
   for (const part of encodedRecords) sink.content(part);
   for (const [partition, offset = 0] of Object.entries(offsets)) {

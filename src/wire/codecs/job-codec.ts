@@ -44,7 +44,10 @@ export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, opti
   sink.end();
 }
 
-function writeFeatures(sink: Sink, { idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: Init<JobOptions>): void {
+function writeFeatures(
+  sink: Sink,
+  { idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: Init<JobOptions>,
+): void {
   if (idMode !== undefined) sink.alwaysInteger(Options.idMode, idMode);
   if (failuresMax !== undefined) sink.alwaysInteger(Options.failuresMax, failuresMax);
   if (retryDelayMsMin !== undefined) sink.alwaysInteger(Options.retryDelayMsMin, retryDelayMsMin);

@@ -132,7 +132,8 @@ function writeResponse(sink: Sink, response: Init<ProduceResponse>): void {
     sink.integer(Result.replicasOnDisk, result.replicasOnDisk);
     writeLeader(sink, Result.leader, result.leader);
     writeStatus(sink, Result.error, result.error);
-    if (result.duplicates !== undefined) for (const duplicate of result.duplicates) writeDuplicate(sink, Result.duplicates, duplicate);
+    if (result.duplicates !== undefined)
+      for (const duplicate of result.duplicates) writeDuplicate(sink, Result.duplicates, duplicate);
     sink.integer(Result.participant, result.participant);
     sink.integer(Result.appendTimeMs, result.appendTimeMs);
     sink.end();

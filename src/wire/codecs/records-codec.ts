@@ -1,6 +1,7 @@
 /**
- * The codec for `Records`, the body of a batch (records.proto). Brokers use it only where they need single records, as for queue groups, compaction and Kafka
- * consumers. The check of a produced batch only walks its structure (`base/records/records-walk.ts`).
+ * The codec for `Records`, the body of a batch (records.proto). Brokers use it only where they need single records, as
+ * for queue groups, compaction and Kafka consumers. The check of a produced batch only walks its structure
+ * (`base/records/records-walk.ts`).
  *
  * Records are written into one growing buffer and read with a cursor, without an object for each record.
  */
@@ -12,10 +13,23 @@ import { varintSize, writeVarint } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 
 export const RECORD = bytesField(1);
-export const RecordField = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampDeltaMs: varintField(4) } as const;
-export const HeaderField = { key: bytesField(1), value: bytesField(2), isNull: varintField(3), rawKey: bytesField(4) } as const;
+export const RecordField = {
+  key: bytesField(1),
+  value: bytesField(2),
+  headers: bytesField(3),
+  timestampDeltaMs: varintField(4),
+} as const;
+export const HeaderField = {
+  key: bytesField(1),
+  value: bytesField(2),
+  isNull: varintField(3),
+  rawKey: bytesField(4),
+} as const;
 
-/** A key or a value. A string is written as UTF-8. Undefined means that the record has no key or no value, which differs from an empty one. */
+/**
+ * A key or a value. A string is written as UTF-8. Undefined means that the record has no key or no value, which differs
+ * from an empty one.
+ */
 export type Content = Uint8Array | string | undefined;
 export interface HeaderContent {
   readonly key: string;
@@ -25,12 +39,15 @@ export interface HeaderContent {
 }
 const NULL_BYTES = 2;
 const NO_HEADERS: readonly HeaderContent[] = [];
-const sizeOf = (content: Uint8Array | string): number => (typeof content === "string" ? Buffer.byteLength(content) : content.length);
+const sizeOf = (content: Uint8Array | string): number =>
+  typeof content === "string" ? Buffer.byteLength(content) : content.length;
 /** Returns the size of a field of `length` bytes, with its tag and length. */
 export const fieldSize = (length: number): number => 1 + varintSize(length) + length;
 
 const INITIAL_BYTES = 16 * KIB;
-/** An encoder gives up a larger buffer after use. Only a large record needs one, and a pool of encoders would keep many. */
+/**
+ * An encoder gives up a larger buffer after use. Only a large record needs one, and a pool of encoders would keep many.
+ */
 const KEPT_BYTES_MAX = 2 * limits.batchBytes;
 
 /** Encodes records into the body of a batch. Can be reused for further batches. */
@@ -49,14 +66,17 @@ export class RecordsEncoder {
   }
 
   /**
-   * Whether the body fills less than two fifths of the buffer. A copy of such a body takes less memory than the buffer while the batch is sent. A full batch
-   * is not copied if the buffer has doubled for a larger one.
+   * Whether the body fills less than two fifths of the buffer. A copy of such a body takes less memory than the buffer
+   * while the batch is sent. A full batch is not copied if the buffer has doubled for a larger one.
    */
   get isRoomy(): boolean {
     return this.#length * 5 < this.#buffer.length * 2;
   }
 
-  /** The encoded records since the last call to `clear` or `take`. The slice is valid until the next call to one of these methods. */
+  /**
+   * The encoded records since the last call to `clear` or `take`. The slice is valid until the next call to one of
+   * these methods.
+   */
   get body(): Buffer {
     return this.#buffer.subarray(0, this.#length);
   }
@@ -68,14 +88,22 @@ export class RecordsEncoder {
   }
 
   /** Appends one record and returns its encoded size in bytes. */
-  append(key: Content, value: Content, timestampDeltaMs: number, headers: readonly HeaderContent[] = NO_HEADERS): number {
+  append(
+    key: Content,
+    value: Content,
+    timestampDeltaMs: number,
+    headers: readonly HeaderContent[] = NO_HEADERS,
+  ): number {
     const keySize = key === undefined ? 0 : sizeOf(key);
     const valueSize = value === undefined ? 0 : sizeOf(value);
     // The zigzag encoding of sint64, without its lowest bit, the sign. A `number` above 2^53 would lose that bit.
     const delta = timestampDeltaMs < 0 ? -2 * (timestampDeltaMs + 1) : 2 * timestampDeltaMs;
     let size = (key === undefined ? 0 : fieldSize(keySize)) + (value === undefined ? 0 : fieldSize(valueSize));
     if (timestampDeltaMs !== 0) size += 1 + varintSize(delta);
-    for (const header of headers) size += fieldSize(fieldSize(sizeOf(header.key)) + fieldSize(sizeOf(header.value)) + (header.isNull ? NULL_BYTES : 0));
+    for (const header of headers)
+      size += fieldSize(
+        fieldSize(sizeOf(header.key)) + fieldSize(sizeOf(header.value)) + (header.isNull ? NULL_BYTES : 0),
+      );
 
     const start = this.#length;
     const grown = fieldSize(size);
@@ -108,7 +136,11 @@ export class RecordsEncoder {
     const keySize = sizeOf(header.key);
     const valueSize = sizeOf(header.value);
     this.#buffer[this.#length] = RecordField.headers;
-    this.#length = writeVarint(this.#buffer, this.#length + 1, fieldSize(keySize) + fieldSize(valueSize) + (header.isNull ? NULL_BYTES : 0));
+    this.#length = writeVarint(
+      this.#buffer,
+      this.#length + 1,
+      fieldSize(keySize) + fieldSize(valueSize) + (header.isNull ? NULL_BYTES : 0),
+    );
     this.#write(HeaderField.key, header.key, keySize);
     this.#write(HeaderField.value, header.value, valueSize);
     if (!header.isNull) return;
@@ -137,8 +169,9 @@ const NONE = -1;
 const NO_HEADERS_READ: readonly Header[] = [];
 
 /**
- * Reads the records of a body one after the other. After `next` has returned true, the getters describe the current record. Keys and values are slices of the
- * body, so each of them keeps the whole body in memory. Copy those that are needed for longer than the batch.
+ * Reads the records of a body one after the other. After `next` has returned true, the getters describe the current
+ * record. Keys and values are slices of the body, so each of them keeps the whole body in memory. Copy those that are
+ * needed for longer than the batch.
  */
 export class RecordsCursor {
   readonly #reader: ProtoReader;
@@ -185,7 +218,11 @@ export class RecordsCursor {
       return this.next();
     } catch (cause) {
       if (!isCut || !(cause instanceof QuireError)) throw cause;
-      throw new QuireError("CORRUPT_BATCH", `a record exceeds the limit of ${bytesMax} uncompressed bytes, or is damaged: ${cause.message}`, { cause });
+      throw new QuireError(
+        "CORRUPT_BATCH",
+        `a record exceeds the limit of ${bytesMax} uncompressed bytes, or is damaged: ${cause.message}`,
+        { cause },
+      );
     }
   }
 
@@ -252,7 +289,11 @@ export class RecordsCursor {
     }
   }
 
-  /** Checks the headers without allocating memory, because a small compressed batch can contain millions of them. @throws QuireError CORRUPT_BATCH */
+  /**
+   * Checks the headers without allocating memory, because a small compressed batch can contain millions of them.
+   *
+   * @throws QuireError CORRUPT_BATCH
+   */
   checkHeaders(): void {
     if (!this.#hasHeaders) return;
     const reader = this.#reader;

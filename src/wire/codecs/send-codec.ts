@@ -8,7 +8,12 @@ import { readRecord } from "./append-codec.js";
 import { writeStatus } from "./batch-codec.js";
 import { writeThrottle } from "./throttle.js";
 
-const Request = { topic: bytesField(1), partition: varintField(2), records: bytesField(3), stopOnError: varintField(4) } as const;
+const Request = {
+  topic: bytesField(1),
+  partition: varintField(2),
+  records: bytesField(3),
+  stopOnError: varintField(4),
+} as const;
 const Response = { records: bytesField(1), error: bytesField(2), throttle: bytesField(3) } as const;
 const Result = {
   partition: varintField(1),
@@ -20,7 +25,11 @@ const Result = {
 
 export function decodeSendRequest(bytes: Buffer): SendRequest {
   const reader = new ProtoReader(bytes);
-  const request: { topic: string; partition?: number; records: AppendRecordMessage[]; stopOnError: boolean } = { topic: "", records: [], stopOnError: false };
+  const request: { topic: string; partition?: number; records: AppendRecordMessage[]; stopOnError: boolean } = {
+    topic: "",
+    records: [],
+    stopOnError: false,
+  };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Request.records) request.records.push(readRecord(reader.message()));
     else if (tag === Request.topic) request.topic = reader.string();

@@ -18,11 +18,26 @@ import type { Codec } from "../method.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
-import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
+import {
+  readBatch,
+  readLeader,
+  readPosition,
+  readStatus,
+  writeBatch,
+  writeLeader,
+  writePosition,
+  writeStatus,
+} from "./batch-codec.js";
 import { readFilter, writeFilter } from "./filter-codec.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
-const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4), grant: bytesField(5) } as const;
+const Request = {
+  add: bytesField(1),
+  seek: bytesField(2),
+  remove: bytesField(3),
+  credit: bytesField(4),
+  grant: bytesField(5),
+} as const;
 const Add = {
   subscriptionId: varintField(1),
   topic: bytesField(2),
@@ -48,7 +63,13 @@ const Response = {
   throttle: bytesField(6),
 } as const;
 const Batches = { subscriptionId: varintField(1), batches: bytesField(2), highWatermark: varintField(3) } as const;
-const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3), topicId: bytesField(4), isFiltered: varintField(5) } as const;
+const Started = {
+  subscriptionId: varintField(1),
+  offset: varintField(2),
+  leader: bytesField(3),
+  topicId: bytesField(4),
+  isFiltered: varintField(5),
+} as const;
 const CaughtUp = { subscriptionId: varintField(1), offset: varintField(2) } as const;
 const End = { subscriptionId: varintField(1), error: bytesField(2), leader: bytesField(3) } as const;
 
@@ -63,8 +84,13 @@ export const subscribeRequestCodec: Codec<SubscribeRequest> = {
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.add) request = { step: "add", add: readAdd(reader.message()) };
       else if (tag === Request.seek) request = { step: "seek", seek: readSeek(reader.message()) };
-      else if (tag === Request.remove) request = { step: "remove", remove: { subscriptionId: readOneInteger(reader.message(), Remove.subscriptionId) } };
-      else if (tag === Request.credit) request = { step: "credit", credit: { totalBytes: readOneInteger(reader.message(), Credit.totalBytes) } };
+      else if (tag === Request.remove)
+        request = {
+          step: "remove",
+          remove: { subscriptionId: readOneInteger(reader.message(), Remove.subscriptionId) },
+        };
+      else if (tag === Request.credit)
+        request = { step: "credit", credit: { totalBytes: readOneInteger(reader.message(), Credit.totalBytes) } };
       else if (tag === Request.grant) request = { step: "grant", grant: readGrant(reader.message()) };
       else reader.skip(tag);
     }
@@ -107,7 +133,15 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
 }
 
 function readAdd(reader: ProtoReader): SubscribeAdd {
-  const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false, kafkaCompressions: 0, maxBytes: 0 };
+  const add = {
+    subscriptionId: 0,
+    topic: "",
+    partition: 0,
+    position: null as PositionMessage | null,
+    uncommitted: false,
+    kafkaCompressions: 0,
+    maxBytes: 0,
+  };
   let filter: FilterMessage | undefined;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Add.subscriptionId) add.subscriptionId = reader.integer();
@@ -182,7 +216,8 @@ function writeResponse(sink: Sink, response: Init<SubscribeResponse>): void {
     sink.integer(Started.offset, response.started.offset);
     writeLeader(sink, Started.leader, response.started.leader);
     sink.string(Started.topicId, response.started.topicId);
-    if (response.started.isFiltered !== undefined) sink.alwaysInteger(Started.isFiltered, Number(response.started.isFiltered));
+    if (response.started.isFiltered !== undefined)
+      sink.alwaysInteger(Started.isFiltered, Number(response.started.isFiltered));
     sink.end();
   } else if ("caughtUp" in response && response.caughtUp !== undefined) {
     sink.begin(Response.caughtUp);

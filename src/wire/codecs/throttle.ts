@@ -1,4 +1,7 @@
-/** The notices with which a broker tells a client that a quota delays it: the message `Throttle` on streams, and response headers for whole calls. */
+/**
+ * The notices with which a broker tells a client that a quota delays it: the message `Throttle` on streams, and
+ * response headers for whole calls.
+ */
 import { Metadata } from "@grpc/grpc-js";
 import type { Throttle } from "../../base/access/access.js";
 import type { Init } from "../messages/messages.js";
@@ -7,8 +10,15 @@ import type { Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 
 const Field = { quota: bytesField(1), limit: varintField(2), delayMs: varintField(3) } as const;
-const Header = { quota: "quire-throttle-quota", limit: "quire-throttle-limit", delayMs: "quire-throttle-delay-ms" } as const;
-/** With this request header, a producer accepts responses without results. Clients of earlier releases were promised at least one result. */
+const Header = {
+  quota: "quire-throttle-quota",
+  limit: "quire-throttle-limit",
+  delayMs: "quire-throttle-delay-ms",
+} as const;
+/**
+ * With this request header, a producer accepts responses without results. Clients of earlier releases were promised at
+ * least one result.
+ */
 const NOTICES_KEY = "quire-throttle-notices";
 
 export function writeThrottle(sink: Sink, tag: number, throttle: Init<Throttle> | null | undefined): void {
@@ -42,7 +52,11 @@ export function throttleHeaders({ quota, limit, delayMs }: Throttle): Metadata {
 export function throttleInHeaders(headers: Metadata): Throttle | undefined {
   const [quota] = headers.get(Header.quota);
   if (quota === undefined) return undefined;
-  return { quota: quota.toString(), limit: Number(headers.get(Header.limit)[0]), delayMs: Number(headers.get(Header.delayMs)[0]) };
+  return {
+    quota: quota.toString(),
+    limit: Number(headers.get(Header.limit)[0]),
+    delayMs: Number(headers.get(Header.delayMs)[0]),
+  };
 }
 
 export function noticeHeaders(): Metadata {

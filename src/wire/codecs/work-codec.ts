@@ -1,4 +1,7 @@
-/** The codecs of the Work stream. Its messages have several int64 for each job, and a generated codec makes an object for each of them. */
+/**
+ * The codecs of the Work stream. Its messages have several int64 for each job, and a generated codec makes an object
+ * for each of them.
+ */
 
 import { queueLimits } from "../../base/limits.js";
 import type {
@@ -19,10 +22,23 @@ import { readLeader, readStatus, writeLeader, writeStatus } from "./batch-codec.
 import { readThrottle, writeThrottle } from "./throttle.js";
 
 /** A message while it is read. */
-type Draft<Message> = { -readonly [Key in keyof Message]: Message[Key] extends readonly (infer Item)[] ? Item[] : Message[Key] };
+type Draft<Message> = {
+  -readonly [Key in keyof Message]: Message[Key] extends readonly (infer Item)[] ? Item[] : Message[Key];
+};
 
-const Request = { open: bytesField(1), creditTotal: varintField(2), settlements: bytesField(3), ping: varintField(4), leave: varintField(5) } as const;
-const Open = { queueId: varintField(1), workerId: bytesField(2), description: bytesField(3), leaseMs: varintField(4) } as const;
+const Request = {
+  open: bytesField(1),
+  creditTotal: varintField(2),
+  settlements: bytesField(3),
+  ping: varintField(4),
+  leave: varintField(5),
+} as const;
+const Open = {
+  queueId: varintField(1),
+  workerId: bytesField(2),
+  description: bytesField(3),
+  leaseMs: varintField(4),
+} as const;
 const Settlement = {
   id: varintField(1),
   partition: varintField(2),
@@ -64,10 +80,20 @@ const Lease = {
   wantsResults: varintField(12),
   tenants: bytesField(13),
 } as const;
-const Result = { id: varintField(1), late: bytesField(2), lost: bytesField(3), settled: bytesField(4), error: bytesField(5), leader: bytesField(6) } as const;
+const Result = {
+  id: varintField(1),
+  late: bytesField(2),
+  lost: bytesField(3),
+  settled: bytesField(4),
+  error: bytesField(5),
+  leader: bytesField(6),
+} as const;
 const NO_BYTES = Buffer.alloc(0);
 
-/** The sizes of the smallest valid items: see `ProtoReader.item`. A result can be smaller, but a broker sends at most 13,108 in one message. */
+/**
+ * The sizes of the smallest valid items: see `ProtoReader.item`. A result can be smaller, but a broker sends at most
+ * 13,108 in one message.
+ */
 const BytesMin = { settlement: 7, lease: 7, result: 8 } as const;
 
 export const workRequestCodec: Codec<WorkRequest> = {
@@ -130,7 +156,17 @@ function readOpen(reader: ProtoReader): WorkOpenMessage {
 }
 
 function readSettlement(reader: ProtoReader): SettlementMessage {
-  const settlement: Draft<SettlementMessage> = { id: 0, partition: 0, leaseId: 0, offsets: [], outcome: 0, error: "", delayMs: 0, results: [], stack: "" };
+  const settlement: Draft<SettlementMessage> = {
+    id: 0,
+    partition: 0,
+    leaseId: 0,
+    offsets: [],
+    outcome: 0,
+    error: "",
+    delayMs: 0,
+    results: [],
+    stack: "",
+  };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Settlement.id) settlement.id = reader.integer();
     else if (tag === Settlement.partition) settlement.partition = reader.int32();
@@ -149,7 +185,10 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
   return settlement;
 }
 
-/** Keeps one result beyond the limit, which is enough for a refusal. Empty results share a buffer, because each takes only two bytes of a message. */
+/**
+ * Keeps one result beyond the limit, which is enough for a refusal. Empty results share a buffer, because each takes
+ * only two bytes of a message.
+ */
 function readJobResult(reader: ProtoReader, results: Uint8Array[]): void {
   const result = reader.bytes();
   if (results.length <= queueLimits.jobsAtOnce) results.push(result.length === 0 ? NO_BYTES : result);
@@ -159,7 +198,15 @@ export const workResponseCodec: Codec<WorkResponse> = {
   encode: (response) => encode(writeResponse, response),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
-    const response: Draft<WorkResponse> = { reminders: [], leases: [], lost: [], cancelled: [], askedBack: [], results: [], pong: 0 };
+    const response: Draft<WorkResponse> = {
+      reminders: [],
+      leases: [],
+      lost: [],
+      cancelled: [],
+      askedBack: [],
+      results: [],
+      pong: 0,
+    };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Response.reminders) response.reminders.push(readLeasedJobs(reader.item(BytesMin.lease)));
       else if (tag === Response.leases) response.leases.push(readLease(reader.item(BytesMin.lease)));

@@ -1,4 +1,7 @@
-/** Compresses and uncompresses batch bodies, where possible in the threads of libuv. On the main thread, a body of 1 MiB blocks the event loop for milliseconds. */
+/**
+ * Compresses and uncompresses batch bodies, where possible in the threads of libuv. On the main thread, a body of 1 MiB
+ * blocks the event loop for milliseconds.
+ */
 import zlib from "node:zlib";
 import { MIB } from "../../base/limits.js";
 import { Compression, type CompressionName } from "../../base/records/record-batch.js";
@@ -11,18 +14,24 @@ import { loadWasmCompress, uncompressWithWasm } from "./zstd-wasm.js";
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;
   /**
-   * Returns the uncompressed body, which has at most `bytesMax` bytes. Some damaged bodies cause no error: LZ4 bodies can lack checksums. Callers must
-   * therefore check the checksum of the batch before the call, and the length of the result.
+   * Returns the uncompressed body, which has at most `bytesMax` bytes. Some damaged bodies cause no error: LZ4 bodies
+   * can lack checksums. Callers must therefore check the checksum of the batch before the call, and the length of the
+   * result.
    *
    * @param expectedBytes the probable size, if it is below `bytesMax`
-   * @throws Error if the body has another format, is visibly damaged, or has more than `bytesMax` bytes when uncompressed
+   * @throws Error if the body has another format, is visibly damaged, or has more than `bytesMax` bytes when
+   *   uncompressed
    */
   uncompress(body: Buffer, bytesMax: number, expectedBytes?: number): Promise<Buffer>;
 }
 
 export type CodecName = Exclude<CompressionName, "none">;
 
-const byCode: Readonly<Record<number, CodecName>> = { [Compression.gzip]: "gzip", [Compression.lz4]: "lz4", [Compression.zstd]: "zstd" };
+const byCode: Readonly<Record<number, CodecName>> = {
+  [Compression.gzip]: "gzip",
+  [Compression.lz4]: "lz4",
+  [Compression.zstd]: "zstd",
+};
 
 /** Returns the codec name for a compression code, or undefined if the code is `none` or unknown. */
 export const codecName = (code: number): CodecName | undefined => byCode[code];
@@ -40,22 +49,25 @@ export function loadCodec(name: CodecName): Promise<Codec> {
 }
 
 /** Loads only the reading half of a codec. @throws QuireError UNSUPPORTED */
-export const loadUncompress = async (name: CodecName): Promise<Codec["uncompress"]> => (name === "zstd" ? uncompressZstd : (await loadCodec(name)).uncompress);
+export const loadUncompress = async (name: CodecName): Promise<Codec["uncompress"]> =>
+  name === "zstd" ? uncompressZstd : (await loadCodec(name)).uncompress;
 
 type Zip = (body: Buffer, options: object, done: (error: Error | null, result: Buffer) => void) => void;
 
 const zip = (by: Zip, body: Buffer, options: object): Promise<Buffer> =>
-  new Promise((resolve, reject) => by(body, options, (error, result) => (error === null ? resolve(result) : reject(error))));
+  new Promise((resolve, reject) =>
+    by(body, options, (error, result) => (error === null ? resolve(result) : reject(error))),
+  );
 
 const CHUNK_BYTES_MIN = 64;
 /**
- * Returns the size of zlib's output chunks for an expected output of `bytes`. An output of up to 4 MiB gets a single chunk, because zlib needs a task in
- * the thread pool for each chunk.
+ * Returns the size of zlib's output chunks for an expected output of `bytes`. An output of up to 4 MiB gets a single
+ * chunk, because zlib needs a task in the thread pool for each chunk.
  */
 const chunkFor = (bytes: number): number => Math.min(Math.max(bytes, CHUNK_BYTES_MIN), 4 * MIB);
 /**
- * Returns options that limit the output to `bytesMax`. For outputs below 4 MiB, the chunk has room for one more byte, because zlib would otherwise need a
- * second chunk to find the end.
+ * Returns options that limit the output to `bytesMax`. For outputs below 4 MiB, the chunk has room for one more byte,
+ * because zlib would otherwise need a second chunk to find the end.
  */
 const boundedBy = (bytesMax: number, possibleBytes = bytesMax): object => ({
   maxOutputLength: bytesMax,
@@ -64,13 +76,20 @@ const boundedBy = (bytesMax: number, possibleBytes = bytesMax): object => ({
 
 /** Level 3 saves about 90% of the bytes that level 6 would save, in less than half the time. */
 export const GZIP_LEVEL = 3;
-/** The most output for one byte of input (zlib.net/zlib_tech.html). A batch can state any size, so the stated size alone must not decide an allocation. */
+/**
+ * The most output for one byte of input (zlib.net/zlib_tech.html). A batch can state any size, so the stated size alone
+ * must not decide an allocation.
+ */
 const DEFLATE_GROWTH_MAX = 1_032;
 
 const gzip: Codec = {
   compress: (body) => zip(zlib.gzip, body, { level: GZIP_LEVEL, chunkSize: chunkFor(body.length / 2) }),
   uncompress: (body, bytesMax, expectedBytes = bytesMax) =>
-    zip(zlib.gunzip, body, boundedBy(bytesMax, Math.min(Math.max(expectedBytes, body.length), body.length * DEFLATE_GROWTH_MAX))),
+    zip(
+      zlib.gunzip,
+      body,
+      boundedBy(bytesMax, Math.min(Math.max(expectedBytes, body.length), body.length * DEFLATE_GROWTH_MAX)),
+    ),
 };
 
 /** The zstd functions of `node:zlib`, which exist since Node 22.15. */
@@ -81,7 +100,10 @@ interface ZstdZlib {
 
 /** The number of the parameter `ZSTD_d_windowLogMax` in zstd.h. */
 const ZSTD_WINDOW_LOG_MAX = 100;
-/** Limits the memory for decompression. At the highest level, Kafka's Java producer demands a window of 128 MiB for a batch of any size. */
+/**
+ * Limits the memory for decompression. At the highest level, Kafka's Java producer demands a window of 128 MiB for a
+ * batch of any size.
+ */
 const WINDOW_BITS_MAX = 27;
 
 const nativeZstd = zlib as unknown as Partial<ZstdZlib>;
@@ -90,7 +112,10 @@ export const hasNativeZstd = nativeZstd.zstdDecompress !== undefined;
 async function loadZstd(): Promise<Codec> {
   const { zstdCompress } = nativeZstd;
   if (zstdCompress === undefined) return { compress: await loadWasmCompress(), uncompress: uncompressZstd };
-  return { compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }), uncompress: uncompressZstd };
+  return {
+    compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }),
+    uncompress: uncompressZstd,
+  };
 }
 
 async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
@@ -112,7 +137,10 @@ function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
   return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: WINDOW_BITS_MAX } });
 }
 
-const portableLz4: Codec = { compress: async (body) => compressLz4(body), uncompress: async (body, bytesMax) => uncompressLz4(body, bytesMax) };
+const portableLz4: Codec = {
+  compress: async (body) => compressLz4(body),
+  uncompress: async (body, bytesMax) => uncompressLz4(body, bytesMax),
+};
 
 let lz4: Promise<Codec> | undefined;
 

@@ -1,8 +1,9 @@
 import { QuireError } from "../../base/errors.js";
 
 /**
- * Loads the package of a compression on first use, so that programs without this compression also run on platforms for which the package has no build. The
- * name is not a literal in `import`, because bundlers would otherwise try to include the binary files and fail.
+ * Loads the package of a compression on first use, so that programs without this compression also run on platforms for
+ * which the package has no build. The name is not a literal in `import`, because bundlers would otherwise try to
+ * include the binary files and fail.
  *
  * @throws QuireError UNSUPPORTED
  */
@@ -12,7 +13,8 @@ export async function importPackage<Module>(compression: string, name: string): 
   } catch (cause) {
     throw new QuireError(
       "UNSUPPORTED",
-      `${compression} cannot be loaded: install the package ${name} where this program runs; it may have no build for ${process.platform} ${process.arch}`,
+      `${compression} cannot be loaded: install the package ${name} where this program runs; ` +
+        `it may have no build for ${process.platform} ${process.arch}`,
       { cause },
     );
   }

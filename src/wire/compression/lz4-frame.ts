@@ -1,6 +1,6 @@
 /**
- * Calculates the size of the content of an LZ4 frame without uncompressing it (LZ4 Frame Format 1.6, LZ4 Block Format). Does not trust the content size that
- * the frame states.
+ * Calculates the size of the content of an LZ4 frame without uncompressing it (LZ4 Frame Format 1.6, LZ4 Block Format).
+ * Does not trust the content size that the frame states.
  */
 
 const MAGIC = 0x184d2204;
@@ -13,11 +13,13 @@ const GROWTH_MAX = 255;
 type BlockBytes = (frame: Buffer, from: number, to: number, blockBytesMax: number) => number;
 
 /**
- * Returns the size of the content in bytes. If an upper bound of the size is at most `enough`, returns that bound, which is faster to calculate. Returns
- * undefined if the buffer is not exactly one complete frame.
+ * Returns the size of the content in bytes. If an upper bound of the size is at most `enough`, returns that bound,
+ * which is faster to calculate. Returns undefined if the buffer is not exactly one complete frame.
  */
 export function lz4FrameBytes(frame: Buffer, enough: number): number | undefined {
-  const upperBound = sumBlocks(frame, (_, from, to, blockBytesMax) => Math.min(blockBytesMax, (to - from) * GROWTH_MAX));
+  const upperBound = sumBlocks(frame, (_, from, to, blockBytesMax) =>
+    Math.min(blockBytesMax, (to - from) * GROWTH_MAX),
+  );
   return upperBound === undefined || upperBound <= enough ? upperBound : sumBlocks(frame, blockBytes);
 }
 
@@ -30,7 +32,10 @@ function sumBlocks(frame: Buffer, bytesOf: BlockBytes): number | undefined {
 }
 
 /** Returns whether the buffer is exactly one complete frame. */
-export function visitLz4Blocks(frame: Buffer, visit: (from: number, to: number, isCompressed: boolean, blockBytesMax: number) => void): boolean {
+export function visitLz4Blocks(
+  frame: Buffer,
+  visit: (from: number, to: number, isCompressed: boolean, blockBytesMax: number) => void,
+): boolean {
   if (frame.length < 7 || frame.readUInt32LE(0) !== MAGIC) return false;
   const flags = frame[4] ?? 0;
   const sizeCode = ((frame[5] ?? 0) >> 4) & 7;

@@ -1,6 +1,7 @@
 /**
- * LZ4 without native code, for processes that lack `lz4-napi` (LZ4 Frame Format 1.6, LZ4 Block Format). It blocks the main thread for some milliseconds for
- * each MiB. It neither writes nor verifies the optional checksums of a frame, because batches have their own.
+ * LZ4 without native code, for processes that lack `lz4-napi` (LZ4 Frame Format 1.6, LZ4 Block Format). It blocks the
+ * main thread for some milliseconds for each MiB. It neither writes nor verifies the optional checksums of a frame,
+ * because batches have their own.
  */
 import { KIB } from "../../base/limits.js";
 import { LZ4_UNCOMPRESSED, lz4FrameBytes, visitLz4Blocks } from "./lz4-frame.js";
@@ -83,12 +84,16 @@ export function uncompressLz4(frame: Buffer, bytesMax: number): Buffer {
   const output = Buffer.alloc(bytes);
   let written = 0;
   visitLz4Blocks(frame, (from, to, isCompressed) => {
-    written = isCompressed ? uncompressBlock(frame.subarray(from, to), output, written) : copy(frame, from, to, output, written);
+    written = isCompressed
+      ? uncompressBlock(frame.subarray(from, to), output, written)
+      : copy(frame, from, to, output, written);
   });
   return output;
 }
 
-/** Returns the next position in the output, whose size is the sum of all lengths. A match may begin in an earlier block. */
+/**
+ * Returns the next position in the output, whose size is the sum of all lengths. A match may begin in an earlier block.
+ */
 function uncompressBlock(block: Buffer, output: Buffer, start: number): number {
   let written = start;
   let at = 0;

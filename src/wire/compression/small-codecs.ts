@@ -1,4 +1,6 @@
-/** Codecs for small bodies. They run on the main thread, because a task in another thread costs more than such a body. */
+/**
+ * Codecs for small bodies. They run on the main thread, because a task in another thread costs more than such a body.
+ */
 import zlib from "node:zlib";
 import type { KafkaCompression } from "../../base/records/kafka-batch.js";
 import { GZIP_LEVEL } from "./codecs.js";
@@ -12,7 +14,10 @@ type Name = Exclude<keyof typeof KafkaCompression, "none">;
 
 interface SmallCodec {
   compress(body: Buffer): Buffer;
-  /** @throws Error if the body is visibly damaged, contains more than `bytesMax`, or has several blocks of snappy or frames of zstd */
+  /**
+   * @throws Error if the body is visibly damaged, contains more than `bytesMax`, or has several blocks of snappy or
+   *   frames of zstd
+   */
   uncompress(body: Buffer, bytesMax: number): Buffer;
 }
 
@@ -48,18 +53,22 @@ async function loadSnappy(): Promise<SmallCodec> {
     compress: (body) => compressSync(body),
     uncompress(body, bytesMax) {
       const [block, further] = blocksOf(body);
-      if (block === undefined || further !== undefined || statedSize(block) > bytesMax) throw new RangeError(`is not one block of at most ${bytesMax} bytes`);
+      if (block === undefined || further !== undefined || statedSize(block) > bytesMax)
+        throw new RangeError(`is not one block of at most ${bytesMax} bytes`);
       return uncompressSync(block) as Buffer;
     },
   };
 }
 
 async function loadZstd(): Promise<SmallCodec> {
-  const { zstdCompressSync, zstdDecompressSync } = zlib as unknown as Partial<Record<string, (body: Buffer, options?: object) => Buffer>>;
+  const { zstdCompressSync, zstdDecompressSync } = zlib as unknown as Partial<
+    Record<string, (body: Buffer, options?: object) => Buffer>
+  >;
   if (zstdCompressSync !== undefined && zstdDecompressSync !== undefined) {
     return {
       compress: zstdCompressSync,
-      uncompress: (body, bytesMax) => zstdDecompressSync(onlyFrame(body, bytesMax), { maxOutputLength: bytesMax, chunkSize }),
+      uncompress: (body, bytesMax) =>
+        zstdDecompressSync(onlyFrame(body, bytesMax), { maxOutputLength: bytesMax, chunkSize }),
     };
   }
   const { compress, decompress } = await wasmLibrary();

@@ -1,4 +1,7 @@
-/** Uncompresses the snappy of Kafka's clients: one raw block (librdkafka), or blocks in the framing of the Java library xerial. */
+/**
+ * Uncompresses the snappy of Kafka's clients: one raw block (librdkafka), or blocks in the framing of the Java library
+ * xerial.
+ */
 import { KIB } from "../../base/limits.js";
 import { importPackage } from "./import-package.js";
 
@@ -7,7 +10,10 @@ const XERIAL_MAGIC = Buffer.from("\x82SNAPPY\0", "latin1");
 const XERIAL_HEADER_BYTES = 16;
 /** A copy of 64 bytes takes 3 bytes. A block that states more is damaged, and must not decide an allocation. */
 const GROWTH_MAX = 22;
-/** Small blocks are uncompressed on the main thread until they amount to this much work, because a task in another thread costs more than one of them. */
+/**
+ * Small blocks are uncompressed on the main thread until they amount to this much work, because a task in another
+ * thread costs more than one of them.
+ */
 const SYNC_BYTES_MAX = 256 * KIB;
 const CALL_BYTES = KIB;
 
@@ -33,7 +39,8 @@ export async function uncompressSnappy(bytes: Buffer, bytesMax: number): Promise
 }
 
 export function* blocksOf(bytes: Buffer): Generator<Buffer> {
-  const hasHeader = (at: number): boolean => bytes[at] === XERIAL_MAGIC[0] && XERIAL_MAGIC.equals(bytes.subarray(at, at + XERIAL_MAGIC.length));
+  const hasHeader = (at: number): boolean =>
+    bytes[at] === XERIAL_MAGIC[0] && XERIAL_MAGIC.equals(bytes.subarray(at, at + XERIAL_MAGIC.length));
   if (!hasHeader(0)) return yield bytes;
   for (let at = 0; at < bytes.length; ) {
     // Streams may follow each other.

@@ -3,7 +3,8 @@ import { limits } from "../../base/limits.js";
 import { codecName, loadUncompress } from "./codecs.js";
 
 /**
- * Returns the records of a compressed batch, whose checksum the caller has verified. `name` describes the batch in errors.
+ * Returns the records of a compressed batch, whose checksum the caller has verified. `name` describes the batch in
+ * errors.
  *
  * @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression
  */
@@ -14,21 +15,36 @@ export async function uncompressBatch(
 ): Promise<Buffer> {
   const codec = codecName(compression);
   if (codec === undefined) {
-    throw new QuireError("UNSUPPORTED", `${name} has compression ${compression}, which this version cannot read; it reads none, gzip, lz4 and zstd`, {
-      details: { compression },
-    });
+    throw new QuireError(
+      "UNSUPPORTED",
+      `${name} has compression ${compression}, which this version cannot read; it reads none, gzip, lz4 and zstd`,
+      {
+        details: { compression },
+      },
+    );
   }
   if (uncompressedBytes < 1 || uncompressedBytes > limits.uncompressedBytes) {
-    throw new QuireError("CORRUPT_BATCH", `${name} states ${uncompressedBytes} bytes before compression; it must be 1 to ${limits.uncompressedBytes}`);
+    throw new QuireError(
+      "CORRUPT_BATCH",
+      `${name} states ${uncompressedBytes} bytes before compression; it must be 1 to ${limits.uncompressedBytes}`,
+    );
   }
   let body: Buffer;
   try {
     body = await (await loadUncompress(codec))(compressed, uncompressedBytes);
   } catch (cause) {
-    if (cause instanceof QuireError) throw new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause });
+    if (cause instanceof QuireError)
+      throw new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause });
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuireError("CORRUPT_BATCH", `${name} is not ${uncompressedBytes} bytes compressed with ${codec}: ${why}`, { cause });
+    throw new QuireError(
+      "CORRUPT_BATCH",
+      `${name} is not ${uncompressedBytes} bytes compressed with ${codec}: ${why}`,
+      { cause },
+    );
   }
   if (body.length === uncompressedBytes) return body;
-  throw new QuireError("CORRUPT_BATCH", `${name} states ${uncompressedBytes} bytes before compression, but contains ${body.length}`);
+  throw new QuireError(
+    "CORRUPT_BATCH",
+    `${name} states ${uncompressedBytes} bytes before compression, but contains ${body.length}`,
+  );
 }

@@ -1,9 +1,15 @@
-/** The reference implementation of zstd as WebAssembly, for releases of Node without zstd. It blocks the main thread for some milliseconds for each MiB. */
+/**
+ * The reference implementation of zstd as WebAssembly, for releases of Node without zstd. It blocks the main thread for
+ * some milliseconds for each MiB.
+ */
 import { importPackage } from "./import-package.js";
 
 type Library = typeof import("@bokuweb/zstd-wasm");
 
-/** A second call to the package's `init` corrupts its memory. `quiremq` and `quiremq-client` may be in one process, so they share this promise. */
+/**
+ * A second call to the package's `init` corrupts its memory. `quiremq` and `quiremq-client` may be in one process, so
+ * they share this promise.
+ */
 const LIBRARY = Symbol.for("quiremq.zstd");
 const shared = globalThis as { [LIBRARY]?: Promise<Library> };
 const EMPTY_FRAME = Buffer.from("28b52ffd2000010000", "hex");

@@ -14,7 +14,10 @@ export interface BatchHeader {
 
 const NONE = -1;
 
-/** Writes the header of a batch without a producer into the first bytes of `batch`, whose records are in place. Returns `batch`. */
+/**
+ * Writes the header of a batch without a producer into the first bytes of `batch`, whose records are in place. Returns
+ * `batch`.
+ */
 export function writeBatchHeader(batch: Buffer, header: BatchHeader): Buffer {
   writeInt64BE(batch, At.baseOffset, header.baseOffset);
   batch.writeInt32BE(batch.length - At.leaderEpoch, At.length);

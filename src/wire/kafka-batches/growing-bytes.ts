@@ -23,7 +23,10 @@ export class GrowingBytes {
     const needed = this.length + bytes;
     if (needed <= this.#buffer.length) return;
     if (needed > limits.uncompressedBytes) {
-      throw new QuireError("CORRUPT_BATCH", `the converted records have more than ${limits.uncompressedBytes} bytes, which is the limit`);
+      throw new QuireError(
+        "CORRUPT_BATCH",
+        `the converted records have more than ${limits.uncompressedBytes} bytes, which is the limit`,
+      );
     }
     const larger = Buffer.allocUnsafeSlow(Math.min(Math.ceil(needed * 1.5), limits.uncompressedBytes));
     larger.set(this.written);

@@ -2,13 +2,17 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, readInt64BE } from "../../base/records/kafka-batch.js";
 
-/** The most headers that fit into the largest uncompressed record. Without this limit, one record of a compressed batch could block a broker for seconds. */
+/**
+ * The most headers that fit into the largest uncompressed record. Without this limit, one record of a compressed batch
+ * could block a broker for seconds.
+ */
 export const KAFKA_HEADERS_MAX = limits.recordBytes / 2;
 const NONE = -1;
 
 /**
- * Reads the records of a Kafka batch one after the other, without an object for each record. After `next` has returned true, the fields describe the current
- * record. Positions count from the start of `records`, and a start of -1 means null.
+ * Reads the records of a Kafka batch one after the other, without an object for each record. After `next` has returned
+ * true, the fields describe the current record. Positions count from the start of `records`, and a start of -1 means
+ * null.
  */
 export class KafkaCursor {
   readonly records: Buffer;
@@ -44,7 +48,10 @@ export class KafkaCursor {
     this.records = records;
     this.#count = batch.readInt32BE(KafkaBatchAt.recordCount);
     this.#baseTimestampMs = readInt64BE(batch, KafkaBatchAt.baseTimestamp);
-    this.#appendTimeMs = kafkaAttributesOf(batch) & KafkaAttribute.logAppendTime ? readInt64BE(batch, KafkaBatchAt.maxTimestamp) : undefined;
+    this.#appendTimeMs =
+      kafkaAttributesOf(batch) & KafkaAttribute.logAppendTime
+        ? readInt64BE(batch, KafkaBatchAt.maxTimestamp)
+        : undefined;
   }
 
   /** Moves to the next record and checks all of it. Returns false at the end. @throws QuireError CORRUPT_BATCH */
@@ -52,12 +59,16 @@ export class KafkaCursor {
     const { length } = this.records;
     if (this.#read >= this.#count) {
       if (this.end === length) return false;
-      throw new QuireError("CORRUPT_BATCH", `the Kafka batch has ${length - this.end} bytes after its ${this.#count} records`);
+      throw new QuireError(
+        "CORRUPT_BATCH",
+        `the Kafka batch has ${length - this.end} bytes after its ${this.#count} records`,
+      );
     }
     this.#at = this.end;
     this.end = length;
     this.bytes = this.#varint();
-    if (this.bytes < 1 || this.bytes > length - this.#at) this.#refuse(`has the length ${this.bytes}, and ${length - this.#at} bytes are left`);
+    if (this.bytes < 1 || this.bytes > length - this.#at)
+      this.#refuse(`has the length ${this.bytes}, and ${length - this.#at} bytes are left`);
     this.end = this.#at + this.bytes;
     // The attributes of a record are unused.
     this.#at += 1;
@@ -77,9 +88,13 @@ export class KafkaCursor {
   nextStored(): boolean {
     if (!this.next()) return false;
     const position = this.#read - 1;
-    if (this.offsetDelta !== position) this.#refuse(`has the offset delta ${this.offsetDelta}; the deltas must count from 0 without gaps`, position);
+    if (this.offsetDelta !== position)
+      this.#refuse(`has the offset delta ${this.offsetDelta}; the deltas must count from 0 without gaps`, position);
     if (Math.abs(this.timestampMs) > limits.timestampMsMax) {
-      this.#refuse(`has the timestamp ${this.timestampMs}; the limit is ${limits.timestampMsMax}; use milliseconds since 1970`, position);
+      this.#refuse(
+        `has the timestamp ${this.timestampMs}; the limit is ${limits.timestampMsMax}; use milliseconds since 1970`,
+        position,
+      );
     }
     return true;
   }
@@ -99,7 +114,8 @@ export class KafkaCursor {
 
   #checkHeaders(): void {
     const count = this.#varint();
-    if (count < 0 || count > KAFKA_HEADERS_MAX) this.#refuse(`has ${count} headers; it must be 0 to ${KAFKA_HEADERS_MAX}`);
+    if (count < 0 || count > KAFKA_HEADERS_MAX)
+      this.#refuse(`has ${count} headers; it must be 0 to ${KAFKA_HEADERS_MAX}`);
     this.headerCount = count;
     this.#headersStart = this.#at;
     for (let header = 0; header < count; header++) {
@@ -114,7 +130,8 @@ export class KafkaCursor {
   #span(): number {
     const length = this.#varint();
     if (length < 0) return NONE;
-    if (length > this.end - this.#at) this.#refuse(`has a field of ${length} bytes, and ${this.end - this.#at} bytes are left`);
+    if (length > this.end - this.#at)
+      this.#refuse(`has a field of ${length} bytes, and ${this.end - this.#at} bytes are left`);
     this.#at += length;
     return this.#at - length;
   }

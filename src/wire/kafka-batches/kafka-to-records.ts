@@ -34,11 +34,18 @@ export function plainKafkaToRecords(name: string, batch: StoredKafkaBatch): Buff
  *
  * @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression
  */
-export async function kafkaToRecords(name: string, batch: StoredKafkaBatch, pause?: () => Promise<void>): Promise<Buffer> {
+export async function kafkaToRecords(
+  name: string,
+  batch: StoredKafkaBatch,
+  pause?: () => Promise<void>,
+): Promise<Buffer> {
   try {
     const stored = recordsOf(batch.body);
     const compression = kafkaCompressionOf(batch.body);
-    const conversion = new Conversion(batch, compression === KafkaCompression.none ? stored : await uncompressKafkaRecords(compression, stored));
+    const conversion = new Conversion(
+      batch,
+      compression === KafkaCompression.none ? stored : await uncompressKafkaRecords(compression, stored),
+    );
     while (conversion.advance(SLICE_BYTES)) await pause?.();
     return conversion.output.written;
   } catch (cause) {
@@ -47,12 +54,15 @@ export async function kafkaToRecords(name: string, batch: StoredKafkaBatch, paus
 }
 
 function recordsOf(batch: Buffer): Buffer {
-  if (batch.length < KafkaBatchAt.records) throw new QuireError("CORRUPT_BATCH", `its ${batch.length} bytes are less than the header of a Kafka batch`);
+  if (batch.length < KafkaBatchAt.records)
+    throw new QuireError("CORRUPT_BATCH", `its ${batch.length} bytes are less than the header of a Kafka batch`);
   return batch.subarray(KafkaBatchAt.records);
 }
 
 const unreadable = (name: string, cause: unknown): unknown =>
-  cause instanceof QuireError ? new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause }) : cause;
+  cause instanceof QuireError
+    ? new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause })
+    : cause;
 
 class Conversion {
   readonly output: GrowingBytes;
@@ -81,8 +91,10 @@ class Conversion {
     const cursor = this.#cursor;
     const { keyStart, keyEnd, valueStart, valueEnd, headerCount } = cursor;
     const deltaMs = cursor.timestampMs - this.#baseTimestampMs;
-    if (!Number.isSafeInteger(deltaMs)) throw new QuireError("CORRUPT_BATCH", `the timestamp ${cursor.timestampMs} is too far from the first one`);
-    let size = (keyStart < 0 ? 0 : fieldSize(keyEnd - keyStart)) + (valueStart < 0 ? 0 : fieldSize(valueEnd - valueStart));
+    if (!Number.isSafeInteger(deltaMs))
+      throw new QuireError("CORRUPT_BATCH", `the timestamp ${cursor.timestampMs} is too far from the first one`);
+    let size =
+      (keyStart < 0 ? 0 : fieldSize(keyEnd - keyStart)) + (valueStart < 0 ? 0 : fieldSize(valueEnd - valueStart));
     if (deltaMs !== 0) size += 1 + signedSize(deltaMs);
     for (let header = 0; header < headerCount; header++) {
       cursor.nextHeader();
@@ -109,7 +121,12 @@ class Conversion {
     output.byte(RecordField.headers);
     output.varint(headerSize(cursor, repaired));
     if (repaired !== undefined) this.#writeField(HeaderField.key, repaired, 0, repaired.length);
-    this.#writeField(repaired === undefined ? HeaderField.key : HeaderField.rawKey, records, headerKeyStart, headerKeyEnd);
+    this.#writeField(
+      repaired === undefined ? HeaderField.key : HeaderField.rawKey,
+      records,
+      headerKeyStart,
+      headerKeyEnd,
+    );
     if (headerValueStart >= 0) return this.#writeField(HeaderField.value, records, headerValueStart, headerValueEnd);
     output.byte(HeaderField.isNull);
     output.byte(1);
@@ -122,12 +139,18 @@ class Conversion {
   }
 }
 
-const headerSize = ({ headerKeyStart, headerKeyEnd, headerValueStart, headerValueEnd }: KafkaCursor, repaired: Buffer | undefined): number =>
+const headerSize = (
+  { headerKeyStart, headerKeyEnd, headerValueStart, headerValueEnd }: KafkaCursor,
+  repaired: Buffer | undefined,
+): number =>
   fieldSize(headerKeyEnd - headerKeyStart) +
   (repaired === undefined ? 0 : fieldSize(repaired.length)) +
   (headerValueStart < 0 ? 2 : fieldSize(headerValueEnd - headerValueStart));
 
-/** Returns the key of the current header with replacement characters, or undefined if it is UTF-8. Generated decoders refuse a whole batch for one such string. */
+/**
+ * Returns the key of the current header with replacement characters, or undefined if it is UTF-8. Generated decoders
+ * refuse a whole batch for one such string.
+ */
 function repairedKey({ records, headerKeyStart, headerKeyEnd }: KafkaCursor): Buffer | undefined {
   for (let at = headerKeyStart; at < headerKeyEnd; at++) {
     if ((records[at] as number) < 0x80) continue;

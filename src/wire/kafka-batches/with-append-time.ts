@@ -1,7 +1,10 @@
 import { KafkaBatchAt as At, KafkaAttribute, writeInt64BE } from "../../base/records/kafka-batch.js";
 import { crc32c } from "./crc32c.js";
 
-/** Returns a copy of a batch with `LogAppendTime`. Readers then ignore the timestamps in its records, so it need not be unpacked. */
+/**
+ * Returns a copy of a batch with `LogAppendTime`. Readers then ignore the timestamps in its records, so it need not be
+ * unpacked.
+ */
 export function withAppendTime(original: Buffer, timeMs: number): Buffer {
   const batch = Buffer.from(original);
   batch.writeInt16BE(batch.readInt16BE(At.attributes) | KafkaAttribute.logAppendTime, At.attributes);

@@ -6,7 +6,22 @@ import type { ConnectionMessage } from "../generated/messages.js";
 /** A description needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
 export function connectionFrom(message: ConnectionMessage | null): ConnectionDescription {
   if (message === null) throw new QuireError("INTERNAL", "the broker's answer lacks the connection");
-  const { id, nodeId, protocol, address, tls, user, credential, otherUsers, clientId, openedMs, openMs, bytesIn, bytesOut, requests } = message;
+  const {
+    id,
+    nodeId,
+    protocol,
+    address,
+    tls,
+    user,
+    credential,
+    otherUsers,
+    clientId,
+    openedMs,
+    openMs,
+    bytesIn,
+    bytesOut,
+    requests,
+  } = message;
   return {
     id,
     nodeId,
@@ -22,7 +37,11 @@ export function connectionFrom(message: ConnectionMessage | null): ConnectionDes
     bytesIn,
     bytesOut,
     requests,
-    subscriptions: message.subscriptions.map(({ kind, topic, group }) => ({ kind: kind as ConnectionSubscription["kind"], topic, group })),
+    subscriptions: message.subscriptions.map(({ kind, topic, group }) => ({
+      kind: kind as ConnectionSubscription["kind"],
+      topic,
+      group,
+    })),
     hasMoreSubscriptions: message.hasMoreSubscriptions,
   };
 }

@@ -1,11 +1,12 @@
 /**
- * The messages with hand-written codecs, including nested messages. The build writes the types of all others to `../generated`. Every message of the public protocol is deserialized by these rules:
+ * The messages with hand-written codecs, including nested messages. The build writes the types of all others to
+ * `../generated`. Every message of the public protocol is deserialized by these rules:
  * - A field that was not sent has a default value: 0, false, "", no bytes, an empty list, or null for a message.
  * - An `optional` field that was not sent is undefined instead.
  * - An int64 is a safe `number`.
  * - An enum is a number. A newer program may send numbers that this version does not know.
- * - A `oneof` has two properties: the field that was sent, and a property with the name of the `oneof`, which contains the name of that field. If no field was
- *   sent, both are absent.
+ * - A `oneof` has two properties: the field that was sent, and a property with the name of the `oneof`, which contains
+ *   the name of that field. If no field was sent, both are absent.
  */
 import type { Throttle } from "../../base/access/access.js";
 import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
@@ -19,7 +20,10 @@ export type Init<T> = T extends Buffer
       ? { readonly [Key in keyof T]?: Init<T[Key]> | undefined }
       : T;
 
-/** `google.protobuf.Any`. The name `type_url` is in snake_case, because protobufjs has its own definition of this message. */
+/**
+ * `google.protobuf.Any`. The name `type_url` is in snake_case, because protobufjs has its own definition of this
+ * message.
+ */
 export interface AnyMessage {
   readonly type_url: string;
   readonly value: Buffer;
@@ -35,8 +39,8 @@ export interface StatusMessage {
 // quire/v1/records.proto
 
 /**
- * A batch and its header. `body` is the protobuf field `records`, as a slice of the received message. The fields of the header have the same names as in
- * `RecordBatchHeader`, so that no code has to rename them.
+ * A batch and its header. `body` is the protobuf field `records`, as a slice of the received message. The fields of the
+ * header have the same names as in `RecordBatchHeader`, so that no code has to rename them.
  */
 export interface RecordBatch {
   readonly baseOffset: number;

@@ -1,6 +1,7 @@
 /**
- * Checks a message before a generated decoder reads it. The decoders of protobufjs 7 shorten a string that is cut off, complete a cut int64 with the bytes that
- * follow, and ignore the wire types of known fields. They also make an object of each list item: three megabytes of empty items would become half a gigabyte.
+ * Checks a message before a generated decoder reads it. The decoders of protobufjs 7 shorten a string that is cut off,
+ * complete a cut int64 with the bytes that follow, and ignore the wire types of known fields. They also make an object
+ * of each list item: three megabytes of empty items would become half a gigabyte.
  */
 import protobuf from "protobufjs/light.js";
 import { MalformedError, ProtoReader } from "./proto-reader.js";
@@ -74,7 +75,8 @@ class MessageCheck {
 
   #known(field: Field, wireType: number, depth: number): void {
     const isPacked = field.isList && wireType === WireType.bytes;
-    if (wireType !== field.wireType && !isPacked) throw invalid(field, `has the wire type ${wireType} instead of ${field.wireType}`);
+    if (wireType !== field.wireType && !isPacked)
+      throw invalid(field, `has the wire type ${wireType} instead of ${field.wireType}`);
     if (wireType !== WireType.bytes) return this.#number(field);
     const start = this.#span();
     const hasNumbers = field.wireType !== WireType.bytes;
@@ -107,17 +109,22 @@ class MessageCheck {
     const limit = this.#limits[kind];
     if (++this.#counts[kind] <= limit) return;
     const name = protoName(field);
-    throw new MalformedError(`with ${name}, its lists have more than ${limit} items, which is the limit for one request`, name);
+    throw new MalformedError(
+      `with ${name}, its lists have more than ${limit} items, which is the limit for one request`,
+      name,
+    );
   }
 }
 
 /** The generated decoder would continue at another position than this check, and read bytes that were not checked. */
 function checkVarint32(bytes: number): void {
-  if (bytes > VARINT32_BYTES_MAX && bytes !== NEGATIVE_BYTES) throw new MalformedError(`the message has a 32-bit number of ${bytes} bytes`);
+  if (bytes > VARINT32_BYTES_MAX && bytes !== NEGATIVE_BYTES)
+    throw new MalformedError(`the message has a 32-bit number of ${bytes} bytes`);
 }
 
 const protoName = ({ name }: Field): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-const invalid = (field: Field, problem: string): MalformedError => new MalformedError(`${protoName(field)} ${problem}`, protoName(field));
+const invalid = (field: Field, problem: string): MalformedError =>
+  new MalformedError(`${protoName(field)} ${problem}`, protoName(field));
 
 const fieldsByType = new WeakMap<protobuf.Type, Fields>();
 
@@ -125,20 +132,36 @@ function fieldsOf(type: protobuf.Type): Fields {
   const known = fieldsByType.get(type);
   if (known !== undefined) return known;
   const fields: Field[] = [];
-  for (const field of type.fieldsArray) fields[field.id] = field instanceof protobuf.MapField ? mapOf(field) : fieldOf(field);
+  for (const field of type.fieldsArray)
+    fields[field.id] = field instanceof protobuf.MapField ? mapOf(field) : fieldOf(field);
   fieldsByType.set(type, fields);
   return fields;
 }
 
-function fieldOf({ name, type, resolvedType, repeated }: Pick<protobuf.FieldBase, "name" | "type" | "resolvedType" | "repeated">): Field {
+function fieldOf({
+  name,
+  type,
+  resolvedType,
+  repeated,
+}: Pick<protobuf.FieldBase, "name" | "type" | "resolvedType" | "repeated">): Field {
   const scalar = resolvedType instanceof protobuf.Enum ? "int32" : type;
   const wireTypes: Readonly<Record<string, number>> = protobuf.types.basic;
   const nested = resolvedType instanceof protobuf.Type ? () => fieldsOf(resolvedType) : undefined;
-  return { name, wireType: wireTypes[scalar] ?? WireType.bytes, isLong: scalar in protobuf.types.long, isList: repeated, nested };
+  return {
+    name,
+    wireType: wireTypes[scalar] ?? WireType.bytes,
+    isLong: scalar in protobuf.types.long,
+    isList: repeated,
+    nested,
+  };
 }
 
 /** On the wire, a map is a list of messages with the key in field 1 and the value in field 2. */
 function mapOf(map: protobuf.MapField): Field {
-  const entry = [undefined, fieldOf({ name: map.name, type: map.keyType, resolvedType: null, repeated: false }), fieldOf(map)];
+  const entry = [
+    undefined,
+    fieldOf({ name: map.name, type: map.keyType, resolvedType: null, repeated: false }),
+    fieldOf(map),
+  ];
   return { name: map.name, wireType: WireType.bytes, isLong: false, isList: true, nested: () => entry };
 }

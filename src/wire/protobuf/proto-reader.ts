@@ -14,7 +14,9 @@ export class MalformedError extends Error {
 
 const TWO_TO_32 = 2 ** 32;
 const GROUP_DEPTH_MAX = 32;
-/** Room for items that are too small to be valid. A handler refuses a few thousand of them with a more precise error. */
+/**
+ * Room for items that are too small to be valid. A handler refuses a few thousand of them with a more precise error.
+ */
 const TINY_ITEMS_BYTES = 131_072;
 const NO_BYTES = Buffer.alloc(0);
 
@@ -58,7 +60,8 @@ export class ProtoReader {
       return byte;
     }
     this.#varint();
-    // Small numbers are returned without a calculation. V8 would store the result of the calculation as a double, which takes more memory than a small integer.
+    // Small numbers are returned without a calculation. V8 would store the result of the calculation as a double, which
+    // takes more memory than a small integer.
     return this.#high === 0 ? this.#low : this.#safe((this.#high | 0) * TWO_TO_32 + this.#low);
   }
 
@@ -122,14 +125,15 @@ export class ProtoReader {
   }
 
   /**
-   * Like `message`, for an item of a list. An empty item takes two bytes and becomes an object of a hundred or more. A message is therefore refused as soon as
-   * it has more items than fit into it if they are valid.
+   * Like `message`, for an item of a list. An empty item takes two bytes and becomes an object of a hundred or more. A
+   * message is therefore refused as soon as it has more items than fit into it if they are valid.
    *
    * @param bytesMin the size of the smallest valid item with its tag and length, without the items of its own lists
    */
   item(bytesMin: number): ProtoReader {
     this.#root.#itemBytes += bytesMin;
-    if (this.#root.#itemBytes > this.buffer.length + TINY_ITEMS_BYTES) throw this.#malformed("has too many items that lack required fields");
+    if (this.#root.#itemBytes > this.buffer.length + TINY_ITEMS_BYTES)
+      throw this.#malformed("has too many items that lack required fields");
     return this.message();
   }
 
@@ -176,8 +180,8 @@ export class ProtoReader {
   }
 
   /**
-   * Skips a length-delimited value, and returns the position of its first byte. `position` is then the end of the value. Unlike `bytes`, this method allocates
-   * no object.
+   * Skips a length-delimited value, and returns the position of its first byte. `position` is then the end of the
+   * value. Unlike `bytes`, this method allocates no object.
    */
   span(): number {
     this.#varint();
@@ -225,7 +229,8 @@ export class ProtoReader {
   }
 
   #need(bytes: number): void {
-    if (bytes > this.end - this.position) throw this.#malformed(`ends ${bytes - (this.end - this.position)} bytes early`);
+    if (bytes > this.end - this.position)
+      throw this.#malformed(`ends ${bytes - (this.end - this.position)} bytes early`);
   }
 
   #safe(value: number): number {

@@ -1,22 +1,28 @@
 /**
- * Writes protobuf in two passes with the same layout function. The first pass measures the message, and the second fills a buffer of exactly that size. A large
- * message therefore needs only one allocation and at most one copy.
+ * Writes protobuf in two passes with the same layout function. The first pass measures the message, and the second
+ * fills a buffer of exactly that size. A large message therefore needs only one allocation and at most one copy.
  *
- * Scalars with their default value are left out, as in proto3. The `always…` methods write such values too. They are for `optional` fields and for fields of a
- * `oneof`, whose presence has a meaning.
+ * Scalars with their default value are left out, as in proto3. The `always…` methods write such values too. They are
+ * for `optional` fields and for fields of a `oneof`, whose presence has a meaning.
  */
 import { assert } from "../../base/assert.js";
 import { KIB } from "../../base/limits.js";
 
 /** From this size on, a further part costs less than a copy. */
 const SHARED_BYTES_MIN = 32 * KIB;
-/** A part that waits for a slow receiver keeps its whole memory alive. That memory is at most this many times its size. */
+/**
+ * A part that waits for a slow receiver keeps its whole memory alive. That memory is at most this many times its size.
+ */
 const MEMORY_FACTOR_MAX = 16;
 
-const isWorthSharing = (bytes: Uint8Array): boolean => bytes.length >= SHARED_BYTES_MIN && bytes.length * MEMORY_FACTOR_MAX >= bytes.buffer.byteLength;
+const isWorthSharing = (bytes: Uint8Array): boolean =>
+  bytes.length >= SHARED_BYTES_MIN && bytes.length * MEMORY_FACTOR_MAX >= bytes.buffer.byteLength;
 
 export interface Sink {
-  /** Writes an int32, int64, uint32, uint64 or enum, unless `value` is 0 or undefined. Any other value must be a safe integer. */
+  /**
+   * Writes an int32, int64, uint32, uint64 or enum, unless `value` is 0 or undefined. Any other value must be a safe
+   * integer.
+   */
   integer(tag: number, value: number | undefined): void;
   alwaysInteger(tag: number, value: number): void;
   bool(tag: number, value: boolean | undefined): void;
@@ -164,7 +170,10 @@ class Writer implements Sink {
   }
 
   finish(): void {
-    assert(this.position === this.buffer.length, () => `both passes agree: ${this.buffer.length} bytes were measured, ${this.position} written`);
+    assert(
+      this.position === this.buffer.length,
+      () => `both passes agree: ${this.buffer.length} bytes were measured, ${this.position} written`,
+    );
     this.#endPart();
   }
 
@@ -258,7 +267,8 @@ export function writeVarint(buffer: Uint8Array, at: number, value: number): numb
     buffer[position++] = rest;
     return position;
   }
-  // The value is split into two halves of 32 bits in two's complement. This uses division, because a shift would keep only the lower 32 bits.
+  // The value is split into two halves of 32 bits in two's complement. This uses division, because a shift would keep
+  // only the lower 32 bits.
   let high = Math.floor(value / TWO_TO_32);
   let low = value - high * TWO_TO_32;
   high >>>= 0;

@@ -1,4 +1,7 @@
-/** Tells a handler on which connection its call has arrived. grpc-js passes no context to handlers, so the headers of the call are the key. */
+/**
+ * Tells a handler on which connection its call has arrived. grpc-js passes no context to handlers, so the headers of
+ * the call are the key.
+ */
 import type { Metadata } from "@grpc/grpc-js";
 import { type ConnectionSecurity, PLAINTEXT } from "../tls/connection-security.js";
 

@@ -9,10 +9,15 @@ interface IdleOptions {
 }
 
 /**
- * Closes a connection that has had no call for a whole period. gRPC clients reconnect at their next call. After a further period the socket is destroyed,
- * because Node waits without a limit for the client to close its side, as does the idle timeout of grpc-js.
+ * Closes a connection that has had no call for a whole period. gRPC clients reconnect at their next call. After a
+ * further period the socket is destroyed, because Node waits without a limit for the client to close its side, as does
+ * the idle timeout of grpc-js.
  */
-export function closeWhenIdle(session: ServerHttp2Session, socket: Socket, { clock, periodMs, closed }: IdleOptions): void {
+export function closeWhenIdle(
+  session: ServerHttp2Session,
+  socket: Socket,
+  { clock, periodMs, closed }: IdleOptions,
+): void {
   let calls = 0;
   let wasUsed = false;
   const ended = (): void => {

@@ -8,8 +8,8 @@ const UNIT_MS: Readonly<Record<string, number>> = { H: HOUR_MS, M: 60_000, S: 1_
 const TIMEOUT_MS_MAX = 24 * 24 * HOUR_MS;
 
 /**
- * Turns a call whose deadline is more than 24 days away into one without a deadline. @grpc/grpc-js 1.14 cuts the timeout to 32 bits, and would end such a call
- * too early, often at once.
+ * Turns a call whose deadline is more than 24 days away into one without a deadline. @grpc/grpc-js 1.14 cuts the
+ * timeout to 32 bits, and would end such a call too early, often at once.
  */
 export function dropDistantDeadline(headers: IncomingHttpHeaders): void {
   const timeout = headers[TIMEOUT_KEY];

@@ -24,7 +24,10 @@ import { serverConnection } from "./server-connection.js";
 import { ServerGuard } from "./server-guard.js";
 import { writeTogether } from "./write-together.js";
 
-/** The private method of grpc-js that this module replaces. `test/wire/server/grpc-server.test.ts` fails if a release of grpc-js no longer has it. */
+/**
+ * The private method of grpc-js that this module replaces. `test/wire/server/grpc-server.test.ts` fails if a release of
+ * grpc-js no longer has it.
+ */
 interface Internals {
   createHttp2Server(credentials: ServerCredentials): http2.Http2Server;
 }
@@ -32,25 +35,34 @@ interface Internals {
 type StreamCall = ServerDuplexStream<unknown, unknown>;
 
 export interface GrpcServerOptions extends ChannelOptions {
-  /** The time in milliseconds after which a silent connection is closed. Does not apply after the client has sent its HTTP/2 settings. */
+  /**
+   * The time in milliseconds after which a silent connection is closed. Does not apply after the client has sent its
+   * HTTP/2 settings.
+   */
   readonly silenceMsMax?: number;
   /** Replaces the budgets of large requests and of large responses. */
   readonly largeBytesMax?: number;
 }
 
 const SILENCE_MS_MAX = 5_000;
-/** The stream ids of a connection end at 2^31 - 1. The rest is for the calls that a client begins before it learns that the connection closes. */
+/**
+ * The stream ids of a connection end at 2^31 - 1. The rest is for the calls that a client begins before it learns that
+ * the connection closes.
+ */
 const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 
 /**
  * A gRPC server on a real network, with eight additions to the server of grpc-js:
- * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
- *   window updates (grpc-node PR 3058).
+ * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would
+ *   spend most of its time waiting for window updates (grpc-node PR 3058).
  * - Many messages of a stream in one turn of the event loop (`writeTogether`).
  * - For a request that cannot be decoded, an answer that contains the reason.
- * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
- * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
- * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would keep it, and fail every further call.
+ * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the
+ *   file descriptors that the logs need.
+ * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one
+ *   port nor pace handshakes.
+ * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would
+ *   keep it, and fail every further call.
  * - Deadlines of any distance (`dropDistantDeadline`).
  * - Budgets for messages with large records (`LargeRequests`, `LargeResponses`).
  */
@@ -62,12 +74,17 @@ export class GrpcServer extends Server implements RpcServer {
   #connections = 0;
   #accepted: ((connection: ServerConnection) => void) | undefined;
 
-  constructor({ silenceMsMax = SILENCE_MS_MAX, largeBytesMax, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
+  constructor(
+    { silenceMsMax = SILENCE_MS_MAX, largeBytesMax, ...options }: GrpcServerOptions,
+    security: ServerSecurity = {},
+  ) {
     const guard = new ServerGuard(security);
     const clock = security.strangers?.clock ?? systemClock;
     const usualBytes: number | undefined = options[USUAL_REQUEST_BYTES];
-    const largeRequests = usualBytes === undefined ? undefined : new LargeRequests({ clock, usualBytes, bytesMax: largeBytesMax });
-    const large = largeRequests === undefined ? [] : [largeRequests.intercept, new LargeResponses(clock, largeBytesMax).intercept];
+    const largeRequests =
+      usualBytes === undefined ? undefined : new LargeRequests({ clock, usualBytes, bytesMax: largeBytesMax });
+    const large =
+      largeRequests === undefined ? [] : [largeRequests.intercept, new LargeResponses(clock, largeBytesMax).intercept];
     super({ ...options, ...guard.options, interceptors: [...large, ...guard.interceptors, refuseMalformed] });
     this.#largeRequests = largeRequests;
     this.#guard = guard;
@@ -157,7 +174,8 @@ export class GrpcServer extends Server implements RpcServer {
   override forceShutdown(): void {
     this.#guard.close();
     super.forceShutdown();
-    // Node only ends the socket of a session, and then waits without a limit for a client that does not read or close its side.
+    // Node only ends the socket of a session, and then waits without a limit for a client that does not read or close
+    // its side.
     for (const socket of this.#sockets) socket.destroy();
   }
 }

@@ -12,8 +12,8 @@ export interface LargeRequestRule {
 }
 
 /**
- * Whether a request is well-formed, and has at most `bytesMax` beside the fields at the end of `path`. Decoders do not look into those fields. All other bytes
- * can become objects of 45 times their size.
+ * Whether a request is well-formed, and has at most `bytesMax` beside the fields at the end of `path`. Decoders do not
+ * look into those fields. All other bytes can become objects of 45 times their size.
  */
 export function isMostlyContent(request: Buffer, path: ContentPath, bytesMax: number): boolean {
   let contentBytes = 0;

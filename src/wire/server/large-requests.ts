@@ -10,19 +10,31 @@ import type { ArrivingCall } from "../transport.js";
 import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.js";
 
 export const largeRequestLimits = {
-  /** The size of the large requests of one server, from their first bytes until their handlers have finished with them. */
+  /**
+   * The size of the large requests of one server, from their first bytes until their handlers have finished with them.
+   */
   bytes: 64 * MIB,
   /** While others wait, a request must arrive within this time after it got its memory. */
   arrivalMs: 30_000,
-  /** While requests wait, finished ones are looked for at this interval. Calls without a large request thereby cost nothing. */
+  /**
+   * While requests wait, finished ones are looked for at this interval. Calls without a large request thereby cost
+   * nothing.
+   */
   sweepMs: 5,
 } as const;
 
-/** The private parts of a call of grpc-js that this module uses. `test/wire/server/large-messages.test.ts` fails if a release of grpc-js no longer has them. */
+/**
+ * The private parts of a call of grpc-js that this module uses. `test/wire/server/large-messages.test.ts` fails if a
+ * release of grpc-js no longer has them.
+ */
 interface CallInternals {
   readonly stream: ServerHttp2Stream;
   readonly metadata: Metadata;
-  readonly decoder: { maxReadMessageLength: number; readonly readMessageSize: number; readonly readMessageRemaining: number };
+  readonly decoder: {
+    maxReadMessageLength: number;
+    readonly readMessageSize: number;
+    readonly readMessageRemaining: number;
+  };
   /** The messages that have arrived and were not passed on. */
   readonly readQueue: readonly unknown[];
   readonly isReadPending: boolean;
@@ -55,15 +67,19 @@ interface LargeRequest {
 
 export interface LargeRequestsOptions {
   readonly clock: Clock;
-  /** The maximum size of a request to any other method, and of the part of a large request that is not the content of records. */
+  /**
+   * The maximum size of a request to any other method, and of the part of a large request that is not the content of
+   * records.
+   */
   readonly usualBytes: number;
   /** Default: `largeRequestLimits.bytes`. */
   readonly bytesMax?: number | undefined;
 }
 
 /**
- * Lets requests with large records exceed the usual size, and bounds their memory. After the length of such a request, its stream is not read further until
- * the caller has logged in and the budget has room. Requests get room in the order of their arrival, and usual ones never wait.
+ * Lets requests with large records exceed the usual size, and bounds their memory. After the length of such a request,
+ * its stream is not read further until the caller has logged in and the budget has room. Requests get room in the order
+ * of their arrival, and usual ones never wait.
  */
 export class LargeRequests {
   /** Rejects if the caller may not send a large request. */
@@ -112,7 +128,8 @@ export class LargeRequests {
       handleDataFrame.call(internals, data);
       call.arrived += readQueue.length - before;
       // A chunk of data is far smaller than a large request, so the length of each is seen here before its end.
-      if (decoder.readMessageRemaining === 0 || decoder.readMessageSize <= limits.requestBytes || stream.writableEnded) return;
+      if (decoder.readMessageRemaining === 0 || decoder.readMessageSize <= limits.requestBytes || stream.writableEnded)
+        return;
       if (call.request?.number !== call.arrived + 1) this.#begin(call, path);
       // grpc-js resumes the stream after each earlier message.
       if (call.request?.admittedMs === undefined) stream.pause();
@@ -124,10 +141,15 @@ export class LargeRequests {
     const { decompressMessage } = internals;
     internals.decompressMessage = (message, encoding) => {
       const bytes = message.length - PREFIX_BYTES;
-      if (bytes <= usualBytes || (encoding === "identity" && isMostlyContent(message.subarray(PREFIX_BYTES), content, usualBytes))) {
+      if (
+        bytes <= usualBytes ||
+        (encoding === "identity" && isMostlyContent(message.subarray(PREFIX_BYTES), content, usualBytes))
+      ) {
         return decompressMessage.call(internals, message, encoding);
       }
-      const details = `the request has ${bytes} bytes; the limit is ${usualBytes}, and only the values of records may exceed it, without gRPC's compression; send fewer records at a time`;
+      const details =
+        `the request has ${bytes} bytes; the limit is ${usualBytes}, and only the values of records may exceed it, ` +
+        "without gRPC's compression; send fewer records at a time";
       // grpc-js takes a rejection as the status of the call.
       return Promise.reject({ code: status.RESOURCE_EXHAUSTED, details });
     };
@@ -137,7 +159,12 @@ export class LargeRequests {
     const { internals } = call;
     const { stream, metadata } = internals;
     if (call.request === undefined) stream.once("close", () => this.#sweep());
-    const request: LargeRequest = { call, number: call.arrived + 1, bytes: internals.decoder.readMessageSize, admittedMs: undefined };
+    const request: LargeRequest = {
+      call,
+      number: call.arrived + 1,
+      bytes: internals.decoder.readMessageSize,
+      admittedMs: undefined,
+    };
     call.request = request;
     this.checkCaller({ metadata, getPath: () => path, getPeer: () => internals.getPeer(), sendMetadata() {} }).then(
       () => {
@@ -173,7 +200,10 @@ export class LargeRequests {
   }
 }
 
-/** A handler pauses its stream while a request waits for memory or a quota. It has finished with a request when it wants the next one. */
+/**
+ * A handler pauses its stream while a request waits for memory or a quota. It has finished with a request when it wants
+ * the next one.
+ */
 function isFinished({ call: { internals, arrived, readable }, number }: LargeRequest): boolean {
   if (internals.stream.closed || internals.stream.writableEnded) return true;
   if (readable === undefined) return false;
@@ -195,5 +225,6 @@ function refuse({ internals }: Call, error: QuireError, clock: Clock): void {
 const tooSlow = (bytes: number): QuireError =>
   new QuireError(
     "DEADLINE",
-    `a request of ${bytes} bytes did not arrive within ${largeRequestLimits.arrivalMs} ms while others waited, and was not carried out; try again`,
+    `a request of ${bytes} bytes did not arrive within ${largeRequestLimits.arrivalMs} ms while others waited, ` +
+      "and was not carried out; try again",
   );

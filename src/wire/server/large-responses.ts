@@ -16,14 +16,23 @@ export const largeResponseLimits = {
 /** The size that gRPC libraries accept by default. */
 const USUAL_BYTES = limits.responseBytes + MIB;
 
-/** The internal services of brokers, and the standard ones for health and reflection. All other services can send records to clients. */
+/**
+ * The internal services of brokers, and the standard ones for health and reflection. All other services can send
+ * records to clients.
+ */
 const EXEMPT_METHODS = /^\/(quire\.internal|grpc)\./;
-/** The methods with which released TypeScript clients read records. They would repeat a call without end if gRPC itself refused the response. */
+/**
+ * The methods with which released TypeScript clients read records. They would repeat a call without end if gRPC itself
+ * refused the response.
+ */
 const REPEATED_METHODS = /\/(Subscribe|Work|ReadCopy|ExportBatches)$/;
 /** Those clients have no name of their own. */
 const UNNAMED_CLIENT = /^grpc-node-js\//;
 
-/** The private parts of a call of grpc-js that this module uses. `test/wire/server/large-messages.test.ts` fails if a release of grpc-js no longer has them. */
+/**
+ * The private parts of a call of grpc-js that this module uses. `test/wire/server/large-messages.test.ts` fails if a
+ * release of grpc-js no longer has them.
+ */
 interface CallInternals {
   readonly stream: ServerHttp2Stream;
   readonly metadata: Metadata;
@@ -32,8 +41,9 @@ interface CallInternals {
 }
 
 /**
- * Bounds the memory of responses with large records. Each stream may have one response beyond its limit, and a thousand slow clients would hold a thousand
- * of them. A response for which there is no room ends its call, and the client reads the record again.
+ * Bounds the memory of responses with large records. Each stream may have one response beyond its limit, and a thousand
+ * slow clients would hold a thousand of them. A response for which there is no room ends its call, and the client reads
+ * the record again.
  */
 export class LargeResponses {
   readonly #clock: Clock;
@@ -54,7 +64,10 @@ export class LargeResponses {
     internals.serializeMessage = (value) => {
       const message = serializeMessage.call(internals, value);
       const bytes = message.length - PREFIX_BYTES;
-      const refusal = bytes <= USUAL_BYTES ? undefined : (refusalOfClient(path, internals.metadata, bytes) ?? this.#admit(internals.stream, bytes));
+      const refusal =
+        bytes <= USUAL_BYTES
+          ? undefined
+          : (refusalOfClient(path, internals.metadata, bytes) ?? this.#admit(internals.stream, bytes));
       if (refusal === undefined) return message;
       internals.sendStatus(toStatusObject(refusal));
       // grpc-js drops the message, and keeps the first status.
@@ -77,7 +90,9 @@ export class LargeResponses {
       each.destroy();
     }
     if (unreadBytes + bytes > limit) {
-      const message = `large responses of ${unreadBytes} bytes wait for their clients on this broker; the limit is ${limit}; try again in a moment`;
+      const message =
+        `large responses of ${unreadBytes} bytes wait for their clients on this broker; the limit is ${limit}; ` +
+        "try again in a moment";
       return new QuireError("THROTTLED", message, { details: { bytes: unreadBytes, limit }, retryAfterMs: 200 });
     }
     if (!this.#streams.has(stream)) stream.once("close", () => this.#streams.delete(stream));
@@ -86,13 +101,20 @@ export class LargeResponses {
   }
 }
 
-const unreadOf = ({ writableLength, destroyed }: ServerHttp2Stream): number => (destroyed || writableLength <= USUAL_BYTES ? 0 : writableLength);
+const unreadOf = ({ writableLength, destroyed }: ServerHttp2Stream): number =>
+  destroyed || writableLength <= USUAL_BYTES ? 0 : writableLength;
 
 /** The reason is INVALID_FIELD, because it is the one that stops both the readers and the workers of all releases. */
 function refusalOfClient(path: string, metadata: Metadata, bytes: number): QuireError | undefined {
   if (!REPEATED_METHODS.test(path) || !UNNAMED_CLIENT.test(String(metadata.get("user-agent")[0]))) return undefined;
-  const remedy = `upgrade quiremq; in a generated client, raise grpc.max_receive_message_length to ${limits.largeMessageBytes} and set grpc.primary_user_agent`;
-  return new QuireError("INVALID_FIELD", `the next record needs a message of ${bytes} bytes, and this client accepts ${USUAL_BYTES}; ${remedy}`, {
-    details: { field: "user-agent" },
-  });
+  const remedy =
+    "upgrade quiremq; in a generated client, " +
+    `raise grpc.max_receive_message_length to ${limits.largeMessageBytes} and set grpc.primary_user_agent`;
+  return new QuireError(
+    "INVALID_FIELD",
+    `the next record needs a message of ${bytes} bytes, and this client accepts ${USUAL_BYTES}; ${remedy}`,
+    {
+      details: { field: "user-agent" },
+    },
+  );
 }

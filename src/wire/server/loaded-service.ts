@@ -1,6 +1,6 @@
 /**
- * The definitions with which brokers serve Quire's services, from @grpc/proto-loader. Clients use the same codecs of protobufjs without that package, whose
- * parser and descriptors would delay the start of every program.
+ * The definitions with which brokers serve Quire's services, from @grpc/proto-loader. Clients use the same codecs of
+ * protobufjs without that package, whose parser and descriptors would delay the start of every program.
  */
 import { fromJSON, type MethodDefinition, type ServiceDefinition } from "@grpc/proto-loader";
 import type { INamespace } from "protobufjs";
@@ -9,7 +9,8 @@ import { DECODING, generatedMethods, type MethodCodecs, withUsedTypes } from "..
 import { redefined } from "../method.js";
 
 /** Returns the definition of a service for a server. Its hand-written codecs stay. */
-export const loadedService = <Service extends object>(definition: Service): Service => redefined(definition, (name) => generatedMethods(name, loadedCodecs));
+export const loadedService = <Service extends object>(definition: Service): Service =>
+  redefined(definition, (name) => generatedMethods(name, loadedCodecs));
 
 const loaded = new Map<string, ServiceDefinition>();
 
@@ -34,8 +35,12 @@ function namespaceOf(service: string): INamespace {
     Object.assign(scope, json);
   };
   const methods = Object.entries(services[service] ?? {});
-  const toJson = methods.map(([name, { request, response, ...streams }]) => [name, { requestType: `.${request}`, responseType: `.${response}`, ...streams }]);
+  const toJson = methods.map(([name, { request, response, ...streams }]) => [
+    name,
+    { requestType: `.${request}`, responseType: `.${response}`, ...streams },
+  ]);
   add(service, { methods: Object.fromEntries(toJson) });
-  for (const name of withUsedTypes(methods.flatMap(([, { request, response }]) => [request, response]))) add(name, types[name]?.json ?? {});
+  for (const name of withUsedTypes(methods.flatMap(([, { request, response }]) => [request, response])))
+    add(name, types[name]?.json ?? {});
   return root;
 }

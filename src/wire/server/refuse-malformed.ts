@@ -2,7 +2,9 @@ import { ServerInterceptingCall, type ServerInterceptor } from "@grpc/grpc-js";
 import { MalformedRequest } from "../method.js";
 import { toStatusObject } from "../status.js";
 
-/** Answers with INVALID_ARGUMENT and the reason if a request cannot be decoded. Such a request does not reach a handler. */
+/**
+ * Answers with INVALID_ARGUMENT and the reason if a request cannot be decoded. Such a request does not reach a handler.
+ */
 export const refuseMalformed: ServerInterceptor = (_method, call) =>
   new ServerInterceptingCall(call, {
     start(next) {

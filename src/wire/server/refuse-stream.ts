@@ -4,7 +4,10 @@ import type { Socket } from "node:net";
 import { QuireError } from "../../base/errors.js";
 import { toStatusObject } from "../status.js";
 
-/** Answers with `error` unless an answer has begun. If nothing reads the stream, Node then closes it without waiting for the client. */
+/**
+ * Answers with `error` unless an answer has begun. If nothing reads the stream, Node then closes it without waiting for
+ * the client.
+ */
 export function refuseStream(stream: ServerHttp2Stream, error: QuireError): void {
   if (stream.headersSent || stream.closed || stream.destroyed) return;
   const { code, details, metadata } = toStatusObject(error);
@@ -12,7 +15,10 @@ export function refuseStream(stream: ServerHttp2Stream, error: QuireError): void
   stream.respond({ ":status": 200, "content-type": "application/grpc+proto", ...status }, { endStream: true });
 }
 
-/** Returns a function that answers every call on a connection with ENCRYPTION_REQUIRED. It keeps no request, and allows few streams. */
+/**
+ * Returns a function that answers every call on a connection with ENCRYPTION_REQUIRED. It keeps no request, and allows
+ * few streams.
+ */
 export function plaintextRefuser(remedy: string): (socket: Socket) => void {
   const error = new QuireError("ENCRYPTION_REQUIRED", `this broker accepts only connections with TLS; ${remedy}`);
   const server = createServer({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 16 } });

@@ -1,6 +1,11 @@
 import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, type ServiceDefinition } from "@grpc/grpc-js";
+import {
+  type ChannelOptions,
+  ServerInterceptingCall,
+  type ServerInterceptor,
+  type ServiceDefinition,
+} from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { FORWARDED_KEY } from "../forwarding.js";
 import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.js";
@@ -17,7 +22,10 @@ const REMEDY_OF_BROKERS = "give the connecting broker certificates, and set its 
 /** HTTP/2 counts this size for each header, besides its name and its value. */
 const HEADER_OVERHEAD_BYTES = 32;
 
-/** Adds TLS, answers to clients on the wrong port, and the limits before a login to the HTTP/2 servers of one gRPC server. Each is optional. */
+/**
+ * Adds TLS, answers to clients on the wrong port, and the limits before a login to the HTTP/2 servers of one gRPC
+ * server. Each is optional.
+ */
 export class ServerGuard {
   readonly #security: ServerSecurity;
   readonly #gate: TlsGate | undefined;
@@ -33,15 +41,23 @@ export class ServerGuard {
     this.#security = security;
     if (tls !== undefined) {
       const refuse = plaintextRefuser(tls.audience === "brokers" ? REMEDY_OF_BROKERS : REMEDY_OF_CLIENTS);
-      this.#gate = new TlsGate({ ...tls, refusePlaintext: protocolGate?.before(refuse) ?? refuse, refuseClient: protocolGate?.refuse });
+      this.#gate = new TlsGate({
+        ...tls,
+        refusePlaintext: protocolGate?.before(refuse) ?? refuse,
+        refuseClient: protocolGate?.refuse,
+      });
     }
     this.#unfinished = strangers && new UnfinishedRequests(strangers.clock, strangers.limits);
-    this.#strangers = strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
+    this.#strangers =
+      strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
   }
 
   /** No interceptor that wraps the call may come before them. */
   get interceptors(): ServerInterceptor[] {
-    return [...(this.#unfinished === undefined ? [] : [this.#unfinished.limitDecompression]), ...(this.#gate === undefined ? [] : [this.#tellConnection])];
+    return [
+      ...(this.#unfinished === undefined ? [] : [this.#unfinished.limitDecompression]),
+      ...(this.#gate === undefined ? [] : [this.#tellConnection]),
+    ];
   }
 
   /** The limits that grpc-js enforces. */
@@ -63,12 +79,17 @@ export class ServerGuard {
     const { tls, isSelfSigned, strangers, closed } = this.#security;
     if (tls !== undefined && isSelfSigned !== true) this.#sessions.set(session, securityOf(socket, tls.audience));
     if (this.#strangers?.add(socket) === true) closed?.("too_many");
-    if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs, closed: () => closed?.("idle") });
+    if (strangers !== undefined)
+      closeWhenIdle(session, socket, {
+        clock: strangers.clock,
+        periodMs: strangers.limits.idleMs,
+        closed: () => closed?.("idle"),
+      });
   }
 
   /**
-   * Call it after grpc-js has added its listeners to `server`, and after every other listener for "connection". A later one would get each socket before its
-   * handshake, and handshakes end in any order.
+   * Call it after grpc-js has added its listeners to `server`, and after every other listener for "connection". A later
+   * one would get each socket before its handshake, and handshakes end in any order.
    */
   guard(server: Http2Server): void {
     const { tls, strangers, protocolGate } = this.#security;
@@ -76,14 +97,24 @@ export class ServerGuard {
     protocolGate?.guard(server);
     this.#gate?.guard(server);
     const listeners = server.listeners("stream");
-    server.removeAllListeners("stream").on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
-      const path = headers[":path"] ?? "";
-      if (!this.#admits(stream, path, rawHeaders)) return;
-      // A starting broker gets forwarded calls before it has added their services.
-      if (!this.#finishes.has(path) && headers[FORWARDED_KEY] === undefined && protocolGate?.refusesStream(stream, headers)) return;
-      this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
-      for (const listener of listeners) listener.call(server, stream, headers, flags);
-    });
+    server
+      .removeAllListeners("stream")
+      .on(
+        "stream",
+        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
+          const path = headers[":path"] ?? "";
+          if (!this.#admits(stream, path, rawHeaders)) return;
+          // A starting broker gets forwarded calls before it has added their services.
+          if (
+            !this.#finishes.has(path) &&
+            headers[FORWARDED_KEY] === undefined &&
+            protocolGate?.refusesStream(stream, headers)
+          )
+            return;
+          this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
+          for (const listener of listeners) listener.call(server, stream, headers, flags);
+        },
+      );
   }
 
   loggedIn(address: string): void {
@@ -100,7 +131,11 @@ export class ServerGuard {
     if (limit === undefined) return true;
     stream.on("error", ignore);
     const bytes = rawHeaders.reduce((sum, text) => sum + text.length + HEADER_OVERHEAD_BYTES / 2, 0);
-    if (bytes > limit) refuseStream(stream, new QuireError("INVALID_FIELD", `the headers of the call have ${bytes} bytes; the limit is ${limit}`));
+    if (bytes > limit)
+      refuseStream(
+        stream,
+        new QuireError("INVALID_FIELD", `the headers of the call have ${bytes} bytes; the limit is ${limit}`),
+      );
     else this.#unfinished?.add(stream, this.#finishes.get(path) ?? "close", bytes);
     return !stream.headersSent;
   }

@@ -1,8 +1,9 @@
 import type { Socket } from "node:net";
 
 /**
- * Limits the connections on which nobody has logged in. Health checks need no login and keep a connection open, so strangers could otherwise hold all
- * connections of a server. The oldest one gives way, because an honest client logs in with its first call.
+ * Limits the connections on which nobody has logged in. Health checks need no login and keep a connection open, so
+ * strangers could otherwise hold all connections of a server. The oldest one gives way, because an honest client logs
+ * in with its first call.
  */
 export class StrangerConnections {
   readonly #countMax: number;
@@ -16,7 +17,8 @@ export class StrangerConnections {
   /** Returns whether an older connection gave way. */
   add(socket: Socket): boolean {
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
-    // A client can use one port for several addresses of this machine. The earlier connection would no longer be counted.
+    // A client can use one port for several addresses of this machine. The earlier connection would no longer be
+    // counted.
     this.#drop(address);
     const [oldest] = this.#sockets.keys();
     const isFull = oldest !== undefined && this.#sockets.size >= this.#countMax;

@@ -1,4 +1,7 @@
-/** The limits that bound what a client can cost before it has logged in. `wire/tls/tls-gate.ts` has those before the end of the handshake. */
+/**
+ * The limits that bound what a client can cost before it has logged in. `wire/tls/tls-gate.ts` has those before the end
+ * of the handshake.
+ */
 import { KIB, MIB } from "../../base/limits.js";
 import type { UnfinishedLimits } from "./unfinished-requests.js";
 
@@ -13,7 +16,9 @@ export interface StrangerLimits extends UnfinishedLimits {
   readonly connections?: number;
 }
 
-/** Together with the connections before and in their handshakes, they leave room below `limits.connectionsPerServer`. */
+/**
+ * Together with the connections before and in their handshakes, they leave room below `limits.connectionsPerServer`.
+ */
 export const STRANGER_CONNECTIONS_MAX = 2_000;
 
 export const strangerLimits: StrangerLimits = {

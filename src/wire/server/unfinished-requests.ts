@@ -23,7 +23,9 @@ export type Finish =
   /** The call has ended, which may take any time. For the stream of health checks. */
   | "never";
 
-/** Approximate memory of a call without its headers and messages, and of the objects for a received part of a message. */
+/**
+ * Approximate memory of a call without its headers and messages, and of the objects for a received part of a message.
+ */
 const CALL_BYTES = 16 * KIB;
 const CHUNK_BYTES = 256;
 /** The time for sending a refusal. */
@@ -37,15 +39,19 @@ interface Unfinished {
   decompressed?: Promise<unknown>;
 }
 
-/** The private parts of a call of grpc-js that this module uses. `test/wire/server/server-guard.slow.test.ts` fails if a release of grpc-js no longer has them. */
+/**
+ * The private parts of a call of grpc-js that this module uses. `test/wire/server/server-guard.slow.test.ts` fails if a
+ * release of grpc-js no longer has them.
+ */
 interface CallInternals {
   readonly stream: ServerHttp2Stream;
   decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
 }
 
 /**
- * Bounds the time and the memory of calls whose login has not been checked. grpc-js collects the whole request of a unary call before any handler sees the
- * headers, and waits for it without a limit. When the memory is used up, the oldest calls are refused, because an honest request arrives quickly.
+ * Bounds the time and the memory of calls whose login has not been checked. grpc-js collects the whole request of a
+ * unary call before any handler sees the headers, and waits for it without a limit. When the memory is used up, the
+ * oldest calls are refused, because an honest request arrives quickly.
  */
 export class UnfinishedRequests {
   readonly #clock: Clock;
@@ -61,12 +67,14 @@ export class UnfinishedRequests {
 
   add(stream: ServerHttp2Stream, finish: Finish, headerBytes: number): void {
     const { requestMs } = this.#limits;
-    const timer = finish === "never" ? undefined : this.#clock.after(requestMs, () => this.#refuse(call, tooSlow(requestMs)));
+    const timer =
+      finish === "never" ? undefined : this.#clock.after(requestMs, () => this.#refuse(call, tooSlow(requestMs)));
     const call: Unfinished = { stream, timer, bytes: 0 };
     this.#calls.set(stream, call);
     stream.once("close", () => this.#release(call));
     // grpc-js also resumes a new stream for a moment, and the stream of a refused call to discard its messages.
-    if (finish === "handler") stream.on("resume", () => stream.isPaused() || stream.writableEnded || this.#release(call));
+    if (finish === "handler")
+      stream.on("resume", () => stream.isPaused() || stream.writableEnded || this.#release(call));
     if (finish === "request") {
       stream.once("end", () => {
         if (call.decompressed === undefined) this.#release(call);
@@ -78,8 +86,9 @@ export class UnfinishedRequests {
   }
 
   /**
-   * Decompresses the messages of unfinished calls one after the other, and counts the results. A few KiB of gzip can become a message of the maximum size, and
-   * grpc-js would decompress any number of them at once, in the threads that also write to the disk.
+   * Decompresses the messages of unfinished calls one after the other, and counts the results. A few KiB of gzip can
+   * become a message of the maximum size, and grpc-js would decompress any number of them at once, in the threads that
+   * also write to the disk.
    */
   readonly limitDecompression: ServerInterceptor = (_method, intercepted) => {
     const internals = intercepted as unknown as CallInternals;
@@ -91,7 +100,9 @@ export class UnfinishedRequests {
         const whole = stream.closed ? undefined : await decompressMessage.call(internals, message, encoding);
         this.#charge(call, whole?.length ?? 0);
         // grpc-js takes a rejection as the status of the call.
-        return whole === undefined || stream.closed ? Promise.reject({ code: status.CANCELLED, details: "the call has ended" }) : whole;
+        return whole === undefined || stream.closed
+          ? Promise.reject({ code: status.CANCELLED, details: "the call has ended" })
+          : whole;
       });
       this.#lastDecompression = result.then(ignore, ignore);
       call.decompressed = this.#lastDecompression;
@@ -130,7 +141,8 @@ export class UnfinishedRequests {
     this.#release(call);
     const { stream } = call;
     refuseStream(stream, error);
-    // Node reports a closed stream like the end of a request, at which grpc-js would run the handler of the refused call.
+    // Node reports a closed stream like the end of a request, at which grpc-js would run the handler of the refused
+    // call.
     stream.push = (chunk: Buffer | null) => {
       // Node still uses the stream after this call.
       if (chunk === null) process.nextTick(() => stream.destroy());
@@ -153,10 +165,18 @@ export class UnfinishedRequests {
 const ignore = (): void => {};
 
 const tooSlow = (limitMs: number): QuireError =>
-  new QuireError("DEADLINE", `the request did not arrive completely within ${limitMs} ms, and was not carried out; try again`);
+  new QuireError(
+    "DEADLINE",
+    `the request did not arrive completely within ${limitMs} ms, and was not carried out; try again`,
+  );
 
 const tooMany = (limit: number): QuireError =>
-  new QuireError("THROTTLED", `requests that have not arrived completely use ${limit} bytes on this broker, which is the limit; try again in a moment`, {
-    details: { limit },
-    retryAfterMs: 200,
-  });
+  new QuireError(
+    "THROTTLED",
+    `requests that have not arrived completely use ${limit} bytes on this broker, which is the limit; ` +
+      "try again in a moment",
+    {
+      details: { limit },
+      retryAfterMs: 200,
+    },
+  );

@@ -3,7 +3,15 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { CERTIFICATE_WARNING_MS, MIB } from "../../base/limits.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
-import { type CertificateExpiry, checkMaterial, checkSameCluster, type FileName, pathOf, type TlsFiles, unusableFile } from "./check-material.js";
+import {
+  type CertificateExpiry,
+  checkMaterial,
+  checkSameCluster,
+  type FileName,
+  pathOf,
+  type TlsFiles,
+  unusableFile,
+} from "./check-material.js";
 import type { MaterialSource, TlsMaterial } from "./tls-material.js";
 
 export interface CertificateFilesOptions {
@@ -20,11 +28,11 @@ const SETTLE_MS = 200;
 const FILE_BYTES_MAX = MIB;
 
 /**
- * The certificate, key and authorities of a broker. Changed files are loaded only if they pass the same checks as at the start; otherwise the old material
- * stays in use.
+ * The certificate, key and authorities of a broker. Changed files are loaded only if they pass the same checks as at
+ * the start; otherwise the old material stays in use.
  *
- * The files are read at intervals and compared by content. Notifications of the file system would miss a replaced symbolic link further up in the path, which
- * is how Kubernetes updates secrets, and changes on network file systems.
+ * The files are read at intervals and compared by content. Notifications of the file system would miss a replaced
+ * symbolic link further up in the path, which is how Kubernetes updates secrets, and changes on network file systems.
  */
 export class CertificateFiles implements MaterialSource {
   readonly #options: CertificateFilesOptions;
@@ -87,12 +95,18 @@ export class CertificateFiles implements MaterialSource {
     if (!hasSettled) return;
     const problem = typeof read === "string" ? read : this.#load(read);
     if (problem !== "" && problem !== this.#loggedProblem) {
-      this.#options.logger.warn({ why: problem }, "the changed TLS files cannot be used; the broker keeps the certificates that it has loaded");
+      this.#options.logger.warn(
+        { why: problem },
+        "the changed TLS files cannot be used; the broker keeps the certificates that it has loaded",
+      );
     }
     this.#loggedProblem = problem;
   }
 
-  /** Returns why the material cannot be used, or an empty text. Refused material is checked at every read, because a certificate may become valid later. */
+  /**
+   * Returns why the material cannot be used, or an empty text. Refused material is checked at every read, because a
+   * certificate may become valid later.
+   */
   #load(material: TlsMaterial): string {
     if (isDeepStrictEqual(material, this.#material)) return "";
     try {
@@ -102,7 +116,9 @@ export class CertificateFiles implements MaterialSource {
       return toQuireError(thrown).message;
     }
     this.#material = material;
-    const expires = Object.fromEntries(this.#expiries.map(({ kind, expiresMs }) => [kind, new Date(expiresMs).toISOString()]));
+    const expires = Object.fromEntries(
+      this.#expiries.map(({ kind, expiresMs }) => [kind, new Date(expiresMs).toISOString()]),
+    );
     this.#options.logger.info({ expires }, "loaded the changed TLS files; new connections use them");
     this.#warnOfExpiry();
     for (const follower of this.#followers) follower(material);
@@ -119,7 +135,13 @@ export class CertificateFiles implements MaterialSource {
     for (const { kind, file, subject, expiresMs } of this.#expiries) {
       const leftMs = expiresMs - clock.wallMs();
       if (leftMs > CERTIFICATE_WARNING_MS) continue;
-      const fields = { kind, file, subject, expires: new Date(expiresMs).toISOString(), daysLeft: Math.max(0, Math.floor(leftMs / DAY_MS)) };
+      const fields = {
+        kind,
+        file,
+        subject,
+        expires: new Date(expiresMs).toISOString(),
+        daysLeft: Math.max(0, Math.floor(leftMs / DAY_MS)),
+      };
       const remedy = kind === "broker" ? "renew it" : "renew it, or remove it from the file if it is no longer used";
       logger.warn(fields, `a certificate ${leftMs < 0 ? "has expired" : "expires soon"}; ${remedy}`);
     }
@@ -128,7 +150,8 @@ export class CertificateFiles implements MaterialSource {
 
 async function readMaterial(files: TlsFiles): Promise<TlsMaterial> {
   const deviceCas = [];
-  for (const [at, { fleet }] of files.deviceCaFiles?.entries() ?? []) deviceCas.push({ fleet, ca: await readPem(files, at) });
+  for (const [at, { fleet }] of files.deviceCaFiles?.entries() ?? [])
+    deviceCas.push({ fleet, ca: await readPem(files, at) });
   return {
     cert: await readPem(files, "certFile"),
     key: await readPem(files, "keyFile"),
@@ -140,14 +163,24 @@ async function readMaterial(files: TlsFiles): Promise<TlsMaterial> {
 
 async function readPem(files: TlsFiles, name: FileName): Promise<string> {
   const path = pathOf(files, name);
-  if (path === "") throw new QuireError("INVALID_SETTING", `tls.${name} is not set; TLS needs tls.certFile, tls.keyFile and tls.caFile`);
+  if (path === "")
+    throw new QuireError(
+      "INVALID_SETTING",
+      `tls.${name} is not set; TLS needs tls.certFile, tls.keyFile and tls.caFile`,
+    );
   const unreadable = ({ code, message }: NodeJS.ErrnoException): never => {
     if (code === "ENOENT") throw unusableFile(files, name, "does not exist; correct the path");
-    if (code === "EACCES") throw unusableFile(files, name, "cannot be read by the user who runs the broker; change its owner or its permissions");
+    if (code === "EACCES")
+      throw unusableFile(
+        files,
+        name,
+        "cannot be read by the user who runs the broker; change its owner or its permissions",
+      );
     throw unusableFile(files, name, `cannot be read: ${message}`);
   };
   const found = await stat(path).catch(unreadable);
   if (!found.isFile()) throw unusableFile(files, name, "is not a file; name the PEM file itself");
-  if (found.size > FILE_BYTES_MAX) throw unusableFile(files, name, `has ${found.size} bytes; the limit for a PEM file is ${FILE_BYTES_MAX}`);
+  if (found.size > FILE_BYTES_MAX)
+    throw unusableFile(files, name, `has ${found.size} bytes; the limit for a PEM file is ${FILE_BYTES_MAX}`);
   return await readFile(path, "utf8").catch(unreadable);
 }

@@ -5,7 +5,8 @@ export const BROKER_URI_PREFIX = "urn:quire:broker:";
 /**
  * Returns what follows the prefix in each broker URI of a certificate.
  *
- * @param altNames the alternative names as Node lists them. Node escapes commas within a name, so no name can pass for two
+ * @param altNames the alternative names as Node lists them. Node escapes commas within a name, so no name can pass for
+ *   two
  */
 function brokerNames(altNames: string | undefined): string[] {
   const prefix = `URI:${BROKER_URI_PREFIX}`;

@@ -20,7 +20,10 @@ export type FileName = Exclude<keyof TlsFiles, "deviceCaFiles"> | number;
 
 /** The certificate of a file that expires first. */
 export interface CertificateExpiry {
-  /** The file is `tls.certFile`, `tls.caFile`, or the one of `tls.clientCaFile` and `tls.deviceCaFiles` that expires first. */
+  /**
+   * The file is `tls.certFile`, `tls.caFile`, or the one of `tls.clientCaFile` and `tls.deviceCaFiles` that expires
+   * first.
+   */
   readonly kind: "broker" | "authority" | "client_authority";
   readonly file: string;
   readonly subject: string;
@@ -38,7 +41,8 @@ type Certificates = readonly [X509Certificate, ...X509Certificate[]];
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
-export const pathOf = (files: TlsFiles, name: FileName): string => (typeof name === "number" ? (files.deviceCaFiles?.[name]?.file ?? "") : files[name]);
+export const pathOf = (files: TlsFiles, name: FileName): string =>
+  typeof name === "number" ? (files.deviceCaFiles?.[name]?.file ?? "") : files[name];
 
 export function unusableFile(files: TlsFiles, name: FileName, problem: string): QuireError {
   const setting = typeof name === "number" ? "tls.deviceCaFiles" : `tls.${name}`;
@@ -46,61 +50,100 @@ export function unusableFile(files: TlsFiles, name: FileName, problem: string): 
 }
 
 /**
- * Checks everything that other brokers will check in a handshake, so that a mistake shows on the machine where it was made.
+ * Checks everything that other brokers will check in a handshake, so that a mistake shows on the machine where it was
+ * made.
  *
  * @throws QuireError INVALID_SETTING that names the file, its problem and the remedy
  */
-export function checkMaterial(material: TlsMaterial, { files, nodeId, nowMs }: Expectation): readonly CertificateExpiry[] {
+export function checkMaterial(
+  material: TlsMaterial,
+  { files, nodeId, nowMs }: Expectation,
+): readonly CertificateExpiry[] {
   const chain = certificatesIn(material.cert, files, "certFile");
   const authorities = certificatesIn(material.ca, files, "caFile");
   const [own] = chain;
   if (!own.checkPrivateKey(keyIn(material.key, files))) {
-    throw unusableFile(files, "keyFile", `is not the key of the certificate in ${files.certFile}; use the two files that were issued together`);
+    throw unusableFile(
+      files,
+      "keyFile",
+      `is not the key of the certificate in ${files.certFile}; use the two files that were issued together`,
+    );
   }
-  const problem = holderProblem(own, nodeId) ?? chain.map((certificate) => timeProblem(certificate, nowMs)).find((found) => found !== undefined);
+  const problem =
+    holderProblem(own, nodeId) ??
+    chain.map((certificate) => timeProblem(certificate, nowMs)).find((found) => found !== undefined);
   if (problem !== undefined) throw unusableFile(files, "certFile", problem);
   checkAuthority(chain, authorities, { files, nowMs });
   const expiries = [firstExpiry("broker", files.certFile, chain), firstExpiry("authority", files.caFile, authorities)];
   const ofUsers = files.clientCaFile === "" ? undefined : certificatesIn(material.clientCa, files, "clientCaFile");
-  const ofClients = (material.deviceCas ?? []).map(({ ca }, at) => checkFleet(ca, [...chain, ...authorities, ...(ofUsers ?? [])], files, at));
+  const ofClients = (material.deviceCas ?? []).map(({ ca }, at) =>
+    checkFleet(ca, [...chain, ...authorities, ...(ofUsers ?? [])], files, at),
+  );
   if (ofUsers !== undefined) ofClients.push(firstExpiry("client_authority", files.clientCaFile, ofUsers));
   expiries.push(...ofClients.sort((a, b) => a.expiresMs - b.expiresMs).slice(0, 1));
   try {
     createSecureContext(contextOptions(material, material.ca));
   } catch (thrown) {
-    throw unusableFile(files, "certFile", `cannot be used for TLS: ${(thrown as Error).message}; issue another certificate`);
+    throw unusableFile(
+      files,
+      "certFile",
+      `cannot be used for TLS: ${(thrown as Error).message}; issue another certificate`,
+    );
   }
   return expiries;
 }
 
 /** A fleet needs a root of its own. An authority below the root of brokers or users could issue their certificates. */
-function checkFleet(pem: string, privileged: readonly X509Certificate[], files: TlsFiles, at: number): CertificateExpiry {
+function checkFleet(
+  pem: string,
+  privileged: readonly X509Certificate[],
+  files: TlsFiles,
+  at: number,
+): CertificateExpiry {
   const authorities = certificatesIn(pem, files, at);
   for (const authority of authorities) {
-    if (privileged.some((other) => other.publicKey.equals(authority.publicKey) || isSignedBy(authority, other) || isSignedBy(other, authority))) {
+    if (
+      privileged.some(
+        (other) =>
+          other.publicKey.equals(authority.publicKey) || isSignedBy(authority, other) || isSignedBy(other, authority),
+      )
+    ) {
       const remedy = "give the fleet a root of its own, for example with quire certs init --folder FLEET";
-      throw unusableFile(files, at, `has an authority (${subjectOf(authority)}) that can also vouch for brokers or users; ${remedy}`);
+      throw unusableFile(
+        files,
+        at,
+        `has an authority (${subjectOf(authority)}) that can also vouch for brokers or users; ${remedy}`,
+      );
     }
     if (!authorities.some((issuer) => isSignedBy(authority, issuer))) {
-      throw unusableFile(files, at, `lacks the authority (${oneLine(authority.issuer)}) behind ${subjectOf(authority)}; add the whole chain up to its root`);
+      throw unusableFile(
+        files,
+        at,
+        `lacks the authority (${oneLine(authority.issuer)}) behind ${subjectOf(authority)}; ` +
+          "add the whole chain up to its root",
+      );
     }
   }
   return firstExpiry("client_authority", pathOf(files, at), authorities);
 }
 
 /**
- * Refuses files that share no authority with those in use, such as the files of another cluster. The open links would hide the mistake, while new clients and
- * restarted brokers could no longer connect.
+ * Refuses files that share no authority with those in use, such as the files of another cluster. The open links would
+ * hide the mistake, while new clients and restarted brokers could no longer connect.
  *
  * @throws QuireError INVALID_SETTING
  */
-export function checkSameCluster({ loaded, changed }: { readonly loaded: TlsMaterial; readonly changed: TlsMaterial }, files: TlsFiles): void {
+export function checkSameCluster(
+  { loaded, changed }: { readonly loaded: TlsMaterial; readonly changed: TlsMaterial },
+  files: TlsFiles,
+): void {
   const [before = [], after = []] = [loaded, changed].map(({ ca }) => certificatesIn(ca, files, "caFile"));
   if (after.some(({ publicKey }) => before.some((known) => known.publicKey.equals(publicKey)))) return;
   throw unusableFile(
     files,
     "caFile",
-    "has none of the authorities in use; change the authority in the steps of quire certs replace-authority, or restart the broker",
+    "has none of the authorities in use; " +
+      "change the authority in the steps of quire certs replace-authority, or restart the broker",
   );
 }
 
@@ -113,7 +156,12 @@ function certificatesIn(pem: string, files: TlsFiles, name: FileName): Certifica
       throw unusableFile(files, name, "contains a certificate that is incomplete or damaged; copy the file again");
     }
   });
-  if (first === undefined) throw unusableFile(files, name, "contains no certificate; it must be a PEM file with a line -----BEGIN CERTIFICATE-----");
+  if (first === undefined)
+    throw unusableFile(
+      files,
+      name,
+      "contains no certificate; it must be a PEM file with a line -----BEGIN CERTIFICATE-----",
+    );
   return [first, ...others];
 }
 
@@ -123,30 +171,57 @@ function keyIn(pem: string, files: TlsFiles): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch {
-    throw unusableFile(files, "keyFile", "contains no complete private key; it must be a PEM file with a line -----BEGIN PRIVATE KEY-----");
+    throw unusableFile(
+      files,
+      "keyFile",
+      "contains no complete private key; it must be a PEM file with a line -----BEGIN PRIVATE KEY-----",
+    );
   }
 }
 
 function holderProblem(certificate: X509Certificate, nodeId: number): string | undefined {
   const named = nodeIdIn(certificate.subjectAltName);
-  if (named === undefined) return `is not the certificate of a broker; it must have the URI ${BROKER_URI_PREFIX}${nodeId} as an alternative name`;
-  if (named !== nodeId) return `is the certificate of broker ${named}, but this is broker ${nodeId}; use the files of this broker, or correct nodeId`;
+  if (named === undefined)
+    return (
+      "is not the certificate of a broker; " +
+      `it must have the URI ${BROKER_URI_PREFIX}${nodeId} as an alternative name`
+    );
+  if (named !== nodeId)
+    return (
+      `is the certificate of broker ${named}, but this is broker ${nodeId}; ` +
+      "use the files of this broker, or correct nodeId"
+    );
   // Despite its name, `keyUsage` is the extended key usage. A certificate without that extension permits every use.
   const usages: readonly string[] = certificate.keyUsage ?? [SERVER_AUTH, CLIENT_AUTH];
   if (usages.includes(SERVER_AUTH) && usages.includes(CLIENT_AUTH)) return undefined;
-  return "lacks the extended key usage serverAuth or clientAuth; a broker needs both, because it also connects to other brokers";
+  return (
+    "lacks the extended key usage serverAuth or clientAuth; " +
+    "a broker needs both, because it also connects to other brokers"
+  );
 }
 
 function timeProblem(certificate: X509Certificate, nowMs: number): string | undefined {
   const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
   const subject = subjectOf(certificate);
-  if (nowMs > to.getTime()) return `has a certificate (${subject}) that expired at ${to.toISOString()}; renew it, for example with quire certs renew`;
-  if (nowMs < from.getTime()) return `has a certificate (${subject}) that is not valid before ${from.toISOString()}; check the clock of this machine`;
+  if (nowMs > to.getTime())
+    return (
+      `has a certificate (${subject}) that expired at ${to.toISOString()}; ` +
+      "renew it, for example with quire certs renew"
+    );
+  if (nowMs < from.getTime())
+    return (
+      `has a certificate (${subject}) that is not valid before ${from.toISOString()}; ` +
+      "check the clock of this machine"
+    );
   return undefined;
 }
 
 /** Follows the issuers up to a root in `tls.caFile`. OpenSSL does not accept a chain that ends below a root. */
-function checkAuthority([own, ...intermediates]: Certificates, authorities: Certificates, { files, nowMs }: Omit<Expectation, "nodeId">): void {
+function checkAuthority(
+  [own, ...intermediates]: Certificates,
+  authorities: Certificates,
+  { files, nowMs }: Omit<Expectation, "nodeId">,
+): void {
   const candidates = new Set([...authorities, ...intermediates]);
   for (let last = own; !(authorities.includes(last) && last.checkIssued(last)); ) {
     const issued = last;
@@ -155,7 +230,11 @@ function checkAuthority([own, ...intermediates]: Certificates, authorities: Cert
     const issuer = issuers.find((candidate) => timeProblem(candidate, nowMs) === undefined) ?? issuers[0];
     if (issuer === undefined) {
       const remedy = "add that authority to the file, or use a certificate of this cluster's authority";
-      throw unusableFile(files, "caFile", `lacks the authority (${oneLine(last.issuer)}) behind the certificate in ${files.certFile}; ${remedy}`);
+      throw unusableFile(
+        files,
+        "caFile",
+        `lacks the authority (${oneLine(last.issuer)}) behind the certificate in ${files.certFile}; ${remedy}`,
+      );
     }
     const problem = timeProblem(issuer, nowMs);
     if (problem !== undefined) throw unusableFile(files, "caFile", problem);

@@ -8,9 +8,14 @@ import { explainVerification } from "./explain-failure.js";
 /** What TLS has established about an incoming connection. */
 export interface ConnectionSecurity {
   readonly isEncrypted: boolean;
-  /** The certificate of a user, if an authority in `tls.clientCaFile` has issued it, or of a device, with the role of its fleet. The certificate of a broker names no user. */
+  /**
+   * The certificate of a user, if an authority in `tls.clientCaFile` has issued it, or of a device, with the role of
+   * its fleet. The certificate of a broker names no user.
+   */
   readonly certificate: { readonly user: string; readonly expiresMs: number; readonly role?: string } | undefined;
-  /** Why the certificate that the other side has presented does not count, for example "the certificate has expired". */
+  /**
+   * Why the certificate that the other side has presented does not count, for example "the certificate has expired".
+   */
   readonly certificateProblem?: string;
   /** The node id in the certificate of another broker. Only on the port for brokers. */
   readonly nodeId?: number;
@@ -25,7 +30,10 @@ const ENCRYPTED: ConnectionSecurity = { isEncrypted: true, certificate: undefine
 const AUTHORITIES = Symbol("authorities");
 type SecuredSocket = TLSSocket & { [AUTHORITIES]?: ClientAuthorities };
 
-/** Marks a connection whose handshake has also trusted fleets. Unlike an entry in a map, the property is visible through the proxy that HTTP/2 has for a socket. */
+/**
+ * Marks a connection whose handshake has also trusted fleets. Unlike an entry in a map, the property is visible through
+ * the proxy that HTTP/2 has for a socket.
+ */
 export function noteAuthorities(socket: SecuredSocket, authorities: ClientAuthorities): void {
   socket[AUTHORITIES] = authorities;
 }
@@ -40,7 +48,10 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
   if (presented?.raw === undefined) return ENCRYPTED;
   const authorities = socket[AUTHORITIES];
   const clientFiles = authorities === undefined ? "tls.clientCaFile" : "tls.clientCaFile or tls.deviceCaFiles";
-  if (!socket.authorized) return refused(explainVerification(String(socket.authorizationError), audience === "brokers" ? "tls.caFile" : clientFiles));
+  if (!socket.authorized)
+    return refused(
+      explainVerification(String(socket.authorizationError), audience === "brokers" ? "tls.caFile" : clientFiles),
+    );
   if (audience === "brokers") {
     const nodeId = nodeIdIn(presented.subjectaltname);
     return nodeId === undefined ? refused("the certificate is not that of a broker") : { ...ENCRYPTED, nodeId };
@@ -48,7 +59,8 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
   if (hasBrokerUri(presented.subjectaltname)) return refused("the certificate is that of a broker, and names no user");
   // Node returns an array if the subject has several common names.
   const user: unknown = presented.subject?.CN;
-  if (typeof user !== "string" || user === "") return refused("the certificate does not have exactly one common name (CN)");
+  if (typeof user !== "string" || user === "")
+    return refused("the certificate does not have exactly one common name (CN)");
   const expiresMs = Date.parse(presented.valid_to);
   const signer = authorities?.classify(presented.raw);
   if (typeof signer === "string") return refused(signer);
@@ -56,7 +68,8 @@ export function securityOf(socket: Socket, audience: Audience): ConnectionSecuri
   const role = DEVICE_PREFIX + signer.fleet;
   const device = `${role}:${user}`;
   // No rule could lock out a device with such a name.
-  if (!isDeviceName(device)) return refused("the common name (CN) of the device is too long, has a control character, or ends with *");
+  if (!isDeviceName(device))
+    return refused("the common name (CN) of the device is too long, has a control character, or ends with *");
   return { isEncrypted: true, certificate: { user: device, expiresMs, role } };
 }
 

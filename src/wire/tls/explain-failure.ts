@@ -21,10 +21,12 @@ export function explainVerification(code: string, setting: string): string {
 /** Says why a handshake has ended with an error. */
 export function explainHandshake(error: Error & { readonly code?: string; readonly reason?: string }): string {
   const { code = "", reason = error.message } = error;
-  if (code === "ECONNRESET" || code === "EPIPE") return "the other side closed the connection; it may not accept this broker's certificate, or may not use TLS";
+  if (code === "ECONNRESET" || code === "EPIPE")
+    return "the other side closed the connection; it may not accept this broker's certificate, or may not use TLS";
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code))
     return "the other side does not use TLS; give it certificates, or set tls.mode to allow until it has them";
   if (/UNSUPPORTED_PROTOCOL|PROTOCOL_VERSION/.test(code)) return "the other side supports neither TLS 1.2 nor TLS 1.3";
-  if (/ALERT_.*(UNKNOWN_CA|CERTIFICATE)/.test(code)) return `the other side does not accept this broker's certificate (${reason})`;
+  if (/ALERT_.*(UNKNOWN_CA|CERTIFICATE)/.test(code))
+    return `the other side does not accept this broker's certificate (${reason})`;
   return reason;
 }

@@ -7,10 +7,13 @@ const LINES_PER_PERIOD_MAX = 20;
 export type ReportFailure = (address: string, why: string, about?: object) => void;
 
 /**
- * Limits the lines about failed connections, which are repeated many times a second and which any stranger can cause. Each failure is logged once a minute.
- * `omitted` counts the failures since the previous line.
+ * Limits the lines about failed connections, which are repeated many times a second and which any stranger can cause.
+ * Each failure is logged once a minute. `omitted` counts the failures since the previous line.
  */
-export function limitFailureLog(clock: Clock, log: (fields: { address: string; why: string; omitted?: number }) => void): ReportFailure {
+export function limitFailureLog(
+  clock: Clock,
+  log: (fields: { address: string; why: string; omitted?: number }) => void,
+): ReportFailure {
   const logged = new Set<string>();
   let periodEndMs = Number.NEGATIVE_INFINITY;
   let omitted = 0;

@@ -1,20 +1,27 @@
 import type { Clock } from "../../base/ports.js";
 
 /**
- * The share of time for the starts of handshakes. The end of a handshake, the new session and its close cost about as much again, and cannot be measured
- * separately. A flood of connections therefore takes less than half of the event loop.
+ * The share of time for the starts of handshakes. The end of a handshake, the new session and its close cost about as
+ * much again, and cannot be measured separately. A flood of connections therefore takes less than half of the event
+ * loop.
  */
 const SHARE = 0.2;
 /** After a quiet time, starts that take this long together run without a pause. */
 const BURST_MS = 50;
-/** A longer start was interrupted, for example by a garbage collection. The waiting connections must not pay for that. */
+/**
+ * A longer start was interrupted, for example by a garbage collection. The waiting connections must not pay for that.
+ */
 const COST_MS_MAX = 5;
-/** A longer queue starts its newest handshake. Under sustained overload, the oldest clients are about to give up, and all work for them would be lost. */
+/**
+ * A longer queue starts its newest handshake. Under sustained overload, the oldest clients are about to give up, and
+ * all work for them would be lost.
+ */
 const IN_ORDER_MAX = 1_000;
 
 /**
- * Starts TLS handshakes in order, one in each turn of the event loop, and pauses when they have used their share of time. A handshake computes for about a
- * millisecond on the event loop, so a thousand in a second would leave no time for records and heartbeats.
+ * Starts TLS handshakes in order, one in each turn of the event loop, and pauses when they have used their share of
+ * time. A handshake computes for about a millisecond on the event loop, so a thousand in a second would leave no time
+ * for records and heartbeats.
  */
 export class HandshakePacer {
   readonly #clock: Clock;

@@ -13,11 +13,17 @@ import { contextOptions, type MaterialSource, type TlsMaterial } from "./tls-mat
 export interface GateLimits {
   /** The time from the arrival of a connection to the end of its handshake. */
   readonly handshakeMs: number;
-  /** The maximum number of connections in each stage: silent, waiting for a handshake, in a handshake, and being refused. */
+  /**
+   * The maximum number of connections in each stage: silent, waiting for a handshake, in a handshake, and being
+   * refused.
+   */
   readonly connectionsPerStage: number;
   /** The time for telling a client without TLS that it needs TLS. */
   readonly refusalMs: number;
-  /** More room and time in the two stages before the handshake, where a connection costs little. `handshakeMs` then counts from the start of the handshake. */
+  /**
+   * More room and time in the two stages before the handshake, where a connection costs little. `handshakeMs` then
+   * counts from the start of the handshake.
+   */
   readonly queue?: { readonly connections: number; readonly waitMs: number };
 }
 
@@ -34,9 +40,15 @@ export interface PortTls {
 export interface TlsGateOptions extends PortTls {
   /** The names for ALPN. Default: HTTP/1.1 for browsers, otherwise HTTP/2. */
   readonly protocols?: readonly string[];
-  /** Answers a connection without TLS in the protocol of the port. The socket is paused. The gate closes it after `refusalMs`. */
+  /**
+   * Answers a connection without TLS in the protocol of the port. The socket is paused. The gate closes it after
+   * `refusalMs`.
+   */
   readonly refusePlaintext: (socket: Socket) => void;
-  /** On the port for brokers, answers a connection that does not claim to be from a broker. The gate closes it after `refusalMs`. Default: no answer. */
+  /**
+   * On the port for brokers, answers a connection that does not claim to be from a broker. The gate closes it after
+   * `refusalMs`. Default: no answer.
+   */
   readonly refuseClient?: ((socket: Socket) => void) | undefined;
 }
 
@@ -58,11 +70,12 @@ interface Arrival {
 }
 
 /**
- * Stands between a listening server and its connections. The first byte of a connection shows whether it uses TLS. The server receives the connection after the
- * handshake as a native `TLSSocket`, so HTTP/2 still reads and writes it without JavaScript.
+ * Stands between a listening server and its connections. The first byte of a connection shows whether it uses TLS. The
+ * server receives the connection after the handshake as a native `TLSSocket`, so HTTP/2 still reads and writes it
+ * without JavaScript.
  *
- * A full stage drops its oldest connection, because honest clients pass a stage quickly. Only the queue for handshakes refuses the newest: its oldest
- * connections are next.
+ * A full stage drops its oldest connection, because honest clients pass a stage quickly. Only the queue for handshakes
+ * refuses the newest: its oldest connections are next.
  */
 export class TlsGate {
   readonly #options: TlsGateOptions;
@@ -80,7 +93,9 @@ export class TlsGate {
     this.#pacer = new HandshakePacer(options.clock);
   }
 
-  /** Takes over the new connections of a server of `node:net`, `node:http` or `node:http2` that has no TLS of its own. */
+  /**
+   * Takes over the new connections of a server of `node:net`, `node:http` or `node:http2` that has no TLS of its own.
+   */
   guard(server: Server): void {
     const listeners = server.listeners("connection");
     const admit = (socket: Socket): void => {
@@ -109,11 +124,15 @@ export class TlsGate {
   #deadline(socket: Socket, afterMs: number): Timer {
     return this.#options.clock.after(afterMs, () => {
       const arrival = this.#arrivals.get(socket);
-      if (arrival !== undefined) this.#drop(arrival, this.#silent.has(arrival) ? undefined : `the handshake did not end within ${afterMs} ms`);
+      if (arrival !== undefined)
+        this.#drop(arrival, this.#silent.has(arrival) ? undefined : `the handshake did not end within ${afterMs} ms`);
     });
   }
 
-  /** Reads until the connection is handed on, so that a client that gives up in the queue is noticed and costs no handshake. */
+  /**
+   * Reads until the connection is handed on, so that a client that gives up in the queue is noticed and costs no
+   * handshake.
+   */
   #readEarlyBytes(arrival: Arrival): void {
     const { socket } = arrival;
     let early: Buffer = Buffer.alloc(0);
@@ -136,7 +155,8 @@ export class TlsGate {
       if (early[0] !== HANDSHAKE_RECORD) {
         putBack();
         this.#receivedPlaintext(arrival);
-      } else if (early.length > EARLY_BYTES_MAX) this.#drop(arrival, `more than ${EARLY_BYTES_MAX} bytes arrived before the handshake`);
+      } else if (early.length > EARLY_BYTES_MAX)
+        this.#drop(arrival, `more than ${EARLY_BYTES_MAX} bytes arrived before the handshake`);
       else if (isFirst) this.#queue(arrival, start);
     };
     socket.on("data", received).on("end", drop);
@@ -144,7 +164,8 @@ export class TlsGate {
 
   #queue(arrival: Arrival, start: () => void): void {
     const limit = this.#limits.queue?.connections ?? this.#limits.connectionsPerStage;
-    if (this.#pacer.waiting >= limit) return this.#drop(arrival, `${limit} connections wait for a handshake, which is the limit`);
+    if (this.#pacer.waiting >= limit)
+      return this.#drop(arrival, `${limit} connections wait for a handshake, which is the limit`);
     arrival.leaveStage();
     arrival.leaveStage = () => this.#pacer.remove(start);
     this.#pacer.add(start);
@@ -175,7 +196,9 @@ export class TlsGate {
     if (this.#handshaker?.material === material) return this.#handshaker.server;
     const ofFleets = material.deviceCas?.map(({ ca }) => ca) ?? [];
     const authorities = audience === "clients" && ofFleets.length > 0 ? new ClientAuthorities(material) : undefined;
-    const trusted = { brokers: material.ca, clients: [material.clientCa, ...ofFleets].join("\n"), browsers: "" }[audience];
+    const trusted = { brokers: material.ca, clients: [material.clientCa, ...ofFleets].join("\n"), browsers: "" }[
+      audience
+    ];
     const server = createServer({
       ...contextOptions(material, trusted),
       ...(protocols.length > 0 && { ALPNProtocols: [...protocols] }),
@@ -210,12 +233,16 @@ export class TlsGate {
   #refusePeer(arrival: Arrival, socket: TLSSocket, why: string): void {
     const { refuseClient } = this.#options;
     // A broker learns from the closed connection that its certificate is refused.
-    if (refuseClient === undefined || hasBrokerUri(socket.getPeerCertificate()?.subjectaltname)) return this.#drop(arrival, why);
+    if (refuseClient === undefined || hasBrokerUri(socket.getPeerCertificate()?.subjectaltname))
+      return this.#drop(arrival, why);
     this.#beginRefusal(arrival, why);
     refuseClient(socket);
   }
 
-  /** Node has no public way from a TLS socket to the socket below it. Without `_parent`, no handshake in the tests would succeed. */
+  /**
+   * Node has no public way from a TLS socket to the socket below it. Without `_parent`, no handshake in the tests would
+   * succeed.
+   */
   #arrivalOf(socket: TLSSocket): Arrival | undefined {
     return this.#arrivals.get(Reflect.get(socket, "_parent"));
   }

@@ -31,7 +31,10 @@ const CIPHERS = [
   "ECDHE-RSA-CHACHA20-POLY1305",
 ].join(":");
 
-/** Returns the options for a broker's side of a connection. Only the authorities in `trusted` are trusted, and none if it is empty. */
+/**
+ * Returns the options for a broker's side of a connection. Only the authorities in `trusted` are trusted, and none if
+ * it is empty.
+ */
 export const contextOptions = ({ cert, key }: TlsMaterial, trusted: string): SecureContextOptions => ({
   cert,
   key,
@@ -40,8 +43,10 @@ export const contextOptions = ({ cert, key }: TlsMaterial, trusted: string): Sec
   ciphers: CIPHERS,
   honorCipherOrder: true,
   minVersion: "TLSv1.2",
-  // A resumed session would skip the check of a certificate that has expired since. A renegotiation would be a handshake that nothing paces.
+  // A resumed session would skip the check of a certificate that has expired since. A renegotiation would be a
+  // handshake that nothing paces.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 });
 
-export const certificateBlocks = (pem: string): string[] => pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith("-----BEGIN CERTIFICATE"));
+export const certificateBlocks = (pem: string): string[] =>
+  pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith("-----BEGIN CERTIFICATE"));

@@ -1,4 +1,7 @@
-/** Refusals with a text, in each protocol. They do not use the codecs of the listeners, which a broker loads only if they are on. */
+/**
+ * Refusals with a text, in each protocol. They do not use the codecs of the listeners, which a broker loads only if
+ * they are on.
+ */
 import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 
@@ -16,23 +19,45 @@ const mqttSized = (bytes: readonly number[]): number[] => [
 ];
 
 const amqpMethod = (method: number, fields: readonly number[]): Buffer =>
-  Buffer.from([AMQP.methodFrame, ...uint16(0), ...sized32([...uint16(AMQP.connection), ...uint16(method), ...fields]), AMQP.frameEnd]);
+  Buffer.from([
+    AMQP.methodFrame,
+    ...uint16(0),
+    ...sized32([...uint16(AMQP.connection), ...uint16(method), ...fields]),
+    AMQP.frameEnd,
+  ]);
 
 export const answers = {
   http(socket, text) {
-    socket.end(`HTTP/1.1 400 Bad Request\r\nContent-Type: ${TEXT}\r\nContent-Length: ${text.length + 1}\r\nConnection: close\r\n\r\n${text}\n`);
+    socket.end(
+      `HTTP/1.1 400 Bad Request\r\nContent-Type: ${TEXT}\r\nContent-Length: ${text.length + 1}\r\n` +
+        `Connection: close\r\n\r\n${text}\n`,
+    );
   },
   /** Clients expect `connection.close` only after `connection.start`. */
   amqp(socket, text) {
     const reply = ascii(text);
-    socket.write(amqpMethod(AMQP.start, [0, 9, ...sized32([]), ...sized32(ascii("PLAIN AMQPLAIN EXTERNAL")), ...sized32(ascii("en_US"))]));
-    socket.once("data", () => socket.end(amqpMethod(AMQP.close, [...uint16(AMQP.notAllowed), reply.length, ...reply, ...uint16(0), ...uint16(0)])));
+    socket.write(
+      amqpMethod(AMQP.start, [
+        0,
+        9,
+        ...sized32([]),
+        ...sized32(ascii("PLAIN AMQPLAIN EXTERNAL")),
+        ...sized32(ascii("en_US")),
+      ]),
+    );
+    socket.once("data", () =>
+      socket.end(
+        amqpMethod(AMQP.close, [...uint16(AMQP.notAllowed), reply.length, ...reply, ...uint16(0), ...uint16(0)]),
+      ),
+    );
   },
   /** Only MQTT 5 has room for a text. */
   mqtt(socket, text, greeting) {
     const reason = ascii(text);
     const isVersion5 = greeting.subarray(0, 12).includes("MQTT\x05");
-    const result = isVersion5 ? [MQTT.useAnotherServer, ...mqttSized([MQTT.reasonString, ...uint16(reason.length), ...reason])] : [MQTT.serverUnavailable];
+    const result = isVersion5
+      ? [MQTT.useAnotherServer, ...mqttSized([MQTT.reasonString, ...uint16(reason.length), ...reason])]
+      : [MQTT.serverUnavailable];
     socket.end(Buffer.from([MQTT.connack, ...mqttSized([0, ...result])]));
   },
   /** ApiVersions has no room for a text, and every error code would name another cause. */
@@ -46,7 +71,15 @@ export function answerStream(stream: ServerHttp2Stream, text: string, grpcStatus
   stream.on("error", () => {});
   if (stream.closed || stream.destroyed) return;
   if (grpcStatus !== undefined) {
-    stream.respond({ ":status": 200, "content-type": "application/grpc", "grpc-status": grpcStatus, "grpc-message": encodeURI(text) }, { endStream: true });
+    stream.respond(
+      {
+        ":status": 200,
+        "content-type": "application/grpc",
+        "grpc-status": grpcStatus,
+        "grpc-message": encodeURI(text),
+      },
+      { endStream: true },
+    );
     return;
   }
   // gRPC prescribes this status for other content types.

@@ -39,7 +39,10 @@ export class ProtocolGate {
     this.#log = limitFailureLog(options.clock, (fields) => options.logger.warn(fields, "a client uses the wrong port"));
   }
 
-  /** Takes over the new connections of a server. Call it before `TlsGate.guard`, so that this gate reads decrypted bytes. */
+  /**
+   * Takes over the new connections of a server. Call it before `TlsGate.guard`, so that this gate reads decrypted
+   * bytes.
+   */
   guard(server: Server): void {
     const listeners = server.listeners("connection");
     const admit: Admit = (socket) => {
@@ -48,7 +51,10 @@ export class ProtocolGate {
     server.removeAllListeners("connection").on("connection", this.before(admit));
   }
 
-  /** Returns a function that passes a connection to `admit`, unless it is on the wrong port. The socket may then be paused. */
+  /**
+   * Returns a function that passes a connection to `admit`, unless it is on the wrong port. The socket may then be
+   * paused.
+   */
   before(admit: Admit): Admit {
     return (socket) => {
       const { alpnProtocol } = socket as Partial<TLSSocket>;
@@ -59,7 +65,9 @@ export class ProtocolGate {
   }
 
   /** Answers a connection that is known to be on the wrong port, even if it begins like those of the port. */
-  readonly refuse: Admit = this.before((socket) => (this.#held.size < CONNECTIONS_MAX ? this.#answer(socket, "http2") : socket.destroy()));
+  readonly refuse: Admit = this.before((socket) =>
+    this.#held.size < CONNECTIONS_MAX ? this.#answer(socket, "http2") : socket.destroy(),
+  );
 
   /** Answers a request that a gRPC server does not serve, if another port does. Returns whether it has answered. */
   refusesStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
@@ -94,7 +102,10 @@ export class ProtocolGate {
     socket.on("error", ignore).on("data", leave).on("end", drop).on("close", drop).resume();
   }
 
-  /** An HTTP/2 server that begins with unread bytes of TLS closes without a word. The other servers explain TLS themselves. */
+  /**
+   * An HTTP/2 server that begins with unread bytes of TLS closes without a word. The other servers explain TLS
+   * themselves.
+   */
   #isForeign(greeting: Greeting): boolean {
     const { name } = this.#options;
     return !expects(name, greeting) && (greeting !== "tls" || expects(name, "http2"));
@@ -109,7 +120,8 @@ export class ProtocolGate {
       this.#held.delete(socket);
     });
     // Node refuses HTTP/2 over TLS without ALPN, which the ports of other protocols do not offer.
-    if (greeting === "http2") return void this.#http2Server().emit("connection", Object.assign(socket, { alpnProtocol: "h2" }));
+    if (greeting === "http2")
+      return void this.#http2Server().emit("connection", Object.assign(socket, { alpnProtocol: "h2" }));
     const bytes: Buffer = socket.read();
     // From any bytes that are not TLS, the client learns that the port has none.
     if (greeting === "tls") socket.end(EMPTY_HTTP2_SETTINGS);
@@ -118,8 +130,9 @@ export class ProtocolGate {
   }
 
   #http2Server(): Http2Server {
-    this.#http2 ??= createServer({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 16 } }).on("stream", (stream, headers) =>
-      this.#answerStream(stream, portFor(headers) ?? "grpc", GrpcStatus.UNAVAILABLE),
+    this.#http2 ??= createServer({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 16 } }).on(
+      "stream",
+      (stream, headers) => this.#answerStream(stream, portFor(headers) ?? "grpc", GrpcStatus.UNAVAILABLE),
     );
     return this.#http2;
   }

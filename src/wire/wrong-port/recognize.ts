@@ -18,7 +18,9 @@ export function greetingOf(bytes: Buffer): Greeting | undefined {
   if (bytes[0] === MQTT_CONNECT && /MQTT|MQIsdp/.test(text)) return "mqtt";
   if (bytes.readUInt16BE(0) === TLS_START) return "tls";
   // A length below 64 KiB, the API key, and a version below 256.
-  return bytes.readUInt16BE(0) === 0 && KAFKA_FIRST_KEYS.includes(bytes.readUInt16BE(4)) && bytes[6] === 0 ? "kafka" : undefined;
+  return bytes.readUInt16BE(0) === 0 && KAFKA_FIRST_KEYS.includes(bytes.readUInt16BE(4)) && bytes[6] === 0
+    ? "kafka"
+    : undefined;
 }
 
 /** Returns the name of the port that serves a request of HTTP/2, or undefined for an unknown gRPC service. */

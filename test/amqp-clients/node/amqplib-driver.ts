@@ -10,7 +10,12 @@ let next = 0;
 async function produce(channel: ConfirmChannel): Promise<never> {
   for (;;) {
     const number = next++;
-    channel.sendToQueue(queue, Buffer.from(`${number}`), { persistent: true }, (error) => error || console.log(`acked ${number}`));
+    channel.sendToQueue(
+      queue,
+      Buffer.from(`${number}`),
+      { persistent: true },
+      (error) => error || console.log(`acked ${number}`),
+    );
     if (number % 20 === 0) await Promise.all([channel.waitForConfirms(), sleep(20)]);
   }
 }

@@ -9,13 +9,21 @@ const load = (name) => import(pathToFileURL(resolve(name)));
 await load("reflect-metadata");
 const { Controller, Module } = await load("@nestjs/common");
 const { NestFactory } = await load("@nestjs/core");
-const { ClientProxyFactory, Ctx, EventPattern, MessagePattern, Payload, Transport } = await load("@nestjs/microservices");
+const { ClientProxyFactory, Ctx, EventPattern, MessagePattern, Payload, Transport } =
+  await load("@nestjs/microservices");
 const { firstValueFrom } = await load("rxjs");
 
 const [command, urls, queue] = process.argv.slice(2);
-const options = { urls: urls.split(","), queue, queueOptions: { durable: true }, persistent: true, socketOptions: { reconnectTimeInSeconds: 0.1 } };
+const options = {
+  urls: urls.split(","),
+  queue,
+  queueOptions: { durable: true },
+  persistent: true,
+  socketOptions: { reconnectTimeInSeconds: 0.1 },
+};
 let connections = 0;
-const watch = ({ status }) => status.subscribe((now) => now === "connected" && console.log(`connected ${++connections}`));
+const watch = ({ status }) =>
+  status.subscribe((now) => now === "connected" && console.log(`connected ${++connections}`));
 
 class Orders {
   placed(number, context) {
@@ -38,7 +46,11 @@ async function consume() {
   Controller()(Orders);
   class Shop {}
   Module({ controllers: [Orders] })(Shop);
-  const settings = { transport: Transport.RMQ, options: { ...options, noAck: false, prefetchCount: 20 }, logger: ["error"] };
+  const settings = {
+    transport: Transport.RMQ,
+    options: { ...options, noAck: false, prefetchCount: 20 },
+    logger: ["error"],
+  };
   const service = await NestFactory.createMicroservice(Shop, settings);
   watch(service);
   await service.listen();

@@ -17,7 +17,11 @@ export interface Addresses {
 
 type Pair<T> = readonly [rabbitmq: T, quire: T];
 
-/** Sends the operations of a seed to both brokers, one at a time. @throws Error with the operations up to the first difference */
+/**
+ * Sends the operations of a seed to both brokers, one at a time.
+ *
+ * @throws Error with the operations up to the first difference
+ */
 export async function compareSeed(seed: number, addresses: Addresses): Promise<void> {
   const names = namesOf(seed);
   const sides: Pair<Side> = [new Side([addresses.rabbitmq], names), new Side(addresses.quire, names)];
@@ -38,15 +42,31 @@ export async function compareSeed(seed: number, addresses: Addresses): Promise<v
     await Promise.all(sides.map((side) => side.clear()));
   } catch (cause) {
     const replay = `AMQP_SEEDS=${seed} npm run test:amqp -- --only rabbitmq`;
-    throw new Error([`seed ${seed} fails at the last of these operations:`, ...lines, String(cause), `Replay it with: ${replay}`].join("\n"), { cause });
+    throw new Error(
+      [
+        `seed ${seed} fails at the last of these operations:`,
+        ...lines,
+        String(cause),
+        `Replay it with: ${replay}`,
+      ].join("\n"),
+      { cause },
+    );
   } finally {
     clearTimeout(watchdog);
     for (const side of sides) side.close();
   }
 }
 
-/** Waits until both sides show the same. After a new dead letter they are inspected again, because it may reach a queue that was inspected before its source. */
-async function compareOperation(operation: Operation, [rabbitmq, quire]: Pair<Side>, model: Model, step: number): Promise<void> {
+/**
+ * Waits until both sides show the same. After a new dead letter they are inspected again, because it may reach a queue
+ * that was inspected before its source.
+ */
+async function compareOperation(
+  operation: Operation,
+  [rabbitmq, quire]: Pair<Side>,
+  model: Model,
+  step: number,
+): Promise<void> {
   await Promise.all([rabbitmq.perform(operation, model), quire.perform(operation, model)]);
   model.answered(operation, rabbitmq.received);
   const answers = [rabbitmq, quire].map(({ received }) => received.map(({ kind }) => kind).join());
@@ -61,22 +81,31 @@ async function compareOperation(operation: Operation, [rabbitmq, quire]: Pair<Si
     return isDeepStrictEqual(...last) && isDeepStrictEqual(before[1][LETTERS], last[1][LETTERS]);
   };
   await until(async () => (await agree()) || agree(), "the brokers agree").catch((cause: unknown) => {
-    throw new Error([cause instanceof Error ? cause.message : String(cause), ...differencesOf(last)].join("\n"), { cause });
+    throw new Error([cause instanceof Error ? cause.message : String(cause), ...differencesOf(last)].join("\n"), {
+      cause,
+    });
   });
   model.settled(operation, rabbitmq.received, rabbitmq.found);
 }
 
 /** Whether waiting cannot help, because a channel has received different methods at the same position. */
 const contradict = ([rabbitmq, quire]: Pair<Observation>): boolean =>
-  Object.entries(rabbitmq).some(([key, texts]) => key.includes("channel") && texts.some((text, at) => text !== (quire[key]?.[at] ?? text)));
+  Object.entries(rabbitmq).some(
+    ([key, texts]) => key.includes("channel") && texts.some((text, at) => text !== (quire[key]?.[at] ?? text)),
+  );
 
 function differencesOf([rabbitmq, quire]: Pair<Observation>): string[] {
   const keys = Object.keys({ ...rabbitmq, ...quire }).filter((key) => !isDeepStrictEqual(rabbitmq[key], quire[key]));
-  const listed = (broker: string, texts: readonly string[] = ["nothing"]): string[] => texts.map((text) => `  ${broker} ${text}`);
+  const listed = (broker: string, texts: readonly string[] = ["nothing"]): string[] =>
+    texts.map((text) => `  ${broker} ${text}`);
   return keys.flatMap((key) => [`${key}:`, ...listed("RabbitMQ:", rabbitmq[key]), ...listed("Quire:   ", quire[key])]);
 }
 
 function summaryOf(method: Received): string {
-  const details = ["replyCode" in method && method.replyCode, "deliveryTag" in method && `${method.channel}/${method.deliveryTag}`, method.content?.body];
+  const details = [
+    "replyCode" in method && method.replyCode,
+    "deliveryTag" in method && `${method.channel}/${method.deliveryTag}`,
+    method.content?.body,
+  ];
   return [method.kind, ...details.filter(Boolean)].join(" ");
 }

@@ -33,7 +33,9 @@ export class ChannelModel {
   }
 }
 
-/** What the generator knows. It follows RabbitMQ's answers and predicts nothing, so it is not a third implementation. */
+/**
+ * What the generator knows. It follows RabbitMQ's answers and predicts nothing, so it is not a third implementation.
+ */
 export class Model {
   readonly queues = new Map<string, QueueModel>();
   readonly exchanges = new Map<string, Method<"exchange.declare">>();
@@ -54,7 +56,8 @@ export class Model {
   answered({ channel, method }: Operation, received: readonly Received[]): void {
     const has = (...kinds: readonly string[]): boolean => received.some(({ kind }) => kinds.includes(kind));
     if (has("connection.close", "connection.close-ok")) {
-      for (const each of this.channels.keys()) if (connectionOf(each) === connectionOf(channel)) this.channels[each] = new ChannelModel();
+      for (const each of this.channels.keys())
+        if (connectionOf(each) === connectionOf(channel)) this.channels[each] = new ChannelModel();
     } else if (has("channel.close", "channel.close-ok")) this.channels[channel] = new ChannelModel();
     else this.#succeeded(channel, method);
   }
@@ -69,7 +72,8 @@ export class Model {
         channel.held.push({ tag: each.deliveryTag, queue: source.queue, isSettled: false });
       }
     }
-    for (const objects of [this.queues, this.exchanges]) for (const name of objects.keys()) if (!found.has(name)) objects.delete(name);
+    for (const objects of [this.queues, this.exchanges])
+      for (const name of objects.keys()) if (!found.has(name)) objects.delete(name);
     for (const [name, queue] of this.queues) queue.ready = found.get(name) ?? 0;
   }
 
@@ -83,7 +87,8 @@ export class Model {
     else if (method.kind === "tx.select") channel.mode = "tx";
     else if (method.kind === "basic.qos") channel.prefetch = method.prefetchCount;
     else if (method.kind === "basic.consume") channel.consumer = method;
-    else if (method.kind === "basic.cancel" && method.consumerTag === channel.consumer?.consumerTag) channel.consumer = undefined;
+    else if (method.kind === "basic.cancel" && method.consumerTag === channel.consumer?.consumerTag)
+      channel.consumer = undefined;
     else settle(channel, method);
   }
 
@@ -91,7 +96,8 @@ export class Model {
     const name = declaration.queue || this.#names.serverNamed;
     const isQuorum = stringOf(fieldOf(declaration.arguments, "x-queue-type")) === "quorum";
     const owner = declaration.exclusive ? connectionOf(channel) : undefined;
-    if (!this.queues.has(name)) this.queues.set(name, { declaration, isQuorum, owner, bindingsBefore: this.bindings.length, ready: 0 });
+    if (!this.queues.has(name))
+      this.queues.set(name, { declaration, isQuorum, owner, bindingsBefore: this.bindings.length, ready: 0 });
   }
 }
 
@@ -103,5 +109,6 @@ function settle(channel: ChannelModel, method: Method): void {
     const last = isMultiple && method.deliveryTag === 0 ? Number.POSITIVE_INFINITY : method.deliveryTag;
     for (const each of channel.held) each.isSettled ||= isMultiple ? each.tag <= last : each.tag === last;
   }
-  if (channel.mode !== "tx" || method.kind === "tx.commit") channel.held = channel.held.filter(({ isSettled }) => !isSettled);
+  if (channel.mode !== "tx" || method.kind === "tx.commit")
+    channel.held = channel.held.filter(({ isSettled }) => !isSettled);
 }

@@ -24,7 +24,10 @@ export function namesOf(seed: number) {
     missing: name("missing"),
     /** A fanout exchange for dead letters. It leads to `witness` and to `letters`. */
     dead: name("dead"),
-    /** A direct exchange. It leads to `keyWitness` with the key `b`, and to a queue with the name of that queue if the seed chains its queues. */
+    /**
+     * A direct exchange. It leads to `keyWitness` with the key `b`, and to a queue with the name of that queue if the
+     * seed chains its queues.
+     */
     letters: name("letters"),
     witness: name("witness"),
     keyWitness: name("key-witness"),
@@ -40,5 +43,7 @@ export const shown = (value: unknown): string =>
     const original = this[key];
     if (Buffer.isBuffer(original)) return original.toString("latin1");
     if (typeof item === "bigint") return String(item);
-    return (item === false && key !== "value") || (key === "arguments" && Array.isArray(item) && item.length === 0) ? undefined : item;
+    return (item === false && key !== "value") || (key === "arguments" && Array.isArray(item) && item.length === 0)
+      ? undefined
+      : item;
   });

@@ -42,7 +42,12 @@ export class RabbitmqNode implements AsyncDisposable {
 
   async #start(epmdPort: number, distributionPort: number): Promise<void> {
     const file = (name: string): string => join(this.#folder, name);
-    const settings = [`listeners.tcp.1 = ${this.address}`, "distribution.listener.interface = 127.0.0.1", "log.console = true", "log.file = false"];
+    const settings = [
+      `listeners.tcp.1 = ${this.address}`,
+      "distribution.listener.interface = 127.0.0.1",
+      "log.console = true",
+      "log.file = false",
+    ];
     writeFileSync(file("rabbitmq.conf"), `${settings.join("\n")}\n`);
     writeFileSync(file("plugins"), "[].\n");
     const env = {
@@ -87,7 +92,8 @@ export class RabbitmqNode implements AsyncDisposable {
   }
 
   #kill(): void {
-    for (const child of this.#children.splice(0)) if (child.pid !== undefined && isRunning(child)) process.kill(-child.pid, "SIGKILL");
+    for (const child of this.#children.splice(0))
+      if (child.pid !== undefined && isRunning(child)) process.kill(-child.pid, "SIGKILL");
   }
 
   readonly #remove = (): void => {

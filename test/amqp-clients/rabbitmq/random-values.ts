@@ -1,5 +1,11 @@
 /** Random tables and properties. A few of them are invalid. */
-import { type Field, type FieldTable, type FieldValue, longField, textField } from "../../../src/protocols/amqp/model/field-table.js";
+import {
+  type Field,
+  type FieldTable,
+  type FieldValue,
+  longField,
+  textField,
+} from "../../../src/protocols/amqp/model/field-table.js";
 import type { MessageProperties } from "../../../src/protocols/amqp/model/message.js";
 import type { Dice } from "./dice.js";
 
@@ -40,22 +46,44 @@ function anyField(dice: Dice): FieldValue {
 const matched = (dice: Dice): Field[] =>
   dice
     .shuffled(dice.some(2, ["h", "i", "x-h"]))
-    .map((name) => [name, dice.of<FieldValue>(textField("1"), textField("1"), longField(1), { type: "b", value: 1 }, { type: "d", value: 1 }, { type: "V" })]);
+    .map((name) => [
+      name,
+      dice.of<FieldValue>(
+        textField("1"),
+        textField("1"),
+        longField(1),
+        { type: "b", value: 1 },
+        { type: "d", value: 1 },
+        { type: "V" },
+      ),
+    ]);
 
 export function bindingArguments(dice: Dice): FieldTable {
-  const mode = dice.oneIn(20) ? dice.of(textField("some"), longField(1)) : textField(dice.of("all", "any", "all-with-x", "any-with-x"));
+  const mode = dice.oneIn(20)
+    ? dice.of(textField("some"), longField(1))
+    : textField(dice.of("all", "any", "all-with-x", "any-with-x"));
   return [...matched(dice), ...(dice.oneIn(4) ? [] : [["x-match", mode] as const])];
 }
 
 /** @param copyKey returns a routing key for `CC` and `BCC` */
 export function messageProperties(dice: Dice, copyKey: () => string): MessageProperties {
-  const keys = (): FieldValue => (dice.oneIn(30) ? textField("a") : { type: "A", value: dice.some(2, [textField(copyKey()), textField(copyKey())]) });
+  const keys = (): FieldValue =>
+    dice.oneIn(30) ? textField("a") : { type: "A", value: dice.some(2, [textField(copyKey()), textField(copyKey())]) };
   const headers: FieldTable = [
     ...matched(dice),
     ...dice.some(6, ["CC", "BCC"]).map((name): Field => [name, keys()]),
     ...dice.some(5, ["any", "amqp-types", "x-any"]).map((name): Field => [name, anyField(dice)]),
   ];
-  const texts = ["contentType", "contentEncoding", "correlationId", "replyTo", "messageId", "type", "appId", "clusterId"];
+  const texts = [
+    "contentType",
+    "contentEncoding",
+    "correlationId",
+    "replyTo",
+    "messageId",
+    "type",
+    "appId",
+    "clusterId",
+  ];
   return {
     ...Object.fromEntries(dice.some(8, texts).map((name) => [name, dice.of("", "text", "größe")])),
     ...(!dice.oneIn(4) && { headers }),

@@ -11,7 +11,9 @@ import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation, shown 
 const PROBE = 9;
 /** These arrive without a request, so their order is compared apart from that of the answers. */
 const PUSHED: ReadonlySet<MethodKind> = new Set(["basic.deliver", "basic.cancel"]);
-/** The side also causes these itself. An operation that has one as its answer has succeeded unless its channel closes. */
+/**
+ * The side also causes these itself. An operation that has one as its answer has succeeded unless its channel closes.
+ */
 const UNRECORDED: ReadonlySet<MethodKind> = new Set(["channel.open-ok", "exchange.declare-ok"]);
 
 /** The key of the dead letters in an observation. */
@@ -58,8 +60,10 @@ export class Side {
   /** Deletes the objects of the seed. */
   async clear(): Promise<void> {
     const { queues, exchanges, dead, letters, barrier } = this.#names;
-    for (const queue of [...queues, this.#serverName, barrier]) await this.#probe(CONNECTIONS, "queue.delete", { queue });
-    for (const exchange of [...exchanges, dead, letters]) await this.#probe(CONNECTIONS, "exchange.delete", { exchange });
+    for (const queue of [...queues, this.#serverName, barrier])
+      await this.#probe(CONNECTIONS, "queue.delete", { queue });
+    for (const exchange of [...exchanges, dead, letters])
+      await this.#probe(CONNECTIONS, "exchange.delete", { exchange });
   }
 
   close(): void {
@@ -73,19 +77,28 @@ export class Side {
     const [client, number] = [this.#client(connectionOf(channel)), numberOf(channel)];
     const method = "queue" in given ? { ...given, queue: this.#actual(given.queue) } : given;
     try {
-      if (method.kind === "basic.publish") client.publish(number, content?.body ?? "", { ...method, properties: content?.properties ?? {} });
+      if (method.kind === "basic.publish")
+        client.publish(number, content?.body ?? "", { ...method, properties: content?.properties ?? {} });
       else await this.#request(client, number, method);
-      if (method.kind === "basic.publish" && model.channel(channel).mode === "confirm") await client.next(number, "basic.ack", "basic.nack");
+      if (method.kind === "basic.publish" && model.channel(channel).mode === "confirm")
+        await client.next(number, "basic.ack", "basic.nack");
       await (method.kind === "connection.close" ? this.#connect(connectionOf(channel)) : this.#passBarrier(channel));
     } catch (error) {
       await this.#reopen(connectionOf(channel), number, error);
     }
   }
 
-  /** RabbitMQ counts a quorum queue without waiting for its log. A purge of another one waits for the log that they share. */
+  /**
+   * RabbitMQ counts a quorum queue without waiting for its log. A purge of another one waits for the log that they
+   * share.
+   */
   async awaitQuorumLog(): Promise<void> {
     const [client, queue] = [this.#client(CONNECTIONS), this.#names.barrier];
-    await client.call(PROBE, "queue.declare", { queue, durable: true, arguments: [["x-queue-type", textField("quorum")]] });
+    await client.call(PROBE, "queue.declare", {
+      queue,
+      durable: true,
+      arguments: [["x-queue-type", textField("quorum")]],
+    });
     await client.call(PROBE, "queue.purge", { queue });
   }
 
@@ -109,7 +122,9 @@ export class Side {
       note(name, shown({ ready: counts?.messageCount, consumers: countsConsumers && counts?.consumerCount }));
     }
     for (const [exchange, { autoDelete }] of model.exchanges) {
-      const exists = !autoDelete || (await this.#probe(step % CONNECTIONS, "exchange.declare", { exchange, passive: true })) !== undefined;
+      const exists =
+        !autoDelete ||
+        (await this.#probe(step % CONNECTIONS, "exchange.declare", { exchange, passive: true })) !== undefined;
       if (exists) this.found.set(exchange, 0);
       else note(exchange, "deleted");
     }
@@ -134,9 +149,15 @@ export class Side {
     if (reply.kind === "queue.declare-ok" && reply.queue.startsWith("amq.gen-")) this.#serverName = reply.queue;
   }
 
-  /** Both brokers answer this request after the channel's earlier methods, and after the deliveries that have reached the channel. */
+  /**
+   * Both brokers answer this request after the channel's earlier methods, and after the deliveries that have reached
+   * the channel.
+   */
   async #passBarrier(channel: number): Promise<void> {
-    await this.#client(connectionOf(channel)).call(numberOf(channel), "exchange.declare", { exchange: "amq.direct", passive: true });
+    await this.#client(connectionOf(channel)).call(numberOf(channel), "exchange.declare", {
+      exchange: "amq.direct",
+      passive: true,
+    });
   }
 
   /** Returns undefined if the broker refuses. */
@@ -163,11 +184,14 @@ export class Side {
 
   async #connect(connection: number): Promise<void> {
     this.#clients[connection]?.socket.end();
-    const client = new RawClient(connect({ ...splitAddress(this.#addresses[connection % this.#addresses.length] ?? ""), noDelay: true }));
+    const client = new RawClient(
+      connect({ ...splitAddress(this.#addresses[connection % this.#addresses.length] ?? ""), noDelay: true }),
+    );
     this.#clients[connection] = client;
     await client.open({ channelMax: PROBE, frameMax: 131_072 });
     await client.call(PROBE, "channel.open");
-    for (let channel = connection; connection < CONNECTIONS && channel < CHANNELS; channel += CONNECTIONS) await client.call(numberOf(channel), "channel.open");
+    for (let channel = connection; connection < CONNECTIONS && channel < CHANNELS; channel += CONNECTIONS)
+      await client.call(numberOf(channel), "channel.open");
     client.onMethod = (method) => {
       if (method.channel === PROBE && method.kind === "basic.deliver") this.#letters.push(method);
       if (method.channel !== PROBE && !UNRECORDED.has(method.kind)) {

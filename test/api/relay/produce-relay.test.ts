@@ -15,15 +15,25 @@ function relayFixture() {
   const streams: BrokerStreamEvents<unknown>[] = [];
   const messages: { partitions: number[]; ids: number[]; sent(): void }[] = [];
   const send = ({ batches }: ProduceRequest, sent: () => void): void =>
-    void messages.push({ partitions: batches.map(({ partition }) => partition), ids: batches.map(({ correlationId }) => correlationId), sent });
-  const open = (_to: BrokerInfo, _method: unknown, events: BrokerStreamEvents<unknown>) => streams.push(events) && { send };
+    void messages.push({
+      partitions: batches.map(({ partition }) => partition),
+      ids: batches.map(({ correlationId }) => correlationId),
+      sent,
+    });
+  const open = (_to: BrokerInfo, _method: unknown, events: BrokerStreamEvents<unknown>) =>
+    streams.push(events) && { send };
   const relay = new ProduceRelay({ open } as unknown as BrokerStreams<BrokerInfo>);
   const outcomes: Record<number, unknown> = {};
   const produce = (partition: number, bytes = 1): (() => void) => {
     const batch = { ...batchOf(["v"]), body: Buffer.allocUnsafe(bytes) };
-    return relay.produce(brokerAt(2, "b2:1"), { topic: "orders", partition, acks: "quorum", timeoutMs: 1, batch }, (outcome) => {
-      outcomes[partition] = outcome instanceof QuireError ? { wasSent: (outcome as NoAnswerError).wasSent } : outcome.baseOffset;
-    });
+    return relay.produce(
+      brokerAt(2, "b2:1"),
+      { topic: "orders", partition, acks: "quorum", timeoutMs: 1, batch },
+      (outcome) => {
+        outcomes[partition] =
+          outcome instanceof QuireError ? { wasSent: (outcome as NoAnswerError).wasSent } : outcome.baseOffset;
+      },
+    );
   };
   return { relay, streams, messages, outcomes, produce };
 }
@@ -49,7 +59,12 @@ test("batches wait while the leader does not read, can be dropped then, and coun
   );
 
   streams[0]?.ended(undefined);
-  assert.deepEqual(outcomes, { 0: { wasSent: true }, 1: { wasSent: true }, 3: { wasSent: true }, 4: { wasSent: false } });
+  assert.deepEqual(outcomes, {
+    0: { wasSent: true },
+    1: { wasSent: true },
+    3: { wasSent: true },
+    4: { wasSent: false },
+  });
   produce(0);
   assert.equal(streams.length, 2);
 });

@@ -27,14 +27,24 @@ async function start(context: TestContext, options: Partial<AuthenticateOptions>
       closedConnections += 1;
       closed();
     });
-  const step = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: createMethodTable(), whenDisconnected, ...options });
+  const step = authenticate(fixture.logins, {
+    isRequired: true,
+    allowPlaintext: true,
+    rules: createMethodTable(),
+    whenDisconnected,
+    ...options,
+  });
   /** What the step learns about the connections of the next calls, which really have no TLS. */
   const pretended: { connection?: ConnectionSecurity } = {};
   const login: typeof step = (call) => {
     if (pretended.connection !== undefined) setConnection(call.headers, pretended.connection);
     return step(call);
   };
-  const edge = await startEdge(context, { login, steps: [refusePlaintextSecrets({ allowPlaintext: false }, createMethodTable())], limits: { streamsMax: 10 } });
+  const edge = await startEdge(context, {
+    login,
+    steps: [refusePlaintextSecrets({ allowPlaintext: false }, createMethodTable())],
+    limits: { streamsMax: 10 },
+  });
   const whoIs = async (metadata: Record<string, string> = {}): Promise<string> => {
     const { user, credential } = await edge.stubs.ask("SecurityService.GetCaller", {}, { metadata });
     return `${user} ${credential}`;
@@ -90,8 +100,11 @@ test("where logins are optional, only a call without credentials is anonymous", 
 
 test("without TLS, credentials are refused, and so are new passwords and tokens", async (context) => {
   const { fixture, stubs, whoIs } = await start(context, { isRequired: false, allowPlaintext: false });
-  for (const headers of [basic("alice:ü: a secret"), bearer(fixture.createToken("alice").secret)]) await refusal("ENCRYPTION_REQUIRED", () => whoIs(headers));
-  await refusal("ENCRYPTION_REQUIRED", () => stubs.ask("SecurityService.SetUser", { name: "bob", password: "bob's secret" }));
+  for (const headers of [basic("alice:ü: a secret"), bearer(fixture.createToken("alice").secret)])
+    await refusal("ENCRYPTION_REQUIRED", () => whoIs(headers));
+  await refusal("ENCRYPTION_REQUIRED", () =>
+    stubs.ask("SecurityService.SetUser", { name: "bob", password: "bob's secret" }),
+  );
   await refusal("ENCRYPTION_REQUIRED", () => stubs.ask("SecurityService.CreateToken", { user: "bob" }));
   // A request without a secret reaches its handler, on a broker at feature level 1.
   await refusal("FEATURE_LEVEL_UNSUPPORTED", () => stubs.ask("SecurityService.SetUser", { name: "bob" }));
@@ -99,7 +112,10 @@ test("without TLS, credentials are refused, and so are new passwords and tokens"
 
 test("a certificate names the caller of a call without the header, until it expires, and a wrong one is never anonymous", async (context) => {
   const { fixture, stubs, whoIs, pretended } = await start(context, { isRequired: false, allowPlaintext: false });
-  pretended.connection = { isEncrypted: true, certificate: { user: "root", expiresMs: fixture.clock.wallMs() + 1_000 } };
+  pretended.connection = {
+    isEncrypted: true,
+    certificate: { user: "root", expiresMs: fixture.clock.wallMs() + 1_000 },
+  };
   assert.equal(await whoIs(), "root certificate");
   assert.equal(await whoIs(basic("alice:ü: a secret")), "alice password");
   await refusal("CREDENTIALS_REFUSED", () => whoIs(basic("root:hunter2")));
@@ -120,7 +136,11 @@ test("a stream or a waiting fetch ends within seconds when its credentials are r
   context.after(() => provider.close());
   const { fixture, stubs, view, lead } = await start(context, {}, provider.issuer);
   const { clock } = fixture;
-  const [revoked, brief, lasting] = [fixture.createToken("alice"), fixture.createToken("alice", 7_000), fixture.createToken("alice")];
+  const [revoked, brief, lasting] = [
+    fixture.createToken("alice"),
+    fixture.createToken("alice", 7_000),
+    fixture.createToken("alice"),
+  ];
   const jwt = await key.sign({ iss: provider.issuer, aud: "quire", sub: "ann", exp: clock.wallMs() / 1_000 + 12 });
   const open = async (headers: Record<string, string>): Promise<Stream> => {
     const stream = stubs.open("ClusterService.WatchMetadata", {}, headers);
@@ -129,15 +149,31 @@ test("a stream or a waiting fetch ends within seconds when its credentials are r
   };
   view.addTopic("orders");
   lead("orders", 0);
-  const fetch = stubs.ask("FetchService.Fetch", { topic: "orders", maxWaitMs: 30_000 }, { metadata: bearer(revoked.secret) });
+  const fetch = stubs.ask(
+    "FetchService.Fetch",
+    { topic: "orders", maxWaitMs: 30_000 },
+    { metadata: bearer(revoked.secret) },
+  );
   const fetchEnds = refusal("CREDENTIALS_REFUSED", () => fetch);
   await until(() => fixture.audited.length === 1);
   const ofRevoked = await open(bearer(revoked.secret));
-  const [ofBrief, ofJwt, ofLasting] = [await open(bearer(brief.secret)), await open(bearer(jwt)), await open(bearer(lasting.secret))];
+  const [ofBrief, ofJwt, ofLasting] = [
+    await open(bearer(brief.secret)),
+    await open(bearer(jwt)),
+    await open(bearer(lasting.secret)),
+  ];
   const ofPassword = await open(basic("alice:ü: a secret"));
   const steps: [Stream, Reason, () => unknown][] = [
-    [ofRevoked, "CREDENTIALS_REFUSED", () => fixture.view.access.apply({ kind: "delete-token", user: "alice", id: revoked.id })],
-    [ofBrief, "CREDENTIALS_EXPIRED", () => fixture.setPassword("alice", "rotated secret", { keepOldPasswordMs: 1_000 })],
+    [
+      ofRevoked,
+      "CREDENTIALS_REFUSED",
+      () => fixture.view.access.apply({ kind: "delete-token", user: "alice", id: revoked.id }),
+    ],
+    [
+      ofBrief,
+      "CREDENTIALS_EXPIRED",
+      () => fixture.setPassword("alice", "rotated secret", { keepOldPasswordMs: 1_000 }),
+    ],
     [ofJwt, "CREDENTIALS_EXPIRED", () => {}],
     [ofPassword, "CREDENTIALS_REFUSED", () => fixture.setPassword("alice", "replaced secret")],
     [ofLasting, "CREDENTIALS_REFUSED", () => fixture.view.access.apply({ kind: "delete-user", user: "alice" })],
@@ -157,12 +193,19 @@ test("every unary call that waits for records ends when its token is revoked", a
   const fixture = new LoginFixture();
   await fixture.setPassword("alice", "a secret");
   const { id, secret } = fixture.createToken("alice");
-  const login = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: createMethodTable(), whenDisconnected: () => {} });
+  const login = authenticate(fixture.logins, {
+    isRequired: true,
+    allowPlaintext: true,
+    rules: createMethodTable(),
+    whenDisconnected: () => {},
+  });
   const calls: ActiveCall[] = [];
   const hold = (call: ActiveCall): Promise<void> => new Promise(() => calls.push(call));
   const { stubs } = await startEdge(context, { login, steps: [hold] });
   const methods = ["FetchService.Fetch", "QueueService.Take", "CopyService.ReadCopy"];
-  const ended = methods.map((method) => refusal("CREDENTIALS_REFUSED", () => stubs.ask(method, {}, { metadata: bearer(secret) })));
+  const ended = methods.map((method) =>
+    refusal("CREDENTIALS_REFUSED", () => stubs.ask(method, {}, { metadata: bearer(secret) })),
+  );
   await until(() => calls.length === methods.length);
   fixture.view.access.apply({ kind: "delete-token", user: "alice", id });
   fixture.clock.advance(1_000);
@@ -177,7 +220,9 @@ test("reflection needs a login, and a health check does not", async (context) =>
   const { server } = await start(context);
   const client = new PlainClient(server.address);
   context.after(() => client.close());
-  const answer = await client.firstAnswer("grpc.reflection.v1.ServerReflection.ServerReflectionInfo", { list_services: "" });
+  const answer = await client.firstAnswer("grpc.reflection.v1.ServerReflection.ServerReflectionInfo", {
+    list_services: "",
+  });
   assert.equal(failure(answer).ErrorInfo.reason, "CREDENTIALS_REQUIRED");
   const stubs = new Stubs(server.address);
   context.after(() => stubs.close());
@@ -196,7 +241,10 @@ test("a connection is audited once, and forgotten when it closes", async (contex
     fixture.audited.map(({ event }) => event),
     ["login-refused", "login"],
   );
-  assert.equal(fixture.metrics.count("quire_logins_refused_total", { credential: "none", reason: "CREDENTIALS_REQUIRED" }), 3);
+  assert.equal(
+    fixture.metrics.count("quire_logins_refused_total", { credential: "none", reason: "CREDENTIALS_REQUIRED" }),
+    3,
+  );
   stubs.close();
   await until(() => closedConnections() === 1);
 });
@@ -206,7 +254,11 @@ test("large requests that wait for their login have limited memory, and small on
   const answers: (() => void)[] = [];
   fixture.catchUp = () => new Promise((resolve) => answers.push(() => resolve(true)));
   const append = (): Promise<unknown> =>
-    stubs.ask("ProduceService.Append", { topic: "orders", records: [{ value: Buffer.alloc(2 * MIB) }] }, { metadata: bearer("quire_unknown") });
+    stubs.ask(
+      "ProduceService.Append",
+      { topic: "orders", records: [{ value: Buffer.alloc(2 * MIB) }] },
+      { metadata: bearer("quire_unknown") },
+    );
   const waiting = Promise.allSettled(Array.from({ length: 32 }, append));
   await until(() => answers.length === 32);
   await refusal("THROTTLED", append);

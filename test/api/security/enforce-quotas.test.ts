@@ -13,8 +13,13 @@ import { message, results } from "../produce-messages.js";
 /** A broker whose quotas have a clock of their own, which only the test moves. */
 async function start(context: TestContext) {
   const parts = createQuotas();
-  const step = enforceQuotas(parts.quotas, createMethodTable(), (address, closed) => edge.server.whenDisconnected(address, closed));
-  const edge: Awaited<ReturnType<typeof startEdge>> = await startEdge(context, { steps: [step], limits: { streamHeartbeatMs: 40 } });
+  const step = enforceQuotas(parts.quotas, createMethodTable(), (address, closed) =>
+    edge.server.whenDisconnected(address, closed),
+  );
+  const edge: Awaited<ReturnType<typeof startEdge>> = await startEdge(context, {
+    steps: [step],
+    limits: { streamHeartbeatMs: 40 },
+  });
   edge.view.addTopic("orders", 1);
   return { ...edge, ...parts, replica: edge.lead("orders", 0) };
 }
@@ -28,7 +33,9 @@ test("a quota that is set on an open Produce stream delays its batches, loses no
   await results(stream, 1);
   set("", "*", { recordsInPerSecond: 10 });
   const negative = message(2, ["v"]);
-  stream.send({ batches: [{ ...negative, batch: { ...negative.batch, recordCount: -1_000 } }, message(3, values(29))] });
+  stream.send({
+    batches: [{ ...negative, batch: { ...negative.batch, recordCount: -1_000 } }, message(3, values(29))],
+  });
   for (const id of [4, 5]) stream.send({ batches: [message(id, values(10))] });
   stream.call.end();
   await until(() => warnings.length > 0);
@@ -61,7 +68,11 @@ test("a throttled Subscribe stream holds records back, and sends heartbeats that
   const count = (step: string): number => stream.received.filter((each) => each.step === step).length;
   await until(() => count("heartbeat") >= 5 && stream.received.some(({ throttle }) => throttle));
   assert.equal(count("batches"), 1);
-  assert.deepEqual(stream.received.find(({ throttle }) => throttle).throttle, { quota: "records_out_per_second", limit: 10, delayMs: 1_100 });
+  assert.deepEqual(stream.received.find(({ throttle }) => throttle).throttle, {
+    quota: "records_out_per_second",
+    limit: 10,
+    delayMs: 1_100,
+  });
   clock.advance(1_100);
   await until(() => count("batches") === 2);
   set("", "*", {});
@@ -72,9 +83,17 @@ test("an Append waits for its turn, or is refused unwritten if its deadline is t
   const { stubs, clock, set } = await start(context);
   set("", "app", { bytesInPerSecond: 100 });
   const append = (count: number, clientId: string, deadlineMs: number): Promise<Message> =>
-    stubs.ask("ProduceService.Append", { topic: "orders", records: records(count) }, { metadata: { "quire-client-id": clientId }, deadlineMs });
+    stubs.ask(
+      "ProduceService.Append",
+      { topic: "orders", records: records(count) },
+      { metadata: { "quire-client-id": clientId }, deadlineMs },
+    );
   await append(101, "app", 60_000);
-  await assert.rejects(append(1, "app", 60_000), { reason: "THROTTLED", retryAfterMs: 100_010, message: /client id app limits bytes_in_per_second to 100/ });
+  await assert.rejects(append(1, "app", 60_000), {
+    reason: "THROTTLED",
+    retryAfterMs: 100_010,
+    message: /client id app limits bytes_in_per_second to 100/,
+  });
   const timers = clock.timers;
   const waiting = append(1, "app", 200_000);
   await until(() => clock.timers > timers);
@@ -108,7 +127,12 @@ test("a connection above the limit is refused until an idle one closes, but may 
 test("the first of the copies that were admitted together keeps its turn, although a stream has used the quota meanwhile", async () => {
   const { quotas, set } = createQuotas();
   set("", "*", { bytesOutPerSecond: 10 });
-  const received = { getPath: () => copyService.ReadCopy.path, getPeer: () => "client", metadata: new Metadata(), sendMetadata() {} };
+  const received = {
+    getPath: () => copyService.ReadCopy.path,
+    getPeer: () => "client",
+    metadata: new Metadata(),
+    sendMetadata() {},
+  };
   const admit = async (): Promise<ActiveCall> => {
     const call = new ActiveCall(received, { isStream: false, request: {}, remainingMs: () => 10_000 });
     await enforceQuotas(quotas, createMethodTable(), () => {})(call);

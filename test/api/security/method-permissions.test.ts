@@ -17,23 +17,32 @@ const lookup = {
 } as unknown as Lookup;
 const caller = { principal: "ada", address: "", credential: "password" } as const;
 
-/** Returns a message with every field except booleans. A list has one item, and a `oneof` its first field. A string is the name of its field. */
+/**
+ * Returns a message with every field except booleans. A list has one item, and a `oneof` its first field. A string is
+ * the name of its field.
+ */
 function filled(type: protobuf.Type, outer: readonly protobuf.Type[] = []): Record<string, unknown> {
   const exampleOf = ({ name, type: scalar, resolvedType }: protobuf.Field): unknown => {
-    if (resolvedType instanceof protobuf.Type) return outer.includes(resolvedType) ? {} : filled(resolvedType, [...outer, type]);
+    if (resolvedType instanceof protobuf.Type)
+      return outer.includes(resolvedType) ? {} : filled(resolvedType, [...outer, type]);
     if (scalar === "string") return /^(token|jobTokens)$/.test(name) ? "1.0.1.0" : `$${name}`;
     return scalar === "bytes" ? Buffer.alloc(1) : Number(scalar !== "bool");
   };
   const fields = type.fieldsArray.filter((field) => !field.map && (field.partOf?.fieldsArray[0] ?? field) === field);
-  return Object.fromEntries(fields.map((field) => [field.name, field.repeated ? [exampleOf(field)] : exampleOf(field)]));
+  return Object.fromEntries(
+    fields.map((field) => [field.name, field.repeated ? [exampleOf(field)] : exampleOf(field)]),
+  );
 }
 
-const decoded = (type: protobuf.Type, fields: object): object => deserialize(type, Buffer.from(type.encode(type.fromObject(fields)).finish()));
+const decoded = (type: protobuf.Type, fields: object): object =>
+  deserialize(type, Buffer.from(type.encode(type.fromObject(fields)).finish()));
 
 function needsText(needs: Needs<never>, request: unknown): string {
   if (needs === filtered) return "filtered by the handler";
   if (needs === bySession) return "checked by the handler";
-  const permissions = needs(request as never, lookup, caller).map(({ operation, resource, name }) => `${operation} ${resource} ${name}`.trim());
+  const permissions = needs(request as never, lookup, caller).map(({ operation, resource, name }) =>
+    `${operation} ${resource} ${name}`.trim(),
+  );
   return [...new Set(permissions)].join(", ") || "any user";
 }
 

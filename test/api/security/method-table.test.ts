@@ -11,7 +11,9 @@ import type { ProgressMessage } from "../../../src/wire/generated/messages.js";
 import { allMethods, isInstalled } from "../../support/all-methods.js";
 import { loadProto, protoRoot } from "../../support/load-proto.js";
 
-const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".proto"));
+const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) =>
+  file.endsWith(".proto"),
+);
 const methods = Object.values(loadProto(files.map((file) => `quire/${file}`)))
   .filter((definition) => !("format" in definition))
   .flatMap((service) => Object.values(service) as MethodDefinition<object, object>[])
@@ -26,7 +28,11 @@ test("the row of a stream has an entry for each field of its request message", (
   for (const { path, requestStream, requestType } of methods) {
     const row = allMethods.get(path);
     const fields = (requestType.type as { field: { name: string }[] }).field.map(({ name }) => name);
-    assert.deepEqual(row !== undefined && "steps" in row ? Object.keys(row.steps).sort() : "no steps", requestStream ? fields.sort() : "no steps", path);
+    assert.deepEqual(
+      row !== undefined && "steps" in row ? Object.keys(row.steps).sort() : "no steps",
+      requestStream ? fields.sort() : "no steps",
+      path,
+    );
   }
 });
 
@@ -42,7 +48,11 @@ test("every method that always needs alter on the cluster is a change in the aud
 
 test("the jobs of a deleted queue group need no permission, so that the other progress of the request gets its own results", () => {
   const queues = {
-    view: { group: (id: number) => (id === 2 ? { topic: "chores", name: "kept" } : undefined), groupsOf: () => [], isDeleted: (id: number) => id === 1 },
+    view: {
+      group: (id: number) => (id === 2 ? { topic: "chores", name: "kept" } : undefined),
+      groupsOf: () => [],
+      isDeleted: (id: number) => id === 1,
+    },
     queue: (id: number) => {
       throw new QuireError(id === 1 ? "GROUP_NOT_FOUND" : "NOT_READY", `no queue group has the id ${id}`);
     },
@@ -60,6 +70,9 @@ test("a worker may name the filter of its queue group, and another filter needs 
   const group = { name: "eu", settings: { ...defaultQueueSettings("orders", "eu"), filter: { key: "eu.#" } } };
   const lookup = { queues: { view: { groupsOf: () => [group] } } } as unknown as Lookup;
   const operationFor = (key: string) =>
-    toConfigureQueue({ topic: "orders", name: "eu", create: undefined, settings: { filter: { key, separator: "", where: "" } } }, lookup)[0]?.operation;
+    toConfigureQueue(
+      { topic: "orders", name: "eu", create: undefined, settings: { filter: { key, separator: "", where: "" } } },
+      lookup,
+    )[0]?.operation;
   assert.deepEqual(["eu.#", "us.#", ""].map(operationFor), ["describe", "alter", "alter"]);
 });

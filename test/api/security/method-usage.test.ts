@@ -20,5 +20,7 @@ test("Transact and Take count the keys, values and headers of their records", ()
 test("credit and the messages of members and workers never wait, but the steps of Subscribe do", () => {
   for (const { path } of [groupService.Join, queueService.Work, fetchService.Subscribe])
     assert.equal(usageOf(methods.get(path), true).request({ step: "credit" }), undefined);
-  assert.deepEqual(usageOf(methods.get(fetchService.Subscribe.path), true).request({ step: "add" }), { requestsPerSecond: 1 });
+  assert.deepEqual(usageOf(methods.get(fetchService.Subscribe.path), true).request({ step: "add" }), {
+    requestsPerSecond: 1,
+  });
 });

@@ -14,7 +14,8 @@ test("a user's change of its own password does not undo a reset or a deletion th
   const { view, stubs } = await startEdge(context, { login: asAlice });
   const { access } = view;
   view.featureLevel = SECURITY_LEVEL;
-  const setOwn = (): Promise<unknown> => stubs.ask("SecurityService.SetUser", { name: "alice", password: "her own choice" });
+  const setOwn = (): Promise<unknown> =>
+    stubs.ask("SecurityService.SetUser", { name: "alice", password: "her own choice" });
   // The first call creates the user, like an administrator's.
   await setOwn();
   await setOwn();

@@ -12,5 +12,6 @@ test("an id names its owner in every release, and has at most the 15 digits that
 });
 
 test("an id of an earlier release or of a caller without a login has no owner", () => {
-  for (const id of [ownedId(7, undefined), 2 ** 40]) assert.deepEqual([hasOwner(id), hasOtherOwner(id, "ada")], [false, false]);
+  for (const id of [ownedId(7, undefined), 2 ** 40])
+    assert.deepEqual([hasOwner(id), hasOtherOwner(id, "ada")], [false, false]);
 });

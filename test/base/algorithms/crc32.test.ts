@@ -13,7 +13,8 @@ test("the fast checksum equals zlib's at any length and alignment, also after ea
   for (const length of [0, 1, 511, 512, 513, 639, 4_096, 65_537]) {
     for (const at of [0, 1, 15, 63]) {
       const bytes = memory.subarray(at, at + length);
-      for (const before of [0, 1, 0xffff_ffff]) assert.equal(crc32(bytes, before), zlib.crc32(bytes, before), `${length} bytes at ${at} after ${before}`);
+      for (const before of [0, 1, 0xffff_ffff])
+        assert.equal(crc32(bytes, before), zlib.crc32(bytes, before), `${length} bytes at ${at} after ${before}`);
     }
   }
 });
@@ -26,6 +27,10 @@ test("without the fast package, checksums continue with zlib", (t) => {
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   const program = `import { crc32, loadFastCrc32 } from "./algorithms/crc32.js"; console.log(await loadFastCrc32(), crc32(Buffer.alloc(1000, 7)));`;
   const env = { ...process.env, FORCE_COLOR: "0" };
-  const output = execFileSync(process.execPath, ["--input-type=module", "--eval", program], { cwd: folder, env, encoding: "utf8" });
+  const output = execFileSync(process.execPath, ["--input-type=module", "--eval", program], {
+    cwd: folder,
+    env,
+    encoding: "utf8",
+  });
   assert.equal(output, `false ${zlib.crc32(Buffer.alloc(1000, 7))}\n`);
 });

@@ -4,7 +4,10 @@ import fc from "fast-check";
 import { Fifo } from "../../../src/base/algorithms/fifo.js";
 
 test("a queue behaves like an array", () => {
-  const step = fc.oneof({ weight: 3, arbitrary: fc.nat(1_000) }, { weight: 2, arbitrary: fc.constantFrom("shift", "shift", "pop", "clear") });
+  const step = fc.oneof(
+    { weight: 3, arbitrary: fc.nat(1_000) },
+    { weight: 2, arbitrary: fc.constantFrom("shift", "shift", "pop", "clear") },
+  );
   fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 300 }), (steps) => {
       const queue = new Fifo<number>();

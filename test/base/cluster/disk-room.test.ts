@@ -10,7 +10,9 @@ const MIB = 1024 * 1024;
 const shared = { blocks: 1_000_000, bavail: 1_000, bsize: MIB };
 const failIfCalled = (): number => assert.fail("the command `stat` is not needed");
 
-test("free space is counted in blocks of the file system, not in the size of its transfers", { skip: process.platform !== "linux" }, () => {
+test("free space is counted in blocks of the file system, not in the size of its transfers", {
+  skip: process.platform !== "linux",
+}, () => {
   assert.equal(freeBytesOf("/with-frsize", { ...shared, frsize: 4_096 }, failIfCalled), 4_096_000);
   assert.equal(
     freeBytesOf("/with-stat", shared, () => 8_192),
@@ -22,7 +24,10 @@ test("free space is counted in blocks of the file system, not in the size of its
     4_096_000,
     "an estimate that is too low is safe",
   );
-  assert.equal(freeBytesOf("/without-limit", { blocks: 0, bavail: 0, bsize: 4_096 }, failIfCalled), Number.POSITIVE_INFINITY);
+  assert.equal(
+    freeBytesOf("/without-limit", { blocks: 0, bavail: 0, bsize: 4_096 }, failIfCalled),
+    Number.POSITIVE_INFINITY,
+  );
 });
 
 test("the free space of a real folder equals that of `df`", () => {

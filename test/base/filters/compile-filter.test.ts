@@ -15,33 +15,56 @@ type Literal = string | number;
 
 const NAMES = ["a", "b", "x-y"];
 const TEXTS = ["", "1", "1.0", "-2", "10", "1e1", " 1", "0x1", "ab", "aéb", "it's", "b"];
-const quoted = (literal: Literal): string => (typeof literal === "number" ? String(literal) : `'${literal.replaceAll("'", "''")}'`);
+const quoted = (literal: Literal): string =>
+  typeof literal === "number" ? String(literal) : `'${literal.replaceAll("'", "''")}'`;
 const not = (truth: boolean | undefined): boolean | undefined => (truth === undefined ? undefined : !truth);
-const all = (truths: (boolean | undefined)[]): boolean | undefined => (truths.includes(false) ? false : truths.includes(undefined) ? undefined : true);
+const all = (truths: (boolean | undefined)[]): boolean | undefined =>
+  truths.includes(false) ? false : truths.includes(undefined) ? undefined : true;
 const any = (truths: (boolean | undefined)[]): boolean | undefined => not(all(truths.map(not)));
 const likeOf = (pattern: string): RegExp => new RegExp(`^${pattern.replace(/%+/g, ".*").replaceAll("_", ".")}$`, "su");
 
 function compare(header: string | undefined, operator: string, literal: Literal): boolean | undefined {
   if (header === undefined || (typeof literal === "number" && !/^-?[\d.e]+$/.test(header))) return undefined;
-  const order = typeof literal === "number" ? Number(header) - literal : Buffer.compare(Buffer.from(header), Buffer.from(literal));
+  const order =
+    typeof literal === "number" ? Number(header) - literal : Buffer.compare(Buffer.from(header), Buffer.from(literal));
   return operator.includes(order < 0 ? "<" : order > 0 ? ">" : "=");
 }
 
 const literal = fc.constantFrom<Literal>(...TEXTS, 1, -2, 10, 0.5);
 const like = fc.string({ unit: fc.constantFrom("a", "b", "é", "1", "%", "_"), maxLength: 4 });
 const predicate = fc
-  .tuple(fc.constantFrom(...NAMES), fc.constantFrom("=", "<>", "<", "<=", ">", ">=", "in", "BETWEEN", "LIKE", "IS"), literal, literal, like, fc.boolean())
+  .tuple(
+    fc.constantFrom(...NAMES),
+    fc.constantFrom("=", "<>", "<", "<=", ">", ">=", "in", "BETWEEN", "LIKE", "IS"),
+    literal,
+    literal,
+    like,
+    fc.boolean(),
+  )
   .map(([name, operator, one, other, pattern, isNegated]): Case => {
     const word = isNegated ? "NOT " : "";
-    const of = (text: string, truth: (header: string | undefined) => boolean | undefined, negates = isNegated): Case => ({
+    const of = (
+      text: string,
+      truth: (header: string | undefined) => boolean | undefined,
+      negates = isNegated,
+    ): Case => ({
       text: `${name.includes("-") ? `"${name}"` : name} ${text}`,
       truth: (headers) => (negates ? not(truth(headers.get(name))) : truth(headers.get(name))),
     });
     if (operator === "IS") return of(`IS ${word}NULL`, (header) => header === undefined);
-    if (operator === "LIKE") return of(`${word}LIKE '${pattern}'`, (header) => (header === undefined ? undefined : likeOf(pattern).test(header)));
-    if (operator === "in") return of(`${word}in (${quoted(one)}, ${quoted(other)})`, (header) => any([compare(header, "=", one), compare(header, "=", other)]));
-    if (operator !== "BETWEEN") return of(`${operator} ${quoted(one)}`, (header) => compare(header, operator, one), false);
-    return of(`${word}BETWEEN ${quoted(one)} AND ${quoted(other)}`, (header) => all([compare(header, ">=", one), compare(header, "<=", other)]));
+    if (operator === "LIKE")
+      return of(`${word}LIKE '${pattern}'`, (header) =>
+        header === undefined ? undefined : likeOf(pattern).test(header),
+      );
+    if (operator === "in")
+      return of(`${word}in (${quoted(one)}, ${quoted(other)})`, (header) =>
+        any([compare(header, "=", one), compare(header, "=", other)]),
+      );
+    if (operator !== "BETWEEN")
+      return of(`${operator} ${quoted(one)}`, (header) => compare(header, operator, one), false);
+    return of(`${word}BETWEEN ${quoted(one)} AND ${quoted(other)}`, (header) =>
+      all([compare(header, ">=", one), compare(header, "<=", other)]),
+    );
   });
 const joined = (part: fc.Arbitrary<Case>, word: string, truth: typeof all): fc.Arbitrary<Case> =>
   fc.array(part, { minLength: 1, maxLength: 2 }).map((parts) => ({
@@ -50,10 +73,16 @@ const joined = (part: fc.Arbitrary<Case>, word: string, truth: typeof all): fc.A
   }));
 /** Has no parentheses around AND, so that precedence is tested too. */
 const conditionOf = (factor: fc.Arbitrary<Case>): fc.Arbitrary<Case> => joined(joined(factor, "AND", all), "OR", any);
-const negated = conditionOf(predicate).map(({ text, truth }): Case => ({ text: `NOT (${text})`, truth: (headers) => not(truth(headers)) }));
+const negated = conditionOf(predicate).map(
+  ({ text, truth }): Case => ({ text: `NOT (${text})`, truth: (headers) => not(truth(headers)) }),
+);
 
 test("a condition has the result of a naive evaluation with three truth values, in which the last header of a name counts", () => {
-  const header = fc.record({ key: fc.constantFrom(...NAMES, "ab"), value: fc.constantFrom(...TEXTS), isNull: fc.boolean() });
+  const header = fc.record({
+    key: fc.constantFrom(...NAMES, "ab"),
+    value: fc.constantFrom(...TEXTS),
+    isNull: fc.boolean(),
+  });
   const records = fc.array(fc.array(header, { maxLength: 5 }), { minLength: 8, maxLength: 8 });
   const property = fc.property(conditionOf(fc.oneof(predicate, negated)), records, ({ text, truth }, lists) => {
     const matcher = compileFilter({ where: text });
@@ -63,7 +92,11 @@ test("a condition has the result of a naive evaluation with three truth values, 
         if (isNull && value === "") values.delete(key);
         else values.set(key, value);
       }
-      assert.equal(matchesBody(matcher, encoded("k", headers)), truth(values) === true, `${text} on ${JSON.stringify(headers)}`);
+      assert.equal(
+        matchesBody(matcher, encoded("k", headers)),
+        truth(values) === true,
+        `${text} on ${JSON.stringify(headers)}`,
+      );
     }
   });
   fc.assert(property, { numRuns: 300 });
@@ -91,7 +124,8 @@ test("bytes, truth values, escapes and long numbers", () => {
     ["h = 9007199254740991", "9007199254740991", true],
     ["h > 0", "1".repeat(65), false],
   ];
-  for (const [where, value, expected] of cases) assert.equal(matches({ where }, "k", [{ key: "h", value }]), expected, where);
+  for (const [where, value, expected] of cases)
+    assert.equal(matches({ where }, "k", [{ key: "h", value }]), expected, where);
 });
 
 test("a record must match both parts, whatever its value and its unknown fields are", () => {
@@ -109,7 +143,10 @@ test("a record must match both parts, whatever its value and its unknown fields 
 
 test("the largest filters stay within the stated steps for a key and a header of 1 MiB, and the value costs nothing", () => {
   const likes = Array.from({ length: 15 }, (_, at) => `h LIKE '%${"a".repeat(31)}${at % 10}%'`);
-  const where = [...likes, ...Array.from({ length: 16 }, (_, at) => `h${at} IN (${Array(16).fill("'abcdefgh'")})`)].join(" OR ");
+  const where = [
+    ...likes,
+    ...Array.from({ length: 16 }, (_, at) => `h${at} IN (${Array(16).fill("'abcdefgh'")})`),
+  ].join(" OR ");
   const cases = [
     [{ key: `#.${"a.".repeat(28)}b` }, encoded("a.".repeat(MIB / 2))],
     [{ where }, encoded("k", [{ key: "h", value: "a".repeat(MIB) }])],
@@ -146,5 +183,6 @@ test("an invalid condition is refused with its place, the limit and a remedy", (
     [`a LIKE '${"_".repeat(513)}'`, /limit of 512 bytes/],
     [`a = '${"b".repeat(4_091)}'`, /is 4097 bytes, and the limit is 4096/],
   ];
-  for (const [where, message] of refusals) assert.throws(() => compileFilter({ where }), { reason: "INVALID_FIELD", message });
+  for (const [where, message] of refusals)
+    assert.throws(() => compileFilter({ where }), { reason: "INVALID_FIELD", message });
 });

@@ -8,16 +8,32 @@ import { matches } from "./records.js";
 function naive([level, ...pattern]: readonly string[], key: readonly string[]): boolean {
   if (level === undefined) return key.length === 0;
   if (level === "#") return naive(pattern, key) || (key.length > 0 && naive([level, ...pattern], key.slice(1)));
-  return key.length > 0 && (level === "*" || level === "+" || level.replace(/\\(.)/g, "$1") === key[0]) && naive(pattern, key.slice(1));
+  return (
+    key.length > 0 &&
+    (level === "*" || level === "+" || level.replace(/\\(.)/g, "$1") === key[0]) &&
+    naive(pattern, key.slice(1))
+  );
 }
 
 test("a pattern matches the same keys as a search that tries every division", () => {
-  const pattern = fc.array(fc.constantFrom("a", "a", "b", "*", "+", "#", "#", "", "\\*", "é+", ">", "\\>", "a>"), { minLength: 1, maxLength: 5 });
-  const keys = fc.array(fc.array(fc.constantFrom("a", "a", "b", "ab", "", "*", "é+", ">", "a>"), { maxLength: 6 }), { minLength: 10 });
+  const pattern = fc.array(fc.constantFrom("a", "a", "b", "*", "+", "#", "#", "", "\\*", "é+", ">", "\\>", "a>"), {
+    minLength: 1,
+    maxLength: 5,
+  });
+  const keys = fc.array(fc.array(fc.constantFrom("a", "a", "b", "ab", "", "*", "é+", ">", "a>"), { maxLength: 6 }), {
+    minLength: 10,
+  });
   const property = fc.property(pattern, keys, fc.constantFrom(".", "/"), (levels, all, separator) => {
-    if (levels.at(-1) === ">") return assert.throws(() => compileFilter({ key: levels.join(separator), separator }), { reason: "INVALID_FIELD" });
+    if (levels.at(-1) === ">")
+      return assert.throws(() => compileFilter({ key: levels.join(separator), separator }), {
+        reason: "INVALID_FIELD",
+      });
     for (const key of all.map((parts) => parts.join(separator))) {
-      assert.equal(matches({ key: levels.join(separator), separator }, key), naive(levels, key === "" ? [] : key.split(separator)), key);
+      assert.equal(
+        matches({ key: levels.join(separator), separator }, key),
+        naive(levels, key === "" ? [] : key.split(separator)),
+        key,
+      );
     }
   });
   fc.assert(property, { numRuns: 300 });
@@ -33,11 +49,17 @@ test("the patterns of MQTT and AMQP work as they are written, and no pattern mat
     ["a.b", "a.x.b", "a.x.b.y.b", "a.x.b.y"].map((key) => matches({ key: "a.*.#.b" }, key)),
     [false, true, true, false],
   );
-  assert.deepEqual([matches({ key: "#" }, undefined), matches({ key: "#" }, ""), matches({ key: "*" }, "")], [false, true, false]);
+  assert.deepEqual(
+    [matches({ key: "#" }, undefined), matches({ key: "#" }, ""), matches({ key: "*" }, "")],
+    [false, true, false],
+  );
 });
 
 test("> is a character if it is escaped or not the whole last level", () => {
-  assert.deepEqual([matches({ key: "a.\\>" }, "a.>"), matches({ key: ">.a>" }, ">.a>"), matches({ key: "a.\\>" }, "a.b")], [true, true, false]);
+  assert.deepEqual(
+    [matches({ key: "a.\\>" }, "a.>"), matches({ key: ">.a>" }, ">.a>"), matches({ key: "a.\\>" }, "a.b")],
+    [true, true, false],
+  );
 });
 
 test("the longest pattern counts every level", () => {
@@ -52,7 +74,10 @@ test("an invalid pattern is refused with its place and a remedy", () => {
   const refusals: [Filter, RegExp][] = [
     [{ key: "a.b*" }, /^filter.key "a.b\*" has \* within a level at character 4; .* write \\\* for/],
     [{ key: "a\\.b" }, /backslash that escapes nothing at character 2/],
-    [{ key: "eu.>" }, /has > as its last level at character 4; write \*\.# for one or more levels, or \\> for the character$/],
+    [
+      { key: "eu.>" },
+      /has > as its last level at character 4; write \*\.# for one or more levels, or \\> for the character$/,
+    ],
     [{ key: ">", separator: "/" }, /write \*\/# for/],
     [{ key: "a.".repeat(30) }, /has 31 levels, and the limit is 30/],
     [{ key: "é".repeat(513) }, /is 1026 bytes, and the limit is 1024/],
@@ -61,5 +86,6 @@ test("an invalid pattern is refused with its place and a remedy", () => {
     [{ key: "a", separator: "#" }, /cannot separate/],
     [{ where: "a = 1", separator: "/" }, /no effect without a pattern/],
   ];
-  for (const [filter, message] of refusals) assert.throws(() => compileFilter(filter), { reason: "INVALID_FIELD", message });
+  for (const [filter, message] of refusals)
+    assert.throws(() => compileFilter(filter), { reason: "INVALID_FIELD", message });
 });

@@ -8,7 +8,11 @@ test("the names of metrics follow the conventions of Prometheus", () => {
     const total = metric.type === "counter" ? "_total" : "";
     assert.match(name, /^quire(_[a-z]+)+$/);
     assert.ok(name.endsWith(`${unit}${total}`), `${name} ends with ${unit}${total}`);
-    assert.equal(name.endsWith("_total"), metric.type === "counter", `${name}: counters, and nothing else, end with _total`);
+    assert.equal(
+      name.endsWith("_total"),
+      metric.type === "counter",
+      `${name}: counters, and nothing else, end with _total`,
+    );
   }
 });
 

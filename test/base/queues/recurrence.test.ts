@@ -16,8 +16,16 @@ test("a daily time that summer time skips occurs when the clocks change, and one
 });
 
 test("a fixed time also occurs if the clocks jump over it to the next day", () => {
-  assert.deepEqual(occurrences("30 23 * * *", "2027-03-27T00:00Z", "America/Nuuk"), ["03-27T01:30", "03-28T01:00", "03-29T00:30"]);
-  assert.deepEqual(occurrences("0-59 0-59 23 24-30 3 +6", "2027-01-01T00:00Z", "America/Nuuk"), ["03-28T01:00", "03-26T01:00", "03-25T01:00"]);
+  assert.deepEqual(occurrences("30 23 * * *", "2027-03-27T00:00Z", "America/Nuuk"), [
+    "03-27T01:30",
+    "03-28T01:00",
+    "03-29T00:30",
+  ]);
+  assert.deepEqual(occurrences("0-59 0-59 23 24-30 3 +6", "2027-01-01T00:00Z", "America/Nuuk"), [
+    "03-28T01:00",
+    "03-26T01:00",
+    "03-25T01:00",
+  ]);
 });
 
 test("each of several fixed times follows summer time like a single one", () => {
@@ -59,12 +67,16 @@ test("a schedule that cannot work is refused with the reason", () => {
     [{ everyMs: 99 }, /from 100/],
   ] as const;
   for (const [given, message] of refusals) {
-    assert.throws(() => checkRecurrence({ cron: "", timeZone: "", everyMs: 0, ...given }, Date.parse("2027-01-01")), { reason: "INVALID_SCHEDULE", message });
+    assert.throws(() => checkRecurrence({ cron: "", timeZone: "", everyMs: 0, ...given }, Date.parse("2027-01-01")), {
+      reason: "INVALID_SCHEDULE",
+      message,
+    });
   }
 });
 
 test("a day and a weekday that coincide only once in 28 years are accepted", () => {
-  for (let weekday = 0; weekday < 7; weekday++) checkRecurrence({ cron: `0 0 29 2 +${weekday}`, timeZone: "", everyMs: 0 }, Date.parse("2027-01-01"));
+  for (let weekday = 0; weekday < 7; weekday++)
+    checkRecurrence({ cron: `0 0 29 2 +${weekday}`, timeZone: "", everyMs: 0 }, Date.parse("2027-01-01"));
 });
 
 test("an expression with too few fields is refused with the numbers that are allowed", () => {

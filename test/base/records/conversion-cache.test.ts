@@ -17,7 +17,9 @@ test("the cache drops its oldest entries, and keeps the newest one whatever its 
 test("two conversions run at once, and one that fails lets the next begin", async () => {
   const cache = new ConversionCache<number>(25_000, (bytes) => bytes);
   const running: ((error: Error) => void)[] = [];
-  const results = ["a", "a", "b", "c"].map((key) => cache.convert(key, () => new Promise((_, reject) => running.push(reject))).catch(String));
+  const results = ["a", "a", "b", "c"].map((key) =>
+    cache.convert(key, () => new Promise((_, reject) => running.push(reject))).catch(String),
+  );
   await settle();
   assert.equal(running.length, 2);
   running[0]?.(new Error("damaged"));

@@ -51,7 +51,13 @@ const version1: fc.Arbitrary<Frame> = fc
     }),
     body: fc.uint8Array({ maxLength: 300 }),
   })
-  .map(({ batch, body, ...rest }): Version1Fields => ({ ...rest, batch: { ...batch, crc32: crc32(body) }, body: Buffer.from(body) }))
+  .map(
+    ({ batch, body, ...rest }): Version1Fields => ({
+      ...rest,
+      batch: { ...batch, crc32: crc32(body) },
+      body: Buffer.from(body),
+    }),
+  )
   .map(version1Frame);
 
 const version2: fc.Arbitrary<Frame> = fc
@@ -61,7 +67,9 @@ const version2: fc.Arbitrary<Frame> = fc
     acceptedTimeMs: safe,
     bodyFormat: fc.constantFrom(...Object.values(BodyFormat)),
     isTransactional: fc.boolean(),
-    recordIndex: fc.uint8Array({ maxLength: 100 }).map((bytes) => (bytes.length === 0 ? undefined : { bytes: Buffer.from(bytes), crc32: crc32(bytes) })),
+    recordIndex: fc
+      .uint8Array({ maxLength: 100 })
+      .map((bytes) => (bytes.length === 0 ? undefined : { bytes: Buffer.from(bytes), crc32: crc32(bytes) })),
   })
   .map(({ frame, ...fields }) => ({ ...frame, version: 2, ...fields }));
 

@@ -18,7 +18,11 @@ test("a walk finds as many records as were encoded, and the largest of them", ()
       const sizes: number[] = [];
       while (cursor.next()) sizes.push(cursor.bytes);
       const largestBytes = Math.max(...sizes);
-      assert.deepEqual(walkRecords(body), { records: values.length, largestBytes, largest: largestBytes === 0 ? 0 : sizes.indexOf(largestBytes) });
+      assert.deepEqual(walkRecords(body), {
+        records: values.length,
+        largestBytes,
+        largest: largestBytes === 0 ? 0 : sizes.indexOf(largestBytes),
+      });
     }),
   );
 });
@@ -39,7 +43,13 @@ test("unknown fields are stepped over; a known one of another type, groups and f
   const one = encode([Buffer.from("x")]);
   assert.equal(walkRecords(Buffer.concat([Buffer.from([0x10, 0x96, 0x01]), one]))?.records, 1);
   assert.equal(walkRecords(Buffer.concat([one, Buffer.from([0x1d, 1, 2, 3, 4])]))?.records, 1);
-  for (const bytes of [[0x08, 1], [0x0b], [0x02, 0], [0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01], [0x19, 1]]) {
+  for (const bytes of [
+    [0x08, 1],
+    [0x0b],
+    [0x02, 0],
+    [0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01],
+    [0x19, 1],
+  ]) {
     assert.equal(walkRecords(Buffer.from(bytes)), undefined);
   }
 });

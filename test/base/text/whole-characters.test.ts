@@ -9,5 +9,6 @@ test("the beginning of a text ends with a whole character, wherever it was cut",
 });
 
 test("bytes that are not text stay unchanged", () => {
-  for (const hex of ["ff00c3", "618080", "c3"]) assert.equal(wholeCharacters(Buffer.from(hex, "hex")).toString("hex"), hex);
+  for (const hex of ["ff00c3", "618080", "c3"])
+    assert.equal(wholeCharacters(Buffer.from(hex, "hex")).toString("hex"), hex);
 });

@@ -20,8 +20,14 @@ test("the credential of a profile goes only to its own brokers", () => {
   assert.deepEqual(chosen({ brokers: "b:1" }), { brokers: ["b:1"], tls: { caFile: "/ca.crt" }, token: "stored" });
   assert.deepEqual(chosen({ brokers: "a:1,c:1" }), { brokers: ["a:1", "c:1"], tls: false });
   assert.deepEqual(chosen({}, { QUIRE_BROKERS: "c:1" }), { brokers: ["c:1"], tls: false });
-  assert.deepEqual(chosen({ brokers: "c:1" }, {}, { ...profile, settings: { token: "stored" } }), { brokers: ["c:1"], tls: false });
-  assert.throws(() => chosen({ brokers: "a:1,c:1" }, {}, { ...profile, isChosen: true }), /its credential is not sent to c:1/);
+  assert.deepEqual(chosen({ brokers: "c:1" }, {}, { ...profile, settings: { token: "stored" } }), {
+    brokers: ["c:1"],
+    tls: false,
+  });
+  assert.throws(
+    () => chosen({ brokers: "a:1,c:1" }, {}, { ...profile, isChosen: true }),
+    /its credential is not sent to c:1/,
+  );
 });
 
 test("an empty list of brokers is refused by its name, and never selects the cluster of the profile", () => {
@@ -32,15 +38,38 @@ test("an empty list of brokers is refused by its name, and never selects the clu
 
 test("flags override variables, and another identity replaces the stored token", () => {
   const { brokers } = settings;
-  const environment = { QUIRE_CA_FILE: "/variable.crt", QUIRE_SERVER_NAME: "quire", QUIRE_PASSWORD: "typed", QUIRE_TOKEN: "", QUIRE_CLIENT_ID: "cron" };
+  const environment = {
+    QUIRE_CA_FILE: "/variable.crt",
+    QUIRE_SERVER_NAME: "quire",
+    QUIRE_PASSWORD: "typed",
+    QUIRE_TOKEN: "",
+    QUIRE_CLIENT_ID: "cron",
+  };
   const tls = { caFile: "/flag.crt", serverName: "quire" };
-  assert.deepEqual(chosen({ "ca-file": "/flag.crt" }, environment), { brokers, tls, user: "ann", password: "typed", clientId: "cron" });
-  assert.deepEqual(chosen({}, { QUIRE_CERT_FILE: "/c", QUIRE_KEY_FILE: "/k" }), { brokers, tls: { caFile: "/ca.crt", certFile: "/c", keyFile: "/k" } });
-  assert.deepEqual(chosen({}, { QUIRE_JWT: "j", QUIRE_TLS: "false", QUIRE_ALLOW_PLAINTEXT: "true" }), { brokers, tls: false, jwt: "j", allowPlaintext: true });
+  assert.deepEqual(chosen({ "ca-file": "/flag.crt" }, environment), {
+    brokers,
+    tls,
+    user: "ann",
+    password: "typed",
+    clientId: "cron",
+  });
+  assert.deepEqual(chosen({}, { QUIRE_CERT_FILE: "/c", QUIRE_KEY_FILE: "/k" }), {
+    brokers,
+    tls: { caFile: "/ca.crt", certFile: "/c", keyFile: "/k" },
+  });
+  assert.deepEqual(chosen({}, { QUIRE_JWT: "j", QUIRE_TLS: "false", QUIRE_ALLOW_PLAINTEXT: "true" }), {
+    brokers,
+    tls: false,
+    jwt: "j",
+    allowPlaintext: true,
+  });
   assert.throws(() => chosen({}, { QUIRE_USER: "bob" }), /QUIRE_USER is set without QUIRE_PASSWORD/);
   assert.throws(() => chosen({}, { QUIRE_JWT: "j", QUIRE_TOKEN: "t" }), /only one of/);
   assert.throws(() => chosen({}, { QUIRE_TLS: "on" }), /use true or false/);
-  assert.throws(() => chosen({}, {}, { ...profile, isChosen: true, settings: undefined }), /there is no profile default/);
+  assert.throws(
+    () => chosen({}, {}, { ...profile, isChosen: true, settings: undefined }),
+    /there is no profile default/,
+  );
 });
 
 test("a change keeps the comments and relative paths of a profile, and makes it private", async (context) => {
@@ -67,12 +96,20 @@ test("a damaged profile is refused without showing its token", async (context) =
   };
   for (const [text, message] of Object.entries(claims)) {
     writeFileSync(path, text);
-    await assert.rejects(readProfile(path, {}), (error: Error) => message.test(error.message) && !error.message.includes("hunter2"), text);
+    await assert.rejects(
+      readProfile(path, {}),
+      (error: Error) => message.test(error.message) && !error.message.includes("hunter2"),
+      text,
+    );
   }
 });
 
 test("a profile serves its brokers in any notation, and a URL can turn TLS on", () => {
   const usual = { ...profile, settings: { brokers: ["a:9701", "b"], token: "stored" } };
-  assert.deepEqual(chosen({}, { QUIRE_BROKERS: "a; grpc://b:9701," }, usual), { brokers: ["a", "grpc://b:9701"], tls: false, token: "stored" });
+  assert.deepEqual(chosen({}, { QUIRE_BROKERS: "a; grpc://b:9701," }, usual), {
+    brokers: ["a", "grpc://b:9701"],
+    tls: false,
+    token: "stored",
+  });
   assert.deepEqual(chosen({ brokers: "https://a" }, {}, usual), { brokers: ["https://a"], tls: {} });
 });

@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
-import { checkedTestbedOptions, consumeJobs, parseTiming, produceJobs, shares, testbedOptions } from "../../../src/cli/bench/workload.js";
+import {
+  checkedTestbedOptions,
+  consumeJobs,
+  parseTiming,
+  produceJobs,
+  shares,
+  testbedOptions,
+} from "../../../src/cli/bench/workload.js";
 
 const TARGET = { connection: { brokers: ["127.0.0.1:1"] }, topic: "t" };
 const PRODUCING = {
@@ -21,7 +28,10 @@ const PRODUCING = {
 };
 const TESTBED = { cluster: undefined, data: undefined, json: false, profile: undefined, brokers: undefined };
 const refused = (run: () => unknown, words: RegExp): void => {
-  assert.throws(run, (thrown) => thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && words.test(thrown.message));
+  assert.throws(
+    run,
+    (thrown) => thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && words.test(thrown.message),
+  );
 };
 
 test("shares are whole numbers that differ by at most 1 and add up to the total", () => {
@@ -39,7 +49,18 @@ test("shares are whole numbers that differ by at most 1 and add up to the total"
 });
 
 test("producers and their rate are spread over processes, at most one process for each producer", () => {
-  const jobs = produceJobs({ ...PRODUCING, producers: 5, processes: 3, rate: 1_000, "record-bytes": "1KiB", linger: "5ms", "delay-target": "0ms" }, TARGET);
+  const jobs = produceJobs(
+    {
+      ...PRODUCING,
+      producers: 5,
+      processes: 3,
+      rate: 1_000,
+      "record-bytes": "1KiB",
+      linger: "5ms",
+      "delay-target": "0ms",
+    },
+    TARGET,
+  );
   assert.deepEqual(
     jobs.map(({ producers, rate, recordBytes }) => [producers, rate, recordBytes]),
     [
@@ -60,8 +81,12 @@ test("each partition is read by exactly one consumer", () => {
 
 test("contradictory and impossible options are refused", () => {
   refused(() => produceJobs({ ...PRODUCING, producers: 0 }, TARGET), /--producers must be 1 or more/);
-  refused(() => produceJobs({ ...PRODUCING, rate: 5, "under-way": 1 }, TARGET), /--rate and --under-way exclude each other/);
-  for (const wrong of ["7", "2MiB", "many"]) refused(() => produceJobs({ ...PRODUCING, "record-bytes": wrong }, TARGET), /--record-bytes/);
+  refused(
+    () => produceJobs({ ...PRODUCING, rate: 5, "under-way": 1 }, TARGET),
+    /--rate and --under-way exclude each other/,
+  );
+  for (const wrong of ["7", "2MiB", "many"])
+    refused(() => produceJobs({ ...PRODUCING, "record-bytes": wrong }, TARGET), /--record-bytes/);
   refused(() => produceJobs({ ...PRODUCING, linger: "soon" }, TARGET), /--linger soon is not a duration/);
   refused(() => consumeJobs(3, 2, "latest", TARGET), /--consumers 3/);
   refused(() => testbedOptions({ ...TESTBED, cluster: 3, brokers: "a:1" }), /give one of them/);
@@ -73,11 +98,26 @@ test("contradictory and impossible options are refused", () => {
 });
 
 test("options that do not fit the cluster, or too short a time, are refused", () => {
-  const topic = { partitions: 6, replicas: undefined, "write-quorum": undefined, "read-quorum": undefined, flush: undefined };
+  const topic = {
+    partitions: 6,
+    replicas: undefined,
+    "write-quorum": undefined,
+    "read-quorum": undefined,
+    flush: undefined,
+  };
   refused(() => checkedTestbedOptions({ ...TESTBED, ...topic, partitions: 0 }), /--partitions 0 is not from 1 to/);
-  refused(() => checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 3, replicas: 5 }), /--replicas 5 is not from 1 to 3/);
-  refused(() => checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 1 }, { ownsBrokers: true, brokersMin: 2 }), /--cluster 1 is too few/);
-  assert.equal(checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 2 }, { ownsBrokers: true, brokersMin: 2 }).cluster, 2);
+  refused(
+    () => checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 3, replicas: 5 }),
+    /--replicas 5 is not from 1 to 3/,
+  );
+  refused(
+    () => checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 1 }, { ownsBrokers: true, brokersMin: 2 }),
+    /--cluster 1 is too few/,
+  );
+  assert.equal(
+    checkedTestbedOptions({ ...TESTBED, ...topic, cluster: 2 }, { ownsBrokers: true, brokersMin: 2 }).cluster,
+    2,
+  );
   refused(() => parseTiming({ duration: "5", "warm-up": "2s" }), /5 ms, less than 100 ms; 5s is five seconds/);
   refused(() => parseTiming({ duration: "5s", "warm-up": "soon" }), /--warm-up soon/);
   assert.deepEqual(parseTiming({ duration: "5s", "warm-up": "0s" }), { measuredMs: 5_000, warmUpMs: 0 });
@@ -89,5 +129,8 @@ test("options that do not fit the cluster, or too short a time, are refused", ()
 
 test("--values json reaches the producers, and needs room for an event", () => {
   assert.equal(produceJobs({ ...PRODUCING, values: "json" }, TARGET)[0]?.isJson, true);
-  refused(() => produceJobs({ ...PRODUCING, values: "json", "record-bytes": "39" }, TARGET), /--record-bytes 39 is not from 40 to .* --values json/);
+  refused(
+    () => produceJobs({ ...PRODUCING, values: "json", "record-bytes": "39" }, TARGET),
+    /--record-bytes 39 is not from 40 to .* --values json/,
+  );
 });

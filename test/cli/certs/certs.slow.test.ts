@@ -10,9 +10,13 @@ import { Workspace } from "./workspace.js";
 const DAY_MS = 86_400_000;
 const expiryOf = (pem: string): number => Date.parse(new X509Certificate(pem).validTo);
 const daysLeft = (pem: string): number => Math.round((expiryOf(pem) - Date.now()) / DAY_MS);
-const keyMatches = (certificate: string, key: string): boolean => new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+const keyMatches = (certificate: string, key: string): boolean =>
+  new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
 
-/** Whether a machine with this `ca.crt` accepts the signature of `certificate`. OpenSSL judges, not the library that made it. */
+/**
+ * Whether a machine with this `ca.crt` accepts the signature of `certificate`. OpenSSL judges, not the library that
+ * made it.
+ */
 function trusts(authorities: string, certificate: string): boolean {
   const issued = new X509Certificate(certificate);
   return splitCertificates(authorities)
@@ -23,7 +27,18 @@ function trusts(authorities: string, certificate: string): boolean {
 async function withCertificates(...init: readonly string[]): Promise<Workspace> {
   const space = new Workspace();
   await space.succeed("certs", "init", ...init);
-  await space.succeed("certs", "issue", "--broker", "1", "--host", "One.example", "--host", "10.0.0.1", "--host", "[fd00::1]");
+  await space.succeed(
+    "certs",
+    "issue",
+    "--broker",
+    "1",
+    "--host",
+    "One.example",
+    "--host",
+    "10.0.0.1",
+    "--host",
+    "[fd00::1]",
+  );
   await space.succeed("certs", "issue", "--user", "ada@example.org", "--days", "20");
   return space;
 }
@@ -32,16 +47,23 @@ const USER = "user-ada@example.org";
 test("a broker's certificate names its node and hosts, a user's only the user, and only the owner can read keys", async () => {
   using space = await withCertificates();
   const broker = new X509Certificate(space.read("broker-1/broker.crt"));
-  assert.equal(broker.subjectAltName, "URI:urn:quire:broker:1, DNS:one.example, IP Address:10.0.0.1, IP Address:FD00:0:0:0:0:0:0:1");
+  assert.equal(
+    broker.subjectAltName,
+    "URI:urn:quire:broker:1, DNS:one.example, IP Address:10.0.0.1, IP Address:FD00:0:0:0:0:0:0:1",
+  );
   const [serverAuth, clientAuth] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"];
   assert.deepEqual([broker.keyUsage, broker.ca], [[serverAuth, clientAuth], false]);
   const user = new X509Certificate(space.read(`${USER}/user.crt`));
-  assert.deepEqual([user.subject, user.subjectAltName, user.keyUsage, user.ca], ["CN=ada@example.org", undefined, [clientAuth], false]);
+  assert.deepEqual(
+    [user.subject, user.subjectAltName, user.keyUsage, user.ca],
+    ["CN=ada@example.org", undefined, [clientAuth], false],
+  );
   for (const holder of ["broker-1/broker", `${USER}/user`]) {
     assert.ok(trusts(space.read("broker-1/ca.crt"), space.read(`${holder}.crt`)));
     assert.ok(keyMatches(space.read(`${holder}.crt`), space.read(`${holder}.key`)));
   }
-  for (const key of ["authority/ca.key", "broker-1/broker.key", `${USER}/user.key`]) assert.equal(space.modeOf(key), 0o600, key);
+  for (const key of ["authority/ca.key", "broker-1/broker.key", `${USER}/user.key`])
+    assert.equal(space.modeOf(key), 0o600, key);
   assert.match(
     await space.succeed("certs", "list"),
     /^authority .* 10 years .*\nbroker 1 .* 365 d .*one.example, 10.0.0.1, fd00::1\nuser ada@example.org .* 20 d /m,
@@ -84,16 +106,24 @@ test("a renewal replaces only the certificates, each in one step, and needs no p
   const before = space.contents();
   const reader = fs.openSync(join(space.root, "broker-1/broker.crt"), "r");
   const output = await space.succeed("certs", "renew", "--days", "400");
-  assert.equal(fs.readFileSync(reader, "utf8"), before["broker-1/broker.crt"], "a reader of the old file sees all of it");
+  assert.equal(
+    fs.readFileSync(reader, "utf8"),
+    before["broker-1/broker.crt"],
+    "a reader of the old file sees all of it",
+  );
   fs.closeSync(reader);
   assert.deepEqual(space.changedSince(before), ["broker-1/broker.crt", `${USER}/user.crt`]);
   const renewed = space.read("broker-1/broker.crt");
   assert.equal(daysLeft(renewed), 400);
   assert.match(
     output,
-    new RegExp(`broker.crt +certificate of broker 1 at one.example, 10.0.0.1, fd00::1 +${new Date(expiryOf(renewed)).toISOString().slice(0, 10)}`),
+    new RegExp(
+      `broker.crt +certificate of broker 1 at one.example, 10.0.0.1, fd00::1 +${new Date(expiryOf(renewed)).toISOString().slice(0, 10)}`,
+    ),
   );
-  assert.ok(keyMatches(renewed, space.read("broker-1/broker.key")) && keyMatches(space.read(`${USER}/user.crt`), userKey));
+  assert.ok(
+    keyMatches(renewed, space.read("broker-1/broker.key")) && keyMatches(space.read(`${USER}/user.crt`), userKey),
+  );
 });
 
 test("a renewal can give one broker another key and other hosts", async () => {
@@ -101,7 +131,10 @@ test("a renewal can give one broker another key and other hosts", async () => {
   const before = space.contents();
   await space.succeed("certs", "renew", "--broker", "1", "--host", "two.example", "--new-key");
   assert.deepEqual(space.changedSince(before), ["broker-1/broker.crt", "broker-1/broker.key"]);
-  assert.equal(new X509Certificate(space.read("broker-1/broker.crt")).subjectAltName, "URI:urn:quire:broker:1, DNS:two.example");
+  assert.equal(
+    new X509Certificate(space.read("broker-1/broker.crt")).subjectAltName,
+    "URI:urn:quire:broker:1, DNS:two.example",
+  );
   assert.ok(keyMatches(space.read("broker-1/broker.crt"), space.read("broker-1/broker.key")));
   assert.equal(space.modeOf("broker-1/broker.key"), 0o600);
 });
@@ -121,7 +154,10 @@ test("no certificate outlives its authority, and after the authority is extended
 test("an expired authority issues nothing until it is extended", async () => {
   using space = new Workspace();
   await initAuthority(space.root, { startMs: Date.now() - 2 * DAY_MS, expiresMs: Date.now() - DAY_MS });
-  assert.match(await space.refusal("certs", "issue", "--user", "ada"), /the authority expired at .*; renew it with quire certs renew --authority/);
+  assert.match(
+    await space.refusal("certs", "issue", "--user", "ada"),
+    /the authority expired at .*; renew it with quire certs renew --authority/,
+  );
   assert.match(await space.succeed("certs", "list"), /^authority .* expired /m);
   await space.succeed("certs", "renew", "--authority");
   await space.succeed("certs", "issue", "--user", "ada");
@@ -141,11 +177,17 @@ test("while the authority is replaced, the files of each step work with those of
   const added = space.contents();
   await step("add");
   assert.deepEqual(space.changedSince(added), []);
-  assert.match(await space.refusal("certs", "replace-authority", "retire"), /the old authority still signs; first run .* switch/);
+  assert.match(
+    await space.refusal("certs", "replace-authority", "retire"),
+    /the old authority still signs; first run .* switch/,
+  );
   await step("switch");
   assert.match(await space.refusal("certs", "replace-authority", "add"), /not finished; first run .* retire/);
   fs.writeFileSync(join(space.root, "broker-1/broker.crt"), first.certificate);
-  assert.match(await space.refusal("certs", "replace-authority", "retire"), /the certificate of broker 1 is still from the old authority/);
+  assert.match(
+    await space.refusal("certs", "replace-authority", "retire"),
+    /the certificate of broker 1 is still from the old authority/,
+  );
   await step("switch");
   await step("retire");
   assert.ok(!trusts(files().authorities, first.certificate) && !trusts(first.authorities, files().certificate));
@@ -154,7 +196,8 @@ test("while the authority is replaced, the files of each step work with those of
 
 test("the commands that are proposed as the next step name the given folder", async () => {
   using space = new Workspace();
-  const check = (output: string, command: string): void => assert.ok(output.includes(`quire certs ${command} --folder '${space.root}'`), output);
+  const check = (output: string, command: string): void =>
+    assert.ok(output.includes(`quire certs ${command} --folder '${space.root}'`), output);
   check(await space.succeed("certs", "init", "--days", "5"), "issue --broker 1 --host broker-1.example");
   check(await space.succeed("certs", "issue", "--user", "ada"), "renew --authority");
   check(await space.refusal("certs", "issue", "--user", "ada"), "renew --user ada");

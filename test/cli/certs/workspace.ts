@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { mock } from "node:test";
 import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
 
-/** A temporary folder for `quire certs` and `quire init`. They run in this process, because a process for each would take most of the time. */
+/**
+ * A temporary folder for `quire certs` and `quire init`. They run in this process, because a process for each would
+ * take most of the time.
+ */
 export class Workspace implements Disposable {
   readonly #parent = fs.mkdtempSync(join(tmpdir(), "quire-certs-"));
   /** The `--folder` of all commands. */
@@ -32,7 +35,9 @@ export class Workspace implements Disposable {
   /** Returns the text of each file by its name, sorted. */
   contents(): Record<string, string> {
     const names = fs.readdirSync(this.root, { recursive: true, encoding: "utf8" }).sort();
-    return Object.fromEntries(names.filter((name) => fs.statSync(join(this.root, name)).isFile()).map((name) => [name, this.read(name)]));
+    return Object.fromEntries(
+      names.filter((name) => fs.statSync(join(this.root, name)).isFile()).map((name) => [name, this.read(name)]),
+    );
   }
 
   changedSince(before: Readonly<Record<string, string>>): string[] {

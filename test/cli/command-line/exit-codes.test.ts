@@ -4,7 +4,8 @@ import { QuireError } from "../../../src/base/errors.js";
 import { exitCodeOf } from "../../../src/cli/command-line/exit-codes.js";
 
 test("the exit code tells the kind of an error", () => {
-  const codeOf = (reason: ConstructorParameters<typeof QuireError>[0]): number => exitCodeOf(new QuireError(reason, "x"));
+  const codeOf = (reason: ConstructorParameters<typeof QuireError>[0]): number =>
+    exitCodeOf(new QuireError(reason, "x"));
   assert.equal(codeOf("INVALID_QUORUM"), 2);
   assert.equal(codeOf("LEADER_UNKNOWN"), 3);
   assert.equal(codeOf("WRITE_OUTCOME_UNKNOWN"), 3);

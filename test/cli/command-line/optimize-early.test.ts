@@ -5,5 +5,8 @@ import { earlyOptimizationFlags } from "../../../src/cli/command-line/optimize-e
 
 test("this version of Node knows the flags for early optimization", () => {
   // Node refuses to start with an unknown flag.
-  assert.equal(execFileSync(process.execPath, [...earlyOptimizationFlags, "--print", "1 + 1"], { encoding: "utf8" }), "2\n");
+  assert.equal(
+    execFileSync(process.execPath, [...earlyOptimizationFlags, "--print", "1 + 1"], { encoding: "utf8" }),
+    "2\n",
+  );
 });

@@ -14,7 +14,10 @@ test("errors of usage name the problem and the remedy", async (context) => {
   const claims: readonly (readonly [string[], RegExp])[] = [
     [["topik", "list"], /there is no command quire topik; did you mean quire topic\?/],
     [["topic", "lst"], /did you mean quire topic list\?/],
-    [["topic", "remove", "orders"], /there is no command quire topic remove; did you mean quire topic delete\?\nquire: for help: quire topic --help/],
+    [
+      ["topic", "remove", "orders"],
+      /there is no command quire topic remove; did you mean quire topic delete\?\nquire: for help: quire topic --help/,
+    ],
     [["bench", "prodce"], /did you mean quire bench produce\?/],
     [["flush"], /there is no command quire flush; use one of dev, init, server, /],
     [["help"], /did you mean quire --help\?/],
@@ -24,7 +27,10 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["group", "reset", "billing"], /missing: --topic, --to\nquire: for help: quire group reset --help/],
     [["consume", "a", "--from"], /--from needs a value/],
     [["topic", "create", "a", "--partition", "3"], /did you mean --partitions\?/],
-    [["produce", "a", "--key-field", "a", "--key-separator", ":"], /--key-field and --key-separator exclude each other/],
+    [
+      ["produce", "a", "--key-field", "a", "--key-separator", ":"],
+      /--key-field and --key-separator exclude each other/,
+    ],
     [["produce"], /an argument is missing: quire produce <topic>/],
     [["consume", "a", "--from", "newest"], /--from newest is not earliest, latest/],
     [["consume", "a", "--count", "many"], /--count/],
@@ -35,12 +41,24 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["server", "--data", "a"], /did you mean --data-folder\?/],
     [["server", "--nod-id", "3"], /did you mean --node-id\?/],
     [["topic", "create", "a", "--retention-time", "long"], /--retention-time long is not valid; write it like 7d/],
-    [["topic", "update", "a", "--retention-time", "604,800"], /--retention-time 604,800 has no unit; write it as 604,800s/],
-    [["topic", "update", "a", "--retention-time", "3600"], /--retention-time 3600 has no unit; write it as 3600s, 3600h or 3600ms/],
-    [["topic", "update", "a", "--retention-time", "6M"], /--retention-time 6M is ambiguous; write 6min for minutes, or 180d for months/],
+    [
+      ["topic", "update", "a", "--retention-time", "604,800"],
+      /--retention-time 604,800 has no unit; write it as 604,800s/,
+    ],
+    [
+      ["topic", "update", "a", "--retention-time", "3600"],
+      /--retention-time 3600 has no unit; write it as 3600s, 3600h or 3600ms/,
+    ],
+    [
+      ["topic", "update", "a", "--retention-time", "6M"],
+      /--retention-time 6M is ambiguous; write 6min for minutes, or 180d for months/,
+    ],
     [["topic", "trim", "a", "--before", "6M"], /--before 6M is ambiguous/],
     [["backup", "prune", "a", "--keep-within", "6M"], /--keep-within 6M is ambiguous/],
-    [["topic", "update", "a", "--retention-size", "0,5GiB"], /--retention-size 0,5GiB has a comma that does not separate thousands/],
+    [
+      ["topic", "update", "a", "--retention-size", "0,5GiB"],
+      /--retention-size 0,5GiB has a comma that does not separate thousands/,
+    ],
     [["queue", "update", "a", "--rate", "1.500"], /--rate 1.500 is ambiguous; write thousands without a point: 1500/],
     [["consume", "--from", "newest", "--", "help"], /--from newest is not/],
     [["init", "--", "-a", "b", "c"], /: "-a" is not a host/],
@@ -49,7 +67,10 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["config", "--config", ""], /--config is empty/],
     [["dev", "--port-base", "70000"], /--port-base 70000 is not a port/],
     [["produce", "a", "--file", "/no/such/file"], /cannot read \/no\/such\/file/],
-    [["produce", "a", "--encoding", "klingon"], /--encoding klingon is unknown; use binary, or a text encoding such as utf-8/],
+    [
+      ["produce", "a", "--encoding", "klingon"],
+      /--encoding klingon is unknown; use binary, or a text encoding such as utf-8/,
+    ],
     [["produce", "a", "--encoding", "binary", "--key-field", "id"], /the lines are JSON, which is text/],
     [["consume", "a", "--count", "1.5"], /--count takes a whole number, 0 or more/],
     [["consume", "a", "--count", "-1"], /--count takes a whole number, 0 or more/],
@@ -77,8 +98,13 @@ test("errors of usage are JSON with --json, like all others", async (context) =>
 });
 
 test("errors of usage are in English on a German machine", async () => {
-  const { code, stderr } = await runQuire(["topic", "list", "--prefx", "a"], { environment: { LC_ALL: "de_DE.UTF-8" } });
-  assert.deepEqual([code, stderr], [2, "quire: unknown argument: prefx; did you mean --prefix?\nquire: for help: quire topic list --help\n"]);
+  const { code, stderr } = await runQuire(["topic", "list", "--prefx", "a"], {
+    environment: { LC_ALL: "de_DE.UTF-8" },
+  });
+  assert.deepEqual(
+    [code, stderr],
+    [2, "quire: unknown argument: prefx; did you mean --prefix?\nquire: for help: quire topic list --help\n"],
+  );
 });
 
 test("the help of every command contains an example and the exit codes", async (context) => {
@@ -99,7 +125,10 @@ test("the help of every command contains an example and the exit codes", async (
     ...["login", "logout", "whoami"].map((word) => [word]),
     ...["user", "token", "rule", "quota"].map((group) => [group, "list"]),
     ["bench", "produce"],
-    ...["create", "list", "describe", "explain", "update", "move-leader", "trim", "delete"].map((verb) => ["topic", verb]),
+    ...["create", "list", "describe", "explain", "update", "move-leader", "trim", "delete"].map((verb) => [
+      "topic",
+      verb,
+    ]),
     ...["init", "issue", "list", "renew", "replace-authority"].map((verb) => ["certs", verb]),
     ...["list", "describe", "reset", "delete"].map((verb) => ["group", verb]),
   ];
@@ -122,7 +151,15 @@ test("every command refuses a misspelt environment variable", async (context) =>
 
 test("a switch with a value is on for yes and 1, and an unclear value is refused", async (context) => {
   const isOn = async (value: string): Promise<boolean> => {
-    const { stderr } = await ran(context, ["produce", "a", "--key-field", "id", "--file", "/no/such/file", `--records=${value}`]);
+    const { stderr } = await ran(context, [
+      "produce",
+      "a",
+      "--key-field",
+      "id",
+      "--file",
+      "/no/such/file",
+      `--records=${value}`,
+    ]);
     return stderr.includes("with --records");
   };
   for (const value of ["true", "TRUE", "yes", "1"]) assert.equal(await isOn(value), true, value);

@@ -11,7 +11,8 @@ function keepListeners(t: TestContext): void {
   const before = new Map(SIGNALS.map((signal) => [signal, process.listeners(signal)]));
   t.after(() => {
     for (const [signal, listeners] of before) {
-      for (const listener of process.listeners(signal)) if (!listeners.includes(listener)) process.off(signal, listener);
+      for (const listener of process.listeners(signal))
+        if (!listeners.includes(listener)) process.off(signal, listener);
     }
   });
 }

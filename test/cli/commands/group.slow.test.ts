@@ -52,8 +52,13 @@ test("consumer groups can be listed, described, reset and deleted", async () => 
   const described = await quire(["group", "describe", "reports"]);
   assert.match(described.stdout, /lag +2 records, the oldest is 90 s old/);
   assert.match(described.stdout, new RegExp(`orders +${at} +1 +3 +2 +90 s +0 +stuck +m-1`));
-  assert.match(described.stdout, new RegExp(`Stuck: orders/${at} at offset 1 since \\d\\d:\\d\\d:\\d\\d \\(90 s\\)\\. Owner: m-1\\.`));
-  const json = JSON.parse((await quire(["group", "describe", "reports", "--json"])).stdout) as { partitions: { lag: number; stuck: boolean }[] };
+  assert.match(
+    described.stdout,
+    new RegExp(`Stuck: orders/${at} at offset 1 since \\d\\d:\\d\\d:\\d\\d \\(90 s\\)\\. Owner: m-1\\.`),
+  );
+  const json = JSON.parse((await quire(["group", "describe", "reports", "--json"])).stdout) as {
+    partitions: { lag: number; stuck: boolean }[];
+  };
   assert.deepEqual(
     json.partitions.map(({ lag, stuck }) => [lag, stuck]),
     [[2, true]],
@@ -63,8 +68,30 @@ test("consumer groups can be listed, described, reset and deleted", async () => 
   assert.equal(offsets.get(`orders/${at}`)?.offset, 1);
   const reset = await quire(["group", "reset", "reports", "--topic", "orders", "--to", "latest"]);
   assert.deepEqual([reset.code, offsets.get(`orders/${at}`)?.offset], [0, 3], reset.stderr);
-  const whole = await quire(["group", "reset", "reports", "--topic", "orders", "--topic", "orders:0", "--to", "latest", "--dry-run", "--json"]);
-  const allPartitions = await quire(["group", "reset", "reports", "--topic", "orders", "--to", "latest", "--dry-run", "--json"]);
+  const whole = await quire([
+    "group",
+    "reset",
+    "reports",
+    "--topic",
+    "orders",
+    "--topic",
+    "orders:0",
+    "--to",
+    "latest",
+    "--dry-run",
+    "--json",
+  ]);
+  const allPartitions = await quire([
+    "group",
+    "reset",
+    "reports",
+    "--topic",
+    "orders",
+    "--to",
+    "latest",
+    "--dry-run",
+    "--json",
+  ]);
   assert.equal(whole.stdout, allPartitions.stdout, "a topic without partitions means all of them, whatever follows");
   assert.equal((await quire(["group", "reset", "reports", "--topic", "orders:x", "--to", "latest"])).code, 2);
   const deleted = await quire(["group", "delete", "reports", "--yes"]);
@@ -82,5 +109,8 @@ test("the lag of a group with a filter is an upper bound, and a consumer that re
   assert.match(stdout, /sales +0 +1 +3 +≤ 2 /);
   const removing = await quire(["consume", "sales", "--group", "eu", "--count", "1"]);
   assert.deepEqual([removing.code, removing.stdout], [0, "2\n"]);
-  assert.match(removing.stderr, /Warning: this command has removed the filter of group eu: it had \[key eu\.\*\], and now has none\./);
+  assert.match(
+    removing.stderr,
+    /Warning: this command has removed the filter of group eu: it had \[key eu\.\*\], and now has none\./,
+  );
 });

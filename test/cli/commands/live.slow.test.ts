@@ -27,7 +27,11 @@ test("top prints a table without control sequences if its output is not a termin
   assert.match(stdout, /^\d\d:\d\d:\d\d {2}In 1\.02 kB\/s .*\n● All is well/);
   assert.match(stdout, /\norders +1\.02 kB\/s +0 B\/s +5\/s .*\npayments +– +– +–/);
   const { stdout: json } = await quire(["top", "--once", "--json", "--filter", "pay"]);
-  const { cluster: found, topics, groups } = JSON.parse(json) as { cluster: { topics: number }; topics: { topic: string }[]; groups: unknown[] };
+  const {
+    cluster: found,
+    topics,
+    groups,
+  } = JSON.parse(json) as { cluster: { topics: number }; topics: { topic: string }[]; groups: unknown[] };
   assert.deepEqual([found.topics, topics.map(({ topic }) => topic)], [2, ["payments"]]);
   assert.equal(groups.length, 1, "Kafka's groups are listed too");
   assert.equal((await quire(["top", "--interval", "1ms"])).code, 2);
@@ -40,7 +44,10 @@ test("top and --watch print one JSON object per line, until Ctrl-C", async () =>
         if (output.split("\n").length > 2 && !child.killed) child.kill("SIGINT");
       },
     });
-  for (const { code, stdout, stderr } of await Promise.all([watch("top", "--interval", "1s"), watch("group", "list", "--watch")])) {
+  for (const { code, stdout, stderr } of await Promise.all([
+    watch("top", "--interval", "1s"),
+    watch("group", "list", "--watch"),
+  ])) {
     assert.deepEqual([code, stderr], [0, ""]);
     for (const line of stdout.trimEnd().split("\n")) assert.equal(typeof JSON.parse(line), "object");
   }

@@ -37,7 +37,10 @@ test("a file is registered, checked and shown", async (context) => {
   const cluster = await InProcessCluster.start({ brokers: 1 });
   context.after(() => cluster[Symbol.asyncDispose]());
   const online = (...args: string[]) => run(...args, "--brokers", cluster.addresses.join(","));
-  assert.match((await online("register", "orders", "int32.proto", "--message", "Order")).stdout, /registered as version 1/);
+  assert.match(
+    (await online("register", "orders", "int32.proto", "--message", "Order")).stdout,
+    /registered as version 1/,
+  );
   assert.equal((await online("update", "orders", "--compatibility", "full")).code, 0);
   const [checked, shown, listed, misspelt, allowed] = await Promise.all([
     online("check", "orders", "int64.proto", "--message", "Order", "--json"),
@@ -48,7 +51,9 @@ test("a file is registered, checked and shown", async (context) => {
   ]);
   assert.deepEqual([misspelt.code === 0, /--allow-new/.test(misspelt.stderr), allowed.code], [false, true, 0]);
   assert.equal(checked.code, 1);
-  const problems = [{ direction: "forward", path: "$.id", reason: "field 1 is int64 in the new schema, and int32 in the old schema" }];
+  const problems = [
+    { direction: "forward", path: "$.id", reason: "field 1 is int64 in the new schema, and int32 in the old schema" },
+  ];
   assert.deepEqual(JSON.parse(checked.stdout), { isCompatible: false, compatibility: "full", problems, version: 1 });
   assert.equal(shown.stdout, proto("int32"));
   assert.match(listed.stdout, /orders +1 +protobuf +full/);

@@ -25,7 +25,10 @@ test("an update shows the settings before and after it, and warns that keys chan
   assert.equal(code, 0);
   assert.match(stdout, /^partitions {2}2 {7}4$/m);
   assert.match(stdout, /consumers may read a key's new records before its old ones/);
-  assert.equal((await quire(["topic", "update", "grows", "--partitions", "4"])).stdout, "Topic grows has these settings already.\n");
+  assert.equal(
+    (await quire(["topic", "update", "grows", "--partitions", "4"])).stdout,
+    "Topic grows has these settings already.\n",
+  );
   const nothing = await quire(["topic", "update", "grows"]);
   assert.deepEqual([nothing.code, /nothing to change/.test(nothing.stderr)], [2, true]);
 });
@@ -37,16 +40,23 @@ test("a shorter retention asks at a terminal, but not in a script", async () => 
   const answering = (answer: string): ReusedQuireOptions => ({ isTerminal: true, input: `${answer}\n` });
   const refused = await update("2s", answering("n"));
   assert.deepEqual([refused.code, refused.stdout], [130, ""]);
-  assert.match(refused.stderr, /deletes the records of topic shrinks that are older than 2 s.*\nType shrinks to confirm/);
+  assert.match(
+    refused.stderr,
+    /deletes the records of topic shrinks that are older than 2 s.*\nType shrinks to confirm/,
+  );
   assert.equal((await update("2s", answering("shrinks"))).code, 0);
-  for (const unasked of [await update("1s", answering("n"), "--yes"), await update("1s", {})]) assert.deepEqual([unasked.code, unasked.stderr], [0, ""]);
+  for (const unasked of [await update("1s", answering("n"), "--yes"), await update("1s", {})])
+    assert.deepEqual([unasked.code, unasked.stderr], [0, ""]);
 });
 
 test("the output for a moved leader names the preferred leader, which will take over again", async () => {
   cluster.createTopic("moves", 1);
   const { code, stdout } = await quire(["topic", "move-leader", "moves", "--partition", "0", "--broker", "3"]);
   assert.equal(code, 0);
-  assert.match(stdout, /^Broker 3 leads moves\/0 instead of broker 1\. After about 10 s, its preferred leader takes over again: broker 1\./);
+  assert.match(
+    stdout,
+    /^Broker 3 leads moves\/0 instead of broker 1\. After about 10 s, its preferred leader takes over again: broker 1\./,
+  );
   assert.equal(cluster.partition("moves", 0).leader, 3);
 });
 

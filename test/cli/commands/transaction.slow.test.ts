@@ -19,11 +19,17 @@ test("an open transaction is listed and holds up consume, which names it and end
   });
 
   const listed = await quire(["transaction", "list"]);
-  assert.match(listed.stdout, new RegExp(`^TRANSACTION .*\n${id} +[\\d.]+ m?s +10 min +2 +billing\u{FFFD}\\[2J +orders/0\n$`));
+  assert.match(
+    listed.stdout,
+    new RegExp(`^TRANSACTION .*\n${id} +[\\d.]+ m?s +10 min +2 +billing\u{FFFD}\\[2J +orders/0\n$`),
+  );
   assert.equal((await quire(["consume", "orders", "--to-end", "--uncommitted"])).stdout, "plain\na\nb\n");
   const mistyped = await quire(["transaction", "abort", id.replace(/0$/, "7"), "--json"]);
   assert.deepEqual([mistyped.code, JSON.parse(mistyped.stdout).outcome], [4, "not-open"]);
-  await until(() => notice.includes(`wait for transaction ${id} of billing\u{FFFD}[2J`), "consume names the transaction");
+  await until(
+    () => notice.includes(`wait for transaction ${id} of billing\u{FFFD}[2J`),
+    "consume names the transaction",
+  );
 
   assert.equal((await quire(["transaction", "abort", id])).code, 0);
   assert.deepEqual(await consuming, { code: 0, stdout: "plain\n", stderr: notice });

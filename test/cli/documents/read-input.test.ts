@@ -12,11 +12,24 @@ const keyed = { format: { kind: "field", field: "a" } } as const;
 
 function open(text: string | Buffer, options: Partial<InputOptions>, chunkBytes = 1_000) {
   const bytes = Buffer.from(text);
-  const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, at) => bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes));
-  return readInput(Readable.from(chunks), { fileName: "a.csv", format: { kind: "value" }, interrupted, say() {}, onChecked() {}, ...options });
+  const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, at) =>
+    bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes),
+  );
+  return readInput(Readable.from(chunks), {
+    fileName: "a.csv",
+    format: { kind: "value" },
+    interrupted,
+    say() {},
+    onChecked() {},
+    ...options,
+  });
 }
 
-async function read(text: string | Buffer, options: Partial<InputOptions> = {}, chunkBytes?: number): Promise<string[]> {
+async function read(
+  text: string | Buffer,
+  options: Partial<InputOptions> = {},
+  chunkBytes?: number,
+): Promise<string[]> {
   const values: string[] = [];
   for await (const group of open(text, options, chunkBytes)) values.push(...group.map((line) => String(line.text)));
   return values;
@@ -35,25 +48,39 @@ test("a table gives the same records however it is saved", async () => {
     assert.deepEqual(await read(text), ['{"a":"x, ü","b":1.5}', '{"a":"y","b":1234}'], String(text));
   assert.deepEqual(await read("Date,2024-01-01\n\na,b,c\n1,2,3"), ['{"a":1,"b":2,"c":3}']);
   assert.deepEqual(await read("a\n1,5\n2,5", { decimal: "comma" }), ['{"a":1.5}', '{"a":2.5}']);
-  assert.deepEqual(await read(",a\nv,x\nw,y", { hasHeader: true }), ['{"column1":"v","a":"x"}', '{"column1":"w","a":"y"}']);
+  assert.deepEqual(await read(",a\nv,x\nw,y", { hasHeader: true }), [
+    '{"column1":"v","a":"x"}',
+    '{"column1":"w","a":"y"}',
+  ]);
   assert.deepEqual(await read(",a\n0,x\n1,y"), ['{"column1":0,"a":"x"}', '{"column1":1,"a":"y"}']);
 });
 
 test("a piped array of objects that spans lines is not sent as fragments", async () => {
-  for (const text of ['[{"a":1},\n {"a":2}]\n', '[ {\n "a": 1\n}, {\n "a": 2\n} ]']) assert.deepEqual(await read(text, pipe), ['{"a":1}', '{"a":2}']);
+  for (const text of ['[{"a":1},\n {"a":2}]\n', '[ {\n "a": 1\n}, {\n "a": 2\n} ]'])
+    assert.deepEqual(await read(text, pipe), ['{"a":1}', '{"a":2}']);
   const lines = ['[{"a":1},{"a":2}]', '[{"a":3}]'];
   for (const chunkBytes of [9, 1_000]) assert.deepEqual(await read(lines.join("\n"), pipe, chunkBytes), lines);
 });
 
 test("a column has one type, and ids stay text", async () => {
   for (const id of ["007", "+4930123", "9007199254740993", "12e3", "192.168.100.200", "01/02/2024", "n/a", "-", "."])
-    assert.deepEqual(await read(`a;__proto__\n1;TRUE\n${id};`), ['{"a":"1","__proto__":true}', `{"a":"${id}","__proto__":null}`]);
-  assert.deepEqual(await read("a,b\n1.10,1.234\n2,", { textColumns: ["a"] }), ['{"a":"1.10","b":1.234}', '{"a":"2","b":null}']);
+    assert.deepEqual(await read(`a;__proto__\n1;TRUE\n${id};`), [
+      '{"a":"1","__proto__":true}',
+      `{"a":"${id}","__proto__":null}`,
+    ]);
+  assert.deepEqual(await read("a,b\n1.10,1.234\n2,", { textColumns: ["a"] }), [
+    '{"a":"1.10","b":1.234}',
+    '{"a":"2","b":null}',
+  ]);
 });
 
 test("a column of mixed values is text, and no cell is lost", async () => {
   for (const odd of ["NA", "NULL", "Total", "16a", "true", "2,5"])
-    assert.deepEqual(await read(`a;b\n1.5;1\n${odd};2\n3;3`), ['{"a":"1.5","b":1}', `{"a":"${odd}","b":2}`, '{"a":"3","b":3}']);
+    assert.deepEqual(await read(`a;b\n1.5;1\n${odd};2\n3;3`), [
+      '{"a":"1.5","b":1}',
+      `{"a":"${odd}","b":2}`,
+      '{"a":"3","b":3}',
+    ]);
   assert.deepEqual(await read("version\n1.1\n1.10"), ['{"version":"1.1"}', '{"version":"1.10"}']);
   assert.deepEqual(await read("a,a,a_2\n1,2,3"), ['{"a":1,"a_2_2":2,"a_2":3}']);
 });
@@ -64,7 +91,10 @@ test("separators are read without a flag where the column can only be numbers", 
 });
 
 test("a first row is a header only if something shows it", async () => {
-  for (const text of ["3f2b8c1e-9a4d-4c55-8a1b-0d2e6f7a9b10\nb71c0d52-6e3f-4f0a-9d77-5a1c2e3b4d60", "ORD-1,tea\nORD-2,rice"])
+  for (const text of [
+    "3f2b8c1e-9a4d-4c55-8a1b-0d2e6f7a9b10\nb71c0d52-6e3f-4f0a-9d77-5a1c2e3b4d60",
+    "ORD-1,tea\nORD-2,rice",
+  ])
     assert.deepEqual(await read(text), text.split("\n"));
   for (const text of [
     "ann",
@@ -77,24 +107,38 @@ test("a first row is a header only if something shows it", async () => {
     "name,Ann\ncity,Oslo",
   ])
     await assert.rejects(read(text), /may be a header or a record; .* --header-line .* --format lines/, text);
-  for (const text of ["firstName,home\nAnn,Oslo", "order\nA-1\nA-2", "kind,n\nkind,5", "country,2023\nPeru,5", `wer,wo${"\nAnn,Oslo".repeat(10)}`])
+  for (const text of [
+    "firstName,home\nAnn,Oslo",
+    "order\nA-1\nA-2",
+    "kind,n\nkind,5",
+    "country,2023\nPeru,5",
+    `wer,wo${"\nAnn,Oslo".repeat(10)}`,
+  ])
     assert.equal((await read(text)).length, text.split("\n").length - 1, text);
-  for (const options of [keyed, { headerLine: 1 }, { hasHeader: true }]) assert.deepEqual(await read("a\nx", options), ['{"a":"x"}']);
+  for (const options of [keyed, { headerLine: 1 }, { hasHeader: true }])
+    assert.deepEqual(await read("a\nx", options), ['{"a":"x"}']);
 });
 
 test("a row with empty cells is skipped as a title only if something shows it", async () => {
   for (const first of ["Ann,,\nBob,,", "name,,"])
-    await assert.rejects(read(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`), /may be a header below a title, or a record; .* --header-line/);
-  for (const text of ["Scores,,\n,,\na,b,c", "Scores\na,b,c", "Scores,,\nname,b,c"]) assert.equal((await read(`${text}\nDan,71,80\nEve,65,90`)).length, 2);
+    await assert.rejects(
+      read(`${first}\nCid,absent,absent\nDan,71,80\nEve,65,90`),
+      /may be a header below a title, or a record; .* --header-line/,
+    );
+  for (const text of ["Scores,,\n,,\na,b,c", "Scores\na,b,c", "Scores,,\nname,b,c"])
+    assert.equal((await read(`${text}\nDan,71,80\nEve,65,90`)).length, 2);
   assert.deepEqual(await read("sep=;\na;b\nx;1"), ['{"a":"x","b":1}']);
-  for (const options of [keyed, { headerLine: 2 }]) assert.deepEqual(await read("Scores,,\na,b,c\nx,1,2", options), ['{"a":"x","b":1,"c":2}']);
+  for (const options of [keyed, { headerLine: 2 }])
+    assert.deepEqual(await read("Scores,,\na,b,c\nx,1,2", options), ['{"a":"x","b":1,"c":2}']);
 });
 
 test("QUIRE_PRODUCE_FORMAT=lines sends files as release 0.2.0 did, unless a flag says otherwise", async () => {
-  const choices = (args: object, name = "lines") => inputChoicesOf(args, { kind: "value" }, { QUIRE_PRODUCE_FORMAT: name });
+  const choices = (args: object, name = "lines") =>
+    inputChoicesOf(args, { kind: "value" }, { QUIRE_PRODUCE_FORMAT: name });
   assert.deepEqual(await read("a,b\n1,2", choices({})), ["a,b", "1,2"]);
   assert.deepEqual(await read("[1, 2]", { ...json, ...choices({}) }), ["[1, 2]"]);
-  for (const args of [{ format: "csv" }, { delimiter: "," }]) assert.deepEqual(await read("a,b\n1,2", choices(args)), ['{"a":1,"b":2}']);
+  for (const args of [{ format: "csv" }, { delimiter: "," }])
+    assert.deepEqual(await read("a,b\n1,2", choices(args)), ['{"a":1,"b":2}']);
   assert.throws(() => choices({}, "line"), /QUIRE_PRODUCE_FORMAT is "line"; use lines/);
 });
 
@@ -129,7 +173,8 @@ test("a mistake or an ambiguity is named before the first record", async () => {
     ["[1,\n2", /incomplete from line 2/, json],
     ["[1] x", /outside the JSON/, json],
   ];
-  for (const [text, message, options = {}] of cases) await assert.rejects(open(text, options, 4).next(), { reason: "INVALID_FIELD", message }, String(text));
+  for (const [text, message, options = {}] of cases)
+    await assert.rejects(open(text, options, 4).next(), { reason: "INVALID_FIELD", message }, String(text));
 });
 
 test("a pipe is a document only if its lines cannot be the records", async () => {
@@ -177,7 +222,8 @@ test("a text beyond the limit for memory can be read several times", async () =>
 
 test("piped lines that look like a document get a hint", async () => {
   const said: string[] = [];
-  for (const text of ["id;name\n1;x", '{\n"a":1}', "hello, world\n", '{"a":1}\n']) await read(text, { ...pipe, say: (message) => said.push(message) });
+  for (const text of ["id;name\n1;x", '{\n"a":1}', "hello, world\n", '{"a":1}\n'])
+    await read(text, { ...pipe, say: (message) => said.push(message) });
   assert.deepEqual(
     said.map((message) => message.split("--format ")[1]),
     ["csv.", "json."],

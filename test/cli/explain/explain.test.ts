@@ -10,7 +10,8 @@ import type { ReplicaCondition } from "../../../src/client/index.js";
 
 /** All settings up to N=7, valid or not. */
 const everySetting: QuorumSettings[] = [];
-for (let n = 1; n <= 7; n += 1) for (let w = 1; w <= n; w += 1) for (let r = 1; r <= n; r += 1) everySetting.push({ n, w, r });
+for (let n = 1; n <= 7; n += 1)
+  for (let w = 1; w <= n; w += 1) for (let r = 1; r <= n; r += 1) everySetting.push({ n, w, r });
 const validSettings = everySetting.filter((quorum) => quorumProblem(quorum) === undefined);
 
 /** A set of brokers is a number with one bit for each. */
@@ -30,10 +31,14 @@ function judge(
 ): { leaderWrites: boolean; electsAndWrites: boolean; recordGone: boolean; electsWithoutRecord: boolean } {
   const up = without((1 << n) - 1, failed);
   const hasPreVote = holdsQuorum(up, Math.max(w, r), n);
-  const onFailedDisksOnly = subsets(n).some((acknowledgedOn) => members(acknowledgedOn).length === w && without(acknowledgedOn, failed) === 0);
+  const onFailedDisksOnly = subsets(n).some(
+    (acknowledgedOn) => members(acknowledgedOn).length === w && without(acknowledgedOn, failed) === 0,
+  );
   const electorate = subsets(n).some((voters) => members(voters).length >= r && without(voters, up) === 0);
   return {
-    leaderWrites: (up & 1) === 1 && subsets(n).some((ackers) => (ackers & 1) === 1 && members(ackers).length >= w && without(ackers, up) === 0),
+    leaderWrites:
+      (up & 1) === 1 &&
+      subsets(n).some((ackers) => (ackers & 1) === 1 && members(ackers).length >= w && without(ackers, up) === 0),
     electsAndWrites: hasPreVote && holdsQuorum(up, r, n) && holdsQuorum(up, w, n),
     recordGone: onFailedDisksOnly,
     electsWithoutRecord: onFailedDisksOnly && electorate,
@@ -43,16 +48,28 @@ function judge(
 for (const quorum of validSettings) {
   const name = `N=${quorum.n} W=${quorum.w} R=${quorum.r}`;
   test(`${name}: the explanation is true for every set of failures`, () => {
-    const { brokersDown, disksLost, tolerance: survives } = explainDurability({ quorum, flush: "batch", flushIntervalMs: 1000 });
+    const {
+      brokersDown,
+      disksLost,
+      tolerance: survives,
+    } = explainDurability({ quorum, flush: "batch", flushIntervalMs: 1000 });
     for (const failed of subsets(quorum.n)) {
       const count = members(failed).length;
       const expected = judge(quorum, failed);
       const leaderFailed = (failed & 1) === 1;
       const writes = leaderFailed ? brokersDown[count]?.leaderDown : brokersDown[count]?.leaderUp;
-      assert.equal(writes !== "stop", leaderFailed ? expected.electsAndWrites : expected.leaderWrites, `down: ${members(failed).join()}`);
+      assert.equal(
+        writes !== "stop",
+        leaderFailed ? expected.electsAndWrites : expected.leaderWrites,
+        `down: ${members(failed).join()}`,
+      );
       assert.equal(count <= survives.downForElections, expected.electsAndWrites);
       if (count === 0) continue;
-      assert.equal(disksLost[count - 1]?.records === "can be lost", expected.recordGone, `disks lost: ${members(failed).join()}`);
+      assert.equal(
+        disksLost[count - 1]?.records === "can be lost",
+        expected.recordGone,
+        `disks lost: ${members(failed).join()}`,
+      );
       assert.equal(disksLost[count - 1]?.elections, expected.electsAndWrites);
       assert.equal(expected.electsWithoutRecord, false, "a leader without an acknowledged record could be elected");
     }
@@ -72,22 +89,32 @@ test("invalid quorums are refused, and the error names safe ones", () => {
   for (const quorum of everySetting.filter((setting) => !validSettings.includes(setting))) {
     assert.throws(
       () => explainDurability({ quorum, flush: "batch", flushIntervalMs: 1000 }),
-      (thrown) => thrown instanceof QuireError && thrown.reason === "INVALID_QUORUM" && thrown.message.includes("a safe choice"),
+      (thrown) =>
+        thrown instanceof QuireError && thrown.reason === "INVALID_QUORUM" && thrown.message.includes("a safe choice"),
     );
   }
 });
 
-const textOf = (explanation: Explanation, about: string): string => explanation.sentences.find((sentence) => sentence.about === about)?.text ?? "";
-const batch = (n: number, w: number, r: number): Explanation => explainDurability({ quorum: { n, w, r }, flush: "batch", flushIntervalMs: 1000 });
-const interval = (n: number, w: number, r: number): Explanation => explainDurability({ quorum: { n, w, r }, flush: "interval", flushIntervalMs: 1000 });
+const textOf = (explanation: Explanation, about: string): string =>
+  explanation.sentences.find((sentence) => sentence.about === about)?.text ?? "";
+const batch = (n: number, w: number, r: number): Explanation =>
+  explainDurability({ quorum: { n, w, r }, flush: "batch", flushIntervalMs: 1000 });
+const interval = (n: number, w: number, r: number): Explanation =>
+  explainDurability({ quorum: { n, w, r }, flush: "interval", flushIntervalMs: 1000 });
 
 test("the sentences agree with the numbers in them", () => {
   assert.equal(textOf(batch(3, 2, 2), "Writes stop"), "when 2 or more of the 3 brokers are down.");
   assert.equal(textOf(batch(3, 3, 2), "Writes stop"), "when any of the 3 brokers is down.");
   assert.equal(textOf(batch(3, 1, 3), "Writes stop"), "when all 3 brokers are down.");
   assert.equal(textOf(batch(1, 1, 1), "Writes stop"), "when the only broker is down.");
-  assert.match(textOf(batch(5, 2, 4), "Elections stop"), /when 2 or more of the 5 brokers are down, because R=4\. A leader that is up continues/);
-  assert.match(textOf(batch(5, 4, 3), "Elections stop"), /when 2 or more of the 5 brokers are down, because a new leader needs W=4 replicas/);
+  assert.match(
+    textOf(batch(5, 2, 4), "Elections stop"),
+    /when 2 or more of the 5 brokers are down, because R=4\. A leader that is up continues/,
+  );
+  assert.match(
+    textOf(batch(5, 4, 3), "Elections stop"),
+    /when 2 or more of the 5 brokers are down, because a new leader needs W=4 replicas/,
+  );
   assert.match(textOf(batch(3, 2, 2), "Data can be lost"), /^only when 2 or more of the 3 disks are permanently lost/);
   assert.match(
     textOf(interval(3, 2, 2), "Data can be lost"),
@@ -95,7 +122,10 @@ test("the sentences agree with the numbers in them", () => {
   );
   assert.match(textOf(interval(1, 1, 1), "Data can be lost"), /when the only machine loses power \(flush/);
   assert.match(textOf(interval(3, 1, 3), "Data can be lost"), /when any of the 3 machines loses power \(flush/);
-  assert.match(textOf(interval(3, 2, 2), "Acknowledged"), /2 of 3 replicas have written the record\. It is synced to disk at most 1 s later/);
+  assert.match(
+    textOf(interval(3, 2, 2), "Acknowledged"),
+    /2 of 3 replicas have written the record\. It is synced to disk at most 1 s later/,
+  );
 });
 
 test("in the present state of a partition, an incomplete replica counts like one that is down", () => {
@@ -125,6 +155,12 @@ test("in the present state of a partition, an incomplete replica counts like one
       ["unknown", 0],
     ],
   );
-  assert.match(currentToleranceText(states), /^Now partition 2: broker 3 incomplete\. One more failed broker stops writes or elections\.$/m);
-  assert.match(currentToleranceText(states), /^Now partition 3: broker 3 down; broker 2 incomplete\. Writes are not possible\.$/m);
+  assert.match(
+    currentToleranceText(states),
+    /^Now partition 2: broker 3 incomplete\. One more failed broker stops writes or elections\.$/m,
+  );
+  assert.match(
+    currentToleranceText(states),
+    /^Now partition 3: broker 3 down; broker 2 incomplete\. Writes are not possible\.$/m,
+  );
 });

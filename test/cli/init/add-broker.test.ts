@@ -25,7 +25,10 @@ test("a new machine gets the settings of the cluster with its own identity, and 
   }
   assert.deepEqual(space.changedSince(before), []);
 
-  assert.match(await space.succeed("broker", "add", "fd00::4", "--rack", "west"), /scp -r .*broker-4' '\[fd00::4\]:quire-broker'/);
+  assert.match(
+    await space.succeed("broker", "add", "fd00::4", "--rack", "west"),
+    /scp -r .*broker-4' '\[fd00::4\]:quire-broker'/,
+  );
   const first = configOf(space, 1);
   assert.deepEqual(configOf(space, 4), {
     ...first,
@@ -39,5 +42,9 @@ test("a new machine gets the settings of the cluster with its own identity, and 
   assert.equal(parse(space.read("user-admin/profile.yaml")).brokers.at(-1), "[fd00::4]:9701");
 
   rmSync(join(space.root, "broker-4"), { recursive: true });
-  assert.equal(JSON.parse(await space.succeed("broker", "add", "e", "--rack", "west", "--json")).nodeId, 5, "a moved folder does not free its id");
+  assert.equal(
+    JSON.parse(await space.succeed("broker", "add", "e", "--rack", "west", "--json")).nodeId,
+    5,
+    "a moved folder does not free its id",
+  );
 });

@@ -12,14 +12,21 @@ import type { Config } from "../../../src/server/config/settings.js";
 import { Workspace } from "../certs/workspace.js";
 
 const configIn = (path: string): Config => resolve({ file: readSettingsFile(path) }).config;
-const configOf = (space: Workspace, nodeId: number): Config => configIn(join(space.root, `broker-${nodeId}`, "quire.yaml"));
+const configOf = (space: Workspace, nodeId: number): Config =>
+  configIn(join(space.root, `broker-${nodeId}`, "quire.yaml"));
 
 test("each machine gets a folder with its own key alone, and settings that require TLS and logins", async () => {
   using space = new Workspace();
   const output = await space.succeed("init", "one.example", "10.0.0.2", "fd00::3", "--admin", "true");
   const files = space.contents();
   const keys = Object.keys(files).filter((name) => files[name]?.includes("PRIVATE KEY"));
-  assert.deepEqual(keys, ["authority/ca.key", "broker-1/broker.key", "broker-2/broker.key", "broker-3/broker.key", "user-true/user.key"]);
+  assert.deepEqual(keys, [
+    "authority/ca.key",
+    "broker-1/broker.key",
+    "broker-2/broker.key",
+    "broker-3/broker.key",
+    "user-true/user.key",
+  ]);
   assert.equal(new Set(keys.map((name) => files[name])).size, keys.length);
   for (const secret of [...keys, "user-true/profile.yaml"]) assert.equal(space.modeOf(secret), 0o600, secret);
   for (const name of Object.keys(files)) assert.ok(output.includes(name), `the output names ${name}`);
@@ -30,21 +37,32 @@ test("each machine gets a folder with its own key alone, and settings that requi
   for (const [at, address] of addresses.entries()) {
     const { nodeId, advertise, peers, tls, auth, security, audit } = configOf(space, at + 1);
     assert.deepEqual([nodeId, advertise, peers[at]?.address], [at + 1, address, address.replace(":9701", ":9801")]);
-    assert.deepEqual([tls.mode, auth.mode, auth.administrators, security.required], ["require", "required", ["true"], true]);
+    assert.deepEqual(
+      [tls.mode, auth.mode, auth.administrators, security.required],
+      ["require", "required", ["true"], true],
+    );
     assert.equal(audit.file, "/var/log/quire/audit.log");
-    for (const path of [tls.certFile, tls.keyFile, tls.caFile, tls.clientCaFile]) assert.ok(path.replace("/etc/quire", `broker-${nodeId}`) in files, path);
+    for (const path of [tls.certFile, tls.keyFile, tls.caFile, tls.clientCaFile])
+      assert.ok(path.replace("/etc/quire", `broker-${nodeId}`) in files, path);
   }
-  const certificateOf = (nodeId: number): X509Certificate => new X509Certificate(space.read(`broker-${nodeId}/broker.crt`));
-  assert.ok(certificateOf(1).checkHost("one.example") && certificateOf(2).checkIP("10.0.0.2") && certificateOf(3).checkIP("fd00::3"));
+  const certificateOf = (nodeId: number): X509Certificate =>
+    new X509Certificate(space.read(`broker-${nodeId}/broker.crt`));
+  assert.ok(
+    certificateOf(1).checkHost("one.example") &&
+      certificateOf(2).checkIP("10.0.0.2") &&
+      certificateOf(3).checkIP("fd00::3"),
+  );
 });
 
 test("the files in deploy/ are those that quire init writes for the first broker", async () => {
   using space = new Workspace();
   await space.succeed("init", "broker-1.example", "broker-2.example", "broker-3.example");
-  for (const name of ["quire.yaml", "quire.service"]) assert.equal(space.read(`broker-1/${name}`), readFileSync(`deploy/${name}`, "utf8"));
+  for (const name of ["quire.yaml", "quire.service"])
+    assert.equal(space.read(`broker-1/${name}`), readFileSync(`deploy/${name}`, "utf8"));
 });
 
-const withoutSystemd = spawnSync("systemd-analyze", ["--version"]).status !== 0 && "this machine has no systemd-analyze";
+const withoutSystemd =
+  spawnSync("systemd-analyze", ["--version"]).status !== 0 && "this machine has no systemd-analyze";
 
 test("systemd accepts the unit", { skip: withoutSystemd }, () => {
   const { status, stderr } = spawnSync("systemd-analyze", ["verify", "deploy/quire.service"], { encoding: "utf8" });
@@ -58,7 +76,11 @@ test("brokers on this machine get ports and folders of their own, and listen on 
   const configs = [1, 2, 3].map((nodeId) => configOf(space, nodeId));
   assert.deepEqual(
     configs.map(({ listen, peerListen, http }) => `${listen} ${peerListen} ${http.listen}`),
-    ["localhost:19701 localhost:19801 localhost:19601", "localhost:19702 localhost:19802 localhost:19602", "127.0.0.1:19703 127.0.0.1:19803 127.0.0.1:19603"],
+    [
+      "localhost:19701 localhost:19801 localhost:19601",
+      "localhost:19702 localhost:19802 localhost:19602",
+      "127.0.0.1:19703 127.0.0.1:19803 127.0.0.1:19603",
+    ],
   );
   assert.equal(new Set(configs.flatMap(({ dataFolder, audit }) => [dataFolder, audit.file])).size, 6);
 });

@@ -51,7 +51,10 @@ test("the number of lines in flight is limited, so a slow cluster costs bounded 
     await new Promise((resolve) => setImmediate(resolve));
     inFlight -= 1;
   });
-  await sender.sendAll(Readable.from(Array.from({ length: 30 }, () => "a:1\n".repeat(1000))), new AbortController().signal);
+  await sender.sendAll(
+    Readable.from(Array.from({ length: 30 }, () => "a:1\n".repeat(1000))),
+    new AbortController().signal,
+  );
   assert.equal(sender.acknowledged, 30_000);
   assert.ok(most <= 5_000, `${most} in flight`);
 });

@@ -43,13 +43,17 @@ test("a number is a key with the digits as they are written, wherever else the n
   const keyOf = (json: string): string | undefined => parseLine(Buffer.from(json), field).key?.toString();
   for (const number of ["9007199254740993", "1.0", "1e3", "-0", "12.50"]) {
     assert.equal(keyOf(`{"id":${number}}`), number);
-    assert.equal(keyOf(`{"of": {"id":1}, "x":["id",{"id":2}], "note":"\\"id\\":3", "\\u0069d" : ${number} ,"id2":4}`), number);
+    assert.equal(
+      keyOf(`{"of": {"id":1}, "x":["id",{"id":2}], "note":"\\"id\\":3", "\\u0069d" : ${number} ,"id2":4}`),
+      number,
+    );
     assert.equal(keyOf(`{"id":1,"id":${number},"x":"id"}`), number);
   }
 });
 
 test("a record with damaged base64, a header without a key or a number as its time is refused", () => {
-  const parse = (fields: object): unknown => parseLine(Buffer.from(JSON.stringify({ key: null, ...fields })), { kind: "record" }).value;
+  const parse = (fields: object): unknown =>
+    parseLine(Buffer.from(JSON.stringify({ key: null, ...fields })), { kind: "record" }).value;
   for (const valueBase64 of ["/+8=", "_-8"]) assert.deepEqual(parse({ valueBase64 }), Buffer.of(255, 239));
   assertUsageError(() => parse({ valueBase64: "!!!" }), /its valueBase64 is not base64/);
   assertUsageError(() => parse({ value: "", headers: [{ value: "x" }] }), /a header has no key/);

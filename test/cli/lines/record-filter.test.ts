@@ -20,11 +20,29 @@ test("a text is found in key, value and headers, in any case", () => {
 });
 
 test("a field and its value are found in JSON, and a number only if all its digits match", () => {
-  const order = '{"status":"Failed","customer":{"id":7},"items":[{"sku":"a-1"}],"paid":false,"note":"caf\\u00e9","id":9007199254740993,"sum":1.50}';
-  for (const filter of ["status=failed", "customer.id=7", "items.0.sku=a-1", "paid=false", "note=café", "id=9007199254740993", "sum=1.5"]) {
+  const order =
+    '{"status":"Failed","customer":{"id":7},"items":[{"sku":"a-1"}],"paid":false,"note":"caf\\u00e9","id":9007199254740993,"sum":1.50}';
+  for (const filter of [
+    "status=failed",
+    "customer.id=7",
+    "items.0.sku=a-1",
+    "paid=false",
+    "note=café",
+    "id=9007199254740993",
+    "sum=1.5",
+  ]) {
     assert.ok(finds(filter, order), filter);
   }
-  for (const filter of ["status=fail", "customer=7", "customer.id=70", "id=9007199254740992", "missing=undefined", "paid=", "toString=x", "=7"]) {
+  for (const filter of [
+    "status=fail",
+    "customer=7",
+    "customer.id=70",
+    "id=9007199254740992",
+    "missing=undefined",
+    "paid=",
+    "toString=x",
+    "=7",
+  ]) {
     assert.ok(!finds(filter, order), filter);
   }
   assert.ok(!finds("status=failed", '{"status":"failed"'), "not JSON");

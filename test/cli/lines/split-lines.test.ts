@@ -44,7 +44,10 @@ test("the last line needs no newline, and empty lines count unless they are at t
 });
 
 test("a line that is too long is refused, and costs bounded memory", async () => {
-  await assert.rejects(collect(["a\n", ...Array.from({ length: 40 }, () => "x".repeat(100_000))]), /line 2 is longer than 3 MiB/);
+  await assert.rejects(
+    collect(["a\n", ...Array.from({ length: 40 }, () => "x".repeat(100_000))]),
+    /line 2 is longer than 3 MiB/,
+  );
 });
 
 const TEXT = ["id:Müller", "Ærø € 5", "", "last"];
@@ -67,7 +70,9 @@ for (const [name, addBOM, stated] of encodings) {
     const bytes = iconv.encode(`${text.join("\r\n")}\r\n`, name, { addBOM });
     const encoding = stated === undefined ? undefined : encodingNamed(stated);
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(bytes.length)), async (cuts) => assert.deepEqual(await collect(cut(bytes, cuts), encoding), text)),
+      fc.asyncProperty(fc.array(fc.nat(bytes.length)), async (cuts) =>
+        assert.deepEqual(await collect(cut(bytes, cuts), encoding), text),
+      ),
       { numRuns: 20 },
     );
   });
@@ -82,8 +87,14 @@ test("the lines before the first invalid one are returned, and the error names t
     reading(iconv.encode("one\nMüller\nthree\n", "windows-1252")),
     /^QuireError: line 2 is not utf-8 text after "M"; only line 1 was sent\..*--encoding windows-1252.*--encoding binary/,
   );
-  await assert.rejects(reading(Buffer.from([0x61, 0x0a, 0x81, 0x0a]), "windows-1252"), /line 2 is not windows-1252 text/);
-  await assert.rejects(reading(iconv.encode("one\ntwo\n", "utf-16le", { addBOM: true }).subarray(0, -1)), /line 2 is not utf-16le text after "two"/);
+  await assert.rejects(
+    reading(Buffer.from([0x61, 0x0a, 0x81, 0x0a]), "windows-1252"),
+    /line 2 is not windows-1252 text/,
+  );
+  await assert.rejects(
+    reading(iconv.encode("one\ntwo\n", "utf-16le", { addBOM: true }).subarray(0, -1)),
+    /line 2 is not utf-16le text after "two"/,
+  );
   assert.deepEqual(found, ["one", "a", "one"]);
 });
 

@@ -12,5 +12,8 @@ test("quire dev keeps the store of an earlier run, and uses that of the environm
   assert.deepEqual(prepareDevTiers(folder, false, environment).flags, ["--tiering-store="]);
   assert.equal(prepareDevTiers(folder, true, environment).store, "/production");
   assert.equal(prepareDevTiers(folder, true, {}).store, join(folder, "store"));
-  assert.deepEqual(prepareDevTiers(folder, false, environment).flags, [`--tiering-store=${join(folder, "store")}`, "--tiering-detect-copies=false"]);
+  assert.deepEqual(prepareDevTiers(folder, false, environment).flags, [
+    `--tiering-store=${join(folder, "store")}`,
+    "--tiering-detect-copies=false",
+  ]);
 });

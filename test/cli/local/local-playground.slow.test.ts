@@ -19,7 +19,16 @@ test("a broker can be paused, resumed, killed and started again, and a paused on
   const broker = new BrokerProcess({
     nodeId: 1,
     address: `127.0.0.1:${client}`,
-    flags: ["--data-folder", join(folder, "data"), "--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--http-listen", "off"],
+    flags: [
+      "--data-folder",
+      join(folder, "data"),
+      "--listen",
+      `127.0.0.1:${client}`,
+      "--peer-listen",
+      `127.0.0.1:${peer}`,
+      "--http-listen",
+      "off",
+    ],
     logFile: join(folder, "broker.log"),
     onDeath: (how) => deaths.push(how),
   });
@@ -76,7 +85,9 @@ test("a suspended process continues when the process that has suspended it is ki
       resumeOnExit(child.pid);
       console.log(child.pid);
     });`;
-  const parent = spawn(process.execPath, ["--input-type=module", "--eval", script], { stdio: ["ignore", "pipe", "inherit"] });
+  const parent = spawn(process.execPath, ["--input-type=module", "--eval", script], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   const [line] = (await once(parent.stdout, "data")) as [Buffer];
   const pid = Number(line.toString());
   const isRunning = (): boolean => {

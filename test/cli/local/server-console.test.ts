@@ -20,7 +20,10 @@ test("a broker whose default port for HTTP is in use runs without HTTP, and one 
     `the console, metrics and probes are not served, because another program uses the port; set http.listen to another address, or to off: {"listen":"${listen}"}`,
   ]);
   await server.stop();
-  await assert.rejects(startServerConsole(chosen, recordingLogger([])), /cannot listen at .* choose another address, or off \(http\.listen\)/);
+  await assert.rejects(
+    startServerConsole(chosen, recordingLogger([])),
+    /cannot listen at .* choose another address, or off \(http\.listen\)/,
+  );
 });
 
 test("a broker runs without HTTP if its default address is not available for another reason", async () => {

@@ -23,15 +23,25 @@ test("too few processes for the brokers that have data are refused", (context) =
   const dataFolder = folderWith(context, 2001, "identity");
   check({ dataFolder, processes: 3 });
   for (const processes of [1, 2]) {
-    assert.throws(() => check({ dataFolder, processes }), /data of broker 2001, which would not start; set processes to 3\..*quire broker remove 2001/);
+    assert.throws(
+      () => check({ dataFolder, processes }),
+      /data of broker 2001, which would not start; set processes to 3\..*quire broker remove 2001/,
+    );
   }
 });
 
 test("a missing certificate of a further broker is refused with the command that issues it", (context) => {
   const folder = folderWith(context, 1001, "broker.crt");
-  const tls = { certFile: join(folder, "broker.crt"), keyFile: join(folder, "broker.key"), caFile: join(folder, "ca.crt") };
+  const tls = {
+    certFile: join(folder, "broker.crt"),
+    keyFile: join(folder, "broker.key"),
+    caFile: join(folder, "ca.crt"),
+  };
   check({ dataFolder: folder, tls, processes: 2 });
-  assert.throws(() => check({ dataFolder: folder, tls, processes: 3, advertise: "big.example:9701" }), /quire certs issue --broker 2001 --host big.example/);
+  assert.throws(
+    () => check({ dataFolder: folder, tls, processes: 3, advertise: "big.example:9701" }),
+    /quire certs issue --broker 2001 --host big.example/,
+  );
 });
 
 test("a further broker is new only if nothing in its folder can name a cluster", async (context) => {

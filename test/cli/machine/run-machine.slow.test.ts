@@ -13,7 +13,18 @@ test("if the first broker cannot use its folder, no new broker starts, and the l
   mkdirSync(join(data, "logs", "0-1"), { recursive: true });
   const [port = 0] = await freePorts(4);
   const address = `127.0.0.1:${port}`;
-  const flags = ["--processes", "2", "--data-folder", data, "--listen", address, "--peer-listen", `127.0.0.1:${port + 2}`, "--http-listen", "off"];
+  const flags = [
+    "--processes",
+    "2",
+    "--data-folder",
+    data,
+    "--listen",
+    address,
+    "--peer-listen",
+    `127.0.0.1:${port + 2}`,
+    "--http-listen",
+    "off",
+  ];
   const machine = new BrokerProcess({ nodeId: 1, address, flags, logFile });
   const started = machine.start().catch(() => undefined);
   context.after(async () => {

@@ -14,5 +14,8 @@ test("a day that its month lacks is refused in flags, flows and records", () => 
   const time = "2030-02-31T08:00Z";
   assert.equal(parseTime(time), undefined);
   assert.throws(() => flowOfJson({ topic: "a", value: 1, deliverAt: time }, () => ({}) as never), /has deliverAt/);
-  assert.throws(() => parseJsonRecord(Buffer.from(JSON.stringify({ value: "a", timestamp: time }))), /timestamp is not a time/);
+  assert.throws(
+    () => parseJsonRecord(Buffer.from(JSON.stringify({ value: "a", timestamp: time }))),
+    /timestamp is not a time/,
+  );
 });

@@ -9,13 +9,22 @@ type Args = Parameters<typeof queueSettingsFrom>[0];
 const settings = (args: Partial<Args>) => queueSettingsFrom(args as Args);
 
 test("options become the settings that they name, and no others", () => {
-  assert.deepEqual(settings({ "retry-delay-max": "2min", rate: 0, "tenant-rate-period": "1h", "on-expiry": "dead-letter", strict: "no" }), {
-    retries: { delayMsMax: 120_000 },
-    limits: { rate: 0 },
-    tenantLimits: { ratePeriodMs: 3_600_000 },
-    onExpiry: "deadLetter",
-    strict: false,
-  });
+  assert.deepEqual(
+    settings({
+      "retry-delay-max": "2min",
+      rate: 0,
+      "tenant-rate-period": "1h",
+      "on-expiry": "dead-letter",
+      strict: "no",
+    }),
+    {
+      retries: { delayMsMax: 120_000 },
+      limits: { rate: 0 },
+      tenantLimits: { ratePeriodMs: 3_600_000 },
+      onExpiry: "deadLetter",
+      strict: false,
+    },
+  );
 });
 
 test("wrong values are refused with the name of their option", () => {
@@ -28,7 +37,10 @@ test("wrong values are refused with the name of their option", () => {
     [() => durationWithin("delay", "10", { min: 0, max: 60_000 }), /--delay 10 has no unit/],
     [() => priorityOf(10), /--priority 10 is not a number from 0 to 9/],
     [() => parsePlace("1200"), /--job 1200 is not a partition and an offset/],
-    [() => checkQueueChange(queue, settings({ "retry-delay-min": "2min" })), /give both --retry-delay-min and --retry-delay-max/],
+    [
+      () => checkQueueChange(queue, settings({ "retry-delay-min": "2min" })),
+      /give both --retry-delay-min and --retry-delay-max/,
+    ],
     [() => checkQueueChange(queue, settings({ "after-dead-letter": "hold" })), /mailer has no order/],
     [() => deadLetterChoice({ job: undefined, all: false }), /no dead letter is named/],
     [() => deadLetterChoice({ job: ["0:1"], all: true }), /exclude each other/],

@@ -20,7 +20,10 @@ test("the last column of prose is wrapped to the width of a terminal, and not wr
     ["Never lost", "by crashes, restarts, or power loss"],
     ["Lost", "never"],
   ];
-  assert.equal(prose(rows, 32), "Never lost  by crashes,\n            restarts, or power\n            loss\nLost        never");
+  assert.equal(
+    prose(rows, 32),
+    "Never lost  by crashes,\n            restarts, or power\n            loss\nLost        never",
+  );
   assert.equal(prose(rows, undefined), "Never lost  by crashes, restarts, or power loss\nLost        never");
 });
 

@@ -1,11 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isComplete, isUnreported, metadataNote, missingInCluster, missingInTopic } from "../../../src/cli/status/incomplete-replicas.js";
+import {
+  isComplete,
+  isUnreported,
+  metadataNote,
+  missingInCluster,
+  missingInTopic,
+} from "../../../src/cli/status/incomplete-replicas.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../../src/client/index.js";
 
 type Broker = ClusterDescription["brokers"][number];
 
-const clusterOf = (brokers: readonly Partial<Broker>[], change: Partial<ClusterDescription> = {}): ClusterDescription => ({
+const clusterOf = (
+  brokers: readonly Partial<Broker>[],
+  change: Partial<ClusterDescription> = {},
+): ClusterDescription => ({
   clusterId: "a-cluster",
   controllerNodeId: 1,
   topics: 1,
@@ -43,11 +52,21 @@ test("a cluster is complete only if every replica is known to be complete", () =
 });
 
 test("each broker with incomplete replicas has one line, with the remaining time if it is known", () => {
-  const filling = { incompleteReplicas: 5, missingRecords: 40_000, missingBytes: 200 * 1024 ** 2, remainingMs: 170_000, conditions: ["joining"] as const };
-  assert.deepEqual(missingInCluster(clusterOf([{}, filling])), ["Broker 2: 5 replicas incomplete, 210 MB missing, about 3 min left (new, without a vote yet)"]);
+  const filling = {
+    incompleteReplicas: 5,
+    missingRecords: 40_000,
+    missingBytes: 200 * 1024 ** 2,
+    remainingMs: 170_000,
+    conditions: ["joining"] as const,
+  };
+  assert.deepEqual(missingInCluster(clusterOf([{}, filling])), [
+    "Broker 2: 5 replicas incomplete, 210 MB missing, about 3 min left (new, without a vote yet)",
+  ]);
   const behind = { incompleteReplicas: 1, missingRecords: 3, missingBytes: 300, conditions: ["behind"] as const };
   const where = [{ topic: "orders", partition: 2, nodeId: 1, condition: "behind" as const }];
-  assert.deepEqual(missingInCluster(clusterOf([behind], { incomplete: where })), ["Broker 1: 1 replica incomplete, 3 records missing (behind): orders/2"]);
+  assert.deepEqual(missingInCluster(clusterOf([behind], { incomplete: where })), [
+    "Broker 1: 1 replica incomplete, 3 records missing (behind): orders/2",
+  ]);
   const internal = where.map((replica) => ({ ...replica, topic: "$transactions" }));
   assert.match(missingInCluster(clusterOf([behind], { incomplete: internal })).join(), /: transaction coordinator 2$/);
 });
@@ -60,9 +79,16 @@ test("more incomplete replicas than partitions are explained by the cluster meta
 test("the incomplete replicas of a topic are added up for each broker, and unknown ones are not called incomplete", () => {
   const at = (...conditions: ReplicaCondition[]) => ({
     ...{ partition: 0, replicas: [1, 2], leader: 1, term: 1 },
-    replicaStates: conditions.map((condition, index) => ({ nodeId: index + 1, condition, missingRecords: 2, missingBytes: 20 })),
+    replicaStates: conditions.map((condition, index) => ({
+      nodeId: index + 1,
+      condition,
+      missingRecords: 2,
+      missingBytes: 20,
+    })),
   });
-  const topic = { partitionStates: [at("complete", "behind"), at("complete", "joining"), at("unknown", "complete")] } as unknown as TopicDescription;
+  const topic = {
+    partitionStates: [at("complete", "behind"), at("complete", "joining"), at("unknown", "complete")],
+  } as unknown as TopicDescription;
   assert.deepEqual(missingInTopic(topic), [
     "Broker 1: 1 replica, 2 records missing (unknown: a broker did not answer or runs an older release)",
     "Broker 2: 2 replicas incomplete, 4 records missing (behind; new, without a vote yet)",

@@ -4,7 +4,18 @@ import { upgradeAdvice } from "../../../src/cli/status/upgrade-advice.js";
 import type { ClusterDescription } from "../../../src/client/index.js";
 
 const broker = (nodeId: number, featureLevel?: number): ClusterDescription["brokers"][number] => ({
-  ...{ nodeId, address: "", peerAddress: "", rack: "", alive: true, state: "active" as const, incarnation: "", replicas: 0, leaders: 0, conditions: [] },
+  ...{
+    nodeId,
+    address: "",
+    peerAddress: "",
+    rack: "",
+    alive: true,
+    state: "active" as const,
+    incarnation: "",
+    replicas: 0,
+    leaders: 0,
+    conditions: [],
+  },
   ...(featureLevel !== undefined && { featureLevel }),
 });
 

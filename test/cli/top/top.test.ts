@@ -6,7 +6,14 @@ import { runLive } from "../../../src/cli/live/run-live.js";
 import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.js";
 import { INITIAL_STATE } from "../../../src/cli/top/top-state.js";
 import { topView } from "../../../src/cli/top/top-view.js";
-import type { BrokerStatistics, ClusterStatistics, GroupStatistics, Problem, QueueStatistics, TopicStatistics } from "../../../src/client/index.js";
+import type {
+  BrokerStatistics,
+  ClusterStatistics,
+  GroupStatistics,
+  Problem,
+  QueueStatistics,
+  TopicStatistics,
+} from "../../../src/client/index.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeTerminal } from "../../support/fake-terminal.js";
 
@@ -42,21 +49,64 @@ const broker = (nodeId: number, changes: Partial<BrokerStatistics> = {}): Broker
 });
 
 const down = (nodeId: number): BrokerStatistics => ({
-  ...broker(nodeId, { alive: false, release: UNKNOWN, startedMs: UNKNOWN, traffic: UNKNOWN, leaders: UNKNOWN, replicas: UNKNOWN, logBytes: UNKNOWN }),
-  ...{ diskBytes: UNKNOWN, diskFreeBytes: UNKNOWN, memoryBytes: UNKNOWN, cpu: UNKNOWN, eventLoopDelayMs: UNKNOWN, syncMs: UNKNOWN, streams: UNKNOWN },
+  ...broker(nodeId, {
+    alive: false,
+    release: UNKNOWN,
+    startedMs: UNKNOWN,
+    traffic: UNKNOWN,
+    leaders: UNKNOWN,
+    replicas: UNKNOWN,
+    logBytes: UNKNOWN,
+  }),
+  ...{
+    diskBytes: UNKNOWN,
+    diskFreeBytes: UNKNOWN,
+    memoryBytes: UNKNOWN,
+    cpu: UNKNOWN,
+    eventLoopDelayMs: UNKNOWN,
+    syncMs: UNKNOWN,
+    streams: UNKNOWN,
+  },
 });
 
 const problem = (severity: Problem["severity"], summary: string): Problem => ({
-  ...{ kind: "X", severity, summary, remedy: `mend: ${summary}`, sinceMs: NOW_MS - 125_000, nodeId: UNKNOWN, topic: UNKNOWN, group: UNKNOWN },
+  ...{
+    kind: "X",
+    severity,
+    summary,
+    remedy: `mend: ${summary}`,
+    sinceMs: NOW_MS - 125_000,
+    nodeId: UNKNOWN,
+    topic: UNKNOWN,
+    group: UNKNOWN,
+  },
 });
 
 const topic = (name: string, changes: Partial<TopicStatistics> = {}): TopicStatistics => ({
-  ...{ topic: name, partitions: 6, replicas: 3, writeQuorum: 2, readQuorum: 2, traffic, logBytes: 1_048_576, diskBytes: 3_145_728 },
+  ...{
+    topic: name,
+    partitions: 6,
+    replicas: 3,
+    writeQuorum: 2,
+    readQuorum: 2,
+    traffic,
+    logBytes: 1_048_576,
+    diskBytes: 3_145_728,
+  },
   ...{ leaderlessPartitions: 0, underReplicatedPartitions: 0, ...changes },
 });
 
 const group = (name: string, changes: Partial<GroupStatistics> = {}): GroupStatistics => ({
-  ...{ group: name, members: 2, topics: ["orders"], lagRecords: 1_200, lagMs: 725_000, lagGrowth: 30, recordsPerSecond: 10, stalled: UNKNOWN },
+  ...{
+    group: name,
+    members: 2,
+    topics: ["orders"],
+    lagRecords: 1_200,
+    lagMs: 725_000,
+    lagGrowth: 30,
+    recordsPerSecond: 10,
+    stalled: UNKNOWN,
+  },
   ...changes,
 });
 
@@ -106,7 +156,12 @@ async function startTop(t: TestContext, source: FakeSource, terminal = new FakeT
   const clock = new FakeClock(NOW_MS);
   const stop = new AbortController();
   const first = await takeSample(source, INITIAL_STATE, { rowsMax: 100, signal: stop.signal });
-  const ended = runLive(topView(source, INITIAL_STATE, new Latest(first, clock)), { terminal, clock, intervalMs: 2_000, signal: stop.signal });
+  const ended = runLive(topView(source, INITIAL_STATE, new Latest(first, clock)), {
+    terminal,
+    clock,
+    intervalMs: 2_000,
+    signal: stop.signal,
+  });
   t.after(async () => {
     stop.abort();
     await ended;
@@ -128,7 +183,10 @@ async function startTop(t: TestContext, source: FakeSource, terminal = new FakeT
 test("top shows the busiest topics first, and other orders and lists after a key", async (t) => {
   const source = new FakeSource();
   const { text, press } = await startTop(t, source);
-  assert.match(text(), /^● All is well {2}3 brokers, 2 topics, 1 consumer group\nIn 2\.1 MB\/s +Out 4\.19 MB\/s +Brokers 3 of 3 +Fullest disk 60 %/);
+  assert.match(
+    text(),
+    /^● All is well {2}3 brokers, 2 topics, 1 consumer group\nIn 2\.1 MB\/s +Out 4\.19 MB\/s +Brokers 3 of 3 +Fullest disk 60 %/,
+  );
   assert.match(text(), /TOPIC .*\norders +2\.1 MB\/s +4\.19 MB\/s +1,200\/s +3\.15 MB +6 +3 +● complete/);
   await press("s");
   assert.match(await press("g"), /billing +12 min +1,200 +▲ rising 30\/s +10\/s/);
@@ -140,7 +198,11 @@ test("top shows the busiest topics first, and other orders and lists after a key
 
 test("the most urgent problems come first, with their remedies if there is room", async (t) => {
   const source = new FakeSource();
-  source.problems = [problem("critical", "broker 3 is down"), problem("warning", "billing is stuck"), problem("warning", "the disk is nearly full")];
+  source.problems = [
+    problem("critical", "broker 3 is down"),
+    problem("warning", "billing is stuck"),
+    problem("warning", "the disk is nearly full"),
+  ];
   const { terminal, text } = await startTop(t, source, new FakeTerminal({ columns: 80, rows: 24 }));
   assert.match(
     text(),
@@ -149,12 +211,23 @@ test("the most urgent problems come first, with their remedies if there is room"
   terminal.resize(60, 5);
   assert.match(text(), /^■ broker 3 is down \(since \d\d:\d\d\)\n {2}and 2 more problems\n/);
   terminal.resize(20, 24);
-  assert.match(text(), /^■ broker 3 is down\n {2}\(since \d\d:\d\d\)\n {2}→ mend: broker 3\n {4}is down\n/, "no word is lost");
+  assert.match(
+    text(),
+    /^■ broker 3 is down\n {2}\(since \d\d:\d\d\)\n {2}→ mend: broker 3\n {4}is down\n/,
+    "no word is lost",
+  );
 });
 
 test("a stuck group shows the record and the owner, whose description cannot disturb the screen", async (t) => {
   const source = new FakeSource();
-  const stalled = { topic: "orders", partition: 3, offset: 4_711, sinceMs: NOW_MS - 700_000, memberId: "m-1", clientId: "工\u001b[2J\u0007\r\n" };
+  const stalled = {
+    topic: "orders",
+    partition: 3,
+    offset: 4_711,
+    sinceMs: NOW_MS - 700_000,
+    memberId: "m-1",
+    clientId: "工\u001b[2J\u0007\r\n",
+  };
   const unread = { ...stalled, memberId: UNKNOWN, clientId: UNKNOWN };
   source.groupList = [
     group("billing", { stalled }),
@@ -164,7 +237,11 @@ test("a stuck group shows the record and the owner, whose description cannot dis
   const { terminal, press } = await startTop(t, source, new FakeTerminal({ columns: 140, hasColours: true }));
   const shown = await press("g");
   assert.match(shown, /billing .*▲ stuck for 12 min .*orders\/3 offset 4711, 工�\[2J���/);
-  assert.match(shown, /unread .*▲ unread for 12 min .*orders\/3 offset 4711/, "without a consumer, no record is to blame");
+  assert.match(
+    shown,
+    /unread .*▲ unread for 12 min .*orders\/3 offset 4711/,
+    "without a consumer, no record is to blame",
+  );
   assert.match(shown, /unknown +– +– +–/);
   assert.ok(!terminal.written.includes("\u0007"));
 });
@@ -208,8 +285,12 @@ test("a pause keeps the numbers until it ends, but another list is loaded", asyn
 
 test("every screen fits, from 60×15 on", async (t) => {
   const source = new FakeSource();
-  source.topicList = Array.from({ length: 300 }, (_, at) => topic(`${"long-".repeat(30)}${at}`, { leaderlessPartitions: at }));
-  source.problems = Array.from({ length: 40 }, (_, at) => problem("critical", `problem ${at} ${"with many words ".repeat(9)}`));
+  source.topicList = Array.from({ length: 300 }, (_, at) =>
+    topic(`${"long-".repeat(30)}${at}`, { leaderlessPartitions: at }),
+  );
+  source.problems = Array.from({ length: 40 }, (_, at) =>
+    problem("critical", `problem ${at} ${"with many words ".repeat(9)}`),
+  );
   const { terminal, press } = await startTop(t, source);
   for (const [columns, rows] of [
     [60, 15],
@@ -266,10 +347,23 @@ test("? explains the keys, and the next key returns to the list", async (t) => {
 test("top shows queue groups, and unreported jobs as unknown", async (t) => {
   const source = new FakeSource();
   const mailer: QueueStatistics = {
-    ...{ topic: "emails", group: "mailer", paused: false, unreportedPartitions: 0, waiting: 1_200, delayed: 0, running: 0, retrying: 0, dead: 0 },
+    ...{
+      topic: "emails",
+      group: "mailer",
+      paused: false,
+      unreportedPartitions: 0,
+      waiting: 1_200,
+      delayed: 0,
+      running: 0,
+      retrying: 0,
+      dead: 0,
+    },
     ...{ oldestWaitingMs: 725_000, heldKeys: 0, fullPartitions: 0, workers: 0, donePerSecond: 0, failedPerSecond: 0 },
   };
   source.queueList = [mailer, { ...mailer, group: "audit", unreportedPartitions: 1 }];
   const { press } = await startTop(t, source);
-  assert.match(await press("w"), /2 QUEUES .*\nQUEUE GROUP .*\nmailer .* 1,200 +12 min +0 .*▲ no worker\naudit .* ≥ 1,200 +≥ 12 min +– /);
+  assert.match(
+    await press("w"),
+    /2 QUEUES .*\nQUEUE GROUP .*\nmailer .* 1,200 +12 min +0 .*▲ no worker\naudit .* ≥ 1,200 +≥ 12 min +– /,
+  );
 });

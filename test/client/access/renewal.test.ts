@@ -7,7 +7,8 @@ import { QuireError, text } from "../../../src/client/index.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { connected, gate, until } from "../harness.js";
 
-const jwtUntil = (expiresMs: number): string => `e30.${Buffer.from(JSON.stringify({ exp: expiresMs / 1_000 })).toString("base64url")}.c2ln`;
+const jwtUntil = (expiresMs: number): string =>
+  `e30.${Buffer.from(JSON.stringify({ exp: expiresMs / 1_000 })).toString("base64url")}.c2ln`;
 const denied = new QuireError("PERMISSION_DENIED", "the rule is gone");
 
 test("a JWT is replaced after half of its time, and stays in use while its function fails", async () => {
@@ -34,7 +35,11 @@ test("after a new JWT, the producer waits for the answers on its stream before i
   let streams = 0;
   // Until the first batch is in flight, the function returns JWTs that are soon replaced.
   const jwt = (): string => jwtUntil(Date.now() + (streams > 0 && ++asked > 0 ? 3_600_000 : 1_000));
-  const { cluster, quire } = await connected(context, { jwt, allowPlaintext: true, idempotence: false, retryUnknown: false }, 1);
+  const { cluster, quire } = await connected(
+    context,
+    { jwt, allowPlaintext: true, idempotence: false, retryUnknown: false },
+    1,
+  );
   cluster.createTopic("t", 2);
   const topic = quire.topic("t", { serializer: text });
   const answer = gate();
@@ -49,14 +54,20 @@ test("after a new JWT, the producer waits for the answers on its stream before i
   await topic.offsets("latest");
   answer.open();
   await Promise.all([first, second]);
-  assert.deepEqual([cluster.values("t", 0), cluster.values("t", 1), cluster.produceStreams], [["first"], ["second"], streams + 1]);
+  assert.deepEqual(
+    [cluster.values("t", 0), cluster.values("t", 1), cluster.produceStreams],
+    [["first"], ["second"], streams + 1],
+  );
 });
 
 test("a refusal after a lost answer does not claim that the record is not written", async (context) => {
   const { cluster, quire } = await connected(context, { idempotence: false }, 1);
   cluster.createTopic("t");
   cluster.onBatch = () => (cluster.received.length === 1 ? "append-and-drop" : denied);
-  await assert.rejects(quire.topic("t").send(1), (error: QuireError) => error.reason === "WRITE_OUTCOME_UNKNOWN" && error.message.includes(denied.message));
+  await assert.rejects(
+    quire.topic("t").send(1),
+    (error: QuireError) => error.reason === "WRITE_OUTCOME_UNKNOWN" && error.message.includes(denied.message),
+  );
 });
 
 test("a send and a reader that wait for a leader learn that their topic has become forbidden", async (context) => {

@@ -22,18 +22,28 @@ const { caFile } = own;
 const connectTimeoutMs = 600_000;
 
 /** Returns the address. As its user, a caller gets the name in its certificate, its client id and its credential. */
-async function serve(context: TestContext, files: CertificateFiles | undefined, { needsCertificate = false } = {}): Promise<string> {
+async function serve(
+  context: TestContext,
+  files: CertificateFiles | undefined,
+  { needsCertificate = false } = {},
+): Promise<string> {
   const server = new grpc.Server();
   context.after(() => server.forceShutdown());
-  server.addService(clusterService, { WatchMetadata: (call: grpc.ServerWritableStream<unknown, unknown>) => call.write({ snapshot: { clusterId: "c" } }) });
+  server.addService(clusterService, {
+    WatchMetadata: (call: grpc.ServerWritableStream<unknown, unknown>) => call.write({ snapshot: { clusterId: "c" } }),
+  });
   server.addService(securityService, {
     GetCaller: (call: grpc.ServerUnaryCall<unknown, unknown>, done: grpc.sendUnaryData<unknown>) => {
       const { "quire-client-id": clientId, authorization } = call.metadata.getMap();
-      done(null, { user: [call.getAuthContext().sslPeerCertificate?.subject.CN, clientId, authorization].join(" ").trim() });
+      done(null, {
+        user: [call.getAuthContext().sslPeerCertificate?.subject.CN, clientId, authorization].join(" ").trim(),
+      });
     },
   });
   const pairs = files && [{ cert_chain: readFileSync(files.certFile), private_key: readFileSync(files.keyFile) }];
-  const credentials = pairs ? grpc.ServerCredentials.createSsl(readFileSync(caFile), pairs, needsCertificate) : grpc.ServerCredentials.createInsecure();
+  const credentials = pairs
+    ? grpc.ServerCredentials.createSsl(readFileSync(caFile), pairs, needsCertificate)
+    : grpc.ServerCredentials.createInsecure();
   return `127.0.0.1:${await promisify(server.bindAsync.bind(server))("127.0.0.1:0", credentials)}`;
 }
 
@@ -45,15 +55,31 @@ async function userOf(options: ConnectOptions): Promise<string> {
 test("each failure of TLS ends connect at once, and names its problem", { timeout: 60_000 }, async (context) => {
   const claims: readonly (readonly [problem: string, address: string, remedy: RegExp])[] = [
     ["unknown-authority", await serve(context, foreign.broker(1)), /set caFile/],
-    ["wrong-host-name", await serve(context, await own.issue({ broker: 1, hosts: ["other.example"] })), /or set serverName/],
+    [
+      "wrong-host-name",
+      await serve(context, await own.issue({ broker: 1, hosts: ["other.example"] })),
+      /or set serverName/,
+    ],
     ["expired", await serve(context, await own.issue({ broker: 1, expiresInMs: -60_000 })), /renew it/],
-    ["client-certificate-refused", await serve(context, own.broker(1), { needsCertificate: true }), /set certFile and keyFile/],
+    [
+      "client-certificate-refused",
+      await serve(context, own.broker(1), { needsCertificate: true }),
+      /set certFile and keyFile/,
+    ],
     ["not-tls", await serve(context, undefined), /does not use TLS/],
   ];
   for (const [problem, address, message] of claims) {
-    await assert.rejects(userOf({ brokers: [address], tls: { caFile } }), { reason: "TLS_FAILED", retry: "never", details: { address, problem }, message });
+    await assert.rejects(userOf({ brokers: [address], tls: { caFile } }), {
+      reason: "TLS_FAILED",
+      retry: "never",
+      details: { address, problem },
+      message,
+    });
   }
-  assert.equal(await userOf({ brokers: [claims[1]?.[1] ?? ""], tls: { ca: readFileSync(caFile), serverName: "other.example" } }), "app");
+  assert.equal(
+    await userOf({ brokers: [claims[1]?.[1] ?? ""], tls: { ca: readFileSync(caFile), serverName: "other.example" } }),
+    "app",
+  );
 });
 
 test("a broker with a bad certificate is skipped like an unreachable one", async (context) => {
@@ -63,7 +89,9 @@ test("a broker with a bad certificate is skipped like an unreachable one", async
 
 test("clients of one process keep their own certificates, also with a listener for quotas", async (context) => {
   const brokers = [await serve(context, own.broker(1), { needsCertificate: true })];
-  const users = ["ann", "bob"].map((name) => userOf({ brokers, tls: { caFile, ...own.user(name) }, onThrottle: () => {} }));
+  const users = ["ann", "bob"].map((name) =>
+    userOf({ brokers, tls: { caFile, ...own.user(name) }, onThrottle: () => {} }),
+  );
   assert.deepEqual(await Promise.all(users), ["ann app", "bob app"]);
 });
 
@@ -71,9 +99,19 @@ test("a new connection reads the files again", async (context) => {
   const changing = join(folder, "changing.crt");
   copyFileSync(foreign.caFile, changing);
   const warnings: string[] = [];
-  const logger = { debug() {}, info() {}, warn: (_: object, message: string) => warnings.push(message), error() {}, child: () => logger };
+  const logger = {
+    debug() {},
+    info() {},
+    warn: (_: object, message: string) => warnings.push(message),
+    error() {},
+    child: () => logger,
+  };
   // Nothing listens at the second address, so the first failure is not final.
-  const user = userOf({ brokers: [await serve(context, own.broker(1)), `127.0.0.1:${(await freePorts(1))[0]}`], tls: { caFile: changing }, logger });
+  const user = userOf({
+    brokers: [await serve(context, own.broker(1)), `127.0.0.1:${(await freePorts(1))[0]}`],
+    tls: { caFile: changing },
+    logger,
+  });
   await until(() => warnings.length > 0, "the warning");
   copyFileSync(caFile, changing);
   assert.equal(await user, "app");
@@ -82,7 +120,9 @@ test("a new connection reads the files again", async (context) => {
 
 test("a secret needs TLS or allowPlaintext", async (context) => {
   const brokers = [await serve(context, undefined)];
-  await assert.rejects(userOf({ brokers, token: () => assert.fail("the secret is not needed") }), { reason: "ENCRYPTION_REQUIRED" });
+  await assert.rejects(userOf({ brokers, token: () => assert.fail("the secret is not needed") }), {
+    reason: "ENCRYPTION_REQUIRED",
+  });
   assert.equal(
     await userOf({ brokers, user: "ann", password: "pässword", allowPlaintext: true }),
     `app Basic ${Buffer.from("ann:pässword").toString("base64")}`,
@@ -109,11 +149,23 @@ test("wrong options are refused with a remedy, and no secret is shown", () => {
   ];
   const secrets = /hunter2|aHVudGVy|PRIVATE KEY/;
   for (const [options, message] of claims) {
-    const isRefusal = (error: QuireError): boolean => error.reason === "INVALID_SETTING" && message.test(error.message) && !secrets.test(shown(error));
-    assert.throws(() => resolveOptions({ brokers: ["localhost:1"], tls: true, ...options }), isRefusal, String(message));
+    const isRefusal = (error: QuireError): boolean =>
+      error.reason === "INVALID_SETTING" && message.test(error.message) && !secrets.test(shown(error));
+    assert.throws(
+      () => resolveOptions({ brokers: ["localhost:1"], tls: true, ...options }),
+      isRefusal,
+      String(message),
+    );
   }
   assert.doesNotMatch(
-    shown(resolveOptions({ brokers: ["localhost:1"], tls: { certFile: own.user("ann").certFile, key }, user: "an", password: "hunter2" })),
+    shown(
+      resolveOptions({
+        brokers: ["localhost:1"],
+        tls: { certFile: own.user("ann").certFile, key },
+        user: "an",
+        password: "hunter2",
+      }),
+    ),
     secrets,
   );
 });

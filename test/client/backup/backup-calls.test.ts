@@ -23,7 +23,9 @@ test("a partition that does not answer is not taken for one without an offset, a
     { topic: "down", partition: 0, progress: { error: toStatus(new QuireError("LEADER_UNKNOWN", "no leader")) } },
   ];
   const calls = answering({ summary: { kafka: null }, members: [], partitions });
-  assert.deepEqual(await calls.kafkaOffsets("billing", (topic) => topic === "orders"), [{ topic: "orders", partition: 0, offset: 3 }]);
+  assert.deepEqual(await calls.kafkaOffsets("billing", (topic) => topic === "orders"), [
+    { topic: "orders", partition: 0, offset: 3 },
+  ]);
   await assert.rejects(
     calls.kafkaOffsets("billing", () => true),
     { reason: "LEADER_UNKNOWN" },
@@ -33,12 +35,19 @@ test("a partition that does not answer is not taken for one without an offset, a
 test("a capture asks for fewer partitions at once if their groups do not fit into a response", async (context) => {
   const sizes: number[] = [];
   context.mock.method(LeaderCalls.prototype, "leaderOf", async () => "broker-1");
-  context.mock.method(LeaderCalls.prototype, "once", async (_at: unknown, _method: unknown, { partitions }: { partitions: BackupPartition[] }) => {
-    sizes.push(partitions.length);
-    if (partitions.length > 2) throw new QuireError("THROTTLED", "Sent message larger than max", { details: { grpcStatus: 8 } });
-    return { partitions: partitions.map(({ partition }) => ({ endOffset: partition })), timeMs: 1 };
-  });
+  context.mock.method(
+    LeaderCalls.prototype,
+    "once",
+    async (_at: unknown, _method: unknown, { partitions }: { partitions: BackupPartition[] }) => {
+      sizes.push(partitions.length);
+      if (partitions.length > 2)
+        throw new QuireError("THROTTLED", "Sent message larger than max", { details: { grpcStatus: 8 } });
+      return { partitions: partitions.map(({ partition }) => ({ endOffset: partition })), timeMs: 1 };
+    },
+  );
   const numbers = [0, 1, 2, 3, 4];
-  const { partitions } = await answering({}).capture(numbers.map((partition) => ({ topic: "orders", topicId: "", partition })));
+  const { partitions } = await answering({}).capture(
+    numbers.map((partition) => ({ topic: "orders", topicId: "", partition })),
+  );
   assert.deepEqual([partitions.map(({ endOffset }) => endOffset), sizes], [numbers, [5, 3, 2, 2, 1]]);
 });

@@ -6,7 +6,9 @@ import { compileFunction } from "node:vm";
 import { MINUTE_MS, setUp } from "./set-up.js";
 
 async function run(heading: string, names: object): Promise<void> {
-  const code = new RegExp(`# ${heading}\n.*?\`{3}js\n(.*?)\`{3}`, "s").exec(readFileSync("docs/bullmq.md", "utf8"))?.[1];
+  const code = new RegExp(`# ${heading}\n.*?\`{3}js\n(.*?)\`{3}`, "s").exec(
+    readFileSync("docs/bullmq.md", "utf8"),
+  )?.[1];
   assert.ok(code, `the page has code under ${heading}`);
   await compileFunction(`return (async () => {\n${code}})()`, Object.keys(names))(...Object.values(names));
 }
@@ -35,7 +37,12 @@ test("a failure repeats only its own step", async (t) => {
 test("the next step gets the results of the children that a job has discovered, even if there are none", async (t) => {
   const { topic, note, notedAfter } = await setUp(t);
   const filesIn = (path: string): string[] => (path === "full" ? ["a", "bcd"] : []);
-  await run("Children that a job discovers", { topic, filesIn, sizeOf: (file: string) => file.length, report: (...given: unknown[]) => note(given) });
+  await run("Children that a job discovers", {
+    topic,
+    filesIn,
+    sizeOf: (file: string) => file.length,
+    report: (...given: unknown[]) => note(given),
+  });
   await topic.send({ path: "full" });
   assert.deepEqual(await notedAfter(), [["full", [1, 3]]]);
   await topic.send({ path: "empty" });
@@ -45,7 +52,10 @@ test("the next step gets the results of the children that a job has discovered, 
 test("a custom backoff keeps its times and gives up", async (t) => {
   const { cluster, topic, queue, note, notedAfter } = await setUp(t);
   const startMs = cluster.clock.now();
-  await run("Fixed or custom backoff", { topic, call: () => assert.fail(`minute ${note(Math.round((cluster.clock.now() - startMs) / MINUTE_MS))}`) });
+  await run("Fixed or custom backoff", {
+    topic,
+    call: () => assert.fail(`minute ${note(Math.round((cluster.clock.now() - startMs) / MINUTE_MS))}`),
+  });
   const sent = await topic.send(1);
   assert.deepEqual(await notedAfter("20 minutes"), [0, 1, 3, 6]);
   await assert.rejects(queue.result(sent), { reason: "JOB_FAILED", message: /minute 6/ });
@@ -54,7 +64,10 @@ test("a custom backoff keeps its times and gives up", async (t) => {
 test("a 429 pauses the jobs without a tenant, and no others", async (t) => {
   const { topic, note, notedAfter } = await setUp(t);
   let calls = 0;
-  await run("Backing off after a 429", { topic, call: (value: number) => note(value) && { status: ++calls === 1 ? 429 : 200 } });
+  await run("Backing off after a 429", {
+    topic,
+    call: (value: number) => note(value) && { status: ++calls === 1 ? 429 : 200 },
+  });
   await topic.sendAll([1, 2]);
   assert.deepEqual(await notedAfter(), [1]);
   await topic.send(3, { tenant: "other" });

@@ -13,14 +13,22 @@ test("jobs run by priority and then in order, and a delayed one can be moved, pr
   const { topic, queue, note, notedAfter } = await setUp(t);
   await topic.sendAll(["first", "second"]);
   await topic.send("urgent", { priority: 9 });
-  for (const jobId of ["delayed", "moved", "promoted", "removed", "edited"]) await topic.send(jobId, { jobId, delayMs: MINUTE_MS });
+  for (const jobId of ["delayed", "moved", "promoted", "removed", "edited"])
+    await topic.send(jobId, { jobId, delayMs: MINUTE_MS });
   await topic.send("new value", { jobId: "edited", replace: true, priority: 5 });
   const { waiting, delayed, waitingByPriority } = await queue.describe();
   assert.deepEqual([waiting, delayed, waitingByPriority[9]], [4, 4, 1]);
   await topic.work(GROUP, note);
   assert.deepEqual(await notedAfter(), ["urgent", "new value", "first", "second"]);
-  await Promise.all([queue.reschedule("moved", { delayMs: 2 * MINUTE_MS }), queue.promote("promoted"), queue.cancel("removed")]);
-  assert.deepEqual([await notedAfter(), await notedAfter("1 minute"), await notedAfter("1 minute")], [["promoted"], ["delayed"], ["moved"]]);
+  await Promise.all([
+    queue.reschedule("moved", { delayMs: 2 * MINUTE_MS }),
+    queue.promote("promoted"),
+    queue.cancel("removed"),
+  ]);
+  assert.deepEqual(
+    [await notedAfter(), await notedAfter("1 minute"), await notedAfter("1 minute")],
+    [["promoted"], ["delayed"], ["moved"]],
+  );
 });
 
 test("jobs and flows for several queues are added together or not at all", async (t) => {
@@ -30,7 +38,8 @@ test("jobs and flows for several queues are added together or not at all", async
   for (const each of [topic, other]) await each.work(GROUP, note);
   const add = (tx: Transaction): void => {
     tx.send(other, 1);
-    for (const value of [2, 4]) tx.sendFlow({ topic, group: GROUP, value, children: [{ topic: other, group: GROUP, value: value + 1 }] });
+    for (const value of [2, 4])
+      tx.sendFlow({ topic, group: GROUP, value, children: [{ topic: other, group: GROUP, value: value + 1 }] });
   };
   await assert.rejects(
     quire.transaction((tx) => [add(tx), assert.fail("changed my mind")]),
@@ -42,8 +51,13 @@ test("jobs and flows for several queues are added together or not at all", async
 
 test("ids deduplicate, throttle and debounce", async (t) => {
   const { topic, note, notedAfter } = await setUp(t);
-  const modes = { unique: { unique: true }, throttled: { deduplicateMs: MINUTE_MS }, debounced: { debounceMs: MINUTE_MS } };
-  const send = (round: number) => Promise.all(Object.entries(modes).map(([jobId, mode]) => topic.send(`${jobId} ${round}`, { jobId, ...mode })));
+  const modes = {
+    unique: { unique: true },
+    throttled: { deduplicateMs: MINUTE_MS },
+    debounced: { debounceMs: MINUTE_MS },
+  };
+  const send = (round: number) =>
+    Promise.all(Object.entries(modes).map(([jobId, mode]) => topic.send(`${jobId} ${round}`, { jobId, ...mode })));
   await send(1);
   assert.deepEqual(
     (await send(2)).map(({ duplicateOf }) => duplicateOf),
@@ -134,7 +148,9 @@ test("a stalled job runs once more, and is then a dead letter", () =>
 test("a queue is limited across its workers, paused, drained and deleted", async (t) => {
   const { quire, topic, queue, note, notedAfter } = await setUp(t);
   await queue.update({ limits: { rate: 1, ratePeriodMs: MINUTE_MS } });
-  const workers = await Promise.all([1, 2].map(() => topic.work(GROUP, (value) => note(value) && hang(), { concurrency: 5 })));
+  const workers = await Promise.all(
+    [1, 2].map(() => topic.work(GROUP, (value) => note(value) && hang(), { concurrency: 5 })),
+  );
   await topic.sendAll([1, 2, 3, 4, 5]);
   assert.deepEqual(await notedAfter("90 seconds"), [1, 2]);
   await queue.pause();
@@ -149,7 +165,8 @@ test("a queue is limited across its workers, paused, drained and deleted", async
 
 test("schedules are replaced, listed and removed, and pile up only without overlap", async (t) => {
   const { cluster, quire, topic, note, notedAfter } = await setUp(t);
-  for (const value of ["old", "cron"]) await topic.schedule("cron", value, { cron: "1,2 1 * * *", timeZone: "Europe/Berlin" });
+  for (const value of ["old", "cron"])
+    await topic.schedule("cron", value, { cron: "1,2 1 * * *", timeZone: "Europe/Berlin" });
   await topic.schedule("every", "every", { everyMs: MINUTE_MS, overlap: "skip" });
   await cluster.clock.advance("5 minutes");
   for (const { name } of await quire.schedules()) await topic.unschedule(name);
@@ -161,18 +178,31 @@ test("a batch keeps the limit of each tenant, and gives each job its result, als
   const { quire, topic, queue, note, notedAfter } = await setUp(t);
   const children = ["a", "a", "b"].map((tenant) => ({ topic, tenant, value: tenant }));
   const sent = await quire.sendFlow({ topic, group: GROUP, value: "parent", children });
-  const resultOf = async (job: Job<unknown>): Promise<string> => `${job.value}(${(await job.children()).map(({ result }) => result)})`;
-  await topic.workBatches(GROUP, (values, jobs) => note(values.toSorted().join()) && jobs.map(resultOf), { tenantLimits: { concurrency: 1 } });
-  assert.deepEqual([await notedAfter("1 minute"), await queue.result(sent)], [["a,b", "a", "parent"], "parent(a(),a(),b())"]);
+  const resultOf = async (job: Job<unknown>): Promise<string> =>
+    `${job.value}(${(await job.children()).map(({ result }) => result)})`;
+  await topic.workBatches(GROUP, (values, jobs) => note(values.toSorted().join()) && jobs.map(resultOf), {
+    tenantLimits: { concurrency: 1 },
+  });
+  assert.deepEqual(
+    [await notedAfter("1 minute"), await queue.result(sent)],
+    [["a,b", "a", "parent"], "parent(a(),a(),b())"],
+  );
 });
 
 test("a failed or cancelled child fails its parent, holds it or is ignored", async (t) => {
   const { cluster, quire, topic, queue } = await setUp(t);
   const send = (child: { onFailure?: OnChildFailure; jobId?: string }) =>
     quire.sendFlow({ topic, group: GROUP, value: "parent", children: [{ topic, value: "child", ...child }] });
-  const flows = await Promise.all([send({ onFailure: "ignore" }), send({ onFailure: "hold" }), send({}), send({ jobId: "unwanted" })]);
+  const flows = await Promise.all([
+    send({ onFailure: "ignore" }),
+    send({ onFailure: "hold" }),
+    send({}),
+    send({ jobId: "unwanted" }),
+  ]);
   await queue.cancel("unwanted");
-  await topic.work(GROUP, async (value, job) => (value === "child" ? job.deadLetter("broken") : (await job.children())[0]?.error));
+  await topic.work(GROUP, async (value, job) =>
+    value === "child" ? job.deadLetter("broken") : (await job.children())[0]?.error,
+  );
   await cluster.clock.advance("1 minute");
   const trees = await Promise.all(flows.slice(1).map((flow) => queue.flow(flow)));
   assert.deepEqual(
@@ -184,7 +214,14 @@ test("a failed or cancelled child fails its parent, holds it or is ignored", asy
 
 test("cancelling a parent leaves its children", async (t) => {
   const { quire, topic, queue, note, notedAfter } = await setUp(t);
-  await queue.cancel(await quire.sendFlow({ topic, group: GROUP, value: "parent", children: [{ topic, value: "child", delayMs: MINUTE_MS }] }));
+  await queue.cancel(
+    await quire.sendFlow({
+      topic,
+      group: GROUP,
+      value: "parent",
+      children: [{ topic, value: "child", delayMs: MINUTE_MS }],
+    }),
+  );
   await topic.work(GROUP, note);
   assert.deepEqual(await notedAfter("2 minutes"), ["child"]);
 });

@@ -19,11 +19,19 @@ test("batches are sent compressed, and every reader can read them", async (conte
     const topic = quire.topic<string>("t", { serializer: text });
     await Promise.all(VALUES.map((value) => topic.send(value)));
     const { batches } = cluster.partition("t", 0);
-    assert.ok(batches.some((batch) => batch.compression === Compression[compression] && batch.body.length < batch.uncompressedBytes / 2));
-    for (const batch of batches) assert.equal(batch.crc32, crc32(batch.body), "the checksum covers the compressed body");
+    assert.ok(
+      batches.some(
+        (batch) => batch.compression === Compression[compression] && batch.body.length < batch.uncompressedBytes / 2,
+      ),
+    );
+    for (const batch of batches)
+      assert.equal(batch.crc32, crc32(batch.body), "the checksum covers the compressed body");
     const { quire: reader } = await connectTo(context, { brokers: cluster.addresses });
     const read: string[] = [];
-    for await (const { value } of reader.topic<string>("t", { serializer: text }).read({ from: "earliest", to: "latest" })) read.push(value);
+    for await (const { value } of reader
+      .topic<string>("t", { serializer: text })
+      .read({ from: "earliest", to: "latest" }))
+      read.push(value);
     assert.deepEqual(read, VALUES);
   }
 });
@@ -52,7 +60,10 @@ test("batches keep their order although some are compressed faster than others",
   };
   const topic = quire.topic<string>("t", { serializer: text });
   // Some batches compress much faster than others. Without the queue, they would overtake.
-  const values = Array.from({ length: 400 }, (_, at) => `${at} ${at % 3 === 0 ? randomBytes(3_000).toString("base64") : "-".repeat(1_500)}`);
+  const values = Array.from(
+    { length: 400 },
+    (_, at) => `${at} ${at % 3 === 0 ? randomBytes(3_000).toString("base64") : "-".repeat(1_500)}`,
+  );
   await Promise.all(values.map((value) => topic.send(value)));
   const read: string[] = [];
   for await (const { value } of topic.read({ from: "earliest", to: "latest" })) read.push(value);
@@ -92,10 +103,18 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
   };
   const cases: readonly (readonly [string, Partial<RecordBatch>, RegExp])[] = [
     ["CORRUPT_BATCH", { body: bomb }, /is not \d+ bytes compressed with gzip/],
-    ["CORRUPT_BATCH", { body: bomb, uncompressedBytes: 80 * MIB }, /states 83886080 bytes before compression; it must be 1 to/],
+    [
+      "CORRUPT_BATCH",
+      { body: bomb, uncompressedBytes: 80 * MIB },
+      /states 83886080 bytes before compression; it must be 1 to/,
+    ],
     ["CORRUPT_BATCH", { body: packed.subarray(0, 100) }, /is not \d+ bytes compressed with gzip/],
     ["CORRUPT_BATCH", { compression: Compression.lz4 }, /not a whole LZ4 frame/],
-    ["CORRUPT_BATCH", { uncompressedBytes: good.body.length + 1 }, /states \d+ bytes before compression, but contains \d+/],
+    [
+      "CORRUPT_BATCH",
+      { uncompressedBytes: good.body.length + 1 },
+      /states \d+ bytes before compression, but contains \d+/,
+    ],
     ["CORRUPT_BATCH", { uncompressedBytes: 0 }, /states 0 bytes/],
     ["CORRUPT_BATCH", { crc32: 1 }, /does not match the checksum/],
     ["CORRUPT_BATCH", { body: gzipSync(Buffer.from("no records at all")), uncompressedBytes: 17 }, /./],
@@ -108,7 +127,10 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
     cluster.append(`t${at}`, 0, stored({}));
     const problems: unknown[] = [];
     const read: string[] = [];
-    for await (const batch of quire.topic<string>(`t${at}`, { serializer: text }).read({ from: "earliest", to: "latest" }).batches()) {
+    for await (const batch of quire
+      .topic<string>(`t${at}`, { serializer: text })
+      .read({ from: "earliest", to: "latest" })
+      .batches()) {
       try {
         for (const { value } of batch) read.push(value);
       } catch (thrown) {
@@ -117,12 +139,18 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
     }
     assert.equal(problems.length, 1, `case ${at}`);
     const [problem] = problems;
-    assert.ok(problem instanceof QuireError && problem.reason === reason && message.test(problem.message), `case ${at}: ${problem}`);
+    assert.ok(
+      problem instanceof QuireError && problem.reason === reason && message.test(problem.message),
+      `case ${at}: ${problem}`,
+    );
     assert.deepEqual(read.slice(-VALUES.length), VALUES, `case ${at}`);
   }
 });
 
 test("connect refuses an unknown compression", async () => {
   const brokers = ["127.0.0.1:1"];
-  await assert.rejects(connect({ brokers, compression: "brotli" as CompressionName }), /compression is "brotli"; use one of none, gzip, lz4, zstd/);
+  await assert.rejects(
+    connect({ brokers, compression: "brotli" as CompressionName }),
+    /compression is "brotli"; use one of none, gzip, lz4, zstd/,
+  );
 });

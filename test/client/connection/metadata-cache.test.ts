@@ -8,7 +8,14 @@ test("a leader with a lower term never replaces one with a higher term", () => {
   const report = (leaderNodeId: number, term: number, topicId = "id"): void =>
     cache.applyDelta({
       brokers: [1, 2, 3].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true })),
-      topics: [{ name: "t", topicId, batchBytesMax: 0, partitions: [{ partition: 0, leaderNodeId, term, replicaNodeIds: [1, 2, 3] }] }],
+      topics: [
+        {
+          name: "t",
+          topicId,
+          batchBytesMax: 0,
+          partitions: [{ partition: 0, leaderNodeId, term, replicaNodeIds: [1, 2, 3] }],
+        },
+      ],
       deletedTopics: [],
       controllerNodeId: 1,
       featureLevel: 0,
@@ -37,11 +44,25 @@ test("a leader with a lower term never replaces one with a higher term", () => {
 
 test("a delta changes only its own partitions, and none of another topic with the same name", () => {
   const cache = new MetadataCache(new FakeClock());
-  const led = (partition: number, leaderNodeId: number, term: number) => ({ partition, leaderNodeId, term, replicaNodeIds: [1, 2] });
+  const led = (partition: number, leaderNodeId: number, term: number) => ({
+    partition,
+    leaderNodeId,
+    term,
+    replicaNodeIds: [1, 2],
+  });
   const brokers = [1, 2].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true }));
   const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [led(0, 1, 1), led(1, 1, 1)] };
   const unchanged = { brokers: [], topics: [], deletedTopics: [], controllerNodeId: 1, featureLevel: 0 };
-  cache.applySnapshot({ clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers, topics: [topic], limits: null, answeredByNodeId: 1, moreTopics: false });
+  cache.applySnapshot({
+    clusterId: "c",
+    controllerNodeId: 1,
+    featureLevel: 0,
+    brokers,
+    topics: [topic],
+    limits: null,
+    answeredByNodeId: 1,
+    moreTopics: false,
+  });
   cache.applyDelta({ ...unchanged, partitions: [{ topic: "t", topicId: "id", partitions: [led(1, 2, 2)] }] });
   cache.applyDelta({ ...unchanged, partitions: [{ topic: "t", topicId: "former", partitions: [led(0, 2, 9)] }] });
   cache.applyDelta({ ...unchanged, partitions: [{ topic: "unknown", topicId: "id", partitions: [led(0, 2, 9)] }] });
@@ -52,7 +73,16 @@ test("a snapshot without a topic removes it, unless it is only known from a look
   const cache = new MetadataCache(new FakeClock());
   const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [] };
   const snapshot = (topics: (typeof topic)[]): void =>
-    cache.applySnapshot({ clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], topics, limits: null, answeredByNodeId: 1, moreTopics: false });
+    cache.applySnapshot({
+      clusterId: "c",
+      controllerNodeId: 1,
+      featureLevel: 0,
+      brokers: [],
+      topics,
+      limits: null,
+      answeredByNodeId: 1,
+      moreTopics: false,
+    });
   cache.learn(topic);
   snapshot([]);
   assert.ok(cache.topic("t"));
@@ -64,7 +94,14 @@ test("a snapshot without a topic removes it, unless it is only known from a look
 test("an incomplete snapshot removes no topics that sort after its last one", () => {
   const cache = new MetadataCache(new FakeClock());
   const topics = ["a", "b", "c"].map((name) => ({ name, topicId: name, batchBytesMax: 0, partitions: [] }));
-  const snapshot = { clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], limits: null, answeredByNodeId: 1 };
+  const snapshot = {
+    clusterId: "c",
+    controllerNodeId: 1,
+    featureLevel: 0,
+    brokers: [],
+    limits: null,
+    answeredByNodeId: 1,
+  };
   cache.applySnapshot({ ...snapshot, topics, moreTopics: false });
   cache.applySnapshot({ ...snapshot, topics: topics.slice(1, 2), moreTopics: true });
   assert.deepEqual([cache.topic("a"), cache.topic("b")?.name, cache.topic("c")?.name], [undefined, "b", "c"]);
@@ -75,6 +112,15 @@ test("a snapshot removes a topic that was looked up long ago and has been in no 
   const cache = new MetadataCache(clock);
   cache.learn({ name: "t", topicId: "id", batchBytesMax: 0, partitions: [] });
   clock.advance(120_000);
-  cache.applySnapshot({ clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], topics: [], limits: null, answeredByNodeId: 1, moreTopics: false });
+  cache.applySnapshot({
+    clusterId: "c",
+    controllerNodeId: 1,
+    featureLevel: 0,
+    brokers: [],
+    topics: [],
+    limits: null,
+    answeredByNodeId: 1,
+    moreTopics: false,
+  });
   assert.equal(cache.topic("t"), undefined);
 });

@@ -66,8 +66,14 @@ test("a topic that is deleted between its lookup and its first snapshot leaves t
   }
   void watcher.run(() => {}, assert.ifError);
   await settle();
-  answers.emit("data", { change: "snapshot", snapshot: { ...common, clusterId: "c", topics: [topic("again")], limits: null, moreTopics: false } });
-  answers.emit("data", { change: "delta", delta: { ...common, topics: [topic("late")], deletedTopics: [], partitions: [] } });
+  answers.emit("data", {
+    change: "snapshot",
+    snapshot: { ...common, clusterId: "c", topics: [topic("again")], limits: null, moreTopics: false },
+  });
+  answers.emit("data", {
+    change: "delta",
+    delta: { ...common, topics: [topic("late")], deletedTopics: [], partitions: [] },
+  });
   // After a refused batch, the client looks a topic up again. The stream has no reason to repeat it.
   cache.forgetTopic("again");
   cache.learn(topic("again"));

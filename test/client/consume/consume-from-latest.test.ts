@@ -10,10 +10,12 @@ async function setUp(context: TestContext) {
   const topic = quire.topic<string>("t", { serializer: text });
   await topic.send("old");
   const handled: string[] = [];
-  const consume = (): Promise<Consumer> => topic.consume("g", ({ value }) => void handled.push(value), { from: "latest" });
+  const consume = (): Promise<Consumer> =>
+    topic.consume("g", ({ value }) => void handled.push(value), { from: "latest" });
   /** Adds a partition with a record before it is assigned. */
   const addPartition = async (value: string): Promise<void> => {
-    const partition = cluster.topics.get("t")?.partitions.push({ leader: 1, term: 1, logStart: 0, nextOffset: 0, batches: [] }) ?? 0;
+    const partition =
+      cluster.topics.get("t")?.partitions.push({ leader: 1, term: 1, logStart: 0, nextOffset: 0, batches: [] }) ?? 0;
     await topic.send(value, { partition: partition - 1 });
     cluster.changed();
     cluster.groups.rebalance("g");

@@ -18,7 +18,8 @@ class Handled {
   }
 }
 
-const numbered = (partition: number, count: number): string[] => Array.from({ length: count }, (_, at) => `${partition}:${at}`);
+const numbered = (partition: number, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `${partition}:${at}`);
 
 test("a single consumer processes all partitions in order and commits all records", async (context) => {
   const { cluster, topic } = await withRecords(context, 3, 50);
@@ -29,7 +30,9 @@ test("a single consumer processes all partitions in order and commits all record
   await until(() => consumer.assignment().every(({ committed }) => committed === 50), "all records are committed");
   for (const partition of [0, 1, 2]) assert.equal(cluster.groups.committed("g", `t/${partition}`), 50);
   assert.deepEqual(
-    consumer.assignment().map(({ partition, position, committed, highWatermark }) => [partition, position, committed, highWatermark]),
+    consumer
+      .assignment()
+      .map(({ partition, position, committed, highWatermark }) => [partition, position, committed, highWatermark]),
     [0, 1, 2].map((partition) => [partition, 50, 50, 50]),
   );
   await consumer.close();
@@ -93,14 +96,18 @@ test("close waits for the record in progress, commits it and leaves the group", 
   assert.equal(cluster.groups.group("g").members.size, 1, "close waits for the handler");
   barrier.open();
   await closed;
-  assert.deepEqual([handled, cluster.groups.committed("g", "t/0"), cluster.groups.group("g").members.size], [[0, 1, 2], 3, 0]);
+  assert.deepEqual(
+    [handled, cluster.groups.committed("g", "t/0"), cluster.groups.group("g").members.size],
+    [[0, 1, 2], 3, 0],
+  );
 });
 
 test("a handler is aborted after the drain timeout, and its record is not committed", async (context) => {
   const { cluster, topic } = await withRecords(context, 1, 3);
   const consumer = await topic.consume(
     "g",
-    (_, { signal }) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("stopped")))),
+    (_, { signal }) =>
+      new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("stopped")))),
     { drainTimeoutMs: 20 },
   );
   await until(() => consumer.assignment()[0]?.position === 0, "the handler has been called");
@@ -124,7 +131,10 @@ test("a handler that throws is called again, and then the consumer ends with a f
   );
   await assert.rejects(consumer.done, (error: HandlerFailure) => {
     assert.ok(error instanceof HandlerFailure);
-    assert.deepEqual([error.topic, error.partition, error.offset, error.attempts, (error.cause as Error).message], ["t", 0, 4, 3, "poison"]);
+    assert.deepEqual(
+      [error.topic, error.partition, error.offset, error.attempts, (error.cause as Error).message],
+      ["t", 0, 4, 3, "poison"],
+    );
     return true;
   });
   assert.deepEqual(attempts, [1, 2, 3]);
@@ -156,16 +166,23 @@ test("a record that fails in every attempt is skipped or sent to the dead-letter
   const retries = { attempts: 2, delayMsMin: 1, delayMsMax: 1 };
   const skipping = await topic.consume("skip", failing, { retries, onFailure: "skip" });
   const sending = await topic.consume("send", failing, { retries, onFailure: { deadLetter: "dead" } });
-  await until(() => ["skip", "send"].every((group) => cluster.groups.committed(group, "t/0") === 3), "both groups have committed all records");
+  await until(
+    () => ["skip", "send"].every((group) => cluster.groups.committed(group, "t/0") === 3),
+    "both groups have committed all records",
+  );
   await Promise.all([skipping.close(), sending.close()]);
   let dead: ReceivedRecord<string> | undefined;
   for await (const record of quire.topic<string>("dead", { serializer: text }).read({ to: "latest" })) dead = record;
   assert.equal(dead?.value, "0:1");
-  const headers = Object.fromEntries((dead?.headers ?? []).map(({ key, value }) => [key.replace("quire-dead-letter-", ""), value.toString()]));
+  const headers = Object.fromEntries(
+    (dead?.headers ?? []).map(({ key, value }) => [key.replace("quire-dead-letter-", ""), value.toString()]),
+  );
   const { "timestamp-ms": at, ...others } = headers;
   assert.ok(Number(at) > 0);
   assert.deepEqual(others, { topic: "t", partition: "0", offset: "1", group: "send", attempts: "2", error: "poison" });
-  await assert.rejects(clock.hurry(topic.consume("g", failing, { onFailure: { deadLetter: "nowhere" } })), { reason: "TOPIC_NOT_FOUND" });
+  await assert.rejects(clock.hurry(topic.consume("g", failing, { onFailure: { deadLetter: "nowhere" } })), {
+    reason: "TOPIC_NOT_FOUND",
+  });
   await assert.rejects(topic.consume("g", failing, { onFailure: { deadLetter: "t" } }), { reason: "INVALID_SETTING" });
 });
 
@@ -214,7 +231,9 @@ test("with manual commits, records without a commit come again", async (context)
   );
   await done.opened;
   await again.close();
-  const automatic = await topic.consume("g", (_, handlerContext) => assert.rejects(handlerContext.commit(), { reason: "UNSUPPORTED" }));
+  const automatic = await topic.consume("g", (_, handlerContext) =>
+    assert.rejects(handlerContext.commit(), { reason: "UNSUPPORTED" }),
+  );
   await until(() => cluster.groups.committed("g", "t/0") === 10, "the other records are committed");
   await automatic.close();
 });
@@ -222,7 +241,8 @@ test("with manual commits, records without a commit come again", async (context)
 test("a failed commit is repeated, and a commit of an old generation loses the partition", async (context) => {
   const { cluster, topic } = await withRecords(context, 1, 4);
   let failures = 2;
-  cluster.groups.onCommit = () => (failures-- > 0 ? new QuireError("LEADER_UNKNOWN", "an election is under way") : undefined);
+  cluster.groups.onCommit = () =>
+    failures-- > 0 ? new QuireError("LEADER_UNKNOWN", "an election is under way") : undefined;
   const handled: number[] = [];
   const reasons: unknown[] = [];
   const consumer = await topic.consume(
@@ -266,7 +286,13 @@ test("a group continues at the earliest record, with a warning, if its next reco
   cluster.groups.group("g").offsets.set("t/0", { offset: 2, generation: 0 });
   cluster.partition("t", 0).logStart = 6;
   const warnings: string[] = [];
-  const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message), child: () => logger };
+  const logger = {
+    debug() {},
+    info() {},
+    error() {},
+    warn: (_: object, message: string) => warnings.push(message),
+    child: () => logger,
+  };
   const { quire } = await connectTo(context, { brokers: cluster.addresses, logger });
   const handled: number[] = [];
   await quire.topic("t").consume("g", ({ offset }) => handled.push(offset));

@@ -8,7 +8,13 @@ import { connected, gate, until } from "../harness.js";
 for (const isFollowed of [false, true])
   test(`a partition that is released before deleted records, ${isFollowed ? "with" : "without"} later ones, is committed up to the next record`, async (context) => {
     const warnings: string[] = [];
-    const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message), child: () => logger };
+    const logger = {
+      debug() {},
+      info() {},
+      error() {},
+      warn: (_: object, message: string) => warnings.push(message),
+      child: () => logger,
+    };
     const { cluster, quire } = await connected(context, { logger });
     cluster.createTopic("t", 1);
     const topic = quire.topic<string>("t", { serializer: text });
@@ -26,7 +32,8 @@ for (const isFollowed of [false, true])
     log.batches.length = 0;
     log.nextOffset = 5;
     log.logStart = 5;
-    const started = (): number => cluster.brokers.reduce((sum, { subscriptionsStarted }) => sum + subscriptionsStarted, 0);
+    const started = (): number =>
+      cluster.brokers.reduce((sum, { subscriptionsStarted }) => sum + subscriptionsStarted, 0);
     const before = started();
     cluster.elect("t", 0, log.leader === 2 ? 1 : 2);
     await until(() => warnings.length > 0, "the broker has refused to read deleted records");
@@ -56,16 +63,24 @@ test("a consumer whose handler outlasts the deletion of its topic ends with a la
   cluster.topics.delete("t");
   cluster.changed();
   cluster.groups.rebalance("g");
-  await until(() => warnings.length > 0 && !cluster.groups.group("g").owners.has("t/1"), "the idle partition is released");
+  await until(
+    () => warnings.length > 0 && !cluster.groups.group("g").owners.has("t/1"),
+    "the idle partition is released",
+  );
   cluster.createTopic("t", 2);
   const { subscriptionsStarted } = cluster.broker(2);
   cluster.groups.rebalance("g");
   await until(() => cluster.broker(2).subscriptionsStarted > subscriptionsStarted, "the new topic is read");
 
-  Object.defineProperty(cluster.partition("t", 1), "logStart", { get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")) });
+  Object.defineProperty(cluster.partition("t", 1), "logStart", {
+    get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")),
+  });
   cluster.elect("t", 1, 3);
 
-  await until(() => warnings.some((warning) => warning.startsWith("an error ends the consumer")), "the error is reported");
+  await until(
+    () => warnings.some((warning) => warning.startsWith("an error ends the consumer")),
+    "the error is reported",
+  );
   barrier.open();
   await ended;
 });

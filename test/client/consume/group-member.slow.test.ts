@@ -42,8 +42,14 @@ test("a member finds its coordinator, also after the coordinator has moved, and 
 test("a member sends heartbeats, and reports its partitions when it joins again after a broken stream", async (context) => {
   const { cluster, quire } = await withTopic(context);
   const consumer = await quire.topic("t").consume("g", () => {});
-  await until(() => (cluster.groups.group("g").members.get(consumer.memberId)?.heartbeats ?? 0) > 2, "heartbeats arrive");
-  await until(() => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1, "the member has reported its partition");
+  await until(
+    () => (cluster.groups.group("g").members.get(consumer.memberId)?.heartbeats ?? 0) > 2,
+    "heartbeats arrive",
+  );
+  await until(
+    () => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1,
+    "the member has reported its partition",
+  );
   cluster.broker(1).proxy.drop();
   await until(() => cluster.groups.entered.length === 2, "the member has joined again");
   assert.equal(cluster.groups.entered[1]?.holding.length, 1);
@@ -66,11 +72,17 @@ test("a member reports partitions of an assignment that its busy consumer has no
   const consumer = await quire.topic("t").consume("g", () => {});
   await until(() => late.length === 1, "the assignment has arrived");
   cluster.groups.moveCoordinator(2);
-  await until(() => cluster.groups.entered.at(-1)?.holding.length === 1, "the member has joined again and reported the partition");
+  await until(
+    () => cluster.groups.entered.at(-1)?.holding.length === 1,
+    "the member has joined again and reported the partition",
+  );
   isBusy = false;
   for (const deliver of late) deliver();
   await until(() => consumer.assignment().length === 1, "the consumer has applied the assignment");
-  await until(() => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1, "the member has reported its partition");
+  await until(
+    () => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1,
+    "the member has reported its partition",
+  );
   await consumer.close();
 });
 
@@ -84,7 +96,10 @@ test("a member whose session has expired aborts its handlers and joins again", a
     await new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));
     stopped += 1;
   });
-  await until(() => cluster.groups.committed("g", "t/0") === 1 && handled.length === 2, "the second record is in progress");
+  await until(
+    () => cluster.groups.committed("g", "t/0") === 1 && handled.length === 2,
+    "the second record is in progress",
+  );
   cluster.groups.fence("g", consumer.memberId);
   await until(() => cluster.groups.committed("g", "t/0") === 3, "the consumer has processed all records");
   assert.deepEqual([handled, stopped], [[0, 1, 1, 2], 1]);
@@ -109,7 +124,10 @@ test("an instance whose session has expired joins again if no other consumer has
   const consumer = await quire.topic("t").consume("g", () => {}, { instance: "i-1" });
   await until(() => consumer.assignment().length === 1, "the consumer has its partition");
   cluster.groups.fence("g", consumer.memberId);
-  await until(() => cluster.groups.entered.length === 2 && consumer.assignment().length === 1, "the consumer has its partition again");
+  await until(
+    () => cluster.groups.entered.length === 2 && consumer.assignment().length === 1,
+    "the consumer has its partition again",
+  );
   await consumer.close();
   await consumer.done;
 });
@@ -127,7 +145,9 @@ test("consume rejects with the reason of a permanent refusal, and tries again af
   await assert.rejects(topic.consume("g", never, { form: "latest" } as object), /did you mean from/);
   await assert.rejects(topic.consume("g", undefined as never), { reason: "INVALID_SETTING" });
   await assert.rejects(clock.hurry(quire.topic("nowhere").consume("g", never)), { reason: "TOPIC_NOT_FOUND" });
-  await assert.rejects(quire.consume("g", { topics: ["t"], pattern: "t" } as never, never), { reason: "INVALID_SETTING" });
+  await assert.rejects(quire.consume("g", { topics: ["t"], pattern: "t" } as never, never), {
+    reason: "INVALID_SETTING",
+  });
   cluster.groups.onEnter = () => new QuireError("NOT_READY", "never");
   await assert.rejects(topic.consume("g", never, { signal: AbortSignal.timeout(50) }), { name: "TimeoutError" });
   const { quire: hasty } = await connectTo(context, { brokers: cluster.addresses, adminTimeoutMs: 200 });
@@ -138,7 +158,10 @@ test("a handler that hangs ends the consumer with an error that names the record
   const { cluster, quire } = await withTopic(context);
   const consumer = await quire.topic("t").consume("g", never, { progressTimeoutMs: 100 });
   await assert.rejects(consumer.done, (error: QuireError) => {
-    assert.deepEqual([error.reason, error.details["topic"], error.details["partition"], error.details["offset"]], ["DEADLINE", "t", 0, 0]);
+    assert.deepEqual(
+      [error.reason, error.details["topic"], error.details["partition"], error.details["offset"]],
+      ["DEADLINE", "t", 0, 0],
+    );
     return true;
   });
   await until(() => cluster.groups.group("g").members.size === 0, "the member has left");
@@ -146,7 +169,11 @@ test("a handler that hangs ends the consumer with an error that names the record
 
 test("a member in its own thread survives a handler that blocks the event loop, and leaves if a handler exceeds the limit", async (context) => {
   const cluster = await fakeCluster(context);
-  const { quire, clock } = await connectTo(context, { brokers: cluster.addresses }, { startMemberHost: startMemberThread });
+  const { quire, clock } = await connectTo(
+    context,
+    { brokers: cluster.addresses },
+    { startMemberHost: startMemberThread },
+  );
   await quire.topic("t").send("x");
   const block = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
   const working = await quire.topic("t").consume("g", block, { progressTimeoutMs: 60_000 });
@@ -177,7 +204,13 @@ test("if the thread of the members fails, they continue in the main thread, with
   const cluster = await fakeCluster(context);
   let fail: (error: unknown) => void = () => {};
   const warnings: string[] = [];
-  const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message), child: () => logger };
+  const logger = {
+    debug() {},
+    info() {},
+    error() {},
+    warn: (_: object, message: string) => warnings.push(message),
+    child: () => logger,
+  };
   const startMemberHost: StartMemberHost = (onEvent, onFailure) => {
     const host: MemberHost = startMemberThread(onEvent, onFailure);
     fail = (error) => {
@@ -189,10 +222,16 @@ test("if the thread of the members fails, they continue in the main thread, with
   const { quire } = await connectTo(context, { brokers: cluster.addresses, logger }, { startMemberHost });
   const consumer = await quire.topic("t").consume("g", () => {});
   await until(() => consumer.assignment().length === 1, "the consumer has its partition");
-  await until(() => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1, "the member has reported its partition");
+  await until(
+    () => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1,
+    "the member has reported its partition",
+  );
   fail(new Error("out of memory"));
   await until(() => cluster.groups.entered.length === 2, "the member has joined again");
-  assert.deepEqual([cluster.groups.entered[1]?.memberId, cluster.groups.entered[1]?.holding.length, warnings.length], [consumer.memberId, 1, 1]);
+  assert.deepEqual(
+    [cluster.groups.entered[1]?.memberId, cluster.groups.entered[1]?.holding.length, warnings.length],
+    [consumer.memberId, 1, 1],
+  );
   await consumer.close();
 });
 
@@ -204,7 +243,10 @@ test("in a loop, a record is processed when the loop asks for the next one", asy
     handled.push(record.value);
     if (handled.length === 3) break;
   }
-  assert.deepEqual([handled, cluster.groups.committed("g", "t/0"), cluster.groups.group("g").members.size], [["0", "1", "2"], 2, 0]);
+  assert.deepEqual(
+    [handled, cluster.groups.committed("g", "t/0"), cluster.groups.group("g").members.size],
+    [["0", "1", "2"], 2, 0],
+  );
   await assert.rejects(async () => {
     for await (const _ of topic.consumeEach("g")) throw new Error("mine");
   }, /mine/);

@@ -27,6 +27,7 @@ test("a leader gets one commit request at a time, which covers all records proce
   await until(() => cluster.groups.committed("g", "t/0") === 500, "all records are committed");
   await consumer.close();
   assert.equal(runningMax, 1);
-  // The first request has the first records, and the second all that were handled until then. A third one may have the last record.
+  // The first request has the first records, and the second all that were handled until then. A third one may have the
+  // last record.
   assert.ok(commits <= 3, `${commits} commits`);
 });

@@ -50,7 +50,9 @@ test("backlogs that fill the memory beside an idle partition are sent about once
   const { fill, topic, sentBytes } = await onOneBroker(context, 15);
   for (let partition = 1; partition < 15; partition++) await fill(partition, 30);
   const running: (() => void)[] = [];
-  await topic.consume("g", ({ offset }) => (offset < 25 ? new Promise<void>((resolve) => running.push(resolve)) : undefined));
+  await topic.consume("g", ({ offset }) =>
+    offset < 25 ? new Promise<void>((resolve) => running.push(resolve)) : undefined,
+  );
   // The handlers are slower than the network: none ends before all have a record.
   for (let offset = 0; offset < 25; offset++) {
     await until(() => running.length === 14, "all handlers are running");

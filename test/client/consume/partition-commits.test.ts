@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { PartitionCommits } from "../../../src/client/consume/partition-commits.js";
 
 test("a gap counts as processed only when the records before it are", () => {
-  const commits = new PartitionCommits({ topic: "t", partition: 0, generation: 1 }, 0, { onChange: () => {}, onLost: () => {} });
+  const commits = new PartitionCommits({ topic: "t", partition: 0, generation: 1 }, 0, {
+    onChange: () => {},
+    onLost: () => {},
+  });
   commits.markGap(5, 8);
   commits.markGap(8, 9);
   commits.markProcessed(4);

@@ -17,6 +17,9 @@ test("a writer whose partition has lost records goes back to its end, and writes
   const writer = new CopyWriter(metadata as unknown as Metadata, systemClock, { topic: "t", partition: 0 }, []);
   await writer.findEnd();
   end = 7;
-  await assert.rejects(writer.write({ batches: [], nextOffset: 12 }), { reason: "END_OFFSET_MISMATCH", message: /has lost the offsets 7 to 9/ });
+  await assert.rejects(writer.write({ batches: [], nextOffset: 12 }), {
+    reason: "END_OFFSET_MISMATCH",
+    message: /has lost the offsets 7 to 9/,
+  });
   assert.deepEqual([writer.endOffset, end], [7, 7]);
 });

@@ -47,11 +47,18 @@ test("the client logs through Fastify's logger", async (context) => {
   const lines: string[] = [];
   const app = Fastify({ logger: { stream: { write: (line) => void lines.push(line) } } });
   context.after(() => app.close());
-  await app.register(fastifyQuire, { brokers: cluster.addresses, logLevel: "warn", logSerializers: { error: (text) => `<${text}>` } });
+  await app.register(fastifyQuire, {
+    brokers: cluster.addresses,
+    logLevel: "warn",
+    logSerializers: { error: (text) => `<${text}>` },
+  });
   const topic = app.quire.topic("failing");
   await topic.create();
   await topic.send(1);
-  await topic.consume("failing", () => Promise.reject(new Error("broken")), { onFailure: "skip", retries: { attempts: 2, delayMsMin: 1 } });
+  await topic.consume("failing", () => Promise.reject(new Error("broken")), {
+    onFailure: "skip",
+    retries: { attempts: 2, delayMsMin: 1 },
+  });
   await until(() => lines.some((line) => /"level":40.*"plugin":"quiremq".*"error":"<broken>"/.test(line)));
   assert.doesNotMatch(lines.join(""), /"level":30/);
 });
@@ -70,9 +77,13 @@ test("an existing client, here of a test cluster, stays open unless closeClient 
 });
 
 test("wrong options fail the start with a remedy", async () => {
-  const start = async (options: object): Promise<void> => void (await Fastify().register(fastifyQuire, options as never));
+  const start = async (options: object): Promise<void> =>
+    void (await Fastify().register(fastifyQuire, options as never));
   await assert.rejects(start({ broker: cluster.addresses }), { reason: "INVALID_SETTING", message: /brokers/ });
-  await assert.rejects(start({ client: Promise.resolve() }), { reason: "INVALID_SETTING", message: /pass the awaited result of connect/ });
+  await assert.rejects(start({ client: Promise.resolve() }), {
+    reason: "INVALID_SETTING",
+    message: /pass the awaited result of connect/,
+  });
 });
 
 test("the readiness route follows the client", async (context) => {

@@ -28,7 +28,9 @@ let app: INestMicroservice;
 let proxy: QuireClientProxy;
 
 before(async () => {
-  const compiled = spawnSync(resolve("node_modules/.bin/tsc"), ["-p", "test/client/frameworks/nest-app"], { encoding: "utf8" });
+  const compiled = spawnSync(resolve("node_modules/.bin/tsc"), ["-p", "test/client/frameworks/nest-app"], {
+    encoding: "utf8",
+  });
   assert.deepEqual([compiled.stdout, compiled.status], ["", 0]);
   nest = createRequire(import.meta.url)(resolve("dist/nest-app/app.cjs")) as NestApp;
   cluster = await InProcessCluster.start({ brokers: 1 });
@@ -58,7 +60,9 @@ function listenError(patterns: readonly string[]): Promise<unknown> {
 
 test("an event reaches its handler with its context, and is a plain record in a topic that the server has created", async () => {
   const placed = once(nest.probe, "placed");
-  const sent = await lastValueFrom(proxy.emit("order:Placed", new QuireRecord({ id: 1 }, { key: "ada", headers: { shop: "north" }, priority: 3 })));
+  const sent = await lastValueFrom(
+    proxy.emit("order:Placed", new QuireRecord({ id: 1 }, { key: "ada", headers: { shop: "north" }, priority: 3 })),
+  );
   assert.equal(sent.offset, 0);
   assert.deepEqual(await placed, [[{ id: 1 }, "order:Placed", "ada", "north", 1, 3]]);
   assert.deepEqual(await valuesOf("order.placed"), [{ id: 1 }]);
@@ -112,7 +116,10 @@ test("send fails with DEADLINE if nobody answers, and emit with TOPIC_NOT_FOUND 
 
 test("Nest and plain clients answer each other's requests", async () => {
   assert.deepEqual(await quire.topic("cmd.answer").request({ a: 1 }), { a: 1 });
-  await assert.rejects(quire.topic("cmd.answer").request("refuse"), { reason: "REQUEST_FAILED", message: /no such item/ });
+  await assert.rejects(quire.topic("cmd.answer").request("refuse"), {
+    reason: "REQUEST_FAILED",
+    message: /no such item/,
+  });
   await quire.topic("double").create();
   await quire.topic<number>("double").respond("plain", (value) => 2 * value);
   assert.equal(await firstValueFrom(proxy.send("double", 21)), 42);
@@ -170,7 +177,11 @@ test("an event is done when its observable completes, however many values it has
 
 test("an event takes the options of a job, and its result is the last value of its only handler", async (t) => {
   const { quire: client } = await clusterWithTopic(t, { brokers: 1 });
-  const server = new QuireServer({ client, group: "shop", events: { keepFinished: { ms: 3_600_000 }, tenantLimits: { concurrency: 1 } } });
+  const server = new QuireServer({
+    client,
+    group: "shop",
+    events: { keepFinished: { ms: 3_600_000 }, tenantLimits: { concurrency: 1 } },
+  });
   server.addHandler("count", async (last: number) => range(1, last), true);
   // Nest's handlers call their successor like this.
   const first: MessageHandler = async (...args) => ({ current: 1, next: await first.next?.(...args) });
@@ -179,7 +190,9 @@ test("an event takes the options of a job, and its result is the last value of i
   const sender = new QuireClientProxy({ client });
 
   await lastValueFrom(sender.emit("count", new QuireRecord(2, { jobId: "a", debounceMs: 3_600_000 })));
-  await lastValueFrom(sender.emit("count", new QuireRecord(3, { jobId: "a", replace: true, retries: { attempts: 1 } })));
+  await lastValueFrom(
+    sender.emit("count", new QuireRecord(3, { jobId: "a", replace: true, retries: { attempts: 1 } })),
+  );
   await lastValueFrom(sender.emit("shared", new QuireRecord(1, { jobId: "a", unique: true })));
 
   assert.equal(await client.topic("count").queue("shop").result("a"), 3);
@@ -190,7 +203,13 @@ test("requests and their handlers refuse the options that only jobs have", async
   const { quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
   const sender = new QuireClientProxy({ client });
 
-  for (const options of [{ jobId: "a" }, { unique: true }, { replace: true }, { debounceMs: 1 }, { retries: { attempts: 1 } }])
+  for (const options of [
+    { jobId: "a" },
+    { unique: true },
+    { replace: true },
+    { debounceMs: 1 },
+    { retries: { attempts: 1 } },
+  ])
     await assert.rejects(lastValueFrom(sender.send(topic.name, new QuireRecord(1, options))), /request has no option/);
   for (const requests of [{ keepFinished: { ms: 1_000 } }, { tenantLimits: { concurrency: 1 } }] as object[]) {
     const server = new QuireServer({ client, group: "shop", requests });
@@ -220,7 +239,12 @@ test("an asynchronous handler keeps its slot until it ends, also after its signa
 for (const [kind, resultOf] of Object.entries({ promise: (ended: Promise<void>) => ended, observable: from })) {
   test(`a handler that returns a ${kind} runs once, although the broker was away for longer than its lease`, async (t) => {
     const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
-    const server = new QuireServer({ client, group: "billing", events: { leaseMs: 1_000 }, requests: { leaseMs: 1_000 } });
+    const server = new QuireServer({
+      client,
+      group: "billing",
+      events: { leaseMs: 1_000 },
+      requests: { leaseMs: 1_000 },
+    });
     const outage = gate();
     const runs: unknown[] = [];
     const handler = () => async (value: unknown) => runs.push(value) && resultOf(outage.opened);
@@ -237,7 +261,10 @@ for (const [kind, resultOf] of Object.entries({ promise: (ended: Promise<void>) 
     memory.restart(1);
     await memory.clock.advance("10 seconds");
 
-    assert.deepEqual([runs.sort(), await reply, (await topic.queue("billing").describe()).totals.done], [[1, 2], null, 1]);
+    assert.deepEqual(
+      [runs.sort(), await reply, (await topic.queue("billing").describe()).totals.done],
+      [[1, 2], null, 1],
+    );
   });
 }
 
@@ -282,7 +309,9 @@ test("the options of all handlers of an event apply, and Nest's hooks surround t
   const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
   const server = new QuireServer({ client, group: "shop", events: { limits: { rate: 5 } } });
   const steps: string[] = [];
-  server.addHandler(topic.name, async () => steps.push("handler"), true, { quire: { order: "key", limits: undefined } });
+  server.addHandler(topic.name, async () => steps.push("handler"), true, {
+    quire: { order: "key", limits: undefined },
+  });
   server.addHandler(topic.name, async () => {}, true, { quire: { order: "key", retries: { attempts: 10 } } });
   server.setOnProcessingStartHook((_transport, _context, run) => void (steps.push("start") && run()));
   server.setOnProcessingEndHook(() => steps.push("end"));
@@ -300,18 +329,25 @@ test("a server starts with handlers and options that it has to ignore, as in rel
   const client = await memory.connect();
   let patterns = 0;
   const warningOf = async (...handlers: [isEvent: boolean, options?: unknown][]): Promise<string> => {
-    const [server, pattern] = [new QuireServer({ client, group: "other", createTopics: { partitions: 1 } }), `ignored${patterns++}`];
+    const [server, pattern] = [
+      new QuireServer({ client, group: "other", createTopics: { partitions: 1 } }),
+      `ignored${patterns++}`,
+    ];
     warn.mock.resetCalls();
     for (const [isEvent, options] of handlers) server.addHandler(pattern, async () => {}, isEvent, { quire: options });
     await server.listen(assert.ifError);
     await server.close();
     return warn.mock.calls.map((call) => call.arguments[0]).join();
   };
-  assert.match(await warningOf([true, { retries: { attempts: 7 } }], [true, { retries: { attempts: 2 } }]), /share one worker, but differ in retries/);
+  assert.match(
+    await warningOf([true, { retries: { attempts: 7 } }], [true, { retries: { attempts: 2 } }]),
+    /share one worker, but differ in retries/,
+  );
   assert.equal((await client.topic("ignored0").queue("other").describe()).retries.attempts, 7);
   assert.match(await warningOf([true, 10]), /are a number/);
   assert.match(await warningOf([false, { replySerializer: {} }]), /remove replySerializer/);
-  for (const isEvent of [true, false]) assert.match(await warningOf([isEvent], [!isEvent]), /both an @EventPattern and a @MessagePattern/);
+  for (const isEvent of [true, false])
+    assert.match(await warningOf([isEvent], [!isEvent]), /both an @EventPattern and a @MessagePattern/);
 });
 
 test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {

@@ -31,7 +31,10 @@ test("wrong options are refused with a remedy, and missing ones have their defau
 });
 
 test("the comment of each numeric option states its default and its limits", () => {
-  const declarations = readFileSync(new URL("../../../src/client/options/connect-options.d.ts", import.meta.url), "utf8");
+  const declarations = readFileSync(
+    new URL("../../../src/client/options/connect-options.d.ts", import.meta.url),
+    "utf8",
+  );
   const options = [...declarations.matchAll(/\/\*\*([\s\S]*?)\*\/\s*readonly (\w+): \{/g)];
   assert.ok(options.length > 10);
   for (const [, comment = "", name = ""] of options) {
@@ -39,19 +42,29 @@ test("the comment of each numeric option states its default and its limits", () 
     assert.ok(comment.includes(`Default ${value.toLocaleString("en")};`), `${name} has the default ${value}`);
     const [, min = "", max = ""] = /; ([\d,]+) to ([\d,]+)\./.exec(comment.replace(/\s+\*\s+/g, " ")) ?? [];
     const limit = (text: string): number => Number(text.replaceAll(",", ""));
-    const set = (number: number): unknown => resolveOptions({ brokers, idempotence: false, retryDelayMsMin: 1, retryDelayMsMax: 60_000, [name]: number });
+    const set = (number: number): unknown =>
+      resolveOptions({ brokers, idempotence: false, retryDelayMsMin: 1, retryDelayMsMax: 60_000, [name]: number });
     for (const allowed of [limit(min), limit(max)]) assert.doesNotThrow(() => set(allowed), `${name}: ${allowed}`);
-    for (const refused of [limit(min) - 1, limit(max) + 1]) assert.throws(() => set(refused), { reason: "INVALID_SETTING" }, `${name}: ${refused}`);
+    for (const refused of [limit(min) - 1, limit(max) + 1])
+      assert.throws(() => set(refused), { reason: "INVALID_SETTING" }, `${name}: ${refused}`);
   }
 });
 
 test("a program that sets batchBytes gets no larger batches at full speed, unless it asks for them", () => {
-  const sizeWith = (options: Omit<ConnectOptions, "brokers">): number => resolveOptions({ brokers, ...options }).fullSpeedBatchBytes;
-  assert.deepEqual([{}, { batchBytes: 2_000 }, { batchBytes: 2_000, fullSpeedBatchBytes: 8_000 }].map(sizeWith), [524_288, 2_000, 8_000]);
+  const sizeWith = (options: Omit<ConnectOptions, "brokers">): number =>
+    resolveOptions({ brokers, ...options }).fullSpeedBatchBytes;
+  assert.deepEqual(
+    [{}, { batchBytes: 2_000 }, { batchBytes: 2_000, fullSpeedBatchBytes: 8_000 }].map(sizeWith),
+    [524_288, 2_000, 8_000],
+  );
   assert.equal(sizeWith({ batchBytes: 8_000, fullSpeedBatchBytes: 2_000 }), 8_000, "they are never smaller");
 });
 
 test("batches of transactions are larger, unless the program has chosen a size", () => {
-  const sizeWith = (options: Omit<ConnectOptions, "brokers">): number => resolveOptions({ brokers, ...options }).transactionBatchBytes;
-  assert.deepEqual([{}, { batchBytes: 2_000 }, { batchBytes: 2_000, transactionBatchBytes: 8_000 }].map(sizeWith), [1_048_576, 2_000, 8_000]);
+  const sizeWith = (options: Omit<ConnectOptions, "brokers">): number =>
+    resolveOptions({ brokers, ...options }).transactionBatchBytes;
+  assert.deepEqual(
+    [{}, { batchBytes: 2_000 }, { batchBytes: 2_000, transactionBatchBytes: 8_000 }].map(sizeWith),
+    [1_048_576, 2_000, 8_000],
+  );
 });

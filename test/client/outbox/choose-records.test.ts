@@ -6,7 +6,10 @@ import { type Candidate, chooseRecords } from "../../../src/client/outbox/choose
 const record = (id: string, bytes = 1, wasRefused = false): Candidate => ({ id, bytes, wasRefused });
 
 test("a delivery ends at its size limit, skips no record, and has at least one", () => {
-  assert.deepEqual(chooseRecords([record("a", 2 * MIB), record("b", 2 * MIB), record("c", MIB), record("d", 0)]), ["a", "b"]);
+  assert.deepEqual(chooseRecords([record("a", 2 * MIB), record("b", 2 * MIB), record("c", MIB), record("d", 0)]), [
+    "a",
+    "b",
+  ]);
   assert.deepEqual(chooseRecords([record("a", 9 * MIB), record("b")]), ["a"]);
 });
 

@@ -30,8 +30,17 @@ export class Scene {
     return scene;
   }
 
-  async relay({ quire = this.#quire, pool = this.#pool, ...options }: RelayOptions & { quire?: Quire; pool?: SqlPool } = {}): Promise<Relay> {
-    const relay = await this.outbox.relay(quire, pool, { pollMs: 20, leaseMs: 200, onError: (error) => this.errors.push(error), ...options });
+  async relay({
+    quire = this.#quire,
+    pool = this.#pool,
+    ...options
+  }: RelayOptions & { quire?: Quire; pool?: SqlPool } = {}): Promise<Relay> {
+    const relay = await this.outbox.relay(quire, pool, {
+      pollMs: 20,
+      leaseMs: 200,
+      onError: (error) => this.errors.push(error),
+      ...options,
+    });
     this.#context.after(() => relay.close());
     return relay;
   }

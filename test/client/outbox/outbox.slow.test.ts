@@ -55,7 +55,9 @@ test("a transaction that commits late is not skipped", { skip }, async (context)
   assert.deepEqual(await scene.values(), ["early", "late"]);
 });
 
-test("serializable writers do not conflict, and their records are in the order of their commits", { skip }, async (context) => {
+test("serializable writers do not conflict, and their records are in the order of their commits", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   await scene.write(["first"]);
   await pool.query(`ANALYZE ${scene.name}`);
@@ -81,7 +83,8 @@ test("job ids count within a delivery, across deliveries, and against direct sen
   for (const jobId of ["a", "b", "c"]) await topic.send(jobId, { jobId, unique: true });
   await scene.commit(async (client) => {
     for (const jobId of ["a", "b", "c"]) await outbox.send(client, topic, "skipped", { jobId, unique: true });
-    for (let version = 1; version <= 400; version++) await outbox.send(client, topic, version, { jobId: "d", replace: true });
+    for (let version = 1; version <= 400; version++)
+      await outbox.send(client, topic, version, { jobId: "d", replace: true });
   });
 
   await scene.relay({ recordsMax: 300 });
@@ -150,7 +153,9 @@ for (const isCommitted of [true, false]) {
   });
 }
 
-test("a record for a missing topic holds up only its topic, and arrives once although a stale relay has it too", { skip }, async (context) => {
+test("a record for a missing topic holds up only its topic, and arrives once although a stale relay has it too", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const missing = quire.topic(`${scene.name}-missing`);
   await scene.write([1, 2]);
@@ -178,7 +183,9 @@ test("a record for a missing topic holds up only its topic, and arrives once alt
   assert.deepEqual((await scene.outbox.status(pool)).undeliverable, []);
 });
 
-test("a delivery that is committed but not closed is not repeated, even if Quire would now refuse one of its records", { skip }, async (context) => {
+test("a delivery that is committed but not closed is not repeated, even if Quire would now refuse one of its records", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const doomed = quire.topic(`${scene.name}-doomed`);
   await doomed.create();
@@ -196,7 +203,9 @@ test("a delivery that is committed but not closed is not repeated, even if Quire
   assert.deepEqual(scene.errors, []);
 });
 
-test("a record that is too large for its topic stays until it is discarded, and then its successors follow", { skip }, async (context) => {
+test("a record that is too large for its topic stays until it is discarded, and then its successors follow", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   await scene.topic.update({ settings: { batchBytesMax: 2_048 } });
   await scene.write([1, "x".repeat(5_000), 2]);
@@ -226,7 +235,9 @@ test("an open delivery whose ticket topic was deleted is sent again, with a warn
   assert.match(String(scene.errors[0]), /may arrive twice/);
 });
 
-test("a relay that has started before the ticket topic was replaced draws tickets that its successor recognizes", { skip }, async (context) => {
+test("a relay that has started before the ticket topic was replaced draws tickets that its successor recognizes", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const dead = new PausingPool(pool, { when: "before", statement: CLOSE });
   await scene.relay({ pool: dead });
@@ -241,7 +252,9 @@ test("a relay that has started before the ticket topic was replaced draws ticket
   assert.deepEqual(scene.errors, []);
 });
 
-test("a stale relay with a ticket of a replaced topic does not use up the ticket of another delivery", { skip }, async (context) => {
+test("a stale relay with a ticket of a replaced topic does not use up the ticket of another delivery", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const stale = new PausingPool(pool, { when: "after", statement: LOAD });
   const successor = new PausingPool(pool, { when: "after", statement: OPEN });
@@ -260,7 +273,9 @@ test("a stale relay with a ticket of a replaced topic does not use up the ticket
   assert.deepEqual(await scene.values(), [1, 2]);
 });
 
-test("a relay that commits after its ticket topic was replaced does not use up the ticket of another delivery", { skip }, async (context) => {
+test("a relay that commits after its ticket topic was replaced does not use up the ticket of another delivery", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const client = await cluster.connect();
   const stale = new PausingPool(pool, { when: "after", statement: OPEN });
@@ -294,7 +309,9 @@ test("a relay that commits after its ticket topic was replaced does not use up t
   assert.match(String(scene.errors[0]), /may arrive twice/);
 });
 
-test("a notification wakes the relay, also after its connection has broken, and the relay ends with its client", { skip }, async (context) => {
+test("a notification wakes the relay, also after its connection has broken, and the relay ends with its client", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const client = await cluster.connect();
   const own = server.pool({ max: 1, application_name: scene.name });
@@ -302,8 +319,12 @@ test("a notification wakes the relay, also after its connection has broken, and 
   const wakeless = { pollMs: 60_000, leaseMs: 3_600_000 };
   const relay = await scene.relay({ quire: client, pool: own, ...wakeless });
   const isIdle = async (): Promise<boolean> =>
-    (await pool.query("SELECT FROM pg_stat_activity WHERE application_name = $1 AND state = 'idle' AND query ~ 'DELETE|AS refused'", [scene.name])).rowCount ===
-    1;
+    (
+      await pool.query(
+        "SELECT FROM pg_stat_activity WHERE application_name = $1 AND state = 'idle' AND query ~ 'DELETE|AS refused'",
+        [scene.name],
+      )
+    ).rowCount === 1;
   const deliver = async (value: number): Promise<void> => {
     await until(isIdle);
     await scene.write([value]);
@@ -318,11 +339,15 @@ test("a notification wakes the relay, also after its connection has broken, and 
 
   await until(() => own.totalCount === 0);
   assert.equal(relay.isActive, false);
-  const { rows } = await pool.query(`SELECT max(delivered_at - created_at) < interval '30 seconds' AS woken FROM ${scene.name}`);
+  const { rows } = await pool.query(
+    `SELECT max(delivered_at - created_at) < interval '30 seconds' AS woken FROM ${scene.name}`,
+  );
   assert.deepEqual(rows, [{ woken: true }]);
 });
 
-test("without notifications the relay polls, and it deletes only records that were delivered long enough ago", { skip }, async (context) => {
+test("without notifications the relay polls, and it deletes only records that were delivered long enough ago", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const quiet = new Outbox({ table: scene.name, notify: false });
   const first = await scene.relay();
@@ -330,11 +355,14 @@ test("without notifications the relay polls, and it deletes only records that we
   await scene.untilPending(0);
   await first.close();
   await scene.write([3], quire.topic("never-created"));
-  await pool.query(`UPDATE ${scene.name} SET created_at = created_at - interval '2 days', delivered_at = delivered_at - interval '2 days' WHERE id <> 2`);
+  await pool.query(
+    `UPDATE ${scene.name} SET created_at = created_at - interval '2 days', delivered_at = delivered_at - interval '2 days' WHERE id <> 2`,
+  );
 
   await scene.relay();
 
-  const ids = async (): Promise<string[]> => (await pool.query(`SELECT id FROM ${scene.name} ORDER BY id`)).rows.map(({ id }) => id);
+  const ids = async (): Promise<string[]> =>
+    (await pool.query(`SELECT id FROM ${scene.name} ORDER BY id`)).rows.map(({ id }) => id);
   await until(async () => (await ids()).length < 3);
   assert.deepEqual(await ids(), ["2", "3"]);
 });
@@ -353,11 +381,15 @@ test("concurrent writers, competing relays, broken connections and a dead broker
   for (const client of clients) await scene.relay({ quire: client, pool: relays, leaseMs: 100, recordsMax: 25 });
   context.after(() => replicated.stop());
   const faults = new Map<number, () => unknown>([[30, () => replicated.kill(2)]]);
-  for (const at of [10, 20, 40]) faults.set(at, () => pool.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'relays'"));
+  for (const at of [10, 20, 40])
+    faults.set(at, () =>
+      pool.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'relays'"),
+    );
   const write = async (writer: number): Promise<void> => {
     for (let at = 0; at < 50; at++) {
       const [account, entry] = [accounts[(writer * at) % accounts.length], `w${writer}-${at}`];
-      // The record is written before the lock of its account is taken, so the order of the ids is not that of the ledger.
+      // The record is written before the lock of its account is taken, so the order of the ids is not that of the
+      // ledger.
       const run = async (client: pg.PoolClient): Promise<void> => {
         await scene.outbox.send(client, scene.topic, entry, { key: account });
         await client.query("UPDATE ledger SET entries = entries || $2::text WHERE account = $1", [account, entry]);

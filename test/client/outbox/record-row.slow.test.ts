@@ -46,7 +46,8 @@ test("committed records arrive with all their parts, and those of a rollback do 
   await scene.untilPending(0);
 
   const read: unknown[] = [];
-  for await (const each of topic.read({ to: "latest" })) read.push([each.partition, each.key, each.valueBytes?.toString(), each.headers, each.timestampMs]);
+  for await (const each of topic.read({ to: "latest" }))
+    read.push([each.partition, each.key, each.valueBytes?.toString(), each.headers, each.timestampMs]);
   assert.deepEqual(read, [
     [2, "k", "TEA", headers, 1_234],
     [2, undefined, "", [], 1_235],
@@ -58,7 +59,9 @@ test("committed records arrive with all their parts, and those of a rollback do 
   assert.deepEqual(scene.errors, []);
 });
 
-test("the topic's schema refuses a value before it is written, and its version travels with the record", { skip }, async (context) => {
+test("the topic's schema refuses a value before it is written, and its version travels with the record", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const topic = quire.topic(scene.name, { schema: z.number().refine(async (value) => value > 0), version: 2 });
   await scene.commit(async (client) => {
@@ -74,12 +77,16 @@ test("the topic's schema refuses a value before it is written, and its version t
   assert.deepEqual(read, [[1, [{ key: "quire-schema-version", value: Buffer.from("2") }]]]);
 });
 
-test("a record whose transaction ends during its validation is refused, and not written on its own", { skip }, async (context) => {
+test("a record whose transaction ends during its validation is refused, and not written on its own", {
+  skip,
+}, async (context) => {
   const scene = await create(context);
   const client = await pool.connect();
   context.after(() => client.release());
   let ended: Promise<unknown> | undefined;
-  const topic = quire.topic(scene.name, { schema: z.number().refine(async () => (await Promise.resolve().then(() => ended)) !== undefined) });
+  const topic = quire.topic(scene.name, {
+    schema: z.number().refine(async () => (await Promise.resolve().then(() => ended)) !== undefined),
+  });
 
   await client.query("BEGIN");
   const sent = scene.outbox.send(client, topic, 1);
@@ -112,7 +119,8 @@ const DRIVERS: Readonly<Record<string, pg.PoolConfig & { binary?: true }>> = {
   "replaces every type parser": { types: { getTypeParser: () => () => "parsed" } as pg.CustomTypesConfig },
   "uses binary mode": { binary: true },
   "changes the formats of its sessions": {
-    options: "-c bytea_output=escape -c DateStyle=German -c IntervalStyle=sql_standard -c TimeZone=Asia/Kathmandu -c extra_float_digits=-15",
+    options:
+      "-c bytea_output=escape -c DateStyle=German -c IntervalStyle=sql_standard -c TimeZone=Asia/Kathmandu -c extra_float_digits=-15",
   },
 };
 for (const [what, config] of Object.entries(DRIVERS)) {

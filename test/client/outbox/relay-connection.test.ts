@@ -11,9 +11,18 @@ test("a statement without an answer fails after 30 s, although the driver has no
     on: () => {},
     release: () => {},
   };
-  const connection = await RelayConnection.open({ connect: async () => client }, "channel", () => {}, clock, new AbortController().signal);
+  const connection = await RelayConnection.open(
+    { connect: async () => client },
+    "channel",
+    () => {},
+    clock,
+    new AbortController().signal,
+  );
 
-  const failed = assert.rejects(connection.query({ text: "SELECT" }), { reason: "DEADLINE", message: /within 30000 ms/ });
+  const failed = assert.rejects(connection.query({ text: "SELECT" }), {
+    reason: "DEADLINE",
+    message: /within 30000 ms/,
+  });
   await clock.advance(30_000);
 
   await failed;

@@ -10,14 +10,21 @@ import { until } from "../../support/until.js";
 const released = releasedVersion("0.2.0");
 const skip = withoutPostgres || (typeof released === "string" && released);
 
-test("a relay of 0.2.0 holds back records with ids or retries, and today's relay delivers them from the same table", { skip }, async () => {
+test("a relay of 0.2.0 holds back records with ids or retries, and today's relay delivers them from the same table", {
+  skip,
+}, async () => {
   const url = pathToFileURL((released as ReleasedVersion).client);
   const oldClient = (await import(url.href)) as typeof import("../../../src/client/index.js");
   const oldModule = (await import(new URL("../outbox/index.js", url).href)) as { Outbox: typeof Outbox };
   await using server = await PostgresServer.start();
   await using cluster = await InProcessCluster.start({ brokers: 1 });
   await using oldQuire = await oldClient.connect({ brokers: cluster.addresses });
-  const [quire, pool, outbox, oldOutbox] = [await cluster.connect(), server.pool(), new Outbox(), new oldModule.Outbox()];
+  const [quire, pool, outbox, oldOutbox] = [
+    await cluster.connect(),
+    server.pool(),
+    new Outbox(),
+    new oldModule.Outbox(),
+  ];
   const [ids, retries] = [quire.topic<string>("ids"), quire.topic<string>("retries")];
   await Promise.all([oldOutbox.install(pool), ids.create({ partitions: 1 }), retries.create({ partitions: 1 })]);
   const client = await pool.connect();
@@ -38,7 +45,13 @@ test("a relay of 0.2.0 holds back records with ids or retries, and today's relay
   await pool.query("UPDATE quire_outbox SET retry_at = now() WHERE retry_at IS NOT NULL");
   await using _relay = await outbox.relay(quire, pool, options);
   const jobs = new Map<number, unknown>();
-  await using _worker = await ids.work("shop", (value, job) => jobs.set(job.offset, [value, job.priority, job.id, job.headers.length]));
+  await using _worker = await ids.work("shop", (value, job) =>
+    jobs.set(job.offset, [value, job.priority, job.id, job.headers.length]),
+  );
   await until(async () => jobs.size === 3 && (await outbox.status(pool)).pending === 0);
-  assert.deepEqual(Object.fromEntries(jobs), { 0: ["before", 1, undefined, 0], 1: ["with an id", 0, "a", 1], 2: ["behind", 0, undefined, 0] });
+  assert.deepEqual(Object.fromEntries(jobs), {
+    0: ["before", 1, undefined, 0],
+    1: ["with an id", 0, "a", 1],
+    2: ["behind", 0, undefined, 0],
+  });
 });

@@ -37,12 +37,21 @@ export class Bottleneck {
   run(path: Path, forMs: number): { readonly used: number; readonly medianMs: number } {
     const delays: number[] = [];
     for (const endMs = this.#nowMs + forMs; this.#nowMs < endMs; this.#nowMs++) {
-      for (let [first] = this.#flights; first !== undefined && first.acknowledgedMs <= this.#nowMs; [first] = this.#flights) {
+      for (
+        let [first] = this.#flights;
+        first !== undefined && first.acknowledgedMs <= this.#nowMs;
+        [first] = this.#flights
+      ) {
         this.#flights.shift();
         const delayMs = this.#nowMs - first.sentMs;
         delays.push(delayMs);
         this.controller.acknowledged(
-          { bytes: BATCH_BYTES, loadBytes: first.loadBytes, delayMs, remainingBytes: this.#flights.length * BATCH_BYTES },
+          {
+            bytes: BATCH_BYTES,
+            loadBytes: first.loadBytes,
+            delayMs,
+            remainingBytes: this.#flights.length * BATCH_BYTES,
+          },
           this.#nowMs,
         );
       }
@@ -53,15 +62,23 @@ export class Bottleneck {
       }
     }
     const possibleBytes = Math.min(path.bytesPerMs, path.offeredBytesPerMs ?? Number.POSITIVE_INFINITY) * forMs;
-    return { used: (delays.length * BATCH_BYTES) / possibleBytes, medianMs: delays.sort((a, b) => a - b)[delays.length >> 1] ?? 0 };
+    return {
+      used: (delays.length * BATCH_BYTES) / possibleBytes,
+      medianMs: delays.sort((a, b) => a - b)[delays.length >> 1] ?? 0,
+    };
   }
 
   #send({ bytesPerMs, roundTripMs, slowness, offeredBytesPerMs }: Path): void {
     this.#offeredMs = offeredBytesPerMs === undefined ? this.#nowMs : this.#offeredMs + BATCH_BYTES / offeredBytesPerMs;
-    this.#busyUntilMs = Math.max(this.#nowMs, this.#busyUntilMs) + (BATCH_BYTES / bytesPerMs) * (slowness?.(this.#chance()) ?? 1);
+    this.#busyUntilMs =
+      Math.max(this.#nowMs, this.#busyUntilMs) + (BATCH_BYTES / bytesPerMs) * (slowness?.(this.#chance()) ?? 1);
     const acknowledgedMs = this.#busyUntilMs + roundTripMs(this.#chance());
     const at = this.#flights.findLastIndex((flight) => flight.acknowledgedMs <= acknowledgedMs) + 1;
-    this.#flights.splice(at, 0, { sentMs: this.#nowMs, loadBytes: (this.#flights.length + 1) * BATCH_BYTES, acknowledgedMs });
+    this.#flights.splice(at, 0, {
+      sentMs: this.#nowMs,
+      loadBytes: (this.#flights.length + 1) * BATCH_BYTES,
+      acknowledgedMs,
+    });
   }
 
   /** The generator of Park and Miller. */

@@ -3,11 +3,19 @@ import { test } from "node:test";
 import { connected, gate, until } from "../harness.js";
 
 test("records that wait for a deleted topic are rejected with TOPIC_NOT_FOUND", async (context) => {
-  const { cluster, quire, clock } = await connected(context, { batchBytes: 1_024, stallMs: 100, deliveryTimeoutMs: 6_000 }, 1);
+  const { cluster, quire, clock } = await connected(
+    context,
+    { batchBytes: 1_024, stallMs: 100, deliveryTimeoutMs: 6_000 },
+    1,
+  );
   cluster.createTopic("t");
   cluster.onBatch = () => void cluster.topics.delete("t");
   const topic = quire.topic<string>("t");
-  await clock.hurry(Promise.all([..."abc"].map((letter) => assert.rejects(topic.send(letter.repeat(1_100)), { reason: "TOPIC_NOT_FOUND" }))));
+  await clock.hurry(
+    Promise.all(
+      [..."abc"].map((letter) => assert.rejects(topic.send(letter.repeat(1_100)), { reason: "TOPIC_NOT_FOUND" })),
+    ),
+  );
 });
 
 test("a topic that the client has created does not count as deleted while its first record waits for room", async (context) => {
@@ -24,7 +32,10 @@ test("a topic that the client has created does not count as deleted while its fi
 
   const slow = gate();
   cluster.onBatch = () => slow.opened.then(() => undefined);
-  const sent = Promise.all([...[..."abc"].map((letter) => quire.topic("busy").send(letter.repeat(400_000))), quire.topic("created").send("waits")]);
+  const sent = Promise.all([
+    ...[..."abc"].map((letter) => quire.topic("busy").send(letter.repeat(400_000))),
+    quire.topic("created").send("waits"),
+  ]);
   await heartbeatAfter(2_000);
   slow.open();
   await sent;

@@ -12,7 +12,10 @@ test("a value that JSON cannot express is refused with the reason", async (conte
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t", 1);
   const topic = quire.topic("t");
-  await assert.rejects(topic.send(endless()), { reason: "INVALID_FIELD", message: /^the value is nested too deeply for JSON, whose limit is/ });
+  await assert.rejects(topic.send(endless()), {
+    reason: "INVALID_FIELD",
+    message: /^the value is nested too deeply for JSON, whose limit is/,
+  });
   await assert.rejects(topic.send(circular()), { reason: "INVALID_FIELD", message: /^the value contains itself/ });
   const own = new RangeError("the program's own error");
   await assert.rejects(topic.send({ toJSON: () => assert.fail(own) }), (thrown) => thrown === own);
@@ -39,8 +42,14 @@ test("an extreme schema gets a short answer", async () => {
   const check = (old: object, next: object) =>
     checkCompatibility({ format: "json-schema", definition: old }, { format: "json-schema", definition: next }, "full");
   await assert.rejects(check({}, circular()), { reason: "INVALID_FIELD", message: /^the definition contains itself/ });
-  const { problems } = await check({ properties: { [HUGE_TEXT]: { type: "string" } } }, { properties: { [HUGE_TEXT]: { type: "number" } } });
+  const { problems } = await check(
+    { properties: { [HUGE_TEXT]: { type: "string" } } },
+    { properties: { [HUGE_TEXT]: { type: "number" } } },
+  );
   assert.match(problems[0]?.path ?? "", /^\$\.x{98}… \(200,002 characters\)$/);
   const nested = { format: "protobuf", definition: "message A {".repeat(1_000) + "}".repeat(1_000) } as const;
-  await assert.rejects(checkCompatibility(nested, nested, "full"), { reason: "INVALID_SCHEMA", message: /the limit is 32 levels for messages/ });
+  await assert.rejects(checkCompatibility(nested, nested, "full"), {
+    reason: "INVALID_SCHEMA",
+    message: /the limit is 32 levels for messages/,
+  });
 });

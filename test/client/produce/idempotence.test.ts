@@ -6,7 +6,11 @@ import { connected, connectTo, gate, until } from "../harness.js";
 
 /** Returns producer id, epoch and base sequence of each received batch, including repeated ones. */
 const sequences = (cluster: FakeCluster): (readonly number[])[] =>
-  cluster.received.map(({ batch: { batch } }) => [batch?.producerId ?? 0, batch?.producerEpoch ?? 0, batch?.baseSequence ?? 0]);
+  cluster.received.map(({ batch: { batch } }) => [
+    batch?.producerId ?? 0,
+    batch?.producerEpoch ?? 0,
+    batch?.baseSequence ?? 0,
+  ]);
 
 test("records are written once although acknowledgements are lost, and each send returns its own offset", async (context) => {
   const { cluster, quire } = await connected(context, { batchBytes: 1_024 });

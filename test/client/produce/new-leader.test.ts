@@ -5,7 +5,10 @@ import { QuireError } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import { connected, connectTo, gate } from "../harness.js";
 
-/** Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as its draw of the jitter shows it. */
+/**
+ * Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as
+ * its draw of the jitter shows it.
+ */
 async function setUp(context: TestContext) {
   const retryDelayMsMin = 10;
   const { cluster, stop } = await startFakeCluster(3);
@@ -14,7 +17,11 @@ async function setUp(context: TestContext) {
     if (bound > retryDelayMsMin / 2) pausesMs.push(2 * (bound - 1));
     return bound - 1;
   };
-  const { quire } = await connectTo(context, { brokers: cluster.addresses, retryDelayMsMin, stallMs: 60_000 }, { random: { ...systemRandom, below } });
+  const { quire } = await connectTo(
+    context,
+    { brokers: cluster.addresses, retryDelayMsMin, stallMs: 60_000 },
+    { random: { ...systemRandom, below } },
+  );
   context.after(stop);
   cluster.createTopic("t");
   cluster.elect("t", 0, 1);

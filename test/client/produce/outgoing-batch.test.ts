@@ -11,7 +11,8 @@ const BATCH_BYTES = 16 * KIB;
 /** Returns a full batch. Every byte of its values is `fill`. */
 function filled(pool: EncoderPool, fill: number): OutgoingBatch {
   const batch = new OutgoingBatch(0, { lingersUntilMs: 0, deadlineMs: 1_000 }, 0, pool);
-  while (batch.bytes < BATCH_BYTES) batch.add({ key: undefined, value: Buffer.alloc(KIB, fill), headers: [], timestampMs: 0 }, ignored);
+  while (batch.bytes < BATCH_BYTES)
+    batch.add({ key: undefined, value: Buffer.alloc(KIB, fill), headers: [], timestampMs: 0 }, ignored);
   return batch;
 }
 
@@ -25,7 +26,10 @@ test("the next batch reuses the memory of an acknowledged one", () => {
   const pool = new EncoderPool(BATCH_BYTES);
   const first = filled(pool, 1);
   const { buffer } = sent(first, 1);
-  assert.ok(buffer.byteLength < 1.2 * BATCH_BYTES, `${buffer.byteLength} bytes of memory for a batch of ${first.bytes}`);
+  assert.ok(
+    buffer.byteLength < 1.2 * BATCH_BYTES,
+    `${buffer.byteLength} bytes of memory for a batch of ${first.bytes}`,
+  );
   first.acknowledge(0);
   const second = filled(pool, 2);
   const body = sent(second, 1);
@@ -44,7 +48,8 @@ test("a batch in flight keeps its memory", () => {
 
 test("the memory of a batch is not reused after a second attempt or a rejection, because a stream may still need it", () => {
   const acknowledge = (batch: OutgoingBatch): void => batch.acknowledge(0);
-  const reject = (batch: OutgoingBatch): void => batch.reject(outcomeUnknownError({ topic: "t", partition: 0 }, "lost", undefined));
+  const reject = (batch: OutgoingBatch): void =>
+    batch.reject(outcomeUnknownError({ topic: "t", partition: 0 }, "lost", undefined));
   for (const [attempts, end] of [[2, acknowledge] as const, [1, reject] as const, [2, reject] as const]) {
     const pool = new EncoderPool(BATCH_BYTES);
     const batch = filled(pool, 1);

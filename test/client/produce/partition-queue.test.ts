@@ -106,7 +106,9 @@ test("an expired batch leaves the queue unless it is in flight", () => {
   assert.equal(names(queue.batches()), "ac");
 });
 
-const steps = fc.array(fc.constantFrom("begin", "begin", "begin", "take", "take", "refuse", "lose", "drop"), { maxLength: 200 });
+const steps = fc.array(fc.constantFrom("begin", "begin", "begin", "take", "take", "refuse", "lose", "drop"), {
+  maxLength: 200,
+});
 
 test("property: through refusals and losses, batches are written in order, and each one is acknowledged or still queued", () => {
   fc.assert(
@@ -119,7 +121,8 @@ test("property: through refusals and losses, batches are written in order, and e
       let stream: { readonly batch: Batch; readonly run: number }[] = [];
       let brokenRun = 0;
       for (const step of script) {
-        for (let next = queue.take(0, false); next !== undefined; next = queue.take(0, false)) stream.push({ batch: next, run: queue.run });
+        for (let next = queue.take(0, false); next !== undefined; next = queue.take(0, false))
+          stream.push({ batch: next, run: queue.run });
         assert.ok(queue.inFlight.length <= 3);
         if (step === "begin") queue.begin(batch(String(begun++)));
         const [first] = stream;

@@ -57,11 +57,14 @@ test("of the records without keys, a slow partition gets fewer, and equally fast
       counts[chosen] = (counts[chosen] ?? 0) + 1;
       waiting[chosen] = (waiting[chosen] ?? 0) + 1;
       partitioner.add(1, drainedEach.length, 1, false);
-      if (at % 6 === 5) for (const [partition, drained] of drainedEach.entries()) waiting[partition] = Math.max(0, (waiting[partition] ?? 0) - drained);
+      if (at % 6 === 5)
+        for (const [partition, drained] of drainedEach.entries())
+          waiting[partition] = Math.max(0, (waiting[partition] ?? 0) - drained);
     }
     return counts;
   };
-  for (const count of sent([1, 1, 1, 1, 1, 1])) assert.ok(count > 850 && count < 1_150, `${count} of 6,000 batches went to one of six`);
+  for (const count of sent([1, 1, 1, 1, 1, 1]))
+    assert.ok(count > 850 && count < 1_150, `${count} of 6,000 batches went to one of six`);
   const [slow = 0] = sent([0, 2, 2, 2, 2, 2]);
   // Both random choices are the slow partition in one of 25 cases.
   assert.ok(slow < 400, `${slow} of 6,000 batches went to the one that takes none`);

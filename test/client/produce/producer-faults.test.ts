@@ -93,7 +93,11 @@ test("the outcome is unknown if gRPC drops an answer because of its size", async
 test("records go to the next leader if the former one is paused and was also the watched broker", async (context) => {
   const { cluster, stop } = await startFakeCluster();
   // Silent streams are detected too late for this test. Only the missing answer shows the fault.
-  const { quire } = await connectTo(context, { brokers: cluster.addresses.slice(0, 1), stallMs: 100, silenceMs: 60_000 });
+  const { quire } = await connectTo(context, {
+    brokers: cluster.addresses.slice(0, 1),
+    stallMs: 100,
+    silenceMs: 60_000,
+  });
   context.after(stop);
   cluster.createTopic("t");
   const topic = quire.topic("t");
@@ -114,7 +118,11 @@ test("records go to the next leader if the former one and the watched broker are
   cluster.createTopic("t");
   const topic = quire.topic("t");
   await topic.send("before");
-  cluster.cutOff(...cluster.brokers.filter((broker) => broker.nodeId === 1 || broker.metadataStreams > 0).map((broker) => broker.nodeId));
+  cluster.cutOff(
+    ...cluster.brokers
+      .filter((broker) => broker.nodeId === 1 || broker.metadataStreams > 0)
+      .map((broker) => broker.nodeId),
+  );
   cluster.elect("t", 0, cluster.brokers.find((broker) => broker.staleMetadata === undefined)?.nodeId ?? 0);
   await topic.send("during");
   assert.deepEqual(cluster.values("t"), ["before", "during"]);

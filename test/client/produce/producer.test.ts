@@ -12,7 +12,13 @@ test("a reader gets the record as it was sent", async (context) => {
   assert.equal(sent.timestampMs, 1_234);
   for await (const record of orders.read({ to: "latest" })) {
     assert.deepEqual(
-      { partition: record.partition, offset: record.offset, key: record.key, value: record.value, at: record.timestampMs },
+      {
+        partition: record.partition,
+        offset: record.offset,
+        key: record.key,
+        value: record.value,
+        at: record.timestampMs,
+      },
       { partition: sent.partition, offset: 0, key: "customer-7", value: { id: 1 }, at: 1_234 },
     );
     assert.equal(record.headers[0]?.key, "trace");
@@ -71,5 +77,8 @@ test("a send rejects with the reason for which the broker has refused the record
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t");
   cluster.onBatch = () => new QuireError("BATCH_TOO_LARGE", "too large", { details: { limit: 7 } });
-  await assert.rejects(quire.topic("t").send("x"), (error: QuireError) => error.reason === "BATCH_TOO_LARGE" && error.details["limit"] === "7");
+  await assert.rejects(
+    quire.topic("t").send("x"),
+    (error: QuireError) => error.reason === "BATCH_TOO_LARGE" && error.details["limit"] === "7",
+  );
 });

@@ -63,7 +63,13 @@ test("at the first use of a topic, send and sendAll keep the order of their call
   cluster.createTopic("t");
   const topic = quire.topic<string>("t");
   const { signal } = new AbortController();
-  await Promise.all([topic.sendAll(["a", "b"]), topic.send("c"), topic.sendAll(new Set("de"), { signal }), topic.sendAll(["f"]), topic.send("g")]);
+  await Promise.all([
+    topic.sendAll(["a", "b"]),
+    topic.send("c"),
+    topic.sendAll(new Set("de"), { signal }),
+    topic.sendAll(["f"]),
+    topic.send("g"),
+  ]);
   assert.deepEqual(cluster.values("t"), [..."abcdefg"]);
 });
 

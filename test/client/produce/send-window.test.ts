@@ -5,7 +5,10 @@ import { FakeClock } from "../../support/fake-clock.js";
 
 function fullWindow() {
   const clock = new FakeClock();
-  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 }, clock);
+  const window = new SendWindow(
+    { sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 },
+    clock,
+  );
   const entry = window.enter(0, 5_000);
   assert.equal(window.isFull, true);
   return { clock, window, entry, rooms: Promise.all([window.room(), window.room()]) };
@@ -31,7 +34,10 @@ test("a wait ends when the batches are overdue, but the window stays full if no 
 });
 
 test("batches are large only while the bytes of two large ones are in flight", () => {
-  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 250, bufferBytesMax: 1_000 }, new FakeClock());
+  const window = new SendWindow(
+    { sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 250, bufferBytesMax: 1_000 },
+    new FakeClock(),
+  );
   window.enter(0, 499);
   assert.equal(window.batchBytes, 100);
   const entry = window.enter(1, 1);
@@ -67,7 +73,10 @@ for (const [isPinned, silentMs, counts] of [
 ] as const) {
   test(`an overdue batch ${isPinned ? "with" : "without"} keys ${counts ? "counts" : "does not count"} ${silentMs} ms after its partition has answered`, () => {
     const clock = new FakeClock();
-    const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 }, clock);
+    const window = new SendWindow(
+      { sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 },
+      clock,
+    );
     const first = window.enter(0, 100, isPinned);
     window.enter(0, 5_000, isPinned);
     clock.advance(10);

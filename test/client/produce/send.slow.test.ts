@@ -39,7 +39,10 @@ test("when too many sends wait for room, the next one is rejected with a remedy"
   };
   const sends = [topic.send(new Uint8Array(600_000)), topic.send(new Uint8Array(600_000))];
   for (let at = 0; at < 3; at++) sends.push(topic.send(Uint8Array.of(at)));
-  await assert.rejects(topic.send(Uint8Array.of(9)), (error: QuireError) => error.reason === "BUFFER_FULL" && error.message.includes("sendAll"));
+  await assert.rejects(
+    topic.send(Uint8Array.of(9)),
+    (error: QuireError) => error.reason === "BUFFER_FULL" && error.message.includes("sendAll"),
+  );
   barrier.open();
   await Promise.all(sends);
 });
@@ -114,7 +117,9 @@ test("sendAll reports its progress and the partitions and offsets of all records
     counts.reduce((sum, count) => sum + count, 0),
     5_000,
   );
-  const read = [0, 1].flatMap((partition) => cluster.records("t", partition)).map((record) => JSON.parse(record.value ?? "") as { n: number });
+  const read = [0, 1]
+    .flatMap((partition) => cluster.records("t", partition))
+    .map((record) => JSON.parse(record.value ?? "") as { n: number });
   assert.deepEqual(
     read.map(({ n }) => n).sort((a, b) => a - b),
     values.map(({ n }) => n),
@@ -177,14 +182,22 @@ test("wrong options and values are refused with a remedy", async (context) => {
   cluster.createTopic("t", 2);
   const topic = quire.topic<unknown>("t");
   const send = (options: object): Promise<unknown> => topic.send("x", options);
-  await assert.rejects(send({ kee: "a" }), (error: QuireError) => error.reason === "INVALID_SETTING" && error.message.includes("did you mean key"));
+  await assert.rejects(
+    send({ kee: "a" }),
+    (error: QuireError) => error.reason === "INVALID_SETTING" && error.message.includes("did you mean key"),
+  );
   await assert.rejects(send({ key: 7 }), { reason: "INVALID_FIELD" });
   await assert.rejects(clock.hurry(send({ partition: 2 })), { reason: "PARTITION_NOT_FOUND" });
-  await assert.rejects(send({ partition: "0" }), { reason: "INVALID_SETTING", message: 'partition is the text "0"; use a number' });
+  await assert.rejects(send({ partition: "0" }), {
+    reason: "INVALID_SETTING",
+    message: 'partition is the text "0"; use a number',
+  });
   await assert.rejects(send({ timestampMs: 1.5 }), { reason: "INVALID_SETTING" });
   await assert.rejects(send({ timestampMs: 9e15 }), { reason: "INVALID_SETTING" });
   await assert.rejects(send({ headers: { a: 5 as unknown as string } }), { reason: "INVALID_FIELD" });
-  await assert.rejects(send({ headers: Array.from({ length: 101 }, () => ({ key: "a", value: "b" })) }), { reason: "INVALID_FIELD" });
+  await assert.rejects(send({ headers: Array.from({ length: 101 }, () => ({ key: "a", value: "b" })) }), {
+    reason: "INVALID_FIELD",
+  });
   await assert.rejects(topic.send(undefined), { reason: "INVALID_FIELD" });
   await assert.rejects(topic.send(1n), TypeError);
   assert.throws(() => quire.topic("a+b"), { reason: "INVALID_NAME" });
@@ -232,7 +245,10 @@ test("close rejects records that are not answered within its time limit", async 
 test("headers that are neither an object nor a list are refused", async (context) => {
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t");
-  await assert.rejects(quire.topic("t").send("x", { headers: 5 as unknown as [] }), /headers must be an object or a list, not number/);
+  await assert.rejects(
+    quire.topic("t").send("x", { headers: 5 as unknown as [] }),
+    /headers must be an object or a list, not number/,
+  );
 });
 
 test("Node warns of no memory leak when many sends share a signal", async (context) => {
@@ -265,6 +281,9 @@ test("sendAll keeps the order, the keys and the size of batches while records of
 test("close with an infinite time limit delivers the buffered records", async (context) => {
   const { cluster, quire } = await connected(context, {}, 1);
   cluster.createTopic("t");
-  const [{ offset }] = await Promise.all([quire.topic("t").send("a"), quire.close({ timeoutMs: Number.POSITIVE_INFINITY })]);
+  const [{ offset }] = await Promise.all([
+    quire.topic("t").send("a"),
+    quire.close({ timeoutMs: Number.POSITIVE_INFINITY }),
+  ]);
   assert.equal(offset, 0);
 });

@@ -6,7 +6,12 @@ import { SequenceCounter } from "../../../src/client/produce/sequence-counter.js
 test("a counter begins above the epochs of all released ones, and needs new epochs if none is left", () => {
   const released = new ReleasedNumbers();
   const epochs = { producerId: 1, firstEpoch: 10, lastEpoch: 12 };
-  const [high, low, next, last] = [new SequenceCounter(released), new SequenceCounter(released), new SequenceCounter(released), new SequenceCounter(released)];
+  const [high, low, next, last] = [
+    new SequenceCounter(released),
+    new SequenceCounter(released),
+    new SequenceCounter(released),
+    new SequenceCounter(released),
+  ];
   high.giveUp(high.next(epochs, 1));
   assert.deepEqual([high.next(epochs, 1).epoch, low.next(epochs, 1).epoch], [11, 10]);
   high.release();

@@ -45,7 +45,14 @@ function writing({
   const options = resolveOptions({ brokers: ["127.0.0.1:1"], batchBytes: 4 * RECORD_BYTES, lingerMs });
   const writer = new TopicWriter("t", options, systemClientPorts, metadata, producer as unknown as Producer);
   return (sentMs, where = {}) => {
-    const request = { key: undefined, partition: undefined, value: new Uint8Array(RECORD_BYTES), headers: [], timestampMs: 0, ...where };
+    const request = {
+      key: undefined,
+      partition: undefined,
+      value: new Uint8Array(RECORD_BYTES),
+      headers: [],
+      timestampMs: 0,
+      ...where,
+    };
     writer.write(request, { acknowledged() {}, rejected: (error) => assert.fail(error) }, sentMs);
     return appended.at(-1) ?? assert.fail("the producer got no record");
   };

@@ -5,7 +5,12 @@ import { BATCH_BYTES, Bottleneck, BYTES_MAX, type Path, TARGET_MS } from "./bott
 const NEAR: Path = { bytesPerMs: 55_000, roundTripMs: () => 2 };
 const FAR: Path = { bytesPerMs: 55_000, roundTripMs: () => 150 };
 
-function assertRun(bottleneck: Bottleneck, path: Path, forMs: number, { usedMin, medianMsMax }: { usedMin: number; medianMsMax: number }): void {
+function assertRun(
+  bottleneck: Bottleneck,
+  path: Path,
+  forMs: number,
+  { usedMin, medianMsMax }: { usedMin: number; medianMsMax: number },
+): void {
   const { used, medianMs } = bottleneck.run(path, forMs);
   assert.ok(used >= usedMin && medianMs <= medianMsMax, `${used} of the rate, with a median of ${medianMs} ms`);
 }
@@ -67,7 +72,10 @@ test("a time in which the program sends little does not shrink the window", () =
 test("the window stays between its limits", () => {
   const slow = new Bottleneck();
   slow.run({ ...NEAR, bytesPerMs: 500 }, 600_000);
-  assert.ok(slow.controller.bytes >= 2 * BATCH_BYTES && slow.controller.bytes <= 3 * BATCH_BYTES, `${slow.controller.bytes}`);
+  assert.ok(
+    slow.controller.bytes >= 2 * BATCH_BYTES && slow.controller.bytes <= 3 * BATCH_BYTES,
+    `${slow.controller.bytes}`,
+  );
   const fast = new Bottleneck();
   fast.run({ ...FAR, bytesPerMs: 1_000_000 }, 10_000);
   assert.equal(fast.controller.bytes, BYTES_MAX);

@@ -9,13 +9,23 @@ test("without a sequence, a batch that may have been written is sent again only 
     const expected = { never: "reject", refresh: "resend", wait: "resend", idempotent: "resend" }[error.retry];
     const facts = { hasSequence: false, isCurrent: false, outcomeUnknown: false };
     assert.equal(verdictOnWrite(error, { ...facts, retryUnknown: true }), expected, reason);
-    assert.equal(verdictOnWrite(error, { ...facts, retryUnknown: false }), error.retry === "idempotent" ? "reject" : expected, reason);
+    assert.equal(
+      verdictOnWrite(error, { ...facts, retryUnknown: false }),
+      error.retry === "idempotent" ? "reject" : expected,
+      reason,
+    );
   }
 });
 
 test("with a sequence, a batch that may have been written is sent again, and new sequences need certainty that it was not", () => {
   const verdict = (reason: Reason, change: Partial<WriteFacts> = {}): string =>
-    verdictOnWrite(new QuireError(reason, "x"), { hasSequence: true, isCurrent: true, outcomeUnknown: false, retryUnknown: false, ...change });
+    verdictOnWrite(new QuireError(reason, "x"), {
+      hasSequence: true,
+      isCurrent: true,
+      outcomeUnknown: false,
+      retryUnknown: false,
+      ...change,
+    });
   assert.equal(verdict("WRITE_OUTCOME_UNKNOWN"), "resend");
   assert.equal(verdict("NOT_LEADER"), "resend");
   assert.equal(verdict("OUT_OF_ORDER_SEQUENCE"), "renumber");

@@ -11,14 +11,16 @@ async function setUp(t: TestContext, values: number[]) {
   const { cluster, quire, topic } = await clusterWithTopic(t, { brokers: 1 });
   await topic.sendAll(values);
   const queue = topic.queue("run");
-  const errors = async (): Promise<string[]> => (await queue.jobs("dead")).map(({ offset, error }) => `${offset} ${error?.split("\n")[0]}`);
+  const errors = async (): Promise<string[]> =>
+    (await queue.jobs("dead")).map(({ offset, error }) => `${offset} ${error?.split("\n")[0]}`);
   return { clock: cluster.clock, quire, topic, queue, errors };
 }
 
 const schemaOf = (isValid: (value: unknown) => Promise<boolean>): StandardSchema<number, number> => ({
   "~standard": {
     version: 1,
-    validate: async (value) => ((await isValid(value)) ? { value: value as number } : { issues: [{ message: "unfit" }] }),
+    validate: async (value) =>
+      (await isValid(value)) ? { value: value as number } : { issues: [{ message: "unfit" }] },
   },
 });
 
@@ -40,10 +42,18 @@ test("each job of a batch has its own outcome", async (t) => {
 
 test("a throw, a timeout and an error that belongs to no job each fail the whole batch, and other return values do not", async (t) => {
   const { clock, topic, queue, errors } = await setUp(t, [0, 0, 1, 1, 2, 2, 3, 3]);
-  const endings = [() => assert.fail("thrown"), () => new Promise(() => {}), () => [new Error("whose?")], () => ["a row"]];
+  const endings = [
+    () => assert.fail("thrown"),
+    () => new Promise(() => {}),
+    () => [new Error("whose?")],
+    () => ["a row"],
+  ];
   await topic.workBatches("run", ([value = 0]) => endings[value]?.(), { ...ONCE, batchSize: 2, timeoutMs: 5_000 });
   await clock.advance("10 seconds");
-  assert.match(`${(await errors()).join("\n")}\n`, /^(.*thrown\n){2}(.*within 5000 ms.*\n){2}(.*1 elements for 2 jobs.*\n){2}$/);
+  assert.match(
+    `${(await errors()).join("\n")}\n`,
+    /^(.*thrown\n){2}(.*within 5000 ms.*\n){2}(.*1 elements for 2 jobs.*\n){2}$/,
+  );
   assert.equal((await queue.describe()).totals.done, 2);
 });
 
@@ -51,7 +61,10 @@ test("jobs that wait for their batch have not begun: they do not time out, can b
   const { clock, topic, queue } = await setUp(t, [1]);
   const batches: string[][] = [];
   const start = () =>
-    topic.workBatches("run", (_, jobs) => batches.push(jobs.map(({ value, attempt }) => `${value}/${attempt}`)), { ...ONCE, timeoutMs: 1_000 });
+    topic.workBatches("run", (_, jobs) => batches.push(jobs.map(({ value, attempt }) => `${value}/${attempt}`)), {
+      ...ONCE,
+      timeoutMs: 1_000,
+    });
   const first = await start();
   await clock.advance("30 seconds");
   await first.close();
@@ -69,7 +82,9 @@ test("a batch has the jobs that pass a slow schema and are still wanted, in thei
   const { clock, quire, topic, queue, errors } = await setUp(t, [0, 1, 2, 3]);
   const [gate, batches] = [new Inbox<true>(), new Inbox<number[]>()];
   const schema = schemaOf(async (value) => (value === 0 ? (await gate.first(1)).length > 0 : value !== 1));
-  await quire.topic(topic.name, { schema }).workBatches("run", (values) => batches.add(values), { ...ONCE, batchSize: 4 });
+  await quire
+    .topic(topic.name, { schema })
+    .workBatches("run", (values) => batches.add(values), { ...ONCE, batchSize: 4 });
   await clock.advance("1 second");
   await queue.cancel({ partition: 0, offset: 2 });
   await clock.advance("1 second");
@@ -117,7 +132,8 @@ test("no shape of a batch handler hides a failure", async (t) => {
     [3, (values) => [values.slice(0, 2), values.slice(2)].map((part) => Promise.allSettled(part.map(send)))],
     [0, () => [{ status: "approved" }, { status: "rejected", reason: "no credit" }, { status: "rejected" }]],
   ];
-  for (const [at, [, handler]] of shapes.entries()) await topic.workBatches(`g${at}`, handler, { ...ONCE, batchSize: 3 });
+  for (const [at, [, handler]] of shapes.entries())
+    await topic.workBatches(`g${at}`, handler, { ...ONCE, batchSize: 3 });
   await clock.advance("1 second");
   for (const [at, [expected, handler]] of shapes.entries()) {
     const { dead, totals } = await topic.queue(`g${at}`).describe();
@@ -144,9 +160,15 @@ test("a job is done whatever else its handler returns, and its worker warns once
   for (const [at, [way, , handler]] of shapes.entries()) await topic[way](`g${at}`, handler, { retries: ONCE.retries });
   await clock.advance("1 minute");
   for (const [at, [, warning, handler]] of shapes.entries()) {
-    const warnings = mock.calls.map(({ arguments: [text] }) => String(text)).filter((text) => text.startsWith(`group g${at}:`));
+    const warnings = mock.calls
+      .map(({ arguments: [text] }) => String(text))
+      .filter((text) => text.startsWith(`group g${at}:`));
     assert.match(warnings.join(), warning);
-    assert.deepEqual([(await topic.queue(`g${at}`).describe()).totals.done, warnings.length <= 1], [3, true], String(handler));
+    assert.deepEqual(
+      [(await topic.queue(`g${at}`).describe()).totals.done, warnings.length <= 1],
+      [3, true],
+      String(handler),
+    );
   }
   await assert.rejects(topic.work("lazy", lazy), { reason: "INVALID_SETTING", message: /generator function/ });
 });
@@ -175,7 +197,9 @@ test("a replacement stops a job that is being validated, and neither it nor a ne
   const opened = gate.first(1);
   const schema = schemaOf(async (value) => value === 0 || (await opened).length > 0);
   const ran: string[] = [];
-  await quire.topic(topic.name, { schema }).work("run", (value, job) => opened.then(() => ran.push(`${value} ${job.signal.aborted}`)), { concurrency: 2 });
+  await quire
+    .topic(topic.name, { schema })
+    .work("run", (value, job) => opened.then(() => ran.push(`${value} ${job.signal.aborted}`)), { concurrency: 2 });
   for (const value of [0, 1]) await topic.send(value, { jobId: `j${value}` });
   await clock.advance(0);
   assert.equal(await queue.reschedule("j0", { delayMs: 60_000 }), false);

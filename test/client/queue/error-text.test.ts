@@ -7,7 +7,10 @@ test("the text of an error includes the causes that its message does not repeat"
   assert.equal(errorText(refused), "connect ECONNREFUSED");
   assert.equal(errorText(new TypeError("fetch failed", { cause: refused })), "fetch failed: connect ECONNREFUSED");
   assert.equal(errorText(new AggregateError([refused])), "AggregateError: connect ECONNREFUSED");
-  assert.equal(errorText(new Error(`no mail: ${refused.message}`, { cause: refused })), "no mail: connect ECONNREFUSED");
+  assert.equal(
+    errorText(new Error(`no mail: ${refused.message}`, { cause: refused })),
+    "no mail: connect ECONNREFUSED",
+  );
 });
 
 test("a thrown value that is not an error is shown with its content", () => {

@@ -8,17 +8,38 @@ import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };
 const PLAIN = { alone: false, expiresMs: [], sentMs: 0, wantsResults: false, tenants: [] };
-const source = (isConfirmed: boolean): LeaseSource => ({ isConfirmed: () => isConfirmed, freshness: () => "current", earliestSentMs: (ms) => ms });
+const source = (isConfirmed: boolean): LeaseSource => ({
+  isConfirmed: () => isConfirmed,
+  freshness: () => "current",
+  earliestSentMs: (ms) => ms,
+});
 
 /** Returns what a worker does with a lease from the broker that it takes for the leader. */
 function receive(from: LeaseSource, before: (held: HeldJobs) => void = () => {}): string | undefined {
   const done: string[] = [];
-  const parts = { topic: "jobs", runner: { add: () => done.push("runs") }, results: { release: () => done.push("returns") }, sourceOf: () => from };
+  const parts = {
+    topic: "jobs",
+    runner: { add: () => done.push("runs") },
+    results: { release: () => done.push("returns") },
+    sourceOf: () => from,
+  };
   const held = new HeldJobs(parts as unknown as HeldJobsParts);
   before(held);
   const encoder = new RecordsEncoder(256);
   encoder.append(undefined, Buffer.from("1"), 0, []);
-  held.received({ ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], ...PLAIN }, from, 0);
+  held.received(
+    {
+      ...JOBS,
+      records: encoder.take(),
+      baseTimestampsMs: [0],
+      earlierAttempts: [],
+      priorities: [],
+      jobIds: [],
+      ...PLAIN,
+    },
+    from,
+    0,
+  );
   return done.at(-1);
 }
 
@@ -60,7 +81,12 @@ test("a tick visits the leases only while one of them may be orphaned", (context
     returned.push(lease.id);
     lease.end(position);
   };
-  const held = new HeldJobs({ leaseMs: 100, runner: { add() {}, remove() {} }, results: { add }, sourceOf } as unknown as HeldJobsParts);
+  const held = new HeldJobs({
+    leaseMs: 100,
+    runner: { add() {}, remove() {} },
+    results: { add },
+    sourceOf,
+  } as unknown as HeldJobsParts);
   const lookupsOfTick = (): number => {
     sourceOf.mock.resetCalls();
     held.checkOrphans(50);
@@ -68,7 +94,15 @@ test("a tick visits the leases only while one of them may be orphaned", (context
   };
   const encoder = new RecordsEncoder(256);
   encoder.append(undefined, Buffer.from("1"), 0, []);
-  const message = { ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], ...PLAIN };
+  const message = {
+    ...JOBS,
+    records: encoder.take(),
+    baseTimestampsMs: [0],
+    earlierAttempts: [],
+    priorities: [],
+    jobIds: [],
+    ...PLAIN,
+  };
   for (let leaseId = 0; leaseId < 100; leaseId++) held.received({ ...message, leaseId }, leader, 0);
   assert.equal(lookupsOfTick(), 1);
 

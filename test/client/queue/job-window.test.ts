@@ -4,7 +4,10 @@ import { JobWindow, TICK_MS, type WorkerTick } from "../../../src/client/queue/j
 
 const IDLE: WorkerTick = { elapsedMs: TICK_MS, started: 0, ended: 0, buffered: 0, running: 0, isAwaited: false };
 
-/** Returns the jobs per tick of a worker that completes at once whatever arrives. Its brokers take `answerTicks` to answer. */
+/**
+ * Returns the jobs per tick of a worker that completes at once whatever arrives. Its brokers take `answerTicks` to
+ * answer.
+ */
 function rateOf(concurrency: number, answerTicks: number): number {
   const window = new JobWindow(concurrency);
   let jobs = 0;
@@ -16,7 +19,8 @@ function rateOf(concurrency: number, answerTicks: number): number {
 }
 
 test("slow answers of the brokers do not keep a quick worker at its smallest window", () => {
-  for (const concurrency of [100, 1_000, 100_000]) assert.ok(rateOf(concurrency, 2.5) > 3_000, `with ${concurrency} slots`);
+  for (const concurrency of [100, 1_000, 100_000])
+    assert.ok(rateOf(concurrency, 2.5) > 3_000, `with ${concurrency} slots`);
 });
 
 test("a worker whose slow jobs end together fetches none in advance", () => {

@@ -4,7 +4,9 @@ import { jobDescription } from "../../../src/client/queue/queue-description.js";
 import type { ListedJobMessage } from "../../../src/wire/generated/messages.js";
 
 test("the reasons of AMQP queues have a field of their own, so that `deadReason` keeps its released values", () => {
-  const jobs = ["", "lost", "maxlen", "delivery_limit"].map((deadReason) => jobDescription({ deadReason } as ListedJobMessage));
+  const jobs = ["", "lost", "maxlen", "delivery_limit"].map((deadReason) =>
+    jobDescription({ deadReason } as ListedJobMessage),
+  );
   assert.deepEqual(
     jobs.map(({ deadReason, amqpDeadReason }) => `${deadReason} ${amqpDeadReason}`),
     ["undefined undefined", "lost undefined", "expired maxlen", "failed delivery_limit"],

@@ -7,7 +7,10 @@ test("a cluster that would ignore the delay of a returned job gets a retry inste
   const sentAt = (level: number): unknown[] => {
     const sent: unknown[] = [];
     const link = { settle: ({ outcome }: { outcome: number }) => sent.push(OUTCOMES[outcome]) };
-    const results = new ResultSender({ toLeader: () => link, featureLevel: () => level } as unknown as ResultSenderParts);
+    const results = new ResultSender({
+      toLeader: () => link,
+      featureLevel: () => level,
+    } as unknown as ResultSenderParts);
     for (const result of [RELEASE, { ...RELEASE, delayMs: 5_000 }]) results.release(0, 1, [0], result);
     results.flush();
     return sent;

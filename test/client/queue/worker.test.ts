@@ -38,6 +38,8 @@ test("a second close shortens the wait for running jobs only if it has a timeout
 test("a signal that is no AbortSignal is refused", async (t) => {
   const { topic } = await clusterWithTopic(t, { brokers: 1 });
   for (const signal of [5, null, new AbortController()]) {
-    await assert.rejects(async () => topic.work("group", () => {}, { signal: signal as never }), { reason: "INVALID_SETTING" });
+    await assert.rejects(async () => topic.work("group", () => {}, { signal: signal as never }), {
+      reason: "INVALID_SETTING",
+    });
   }
 });

@@ -31,6 +31,7 @@ test("a reader of uncommitted records that begins at a time gets the aborted rec
   await assert.rejects(quire.transaction(write), { reason: "INVALID_FIELD" });
   await cluster.clock.advance("2 seconds");
   const values: string[] = [];
-  for await (const { value } of topic.read({ from: new Date(0), to: "latest", isolation: "uncommitted" })) values.push(value);
+  for await (const { value } of topic.read({ from: new Date(0), to: "latest", isolation: "uncommitted" }))
+    values.push(value);
   assert.deepEqual(values, ["aborted", "aborted", "aborted"]);
 });

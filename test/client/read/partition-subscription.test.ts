@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { BodyDecompressor } from "../../../src/client/compression/body-decompressor.js";
-import { type FetchedBatch, PartitionSubscription, type PartitionSubscriptionParts } from "../../../src/client/read/partition-subscription.js";
+import {
+  type FetchedBatch,
+  PartitionSubscription,
+  type PartitionSubscriptionParts,
+} from "../../../src/client/read/partition-subscription.js";
 import { atOffset, earliest } from "../../../src/client/read/topic-position.js";
 import { toStatus } from "../../../src/wire/status.js";
 
@@ -21,7 +25,10 @@ test("a new leader ends the pause after refusals, and its own refusal causes the
   const pauseAfterRefusal = (afterMs: number): number => {
     nowMs += afterMs;
     subscription.subscribe(nowMs);
-    subscription.onEnd({ subscriptionId: 0, error: toStatus(new QuireError("NOT_READY", "refused")), leader: null }, leader.address);
+    subscription.onEnd(
+      { subscriptionId: 0, error: toStatus(new QuireError("NOT_READY", "refused")), leader: null },
+      leader.address,
+    );
     return subscription.subscribe(nowMs) - nowMs;
   };
   assert.deepEqual([0, 20, 40].map(pauseAfterRefusal), [20, 40, 80]);
@@ -35,7 +42,11 @@ test("a batch that the broker cannot filter arrives as a damaged one, and readin
   const positions: unknown[] = [];
   const parts = {
     metadata: { cache: { leader: () => ({ nodeId: 1, term: 1, address: "one" }) } },
-    connectionTo: (address: string) => ({ address, isOpen: true, subscribe: (_: unknown, add: { position: unknown }) => positions.push(add.position) }),
+    connectionTo: (address: string) => ({
+      address,
+      isOpen: true,
+      subscribe: (_: unknown, add: { position: unknown }) => positions.push(add.position),
+    }),
     onBatch: (batch: FetchedBatch) => received.push(batch),
     onChange: () => {},
   };

@@ -1,10 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, type QuireError, type ReadFrom, type ReceivedRecord, type Topic, text } from "../../../src/client/index.js";
+import {
+  bytes,
+  type QuireError,
+  type ReadFrom,
+  type ReceivedRecord,
+  type Topic,
+  text,
+} from "../../../src/client/index.js";
 import { connected, connectTo, impatient, until, withRecords } from "../harness.js";
 
 /** Reads `count` values, and calls `each` after each one. */
-async function take(topic: Topic<string>, count: number, from: ReadFrom = "earliest", each: (taken: number) => void = () => {}): Promise<string[]> {
+async function take(
+  topic: Topic<string>,
+  count: number,
+  from: ReadFrom = "earliest",
+  each: (taken: number) => void = () => {},
+): Promise<string[]> {
   const values: string[] = [];
   for await (const record of topic.read({ from })) {
     values.push(record.value);
@@ -36,7 +48,10 @@ test("a reading can begin at earliest, latest, an offset, offsets by partition, 
   assert.deepEqual(await all({ offset: 4 }), ["p0 4", "p1 4"]);
   assert.deepEqual(await all({ offsets: { 0: 5, 1: 3 } }), ["p1 3", "p1 4"]);
   await assert.rejects(all({ offsets: { 1: 6 } }), (error: QuireError) => {
-    assert.deepEqual([error.reason, error.details["partition"], error.details["latest"]], ["OFFSET_OUT_OF_RANGE", 1, 5]);
+    assert.deepEqual(
+      [error.reason, error.details["partition"], error.details["latest"]],
+      ["OFFSET_OUT_OF_RANGE", 1, 5],
+    );
     return true;
   });
   assert.deepEqual(await all(new Date(1_004)), ["p0 4", "p1 0", "p1 1", "p1 2", "p1 3", "p1 4"]);
@@ -59,7 +74,8 @@ test("a reading can have chosen partitions and end offsets", async (context) => 
   const topic = quire.topic<string>("t", { serializer: text });
   for (let at = 0; at < 30; at++) await topic.send(`${at}`, { partition: at % 3 });
   const offsets: [number, number][] = [];
-  for await (const record of topic.read({ partitions: [1], to: { offset: 4 } })) offsets.push([record.partition, record.offset]);
+  for await (const record of topic.read({ partitions: [1], to: { offset: 4 } }))
+    offsets.push([record.partition, record.offset]);
   assert.deepEqual(offsets, [
     [1, 0],
     [1, 1],
@@ -68,9 +84,19 @@ test("a reading can have chosen partitions and end offsets", async (context) => 
   ]);
   for (const wrong of [{ partitions: [] }, { from: 5 }, { from: null }, { from: "newest" }, { to: 5 }, { to: null }])
     assert.throws(() => topic.read(wrong as never), { reason: "INVALID_SETTING" });
-  for (const wrong of [new Date("?"), { timestampMs: Number.NaN }, { timestampMs: "5" }, "newest", 5, null, undefined]) {
+  for (const wrong of [
+    new Date("?"),
+    { timestampMs: Number.NaN },
+    { timestampMs: "5" },
+    "newest",
+    5,
+    null,
+    undefined,
+  ]) {
     await assert.rejects(topic.offsets(wrong as never), { reason: "INVALID_SETTING" });
-    await assert.rejects(quire.groups().reset("g", { topics: ["t"], to: wrong as never }), { reason: "INVALID_SETTING" });
+    await assert.rejects(quire.groups().reset("g", { topics: ["t"], to: wrong as never }), {
+      reason: "INVALID_SETTING",
+    });
   }
   await assert.rejects(clock.hurry(topic.read({ partitions: [3] }).started()), { reason: "PARTITION_NOT_FOUND" });
 });
@@ -126,7 +152,11 @@ test("batches that a broker repeats are not read again", async (context) => {
   // A record can be read before its acknowledgement arrives. Closing the client would then reject its send.
   await sending;
   assert.deepEqual(read.slice(0, 21), numbered(21));
-  assert.deepEqual([...new Set(read)].length >= 24, true, "a record that was sent when the connection broke can be there twice");
+  assert.deepEqual(
+    [...new Set(read)].length >= 24,
+    true,
+    "a record that was sent when the connection broke can be there twice",
+  );
 });
 
 test("a reading continues at the next leader if the former one and the watched broker are cut off together", async (context) => {
@@ -136,7 +166,11 @@ test("a reading continues at the next leader if the former one and the watched b
   await topic.send("before");
   const reading = take(topic, 2);
   await until(() => cluster.broker(1).subscribeStreams > 0, "the leader is read");
-  cluster.cutOff(...cluster.brokers.filter((broker) => broker.nodeId === 1 || broker.metadataStreams > 0).map((broker) => broker.nodeId));
+  cluster.cutOff(
+    ...cluster.brokers
+      .filter((broker) => broker.nodeId === 1 || broker.metadataStreams > 0)
+      .map((broker) => broker.nodeId),
+  );
   const next = cluster.brokers.find((broker) => broker.staleMetadata === undefined)?.nodeId ?? 0;
   cluster.elect("t", 0, next);
   const { quire: other } = await connectTo(context, { brokers: [cluster.broker(next).address] });

@@ -6,18 +6,40 @@ import { ReceivedBatch, type ReceivedRecord } from "../../../src/client/read/rec
 import { bytes } from "../../../src/client/shared/serializers.js";
 import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
-/** Returns a batch with a record for each length. The key is the number of the record, and every byte of the value, too. */
-function received(valueBytes: readonly number[]): { readonly body: Buffer; readonly records: ReceivedRecord<Uint8Array>[] } {
+/**
+ * Returns a batch with a record for each length. The key is the number of the record, and every byte of the value, too.
+ */
+function received(valueBytes: readonly number[]): {
+  readonly body: Buffer;
+  readonly records: ReceivedRecord<Uint8Array>[];
+} {
   const encoder = new RecordsEncoder();
   for (const [at, length] of valueBytes.entries()) encoder.append(String(at), Buffer.alloc(length, at), 0);
   const body = encoder.take();
   const count = valueBytes.length;
   const about = { recordCount: count, baseTimestampMs: 0, maxTimestampMs: 0 };
   const batch = { ...plainHeader(body, about), isKafkaBatch: false, baseOffset: 0, term: 1, body };
-  return { body, records: [...new ReceivedBatch({ topic: "t", partition: 0, from: 0, to: count, highWatermark: count }, batch, body, bytes)] };
+  return {
+    body,
+    records: [
+      ...new ReceivedBatch({ topic: "t", partition: 0, from: 0, to: count, highWatermark: count }, batch, body, bytes),
+    ],
+  };
 }
 
-const SIZES = [0, 1, 100, 4 * KIB - 1, 4 * KIB, 4 * KIB + 1, 70 * KIB, 7, 8 * KIB, 3, ...Array.from({ length: 200 }, (_, at) => (at * 37) % 900)];
+const SIZES = [
+  0,
+  1,
+  100,
+  4 * KIB - 1,
+  4 * KIB,
+  4 * KIB + 1,
+  70 * KIB,
+  7,
+  8 * KIB,
+  3,
+  ...Array.from({ length: 200 }, (_, at) => (at * 37) % 900),
+];
 
 for (const [order, arrange] of [
   ["in order", (records: ReceivedRecord<Uint8Array>[]) => records],
@@ -39,7 +61,10 @@ test("a small value keeps at most 8 KiB of its batch in memory", () => {
   for (const [at, record] of records.entries()) {
     const { valueBytes } = record;
     assert.ok(valueBytes !== undefined);
-    assert.ok(valueBytes.buffer.byteLength <= Math.max(8 * KIB, valueBytes.length), `value ${at} keeps ${valueBytes.buffer.byteLength} bytes`);
+    assert.ok(
+      valueBytes.buffer.byteLength <= Math.max(8 * KIB, valueBytes.length),
+      `value ${at} keeps ${valueBytes.buffer.byteLength} bytes`,
+    );
   }
 });
 
@@ -55,7 +80,12 @@ test("an iterator does not continue within a damaged record", () => {
     term: 1,
     body: damaged,
   };
-  const iterator = new ReceivedBatch({ topic: "t", partition: 0, from: 0, to: 1, highWatermark: 1 }, batch, damaged, bytes)[Symbol.iterator]();
+  const iterator = new ReceivedBatch(
+    { topic: "t", partition: 0, from: 0, to: 1, highWatermark: 1 },
+    batch,
+    damaged,
+    bytes,
+  )[Symbol.iterator]();
   assert.throws(() => iterator.next(), { reason: "CORRUPT_BATCH" });
   assert.throws(() => iterator.next(), { reason: "CORRUPT_BATCH" });
 });

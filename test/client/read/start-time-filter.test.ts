@@ -36,7 +36,12 @@ test("a reading from a future time skips all records until the first one of that
 
 test("a batch is skipped by its records, and by its header only if it cannot be read", () => {
   const { batch, body } = keyedBatch(["a=1", "b=2", "c=3"], { timestampMs: 100 });
-  const fetched = { partition: 0, from: 0, to: 3, batch: { ...batch, baseOffset: 0, maxTimestampMs: 100 } } as unknown as FetchedBatch;
+  const fetched = {
+    partition: 0,
+    from: 0,
+    to: 3,
+    batch: { ...batch, baseOffset: 0, maxTimestampMs: 100 },
+  } as unknown as FetchedBatch;
   const damage = new QuireError("CORRUPT_BATCH", "damaged");
   assert.equal(new StartTimeFilter(101).firstOffset(fetched, body), 1);
   assert.deepEqual(

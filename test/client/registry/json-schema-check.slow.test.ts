@@ -17,21 +17,65 @@ async function problems(old: unknown, next: unknown, compatibility: Compatibilit
 }
 
 const order = (fields: z.ZodRawShape) => z.toJSONSchema(z.object({ id: z.uuid(), ...fields }));
-const event = (...kinds: string[]) => z.discriminatedUnion("kind", kinds.map((kind) => z.object({ kind: z.literal(kind), n: z.int() })) as never);
-const tree = (value: object) => ({ $ref: "#/$defs/t", $defs: { t: { type: "object", properties: { value, children: { items: { $ref: "#/$defs/t" } } } } } });
+const event = (...kinds: string[]) =>
+  z.discriminatedUnion("kind", kinds.map((kind) => z.object({ kind: z.literal(kind), n: z.int() })) as never);
+const tree = (value: object) => ({
+  $ref: "#/$defs/t",
+  $defs: { t: { type: "object", properties: { value, children: { items: { $ref: "#/$defs/t" } } } } },
+});
 
 /** Each change is backward compatible, and has this problem in the other direction. */
 const WIDENINGS: readonly (readonly [what: string, old: unknown, next: unknown, problem: RegExp])[] = [
-  ["an optional property is added", order({}), order({ note: z.string().optional() }), /\$\.note: the new schema allows a value here, and the old/],
-  ["a property becomes optional", order({ n: z.int() }), order({ n: z.int().optional() }), /\$\.n: the old schema requires this property/],
-  ["an enum gets a value", order({ s: z.enum(["a"]) }), order({ s: z.enum(["a", "b"]) }), /\$\.s: the new schema allows "b"/],
-  ["an item becomes nullable", order({ l: z.array(z.string()) }), order({ l: z.array(z.string().nullable()) }), /\$\.l\[\*\]: the new schema allows null/],
+  [
+    "an optional property is added",
+    order({}),
+    order({ note: z.string().optional() }),
+    /\$\.note: the new schema allows a value here, and the old/,
+  ],
+  [
+    "a property becomes optional",
+    order({ n: z.int() }),
+    order({ n: z.int().optional() }),
+    /\$\.n: the old schema requires this property/,
+  ],
+  [
+    "an enum gets a value",
+    order({ s: z.enum(["a"]) }),
+    order({ s: z.enum(["a", "b"]) }),
+    /\$\.s: the new schema allows "b"/,
+  ],
+  [
+    "an item becomes nullable",
+    order({ l: z.array(z.string()) }),
+    order({ l: z.array(z.string().nullable()) }),
+    /\$\.l\[\*\]: the new schema allows null/,
+  ],
   ["a limit is raised", { maxLength: 3 }, { maxLength: 4 }, /\$: the old schema has maxLength 3/],
-  ["an integer limit is lowered", { type: "integer", exclusiveMinimum: 0 }, { type: "integer", minimum: 0 }, /exclusiveMinimum 0/],
-  ["a union gets a branch", z.toJSONSchema(event("a", "b")), z.toJSONSchema(event("c", "b", "a")), /fit no branch of oneOf/],
-  ["a recursive type is widened", tree({ type: "integer" }), tree({ type: "number" }), /\$\.value: the new schema allows fractional numbers/],
+  [
+    "an integer limit is lowered",
+    { type: "integer", exclusiveMinimum: 0 },
+    { type: "integer", minimum: 0 },
+    /exclusiveMinimum 0/,
+  ],
+  [
+    "a union gets a branch",
+    z.toJSONSchema(event("a", "b")),
+    z.toJSONSchema(event("c", "b", "a")),
+    /fit no branch of oneOf/,
+  ],
+  [
+    "a recursive type is widened",
+    tree({ type: "integer" }),
+    tree({ type: "number" }),
+    /\$\.value: the new schema allows fractional numbers/,
+  ],
   ["a pattern is removed", { pattern: "^a" }, {}, /\$: not proven: the old schema has pattern/],
-  ["a tuple changes its draft", { $schema: DRAFT_7, items: [{ const: 1 }], additionalItems: false }, { prefixItems: [{ type: "number" }] }, /\$\[0\]/],
+  [
+    "a tuple changes its draft",
+    { $schema: DRAFT_7, items: [{ const: 1 }], additionalItems: false },
+    { prefixItems: [{ type: "number" }] },
+    /\$\[0\]/,
+  ],
 ];
 
 for (const [what, old, next, problem] of WIDENINGS) {
@@ -45,23 +89,38 @@ for (const [what, old, next, problem] of WIDENINGS) {
 
 test("annotations and the order of keywords change nothing, even beside keywords that the check does not know", async () => {
   const old = { required: ["a", "b"], properties: { a: { nullable: true, not: { const: 1 } } } };
-  const next = { properties: { a: { title: "A", "x-owner": "me", not: { const: 1 }, nullable: true } }, required: ["b", "a"] };
+  const next = {
+    properties: { a: { title: "A", "x-owner": "me", not: { const: 1 }, nullable: true } },
+    required: ["b", "a"],
+  };
   assert.equal(await problems(old, next, "full"), "");
 });
 
 test("a new property of an open object is reported with the remedy", async () => {
-  assert.match(await problems({ type: "object" }, { type: "object", properties: { a: { type: "string" } } }), /\$\.a: .*additionalProperties: false/);
+  assert.match(
+    await problems({ type: "object" }, { type: "object", properties: { a: { type: "string" } } }),
+    /\$\.a: .*additionalProperties: false/,
+  );
 });
 
 test("keywords about which validators disagree prove nothing", async () => {
-  assert.match(await problems({ type: "string", nullable: true }, { type: "string" }), /not proven: the old schema has the unknown keyword nullable/);
+  assert.match(
+    await problems({ type: "string", nullable: true }, { type: "string" }),
+    /not proven: the old schema has the unknown keyword nullable/,
+  );
   const sibling = { $schema: DRAFT_7, $ref: "#/definitions/any", type: "string", definitions: { any: {} } };
   assert.match(await problems(sibling, { type: "string" }), /not proven: .*beside \$ref/);
 });
 
 test("overlapping branches of oneOf, and properties that only a pattern allows, are not overlooked", async () => {
-  assert.match(await problems({ type: "integer" }, { oneOf: [{ type: "number" }, { minimum: 0 }] }), /several branches of oneOf/);
-  assert.match(await problems({ patternProperties: { a: {} }, additionalProperties: false }, { additionalProperties: false }), /\$\.\*/);
+  assert.match(
+    await problems({ type: "integer" }, { oneOf: [{ type: "number" }, { minimum: 0 }] }),
+    /several branches of oneOf/,
+  );
+  assert.match(
+    await problems({ patternProperties: { a: {} }, additionalProperties: false }, { additionalProperties: false }),
+    /\$\.\*/,
+  );
 });
 
 test("the check gives up on cycles and on unions that multiply", async () => {
@@ -110,16 +169,27 @@ function keywords(inner: fc.Arbitrary<unknown> | undefined): fc.Arbitrary<object
       one("anyOf oneOf allOf", fc.array(inner, { minLength: 1, maxLength: 3 })),
       one("not if then else propertyNames unevaluatedProperties", inner),
     ];
-  return fc.array(fc.oneof(...flat, ...(nested ?? []), ...(nested ?? [])), { minLength: 1, maxLength: 3 }).map(Object.fromEntries);
+  return fc
+    .array(fc.oneof(...flat, ...(nested ?? []), ...(nested ?? [])), { minLength: 1, maxLength: 3 })
+    .map(Object.fromEntries);
 }
 
 const schemas = (depth: number): fc.Arbitrary<unknown> =>
-  fc.oneof({ arbitrary: keywords(depth === 0 ? undefined : schemas(depth - 1)), weight: 8 }, { arbitrary: fc.boolean(), weight: 1 });
+  fc.oneof(
+    { arbitrary: keywords(depth === 0 ? undefined : schemas(depth - 1)), weight: 8 },
+    { arbitrary: fc.boolean(), weight: 1 },
+  );
 
-/** Returns the schemas that lack one keyword, at any depth. They differ so little that a proof must get the details right. */
+/**
+ * Returns the schemas that lack one keyword, at any depth. They differ so little that a proof must get the details
+ * right.
+ */
 function neighbours(schema: unknown): unknown[] {
   if (typeof schema !== "object" || schema === null) return [];
-  if (Array.isArray(schema)) return schema.flatMap((item, at) => neighbours(item).map((changed) => schema.map((each, n) => (n === at ? changed : each))));
+  if (Array.isArray(schema))
+    return schema.flatMap((item, at) =>
+      neighbours(item).map((changed) => schema.map((each, n) => (n === at ? changed : each))),
+    );
   return Object.entries(schema).flatMap(([name, value]) => [
     Object.fromEntries(Object.entries(schema).filter(([other]) => other !== name)),
     ...(name === "enum" ? [] : neighbours(value).map((changed) => ({ ...schema, [name]: changed }))),
@@ -128,16 +198,33 @@ function neighbours(schema: unknown): unknown[] {
 
 /** Returns every schema that has each keyword with one of its values, or lacks it. */
 const combinations = (choices: Record<string, unknown[]>): object[] =>
-  Object.entries(choices).reduce<object[]>((all, [name, values]) => all.flatMap((one) => [one, ...values.map((value) => ({ ...one, [name]: value }))]), [{}]);
+  Object.entries(choices).reduce<object[]>(
+    (all, [name, values]) => all.flatMap((one) => [one, ...values.map((value) => ({ ...one, [name]: value }))]),
+    [{}],
+  );
 
 const PARTS = [false, { type: "integer" }];
-const BRANCHES = [{ type: "integer" }, { type: "number" }, { type: "object", required: ["a"] }, { type: "object", properties: { a: false } }];
+const BRANCHES = [
+  { type: "integer" },
+  { type: "number" },
+  { type: "object", required: ["a"] },
+  { type: "object", properties: { a: false } },
+];
 /** Keywords that change each other's meaning, which random schemas seldom combine. */
 const INTERACTIONS = [
-  combinations({ properties: PARTS.map((a) => ({ a })), patternProperties: PARTS.map((a) => ({ a })), additionalProperties: PARTS }),
+  combinations({
+    properties: PARTS.map((a) => ({ a })),
+    patternProperties: PARTS.map((a) => ({ a })),
+    additionalProperties: PARTS,
+  }),
   combinations({ prefixItems: [[{ type: "integer" }], [true, { type: "string" }]], items: PARTS, maxItems: [1] }),
   combinations({ type: ["integer"], minimum: [0.5, 1], exclusiveMinimum: [0, 1], exclusiveMaximum: [2] }),
-  [...BRANCHES, ...BRANCHES.flatMap((one, at) => BRANCHES.slice(at + 1).flatMap((other) => [{ anyOf: [one, other] }, { oneOf: [one, other] }]))],
+  [
+    ...BRANCHES,
+    ...BRANCHES.flatMap((one, at) =>
+      BRANCHES.slice(at + 1).flatMap((other) => [{ anyOf: [one, other] }, { oneOf: [one, other] }]),
+    ),
+  ],
 ];
 
 test("whenever the check proves compatibility, Ajv finds no value that contradicts it", () => {
@@ -157,7 +244,8 @@ test("whenever the check proves compatibility, Ajv finds no value that contradic
       });
       for (const writer of compiled) {
         for (const reader of compiled) {
-          if (writer === reader || jsonSchemaFindings(writer.text, reader.text, { writer: "", reader: "" }).length > 0) continue;
+          if (writer === reader || jsonSchemaFindings(writer.text, reader.text, { writer: "", reader: "" }).length > 0)
+            continue;
           proofs += 1;
           const lost = VALUES.filter((_, at) => writer.accepts[at] && !reader.accepts[at]);
           assert.deepEqual(lost, [], `${reader.text} does not read ${writer.text}`);
@@ -172,6 +260,9 @@ test("a validator in place of its JSON Schema is refused, because its internals 
   for (const definition of [z.object({ a: z.int() }), v.object({ a: v.number() })]) {
     const source = { format: "json-schema", definition } as const;
     await assert.rejects(checkCompatibility(source, source, "backward"), /a validator is not a JSON Schema/);
-    await assert.rejects(checkCompatibility(definition as never, source, "backward"), /a validator is not a JSON Schema/);
+    await assert.rejects(
+      checkCompatibility(definition as never, source, "backward"),
+      /a validator is not a JSON Schema/,
+    );
   }
 });

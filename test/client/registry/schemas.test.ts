@@ -14,21 +14,35 @@ async function start(context: TestContext, brokers = 1) {
 
 test("a subject numbers its versions, knows them again, and refuses an incompatible one", async (context) => {
   const { quire, schemas } = await start(context);
-  assert.deepEqual(await schemas.check("orders", allowing("a")), { isCompatible: true, compatibility: "backward", problems: [], version: undefined });
+  assert.deepEqual(await schemas.check("orders", allowing("a")), {
+    isCompatible: true,
+    compatibility: "backward",
+    problems: [],
+    version: undefined,
+  });
   await assert.rejects(schemas.get("orders"), { reason: "SCHEMA_NOT_FOUND" });
   assert.deepEqual(await quire.topics(), []);
   const register = async (...values: string[]) => {
     const { version, isNew } = await schemas.register("orders", allowing(...values));
     return `${version} ${isNew}`;
   };
-  assert.deepEqual([await register("a"), await register("a", "b"), await register("a")], ["1 true", "2 true", "1 false"]);
+  assert.deepEqual(
+    [await register("a"), await register("a", "b"), await register("a")],
+    ["1 true", "2 true", "1 false"],
+  );
   const fields = [{ field: "$", description: 'the old schema allows "a", and the new schema does not' }];
-  await assert.rejects(register("b"), { reason: "SCHEMA_INCOMPATIBLE", message: /backward compatibility with version 2/, fields });
+  await assert.rejects(register("b"), {
+    reason: "SCHEMA_INCOMPATIBLE",
+    message: /backward compatibility with version 2/,
+    fields,
+  });
   await schemas.setCompatibility("orders", "forward");
   assert.equal(await register("b"), "3 true");
   assert.equal((await schemas.get("orders", { version: 2 })).definition, '{"enum":["a","b"]}');
   await assert.rejects(schemas.get("orders", { version: 4 }), { message: /latest version is 3/ });
-  assert.deepEqual(await schemas.subjects(), [{ subject: "orders", compatibility: "forward", version: 3, format: "json-schema" }]);
+  assert.deepEqual(await schemas.subjects(), [
+    { subject: "orders", compatibility: "forward", version: 3, format: "json-schema" },
+  ]);
 });
 
 for (const acks of ["quorum", "none"] as const) {
@@ -47,7 +61,12 @@ for (const acks of ["quorum", "none"] as const) {
     );
     const topic = quire.topic("quire.schemas");
     cluster.kill((await topic.partitions())[0]?.leader ?? 1);
-    assert.deepEqual((await Promise.all(outcomes)).sort(), ["2", "SCHEMA_INCOMPATIBLE", "SCHEMA_INCOMPATIBLE", "SCHEMA_INCOMPATIBLE"]);
+    assert.deepEqual((await Promise.all(outcomes)).sort(), [
+      "2",
+      "SCHEMA_INCOMPATIBLE",
+      "SCHEMA_INCOMPATIBLE",
+      "SCHEMA_INCOMPATIBLE",
+    ]);
     assert.equal((await schemas.versions("orders")).length, 2);
     assert.ok(((await topic.offsets("latest")).get(0) ?? 0) > 2, "the registrations have not overlapped");
   });
@@ -55,7 +74,9 @@ for (const acks of ["quorum", "none"] as const) {
 
 test("concurrent first registrations that fit each other all get a version", async (context) => {
   const { schemas } = await start(context);
-  const registered = await Promise.all(["a", "b", "c"].map((title) => schemas.register("orders", { format: "json-schema", definition: { title } })));
+  const registered = await Promise.all(
+    ["a", "b", "c"].map((title) => schemas.register("orders", { format: "json-schema", definition: { title } })),
+  );
   assert.deepEqual(registered.map(({ version }) => version).sort(), [1, 2, 3]);
 });
 
@@ -70,7 +91,15 @@ test("records in the documented format count, and malformed or outdated ones do 
   });
   await quire
     .topic("quire.schemas")
-    .sendAll(["{", null, change(1, "true"), change(3, "true"), change(2, 7), { ...change(2, ""), schema: null }, change(2, "{}")]);
+    .sendAll([
+      "{",
+      null,
+      change(1, "true"),
+      change(3, "true"),
+      change(2, 7),
+      { ...change(2, ""), schema: null },
+      change(2, "{}"),
+    ]);
   assert.deepEqual(
     (await schemas.versions("orders")).map(({ definition }) => definition),
     ['{"enum":["a"]}', "{}"],
@@ -80,7 +109,10 @@ test("records in the documented format count, and malformed or outdated ones do 
 test("nothing is registered in a topic that forgets records", async (context) => {
   const { quire, schemas } = await start(context);
   await quire.topic("quire.schemas").create();
-  await assert.rejects(schemas.register("orders", allowing("a")), { reason: "INVALID_SETTING", message: /unlimited retention/ });
+  await assert.rejects(schemas.register("orders", allowing("a")), {
+    reason: "INVALID_SETTING",
+    message: /unlimited retention/,
+  });
 });
 
 test("general calls cannot remove a part of the schemas, but can repair and delete their topic", async (context) => {
@@ -90,7 +122,12 @@ test("general calls cannot remove a part of the schemas, but can repair and dele
   for (const retentionMs of [7_200_000, 0]) await topic.update({ settings: { retentionMs } });
   await schemas.register("orders", allowing("a"));
   const refusal = { reason: "PRECONDITION_FAILED", message: /quire topic delete quire\.schemas/ };
-  for (const settings of [{ retentionMs: 3_600_000 }, { retentionBytes: 2 ** 30 }, { cleanup: "compact" }, { flush: "interval" }] as const) {
+  for (const settings of [
+    { retentionMs: 3_600_000 },
+    { retentionBytes: 2 ** 30 },
+    { cleanup: "compact" },
+    { flush: "interval" },
+  ] as const) {
     await assert.rejects(topic.update({ settings }), refusal);
   }
   await assert.rejects(topic.trim(0, 1), refusal);
@@ -101,10 +138,14 @@ test("general calls cannot remove a part of the schemas, but can repair and dele
 
 test("a Protobuf file keeps the message type of its subject, wherever other messages are added", async (context) => {
   const { schemas } = await start(context);
-  const file = (messages: string) => ({ format: "protobuf", definition: `syntax = "proto3"; package shop; ${messages}` }) as const;
+  const file = (messages: string) =>
+    ({ format: "protobuf", definition: `syntax = "proto3"; package shop; ${messages}` }) as const;
   const withRefund = (type: string) => file(`message Refund { int64 cents = 1; } message Order { ${type} id = 1; }`);
   const first = file("message Order { int64 id = 1; }");
-  await assert.rejects(schemas.register("orders", withRefund("int64")), { reason: "INVALID_SCHEMA", message: /several messages, such as Refund and Order/ });
+  await assert.rejects(schemas.register("orders", withRefund("int64")), {
+    reason: "INVALID_SCHEMA",
+    message: /several messages, such as Refund and Order/,
+  });
   await schemas.register("orders", first);
   assert.equal((await checkCompatibility(first, withRefund("string"))).isCompatible, false);
   assert.equal((await schemas.check("orders", withRefund("string"))).isCompatible, false);

@@ -26,10 +26,17 @@ async function create<Value>(name: string, partitions = 1): Promise<[Topic<Value
 
 test("concurrent requests of two clients get their own replies, through one reply topic", async () => {
   const [requests, served] = await create<number>("double", 2);
-  await using _ = await served.respond("doubler", (value, { key, headers }) => `${key} ${headers[0]?.value} ${value * 2}`);
+  await using _ = await served.respond(
+    "doubler",
+    (value, { key, headers }) => `${key} ${headers[0]?.value} ${value * 2}`,
+  );
   const numbers = Array.from({ length: 200 }, (_, at) => at);
 
-  const replies = await Promise.all(numbers.map((at) => (at % 2 ? requests : served).request(at, { ...PATIENT, key: `k${at}`, headers: { h: `h${at}` } })));
+  const replies = await Promise.all(
+    numbers.map((at) =>
+      (at % 2 ? requests : served).request(at, { ...PATIENT, key: `k${at}`, headers: { h: `h${at}` } }),
+    ),
+  );
 
   assert.deepEqual(
     replies,
@@ -44,18 +51,27 @@ test("concurrent requests of two clients get their own replies, through one repl
 test("a handler's error, an unreadable request and a reply that is too large reach the caller, and run once", async () => {
   const [requests] = await create<string>("failing");
   const calls: string[] = [];
-  const deserialize = (bytes: Buffer | undefined): string => (String(bytes) === "unreadable" ? assert.fail("no such format") : String(bytes));
-  await using _ = await service.topic("failing", { serializer: { ...text, deserialize } }).respond("failer", (value) => {
-    calls.push(value);
-    if (value === "large") return Buffer.alloc(3_000_000);
-    if (value === "nothing") return undefined;
-    throw Object.assign(new RangeError("sold out", { cause: new Error("secret") }), { code: "E_STOCK" });
-  });
+  const deserialize = (bytes: Buffer | undefined): string =>
+    String(bytes) === "unreadable" ? assert.fail("no such format") : String(bytes);
+  await using _ = await service
+    .topic("failing", { serializer: { ...text, deserialize } })
+    .respond("failer", (value) => {
+      calls.push(value);
+      if (value === "large") return Buffer.alloc(3_000_000);
+      if (value === "nothing") return undefined;
+      throw Object.assign(new RangeError("sold out", { cause: new Error("secret") }), { code: "E_STOCK" });
+    });
 
   const details = { topic: "failing", message: "sold out", name: "RangeError", code: "E_STOCK" };
   await assert.rejects(requests.request("throw", PATIENT), { reason: "REQUEST_FAILED", details });
-  await assert.rejects(requests.request("unreadable", PATIENT), { reason: "REQUEST_FAILED", message: /no such format/ });
-  await assert.rejects(requests.request("large", PATIENT), (error: QuireError) => error.details["code"] === "RECORD_TOO_LARGE");
+  await assert.rejects(requests.request("unreadable", PATIENT), {
+    reason: "REQUEST_FAILED",
+    message: /no such format/,
+  });
+  await assert.rejects(
+    requests.request("large", PATIENT),
+    (error: QuireError) => error.details["code"] === "RECORD_TOO_LARGE",
+  );
   assert.equal(await requests.request("nothing", PATIENT), null);
   assert.deepEqual(calls, ["throw", "large", "nothing"]);
 });
@@ -65,7 +81,8 @@ test("a request that does not fit the responder's schema fails with the validato
   const served = service.topic("checked", { schema: z.object({ count: z.number().default(3) }) });
   await using _ = await served.respond("checker", ({ count }) => count);
 
-  const isViolation = ({ details, message }: QuireError): boolean => details["code"] === "SCHEMA_VIOLATION" && message.includes("count");
+  const isViolation = ({ details, message }: QuireError): boolean =>
+    details["code"] === "SCHEMA_VIOLATION" && message.includes("count");
   await assert.rejects(requests.request({ count: "many" }, PATIENT), isViolation);
   assert.equal(await requests.request({}, PATIENT), 3);
 });
@@ -82,7 +99,9 @@ test("a request has the value that it had at the call", async () => {
 
 test("the requester's schema refuses a request before it is sent, also if it is asynchronous", async () => {
   const [plain, served] = await create<number>("refused");
-  await assert.rejects(caller.topic("refused", { schema: z.number().positive() }).request(-1, PATIENT), { reason: "SCHEMA_VIOLATION" });
+  await assert.rejects(caller.topic("refused", { schema: z.number().positive() }).request(-1, PATIENT), {
+    reason: "SCHEMA_VIOLATION",
+  });
   assert.equal((await caller.topics({ prefix: "refused" })).length, 1);
   await using _ = await served.respond("negator", (value) => -value);
   const requests = caller.topic("refused", { schema: z.number().refine(async (n) => n > 0) });
@@ -96,7 +115,11 @@ test("the requester's schema refuses a request before it is sent, also if it is 
 test("a responder upgrades an older request, and leaves a newer one to a newer responder", async () => {
   await create("versions");
   const topicOf = (quire: Quire, version: number) =>
-    quire.topic("versions", { schema: z.string(), version, ...(version > 1 && { upgrade: (old: string, from: number) => `${old} from ${from}` }) });
+    quire.topic("versions", {
+      schema: z.string(),
+      version,
+      ...(version > 1 && { upgrade: (old: string, from: number) => `${old} from ${from}` }),
+    });
   const queue = service.topic("versions").queue("versioned");
   await using second = await topicOf(service, 2).respond("versioned", (value) => `${value} by 2`);
   assert.equal(await topicOf(caller, 1).request("old", PATIENT), "old from 1 by 2");
@@ -128,7 +151,10 @@ test("a request of a newer version is discarded after its deadline, and frees it
 
 test("an invalid request gets its error and goes where onInvalid says", async () => {
   const [[requests], [dead]] = await Promise.all([create<unknown>("sorted"), create<unknown>("sorted-out")]);
-  const served = service.topic("sorted", { schema: z.number().refine(async (n) => n > 0, "not positive"), onInvalid: { deadLetter: dead.name } });
+  const served = service.topic("sorted", {
+    schema: z.number().refine(async (n) => n > 0, "not positive"),
+    onInvalid: { deadLetter: dead.name },
+  });
   await using _ = await served.respond("sorter", () => assert.fail("the handler has run"));
 
   await assert.rejects(requests.request(-1, PATIENT), { reason: "REQUEST_FAILED", message: /not positive/ });
@@ -193,7 +219,11 @@ test("the request of a responder that closes is answered by the next one, not wi
 test("plain records with the documented headers get replies, and invalid headers make dead letters", async () => {
   const [requests, served] = await create<string>("plain");
   const calls: string[] = [];
-  await using _ = await served.respond("echo", (value, { expectsReply }) => calls.push(`${value} ${expectsReply}`) && value, { concurrency: 1 });
+  await using _ = await served.respond(
+    "echo",
+    (value, { expectsReply }) => calls.push(`${value} ${expectsReply}`) && value,
+    { concurrency: 1 },
+  );
 
   await requests.send("event");
   await requests.send("topic", { headers: { "quire-request-id": "a", "quire-reply-partition": "double" } });
@@ -232,7 +262,9 @@ test("pending requests are bounded, and end with their client", async () => {
   await create("bounded");
   const client = await cluster.connect();
   const topic = client.topic("bounded");
-  const reasons = Array.from({ length: PENDING_MAX }, () => topic.request(1, PATIENT).catch((error: QuireError) => error.reason));
+  const reasons = Array.from({ length: PENDING_MAX }, () =>
+    topic.request(1, PATIENT).catch((error: QuireError) => error.reason),
+  );
 
   await assert.rejects(topic.request(1), { reason: "BUFFER_FULL" });
   await client.close();

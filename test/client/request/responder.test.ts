@@ -17,7 +17,10 @@ test("a reply that the cluster refuses is logged, and fails its job", async () =
     logger: { warn: (fields: object) => warnings.push(fields) },
     handler: () => 1,
   } as unknown as ResponderParts<number, number>;
-  const job = { headers: [{ key: "quire-request-id", value: Buffer.from("1") }], signal: new AbortController().signal } as unknown as Job<number>;
+  const job = {
+    headers: [{ key: "quire-request-id", value: Buffer.from("1") }],
+    signal: new AbortController().signal,
+  } as unknown as Job<number>;
 
   await assert.rejects(respond(parts, job), refusal);
 

@@ -5,7 +5,14 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
 import { silentLogger } from "../../../src/base/ports.js";
-import { json, type Quire, type QuireError, type ReceivedRecord, type StandardSchema, type Topic } from "../../../src/client/index.js";
+import {
+  json,
+  type Quire,
+  type QuireError,
+  type ReceivedRecord,
+  type StandardSchema,
+  type Topic,
+} from "../../../src/client/index.js";
 import { Outbox } from "../../../src/client/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
 import { until as waitUntil } from "../../support/until.js";
@@ -30,14 +37,20 @@ async function create(...values: unknown[]): Promise<Topic<unknown>> {
   return topic;
 }
 
-async function recordsOf<Value, Input>(topic: Topic<Value, Input>, records: ReceivedRecord<Value>[] = []): Promise<ReceivedRecord<Value>[]> {
+async function recordsOf<Value, Input>(
+  topic: Topic<Value, Input>,
+  records: ReceivedRecord<Value>[] = [],
+): Promise<ReceivedRecord<Value>[]> {
   for await (const record of topic.read({ to: "latest" })) records.push(record);
   return records;
 }
 
-const valuesOf = async <Value, Input>(topic: Topic<Value, Input>): Promise<Value[]> => (await recordsOf(topic)).map(({ value }) => value);
-const header = ({ headers }: ReceivedRecord<unknown>, name: string): string | undefined => headers.find(({ key }) => key === name)?.value.toString();
-const committedOf = async (group: string): Promise<number | undefined> => (await quire.groups().describe(group)).partitions[0]?.committed;
+const valuesOf = async <Value, Input>(topic: Topic<Value, Input>): Promise<Value[]> =>
+  (await recordsOf(topic)).map(({ value }) => value);
+const header = ({ headers }: ReceivedRecord<unknown>, name: string): string | undefined =>
+  headers.find(({ key }) => key === name)?.value.toString();
+const committedOf = async (group: string): Promise<number | undefined> =>
+  (await quire.groups().describe(group)).partitions[0]?.committed;
 const version = (number: number | string) => ({ headers: { "quire-schema-version": String(number) } });
 
 const Count = z.object({ n: z.number() });
@@ -53,13 +66,27 @@ const MIXED = [{ n: 0 }, { n: "one" }, { n: 2 }, { n: "three" }];
 function manualSchema(): { schema: StandardSchema<number>; answers: Map<unknown, (isValid: boolean) => void> } {
   const answers = new Map<unknown, (isValid: boolean) => void>();
   const validate: StandardSchema<number>["~standard"]["validate"] = (value) =>
-    new Promise((resolve) => answers.set(value, (isValid) => resolve(isValid ? { value: value as number } : { issues: [{ message: "no" }] })));
+    new Promise((resolve) =>
+      answers.set(value, (isValid) => resolve(isValid ? { value: value as number } : { issues: [{ message: "no" }] })),
+    );
   return { schema: { "~standard": { version: 1, validate } }, answers };
 }
 
-const ORDERS: Record<string, StandardSchema<{ items: { price: string }[]; note?: string | undefined }, { items: { price: number }[]; note: string }>> = {
-  Zod: z.object({ items: z.array(z.object({ price: z.string().transform(Number) })), note: z.string().default("none") }),
-  Valibot: v.object({ items: v.array(v.object({ price: v.pipe(v.string(), v.transform(Number)) })), note: v.optional(v.string(), "none") }),
+const ORDERS: Record<
+  string,
+  StandardSchema<
+    { items: { price: string }[]; note?: string | undefined },
+    { items: { price: number }[]; note: string }
+  >
+> = {
+  Zod: z.object({
+    items: z.array(z.object({ price: z.string().transform(Number) })),
+    note: z.string().default("none"),
+  }),
+  Valibot: v.object({
+    items: v.array(v.object({ price: v.pipe(v.string(), v.transform(Number)) })),
+    note: v.optional(v.string(), "none"),
+  }),
   ArkType: type({ items: type({ price: "string.numeric.parse" }).array(), note: "string = 'none'" }) as never,
 };
 
@@ -88,7 +115,8 @@ test("the types of each library are inferred", async () => {
   // @ts-expect-error: the output is a number
   const valibot: Topic<string, string> = quire.topic(name, { schema: v.pipe(v.string(), v.transform(Number)) });
   const { offset } = await zod.send("7");
-  for (const topic of [ark, valibot]) for await (const { value } of topic.read({ from: { offset }, to: "latest" })) assert.equal(value, 7);
+  for (const topic of [ark, valibot])
+    for await (const { value } of topic.read({ from: { offset }, to: "latest" })) assert.equal(value, 7);
 });
 
 test("a generic serializer takes its type from the variable, and does not hide the types of a schema", async () => {
@@ -112,7 +140,9 @@ test("an asynchronous refinement of Zod guards sends and a consumer's loop", asy
 
 test("a value that readers could not use after JSON is refused", async () => {
   const { name } = await create();
-  await assert.rejects(quire.topic(name, { schema: z.object({ at: z.date() }) }).send({ at: new Date() }), { reason: "SCHEMA_VIOLATION" });
+  await assert.rejects(quire.topic(name, { schema: z.object({ at: z.date() }) }).send({ at: new Date() }), {
+    reason: "SCHEMA_VIOLATION",
+  });
   const events = quire.topic(name, { schema: z.object({ at: z.coerce.date() }).nullable() });
   await events.send({ at: new Date(5) });
   await events.send(null, { key: "not a tombstone" });
@@ -125,7 +155,13 @@ test("sends keep their order when validators answer in reverse, and closing wait
   const client = await cluster.connect();
   const { schema, answers } = manualSchema();
   const topic = client.topic(plain.name, { schema });
-  const sent = Promise.allSettled([topic.send(1), topic.send(2), topic.sendTombstone("k"), client.topic(plain.name).send(4), topic.send(5)]);
+  const sent = Promise.allSettled([
+    topic.send(1),
+    topic.send(2),
+    topic.sendTombstone("k"),
+    client.topic(plain.name).send(4),
+    topic.send(5),
+  ]);
   const closed = client.close();
   for (const value of [5, 2, 1]) {
     answers.get(value)?.(value !== 2);
@@ -141,7 +177,11 @@ test("a validator that never answers fails its send, and the waiting sends are l
   const client = await cluster.connect({ deliveryTimeoutMs: 200, bufferBytesMax: 2 ** 20, sendsWaitingMax: 1 });
   const topic = client.topic(name, { schema: manualSchema().schema });
   const sends = [topic.send(1, { key: "k".repeat(2 ** 20) }), topic.send(2), topic.send(3)];
-  assert.deepEqual(await Promise.all(sends.map((sent) => sent.catch(({ reason }: QuireError) => reason))), ["DEADLINE", "DEADLINE", "BUFFER_FULL"]);
+  assert.deepEqual(await Promise.all(sends.map((sent) => sent.catch(({ reason }: QuireError) => reason))), [
+    "DEADLINE",
+    "DEADLINE",
+    "BUFFER_FULL",
+  ]);
 });
 
 for (const [kind, schema] of [
@@ -152,12 +192,17 @@ for (const [kind, schema] of [
 
   test(`${kind}: sendAll stops at an invalid value, and transactions, schedules and outboxes refuse one`, async () => {
     const topic = quire.topic((await create()).name, { schema });
-    await assert.rejects(topic.sendAll([{ n: 1 }, bad, { n: 3 }]), { reason: "SCHEMA_VIOLATION", message: /^1 of 2 records were acknowledged/ });
-    const both = (second: { n: number }) => quire.transaction((tx) => [{ n: 4 }, second].forEach((value) => tx.send(topic, value)));
+    await assert.rejects(topic.sendAll([{ n: 1 }, bad, { n: 3 }]), {
+      reason: "SCHEMA_VIOLATION",
+      message: /^1 of 2 records were acknowledged/,
+    });
+    const both = (second: { n: number }) =>
+      quire.transaction((tx) => [{ n: 4 }, second].forEach((value) => tx.send(topic, value)));
     await assert.rejects(both(bad), { reason: "SCHEMA_VIOLATION" });
     await both({ n: 5 });
     await assert.rejects(topic.schedule("s", bad, { everyMs: 100 }), { reason: "SCHEMA_VIOLATION" });
-    const query = async ({ text }: { text: string }) => (text.includes("INSERT") ? assert.fail("the row was written") : { rows: [] });
+    const query = async ({ text }: { text: string }) =>
+      text.includes("INSERT") ? assert.fail("the row was written") : { rows: [] };
     await assert.rejects(new Outbox().send({ query }, topic, bad), { reason: "SCHEMA_VIOLATION" });
     assert.deepEqual(await valuesOf(topic), [{ n: 1 }, { n: 4 }, { n: 5 }]);
   });
@@ -166,9 +211,15 @@ for (const [kind, schema] of [
     const source = await create({ n: "bad" }, { n: 1 });
     const target = quire.topic((await create()).name, { schema });
     const options = { transactional: true, retries: { attempts: 1 } } as const;
-    const consumer = await source.consume(source.name, ({ value }, { tx }) => tx.send(target, value as never), { ...options, onFailure: "skip" });
+    const consumer = await source.consume(source.name, ({ value }, { tx }) => tx.send(target, value as never), {
+      ...options,
+      onFailure: "skip",
+    });
     const worker = await source.work(target.name, async (value, job) => job.tx.send(target, value as never), options);
-    await until("both are done", async () => (await valuesOf(target)).length >= 2 && (await source.queue(target.name).describe()).dead === 1);
+    await until(
+      "both are done",
+      async () => (await valuesOf(target)).length >= 2 && (await source.queue(target.name).describe()).dead === 1,
+    );
     await Promise.all([consumer.close(), worker.close()]);
     assert.deepEqual(await valuesOf(target), [{ n: 1 }, { n: 1 }]);
   });
@@ -176,10 +227,17 @@ for (const [kind, schema] of [
   test(`${kind}: a reader gets the records before an invalid one, or skips it`, async () => {
     const { name } = await create(...MIXED);
     const read: ReceivedRecord<{ n: number }>[] = [];
-    await assert.rejects(recordsOf(quire.topic(name, { schema }), read), { reason: "SCHEMA_VIOLATION", details: { topic: name, partition: 0, offset: 1 } });
+    await assert.rejects(recordsOf(quire.topic(name, { schema }), read), {
+      reason: "SCHEMA_VIOLATION",
+      details: { topic: name, partition: 0, offset: 1 },
+    });
     assert.equal(read.length, 1);
     const ranges: number[][] = [];
-    for await (const { from, size } of quire.topic(name, { schema, onInvalid: "skip" }).read({ to: "latest" }).batches()) ranges.push([from, size]);
+    for await (const { from, size } of quire
+      .topic(name, { schema, onInvalid: "skip" })
+      .read({ to: "latest" })
+      .batches())
+      ranges.push([from, size]);
     assert.deepEqual(ranges, [
       [0, 1],
       [2, 1],
@@ -188,10 +246,18 @@ for (const [kind, schema] of [
 
   test(`${kind}: a table leaves out invalid values and applies tombstones`, async () => {
     const plain = await create();
-    await assert.doesNotReject(Promise.all([plain.send({ n: 1 }, { key: "a" }), plain.send({ n: 2 }, { key: "b" }), plain.send(bad, { key: "b" })]));
+    await assert.doesNotReject(
+      Promise.all([
+        plain.send({ n: 1 }, { key: "a" }),
+        plain.send({ n: 2 }, { key: "b" }),
+        plain.send(bad, { key: "b" }),
+      ]),
+    );
     await assert.rejects(quire.topic(plain.name, { schema }).table(), { reason: "SCHEMA_VIOLATION" });
     const reported: number[] = [];
-    await (await quire.topic(plain.name, { schema }).table({ onInvalid: (_, { offset }) => reported.push(offset) })).close();
+    await (
+      await quire.topic(plain.name, { schema }).table({ onInvalid: (_, { offset }) => reported.push(offset) })
+    ).close();
     assert.deepEqual(reported, [2]);
     const table = await quire.topic(plain.name, { schema, onInvalid: "skip" }).table();
     assert.deepEqual([...table], [["a", { n: 1 }]]);
@@ -202,7 +268,12 @@ for (const [kind, schema] of [
   });
 }
 
-for (const options of [{ commit: "after" }, { commit: "before" }, { commit: "manual" }, { transactional: true }] as const) {
+for (const options of [
+  { commit: "after" },
+  { commit: "before" },
+  { commit: "manual" },
+  { transactional: true },
+] as const) {
   test(`a consumer with ${JSON.stringify(options)} sends invalid records to the dead letters and commits past them`, async () => {
     const [{ name }, dead] = await Promise.all([create(...MIXED), create()]);
     const seen: number[] = [];
@@ -214,11 +285,15 @@ for (const options of [{ commit: "after" }, { commit: "before" }, { commit: "man
       },
       { ...options, commitIntervalMs: 10 },
     );
-    await until("the group has committed", async () => (await committedOf(name)) === 4 && (await valuesOf(dead)).length === 2);
+    await until(
+      "the group has committed",
+      async () => (await committedOf(name)) === 4 && (await valuesOf(dead)).length === 2,
+    );
     await consumer.close();
     assert.deepEqual(seen, [0, 2]);
     assert.deepEqual(await valuesOf(dead), [MIXED[1], MIXED[3]]);
-    for (const letter of await recordsOf(dead)) assert.match(header(letter, "quire-dead-letter-error") ?? "", /n: Invalid type: Expected number/);
+    for (const letter of await recordsOf(dead))
+      assert.match(header(letter, "quire-dead-letter-error") ?? "", /n: Invalid type: Expected number/);
   });
 }
 
@@ -232,10 +307,13 @@ test("by default, an invalid record ends a consumer before it is committed", asy
 test("a validator that throws counts as a failed attempt, and its record is not skipped", async () => {
   const { name } = await create(1);
   let calls = 0;
-  const validate = async (value: unknown) => (++calls === 1 ? Promise.reject(new Error("the database is down")) : { value });
+  const validate = async (value: unknown) =>
+    ++calls === 1 ? Promise.reject(new Error("the database is down")) : { value };
   const seen: unknown[] = [];
   const topic = quire.topic(name, { schema: { "~standard": { version: 1, validate } }, onInvalid: "skip" });
-  const consumer = await topic.consume(name, ({ value }, { attempt }) => seen.push([value, attempt]), { retries: { delayMsMin: 1 } });
+  const consumer = await topic.consume(name, ({ value }, { attempt }) => seen.push([value, attempt]), {
+    retries: { delayMsMin: 1 },
+  });
   await until("the record is handled", () => seen.length > 0);
   await consumer.close();
   assert.deepEqual(seen, [[1, 2]]);
@@ -264,7 +342,12 @@ test("a worker runs only valid jobs, and the others go where onInvalid says", as
 test("older records are upgraded, tombstones pass, and a malformed version is invalid", async () => {
   const plain = await create({ euros: 1 }, "garbage");
   const upgrade = async (old: { euros: number }, from: number) => ({ cents: Number(old.euros.toFixed(2)) * 100, from });
-  const topic = quire.topic(plain.name, { schema: z.object({ cents: z.number(), from: z.number().optional() }), version: 3, upgrade, onInvalid: "skip" });
+  const topic = quire.topic(plain.name, {
+    schema: z.object({ cents: z.number(), from: z.number().optional() }),
+    version: 3,
+    upgrade,
+    onInvalid: "skip",
+  });
   await plain.send({ euros: 2 }, version(2));
   await plain.send({ cents: 9 }, version("x"));
   await topic.send({ cents: 300 }, version(2));
@@ -277,7 +360,9 @@ for (const commit of ["after", "before"] as const) {
   test(`a consumer that commits ${commit} leaves a newer record to the next deployment`, async () => {
     const plain = await create();
     const { name } = plain;
-    await plain.sendAll([{ n: 0 }, { n: 1 }, { n: 2 }], { headers: (value) => version((value as { n: number }).n === 1 ? 2 : 1).headers });
+    await plain.sendAll([{ n: 0 }, { n: 1 }, { n: 2 }], {
+      headers: (value) => version((value as { n: number }).n === 1 ? 2 : 1).headers,
+    });
     const seen: string[] = [];
     const consume = (number: number) =>
       quire
@@ -308,7 +393,10 @@ for (const call of ["consume", "work"] as const) {
     await using client = await cluster.connect();
     await client.topic(plain.name, { schema: Count })[call](plain.name, () => {});
     await until("the process has the warning", () => emitWarning.mock.callCount() === 1);
-    assert.match(String(emitWarning.mock.calls[0]?.arguments[0]), /group topic-\d+: .* offset 0 of topic-\d+\/0 has schema version 2/);
+    assert.match(
+      String(emitWarning.mock.calls[0]?.arguments[0]),
+      /group topic-\d+: .* offset 0 of topic-\d+\/0 has schema version 2/,
+    );
   });
 }
 
@@ -348,11 +436,17 @@ test("a newer record ends a reader unless onNewer is read, and a worker returns 
   const plain = await create();
   await plain.send({ n: 1, more: true }, version(2));
   const topic = quire.topic(plain.name, { schema: Count, onInvalid: "skip" });
-  await assert.rejects(valuesOf(topic), { reason: "SCHEMA_TOO_NEW", message: /version 2, and this program has version 1/ });
+  await assert.rejects(valuesOf(topic), {
+    reason: "SCHEMA_TOO_NEW",
+    message: /version 2, and this program has version 1/,
+  });
   assert.deepEqual(await valuesOf(quire.topic(plain.name, { schema: Count, onNewer: "read" })), [{ n: 1 }]);
   let calls = 0;
   const worker = await topic.work(plain.name, () => ++calls, { retries: { attempts: 1 } });
-  await until("the job waits for its next attempt", async () => (await topic.queue(plain.name).describe()).retrying === 1);
+  await until(
+    "the job waits for its next attempt",
+    async () => (await topic.queue(plain.name).describe()).retrying === 1,
+  );
   await worker.close();
   assert.equal(calls, 0);
 });

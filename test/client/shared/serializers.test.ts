@@ -10,7 +10,21 @@ function through(value: unknown): unknown {
   return json().deserialize(written === undefined ? undefined : Buffer.from(written as string));
 }
 
-const STRINGS = ["1234567890123456789", "12e45678", "-0", " 7\n", "true", "null", '"quoted"', '{"a":1}', "[]", "", "half \ud83d", "\ufeff7", "a1b2"];
+const STRINGS = [
+  "1234567890123456789",
+  "12e45678",
+  "-0",
+  " 7\n",
+  "true",
+  "null",
+  '"quoted"',
+  '{"a":1}',
+  "[]",
+  "",
+  "half \ud83d",
+  "\ufeff7",
+  "a1b2",
+];
 
 test("the default serializer writes JSON, but keeps strings, bytes and null", () => {
   for (const value of [{ a: [1, null, "é"] }, 7, true, "hello", null, []]) assert.deepEqual(through(value), value);
@@ -25,7 +39,10 @@ test("a promise is refused, instead of being written as an empty object", () => 
 });
 
 test("property: every string is read back as that string", () => {
-  const pieces = fc.string({ unit: fc.constantFrom(...'019.eE+- \t\n\r"{}[]:,', "true", "null", "\ud83d", "\ude00"), maxLength: 5 });
+  const pieces = fc.string({
+    unit: fc.constantFrom(...'019.eE+- \t\n\r"{}[]:,', "true", "null", "\ud83d", "\ude00"),
+    maxLength: 5,
+  });
   fc.assert(
     fc.property(pieces, (value) => through(value) === value),
     { numRuns: 1_000, examples: STRINGS.map((value) => [value]) },
@@ -33,7 +50,8 @@ test("property: every string is read back as that string", () => {
 });
 
 test("only strings that need them get quotes, and stored records without quotes are read as JSON", () => {
-  for (const value of ["tea", "", "007", "1.2.3", "[info] started", "{", "7 dwarfs", "😀"]) assert.equal(json().serialize(value), value);
+  for (const value of ["tea", "", "007", "1.2.3", "[info] started", "{", "7 dwarfs", "😀"])
+    assert.equal(json().serialize(value), value);
   assert.equal(json().serialize("7"), '"7"');
   assert.equal(json().deserialize(Buffer.from("7")), 7);
 });
@@ -41,7 +59,8 @@ test("only strings that need them get quotes, and stored records without quotes 
 test("a value of which JSON would keep nothing is refused", () => {
   for (const value of [new Map([[1, 2]]), new Set([1]), new ArrayBuffer(4), new Error("broken"), /a/])
     assert.throws(() => json().serialize(value), { reason: "INVALID_FIELD", message: /cannot be written as JSON/ });
-  for (const value of [Object.create(null), new (class Empty {})(), { absent: undefined }, new Map()]) assert.equal(json().serialize(value), "{}");
+  for (const value of [Object.create(null), new (class Empty {})(), { absent: undefined }, new Map()])
+    assert.equal(json().serialize(value), "{}");
 });
 
 test("NaN, Infinity and an invalid Date are sent as null, with one warning", (context) => {
@@ -70,7 +89,13 @@ test("strings stay strings in sends, transactions, jobs, dead letters, schedules
     for await (const { value } of quire.topic(name).read({ to: "latest" })) values.push(value);
     return values;
   };
-  const [sent, scheduled, asked] = await Promise.all([create("sent"), create("scheduled"), create("asked"), create("rejects"), create("rows")]);
+  const [sent, scheduled, asked] = await Promise.all([
+    create("sent"),
+    create("scheduled"),
+    create("asked"),
+    create("rejects"),
+    create("rows"),
+  ]);
   const table = await quire.topic<string>("rows").table();
   await asked.respond("echo", (value) => value);
   await sent.sendAll(STRINGS);
@@ -84,7 +109,10 @@ test("strings stay strings in sends, transactions, jobs, dead letters, schedules
   }
   const jobs: string[] = [];
   await sent.work("jobs", (value, job) => job.deadLetter(String(jobs.push(value))), { deadLetterTopic: "buried" });
-  await sent.consume("consumer", () => assert.fail("refused"), { retries: { attempts: 1 }, onFailure: { deadLetter: "rejects" } });
+  await sent.consume("consumer", () => assert.fail("refused"), {
+    retries: { attempts: 1 },
+    onFailure: { deadLetter: "rejects" },
+  });
   await cluster.clock.advance("12 seconds");
 
   const all = [...STRINGS, ...STRINGS, ...STRINGS.flatMap((value) => [value, value])];

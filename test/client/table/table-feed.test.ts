@@ -36,7 +36,9 @@ test("a table that never catches up with one partition still ends with the error
   const table = await quire.topic("t", { schema: { "~standard": { version: 1, validate } } }).table();
   const ended = assert.rejects(table.done, { reason: "CORRUPT_BATCH" });
   await Promise.all([write(), write(), write(), write()].map((sent) => sent.then(write)));
-  Object.defineProperty(cluster.partition("t", 1), "logStart", { get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")) });
+  Object.defineProperty(cluster.partition("t", 1), "logStart", {
+    get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")),
+  });
   cluster.elect("t", 1, 1);
 
   await ended;

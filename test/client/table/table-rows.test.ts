@@ -4,7 +4,8 @@ import { TableRows } from "../../../src/client/table/table-rows.js";
 
 test("a key that is set and deleted repeatedly reuses its entry, and the entries of deleted keys do not accumulate", (context) => {
   const rows = new TableRows<number>("t", Number.POSITIVE_INFINITY, { onChange() {} });
-  const set = (key: string): void => rows.replace(key, 0, { value: 1, partition: 0, offset: 0, timestampMs: 0, bytes: 8, pass: 0, older: undefined });
+  const set = (key: string): void =>
+    rows.replace(key, 0, { value: 1, partition: 0, offset: 0, timestampMs: 0, bytes: 8, pass: 0, older: undefined });
   const deletedEntries = (keyOf: (round: number) => string): number => {
     const { mock } = context.mock.method(Map.prototype, "delete");
     for (let round = 0; round < 200; round++) {

@@ -7,7 +7,9 @@ import { connected, connectTo, until } from "../harness.js";
 
 const DAY_MS = 86_400_000;
 
-/** A topic, and the same topic at a second client whose wall clock can jump, like that of a machine that was suspended. */
+/**
+ * A topic, and the same topic at a second client whose wall clock can jump, like that of a machine that was suspended.
+ */
 async function setUp(context: TestContext, partitions = 1) {
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t", partitions);
@@ -22,12 +24,24 @@ async function setUp(context: TestContext, partitions = 1) {
     cluster.changed();
   };
   const starts = (): number => cluster.brokers.reduce((sum, { subscriptionsStarted }) => sum + subscriptionsStarted, 0);
-  return { cluster, quire, other, time, whileAway, starts, writer: quire.topic("t", { serializer: text }), topic: other.topic("t", { serializer: text }) };
+  return {
+    cluster,
+    quire,
+    other,
+    time,
+    whileAway,
+    starts,
+    writer: quire.topic("t", { serializer: text }),
+    topic: other.topic("t", { serializer: text }),
+  };
 }
 
 function changesOf(table: Table<string>, options = {}): string[] {
   const changes: string[] = [];
-  table.onChange(({ kind, key, value, previous }: TableChange<string>) => changes.push(`${kind} ${key}: ${previous} to ${value}`), options);
+  table.onChange(
+    ({ kind, key, value, previous }: TableChange<string>) => changes.push(`${kind} ${key}: ${previous} to ${value}`),
+    options,
+  );
   return changes;
 }
 
@@ -55,7 +69,12 @@ test("a table shows its own writes when they resolve, those of others after sync
   assert.equal(table.get("b"), "3");
   await table.delete("a");
   await table.delete("never set");
-  assert.deepEqual(changes, ["set a: undefined to 1", "set a: 1 to 2", "set b: undefined to 3", "delete a: 2 to undefined"]);
+  assert.deepEqual(changes, [
+    "set a: undefined to 1",
+    "set a: 1 to 2",
+    "set b: undefined to 3",
+    "delete a: 2 to undefined",
+  ]);
   await assert.rejects(table.set(7 as never, "x"), { reason: "INVALID_FIELD" });
   await assert.rejects(writer.sendTombstone(undefined as never), { reason: "INVALID_FIELD" });
 });
@@ -63,7 +82,12 @@ test("a table shows its own writes when they resolve, those of others after sync
 test("a write that the table does not show in time fails, and says that the record is written", async (context) => {
   const { topic, whileAway } = await setUp(context);
   const table = await topic.table();
-  await whileAway(() => assert.rejects(table.set("a", "1", { timeoutMs: 20 }), { reason: "DEADLINE", message: /^the record is written, but the table/ }));
+  await whileAway(() =>
+    assert.rejects(table.set("a", "1", { timeoutMs: 20 }), {
+      reason: "DEADLINE",
+      message: /^the record is written, but the table/,
+    }),
+  );
   await until(() => table.has("a"));
 });
 
@@ -150,11 +174,16 @@ test("after partitions are added, the latest record of a key counts, and writes 
 
 test("an invalid value removes its key and is reported, like a key that is not text", async (context) => {
   const { other, writer } = await setUp(context);
-  const serializer = { serialize: (value: number) => String(value), deserialize: (read: Buffer | undefined) => JSON.parse(String(read)) as number };
+  const serializer = {
+    serialize: (value: number) => String(value),
+    deserialize: (read: Buffer | undefined) => JSON.parse(String(read)) as number,
+  };
   for (const [key, value] of ["a1", "b2", "a?"]) await writer.send(value as string, { key });
   await writer.send("3", { key: Buffer.of(0xff) });
   const invalid: unknown[] = [];
-  const table = await other.topic("t", { serializer }).table({ onInvalid: ({ reason }, { offset }) => invalid.push(`${reason} ${offset}`) });
+  const table = await other
+    .topic("t", { serializer })
+    .table({ onInvalid: ({ reason }, { offset }) => invalid.push(`${reason} ${offset}`) });
   assert.deepEqual([Object.fromEntries(table), invalid], [{ b: 2 }, ["CORRUPT_BATCH 2", "INVALID_FIELD 3"]]);
 });
 
@@ -168,7 +197,8 @@ test("a table that outgrows its limit ends with an error that names the limit", 
   const { writer, topic } = await setUp(context);
   const table = await topic.table({ bytesMax: 1_024 });
   for (let round = 0; round < 3; round++) await table.set("a", "x".repeat(600));
-  const isFull = (error: QuireError): boolean => error.reason === "TABLE_FULL" && /1602 bytes; the limit is 1024 \(bytesMax\)/.test(error.message);
+  const isFull = (error: QuireError): boolean =>
+    error.reason === "TABLE_FULL" && /1602 bytes; the limit is 1024 \(bytesMax\)/.test(error.message);
   await Promise.all([assert.rejects(table.done, isFull), writer.send("x".repeat(600), { key: "b" })]);
   assert.deepEqual([...table.keys()], ["a"]);
   await assert.rejects(table.sync(), isFull);

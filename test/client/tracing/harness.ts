@@ -1,6 +1,12 @@
 import type { TestContext } from "node:test";
 import { context as contexts, propagation, type TextMapPropagator, trace } from "@opentelemetry/api";
-import { InMemorySpanExporter, NodeTracerProvider, type ReadableSpan, type Sampler, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import {
+  InMemorySpanExporter,
+  NodeTracerProvider,
+  type ReadableSpan,
+  type Sampler,
+  SimpleSpanProcessor,
+} from "@opentelemetry/sdk-trace-node";
 
 export interface RecordedSpans {
   /** Returns the ended spans with this name, in the order of their ends. */
@@ -10,10 +16,16 @@ export interface RecordedSpans {
 }
 
 /** Registers a tracer provider, as an application does, and removes it after the test. */
-export function recordSpans(context: TestContext, options: { readonly sampler?: Sampler; readonly propagator?: TextMapPropagator } = {}): RecordedSpans {
+export function recordSpans(
+  context: TestContext,
+  options: { readonly sampler?: Sampler; readonly propagator?: TextMapPropagator } = {},
+): RecordedSpans {
   const exporter = new InMemorySpanExporter();
   const { sampler, propagator } = options;
-  const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)], ...(sampler && { sampler }) });
+  const provider = new NodeTracerProvider({
+    spanProcessors: [new SimpleSpanProcessor(exporter)],
+    ...(sampler && { sampler }),
+  });
   provider.register(propagator && { propagator });
   context.after(async () => {
     removeOpenTelemetry();
@@ -24,7 +36,8 @@ export function recordSpans(context: TestContext, options: { readonly sampler?: 
     named,
     only: (name) => {
       const [span, ...others] = named(name);
-      if (span === undefined || others.length > 0) throw new Error(`${others.length + (span ? 1 : 0)} spans are named ${name}`);
+      if (span === undefined || others.length > 0)
+        throw new Error(`${others.length + (span ? 1 : 0)} spans are named ${name}`);
       return span;
     },
   };

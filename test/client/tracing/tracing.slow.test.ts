@@ -20,26 +20,38 @@ import { clusterWithTopic } from "../../testing/support.js";
 import { connected, gate, until } from "../harness.js";
 import { recordSpans, removeOpenTelemetry } from "./harness.js";
 
-/** Creates a span as an application does. Looks up the tracer each time, because each test has a provider of its own. */
+/**
+ * Creates a span as an application does. Looks up the tracer each time, because each test has a provider of its own.
+ */
 const startSpan = (name: string): Span => trace.getTracer("application").startSpan(name);
 const OTHER_TRACE = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
 
-async function withTopic(context: TestContext, partitions = 1): Promise<{ quire: Quire; topic: Topic<string>; port: number }> {
+async function withTopic(
+  context: TestContext,
+  partitions = 1,
+): Promise<{ quire: Quire; topic: Topic<string>; port: number }> {
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t", partitions);
-  return { quire, topic: quire.topic<string>("t", { serializer: text }), port: Number(cluster.addresses[0]?.split(":")[1]) };
+  return {
+    quire,
+    topic: quire.topic<string>("t", { serializer: text }),
+    port: Number(cluster.addresses[0]?.split(":")[1]),
+  };
 }
 
 /** Returns the headers of all records, as text. */
 async function headersIn(topic: Topic<string>): Promise<Record<string, string>[]> {
   const headers: Record<string, string>[] = [];
-  for await (const record of topic.read({ to: "latest" })) headers.push(Object.fromEntries(record.headers.map(({ key, value }) => [key, String(value)])));
+  for await (const record of topic.read({ to: "latest" }))
+    headers.push(Object.fromEntries(record.headers.map(({ key, value }) => [key, String(value)])));
   return headers;
 }
 
 const idsOf = (span: ReadableSpan): string => `${span.spanContext().traceId}/${span.spanContext().spanId}`;
-const parentOf = ({ parentSpanContext }: ReadableSpan): string => `${parentSpanContext?.traceId}/${parentSpanContext?.spanId}`;
-const linksOf = ({ links }: ReadableSpan): string[] => links.map(({ context }) => `${context.traceId}/${context.spanId}`);
+const parentOf = ({ parentSpanContext }: ReadableSpan): string =>
+  `${parentSpanContext?.traceId}/${parentSpanContext?.spanId}`;
+const linksOf = ({ links }: ReadableSpan): string[] =>
+  links.map(({ context }) => `${context.traceId}/${context.spanId}`);
 
 test("a trace leads from the sender through the record into the handler", async (context) => {
   const spans = recordSpans(context);
@@ -89,7 +101,11 @@ test("spans have the attributes of the messaging conventions, and samplers see t
     "server.port": port,
   });
   const record = { "messaging.destination.partition.id": "0", "messaging.quire.offset": 0 };
-  const member = { "messaging.consumer.group.name": "g", "messaging.client.id": consumer.memberId, "messaging.quire.attempt": 1 };
+  const member = {
+    "messaging.consumer.group.name": "g",
+    "messaging.client.id": consumer.memberId,
+    "messaging.quire.attempt": 1,
+  };
   assert.deepEqual(sampled.get("send t"), common("send"));
   assert.deepEqual(spans.only("send t").attributes, { ...common("send"), ...record });
   assert.deepEqual(sampled.get("process t"), { ...common("process"), ...record, ...member });
@@ -114,12 +130,19 @@ test("each call of a handler has a span, and a dead letter continues the trace o
   const refuse = (): never => {
     throw new RangeError("too much");
   };
-  const consumer = await topic.consume("g", refuse, { retries: { attempts: 2, delayMsMin: 1 }, onFailure: { deadLetter: "dead" } });
+  const consumer = await topic.consume("g", refuse, {
+    retries: { attempts: 2, delayMsMin: 1 },
+    onFailure: { deadLetter: "dead" },
+  });
   await until(() => spans.named("send dead").length === 1, "the dead letter is sent");
   await consumer.close();
   const calls = spans.named("process t");
   assert.deepEqual(
-    calls.map(({ status, attributes }) => [status.code, attributes["error.type"], attributes["messaging.quire.attempt"]]),
+    calls.map(({ status, attributes }) => [
+      status.code,
+      attributes["error.type"],
+      attributes["messaging.quire.attempt"],
+    ]),
     [
       [SpanStatusCode.ERROR, "RangeError", 1],
       [SpanStatusCode.ERROR, "RangeError", 2],
@@ -146,18 +169,27 @@ test("concurrent handlers keep their contexts apart", async (context) => {
   await until(() => spans.named("process t").length === 3, "all records are processed");
   await consumer.close();
   for (const process of spans.named("process t")) {
-    assert.equal(parentOf(spans.only(`query ${process.attributes["messaging.destination.partition.id"]}`)), idsOf(process));
+    assert.equal(
+      parentOf(spans.only(`query ${process.attributes["messaging.destination.partition.id"]}`)),
+      idsOf(process),
+    );
   }
 });
 
 test("sendAll has one span, whose context is in every record", async (context) => {
   const spans = recordSpans(context);
   const { topic } = await withTopic(context);
-  await topic.sendAll(["a", "b", "c"], { headers: (value) => (value === "b" ? { traceparent: OTHER_TRACE } : { value }) });
+  await topic.sendAll(["a", "b", "c"], {
+    headers: (value) => (value === "b" ? { traceparent: OTHER_TRACE } : { value }),
+  });
   const send = spans.only("send t");
   assert.equal(send.attributes["messaging.batch.message_count"], 3);
   const traceparent = `00-${send.spanContext().traceId}-${send.spanContext().spanId}-01`;
-  assert.deepEqual(await headersIn(topic), [{ value: "a", traceparent }, { traceparent: OTHER_TRACE }, { value: "c", traceparent }]);
+  assert.deepEqual(await headersIn(topic), [
+    { value: "a", traceparent },
+    { traceparent: OTHER_TRACE },
+    { value: "c", traceparent },
+  ]);
 });
 
 test("a record keeps the context that the program has put into its headers", async (context) => {
@@ -176,7 +208,9 @@ test("a record with its own baggage or tracestate keeps them, and gets the conte
   const ambient = propagation.setBaggage(contexts.active(), propagation.createBaggage({ user: { value: "other" } }));
   await contexts.with(ambient, () => topic.send("v", { headers: { baggage: "user=7" } }));
   await topic.sendAll(["v"], { headers: () => ({ tracestate: "vendor=1" }) });
-  const [one, all] = spans.named("send t").map((span) => `00-${span.spanContext().traceId}-${span.spanContext().spanId}-01`);
+  const [one, all] = spans
+    .named("send t")
+    .map((span) => `00-${span.spanContext().traceId}-${span.spanContext().spanId}-01`);
   assert.deepEqual(await headersIn(topic), [
     { baggage: "user=7", traceparent: one },
     { tracestate: "vendor=1", traceparent: all },
@@ -187,7 +221,12 @@ test("the propagator of the application chooses the headers", async (context) =>
   const propagator: TextMapPropagator = {
     inject: (from, carrier, { set }) => set(carrier, "b3", trace.getSpanContext(from)?.spanId ?? ""),
     extract: (into, carrier, { get }) =>
-      trace.setSpanContext(into, { traceId: "c".repeat(32), spanId: String(get(carrier, "b3")), traceFlags: 1, isRemote: true }),
+      trace.setSpanContext(into, {
+        traceId: "c".repeat(32),
+        spanId: String(get(carrier, "b3")),
+        traceFlags: 1,
+        isRemote: true,
+      }),
     fields: () => ["b3"],
   };
   const spans = recordSpans(context, { propagator });
@@ -217,7 +256,8 @@ test("a record of a transaction goes without its context if it would exceed a lo
   recordSpans(context);
   const { quire } = await clusterWithTopic(context, { brokers: 1, settings: { "produce.recordBytesMax": "4KiB" } });
   const topic = quire.topic<string>("numbers", { serializer: text });
-  const send = (bytes: number) => quire.transaction((tx) => tx.send(topic, "x".repeat(bytes), { headers: { own: "1" } }));
+  const send = (bytes: number) =>
+    quire.transaction((tx) => tx.send(topic, "x".repeat(bytes), { headers: { own: "1" } }));
   await send(4_030);
   await send(1);
   await assert.rejects(send(4_096), { reason: "RECORD_TOO_LARGE" });
@@ -286,7 +326,9 @@ test("with tracing: false, a client creates no spans and adds no headers", async
 test("what an older copy of the API has registered is used, too", async (context) => {
   const spans = recordSpans(context);
   const { topic } = await withTopic(context);
-  const registered = (globalThis as unknown as Record<symbol, { version: string }>)[Symbol.for("opentelemetry.js.api.1")];
+  const registered = (globalThis as unknown as Record<symbol, { version: string }>)[
+    Symbol.for("opentelemetry.js.api.1")
+  ];
   assert.ok(registered);
   const { version } = registered;
   registered.version = "1.0.0";
@@ -304,9 +346,20 @@ test("an OpenTelemetry that fails everywhere fails no send and no handler, and c
   const brokenSpan = { spanContext: fail, setAttributes: fail, setStatus: fail, recordException: fail, end: fail };
   const broken = [
     { trace: { getTracer: fail } },
-    { trace: provider, context: { active: fail, with: fail }, propagation: { inject: fail, extract: fail, fields: fail } },
+    {
+      trace: provider,
+      context: { active: fail, with: fail },
+      propagation: { inject: fail, extract: fail, fields: fail },
+    },
     { trace: { getTracer: () => ({ startSpan: () => brokenSpan }) } },
-    { trace: provider, propagation: { inject: fail, fields: () => [], extract: (into: Context) => trace.setSpan(into, brokenSpan as unknown as Span) } },
+    {
+      trace: provider,
+      propagation: {
+        inject: fail,
+        fields: () => [],
+        extract: (into: Context) => trace.setSpan(into, brokenSpan as unknown as Span),
+      },
+    },
     {
       trace: provider,
       context: {

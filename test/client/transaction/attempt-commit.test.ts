@@ -6,7 +6,9 @@ test("a record without a key for a compacted topic fails only its own transactio
   const { quire } = await clusterWithTopic(context, { brokers: 1 });
   const prices = quire.topic<number>("prices");
   await prices.create({ partitions: 1, settings: { cleanup: "compact" } });
-  const outcomes = await Promise.allSettled(["tea", undefined, "coffee"].map((key, at) => quire.transaction((tx) => tx.send(prices, at, { key }))));
+  const outcomes = await Promise.allSettled(
+    ["tea", undefined, "coffee"].map((key, at) => quire.transaction((tx) => tx.send(prices, at, { key }))),
+  );
   assert.deepEqual(
     outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "committed")),
     ["committed", "INVALID_FIELD", "committed"],
@@ -66,7 +68,8 @@ test("a late acknowledgement of an aborted attempt does not change the positions
 
   for (const [at, each] of spread.entries()) {
     const found: number[][] = [];
-    for await (const { value, partition, offset } of each.read({ to: "latest" })) if (value === 1) found.push([partition, offset]);
+    for await (const { value, partition, offset } of each.read({ to: "latest" }))
+      if (value === 1) found.push([partition, offset]);
     assert.deepEqual([[records[at]?.partition, records[at]?.offset]], found);
   }
 });

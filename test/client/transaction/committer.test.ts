@@ -17,7 +17,8 @@ async function attemptsFor(sizes: readonly number[]): Promise<number> {
     closing: new AbortController().signal,
   };
   const committer = new Committer(parts as unknown as CommitterParts);
-  for (const bytes of sizes) committer.add({ records: [], bytes, deadlineMs: Number.POSITIVE_INFINITY, signal: undefined, done() {} });
+  for (const bytes of sizes)
+    committer.add({ records: [], bytes, deadlineMs: Number.POSITIVE_INFINITY, signal: undefined, done() {} });
   await settle();
   return attempts;
 }

@@ -3,7 +3,11 @@ import { test } from "node:test";
 import { clusterWithTopic, Inbox } from "../../testing/support.js";
 
 test("a worker that loses its permission does not end another worker whose job shares its transaction", async (context) => {
-  const { cluster, quire: admin, topic } = await clusterWithTopic(context, { brokers: 1, settings: { "auth.mode": "optional" } });
+  const {
+    cluster,
+    quire: admin,
+    topic,
+  } = await clusterWithTopic(context, { brokers: 1, settings: { "auth.mode": "optional" } });
   const login = { user: "service", password: "a long enough password" };
   const rule = { principal: "user:service", operation: "all", resource: "group", name: "*" } as const;
   await admin.security.createUser(login.user, { password: login.password });

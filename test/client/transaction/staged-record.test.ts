@@ -8,17 +8,26 @@ test("values of all sizes stay as they were while the program reuses its buffer"
   const sizes = [0, 1, 8_191, 8_192, 8_193, 100, 70_000, 3_000];
   const sizeAt = (at: number) => sizes[at % sizes.length] ?? 0;
   const reused = new Uint8Array(70_001);
-  const records = Array.from({ length: 200 }, (_, at) => new StagedRecord("orders", { ...PLAIN, value: reused.fill(at).subarray(1, 1 + sizeAt(at)) }, 0));
+  const records = Array.from(
+    { length: 200 },
+    (_, at) => new StagedRecord("orders", { ...PLAIN, value: reused.fill(at).subarray(1, 1 + sizeAt(at)) }, 0),
+  );
   reused.fill(255);
   for (const [at, { value }] of records.entries()) assert.deepEqual(value, Buffer.alloc(sizeAt(at), at));
 });
 
 test("text, an empty value and no value stay apart", () => {
-  for (const value of ["zwölf", "", Buffer.alloc(0), undefined]) assert.deepEqual(new StagedRecord("orders", { ...PLAIN, value }, 0).value, value);
+  for (const value of ["zwölf", "", Buffer.alloc(0), undefined])
+    assert.deepEqual(new StagedRecord("orders", { ...PLAIN, value }, 0).value, value);
 });
 
 test("the request has its own key and headers, and the partition that the program has chosen", () => {
-  const request = (bytes: Buffer) => ({ ...PLAIN, key: bytes, value: bytes, headers: [{ key: "trace", value: bytes }] });
+  const request = (bytes: Buffer) => ({
+    ...PLAIN,
+    key: bytes,
+    value: bytes,
+    headers: [{ key: "trace", value: bytes }],
+  });
   const reused = Buffer.from("first");
   const record = new StagedRecord("orders", request(reused), 0);
   reused.fill(0);
@@ -49,10 +58,15 @@ test("released memory is used again, and values that are not released stay as th
 });
 
 test("the value of a released record cannot be read, and a second release frees no other value", () => {
-  const [released, kept] = ["first", "other"].map((text) => new StagedRecord("orders", { ...PLAIN, value: Buffer.from(text) }, 0));
+  const [released, kept] = ["first", "other"].map(
+    (text) => new StagedRecord("orders", { ...PLAIN, value: Buffer.from(text) }, 0),
+  );
   released?.release();
   released?.release();
   assert.throws(() => released?.value, /released record/);
-  assert.equal(new StagedRecord("orders", { ...PLAIN, value: Buffer.from("third, longer") }, 0).value?.toString(), "third, longer");
+  assert.equal(
+    new StagedRecord("orders", { ...PLAIN, value: Buffer.from("third, longer") }, 0).value?.toString(),
+    "third, longer",
+  );
   assert.equal(kept?.value?.toString(), "other");
 });

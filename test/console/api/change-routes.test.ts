@@ -9,8 +9,14 @@ import { serveApi } from "./harness.js";
 test("topics are created, changed, trimmed and deleted", async (context) => {
   const { cluster, quire } = await connected(context);
   const api = await serveApi(context, quire);
-  assert.equal((await api.post("/topics", { name: "t", partitions: 2, settings: { retentionMs: 60_000 } })).status, 200);
-  assert.deepEqual(await api.post("/topics", { name: "t" }), { status: 409, json: { reason: "TOPIC_ALREADY_EXISTS", message: "topic t exists" } });
+  assert.equal(
+    (await api.post("/topics", { name: "t", partitions: 2, settings: { retentionMs: 60_000 } })).status,
+    200,
+  );
+  assert.deepEqual(await api.post("/topics", { name: "t" }), {
+    status: 409,
+    json: { reason: "TOPIC_ALREADY_EXISTS", message: "topic t exists" },
+  });
   assert.equal((await api.post("/topics/t/update", { partitions: 3 })).status, 200);
   assert.equal(cluster.topics.get("t")?.partitions.length, 3);
   assert.deepEqual(await api.post("/topics/t/move-leader", { partition: 1, nodeId: 3 }), { status: 200, json: {} });
@@ -22,7 +28,13 @@ test("topics are created, changed, trimmed and deleted", async (context) => {
 
 test("a deep or huge field gets a short refusal", async (context) => {
   const api = await serveApi(context, (await connected(context)).quire);
-  for (const body of [DEEP_JSON, `{"name":${DEEP_JSON}}`, `{"name":"t","settings":{"flush":${DEEP_JSON}}}`, `{"${HUGE_TEXT}":1}`, `{"name":"${HUGE_TEXT}"}`]) {
+  for (const body of [
+    DEEP_JSON,
+    `{"name":${DEEP_JSON}}`,
+    `{"name":"t","settings":{"flush":${DEEP_JSON}}}`,
+    `{"${HUGE_TEXT}":1}`,
+    `{"name":"${HUGE_TEXT}"}`,
+  ]) {
     const response = await fetch(`${api.url}/topics`, { method: "POST", body });
     const answer = await response.text();
     assert.deepEqual([response.status, answer.length < 600], [400, true], answer.slice(0, 600));
@@ -37,12 +49,27 @@ test("a misspelt or wrong field changes nothing", async (context) => {
     assert.equal(status, 400);
     return (json as { message: string }).message;
   };
-  assert.match(await refused("/topics", { name: "t", partition: 2 }), /^partition is 2; there is no such field; use partitions/);
-  assert.equal(await refused("/topics", { name: "t", validateOnly: "true" }), 'validateOnly is "true"; use true or false');
-  assert.equal(await refused("/topics", { name: "t", settings: { retentionMs: "7d" } }), 'settings.retentionMs is "7d"; use a whole number of 0 or more');
+  assert.match(
+    await refused("/topics", { name: "t", partition: 2 }),
+    /^partition is 2; there is no such field; use partitions/,
+  );
+  assert.equal(
+    await refused("/topics", { name: "t", validateOnly: "true" }),
+    'validateOnly is "true"; use true or false',
+  );
+  assert.equal(
+    await refused("/topics", { name: "t", settings: { retentionMs: "7d" } }),
+    'settings.retentionMs is "7d"; use a whole number of 0 or more',
+  );
   assert.equal(await refused("/topics/t/trim", { partition: 0 }), "beforeOffset is missing; every request needs it");
-  assert.equal(await refused("/groups/g/reset", { topics: ["t"], to: "end", preview: true }), 'to is "end"; use earliest, latest');
-  assert.equal(await refused("/groups/g/reset", { topics: ["t"], to: "latest" }), "preview is missing; every request needs it");
+  assert.equal(
+    await refused("/groups/g/reset", { topics: ["t"], to: "end", preview: true }),
+    'to is "end"; use earliest, latest',
+  );
+  assert.equal(
+    await refused("/groups/g/reset", { topics: ["t"], to: "latest" }),
+    "preview is missing; every request needs it",
+  );
   assert.equal(cluster.topics.size, 0);
 });
 
@@ -79,12 +106,22 @@ test("a reset can skip one record of one partition", async (context) => {
   for (const partition of [0, 1]) await topic.sendAll(["a", "b", "c"], { partition });
   await quire.groups().reset("g", { topics: ["t"], to: { offset: 1 } });
   const api = await serveApi(context, quire);
-  const { json } = await api.post("/groups/g/reset", { topics: ["t"], partition: 1, to: { offset: 2 }, preview: false });
+  const { json } = await api.post("/groups/g/reset", {
+    topics: ["t"],
+    partition: 1,
+    to: { offset: 2 },
+    preview: false,
+  });
   assert.deepEqual(json, { partitions: [{ topic: "t", partition: 1, before: 1, after: 2 }], again: 0, skipped: 1 });
   assert.deepEqual(
     (await quire.groups().describe("g")).partitions.map(({ committed }) => committed),
     [1, 2],
   );
-  const { json: refusal } = await api.post("/groups/g/reset", { topics: ["t", "u"], partition: 1, to: "latest", preview: true });
+  const { json: refusal } = await api.post("/groups/g/reset", {
+    topics: ["t", "u"],
+    partition: 1,
+    to: "latest",
+    preview: true,
+  });
   assert.match(JSON.stringify(refusal), /partition is 1; name a single topic with it/);
 });

@@ -34,7 +34,8 @@ test("identical reads under way are answered together", async (context) => {
   await until(() => api.received() === 3);
   open();
   const expected = { ...cluster, clusterId: quire.clusterId, playground: false };
-  for (const answer of answers) assert.deepEqual(await answer, { status: 200, json: JSON.parse(JSON.stringify(expected)) });
+  for (const answer of answers)
+    assert.deepEqual(await answer, { status: 200, json: JSON.parse(JSON.stringify(expected)) });
   assert.equal(calls, 1);
   await api.get("/cluster");
   assert.equal(calls, 2);
@@ -48,7 +49,10 @@ test("a cluster that does not answer gives 503, and the next request connects ag
     if (attempts === 1) throw new QuireError("BROKER_UNREACHABLE", "no broker answers");
     return quire;
   });
-  assert.deepEqual(await api.get("/groups/none"), { status: 503, json: { reason: "BROKER_UNREACHABLE", message: "no broker answers" } });
+  assert.deepEqual(await api.get("/groups/none"), {
+    status: 503,
+    json: { reason: "BROKER_UNREACHABLE", message: "no broker answers" },
+  });
   assert.equal((await api.get("/groups/none")).status, 404);
   assert.equal(attempts, 2);
 });
@@ -60,11 +64,17 @@ test("a wrong request is refused with the field and the remedy", async (context)
     const { status, json } = await api.get(path);
     return [status, (json as { message: string }).message];
   };
-  assert.deepEqual(await message("/topics?pagesize=7"), [400, 'pagesize is "7"; there is no such field; use contains, order, after, pageSize']);
+  assert.deepEqual(await message("/topics?pagesize=7"), [
+    400,
+    'pagesize is "7"; there is no such field; use contains, order, after, pageSize',
+  ]);
   assert.deepEqual(await message("/topics?pageSize=-7"), [400, 'pageSize is "-7"; use a whole number of 0 or more']);
   assert.deepEqual(await message("/topics?order=time"), [400, 'order is "time"; use name, traffic, size, health']);
   assert.deepEqual(await message("/topics?after=a&after=b"), [400, 'after is ["a","b"]; name it once']);
-  assert.deepEqual(await message("/history?topic=t&group=g"), [400, 'the query is ["topic","group"]; name one of cluster, nodeId, topic, group, kafkaGroup']);
+  assert.deepEqual(await message("/history?topic=t&group=g"), [
+    400,
+    'the query is ["topic","group"]; name one of cluster, nodeId, topic, group, kafkaGroup',
+  ]);
   assert.deepEqual(await message("/topics/a%2Fb"), [400, '"a/b" in the path contains a slash; no name can have one']);
   assert.deepEqual(await message("/topics/%ff"), [400, 'the path has the invalid encoding "%ff"']);
   assert.deepEqual(await message("/nothing"), [404, "the console has no such address"]);

@@ -7,8 +7,10 @@ const kindOf = (content: string | Uint8Array): string => dataOf(Buffer.from(cont
 test("a value is JSON, text or binary by its bytes", () => {
   assert.equal(dataOf(undefined, 1_024).kind, "none");
   for (const json of ["{}", " [1, 2]\n", '{"id": 12345678901234567890}']) assert.equal(kindOf(json), "json");
-  for (const text of ["", "7", "true", '"quoted"', "{not json}", "[1,]", "two\r\n\tlines", "Ωμέγα 🎺"]) assert.equal(kindOf(text), "text");
-  for (const binary of [[0xff, 0xfe], [0x68, 0x00], [0xc3], [0x1b, 0x5b], [0xed, 0xa0, 0x80]]) assert.equal(kindOf(Uint8Array.from(binary)), "binary");
+  for (const text of ["", "7", "true", '"quoted"', "{not json}", "[1,]", "two\r\n\tlines", "Ωμέγα 🎺"])
+    assert.equal(kindOf(text), "text");
+  for (const binary of [[0xff, 0xfe], [0x68, 0x00], [0xc3], [0x1b, 0x5b], [0xed, 0xa0, 0x80]])
+    assert.equal(kindOf(Uint8Array.from(binary)), "binary");
 });
 
 test("a preview ends between two characters and never changes numbers", () => {

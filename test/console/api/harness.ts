@@ -3,7 +3,11 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { systemClock } from "../../../src/base/system-ports.js";
 import type { Quire } from "../../../src/client/index.js";
-import { type ConsoleApiOptions, type ConsoleApiParts, createConsoleApi } from "../../../src/console/api/console-api.js";
+import {
+  type ConsoleApiOptions,
+  type ConsoleApiParts,
+  createConsoleApi,
+} from "../../../src/console/api/console-api.js";
 import type { FoundRecord, SearchLine } from "../../../src/console/api/messages.js";
 
 export interface Answer {
@@ -44,7 +48,8 @@ export async function serveApi(
   const api = createConsoleApi({ brokers: ["127.0.0.1:1"], readOnly: false, ...options }, parts);
   let [received, answered] = [0, 0];
   const server = http.createServer((request, response) => {
-    if (request.url === "/metrics") return void api.admitScraper(request, response).then((isAdmitted) => isAdmitted && response.end("{}"));
+    if (request.url === "/metrics")
+      return void api.admitScraper(request, response).then((isAdmitted) => isAdmitted && response.end("{}"));
     void api.handle(request, response, new URL(request.url ?? "/", "http://console")).then(() => {
       answered += 1;
     });
@@ -80,6 +85,7 @@ export async function serveApi(
         end: lines.find(({ kind }) => kind === "end" || kind === "error"),
       };
     },
-    post: (path, body) => ask(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) }),
+    post: (path, body) =>
+      ask(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) }),
   };
 }

@@ -30,11 +30,16 @@ test("a job is found by its id, moved, promoted, and then has its whole result",
   const { clock, topic, api, job, ids, change } = await start(t);
   const [jobId, result] = ["a/b ?&", { text: "€".repeat(2_000) }];
   await topic.work("g", () => result, { keepFinished: { ms: 3_600_000 } });
-  const { json: place } = await api.post("/topics/t/records", { value: { encoding: "text", data: "1" }, jobId, delayMs: 3_600_000 });
+  const { json: place } = await api.post("/topics/t/records", {
+    value: { encoding: "text", data: "1" },
+    jobId,
+    delayMs: 3_600_000,
+  });
   const deliverAtMs = Math.round(clock.now()) + 86_400_000;
   await change("reschedule", { job: place, deliverAtMs });
   assert.equal((await job(jobId))?.timeMs, deliverAtMs);
-  for (const time of [{}, { delayMs: 0, deliverAtMs }]) assert.equal((await change("reschedule", { job: place, ...time })).status, 400);
+  for (const time of [{}, { delayMs: 0, deliverAtMs }])
+    assert.equal((await change("reschedule", { job: place, ...time })).status, 400);
 
   await change("reschedule", { job: place, delayMs: 0 });
   await clock.advance(1_000);
@@ -80,8 +85,19 @@ test("the form of the settings changes every one of them", async (t) => {
   const { topic, api } = await start(t);
   const queue = topic.queue("ordered");
   const form = {
-    ...{ "retries.attempts": "7", "retries.delayMsMin": "1,500 ms", "retries.delayMsMax": "2 h", "retries.lostLeases": "4" },
-    ...{ "limits.concurrency": "5", "limits.rate": "6", "limits.ratePeriodMs": "1 min", "keepFinished.ms": "1 d", "keepFinished.bytes": "1 MiB" },
+    ...{
+      "retries.attempts": "7",
+      "retries.delayMsMin": "1,500 ms",
+      "retries.delayMsMax": "2 h",
+      "retries.lostLeases": "4",
+    },
+    ...{
+      "limits.concurrency": "5",
+      "limits.rate": "6",
+      "limits.ratePeriodMs": "1 min",
+      "keepFinished.ms": "1 d",
+      "keepFinished.bytes": "1 MiB",
+    },
     ...{ "tenantLimits.concurrency": "2", "tenantLimits.rate": "3", "tenantLimits.ratePeriodMs": "10 s" },
     ...{ deadLetterTopic: "bin", onExpiry: "discard", afterDeadLetter: "hold", abandonAfterMs: "9 d", strict: "true" },
     ...{ "filter.key": "a/#", "filter.separator": "/", "filter.where": "n > 1" },
@@ -95,8 +111,15 @@ test("the form of the settings changes every one of them", async (t) => {
   for (const wanted of [form, { ...form, "filter.where": "" }]) assert.deepEqual(await submit(wanted), wanted);
   // The cluster still stores the period of 10 s, which the form no longer shows.
   await submit(turnedOff);
-  for (const wanted of [{ ...defaults, "tenantLimits.rate": "3" }, defaults]) assert.deepEqual(await submit(wanted), wanted);
-  for (const body of [{ timeoutMs: 1 }, { retries: { attempt: 1 } }, { limits: null }, { keepFinished: { ms: "1" } }, { filter: 7 }]) {
+  for (const wanted of [{ ...defaults, "tenantLimits.rate": "3" }, defaults])
+    assert.deepEqual(await submit(wanted), wanted);
+  for (const body of [
+    { timeoutMs: 1 },
+    { retries: { attempt: 1 } },
+    { limits: null },
+    { keepFinished: { ms: "1" } },
+    { filter: 7 },
+  ]) {
     assert.equal((await api.post("/queues/t/ordered/update", body)).status, 400, JSON.stringify(body));
   }
 });
@@ -104,16 +127,37 @@ test("the form of the settings changes every one of them", async (t) => {
 test("an edited schedule keeps every byte, and a new one replaces none", async (t) => {
   const { quire, api } = await start(t);
   const valueBytes = Buffer.from(Array.from({ length: 5_000 }, (_, at) => at % 256));
-  const headers = [Buffer.from([195, 40]), Buffer.from("\ufeff a\n"), Buffer.from("a\r\n"), Buffer.alloc(0)].map((value) => ({ key: "h", value }));
+  const headers = [Buffer.from([195, 40]), Buffer.from("\ufeff a\n"), Buffer.from("a\r\n"), Buffer.alloc(0)].map(
+    (value) => ({ key: "h", value }),
+  );
   const options = { priority: 3, tenant: "acme", overlap: "wait", missed: "last" } as const;
-  await quire.topic("t", { serializer: bytes }).schedule("s", valueBytes, { cron: "@yearly", key: "", headers, ...options });
+  await quire
+    .topic("t", { serializer: bytes })
+    .schedule("s", valueBytes, { cron: "@yearly", key: "", headers, ...options });
   const shown = (await api.get("/topics/t/schedules/s")).json as WholeSchedule;
   const body = {
-    ...{ name: "s", everyMs: 3_600_000, ...options, tenant: shown.tenant, key: newDataOf(editable(shown.key)), value: newDataOf(editable(shown.value)) },
+    ...{
+      name: "s",
+      everyMs: 3_600_000,
+      ...options,
+      tenant: shown.tenant,
+      key: newDataOf(editable(shown.key)),
+      value: newDataOf(editable(shown.value)),
+    },
     headers: shown.headers.map(({ name, value }) => ({ name, value: newDataOf(editable(value)) })),
   };
   const set = async (more: object) => (await api.post("/topics/t/schedules", { ...body, ...more })).status;
-  assert.deepEqual([await set({ isNew: true }), await set({ isNew: false, name: "deleted" }), await set({ isNew: false })], [409, 404, 200]);
+  assert.deepEqual(
+    [await set({ isNew: true }), await set({ isNew: false, name: "deleted" }), await set({ isNew: false })],
+    [409, 404, 200],
+  );
   const [stored] = await quire.schedules();
-  assert.deepEqual(stored, { ...stored, ...options, everyMs: 3_600_000, keyBytes: Buffer.alloc(0), valueBytes, headers });
+  assert.deepEqual(stored, {
+    ...stored,
+    ...options,
+    everyMs: 3_600_000,
+    keyBytes: Buffer.alloc(0),
+    valueBytes,
+    headers,
+  });
 });

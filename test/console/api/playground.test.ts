@@ -15,7 +15,8 @@ function fakePlayground(): Playground {
   return {
     brokers: () => brokers,
     async change(nodeId, action) {
-      if (nodeId !== 1 || action !== "start") throw new QuireError("INVALID_FIELD", `broker ${nodeId} cannot ${action}`);
+      if (nodeId !== 1 || action !== "start")
+        throw new QuireError("INVALID_FIELD", `broker ${nodeId} cannot ${action}`);
       brokers[0] = { nodeId: 1, address: "127.0.0.1:9501", state: "running" };
     },
   };
@@ -41,7 +42,11 @@ test("all viewers see the acknowledgements of one sender, which stops with the l
   const api = await serveApi(context, quire, { playground: fakePlayground() });
   const closing = new AbortController();
   const watch = async (): Promise<Acknowledgement> => {
-    const response = await fetch(`${api.url}/playground/acknowledgements`, { method: "POST", body: "{}", signal: closing.signal });
+    const response = await fetch(`${api.url}/playground/acknowledgements`, {
+      method: "POST",
+      body: "{}",
+      signal: closing.signal,
+    });
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     const first = (await reader?.read())?.value ?? "";
     return JSON.parse(first.split("\n")[0] ?? "") as Acknowledgement;

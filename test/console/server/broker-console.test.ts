@@ -9,8 +9,19 @@ import { recordingLogger } from "../../support/recording-logger.js";
 import { until } from "../../support/until.js";
 import { ask, serveConsole } from "./harness.js";
 
-const broker = { state: async () => ({ notReady: "the broker starts", address: "" }), notCaughtUp: async () => "1 replica is behind", metrics: async () => [] };
-const options = { listen: "127.0.0.1:0", hosts: [], readOnly: false, broker, clock: new FakeClock(), logger: recordingLogger([]) };
+const broker = {
+  state: async () => ({ notReady: "the broker starts", address: "" }),
+  notCaughtUp: async () => "1 replica is behind",
+  metrics: async () => [],
+};
+const options = {
+  listen: "127.0.0.1:0",
+  hosts: [],
+  readOnly: false,
+  broker,
+  clock: new FakeClock(),
+  logger: recordingLogger([]),
+};
 
 test("a thread answers for the broker, and its port is free after the stop", async () => {
   const console = await BrokerConsole.start(options);
@@ -20,7 +31,10 @@ test("a thread answers for the broker, and its port is free after the stop", asy
   const incomplete = await ask(console.address, "/completez");
   assert.deepEqual([incomplete.status, incomplete.body.toString()], [503, "1 replica is behind\n"]);
   const taken = { ...options, listen: console.address };
-  await assert.rejects(BrokerConsole.start(taken), (error) => error instanceof CannotListenError && error.code === "EADDRINUSE");
+  await assert.rejects(
+    BrokerConsole.start(taken),
+    (error) => error instanceof CannotListenError && error.code === "EADDRINUSE",
+  );
   await console.stop();
   await (await BrokerConsole.start(taken)).stop();
 });
@@ -31,14 +45,30 @@ test("many requests for metrics cost the broker one collection, and each gets th
   const metrics = async (): Promise<MetricFamily[]> => {
     collections += 1;
     await opened;
-    return [{ name: "quire_brokers", help: "Brokers.", type: "gauge", labels: [], buckets: [], labelValues: [], numbers: [3] }];
+    return [
+      {
+        name: "quire_brokers",
+        help: "Brokers.",
+        type: "gauge",
+        labels: [],
+        buckets: [],
+        labelValues: [],
+        numbers: [3],
+      },
+    ];
   };
   const { address } = await serveConsole(context, { broker: { ...broker, metrics } });
   const headers = { "accept-encoding": "gzip", accept: "application/openmetrics-text;version=1.0.0,text/plain;q=0.5" };
-  const answers = [ask(address, "/metrics", { headers }), ask(address, "/metrics", { headers }), ask(address, "/metrics")];
+  const answers = [
+    ask(address, "/metrics", { headers }),
+    ask(address, "/metrics", { headers }),
+    ask(address, "/metrics"),
+  ];
   await until(() => collections === 2);
   open();
-  const texts = (await Promise.all(answers)).map(({ body, headers }) => [headers["content-encoding"] === "gzip" ? gunzipSync(body) : body].join());
+  const texts = (await Promise.all(answers)).map(({ body, headers }) =>
+    [headers["content-encoding"] === "gzip" ? gunzipSync(body) : body].join(),
+  );
   assert.ok(texts.every((text) => text.includes("\nquire_brokers 3\n")));
   assert.deepEqual(
     texts.map((text) => text.endsWith("# EOF\n")),
@@ -78,7 +108,8 @@ test("only required logins close the metrics, unless they are declared open; pro
 test("a read-only console accepts a logout, but only from its own page", async (context) => {
   const { address } = await serveConsole(context, { readOnly: true, brokers: async () => ["127.0.0.1:1"] });
   const statusOf = async (path: string, origin: string): Promise<number> =>
-    (await ask(address, path, { method: "POST", headers: { origin, "content-type": "application/json" }, body: "{}" })).status;
+    (await ask(address, path, { method: "POST", headers: { origin, "content-type": "application/json" }, body: "{}" }))
+      .status;
   const own = `http://${address}`;
   assert.deepEqual([await statusOf("/api/logout", own), await statusOf("/api/topics", own)], [200, 403]);
   assert.equal(await statusOf("/api/login", "http://other.example"), 403);

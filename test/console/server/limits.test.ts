@@ -25,8 +25,14 @@ test("a body that is too large or of unknown size is refused before it is read",
     return [answer.status, JSON.parse(answer.body.toString()).message];
   };
   const large = " ".repeat(5 * MIB);
-  assert.deepEqual(await send(large, { "content-length": String(large.length) }), [413, "the body is larger than 4194304 bytes"]);
-  assert.deepEqual(await send("{}", { "transfer-encoding": "chunked" }), [411, "a request with a body needs the header Content-Length"]);
+  assert.deepEqual(await send(large, { "content-length": String(large.length) }), [
+    413,
+    "the body is larger than 4194304 bytes",
+  ]);
+  assert.deepEqual(await send("{}", { "transfer-encoding": "chunked" }), [
+    411,
+    "a request with a body needs the header Content-Length",
+  ]);
 });
 
 test("requests that never become complete are ended", async (context) => {

@@ -13,7 +13,13 @@ import { connectTls, ours, pemOf, portOf, read } from "../../wire/tls/tls-fixtur
 
 async function serve(context: TestContext, mode: string, { certFile, keyFile }: CertificateFiles) {
   const lines: object[] = [];
-  const tls = { "tls-mode": mode, "tls-cert-file": certFile, "tls-key-file": keyFile, "tls-ca-file": ours.caFile, "tls-client-ca-file": ours.caFile };
+  const tls = {
+    "tls-mode": mode,
+    "tls-cert-file": certFile,
+    "tls-key-file": keyFile,
+    "tls-ca-file": ours.caFile,
+    "tls-client-ca-file": ours.caFile,
+  };
   const server = await startServerConsole(resolve({ flags: { "http-listen": "127.0.0.1:0", ...tls } }), {
     ...silentLogger,
     info: (fields) => lines.push(fields),
@@ -24,8 +30,14 @@ async function serve(context: TestContext, mode: string, { certFile, keyFile }: 
 
 function get(url: string, options: https.RequestOptions = {}): Promise<string> {
   return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https") ? https : http).get(url, { ca: read(ours.caFile), agent: false, ...options });
-    request.on("error", reject).on("response", (response) => resolve(text(response).then((body) => `${response.statusCode} ${body}`)));
+    const request = (url.startsWith("https") ? https : http).get(url, {
+      ca: read(ours.caFile),
+      agent: false,
+      ...options,
+    });
+    request
+      .on("error", reject)
+      .on("response", (response) => resolve(text(response).then((body) => `${response.statusCode} ${body}`)));
   });
 }
 
@@ -58,5 +70,8 @@ test("with tls.mode allow, one port serves HTTP and HTTPS", async (context) => {
 });
 
 test("unusable files end the start before anything listens", async (context) => {
-  await assert.rejects(serve(context, "require", ours.broker(2)), { reason: "INVALID_SETTING", message: /is the certificate of broker 2/ });
+  await assert.rejects(serve(context, "require", ours.broker(2)), {
+    reason: "INVALID_SETTING",
+    message: /is the certificate of broker 2/,
+  });
 });

@@ -23,8 +23,23 @@ async function servePage(context: TestContext): Promise<string> {
 
 test("no path leads out of the page's folder", async (context) => {
   const address = await servePage(context);
-  const tricks = ["/../secret.txt", "/%2e%2e/secret.txt", "/..%2fsecret.txt", "/assets/../../secret.txt", "/assets/..%5c..%5csecret.txt", "/.%2e/secret.txt"];
-  for (const path of [...tricks, "//secret.txt", "/secret.txt%00.html", "/\\..\\secret.txt", "http://127.0.0.1/../secret.txt", "/assets", "/assets/"]) {
+  const tricks = [
+    "/../secret.txt",
+    "/%2e%2e/secret.txt",
+    "/..%2fsecret.txt",
+    "/assets/../../secret.txt",
+    "/assets/..%5c..%5csecret.txt",
+    "/.%2e/secret.txt",
+  ];
+  for (const path of [
+    ...tricks,
+    "//secret.txt",
+    "/secret.txt%00.html",
+    "/\\..\\secret.txt",
+    "http://127.0.0.1/../secret.txt",
+    "/assets",
+    "/assets/",
+  ]) {
     const { status, body } = await ask(address, path);
     assert.ok([400, 404].includes(status) || body.toString() === "<!doctype html>", `${path}: ${status} ${body}`);
   }
@@ -38,12 +53,22 @@ test("files are sent compressed, once, and only as what they are", async (contex
   assert.match(plain.headers["cache-control"] ?? "", /immutable/);
   const small = await ask(address, path, { headers: { "accept-encoding": "gzip, deflate, br" } });
   assert.deepEqual([small.headers["content-encoding"], brotliDecompressSync(small.body).toString()], ["br", SCRIPT]);
-  const again = await ask(address, path, { headers: { "accept-encoding": "br", "if-none-match": small.headers.etag ?? "" } });
+  const again = await ask(address, path, {
+    headers: { "accept-encoding": "br", "if-none-match": small.headers.etag ?? "" },
+  });
   assert.deepEqual([again.status, again.body.length], [304, 0]);
   const head = await ask(address, path, { method: "HEAD" });
   assert.deepEqual([head.status, head.headers["content-length"], head.body.length], [200, String(SCRIPT.length), 0]);
-  for (const answer of [plain, await ask(address, "/topics/orders"), await ask(address, "/none.js"), await ask(address, "/api/none")]) {
-    assert.match(String(answer.headers["content-security-policy"]), /^default-src 'none'; script-src 'self'; .*frame-ancestors 'none'/);
+  for (const answer of [
+    plain,
+    await ask(address, "/topics/orders"),
+    await ask(address, "/none.js"),
+    await ask(address, "/api/none"),
+  ]) {
+    assert.match(
+      String(answer.headers["content-security-policy"]),
+      /^default-src 'none'; script-src 'self'; .*frame-ancestors 'none'/,
+    );
     assert.equal(answer.headers["x-content-type-options"], "nosniff");
   }
 });
@@ -51,7 +76,10 @@ test("files are sent compressed, once, and only as what they are", async (contex
 test("the page answers for its own addresses, and not for files that do not exist", async (context) => {
   const address = await servePage(context);
   const page = await ask(address, "/topics/orders/records?from=live");
-  assert.deepEqual([page.status, page.headers["content-type"], page.body.toString()], [200, "text/html; charset=utf-8", "<!doctype html>"]);
+  assert.deepEqual(
+    [page.status, page.headers["content-type"], page.body.toString()],
+    [200, "text/html; charset=utf-8", "<!doctype html>"],
+  );
   assert.equal((await ask(address, "/topics/orders.v2", { headers: { accept: "text/html,*/*" } })).status, 200);
   assert.equal((await ask(address, "/assets/old-3c4d.js", { headers: { accept: "text/html" } })).status, 404);
   assert.equal((await ask(address, "/none.js")).status, 404);

@@ -8,8 +8,24 @@ import { openConsole, PHONE } from "./open-console.js";
 const options = { skip: withoutBrowser };
 
 const connection: ConnectionDescription = {
-  ...{ id: "2-k3f9xa-17", nodeId: 2, protocol: "kafka", address: "10.0.0.7:51822", tls: true, openedMs: 0, openMs: 90_000 },
-  ...{ user: MARKUP, credential: "jwt", otherUsers: [], clientId: MARKUP + "x".repeat(90), bytesIn: 1_200, bytesOut: 0, requests: 3 },
+  ...{
+    id: "2-k3f9xa-17",
+    nodeId: 2,
+    protocol: "kafka",
+    address: "10.0.0.7:51822",
+    tls: true,
+    openedMs: 0,
+    openMs: 90_000,
+  },
+  ...{
+    user: MARKUP,
+    credential: "jwt",
+    otherUsers: [],
+    clientId: MARKUP + "x".repeat(90),
+    bytesIn: 1_200,
+    bytesOut: 0,
+    requests: 3,
+  },
   subscriptions: [
     { kind: "topic", topic: "orders", group: "" },
     { kind: "kafkaGroup", topic: "", group: "../a&b" },
@@ -17,22 +33,34 @@ const connection: ConnectionDescription = {
   ],
   hasMoreSubscriptions: false,
 };
-const connections: ConnectionPage = { items: [connection], total: 1, next: undefined, unreportedBrokers: [3], outdatedBrokers: [4, 5] };
+const connections: ConnectionPage = {
+  items: [connection],
+  total: 1,
+  next: undefined,
+  unreportedBrokers: [3],
+  outdatedBrokers: [4, 5],
+};
 
-test("a connection is shown as text with links to its subscriptions, and closed after a confirmation", options, async (t) => {
-  const { page, server } = await openConsole(t, "/connections", { connections }, PHONE);
-  await page.getByText("Broker 3 did not answer").waitFor();
-  await page.getByText("Brokers 4, 5 run an older release").waitFor();
-  assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
-  const targets = await page.evaluate(`[...document.querySelectorAll(".subscriptions a")].map((link) => link.getAttribute("href"))`);
-  assert.deepEqual(targets, ["/groups?kafka=..%2Fa%26b", "/queues/orders/mailer", "/topics/orders"]);
-  await page.getByRole("button", { name: "Close connection 2-k3f9xa-17" }).click();
-  await page.getByRole("dialog").getByText(connection.clientId).waitFor();
-  assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
-  await page.getByRole("button", { name: "Close the connection" }).click();
-  await page.getByText("Connection 2-k3f9xa-17 was closed").waitFor();
-  assert.deepEqual(server.changes, [{ path: "connections/2-k3f9xa-17/close", body: {} }]);
-});
+test(
+  "a connection is shown as text with links to its subscriptions, and closed after a confirmation",
+  options,
+  async (t) => {
+    const { page, server } = await openConsole(t, "/connections", { connections }, PHONE);
+    await page.getByText("Broker 3 did not answer").waitFor();
+    await page.getByText("Brokers 4, 5 run an older release").waitFor();
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
+    const targets = await page.evaluate(
+      `[...document.querySelectorAll(".subscriptions a")].map((link) => link.getAttribute("href"))`,
+    );
+    assert.deepEqual(targets, ["/groups?kafka=..%2Fa%26b", "/queues/orders/mailer", "/topics/orders"]);
+    await page.getByRole("button", { name: "Close connection 2-k3f9xa-17" }).click();
+    await page.getByRole("dialog").getByText(connection.clientId).waitFor();
+    assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
+    await page.getByRole("button", { name: "Close the connection" }).click();
+    await page.getByText("Connection 2-k3f9xa-17 was closed").waitFor();
+    assert.deepEqual(server.changes, [{ path: "connections/2-k3f9xa-17/close", body: {} }]);
+  },
+);
 
 test("a read-only console offers no button to close a connection", options, async (t) => {
   const { page } = await openConsole(t, "/connections", { connections, readOnly: true });

@@ -10,9 +10,13 @@ const QUEUE = "/queues/orders/mailer";
 
 const titles = (page: Page): Promise<string[]> => page.getByRole("dialog").getByRole("heading").allTextContents();
 
-const button = (name: string): string => `[...document.querySelectorAll("button")].find((button) => button.textContent === "${name}")`;
+const button = (name: string): string =>
+  `[...document.querySelectorAll("button")].find((button) => button.textContent === "${name}")`;
 
-/** Confirms the open dialog, and dismisses it before the change has an answer. Returns the change's request, which is still held. */
+/**
+ * Confirms the open dialog, and dismisses it before the change has an answer. Returns the change's request, which is
+ * still held.
+ */
 async function confirmAndDismiss(page: Page, url: string): Promise<Route> {
   const held: Route[] = [];
   await page.route(url, (route) => void held.push(route));

@@ -20,36 +20,45 @@ const PATHS = [
   "/playground",
 ];
 
-const focused = (page: Page): Promise<string> => page.evaluate("document.activeElement.textContent || document.activeElement.ariaLabel");
+const focused = (page: Page): Promise<string> =>
+  page.evaluate("document.activeElement.textContent || document.activeElement.ariaLabel");
 
-test("no page scrolls sideways on a phone, loads anything from elsewhere, or needs more than the policy of the server permits", options, async (t) => {
-  const { page, server, open } = await openConsole(t, undefined, {}, PHONE);
-  const problems: string[] = [];
-  page.on("request", (request) => {
-    if (!request.url().startsWith(server.url)) problems.push(request.url());
-  });
-  page.on("console", (message) => {
-    if (message.type() === "error") problems.push(message.text());
-  });
-  for (const path of [...PATHS, "/topics/orders/records?open=0:48204550"]) {
-    await open(path);
-    // A phone zooms out to fit a wide page, so `innerWidth` would grow with it.
-    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width, path);
-  }
-  assert.deepEqual(problems, []);
-});
-
-test("tablets and small windows have no sideways scroll in the widest tables, even while all values of a broker stand out", options, async (t) => {
-  const struggling = { diskFullInMs: 22_380_000, syncMs: 900, eventLoopDelayMs: 339, cpu: 1.9, memoryBytes: 2e9 };
-  const { page, open } = await openConsole(t, undefined, { brokers: [struggling] }, WIDE);
-  for (const path of ["/topics", "/groups", "/queues", "/queues/orders/mailer?state=running", "/brokers"]) {
-    await open(path);
-    for (const width of [768, 901, 1024, 1101]) {
-      await page.setViewportSize({ width, height: 800 });
-      assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), `${path} at ${width} px`);
+test(
+  "no page scrolls sideways on a phone, loads anything from elsewhere, or needs more than the policy of the server permits",
+  options,
+  async (t) => {
+    const { page, server, open } = await openConsole(t, undefined, {}, PHONE);
+    const problems: string[] = [];
+    page.on("request", (request) => {
+      if (!request.url().startsWith(server.url)) problems.push(request.url());
+    });
+    page.on("console", (message) => {
+      if (message.type() === "error") problems.push(message.text());
+    });
+    for (const path of [...PATHS, "/topics/orders/records?open=0:48204550"]) {
+      await open(path);
+      // A phone zooms out to fit a wide page, so `innerWidth` would grow with it.
+      assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width, path);
     }
-  }
-});
+    assert.deepEqual(problems, []);
+  },
+);
+
+test(
+  "tablets and small windows have no sideways scroll in the widest tables, even while all values of a broker stand out",
+  options,
+  async (t) => {
+    const struggling = { diskFullInMs: 22_380_000, syncMs: 900, eventLoopDelayMs: 339, cpu: 1.9, memoryBytes: 2e9 };
+    const { page, open } = await openConsole(t, undefined, { brokers: [struggling] }, WIDE);
+    for (const path of ["/topics", "/groups", "/queues", "/queues/orders/mailer?state=running", "/brokers"]) {
+      await open(path);
+      for (const width of [768, 901, 1024, 1101]) {
+        await page.setViewportSize({ width, height: 800 });
+        assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), `${path} at ${width} px`);
+      }
+    }
+  },
+);
 
 test("a list can be sorted on a phone", options, async (t) => {
   const { page } = await openConsole(t, "/topics", {}, PHONE);
@@ -63,7 +72,9 @@ test("a read-only console offers no changes", options, async (t) => {
     await open(path);
     assert.equal(
       await page
-        .getByRole("button", { name: /create|delete|reset|send|move|trim|change|kill|pause|drain|cancel|retry (all|job)|discard|promote|schedule|edit/i })
+        .getByRole("button", {
+          name: /create|delete|reset|send|move|trim|change|kill|pause|drain|cancel|retry (all|job)|discard|promote|schedule|edit/i,
+        })
         .count(),
       0,
       path,

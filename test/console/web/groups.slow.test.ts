@@ -39,7 +39,10 @@ test("offsets are reset only after a preview and a confirmation that name the ef
 
   await reset.click();
   await page.getByText("The offsets of old-reports were reset").waitFor();
-  assert.deepEqual(server.changes.at(-1), { path: "groups/old-reports/reset", body: { topics: ["orders"], to: "earliest", preview: false } });
+  assert.deepEqual(server.changes.at(-1), {
+    path: "groups/old-reports/reset",
+    body: { topics: ["orders"], to: "earliest", preview: false },
+  });
 });
 
 test("a group that is stuck on one record can skip it", options, async (t) => {
@@ -50,7 +53,12 @@ test("a group that is stuck on one record can skip it", options, async (t) => {
   await dialog.getByRole("radio", { name: /Skip only the record .* offset 48018113 of partition 3 in orders/ }).check();
   await dialog.getByRole("button", { name: "Preview" }).click();
   await dialog.getByRole("status").waitFor();
-  assert.deepEqual(server.changes.at(-1)?.body, { topics: ["orders"], partition: 3, to: { offset: 48_018_114 }, preview: true });
+  assert.deepEqual(server.changes.at(-1)?.body, {
+    topics: ["orders"],
+    partition: 3,
+    to: { offset: 48_018_114 },
+    preview: true,
+  });
 });
 
 test("a preview that arrives after the choice has changed does not permit the reset", options, async (t) => {

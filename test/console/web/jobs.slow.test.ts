@@ -9,7 +9,8 @@ import { openConsole } from "./open-console.js";
 const options = { skip: withoutBrowser };
 const QUEUE = "/queues/orders/mailer";
 const placeOf = (at: number) => ({ partition: 7, offset: 48_018_113 + at });
-const press = (page: Page, name: string): Promise<void> => page.getByRole("button", { name, exact: true }).press("Enter");
+const press = (page: Page, name: string): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).press("Enter");
 
 async function confirm(page: Page, name: string): Promise<void> {
   await page.getByRole("dialog").getByRole("button", { name }).click();
@@ -26,7 +27,9 @@ test("a search offers to change only the selected dead letters", options, async 
   await page.getByLabel("Select job welcome-21").uncheck();
   await press(page, "Discard selected");
   await confirm(page, "Discard 5 jobs");
-  assert.deepEqual(server.changes, [{ path: "queues/orders/mailer/discard-dead", body: { job: [2, 20, 22, 23, 24].map(placeOf) } }]);
+  assert.deepEqual(server.changes, [
+    { path: "queues/orders/mailer/discard-dead", body: { job: [2, 20, 22, 23, 24].map(placeOf) } },
+  ]);
   await page.getByText("Discarded 1 of 5 dead letters").waitFor();
 });
 
@@ -71,23 +74,52 @@ test("the editors change only what was edited", options, async (t) => {
 
   await press(page, "Change schedule digest");
   await page.getByLabel("After an outage").selectOption("all");
-  assert.equal(await page.getByLabel("Value 1", { exact: true }).inputValue(), "0d 0a", "a text field would drop the carriage return");
-  assert.deepEqual(await page.getByRole("group", { name: "Value: format" }).getByRole("button").allTextContents(), ["None", "Hex"]);
+  assert.equal(
+    await page.getByLabel("Value 1", { exact: true }).inputValue(),
+    "0d 0a",
+    "a text field would drop the carriage return",
+  );
+  assert.deepEqual(await page.getByRole("group", { name: "Value: format" }).getByRole("button").allTextContents(), [
+    "None",
+    "Hex",
+  ]);
   await confirm(page, "Change the schedule");
   const data = (bytes: string) => ({ encoding: "base64", data: btoa(bytes) });
   assert.deepEqual(server.changes[1]?.body, {
-    ...{ name: "digest", isNew: false, cron: "30 8 * * mon-fri", timeZone: "Europe/Berlin", overlap: "skip", missed: "all", priority: 2, tenant: "acme" },
+    ...{
+      name: "digest",
+      isNew: false,
+      cron: "30 8 * * mon-fri",
+      timeZone: "Europe/Berlin",
+      overlap: "skip",
+      missed: "all",
+      priority: 2,
+      tenant: "acme",
+    },
     ...{ key: data("k"), value: data("\x00\xff"), headers: [{ name: "a: b", value: data("\r\n") }] },
   });
 });
 
 test("a user who may only read sees jobs, but can select and change nothing", options, async (t) => {
   const { page, open } = await openConsole(t, undefined);
-  const rules = (["topic", "group"] as const).map((resource): AccessRule => ({ principal: "user:ada", resource, name: "*", operation: "read", deny: false }));
-  await page.route("**/api/session", (route) =>
-    route.fulfill({ json: { authMode: "required", readOnly: false, state: "active", user: "ada", rights: { unrestricted: false, rules } } }),
+  const rules = (["topic", "group"] as const).map(
+    (resource): AccessRule => ({ principal: "user:ada", resource, name: "*", operation: "read", deny: false }),
   );
-  const changes = page.getByRole("button", { name: /create|change|send|cancel|retry (all|job)|discard|promote|schedule|edit/i, disabled: false });
+  await page.route("**/api/session", (route) =>
+    route.fulfill({
+      json: {
+        authMode: "required",
+        readOnly: false,
+        state: "active",
+        user: "ada",
+        rights: { unrestricted: false, rules },
+      },
+    }),
+  );
+  const changes = page.getByRole("button", {
+    name: /create|change|send|cancel|retry (all|job)|discard|promote|schedule|edit/i,
+    disabled: false,
+  });
   await open(QUEUE);
   await page.getByRole("link", { name: /welcome-0/ }).waitFor();
   await page.getByRole("rowheader", { name: "digest" }).waitFor();

@@ -1,4 +1,7 @@
-/** A cluster with believable data, for tests and pictures of the console's page. All its values follow from the time, so that charts and lists agree. */
+/**
+ * A cluster with believable data, for tests and pictures of the console's page. All its values follow from the time, so
+ * that charts and lists agree.
+ */
 
 import type {
   BrokerStatistics,
@@ -22,7 +25,8 @@ const NODES = [1, 2, 3];
 const DEAD = 3;
 
 export const HOSTILE_VALUE = `<img src=x onerror="document.title='broken'"><script>document.title='broken'</script>`;
-const LONG_TOPIC = "eu-west-1.payments.settlement.reconciliation-events.with-a-name-that-somebody-generated.v2.replayed-2026-12";
+const LONG_TOPIC =
+  "eu-west-1.payments.settlement.reconciliation-events.with-a-name-that-somebody-generated.v2.replayed-2026-12";
 
 const TOPICS = [
   ["orders", 12, 21e6, 18_400],
@@ -46,7 +50,12 @@ const wave = (name: string, ms: number): number => {
 
 const trafficOf = (name: string, bytes: number, records: number, nowMs: number): Traffic => {
   const factor = wave(name, nowMs);
-  return { bytesIn: bytes * factor, recordsIn: records * factor, bytesOut: 2 * bytes * wave(`${name}+`, nowMs), recordsOut: 2 * records * factor };
+  return {
+    bytesIn: bytes * factor,
+    recordsIn: records * factor,
+    bytesOut: 2 * bytes * wave(`${name}+`, nowMs),
+    recordsOut: 2 * records * factor,
+  };
 };
 
 export class MockCluster {
@@ -72,7 +81,10 @@ export class MockCluster {
       clusterId: "2f6c1f2e",
       playground,
       measuredMs: now,
-      traffic: this.#scenario === "empty" ? { bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0 } : trafficOf("cluster", 48e6, 118_000, now),
+      traffic:
+        this.#scenario === "empty"
+          ? { bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0 }
+          : trafficOf("cluster", 48e6, 118_000, now),
       brokers: NODES.map((nodeId) => this.#broker(nodeId, httpAddresses[nodeId])),
       problems,
       movingPartitions: 0,
@@ -89,8 +101,21 @@ export class MockCluster {
     const alive = !(this.#isBusy && nodeId === DEAD);
     const now = this.#now();
     const address = `10.0.0.${nodeId}:9600`;
-    const unknown = { release: undefined, startedMs: undefined, traffic: undefined, leaders: undefined, replicas: undefined, logBytes: undefined };
-    const noResources = { diskBytes: undefined, diskFreeBytes: undefined, diskFullInMs: undefined, memoryBytes: undefined, cpu: undefined };
+    const unknown = {
+      release: undefined,
+      startedMs: undefined,
+      traffic: undefined,
+      leaders: undefined,
+      replicas: undefined,
+      logBytes: undefined,
+    };
+    const noResources = {
+      diskBytes: undefined,
+      diskFreeBytes: undefined,
+      diskFullInMs: undefined,
+      memoryBytes: undefined,
+      cpu: undefined,
+    };
     if (!alive)
       return {
         nodeId,
@@ -130,7 +155,10 @@ export class MockCluster {
 
   topics(): TopicStatistics[] {
     if (this.#scenario === "empty") return [];
-    const quiet = Array.from({ length: QUIET_TOPICS }, (_, index) => [`tenant-${String(index).padStart(4, "0")}.events`, 3, 900, 2] as const);
+    const quiet = Array.from(
+      { length: QUIET_TOPICS },
+      (_, index) => [`tenant-${String(index).padStart(4, "0")}.events`, 3, 900, 2] as const,
+    );
     return [...TOPICS, ...quiet].map(([topic, partitions, bytes, records], index) => ({
       topic,
       partitions,
@@ -166,7 +194,10 @@ export class MockCluster {
     };
   }
 
-  #partition({ topic, partitions, traffic, logBytes = 0, leaderlessPartitions }: TopicStatistics, partition: number): PartitionStatistics {
+  #partition(
+    { topic, partitions, traffic, logBytes = 0, leaderlessPartitions }: TopicStatistics,
+    partition: number,
+  ): PartitionStatistics {
     const hasLeader = partition >= leaderlessPartitions;
     const share = (value = 0): number => value / partitions;
     const rates = traffic && {
@@ -193,7 +224,14 @@ export class MockCluster {
     const known = { members: 3, topics: ["orders"], recordsPerSecond: 1_840, stalled: undefined };
     const well: GroupStatistics[] = [
       { group: "warehouse", ...known, lagRecords: 0, lagMs: 0, lagGrowth: 0 },
-      { group: "analytics-nightly", ...known, topics: ["clickstream", "orders", "payments.authorized"], lagRecords: 1_204, lagMs: 420, lagGrowth: 0.1 },
+      {
+        group: "analytics-nightly",
+        ...known,
+        topics: ["clickstream", "orders", "payments.authorized"],
+        lagRecords: 1_204,
+        lagMs: 420,
+        lagGrowth: 0.1,
+      },
       { group: "search-indexer", ...known, members: 6, lagRecords: 88, lagMs: 61, lagGrowth: -0.2 },
     ];
     if (!this.#isBusy) return well;
@@ -206,7 +244,14 @@ export class MockCluster {
         lagMs: 12 * MINUTE_MS,
         lagGrowth: 310,
         recordsPerSecond: 20,
-        stalled: { topic: "orders", partition: 7, offset: 48_018_113, sinceMs: now - 12 * MINUTE_MS, memberId: "m-7f", clientId: "billing-worker-2" },
+        stalled: {
+          topic: "orders",
+          partition: 7,
+          offset: 48_018_113,
+          sinceMs: now - 12 * MINUTE_MS,
+          memberId: "m-7f",
+          clientId: "billing-worker-2",
+        },
       },
       { group: "fraud-detection", ...known, lagRecords: 61_400, lagMs: 3.2 * MINUTE_MS, lagGrowth: 46 },
       { group: "recommendations", ...known, lagRecords: 902_114, lagMs: 95 * MINUTE_MS, lagGrowth: -640 },
@@ -218,7 +263,14 @@ export class MockCluster {
         lagMs: undefined,
         lagGrowth: undefined,
         recordsPerSecond: 0,
-        stalled: { topic: "orders", partition: 3, offset: 48_018_113, sinceMs: now - 12 * MINUTE_MS, memberId: undefined, clientId: undefined },
+        stalled: {
+          topic: "orders",
+          partition: 3,
+          offset: 48_018_113,
+          sinceMs: now - 12 * MINUTE_MS,
+          memberId: undefined,
+          clientId: undefined,
+        },
       },
       ...well,
     ];
@@ -279,10 +331,17 @@ export class MockCluster {
         { length: durationMs / stepMs },
         (_, index) => scale * wave(name + of, startMs + index * stepMs) * (0.97 + 0.06 * ((index * 7919) % 10) * 0.1),
       );
-    const [bytes, records] = subject.has("cluster") ? [48e6, 118_000] : subject.has("topic") ? [21e6, 18_400] : [16e6, 40_000];
+    const [bytes, records] = subject.has("cluster")
+      ? [48e6, 118_000]
+      : subject.has("topic")
+        ? [21e6, 18_400]
+        : [16e6, 40_000];
     const isSlow = this.#isBusy && subject.get("nodeId") === "2";
     const isDead = this.#isBusy && subject.get("nodeId") === String(DEAD);
-    const lag = Array.from({ length: durationMs / stepMs }, (_, index) => Math.max(0, index - 0.8 * (durationMs / stepMs)) * stepMs);
+    const lag = Array.from(
+      { length: durationMs / stepMs },
+      (_, index) => Math.max(0, index - 0.8 * (durationMs / stepMs)) * stepMs,
+    );
     if (this.#scenario === "empty" || isDead) return { startMs, stepMs, series: {} };
     return {
       startMs,
@@ -305,14 +364,22 @@ export class MockCluster {
 
   /** The record at a place, made of its offset. */
   record(partition: number, offset: number): WholeRecord {
-    const text = (preview: string, kind: "text" | "json" = "text") => ({ kind, preview, bytes: Buffer.byteLength(preview) });
+    const text = (preview: string, kind: "text" | "json" = "text") => ({
+      kind,
+      preview,
+      bytes: Buffer.byteLength(preview),
+    });
     const order = `{"orderId":9007199254740993${offset % 100},"2":"second","1":"first","total":${offset % 90}.10,"currency":"EUR","customer":{"id":"c-${offset % 97}","name":"Zoë Müller","tags":["new","newsletter"]},"items":[{"sku":"A-1","count":2},{"sku":"B-77","count":1}],"note":null}`;
     const values = [
       text(order, "json"),
       text(order, "json"),
       text(HOSTILE_VALUE),
       text(order, "json"),
-      { kind: "binary" as const, preview: "0a1f8b0800000000000003cb48cdc9c95728cf2fca49010085114a0d0b000000", bytes: 32 },
+      {
+        kind: "binary" as const,
+        preview: "0a1f8b0800000000000003cb48cdc9c95728cf2fca49010085114a0d0b000000",
+        bytes: 32,
+      },
       text(`plain text, as a shell sends it, number ${offset}`),
       text(order, "json"),
       { kind: "none" as const, preview: "", bytes: 0 },
@@ -333,7 +400,9 @@ export class MockCluster {
 
   /** The newest records, without the first `skipped` of them. */
   records(partition: number | undefined, count: number, skipped = 0): FoundRecord[] {
-    return Array.from({ length: count }, (_, index) => this.record(partition ?? (index * 5) % 12, 48_204_550 - skipped - index));
+    return Array.from({ length: count }, (_, index) =>
+      this.record(partition ?? (index * 5) % 12, 48_204_550 - skipped - index),
+    );
   }
 }
 

@@ -5,13 +5,25 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
-import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
+import type {
+  Acknowledgement,
+  ClusterAnswer,
+  PlaygroundAnswer,
+  ResetAnswer,
+  SearchLine,
+  SessionAnswer,
+} from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
 
 const PAGE = join(process.cwd(), "dist/src/console/web");
-const TYPES: Readonly<Record<string, string>> = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml" };
+const TYPES: Readonly<Record<string, string>> = {
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript",
+  ".css": "text/css",
+  ".svg": "image/svg+xml",
+};
 
 export interface MockOptions {
   /** Default: any free port. */
@@ -76,7 +88,8 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
     if (path[0] === "connections") return json(response, options.connections);
     if (path[0] === "mqtt") return json(response, { version: 0, mappings: [], defaultPartitions: 0 });
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
-    if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
+    if (answer === undefined)
+      json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);
   });
   await new Promise<void>((resolve) => server.listen(options.port ?? 0, "127.0.0.1", resolve));
@@ -88,7 +101,10 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return searches.size;
     },
     arrive: (offset) => {
-      for (const response of searches) response.write(`${JSON.stringify({ kind: "record", record: cluster.record(7, offset) } satisfies SearchLine)}\n`);
+      for (const response of searches)
+        response.write(
+          `${JSON.stringify({ kind: "record", record: cluster.record(7, offset) } satisfies SearchLine)}\n`,
+        );
     },
     close: async () => {
       server.closeAllConnections();
@@ -100,7 +116,11 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
 function serveFile(path: string, response: ServerResponse): void {
   const file = path.startsWith("/assets/") ? join(PAGE, path) : join(PAGE, "index.html");
   if (!existsSync(file)) return void response.writeHead(404).end();
-  response.writeHead(200, { ...SECURITY_HEADERS, "Content-Type": TYPES[extname(file)] ?? "", "Cache-Control": "no-store" });
+  response.writeHead(200, {
+    ...SECURITY_HEADERS,
+    "Content-Type": TYPES[extname(file)] ?? "",
+    "Cache-Control": "no-store",
+  });
   createReadStream(file).pipe(response);
 }
 
@@ -109,12 +129,14 @@ const json = (response: ServerResponse, answer: unknown, status = 200): void => 
 };
 
 function readHalfMessages(path: readonly string[], { halfMessages: items = [] }: MockOptions): object {
-  const topics = items.length === 0 ? [] : [{ topic: "orders", undecided: 0, dead: items.length, bytes: 900, oldestAgeMs: 0 }];
+  const topics =
+    items.length === 0 ? [] : [{ topic: "orders", undecided: 0, dead: items.length, bytes: 900, oldestAgeMs: 0 }];
   return path[0] === "topics" ? { items } : { topics, unreportedBrokers: [] };
 }
 
 function listTransactions(response: ServerResponse, { transactions }: MockOptions): void {
-  if (transactions === undefined) json(response, { reason: "FEATURE_LEVEL_UNSUPPORTED", message: "transactions need feature level 4" }, 409);
+  if (transactions === undefined)
+    json(response, { reason: "FEATURE_LEVEL_UNSUPPORTED", message: "transactions need feature level 4" }, 409);
   else json(response, transactions);
 }
 
@@ -124,8 +146,19 @@ async function bodyOf(request: IncomingMessage): Promise<unknown> {
   return JSON.parse(text);
 }
 
-function read(cluster: MockCluster, [kind, name = "", part, partition, offset]: string[], query: URLSearchParams, options: MockOptions): unknown {
-  if (kind === "session") return { authMode: "off", readOnly: options.readOnly ?? false, needsHttps: true, state: "none" } satisfies SessionAnswer;
+function read(
+  cluster: MockCluster,
+  [kind, name = "", part, partition, offset]: string[],
+  query: URLSearchParams,
+  options: MockOptions,
+): unknown {
+  if (kind === "session")
+    return {
+      authMode: "off",
+      readOnly: options.readOnly ?? false,
+      needsHttps: true,
+      state: "none",
+    } satisfies SessionAnswer;
   if (kind === "cluster") return clusterAnswer(cluster, options);
   if (kind === "history") return cluster.history(query);
   if (kind === "playground") return PLAYGROUND;
@@ -142,10 +175,17 @@ function read(cluster: MockCluster, [kind, name = "", part, partition, offset]: 
   if (kind !== "groups") return undefined;
   const read = query.get("topic");
   const groups = cluster.groups().filter(({ topics }) => read === null || topics.includes(read));
-  return page(order === "name" ? groups.toSorted((a, b) => a.group.localeCompare(b.group)) : groups, ({ group }) => group, query);
+  return page(
+    order === "name" ? groups.toSorted((a, b) => a.group.localeCompare(b.group)) : groups,
+    ({ group }) => group,
+    query,
+  );
 }
 
-function clusterAnswer(cluster: MockCluster, { playground = true, httpAddresses = {}, brokers = [] }: MockOptions): ClusterAnswer {
+function clusterAnswer(
+  cluster: MockCluster,
+  { playground = true, httpAddresses = {}, brokers = [] }: MockOptions,
+): ClusterAnswer {
   const answer = cluster.cluster(playground, httpAddresses);
   return { ...answer, brokers: answer.brokers.map((broker, index) => ({ ...broker, ...brokers[index] })) };
 }
@@ -154,7 +194,11 @@ function page<Item>(items: readonly Item[], nameOf: (item: Item) => string, quer
   const selected = items.filter((item) => nameOf(item).includes(query.get("contains") ?? ""));
   const start = Number(query.get("after") ?? 0);
   const end = start + Number(query.get("pageSize") ?? 100);
-  return { items: selected.slice(start, end), total: selected.length, next: end < selected.length ? String(end) : undefined };
+  return {
+    items: selected.slice(start, end),
+    total: selected.length,
+    next: end < selected.length ? String(end) : undefined,
+  };
 }
 
 const RECORDS = 48_204_551;
@@ -174,7 +218,9 @@ function search(cluster: MockCluster, query: URLSearchParams, response: ServerRe
       ? Array.from({ length: 100 }, (_, index) => cluster.record(partition ?? 0, Number(at) + index))
       : cluster.records(partition, 100, skipped);
   const text = query.get("text")?.toLowerCase();
-  const found = records.filter(({ key, value }) => text === undefined || `${key.preview} ${value.preview}`.toLowerCase().includes(text));
+  const found = records.filter(
+    ({ key, value }) => text === undefined || `${key.preview} ${value.preview}`.toLowerCase().includes(text),
+  );
   for (const record of found) write({ kind: "record", record });
   write({ kind: "progress", scanned: records.length, total: RECORDS, matches: found.length });
   if (isEndless) return;
@@ -183,7 +229,11 @@ function search(cluster: MockCluster, query: URLSearchParams, response: ServerRe
 }
 
 const PLAYGROUND: PlaygroundAnswer = {
-  brokers: [1, 2, 3].map((nodeId) => ({ nodeId, address: `127.0.0.1:970${nodeId}`, state: nodeId === 3 ? "stopped" : "running" })),
+  brokers: [1, 2, 3].map((nodeId) => ({
+    nodeId,
+    address: `127.0.0.1:970${nodeId}`,
+    state: nodeId === 3 ? "stopped" : "running",
+  })),
   actions: { running: ["kill", "pause"], paused: ["resume", "kill"], stopped: ["start"] },
 };
 
@@ -195,7 +245,9 @@ function acknowledge(response: ServerResponse): void {
   const write = (sentMs: number): void => {
     const waits = sentMs >= failure && sentMs < failure + pauseMs ? failure + pauseMs - sentMs : 0;
     const index = (sentMs - start) / 20;
-    response.write(`${JSON.stringify({ partition: index % 3, sentMs, tookMs: 1.8 + (index % 7) * 0.3 + waits } satisfies Acknowledgement)}\n`);
+    response.write(
+      `${JSON.stringify({ partition: index % 3, sentMs, tookMs: 1.8 + (index % 7) * 0.3 + waits } satisfies Acknowledgement)}\n`,
+    );
   };
   let next = start;
   const writeUntilNow = (): void => {
@@ -207,7 +259,10 @@ function acknowledge(response: ServerResponse): void {
 }
 
 function answerChange(path: readonly string[], _body: unknown): unknown {
-  if (path[0] === "queues") return path[3] === "cancel" ? { cancelled: (_body as { job: unknown }).job !== "unknown", wasRunning: false } : { count: 1 };
+  if (path[0] === "queues")
+    return path[3] === "cancel"
+      ? { cancelled: (_body as { job: unknown }).job !== "unknown", wasRunning: false }
+      : { count: 1 };
   if (path[0] === "transactions") return { outcome: "aborted" };
   if (path[2] === "reset") {
     const partitions = Array.from({ length: 12 }, (_, partition) => ({

@@ -26,10 +26,15 @@ async function atFixedTime(opening: Promise<Page>): Promise<Page> {
   return page;
 }
 
-/** Changes the page like a link, which is much cheaper than loading the document again. Resolves when the title of the former page is gone. */
+/**
+ * Changes the page like a link, which is much cheaper than loading the document again. Resolves when the title of the
+ * former page is gone.
+ */
 async function navigate(page: Page, path: string): Promise<void> {
   const title = await page.getByRole("heading", { level: 1 }).elementHandle();
-  await page.evaluate(`history.pushState(null, "", ${JSON.stringify(path)}); dispatchEvent(new PopStateEvent("popstate"))`);
+  await page.evaluate(
+    `history.pushState(null, "", ${JSON.stringify(path)}); dispatchEvent(new PopStateEvent("popstate"))`,
+  );
   await title?.waitForElementState("hidden");
 }
 
@@ -41,9 +46,15 @@ const [port = 0] = await freePorts(1);
  * Opens a page of the console, which shows a mock cluster. Times are in UTC.
  *
  * @param path undefined opens no page yet
- * @param window gives the test a window of its own, which it needs to change the size or the clock, or to add listeners. Default: a shared, wide one
+ * @param window gives the test a window of its own, which it needs to change the size or the clock, or to add
+ *   listeners. Default: a shared, wide one
  */
-export async function openConsole(t: TestContext, path: string | undefined, mock: MockOptions = {}, window?: BrowserContextOptions): Promise<OpenConsole> {
+export async function openConsole(
+  t: TestContext,
+  path: string | undefined,
+  mock: MockOptions = {},
+  window?: BrowserContextOptions,
+): Promise<OpenConsole> {
   const page = await (window === undefined ? widePage.borrow(t) : atFixedTime(openPage(t, { ...ZONE, ...window })));
   const server = await startMockServer({ now: () => NOW_MS, port, ...mock });
   // A hook would be skipped after an error of the page, and the next test needs the port.

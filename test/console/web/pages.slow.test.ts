@@ -6,7 +6,11 @@ import { openConsole } from "./open-console.js";
 const options = { skip: withoutBrowser };
 
 test("the overview names the disk that is full first, even if another one is fuller now", options, async (t) => {
-  const brokers = [{ diskFreeBytes: 300e9, diskFullInMs: 40 * 3_600_000 }, {}, { diskFreeBytes: 900e9, diskFullInMs: 24 * 60_000 }];
+  const brokers = [
+    { diskFreeBytes: 300e9, diskFullInMs: 40 * 3_600_000 },
+    {},
+    { diskFreeBytes: 900e9, diskFullInMs: 24 * 60_000 },
+  ];
   const { page } = await openConsole(t, "/", { scenario: "well", brokers });
   await page.getByText("broker 1; broker 3 is full in 24 min").waitFor();
 });
@@ -17,7 +21,10 @@ test("the overview shows how the leaders are spread over the brokers that are up
 });
 
 test("a value that stands out names the broker with which it is compared", options, async (t) => {
-  const { page } = await openConsole(t, "/brokers", { scenario: "well", brokers: [{ syncMs: 150 }, { syncMs: 400 }, { syncMs: 10 }] });
+  const { page } = await openConsole(t, "/brokers", {
+    scenario: "well",
+    brokers: [{ syncMs: 150 }, { syncMs: 400 }, { syncMs: 10 }],
+  });
   assert.deepEqual(await page.locator(".stands-out small").allTextContents(), ["15 × broker 3", "40 × broker 3"]);
 });
 
@@ -37,7 +44,9 @@ test("the retention of a topic is changed after its effect is shown", options, a
   await dialog.getByText("Records will be kept for 12 h, or until a partition is larger than 2 GB.").waitFor();
   await change.click();
   await page.getByText("The retention of orders was changed").waitFor();
-  assert.deepEqual(server.changes, [{ path: "topics/orders/update", body: { settings: { retentionMs: 43_200_000, retentionBytes: 2_000_000_000 } } }]);
+  assert.deepEqual(server.changes, [
+    { path: "topics/orders/update", body: { settings: { retentionMs: 43_200_000, retentionBytes: 2_000_000_000 } } },
+  ]);
 });
 
 test("a limit of the retention that is not edited keeps its exact value", options, async (t) => {

@@ -49,10 +49,17 @@ test("every change waits for a confirmation that names its effect", options, asy
     await dialog.waitFor({ state: "detached" });
     assert.deepEqual(server.changes.slice(before), [{ path, body }]);
   };
-  await confirm("Retry job welcome-0", /runs again in this group, with up to 3 attempts/, "queues/orders/mailer/retry-dead", { job });
+  await confirm(
+    "Retry job welcome-0",
+    /runs again in this group, with up to 3 attempts/,
+    "queues/orders/mailer/retry-dead",
+    { job },
+  );
   await confirm("Discard job welcome-0", /later jobs of its key go on/, "queues/orders/mailer/discard-dead", { job });
   await confirm("Retry all", /25 dead letters/, "queues/orders/mailer/retry-dead", { job: "all" });
-  await confirm("Discard all", /25 dead letters.*cannot be retried/, "queues/orders/mailer/discard-dead", { job: "all" });
+  await confirm("Discard all", /25 dead letters.*cannot be retried/, "queues/orders/mailer/discard-dead", {
+    job: "all",
+  });
   await confirm("Pause", /No further jobs begin/, "queues/orders/mailer/pause");
   await confirm("Drain", /1,204,592 jobs/, "queues/orders/mailer/drain");
   await confirm("Delete schedule digest", /no further records/, "topics/orders/schedules/digest/delete");

@@ -9,7 +9,17 @@ const options = { skip: withoutBrowser };
 
 const partitions = [0, 1, 2, 3].map((partition) => ({ topic: "orders", partition }));
 const transactions: TransactionList = {
-  open: [{ id: "1007-42", description: MARKUP + "x".repeat(150), openMs: 90_000, timeoutMs: 600_000, records: 12, partitionCount: 25, partitions }],
+  open: [
+    {
+      id: "1007-42",
+      description: MARKUP + "x".repeat(150),
+      openMs: 90_000,
+      timeoutMs: 600_000,
+      records: 12,
+      partitionCount: 25,
+      partitions,
+    },
+  ],
   total: 1,
   unreportedBrokers: [3],
   held: { count: 500, p50Ms: 8, p99Ms: 40 },

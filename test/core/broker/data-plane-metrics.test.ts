@@ -19,7 +19,8 @@ test("the time until a batch is committed is recorded, also if its producer did 
   const metrics = new MemoryMetrics();
   const { dataPlane, replica, clock } = fixture({ metrics });
   replica.commitsAtOnce = false;
-  for (const acks of ["quorum", "none"] as const) dataPlane.produce({ ...AT, acks, timeoutMs: 1_000, batch: batchOf(["a"]) }, () => undefined);
+  for (const acks of ["quorum", "none"] as const)
+    dataPlane.produce({ ...AT, acks, timeoutMs: 1_000, batch: batchOf(["a"]) }, () => undefined);
   clock.advance(250);
   replica.commitAll();
   assert.deepEqual(metrics.recorded("quire_commit_duration_seconds", {}), [0.25, 0.25]);
@@ -65,7 +66,10 @@ test("times of other brokers' clocks, and frames without a time, do not spoil th
 test("a fetch that waits for records measures only the read", async () => {
   const metrics = new MemoryMetrics();
   const { dataPlane, replica, clock } = fixture({ metrics });
-  const fetching = dataPlane.fetch({ ...AT, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 10_000 }, new AbortController().signal);
+  const fetching = dataPlane.fetch(
+    { ...AT, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 10_000 },
+    new AbortController().signal,
+  );
   await settle();
   clock.advance(5_000);
   addAt(replica, clock.wallMs());

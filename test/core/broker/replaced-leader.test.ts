@@ -11,7 +11,9 @@ type DataPlane = ReturnType<typeof fixture>["dataPlane"];
 const produce = (dataPlane: DataPlane, baseSequence: number, producerEpoch = 0): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const batch = { ...batchOf(["a"]), producerId: 7, producerEpoch, baseSequence };
-    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)));
+    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) =>
+      outcome instanceof Error ? reject(outcome) : resolve(outcome),
+    );
   });
 
 /** Requests that a leader refuses for good if its log ends at offset 2, with sequence 1 of epoch 1. */

@@ -16,9 +16,23 @@ function clusterOf(world: World, store: MemoryTierStore, clusterId: string, form
   const metadata = { notes: () => notes, change: async (change: object) => void Object.assign(notes, change) };
   const uneven = { after: (_ms, run) => clock.after(random.below(20), run) } as Clock;
   const view = { clusterId, topics: () => [] };
-  const services = { store: store.open(uneven), metadata, view, formerIds, clock, random, logger: silentLogger } as unknown as OwnerServices;
+  const services = {
+    store: store.open(uneven),
+    metadata,
+    view,
+    formerIds,
+    clock,
+    random,
+    logger: silentLogger,
+  } as unknown as OwnerServices;
   const claimant = new Claimant(services);
-  return { notes, clock, claimant, held: new HeldClaim(services), claim: (takesOver = false) => claimant.claim({ takesOver }) };
+  return {
+    notes,
+    clock,
+    claimant,
+    held: new HeldClaim(services),
+    claim: (takesOver = false) => claimant.claim({ takesOver }),
+  };
 }
 
 async function run(script: (world: World, store: MemoryTierStore) => Promise<void>, seed = 1): Promise<void> {
@@ -37,7 +51,8 @@ test("of three clusters that start at once, exactly one gets the store", async (
       await Promise.all(clusters.map(persist));
       const [winner, ...others] = clusters.filter(({ notes }) => notes.claim !== undefined);
       assert.deepEqual([await winner?.held.generation(), others.length, store.keys().length], [1, 0, 1]);
-      for (const { held } of clusters.filter((each) => each !== winner)) await assert.rejects(held.generation(), /give each cluster its own tiering.store/);
+      for (const { held } of clusters.filter((each) => each !== winner))
+        await assert.rejects(held.generation(), /give each cluster its own tiering.store/);
     }, seed);
   }
 });
@@ -59,7 +74,11 @@ test("a former owner is refused before its successor has settled, and asks only 
 
 test("a recovered cluster succeeds its former self, even without its metadata", () =>
   run(async (world, store) => {
-    const [a, b, recovered] = [clusterOf(world, store, "a"), clusterOf(world, store, "b"), clusterOf(world, store, "b2", ["b"])];
+    const [a, b, recovered] = [
+      clusterOf(world, store, "a"),
+      clusterOf(world, store, "b"),
+      clusterOf(world, store, "b2", ["b"]),
+    ];
     await a.claim();
     await b.claim(true);
     await recovered.claim();

@@ -22,16 +22,30 @@ async function setUp(...founders: number[]) {
     const shared = { view, host, clock, logger: silentLogger, hasRoom: () => true };
     new BrokerChanges({ ...shared, machine });
     new LeadershipDrain(shared);
-    new LeaderBalancer({ ...shared, transfer: (leader, partition, to) => at(leader).controller.transferLeader(partition, to) });
+    new LeaderBalancer({
+      ...shared,
+      transfer: (leader, partition, to) => at(leader).controller.transferLeader(partition, to),
+    });
   };
   for (const founder of cluster.brokers.values()) startJobs(founder);
   const join = async (nodeId: number, incarnation?: string): Promise<void> => {
     const info = broker(nodeId, incarnation);
-    startJobs(await cluster.boot(info, (await controller().controller.registerBroker(info, NEWEST_FEATURE_LEVEL)).metadataReplicaId));
+    startJobs(
+      await cluster.boot(
+        info,
+        (await controller().controller.registerBroker(info, NEWEST_FEATURE_LEVEL)).metadataReplicaId,
+      ),
+    );
     await clock.advance(2_000);
   };
-  const setState = async (nodeId: number, state: "active" | "drained" | "leaving", successor?: number): Promise<void> => {
-    await controller().controller.setBrokerState(node(nodeId), state, { successor: successor === undefined ? undefined : node(successor) });
+  const setState = async (
+    nodeId: number,
+    state: "active" | "drained" | "leaving",
+    successor?: number,
+  ): Promise<void> => {
+    await controller().controller.setBrokerState(node(nodeId), state, {
+      successor: successor === undefined ? undefined : node(successor),
+    });
     await clock.advance(30_000);
   };
   const voters = (): number[] => metadata.configuration.voters.map(({ nodeId }) => nodeId).sort();
@@ -43,8 +57,12 @@ test("a drained broker spreads all its leaderships over the others, and gets the
   const { cluster, clock, controller, at, setState } = await setUp(1, 2, 3);
   const { assignments } = await controller().controller.createTopic({ name: "orders", partitions: 12 });
   await clock.settle();
-  for (const { replicaSetId, replicas } of assignments) await cluster.elect(replicaSetId, replicas[0]?.nodeId ?? node(0));
-  const led = (): number[] => [1, 2, 3].map((nodeId) => assignments.filter((one) => cluster.set(one.replicaSetId).leader?.nodeId === nodeId).length);
+  for (const { replicaSetId, replicas } of assignments)
+    await cluster.elect(replicaSetId, replicas[0]?.nodeId ?? node(0));
+  const led = (): number[] =>
+    [1, 2, 3].map(
+      (nodeId) => assignments.filter((one) => cluster.set(one.replicaSetId).leader?.nodeId === nodeId).length,
+    );
   await setState(1, "drained");
   assert.notEqual(controller().info.nodeId, 1);
   assert.deepEqual(led(), [0, 6, 6]);
@@ -55,7 +73,10 @@ test("a drained broker spreads all its leaderships over the others, and gets the
   await clock.settle();
   assert.equal(led()[0], 0, "it hands over a leadership that it wins later");
   const leader = at(cluster.set(first.replicaSetId).leader?.nodeId ?? 0);
-  await assert.rejects(leader.controller.transferLeader({ topic: "orders", partition: 0 }, node(1)), /broker 1 is drained/);
+  await assert.rejects(
+    leader.controller.transferLeader({ topic: "orders", partition: 0 }, node(1)),
+    /broker 1 is drained/,
+  );
 
   await setState(1, "active");
   await clock.until(() => led().every((count) => count === 4));
@@ -64,7 +85,10 @@ test("a drained broker spreads all its leaderships over the others, and gets the
 test("a drained broker keeps a leadership that no other broker can take", async () => {
   const { clock, controller, setState } = await setUp(1, 2, 3);
   for (const nodeId of [2, 3, 1]) await setState(nodeId, "drained");
-  assert.deepEqual([controller().info.nodeId, controller().host.get(METADATA_REPLICA_SET)?.transfers, clock.timers], [1, [], 0]);
+  assert.deepEqual(
+    [controller().info.nodeId, controller().host.get(METADATA_REPLICA_SET)?.transfers, clock.timers],
+    [1, [], 0],
+  );
 });
 
 test("a cluster of one founder gets three voters, and the founder can then leave", async () => {
@@ -94,16 +118,26 @@ test("a dead voter is removed only when its successor votes, and only its node i
   const restored = new MetadataState(cluster.founding);
   restored.restore(controller().machine.snapshot());
   assert.deepEqual(restored.targetOf(METADATA_REPLICA_SET), controller().machine.state.targetOf(METADATA_REPLICA_SET));
-  assert.throws(() => restored.apply({ kind: "register-broker", broker: broker(3), featureLevel: NEWEST_FEATURE_LEVEL }), { reason: "BROKER_REMOVED" });
+  assert.throws(
+    () => restored.apply({ kind: "register-broker", broker: broker(3), featureLevel: NEWEST_FEATURE_LEVEL }),
+    { reason: "BROKER_REMOVED" },
+  );
   await join(3, "empty folder");
   assert.deepEqual([voters(), controller().view.broker(node(3))?.state], [[1, 2, 4], undefined]);
 });
 
 test("a state survives new addresses and a new disk, and a drain does not cancel a removal", () => {
   const state = new MetadataState({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });
-  const three = (): unknown[] => [state.sections.brokers.all.get(node(3))?.state, state.sections.brokers.all.get(node(3))?.successor];
+  const three = (): unknown[] => [
+    state.sections.brokers.all.get(node(3))?.state,
+    state.sections.brokers.all.get(node(3))?.successor,
+  ];
   state.apply({ kind: "set-broker-state", nodeId: node(3), state: "leaving", successor: node(2) });
-  state.apply({ kind: "register-broker", broker: { ...broker(3), address: "moved:1" }, featureLevel: NEWEST_FEATURE_LEVEL });
+  state.apply({
+    kind: "register-broker",
+    broker: { ...broker(3), address: "moved:1" },
+    featureLevel: NEWEST_FEATURE_LEVEL,
+  });
   state.apply({ kind: "register-broker", broker: broker(3, "new disk"), featureLevel: NEWEST_FEATURE_LEVEL });
   state.apply({ kind: "set-broker-state", nodeId: node(3), state: "drained" });
   assert.deepEqual(three(), ["leaving", 2]);
@@ -119,7 +153,13 @@ test("a leaving broker is not removed while it votes or has a replica", () => {
   state.apply({ kind: "set-broker-state", nodeId: node(3), state: "leaving" });
   assert.throws(remove, { reason: "CONFLICT" });
   state.apply({ kind: "set-broker-state", nodeId: node(3), state: "active" });
-  state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", 1, 2), placements: [[2, 3].map(node)] });
+  state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", 1, 2),
+    placements: [[2, 3].map(node)],
+  });
   state.apply({ kind: "set-broker-state", nodeId: node(3), state: "leaving" });
   state.apply({ kind: "set-metadata-voters", voters: [1, 2].map(node) });
   assert.throws(remove, { reason: "CONFLICT" });
@@ -132,15 +172,23 @@ test("a removal is refused with the reason and the remedy", async () => {
   const { cluster, controller, join, setState } = await setUp(1, 2, 3);
   await assert.rejects(setState(9, "drained"), { reason: "BROKER_NOT_FOUND" });
   await controller().controller.createTopic({ name: "orders" });
-  await assert.rejects(setState(3, "leaving"), { reason: "NOT_ENOUGH_BROKERS", message: /topic orders has 3 replicas, and only 2 .* --replicas 2/ });
+  await assert.rejects(setState(3, "leaving"), {
+    reason: "NOT_ENOUGH_BROKERS",
+    message: /topic orders has 3 replicas, and only 2 .* --replicas 2/,
+  });
   await controller().controller.createTopic({ name: COORDINATOR_TOPIC });
   await assert.rejects(setState(3, "leaving"), /the coordinators of transactions have 3 replicas/);
-  await assert.rejects(setState(3, "leaving", 4), { reason: "INVALID_FIELD", message: /broker 4 cannot replace broker 3: it does not belong/ });
+  await assert.rejects(setState(3, "leaving", 4), {
+    reason: "INVALID_FIELD",
+    message: /broker 4 cannot replace broker 3: it does not belong/,
+  });
   await assert.rejects(setState(3, "leaving", 3), /it is the same broker/);
   await join(4);
   await cluster.stop(node(4));
   await assert.rejects(setState(3, "leaving", 4), /it is not connected/);
   await assert.rejects((await setUp(1)).setState(1, "leaving"), /no broker would remain/);
   const old = await clusterOfThree(founding(1, 2, 3));
-  await assert.rejects(async () => old.brokers.get(node(1))?.controller.setBrokerState(node(2), "drained"), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  await assert.rejects(async () => old.brokers.get(node(1))?.controller.setBrokerState(node(2), "drained"), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
 });

@@ -9,7 +9,10 @@ import { FakeClock } from "../../support/fake-clock.js";
 const DAY_MS = 86_400_000;
 const WEEK_MS = 7 * DAY_MS;
 
-/** A broker with its clocks, its saved time and its log lines. The clocks of the other machines are right, unless they are `ahead`. */
+/**
+ * A broker with its clocks, its saved time and its log lines. The clocks of the other machines are right, unless they
+ * are `ahead`.
+ */
 class Broker {
   readonly clock = new FakeClock();
   readonly reports: string[] = [];
@@ -36,15 +39,24 @@ class Broker {
         this.savedMs = ms;
       },
     };
-    this.time = await ClusterClock.open({ clock: this.clock, logger: { ...silentLogger, info: report, warn: report }, saved });
+    this.time = await ClusterClock.open({
+      clock: this.clock,
+      logger: { ...silentLogger, info: report, warn: report },
+      saved,
+    });
     const tell = (): void => {
-      for (const peer of this.telling) this.time.onPeerClock(nodeId(peer), this.clock.monotonicMs() + (this.ahead.includes(peer) ? WEEK_MS : 0));
+      for (const peer of this.telling)
+        this.time.onPeerClock(nodeId(peer), this.clock.monotonicMs() + (this.ahead.includes(peer) ? WEEK_MS : 0));
     };
     this.time.locate(
       { nodeId: nodeId(1) },
       this.#others.map((id) => ({ nodeId: nodeId(id) })),
     );
-    this.time.start({ peers: this.#others.map(nodeId), isUp: (peer) => [...this.telling, ...this.mute].includes(peer), announceClock: tell });
+    this.time.start({
+      peers: this.#others.map(nodeId),
+      isUp: (peer) => [...this.telling, ...this.mute].includes(peer),
+      announceClock: tell,
+    });
     tell();
     return this;
   }

@@ -1,17 +1,34 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { AGREEMENT_MS, type Clocks, STEADY_MS, type TimeState, timeAfter, unknownTime } from "../../../src/core/cluster/cluster-time.js";
+import {
+  AGREEMENT_MS,
+  type Clocks,
+  STEADY_MS,
+  type TimeState,
+  timeAfter,
+  unknownTime,
+} from "../../../src/core/cluster/cluster-time.js";
 
 const DAY_MS = 86_400_000;
 
 /** Computes the next state from clocks with these offsets, this broker's own clock first. */
-const nextTime = (before: TimeState, brokers: number, [own = 0, ...peers]: readonly number[], monotonicMs = 0): TimeState =>
-  timeAfter(before, { monotonicMs, ownOffsetMs: own, peerOffsetsMs: peers, machines: brokers });
+const nextTime = (
+  before: TimeState,
+  brokers: number,
+  [own = 0, ...peers]: readonly number[],
+  monotonicMs = 0,
+): TimeState => timeAfter(before, { monotonicMs, ownOffsetMs: own, peerOffsetsMs: peers, machines: brokers });
 const known: TimeState = { ...unknownTime, offsetMs: 0 };
 
 test("the clocks that decide depend on the number of brokers and of known clocks", () => {
-  const cases: readonly (readonly [what: string, before: TimeState, brokers: number, clocks: readonly number[], offsetMs: number | undefined])[] = [
+  const cases: readonly (readonly [
+    what: string,
+    before: TimeState,
+    brokers: number,
+    clocks: readonly number[],
+    offsetMs: number | undefined,
+  ])[] = [
     ["three agree", unknownTime, 3, [1, 2, 3], 2],
     ["the own clock of three is ahead", known, 3, [8 * DAY_MS, 0, 5], 5],
     ["another clock of three is behind", known, 3, [4, -8 * DAY_MS, 5], 4],
@@ -26,11 +43,13 @@ test("the clocks that decide depend on the number of brokers and of known clocks
     ["a single clock that jumps back is not believed", known, 1, [-8 * DAY_MS], 0],
     ["two brokers cannot outvote a wrong clock", known, 2, [8 * DAY_MS, 0], 0],
   ];
-  for (const [what, before, brokers, clocks, offsetMs] of cases) assert.equal(nextTime(before, brokers, clocks).offsetMs, offsetMs, what);
+  for (const [what, before, brokers, clocks, offsetMs] of cases)
+    assert.equal(nextTime(before, brokers, clocks).offsetMs, offsetMs, what);
 });
 
 test("a single clock that has jumped is trusted after a day without another jump", () => {
-  const timeAt = (before: TimeState, hours: number, aheadMs: number): TimeState => nextTime(before, 1, [aheadMs], hours * 3_600_000);
+  const timeAt = (before: TimeState, hours: number, aheadMs: number): TimeState =>
+    nextTime(before, 1, [aheadMs], hours * 3_600_000);
   const jumped = timeAt(known, 1, DAY_MS);
   const again = timeAt(jumped, 20, 7 * DAY_MS);
   assert.equal(timeAt(again, 43, 7 * DAY_MS).offsetMs, 0);
@@ -41,7 +60,10 @@ test("a single clock that has jumped is trusted after a day without another jump
 test("with three or more brokers, one wrong clock never moves cluster time beyond the right clocks", () => {
   const spreadMs = 1_000;
   const right = fc.integer({ min: 0, max: spreadMs });
-  const moment = fc.record({ wrong: fc.integer({ min: -1e12, max: 1e12 }), isHeard: fc.array(fc.boolean(), { minLength: 7, maxLength: 7 }) });
+  const moment = fc.record({
+    wrong: fc.integer({ min: -1e12, max: 1e12 }),
+    isHeard: fc.array(fc.boolean(), { minLength: 7, maxLength: 7 }),
+  });
   const run = fc.record({
     brokers: fc.integer({ min: 3, max: 7 }),
     self: fc.nat(6),
@@ -54,7 +76,12 @@ test("with three or more brokers, one wrong clock never moves cluster time beyon
       for (const [at, { wrong: wrongMs, isHeard }] of moments.entries()) {
         const offsets = clocks.slice(0, brokers).map((offset, i) => (i === wrong % brokers ? wrongMs : offset));
         const others = offsets.filter((_, i) => i !== self % brokers && isHeard[i]);
-        const now: Clocks = { monotonicMs: at * DAY_MS, ownOffsetMs: offsets[self % brokers] ?? 0, peerOffsetsMs: others, machines: brokers };
+        const now: Clocks = {
+          monotonicMs: at * DAY_MS,
+          ownOffsetMs: offsets[self % brokers] ?? 0,
+          peerOffsetsMs: others,
+          machines: brokers,
+        };
         state = timeAfter(state, now);
         const { offsetMs = 0 } = state;
         assert.ok(offsetMs > -AGREEMENT_MS && offsetMs <= spreadMs, `cluster time is off by ${offsetMs} ms`);

@@ -55,7 +55,8 @@ const summaryOf = ({ incomplete }: Completeness): unknown[] =>
 
 test("a replica that lacks a committed record is incomplete until it has the record", async () => {
   const { cluster, leader, follower } = await clusterOfThree();
-  cluster.isLost = (_from, to, { message }) => to === nodeId(follower.replicaId) && message.kind === "append" && message.entries.length > 0;
+  cluster.isLost = (_from, to, { message }) =>
+    to === nodeId(follower.replicaId) && message.kind === "append" && message.entries.length > 0;
   await proposeTo(leader, batchOf("lost on its way", 3));
   assert.deepEqual(summaryOf(await survey(cluster)), [[follower.replicaId, "behind", 3]]);
   cluster.isLost = () => false;
@@ -78,15 +79,24 @@ test("a new replica is incomplete until it votes", async () => {
   const isNew = (voter: Member): boolean => voter.replicaId === follower.replicaId;
   const replaced = voters.map((voter) => (isNew(voter) ? { ...voter, replicaId: replicaId(9) } : voter));
   assert.deepEqual(summaryOf(await survey(cluster, replaced)), [[follower.replicaId, "joining", 10]]);
-  const changed = leader.reconfigure({ voters: voters.filter((voter) => !isNew(voter)), learners: voters.filter(isNew), w: 2, r: 2 });
+  const changed = leader.reconfigure({
+    voters: voters.filter((voter) => !isNew(voter)),
+    learners: voters.filter(isNew),
+    w: 2,
+    r: 2,
+  });
   await Promise.all([changed, cluster.until("there is a learner", () => leader.configuration.incoming === undefined)]);
   assert.deepEqual(summaryOf(await survey(cluster, voters)), [[follower.replicaId, "joining", 0]]);
   cluster.kill(follower.replicaId);
   assert.deepEqual(summaryOf(await survey(cluster, voters)), [[follower.replicaId, "down", undefined]]);
 });
 
-/** Reports of replicas 1 to 3 with these terms and last log indexes. A replica with `committed` believes that it leads. */
-const reportsOf = (...replicas: { term: number; match: number; committed?: number }[]): Map<NodeId, CompletenessReport> =>
+/**
+ * Reports of replicas 1 to 3 with these terms and last log indexes. A replica with `committed` believes that it leads.
+ */
+const reportsOf = (
+  ...replicas: { term: number; match: number; committed?: number }[]
+): Map<NodeId, CompletenessReport> =>
   new Map(
     replicas.map(({ term: inTerm, match, committed }, at) => [
       nodeId(at + 1),
@@ -97,7 +107,10 @@ const reportsOf = (...replicas: { term: number; match: number; committed?: numbe
             replicaId: replicaId(at + 1),
             term: term(inTerm),
             match: logIndex(match),
-            leading: committed === undefined ? undefined : { committed: logIndex(committed), voters: [1, 2, 3].map(replicaId), readQuorum: 2 },
+            leading:
+              committed === undefined
+                ? undefined
+                : { committed: logIndex(committed), voters: [1, 2, 3].map(replicaId), readQuorum: 2 },
             condition: "complete",
           },
         ],
@@ -105,7 +118,10 @@ const reportsOf = (...replicas: { term: number; match: number; committed?: numbe
       },
     ]),
   );
-function judged(found: ReadonlyMap<NodeId, CompletenessReport>, { isAlive = () => true, goals = new Map() }: Partial<Evidence> = {}): unknown[] {
+function judged(
+  found: ReadonlyMap<NodeId, CompletenessReport>,
+  { isAlive = () => true, goals = new Map() }: Partial<Evidence> = {},
+): unknown[] {
   const reports = new Reports();
   for (const [id, report] of found) reports.add(id, report);
   const incomplete = judge([{ replicaSetId: SET, nodeIds: [1, 2, 3].map(nodeId) }], { reports, goals, isAlive });
@@ -114,7 +130,12 @@ function judged(found: ReadonlyMap<NodeId, CompletenessReport>, { isAlive = () =
 
 test("under load, a replica is complete once it has the entries that were committed when the survey began", () => {
   const goals: Goals = new Map();
-  const at = (committed: number) => reportsOf({ term: 3, match: committed, committed }, { term: 3, match: committed }, { term: 3, match: committed - 2 });
+  const at = (committed: number) =>
+    reportsOf(
+      { term: 3, match: committed, committed },
+      { term: 3, match: committed },
+      { term: 3, match: committed - 2 },
+    );
   assert.deepEqual(judged(at(100), { goals }), [[3, "behind"]]);
   assert.deepEqual(judged(at(101), { goals }), [[3, "behind"]]);
   assert.deepEqual(judged(at(102), { goals }), []);
@@ -148,15 +169,21 @@ test("the replicas of a broker without a report are unknown, never complete", ()
 
 test("the remaining time is estimated only while replicas make progress", async () => {
   const view = new FakeView(1);
-  const topic = view.addTopic("orders", 1, { assignments: [{ partition: 0, replicaSetId: SET, replicas: [1, 2, 3].map(member) }] });
+  const topic = view.addTopic("orders", 1, {
+    assignments: [{ partition: 0, replicaSetId: SET, replicas: [1, 2, 3].map(member) }],
+  });
   const clock = new ManualClock();
   let bytesPerMs = 0;
   const beganMs = clock.monotonicMs();
   const report = async (from: NodeId): Promise<CompletenessReport> => {
-    const found = reportsOf({ term: 3, match: 10, committed: 10 }, { term: 3, match: 10 }, { term: 3, match: 1 }).get(from);
+    const found = reportsOf({ term: 3, match: 10, committed: 10 }, { term: 3, match: 10 }, { term: 3, match: 1 }).get(
+      from,
+    );
     assert.ok(found !== undefined);
     const missing = { records: 1, bytes: 9_000 - bytesPerMs * (clock.monotonicMs() - beganMs) };
-    return from === 1 ? { ...found, lagging: [{ replicaSetId: SET, nodeId: nodeId(3), condition: "behind", missing }] } : found;
+    return from === 1
+      ? { ...found, lagging: [{ replicaSetId: SET, nodeId: nodeId(3), condition: "behind", missing }] }
+      : found;
   };
   for (const [rate, forecast] of [
     [0, []],
@@ -180,9 +207,20 @@ test("a broker that is down makes the metadata incomplete only if it votes there
   view.isAlive = (id) => id !== 3 && id !== 4;
   const leading = { committed: logIndex(5), voters: [1, 2, 3].map(replicaId), readQuorum: 2 };
   const report = async (from: number): Promise<CompletenessReport> => {
-    const own = { replicaSetId: METADATA_REPLICA_SET, replicaId: replicaId(from), term: term(1), match: logIndex(5), condition: "complete" } as const;
+    const own = {
+      replicaSetId: METADATA_REPLICA_SET,
+      replicaId: replicaId(from),
+      term: term(1),
+      match: logIndex(5),
+      condition: "complete",
+    } as const;
     return { own: [{ ...own, leading: from === 1 ? leading : undefined }], lagging: [] };
   };
-  const survey = new CompletenessSurvey({ view, clock: new ManualClock(), report, metadataVoters: () => [1, 2, 3].map(nodeId) });
+  const survey = new CompletenessSurvey({
+    view,
+    clock: new ManualClock(),
+    report,
+    metadataVoters: () => [1, 2, 3].map(nodeId),
+  });
   assert.deepEqual(summaryOf(await survey.ofCluster()), [[3, "down", undefined]]);
 });

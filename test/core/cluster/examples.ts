@@ -34,7 +34,14 @@ export const settings: TopicSettings = {
   batchBytesMax: 2 ** 21,
 };
 
-export const spec = (name: string, partitions = 1, replicas = 3): TopicSpec => ({ name, partitions, replicas, writeQuorum: 2, readQuorum: 2, settings });
+export const spec = (name: string, partitions = 1, replicas = 3): TopicSpec => ({
+  name,
+  partitions,
+  replicas,
+  writeQuorum: 2,
+  readQuorum: 2,
+  settings,
+});
 
 /** The same random numbers for the same seed. */
 export function seededRandom(seed = 1): Random {

@@ -11,7 +11,10 @@ import { planEvacuation } from "../../../src/core/cluster/moves/plan-evacuation.
 import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
-/** The brokers that `processes` gives: the first one of each machine names no machine. With `racks`, the machines take turns over that many. */
+/**
+ * The brokers that `processes` gives: the first one of each machine names no machine. With `racks`, the machines take
+ * turns over that many.
+ */
 const brokersOn = (sizes: readonly number[], racks = 0): BrokerInfo[] =>
   sizes.flatMap((size, at) =>
     Array.from({ length: size }, (_, place) => ({
@@ -30,13 +33,23 @@ const clusters = fc.record({
 });
 const RUNS = { numRuns: 150 };
 
-function viewOf(brokers: readonly BrokerInfo[], rows: readonly (readonly number[])[] = [], down: readonly number[] = []) {
+function viewOf(
+  brokers: readonly BrokerInfo[],
+  rows: readonly (readonly number[])[] = [],
+  down: readonly number[] = [],
+) {
   const assignments = rows.map((row, partition) => ({
     partition,
     replicaSetId: id(partition + 1),
     replicas: row.map((nodeId, at) => ({ nodeId: node(nodeId), replicaId: rid(10 * partition + at) })),
   }));
-  const topic: TopicInfo = { ...spec("orders", rows.length, rows[0]?.length), topicId: "t", createdMs: 0, version: 1, assignments };
+  const topic: TopicInfo = {
+    ...spec("orders", rows.length, rows[0]?.length),
+    topicId: "t",
+    createdMs: 0,
+    version: 1,
+    assignments,
+  };
   const view = {
     brokers: () => brokers,
     broker: (nodeId: NodeId) => brokers.find((one) => one.nodeId === nodeId),
@@ -47,7 +60,11 @@ function viewOf(brokers: readonly BrokerInfo[], rows: readonly (readonly number[
   return { view, topic };
 }
 
-function placed(brokers: readonly BrokerInfo[], shape: { partitions: number; replicas: number; rotation: number }, down: readonly number[] = []): NodeId[][] {
+function placed(
+  brokers: readonly BrokerInfo[],
+  shape: { partitions: number; replicas: number; rotation: number },
+  down: readonly number[] = [],
+): NodeId[][] {
   const { view } = viewOf(brokers, [], down);
   return place({ ...shape, candidates: candidatesFor(shape.replicas, { ...view, topics: () => [] }) });
 }
@@ -58,7 +75,9 @@ function rebalanced(input: BalanceInput): PlannedMove[] {
 }
 
 const leaving = (brokers: readonly BrokerInfo[], nodeId: number, successor?: NodeId): BrokerInfo[] =>
-  brokers.map((one) => (one.nodeId === nodeId ? { ...one, state: "leaving", ...(successor !== undefined && { successor }) } : one));
+  brokers.map((one) =>
+    one.nodeId === nodeId ? { ...one, state: "leaving", ...(successor !== undefined && { successor }) } : one,
+  );
 
 test("a new partition uses as many machines and racks as possible", () => {
   fc.assert(
@@ -78,12 +97,16 @@ test("a new partition uses as many machines and racks as possible", () => {
 
 test("a new partition uses as many machines as possible, whichever brokers are down", () => {
   fc.assert(
-    fc.property(clusters, fc.array(fc.boolean(), { minLength: 36, maxLength: 36 }), ({ sizes, racks, wanted, ...shape }, isDown) => {
-      const brokers = brokersOn(sizes, racks);
-      const replicas = Math.min(wanted, sizes.length);
-      const down = brokers.filter((_, at) => isDown[at]).map(({ nodeId }) => nodeId);
-      for (const row of placed(brokers, { ...shape, replicas }, down)) assert.equal(machinesOf(row), replicas);
-    }),
+    fc.property(
+      clusters,
+      fc.array(fc.boolean(), { minLength: 36, maxLength: 36 }),
+      ({ sizes, racks, wanted, ...shape }, isDown) => {
+        const brokers = brokersOn(sizes, racks);
+        const replicas = Math.min(wanted, sizes.length);
+        const down = brokers.filter((_, at) => isDown[at]).map(({ nodeId }) => nodeId);
+        for (const row of placed(brokers, { ...shape, replicas }, down)) assert.equal(machinesOf(row), replicas);
+      },
+    ),
     RUNS,
   );
 });
@@ -92,7 +115,10 @@ test("equal machines give each of their brokers the same number of replicas and 
   const brokers = brokersOn([8, 8, 8]);
   const rows = placed(brokers, { partitions: 48, replicas: 3, rotation: 5 });
   for (const { nodeId } of brokers) {
-    assert.deepEqual([rows.filter((row) => row.includes(nodeId)).length, rows.filter(([first]) => first === nodeId).length], [6, 2]);
+    assert.deepEqual(
+      [rows.filter((row) => row.includes(nodeId)).length, rows.filter(([first]) => first === nodeId).length],
+      [6, 2],
+    );
   }
 });
 
@@ -107,10 +133,21 @@ test("a rebalance spreads any placement over the machines, and the next one move
       const all = brokersOn(sizes, racks);
       const replicas = Math.min(wanted, all.length);
       const brokers = all.map((one) => ({ ...one, isAvailable: true, roomBytes: Number.POSITIVE_INFINITY }));
-      const rows = Array.from({ length: shape.partitions }, (_, at) => [...all, ...all].slice((at * shape.rotation) % all.length).slice(0, replicas));
-      const before = rows.map((row, partition) => ({ topic: "t", partition, bytes: 1e8, replicas: row.map(({ nodeId }) => nodeId), isFixed: false }));
+      const rows = Array.from({ length: shape.partitions }, (_, at) =>
+        [...all, ...all].slice((at * shape.rotation) % all.length).slice(0, replicas),
+      );
+      const before = rows.map((row, partition) => ({
+        topic: "t",
+        partition,
+        bytes: 1e8,
+        replicas: row.map(({ nodeId }) => nodeId),
+        isFixed: false,
+      }));
       const moves = rebalanced({ brokers, partitions: before });
-      const partitions = before.map((one) => ({ ...one, replicas: moves.find(({ partition }) => partition === one.partition)?.target ?? one.replicas }));
+      const partitions = before.map((one) => ({
+        ...one,
+        replicas: moves.find(({ partition }) => partition === one.partition)?.target ?? one.replicas,
+      }));
       for (const one of partitions) assert.equal(machinesOf(one.replicas), Math.min(replicas, sizes.length));
       assert.deepEqual(rebalanced({ brokers, partitions }), []);
     }),
@@ -119,10 +156,22 @@ test("a rebalance spreads any placement over the machines, and the next one move
 });
 
 test("further brokers on three machines of one rack receive an even share, each from its own machine", () => {
-  const brokers = brokersOn([8, 8, 8], 1).map((one) => ({ ...one, isAvailable: true, roomBytes: Number.POSITIVE_INFINITY }));
-  const partitions = Array.from({ length: 48 }, (_, partition) => ({ topic: "t", partition, bytes: 1e8, replicas: [1, 2, 3].map(node), isFixed: false }));
+  const brokers = brokersOn([8, 8, 8], 1).map((one) => ({
+    ...one,
+    isAvailable: true,
+    roomBytes: Number.POSITIVE_INFINITY,
+  }));
+  const partitions = Array.from({ length: 48 }, (_, partition) => ({
+    topic: "t",
+    partition,
+    bytes: 1e8,
+    replicas: [1, 2, 3].map(node),
+    isFixed: false,
+  }));
   const moves = rebalanced({ brokers, partitions });
-  const rows = partitions.map((one) => moves.find(({ partition }) => partition === one.partition)?.target ?? one.replicas);
+  const rows = partitions.map(
+    (one) => moves.find(({ partition }) => partition === one.partition)?.target ?? one.replicas,
+  );
   for (const row of rows) assert.equal(machinesOf(row), 3);
   for (const { nodeId } of brokers) assert.equal(rows.filter((row) => row.includes(nodeId)).length, 6);
 });
@@ -135,7 +184,10 @@ test("the removal or replacement of a broker keeps each partition on as many mac
       fc.pre(replicas > 0);
       const gone = all[first % all.length]?.nodeId ?? 0;
       const staying = all.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== gone);
-      const { view } = viewOf(leaving(all, gone, second === null ? undefined : staying[second % staying.length]), placed(all, { ...shape, replicas }));
+      const { view } = viewOf(
+        leaving(all, gone, second === null ? undefined : staying[second % staying.length]),
+        placed(all, { ...shape, replicas }),
+      );
       const { moves, stranded } = planEvacuation(view, () => true);
       assert.equal(stranded, 0);
       for (const { target } of moves) assert.equal(machinesOf(target), Math.min(replicas, machinesOf(staying)));
@@ -160,7 +212,8 @@ test("another number of replicas uses as many machines as possible", () => {
       const { view, topic } = viewOf(all, rows);
       const chooser = new BrokerChooser(view, () => true);
       const count = Math.min(next, all.length);
-      for (const row of rows) assert.equal(machinesOf(chooser.choose(topic, row, count) ?? []), Math.min(count, sizes.length));
+      for (const row of rows)
+        assert.equal(machinesOf(chooser.choose(topic, row, count) ?? []), Math.min(count, sizes.length));
     }),
     RUNS,
   );
@@ -169,7 +222,12 @@ test("another number of replicas uses as many machines as possible", () => {
 test("the voters of the metadata are on different machines, and one machine gets no further voters", () => {
   const votersOf = (brokers: readonly BrokerInfo[], chosen: readonly number[]): readonly number[] => {
     const isChosen = (nodeId: number): boolean => chosen.includes(nodeId);
-    const candidates = brokers.map((one) => ({ ...one, isAlive: true, isChosen: isChosen(one.nodeId), isVoting: isChosen(one.nodeId) }));
+    const candidates = brokers.map((one) => ({
+      ...one,
+      isAlive: true,
+      isChosen: isChosen(one.nodeId),
+      isVoting: isChosen(one.nodeId),
+    }));
     return planVoters(candidates, chosen.length) ?? chosen;
   };
   assert.deepEqual(votersOf(brokersOn([4]), [1]), [1]);
@@ -183,7 +241,8 @@ const drained = (brokers: readonly BrokerInfo[], ...nodeIds: number[]): BrokerIn
 
 test("a new partition gets a broker that is not drained, if one is connected", () => {
   const brokers = drained(brokersOn([1, 1, 1]), 1, 2);
-  for (const replicas of [1, 2, 3]) for (const row of placed(brokers, { partitions: 6, replicas, rotation: 0 })) assert.ok(row.includes(node(3)));
+  for (const replicas of [1, 2, 3])
+    for (const row of placed(brokers, { partitions: 6, replicas, rotation: 0 })) assert.ok(row.includes(node(3)));
   assert.deepEqual(placed(brokers, { partitions: 2, replicas: 1, rotation: 0 }, [3]).flat().sort(), [1, 2]);
 });
 
@@ -203,6 +262,7 @@ test("a drained machine gets its replicas of new partitions on all its brokers",
 test("a new partition gets a broker that is not drained, also if several machines are drained", () => {
   const brokers = drained(brokersOn([2, 2, 2]), 1, 1001, 2, 1002);
   for (const replicas of [1, 2, 3]) {
-    for (const row of placed(brokers, { partitions: 12, replicas, rotation: 0 })) assert.ok(row.some((nodeId) => nodeId % 1_000 === 3));
+    for (const row of placed(brokers, { partitions: 12, replicas, rotation: 0 }))
+      assert.ok(row.some((nodeId) => nodeId % 1_000 === 3));
   }
 });

@@ -1,6 +1,6 @@
 /**
- * Brokers with the real control plane and fake replica sets. The replicas of a set share one log, and an entry commits if W voters are up (in both sets of a
- * joint configuration). Tests elect the leaders.
+ * Brokers with the real control plane and fake replica sets. The replicas of a set share one log, and an entry commits
+ * if W voters are up (in both sets of a joint configuration). Tests elect the leaders.
  */
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../src/base/errors.js";
@@ -41,7 +41,10 @@ export class FakeCluster {
 
   constructor(founding: FoundingRecord) {
     this.founding = founding;
-    this.sets.set(METADATA_REPLICA_SET, new FakeSet(METADATA_REPLICA_SET, { ...metadataInitial(founding), learners: [] }));
+    this.sets.set(
+      METADATA_REPLICA_SET,
+      new FakeSet(METADATA_REPLICA_SET, { ...metadataInitial(founding), learners: [] }),
+    );
   }
 
   #supportedBy(nodeId: NodeId): number {
@@ -55,7 +58,11 @@ export class FakeCluster {
   }
 
   /** Starts a broker process and connects it to the others. */
-  async boot(info: BrokerInfo, metadataReplicaId: ReplicaId, disk: Disk = { incarnation: info.incarnation, replicas: new Map() }): Promise<FakeBroker> {
+  async boot(
+    info: BrokerInfo,
+    metadataReplicaId: ReplicaId,
+    disk: Disk = { incarnation: info.incarnation, replicas: new Map() },
+  ): Promise<FakeBroker> {
     const broker = new FakeBroker(this, info, metadataReplicaId, disk);
     for (const other of this.brokers.values()) {
       other.view.onPeerUp(info.nodeId, info.incarnation, this.#supportedBy(info.nodeId));
@@ -98,7 +105,9 @@ export class FakeCluster {
   }
 
   runs(member: Member): boolean {
-    return [...(this.brokers.get(member.nodeId)?.host.all() ?? [])].some((replica) => replica.replicaId === member.replicaId);
+    return [...(this.brokers.get(member.nodeId)?.host.all() ?? [])].some(
+      (replica) => replica.replicaId === member.replicaId,
+    );
   }
 
   append(set: FakeSet, kind: Frame["kind"]): void {
@@ -146,7 +155,8 @@ export class FakeBroker {
       incarnation,
       machine,
       host,
-      stored: async () => [...disk.replicas].map(([replicaSetId, replicaId]): ReplicaRecord => ({ replicaSetId, replicaId })),
+      stored: async () =>
+        [...disk.replicas].map(([replicaSetId, replicaId]): ReplicaRecord => ({ replicaSetId, replicaId })),
       logSettings: settings,
       clock,
       logger: silentLogger,
@@ -155,14 +165,27 @@ export class FakeBroker {
     });
     this.moveReporter = new MoveReporter(host, clock);
     const reportMoves: ReportMoves = async (from, ids) => cluster.brokers.get(from)?.moveReporter.report(ids) ?? [];
-    const options = { view: this.view, machine, host, reportMoves, hasRoom: (id: NodeId) => !cluster.full.has(id), clock, logger: silentLogger };
+    const options = {
+      view: this.view,
+      machine,
+      host,
+      reportMoves,
+      hasRoom: (id: NodeId) => !cluster.full.has(id),
+      clock,
+      logger: silentLogger,
+    };
     this.controller = createController({ ...options, topicDefaults: settings, random: seededRandom(self) });
     this.moveJob = new MoveJob({ ...options, admin: this.controller });
   }
 
   async start(): Promise<void> {
     const initial = { ...metadataInitial(this.cluster.founding), learners: [] };
-    const metadata = await this.host.start({ replicaSetId: METADATA_REPLICA_SET, replicaId: this.metadataReplicaId, initial, logSettings: settings });
+    const metadata = await this.host.start({
+      replicaSetId: METADATA_REPLICA_SET,
+      replicaId: this.metadataReplicaId,
+      initial,
+      logSettings: settings,
+    });
     this.view.attachMetadata(metadata);
     await this.reconciler.start();
     this.leadershipChanged(METADATA_REPLICA_SET);

@@ -1,7 +1,18 @@
-/** The fake replica sets of `fake-cluster.ts`: one shared log for each set, and the replicas and replica managers that use it. */
+/**
+ * The fake replica sets of `fake-cluster.ts`: one shared log for each set, and the replicas and replica managers that
+ * use it.
+ */
 import assert from "node:assert/strict";
 import { QuireError } from "../../../src/base/errors.js";
-import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type Offset, type ReplicaId, type ReplicaSetId, type Term } from "../../../src/base/ids.js";
+import {
+  type LogIndex,
+  METADATA_REPLICA_SET,
+  type NodeId,
+  type Offset,
+  type ReplicaId,
+  type ReplicaSetId,
+  type Term,
+} from "../../../src/base/ids.js";
 import { checkQuorum } from "../../../src/base/topics/quorum-settings.js";
 import type {
   Committed,
@@ -181,7 +192,11 @@ export class FakeReplica implements Replica {
     }
   }
 
-  propose({ kind, body }: Proposal, done: (outcome: Committed | Error) => void, options?: { placed?: (at: Placed) => void }): void {
+  propose(
+    { kind, body }: Proposal,
+    done: (outcome: Committed | Error) => void,
+    options?: { placed?: (at: Placed) => void },
+  ): void {
     const { cluster } = this.#broker;
     if (this.role !== "leader") {
       done(new QuireError("NOT_LEADER", "not the leader"));
@@ -214,7 +229,9 @@ export class FakeReplica implements Replica {
 
   progressOf(replicaId: ReplicaId): MemberProgress | undefined {
     const match = this.matchOf(replicaId);
-    return match === undefined ? undefined : { match, probableMatch: match, takesSnapshot: false, isInDoubt: false, votes: true };
+    return match === undefined
+      ? undefined
+      : { match, probableMatch: match, takesSnapshot: false, isInDoubt: false, votes: true };
   }
 
   async reconfigure(target: Omit<Configuration, "incoming">): Promise<void> {

@@ -13,7 +13,15 @@ test("the controller deletes groups that have had no members for the configured 
   const clock = new FakeClock();
   const groups = new FakeGroupsView();
   const replica = { role: "follower", serving: false } as { role: "leader" | "follower"; serving: boolean };
-  const expiry = new GroupExpiry({ groups, admin: groups, metadata: () => replica, clock, time: wallTime(clock), logger: silentLogger, expireMs: 1_000 });
+  const expiry = new GroupExpiry({
+    groups,
+    admin: groups,
+    metadata: () => replica,
+    clock,
+    time: wallTime(clock),
+    logger: silentLogger,
+    expireMs: 1_000,
+  });
   const nowMs = clock.wallMs();
   await groups.changeGroup({ ...change(undefined, { nowMs }), group: "idle" });
   await groups.changeGroup({ ...change(undefined, { nowMs: nowMs + 900 }), group: "fresh" });

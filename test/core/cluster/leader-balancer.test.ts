@@ -37,7 +37,13 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false)
   const clock = new ManualClock();
   const machine = new MetadataMachine(founding(1, 2, 3));
   const view = new LocalView({ self: node(1), incarnation: "disk-1", machine, clock });
-  machine.state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", 1), placements: [[2, 3, 1].map(node)] });
+  machine.state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", 1),
+    placements: [[2, 3, 1].map(node)],
+  });
   const transfers: string[] = [];
   const full = new Set<number>();
   const balancer = new LeaderBalancer({
@@ -54,7 +60,14 @@ function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false)
   const leads = (from: number, set: number, inTerm: number) =>
     view.onLeaderships(node(from), [{ replicaSetId: id(set), term: term(inTerm), leads: true }], false);
   const control = (): void =>
-    view.onOwnReplica({ replicaSetId: id(0), role: "leader", serving: true, term: term(1), leader: { nodeId: node(1), term: term(1) }, failure: undefined });
+    view.onOwnReplica({
+      replicaSetId: id(0),
+      role: "leader",
+      serving: true,
+      term: term(1),
+      leader: { nodeId: node(1), term: term(1) },
+      failure: undefined,
+    });
   return { clock, view, transfers, full, balancer, leads, control };
 }
 

@@ -4,9 +4,16 @@ import { LearnerCatchUp } from "../../../src/core/cluster/learner-catch-up.js";
 import { id, rid } from "./examples.js";
 
 test("under load, a learner has caught up when it keeps pace with the leader", () => {
-  const leader = { replicaSetId: id(1), log: { lastIndex: 1_000 }, commitIndex: 990, match: 10 as number | undefined, matchOf: () => leader.match };
+  const leader = {
+    replicaSetId: id(1),
+    log: { lastIndex: 1_000 },
+    commitIndex: 990,
+    match: 10 as number | undefined,
+    matchOf: () => leader.match,
+  };
   const catchUp = new LearnerCatchUp(2_000);
-  const isCaughtUp = (nowMs: number): boolean => catchUp.isCaughtUp(leader as unknown as Parameters<LearnerCatchUp["isCaughtUp"]>[0], rid(9), nowMs);
+  const isCaughtUp = (nowMs: number): boolean =>
+    catchUp.isCaughtUp(leader as unknown as Parameters<LearnerCatchUp["isCaughtUp"]>[0], rid(9), nowMs);
   assert.equal(isCaughtUp(0), false);
   leader.match = 900;
   leader.log.lastIndex = 3_000;

@@ -14,13 +14,24 @@ function setUp(partitions = 1) {
   view.onPeerUp(node(2), "disk-2", NEWEST_FEATURE_LEVEL);
   view.onPeerUp(node(3), "disk-3", NEWEST_FEATURE_LEVEL);
   const placements = Array.from({ length: partitions }, () => [2, 3, 1].map(node));
-  machine.state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", partitions), placements });
+  machine.state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", partitions),
+    placements,
+  });
   return { clock, machine, view };
 }
 
 const leads = (set: number, inTerm: number) => ({ replicaSetId: id(set), term: term(inTerm), leads: true });
 const resigns = (set: number, inTerm: number) => ({ ...leads(set, inTerm), leads: false });
-const own = (set: number, inTerm: number, role: Replica["role"], leader: number | null): Parameters<LocalView["onOwnReplica"]>[0] => ({
+const own = (
+  set: number,
+  inTerm: number,
+  role: Replica["role"],
+  leader: number | null,
+): Parameters<LocalView["onOwnReplica"]>[0] => ({
   replicaSetId: id(set),
   role,
   serving: role === "leader",

@@ -8,7 +8,8 @@ const other = (nodeId: number, changes: Partial<VoterCandidate> = {}): VoterCand
   ...{ nodeId: node(nodeId), rack: "", isAlive: true, isChosen: false, isVoting: false },
   ...changes,
 });
-const voter = (nodeId: number, changes: Partial<VoterCandidate> = {}): VoterCandidate => other(nodeId, { isChosen: true, isVoting: true, ...changes });
+const voter = (nodeId: number, changes: Partial<VoterCandidate> = {}): VoterCandidate =>
+  other(nodeId, { isChosen: true, isVoting: true, ...changes });
 const LEAVING = { state: "leaving" } as const;
 const DOWN = { isAlive: false };
 
@@ -43,7 +44,10 @@ test("a cluster of five founders returns to five voters", () => {
 
 test("the voters are in as many racks as possible", () => {
   const [a, b, c] = [{ rack: "a" }, { rack: "b" }, { rack: "c" }];
-  assert.deepEqual(planVoters([voter(1, a), voter(2, b), voter(3, { ...c, ...LEAVING }), other(4, a), other(5, c)], 3), [1, 2, 5]);
+  assert.deepEqual(
+    planVoters([voter(1, a), voter(2, b), voter(3, { ...c, ...LEAVING }), other(4, a), other(5, c)], 3),
+    [1, 2, 5],
+  );
   assert.deepEqual(planVoters([voter(1, a), voter(2, a), voter(3, b), other(4, c)], 3), [1, 3, 4]);
   assert.deepEqual(planVoters([voter(1, { ...a, ...DOWN }), voter(2, a), voter(3, b), other(4, c)], 3), [2, 3, 4]);
 });

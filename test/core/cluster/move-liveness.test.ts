@@ -1,4 +1,7 @@
-/** Explores every order of the steps of a move, new targets, lost disks and dead brokers, with the pure functions that decide in a real cluster. */
+/**
+ * Explores every order of the steps of a move, new targets, lost disks and dead brokers, with the pure functions that
+ * decide in a real cluster.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
@@ -41,14 +44,23 @@ class Model {
   }
 
   loseDisk(nodeId: number): void {
-    this.#apply({ kind: "register-broker", broker: broker(nodeId, `disk-${nodeId}-${this.#index}`), featureLevel: NEWEST_FEATURE_LEVEL });
+    this.#apply({
+      kind: "register-broker",
+      broker: broker(nodeId, `disk-${nodeId}-${this.#index}`),
+      featureLevel: NEWEST_FEATURE_LEVEL,
+    });
   }
 
   stepLeader(): void {
     if (!this.#leads() || this.leader === undefined) return;
     const goal = this.metadata.targetOf(SET) ?? assert.fail();
-    const plan = planExit(planConfiguration(this.configuration, goal, this.#isCaughtUp), this.configuration, this.leader.replicaId);
-    if (plan.kind === "hand-over" && this.#reaches(this.configuration, "r")) this.leader = plan.candidates.find(this.#runs) ?? this.leader;
+    const plan = planExit(
+      planConfiguration(this.configuration, goal, this.#isCaughtUp),
+      this.configuration,
+      this.leader.replicaId,
+    );
+    if (plan.kind === "hand-over" && this.#reaches(this.configuration, "r"))
+      this.leader = plan.candidates.find(this.#runs) ?? this.leader;
     if (plan.kind !== "reconfigure") return;
     this.configuration = { ...plan.target, basis: this.#index };
   }
@@ -62,8 +74,16 @@ class Model {
       ...{ isCaughtUp: this.#runs(member), missingBytes: 0 },
     }));
     const reports = new Map([[SET, { replicaSetId: SET, bytes: 0, members, committedBasis: basis }]]);
-    const evidence = { reports, hasLeader: () => true, isAlive: (nodeId: NodeId) => !this.dead.has(nodeId), hasRoom: () => true };
-    this.#apply({ kind: "advance-moves", steps: planSteps([{ partition, move: partition.move, quorums: topic }], evidence) });
+    const evidence = {
+      reports,
+      hasLeader: () => true,
+      isAlive: (nodeId: NodeId) => !this.dead.has(nodeId),
+      hasRoom: () => true,
+    };
+    this.#apply({
+      kind: "advance-moves",
+      steps: planSteps([{ partition, move: partition.move, quorums: topic }], evidence),
+    });
   }
 
   get #found() {
@@ -78,7 +98,8 @@ class Model {
   readonly #runs = ({ nodeId, replicaId }: Member): boolean =>
     !this.dead.has(nodeId) && everyReplica(this.#found.partition).some((replica) => replica.replicaId === replicaId);
 
-  readonly #isCaughtUp = (replicaId: ReplicaId): boolean => this.configuration.learners.some((one) => one.replicaId === replicaId && this.#runs(one));
+  readonly #isCaughtUp = (replicaId: ReplicaId): boolean =>
+    this.configuration.learners.some((one) => one.replicaId === replicaId && this.#runs(one));
 
   #reaches(set: QuorumSet, quorum: "w" | "r"): boolean {
     return set.voters.filter(this.#runs).length >= set[quorum];
@@ -93,17 +114,24 @@ class Model {
   }
 }
 
-/** Returns all sequences in which `events` keep their order, with up to `steps` alternating steps of controller and leader between them. */
+/**
+ * Returns all sequences in which `events` keep their order, with up to `steps` alternating steps of controller and
+ * leader between them.
+ */
 function* schedules(events: readonly string[], steps: number): Iterable<readonly string[]> {
   const [first, ...rest] = events;
   if (first === undefined) return yield [];
   for (const later of schedules(rest, steps)) yield [first, ...later];
-  if (steps > 0) for (const later of schedules(events, steps - 1)) yield [steps % 2 === 0 ? "controller" : "leader", ...later];
+  if (steps > 0)
+    for (const later of schedules(events, steps - 1)) yield [steps % 2 === 0 ? "controller" : "leader", ...later];
 }
 
 const FAILURES = ["disk death return", "disk return death", "return disk death", "death return", "disk return"];
 
-/** Moves the replica of broker 3 to broker 4, which fails. Returns whether the move back has ended, or undefined if the partition has lost its quorum. */
+/**
+ * Moves the replica of broker 3 to broker 4, which fails. Returns whether the move back has ended, or undefined if the
+ * partition has lost its quorum.
+ */
 function endsAfter(schedule: readonly string[], model: Model, staying: readonly number[]): boolean | undefined {
   const actions: Record<string, () => unknown> = {
     controller: () => model.stepController(),

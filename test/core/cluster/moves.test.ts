@@ -20,7 +20,8 @@ async function sixBrokers(topic: Partial<TopicRequest> = {}) {
   await one.controller.raiseFeatureLevel();
   const { assignments } = await one.controller.createTopic({ name: "orders", ...topic });
   await cluster.clock.settle();
-  for (const { replicaSetId, replicas } of assignments) await cluster.elect(replicaSetId, node(Math.min(...replicas.map(({ nodeId }) => nodeId))));
+  for (const { replicaSetId, replicas } of assignments)
+    await cluster.elect(replicaSetId, node(Math.min(...replicas.map(({ nodeId }) => nodeId))));
   for (const nodeId of [4, 5, 6]) {
     const { metadataReplicaId } = await one.controller.registerBroker(broker(nodeId), NEWEST_FEATURE_LEVEL);
     const added = await cluster.boot(broker(nodeId), metadataReplicaId);
@@ -59,10 +60,15 @@ test("a moved replica votes only after it has caught up, and the former one is d
   cluster.set(id(1)).stalled.add(node(4));
   await one.controller.startMoves(to(1, 2, 4));
   await cluster.clock.advance(10_000);
-  assert.deepEqual({ voters: voters(cluster), holders: holders(cluster) }, { voters: [1, 2, 3], holders: [1, 2, 3, 4] });
+  assert.deepEqual(
+    { voters: voters(cluster), holders: holders(cluster) },
+    { voters: [1, 2, 3], holders: [1, 2, 3, 4] },
+  );
   const [progress] = (await one.controller.listMoves()).moves;
   assert.equal(progress?.phase, "copying");
-  assert.ok(progress.bytes !== undefined && progress.bytes.missing > 0 && progress.bytes.missing === progress.bytes.total);
+  assert.ok(
+    progress.bytes !== undefined && progress.bytes.missing > 0 && progress.bytes.missing === progress.bytes.total,
+  );
 
   cluster.set(id(1)).stalled.clear();
   await settle(cluster, one);
@@ -90,7 +96,10 @@ test("a cancelled move deletes its copy, and the next controller completes a mov
   await cluster.clock.until(() => holders(cluster).includes(4));
   assert.equal(await one.controller.cancelMoves("all"), 1);
   await settle(cluster, one);
-  assert.deepEqual({ holders: holders(cluster), learners: cluster.set(id(1)).configuration.learners }, { holders: [1, 2, 3], learners: [] });
+  assert.deepEqual(
+    { holders: holders(cluster), learners: cluster.set(id(1)).configuration.learners },
+    { holders: [1, 2, 3], learners: [] },
+  );
 
   await one.controller.startMoves(to(2, 3, 4));
   await cluster.clock.until(() => holders(cluster).includes(4));
@@ -117,10 +126,14 @@ test("a replica stays while the partition's leader has not applied the switch", 
   assert.equal((await one.controller.listMoves()).moves[0]?.phase, "switching");
   assert.equal(await one.controller.cancelMoves("all"), 0);
 
-  // After a move back, the voters are those of the metadata again. But the leader has yet to apply the first switch, and would then let replica 4 vote.
+  // After a move back, the voters are those of the metadata again. But the leader has yet to apply the first switch,
+  // and would then let replica 4 vote.
   await one.controller.startMoves(to(1, 2, 3));
   await cluster.clock.advance(5_000);
-  assert.deepEqual({ voters: voters(cluster), holders: holders(cluster) }, { voters: [1, 2, 3], holders: [1, 2, 3, 4] });
+  assert.deepEqual(
+    { voters: voters(cluster), holders: holders(cluster) },
+    { voters: [1, 2, 3], holders: [1, 2, 3, 4] },
+  );
 
   cluster.set(METADATA_REPLICA_SET).stalled.clear();
   cluster.deliver(cluster.set(METADATA_REPLICA_SET));
@@ -194,19 +207,32 @@ test("only some replicas are filled on a broker at the same time", async () => {
   const partitions = JOINING_PER_BROKER_MAX + 3;
   const { cluster, one } = await sixBrokers({ partitions });
   for (const set of cluster.sets.values()) if (set.id !== METADATA_REPLICA_SET) set.stalled.add(node(4));
-  await one.controller.startMoves(Array.from({ length: partitions }, (_, partition) => ({ topic: "orders", partition, target: [1, 2, 4].map(node) })));
+  await one.controller.startMoves(
+    Array.from({ length: partitions }, (_, partition) => ({ topic: "orders", partition, target: [1, 2, 4].map(node) })),
+  );
   await cluster.clock.advance(2_000);
   assert.equal((await one.controller.listMoves()).moves.filter(({ phase }) => phase === "waiting").length, 3);
   for (const set of cluster.sets.values()) set.stalled.clear();
   await settle(cluster, one);
-  assert.deepEqual([brokerOf(cluster, 3).disk.replicas.size, brokerOf(cluster, 4).disk.replicas.size], [1, partitions + 1]);
+  assert.deepEqual(
+    [brokerOf(cluster, 3).disk.replicas.size, brokerOf(cluster, 4).disk.replicas.size],
+    [1, partitions + 1],
+  );
 });
 
 test("partitions without a leader do not hold up the other moves to a broker", async () => {
   const { cluster, one } = await sixBrokers();
-  const { assignments } = await one.controller.createTopic({ name: "stranded", partitions: 2 * JOINING_PER_BROKER_MAX, replicas: 1 });
+  const { assignments } = await one.controller.createTopic({
+    name: "stranded",
+    partitions: 2 * JOINING_PER_BROKER_MAX,
+    replicas: 1,
+  });
   await one.controller.startMoves(
-    assignments.map(({ partition, replicas }) => ({ topic: "stranded", partition, target: [node(replicas[0]?.nodeId === 4 ? 5 : 4)] })),
+    assignments.map(({ partition, replicas }) => ({
+      topic: "stranded",
+      partition,
+      target: [node(replicas[0]?.nodeId === 4 ? 5 : 4)],
+    })),
   );
   await cluster.clock.advance(2_000);
   await one.controller.startMoves(to(1, 2, 4));
@@ -259,7 +285,10 @@ test("a move that gets another target returns to the present replicas before it 
 test("a removal names a topic that was created at the same moment and needs the broker, and continues after the remedy", async () => {
   const { cluster, one } = await sixBrokers();
   const { view, controller } = one;
-  await Promise.all([controller.setBrokerState(node(6), "leaving"), controller.createTopic({ name: "wide", replicas: 6 })]);
+  await Promise.all([
+    controller.setBrokerState(node(6), "leaving"),
+    controller.createTopic({ name: "wide", replicas: 6 }),
+  ]);
   await cluster.clock.advance(2_000);
   await cluster.elect(id(2), node(1));
   const progress = await callsOf({ view, controller }).brokerProgress({ nodeId: node(6) }, call);
@@ -271,17 +300,28 @@ test("a removal names a topic that was created at the same moment and needs the 
 test("moves that need a broker that is down for their quorum name it, and do not hold up the other moves", async () => {
   const { cluster, one } = await sixBrokers();
   const placements = Array(2 * JOINING_PER_BROKER_MAX).fill([1, 2, 3].map(node));
-  const { assignments } = await one.controller.createTopic({ name: "strict", partitions: placements.length, placements, writeQuorum: 1, readQuorum: 3 });
+  const { assignments } = await one.controller.createTopic({
+    name: "strict",
+    partitions: placements.length,
+    placements,
+    writeQuorum: 1,
+    readQuorum: 3,
+  });
   await cluster.clock.settle();
   for (const { replicaSetId } of assignments) await cluster.elect(replicaSetId, node(1));
-  await one.controller.startMoves(assignments.map(({ partition }) => ({ topic: "strict", partition, target: [1, 3, 4].map(node) })));
+  await one.controller.startMoves(
+    assignments.map(({ partition }) => ({ topic: "strict", partition, target: [1, 3, 4].map(node) })),
+  );
   await cluster.clock.until(() => one.view.partition({ topic: "strict", partition: 0 })?.move?.joining.length === 1);
   const three = brokerOf(cluster, 3);
   await cluster.stop(node(3));
   await one.controller.startMoves(to(1, 2, 4));
   await cluster.clock.advance(10_000);
   const obstacles = new Set((await one.controller.listMoves()).moves.map(({ obstacle }) => obstacle));
-  assert.deepEqual({ voters: voters(cluster), obstacles: [...obstacles] }, { voters: [1, 2, 4], obstacles: ["broker 3 is not connected"] });
+  assert.deepEqual(
+    { voters: voters(cluster), obstacles: [...obstacles] },
+    { voters: [1, 2, 4], obstacles: ["broker 3 is not connected"] },
+  );
 
   await cluster.boot(three.info, three.metadataReplicaId, three.disk);
   await settle(cluster, one);
@@ -309,7 +349,9 @@ test("a resumed broker keeps its replicas even if the controller fails right aft
   const metadata = one.host.get(METADATA_REPLICA_SET) ?? assert.fail();
   const propose = metadata.propose.bind(metadata);
   metadata.propose = (proposal, done, options) =>
-    one.view.broker(node(2))?.state === "leaving" ? propose(proposal, done, options) : done(new Error("the controller has failed"));
+    one.view.broker(node(2))?.state === "leaving"
+      ? propose(proposal, done, options)
+      : done(new Error("the controller has failed"));
   const request = { nodeId: node(2), state: "active", successor: undefined } as const;
   const resume = () => callsOf(one).setBrokerState(request, call);
   await Promise.allSettled([resume()]);
@@ -330,7 +372,8 @@ for (const slow of ["resumption", "evacuation"] as const) {
     const propose = metadata.propose.bind(metadata);
     // Each command takes longer than a round. The controller fails when the broker is active.
     metadata.propose = (proposal, done, options) => {
-      if (one.view.broker(node(2))?.state === "leaving") cluster.clock.after(1_000, () => propose(proposal, done, options));
+      if (one.view.broker(node(2))?.state === "leaving")
+        cluster.clock.after(1_000, () => propose(proposal, done, options));
       else done(new Error("the controller has failed"));
     };
     await cluster.clock.advance(slow === "evacuation" ? 300 : 0);
@@ -363,7 +406,11 @@ test("moves that are filling one broker and then need another one too do not wai
 test("moves that are filling one broker and then need one that is down do not hold up the other moves", async () => {
   const { cluster, one } = await sixBrokers({ partitions: JOINING_PER_BROKER_MAX + 1 });
   const others = (...target: number[]) =>
-    Array.from({ length: JOINING_PER_BROKER_MAX }, (_, at) => ({ topic: "orders", partition: at + 1, target: target.map(node) }));
+    Array.from({ length: JOINING_PER_BROKER_MAX }, (_, at) => ({
+      topic: "orders",
+      partition: at + 1,
+      target: target.map(node),
+    }));
   await cluster.stop(node(5));
   await one.controller.startMoves(others(1, 2, 4));
   await cluster.clock.until(() => one.view.partition({ topic: "orders", partition: 1 })?.move?.joining.length === 1);

@@ -18,7 +18,10 @@ function brokerOne(incomplete: readonly Row[]) {
     })),
     remainingMs: new Map(),
   });
-  return { state, own: new OwnCompleteness({ self: nodeId(1), survey: { ofCluster }, notReady: () => state.notReady }) };
+  return {
+    state,
+    own: new OwnCompleteness({ self: nodeId(1), survey: { ofCluster }, notReady: () => state.notReady }),
+  };
 }
 
 test("a broker has caught up when its own replicas are complete, whatever the others lack", async () => {

@@ -9,7 +9,9 @@ test("leaderships are announced once in a turn, and ended when they are over", a
   const clock = new ManualClock();
   const announced: string[] = [];
   const own = new OwnLeaderships(clock, (changes) =>
-    announced.push(changes.map(({ replicaSetId, term: t, leads }) => `${replicaSetId}:${t}${leads ? "" : " not"}`).join(", ")),
+    announced.push(
+      changes.map(({ replicaSetId, term: t, leads }) => `${replicaSetId}:${t}${leads ? "" : " not"}`).join(", "),
+    ),
   );
   const is = (set: number, role: Replica["role"], inTerm: number, serving = role === "leader"): void =>
     own.changed({ replicaSetId: id(set), role, serving, term: term(inTerm), failure: undefined });

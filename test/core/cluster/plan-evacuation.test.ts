@@ -1,17 +1,32 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChooserView } from "../../../src/core/cluster/moves/choose-brokers.js";
-import { countDomainLosses, evacuationObstacle, planEvacuation, planSuccession } from "../../../src/core/cluster/moves/plan-evacuation.js";
+import {
+  countDomainLosses,
+  evacuationObstacle,
+  planEvacuation,
+  planSuccession,
+} from "../../../src/core/cluster/moves/plan-evacuation.js";
 import type { BrokerInfo, TopicInfo } from "../../../src/core/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
-function viewOf(brokers: readonly BrokerInfo[], placements: readonly (readonly number[])[], down: readonly number[] = []): ChooserView {
+function viewOf(
+  brokers: readonly BrokerInfo[],
+  placements: readonly (readonly number[])[],
+  down: readonly number[] = [],
+): ChooserView {
   const assignments = placements.map((nodes, partition) => ({
     partition,
     replicaSetId: id(partition + 1),
     replicas: nodes.map((nodeId) => ({ nodeId: node(nodeId), replicaId: rid(10 * partition + nodeId) })),
   }));
-  const topic: TopicInfo = { ...spec("orders", placements.length), topicId: "t", createdMs: 0, version: 1, assignments };
+  const topic: TopicInfo = {
+    ...spec("orders", placements.length),
+    topicId: "t",
+    createdMs: 0,
+    version: 1,
+    assignments,
+  };
   return {
     brokers: () => brokers,
     broker: (nodeId) => brokers.find((one) => one.nodeId === nodeId),
@@ -20,8 +35,13 @@ function viewOf(brokers: readonly BrokerInfo[], placements: readonly (readonly n
     isAlive: (nodeId) => !down.includes(nodeId),
   };
 }
-const leaving = (info: BrokerInfo, successor?: number): BrokerInfo => ({ ...info, state: "leaving", ...(successor && { successor: node(successor) }) });
-const targets = (view: ChooserView, hasRoom = (_: number) => true) => planEvacuation(view, hasRoom).moves.map(({ target }) => target);
+const leaving = (info: BrokerInfo, successor?: number): BrokerInfo => ({
+  ...info,
+  state: "leaving",
+  ...(successor && { successor: node(successor) }),
+});
+const targets = (view: ChooserView, hasRoom = (_: number) => true) =>
+  planEvacuation(view, hasRoom).moves.map(({ target }) => target);
 
 test("the replicas and the leaders of a leaving broker are spread over the others", () => {
   const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], Array(4).fill([1, 2, 3]));
@@ -34,7 +54,13 @@ test("the replicas and the leaders of a leaving broker are spread over the other
 });
 
 test("a replica goes to a rack that has none, even if a broker in another rack is emptier", () => {
-  const brokers = [leaving(broker(1, "1", "a")), broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b"), broker(5, "5", "a")];
+  const brokers = [
+    leaving(broker(1, "1", "a")),
+    broker(2, "2", "b"),
+    broker(3, "3", "c"),
+    broker(4, "4", "b"),
+    broker(5, "5", "a"),
+  ];
   assert.deepEqual(
     targets(
       viewOf(brokers, [
@@ -75,13 +101,22 @@ test("a removal waits for the only other broker of a rack, unless that broker le
   const others = [broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b")];
   const viewWith = (...rackA: BrokerInfo[]) => viewOf([...rackA, ...others], [[2, 3, 1]], [5]);
   assert.deepEqual(targets(viewWith(leaving(one), five)), []);
-  assert.match(evacuationObstacle(viewWith(leaving(one), five), () => true, node(1)) ?? "", /needs broker 5, which is not connected/);
+  assert.match(
+    evacuationObstacle(viewWith(leaving(one), five), () => true, node(1)) ?? "",
+    /needs broker 5, which is not connected/,
+  );
   assert.deepEqual(targets(viewWith(leaving(one), leaving(five))), [[2, 3, 4]]);
   assert.deepEqual(targets(viewWith(leaving(one, 4), five)), [[2, 3, 4]]);
 });
 
 test("partitions lose a rack with its last broker, or with a successor in another of their racks", () => {
-  const brokers = [broker(1, "1", "a"), broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b"), broker(5, "5", "a")];
+  const brokers = [
+    broker(1, "1", "a"),
+    broker(2, "2", "b"),
+    broker(3, "3", "c"),
+    broker(4, "4", "b"),
+    broker(5, "5", "a"),
+  ];
   const view = viewOf(brokers, [[1, 2, 3]], [5]);
   assert.equal(countDomainLosses(view, { nodeId: node(1), successor: undefined }).racks, 0);
   assert.equal(countDomainLosses(view, { nodeId: node(1), successor: node(4) }).racks, 1);
@@ -102,6 +137,7 @@ test("a disk receives only the replicas that fit together, unless no other disk 
 test("another successor frees a move from a full broker, even if that successor has a replica of the partition", () => {
   const view = viewOf([leaving(broker(1), 3), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], [[2, 3, 1]]);
   Object.assign(view.topics()[0]?.assignments[0] ?? {}, { move: { target: [2, 3, 4], joining: [], leaving: [] } });
-  const replanned = (full: number) => planSuccession(view, (nodeId) => nodeId !== full, node(1)).map(({ target }) => target);
+  const replanned = (full: number) =>
+    planSuccession(view, (nodeId) => nodeId !== full, node(1)).map(({ target }) => target);
   assert.deepEqual([replanned(5), replanned(4)], [[], [[2, 3, 5]]]);
 });

@@ -29,15 +29,26 @@ class Fixture {
     this.state = new MetadataState({ ...founding(1), featureLevel });
     const { clock, uses } = this;
     const admin = {
-      recordProducerUse: async (producerIds: readonly number[]) => void this.apply({ kind: "record-producer-use", producerIds }),
-      forgetProducerNames: async (usedBeforeMs: number) => void this.apply({ kind: "forget-producer-names", usedBeforeMs }),
+      recordProducerUse: async (producerIds: readonly number[]) =>
+        void this.apply({ kind: "record-producer-use", producerIds }),
+      forgetProducerNames: async (usedBeforeMs: number) =>
+        void this.apply({ kind: "forget-producer-names", usedBeforeMs }),
     };
     new ProducerNameExpiry({
       ...{ uses, admin, clock, logger: silentLogger, expireMs: EXPIRE_MS },
       sections: () => this.state.sections,
-      report: (ids) => (this.isReachable ? admin.recordProducerUse(ids) : Promise.reject(new QuireError("BROKER_UNREACHABLE", "no answer"))),
+      report: (ids) =>
+        this.isReachable
+          ? admin.recordProducerUse(ids)
+          : Promise.reject(new QuireError("BROKER_UNREACHABLE", "no answer")),
       metadata: () => this.replica,
-      time: { now: () => ({ earliestMs: this.isTimeKnown ? clock.wallMs() : 0, latestMs: clock.wallMs(), isCertain: this.isTimeKnown }) },
+      time: {
+        now: () => ({
+          earliestMs: this.isTimeKnown ? clock.wallMs() : 0,
+          latestMs: clock.wallMs(),
+          isCertain: this.isTimeKnown,
+        }),
+      },
     });
   }
 
@@ -75,7 +86,10 @@ test("an unused name is forgotten, and its next instance gets a new id", async (
 test("a name is kept while its id writes or it is initialized, with few commands", async () => {
   const cluster = new Fixture();
   const { producerId } = cluster.init("writes");
-  await cluster.pass(3 * EXPIRE_MS, () => [cluster.uses.note(producerId), cluster.uses.note(cluster.init("restarts").producerId)]);
+  await cluster.pass(3 * EXPIRE_MS, () => [
+    cluster.uses.note(producerId),
+    cluster.uses.note(cluster.init("restarts").producerId),
+  ]);
   assert.deepEqual(cluster.names, ["writes", "restarts"]);
   assert.equal(cluster.init("restarts").producerId, producerId + 1);
   assert.equal(cluster.commands.filter((kind) => kind !== "init-producer").length, (3 * EXPIRE_MS) / LAG_MS);

@@ -35,8 +35,14 @@ test("a replica on disk is never replaced by an older one from old metadata", ()
   assert.equal(planReplica(situation({ stored: rid(5), running: true, assigned: rid(9) })), "start");
 });
 
-const members = (...pairs: [number, number][]): Member[] => pairs.map(([replicaId, nodeId]) => ({ replicaId: rid(replicaId), nodeId: node(nodeId) }));
-const configuration = (voters: Member[], learners: Member[] = [], w = majority(voters.length), r = majority(voters.length)): Configuration => ({
+const members = (...pairs: [number, number][]): Member[] =>
+  pairs.map(([replicaId, nodeId]) => ({ replicaId: rid(replicaId), nodeId: node(nodeId) }));
+const configuration = (
+  voters: Member[],
+  learners: Member[] = [],
+  w = majority(voters.length),
+  r = majority(voters.length),
+): Configuration => ({
   voters,
   learners,
   w,
@@ -80,7 +86,11 @@ test("a learner whose disk is replaced gives its place to the next new replica",
 test("learners of the metadata change without a change of its voters", () => {
   const assigned = configuration(before.voters as Member[], members([7, 7]));
   assert.deepEqual(planConfiguration(before, assigned, nobody), { kind: "reconfigure", target: assigned });
-  assert.deepEqual(planConfiguration(assigned, assigned, nobody), { kind: "done" }, "a permanent learner need not catch up");
+  assert.deepEqual(
+    planConfiguration(assigned, assigned, nobody),
+    { kind: "done" },
+    "a permanent learner need not catch up",
+  );
 });
 
 test("every target configuration is reached in valid steps, and no voter is replaced before its successor has caught up", () => {
@@ -94,14 +104,18 @@ test("every target configuration is reached in valid steps, and no voter is repl
         for (const learner of current.learners) if (luck[step] || step > 20) caughtUp.add(learner.replicaId);
         const plan = planConfiguration(current, assigned, (replica) => caughtUp.has(replica));
         if (plan.kind === "done") {
-          assert.deepEqual(new Set(current.voters.map((voter) => voter.replicaId)), new Set(assigned.voters.map((voter) => voter.replicaId)));
+          assert.deepEqual(
+            new Set(current.voters.map((voter) => voter.replicaId)),
+            new Set(assigned.voters.map((voter) => voter.replicaId)),
+          );
           return;
         }
         if (plan.kind === "wait") continue;
         const { voters, w, r } = plan.target;
         assert.equal(quorumProblem({ n: voters.length, w, r }), undefined);
         const old = new Set(current.voters.map((voter) => voter.replicaId));
-        for (const { replicaId } of voters) assert.ok(old.has(replicaId) || caughtUp.has(replicaId), "a new voter has caught up");
+        for (const { replicaId } of voters)
+          assert.ok(old.has(replicaId) || caughtUp.has(replicaId), "a new voter has caught up");
         current = { ...plan.target };
       }
       assert.fail("not reached");

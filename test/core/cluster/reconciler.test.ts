@@ -32,7 +32,9 @@ test("a new broker becomes a learner of the metadata and gets replicas of new pa
   const { metadataReplicaId } = await one.controller.registerBroker(broker(4), NEWEST_FEATURE_LEVEL);
   const four = await cluster.boot(broker(4), metadataReplicaId);
   await cluster.clock.until(() => four.view.ready);
-  assert.deepEqual(cluster.set(METADATA_REPLICA_SET).configuration.learners, [{ replicaId: metadataReplicaId, nodeId: 4 }]);
+  assert.deepEqual(cluster.set(METADATA_REPLICA_SET).configuration.learners, [
+    { replicaId: metadataReplicaId, nodeId: 4 },
+  ]);
   assert.deepEqual(four.view.topic("orders"), one.view.topic("orders"));
   await one.controller.createTopic({ name: "more", partitions: 4 });
   await cluster.clock.settle();
@@ -65,7 +67,10 @@ test("after one of three disks was replaced, each replica is replaced once its s
       "there are never fewer voters",
     );
   }
-  assert.deepEqual(new Set(cluster.set(METADATA_REPLICA_SET).configuration.voters.map((voter) => voter.replicaId)), new Set([1, metadataReplicaId, 3]));
+  assert.deepEqual(
+    new Set(cluster.set(METADATA_REPLICA_SET).configuration.voters.map((voter) => voter.replicaId)),
+    new Set([1, metadataReplicaId, 3]),
+  );
   await cluster.clock.advance(5_000);
   assert.equal(cluster.clock.timers, 0);
 });
@@ -131,16 +136,27 @@ test("the next leader completes a change of the configuration", async () => {
   set.leader = null;
   const topic = one.machine.state.sections.topics.all.get("orders");
   assert.ok(topic);
-  one.machine.state.apply({ kind: "update-topic", name: "orders", topicId: topic.topicId, partitionsBefore: 1, added: [], writeQuorum: 3 });
+  one.machine.state.apply({
+    kind: "update-topic",
+    name: "orders",
+    topicId: topic.topicId,
+    partitionsBefore: 1,
+    added: [],
+    writeQuorum: 3,
+  });
   await cluster.clock.advance(1_000);
   assert.equal(set.configuration.w, 2);
   await cluster.boot(broker(2), 2 as ReplicaId, {
     incarnation: "disk-2",
-    replicas: new Map([[id(1), set.configuration.voters.find((v) => v.nodeId === node(2))?.replicaId ?? assert.fail()]]),
+    replicas: new Map([
+      [id(1), set.configuration.voters.find((v) => v.nodeId === node(2))?.replicaId ?? assert.fail()],
+    ]),
   });
   await cluster.boot(broker(3), 3 as ReplicaId, {
     incarnation: "disk-3",
-    replicas: new Map([[id(1), set.configuration.voters.find((v) => v.nodeId === node(3))?.replicaId ?? assert.fail()]]),
+    replicas: new Map([
+      [id(1), set.configuration.voters.find((v) => v.nodeId === node(3))?.replicaId ?? assert.fail()],
+    ]),
   });
   await cluster.elect(id(1), node(1));
   await cluster.clock.until(() => set.configuration.w === 3);
@@ -151,7 +167,9 @@ test("a restarted broker opens the replicas on its disk without metadata, and cr
   const disk = await cluster.stop(node(3));
   const alone = new FakeCluster(founding(1, 2, 3));
   const stored: Disk = { incarnation: "disk-3", replicas: new Map(disk.replicas) };
-  const three = await alone.boot(broker(3), 3 as ReplicaId, stored).catch((error: unknown) => assert.fail(String(error)));
+  const three = await alone
+    .boot(broker(3), 3 as ReplicaId, stored)
+    .catch((error: unknown) => assert.fail(String(error)));
   await alone.clock.advance(5_000);
   assert.deepEqual([...three.host.all()].map((replica) => replica.replicaSetId as number).sort(), [0, 1, 2]);
   assert.ok(three.host.calls.every((call) => call.startsWith("open")));
@@ -167,8 +185,11 @@ test("a broker with a new disk never starts a replica of its former disk", async
   cluster.set(METADATA_REPLICA_SET).stalled.clear();
   cluster.deliver(cluster.set(METADATA_REPLICA_SET));
   await cluster.clock.until(() => [...two.host.all()].length === 4);
-  const former = [1, 2, 3].flatMap((set) => cluster.set(id(set)).history[0]?.voters.map((voter) => `${set}/${voter.replicaId}`) ?? []);
-  for (const name of former) assert.ok(!two.host.calls.some((call) => call.includes(` ${name} `)), `replica ${name} was never begun again`);
+  const former = [1, 2, 3].flatMap(
+    (set) => cluster.set(id(set)).history[0]?.voters.map((voter) => `${set}/${voter.replicaId}`) ?? [],
+  );
+  for (const name of former)
+    assert.ok(!two.host.calls.some((call) => call.includes(` ${name} `)), `replica ${name} was never begun again`);
 });
 
 test("a replica that fails to start is tried again", async () => {

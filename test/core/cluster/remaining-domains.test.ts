@@ -6,7 +6,10 @@ import { broker, founding, node } from "./examples.js";
 import { clusterOfThree } from "./fake-cluster.js";
 
 /** Returns the controller of the founders 1 to 3, each on a machine of its own, and of the further brokers. */
-async function controllerWith(further: readonly BrokerInfo[], { replicas = 3, featureLevel = DOMAIN_CHECK_LEVEL } = {}) {
+async function controllerWith(
+  further: readonly BrokerInfo[],
+  { replicas = 3, featureLevel = DOMAIN_CHECK_LEVEL } = {},
+) {
   const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel });
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   for (const info of further) await controller.registerBroker(info, featureLevel);
@@ -15,7 +18,10 @@ async function controllerWith(further: readonly BrokerInfo[], { replicas = 3, fe
 }
 
 const beside = (first: number): BrokerInfo => ({ ...broker(first + 1_000), machine: `broker-${first}` });
-const TOO_FEW = { reason: "NOT_ENOUGH_BROKERS", message: /has 3 replicas, and only 2 machines would remain.*--allow-fewer-domains/ };
+const TOO_FEW = {
+  reason: "NOT_ENOUGH_BROKERS",
+  message: /has 3 replicas, and only 2 machines would remain.*--allow-fewer-domains/,
+};
 
 test("the last broker of a needed machine leaves only if the operator allows it, and the plan says the same", async () => {
   const controller = await controllerWith([1, 2, 3].map(beside));
@@ -42,7 +48,10 @@ test("of two machines that are removed at the same time, only the spare one leav
 
 test("the voters of the metadata need their machines too", async () => {
   const controller = await controllerWith([beside(1)], { replicas: 1 });
-  await assert.rejects(controller.setBrokerState(node(3), "leaving"), /the cluster metadata has 3 replicas, and only 2 machines/);
+  await assert.rejects(
+    controller.setBrokerState(node(3), "leaving"),
+    /the cluster metadata has 3 replicas, and only 2 machines/,
+  );
 });
 
 test("a cluster that may have brokers of an earlier release refuses no such removal", async () => {

@@ -6,7 +6,9 @@ import type { Replica } from "../../../src/core/replica/replica-ports.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FakeView } from "../../support/fake-view.js";
 
-/** The leader of a partition with replicas on brokers 1, 2 and 3. Each of its 1,000 entries has two records of 50 bytes. */
+/**
+ * The leader of a partition with replicas on brokers 1, 2 and 3. Each of its 1,000 entries has two records of 50 bytes.
+ */
 class Leader {
   serving = true;
   commitIndex = logIndex(1_000);
@@ -16,7 +18,12 @@ class Leader {
     [3, 1_000],
   ]);
   readonly replicaId = replicaId(1);
-  readonly configuration = { voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) })), learners: [], w: 2, r: 2 };
+  readonly configuration = {
+    voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) })),
+    learners: [],
+    w: 2,
+    r: 2,
+  };
   readonly replicaSetId: ReplicaSetId;
 
   constructor(id: ReplicaSetId) {
@@ -26,7 +33,14 @@ class Leader {
   get log() {
     const lastIndex = this.commitIndex;
     const logStart = { index: logIndex(0), term: term(0) };
-    return { lastIndex, logStart, startOffset: offset(0), endOffset: offset(2 * lastIndex), bytes: 100 * lastIndex, segments: () => [] };
+    return {
+      lastIndex,
+      logStart,
+      startOffset: offset(0),
+      endOffset: offset(2 * lastIndex),
+      bytes: 100 * lastIndex,
+      segments: () => [],
+    };
   }
 
   matchOf(id: number): number {

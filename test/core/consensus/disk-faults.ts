@@ -7,7 +7,8 @@ import type { SeededRandom } from "./seeded-random.js";
 /** Keeps any prefix of the unsynced entries. An unsynced truncation may be undone. */
 export function loseUnsynced(random: SeededRandom, node: ModelNode): void {
   const { disk } = node;
-  if (node.saves.length > 0 && random.oneIn(2)) disk.hardState = node.saves[random.below(node.saves.length)] ?? disk.hardState;
+  if (node.saves.length > 0 && random.oneIn(2))
+    disk.hardState = node.saves[random.below(node.saves.length)] ?? disk.hardState;
   let common = 0;
   while (common < node.entries.length && disk.entries[common] === node.entries[common]) common++;
   // A checkpoint never goes beyond the synced log: above it, the entries from before a truncation may return.
@@ -16,7 +17,9 @@ export function loseUnsynced(random: SeededRandom, node: ModelNode): void {
   disk.entries = node.entries.slice(0, common + random.below(node.entries.length - common + 1));
 }
 
-/** Tears the unacknowledged end of the log, or removes acknowledged entries if fewer than W logs are damaged already. */
+/**
+ * Tears the unacknowledged end of the log, or removes acknowledged entries if fewer than W logs are damaged already.
+ */
 export function damage(random: SeededRandom, cluster: ModelCluster, node: ModelNode): void {
   const { disk } = node;
   const quorums = cluster.nodes.flatMap(({ core }) =>

@@ -18,12 +18,17 @@ const options: CoreOptions = {
   random: () => 1,
 };
 
-const endOf = (log: readonly HistoryEntry[]): LogPosition => ({ index: logIndex(log.length), term: term(log.at(-1)?.term ?? 0) });
-const isBefore = (a: LogPosition, b: LogPosition): boolean => a.term < b.term || (a.term === b.term && a.index < b.index);
+const endOf = (log: readonly HistoryEntry[]): LogPosition => ({
+  index: logIndex(log.length),
+  term: term(log.at(-1)?.term ?? 0),
+});
+const isBefore = (a: LogPosition, b: LogPosition): boolean =>
+  a.term < b.term || (a.term === b.term && a.index < b.index);
 
 function runsOf(log: readonly HistoryEntry[]): TermRun[] {
   const runs: TermRun[] = [];
-  for (const [at, entry] of log.entries()) if (entry.term !== log[at - 1]?.term) runs.push({ first: logIndex(at + 1), term: entry.term as Term });
+  for (const [at, entry] of log.entries())
+    if (entry.term !== log[at - 1]?.term) runs.push({ first: logIndex(at + 1), term: entry.term as Term });
   return runs;
 }
 
@@ -42,7 +47,12 @@ function failed(random: SeededRandom, { log, disk }: HistoryReplica): Found {
 }
 
 /** The floor that the replica at `at` derives from the replies of `answering`. */
-function floorOf(history: QuorumHistory, all: readonly Found[], at: number, answering: readonly number[]): LogPosition | undefined {
+function floorOf(
+  history: QuorumHistory,
+  all: readonly Found[],
+  at: number,
+  answering: readonly number[],
+): LogPosition | undefined {
   const { condition, log } = all[at] as Found;
   const configured = (entries: readonly HistoryEntry[]) => history.configurationOf(entries);
   const { index, configuration } = configured(log);
@@ -92,13 +102,21 @@ test("a replica in doubt votes for no log that lacks a committed entry, whatever
     const floor = floorOf(history, all, at, answering);
     if (floor === undefined) continue;
     floors += 1;
-    if (new Set([at, ...answering].map((i) => JSON.stringify(history.configurationOf(all[i]?.log ?? []).configuration))).size > 1) differing += 1;
+    if (
+      new Set([at, ...answering].map((i) => JSON.stringify(history.configurationOf(all[i]?.log ?? []).configuration)))
+        .size > 1
+    )
+      differing += 1;
     const own = endOf(all[at]?.log ?? []);
     for (const [index, of] of history.committed) {
       const entry = { index: index as LogIndex, term: of as Term };
       // Nor does it vote for a log that ends before its own.
-      if (isBefore(floor, entry) && isBefore(own, entry)) assert.fail(`run ${run}: ${of}/${index} is committed; the floor is ${floor.term}/${floor.index}`);
+      if (isBefore(floor, entry) && isBefore(own, entry))
+        assert.fail(`run ${run}: ${of}/${index} is committed; the floor is ${floor.term}/${floor.index}`);
     }
   }
-  assert.ok(floors > HISTORIES / 10 && differing > HISTORIES / 20, `${floors} floors, ${differing} with configurations that differ`);
+  assert.ok(
+    floors > HISTORIES / 10 && differing > HISTORIES / 20,
+    `${floors} floors, ${differing} with configurations that differ`,
+  );
 });

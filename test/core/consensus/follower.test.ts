@@ -5,7 +5,15 @@ import { createCore } from "../../../src/core/consensus/core.js";
 import { configurationOf } from "./model-cluster.js";
 import { member } from "./model-node.js";
 
-const CORE = { heartbeatTicks: 1, electionTicks: 10, suspicionTicks: 3, quiesceTicks: 20, inflightMessagesMax: 4, inflightBytesMax: 10_000, random: () => 0 };
+const CORE = {
+  heartbeatTicks: 1,
+  electionTicks: 10,
+  suspicionTicks: 3,
+  quiesceTicks: 20,
+  inflightMessagesMax: 4,
+  inflightBytesMax: 10_000,
+  random: () => 0,
+};
 
 test("a follower sends no acknowledgement while a snapshot replaces its log, and acknowledges the snapshot afterwards", () => {
   const configuration = configurationOf([1, 2, 3], 2, 2);
@@ -24,7 +32,11 @@ test("a follower sends no acknowledgement while a snapshot replaces its log, and
   const snapshot = { index: logIndex(9), term: term(2), configuration };
   const kinds = (event: Parameters<typeof core.step>[0]): string[] =>
     core.step(event).map((effect) => (effect.kind === "send" ? effect.message.kind : effect.kind));
-  const asked = core.step({ kind: "message", from: member(2), message: { kind: "snapshot", term: term(3), snapshot, state: "state" } });
+  const asked = core.step({
+    kind: "message",
+    from: member(2),
+    message: { kind: "snapshot", term: term(3), snapshot, state: "state" },
+  });
   assert.ok(asked.some(({ kind }) => kind === "install-snapshot"));
   const saved = asked.find((effect) => effect.kind === "save-hard-state");
   assert.ok(saved !== undefined);

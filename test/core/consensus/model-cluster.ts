@@ -23,7 +23,12 @@ export interface ClusterOptions {
   readonly onSend?: (node: ModelNode, to: ReplicaId, message: ModelMessage) => void;
 }
 
-export const configurationOf = (voters: readonly number[], w: number, r: number, learners: readonly number[] = []): Configuration => ({
+export const configurationOf = (
+  voters: readonly number[],
+  w: number,
+  r: number,
+  learners: readonly number[] = [],
+): Configuration => ({
   voters: voters.map(member),
   w,
   r,
@@ -63,7 +68,10 @@ export class ModelCluster {
     };
     const entriesPerMessage = options.entriesPerMessage ?? (() => 100);
     const { configuration, core } = options;
-    this.nodes = Array.from({ length: options.nodes }, (_, at) => new ModelNode({ id: at + 1, configuration, core, observer, entriesPerMessage }));
+    this.nodes = Array.from(
+      { length: options.nodes },
+      (_, at) => new ModelNode({ id: at + 1, configuration, core, observer, entriesPerMessage }),
+    );
   }
 
   node(id: number): ModelNode {
@@ -125,11 +133,17 @@ export class ModelCluster {
       this.#votes.set(key, to);
     }
     if (message.kind === "vote")
-      assert(hardState.term === message.term && hardState.votedFor === node.self, "a candidate's own vote is on disk before it requests others");
+      assert(
+        hardState.term === message.term && hardState.votedFor === node.self,
+        "a candidate's own vote is on disk before it requests others",
+      );
     if (message.kind === "append-reply" && message.rejected === undefined) {
       assert(hardState.term === message.term, "a term is on disk before an entry of it is acknowledged");
       const entry = node.entryAt(message.match);
-      assert(entry === undefined || node.diskHolds(message.match, entry.term), () => `node ${node.id} acknowledged ${message.match} before it was on disk`);
+      assert(
+        entry === undefined || node.diskHolds(message.match, entry.term),
+        () => `node ${node.id} acknowledged ${message.match} before it was on disk`,
+      );
     }
     this.inFlight.push({ from: node.self, to, message });
   }
@@ -157,7 +171,10 @@ export class ModelCluster {
         this.answers.refused.set(effect.id, effect.why);
         return;
       case "read-ready":
-        assert(effect.index >= (this.#readsFrom.get(effect.id) ?? 0), "a read sees every entry that was committed before it began");
+        assert(
+          effect.index >= (this.#readsFrom.get(effect.id) ?? 0),
+          "a read sees every entry that was committed before it began",
+        );
         this.#answerRead(effect.id, effect.index);
         return;
       case "read-failed":
@@ -170,7 +187,10 @@ export class ModelCluster {
       case "doubt-lifted":
         for (const { index, term } of this.damaged.get(node.id) ?? []) {
           const isCommitted = this.committed[index - 1]?.term === term;
-          assert(!isCommitted || node.diskHolds(index, term), () => `the doubt of node ${node.id} ended without the committed entry ${index}/${term}`);
+          assert(
+            !isCommitted || node.diskHolds(index, term),
+            () => `the doubt of node ${node.id} ended without the committed entry ${index}/${term}`,
+          );
         }
         this.damaged.delete(node.id);
         return;
@@ -232,7 +252,9 @@ export class ModelCluster {
     const { role, configuration } = node.announced;
     assert(role === "leader", "a leader commits an entry first");
     const check = ({ voters, w }: QuorumSet): void => {
-      const holders = voters.filter(({ replicaId: id }) => this.damaged.has(id) || this.node(id).diskHolds(entry.index, entry.term)).length;
+      const holders = voters.filter(
+        ({ replicaId: id }) => this.damaged.has(id) || this.node(id).diskHolds(entry.index, entry.term),
+      ).length;
       assert(holders >= w, () => `entry ${entry.index}/${entry.term} committed on ${holders} disks; W is ${w}`);
     };
     check(configuration);
@@ -245,12 +267,17 @@ export class ModelCluster {
     const former = this.#hardStates.get(node.id);
     const { term, votedFor } = node.disk.hardState;
     assert(
-      former === undefined || term > former.term || (term === former.term && (former.votedFor === null || former.votedFor === votedFor)),
+      former === undefined ||
+        term > former.term ||
+        (term === former.term && (former.votedFor === null || former.votedFor === votedFor)),
       "term and vote on disk never go back",
     );
     this.#hardStates.set(node.id, { term, votedFor });
     assert(core.term >= term, "the term in force is not below the one on disk");
-    assert(core.lastIndex === (node.installing ? core.lastIndex : node.last.index), "core and log have the same last entry");
+    assert(
+      core.lastIndex === (node.installing ? core.lastIndex : node.last.index),
+      "core and log have the same last entry",
+    );
   }
 
   up(): readonly ModelNode[] {

@@ -3,7 +3,16 @@
  * `src/core/replica/`, but each write waits until the test ends it.
  */
 import { assert } from "../../../src/base/assert.js";
-import { indexPlus, type LogIndex, logIndex, nodeId, type ReplicaId, replicaId, type Term, term } from "../../../src/base/ids.js";
+import {
+  indexPlus,
+  type LogIndex,
+  logIndex,
+  nodeId,
+  type ReplicaId,
+  replicaId,
+  type Term,
+  term,
+} from "../../../src/base/ids.js";
 import { type Core, createCore } from "../../../src/core/consensus/core.js";
 import type {
   Configuration,
@@ -70,12 +79,19 @@ export class ModelNode {
   applied: LogIndex = logIndex(0);
   /** Hard states that are being written, oldest first. */
   readonly saves: HardState[] = [];
-  /** The write group that is being synced: what the disk will hold, and whether its end was truncated in the meantime. */
-  syncing: { readonly start: Start; readonly entries: readonly ModelEntry[]; readonly last: LogPosition; truncated: boolean } | undefined;
+  /**
+   * The write group that is being synced: what the disk will hold, and whether its end was truncated in the meantime.
+   */
+  syncing:
+    | { readonly start: Start; readonly entries: readonly ModelEntry[]; readonly last: LogPosition; truncated: boolean }
+    | undefined;
   /** `replicate` and `send-snapshot` effects that are not carried out yet. */
   readonly tasks: Extract<ModelEffect, { kind: "replicate" | "send-snapshot" }>[] = [];
   installing: SnapshotMeta | undefined;
-  /** Role and configuration as of the effect that is being carried out. The core itself is already at the end of the step. */
+  /**
+   * Role and configuration as of the effect that is being carried out. The core itself is already at the end of the
+   * step.
+   */
   announced: { role: Role; configuration: Configuration };
   readonly #events: Event<string>[] = [];
   #stepping = false;
@@ -84,7 +100,13 @@ export class ModelNode {
     this.id = options.id;
     this.options = options;
     this.start = { index: logIndex(0), term: term(0), configuration: options.configuration };
-    this.disk = { hardState: { term: term(0), votedFor: null }, start: this.start, entries: [], checkpoint: logIndex(0), doubt: undefined };
+    this.disk = {
+      hardState: { term: term(0), votedFor: null },
+      start: this.start,
+      entries: [],
+      checkpoint: logIndex(0),
+      doubt: undefined,
+    };
     this.announced = { role: "learner", configuration: options.configuration };
     this.boot();
   }
@@ -154,7 +176,11 @@ export class ModelNode {
     if (this.#stepping) return;
     this.#stepping = true;
     try {
-      for (let next = this.#events.shift(); next !== undefined && this.core !== undefined; next = this.#events.shift()) {
+      for (
+        let next = this.#events.shift();
+        next !== undefined && this.core !== undefined;
+        next = this.#events.shift()
+      ) {
         for (const effect of this.core.step(next)) this.#carryOut(effect);
         this.options.observer.stepped(this);
       }
@@ -202,7 +228,9 @@ export class ModelNode {
     }
   }
 
-  /** The oldest hard state reaches the disk. With `all`, one sync writes all of them, and only the newest is reported. */
+  /**
+   * The oldest hard state reaches the disk. With `all`, one sync writes all of them, and only the newest is reported.
+   */
   finishSave(all: boolean): void {
     const hardState = all ? this.saves.at(-1) : this.saves[0];
     if (hardState === undefined) return;
@@ -214,13 +242,20 @@ export class ModelNode {
   get needsSync(): boolean {
     const { disk } = this;
     return (
-      this.core !== undefined && this.installing === undefined && (disk.entries.length !== this.entries.length || disk.entries.at(-1) !== this.entries.at(-1))
+      this.core !== undefined &&
+      this.installing === undefined &&
+      (disk.entries.length !== this.entries.length || disk.entries.at(-1) !== this.entries.at(-1))
     );
   }
 
   beginSync(): void {
     if (this.syncing !== undefined || this.installing !== undefined) return;
-    this.syncing = { start: this.start, entries: [...this.entries], last: { index: this.last.index, term: this.last.term }, truncated: false };
+    this.syncing = {
+      start: this.start,
+      entries: [...this.entries],
+      last: { index: this.last.index, term: this.last.term },
+      truncated: false,
+    };
   }
 
   finishSync(): void {
@@ -229,7 +264,8 @@ export class ModelNode {
     this.syncing = undefined;
     if (syncing.start.index !== this.start.index) return;
     this.disk.entries = syncing.entries;
-    // The core must ignore a late report about replaced entries. But if the same entry was appended again, only a new sync may report it.
+    // The core must ignore a late report about replaced entries. But if the same entry was appended again, only a new
+    // sync may report it.
     const { last } = syncing;
     if (!syncing.truncated || this.entryAt(last.index)?.term !== last.term) this.step({ kind: "synced", last });
   }
@@ -242,7 +278,8 @@ export class ModelNode {
     if (task.kind === "send-snapshot") {
       const { index, term: at, configuration } = this.start;
       const snapshot: SnapshotMeta = { index, term: at, configuration };
-      if (!lost) this.options.observer.send(this, to, { kind: "snapshot", term: task.term, snapshot, state: `state ${index}` });
+      if (!lost)
+        this.options.observer.send(this, to, { kind: "snapshot", term: task.term, snapshot, state: `state ${index}` });
       this.step({ kind: "snapshot-sent", to, term: task.term, ...(!lost && { snapshot: { index, term: at } }) });
       return;
     }
@@ -276,8 +313,11 @@ export class ModelNode {
   /** Drops the entries through `index`, if they are applied and on disk. */
   compact(index: LogIndex): void {
     const entry = this.entryAt(index);
-    if (entry === undefined || index > this.applied || !this.diskHolds(index, entry.term) || this.syncing !== undefined) return;
-    const configuration = this.entries.findLast((each) => each.index <= index && each.configuration !== undefined)?.configuration ?? this.start.configuration;
+    if (entry === undefined || index > this.applied || !this.diskHolds(index, entry.term) || this.syncing !== undefined)
+      return;
+    const configuration =
+      this.entries.findLast((each) => each.index <= index && each.configuration !== undefined)?.configuration ??
+      this.start.configuration;
     const dropped = index - this.start.index;
     this.start = { index, term: entry.term, configuration };
     this.entries = this.entries.slice(dropped);
@@ -289,6 +329,7 @@ export class ModelNode {
 
 function runsOf(entries: readonly ModelEntry[]): TermRun[] {
   const runs: TermRun[] = [];
-  for (const entry of entries) if (runs.at(-1)?.term !== entry.term) runs.push({ term: entry.term, first: indexPlus(entry.index, 0) });
+  for (const entry of entries)
+    if (runs.at(-1)?.term !== entry.term) runs.push({ term: entry.term, first: indexPlus(entry.index, 0) });
   return runs;
 }

@@ -7,9 +7,15 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { mutate } from "../../support/mutate.js";
 import { MUTATIONS, type Mutation } from "./mutations.js";
 
-/** Most mistakes are found within ten seeds. Committing entries of older terms goes wrong only after five events in a row, which one seed in 750 has. */
+/**
+ * Most mistakes are found within ten seeds. Committing entries of older terms goes wrong only after five events in a
+ * row, which one seed in 750 has.
+ */
 const SEEDS = 4_000;
-/** Seeds that have found the rarer mistakes, and are tried first. If a change to the simulation outdates one, the search only takes longer. */
+/**
+ * Seeds that have found the rarer mistakes, and are tried first. If a change to the simulation outdates one, the search
+ * only takes longer.
+ */
 const LIKELY_SEEDS: Readonly<Record<string, number>> = {
   "rule 1: R - 1 votes elect a leader": 21,
   "rule 3: entries of older terms commit when enough replicas have them": 1_382,

@@ -12,12 +12,36 @@ export interface Mutation {
   readonly under: "faults" | "changes" | "damage";
 }
 
-const mutation = (under: Mutation["under"], name: string, file: string, find: string, replace: string): Mutation => ({ under, name, file, find, replace });
+const mutation = (under: Mutation["under"], name: string, file: string, find: string, replace: string): Mutation => ({
+  under,
+  name,
+  file,
+  find,
+  replace,
+});
 
 export const MUTATIONS: readonly Mutation[] = [
-  mutation("faults", "rule 1: R - 1 votes elect a leader", "quorum.js", "return set.r;", "return Math.max(1, set.r - 1);"),
-  mutation("faults", "rule 1: W - 1 disks commit an entry", "quorum.js", "if (holders >= set.w)", "if (holders >= Math.max(1, set.w - 1))"),
-  mutation("faults", "rule 2: a vote is sent before it is on disk", "voter.js", "voteDue === undefined || !isSaved(state) ||", "voteDue === undefined ||"),
+  mutation(
+    "faults",
+    "rule 1: R - 1 votes elect a leader",
+    "quorum.js",
+    "return set.r;",
+    "return Math.max(1, set.r - 1);",
+  ),
+  mutation(
+    "faults",
+    "rule 1: W - 1 disks commit an entry",
+    "quorum.js",
+    "if (holders >= set.w)",
+    "if (holders >= Math.max(1, set.w - 1))",
+  ),
+  mutation(
+    "faults",
+    "rule 2: a vote is sent before it is on disk",
+    "voter.js",
+    "voteDue === undefined || !isSaved(state) ||",
+    "voteDue === undefined ||",
+  ),
   mutation(
     "faults",
     "rule 2: entries are acknowledged before they are on disk",
@@ -32,7 +56,13 @@ export const MUTATIONS: readonly Mutation[] = [
     'state.role === "leader" || !isSaved(state)',
     'state.role === "leader"',
   ),
-  mutation("faults", "rule 2: the leader counts itself before its own sync", "replication.js", "id === self ? log.syncedIndex", "id === self ? log.lastIndex"),
+  mutation(
+    "faults",
+    "rule 2: the leader counts itself before its own sync",
+    "replication.js",
+    "id === self ? log.syncedIndex",
+    "id === self ? log.lastIndex",
+  ),
   mutation(
     "faults",
     "rule 3: entries of older terms commit when enough replicas have them",
@@ -40,10 +70,34 @@ export const MUTATIONS: readonly Mutation[] = [
     "|| state.log.termAt(index) !== termOf(state)",
     "",
   ),
-  mutation("faults", "rule 3: reads are answered before the leader has committed an entry of its term", "read-index.js", "|| !isServing(state)", ""),
-  mutation("changes", "rule 4: a voter ignores the candidate's log", "doubt.js", "if (compareLogs(last, log.last) < 0)", "if (false)"),
-  mutation("faults", "rule 4: logs are compared by length alone", "log-view.js", "a.term - b.term || a.index - b.index", "a.index - b.index"),
-  mutation("faults", "rule 4: entries are truncated without a conflict", "follower.js", "log.termAt(entry.index) !== entry.term)", "entry.index > 0)"),
+  mutation(
+    "faults",
+    "rule 3: reads are answered before the leader has committed an entry of its term",
+    "read-index.js",
+    "|| !isServing(state)",
+    "",
+  ),
+  mutation(
+    "changes",
+    "rule 4: a voter ignores the candidate's log",
+    "doubt.js",
+    "if (compareLogs(last, log.last) < 0)",
+    "if (false)",
+  ),
+  mutation(
+    "faults",
+    "rule 4: logs are compared by length alone",
+    "log-view.js",
+    "a.term - b.term || a.index - b.index",
+    "a.index - b.index",
+  ),
+  mutation(
+    "faults",
+    "rule 4: entries are truncated without a conflict",
+    "follower.js",
+    "log.termAt(entry.index) !== entry.term)",
+    "entry.index > 0)",
+  ),
   mutation(
     "changes",
     "rule 4: the previous entry is not compared",
@@ -51,7 +105,13 @@ export const MUTATIONS: readonly Mutation[] = [
     "previous.index > state.commit && log.termAt",
     "previous.index > log.lastIndex && log.termAt",
   ),
-  mutation("faults", "rule 4: entries that matched in one term count as matching in the next", "become-follower.js", "following.verified = commit;", ""),
+  mutation(
+    "faults",
+    "rule 4: entries that matched in one term count as matching in the next",
+    "become-follower.js",
+    "following.verified = commit;",
+    "",
+  ),
   mutation(
     "faults",
     "rule 4: a follower commits entries that were not compared",
@@ -59,7 +119,13 @@ export const MUTATIONS: readonly Mutation[] = [
     "lower(append.commit, following.verified)",
     "lower(append.commit, log.lastIndex)",
   ),
-  mutation("changes", "rule 6: W and R change in one step", "configuration.js", "if (isSameSet(current, target))", "if (true)"),
+  mutation(
+    "changes",
+    "rule 6: W and R change in one step",
+    "configuration.js",
+    "if (isSameSet(current, target))",
+    "if (true)",
+  ),
   mutation(
     "changes",
     "rule 6: while joint, only the old set commits",
@@ -67,9 +133,27 @@ export const MUTATIONS: readonly Mutation[] = [
     "if (configuration.incoming === undefined)\n        return index;",
     "return index;",
   ),
-  mutation("changes", "rule 6: a joint configuration is never left", "leader-log.js", "if (membership.current.incoming !== undefined) {", "if (false) {"),
-  mutation("changes", "rule 6: a truncated configuration stays in force", "follower.js", "if (membership.truncate(from))", "if (false)"),
-  mutation("faults", "rule 9: reads need no confirmation", "read-index.js", "(id) => id === state.self ||", "() => true ||"),
+  mutation(
+    "changes",
+    "rule 6: a joint configuration is never left",
+    "leader-log.js",
+    "if (membership.current.incoming !== undefined) {",
+    "if (false) {",
+  ),
+  mutation(
+    "changes",
+    "rule 6: a truncated configuration stays in force",
+    "follower.js",
+    "if (membership.truncate(from))",
+    "if (false)",
+  ),
+  mutation(
+    "faults",
+    "rule 9: reads need no confirmation",
+    "read-index.js",
+    "(id) => id === state.self ||",
+    "() => true ||",
+  ),
   mutation(
     "damage",
     "rule 10: a leader's reply ends a doubt before the log is repaired",
@@ -84,8 +168,32 @@ export const MUTATIONS: readonly Mutation[] = [
     "goal.index <= following.verified && goal.index <= log.syncedIndex",
     "goal.index <= following.verified",
   ),
-  mutation("damage", "rule 10: N - W whole logs end a doubt", "doubt.js", ">= set.voters.length - set.w + 1", ">= set.voters.length - set.w"),
-  mutation("damage", "rule 10: a replica in doubt starts elections", "state.js", "&& state.doubt === undefined &&", "&&"),
-  mutation("faults", "a snapshot lowers the commit index", "follower.js", "if (snapshot.index <= state.commit ||", "if ("),
-  mutation("damage", "lost entries are never sent again", "follower-progress.js", "if (this.#stalledTicks < this.#lossTicks)", "if (true)"),
+  mutation(
+    "damage",
+    "rule 10: N - W whole logs end a doubt",
+    "doubt.js",
+    ">= set.voters.length - set.w + 1",
+    ">= set.voters.length - set.w",
+  ),
+  mutation(
+    "damage",
+    "rule 10: a replica in doubt starts elections",
+    "state.js",
+    "&& state.doubt === undefined &&",
+    "&&",
+  ),
+  mutation(
+    "faults",
+    "a snapshot lowers the commit index",
+    "follower.js",
+    "if (snapshot.index <= state.commit ||",
+    "if (",
+  ),
+  mutation(
+    "damage",
+    "lost entries are never sent again",
+    "follower-progress.js",
+    "if (this.#stalledTicks < this.#lossTicks)",
+    "if (true)",
+  ),
 ];

@@ -41,7 +41,9 @@ export class QuorumHistory {
   constructor(random: SeededRandom, n: number) {
     this.#random = random;
     const sizes = Array.from({ length: n }, (_, at) => at + 1);
-    this.#targets = sizes.flatMap((w) => sizes.map((r) => ({ w, r }))).filter(({ w, r }) => quorumProblem({ n, w, r }) === undefined);
+    this.#targets = sizes
+      .flatMap((w) => sizes.map((r) => ({ w, r })))
+      .filter(({ w, r }) => quorumProblem({ n, w, r }) === undefined);
     const voters = sizes.map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));
     this.first = { voters, learners: [], ...this.#target() };
     this.replicas = sizes.map(() => ({ term: 0, log: [], disk: 0, leading: undefined }));
@@ -69,7 +71,9 @@ export class QuorumHistory {
 
   #elect(at: number): void {
     const candidate = this.replicas[at] as HistoryReplica;
-    const voters = this.replicas.filter((voter) => voter === candidate || (this.#random.below(3) > 0 && isUpToDate(candidate.log, voter.log)));
+    const voters = this.replicas.filter(
+      (voter) => voter === candidate || (this.#random.below(3) > 0 && isUpToDate(candidate.log, voter.log)),
+    );
     const { configuration } = this.configurationOf(candidate.log);
     if (!hasQuorum(configuration, "election", (id) => voters.includes(this.replicas[id - 1] as HistoryReplica))) return;
     this.#term += 1;
@@ -109,7 +113,10 @@ export class QuorumHistory {
     const { index, configuration } = this.configurationOf(log);
     if (leading === undefined || leading.commit === 0 || index > leading.commit) return;
     const { voters, learners } = configuration;
-    const next = configuration.incoming !== undefined ? leaveJoint(configuration) : planChange(configuration, { voters, learners, ...this.#target() });
+    const next =
+      configuration.incoming !== undefined
+        ? leaveJoint(configuration)
+        : planChange(configuration, { voters, learners, ...this.#target() });
     if (next !== undefined) log.push({ term: leading.term, configuration: next });
   }
 }

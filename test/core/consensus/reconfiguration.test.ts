@@ -33,12 +33,17 @@ test("W and R change through a joint configuration, one change at a time", () =>
 test("every change of W or R goes through a joint configuration", () => {
   for (const n of [1, 2, 3, 4, 5]) {
     const voters = Array.from({ length: n }, (_, at) => at + 1);
-    const pairs = voters.flatMap((w) => voters.map((r) => ({ w, r }))).filter(({ w, r }) => quorumProblem({ n, w, r }) === undefined);
+    const pairs = voters
+      .flatMap((w) => voters.map((r) => ({ w, r })))
+      .filter(({ w, r }) => quorumProblem({ n, w, r }) === undefined);
     for (const from of pairs) {
       for (const to of pairs) {
         const planned = planChange(configurationOf(voters, from.w, from.r), configurationOf(voters, to.w, to.r));
         const changes = from.w !== to.w || from.r !== to.r;
-        assert.deepEqual(planned?.incoming, changes ? { voters: configurationOf(voters, 1, 1).voters, ...to } : undefined);
+        assert.deepEqual(
+          planned?.incoming,
+          changes ? { voters: configurationOf(voters, 1, 1).voters, ...to } : undefined,
+        );
       }
     }
   }

@@ -39,7 +39,9 @@ export function scenario(transcript: string): void {
       run.line(line);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      throw new Error(`line ${at + 1}, "${line}": ${message}\nwhat happened:\n  ${run.recent.join("\n  ")}`, { cause: error });
+      throw new Error(`line ${at + 1}, "${line}": ${message}\nwhat happened:\n  ${run.recent.join("\n  ")}`, {
+        cause: error,
+      });
     }
   }
 }
@@ -54,7 +56,9 @@ interface Words {
 }
 
 function parse(words: readonly string[]): Words {
-  const options = new Map(words.filter((word) => word.includes("=")).map((word) => word.split("=", 2) as [string, string]));
+  const options = new Map(
+    words.filter((word) => word.includes("=")).map((word) => word.split("=", 2) as [string, string]),
+  );
   return {
     nodes: words.filter((word) => /^\d+$/.test(word)).map(Number),
     payloads: words.filter((word) => word.startsWith('"')).map((word) => word.slice(1, -1)),
@@ -118,7 +122,8 @@ class Scenario {
     assert.equal(core?.role ?? "down", role);
     if (last !== undefined) assert.equal(`${node.last.index}/${node.last.term}`, last);
     const has = (fact: string): boolean => facts.includes(fact);
-    const numberAfter = (fact: string): number | undefined => (has(fact) ? Number(facts[facts.indexOf(fact) + 1]) : undefined);
+    const numberAfter = (fact: string): number | undefined =>
+      has(fact) ? Number(facts[facts.indexOf(fact) + 1]) : undefined;
     assert.equal(core?.commitIndex, numberAfter("commit") ?? core?.commitIndex, "commit index");
     assert.equal(core?.term, numberAfter("term") ?? core?.term, "term");
     if (has("asleep")) assert.equal(core?.ticking, false);
@@ -141,7 +146,9 @@ class Scenario {
   }
 
   readonly #commands: Record<string, (words: Words, raw: readonly string[]) => void> = {
-    /** `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [quiesce=TICKS] [batch=N]`: at most N entries go into one message. */
+    /**
+     * `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [quiesce=TICKS] [batch=N]`: at most N entries go into one message.
+     */
     nodes: (words) => {
       const count = words.nodes[0] ?? 0;
       const voters = words.list("voters") ?? Array.from({ length: count }, (_, at) => at + 1);
@@ -168,12 +175,14 @@ class Scenario {
       for (let tick = 0; node.core?.role !== "leader"; tick++) {
         assert.ok(tick < 100, "it is not elected within 100 ticks");
         this.#tick(node);
-        for (const other of this.#running.up()) if (other !== node && other.core?.role !== "leader" && other.core?.leader != null) this.#tick(other);
+        for (const other of this.#running.up())
+          if (other !== node && other.core?.role !== "leader" && other.core?.leader != null) this.#tick(other);
       }
     },
     tick: (words, raw) => {
       const ids = words.nodes.slice(1);
-      for (let tick = Number(raw[0]); tick > 0; tick--) for (const node of this.#running.up()) if (ids.length === 0 || ids.includes(node.id)) this.#tick(node);
+      for (let tick = Number(raw[0]); tick > 0; tick--)
+        for (const node of this.#running.up()) if (ids.length === 0 || ids.includes(node.id)) this.#tick(node);
     },
     propose: (words) => {
       for (const payload of words.payloads) {
@@ -184,7 +193,12 @@ class Scenario {
       }
     },
     read: (words) => void this.#running.read(this.#node(words.nodes[0])),
-    transfer: (words) => this.#node(words.nodes[0]).step({ kind: "transfer", id: this.#running.nextId(), to: replicaId(words.nodes[1] ?? 0) }),
+    transfer: (words) =>
+      this.#node(words.nodes[0]).step({
+        kind: "transfer",
+        id: this.#running.nextId(),
+        to: replicaId(words.nodes[1] ?? 0),
+      }),
     /** `reconfigure 1 voters=1,2,3 w=2 r=2 [learners=4]` */
     reconfigure: (words) => {
       const voters = words.list("voters") ?? [];
@@ -205,7 +219,8 @@ class Scenario {
     /** `part 1 2` drops all messages between these nodes and the others. */
     part: ({ nodes }) => {
       const others = this.#running.nodes.filter(({ id }) => !nodes.includes(id));
-      for (const id of nodes) for (const other of others) this.#running.cut.add(`${id}>${other.id}`).add(`${other.id}>${id}`);
+      for (const id of nodes)
+        for (const other of others) this.#running.cut.add(`${id}>${other.id}`).add(`${other.id}>${id}`);
     },
     heal: () => this.#running.cut.clear(),
     /** Syncs of these disks end only with `sync`. */
@@ -273,7 +288,8 @@ class Scenario {
     const { accepted } = this.#running.answers;
     for (const [id, { node: asked, payload }] of this.#proposals) {
       const at = accepted.get(id);
-      if (asked !== node.id || at === undefined || at.index > through || node.entryAt(at.index)?.term !== at.term) continue;
+      if (asked !== node.id || at === undefined || at.index > through || node.entryAt(at.index)?.term !== at.term)
+        continue;
       this.#proposals.delete(id);
       this.#trace.push(`n${node.id} acknowledge "${payload}"`);
     }

@@ -23,7 +23,10 @@ export class SeededRandom {
     return items[this.below(items.length)];
   }
 
-  /** The items in random order (Fisher and Yates). Sorting with a random comparator would give a different order in each release of Node. */
+  /**
+   * The items in random order (Fisher and Yates). Sorting with a random comparator would give a different order in each
+   * release of Node.
+   */
   shuffled<T>(items: readonly T[]): T[] {
     const left = [...items];
     return items.map(() => left.splice(this.below(left.length), 1)[0] as T);

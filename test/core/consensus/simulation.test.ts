@@ -25,7 +25,14 @@ function runAll(options: Omit<SimulationOptions, "seed">): SimulationResult {
 test("crashes, lost and repeated messages, and partitions break no invariant, and all replicas agree afterwards", () => {
   const total = runAll({ steps: 4_000, damage: false, reconfigure: false });
   if (RUNS >= 60)
-    assert.ok(total.committed > 2_000 && total.elections > 100 && total.reads > 200 && total.snapshots > 20 && total.transfers > 1, JSON.stringify(total));
+    assert.ok(
+      total.committed > 2_000 &&
+        total.elections > 100 &&
+        total.reads > 200 &&
+        total.snapshots > 20 &&
+        total.transfers > 1,
+      JSON.stringify(total),
+    );
 });
 
 test("changes of voters, W and R break no invariant", () => {

@@ -140,13 +140,18 @@ export class Simulation {
 
   #compactOne(): void {
     const node = this.#anyNode();
-    if (node.isUp) node.compact(logIndex(node.start.index + 1 + this.random.below(Math.max(1, node.applied - node.start.index))));
+    if (node.isUp)
+      node.compact(logIndex(node.start.index + 1 + this.random.below(Math.max(1, node.applied - node.start.index))));
   }
 
   /** Reports that a link broke or came back, true or not. */
   #hint(): void {
     const node = this.#anyNode();
-    if (node.isUp) node.step({ kind: this.random.oneIn(2) ? "peer-down" : "peer-up", nodeId: member(1 + this.random.below(this.#universe)).nodeId });
+    if (node.isUp)
+      node.step({
+        kind: this.random.oneIn(2) ? "peer-down" : "peer-up",
+        nodeId: member(1 + this.random.below(this.#universe)).nodeId,
+      });
   }
 
   /** An old message arrives once more. */
@@ -164,7 +169,8 @@ export class Simulation {
     const { leader } = cluster;
     const without = random.oneIn(2) ? leader : undefined;
     const group = cluster.up().filter((node) => node !== without && !random.oneIn(4));
-    if (without !== undefined && random.oneIn(2)) for (const node of group) node.step({ kind: "peer-down", nodeId: member(without.id).nodeId });
+    if (without !== undefined && random.oneIn(2))
+      for (const node of group) node.step({ kind: "peer-down", nodeId: member(without.id).nodeId });
     for (let round = random.below(20); round > 0; round--) {
       for (const node of group) this.#tick(node);
       for (let pass = 0; pass < 3; pass++) this.#workAmong(group);
@@ -224,7 +230,10 @@ export class Simulation {
     cluster.receive(random.oneIn(this.#poorHintOneIn) ? this.#withPoorHint(envelope) : envelope);
   }
 
-  /** A rejection's hint need not be the best one. If it is too low, the leader sends entries that the follower has already. */
+  /**
+   * A rejection's hint need not be the best one. If it is too low, the leader sends entries that the follower has
+   * already.
+   */
   #withPoorHint({ from, to, message }: Envelope): Envelope {
     if (message.kind !== "append-reply" || message.rejected === undefined) return { from, to, message };
     const { previous, hint } = message.rejected;
@@ -250,7 +259,9 @@ export class Simulation {
   /** Sends a request to a node that believes it leads, even if it was deposed, and sometimes to any node. */
   #ask(): void {
     const { random, cluster } = this;
-    const asked = random.oneIn(6) ? this.#anyNode() : random.pick(cluster.nodes.filter((node) => node.core?.role === "leader"));
+    const asked = random.oneIn(6)
+      ? this.#anyNode()
+      : random.pick(cluster.nodes.filter((node) => node.core?.role === "leader"));
     if (asked?.isUp !== true) return;
     const dice = random.below(20);
     if (dice < 12) {
@@ -320,7 +331,9 @@ export class Simulation {
     for (const node of cluster.nodes) cluster.tellPeers(node.id, "peer-up");
   }
 
-  /** Liveness: once all nodes are up and connected, there is one leader and one log, and every request has an answer. */
+  /**
+   * Liveness: once all nodes are up and connected, there is one leader and one log, and every request has an answer.
+   */
   #converge(): void {
     const { cluster } = this;
     const proposed = { id: 0 };
@@ -328,14 +341,18 @@ export class Simulation {
       for (const node of cluster.nodes) this.#tick(node);
       this.#settle();
       const { leader } = cluster;
-      if (leader?.core?.serving === true && proposed.id === 0 && round > 100) proposed.id = cluster.propose(leader, "last");
+      if (leader?.core?.serving === true && proposed.id === 0 && round > 100)
+        proposed.id = cluster.propose(leader, "last");
       if (proposed.id !== 0 && this.#agree()) break;
     }
     assert(this.#agree(), () => `no agreement: ${this.describe()}`);
     this.#restAll();
     const { reads, transfers } = cluster.answers;
     for (const { node, life, id } of this.#asked) {
-      assert(node.life !== life || reads.has(id) || transfers.has(id), "every read and transfer is answered unless its process died");
+      assert(
+        node.life !== life || reads.has(id) || transfers.has(id),
+        "every read and transfer is answered unless its process died",
+      );
     }
   }
 
@@ -346,7 +363,14 @@ export class Simulation {
       quiet = cluster.inFlight.length === 0;
       while (cluster.inFlight.length > 0) cluster.deliver(0);
       for (const node of cluster.nodes) {
-        if (node.saves.length === 0 && node.tasks.length === 0 && node.installing === undefined && node.syncing === undefined && !node.needsSync) continue;
+        if (
+          node.saves.length === 0 &&
+          node.tasks.length === 0 &&
+          node.installing === undefined &&
+          node.syncing === undefined &&
+          !node.needsSync
+        )
+          continue;
         quiet = false;
         this.#finishDisk(node);
       }
@@ -371,7 +395,8 @@ export class Simulation {
     const { cluster } = this;
     const members = cluster.leader?.core?.configuration;
     assert(members !== undefined, "there is a leader");
-    const resting = (): boolean => [...members.voters, ...members.learners].every(({ replicaId: id }) => cluster.node(id).core?.ticking === false);
+    const resting = (): boolean =>
+      [...members.voters, ...members.learners].every(({ replicaId: id }) => cluster.node(id).core?.ticking === false);
     for (let round = 0; round < 100 && !resting(); round++) {
       for (const node of cluster.nodes) this.#tick(node);
       this.#settle();

@@ -16,7 +16,15 @@ test("a candidate whose disk is slower than an election timeout waits for it and
       commitIndex: logIndex(0),
       configurations: [{ index: logIndex(0), configuration: { voters, learners: [], w: 1, r: 1 } }],
     },
-    { heartbeatTicks: 2, electionTicks: 10, suspicionTicks: 2, quiesceTicks: 100, inflightMessagesMax: 4, inflightBytesMax: 1_000, random: () => 0 },
+    {
+      heartbeatTicks: 2,
+      electionTicks: 10,
+      suspicionTicks: 2,
+      quiesceTicks: 100,
+      inflightMessagesMax: 4,
+      inflightBytesMax: 1_000,
+      random: () => 0,
+    },
   );
   const effects: Effect[] = [];
   for (let tick = 0; tick < 500; tick++) effects.push(...core.step({ kind: "tick" }));

@@ -1,4 +1,6 @@
-/** Effects and messages as the lines that scenarios expect. Routine ones, such as heartbeats and appends, have no line. */
+/**
+ * Effects and messages as the lines that scenarios expect. Routine ones, such as heartbeats and appends, have no line.
+ */
 import { type Configuration, EntryKind, type Member } from "../../../src/core/consensus/types.js";
 import type { ModelEffect, ModelEntry, ModelMessage } from "./model-node.js";
 
@@ -7,7 +9,9 @@ const ids = (members: readonly Member[]): string => members.map(({ replicaId }) 
 export function nameConfiguration({ voters, w, r, learners, incoming }: Configuration): string {
   const old = `voters ${ids(voters)} (${w},${r})`;
   const learning = learners.length === 0 ? "" : ` learners ${ids(learners)}`;
-  return incoming === undefined ? `${old}${learning}` : `joint ${old} and ${ids(incoming.voters)} (${incoming.w},${incoming.r})${learning}`;
+  return incoming === undefined
+    ? `${old}${learning}`
+    : `joint ${old} and ${ids(incoming.voters)} (${incoming.w},${incoming.r})${learning}`;
 }
 
 function nameEntry({ index, term, kind, payload, configuration }: ModelEntry): string {

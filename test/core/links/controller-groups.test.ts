@@ -21,7 +21,13 @@ import { listen } from "./peer-harness.js";
 /** Broker 1 sends changes to broker 2, the controller, which has a real state of the cluster metadata. */
 async function startPair(context: TestContext) {
   const state = new MetadataState(founding(1, 2, 3));
-  state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", 4), placements: Array(4).fill([1, 2, 3].map(node)) });
+  state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", 4),
+    placements: Array(4).fill([1, 2, 3].map(node)),
+  });
   const there = {
     registerBroker: (): never => assert.fail("nobody registers"),
     recordProducerUse: (): never => assert.fail("no producer is used"),
@@ -52,7 +58,10 @@ async function startPair(context: TestContext) {
     { nodeId: nodeId(2), incarnation: "2", address: "a:2", peerAddress: `127.0.0.1:${port}`, rack: "" },
   ]);
   view.controller = nodeId(2);
-  const local = { changeGroup: (): never => assert.fail("another broker is the controller"), deleteGroup: (): never => assert.fail("the same") };
+  const local = {
+    changeGroup: (): never => assert.fail("another broker is the controller"),
+    deleteGroup: (): never => assert.fail("the same"),
+  };
   const groups = new ControllerGroups({ view, local, peerClient });
   context.after(() => {
     peerClient.close();

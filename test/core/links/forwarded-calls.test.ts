@@ -30,7 +30,11 @@ async function startReceiver(context: TestContext) {
   return { received, address: `127.0.0.1:${await listen(server, 0)}` };
 }
 
-async function forward(context: TestContext, featureLevel: number | undefined, { address = "127.0.0.1:1", peerAddress = "127.0.0.1:1" }): Promise<void> {
+async function forward(
+  context: TestContext,
+  featureLevel: number | undefined,
+  { address = "127.0.0.1:1", peerAddress = "127.0.0.1:1" },
+): Promise<void> {
   const client = new PeerClient(dial, systemClock);
   context.after(() => client.close());
   const calls = new ForwardedCalls(client, { featureLevelOf: () => featureLevel }, noOpMetrics);
@@ -54,6 +58,9 @@ test("an older broker receives forwarded requests at its public address", async 
 
 test("a request to a broker that does not listen, or has no link, was certainly not sent", async (context) => {
   for (const featureLevel of [2, undefined]) {
-    await assert.rejects(forward(context, featureLevel, {}), (error) => error instanceof NoAnswerError && !error.wasSent);
+    await assert.rejects(
+      forward(context, featureLevel, {}),
+      (error) => error instanceof NoAnswerError && !error.wasSent,
+    );
   }
 });

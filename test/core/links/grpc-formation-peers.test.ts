@@ -15,15 +15,27 @@ import { peerServerOptions } from "../../../src/wire/channel-options.js";
 import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
 import { listen } from "./peer-harness.js";
 
-const broker = (id: number): BrokerInfo => ({ nodeId: nodeId(id), incarnation: `i${id}`, address: `a${id}:1`, peerAddress: `p${id}:1`, rack: "" });
+const broker = (id: number): BrokerInfo => ({
+  nodeId: nodeId(id),
+  incarnation: `i${id}`,
+  address: `a${id}:1`,
+  peerAddress: `p${id}:1`,
+  rack: "",
+});
 const client = new PeerClient(dial, systemClock);
 const peers = new GrpcFormationPeers(client);
 after(() => client.close());
 
-async function withService(options: Partial<PeerHandlersOptions>, run: (address: string) => Promise<void>): Promise<void> {
+async function withService(
+  options: Partial<PeerHandlersOptions>,
+  run: (address: string) => Promise<void>,
+): Promise<void> {
   const server = new GrpcServer(peerServerOptions);
   const defaults: PeerHandlersOptions = {
-    formation: { onProbe: () => ({ broker: broker(1), featureLevel: 2, state: "empty", founders: "1@p1:1" }), onFound: async () => {} },
+    formation: {
+      onProbe: () => ({ broker: broker(1), featureLevel: 2, state: "empty", founders: "1@p1:1" }),
+      onFound: async () => {},
+    },
     network: () => undefined,
     admin: () => undefined,
     controllerPeerAddress: () => undefined,
@@ -54,10 +66,19 @@ test("the answer to a probe arrives unchanged in every formation state", async (
   const answers: readonly ProbeAnswer[] = [
     { broker: broker(1), featureLevel: 1, state: "empty", founders: "1@a:1,2@b:1" },
     { broker: { ...broker(2), rack: "r" }, featureLevel: 2, state: "joining", founders: "" },
-    { broker: broker(3), featureLevel: 3, state: "formed", founders: "1@a:1", clusterId: "c", foundingRecord: Buffer.from("record") },
+    {
+      broker: broker(3),
+      featureLevel: 3,
+      state: "formed",
+      founders: "1@a:1",
+      clusterId: "c",
+      foundingRecord: Buffer.from("record"),
+    },
   ];
   for (const answer of answers) {
-    await withService({ formation: { onProbe: () => answer, onFound } }, async (address) => assert.deepEqual(await peers.probe(address), answer));
+    await withService({ formation: { onProbe: () => answer, onFound } }, async (address) =>
+      assert.deepEqual(await peers.probe(address), answer),
+    );
   }
 });
 
@@ -120,7 +141,13 @@ test("a registration is forwarded to the controller and not further", async () =
 test("a broker without a cluster registers no broker, and a refusal names the invalid field", async () => {
   await withService({}, async (address) => {
     await assert.rejects(peers.register(address, broker(5)), reasonIs("NOT_READY"));
-    for (const wrong of [{ nodeId: nodeId(0) }, { nodeId: nodeId(70_000) }, { incarnation: "" }, { address: "" }, { peerAddress: "" }]) {
+    for (const wrong of [
+      { nodeId: nodeId(0) },
+      { nodeId: nodeId(70_000) },
+      { incarnation: "" },
+      { address: "" },
+      { peerAddress: "" },
+    ]) {
       await assert.rejects(peers.register(address, { ...broker(5), ...wrong }), reasonIs("INVALID_FIELD"));
     }
   });

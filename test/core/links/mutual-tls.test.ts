@@ -23,18 +23,49 @@ import { until } from "../../support/until.js";
 import { foreign, materialOf, ours } from "../../wire/tls/tls-fixture.js";
 import { quickTiming } from "./peer-harness.js";
 
-const info = (id: number): BrokerInfo => ({ nodeId: nodeId(id), incarnation: `i${id}`, address: "a:1", peerAddress: "p:1", rack: "" });
-const identity = (id: number) => ({ nodeId: nodeId(id), clusterId: "c", incarnation: `i${id}`, peerAddress: "", featureLevel: 1 });
+const info = (id: number): BrokerInfo => ({
+  nodeId: nodeId(id),
+  incarnation: `i${id}`,
+  address: "a:1",
+  peerAddress: "p:1",
+  rack: "",
+});
+const identity = (id: number) => ({
+  nodeId: nodeId(id),
+  clusterId: "c",
+  incarnation: `i${id}`,
+  peerAddress: "",
+  featureLevel: 1,
+});
 const nothing = (): undefined => undefined;
 
 /** Starts the port of broker 1, of whose cluster brokers 1 and 2 are members. Without `files`, the port has no TLS. */
 async function serve(context: TestContext, files: CertificateFiles | undefined) {
   const [failures, registered] = [[] as string[], [] as number[]];
-  const events = { onMessage: nothing, onPeerUp: nothing, onPeerDown: nothing, onLeaderships: nothing, onNote: nothing, onClock: nothing, onRemoved: nothing };
+  const events = {
+    onMessage: nothing,
+    onPeerUp: nothing,
+    onPeerDown: nothing,
+    onLeaderships: nothing,
+    onNote: nothing,
+    onClock: nothing,
+    onRemoved: nothing,
+  };
   const admission = { isRemoved: () => false, admitsUnknown: () => false };
   const timing = { ...quickTiming, handshakeMs: 60_000 };
-  const network = new PeerNetwork({ self: identity(1), events, admission, dial, clock: new TurnClock(), random: systemRandom, logger: silentLogger, timing });
-  const admin = { registerBroker: async (broker: BrokerInfo) => ({ metadataReplicaId: replicaId(registered.push(broker.nodeId)) }) } as unknown as PeerAdmin;
+  const network = new PeerNetwork({
+    self: identity(1),
+    events,
+    admission,
+    dial,
+    clock: new TurnClock(),
+    random: systemRandom,
+    logger: silentLogger,
+    timing,
+  });
+  const admin = {
+    registerBroker: async (broker: BrokerInfo) => ({ metadataReplicaId: replicaId(registered.push(broker.nodeId)) }),
+  } as unknown as PeerAdmin;
   const onFailure = (_address: string, why: string): number => failures.push(why);
   const tls: PortTls | undefined = files && {
     audience: "brokers",
@@ -45,8 +76,16 @@ async function serve(context: TestContext, files: CertificateFiles | undefined) 
   };
   const server = new GrpcServer(peerServerOptions, tls && { tls });
   const handlers = createPeerHandlers({
-    formation: { onProbe: () => ({ broker: info(1), featureLevel: 1, state: "empty", founders: "" }), onFound: async () => {} },
-    ...{ network: () => network, admin: () => admin, isMember: (id) => id <= 2, peers: { forwardRegister: () => assert.fail() } },
+    formation: {
+      onProbe: () => ({ broker: info(1), featureLevel: 1, state: "empty", founders: "" }),
+      onFound: async () => {},
+    },
+    ...{
+      network: () => network,
+      admin: () => admin,
+      isMember: (id) => id <= 2,
+      peers: { forwardRegister: () => assert.fail() },
+    },
     ...{ controllerPeerAddress: nothing, completeness: nothing, moves: nothing, statistics: nothing },
   });
   server.addService(peerService, handlers);
@@ -59,7 +98,9 @@ async function serve(context: TestContext, files: CertificateFiles | undefined) 
 
 function dialer(context: TestContext, files: CertificateFiles) {
   const [source, failures] = [{ material: materialOf(files) }, [] as string[]];
-  const dialTls = dialWith(new BrokerCredentials({ source, clock: systemClock, onFailure: (_address, why) => failures.push(why) }));
+  const dialTls = dialWith(
+    new BrokerCredentials({ source, clock: systemClock, onFailure: (_address, why) => failures.push(why) }),
+  );
   const client = new PeerClient(dialTls, systemClock, { verifiesNodes: true });
   context.after(() => client.close());
   return { source, failures, dialTls, peers: new GrpcFormationPeers(client) };
@@ -74,7 +115,10 @@ test("a broker talks only to a broker of its authority, and to the expected one"
     [undefined, /not use TLS/],
   ] as const) {
     const { peers, failures } = dialer(context, ours.broker(2));
-    await assert.rejects(peers.probe((await serve(context, files)).address, 1), { reason: "BROKER_UNREACHABLE", message: expected });
+    await assert.rejects(peers.probe((await serve(context, files)).address, 1), {
+      reason: "BROKER_UNREACHABLE",
+      message: expected,
+    });
     assert.match(failures[0] ?? "", expected);
   }
 });
@@ -109,13 +153,19 @@ test("a broker without TLS learns what to change", async (context) => {
   const client = new PeerClient(dial, systemClock);
   context.after(() => client.close());
   const { address } = await serve(context, ours.broker(1));
-  await assert.rejects(new GrpcFormationPeers(client).probe(address), { reason: "ENCRYPTION_REQUIRED", message: /set its tls\.mode to prefer or require/ });
+  await assert.rejects(new GrpcFormationPeers(client).probe(address), {
+    reason: "ENCRYPTION_REQUIRED",
+    message: /set its tls\.mode to prefer or require/,
+  });
 });
 
 test("a broker registers only itself, unless it is a member that forwards a registration", async (context) => {
   const { address, registered } = await serve(context, ours.broker(1));
   const [member, newcomer] = [dialer(context, ours.broker(2)).peers, dialer(context, ours.broker(3)).peers];
-  const mismatch = { reason: "CLUSTER_MISMATCH", message: /claims to be broker \d, but its certificate is that of broker \d/ };
+  const mismatch = {
+    reason: "CLUSTER_MISMATCH",
+    message: /claims to be broker \d, but its certificate is that of broker \d/,
+  };
   await assert.rejects(newcomer.register(address, info(2)), mismatch);
   await assert.rejects(newcomer.forwardRegister(address, info(2), 1), mismatch);
   await assert.rejects(member.register(address, info(4)), mismatch);
@@ -125,11 +175,16 @@ test("a broker registers only itself, unless it is a member that forwards a regi
 });
 
 test("a link is refused if its Hello names another broker than its certificate", async (context) => {
-  const channel = dialer(context, ours.broker(3)).dialTls((await serve(context, ours.broker(1))).address, peerChannelOptions);
+  const channel = dialer(context, ours.broker(3)).dialTls(
+    (await serve(context, ours.broker(1))).address,
+    peerChannelOptions,
+  );
   context.after(() => channel.close());
   const refusalOf = async (claimed: number): Promise<string> => {
     const stream = openBidi(channel, peerService.Control).resume();
-    stream.write(encodePeerMessage({ hello: { protocolVersion: PROTOCOL_VERSION, ...identity(claimed), toNodeId: 1 } }));
+    stream.write(
+      encodePeerMessage({ hello: { protocolVersion: PROTOCOL_VERSION, ...identity(claimed), toNodeId: 1 } }),
+    );
     return String((await once(stream, "error"))[0]);
   };
   assert.match(await refusalOf(2), /claims to be broker 2, but its certificate is that of broker 3/);

@@ -13,7 +13,15 @@ import { FakeClock } from "../../support/fake-clock.js";
 import { materialOf, ours } from "../../wire/tls/tls-fixture.js";
 
 const timing = peerTimingOf({ heartbeatMs: 100, electionTimeoutMs: 1_000 });
-const hello = { protocolVersion: PROTOCOL_VERSION, nodeId: nodeId(1), clusterId: "c", incarnation: "i1", peerAddress: "", featureLevel: 1, toNodeId: 2 };
+const hello = {
+  protocolVersion: PROTOCOL_VERSION,
+  nodeId: nodeId(1),
+  clusterId: "c",
+  incarnation: "i1",
+  peerAddress: "",
+  featureLevel: 1,
+  toNodeId: 2,
+};
 const nothing = (): void => {};
 
 /** Opens a stream with TLS to a server that never answers. `isClosedAfter` moves the clock of the stream. */
@@ -22,7 +30,13 @@ async function dialSilentServer(context: TestContext) {
   context.after(() => server.close());
   await once(server, "listening");
   const address = `127.0.0.1:${(server.address() as net.AddressInfo).port}`;
-  const dial = dialWith(new BrokerCredentials({ source: { material: materialOf(ours.broker(1)) }, clock: new FakeClock(), onFailure: nothing }));
+  const dial = dialWith(
+    new BrokerCredentials({
+      source: { material: materialOf(ours.broker(1)) },
+      clock: new FakeClock(),
+      onFailure: nothing,
+    }),
+  );
   const clock = new FakeClock();
   let isClosed = false;
   const events = { onOpen: nothing, onReceived: nothing, onClosed: () => (isClosed = true) };

@@ -16,11 +16,13 @@ const someIndex = natural.map(logIndex);
 const position = record({ index: someIndex, term: someTerm });
 const bytes = fc.uint8Array({ maxLength: 200 }).map((array) => Buffer.from(array));
 
-const configuration: fc.Arbitrary<Configuration> = fc.tuple(fc.integer({ min: 1, max: 7 }), fc.boolean()).map(([n, isJoint]) => {
-  const voters = Array.from({ length: n }, (_, at) => ({ replicaId: replicaId(at + 1), nodeId: nodeId(at + 1) }));
-  const set = { voters, w: n, r: n };
-  return { ...set, learners: [{ replicaId: replicaId(99), nodeId: nodeId(9) }], ...(isJoint && { incoming: set }) };
-});
+const configuration: fc.Arbitrary<Configuration> = fc
+  .tuple(fc.integer({ min: 1, max: 7 }), fc.boolean())
+  .map(([n, isJoint]) => {
+    const voters = Array.from({ length: n }, (_, at) => ({ replicaId: replicaId(at + 1), nodeId: nodeId(at + 1) }));
+    const set = { voters, w: n, r: n };
+    return { ...set, learners: [{ replicaId: replicaId(99), nodeId: nodeId(9) }], ...(isJoint && { incoming: set }) };
+  });
 
 /** A frame without its place; the append gives it one. */
 const frame = record({
@@ -52,13 +54,24 @@ const append: fc.Arbitrary<Message> = fc
       const entry = { index: payload.index, term: payload.term, kind: item.kind, payload };
       return isConfiguration ? { ...entry, configuration: item.configuration } : entry;
     });
-    return { kind: "append", term: term(termOf), previous: { index: logIndex(first), term: term(termOf) }, commit, round, entries };
+    return {
+      kind: "append",
+      term: term(termOf),
+      previous: { index: logIndex(first), term: term(termOf) },
+      commit,
+      round,
+      entries,
+    };
   });
 
 const message: fc.Arbitrary<Message> = fc.oneof(
   { arbitrary: append, weight: 4 },
   record({ kind: fc.constant("pre-vote" as const), term: someTerm, last: position }),
-  record({ kind: fc.constantFrom("pre-vote-reply" as const, "vote-reply" as const), term: someTerm, granted: fc.boolean() }),
+  record({
+    kind: fc.constantFrom("pre-vote-reply" as const, "vote-reply" as const),
+    term: someTerm,
+    granted: fc.boolean(),
+  }),
   record({ kind: fc.constant("vote" as const), term: someTerm, last: position, transfer: fc.boolean() }),
   record({ kind: fc.constant("append-reply" as const), term: someTerm, match: someIndex, round: natural }),
   record({
@@ -68,7 +81,13 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     round: natural,
     rejected: record({ previous: someIndex, hint: position }),
   }),
-  record({ kind: fc.constant("heartbeat" as const), term: someTerm, commit: someIndex, round: natural, quiesce: fc.boolean() }),
+  record({
+    kind: fc.constant("heartbeat" as const),
+    term: someTerm,
+    commit: someIndex,
+    round: natural,
+    quiesce: fc.boolean(),
+  }),
   record({ kind: fc.constant("heartbeat-reply" as const), term: someTerm, round: natural }),
   record({ kind: fc.constant("timeout-now" as const), term: someTerm }),
   record({ kind: fc.constant("tail-query" as const), term: someTerm, nonce: natural }),
@@ -100,7 +119,11 @@ export const snapshotEnvelope = (stateBytes: number, set = 7): ReplicaEnvelope =
   message: {
     kind: "snapshot",
     term: term(3),
-    snapshot: { index: logIndex(10), term: term(2), configuration: { voters: [{ replicaId: replicaId(1), nodeId: nodeId(1) }], w: 1, r: 1, learners: [] } },
+    snapshot: {
+      index: logIndex(10),
+      term: term(2),
+      configuration: { voters: [{ replicaId: replicaId(1), nodeId: nodeId(1) }], w: 1, r: 1, learners: [] },
+    },
     state: { nextOffset: offset(55), state: Buffer.alloc(stateBytes, PATTERN) },
   },
 });
@@ -115,7 +138,14 @@ export const heartbeatEnvelope = (round: number, set = 1): ReplicaEnvelope => ({
 export function appendEnvelope(bodyBytes: number, round: number): ReplicaEnvelope {
   const body = Buffer.alloc(bodyBytes, round);
   const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 });
-  const payload = version1Frame({ index: logIndex(round + 1), term: term(1), kind: EntryKind.records, baseOffset: offset(round), batch, body });
+  const payload = version1Frame({
+    index: logIndex(round + 1),
+    term: term(1),
+    kind: EntryKind.records,
+    baseOffset: offset(round),
+    batch,
+    body,
+  });
   return {
     replicaSetId: replicaSetId(1),
     from: replicaId(1),

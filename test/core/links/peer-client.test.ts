@@ -16,7 +16,10 @@ import { listen, startProxy } from "./peer-harness.js";
 
 type Answer = grpc.sendUnaryData<Partial<ProbeResponse>>;
 
-async function startServer(context: TestContext, { port = 0, probe = (done: Answer): void => done(null, { founders: "f" }) } = {}): Promise<string> {
+async function startServer(
+  context: TestContext,
+  { port = 0, probe = (done: Answer): void => done(null, { founders: "f" }) } = {},
+): Promise<string> {
   const server = new GrpcServer(peerServerOptions);
   server.addService({ Probe: peerService.Probe }, { Probe: (_call: unknown, done: Answer) => probe(done) });
   context.after(() => server.forceShutdown());
@@ -28,7 +31,8 @@ function createClient(context: TestContext) {
   clock.speed = 0;
   const client = new PeerClient(dial, clock);
   context.after(() => client.close());
-  const probe = async (address: string, timeoutMs = WAIT_MS_MAX) => (await client.call(address, peerService.Probe, {}, { timeoutMs })).founders;
+  const probe = async (address: string, timeoutMs = WAIT_MS_MAX) =>
+    (await client.call(address, peerService.Probe, {}, { timeoutMs })).founders;
   return { clock, client, probe };
 }
 
@@ -64,7 +68,9 @@ test("large appends and large fetches at the same time do not block each other",
   const { client } = createClient(context);
   const options = { timeoutMs: 60_000 };
   const fetches = Array.from({ length: 8 }, () => client.call(proxy.address, fetchService.Fetch, {}, options));
-  const appends = Array.from({ length: 8 }, () => client.call(proxy.address, produceService.Append, { records: [{ value: large }] }, options));
+  const appends = Array.from({ length: 8 }, () =>
+    client.call(proxy.address, produceService.Append, { records: [{ value: large }] }, options),
+  );
   await Promise.all(appends);
   for (const { batches } of await Promise.all(fetches)) assert.equal(batches[0]?.body.length, large.length);
   assert.equal(proxy.connections(), 2);

@@ -79,7 +79,14 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
   const featureLevels = new Map<NodeId, number>();
   const warnings: string[] = [];
   const network = new PeerNetwork({
-    self: { nodeId: node, clusterId: CLUSTER, incarnation: `i${id}`, peerAddress: "", featureLevel: NEWEST_FEATURE_LEVEL, ...options },
+    self: {
+      nodeId: node,
+      clusterId: CLUSTER,
+      incarnation: `i${id}`,
+      peerAddress: "",
+      featureLevel: NEWEST_FEATURE_LEVEL,
+      ...options,
+    },
     events: {
       onMessage: (_from, envelope) => received.push(envelope),
       onPeerUp: (peer, incarnation, featureLevel) => {
@@ -142,14 +149,19 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
 
 export const listen = (server: grpc.Server, port: number): Promise<number> =>
   new Promise((resolve, reject) => {
-    server.bindAsync(`127.0.0.1:${port}`, grpc.ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound)));
+    server.bindAsync(`127.0.0.1:${port}`, grpc.ServerCredentials.createInsecure(), (error, bound) =>
+      error ? reject(error) : resolve(bound),
+    );
   });
 
 /** Links all brokers with each other and waits until all links are up. */
 export async function connect(...all: readonly TestBroker[]): Promise<void> {
   const peers = all.map((broker) => ({ nodeId: broker.node, addresses: [broker.address] }));
   for (const broker of all) broker.network.setPeers(peers);
-  await until(() => all.every((broker) => all.every((other) => other === broker || broker.network.isUp(other.node))), "all links are up");
+  await until(
+    () => all.every((broker) => all.every((other) => other === broker || broker.network.isUp(other.node))),
+    "all links are up",
+  );
 }
 
 export interface Proxy {

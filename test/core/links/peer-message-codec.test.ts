@@ -16,12 +16,16 @@ import { loadProto } from "../../support/load-proto.js";
 import { record } from "../../wire/message-arbitraries.js";
 import { appendEnvelope, envelope, snapshotEnvelope } from "./peer-arbitraries.js";
 
-const definitions = loadProto(["quire/internal/v1/peer.proto"])["quire.internal.v1.PeerService"] as Record<string, MethodDefinition<object, object>>;
+const definitions = loadProto(["quire/internal/v1/peer.proto"])["quire.internal.v1.PeerService"] as Record<
+  string,
+  MethodDefinition<object, object>
+>;
 const control = definitions["Control"] as MethodDefinition<object, object>;
 /** Decodes the bytes and encodes them again, with generated code. */
 const rewritten = (bytes: Buffer): Buffer => control.requestSerialize(control.requestDeserialize(bytes));
 
-const encodeAll = (envelopes: readonly ReplicaEnvelope[]): Buffer => encodePeerMessage({ envelopes: envelopes.flatMap(partsOf) });
+const encodeAll = (envelopes: readonly ReplicaEnvelope[]): Buffer =>
+  encodePeerMessage({ envelopes: envelopes.flatMap(partsOf) });
 
 const hello = record({
   protocolVersion: fc.nat(),
@@ -34,7 +38,10 @@ const hello = record({
 });
 const leaderships = record({
   full: fc.boolean(),
-  leaderships: fc.array(record({ replicaSetId: fc.maxSafeNat().map(replicaSetId), term: fc.maxSafeNat().map(term), leads: fc.boolean() }), { maxLength: 5 }),
+  leaderships: fc.array(
+    record({ replicaSetId: fc.maxSafeNat().map(replicaSetId), term: fc.maxSafeNat().map(term), leads: fc.boolean() }),
+    { maxLength: 5 },
+  ),
 });
 
 test("envelopes arrive unchanged, also after generated code has decoded and encoded them", () => {
@@ -58,7 +65,14 @@ test("Hellos, leaderships, disk room and clocks arrive unchanged, also after gen
       (first, second, diskRoom, wallMs) => {
         const bytes = encodePeerMessage({ hello: first, leaderships: second, diskRoom, wallMs, notes: ["1", "ä"] });
         for (const each of [bytes, rewritten(bytes)]) {
-          assert.deepEqual(decodePeerMessage(each), { hello: first, envelopes: [], leaderships: second, diskRoom, wallMs, notes: ["1", "ä"] });
+          assert.deepEqual(decodePeerMessage(each), {
+            hello: first,
+            envelopes: [],
+            leaderships: second,
+            diskRoom,
+            wallMs,
+            notes: ["1", "ä"],
+          });
         }
       },
     ),
@@ -88,11 +102,17 @@ test("completeness reports arrive unchanged, also after generated code has decod
   });
   const generated = definitions["ReportCompleteness"] as MethodDefinition<object, object>;
   fc.assert(
-    fc.property(record({ own: fc.array(own, { maxLength: 3 }), lagging: fc.array(lagging, { maxLength: 3 }) }), (report) => {
-      const bytes = completenessReportCodec.encode(report);
-      assert.deepEqual(completenessReportCodec.decode(bytes), report);
-      assert.deepEqual(completenessReportCodec.decode(generated.responseSerialize(generated.responseDeserialize(bytes))), report);
-    }),
+    fc.property(
+      record({ own: fc.array(own, { maxLength: 3 }), lagging: fc.array(lagging, { maxLength: 3 }) }),
+      (report) => {
+        const bytes = completenessReportCodec.encode(report);
+        assert.deepEqual(completenessReportCodec.decode(bytes), report);
+        assert.deepEqual(
+          completenessReportCodec.decode(generated.responseSerialize(generated.responseDeserialize(bytes))),
+          report,
+        );
+      },
+    ),
   );
 });
 
@@ -107,7 +127,9 @@ test("a tail reply of commit 3cdeabf, which has no field for the role, comes fro
     { numRuns: 1, seed: 1 },
   );
   assert.ok(reply?.message.kind === "tail-reply");
-  const message = control.requestDeserialize(encodeAll([{ ...reply, message: { ...reply.message, leads: false } }])) as {
+  const message = control.requestDeserialize(
+    encodeAll([{ ...reply, message: { ...reply.message, leads: false } }]),
+  ) as {
     envelopes: { tailReply: { follows?: boolean } }[];
   };
   assert.equal(message.envelopes[0]?.tailReply.follows, true);
@@ -149,7 +171,10 @@ test("a frame with one wrong bit is refused, wherever the bit is", () => {
 test("an append whose entries do not follow its previous position is refused", () => {
   const { message, ...rest } = appendEnvelope(10, 5);
   assert.ok(message.kind === "append");
-  const torn = { ...rest, message: { ...message, previous: { ...message.previous, index: (message.previous.index - 1) as never } } };
+  const torn = {
+    ...rest,
+    message: { ...message, previous: { ...message.previous, index: (message.previous.index - 1) as never } },
+  };
   assert.throws(() => decodePeerMessage(encodeAll([torn])), MalformedError);
 });
 
@@ -176,7 +201,9 @@ test("a snapshot larger than half a message is sent in parts of 1 MiB, and every
 
 test("a newer snapshot of a replica set replaces an unfinished one, and parts in the wrong order are refused", () => {
   const parts = (set: number) =>
-    partsOf(snapshotEnvelope(5 * MIB, set)).map((item) => decodePeerMessage(encodePeerMessage({ envelopes: [item] })).envelopes[0] as SnapshotPart);
+    partsOf(snapshotEnvelope(5 * MIB, set)).map(
+      (item) => decodePeerMessage(encodePeerMessage({ envelopes: [item] })).envelopes[0] as SnapshotPart,
+    );
   const [first, second, third] = parts(7) as [SnapshotPart, SnapshotPart, SnapshotPart];
   const assembler = new SnapshotAssembler();
   for (const part of [first, second, first, second]) assert.equal(assembler.accept(part), undefined);

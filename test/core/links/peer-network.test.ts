@@ -10,7 +10,9 @@ import { connect, killAll, quickTiming, startBroker, startProxy, until } from ".
 afterEach(killAll);
 
 const roundsOf = (kind: string, received: readonly { readonly message: { readonly kind: string } }[]): number[] =>
-  received.map(({ message }) => message).flatMap((message) => (message.kind === kind && "round" in message ? [Number(message.round)] : []));
+  received
+    .map(({ message }) => message)
+    .flatMap((message) => (message.kind === kind && "round" in message ? [Number(message.round)] : []));
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
 test("a link comes up on both sides, and the messages of each stream arrive in order", async () => {
@@ -233,7 +235,9 @@ test("a broker with old metadata links itself to an unknown broker that connects
 });
 
 test("a removed broker learns of its removal from any broker of the cluster, even at the address of another one", async () => {
-  const member = await startBroker(4, { admission: { isRemoved: (incarnation) => incarnation === "i1", admitsUnknown: () => true } });
+  const member = await startBroker(4, {
+    admission: { isRemoved: (incarnation) => incarnation === "i1", admitsUnknown: () => true },
+  });
   const removed = await startBroker(1);
   removed.network.setPeers([{ nodeId: nodeId(2), addresses: [member.address] }]);
   await until(() => removed.links.includes("removed"), "the broker learns it");

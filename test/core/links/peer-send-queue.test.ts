@@ -32,7 +32,8 @@ test("messages have about a megabyte, and the send queue keeps the rest while th
   for (let round = 0; round < 60; round++) assert.ok(box.push(appendEnvelope(100_000, round)));
   box.flush();
   assert.equal(written.length, 2);
-  for (const { message } of written) assert.ok(message.length > 0.9 * MIB && message.length <= limits.sharedMessageBytes, `${message.length} bytes`);
+  for (const { message } of written)
+    assert.ok(message.length > 0.9 * MIB && message.length <= limits.sharedMessageBytes, `${message.length} bytes`);
   box.flush();
   assert.equal(written.length, 2, "the connection has taken nothing");
   for (let at = 0; at < written.length; at++) written[at]?.taken();

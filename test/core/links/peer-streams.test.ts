@@ -14,14 +14,28 @@ import { brokerAt, FakeView } from "../../support/fake-view.js";
 
 const same = (bytes: unknown): Buffer => bytes as Buffer;
 const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same };
-const method: BidiMethod<Buffer, Buffer> = { path: "/test.Service/Bytes", requestStream: true, responseStream: true, ...codecs };
+const method: BidiMethod<Buffer, Buffer> = {
+  path: "/test.Service/Bytes",
+  requestStream: true,
+  responseStream: true,
+  ...codecs,
+};
 
 async function startPeer(context: TestContext, serve: (call: ServerDuplexStream<Buffer, Buffer>) => void) {
   const server = createServer(peerServerOptions);
   server.addService({ Bytes: method }, { Bytes: serve });
-  const to = { ...brokerAt(2, "unused:1"), peerAddress: `127.0.0.1:${await bindServer(server, "127.0.0.1:0", "peerListen")}` };
+  const to = {
+    ...brokerAt(2, "unused:1"),
+    peerAddress: `127.0.0.1:${await bindServer(server, "127.0.0.1:0", "peerListen")}`,
+  };
   const view = new FakeView(1, [to]);
-  const streams = new PeerStreams({ dial, clock: systemClock, metrics: noOpMetrics, view, windowBytes: limits.tunnelWindowBytes });
+  const streams = new PeerStreams({
+    dial,
+    clock: systemClock,
+    metrics: noOpMetrics,
+    view,
+    windowBytes: limits.tunnelWindowBytes,
+  });
   context.after(() => {
     streams.close();
     server.forceShutdown();

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits, MIB } from "../../../src/base/limits.js";
-import { decodePeerMessage, type EnvelopePart, encodePeerMessage, type Piece, partsOf } from "../../../src/core/links/peer-message-codec.js";
+import {
+  decodePeerMessage,
+  type EnvelopePart,
+  encodePeerMessage,
+  type Piece,
+  partsOf,
+} from "../../../src/core/links/peer-message-codec.js";
 import { PieceAssembler } from "../../../src/core/links/piece-assembler.js";
 import { PieceQueue } from "../../../src/core/links/piece-queue.js";
 import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
@@ -11,7 +17,8 @@ const item = partsOf(appendEnvelope(3 * MIB, 1))[0] as EnvelopePart;
 
 function takeAll(queue: PieceQueue, queuePosition = 0): Piece[] {
   const pieces: Piece[] = [];
-  for (let piece = queue.take(queuePosition); piece !== undefined; piece = queue.take(queuePosition)) pieces.push(piece);
+  for (let piece = queue.take(queuePosition); piece !== undefined; piece = queue.take(queuePosition))
+    pieces.push(piece);
   return pieces;
 }
 
@@ -28,7 +35,9 @@ test("the pieces of an append become the same message again, also after an appen
   const assembler = new PieceAssembler();
   const deliver = (): Buffer[] => {
     queue.confirmedBytes = queue.dequeuedBytes;
-    return takeAll(queue).flatMap((piece) => assembler.accept(decodePeerMessage(encodePeerMessage({ piece })).piece as Piece) ?? []);
+    return takeAll(queue).flatMap(
+      (piece) => assembler.accept(decodePeerMessage(encodePeerMessage({ piece })).piece as Piece) ?? [],
+    );
   };
   queue.push(item, 0);
   deliver();

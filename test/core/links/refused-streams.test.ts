@@ -13,7 +13,15 @@ import { CLUSTER, connect, killAll, listen, quickTiming, startBroker, until } fr
 
 afterEach(killAll);
 
-const helloOf2: Hello = { protocolVersion: PROTOCOL_VERSION, clusterId: CLUSTER, nodeId: 2, incarnation: "i2", toNodeId: 1, peerAddress: "", featureLevel: 1 };
+const helloOf2: Hello = {
+  protocolVersion: PROTOCOL_VERSION,
+  clusterId: CLUSTER,
+  nodeId: 2,
+  incarnation: "i2",
+  toNodeId: 1,
+  peerAddress: "",
+  featureLevel: 1,
+};
 
 /** Opens a stream, sends the messages, and returns the reason of the refusal. */
 async function send(address: string, ...messages: readonly Buffer[]): Promise<string> {
@@ -31,16 +39,30 @@ test("a stream with an invalid Hello is refused with the reason, and each reason
   const a = await startBroker(1, { timing: quickTiming });
   a.network.setPeers([{ nodeId: 2 as never, addresses: ["127.0.0.1:1"] }]);
   for (let round = 0; round < 3; round++) {
-    assert.equal(await send(a.address, encodePeerMessage({ hello: { ...helloOf2, clusterId: "other" } })), "CLUSTER_MISMATCH");
+    assert.equal(
+      await send(a.address, encodePeerMessage({ hello: { ...helloOf2, clusterId: "other" } })),
+      "CLUSTER_MISMATCH",
+    );
     assert.equal(await send(a.address, encodePeerMessage({ hello: { ...helloOf2, toNodeId: 3 } })), "CLUSTER_MISMATCH");
-    assert.equal(await send(a.address, encodePeerMessage({ hello: { ...helloOf2, protocolVersion: 99 } })), "UNSUPPORTED");
+    assert.equal(
+      await send(a.address, encodePeerMessage({ hello: { ...helloOf2, protocolVersion: 99 } })),
+      "UNSUPPORTED",
+    );
     assert.equal(await send(a.address, encodePeerMessage({ hello: { ...helloOf2, nodeId: 9 } })), "NOT_READY");
     assert.equal(await send(a.address, Buffer.from("GET / HTTP/1.1")), "INVALID_FIELD");
     assert.equal(await send(a.address, Buffer.alloc(0)), "INVALID_FIELD", "a heartbeat before the Hello");
-    assert.equal(await send(a.address, encodePeerMessage({ hello: helloOf2 }), encodePeerMessage({ hello: helloOf2 })), "INVALID_FIELD", "a second Hello");
+    assert.equal(
+      await send(a.address, encodePeerMessage({ hello: helloOf2 }), encodePeerMessage({ hello: helloOf2 })),
+      "INVALID_FIELD",
+      "a second Hello",
+    );
   }
   assert.deepEqual(a.links, []);
-  assert.equal(a.warnings.filter((line) => line.startsWith("refused an invalid stream")).length, 5, a.warnings.join("\n"));
+  assert.equal(
+    a.warnings.filter((line) => line.startsWith("refused an invalid stream")).length,
+    5,
+    a.warnings.join("\n"),
+  );
 });
 
 test("a stream without a Hello is closed after a timeout", async () => {
@@ -52,8 +74,14 @@ test("a malformed message takes the link down and is logged once, and the peer c
   const [a, b] = [await startBroker(1, { timing: quickTiming }), await startBroker(2, { timing: quickTiming })];
   await connect(a, b);
   // This stream replaces the control stream of b and then sends malformed bytes.
-  assert.equal(await send(a.address, encodePeerMessage({ hello: helloOf2 }), Buffer.from([0xff, 0xff, 0xff])), "INVALID_FIELD");
-  await until(() => a.links.length >= 2 && a.network.isUp(b.node) && b.network.isUp(a.node), "b has its own streams again");
+  assert.equal(
+    await send(a.address, encodePeerMessage({ hello: helloOf2 }), Buffer.from([0xff, 0xff, 0xff])),
+    "INVALID_FIELD",
+  );
+  await until(
+    () => a.links.length >= 2 && a.network.isUp(b.node) && b.network.isUp(a.node),
+    "b has its own streams again",
+  );
   assert.equal(a.links[1], "down 2 closed");
   assert.equal(a.warnings.filter((line) => line.startsWith("refused an invalid stream")).length, 1);
 });
@@ -94,9 +122,18 @@ test("a peer that answers with a wrong Hello is dialled again and again, and log
 
 test("a broker without a cluster learns from a refused stream which broker expects it", async () => {
   const calls: string[] = [];
-  const callers = new Callers({ nodeId: 1, onCall: (from) => calls.push(from), clock: systemClock, handshakeMs: 60_000 });
+  const callers = new Callers({
+    nodeId: 1,
+    onCall: (from) => calls.push(from),
+    clock: systemClock,
+    handshakeMs: 60_000,
+  });
   const { address } = await startBroker(1, { callers });
-  for (const changes of [{ peerAddress: "two:9801" }, { peerAddress: "" }, { peerAddress: "other:9801", toNodeId: 3 }]) {
+  for (const changes of [
+    { peerAddress: "two:9801" },
+    { peerAddress: "" },
+    { peerAddress: "other:9801", toNodeId: 3 },
+  ]) {
     assert.equal(await send(address, encodePeerMessage({ hello: { ...helloOf2, ...changes } })), "NOT_READY");
   }
   assert.deepEqual(calls, ["two:9801"]);

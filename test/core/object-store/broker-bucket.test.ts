@@ -36,7 +36,8 @@ test("a ranged read is short only where the object ends, whether or not the serv
 });
 
 test("a faulty answer makes the store unavailable, and never an object short or missing", async () => {
-  const cut: Respond = (response) => response.writeHead(200, { "content-length": 9 }).write("012", () => response.destroy());
+  const cut: Respond = (response) =>
+    response.writeHead(200, { "content-length": 9 }).write("012", () => response.destroy());
   for (const [respond, message, attempts] of [
     [cut, /cut after 3 bytes; .*tiering.endpoint/, 3],
     [partial("2-3/9", "23"), /not the bytes from 2 to 6/, 3],
@@ -66,7 +67,10 @@ test("a stop closes the connection of a request, and silence ends an attempt", a
 test("a read ends after 10 seconds, even if the search for keys hangs", async () => {
   const clock = new FakeClock();
   const credentials = { keys: () => new Promise<never>(() => {}), renew: () => false };
-  const read = new S3Store({ ...bucketAt("http://s3.invalid"), credentials, use: BROKER_USE }, { clock, send: () => assert.fail() }).get("a", RANGE);
+  const read = new S3Store(
+    { ...bucketAt("http://s3.invalid"), credentials, use: BROKER_USE },
+    { clock, send: () => assert.fail() },
+  ).get("a", RANGE);
   clock.advance(10_001);
   await assert.rejects(read, { reason: "STORE_UNAVAILABLE", message: /no answer within 10 s/ });
 });
@@ -77,19 +81,29 @@ test("the event loop runs while an upload is hashed", async () => {
   setImmediate(() => {
     hasRun = true;
   });
-  assert.deepEqual([await checksumHeader(content), hasRun], [{ "content-md5": createHash("md5").update(content).digest("base64") }, true]);
+  assert.deepEqual(
+    [await checksumHeader(content), hasRun],
+    [{ "content-md5": createHash("md5").update(content).digest("base64") }, true],
+  );
 });
 
 test("the region comes from the setting, the variable or the endpoint, and errors name the broker's settings", () => {
   const settings = { store: "s3://b", endpoint: "https://s3.eu-west-1.amazonaws.com" };
-  const regionOf = (region: string, AWS_REGION: string) => locateBucket({ ...settings, region }, { AWS_REGION }, BROKER_USE)?.region;
+  const regionOf = (region: string, AWS_REGION: string) =>
+    locateBucket({ ...settings, region }, { AWS_REGION }, BROKER_USE)?.region;
   assert.deepEqual([regionOf("a", "b"), regionOf("", "b"), regionOf("", "")], ["a", "b", "eu-west-1"]);
-  assert.throws(() => locateBucket({ store: "s3://b" }, {}, BROKER_USE), { reason: "INVALID_SETTING", message: /set tiering.endpoint/ });
+  assert.throws(() => locateBucket({ store: "s3://b" }, {}, BROKER_USE), {
+    reason: "INVALID_SETTING",
+    message: /set tiering.endpoint/,
+  });
 });
 
 test("a mistyped bucket is not taken for a folder, and its refusal repeats no keys", () => {
   for (const store of ["s3:/history", "S3:history", "s3://id:hush/hush@history"])
-    assert.throws(() => locateBucket({ store }, {}, BROKER_USE), { reason: "INVALID_SETTING", message: /^(?!.*hush).*s3:\/\/BUCKET/ });
+    assert.throws(() => locateBucket({ store }, {}, BROKER_USE), {
+      reason: "INVALID_SETTING",
+      message: /^(?!.*hush).*s3:\/\/BUCKET/,
+    });
 });
 
 test("a slow store gets more time for ten minutes, and only for the slow kind of request", async () => {
@@ -99,7 +113,10 @@ test("a slow store gets more time for ten minutes, and only for the slow kind of
     if (silenceMs < 3_500) throw new NoAnswer(silenceMs);
     return { status: 200, headers: {}, body: Buffer.of(1) };
   };
-  const store = new S3Store({ ...bucketAt("http://s3.invalid"), use: { ...BROKER_USE, attemptsMax: 1 } }, { clock, send });
+  const store = new S3Store(
+    { ...bucketAt("http://s3.invalid"), use: { ...BROKER_USE, attemptsMax: 1 } },
+    { clock, send },
+  );
   await assert.rejects(store.get("a"));
   for (const verb of ["get", "get", "delete"] as const) await store[verb]("a");
   clock.advance(600_000);
@@ -121,5 +138,6 @@ test("a full bucket is reported as full, and gets the upload only once", async (
 
 test("a bucket whose name cannot be a host name stays in the path", () => {
   const endpoint = "https://s3.amazonaws.com";
-  for (const name of ["acme_backups", "Acme"]) assert.equal(locateBucket({ store: `s3://${name}/a`, endpoint }, {}, BROKER_USE)?.url, `${endpoint}/${name}`);
+  for (const name of ["acme_backups", "Acme"])
+    assert.equal(locateBucket({ store: `s3://${name}/a`, endpoint }, {}, BROKER_USE)?.url, `${endpoint}/${name}`);
 });

@@ -14,7 +14,10 @@ import { KEY_VARIABLES, localService, type Respond } from "./local-service.js";
 
 const MINUTE_MS = 60_000;
 
-/** Sets the only AWS variables, and refuses connections to other hosts, in case a release of the library ignores one. Returns the path for a file. */
+/**
+ * Sets the only AWS variables, and refuses connections to other hosts, in case a release of the library ignores one.
+ * Returns the path for a file.
+ */
 function isolate(t: TestContext, variablesOf: (file: string) => Record<string, string>): string {
   const folder = fs.mkdtempSync(join(os.tmpdir(), "quire-keys-"));
   const before = { ...process.env };
@@ -29,12 +32,17 @@ function isolate(t: TestContext, variablesOf: (file: string) => Record<string, s
     return Reflect.apply(connect, this, args);
   });
   const file = join(folder, "file");
-  Object.assign(withoutCloud(process.env), { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true" }, variablesOf(file));
+  Object.assign(
+    withoutCloud(process.env),
+    { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true" },
+    variablesOf(file),
+  );
   return file;
 }
 
 const inAnHour = () => new Date(Date.now() + 60 * MINUTE_MS).toISOString();
-const json = (id: unknown) => JSON.stringify({ AccessKeyId: id, SecretAccessKey: "secret", Token: `token-${id}`, Expiration: inAnHour() });
+const json = (id: unknown) =>
+  JSON.stringify({ AccessKeyId: id, SecretAccessKey: "secret", Token: `token-${id}`, Expiration: inAnHour() });
 
 interface Source {
   readonly variables: (url: string, file: string) => Record<string, string>;
@@ -49,7 +57,11 @@ const SOURCES: Readonly<Record<string, Source>> = {
     content: (id) => `[quire]\naws_access_key_id=${id}\naws_secret_access_key=secret\naws_session_token=token-${id}\n`,
   },
   "a web identity": {
-    variables: (url, file) => ({ AWS_ENDPOINT_URL_STS: url, AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN: "arn:aws:iam::1:role/quire" }),
+    variables: (url, file) => ({
+      AWS_ENDPOINT_URL_STS: url,
+      AWS_WEB_IDENTITY_TOKEN_FILE: file,
+      AWS_ROLE_ARN: "arn:aws:iam::1:role/quire",
+    }),
     respond: () => (response, _, body) => {
       const form = new URLSearchParams(String(body));
       const [action, id] = [form.get("Action"), form.get("WebIdentityToken")];
@@ -60,7 +72,10 @@ const SOURCES: Readonly<Record<string, Source>> = {
     },
   },
   "a container's role": {
-    variables: (url, file) => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file }),
+    variables: (url, file) => ({
+      AWS_CONTAINER_CREDENTIALS_FULL_URI: url,
+      AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file,
+    }),
     respond:
       () =>
       (response, { headers }) =>
@@ -101,7 +116,9 @@ test("variables win over a profile, and their session token is signed into every
   isolate(t, () => ({ ...KEY_VARIABLES, AWS_SESSION_TOKEN: "token", AWS_PROFILE: "other" }));
   const store = await openStore({ destination: "s3://b", "s3-endpoint": s3.url });
   await Promise.all([store.put("a", Buffer.alloc(1)), store.get("a"), store.list("a"), store.delete("a")]);
-  const tokens = s3.requests.map(({ headers }) => headers.authorization?.includes(";x-amz-security-token") && headers["x-amz-security-token"]);
+  const tokens = s3.requests.map(
+    ({ headers }) => headers.authorization?.includes(";x-amz-security-token") && headers["x-amz-security-token"],
+  );
   assert.deepEqual(tokens, Array(4).fill("token"));
 });
 
@@ -109,16 +126,29 @@ test("without a source, the errors name the choices, and a disabled metadata ser
   using service = await localService((response) => response.end());
   isolate(t, () => ({ AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url }));
   const message = /keys; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE/;
-  await assert.rejects(openStore({ destination: "s3://b", "s3-endpoint": service.url }), { reason: "INVALID_SETTING", message });
-  await assert.rejects(service.store({ credentials: credentialsOf(process.env, "us-east-1") }).get("a"), { reason: "STORE_UNAVAILABLE", message });
+  await assert.rejects(openStore({ destination: "s3://b", "s3-endpoint": service.url }), {
+    reason: "INVALID_SETTING",
+    message,
+  });
+  await assert.rejects(service.store({ credentials: credentialsOf(process.env, "us-east-1") }).get("a"), {
+    reason: "STORE_UNAVAILABLE",
+    message,
+  });
   assert.equal(service.requests.length, 0);
 });
 
 test("refused keys are replaced within the call, but not more often than every 10 seconds", async () => {
-  using s3 = await localService((response, { headers }) => response.writeHead(headers.authorization?.includes("=key-1/") ? 403 : 200).end());
+  using s3 = await localService((response, { headers }) =>
+    response.writeHead(headers.authorization?.includes("=key-1/") ? 403 : 200).end(),
+  );
   const clock = new FakeClock();
   let searches = 0;
-  const store = s3.store({ credentials: new RefreshedCredentials(async () => ({ accessKeyId: `key-${++searches}`, secretAccessKey: "secret" }), clock) });
+  const store = s3.store({
+    credentials: new RefreshedCredentials(
+      async () => ({ accessKeyId: `key-${++searches}`, secretAccessKey: "secret" }),
+      clock,
+    ),
+  });
   await assert.rejects(store.get("a"), { message: /403/ });
   clock.advance(10_000);
   await Promise.all([store.get("a"), store.get("b")]);
@@ -128,7 +158,11 @@ test("refused keys are replaced within the call, but not more often than every 1
 test("keys outlast a source that hangs until they expire, and the search begins again", async () => {
   const clock = new FakeClock();
   let hangs = false;
-  const fresh = async () => ({ accessKeyId: "id", secretAccessKey: "secret", expiration: new Date(clock.wallMs() + 60 * MINUTE_MS) });
+  const fresh = async () => ({
+    accessKeyId: "id",
+    secretAccessKey: "secret",
+    expiration: new Date(clock.wallMs() + 60 * MINUTE_MS),
+  });
   const credentials = new RefreshedCredentials(() => (hangs ? new Promise(() => {}) : fresh()), clock);
   const first = await credentials.keys();
   hangs = true;

@@ -11,12 +11,16 @@ type Answer = () => Response;
 const xml =
   (status: number, body: string, headers = {}): Answer =>
   () =>
-    new Response(`<?xml version="1.0" encoding="UTF-8"?>\n${body}`, { status, headers: { "content-type": "application/xml; charset=UTF-8", ...headers } });
+    new Response(`<?xml version="1.0" encoding="UTF-8"?>\n${body}`, {
+      status,
+      headers: { "content-type": "application/xml; charset=UTF-8", ...headers },
+    });
 const refusal = (status: number, code: string, message = code, headers = {}): Answer =>
   xml(status, `<Error><Code>${code}</Code><Message>${message}</Message></Error>`, headers);
 const page = (keys: string[], next?: string): Answer => {
   const rows = keys.map((key) => `<Contents><Key>${key}</Key><Size>1</Size></Contents>`).join("");
-  const rest = next === undefined ? "" : `<IsTruncated>true</IsTruncated><NextContinuationToken>${next}</NextContinuationToken>`;
+  const rest =
+    next === undefined ? "" : `<IsTruncated>true</IsTruncated><NextContinuationToken>${next}</NextContinuationToken>`;
   return xml(200, `<ListBucketResult>${rest}${rows}</ListBucketResult>`);
 };
 const ok: Answer = () => new Response("content");
@@ -30,12 +34,23 @@ function bucket(...answers: Answer[]) {
   const pausesMs: number[] = [];
   const credentials = credentialsOf({ AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }, "");
   const store = new S3Store(
-    { url: "https://backups.s3.invalid", region: "us-east-1", bucket: "backups", prefix: "", credentials, use: BACKUP_USE },
+    {
+      url: "https://backups.s3.invalid",
+      region: "us-east-1",
+      bucket: "backups",
+      prefix: "",
+      credentials,
+      use: BACKUP_USE,
+    },
     {
       async send({ url, headers }) {
         requests.push({ url, headers: new Headers(headers) });
         const answer = (answers[Math.min(requests.length, answers.length) - 1] as Answer)();
-        return { status: answer.status, headers: Object.fromEntries(answer.headers), body: Buffer.from(await answer.arrayBuffer()) };
+        return {
+          status: answer.status,
+          headers: Object.fromEntries(answer.headers),
+          body: Buffer.from(await answer.arrayBuffer()),
+        };
       },
       clock: {
         after(ms, run) {
@@ -64,12 +79,22 @@ test("a missing object is no error, but a missing bucket is", async () => {
   const { store } = bucket(refusal(404, "NoSuchKey"));
   assert.deepEqual([await store.get("a"), await store.delete("a")], [undefined, undefined]);
   const { store: missing } = bucket(refusal(404, "NoSuchBucket"));
-  for (const call of [() => missing.get("a"), () => missing.delete("a"), () => missing.list("a")]) await assert.rejects(call, { reason: "BACKUP_NOT_FOUND" });
+  for (const call of [() => missing.get("a"), () => missing.delete("a"), () => missing.list("a")])
+    await assert.rejects(call, { reason: "BACKUP_NOT_FOUND" });
 });
 
 test("every call is repeated after a transient failure, even one with status 200", async () => {
-  const codes = ["RequestTimeout", "BadDigest", "IncompleteBody", "ThrottlingException"].map((code) => refusal(400, code));
-  for (const failure of [...codes, refusal(200, "InternalError"), refusal(409, "OperationAborted"), refusal(503, "SlowDown"), xml(429, ""), reset]) {
+  const codes = ["RequestTimeout", "BadDigest", "IncompleteBody", "ThrottlingException"].map((code) =>
+    refusal(400, code),
+  );
+  for (const failure of [
+    ...codes,
+    refusal(200, "InternalError"),
+    refusal(409, "OperationAborted"),
+    refusal(503, "SlowDown"),
+    xml(429, ""),
+    reset,
+  ]) {
     const { store, requests } = bucket(failure, ok, failure, ok, failure, ok, failure, page(["a/1"]));
     await store.put("a/1", Buffer.from("content"));
     assert.equal(String(await store.get("a/1")), "content");
@@ -79,9 +104,15 @@ test("every call is repeated after a transient failure, even one with status 200
 });
 
 test("the pauses grow, vary, include the one that the service asks for, and end", async () => {
-  const runs = [bucket(refusal(503, "SlowDown", "Reduce your rate.")), bucket(refusal(503, "SlowDown", "Reduce your rate."))];
+  const runs = [
+    bucket(refusal(503, "SlowDown", "Reduce your rate.")),
+    bucket(refusal(503, "SlowDown", "Reduce your rate.")),
+  ];
   for (const { store, pausesMs } of runs) {
-    await assert.rejects(store.get("a"), { reason: "BACKUP_STORE_FAILED", message: /503 SlowDown \(Reduce your rate\.\); 10 attempts have failed/ });
+    await assert.rejects(store.get("a"), {
+      reason: "BACKUP_STORE_FAILED",
+      message: /503 SlowDown \(Reduce your rate\.\); 10 attempts have failed/,
+    });
     const ceilings = [200, 400, 800, 1_600, 3_200, 6_400, 12_800, 20_000, 20_000];
     assert.deepEqual(
       pausesMs.map((ms, at) => ms <= (ceilings[at] as number) && 2 * ms >= (ceilings[at] as number)),
@@ -93,13 +124,18 @@ test("the pauses grow, vary, include the one that the service asks for, and end"
   await asked.store.get("a");
   assert.ok((asked.pausesMs[0] as number) >= 3_000);
   const unreachable = bucket(reset);
-  await assert.rejects(unreachable.store.get("a"), { message: /read ECONNRESET; check that https:\/\/backups.s3.invalid can be reached/ });
+  await assert.rejects(unreachable.store.get("a"), {
+    message: /read ECONNRESET; check that https:\/\/backups.s3.invalid can be reached/,
+  });
   assert.equal(unreachable.requests.length, 5);
 });
 
 test("a lasting refusal is not repeated, and its error has the message of the service and a remedy", async () => {
   for (const [answer, message] of [
-    [refusal(403, "AccessDenied", "User &quot;ada&quot; may\n not \u001b[2J"), /403 AccessDenied \(User "ada" may not \uFFFD\[2J\); check AWS_ACCESS_KEY_ID/],
+    [
+      refusal(403, "AccessDenied", "User &quot;ada&quot; may\n not \u001b[2J"),
+      /403 AccessDenied \(User "ada" may not \uFFFD\[2J\); check AWS_ACCESS_KEY_ID/,
+    ],
     [refusal(403, "RequestTimeTooSkewed"), /403 RequestTimeTooSkewed; set the clock/],
     [refusal(301, "PermanentRedirect", "Moved", { "x-amz-bucket-region": "eu-west-1" }), /the bucket is in eu-west-1/],
     [refusal(501, "NotImplemented", "x".repeat(5_000)), /\(x{299}…\); check the endpoint/],
@@ -149,6 +185,9 @@ test("the bucket is part of the host name where the service wants that, or the u
     ["http://b.example:9000", "b", "auto", "http://b.example:9000/b"],
     ["http://s3.example:9000", "b", "virtual", "http://b.s3.example:9000"],
   ];
-  for (const [endpoint, name, addressing, url] of cases) assert.equal(bucketUrl({ endpoint, bucket: name, addressing }), url);
-  assert.throws(() => bucketUrl({ endpoint: "http://127.0.0.1:9000", bucket: "b", addressing: "virtual" }), { message: /needs an endpoint with a host name/ });
+  for (const [endpoint, name, addressing, url] of cases)
+    assert.equal(bucketUrl({ endpoint, bucket: name, addressing }), url);
+  assert.throws(() => bucketUrl({ endpoint: "http://127.0.0.1:9000", bucket: "b", addressing: "virtual" }), {
+    message: /needs an endpoint with a host name/,
+  });
 });

@@ -13,7 +13,13 @@ function setUp(t: TestContext) {
   const root = fs.mkdtempSync(join(os.tmpdir(), "quire-shared-"));
   t.after(() => fs.rmSync(root, { recursive: true }));
   const clock = new FakeClock(Date.now());
-  const open = (holds = false) => new SharedFolder(root, { landmark: "topics", holdsObjects: () => holds, stopped: new AbortController().signal, clock });
+  const open = (holds = false) =>
+    new SharedFolder(root, {
+      landmark: "topics",
+      holdsObjects: () => holds,
+      stopped: new AbortController().signal,
+      clock,
+    });
   return { root, clock, open, store: open() };
 }
 
@@ -24,7 +30,12 @@ test("a bare mount point is unavailable and stays empty, also after a restart", 
   assert.equal(await store.get("topics/b"), undefined);
   for (const name of fs.readdirSync(root)) fs.rmSync(join(root, name), { recursive: true });
   for (const bare of [store, open(true)])
-    for (const call of [() => bare.get("topics/a"), () => bare.put("topics/b", CONTENT), () => bare.list("topics"), () => bare.delete("topics/a")])
+    for (const call of [
+      () => bare.get("topics/a"),
+      () => bare.put("topics/b", CONTENT),
+      () => bare.list("topics"),
+      () => bare.delete("topics/a"),
+    ])
       await assert.rejects(call, { reason: "STORE_UNAVAILABLE", message: /mount the folder of tiering.store/ });
   assert.deepEqual(fs.readdirSync(root), []);
 });
@@ -47,7 +58,9 @@ test("reads from a file system that hangs take one thread, fail in time, and wor
     resume = resolve;
   });
   const { mock } = t.mock.method(fs.promises, "readFile", () => hanging);
-  const reads = [1, 2, 3].map(() => assert.rejects(store.get("topics/a"), { reason: "STORE_UNAVAILABLE", message: /no answer within 10 s/ }));
+  const reads = [1, 2, 3].map(() =>
+    assert.rejects(store.get("topics/a"), { reason: "STORE_UNAVAILABLE", message: /no answer within 10 s/ }),
+  );
   await until(() => mock.callCount() > 0, "a read has begun");
   clock.advance(10_000);
   await Promise.all(reads);

@@ -34,7 +34,13 @@ async function keepsContract(store: Store): Promise<void> {
     [7, 9],
     [2, 2],
   ] as const;
-  assert.deepEqual(await Promise.all(ranges.map(async ([from, to]) => String(await store.get("a/1", { from, to })))), ["ew", "er", "", "", ""]);
+  assert.deepEqual(await Promise.all(ranges.map(async ([from, to]) => String(await store.get("a/1", { from, to })))), [
+    "ew",
+    "er",
+    "",
+    "",
+    "",
+  ]);
   assert.equal(await store.get("a/missing", { from: 0, to: 1 }), undefined);
   for (const _ of [1, 2]) await store.delete("a/1");
   assert.deepEqual(await listed("a"), [["a/b/2", large.length]]);
@@ -50,7 +56,10 @@ test("a folder keeps the contract, is private, and refuses keys that lead out of
     [0o700, 0o700, 0o600],
   );
   await assert.rejects(store.get("a/../../outside"), { reason: "BACKUP_DAMAGED" });
-  await assert.rejects(store.put("a/b/2/below-a-file", Buffer.alloc(1)), { reason: "BACKUP_STORE_FAILED", message: /cannot write .*below-a-file/ });
+  await assert.rejects(store.put("a/b/2/below-a-file", Buffer.alloc(1)), {
+    reason: "BACKUP_STORE_FAILED",
+    message: /cannot write .*below-a-file/,
+  });
 });
 
 test("a bucket keeps the contract, and its refusals name the remedy", { skip: withoutS3Server }, async () => {
@@ -72,7 +81,12 @@ test("a bucket keeps the contract, and its refusals name the remedy", { skip: wi
 
 test("a bucket has no default endpoint and no default keys", async () => {
   const destination = "s3://backups";
-  await assert.rejects(openStore({ destination }, { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" }), { message: /set --s3-endpoint/ });
-  await assert.rejects(openStore({ destination, "s3-endpoint": "http://127.0.0.1:1" }, {}), { message: /set AWS_ACCESS_KEY_ID/ });
-  for (const wrong of ["", "gs://backups", "s3://backups/../up"]) await assert.rejects(openStore({ destination: wrong }, {}), { message: /is no destination/ });
+  await assert.rejects(openStore({ destination }, { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" }), {
+    message: /set --s3-endpoint/,
+  });
+  await assert.rejects(openStore({ destination, "s3-endpoint": "http://127.0.0.1:1" }, {}), {
+    message: /set AWS_ACCESS_KEY_ID/,
+  });
+  for (const wrong of ["", "gs://backups", "s3://backups/../up"])
+    await assert.rejects(openStore({ destination: wrong }, {}), { message: /is no destination/ });
 });

@@ -24,7 +24,10 @@ class Fixture {
   readonly applier = new Applier({
     log: {
       readCached: (from, through) => (this.cached ? this.#frames(from, through) : undefined),
-      read: (from, through) => new Promise((resolve, reject) => this.reads.push({ resolve: () => resolve(this.#frames(from, through)), reject })),
+      read: (from, through) =>
+        new Promise((resolve, reject) =>
+          this.reads.push({ resolve: () => resolve(this.#frames(from, through)), reject }),
+        ),
     },
     machine: {
       detail: "outline",
@@ -131,7 +134,14 @@ test("a configuration of an unknown version stops the replica, not the process",
   const fixture = new Fixture();
   fixture.cached = true;
   fixture.changed = (frame) =>
-    frame.index < 3 ? frame : { ...frame, kind: EntryKind.configuration, batch: { ...frame.batch, recordCount: 0 }, body: Buffer.from('{"v":2}') };
+    frame.index < 3
+      ? frame
+      : {
+          ...frame,
+          kind: EntryKind.configuration,
+          batch: { ...frame.batch, recordCount: 0 },
+          body: Buffer.from('{"v":2}'),
+        };
   fixture.applier.applyThrough(logIndex(5));
   assert.deepEqual(fixture.applied, [1, 2]);
   assert.equal(fixture.failures.length, 1);

@@ -37,10 +37,14 @@ async function until(cluster: FaultyCluster, what: string, condition: () => bool
   throw new Error(`it is still not true that ${what}`);
 }
 
-const holdsAll = (replica: LocalReplica | undefined): boolean => replica?.failure === undefined && replica?.highWatermark === RECORDS;
+const holdsAll = (replica: LocalReplica | undefined): boolean =>
+  replica?.failure === undefined && replica?.highWatermark === RECORDS;
 
 /** Three brokers with the same records. `victim` is a follower, whose log the test damages. */
-async function filledCluster(seed: number, { isMachineShared = false } = {}): Promise<{ cluster: FaultyCluster; victim: Broker }> {
+async function filledCluster(
+  seed: number,
+  { isMachineShared = false } = {},
+): Promise<{ cluster: FaultyCluster; victim: Broker }> {
   const cluster = clusterOf(seed, isMachineShared);
   await Promise.all(cluster.brokers.map((broker) => cluster.start(broker)));
   await until(cluster, "a leader serves", () => cluster.leaders().some((leader) => leader.serving));
@@ -67,10 +71,12 @@ function flip({ files }: Broker, path: string, at: number = 400): void {
 }
 
 async function readAll({ log }: LocalReplica): Promise<void> {
-  for (let next = indexPlus(log.logStart.index, 1); next <= log.lastIndex; ) next = indexPlus(next, (await log.read(next, log.lastIndex, 10_000)).length);
+  for (let next = indexPlus(log.logStart.index, 1); next <= log.lastIndex; )
+    next = indexPlus(next, (await log.read(next, log.lastIndex, 10_000)).length);
 }
 
-const segmentOf = (broker: Broker): string => broker.files.paths().find((path) => path.startsWith(folderOf(broker)) && path.endsWith(".log")) ?? "";
+const segmentOf = (broker: Broker): string =>
+  broker.files.paths().find((path) => path.startsWith(folderOf(broker)) && path.endsWith(".log")) ?? "";
 const asideOf = (broker: Broker): string[] => broker.files.paths().filter((path) => path.includes(".damaged/"));
 
 test("a damaged log is replaced by the other replicas' entries, even if the process or the power fails at any moment", async () => {
@@ -84,7 +90,8 @@ test("a damaged log is replaced by the other replicas' entries, even if the proc
     for (let turns = 0; turns < 150; turns++) await turn();
     await cluster.crash(victim, { power: calls % 2 === 0 });
     await cluster.start(victim);
-    const whole = (): boolean => holdsAll(victim.process?.manager.get(SET)) && victim.process?.manager.get(SET)?.log.doubt === undefined;
+    const whole = (): boolean =>
+      holdsAll(victim.process?.manager.get(SET)) && victim.process?.manager.get(SET)?.log.doubt === undefined;
     await until(cluster, `the log is whole again after a crash at call ${calls}`, whole);
     const found = victim.process?.manager.get(SET);
     assert.ok(found !== undefined);
@@ -125,17 +132,25 @@ test("the log that replaces a damaged one has the newest settings, also those th
   const { open } = SegmentedLogs.prototype;
   let whileOpening = (): void => undefined;
   let used: LogSettings | undefined;
-  t.mock.method(SegmentedLogs.prototype, "open", async function (this: SegmentedLogs, ...given: Parameters<typeof open>) {
-    const log = await open.apply(this, given);
-    used = given[1];
-    t.mock.method(log, "configure", (settings: LogSettings) => (used = settings));
-    whileOpening();
-    return log;
-  });
+  t.mock.method(
+    SegmentedLogs.prototype,
+    "open",
+    async function (this: SegmentedLogs, ...given: Parameters<typeof open>) {
+      const log = await open.apply(this, given);
+      used = given[1];
+      t.mock.method(log, "configure", (settings: LogSettings) => (used = settings));
+      whileOpening();
+      return log;
+    },
+  );
   const replace = async (): Promise<void> => {
     const failed = manager.get(SET);
     failed?.fail(new QuireError("LOG_CORRUPT", "an entry is damaged"), { isLogDamaged: true });
-    await until(cluster, "the replica has all records again", () => manager.get(SET) !== failed && holdsAll(manager.get(SET)));
+    await until(
+      cluster,
+      "the replica has all records again",
+      () => manager.get(SET) !== failed && holdsAll(manager.get(SET)),
+    );
   };
 
   manager.update(SET, { ...LOG, segmentBytes: 2_000 });
@@ -163,10 +178,18 @@ test("a state machine that outlives its replica applies no entry twice", async (
   assert.ok(replica !== undefined);
   // No snapshot matches an empty log, as when the beginning of the log was dropped long ago.
   const { appliedIndex: index, configuration, highWatermark: nextOffset } = replica;
-  await victim.disk.saveSnapshot(SET, { index, term: replica.term, configuration, nextOffset, state: replica.machine.snapshot() }, []);
+  await victim.disk.saveSnapshot(
+    SET,
+    { index, term: replica.term, configuration, nextOffset, state: replica.machine.snapshot() },
+    [],
+  );
   flip(victim, segmentOf(victim));
   await readAll(replica).catch(() => undefined);
-  await until(cluster, "the replica has all records again", () => victim.process?.manager.get(SET) !== replica && holdsAll(victim.process?.manager.get(SET)));
+  await until(
+    cluster,
+    "the replica has all records again",
+    () => victim.process?.manager.get(SET) !== replica && holdsAll(victim.process?.manager.get(SET)),
+  );
   const { machine } = victim.process?.manager.get(SET) ?? assert.fail("the replica runs");
   assert.deepEqual(machine.snapshot(), cluster.leaders()[0]?.machine.snapshot());
   for (const broker of cluster.brokers) await cluster.stop(broker);

@@ -60,11 +60,21 @@ export interface FaultyClusterOptions {
   readonly isMachineShared?: boolean;
 }
 
-const CORE = { heartbeatTicks: 2, electionTicks: 12, suspicionTicks: 3, quiesceTicks: 20, inflightMessagesMax: 3, inflightBytesMax: 4 * KIB };
+const CORE = {
+  heartbeatTicks: 2,
+  electionTicks: 12,
+  suspicionTicks: 3,
+  quiesceTicks: 20,
+  inflightMessagesMax: 3,
+  inflightBytesMax: 4 * KIB,
+};
 /** Messages in flight. Beyond this number the oldest is lost. */
 const FLYING_MAX = 400;
 
-/** Replica managers with real segmented logs, on disks that lose unsynced data. The test controls the messages between them. */
+/**
+ * Replica managers with real segmented logs, on disks that lose unsynced data. The test controls the messages between
+ * them.
+ */
 export class FaultyCluster {
   readonly brokers: readonly Broker[];
   readonly witness = new Witness();
@@ -80,7 +90,12 @@ export class FaultyCluster {
   constructor(options: FaultyClusterOptions) {
     this.#options = options;
     const replicaSet = { name: () => "the replica set", cutPolicy: options.cutPolicy, isSyncDeferred: false };
-    this.checker = new ClusterChecker({ now: () => 0, replicaSet: () => replicaSet, syncedBy: "log", observesHardStates: true });
+    this.checker = new ClusterChecker({
+      now: () => 0,
+      replicaSet: () => replicaSet,
+      syncedBy: "log",
+      observesHardStates: true,
+    });
     this.brokers = Array.from({ length: options.nodes }, (_, at) => ({
       id: nodeId(at + 1),
       files: new FaultyFiles(),
@@ -111,7 +126,9 @@ export class FaultyCluster {
     return disk;
   }
 
-  /** Starts the broker's process and its replica. Resolves when the replica runs; never, if the process crashes before. */
+  /**
+   * Starts the broker's process and its replica. Resolves when the replica runs; never, if the process crashes before.
+   */
   async start(broker: Broker): Promise<void> {
     const { cacheBytes, initial, logSettings, random } = this.#options;
     const clock = new FakeClock();
@@ -142,7 +159,10 @@ export class FaultyCluster {
     await process.manager.start(spec);
   }
 
-  #manager(broker: Broker, { clock, store, logs }: { clock: FakeClock; store: FaultyStore; logs: SegmentedLogs }): LocalReplicaManager {
+  #manager(
+    broker: Broker,
+    { clock, store, logs }: { clock: FakeClock; store: FaultyStore; logs: SegmentedLogs },
+  ): LocalReplicaManager {
     const { random, cutPolicy, isMachineShared } = this.#options;
     const shared = isMachineShared ? this.witness.machine() : undefined;
     const below = (bound: number): number => random.below(bound);
@@ -174,7 +194,10 @@ export class FaultyCluster {
     return manager;
   }
 
-  /** Ends the process without warning. With a power loss, unsynced data is lost too: a random part, unless `keeps` chooses it. */
+  /**
+   * Ends the process without warning. With a power loss, unsynced data is lost too: a random part, unless `keeps`
+   * chooses it.
+   */
   async crash(broker: Broker, { power, keeps }: { power: boolean; keeps?: Below }): Promise<void> {
     const { process, files } = broker;
     if (process === undefined) return;

@@ -7,7 +7,9 @@ import { frameBytes, writeFrame } from "../../../src/base/records/frame-codec.js
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.js";
 
-async function clusterAt(featureLevelOf: (broker: NodeId) => number): Promise<{ cluster: ReplicaCluster; leader: LocalReplica }> {
+async function clusterAt(
+  featureLevelOf: (broker: NodeId) => number,
+): Promise<{ cluster: ReplicaCluster; leader: LocalReplica }> {
   const cluster = new ReplicaCluster(3, { w: 2, r: 2 });
   cluster.featureLevelOf = featureLevelOf;
   for (let id = 1; id <= 3; id++) await cluster.start(id);
@@ -33,10 +35,15 @@ function bytesOf(frames: readonly Frame[]): Buffer {
 /** The frames of the leader's log, after every replica has the same bytes. */
 async function sharedFrames(cluster: ReplicaCluster, leader: LocalReplica): Promise<readonly Frame[]> {
   await cluster.until("all replicas have all entries", () =>
-    cluster.replicas().every(({ log, appliedIndex }) => log.lastIndex === leader.log.lastIndex && appliedIndex === leader.log.lastIndex),
+    cluster
+      .replicas()
+      .every(
+        ({ log, appliedIndex }) => log.lastIndex === leader.log.lastIndex && appliedIndex === leader.log.lastIndex,
+      ),
   );
   const frames = await framesOf(leader);
-  for (const replica of cluster.replicas()) assert.deepEqual(bytesOf(await framesOf(replica)), bytesOf(frames), `replica ${replica.replicaId}`);
+  for (const replica of cluster.replicas())
+    assert.deepEqual(bytesOf(await framesOf(replica)), bytesOf(frames), `replica ${replica.replicaId}`);
   return frames;
 }
 

@@ -7,7 +7,9 @@ import { FakeClock } from "../../support/fake-clock.js";
 const STEP_MS = 5;
 const DISK_MIB_PER_SECOND = 400;
 
-/** A broker that commits a batch every 5 ms, and fills learners from a disk that reads at most `DISK_MIB_PER_SECOND`. */
+/**
+ * A broker that commits a batch every 5 ms, and fills learners from a disk that reads at most `DISK_MIB_PER_SECOND`.
+ */
 class Scene {
   readonly #clock = new FakeClock();
   readonly #pace = new FillPace(this.#clock, () => this.throttle);
@@ -15,12 +17,17 @@ class Scene {
   #waiting = 0;
   #readMib = 0;
 
-  /** Returns the MiB per second that were read in the last five of ten seconds. @param tookMs the duration of each commit; undefined if nothing is written */
+  /**
+   * Returns the MiB per second that were read in the last five of ten seconds.
+   *
+   * @param tookMs the duration of each commit; undefined if nothing is written
+   */
   rate(tookMs: number | undefined, writtenMibPerSecond = 1): number {
     for (let ms = 0; ms < 10_000; ms += STEP_MS) {
       if (ms === 5_000) this.#readMib = 0;
       // One quick commit in each period shows that the others are late.
-      if (tookMs !== undefined) this.#pace.committed((writtenMibPerSecond * MIB * STEP_MS) / 1_000, ms % 50 === 0 ? 1 : tookMs);
+      if (tookMs !== undefined)
+        this.#pace.committed((writtenMibPerSecond * MIB * STEP_MS) / 1_000, ms % 50 === 0 ? 1 : tookMs);
       for (let free = (DISK_MIB_PER_SECOND * STEP_MS) / 1_000 - this.#waiting; free > 0; free--) this.#read();
       this.#clock.advance(STEP_MS);
     }
@@ -37,7 +44,8 @@ class Scene {
   }
 }
 
-const assertAbout = (rate: number, expected: number): void => assert.ok(Math.abs(rate - expected) <= expected / 20, `${rate} MiB/s, not about ${expected}`);
+const assertAbout = (rate: number, expected: number): void =>
+  assert.ok(Math.abs(rate - expected) <= expected / 20, `${rate} MiB/s, not about ${expected}`);
 
 test("without a throttle, learners are filled at the speed of the disk unless batches are late", () => {
   const scene = new Scene();

@@ -1,4 +1,7 @@
-/** Ends all faults of a run and restarts what has failed. Then all replicas must agree, and have every acknowledged record. */
+/**
+ * Ends all faults of a run and restarts what has failed. Then all replicas must agree, and have every acknowledged
+ * record.
+ */
 import assert from "node:assert/strict";
 import { indexPlus } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
@@ -34,7 +37,8 @@ export class FinalCheck {
     for (let turns = 0; turns < DISK_TURNS_MAX; turns++) await turn();
     for (const broker of cluster.brokers) {
       const replica = broker.process?.manager.get(SET);
-      if (replica === undefined || replica.failure !== undefined || broker.isStopping) await cluster.crash(broker, { power: false });
+      if (replica === undefined || replica.failure !== undefined || broker.isStopping)
+        await cluster.crash(broker, { power: false });
       if (broker.process === undefined) await cluster.start(broker);
     }
     do await this.#until("all agree", () => this.#allAgree());
@@ -56,7 +60,9 @@ export class FinalCheck {
     }
     this.#hasHalted = this.#mayHalt && this.#cluster.replicas().some(({ log }) => log.doubt !== undefined);
     if (this.#hasHalted) return;
-    const states = this.#cluster.replicas().map(({ replicaId: id, role, term, commitIndex, log }) => ({ id, role, term, commitIndex, last: log.lastIndex }));
+    const states = this.#cluster
+      .replicas()
+      .map(({ replicaId: id, role, term, commitIndex, log }) => ({ id, role, term, commitIndex, last: log.lastIndex }));
     throw new Error(`it is still not true that ${what}: ${JSON.stringify(states)}`);
   }
 
@@ -64,7 +70,9 @@ export class FinalCheck {
   #members(): LocalReplica[] {
     const leader = this.#cluster.leaders().find((replica) => replica.serving);
     if (leader === undefined || leader.configuration.incoming !== undefined) return [];
-    const ids = new Set([...leader.configuration.voters, ...leader.configuration.learners].map((member) => member.replicaId));
+    const ids = new Set(
+      [...leader.configuration.voters, ...leader.configuration.learners].map((member) => member.replicaId),
+    );
     const members = this.#cluster.replicas().filter((replica) => ids.has(replica.replicaId));
     return members.length === ids.size ? members : [];
   }
@@ -72,7 +80,10 @@ export class FinalCheck {
   #allAgree(): boolean {
     const members = this.#members();
     const last = Math.max(...members.map((replica) => replica.log.lastIndex));
-    return members.length > 0 && members.every((replica) => replica.appliedIndex === last && replica.log.syncedIndex === last);
+    return (
+      members.length > 0 &&
+      members.every((replica) => replica.appliedIndex === last && replica.log.syncedIndex === last)
+    );
   }
 
   /** Returns false if a replica turned out to be damaged. It gets its entries again, and the check must be repeated. */
@@ -81,7 +92,10 @@ export class FinalCheck {
     return true;
   }
 
-  /** The records in the replica's log by offset; undefined if it is damaged. Starts again if the beginning of the log is dropped during the read. */
+  /**
+   * The records in the replica's log by offset; undefined if it is damaged. Starts again if the beginning of the log is
+   * dropped during the read.
+   */
   async #recordsOf(replica: LocalReplica): Promise<Map<number, string> | undefined> {
     const { log, appliedIndex } = replica;
     const records = new Map<number, string>();
@@ -90,21 +104,27 @@ export class FinalCheck {
       const frames = await log.read(next, appliedIndex, 100_000).catch(() => []);
       if (replica.failure !== undefined) return undefined;
       if (log.logStart.index !== logStart.index) return this.#recordsOf(replica);
-      for (const { kind, baseOffset, body } of frames) if (kind === EntryKind.records) records.set(baseOffset, body.toString().trimEnd());
+      for (const { kind, baseOffset, body } of frames)
+        if (kind === EntryKind.records) records.set(baseOffset, body.toString().trimEnd());
       next = indexPlus(next, frames.length);
     }
     return records;
   }
 
-  /** Checks that the log has every acknowledged record from its start offset on, and that only trimmed records were dropped. */
+  /**
+   * Checks that the log has every acknowledged record from its start offset on, and that only trimmed records were
+   * dropped.
+   */
   async #checkRecords(replica: LocalReplica): Promise<boolean> {
     const records = await this.#recordsOf(replica);
     if (records === undefined) return false;
     for (const [at, text] of this.#cluster.witness.acknowledged) {
-      if (at >= replica.log.startOffset) assert.equal(records.get(at), text, `offset ${at} on replica ${replica.replicaId}`);
+      if (at >= replica.log.startOffset)
+        assert.equal(records.get(at), text, `offset ${at} on replica ${replica.replicaId}`);
     }
     const trimmed = replica.machine.logStartOffset?.() ?? 0;
-    if (this.#cutPolicy === "records") assert.ok(replica.log.startOffset <= trimmed, `replica ${replica.replicaId} lacks records that were not trimmed`);
+    if (this.#cutPolicy === "records")
+      assert.ok(replica.log.startOffset <= trimmed, `replica ${replica.replicaId} lacks records that were not trimmed`);
     return true;
   }
 }

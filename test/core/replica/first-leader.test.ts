@@ -40,7 +40,10 @@ test("the others do not wait for a first voter whose broker is down", async () =
   const beginMs = cluster.clock.monotonicMs();
   cluster.kill(1);
   await cluster.leader();
-  assert.ok(cluster.clock.monotonicMs() - beginMs < timing.electionTicks * timing.tickMs, "the election starts after a few ticks");
+  assert.ok(
+    cluster.clock.monotonicMs() - beginMs < timing.electionTicks * timing.tickMs,
+    "the election starts after a few ticks",
+  );
 });
 
 test("in an existing replica set nobody waits for the first voter", async () => {
@@ -51,5 +54,8 @@ test("in an existing replica set nobody waits for the first voter", async () => 
   for (const id of [2, 3]) await cluster.start(id);
   const beginMs = cluster.clock.monotonicMs();
   await cluster.leader();
-  assert.ok(cluster.clock.monotonicMs() - beginMs < timing.electionTicks * timing.tickMs, "the election starts after a few ticks");
+  assert.ok(
+    cluster.clock.monotonicMs() - beginMs < timing.electionTicks * timing.tickMs,
+    "the election starts after a few ticks",
+  );
 });

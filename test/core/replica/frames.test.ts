@@ -11,13 +11,24 @@ import { frames } from "../../support/frames.js";
 import { batchOf } from "./replica-cluster.js";
 
 const member = (id: number): Configuration["voters"][number] => ({ replicaId: replicaId(id), nodeId: nodeId(id + 10) });
-const joint: Configuration = { voters: [1, 2, 3].map(member), w: 2, r: 2, learners: [member(4)], incoming: { voters: [member(4)], w: 1, r: 1 } };
+const joint: Configuration = {
+  voters: [1, 2, 3].map(member),
+  w: 2,
+  r: 2,
+  learners: [member(4)],
+  incoming: { voters: [member(4)], w: 1, r: 1 },
+};
 const at = (featureLevel: number): FrameOptions => ({
   featureLevel: () => featureLevel,
   time: { now: () => ({ earliestMs: 900, latestMs: 1_000, isCertain: true }) },
 });
 const LEVEL_1 = at(1);
-const entry = (index: number, kind: Entry["kind"], payload: Payload | null): Entry<Payload> => ({ index: logIndex(index), term: term(3), kind, payload });
+const entry = (index: number, kind: Entry["kind"], payload: Payload | null): Entry<Payload> => ({
+  index: logIndex(index),
+  term: term(3),
+  kind,
+  payload,
+});
 
 test("a leader gives its entries consecutive offsets, and only records take any", () => {
   const made = framesOf(
@@ -71,5 +82,6 @@ test("bytes that are not a safe configuration are reported as a damaged log", ()
     '{"v":1,"voters":[["a",1]],"w":1,"r":1,"learners":[]}',
     '{"v":1,"voters":[],"w":1,"r":1,"learners":[],"incoming":{"voters":7}}',
   ];
-  for (const text of unsafe) assert.throws(() => decodeConfiguration(Buffer.from(text)), { reason: "LOG_CORRUPT" }, text);
+  for (const text of unsafe)
+    assert.throws(() => decodeConfiguration(Buffer.from(text)), { reason: "LOG_CORRUPT" }, text);
 });

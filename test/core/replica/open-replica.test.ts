@@ -16,7 +16,14 @@ test("an interrupted installation is finished, and stays finished after a power 
   for (let seed = 1; seed <= 20; seed++) {
     const initial = { voters: [], learners: [], w: 1, r: 1 };
     const logSettings = { segmentBytes: 1_000, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 } as const;
-    const cluster = new FaultyCluster({ random: new SeededRandom(seed), nodes: 1, initial, cutPolicy: "records", cacheBytes: 0, logSettings });
+    const cluster = new FaultyCluster({
+      random: new SeededRandom(seed),
+      nodes: 1,
+      initial,
+      cutPolicy: "records",
+      cacheBytes: 0,
+      logSettings,
+    });
     const broker = cluster.brokers[0] ?? assert.fail("the cluster has one broker");
     await cluster.start(broker);
     // The process ends after it has saved the snapshot, in some runs while it empties the log.

@@ -27,8 +27,14 @@ test("a replica that stops answers every request, also confirmed reads that are 
   const why = new QuireError("SHUTTING_DOWN", "the end");
   pending.addProposal({ done: () => answers.push("proposal"), placed: undefined, onDisk: undefined });
   pending.addTransfer((done) => answers.push(`transfer ${done}`));
-  const confirmed = pending.addRead({ resolve: () => assert.fail("not applied"), reject: () => answers.push("confirmed") });
-  pending.addRead({ resolve: () => assert.fail("not confirmed"), reject: (error) => answers.push(error === why ? "read" : "") });
+  const confirmed = pending.addRead({
+    resolve: () => assert.fail("not applied"),
+    reject: () => answers.push("confirmed"),
+  });
+  pending.addRead({
+    resolve: () => assert.fail("not confirmed"),
+    reject: (error) => answers.push(error === why ? "read" : ""),
+  });
   pending.readConfirmed(confirmed, logIndex(5), logIndex(4));
   pending.failAll(why);
   pending.failAll(why);
@@ -49,6 +55,14 @@ test('refusals have reasons that mean "not written", and name the leader if it i
   const leader = { nodeId: nodeId(3), term: term(9) };
   assert.deepEqual(notLeader(leader).details, { leaderNodeId: 3, term: 9 });
   assert.equal(notLeader(null).reason, "LEADER_UNKNOWN");
-  const reasons = (["not-leader", "transferring", "reconfiguring", "term-not-committed", "invalid"] as const).map((why) => proposalRefused(why, leader).reason);
-  assert.deepEqual(reasons, ["NOT_LEADER", "LEADER_UNKNOWN", "RECONFIGURATION_IN_PROGRESS", "NOT_READY", "INVALID_QUORUM"]);
+  const reasons = (["not-leader", "transferring", "reconfiguring", "term-not-committed", "invalid"] as const).map(
+    (why) => proposalRefused(why, leader).reason,
+  );
+  assert.deepEqual(reasons, [
+    "NOT_LEADER",
+    "LEADER_UNKNOWN",
+    "RECONFIGURATION_IN_PROGRESS",
+    "NOT_READY",
+    "INVALID_QUORUM",
+  ]);
 });

@@ -1,8 +1,8 @@
 /**
  * Chooses the seeds for `random-run.ts`, and checks that the runs tested enough.
  *
- * `QUIRE_SEED=17 node --test dist/test/core/replica/random-faults.slow.test.js` repeats one seed with each kind of `flush`;
- * `QUIRE_SEEDS=500` runs 500 seeds with `batch`, and the first quarter of them with `interval` too.
+ * `QUIRE_SEED=17 node --test dist/test/core/replica/random-faults.slow.test.js` repeats one seed with each kind of
+ * `flush`; `QUIRE_SEEDS=500` runs 500 seeds with `batch`, and the first quarter of them with `interval` too.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,16 @@ import { RandomRun, type Totals } from "./random-run.js";
 
 const { QUIRE_SEED: only, QUIRE_SEEDS: count = "24" } = process.env;
 const seeds = only === undefined ? Array.from({ length: Number(count) }, (_, at) => at + 1) : [Number(only)];
-const totals: Totals = { acknowledged: 0, terms: 0, reads: 0, snapshots: 0, halted: 0, rotted: 0, outlines: 0, recovered: 0 };
+const totals: Totals = {
+  acknowledged: 0,
+  terms: 0,
+  reads: 0,
+  snapshots: 0,
+  halted: 0,
+  rotted: 0,
+  outlines: 0,
+  recovered: 0,
+};
 
 for (const seed of seeds) {
   test(`no fault loses an acknowledged record: seed ${seed}`, async () => {
@@ -31,13 +40,19 @@ for (const seed of intervalSeeds) {
 test("the runs with flush: interval tested enough", { skip: only !== undefined }, () => {
   const sum = (key: keyof Totals): number => intervalRuns.reduce((total, run) => total + run[key], 0);
   assert.ok(sum("acknowledged") > 50 * intervalSeeds.length, `${sum("acknowledged")} acknowledged`);
-  assert.ok(sum("recovered") > intervalSeeds.length, `${sum("recovered")} times a broker recovered from a power cut or a disk error`);
+  assert.ok(
+    sum("recovered") > intervalSeeds.length,
+    `${sum("recovered")} times a broker recovered from a power cut or a disk error`,
+  );
   assert.ok(sum("halted") <= intervalSeeds.length / 4, `${sum("halted")} halted`);
 });
 
 test("the runs tested enough of everything", { skip: only !== undefined }, () => {
   assert.ok(totals.acknowledged > 50 * seeds.length, `${totals.acknowledged} acknowledged`);
-  assert.ok(totals.terms > 5 * seeds.length && totals.reads > seeds.length && totals.snapshots > seeds.length / 4, JSON.stringify(totals));
+  assert.ok(
+    totals.terms > 5 * seeds.length && totals.reads > seeds.length && totals.snapshots > seeds.length / 4,
+    JSON.stringify(totals),
+  );
   assert.ok(totals.rotted > seeds.length, `${totals.rotted} times damaged`);
   assert.ok(totals.outlines > 10 * seeds.length, `${totals.outlines} batches were applied by their headers`);
   assert.ok(totals.halted <= seeds.length / 4, `${totals.halted} halted`);

@@ -4,8 +4,9 @@
  * snapshots, changes of members, W and R, transfers, reads, and a raise of the feature level. In some runs one disk, of
  * the W - 1 that the promise covers, gets bit errors and loses whole logs.
  *
- * With `flush: interval`, a power cut or a disk error loses acknowledged entries of its broker. These faults then hit at most
- * W - 1 brokers at a time, so that the replica set must still lose nothing. Processes are killed without a limit.
+ * With `flush: interval`, a power cut or a disk error loses acknowledged entries of its broker. These faults then hit
+ * at most W - 1 brokers at a time, so that the replica set must still lose nothing. Processes are killed without a
+ * limit.
  */
 
 import { nodeId, offset, replicaId } from "../../../src/base/ids.js";
@@ -22,7 +23,10 @@ import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluste
 import { FinalCheck } from "./final-check.js";
 import { batchOf } from "./replica-cluster.js";
 
-/** The first nodes are voters from the beginning. With five voters, two may have an entry that the next leader has never seen. */
+/**
+ * The first nodes are voters from the beginning. With five voters, two may have an entry that the next leader has never
+ * seen.
+ */
 const SIZES = [
   { nodes: 4, voters: 3, quorum: 2 },
   { nodes: 5, voters: 5, quorum: 3 },
@@ -52,14 +56,20 @@ export class RandomRun {
   /** One in this many messages is lost. */
   readonly #dropOneIn: number;
   readonly #cutPolicy: CutPolicy;
-  /** Members may change. A doubt during a change may halt the replica set for ever (safety rule 10), but must never lose or invent records. */
+  /**
+   * Members may change. A doubt during a change may halt the replica set for ever (safety rule 10), but must never lose
+   * or invent records.
+   */
   readonly #mayHalt: boolean;
   /** The broker whose disk gets damaged, if any. */
   readonly #rotten: Broker | undefined;
   readonly #flush: Flush;
   /** The lowest W of the run. */
   readonly #writeQuorumMin: number;
-  /** The brokers that may lack acknowledged entries because of `flush: interval`, each with the process that the fault hit. */
+  /**
+   * The brokers that may lack acknowledged entries because of `flush: interval`, each with the process that the fault
+   * hit.
+   */
   readonly #harmed = new Map<Broker, Broker["process"]>();
   #recovered = 0;
   #rotted = 0;
@@ -109,7 +119,8 @@ export class RandomRun {
 
   /** All actions, each as many times as it is likely. Every run draws other frequencies. */
   #weather(): (() => void | Promise<void>)[] {
-    const times = (count: number, action: () => void | Promise<void>): (() => void | Promise<void>)[] => Array.from({ length: count }, () => action);
+    const times = (count: number, action: () => void | Promise<void>): (() => void | Promise<void>)[] =>
+      Array.from({ length: count }, () => action);
     const some = (max: number): number => this.#random.below(max + 1);
     return [
       ...times(30, () => this.#tickAll()),
@@ -185,7 +196,8 @@ export class RandomRun {
 
   async #crashOne(): Promise<void> {
     const broker = this.#random.pick(this.#cluster.running());
-    if (broker !== undefined) await this.#cluster.crash(broker, { power: this.#random.oneIn(2) && this.#admitHarm(broker) });
+    if (broker !== undefined)
+      await this.#cluster.crash(broker, { power: this.#random.oneIn(2) && this.#admitHarm(broker) });
   }
 
   async #powerCut(): Promise<void> {
@@ -195,13 +207,19 @@ export class RandomRun {
   /** A power cut that leaves no torn bytes, so that only the new boot shows that entries may be missing. */
   async #loseUnsynced(): Promise<void> {
     const broker = this.#random.pick(this.#cluster.running());
-    if (broker !== undefined && this.#admitHarm(broker)) await this.#cluster.crash(broker, { power: true, keeps: nothing });
+    if (broker !== undefined && this.#admitHarm(broker))
+      await this.#cluster.crash(broker, { power: true, keeps: nothing });
   }
 
-  /** Returns whether the promise covers a power cut or a disk error of this broker now. If so, the broker counts as harmed. */
+  /**
+   * Returns whether the promise covers a power cut or a disk error of this broker now. If so, the broker counts as
+   * harmed.
+   */
   #admitHarm(broker: Broker): boolean {
     if (this.#flush === "batch") return true;
-    const harmed = this.#cluster.brokers.filter((each) => each === broker || each === this.#rotten || this.#harmed.has(each));
+    const harmed = this.#cluster.brokers.filter(
+      (each) => each === broker || each === this.#rotten || this.#harmed.has(each),
+    );
     if (harmed.length >= this.#writeQuorumMin) return false;
     this.#harmed.set(broker, broker.process);
     return true;
@@ -211,7 +229,13 @@ export class RandomRun {
   #forgetRecovered(): void {
     for (const [broker, hit] of this.#harmed) {
       const replica = broker.process?.manager.get(SET);
-      if (broker.process === hit || replica === undefined || replica.failure !== undefined || replica.log.doubt !== undefined) continue;
+      if (
+        broker.process === hit ||
+        replica === undefined ||
+        replica.failure !== undefined ||
+        replica.log.doubt !== undefined
+      )
+        continue;
       this.#harmed.delete(broker);
       this.#recovered += 1;
     }

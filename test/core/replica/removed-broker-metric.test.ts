@@ -9,7 +9,8 @@ test("the replication delay of a removed broker is no longer exported, until its
   const clock = new FakeClock();
   const metrics = new BrokerMetrics({ clock });
   const delays = new ReplicationDelays({ clock, metrics });
-  const brokers = async (): Promise<unknown> => (await metrics.collect()).find(({ name }) => name === "quire_replication_delay_seconds")?.labelValues;
+  const brokers = async (): Promise<unknown> =>
+    (await metrics.collect()).find(({ name }) => name === "quire_replication_delay_seconds")?.labelValues;
   for (const id of [2, 3]) delays.follower(nodeId(id));
   delays.forget(nodeId(2));
   assert.deepEqual(await brokers(), ["3"]);

@@ -38,7 +38,11 @@ export class ReplicaCluster {
   readonly #logsOf: ((id: NodeId, shared: { clock: FakeClock; store: MemoryStore }) => LogFactory) | undefined;
 
   /** @param logsOf the logs of a broker, which survive its process; by default a log ends with the process */
-  constructor(nodes: number, quorum: { w: number; r: number }, logsOf?: (id: NodeId, shared: { clock: FakeClock; store: MemoryStore }) => LogFactory) {
+  constructor(
+    nodes: number,
+    quorum: { w: number; r: number },
+    logsOf?: (id: NodeId, shared: { clock: FakeClock; store: MemoryStore }) => LogFactory,
+  ) {
     this.#logsOf = logsOf;
     const voters = Array.from({ length: nodes }, (_, at) => ({ replicaId: replicaId(at + 1), nodeId: nodeId(at + 1) }));
     this.#initial = { voters, learners: [], ...quorum };
@@ -57,7 +61,8 @@ export class ReplicaCluster {
       self,
       store,
       logs: this.#logsOf?.(self, { clock: this.clock, store }) ?? {
-        open: async (_record, settings, callbacks) => new MemoryLog({ clock: this.clock, time: wallTime(this.clock), settings, callbacks }),
+        open: async (_record, settings, callbacks) =>
+          new MemoryLog({ clock: this.clock, time: wallTime(this.clock), settings, callbacks }),
         setAside: async () => "",
         delete: async () => undefined,
       },
@@ -119,7 +124,8 @@ export class ReplicaCluster {
   }
 
   async leader(): Promise<LocalReplica> {
-    const serving = (): LocalReplica | undefined => this.replicas().find((replica) => replica.serving && !this.#cut.has(nodeId(replica.replicaId)));
+    const serving = (): LocalReplica | undefined =>
+      this.replicas().find((replica) => replica.serving && !this.#cut.has(nodeId(replica.replicaId)));
     await this.until("a leader serves", () => serving() !== undefined);
     const leader = serving();
     if (leader === undefined) throw new Error("no leader serves any more");
@@ -156,7 +162,9 @@ export function batchOf(text: string, count = 1): Proposal {
 
 /** The outcome of a proposal, as a promise. */
 export const proposeTo = (replica: Pick<LocalReplica, "propose">, proposal: Proposal): Promise<Committed> =>
-  new Promise((resolve, reject) => replica.propose(proposal, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))));
+  new Promise((resolve, reject) =>
+    replica.propose(proposal, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
+  );
 
 /** The bodies of all batches below the high watermark, which readers may see. */
 export async function visible(replica: LocalReplica): Promise<string[]> {

@@ -44,7 +44,10 @@ class Fixture {
     logs: {
       open: async (record, settings, callbacks) => {
         await this.onOpen();
-        return this.#log(nameOf(record), new MemoryLog({ clock: this.clock, time: wallTime(this.clock), settings, callbacks }));
+        return this.#log(
+          nameOf(record),
+          new MemoryLog({ clock: this.clock, time: wallTime(this.clock), settings, callbacks }),
+        );
       },
       setAside: async (record) => {
         assert.ok(!this.open.has(nameOf(record)), "a log that is open is not moved");
@@ -142,7 +145,10 @@ test("without room on the disk a follower accepts no records, but other entries"
   const fixture = new Fixture();
   const { manager } = fixture;
   const member = (id: number) => ({ replicaId: replicaId(id), nodeId: nodeId(id) });
-  const replica = await manager.start({ ...specOf(1), initial: { voters: [member(1), member(2)], learners: [], w: 2, r: 2 } });
+  const replica = await manager.start({
+    ...specOf(1),
+    initial: { voters: [member(1), member(2)], learners: [], w: 2, r: 2 },
+  });
   const append = (from: number, entries: readonly Frame[]): void => {
     const message = {
       kind: "append",
@@ -151,7 +157,12 @@ test("without room on the disk a follower accepts no records, but other entries"
       commit: logIndex(0),
       round: 0,
     } as const;
-    manager.receive(nodeId(2), { replicaSetId: SET, from: replicaId(2), to: replicaId(1), message: { ...message, entries: entries.map(entryOf) } });
+    manager.receive(nodeId(2), {
+      replicaSetId: SET,
+      from: replicaId(2),
+      to: replicaId(1),
+      message: { ...message, entries: entries.map(entryOf) },
+    });
   };
   const [first, ...records] = frames(1, 3, { bodyBytes: 10 });
   assert.ok(first !== undefined);
@@ -175,7 +186,12 @@ test("a message reaches only the replica that it names, once that is open", asyn
   const fixture = new Fixture();
   const { manager } = fixture;
   const message = { kind: "heartbeat", term: term(50), commit: logIndex(0), round: 0, quiesce: false } as const;
-  const envelopeTo = (to: number): Parameters<LocalReplicaManager["receive"]>[1] => ({ replicaSetId: SET, from: replicaId(2), to: replicaId(to), message });
+  const envelopeTo = (to: number): Parameters<LocalReplicaManager["receive"]>[1] => ({
+    replicaSetId: SET,
+    from: replicaId(2),
+    to: replicaId(to),
+    message,
+  });
   let opened: () => void = () => undefined;
   fixture.onOpen = () => new Promise((resolve) => (opened = resolve));
   const start = manager.start(specOf(3));
@@ -223,9 +239,11 @@ test("a first pre-vote that arrives while its replica opens is answered afterwar
   const fixture = new Fixture();
   const { manager, sent } = fixture;
   const voters = [2, 1, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));
-  const start = (set: number) => manager.start({ ...specOf(1, replicaSetId(set)), initial: { voters, learners: [], w: 2, r: 2 } });
+  const start = (set: number) =>
+    manager.start({ ...specOf(1, replicaSetId(set)), initial: { voters, learners: [], w: 2, r: 2 } });
   const message = { kind: "pre-vote", term: term(1), last: { index: logIndex(0), term: term(0) } } as const;
-  const ask = (set: number) => manager.receive(nodeId(2), { replicaSetId: replicaSetId(set), from: replicaId(2), to: replicaId(1), message });
+  const ask = (set: number) =>
+    manager.receive(nodeId(2), { replicaSetId: replicaSetId(set), from: replicaId(2), to: replicaId(1), message });
   fixture.onOpen = async () => {
     ask(7);
     throw new Error("no disk");

@@ -41,7 +41,9 @@ test("a truncated proposal is not reported as not written while another replica 
   for (let id = 1; id <= 5; id++) await cluster.start(id);
   const a = await cluster.leader();
   await cluster.until("all replicas have all entries", () =>
-    cluster.replicas().every(({ log, commitIndex }) => log.lastIndex === a.log.lastIndex && commitIndex === a.commitIndex),
+    cluster
+      .replicas()
+      .every(({ log, commitIndex }) => log.lastIndex === a.log.lastIndex && commitIndex === a.commitIndex),
   );
   const [b, ...others] = cluster.replicas().filter((replica) => replica !== a);
   assert.ok(b !== undefined);
@@ -74,9 +76,13 @@ test("proposals of a leader that left its replica set get an outcome, although i
   const voters = leader.configuration.voters.filter((voter) => voter.replicaId !== leader.replicaId);
   await leader.reconfigure({ voters, learners: [], w: 2, r: 2 });
   const outcomes: string[] = [];
-  for (let count = 0; count < 3; count++) leader.propose(batchOf("late"), (outcome) => outcomes.push(reasonOf(outcome)));
+  for (let count = 0; count < 3; count++)
+    leader.propose(batchOf("late"), (outcome) => outcomes.push(reasonOf(outcome)));
   await cluster.until("all proposals have an outcome", () => outcomes.length === 3);
-  await cluster.until("the former leader needs no ticks", () => cluster.managers.get(nodeId(leader.replicaId))?.awake === 0);
+  await cluster.until(
+    "the former leader needs no ticks",
+    () => cluster.managers.get(nodeId(leader.replicaId))?.awake === 0,
+  );
 });
 
 test("a log that cannot be truncated stops its replica, and the others continue", async () => {
@@ -113,7 +119,9 @@ test("a stopped replica serves no requests, has answered all earlier ones, and n
   await Promise.all(stopped);
   assert.deepEqual(outcomes, ["WRITE_OUTCOME_UNKNOWN"]);
   assert.ok(woken > before && !leader.serving && leader.leader === null && !leader.ticking);
-  await cluster.until("another replica serves", () => cluster.replicas().some((replica) => replica !== leader && replica.serving));
+  await cluster.until("another replica serves", () =>
+    cluster.replicas().some((replica) => replica !== leader && replica.serving),
+  );
 });
 
 test("a broken invariant is thrown, and is not a failure of one replica", async () => {

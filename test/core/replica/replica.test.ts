@@ -22,7 +22,9 @@ test("an acknowledged record is on W disks and can be read from every replica, i
     [0, 2, 4],
   );
   assert.ok(outcomes.every((outcome) => outcome.replicasOnDisk >= 2));
-  await cluster.until("all replicas have applied the records", () => cluster.replicas().every((replica) => replica.highWatermark === 6));
+  await cluster.until("all replicas have applied the records", () =>
+    cluster.replicas().every((replica) => replica.highWatermark === 6),
+  );
   for (const replica of cluster.replicas()) assert.deepEqual(await visible(replica), ["a", "b", "c"]);
 });
 
@@ -57,16 +59,22 @@ test("an idle replica set needs no ticks on any broker, and a proposal wakes it"
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
   await proposeTo(leader, batchOf("a"));
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   assert.equal(cluster.clock.timers, 0);
   await proposeTo(leader, batchOf("b"));
-  await cluster.until("all replicas have the record", () => cluster.replicas().every((replica) => replica.highWatermark === 2));
+  await cluster.until("all replicas have the record", () =>
+    cluster.replicas().every((replica) => replica.highWatermark === 2),
+  );
 });
 
 test("sleeping followers replace a leader whose broker is down", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   cluster.kill(leader.replicaId);
   const next = await cluster.leader();
   assert.notEqual(next.replicaId, leader.replicaId);
@@ -77,7 +85,9 @@ test("a leader that is elected while a broker is down lets the replica set sleep
   const away = (await cluster.leader()).replicaId;
   cluster.kill(away);
   await proposeTo(await cluster.leader(), batchOf("a"));
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   const back = await cluster.start(away);
   await cluster.until("the returned replica has the record", () => back.highWatermark === 1);
 });
@@ -86,7 +96,8 @@ test("followers replace a leader whose heartbeat to sleep arrives after its link
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const away = (await cluster.leader()).replicaId;
   const late: ReplicaEnvelope[] = [];
-  cluster.isLost = (_from, _to, envelope) => envelope.message.kind === "heartbeat" && envelope.message.quiesce && late.push(envelope) > 0;
+  cluster.isLost = (_from, _to, envelope) =>
+    envelope.message.kind === "heartbeat" && envelope.message.quiesce && late.push(envelope) > 0;
   await cluster.until("the leader sleeps", () => late.length === 2);
   cluster.kill(away);
   for (const envelope of late) cluster.managers.get(nodeId(envelope.to))?.receive(nodeId(away), envelope);
@@ -99,15 +110,21 @@ test("a replica set sleeps although a follower's reply arrives after its link ha
   const away = replicaId((leader.replicaId % 3) + 1);
   cluster.kill(away);
   const message = { kind: "heartbeat-reply", term: leader.term, round: 0 } as const;
-  cluster.managers.get(nodeId(leader.replicaId))?.receive(nodeId(away), { replicaSetId: SET, from: away, to: leader.replicaId, message });
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  cluster.managers
+    .get(nodeId(leader.replicaId))
+    ?.receive(nodeId(away), { replicaSetId: SET, from: away, to: leader.replicaId, message });
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
 });
 
 test("a replica set sleeps while a broker that has never connected is missing, and wakes when that broker starts", async () => {
   const cluster = new ReplicaCluster(3, { w: 2, r: 2 });
   for (const id of [1, 2]) await cluster.start(id);
   await proposeTo(await cluster.leader(), batchOf("a"));
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   const late = await cluster.start(3);
   await cluster.until("the late replica has the record", () => late.highWatermark === 1);
 });
@@ -121,7 +138,9 @@ test("reads fail if W but not R voters are up, and the replica set then sleeps",
   for (let count = 0; count < 3; count++) leader.readIndex().catch((error: QuireError) => reasons.push(error.reason));
   await cluster.until("the reads have failed", () => reasons.length === 3, 30_000);
   assert.deepEqual(new Set(reasons), new Set(["QUORUM_UNAVAILABLE"]));
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   await cluster.start(away);
   let isConfirmed = false;
   const read = leader.readIndex().then(() => {
@@ -134,11 +153,16 @@ test("reads fail if W but not R voters are up, and the replica set then sleeps",
 test("sleeping followers replace a leader that no longer claims its leadership, although its broker is alive", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   leader.fail(new Error("the disk broke"));
   const from = nodeId(leader.replicaId);
-  for (const [id, manager] of cluster.managers) if (id !== from) manager.onLeadershipClaims(from, [{ replicaSetId: SET, leads: false }], false);
-  await cluster.until("another replica leads", () => cluster.replicas().some((replica) => replica.serving && replica.replicaId !== leader.replicaId));
+  for (const [id, manager] of cluster.managers)
+    if (id !== from) manager.onLeadershipClaims(from, [{ replicaSetId: SET, leads: false }], false);
+  await cluster.until("another replica leads", () =>
+    cluster.replicas().some((replica) => replica.serving && replica.replicaId !== leader.replicaId),
+  );
   const outcome = await proposeTo(leader, batchOf("a")).catch((error: unknown) => error);
   assert.ok(outcome instanceof QuireError && outcome.reason === "REPLICA_FAILED");
 });
@@ -187,7 +211,10 @@ test("after a change of W, entries need the new W", async () => {
   const leader = await cluster.leader();
   const { voters } = leader.configuration;
   await leader.reconfigure({ voters, learners: [], w: 3, r: 2 });
-  await cluster.until("the new configuration is in force", () => leader.configuration.incoming === undefined && leader.configuration.w === 3);
+  await cluster.until(
+    "the new configuration is in force",
+    () => leader.configuration.incoming === undefined && leader.configuration.w === 3,
+  );
   assert.equal((await proposeTo(leader, batchOf("a"))).replicasOnDisk, 3);
   await assert.rejects(leader.reconfigure({ voters, learners: [], w: 1, r: 2 }), { reason: "INVALID_QUORUM" });
 });
@@ -200,7 +227,10 @@ test("the newest snapshot shows whether a replica is the sole voter, because it 
   const sole = { voters: self, learners: voters.filter((voter) => !self.includes(voter)), w: 1, r: 1 };
   for (const target of [sole, { voters, learners: [], w: 2, r: 2 }]) {
     await leader.reconfigure(target);
-    await cluster.until("the change is applied", () => leader.configuration.incoming === undefined && leader.appliedIndex === leader.log.lastIndex);
+    await cluster.until(
+      "the change is applied",
+      () => leader.configuration.incoming === undefined && leader.appliedIndex === leader.log.lastIndex,
+    );
     await proposeTo(leader, batchOf("a"));
     const [newest] = (await cluster.stores.get(nodeId(leader.replicaId))?.snapshots(SET)) ?? [];
     assert.equal(newest?.configuration.voters.length, target.voters.length);
@@ -212,7 +242,9 @@ test("a replica set sleeps after a learner was added on a broker that is down, a
   const leader = await cluster.leader();
   await proposeTo(leader, batchOf("a"));
   await leader.reconfigure({ ...leader.configuration, learners: [{ replicaId: replicaId(4), nodeId: nodeId(4) }] });
-  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.until("no replica needs ticks", () =>
+    [...cluster.managers.values()].every((manager) => manager.awake === 0),
+  );
   const late = await cluster.start(4);
   await cluster.until("the learner has the record", () => late.highWatermark === 1);
 });

@@ -49,7 +49,8 @@ test("no send waits while there is room, and all run once, in order", () => {
             underWay.push(next.ask);
             inflight.count(near, next.ask);
           });
-        } else if (underWay.length > 0) inflight.count(near, -(underWay.splice(next.answer % underWay.length, 1)[0] ?? 0));
+        } else if (underWay.length > 0)
+          inflight.count(near, -(underWay.splice(next.answer % underWay.length, 1)[0] ?? 0));
         check();
       }
       while (underWay.length > 0) inflight.count(near, -(underWay.pop() ?? 0));

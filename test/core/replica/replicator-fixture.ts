@@ -12,7 +12,11 @@ import { MemoryMetrics } from "../../support/memory-metrics.js";
 
 export const to = { replicaId: replicaId(2), nodeId: nodeId(2) };
 export const at = (index: number, inTerm = 1): LogPosition => ({ index: logIndex(index), term: term(inTerm) });
-export const replicateFrom = (previous: number, through: number, onNode = 2): Extract<Effect<Payload>, { kind: "replicate" }> => ({
+export const replicateFrom = (
+  previous: number,
+  through: number,
+  onNode = 2,
+): Extract<Effect<Payload>, { kind: "replicate" }> => ({
   kind: "replicate",
   to: { ...to, nodeId: nodeId(onNode) },
   term: term(1),
@@ -22,7 +26,9 @@ export const replicateFrom = (previous: number, through: number, onNode = 2): Ex
   round: 0,
 });
 
-/** A leader of term 1. Its log begins after `logStart`, and its entries must be read from disk unless `cached` is set. */
+/**
+ * A leader of term 1. Its log begins after `logStart`, and its entries must be read from disk unless `cached` is set.
+ */
 export class Fixture {
   readonly sent: Message<Payload>[] = [];
   readonly events: Event<Payload>[] = [];
@@ -71,7 +77,9 @@ export class Fixture {
   /** The core got one report: that nothing was sent. It will repeat its request. */
   get hasSentNothing(): boolean {
     const [event] = this.events;
-    return this.sent.length === 0 && this.events.length === 1 && event?.kind === "replicated" && event.through === undefined;
+    return (
+      this.sent.length === 0 && this.events.length === 1 && event?.kind === "replicated" && event.through === undefined
+    );
   }
 
   #log(): ConstructorParameters<typeof Replicator>[0]["log"] {

@@ -132,7 +132,11 @@ test("bytes in flight to a broker are limited over all replica sets, and the oth
   elsewhere.read = second.read;
   elsewhere.replicator.replicate(replicateFrom(3, 6, 3));
   await settle();
-  assert.deepEqual([second.sent.length, third.sent.length, elsewhere.sent.length], [0, 0, 1], "another broker has room");
+  assert.deepEqual(
+    [second.sent.length, third.sent.length, elsewhere.sent.length],
+    [0, 0, 1],
+    "another broker has room",
+  );
   third.leads = false;
   first.inflightBytes = 3 * 1024 * 1024;
   first.replicator.updateBudget();
@@ -231,8 +235,15 @@ test("the time until a follower has entries on its disk is measured by broker, o
   assert.equal(seconds().length, 2, "the time while the broker is down, or another one leads, does not count");
 });
 
-/** Asks for the next 100 kB of the log as soon as the last ones were sent, for ten seconds. Returns the kB that were sent. */
-async function fill(bytesPerSecond: number, prepare: (fixture: Fixture) => void, grownBytesPerSecond = 0): Promise<number> {
+/**
+ * Asks for the next 100 kB of the log as soon as the last ones were sent, for ten seconds. Returns the kB that were
+ * sent.
+ */
+async function fill(
+  bytesPerSecond: number,
+  prepare: (fixture: Fixture) => void,
+  grownBytesPerSecond = 0,
+): Promise<number> {
   const clock = new FakeClock();
   const fixture = new Fixture(new ReplicationBudget(2 ** 30, new FillPace(clock, () => bytesPerSecond)));
   prepare(fixture);
@@ -250,7 +261,8 @@ async function fill(bytesPerSecond: number, prepare: (fixture: Fixture) => void,
 }
 
 test("a learner is filled at the throttle plus the growth of the log, and a voter without a limit", async () => {
-  const isAbout = (kilobytes: number, expected: number): void => assert.ok(Math.abs(kilobytes - expected) <= expected / 20, `${kilobytes} kB`);
+  const isAbout = (kilobytes: number, expected: number): void =>
+    assert.ok(Math.abs(kilobytes - expected) <= expected / 20, `${kilobytes} kB`);
   isAbout(await fill(1_000_000, () => undefined), 10_000);
   isAbout(await fill(1_000_000, () => undefined, 2_000_000), 30_000);
   assert.equal(await fill(1_000_000, (fixture) => Object.assign(fixture, { isLearner: false })), 100_000);
@@ -289,7 +301,11 @@ test("the record batch that a full disk holds up is read only once", async () =>
 });
 
 /** Starts to fill `count` learners on one broker, each with one frame. None of them acknowledges anything. */
-function fillMany(count: number, bodyBytes: number, budget: ReplicationBudget): { learners: Fixture[]; filled: () => number } {
+function fillMany(
+  count: number,
+  bodyBytes: number,
+  budget: ReplicationBudget,
+): { learners: Fixture[]; filled: () => number } {
   const read = Promise.resolve(frames(4, 4, { bodyBytes }));
   const learners = Array.from({ length: count }, () => Object.assign(new Fixture(budget), { read }));
   for (const { replicator } of learners) replicator.replicate(replicateFrom(3, 4));
@@ -305,7 +321,11 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
 
 test("learners that have waited for the throttle keep to the budget of their broker, and then to the throttle again", async () => {
   const clock = new FakeClock();
-  const { learners, filled } = fillMany(40, MIB / 2, new ReplicationBudget(4 * MIB, new FillPace(clock, () => 10 * MIB)));
+  const { learners, filled } = fillMany(
+    40,
+    MIB / 2,
+    new ReplicationBudget(4 * MIB, new FillPace(clock, () => 10 * MIB)),
+  );
   await pass(clock, 3_000);
   assert.equal(filled(), 4);
   for (let step = 0; step < 50; step++) {

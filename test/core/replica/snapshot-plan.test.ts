@@ -2,12 +2,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LogIndex, logIndex, offset, term } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
-import { type CutPolicy, type PlannedLog, SnapshotPlan, usableSnapshots } from "../../../src/core/replica/snapshot-plan.js";
+import {
+  type CutPolicy,
+  type PlannedLog,
+  SnapshotPlan,
+  usableSnapshots,
+} from "../../../src/core/replica/snapshot-plan.js";
 import type { SegmentInfo } from "../../../src/core/storage/log.js";
 import type { Snapshot } from "../../../src/core/storage/replica-store.js";
 
 /** A log of term 1: where it starts and ends, how far it is synced, and where its whole segments end. */
-function logOf({ start = 0, ends = [], last, synced = last }: { start?: number; ends?: readonly number[]; last: number; synced?: number }): PlannedLog {
+function logOf({
+  start = 0,
+  ends = [],
+  last,
+  synced = last,
+}: {
+  start?: number;
+  ends?: readonly number[];
+  last: number;
+  synced?: number;
+}): PlannedLog {
   const segment = (end: number): SegmentInfo => ({
     last: { index: logIndex(end), term: term(1) },
     endOffset: offset(end),
@@ -99,7 +114,10 @@ for (const retained of [60, 200, 1_000]) {
     const plan = new SnapshotPlan(log, indexes(0));
     let start = 0;
     for (let end = 1; end <= 3 * retained; end++) {
-      const segments = logOf({ ends: Array.from({ length: end - start }, (_, i) => start + i + 1), last: end + 1 }).segments();
+      const segments = logOf({
+        ends: Array.from({ length: end - start }, (_, i) => start + i + 1),
+        last: end + 1,
+      }).segments();
       Object.assign(log, logOf({ start, last: end + 1 }), { segments: () => segments });
       plan.saved(logIndex(end), plan.keptBeside(logIndex(end)) ?? []);
       start = plan.cutAt("records", logIndex(Math.max(0, end - retained))) ?? start;

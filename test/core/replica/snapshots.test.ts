@@ -25,7 +25,9 @@ class GatedStore extends MemoryStore {
   readonly #waiting: ((error?: Error) => void)[] = [];
 
   override async saveSnapshot(id: typeof SET, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {
-    await new Promise<void>((resolve, reject) => this.#waiting.push((error) => (error === undefined ? resolve() : reject(error))));
+    await new Promise<void>((resolve, reject) =>
+      this.#waiting.push((error) => (error === undefined ? resolve() : reject(error))),
+    );
     await super.saveSnapshot(id, snapshot, keep);
   }
 
@@ -41,10 +43,17 @@ class GatedStore extends MemoryStore {
 }
 
 /** A log of 30 applied entries in segments of 5. */
-async function fixture(cutPolicy: CutPolicy = "records"): Promise<{ store: GatedStore; log: MemoryLog; snapshots: Snapshots; failures: Error[] }> {
+async function fixture(
+  cutPolicy: CutPolicy = "records",
+): Promise<{ store: GatedStore; log: MemoryLog; snapshots: Snapshots; failures: Error[] }> {
   const settings = { segmentBytes: 64 + 5 * 180, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 } as const;
   const clock = new FakeClock();
-  const log = new MemoryLog({ clock, time: wallTime(clock), settings, callbacks: { onSynced: () => undefined, onFailed: () => undefined } });
+  const log = new MemoryLog({
+    clock,
+    time: wallTime(clock),
+    settings,
+    callbacks: { onSynced: () => undefined, onFailed: () => undefined },
+  });
   log.append(frames(1, 30, { bodyBytes: 80 }));
   await settle();
   assert.deepEqual(
@@ -55,7 +64,15 @@ async function fixture(cutPolicy: CutPolicy = "records"): Promise<{ store: Gated
   await store.createReplica({ replicaSetId: SET, replicaId: replicaId(1) }, snapshotAt(0));
   const failures: Error[] = [];
   const kept = [logIndex(0)];
-  const snapshots = new Snapshots({ replicaSetId: SET, log, store, cutPolicy, kept, compacted: () => undefined, failed: (error) => failures.push(error) });
+  const snapshots = new Snapshots({
+    replicaSetId: SET,
+    log,
+    store,
+    cutPolicy,
+    kept,
+    compacted: () => undefined,
+    failed: (error) => failures.push(error),
+  });
   return { store, log, snapshots, failures };
 }
 

@@ -6,14 +6,23 @@ import { unknownOutcome } from "../../../src/core/replica/replica-errors.js";
 import type { Committed, Placed } from "../../../src/core/replica/replica-ports.js";
 import { ORPHAN_TICKS, WaitingProposals } from "../../../src/core/replica/waiting-proposals.js";
 
-const at = (index: number, inTerm = 1): Placed => ({ index: logIndex(index), term: term(inTerm), baseOffset: offset(index * 10) });
-const outcomeOf = (outcome: Committed | Error): string => (outcome instanceof QuireError ? outcome.reason : "committed");
+const at = (index: number, inTerm = 1): Placed => ({
+  index: logIndex(index),
+  term: term(inTerm),
+  baseOffset: offset(index * 10),
+});
+const outcomeOf = (outcome: Committed | Error): string =>
+  outcome instanceof QuireError ? outcome.reason : "committed";
 
 function waitingFor(...indexes: number[]): { waiting: WaitingProposals; outcomes: string[] } {
   const waiting = new WaitingProposals();
   const outcomes: string[] = [];
   for (const index of indexes) {
-    waiting.add({ at: at(index), done: (outcome) => outcomes.push(`${index} ${outcomeOf(outcome)}`), onDisk: () => outcomes.push(`${index} on disk`) });
+    waiting.add({
+      at: at(index),
+      done: (outcome) => outcomes.push(`${index} ${outcomeOf(outcome)}`),
+      onDisk: () => outcomes.push(`${index} on disk`),
+    });
   }
   return { waiting, outcomes };
 }
@@ -36,7 +45,8 @@ test("a proposal is not written if another entry is committed at its log index",
 
 test("a truncation sets aside more proposals than a call can have arguments", () => {
   const waiting = new WaitingProposals();
-  for (let index = 1; index <= 200_000; index++) waiting.add({ at: at(index), done: () => undefined, onDisk: undefined });
+  for (let index = 1; index <= 200_000; index++)
+    waiting.add({ at: at(index), done: () => undefined, onDisk: undefined });
   waiting.truncated(logIndex(1));
   assert.equal(waiting.size, 200_000);
 });
@@ -51,7 +61,11 @@ test("a truncated proposal waits until a committed entry excludes it", () => {
   assert.deepEqual(outcomes, ["4 committed", "5 NOT_LEADER"]);
   assert.equal(waiting.size, 2);
   waiting.applied(logIndex(6), term(3), () => 2);
-  assert.deepEqual(outcomes, ["4 committed", "5 NOT_LEADER", "6 NOT_LEADER", "7 NOT_LEADER"], "terms never fall along a log");
+  assert.deepEqual(
+    outcomes,
+    ["4 committed", "5 NOT_LEADER", "6 NOT_LEADER", "7 NOT_LEADER"],
+    "terms never fall along a log",
+  );
   assert.equal(waiting.size, 0);
 });
 
@@ -65,7 +79,11 @@ test("a truncated proposal that another leader commits is written", () => {
 test("a new proposal can get the log index of a truncated one whose outcome is open", () => {
   const { waiting, outcomes } = waitingFor(4, 5);
   waiting.truncated(logIndex(4));
-  waiting.add({ at: at(4, 3), done: (outcome) => outcomes.push(`4 again ${outcomeOf(outcome)}`), onDisk: () => outcomes.push("4 again on disk") });
+  waiting.add({
+    at: at(4, 3),
+    done: (outcome) => outcomes.push(`4 again ${outcomeOf(outcome)}`),
+    onDisk: () => outcomes.push("4 again on disk"),
+  });
   waiting.synced(logIndex(4));
   waiting.applied(logIndex(4), term(3), () => 2);
   assert.deepEqual(outcomes, ["4 again on disk", "4 again committed", "4 NOT_LEADER", "5 NOT_LEADER"]);
@@ -76,7 +94,12 @@ test("a truncation does not affect earlier proposals", () => {
   waiting.truncated(logIndex(5));
   waiting.synced(logIndex(4));
   waiting.failAll((place) => unknownOutcome(place, "the test ends"));
-  assert.deepEqual(outcomes, ["4 on disk", "5 WRITE_OUTCOME_UNKNOWN", "6 WRITE_OUTCOME_UNKNOWN", "4 WRITE_OUTCOME_UNKNOWN"]);
+  assert.deepEqual(outcomes, [
+    "4 on disk",
+    "5 WRITE_OUTCOME_UNKNOWN",
+    "6 WRITE_OUTCOME_UNKNOWN",
+    "4 WRITE_OUTCOME_UNKNOWN",
+  ]);
 });
 
 test("`onDisk` is called once, and only for synced entries", () => {

@@ -1,4 +1,7 @@
-/** Records every acknowledgement, refusal, applied entry and read of a run, and checks that they do not contradict each other. */
+/**
+ * Records every acknowledgement, refusal, applied entry and read of a run, and checks that they do not contradict each
+ * other.
+ */
 
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
@@ -17,7 +20,10 @@ export class Witness {
   /** The committed entry at each log index. */
   readonly #applied = new Map<LogIndex, string>();
   readonly #texts = new Set<string>();
-  /** The texts of all proposals by the checksum of their body, because entries that are read from disk may be applied without their body. */
+  /**
+   * The texts of all proposals by the checksum of their body, because entries that are read from disk may be applied
+   * without their body.
+   */
   readonly #proposed = new Map<number, string>();
   /** Proposals without an answer. Those of a process that crashed are removed. */
   readonly #waiting = new Map<LocalReplica, Set<string>>();
@@ -61,22 +67,30 @@ export class Witness {
     const atLeast = this.#lastAcknowledged;
     return (index) => {
       this.reads += 1;
-      assert.ok(index >= atLeast, `a read through ${index} does not see the entry at ${atLeast}, acknowledged before it began`);
+      assert.ok(
+        index >= atLeast,
+        `a read through ${index} does not see the entry at ${atLeast}, acknowledged before it began`,
+      );
       assert.ok(replica.appliedIndex >= index, "a read is answered once its index is applied");
     };
   }
 
   /** Checks at the end that all acknowledged records were applied, and no refused ones. */
   concludes(): void {
-    for (const [{ replicaId }, waiting] of this.#waiting) assert.deepEqual([...waiting], [], `replica ${replicaId} answers everything before it ends`);
-    for (const text of this.acknowledged.values()) assert.ok(this.#texts.has(text), `${text} was acknowledged and is applied`);
+    for (const [{ replicaId }, waiting] of this.#waiting)
+      assert.deepEqual([...waiting], [], `replica ${replicaId} answers everything before it ends`);
+    for (const text of this.acknowledged.values())
+      assert.ok(this.#texts.has(text), `${text} was acknowledged and is applied`);
     for (const text of this.refused) assert.ok(!this.#texts.has(text), `${text} was called unwritten and is applied`);
   }
 
   #acknowledges(text: string, { index, baseOffset, replicasOnDisk }: Committed): void {
     const other = this.acknowledged.get(baseOffset);
     assert.ok(other === undefined, `${text} and ${other} are acknowledged at offset ${baseOffset}`);
-    assert.ok(this.#applied.get(index)?.endsWith(` ${text}`), `${text} is acknowledged at ${index}, which holds ${this.#applied.get(index)}`);
+    assert.ok(
+      this.#applied.get(index)?.endsWith(` ${text}`),
+      `${text} is acknowledged at ${index}, which holds ${this.#applied.get(index)}`,
+    );
     assert.ok(replicasOnDisk >= 0);
     this.acknowledged.set(baseOffset, text);
     if (index > this.#lastAcknowledged) this.#lastAcknowledged = index;

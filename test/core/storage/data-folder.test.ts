@@ -31,7 +31,9 @@ const open = (path: string, id = 1): Promise<DataFolder> =>
     logger: silentLogger,
   });
 
-test("other users cannot open a new folder, and an existing one keeps its mode", { skip: process.platform === "win32" }, async (t) => {
+test("other users cannot open a new folder, and an existing one keeps its mode", {
+  skip: process.platform === "win32",
+}, async (t) => {
   const umask = process.umask(0o022);
   t.after(() => process.umask(umask));
   const modeOf = async (path: string): Promise<number> => (await stat(path)).mode & 0o777;
@@ -50,7 +52,10 @@ test("an empty folder becomes this broker's for good", async () => {
   assert.equal(data.identity.nodeId, 1);
   await data.joinCluster("cluster-a");
   await data.joinCluster("cluster-a");
-  await assert.rejects(data.joinCluster("cluster-b"), { reason: "DATA_FOLDER_MISMATCH", message: /cluster-a.*cluster-b/ });
+  await assert.rejects(data.joinCluster("cluster-b"), {
+    reason: "DATA_FOLDER_MISMATCH",
+    message: /cluster-a.*cluster-b/,
+  });
   const { identity } = data;
   await data.close();
   const again = await open(path);
@@ -73,8 +78,13 @@ test("a full disk is reported as such, whether a file or the database meets it, 
   };
   const full = Object.assign(new Error("ENOSPC: no space left on device, open"), { code: "ENOSPC" });
   const named = { reason: "DISK_FULL", message: /the disk of .* is full, so the broker cannot start; free some space/ };
-  await assert.rejects(openDataFolder({ ...options, files: { ...nodeFiles, open: () => Promise.reject(full) } }), named);
-  const words = new Error("Database failed to open", { cause: new Error("IO error: /db/000005.ldb: No space left on device") });
+  await assert.rejects(
+    openDataFolder({ ...options, files: { ...nodeFiles, open: () => Promise.reject(full) } }),
+    named,
+  );
+  const words = new Error("Database failed to open", {
+    cause: new Error("IO error: /db/000005.ldb: No space left on device"),
+  });
   await assert.rejects(openDataFolder({ ...options, openStore: () => Promise.reject(words) }), named);
   await (await open(path)).close();
 });
@@ -146,7 +156,15 @@ async function holder(path: string): Promise<ChildProcess> {
   const module = (name: string): string => new URL(`../../../src/core/storage/${name}.js`, import.meta.url).href;
   const child = spawn(
     process.execPath,
-    ["--input-type=module", "-e", HOLDER, module("data-folder"), module("disk/node-files"), module("database/level-store"), path],
+    [
+      "--input-type=module",
+      "-e",
+      HOLDER,
+      module("data-folder"),
+      module("disk/node-files"),
+      module("database/level-store"),
+      path,
+    ],
     {
       stdio: ["ignore", "pipe", "inherit"],
     },
@@ -179,7 +197,15 @@ for (const [created, parent] of [
   test(`${created} survives a power cut if the sync of its name failed at the first start`, async () => {
     const files = new FaultyFiles();
     const openStore = async (): Promise<MemoryStore> => new MemoryStore();
-    const options = { files, openStore, folder: "/data/broker", nodeId: nodeId(1), pid: 1, random: systemRandom, logger: silentLogger };
+    const options = {
+      files,
+      openStore,
+      folder: "/data/broker",
+      nodeId: nodeId(1),
+      pid: 1,
+      random: systemRandom,
+      logger: silentLogger,
+    };
     files.fault = (operation, path) => (operation === "sync-folder" && path === parent ? { code: "EIO" } : undefined);
     await assert.rejects(openDataFolder(options), { code: "EIO" });
     files.fault = () => undefined;
@@ -198,7 +224,9 @@ test("a failed sync removes no folder that existed before, because it may be a l
 test("the first start leaves no database whose name could not be synced, because a later sync would not write that name", async (context) => {
   const path = fresh();
   const { syncFolder } = nodeFiles;
-  context.mock.method(nodeFiles, "syncFolder", (synced: string) => (synced === path ? Promise.reject(new Error("EIO")) : syncFolder(synced)));
+  context.mock.method(nodeFiles, "syncFolder", (synced: string) =>
+    synced === path ? Promise.reject(new Error("EIO")) : syncFolder(synced),
+  );
   await assert.rejects(open(path), { message: "EIO" });
   assert.deepEqual(await nodeFiles.list(path), []);
 });

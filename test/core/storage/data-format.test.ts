@@ -29,13 +29,24 @@ class DyingStore extends MemoryStore {
 function open(files: FaultyFiles, store: DyingStore): Promise<DataFolder> {
   store.files = files;
   const random = { uuid: () => "incarnation", below: () => 0 };
-  return openDataFolder({ files, openStore: async () => store, folder: FOLDER, nodeId: NODE, pid: 1, random, logger: silentLogger });
+  return openDataFolder({
+    files,
+    openStore: async () => store,
+    folder: FOLDER,
+    nodeId: NODE,
+    pid: 1,
+    random,
+    logger: silentLogger,
+  });
 }
 
 /** Returns the formats in the identity file and in its copy. */
 async function formatsOf(files: FaultyFiles, store: DyingStore): Promise<unknown[]> {
   const file = await readIdentity(files, FOLDER, NODE);
-  return [typeof file === "object" ? file.formatVersion : file, (await readIdentityCopy(store, FOLDER, NODE))?.formatVersion];
+  return [
+    typeof file === "object" ? file.formatVersion : file,
+    (await readIdentityCopy(store, FOLDER, NODE))?.formatVersion,
+  ];
 }
 
 test("a new folder has format 1, and a raised one has format 2 for good", async () => {

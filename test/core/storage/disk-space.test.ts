@@ -65,7 +65,10 @@ test("bytes that were accepted since the last check count as used", async () => 
 test("a broker that shares its disk counts on its share of the room only", async () => {
   const { space, files, pass } = setUp(5_000, 4);
   await space.look();
-  assert.deepEqual([space.admits(1_000), space.admits(1), space.takes(125), space.takes(1)], [true, false, true, false]);
+  assert.deepEqual(
+    [space.admits(1_000), space.admits(1), space.takes(125), space.takes(1)],
+    [true, false, true, false],
+  );
   // The other brokers have not used their shares, so the next measurement divides these again.
   files.free = 3_800;
   await pass(500);

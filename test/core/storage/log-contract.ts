@@ -1,4 +1,6 @@
-/** The contract of the log port. `segments/segmented-log.test.ts` and `memory-log.test.ts` run it for their adapters. */
+/**
+ * The contract of the log port. `segments/segmented-log.test.ts` and `memory-log.test.ts` run it for their adapters.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
@@ -8,7 +10,12 @@ import type { LogPosition } from "../../../src/core/consensus/types.js";
 import type { Log, LogCallbacks, LogSettings } from "../../../src/core/storage/log.js";
 import { type FrameVersions, makerOf } from "../../support/frames.js";
 
-export const contractSettings: LogSettings = { segmentBytes: 2_000, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000 };
+export const contractSettings: LogSettings = {
+  segmentBytes: 2_000,
+  segmentAgeMs: 0,
+  flush: "batch",
+  flushIntervalMs: 1_000,
+};
 
 export interface ContractLog {
   readonly log: Log;
@@ -63,7 +70,11 @@ interface Contract extends ReturnType<typeof makerOf> {
 
 export function logContract(adapter: string, openLog: OpenContractLog): void {
   for (const versions of ["version 1", "mixed"] as const satisfies readonly FrameVersions[]) {
-    const contract: Contract = { name: `${adapter}, frames of ${versions === "mixed" ? "both versions" : versions}`, openLog, ...makerOf(versions) };
+    const contract: Contract = {
+      name: `${adapter}, frames of ${versions === "mixed" ? "both versions" : versions}`,
+      openLog,
+      ...makerOf(versions),
+    };
     appending(contract);
     dividing(contract);
     reading(contract);
@@ -76,8 +87,14 @@ export function logContract(adapter: string, openLog: OpenContractLog): void {
 function appending({ name, openLog, frames }: Contract): void {
   test(`${name}: an empty log begins at zero`, async () => {
     const { log } = await open(openLog);
-    assert.deepEqual([log.logStart, log.lastIndex, log.syncedIndex, log.startOffset, log.endOffset], [{ index: 0, term: 0 }, 0, 0, 0, 0]);
-    assert.deepEqual([log.termRuns, log.segments(), log.doubt, log.termAt(logIndex(0)), log.termAt(logIndex(1))], [[], [], undefined, 0, undefined]);
+    assert.deepEqual(
+      [log.logStart, log.lastIndex, log.syncedIndex, log.startOffset, log.endOffset],
+      [{ index: 0, term: 0 }, 0, 0, 0, 0],
+    );
+    assert.deepEqual(
+      [log.termRuns, log.segments(), log.doubt, log.termAt(logIndex(0)), log.termAt(logIndex(1))],
+      [[], [], undefined, 0, undefined],
+    );
   });
 
   test(`${name}: appended entries are readable at once and reported as synced later, in order and to the last`, async () => {
@@ -162,7 +179,11 @@ function dividing({ name, openLog, frame, frames }: Contract): void {
     assert.deepEqual(ended(), [1_000_010, 1_005_010, 1_005_010]);
     const now = { earliestMs: 1_001_010, latestMs: 1_001_010 };
     log.date({ ...now, isCertain: false });
-    assert.deepEqual(ended(), [1_000_010, 1_005_010, 1_005_010], "while the time is uncertain, the slow clock may be the wrong one");
+    assert.deepEqual(
+      ended(),
+      [1_000_010, 1_005_010, 1_005_010],
+      "while the time is uncertain, the slow clock may be the wrong one",
+    );
     log.date({ ...now, isCertain: true });
     assert.deepEqual(ended(), [1_000_010, 1_001_010, 1_001_010]);
   });
@@ -248,7 +269,10 @@ function finding({ name, openLog, frame }: Contract): void {
     log.append(written.slice(50));
     for (let timestampMs = 950; timestampMs < 1_820; timestampMs += 7) {
       const first = written.find((each) => each.batch.recordCount > 0 && each.batch.maxTimestampMs >= timestampMs);
-      assert.deepEqual(await log.findTimestamp(timestampMs, logIndex(1)), first && { index: first.index, baseOffset: first.baseOffset });
+      assert.deepEqual(
+        await log.findTimestamp(timestampMs, logIndex(1)),
+        first && { index: first.index, baseOffset: first.baseOffset },
+      );
     }
   });
 
@@ -261,8 +285,13 @@ function finding({ name, openLog, frame }: Contract): void {
     log.append(written.slice(50));
     for (let from = written.length + 2; from >= 0; from--) {
       for (const timestampMs of [0, 990 + 10 * from, 1_600]) {
-        const first = written.slice(Math.max(start.index, from - 1)).find((each) => each.batch.recordCount > 0 && each.batch.maxTimestampMs >= timestampMs);
-        assert.deepEqual(await log.findTimestamp(timestampMs, logIndex(from)), first && { index: first.index, baseOffset: first.baseOffset });
+        const first = written
+          .slice(Math.max(start.index, from - 1))
+          .find((each) => each.batch.recordCount > 0 && each.batch.maxTimestampMs >= timestampMs);
+        assert.deepEqual(
+          await log.findTimestamp(timestampMs, logIndex(from)),
+          first && { index: first.index, baseOffset: first.baseOffset },
+        );
       }
     }
   });
@@ -274,7 +303,10 @@ function truncating({ name, openLog, frames }: Contract): void {
     log.append(frames(1, 40));
     await settled();
     log.truncate(logIndex(15));
-    assert.deepEqual([log.lastIndex, log.endOffset, log.syncedIndex, log.termAt(logIndex(15))], [14, 14, 14, undefined]);
+    assert.deepEqual(
+      [log.lastIndex, log.endOffset, log.syncedIndex, log.termAt(logIndex(15))],
+      [14, 14, 14, undefined],
+    );
     log.append(frames(15, 30, { term: 2 }));
     assert.deepEqual(await readAll(log), [...frames(1, 14), ...frames(15, 30, { term: 2 })]);
     await settled();
@@ -323,7 +355,10 @@ function dropping({ name, openLog, frames }: Contract): void {
     const end = ends[4] ?? assert.fail("five segments");
     const bytes = log.bytes;
     assert.deepEqual(await log.dropThrough(logIndex(end + 1)), { index: end, term: 2 });
-    assert.deepEqual([log.logStart, log.startOffset, log.termAt(end), log.termAt(logIndex(end - 1))], [{ index: end, term: 2 }, end, 2, undefined]);
+    assert.deepEqual(
+      [log.logStart, log.startOffset, log.termAt(end), log.termAt(logIndex(end - 1))],
+      [{ index: end, term: 2 }, end, 2, undefined],
+    );
     assert.ok(log.bytes < bytes);
     assert.deepEqual(log.termRuns, [{ term: 2, first: end + 1 }]);
     assert.deepEqual(await readAll(log), frames(end + 1, 30, { term: 2 }));
@@ -338,7 +373,10 @@ function dropping({ name, openLog, frames }: Contract): void {
     const { log, settled } = await open(openLog);
     log.append(frames(1, 20));
     await log.reset({ index: logIndex(100), term: term(4) }, offset(70));
-    assert.deepEqual([log.logStart, log.lastIndex, log.syncedIndex, log.startOffset, log.endOffset], [{ index: 100, term: 4 }, 100, 100, 70, 70]);
+    assert.deepEqual(
+      [log.logStart, log.lastIndex, log.syncedIndex, log.startOffset, log.endOffset],
+      [{ index: 100, term: 4 }, 100, 100, 70, 70],
+    );
     assert.equal(log.termAt(logIndex(100)), 4);
     log.append(frames(101, 130, { term: 4, baseOffset: 70 }));
     await settled();

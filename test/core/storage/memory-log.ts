@@ -6,7 +6,14 @@ import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
 import { frameBytes } from "../../../src/base/records/frame-codec.js";
 import type { Doubt, LogPosition, TermRun } from "../../../src/core/consensus/types.js";
-import { dropped, type Log, type LogCallbacks, type LogSettings, type ReadDetail, type SegmentInfo } from "../../../src/core/storage/log.js";
+import {
+  dropped,
+  type Log,
+  type LogCallbacks,
+  type LogSettings,
+  type ReadDetail,
+  type SegmentInfo,
+} from "../../../src/core/storage/log.js";
 import { LogState } from "../../../src/core/storage/segments/log-state.js";
 import { SEGMENT_HEADER_BYTES } from "../../../src/core/storage/segments/segment.js";
 
@@ -20,7 +27,12 @@ interface MemoryLogOptions {
 /** A log in memory, for tests. */
 export class MemoryLog implements Log {
   readonly #options: MemoryLogOptions;
-  readonly #state = new LogState({ logStart: { index: logIndex(0), term: term(0) }, startOffset: offset(0), segments: [], termRuns: [] });
+  readonly #state = new LogState({
+    logStart: { index: logIndex(0), term: term(0) },
+    startOffset: offset(0),
+    segments: [],
+    termRuns: [],
+  });
   #settings: LogSettings;
   #frames: Frame[] = [];
   #syncedIndex: LogIndex = logIndex(0);
@@ -74,7 +86,10 @@ export class MemoryLog implements Log {
 
   truncate(from: LogIndex): void {
     this.#assertUsable();
-    assert(from > this.logStart.index, () => `cannot truncate from ${from}: the log begins after ${this.logStart.index}`);
+    assert(
+      from > this.logStart.index,
+      () => `cannot truncate from ${from}: the log begins after ${this.logStart.index}`,
+    );
     const frame = this.#frames[this.#slotOf(from)];
     if (frame === undefined) return;
     const segment = this.#state.segmentOf(from);
@@ -99,7 +114,13 @@ export class MemoryLog implements Log {
   }
 
   /** Copies bodies to `memory`, so that a caller who uses them for too long fails as it would with files. */
-  async read(from: LogIndex, through: LogIndex, bytesMax: number, _detail?: ReadDetail, memory?: Buffer): Promise<Frame[]> {
+  async read(
+    from: LogIndex,
+    through: LogIndex,
+    bytesMax: number,
+    _detail?: ReadDetail,
+    memory?: Buffer,
+  ): Promise<Frame[]> {
     let used = 0;
     return this.readCached(from, through, bytesMax).map((frame) => {
       if (memory === undefined || used + frame.body.length > memory.length) return frame;
@@ -121,8 +142,13 @@ export class MemoryLog implements Log {
     return frame.index;
   }
 
-  async findTimestamp(timestampMs: number, from: LogIndex): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
-    const frame = this.#frames.find(({ index, kind, batch }) => index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs);
+  async findTimestamp(
+    timestampMs: number,
+    from: LogIndex,
+  ): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
+    const frame = this.#frames.find(
+      ({ index, kind, batch }) => index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs,
+    );
     return frame && { index: frame.index, baseOffset: frame.baseOffset };
   }
 

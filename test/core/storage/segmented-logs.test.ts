@@ -26,7 +26,8 @@ const logsOn = (disk: JournalDisk): SegmentedLogs =>
     raiseDataFormat: async () => undefined,
   });
 
-const open = (logs: SegmentedLogs, record: ReplicaRecord): Promise<Log> => logs.open(record, settings, { onSynced() {}, onFailed() {} });
+const open = (logs: SegmentedLogs, record: ReplicaRecord): Promise<Log> =>
+  logs.open(record, settings, { onSynced() {}, onFailed() {} });
 
 async function append(log: Log, from: number, through: number, termOf = 1): Promise<void> {
   log.append(frames(from, through, { term: termOf }));
@@ -34,14 +35,21 @@ async function append(log: Log, from: number, through: number, termOf = 1): Prom
 }
 
 /** A disk with the logs of two replicas. The first log has failed, so its entries are only in the journal. */
-async function begin(): Promise<{ disk: JournalDisk; logs: SegmentedLogs; record: ReplicaRecord; other: ReplicaRecord; close: () => Promise<void> }> {
+async function begin(): Promise<{
+  disk: JournalDisk;
+  logs: SegmentedLogs;
+  record: ReplicaRecord;
+  other: ReplicaRecord;
+  close: () => Promise<void>;
+}> {
   const disk = new JournalDisk();
   const [record = assert.fail(), other = assert.fail()] = disk.records;
   const logs = logsOn(disk);
   const [log, second] = [await open(logs, record), await open(logs, other)];
   await append(log, 1, 3);
   await append(second, 1, 1);
-  disk.files.fault = (operation, path) => (operation === "open" && path.startsWith("/data/logs/1-1/") && path.endsWith(".log") ? { code: "EIO" } : undefined);
+  disk.files.fault = (operation, path) =>
+    operation === "open" && path.startsWith("/data/logs/1-1/") && path.endsWith(".log") ? { code: "EIO" } : undefined;
   await log.close();
   disk.files.fault = () => undefined;
   return { disk, logs, record, other, close: () => second.close() };
@@ -175,7 +183,11 @@ for (const [name, change] of Object.entries({ created: open, ...removals })) {
       await append(await open(logs, record).catch(() => open(logs, record)), 1, 3);
       await changed;
       disk.cutPower();
-      assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3), `the other change began ${lead} turns earlier`);
+      assert.deepEqual(
+        await entriesOf(await open(logsOn(disk), record)),
+        frames(1, 3),
+        `the other change began ${lead} turns earlier`,
+      );
     }
   });
 }

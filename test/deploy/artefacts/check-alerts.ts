@@ -3,7 +3,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alertRules, assertFiring, type ExpectedAlert } from "../alert-scenario.js";
-import { always, DESERTED, from, growing, healthy, ofQueue, queueOnAll, type Series, unreachable } from "../time-series.js";
+import {
+  always,
+  DESERTED,
+  from,
+  growing,
+  healthy,
+  ofQueue,
+  queueOnAll,
+  type Series,
+  unreachable,
+} from "../time-series.js";
 import { storeCases } from "./store-cases.js";
 import "./false-alarms.js";
 
@@ -64,56 +74,90 @@ const clusterCases: readonly Case[] = [
     },
     after: 20,
     alerts: [
-      ...["b2", "b3"].map((instance) => ({ alert: "QuireBrokerDown", labels: { instance, job: "quire" }, summary: `Broker ${instance} is down` })),
+      ...["b2", "b3"].map((instance) => ({
+        alert: "QuireBrokerDown",
+        labels: { instance, job: "quire" },
+        summary: `Broker ${instance} is down`,
+      })),
       { alert: "QuirePartitionsLeaderless", summary: "12 partitions have no leader" },
       { alert: "QuireNoController", summary: "The cluster has no controller" },
     ],
   },
   {
     claim: "partitions that lack a replica for minutes are an alert",
-    series: { 'quire_partitions_under_replicated{instance="b2"}': always(4), 'quire_partitions_under_replicated{instance="b3"}': always(3) },
+    series: {
+      'quire_partitions_under_replicated{instance="b2"}': always(4),
+      'quire_partitions_under_replicated{instance="b3"}': always(3),
+    },
     notAfter: 110,
     after: 120,
-    alerts: [{ alert: "QuirePartitionsUnderReplicated", summary: "7 partitions have a replica that is down or lacks records" }],
+    alerts: [
+      { alert: "QuirePartitionsUnderReplicated", summary: "7 partitions have a replica that is down or lacks records" },
+    ],
   },
   {
     claim: "a replica that fails is an alert at once",
     series: { 'quire_replicas_failed_total{instance="b2"}': from(60, 0, 1) },
     notAfter: 58,
     after: 60,
-    alerts: [{ alert: "QuireReplicaFailed", labels: { instance: "b2" }, summary: "Replicas of broker b2 stopped because of an error" }],
+    alerts: [
+      {
+        alert: "QuireReplicaFailed",
+        labels: { instance: "b2" },
+        summary: "Replicas of broker b2 stopped because of an error",
+      },
+    ],
   },
   {
     claim: "a replica that failed before the first scrape is an alert, too",
     series: { 'quire_replicas_failed_total{instance="b2"}': always(1) },
     after: 2,
-    alerts: [{ alert: "QuireReplicaFailed", labels: { instance: "b2" }, summary: "Replicas of broker b2 stopped because of an error" }],
+    alerts: [
+      {
+        alert: "QuireReplicaFailed",
+        labels: { instance: "b2" },
+        summary: "Replicas of broker b2 stopped because of an error",
+      },
+    ],
   },
   {
     claim: "elections that do not end are an alert",
     series: { 'quire_elections_won_total{instance="b2"}': growing(0.05) },
     notAfter: 590,
     after: 630,
-    alerts: [{ alert: "QuireManyElections", summary: "Partitions have elected new leaders in every minute of the last ten" }],
+    alerts: [
+      { alert: "QuireManyElections", summary: "Partitions have elected new leaders in every minute of the last ten" },
+    ],
   },
   {
     claim: "a broker that restarts again and again is an alert",
     series: { 'process_start_time_seconds{instance="b2",job="quire"}': (second) => Math.floor(second / 40) },
     notAfter: 100,
     after: 120,
-    alerts: [{ alert: "QuireBrokerRestarts", labels: { instance: "b2", job: "quire" }, summary: "Broker b2 has started 3 times in 15 minutes" }],
+    alerts: [
+      {
+        alert: "QuireBrokerRestarts",
+        labels: { instance: "b2", job: "quire" },
+        summary: "Broker b2 has started 3 times in 15 minutes",
+      },
+    ],
   },
   {
     claim: "Prometheus without brokers is an alert",
     series: Object.fromEntries(Object.keys(healthy).map((name) => [name, () => undefined])),
     notAfter: 50,
     after: 60,
-    alerts: [{ alert: "QuireNotWatched", labels: { cluster: "", job: "quire" }, summary: "Prometheus watches no broker" }],
+    alerts: [
+      { alert: "QuireNotWatched", labels: { cluster: "", job: "quire" }, summary: "Prometheus watches no broker" },
+    ],
   },
 ];
 
 const diskOfAll: Series = Object.fromEntries(
-  ["b1", "b2", "b3"].map((instance) => [`quire_journal_sync_duration_seconds_sum{instance="${instance}"}`, growing(30)]),
+  ["b1", "b2", "b3"].map((instance) => [
+    `quire_journal_sync_duration_seconds_sum{instance="${instance}"}`,
+    growing(30),
+  ]),
 );
 
 const brokerCases: readonly Case[] = [
@@ -122,14 +166,22 @@ const brokerCases: readonly Case[] = [
     series: { 'quire_disk_refuses_records{instance="b2"}': from(10, 0, 1) },
     notAfter: 8,
     after: 10,
-    alerts: [{ alert: "QuireDiskFull", labels: { instance: "b2" }, summary: "Broker b2 accepts no records, because its disk is full" }],
+    alerts: [
+      {
+        alert: "QuireDiskFull",
+        labels: { instance: "b2" },
+        summary: "Broker b2 accepts no records, because its disk is full",
+      },
+    ],
   },
   {
     claim: "a disk that is full within a day is an alert",
     series: { 'quire_disk_full_seconds{instance="b2"}': always(36_000) },
     notAfter: 290,
     after: 300,
-    alerts: [{ alert: "QuireDiskFullSoon", labels: { instance: "b2" }, summary: "The disk of broker b2 is full in 10h 0m 0s" }],
+    alerts: [
+      { alert: "QuireDiskFullSoon", labels: { instance: "b2" }, summary: "The disk of broker b2 is full in 10h 0m 0s" },
+    ],
   },
   {
     claim: "the broker that stores records far later than the others is named",
@@ -139,22 +191,40 @@ const brokerCases: readonly Case[] = [
     },
     notAfter: 50,
     after: 70,
-    alerts: [{ alert: "QuireBrokerSlow", labels: { broker: "2" }, summary: "Broker 2 needs 200ms to store a record, far longer than the others" }],
+    alerts: [
+      {
+        alert: "QuireBrokerSlow",
+        labels: { broker: "2" },
+        summary: "Broker 2 needs 200ms to store a record, far longer than the others",
+      },
+    ],
   },
   {
     claim: "a slow broker is also named if only one leader has traffic",
     series: {
-      ...Object.fromEntries(Object.keys(healthy).flatMap((name) => (/^quire_replication_delay.*"b[23]"/.test(name) ? [[name, always(0)]] : []))),
+      ...Object.fromEntries(
+        Object.keys(healthy).flatMap((name) =>
+          /^quire_replication_delay.*"b[23]"/.test(name) ? [[name, always(0)]] : [],
+        ),
+      ),
       'quire_replication_delay_seconds_sum{instance="b1",broker="2"}': growing(20),
     },
     after: 70,
-    alerts: [{ alert: "QuireBrokerSlow", labels: { broker: "2" }, summary: "Broker 2 needs 200ms to store a record, far longer than the others" }],
+    alerts: [
+      {
+        alert: "QuireBrokerSlow",
+        labels: { broker: "2" },
+        summary: "Broker 2 needs 200ms to store a record, far longer than the others",
+      },
+    ],
   },
   {
     claim: "a disk that syncs far slower than the others is an alert",
     series: { 'quire_journal_sync_duration_seconds_sum{instance="b2"}': growing(10) },
     after: 70,
-    alerts: [{ alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" }],
+    alerts: [
+      { alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" },
+    ],
   },
   {
     claim: "a slow disk is also an alert if only two brokers sync",
@@ -163,7 +233,9 @@ const brokerCases: readonly Case[] = [
       'quire_journal_sync_duration_seconds_count{instance="b3"}': always(0),
     },
     after: 70,
-    alerts: [{ alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" }],
+    alerts: [
+      { alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" },
+    ],
   },
   {
     claim: "disks that are all slow are alerts",
@@ -180,14 +252,26 @@ const brokerCases: readonly Case[] = [
     series: { 'nodejs_eventloop_lag_p99_seconds{instance="b2",job="quire"}': always(0.4) },
     notAfter: 50,
     after: 62,
-    alerts: [{ alert: "QuireEventLoopLate", labels: { instance: "b2", job: "quire" }, summary: "The event loop of broker b2 is up to 400ms late" }],
+    alerts: [
+      {
+        alert: "QuireEventLoopLate",
+        labels: { instance: "b2", job: "quire" },
+        summary: "The event loop of broker b2 is up to 400ms late",
+      },
+    ],
   },
   {
     claim: "the first internal error of a broker is an alert",
     series: { 'quire_requests_refused_total{instance="b2",reason="INTERNAL"}': from(60, undefined, 1) },
     notAfter: 58,
     after: 60,
-    alerts: [{ alert: "QuireBrokerErrors", labels: { instance: "b2", reason: "INTERNAL" }, summary: "Broker b2 failed to answer requests (INTERNAL)" }],
+    alerts: [
+      {
+        alert: "QuireBrokerErrors",
+        labels: { instance: "b2", reason: "INTERNAL" },
+        summary: "Broker b2 failed to answer requests (INTERNAL)",
+      },
+    ],
   },
   {
     claim: "a broker that refuses requests for minutes because of its limits is an alert",
@@ -195,20 +279,36 @@ const brokerCases: readonly Case[] = [
     notAfter: 110,
     after: 130,
     alerts: [
-      { alert: "QuireRequestsThrottled", labels: { instance: "b2", reason: "THROTTLED" }, summary: "Broker b2 refuses 3 requests per second (THROTTLED)" },
+      {
+        alert: "QuireRequestsThrottled",
+        labels: { instance: "b2", reason: "THROTTLED" },
+        summary: "Broker b2 refuses 3 requests per second (THROTTLED)",
+      },
     ],
   },
   {
     claim: "the first records that are too large are an alert",
     series: { 'quire_requests_refused_total{instance="b2",reason="RECORD_TOO_LARGE"}': from(310, undefined, 4) },
     after: 380,
-    alerts: [{ alert: "QuireRequestsInvalid", labels: { reason: "RECORD_TOO_LARGE" }, summary: "Brokers refused 4 requests in 5 minutes (RECORD_TOO_LARGE)" }],
+    alerts: [
+      {
+        alert: "QuireRequestsInvalid",
+        labels: { reason: "RECORD_TOO_LARGE" },
+        summary: "Brokers refused 4 requests in 5 minutes (RECORD_TOO_LARGE)",
+      },
+    ],
   },
   {
     claim: "records that are too large are an alert",
     series: { 'quire_requests_refused_total{instance="b2",reason="RECORD_TOO_LARGE"}': growing(0.1) },
     after: 400,
-    alerts: [{ alert: "QuireRequestsInvalid", labels: { reason: "RECORD_TOO_LARGE" }, summary: "Brokers refused 30 requests in 5 minutes (RECORD_TOO_LARGE)" }],
+    alerts: [
+      {
+        alert: "QuireRequestsInvalid",
+        labels: { reason: "RECORD_TOO_LARGE" },
+        summary: "Brokers refused 30 requests in 5 minutes (RECORD_TOO_LARGE)",
+      },
+    ],
   },
 ];
 
@@ -221,14 +321,26 @@ const groupCases: readonly Case[] = [
     series: { [ofGroup("lag_seconds")]: growing(0.5) },
     notAfter: 710,
     after: 730,
-    alerts: [{ alert: "QuireGroupFallsBehind", labels: billing, summary: "Consumer group billing is 6m 5s behind in topic orders and falls further behind" }],
+    alerts: [
+      {
+        alert: "QuireGroupFallsBehind",
+        labels: billing,
+        summary: "Consumer group billing is 6m 5s behind in topic orders and falls further behind",
+      },
+    ],
   },
   {
     claim: "a consumer group that makes no progress for a minute is an alert",
     series: { [ofGroup("stalled_seconds")]: growing(1) },
     notAfter: 60,
     after: 62,
-    alerts: [{ alert: "QuireGroupStalled", labels: billing, summary: "Consumer group billing has made no progress in a partition of topic orders for 1m 2s" }],
+    alerts: [
+      {
+        alert: "QuireGroupStalled",
+        labels: billing,
+        summary: "Consumer group billing has made no progress in a partition of topic orders for 1m 2s",
+      },
+    ],
   },
   {
     claim: "a Kafka group that makes no progress is an alert of its own kind",
@@ -247,7 +359,10 @@ const groupCases: readonly Case[] = [
 const ofMailer = (alert: string, summary: string): ExpectedAlert[] => [
   { alert, labels: { group: "mailer", topic: "orders" }, summary: `Queue group mailer of topic orders ${summary}` },
 ];
-const DEAD_LETTER: Series = { [ofQueue('jobs state="dead"')]: from(20, 0, 1), [ofQueue('finished_jobs_total outcome="dead_letter"')]: from(20, 0, 1) };
+const DEAD_LETTER: Series = {
+  [ofQueue('jobs state="dead"')]: from(20, 0, 1),
+  [ofQueue('finished_jobs_total outcome="dead_letter"')]: from(20, 0, 1),
+};
 
 const queueCases: readonly Case[] = [
   {
@@ -279,7 +394,11 @@ const queueCases: readonly Case[] = [
   },
   {
     claim: "a dead letter that holds its key is one alert",
-    series: { ...DEAD_LETTER, [ofQueue("held_keys")]: from(20, 0, 1), [ofQueue("oldest_waiting_seconds", 2)]: always(400) },
+    series: {
+      ...DEAD_LETTER,
+      [ofQueue("held_keys")]: from(20, 0, 1),
+      [ofQueue("oldest_waiting_seconds", 2)]: always(400),
+    },
     notAfter: 18,
     after: 130,
     alerts: ofMailer("QuireQueueKeysHeld", "has keys (1) whose jobs wait behind a dead letter"),
@@ -302,7 +421,9 @@ const transactionCases: readonly Case[] = [
     },
     notAfter: 18,
     after: 26,
-    alerts: [{ alert: "QuireTransactionOpenLong", summary: "A transaction has been open for 1m 30s and holds up readers" }],
+    alerts: [
+      { alert: "QuireTransactionOpenLong", summary: "A transaction has been open for 1m 30s and holds up readers" },
+    ],
   },
   {
     claim: "the dead half messages of a topic are one alert, and undecided ones are none",
@@ -313,7 +434,13 @@ const transactionCases: readonly Case[] = [
     },
     notAfter: 18,
     after: 26,
-    alerts: [{ alert: "QuireHalfMessagesDead", labels: { topic: "orders" }, summary: "Topic orders has dead half messages (3 in all)" }],
+    alerts: [
+      {
+        alert: "QuireHalfMessagesDead",
+        labels: { topic: "orders" },
+        summary: "Topic orders has dead half messages (3 in all)",
+      },
+    ],
   },
 ];
 
@@ -327,21 +454,40 @@ const securityCases: readonly Case[] = [
     series: { [EXPIRY]: always(30 * DAY + 12) },
     notAfter: 10,
     after: 20,
-    alerts: [{ alert: "QuireCertificateExpires", labels: ofCertificate, summary: "A certificate of broker b2 (broker) expires in 29d 23h 59m 52s" }],
+    alerts: [
+      {
+        alert: "QuireCertificateExpires",
+        labels: ofCertificate,
+        summary: "A certificate of broker b2 (broker) expires in 29d 23h 59m 52s",
+      },
+    ],
   },
   {
     claim: "a certificate in its last three days is one critical alert",
     series: { [EXPIRY]: always(3 * DAY) },
     after: 10,
     alerts: [
-      { alert: "QuireCertificateExpiresNow", labels: ofCertificate, summary: "A certificate of broker b2 (broker) expires within three days, or has expired" },
+      {
+        alert: "QuireCertificateExpiresNow",
+        labels: ofCertificate,
+        summary: "A certificate of broker b2 (broker) expires within three days, or has expired",
+      },
     ],
   },
   {
     claim: "brokers that lack the same protection are one alert",
-    series: { 'quire_insecure{instance="b1",missing="logins"}': always(1), 'quire_insecure{instance="b2",missing="logins"}': always(1) },
+    series: {
+      'quire_insecure{instance="b1",missing="logins"}': always(1),
+      'quire_insecure{instance="b2",missing="logins"}': always(1),
+    },
     after: 10,
-    alerts: [{ alert: "QuireBrokerInsecure", labels: { missing: "logins" }, summary: "Brokers (2) listen beyond loopback and do not require logins" }],
+    alerts: [
+      {
+        alert: "QuireBrokerInsecure",
+        labels: { missing: "logins" },
+        summary: "Brokers (2) listen beyond loopback and do not require logins",
+      },
+    ],
   },
 ];
 
@@ -357,7 +503,11 @@ const mqttCases: readonly Case[] = [
     notAfter: 8,
     after: 20,
     alerts: [
-      { alert: "QuireMqttMessagesLost", labels: { reason: "retention" }, summary: "Brokers dropped MQTT messages (retention)" },
+      {
+        alert: "QuireMqttMessagesLost",
+        labels: { reason: "retention" },
+        summary: "Brokers dropped MQTT messages (retention)",
+      },
       { alert: "QuireMqttCoordinatorFull", summary: "An MQTT coordinator is 90% full" },
       { alert: "QuireMqttOutboxStuck", summary: "MQTT wills or messages with QoS 2 have waited 40s for their topic" },
     ],

@@ -1,4 +1,7 @@
-/** Follows the manual with the real helm and the real control plane of Kubernetes. Each check continues with the cluster of the one before. */
+/**
+ * Follows the manual with the real helm and the real control plane of Kubernetes. Each check continues with the cluster
+ * of the one before.
+ */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -27,23 +30,43 @@ let checkLedger: () => Promise<void>;
 const admin = (): Quire => quire ?? assert.fail("the cluster was not installed");
 const inShell = { cwd: folder, env: { PATH: `${folder}/bin:${process.env["PATH"]}` } };
 const kubectl = (...args: string[]): Promise<string> => run(["kubectl", "--namespace=quire", ...args]);
-const upgrade = (values: string) => attempt(["helm", "upgrade", "quire", "deploy/helm/quire", "--namespace=quire", "--reuse-values", `--set=${values}`]);
+const upgrade = (values: string) =>
+  attempt(["helm", "upgrade", "quire", "deploy/helm/quire", "--namespace=quire", "--reuse-values", `--set=${values}`]);
 const rolledOut = (): Promise<string> => kubectl("rollout", "status", "statefulset/quire", "--timeout=10m");
-const brokerPods = (from = 0): string[] => nodes.history.slice(from).flatMap(({ name }) => (/^quire-\d+$/.test(name) ? [name] : []));
+const brokerPods = (from = 0): string[] =>
+  nodes.history.slice(from).flatMap(({ name }) => (/^quire-\d+$/.test(name) ? [name] : []));
 const nodeIds = async (): Promise<number[]> => (await admin().cluster()).brokers.map(({ nodeId }) => nodeId);
 const evict = async (name: string): Promise<number> =>
-  (await api.send("POST", `/api/v1/namespaces/quire/pods/${name}/eviction?dryRun=All`, { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } }))
-    .status;
+  (
+    await api.send("POST", `/api/v1/namespaces/quire/pods/${name}/eviction?dryRun=All`, {
+      apiVersion: "policy/v1",
+      kind: "Eviction",
+      metadata: { name },
+    })
+  ).status;
 
 /** Runs the block of commands in the manual that contains `mark`. */
 function followManual(mark: string): Promise<string> {
-  const blocks = [...readFileSync("docs/deployment.md", "utf8").matchAll(/```sh\n([^`]*)```/g)].map(([, block = ""]) => block);
-  return run(["bash", "-ec", blocks.find((block) => block.includes(mark)) ?? assert.fail(`the manual has no block with ${mark}`)], inShell);
+  const blocks = [...readFileSync("docs/deployment.md", "utf8").matchAll(/```sh\n([^`]*)```/g)].map(
+    ([, block = ""]) => block,
+  );
+  return run(
+    [
+      "bash",
+      "-ec",
+      blocks.find((block) => block.includes(mark)) ?? assert.fail(`the manual has no block with ${mark}`),
+    ],
+    inShell,
+  );
 }
 
 before(async () => {
   mkdirSync(join(folder, "bin"));
-  writeFileSync(join(folder, "bin/quire"), `#!/bin/sh\nexec "${process.execPath}" "${resolve("dist/src/cli/quire.js")}" "$@"\n`, { mode: 0o755 });
+  writeFileSync(
+    join(folder, "bin/quire"),
+    `#!/bin/sh\nexec "${process.execPath}" "${resolve("dist/src/cli/quire.js")}" "$@"\n`,
+    { mode: 0o755 },
+  );
   symlinkSync(resolve("deploy"), join(folder, "deploy"));
   await api.start();
   await nodes.start(["a", "a", "b", "b", "c", "c"]);
@@ -74,14 +97,16 @@ test("an upgrade restarts one pod at a time, each when the one before has caught
   await bulk.create({ partitions: 1, replicas: 3 });
   const missingAtStops: number[] = [];
   hooks.beforeStop = async ({ name }) => {
-    if (/^quire-\d$/.test(name)) missingAtStops.push(Math.max(...(await admin().cluster()).brokers.map(({ missingBytes = 0 }) => missingBytes)));
+    if (/^quire-\d$/.test(name))
+      missingAtStops.push(Math.max(...(await admin().cluster()).brokers.map(({ missingBytes = 0 }) => missingBytes)));
     if (name === "quire-2") await nodes.pod("quire-3").host.throttle("10gbit");
   };
   hooks.beforeStart = async ({ name, host }) => {
     if (name !== "quire-3") return;
     // The broker misses records, and needs much longer to copy them than to start.
     for (let count = 0; count < 8; count += 1) await bulk.send(randomBytes(MIB / 4).toString("hex"));
-    if (!(await host.throttle("6mbit"))) context.diagnostic("tc cannot slow the link down here, so the broker catches up quickly");
+    if (!(await host.throttle("6mbit")))
+      context.diagnostic("tc cannot slow the link down here, so the broker catches up quickly");
   };
   context.after(() => Object.assign(hooks, { beforeStart: undefined, beforeStop: undefined }));
   const old = brokerPods().map((name) => nodes.pod(name));
@@ -89,12 +114,18 @@ test("an upgrade restarts one pod at a time, each when the one before has caught
   assert.equal(code, 0, output);
   await rolledOut();
   assert.deepEqual(brokerPods(from), ["quire-3", "quire-2", "quire-1"]);
-  assert.ok(missingAtStops.length === 3 && missingAtStops.every((bytes) => bytes < MIB / 4), `missing bytes: ${missingAtStops}`);
+  assert.ok(
+    missingAtStops.length === 3 && missingAtStops.every((bytes) => bytes < MIB / 4),
+    `missing bytes: ${missingAtStops}`,
+  );
   assert.deepEqual(
     old.flatMap(({ exitCodes }) => exitCodes),
     [0, 0, 0],
   );
-  assert.match((await nodes.pod("quire-1").container?.exec(["quire", "config"]))?.stdout ?? "", /topics.retentionMs +30 d/);
+  assert.match(
+    (await nodes.pod("quire-1").container?.exec(["quire", "config"]))?.stdout ?? "",
+    /topics.retentionMs +30 d/,
+  );
   await bulk.delete();
 });
 
@@ -140,13 +171,19 @@ test("while a broker is down, evictions and upgrades are refused; an upgrade tha
   hooks.beforeStart = async ({ name }) => (name === "quire-1" ? repaired : undefined);
   const healthy = nodes.pod("quire-1");
   await kubectl("delete", "pod", "quire-1");
-  await eventually("the budget allows no eviction", async () => nodes.pod("quire-1") !== healthy && (await evict("quire-2")) === 429);
+  await eventually(
+    "the budget allows no eviction",
+    async () => nodes.pod("quire-1") !== healthy && (await evict("quire-2")) === 429,
+  );
   // The new pod never starts its container. Only the pod of the next revision does.
   hooks.beforeStop = async ({ name }) => (name === "quire-1" ? repair() : undefined);
 
   const from = nodes.history.length;
   assert.equal((await upgrade("podAnnotations.repair=a,hook.completeWithinSeconds=2")).code, 1);
-  assert.match(nodes.history.at(-1)?.container?.output ?? "", /Broker 1: .*broker down[\s\S]*hook.completeWithinSeconds=0/);
+  assert.match(
+    nodes.history.at(-1)?.container?.output ?? "",
+    /Broker 1: .*broker down[\s\S]*hook.completeWithinSeconds=0/,
+  );
   assert.deepEqual(brokerPods(from), []);
   assert.equal((await upgrade("podAnnotations.repair=a,hook.completeWithinSeconds=0")).code, 0);
   await rolledOut();
@@ -155,10 +192,15 @@ test("while a broker is down, evictions and upgrades are refused; an upgrade tha
 
 test("a cluster whose pods all return at once, at new addresses, becomes ready and has its records", async () => {
   await kubectl("scale", "statefulset/quire", "--replicas=0");
-  await eventually("all pods are gone", async () => !(await kubectl("get", "pods", "--output=name")).match(/quire-\d$/m));
+  await eventually(
+    "all pods are gone",
+    async () => !(await kubectl("get", "pods", "--output=name")).match(/quire-\d$/m),
+  );
   await kubectl("scale", "statefulset/quire", "--replicas=3");
   await rolledOut();
-  const read = await nodes.pod("quire-2").container?.exec(["quire", "consume", "ledger", "--from", "earliest", "--count", "6"]);
+  const read = await nodes
+    .pod("quire-2")
+    .container?.exec(["quire", "consume", "ledger", "--from", "earliest", "--count", "6"]);
   assert.equal(read?.stdout.trim().split("\n").length, 6, read?.output);
 });
 
@@ -167,8 +209,12 @@ test("the manual recovers a cluster that has lost the volumes of two brokers", a
   const former = nodes.pod("quire-1");
   await followManual("delete pvc data-quire-2 data-quire-3");
   // `kubectl exec` needs a kubelet.
-  const inPod = async (command: string): Promise<string> => (await nodes.pod("quire-1").container?.exec(["sh", "-c", command]))?.output ?? "";
-  await eventually("the survivor's pod runs", async () => nodes.pod("quire-1") !== former && (await inPod("ls /var/lib/quire")).includes("identity"));
+  const inPod = async (command: string): Promise<string> =>
+    (await nodes.pod("quire-1").container?.exec(["sh", "-c", command]))?.output ?? "";
+  await eventually(
+    "the survivor's pod runs",
+    async () => nodes.pod("quire-1") !== former && (await inPod("ls /var/lib/quire")).includes("identity"),
+  );
   const report = await inPod("quire doctor recover --lost 2,3");
   const recovered = await inPod(/quire doctor recover .*--confirm.*/.exec(report)?.[0] ?? assert.fail(report));
   await followManual("rollout undo");
@@ -183,8 +229,19 @@ test("with cert-manager, a broker waits for the certificate that the chart order
   await run(["helm", "install", "small", "deploy/helm/quire", "--namespace=other", "--create-namespace", values]);
   await issue("other");
   await run(["kubectl", "--namespace=other", "rollout", "status", "statefulset/small-quire", "--timeout=10m"]);
-  await run(["helm", "upgrade", "small", "deploy/helm/quire", "--namespace=other", "--reuse-values", "--set=replicas=2"]);
-  await eventually("the new broker waits", () => nodes.pod("small-quire-2").container?.output.includes("waiting for /run/quire/tls/broker-2.crt") === true);
+  await run([
+    "helm",
+    "upgrade",
+    "small",
+    "deploy/helm/quire",
+    "--namespace=other",
+    "--reuse-values",
+    "--set=replicas=2",
+  ]);
+  await eventually(
+    "the new broker waits",
+    () => nodes.pod("small-quire-2").container?.output.includes("waiting for /run/quire/tls/broker-2.crt") === true,
+  );
   await issue("other");
   await eventually("the new broker is ready", () => nodes.pod("small-quire-2").isReady);
 });

@@ -1,4 +1,7 @@
-/** Runs the services of the Compose file as Compose itself resolves them. The program `prometheus` of this machine stands in for its image. */
+/**
+ * Runs the services of the Compose file as Compose itself resolves them. The program `prometheus` of this machine
+ * stands in for its image.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,16 +24,28 @@ interface Service {
 const BROKERS = ["broker-1", "broker-2", "broker-3"];
 const { folder, image } = prepared();
 const network = await Network.create(folder);
-const { services } = JSON.parse(await run(["docker-compose", "--file=deploy/compose/compose.yaml", "config", "--format=json"])) as {
+const { services } = JSON.parse(
+  await run(["docker-compose", "--file=deploy/compose/compose.yaml", "config", "--format=json"]),
+) as {
   services: Record<string, Service>;
 };
 const serviceOf = (name: string): Service => services[name] ?? assert.fail(`there is no service ${name}`);
 const running = new Map<string, { readonly host: Host; readonly container: Container }>();
 const volumes = new Map<string, Mount>();
 
-async function up(name: string, options: { command?: readonly string[]; mounts: readonly Mount[] }): Promise<Container> {
+async function up(
+  name: string,
+  options: { command?: readonly string[]; mounts: readonly Mount[] },
+): Promise<Container> {
   const host = await network.addHost();
-  const container = new Container({ image, network, host, env: serviceOf(name).environment ?? {}, logFile: join(folder, `${name}.log`), ...options });
+  const container = new Container({
+    image,
+    network,
+    host,
+    env: serviceOf(name).environment ?? {},
+    logFile: join(folder, `${name}.log`),
+    ...options,
+  });
   running.set(name, { host, container });
   network.setNames([...running].map(([each, { host }]) => [each, host.address]));
   return container;
@@ -53,10 +68,17 @@ test("the brokers form a cluster; each publishes its console and the port that i
   const status = await running.get("broker-2")?.container.exec(["quire", "cluster", "status", "--wait", "--json"]);
   assert.deepEqual(
     (JSON.parse(status?.stdout ?? "") as { brokers: { address: string }[] }).brokers.map(({ address }) => address),
-    BROKERS.map((name) => `${name}:${serviceOf(name).ports.find(({ target, published }) => String(target) === published)?.published}`),
+    BROKERS.map(
+      (name) =>
+        `${name}:${serviceOf(name).ports.find(({ target, published }) => String(target) === published)?.published}`,
+    ),
   );
-  for (const name of BROKERS) assert.equal((await fetch(`http://${name}:${serviceOf(name).ports[1]?.target}/api/cluster`)).status, 200);
-  assert.deepEqual(new Set(Object.values(services).flatMap(({ ports }) => ports.map((port) => port.host_ip))), new Set(["127.0.0.1"]));
+  for (const name of BROKERS)
+    assert.equal((await fetch(`http://${name}:${serviceOf(name).ports[1]?.target}/api/cluster`)).status, 200);
+  assert.deepEqual(
+    new Set(Object.values(services).flatMap(({ ports }) => ports.map((port) => port.host_ip))),
+    new Set(["127.0.0.1"]),
+  );
 });
 
 test("a broker that is made again with another address returns, and a producer notices nothing", async (context) => {
@@ -70,16 +92,24 @@ test("a broker that is made again with another address returns, and a producer n
   await checkLedger();
 });
 
-test("Prometheus watches the three brokers and has the alerts, at the address where Grafana looks for it", { skip: lacks("prometheus") }, async () => {
+test("Prometheus watches the three brokers and has the alerts, at the address where Grafana looks for it", {
+  skip: lacks("prometheus"),
+}, async () => {
   const { command, volumes: own } = serviceOf("prometheus");
   const disk = await createDisk(join(folder, "prometheus"));
   await run(["chown", image.user, disk]);
-  const mounts = own.map(({ type, source, target }) => ({ source: type === "bind" ? source : disk, target, isReadOnly: type === "bind" }));
+  const mounts = own.map(({ type, source, target }) => ({
+    source: type === "bind" ? source : disk,
+    target,
+    isReadOnly: type === "bind",
+  }));
   const program = { source: pathOf("prometheus") ?? "", target: "/opt/prometheus", isReadOnly: true };
   await up("prometheus", { command: [program.target, ...(command ?? [])], mounts: [...mounts, program] });
   const { url } = grafanaFile("/etc/grafana/provisioning/datasources").datasources[0];
   const ask = async (path: string): Promise<string> => await (await fetch(`${url}/api/v1/${path}`)).text();
-  await eventually("Prometheus has the metrics of all brokers", async () => (await ask("query?query=count(quire_brokers{job='quire'})")).includes('"3"]'));
+  await eventually("Prometheus has the metrics of all brokers", async () =>
+    (await ask("query?query=count(quire_brokers{job='quire'})")).includes('"3"]'),
+  );
   assert.match(await ask("rules"), /QuireBrokerDown/);
 });
 
@@ -96,6 +126,8 @@ test("Grafana's provisioning leads to the dashboard", () => {
 
 /** Reads the file that Grafana finds in a folder of its container. */
 function grafanaFile(path: string) {
-  const mount = serviceOf("grafana").volumes.find(({ target }) => dirname(target) === path) ?? assert.fail(`nothing is mounted in ${path}`);
+  const mount =
+    serviceOf("grafana").volumes.find(({ target }) => dirname(target) === path) ??
+    assert.fail(`nothing is mounted in ${path}`);
   return parse(readFileSync(mount.source, "utf8"));
 }

@@ -11,7 +11,9 @@ const CHART = "deploy/helm/quire";
 const IMAGE = "--set=image.repository=registry.example/quire";
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   default: [],
-  open: ["--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true,tiering.keysSecret=keys"],
+  open: [
+    "--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true,tiering.keysSecret=keys",
+  ],
   full: [
     "--set=settings.tiering.store=s3://history,tiering.roleArn=role,serviceAccountAnnotations.note=c",
     "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
@@ -23,7 +25,14 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
 };
 const skip = lacks("helm");
 
-const template = (...flags: readonly string[]): string[] => ["helm", "template", "quire", CHART, "--kube-version=1.28.0", ...flags];
+const template = (...flags: readonly string[]): string[] => [
+  "helm",
+  "template",
+  "quire",
+  CHART,
+  "--kube-version=1.28.0",
+  ...flags,
+];
 async function rendered(kind: string, ...flags: readonly string[]) {
   const objects = parseAllDocuments(await run(template(IMAGE, ...flags))).map((document) => document.toJS());
   return objects.find((object) => object?.kind === kind);
@@ -34,12 +43,18 @@ test("hadolint accepts the Dockerfile", { skip: lacks("hadolint") }, async () =>
 });
 
 test("helm lint accepts the chart in each variant", { skip }, async () => {
-  for (const flags of Object.values(VARIANTS)) await run(["helm", "lint", "--strict", CHART, "--kube-version=1.28.0", IMAGE, ...flags]);
+  for (const flags of Object.values(VARIANTS))
+    await run(["helm", "lint", "--strict", CHART, "--kube-version=1.28.0", IMAGE, ...flags]);
 });
 
-test("each variant of the chart fits the schemas of Kubernetes", { skip: lacks("helm", "kubernetes-validate") }, async () => {
+test("each variant of the chart fits the schemas of Kubernetes", {
+  skip: lacks("helm", "kubernetes-validate"),
+}, async () => {
   const file = join(prepared().folder, "rendered.yaml");
-  writeFileSync(file, (await Promise.all(Object.values(VARIANTS).map((flags) => run(template(IMAGE, ...flags))))).join("\n"));
+  writeFileSync(
+    file,
+    (await Promise.all(Object.values(VARIANTS).map((flags) => run(template(IMAGE, ...flags))))).join("\n"),
+  );
   assert.match(await run(["kubernetes-validate", "--strict", file]), /passed for resource statefulset/);
 });
 
@@ -65,13 +80,16 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
 
 test("a Job applies the cluster file, and prunes only if told to", { skip }, async () => {
   const flags = ["--set=clusterFile.content=topics: []", "--show-only=templates/cluster-file.yaml"];
-  const argumentsOf = async (...more: string[]) => (await rendered("Job", ...flags, ...more)).spec.template.spec.containers[0].command.slice(4);
+  const argumentsOf = async (...more: string[]) =>
+    (await rendered("Job", ...flags, ...more)).spec.template.spec.containers[0].command.slice(4);
   assert.equal(atob((await rendered("ConfigMap", ...flags)).binaryData["cluster.yaml"]), "topics: []");
   assert.deepEqual(await argumentsOf(), ["/run/quire/file/cluster.yaml"]);
   assert.deepEqual(await argumentsOf("--set=clusterFile.prune=true"), ["/run/quire/file/cluster.yaml", "--prune"]);
 });
 
-test("each listener that is on gets a port of the brokers and the services, without being known to the chart", { skip }, async () => {
+test("each listener that is on gets a port of the brokers and the services, without being known to the chart", {
+  skip,
+}, async () => {
   const flags = [
     "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.amqp.managementListen=0.0.0.0:15672,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
   ];
@@ -80,17 +98,29 @@ test("each listener that is on gets a port of the brokers and the services, with
     ...objects.filter((object) => object?.kind === "Service").map(({ spec }) => spec.ports),
     objects.find((object) => object?.kind === "StatefulSet").spec.template.spec.containers[0].ports,
   ];
-  const added = ports.map((list) => list.map(({ name, port, containerPort }) => `${name} ${port ?? containerPort}`).filter((port) => !/ 9[678]01$/.test(port)));
+  const added = ports.map((list) =>
+    list
+      .map(({ name, port, containerPort }) => `${name} ${port ?? containerPort}`)
+      .filter((port) => !/ 9[678]01$/.test(port)),
+  );
   assert.deepEqual(added, Array(3).fill(["amqp-management 15672", "kafka 9092", "pigeon 7070"]));
 });
 
 test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {
-  const { data } = await rendered("ConfigMap", "--set=settings.auth.mode=off,settings.auth.administrators={ada},settings.http.hosts={quire.example}");
+  const { data } = await rendered(
+    "ConfigMap",
+    "--set=settings.auth.mode=off,settings.auth.administrators={ada},settings.http.hosts={quire.example}",
+  );
   const { auth, http, security } = parse(data["quire.yaml"]);
-  assert.deepEqual([auth, security, http.hosts.at(-1)], [{ mode: "required", administrators: ["admin", "ada"] }, { required: true }, "quire.example"]);
+  assert.deepEqual(
+    [auth, security, http.hosts.at(-1)],
+    [{ mode: "required", administrators: ["admin", "ada"] }, { required: true }, "quire.example"],
+  );
 });
 
-test("the brokers of the chart and of the Compose file have the temporary folder that quire doctor needs", { skip }, async () => {
+test("the brokers of the chart and of the Compose file have the temporary folder that quire doctor needs", {
+  skip,
+}, async () => {
   const { containers, volumes } = (await rendered("StatefulSet")).spec.template.spec;
   const mount = containers[0].volumeMounts.find(({ mountPath }: { mountPath: string }) => mountPath === "/tmp");
   assert.deepEqual(volumes.find(({ name }: { name: string }) => name === mount?.name)?.emptyDir, {});
@@ -100,18 +130,29 @@ test("the brokers of the chart and of the Compose file have the temporary folder
 test("the brokers get the keys of a store, or a token for its role, only on request", { skip }, async () => {
   const podWith = async (value: string) => (await rendered("StatefulSet", `--set=${value}`)).spec.template.spec;
   assert.doesNotMatch(JSON.stringify(await podWith("tiering=null")), /AWS_|serviceAccountToken/);
-  assert.deepEqual((await podWith("tiering.keysSecret=keys")).containers[0].env.at(-1).valueFrom.secretKeyRef, { name: "keys", key: "AWS_SECRET_ACCESS_KEY" });
+  assert.deepEqual((await podWith("tiering.keysSecret=keys")).containers[0].env.at(-1).valueFrom.secretKeyRef, {
+    name: "keys",
+    key: "AWS_SECRET_ACCESS_KEY",
+  });
   const { containers, volumes } = await podWith("tiering.roleArn=role");
   const [{ env, volumeMounts }] = containers;
   const { path, audience } = volumes.at(-1).projected.sources[0].serviceAccountToken;
-  assert.deepEqual([env.at(-1), audience], [{ name: "AWS_WEB_IDENTITY_TOKEN_FILE", value: `${volumeMounts.at(-1).mountPath}/${path}` }, "sts.amazonaws.com"]);
+  assert.deepEqual(
+    [env.at(-1), audience],
+    [{ name: "AWS_WEB_IDENTITY_TOKEN_FILE", value: `${volumeMounts.at(-1).mountPath}/${path}` }, "sts.amazonaws.com"],
+  );
 });
 
 test("scaling leaves the template of the pods as it is, also with cert-manager", { skip }, async () => {
-  const [three, six] = await Promise.all([3, 6].map((count) => rendered("StatefulSet", `--set=tls.source=cert-manager,replicas=${count}`)));
+  const [three, six] = await Promise.all(
+    [3, 6].map((count) => rendered("StatefulSet", `--set=tls.source=cert-manager,replicas=${count}`)),
+  );
   assert.deepEqual(three.spec.template, six.spec.template);
 });
 
 test("the rule for the Prometheus Operator has the alerts unchanged", { skip }, async () => {
-  assert.deepEqual((await rendered("PrometheusRule", ...(VARIANTS["full"] ?? []))).spec, parse(readFileSync("deploy/alerts.yml", "utf8")));
+  assert.deepEqual(
+    (await rendered("PrometheusRule", ...(VARIANTS["full"] ?? []))).spec,
+    parse(readFileSync("deploy/alerts.yml", "utf8")),
+  );
 });

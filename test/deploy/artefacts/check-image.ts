@@ -13,7 +13,14 @@ const network = await Network.create(folder);
 const data = await createVolume(join(folder, "data"), image, "/var/lib/quire");
 
 const start = async (options: Partial<ContainerOptions> = {}): Promise<Container> =>
-  new Container({ image, network, host: await network.addHost(), mounts: [data], logFile: join(folder, "broker.log"), ...options });
+  new Container({
+    image,
+    network,
+    host: await network.addHost(),
+    mounts: [data],
+    logFile: join(folder, "broker.log"),
+    ...options,
+  });
 const untilHealthy = (container: Container): Promise<void> =>
   eventually("the health check passes", async () => (await container.exec(image.healthCheck)).code === 0);
 
@@ -23,9 +30,15 @@ test("the image runs a broker as its first process, not as root, with the option
   await untilHealthy(first);
   assert.match((await first.exec(["cat", "/proc/1/status"])).stdout, /^Uid:\t9701\t9701\t[\s\S]*^CapEff:\t0+$/m);
   const options = /exec (node --.*) "/.exec(readFileSync("deploy/quire.service", "utf8"))?.[1];
-  assert.equal((await first.exec(["cat", "/proc/1/cmdline"])).stdout.replaceAll("\0", " "), `${options} /opt/quire/dist/package/quire.js server `);
+  assert.equal(
+    (await first.exec(["cat", "/proc/1/cmdline"])).stdout.replaceAll("\0", " "),
+    `${options} /opt/quire/dist/package/quire.js server `,
+  );
   assert.match((await first.exec(["cat", "/proc/1/environ"])).stdout, /UV_THREADPOOL_SIZE=16/);
-  const sent = await first.exec(["sh", "-c", "quire topic create orders --replicas 1 && quire produce orders --compression lz4"], "kept\n");
+  const sent = await first.exec(
+    ["sh", "-c", "quire topic create orders --replicas 1 && quire produce orders --compression lz4"],
+    "kept\n",
+  );
   assert.equal(sent.code, 0, sent.output);
   assert.equal(await first.stop(), 0);
   assert.match(first.output, /"stopped"/);
@@ -40,10 +53,14 @@ test("a broker's folder of `quire init` works as /etc/quire; while the other fou
   assert.equal((await runQuire(["init", "a.example", "b.example", "c.example"], { folder })).code, 0);
   const settings = join(folder, "quire-cluster/broker-1");
   await run(["chown", "-R", image.user, settings]);
-  const volumes = await Promise.all(["lib", "log"].map((name) => createVolume(join(folder, name), image, `/var/${name}/quire`)));
+  const volumes = await Promise.all(
+    ["lib", "log"].map((name) => createVolume(join(folder, name), image, `/var/${name}/quire`)),
+  );
   const founder = await start({ mounts: [...volumes, { source: settings, target: "/etc/quire", isReadOnly: true }] });
   context.after(() => founder.stop());
-  await eventually("the broker waits for the others", () => founder.output.includes("waiting to become part of a cluster"));
+  await eventually("the broker waits for the others", () =>
+    founder.output.includes("waiting to become part of a cluster"),
+  );
   const { code, output } = await founder.exec(image.healthCheck);
   assert.deepEqual([code, /waits for the other founders/.test(output)], [1, true], output);
   assert.equal(await founder.stop(), 0);

@@ -1,8 +1,21 @@
-/** Installs the Debian package into a root that is thrown away: this machine's /usr, with all changes in memory, and little else. */
+/**
+ * Installs the Debian package into a root that is thrown away: this machine's /usr, with all changes in memory, and
+ * little else.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, cpSync, existsSync, lstatSync, mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createDisk } from "./container.js";
@@ -11,9 +24,11 @@ import { attempt, eventually, lacks, run } from "./tools.js";
 
 const { folder, deb } = prepared();
 const root = await createRoot();
-const inRoot = (...command: string[]): Promise<string> => run(["chroot", root, ...command], { env: { PATH: "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" } });
+const inRoot = (...command: string[]): Promise<string> =>
+  run(["chroot", root, ...command], { env: { PATH: "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" } });
 // This machine's Node may not come from a package.
-const install = (): Promise<string> => inRoot("dpkg", "--ignore-depends=nodejs", "--force-unsafe-io", "--install", "/quire.deb");
+const install = (): Promise<string> =>
+  inRoot("dpkg", "--ignore-depends=nodejs", "--force-unsafe-io", "--install", "/quire.deb");
 const SETTINGS = join(root, "etc/quire/quire.yaml");
 
 async function createRoot(): Promise<string> {
@@ -43,11 +58,16 @@ test("the package installs the command, a user without a shell, its folders and 
   assert.match(await install(), /systemctl enable --now quire/);
   assert.match(await inRoot("getent", "passwd", "quire"), /nologin\n$/);
   assert.equal(await inRoot("stat", "--format=%U %a", "/var/lib/quire", "/var/log/quire"), "quire 750\nquire 750\n");
-  assert.equal((await inRoot("quire", "--version")).trim(), (await run(["dpkg-deb", "--field", deb, "Version"])).trim());
+  assert.equal(
+    (await inRoot("quire", "--version")).trim(),
+    (await run(["dpkg-deb", "--field", deb, "Version"])).trim(),
+  );
   assert.equal(existsSync(join(root, "etc/systemd")), false);
 });
 
-test("systemd accepts and enables the installed unit, and finds it well confined", { skip: lacks("systemd-analyze", "systemctl") }, async () => {
+test("systemd accepts and enables the installed unit, and finds it well confined", {
+  skip: lacks("systemd-analyze", "systemctl"),
+}, async () => {
   const { code, output } = await attempt(["chroot", root, "systemd-analyze", "verify", "quire.service"]);
   assert.deepEqual([code, output.split("\n").filter((line) => line.includes("quire.service"))], [0, []], output);
   await inRoot("systemd-analyze", "security", "--offline=true", "--threshold=20", "/lib/systemd/system/quire.service");
@@ -66,9 +86,14 @@ test("the unit's command runs a broker as the unit's user, and SIGTERM stops it 
     "-c",
     `exec ${field("ExecStart").replaceAll("$$", "$")}`,
   ];
-  const broker = spawn("chroot", [`--userspec=${field("User")}:${field("Group")}`, root, ...start], { stdio: ["ignore", "ignore", "inherit"] });
+  const broker = spawn("chroot", [`--userspec=${field("User")}:${field("Group")}`, root, ...start], {
+    stdio: ["ignore", "ignore", "inherit"],
+  });
   context.after(() => broker.kill("SIGKILL"));
-  await eventually("the broker is ready", async () => (await inRoot("quire", "health", "--config", "/etc/quire/quire.yaml")) === "ok\n");
+  await eventually(
+    "the broker is ready",
+    async () => (await inRoot("quire", "health", "--config", "/etc/quire/quire.yaml")) === "ok\n",
+  );
   assert.equal(
     await inRoot(
       "sh",

@@ -42,8 +42,16 @@ export class Container {
     const namespaces = ["nsenter", `--net=${host.namespace}`, "unshare", "--mount", "--pid", "--fork"];
     const start = ["chroot", `--userspec=${this.#user}`, "--groups=", image.root, ...this.#withEnvironment(command)];
     // Until /proc is mounted again, it shows the id that the process has outside.
-    const script = ["read pid rest < /proc/self/stat", 'echo "$pid" >&3', "exec 3>&-", ...mountCommands(options), 'exec "$@"'].join("\n");
-    const child = spawn("env", [...namespaces, "sh", "-ec", script, "container", ...start], { stdio: ["ignore", "pipe", "pipe", "pipe"] });
+    const script = [
+      "read pid rest < /proc/self/stat",
+      'echo "$pid" >&3',
+      "exec 3>&-",
+      ...mountCommands(options),
+      'exec "$@"',
+    ].join("\n");
+    const child = spawn("env", [...namespaces, "sh", "-ec", script, "container", ...start], {
+      stdio: ["ignore", "pipe", "pipe", "pipe"],
+    });
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding("utf8").on("data", (chunk: string) => {
         this.output += chunk;
@@ -64,7 +72,17 @@ export class Container {
   /** Runs a further program in the container, like `docker exec`. */
   async exec(command: readonly string[], input = ""): Promise<Result> {
     const [uid, gid] = this.#user.split(":");
-    const enter = ["nsenter", `--target=${await this.#pid}`, "--mount", "--net", "--pid", "--root", "--wd", `--setuid=${uid}`, `--setgid=${gid}`];
+    const enter = [
+      "nsenter",
+      `--target=${await this.#pid}`,
+      "--mount",
+      "--net",
+      "--pid",
+      "--root",
+      "--wd",
+      `--setuid=${uid}`,
+      `--setgid=${gid}`,
+    ];
     return await attempt([...enter, ...this.#withEnvironment(command)], { input });
   }
 
@@ -86,7 +104,12 @@ export class Container {
 
   #withEnvironment(command: readonly string[]): string[] {
     const { image, env } = this.#options;
-    return ["/usr/bin/env", "-i", ...Object.entries({ ...image.env, ...env }).map(([name, value]) => `${name}=${value}`), ...command];
+    return [
+      "/usr/bin/env",
+      "-i",
+      ...Object.entries({ ...image.env, ...env }).map(([name, value]) => `${name}=${value}`),
+      ...command,
+    ];
   }
 }
 
@@ -105,7 +128,11 @@ function mountCommands({ image, network, mounts }: ContainerOptions): string[] {
     if (!existsSync(place)) writeFileSync(place, "");
     return `mount --bind ${isReadOnly ? "-o ro " : ""}${quoted(source)} ${quoted(place)}`;
   });
-  return [`mount --bind -o ro ${quoted(image.root)} ${quoted(image.root)}`, ...binds, `mount -t proc proc ${quoted(join(image.root, "proc"))}`];
+  return [
+    `mount --bind -o ro ${quoted(image.root)} ${quoted(image.root)}`,
+    ...binds,
+    `mount -t proc proc ${quoted(join(image.root, "proc"))}`,
+  ];
 }
 
 /** Makes a file system of its own that belongs to root, like a new disk. */

@@ -14,9 +14,12 @@ export const API_PORT = 6443;
 const SERVER = `https://${OWN_ADDRESS}:${API_PORT}`;
 const ETCD = "http://127.0.0.1:2379";
 /** The controllers that watch nodes are left out, because the nodes here send no heartbeats. */
-const CONTROLLERS = "statefulset,job,disruption,endpointslice,garbagecollector,persistentvolume-binder,pvc-protection,serviceaccount,root-ca-cert-publisher";
+const CONTROLLERS =
+  "statefulset,job,disruption,endpointslice,garbagecollector,persistentvolume-binder,pvc-protection,serviceaccount,root-ca-cert-publisher";
 
-/** The real control plane of Kubernetes, in the network of this process. helm and kubectl find it in the home folder. */
+/**
+ * The real control plane of Kubernetes, in the network of this process. helm and kubectl find it in the home folder.
+ */
 export class ControlPlane {
   readonly #folder: string;
   readonly #token = randomUUID();
@@ -27,8 +30,14 @@ export class ControlPlane {
   }
 
   async start(): Promise<void> {
-    const [key, tokens, kubeconfig] = ["accounts.key", "tokens.csv", ".kube/config"].map((name) => join(this.#folder, name)) as [string, string, string];
-    writeFileSync(key, generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "sec1", format: "pem" }), { mode: 0o600 });
+    const [key, tokens, kubeconfig] = ["accounts.key", "tokens.csv", ".kube/config"].map((name) =>
+      join(this.#folder, name),
+    ) as [string, string, string];
+    writeFileSync(
+      key,
+      generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "sec1", format: "pem" }),
+      { mode: 0o600 },
+    );
     writeFileSync(tokens, `${this.#token},test,test,system:masters\n`, { mode: 0o600 });
     mkdirSync(join(this.#folder, ".kube"));
     const config = {
@@ -40,11 +49,28 @@ export class ControlPlane {
       "current-context": "test",
     };
     writeFileSync(kubeconfig, JSON.stringify(config), { mode: 0o600 });
-    this.#spawn("etcd", [`--data-dir=${await createDisk(join(this.#folder, "etcd"))}`, `--listen-client-urls=${ETCD}`, `--advertise-client-urls=${ETCD}`]);
+    this.#spawn("etcd", [
+      `--data-dir=${await createDisk(join(this.#folder, "etcd"))}`,
+      `--listen-client-urls=${ETCD}`,
+      `--advertise-client-urls=${ETCD}`,
+    ]);
     this.#spawn("kube-apiserver", [
-      ...[`--etcd-servers=${ETCD}`, `--cert-dir=${this.#folder}`, `--advertise-address=${OWN_ADDRESS}`, `--secure-port=${API_PORT}`],
-      ...[`--token-auth-file=${tokens}`, "--authorization-mode=RBAC", "--disable-admission-plugins=TaintNodesByCondition"],
-      ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`, `--service-account-issuer=${SERVER}`],
+      ...[
+        `--etcd-servers=${ETCD}`,
+        `--cert-dir=${this.#folder}`,
+        `--advertise-address=${OWN_ADDRESS}`,
+        `--secure-port=${API_PORT}`,
+      ],
+      ...[
+        `--token-auth-file=${tokens}`,
+        "--authorization-mode=RBAC",
+        "--disable-admission-plugins=TaintNodesByCondition",
+      ],
+      ...[
+        `--service-account-key-file=${key}`,
+        `--service-account-signing-key-file=${key}`,
+        `--service-account-issuer=${SERVER}`,
+      ],
       "--service-cluster-ip-range=10.79.0.0/24",
     ]);
     await eventually("the API server is ready", async () => (await this.send("GET", "/readyz")).status === 200);
@@ -67,7 +93,11 @@ export class ControlPlane {
   async send(method: string, path: string, body?: object): Promise<{ readonly status: number; readonly body: string }> {
     const content = body === undefined ? "" : JSON.stringify(body);
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-    const headers = { authorization: `Bearer ${this.#token}`, "content-type": type, "content-length": Buffer.byteLength(content) };
+    const headers = {
+      authorization: `Bearer ${this.#token}`,
+      "content-type": type,
+      "content-length": Buffer.byteLength(content),
+    };
     const sent = request(`${SERVER}${path}`, { method, headers, ca: readFileSync(this.#caFile) }).end(content);
     const [answer] = (await once(sent, "response")) as [IncomingMessage];
     return { status: answer.statusCode ?? 0, body: await text(answer) };

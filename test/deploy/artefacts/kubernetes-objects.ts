@@ -57,15 +57,24 @@ export interface Pod {
 
 export interface Claim {
   readonly metadata: Metadata;
-  readonly spec: { readonly accessModes: readonly string[]; readonly resources: { requests: object }; readonly volumeName?: string };
+  readonly spec: {
+    readonly accessModes: readonly string[];
+    readonly resources: { requests: object };
+    readonly volumeName?: string;
+  };
 }
 
 export interface Service {
   readonly metadata: Metadata;
-  readonly spec: { readonly clusterIP: string; readonly ports: readonly [{ name: string; port: number }, ...{ name: string; port: number }[]] };
+  readonly spec: {
+    readonly clusterIP: string;
+    readonly ports: readonly [{ name: string; port: number }, ...{ name: string; port: number }[]];
+  };
 }
 
 export interface EndpointSlice {
   readonly metadata: Metadata;
-  readonly endpoints: readonly { addresses: readonly [string]; hostname?: string; conditions: { ready: boolean } }[] | null;
+  readonly endpoints:
+    | readonly { addresses: readonly [string]; hostname?: string; conditions: { ready: boolean } }[]
+    | null;
 }

@@ -5,7 +5,10 @@ import { eventually } from "./tools.js";
 
 const PARTITIONS = 6;
 
-/** Sends numbers all the time. The result stops that, and checks that no send has failed and that the topic has each number once. */
+/**
+ * Sends numbers all the time. The result stops that, and checks that no send has failed and that the topic has each
+ * number once.
+ */
 export async function startLedger(quire: Quire, name: string): Promise<() => Promise<void>> {
   const topic = quire.topic<number>(name);
   await topic.create({ partitions: PARTITIONS, replicas: 3 });

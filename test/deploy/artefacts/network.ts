@@ -16,7 +16,10 @@ export interface Host {
   remove(): Promise<void>;
 }
 
-/** Hosts with addresses of their own on a bridge, and names for them. This process must have network and mount namespaces of its own; no route leads out. */
+/**
+ * Hosts with addresses of their own on a bridge, and names for them. This process must have network and mount
+ * namespaces of its own; no route leads out.
+ */
 export class Network {
   /** The files of /etc by which a host resolves names. */
   readonly etc: Readonly<Record<string, string>>;
@@ -38,7 +41,15 @@ export class Network {
     // `ip netns` keeps the names of namespaces in this folder.
     await run(["mount", "-t", "tmpfs", BRIDGE, "/run"]);
     mkdirSync("/run/netns");
-    await ip([], ["link set lo up", `link add ${BRIDGE} type bridge`, `address add ${OWN_ADDRESS}/24 dev ${BRIDGE}`, `link set ${BRIDGE} up`]);
+    await ip(
+      [],
+      [
+        "link set lo up",
+        `link add ${BRIDGE} type bridge`,
+        `address add ${OWN_ADDRESS}/24 dev ${BRIDGE}`,
+        `link set ${BRIDGE} up`,
+      ],
+    );
     return network;
   }
 
@@ -46,12 +57,21 @@ export class Network {
   async addHost(): Promise<Host> {
     this.#count += 1;
     const [name, address] = [`host-${this.#count}`, `10.78.0.${this.#count}`];
-    await ip([], [`netns add ${name}`, `link add ${name} type veth peer name eth0 netns ${name}`, `link set ${name} master ${BRIDGE} up`]);
+    await ip(
+      [],
+      [
+        `netns add ${name}`,
+        `link add ${name} type veth peer name eth0 netns ${name}`,
+        `link set ${name} master ${BRIDGE} up`,
+      ],
+    );
     await ip(["-netns", name], [`address add ${address}/24 dev eth0`, "link set eth0 up", "link set lo up"]);
     return {
       address,
       namespace: `/run/netns/${name}`,
-      throttle: async (rate) => (await attempt(["sh", "-c", `tc qdisc replace dev ${name} root tbf rate ${rate} burst 128kb latency 100ms`])).code === 0,
+      throttle: async (rate) =>
+        (await attempt(["sh", "-c", `tc qdisc replace dev ${name} root tbf rate ${rate} burst 128kb latency 100ms`]))
+          .code === 0,
       remove: () => ip([], [`link delete ${name}`, `netns delete ${name}`]),
     };
   }

@@ -13,7 +13,10 @@ export class Nodes {
   /** Every pod that has run, in the order of their starts. */
   readonly history: RunningPod[] = [];
   readonly #context: PodContext;
-  readonly #pods = new Map<string, { readonly running: RunningPod; readonly done: Promise<void>; deleted?: Promise<void> }>();
+  readonly #pods = new Map<
+    string,
+    { readonly running: RunningPod; readonly done: Promise<void>; deleted?: Promise<void> }
+  >();
   readonly #provided = new Set<string>();
   #loop: Promise<void> | undefined;
   #isStopped = false;
@@ -28,7 +31,10 @@ export class Nodes {
       const name = `node-${at + 1}`;
       const room = { cpu: "8", memory: "16Gi", pods: "100" };
       const metadata = { name, labels: { "kubernetes.io/hostname": name, [ZONE_LABEL]: zone } };
-      await this.#context.api.call("POST", "/api/v1/nodes", { metadata, status: { capacity: room, allocatable: room } });
+      await this.#context.api.call("POST", "/api/v1/nodes", {
+        metadata,
+        status: { capacity: room, allocatable: room },
+      });
     }
     this.#loop = this.#watch();
   }
@@ -36,7 +42,9 @@ export class Nodes {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#loop;
-    await Promise.all([...this.#pods.values()].flatMap(({ running, done, deleted }) => [deleted ?? running.stop(), done]));
+    await Promise.all(
+      [...this.#pods.values()].flatMap(({ running, done, deleted }) => [deleted ?? running.stop(), done]),
+    );
   }
 
   /** The latest pod of this name. */
@@ -48,7 +56,8 @@ export class Nodes {
     const { api, network } = this.#context;
     for (; !this.#isStopped; await sleep(500)) {
       for (const claim of await api.list<Claim>("/api/v1/persistentvolumeclaims")) await this.#provide(claim);
-      for (const pod of await api.list<Pod>("/api/v1/pods")) if (pod.spec.nodeName !== undefined) await this.#follow(pod);
+      for (const pod of await api.list<Pod>("/api/v1/pods"))
+        if (pod.spec.nodeName !== undefined) await this.#follow(pod);
       network.setNames((await api.list<EndpointSlice>("/apis/discovery.k8s.io/v1/endpointslices")).flatMap(namesOf));
     }
   }
@@ -64,7 +73,10 @@ export class Nodes {
       known.deleted ??= Promise.all([known.running.stop(), known.done]).then(async () => {
         await known.running.host.remove();
         // The controller of a StatefulSet may have deleted the ended pod already, and made its successor.
-        await this.#context.api.send("DELETE", `/api/v1/namespaces/${namespace}/pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } });
+        await this.#context.api.send("DELETE", `/api/v1/namespaces/${namespace}/pods/${name}`, {
+          gracePeriodSeconds: 0,
+          preconditions: { uid },
+        });
       });
     }
   }
@@ -74,7 +86,12 @@ export class Nodes {
     this.#provided.add(uid);
     const path = await createDisk(join(this.#context.folder, "disks", uid));
     mkdirSync(join(path, "lost+found"), { mode: 0o700 });
-    const volume = { accessModes: spec.accessModes, capacity: spec.resources.requests, claimRef: { name, namespace, uid }, hostPath: { path } };
+    const volume = {
+      accessModes: spec.accessModes,
+      capacity: spec.resources.requests,
+      claimRef: { name, namespace, uid },
+      hostPath: { path },
+    };
     await this.#context.api.call("POST", "/api/v1/persistentvolumes", { metadata: { name: uid }, spec: volume });
   }
 }

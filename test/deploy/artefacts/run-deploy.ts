@@ -26,11 +26,21 @@ const needsNamespaces = (part: Part): boolean => part !== "files" && part !== "a
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
-  .usage("npm run test:deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart, the Debian package and the alerts.")
+  .usage(
+    "npm run test:deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart, the Debian package and the alerts.",
+  )
   .options({
     only: { type: "array", requiresArg: true, choices: ALL, default: ALL, describe: "Run only these parts" },
-    buildah: { type: "boolean", default: false, describe: "Build the Dockerfile, and run all containers from its image; takes some minutes more" },
-    debian: { type: "string", requiresArg: true, describe: "With --buildah: a tar file of mmdebstrap to use as the base, instead of making one" },
+    buildah: {
+      type: "boolean",
+      default: false,
+      describe: "Build the Dockerfile, and run all containers from its image; takes some minutes more",
+    },
+    debian: {
+      type: "string",
+      requiresArg: true,
+      describe: "With --buildah: a tar file of mmdebstrap to use as the base, instead of making one",
+    },
     keep: { type: "boolean", default: false, describe: "Keep the logs, the image and the package" },
   })
   .strict()
@@ -40,7 +50,9 @@ const args = await yargs(hideBin(process.argv))
 process.umask(0o022);
 const folder = mkdtempSync(join(tmpdir(), "quire-deploy-"));
 chmodSync(folder, 0o755);
-process.on("exit", () => (args.keep ? console.error(`logs: ${folder}`) : rmSync(folder, { recursive: true, force: true })));
+process.on("exit", () =>
+  args.keep ? console.error(`logs: ${folder}`) : rmSync(folder, { recursive: true, force: true }),
+);
 const stop = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.on(signal, () => {
@@ -62,7 +74,12 @@ async function findObstacle(): Promise<string | false> {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "needs Linux and root, for namespaces";
   const missing = lacks("unshare", "nsenter", "ip", "mount", "chroot");
   if (missing !== false) return missing;
-  const { code, output } = await attempt([...NAMESPACES, "sh", "-c", "ip link add probe type bridge && ip link add one type veth peer name other"]);
+  const { code, output } = await attempt([
+    ...NAMESPACES,
+    "sh",
+    "-c",
+    "ip link add probe type bridge && ip link add one type veth peer name other",
+  ]);
   return code !== 0 && `this machine does not allow namespaces, bridges or veth pairs: ${output.trim()}`;
 }
 
@@ -70,17 +87,33 @@ async function findObstacle(): Promise<string | false> {
 async function check(part: Part): Promise<boolean> {
   const own = join(folder, `check-${part}`);
   mkdirSync(own);
-  const needs = !needsNamespaces(part) ? {} : part === "package" ? { deb: await makeDeb() } : { image: await makeImage() };
+  const needs = !needsNamespaces(part)
+    ? {}
+    : part === "package"
+      ? { deb: await makeDeb() }
+      : { image: await makeImage() };
   const file = fileURLToPath(new URL(`check-${part}.js`, import.meta.url));
-  const [program = "", ...rest] = [...(needsNamespaces(part) ? NAMESPACES : []), process.execPath, "--test-reporter=spec", file];
+  const [program = "", ...rest] = [
+    ...(needsNamespaces(part) ? NAMESPACES : []),
+    process.execPath,
+    "--test-reporter=spec",
+    file,
+  ];
   // The tools get a home of their own, because that of the person who runs the checks may name a real cluster.
   const env = { PATH: process.env["PATH"], HOME: own };
-  const child = spawn(program, [...rest, JSON.stringify({ folder: own, ...needs })], { stdio: "inherit", env, signal: stop.signal, killSignal: "SIGKILL" });
+  const child = spawn(program, [...rest, JSON.stringify({ folder: own, ...needs })], {
+    stdio: "inherit",
+    env,
+    signal: stop.signal,
+    killSignal: "SIGKILL",
+  });
   return (await once(child, "exit"))[0] === 0;
 }
 
 function pack(): Promise<string> {
-  tarball ??= run(["npm", "pack", "--silent", "--ignore-scripts", "--pack-destination", folder]).then((name) => join(folder, name.trim()));
+  tarball ??= run(["npm", "pack", "--silent", "--ignore-scripts", "--pack-destination", folder]).then((name) =>
+    join(folder, name.trim()),
+  );
   return tarball;
 }
 
@@ -90,7 +123,8 @@ async function makeDeb(): Promise<string> {
 
 function makeImage(): Promise<Image> {
   const obstacle = args.buildah ? lacks("buildah", "mmdebstrap") : "needs --buildah";
-  if (image === undefined && obstacle !== false) console.log(`skipped: building the Dockerfile (${obstacle}); the containers get an imitation of its image`);
+  if (image === undefined && obstacle !== false)
+    console.log(`skipped: building the Dockerfile (${obstacle}); the containers get an imitation of its image`);
   image ??= obstacle === false ? buildImage(folder, args.debian) : pack().then((file) => imitateImage(folder, file));
   return image;
 }

@@ -51,7 +51,8 @@ export class RunningPod {
     while (!this.#isStopping && !(await this.#syncVolumes())) await sleep(VOLUME_PERIOD_MS / 4);
     await this.#context.hooks.beforeStart?.(this);
     await this.#report();
-    for (const spec of this.pod.spec.initContainers ?? []) while (!this.#isStopping && (await this.#runContainer(spec)) !== 0) await sleep(RESTART_PAUSE_MS);
+    for (const spec of this.pod.spec.initContainers ?? [])
+      while (!this.#isStopping && (await this.#runContainer(spec)) !== 0) await sleep(RESTART_PAUSE_MS);
     this.#phase = "Running";
     while (!this.#isStopping) {
       this.exitCodes.push(await this.#runContainer(this.pod.spec.containers[0]));
@@ -82,13 +83,28 @@ export class RunningPod {
     if (this.#isStopping) return 0;
     const { runAsUser, runAsGroup } = this.pod.spec.securityContext;
     const mounts = (spec.volumeMounts ?? []).map(({ name, mountPath, readOnly = false }) => {
-      return { source: this.#volumes.get(name) ?? assert.fail(`there is no volume ${name}`), target: mountPath, isReadOnly: readOnly };
+      return {
+        source: this.#volumes.get(name) ?? assert.fail(`there is no volume ${name}`),
+        target: mountPath,
+        isReadOnly: readOnly,
+      };
     });
     const command = spec.command.map((word) => expand(word, env));
     const logFile = join(folder, `${this.name}.log`);
-    const container = new Container({ image, network, host: this.host, command, env, mounts, user: `${runAsUser}:${runAsGroup}`, logFile });
+    const container = new Container({
+      image,
+      network,
+      host: this.host,
+      command,
+      env,
+      mounts,
+      user: `${runAsUser}:${runAsGroup}`,
+      logFile,
+    });
     this.container = container;
-    const changing = this.pod.spec.volumes?.filter(({ name, projected }) => projected && spec.volumeMounts?.some((mount) => mount.name === name));
+    const changing = this.pod.spec.volumes?.filter(
+      ({ name, projected }) => projected && spec.volumeMounts?.some((mount) => mount.name === name),
+    );
     const refresh = async (): Promise<void> => {
       while (await isStillRunning(container, VOLUME_PERIOD_MS)) await this.#syncVolumes(changing);
     };
@@ -98,8 +114,14 @@ export class RunningPod {
   }
 
   async #probe(container: Container, spec: ContainerSpec): Promise<void> {
-    /** Passes each verdict to `judged` until that returns false. A failure counts only after `failureThreshold` attempts. */
-    const repeat = async (probe: Probe | undefined, judged: (hasPassed: boolean) => Promise<boolean>): Promise<void> => {
+    /**
+     * Passes each verdict to `judged` until that returns false. A failure counts only after `failureThreshold`
+     * attempts.
+     */
+    const repeat = async (
+      probe: Probe | undefined,
+      judged: (hasPassed: boolean) => Promise<boolean>,
+    ): Promise<void> => {
       if (probe === undefined) return;
       const port = spec.ports?.find(({ name }) => name === probe.httpGet.port)?.containerPort;
       let failures = 0;
@@ -126,9 +148,20 @@ export class RunningPod {
   async #report(): Promise<void> {
     const { namespace, name, uid } = this.pod.metadata;
     const { address } = this.host;
-    const conditions = [{ type: "Ready", status: this.isReady ? "True" : "False", lastTransitionTime: `${new Date().toISOString().slice(0, 19)}Z` }];
-    const patch = { metadata: { uid }, status: { phase: this.#phase, podIP: address, podIPs: [{ ip: address }], conditions } };
-    this.#reports = this.#reports.then(() => this.#context.api.call("PATCH", `/api/v1/namespaces/${namespace}/pods/${name}/status`, patch));
+    const conditions = [
+      {
+        type: "Ready",
+        status: this.isReady ? "True" : "False",
+        lastTransitionTime: `${new Date().toISOString().slice(0, 19)}Z`,
+      },
+    ];
+    const patch = {
+      metadata: { uid },
+      status: { phase: this.#phase, podIP: address, podIPs: [{ ip: address }], conditions },
+    };
+    this.#reports = this.#reports.then(() =>
+      this.#context.api.call("PATCH", `/api/v1/namespaces/${namespace}/pods/${name}/status`, patch),
+    );
     await this.#reports;
   }
 }
@@ -141,6 +174,9 @@ function passes({ httpGet: { scheme, path }, timeoutSeconds }: Probe, address: s
   const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(1_000 * timeoutSeconds) };
   return new Promise((resolve) => {
     const url = `${scheme.toLowerCase()}://${address}${path}`;
-    (scheme === "HTTPS" ? getHttps : getHttp)(url, options, (answer) => resolve(answer.resume().statusCode === 200)).on("error", () => resolve(false));
+    (scheme === "HTTPS" ? getHttps : getHttp)(url, options, (answer) => resolve(answer.resume().statusCode === 200)).on(
+      "error",
+      () => resolve(false),
+    );
   });
 }

@@ -22,9 +22,21 @@ export const storeCases = [
     notAfter: 8,
     after: 80,
     alerts: [
-      { alert: "QuireStoreDamaged", labels: { instance: "b1" }, summary: "Broker b1 has found damaged objects in the store" },
-      { alert: "QuireStoreMissing", labels: { instance: "b2" }, summary: "Broker b2 leads tiered partitions without an object store" },
-      { alert: "QuireStoreBehind", labels: { topic: "orders" }, summary: "The uploads of topic orders are 15m 0s late" },
+      {
+        alert: "QuireStoreDamaged",
+        labels: { instance: "b1" },
+        summary: "Broker b1 has found damaged objects in the store",
+      },
+      {
+        alert: "QuireStoreMissing",
+        labels: { instance: "b2" },
+        summary: "Broker b2 leads tiered partitions without an object store",
+      },
+      {
+        alert: "QuireStoreBehind",
+        labels: { topic: "orders" },
+        summary: "The uploads of topic orders are 15m 0s late",
+      },
     ],
   },
 ] as const;

@@ -31,7 +31,10 @@ export function lacks(...programs: readonly string[]): string | false {
   return missing.length > 0 && `needs ${missing.join(", ")}`;
 }
 
-export function attempt([program = "", ...args]: readonly string[], { input, cwd, env }: RunOptions = {}): Promise<Result> {
+export function attempt(
+  [program = "", ...args]: readonly string[],
+  { input, cwd, env }: RunOptions = {},
+): Promise<Result> {
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env } });
   const written = { stdout: "", output: "" };
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -43,7 +46,9 @@ export function attempt([program = "", ...args]: readonly string[], { input, cwd
   });
   // A program may end before it has read its input.
   child.stdin.on("error", () => {}).end(input);
-  return new Promise((resolve, reject) => child.once("error", reject).once("close", (code, signal) => resolve({ code: code ?? signal ?? "", ...written })));
+  return new Promise((resolve, reject) =>
+    child.once("error", reject).once("close", (code, signal) => resolve({ code: code ?? signal ?? "", ...written })),
+  );
 }
 
 /** Returns the standard output of a command that must succeed. */

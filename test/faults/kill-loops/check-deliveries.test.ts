@@ -7,7 +7,13 @@ const processed = (consumer: string, atMs: number, offset: number, value = `r${o
   ...{ kind: "processed", consumer, atMs },
   ...{ partition: 0, offset, value },
 });
-const committed = (consumer: string, atMs: number, offset: number): ConsumerAction => ({ kind: "committed", consumer, atMs, partition: 0, offset });
+const committed = (consumer: string, atMs: number, offset: number): ConsumerAction => ({
+  kind: "committed",
+  consumer,
+  atMs,
+  partition: 0,
+  offset,
+});
 const fault = (consumer: string, atMs: number): ConsumerFault => ({ consumer, atMs, kind: "killed" });
 const violations = (actions: readonly ConsumerAction[], faults: readonly ConsumerFault[] = []): string =>
   checkDeliveries(acknowledged, actions, faults).violations.join("; ");
@@ -18,12 +24,21 @@ test("records that are processed once and in order are no violation, whatever th
 });
 
 test("a record that was acknowledged and never processed is a violation", () => {
-  assert.match(violations([processed("a", 1, 0), processed("a", 2, 1)]), /r2 was acknowledged at 0\/2 and never processed/);
+  assert.match(
+    violations([processed("a", 1, 0), processed("a", 2, 1)]),
+    /r2 was acknowledged at 0\/2 and never processed/,
+  );
 });
 
 test("a record before the previous one, or with another value, is a violation", () => {
-  assert.match(violations([processed("a", 1, 0), processed("a", 2, 2), processed("a", 3, 1)]), /processed 0\/2 before 0\/1/);
-  assert.match(violations([processed("a", 1, 0), processed("a", 2, 1, "r7"), processed("a", 3, 2)]), /processed r7 at 0\/1, where r1 was acknowledged/);
+  assert.match(
+    violations([processed("a", 1, 0), processed("a", 2, 2), processed("a", 3, 1)]),
+    /processed 0\/2 before 0\/1/,
+  );
+  assert.match(
+    violations([processed("a", 1, 0), processed("a", 2, 1, "r7"), processed("a", 3, 2)]),
+    /processed r7 at 0\/1, where r1 was acknowledged/,
+  );
 });
 
 test("records that a consumer had not committed before its fault may be repeated, and are counted", () => {
@@ -33,7 +48,13 @@ test("records that a consumer had not committed before its fault may be repeated
 });
 
 test("a committed record may be repeated only by a consumer that was paused itself", () => {
-  const actions = [processed("a", 1, 0), processed("a", 2, 1), committed("a", 3, 2), processed("b", 9, 1), processed("b", 10, 2)];
+  const actions = [
+    processed("a", 1, 0),
+    processed("a", 2, 1),
+    committed("a", 3, 2),
+    processed("b", 9, 1),
+    processed("b", 10, 2),
+  ];
   assert.match(violations(actions, [fault("a", 6)]), /b repeated 0\/1, but the commit of 2 was acknowledged before/);
   assert.equal(violations(actions, [fault("b", 6)]), "");
 });

@@ -9,7 +9,12 @@ export interface PlacedRecord {
  * A record that a consumer processed, or an offset that it committed. Times are in milliseconds, by one clock for all
  * processes.
  */
-export type ConsumerAction = { readonly consumer: string; readonly atMs: number; readonly partition: number; readonly offset: number } & (
+export type ConsumerAction = {
+  readonly consumer: string;
+  readonly atMs: number;
+  readonly partition: number;
+  readonly offset: number;
+} & (
   | { readonly kind: "processed"; readonly value: string }
   /** The commit of `offset`, the one after the last record, was acknowledged. */
   | { readonly kind: "committed" }
@@ -43,11 +48,16 @@ const VIOLATIONS_SHOWN_MAX = 20;
 const LATE_MS = 10_000;
 
 /** Checks whether each acknowledged record was processed, in order, and repeated only after a fault. */
-export function checkDeliveries(acknowledged: readonly PlacedRecord[], actions: readonly ConsumerAction[], faults: readonly ConsumerFault[]): DeliveryResult {
+export function checkDeliveries(
+  acknowledged: readonly PlacedRecord[],
+  actions: readonly ConsumerAction[],
+  faults: readonly ConsumerFault[],
+): DeliveryResult {
   return new DeliveryCheck(acknowledged, faults).run([...actions].sort((a, b) => a.atMs - b.atMs));
 }
 
-const placeOf = ({ partition, offset }: { readonly partition: number; readonly offset: number }): string => `${partition}/${offset}`;
+const placeOf = ({ partition, offset }: { readonly partition: number; readonly offset: number }): string =>
+  `${partition}/${offset}`;
 
 class DeliveryCheck {
   readonly #acknowledged: readonly PlacedRecord[];
@@ -72,11 +82,13 @@ class DeliveryCheck {
 
   run(actions: readonly ConsumerAction[]): DeliveryResult {
     for (const action of actions) {
-      if (action.kind === "committed") this.#committed.set(action.partition, Math.max(action.offset, this.#committed.get(action.partition) ?? 0));
+      if (action.kind === "committed")
+        this.#committed.set(action.partition, Math.max(action.offset, this.#committed.get(action.partition) ?? 0));
       else this.#checkProcessed(action);
     }
     for (const record of this.#acknowledged) {
-      if (!this.#lastProcessed.has(placeOf(record))) this.#addViolation(`${record.value} was acknowledged at ${placeOf(record)} and never processed`);
+      if (!this.#lastProcessed.has(placeOf(record)))
+        this.#addViolation(`${record.value} was acknowledged at ${placeOf(record)} and never processed`);
     }
     const more = this.#violationCount - this.#violations.length;
     return {
@@ -96,7 +108,8 @@ class DeliveryCheck {
       this.#addViolation(`${action.consumer} processed ${action.value} at ${place}, where ${sent} was acknowledged`);
     }
     const next = this.#next.get(action.partition) ?? 0;
-    if (action.offset > next) this.#addViolation(`${action.consumer} processed ${place} before ${action.partition}/${next}`);
+    if (action.offset > next)
+      this.#addViolation(`${action.consumer} processed ${place} before ${action.partition}/${next}`);
     if (action.offset === next) this.#next.set(action.partition, next + 1);
     const previous = this.#lastProcessed.get(place);
     this.#lastProcessed.set(place, action);
@@ -112,7 +125,9 @@ class DeliveryCheck {
     const ownFault = this.#faultOf(action.consumer, action.atMs - LATE_MS, action.atMs);
     // A consumer that was paused can even be ahead of the new owner for a moment.
     const fault =
-      ownFault ?? this.#faultOf(previous.consumer, previous.atMs, action.atMs) ?? this.#faultOf(previous.consumer, previous.atMs - LATE_MS, previous.atMs);
+      ownFault ??
+      this.#faultOf(previous.consumer, previous.atMs, action.atMs) ??
+      this.#faultOf(previous.consumer, previous.atMs - LATE_MS, previous.atMs);
     if (fault === undefined) {
       this.#addViolation(
         `${action.consumer} repeated ${place} at ${action.atMs.toFixed(0)} ms, but ${previous.consumer}, which processed it at ${previous.atMs.toFixed(0)} ms, had no fault`,
@@ -122,7 +137,10 @@ class DeliveryCheck {
     if (ownFault === undefined) {
       this.#oldestRepeatedMs = Math.max(this.#oldestRepeatedMs, fault.atMs - previous.atMs);
       const committed = this.#committed.get(action.partition) ?? 0;
-      if (action.offset < committed) this.#addViolation(`${action.consumer} repeated ${place}, but the commit of ${committed} was acknowledged before`);
+      if (action.offset < committed)
+        this.#addViolation(
+          `${action.consumer} repeated ${place}, but the commit of ${committed} was acknowledged before`,
+        );
     }
     this.#repeated.set(fault.kind, (this.#repeated.get(fault.kind) ?? 0) + 1);
   }

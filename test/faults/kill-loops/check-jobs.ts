@@ -1,4 +1,7 @@
-/** The ledger of the kill loop for queue groups: compares what workers did with what was sent, and with what the cluster has counted. */
+/**
+ * The ledger of the kill loop for queue groups: compares what workers did with what was sent, and with what the cluster
+ * has counted.
+ */
 
 import type { JobVerdict, QueueDescription } from "../../../src/client/index.js";
 import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.js";
@@ -14,7 +17,8 @@ const numberIn = (value: string): number => Number(value.split("-")[1]);
 const isPoison = (value: string): boolean => numberIn(value) % 211 === 0;
 
 /** Whether the handler throws: for a few jobs always, and for some more in their first attempt. */
-export const throwsFor = (value: string, attempt: number): boolean => isPoison(value) || (numberIn(value) % 13 === 0 && attempt === 1);
+export const throwsFor = (value: string, attempt: number): boolean =>
+  isPoison(value) || (numberIn(value) % 13 === 0 && attempt === 1);
 
 /** A step of a handler call, or the verdict about its result. `atMs` is by one clock for all processes. */
 export interface WorkerAction extends PlacedRecord {
@@ -61,12 +65,15 @@ export function checkJobs(run: GroupRun): JobsResult {
       const previous = calls[at] as Call;
       const reason = reasonFor(call, previous, run.isOrdered);
       if (reason === undefined)
-        violations.push(`${place} ran as attempt ${call.attempt} after attempt ${previous.attempt} (${Object.keys(previous.times).join(", ")})`);
+        violations.push(
+          `${place} ran as attempt ${call.attempt} after attempt ${previous.attempt} (${Object.keys(previous.times).join(", ")})`,
+        );
       else repeated.set(reason, (repeated.get(reason) ?? 0) + 1);
     }
   }
   const lost = repeated.get(LOST) ?? 0;
-  if (lost > run.totals.lostLeases) violations.push(`${lost} calls followed a lost lease, and the cluster has counted ${run.totals.lostLeases}`);
+  if (lost > run.totals.lostLeases)
+    violations.push(`${lost} calls followed a lost lease, and the cluster has counted ${run.totals.lostLeases}`);
   return { calls: [...jobs.values()].flat().length, repeated, violations };
 }
 
@@ -91,15 +98,21 @@ function reasonFor(call: Call, { attempt, lease, times }: Call, isOrdered: boole
   return !isOrdered && !("accepted" in times) && termOfLease(call.lease) > termOfLease(lease) ? UNCOMMITTED : undefined;
 }
 
-function* finishProblems({ acknowledged, records, deadLetters, totals }: GroupRun, jobs: ReadonlyMap<string, Call[]>): Iterable<string> {
+function* finishProblems(
+  { acknowledged, records, deadLetters, totals }: GroupRun,
+  jobs: ReadonlyMap<string, Call[]>,
+): Iterable<string> {
   for (const record of acknowledged) {
-    if (jobs.get(placeOf(record))?.every(({ value }) => value === record.value) !== true) yield `no handler got ${record.value} at ${placeOf(record)}`;
+    if (jobs.get(placeOf(record))?.every(({ value }) => value === record.value) !== true)
+      yield `no handler got ${record.value} at ${placeOf(record)}`;
   }
   const dead = new Map(deadLetters.map((letter) => [placeOf(letter), letter.value]));
   for (const [place, calls] of jobs) {
     const { value } = calls[0] as Call;
-    if (dead.get(place) !== (isPoison(value) ? value : undefined)) yield `the dead letter of ${value} at ${place} is ${dead.get(place) ?? "missing"}`;
-    if (finishedMs(calls) === Number.POSITIVE_INFINITY) yield `${value} at ${place} has neither succeeded nor used up its attempts`;
+    if (dead.get(place) !== (isPoison(value) ? value : undefined))
+      yield `the dead letter of ${value} at ${place} is ${dead.get(place) ?? "missing"}`;
+    if (finishedMs(calls) === Number.POSITIVE_INFINITY)
+      yield `${value} at ${place} has neither succeeded nor used up its attempts`;
   }
   if (jobs.size === records && totals.deadLettered === dead.size && totals.done === records - dead.size) return;
   yield `of ${records} records, handlers got ${jobs.size} and ${dead.size} are dead letters; the cluster has counted ${totals.done} done and ${totals.deadLettered} dead`;
@@ -108,7 +121,10 @@ function* finishProblems({ acknowledged, records, deadLetters, totals }: GroupRu
 /** The earliest time at which the job can have been settled. */
 function finishedMs(calls: readonly Call[]): number {
   const failuresMs = calls.flatMap(({ times }) => times.threw ?? []).sort((a, b) => a - b);
-  return Math.min(...calls.flatMap(({ times }) => times.succeeded ?? []), failuresMs[FAILURES_MAX - 1] ?? Number.POSITIVE_INFINITY);
+  return Math.min(
+    ...calls.flatMap(({ times }) => times.succeeded ?? []),
+    failuresMs[FAILURES_MAX - 1] ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 function* orderProblems(jobs: ReadonlyMap<string, Call[]>): Iterable<string> {

@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { checkTransfers, type TransferAction } from "./check-transfers.js";
 
 /** Each posting is `TRANSFER AMOUNT`, and is read 10 ms after the one before it. The outcomes are by transfer. */
-function check(postings: readonly string[], outcomes: Readonly<Record<string, TransferAction["kind"]>> = { a: "acknowledged" }) {
+function check(
+  postings: readonly string[],
+  outcomes: Readonly<Record<string, TransferAction["kind"]>> = { a: "acknowledged" },
+) {
   return checkTransfers(
     postings.map((posting, at) => ({ transfer: posting.slice(0, 1), amount: Number(posting.slice(2)), atMs: 10 * at })),
     Object.entries(outcomes).flatMap(([transfer, kind]) => [{ transfer, kind: "begun" } as const, { transfer, kind }]),
@@ -11,7 +14,13 @@ function check(postings: readonly string[], outcomes: Readonly<Record<string, Tr
 }
 
 test("transfers may overlap, and one without a known outcome may be there or not", () => {
-  const result = check(["a -5", "b 7", "b -7", "a 5", "c 1", "c -1"], { a: "acknowledged", b: "begun", c: "unknown", d: "unknown", e: "refused" });
+  const result = check(["a -5", "b 7", "b -7", "a 5", "c 1", "c -1"], {
+    a: "acknowledged",
+    b: "begun",
+    c: "unknown",
+    d: "unknown",
+    e: "refused",
+  });
   assert.deepEqual([result.violations, result.complete, result.sumChecks], [[], 3, 2]);
   assert.deepEqual(
     result.inPart.map(({ forMs }) => forMs),

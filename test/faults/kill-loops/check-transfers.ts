@@ -37,7 +37,8 @@ export function checkTransfers(postings: readonly Posting[], actions: readonly T
     const { transfer, amount, atMs } = posting;
     const first = open.get(transfer);
     sum += amount;
-    if (complete.has(transfer) || first?.amount === amount) violations.push(`a posting of transfer ${transfer} is there twice`);
+    if (complete.has(transfer) || first?.amount === amount)
+      violations.push(`a posting of transfer ${transfer} is there twice`);
     else if (first === undefined) open.set(transfer, posting);
     else {
       open.delete(transfer);
@@ -51,13 +52,19 @@ export function checkTransfers(postings: readonly Posting[], actions: readonly T
     sum = 0;
   }
   for (const transfer of open.keys()) violations.push(`transfer ${transfer} is there only in part`);
-  return { complete: complete.size, sumChecks, inPart, violations: [...violations, ...wrongOutcomes(complete, actions)] };
+  return {
+    complete: complete.size,
+    sumChecks,
+    inPart,
+    violations: [...violations, ...wrongOutcomes(complete, actions)],
+  };
 }
 
 function* wrongOutcomes(complete: ReadonlySet<string>, actions: readonly TransferAction[]): Iterable<string> {
   const outcomes = new Map(actions.map(({ transfer, kind }) => [transfer, kind]));
   for (const [transfer, kind] of outcomes) {
-    if (kind === "acknowledged" && !complete.has(transfer)) yield `transfer ${transfer} was acknowledged and is missing`;
+    if (kind === "acknowledged" && !complete.has(transfer))
+      yield `transfer ${transfer} was acknowledged and is missing`;
     if (kind === "refused" && complete.has(transfer)) yield `transfer ${transfer} was refused and is there`;
   }
   for (const transfer of complete) if (!outcomes.has(transfer)) yield `no client has begun transfer ${transfer}`;

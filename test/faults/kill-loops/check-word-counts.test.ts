@@ -9,7 +9,10 @@ test("exact counts may come in any order", () => {
 });
 
 test("a lost count is found, and makes the total of its word wrong", () => {
-  assert.deepEqual(checkWordCounts(LINES, ["1 be 1", "0 be 1"]), ['the count "0 to 2" is missing', 'the total of "to" is wrong by -2']);
+  assert.deepEqual(checkWordCounts(LINES, ["1 be 1", "0 be 1"]), [
+    'the count "0 to 2" is missing',
+    'the total of "to" is wrong by -2',
+  ]);
 });
 
 test("a repeated count is found even if a lost one keeps the total right", () => {

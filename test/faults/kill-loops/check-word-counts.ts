@@ -6,7 +6,10 @@ export function countsOf(line: string): string[] {
   return [...new Set(words)].map((word) => `${number} ${word} ${words.filter((each) => each === word).length}`);
 }
 
-/** Returns the violations. It compares each count besides the totals, in which a lost count and a repeated one could cancel out. */
+/**
+ * Returns the violations. It compares each count besides the totals, in which a lost count and a repeated one could
+ * cancel out.
+ */
 export function checkWordCounts(lines: readonly string[], counts: readonly string[]): string[] {
   const violations: string[] = [];
   const missing = new Set(lines.flatMap(countsOf));
@@ -19,6 +22,7 @@ export function checkWordCounts(lines: readonly string[], counts: readonly strin
     if (!missing.delete(count)) violations.push(`the count "${count}" is repeated or belongs to no line`);
   }
   for (const count of missing) violations.push(`the count "${count}" is missing`);
-  for (const [word, difference] of excess) if (difference !== 0) violations.push(`the total of "${word}" is wrong by ${difference}`);
+  for (const [word, difference] of excess)
+    if (difference !== 0) violations.push(`the total of "${word}" is wrong by ${difference}`);
   return violations;
 }

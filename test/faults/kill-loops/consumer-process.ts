@@ -19,7 +19,12 @@ export interface ConsumerProcessOptions {
 
 export class ConsumerProcess extends MemberProcess<ConsumerAction> {
   constructor({ name, brokers, topic, group, commit, sessionMs, file }: ConsumerProcessOptions) {
-    super({ name, args: [PROGRAM, brokers.join(","), topic, group, commit, String(sessionMs)], file, parse: (line) => actionOf(name, line) });
+    super({
+      name,
+      args: [PROGRAM, brokers.join(","), topic, group, commit, String(sessionMs)],
+      file,
+      parse: (line) => actionOf(name, line),
+    });
   }
 }
 

@@ -18,9 +18,17 @@ const LAST_RECORDS_TIMEOUT_MS = 120_000;
 /** Runs consumers under load while they and the brokers fail in turn. Delivery must be at least once and in order. */
 export async function killConsumers({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   await quire.topic(TOPIC).create({ partitions: PARTITIONS, replicas: 3 });
-  const clients = await Promise.all(Array.from({ length: PRODUCERS }, () => connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 })));
-  const producers = clients.map((client, at) => new NumberedProducer(client.topic<string>(TOPIC, { serializer: text }), `p${at}`, SEND_EVERY_MS));
-  const loop = new FaultLoop({ cluster, noun: "consumer", start: (number, file) => startConsumer(cluster, number, file) });
+  const clients = await Promise.all(
+    Array.from({ length: PRODUCERS }, () => connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 })),
+  );
+  const producers = clients.map(
+    (client, at) => new NumberedProducer(client.topic<string>(TOPIC, { serializer: text }), `p${at}`, SEND_EVERY_MS),
+  );
+  const loop = new FaultLoop({
+    cluster,
+    noun: "consumer",
+    start: (number, file) => startConsumer(cluster, number, file),
+  });
   await loop.run(durationMs);
   await Promise.all(producers.map((producer) => producer.stop()));
   await untilProcessed(producers, loop);
@@ -32,12 +40,24 @@ export async function killConsumers({ cluster, quire, durationMs, printFigure }:
     loop.memberFaults,
   );
   report(result, producers, loop, printFigure);
-  return [...result.violations, ...loop.unexpectedEnds, ...(result.acknowledged === 0 ? ["no record was acknowledged"] : [])];
+  return [
+    ...result.violations,
+    ...loop.unexpectedEnds,
+    ...(result.acknowledged === 0 ? ["no record was acknowledged"] : []),
+  ];
 }
 
 function startConsumer({ addresses: brokers }: LocalCluster, number: number, file: string): ConsumerProcess {
   const commit = number % 2 === 0 ? "after" : "manual";
-  return new ConsumerProcess({ name: `c${number} (${commit})`, brokers, topic: TOPIC, group: GROUP, commit, sessionMs: SESSION_MS, file });
+  return new ConsumerProcess({
+    name: `c${number} (${commit})`,
+    brokers,
+    topic: TOPIC,
+    group: GROUP,
+    commit,
+    sessionMs: SESSION_MS,
+    file,
+  });
 }
 
 async function untilProcessed(producers: readonly NumberedProducer[], loop: FaultLoop<ConsumerAction>): Promise<void> {
@@ -52,21 +72,33 @@ async function untilProcessed(producers: readonly NumberedProducer[], loop: Faul
   }
 }
 
-function report(result: DeliveryResult, producers: readonly NumberedProducer[], loop: FaultLoop<ConsumerAction>, printFigure: PrintFigure): void {
+function report(
+  result: DeliveryResult,
+  producers: readonly NumberedProducer[],
+  loop: FaultLoop<ConsumerAction>,
+  printFigure: PrintFigure,
+): void {
   const { acknowledged, processed, repeated, oldestRepeatedMs } = result;
   const repetitions = [...repeated.values()].reduce((sum, count) => sum + count, 0);
   printFigure("faults", list(loop.counts));
   printFigure("records acknowledged; processed, repetitions included", `${acknowledged}; ${processed}`);
-  printFigure("repetitions, by the fault before them", `${repetitions} (${((100 * repetitions) / acknowledged).toFixed(2)} %): ${list(repeated)}`);
+  printFigure(
+    "repetitions, by the fault before them",
+    `${repetitions} (${((100 * repetitions) / acknowledged).toFixed(2)} %): ${list(repeated)}`,
+  );
   printFigure("longest time from processing to a fault that repeated it", `${oldestRepeatedMs.toFixed(0)} ms`);
-  printFigure("longest wait of a record, by the last fault before it ended", list(longestWaitsMs(producers, loop), " ms after: "));
+  printFigure(
+    "longest wait of a record, by the last fault before it ended",
+    list(longestWaitsMs(producers, loop), " ms after: "),
+  );
 }
 
 /** The longest time from the acknowledgement of a record until it was first processed. */
 function longestWaitsMs(producers: readonly NumberedProducer[], loop: FaultLoop<ConsumerAction>): Map<string, number> {
   const firstMs = new Map<string, number>();
   for (const action of loop.actions()) {
-    if (action.kind === "processed") firstMs.set(action.value, Math.min(action.atMs, firstMs.get(action.value) ?? Number.POSITIVE_INFINITY));
+    if (action.kind === "processed")
+      firstMs.set(action.value, Math.min(action.atMs, firstMs.get(action.value) ?? Number.POSITIVE_INFINITY));
   }
   const longest = new Map<string, number>();
   for (const { acknowledgedMs } of producers) {

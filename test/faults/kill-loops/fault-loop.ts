@@ -53,14 +53,18 @@ export class FaultLoop<Action> {
     return this.#actions;
   }
 
-  /** Injects each fault at least once. At most one broker is down at a time, because the cluster promises to serve only then. */
+  /**
+   * Injects each fault at least once. At most one broker is down at a time, because the cluster promises to serve only
+   * then.
+   */
   async run(durationMs: number): Promise<void> {
     const endMs = nowMs() + durationMs;
     for (let round = 0; round < this.#faults.length || nowMs() < endMs; round++) {
       const fault = this.#faults[round % this.#faults.length];
       await fault?.(1 + (round % this.#cluster.brokers.length));
       await sleep(BETWEEN_FAULTS_MS);
-      for (const member of this.#members) if (!member.isRunning && !member.isEnding) this.unexpectedEnds.push(`${member.name} ended by itself`);
+      for (const member of this.#members)
+        if (!member.isRunning && !member.isEnding) this.unexpectedEnds.push(`${member.name} ended by itself`);
       this.#members = this.#members.filter((member) => member.isRunning);
       while (this.#members.length < MEMBERS) this.#startMember();
     }
@@ -68,7 +72,8 @@ export class FaultLoop<Action> {
 
   async end(): Promise<void> {
     const codes = await Promise.all(this.#members.map((member) => member.end("SIGTERM")));
-    if (codes.some((code) => code !== 0)) this.unexpectedEnds.push(`${this.#options.noun}s ended with the exit codes ${codes.join(", ")}`);
+    if (codes.some((code) => code !== 0))
+      this.unexpectedEnds.push(`${this.#options.noun}s ended with the exit codes ${codes.join(", ")}`);
     this.actions();
     for (const process of this.#processes.splice(0)) process.close();
     rmSync(this.#folder, { recursive: true, force: true });
@@ -162,6 +167,9 @@ export class FaultLoop<Action> {
   }
 
   async #untilComplete(): Promise<void> {
-    await untilClusterComplete(this.#cluster.addresses, { brokers: this.#cluster.brokers.length, timeoutMs: COMPLETE_TIMEOUT_MS });
+    await untilClusterComplete(this.#cluster.addresses, {
+      brokers: this.#cluster.brokers.length,
+      timeoutMs: COMPLETE_TIMEOUT_MS,
+    });
   }
 }

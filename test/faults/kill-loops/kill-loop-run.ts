@@ -1,4 +1,7 @@
-/** The program of the kill loops. `run-faults.ts` starts it in a process group of its own, and kills that group at the end. */
+/**
+ * The program of the kill loops. `run-faults.ts` starts it in a process group of its own, and kills that group at the
+ * end.
+ */
 import { withSecuredCluster } from "../../support/with-secured-cluster.js";
 import { KILL_LOOPS, type RunOptions } from "../run-options.js";
 import { killConsumers } from "./consumers.js";
@@ -30,7 +33,9 @@ for (const name of KILL_LOOPS.filter((each) => each.includes(only))) {
     ({ cluster, admin }) => LOOPS[name]({ cluster, quire: admin, durationMs: minutes * 60_000, printFigure }),
     () => FLAGS,
   );
-  const problems = await run.catch((error: unknown) => [error instanceof Error ? (error.stack ?? error.message) : String(error)]);
+  const problems = await run.catch((error: unknown) => [
+    error instanceof Error ? (error.stack ?? error.message) : String(error),
+  ]);
   for (const problem of problems.slice(0, PROBLEMS_SHOWN_MAX)) console.log(`FAILED: ${problem}`);
   console.log(problems.length === 0 ? `success: ${name}` : `${name} had ${problems.length} problems`);
   isSuccess &&= problems.length === 0;

@@ -19,4 +19,5 @@ export type KillLoop = (options: KillLoopOptions) => Promise<string[]>;
 export const inMs = (value: number | undefined): string => `${value?.toFixed(0) ?? "–"} ms`;
 
 /** Lists counts, each before its name. */
-export const list = (counts: ReadonlyMap<string, number>, between = " "): string => [...counts].map(([what, count]) => `${count}${between}${what}`).join(", ");
+export const list = (counts: ReadonlyMap<string, number>, between = " "): string =>
+  [...counts].map(([what, count]) => `${count}${between}${what}`).join(", ");

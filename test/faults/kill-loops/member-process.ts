@@ -13,7 +13,9 @@ export interface MemberProcessOptions<Action> {
   readonly parse: (line: string) => Action;
 }
 
-/** A consumer or a worker in its own process. Its output goes to a file, because synchronous writes to a full pipe fail. */
+/**
+ * A consumer or a worker in its own process. Its output goes to a file, because synchronous writes to a full pipe fail.
+ */
 export class MemberProcess<Action> {
   readonly name: string;
   readonly #parse: (line: string) => Action;

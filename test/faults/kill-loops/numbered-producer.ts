@@ -27,7 +27,8 @@ export class NumberedProducer {
   async #run(topic: Topic<string>, name: string, sendEveryMs: number): Promise<void> {
     let inFlight: Promise<void>[] = [];
     for (let number = 0; !this.#isStopped; ) {
-      for (let at = 0; at < RECORDS_PER_SEND; at++) inFlight.push(this.#send(topic, `${name}-${number++}`, `key-${number % KEYS}`));
+      for (let at = 0; at < RECORDS_PER_SEND; at++)
+        inFlight.push(this.#send(topic, `${name}-${number++}`, `key-${number % KEYS}`));
       await sleep(sendEveryMs);
       if (inFlight.length < RECORDS_IN_FLIGHT_MAX) continue;
       await Promise.all(inFlight);

@@ -14,11 +14,17 @@ const TOPIC = "queue-faults";
 const PARTITIONS = 6;
 /** Short, so that dead letters and waiting jobs are carried forward. */
 const RETENTION = { segmentAgeMs: 2_000, retentionMs: 2_000 };
-/** About 50 jobs a second, which a busy machine keeps up with. The next fault waits until all replicas are complete, and overloaded ones never are. */
+/**
+ * About 50 jobs a second, which a busy machine keeps up with. The next fault waits until all replicas are complete, and
+ * overloaded ones never are.
+ */
 const SEND_EVERY_MS = 100;
 const LAST_JOBS_TIMEOUT_MS = 120_000;
 
-/** Runs workers under load while they and the brokers fail in turn. The ledger must account for every job and every handler call. */
+/**
+ * Runs workers under load while they and the brokers fail in turn. The ledger must account for every job and every
+ * handler call.
+ */
 export async function killWorkers({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   const topic = quire.topic(TOPIC);
   await topic.create({ partitions: PARTITIONS, replicas: 3, settings: RETENTION });
@@ -28,7 +34,11 @@ export async function killWorkers({ cluster, quire, durationMs, printFigure }: K
   const producer = new NumberedProducer(sender.topic<string>(TOPIC, { serializer: text }), "job", SEND_EVERY_MS);
   const args = [PROGRAM, cluster.addresses.join(","), TOPIC, String(SESSION_MS)];
   const parse = (line: string): WorkerAction => JSON.parse(line) as WorkerAction;
-  const loop = new FaultLoop({ cluster, noun: "worker", start: (number, file) => new MemberProcess({ name: `w${number}`, args, file, parse }) });
+  const loop = new FaultLoop({
+    cluster,
+    noun: "worker",
+    start: (number, file) => new MemberProcess({ name: `w${number}`, args, file, parse }),
+  });
 
   const descriptions: QueueDescription[] = [];
   try {
@@ -38,10 +48,14 @@ export async function killWorkers({ cluster, quire, durationMs, printFigure }: K
     await loop.end();
   }
 
-  const sum = async (at: "earliest" | "latest"): Promise<number> => [...(await topic.offsets(at)).values()].reduce((all, offset) => all + offset, 0);
+  const sum = async (at: "earliest" | "latest"): Promise<number> =>
+    [...(await topic.offsets(at)).values()].reduce((all, offset) => all + offset, 0);
   const records = await sum("latest");
   printFigure("faults", list(loop.counts));
-  printFigure("jobs acknowledged; in the topic; deleted by retention", `${producer.records.length}; ${records}; ${await sum("earliest")}`);
+  printFigure(
+    "jobs acknowledged; in the topic; deleted by retention",
+    `${producer.records.length}; ${records}; ${await sum("earliest")}`,
+  );
   const problems = [...loop.unexpectedEnds, ...(producer.records.length === 0 ? ["no job was acknowledged"] : [])];
   for (const [at, queue] of queues.entries()) {
     const { group } = queue;
@@ -61,7 +75,9 @@ export async function killWorkers({ cluster, quire, durationMs, printFigure }: K
       [totals.done, totals.deadLettered, totals.lostLeases, totals.lateResults].join("; "),
     );
     printFigure(`${group}, handler calls; repeated ones`, `${calls}; ${list(repeated)}`);
-    problems.push(...[...violations, ...(await missingDeadLetters(queue, deadLetters))].map((problem) => `${group}: ${problem}`));
+    problems.push(
+      ...[...violations, ...(await missingDeadLetters(queue, deadLetters))].map((problem) => `${group}: ${problem}`),
+    );
   }
   return problems;
 }
@@ -71,14 +87,21 @@ async function untilFinished(queue: Queue): Promise<QueueDescription> {
   for (const deadlineMs = nowMs() + LAST_JOBS_TIMEOUT_MS; ; await sleep(200)) {
     const description = await queue.describe();
     const { waiting, running, retrying, dead, unreportedPartitions, totals } = description;
-    if ((waiting + running + retrying + unreportedPartitions === 0 && dead === totals.deadLettered) || nowMs() > deadlineMs) return description;
+    if (
+      (waiting + running + retrying + unreportedPartitions === 0 && dead === totals.deadLettered) ||
+      nowMs() > deadlineMs
+    )
+      return description;
   }
 }
 
 async function readDeadLetters(quire: Quire, group: string): Promise<PlacedRecord[]> {
   const letters: PlacedRecord[] = [];
-  for await (const { value, headers } of quire.topic<string>(`${TOPIC}.${group}.dead`, { serializer: text }).read({ from: "earliest", to: "latest" })) {
-    const origin = (name: string): number => Number(headers.find(({ key }) => key === DEAD_LETTER_HEADER + name)?.value.toString());
+  for await (const { value, headers } of quire
+    .topic<string>(`${TOPIC}.${group}.dead`, { serializer: text })
+    .read({ from: "earliest", to: "latest" })) {
+    const origin = (name: string): number =>
+      Number(headers.find(({ key }) => key === DEAD_LETTER_HEADER + name)?.value.toString());
     letters.push({ partition: origin("partition"), offset: origin("offset"), value });
   }
   return letters;
@@ -88,5 +111,7 @@ async function readDeadLetters(quire: Quire, group: string): Promise<PlacedRecor
 async function missingDeadLetters(queue: Queue, letters: readonly PlacedRecord[]): Promise<string[]> {
   const listed = await queue.jobs("dead", { limit: letters.length + 1 });
   const kept = new Set(listed.map(({ valuePreview }) => Buffer.from(valuePreview ?? []).toString()));
-  return letters.filter(({ value }) => !kept.has(value)).map(({ value }) => `the group no longer has the dead letter ${value}`);
+  return letters
+    .filter(({ value }) => !kept.has(value))
+    .map(({ value }) => `the group no longer has the dead letter ${value}`);
 }

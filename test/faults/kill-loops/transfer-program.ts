@@ -1,6 +1,7 @@
 /**
- * A client in its own process that transfers random amounts: `transfer-program BROKERS TOPIC NAME`. Prints each action on standard output before the next one,
- * so that all actions are known after a kill. After SIGTERM, it finishes its transfers and ends.
+ * A client in its own process that transfers random amounts: `transfer-program BROKERS TOPIC NAME`. Prints each action
+ * on standard output before the next one, so that all actions are known after a kill. After SIGTERM, it finishes its
+ * transfers and ends.
  */
 import { randomInt } from "node:crypto";
 import { writeSync } from "node:fs";
@@ -36,7 +37,10 @@ async function transferOnce(): Promise<void> {
   const amount = 1 + randomInt(AMOUNT_MAX);
   const from = randomInt(partitions);
   const to = (from + 1 + randomInt(partitions - 1)) % partitions;
-  const account = (partition: number) => ({ partition, key: `account-${partition}-${randomInt(ACCOUNTS_PER_PARTITION)}` });
+  const account = (partition: number) => ({
+    partition,
+    key: `account-${partition}-${randomInt(ACCOUNTS_PER_PARTITION)}`,
+  });
   printAction("begun", transfer);
   try {
     await quire.transaction((tx) => {
@@ -47,8 +51,12 @@ async function transferOnce(): Promise<void> {
     printAction("acknowledged", transfer);
   } catch (thrown) {
     if (thrown !== notAllowed && !(thrown instanceof QuireError)) throw thrown;
-    if (thrown instanceof QuireError) process.stderr.write(`transfer ${transfer}: ${thrown.reason}: ${thrown.message}\n`);
-    printAction(thrown instanceof QuireError && thrown.reason === "WRITE_OUTCOME_UNKNOWN" ? "unknown" : "refused", transfer);
+    if (thrown instanceof QuireError)
+      process.stderr.write(`transfer ${transfer}: ${thrown.reason}: ${thrown.message}\n`);
+    printAction(
+      thrown instanceof QuireError && thrown.reason === "WRITE_OUTCOME_UNKNOWN" ? "unknown" : "refused",
+      transfer,
+    );
   }
 }
 

@@ -15,12 +15,18 @@ const PARTITIONS = 6;
 const VOCABULARY = 50;
 const WORDS_PER_LINE = 8;
 const SEND_EVERY_MS = 10;
-/** A consumer is killed at a random time up to this long after its first commit. On a busy machine, kills that do not wait for one would all come before it. */
+/**
+ * A consumer is killed at a random time up to this long after its first commit. On a busy machine, kills that do not
+ * wait for one would all come before it.
+ */
 const WORK_MS_MAX = 300;
 const WAIT_TIMEOUT_MS = 60_000;
 const KILLS_MIN = 10;
 
-/** Kills a transactional consumer that counts words, again and again, while lines keep arriving. Its counts must be exact. */
+/**
+ * Kills a transactional consumer that counts words, again and again, while lines keep arriving. Its counts must be
+ * exact.
+ */
 export async function killWordCounter({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   const [input, output] = [quire.topic("lines", { serializer: text }), quire.topic("counts", { serializer: text })];
   await Promise.all([input, output].map((topic) => topic.create({ partitions: PARTITIONS, replicas: 3 })));
@@ -32,7 +38,8 @@ export async function killWordCounter({ cluster, quire, durationMs, printFigure 
   try {
     for (const endMs = nowMs() + durationMs; kills < KILLS_MIN || nowMs() < endMs; kills++) {
       await counters.start();
-      if (!(await committed.reaches(committed.records + 1))) throw new Error(`consumer ${kills + 1} has committed nothing`);
+      if (!(await committed.reaches(committed.records + 1)))
+        throw new Error(`consumer ${kills + 1} has committed nothing`);
       await sleep(randomInt(WORK_MS_MAX));
       await counters.end("SIGKILL");
     }
@@ -49,7 +56,10 @@ export async function killWordCounter({ cluster, quire, durationMs, printFigure 
   printFigure("kills; lines; words", `${kills}; ${lines.length}; ${lines.length * WORDS_PER_LINE}`);
   printFigure("handler calls that were repeated", String(counters.calls - lines.length));
   printFigure("counts committed; written and aborted", `${counts.length}; ${written.length - counts.length}`);
-  printFigure("start to first handler call, median; longest", `${inMs(median(counters.startsMs))}; ${inMs(Math.max(...counters.startsMs))}`);
+  printFigure(
+    "start to first handler call, median; longest",
+    `${inMs(median(counters.startsMs))}; ${inMs(Math.max(...counters.startsMs))}`,
+  );
   return [...checkWordCounts(lines, counts), ...counters.unexpectedEnds];
 }
 
@@ -71,9 +81,15 @@ class Counters implements AsyncDisposable {
   async start(): Promise<void> {
     const name = `consumer ${this.startsMs.length + 1}`;
     const startMs = nowMs();
-    this.#process = new MemberProcess({ name, args: this.#args, file: path.join(this.#folder, name), parse: (line) => line });
+    this.#process = new MemberProcess({
+      name,
+      args: this.#args,
+      file: path.join(this.#folder, name),
+      parse: (line) => line,
+    });
     while (this.#countCalls() === 0) {
-      if (!this.#process.isRunning || nowMs() > startMs + WAIT_TIMEOUT_MS) throw new Error(`${name} has processed no line`);
+      if (!this.#process.isRunning || nowMs() > startMs + WAIT_TIMEOUT_MS)
+        throw new Error(`${name} has processed no line`);
       await sleep(10);
     }
     this.startsMs.push(nowMs() - startMs);
@@ -82,7 +98,8 @@ class Counters implements AsyncDisposable {
   async end(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
     if (this.#process === undefined) return;
     const code = await this.#process.end(signal);
-    if (code !== (signal === "SIGKILL" ? null : 0)) this.unexpectedEnds.push(`${this.#process.name} ended with exit code ${code}`);
+    if (code !== (signal === "SIGKILL" ? null : 0))
+      this.unexpectedEnds.push(`${this.#process.name} ended with exit code ${code}`);
     this.#countCalls();
     this.#process.close();
     this.#process = undefined;
@@ -103,7 +120,9 @@ class Counters implements AsyncDisposable {
 async function sendLines(topic: Topic<string>, signal: AbortSignal): Promise<string[]> {
   const lines: string[] = [];
   for (; !signal.aborted; await sleep(SEND_EVERY_MS)) {
-    const line = [lines.length, ...Array.from({ length: WORDS_PER_LINE }, () => `word${randomInt(VOCABULARY)}`)].join(" ");
+    const line = [lines.length, ...Array.from({ length: WORDS_PER_LINE }, () => `word${randomInt(VOCABULARY)}`)].join(
+      " ",
+    );
     await topic.send(line, { partition: lines.length % PARTITIONS });
     lines.push(line);
   }
@@ -123,7 +142,8 @@ class RecordCount implements AsyncDisposable {
 
   /** Returns false after a timeout. */
   async reaches(records: number): Promise<boolean> {
-    for (const deadlineMs = nowMs() + WAIT_TIMEOUT_MS; this.records < records && nowMs() < deadlineMs; ) await sleep(10);
+    for (const deadlineMs = nowMs() + WAIT_TIMEOUT_MS; this.records < records && nowMs() < deadlineMs; )
+      await sleep(10);
     return this.records >= records;
   }
 

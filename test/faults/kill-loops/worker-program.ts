@@ -1,6 +1,6 @@
 /**
- * A worker for each group of `JOB_GROUPS`, in one process: `worker-program BROKERS TOPIC LEASE_MS`. Prints each action on standard output before the next one,
- * so that all actions are known after a kill. SIGTERM closes the workers.
+ * A worker for each group of `JOB_GROUPS`, in one process: `worker-program BROKERS TOPIC LEASE_MS`. Prints each action
+ * on standard output before the next one, so that all actions are known after a kill. SIGTERM closes the workers.
  */
 
 import { writeSync } from "node:fs";
@@ -17,7 +17,17 @@ const WORK_MS = 400;
 async function handle(group: string, value: string, job: Job<string>): Promise<void> {
   const { partition, offset, key = "", attempt } = job;
   const print = (kind: WorkerAction["kind"]): void => {
-    const action: WorkerAction = { kind, atMs: nowMs(), group, partition, offset, key, value, attempt, lease: job.lease.id };
+    const action: WorkerAction = {
+      kind,
+      atMs: nowMs(),
+      group,
+      partition,
+      offset,
+      key,
+      value,
+      attempt,
+      lease: job.lease.id,
+    };
     writeSync(1, `${JSON.stringify(action)}\n`);
   };
   print("began");
@@ -31,6 +41,7 @@ async function handle(group: string, value: string, job: Job<string>): Promise<v
 const stopped = new Promise((resolve) => process.once("SIGTERM", resolve));
 const quire = await connect({ brokers: brokers.split(","), adminTimeoutMs: 60_000 });
 const topic = quire.topic<string>(name, { serializer: text });
-for (const group of Object.keys(JOB_GROUPS)) await topic.work(group, (value, job) => handle(group, value, job), { concurrency: 30, leaseMs: Number(leaseMs) });
+for (const group of Object.keys(JOB_GROUPS))
+  await topic.work(group, (value, job) => handle(group, value, job), { concurrency: 30, leaseMs: Number(leaseMs) });
 await stopped;
 await quire.close();

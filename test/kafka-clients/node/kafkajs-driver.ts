@@ -7,7 +7,12 @@ import type { Task } from "../pipeline.js";
 const [command, json = ""] = process.argv.slice(2);
 const { brokers, topic, output = "", group: groupId = "", key = "", compressions = [] } = JSON.parse(json) as Task;
 const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 500 };
-const kafka = new kafkajs.Kafka({ brokers: brokers.split(","), retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.WARN });
+const kafka = new kafkajs.Kafka({
+  brokers: brokers.split(","),
+  retry,
+  connectionTimeout: 10_000,
+  logLevel: kafkajs.logLevel.WARN,
+});
 const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
 let isRunning = true;
 const stopped = once(process, "SIGTERM").then(() => (isRunning = false));
@@ -18,9 +23,13 @@ async function produce(): Promise<void> {
   for (let round = 0; isRunning; round++) {
     const partition = round % 3;
     const messages = Array.from({ length: 10 }, (_, at) => ({ partition, key, value: String(round * 10 + at) }));
-    const compression = compressions[round % compressions.length] === "gzip" ? kafkajs.CompressionTypes.GZIP : kafkajs.CompressionTypes.None;
+    const compression =
+      compressions[round % compressions.length] === "gzip"
+        ? kafkajs.CompressionTypes.GZIP
+        : kafkajs.CompressionTypes.None;
     const [result] = await producer.send({ topic, messages, compression });
-    for (const [at, { value }] of messages.entries()) console.log(`acked ${partition} ${Number(result?.baseOffset) + at} ${value}`);
+    for (const [at, { value }] of messages.entries())
+      console.log(`acked ${partition} ${Number(result?.baseOffset) + at} ${value}`);
     await sleep(10);
   }
   await producer.disconnect();
@@ -35,7 +44,9 @@ async function runMember(autoCommit: boolean, eachBatch: (payload: EachBatchPayl
     maxWaitTimeInMs: 200,
     retry: { ...retry, retries: 3, restartOnFailure: async () => false },
   });
-  consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => console.log(["assigned", ...(payload.memberAssignment[topic] ?? [])].join(" ")));
+  consumer.on(consumer.events.GROUP_JOIN, ({ payload }) =>
+    console.log(["assigned", ...(payload.memberAssignment[topic] ?? [])].join(" ")),
+  );
   const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
   try {
     await consumer.subscribe({ topic, fromBeginning: true });
@@ -54,18 +65,30 @@ function consume(): Promise<void> {
 
 /** Writes each batch twice, and aborts the first transaction. */
 async function copy(): Promise<void> {
-  const producer = kafka.producer({ transactionalId: groupId, idempotent: true, maxInFlightRequests: 1, createPartitioner, retry });
+  const producer = kafka.producer({
+    transactionalId: groupId,
+    idempotent: true,
+    maxInFlightRequests: 1,
+    createPartitioner,
+    retry,
+  });
   await producer.connect();
   try {
     // This ends the transaction of the previous producer before the consumer asks for the group's offsets.
     await (await producer.transaction()).abort();
     await runMember(false, async ({ batch }) => {
       const { partition } = batch;
-      const offsets = { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset: String(Number(batch.lastOffset()) + 1) }] }] };
+      const offsets = {
+        consumerGroupId: groupId,
+        topics: [{ topic, partitions: [{ partition, offset: String(Number(batch.lastOffset()) + 1) }] }],
+      };
       try {
         for (const end of ["abort", "commit"] as const) {
           const transaction = await producer.transaction();
-          await transaction.send({ topic: output, messages: batch.messages.map(({ value }) => ({ partition, value })) });
+          await transaction.send({
+            topic: output,
+            messages: batch.messages.map(({ value }) => ({ partition, value })),
+          });
           await transaction.sendOffsets(offsets);
           await transaction[end]();
         }

@@ -17,10 +17,14 @@ client.on("connect", () => console.log("connected"));
 client.on("error", (error) => console.error(error.message));
 client.on("message", (_, payload) => console.log(`read ${payload}`));
 
-const subscribe = (): void => void client.subscribe(name, { qos }, (error) => (error ? client.once("connect", subscribe) : console.log("subscribed")));
+const subscribe = (): void =>
+  void client.subscribe(name, { qos }, (error) =>
+    error ? client.once("connect", subscribe) : console.log("subscribed"),
+  );
 if (role === "subscribe") client.once("connect", subscribe);
 
-// MQTT.js rejects a message that it gets while it repeats older ones, if the connection closes meanwhile. "connect" follows the repetitions.
+// MQTT.js rejects a message that it gets while it repeats older ones, if the connection closes meanwhile. "connect"
+// follows the repetitions.
 let isReady = false;
 client.on("connect", () => (isReady = true)).on("close", () => (isReady = false));
 for await (const line of createInterface({ input: process.stdin })) {

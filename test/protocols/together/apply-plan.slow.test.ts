@@ -55,8 +55,14 @@ test("an export fits the schema, and makes an equal cluster even if every run fa
   const target = await start(t);
   for (let plan = await target.plan(file); plan.changes.length > 0; ) {
     const left = plan.changes.length;
-    const changes = plan.changes.map((each) => ({ ...each, run: () => each.run().then(() => Promise.reject(new QuireError("NOT_READY", "no answer"))) }));
-    await assert.rejects(await checkPlan({ ...plan, changes }, { allowsLoss: false }), new RegExp(`f:\\d+: .*no answer\n0 of ${left} changes`));
+    const changes = plan.changes.map((each) => ({
+      ...each,
+      run: () => each.run().then(() => Promise.reject(new QuireError("NOT_READY", "no answer"))),
+    }));
+    await assert.rejects(
+      await checkPlan({ ...plan, changes }, { allowsLoss: false }),
+      new RegExp(`f:\\d+: .*no answer\n0 of ${left} changes`),
+    );
     plan = await target.plan(file);
     assert.ok(plan.changes.length < left);
   }
@@ -82,7 +88,8 @@ test("a change that the cluster would refuse stops all others before they begin"
     ["mqttMappings: [{ filter: +, topic: first }, { filter: a, topic: first }]", "never match"],
     ["users: [{ name: a, passwordEnv: UNSET }]", "not set"],
   ];
-  for (const [line, message] of refused) await assert.rejects(apply(`topics:\n  - name: first\n${line}`), new RegExp(`f:3: .*${message}`), line);
+  for (const [line, message] of refused)
+    await assert.rejects(apply(`topics:\n  - name: first\n${line}`), new RegExp(`f:3: .*${message}`), line);
   assert.equal(await exported(), before);
 });
 
@@ -102,7 +109,12 @@ test("a change that loses something needs the flag", async (t) => {
     assert.notDeepEqual(await apply(file, { allowsLoss: true }), []);
     assert.deepEqual(await apply(file), []);
   }
-  await assert.rejects(apply('policies: [{ name: short, vhost: shop, pattern: ".*", definition: { message-ttl: 1000 } }]', { prunes: true }), /--allow-loss/);
+  await assert.rejects(
+    apply('policies: [{ name: short, vhost: shop, pattern: ".*", definition: { message-ttl: 1000 } }]', {
+      prunes: true,
+    }),
+    /--allow-loss/,
+  );
   const three = await start(t, 3);
   await three.apply("topics: [{ name: a }]");
   for (const setting of ["replicas: 2", "writeQuorum: 1, readQuorum: 3"])
@@ -118,7 +130,11 @@ test("omitted sections, objects and settings stay as they are", async (t) => {
     ["queueGroups: [{ name: no, topic: orders, filter: {} }]", '{ key: "eu.#" }', "{}"],
     ["schedules: [{ name: nightly, topic: orders, everyMs: 2d }]", /cron: .*\n.*Berlin/, "everyMs: 2d"],
     ["quotas: [{ user: no, connections: 10 }]", "connections: 9", "connections: 10"],
-    ['mqttMappings: [{ filter: "#", topic: log }]', "\n\nusers", '\n  - { filter: "#", topic: log, partitions: 1 }\n\nusers'],
+    [
+      'mqttMappings: [{ filter: "#", topic: log }]',
+      "\n\nusers",
+      '\n  - { filter: "#", topic: log, partitions: 1 }\n\nusers',
+    ],
   ] as const;
   for (const [file, former, next] of edits) {
     const before = await exported();
@@ -132,9 +148,11 @@ test("pruning deletes unlisted objects, but none that Quire or a remaining objec
   const { quire, apply, exported } = await start(t);
   const empty = await exported();
   await apply(EVERYTHING);
-  for (const name of ["quire.schemas", "mqtt", "orders.no.dead", "orders.replies", "stray"]) await quire.topic(name).create({ ifNotExists: true });
+  for (const name of ["quire.schemas", "mqtt", "orders.no.dead", "orders.replies", "stray"])
+    await quire.topic(name).create({ ifNotExists: true });
   assert.deepEqual(await apply(empty), []);
-  for (const key of ["topics", "users", "virtualHosts", "amqpQueues"]) await assert.rejects(apply(`${key}: []`, { prunes: true }), /--prune would delete/);
+  for (const key of ["topics", "users", "virtualHosts", "amqpQueues"])
+    await assert.rejects(apply(`${key}: []`, { prunes: true }), /--prune would delete/);
   assert.deepEqual(await apply(EVERYTHING, { prunes: true }), ["delete topic stray"]);
   await apply(empty, { prunes: true });
   assert.equal((await quire.topics()).map(({ name }) => name).join(), "mqtt,quire.schemas");

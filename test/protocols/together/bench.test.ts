@@ -34,7 +34,12 @@ test("a ratio is the median of the ratios of the rounds, not the ratio of the me
     { name: "kafka", rounds: roundsOf(500, 4_000, 3_000) },
   ]);
 
-  assert.deepEqual(cellsOf(text.split("\n")[1], / {2,}/), ["records/s", "2,000 (1,000 to 9,000)", "3,000 (500 to 4,000)", "2 (0.5 to 3)"]);
+  assert.deepEqual(cellsOf(text.split("\n")[1], / {2,}/), [
+    "records/s",
+    "2,000 (1,000 to 9,000)",
+    "3,000 (500 to 4,000)",
+    "2 (0.5 to 3)",
+  ]);
 });
 
 test("a figure that one side lacks has no ratio", () => {
@@ -47,7 +52,10 @@ test("a figure that one side lacks has no ratio", () => {
 });
 
 test("--against takes a peer, another scenario or a checkout, and all sides have the same durability", () => {
-  const sides = planSides("jobs", readOptions(["jobs", "--no-fsync", "--against", "bullmq", "--against", "jobs-ordered", "--against", "."]));
+  const sides = planSides(
+    "jobs",
+    readOptions(["jobs", "--no-fsync", "--against", "bullmq", "--against", "jobs-ordered", "--against", "."]),
+  );
 
   assert.deepEqual(
     sides.map(({ name, scenario, peer, setup }) => [name, scenario, peer, setup.fsync]),
@@ -83,12 +91,15 @@ test("mistakes in the command line are refused before anything runs", () => {
 });
 
 test("docs/performance.md has the rows and commands that --table prints", () => {
-  const figuresOf = (text: string) => Object.fromEntries([...text.matchAll(/\{(.+?)\}/g)].map(([, label]) => [label, 1]));
+  const figuresOf = (text: string) =>
+    Object.fromEntries([...text.matchAll(/\{(.+?)\}/g)].map(([, label]) => [label, 1]));
   const withoutResults = (text: string): string[][] =>
     (text.match(/^\| .+ \| .+ \| `np[mx] .+` \|$/gm) ?? []).map((row) => cellsOf(row, / \| /).toSpliced(1, 1));
 
   const results = [...MANUAL_ROWS].flatMap(([scenario, text]) =>
-    (SCENARIOS.get(scenario)?.parts ?? [undefined]).map((part): Comparison => ({ scenario, part, sides: [{ name: "", rounds: [figuresOf(text)] }] })),
+    (SCENARIOS.get(scenario)?.parts ?? [undefined]).map(
+      (part): Comparison => ({ scenario, part, sides: [{ name: "", rounds: [figuresOf(text)] }] }),
+    ),
   );
 
   const printed = withoutResults(formatManualTable(results));
@@ -103,7 +114,10 @@ test("a like-for-like row has both rates, and the median of the rounds' ratios",
     { name: "kafka", rounds: roundsOf(500, 4_000, 3_000) },
   ] as const;
 
-  assert.match(formatManualTable([{ scenario: "like-for-like", part: "bulk", sides }]), /: bulk \| 2,000 records\/s, 2 times Kafka's 3,000 records\/s \|/);
+  assert.match(
+    formatManualTable([{ scenario: "like-for-like", part: "bulk", sides }]),
+    /: bulk \| 2,000 records\/s, 2 times Kafka's 3,000 records\/s \|/,
+  );
 });
 
 test("--table prints no row whose figure is missing", () => {
@@ -121,4 +135,5 @@ test("the README repeats the first figure of docs/performance.md", () => {
 });
 
 // Its script would build first.
-test("the program answers --help, and refuses an unknown option without a stack", () => assertUsage("dist/scripts/bench/main.js"));
+test("the program answers --help, and refuses an unknown option without a stack", () =>
+  assertUsage("dist/scripts/bench/main.js"));

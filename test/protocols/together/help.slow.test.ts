@@ -5,7 +5,9 @@ import { ran } from "../../cli/command-line/ran.js";
 test("the help of the program and of each group of commands lists all their commands", async (context) => {
   const listed = async (...group: string[]): Promise<string[]> => {
     const { stdout } = await ran(context, [...group, "--help"]);
-    return [...stdout.matchAll(new RegExp(`^  ${["quire", ...group].join(" ")} ([a-z-]+)`, "gm"))].map(([, name = ""]) => name);
+    return [...stdout.matchAll(new RegExp(`^  ${["quire", ...group].join(" ")} ([a-z-]+)`, "gm"))].map(
+      ([, name = ""]) => name,
+    );
   };
   assert.deepEqual(await listed(), [
     "dev",

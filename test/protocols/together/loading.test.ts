@@ -5,7 +5,9 @@ import { chunksLoadedBy, chunkWith, modulesIn } from "../../support/chunks.js";
 const ONLY_FOR_LISTENERS = /^protocols\/(\w+\/listener|mqtt\/service\/host)\//;
 
 test("a broker whose listeners are off loads neither their code nor MQTT's host", () => {
-  const modules = chunksLoadedBy('require("quiremq/testing").startTestCluster({ brokers: 1 }).then((cluster) => cluster.stop())').flatMap(modulesIn);
+  const modules = chunksLoadedBy(
+    'require("quiremq/testing").startTestCluster({ brokers: 1 }).then((cluster) => cluster.stop())',
+  ).flatMap(modulesIn);
   assert.ok(modules.includes("protocols/mqtt/service/mqtt-parts"));
   assert.ok(chunkWith("protocols/mqtt/service/host/host"));
   assert.deepEqual(

@@ -9,21 +9,30 @@ import { sharedCluster } from "../mqtt/support/mqtt-cluster.js";
 
 const cluster = sharedCluster({ kafka: true, amqp: true });
 
-/** Maps `TOPIC/#`. A device publishes to `TOPIC/up`, and two others, of which one has a persistent session, subscribe to `+/down/TOPIC`. */
+/**
+ * Maps `TOPIC/#`. A device publishes to `TOPIC/up`, and two others, of which one has a persistent session, subscribe to
+ * `+/down/TOPIC`.
+ */
 async function devicesOf(topic: string, partitions?: number) {
   const quire = await cluster().brokers.connect();
   if (partitions !== undefined) await quire.topic(topic).create({ partitions });
   await quire.mqtt().map(`${topic}/#`, topic);
-  const devices = [await cluster().raw(2), await cluster().raw(3, { clientId: `lasting-${topic}`, properties: { sessionExpiryInterval: 60 } })] as const;
+  const devices = [
+    await cluster().raw(2),
+    await cluster().raw(3, { clientId: `lasting-${topic}`, properties: { sessionExpiryInterval: 60 } }),
+  ] as const;
   for (const device of devices) await device.subscribe(`+/down/${topic}`, { qos: 2 });
-  await (await cluster().raw(1, { clientId: `sensor-${topic}` })).publish(`${topic}/up`, "21", { properties: { userProperties: { unit: "C" } } });
+  await (await cluster().raw(1, { clientId: `sensor-${topic}` })).publish(`${topic}/up`, "21", {
+    properties: { userProperties: { unit: "C" } },
+  });
   return {
     quire,
     key: `${topic}/down/${topic}`,
     /** Checks the next message of both subscribers. */
     async expect(payload: string) {
       const messages = await Promise.all([devices[0].receive(), devices[1].receive()]);
-      for (const message of messages) assert.deepEqual([message.topic, String(message.payload)], [`${topic}/down/${topic}`, payload]);
+      for (const message of messages)
+        assert.deepEqual([message.topic, String(message.payload)], [`${topic}/down/${topic}`, payload]);
       return messages[0];
     },
   };
@@ -48,7 +57,9 @@ test("a Quire client reads what a device publishes, and writes to the names of i
   await topic.send("on", { key, headers: { by: "service" } });
   const { qos, properties } = await expect("on");
   assert.deepEqual([qos, { ...properties?.userProperties }], [1, { by: "service" }]);
-  await quire.transaction(async (tx) => void tx.send(topic, "off", { key, headers: { "mqtt-qos": "2", "mqtt-retain": "true" } }));
+  await quire.transaction(
+    async (tx) => void tx.send(topic, "off", { key, headers: { "mqtt-qos": "2", "mqtt-retain": "true" } }),
+  );
   assert.equal((await expect("off")).qos, 2);
   assert.equal(await retainedOf(key), "off");
 });
@@ -56,10 +67,17 @@ test("a Quire client reads what a device publishes, and writes to the names of i
 test("kafkajs reads what a device publishes, and writes to it through any partition, compressed and in transactions", async (context) => {
   const topic = "kafka";
   const { key, expect } = await devicesOf(topic, 3);
-  const kafka = new kafkajs.Kafka({ brokers: [...cluster().brokers.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
+  const kafka = new kafkajs.Kafka({
+    brokers: [...cluster().brokers.kafkaAddresses],
+    logLevel: kafkajs.logLevel.NOTHING,
+    connectionTimeout: WAIT_MS_MAX,
+  });
   const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
   const consumer = kafka.consumer({ groupId: "readers", maxWaitTimeInMs: 100 });
-  const [plain, atomic] = [kafka.producer({ createPartitioner }), kafka.producer({ createPartitioner, transactionalId: "writer", maxInFlightRequests: 1 })];
+  const [plain, atomic] = [
+    kafka.producer({ createPartitioner }),
+    kafka.producer({ createPartitioner, transactionalId: "writer", maxInFlightRequests: 1 }),
+  ];
   context.after(() => Promise.all([consumer, plain, atomic].map((client) => client.disconnect())));
   await Promise.all([consumer, plain, atomic].map((client) => client.connect()));
   const read: KafkaMessage[] = [];
@@ -70,13 +88,21 @@ test("kafkajs reads what a device publishes, and writes to it through any partit
 
   const { GZIP, None } = kafkajs.CompressionTypes;
   for (const [partition, compression] of [None, GZIP, GZIP].entries()) {
-    await plain.send({ topic, compression, messages: ["first", null].map((value) => ({ key, value, partition, headers: { by: "kafkajs" } })) });
+    await plain.send({
+      topic,
+      compression,
+      messages: ["first", null].map((value) => ({ key, value, partition, headers: { by: "kafkajs" } })),
+    });
     assert.equal((await expect("first")).properties?.userProperties?.["by"], "kafkajs");
     await expect("");
   }
   for (const end of ["commit", "abort"] as const) {
     const transaction = await atomic.transaction();
-    await transaction.send({ topic, compression: GZIP, messages: [{ key, value: end, headers: { "mqtt-retain": "true" } }] });
+    await transaction.send({
+      topic,
+      compression: GZIP,
+      messages: [{ key, value: end, headers: { "mqtt-retain": "true" } }],
+    });
     await transaction[end]();
   }
   await plain.send({ topic, messages: [{ key, value: "last" }] });
@@ -98,14 +124,23 @@ for (const [topic, type, isAdopted] of [
     if (isAdopted) await channel.assertQueue(topic, { arguments: { "x-queue-type": type, "x-quire-topic": topic } });
     const read: (Message | null)[] = [];
     await channel.prefetch(10);
-    await channel.consume(topic, (message) => read.push(message), type === "stream" ? { arguments: { "x-stream-offset": "first" } } : {});
+    await channel.consume(
+      topic,
+      (message) => read.push(message),
+      type === "stream" ? { arguments: { "x-stream-offset": "first" } } : {},
+    );
     await until(() => read.length > 0);
     const headers = read[0]?.properties.headers ?? {};
     assert.deepEqual([headers["quire-key"], String(read[0]?.content), headers["unit"]], [`${topic}/up`, "21", "C"]);
 
     await channel.assertExchange(topic, "fanout");
     await channel.bindQueue(topic, topic, "");
-    const options = { contentType: "text/plain", correlationId: "7", persistent: true, headers: { by: "amqplib", "mqtt-qos": 2, "mqtt-retain": true } };
+    const options = {
+      contentType: "text/plain",
+      correlationId: "7",
+      persistent: true,
+      headers: { by: "amqplib", "mqtt-qos": 2, "mqtt-retain": true },
+    };
     channel.publish(topic, key, Buffer.from("on"), options);
     await channel.waitForConfirms();
     const { qos, properties = {} } = await expect("on");

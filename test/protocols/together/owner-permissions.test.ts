@@ -16,10 +16,20 @@ import { ScenarioQueue } from "../amqp/scenarios/stored-queue-support.js";
 function userWith(...more: Pick<AccessRule, "resource" | "deny">[]) {
   const access = new FakeAccess();
   const rules = [{ resource: "topic", deny: false } as const, { resource: "group", deny: false } as const, ...more];
-  const add = rules.map((rule): AccessRule => ({ ...rule, principal: "user:ada", operation: "all", name: rule.resource === "cluster" ? "" : "*" }));
+  const add = rules.map(
+    (rule): AccessRule => ({
+      ...rule,
+      principal: "user:ada",
+      operation: "all",
+      name: rule.resource === "cluster" ? "" : "*",
+    }),
+  );
   access.apply({ kind: "change-rules", add, remove: [] });
   const call = ownCall(() => 10_000);
-  return { ...call, permissions: new UserPermissions({ access, caller: { principal: "ada", address: "" }, call, denied() {} }) };
+  return {
+    ...call,
+    permissions: new UserPermissions({ access, caller: { principal: "ada", address: "" }, call, denied() {} }),
+  };
 }
 
 test("a general call that deletes messages needs the permission of the owner's call, and a denial also stops workers", () =>
@@ -36,7 +46,10 @@ test("a general call that deletes messages needs the permission of the owner's c
     const ask = async (method: string, { permissions, caller }: User): Promise<void> => {
       const row = createMethodTable().get(`/quire.v1.QueueService/${method}`);
       assert.ok(row !== undefined && "needs" in row);
-      checkPermissions(permissions, row.needs({ topic: "q", group: "amqp", settings: { paused: true } } as never, routing, caller));
+      checkPermissions(
+        permissions,
+        row.needs({ topic: "q", group: "amqp", settings: { paused: true } } as never, routing, caller),
+      );
     };
 
     for (const method of ["Take", "CancelJob", "RescheduleJob", "ResolveDeadLetters", "ConfigureQueue"]) {
@@ -48,7 +61,10 @@ test("a general call that deletes messages needs the permission of the owner's c
       [(user) => ask("DrainQueue", user), /quire amqp queue purge q/],
       [(user) => trim(routing, { topic: "q", partition: 0 }, offset(0), user), /quire amqp queue purge q/],
       [(user) => trim(routing, { topic: "log", partition: 0 }, offset(0), user), /quire amqp queue delete log/],
-      [(user) => updateTopic(routing, "log", { settings: { retentionMs: 60_000 } }, user), /quire amqp queue delete log/],
+      [
+        (user) => updateTopic(routing, "log", { settings: { retentionMs: 60_000 } }, user),
+        /quire amqp queue delete log/,
+      ],
       [(user) => deleteTopic(routing, "q", user), /quire amqp queue delete q/],
       [(user) => deleteTopic(routing, "mqtt", user), /quire mqtt/],
     ];

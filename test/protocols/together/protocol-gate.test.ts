@@ -7,7 +7,10 @@ import { GET, listen } from "../../wire/wrong-port/gate-scene.js";
 
 test("clients of AMQP, MQTT and HTTP get the remedy in their protocol", async (t) => {
   const { port, open, ask } = await listen(t, "kafka", { "amqp-listen": "127.0.0.1:5672" });
-  await assert.rejects(amqp.connect(`amqp://127.0.0.1:${port}`), /530.*this port is for Kafka clients.*AMQP clients use port 5672/);
+  await assert.rejects(
+    amqp.connect(`amqp://127.0.0.1:${port}`),
+    /530.*this port is for Kafka clients.*AMQP clients use port 5672/,
+  );
   assert.match(await ask(GET), /^HTTP\/1.1 400 .*the console and metrics use port 9601 \(http.listen\)\n$/s);
   for (const [protocolVersion, expected] of [
     [4, /"returnCode":3/],

@@ -60,14 +60,21 @@ test("a restore brings back the state of every protocol", async (context) => {
   const ship = await quire.topic("orders").queue("ship").describe();
   assert.deepEqual([ship.waiting, ship.retrying, (await quire.schedules())[0]?.name], [0, 2, "nightly"]);
   assert.equal((await quire.groups().describe("readers")).partitions[0]?.committed, 3);
-  assert.deepEqual(await (await quire.backupCalls()).kafkaOffsets("billing", () => true), [{ topic: "orders", partition: 0, offset: 1, metadata: "m" }]);
+  assert.deepEqual(await (await quire.backupCalls()).kafkaOffsets("billing", () => true), [
+    { topic: "orders", partition: 0, offset: 1, metadata: "m" },
+  ]);
   const { queue, binding } = await quire.amqp().storedObjects({});
   assert.deepEqual([queue.map(({ name }) => name).sort(), binding.length], [["graveyard", "log", "orders"], 3]);
   assert.equal((await quire.topic("amqp.shop.graveyard").queue("amqp").describe()).waiting, 1);
-  assert.deepEqual((await quire.mqtt().mappings()).mappings, [{ filter: "sensors/#", topic: "sensors", partitions: 1 }]);
+  assert.deepEqual((await quire.mqtt().mappings()).mappings, [
+    { filter: "sensors/#", topic: "sensors", partitions: 1 },
+  ]);
   assert.notEqual(await quire.mqtt().retainedMessage("sensors/door"), undefined);
   await quire.mqtt().client("sleeper");
-  assert.equal((await quire.halfMessages().list("orders")).messages[0]?.transactionId, "0-f52dc6e7de8618f908201cdaf07c3c6d");
+  assert.equal(
+    (await quire.halfMessages().list("orders")).messages[0]?.transactionId,
+    "0-f52dc6e7de8618f908201cdaf07c3c6d",
+  );
 });
 
 test("a backup of the restored cluster has the same format, and the same fields in the same order", async (context) => {
@@ -76,9 +83,12 @@ test("a backup of the restored cluster has the same format, and the same fields 
   const destination = new Destination(store);
   const { id } = (await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
   const fieldsOf = (manifest: Manifest) =>
-    [manifest, manifest.amqp, manifest.mqtt, ...manifest.topics.flatMap((topic) => [topic, ...topic.partitions, ...(topic.amqpQueues ?? [])])].map((part) =>
-      Object.keys(part ?? {}).join(),
-    );
+    [
+      manifest,
+      manifest.amqp,
+      manifest.mqtt,
+      ...manifest.topics.flatMap((topic) => [topic, ...topic.partitions, ...(topic.amqpQueues ?? [])]),
+    ].map((part) => Object.keys(part ?? {}).join());
   assert.deepEqual(fieldsOf(await destination.manifest(id)), fieldsOf(await saved.manifest(ID)));
   assert.match(String(await store.get(`backups/${id}.jsonl`)), /^{"format":6,/);
 });
@@ -107,7 +117,11 @@ test("a build without the protocols restores the rest, and names their parts", a
   const topic = quire.topic("amqp.shop.graveyard");
   assert.equal((await topic.queue("amqp").describe()).waiting, 1);
   const queueRetentionMs = plan.point.topics[0]?.settings.retentionMs ?? assert.fail();
-  assert.notEqual((await topic.describe()).settings.retentionMs, queueRetentionMs, "the topic of a queue gets the retention of an ordinary one");
+  assert.notEqual(
+    (await topic.describe()).settings.retentionMs,
+    queueRetentionMs,
+    "the topic of a queue gets the retention of an ordinary one",
+  );
 });
 
 test("a mirror and an export name each omitted kind that exists, and none that does not", async (context) => {
@@ -116,7 +130,10 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   const namedBy = async (source: typeof quire, kinds: typeof stateKinds) => {
     const mirror = quireSource({ source, target: empty, stateKinds: kinds });
     const notices = (await mirror.topics(() => true)).flatMap((topic) => topic.notices ?? []);
-    return { mirror: [...(await mirror.leftOut(choice)), ...notices], definition: await leftOutOfExport(source, kinds) };
+    return {
+      mirror: [...(await mirror.leftOut(choice)), ...notices],
+      definition: await leftOutOfExport(source, kinds),
+    };
   };
   assert.deepEqual(await namedBy(empty, stateKinds), { mirror: [], definition: [] });
 
@@ -132,7 +149,8 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   await quire.topic(SCHEMAS_TOPIC).create({ partitions: 1, settings: { cleanup: "compact" } });
   await quire.security.createToken({ user: "alice" });
   // Only carol has a secret in the source, and exists without one in the target.
-  for (const { security } of [quire, empty]) for (const user of ["carol", "dave", "erin"]) await security.createUser(user);
+  for (const { security } of [quire, empty])
+    for (const user of ["carol", "dave", "erin"]) await security.createUser(user);
   for (const user of ["carol", "dave"]) await quire.security.createToken({ user });
   await empty.security.createToken({ user: "dave" });
   const ofSecrets = (await namedBy(quire, stateKinds)).mirror.filter((text) => text.includes("passwords"));
@@ -143,7 +161,8 @@ test("a mirror and an export name each omitted kind that exists, and none that d
     const named = await namedBy(quire, [kind]);
     for (const tool of ["mirror", "definition"] as const) {
       assert.doesNotMatch(named[tool].join(), /could not be listed/);
-      if ("omitted" in kind[tool] && !("notNamedBecause" in kind[tool]) && named[tool].length === 0) unnamed.push(`${tool}: ${kind.name}`);
+      if ("omitted" in kind[tool] && !("notNamedBecause" in kind[tool]) && named[tool].length === 0)
+        unnamed.push(`${tool}: ${kind.name}`);
     }
   }
   // Only suspended routes lose anything with their authors; authors.test.ts has those.

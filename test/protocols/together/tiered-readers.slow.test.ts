@@ -45,11 +45,16 @@ before(async () => {
   await away.subscribeAsync("old/#", { qos: 1 });
   await away.endAsync();
   const publisher = await cluster.connect();
-  for (const [at, value] of VALUES.entries()) await publisher.publishAsync(`old/${at}`, value, { qos: 1, retain: at === 0 });
+  for (const [at, value] of VALUES.entries())
+    await publisher.publishAsync(`old/${at}`, value, { qos: 1, retain: at === 0 });
   await publisher.endAsync();
   await until(async () => {
     const [partition] = await quire.statistics().partitions(topic);
-    return partition !== undefined && (partition.tier?.storedBytes ?? 0) > 3 * MIB && (partition.logBytes ?? Number.NaN) < 1.5 * MIB;
+    return (
+      partition !== undefined &&
+      (partition.tier?.storedBytes ?? 0) > 3 * MIB &&
+      (partition.logBytes ?? Number.NaN) < 1.5 * MIB
+    );
   });
   // The restart empties all caches.
   await cluster.brokers.broker(1).stop();
@@ -70,12 +75,17 @@ async function assertArrive(bodies: readonly unknown[], count = VALUES.length): 
 
 async function assertIsCopy(name: string): Promise<void> {
   const bodies: unknown[] = [];
-  for await (const { value } of quire.topic(name, { serializer: text }).read({ from: "earliest" })) if (bodies.push(value) === VALUES.length) break;
+  for await (const { value } of quire.topic(name, { serializer: text }).read({ from: "earliest" }))
+    if (bodies.push(value) === VALUES.length) break;
   await assertArrive(bodies);
 }
 
 test("a Kafka consumer gets the records that only the store has", async (t) => {
-  const kafka = new kafkajs.Kafka({ brokers: [...cluster.brokers.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
+  const kafka = new kafkajs.Kafka({
+    brokers: [...cluster.brokers.kafkaAddresses],
+    logLevel: kafkajs.logLevel.NOTHING,
+    connectionTimeout: WAIT_MS_MAX,
+  });
   const consumer = kafka.consumer({ groupId: "kafka", maxWaitTimeInMs: 100 });
   t.after(() => consumer.disconnect());
   const bodies: unknown[] = [];
@@ -92,7 +102,9 @@ test("a Kafka share consumer gets them", async (t) => {
   await member.configure("share.auto.offset.reset", "earliest");
   await until(async () => (await member.heartbeat(0)).assignment?.topicPartitions.length === 1);
   await member.kafka.refresh();
-  const bodies = (await member.kafka.retrying(() => member.take(VALUES.length))).map((record) => record.replace(/^\d+:|#1$/g, ""));
+  const bodies = (await member.kafka.retrying(() => member.take(VALUES.length))).map((record) =>
+    record.replace(/^\d+:|#1$/g, ""),
+  );
   await assertArrive(bodies.sort((a, b) => VALUES.indexOf(a) - VALUES.indexOf(b)));
 });
 
@@ -108,7 +120,9 @@ test("an AMQP consumer gets them", async (t) => {
 
 test("an MQTT session gets them, and a new subscription the retained one", async (t) => {
   const [bodies, retained]: [unknown[], unknown[]] = [[], []];
-  const back = mqtt.connect(`mqtt://${cluster.address(1)}`, { protocolVersion: 5, ...SESSION }).on("message", (_, body) => bodies.push(body));
+  const back = mqtt
+    .connect(`mqtt://${cluster.address(1)}`, { protocolVersion: 5, ...SESSION })
+    .on("message", (_, body) => bodies.push(body));
   t.after(() => back.endAsync(true));
   await (await cluster.connect()).on("message", (_, body) => retained.push(body)).subscribeAsync("old/#");
   await assertArrive(bodies);
@@ -116,12 +130,18 @@ test("an MQTT session gets them, and a new subscription the retained one", async
 });
 
 test("a RocketMQ consumer gets them", async (t) => {
-  const options = { endpoints: cluster.brokers.rocketmqAddresses.join(), namespace: "", requestTimeout: 30_000, logger: { info() {}, warn() {}, error() {} } };
+  const options = {
+    endpoints: cluster.brokers.rocketmqAddresses.join(),
+    namespace: "",
+    requestTimeout: 30_000,
+    logger: { info() {}, warn() {}, error() {} },
+  };
   const consumer = new SimpleConsumer({ ...options, consumerGroup: "Rockets", subscriptions: new Map([[topic, "*"]]) });
   await consumer.startup();
   t.after(() => consumer.shutdown());
   const bodies: string[] = [];
-  while (bodies.length < VALUES.length) bodies.push(...(await consumer.receive(8, WAIT_MS_MAX)).map(({ body }) => String(body)));
+  while (bodies.length < VALUES.length)
+    bodies.push(...(await consumer.receive(8, WAIT_MS_MAX)).map(({ body }) => String(body)));
   await assertArrive(bodies.sort((a, b) => VALUES.indexOf(a) - VALUES.indexOf(b)));
 });
 
@@ -133,15 +153,34 @@ test("a table has them", async () => {
 test("a restored backup has them", async () => {
   const destination = new Destination(new MemoryStore());
   await createBackup(quire, destination, { topics: [topic], full: true, stateKinds, signal });
-  const choices = { topics: [topic], renames: new Map([[topic, "restored"]]), stateKinds, replicasMax: 1, groups: false, access: false };
-  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
+  const choices = {
+    topics: [topic],
+    renames: new Map([[topic, "restored"]]),
+    stateKinds,
+    replicasMax: 1,
+    groups: false,
+    access: false,
+  };
+  await runRestore(
+    quire,
+    destination,
+    await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices),
+    { signal },
+  );
   await assertIsCopy("restored");
 });
 
 test("a mirror copies them", async (t) => {
   const source = quireSource({ source: quire, target: quire, stateKinds });
   const choice = topicChoice({ topics: [topic], exclude: [], groups: [], prefix: "copy." });
-  const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock: systemClock, findings: new Findings(() => {}) });
+  const mirror = new Mirror({
+    source,
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock: systemClock,
+    findings: new Findings(() => {}),
+  });
   t.after(() => mirror.stop());
   await mirror.followTopics(true);
   await assertIsCopy(`copy.${topic}`);

@@ -11,7 +11,10 @@ const orders = quire.topic("orders", { serializer: text });
 await assert.rejects(orders.describe(), QuireError);
 await orders.create({ partitions: 1 });
 await orders.send("first");
-const consumer = await orders.consume("billing", () => Promise.reject(new Error("failed")), { from: "earliest", retries: { attempts: 1 } });
+const consumer = await orders.consume("billing", () => Promise.reject(new Error("failed")), {
+  from: "earliest",
+  retries: { attempts: 1 },
+});
 await assert.rejects(consumer.done, HandlerFailure);
 await cluster.stop();
 for (const exported of [checkCompatibility, fastifyQuire, Outbox]) assert.equal(typeof exported, "function");

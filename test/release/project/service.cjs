@@ -1,4 +1,5 @@
-// `node service.cjs PACKAGE BROKER TOPIC COUNT`: sends a record with each compression, and prints the keys of the first COUNT records of the topic.
+// `node service.cjs PACKAGE BROKER TOPIC COUNT`: sends a record with each compression, and prints the keys of the first
+// COUNT records of the topic.
 const assert = require("node:assert/strict");
 
 const [name, broker, topic, count] = process.argv.slice(2);
@@ -14,7 +15,9 @@ async function main() {
   const quire = await connect({ brokers: [broker] });
   const keys = [];
   process.on("worker", (thread) => thread.on("error", assert.ifError));
-  for await (const { key, value } of quire.topic(topic, { serializer: text }).consumeEach(`${name}-${count}`, { from: "earliest" })) {
+  for await (const { key, value } of quire
+    .topic(topic, { serializer: text })
+    .consumeEach(`${name}-${count}`, { from: "earliest" })) {
     assert.equal(value, key.repeat(1_000));
     if (keys.push(key) === Number(count)) break;
   }

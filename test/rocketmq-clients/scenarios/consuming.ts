@@ -123,9 +123,18 @@ export const CONSUMING: Record<string, Scenario> = {
       let isDead = false;
       const [dead] = await Promise.all([
         deadLetterOf(driver, target, id).finally(() => (isDead = true)),
-        until(async () => further.push(...(await consumer.receive(LONG_SECONDS))) > 0 || isDead, "the attempts run out"),
+        until(
+          async () => further.push(...(await consumer.receive(LONG_SECONDS))) > 0 || isDead,
+          "the attempts run out",
+        ),
       ]);
-      return { ...dead, attempts: [first, second, ...further].map(({ attempt }) => attempt), isEarly, staleChange, staleAck };
+      return {
+        ...dead,
+        attempts: [first, second, ...further].map(({ attempt }) => attempt),
+        isEarly,
+        staleChange,
+        staleAck,
+      };
     },
     expected: { ...DEAD_LETTER, deadAttempt: 4, attempts: [1, 2], isEarly: false, staleChange: 40013, staleAck: 40013 },
   },
@@ -142,7 +151,12 @@ export const CONSUMING: Record<string, Scenario> = {
       const ackAfterChange = await outcomeOf(consumer.ack(extended));
       const oneDay = await outcomeOf(consumer.hide(again, 86_400));
       await producer.send({ body: "brief" });
-      return { again: `${again.body} ${again.attempt}`, ackAfterChange, oneDay, oneSecond: await outcomeOf(consumer.receive(1)) };
+      return {
+        again: `${again.body} ${again.attempt}`,
+        ackAfterChange,
+        oneDay,
+        oneSecond: await outcomeOf(consumer.receive(1)),
+      };
     },
     expected: { again: "shortened 2", ackAfterChange: "OK", oneDay: 40011, oneSecond: 40011 },
   },

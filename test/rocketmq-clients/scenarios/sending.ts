@@ -24,7 +24,14 @@ export const SENDING: Record<string, Scenario> = {
       await producer.send({ body: "bare" });
       const bare = labelsOf(await next(consumer));
       const same = { id: full.id === id, body: full.body === body, topic: full.topic === target.topic };
-      return { same, full: labelsOf(full), bare, attempt: full.attempt, acks, afterwards: await consumer.receive(LONG_SECONDS) };
+      return {
+        same,
+        full: labelsOf(full),
+        bare,
+        attempt: full.attempt,
+        acks,
+        afterwards: await consumer.receive(LONG_SECONDS),
+      };
     },
     expected: {
       same: { id: true, body: true, topic: true },
@@ -51,7 +58,12 @@ export const SENDING: Record<string, Scenario> = {
       await until(async () => batch.push(...(await consumer.receive(LONG_SECONDS))) > 0, "the group goes on");
       for (const message of batch) await consumer.ack(message);
       await producer.send({ body: "a5", messageGroup: "a" });
-      return { messageGroup: first.messageGroup, beforeAck, atOnce: batch.length, order: bodiesOf([first, ...batch, ...(await drain(consumer, "a5"))]) };
+      return {
+        messageGroup: first.messageGroup,
+        beforeAck,
+        atOnce: batch.length,
+        order: bodiesOf([first, ...batch, ...(await drain(consumer, "a5"))]),
+      };
     },
     expected: { messageGroup: "a", beforeAck: [], atOnce: 3, order: ["a1", "a2", "a3", "a4", "a5"] },
   },
@@ -72,9 +84,23 @@ export const SENDING: Record<string, Scenario> = {
       const isEarly = Date.now() < dueMs - 1_000;
       await until(() => Date.now() > dueMs + 1_000, "the delay is over");
       const lateRecall = await outcomeOf(producer.recall(due.recallHandle));
-      return { recallNamesMessage, secondRecall, arrived, isEarly, lateRecall, badHandle: await outcomeOf(producer.recall("nonsense")) };
+      return {
+        recallNamesMessage,
+        secondRecall,
+        arrived,
+        isEarly,
+        lateRecall,
+        badHandle: await outcomeOf(producer.recall("nonsense")),
+      };
     },
-    expected: { recallNamesMessage: true, secondRecall: "OK", arrived: ["due", "overdue"], isEarly: false, lateRecall: 50001, badHandle: 50001 },
+    expected: {
+      recallNamesMessage: true,
+      secondRecall: "OK",
+      arrived: ["due", "overdue"],
+      isEarly: false,
+      lateRecall: 50001,
+      badHandle: 50001,
+    },
   },
 
   transactions: {
@@ -89,9 +115,22 @@ export const SENDING: Record<string, Scenario> = {
       const late = await next(consumer);
       const secondCommit = await outcomeOf(producer.commit(open));
       await producer.commit(await producer.send({ body: "last", half: true }));
-      return { whileOpen, hasSameId: late.id === open.id, ...halfLabelsOf(late), secondCommit, afterwards: bodiesOf(await drain(consumer, "last")) };
+      return {
+        whileOpen,
+        hasSameId: late.id === open.id,
+        ...halfLabelsOf(late),
+        secondCommit,
+        afterwards: bodiesOf(await drain(consumer, "last")),
+      };
     },
-    expected: { whileOpen: ["committed"], hasSameId: true, labels: LABELS, hasTransactionId: true, secondCommit: 50001, afterwards: ["last"] },
+    expected: {
+      whileOpen: ["committed"],
+      hasSameId: true,
+      labels: LABELS,
+      hasTransactionId: true,
+      secondCommit: 50001,
+      afterwards: ["last"],
+    },
   },
 
   orphans: {
@@ -112,15 +151,25 @@ export const SENDING: Record<string, Scenario> = {
       await until(() => checks.size === 3, "another producer is asked for each outcome");
       const arrived = bodiesOf(await drain(consumer, "commit", "unknown at first")).sort();
       const check = checks.get("commit");
-      return { arrived, same: { id: check?.id === id, topic: check?.topic === target.topic }, ...(check && halfLabelsOf(check)) };
+      return {
+        arrived,
+        same: { id: check?.id === id, topic: check?.topic === target.topic },
+        ...(check && halfLabelsOf(check)),
+      };
     },
-    expected: { arrived: ["commit", "unknown at first"], same: { id: true, topic: true }, labels: LABELS, hasTransactionId: true },
+    expected: {
+      arrived: ["commit", "unknown at first"],
+      same: { id: true, topic: true },
+      labels: LABELS,
+      hasTransactionId: true,
+    },
   },
 
   signatures: {
     async run(driver, target) {
       const { id = "", secret = "" } = target.key ?? {};
-      const sendWith = (key: typeof target.key) => outcomeOf(driver.producer({ ...target, key }).then((producer) => producer.send({ body: "signed" })));
+      const sendWith = (key: typeof target.key) =>
+        outcomeOf(driver.producer({ ...target, key }).then((producer) => producer.send({ body: "signed" })));
       return {
         right: await sendWith({ id, secret }),
         wrongSecret: await sendWith({ id, secret: "wrong" }),

@@ -8,8 +8,8 @@ import { listeners, settingNames } from "../../../src/node/settings.js";
 
 test("a new row is enough for the settings, their checks, the doctor, and the commands dev, init and cluster status", async () => {
   const claims = fileURLToPath(new URL("invented-listener/claims-program.js", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, ["--test-reporter=tap", claims], { env: {} }).catch((failed) =>
-    assert.fail(failed.stdout + failed.stderr),
+  const { stdout } = await promisify(execFile)(process.execPath, ["--test-reporter=tap", claims], { env: {} }).catch(
+    (failed) => assert.fail(failed.stdout + failed.stderr),
   );
   assert.match(stdout, /^# pass [1-9]/m);
 });
@@ -20,5 +20,6 @@ test("the rule by which the Helm chart finds listeners gives the rows of the tab
     found,
     listeners.map(({ name }) => name),
   );
-  for (const name of found) assert.ok(PROTOCOL_NAME.test(name) && !["clients", "brokers", "console"].includes(name), name);
+  for (const name of found)
+    assert.ok(PROTOCOL_NAME.test(name) && !["clients", "brokers", "console"].includes(name), name);
 });

@@ -41,7 +41,8 @@ test("without any source, every setting has its default, and the defaults do not
 
 test("every setting parses its own formatted value", () => {
   const { config } = resolve({});
-  for (const [name, setting] of Object.entries(settings)) assert.deepEqual(setting.parse(show(config, name)), { value: setting.default }, name);
+  for (const [name, setting] of Object.entries(settings))
+    assert.deepEqual(setting.parse(show(config, name)), { value: setting.default }, name);
 });
 
 test("a node id is shown as it is typed, and other numbers with separators", () => {
@@ -51,9 +52,16 @@ test("a node id is shown as it is typed, and other numbers with separators", () 
 
 test("flags override the environment, the environment overrides the file, and the source of each value is recorded", () => {
   const content = { nodeId: 1, rack: "file", dataFolder: "file" };
-  const { config, origins } = resolve({ ...file(content), environment: { QUIRE_NODE_ID: "2", QUIRE_RACK: "environment" }, flags: { "node-id": "3" } });
+  const { config, origins } = resolve({
+    ...file(content),
+    environment: { QUIRE_NODE_ID: "2", QUIRE_RACK: "environment" },
+    flags: { "node-id": "3" },
+  });
   assert.deepEqual([config.nodeId, config.rack, config.dataFolder], [3, "environment", "file"]);
-  assert.deepEqual([origins.nodeId, origins.rack, origins.dataFolder], ["flag --node-id", "environment QUIRE_RACK", "file quire.yaml"]);
+  assert.deepEqual(
+    [origins.nodeId, origins.rack, origins.dataFolder],
+    ["flag --node-id", "environment QUIRE_RACK", "file quire.yaml"],
+  );
   assert.equal(origins.listen, "default");
 });
 
@@ -71,7 +79,11 @@ test("every setting can come from the file, the environment and a flag", () => {
   for (const name of settingNames) {
     // To require TLS explicitly needs a certificate.
     const raw = name === "tls.mode" ? "allow" : show(resolve({}).config, name);
-    const given = resolve({ ...file({ [name]: raw }), environment: { [variableOf(name)]: raw }, flags: { [flagOf(name)]: raw } });
+    const given = resolve({
+      ...file({ [name]: raw }),
+      environment: { [variableOf(name)]: raw },
+      flags: { [flagOf(name)]: raw },
+    });
     assert.equal(given.origins[name], `flag --${flagOf(name)}`);
   }
   assert.equal(variableOf("produce.batchBytesMax"), "QUIRE_PRODUCE_BATCH_BYTES_MAX");
@@ -81,11 +93,16 @@ test("a misspelt setting is refused in each source, and the error suggests the r
   assert.match(refusal(file({ nodeid: 1 })), /file quire.yaml: setting nodeid is not a setting; did you mean nodeId\?/);
   assert.match(refusal(file({ produce: { batchByteMax: 1 } })), /did you mean produce.batchBytesMax\?/);
   assert.match(refusal(file({ batchBytesMax: 1 })), /did you mean produce.batchBytesMax\?/);
-  assert.match(refusal({ environment: { QUIRE_DATAFOLDER: "x" } }), /environment variable QUIRE_DATAFOLDER .* did you mean QUIRE_DATA_FOLDER\?/);
+  assert.match(
+    refusal({ environment: { QUIRE_DATAFOLDER: "x" } }),
+    /environment variable QUIRE_DATAFOLDER .* did you mean QUIRE_DATA_FOLDER\?/,
+  );
   assert.match(refusal({ flags: { lisen: "x" } }), /flag --lisen .* did you mean --listen\?/);
   assert.match(refusal({ environment: { QUIRE_ZZZZZZZZZZ: "x" } }), /`quire config` lists them all/);
   assert.throws(() => checkEnvironment({ QUIRE_BROKER: "localhost:9701" }), /did you mean QUIRE_BROKERS\?/);
-  assert.doesNotThrow(() => checkEnvironment({ QUIRE_BROKERS: "x", QUIRE_CONFIG: "y", QUIRE_PRODUCE_FORMAT: "lines", HOME: "/" }));
+  assert.doesNotThrow(() =>
+    checkEnvironment({ QUIRE_BROKERS: "x", QUIRE_CONFIG: "y", QUIRE_PRODUCE_FORMAT: "lines", HOME: "/" }),
+  );
 });
 
 test("variables that Kubernetes sets for Services are ignored, and no setting has such a name", () => {
@@ -96,17 +113,31 @@ test("variables that Kubernetes sets for Services are ignored, and no setting ha
     ["QUIRE_HEADLESS", "SCTP"],
   ] as const) {
     const [url, port] = [`${protocol.toLowerCase()}://10.0.0.7:9701`, `${service}_PORT_9701_${protocol}`];
-    Object.assign(services, { [`${service}_SERVICE_HOST`]: "10.0.0.7", [`${service}_SERVICE_PORT`]: "9701", [`${service}_SERVICE_PORT_GRPC_PEERS`]: "9801" });
-    Object.assign(services, { [`${service}_PORT`]: url, [port]: url, [`${port}_PROTO`]: protocol, [`${port}_PORT`]: "9701", [`${port}_ADDR`]: "10.0.0.7" });
+    Object.assign(services, {
+      [`${service}_SERVICE_HOST`]: "10.0.0.7",
+      [`${service}_SERVICE_PORT`]: "9701",
+      [`${service}_SERVICE_PORT_GRPC_PEERS`]: "9801",
+    });
+    Object.assign(services, {
+      [`${service}_PORT`]: url,
+      [port]: url,
+      [`${port}_PROTO`]: protocol,
+      [`${port}_PORT`]: "9701",
+      [`${port}_ADDR`]: "10.0.0.7",
+    });
   }
   assert.deepEqual(resolve({ environment: services }), resolve({}));
-  for (const name of settingNames) assert.equal(isServiceVariable(variableOf(name), "tcp://10.0.0.7:9701"), false, name);
+  for (const name of settingNames)
+    assert.equal(isServiceVariable(variableOf(name), "tcp://10.0.0.7:9701"), false, name);
   for (const mistake of ["QUIRE_PORT", "QUIRE_SERVICE", "QUIRE_PORT_TCP", "QUIRE_DATA_FOLDR"])
     assert.match(refusal({ environment: { [mistake]: "9701" } }), new RegExp(`${mistake} is not a setting`));
 });
 
 test("one error lists all problems, each in its own line", () => {
-  assert.equal(refusal({ environment: { QUIRE_NODE_ID: "0", QUIRE_LISTEN: "here" }, flags: { rak: "a" } }).split("\n").length, 3);
+  assert.equal(
+    refusal({ environment: { QUIRE_NODE_ID: "0", QUIRE_LISTEN: "here" }, flags: { rak: "a" } }).split("\n").length,
+    3,
+  );
 });
 
 const badValues: readonly (readonly [string, unknown, RegExp])[] = [
@@ -139,7 +170,8 @@ const badValues: readonly (readonly [string, unknown, RegExp])[] = [
   ["rack", ["a"], /not text/],
 ];
 for (const [name, value, why] of badValues) {
-  test(`${name} = ${JSON.stringify(value)?.slice(0, 30)} is refused with the value and the limit`, () => assert.match(refusal(file({ [name]: value })), why));
+  test(`${name} = ${JSON.stringify(value)?.slice(0, 30)} is refused with the value and the limit`, () =>
+    assert.match(refusal(file({ [name]: value })), why));
 }
 
 const contradictory: readonly (readonly [object, RegExp])[] = [
@@ -149,14 +181,18 @@ const contradictory: readonly (readonly [object, RegExp])[] = [
   ],
   [{ timing: { electionTimeoutMs: 1010 } }, /must be a multiple of 50 ms/],
   [{ timing: { suspicionMs: "2s" } }, /timing.suspicionMs, 2 s, is above/],
-  [{ produce: { batchBytesMax: "512KiB" } }, /1 MiB, does not fit into a batch of produce.batchBytesMax, 512 KiB; set the first to 511 KiB or less/],
+  [
+    { produce: { batchBytesMax: "512KiB" } },
+    /1 MiB, does not fit into a batch of produce.batchBytesMax, 512 KiB; set the first to 511 KiB or less/,
+  ],
   [{ listen: "127.0.0.1:9801" }, /both port 9801/],
   [{ listen: "0.0.0.0:9701" }, /no client can dial; set advertise/],
   [{ peerListen: "[::]:9801" }, /no broker can dial; set peerAdvertise/],
   [{ peers: "1@a:1,2@b:1" }, /nodeId is not set, and each broker of a cluster needs its own/],
   [{ nodeId: 4, peers: "1@a:1,2@b:1" }, /nodeId 4 is not among peers \(1, 2\)/],
 ];
-for (const [content, why] of contradictory) test(`${JSON.stringify(content)} is refused as a contradiction`, () => assert.match(refusal(file(content)), why));
+for (const [content, why] of contradictory)
+  test(`${JSON.stringify(content)} is refused as a contradiction`, () => assert.match(refusal(file(content)), why));
 
 test("a founder that listens on all interfaces needs no peerAdvertise, because `peers` contains its address", () => {
   const content = { nodeId: 1, peers: ["1@a:9801", "2@b:9801"], peerListen: "0.0.0.0:9801" };
@@ -182,14 +218,19 @@ test("formatted sizes and durations parse to the same value", () => {
 test("any content of the file and the environment gives a configuration or INVALID_SETTING", () => {
   const content = fc.dictionary(fc.oneof(fc.constantFrom<string>(...settingNames), fc.string()), fc.jsonValue());
   fc.assert(
-    fc.property(content, fc.dictionary(fc.constantFrom(...settingNames.map(variableOf)), fc.string()), (given, environment) => {
-      refusal({ ...file(given), environment });
-    }),
+    fc.property(
+      content,
+      fc.dictionary(fc.constantFrom(...settingNames.map(variableOf)), fc.string()),
+      (given, environment) => {
+        refusal({ ...file(given), environment });
+      },
+    ),
     { numRuns: 300 },
   );
 });
 
-test("nothing is suggested for a name that resembles no setting", () => assert.equal(suggest("qqqqqqqq", settingNames), undefined));
+test("nothing is suggested for a name that resembles no setting", () =>
+  assert.equal(suggest("qqqqqqqq", settingNames), undefined));
 
 test("a settings file is YAML or JSON, and an unreadable one is refused with one line", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
@@ -236,7 +277,10 @@ test("a long number in a settings file keeps its digits", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const path = join(folder, "quire.yaml");
-  writeFileSync(path, "nodeId: 7\njwt:\n  issuer: https://login.example\n  audience: 243857395837493857\n  clientId: 1234567890.1234567890\n");
+  writeFileSync(
+    path,
+    "nodeId: 7\njwt:\n  issuer: https://login.example\n  audience: 243857395837493857\n  clientId: 1234567890.1234567890\n",
+  );
   const { config } = resolve({ file: readSettingsFile(path) });
   assert.deepEqual([config.nodeId, config.jwt.audience], [7, "243857395837493857"]);
   assert.equal(config.jwt.clientId, "1234567890.1234567890");
@@ -245,7 +289,10 @@ test("a long number in a settings file keeps its digits", (t) => {
 test("the example in deploy/ is valid on each of its three machines", () => {
   const example = readSettingsFile("deploy/quire.yaml");
   for (const nodeId of [1, 2, 3]) {
-    const { config } = resolve({ file: example, flags: { "node-id": String(nodeId), advertise: `broker-${nodeId}.example:9701` } });
+    const { config } = resolve({
+      file: example,
+      flags: { "node-id": String(nodeId), advertise: `broker-${nodeId}.example:9701` },
+    });
     assert.equal(config.peers.length, 3);
     assert.ok(config.peers.some((founder) => founder.nodeId === nodeId));
   }
@@ -260,9 +307,15 @@ test("a decimal comma is refused in flags, variables and files", () => {
     { environment: { QUIRE_TOPICS_RETENTION_MS: "1,5d" } },
     file({ "cache.bytesMax": "1,2 GiB" }),
   ]) {
-    assert.match(resolve(sources).warnings.join(), /which is read as (5 GiB|15 d|12 GiB), but has a comma that does not separate thousands; write a fraction/);
+    assert.match(
+      resolve(sources).warnings.join(),
+      /which is read as (5 GiB|15 d|12 GiB), but has a comma that does not separate thousands; write a fraction/,
+    );
   }
-  assert.match(resolve({ flags: { "balance-disk-percent-max": "8,5" } }).warnings.join(), /which is read as 85, but has a comma/);
+  assert.match(
+    resolve({ flags: { "balance-disk-percent-max": "8,5" } }).warnings.join(),
+    /which is read as 85, but has a comma/,
+  );
   assert.equal(resolve({ flags: { "streams-per-broker-max": "1,000" } }).config.streams.perBrokerMax, 1_000);
 });
 
@@ -270,15 +323,28 @@ test("a capital M means minutes as in release 0.2.0, with a warning, and is refu
   const { config, warnings } = resolve(file({ "groups.expireMs": "30M", "producers.expireMs": "1,000m" }));
   assert.deepEqual([config.groups.expireMs, warnings.length], [30 * 60_000, 1]);
   assert.match(warnings.join(), /groups.expireMs is "30M" .* is read as 30 min, but is ambiguous; write 30min/);
-  assert.match(refusal(file({ "topics.retentionMs": "6M" })), /which is ambiguous; write 6min for minutes, or 180d for months$/);
-  assert.deepEqual(["6M", "6 M", "6m", "6MIN", "6MS", "6constructor"].map(parseDuration), [undefined, undefined, 360_000, 360_000, 6, undefined]);
+  assert.match(
+    refusal(file({ "topics.retentionMs": "6M" })),
+    /which is ambiguous; write 6min for minutes, or 180d for months$/,
+  );
+  assert.deepEqual(["6M", "6 M", "6m", "6MIN", "6MS", "6constructor"].map(parseDuration), [
+    undefined,
+    undefined,
+    360_000,
+    360_000,
+    6,
+    undefined,
+  ]);
 });
 
 test("a point between thousands is not silently read as a fraction", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
   t.after(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "quire.yaml"), "streams:\n  perBrokerMax: 100.000\n");
-  assert.match(resolve({ file: readSettingsFile(join(folder, "quire.yaml")) }).warnings.join(), /is "100.000" .* is read as 100, .* without a point: 100000$/);
+  assert.match(
+    resolve({ file: readSettingsFile(join(folder, "quire.yaml")) }).warnings.join(),
+    /is "100.000" .* is read as 100, .* without a point: 100000$/,
+  );
   assert.match(refusal(file({ "topics.retentionBytes": "500.000" })), /which is ambiguous/);
   assert.deepEqual(["500.000", "500.000 B", "1.500KiB"].map(parseBytes), [undefined, undefined, 1_536]);
 });

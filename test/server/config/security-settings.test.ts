@@ -17,19 +17,32 @@ test("settings of security that cannot work are refused with a remedy", () => {
     [{ tls: { mode: "require" } }, /tls.mode is require, but this broker has no certificate; set tls.certFile/],
     [{ tls: { deviceCaFiles: "sensors=a" } }, /tls.deviceCaFiles is set, but .*; set tls.certFile/],
     [{ tls: { ...tls, deviceCaFiles: "a.crt" } }, /is not fleet=file/],
-    [{ auth: { administrators: "device:sensors:s1" } }, /the authority of a fleet could issue an administrator's certificate/],
+    [
+      { auth: { administrators: "device:sensors:s1" } },
+      /the authority of a fleet could issue an administrator's certificate/,
+    ],
     [{ auth }, /auth.mode is required, but nobody can log in.*auth.allowPlaintext/],
     [{ auth: { mode: "optional" } }, /auth.mode is optional, but nobody can log in/],
     [{ jwt: { issuer: "https://login.example" } }, /set jwt.audience/],
     [{ jwt: { audience: "quire" } }, /jwt.audience is set, but no JWT is accepted without jwt.issuer/],
     [{ jwt: { issuer: "login.example", audience: "quire" } }, /jwt.issuer is "login.example", which is not a URL/],
     [{ jwt: { issuer: "http://localhost.example", audience: "quire" } }, /jwt.issuer is http:.*use https:/],
-    [{ jwt: { issuer: "https://login.example", audience: "quire", keysUrl: "http://login.example/keys" } }, /jwt.keysUrl is http:.*use https:/],
-    [{ security }, /security.required is true, but this broker has no certificate.*\n.*but auth.mode is off; set it to required/],
-    [{ security, auth, tls: { ...tls, mode: "prefer" } }, /^security.required is true, but tls.mode is prefer; set it to require$/],
+    [
+      { jwt: { issuer: "https://login.example", audience: "quire", keysUrl: "http://login.example/keys" } },
+      /jwt.keysUrl is http:.*use https:/,
+    ],
+    [
+      { security },
+      /security.required is true, but this broker has no certificate.*\n.*but auth.mode is off; set it to required/,
+    ],
+    [
+      { security, auth, tls: { ...tls, mode: "prefer" } },
+      /^security.required is true, but tls.mode is prefer; set it to require$/,
+    ],
     [{ security, tls, auth: { mode: "optional" } }, /^security.required is true, but auth.mode is optional/],
   ];
-  for (const [content, message] of claims) assert.throws(() => configOf(content), { reason: "INVALID_SETTING", message }, JSON.stringify(content));
+  for (const [content, message] of claims)
+    assert.throws(() => configOf(content), { reason: "INVALID_SETTING", message }, JSON.stringify(content));
 });
 
 test("settings of security that work together are accepted", () => {
@@ -37,7 +50,9 @@ test("settings of security that work together are accepted", () => {
     { security, tls, auth },
     { tls: { ...tls, mode: "allow" }, auth: { mode: "optional" } },
     { auth: { ...auth, allowPlaintext: true } },
-    ...["https://login.example/realm", "http://127.0.0.1:8080", "http://[::1]:8080"].map((issuer) => ({ jwt: { issuer, audience: "quire" } })),
+    ...["https://login.example/realm", "http://127.0.0.1:8080", "http://[::1]:8080"].map((issuer) => ({
+      jwt: { issuer, audience: "quire" },
+    })),
   ]) {
     assert.doesNotThrow(() => configOf(content), JSON.stringify(content));
   }

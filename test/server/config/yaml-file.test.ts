@@ -33,12 +33,19 @@ test("a settings file or a profile beyond a limit is refused, and the error name
 
 test("an alias repeats a value, and a profile does not quote one that has no anchor", async () => {
   assert.equal(settingsOf("rack: &name a\nmachine: *name").machine, "a");
-  await assert.rejects(readProfile(saved("token: *secret")), { reason: "INVALID_SETTING", message: /^(?!.*secret).*without an anchor/ });
+  await assert.rejects(readProfile(saved("token: *secret")), {
+    reason: "INVALID_SETTING",
+    message: /^(?!.*secret).*without an anchor/,
+  });
 });
 
 test("huge names and values, and very many problems, make a short error", () => {
-  assert.throws(() => settingsOf(`rack: ${HUGE_TEXT}`), { message: /^rack is "x{100}…" \(200,000 characters\) .* is longer than \d+ characters$/ });
-  assert.throws(() => settingsOf(`? ${HUGE_TEXT}\n: 1`), { message: /setting x{100}… \(200,000 characters\) is not a setting/ });
+  assert.throws(() => settingsOf(`rack: ${HUGE_TEXT}`), {
+    message: /^rack is "x{100}…" \(200,000 characters\) .* is longer than \d+ characters$/,
+  });
+  assert.throws(() => settingsOf(`? ${HUGE_TEXT}\n: 1`), {
+    message: /setting x{100}… \(200,000 characters\) is not a setting/,
+  });
   const many = Array.from({ length: 120 }, (_, at) => `unknown${at}: 1`).join("\n");
   assert.throws(() => settingsOf(many), { message: /^(.*\n){20}and 100 more$/ });
 });

@@ -21,7 +21,12 @@ function scene(overrides: Partial<ClientGuards> = {}) {
   let port = 0;
   const open = (): ClientSession => {
     const peer = { address: `client:${++port}`, security: PLAINTEXT };
-    return new ClientSession(guards, fixture.clock, { ...peer, protocol: "toy", messages: MESSAGES, disconnect: ({ reason }) => disconnects.push(reason) });
+    return new ClientSession(guards, fixture.clock, {
+      ...peer,
+      protocol: "toy",
+      messages: MESSAGES,
+      disconnect: ({ reason }) => disconnects.push(reason),
+    });
   };
   const rule = { ...READ_ORDERS, principal: "user:ada", deny: false };
   return {
@@ -41,7 +46,10 @@ test("a protocol that forgets the login gets no call, and a missing login is aud
   const { open, events } = scene();
   const session = open();
   assert.throws(() => session.call("Read", REQUEST), { reason: "CREDENTIALS_REQUIRED" });
-  await assert.rejects(session.login.logIn(undefined, ""), { reason: "CREDENTIALS_REQUIRED", message: MESSAGES.credentialsRequired });
+  await assert.rejects(session.login.logIn(undefined, ""), {
+    reason: "CREDENTIALS_REQUIRED",
+    message: MESSAGES.credentialsRequired,
+  });
   assert.equal(events("login-refused").length, 1);
 });
 
@@ -56,7 +64,8 @@ test("the user of a connection cannot change, nor can an anonymous client become
   const [named, anonymous] = [await loggedIn(), open()];
   await anonymous.login.logIn(undefined, "");
   await assert.rejects(anonymous.login.logIn(fixture.createToken("eve"), ""), /cannot change/);
-  for (const secret of [fixture.createToken("eve"), undefined]) await assert.rejects(named.login.logIn(secret, ""), /cannot change/);
+  for (const secret of [fixture.createToken("eve"), undefined])
+    await assert.rejects(named.login.logIn(secret, ""), /cannot change/);
   assert.equal(named.call("Read", REQUEST).caller.principal, "ada");
 });
 
@@ -100,7 +109,10 @@ test("a rule that arrives while the controller is asked counts, and its withdraw
 
 test("a turn waits for the debt of the client, and ends with the session, which frees its place among the connections", async () => {
   const { fixture, access, loggedIn } = scene();
-  access.apply({ kind: "set-quota", quota: { ...NO_LIMITS, user: "ada", clientId: "", bytesInPerSecond: 100, connections: 1 } });
+  access.apply({
+    kind: "set-quota",
+    quota: { ...NO_LIMITS, user: "ada", clientId: "", bytesInPerSecond: 100, connections: 1 },
+  });
   const [first, second] = [await loggedIn(), await loggedIn()];
   const call = first.call("Write", STREAM);
   assert.equal(call.turn({ bytesInPerSecond: 300 }), undefined);

@@ -35,15 +35,34 @@ async function scene(fleet: Partial<FleetSettings>, limits: Partial<ListenerLimi
     accepted.push(session);
     return { unsentBytes: 0, inspect: () => inspected.add(session), drain() {}, close: ended };
   };
-  for (const port of [{ listen: "other" }, { listen: "fleet", fleet: { connectionsMax: 10_000, anonymousUser: "", ...fleet } }]) {
-    await sockets.serve({ ...port, name: port.listen, title: "toy", featureLevel: 1, advertise: "" }, { messages: MESSAGES, accept }).start();
+  for (const port of [
+    { listen: "other" },
+    { listen: "fleet", fleet: { connectionsMax: 10_000, anonymousUser: "", ...fleet } },
+  ]) {
+    await sockets
+      .serve(
+        { ...port, name: port.listen, title: "toy", featureLevel: 1, advertise: "" },
+        { messages: MESSAGES, accept },
+      )
+      .start();
   }
   const tryConnect = (port: string): ClientSession | undefined => {
     const at = accepted.length;
-    ports.get(port)?.accept({ on() {}, destroy() {} } as unknown as ByteSocket, { host: "10.0.0.1", address: `10.0.0.1:${at}`, security: PLAINTEXT });
+    ports
+      .get(port)
+      ?.accept({ on() {}, destroy() {} } as unknown as ByteSocket, {
+        host: "10.0.0.1",
+        address: `10.0.0.1:${at}`,
+        security: PLAINTEXT,
+      });
     return accepted[at];
   };
-  return { fixture, inspected, tryConnect, connect: (port = "fleet") => tryConnect(port) ?? assert.fail("the connection was refused") };
+  return {
+    fixture,
+    inspected,
+    tryConnect,
+    connect: (port = "fleet") => tryConnect(port) ?? assert.fail("the connection was refused"),
+  };
 }
 
 test("2,500 devices log in at their first attempt, although their address is slowed down and one device keeps failing", async () => {
@@ -53,12 +72,16 @@ test("2,500 devices log in at their first attempt, although their address is slo
   const { sha256 = "", sha512 = "" } = view.access.user("broken")?.password ?? {};
   const users = Array.from({ length: 2_500 }, (_, at) => `device-${at}`);
   for (const user of users) view.access.apply({ kind: "set-user", user, password: { sha256, sha512 } });
-  for (const user of [...users.slice(0, 10), "broken"]) await assert.rejects(fixture.logIn(password(user, "old secret"), connection()));
+  for (const user of [...users.slice(0, 10), "broken"])
+    await assert.rejects(fixture.logIn(password(user, "old secret"), connection()));
 
   const silent = connect();
   const refusals: Promise<void>[] = [];
   const logins = users.map((user, at) => {
-    if (at % 100 === 0) refusals.push(assert.rejects(connect().login.logIn(password("broken", "old secret"), ""), { reason: "CREDENTIALS_REFUSED" }));
+    if (at % 100 === 0)
+      refusals.push(
+        assert.rejects(connect().login.logIn(password("broken", "old secret"), ""), { reason: "CREDENTIALS_REFUSED" }),
+      );
     return connect().login.logIn(at % 5 === 0 ? fixture.createToken(user) : password(user, "right secret"), "");
   });
   logins.push(connect("other").login.logIn(password("broken", "right secret"), ""));
@@ -104,7 +127,10 @@ test("the lasting call of a device can be copied, obeys a later quota, and ends 
   assert.deepEqual(missing, ["newestRules"]);
   const { turn, charge, signal } = copy;
   assert.equal(turn({ bytesInPerSecond: 1_000 }), undefined);
-  fixture.view.access.apply({ kind: "set-quota", quota: { ...NO_LIMITS, user: "guest", clientId: "", bytesInPerSecond: 10 } });
+  fixture.view.access.apply({
+    kind: "set-quota",
+    quota: { ...NO_LIMITS, user: "guest", clientId: "", bytesInPerSecond: 10 },
+  });
   charge({ bytesInPerSecond: 1_000 });
   const waiting = turn({ bytesInPerSecond: 1 });
   session.close(new QuireError("CANCELLED", "the client has gone"));

@@ -8,7 +8,10 @@ import { LoginFixture } from "../security/logins/login-fixture.js";
 
 export const MESSAGES = { credentialsRequired: "log in first", encryptionRequired: "use TLS" };
 
-/** The guards of a broker that requires logins, on the clock of `LoginFixture`. `catchUps` counts the questions to the controller. */
+/**
+ * The guards of a broker that requires logins, on the clock of `LoginFixture`. `catchUps` counts the questions to the
+ * controller.
+ */
 export function guardsFixture(overrides: Partial<ClientGuards> = {}) {
   const fixture = new LoginFixture();
   const { clock, metrics, logins, view } = fixture;
@@ -20,7 +23,12 @@ export function guardsFixture(overrides: Partial<ClientGuards> = {}) {
   };
   const guards: ClientGuards = {
     ...{ logins, isRequired: true, allowPlaintext: true, audit },
-    authorizer: new Authorizer({ view: { access, ready: true, self: view.self, controller: view.self }, catchUp, administrators: [], audit }),
+    authorizer: new Authorizer({
+      view: { access, ready: true, self: view.self, controller: view.self },
+      catchUp,
+      administrators: [],
+      audit,
+    }),
     quotas: new Quotas({ access, clock, metrics, logger: recordingLogger([]), waitingCallsMax: 10 }),
     connections: new ConnectionRegistry({ nodeId: 1, clock, random: { below: () => 0 } as never }),
     ...overrides,

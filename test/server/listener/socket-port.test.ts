@@ -25,7 +25,12 @@ async function scene({ address, listen, connect, reset }: Network) {
     return socket.on("error", () => {});
   };
   let accept = (_socket: ByteSocket, _peer: Peer): void => {};
-  const options = { address, tls: undefined, accept: (socket: ByteSocket, peer: Peer) => accept(kept(socket), peer), failed: assert.ifError };
+  const options = {
+    address,
+    tls: undefined,
+    accept: (socket: ByteSocket, peer: Peer) => accept(kept(socket), peer),
+    failed: assert.ifError,
+  };
   const port = await listen(options);
   const dial = (): ByteSocket => kept(connect(address));
   return {
@@ -53,7 +58,8 @@ async function readToEnd(socket: ByteSocket): Promise<Buffer> {
 }
 
 const codeOf = async (socket: ByteSocket): Promise<unknown> => (await once(socket, "error"))[0].code;
-const closed = (socket: ByteSocket): Promise<unknown> => new Promise((resolve) => (socket.closed ? resolve(true) : socket.once("close", resolve)));
+const closed = (socket: ByteSocket): Promise<unknown> =>
+  new Promise((resolve) => (socket.closed ? resolve(true) : socket.once("close", resolve)));
 /** Its length is a prime, so that a misplaced piece shows. */
 const PATTERN = Buffer.from(Array.from({ length: 251 }, (_, at) => at));
 
@@ -73,7 +79,9 @@ const CLAIMS: Record<string, (given: Awaited<ReturnType<typeof scene>>) => Promi
     assert.notEqual(first.address, second.address);
     assert.deepEqual([splitAddress(first.address).host, first.security.isEncrypted], [first.host, false]);
   },
-  async "a client that does not read holds up the server's writes, and gets all of them when it reads, also after destroySoon"({ pair }) {
+  async "a client that does not read holds up the server's writes, and gets all of them when it reads, also after destroySoon"({
+    pair,
+  }) {
     const { client, server } = await pair();
     const bytes = Buffer.alloc(24 * MIB, PATTERN);
     server.write(bytes);
@@ -130,13 +138,25 @@ for (const [claim, check] of Object.entries(CLAIMS)) {
   test(`simulated: ${claim}`, async () => {
     const net = new TestNetwork();
     const reset = (): void => net.network.faults.reset("client", "server");
-    await net.until(run({ address: "server:1", listen: net.server.ports.listenSockets, connect: net.client.ports.connectSocket, reset }));
+    await net.until(
+      run({
+        address: "server:1",
+        listen: net.server.ports.listenSockets,
+        connect: net.client.ports.connectSocket,
+        reset,
+      }),
+    );
   });
 }
 
 test("simulated: bytes wait while a partition lasts, and the death of a process resets its sockets", async () => {
   const net = new TestNetwork(1, { resetStalledAfterMs: undefined });
-  const given = await scene({ address: "server:1", listen: net.server.ports.listenSockets, connect: net.client.ports.connectSocket, reset() {} });
+  const given = await scene({
+    address: "server:1",
+    listen: net.server.ports.listenSockets,
+    connect: net.client.ports.connectSocket,
+    reset() {},
+  });
   const { client, server } = await net.until(given.pair());
   net.network.faults.partition(["client"], ["server"]);
   client.write("late");

@@ -30,10 +30,19 @@ async function scene(limits: Partial<ListenerLimits> = {}) {
     },
   };
   const sockets = new SocketServer({
-    ...{ listenSockets: net.server.ports.listenSockets, tls: undefined, view, clock, metrics, limits, logger: recordingLogger([]) },
+    ...{
+      listenSockets: net.server.ports.listenSockets,
+      tls: undefined,
+      view,
+      clock,
+      metrics,
+      limits,
+      logger: recordingLogger([]),
+    },
     openSession: (options) => new ClientSession(guards, clock, options),
   });
-  const serve = (name: string, port: number) => sockets.serve({ name, title: name, featureLevel: 1, listen: `server:${port}`, advertise: "" }, protocol);
+  const serve = (name: string, port: number) =>
+    sockets.serve({ name, title: name, featureLevel: 1, listen: `server:${port}`, advertise: "" }, protocol);
   const [one, two] = [serve("one", 1), serve("two", 2)] as const;
   await Promise.all([one.start(), two.start()]);
   return {
@@ -51,7 +60,10 @@ async function scene(limits: Partial<ListenerLimits> = {}) {
 test("the limit on connections holds for all protocols together, and a closed connection makes room", async () => {
   const { connect, accepted, closes, one, two, net } = await scene({ connections: 2 });
   const clients = [await connect(1), await connect(2), await connect(2)];
-  assert.deepEqual([clients.map(({ readableEnded }) => readableEnded), closes("two", "too_many")], [[false, false, true], 1]);
+  assert.deepEqual(
+    [clients.map(({ readableEnded }) => readableEnded), closes("two", "too_many")],
+    [[false, false, true], 1],
+  );
   accepted[0]?.socket.destroy();
   await net.pass(100);
   await connect(2);
@@ -66,7 +78,10 @@ test("the oldest connection without a login gives way to one of any protocol, an
   await accepted[1]?.session.login.logIn(fixture.createToken("ada"), "");
   fixture.clock.advance(6_000);
   await net.pass(100);
-  assert.deepEqual([clients.map(({ readableEnded }) => readableEnded), closes("two", "login")], [[true, false, true], 1]);
+  assert.deepEqual(
+    [clients.map(({ readableEnded }) => readableEnded), closes("two", "login")],
+    [[true, false, true], 1],
+  );
 });
 
 test("a broker that is catching up passes no connection to a protocol", async () => {
@@ -80,7 +95,10 @@ test("a listener that stops ends the waits at once and its connections after the
   const { connect, accepted, fixture, net, one, two } = await scene();
   const clients = [await connect(1), await connect(2)];
   const stopped = one.stop(500);
-  assert.deepEqual([accepted.map(({ session }) => session.signal.reason?.reason), accepted[0]?.socket.destroyed], [["SHUTTING_DOWN", undefined], false]);
+  assert.deepEqual(
+    [accepted.map(({ session }) => session.signal.reason?.reason), accepted[0]?.socket.destroyed],
+    [["SHUTTING_DOWN", undefined], false],
+  );
   fixture.clock.advance(500);
   await stopped;
   await net.pass(100);
@@ -93,5 +111,8 @@ test("a listener that stops ends the waits at once and its connections after the
 
 test("an address that is taken names the setting of its protocol", async () => {
   const { serve } = await scene();
-  await assert.rejects(serve("three", 1).start(), { reason: "INVALID_SETTING", message: /EADDRINUSE.*\(three\.listen\)/ });
+  await assert.rejects(serve("three", 1).start(), {
+    reason: "INVALID_SETTING",
+    message: /EADDRINUSE.*\(three\.listen\)/,
+  });
 });

@@ -6,12 +6,17 @@ import { FakeClock } from "../../support/fake-clock.js";
 /** The labels and numbers of the collected metrics that have a series. */
 async function valuesOf(metrics: BrokerMetrics): Promise<Record<string, readonly (readonly (string | number)[])[]>> {
   const families = await metrics.collect();
-  return Object.fromEntries(families.filter(({ numbers }) => numbers.length > 0).map(({ name, labelValues, numbers }) => [name, [labelValues, numbers]]));
+  return Object.fromEntries(
+    families
+      .filter(({ numbers }) => numbers.length > 0)
+      .map(({ name, labelValues, numbers }) => [name, [labelValues, numbers]]),
+  );
 }
 
 test("each metric has a limited number of series, and the missing ones are counted", async () => {
   const metrics = new BrokerMetrics({ clock: new FakeClock(), seriesMax: 2 });
-  for (const reason of ["THROTTLED", "DISK_FULL", "INTERNAL", "THROTTLED", "INTERNAL"]) metrics.counter("quire_requests_refused_total", { reason }).add();
+  for (const reason of ["THROTTLED", "DISK_FULL", "INTERNAL", "THROTTLED", "INTERNAL"])
+    metrics.counter("quire_requests_refused_total", { reason }).add();
   metrics.gauge("quire_partition_log_bytes", (report) => {
     for (const partition of ["0", "1", "2", "3", "4"]) report(100 + Number(partition), { topic: "orders", partition });
   });

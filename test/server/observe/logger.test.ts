@@ -7,7 +7,11 @@ import { describeError } from "../../../src/server/observe/describe-error.js";
 import { createLogger, type LoggerOptions } from "../../../src/server/observe/logger.js";
 
 /** The lines that a logger has written when its calls return. */
-function written(options: Omit<LoggerOptions, "output">, write: (logger: ReturnType<typeof createLogger>) => void, isTTY = false): string[] {
+function written(
+  options: Omit<LoggerOptions, "output">,
+  write: (logger: ReturnType<typeof createLogger>) => void,
+  isTTY = false,
+): string[] {
   const output = Object.assign(new PassThrough(), { isTTY });
   write(createLogger({ ...options, output }));
   output.setEncoding("utf8");
@@ -17,7 +21,9 @@ function written(options: Omit<LoggerOptions, "output">, write: (logger: ReturnT
 }
 
 test("the JSON format writes one object per line, with level, time, fields and message", () => {
-  const lines = written({ level: "info", format: "auto" }, (logger) => logger.child({ nodeId: 1 }).info({ partition: 3 }, "leader elected"));
+  const lines = written({ level: "info", format: "auto" }, (logger) =>
+    logger.child({ nodeId: 1 }).info({ partition: 3 }, "leader elected"),
+  );
   assert.equal(lines.length, 1);
   const line = JSON.parse(lines[0] ?? "") as Record<string, unknown>;
   assert.match(String(line["time"]), /^\d{4}-\d\d-\d\dT/);
@@ -25,7 +31,11 @@ test("the JSON format writes one object per line, with level, time, fields and m
 });
 
 test("the automatic format writes short lines to a terminal", () => {
-  const lines = written({ level: "info", format: "auto" }, (logger) => logger.warn({ partition: 3 }, "leader lost"), true);
+  const lines = written(
+    { level: "info", format: "auto" },
+    (logger) => logger.warn({ partition: 3 }, "leader lost"),
+    true,
+  );
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? "", /\d\d:\d\d:\d\d\.\d+.*WARN.*leader lost.*"partition":3/);
 });
@@ -54,7 +64,10 @@ test("while nobody reads the output, one megabyte of lines waits and further lin
     const output = Object.assign(new PassThrough({ highWaterMark: 0 }), { isTTY: false });
     const logger = createLogger({ level: "info", format, output });
     for (let line = 0; line < 150; line += 1) logger.info({ text: "x".repeat(10_000) }, "unread");
-    assert.ok(output.writableLength > MIB && output.writableLength < MIB + 11_000, `${format}: ${output.writableLength} bytes wait`);
+    assert.ok(
+      output.writableLength > MIB && output.writableLength < MIB + 11_000,
+      `${format}: ${output.writableLength} bytes wait`,
+    );
     const lines: string[] = [];
     output.on("data", (line: Buffer) => lines.push(String(line)));
     while (output.writableLength > 0) await new Promise((resolve) => setImmediate(resolve));

@@ -11,7 +11,12 @@ import { refusal } from "../../support/refusals.js";
 import { linkBrokers } from "./linked-brokers.js";
 
 const command: AccessCommand = { kind: "set-user", user: "alice" };
-const call: CallContext = { caller: { principal: undefined, address: "" }, forwarded: false, signal: new AbortController().signal, remainingMs: () => 30_000 };
+const call: CallContext = {
+  caller: { principal: undefined, address: "" },
+  forwarded: false,
+  signal: new AbortController().signal,
+  remainingMs: () => 30_000,
+};
 
 function start(context: TestContext) {
   const { asked, leader, unanswered } = linkBrokers(context);
@@ -67,7 +72,15 @@ test("callers share a request to the controller, but not one that began before t
 });
 
 test("below feature level 9, an access key is refused, because older brokers would drop its secret", async (context) => {
-  const key: AccessCommand = { kind: "create-token", user: "alice", id: "id", hash: "", secret: "secret", description: "", lifetimeMs: 0 };
+  const key: AccessCommand = {
+    kind: "create-token",
+    user: "alice",
+    id: "id",
+    hash: "",
+    secret: "secret",
+    description: "",
+    lifetimeMs: 0,
+  };
   await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(start(context).asked.routing, key, call));
 });
 

@@ -26,7 +26,13 @@ async function startCluster(t: TestContext) {
 }
 
 const subscriptionsOf = (connections: readonly ConnectionDescription[]): string[] =>
-  [...new Set(connections.flatMap(({ subscriptions }) => subscriptions.map(({ kind, topic, group }) => `${kind} ${topic}/${group}`)))].sort();
+  [
+    ...new Set(
+      connections.flatMap(({ subscriptions }) =>
+        subscriptions.map(({ kind, topic, group }) => `${kind} ${topic}/${group}`),
+      ),
+    ),
+  ].sort();
 
 test("one broker lists the clients of all brokers in pages, with their subscriptions, and no broker", async (t) => {
   const { cluster, admin, list } = await startCluster(t);
@@ -73,7 +79,10 @@ test("subscriptions that a broker relays are listed with the client's connection
     return { ...ports, dial };
   });
   const orders = (await cluster.connect({ clientId: "shop", direct: false })).topic("orders");
-  const readers = await Promise.all([...["a", "b", "c"].map((group) => orders.consume(group, () => {})), orders.work("mailer", () => {})]);
+  const readers = await Promise.all([
+    ...["a", "b", "c"].map((group) => orders.consume(group, () => {})),
+    orders.work("mailer", () => {}),
+  ]);
   const channel = redirected.mock.calls[0]?.result?.dial("", {}) ?? assert.fail("the client has ports");
   const follow = openServerStream(channel, fetchService.Follow, { topic: "mails" });
   const jobs = openBidi(channel, queueService.StreamJobs);
@@ -81,7 +90,13 @@ test("subscriptions that a broker relays are listed with the client's connection
   for (const stream of [follow, jobs]) stream.on("data", () => {}).on("error", () => {});
   await cluster.clock.advance("2 seconds");
   assert.deepEqual(subscriptionsOf(await list({ topic: "mails" })), ["queue mails/sender", "topic mails/"]);
-  assert.deepEqual(subscriptionsOf(await list({ clientId: "shop" })), ["group /a", "group /b", "group /c", "queue orders/mailer", "topic orders/"]);
+  assert.deepEqual(subscriptionsOf(await list({ clientId: "shop" })), [
+    "group /a",
+    "group /b",
+    "group /c",
+    "queue orders/mailer",
+    "topic orders/",
+  ]);
   const toEachLeader = (await list({ topic: "orders", nodeId: 2 })).map(({ subscriptions }) => subscriptions.length);
   assert.deepEqual(toEachLeader, [2, 2, 2]);
 
@@ -110,7 +125,8 @@ test("an administrator can close its own connection, and learns why another one 
   const { cluster, admin, list } = await startCluster(t);
   for (const { id } of await list()) await admin.connections().close(id);
   await refusal("INVALID_FIELD", () => admin.connections().close("17"));
-  for (const id of ["1-000000-1", "2-000000-1", "9-000000-1"]) await refusal("CONNECTION_NOT_FOUND", () => admin.connections().close(id));
+  for (const id of ["1-000000-1", "2-000000-1", "9-000000-1"])
+    await refusal("CONNECTION_NOT_FOUND", () => admin.connections().close(id));
   await refusal("BROKER_NOT_FOUND", () => list({ nodeId: 9 }));
   const { next } = await admin.connections().list({ pageSize: 1 });
   if (next !== undefined) await refusal("INVALID_PAGE_TOKEN", () => list({ after: next, order: "traffic" }));
@@ -118,26 +134,49 @@ test("an administrator can close its own connection, and learns why another one 
   cluster.kill(3);
   await cluster.clock.advance("3 seconds");
   assert.deepEqual((await admin.connections().list()).unreportedBrokers, [3]);
-  assert.match((await refusal("NOT_READY", () => admin.connections().close("3-000000-1", { timeoutMs: 100 }))).message, /broker 3, which is down/);
+  assert.match(
+    (await refusal("NOT_READY", () => admin.connections().close("3-000000-1", { timeoutMs: 100 }))).message,
+    /broker 3, which is down/,
+  );
 });
 
-/** Brokers with three connections each. Broker 2 returns one connection at a time, like a broker whose answer is full. Broker 3 is outdated. */
+/**
+ * Brokers with three connections each. Broker 2 returns one connection at a time, like a broker whose answer is full.
+ * Broker 3 is outdated.
+ */
 function fakeRouting(): ConnectionRouting {
   const clock = new FakeClock();
-  const [own, other] = [1, 2].map((nodeId) => new ConnectionRegistry({ nodeId, clock, random: new RandomStream(nodeId, "run") }));
+  const [own, other] = [1, 2].map(
+    (nodeId) => new ConnectionRegistry({ nodeId, clock, random: new RandomStream(nodeId, "run") }),
+  );
   for (const address of ["a", "b", "c", "d", "e", "f"]) {
-    const accepted = { protocol: "grpc", address, isEncrypted: false, traffic: { bytesRead: 0, bytesWritten: 0 }, close() {} };
+    const accepted = {
+      protocol: "grpc",
+      address,
+      isEncrypted: false,
+      traffic: { bytesRead: 0, bytesWritten: 0 },
+      close() {},
+    };
     ("ace".includes(address) ? own : other)?.add(accepted);
     clock.advance(1);
   }
-  const view = { self: 1, ready: true, brokers: () => [1, 2, 3].map((nodeId) => ({ nodeId })), featureLevelOf: (nodeId: number) => (nodeId === 3 ? 8 : 9) };
+  const view = {
+    self: 1,
+    ready: true,
+    brokers: () => [1, 2, 3].map((nodeId) => ({ nodeId })),
+    featureLevelOf: (nodeId: number) => (nodeId === 3 ? 8 : 9),
+  };
   const broker = () => ({ listConnections: async (query: ConnectionQuery) => other?.list({ ...query, countMax: 1 }) });
   return { view, forwarder: { broker }, connections: own } as unknown as ConnectionRouting;
 }
 
 test("a page skips no connection of a broker with a short answer, and names an outdated broker", async () => {
   const context = ownCall(() => 1_000);
-  const page = await listConnections(fakeRouting(), { selection: {}, order: "age", after: undefined, countMax: 10 }, context);
+  const page = await listConnections(
+    fakeRouting(),
+    { selection: {}, order: "age", after: undefined, countMax: 10 },
+    context,
+  );
   assert.deepEqual(
     { ...page, connections: page.connections.map(({ address }) => address) },
     { connections: ["a", "b"], hasMore: true, total: 6, unreportedBrokers: [], outdatedBrokers: [3] },

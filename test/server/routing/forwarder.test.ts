@@ -11,7 +11,10 @@ import { TopicLookup } from "../../../src/server/routing/topic-lookup.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeView } from "../../support/fake-view.js";
 
-/** Broker 1 gets a request for eight partitions. It leads partitions 0 and 1, broker 2 leads 2 to 5, and broker 3 leads 6 and 7. */
+/**
+ * Broker 1 gets a request for eight partitions. It leads partitions 0 and 1, broker 2 leads 2 to 5, and broker 3 leads
+ * 6 and 7.
+ */
 function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = new AbortController().signal } = {}) {
   const view = new FakeView(1);
   const clock = new FakeClock();
@@ -19,7 +22,13 @@ function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = ne
   const items = Array.from({ length: 8 }, (_, partition) => ({ topic: "orders", partition }));
   for (const [i, at] of items.entries()) view.setLeader(at, i < 2 ? 1 : i < 6 ? 2 : 3, 1);
   const connect: ConnectBroker = () => ({}) as RemoteBroker;
-  const forwarder = new Forwarder({ view, clock, connect, topicLookup: new TopicLookup({ view, clock, connect }), leaderWaitMsMax: 1_000 });
+  const forwarder = new Forwarder({
+    view,
+    clock,
+    connect,
+    topicLookup: new TopicLookup({ view, clock, connect }),
+    leaderWaitMsMax: 1_000,
+  });
   const calls: number[][] = [];
   const run = (there: (asked: readonly TopicPartition[]) => Promise<readonly (string | QuireError)[]>) =>
     forwarder.runEach<TopicPartition, string>(
@@ -41,7 +50,8 @@ function asked({ forwarded = false, itemsPerCall = 3, writes = true, signal = ne
   return { view, clock, calls, run };
 }
 
-const answerAll = async (some: readonly TopicPartition[]): Promise<string[]> => some.map(({ partition }) => `there ${partition}`);
+const answerAll = async (some: readonly TopicPartition[]): Promise<string[]> =>
+  some.map(({ partition }) => `there ${partition}`);
 
 test("items with the same leader share calls, and the outcomes keep the order of the items", async () => {
   const { run, calls } = asked();
@@ -54,13 +64,18 @@ test("a forwarded request is not forwarded again", async () => {
   const { run, calls } = asked({ forwarded: true });
   const outcomes = await run(answerAll);
   assert.deepEqual(calls, []);
-  assert.equal(outcomes.filter((outcome) => outcome instanceof QuireError && outcome.reason === "NOT_LEADER").length, 6);
+  assert.equal(
+    outcomes.filter((outcome) => outcome instanceof QuireError && outcome.reason === "NOT_LEADER").length,
+    6,
+  );
 });
 
 test("only a refused item is sent again, to the new leader", async () => {
   const { run, calls, view, clock } = asked({ itemsPerCall: 10 });
   const outcomes = run(async (some) =>
-    some.map(({ partition }) => (partition === 3 && calls.length < 3 ? new QuireError("NOT_LEADER", "moved") : `there ${partition}`)),
+    some.map(({ partition }) =>
+      partition === 3 && calls.length < 3 ? new QuireError("NOT_LEADER", "moved") : `there ${partition}`,
+    ),
   );
   await settle();
   view.setLeader({ topic: "orders", partition: 3 }, 3, 2);
@@ -99,7 +114,10 @@ test("an item that a broker leaves out of its answer fails", async () => {
   assert.equal((outcomes[7] as QuireError).reason, "INTERNAL");
 });
 
-/** Broker 1 still shows a deleted topic. Its leader, broker 2, has applied the deletion. The controller, broker 3, knows the topic's successor, if there is one. */
+/**
+ * Broker 1 still shows a deleted topic. Its leader, broker 2, has applied the deletion. The controller, broker 3, knows
+ * the topic's successor, if there is one.
+ */
 function askedAfterDeletion({ isCreatedAgain }: { readonly isCreatedAgain: boolean }) {
   const [view, clock] = [new FakeView(1), new FakeClock()];
   const at = { topic: "orders", partition: 0 };
@@ -114,9 +132,16 @@ function askedAfterDeletion({ isCreatedAgain }: { readonly isCreatedAgain: boole
     return view.topics();
   };
   const connect: ConnectBroker = () => ({ topics }) as unknown as RemoteBroker;
-  const forwarder = new Forwarder({ view, clock, connect, topicLookup: new TopicLookup({ view, clock, connect }), leaderWaitMsMax: 1_000 });
+  const forwarder = new Forwarder({
+    view,
+    clock,
+    connect,
+    topicLookup: new TopicLookup({ view, clock, connect }),
+    leaderWaitMsMax: 1_000,
+  });
   const context = ownCall(() => 10_000, new AbortController().signal);
-  const local = async () => (view.topic("orders")?.topicId === deletedId ? Promise.reject(new QuireError("NOT_LEADER", "not here")) : "written");
+  const local = async () =>
+    view.topic("orders")?.topicId === deletedId ? Promise.reject(new QuireError("NOT_LEADER", "not here")) : "written";
   const missing = new QuireError("TOPIC_NOT_FOUND", "deleted");
   const outcome = async (answer: Promise<string | QuireError | undefined>) => {
     const settled = answer.catch((error: QuireError) => error);
@@ -128,7 +153,11 @@ function askedAfterDeletion({ isCreatedAgain }: { readonly isCreatedAgain: boole
   return {
     run: () => outcome(forwarder.run(context, { to: at, writes: true, local, remote: () => Promise.reject(missing) })),
     runEach: () =>
-      outcome(forwarder.runEach(context, { items: [at], itemsPerCall: 1, writes: true, local, remote: async () => [missing] }).then(([first]) => first)),
+      outcome(
+        forwarder
+          .runEach(context, { items: [at], itemsPerCall: 1, writes: true, local, remote: async () => [missing] })
+          .then(([first]) => first),
+      ),
   };
 }
 

@@ -7,7 +7,10 @@ import type { Routing } from "../../../src/server/routing/routing.js";
 async function replicasWith(incarnations: readonly string[]): Promise<number | undefined> {
   const brokers = incarnations.map((incarnation, at) => ({ nodeId: at + 1, incarnation }));
   const requests: { replicas: number }[] = [];
-  const routing = { view: { brokers: () => brokers }, admin: { createTopic: (request: { replicas: number }) => requests.push(request) } };
+  const routing = {
+    view: { brokers: () => brokers },
+    admin: { createTopic: (request: { replicas: number }) => requests.push(request) },
+  };
   await createInternalTopic(routing as unknown as Routing, { name: "coordinators", partitions: 1 });
   return requests[0]?.replicas;
 }

@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { adminService, groupService, operationsService, produceService, queueService, transactionService } from "../../../src/wire/services.js";
+import {
+  adminService,
+  groupService,
+  operationsService,
+  produceService,
+  queueService,
+  transactionService,
+} from "../../../src/wire/services.js";
 import { startLaggingBroker } from "./lagging-broker.js";
 
 const grow = { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } };
@@ -8,7 +15,8 @@ const queue = { topic: "orders", group: "mail" };
 
 test("a reset of a whole topic includes the partitions that were just added", async (t) => {
   const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
-  const reset = (group: object) => atLagging(groupService.ResetOffsets, { ...group, topics: [{ topic: "orders" }], position: { named: 1 } });
+  const reset = (group: object) =>
+    atLagging(groupService.ResetOffsets, { ...group, topics: [{ topic: "orders" }], position: { named: 1 } });
   await caughtUp();
   await atController(adminService.UpdateTopic, grow);
   assert.equal((await reset({ group: "billing" })).answers.length, 2);
@@ -24,7 +32,10 @@ test("a move of a partition that was just added can be planned", async (t) => {
 test("a plan counts the replicas that a topic has just got", async (t) => {
   const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
   await caughtUp();
-  await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 2 }, updateMask: { paths: ["replicas"] } });
+  await atController(adminService.UpdateTopic, {
+    topic: { name: "orders", replicas: 2 },
+    updateMask: { paths: ["replicas"] },
+  });
   await atLagging(operationsService.PlanMoves, { move: { topic: "orders", partition: 0, targetNodeIds: [1, 2] } });
 });
 
@@ -62,7 +73,8 @@ test("a transaction commits an offset without a member right after a reset or a 
   const { quire, orders, atController, atLagging, caughtUp } = await startLaggingBroker(t);
   const group = "billing";
   await orders.sendAll([1, 2, 3]);
-  const commit = (offset: number) => atLagging(transactionService.Transact, { progress: { offsets: [{ group, topic: "orders", offset }] } });
+  const commit = (offset: number) =>
+    atLagging(transactionService.Transact, { progress: { offsets: [{ group, topic: "orders", offset }] } });
   const committed = async () => (await quire.groups().describe(group)).partitions[0]?.committed;
   await commit(1);
   await caughtUp();
@@ -86,7 +98,11 @@ test("the first Kafka group of a cluster is described at once", async (t) => {
 
 test("the deletion of a group is answered when every broker has applied it", async (t) => {
   const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
-  await atController(groupService.ResetOffsets, { group: "billing", topics: [{ topic: "orders" }], position: { named: 1 } });
+  await atController(groupService.ResetOffsets, {
+    group: "billing",
+    topics: [{ topic: "orders" }],
+    position: { named: 1 },
+  });
   await caughtUp();
   const groups = async () => (await atLagging(groupService.ListGroups, {})).groups.length;
   assert.equal(await groups(), 1);
@@ -98,9 +114,15 @@ test("a removal can be planned as soon as the topics have few enough replicas, a
   const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
   const plan = () => atLagging(operationsService.PlanMoves, { removal: { nodeId: 3 } });
   await caughtUp();
-  await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 2 }, updateMask: { paths: ["replicas"] } });
+  await atController(adminService.UpdateTopic, {
+    topic: { name: "orders", replicas: 2 },
+    updateMask: { paths: ["replicas"] },
+  });
   await plan();
   await caughtUp();
-  await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 3 }, updateMask: { paths: ["replicas"] } });
+  await atController(adminService.UpdateTopic, {
+    topic: { name: "orders", replicas: 3 },
+    updateMask: { paths: ["replicas"] },
+  });
   await assert.rejects(plan(), { reason: "NOT_ENOUGH_BROKERS" });
 });

@@ -11,8 +11,9 @@ const LAG_MS = 300;
 const DRAINED = 2;
 
 /**
- * Starts a test cluster in which one broker gets the controller's messages late. It is drained, so that no change waits for it as a leader. The topic `orders`
- * has one partition, which the controller leads. `atController` and `atLagging` send a request to these two brokers.
+ * Starts a test cluster in which one broker gets the controller's messages late. It is drained, so that no change waits
+ * for it as a leader. The topic `orders` has one partition, which the controller leads. `atController` and `atLagging`
+ * send a request to these two brokers.
  */
 export async function startLaggingBroker(t: TestContext) {
   const portsOf = t.mock.method(SimNetwork.prototype, "portsOf");
@@ -24,7 +25,8 @@ export async function startLaggingBroker(t: TestContext) {
   const { dial } = ofClient.result;
   const at = (nodeId: number) => {
     const channel = dial(`${hostOf(nodeId)}:9701`, {});
-    return <Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>) => callUnary(channel, method, request);
+    return <Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>) =>
+      callUnary(channel, method, request);
   };
   const controller = (await at(1)(clusterService.GetMetadata, {})).metadata?.controllerNodeId ?? 0;
   const lagging = (controller % 3) + 1;

@@ -64,7 +64,10 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
   };
 }
 
-/** Two brokers that know each other. Broker 2 is the controller and leads the two partitions of `orders`; requests are sent to broker 1. */
+/**
+ * Two brokers that know each other. Broker 2 is the controller and leads the two partitions of `orders`; requests are
+ * sent to broker 1.
+ */
 export function linkBrokers(context: TestContext) {
   const brokers = new Map<number, Routing>();
   /** Requests to other brokers that get no answer. */
@@ -73,7 +76,8 @@ export function linkBrokers(context: TestContext) {
     const routing = brokers.get(nodeId);
     if (routing === undefined) throw new Error(`there is no broker ${nodeId}`);
     return new Proxy(remoteBroker(routing, call), {
-      get: (broker, method: keyof RemoteBroker) => (unanswered.has(method) ? () => Promise.reject(noAnswer) : broker[method]),
+      get: (broker, method: keyof RemoteBroker) =>
+        unanswered.has(method) ? () => Promise.reject(noAnswer) : broker[method],
     });
   };
   const start = (nodeId: number) => {

@@ -14,7 +14,12 @@ import { until } from "../../support/until.js";
 import { linkBrokers } from "./linked-brokers.js";
 
 const context = () => ownCall(() => 60_000);
-const reset = { group: "billing", partitions: [{ topic: "orders", partition: 0 }], positionOf: () => ({ kind: "latest" }) as const, validateOnly: true };
+const reset = {
+  group: "billing",
+  partitions: [{ topic: "orders", partition: 0 }],
+  positionOf: () => ({ kind: "latest" }) as const,
+  validateOnly: true,
+};
 
 function brokers(testContext: TestContext) {
   const linked = linkBrokers(testContext);
@@ -59,7 +64,8 @@ test("without an answer of the controller, the cluster view decides", async (tes
 test("a high version of a deleted group counts neither for its successor nor for its deletion", () => {
   const groups = new FakeGroupsView();
   for (let i = 0; i < 3; i++) groups.empty("billing");
-  const shows = (begunAfter: number, version: number): boolean => showsVersion(groups, { name: "billing", begunAfter, version });
+  const shows = (begunAfter: number, version: number): boolean =>
+    showsVersion(groups, { name: "billing", begunAfter, version });
   assert.deepEqual([shows(0, 3), shows(0, 4), shows(4, 1), shows(4, 0)], [true, false, false, false]);
   groups.delete("billing");
   groups.newestGeneration += 1;
@@ -85,7 +91,9 @@ test("a broker that knows that it is behind asks for a retry", async (testContex
 test("a broker that knows no controller does not wait for one", async (testContext) => {
   const { asked } = brokers(testContext);
   asked.view.controller = undefined;
-  const attempts = testContext.mock.method(asked.routing.forwarder, "run", () => Promise.reject(new Error("no controller")));
+  const attempts = testContext.mock.method(asked.routing.forwarder, "run", () =>
+    Promise.reject(new Error("no controller")),
+  );
   await assert.rejects(describeGroup(asked.routing, "billing", firstPlace, context()), { reason: "GROUP_NOT_FOUND" });
   assert.equal(attempts.mock.callCount(), 0);
 });
@@ -95,7 +103,14 @@ test("the offsets of a transaction share one question about their group", async 
   for (const { coordinator } of [asked, leader]) await coordinator.close();
   for (const { groups } of [asked, leader]) groups.own("billing", replicaSetId(1), "m");
   const questions = testContext.mock.method(leader.routing.operationsAdmin, "newestGroupVersion");
-  const offsets = [0, 1].map((partition) => ({ group: "billing", topic: "orders", partition, offset: offset(0), memberId: "", generation: 0 }));
+  const offsets = [0, 1].map((partition) => ({
+    group: "billing",
+    topic: "orders",
+    partition,
+    offset: offset(0),
+    memberId: "",
+    generation: 0,
+  }));
   const outcomes = await addProgress(asked.routing, { producerId: 1, epoch: 0 }, { offsets, jobs: [] }, context());
   assert.deepEqual(
     outcomes.map((outcome) => outcome instanceof QuireError && outcome.reason),

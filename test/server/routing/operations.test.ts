@@ -13,7 +13,8 @@ const move = (topic: string, partition: number, from: number, to: number): MoveP
   ...{ phase: "copying", bytes: { total: 10, missing: 4 }, obstacle: undefined },
 });
 const moves = [move("a", 2, 1, 4), move("a", 10, 2, 5), move("b", 0, 3, 6)];
-const names = (list: readonly TopicPartition[]): string[] => list.map(({ topic, partition }) => `${topic}/${partition}`);
+const names = (list: readonly TopicPartition[]): string[] =>
+  list.map(({ topic, partition }) => `${topic}/${partition}`);
 
 function recordingAdmin(calls: unknown[]): OperationsAdmin {
   return {
@@ -29,7 +30,8 @@ function recordingAdmin(calls: unknown[]): OperationsAdmin {
 }
 
 test("pages of moves continue after the last partition, and each has the totals of all", () => {
-  const page = (after: TopicPartition | undefined) => movePage({ moves, bytesPerSecond: 0 }, { topic: undefined, partition: undefined, after, count: 1 });
+  const page = (after: TopicPartition | undefined) =>
+    movePage({ moves, bytesPerSecond: 0 }, { topic: undefined, partition: undefined, after, count: 1 });
   const pages = [page(undefined), page(moves[0]), page(moves[1])];
   assert.deepEqual(names(pages.flatMap((one) => one.moves)), names(moves));
   assert.deepEqual(
@@ -49,7 +51,10 @@ test("the end of a removal cancels the moves off that broker, and the end of a d
   const calls: unknown[] = [];
   for (const state of ["drained", "leaving"]) {
     const view = { broker: () => ({ state }) } as unknown as ClusterView;
-    await setBrokerState({ view, operationsAdmin: recordingAdmin(calls) }, { nodeId: nodeId(2), state: "active", successor: undefined });
+    await setBrokerState(
+      { view, operationsAdmin: recordingAdmin(calls) },
+      { nodeId: nodeId(2), state: "active", successor: undefined },
+    );
   }
   assert.deepEqual(calls, [["a/10"]]);
 });

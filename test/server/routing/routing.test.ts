@@ -49,8 +49,17 @@ test("a protocol that uses only routing writes, reads and commits through the le
 test("while a group coordinator gives no answer, the state of its groups is unknown, and their description comes from the cluster metadata", async (testContext) => {
   const { asked, unanswered } = linkBrokers(testContext);
   const { groups, routing } = asked;
-  const entered = [{ memberId: "m", instanceId: "", clientId: "", sessionTimeoutMs: 10_000, topics: ["orders"], pattern: "" }];
-  const group = await groups.changeGroup({ group: "billing", version: 0, coordinator: nodeId(2), strategy: "uniform", nowMs: 1, entered });
+  const entered = [
+    { memberId: "m", instanceId: "", clientId: "", sessionTimeoutMs: 10_000, topics: ["orders"], pattern: "" },
+  ];
+  const group = await groups.changeGroup({
+    group: "billing",
+    version: 0,
+    coordinator: nodeId(2),
+    strategy: "uniform",
+    nowMs: 1,
+    entered,
+  });
   unanswered.add("groupStates").add("describeGroup");
   const [summary] = await summarizeGroups(routing, [group], { prefix: "", after: undefined, countMax: 10 }, context());
   assert.equal(summary?.state, undefined);
@@ -92,7 +101,9 @@ test("a controller without the newest feature level is named, and not asked", as
 test("a broker that has not caught up with the metadata assigns no key to a partition, because partitions may have been added", async (testContext) => {
   const { routing, view } = linkBrokers(testContext).asked;
   view.ready = false;
-  await assert.rejects(partitionRecords(routing, "orders", [{ key: Buffer.from("a"), headers: [] }], context()), { reason: "NOT_READY" });
+  await assert.rejects(partitionRecords(routing, "orders", [{ key: Buffer.from("a"), headers: [] }], context()), {
+    reason: "NOT_READY",
+  });
   assert.equal((await partitionRecords(routing, "orders", [{ headers: [] }], context())).length, 1);
 });
 
@@ -100,7 +111,11 @@ test("a fetch that has waited long follows its partition to a new leader, and wa
   const { asked, replicas } = linkBrokers(testContext);
   const localFetch = testContext.mock.method(asked.dataPlane, "fetch");
   const longCall = ownCall(() => 65_000);
-  const fetching = fetch(asked.routing, { ...at, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 60_000 }, longCall);
+  const fetching = fetch(
+    asked.routing,
+    { ...at, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 60_000 },
+    longCall,
+  );
   await until(() => replicas[1]?.watchers.size === 1);
   const monotonicMs = asked.clock.monotonicMs.bind(asked.clock);
   testContext.mock.method(asked.clock, "monotonicMs", () => monotonicMs() + 40_000);
@@ -134,7 +149,11 @@ test("a read of a copy that has waited long follows its partition to a new leade
   for (const { view } of [asked, leader]) view.featureLevel = OPERATIONS_LEVEL;
   const localRead = testContext.mock.method(asked.dataPlane, "readCopy");
   const longCall = ownCall(() => 60_000);
-  const reading = readCopy(asked.routing, { ...at, topicId: "", offset: 0, maxBytes: 0, maxWaitMs: 30_000, withQueuePositions: false }, longCall);
+  const reading = readCopy(
+    asked.routing,
+    { ...at, topicId: "", offset: 0, maxBytes: 0, maxWaitMs: 30_000, withQueuePositions: false },
+    longCall,
+  );
   await until(() => replicas[1]?.watchers.size === 1);
   const monotonicMs = asked.clock.monotonicMs.bind(asked.clock);
   testContext.mock.method(asked.clock, "monotonicMs", () => monotonicMs() + 20_000);
@@ -164,7 +183,10 @@ test("a broker whose controller does not answer calls no topic or partition miss
   await refusal("NOT_READY", () => findTopic(routing, "news", context()));
   await refusal("NOT_READY", () => routing.topicLookup.catchUp(["news"], context()));
   await routing.topicLookup.catchUp(["orders"], context());
-  const queries = [at, { ...at, partition: 2 }, { topic: "news", partition: 0 }].map((each) => ({ ...each, position: { kind: "latest" } as const }));
+  const queries = [at, { ...at, partition: 2 }, { topic: "news", partition: 0 }].map((each) => ({
+    ...each,
+    position: { kind: "latest" } as const,
+  }));
   let isAnswered = false;
   const listing = listOffsets(routing, queries, context()).finally(() => {
     isAnswered = true;
@@ -183,7 +205,10 @@ test("a request that waits because the controller did not answer asks it again",
   // The request's wait of 200 ms must not end before the controller answers.
   const nowMs = asked.routing.clock.monotonicMs();
   const stoppedClock = testContext.mock.method(asked.routing.clock, "monotonicMs", () => nowMs);
-  const queries = [at, { topic: "deleted", partition: 0 }].map((each) => ({ ...each, position: { kind: "latest" } as const }));
+  const queries = [at, { topic: "deleted", partition: 0 }].map((each) => ({
+    ...each,
+    position: { kind: "latest" } as const,
+  }));
   let isAnswered = false;
   const listing = listOffsets(asked.routing, queries, context()).finally(() => {
     isAnswered = true;

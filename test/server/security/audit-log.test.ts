@@ -27,7 +27,8 @@ test("a flood of refusals is counted, and displaces no change", async () => {
 test("an invalid request, which any user can send, makes only a short line", () => {
   const lengths: number[] = [];
   const log = new AuditLog(new FakeClock(), (line) => lengths.push(JSON.stringify(line).length));
-  for (const outcome of ["INVALID_FIELD", "OK"]) log.record({ event: "change", caller, fields: { object: { description: "x".repeat(100_000) }, outcome } });
+  for (const outcome of ["INVALID_FIELD", "OK"])
+    log.record({ event: "change", caller, fields: { object: { description: "x".repeat(100_000) }, outcome } });
   assert.deepEqual(
     lengths.map((length) => Math.round(length / 10_000)),
     [0, 10],
@@ -48,7 +49,10 @@ test("the audit file has one line for each event, is private, and is created aga
   renameSync(path, `${path}.1`);
   file.write({ name: "c" });
   await file.close();
-  assert.deepEqual([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")], ['{"name":"a"}\n{"name":"b\\n{}"}\n', '{"name":"c"}\n']);
+  assert.deepEqual(
+    [readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")],
+    ['{"name":"a"}\n{"name":"b\\n{}"}\n', '{"name":"c"}\n'],
+  );
   if (process.platform !== "win32") assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
@@ -57,7 +61,10 @@ test("an audit file that cannot be written is refused at the start, and later it
   await assert.rejects(AuditFile.open(path, silentLogger), { reason: "INVALID_SETTING", message: /audit\.file/ });
   mkdirSync(join(path, ".."));
   const logged: unknown[] = [];
-  const file = await AuditFile.open(path, { ...silentLogger, error: (fields) => logged.push((fields as { audit: unknown }).audit) });
+  const file = await AuditFile.open(path, {
+    ...silentLogger,
+    error: (fields) => logged.push((fields as { audit: unknown }).audit),
+  });
   rmSync(join(path, ".."), { recursive: true });
   file.write({ event: "change" });
   await file.close();

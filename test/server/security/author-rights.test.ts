@@ -18,7 +18,13 @@ function scene(featureLevel = AUTHORS_LEVEL) {
   return {
     access,
     audited,
-    rights: new AuthorRights({ view: { access, featureLevel }, administrators: [], audit, metrics: new MemoryMetrics(), clock: new FakeClock() }),
+    rights: new AuthorRights({
+      view: { access, featureLevel },
+      administrators: [],
+      audit,
+      metrics: new MemoryMetrics(),
+      clock: new FakeClock(),
+    }),
   };
 }
 
@@ -28,7 +34,8 @@ test("no author is recorded while a broker of an earlier release may be in the c
 
 test("an author keeps the roles of its JWT, and a repeated refusal is audited once", () => {
   const { access, audited, rights } = scene();
-  const refusal = () => rights.refusal({ kind: "schedule", title: "schedule s", authors: rights.authorsFor(ADA) }, [WRITE])?.reason;
+  const refusal = () =>
+    rights.refusal({ kind: "schedule", title: "schedule s", authors: rights.authorsFor(ADA) }, [WRITE])?.reason;
   assert.deepEqual([refusal(), refusal(), audited.length], ["PERMISSION_DENIED", "PERMISSION_DENIED", 1]);
   access.apply({ kind: "change-rules", add: [{ ...WRITE, principal: "role:oidc:shop", deny: false }], remove: [] });
   assert.equal(refusal(), undefined);
@@ -37,5 +44,10 @@ test("an author keeps the roles of its JWT, and a repeated refusal is audited on
 test("a route keeps its four newest authors, each with its newest roles", () => {
   const authors = [..."bcde"].reduce<Authors>((known, user) => joinAuthors(known, [{ user }]), [{ user: "a" }]);
   assert.equal(joinAuthors(authors, [{ user: "c" }]), authors);
-  assert.deepEqual(joinAuthors(authors, [{ user: "c", roles: ["r"] }]), [{ user: "c", roles: ["r"] }, { user: "e" }, { user: "d" }, { user: "b" }]);
+  assert.deepEqual(joinAuthors(authors, [{ user: "c", roles: ["r"] }]), [
+    { user: "c", roles: ["r"] },
+    { user: "e" },
+    { user: "d" },
+    { user: "b" },
+  ]);
 });

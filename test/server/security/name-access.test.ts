@@ -13,7 +13,12 @@ import { allow, deny } from "./name-rule-examples.js";
 const TOPICS = { topicOf: () => "mqtt", sourcesOf: () => [{ topic: "mqtt" }] };
 
 const ADA: Caller = { principal: "ada", credential: "password", address: "" };
-const DEVICE: Caller = { principal: "device:sensors:ada", credential: "certificate", roles: ["device:sensors"], address: "" };
+const DEVICE: Caller = {
+  principal: "device:sensors:ada",
+  credential: "certificate",
+  roles: ["device:sensors"],
+  address: "",
+};
 const DENIED = { reason: "PERMISSION_DENIED" };
 
 function scene(...rules: AccessRule[]) {
@@ -22,18 +27,26 @@ function scene(...rules: AccessRule[]) {
   add(...rules);
   const namesOf = (clientId = "c1", caller = ADA): NameAccess => {
     const context = { ...ownCall(() => Number.POSITIVE_INFINITY), caller };
-    return new NameAccess({ ...context, ...guards.authorizer.accessOf(context, "test"), ...NO_QUOTA, auditChange() {} }, clientId, TOPICS);
+    return new NameAccess(
+      { ...context, ...guards.authorizer.accessOf(context, "test"), ...NO_QUOTA, auditChange() {} },
+      clientId,
+      TOPICS,
+    );
   };
   return { fixture, counts, add, namesOf };
 }
 
-const publishable = (access: NameAccess, ...names: string[]): string[] => names.filter((name) => access.mayPublish(name));
+const publishable = (access: NameAccess, ...names: string[]): string[] =>
+  names.filter((name) => access.mayPublish(name));
 
 test("placeholders stand for the user and the client id, and decisions follow the rules", () => {
   const { namesOf, add } = scene(allow("up/%u/#", { operation: "write" }), allow("down/%c", { operation: "read" }));
   const access = namesOf();
   assert.deepEqual(publishable(access, "up/ada", "up/ada/t", "up/eve/t", "up/%u/t", "down/c1"), ["up/ada", "up/ada/t"]);
-  assert.deepEqual([access.mayReceive("down/c1"), access.mayReceive("down/c2"), access.mayReceive("up/ada")], [true, false, false]);
+  assert.deepEqual(
+    [access.mayReceive("down/c1"), access.mayReceive("down/c2"), access.mayReceive("up/ada")],
+    [true, false, false],
+  );
   add(deny("#", { principal: "user:ada" }));
   assert.deepEqual([access.mayReceive("down/c1"), access.mayPublish("up/ada")], [false, false]);
 });
@@ -45,17 +58,22 @@ test("a client id that is no plain level gains nothing, and escapes no denial", 
 });
 
 test("a device has its own name in the rules of its role, and never the names of a user who is called the same", () => {
-  const { namesOf } = scene(allow("home/%u"), allow("up/%u/#", { principal: "role:device:sensors" }), deny("up/%u/key"));
-  assert.deepEqual(publishable(namesOf("c1", DEVICE), "up/ada/t", "up/ada/key", "home/ada", "home/device:sensors:ada"), [
-    "up/ada/t",
-    "home/device:sensors:ada",
-  ]);
+  const { namesOf } = scene(
+    allow("home/%u"),
+    allow("up/%u/#", { principal: "role:device:sensors" }),
+    deny("up/%u/key"),
+  );
+  assert.deepEqual(
+    publishable(namesOf("c1", DEVICE), "up/ada/t", "up/ada/key", "home/ada", "home/device:sensors:ada"),
+    ["up/ada/t", "home/device:sensors:ada"],
+  );
 });
 
 test("a subscription may overlap a denial unless it is shared, and a shared one needs its group", async () => {
   const access = scene(allow("a/#"), deny("a/key/#"), allow("billing", { resource: "group" })).namesOf();
   for (const filter of ["a/#", "$share/billing/a/b/#"]) assert.equal(access.require("read", filter), undefined);
-  for (const filter of ["#", "a/key/+", "$share/billing/a/#"]) await assert.rejects(async () => access.require("read", filter), /may not subscribe/);
+  for (const filter of ["#", "a/key/+", "$share/billing/a/#"])
+    await assert.rejects(async () => access.require("read", filter), /may not subscribe/);
   await assert.rejects(async () => access.require("read", "$share/other/a/b"), /may not read group "other"/);
 });
 
@@ -74,7 +92,9 @@ test("the will of a deleted user or a locked-out device is not sent", () => {
   const { view } = fixture;
   const callers = [ADA, DEVICE, { ...ADA, principal: "root" }, { principal: undefined, address: "" }];
   const outcomes = (name: string) =>
-    callers.map((caller) => mayPublishAs({ view, administrators: ["root"] }, authorOf(caller), { clientId: "c1", name }, TOPICS));
+    callers.map((caller) =>
+      mayPublishAs({ view, administrators: ["root"] }, authorOf(caller), { clientId: "c1", name }, TOPICS),
+    );
   view.access.apply({ kind: "set-user", user: "ada" });
   assert.deepEqual(outcomes("gone/c1"), [true, true, true, true]);
   assert.deepEqual(outcomes("gone/c2"), [false, false, true, true]);
@@ -86,8 +106,12 @@ test("the will of a deleted user or a locked-out device is not sent", () => {
 test("rules that would not mean what they say are refused, and the others need feature level 9", () => {
   const names = ["", "*", "a/#/b", "a-%u", "%u%c", "$share/g/a", "a\nb", "a".repeat(513)].map((name) => allow(name));
   const principals = ["user:device:s1", "role:device:sensors:s1"].map((principal) => allow("a", { principal }));
-  for (const rule of [...names, ...principals, allow("a", { operation: "alter" })]) assert.throws(() => rulesField([rule], "add"), { reason: "INVALID_FIELD" });
-  for (const rule of [allow("a/%u/+/%c/#"), allow("a", { resource: "topic", principal: "user:device:sensors:AA:01" })]) {
+  for (const rule of [...names, ...principals, allow("a", { operation: "alter" })])
+    assert.throws(() => rulesField([rule], "add"), { reason: "INVALID_FIELD" });
+  for (const rule of [
+    allow("a/%u/+/%c/#"),
+    allow("a", { resource: "topic", principal: "user:device:sensors:AA:01" }),
+  ]) {
     checkRuleNamesAtLevel(rulesField([rule], "add"), 9);
     assert.throws(() => checkRuleNamesAtLevel([rule], 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   }

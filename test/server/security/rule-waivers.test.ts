@@ -17,9 +17,16 @@ const WRITE = { operation: "write", resource: "topic", name: "orders" } as const
 
 function scene() {
   const lines: string[] = [];
-  const audit = ({ event, caller, fields }: AuditEvent): void => void lines.push(`${event} ${caller.principal} ${fields["name"]}`);
+  const audit = ({ event, caller, fields }: AuditEvent): void =>
+    void lines.push(`${event} ${caller.principal} ${fields["name"]}`);
   const waivers = new RuleWaivers(audit, { ...silentLogger, warn: () => void lines.push("warning") });
-  const view = { access: new FakeAccess(), featureLevel: AUTHORS_LEVEL, ready: true, self: nodeId(1), controller: undefined };
+  const view = {
+    access: new FakeAccess(),
+    featureLevel: AUTHORS_LEVEL,
+    ready: true,
+    self: nodeId(1),
+    controller: undefined,
+  };
   return { lines, view, options: { view, audit, waivers, administrators: [] } };
 }
 
@@ -27,7 +34,9 @@ test("a waived permission is reported once, and not for a call that is refused a
   const { lines, options } = scene();
   const call = { ...ownCall(() => 1_000), caller: { principal: "ada", address: "" } };
   const access = new Authorizer({ ...options, catchUp: async () => {} }).accessOf(call, "method");
-  await assert.rejects(async () => access.require([waivable(WRITE), { ...WRITE, name: "other" }]), { reason: "PERMISSION_DENIED" });
+  await assert.rejects(async () => access.require([waivable(WRITE), { ...WRITE, name: "other" }]), {
+    reason: "PERMISSION_DENIED",
+  });
   for (let count = 0; count < 2; count++) await access.require([waivable(WRITE)]);
   assert.deepEqual(lines, ["denied ada other", "waived ada orders", "warning"]);
 });
@@ -35,8 +44,14 @@ test("a waived permission is reported once, and not for a call that is refused a
 test("a waiver keeps the route of a deleted user, but not that of a device that is locked out", () => {
   const { lines, view, options } = scene();
   const rights = new AuthorRights({ ...options, metrics: new MemoryMetrics(), clock: new FakeClock() });
-  const refusal = (user: string) => rights.refusal({ kind: "schedule", title: "schedule s", authors: [{ user, credential: "certificate" }] }, [WRITE])?.reason;
-  view.access.apply({ kind: "change-rules", add: [{ principal: "user:device:a:b", deny: true, operation: "all", resource: "cluster", name: "" }], remove: [] });
+  const refusal = (user: string) =>
+    rights.refusal({ kind: "schedule", title: "schedule s", authors: [{ user, credential: "certificate" }] }, [WRITE])
+      ?.reason;
+  view.access.apply({
+    kind: "change-rules",
+    add: [{ principal: "user:device:a:b", deny: true, operation: "all", resource: "cluster", name: "" }],
+    remove: [],
+  });
   assert.deepEqual([refusal("gone"), refusal("device:a:b")], [undefined, "PERMISSION_DENIED"]);
   assert.deepEqual(lines, ["waived gone orders", "warning", "denied device:a:b orders"]);
 });

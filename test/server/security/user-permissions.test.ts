@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type AccessRule, allows, OPERATIONS, type Operation, type Permission } from "../../../src/base/access/access.js";
+import {
+  type AccessRule,
+  allows,
+  OPERATIONS,
+  type Operation,
+  type Permission,
+} from "../../../src/base/access/access.js";
 import type { IdentityView } from "../../../src/core/cluster/access-info.js";
 import { UserPermissions } from "../../../src/server/security/user-permissions.js";
 import { forwardedCaller, forwardingHeaders } from "../../../src/wire/forwarding.js";
@@ -42,7 +48,13 @@ function given(rules: readonly AccessRule[], caller: { roles?: string[]; hasUnkn
     call,
     denied: ({ details }: { details: object }) => denials.push(details),
   };
-  return { permissions: new UserPermissions({ ...options, access: access as unknown as IdentityView }), add, call, watchers, denials };
+  return {
+    permissions: new UserPermissions({ ...options, access: access as unknown as IdentityView }),
+    add,
+    call,
+    watchers,
+    denials,
+  };
 }
 
 test("nothing is allowed without a rule, and a rule allows only its operation, resource and name", () => {
@@ -73,7 +85,9 @@ test("a permission for a prefix needs a rule for all its names, and no denial of
 });
 
 test("the rules of a user are its own, those of all users and those of its roles, which a JWT brings along", () => {
-  const rules = ["user:ada", "user:bob", "user:*", "role:ops", "role:oidc:ops"].map((principal) => rule("read", principal, { principal }));
+  const rules = ["user:ada", "user:bob", "user:*", "role:ops", "role:oidc:ops"].map((principal) =>
+    rule("read", principal, { principal }),
+  );
   const readable = ({ permissions }: ReturnType<typeof given>) =>
     rules.map(({ name }) => name).filter((name) => permissions.rules.some((each) => each.name === name));
   assert.deepEqual(readable(given(rules)), ["user:ada", "user:*", "role:ops"]);
@@ -113,7 +127,10 @@ test("a watcher learns of changes to the user's rules alone, until the call ends
 test("a refusal names the first missing permission, and is reported", () => {
   const { permissions, denials } = given([rule("read", "a")]);
   assert.equal(permissions.refusal([topic("read", "a")]), undefined);
-  assert.match(permissions.refusal([topic("read", "a"), topic("write", "b")])?.message ?? "", /^user ada may not write topic "b"/);
+  assert.match(
+    permissions.refusal([topic("read", "a"), topic("write", "b")])?.message ?? "",
+    /^user ada may not write topic "b"/,
+  );
   assert.deepEqual(denials, [{ user: "ada", operation: "write", resource: "topic", name: "b" }]);
 });
 
@@ -126,10 +143,15 @@ test("a user with unknown roles gets the denials of all roles of JWTs, also late
     rule("read", "orders", { principal: "role:stored", deny: true }),
   ];
   assert.ok(given(rules, { roles: [] }).permissions.allows(topic("read", "payments")));
-  const forwarded = forwardedCaller(forwardingHeaders({ principal: "ada", address: "", roles: [], hasUnknownRoles: true }));
+  const forwarded = forwardedCaller(
+    forwardingHeaders({ principal: "ada", address: "", roles: [], hasUnknownRoles: true }),
+  );
   const { permissions, add } = given(rules, forwarded as object);
   assert.match(permissions.refusal([topic("read", "payments")])?.message ?? "", /its JWT does not list its roles/);
-  assert.deepEqual([permissions.allows(topic("read", "orders")), permissions.allows(topic("write", "orders"))], [true, false]);
+  assert.deepEqual(
+    [permissions.allows(topic("read", "orders")), permissions.allows(topic("write", "orders"))],
+    [true, false],
+  );
   add(rule("all", "ord*", { principal: "role:oidc:guests", deny: true }));
   assert.equal(permissions.allows(topic("read", "orders")), false);
 });

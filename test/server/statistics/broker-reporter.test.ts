@@ -48,7 +48,9 @@ test("a partition counts once as under-replicated if one replica is down and ano
   view.setAlive(3, false);
   const reporter = new BrokerReporter({
     view,
-    replicas: { all: () => assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } })) },
+    replicas: {
+      all: () => assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } })),
+    },
     rates: { update: () => undefined, of: () => new TrafficSum() },
     lags: { measure: async () => ({ groups: [], reported: [], partitions: [] }) },
     queues: { measure: async () => [] },
@@ -63,8 +65,15 @@ test("a partition counts once as under-replicated if one replica is down and ano
   const report = await reporter.report();
   const brokers = view
     .brokers()
-    .map((info) => ({ info, isAlive: view.isAlive(info.nodeId), report: info.nodeId === view.self ? report : undefined, silentSinceMs: undefined }));
+    .map((info) => ({
+      info,
+      isAlive: view.isAlive(info.nodeId),
+      report: info.nodeId === view.self ? report : undefined,
+      silentSinceMs: undefined,
+    }));
   const placements = finish(new Placements(view).all());
-  const { topics } = finish(combine({ measuredMs: 0, self: view.self, controller: view.self, brokers, placements, groups: [], queues: [] }));
+  const { topics } = finish(
+    combine({ measuredMs: 0, self: view.self, controller: view.self, brokers, placements, groups: [], queues: [] }),
+  );
   assert.equal(topics.get("orders")?.underReplicated, 2);
 });

@@ -21,10 +21,18 @@ async function setUp() {
   assert.ok(leader.machine instanceof PartitionState);
   const groups = new FakeGroupsView();
   groups.own("billing", leader.replicaSetId, "m-1");
-  const table = new Map([["billing", { offset: offset(1), generation: groups.newestGeneration, committedMs: clock.wallMs() }]]);
+  const table = new Map([
+    ["billing", { offset: offset(1), generation: groups.newestGeneration, committedMs: clock.wallMs() }],
+  ]);
   const writer = { table, times: new BatchTimes(leader.log, leader.machine), rateOf: () => 0 };
   const view = { partitionOf: () => ({ topic: { name: AT.topic }, partition: AT }) };
-  const lags = new GroupLags({ replicas: () => [leader], view, groups, leaderships: { ifUsed: () => writer }, clock } as unknown as GroupLagsOptions);
+  const lags = new GroupLags({
+    replicas: () => [leader],
+    view,
+    groups,
+    leaderships: { ifUsed: () => writer },
+    clock,
+  } as unknown as GroupLagsOptions);
   const routing = withKafkaCalls({ view, dataPlane });
   const measure = async () => {
     await cluster.wait(60_000);
@@ -67,7 +75,10 @@ test("a group that has read the last remaining record has no lag, and does not w
   const { quire, kafka } = await measure();
   assert.deepEqual([quire.lagRecords, quire.lagMs, quire.stalledPartition], [0, 0, undefined]);
   assert.deepEqual([kafka.readableOffset - 1 - kafka.abortedRecords, kafka.lagMs], [0, 0]);
-  await cluster.propose({ kind: EntryKind.transaction, body: encodeSteps([JSON.stringify({ kind: "marker", producerId: 7, epoch: 0, commit: false })]) });
+  await cluster.propose({
+    kind: EntryKind.transaction,
+    body: encodeSteps([JSON.stringify({ kind: "marker", producerId: 7, epoch: 0, commit: false })]),
+  });
   assert.equal((await measure()).kafka.lagMs, 0);
   await cluster.write("c=stuck");
   assert.deepEqual(await stalledOffsets(), [4, 4]);

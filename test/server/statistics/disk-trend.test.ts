@@ -13,7 +13,8 @@ function forecastHours(freeBytesAt: (second: number) => number): number | undefi
   for (let second = 0; second <= 7_200; second += 10) {
     const measured = { freeBytes: freeBytesAt(second), atMs: second * 1_000 };
     trend.add(measured.freeBytes, measured.atMs);
-    if (second > 3_600) shortestMs = Math.min(shortestMs, trend.fullInMs({ ...measured, reserveBytes: GB }) ?? Number.POSITIVE_INFINITY);
+    if (second > 3_600)
+      shortestMs = Math.min(shortestMs, trend.fullInMs({ ...measured, reserveBytes: GB }) ?? Number.POSITIVE_INFINITY);
   }
   return shortestMs === Number.POSITIVE_INFINITY ? undefined : shortestMs / HOUR_MS;
 }
@@ -31,7 +32,8 @@ test("a disk does not fill if expired records free as much space as new ones tak
 
 test("a disk that begins to fill after a quiet hour has the right forecast within 20 seconds", () => {
   const trend = new DiskTrend();
-  for (let second = -3_600; second <= 20; second += 10) trend.add(12 * GB - 5 * MB * Math.max(0, second), second * 1_000);
+  for (let second = -3_600; second <= 20; second += 10)
+    trend.add(12 * GB - 5 * MB * Math.max(0, second), second * 1_000);
   assert.equal(trend.fullInMs({ freeBytes: 11.9 * GB, reserveBytes: 0.5 * GB, atMs: 20_000 }), 38 * 60_000);
 });
 

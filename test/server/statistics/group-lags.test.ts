@@ -39,7 +39,9 @@ class Partition {
       times: { at: (record: Offset) => this.#read(record) },
       rateOf: () => 0,
     } as unknown as GroupOffsetWriter;
-    const leaderships = { ifUsed: () => writer } as unknown as ConstructorParameters<typeof GroupLags>[0]["leaderships"];
+    const leaderships = { ifUsed: () => writer } as unknown as ConstructorParameters<
+      typeof GroupLags
+    >[0]["leaderships"];
     this.#lags = new GroupLags({ replicas: () => [replica], view, groups: this.groups, leaderships, clock });
   }
 
@@ -47,10 +49,17 @@ class Partition {
     return offset((this.clock.wallMs() - this.#beganMs) / 100);
   }
 
-  /** Sets the offset of a group, which it has just committed. @param next undefined if the group has committed nothing yet */
+  /**
+   * Sets the offset of a group, which it has just committed.
+   *
+   * @param next undefined if the group has committed nothing yet
+   */
   commit(group: string, next: number | undefined): void {
     if (this.groups.group(group) === undefined) this.groups.own(group, replicaSetId(1), "m-1");
-    const state = next === undefined ? { offset: undefined, committedMs: 0 } : { offset: offset(next), committedMs: this.clock.wallMs() };
+    const state =
+      next === undefined
+        ? { offset: undefined, committedMs: 0 }
+        : { offset: offset(next), committedMs: this.clock.wallMs() };
     this.committed.set(group, { ...state, generation: this.groups.newestGeneration });
   }
 

@@ -10,7 +10,13 @@ test("of 100,000 pairs of group and topic, a report keeps the stuck consumer and
   const abandoned = Array.from(
     { length: 100_000 },
     (_, at): GroupReport => ({
-      ...{ group: `group-${at % 1_000}`, topic: `topic-${Math.floor(at / 1_000)}`, lagRecords: 2, lagMs: at, recordsPerSecond: 0 },
+      ...{
+        group: `group-${at % 1_000}`,
+        topic: `topic-${Math.floor(at / 1_000)}`,
+        lagRecords: 2,
+        lagMs: at,
+        recordsPerSecond: 0,
+      },
       ...{ stalledPartition: 0, stalledOffset: 0, stalledSinceMs: 1 },
     }),
   );
@@ -21,8 +27,15 @@ test("of 100,000 pairs of group and topic, a report keeps the stuck consumer and
 
   const groups = new FakeGroupsView();
   groups.empty("group-7");
-  const group = { info: groups.group("group-7") ?? assert.fail(), reports: limited.filter((report) => report.group === "group-7") };
+  const group = {
+    info: groups.group("group-7") ?? assert.fail(),
+    reports: limited.filter((report) => report.group === "group-7"),
+  };
   const { lagRecords, lagMs, topics } = progressOf(group, { topics: new Map() });
   assert.deepEqual([lagRecords, lagMs, topics.includes("")], [202, 99_007, false]);
-  assert.equal(progressOf(group, { topics: new Map() }, "topic-99").lagRecords, undefined, "the lag in a single topic is unknown, not 0");
+  assert.equal(
+    progressOf(group, { topics: new Map() }, "topic-99").lagRecords,
+    undefined,
+    "the lag in a single topic is unknown, not 0",
+  );
 });

@@ -6,12 +6,19 @@ import { FakeClock } from "../../support/fake-clock.js";
 
 async function roomsWith(diskFreeBytes: number): Promise<number[]> {
   const brokers = [broker(1), broker(2), { ...broker(1001), machine: "broker-1" }];
-  const snapshot = { topics: new Map(), brokers: brokers.map((info) => ({ info, report: { diskBytes: 1_000, diskFreeBytes, topics: [] } })) };
+  const snapshot = {
+    topics: new Map(),
+    brokers: brokers.map((info) => ({ info, report: { diskBytes: 1_000, diskFreeBytes, topics: [] } })),
+  };
   const parts = {
     view: { brokers: () => brokers, topics: () => [], topic: () => undefined, isAlive: () => true },
     statistics: { cluster: async () => ({ snapshot }) },
   } as unknown as Pick<MeasureOptions, "view" | "statistics">;
-  const measured = await measureCluster({ ...parts, diskLimits: { percentMax: 80, reserveBytes: 0 }, clock: new FakeClock() });
+  const measured = await measureCluster({
+    ...parts,
+    diskLimits: { percentMax: 80, reserveBytes: 0 },
+    clock: new FakeClock(),
+  });
   return measured.brokers.map(({ roomBytes }) => roomBytes);
 }
 

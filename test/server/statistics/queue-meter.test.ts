@@ -7,16 +7,29 @@ import { type MeasuredQueue, QueueMeter } from "../../../src/server/statistics/q
 import { FakeClock, settle } from "../../support/fake-clock.js";
 
 /** Begins to lead a partition in which this many jobs are done already. */
-const leadership = (done: number) => ({ totalsAtStart: { ...noTotals(), done }, state: { totals: { ...noTotals(), done } }, partition: { isLed: true } });
+const leadership = (done: number) => ({
+  totalsAtStart: { ...noTotals(), done },
+  state: { totals: { ...noTotals(), done } },
+  partition: { isLed: true },
+});
 
 function given() {
   const clock = new FakeClock();
-  const info = { id: 1, topic: "emails", name: "mailer", latestPartitions: 0, settings: defaultQueueSettings("emails", "mailer") };
+  const info = {
+    id: 1,
+    topic: "emails",
+    name: "mailer",
+    latestPartitions: 0,
+    settings: defaultQueueSettings("emails", "mailer"),
+  };
   const queue = { info, hasDemand: false, takers: [], dispatchers: new Map<number, ReturnType<typeof leadership>>() };
   const disk = { hangs: false };
   const meter = new QueueMeter({
     queues: () => [queue],
-    count: async () => (disk.hangs ? await new Promise<never>(() => {}) : { ...sumReports(1, []), partitions: [...queue.dispatchers.keys()], waiting: 7 }),
+    count: async () =>
+      disk.hangs
+        ? await new Promise<never>(() => {})
+        : { ...sumReports(1, []), partitions: [...queue.dispatchers.keys()], waiting: 7 },
     clock,
   });
   const measureAfter = async (ms: number): Promise<MeasuredQueue> => {

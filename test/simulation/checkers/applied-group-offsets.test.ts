@@ -6,9 +6,24 @@ import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/g
 import { AppliedGroupOffsets } from "./applied-group-offsets.js";
 
 const GROUP = "billing";
-const claim = (generation: number, since = 0): GroupOffsetChange => ({ kind: "claim", group: GROUP, generation, since });
-const commit = (generation: number, at: number): GroupOffsetChange => ({ kind: "commit", group: GROUP, generation, offset: offset(at) });
-const reset = (generation: number, at: number): GroupOffsetChange => ({ kind: "reset", group: GROUP, generation, offset: offset(at) });
+const claim = (generation: number, since = 0): GroupOffsetChange => ({
+  kind: "claim",
+  group: GROUP,
+  generation,
+  since,
+});
+const commit = (generation: number, at: number): GroupOffsetChange => ({
+  kind: "commit",
+  group: GROUP,
+  generation,
+  offset: offset(at),
+});
+const reset = (generation: number, at: number): GroupOffsetChange => ({
+  kind: "reset",
+  group: GROUP,
+  generation,
+  offset: offset(at),
+});
 const forget = (generation: number): GroupOffsetChange => ({ kind: "forget", group: GROUP, generation });
 
 const RECORDS = 100;
@@ -37,13 +52,19 @@ function applied(lines: readonly GroupOffsetChange[]): AppliedGroupOffsets {
 
 function tableOf(lines: readonly GroupOffsetChange[], clockMs = 1_000): GroupOffsetTable {
   const table = new GroupOffsetTable();
-  for (const [at, line] of lines.entries()) table.applyChanges({ nowMs: clockMs + at, changes: [line] }, offset(RECORDS));
+  for (const [at, line] of lines.entries())
+    table.applyChanges({ nowMs: clockMs + at, changes: [line] }, offset(RECORDS));
   return table;
 }
 
 test("the rules here and in the product give the same state after every entry", () => {
   const progress = applied(ALL);
-  for (const through of ALL.keys()) assert.equal(progress.tableProblem(through + 1, tableOf(ALL.slice(0, through + 1))), undefined, `at ${through + 1}`);
+  for (const through of ALL.keys())
+    assert.equal(
+      progress.tableProblem(through + 1, tableOf(ALL.slice(0, through + 1))),
+      undefined,
+      `at ${through + 1}`,
+    );
 });
 
 test("a missing or unknown group, and a wrong offset, generation or time, are reported", () => {
@@ -80,8 +101,14 @@ test("an acknowledged commit that no replica has applied in its generation is re
   const progress = applied(ALL.slice(0, 6));
   assert.equal(progress.acknowledgedCommitProblem(GROUP, 3, 10), undefined);
   assert.equal(progress.acknowledgedCommitProblem(GROUP, 5, 30), undefined);
-  assert.match(progress.acknowledgedCommitProblem(GROUP, 3, 20)?.actual ?? "", /highest applied offset of this generation is 10/);
-  assert.match(progress.acknowledgedCommitProblem(GROUP, 4, 1)?.actual ?? "", /no replica has applied a commit of this generation/);
+  assert.match(
+    progress.acknowledgedCommitProblem(GROUP, 3, 20)?.actual ?? "",
+    /highest applied offset of this generation is 10/,
+  );
+  assert.match(
+    progress.acknowledgedCommitProblem(GROUP, 4, 1)?.actual ?? "",
+    /no replica has applied a commit of this generation/,
+  );
 });
 
 test("only the first replica that applies an entry returns its effects", () => {
@@ -97,5 +124,8 @@ test("only the first replica that applies an entry returns its effects", () => {
   assert.deepEqual(progress.applied(4, RECORDS, entry), []);
   assert.deepEqual(progress.rangeOf(GROUP, 2), { from: undefined, to: 5 });
   progress.applied(5, RECORDS, { nowMs: 2, changes: [reset(3, 1)] });
-  assert.deepEqual([progress.wasReset(GROUP, 1), progress.resetGeneration(GROUP), progress.newest(GROUP)?.offset], [true, 3, 1]);
+  assert.deepEqual(
+    [progress.wasReset(GROUP, 1), progress.resetGeneration(GROUP), progress.newest(GROUP)?.offset],
+    [true, 3, 1],
+  );
 });

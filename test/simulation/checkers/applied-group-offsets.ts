@@ -1,5 +1,8 @@
 import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
+import type {
+  GroupOffsetChange,
+  GroupOffsetsEntry,
+} from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
 import type { Problem } from "./violation.js";
 
 /** The state of a consumer group in a partition. Without an offset, it has committed none. */
@@ -42,8 +45,8 @@ type Table = Pick<ReadonlyMap<string, GroupOffset>, "get"> & { readonly size: nu
 
 /**
  * The committed offsets of all consumer groups in a partition at each log index, according to the applied entries. It
- * implements the rules of `src/core/broker/group-offsets/group-offset-table.ts` a second time, to compare all replicas with
- * it, also after failovers, snapshots and restarts.
+ * implements the rules of `src/core/broker/group-offsets/group-offset-table.ts` a second time, to compare all replicas
+ * with it, also after failovers, snapshots and restarts.
  */
 export class AppliedGroupOffsets {
   readonly #groups = new Map<string, Group>();
@@ -88,7 +91,10 @@ export class AppliedGroupOffsets {
     return {
       invariant: "an acknowledged commit is committed",
       expected: `offset ${offset}, committed by group ${group} in generation ${generation}`,
-      actual: to === undefined ? "no replica has applied a commit of this generation" : `the highest applied offset of this generation is ${to}`,
+      actual:
+        to === undefined
+          ? "no replica has applied a commit of this generation"
+          : `the highest applied offset of this generation is ${to}`,
     };
   }
 
@@ -114,12 +120,19 @@ export class AppliedGroupOffsets {
       if (problem !== undefined) return problem;
       if (this.#at(name, index) !== undefined) size += 1;
     }
-    return table.size === size ? undefined : { invariant: SAME_OFFSETS, expected: `${size} groups`, actual: `${table.size} groups` };
+    return table.size === size
+      ? undefined
+      : { invariant: SAME_OFFSETS, expected: `${size} groups`, actual: `${table.size} groups` };
   }
 
   #difference(index: number, group: string, known: GroupOffset | undefined): Problem | undefined {
     const expected = this.#at(group, index);
-    if (expected?.generation === known?.generation && expected?.offset === known?.offset && expected?.committedMs === known?.committedMs) return undefined;
+    if (
+      expected?.generation === known?.generation &&
+      expected?.offset === known?.offset &&
+      expected?.committedMs === known?.committedMs
+    )
+      return undefined;
     return { invariant: SAME_OFFSETS, expected: `group ${group} ${show(expected)}`, actual: show(known) };
   }
 
@@ -136,12 +149,20 @@ export class AppliedGroupOffsets {
     if (after !== undefined) {
       const range = group.generations.get(after.generation);
       const to = Math.max(range?.to ?? -1, after.offset ?? -1);
-      group.generations.set(after.generation, { from: range === undefined ? after.offset : range.from, to: to < 0 ? undefined : to });
+      group.generations.set(after.generation, {
+        from: range === undefined ? after.offset : range.from,
+        to: to < 0 ? undefined : to,
+      });
     }
     return { change, before, after };
   }
 
-  #after(group: Group, before: GroupState | undefined, change: GroupOffsetChange, nowMs: number): GroupState | undefined {
+  #after(
+    group: Group,
+    before: GroupState | undefined,
+    change: GroupOffsetChange,
+    nowMs: number,
+  ): GroupState | undefined {
     const { generation } = change;
     const isStale = before !== undefined && before.generation > generation;
     if (isStale) return before;
@@ -160,7 +181,8 @@ export class AppliedGroupOffsets {
         break;
     }
     const offset = Math.min(change.offset, this.nextOffset);
-    const moves = before?.offset === undefined || (change.kind === "reset" ? offset !== before.offset : offset > before.offset);
+    const moves =
+      before?.offset === undefined || (change.kind === "reset" ? offset !== before.offset : offset > before.offset);
     return moves ? { offset, generation, committedMs: nowMs } : { ...before, generation };
   }
 
@@ -189,9 +211,12 @@ function transitionProblem(
   const newest = Math.max(before.generation, ...own.map(({ generation }) => generation));
   if (after.generation < newest) return { invariant: "an older generation cannot commit", ...difference };
   const wentBack = before.offset !== undefined && (after.offset ?? -1) < before.offset;
-  if (wentBack && own.every(({ kind }) => kind === "commit")) return { invariant: "a committed offset never goes back within a generation", ...difference };
+  if (wentBack && own.every(({ kind }) => kind === "commit"))
+    return { invariant: "a committed offset never goes back within a generation", ...difference };
   return undefined;
 }
 
 const show = (known: GroupState | GroupOffset | undefined): string =>
-  known === undefined ? "has no state" : `has offset ${known.offset ?? "none"} of generation ${known.generation}, committed at ${known.committedMs}`;
+  known === undefined
+    ? "has no state"
+    : `has offset ${known.offset ?? "none"} of generation ${known.generation}, committed at ${known.committedMs}`;

@@ -31,21 +31,33 @@ function applied(batches: readonly Batch[]): AppliedProducers {
 function tableOf(batches: readonly Batch[]): ProducerTable {
   const table = new ProducerTable();
   for (const { id, epoch, sequence, at } of batches)
-    table.addBatch({ producerId: id, producerEpoch: epoch, baseSequence: sequence, recordCount: 2 } as Parameters<ProducerTable["addBatch"]>[0], offset(at));
+    table.addBatch(
+      { producerId: id, producerEpoch: epoch, baseSequence: sequence, recordCount: 2 } as Parameters<
+        ProducerTable["addBatch"]
+      >[0],
+      offset(at),
+    );
   return table;
 }
 
 test("a table restored at any index is correct", () => {
   const producers = applied(ALL);
-  for (const index of [1, 2, 3, 4, 5, 6]) assert.equal(producers.problemOf(index, tableOf(ALL.filter((batch) => batch.index <= index))), undefined);
+  for (const index of [1, 2, 3, 4, 5, 6])
+    assert.equal(producers.problemOf(index, tableOf(ALL.filter((batch) => batch.index <= index))), undefined);
 });
 
 test("a missing producer, an older batch, a wrong offset, a gap and an unknown producer are reported", () => {
   const producers = applied(ALL);
   const table = (...at: readonly number[]): ProducerTable => tableOf(at.map((each) => ALL[each] as Batch));
   assert.match(producers.problemOf(4, table(0, 1)) ?? "", /producer 8 .* the table has no such producer/);
-  assert.match(producers.problemOf(3, table(0)) ?? "", /last sequences 2 \+2 at offset 2; the table has epoch 0 and sequences 0 \+2 at offset 0/);
-  assert.match(producers.problemOf(2, tableOf([{ ...(ALL[0] as Batch), at: 1 }])) ?? "", /the table has epoch 0 and sequences 0 \+2 at offset 1/);
+  assert.match(
+    producers.problemOf(3, table(0)) ?? "",
+    /last sequences 2 \+2 at offset 2; the table has epoch 0 and sequences 0 \+2 at offset 0/,
+  );
+  assert.match(
+    producers.problemOf(2, tableOf([{ ...(ALL[0] as Batch), at: 1 }])) ?? "",
+    /the table has epoch 0 and sequences 0 \+2 at offset 1/,
+  );
   assert.match(producers.problemOf(3, tableOf([{ ...(ALL[0] as Batch), at: 9 }, ALL[1] as Batch])) ?? "", /producer 7/);
   assert.match(producers.problemOf(2, table(0, 2)) ?? "", /2 producers instead of 1/);
 });

@@ -29,7 +29,14 @@ export class AppliedProducers {
 
   forget(index: number, producerIds: readonly number[]): void {
     if (index <= this.#index) return;
-    for (const id of producerIds) this.#add(id, { index, epoch: FORGOTTEN, baseSequence: 0, recordCount: 0, baseOffset: 0 as WrittenBatch["baseOffset"] });
+    for (const id of producerIds)
+      this.#add(id, {
+        index,
+        epoch: FORGOTTEN,
+        baseSequence: 0,
+        recordCount: 0,
+        baseOffset: 0 as WrittenBatch["baseOffset"],
+      });
   }
 
   /** A replica has applied all of an entry. */
@@ -46,7 +53,13 @@ export class AppliedProducers {
       size += 1;
       const known = table.get(id);
       const newest = known?.batches.at(-1);
-      if (known?.epoch === last.epoch && newest !== undefined && isSame(newest, last) && this.#hasLastBatches(steps, last, known.batches)) continue;
+      if (
+        known?.epoch === last.epoch &&
+        newest !== undefined &&
+        isSame(newest, last) &&
+        this.#hasLastBatches(steps, last, known.batches)
+      )
+        continue;
       return `producer ${id} has epoch ${last.epoch} and last ${describe(last)}; the table has ${known === undefined || newest === undefined ? "no such producer" : `epoch ${known.epoch} and ${describe(newest)}`}`;
     }
     return table.size === size ? undefined : `the table has ${table.size} producers instead of ${size}`;
@@ -70,4 +83,5 @@ export class AppliedProducers {
 
 const isSame = (a: WrittenBatch, b: WrittenBatch): boolean =>
   a.baseSequence === b.baseSequence && a.recordCount === b.recordCount && a.baseOffset === b.baseOffset;
-const describe = ({ baseSequence, recordCount, baseOffset }: WrittenBatch): string => `sequences ${baseSequence} +${recordCount} at offset ${baseOffset}`;
+const describe = ({ baseSequence, recordCount, baseOffset }: WrittenBatch): string =>
+  `sequences ${baseSequence} +${recordCount} at offset ${baseOffset}`;

@@ -22,7 +22,13 @@ const send = (value: string, offset: number, more: Partial<Send> = {}): Send => 
   outcome: { kind: "acknowledged", offset, term: 1 },
   ...more,
 });
-const poll = (records: readonly ReadRecord[], completed = 100, reader = "r1"): Poll => ({ kind: "poll", reader, partition: P, completed, records });
+const poll = (records: readonly ReadRecord[], completed = 100, reader = "r1"): Poll => ({
+  kind: "poll",
+  reader,
+  partition: P,
+  completed,
+  records,
+});
 const final = (records: readonly ReadRecord[], logStart = 0): FinalRead => ({ partition: P, logStart, records });
 const trim = (before: number, committed = 50): Trim => ({ partition: P, before, committed });
 
@@ -30,13 +36,21 @@ const ABC = ["a", "b", "c"];
 const SENT = ABC.map((value, offset) => send(value, offset));
 const WHOLE = final(ABC.map((value, offset) => record(offset, value)));
 
-const history = (more: Partial<History> = {}): History => ({ sends: SENT, reads: [], finalReads: [WHOLE], trims: [], deleted: [], ...more });
+const history = (more: Partial<History> = {}): History => ({
+  sends: SENT,
+  reads: [],
+  finalReads: [WHOLE],
+  trims: [],
+  deleted: [],
+  ...more,
+});
 const names = ({ counts }: Verdict): AnomalyName[] => [...counts.keys()].sort();
 
 function finds(expected: readonly AnomalyName[], given: Partial<History>): Verdict {
   const verdict = checkHistory(history(given));
   assert.deepEqual(names(verdict), [...expected].sort());
-  for (const violation of verdict.violations) assert.ok(violation.report().split("\n").length < 50, "a report is short");
+  for (const violation of verdict.violations)
+    assert.ok(violation.report().split("\n").length < 50, "a report is short");
   return verdict;
 }
 
@@ -94,11 +108,15 @@ test("poll-skip and int-poll-skip: a reader misses a record", () => {
   finds(["poll-skip"], { reads: [poll([record(0, "a")]), poll([record(2, "c")])] });
   finds(["int-poll-skip"], { reads: [poll([record(0, "a"), record(2, "c")])] });
   finds(["poll-skip"], { reads: [{ kind: "seek", reader: "r1", partition: P, to: 1 }, poll([record(2, "c")])] });
-  finds(["poll-skip"], { reads: [{ kind: "seek", reader: "r1", partition: P, to: "earliest" }, poll([record(1, "b")])] });
+  finds(["poll-skip"], {
+    reads: [{ kind: "seek", reader: "r1", partition: P, to: "earliest" }, poll([record(1, "b")])],
+  });
 });
 
 test("poll-skip: a reader may skip records by a seek, and trimmed records", () => {
-  finds([], { reads: [poll([record(0, "a")]), { kind: "seek", reader: "r1", partition: P, to: 2 }, poll([record(2, "c")])] });
+  finds([], {
+    reads: [poll([record(0, "a")]), { kind: "seek", reader: "r1", partition: P, to: 2 }, poll([record(2, "c")])],
+  });
   finds([], { reads: [{ kind: "seek", reader: "r1", partition: P, to: "latest" }, poll([record(2, "c")])] });
   const reads = [poll([record(0, "a")]), poll([record(2, "c")], 100)];
   const finalReads = [final([record(2, "c")], 2)];
@@ -116,10 +134,20 @@ test("poll-skip: a reader that continues at the end after a trim may skip record
 });
 
 test("nonmonotonic-poll and int-nonmonotonic-poll: a reader gets a record again without a seek", () => {
-  finds(["nonmonotonic-poll"], { reads: [poll([record(0, "a"), record(1, "b")]), poll([record(1, "b"), record(2, "c")])] });
+  finds(["nonmonotonic-poll"], {
+    reads: [poll([record(0, "a"), record(1, "b")]), poll([record(1, "b"), record(2, "c")])],
+  });
   finds(["int-nonmonotonic-poll"], { reads: [poll([record(0, "a"), record(0, "a")])] });
-  finds(["int-nonmonotonic-poll"], { finalReads: [final([record(0, "a"), record(1, "b"), record(2, "c"), record(2, "c")])] });
-  finds([], { reads: [poll([record(1, "b")]), { kind: "seek", reader: "r1", partition: P, to: 0 }, poll([record(0, "a"), record(1, "b")])] });
+  finds(["int-nonmonotonic-poll"], {
+    finalReads: [final([record(0, "a"), record(1, "b"), record(2, "c"), record(2, "c")])],
+  });
+  finds([], {
+    reads: [
+      poll([record(1, "b")]),
+      { kind: "seek", reader: "r1", partition: P, to: 0 },
+      poll([record(0, "a"), record(1, "b")]),
+    ],
+  });
 });
 
 test("nonmonotonic-send and int-nonmonotonic-send: a later record has a lower offset", () => {
@@ -131,7 +159,9 @@ test("nonmonotonic-send and int-nonmonotonic-send: a later record has a lower of
 });
 
 test("int-send-skip: the records of a batch are not side by side", () => {
-  finds(["int-send-skip"], { sends: [send("a", 0, { batch: 1 }), send("b", 1, { client: "c2" }), send("c", 2, { batch: 1 })] });
+  finds(["int-send-skip"], {
+    sends: [send("a", 0, { batch: 1 }), send("b", 1, { client: "c2" }), send("c", 2, { batch: 1 })],
+  });
   finds([], { sends: [send("a", 0, { batch: 1 }), send("b", 1, { batch: 1 }), send("c", 2, { batch: 2 })] });
 });
 
@@ -139,7 +169,10 @@ test("aborted-read: a reader gets a record whose send failed", () => {
   const failed: Send = send("d", 3, { outcome: { kind: "failed" } });
   finds([], { sends: [...SENT, failed] });
   finds(["aborted-read"], { sends: [...SENT, failed], finalReads: [final([...WHOLE.records, record(3, "d")])] });
-  finds([], { sends: [...SENT, { ...failed, outcome: { kind: "unknown" } }], finalReads: [final([...WHOLE.records, record(3, "d")])] });
+  finds([], {
+    sends: [...SENT, { ...failed, outcome: { kind: "unknown" } }],
+    finalReads: [final([...WHOLE.records, record(3, "d")])],
+  });
 });
 
 test("invented: a reader gets a record that was never sent, or was sent to another partition", () => {
@@ -147,7 +180,10 @@ test("invented: a reader gets a record that was never sent, or was sent to anoth
   const elsewhere = send("e", 0, { partition: "orders/1" });
   finds(["invented"], {
     sends: [...SENT, elsewhere],
-    finalReads: [final([...WHOLE.records, record(3, "e")]), { partition: "orders/1", logStart: 0, records: [record(0, "e")] }],
+    finalReads: [
+      final([...WHOLE.records, record(3, "e")]),
+      { partition: "orders/1", logStart: 0, records: [record(0, "e")] },
+    ],
   });
 });
 
@@ -167,7 +203,12 @@ test("real-time-order: a record has a lower offset than one that was acknowledge
 });
 
 test("nonmonotonic-term: a later offset has a lower term", () => {
-  finds(["nonmonotonic-term"], { sends: SENT.map((each, offset) => ({ ...each, outcome: { kind: "acknowledged", offset, term: offset === 1 ? 4 : 3 } })) });
+  finds(["nonmonotonic-term"], {
+    sends: SENT.map((each, offset) => ({
+      ...each,
+      outcome: { kind: "acknowledged", offset, term: offset === 1 ? 4 : 3 },
+    })),
+  });
 });
 
 test("untrimmed-start: a log starts after every committed trim", () => {
@@ -195,7 +236,9 @@ test("a history needs a final read of each partition, unless it was deleted", ()
 });
 
 test("all anomalies are counted, and a few of each kind are reported", () => {
-  const { counts, violations } = checkHistory(history({ sends: Array.from({ length: 1_000 }, (_, at) => send(`v${at}`, at)), finalReads: [final([])] }));
+  const { counts, violations } = checkHistory(
+    history({ sends: Array.from({ length: 1_000 }, (_, at) => send(`v${at}`, at)), finalReads: [final([])] }),
+  );
   assert.equal(counts.get("unseen"), 1_000);
   assert.equal(violations.length, 3);
 });
@@ -212,7 +255,8 @@ test("random correct histories have no anomaly, and a single error in them is fo
     fc.property(sketches, fc.integer({ min: 0, max: 1_000 }), (sketch: HistorySketch, at) => {
       const correct = correctHistory(sketch);
       assert.deepEqual(names(checkHistory(correct)), []);
-      for (const broken of withOneError(correct, at)) assert.notDeepEqual(names(checkHistory(broken)), [], "the error is found");
+      for (const broken of withOneError(correct, at))
+        assert.notDeepEqual(names(checkHistory(broken)), [], "the error is found");
     }),
     { numRuns: 200 },
   );
@@ -225,15 +269,21 @@ function withOneError(correct: History, at: number): History[] {
   const { records } = read;
   const chosen = at % records.length;
   const without = { ...read, records: records.filter((_, each) => each !== chosen) };
-  const swapped = records.map((each, place) => (place === chosen ? { ...each, value: records[(place + 1) % records.length]?.value ?? "" } : each));
+  const swapped = records.map((each, place) =>
+    place === chosen ? { ...each, value: records[(place + 1) % records.length]?.value ?? "" } : each,
+  );
   const flipped = records.map((each, place) => (place === chosen ? { ...each, digest: each.digest + 1 } : each));
-  const acknowledged = correct.sends.filter(({ outcome }) => outcome.kind === "acknowledged" && outcome.offset >= read.logStart);
+  const acknowledged = correct.sends.filter(
+    ({ outcome }) => outcome.kind === "acknowledged" && outcome.offset >= read.logStart,
+  );
   const victim = acknowledged[at % acknowledged.length];
   const moved = correct.sends.map((each): Send => {
     if (each !== victim || each.outcome.kind !== "acknowledged") return each;
     return { ...each, outcome: { ...each.outcome, offset: each.outcome.offset + 1 } };
   });
-  const kept = acknowledged.some(({ outcome }) => outcome.kind === "acknowledged" && outcome.offset === records[chosen]?.offset);
+  const kept = acknowledged.some(
+    ({ outcome }) => outcome.kind === "acknowledged" && outcome.offset === records[chosen]?.offset,
+  );
   return [
     // The last record is not missed if its send had no outcome.
     ...(kept || chosen < records.length - 1 ? [{ ...correct, finalReads: [without] }] : []),
@@ -242,7 +292,14 @@ function withOneError(correct: History, at: number): History[] {
     ...(victim === undefined ? [] : [{ ...correct, sends: moved }]),
     ...(victim === undefined
       ? []
-      : [{ ...correct, sends: correct.sends.map((each): Send => (each === victim ? { ...each, outcome: { kind: "failed" } } : each)) }]),
+      : [
+          {
+            ...correct,
+            sends: correct.sends.map(
+              (each): Send => (each === victim ? { ...each, outcome: { kind: "failed" } } : each),
+            ),
+          },
+        ]),
   ];
 }
 

@@ -32,8 +32,11 @@ export function checkHistory(history: History): Verdict {
   let acknowledged = 0;
   let read = 0;
   for (const partition of byPartition(history).values()) {
-    if (partition.finalRead === undefined && !partition.isDeleted) throw new Error(`${partition.name} has no final read and was not deleted`);
-    acknowledged += partition.sends.filter(({ acks, outcome }) => acks === "quorum" && outcome.kind === "acknowledged").length;
+    if (partition.finalRead === undefined && !partition.isDeleted)
+      throw new Error(`${partition.name} has no final read and was not deleted`);
+    acknowledged += partition.sends.filter(
+      ({ acks, outcome }) => acks === "quorum" && outcome.kind === "acknowledged",
+    ).length;
     for (const _ of partition.recordsRead()) read += 1;
     const reported = new Map<AnomalyName, number>();
     for (const anomaly of anomaliesOf(partition, senders)) {
@@ -54,28 +57,39 @@ function* anomaliesOf(partition: PartitionHistory, senders: ReadonlyMap<string, 
 
 function violationOf(anomaly: Anomaly, partition: PartitionHistory): Violation {
   const { name, expected, actual } = anomaly;
-  return new Violation({ invariant: name, subject: partition.name, expected, actual, evidence: evidenceFor(anomaly, partition) });
+  return new Violation({
+    invariant: name,
+    subject: partition.name,
+    expected,
+    actual,
+    evidence: evidenceFor(anomaly, partition),
+  });
 }
 
 /** Describes all operations with the values or offsets of an anomaly. */
 function evidenceFor({ values, offsets }: Anomaly, partition: PartitionHistory): string[] {
-  const isNamed = ({ value, offset }: Pick<ReadRecord, "value" | "offset">): boolean => values.includes(value) || offsets.includes(offset);
+  const isNamed = ({ value, offset }: Pick<ReadRecord, "value" | "offset">): boolean =>
+    values.includes(value) || offsets.includes(offset);
   const lines: string[] = [];
   for (const send of partition.sends) {
     const offset = send.outcome.kind === "acknowledged" ? send.outcome.offset : -1;
     if (isNamed({ value: send.value, offset })) lines.push(describeSend(send));
   }
   for (const read of partition.reads) {
-    if (read.kind === "poll" && read.records.some(isNamed)) lines.push(`${read.completed} ${read.reader} polled ${describeRecords(read.records, isNamed)}`);
+    if (read.kind === "poll" && read.records.some(isNamed))
+      lines.push(`${read.completed} ${read.reader} polled ${describeRecords(read.records, isNamed)}`);
   }
   const { finalRead } = partition;
-  if (finalRead !== undefined) lines.push(`final read from ${finalRead.logStart}: ${describeRecords(finalRead.records, isNamed)}`);
-  for (const trim of partition.trims.slice(-3)) lines.push(`${trim.committed} trim before ${trim.before} was committed`);
+  if (finalRead !== undefined)
+    lines.push(`final read from ${finalRead.logStart}: ${describeRecords(finalRead.records, isNamed)}`);
+  for (const trim of partition.trims.slice(-3))
+    lines.push(`${trim.committed} trim before ${trim.before} was committed`);
   return lines;
 }
 
 function describeSend({ client, value, invoked, completed, acks, mayRepeat, outcome }: Send): string {
-  const result = outcome.kind === "acknowledged" ? `acknowledged at offset ${outcome.offset} in term ${outcome.term}` : outcome.kind;
+  const result =
+    outcome.kind === "acknowledged" ? `acknowledged at offset ${outcome.offset} in term ${outcome.term}` : outcome.kind;
   return `${invoked} to ${completed} ${client} sent "${value}" (acks=${acks}${mayRepeat === true ? ", may repeat" : ""}): ${result}`;
 }
 

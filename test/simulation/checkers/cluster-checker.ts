@@ -56,8 +56,14 @@ export class ClusterChecker {
       return;
     }
     if (known !== undefined) known.isUp = false;
-    if (known !== undefined && known.replica.replicaId !== replica.replicaId) known.checker.diskLost(known.replica.replicaId);
-    const watched: Watched = { replica, checker: this.#checkerOf(replica.replicaSetId), syncedIndex: logIndex(0), isUp: true };
+    if (known !== undefined && known.replica.replicaId !== replica.replicaId)
+      known.checker.diskLost(known.replica.replicaId);
+    const watched: Watched = {
+      replica,
+      checker: this.#checkerOf(replica.replicaSetId),
+      syncedIndex: logIndex(0),
+      isUp: true,
+    };
     this.#watched.set(key, watched);
     this.#start(watched, known === undefined);
     this.#observe(watched);
@@ -74,7 +80,8 @@ export class ClusterChecker {
   /** The disk of a broker, or its replica of one set, was wiped or replaced. */
   diskLost(nodeId: NodeId, replicaSetId?: ReplicaSetId): void {
     for (const [key, { replica, checker }] of [...this.#watched]) {
-      if (!key.startsWith(`${nodeId}/`) || (replicaSetId !== undefined && replica.replicaSetId !== replicaSetId)) continue;
+      if (!key.startsWith(`${nodeId}/`) || (replicaSetId !== undefined && replica.replicaSetId !== replicaSetId))
+        continue;
       this.#watched.delete(key);
       checker.diskLost(replica.replicaId);
     }
@@ -147,7 +154,8 @@ export class ClusterChecker {
   }
 
   #observeAll(replicaSetId: ReplicaSetId): void {
-    for (const watched of this.#watched.values()) if (watched.replica.replicaSetId === replicaSetId) this.#observe(watched);
+    for (const watched of this.#watched.values())
+      if (watched.replica.replicaSetId === replicaSetId) this.#observe(watched);
   }
 
   *#of(nodeId: NodeId): Iterable<Watched> {

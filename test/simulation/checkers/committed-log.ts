@@ -50,7 +50,8 @@ export class CommittedLog {
     if (end !== undefined && end.by >= by) end.through = entry.index;
     else this.#ends.push({ by, through: entry.index });
     if (entry.kind === EntryKind.records) this.#byOffset.set(entry.baseOffset, entry.index);
-    if (entry.trimsBefore !== undefined && entry.trimsBefore > this.#trimmedBefore) this.#trimmedBefore = entry.trimsBefore;
+    if (entry.trimsBefore !== undefined && entry.trimsBefore > this.#trimmedBefore)
+      this.#trimmedBefore = entry.trimsBefore;
   }
 
   /** Forgets the offsets of the entries below `index`. */

@@ -21,7 +21,10 @@ function problemWithLast(...entries: readonly EntryFacts[]): string | undefined 
 }
 
 test("sequences without gaps and a new epoch that starts at 0 are valid", () => {
-  assert.equal(problemWithLast(from(1, 0, 0, 3), from(2, 0, 3), entry(3, 1), from(4, 0, 4, 2), from(5, 2, 0), from(6, 2, 1)), undefined);
+  assert.equal(
+    problemWithLast(from(1, 0, 0, 3), from(2, 0, 3), entry(3, 1), from(4, 0, 4, 2), from(5, 2, 0), from(6, 2, 1)),
+    undefined,
+  );
 });
 
 test("a repeated sequence, a gap, an epoch that does not start at 0, and a fenced epoch are reported", () => {

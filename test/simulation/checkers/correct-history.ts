@@ -37,7 +37,9 @@ export function correctHistory({ seed, records, clients, readers }: HistorySketc
     else if (luck <= 2 && now > 0) sends.push({ ...sent, outcome: { kind: "unknown" } });
     else sends.push({ ...sent, outcome: { kind: "acknowledged", offset, term: 1 + Math.floor(now / 20) } });
   }
-  const trims: Trim[] = random.oneIn(2) ? [{ partition: PARTITION, before: random.below(Math.ceil(log.length / 2)), committed: 0 }] : [];
+  const trims: Trim[] = random.oneIn(2)
+    ? [{ partition: PARTITION, before: random.below(Math.ceil(log.length / 2)), committed: 0 }]
+    : [];
   const logStart = trims[0]?.before ?? 0;
   const finalReads: FinalRead[] = [{ partition: PARTITION, logStart, records: log.slice(logStart) }];
   const reads = Array.from({ length: readers }, (_, reader) => readsOf(`r${reader}`, log, logStart, random)).flat();

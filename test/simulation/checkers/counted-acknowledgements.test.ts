@@ -50,7 +50,11 @@ test("a leader may count the acknowledgements of a replica until it learns that 
   script.write([1, 2], entry(3, 1));
   script.send(2, 1, acknowledges(3, 1));
   script.observe(1, { role: "leader", commit: 3, matches: { 2: 3, 3: 2 } });
-  violates(script, /a leader counts only acknowledgements of its own term/, /counts 2; the last acknowledgement is 1\/1/);
+  violates(
+    script,
+    /a leader counts only acknowledgements of its own term/,
+    /counts 2; the last acknowledgement is 1\/1/,
+  );
 });
 
 test("a wiped disk completes the quorum only for the entries that it has acknowledged", () => {

@@ -8,7 +8,9 @@ import { openTestLog, type TestLog } from "../../support/storage-log.js";
 import { DurableEntries } from "./durable-entries.js";
 import { at } from "./replica-set-script.js";
 
-async function opened(): Promise<TestLog & { readonly durable: DurableEntries; append(from: number, through: number, term?: number): void }> {
+async function opened(): Promise<
+  TestLog & { readonly durable: DurableEntries; append(from: number, through: number, term?: number): void }
+> {
   const image = new DiskImage({ sectorBytes: 512, capacityBytes: 1e9 });
   image.makeLastingFolder("/data");
   const files = new FaultyFiles(image);
@@ -16,7 +18,10 @@ async function opened(): Promise<TestLog & { readonly durable: DurableEntries; a
   const durable = new DurableEntries({
     log: opened.log,
     folder: "/data/log",
-    disk: { durableBytes: (path, from, to) => (image.file(path)?.isDurable(from, to) ? files.readSync(path, from, to - from) : undefined) },
+    disk: {
+      durableBytes: (path, from, to) =>
+        image.file(path)?.isDurable(from, to) ? files.readSync(path, from, to - from) : undefined,
+    },
   });
   const append = (from: number, through: number, term = 1): void => {
     const more = frames(from, through, { term });

@@ -1,6 +1,12 @@
 import { logIndex, type Term } from "../../../src/base/ids.js";
 import type { LogPosition } from "../../../src/core/consensus/types.js";
-import { GROUP_HEADER_BYTES, JOURNAL_HEADER_BYTES, PART_BYTES, readFrames, readGroup } from "../../../src/core/storage/journal/journal-codec.js";
+import {
+  GROUP_HEADER_BYTES,
+  JOURNAL_HEADER_BYTES,
+  PART_BYTES,
+  readFrames,
+  readGroup,
+} from "../../../src/core/storage/journal/journal-codec.js";
 import { journalName, journalNumber } from "../../../src/core/storage/journal/journal-list.js";
 import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
 import { logKeyOf } from "../../../src/core/storage/replica-store.js";
@@ -58,7 +64,14 @@ export class DurableJournal {
     while (this.#file !== undefined) {
       const path = `${this.#folder}/${journalName(this.#file)}`;
       if (this.#readGroup(path)) continue;
-      if (this.#disk.durableBytes(`${this.#folder}/${journalName(this.#file + 1)}`, 0, JOURNAL_HEADER_BYTES + GROUP_HEADER_BYTES) === undefined) return;
+      if (
+        this.#disk.durableBytes(
+          `${this.#folder}/${journalName(this.#file + 1)}`,
+          0,
+          JOURNAL_HEADER_BYTES + GROUP_HEADER_BYTES,
+        ) === undefined
+      )
+        return;
       this.#file += 1;
       this.#at = JOURNAL_HEADER_BYTES;
     }

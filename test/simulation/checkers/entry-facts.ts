@@ -18,7 +18,17 @@ import type { EntryFacts } from "./observations.js";
 export function factsOf(frame: Frame): EntryFacts {
   const { index, term: inTerm, kind, baseOffset, batch, body } = frame;
   const bodyCrc32 = crc32(body);
-  const { recordCount, compression, baseTimestampMs, maxTimestampMs, producerId, producerEpoch, baseSequence, priority, uncompressedBytes } = batch;
+  const {
+    recordCount,
+    compression,
+    baseTimestampMs,
+    maxTimestampMs,
+    producerId,
+    producerEpoch,
+    baseSequence,
+    priority,
+    uncompressedBytes,
+  } = batch;
   let digest = mixed(bodyCrc32, kind);
   digest = mixed(digest, baseOffset);
   digest = mixed(digest, recordCount);
@@ -35,7 +45,18 @@ export function factsOf(frame: Frame): EntryFacts {
   const trimsBefore = droppableBefore(frame);
   const forgets = kind === EntryKind.producers ? decodeProducersEntry(body).forgotten : undefined;
   const sequences = kind === EntryKind.records ? partsOf(frame).filter((part) => part.producerId !== 0) : undefined;
-  return { index, term: inTerm, kind, baseOffset, endOffset: endOffsetOf(frame), digest, bodyCrc32, trimsBefore, sequences, forgets };
+  return {
+    index,
+    term: inTerm,
+    kind,
+    baseOffset,
+    endOffset: endOffsetOf(frame),
+    digest,
+    bodyCrc32,
+    trimsBefore,
+    sequences,
+    forgets,
+  };
 }
 
 /** `StoredPartition` checks that the store has these records. */
@@ -43,7 +64,8 @@ const storedBefore = (step: TierStep): number => (step.kind === "splice" ? (step
 
 function droppableBefore({ kind, body }: Frame): Offset | undefined {
   if (kind === EntryKind.trim) return decodeTrimEntry(body);
-  if (kind === EntryKind.tierSteps) return offset(Math.max(0, ...(readEntrySteps(body) as TierStep[]).map(storedBefore)));
+  if (kind === EntryKind.tierSteps)
+    return offset(Math.max(0, ...(readEntrySteps(body) as TierStep[]).map(storedBefore)));
   const step = kind === EntryKind.compactionStep ? decodeStep(body).step : undefined;
   return step?.kind === "chunk" ? offset(step.wholeTo) : undefined;
 }

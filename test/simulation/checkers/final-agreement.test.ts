@@ -6,7 +6,8 @@ import type { FinalReplica } from "./observations.js";
 import { at, configuration, entry, quorumSet, ReplicaSetScript, settledReplica } from "./replica-set-script.js";
 
 const ENTRIES = [entry(1, 1), entry(2, 1), entry(3, 1)];
-const leader = (sketch: Parameters<typeof settledReplica>[2] = {}): FinalReplica => settledReplica(1, ENTRIES, { role: "leader", serving: true, ...sketch });
+const leader = (sketch: Parameters<typeof settledReplica>[2] = {}): FinalReplica =>
+  settledReplica(1, ENTRIES, { role: "leader", serving: true, ...sketch });
 const identicalReplicas = (): FinalReplica[] => [leader(), settledReplica(2, ENTRIES), settledReplica(3, ENTRIES)];
 
 /** Returns the violation at the end of a run with these replicas. */
@@ -24,7 +25,10 @@ test("identical replicas with a serving leader are no violation", () => {
 test("a missing leader, one that does not serve and one that does not commit are reported", () => {
   assert.match(finalViolation(identicalReplicas().slice(1)), /no leader serves/);
   assert.match(finalViolation([leader({ serving: false }), ...identicalReplicas().slice(1)]), /no leader serves/);
-  assert.match(finalViolation([leader({ commit: 2 }), ...identicalReplicas().slice(1)]), /has entries up to 3 and has committed 2/);
+  assert.match(
+    finalViolation([leader({ commit: 2 }), ...identicalReplicas().slice(1)]),
+    /has entries up to 3 and has committed 2/,
+  );
 });
 
 test("a leader of an earlier term does not count", () => {
@@ -34,14 +38,26 @@ test("a leader of an earlier term does not count", () => {
 
 test("an unfinished reconfiguration is reported", () => {
   const joint = { ...configuration(), incoming: quorumSet([1, 2], 2, 1) };
-  assert.match(finalViolation([leader({ configuration: joint }), ...identicalReplicas().slice(1)]), /the reconfiguration to replicas 1, 2 has not ended/);
+  assert.match(
+    finalViolation([leader({ configuration: joint }), ...identicalReplicas().slice(1)]),
+    /the reconfiguration to replicas 1, 2 has not ended/,
+  );
 });
 
 test("a member that is missing, failed, in doubt or behind is reported", () => {
   assert.match(finalViolation(identicalReplicas().slice(0, 2)), /replica 3 is missing/);
-  assert.match(finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES, { failure: new Error("EIO") })]), /replica 3 has failed: EIO/);
-  assert.match(finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES, { isInDoubt: true })]), /replica 3 is still in doubt/);
-  assert.match(finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES.slice(0, 2))]), /replica 3 has entries up to 2/);
+  assert.match(
+    finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES, { failure: new Error("EIO") })]),
+    /replica 3 has failed: EIO/,
+  );
+  assert.match(
+    finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES, { isInDoubt: true })]),
+    /replica 3 is still in doubt/,
+  );
+  assert.match(
+    finalViolation([...identicalReplicas().slice(0, 2), settledReplica(3, ENTRIES.slice(0, 2))]),
+    /replica 3 has entries up to 2/,
+  );
 });
 
 test("a request without an answer is reported", () => {
@@ -59,7 +75,11 @@ test("replicas with different logs are reported", () => {
 test("entries that changed in the same way on all replicas are reported", () => {
   const rotten = [...ENTRIES.slice(0, 2), entry(3, 1, { digest: 1 })];
   assert.match(
-    finalViolation([settledReplica(1, rotten, { role: "leader", serving: true }), settledReplica(2, rotten), settledReplica(3, rotten)]),
+    finalViolation([
+      settledReplica(1, rotten, { role: "leader", serving: true }),
+      settledReplica(2, rotten),
+      settledReplica(3, rotten),
+    ]),
     /a log contains only entries that were appended/,
   );
 });
@@ -67,7 +87,11 @@ test("entries that changed in the same way on all replicas are reported", () => 
 test("an acknowledged batch that the leader does not have is reported", () => {
   const short = ENTRIES.slice(0, 2);
   assert.match(
-    finalViolation([settledReplica(1, short, { role: "leader", serving: true }), settledReplica(2, short), settledReplica(3, short)]),
+    finalViolation([
+      settledReplica(1, short, { role: "leader", serving: true }),
+      settledReplica(2, short),
+      settledReplica(3, short),
+    ]),
     /the newest leader has every acknowledged batch/,
   );
 });

@@ -16,7 +16,8 @@ export function whyUnsettled(replicas: readonly SettlingReplica[]): string | und
   if (configuration.incoming !== undefined)
     return `the reconfiguration to replicas ${configuration.incoming.voters.map((voter) => voter.replicaId).join(", ")} has not ended`;
   const last = leader.lastIndex;
-  if (commitIndex !== last) return `leader ${leader.replicaId} has entries up to ${last} and has committed ${commitIndex}`;
+  if (commitIndex !== last)
+    return `leader ${leader.replicaId} has entries up to ${last} and has committed ${commitIndex}`;
   for (const { replicaId: id } of [...configuration.voters, ...configuration.learners]) {
     const member = replicas.find((replica) => replica.replicaId === id);
     if (member === undefined) return `replica ${id} is missing`;
@@ -39,7 +40,10 @@ interface Expectations {
  * Compares all logs with that of the leader and with the entries that were appended, and the leader's log with all
  * acknowledgements.
  */
-export function finalLogProblem(replicas: readonly FinalReplica[], { known, acknowledgements, trimmedBefore }: Expectations): Problem | undefined {
+export function finalLogProblem(
+  replicas: readonly FinalReplica[],
+  { known, acknowledgements, trimmedBefore }: Expectations,
+): Problem | undefined {
   const leader = leaderOf(replicas);
   if (leader === undefined) return undefined;
   const { voters, learners } = leader.configuration;
@@ -51,7 +55,11 @@ export function finalLogProblem(replicas: readonly FinalReplica[], { known, ackn
       const other = byIndex.get(entry.index);
       const appended = known.find(entry);
       if (other !== undefined && !isSame(entry, other))
-        return { invariant: "all replicas have identical logs", expected: describe(other), actual: `replica ${replicaId} has ${describe(entry)}` };
+        return {
+          invariant: "all replicas have identical logs",
+          expected: describe(other),
+          actual: `replica ${replicaId} has ${describe(entry)}`,
+        };
       if (appended !== undefined && !isSame(entry, appended))
         return {
           invariant: "a log contains only entries that were appended",
@@ -63,12 +71,19 @@ export function finalLogProblem(replicas: readonly FinalReplica[], { known, ackn
   return acknowledgementProblem(leader, acknowledgements, trimmedBefore);
 }
 
-function acknowledgementProblem(leader: FinalReplica, acknowledgements: readonly Acknowledgement[], trimmedBefore: Offset): Problem | undefined {
-  const byOffset = new Map(leader.entries.filter((entry) => entry.endOffset > entry.baseOffset).map((entry) => [entry.baseOffset, entry]));
+function acknowledgementProblem(
+  leader: FinalReplica,
+  acknowledgements: readonly Acknowledgement[],
+  trimmedBefore: Offset,
+): Problem | undefined {
+  const byOffset = new Map(
+    leader.entries.filter((entry) => entry.endOffset > entry.baseOffset).map((entry) => [entry.baseOffset, entry]),
+  );
   for (const { baseOffset, term, bodyCrc32 } of acknowledgements) {
     const entry = byOffset.get(baseOffset);
     if (entry === undefined && baseOffset < trimmedBefore) continue;
-    if (entry !== undefined && entry.term === term && (bodyCrc32 === undefined || bodyCrc32 === entry.bodyCrc32)) continue;
+    if (entry !== undefined && entry.term === term && (bodyCrc32 === undefined || bodyCrc32 === entry.bodyCrc32))
+      continue;
     return {
       invariant: "the newest leader has every acknowledged batch",
       expected: `a batch of term ${term} at offset ${baseOffset}${bodyCrc32 === undefined ? "" : ` with body checksum ${bodyCrc32}`}`,

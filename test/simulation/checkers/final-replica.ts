@@ -8,7 +8,18 @@ const READ_BYTES = 1 << 20;
 
 /** Reads the whole log of a replica at the end of a run. */
 export async function finalReplica(replica: LocalReplica): Promise<FinalReplica> {
-  const { log, replicaId, role, term: inTerm, commitIndex, appliedIndex, highWatermark, serving, configuration, failure } = replica;
+  const {
+    log,
+    replicaId,
+    role,
+    term: inTerm,
+    commitIndex,
+    appliedIndex,
+    highWatermark,
+    serving,
+    configuration,
+    failure,
+  } = replica;
   const { lastIndex } = log;
   const { start, entries } = await entriesThrough(lastIndex, log);
   const isInDoubt = log.doubt !== undefined;
@@ -31,7 +42,10 @@ export async function finalReplica(replica: LocalReplica): Promise<FinalReplica>
 }
 
 /** Reads the log up to `last`. Starts again if the log drops its first entries meanwhile. */
-async function entriesThrough(last: LogIndex, log: LocalReplica["log"]): Promise<{ start: LogPosition; entries: EntryFacts[] }> {
+async function entriesThrough(
+  last: LogIndex,
+  log: LocalReplica["log"],
+): Promise<{ start: LogPosition; entries: EntryFacts[] }> {
   for (;;) {
     const start = log.logStart;
     const entries: EntryFacts[] = [];

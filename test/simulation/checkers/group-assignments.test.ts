@@ -8,7 +8,13 @@ import { GroupAssignments } from "./group-assignments.js";
 const P: readonly ReplicaSetId[] = [1, 2, 3].map(replicaSetId);
 type Owners = readonly (readonly [set: number, memberId: string, generation: number])[];
 
-function group(version: number, generation: number, members: readonly string[], owners: Owners, more: Partial<GroupInfo> = {}): GroupInfo {
+function group(
+  version: number,
+  generation: number,
+  members: readonly string[],
+  owners: Owners,
+  more: Partial<GroupInfo> = {},
+): GroupInfo {
   return {
     name: "billing",
     version,
@@ -17,7 +23,10 @@ function group(version: number, generation: number, members: readonly string[], 
     coordinator: 1 as NodeId,
     strategy: "uniform",
     members: new Map(
-      members.map((memberId) => [memberId, { memberId, instanceId: "", clientId: "", sessionTimeoutMs: 1_000, topics: ["orders"], pattern: "" }]),
+      members.map((memberId) => [
+        memberId,
+        { memberId, instanceId: "", clientId: "", sessionTimeoutMs: 1_000, topics: ["orders"], pattern: "" },
+      ]),
     ),
     owners: new Map(owners.map(([set, memberId, of]) => [P[set] as ReplicaSetId, { memberId, generation: of }])),
     topics: ["orders"],
@@ -52,23 +61,45 @@ function violation(
 const BEGUN = [group(1, 0, ["a", "b"], []), group(2, 1, ["a", "b"], [[0, "a", 1]])];
 
 test("partitions may get new owners in new generations", () => {
-  assert.equal(violation([...BEGUN, group(3, 2, ["a", "b"], [[0, "b", 2]]), group(4, 2, ["b"], [[0, "b", 2]]), group(5, 3, [], [])]), undefined);
+  assert.equal(
+    violation([
+      ...BEGUN,
+      group(3, 2, ["a", "b"], [[0, "b", 2]]),
+      group(4, 2, ["b"], [[0, "b", 2]]),
+      group(5, 3, [], []),
+    ]),
+    undefined,
+  );
 });
 
 test("a second owner in one generation, an older or reused generation, and an owner that is no member are reported", () => {
-  assert.equal(violation([...BEGUN, group(3, 1, ["a", "b"], [[0, "b", 1]])]), "a partition has at most one owner in a generation");
-  const older = [group(2, 5, ["a", "b"], [[0, "a", 5]]), group(3, 6, ["a", "b"], [[1, "a", 6]]), group(4, 6, ["a", "b"], [[0, "b", 4]])];
+  assert.equal(
+    violation([...BEGUN, group(3, 1, ["a", "b"], [[0, "b", 1]])]),
+    "a partition has at most one owner in a generation",
+  );
+  const older = [
+    group(2, 5, ["a", "b"], [[0, "a", 5]]),
+    group(3, 6, ["a", "b"], [[1, "a", 6]]),
+    group(4, 6, ["a", "b"], [[0, "b", 4]]),
+  ];
   assert.equal(violation([BEGUN[0] as GroupInfo, ...older]), "a new owner has a new generation");
-  assert.equal(violation([...BEGUN, group(3, 2, ["a", "b"], [[1, "a", 2]]), group(4, 1, ["a", "b"], [])]), "a generation is never reused");
+  assert.equal(
+    violation([...BEGUN, group(3, 2, ["a", "b"], [[1, "a", 2]]), group(4, 1, ["a", "b"], [])]),
+    "a generation is never reused",
+  );
   assert.equal(violation([...BEGUN, group(3, 2, ["a"], [[0, "b", 2]])]), "an owner is a member of its group");
 });
 
 test("a change that is based on another version is reported", () => {
   const ownership = new GroupAssignments(() => false);
-  const apply = (index: number, state: GroupInfo, asked: number) => ownership.applied(index, new Map([["billing", state]]), () => true, changeOf(asked));
+  const apply = (index: number, state: GroupInfo, asked: number) =>
+    ownership.applied(index, new Map([["billing", state]]), () => true, changeOf(asked));
   assert.equal(apply(1, BEGUN[0] as GroupInfo, 0), undefined);
   assert.equal(apply(2, BEGUN[1] as GroupInfo, 1), undefined);
-  assert.equal(apply(3, group(3, 2, ["a", "b"], [[1, "b", 2]]), 1)?.invariant, "a change applies only to the version that it is based on");
+  assert.equal(
+    apply(3, group(3, 2, ["a", "b"], [[1, "b", 2]]), 1)?.invariant,
+    "a change applies only to the version that it is based on",
+  );
 });
 
 test("taking a partition from a member that still processes it is reported, unless the member has left", () => {
@@ -88,7 +119,10 @@ test("taking a partition from a member that still processes it is reported, unle
 });
 
 test("a new generation without an owner is reported while the group has members, because it allows a reset of offsets", () => {
-  assert.equal(violation([...BEGUN, group(3, 2, ["a", "b"], [[0, "a", 1]])]), "offsets are reset only while a group has no members");
+  assert.equal(
+    violation([...BEGUN, group(3, 2, ["a", "b"], [[0, "a", 1]])]),
+    "offsets are reset only while a group has no members",
+  );
 });
 
 test("a broker with a different state at the same index, or after a snapshot, is reported", () => {
@@ -100,7 +134,10 @@ test("a broker with a different state at the same index, or after a snapshot, is
     ownership.applied(1, groups(BEGUN[0] as GroupInfo), () => true, changeOf(0)),
     undefined,
   );
-  assert.equal(ownership.applied(2, groups(group(2, 1, ["a", "b"], [[0, "b", 1]])), () => true, changeOf(1))?.invariant, same);
+  assert.equal(
+    ownership.applied(2, groups(group(2, 1, ["a", "b"], [[0, "b", 1]])), () => true, changeOf(1))?.invariant,
+    same,
+  );
   assert.equal(ownership.restored(2, groups(BEGUN[1] as GroupInfo)), undefined);
   assert.equal(ownership.restored(2, groups(BEGUN[0] as GroupInfo))?.invariant, same);
   assert.equal(ownership.restored(2, new Map())?.invariant, same);
@@ -109,7 +146,8 @@ test("a broker with a different state at the same index, or after a snapshot, is
 
 test("a deleted group may be created again, and its former owners stay known", () => {
   const ownership = new GroupAssignments(() => false);
-  for (const [at, state] of BEGUN.entries()) ownership.applied(at + 1, new Map([["billing", state]]), () => true, changeOf(at));
+  for (const [at, state] of BEGUN.entries())
+    ownership.applied(at + 1, new Map([["billing", state]]), () => true, changeOf(at));
   ownership.applied(3, new Map(), () => true, { kind: "delete-group", name: "billing" });
   assert.equal(ownership.get("billing"), undefined);
   const again = group(1, 0, ["c"], [], { begunAfter: 1 });

@@ -69,8 +69,14 @@ export class GroupAssignments {
    * A broker has applied an entry of the metadata. `exists` returns whether a replica set belongs to an existing
    * partition.
    */
-  applied(index: number, groups: GroupsByName, exists: (id: ReplicaSetId) => boolean, command?: MetadataCommand): Problem | undefined {
-    if (index <= this.#index) return this.#compare(index, groups, command?.kind === "change-group" ? [command.change.group] : []);
+  applied(
+    index: number,
+    groups: GroupsByName,
+    exists: (id: ReplicaSetId) => boolean,
+    command?: MetadataCommand,
+  ): Problem | undefined {
+    if (index <= this.#index)
+      return this.#compare(index, groups, command?.kind === "change-group" ? [command.change.group] : []);
     this.#index = index;
     for (const [name, group] of groups) {
       const before = this.get(name);
@@ -78,7 +84,8 @@ export class GroupAssignments {
       const problem = this.#changed(index, before, group, exists, command);
       if (problem !== undefined) return problem;
     }
-    for (const [name, { steps }] of this.#named) if (!groups.has(name) && steps.at(-1)?.after !== undefined) steps.push({ index, after: undefined });
+    for (const [name, { steps }] of this.#named)
+      if (!groups.has(name) && steps.at(-1)?.after !== undefined) steps.push({ index, after: undefined });
     return undefined;
   }
 
@@ -97,7 +104,8 @@ export class GroupAssignments {
     const { name, generation } = after;
     const named = this.#of(name);
     named.steps.push({ index, after });
-    const basedOn = command?.kind === "change-group" && command.change.group === name ? command.change.version : before?.version;
+    const basedOn =
+      command?.kind === "change-group" && command.change.group === name ? command.change.version : before?.version;
     if (basedOn !== (before?.version ?? 0))
       return groupProblem(
         "a change applies only to the version that it is based on",
@@ -110,15 +118,29 @@ export class GroupAssignments {
       named.membersAt.set(generation, after.members.size);
       this.#newestGeneration = Math.max(formerNewest, generation);
       if (generation <= formerNewest)
-        return groupProblem("a generation is never reused", `a generation above ${formerNewest}`, `generation ${generation}`, name);
+        return groupProblem(
+          "a generation is never reused",
+          `a generation above ${formerNewest}`,
+          `generation ${generation}`,
+          name,
+        );
       const isOwned = [...after.owners.values()].some((owner) => owner.generation === generation);
       if (!isOwned && after.members.size > 0)
-        return groupProblem("offsets are reset only while a group has no members", "no members", `${after.members.size} members`, name);
+        return groupProblem(
+          "offsets are reset only while a group has no members",
+          "no members",
+          `${after.members.size} members`,
+          name,
+        );
     }
     const left = new Set(command?.kind === "change-group" ? command.change.left : []);
     return (
       this.#ownerProblem(before, after, named) ??
-      this.#releaseProblem(before, after, (id, memberId) => exists(id) && after.members.has(memberId) && !left.has(memberId))
+      this.#releaseProblem(
+        before,
+        after,
+        (id, memberId) => exists(id) && after.members.has(memberId) && !left.has(memberId),
+      )
     );
   }
 
@@ -126,13 +148,23 @@ export class GroupAssignments {
     for (const [id, { memberId, generation }] of after.owners) {
       const known = before?.owners.get(id);
       if (!after.members.has(memberId))
-        return groupProblem("an owner is a member of its group", `a member as owner of replica set ${id}`, memberId, after.name);
+        return groupProblem(
+          "an owner is a member of its group",
+          `a member as owner of replica set ${id}`,
+          memberId,
+          after.name,
+        );
       if (known?.memberId === memberId && known.generation === generation) continue;
       const key = `${id}/${generation}`;
       const other = named.owners.get(key);
       const newest = named.newest.get(id) ?? 0;
       if (other !== undefined && other !== memberId)
-        return groupProblem(ONE_OWNER, `${other} as the only owner of replica set ${id} in generation ${generation}`, memberId, after.name);
+        return groupProblem(
+          ONE_OWNER,
+          `${other} as the only owner of replica set ${id} in generation ${generation}`,
+          memberId,
+          after.name,
+        );
       if (generation <= newest)
         return groupProblem(
           "a new owner has a new generation",
@@ -150,12 +182,17 @@ export class GroupAssignments {
    * A remaining member loses a partition only after releasing it. A member that was expelled may return in the same
    * change.
    */
-  #releaseProblem(before: GroupInfo | undefined, after: GroupInfo, stays: (id: ReplicaSetId, memberId: string) => boolean): Problem | undefined {
+  #releaseProblem(
+    before: GroupInfo | undefined,
+    after: GroupInfo,
+    stays: (id: ReplicaSetId, memberId: string) => boolean,
+  ): Problem | undefined {
     for (const [id, { memberId, generation }] of before?.owners ?? []) {
       const next = after.owners.get(id);
       if ((next?.memberId === memberId && next.generation === generation) || !stays(id, memberId)) continue;
       if (!this.#holds(after.name, memberId, id, generation)) continue;
-      const actual = next === undefined ? "it has no owner" : `its owner is ${next.memberId} in generation ${next.generation}`;
+      const actual =
+        next === undefined ? "it has no owner" : `its owner is ${next.memberId} in generation ${next.generation}`;
       return groupProblem(
         "a member keeps a partition until it has released it",
         `${memberId} as owner of replica set ${id}, which it still processes`,
@@ -176,7 +213,9 @@ export class GroupAssignments {
   }
 
   #unknownGroup(index: number, groups: GroupsByName): Problem | undefined {
-    for (const name of groups.keys()) if (!this.#named.has(name)) return groupProblem(SAME_GROUPS, "no such group", `the group exists at index ${index}`, name);
+    for (const name of groups.keys())
+      if (!this.#named.has(name))
+        return groupProblem(SAME_GROUPS, "no such group", `the group exists at index ${index}`, name);
     return undefined;
   }
 
@@ -201,7 +240,9 @@ const groupProblem = (invariant: string, expected: string, actual: string, group
 
 function show(group: GroupInfo | undefined): string {
   if (group === undefined) return "no group";
-  const owners = [...group.owners].sort(([a], [b]) => a - b).map(([id, { memberId, generation }]) => `${id}: ${memberId}/${generation}`);
+  const owners = [...group.owners]
+    .sort(([a], [b]) => a - b)
+    .map(([id, { memberId, generation }]) => `${id}: ${memberId}/${generation}`);
   const { version, generation, coordinator, strategy, begunAfter } = group;
   return `version ${version}, generation ${generation}, begun after ${begunAfter}, coordinator ${coordinator}, ${strategy}, members ${[...group.members.keys()].sort().join(" ")}, owners ${owners.join(", ")}`;
 }

@@ -15,7 +15,11 @@ class GroupScript {
   #index = 0;
 
   constructor(rules: Partial<ConsumeRules> = {}) {
-    this.handled = new HandledRecords({ group: GROUP, commit: "after", from: "earliest", ...rules }, this.offsets, () => this.trimmedBefore);
+    this.handled = new HandledRecords(
+      { group: GROUP, commit: "after", from: "earliest", ...rules },
+      this.offsets,
+      () => this.trimmedBefore,
+    );
   }
 
   writes(change: GroupOffsetChange): string | undefined {
@@ -62,7 +66,11 @@ test("members may handle records in order, commit them, and repeat those after t
   const b = script.claims("b", 2);
   script.handles(b, 8, 20);
   assert.equal(script.commits(2, 20), undefined);
-  assert.equal(script.starts(a, 10), undefined, "a former owner may continue until it learns that it lost the partition");
+  assert.equal(
+    script.starts(a, 10),
+    undefined,
+    "a former owner may continue until it learns that it lost the partition",
+  );
 });
 
 test("two members that handle records in one generation are reported", () => {

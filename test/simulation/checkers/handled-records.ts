@@ -54,11 +54,17 @@ export class HandledRecords {
     const owner = this.#owners.get(generation) ?? memberId;
     this.#owners.set(generation, owner);
     if (owner !== memberId)
-      return { invariant: ONE_OWNER, expected: `only ${owner} in generation ${generation}`, actual: `${memberId} handles offset ${offset}` };
+      return {
+        invariant: ONE_OWNER,
+        expected: `only ${owner} in generation ${generation}`,
+        actual: `${memberId} handles offset ${offset}`,
+      };
     const range = this.#ranges.findLast((each) => each.tenure === tenure);
-    const problem = range === undefined ? this.#firstRecordProblem(tenure, offset) : this.#nextRecordProblem(range, offset, attempt);
+    const problem =
+      range === undefined ? this.#firstRecordProblem(tenure, offset) : this.#nextRecordProblem(range, offset, attempt);
     if (problem !== undefined) return problem;
-    const deliveryProblem = attempt === 1 ? (this.#duplicateProblem(tenure, offset) ?? this.#uncommittedProblem(tenure, offset)) : undefined;
+    const deliveryProblem =
+      attempt === 1 ? (this.#duplicateProblem(tenure, offset) ?? this.#uncommittedProblem(tenure, offset)) : undefined;
     if (deliveryProblem !== undefined) return deliveryProblem;
     this.#started.set(offset, Math.max(generation, this.#started.get(offset) ?? 0));
     if (range === undefined) this.#ranges.push({ tenure, first: offset, last: offset, attempt });
@@ -122,7 +128,11 @@ export class HandledRecords {
     };
   }
 
-  #nextRecordProblem({ last, attempt: former, tenure }: HandledRange, offset: number, attempt: number): Problem | undefined {
+  #nextRecordProblem(
+    { last, attempt: former, tenure }: HandledRange,
+    offset: number,
+    attempt: number,
+  ): Problem | undefined {
     const isRetry = offset === last && attempt === former + 1;
     const trimmed = this.#trimmedBefore();
     // A member whose position was trimmed continues after the trim or, if the group starts at the latest offset, at the
@@ -154,16 +164,29 @@ export class HandledRecords {
     const { group, commit } = this.#rules;
     const { memberId, generation } = tenure;
     const former = this.#ranges.find(
-      (each) => each.tenure !== tenure && each.tenure.generation === generation && each.first <= offset && offset < each.last && !each.tenure.isLost(),
+      (each) =>
+        each.tenure !== tenure &&
+        each.tenure.generation === generation &&
+        each.first <= offset &&
+        offset < each.last &&
+        !each.tenure.isLost(),
     );
     const actual = `${memberId} handles offset ${offset} again`;
     // With manual commits, a member may release a partition without committing all processed records.
     if (former !== undefined && commit !== "manual")
-      return { invariant: "a member that keeps a partition handles each record once", expected: `one call in generation ${generation}`, actual };
+      return {
+        invariant: "a member that keeps a partition handles each record once",
+        expected: `one call in generation ${generation}`,
+        actual,
+      };
     const reset = this.#offsets.resetGeneration(group);
     const isHandledTwice = commit === "before" && generation > reset && (this.#started.get(offset) ?? 0) > reset;
     if (isHandledTwice)
-      return { invariant: "with commits before processing, a record is handled at most once", expected: `one call after generation ${reset}`, actual };
+      return {
+        invariant: "with commits before processing, a record is handled at most once",
+        expected: `one call after generation ${reset}`,
+        actual,
+      };
     return undefined;
   }
 }

@@ -44,11 +44,25 @@ export class KnownEntries {
     const known = this.find(entry);
     const prefixBefore = this.prefixAt(before);
     // If the entry before is forgotten, only the entries themselves can be compared.
-    const prefix = prefixBefore === undefined ? (known?.prefix ?? 0) : mixed(mixed(prefixBefore, entry.term), entry.digest);
+    const prefix =
+      prefixBefore === undefined ? (known?.prefix ?? 0) : mixed(mixed(prefixBefore, entry.term), entry.digest);
     if (known !== undefined) return known.digest === entry.digest && known.prefix === prefix ? undefined : known;
     const { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, sequences, forgets } = entry;
     const other = this.#entries.get(index);
-    this.#entries.set(index, { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, sequences, forgets, prefix, other });
+    this.#entries.set(index, {
+      index,
+      term,
+      kind,
+      baseOffset,
+      endOffset,
+      digest,
+      bodyCrc32,
+      trimsBefore,
+      sequences,
+      forgets,
+      prefix,
+      other,
+    });
     return undefined;
   }
 
@@ -62,4 +76,5 @@ export class KnownEntries {
 }
 
 /** Adds an integer to a 32-bit hash. */
-export const mixed = (hash: number, value: number): number => mixBits(Math.imul(hash, 31) + (value >>> 0) + Math.floor(value / 2 ** 32));
+export const mixed = (hash: number, value: number): number =>
+  mixBits(Math.imul(hash, 31) + (value >>> 0) + Math.floor(value / 2 ** 32));

@@ -19,8 +19,19 @@ export function started(record: ReplicaSetRecord, id: ReplicaId, found: FoundRep
   record.replicas.set(id, replica);
   replica.life = (former?.life ?? 0) + 1;
   const { log } = replica;
-  record.note(id, "starts with a log from {} to {}, in doubt: {}", show(log.start), show(log.last), String(found.isInDoubt));
-  if (record.lost.has(id)) record.violated("a replica id is never reused", "a new id on a new disk", `replica ${id} lost its disk and starts again`);
+  record.note(
+    id,
+    "starts with a log from {} to {}, in doubt: {}",
+    show(log.start),
+    show(log.last),
+    String(found.isInDoubt),
+  );
+  if (record.lost.has(id))
+    record.violated(
+      "a replica id is never reused",
+      "a new id on a new disk",
+      `replica ${id} lost its disk and starts again`,
+    );
   for (const end of [log.start, ...log.runEnds()]) {
     if (end.index === 0 || end.index < record.known.first || record.known.find(end) !== undefined) continue;
     record.violated(
@@ -33,7 +44,12 @@ export function started(record: ReplicaSetRecord, id: ReplicaId, found: FoundRep
   else restarted(record, former, replica, found);
 }
 
-function restarted(record: ReplicaSetRecord, former: TrackedReplica, replica: TrackedReplica, found: FoundReplica): void {
+function restarted(
+  record: ReplicaSetRecord,
+  former: TrackedReplica,
+  replica: TrackedReplica,
+  found: FoundReplica,
+): void {
   const { id, log } = replica;
   replica.hardState = former.hardState;
   replica.acknowledged = former.acknowledged;
@@ -56,7 +72,11 @@ export function appended(record: ReplicaSetRecord, id: ReplicaId, entries: reado
   for (const entry of entries) {
     const before = log.last;
     if (entry.index !== before.index + 1)
-      record.violated("a log has no gap", `entry ${before.index + 1}`, `replica ${id} appends ${show(entry)} after ${show(before)}`);
+      record.violated(
+        "a log has no gap",
+        `entry ${before.index + 1}`,
+        `replica ${id} appends ${show(entry)} after ${show(before)}`,
+      );
     record.note(id, "appends {} after {}, digest {}", show(entry), show(before), entry.digest);
     const other = record.known.add(entry, before);
     if (other !== undefined) {
@@ -91,8 +111,14 @@ export function dropped(record: ReplicaSetRecord, id: ReplicaId, start: LogPosit
   const { log, state, synced } = replica;
   record.note(id, "drops its log up to {}", show(start));
   const actual = `replica ${id} drops its log up to ${show(start)}`;
-  if (!log.holds(start)) record.violated("a log starts after one of its entries", `term ${log.termAt(start.index)} at ${start.index}`, actual);
-  if (state !== undefined && start.index > state.applied) record.violated("only applied entries are dropped", `at most ${state.applied}`, actual);
+  if (!log.holds(start))
+    record.violated(
+      "a log starts after one of its entries",
+      `term ${log.termAt(start.index)} at ${start.index}`,
+      actual,
+    );
+  if (state !== undefined && start.index > state.applied)
+    record.violated("only applied entries are dropped", `at most ${state.applied}`, actual);
   if (start.index > synced.index) record.violated("only synced entries are dropped", `at most ${synced.index}`, actual);
   checkTrimmed(record, start, actual);
   log.dropThrough(start);
@@ -101,13 +127,19 @@ export function dropped(record: ReplicaSetRecord, id: ReplicaId, start: LogPosit
   record.forgetDropped();
 }
 
-export function snapshotInstalled(record: ReplicaSetRecord, id: ReplicaId, start: LogPosition, isLeader: boolean): void {
+export function snapshotInstalled(
+  record: ReplicaSetRecord,
+  id: ReplicaId,
+  start: LogPosition,
+  isLeader: boolean,
+): void {
   const replica = record.replica(id);
   const { state, snapshots } = replica;
   record.note(id, "installs a snapshot at {}", show(start));
   const actual = `replica ${id} installs a snapshot at ${show(start)}`;
   if (isLeader) record.violated(LEADER_APPENDS_ONLY, "no snapshot", actual);
-  if (state !== undefined && start.index < state.commit) record.violated(KEEPS_COMMITTED, `a snapshot at ${state.commit} or later`, actual);
+  if (state !== undefined && start.index < state.commit)
+    record.violated(KEEPS_COMMITTED, `a snapshot at ${state.commit} or later`, actual);
   if (record.committed.termAt(start.index) !== start.term)
     record.violated(
       "a snapshot contains only committed entries",
@@ -116,7 +148,11 @@ export function snapshotInstalled(record: ReplicaSetRecord, id: ReplicaId, start
     );
   checkTrimmed(record, start, actual);
   if (snapshots !== undefined && !snapshots.includes(start.index))
-    record.violated(SNAPSHOT_REACHES_LOG, `a snapshot at ${start.index} on disk`, `replica ${id} has ${snapshots.join(", ") || "none"}`);
+    record.violated(
+      SNAPSHOT_REACHES_LOG,
+      `a snapshot at ${start.index} on disk`,
+      `replica ${id} has ${snapshots.join(", ") || "none"}`,
+    );
   replica.log.reset(start);
   // The disk reports the new start later. If the process dies before that, it leaves either the old log or the new one.
   replica.synced = { index: logIndex(0), term: term(0) };
@@ -127,13 +163,21 @@ function checkTrimmed(record: ReplicaSetRecord, start: LogPosition, change: stri
   const { trimmedBefore } = record.committed;
   const entry = record.known.find(start);
   if (record.options.cutPolicy === "records" && entry !== undefined && entry.endOffset > trimmedBefore)
-    record.violated("only trimmed records are dropped", `at most offsets below ${trimmedBefore}`, `${change}, offsets below ${entry.endOffset}`);
+    record.violated(
+      "only trimmed records are dropped",
+      `at most offsets below ${trimmedBefore}`,
+      `${change}, offsets below ${entry.endOffset}`,
+    );
 }
 
 /** The state up to the start of the log is in a snapshot, and the log has all later entries. */
 function checkSnapshots(record: ReplicaSetRecord, { id, log, snapshots }: TrackedReplica): void {
   if (snapshots === undefined || snapshots.some((index) => index >= log.start.index && index <= log.last.index)) return;
-  record.violated(SNAPSHOT_REACHES_LOG, `a snapshot between ${log.start.index} and ${log.last.index}`, `replica ${id} has ${snapshots.join(", ") || "none"}`);
+  record.violated(
+    SNAPSHOT_REACHES_LOG,
+    `a snapshot between ${log.start.index} and ${log.last.index}`,
+    `replica ${id} has ${snapshots.join(", ") || "none"}`,
+  );
 }
 
 /**
@@ -142,6 +186,16 @@ function checkSnapshots(record: ReplicaSetRecord, { id, log, snapshots }: Tracke
  */
 export function checkLogStart(record: ReplicaSetRecord, id: ReplicaId): void {
   const { log, snapshots } = record.replica(id);
-  if (record.options.cutPolicy !== "records" || snapshots === undefined || log.start.index === 0 || snapshots.includes(log.start.index)) return;
-  record.violated("there is a snapshot at the start of the log", `a snapshot at ${log.start.index}`, `replica ${id} has ${snapshots.join(", ") || "none"}`);
+  if (
+    record.options.cutPolicy !== "records" ||
+    snapshots === undefined ||
+    log.start.index === 0 ||
+    snapshots.includes(log.start.index)
+  )
+    return;
+  record.violated(
+    "there is a snapshot at the start of the log",
+    `a snapshot at ${log.start.index}`,
+    `replica ${id} has ${snapshots.join(", ") || "none"}`,
+  );
 }

@@ -15,7 +15,12 @@ export function hardStateSaved(record: ReplicaSetRecord, id: ReplicaId, hardStat
 }
 
 /** The term may rise. Within a term, a replica may vote once. */
-export function checkHardState(record: ReplicaSetRecord, id: ReplicaId, former: HardState | undefined, next: HardState): void {
+export function checkHardState(
+  record: ReplicaSetRecord,
+  id: ReplicaId,
+  former: HardState | undefined,
+  next: HardState,
+): void {
   if (former === undefined || next.term > former.term) return;
   const isKept = next.term === former.term && (former.votedFor === null || former.votedFor === next.votedFor);
   if (isKept) return;
@@ -56,5 +61,6 @@ export function sent(record: ReplicaSetRecord, id: ReplicaId, to: ReplicaId, mes
       `replica ${id} acknowledges it to ${to}, and its disk has entries up to ${show(synced)}`,
     );
   const { acknowledged } = replica;
-  if (term > acknowledged.term || (term === acknowledged.term && match > acknowledged.index)) replica.acknowledged = { index: match, term };
+  if (term > acknowledged.term || (term === acknowledged.term && match > acknowledged.index))
+    replica.acknowledged = { index: match, term };
 }

@@ -22,7 +22,8 @@ export class PartitionHistory {
 
   /** All records that readers got. */
   *recordsRead(): Iterable<{ readonly record: ReadRecord; readonly by: string }> {
-    for (const read of this.reads) if (read.kind === "poll") for (const record of read.records) yield { record, by: read.reader };
+    for (const read of this.reads)
+      if (read.kind === "poll") for (const record of read.records) yield { record, by: read.reader };
     for (const record of this.finalRead?.records ?? []) yield { record, by: "the final read" };
   }
 }
@@ -53,7 +54,8 @@ export class VersionOrder {
   constructor(partition: PartitionHistory) {
     // Reads first, because a record that was read certainly exists.
     for (const { record } of partition.recordsRead()) this.#add(record.offset, record.value);
-    for (const { acks, outcome, value } of partition.sends) if (acks === "quorum" && outcome.kind === "acknowledged") this.#add(outcome.offset, value);
+    for (const { acks, outcome, value } of partition.sends)
+      if (acks === "quorum" && outcome.kind === "acknowledged") this.#add(outcome.offset, value);
   }
 
   /** The values with more than one offset. */

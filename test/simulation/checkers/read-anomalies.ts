@@ -2,7 +2,11 @@ import type { Anomaly, Poll, ReadRecord, Send } from "./client-history.js";
 import type { PartitionHistory, VersionOrder } from "./partition-history.js";
 
 /** Finds the anomalies of the records that readers got. */
-export function* readAnomalies(partition: PartitionHistory, order: VersionOrder, senders: ReadonlyMap<string, Send>): Iterable<Anomaly> {
+export function* readAnomalies(
+  partition: PartitionHistory,
+  order: VersionOrder,
+  senders: ReadonlyMap<string, Send>,
+): Iterable<Anomaly> {
   for (const { offset, values } of order.conflicts) {
     yield {
       name: "inconsistent-offsets",
@@ -27,7 +31,12 @@ function* contentAnomalies(partition: PartitionHistory, senders: ReadonlyMap<str
     const wrong = wrongContent(partition.name, record, senders.get(record.value));
     if (wrong === undefined || reported.has(record.value)) continue;
     reported.add(record.value);
-    yield { ...wrong, actual: `${by} read "${record.value}" at offset ${record.offset}${wrong.actual}`, values: [record.value], offsets: [record.offset] };
+    yield {
+      ...wrong,
+      actual: `${by} read "${record.value}" at offset ${record.offset}${wrong.actual}`,
+      values: [record.value],
+      offsets: [record.offset],
+    };
   }
 }
 
@@ -36,11 +45,26 @@ function wrongContent(
   { digest }: Pick<ReadRecord, "digest">,
   send: Send | undefined,
 ): Pick<Anomaly, "name" | "expected" | "actual"> | undefined {
-  if (send === undefined) return { name: "invented", expected: "only records that were sent", actual: ", which was never sent" };
+  if (send === undefined)
+    return { name: "invented", expected: "only records that were sent", actual: ", which was never sent" };
   if (send.partition !== partition)
-    return { name: "invented", expected: "only records that were sent to this partition", actual: `, which was sent to ${send.partition}` };
-  if (send.outcome.kind === "failed") return { name: "aborted-read", expected: "no record whose send failed", actual: `, which failed for ${send.client}` };
-  if (send.digest !== digest) return { name: "altered", expected: `the bytes that were sent, digest ${send.digest}`, actual: ` with digest ${digest}` };
+    return {
+      name: "invented",
+      expected: "only records that were sent to this partition",
+      actual: `, which was sent to ${send.partition}`,
+    };
+  if (send.outcome.kind === "failed")
+    return {
+      name: "aborted-read",
+      expected: "no record whose send failed",
+      actual: `, which failed for ${send.client}`,
+    };
+  if (send.digest !== digest)
+    return {
+      name: "altered",
+      expected: `the bytes that were sent, digest ${send.digest}`,
+      actual: ` with digest ${digest}`,
+    };
   return undefined;
 }
 
@@ -69,9 +93,14 @@ function* onePoll(partition: PartitionHistory, poll: Poll, position: Position): 
     const prefix = at === 0 ? "" : "int-";
     const actual = `${poll.reader} got offset ${offset}, "${value}"`;
     const about = { actual, values: [value], offsets: [next - 1, next] };
-    if (offset < next) yield { name: `${prefix}nonmonotonic-poll`, expected: `offset ${next} or above at ${poll.completed}`, ...about };
+    if (offset < next)
+      yield { name: `${prefix}nonmonotonic-poll`, expected: `offset ${next} or above at ${poll.completed}`, ...about };
     else if (offset > trimmedBefore && !(poll.skipsToEnd === true && next < trimmedBefore))
-      yield { name: `${prefix}poll-skip`, expected: `offset ${Math.max(next, trimmedBefore)} at ${poll.completed}`, ...about };
+      yield {
+        name: `${prefix}poll-skip`,
+        expected: `offset ${Math.max(next, trimmedBefore)} at ${poll.completed}`,
+        ...about,
+      };
   }
 }
 

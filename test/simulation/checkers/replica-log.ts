@@ -7,7 +7,11 @@ export class ReplicaLog {
   #lastIndex: LogIndex;
   #runs: TermRun[];
 
-  constructor({ start, lastIndex, termRuns }: { start: LogPosition; lastIndex: LogIndex; termRuns: readonly TermRun[] }) {
+  constructor({
+    start,
+    lastIndex,
+    termRuns,
+  }: { start: LogPosition; lastIndex: LogIndex; termRuns: readonly TermRun[] }) {
     this.#start = start;
     this.#lastIndex = lastIndex;
     this.#runs = [...termRuns];

@@ -139,7 +139,8 @@ export class ReplicaSetChecker {
     if (baseOffset < committed.trimmedBefore) return;
     const index = committed.indexOfOffset(baseOffset);
     const entry = index === undefined ? undefined : known.find({ index, term: committed.termAt(index) ?? term });
-    if (entry !== undefined && entry.term === term && (bodyCrc32 === undefined || bodyCrc32 === entry.bodyCrc32)) return;
+    if (entry !== undefined && entry.term === term && (bodyCrc32 === undefined || bodyCrc32 === entry.bodyCrc32))
+      return;
     const actual =
       entry === undefined
         ? `no committed batch starts at this offset; the last committed entry is ${show(committed.last)}`
@@ -155,9 +156,14 @@ export class ReplicaSetChecker {
   checkFinalState(replicas: readonly FinalReplica[], openRequests: readonly string[]): void {
     const { known, acknowledgements, committed } = this.#record;
     const unsettled = whyUnsettled(replicas);
-    if (unsettled !== undefined) this.#record.violated("after the faults, all replicas follow a leader", "a settled replica set", unsettled);
+    if (unsettled !== undefined)
+      this.#record.violated("after the faults, all replicas follow a leader", "a settled replica set", unsettled);
     if (openRequests.length > 0)
-      this.#record.violated("every request gets an answer", "no open request", `${openRequests.length} open: ${openRequests.slice(0, 5).join(", ")}`);
+      this.#record.violated(
+        "every request gets an answer",
+        "no open request",
+        `${openRequests.length} open: ${openRequests.slice(0, 5).join(", ")}`,
+      );
     const problem = finalLogProblem(replicas, { known, acknowledgements, trimmedBefore: committed.trimmedBefore });
     if (problem !== undefined) this.#record.violated(problem.invariant, problem.expected, problem.actual);
     for (const { replicaId } of replicas) checkLogStart(this.#record, replicaId);

@@ -85,7 +85,13 @@ export class ReplicaSetRecord {
     if (this.#violation !== undefined) return;
     const notes = this.#notes.items().map((note) => `${note.atMs.toFixed(1)} replica ${note.replica} ${textOf(note)}`);
     const states = [...this.replicas.values()].map((replica) => replica.describe());
-    this.#violation = new Violation({ invariant, subject: this.options.name(), expected, actual, evidence: [...notes, ...states] });
+    this.#violation = new Violation({
+      invariant,
+      subject: this.options.name(),
+      expected,
+      actual,
+      evidence: [...notes, ...states],
+    });
   }
 
   /** Forgets entries that are in no log any more. */

@@ -5,9 +5,17 @@ import type { EntryFacts, FinalReplica, ReplicaView } from "./observations.js";
 import { ReplicaSetChecker } from "./replica-set-checker.js";
 import type { RecordOptions } from "./replica-set-record.js";
 
-const membersOf = (ids: readonly number[]): QuorumSet["voters"] => ids.map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));
-export const quorumSet = (ids: readonly number[], w: number, r: number): QuorumSet => ({ voters: membersOf(ids), w, r });
-export const configuration = (ids: readonly number[] = [1, 2, 3], w = 2, r = 2): Configuration => ({ ...quorumSet(ids, w, r), learners: [] });
+const membersOf = (ids: readonly number[]): QuorumSet["voters"] =>
+  ids.map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));
+export const quorumSet = (ids: readonly number[], w: number, r: number): QuorumSet => ({
+  voters: membersOf(ids),
+  w,
+  r,
+});
+export const configuration = (ids: readonly number[] = [1, 2, 3], w = 2, r = 2): Configuration => ({
+  ...quorumSet(ids, w, r),
+  learners: [],
+});
 
 export const at = (index: number, inTerm: number): LogPosition => ({ index: logIndex(index), term: term(inTerm) });
 
@@ -49,7 +57,15 @@ export interface StateSketch {
 }
 
 export function view(id: number, sketch: StateSketch = {}): ReplicaView {
-  const { role = "follower", term: inTerm = 1, commit = 0, applied = commit, highWatermark = applied, serving = false, matches = {} } = sketch;
+  const {
+    role = "follower",
+    term: inTerm = 1,
+    commit = 0,
+    applied = commit,
+    highWatermark = applied,
+    serving = false,
+    matches = {},
+  } = sketch;
   return {
     replicaId: replicaId(id),
     role,
@@ -70,7 +86,13 @@ export class ReplicaSetScript {
   readonly checker: ReplicaSetChecker;
 
   constructor(options: Partial<RecordOptions> = {}) {
-    this.checker = new ReplicaSetChecker({ name: () => "orders/0", now: () => 0, cutPolicy: "records", isSyncDeferred: false, ...options });
+    this.checker = new ReplicaSetChecker({
+      name: () => "orders/0",
+      now: () => 0,
+      cutPolicy: "records",
+      isSyncDeferred: false,
+      ...options,
+    });
     for (const id of [1, 2, 3]) this.start(id);
   }
 
@@ -124,12 +146,20 @@ export class ReplicaSetScript {
     return script;
   }
 
-  #hardState(inTerm: number, votedFor: number | null): { term: ReturnType<typeof term>; votedFor: ReturnType<typeof replicaId> | null } {
+  #hardState(
+    inTerm: number,
+    votedFor: number | null,
+  ): { term: ReturnType<typeof term>; votedFor: ReturnType<typeof replicaId> | null } {
     return { term: term(inTerm), votedFor: votedFor === null ? null : replicaId(votedFor) };
   }
 }
 
-export const acknowledges = (match: number, inTerm: number): Message => ({ kind: "append-reply", term: term(inTerm), match: logIndex(match), round: 0 });
+export const acknowledges = (match: number, inTerm: number): Message => ({
+  kind: "append-reply",
+  term: term(inTerm),
+  match: logIndex(match),
+  round: 0,
+});
 
 /** Returns a settled replica that has committed and applied all of these entries. */
 export function settledReplica(

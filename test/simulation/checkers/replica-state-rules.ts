@@ -33,14 +33,24 @@ export function observe(record: ReplicaSetRecord, view: ReplicaView): void {
   if (serving && (former?.serving !== true || former.term !== term)) checkServing(record, replica, state);
 }
 
-function checkNeverBack(record: ReplicaSetRecord, { id, hardState }: TrackedReplica, former: ReplicaState | undefined, state: ReplicaState): void {
+function checkNeverBack(
+  record: ReplicaSetRecord,
+  { id, hardState }: TrackedReplica,
+  former: ReplicaState | undefined,
+  state: ReplicaState,
+): void {
   const expectAtLeast = (name: string, least: number, value: number): void => {
     if (value < least) record.violated(NEVER_BACK, `${name} ${least} or above`, `replica ${id} has ${value}`);
   };
   if (hardState !== undefined) expectAtLeast("term", hardState.term, state.term);
   if (state.applied > state.commit)
-    record.violated("only committed entries are applied", `entries up to ${state.commit}`, `replica ${id} has applied ${state.applied}`);
-  if (state.serving && state.role !== "leader") record.violated("only a leader serves", "a leader", `replica ${id} serves as ${state.role}`);
+    record.violated(
+      "only committed entries are applied",
+      `entries up to ${state.commit}`,
+      `replica ${id} has applied ${state.applied}`,
+    );
+  if (state.serving && state.role !== "leader")
+    record.violated("only a leader serves", "a leader", `replica ${id} serves as ${state.role}`);
   if (former === undefined) return;
   expectAtLeast("term", former.term, state.term);
   expectAtLeast("commit index", former.commit, state.commit);
@@ -71,7 +81,11 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
   if (commitIndex < log.start.index) return;
   const at = log.termAt(commitIndex);
   if (at === undefined) {
-    record.violated("a replica commits only entries of its log", `${log.start.index} to ${log.last.index}`, `replica ${id} commits ${commitIndex}`);
+    record.violated(
+      "a replica commits only entries of its log",
+      `${log.start.index} to ${log.last.index}`,
+      `replica ${id} commits ${commitIndex}`,
+    );
     return;
   }
   const { last } = record.committed;
@@ -87,7 +101,12 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
     );
   if (!isNew) return;
   const leader = record.replicas.get(record.leaders.get(term)?.replica ?? id) ?? replica;
-  checkDisks(record, through, [before, view.configuration, ...(leader.state === undefined ? [] : [leader.state.configuration])], id);
+  checkDisks(
+    record,
+    through,
+    [before, view.configuration, ...(leader.state === undefined ? [] : [leader.state.configuration])],
+    id,
+  );
   if (view.role === "leader") checkCounted(record, view);
   record.committingConfiguration = view.configuration;
   checkMovedAway(record);
@@ -97,7 +116,11 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
     record.committed.extend(entry, term);
     const expected = record.committed.producers.add(entry);
     if (expected !== undefined)
-      record.violated("each sequence of a producer is written once, in order, and not in a fenced epoch", expected, sequenceOf(entry));
+      record.violated(
+        "each sequence of a producer is written once, in order, and not in a fenced epoch",
+        expected,
+        sequenceOf(entry),
+      );
   }
 }
 
@@ -105,8 +128,15 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
 export function checkMovedAway(record: ReplicaSetRecord): void {
   const { movedAway, committingConfiguration: configuration } = record;
   if (movedAway.size === 0 || configuration === undefined) return;
-  const voter = [...configuration.voters, ...(configuration.incoming?.voters ?? [])].find(({ replicaId }) => movedAway.has(replicaId));
-  if (voter !== undefined) record.violated("a deleted replica counts in no quorum", `voters without replica ${voter.replicaId}`, JSON.stringify(configuration));
+  const voter = [...configuration.voters, ...(configuration.incoming?.voters ?? [])].find(({ replicaId }) =>
+    movedAway.has(replicaId),
+  );
+  if (voter !== undefined)
+    record.violated(
+      "a deleted replica counts in no quorum",
+      `voters without replica ${voter.replicaId}`,
+      JSON.stringify(configuration),
+    );
 }
 
 const sequenceOf = (entry: EntryFacts): string =>
@@ -115,21 +145,31 @@ const sequenceOf = (entry: EntryFacts): string =>
 /** A disk may be wiped while its acknowledgement is on the way, which no leader can know. */
 function hadOnDisk({ replicas, lost }: ReplicaSetRecord, id: ReplicaId, through: LogPosition): boolean {
   const acknowledged = lost.get(id);
-  return replicas.get(id)?.hadOnDisk(through) ?? (acknowledged?.term === through.term && acknowledged.index >= through.index);
+  return (
+    replicas.get(id)?.hadOnDisk(through) ?? (acknowledged?.term === through.term && acknowledged.index >= through.index)
+  );
 }
 
 /**
  * When an entry commits, W disks of each quorum set have it. The same event may have changed the configuration, so the
  * old or the new one will do.
  */
-function checkDisks(record: ReplicaSetRecord, through: LogPosition, configurations: readonly Configuration[], by: ReplicaId): void {
+function checkDisks(
+  record: ReplicaSetRecord,
+  through: LogPosition,
+  configurations: readonly Configuration[],
+  by: ReplicaId,
+): void {
   if (record.options.isSyncDeferred) return;
-  const holders = ({ voters }: QuorumSet): number => voters.filter((voter) => hadOnDisk(record, voter.replicaId, through)).length;
+  const holders = ({ voters }: QuorumSet): number =>
+    voters.filter((voter) => hadOnDisk(record, voter.replicaId, through)).length;
   const setsOf = (configuration: Configuration): QuorumSet[] =>
     configuration.incoming === undefined ? [configuration] : [configuration, configuration.incoming];
   if (configurations.some((configuration) => setsOf(configuration).every((set) => holders(set) >= set.w))) return;
   const sets = configurations.slice(0, 1).flatMap(setsOf);
-  const quorums = sets.map(({ voters, w }) => `W=${w} of replicas ${voters.map((voter) => voter.replicaId).join(", ")}`).join(" and ");
+  const quorums = sets
+    .map(({ voters, w }) => `W=${w} of replicas ${voters.map((voter) => voter.replicaId).join(", ")}`)
+    .join(" and ");
   record.violated(
     "a committed entry is on W disks",
     `entry ${show(through)} on ${quorums}`,
@@ -155,7 +195,11 @@ function checkCounted(record: ReplicaSetRecord, view: ReplicaView): void {
   }
 }
 
-function checkHighWatermark(record: ReplicaSetRecord, { id, log }: TrackedReplica, { applied, highWatermark, term }: ReplicaState): void {
+function checkHighWatermark(
+  record: ReplicaSetRecord,
+  { id, log }: TrackedReplica,
+  { applied, highWatermark, term }: ReplicaState,
+): void {
   const appliedTerm = log.termAt(applied);
   const entry = appliedTerm === undefined ? undefined : record.known.find({ index: applied, term: appliedTerm });
   if (entry !== undefined && entry.endOffset !== highWatermark)
@@ -168,7 +212,11 @@ function checkHighWatermark(record: ReplicaSetRecord, { id, log }: TrackedReplic
 }
 
 /** A leader that starts to serve has the records that earlier leaders have shown and acknowledged. */
-function checkServing(record: ReplicaSetRecord, { id, log }: TrackedReplica, { term, highWatermark }: ReplicaState): void {
+function checkServing(
+  record: ReplicaSetRecord,
+  { id, log }: TrackedReplica,
+  { term, highWatermark }: ReplicaState,
+): void {
   const actual = `replica ${id} serves in term ${term} with high watermark ${highWatermark} and a log up to ${show(log.last)}`;
   for (const [earlier, earlierWatermark] of record.highWatermarks) {
     if (earlier < term && earlierWatermark > highWatermark)
@@ -176,5 +224,9 @@ function checkServing(record: ReplicaSetRecord, { id, log }: TrackedReplica, { t
   }
   const newest = record.acknowledgements.at(-1);
   if (newest !== undefined && newest.term < term && highWatermark <= newest.baseOffset)
-    record.violated("the newest leader has every acknowledged batch", `offset ${newest.baseOffset}, acknowledged in term ${newest.term}`, actual);
+    record.violated(
+      "the newest leader has every acknowledged batch",
+      `offset ${newest.baseOffset}, acknowledged in term ${newest.term}`,
+      actual,
+    );
 }

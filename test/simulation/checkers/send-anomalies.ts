@@ -21,7 +21,8 @@ function acknowledgedSends({ sends }: PartitionHistory): Acknowledged[] {
   const found: Acknowledged[] = [];
   for (const send of sends) {
     const { acks, outcome } = send;
-    if (acks === "quorum" && outcome.kind === "acknowledged") found.push({ send, offset: outcome.offset, term: outcome.term });
+    if (acks === "quorum" && outcome.kind === "acknowledged")
+      found.push({ send, offset: outcome.offset, term: outcome.term });
   }
   return found;
 }
@@ -32,7 +33,13 @@ function* duplicates({ sends }: PartitionHistory, { repeated }: VersionOrder): I
   for (const [value, offsets] of repeated) {
     if (mayRepeat.has(value)) continue;
     const list = [...offsets].sort((a, b) => a - b);
-    yield { name: "duplicate", expected: `"${value}" at one offset`, actual: `at offsets ${list.join(", ")}`, values: [value], offsets: [] };
+    yield {
+      name: "duplicate",
+      expected: `"${value}" at one offset`,
+      actual: `at offsets ${list.join(", ")}`,
+      values: [value],
+      offsets: [],
+    };
   }
 }
 
@@ -74,7 +81,12 @@ function* sendOrderAnomalies(acknowledged: readonly Acknowledged[]): Iterable<An
       const name = call !== undefined && call === earlier.send.call ? "int-nonmonotonic-send" : "nonmonotonic-send";
       yield { name, expected: `a higher offset for the later record of ${client}`, actual, ...about };
     } else if (batch !== undefined && batch === earlier.send.batch && later.offset !== earlier.offset + 1) {
-      yield { name: "int-send-skip", expected: `the records of batch ${batch} of ${client} side by side`, actual, ...about };
+      yield {
+        name: "int-send-skip",
+        expected: `the records of batch ${batch} of ${client} side by side`,
+        actual,
+        ...about,
+      };
     }
   }
 }

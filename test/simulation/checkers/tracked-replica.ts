@@ -1,4 +1,12 @@
-import { indexPlus, type LogIndex, logIndex, type Offset, type ReplicaId, type Term, term } from "../../../src/base/ids.js";
+import {
+  indexPlus,
+  type LogIndex,
+  logIndex,
+  type Offset,
+  type ReplicaId,
+  type Term,
+  term,
+} from "../../../src/base/ids.js";
 import type { Configuration, HardState, LogPosition, Role } from "../../../src/core/consensus/types.js";
 import type { FoundReplica, ReplicaView } from "./observations.js";
 import { ReplicaLog } from "./replica-log.js";
@@ -41,7 +49,15 @@ export class TrackedReplica {
     this.synced = this.log.last;
   }
 
-  isUnchanged({ role, term: inTerm, commitIndex, appliedIndex, highWatermark, serving, configuration }: ReplicaView): boolean {
+  isUnchanged({
+    role,
+    term: inTerm,
+    commitIndex,
+    appliedIndex,
+    highWatermark,
+    serving,
+    configuration,
+  }: ReplicaView): boolean {
     const { state } = this;
     return (
       state !== undefined &&
@@ -67,7 +83,8 @@ export class TrackedReplica {
 
   truncate(from: LogIndex): void {
     this.log.truncate(from);
-    if (this.synced.index >= from) this.synced = { index: indexPlus(from, -1), term: this.log.termAt(indexPlus(from, -1)) ?? term(0) };
+    if (this.synced.index >= from)
+      this.synced = { index: indexPlus(from, -1), term: this.log.termAt(indexPlus(from, -1)) ?? term(0) };
   }
 
   describe(): string {

@@ -37,7 +37,11 @@ export class Violation extends Error {
   }
 
   report(): string {
-    return [this.message, ...(this.evidence.length > 0 ? ["last observations:"] : []), ...this.evidence.map((line) => `  ${line}`)].join("\n");
+    return [
+      this.message,
+      ...(this.evidence.length > 0 ? ["last observations:"] : []),
+      ...this.evidence.map((line) => `  ${line}`),
+    ].join("\n");
   }
 }
 

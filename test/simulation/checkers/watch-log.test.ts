@@ -9,7 +9,10 @@ import { watchLog } from "./watch-log.js";
 
 /** Returns a watched log whose first segment ends with entry 1, and the drops that its checker has learned of. */
 async function watched(flush: LogSettings["flush"]): Promise<{ disk: JournalDisk; log: Log; drops: number[] }> {
-  const disk = new JournalDisk({ logs: [1], log: { settings: { flush, flushIntervalMs: 60_000, segmentBytes: 1_000 } } });
+  const disk = new JournalDisk({
+    logs: [1],
+    log: { settings: { flush, flushIntervalMs: 60_000, segmentBytes: 1_000 } },
+  });
   const { log, settled } = (await disk.open()).logs[0] ?? assert.fail();
   const { checker } = new ReplicaSetScript();
   const drops: number[] = [];

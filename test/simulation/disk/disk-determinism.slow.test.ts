@@ -42,7 +42,14 @@ async function runLog(process: SimProcess, disk: SimDisk): Promise<void> {
   await store.saveHardState(RECORD.replicaSetId, { term: now, votedFor: null });
   for (;;) {
     const { lastIndex: last, endOffset } = log;
-    log.append([frame({ index: last + 1, term: now, baseOffset: endOffset, body: Buffer.from(random.uuid().repeat(1 + random.below(20))) })]);
+    log.append([
+      frame({
+        index: last + 1,
+        term: now,
+        baseOffset: endOffset,
+        body: Buffer.from(random.uuid().repeat(1 + random.below(20))),
+      }),
+    ]);
     await new Promise<void>((resolve) => clock.after(1 + random.below(10), resolve));
   }
 }
@@ -83,7 +90,9 @@ if (seedArgument !== undefined) {
     const first = await hashOf(17);
     assert.equal(await hashOf(17), first);
     assert.notEqual(await hashOf(18), first);
-    const { stdout, stderr } = spawnSync(process.execPath, [fileURLToPath(import.meta.url), "17"], { encoding: "utf8" });
+    const { stdout, stderr } = spawnSync(process.execPath, [fileURLToPath(import.meta.url), "17"], {
+      encoding: "utf8",
+    });
     assert.equal(stdout, first, stderr);
   });
 }

@@ -2,7 +2,13 @@ import type { Operation } from "../../../src/testing/disk/image-files.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 
 /** Calls that wait for the platter, one after the other. All others use the page cache and overlap. */
-const USES_PLATTER: ReadonlySet<Operation> = new Set<Operation>(["sync", "sync-folder", "truncate", "write-database", "open-database"]);
+const USES_PLATTER: ReadonlySet<Operation> = new Set<Operation>([
+  "sync",
+  "sync-folder",
+  "truncate",
+  "write-database",
+  "open-database",
+]);
 
 /** The speed of a disk: drawn once for the disk, with a random variation for each call. */
 export class DiskSpeed {

@@ -27,7 +27,9 @@ function put(image: DiskImage, letter: string, first = 0, sectors = 4): void {
 /** The first letter of each sector. */
 const letters = (image: DiskImage): string => {
   const bytes = image.existingFile(PATH).content().toString("latin1");
-  return Array.from({ length: Math.ceil(bytes.length / SECTOR) }, (_, at) => (bytes[at * SECTOR] === "\0" ? "-" : bytes[at * SECTOR])).join("");
+  return Array.from({ length: Math.ceil(bytes.length / SECTOR) }, (_, at) =>
+    bytes[at * SECTOR] === "\0" ? "-" : bytes[at * SECTOR],
+  ).join("");
 };
 const afterPowerCut = (image: DiskImage, random: RandomStream): string => {
   image.folder("/data").sync();
@@ -57,7 +59,8 @@ test("bit rot flips one bit, in memory and on the platter", () => {
     undefined,
   );
   assert.equal(media.rot(), PATH);
-  const bits = (bytes: Buffer): number => bytes.reduce((sum, byte) => sum + (byte ^ 97).toString(2).replaceAll("0", "").length, 0);
+  const bits = (bytes: Buffer): number =>
+    bytes.reduce((sum, byte) => sum + (byte ^ 97).toString(2).replaceAll("0", "").length, 0);
   assert.equal(bits(image.existingFile(PATH).content()), 1);
   image.folder("/data").sync();
   assert.equal(

@@ -119,7 +119,10 @@ export class MediaFaults {
       const written = inode.sector(sector);
       if (fault === "misdirected" && other !== sector) inode.stray(other, written);
       inode.stray(sector, before);
-      this.#onFault(fault === "lost" ? "lost-write" : "misdirected-write", `sector ${sector}${fault === "lost" ? "" : ` to ${other}`}`);
+      this.#onFault(
+        fault === "lost" ? "lost-write" : "misdirected-write",
+        `sector ${sector}${fault === "lost" ? "" : ` to ${other}`}`,
+      );
     };
   }
 

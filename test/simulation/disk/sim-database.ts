@@ -12,7 +12,16 @@ const UNDO_MAX = 64;
 type Undo = (readonly [key: string, before: Buffer | undefined])[];
 
 /** The effects of a damaged file in LevelDB, observed or documented. LevelDB itself notices only the last two. */
-const DAMAGES = ["last batches lost", "batches lost", "value changed", "key changed", "entry lost", "old value", "unreadable", "not to be opened"] as const;
+const DAMAGES = [
+  "last batches lost",
+  "batches lost",
+  "value changed",
+  "key changed",
+  "entry lost",
+  "old value",
+  "unreadable",
+  "not to be opened",
+] as const;
 
 /** The contents of a LevelDB folder. A batch is applied as a whole or not at all, unless the folder is damaged. */
 export class DatabaseImage {
@@ -34,7 +43,9 @@ export class DatabaseImage {
   entries(prefix: string): [string, Buffer][] {
     if (!this.isReadable) throw databaseDamaged("a block cannot be read");
     this.#sorted ??= [...this.#values.keys()].sort();
-    return this.#sorted.filter((key) => key.startsWith(prefix)).map((key) => [key, this.#values.get(key) ?? Buffer.alloc(0)]);
+    return this.#sorted
+      .filter((key) => key.startsWith(prefix))
+      .map((key) => [key, this.#values.get(key) ?? Buffer.alloc(0)]);
   }
 
   apply(batch: readonly Change[]): void {
@@ -72,7 +83,14 @@ export class DatabaseImage {
   }
 
   isEqualTo(other: DatabaseImage): boolean {
-    if (!this.isReadable || !other.isReadable || !this.isOpenable || !other.isOpenable || this.#values.size !== other.#values.size) return false;
+    if (
+      !this.isReadable ||
+      !other.isReadable ||
+      !this.isOpenable ||
+      !other.isOpenable ||
+      this.#values.size !== other.#values.size
+    )
+      return false;
     return [...this.#values].every(([key, value]) => other.#values.get(key)?.equals(value) === true);
   }
 
@@ -109,7 +127,8 @@ function withFlippedBit(bytes: Buffer, random: RandomStream): Buffer {
   return changed;
 }
 
-export const databaseDamaged = (why: string): QuireError => new QuireError("LOG_CORRUPT", `the database is databaseDamaged: ${why}`);
+export const databaseDamaged = (why: string): QuireError =>
+  new QuireError("LOG_CORRUPT", `the database is databaseDamaged: ${why}`);
 
 export interface SimDatabaseOptions {
   readonly image: DatabaseImage;
@@ -170,6 +189,8 @@ export class SimDatabase implements Database {
   }
 
   #call<T>(call: Call<T>): Promise<T> {
-    return new Promise((resolve, reject) => this.#calls.carryOut(call, (error, value) => (error === null ? resolve(value as T) : reject(error))));
+    return new Promise((resolve, reject) =>
+      this.#calls.carryOut(call, (error, value) => (error === null ? resolve(value as T) : reject(error))),
+    );
   }
 }

@@ -27,7 +27,9 @@ interface Setup {
    * Runs code in a new process, with simulated time, until the code ends or the process dies. @throws the error of the
    * code
    */
-  readonly run: (code: (ports: ReturnType<SimDisk["portsOf"]>, process: SimProcess) => Promise<void>) => Promise<SimProcess>;
+  readonly run: (
+    code: (ports: ReturnType<SimDisk["portsOf"]>, process: SimProcess) => Promise<void>,
+  ) => Promise<SimProcess>;
 }
 
 function setUp(seed: number, capacityBytes = 1e9): Setup {
@@ -55,7 +57,9 @@ function setUp(seed: number, capacityBytes = 1e9): Setup {
 }
 
 const write = (file: OpenFile, text: string, position = 0): Promise<void> =>
-  new Promise((resolve, reject) => writeFully(file, [Buffer.from(text)], position, (error) => (error === null ? resolve() : reject(error))));
+  new Promise((resolve, reject) =>
+    writeFully(file, [Buffer.from(text)], position, (error) => (error === null ? resolve() : reject(error))),
+  );
 
 /** The contents that a file can have after a process has used it and was then ended, over many seeds. */
 async function outcomes(end: (setup: Setup) => void, use: (file: OpenFile) => Promise<unknown>): Promise<Set<string>> {
@@ -83,7 +87,10 @@ const kill = ({ machine }: Pick<Setup, "machine">): void => {
 
 test("the next process finds every finished write, synced or not, and any part of an unfinished one", async () => {
   assert.deepEqual(await outcomes(kill, (file) => write(file, TEXT)), new Set([TEXT]));
-  const begun = await outcomes(kill, async (file) => void file.write([Buffer.from(TEXT)], 0, () => assert.fail("a dead process gets no answer")));
+  const begun = await outcomes(
+    kill,
+    async (file) => void file.write([Buffer.from(TEXT)], 0, () => assert.fail("a dead process gets no answer")),
+  );
   assert.ok(begun.has("") && begun.has(TEXT) && begun.size > 3, String([...begun]));
   for (const text of begun) assert.ok(TEXT.startsWith(text));
 });
@@ -118,7 +125,11 @@ test("a process that dies at its k-th call gets no answer, and its later calls h
     assert.deepEqual([process.isAlive, answered], [false, acts - 1]);
     const made = [acts - 1, acts].map((count) => Array.from({ length: count }, (_, i) => String(i)).join());
     const next = disk.portsOf(machine.start()).files;
-    world.after(0, "look", () => void next.list("/data").then((names) => assert.ok(made.includes(names?.join() ?? ""), `${acts}: ${names}`)));
+    world.after(
+      0,
+      "look",
+      () => void next.list("/data").then((names) => assert.ok(made.includes(names?.join() ?? ""), `${acts}: ${names}`)),
+    );
     world.after(0, "look", () => void next.list("/late").then((names) => assert.equal(names, undefined)));
     await world.run(2_000);
   }
@@ -263,7 +274,11 @@ test("the store returns the last values when one copy of its database is damaged
       await run(async ({ openStore }) => {
         const store = await openStore("/data/db");
         if (seed % 2 === 0) disk.damageDatabases();
-        assert.deepEqual([await store.get("key-0"), await store.get("key-1")], [Buffer.alloc(1, 2), Buffer.alloc(1, 3)], `seed ${seed}, round ${round}`);
+        assert.deepEqual(
+          [await store.get("key-0"), await store.get("key-1")],
+          [Buffer.alloc(1, 2), Buffer.alloc(1, 3)],
+          `seed ${seed}, round ${round}`,
+        );
       });
     }
   }
@@ -316,5 +331,7 @@ test("calls of a paused process take effect and are answered when it resumes", a
 
 test("a process can read the boot id of its machine", async () => {
   const { machine, run } = setUp(1);
-  await run(async ({ files }) => assert.equal((await files.readAll("/proc/sys/kernel/random/boot_id"))?.toString().trim(), machine.bootId));
+  await run(async ({ files }) =>
+    assert.equal((await files.readAll("/proc/sys/kernel/random/boot_id"))?.toString().trim(), machine.bootId),
+  );
 });

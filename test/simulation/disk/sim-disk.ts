@@ -60,8 +60,14 @@ export class SimDisk {
     this.random = world.random(`disk ${machine.name}`);
     this.speed = new DiskSpeed(world.random(`disk ${machine.name} speed`));
     const onFault = (kind: string, detail: string): void => this.#count(kind, detail);
-    this.media = new MediaFaults({ random: world.random(`disk ${machine.name} media`), image: () => this.#image, onFault });
-    this.#image = this.#inUse(new DiskImage({ capacityBytes, sectorBytes: sectorBytes ?? (this.random.oneIn(2) ? 512 : 4096) }));
+    this.media = new MediaFaults({
+      random: world.random(`disk ${machine.name} media`),
+      image: () => this.#image,
+      onFault,
+    });
+    this.#image = this.#inUse(
+      new DiskImage({ capacityBytes, sectorBytes: sectorBytes ?? (this.random.oneIn(2) ? 512 : 4096) }),
+    );
     machine.onPowerLoss(() => {
       this.#image = this.#inUse(this.#image.crash((bound) => this.random.below(bound)));
     });
@@ -71,7 +77,10 @@ export class SimDisk {
   portsOf(process: SimProcess): { readonly files: Files; readonly openStore: OpenStore } {
     assert(process.machine === this.#machine, "a process uses the disk of its own machine");
     const calls = new DiskCalls(process, this);
-    return { files: new SimFiles(this.#image, process, calls), openStore: openStoreIn(this.#databasesOf(process, calls)) };
+    return {
+      files: new SimFiles(this.#image, process, calls),
+      openStore: openStoreIn(this.#databasesOf(process, calls)),
+    };
   }
 
   /** The paths of all files, sorted. */
@@ -125,7 +134,11 @@ export class SimDisk {
       if (first.isEqualTo(second)) for (const copy of [first, second]) copy.isDamaged = false;
       const isIdle = first.isDamaged || second.isDamaged || first.isEqualTo(second);
       const copy = first.isDamaged || (!second.isDamaged && this.random.oneIn(2)) ? first : second;
-      if (isIdle) this.#count("database-damage", `${copy === first ? "first" : "second"} copy of ${path}: ${copy.damage(this.random)}`);
+      if (isIdle)
+        this.#count(
+          "database-damage",
+          `${copy === first ? "first" : "second"} copy of ${path}: ${copy.damage(this.random)}`,
+        );
     }
   }
 
@@ -136,13 +149,19 @@ export class SimDisk {
   }
 
   copy(): DiskCopy {
-    return { image: this.#image.clone(), databases: new Map([...this.#databases].map(([path, database]) => [path, database.clone()])) };
+    return {
+      image: this.#image.clone(),
+      databases: new Map([...this.#databases].map(([path, database]) => [path, database.clone()])),
+    };
   }
 
   /** Restores the contents from a copy. No process may run on the machine. */
   restore({ image, databases }: DiskCopy): void {
     this.#count("old-copy", "restored from an old copy");
-    this.#put({ image: image.clone(), databases: new Map([...databases].map(([path, database]) => [path, database.clone()])) });
+    this.#put({
+      image: image.clone(),
+      databases: new Map([...databases].map(([path, database]) => [path, database.clone()])),
+    });
   }
 
   /** Carries out a call, with its fault if it has one, and returns the function that answers it. */
@@ -174,7 +193,9 @@ export class SimDisk {
       this.#count("full", path);
       return { code: "ENOSPC" };
     }
-    const at = this.#plannedFaults.findIndex((planned) => planned.operation === operation && (planned.where?.(path) ?? true));
+    const at = this.#plannedFaults.findIndex(
+      (planned) => planned.operation === operation && (planned.where?.(path) ?? true),
+    );
     const [planned] = at < 0 ? [] : this.#plannedFaults.splice(at, 1);
     const fault = planned ?? this.fault(operation, path);
     if (fault !== undefined) this.#count(`${operation}-${fault.code}`, path);
@@ -184,7 +205,9 @@ export class SimDisk {
   #databasesOf(process: SimProcess, calls: DiskCalls): Databases {
     const call = <T>(operation: Operation, path: string, effect: () => T): Promise<T> =>
       new Promise((resolve, reject) =>
-        calls.carryOut({ operation, path, bytes: 0, effect }, (error, value) => (error === null ? resolve(value as T) : reject(error))),
+        calls.carryOut({ operation, path, bytes: 0, effect }, (error, value) =>
+          error === null ? resolve(value as T) : reject(error),
+        ),
       );
     return {
       openings: (folder) => call("read-database", folder, () => this.#databases.get(folder)?.openings ?? 0),
@@ -192,7 +215,10 @@ export class SimDisk {
         call("open-database", folder, (): Database => {
           const image = this.#databases.get(folder) ?? new DatabaseImage();
           if (image.holder?.isAlive)
-            throw new QuireError("DATA_FOLDER_IN_USE", `the database in ${folder} is open in another process; stop that process first`);
+            throw new QuireError(
+              "DATA_FOLDER_IN_USE",
+              `the database in ${folder} is open in another process; stop that process first`,
+            );
           if (!image.isOpenable) throw databaseDamaged("a file is missing");
           image.holder = process;
           image.openings += 1;

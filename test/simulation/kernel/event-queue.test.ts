@@ -4,7 +4,8 @@ import { type Actor, EventQueue, type SimEvent } from "../../../src/testing/kern
 import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 
 const actor: Actor = { name: "a", deliver: (run) => run() };
-const add = (queue: EventQueue, atMs: number): SimEvent => queue.add({ atMs, actor, kind: "test", run: () => undefined });
+const add = (queue: EventQueue, atMs: number): SimEvent =>
+  queue.add({ atMs, actor, kind: "test", run: () => undefined });
 
 test("events run in the order of their times, then of their creation, whichever others are cancelled", () => {
   const random = new RandomStream(3, "queue");

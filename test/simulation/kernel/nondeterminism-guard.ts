@@ -27,7 +27,11 @@ const FORBIDDEN: readonly { readonly owner: object; readonly name: string; reado
   { owner: process.hrtime, name: "process.hrtime", members: ["bigint"] },
   { owner: process, name: "process", members: ["hrtime", "uptime"] },
   { owner: AbortSignal, name: "AbortSignal", members: ["timeout"] },
-  { owner: crypto, name: "crypto", members: ["randomUUID", "randomBytes", "randomInt", "randomFillSync", "randomFill"] },
+  {
+    owner: crypto,
+    name: "crypto",
+    members: ["randomUUID", "randomBytes", "randomInt", "randomFillSync", "randomFill"],
+  },
   { owner: globalThis.crypto, name: "globalThis.crypto", members: ["randomUUID", "getRandomValues"] },
 ];
 const UNCAUGHT = ["unhandledRejection", "uncaughtException"] as const;
@@ -37,7 +41,8 @@ let isActive = false;
 let isSuspended = false;
 
 function throwIfActive(what: string): void {
-  if (isActive && !isSuspended) throw new Error(`${what} was called in a simulation; use the clock and random numbers of the ports (base/ports)`);
+  if (isActive && !isSuspended)
+    throw new Error(`${what} was called in a simulation; use the clock and random numbers of the ports (base/ports)`);
 }
 
 /**
@@ -66,7 +71,12 @@ function install(): void {
     for (const member of members) {
       const original = Reflect.get(owner, member) as Callable;
       const enumerable = Object.getOwnPropertyDescriptor(owner, member)?.enumerable ?? false;
-      Object.defineProperty(owner, member, { value: guarded(original, `${name}.${member}`), configurable: true, writable: true, enumerable });
+      Object.defineProperty(owner, member, {
+        value: guarded(original, `${name}.${member}`),
+        configurable: true,
+        writable: true,
+        enumerable,
+      });
     }
   }
   syncBuiltinESMExports();
@@ -88,7 +98,10 @@ export function forbidNondeterminism(onUncaught: (error: unknown) => void): () =
   };
 }
 
-/** Allows the functions between two turns of a run. Only foreign code runs then, such as a timer that a library has kept from an earlier test. */
+/**
+ * Allows the functions between two turns of a run. Only foreign code runs then, such as a timer that a library has kept
+ * from an earlier test.
+ */
 export function suspendGuard(suspends: boolean): void {
   isSuspended = suspends;
 }

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 
-const draws = (random: RandomStream, count = 20): number[] => Array.from({ length: count }, () => random.below(1_000_000));
+const draws = (random: RandomStream, count = 20): number[] =>
+  Array.from({ length: count }, () => random.below(1_000_000));
 
 test("a seed and a purpose determine the draws, and another seed or purpose gives other draws", () => {
   const first = draws(new RandomStream(7, "network"));

@@ -85,7 +85,10 @@ test("a paused process receives its events when it resumes: once, in order, befo
   const beats: number[] = [];
   process.clock.every(10, () => beats.push(world.nowMs));
   process.pause();
-  for (let i = 0; i < 4; i++) world.after(20 + i, "message", () => process.deliver(() => void Promise.resolve().then(() => seen.push(`delayed ${i}`))));
+  for (let i = 0; i < 4; i++)
+    world.after(20 + i, "message", () =>
+      process.deliver(() => void Promise.resolve().then(() => seen.push(`delayed ${i}`))),
+    );
   const timer = process.clock.after(30, () => assert.fail("an earlier event cancels this timer"));
   world.after(25, "message", () => process.deliver(() => timer.cancel()));
   world.after(100, "resume", () => process.resume());

@@ -60,7 +60,10 @@ for (const [where, happen] of [
 ] as const) {
   test(`an error in ${where} ends the run at once`, async (t) => {
     // The test runner listens too, and would fail this test because of the error.
-    const listeners = (["unhandledRejection", "uncaughtException"] as const).map((event) => ({ event, was: process.listeners(event as "exit") }));
+    const listeners = (["unhandledRejection", "uncaughtException"] as const).map((event) => ({
+      event,
+      was: process.listeners(event as "exit"),
+    }));
     for (const { event } of listeners) process.removeAllListeners(event);
     t.after(() => {
       for (const { event, was } of listeners) for (const each of was) process.on(event as "exit", each);

@@ -12,12 +12,23 @@ const TESTS = "test/client/queue/batches.test.ts";
 export const batchMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
-    mutant("a worker fetches fewer jobs than a large batch needs", ["client/queue/job-window.js", "Math.max(UNSTARTED_MIN, batchSize)", "UNSTARTED_MIN"]),
+    mutant("a worker fetches fewer jobs than a large batch needs", [
+      "client/queue/job-window.js",
+      "Math.max(UNSTARTED_MIN, batchSize)",
+      "UNSTARTED_MIN",
+    ]),
   ),
-  leftTo(SCENARIOS, mutant("a worker fetches jobs that wait behind a small batch", [RUNNER, "this.#parts.batches?.occupied ?? ", ""])),
+  leftTo(
+    SCENARIOS,
+    mutant("a worker fetches jobs that wait behind a small batch", [RUNNER, "this.#parts.batches?.occupied ?? ", ""]),
+  ),
   leftTo(SUSPECT_SCENARIOS, mutant("a suspect waits for a full batch", [SLOTS, " || isAlone", ""])),
   leftTo(
     TESTS,
-    mutant("an error that a batch returns counts as a result", ["client/queue/batch-call.js", "member.reject(failure.reason)", "member.resolve()"]),
+    mutant("an error that a batch returns counts as a result", [
+      "client/queue/batch-call.js",
+      "member.reject(failure.reason)",
+      "member.resolve()",
+    ]),
   ),
 ];

@@ -3,26 +3,46 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("broker");
 
 export const brokerMutants: readonly Mutant[] = [
-  mutant("a batch is acknowledged when only the leader has it on disk", ["core/broker/write/produce.js", 'if (acks === "leader")', "if (true)"]),
+  mutant("a batch is acknowledged when only the leader has it on disk", [
+    "core/broker/write/produce.js",
+    'if (acks === "leader")',
+    "if (true)",
+  ]),
   mutant(
     "readers get uncommitted records",
     ["core/replica/replica.js", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
-    ["core/broker/read/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
+    [
+      "core/broker/read/cursor.js",
+      "const through = this.#lastReadableIndex(replica);",
+      "const through = replica.log.lastIndex;",
+    ],
   ),
   leftTo(
     "test/api/produce-stream.slow.test.ts",
-    mutant("the broker accepts batches of a run after a refused one", ["server/routing/runs.js", "if (run.isBroken)", "if (false)"]),
+    mutant("the broker accepts batches of a run after a refused one", [
+      "server/routing/runs.js",
+      "if (run.isBroken)",
+      "if (false)",
+    ]),
   ),
   leftTo(
     "test/core/broker/write/produce.test.ts",
-    mutant("a run continues in another term", ["core/broker/write/produce.js", "request.ifTerm !== undefined && request.ifTerm !== replica.term", "false"]),
+    mutant("a run continues in another term", [
+      "core/broker/write/produce.js",
+      "request.ifTerm !== undefined && request.ifTerm !== replica.term",
+      "false",
+    ]),
   ),
   mutant("a trim exceeds the high watermark", [
     "core/broker/retention/trim.js",
     "proposeTrim(options, at, end)",
     "proposeTrim(options, at, replica.log.endOffset)",
   ]),
-  mutant("a retried batch is written again", ["core/broker/producers/sequence-check.js", "if (batch.baseSequence < next)", "if (false)"]),
+  mutant("a retried batch is written again", [
+    "core/broker/producers/sequence-check.js",
+    "if (batch.baseSequence < next)",
+    "if (false)",
+  ]),
   mutant(
     "a new leader forgets the sequences of producers",
     [
@@ -30,14 +50,26 @@ export const brokerMutants: readonly Mutant[] = [
       "this.#table = partition.states.stateOf(ProducerTable);",
       "this.#table = partition.states.stateOf(ProducerTable);\n        this.#table.clear();",
     ],
-    ["core/broker/producers/sequence-check.js", "if (batch.baseSequence > next)", "if (last !== undefined && batch.baseSequence > next)"],
+    [
+      "core/broker/producers/sequence-check.js",
+      "if (batch.baseSequence > next)",
+      "if (last !== undefined && batch.baseSequence > next)",
+    ],
   ),
   mutant(
     "an older epoch of a producer is accepted",
     ["core/broker/producers/sequence-check.js", "if (epoch < Math.max(named, current ?? 0))", "if (false)"],
-    ["core/broker/producers/sequence-check.js", "if (batch.baseSequence > next)", "if (last !== undefined && batch.baseSequence > next)"],
+    [
+      "core/broker/producers/sequence-check.js",
+      "if (batch.baseSequence > next)",
+      "if (last !== undefined && batch.baseSequence > next)",
+    ],
   ),
-  mutant("a batch after a gap in the sequence is accepted", ["core/broker/producers/sequence-check.js", "if (batch.baseSequence > next)", "if (false)"]),
+  mutant("a batch after a gap in the sequence is accepted", [
+    "core/broker/producers/sequence-check.js",
+    "if (batch.baseSequence > next)",
+    "if (false)",
+  ]),
   mutant("a leader checks sequences before it has applied the entries of former leaders", [
     "core/broker/write/produce.js",
     "request.batch.producerId === 0",
@@ -48,11 +80,23 @@ export const brokerMutants: readonly Mutant[] = [
     'return { kind: "written", original: written };',
     'return { kind: "written", original: known.batches.at(-1) };',
   ]),
-  mutant("replicas ignore the producers of a merged batch", ["core/broker/producers/producers-module.js", "|| isMerged(frame)", ""]),
-  mutant("all parts of a merged batch get its first offset", ["core/broker/merge/batch-merger.js", "records += part.proposal.batch.recordCount;", ""]),
+  mutant("replicas ignore the producers of a merged batch", [
+    "core/broker/producers/producers-module.js",
+    "|| isMerged(frame)",
+    "",
+  ]),
+  mutant("all parts of a merged batch get its first offset", [
+    "core/broker/merge/batch-merger.js",
+    "records += part.proposal.batch.recordCount;",
+    "",
+  ]),
   leftTo(
     "test/core/broker/merge/batch-merger.test.ts",
-    mutant("waiting batches are proposed in a later term", ["core/broker/merge/batch-merger.js", "this.#replica.term !== this.term", "false"]),
+    mutant("waiting batches are proposed in a later term", [
+      "core/broker/merge/batch-merger.js",
+      "this.#replica.term !== this.term",
+      "false",
+    ]),
   ),
   mutant("a snapshot does not contain the producers", [
     "core/broker/producers/producer-table.js",

@@ -8,7 +8,11 @@ export const clientMutants: readonly Mutant[] = [
     "const unknown = outcomeUnknownError(this, cause.message, cause);",
     "const unknown = cause;",
   ]),
-  mutant("a timeout counts as not written", ["client/produce/write-errors.js", "if (facts.isInFlight || outcomeUnknown)", "if (false)"]),
+  mutant("a timeout counts as not written", [
+    "client/produce/write-errors.js",
+    "if (facts.isInFlight || outcomeUnknown)",
+    "if (false)",
+  ]),
   mutant("a batch with an unknown outcome is retried without permission", [
     "client/produce/partition-producer.js",
     "if (batch.isSettled || !(options.retryUnknown || batch.sequence !== undefined)) {",
@@ -53,7 +57,11 @@ export const clientMutants: readonly Mutant[] = [
     "this.#events.onResult(token, result);",
     "this.#events.onResult([token, ...this.#unanswered.values()].at(-1), result);",
   ]),
-  mutant("all records of a batch get its first offset", ["client/produce/outgoing-batch.js", "baseOffset + first", "baseOffset"]),
+  mutant("all records of a batch get its first offset", [
+    "client/produce/outgoing-batch.js",
+    "baseOffset + first",
+    "baseOffset",
+  ]),
   mutant("a reader skips a batch when it reconnects", [
     "client/read/partition-subscription.js",
     "position: this.#position,",

@@ -14,10 +14,18 @@ export const clusterMutants: readonly Mutant[] = [
     'if (missing.length > 0)\n        return { kind: "wait", why: `no answer',
     'if (missing.length > peers.length)\n        return { kind: "wait", why: `no answer',
   ]),
-  mutant("a broker uses its own clock as cluster time", ["core/cluster/cluster-time.js", "majority: () => lowerMedian(known)", "majority: () => ownOffsetMs"]),
+  mutant("a broker uses its own clock as cluster time", [
+    "core/cluster/cluster-time.js",
+    "majority: () => lowerMedian(known)",
+    "majority: () => ownOffsetMs",
+  ]),
   leftTo(
     "test/core/cluster/metadata/feature-level.test.ts",
-    mutant("the feature level rises above the level of a broker", ["core/cluster/controller/brokers-admin.js", "supported >= featureLevel", "supported > 0"]),
+    mutant("the feature level rises above the level of a broker", [
+      "core/cluster/controller/brokers-admin.js",
+      "supported >= featureLevel",
+      "supported > 0",
+    ]),
   ),
   leftTo(
     "test/core/cluster/metadata/feature-level.test.ts",
@@ -27,5 +35,9 @@ export const clusterMutants: readonly Mutant[] = [
       "if (featureLevel < 0)",
     ]),
   ),
-  mutant("each founder creates a cluster", ["core/cluster/formation/formation-plan.js", "if (self.nodeId !== lowest)", "if (false)"]),
+  mutant("each founder creates a cluster", [
+    "core/cluster/formation/formation-plan.js",
+    "if (self.nodeId !== lowest)",
+    "if (false)",
+  ]),
 ];

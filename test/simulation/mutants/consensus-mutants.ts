@@ -4,8 +4,9 @@ const mutant = mutantsOf("consensus");
 const SCENARIOS = "test/core/consensus/election.test.ts";
 
 /**
- * Mistakes that only cost availability, or that need a reconfiguration of a damaged replica set. Scenarios find them. Mistakes that break safety are in
- * `test/core/consensus/mutations.ts`, and the simulation of consensus finds them in every run of the tests.
+ * Mistakes that only cost availability, or that need a reconfiguration of a damaged replica set. Scenarios find them.
+ * Mistakes that break safety are in `test/core/consensus/mutations.ts`, and the simulation of consensus finds them in
+ * every run of the tests.
  */
 export const consensusMutants: readonly Mutant[] = [
   leftTo(

@@ -14,7 +14,11 @@ const inState = [
 ];
 
 const inScenarios = [
-  mutant("a retried parent in a flow runs before its children", ["core/broker/queues/dispatch/job-drafter.js", "inFlow.unmet > 0", "false"]),
+  mutant("a retried parent in a flow runs before its children", [
+    "core/broker/queues/dispatch/job-drafter.js",
+    "inFlow.unmet > 0",
+    "false",
+  ]),
   mutant("a parent in a flow waits for ever for a deleted child", [RUNNER, "this.#audit.tick(seconds);", ";"]),
   mutant("a parent in a flow loses its own delay", [STATE, "Math.max(job.dueMs, nowMs)", "nowMs"]),
   mutant("any group finishes a child in a flow", [JOB, "each.group === group", "true"]),

@@ -6,9 +6,21 @@ const mutant = mutantsOf("groups");
 export const groupMutants: readonly Mutant[] = [
   mutant(
     "a commit from an older generation is accepted",
-    ["core/broker/group-offsets/group-offset-table.js", "known !== undefined && known.generation > generation", "false"],
-    ["core/broker/group-offsets/local-group-offsets.js", "if (known !== undefined && known.generation > generation)", "if (false)"],
-    ["core/broker/group-offsets/group-owners.js", "if (owner?.memberId === request.memberId && owner.generation === request.generation)", "if (true)"],
+    [
+      "core/broker/group-offsets/group-offset-table.js",
+      "known !== undefined && known.generation > generation",
+      "false",
+    ],
+    [
+      "core/broker/group-offsets/local-group-offsets.js",
+      "if (known !== undefined && known.generation > generation)",
+      "if (false)",
+    ],
+    [
+      "core/broker/group-offsets/group-owners.js",
+      "if (owner?.memberId === request.memberId && owner.generation === request.generation)",
+      "if (true)",
+    ],
   ),
   mutant(
     "a commit below the committed offset takes effect",
@@ -17,7 +29,11 @@ export const groupMutants: readonly Mutant[] = [
       'change.kind === "reset" ? committed !== known.offset : committed > known.offset',
       "committed !== known.offset",
     ],
-    ["core/broker/group-offsets/local-group-offsets.js", "&& commit.offset <= known.offset;", "&& commit.offset === known.offset;"],
+    [
+      "core/broker/group-offsets/local-group-offsets.js",
+      "&& commit.offset <= known.offset;",
+      "&& commit.offset === known.offset;",
+    ],
   ),
   mutant("a new owner starts without a claim", [
     "core/broker/group-offsets/local-group-offsets.js",
@@ -34,7 +50,11 @@ export const groupMutants: readonly Mutant[] = [
     "generation <= (groups.group(group)?.begunAfter ?? groups.newestGeneration)",
     "generation <= groups.newestGeneration",
   ]),
-  mutant("coordinators change a group without comparing versions", ["core/cluster/metadata/group-change.js", "if (change.version !== version)", "if (false)"]),
+  mutant("coordinators change a group without comparing versions", [
+    "core/cluster/metadata/group-change.js",
+    "if (change.version !== version)",
+    "if (false)",
+  ]),
   mutant("a partition gets a new owner before the old one has released it", [
     "core/broker/groups/group-runner.js",
     "mayHold: (memberId, id) => this.#members.session(memberId)?.mayHold(id) ?? true,",
@@ -59,6 +79,10 @@ export const groupMutants: readonly Mutant[] = [
   mutant(
     "a member whose handler hangs keeps its partitions",
     ["client/consume/group-member.js", "if (stuckMs > plan.progressTimeoutMs)", "if (false)"],
-    ["client/consume/assigned-partitions.js", "return attemptSinceMs !== 0 && nowMs - attemptSinceMs > progressTimeoutMs;", "return false;"],
+    [
+      "client/consume/assigned-partitions.js",
+      "return attemptSinceMs !== 0 && nowMs - attemptSinceMs > progressTimeoutMs;",
+      "return false;",
+    ],
   ),
 ];

@@ -15,14 +15,26 @@ export const jobsMutants: readonly Mutant[] = [
     "omit(from, to) {",
     "omit(from, to) { if (to === from + 1 && this.flows?.jobs.get(from)?.unmet === 0) return;",
   ]),
-  mutant("a parent does not wait for its last child", [FLOW_JOB, "this.unmet = link.children.length;", "this.unmet = Math.min(2, link.children.length);"]),
+  mutant("a parent does not wait for its last child", [
+    FLOW_JOB,
+    "this.unmet = link.children.length;",
+    "this.unmet = Math.min(2, link.children.length);",
+  ]),
   mutant("a parent that is done waits again", [
     STATE,
     "this.flows?.stepped(step, result);",
     'this.flows?.stepped(step, result); if (step.ending === "done") for (const at of step.offsets) if (this.flows?.jobs.get(at)?.childEnds.length) group.reopen(at, at + 1);',
   ]),
-  mutant("a parent gets the result of another job in the lease of its child", [FLOW_STATE, "step.results?.[at]", "step.results?.[0]"]),
-  mutant("a wait gets the result of an attempt that was refused", ["core/broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
+  mutant("a parent gets the result of another job in the lease of its child", [
+    FLOW_STATE,
+    "step.results?.[at]",
+    "step.results?.[0]",
+  ]),
+  mutant("a wait gets the result of an attempt that was refused", [
+    "core/broker/queues/results/note-results.js",
+    "if (isAccepted)",
+    "if (true)",
+  ]),
   mutant("a running job does not hold its unique id", [IDS, "!this.#succeededIn(id).has(offset)", "false"]),
   mutant("a job holds its unique id until all groups have finished it", [IDS, "!group.isUnfinished(offset) ||", ""]),
   mutant("a debounced job in a transaction replaces itself too", [
@@ -37,6 +49,14 @@ export const jobsMutants: readonly Mutant[] = [
     "return state.isAwaited(offset) &&",
     "return offset >= (this.since ??= replica.highWatermark) && state.isAwaited(offset) &&",
   ]),
-  mutant("the parent of a failed child waits for ever", ["core/broker/queues/flows/flow-runner.js", "job.fatal === 0", "true"]),
-  mutant("a snapshot lacks the finished jobs of flows", [FLOW_STATE, "writeFlowJob(writer, job);", "if (job.ends.length === 0) writeFlowJob(writer, job);"]),
+  mutant("the parent of a failed child waits for ever", [
+    "core/broker/queues/flows/flow-runner.js",
+    "job.fatal === 0",
+    "true",
+  ]),
+  mutant("a snapshot lacks the finished jobs of flows", [
+    FLOW_STATE,
+    "writeFlowJob(writer, job);",
+    "if (job.ends.length === 0) writeFlowJob(writer, job);",
+  ]),
 ];

@@ -41,7 +41,11 @@ type EditList = readonly (readonly [file: string, find: string, replace: string]
 /** Returns a function that creates the mistakes of a part. Its files are relative to `src/`. */
 export const mutantsOf =
   (part: Part) =>
-  (name: string, ...edits: EditList): Mutant => ({ part, name, edits: edits.map(([file, find, replace]) => ({ file: `src/${file}`, find, replace })) });
+  (name: string, ...edits: EditList): Mutant => ({
+    part,
+    name,
+    edits: edits.map(([file, find, replace]) => ({ file: `src/${file}`, find, replace })),
+  });
 
 /** Leaves a mistake to a test or a folder of tests, which must fail because of it. */
 export const leftTo = (tests: string, mutant: Mutant): Mutant => ({ ...mutant, leftTo: tests });

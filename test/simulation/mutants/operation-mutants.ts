@@ -3,16 +3,32 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("operations");
 
 export const operationMutants: readonly Mutant[] = [
-  mutant("a replica is deleted as soon as the metadata has switched", ["core/cluster/metadata/partition-move.js", ", ...move.leaving]", "]"]),
+  mutant("a replica is deleted as soon as the metadata has switched", [
+    "core/cluster/metadata/partition-move.js",
+    ", ...move.leaving]",
+    "]",
+  ]),
   mutant("a move is complete before the voters have changed", [
     "core/cluster/moves/plan-steps.js",
     "report !== undefined && isSwitched(one, report)",
     "move.switchedAt !== undefined",
   ]),
-  mutant("a broker with old metadata deletes a new replica", ["core/cluster/metadata/replica-ids.js", "return id < this.#nextReplicaId;", "return true;"]),
-  mutant("a replica that has moved away is kept", ["core/cluster/reconciler.js", "state.isMovedAway(id, stored)", "false"]),
+  mutant("a broker with old metadata deletes a new replica", [
+    "core/cluster/metadata/replica-ids.js",
+    "return id < this.#nextReplicaId;",
+    "return true;",
+  ]),
+  mutant("a replica that has moved away is kept", [
+    "core/cluster/reconciler.js",
+    "state.isMovedAway(id, stored)",
+    "false",
+  ]),
   leftTo(
     "test/core/cluster/moves.test.ts",
-    mutant("a configuration from before the switch completes a move", ["core/cluster/moves/plan-steps.js", "committedBasis < switchedAt", "false"]),
+    mutant("a configuration from before the switch completes a move", [
+      "core/cluster/moves/plan-steps.js",
+      "committedBasis < switchedAt",
+      "false",
+    ]),
   ),
 ];

@@ -51,38 +51,86 @@ const inState: readonly Mutant[] = [
     "[...this.#holding, ...this.#described]",
     "[...this.#holding, ...this.#described].map(([at, letter]) => [at, { ...letter, reason: undefined }])",
   ]),
-  mutant("retention deletes unfinished jobs", [STATE, "group.nextUnfinished(offset), group.dead.offsets.next(offset)", "group.dead.offsets.next(offset)"]),
-  mutant("retention deletes dead letters", [STATE, "group.nextUnfinished(offset), group.dead.offsets.next(offset)", "group.nextUnfinished(offset)"]),
+  mutant("retention deletes unfinished jobs", [
+    STATE,
+    "group.nextUnfinished(offset), group.dead.offsets.next(offset)",
+    "group.dead.offsets.next(offset)",
+  ]),
+  mutant("retention deletes dead letters", [
+    STATE,
+    "group.nextUnfinished(offset), group.dead.offsets.next(offset)",
+    "group.nextUnfinished(offset)",
+  ]),
   leftTo(
     STATE_TESTS,
-    mutant("a trim goes as far as the leader has proposed", [STATE, "return this.nextNeeded(Math.max(logStartOffset, this.#carriedTo));", "return Infinity;"]),
+    mutant("a trim goes as far as the leader has proposed", [
+      STATE,
+      "return this.nextNeeded(Math.max(logStartOffset, this.#carriedTo));",
+      "return Infinity;",
+    ]),
   ),
   mutant("the log is cut behind entries with carried records", [STATE, "Math.min(oldest, index)", "oldest"]),
-  leftTo(TIME_SCENARIOS, mutant("an unfinished job stops retention", ["core/broker/queues/leader/carry-forward.js", "await carry(partition, from, to);", ";"])),
+  leftTo(
+    TIME_SCENARIOS,
+    mutant("an unfinished job stops retention", [
+      "core/broker/queues/leader/carry-forward.js",
+      "await carry(partition, from, to);",
+      ";",
+    ]),
+  ),
 ];
 
 const inLeases: readonly Mutant[] = [
-  mutant("a dead worker counts as one that has left", ["api/queues/work-stream.js", "this.#stop(false);", "this.#stop(true);"]),
+  mutant("a dead worker counts as one that has left", [
+    "api/queues/work-stream.js",
+    "this.#stop(false);",
+    "this.#stop(true);",
+  ]),
   mutant("a worker is not reminded of leases that it has not received", [
     "core/broker/queues/dispatch/reminders.js",
     "taker.remind({ partition, leaseId, offsets });",
     "",
   ]),
-  mutant("a new leader does not watch the leases of the former one", [LEASES, "this.#watch.add(worker, id, leaseMs, true);", ";"]),
+  mutant("a new leader does not watch the leases of the former one", [
+    LEASES,
+    "this.#watch.add(worker, id, leaseMs, true);",
+    ";",
+  ]),
   mutant("a worker is not told that its result was lost", [
     "client/queue/result-sender.js",
     'verdicts.set(offset, settlement.wasSent && settlement.result.outcome !== "done" ? "unknown" : "lost");',
     ";",
   ]),
-  leftTo(LEASE_SCENARIOS, mutant("jobs are handed out while their late success is written", [DISPATCHER, " || this.leases.hasLateResults", ""])),
-  leftTo(LEASE_SCENARIOS, mutant("a repeated failure is reported as lost", ["client/queue/result-sender.js", 'settlement.result.outcome !== "done"', "false"])),
-  mutant("a handler that was interrupted counts as done", ["client/queue/job-runner.js", "job.isInterrupted || isDiscarded(job)", "isDiscarded(job)"]),
+  leftTo(
+    LEASE_SCENARIOS,
+    mutant("jobs are handed out while their late success is written", [
+      DISPATCHER,
+      " || this.leases.hasLateResults",
+      "",
+    ]),
+  ),
+  leftTo(
+    LEASE_SCENARIOS,
+    mutant("a repeated failure is reported as lost", [
+      "client/queue/result-sender.js",
+      'settlement.result.outcome !== "done"',
+      "false",
+    ]),
+  ),
+  mutant("a handler that was interrupted counts as done", [
+    "client/queue/job-runner.js",
+    "job.isInterrupted || isDiscarded(job)",
+    "isDiscarded(job)",
+  ]),
   mutant(
     "a paused worker begins jobs whose lease has ended",
     ["client/queue/job-runner.js", "!lease.source.isConfirmed(nowMs) || ", ""],
     ["client/queue/held-jobs.js", " || !source.isConfirmed(nowMs)", ""],
   ),
-  leftTo(LEASE_SCENARIOS, mutant("leases are not renewed", ["api/queues/work-stream.js", "queue.renew(this.workerId);", ""])),
+  leftTo(
+    LEASE_SCENARIOS,
+    mutant("leases are not renewed", ["api/queues/work-stream.js", "queue.renew(this.workerId);", ""]),
+  ),
   leftTo(LEASE_SCENARIOS, mutant("a new leader adds no grace period", [WATCH, "leaseMs + GRACE_MS", "leaseMs"])),
   leftTo(
     LEASE_SCENARIOS,
@@ -92,10 +140,26 @@ const inLeases: readonly Mutant[] = [
       "group.takerOf(worker)?.end(timeUnknown());",
     ]),
   ),
-  leftTo(LEASE_SCENARIOS, mutant("a job that kills its workers does not run alone", [RETRIES, "lostLeases > 0 && ", "false && "])),
-  leftTo(SUSPECT_SCENARIOS, mutant("a suspect runs beside other workers", ["client/queue/isolation.js", "worker.isQuiet()", "true"])),
-  leftTo(UNBEGUN_SCENARIOS, mutant("a fetched job begins after its expiry", ["client/queue/job-runner.js", " || lease.mayHaveExpired(nowMs, clock)", ""])),
-  leftTo(UNBEGUN_SCENARIOS, mutant("a block of the event loop goes unnoticed", ["client/queue/block-watch.js", ">= BLOCKED_MS", ">= Infinity"])),
+  leftTo(
+    LEASE_SCENARIOS,
+    mutant("a job that kills its workers does not run alone", [RETRIES, "lostLeases > 0 && ", "false && "]),
+  ),
+  leftTo(
+    SUSPECT_SCENARIOS,
+    mutant("a suspect runs beside other workers", ["client/queue/isolation.js", "worker.isQuiet()", "true"]),
+  ),
+  leftTo(
+    UNBEGUN_SCENARIOS,
+    mutant("a fetched job begins after its expiry", [
+      "client/queue/job-runner.js",
+      " || lease.mayHaveExpired(nowMs, clock)",
+      "",
+    ]),
+  ),
+  leftTo(
+    UNBEGUN_SCENARIOS,
+    mutant("a block of the event loop goes unnoticed", ["client/queue/block-watch.js", ">= BLOCKED_MS", ">= Infinity"]),
+  ),
   leftTo(UNBEGUN_SCENARIOS, mutant("a returned job uses up the rate", [DISPATCHER, 'why === "released"', "false"])),
 ];
 
@@ -106,7 +170,11 @@ const inOrder: readonly Mutant[] = [
     "const waits = group.info.settings.strict;",
   ]),
   mutant("a new leader forgets the keys of running jobs", [RESTORE, "jobs.keys?.forEach(", "[].forEach("]),
-  mutant("a new leader forgets the keys of jobs that wait for a retry", [RESTORE, "lanes.keys.hold(job.key, offset);", ";"]),
+  mutant("a new leader forgets the keys of jobs that wait for a retry", [
+    RESTORE,
+    "lanes.keys.hold(job.key, offset);",
+    ";",
+  ]),
   mutant("a new leader forgets the keys that dead letters hold", [RESTORE, "lanes.keys.hold(heldKey, offset);", ";"]),
   mutant("a job whose key is not read yet passes the holders of its hash", [
     "core/broker/queues/dispatch/key-order.js",
@@ -147,9 +215,26 @@ const inTime: readonly Mutant[] = [
     "previous = this.#newest.get(jobId) ?? this.#placedIds.get(jobId)",
     "previous = this.#newest.get(jobId)",
   ]),
-  leftTo(TIME_SCENARIOS, mutant("a job beyond the horizon is forgotten", [FINDER, "if (range.firstMs === Number.POSITIVE_INFINITY)", "if (true)"])),
-  leftTo(TIME_SCENARIOS, mutant("a retry is timed while the time is unknown", [LEASES, "rules.nowMs === 0 && ", "false && "])),
-  leftTo(TIME_SCENARIOS, mutant("a schedule appends all occurrences of a long outage", [SCHEDULES, "Math.max(timeMs, nowMs - CATCH_UP_MS)", "timeMs"])),
+  leftTo(
+    TIME_SCENARIOS,
+    mutant("a job beyond the horizon is forgotten", [
+      FINDER,
+      "if (range.firstMs === Number.POSITIVE_INFINITY)",
+      "if (true)",
+    ]),
+  ),
+  leftTo(
+    TIME_SCENARIOS,
+    mutant("a retry is timed while the time is unknown", [LEASES, "rules.nowMs === 0 && ", "false && "]),
+  ),
+  leftTo(
+    TIME_SCENARIOS,
+    mutant("a schedule appends all occurrences of a long outage", [
+      SCHEDULES,
+      "Math.max(timeMs, nowMs - CATCH_UP_MS)",
+      "timeMs",
+    ]),
+  ),
   leftTo(
     TIME_SCENARIOS,
     mutant("a leader runs schedules from old metadata", [
@@ -166,11 +251,26 @@ const inLimits: readonly Mutant[] = [
     "settings.concurrencyMax - (held - account.held)",
     "settings.concurrencyMax",
   ]),
-  mutant("starts are not deducted from an allocation", [DISPATCHER, "Math.max(0, this.allowance.starts - count)", "this.allowance.starts"]),
-  leftTo(LIMIT_SCENARIOS, mutant("failures are dropped at the limit", [STEPS, "return this.#endAttempt(", "return !this.#group.isFull && this.#endAttempt("])),
+  mutant("starts are not deducted from an allocation", [
+    DISPATCHER,
+    "Math.max(0, this.allowance.starts - count)",
+    "this.allowance.starts",
+  ]),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("new jobs begin at the limit", ["core/broker/queues/state/group-state.js", ">= queueLimits.triedBytesPerPartition", ">= Infinity"]),
+    mutant("failures are dropped at the limit", [
+      STEPS,
+      "return this.#endAttempt(",
+      "return !this.#group.isFull && this.#endAttempt(",
+    ]),
+  ),
+  leftTo(
+    LIMIT_SCENARIOS,
+    mutant("new jobs begin at the limit", [
+      "core/broker/queues/state/group-state.js",
+      ">= queueLimits.triedBytesPerPartition",
+      ">= Infinity",
+    ]),
   ),
   leftTo(
     LIMIT_SCENARIOS,
@@ -182,15 +282,27 @@ const inLimits: readonly Mutant[] = [
   ),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("blocked jobs fill a small look-ahead", ["core/broker/queues/dispatch/job-lanes.js", "JOBS_MAX - this.slots.size", "1_000 - this.slots.size"]),
+    mutant("blocked jobs fill a small look-ahead", [
+      "core/broker/queues/dispatch/job-lanes.js",
+      "JOBS_MAX - this.slots.size",
+      "1_000 - this.slots.size",
+    ]),
   ),
   leftTo(
     "test/core/broker/queues/dispatch/job-lanes.slow.test.ts",
-    mutant("the look-ahead has no bound", ["core/broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.keys.size", "KEYS_MAX"]),
+    mutant("the look-ahead has no bound", [
+      "core/broker/queues/dispatch/job-lanes.js",
+      "KEYS_MAX - this.keys.size",
+      "KEYS_MAX",
+    ]),
   ),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("a noisy tenant is served in its turn", ["core/broker/queues/dispatch/fair-lane.js", "if (this.#recent.isNoisy(tenant))", "if (false)"]),
+    mutant("a noisy tenant is served in its turn", [
+      "core/broker/queues/dispatch/fair-lane.js",
+      "if (this.#recent.isNoisy(tenant))",
+      "if (false)",
+    ]),
   ),
 ];
 
@@ -200,28 +312,68 @@ const FILTER_TESTS = "test/core/broker/queues/dispatch/job-filter.test.ts";
 const FILTER_SCENARIOS = "test/simulation/scenarios/filtered-queues.test.ts";
 
 const inFilters: readonly Mutant[] = [
-  leftTo(FILTER_TESTS, mutant("a record is a job until its filter step is applied", [FINDER, " && !this.#filter.isSkipping(offset)", ""])),
-  mutant("a range of skipped records includes the jobs between them", [FILTER, "if (bounds.at(-1) === offset)", "if (bounds.length > 0)"]),
-  mutant("a new leader takes the backlog for filtered", [FILTER, "? 0 : state.filteredTo", "? 0 : readableOffset(partition.replica)"]),
   leftTo(
     FILTER_TESTS,
-    mutant("jobs are found before the filter has examined them", [FILTER, "Math.min(this.#next, readable) : readable", "readable : readable"]),
+    mutant("a record is a job until its filter step is applied", [FINDER, " && !this.#filter.isSkipping(offset)", ""]),
+  ),
+  mutant("a range of skipped records includes the jobs between them", [
+    FILTER,
+    "if (bounds.at(-1) === offset)",
+    "if (bounds.length > 0)",
+  ]),
+  mutant("a new leader takes the backlog for filtered", [
+    FILTER,
+    "? 0 : state.filteredTo",
+    "? 0 : readableOffset(partition.replica)",
+  ]),
+  leftTo(
+    FILTER_TESTS,
+    mutant("jobs are found before the filter has examined them", [
+      FILTER,
+      "Math.min(this.#next, readable) : readable",
+      "readable : readable",
+    ]),
   ),
   leftTo(
     STATE_TESTS,
-    mutant("a filter skips jobs that have begun", [FILTER_STEP, "group.leased.count(from, to) === 0 && !group.tried.hasAny(from, to)", "true"]),
+    mutant("a filter skips jobs that have begun", [
+      FILTER_STEP,
+      "group.leased.count(from, to) === 0 && !group.tried.hasAny(from, to)",
+      "true",
+    ]),
   ),
-  leftTo(STATE_TESTS, mutant("the step of a former filter counts", [FILTER_STEP, "if (version < group.filterVersion)", "if (false)"])),
+  leftTo(
+    STATE_TESTS,
+    mutant("the step of a former filter counts", [FILTER_STEP, "if (version < group.filterVersion)", "if (false)"]),
+  ),
   leftTo(
     FILTER_SCENARIOS,
-    mutant("a new filter spares the jobs in the lanes", [DISPATCHER, "if (this.filter.update())", "if (this.filter.update() && false)"]),
+    mutant("a new filter spares the jobs in the lanes", [
+      DISPATCHER,
+      "if (this.filter.update())",
+      "if (this.filter.update() && false)",
+    ]),
   ),
   leftTo(
     FILTER_TESTS,
-    mutant("a worker changes the filter", ["core/cluster/metadata/queues.js", "hasNewFilter && known !== undefined && create !== undefined", "false"]),
+    mutant("a worker changes the filter", [
+      "core/cluster/metadata/queues.js",
+      "hasNewFilter && known !== undefined && create !== undefined",
+      "false",
+    ]),
   ),
-  leftTo(FILTER_TESTS, mutant("records count as waiting until they are skipped", [FILTER, "this.#skipping.next(0))", "Infinity)"])),
-  leftTo(FILTER_SCENARIOS, mutant("a leader applies an outdated filter", [FILTER, 'version < state.filterVersion ? "unknown"', 'false ? "unknown"'])),
+  leftTo(
+    FILTER_TESTS,
+    mutant("records count as waiting until they are skipped", [FILTER, "this.#skipping.next(0))", "Infinity)"]),
+  ),
+  leftTo(
+    FILTER_SCENARIOS,
+    mutant("a leader applies an outdated filter", [
+      FILTER,
+      'version < state.filterVersion ? "unknown"',
+      'false ? "unknown"',
+    ]),
+  ),
   leftTo(
     FILTER_SCENARIOS,
     mutant("a new filter is acknowledged before the leaders have it", [
@@ -230,7 +382,10 @@ const inFilters: readonly Mutant[] = [
       "if (false)",
     ]),
   ),
-  leftTo("test/tools/mirror/queue-mirror.slow.test.ts", mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"])),
+  leftTo(
+    "test/tools/mirror/queue-mirror.slow.test.ts",
+    mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"]),
+  ),
   leftTo(
     "test/core/broker/queues/local-queues.slow.test.ts",
     mutant("only marked jobs expire without a worker", [FINDER, "appendTo(this.unmarkedExpiries, expiring);", ""]),
@@ -238,4 +393,11 @@ const inFilters: readonly Mutant[] = [
 ];
 
 /** Mistakes in the code of queue groups, in all folders. They are looked for in runs with queue groups. */
-export const queueMutants: readonly Mutant[] = [...inState, ...inLeases, ...inOrder, ...inTime, ...inLimits, ...inFilters];
+export const queueMutants: readonly Mutant[] = [
+  ...inState,
+  ...inLeases,
+  ...inOrder,
+  ...inTime,
+  ...inLimits,
+  ...inFilters,
+];

@@ -36,7 +36,11 @@ export const replicaMutants: readonly Mutant[] = [
     "this.#appliedIndex = index;",
     "this.#appliedIndex = Math.min(index + 1, options.log.lastIndex);",
   ]),
-  mutant("a snapshot contains a blank state", ["core/replica/applied-state.js", "state: machine.snapshot()", "state: machine.blank()"]),
+  mutant("a snapshot contains a blank state", [
+    "core/replica/applied-state.js",
+    "state: machine.snapshot()",
+    "state: machine.blank()",
+  ]),
   mutant("a log drops untrimmed records", ["core/replica/snapshots.js", "segment.endOffset <= start && ", ""]),
   mutant("the snapshot at the start of the log is deleted", [
     "core/replica/snapshot-plan.js",
@@ -53,7 +57,11 @@ export const replicaMutants: readonly Mutant[] = [
   ),
   leftTo(
     "test/core/replica/feature-levels.test.ts",
-    mutant("entries have version 2 before the feature level is raised", ["core/replica/frames.js", "featureLevel() >= 2 ? 2 : 1", "2"]),
+    mutant("entries have version 2 before the feature level is raised", [
+      "core/replica/frames.js",
+      "featureLevel() >= 2 ? 2 : 1",
+      "2",
+    ]),
   ),
   mutant("an acknowledgement has the offset after the batch", [
     "core/replica/core-runner.js",

@@ -7,23 +7,43 @@ const FIND = "core/broker/queues/results/find-jobs.js";
 const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
 
 const inState: readonly Mutant[] = [
-  mutant("results: a refused success stores its result", ["core/broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
-  mutant("results: a snapshot lacks the finished jobs", [STORE, "writer.bytes(page.bytes)", "writer.bytes(Buffer.alloc(0))"]),
+  mutant("results: a refused success stores its result", [
+    "core/broker/queues/results/note-results.js",
+    "if (isAccepted)",
+    "if (true)",
+  ]),
+  mutant("results: a snapshot lacks the finished jobs", [
+    STORE,
+    "writer.bytes(page.bytes)",
+    "writer.bytes(Buffer.alloc(0))",
+  ]),
   mutant("results: an outdated setting drops them", [STORE, "version < this.#keeping.version", "false"]),
   mutant("results: a group has no bound", [STORE, "this.#bytes > this.#keeping.bytes", "false"]),
   mutant("results: a partition has no bound", [STORE, "this.#owner.pageFilled();", ";"]),
-  mutant("results: stack traces have no bound", ["core/broker/queues/results/job-stacks.js", "this.#bytes <= resultLimits.stacksBytes", "true"]),
+  mutant("results: stack traces have no bound", [
+    "core/broker/queues/results/job-stacks.js",
+    "this.#bytes <= resultLimits.stacksBytes",
+    "true",
+  ]),
   mutant("results: a repeated import adds its jobs again", [STORE, "isNews(job, this.get(job.offset))", "true"]),
   mutant("results: a replaced leader denies a job", [FIND, "await confirmLeader(dispatcher);", ""]),
 ];
 
 const inLookups: readonly Mutant[] = [
-  mutant("results: a transaction loses them", ["core/broker/queues/state/queue-state.js", 'ending === "done" && reported', "false"]),
+  mutant("results: a transaction loses them", [
+    "core/broker/queues/state/queue-state.js",
+    'ending === "done" && reported',
+    "false",
+  ]),
   mutant("results: an id stays with its replaced job", [FIND, 'job.outcome === "cancelled"', "false"]),
 ];
 
 const inWaits: readonly Mutant[] = [
-  mutant("results: a job gets that of its neighbour", ["core/broker/queues/results/note-results.js", "results?.[at]", "results?.[0]"]),
+  mutant("results: a job gets that of its neighbour", [
+    "core/broker/queues/results/note-results.js",
+    "results?.[at]",
+    "results?.[0]",
+  ]),
   mutant("results: the end of a job wakes no wait", [DISPATCHER, "this.results.finished(offset);", ""]),
 ];
 

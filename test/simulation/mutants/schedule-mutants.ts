@@ -20,10 +20,27 @@ export const scheduleMutants: readonly Mutant[] = [
   ),
   leftTo(
     SCENARIOS,
-    mutant("a schedule appends every occurrence that has waited", [RUNNER, "missed === undefined && !this.#hasWaited", "missed === undefined"]),
+    mutant("a schedule appends every occurrence that has waited", [
+      RUNNER,
+      "missed === undefined && !this.#hasWaited",
+      "missed === undefined",
+    ]),
   ),
-  leftTo(SCENARIOS, mutant("a schedule drops an occurrence that should wait", [RUNNER, '"skip" ? nowMs : 0', '"skip" ? nowMs : nowMs'])),
-  leftTo(TESTS, mutant("a schedule takes an occurrence that has waited for a missed one", [RUNNER, '"skip" && !this.#hasWaited', '"skip"'])),
+  leftTo(
+    SCENARIOS,
+    mutant("a schedule drops an occurrence that should wait", [RUNNER, '"skip" ? nowMs : 0', '"skip" ? nowMs : nowMs']),
+  ),
+  leftTo(
+    TESTS,
+    mutant("a schedule takes an occurrence that has waited for a missed one", [
+      RUNNER,
+      '"skip" && !this.#hasWaited',
+      '"skip"',
+    ]),
+  ),
   leftTo(TESTS, mutant("a snapshot lacks the last job of a schedule", [STATE, "saved.scheduledJobs ?? []", "[]"])),
-  leftTo(TESTS, mutant("the backlog of a schedule has no limit", [MISSED, ".slice(0, queueLimits.missedOccurrences)", ""])),
+  leftTo(
+    TESTS,
+    mutant("the backlog of a schedule has no limit", [MISSED, ".slice(0, queueLimits.missedOccurrences)", ""]),
+  ),
 ];

@@ -4,7 +4,11 @@ const mutant = mutantsOf("storage");
 const SYNC = "this.#file.sync((error) => {";
 
 export const storageMutants: readonly Mutant[] = [
-  mutant("rule 2: a write group counts as synced without a sync", ["core/storage/segments/log-writer.js", SYNC, "((synced) => synced(null))((error) => {"]),
+  mutant("rule 2: a write group counts as synced without a sync", [
+    "core/storage/segments/log-writer.js",
+    SYNC,
+    "((synced) => synced(null))((error) => {",
+  ]),
   mutant("rule 2: entries in a new segment count before its name is on disk", [
     "core/storage/segments/segment-file.js",
     "this.isUnnamed = begins;",
@@ -37,8 +41,16 @@ export const storageMutants: readonly Mutant[] = [
     "test/core/storage",
     mutant(
       "rule 10: a log with damaged bytes at its end is not in doubt",
-      ["core/storage/segments/recovery-rules.js", "return { kind: isProven || isFollowed", "return undefined;\n    ({ kind: isProven || isFollowed"],
-      ["core/storage/segments/recovery-rules.js", "from: indexPlus(at.lastIndex, 1) };\n}", "from: indexPlus(at.lastIndex, 1) });\n}"],
+      [
+        "core/storage/segments/recovery-rules.js",
+        "return { kind: isProven || isFollowed",
+        "return undefined;\n    ({ kind: isProven || isFollowed",
+      ],
+      [
+        "core/storage/segments/recovery-rules.js",
+        "from: indexPlus(at.lastIndex, 1) };\n}",
+        "from: indexPlus(at.lastIndex, 1) });\n}",
+      ],
     ),
   ),
   leftTo(
@@ -59,7 +71,11 @@ export const storageMutants: readonly Mutant[] = [
     "if (failure !== null)\n                    return this.#groupDone(group, failure);",
     "",
   ]),
-  mutant("the tail cache returns overwritten batches", ["core/storage/cache/tail-ring.js", "return position >= this.#head - this.bytes;", "return true;"]),
+  mutant("the tail cache returns overwritten batches", [
+    "core/storage/cache/tail-ring.js",
+    "return position >= this.#head - this.bytes;",
+    "return true;",
+  ]),
   mutant("the tail cache drops entries that are only in the journal", [
     "core/storage/cache/tail-window.js",
     "this.#unwritten.first <= droppable",
@@ -68,7 +84,11 @@ export const storageMutants: readonly Mutant[] = [
   mutant("recovery ignores the journal", ["core/storage/journal/replay.js", "frames.push(frame);", "continue;"]),
   leftTo(
     "test/core/storage/segments/recovery-crash.slow.test.ts",
-    mutant("recovery restores truncated entries from the journal", ["core/storage/journal/log-in-journal.js", "this.#voidThrough = this.#journal.group;", ""]),
+    mutant("recovery restores truncated entries from the journal", [
+      "core/storage/journal/log-in-journal.js",
+      "this.#voidThrough = this.#journal.group;",
+      "",
+    ]),
   ),
   mutant("a journal file is removed before its entries are in their segments", [
     "core/storage/journal/journal-files.js",
@@ -77,7 +97,11 @@ export const storageMutants: readonly Mutant[] = [
   ]),
   leftTo(
     "test/core/storage/journal/journal-losses.test.ts",
-    mutant("rule 10: damaged bytes at the end of the journal leave no log in doubt", ["core/storage/journal/replay.js", "tail.lost.filter(", "[].filter("]),
+    mutant("rule 10: damaged bytes at the end of the journal leave no log in doubt", [
+      "core/storage/journal/replay.js",
+      "tail.lost.filter(",
+      "[].filter(",
+    ]),
   ),
   leftTo(
     "test/core/storage/segments/recovery-crash.slow.test.ts",
@@ -94,11 +118,19 @@ export const storageMutants: readonly Mutant[] = [
   ]),
   leftTo(
     "test/core/storage",
-    mutant("recovery takes unsynced entries for synced", ["core/storage/segments/repair-log.js", "if (scan.isTailUnsynced)", "if (false)"]),
+    mutant("recovery takes unsynced entries for synced", [
+      "core/storage/segments/repair-log.js",
+      "if (scan.isTailUnsynced)",
+      "if (false)",
+    ]),
   ),
   leftTo(
     "test/core/storage",
-    mutant("reads do not verify the checksum of bodies", ["core/storage/segments/log-reader.js", "isContentIntact(header, content)", "true"]),
+    mutant("reads do not verify the checksum of bodies", [
+      "core/storage/segments/log-reader.js",
+      "isContentIntact(header, content)",
+      "true",
+    ]),
   ),
   leftTo(
     "test/core/storage/segments/frame-versions.slow.test.ts",
@@ -118,7 +150,11 @@ export const storageMutants: readonly Mutant[] = [
   ),
   leftTo(
     "test/core/storage/segments/log-ends.test.ts",
-    mutant("rule 10: a log that was cut off between two entries is not in doubt", ["core/storage/segments/log-ends.js", "this.#notes.changed();", ""]),
+    mutant("rule 10: a log that was cut off between two entries is not in doubt", [
+      "core/storage/segments/log-ends.js",
+      "this.#notes.changed();",
+      "",
+    ]),
   ),
   leftTo(
     "test/core/storage/data-format.test.ts",
@@ -130,6 +166,10 @@ export const storageMutants: readonly Mutant[] = [
   ),
   leftTo(
     "test/core/storage/segments/truncation.test.ts",
-    mutant("truncated entries stay in the file", ["core/storage/segments/pending-cut.js", "await file.truncate(position);", ""]),
+    mutant("truncated entries stay in the file", [
+      "core/storage/segments/pending-cut.js",
+      "await file.truncate(position);",
+      "",
+    ]),
   ),
 ];

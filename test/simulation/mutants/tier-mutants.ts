@@ -16,7 +16,11 @@ const inScenario = (file: string, ...mistake: Parameters<typeof mutant>): Mutant
 export const tierMutants: readonly Mutant[] = [
   // 1. A needed entry is in some tier.
   mutant("an object enters the state although its upload has failed", [WRITER, PUT, `${PUT}.catch(() => {})`]),
-  mutant("local retention does not wait for the upload", [APPLIED, "Math.min(through, stored)", "Math.min(through, this.appliedIndex)"]),
+  mutant("local retention does not wait for the upload", [
+    APPLIED,
+    "Math.min(through, stored)",
+    "Math.min(through, this.appliedIndex)",
+  ]),
   inScenario("faults", "segments without records are dropped before their upload", [
     APPLIED,
     "this.#snapshots.cutBefore(start,",
@@ -28,27 +32,55 @@ export const tierMutants: readonly Mutant[] = [
     [WRITER, "this.#writes++", "0"],
     ["core/broker/tiers/objects/object-names.js", "padded(last)", "padded(first)"],
   ),
-  mutant("the search for orphans deletes uploads that began after it", [ORPHANS, "compareWrites(named, before) >= 0", "false"]),
+  mutant("the search for orphans deletes uploads that began after it", [
+    ORPHANS,
+    "compareWrites(named, before) >= 0",
+    "false",
+  ]),
   // 3. Deletion comes last.
   mutant("objects are deleted before the manifest drops them", [
     ROUNDS,
     "this.#drop(needs)",
     "this.#drop(needs).then(() => (this.garbage.release(() => true), this.garbage.deleteReleased(this.#writer)))",
   ]),
-  inScenario("forks", "a copy of a cluster takes newer objects for orphans", ["core/broker/tiers/upload/tier-leader.js", "this.#forkCheck.run()", "true"]),
-  inScenario("forks", "a copy of a cluster deletes without a roll call", [WRITER, "this.services.claim.checkAlone()", "undefined"]),
+  inScenario("forks", "a copy of a cluster takes newer objects for orphans", [
+    "core/broker/tiers/upload/tier-leader.js",
+    "this.#forkCheck.run()",
+    "true",
+  ]),
+  inScenario("forks", "a copy of a cluster deletes without a roll call", [
+    WRITER,
+    "this.services.claim.checkAlone()",
+    "undefined",
+  ]),
   mutant("orphans stay in the store", [ORPHANS, "writer.delete(name)", "undefined"]),
-  mutant("the objects of a deleted topic stay in the store", ["core/broker/tiers/owner/topic-purge.js", "this.#empty(topicId, folder)", "0"]),
+  mutant("the objects of a deleted topic stay in the store", [
+    "core/broker/tiers/owner/topic-purge.js",
+    "this.#empty(topicId, folder)",
+    "0",
+  ]),
   // 4. Retention may overtake a round.
-  inScenario("uploads", "uploads insist on entries that retention has deleted", [ROUNDS, "this.#firstToUpload(capture)", "(state.storedThrough() + 1)"]),
+  inScenario("uploads", "uploads insist on entries that retention has deleted", [
+    ROUNDS,
+    "this.#firstToUpload(capture)",
+    "(state.storedThrough() + 1)",
+  ]),
   // 5. Nothing local waits for the store, and nothing is deleted to make room.
   inScenario(
     "faults",
     "a full disk drops segments that are not uploaded",
-    [REPLICA, "Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))", "isDiskLow ? 1e9 : Math.min(expired, checked)"],
+    [
+      REPLICA,
+      "Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))",
+      "isDiskLow ? 1e9 : Math.min(expired, checked)",
+    ],
     [APPLIED, "Math.min(through, stored)", "through === 1e9 ? this.appliedIndex : Math.min(through, stored)"],
   ),
-  inScenario("reads", "the description of a queue group waits for the store", ["core/broker/tiers/state/stored-time.js", "parts.length === 0", "true"]),
+  inScenario("reads", "the description of a queue group waits for the store", [
+    "core/broker/tiers/state/stored-time.js",
+    "parts.length === 0",
+    "true",
+  ]),
   // 6. Damage is reported and repaired.
   inScenario("uploads", "the leader reads an object back without its checksum", [
     "core/broker/tiers/upload/repair.js",
@@ -65,7 +97,11 @@ export const tierMutants: readonly Mutant[] = [
     "baseOffset < knownFrom",
     "false",
   ]),
-  inScenario("faults", "a page counts as damaged after it was opened", ["core/broker/tiers/state/tier-state.js", "part.first > first", "part.last >= first"]),
+  inScenario("faults", "a page counts as damaged after it was opened", [
+    "core/broker/tiers/state/tier-state.js",
+    "part.first > first",
+    "part.last >= first",
+  ]),
   // 7. The state stays small.
   mutant("old objects never move into pages", [ROUNDS, "at >= oldestParts", "false"]),
 ];

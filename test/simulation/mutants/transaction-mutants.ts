@@ -14,7 +14,11 @@ const STATE_TESTS = "test/core/broker/transactions/open-transactions.test.ts";
 export const transactionMutants: readonly Mutant[] = [
   mutant(
     "rule 1: a coordinator forgets a commit when the first participant has its marker",
-    ["core/broker/transactions/coordinator/marker-sender.js", "missing: participants.length }", "missing: Math.min(1, participants.length) }"],
+    [
+      "core/broker/transactions/coordinator/marker-sender.js",
+      "missing: participants.length }",
+      "missing: Math.min(1, participants.length) }",
+    ],
     [COORDINATOR, "this.#complete() }, COMPLETE_MS)", "this.#complete() }, 1)"],
   ),
   mutant("rule 1: a participant that asks about a decided transaction is told to commit", [
@@ -42,8 +46,16 @@ export const transactionMutants: readonly Mutant[] = [
     'await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });',
     'this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger }).catch(() => {});',
   ]),
-  mutant("rule 6: two transactions hold the offset of a group", [OPEN, 'return { kind: "busy" };', ";"], [PARTICIPANT, "await untilOffsetFree(", "void ("]),
-  mutant("rule 6: a transaction holds an offset although the group has passed its first offset", [OPEN, "if (committed > firstOffset)", "if (false)"]),
+  mutant(
+    "rule 6: two transactions hold the offset of a group",
+    [OPEN, 'return { kind: "busy" };', ";"],
+    [PARTICIPANT, "await untilOffsetFree(", "void ("],
+  ),
+  mutant("rule 6: a transaction holds an offset although the group has passed its first offset", [
+    OPEN,
+    "if (committed > firstOffset)",
+    "if (false)",
+  ]),
   leftTo(
     STATE_TESTS,
     mutant("rule 6: a held offset does not count under a newer owner", [
@@ -52,7 +64,14 @@ export const transactionMutants: readonly Mutant[] = [
       "generation, offset: toOffset(offset)",
     ]),
   ),
-  leftTo(STATE_TESTS, mutant("rule 7: a step settles a held job", ["core/broker/queues/state/group-steps.js", "if (held.has(offset))", "if (false)"])),
+  leftTo(
+    STATE_TESTS,
+    mutant("rule 7: a step settles a held job", [
+      "core/broker/queues/state/group-steps.js",
+      "if (held.has(offset))",
+      "if (false)",
+    ]),
+  ),
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
     "core/broker/queues/dispatch/job-filter.js",
@@ -92,5 +111,9 @@ export const transactionMutants: readonly Mutant[] = [
     "",
   ]),
   mutant("readers get aborted records", [OPEN, "offsets.add(from, to);", ""]),
-  mutant("a snapshot does not restore the holder of an offset", [OPEN, "this.#holders.set(group, transaction);\n            for", ";\n            for"]),
+  mutant("a snapshot does not restore the holder of an offset", [
+    OPEN,
+    "this.#holders.set(group, transaction);\n            for",
+    ";\n            for",
+  ]),
 ];

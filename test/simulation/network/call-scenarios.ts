@@ -4,7 +4,11 @@ import { answering, refusal, type Scenario, withEcho } from "./echo-scenario.js"
 import { until } from "./echo-service.js";
 
 export const unaryScenarios: readonly Scenario[] = [
-  { name: "a unary call gets its answer", run: withEcho(answering, (echo) => echo.ask("hello")), expected: "answer hello" },
+  {
+    name: "a unary call gets its answer",
+    run: withEcho(answering, (echo) => echo.ask("hello")),
+    expected: "answer hello",
+  },
   {
     name: "an answer can be empty",
     run: withEcho(
@@ -16,7 +20,10 @@ export const unaryScenarios: readonly Scenario[] = [
   {
     name: "metadata and deadline reach the handler",
     run: withEcho(
-      () => ({ ask: (call, answer) => answer(null, `${call.metadata.get("quire-forwarded")} ${Number.isFinite(call.getDeadline())}`) }),
+      () => ({
+        ask: (call, answer) =>
+          answer(null, `${call.metadata.get("quire-forwarded")} ${Number.isFinite(call.getDeadline())}`),
+      }),
       async (echo, { wallMs }) => {
         const metadata = new Metadata();
         metadata.set("quire-forwarded", "1");
@@ -66,8 +73,10 @@ export const unaryScenarios: readonly Scenario[] = [
       (echo) => ({ ask: (call) => echo().watchServer(call) }),
       async (echo, transport) => {
         let answer = "";
-        // On a slow machine, the deadline may pass before the call arrives. Then another call gets more time, and both may arrive.
-        for (let ms = 100; echo.arrived === 0; ms *= 4) answer = await echo.ask("hello", { deadline: transport.wallMs() + ms });
+        // On a slow machine, the deadline may pass before the call arrives. Then another call gets more time, and both
+        // may arrive.
+        for (let ms = 100; echo.arrived === 0; ms *= 4)
+          answer = await echo.ask("hello", { deadline: transport.wallMs() + ms });
         await until(transport, () => echo.atServer.length === echo.arrived);
         return [answer, [...new Set(echo.atServer)]];
       },

@@ -9,7 +9,11 @@ export const connectionScenarios: readonly Scenario[] = [
   {
     name: "without a server, calls fail as unreachable",
     run: withEcho(answering, async (_echo, transport) => {
-      const unreachable = new Echo(_echo.server, transport.dial(await transport.closedAddress(), { "grpc.enable_retries": 0 }), 0);
+      const unreachable = new Echo(
+        _echo.server,
+        transport.dial(await transport.closedAddress(), { "grpc.enable_retries": 0 }),
+        0,
+      );
       const ready = await unreachable.channel.ready(transport.wallMs() + PATIENCE_MS).then(
         () => "ready",
         (error: QuireError) => error.reason,
@@ -32,7 +36,9 @@ export const connectionScenarios: readonly Scenario[] = [
       await echo.channel.ready(transport.wallMs() + PATIENCE_MS);
       const answer = await echo.ask("hello");
       echo.channel.close();
-      const closed = await echo.channel.ready(transport.wallMs() + PATIENCE_MS).catch((error: QuireError) => error.reason);
+      const closed = await echo.channel
+        .ready(transport.wallMs() + PATIENCE_MS)
+        .catch((error: QuireError) => error.reason);
       return [answer, closed];
     }),
     expected: ["answer hello", "CANCELLED"],
@@ -55,7 +61,10 @@ export const connectionScenarios: readonly Scenario[] = [
         await until(transport, () => echo.arrived === 2);
         transport.breakConnections();
         const lost = await asked;
-        await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+        await until(
+          transport,
+          () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+        );
         return { lost, again: await echo.ask("hello"), ...eventsOfBoth(echo) };
       },
     ),
@@ -113,7 +122,13 @@ export const shutdownScenarios: readonly Scenario[] = [
         return { refused, before, answer, isDown, atServer: echo.atServer };
       },
     ),
-    expected: { refused: "14 BROKER_UNREACHABLE", before: false, answer: "answer done", isDown: true, atServer: ["slow"] },
+    expected: {
+      refused: "14 BROKER_UNREACHABLE",
+      before: false,
+      answer: "answer done",
+      isDown: true,
+      atServer: ["slow"],
+    },
   },
   {
     name: "a graceful shutdown closes idle connections at once",

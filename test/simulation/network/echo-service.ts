@@ -1,5 +1,11 @@
 /** A gRPC service for tests with text messages, which records the events of both sides. */
-import { Metadata, type MethodDefinition, ServerCredentials, type ServiceError, type UntypedServiceImplementation } from "@grpc/grpc-js";
+import {
+  Metadata,
+  type MethodDefinition,
+  ServerCredentials,
+  type ServiceError,
+  type UntypedServiceImplementation,
+} from "@grpc/grpc-js";
 import { QuireError } from "../../../src/base/errors.js";
 import { limits } from "../../../src/base/limits.js";
 import { MalformedRequest } from "../../../src/wire/method.js";
@@ -12,7 +18,9 @@ const write = (text: string): Buffer => Buffer.from(text);
 
 function readRequest(bytes: Buffer): unknown {
   const text = read(bytes);
-  return text === "malformed" ? new MalformedRequest(new QuireError("INVALID_FIELD", "the request cannot be decoded")) : text;
+  return text === "malformed"
+    ? new MalformedRequest(new QuireError("INVALID_FIELD", "the request cannot be decoded"))
+    : text;
 }
 
 const method = (name: string, requestStream: boolean, responseStream: boolean): MethodDefinition<string, string> => ({
@@ -26,7 +34,11 @@ const method = (name: string, requestStream: boolean, responseStream: boolean): 
   responseDeserialize: read,
 });
 
-export const echoService = { Ask: method("Ask", false, false), Tell: method("Tell", false, true), Talk: method("Talk", true, true) } as const;
+export const echoService = {
+  Ask: method("Ask", false, false),
+  Tell: method("Tell", false, true),
+  Talk: method("Talk", true, true),
+} as const;
 
 /** A call whose events can be recorded. */
 export interface Watched {
@@ -83,7 +95,9 @@ export class Echo {
     const server = transport.createServer({ "grpc.max_receive_message_length": limits.requestBytes });
     server.addService(echoService, handlers as unknown as UntypedServiceImplementation);
     const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync(transport.listen, ServerCredentials.createInsecure(), (error, bound) => (error === null ? resolve(bound) : reject(error)));
+      server.bindAsync(transport.listen, ServerCredentials.createInsecure(), (error, bound) =>
+        error === null ? resolve(bound) : reject(error),
+      );
     });
     const channel = transport.dial(await transport.reach(port), {
       "grpc.initial_reconnect_backoff_ms": 50,
@@ -95,27 +109,54 @@ export class Echo {
     return new Echo(server, channel, port);
   }
 
-  ask(text: string, options: { deadline?: number; signal?: AbortSignal; path?: string; metadata?: Metadata } = {}): Promise<string> {
+  ask(
+    text: string,
+    options: { deadline?: number; signal?: AbortSignal; path?: string; metadata?: Metadata } = {},
+  ): Promise<string> {
     return new Promise((resolve) => {
       const { path = echoService.Ask.path, metadata = new Metadata(), deadline } = options;
-      const call = this.channel.makeUnaryRequest(path, write, read, text, metadata, deadline === undefined ? {} : { deadline }, (error, answer) =>
-        resolve(error === null ? `answer ${answer}` : described(error)),
+      const call = this.channel.makeUnaryRequest(
+        path,
+        write,
+        read,
+        text,
+        metadata,
+        deadline === undefined ? {} : { deadline },
+        (error, answer) => resolve(error === null ? `answer ${answer}` : described(error)),
       );
       options.signal?.addEventListener("abort", () => call.cancel());
     });
   }
 
   talk(): ClientStream {
-    return this.#watched(this.channel.makeBidiStreamRequest(echoService.Talk.path, write, read, new Metadata(), {}) as unknown as ClientStream);
+    return this.#watched(
+      this.channel.makeBidiStreamRequest(
+        echoService.Talk.path,
+        write,
+        read,
+        new Metadata(),
+        {},
+      ) as unknown as ClientStream,
+    );
   }
 
   tell(text: string): ClientStream {
-    return this.#watched(this.channel.makeServerStreamRequest(echoService.Tell.path, write, read, text, new Metadata(), {}) as unknown as ClientStream);
+    return this.#watched(
+      this.channel.makeServerStreamRequest(
+        echoService.Tell.path,
+        write,
+        read,
+        text,
+        new Metadata(),
+        {},
+      ) as unknown as ClientStream,
+    );
   }
 
   watchServer(call: Watched, events: readonly string[] = ["data", "end", "error", "cancelled"]): void {
     this.arrived += 1;
-    for (const event of events) call.on(event, (what: unknown) => this.atServer.push(event === "data" ? `data ${what}` : event));
+    for (const event of events)
+      call.on(event, (what: unknown) => this.atServer.push(event === "data" ? `data ${what}` : event));
   }
 
   stop(): void {

@@ -7,4 +7,5 @@ import { test } from "node:test";
 import { onGrpc } from "./test-transport.js";
 import { transportContract } from "./transport-contract.js";
 
-for (const { name, run, expected } of transportContract) test(name, async () => assert.deepEqual(await onGrpc(run), expected));
+for (const { name, run, expected } of transportContract)
+  test(name, async () => assert.deepEqual(await onGrpc(run), expected));

@@ -1,14 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata, ServerCredentials, type UntypedServiceImplementation } from "@grpc/grpc-js";
-import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, partsOf } from "../../../src/core/links/peer-message-codec.js";
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  PROTOCOL_VERSION,
+  partsOf,
+} from "../../../src/core/links/peer-message-codec.js";
 import { peerService } from "../../../src/core/links/peer-service.js";
 import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.js";
 import { heartbeatEnvelope } from "../../core/links/peer-arbitraries.js";
 import type { ClientStream, ServerStream } from "./echo-service.js";
 import { TestNetwork } from "./test-network.js";
 
-const hello = { protocolVersion: PROTOCOL_VERSION, clusterId: "c", nodeId: 1, incarnation: "i", toNodeId: 2, peerAddress: "", featureLevel: 1 };
+const hello = {
+  protocolVersion: PROTOCOL_VERSION,
+  clusterId: "c",
+  nodeId: 1,
+  incarnation: "i",
+  toNodeId: 2,
+  peerAddress: "",
+  featureLevel: 1,
+};
 const HELLO = encodePeerMessage({ hello });
 const numbered = (round: number): Buffer => encodePeerMessage({ envelopes: partsOf(heartbeatEnvelope(round)) });
 const LEADERSHIPS = encodePeerMessage({ leaderships: { full: true, leaderships: [] } });
@@ -26,14 +39,21 @@ class PeerStreams {
   constructor(seed: number) {
     this.net = new TestNetwork(seed);
     const server = this.net.server.ports.createServer({});
-    const accept = (call: ServerStream): void => void call.on("data", (bytes: Buffer) => this.received.push(describe(bytes)));
+    const accept = (call: ServerStream): void =>
+      void call.on("data", (bytes: Buffer) => this.received.push(describe(bytes)));
     server.addService(peerService, { Bulk: accept, Control: accept } as unknown as UntypedServiceImplementation);
     server.bindAsync("server:9801", ServerCredentials.createInsecure(), () => undefined);
   }
 
   open({ from = this.net.client, greets = true } = {}): ClientStream {
     const channel = from.ports.dial("server:9801", {});
-    const call = channel.makeBidiStreamRequest(peerService.Control.path, this.#bytes, this.#bytes, new Metadata(), {}) as unknown as ClientStream;
+    const call = channel.makeBidiStreamRequest(
+      peerService.Control.path,
+      this.#bytes,
+      this.#bytes,
+      new Metadata(),
+      {},
+    ) as unknown as ClientStream;
     call.on("error", () => undefined);
     if (greets) this.send(call, HELLO);
     return call;
@@ -55,7 +75,9 @@ function describe(bytes: Buffer): number | string {
   if (hello !== undefined) return "hello";
   if (leaderships !== undefined) return "leaderships";
   const [envelope] = envelopes;
-  return envelope !== undefined && "message" in envelope && envelope.message.kind === "heartbeat" ? envelope.message.round : "other";
+  return envelope !== undefined && "message" in envelope && envelope.message.kind === "heartbeat"
+    ? envelope.message.round
+    : "other";
 }
 
 /** Sends a hundred numbered messages with these faults. */
@@ -176,7 +198,9 @@ test("dropped messages do not use up the flow-control window", async () => {
   await peers.net.pass(50);
   peers.net.network.faults.messages({ ...noMessageFaults, drop: 1_000 });
   let written = 0;
-  const large = encodePeerMessage({ envelopes: Array.from({ length: 20_000 }, (_, i) => partsOf(heartbeatEnvelope(i))).flat() });
+  const large = encodePeerMessage({
+    envelopes: Array.from({ length: 20_000 }, (_, i) => partsOf(heartbeatEnvelope(i))).flat(),
+  });
   for (let i = 0; i < 40; i++) {
     call.write(large as unknown as string, () => (written += 1));
     await peers.net.pass(1);

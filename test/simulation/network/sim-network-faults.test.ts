@@ -51,7 +51,10 @@ test("after a power loss, a connection is silent until the machine restarts and 
   await net.pass(50);
   net.server.machine.losePower();
   call.write("b");
-  assert.equal(await net.until(echo.ask("hello", { deadline: net.transport.wallMs() + 500 })), "4 DEADLINE Deadline exceeded");
+  assert.equal(
+    await net.until(echo.ask("hello", { deadline: net.transport.wallMs() + 500 })),
+    "4 DEADLINE Deadline exceeded",
+  );
   await net.pass(10_000);
   assert.deepEqual(echo.client, ["data a"], "nothing arrived while the machine was off");
   net.boot(net.server.machine);
@@ -63,7 +66,10 @@ test("a call to a machine without power waits until its deadline", async () => {
   const net = new TestNetwork();
   const echo = await net.echo(echoing);
   net.server.machine.losePower();
-  assert.equal(await net.until(echo.ask("hello", { deadline: net.transport.wallMs() + 500 })), "4 DEADLINE Deadline exceeded");
+  assert.equal(
+    await net.until(echo.ask("hello", { deadline: net.transport.wallMs() + 500 })),
+    "4 DEADLINE Deadline exceeded",
+  );
 });
 
 test("a paused process accepts connections and answers calls when it resumes", async () => {
@@ -164,7 +170,10 @@ test("when responses are lost, requests still take effect, and requests in the o
   });
   await net.until(echo.ask("before"));
   net.network.faults.loseResponses(["server"], ["client"]);
-  assert.equal(await net.until(echo.ask("meanwhile", { deadline: net.transport.wallMs() + 300 })), "4 DEADLINE Deadline exceeded");
+  assert.equal(
+    await net.until(echo.ask("meanwhile", { deadline: net.transport.wallMs() + 300 })),
+    "4 DEADLINE Deadline exceeded",
+  );
   assert.deepEqual(asked, ["before", "meanwhile"]);
   assert.ok(!net.network.link("server", "client").blocks(false));
 });
@@ -173,7 +182,9 @@ test("in a ring each host reaches its two neighbours", () => {
   const { network } = new TestNetwork();
   const hosts = ["a", "b", "c", "d", "e"];
   network.faults.ring(hosts);
-  const reached = hosts.map((host) => hosts.filter((other) => other !== host && !network.link(host, other).blocks(false)).join(""));
+  const reached = hosts.map((host) =>
+    hosts.filter((other) => other !== host && !network.link(host, other).blocks(false)).join(""),
+  );
   assert.deepEqual(reached, ["be", "ac", "bd", "ce", "ad"]);
   network.faults.heal();
   assert.ok(hosts.every((host) => hosts.every((other) => !network.link(host, other).blocks(true))));

@@ -4,4 +4,5 @@ import { test } from "node:test";
 import { onSimulation } from "./test-network.js";
 import { transportContract } from "./transport-contract.js";
 
-for (const { name, run, expected } of transportContract) test(name, async () => assert.deepEqual(await onSimulation(run), expected));
+for (const { name, run, expected } of transportContract)
+  test(name, async () => assert.deepEqual(await onSimulation(run), expected));

@@ -9,10 +9,16 @@ export const streamScenarios: readonly Scenario[] = [
       const call = echo.talk();
       for (const text of ["a", "", "c"]) call.write(text);
       call.end();
-      await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+      await until(
+        transport,
+        () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+      );
       return eventsOfBoth(echo);
     }),
-    expected: { client: ["data a", "data ", "data c", "status 0", "end"], atServer: ["data a", "data ", "data c", "end", "cancelled", "close"] },
+    expected: {
+      client: ["data a", "data ", "data c", "status 0", "end"],
+      atServer: ["data a", "data ", "data c", "end", "cancelled", "close"],
+    },
   },
   {
     name: "the callback of a write runs later",
@@ -37,11 +43,17 @@ export const streamScenarios: readonly Scenario[] = [
       }),
       async (echo, transport) => {
         echo.talk().write("a");
-        await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+        await until(
+          transport,
+          () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+        );
         return eventsOfBoth(echo);
       },
     ),
-    expected: { client: ["error 9 NOT_LEADER ask node 2", "status 9", "end"], atServer: ["data a", "error", "cancelled", "close"] },
+    expected: {
+      client: ["error 9 NOT_LEADER ask node 2", "status 9", "end"],
+      atServer: ["data a", "error", "cancelled", "close"],
+    },
   },
   {
     name: "a server can end a stream before the client, whose later writes still get their callbacks",
@@ -58,7 +70,10 @@ export const streamScenarios: readonly Scenario[] = [
       async (echo, transport) => {
         const call = echo.talk();
         call.write("a");
-        await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+        await until(
+          transport,
+          () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+        );
         call.write("b", () => echo.client.push("written"));
         await until(transport, () => echo.client.includes("written"));
         return eventsOfBoth(echo);
@@ -74,7 +89,10 @@ export const streamScenarios: readonly Scenario[] = [
       await until(transport, () => echo.client.includes("data a"));
       call.cancel();
       echo.client.push("after cancel");
-      await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+      await until(
+        transport,
+        () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+      );
       return eventsOfBoth(echo);
     }),
     expected: {
@@ -86,10 +104,16 @@ export const streamScenarios: readonly Scenario[] = [
     name: "a malformed message ends its stream",
     run: withEcho(echoing, async (echo, transport) => {
       echo.talk().write("malformed");
-      await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+      await until(
+        transport,
+        () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+      );
       return eventsOfBoth(echo);
     }),
-    expected: { client: ["error 3 INVALID_FIELD the request cannot be decoded", "status 3", "end"], atServer: ["cancelled", "close"] },
+    expected: {
+      client: ["error 3 INVALID_FIELD the request cannot be decoded", "status 3", "end"],
+      atServer: ["cancelled", "close"],
+    },
   },
   {
     name: "a server stream gives all answers in order",
@@ -103,7 +127,10 @@ export const streamScenarios: readonly Scenario[] = [
       }),
       async (echo, transport) => {
         echo.tell("x");
-        await until(transport, () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"));
+        await until(
+          transport,
+          () => echo.client.includes("end") && echo.atServer.includes("cancelled") && echo.atServer.includes("close"),
+        );
         return eventsOfBoth(echo);
       },
     ),

@@ -80,7 +80,8 @@ export class BrokerKeeper {
     world.note(name, `broker ends: ${reason instanceof Error ? reason.message : String(reason)}`);
     if (!(reason instanceof QuireError)) {
       const { code = "" } = reason as NodeJS.ErrnoException;
-      // A fault may remove a file that the start is working on, such as a checkpoint before its rename. On an undamaged disk, a missing file is a bug.
+      // A fault may remove a file that the start is working on, such as a checkpoint before its rename. On an undamaged
+      // disk, a missing file is a bug.
       const isLostFile = code === "ENOENT" && this.damaged.has(broker);
       if (!DISK_ERRORS.has(code) && !isLostFile) world.fail(reason);
       return;
@@ -90,7 +91,15 @@ export class BrokerKeeper {
     if (this.damaged.has(broker)) this.#needsNewDisk.add(broker);
     else {
       const evidence = world.trace.lines().slice(-30);
-      world.fail(new Violation({ invariant: "a broker accepts its undamaged disk", subject: name, expected: "it starts", actual: reason.message, evidence }));
+      world.fail(
+        new Violation({
+          invariant: "a broker accepts its undamaged disk",
+          subject: name,
+          expected: "it starts",
+          actual: reason.message,
+          evidence,
+        }),
+      );
     }
   }
 }

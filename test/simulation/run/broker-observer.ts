@@ -65,7 +65,8 @@ export class BrokerObserver implements ReplicaManagerObserver {
         trackTransit: (to, withLarge) => options.peers.trackTransit?.(to, withLarge),
         takesRecords: (to) => options.peers.takesRecords(to),
         send: (to, envelope) => {
-          if (process.isAlive) cluster.findChecker(envelope.replicaSetId)?.sent(envelope.from, envelope.to, envelope.message);
+          if (process.isAlive)
+            cluster.findChecker(envelope.replicaSetId)?.sent(envelope.from, envelope.to, envelope.message);
           return options.peers.send(to, envelope);
         },
       },
@@ -95,11 +96,13 @@ export class BrokerObserver implements ReplicaManagerObserver {
 
   #deleting({ replicaSetId, replicaId }: ReplicaRecord): void {
     const { cluster, process } = this.#options;
-    if (process.isAlive && this.#metadata?.state.isDeleted(replicaSetId) === false) cluster.findChecker(replicaSetId)?.movedAway(replicaId);
+    if (process.isAlive && this.#metadata?.state.isDeleted(replicaSetId) === false)
+      cluster.findChecker(replicaSetId)?.movedAway(replicaId);
   }
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
-    const { names, groups, queues, transactions, compaction, jobs, tiers, trims, producers } = this.#options.cluster.options;
+    const { names, groups, queues, transactions, compaction, jobs, tiers, trims, producers } =
+      this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
       this.#metadata = machine;
       names.watch(machine);
@@ -143,7 +146,12 @@ export class BrokerObserver implements ReplicaManagerObserver {
     };
   }
 
-  #answered(replica: LocalReplica, checker: ReplicaSetChecker, { kind, batch, atMs }: Proposal & { readonly atMs: number }, outcome: Committed | Error): void {
+  #answered(
+    replica: LocalReplica,
+    checker: ReplicaSetChecker,
+    { kind, batch, atMs }: Proposal & { readonly atMs: number },
+    outcome: Committed | Error,
+  ): void {
     if (outcome instanceof Error || kind !== EntryKind.records) return;
     checker.observe(replica);
     const bodyCrc32 = batch?.crc32;
@@ -173,13 +181,26 @@ export class BrokerObserver implements ReplicaManagerObserver {
         callbacks.onSynced(last);
       },
     });
-    durable = new DurableEntries({ log, folder: `/data/logs/${replicaSetId}-${replicaId}`, disk, journal: { journal, record } });
+    durable = new DurableEntries({
+      log,
+      folder: `/data/logs/${replicaSetId}-${replicaId}`,
+      disk,
+      journal: { journal, record },
+    });
     const hardState = await store.hardState(replicaSetId);
     const snapshots = (await store.snapshots(replicaSetId)).map(({ index }) => index);
     cluster.replicasOnDisk(machine).set(replicaId, record);
     const { logStart: start, lastIndex, termRuns, doubt } = log;
     const isInDoubt = doubt !== undefined;
-    checker.started(replicaId, { broker: machine.name, start, lastIndex, termRuns: [...termRuns], isInDoubt, hardState, snapshots });
+    checker.started(replicaId, {
+      broker: machine.name,
+      start,
+      lastIndex,
+      termRuns: [...termRuns],
+      isInDoubt,
+      hardState,
+      snapshots,
+    });
     this.#observeLog(log, record, durable);
     return log;
   }

@@ -39,4 +39,7 @@ const IN_THE_SIMULATION: readonly BugSeeds[] = [
 /** Their bugs were not recorded. */
 const UNKNOWN: readonly number[] = [106, 112, 222, 308, 311, 323, 434];
 
-export const BUG_SEEDS: readonly number[] = [...[...IN_QUIRE, ...IN_THE_SIMULATION].flatMap(({ seeds }) => seeds), ...UNKNOWN];
+export const BUG_SEEDS: readonly number[] = [
+  ...[...IN_QUIRE, ...IN_THE_SIMULATION].flatMap(({ seeds }) => seeds),
+  ...UNKNOWN,
+];

@@ -19,7 +19,10 @@ export interface ProducerOptions {
 }
 
 /** Sends unique values at the rate of the plan, whatever their outcome, until another producer fences this one. */
-export async function produce(life: ClientLife, { name, plan, topic, random, recorder, numbers }: ProducerOptions): Promise<void> {
+export async function produce(
+  life: ClientLife,
+  { name, plan, topic, random, recorder, numbers }: ProducerOptions,
+): Promise<void> {
   const handle = life.quire.topic(topic.name, { serializer: bytesSerializer });
   const client = `${name}.${life.number}`;
   const openSends = new Set<Promise<void>>();
@@ -31,7 +34,15 @@ export async function produce(life: ClientLife, { name, plan, topic, random, rec
     const key = `k${random.below(20)}`;
     const body = Buffer.from(value.padEnd(1 + random.below(plan.bytesMax), "."));
     const mayRepeat = plan.retryUnknown && !plan.idempotence;
-    const settle = recorder.send({ client, partition: `${topic.name}/${partition}`, value, digest: digestOf(key, body), acks: plan.acks, mayRepeat, call });
+    const settle = recorder.send({
+      client,
+      partition: `${topic.name}/${partition}`,
+      value,
+      digest: digestOf(key, body),
+      acks: plan.acks,
+      mayRepeat,
+      call,
+    });
     try {
       const { offset } = await handle.send(body, { key, partition });
       settle({ kind: "acknowledged", offset, term: 0 });

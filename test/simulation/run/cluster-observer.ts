@@ -99,7 +99,12 @@ export class ClusterObserver {
     if (checker === undefined) {
       const { world, names } = this.options;
       const cutPolicy = id === METADATA_REPLICA_SET ? "state" : "records";
-      checker = new ReplicaSetChecker({ name: () => names.describe(id), now: () => world.nowMs, cutPolicy, isSyncDeferred: false });
+      checker = new ReplicaSetChecker({
+        name: () => names.describe(id),
+        now: () => world.nowMs,
+        cutPolicy,
+        isSyncDeferred: false,
+      });
       this.#checkers.set(id, checker);
     }
     return checker;
@@ -131,7 +136,8 @@ export class ClusterObserver {
 
   /** A disk was wiped or replaced. */
   diskLost(machine: Machine): void {
-    for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? []) this.#checkers.get(replicaSetId)?.diskLost(replicaId);
+    for (const { replicaSetId, replicaId } of this.#replicasOnDisk.get(machine)?.values() ?? [])
+      this.#checkers.get(replicaSetId)?.diskLost(replicaId);
     this.#replicasOnDisk.delete(machine);
   }
 

@@ -40,7 +40,10 @@ test("a run whose producers send bursts has merged batches", async () => {
 
 test("a run with queue groups repeats too, and has repeated calls, dead letters and carried records", async () => {
   const run = { ...RUN, seed: 2, minutes: 0.3, queues: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
@@ -50,7 +53,10 @@ test("a run with queue groups repeats too, and has repeated calls, dead letters 
 
 test("a run with transactions repeats too, and has committed and aborted records", async () => {
   const run = { ...RUN, seed: 1, minutes: 0.15, transactions: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
@@ -59,7 +65,10 @@ test("a run with transactions repeats too, and has committed and aborted records
 
 test("a run with operations repeats too, and has moved replicas", async () => {
   const run = { ...RUN, seed: 2, minutes: 0.2, pace: 1, operations: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
@@ -68,9 +77,13 @@ test("a run with operations repeats too, and has moved replicas", async () => {
 
 test("a run with tiers repeats too, and reads history and pages from the store", async () => {
   const run = { ...RUN, seed: 5, minutes: 0.3, tiers: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
-  for (const figure of ["reads of history", "reads of pages", "deletions"]) assert.ok((first.tally.tiers[figure] ?? 0) > 0, JSON.stringify(first.tally));
+  for (const figure of ["reads of history", "reads of pages", "deletions"])
+    assert.ok((first.tally.tiers[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });

@@ -88,7 +88,10 @@ export class ClusterSimulation {
   constructor({ seed, linesMax = 0, ...options }: ClusterSimulationOptions) {
     const world = new World({ seed, trace: { linesMax } });
     this.world = world;
-    this.plan = { ...planOf(world, options), ...(options.operations === true && { operations: drawOperations(world.random("operations plan")) }) };
+    this.plan = {
+      ...planOf(world, options),
+      ...(options.operations === true && { operations: drawOperations(world.random("operations plan")) }),
+    };
     this.network = new SimNetwork(world, world.random("network"));
     this.recorder = new HistoryRecorder(world);
     const { plan, network, recorder } = this;
@@ -100,7 +103,8 @@ export class ClusterSimulation {
     const names = new PartitionNames();
     const groupObserver = new GroupObserver(now, onViolation);
     const queueObserver = plan.queues && new QueueObserver({ world, plan, names, recorder, onViolation });
-    const transactionObserver = plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
+    const transactionObserver =
+      plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
     const compactionObserver = plan.compaction && new CompactionObserver(world, plan, names);
     const jobsObserver = plan.jobs && new JobsObserver({ world, plan, names, onViolation });
     const tiers = plan.tiers && new TierObserver({ world, plan: plan.tiers, onViolation });
@@ -120,20 +124,55 @@ export class ClusterSimulation {
     const brokers = this.addresses;
     this.operator = new Operator({ world, network, plan, brokers, recorder });
     const connect = { ...timingOptions(plan.pace, 30_000), readAheadBytes: 64 * KIB, adminTimeoutMs: 15_000 };
-    this.groups = new GroupClients({ world, network, plans: plan.groups, pace: plan.pace, brokers, connect, recorder, observer: groupObserver });
-    this.queues = plan.queues && queueObserver && new QueueClients({ world, network, plan: plan.queues, brokers, connect, recorder, observer: queueObserver });
+    this.groups = new GroupClients({
+      world,
+      network,
+      plans: plan.groups,
+      pace: plan.pace,
+      brokers,
+      connect,
+      recorder,
+      observer: groupObserver,
+    });
+    this.queues =
+      plan.queues &&
+      queueObserver &&
+      new QueueClients({ world, network, plan: plan.queues, brokers, connect, recorder, observer: queueObserver });
     const isReady = (): boolean => this.operator.isReady;
     this.transactions =
       plan.transactions &&
       transactionObserver &&
-      new TransactionClients({ world, network, plan: plan.transactions, brokers, connect, observer: transactionObserver, isReady });
+      new TransactionClients({
+        world,
+        network,
+        plan: plan.transactions,
+        brokers,
+        connect,
+        observer: transactionObserver,
+        isReady,
+      });
     this.compaction =
       plan.compaction &&
       compactionObserver &&
-      new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
+      new CompactionClients({
+        world,
+        network,
+        plan: plan.compaction,
+        brokers,
+        connect,
+        observer: compactionObserver,
+        isReady,
+      });
     this.protocol = plan.protocol?.createClients({ world, network, brokers: this.brokers, isReady, onViolation });
-    this.jobs = plan.jobs && jobsObserver && new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
-    const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
+    this.jobs =
+      plan.jobs &&
+      jobsObserver &&
+      new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
+    const others = [
+      ...(this.queues?.senders ?? []),
+      ...(this.transactions?.others ?? []),
+      ...(this.compaction?.writers ?? []),
+    ];
     if (tiers !== undefined) others.push(tierOperator(this, tiers));
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
@@ -174,7 +213,9 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    const finishers = [this.queues, this.transactions, this.compaction].flatMap((workload) => workload?.finishers ?? []);
+    const finishers = [this.queues, this.transactions, this.compaction].flatMap(
+      (workload) => workload?.finishers ?? [],
+    );
     const others = [this.protocol, this.jobs].flatMap((workload) => workload?.clients ?? []);
     return [...this.groups.clients, ...finishers, ...others];
   }
@@ -214,7 +255,8 @@ export class ClusterSimulation {
     this.jobs?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
-    if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
+    if (mustServe && !isAnswered && !mayHaveHalted(this.#managers()))
+      throw this.#timeout("every request is answered or refused");
     if (this.plan.groups.length > 0) await this.#settleGroups(mustServe);
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
@@ -224,15 +266,22 @@ export class ClusterSimulation {
     for (const client of [...clients, ...this.#finishers]) client.crash();
     await this.#reachGoals(this.observer.options.tiers?.goals(), mustServe);
     finalReads.start();
-    const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
+    const isRead = await this.#until(
+      () => finalReads.isDone,
+      mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8,
+    );
     if (!mustServe) return;
     if (!isRead && mayHaveHalted(this.#managers())) {
       this.tally.halted += 1;
       return;
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
-    // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if ((this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers) === undefined)
+    // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in
+    // it.
+    if (
+      (this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers) ===
+      undefined
+    )
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -240,53 +289,78 @@ export class ClusterSimulation {
   /** Waits, while the clients still work, until all moves and removals are complete. */
   async #settleOperations(changes: ClusterChanges, mustServe: boolean): Promise<void> {
     changes.faultsEnded();
-    const why = (): string | undefined => (changes.client.isDone ? whyOperationsUnfinished(this.brokers) : "the last operation has not ended");
+    const why = (): string | undefined =>
+      changes.client.isDone ? whyOperationsUnfinished(this.brokers) : "the last operation has not ended";
     const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
-    if (!isSettled && mustServe && !mayHaveHalted(this.#managers())) throw this.#timeout(`changes to the cluster end (${why()})`);
+    if (!isSettled && mustServe && !mayHaveHalted(this.#managers()))
+      throw this.#timeout(`changes to the cluster end (${why()})`);
     changes.client.crash();
   }
 
   /** Waits until all consumer groups have processed all records, then until their members have left. */
   async #settleGroups(mustServe: boolean): Promise<void> {
     const { groups } = this;
-    const isSettled = await this.#until(() => groups.whyUnsettled() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 4);
+    const isSettled = await this.#until(
+      () => groups.whyUnsettled() === undefined,
+      mustServe ? SETTLE_MS : SETTLE_MS / 4,
+    );
     const mayBeHalted = (): boolean => !mustServe || mayHaveHalted(this.#managers());
-    if (!isSettled && !mayBeHalted()) throw this.#timeout(`consumer groups settle (${groups.whyUnsettled()})`, groups.observer.lastEvents());
+    if (!isSettled && !mayBeHalted())
+      throw this.#timeout(`consumer groups settle (${groups.whyUnsettled()})`, groups.observer.lastEvents());
     groups.end();
     const haveLeft = await this.#until(() => groups.clients.every(({ isDone }) => isDone));
-    if (!haveLeft && !mayBeHalted()) throw this.#timeout("all members leave their consumer groups", groups.observer.lastEvents());
+    if (!haveLeft && !mayBeHalted())
+      throw this.#timeout("all members leave their consumer groups", groups.observer.lastEvents());
   }
 
   /** Waits until all queue groups have finished the jobs that are due, then until their workers have closed. */
   async #settleQueues(queues: QueueClients, mustServe: boolean): Promise<void> {
-    const isSettled = await this.#until(() => queues.whyUnsettled() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 4);
+    const isSettled = await this.#until(
+      () => queues.whyUnsettled() === undefined,
+      mustServe ? SETTLE_MS : SETTLE_MS / 4,
+    );
     const mayBeHalted = (): boolean => !mustServe || mayHaveHalted(this.#managers());
     const { why, events } = queues.whyUnsettled() ?? {};
     if (!isSettled && !mayBeHalted()) throw this.#timeout(`queue groups finish their jobs (${why})`, events);
     for (const client of queues.finishers) client.end();
-    const haveClosed = await this.#until(() => queues.finishers.every(({ isDone, process }) => isDone || process === undefined));
+    const haveClosed = await this.#until(() =>
+      queues.finishers.every(({ isDone, process }) => isDone || process === undefined),
+    );
     if (!haveClosed && !mayBeHalted()) throw this.#timeout("all workers close");
     if (isSettled && haveClosed) queues.observer.checkAtEnd();
   }
 
-  /** Waits until the groups have processed all records, then until their clients have closed. No transaction may stay open or committing. */
+  /**
+   * Waits until the groups have processed all records, then until their clients have closed. No transaction may stay
+   * open or committing.
+   */
   async #settleTransactions({ observer, finishers }: TransactionClients, mustServe: boolean): Promise<void> {
     const waitFor = async (why: () => string | undefined): Promise<void> => {
       const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
-      if (!isSettled && mustServe && !mayHaveHalted(this.#managers())) throw this.#timeout(`transactions end (${why()})`);
+      if (!isSettled && mustServe && !mayHaveHalted(this.#managers()))
+        throw this.#timeout(`transactions end (${why()})`);
     };
     await waitFor(() => observer.whyUnsettled());
     for (const client of finishers) client.end();
-    await waitFor(() => (finishers.every(({ isDone, process }) => isDone || process === undefined) ? observer.whyUnsettled() : "a client has not closed"));
+    await waitFor(() =>
+      finishers.every(({ isDone, process }) => isDone || process === undefined)
+        ? observer.whyUnsettled()
+        : "a client has not closed",
+    );
   }
 
   /** Waits until compaction has done its work, and all readers have arrived at the last writes. */
   async #settleCompaction(compaction: CompactionClients, mustServe: boolean): Promise<void> {
     compaction.writersEnded();
-    const isSettled = await this.#until(() => compaction.unfinished().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 4);
+    const isSettled = await this.#until(
+      () => compaction.unfinished().length === 0,
+      mustServe ? SETTLE_MS : SETTLE_MS / 4,
+    );
     if (!this.observer.isDeceived) compaction.observer.check();
     if (isSettled || !mustServe || mayHaveHalted(this.#managers())) return;
-    throw this.#timeout(`compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`);
+    throw this.#timeout(
+      `compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`,
+    );
   }
 
   #ending(mustServe: boolean): Ending {
@@ -313,7 +387,8 @@ export class ClusterSimulation {
    * the others.
    */
   async #compareReplicas(): Promise<boolean> {
-    if (!(await this.#until(() => whyClusterUnsettled(this.#managers()) === undefined))) throw this.#timeout("all replicas have the same entries");
+    if (!(await this.#until(() => whyClusterUnsettled(this.#managers()) === undefined)))
+      throw this.#timeout("all replicas have the same entries");
     try {
       return await this.#during(this.observer.checkFinalState(this.#managers(), this.recorder.openSends()));
     } catch (error) {

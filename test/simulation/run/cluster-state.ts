@@ -43,7 +43,18 @@ export function describeReplicas(managers: readonly LocalReplicaManager[]): stri
   return managers.flatMap((manager) => [...manager.all()].map(describeReplica));
 }
 
-function describeReplica({ replicaSetId, replicaId, role, term, commitIndex, appliedIndex, log, serving, failure, configuration }: LocalReplica): string {
+function describeReplica({
+  replicaSetId,
+  replicaId,
+  role,
+  term,
+  commitIndex,
+  appliedIndex,
+  log,
+  serving,
+  failure,
+  configuration,
+}: LocalReplica): string {
   const voters = `${configuration.voters.map((voter) => voter.replicaId).join(",")} with W=${configuration.w}, R=${configuration.r}`;
   const state = `${serving ? "serving " : ""}${role} in term ${term}, committed ${commitIndex}, applied ${appliedIndex}, last entry ${log.lastIndex}, voters ${voters}`;
   const problem = `${log.doubt === undefined ? "" : ", in doubt"}${failure === undefined ? "" : `, failed: ${failure.message}`}`;
@@ -51,21 +62,41 @@ function describeReplica({ replicaSetId, replicaId, role, term, commitIndex, app
 }
 
 function settlingReplica(replica: LocalReplica): SettlingReplica {
-  const { replicaId, role, term, commitIndex, appliedIndex, highWatermark, serving, configuration, failure, log } = replica;
+  const { replicaId, role, term, commitIndex, appliedIndex, highWatermark, serving, configuration, failure, log } =
+    replica;
   const isInDoubt = log.doubt !== undefined;
   const matchOf: SettlingReplica["matchOf"] = (id) => replica.matchOf(id);
-  return { replicaId, role, term, commitIndex, appliedIndex, highWatermark, serving, configuration, failure, lastIndex: log.lastIndex, isInDoubt, matchOf };
+  return {
+    replicaId,
+    role,
+    term,
+    commitIndex,
+    appliedIndex,
+    highWatermark,
+    serving,
+    configuration,
+    failure,
+    lastIndex: log.lastIndex,
+    isInDoubt,
+    matchOf,
+  };
 }
 
 /** Whether a log is in doubt, and fewer voters than a quorum are left without a doubt. */
 function isShortOfVoters(replicas: readonly LocalReplica[]): boolean {
   // After a restart the committed configuration is not known. That of the longest log is the most likely one.
-  const newest = replicas.reduce<LocalReplica | undefined>((best, each) => (best !== undefined && compareLength(best, each) >= 0 ? best : each), undefined);
+  const newest = replicas.reduce<LocalReplica | undefined>(
+    (best, each) => (best !== undefined && compareLength(best, each) >= 0 ? best : each),
+    undefined,
+  );
   if (newest === undefined) return false;
-  const isCertain = (id: ReplicaId): boolean => replicas.some(({ replicaId, log }) => replicaId === id && log.doubt === undefined);
+  const isCertain = (id: ReplicaId): boolean =>
+    replicas.some(({ replicaId, log }) => replicaId === id && log.doubt === undefined);
   const { configuration } = newest;
   const sets = configuration.incoming === undefined ? [configuration] : [configuration, configuration.incoming];
-  const isShort = sets.some(({ voters, w, r }) => voters.filter(({ replicaId }) => isCertain(replicaId)).length < Math.max(w, r));
+  const isShort = sets.some(
+    ({ voters, w, r }) => voters.filter(({ replicaId }) => isCertain(replicaId)).length < Math.max(w, r),
+  );
   return isShort && replicas.some(({ log }) => log.doubt !== undefined);
 }
 

@@ -3,7 +3,10 @@ import type { ClusterSimulation } from "./cluster-simulation.js";
 import { SimBroker } from "./sim-broker.js";
 
 /** Creates the founders of a run, and the machines that can join. */
-export function createBrokers({ world, network, plan, observer }: ClusterSimulation, keeper: () => BrokerKeeper): SimBroker[] {
+export function createBrokers(
+  { world, network, plan, observer }: ClusterSimulation,
+  keeper: () => BrokerKeeper,
+): SimBroker[] {
   const store = observer.options.tiers?.store;
   const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
   const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);

@@ -21,8 +21,16 @@ const SHARED_NAME = "named";
 export function createWorkload({ world, network, plan, brokers, recorder }: WorkloadOptions): SimClient[] {
   const producers = plan.producers.map((producer, at) => {
     const name = `p${at + 1}`;
-    const topic = plan.topics.find((each) => each.name === producer.topic) ?? (plan.topics[0] as Plan["topics"][number]);
-    const options = { name, plan: producer, topic, random: world.random(`client ${name}`), recorder, numbers: { next: 0 } };
+    const topic =
+      plan.topics.find((each) => each.name === producer.topic) ?? (plan.topics[0] as Plan["topics"][number]);
+    const options = {
+      name,
+      plan: producer,
+      topic,
+      random: world.random(`client ${name}`),
+      recorder,
+      numbers: { next: 0 },
+    };
     const { acks, retryUnknown, idempotence, batchBytes } = producer;
     const connect = {
       acks,

@@ -154,7 +154,9 @@ function networkFaults({ simulation, random }: FaultContext, targets: Targets) {
     "message faults": () => {
       const rate = (): number => random.below(100);
       faults.messages({ drop: rate(), duplicate: rate(), reorder: rate(), replay: rate() });
-      world.after(targets.durationMs(500, 10_000), "heal", () => faults.messages({ drop: 0, duplicate: 0, reorder: 0, replay: 0 }));
+      world.after(targets.durationMs(500, 10_000), "heal", () =>
+        faults.messages({ drop: 0, duplicate: 0, reorder: 0, replay: 0 }),
+      );
     },
   };
 }
@@ -177,7 +179,10 @@ function passingDiskFaults({ simulation, random }: FaultContext, targets: Target
           disk.capacityBytes = Math.max(disk.capacityBytes, 64 * MIB);
         });
       }),
-    "write error": () => targets.withAny(({ disk }) => disk.failNext({ operation: "write", code: "EIO", writtenBytes: random.below(1_000) })),
+    "write error": () =>
+      targets.withAny(({ disk }) =>
+        disk.failNext({ operation: "write", code: "EIO", writtenBytes: random.below(1_000) }),
+      ),
     "sync error": () => targets.withAny(({ disk }) => disk.failNext({ operation: "sync", code: "EIO" })),
     "read error": () => targets.withAny(({ disk }) => disk.failNext({ operation: "read", code: "EIO" })),
   };

@@ -25,7 +25,8 @@ export class FaultInjector {
     this.keeper = new BrokerKeeper(simulation, this.#random);
     this.#actions = createFaultActions({ simulation, random: this.#random, keeper: this.keeper });
     this.#aimed = simulation.plan.transactions && new AimedFaults(simulation, simulation.plan.transactions.aimedMs);
-    if (simulation.transactions !== undefined) simulation.transactions.observer.onStep = (step, process) => this.#aimed?.applied(step, process);
+    if (simulation.transactions !== undefined)
+      simulation.transactions.observer.onStep = (step, process) => this.#aimed?.applied(step, process);
   }
 
   start(): void {

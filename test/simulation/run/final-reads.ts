@@ -18,7 +18,13 @@ export class FinalReads {
     this.#simulation = simulation;
     this.#topics = new Map(simulation.plan.topics.map(({ name, partitions }) => [name, partitions]));
     const { world, network, addresses } = simulation;
-    this.#client = new SimClient({ world, network, name: "final", brokers: addresses, work: ({ quire, isOn }) => this.#readAll(quire, isOn) });
+    this.#client = new SimClient({
+      world,
+      network,
+      name: "final",
+      brokers: addresses,
+      work: ({ quire, isOn }) => this.#readAll(quire, isOn),
+    });
   }
 
   start(): void {
@@ -33,7 +39,8 @@ export class FinalReads {
   record(): void {
     const { plan, compaction, recorder } = this.#simulation;
     // Retention also trims the added partitions of the compacted topic, which brings them into the history.
-    for (const partition of compaction?.observer.ends.keys() ?? []) recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
+    for (const partition of compaction?.observer.ends.keys() ?? [])
+      recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
     // The same holds for the queues of a protocol, which have their own checks.
     if (plan.protocol?.areTopicsQueues) for (const name of plan.protocol.topics ?? []) recorder.deleted(`${name}/0`);
     for (const [topic, partitions] of this.#topics) {
@@ -41,7 +48,8 @@ export class FinalReads {
         const name = `${topic}/${partition}`;
         const read = this.#reads.get(name);
         // The sends of a run with `--jobs`, and those of a protocol's clients, are not in the history.
-        if (read === undefined || plan.jobs !== undefined || plan.protocol?.writesPlannedTopics) this.#simulation.recorder.deleted(name);
+        if (read === undefined || plan.jobs !== undefined || plan.protocol?.writesPlannedTopics)
+          this.#simulation.recorder.deleted(name);
         else this.#simulation.recorder.finalRead(read);
       }
     }
@@ -70,9 +78,12 @@ export class FinalReads {
       const { transactions } = this.#simulation;
       // Aborted records would be holes in the history of plain records.
       const isolation = transactions === undefined ? "committed" : "uncommitted";
-      for await (const batch of topic.read({ from: { offset: logStart }, to: "latest", partitions: [partition], isolation }).batches())
+      for await (const batch of topic
+        .read({ from: { offset: logStart }, to: "latest", partitions: [partition], isolation })
+        .batches())
         read.records.push(...recordsOf(batch));
-      if (transactions !== undefined) await readToEnd(quire, transactions.observer.recorder, { topic: name, partition, offset: logStart });
+      if (transactions !== undefined)
+        await readToEnd(quire, transactions.observer.recorder, { topic: name, partition, offset: logStart });
       this.#reads.set(read.partition, read);
       return true;
     } catch (thrown) {

@@ -84,7 +84,8 @@ export class GroupClients {
       startMemberHost: (ports, process) => observer.owned.observeHost(ports, process),
       work: async (life) => {
         life.process.onDeath(() => {
-          if (!this.#isEnding) world.after(random.between(0, RESTART_MS_MAX) * pace, "client restart", () => client.start());
+          if (!this.#isEnding)
+            world.after(random.between(0, RESTART_MS_MAX) * pace, "client restart", () => client.start());
         });
         await work(life, random);
       },
@@ -120,6 +121,8 @@ export class GroupClients {
 
   #createLateSender(group: GroupPlan): SimClient {
     const { network, brokers, observer } = this.#options;
-    return this.#createClient(`${group.name}-late`, (life, random) => sendLateRequests(life, { network, brokers, group, random, observer }));
+    return this.#createClient(`${group.name}-late`, (life, random) =>
+      sendLateRequests(life, { network, brokers, group, random, observer }),
+    );
   }
 }

@@ -53,7 +53,9 @@ export class GroupObserver {
   constructor(now: () => number, onViolation: (violation: Violation) => void) {
     this.#now = now;
     this.#onViolation = onViolation;
-    this.assignments = new GroupAssignments((_group, memberId, id, generation) => this.owned.generationOf(memberId, this.nameOf(id)) === generation);
+    this.assignments = new GroupAssignments(
+      (_group, memberId, id, generation) => this.owned.generationOf(memberId, this.nameOf(id)) === generation,
+    );
   }
 
   addGroup(rules: ConsumeRules): void {
@@ -155,7 +157,11 @@ export class GroupObserver {
       const subject = `${this.nameOf(id)} at index ${index}`;
       if (isRestored) this.report(subject, offsets.tableProblem(index - 1, table));
       isRestored = false;
-      if (kind === EntryKind.trim) partition.trimmedBefore = Math.max(partition.trimmedBefore, Math.min(decodeTrimEntry(frame.body), offsets.nextOffset));
+      if (kind === EntryKind.trim)
+        partition.trimmedBefore = Math.max(
+          partition.trimmedBefore,
+          Math.min(decodeTrimEntry(frame.body), offsets.nextOffset),
+        );
       if (kind !== EntryKind.groupOffsets) {
         apply(frame);
         offsets.applied(index, machine.nextOffset);
@@ -164,9 +170,11 @@ export class GroupObserver {
       const entry = decodeGroupOffsetsEntry(frame.body);
       const names = new Set(entry.changes.map(({ group }) => group));
       const before = new Map([...names].map((group) => [group, table.get(group)]));
-      for (const applied of offsets.applied(index, machine.nextOffset, entry)) this.#changeApplied(id, subject, applied);
+      for (const applied of offsets.applied(index, machine.nextOffset, entry))
+        this.#changeApplied(id, subject, applied);
       apply(frame);
-      for (const group of names) this.report(subject, offsets.groupProblem(index, group, table.get(group), before.get(group), entry.changes));
+      for (const group of names)
+        this.report(subject, offsets.groupProblem(index, group, table.get(group), before.get(group), entry.changes));
     };
   }
 
@@ -177,7 +185,8 @@ export class GroupObserver {
       this.commits += 1;
       this.report(subject, this.handledBy(change.group, id)?.committed(applied));
     }
-    if (change.kind === "forget") this.report(subject, this.assignments.deletedOffsetsProblem(change.group, before?.generation ?? 0));
+    if (change.kind === "forget")
+      this.report(subject, this.assignments.deletedOffsetsProblem(change.group, before?.generation ?? 0));
     if (change.kind !== "reset") return;
     const members = this.assignments.membersAt(change.group, change.generation);
     if (members === 0) return;
@@ -213,11 +222,21 @@ export class GroupObserver {
 }
 
 function exists(machine: MetadataMachine, id: ReplicaSetId): boolean {
-  for (const { assignments } of machine.state.sections.topics.all.values()) if (assignments.some(({ replicaSetId }) => replicaSetId === id)) return true;
+  for (const { assignments } of machine.state.sections.topics.all.values())
+    if (assignments.some(({ replicaSetId }) => replicaSetId === id)) return true;
   return false;
 }
 
-function describe({ group, version, coordinator, left, released, entered, assigned, newGeneration }: GroupChange): string {
+function describe({
+  group,
+  version,
+  coordinator,
+  left,
+  released,
+  entered,
+  assigned,
+  newGeneration,
+}: GroupChange): string {
   const joined = entered?.map(({ memberId }) => memberId);
   return `broker ${coordinator} changes version ${version} of ${group}: ${JSON.stringify({ left, released, joined, assigned, newGeneration })}`;
 }

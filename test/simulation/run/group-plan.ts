@@ -45,7 +45,13 @@ export function drawGroups(random: RandomStream, topics: readonly string[], pace
 
 function drawGroup(random: RandomStream, name: string, topics: readonly string[], pace: number): GroupPlan {
   const one = random.pick(topics) ?? "";
-  const subscription = random.pick([{ topics: [one] }, { topics: [one] }, { topics }, { pattern: "topic-*" }, { pattern: "*" }]) ?? { topics };
+  const subscription = random.pick([
+    { topics: [one] },
+    { topics: [one] },
+    { topics },
+    { pattern: "topic-*" },
+    { pattern: "*" },
+  ]) ?? { topics };
   return {
     name,
     subscription,

@@ -38,7 +38,17 @@ export class HistoryRecorder {
     const { client, partition, value, digest, acks, mayRepeat, call } = details;
     const outcome: Outcome = { kind: "unknown" };
     // Without a spread, because there are many of these objects and spread ones share no hidden class.
-    const send: Growing<Send> = { client, partition, value, digest, acks, mayRepeat, invoked: this.#world.nowMs, completed: Number.POSITIVE_INFINITY, outcome };
+    const send: Growing<Send> = {
+      client,
+      partition,
+      value,
+      digest,
+      acks,
+      mayRepeat,
+      invoked: this.#world.nowMs,
+      completed: Number.POSITIVE_INFINITY,
+      outcome,
+    };
     if (call !== undefined) send.call = call;
     this.#sends.push(send);
     this.#open.set(value, send);
@@ -96,7 +106,13 @@ export class HistoryRecorder {
   }
 
   history(): History {
-    return { sends: this.#sends, reads: this.#reads, finalReads: this.#finalReads, trims: this.#trims, deleted: [...this.#deleted] };
+    return {
+      sends: this.#sends,
+      reads: this.#reads,
+      finalReads: this.#finalReads,
+      trims: this.#trims,
+      deleted: [...this.#deleted],
+    };
   }
 }
 

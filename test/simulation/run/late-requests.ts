@@ -23,7 +23,10 @@ const BEYOND_RECORDS = 1_000_000;
  * Sends requests of members again, long after their generation may have ended. Some commit an offset beyond the
  * records, which brokers must refuse.
  */
-export async function sendLateRequests(life: ClientLife, { network, brokers, group, random, observer }: LateRequestsOptions): Promise<void> {
+export async function sendLateRequests(
+  life: ClientLife,
+  { network, brokers, group, random, observer }: LateRequestsOptions,
+): Promise<void> {
   const { dial } = network.portsOf(life.process);
   while (life.isOn()) {
     await life.pause(random.between(0, 2 * group.lateRequestMs));
@@ -37,9 +40,17 @@ export async function sendLateRequests(life: ClientLife, { network, brokers, gro
       const deadline = life.process.clock.wallMs() + CALL_TIMEOUT_MS;
       await channel.ready(deadline);
       const commits = [{ topic, partition, generation, offset }];
-      if (random.oneIn(4)) await callUnary(channel, groupService.FetchOffsets, { group: group.name, memberId, fetches: commits }, { deadline });
+      if (random.oneIn(4))
+        await callUnary(
+          channel,
+          groupService.FetchOffsets,
+          { group: group.name, memberId, fetches: commits },
+          { deadline },
+        );
       else {
-        const [answer] = (await callUnary(channel, groupService.CommitOffsets, { group: group.name, memberId, commits }, { deadline })).answers;
+        const [answer] = (
+          await callUnary(channel, groupService.CommitOffsets, { group: group.name, memberId, commits }, { deadline })
+        ).answers;
         if (isBeyondRecords && answer !== undefined && answer.error === null)
           observer.report(`${topic}/${partition}`, {
             invariant: "a commit beyond the records is refused",

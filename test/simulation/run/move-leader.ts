@@ -10,9 +10,15 @@ interface MoveOptions {
 }
 
 /** Makes a random broker hand over one leadership. The operator cannot name internal topics. */
-export function moveLeader(brokers: readonly SimBroker[], random: RandomStream, { stateOf, onMoved }: MoveOptions): void {
+export function moveLeader(
+  brokers: readonly SimBroker[],
+  random: RandomStream,
+  { stateOf, onMoved }: MoveOptions,
+): void {
   const { process, replicas } = random.pick(brokers) as SimBroker;
-  const leader = random.pick([...(replicas?.all() ?? [])].filter((replica) => replica.serving && stateOf(replica) !== undefined));
+  const leader = random.pick(
+    [...(replicas?.all() ?? [])].filter((replica) => replica.serving && stateOf(replica) !== undefined),
+  );
   const to = random.pick(leader?.configuration.voters.filter(({ replicaId }) => replicaId !== leader.replicaId) ?? []);
   const transfer = async (): Promise<void> => {
     if (to !== undefined && (await leader?.transfer(to.replicaId))) onMoved();

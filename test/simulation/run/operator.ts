@@ -42,7 +42,8 @@ export class Operator {
       brokers,
       connect: { adminTimeoutMs: 15_000 },
       work: async ({ quire, isOn, pause }) => {
-        for (const topic of options.plan.topics) while (isOn() && !(await this.#hasSucceeded(() => create(quire, topic))));
+        for (const topic of options.plan.topics)
+          while (isOn() && !(await this.#hasSucceeded(() => create(quire, topic))));
         this.#isReady = true;
         while (isOn()) {
           const job = this.#jobs.shift();
@@ -61,7 +62,8 @@ export class Operator {
   transferLeadership(): void {
     const { topics = [], areTopicsQueues } = this.#options.plan.protocol ?? {};
     const queues = areTopicsQueues ? topics : [];
-    const { name, partitions } = this.#random.pick(queues.map((queue) => ({ name: queue, partitions: 1 }))) ?? this.#topic();
+    const { name, partitions } =
+      this.#random.pick(queues.map((queue) => ({ name: queue, partitions: 1 }))) ?? this.#topic();
     const [partition, to] = [this.#random.below(partitions), 1 + this.#random.below(this.#options.plan.brokers)];
     this.#do((quire) => quire.topic(name).transferLeader(partition, to));
   }
@@ -79,15 +81,22 @@ export class Operator {
     });
   }
 
-  /** Changes W and R, and in a run with operations also N, to values that tolerate the loss of all disks that may be damaged. */
+  /**
+   * Changes W and R, and in a run with operations also N, to values that tolerate the loss of all disks that may be
+   * damaged.
+   */
   changeQuorum(): void {
     const { name, replicas: planned } = this.#topic();
     const { operations, brokers } = this.#options.plan;
     const replicas = operations === undefined ? planned : 1 + this.#random.below(brokers + 1);
-    const valid = quorumsOf(replicas).filter((quorum) => losableDisks({ replicas, ...quorum }) >= this.#options.plan.damagedDisksMax);
+    const valid = quorumsOf(replicas).filter(
+      (quorum) => losableDisks({ replicas, ...quorum }) >= this.#options.plan.damagedDisksMax,
+    );
     const quorum = this.#random.pick(valid);
     if (quorum === undefined) return;
-    this.#do((quire) => quire.topic(name).update({ writeQuorum: quorum.w, readQuorum: quorum.r, ...(operations && { replicas }) }));
+    this.#do((quire) =>
+      quire.topic(name).update({ writeQuorum: quorum.w, readQuorum: quorum.r, ...(operations && { replicas }) }),
+    );
   }
 
   addPartitions(): void {
@@ -101,8 +110,8 @@ export class Operator {
   }
 
   /**
-   * Returns a job that creates a topic, writes to it and deletes it. The topic tolerates the loss of all disks that may be damaged, in
-   * case that its deletion fails.
+   * Returns a job that creates a topic, writes to it and deletes it. The topic tolerates the loss of all disks that may
+   * be damaged, in case that its deletion fails.
    * @param awaitUpload makes the topic tiered, and is called after each record
    */
   passingTopic(client: string, awaitUpload?: () => Promise<void>): Job {
@@ -159,4 +168,11 @@ export class Operator {
 }
 
 const create = (quire: Quire, { name, partitions, replicas, w, r, retention, settings }: TopicPlan): Promise<unknown> =>
-  quire.topic(name).create({ partitions, replicas, writeQuorum: w, readQuorum: r, ifNotExists: true, settings: { ...retention, ...settings } });
+  quire.topic(name).create({
+    partitions,
+    replicas,
+    writeQuorum: w,
+    readQuorum: r,
+    ifNotExists: true,
+    settings: { ...retention, ...settings },
+  });

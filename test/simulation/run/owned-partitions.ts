@@ -72,11 +72,16 @@ export class OwnedPartitions {
     const member = this.#members.get(memberId);
     if (member === undefined) return;
     if (message.type === "leave") this.#members.delete(memberId);
-    else member.owned = new Map(message.partitions.map(({ topic, partition, generation }) => [`${topic}/${partition}`, generation]));
+    else
+      member.owned = new Map(
+        message.partitions.map(({ topic, partition, generation }) => [`${topic}/${partition}`, generation]),
+      );
   }
 }
 
-type WithPartitions = Extract<MemberHostMessage, { readonly type: "owned" }> | Extract<MemberEvent, { readonly type: "assignment" }>;
+type WithPartitions =
+  | Extract<MemberHostMessage, { readonly type: "owned" }>
+  | Extract<MemberEvent, { readonly type: "assignment" }>;
 
 const describePartitions = ({ stream, version, partitions }: WithPartitions): string =>
   `${partitions.map(({ topic, partition, generation }) => `${topic}/${partition} in generation ${generation}`).join(", ") || "nothing"} (version ${stream}.${version})`;

@@ -31,7 +31,8 @@ function planOfClients(world: World, options: PlanOptions): Plan {
   }
   if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
   // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.
-  if (options.queues === true) return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));
+  if (options.queues === true)
+    return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));
   const random = world.random("transaction plan");
   // Large clusters are rare, because the six coordinators make them slow to simulate.
   const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);

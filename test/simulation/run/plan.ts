@@ -134,9 +134,14 @@ export interface PlanOptions {
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */
 export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: PlanOptions): Plan {
-  const drawn = { pace: random.pick([1, 1, 4, 10, 20, 20]) ?? 1, brokers: random.pick([3, 3, 3, 3, 3, 4, 5, 5, 7]) ?? 3 };
+  const drawn = {
+    pace: random.pick([1, 1, 4, 10, 20, 20]) ?? 1,
+    brokers: random.pick([3, 3, 3, 3, 3, 4, 5, 5, 7]) ?? 3,
+  };
   const { pace = drawn.pace, brokers = drawn.brokers } = fixed;
-  const topics = Array.from({ length: 1 + random.below(2) }, (_, at) => drawTopic(random, `topic-${at}`, { brokers, pace }));
+  const topics = Array.from({ length: 1 + random.below(2) }, (_, at) =>
+    drawTopic(random, `topic-${at}`, { brokers, pace }),
+  );
   const pick = (): TopicPlan => random.pick(topics) ?? (topics[0] as TopicPlan);
   const metadata = { replicas: brokers, w: Math.floor(brokers / 2) + 1, r: Math.floor(brokers / 2) + 1 };
   const losable = Math.min(...[metadata, ...topics].map(losableDisks));
@@ -148,7 +153,10 @@ export function drawPlan(random: RandomStream, { mode, minutes, ...fixed }: Plan
     racks: random.pick([1, 1, 2, 3]) ?? 1,
     topics,
     producers: Array.from({ length: 1 + random.below(3) }, () => drawProducer(random, pick(), pace)),
-    readers: Array.from({ length: 1 + random.below(2) }, () => ({ topic: pick().name, sessionMs: random.between(2_000, 60_000) * pace })),
+    readers: Array.from({ length: 1 + random.below(2) }, () => ({
+      topic: pick().name,
+      sessionMs: random.between(2_000, 60_000) * pace,
+    })),
     faultSeconds: drawFaultSeconds(random, { mode, damagedDisksMax, pace }),
     damagedDisksMax,
     faultsMs: minutes * 60_000 * pace,
@@ -171,18 +179,22 @@ export const isTimeCertain = ({ faultSeconds, wrongClock }: Plan): boolean =>
 /** Returns all valid combinations of W and R for a number of replicas. */
 export function quorumsOf(replicas: number): { w: number; r: number }[] {
   const valid: { w: number; r: number }[] = [];
-  for (let w = 1; w <= replicas; w++) for (let r = 1; r <= replicas; r++) if (quorumProblem({ n: replicas, w, r }) === undefined) valid.push({ w, r });
+  for (let w = 1; w <= replicas; w++)
+    for (let r = 1; r <= replicas; r++) if (quorumProblem({ n: replicas, w, r }) === undefined) valid.push({ w, r });
   return valid;
 }
 
 /** Returns how many disks a replica set can lose for good and still have every record, elect a leader and commit. */
-export const losableDisks = ({ replicas, w, r }: Pick<TopicPlan, "replicas" | "w" | "r">): number => Math.min(w - 1, replicas - Math.max(w, r));
+export const losableDisks = ({ replicas, w, r }: Pick<TopicPlan, "replicas" | "w" | "r">): number =>
+  Math.min(w - 1, replicas - Math.max(w, r));
 
 function drawTopic(random: RandomStream, name: string, { brokers, pace }: Pick<Plan, "brokers" | "pace">): TopicPlan {
   const replicas = random.oneIn(3) ? 1 + random.below(brokers) : Math.min(3, brokers);
   const majority = Math.floor(replicas / 2) + 1;
   const { w, r } = (random.oneIn(2) ? random.pick(quorumsOf(replicas)) : undefined) ?? { w: majority, r: majority };
-  const retention = random.oneIn(2) ? { segmentAgeMs: (1_000 + random.below(10_000)) * pace, retentionMs: (5_000 + random.below(60_000)) * pace } : undefined;
+  const retention = random.oneIn(2)
+    ? { segmentAgeMs: (1_000 + random.below(10_000)) * pace, retentionMs: (5_000 + random.below(60_000)) * pace }
+    : undefined;
   return { name, partitions: 1 + random.below(3), replicas, w, r, retention };
 }
 
@@ -196,11 +208,19 @@ function drawProducer(random: RandomStream, topic: TopicPlan, pace: number): Pro
     bytesMax: random.pick([100, 100, 1_000, 20_000]) ?? 100,
   };
   const idempotence = random.oneIn(3) ? "off" : random.oneIn(2) ? "named" : "on";
-  return { ...plan, idempotence: idempotence !== "off", hasSharedName: idempotence === "named", batchBytes: plan.recordsPerCall === 1 ? 256 * KIB : KIB };
+  return {
+    ...plan,
+    idempotence: idempotence !== "off",
+    hasSharedName: idempotence === "named",
+    batchBytes: plan.recordsPerCall === 1 ? 256 * KIB : KIB,
+  };
 }
 
 /** Selects a third of the possible kinds, each with a frequency of its own. */
-function drawFaultSeconds(random: RandomStream, { mode, damagedDisksMax, pace }: Pick<Plan, "mode" | "damagedDisksMax" | "pace">): FaultSeconds {
+function drawFaultSeconds(
+  random: RandomStream,
+  { mode, damagedDisksMax, pace }: Pick<Plan, "mode" | "damagedDisksMax" | "pace">,
+): FaultSeconds {
   const faultSeconds: Partial<Record<FaultKind, number>> = {};
   for (const kind of FAULT_KINDS) {
     const isPossible = mode === "beyond" || !(isDeceptive(kind) || (damagedDisksMax === 0 && isDestructive(kind)));

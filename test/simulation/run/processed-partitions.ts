@@ -18,7 +18,11 @@ export class ProcessedPartitions {
   add(processed: ProcessedPartition): void {
     const { memberId, generation, topic, partition } = processed;
     const at = this.#entries.findIndex(
-      (entry) => entry.memberId === memberId && entry.generation === generation && entry.topic === topic && entry.partition === partition,
+      (entry) =>
+        entry.memberId === memberId &&
+        entry.generation === generation &&
+        entry.topic === topic &&
+        entry.partition === partition,
     );
     if (at >= 0) this.#entries[at] = processed;
     else this.#entries.push(processed);

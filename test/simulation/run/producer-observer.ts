@@ -54,8 +54,11 @@ export class ProducerObserver {
       if (isRestored) check(index - 1);
       isRestored = false;
       let { baseOffset } = frame;
-      for (const { producerId, producerEpoch, baseSequence, recordCount } of kind === EntryKind.records ? partsOf(frame) : []) {
-        if (producerId > 0) applied.addBatch(index, producerId, producerEpoch, { baseSequence, recordCount, baseOffset });
+      for (const { producerId, producerEpoch, baseSequence, recordCount } of kind === EntryKind.records
+        ? partsOf(frame)
+        : []) {
+        if (producerId > 0)
+          applied.addBatch(index, producerId, producerEpoch, { baseSequence, recordCount, baseOffset });
         baseOffset = offset(baseOffset + recordCount);
       }
       if (isMerged(frame)) this.#merged.add(`${id}/${index}`);

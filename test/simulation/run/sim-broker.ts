@@ -25,7 +25,11 @@ const DISK_BYTES = 64 * 1024 * 1024;
 const FOLDER = "/data";
 /** Smaller than the setting allows and than the data of a run, so that brokers read much from disk. */
 const CACHE_BYTES = 64 * KIB;
-const NO_USAGE: ProcessUsage = { memoryBytes: () => 0, processorMs: () => 0, watchEventLoop: () => ({ takeDelayMs: () => 0, stop: () => undefined }) };
+const NO_USAGE: ProcessUsage = {
+  memoryBytes: () => 0,
+  processorMs: () => 0,
+  watchEventLoop: () => ({ takeDelayMs: () => 0, stop: () => undefined }),
+};
 
 export interface SimBrokerOptions {
   readonly world: World;
@@ -36,7 +40,10 @@ export interface SimBrokerOptions {
   readonly brokers?: number;
   /** The only broker in the setting `join`. Default: all others. */
   readonly joinsThrough?: number;
-  /** Whether a founder with an empty disk waits for the call of a running cluster, like a broker with the default settings. */
+  /**
+   * Whether a founder with an empty disk waits for the call of a running cluster, like a broker with the default
+   * settings.
+   */
   readonly listensForCalls?: boolean;
   readonly racks: number;
   readonly pace: number;
@@ -108,14 +115,22 @@ export class SimBroker {
     const { clock, random, pid } = process;
     process.onDeath(() => this.#died(process));
     process.onUncaught = (error) => this.#options.world.fail(error);
-    const ports = { clock, random, pid, ...this.disk.portsOf(process), ...network.portsOf(process), ...(measures === true && { processUsage: NO_USAGE }) };
+    const ports = {
+      clock,
+      random,
+      pid,
+      ...this.disk.portsOf(process),
+      ...network.portsOf(process),
+      ...(measures === true && { processUsage: NO_USAGE }),
+    };
     const ended = (reason: unknown): void => {
       if (this.process !== process) return;
       onEnd(this, reason);
       process.die();
     };
     const routed = (routing: Routing, protocols: readonly RunningProtocol[]): void => {
-      if (this.process === process) this.routing = Object.assign({}, routing, ...protocols.map((protocol) => protocol.routing));
+      if (this.process === process)
+        this.routing = Object.assign({}, routing, ...protocols.map((protocol) => protocol.routing));
     };
     const launch = async (): Promise<void> => {
       const observed = observer.observe(process, this.disk, (replicas) => {
@@ -160,7 +175,17 @@ export class SimBroker {
 }
 
 function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder: boolean }): Config {
-  const { nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups, compactionMemoryBytes, brokers = founders } = options;
+  const {
+    nodeId,
+    founders,
+    racks,
+    pace,
+    journalBytesMax,
+    inflightBytesMax,
+    keepsGroups,
+    compactionMemoryBytes,
+    brokers = founders,
+  } = options;
   const others = Array.from({ length: brokers }, (_, at) => at + 1).filter((other) => other !== nodeId);
   const peers = Array.from({ length: founders }, (_, at) => `${at + 1}@b${at + 1}:${PEER_PORT}`).join(",");
   const { config } = resolve({

@@ -18,7 +18,10 @@ export interface SimClientOptions {
   readonly connect?: Omit<ConnectOptions, "brokers">;
   /** Replaces the host of its memberships in consumer groups. */
   readonly startMemberHost?: (ports: MemberHostPorts, process: SimProcess) => StartMemberHost;
-  /** Uses the connected client. Called again after each restart of the process. A client of another protocol needs no `Quire`. */
+  /**
+   * Uses the connected client. Called again after each restart of the process. A client of another protocol needs no
+   * `Quire`.
+   */
   readonly work: ((life: ClientLife) => Promise<void>) | { readonly withoutQuire: (life: SocketLife) => Promise<void> };
 }
 
@@ -98,7 +101,9 @@ export class SimClient {
     const isOn = (): boolean => process.isAlive && !this.#isEnding;
     if (typeof work !== "function") await work.withoutQuire({ process, number, isOn, pause, connectSocket });
     while (typeof work === "function" && isOn()) {
-      const quire = await connectWith({ brokers, direct: isDirect(this.#options.world.seed), ...connect }, ports).catch(() => undefined);
+      const quire = await connectWith({ brokers, direct: isDirect(this.#options.world.seed), ...connect }, ports).catch(
+        () => undefined,
+      );
       if (quire === undefined) await pause(RECONNECT_MS);
       else {
         await work({ quire, process, number, isOn, pause });

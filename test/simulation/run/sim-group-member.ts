@@ -51,9 +51,11 @@ export async function runGroupMember(life: ClientLife, options: GroupMemberOptio
       continue;
     }
     const until = life.process.clock.monotonicMs() + 2 * plan.stayMs * random.fraction();
-    const mayStay = (): boolean => life.isOn() && !mustStayAway() && (areFaultsOver() || life.process.clock.monotonicMs() < until);
+    const mayStay = (): boolean =>
+      life.isOn() && !mustStayAway() && (areFaultsOver() || life.process.clock.monotonicMs() < until);
     while (mayStay() && !member.hasEnded) {
-      if (!areFaultsOver() && random.oneIn(200)) await pauseConsumer(consumer, life, random.between(0, 20 * CHECK_MS * pace));
+      if (!areFaultsOver() && random.oneIn(200))
+        await pauseConsumer(consumer, life, random.between(0, 20 * CHECK_MS * pace));
       await pause();
       member.checkCommitted(consumer);
     }
@@ -95,7 +97,8 @@ class Member {
   async join(): Promise<Consumer | undefined> {
     const { group, plan } = this.#options;
     const { workMs: _, ...settings } = plan;
-    const { instance, concurrency, sessionTimeoutMs, progressTimeoutMs, drainTimeoutMs, commitIntervalMs, onFailure } = settings;
+    const { instance, concurrency, sessionTimeoutMs, progressTimeoutMs, drainTimeoutMs, commitIntervalMs, onFailure } =
+      settings;
     const retries = { attempts: ATTEMPTS, delayMsMin: 10, delayMsMax: 500 };
     const handler: Handler<Uint8Array> = (record, context) => this.#handle(record, context);
     try {
@@ -129,7 +132,8 @@ class Member {
   checkCommitted(consumer: Consumer): void {
     for (const { topic, partition, committed } of consumer.assignment()) {
       const generation = this.#options.observer.owned.generationOf(consumer.memberId, `${topic}/${partition}`);
-      if (committed !== undefined && generation !== undefined) this.#acknowledged(`${topic}/${partition}`, generation, committed);
+      if (committed !== undefined && generation !== undefined)
+        this.#acknowledged(`${topic}/${partition}`, generation, committed);
     }
   }
 
@@ -142,7 +146,8 @@ class Member {
   #acknowledged(partition: string, generation: number, offset: number): void {
     const { observer, group } = this.#options;
     const id = observer.replicaSetOf(partition);
-    if (id !== undefined) observer.report(partition, observer.offsetsOf(id).acknowledgedCommitProblem(group.name, generation, offset));
+    if (id !== undefined)
+      observer.report(partition, observer.offsetsOf(id).acknowledgedCommitProblem(group.name, generation, offset));
   }
 
   #handle(record: ReceivedRecord<Uint8Array>, context: HandlerContext): unknown {
@@ -205,7 +210,8 @@ class Member {
     const id = observer.replicaSetOf(partition);
     const generation = observer.owned.generationOf(this.#memberId, partition) ?? -1;
     const handled = id === undefined ? undefined : observer.handledBy(group.name, id);
-    if (handled === undefined || generation < 0) throw new Error(`${name} handles a record of ${partition}, which it does not own`);
+    if (handled === undefined || generation < 0)
+      throw new Error(`${name} handles a record of ${partition}, which it does not own`);
     const tenure: Tenure = { memberId: this.#memberId, generation, isLost: () => signal.aborted };
     this.#tenureCount += 1;
     const records = { tenure, handled, reader: `${name}.${this.#life.number}.${this.#memberId}.${this.#tenureCount}` };

@@ -22,7 +22,10 @@ export interface ProtocolPlan {
   readonly flags?: Readonly<Record<string, string>>;
   /** The topics that the clients create, without tiering. */
   readonly topics?: readonly string[];
-  /** Whether these topics are queues of one partition. The operator then moves their leaders instead of those of the plan's topics. */
+  /**
+   * Whether these topics are queues of one partition. The operator then moves their leaders instead of those of the
+   * plan's topics.
+   */
   readonly areTopicsQueues?: boolean;
   /** Whether the clients write to the topics of the plan. Their sends are not in the history. */
   readonly writesPlannedTopics?: boolean;

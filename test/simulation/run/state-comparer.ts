@@ -1,10 +1,16 @@
 import type { findState } from "../../../src/core/broker/partition/partition-state.js";
 import type { SimBroker } from "./sim-broker.js";
 
-export type StateOf = (replica: Parameters<typeof findState>[0]) => { readonly isEmpty: boolean; encode(): Buffer } | undefined;
+export type StateOf = (
+  replica: Parameters<typeof findState>[0],
+) => { readonly isEmpty: boolean; encode(): Buffer } | undefined;
 
 /** Returns a function that compares each replica with all that it has seen at the same index. */
-export function stateComparer(brokers: readonly SimBroker[], stateOf: StateOf, onDifference: (text: string) => void): () => void {
+export function stateComparer(
+  brokers: readonly SimBroker[],
+  stateOf: StateOf,
+  onDifference: (text: string) => void,
+): () => void {
   const seen = new Map<string, Buffer>();
   return () => {
     for (const replica of brokers.flatMap(({ replicas }) => [...(replicas?.all() ?? [])])) {

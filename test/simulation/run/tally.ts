@@ -9,7 +9,9 @@ export interface Tally {
   /** The records that consumer groups have processed, and their applied commits. */
   handled: number;
   commits: number;
-  /** Of queue groups: all handler calls, those that were not the first for their job, and entries with carried records. */
+  /**
+   * Of queue groups: all handler calls, those that were not the first for their job, and entries with carried records.
+   */
   jobCalls: number;
   repeatedCalls: number;
   lostLeases: number;
@@ -19,10 +21,16 @@ export interface Tally {
   transactions: number;
   committedRecords: number;
   abortedRecords: number;
-  /** The replicas that were deleted after they had moved away or their move was cancelled, and the brokers that were removed. */
+  /**
+   * The replicas that were deleted after they had moved away or their move was cancelled, and the brokers that were
+   * removed.
+   */
   movedReplicas: number;
   removedBrokers: number;
-  /** Of a compacted topic: all records, those that compaction has removed, and the comparisons of tables and readers with the last writes. */
+  /**
+   * Of a compacted topic: all records, those that compaction has removed, and the comparisons of tables and readers
+   * with the last writes.
+   */
   keyedRecords: number;
   compactedRecords: number;
   views: number;
@@ -68,7 +76,8 @@ export const emptyTally = (): Tally => ({
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "protocol" && key !== "jobs" && key !== "tiers") to[key] += more[key];
+  for (const key of Object.keys(more) as (keyof Tally)[])
+    if (key !== "faults" && key !== "protocol" && key !== "jobs" && key !== "tiers") to[key] += more[key];
   for (const key of ["faults", "protocol", "jobs", "tiers"] as const)
     for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

@@ -8,7 +8,13 @@ export function traceLogger(world: Timeline, name: string): Logger {
     (level: string) =>
     (fields: object, message: string): void =>
       world.log(name, () => `${level}: ${message} ${textOf(fields)}`);
-  const logger: Logger = { debug: () => undefined, info: write("info"), warn: write("warn"), error: write("error"), child: () => logger };
+  const logger: Logger = {
+    debug: () => undefined,
+    info: write("info"),
+    warn: write("warn"),
+    error: write("error"),
+    child: () => logger,
+  };
   return logger;
 }
 

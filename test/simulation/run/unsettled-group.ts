@@ -6,7 +6,10 @@ import type { GroupPlan } from "./group-plan.js";
  * Returns why a group has not settled after the faults, or undefined. In a settled group, each partition of its
  * subscription has one live owner, who knows of it, and no unprocessed record.
  */
-export function whyGroupUnsettled({ name, subscription, members }: GroupPlan, observer: GroupObserver): string | undefined {
+export function whyGroupUnsettled(
+  { name, subscription, members }: GroupPlan,
+  observer: GroupObserver,
+): string | undefined {
   const { owned, assignments } = observer;
   const group = assignments.get(name);
   const live = owned.membersOf(name).sort();
@@ -19,7 +22,8 @@ export function whyGroupUnsettled({ name, subscription, members }: GroupPlan, ob
     const owner = group.owners.get(id);
     if (owner === undefined) return `${partition} has no owner`;
     const holders = live.filter((memberId) => owned.generationOf(memberId, partition) !== undefined);
-    if (holders.join() !== owner.memberId) return `${partition} is assigned to ${owner.memberId} and processed by ${holders.join(", ") || "no member"}`;
+    if (holders.join() !== owner.memberId)
+      return `${partition} is assigned to ${owner.memberId} and processed by ${holders.join(", ") || "no member"}`;
     const generation = owned.generationOf(owner.memberId, partition);
     if (generation !== owner.generation)
       return `${owner.memberId} processes ${partition} in generation ${generation}, and the assignment is of generation ${owner.generation}`;
@@ -33,7 +37,9 @@ export function whyGroupUnsettled({ name, subscription, members }: GroupPlan, ob
 function whyBehind(group: string, partition: string, id: ReplicaSetId, observer: GroupObserver): string | undefined {
   const offsets = observer.offsetsOf(id);
   const next = Math.max(offsets.newest(group)?.offset ?? 0, observer.trimmedBefore(id));
-  return next >= offsets.nextOffset ? undefined : `the committed offset of ${partition} is ${next}, and its log ends at ${offsets.nextOffset}`;
+  return next >= offsets.nextOffset
+    ? undefined
+    : `the committed offset of ${partition} is ${next}, and its log ends at ${offsets.nextOffset}`;
 }
 
 const topicOf = (partition: string): string => partition.slice(0, partition.lastIndexOf("/"));

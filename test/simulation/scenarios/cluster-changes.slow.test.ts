@@ -17,7 +17,8 @@ test("the command line raises no quorum above the connected replicas, because th
     const before = await topic.describe();
     await checkHigherQuorums(quire, before, { writeQuorum: 3 });
     await loseThird(scenario);
-    for (const change of [{ writeQuorum: 3 }, { readQuorum: 3 }]) await assert.rejects(checkHigherQuorums(quire, before, change), /broker 3 is not connected/);
+    for (const change of [{ writeQuorum: 3 }, { readQuorum: 3 }])
+      await assert.rejects(checkHigherQuorums(quire, before, change), /broker 3 is not connected/);
     await checkHigherQuorums(quire, before, { writeQuorum: 2 });
   }));
 
@@ -56,7 +57,8 @@ test("a disk that fills up is relieved before it refuses a record", () =>
     async (scenario, { quire }) => {
       const topic = quire.topic<string>("jobs");
       const { disk } = scenario.brokers[0] as SimBroker;
-      const partitionsOnDisk = async (): Promise<number> => (await topic.describe()).partitionStates.filter(({ replicas }) => replicas.includes(1)).length;
+      const partitionsOnDisk = async (): Promise<number> =>
+        (await topic.describe()).partitionStates.filter(({ replicas }) => replicas.includes(1)).length;
       assert.equal(await partitionsOnDisk(), 2);
       // The two partitions receive 4.5 MiB, and have room for 4 MiB beside the reserve of 1 MiB.
       disk.capacityBytes = disk.capacityBytes - disk.freeBytes + 5 * MIB;
@@ -108,7 +110,10 @@ test("a cancellation that cancels nothing leaves a new broker its share", () =>
       await scenario.until(async () => (await quire.admin.broker(4)).alive);
       await wide.update({ replicas: 4 });
       assert.deepEqual(await quire.admin.cancelMoves("all"), { cancelled: 0, continuing: 1 });
-      await scenario.until(async () => (await topic.describe()).partitionStates.some(({ replicas }) => replicas.includes(4)), 90 * SECOND_MS);
+      await scenario.until(
+        async () => (await topic.describe()).partitionStates.some(({ replicas }) => replicas.includes(4)),
+        90 * SECOND_MS,
+      );
     },
     { partitions: 4 },
   ));
@@ -119,11 +124,14 @@ test("a move returns to its leaving broker after the new replica has got its vot
     await topic.transferLeader(0, 1);
     const added = scenario.join(4, { through: 1 });
     await scenario.until(async () => (await admin.broker(4)).alive);
-    const leader = [...(scenario.leader?.replicas?.all() ?? [])].find(({ replicaSetId }) => replicaSetId > 0) ?? assert.fail();
-    const brokersOf = (members: readonly { readonly nodeId: number }[]): string => String(members.map(({ nodeId }) => nodeId).sort());
+    const leader =
+      [...(scenario.leader?.replicas?.all() ?? [])].find(({ replicaSetId }) => replicaSetId > 0) ?? assert.fail();
+    const brokersOf = (members: readonly { readonly nodeId: number }[]): string =>
+      String(members.map(({ nodeId }) => nodeId).sort());
     const killWhen = async (holds: () => boolean): Promise<void> => {
       // `until` looks too seldom for the moment between two steps of a move.
-      for (const endMs = scenario.nowMs + 10_000; !holds(); await scenario.sleep(0.1)) assert.ok(scenario.nowMs < endMs, String(holds));
+      for (const endMs = scenario.nowMs + 10_000; !holds(); await scenario.sleep(0.1))
+        assert.ok(scenario.nowMs < endMs, String(holds));
       added.process?.die();
     };
     await admin.startMoves([{ topic: topic.name, partition: 0, target: [1, 2, 4] }]);
@@ -149,7 +157,10 @@ test("the last broker of a needed rack is removed only with allowFewerDomains", 
       await assert.rejects(admin.planRemoval(3), /only 2 racks would remain/);
       await assert.rejects(admin.removeBroker(3), /only 2 racks would remain/);
 
-      assert.match((await admin.planRemoval(3, { allowFewerDomains: true })).notes.join(), /1 partition will be in fewer racks/);
+      assert.match(
+        (await admin.planRemoval(3, { allowFewerDomains: true })).notes.join(),
+        /1 partition will be in fewer racks/,
+      );
       await admin.removeBroker(3, { allowFewerDomains: true });
       assert.equal((await admin.waitForBroker(3)).state, "removed");
     },

@@ -1,6 +1,7 @@
 /**
- * Runs a short scenario once to count its steps, and then again for each step, with a fault at that step. A step is the arrival of a packet or the end of a
- * disk sync. The runs are identical up to their fault, because they have the same seed.
+ * Runs a short scenario once to count its steps, and then again for each step, with a fault at that step. A step is the
+ * arrival of a packet or the end of a disk sync. The runs are identical up to their fault, because they have the same
+ * seed.
  */
 import assert from "node:assert/strict";
 import { relative } from "node:path";
@@ -9,7 +10,10 @@ import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 export interface StepFault {
-  /** `kill` ends the broker's process. `cut off` blocks its packets to and from the other brokers; its clients still reach it. */
+  /**
+   * `kill` ends the broker's process. `cut off` blocks its packets to and from the other brokers; its clients still
+   * reach it.
+   */
   readonly action: "kill" | "cut off";
   readonly victim: "accepting broker" | "coordinator" | "leader";
 }
@@ -44,13 +48,17 @@ export interface StepRun {
   readonly accepting: SimBroker;
   /** The third broker. The script chooses ids that it coordinates. */
   readonly coordinator: SimBroker;
-  /** Runs `work`, whose steps count. Resolves when `work` has ended and the fault is repaired. A script calls it once. */
+  /**
+   * Runs `work`, whose steps count. Resolves when `work` has ended and the fault is repaired. A script calls it once.
+   */
   underFault<T>(work: () => Promise<T>): Promise<T>;
 }
 
 const STEP_KINDS: ReadonlySet<string> = new Set(["packet", "sync", "sync-folder", "write-database"]);
 
-/** Runs `script` without a fault, and then with the fault at every `stride`-th step. `QUIRE_STEP=N` runs only step N. */
+/**
+ * Runs `script` without a fault, and then with the fault at every `stride`-th step. `QUIRE_STEP=N` runs only step N.
+ */
 export async function atEveryStep(options: EveryStepOptions, script: (run: StepRun) => Promise<void>): Promise<void> {
   const { QUIRE_STEP: only, QUIRE_THOROUGH: thorough } = process.env;
   if (only !== undefined) return void (await runWithFault(options, Number(only), script));
@@ -59,13 +67,20 @@ export async function atEveryStep(options: EveryStepOptions, script: (run: StepR
   const first = Math.ceil(stride / 2);
   assert.ok(steps >= first, `the scenario has ${steps} steps, too few for a stride of ${stride}`);
   for (let step = first; step <= steps; step += stride) {
-    assert.ok((await runWithFault(options, step, script)) >= step, `the run reaches step ${step} of ${steps}, like the run without a fault`);
+    assert.ok(
+      (await runWithFault(options, step, script)) >= step,
+      `the run reaches step ${step} of ${steps}, like the run without a fault`,
+    );
   }
   options.report?.({ steps, tried: Math.floor((steps - first) / stride) + 1 });
 }
 
 /** Returns the number of steps. Steps count from 1, so a run with `faultStep` 0 has no fault. */
-export async function runWithFault(options: EveryStepOptions, faultStep: number, script: (run: StepRun) => Promise<void>): Promise<number> {
+export async function runWithFault(
+  options: EveryStepOptions,
+  faultStep: number,
+  script: (run: StepRun) => Promise<void>,
+): Promise<number> {
   let steps = 0;
   const prepare = async (scenario: Scenario, client: ScenarioClient): Promise<void> => {
     await scenario.until(() => scenario.leader);
@@ -86,15 +101,24 @@ export async function runWithFault(options: EveryStepOptions, faultStep: number,
     await script({ scenario, client, leader, accepting, coordinator, underFault });
   };
   await Scenario.run(prepare, options.topic, { listeners: options.listeners ?? [] }).catch((cause: unknown) => {
-    const fault = faultStep === 0 ? "without a fault" : `after "${options.action}" of the ${options.victim} at step ${faultStep}`;
-    const file = process.argv[1]?.endsWith(".test.js") === true ? relative(".", process.argv[1]) : "dist/test/PATH.test.js";
-    throw new Error(`the scenario fails ${fault}: ${cause}\nreplay: QUIRE_STEP=${faultStep} node --enable-source-maps ${file}`, { cause });
+    const fault =
+      faultStep === 0 ? "without a fault" : `after "${options.action}" of the ${options.victim} at step ${faultStep}`;
+    const file =
+      process.argv[1]?.endsWith(".test.js") === true ? relative(".", process.argv[1]) : "dist/test/PATH.test.js";
+    throw new Error(
+      `the scenario fails ${fault}: ${cause}\nreplay: QUIRE_STEP=${faultStep} node --enable-source-maps ${file}`,
+      { cause },
+    );
   });
   return steps;
 }
 
 /** Injects the fault at once, and resolves after its repair. */
-async function inject(scenario: Scenario, victim: SimBroker, { action, repairAfterMs = 5 * SECOND_MS }: EveryStepOptions): Promise<void> {
+async function inject(
+  scenario: Scenario,
+  victim: SimBroker,
+  { action, repairAfterMs = 5 * SECOND_MS }: EveryStepOptions,
+): Promise<void> {
   const { faults } = scenario.network;
   const others = scenario.brokers.filter((broker) => broker !== victim).map(({ machine }) => machine.name);
   if (action === "kill") victim.process?.die();

@@ -12,15 +12,18 @@ const EU = { key: "eu" };
 const US = { key: "us" };
 
 const ledReplica = ({ leader }: Scenario): Replica =>
-  [...(leader?.replicas?.all() ?? [])].find(({ machine }) => machine instanceof PartitionState) ?? assert.fail("the partition has a leader");
+  [...(leader?.replicas?.all() ?? [])].find(({ machine }) => machine instanceof PartitionState) ??
+  assert.fail("the partition has a leader");
 
 const groupIn = (scenario: Scenario) =>
-  (ledReplica(scenario).machine as PartitionState).stateOf(QueueState).groups.get(1) ?? assert.fail("the group has begun");
+  (ledReplica(scenario).machine as PartitionState).stateOf(QueueState).groups.get(1) ??
+  assert.fail("the group has begun");
 
 test("a backlog is filtered in few entries, an idle group writes none, and the next leader continues where the former one has stopped", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     const sendBacklog = () => topic.sendAll(numbers(10_000), { key: (value) => (value % 1_000 === 0 ? "eu" : "us") });
-    const untilSkipped = (count: number) => scenario.until(async () => (await queue.describe()).totals.skipped === count);
+    const untilSkipped = (count: number) =>
+      scenario.until(async () => (await queue.describe()).totals.skipped === count);
     await sendBacklog();
     const indexBefore = ledReplica(scenario).appliedIndex;
     await queue.create({ filter: EU });
@@ -42,7 +45,9 @@ test("a change of the filter is acknowledged only when the leader has it, howeve
     await topic.transferLeader(0, lagging.nodeId);
     await queue.create({ filter: EU });
     scenario.network.link(controller?.machine.name ?? "", lagging.machine.name).block("all");
-    scenario.world.after(3 * SECOND_MS, "repair", () => scenario.network.link(controller?.machine.name ?? "", lagging.machine.name).unblock());
+    scenario.world.after(3 * SECOND_MS, "repair", () =>
+      scenario.network.link(controller?.machine.name ?? "", lagging.machine.name).unblock(),
+    );
     const channel = scenario.network.portsOf(process).dial(current.address, {});
     const request = { topic: topic.name, group: GROUP, mustExist: true, settings: { filter: US } };
     await scenario.until(() => callUnary(channel, queueService.ConfigureQueue, request).catch(() => undefined));
@@ -57,7 +62,12 @@ test("a job that was next in line under the former filter does not begin before 
     await topic.sendAll(numbers(600), { key: () => "eu", job: (value) => (value === 599 ? { priority: 9 } : {}) });
     await scenario.sleep(SECOND_MS);
     const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
-    await callUnary(channel, queueService.ConfigureQueue, { topic: topic.name, group: GROUP, mustExist: true, settings: { filter: US, paused: false } });
+    await callUnary(channel, queueService.ConfigureQueue, {
+      topic: topic.name,
+      group: GROUP,
+      mustExist: true,
+      settings: { filter: US, paused: false },
+    });
     await scenario.sleep(SECOND_MS);
     assert.deepEqual([values, (await queue.describe()).totals.skipped], [[], 600]);
   }));
@@ -87,8 +97,12 @@ test("a program with generated stubs names a filter, and Take returns only what 
   Scenario.run(async (scenario, { topic, process }) => {
     const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
     const name = { topic: topic.name, group: GROUP };
-    const configure = (filter: object) => callUnary(channel, queueService.ConfigureQueue, { ...name, settings: { filter } });
-    await assert.rejects(configure({ where: "amount >" }), { reason: "INVALID_FIELD", message: /^settings.filter.where/ });
+    const configure = (filter: object) =>
+      callUnary(channel, queueService.ConfigureQueue, { ...name, settings: { filter } });
+    await assert.rejects(configure({ where: "amount >" }), {
+      reason: "INVALID_FIELD",
+      message: /^settings.filter.where/,
+    });
     assert.equal((await configure(US)).queue?.settings?.filter?.key, "us");
     await topic.sendAll([0, 1, 2], { key: (value) => (value === 1 ? "us" : "eu") });
     const { jobs } = await callUnary(channel, queueService.Take, { ...name, maxJobs: 10, maxWaitMs: SECOND_MS });

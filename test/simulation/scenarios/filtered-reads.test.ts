@@ -11,20 +11,24 @@ import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS
 
 const filter = { key: "even.#" };
 const keyOf = (value: number): string => `${value % 2 === 0 ? "even" : "odd"}.${value}`;
-const send = (topic: Topic<number>, values: readonly number[]) => Promise.all(values.map((value) => topic.send(value, { key: keyOf(value) })));
+const send = (topic: Topic<number>, values: readonly number[]) =>
+  Promise.all(values.map((value) => topic.send(value, { key: keyOf(value) })));
 
 const channelOf = (scenario: Scenario, { process }: ScenarioClient) =>
   scenario.network.portsOf(process).dial(scenario.leader?.address ?? assert.fail(), clientChannelOptions);
 
 async function read(topic: Topic<number>, options: ReadOptions = { filter }) {
   const records: { value: number; offset: number; timestampMs: number }[] = [];
-  for await (const { value, offset, timestampMs } of topic.read({ to: "latest", ...options })) records.push({ value, offset, timestampMs });
+  for await (const { value, offset, timestampMs } of topic.read({ to: "latest", ...options }))
+    records.push({ value, offset, timestampMs });
   return records;
 }
 
-const readValues = async (topic: Topic<number>, options?: ReadOptions): Promise<number[]> => (await read(topic, options)).map(({ value }) => value);
+const readValues = async (topic: Topic<number>, options?: ReadOptions): Promise<number[]> =>
+  (await read(topic, options)).map(({ value }) => value);
 
-const committedOf = async ({ quire }: ScenarioClient): Promise<number | undefined> => (await quire.groups().describe(GROUP)).partitions[0]?.committed;
+const committedOf = async ({ quire }: ScenarioClient): Promise<number | undefined> =>
+  (await quire.groups().describe(GROUP)).partitions[0]?.committed;
 
 test("the matches in merged batches keep their offsets and timestamps", () =>
   Scenario.run(async (scenario, client) => {
@@ -59,7 +63,9 @@ test("a group skips aborted matches, and its commits stop before an open transac
     await send(topic, [0, 1]);
     const channel = channelOf(scenario, client);
     const begin = async (values: readonly number[]) => {
-      const { producerId } = await callUnary(channel, transactionService.RegisterProducer, { timeoutMs: 60 * SECOND_MS });
+      const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {
+        timeoutMs: 60 * SECOND_MS,
+      });
       const records = values.map((value) => ({ key: Buffer.from(keyOf(value)), value: Buffer.from(String(value)) }));
       const { participant = 0 } = await callUnary(channel, produceService.Append, {
         topic: topic.name,
@@ -68,7 +74,8 @@ test("a group skips aborted matches, and its commits stop before an open transac
         producerId,
         transactional: true,
       });
-      return (commit: boolean) => callUnary(channel, transactionService.EndTransaction, { producerId, commit, participants: [participant] });
+      return (commit: boolean) =>
+        callUnary(channel, transactionService.EndTransaction, { producerId, commit, participants: [participant] });
     };
     const endFirst = await begin([2, 3]);
     await send(topic, [4, 5]);

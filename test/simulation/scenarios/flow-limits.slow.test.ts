@@ -38,14 +38,19 @@ test("a series of flows with a taken id does not hold up the other transactions 
     await stage.send(1, [], { jobId: "taken" });
     let refusals = 0;
     const other = quire.transaction((tx) => tx.send(topic, 2)).then(() => refusals);
-    for (; refusals < 20; refusals++) await assert.rejects(stage.send(1, [], { jobId: "taken" }), { reason: "JOB_ALREADY_EXISTS" });
+    for (; refusals < 20; refusals++)
+      await assert.rejects(stage.send(1, [], { jobId: "taken" }), { reason: "JOB_ALREADY_EXISTS" });
     assert.ok((await other) < 10);
   }));
 
 test("other groups of a child's topic are not asked for results", () =>
   FlowStage.run(async (stage) => {
     let serialized = 0;
-    await Promise.all([stage.workParents(), stage.workChildren(), stage.parts.work("audit", () => ({ toJSON: () => ++serialized }))]);
+    await Promise.all([
+      stage.workParents(),
+      stage.workChildren(),
+      stage.parts.work("audit", () => ({ toJSON: () => ++serialized })),
+    ]);
     await stage.send(1, [2]);
     await stage.expect([1, [20]]);
     assert.deepEqual([(await stage.parts.queue("audit").describe()).totals.done, serialized], [1, 0]);

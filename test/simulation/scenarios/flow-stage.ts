@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import type { Flow, FlowResult, Job, Topic, WorkOptions } from "../../../src/client/index.js";
 import { GROUP, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
-/** Parents in the topic of the scenario, and their children in the topic `parts`. A child returns ten times its value. */
+/**
+ * Parents in the topic of the scenario, and their children in the topic `parts`. A child returns ten times its value.
+ */
 export class FlowStage {
   readonly scenario: Scenario;
   readonly client: ScenarioClient;
@@ -28,7 +30,11 @@ export class FlowStage {
     return Scenario.run(async (scenario, client) => script(await FlowStage.open(scenario, client), client));
   }
 
-  flow(value: number, children: readonly (number | (Partial<Flow> & { value: number }))[], options: Partial<Flow> = {}): Flow {
+  flow(
+    value: number,
+    children: readonly (number | (Partial<Flow> & { value: number }))[],
+    options: Partial<Flow> = {},
+  ): Flow {
     const all = children.map((child, at) => ({
       topic: this.parts,
       group: GROUP,

@@ -11,7 +11,11 @@ const statesOf = (job: FlowDescription | undefined): unknown[] => [job?.state, .
 test("a parent is blocked until its descendants are done, and every group gets the results in their order", () =>
   FlowStage.run(async (stage, { queue, topic }) => {
     await stage.workParents({ order: "key" });
-    const sent = await stage.send(1, [2, { value: 3, children: [{ topic: stage.parts, value: 4, delayMs: 8 * SECOND_MS }] }], { key: "k" });
+    const sent = await stage.send(
+      1,
+      [2, { value: 3, children: [{ topic: stage.parts, value: 4, delayMs: 8 * SECOND_MS }] }],
+      { key: "k" },
+    );
     await topic.send(5, { key: "k" });
     await stage.workChildren();
     await stage.expect([5, []]);
@@ -22,7 +26,11 @@ test("a parent is blocked until its descendants are done, and every group gets t
       [[sent.offset, undefined]],
     );
     const leaf = sent.children[1]?.children[0] ?? assert.fail();
-    assert.deepEqual(statesOf(await stage.parts.queue(GROUP).flow(leaf)), ["blocked", ["done"], ["blocked", ["delayed"]]]);
+    assert.deepEqual(statesOf(await stage.parts.queue(GROUP).flow(leaf)), [
+      "blocked",
+      ["done"],
+      ["blocked", ["delayed"]],
+    ]);
     await stage.expect([1, [20, 30]]);
     await stage.workParents({}, "second");
     await stage.scenario.until(() => stage.runs.length === 2);
@@ -113,10 +121,15 @@ test("only the named group finishes a child", () =>
 test("a flow with a fault writes nothing, even if its transaction goes on", () =>
   FlowStage.run(async (stage, { quire, topic }) => {
     await assert.rejects(stage.send(1, [2, { value: 3, topic: quire.topic("absent") }]), { reason: "TOPIC_NOT_FOUND" });
-    await quire.transaction((tx) => assert.throws(() => tx.sendFlow(stage.flow(1, [2, { value: 3, priority: 10 }])), /priority is 10/));
+    await quire.transaction((tx) =>
+      assert.throws(() => tx.sendFlow(stage.flow(1, [2, { value: 3, priority: 10 }])), /priority is 10/),
+    );
     await assert.rejects(stage.send(1, numbers(10_001)), /children has 10001 jobs; the limit is 10000/);
     await assert.rejects(quire.sendFlow({ topic, value: 1 }), /name the queue group/);
-    assert.deepEqual([...(await topic.offsets("latest")).values(), ...(await stage.parts.offsets("latest")).values()], [0, 0, 0, 0]);
+    assert.deepEqual(
+      [...(await topic.offsets("latest")).values(), ...(await stage.parts.offsets("latest")).values()],
+      [0, 0, 0, 0],
+    );
   }));
 
 test("large results arrive in pages and are forgotten after their parent, and one that is too large fails its parent", () =>
@@ -127,7 +140,9 @@ test("large results arrive in pages and are forgotten after their parent, and on
     const sent = await stage.send(1, lengths);
     await stage.expect([1, lengths.map((length) => "x".repeat(length))]);
     await stage.scenario.until(async () => (await stage.client.queue.flow(sent)) === undefined);
-    const sizes = stage.scenario.brokers.flatMap(({ replicas }) => [...(replicas?.all() ?? [])].map((replica) => findState(replica, FlowState)?.bytes));
+    const sizes = stage.scenario.brokers.flatMap(({ replicas }) =>
+      [...(replicas?.all() ?? [])].map((replica) => findState(replica, FlowState)?.bytes),
+    );
     assert.ok(sizes.includes(0));
     await stage.send(2, [70_000]);
     assert.match(String(await stage.errorsOfDeadParents(1)), /has no result: .*70002 bytes/);

@@ -11,7 +11,10 @@ import type { Scenario } from "./scenario.js";
 
 const RETRY_MS = 200;
 
-/** A program with generated stubs, as the manual describes it. After UNAVAILABLE, its load balancer gives it the next broker. */
+/**
+ * A program with generated stubs, as the manual describes it. After UNAVAILABLE, its load balancer gives it the next
+ * broker.
+ */
 export class FollowProgram {
   readonly records: { readonly partition: number; readonly offset: number; readonly value: unknown }[] = [];
   readonly offsets: Record<number, number> = {};
@@ -27,7 +30,12 @@ export class FollowProgram {
     const open = (): void => {
       const broker = brokers[(brokers.indexOf(first) + this.streams++) % brokers.length] as SimBroker;
       const channel = dial(broker.address, {});
-      const call = openServerStream(channel, fetchService.Follow, { topic: "jobs", ...request, offsets: this.offsets, topicId: this.topicId });
+      const call = openServerStream(channel, fetchService.Follow, {
+        topic: "jobs",
+        ...request,
+        offsets: this.offsets,
+        topicId: this.topicId,
+      });
       call.on("data", (response: FollowResponse) => this.#receive(response));
       call.on("error", (thrown: unknown) => {
         const error = fromGrpcError(thrown);

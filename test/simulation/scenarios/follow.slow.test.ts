@@ -66,10 +66,20 @@ test("a stream passes aborted records and tells the offset after them, unless it
     const channel = scenario.network.portsOf(process).dial(accepting.address, {});
     await channel.ready(process.clock.wallMs() + SECOND_MS);
     const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
-    const batch = { topic: topic.name, partition: 0, records: [{ value: Buffer.from("1") }], producerId, transactional: true };
+    const batch = {
+      topic: topic.name,
+      partition: 0,
+      records: [{ value: Buffer.from("1") }],
+      producerId,
+      transactional: true,
+    };
     const { participant } = await callUnary(channel, produceService.Append, batch);
     await scenario.until(() => all.records.length === 2);
-    await callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
+    await callUnary(channel, transactionService.EndTransaction, {
+      producerId,
+      commit: false,
+      participants: [participant],
+    });
     await scenario.until(() => committed.offsets[0] === 2, SECOND_MS);
     await topic.send(2);
     await scenario.sleep(SECOND_MS);

@@ -10,7 +10,9 @@ test("an instance that has lost its partitions while it could not reach the coor
     await topic.send(0);
     await scenario.sleep(SECOND_MS);
     const { coordinator } = await quire.groups().describe(GROUP);
-    const names = [distant.process, scenario.brokers[(coordinator ?? 0) - 1]?.process].map((process) => process?.machine.name);
+    const names = [distant.process, scenario.brokers[(coordinator ?? 0) - 1]?.process].map(
+      (process) => process?.machine.name,
+    );
     const links = [...scenario.network.links()].filter(({ from, to }) => names.includes(from) && names.includes(to));
 
     for (const link of links) link.block("all");
@@ -29,7 +31,12 @@ test("a consumer joins again after an expired session, although one of its topic
     await quire.topic("other").create({ partitions: 1 });
     const paused = await scenario.connect();
     const handled: unknown[] = [];
-    const consumer = await paused.quire.consume(GROUP, { topics: ["jobs", "other"] }, ({ value }) => void handled.push(value), { sessionTimeoutMs: SECOND_MS });
+    const consumer = await paused.quire.consume(
+      GROUP,
+      { topics: ["jobs", "other"] },
+      ({ value }) => void handled.push(value),
+      { sessionTimeoutMs: SECOND_MS },
+    );
     await scenario.until(() => consumer.assignment().length === 2);
     await quire.topic("other").delete();
     await scenario.until(() => consumer.assignment().length === 1);

@@ -31,7 +31,11 @@ function countReleases(context: TestContext): () => number {
   return () => mock.callCount();
 }
 
-for (const [kind, options] of Object.entries({ "without a name": {}, "with a name": { producer: "billing" }, "without idempotence": { idempotence: false } })) {
+for (const [kind, options] of Object.entries({
+  "without a name": {},
+  "with a name": { producer: "billing" },
+  "without idempotence": { idempotence: false },
+})) {
   test(`a producer ${kind} releases an idle writer, and then writes each record once and in order`, (context) =>
     Scenario.run(async (scenario) => {
       const releases = countReleases(context);

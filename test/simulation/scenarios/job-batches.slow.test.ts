@@ -46,7 +46,13 @@ test("batches keep the order of keys and the group's limit, and write their outp
     await output.create({ partitions: 1 });
     await topic.sendAll(numbers(240), { key: (value) => String(value % 12) });
     const batches: number[][] = [];
-    const options = { batchSize: 10, order: "key", limits: { concurrency: 8 }, transactional: true, retries: { delayMsMin: 10 } } as const;
+    const options = {
+      batchSize: 10,
+      order: "key",
+      limits: { concurrency: 8 },
+      transactional: true,
+      retries: { delayMsMin: 10 },
+    } as const;
     await topic.workBatches(
       GROUP,
       async (values, jobs) => {

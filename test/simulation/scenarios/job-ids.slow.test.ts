@@ -29,7 +29,8 @@ async function runAll(scenario: Scenario, topic: Topic<number>, group = GROUP): 
 /** Leaves a transaction open, by killing its client before the records are acknowledged. */
 async function leaveOpen(scenario: Scenario, send: (tx: Transaction, client: ScenarioClient) => void): Promise<void> {
   const client = await scenario.connect();
-  const end = (): number => [...(scenario.leader?.replicas?.all() ?? [])].reduce((sum, { log }) => sum + log.endOffset, 0);
+  const end = (): number =>
+    [...(scenario.leader?.replicas?.all() ?? [])].reduce((sum, { log }) => sum + log.endOffset, 0);
   const before = end();
   void client.quire.transaction((tx) => send(tx, client));
   while (end() === before) await scenario.sleep(0.05);
@@ -77,7 +78,11 @@ test("each group judges a unique id by its own jobs", () =>
   Scenario.run(async (scenario, { topic, quire }) => {
     await topic.queue("idle").create();
     const values = await collect(topic);
-    for (const send of [() => topic.send(0, UNIQUE), () => topic.send(1, UNIQUE), () => quire.transaction((tx) => tx.send(topic, 2, UNIQUE))]) {
+    for (const send of [
+      () => topic.send(0, UNIQUE),
+      () => topic.send(1, UNIQUE),
+      () => quire.transaction((tx) => tx.send(topic, 2, UNIQUE)),
+    ]) {
       await send();
       await scenario.sleep(SECOND_MS);
     }
@@ -89,7 +94,9 @@ test("each group judges a unique id by its own jobs", () =>
 test("a record that a filter skips holds no unique id, but replaces a job", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create({ filter: { where: "kind = 'mail'" } });
-    await Promise.all(["sms", "mail", "mail"].map((kind, value) => topic.send(value, { ...UNIQUE, headers: { kind } })));
+    await Promise.all(
+      ["sms", "mail", "mail"].map((kind, value) => topic.send(value, { ...UNIQUE, headers: { kind } })),
+    );
     assert.equal((await topic.send(3, { ...UNIQUE, headers: { kind: "mail" } })).duplicateOf, 1);
     for (const kind of ["mail", "sms"]) await topic.send(4, { jobId: "b", replace: true, headers: { kind } });
     assert.deepEqual(await runAll(scenario, topic), [1]);
@@ -144,7 +151,10 @@ test("a send waits for the open transaction with its id, whose abort frees ids a
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create();
     await topic.send(0, REPLACE);
-    await leaveOpen(scenario, (tx, other) => [tx.send(other.topic, 1, REPLACE), tx.send(other.topic, 2, { jobId: "b" })]);
+    await leaveOpen(scenario, (tx, other) => [
+      tx.send(other.topic, 1, REPLACE),
+      tx.send(other.topic, 2, { jobId: "b" }),
+    ]);
     const sending = topic.send(3, { jobId: "b" });
     await scenario.sleep(100);
     await scenario.failOver();
@@ -160,8 +170,15 @@ test("transactions that want the same ids seldom wait for a timeout, and each id
       for (const round of numbers(10)) {
         const beginMs = scenario.nowMs;
         const ids = numbers(8).map((at) => 8 * round + at);
-        const results = await Promise.all(clients.map(({ quire }) => quire.transaction((tx) => ids.map((id) => tx.send(topic, id, { jobId: `${id}` })))));
-        assert.deepEqual(results.map(({ records }) => records.filter(({ duplicateOf }) => duplicateOf !== undefined).length).sort(), [0, 8, 8]);
+        const results = await Promise.all(
+          clients.map(({ quire }) =>
+            quire.transaction((tx) => ids.map((id) => tx.send(topic, id, { jobId: `${id}` }))),
+          ),
+        );
+        assert.deepEqual(
+          results.map(({ records }) => records.filter(({ duplicateOf }) => duplicateOf !== undefined).length).sort(),
+          [0, 8, 8],
+        );
         if (scenario.nowMs - beginMs >= SECOND_MS) slowRounds += 1;
       }
       assertBetween(slowRounds, 0, 2);
@@ -187,22 +204,35 @@ test("a taken id fails only its own flow among transactions that share a commit"
         );
     });
     const [first, ...others] = await Promise.all(outcomes);
-    assert.deepEqual([[first, others[1]].sort(), others[0], others[2]], [["JOB_ALREADY_EXISTS b", "sent"], "JOB_ALREADY_EXISTS a", "sent"]);
+    assert.deepEqual(
+      [[first, others[1]].sort(), others[0], others[2]],
+      [["JOB_ALREADY_EXISTS b", "sent"], "JOB_ALREADY_EXISTS a", "sent"],
+    );
     assert.equal((await runAll(scenario, topic)).length, 3);
   }));
 
 test("a rescheduled job runs once at its new time, in its group only and through a failover", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await Promise.all([queue.create({ order: "key" }), topic.queue("other").create()]);
-    const [due] = await Promise.all([0, 0, DAY_MS, DAY_MS].map((delayMs, value) => topic.send(value, { key: "k", jobId: `${value}`, delayMs })));
+    const [due] = await Promise.all(
+      [0, 0, DAY_MS, DAY_MS].map((delayMs, value) => topic.send(value, { key: "k", jobId: `${value}`, delayMs })),
+    );
     assert.ok(due && (await queue.describe()).delayed === 2);
     const deliverAt = new Date(scenario.nowMs + 8 * SECOND_MS);
     assert.deepEqual(
-      [await queue.reschedule(due, { deliverAt }), await queue.promote("2"), await queue.promote("1"), await queue.promote("x")],
+      [
+        await queue.reschedule(due, { deliverAt }),
+        await queue.promote("2"),
+        await queue.promote("1"),
+        await queue.promote("x"),
+      ],
       [true, true, true, false],
     );
     const { delayed, waiting, retrying } = await queue.describe();
-    assert.deepEqual([delayed, waiting, retrying, (await queue.jobs("delayed")).map(({ offset }) => offset)], [2, 2, 0, [0, 3]]);
+    assert.deepEqual(
+      [delayed, waiting, retrying, (await queue.jobs("delayed")).map(({ offset }) => offset)],
+      [2, 2, 0, [0, 3]],
+    );
     await scenario.failOver();
     const [values, others] = [await collect(topic), await collect(topic, "other")];
     await scenario.sleep(SECOND_MS);
@@ -240,10 +270,15 @@ test("a job of an open transaction that aborts is not rescheduled", () =>
     await topic.send(0, { jobId: "other" });
     await leaveOpen(scenario, (tx, other) => tx.send(other.topic, 1, { jobId: "a" }));
     await topic.send(2);
-    const answers = Promise.all(["a", { partition: 0, offset: 1 }].map((job) => queue.reschedule(job, { delayMs: DAY_MS })));
+    const answers = Promise.all(
+      ["a", { partition: 0, offset: 1 }].map((job) => queue.reschedule(job, { delayMs: DAY_MS })),
+    );
     assert.equal(await queue.cancel("other"), "waiting");
     assert.deepEqual(await answers, [false, false]);
-    assert.deepEqual([await runAll(scenario, topic), (await queue.describe()).totals.cancelled, await queue.job("a")], [[2], 1, undefined]);
+    assert.deepEqual(
+      [await runAll(scenario, topic), (await queue.describe()).totals.cancelled, await queue.job("a")],
+      [[2], 1, undefined],
+    );
   }));
 
 test("a job is cancelled at once while its transaction is open, and the abort leaves no job and no id behind", () =>
@@ -254,7 +289,10 @@ test("a job is cancelled at once while its transaction is open, and the abort le
       for (const jobId of ["a", "b", "c"]) tx.send(other.topic, 1, { jobId });
     });
     await topic.send(2);
-    assert.deepEqual([await queue.cancel("a"), await queue.cancel({ partition: 0, offset: 2 })], ["waiting", "waiting"]);
+    assert.deepEqual(
+      [await queue.cancel("a"), await queue.cancel({ partition: 0, offset: 2 })],
+      ["waiting", "waiting"],
+    );
     await topic.send(3, { jobId: "a" });
     assert.deepEqual(await runAll(scenario, topic), [0, 2, 3]);
   }));

@@ -12,7 +12,9 @@ test("waits in another process get their own results through a failover, and the
       const sent = await Promise.all(numbers(150).map((value) => topic.send(value, { jobId: `job-${value}` })));
       await topic.send(-1, { jobId: "bad", partition: 0 });
       const other = (await scenario.connect()).queue;
-      const results = Promise.all([...sent, ...numbers(150).map((value) => `job-${value}`)].map((job) => other.result(job)));
+      const results = Promise.all(
+        [...sent, ...numbers(150).map((value) => `job-${value}`)].map((job) => other.result(job)),
+      );
       await scenario.sleep(SECOND_MS);
       await scenario.failOver();
       const expected = (value: number) => (value % 3 === 0 ? undefined : { twice: 2 * value });
@@ -29,10 +31,20 @@ test("waits in another process get their own results through a failover, and the
 
 test("a wait ends when its job does, and not at the next poll", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
-    await topic.work(GROUP, (value) => (value === 0 ? hang() : scenario.sleep(SECOND_MS).then(() => value)), { keepFinished, concurrency: 2 });
-    const [endless, quick, drained] = [await topic.send(0), await topic.send(1), await topic.send(2, { delayMs: MINUTE_MS })];
+    await topic.work(GROUP, (value) => (value === 0 ? hang() : scenario.sleep(SECOND_MS).then(() => value)), {
+      keepFinished,
+      concurrency: 2,
+    });
+    const [endless, quick, drained] = [
+      await topic.send(0),
+      await topic.send(1),
+      await topic.send(2, { delayMs: MINUTE_MS }),
+    ];
     const timedOut = assert.rejects(queue.result(endless, { timeoutMs: 3 * SECOND_MS }), { reason: "DEADLINE" });
-    const discarded = assert.rejects(queue.result(drained, { timeoutMs: 3 * SECOND_MS }), { reason: "JOB_FAILED", message: /was discarded/ });
+    const discarded = assert.rejects(queue.result(drained, { timeoutMs: 3 * SECOND_MS }), {
+      reason: "JOB_FAILED",
+      message: /was discarded/,
+    });
 
     assert.equal(await queue.result(quick, { timeoutMs: 1.5 * SECOND_MS }), 1);
     await scenario.sleep(0.2 * SECOND_MS);
@@ -66,7 +78,9 @@ test("thousands of waits and results of many megabytes are divided into messages
         (await results).map(({ length }) => length),
         numbers(2_500).map(lengthOf),
       );
-      const listed = (await queue.jobs("finished", { limit: 3_000 })).map(({ valuePreview }) => Number(String(valuePreview)));
+      const listed = (await queue.jobs("finished", { limit: 3_000 })).map(({ valuePreview }) =>
+        Number(String(valuePreview)),
+      );
       assert.deepEqual(
         listed.sort((a, b) => a - b),
         numbers(2_500),
@@ -90,6 +104,9 @@ test("a user who may list jobs gets the results of all leaders, and cannot chang
   await topic.work(GROUP, (value) => value);
 
   assert.deepEqual(await results, numbers(3));
-  assert.deepEqual(await Promise.all((await queue.jobs("finished")).map(async (job) => (await queue.job(job))?.outcome)), ["done", "done", "done"]);
+  assert.deepEqual(
+    await Promise.all((await queue.jobs("finished")).map(async (job) => (await queue.job(job))?.outcome)),
+    ["done", "done", "done"],
+  );
   await assert.rejects(queue.update({ keepFinished: { bytes: 300_000 } }), { reason: "PERMISSION_DENIED" });
 });

@@ -10,18 +10,33 @@ const JOBS = 18;
 const KEYS = 6;
 const topic = { partitions: 3 };
 
-/** Two workers run the jobs through one broker, and return through another if it fails. Resolves when all jobs are done and all results are answered. */
-async function runJobs({ scenario, client, accepting, underFault }: StepRun, orderByKey: boolean): Promise<StreamWorker[]> {
+/**
+ * Two workers run the jobs through one broker, and return through another if it fails. Resolves when all jobs are done
+ * and all results are answered.
+ */
+async function runJobs(
+  { scenario, client, accepting, underFault }: StepRun,
+  orderByKey: boolean,
+): Promise<StreamWorker[]> {
   await (await client.topic.work(GROUP, () => {}, { order: orderByKey ? "key" : "none" })).close();
   await Promise.all(numbers(JOBS).map((value) => client.topic.send(value, { key: `key-${value % KEYS}` })));
   const run = (value: number): Promise<void> => scenario.sleep(5 + (value % 4) * 10);
   const workers = await underFault(async () => {
-    const started = [1, 3].map((maxJobs) => new StreamWorker(scenario, client, accepting, { maxJobs, workerId: `worker-${maxJobs}`, run }));
-    await scenario.until(() => new Set(started.flatMap(({ values }) => values)).size === JOBS && started.every(({ isIdle }) => isIdle));
+    const started = [1, 3].map(
+      (maxJobs) => new StreamWorker(scenario, client, accepting, { maxJobs, workerId: `worker-${maxJobs}`, run }),
+    );
+    await scenario.until(
+      () => new Set(started.flatMap(({ values }) => values)).size === JOBS && started.every(({ isIdle }) => isIdle),
+    );
     return started;
   });
-  await scenario.until(async () => (await client.queue.describe()).totals.done === JOBS && workers.every(({ isIdle }) => isIdle));
-  assert.ok((workers[0]?.runningMax ?? 0) <= 1 && (workers[1]?.runningMax ?? 0) <= 3, "no worker has more jobs than it asks for");
+  await scenario.until(
+    async () => (await client.queue.describe()).totals.done === JOBS && workers.every(({ isIdle }) => isIdle),
+  );
+  assert.ok(
+    (workers[0]?.runningMax ?? 0) <= 1 && (workers[1]?.runningMax ?? 0) <= 3,
+    "no worker has more jobs than it asks for",
+  );
   return workers;
 }
 
@@ -40,8 +55,12 @@ for (const fault of STEP_FAULTS) {
         runs.map(({ value, job }) => [value, job.attempt]),
         numbers(JOBS).map((value) => [value, 1]),
       );
-      for (const [at, { startMs }] of runs.entries()) assert.ok(startMs >= (runs[at - KEYS]?.endMs ?? 0), `job ${at} follows the earlier job of its key`);
-      assert.deepEqual(new Set(workers.flatMap(({ verdicts, lostTokens }) => [...verdicts, ...lostTokens])), new Set(["ok"]));
+      for (const [at, { startMs }] of runs.entries())
+        assert.ok(startMs >= (runs[at - KEYS]?.endMs ?? 0), `job ${at} follows the earlier job of its key`);
+      assert.deepEqual(
+        new Set(workers.flatMap(({ verdicts, lostTokens }) => [...verdicts, ...lostTokens])),
+        new Set(["ok"]),
+      );
       assert.equal((await run.client.queue.describe()).totals.lostLeases, 0);
     }));
 
@@ -50,7 +69,9 @@ for (const fault of STEP_FAULTS) {
       const workers = await runJobs(run, false);
 
       assertInvisible(fault, workers);
-      const starts = workers.flatMap(({ runs }) => runs.map(({ value, job }) => `${value} in term ${termOfLease(parseJobToken(job.token, "token").leaseId)}`));
+      const starts = workers.flatMap(({ runs }) =>
+        runs.map(({ value, job }) => `${value} in term ${termOfLease(parseJobToken(job.token, "token").leaseId)}`),
+      );
       assert.equal(new Set(starts).size, starts.length, starts.join(", "));
       assert.equal((await run.client.queue.describe()).totals.lostLeases, 0);
     }));

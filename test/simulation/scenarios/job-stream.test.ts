@@ -14,13 +14,15 @@ async function spreadLeaders(scenario: Scenario, { topic }: ScenarioClient): Pro
   return [...scenario.brokers];
 }
 
-const follower = (scenario: Scenario): SimBroker => scenario.brokers.find((broker) => broker !== scenario.leader) as SimBroker;
+const follower = (scenario: Scenario): SimBroker =>
+  scenario.brokers.find((broker) => broker !== scenario.leader) as SimBroker;
 
 test("a worker with room for one job gets the jobs of all leaders, the most urgent first, and new ones at once", () =>
   Scenario.run(async (scenario, client) => {
     const [first] = (await spreadLeaders(scenario, client)) as [SimBroker];
     await (await client.topic.work(GROUP, () => {}, { strict: true })).close();
-    for (const priority of [1, 2, 3, 4, 5, 6]) await client.topic.send(priority, { partition: (priority + 2) % 3, priority });
+    for (const priority of [1, 2, 3, 4, 5, 6])
+      await client.topic.send(priority, { partition: (priority + 2) % 3, priority });
     const worker = new StreamWorker(scenario, client, first, { maxJobs: 1 });
     await scenario.until(() => worker.verdicts.length === 6, SECOND_MS);
     assert.deepEqual(worker.values, [6, 5, 4, 3, 2, 1]);
@@ -37,7 +39,10 @@ test("jobs that arrive at all leaders at once never need to be released, even if
   Scenario.run(async (scenario, client) => {
     const brokers = await spreadLeaders(scenario, client);
     await (await client.topic.work(GROUP, () => {}, { strict: true })).close();
-    const worker = new StreamWorker(scenario, client, brokers[0] as SimBroker, { maxJobs: 1, run: () => scenario.sleep(20) });
+    const worker = new StreamWorker(scenario, client, brokers[0] as SimBroker, {
+      maxJobs: 1,
+      run: () => scenario.sleep(20),
+    });
     let starts = 0;
     const events = await client.queue.events();
     void (async () => {
@@ -56,14 +61,21 @@ test("jobs that arrive at all leaders at once never need to be released, even if
 test("a worker keeps its job for many times its lease and through a failover, without sending anything", () =>
   Scenario.run(async (scenario, client) => {
     await client.topic.send(1);
-    const worker = new StreamWorker(scenario, client, follower(scenario), { maxJobs: 2, leaseMs: 2_000, run: () => scenario.sleep(12 * SECOND_MS) });
+    const worker = new StreamWorker(scenario, client, follower(scenario), {
+      maxJobs: 2,
+      leaseMs: 2_000,
+      run: () => scenario.sleep(12 * SECOND_MS),
+    });
     await scenario.sleep(5 * SECOND_MS);
 
     await scenario.failOver();
     await scenario.until(() => worker.verdicts.length > 0);
 
     const { values, verdicts, lostTokens, ends } = worker;
-    assert.deepEqual({ values, verdicts, lostTokens, ends }, { values: [1], verdicts: ["ok"], lostTokens: [], ends: [] });
+    assert.deepEqual(
+      { values, verdicts, lostTokens, ends },
+      { values: [1], verdicts: ["ok"], lostTokens: [], ends: [] },
+    );
   }));
 
 test("the jobs of a worker whose broker dies run elsewhere when their lease ends, and the attempt counts", () =>
@@ -86,7 +98,12 @@ test("a broker that is cut off sends its worker away in time to keep its job", (
   Scenario.run(async (scenario, client) => {
     await client.topic.send(1);
     const accepting = follower(scenario);
-    const worker = new StreamWorker(scenario, client, accepting, { maxJobs: 1, leaseMs: 20_000, workerId: "w", run: () => scenario.sleep(30 * SECOND_MS) });
+    const worker = new StreamWorker(scenario, client, accepting, {
+      maxJobs: 1,
+      leaseMs: 20_000,
+      workerId: "w",
+      run: () => scenario.sleep(30 * SECOND_MS),
+    });
     await scenario.sleep(SECOND_MS);
 
     const others = scenario.brokers.filter((broker) => broker !== accepting).map(({ machine }) => machine.name);
@@ -122,7 +139,9 @@ for (const way of ["its leader", "another broker"]) {
       const worker = new StreamWorker(scenario, client, through, { maxJobs: 2, run: hang });
       const release = async (count: number): Promise<void> => {
         await scenario.until(() => worker.askedBackTokens.length === count);
-        worker.send({ results: [{ token: worker.askedBackTokens.at(-1) ?? "", outcome: OUTCOMES.indexOf("release") }] });
+        worker.send({
+          results: [{ token: worker.askedBackTokens.at(-1) ?? "", outcome: OUTCOMES.indexOf("release") }],
+        });
       };
       await scenario.until(() => worker.runs.length === 2);
       await topic.send(3, { jobId: "j1", replace: true, delayMs: 60 * SECOND_MS });
@@ -131,7 +150,10 @@ for (const way of ["its leader", "another broker"]) {
       await scenario.sleep(SECOND_MS);
 
       const { delayed, running, waiting } = await queue.describe();
-      assert.deepEqual([isMoved, worker.values, worker.cancelledTokens, delayed, running + waiting], [true, [1, 2], [], 2, 0]);
+      assert.deepEqual(
+        [isMoved, worker.values, worker.cancelledTokens, delayed, running + waiting],
+        [true, [1, 2], [], 2, 0],
+      );
     }));
 }
 

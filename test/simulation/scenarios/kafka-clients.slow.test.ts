@@ -34,7 +34,11 @@ async function run(seed: number, faults: readonly Fault[]): Promise<string> {
   let hash = "";
   const script: Parameters<typeof Scenario.run>[0] = async (scenario, { topic }) => {
     const process = new Machine({ world: scenario.world, name: CLIENT }).start();
-    const access = { brokers: HOSTS.map((host) => `${host}:9092`), clock: process.clock, connectSocket: scenario.network.portsOf(process).connectSocket };
+    const access = {
+      brokers: HOSTS.map((host) => `${host}:9092`),
+      clock: process.clock,
+      connectSocket: scenario.network.portsOf(process).connectSocket,
+    };
     const workloads = [0, 1].map((partition) => new KafkaWorkload(access, { topic: topic.name, partition }));
     let isOver = false;
     const repeat = async (step: () => Promise<void>, pauseMs: number): Promise<void> => {
@@ -48,7 +52,10 @@ async function run(seed: number, faults: readonly Fault[]): Promise<string> {
       }
       isOver = true;
     };
-    await Promise.all([suffering(), ...workloads.flatMap((each) => [repeat(() => each.produce(), 400), repeat(() => each.consume(), 1_500)])]);
+    await Promise.all([
+      suffering(),
+      ...workloads.flatMap((each) => [repeat(() => each.produce(), 400), repeat(() => each.consume(), 1_500)]),
+    ]);
     assert.ok(workloads[0]?.repeats, "the faults have made the producer repeat batches");
     for (const workload of workloads) await workload.verify();
     hash = scenario.world.trace.hash;

@@ -10,8 +10,15 @@ import { assertBetween, Scenario, type ScenarioClient, SECOND_MS } from "./scena
 /** Too short for a broker to suspect the controller, and long enough for many requests to other brokers. */
 const LAG_MS = 100;
 
-/** Delays everything that the controller sends to one broker. `leads` says which of the other two brokers leads the topic. */
-async function withLag(scenario: Scenario, { topic, process }: ScenarioClient, leads: "current" | "lagging" = "current") {
+/**
+ * Delays everything that the controller sends to one broker. `leads` says which of the other two brokers leads the
+ * topic.
+ */
+async function withLag(
+  scenario: Scenario,
+  { topic, process }: ScenarioClient,
+  leads: "current" | "lagging" = "current",
+) {
   const { controller } = scenario;
   assert.ok(controller !== undefined);
   const [current, lagging] = scenario.brokers.filter((broker) => broker !== controller) as [SimBroker, SimBroker];
@@ -22,8 +29,10 @@ async function withLag(scenario: Scenario, { topic, process }: ScenarioClient, l
   const { dial } = scenario.network.portsOf(process);
   const channels = { current: dial(current.address, {}), lagging: dial(lagging.address, {}) };
   const take = async (group: string): Promise<string> =>
-    (await callUnary(channels.current, queueService.Take, { topic: topic.name, group, maxWaitMs: 10 * SECOND_MS })).jobs[0]?.token ?? "";
-  const register = async (): Promise<number> => (await callUnary(channels.current, transactionService.RegisterProducer, {})).producerId;
+    (await callUnary(channels.current, queueService.Take, { topic: topic.name, group, maxWaitMs: 10 * SECOND_MS }))
+      .jobs[0]?.token ?? "";
+  const register = async (): Promise<number> =>
+    (await callUnary(channels.current, transactionService.RegisterProducer, {})).producerId;
   return { ...channels, link, take, register };
 }
 
@@ -32,7 +41,10 @@ test("the token of a job in a new queue group is accepted by a broker that lags"
     const { lagging, take, register } = await withLag(scenario, client);
     const producerId = await register();
     const { verdicts } = await callUnary(lagging, queueService.Settle, { results: [{ token: await take("settled") }] });
-    const { results } = await callUnary(lagging, transactionService.AddProgress, { producerId, progress: { jobTokens: [await take("held")] } });
+    const { results } = await callUnary(lagging, transactionService.AddProgress, {
+      producerId,
+      progress: { jobTokens: [await take("held")] },
+    });
     assert.deepEqual([verdicts[0]?.error, results[0]?.error], [null, null]);
     await callUnary(lagging, transactionService.Transact, { progress: { jobTokens: [await take("transacted")] } });
   }));
@@ -55,9 +67,13 @@ test("a leader that does not know the first coordinators yet holds an offset aft
     const { current, register } = await withLag(scenario, client, "lagging");
     const offsets = [{ group: "plain", topic: client.topic.name, offset: 1 }];
     await client.quire.groups().reset("plain", { topics: [client.topic.name], to: "earliest" });
-    // The first id of a cluster is 1. Without a wait for the answer, the leader surely lacks the coordinators when the request arrives.
+    // The first id of a cluster is 1. Without a wait for the answer, the leader surely lacks the coordinators when the
+    // request arrives.
     const registered = register();
-    const { results } = await callUnary(current, transactionService.AddProgress, { producerId: 1, progress: { offsets } });
+    const { results } = await callUnary(current, transactionService.AddProgress, {
+      producerId: 1,
+      progress: { offsets },
+    });
     assert.equal(results[0]?.error, null);
     await registered;
   }));
@@ -66,7 +82,10 @@ test("a broker that lags describes a topic as it was just changed or deleted thr
   Scenario.run(async (scenario, client) => {
     const { current, lagging } = await withLag(scenario, client);
     const { name } = client.topic;
-    await callUnary(current, adminService.UpdateTopic, { topic: { name, settings: { retentionMs: 7_000 } }, updateMask: { paths: ["settings.retention_ms"] } });
+    await callUnary(current, adminService.UpdateTopic, {
+      topic: { name, settings: { retentionMs: 7_000 } },
+      updateMask: { paths: ["settings.retention_ms"] },
+    });
     assert.equal((await callUnary(lagging, adminService.GetTopic, { name })).topic?.settings?.retentionMs, 7_000);
     await callUnary(current, adminService.DeleteTopic, { name });
     await assert.rejects(callUnary(lagging, adminService.GetTopic, { name }), { reason: "TOPIC_NOT_FOUND" });
@@ -78,7 +97,10 @@ test("an invented id is refused as soon as the controller has answered, and afte
     const refusedAfterMs = async (): Promise<number> => {
       const beganMs = scenario.nowMs;
       const settled = callUnary(lagging, queueService.Settle, { results: [{ token: "77.0.1.0" }] });
-      await assert.rejects(settled, { reason: "NOT_READY", message: /the id 77 yet; use an id from ConfigureQueue or a token from Take/ });
+      await assert.rejects(settled, {
+        reason: "NOT_READY",
+        message: /the id 77 yet; use an id from ConfigureQueue or a token from Take/,
+      });
       return scenario.nowMs - beganMs;
     };
     assertBetween(await refusedAfterMs(), LAG_MS, 5 * LAG_MS);

@@ -11,9 +11,11 @@ const BYTES_PER_MS = 2_000;
 const TRANSFER_MS = LARGE_BYTES / BYTES_PER_MS;
 const VALUE = largeValue(1);
 
-const rawOf = ({ quire, topic }: ScenarioClient, name = topic.name): Topic<Uint8Array> => quire.topic(name, { serializer: bytes });
+const rawOf = ({ quire, topic }: ScenarioClient, name = topic.name): Topic<Uint8Array> =>
+  quire.topic(name, { serializer: bytes });
 const machineOf = (broker: SimBroker): string => broker.process?.machine.name ?? "";
-const replicasOf = (broker: SimBroker) => [...(broker.replicas?.all() ?? [])].sort((a, b) => a.replicaSetId - b.replicaSetId);
+const replicasOf = (broker: SimBroker) =>
+  [...(broker.replicas?.all() ?? [])].sort((a, b) => a.replicaSetId - b.replicaSetId);
 
 async function digestsIn(topic: Topic<Uint8Array>, options: ReadOptions = {}): Promise<string[]> {
   const digests: string[] = [];
@@ -26,7 +28,8 @@ async function leadOverSlowLinks(scenario: Scenario, { topic }: ScenarioClient):
   for (const partition of numbers(9)) await topic.send(0, { partition });
   const led = (await topic.partitions()).filter(({ leader }) => leader === 1).map(({ partition }) => partition);
   assert.equal(led.length, 3);
-  for (const from of scenario.brokers) for (const to of scenario.brokers) scenario.network.link(machineOf(from), machineOf(to)).bytesPerMs = BYTES_PER_MS;
+  for (const from of scenario.brokers)
+    for (const to of scenario.brokers) scenario.network.link(machineOf(from), machineOf(to)).bytesPerMs = BYTES_PER_MS;
   return led as [number, number, number];
 }
 
@@ -39,7 +42,9 @@ test("while large records replicate over slow links, each is sent once, no elect
       const senders = await Promise.all([scenario.connect(), scenario.connect()]);
       const beganMs = scenario.nowMs;
       let tookMs = 0;
-      const large = Promise.all(senders.map((sender, at) => rawOf(sender).send(VALUE, { partition: led[at] as number }))).finally(() => {
+      const large = Promise.all(
+        senders.map((sender, at) => rawOf(sender).send(VALUE, { partition: led[at] as number })),
+      ).finally(() => {
         tookMs = scenario.nowMs - beganMs;
       });
 
@@ -67,7 +72,8 @@ test("a follower catches up over large entries of more partitions than its budge
       const [, , behind] = scenario.brokers as [SimBroker, SimBroker, SimBroker];
       for (const partition of numbers(3)) await topic.transferLeader(partition, 1);
       behind.process?.die();
-      for (const partition of numbers(3)) for (const value of [VALUE.subarray(0, 5), VALUE]) await topic.send(value, { partition });
+      for (const partition of numbers(3))
+        for (const value of [VALUE.subarray(0, 5), VALUE]) await topic.send(value, { partition });
 
       behind.start();
       await scenario.until(() => replicasOf(behind).filter(({ highWatermark }) => highWatermark === 2).length === 3);
@@ -85,13 +91,19 @@ test("a topic that does not ask keeps its limit, the refusal names the setting, 
   Scenario.run(async (scenario, client) => {
     const topic = rawOf(client);
     const value = VALUE.subarray(0, 3 * MIB);
-    await assert.rejects(topic.send(value), { reason: "RECORD_TOO_LARGE", message: /the limit is 1048576; raise the topic's recordBytesMax/ });
+    await assert.rejects(topic.send(value), {
+      reason: "RECORD_TOO_LARGE",
+      message: /the limit is 1048576; raise the topic's recordBytesMax/,
+    });
 
     await topic.update({ settings: { recordBytesMax: 4 * MIB } });
     await scenario.sleep(SECOND_MS);
     await topic.send(value);
     await assert.rejects(topic.send(VALUE), { reason: "RECORD_TOO_LARGE", message: /the limit is 4194304/ });
-    await assert.rejects(topic.send(value.subarray(0, 1), { key: value }), { reason: "RECORD_TOO_LARGE", message: /the key and the headers/ });
+    await assert.rejects(topic.send(value.subarray(0, 1), { key: value }), {
+      reason: "RECORD_TOO_LARGE",
+      message: /the key and the headers/,
+    });
 
     await topic.update({ settings: { recordBytesMax: 0 } });
     await scenario.sleep(SECOND_MS);

@@ -27,10 +27,14 @@ test("a broker that knows only the deleted topic relays and forwards nothing int
     const { controller = assert.fail() } = scenario;
     const [near, far] = scenario.brokers.filter((broker) => broker !== controller) as [SimBroker, SimBroker];
     const [routing = assert.fail(), { admin } = assert.fail()] = [far.routing, controller.routing];
-    const create = (name: string) => admin.createTopic({ name, replicas: 1, placements: [[near.routing?.view.self ?? assert.fail()]] });
+    const create = (name: string) =>
+      admin.createTopic({ name, replicas: 1, placements: [[near.routing?.view.self ?? assert.fail()]] });
     const soon = { ...call, remainingMs: () => 2 * SECOND_MS };
     const batch = { ...encodeRecords(records, 0), producerId: 0, producerEpoch: 0, baseSequence: 0 };
-    const send = (topic: string) => [write(routing, topic, records, soon), append(routing, { topic, partition: 0, acks: "quorum", batch, records }, soon)];
+    const send = (topic: string) => [
+      write(routing, topic, records, soon),
+      append(routing, { topic, partition: 0, acks: "quorum", batch, records }, soon),
+    ];
     for (const name of ["t", "other"]) await create(name);
     await scenario.sleep(SECOND_MS);
     // Opens the connections.
@@ -52,9 +56,12 @@ test("a write that has waited for its turn stays out of a topic with another id"
   Scenario.run(async (scenario, { topic }) => {
     const { topicId } = await topic.describe();
     const turn = () => recreate(topic);
-    await assert.rejects(write(scenario.controller?.routing ?? assert.fail(), topic.name, records, { ...call, turn }, { topicId }), {
-      reason: "TOPIC_NOT_FOUND",
-    });
+    await assert.rejects(
+      write(scenario.controller?.routing ?? assert.fail(), topic.name, records, { ...call, turn }, { topicId }),
+      {
+        reason: "TOPIC_NOT_FOUND",
+      },
+    );
   }));
 
 test("a client does not repeat a written batch in the new topic, and its next record arrives", () =>

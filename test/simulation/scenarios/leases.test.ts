@@ -77,7 +77,11 @@ test("a job that kills its workers runs alone from half of its lost leases on, a
 
     for (let deaths = 0; deaths < 4; deaths++) {
       const { topic: own, process } = await scenario.connect();
-      await own.work(GROUP, (value) => scenario.sleep(value === 3 ? 10 : 100).then(() => value === 3 && process.die()), { leaseMs: 500, concurrency: 10 });
+      await own.work(
+        GROUP,
+        (value) => scenario.sleep(value === 3 ? 10 : 100).then(() => value === 3 && process.die()),
+        { leaseMs: 500, concurrency: 10 },
+      );
       await scenario.until(() => !process.isAlive);
     }
     await topic.work(GROUP, () => {});
@@ -121,7 +125,11 @@ test("a job does not run again while its late success is being written", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     const paused = await scenario.connect();
     let calls = 0;
-    const worker = await paused.topic.work(GROUP, () => ++calls && scenario.sleep(SECOND_MS).then(() => paused.process.resume()), { leaseMs: 500 });
+    const worker = await paused.topic.work(
+      GROUP,
+      () => ++calls && scenario.sleep(SECOND_MS).then(() => paused.process.resume()),
+      { leaseMs: 500 },
+    );
     for (const { disk } of scenario.brokers) disk.speed.slowness = 20;
     await topic.send(1);
     await scenario.until(() => calls === 1);
@@ -158,7 +166,10 @@ test("a new leader reminds a worker of thousands of running jobs, and none of th
     await scenario.failOver();
     await scenario.sleep(10 * SECOND_MS);
 
-    assert.deepEqual({ calls, aborts, running: (await queue.describe()).running }, { calls: 7_000, aborts: 0, running: 7_000 });
+    assert.deepEqual(
+      { calls, aborts, running: (await queue.describe()).running },
+      { calls: 7_000, aborts: 0, running: 7_000 },
+    );
   }));
 
 test("a planned move of the leader repeats no job whose lease is not written yet", () =>

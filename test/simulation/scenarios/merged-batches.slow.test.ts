@@ -23,7 +23,15 @@ async function work(scenario: Scenario, { topic }: ScenarioClient): Promise<numb
 
 test("jobs, plain records and Kafka's share an entry, and keep their options and producers through a failover", () =>
   Scenario.run(async (scenario, client) => {
-    const kinds = [undefined, { delayMs: 15 * SECOND_MS }, "kafka", { jobId: "a" }, undefined, { jobId: "a" }, { priority: 9 }] as const;
+    const kinds = [
+      undefined,
+      { delayMs: 15 * SECOND_MS },
+      "kafka",
+      { jobId: "a" },
+      undefined,
+      { jobId: "a" },
+      { priority: 9 },
+    ] as const;
     for (const isRetry of [false, true]) {
       if (isRetry) await scenario.failOver();
       const { replica, send, partCounts } = await atLeader(scenario, client);

@@ -23,15 +23,20 @@ export async function atLeader(scenario: Scenario, { topic }: ScenarioClient, qu
   await scenario.sleep(SECOND_MS);
   const { leader } = queue ?? scenario;
   const { dataPlane, view } = leader?.routing ?? assert.fail();
-  const replica = leader?.replicas?.get(view.topic(queue?.on().topic ?? topic.name)?.assignments[0]?.replicaSetId ?? assert.fail()) ?? assert.fail();
+  const replica =
+    leader?.replicas?.get(view.topic(queue?.on().topic ?? topic.name)?.assignments[0]?.replicaSetId ?? assert.fail()) ??
+    assert.fail();
   const send = (value: number, how?: Partial<JobOptions> | "kafka") =>
     new Promise<ProduceResult>((resolve, reject) => {
       const producerId = 100 + value;
-      const ofKafka = offerKafkaBatch(kafkaBatch([kafkaRecord(null, `${value}`, BASE_TIMESTAMP_MS)], { producer: [producerId, 3, 40] }));
+      const ofKafka = offerKafkaBatch(
+        kafkaBatch([kafkaRecord(null, `${value}`, BASE_TIMESTAMP_MS)], { producer: [producerId, 3, 40] }),
+      );
       const batch = how === "kafka" ? ofKafka : batchOf([`${value}`], { producerId });
       const jobs = typeof how === "object" ? [{ position: 0, options: { ...NO_JOB_OPTIONS, ...how } }] : undefined;
-      dataPlane.produce({ topic: topic.name, partition: 0, acks: "quorum", timeoutMs: 5_000, batch, jobs }, (outcome) =>
-        outcome instanceof Error ? reject(outcome) : resolve(outcome),
+      dataPlane.produce(
+        { topic: topic.name, partition: 0, acks: "quorum", timeoutMs: 5_000, batch, jobs },
+        (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)),
       );
     });
   const partCounts = async (): Promise<number[]> => {
@@ -41,13 +46,25 @@ export async function atLeader(scenario: Scenario, { topic }: ScenarioClient, qu
   return { replica, send, partCounts };
 }
 
-type Publisher = (ports: ReturnType<Scenario["network"]["portsOf"]>, host: string) => Promise<(body: string) => unknown>;
+type Publisher = (
+  ports: ReturnType<Scenario["network"]["portsOf"]>,
+  host: string,
+) => Promise<(body: string) => unknown>;
 
 /** Publishes through all brokers at once, and asserts that the leader has merged some of the batches. */
-export async function assertMerged(scenario: Scenario, client: ScenarioClient, connect: Publisher, queue?: Queue): Promise<void> {
+export async function assertMerged(
+  scenario: Scenario,
+  client: ScenarioClient,
+  connect: Publisher,
+  queue?: Queue,
+): Promise<void> {
   const { replica, partCounts } = await atLeader(scenario, client, queue);
-  const publishers = await Promise.all(scenario.brokers.map(({ machine }) => connect(scenario.network.portsOf(client.process), machine.name)));
-  await Promise.all(numbers(150).map((value) => scenario.sleep(0.3 * value).then(() => publishers[value % 3]?.(`${value}`))));
+  const publishers = await Promise.all(
+    scenario.brokers.map(({ machine }) => connect(scenario.network.portsOf(client.process), machine.name)),
+  );
+  await Promise.all(
+    numbers(150).map((value) => scenario.sleep(0.3 * value).then(() => publishers[value % 3]?.(`${value}`))),
+  );
   await scenario.until(() => replica.log.endOffset === 150);
   assert.ok((await partCounts()).some((count) => count > 1));
 }

@@ -16,9 +16,20 @@ const nameOf = ({ machine }: SimBroker): string => machine.name;
 const sorted = (values: readonly number[]): number[] => [...values].sort((a, b) => a - b);
 
 /** Connects a client whose packets reach only these brokers. */
-async function connectThrough(scenario: Scenario, reachable: readonly SimBroker[], options: Partial<ConnectOptions> = {}): Promise<ScenarioClient> {
-  const client = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct: false, ...options });
-  scenario.network.faults.isolate(client.process.name, scenario.brokers.filter((broker) => !reachable.includes(broker)).map(nameOf));
+async function connectThrough(
+  scenario: Scenario,
+  reachable: readonly SimBroker[],
+  options: Partial<ConnectOptions> = {},
+): Promise<ScenarioClient> {
+  const client = await scenario.connect({
+    brokers: reachable.map(({ address }) => address),
+    direct: false,
+    ...options,
+  });
+  scenario.network.faults.isolate(
+    client.process.name,
+    scenario.brokers.filter((broker) => !reachable.includes(broker)).map(nameOf),
+  );
   return client;
 }
 
@@ -35,7 +46,8 @@ test("a client that reaches one broker sends, reads, consumes, works and commits
       assert.deepEqual(sorted(await readAll(topic)), numbers(33));
       const [consumed, worked]: [number[], number[]] = [[], []];
       // The groups have different coordinators.
-      for (const group of ["a", "b", "c", "d"]) await topic.consume(group, ({ value }) => consumed.push(value), { from: "earliest" });
+      for (const group of ["a", "b", "c", "d"])
+        await topic.consume(group, ({ value }) => consumed.push(value), { from: "earliest" });
       await topic.work(GROUP, (value) => worked.push(value));
       await scenario.until(() => consumed.length === 4 * 33 && worked.length === 33, 5 * SECOND_MS);
       assert.deepEqual(sorted(worked), numbers(33));
@@ -58,7 +70,10 @@ for (const direct of [true, false])
       const { topic } = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct });
       await topic.send(0);
       for (const [at, broker] of reachable.entries()) {
-        scenario.network.faults.isolate(nameOf(broker), scenario.brokers.filter((other) => other !== broker).map(nameOf));
+        scenario.network.faults.isolate(
+          nameOf(broker),
+          scenario.brokers.filter((other) => other !== broker).map(nameOf),
+        );
         await topic.send(1 + at);
         assert.deepEqual(await readAll(topic), numbers(2 + at));
         scenario.network.faults.heal();
@@ -81,13 +96,21 @@ test("a quota slows a stream through another broker, and counts its records once
     assert.ok(delays.length > 0);
   }));
 
-for (const event of ["the client cancels", "the client half-closes", "the broker in between stops", "the broker in between dies"])
+for (const event of [
+  "the client cancels",
+  "the client half-closes",
+  "the broker in between stops",
+  "the broker in between dies",
+])
   test(`the end of a stream aborts a producer's transaction only if the client has ended it: ${event}`, () =>
     Scenario.run(async (scenario, { process, topic }) => {
       const dial = ({ address }: SimBroker) => scenario.network.portsOf(process).dial(address, clientChannelOptions);
-      const registered = await callUnary(dial(scenario.brokers[0] as SimBroker), transactionService.RegisterProducer, { timeoutMs: 60 * SECOND_MS });
+      const registered = await callUnary(dial(scenario.brokers[0] as SimBroker), transactionService.RegisterProducer, {
+        timeoutMs: 60 * SECOND_MS,
+      });
       const { producerId } = registered;
-      const coordinator = scenario.brokers.find(({ nodeId }) => nodeId === registered.coordinator?.nodeId) ?? assert.fail();
+      const coordinator =
+        scenario.brokers.find(({ nodeId }) => nodeId === registered.coordinator?.nodeId) ?? assert.fail();
       const between = scenario.brokers.find((broker) => broker !== coordinator) ?? assert.fail();
       const metadata = new Metadata();
       metadata.set(DESTINATION_KEY, coordinator.address);
@@ -95,7 +118,14 @@ for (const event of ["the client cancels", "the client half-closes", "the broker
       stream.write({ request: { producerId }, abortAfterStream: true });
       await new Promise((resolve) => stream.on("data", resolve));
       const direct = dial(coordinator);
-      const write = { topic: topic.name, partition: 0, records: [{ value: Buffer.from("1") }], producerId, producerEpoch: 1, transactional: true };
+      const write = {
+        topic: topic.name,
+        partition: 0,
+        records: [{ value: Buffer.from("1") }],
+        producerId,
+        producerEpoch: 1,
+        transactional: true,
+      };
       const { participant = 0 } = await callUnary(direct, produceService.Append, write);
 
       if (event.endsWith("cancels")) stream.cancel();
@@ -104,7 +134,12 @@ for (const event of ["the client cancels", "the client half-closes", "the broker
       else between.process?.die();
       await scenario.sleep(10 * SECOND_MS);
 
-      const committing = callUnary(direct, transactionService.EndTransaction, { producerId, epoch: 1, commit: true, participants: [participant] });
+      const committing = callUnary(direct, transactionService.EndTransaction, {
+        producerId,
+        epoch: 1,
+        commit: true,
+        participants: [participant],
+      });
       if (event.startsWith("the client")) await assert.rejects(committing, { reason: "TRANSACTION_ABORTED" });
       else assert.equal((await committing).committed, true);
     }));

@@ -18,7 +18,8 @@ test("a producer that keeps writing is fenced by its successor, and one whose na
       await busy.topic.send(minute);
     }
     assert.notEqual(scenario.leader, scenario.controller);
-    for (const producer of ["busy", "idle"]) await (await scenario.connect({ producer })).quire.topic<number>(other.name).send(0);
+    for (const producer of ["busy", "idle"])
+      await (await scenario.connect({ producer })).quire.topic<number>(other.name).send(0);
 
     await assert.rejects(busy.topic.send(1), { reason: "PRODUCER_FENCED" });
     await idle.topic.send(1);

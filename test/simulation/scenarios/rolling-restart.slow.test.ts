@@ -32,7 +32,9 @@ test("a rolling restart, and the return of the leaders after it, pause no partit
         broker.start();
         await scenario.until(async () => isComplete(await quire.cluster()));
       }
-      await scenario.until(async () => (await topic.partitions()).every(({ leader, replicas }) => leader === replicas[0]));
+      await scenario.until(async () =>
+        (await topic.partitions()).every(({ leader, replicas }) => leader === replicas[0]),
+      );
       await scenario.sleep(SECOND_MS);
       isSending = false;
       await Promise.all(sending);

@@ -23,7 +23,12 @@ test("a round of many producers takes one entry for each partition, one message 
       assert.equal(led.length, 3);
       const round = async (firstId: number): Promise<void> => {
         for (const at of numbers(30)) {
-          const request = { topic: topic.name, partition: led[at % 3]?.partition ?? assert.fail(), timeoutMs: 5_000, batch: batchFrom(firstId + at) };
+          const request = {
+            topic: topic.name,
+            partition: led[at % 3]?.partition ?? assert.fail(),
+            timeoutMs: 5_000,
+            batch: batchFrom(firstId + at),
+          };
           dataPlane.produce({ ...request, acks: "quorum" }, (outcome) => assert.ok(!(outcome instanceof Error)));
         }
         await scenario.sleep(200);
@@ -38,7 +43,9 @@ test("a round of many producers takes one entry for each partition, one message 
       await round(200);
 
       const envelopesOf = (kind: string): number[] =>
-        received.calls.map(({ arguments: [envelopes] }) => envelopes.filter(({ message }) => message.kind === kind).length).filter(Boolean);
+        received.calls
+          .map(({ arguments: [envelopes] }) => envelopes.filter(({ message }) => message.kind === kind).length)
+          .filter(Boolean);
       assert.deepEqual(
         {
           records: appends.calls.flatMap(({ arguments: [{ frames }] }) => frames.map(({ batch }) => batch.recordCount)),

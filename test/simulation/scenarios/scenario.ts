@@ -30,7 +30,17 @@ export interface ScenarioClient {
 }
 
 type BrokerChoices = Partial<
-  Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags" | "openTierStore" | "journalBytesMax">
+  Pick<
+    SimBrokerOptions,
+    | "measures"
+    | "racks"
+    | "listensForCalls"
+    | "listeners"
+    | "keepsGroups"
+    | "flags"
+    | "openTierStore"
+    | "journalBytesMax"
+  >
 > & {
   readonly seed?: number;
 };
@@ -87,7 +97,9 @@ export class Scenario {
 
   /** The leader of the topic's first partition. */
   get leader(): SimBroker | undefined {
-    const sets = this.brokers.flatMap(({ replicas }) => [...(replicas?.all() ?? [])].map(({ replicaSetId }) => replicaSetId));
+    const sets = this.brokers.flatMap(({ replicas }) =>
+      [...(replicas?.all() ?? [])].map(({ replicaSetId }) => replicaSetId),
+    );
     const [first = METADATA_REPLICA_SET] = sets.filter((id) => id !== METADATA_REPLICA_SET).sort((a, b) => a - b);
     return this.brokers.find(({ replicas }) => replicas?.get(first)?.serving);
   }
@@ -99,7 +111,15 @@ export class Scenario {
     this.#isolations.set(process, isolation);
     const { clock, random, hold } = process;
     const { dial } = this.network.portsOf(process);
-    const ports = { clock, random, hold, dial, isolation, processName: () => process.name, startMemberHost: startLocalMemberHost({ clock, random, dial }) };
+    const ports = {
+      clock,
+      random,
+      hold,
+      dial,
+      isolation,
+      processName: () => process.name,
+      startMemberHost: startLocalMemberHost({ clock, random, dial }),
+    };
     const quire = await connectWith({ brokers: this.brokers.map(({ address }) => address), ...options }, ports);
     const topic = quire.topic<number>(TOPIC);
     return { quire, topic, queue: topic.queue(GROUP), process };
@@ -117,7 +137,8 @@ export class Scenario {
   }
 
   async until(holds: () => unknown, withinMs = MINUTE_MS): Promise<void> {
-    for (const endMs = this.nowMs + withinMs; !(await holds()); await this.sleep(STEP_MS)) assert.ok(this.nowMs < endMs, `within ${withinMs} ms: ${holds}`);
+    for (const endMs = this.nowMs + withinMs; !(await holds()); await this.sleep(STEP_MS))
+      assert.ok(this.nowMs < endMs, `within ${withinMs} ms: ${holds}`);
   }
 
   /** Kills the leader of the first partition, waits for the next one, and starts the broker again. */
@@ -131,7 +152,15 @@ export class Scenario {
   #newBroker(identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">): SimBroker {
     return new SimBroker({
       ...identity,
-      ...{ world: this.world, network: this.network, founders: 3, racks: 1, pace: 1, journalBytesMax: 0, inflightBytesMax: 4 * MIB },
+      ...{
+        world: this.world,
+        network: this.network,
+        founders: 3,
+        racks: 1,
+        pace: 1,
+        journalBytesMax: 0,
+        inflightBytesMax: 4 * MIB,
+      },
       ...this.#choices,
       observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
       onDeath: () => {},

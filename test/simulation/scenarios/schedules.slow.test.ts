@@ -4,11 +4,15 @@ import type { ScheduleOptions, Topic } from "../../../src/client/index.js";
 import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.js";
 
 /** Sets a schedule. The returned function lists its appended occurrences, which count from 0. */
-async function schedule(topic: Topic<number>, options: ScheduleOptions & { readonly everyMs: number }): Promise<() => Promise<number[]>> {
+async function schedule(
+  topic: Topic<number>,
+  options: ScheduleOptions & { readonly everyMs: number },
+): Promise<() => Promise<number[]>> {
   const { nextMs = 0 } = await topic.schedule("tick", 0, options);
   return async () => {
     const appended: number[] = [];
-    for await (const { timestampMs } of topic.read({ from: "earliest", to: "latest" })) appended.push((timestampMs - nextMs) / options.everyMs);
+    for await (const { timestampMs } of topic.read({ from: "earliest", to: "latest" }))
+      appended.push((timestampMs - nextMs) / options.everyMs);
     return appended;
   };
 }
@@ -23,7 +27,8 @@ for (const [rules, expected] of CASES) {
   test(`${JSON.stringify(rules)} holds with a failover during a long job and another one after it`, () =>
     Scenario.run(async (scenario, { topic, queue }) => {
       const startMs = scenario.nowMs;
-      const untilSecond = (second: number): Promise<void> => scenario.sleep(Math.max(0, startMs + second * SECOND_MS - scenario.nowMs));
+      const untilSecond = (second: number): Promise<void> =>
+        scenario.sleep(Math.max(0, startMs + second * SECOND_MS - scenario.nowMs));
       const appended = await schedule(topic, { everyMs: 10 * SECOND_MS, ...rules });
       await topic.work(GROUP, () => untilSecond(32), { concurrency: 5 });
       await untilSecond(22);

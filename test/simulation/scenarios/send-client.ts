@@ -12,7 +12,10 @@ import { numbers, type Scenario, type ScenarioClient, SECOND_MS } from "./scenar
 
 /** A Send stream of a program with generated stubs, on a machine of its own. */
 export function openSend(scenario: Scenario, broker: SimBroker) {
-  const process = new Machine({ world: scenario.world, name: `sender-${scenario.world.events}-${broker.nodeId}` }).start();
+  const process = new Machine({
+    world: scenario.world,
+    name: `sender-${scenario.world.events}-${broker.nodeId}`,
+  }).start();
   const call = openBidi(scenario.network.portsOf(process).dial(broker.address, {}), produceService.Send);
   const responses: SendResponse[] = [];
   call.on("data", (response: SendResponse) => responses.push(response));
@@ -40,12 +43,14 @@ export async function follower(scenario: Scenario): Promise<SimBroker> {
 
 export const recordOf = (value: number) => ({ value: Buffer.from(JSON.stringify(value)) });
 
-export const reasonOf = ({ error }: Pick<SendResponse, "error">): string | undefined => (error === null ? undefined : fromStatus(error).reason);
+export const reasonOf = ({ error }: Pick<SendResponse, "error">): string | undefined =>
+  error === null ? undefined : fromStatus(error).reason;
 
 /** Returns the values in each partition. */
 export async function readValues({ topic }: ScenarioClient, partitions: number): Promise<number[][]> {
   const values = numbers(partitions).map((): number[] => []);
-  for await (const { partition, value } of topic.read({ from: "earliest", to: "latest" })) values[partition]?.push(value);
+  for await (const { partition, value } of topic.read({ from: "earliest", to: "latest" }))
+    values[partition]?.push(value);
   return values;
 }
 
@@ -53,7 +58,10 @@ const PARTITIONS = 2;
 const REQUESTS = 8;
 const PERIOD_MS = 2;
 
-/** Sends a pipeline of requests through a broker that does not lead partition 0, with a fault at every step, and one more request after the repair. */
+/**
+ * Sends a pipeline of requests through a broker that does not lead partition 0, with a fault at every step, and one
+ * more request after the repair.
+ */
 export const sendAtEveryStep = (options: Omit<EveryStepOptions, "topic">): Promise<void> =>
   atEveryStep({ ...options, topic: { partitions: PARTITIONS } }, async (run) => {
     const { scenario, accepting, client, underFault } = run;
@@ -79,7 +87,10 @@ export const sendAtEveryStep = (options: Omit<EveryStepOptions, "topic">): Promi
         [...new Set(stored)].sort((a, b) => a - b),
         "nothing is doubled or reordered",
       );
-    for (const [request, response] of [...first.entries(), ...second.map((each, at) => [REQUESTS + at, each] as const)]) {
+    for (const [request, response] of [
+      ...first.entries(),
+      ...second.map((each, at) => [REQUESTS + at, each] as const),
+    ]) {
       const stored = values[request % PARTITIONS] ?? [];
       const reason = reasonOf(response);
       if (reason === undefined)
@@ -88,7 +99,8 @@ export const sendAtEveryStep = (options: Omit<EveryStepOptions, "topic">): Promi
           valuesOf(request),
           "a confirmed record is at its offset",
         );
-      else if (reason !== "WRITE_OUTCOME_UNKNOWN") assert.ok(!stored.includes(2 * request), `request ${request} is stored after ${reason}`);
+      else if (reason !== "WRITE_OUTCOME_UNKNOWN")
+        assert.ok(!stored.includes(2 * request), `request ${request} is stored after ${reason}`);
     }
   });
 

@@ -8,7 +8,10 @@ import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 const VALUE = "v".repeat(KIB);
 /** The rate of the link to each broker. A full send buffer takes more than a second to pass the three links. */
 const BYTES_PER_MS = 250;
-/** The window begins with a full send buffer. Where that takes two seconds to drain, the first probe may need this long to find the window's size. */
+/**
+ * The window begins with a full send buffer. Where that takes two seconds to drain, the first probe may need this long
+ * to find the window's size.
+ */
 const SETTLING_MS = 14 * SECOND_MS;
 
 async function* asynchronous(values: Iterable<string>): AsyncGenerator<string> {
@@ -30,7 +33,11 @@ class Flood {
     this.close = close;
   }
 
-  static async connect(scenario: Scenario, options: Omit<ConnectOptions, "brokers"> = {}, roundTripMs = 0): Promise<Flood> {
+  static async connect(
+    scenario: Scenario,
+    options: Omit<ConnectOptions, "brokers"> = {},
+    roundTripMs = 0,
+  ): Promise<Flood> {
     const { quire, topic, process } = await scenario.connect({ batchBytes: 3 * KIB, bufferBytesMax: MIB, ...options });
     for (const broker of scenario.brokers) {
       const link = scenario.network.link(process.machine.name, broker.process?.machine.name ?? "");
@@ -45,8 +52,14 @@ class Flood {
     return this.#takenMs.length - this.acknowledged;
   }
 
-  /** Sends for `beforeMs` and 2 s more. Returns the records per second until the last acknowledgement, and the median delay of the last 2 s. */
-  async measure(iterable: "synchronous" | "asynchronous" = "synchronous", beforeMs = 6 * SECOND_MS): Promise<{ rate: number; medianMs: number }> {
+  /**
+   * Sends for `beforeMs` and 2 s more. Returns the records per second until the last acknowledgement, and the median
+   * delay of the last 2 s.
+   */
+  async measure(
+    iterable: "synchronous" | "asynchronous" = "synchronous",
+    beforeMs = 6 * SECOND_MS,
+  ): Promise<{ rate: number; medianMs: number }> {
     let isStopped = false;
     const startMs = this.#scenario.nowMs;
     const values = this.values(() => isStopped);
@@ -57,13 +70,17 @@ class Flood {
     const delaysMs = this.#delaysMs.toSorted((a, b) => a - b);
     isStopped = true;
     await sending;
-    return { rate: (this.acknowledged * SECOND_MS) / (this.#scenario.nowMs - startMs), medianMs: delaysMs[delaysMs.length >> 1] ?? 0 };
+    return {
+      rate: (this.acknowledged * SECOND_MS) / (this.#scenario.nowMs - startMs),
+      medianMs: delaysMs[delaysMs.length >> 1] ?? 0,
+    };
   }
 
   send(values: Iterable<string> | AsyncIterable<string>, key?: () => string): Promise<unknown> {
     // Counts from the time at which `sendAll` took the value, as if acknowledgements came in the order of the values.
     const onProgress = (total: number): void => {
-      for (; this.acknowledged < total; this.acknowledged++) this.#delaysMs.push(this.#scenario.nowMs - (this.#takenMs[this.acknowledged] ?? 0));
+      for (; this.acknowledged < total; this.acknowledged++)
+        this.#delaysMs.push(this.#scenario.nowMs - (this.#takenMs[this.acknowledged] ?? 0));
     };
     return this.topic.sendAll(values, { onProgress, ...(key && { key }) });
   }
@@ -85,9 +102,15 @@ for (const [roundTripMs, medianMsMax, iterable] of [
   test(`sendAll keeps its throughput and loses the queue at a round trip of ${roundTripMs} ms (${iterable} values)`, () =>
     Scenario.run(async (scenario) => {
       const without = await (await Flood.connect(scenario, { sendDelayTargetMs: 0 }, roundTripMs)).measure();
-      const paced = await (await Flood.connect(scenario, {}, roundTripMs)).measure(iterable, roundTripMs > 0 ? SETTLING_MS : undefined);
+      const paced = await (await Flood.connect(scenario, {}, roundTripMs)).measure(
+        iterable,
+        roundTripMs > 0 ? SETTLING_MS : undefined,
+      );
       // So short a run pays for the first probes, and a small window leaves one of the three links idle at times.
-      assert.ok(without.medianMs > SECOND_MS && paced.medianMs <= medianMsMax && paced.rate >= 0.8 * without.rate, JSON.stringify({ without, paced }));
+      assert.ok(
+        without.medianMs > SECOND_MS && paced.medianMs <= medianMsMax && paced.rate >= 0.8 * without.rate,
+        JSON.stringify({ without, paced }),
+      );
     }, SIX));
 }
 
@@ -106,7 +129,9 @@ test("a slow leader that gets a sixth of the keys slows sendAll down, and does n
     const flood = await Flood.connect(scenario);
     // The leader of partition 0 also leads partition 3, which gets no keys.
     const candidates = numbers(100).map(String);
-    const keys = [0, 1, 2, 4, 5, 1].map((partition) => candidates.find((key) => partitionOfKey(Buffer.from(key), SIX.partitions) === partition));
+    const keys = [0, 1, 2, 4, 5, 1].map((partition) =>
+      candidates.find((key) => partitionOfKey(Buffer.from(key), SIX.partitions) === partition),
+    );
     let isStopped = false;
     let taken = 0;
     const sending = flood.send(
@@ -171,7 +196,10 @@ test("partitions that do not answer stop the others only when they have filled t
     const before = flood.acknowledged;
     await scenario.sleep(5 * SECOND_MS);
     // A third of the records fills the buffer of 1,000 records.
-    assert.ok(keys - flood.acknowledged >= 950 && flood.acknowledged - before >= 1_500, `${flood.acknowledged - before} records`);
+    assert.ok(
+      keys - flood.acknowledged >= 950 && flood.acknowledged - before >= 1_500,
+      `${flood.acknowledged - before} records`,
+    );
     silent?.process?.die();
     await scenario.until(() => flood.acknowledged - before >= 4_000, 15 * SECOND_MS);
     isStopped = true;

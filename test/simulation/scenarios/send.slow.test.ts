@@ -6,7 +6,8 @@ import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.js";
 
 for (const fault of STEP_FAULTS) {
-  test(`Send loses, doubles and reorders nothing after "${fault.action}" of the ${fault.victim}`, () => sendAtEveryStep({ ...fault, stride: 7 }));
+  test(`Send loses, doubles and reorders nothing after "${fault.action}" of the ${fault.victim}`, () =>
+    sendAtEveryStep({ ...fault, stride: 7 }));
 }
 
 test("a broker that is cut off for longer than it retries reports true outcomes, and then writes again", () =>
@@ -23,9 +24,14 @@ test("without a quorum, Send reads a bounded number of requests, and says which 
     await scenario.sleep(SECOND_MS);
     for (const value of numbers(writeLimits.requestsPerStream + 2)) stream.send({ records: [recordOf(value + 1)] });
     await scenario.sleep(writeLimits.timeoutMs + SECOND_MS);
-    assert.deepEqual(stream.responses.slice(1).map(reasonOf), new Array(writeLimits.requestsPerStream).fill("QUORUM_UNAVAILABLE"));
+    assert.deepEqual(
+      stream.responses.slice(1).map(reasonOf),
+      new Array(writeLimits.requestsPerStream).fill("QUORUM_UNAVAILABLE"),
+    );
 
     for (const other of others) other.start();
     await stream.close();
-    assert.deepEqual(await readValues(client, 1), [[0, writeLimits.requestsPerStream + 1, writeLimits.requestsPerStream + 2]]);
+    assert.deepEqual(await readValues(client, 1), [
+      [0, writeLimits.requestsPerStream + 1, writeLimits.requestsPerStream + 2],
+    ]);
   }));

@@ -27,7 +27,9 @@ test("Send partitions by key, reports duplicate jobs to their own stream, and an
       assert.deepEqual([await one.close(), await other.close()], [undefined, undefined]);
 
       assert.deepEqual(other.responses.map(reasonOf), [undefined, "TOPIC_NOT_FOUND", "INVALID_FIELD", undefined]);
-      const duplicates = [one, other].map(({ responses }) => responses[0]?.records.map(({ duplicateOf }) => duplicateOf));
+      const duplicates = [one, other].map(({ responses }) =>
+        responses[0]?.records.map(({ duplicateOf }) => duplicateOf),
+      );
       assert.deepEqual(duplicates, [[undefined], [undefined, 0]]);
       assert.deepEqual(
         other.responses[3]?.records.map(({ partition }) => partition),
@@ -42,7 +44,8 @@ test("with stop_on_error, Send stores nothing after a failed request, and a new 
   Scenario.run(async (scenario, client) => {
     const broker = await follower(scenario);
     const stream = openSend(scenario, broker);
-    for (const record of [recordOf(0), { ...recordOf(1), timestampMs: -1 }, recordOf(2)]) stream.send({ records: [record], stopOnError: true });
+    for (const record of [recordOf(0), { ...recordOf(1), timestampMs: -1 }, recordOf(2)])
+      stream.send({ records: [record], stopOnError: true });
     await stream.close();
     assert.deepEqual(stream.responses.map(reasonOf), [undefined, "INVALID_FIELD", "EARLIER_BATCH_REFUSED"]);
 

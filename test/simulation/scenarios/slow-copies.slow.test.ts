@@ -14,14 +14,19 @@ async function behindSlowLink(scenario: Scenario, bytesPerMs = 50): Promise<Scen
   const client = await scenario.connect(COMMAND);
   for (const broker of scenario.brokers) {
     const [here, there] = [client.process.machine.name, broker.process?.machine.name ?? ""];
-    for (const link of [scenario.network.link(here, there), scenario.network.link(there, here)]) link.bytesPerMs = bytesPerMs;
+    for (const link of [scenario.network.link(here, there), scenario.network.link(there, here)])
+      link.bytesPerMs = bytesPerMs;
   }
   return client;
 }
 
 async function underQuota(scenario: Scenario): Promise<ScenarioClient> {
   const client = await scenario.connect(COMMAND);
-  await client.quire.security.setQuota({ clientId: COMMAND.clientId, bytesInPerSecond: 10_000, bytesOutPerSecond: 10_000 });
+  await client.quire.security.setQuota({
+    clientId: COMMAND.clientId,
+    bytesInPerSecond: 10_000,
+    bytesOutPerSecond: 10_000,
+  });
   await scenario.sleep(SECOND_MS);
   return client;
 }
@@ -33,7 +38,10 @@ for (const [where, connect] of Object.entries({ "over a slow link": behindSlowLi
       const calls = await (await connect(scenario)).quire.backupCalls();
 
       for (const offset of numbers(2)) {
-        const page = await calls.export({ topic: topic.name, topicId: "", partition: 0 }, { offset, endOffset: offset + 1 });
+        const page = await calls.export(
+          { topic: topic.name, topicId: "", partition: 0 },
+          { offset, endOffset: offset + 1 },
+        );
         assert.equal(page.batches.length, 1);
       }
     }));
@@ -85,7 +93,14 @@ test("a full page of dead letters is restored and captured over a slow link", ()
     const calls = await (await behindSlowLink(scenario, 20)).quire.backupCalls();
     const group = { topic: topic.name, group: "workers", settings: { paused: true } };
     const queue = { ...group, id: await calls.configureQueue(group) };
-    const deadLetters = numbers(500).map((offset) => ({ offset, attempts: 1, reason: "failed", error: "誤".repeat(500), timeMs: 1, heldKey: 0 }));
+    const deadLetters = numbers(500).map((offset) => ({
+      offset,
+      attempts: 1,
+      reason: "failed",
+      error: "誤".repeat(500),
+      timeMs: 1,
+      heldKey: 0,
+    }));
 
     await calls.restoreJobs(queue, 0, { finished: [{ from: 0, to: 500 }], deadLetters });
     await topic.sendAll(numbers(500));

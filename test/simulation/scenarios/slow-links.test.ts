@@ -61,11 +61,17 @@ test("a worker gets a job that takes longer than silenceMs, and warns if it take
   Scenario.run(async (scenario, { topic }) => {
     await topic.send(0, LARGE);
     const warnings: string[] = [];
-    const distant = await scenario.connect({ silenceMs: 6_000, logger: { ...silentLogger, warn: (_, message) => warnings.push(message) } });
+    const distant = await scenario.connect({
+      silenceMs: 6_000,
+      logger: { ...silentLogger, warn: (_, message) => warnings.push(message) },
+    });
     slowDown(scenario, distant.process.machine.name);
 
     const hasty = await distant.topic.work(GROUP, () => {}, { leaseMs: 5_000 });
-    await scenario.until(() => warnings.some((warning) => warning.includes("do not arrive within leaseMs")), 2 * MINUTE_MS);
+    await scenario.until(
+      () => warnings.some((warning) => warning.includes("do not arrive within leaseMs")),
+      2 * MINUTE_MS,
+    );
     await hasty.close();
     const patient = await distant.topic.work(GROUP, () => {}, { leaseMs: 30_000 });
 

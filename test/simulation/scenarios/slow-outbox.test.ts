@@ -13,13 +13,26 @@ test("an outbox delivers a backlog that a quota delays for longer than deliveryT
   Scenario.run(async (scenario, { quire, topic }) => {
     await quire.security.setQuota({ clientId: "relay", bytesInPerSecond: 50_000 });
     await scenario.sleep(SECOND_MS);
-    const tickets = await Tickets.open((await scenario.connect({ clientId: "relay" })).quire, "tickets", new AbortController().signal);
-    const columns = { topic: topic.name, partition: null, key: null, headers: "[]", job: null, timestamp_ms: String(scenario.nowMs) };
+    const tickets = await Tickets.open(
+      (await scenario.connect({ clientId: "relay" })).quire,
+      "tickets",
+      new AbortController().signal,
+    );
+    const columns = {
+      topic: topic.name,
+      partition: null,
+      key: null,
+      headers: "[]",
+      job: null,
+      timestamp_ms: String(scenario.nowMs),
+    };
     const pending = numbers(40).map(String);
     let open: Delivery | undefined;
     const tables: Partial<RelayTables> = {
-      candidates: async (count) => pending.slice(0, count).map((id) => ({ id, bytes: RECORD_BYTES, wasRefused: false })),
-      records: async ({ recordIds }) => recordIds.map((id) => ({ ...columns, id, value: Buffer.from(id.padEnd(RECORD_BYTES)) })),
+      candidates: async (count) =>
+        pending.slice(0, count).map((id) => ({ id, bytes: RECORD_BYTES, wasRefused: false })),
+      records: async ({ recordIds }) =>
+        recordIds.map((id) => ({ ...columns, id, value: Buffer.from(id.padEnd(RECORD_BYTES)) })),
       async open(delivery) {
         open = delivery;
         return true;
@@ -35,7 +48,9 @@ test("an outbox delivers a backlog that a quota delays for longer than deliveryT
     const deliverer = new Deliverer(resolveRelayOptions({ onError }));
 
     await scenario.until(async () => {
-      await deliverer.run(tables as RelayTables, tickets, { ticketTopic: "tickets", newest: 0, open, relay: null, leaseLeftMs: 0 }).catch(onError);
+      await deliverer
+        .run(tables as RelayTables, tickets, { ticketTopic: "tickets", newest: 0, open, relay: null, leaseLeftMs: 0 })
+        .catch(onError);
       return pending.length === 0;
     }, 15 * MINUTE_MS);
 

@@ -12,7 +12,9 @@ test("a transactional consumer commits output that a quota delays for longer tha
     await output.create({ partitions: 1 });
     const headers = { filling: "x".repeat(1_024) };
 
-    const consumer = await limited.topic.consume(GROUP, ({ value }, { tx }) => tx.send(output, value, { headers }), { transactional: true });
+    const consumer = await limited.topic.consume(GROUP, ({ value }, { tx }) => tx.send(output, value, { headers }), {
+      transactional: true,
+    });
 
     await scenario.until(() => consumer.assignment()[0]?.committed === 30, 2 * MINUTE_MS);
     assert.deepEqual(await readAll(output), numbers(30));
@@ -24,10 +26,13 @@ test("a transactional consumer commits output that a slow link delays for longer
     const output = quire.topic<number>("output");
     await output.create({ partitions: 1 });
     const distant = await scenario.connect();
-    for (const broker of scenario.brokers) scenario.network.link(distant.process.machine.name, broker.process?.machine.name ?? "").bytesPerMs = 250;
+    for (const broker of scenario.brokers)
+      scenario.network.link(distant.process.machine.name, broker.process?.machine.name ?? "").bytesPerMs = 250;
     const headers = { filling: "x".repeat(100_000) };
 
-    const consumer = await distant.topic.consume(GROUP, ({ value }, { tx }) => tx.send(output, value, { headers }), { transactional: true });
+    const consumer = await distant.topic.consume(GROUP, ({ value }, { tx }) => tx.send(output, value, { headers }), {
+      transactional: true,
+    });
 
     await scenario.until(() => consumer.assignment()[0]?.committed === 30, 2 * MINUTE_MS);
     assert.deepEqual(await readAll(output), numbers(30));

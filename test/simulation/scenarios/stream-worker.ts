@@ -2,7 +2,12 @@ import type { ClientDuplexStream } from "@grpc/grpc-js";
 import type { QuireError } from "../../../src/base/errors.js";
 import { openBidi } from "../../../src/wire/call.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
-import type { JobMessage, JobResultMessage, StreamJobsRequest, StreamJobsResponse } from "../../../src/wire/generated/messages.js";
+import type {
+  JobMessage,
+  JobResultMessage,
+  StreamJobsRequest,
+  StreamJobsResponse,
+} from "../../../src/wire/generated/messages.js";
 import type { Init } from "../../../src/wire/messages/messages.js";
 import { queueService } from "../../../src/wire/services.js";
 import { fromGrpcError, fromStatus } from "../../../src/wire/status.js";
@@ -66,19 +71,29 @@ export class StreamWorker {
   #open(broker: SimBroker): void {
     const { maxJobs, leaseMs, workerId } = this.#options;
     const { network, brokers } = this.#scenario;
-    const call = openBidi(network.portsOf(this.#client.process).dial(broker.address, clientChannelOptions), queueService.StreamJobs);
+    const call = openBidi(
+      network.portsOf(this.#client.process).dial(broker.address, clientChannelOptions),
+      queueService.StreamJobs,
+    );
     const ended = (error?: QuireError): void => {
       if (this.#call !== call) return;
       this.#call = undefined;
       this.ends.push(error?.reason ?? "ok");
       const next = brokers[(brokers.indexOf(broker) + 1) % brokers.length] as SimBroker;
-      if (workerId !== undefined && error?.status === "UNAVAILABLE") void this.#scenario.sleep(50).then(() => this.#open(next));
+      if (workerId !== undefined && error?.status === "UNAVAILABLE")
+        void this.#scenario.sleep(50).then(() => this.#open(next));
     };
     this.#call = call;
     call.on("data", (response: StreamJobsResponse) => this.#receive(response));
     call.on("error", (thrown: unknown) => ended(fromGrpcError(thrown)));
     call.on("end", () => ended());
-    const open = { topic: this.#client.topic.name, group: GROUP, leaseMs, workerId, heldTokens: [...this.#held.keys()] };
+    const open = {
+      topic: this.#client.topic.name,
+      group: GROUP,
+      leaseMs,
+      workerId,
+      heldTokens: [...this.#held.keys()],
+    };
     this.send({ open, maxJobs, results: [...this.#held.values()].flatMap((result) => result ?? []) });
   }
 

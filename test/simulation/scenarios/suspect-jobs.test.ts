@@ -44,7 +44,10 @@ test("a suspect is a batch of its own, which does not wait for more jobs", () =>
     await addSuspects(scenario, client, 2);
     await client.topic.sendAll(numbers(20));
     const batches: number[][] = [];
-    const worker = await client.topic.workBatches(GROUP, (values) => batches.push(values), { batchSize: 10, batchWaitMs: 60_000 });
+    const worker = await client.topic.workBatches(GROUP, (values) => batches.push(values), {
+      batchSize: 10,
+      batchWaitMs: 60_000,
+    });
     await client.queue.resume();
     await scenario.until(() => worker.results.accepted === 22, 20 * SECOND_MS);
     assert.deepEqual(
@@ -59,7 +62,8 @@ test("a suspect does not idle a worker with a long job, and runs when that job h
     await addSuspects(scenario, client, 1);
     await topic.send(LONG, { priority: 9 });
     const begun: number[] = [];
-    const handler = (value: number): unknown => begun.push(value) && scenario.sleep(value === LONG ? 8 * SECOND_MS : 10);
+    const handler = (value: number): unknown =>
+      begun.push(value) && scenario.sleep(value === LONG ? 8 * SECOND_MS : 10);
     // The first worker gets only the long job, and the second one has the free slots.
     await topic.work(GROUP, handler);
     await queue.resume();
@@ -82,7 +86,9 @@ test("other jobs begin beside a suspect that has run for ten seconds, but no sec
     await addSuspects(scenario, client, 2);
     await client.topic.send(1);
     const begun: { value: number; atMs: number }[] = [];
-    await client.topic.work(GROUP, (value) => begun.push({ value, atMs: scenario.nowMs }) && hang(), { concurrency: 10 });
+    await client.topic.work(GROUP, (value) => begun.push({ value, atMs: scenario.nowMs }) && hang(), {
+      concurrency: 10,
+    });
 
     await client.queue.resume();
     await scenario.sleep(13 * SECOND_MS);
@@ -107,7 +113,12 @@ test("Take returns a suspect without the jobs of other partitions", () =>
       const deadline = process.clock.wallMs() + 10 * SECOND_MS;
       await channel.ready(deadline);
       const take = async (): Promise<string[]> => {
-        const { jobs } = await callUnary(channel, queueService.Take, { topic: topic.name, group: GROUP, maxJobs: 10, maxWaitMs: SECOND_MS }, { deadline });
+        const { jobs } = await callUnary(
+          channel,
+          queueService.Take,
+          { topic: topic.name, group: GROUP, maxJobs: 10, maxWaitMs: SECOND_MS },
+          { deadline },
+        );
         return jobs.map(({ value }) => String(value));
       };
 

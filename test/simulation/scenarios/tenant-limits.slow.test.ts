@@ -9,7 +9,9 @@ const HOURLY = { rate: 1, ratePeriodMs: 60 * MINUTE_MS };
 
 /** Sends jobs whose value is the number of their tenant, to all partitions. */
 const sendFor = (topic: Topic<number>, tenant: number, count: number, priority = 0): Promise<unknown> =>
-  Promise.all(numbers(count).map((at) => topic.send(tenant, { key: `${tenant}-${at}`, tenant: `tenant-${tenant}`, priority })));
+  Promise.all(
+    numbers(count).map((at) => topic.send(tenant, { key: `${tenant}-${at}`, tenant: `tenant-${tenant}`, priority })),
+  );
 
 async function restartEach(scenario: Scenario): Promise<void> {
   for (const broker of scenario.brokers) {
@@ -31,7 +33,8 @@ test("each tenant reaches its concurrency and never exceeds it, through retries 
     };
     await Promise.all([sendFor(topic, 0, 8), sendFor(topic, 1, 8)]);
 
-    for (const own of [topic, (await scenario.connect()).topic]) await own.work(GROUP, handler, { concurrency: 10, tenantLimits: { concurrency: 2 } });
+    for (const own of [topic, (await scenario.connect()).topic])
+      await own.work(GROUP, handler, { concurrency: 10, tenantLimits: { concurrency: 2 } });
     await restartEach(scenario);
     await scenario.until(async () => (await queue.describe()).totals.done === 16);
 
@@ -42,7 +45,11 @@ test("a slow rate and a pause outlast a restart of all brokers and a change of t
   Scenario.run(async (scenario, { topic, queue }) => {
     const begun: number[] = [];
     await Promise.all([sendFor(topic, 0, 9), sendFor(topic, 1, 9)]);
-    const pausing = await topic.work(GROUP, (tenant, job) => begun.push(tenant) && tenant === 1 && job.pauseTenant(MINUTE_MS), { tenantLimits: HOURLY });
+    const pausing = await topic.work(
+      GROUP,
+      (tenant, job) => begun.push(tenant) && tenant === 1 && job.pauseTenant(MINUTE_MS),
+      { tenantLimits: HOURLY },
+    );
     await scenario.sleep(SECOND_MS);
     // That worker would remember its own pause.
     await pausing.close();

@@ -12,8 +12,18 @@ async function abort({ scenario, process, topic }: TierStage): Promise<void> {
   const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
   const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
   const records = [{ key: Buffer.from("1"), value: Buffer.from("-1") }];
-  const { participant } = await callUnary(channel, produceService.Append, { topic: topic.name, partition: 0, records, producerId, transactional: true });
-  await callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
+  const { participant } = await callUnary(channel, produceService.Append, {
+    topic: topic.name,
+    partition: 0,
+    records,
+    producerId,
+    transactional: true,
+  });
+  await callUnary(channel, transactionService.EndTransaction, {
+    producerId,
+    commit: false,
+    participants: [participant],
+  });
 }
 
 const changes = ({ requests }: MemoryTierStore) => requests.filter(({ verb }) => verb === "put" || verb === "delete");
@@ -66,7 +76,10 @@ test("a new cluster continues the history of a lost one, expires it, and can be 
     const former = scenario.leader ?? assert.fail();
     const channel = scenario.network.portsOf(stage.process).dial(former.address, {});
     const { topicId } = await topic.describe();
-    const { batches } = await callUnary(channel, backupService.ExportBatches, { partition: { topic: topic.name, topicId }, endOffset: 4 });
+    const { batches } = await callUnary(channel, backupService.ExportBatches, {
+      partition: { topic: topic.name, topicId },
+      endOffset: 4,
+    });
     assert.equal(batches[0]?.producerId, 0);
     former.process?.die();
     former.disk.wipe();
@@ -100,7 +113,10 @@ test("a second cluster uploads nothing, and its topic of the same name stays", a
     await stage.scenario.sleep(3_000);
     await assert.rejects(attach(stage, {}, true), /--rename jobs=NEW/);
     await attach(stage, { takesOver: false, renames: new Map([["jobs", "old"]]) });
-    assert.deepEqual([await valuesOf(stage.topic), await valuesOf(stage.quire.topic("old")), changes(store)], [[7], [0], []]);
+    assert.deepEqual(
+      [await valuesOf(stage.topic), await valuesOf(stage.quire.topic("old")), changes(store)],
+      [[7], [0], []],
+    );
   });
 });
 
@@ -142,7 +158,8 @@ test("deleting a read-only topic deletes no object, even after a takeover", asyn
 });
 
 test("a compacted topic keeps its keys, and an abort that compaction forgets during the last round", async () => {
-  const compacted = ({ scenario, replicaOn }: TierStage) => scenario.until(() => compactedOffset(replicaOn() ?? assert.fail()) === replicaOn()?.highWatermark);
+  const compacted = ({ scenario, replicaOn }: TierStage) =>
+    scenario.until(() => compactedOffset(replicaOn() ?? assert.fail()) === replicaOn()?.highWatermark);
   const write: Script = async (stage) => {
     const { store, scenario, state } = stage;
     await upload(stage, [1, 2, 11]);
@@ -170,7 +187,9 @@ test("a compacted topic keeps its keys, and an abort that compaction forgets dur
 });
 
 test("a partition whose manifest is damaged begins empty, and keeps its objects", async () => {
-  const store = await lostAfter((stage) => upload(stage, [0, 1]).then(() => stage.scenario.sleep(1_000)), { partitions: 2 });
+  const store = await lostAfter((stage) => upload(stage, [0, 1]).then(() => stage.scenario.sleep(1_000)), {
+    partitions: 2,
+  });
   const old = store.keys(".log");
   store.objects.get(store.keys(".manifest")[0] ?? "")?.fill(7, 50, 51);
   await successor(store, async (stage) => {
@@ -227,9 +246,12 @@ test("a new queue group runs each old job once, and none before its time", async
 });
 
 test("a read-only topic serves the records that have expired since the loss of their owner", async () => {
-  await successor(await lostAfter((stage) => upload(stage, [0]), { settings: { retentionMs: 3_000 } }), async (stage) => {
-    await attach(stage, { takesOver: false });
-    await stage.scenario.sleep(8_000);
-    assert.deepEqual(await valuesOf(stage.topic), [0]);
-  });
+  await successor(
+    await lostAfter((stage) => upload(stage, [0]), { settings: { retentionMs: 3_000 } }),
+    async (stage) => {
+      await attach(stage, { takesOver: false });
+      await stage.scenario.sleep(8_000);
+      assert.deepEqual(await valuesOf(stage.topic), [0]);
+    },
+  );
 });

@@ -17,7 +17,9 @@ export function newBackups() {
   return {
     /** The command gets the simulated ports in place of the system's. */
     async backUp({ quire, process: { clock, random } }: TierStage): Promise<void> {
-      const mocks = (["wallMs", "monotonicMs", "every", "after"] as const).map((name) => mock.method(systemClock, name, clock[name].bind(clock)));
+      const mocks = (["wallMs", "monotonicMs", "every", "after"] as const).map((name) =>
+        mock.method(systemClock, name, clock[name].bind(clock)),
+      );
       const uuid = mock.method(systemRandom, "uuid", () => random.uuid());
       try {
         await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal });

@@ -19,8 +19,15 @@ async function begin({ scenario, process, topic }: TierStage): Promise<() => Pro
   const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
   const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
   const records = [{ value: Buffer.from("-1") }];
-  const { participant } = await callUnary(channel, produceService.Append, { topic: topic.name, partition: 0, records, producerId, transactional: true });
-  return () => callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
+  const { participant } = await callUnary(channel, produceService.Append, {
+    topic: topic.name,
+    partition: 0,
+    records,
+    producerId,
+    transactional: true,
+  });
+  return () =>
+    callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
 }
 
 test("segments without records wait for their upload too, so that readers find no hole", () =>
@@ -91,7 +98,8 @@ test("full disks refuse producers while the store is down, lose nothing, and emp
     const { topic } = await scenario.connect({ deliveryTimeoutMs: 5_000 });
     let sent = 10;
     const overfill = async (): Promise<void> => {
-      for (; sent < 60; sent++) await topic.send(sent, { headers: { padding: "x".repeat(128 * KIB) } }).then(() => scenario.sleep(200));
+      for (; sent < 60; sent++)
+        await topic.send(sent, { headers: { padding: "x".repeat(128 * KIB) } }).then(() => scenario.sleep(200));
     };
     await assert.rejects(overfill(), /disk/);
     store.faultOf = () => undefined;

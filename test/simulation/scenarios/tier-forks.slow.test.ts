@@ -11,7 +11,10 @@ const isDisputed = ({ store }: TierStage) => store.keys().some((key) => key.star
 const history = ({ store }: TierStage) => store.keys().filter((key) => !key.startsWith("claims/"));
 
 /** Restarts all brokers, with the given disks if there are any. Returns their former disks. */
-async function restart({ scenario }: TierStage, disks: readonly ReturnType<(typeof scenario.brokers)[0]["disk"]["copy"]>[] = []) {
+async function restart(
+  { scenario }: TierStage,
+  disks: readonly ReturnType<(typeof scenario.brokers)[0]["disk"]["copy"]>[] = [],
+) {
   for (const broker of scenario.brokers) broker.process?.die();
   await scenario.sleep(100);
   const former = scenario.brokers.map(({ disk }) => disk.copy());
@@ -35,7 +38,11 @@ async function rollBack(stage: TierStage) {
 
 async function takeOverAndRead({ scenario }: TierStage): Promise<number[]> {
   const { quire, topic } = await scenario.connect();
-  await attachStore(quire, { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true }, { validateOnly: false });
+  await attachStore(
+    quire,
+    { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true },
+    { validateOnly: false },
+  );
   const values: number[] = [];
   for await (const { value } of topic.read({ to: "latest" })) values.push(value);
   return values;

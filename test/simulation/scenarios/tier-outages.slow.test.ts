@@ -6,7 +6,8 @@ import { beginOutage, LARGE } from "./tier-outage.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 
 const sorted = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
-const readsOf = ({ store }: TierStage): number => store.requests.filter(({ verb, key }) => verb === "get" && key.endsWith(".log")).length;
+const readsOf = ({ store }: TierStage): number =>
+  store.requests.filter(({ verb, key }) => verb === "get" && key.endsWith(".log")).length;
 
 for (const [fault, latencyMs] of Object.entries({ fails: 5, hangs: 20_000 })) {
   test(`while the store ${fault}, only groups without order run their local jobs, and afterwards each job has run once`, () =>

@@ -53,13 +53,20 @@ test("a store that hangs and then fails delays only the readers of history, whic
     const fetcher = dataPlane.multiFetcher();
     const fetch = async (...offsets: number[]) => {
       const targets = offsets.map((at) => ({ topic: topic.name, partition: 0, offset: offset(at), bytesMax: MIB }));
-      const parts = await fetcher.fetch({ targets, uncommitted: false, bytesMin: 1, bytesMax: MIB, waitMsMax: 10_000 }, signal);
+      const parts = await fetcher.fetch(
+        { targets, uncommitted: false, bytesMin: 1, bytesMax: MIB, waitMsMax: 10_000 },
+        signal,
+      );
       return parts.map((part) => ("reason" in part ? part.reason : part.frames.length));
     };
     assert.deepEqual(await fetch(0, 20), [0, 1]);
     assertBetween(scenario.nowMs - startMs, 0, 500);
     assert.deepEqual(await fetch(0), ["STORE_UNAVAILABLE"]);
-    assertBetween((await dataPlane.confirmedRange({ topic: topic.name, partition: 0 })).tiers?.localOffset ?? 0, 11, 20);
+    assertBetween(
+      (await dataPlane.confirmedRange({ topic: topic.name, partition: 0 })).tiers?.localOffset ?? 0,
+      11,
+      20,
+    );
     store.latencyMs = 5;
     store.faultOf = () => undefined;
     assert.deepEqual(await history, numbers(20));
@@ -99,8 +106,18 @@ test("aborted records stay hidden after the state has forgotten them", () =>
     const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
     const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
     const records = numbers(1_000).map(() => ({ value: Buffer.from("-1") }));
-    const { participant } = await callUnary(channel, produceService.Append, { topic: topic.name, partition: 0, records, producerId, transactional: true });
-    await callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
+    const { participant } = await callUnary(channel, produceService.Append, {
+      topic: topic.name,
+      partition: 0,
+      records,
+      producerId,
+      transactional: true,
+    });
+    await callUnary(channel, transactionService.EndTransaction, {
+      producerId,
+      commit: false,
+      participants: [participant],
+    });
     await fill(20);
     await offloaded(1_010);
     await fill(1);
@@ -118,11 +135,19 @@ test("aborted records stay hidden after the state has forgotten them", () =>
 test("compaction reads the store, its chunks move there, and the replaced objects are deleted", () =>
   onTierStage(async ({ scenario, store, topic, offloaded, replicaOn }) => {
     for (const value of numbers(40))
-      await topic.send(value, { key: String(value < 10 ? value : 10 + (value % 10)), headers: { padding: "x".repeat(128 * KIB) } });
+      await topic.send(value, {
+        key: String(value < 10 ? value : 10 + (value % 10)),
+        headers: { padding: "x".repeat(128 * KIB) },
+      });
     await offloaded(30);
     const [first = ""] = store.keys(".log");
     await topic.update({ settings: { cleanup: "compact" } });
-    await scenario.until(() => compactedOffset(replicaOn() ?? assert.fail()) === 40 && !store.objects.has(first) && (replicaOn()?.log.bytes ?? 0) < 2 * MIB);
+    await scenario.until(
+      () =>
+        compactedOffset(replicaOn() ?? assert.fail()) === 40 &&
+        !store.objects.has(first) &&
+        (replicaOn()?.log.bytes ?? 0) < 2 * MIB,
+    );
     await scenario.failOver();
     assert.deepEqual(await valuesOf(topic), [...numbers(10), ...numbers(40).slice(30)]);
   }));

@@ -10,8 +10,13 @@ import type { TierServices } from "../../../src/core/broker/tiers/upload/tier-se
 import { GROUP, numbers } from "./scenario.js";
 import { lostAfter, type Script, upload, valuesOf } from "./tier-successor.js";
 
-/** Gives a log that ends after `kept` the store as it is after `lost`. Two runs with one seed write the same objects. */
-async function recovered({ kept, lost, check }: Record<"kept" | "lost" | "check", Script>, options: CreateTopicOptions = {}): Promise<void> {
+/**
+ * Gives a log that ends after `kept` the store as it is after `lost`. Two runs with one seed write the same objects.
+ */
+async function recovered(
+  { kept, lost, check }: Record<"kept" | "lost" | "check", Script>,
+  options: CreateTopicOptions = {},
+): Promise<void> {
   const { objects } = await lostAfter(async (stage) => {
     await kept(stage);
     await lost(stage);

@@ -10,13 +10,17 @@ import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor
 /** Returns the jobs that run within three seconds. Negative ones fail. */
 async function work({ topic, scenario }: TierStage, group = GROUP): Promise<number[]> {
   const ran: number[] = [];
-  const worker = await topic.work(group, (value) => assert.ok(ran.push(value) && value >= 0), { concurrency: 1, retries: { attempts: 1 } });
+  const worker = await topic.work(group, (value) => assert.ok(ran.push(value) && value >= 0), {
+    concurrency: 1,
+    retries: { attempts: 1 },
+  });
   await scenario.sleep(3_000);
   await worker.close();
   return ran;
 }
 
-const commit = ({ quire, topic }: TierStage, offset: number) => quire.copier().setGroupPositions("billing", [{ topic: topic.name, partition: 0, offset }]);
+const commit = ({ quire, topic }: TierStage, offset: number) =>
+  quire.copier().setGroupPositions("billing", [{ topic: topic.name, partition: 0, offset }]);
 const committed = async ({ quire }: TierStage) => (await quire.groups().describe("billing")).partitions[0]?.committed;
 
 for (const newer of ["store", "backup"]) {
@@ -49,7 +53,10 @@ for (const newer of ["store", "backup"]) {
       await restore(stage);
       assert.deepEqual([(await valuesOf(topic)).sort(), await committed(stage)], [[-1, 0, 2, 3, 4, 5, 6], 2]);
       assert.deepEqual(await work(stage), [5, 3, 2]);
-      assert.deepEqual([(await queue.job("later"))?.state, (await queue.job({ partition: 0, offset: 1 }))?.state], ["delayed", "dead"]);
+      assert.deepEqual(
+        [(await queue.job("later"))?.state, (await queue.job({ partition: 0, offset: 1 }))?.state],
+        ["delayed", "dead"],
+      );
       await upload(stage, [7]);
       await restore(stage);
       assert.deepEqual(await work(stage), [7]);

@@ -6,7 +6,8 @@ import { numbers } from "./scenario.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
 
-const count = ({ store }: TierStage, verb: string, ending: string) => store.requests.filter((each) => each.verb === verb && each.key.endsWith(ending)).length;
+const count = ({ store }: TierStage, verb: string, ending: string) =>
+  store.requests.filter((each) => each.verb === verb && each.key.endsWith(ending)).length;
 
 test("a store without room for a single byte is freed by a trim, also after a restart, and by the deletion of a topic", () =>
   onTierStage(async (stage) => {
@@ -50,10 +51,13 @@ test("while uploads fail, trimmed objects leave the store, and those whose compa
     await topic.trim(0, 1);
     await scenario.until(() => store.keys(".log").length === 2);
   };
-  await successor(await lostAfter(write, { settings: { cleanup: "compact", compactionLagMs: 600_000 } }), async (stage) => {
-    assert.match(String((await attach(stage, { takesOver: false })).warnings), /from 3 to 3 were never uploaded/);
-    assert.deepEqual(await valuesOf(stage.topic), [2, 3]);
-  });
+  await successor(
+    await lostAfter(write, { settings: { cleanup: "compact", compactionLagMs: 600_000 } }),
+    async (stage) => {
+      assert.match(String((await attach(stage, { takesOver: false })).warnings), /from 3 to 3 were never uploaded/);
+      assert.deepEqual(await valuesOf(stage.topic), [2, 3]);
+    },
+  );
 });
 
 test("refused deletions repeat no manifest, and an object that cannot be deleted keeps no other", () =>

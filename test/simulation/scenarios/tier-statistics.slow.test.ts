@@ -18,7 +18,11 @@ test("statistics and plans of moves follow the uploads through an outage of the 
         ]);
         assert.equal(items.find((item) => item.topic === topic.name)?.tier?.storedBytes, partition?.tier?.storedBytes);
         const plan = await quire.admin.planReplicas(topic.name, 3);
-        return { ...(partition?.tier ?? assert.fail()), copied: plan.bytes, kinds: problems.flatMap(({ kind }) => (kind.startsWith("STORE_") ? kind : [])) };
+        return {
+          ...(partition?.tier ?? assert.fail()),
+          copied: plan.bytes,
+          kinds: problems.flatMap(({ kind }) => (kind.startsWith("STORE_") ? kind : [])),
+        };
       };
       await fill(3);
       await uploaded();
@@ -47,7 +51,9 @@ test("a new replica lacks only the records that are not uploaded", () =>
     await fill(1);
     const { configuration, replicaSetId } = replicaOn() ?? assert.fail();
     const targetOf = () => ({ ...configuration, voters: [{ nodeId: nodeId(4), replicaId: replicaId(99) }] });
-    const { lagging } = reportCompleteness({ host: scenario.leader?.replicas ?? assert.fail(), targetOf }, [replicaSetId]);
+    const { lagging } = reportCompleteness({ host: scenario.leader?.replicas ?? assert.fail(), targetOf }, [
+      replicaSetId,
+    ]);
     // The estimate spreads the four records evenly over all entries.
     assert.ok([1, 2].includes(lagging[0]?.missing?.records ?? 0));
   }));

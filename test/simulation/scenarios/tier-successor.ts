@@ -25,7 +25,11 @@ export const successor = (store: MemoryTierStore, script: Script, seed = 2, list
   onTierStage((stage) => stage.topic.delete().then(() => script(stage)), {}, { store, flags, listeners, seed });
 
 export const attach = ({ quire }: TierStage, choices: Partial<AttachChoices> = {}, validateOnly = false) =>
-  attachStore(quire, { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true, ...choices }, { validateOnly });
+  attachStore(
+    quire,
+    { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true, ...choices },
+    { validateOnly },
+  );
 
 export async function valuesOf(topic: Topic<number>): Promise<number[]> {
   const values: number[] = [];

@@ -7,7 +7,10 @@ import { numbers } from "./scenario.js";
 import type { TierStage } from "./tier-stage.js";
 import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
 
-/** Runs an owner that has uploaded 0. `later` is the store after a successor has added 1. Two runs with one seed write the same objects. */
+/**
+ * Runs an owner that has uploaded 0. `later` is the store after a successor has added 1. Two runs with one seed write
+ * the same objects.
+ */
 async function asFormerOwner(script: (stage: TierStage, later: MemoryTierStore) => Promise<void>): Promise<void> {
   const later = await lostAfter((stage) => upload(stage, [0]));
   await successor(later, (stage) => attach(stage).then(() => upload(stage, [1])));
@@ -56,8 +59,14 @@ test("the plan names the records that would expire at once, and another retentio
     const planned = async (retention = {}) => String((await attach(stage, { retention }, true)).warnings);
     assert.equal(await planned(), "");
     await stage.scenario.sleep(15_000);
-    assert.equal(await planned(), "jobs/0: the retention of 8 s deletes the offsets from 0 to 10 at once; to keep them, use --retention-time 0");
-    assert.match(await planned({ retentionMs: 0, retentionBytes: MIB }), /from 0 to [12] at once; to keep them, use --retention-size 0/);
+    assert.equal(
+      await planned(),
+      "jobs/0: the retention of 8 s deletes the offsets from 0 to 10 at once; to keep them, use --retention-time 0",
+    );
+    assert.match(
+      await planned({ retentionMs: 0, retentionBytes: MIB }),
+      /from 0 to [12] at once; to keep them, use --retention-size 0/,
+    );
     await assert.rejects(planned({ retentionMs: 5 }), /retention_ms is 5/);
     await assert.rejects(attach(stage, { takesOver: false, retention: { retentionMs: 0 } }), /read-only/);
     assert.deepEqual((await attach(stage, { retention: { retentionMs: 0 } })).warnings, []);

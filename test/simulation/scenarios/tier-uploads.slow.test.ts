@@ -6,7 +6,8 @@ import { onTierStage, type TierStage } from "./tier-stage.js";
 
 const ALL_LOCAL = { settings: { tiered: true, localRetentionMs: 0 } };
 const nameIn = (key: string) => key.split("/").at(-1);
-const localStarts = ({ scenario, replicaOn }: TierStage) => scenario.brokers.map((broker) => replicaOn(broker)?.log.startOffset);
+const localStarts = ({ scenario, replicaOn }: TierStage) =>
+  scenario.brokers.map((broker) => replicaOn(broker)?.log.startOffset);
 const isTidy = ({ store, state }: TierStage) =>
   String(
     store
@@ -88,7 +89,10 @@ test("a new replica copies only what the store lacks, and a restarted one keeps 
     follower.disk.wipe();
     follower.start();
     await scenario.until(() => replicaOn(follower)?.current && replicaOn(follower)?.highWatermark === 20);
-    assert.deepEqual([replicaOn(follower)?.log.startOffset, replicaOn(follower)?.logStartOffset, replicaOn()?.log.startOffset], [20, 0, 0]);
+    assert.deepEqual(
+      [replicaOn(follower)?.log.startOffset, replicaOn(follower)?.logStartOffset, replicaOn()?.log.startOffset],
+      [20, 0, 0],
+    );
   }, ALL_LOCAL));
 
 test("damaged and missing objects are repaired before the last local copy goes", () =>

@@ -12,9 +12,13 @@ async function timestampsIn(topic: Topic<number>): Promise<number[]> {
   return timestampsMs;
 }
 
-const gapsIn = (timesMs: readonly number[]): number[] => timesMs.slice(1).map((timeMs, at) => timeMs - (timesMs[at] as number));
+const gapsIn = (timesMs: readonly number[]): number[] =>
+  timesMs.slice(1).map((timeMs, at) => timeMs - (timesMs[at] as number));
 
-/** Leaves two brokers whose clocks differ by days. They serve after their restart, but do not know the time until the third one is started. */
+/**
+ * Leaves two brokers whose clocks differ by days. They serve after their restart, but do not know the time until the
+ * third one is started.
+ */
 async function loseTheTime(scenario: Scenario): Promise<void> {
   const [first, second] = scenario.brokers;
   for (const { process } of scenario.brokers) process?.die();
@@ -83,7 +87,9 @@ test("a schedule that is set while the brokers do not know the time does not beg
     await loseTheTime(scenario);
     // Whichever of the two is the controller now has the wrong clock.
     scenario.controller?.machine.adjustWallClock(5 * DAY_MS);
-    scenario.brokers.find((broker) => broker !== scenario.controller)?.machine.adjustWallClock(scenario.controller === scenario.brokers[0] ? 0 : -9 * DAY_MS);
+    scenario.brokers
+      .find((broker) => broker !== scenario.controller)
+      ?.machine.adjustWallClock(scenario.controller === scenario.brokers[0] ? 0 : -9 * DAY_MS);
 
     const isSet = topic.schedule("tick", 0, { everyMs: SECOND_MS });
     await scenario.sleep(3 * SECOND_MS);
@@ -135,7 +141,10 @@ test("events() fails after its timeout while a broker is silent, and names that 
     silent?.process?.pause();
     const askedMs = scenario.nowMs;
 
-    await assert.rejects(queue.events({ timeoutMs: 300 }), { reason: "DEADLINE", message: new RegExp(`${silent?.address} within 300 ms`) });
+    await assert.rejects(queue.events({ timeoutMs: 300 }), {
+      reason: "DEADLINE",
+      message: new RegExp(`${silent?.address} within 300 ms`),
+    });
 
     assertBetween(scenario.nowMs - askedMs, 300, 600);
   }));

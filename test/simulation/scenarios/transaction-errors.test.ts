@@ -20,7 +20,11 @@ test("an aborted transaction leaves no doubt about its unanswered records", () =
 
     await assert.rejects(
       quire.transaction((tx) => tx.send(topic, 1, { headers: { filling: "x".repeat(900_000) } })),
-      { reason: "TRANSACTION_ABORTED", message: /within 900 ms \(deliveryTimeoutMs\); the last cause: jobs\/0 did not acknowledge the records in time$/ },
+      {
+        reason: "TRANSACTION_ABORTED",
+        message:
+          /within 900 ms \(deliveryTimeoutMs\); the last cause: jobs\/0 did not acknowledge the records in time$/,
+      },
     );
   }));
 
@@ -58,7 +62,8 @@ test("a client commits after a sleep of its machine, during which a coordinator 
   lower(context, { producersPerCoordinator: 1 });
   return Scenario.run(async (scenario, { quire, topic, process }) => {
     for (const value of [0, 1]) await quire.transaction((tx) => tx.send(topic, value));
-    for (let other = 0; other < 12; other++) await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 2));
+    for (let other = 0; other < 12; other++)
+      await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 2));
     // The monotonic clock stands still during a sleep.
     context.mock.method(process.machine, "wallMs", () => scenario.nowMs + 2 * MINUTE_MS);
 
@@ -73,10 +78,16 @@ test("Transact commits after a pause, during which a coordinator has forgotten t
     const transact = async (): Promise<unknown> => {
       const deadline = process.clock.wallMs() + MINUTE_MS;
       await channel.ready(deadline);
-      return callUnary(channel, transactionService.Transact, { topics: [{ topic: topic.name, records: [{ value: Buffer.from("0") }] }] }, { deadline });
+      return callUnary(
+        channel,
+        transactionService.Transact,
+        { topics: [{ topic: topic.name, records: [{ value: Buffer.from("0") }] }] },
+        { deadline },
+      );
     };
     await transact();
-    for (let other = 0; other < 12; other++) await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 1));
+    for (let other = 0; other < 12; other++)
+      await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 1));
     await scenario.sleep(MINUTE_MS);
 
     await assert.doesNotReject(transact());

@@ -11,12 +11,22 @@ test("a trim that stops at an open transaction discards no job from there on", (
     const channel = scenario.network.portsOf(process).dial(scenario.leader?.address ?? "", {});
     await channel.ready(process.clock.wallMs() + SECOND_MS);
     const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
-    const batch = { topic: topic.name, partition: 0, records: [{ value: Buffer.from("1") }], producerId, transactional: true };
+    const batch = {
+      topic: topic.name,
+      partition: 0,
+      records: [{ value: Buffer.from("1") }],
+      producerId,
+      transactional: true,
+    };
     const { participant } = await callUnary(channel, produceService.Append, batch);
     await topic.send(2);
 
     await topic.trim(0, 3);
-    await callUnary(channel, transactionService.EndTransaction, { producerId, commit: true, participants: [participant] });
+    await callUnary(channel, transactionService.EndTransaction, {
+      producerId,
+      commit: true,
+      participants: [participant],
+    });
 
     const jobs: number[] = [];
     await topic.work(GROUP, (value) => void jobs.push(value));

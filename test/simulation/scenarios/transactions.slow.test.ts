@@ -114,7 +114,10 @@ test("tx.send refuses what a transaction cannot keep, and copies what the progra
     const raw = quire.topic("jobs", { serializer: bytes });
     const megabyte = Buffer.alloc(1_000_000);
     const tooMuch = (tx: Transaction): void => numbers(68).forEach(() => tx.send(raw, megabyte));
-    await assert.rejects(quire.transaction(tooMuch), { reason: "TRANSACTION_TOO_LARGE", message: /the limit is 67108864/ });
+    await assert.rejects(quire.transaction(tooMuch), {
+      reason: "TRANSACTION_TOO_LARGE",
+      message: /the limit is 67108864/,
+    });
     await quire.transaction((tx) => {
       assert.throws(() => tx.send(raw, Buffer.alloc(2_000_000)), { reason: "RECORD_TOO_LARGE" });
       assert.throws(() => tx.send("jobs" as never, 1), { reason: "INVALID_SETTING", message: /quire\.topic/ });
@@ -132,7 +135,8 @@ test("tx.send refuses what a transaction cannot keep, and copies what the progra
 test("a transaction is committed once although a broker dies during its commit, and close waits for it", () =>
   Scenario.run(
     async (scenario, { quire, topic }) => {
-      const send = (value: number) => quire.transaction((tx) => numbers(3).forEach((partition) => tx.send(topic, value, { partition })));
+      const send = (value: number) =>
+        quire.transaction((tx) => numbers(3).forEach((partition) => tx.send(topic, value, { partition })));
       await send(0);
       for (const value of numbers(12).slice(1)) {
         const sent = send(value);
@@ -159,10 +163,15 @@ test("a record that can never be written ends a transactional consumer, and fail
   Scenario.run(async (scenario, { quire, topic, queue }) => {
     const missing = quire.topic<number>("missing");
     await topic.send(1);
-    const consumer = await topic.consume("consumers", ({ value }, { tx }) => tx.send(missing, value), { transactional: true });
+    const consumer = await topic.consume("consumers", ({ value }, { tx }) => tx.send(missing, value), {
+      transactional: true,
+    });
     await assert.rejects(consumer.done, { reason: "TOPIC_NOT_FOUND" });
     assert.equal((await quire.groups().describe("consumers")).partitions[0]?.lag, 1);
-    await topic.work(GROUP, (value, { tx }) => tx.send(missing, value), { transactional: true, retries: { attempts: 1 } });
+    await topic.work(GROUP, (value, { tx }) => tx.send(missing, value), {
+      transactional: true,
+      retries: { attempts: 1 },
+    });
     await scenario.until(async () => (await queue.describe()).totals.deadLettered === 1);
     assert.match((await queue.jobs("dead"))[0]?.error ?? "", /no topic "missing"/);
   }));

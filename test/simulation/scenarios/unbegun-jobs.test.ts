@@ -16,7 +16,9 @@ test("jobs of a newer schema leave the rate to the others, use no attempt, and e
     const old = await scenario.connect({ logger: { ...silentLogger } });
     let calls = 0;
 
-    await old.quire.topic(topic.name, { schema }).work(GROUP, () => ++calls, { limits: { rate: 1, ratePeriodMs: SECOND_MS } });
+    await old.quire
+      .topic(topic.name, { schema })
+      .work(GROUP, () => ++calls, { limits: { rate: 1, ratePeriodMs: SECOND_MS } });
     await scenario.sleep(14 * SECOND_MS);
 
     assertBetween(calls, 13, 15);
@@ -87,7 +89,10 @@ for (const place of ["in the worker", "unread in its stream"]) {
       await topic.send(-3, { expiresAt });
       await topic.send(-4);
       await queue.resume();
-      await scenario.until(async () => begun.length > 0 && (await queue.jobs("running")).some(({ offset }) => offset === unwanted.offset + 2));
+      await scenario.until(
+        async () =>
+          begun.length > 0 && (await queue.jobs("running")).some(({ offset }) => offset === unwanted.offset + 2),
+      );
 
       await queue.cancel(unwanted);
       await scenario.sleep(3 * SECOND_MS);
@@ -96,7 +101,10 @@ for (const place of ["in the worker", "unread in its stream"]) {
       await scenario.sleep(SECOND_MS);
 
       const { cancelled, deadLettered, lostLeases } = (await queue.describe()).totals;
-      assert.deepEqual({ begun, cancelled, deadLettered, lostLeases }, { begun: [-1, -4], cancelled: 1, deadLettered: 1, lostLeases: 0 });
+      assert.deepEqual(
+        { begun, cancelled, deadLettered, lostLeases },
+        { begun: [-1, -4], cancelled: 1, deadLettered: 1, lostLeases: 0 },
+      );
     }));
 }
 

@@ -82,14 +82,23 @@ test("memory has the last writes, and after a power cut each sector has its cont
     const model = new Model();
     changeRandomly(random, inode, model);
     assert.deepEqual(inode.content(), model.now, `seed ${seed}`);
-    const durableTo = Array.from({ length: inode.length + 1 }, (_, to) => to).findLast((to) => inode.isDurable(0, to)) ?? 0;
+    const durableTo =
+      Array.from({ length: inode.length + 1 }, (_, to) => to).findLast((to) => inode.isDurable(0, to)) ?? 0;
     for (let cut = 0; cut < 4; cut++) {
       const found = inode.crash((bound) => random.below(bound)).content();
       assert.ok(model.allows(found), `seed ${seed}: ${found.toString("hex")}`);
-      assert.deepEqual(found.subarray(0, durableTo), model.now.subarray(0, durableTo), `seed ${seed}: ${durableTo} bytes were durable`);
+      assert.deepEqual(
+        found.subarray(0, durableTo),
+        model.now.subarray(0, durableTo),
+        `seed ${seed}: ${durableTo} bytes were durable`,
+      );
       if (!found.equals(model.now)) different += 1;
     }
-    assert.deepEqual(inode.content(), model.now, `seed ${seed}: a power cut returns a new disk and does not change this one`);
+    assert.deepEqual(
+      inode.content(),
+      model.now,
+      `seed ${seed}: a power cut returns a new disk and does not change this one`,
+    );
     inode.sync();
     assert.ok(inode.isDurable(0, inode.length));
     assert.deepEqual(inode.crash((bound) => random.below(bound)).content(), model.now, `seed ${seed}: all was synced`);

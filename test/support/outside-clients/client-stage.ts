@@ -17,9 +17,20 @@ export const CLIENT_FOLDER = process.env["CLIENT_FOLDER"] ?? "";
 // The signal ends the clients through the handler of "exit". Brokers end with their parent by themselves.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
 
-/** Returns a function that declares a test with a cluster of its own, whose brokers have this listener. The test also fails if a broker logs an error. */
-export function stageTests<Stage extends ClientStage>(listener: string, create: (secured: SecuredCluster, addresses: readonly string[]) => Stage) {
-  return (name: string, run: (stage: Stage) => Promise<void>, protection: Protection = "none", flags: readonly string[] = []): void => {
+/**
+ * Returns a function that declares a test with a cluster of its own, whose brokers have this listener. The test also
+ * fails if a broker logs an error.
+ */
+export function stageTests<Stage extends ClientStage>(
+  listener: string,
+  create: (secured: SecuredCluster, addresses: readonly string[]) => Stage,
+) {
+  return (
+    name: string,
+    run: (stage: Stage) => Promise<void>,
+    protection: Protection = "none",
+    flags: readonly string[] = [],
+  ): void => {
     void test(name, async () => {
       const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
       const flagsOf = (nodeId: number): string[] => [`--${listener}-listen`, addresses[nodeId - 1] ?? "", ...flags];
@@ -71,14 +82,20 @@ export class ClientStage {
   }
 
   start(name: string, command: readonly string[], options: ProgramOptions = {}): Program {
-    const program = new Program(name, command, join(this.folder, `${this.#programs.length}-${name.replaceAll(/\W/g, "-")}.log`), options);
+    const program = new Program(
+      name,
+      command,
+      join(this.folder, `${this.#programs.length}-${name.replaceAll(/\W/g, "-")}.log`),
+      options,
+    );
     this.#programs.push(program);
     return program;
   }
 
   /** Waits for a condition, and fails at once if a client has crashed. */
   until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    if (process.env["KEEP_LOGS"] === "true") appendFileSync(join(this.folder, "waits.log"), `${new Date().toISOString()} ${what}\n`);
+    if (process.env["KEEP_LOGS"] === "true")
+      appendFileSync(join(this.folder, "waits.log"), `${new Date().toISOString()} ${what}\n`);
     return until(async () => {
       for (const program of this.#programs) program.assertNotCrashed();
       // Clients and brokers need the processor more than the condition does.
@@ -87,8 +104,8 @@ export class ClientStage {
   }
 
   /**
-   * Kills and restarts one broker after the other, and thus all coordinators. Each broker dies as a leader in each of the topics. `progress` is awaited first,
-   * and again while each broker is down.
+   * Kills and restarts one broker after the other, and thus all coordinators. Each broker dies as a leader in each of
+   * the topics. `progress` is awaited first, and again while each broker is down.
    */
   async killInTurn(topics: ReadonlySet<string>, progress: (killed?: number) => Promise<void>): Promise<void> {
     await progress();
@@ -98,11 +115,16 @@ export class ClientStage {
     }
   }
 
-  /** Resolves when the broker leads a partition of each topic. It takes over partition 0 of a topic in which it leads none. */
+  /**
+   * Resolves when the broker leads a partition of each topic. It takes over partition 0 of a topic in which it leads
+   * none.
+   */
   #makeLeader(nodeId: number, topics: ReadonlySet<string>): Promise<void> {
     return this.until(`broker ${nodeId} leads a partition of each of ${[...topics].join(", ")}`, async () => {
       const described = await Promise.all([...topics].map((topic) => this.quire.topic(topic).describe()));
-      const lacking = described.filter(({ partitionStates }) => partitionStates.every(({ leader }) => leader !== nodeId));
+      const lacking = described.filter(({ partitionStates }) =>
+        partitionStates.every(({ leader }) => leader !== nodeId),
+      );
       try {
         for (const { name } of lacking) await this.quire.topic(name).transferLeader(0, nodeId);
       } catch (error) {
@@ -137,7 +159,8 @@ export class ClientStage {
 
   #keepLogs(): void {
     const kept = mkdtempSync(join(tmpdir(), "quire-clients-logs-"));
-    for (const file of readdirSync(this.folder)) if (file.includes(".log")) cpSync(join(this.folder, file), join(kept, file));
+    for (const file of readdirSync(this.folder))
+      if (file.includes(".log")) cpSync(join(this.folder, file), join(kept, file));
     console.error(`logs: ${kept}`);
   }
 }

@@ -20,7 +20,10 @@ interface Recipe {
   readonly name: string;
   readonly version: string;
   readonly tools: readonly string[];
-  /** The paths of the files that the installation is made from. After a change of one, the client must be installed again. */
+  /**
+   * The paths of the files that the installation is made from. After a change of one, the client must be installed
+   * again.
+   */
   readonly sources?: readonly string[];
   readonly commands: (folder: string) => readonly (readonly string[])[];
 }
@@ -82,19 +85,27 @@ export const mavenJars = (pom: string, name: string, version: string, ...program
     ],
   });
 
-/** Builds the executable `driver` from the folder `name` of a Go module, and `tests` with the arguments `tested` of `go test`. The version is that of go.mod. */
+/**
+ * Builds the executable `driver` from the folder `name` of a Go module, and `tests` with the arguments `tested` of
+ * `go test`. The version is that of go.mod.
+ */
 export function goDriver(module: string, name: string, ...tested: readonly string[]): Installation {
   const sources = [join(module, "go.mod"), join(module, name, "main.go")] as const;
   const version = new RegExp(`/${name} v(\\S+)`).exec(readFileSync(sources[0], "utf8"))?.[1] ?? "";
   const go = ["go", "-C", module];
   const commands = (folder: string) => [
     [...go, "build", "-buildvcs=false", "-o", join(folder, "driver"), `./${name}`],
-    ...(tested.length === 0 ? [] : [[...go, "test", "-c", "-vet=off", "-buildvcs=false", "-o", join(folder, "tests"), ...tested]]),
+    ...(tested.length === 0
+      ? []
+      : [[...go, "test", "-c", "-vet=off", "-buildvcs=false", "-o", join(folder, "tests"), ...tested]]),
   ];
   return installation({ name, version, tools: ["go"], sources, commands });
 }
 
-/** Installs a program from conda-forge, with the folder as its prefix. A prefix contains its own path, so a file marks it as complete, and not a rename. */
+/**
+ * Installs a program from conda-forge, with the folder as its prefix. A prefix contains its own path, so a file marks
+ * it as complete, and not a rename.
+ */
 export function condaPackage(name: string, version: string): Installation {
   const folder = join(CACHE, `${name}-${version}`);
   const mark = join(folder, "installed");
@@ -106,7 +117,18 @@ export function condaPackage(name: string, version: string): Installation {
       if (existsSync(mark) || lacks("micromamba")) return;
       console.log(`installing ${name} ${version} in ${folder}`);
       rmSync(folder, { recursive: true, force: true });
-      await run(["micromamba", "create", "-y", "-q", "-p", folder, "--override-channels", "-c", "conda-forge", `${name}=${version}`]);
+      await run([
+        "micromamba",
+        "create",
+        "-y",
+        "-q",
+        "-p",
+        folder,
+        "--override-channels",
+        "-c",
+        "conda-forge",
+        `${name}=${version}`,
+      ]);
       writeFileSync(mark, "");
     },
   };
@@ -117,5 +139,6 @@ export const ownDependency = (name: string): Installation => ({
   folder: "",
   install: async () => {},
   lacks: () => false,
-  version: async () => JSON.parse(readFileSync(new URL(`../../../../node_modules/${name}/package.json`, import.meta.url), "utf8")).version,
+  version: async () =>
+    JSON.parse(readFileSync(new URL(`../../../../node_modules/${name}/package.json`, import.meta.url), "utf8")).version,
 });

@@ -27,11 +27,18 @@ export class Program {
   #end: number | string | undefined;
   #isEndExpected = false;
 
-  constructor(name: string, [file = "", ...args]: readonly string[], logFile: string, { cwd, env, translate, stoppedCode = 0 }: ProgramOptions) {
+  constructor(
+    name: string,
+    [file = "", ...args]: readonly string[],
+    logFile: string,
+    { cwd, env, translate, stoppedCode = 0 }: ProgramOptions,
+  ) {
     this.name = name;
     this.#stoppedCode = stoppedCode;
     this.#child = spawn(file, args, { cwd, env: { ...process.env, ...env } });
-    this.#child.once("error", (error) => (this.#end = error.message)).once("close", (code, signal) => (this.#end ??= code ?? signal ?? ""));
+    this.#child
+      .once("error", (error) => (this.#end = error.message))
+      .once("close", (code, signal) => (this.#end ??= code ?? signal ?? ""));
     // A program may end before it has read its input. Its exit code then tells why.
     this.#child.stdin.on("error", () => {});
     const note = (line: string): void => {
@@ -66,7 +73,10 @@ export class Program {
   }
 
   assertNotCrashed(): void {
-    assert.ok(this.#end === undefined || this.#isEndExpected, `${this.name} ended with ${this.#end}; ${this.lastOutput}`);
+    assert.ok(
+      this.#end === undefined || this.#isEndExpected,
+      `${this.name} ended with ${this.#end}; ${this.lastOutput}`,
+    );
   }
 
   /** Closes the input, waits until the program ends with this exit code, and returns its output. */

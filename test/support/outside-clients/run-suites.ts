@@ -21,12 +21,27 @@ interface Outcome {
 const parseOptions = (protocol: string, suites: readonly string[]) =>
   yargs(hideBin(process.argv))
     .locale("en")
-    .usage(`npm run test:${protocol.toLowerCase()} -- [options]\n\nRuns real ${protocol} clients against a cluster whose brokers are killed.`)
+    .usage(
+      `npm run test:${protocol.toLowerCase()} -- [options]\n\nRuns real ${protocol} clients against a cluster whose brokers are killed.`,
+    )
     .options({
-      only: { type: "array", requiresArg: true, choices: suites, describe: "Run only these suites, and fail if one cannot run" },
+      only: {
+        type: "array",
+        requiresArg: true,
+        choices: suites,
+        describe: "Run only these suites, and fail if one cannot run",
+      },
       install: { type: "boolean", default: false, describe: "Download missing clients into the user's cache folder" },
-      "allow-missing": { type: "boolean", default: false, describe: "Skip a client that is missing or cannot be installed, also with --only" },
-      match: { type: "string", requiresArg: true, describe: "Run only the tests whose name matches this regular expression" },
+      "allow-missing": {
+        type: "boolean",
+        default: false,
+        describe: "Skip a client that is missing or cannot be installed, also with --only",
+      },
+      match: {
+        type: "string",
+        requiresArg: true,
+        describe: "Run only the tests whose name matches this regular expression",
+      },
       keep: { type: "boolean", default: false, describe: "Keep the logs of brokers and clients" },
     })
     .strict()
@@ -51,7 +66,11 @@ export async function runSuites(protocol: string, besideUrl: string, suites: Sui
   const rows: (Outcome & { readonly title: string })[] = [];
   for (const suite of args.only ?? Object.keys(suites)) {
     const [client, file] = suites[suite] ?? assert.fail(`there is no suite ${suite}`);
-    const run = { program: fileURLToPath(new URL(`check-${file}.js`, besideUrl)), report: join(reportFolder, "report.tap"), signal: stop.signal };
+    const run = {
+      program: fileURLToPath(new URL(`check-${file}.js`, besideUrl)),
+      report: join(reportFolder, "report.tap"),
+      signal: stop.signal,
+    };
     const obstacle = await prepare(client, args);
     const version = obstacle === undefined ? await client.version() : "";
     console.log(`\n${suite} ${version}`);
@@ -72,7 +91,9 @@ async function prepare(client: Installation, args: Options): Promise<Outcome | u
     return { verdict: args.allowMissing ? "skipped" : "FAILED", detail: "the installation failed" };
   }
   const detail = client.lacks();
-  return detail === false ? undefined : { verdict: args.allowMissing || args.only === undefined ? "skipped" : "FAILED", detail };
+  return detail === false
+    ? undefined
+    : { verdict: args.allowMissing || args.only === undefined ? "skipped" : "FAILED", detail };
 }
 
 async function check(
@@ -82,12 +103,20 @@ async function check(
 ): Promise<Outcome> {
   const startMs = performance.now();
   // The exit code is also 0 if no test has run, so a second report gives their number.
-  const reporters = ["--test-reporter=spec", "--test-reporter-destination=stdout", "--test-reporter=tap", `--test-reporter-destination=${report}`];
+  const reporters = [
+    "--test-reporter=spec",
+    "--test-reporter-destination=stdout",
+    "--test-reporter=tap",
+    `--test-reporter-destination=${report}`,
+  ];
   const flags = [...reporters, ...(args.match === undefined ? [] : [`--test-name-pattern=${args.match}`])];
   const env = { ...process.env, CLIENT_FOLDER: client.folder, KEEP_LOGS: String(args.keep) };
   const [code] = await once(spawn(process.execPath, [...flags, program], { stdio: "inherit", env, signal }), "exit");
   const detail = `${Math.round((performance.now() - startMs) / 1_000)} s`;
   if (code !== 0) return { verdict: "FAILED", detail };
   if (/^# pass [1-9]/m.test(readFileSync(report, "utf8"))) return { verdict: "passed", detail };
-  return { verdict: args.only === undefined && args.match !== undefined ? "skipped" : "FAILED", detail: "no test has run" };
+  return {
+    verdict: args.only === undefined && args.match !== undefined ? "skipped" : "FAILED",
+    detail: "no test has run",
+  };
 }

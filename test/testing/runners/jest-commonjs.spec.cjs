@@ -12,4 +12,5 @@ test("with real timers", () => {
   return scenario({ startTestCluster, QuireError });
 });
 
-test("with the errors of the client's package", () => scenario({ startTestCluster, QuireError: require("quiremq-client").QuireError }));
+test("with the errors of the client's package", () =>
+  scenario({ startTestCluster, QuireError: require("quiremq-client").QuireError }));

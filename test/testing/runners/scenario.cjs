@@ -14,7 +14,9 @@ module.exports = async function scenario({ startTestCluster, QuireError }) {
       attempts.push(`${order.id}/${attempt}`);
       if (order.id === 1 && attempt === 1) throw new Error("not now");
     });
-    const consumed = new Promise((resolve, reject) => orders.consume("audit", ({ value }) => resolve(value.id), { from: "earliest" }).catch(reject));
+    const consumed = new Promise((resolve, reject) =>
+      orders.consume("audit", ({ value }) => resolve(value.id), { from: "earliest" }).catch(reject),
+    );
 
     const [{ leader }] = await orders.partitions();
     cluster.pause(leader);

@@ -9,7 +9,10 @@ import type { DetailsCapture } from "../../../src/tools/backup/capture-details.j
 test("a capture has the topics and partitions that were created before it has read the progress of the groups", async () => {
   let topics = [{ name: "orders", topicId: "o", partitions: 1 }];
   const calls = {
-    capture: async (places: readonly BackupPartition[]) => ({ partitions: places.map(() => ({ groups: [{ group: "billing", offset: 1 }] })), timeMs: 1 }),
+    capture: async (places: readonly BackupPartition[]) => ({
+      partitions: places.map(() => ({ groups: [{ group: "billing", offset: 1 }] })),
+      timeMs: 1,
+    }),
     queues: async () => [{ id: 1, topic: "orders", group: "run", settings: {} }],
     kafkaGroups: async () => [],
     async captureJobs() {
@@ -22,7 +25,11 @@ test("a capture has the topics and partitions that were created before it has re
   };
   const captured = await capture({ ...calls, topics: async () => topics } as unknown as BackupCalls, () => true);
   assert.deepEqual(
-    captured.topics.map(({ description, partitions, queues }) => [description.name, partitions.map(({ groups }) => groups.length), queues.length]),
+    captured.topics.map(({ description, partitions, queues }) => [
+      description.name,
+      partitions.map(({ groups }) => groups.length),
+      queues.length,
+    ]),
     [
       ["dead", [0], 0],
       ["orders", [1, 0], 1],
@@ -41,7 +48,8 @@ function pausing({ disturbed, groups }: { disturbed: number; groups: string[] })
     resumeCommits: async () => pauses > disturbed,
     kafkaGroups: async () => groups.map((name) => ({ name })),
     async kafkaOffsets(group: string) {
-      if (group !== "billing") throw new QuireError(group.endsWith("*") ? "INVALID_NAME" : "NOT_READY", `${group} is refused`);
+      if (group !== "billing")
+        throw new QuireError(group.endsWith("*") ? "INVALID_NAME" : "NOT_READY", `${group} is refused`);
       return [{ topic: "orders", partition: 0, offset: pauses }];
     },
   };
@@ -54,7 +62,10 @@ test("the offsets of Kafka's groups are those of the undisturbed pause; the last
     [3, 0, 1],
   ] as const) {
     const { topics, warnings } = await capture(pausing({ disturbed, groups: ["billing"] }), () => true);
-    assert.deepEqual([topics[0]?.partitions[0]?.kafkaGroups, warnings.length], [[{ group: "billing", offset }], warningCount]);
+    assert.deepEqual(
+      [topics[0]?.partitions[0]?.kafkaGroups, warnings.length],
+      [[{ group: "billing", offset }], warningCount],
+    );
   }
 });
 
@@ -63,7 +74,10 @@ test("a Kafka group that the user cannot name is a warning, any other refusal fa
   const { topics, warnings } = await captureWith("\u009b*");
   assert.equal(topics[0]?.partitions[0]?.kafkaGroups.length, 1);
   assert.match(warnings.join(), /^Kafka group "\ufffd\*" is not in the backup/);
-  await assert.rejects(captureWith("\u001b"), { reason: "NOT_READY", message: 'Kafka group "\\u001b": \ufffd is refused' });
+  await assert.rejects(captureWith("\u001b"), {
+    reason: "NOT_READY",
+    message: 'Kafka group "\\u001b": \ufffd is refused',
+  });
 });
 
 test("a capture with flows is repeated if brokers may have forgotten jobs meanwhile, and the last attempt warns", async (context) => {

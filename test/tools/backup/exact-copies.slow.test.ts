@@ -1,4 +1,7 @@
-/** The state beside records that backups and mirrors carry from one cluster to another, and the state that they name as left out. */
+/**
+ * The state beside records that backups and mirrors carry from one cluster to another, and the state that they name as
+ * left out.
+ */
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -68,7 +71,12 @@ async function setUp(context: TestContext) {
       const destination = new Destination(new MemoryStore());
       await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal });
       const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups, access: true };
-      const plan = await planRestore(target.quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
+      const plan = await planRestore(
+        target.quire,
+        destination,
+        await pointAt(destination, Number.POSITIVE_INFINITY),
+        choices,
+      );
       lines.push(planText({ ...plan, leftOut: await leftOutOfRestore(target.quire, plan, choices) }, undefined));
       await runRestore(target.quire, destination, plan, { signal });
     },
@@ -79,7 +87,9 @@ async function setUp(context: TestContext) {
 for (const way of ["mirror", "restore"] as const) {
   test(`after a ${way}, postponed and failed jobs wait, hold their keys, do not expire, and continue their attempts`, async (context) => {
     const { source, target, copy } = await setUp(context);
-    await source.topic.queue("run").create({ order: "key", retries: { attempts: 2, delayMsMin: 8 * HOUR_MS, delayMsMax: 8 * HOUR_MS } });
+    await source.topic
+      .queue("run")
+      .create({ order: "key", retries: { attempts: 2, delayMsMin: 8 * HOUR_MS, delayMsMax: 8 * HOUR_MS } });
     await source.topic.send("postponed", { key: "a", expiresAt: new Date("2030-01-01T00:10Z") });
     await source.topic.send("behind", { key: "a" });
     await source.topic.send("failed", { key: "b" });
@@ -105,11 +115,13 @@ for (const way of ["mirror", "restore"] as const) {
     await source.topic.queue("run").create({ order: "key", keepFinished: { ms: HOUR_MS } });
     for (const value of ["first", "second"]) await source.topic.send(value, { key: "a" });
     const captureJobs = source.calls.captureJobs.bind(source.calls);
-    context.mock.method(source.calls, "captureJobs").mock.mockImplementationOnce(async (...request: Parameters<typeof captureJobs>) => {
-      const pages = await captureJobs(...request);
-      await source.work(1_000, (value, job) => (value === "second" ? job.retryAfter(HOUR_MS) : undefined));
-      return pages;
-    });
+    context.mock
+      .method(source.calls, "captureJobs")
+      .mock.mockImplementationOnce(async (...request: Parameters<typeof captureJobs>) => {
+        const pages = await captureJobs(...request);
+        await source.work(1_000, (value, job) => (value === "second" ? job.retryAfter(HOUR_MS) : undefined));
+        return pages;
+      });
     await copy[way]();
     assert.deepEqual(await target.work(2 * HOUR_MS), ["first 1", "second 1"]);
   });
@@ -120,11 +132,19 @@ for (const way of ["mirror", "restore"] as const) {
     const position = { topic: "jobs", partition: 0, offset: 1, metadata: "stream time" };
     await source.calls.setKafkaOffsets("Billing App", [position]);
     await source.calls.restoreShareConfigs(limitOf("7"));
-    await source.calls.configureQueue({ topic: "jobs", group: "mailer", settings: { failuresMax: 4 }, shareGroup: true });
+    await source.calls.configureQueue({
+      topic: "jobs",
+      group: "mailer",
+      settings: { failuresMax: 4 },
+      shareGroup: true,
+    });
     await source.calls.setKafkaConfigs("jobs", { preallocate: "true" });
     await copy[way]();
     assert.deepEqual(await target.calls.kafkaOffsets("Billing App", () => true), [position]);
-    assert.deepEqual([await target.calls.shareConfigs(), await target.calls.kafkaConfigs("jobs")], [[limitOf("7")], { preallocate: "true" }]);
+    assert.deepEqual(
+      [await target.calls.shareConfigs(), await target.calls.kafkaConfigs("jobs")],
+      [[limitOf("7")], { preallocate: "true" }],
+    );
     const { shareGroup, retries } = await target.topic.queue("mailer").describe();
     assert.deepEqual([shareGroup, retries.attempts], [true, 4]);
   });
@@ -149,17 +169,26 @@ test("a mirror follows several pages of postponed jobs until they are promoted o
   await source.work(1_000);
   await source.topic.queue("run").promote({ partition: 0, offset: 1 });
   await copy.mirror();
-  assert.deepEqual([await target.work(60_000), (await target.topic.queue("run").describe()).retrying], [["1 2"], 2_098]);
+  assert.deepEqual(
+    [await target.work(60_000), (await target.topic.queue("run").describe()).retrying],
+    [["1 2"], 2_098],
+  );
 });
 
 test("a mirror follows changed and removed configurations", async (context) => {
   const { source, target, copy } = await setUp(context);
   for (const value of ["7", "8", undefined]) {
-    await source.calls.restoreShareConfigs({ ...(value ? limitOf(value) : { group: "mailer", configs: [] }), replace: true });
+    await source.calls.restoreShareConfigs({
+      ...(value ? limitOf(value) : { group: "mailer", configs: [] }),
+      replace: true,
+    });
     await source.calls.setKafkaConfigs("jobs", { "segment.jitter.ms": value });
     await copy.mirror();
     assert.deepEqual(
-      [(await target.calls.shareConfigs())[0]?.configs[0]?.value, (await target.calls.kafkaConfigs("jobs"))["segment.jitter.ms"]],
+      [
+        (await target.calls.shareConfigs())[0]?.configs[0]?.value,
+        (await target.calls.kafkaConfigs("jobs"))["segment.jitter.ms"],
+      ],
       [value, value],
     );
   }
@@ -168,10 +197,18 @@ test("a mirror follows changed and removed configurations", async (context) => {
 test("the longest offset metadata of many partitions is set and read in pages", async (context) => {
   const { topic, calls } = await side(context, 1);
   await topic.create({ partitions: 101 });
-  const positions = Array.from({ length: 101 }, (_, partition) => ({ topic: "jobs", partition, offset: 0, metadata: String(partition).padEnd(4_096) }));
+  const positions = Array.from({ length: 101 }, (_, partition) => ({
+    topic: "jobs",
+    partition,
+    offset: 0,
+    metadata: String(partition).padEnd(4_096),
+  }));
   await calls.setKafkaOffsets("wide", positions);
   assert.deepEqual(await calls.kafkaOffsets("wide", () => true), positions);
-  await assert.rejects(calls.setKafkaOffsets("wide", [{ topic: "jobs", partition: 0, offset: 0, metadata: "x".repeat(4_097) }]), { reason: "INVALID_FIELD" });
+  await assert.rejects(
+    calls.setKafkaOffsets("wide", [{ topic: "jobs", partition: 0, offset: 0, metadata: "x".repeat(4_097) }]),
+    { reason: "INVALID_FIELD" },
+  );
 });
 
 test("a mirror is not caught up while a topic lacks its copy or its groups", async (context) => {
@@ -242,7 +279,12 @@ test("totals, progress and named producers are named by a mirror, the first back
 
 test("a backup of chosen topics names the rest of the cluster's state", async (context) => {
   const { source } = await withOtherState(context);
-  const { manifest } = await createBackup(source.quire, new Destination(new MemoryStore()), { topics: ["jobs"], full: false, stateKinds, signal });
+  const { manifest } = await createBackup(source.quire, new Destination(new MemoryStore()), {
+    topics: ["jobs"],
+    full: false,
+    stateKinds,
+    signal,
+  });
   assert.deepEqual(manifest.leftOut, ["1 user (alice)", "the configurations of 1 share group (mailer)"]);
 });
 
@@ -257,5 +299,8 @@ test("a restore names the state that the cluster keeps, and the groups that were
   );
   await target.topic.delete();
   await copy.restore({ groups: false });
-  assert.match(said(), /Not restored: - 1 consumer group \(readers\) - 1 queue group \(run of jobs\) - 1 schedule \(nightly of jobs\)/);
+  assert.match(
+    said(),
+    /Not restored: - 1 consumer group \(readers\) - 1 queue group \(run of jobs\) - 1 schedule \(nightly of jobs\)/,
+  );
 });

@@ -1,4 +1,6 @@
-/** Flows, results and moved jobs in backups and mirrors. Each copy stands beside its original, with the prefix "copy.". */
+/**
+ * Flows, results and moved jobs in backups and mirrors. Each copy stands beside its original, with the prefix "copy.".
+ */
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -54,7 +56,14 @@ async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
   };
   const backUp = () => createBackup(quire, destination, { topics, full: false, stateKinds, signal });
   const restore = async ({ groups = true, timeMs = Number.POSITIVE_INFINITY } = {}): Promise<void> => {
-    const choices = { topics, renames: new Map(topics.map((name) => [name, `copy.${name}`])), stateKinds, replicasMax: 1, groups, access: false };
+    const choices = {
+      topics,
+      renames: new Map(topics.map((name) => [name, `copy.${name}`])),
+      stateKinds,
+      replicasMax: 1,
+      groups,
+      access: false,
+    };
     const plan = await planRestore(quire, destination, await pointAt(destination, timeMs), choices);
     lines.push(...(plan.warnings ?? []));
     await runRestore(quire, destination, plan, { signal });
@@ -66,7 +75,9 @@ async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
   /** Returns the values that have run. A result names the side that has computed it. */
   const work = async (prefix: string, ms = 1_000, padding = 0): Promise<number[]> => {
     const ran: number[] = [];
-    const worker = await quire.topic<number>(`${prefix}numbers`).work("run", (value) => ran.push(value) && `${prefix}${value}`.padEnd(padding));
+    const worker = await quire
+      .topic<number>(`${prefix}numbers`)
+      .work("run", (value) => ran.push(value) && `${prefix}${value}`.padEnd(padding));
     await clock.advance(ms);
     await worker.close();
     return ran;
@@ -84,7 +95,10 @@ async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
   const ways = {
     restore: {
       save: backUp,
-      takeOver: () => pruneBackups(destination, { count: 1, afterMs: Number.POSITIVE_INFINITY }, { dryRun: false }).then(() => restore()),
+      takeOver: () =>
+        pruneBackups(destination, { count: 1, afterMs: Number.POSITIVE_INFINITY }, { dryRun: false }).then(() =>
+          restore(),
+        ),
     },
     switch: { save: round, takeOver: async () => mirror.stop() },
   };
@@ -103,7 +117,10 @@ for (const way of ["restore", "switch"] as const) {
     await work("");
     await ways[way].save();
     await ways[way].takeOver();
-    assert.deepEqual([await work("copy.", 2 * HOUR_MS), await add("copy."), await add(""), lines], [[LATE], ["2,copy.99", "3,4"], ["3,4"], []]);
+    assert.deepEqual(
+      [await work("copy.", 2 * HOUR_MS), await add("copy."), await add(""), lines],
+      [[LATE], ["2,copy.99", "3,4"], ["3,4"], []],
+    );
   });
 
   test(`a ${way} has the many pages of results of a parent without a group, whose children are forgotten`, async (context) => {
@@ -122,7 +139,8 @@ for (const way of ["restore", "switch"] as const) {
     const { quire, topic, clock, work, ways, lines } = await setUp(context);
     const [queue, copy] = [topic.queue("run"), quire.topic<number>("copy.numbers")];
     await queue.create({ keepFinished: { ms: 24 * HOUR_MS }, tenantLimits: { concurrency: 3 } });
-    for (const [value, jobId] of ["done", "earlier", "later", "replaced"].entries()) await topic.send(value, { jobId, unique: true, delayMs: 2 * HOUR_MS });
+    for (const [value, jobId] of ["done", "earlier", "later", "replaced"].entries())
+      await topic.send(value, { jobId, unique: true, delayMs: 2 * HOUR_MS });
     await queue.reschedule("done", { delayMs: HOUR_MS });
     await queue.reschedule("later", { delayMs: HOUR_MS });
     await ways[way].save();
@@ -134,9 +152,15 @@ for (const way of ["restore", "switch"] as const) {
     await topic.send(5, { jobId: "once", retries: { attempts: 1 }, delayMs: 6 * HOUR_MS });
     await ways[way].save();
     await ways[way].takeOver();
-    assert.deepEqual([await copy.queue("run").result("done"), (await copy.queue("run").describe()).tenantLimits?.concurrency, lines], ["0", 3, []]);
+    assert.deepEqual(
+      [await copy.queue("run").result("done"), (await copy.queue("run").describe()).tenantLimits?.concurrency, lines],
+      ["0", 3, []],
+    );
     await copy.send(6, { jobId: "later", unique: true });
-    assert.deepEqual([await work("copy."), await work("copy.", 3 * HOUR_MS), await work("copy.", 2 * HOUR_MS)], [[1], [4], [2]]);
+    assert.deepEqual(
+      [await work("copy."), await work("copy.", 3 * HOUR_MS), await work("copy.", 2 * HOUR_MS)],
+      [[1], [4], [2]],
+    );
     await copy.work("run", () => Promise.reject(new Error("no good")));
     await clock.advance(2 * HOUR_MS);
     const { state, attempts } = (await copy.queue("run").job({ partition: 0, offset: 5 })) ?? {};
@@ -163,7 +187,10 @@ for (const way of ["restore", "switch"] as const) {
     await work("");
     assert.match(lines.join(), /^sums:? has flows with jobs in topics that are left out \(numbers\)/);
     assert.deepEqual([await add("copy."), await add("")], [[], ["1"]]);
-    assert.match((await quire.topic("copy.sums").queue("add").jobs("dead"))[0]?.error ?? "", /topic (copy|not-restored)\.numbers is missing/);
+    assert.match(
+      (await quire.topic("copy.sums").queue("add").jobs("dead"))[0]?.error ?? "",
+      /topic (copy|not-restored)\.numbers is missing/,
+    );
   });
 }
 
@@ -172,7 +199,12 @@ test("a child that finishes just before a backup reads the progress comes with i
   await topic.queue("run").create();
   await sendFlow([1]);
   const captureJobs = calls.captureJobs.bind(calls);
-  context.mock.method(calls, "captureJobs", (...given: Parameters<typeof captureJobs>) => work("").then(() => captureJobs(...given)), { times: 1 });
+  context.mock.method(
+    calls,
+    "captureJobs",
+    (...given: Parameters<typeof captureJobs>) => work("").then(() => captureJobs(...given)),
+    { times: 1 },
+  );
   await backUp();
   await restore();
   assert.deepEqual([await work("copy."), await add("copy.")], [[], ["1"]]);
@@ -195,7 +227,10 @@ for (const groups of [true, false]) {
   });
 }
 
-for (const [way, backlogJobs] of ["without groups", "to a time", "with groups"].flatMap((way) => [[way, 100] as const, [way, 2] as const])) {
+for (const [way, backlogJobs] of ["without groups", "to a time", "with groups"].flatMap((way) => [
+  [way, 100] as const,
+  [way, 2] as const,
+])) {
   test(`a restore ${way} runs more flows than its partitions have room for, with marks for ${backlogJobs}, also through a restart`, async (context) => {
     const { cluster, clock, quire, topic, sendFlow, work, backUp, restore } = await setUp(context);
     await topic.queue("run").create();
@@ -207,11 +242,14 @@ for (const [way, backlogJobs] of ["without groups", "to a time", "with groups"].
     lowerFlowLimits(context, { admittedBytes: 1_500, backlogJobs });
     await restore({ groups: way !== "without groups", ...(way === "to a time" && { timeMs: clock.now() - 30_000 }) });
     const ran = await work("copy.", 60_000);
-    // The backlog holds the other children back until parents have run. With groups, the backup's details bring all jobs.
+    // The backlog holds the other children back until parents have run. With groups, the backup's details bring all
+    // jobs.
     assert.equal(ran.length < 36, way !== "with groups");
     cluster.restart(1);
     const sums: string[] = [];
-    await quire.topic("copy.sums").work("add", async (_, job) => sums.push((await job.children()).map(({ result }) => result).join()));
+    await quire
+      .topic("copy.sums")
+      .work("add", async (_, job) => sums.push((await job.children()).map(({ result }) => result).join()));
     await clock.advance("1 minute");
     ran.push(...(await work("copy.", HOUR_MS)));
     assert.deepEqual([ran.length, sums.sort()], [36, values.map((value) => `copy.${value},copy.20,copy.21`).sort()]);
@@ -278,13 +316,17 @@ for (const fate of ["keeps", "has no room for", "restarts without"]) {
     assert.equal(await topic.queue("run").flow({ partition: 0, offset: 0 }), undefined, "the child is not forgotten");
     await restore();
     const runs = [await work("copy."), await add("copy.")];
-    assert.deepEqual([runs, (await quire.topic("copy.sums").queue("add").describe()).dead, warnings], [[[], fate === "keeps" ? ["undefined"] : []], 0, []]);
+    assert.deepEqual(
+      [runs, (await quire.topic("copy.sums").queue("add").describe()).dead, warnings],
+      [[[], fate === "keeps" ? ["undefined"] : []], 0, []],
+    );
   });
 }
 
 test("only a backup with job features has format 5, and neither command writes them to a cluster below level 9", async (context) => {
   const { quire, topic, calls, destination, backUp, restore, round, lines } = await setUp(context);
-  const format = async () => /\d+/.exec(String(await destination.store.get(`backups/${(await backUp()).manifest.id}.jsonl`)))?.[0];
+  const format = async () =>
+    /\d+/.exec(String(await destination.store.get(`backups/${(await backUp()).manifest.id}.jsonl`)))?.[0];
   await topic.queue("run").create();
   await topic.send(1, { jobId: "a", tenant: "t", delayMs: HOUR_MS });
   assert.equal(await format(), "1");
@@ -292,7 +334,10 @@ test("only a backup with job features has format 5, and neither command writes t
   assert.deepEqual([await format(), await format()], ["5", "5"]);
   context.mock.getter(calls, "featureLevel", () => 8);
   context.mock.method(calls, "currentLevel", async () => 8);
-  await assert.rejects(restore({ groups: false }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /^numbers has flows/ });
+  await assert.rejects(restore({ groups: false }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /^numbers has flows/,
+  });
   await round();
   assert.match(lines.join(), /numbers\/0: target: .* need feature level 9/);
   assert.equal((await quire.topic("copy.numbers").offsets("latest")).get(0), 0);
@@ -358,13 +403,19 @@ test("a broker refuses details for its own jobs, and copied jobs with invalid li
   await sendFlow([1]);
   const place = { topic: "numbers", topicId: "", partition: 0 };
   const { batches, nextOffset } = await quire.copier().read(place, 0, { waitMs: 1_000 });
-  const { value: page } = await calls.exportDetails(place, { groups: [], cursor: Buffer.alloc(0), endOffset: 1 }).next();
+  const { value: page } = await calls
+    .exportDetails(place, { groups: [], cursor: Buffer.alloc(0), endOffset: 1 })
+    .next();
   await assert.rejects(calls.importDetails(place, page, [], String), { reason: "NOT_A_COPY" });
   await quire.topic("other").create({ partitions: 1 });
   const writer = await quire.copier().writer({ topic: "other", partition: 0 }, ["origin"]);
   const flow = { flowId: "f", node: 1, group: "run", children: [{ topic: "t", partition: 0, node: 0, onFailure: 0 }] };
   for (const change of [{ flow }, { retries: { failuresMax: 2 ** 40, retryDelayMsMin: 0, retryDelayMsMax: 0 } }]) {
-    const changed = (bytes: Buffer) => encodeJobIndex({ occurrence: undefined, jobs: decodeJobIndex(bytes).jobs.map((job) => ({ ...job, ...change })) });
-    await assert.rejects(writer.write({ batches: batches.map((batch) => ({ ...batch, jobs: changed(batch.jobs) })), nextOffset }), { reason: "INVALID_FIELD" });
+    const changed = (bytes: Buffer) =>
+      encodeJobIndex({ occurrence: undefined, jobs: decodeJobIndex(bytes).jobs.map((job) => ({ ...job, ...change })) });
+    await assert.rejects(
+      writer.write({ batches: batches.map((batch) => ({ ...batch, jobs: changed(batch.jobs) })), nextOffset }),
+      { reason: "INVALID_FIELD" },
+    );
   }
 });

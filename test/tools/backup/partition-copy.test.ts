@@ -1,4 +1,6 @@
-/** Incremental copies of one partition, against a log in memory that retention and compaction change at chosen moments. */
+/**
+ * Incremental copies of one partition, against a log in memory that retention and compaction change at chosen moments.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
@@ -43,11 +45,14 @@ class Partition {
 
   async export(_: unknown, { offset, carried }: { offset: number; carried?: boolean }): Promise<ExportedPage> {
     this.beforeRead(offset);
-    if (offset < this.startOffset && !carried) throw new QuireError("OFFSET_OUT_OF_RANGE", "expired", { details: { offset, earliest: this.startOffset } });
+    if (offset < this.startOffset && !carried)
+      throw new QuireError("OFFSET_OUT_OF_RANGE", "expired", { details: { offset, earliest: this.startOffset } });
     const records = Buffer.from((this.log[offset] ?? "").padEnd(RECORD_BYTES));
     const batch = { ...plainHeader(records), recordCount: 1, baseOffset: offset, records, jobs: Buffer.alloc(0) };
     const batches =
-      this.log[offset] === undefined || (carried && !this.kept.includes(offset)) ? [] : [{ batch, term: this.term, acceptedMs: 1, producerId: 0, epoch: 0 }];
+      this.log[offset] === undefined || (carried && !this.kept.includes(offset))
+        ? []
+        : [{ batch, term: this.term, acceptedMs: 1, producerId: 0, epoch: 0 }];
     return {
       batches,
       nextOffset: offset + 1,
@@ -60,7 +65,15 @@ class Partition {
     const destination = new Destination(this.store);
     const warnings = new Set<string>();
     let written = 0;
-    const run = { calls: this, store: this.store, chains: this.#chains, carried: this.carried, sizes: await destination.chunkSizes(), chunkBytes: 1, warnings };
+    const run = {
+      calls: this,
+      store: this.store,
+      chains: this.#chains,
+      carried: this.carried,
+      sizes: await destination.chunkSizes(),
+      chunkBytes: 1,
+      warnings,
+    };
     const advance = (_: number, bytes: number): void => {
       written += Math.sign(bytes);
     };
@@ -75,11 +88,18 @@ class Partition {
       hasHiddenJobs: false,
       unfinished: new UnfinishedJobs([], 0),
     };
-    const copy = new PartitionCopy({ ...run, advance, signal: new AbortController().signal }, topic, 0, captured, Date.now());
+    const copy = new PartitionCopy(
+      { ...run, advance, signal: new AbortController().signal },
+      topic,
+      0,
+      captured,
+      Date.now(),
+    );
     await copy.copyCarried();
     const values: string[] = [];
     for (const chunk of chunksOf(await copy.copyLog())) {
-      for (const { batch } of await destination.batches(chunkKey("id/0", chunk), chunk)) values.push(batch.records.toString().trim());
+      for (const { batch } of await destination.batches(chunkKey("id/0", chunk), chunk))
+        values.push(batch.records.toString().trim());
     }
     return { values: values.join(" "), written, outdatedBy: copy.outdatedBy, warnings: [...warnings] };
   }
@@ -108,7 +128,10 @@ test("records that expire before they are copied are reported", async () => {
   };
   const { values, warnings } = await partition.backUp();
   assert.equal(values, "f");
-  assert.match(warnings.join("\n"), /^offsets 1 to 1 of t\/0 were deleted since the last backup.*\noffsets 3 to 4 of t\/0 were deleted during this backup/);
+  assert.match(
+    warnings.join("\n"),
+    /^offsets 1 to 1 of t\/0 were deleted since the last backup.*\noffsets 3 to 4 of t\/0 were deleted during this backup/,
+  );
 });
 
 test("a job that retention passes during the copy is copied from the carried records", async () => {
@@ -127,7 +150,10 @@ test("a further capture copies only the records that were carried since the one 
 test("a dead letter needs its record like an unfinished job", () => {
   const deadLetters = [{ offset: 5, attempts: 1, reason: "failed", error: "", timeMs: 0, heldKey: 0 }];
   const jobs = new UnfinishedJobs([{ jobs: [[{ finished: [{ from: 0, to: 9 }], deadLetters }]] }], 0);
-  assert.deepEqual([jobs.hasAnyIn({ from: 0, to: 5 }), jobs.hasAnyIn({ from: 5, to: 6 }), jobs.hasAnyIn({ from: 6, to: 9 })], [false, true, false]);
+  assert.deepEqual(
+    [jobs.hasAnyIn({ from: 0, to: 5 }), jobs.hasAnyIn({ from: 5, to: 6 }), jobs.hasAnyIn({ from: 6, to: 9 })],
+    [false, true, false],
+  );
 });
 
 test("a partition whose history has changed is read again", async () => {

@@ -26,14 +26,30 @@ async function setUp(context: TestContext, settings?: TopicSettings) {
     await worker.close();
   };
   await work(topic);
-  /** Runs `meanwhile` between the first capture and the copying of its records, which is when a backup lists the schedules. */
+  /**
+   * Runs `meanwhile` between the first capture and the copying of its records, which is when a backup lists the
+   * schedules.
+   */
   const backUp = (meanwhile?: () => Promise<void>) => {
-    if (meanwhile !== undefined) context.mock.method(calls, "schedules", () => meanwhile().then(() => []), { times: 1 });
+    if (meanwhile !== undefined)
+      context.mock.method(calls, "schedules", () => meanwhile().then(() => []), { times: 1 });
     return createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   };
   const restore = async ({ groups = true } = {}): Promise<Topic<number>> => {
-    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups, access: false };
-    await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
+    const choices = {
+      topics: [],
+      renames: new Map([[topic.name, "restored"]]),
+      stateKinds,
+      replicasMax: 1,
+      groups,
+      access: false,
+    };
+    await runRestore(
+      quire,
+      destination,
+      await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices),
+      { signal },
+    );
     return quire.topic("restored");
   };
   /** Makes the commands take the cluster for one of level 8, until the result is called. */
@@ -88,7 +104,10 @@ for (const [what, settings] of Object.entries({
   retention: { cleanup: "delete", retentionMs: 60_000, segmentAgeMs: 60_000 },
 } as const)) {
   test(`a restored hidden job keeps its delay, outlasts ${what}, and does not bring back its deleted key`, async (context) => {
-    const { clock, calls, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact", tombstoneRetentionMs: 60_000 });
+    const { clock, calls, topic, work, backUp, restore } = await setUp(context, {
+      cleanup: "compact",
+      tombstoneRetentionMs: 60_000,
+    });
     await topic.send(1, { key: "k", delayMs: 3_600_000 });
     await topic.sendTombstone("k");
     await work(topic);
@@ -96,7 +115,10 @@ for (const [what, settings] of Object.entries({
     assert.deepEqual(await readOffsets(topic), []);
     await backUp();
     const restored = await restore();
-    const { batches } = await calls.export({ topic: "restored", topicId: "", partition: 0 }, { offset: 0, endOffset: 2, withHidden: true });
+    const { batches } = await calls.export(
+      { topic: "restored", topicId: "", partition: 0 },
+      { offset: 0, endOffset: 2, withHidden: true },
+    );
     assert.deepEqual([await readOffsets(restored), batches.map(({ batch }) => batch.hidden)], [[], [true]]);
     await restored.update({ settings });
     await restored.send(2, { key: "other" });
@@ -114,26 +136,38 @@ test("below level 9, a backup warns about hidden jobs and a restore refuses them
   for (const value of [1, 2]) await topic.send(value, { key: "k" });
   await clock.advance("10 minutes");
   const upgrade = pretendLevel8();
-  assert.match((await backUp()).warnings.join(), /^the backup may lack the unfinished jobs of numbers\/0 .*; run quire cluster upgrade/);
+  assert.match(
+    (await backUp()).warnings.join(),
+    /^the backup may lack the unfinished jobs of numbers\/0 .*; run quire cluster upgrade/,
+  );
   upgrade();
   await backUp();
   pretendLevel8();
   await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /or use --no-groups/ });
   const restored = await restore({ groups: false });
-  const { batches } = await calls.export({ topic: "restored", topicId: "", partition: 0 }, { offset: 0, endOffset: 2, withHidden: true });
+  const { batches } = await calls.export(
+    { topic: "restored", topicId: "", partition: 0 },
+    { offset: 0, endOffset: 2, withHidden: true },
+  );
   assert.deepEqual([await readOffsets(restored), batches.length], [[1], 1]);
 });
 
 test("only a backup with hidden jobs has a format that earlier releases refuse, because they would give those records to readers", async (context) => {
   const { clock, destination, topic, backUp } = await setUp(context, { cleanup: "compact" });
-  const formatOf = async (name: string): Promise<string | undefined> => /"format":(\d+)/.exec(`${await destination.store.get(`backups/${name}.jsonl`)}`)?.[1];
+  const formatOf = async (name: string): Promise<string | undefined> =>
+    /"format":(\d+)/.exec(`${await destination.store.get(`backups/${name}.jsonl`)}`)?.[1];
   await topic.send(1, { key: "k" });
   const { manifest: plain } = await backUp();
   for (const value of [2, 3]) await topic.send(value, { key: "k" });
   await clock.advance("10 minutes");
   const { manifest } = await backUp();
-  await destination.noteUnfinished(new Map(manifest.topics.flatMap(({ partitions }) => partitions.map(({ chain }) => ["chain", chain]))));
-  assert.deepEqual([await formatOf(plain.id), await formatOf(manifest.id), await formatOf("unfinished")], ["1", "2", "2"]);
+  await destination.noteUnfinished(
+    new Map(manifest.topics.flatMap(({ partitions }) => partitions.map(({ chain }) => ["chain", chain]))),
+  );
+  assert.deepEqual(
+    [await formatOf(plain.id), await formatOf(manifest.id), await formatOf("unfinished")],
+    ["1", "2", "2"],
+  );
 });
 
 test("a backup ends although a group without workers counts records as unfinished that compaction had removed before it began", async (context) => {
@@ -160,7 +194,10 @@ test("a backup fails instead of leaving out jobs that are finished and deleted a
     await clock.advance("3 minutes");
     return [];
   });
-  await assert.rejects(backUp(), { reason: "NOT_READY", message: /^jobs of numbers\/0 were finished and deleted after each of 5 captures/ });
+  await assert.rejects(backUp(), {
+    reason: "NOT_READY",
+    message: /^jobs of numbers\/0 were finished and deleted after each of 5 captures/,
+  });
 });
 
 test("a repeated restore that had ended brings back nothing that was deleted, and resumes no group", async (context) => {
@@ -177,7 +214,10 @@ test("a repeated restore that had ended brings back nothing that was deleted, an
   await quire.groups().delete("billing");
   await restore();
   const queues = (await quire.queues({ topic: "restored" })).map(({ group, paused }) => [group, paused]);
-  assert.deepEqual([queues, await quire.schedules({ topic: "restored" }), await quire.groups().list()], [[["run", true]], [], []]);
+  assert.deepEqual(
+    [queues, await quire.schedules({ topic: "restored" }), await quire.groups().list()],
+    [[["run", true]], [], []],
+  );
 });
 
 for (const records of [0, 1]) {
@@ -220,21 +260,29 @@ test("below level 9, a repeated restore ends its own pause, but not that of a gr
   context.mock.method(calls, "setSchedule", () => Promise.reject(new Error("interrupted")), { times: 1 });
   await assert.rejects(restore(), /interrupted/);
   await work(await restore());
-  assert.deepEqual([(await queue.describe()).totals.done, (await quire.schedules({ topic: "restored" })).length], [1, 1]);
+  assert.deepEqual(
+    [(await queue.describe()).totals.done, (await quire.schedules({ topic: "restored" })).length],
+    [1, 1],
+  );
   await queue.pause();
   await restore();
   assert.equal((await queue.describe()).paused, true);
 });
 
 test("a record that only a queue group has kept is restored as a job, and does not bring back its deleted key", async (context) => {
-  const { clock, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact-delete", retentionMs: 60_000, segmentAgeMs: 60_000 });
+  const { clock, topic, work, backUp, restore } = await setUp(context, {
+    cleanup: "compact-delete",
+    retentionMs: 60_000,
+    segmentAgeMs: 60_000,
+  });
   await topic.send(1, { key: "k", delayMs: 600_000 });
   await topic.sendTombstone("k");
   await work(topic);
   await clock.advance("20 minutes");
   await backUp();
   const restored = await restore();
-  for await (const { offset } of restored.read({ from: "earliest", to: "latest" })) assert.fail(`a reader gets offset ${offset}`);
+  for await (const { offset } of restored.read({ from: "earliest", to: "latest" }))
+    assert.fail(`a reader gets offset ${offset}`);
   await work(restored);
   assert.equal((await restored.queue("run").describe()).totals.done, 1);
 });
@@ -272,7 +320,10 @@ test("a trimmed delayed job of a topic without groups does not come back", async
 
 test("a queue group with a stored limit of one lost lease is restored with the lowest limit that a request may set", async (context) => {
   const { calls, backUp, restore } = await setUp(context);
-  const stored = (await calls.queues()).map((queue) => ({ ...queue, settings: { ...queue.settings, lostLeasesMax: 1 } }));
+  const stored = (await calls.queues()).map((queue) => ({
+    ...queue,
+    settings: { ...queue.settings, lostLeasesMax: 1 },
+  }));
   context.mock.method(calls, "queues", async () => stored);
   await backUp();
   assert.equal((await (await restore()).queue("run").describe()).retries.lostLeases, 2);

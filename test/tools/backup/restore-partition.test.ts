@@ -16,10 +16,25 @@ test("deleted records in a chunk from an earlier backup do not come back beside 
     const chunks = new ChunkWriter(store, "id/0", 0);
     const records = Buffer.from("record");
     const batch = { ...plainHeader(records), recordCount: 1, records, jobs: Buffer.alloc(0) };
-    chunks.add(offsets.map((baseOffset) => ({ batch: { ...batch, baseOffset }, term: 1, acceptedMs: 1, producerId: 0, epoch: 0 })));
+    chunks.add(
+      offsets.map((baseOffset) => ({
+        batch: { ...batch, baseOffset },
+        term: 1,
+        acceptedMs: 1,
+        producerId: 0,
+        epoch: 0,
+      })),
+    );
     return chunks.flush(to);
   };
-  const partition = { startOffset: 3, endOffset: 5, carried: await chunksOf([1], 3), chunks: await chunksOf([0, 1, 2, 3, 4], 5), omitted: [], groups: [] };
+  const partition = {
+    startOffset: 3,
+    endOffset: 5,
+    carried: await chunksOf([1], 3),
+    chunks: await chunksOf([0, 1, 2, 3, 4], 5),
+    omitted: [],
+    groups: [],
+  };
   const written: number[] = [];
   const writer = {
     endOffset: 0,

@@ -18,7 +18,9 @@ test("a consumer group that began at the end between two backups skips nothing a
   const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   const consume = async (name: string): Promise<number[]> => {
     const values: number[] = [];
-    const consumer = await quire.topic<number>(name).consume("readers", ({ value }) => void values.push(value), { from: "latest" });
+    const consumer = await quire
+      .topic<number>(name)
+      .consume("readers", ({ value }) => void values.push(value), { from: "latest" });
     await cluster.clock.advance("10 seconds");
     await consumer.close();
     return values;
@@ -28,29 +30,61 @@ test("a consumer group that began at the end between two backups skips nothing a
   await topic.send(1);
   await cluster.clock.advance("10 seconds");
   const { manifest } = await backUp();
-  const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
-  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
+  const choices = {
+    topics: [],
+    renames: new Map([[topic.name, "restored"]]),
+    stateKinds,
+    replicasMax: 1,
+    groups: true,
+    access: false,
+  };
+  await runRestore(
+    quire,
+    destination,
+    await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices),
+    { signal },
+  );
   assert.deepEqual([await consume(topic.name), await consume("restored")], [[1], [1]]);
 });
 
 /**
- * Sends four records, and makes a backup in which the first and the third belong to open transactions. Returns a function that makes another backup, and
- * restores the moment before that one as the topic `restored`.
+ * Sends four records, and makes a backup in which the first and the third belong to open transactions. Returns a
+ * function that makes another backup, and restores the moment before that one as the topic `restored`.
  */
-async function backUpOpenTransactions(context: TestContext, quire: Quire, topic: Topic<number>): Promise<() => Promise<void>> {
+async function backUpOpenTransactions(
+  context: TestContext,
+  quire: Quire,
+  topic: Topic<number>,
+): Promise<() => Promise<void>> {
   const destination = new Destination(new MemoryStore());
   const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   for (const value of [0, 1, 2, 3]) await topic.send(value);
   const calls = await quire.backupCalls();
   const capture = calls.capture.bind(calls);
   const open = [0, 2].map((from) => ({ from, to: from + 1 }));
-  calls.capture = (places) => capture(places).then((found) => ({ ...found, partitions: found.partitions.map((partition) => ({ ...partition, open })) }));
+  calls.capture = (places) =>
+    capture(places).then((found) => ({
+      ...found,
+      partitions: found.partitions.map((partition) => ({ ...partition, open })),
+    }));
   context.mock.method(quire, "backupCalls", async () => calls, { times: 1 });
   await backUp();
   return async () => {
     const { manifest } = await backUp();
-    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
-    await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
+    const choices = {
+      topics: [],
+      renames: new Map([[topic.name, "restored"]]),
+      stateKinds,
+      replicasMax: 1,
+      groups: true,
+      access: false,
+    };
+    await runRestore(
+      quire,
+      destination,
+      await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices),
+      { signal },
+    );
   };
 }
 

@@ -19,17 +19,27 @@ async function setUp(context: TestContext) {
   const { quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const store = new MemoryStore();
   const destination = new Destination(store);
-  const backUp = () => topic.send(1, { partition: 0 }).then(() => createBackup(quire, destination, { topics: [], full: false, stateKinds, signal }));
+  const backUp = () =>
+    topic
+      .send(1, { partition: 0 })
+      .then(() => createBackup(quire, destination, { topics: [], full: false, stateKinds, signal }));
   for (let count = 0; count < 4; count++) await backUp();
   return {
     ...{ store, destination, backUp, ids: await destination.ids() },
-    refuse(verb: "put" | "get" | "delete", matches: (key: string) => boolean, error = new QuireError("PERMISSION_DENIED", "refused")) {
+    refuse(
+      verb: "put" | "get" | "delete",
+      matches: (key: string) => boolean,
+      error = new QuireError("PERMISSION_DENIED", "refused"),
+    ) {
       const original = store[verb].bind(store);
-      context.mock.method(store, verb, (key: string, more: never) => (matches(key) ? Promise.reject(error) : original(key, more)));
+      context.mock.method(store, verb, (key: string, more: never) =>
+        matches(key) ? Promise.reject(error) : original(key, more),
+      );
     },
     chunks: () => [...store.files.keys()].filter((key) => key.startsWith("chunks/")),
     prune: () => pruneBackups(destination, { count: 1, afterMs: Number.POSITIVE_INFINITY }, { dryRun: false }),
-    problems: async () => (await verifyBackups(destination, await destination.ids(), () => {})).map(({ problems }) => problems.length),
+    problems: async () =>
+      (await verifyBackups(destination, await destination.ids(), () => {})).map(({ problems }) => problems.length),
   };
 }
 

@@ -10,7 +10,9 @@ const { pid: endedPid } = spawnSync(process.execPath, ["--version"]);
 /** Returns a store with the lock of a process that has ended here, with some of its fields changed. */
 async function lockedStore(changes: object): Promise<MemoryStore> {
   const store = new MemoryStore();
-  const own = await withLock(store, "quire backup prune", async () => JSON.parse(String([...store.files.values()][0]?.content)));
+  const own = await withLock(store, "quire backup prune", async () =>
+    JSON.parse(String([...store.files.values()][0]?.content)),
+  );
   await store.put("locks/other.json", Buffer.from(JSON.stringify({ ...own, pid: endedPid, ...changes })));
   return store;
 }
@@ -19,7 +21,9 @@ test("of commands that begin together, at most one runs, and none leaves its loc
   const store = new MemoryStore();
   const outcomes = await Promise.allSettled([run(store), run(store), run(store)]);
   assert.ok(outcomes.filter(({ status }) => status === "fulfilled").length <= 1);
-  await withLock(store, "the first", () => assert.rejects(run(store), { reason: "BACKUP_IN_PROGRESS", message: /^the first \(process \d+ on / }));
+  await withLock(store, "the first", () =>
+    assert.rejects(run(store), { reason: "BACKUP_IN_PROGRESS", message: /^the first \(process \d+ on / }),
+  );
   assert.equal(store.files.size, 0);
 });
 

@@ -11,14 +11,18 @@ test("percentiles differ from those of the sorted samples by at most a thousandt
       const summary = latencies.summary;
       assert.ok(summary !== undefined);
       const sorted = [...samplesUs].sort((a, b) => a - b);
-      const exactly = (percent: number): number => (sorted[Math.max(0, Math.ceil((percent / 100) * sorted.length) - 1)] ?? 0) / 1e3;
+      const exactly = (percent: number): number =>
+        (sorted[Math.max(0, Math.ceil((percent / 100) * sorted.length) - 1)] ?? 0) / 1e3;
       for (const [percent, found] of [
         [50, summary.p50],
         [99, summary.p99],
         [99.9, summary.p999],
         [100, summary.max],
       ] as const) {
-        assert.ok(Math.abs(found - exactly(percent)) <= exactly(percent) / 1_000 + 1e-9, `p${percent} is ${found}, exactly ${exactly(percent)}`);
+        assert.ok(
+          Math.abs(found - exactly(percent)) <= exactly(percent) / 1_000 + 1e-9,
+          `p${percent} is ${found}, exactly ${exactly(percent)}`,
+        );
       }
       assert.equal(summary.samples, samplesUs.length);
     }),

@@ -17,7 +17,8 @@ test("an export shows the drift of settings that were never set before", async (
 
 test("the topic of an outbox is neither exported nor pruned", async (t) => {
   const { quire, apply, exported } = await start(t);
-  for (const name of [`${tableNames("shop.outbox").topicPrefix}0123456789ab`, "outbox.event.orders"]) await quire.topic(name).create();
+  for (const name of [`${tableNames("shop.outbox").topicPrefix}0123456789ab`, "outbox.event.orders"])
+    await quire.topic(name).create();
   assert.deepEqual(await apply("topics: []", { prunes: true }), ["delete topic outbox.event.orders"]);
   assert.doesNotMatch(await exported(), /outbox/);
 });

@@ -9,7 +9,8 @@ import { startMemoryCluster } from "../../support/memory-cluster.js";
 export async function start(t: TestContext, brokers = 1) {
   const { cluster, quire } = await startMemoryCluster({ brokers });
   t.after(() => cluster.stop());
-  const plan = (content: string, prunes = false) => planChanges(quire, parseClusterFile({ path: "f", content }, stateKinds), { prunes, environment: {} });
+  const plan = (content: string, prunes = false) =>
+    planChanges(quire, parseClusterFile({ path: "f", content }, stateKinds), { prunes, environment: {} });
   const apply = async (content: string, { prunes = false, allowsLoss = false } = {}): Promise<string[]> => {
     const planned = await plan(content, prunes);
     await (await checkPlan(planned, { allowsLoss }))();

@@ -5,10 +5,16 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { type ClusterFile, clusterFileSchema, parseClusterFile, readClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
+import {
+  type ClusterFile,
+  clusterFileSchema,
+  parseClusterFile,
+  readClusterFile,
+} from "../../../src/tools/cluster-file/cluster-file.js";
 import { inlineYaml } from "../../../src/tools/cluster-file/format/inline-yaml.js";
 
-const entriesOf = ({ sections }: ClusterFile): unknown[] => [...sections.values()].flatMap((entries) => [...entries.values()]);
+const entriesOf = ({ sections }: ClusterFile): unknown[] =>
+  [...sections.values()].flatMap((entries) => [...entries.values()]);
 const read = (content: string): unknown[] => entriesOf(parseClusterFile({ path: "f", content }, stateKinds));
 
 test("the shipped JSON Schema is the one that quire export --schema prints", () => {
@@ -22,7 +28,21 @@ test("the error for an empty path says how to read a pipe", () => {
 test("names that look like other values stay text, also for other readers of an export", () => {
   const names = ["no", "007", "1e3", "0x10", "1.10", "true", "2024-01-01", "__proto__", "constructor"];
   for (const name of names) assert.deepEqual(read(`topics:\n  - name: ${name}`), [{ name }]);
-  for (const name of [...names, "null", "~", "<<", "a: b", "a:", "#", "*", "x\u00a0\u0085\ufffd\r\n", `"'\\`, '"\\', "1:30", " "]) {
+  for (const name of [
+    ...names,
+    "null",
+    "~",
+    "<<",
+    "a: b",
+    "a:",
+    "#",
+    "*",
+    "x\u00a0\u0085\ufffd\r\n",
+    `"'\\`,
+    '"\\',
+    "1:30",
+    " ",
+  ]) {
     const exchanges = [{ name, arguments: Object.fromEntries([[name, name]]) }];
     assert.deepEqual(read(inlineYaml({ exchanges })), exchanges);
     assert.equal(parse(inlineYaml(name), { version: "1.1" }), name);
@@ -40,12 +60,15 @@ test("null is no text, unless it is in quotes", () => {
 test("a file means the same in any Unicode encoding, with any line ends, and with anchors", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  const text = "# ü\nx-a: &a { retentionMs: 1.5 h, partitions: 2 }\nx-b: &b { <<: *a }\ntopics:\n  - name: t\n    partitions: 1,000\n    <<: *b\n";
+  const text =
+    "# ü\nx-a: &a { retentionMs: 1.5 h, partitions: 2 }\nx-b: &b { <<: *a }\ntopics:\n  - name: t\n    partitions: 1,000\n    <<: *b\n";
   const [crlf, path] = [`\ufeff${text.replaceAll("\n", "\r\n")}`, join(folder, "f")];
   const wide = [Buffer.from(crlf, "utf16le"), Buffer.from(crlf, "utf16le").swap16(), Buffer.from(text, "utf16le")];
   for (const bytes of [text, crlf, text.replaceAll("\n", "\r"), text.replaceAll("  ", "\u00a0\u00a0"), ...wide]) {
     writeFileSync(path, bytes);
-    assert.deepEqual(entriesOf(readClusterFile(path, stateKinds)), [{ name: "t", partitions: 1000, retentionMs: 5_400_000 }]);
+    assert.deepEqual(entriesOf(readClusterFile(path, stateKinds)), [
+      { name: "t", partitions: 1000, retentionMs: 5_400_000 },
+    ]);
   }
   writeFileSync(path, text, "latin1");
   assert.throws(() => readClusterFile(path, stateKinds), /line 1 is not text/);
@@ -55,7 +78,10 @@ test("every mistake is reported with its line", () => {
   const topic = "topics:\n  - name: a\n    ";
   const doubling = Array.from({ length: 40 }, (_, at) => `x-${at}: &a${at + 1} [*a${at}, *a${at}]`).join("\n");
   const mistakes: [string, RegExp][] = [
-    [`${topic}retentionBytes: 1,5GiB\n    retentionMs: 6M\n    partitions: 1.000`, /f:3: .*comma.*\nf:4: .*180d.*\nf:5: .*ambiguous/],
+    [
+      `${topic}retentionBytes: 1,5GiB\n    retentionMs: 6M\n    partitions: 1.000`,
+      /f:3: .*comma.*\nf:4: .*180d.*\nf:5: .*ambiguous/,
+    ],
     ["topics:\n  - { name: a, retentionBytes: 1,5GiB }", /f:2: a comma splits/],
     [`${topic}retention: 7d`, /f:3: .*did you mean retentionMs or retentionBytes/],
     [`${topic}retentionMs:`, /f:3: retentionMs is empty/],

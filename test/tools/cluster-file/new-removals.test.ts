@@ -5,7 +5,8 @@ import { newRemovals } from "../../../src/tools/cluster-file/risks/new-removals.
 
 const HOUR_MS = 3_600_000;
 const GIB = 1024 ** 3;
-const removals = (settings: TopicSettings, change: TopicSettings): string => newRemovals({ name: "orders", settings }, change).join("\n");
+const removals = (settings: TopicSettings, change: TopicSettings): string =>
+  newRemovals({ name: "orders", settings }, change).join("\n");
 
 test("every change that removes records earlier is named", () => {
   const claims: readonly (readonly [TopicSettings, TopicSettings, RegExp])[] = [
@@ -14,7 +15,11 @@ test("every change that removes records earlier is named", () => {
     [{ retentionBytes: 2 * GIB }, { retentionBytes: GIB }, /larger than 1 GiB/],
     [{ retentionBytes: 0 }, { retentionBytes: GIB }, /larger than 1 GiB/],
     [{}, { cleanup: "compact" }, /a later record with the same key\.$/],
-    [{ cleanup: "compact", retentionMs: HOUR_MS }, { cleanup: "delete" }, /older than 1 h, even the latest record of a key/],
+    [
+      { cleanup: "compact", retentionMs: HOUR_MS },
+      { cleanup: "delete" },
+      /older than 1 h, even the latest record of a key/,
+    ],
     [{ retentionMs: 0 }, { cleanup: "compact-delete", retentionMs: HOUR_MS }, /older than 1 h.*\n.*the same key/],
     [{ cleanup: "compact", compactionLagMs: HOUR_MS }, { compactionLagMs: 0 }, /after 0 ms instead of 1 h/],
     [{ cleanup: "compact" }, { tombstoneRetentionMs: HOUR_MS }, /tombstones of topic orders after 1 h/],

@@ -11,12 +11,20 @@ test("the doctor names each fault of a store, and deletes its probe", async () =
     [{ ignoresRanges: true }, /warning .* header Range/],
     [{ get: async () => Buffer.from("other") }, /^problem .* does not return the bytes/],
     [{ list: async () => [] }, /^problem .* does not list/],
-    [{ list: () => Promise.reject(new Error("cannot list; check the policy")) }, /^problem cannot list Check the policy\.$/],
+    [
+      { list: () => Promise.reject(new Error("cannot list; check the policy")) },
+      /^problem cannot list Check the policy\.$/,
+    ],
     [{ delete: async () => {} }, /^problem .* just deleted/],
   ];
   for (const [fault, expected] of cases) {
     const store = Object.assign(new MemoryStore(), fault);
-    assert.match((await probeStore(store, "probes")).map(({ severity, summary, remedy = "" }) => `${severity} ${summary} ${remedy}`).join("\n"), expected);
+    assert.match(
+      (await probeStore(store, "probes"))
+        .map(({ severity, summary, remedy = "" }) => `${severity} ${summary} ${remedy}`)
+        .join("\n"),
+      expected,
+    );
     assert.equal(store.files.size, fault.delete === undefined ? 0 : 1);
   }
 });

@@ -22,19 +22,32 @@ import { folderDigest } from "./folder-digest.js";
 import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.js";
 
 /** Returns the warnings and problems, except those about the disk of this machine. Fails if the folder changes. */
-async function troubleOf(folder: string, flags: Readonly<Record<string, unknown>> = {}, isDeep = false): Promise<Finding[]> {
+async function troubleOf(
+  folder: string,
+  flags: Readonly<Record<string, unknown>> = {},
+  isDeep = false,
+): Promise<Finding[]> {
   const digest = fs.existsSync(folder) ? folderDigest(folder) : undefined;
   const askCluster = () => assert.fail("the broker is stopped");
   const config = configOf(folder, flags);
-  const { findings } = await examine({ config, machine: machineBrokers(config), isDeep, doctorCommand: (words) => `quire doctor ${words}`, askCluster });
+  const { findings } = await examine({
+    config,
+    machine: machineBrokers(config),
+    isDeep,
+    doctorCommand: (words) => `quire doctor ${words}`,
+    askCluster,
+  });
   assert.deepEqual(fs.existsSync(folder) ? folderDigest(folder) : undefined, digest);
   return findings.filter(({ check, remedy }) => remedy !== undefined && check !== "disk");
 }
 
 const textOf = (findings: readonly Finding[]): string =>
-  findings.map(({ severity, check, summary, command = "" }) => `${severity} ${check}: ${summary} $ ${command}`).join("\n");
+  findings
+    .map(({ severity, check, summary, command = "" }) => `${severity} ${check}: ${summary} $ ${command}`)
+    .join("\n");
 
-test("a healthy folder has no findings, also after a check of all checksums", async () => assert.deepEqual(await troubleOf(copyOfFolder(), {}, true), []));
+test("a healthy folder has no findings, also after a check of all checksums", async () =>
+  assert.deepEqual(await troubleOf(copyOfFolder(), {}, true), []));
 
 test("the doctor checks the folder of tiering.store, and creates nothing there", async () => {
   const [folder, store] = [copyOfFolder(), join(parent, "tiers")];
@@ -48,8 +61,16 @@ test("the doctor checks the folder of tiering.store, and creates nothing there",
 
 const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = [
   ["a missing folder", (folder) => fs.rmSync(folder, { recursive: true }), /^warning folder: \S+ has no data/],
-  ["a damaged identity file", (folder) => damage(join(folder, "identity"), "nodeId"), /^warning folder: the identity file .* is damaged/],
-  ["one lost database", (folder) => fs.rmSync(join(folder, "db", "CURRENT")), /^warning database: the database in \S+copy-\d+\/db is missing/],
+  [
+    "a damaged identity file",
+    (folder) => damage(join(folder, "identity"), "nodeId"),
+    /^warning folder: the identity file .* is damaged/,
+  ],
+  [
+    "one lost database",
+    (folder) => fs.rmSync(join(folder, "db", "CURRENT")),
+    /^warning database: the database in \S+copy-\d+\/db is missing/,
+  ],
   [
     "two lost databases",
     (folder) => ["db", "db-copy"].forEach((name) => fs.rmSync(join(folder, name, "CURRENT"))),
@@ -60,9 +81,21 @@ const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = 
     (folder) => fs.truncateSync(segmentOf(folder, LOGS.orders), 500),
     /^problem logs: orders\/0 is damaged, and has no other replica.* \$ quire doctor recover --lost none$/,
   ],
-  ["a failed opening", (folder) => fs.writeFileSync(join(folder, "logs", LOGS.orders, "unsure"), ""), /^problem logs: a write, a sync or the opening .*\/1-2 /],
-  ["a log that was set aside", (folder) => fs.mkdirSync(join(folder, "logs", "1-2.damaged")), /^warning logs: 1 damaged log set aside.* \$ rm -r /],
-  ["a file that its owner may not write", (folder) => fs.chmodSync(join(folder, "identity"), 0o400), /^problem folder: .*identity \$ chmod -R u\+rwX/],
+  [
+    "a failed opening",
+    (folder) => fs.writeFileSync(join(folder, "logs", LOGS.orders, "unsure"), ""),
+    /^problem logs: a write, a sync or the opening .*\/1-2 /,
+  ],
+  [
+    "a log that was set aside",
+    (folder) => fs.mkdirSync(join(folder, "logs", "1-2.damaged")),
+    /^warning logs: 1 damaged log set aside.* \$ rm -r /,
+  ],
+  [
+    "a file that its owner may not write",
+    (folder) => fs.chmodSync(join(folder, "identity"), 0o400),
+    /^problem folder: .*identity \$ chmod -R u\+rwX/,
+  ],
   [
     "a clock that was set back",
     (folder) => fs.writeFileSync(join(folder, "time"), encodeCheckedJson({ clusterTimeMs: Date.now() + 86_400_000 })),
@@ -84,11 +117,14 @@ test("the folders of further brokers do not count as contents of the first one's
   const folder = copyOfFolder();
   fs.mkdirSync(join(folder, "broker-1001", "logs", "1-2.damaged"), { recursive: true });
   assert.deepEqual(await troubleOf(folder), []);
-  for (const name of fs.readdirSync(folder)) if (name !== "broker-1001") fs.rmSync(join(folder, name), { recursive: true });
+  for (const name of fs.readdirSync(folder))
+    if (name !== "broker-1001") fs.rmSync(join(folder, name), { recursive: true });
   assert.match(textOf(await troubleOf(folder)), /^warning folder: \S+ has no data \$ $/);
 });
 
-test("the command that moves a lost folder away leaves the folders of further brokers", { skip: process.platform === "win32" }, async () => {
+test("the command that moves a lost folder away leaves the folders of further brokers", {
+  skip: process.platform === "win32",
+}, async () => {
   const folder = copyOfFolder();
   fs.mkdirSync(join(folder, "broker-1001"));
   for (const name of ["db", "db-copy"]) fs.rmSync(join(folder, name, "CURRENT"));
@@ -98,7 +134,9 @@ test("the command that moves a lost folder away leaves the folders of further br
   assert.ok(fs.existsSync(segmentOf(`${folder}.broken`, LOGS.orders)));
 });
 
-test("the data that was moved away from a further broker is no problem of the first one", { skip: process.platform === "win32" }, async () => {
+test("the data that was moved away from a further broker is no problem of the first one", {
+  skip: process.platform === "win32",
+}, async () => {
   const folder = copyOfFolder();
   const further = join(folder, "broker-1001");
   fs.mkdirSync(join(further, "logs", LOGS.orders), { recursive: true });
@@ -124,11 +162,14 @@ test("a further broker is asked with the profile of its machine's first broker, 
   const first = { ...further, listen: "127.0.0.1:1" };
   const answerWith = async (address: string): Promise<string> => {
     const profile = `${folder}.yaml`;
-    fs.writeFileSync(profile, JSON.stringify({ brokers: [address], token: "secret", allowPlaintext: true }), { mode: 0o600 });
+    fs.writeFileSync(profile, JSON.stringify({ brokers: [address], token: "secret", allowPlaintext: true }), {
+      mode: 0o600,
+    });
     return textOf((await askCluster(further, { profile, timeout: "60s" }, first)).findings);
   };
   await withBroker(folder, async () => {
-    for (const { listen } of [first, further]) assert.doesNotMatch(await answerWith(listen), /does not report|not asked/);
+    for (const { listen } of [first, further])
+      assert.doesNotMatch(await answerWith(listen), /does not report|not asked/);
     const refused = await answerWith("127.0.0.1:2");
     assert.match(refused, /not asked: .*its credential is not sent.*add the address/);
     assert.doesNotMatch(refused, /Clients cannot use this broker/);
@@ -148,11 +189,17 @@ test("a damaged record before the checkpoint is found only by a deep check", asy
   const folder = copyOfFolder();
   damage(segmentOf(folder, LOGS.orders), "second");
   assert.deepEqual(await troubleOf(folder), []);
-  assert.match(textOf(await troubleOf(folder, {}, true)), /^problem logs: orders\/0 is damaged.* \$ quire topic trim orders --partition 0 --before 3$/);
+  assert.match(
+    textOf(await troubleOf(folder, {}, true)),
+    /^problem logs: orders\/0 is damaged.* \$ quire topic trim orders --partition 0 --before 3$/,
+  );
 });
 
 test("the folder of another broker is a problem", async () => {
-  assert.match(textOf(await troubleOf(copyOfFolder(), { "node-id": 2 })), /^problem folder: .* belongs to broker 1, and this is broker 2/);
+  assert.match(
+    textOf(await troubleOf(copyOfFolder(), { "node-id": 2 })),
+    /^problem folder: .* belongs to broker 1, and this is broker 2/,
+  );
 });
 
 test("a port that another program has is a problem", async (context) => {
@@ -160,14 +207,24 @@ test("a port that another program has is a problem", async (context) => {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   context.after(() => void server.close());
-  assert.match(textOf(await troubleOf(copyOfFolder(), { listen: `127.0.0.1:${port}` })), /^problem network: cannot listen at .*EADDRINUSE/);
+  assert.match(
+    textOf(await troubleOf(copyOfFolder(), { listen: `127.0.0.1:${port}` })),
+    /^problem network: cannot listen at .*EADDRINUSE/,
+  );
 });
 
 test("a broker with TLS answers a certificate of its authority, and the doctor says why another one fails", async (context) => {
-  const [ours, theirs] = await Promise.all(["ours", "theirs"].map((name) => makeCertificates(join(parent, name), { brokers: [1, 2] })));
+  const [ours, theirs] = await Promise.all(
+    ["ours", "theirs"].map((name) => makeCertificates(join(parent, name), { brokers: [1, 2] })),
+  );
   const tlsOf = (certificates: typeof ours, nodeId: number) => {
     const { certFile, keyFile } = certificates?.broker(nodeId) ?? {};
-    return { "node-id": nodeId, "tls-cert-file": certFile, "tls-key-file": keyFile, "tls-ca-file": certificates?.caFile };
+    return {
+      "node-id": nodeId,
+      "tls-cert-file": certFile,
+      "tls-key-file": keyFile,
+      "tls-ca-file": certificates?.caFile,
+    };
   };
   const broker = await startBroker(configOf(copyOfFolder(), tlsOf(ours, 1)));
   context.after(() => broker.stop());
@@ -194,7 +251,8 @@ test("the command that moves data away keeps a data folder that is a link to a d
 test("the doctor does not propose a stopped broker of its own machine as lost, unless its data is gone, nor one that accepts connections", async () => {
   const folder = copyOfFolder();
   const anyPorts = { listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
-  const startJoining = (own: string, nodeId: number) => startBroker(configOf(own, { ...anyPorts, "node-id": nodeId, join: configOf(folder).peerListen }));
+  const startJoining = (own: string, nodeId: number) =>
+    startBroker(configOf(own, { ...anyPorts, "node-id": nodeId, join: configOf(folder).peerListen }));
   let addressOf2 = "";
   await withBroker(folder, async (quire) => {
     const others = await Promise.all([startJoining(join(folder, "broker-1001"), 1001), startJoining(`${folder}-2`, 2)]);
@@ -207,7 +265,8 @@ test("the doctor does not propose a stopped broker of its own machine as lost, u
       await Promise.all(others.map((broker) => broker.stop()));
     }
   });
-  const proposal = async (): Promise<string> => textOf(await troubleOf(folder, { processes: 2, listen: anyPorts.listen }));
+  const proposal = async (): Promise<string> =>
+    textOf(await troubleOf(folder, { processes: 2, listen: anyPorts.listen }));
   assert.match(await proposal(), /recover --lost 2$/);
 
   // Something accepts connections at the address of broker 2, like a broker whose certificate has expired.

@@ -17,13 +17,26 @@ import { planRecovery } from "../../../src/tools/doctor/recovery/plan-recovery.j
 import { encodeSurvey, type Survey, sharedSurvey } from "../../../src/tools/doctor/recovery/survey.js";
 
 const NODES = [1, 2, 3, 4, 5].map(nodeId);
-const brokerOf = (id: number) => ({ nodeId: nodeId(id), incarnation: `disk-${id}`, address: `b${id}:1`, peerAddress: `b${id}:2`, rack: "" });
+const brokerOf = (id: number) => ({
+  nodeId: nodeId(id),
+  incarnation: `disk-${id}`,
+  address: `b${id}:1`,
+  peerAddress: `b${id}:2`,
+  rack: "",
+});
 const founding = makeFoundingRecord("former", "", NODES.map(brokerOf), 6);
 const ORDERS = replicaSetId(1);
 
 /** Five brokers, and the topic `orders` with one partition on all of them. */
 const metadata = new MetadataState(founding);
-const spec = { name: "orders", partitions: 1, replicas: 5, writeQuorum: 3, readQuorum: 3, settings: topicDefaultsOf(resolve({}).config) };
+const spec = {
+  name: "orders",
+  partitions: 1,
+  replicas: 5,
+  writeQuorum: 3,
+  readQuorum: 3,
+  settings: topicDefaultsOf(resolve({}).config),
+};
 metadata.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec, placements: [NODES] });
 metadata.apply({ kind: "init-producer", name: "shop" });
 
@@ -115,7 +128,11 @@ test("a partition whose members are newer than the metadata gets replicas with u
 });
 
 test("ids of producers, their epochs and generations continue above those in the partitions", () => {
-  const facts = { producerIdMax: 2 ** 40, epochs: [[1, 2 ** 28]] as const, groups: [{ name: "billing", offset: 1, generation: 2 ** 41 }] };
+  const facts = {
+    producerIdMax: 2 ** 40,
+    epochs: [[1, 2 ** 28]] as const,
+    groups: [{ name: "billing", offset: 1, generation: 2 ** 41 }],
+  };
   const plan = planOf({ terms: [1], facts });
   const { producers, groups } = plan.after.sections;
   assert.ok((producers.save().producers?.[0] ?? 0) > 2 ** 40);
@@ -125,7 +142,10 @@ test("ids of producers, their epochs and generations continue above those in the
 });
 
 test("an open transaction whose coordinator is lost is reported as aborted in doubt", () => {
-  assert.deepEqual(lossReport(planOf({ terms: [1], facts: { openTransactions: ["7-1"] } })).transactions?.abortedInDoubt, ["7-1"]);
+  assert.deepEqual(
+    lossReport(planOf({ terms: [1], facts: { openTransactions: ["7-1"] } })).transactions?.abortedInDoubt,
+    ["7-1"],
+  );
 });
 
 test("the cluster gets a new id, which does not depend on the order of the surveys, and the lost disks are retired", () => {
@@ -133,7 +153,10 @@ test("the cluster gets a new id, which does not depend on the order of the surve
   const { founding: recovered, after } = planRecovery(surveys, [3, 4, 5]);
   assert.deepEqual(planRecovery(surveys.toReversed(), [5, 4, 3]).founding, recovered);
   assert.deepEqual([recovered.recoveredFrom, recovered.clusterId === "former"], [["former"], false]);
-  assert.throws(() => after.apply({ kind: "register-broker", broker: brokerOf(3), featureLevel: 6 }), /cannot be used again/);
+  assert.throws(
+    () => after.apply({ kind: "register-broker", broker: brokerOf(3), featureLevel: 6 }),
+    /cannot be used again/,
+  );
 });
 
 test("a survivor that did not vote on the metadata takes the vote of a lost broker", () => {
@@ -199,7 +222,8 @@ test("a lost broker takes the vote of another lost one, which could otherwise ne
 test("a replica that has moved away does not prove that nothing is lost", () => {
   const [first, second] = metadata.targetOf(ORDERS)?.voters ?? [];
   assert.ok(first && second);
-  // A joint configuration is the last entry that a leaving replica gets. The incoming voters commit without it afterwards.
+  // A joint configuration is the last entry that a leaving replica gets. The incoming voters commit without it
+  // afterwards.
   const configuration = { voters: [first], w: 1, r: 1, incoming: { voters: [second], w: 1, r: 1 } };
   assert.equal(outcomeOf({ terms: [1], configuration }), "forced from 1 to 1, loss possible");
 });
@@ -249,7 +273,10 @@ test("the metadata needs a recovery if its whole logs end in a joint configurati
     }));
     return lossReport(planRecovery(surveys, []));
   };
-  assert.deepEqual([reportWith().isNeeded, reportWith("torn").isNeeded, reportWith("torn").metadata.loss], [false, true, "none"]);
+  assert.deepEqual(
+    [reportWith().isNeeded, reportWith("torn").isNeeded, reportWith("torn").metadata.loss],
+    [false, true, "none"],
+  );
 });
 
 test("no recovery is needed for doubts that the replicas end by themselves", () => {
@@ -295,7 +322,10 @@ function adviceFor(log: Log): string {
 
 test("the advice for a log in doubt is to wait, and names the recovery only for a halt that lasts", () => {
   for (const doubt of ["torn", "damaged"] as const) {
-    assert.match(adviceFor({ terms: [1], doubt }), /^Start the broker.* still has no leader .* recover --lost none .* \$ quire cluster status --wait$/);
+    assert.match(
+      adviceFor({ terms: [1], doubt }),
+      /^Start the broker.* still has no leader .* recover --lost none .* \$ quire cluster status --wait$/,
+    );
   }
 });
 

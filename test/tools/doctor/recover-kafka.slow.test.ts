@@ -1,4 +1,7 @@
-/** The logs of a survivor end at different moments, so the coordinators of Kafka's clients may be behind or ahead of the other logs. */
+/**
+ * The logs of a survivor end at different moments, so the coordinators of Kafka's clients may be behind or ahead of the
+ * other logs.
+ */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
@@ -15,11 +18,18 @@ import { WAIT_MS_MAX } from "../../support/until.js";
 import { configOf, copyOfFolder, segmentOf, withBroker } from "./stopped-broker.js";
 
 const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-/** By default, KafkaJS gives up a connection after a second, and a coordinator that is not ready after a few attempts. */
-const patience = { connectionTimeout: WAIT_MS_MAX, retry: { initialRetryTime: 20, maxRetryTime: 100, retries: WAIT_MS_MAX / 100 } };
+/**
+ * By default, KafkaJS gives up a connection after a second, and a coordinator that is not ready after a few attempts.
+ */
+const patience = {
+  connectionTimeout: WAIT_MS_MAX,
+  retry: { initialRetryTime: 20, maxRetryTime: 100, retries: WAIT_MS_MAX / 100 },
+};
 const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, ...patience });
-const withKafka = <T>(folder: string, use: (quire: Quire) => Promise<T>): Promise<T> => withBroker(folder, use, { "kafka-listen": address });
-const logsOf = (folder: string): string[] => fs.readdirSync(join(folder, "logs")).filter((name) => /^\d+-\d+$/.test(name));
+const withKafka = <T>(folder: string, use: (quire: Quire) => Promise<T>): Promise<T> =>
+  withBroker(folder, use, { "kafka-listen": address });
+const logsOf = (folder: string): string[] =>
+  fs.readdirSync(join(folder, "logs")).filter((name) => /^\d+-\d+$/.test(name));
 
 /** Starts an instance, which commits each value in a transaction of its own. */
 async function commit(transactionalId: string, values: readonly string[]): Promise<void> {
@@ -36,7 +46,10 @@ async function commit(transactionalId: string, values: readonly string[]): Promi
   }
 }
 
-/** Ends every log before its first entry with this text. A partition that was created just before the stop may have no entry, and thus no segment. */
+/**
+ * Ends every log before its first entry with this text. A partition that was created just before the stop may have no
+ * entry, and thus no segment.
+ */
 function cutBefore(folder: string, text: string): void {
   for (const path of logsOf(folder).map((log) => segmentOf(folder, log))) {
     if (!fs.existsSync(path)) continue;
@@ -92,7 +105,10 @@ async function commitOffset(topic: string, offset = "0"): Promise<void> {
   const producer = kafka.producer({ transactionalId: "shop" });
   await producer.connect();
   const transaction = await producer.transaction();
-  await transaction.sendOffsets({ consumerGroupId: "audit", topics: [{ topic, partitions: [{ partition: 0, offset }] }] });
+  await transaction.sendOffsets({
+    consumerGroupId: "audit",
+    topics: [{ topic, partitions: [{ partition: 0, offset }] }],
+  });
   await transaction.commit().finally(() => producer.disconnect());
 }
 
@@ -128,14 +144,19 @@ test("a transaction whose marker may be lost is aborted in doubt, because its co
   assert.deepEqual([transactions?.aborted, transactions?.abortedInDoubt.length], [[], 1]);
 });
 
-for (const [what, lost] of Object.entries({ committed: [], "held by a committed transaction": ['"marker"', '"complete"'] })) {
+for (const [what, lost] of Object.entries({
+  committed: [],
+  "held by a committed transaction": ['"marker"', '"complete"'],
+})) {
   test(`the report names an offset of a Kafka group that is ${what}, and lies beyond the kept records; a reset lowers it`, async () => {
     const folder = copyOfFolder();
     await withKafka(folder, () => commitOffset("orders", "3").then(() => startInstance("shop")));
     for (const text of ["third", ...lost]) cutBefore(folder, text);
     const report = await recoverIn(folder);
     assert.match(lossText(report), /audit +orders\/0 +3 +2/);
-    assert.deepEqual(report.kafkaOffsetsBeyondEnd, [{ group: "audit", topic: "orders", partition: 0, offset: 3, keptTo: 2 }]);
+    assert.deepEqual(report.kafkaOffsetsBeyondEnd, [
+      { group: "audit", topic: "orders", partition: 0, offset: 3, keptTo: 2 },
+    ]);
     await withKafka(folder, async (quire) => {
       const reset = () => quire.groups().reset("audit", { kafka: true, topics: { orders: [0] }, to: "latest" });
       await reset();

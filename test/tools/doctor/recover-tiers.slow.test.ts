@@ -19,8 +19,12 @@ const flagsOf = (store: string) => ({
 
 const isPublished = (store: string, endOffset: number): boolean => {
   try {
-    const names = fs.readdirSync(store, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".manifest"));
-    return names.some((name) => decodeManifest(fs.readFileSync(join(store, name)))?.parts.at(-1)?.endOffset === endOffset);
+    const names = fs
+      .readdirSync(store, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(".manifest"));
+    return names.some(
+      (name) => decodeManifest(fs.readFileSync(join(store, name)))?.parts.at(-1)?.endOffset === endOffset,
+    );
   } catch {
     // The broker has just replaced the manifest.
     return false;
@@ -30,7 +34,8 @@ const isPublished = (store: string, endOffset: number): boolean => {
 test("a recovery counts uploaded records as kept, and a partition without a log continues from the store", async () => {
   const [folder, store] = [copyOfFolder(), join(parent, "store")];
   const flags = flagsOf(store);
-  const recoverIt = (confirm?: string) => recover({ config: configOf(folder), lost: [], surveyFiles: [], isDeep: false, confirm });
+  const recoverIt = (confirm?: string) =>
+    recover({ config: configOf(folder), lost: [], surveyFiles: [], isDeep: false, confirm });
   await withBroker(
     folder,
     async (quire) => {
@@ -90,7 +95,8 @@ test("a recovery does not promise the objects that the lost end of a log has del
   );
   fs.truncateSync(head, fs.statSync(head).size - 10);
 
-  const recoverIt = (confirm?: string) => recover({ config: configOf(behind), lost: [], surveyFiles: [], isDeep: false, confirm });
+  const recoverIt = (confirm?: string) =>
+    recover({ config: configOf(behind), lost: [], surveyFiles: [], isDeep: false, confirm });
   const report = (await recoverIt()).report ?? assert.fail();
   const { keptFrom, keptTo } = report.partitions[0] ?? assert.fail();
   assert.ok(keptFrom > 3);

@@ -16,7 +16,8 @@ import { until } from "../../support/until.js";
 import { folderDigest } from "./folder-digest.js";
 import { configOf, copyOfFolder, earlyMetadataBytes, LOGS, segmentOf, withBroker } from "./stopped-broker.js";
 
-const recoverIn = (folder: string, confirm?: string) => recover({ config: configOf(folder), lost: [], surveyFiles: [], isDeep: false, confirm });
+const recoverIn = (folder: string, confirm?: string) =>
+  recover({ config: configOf(folder), lost: [], surveyFiles: [], isDeep: false, confirm });
 const surveyIn = async (folder: string) => decodeSurvey(await makeSurvey(configOf(folder), false), folder);
 
 async function valuesOf(quire: Quire, topic: string): Promise<unknown[]> {
@@ -25,7 +26,10 @@ async function valuesOf(quire: Quire, topic: string): Promise<unknown[]> {
   return values;
 }
 
-/** The metadata has lost the topic `late`, the group and the producer ids. The log of `orders` has lost its third record. */
+/**
+ * The metadata has lost the topic `late`, the group and the producer ids. The log of `orders` has lost its third
+ * record.
+ */
 function damagedFolder(): string {
   const folder = copyOfFolder();
   fs.truncateSync(segmentOf(folder, LOGS.metadata), earlyMetadataBytes);
@@ -52,7 +56,13 @@ test("the code of another plan changes nothing", async () => {
 test("metadata that is behind the partitions loses no partition, and gives out no id again", async () => {
   const folder = damagedFolder();
   const { report } = await recoverIn(folder);
-  const rows = report?.partitions.map(({ topic, action, keptTo, loss, lostTo }) => [topic, action, keptTo, loss, lostTo]);
+  const rows = report?.partitions.map(({ topic, action, keptTo, loss, lostTo }) => [
+    topic,
+    action,
+    keptTo,
+    loss,
+    lostTo,
+  ]);
   assert.deepEqual(rows, [
     ["orders", "forced", 2, "certain", 3],
     ["recovered-2", "adopted", 3, "none", 3],
@@ -78,11 +88,17 @@ test("after an interruption at any write to the database, the broker does not st
   const outcomes = new Set<string>();
   for (let writesMax = 1, isFinished = false; !isFinished; writesMax++) {
     const folder = copyOfFolder(damaged);
-    const disk = await openDisk({ config: configOf(folder), ports: systemPorts, logger: silentLogger, metrics: noOpMetrics });
+    const disk = await openDisk({
+      config: configOf(folder),
+      ports: systemPorts,
+      logger: silentLogger,
+      metrics: noOpMetrics,
+    });
     let writes = 0;
     for (const name of ["put", "saveHardState", "createReplica", "removeReplica"] as const) {
       const write = disk.folder.store[name].bind(disk.folder.store) as (...args: unknown[]) => Promise<void>;
-      disk.folder.store[name] = (...args: unknown[]) => (++writes > writesMax ? Promise.reject(new Error("interrupted")) : write(...args));
+      disk.folder.store[name] = (...args: unknown[]) =>
+        ++writes > writesMax ? Promise.reject(new Error("interrupted")) : write(...args);
     }
     isFinished = await applySteps(disk, systemPorts.files, steps).then(
       () => true,
@@ -94,13 +110,21 @@ test("after an interruption at any write to the database, the broker does not st
       assert.equal((await recoverIn(folder, codeOf(plan.founding))).state, "finished");
     }
     const { founding, metadata, copies } = await surveyIn(folder);
-    outcomes.add(JSON.stringify([founding, metadata, copies.map(({ term, log }) => [term, log?.last, log?.endOffset, log?.configuration, log?.doubt])]));
+    outcomes.add(
+      JSON.stringify([
+        founding,
+        metadata,
+        copies.map(({ term, log }) => [term, log?.last, log?.endOffset, log?.configuration, log?.doubt]),
+      ]),
+    );
     assert.ok(writesMax < 50, "the recovery ends");
   }
   assert.equal(outcomes.size, 1);
 });
 
-/** The topic `prices` has offset 1 in a chunk, and 4 and 5 in batches after it. Its log ends before the text `lostFrom`. */
+/**
+ * The topic `prices` has offset 1 in a chunk, and 4 and 5 in batches after it. Its log ends before the text `lostFrom`.
+ */
 async function compactedFolder(lostFrom: string): Promise<string> {
   compacted ??= compact(copyOfFolder());
   const folder = copyOfFolder(await compacted);
@@ -115,7 +139,12 @@ async function compact(folder: string): Promise<string> {
   const fill = async (quire: Quire): Promise<void> => {
     const topic = quire.topic("prices");
     await topic.create({ partitions: 1 });
-    await Promise.all([topic.send("old", { key: "a" }), topic.send("compacted", { key: "a" }), topic.send("old", { key: "b" }), topic.sendTombstone("b")]);
+    await Promise.all([
+      topic.send("old", { key: "a" }),
+      topic.send("compacted", { key: "a" }),
+      topic.send("old", { key: "b" }),
+      topic.sendTombstone("b"),
+    ]);
     await topic.update({ settings: { cleanup: "compact", tombstoneRetentionMs: 1_000 } });
     // The second pass removes the tombstone, and then the segment with the chunk of the first pass.
     await until(async () => (await valuesOf(quire, "prices")).length === 1);
@@ -130,7 +159,13 @@ async function compact(folder: string): Promise<string> {
 
 for (const { what, lostFrom, name, kept, rows } of [
   { what: "its last record", lostFrom: "newest", name: "prices", kept: [0, 5], rows: { a: "compacted", c: "later" } },
-  { what: "its last record and its metadata", lostFrom: "newest", name: "recovered-3", kept: [0, 5], rows: { a: "compacted", c: "later" } },
+  {
+    what: "its last record and its metadata",
+    lostFrom: "newest",
+    name: "recovered-3",
+    kept: [0, 5],
+    rows: { a: "compacted", c: "later" },
+  },
   { what: "its compacted records", lostFrom: "compacted", name: "prices", kept: [4, 4], rows: {} },
 ]) {
   test(`a compacted topic that has lost ${what} keeps what the report says`, async () => {

@@ -18,7 +18,11 @@ export function configOf(folder: string, flags: Readonly<Record<string, unknown>
   return resolve({ flags: { "data-folder": folder, "disk-reserve-bytes": 0, ...addresses, ...flags } }).config;
 }
 
-export async function withBroker<T>(folder: string, use: (quire: Quire) => Promise<T>, flags: Readonly<Record<string, unknown>> = {}): Promise<T> {
+export async function withBroker<T>(
+  folder: string,
+  use: (quire: Quire) => Promise<T>,
+  flags: Readonly<Record<string, unknown>> = {},
+): Promise<T> {
   const broker = await startBroker(configOf(folder, flags));
   try {
     const quire = await connect({ brokers: [broker.address], connectTimeoutMs: WAIT_MS_MAX });
@@ -40,8 +44,10 @@ await withBroker(original, async (quire) => {
 export const earlyMetadataBytes = fs.statSync(segmentOf(original, LOGS.metadata)).size;
 await withBroker(original, async (quire) => {
   await quire.topic("late").create({ partitions: 1 });
-  for (const value of ["first", "second", "third"]) await Promise.all(["orders", "late"].map((topic) => quire.topic(topic).send(value)));
-  for await (const { value } of quire.topic("orders").consumeEach("billing", { from: "earliest" })) if (value === "third") break;
+  for (const value of ["first", "second", "third"])
+    await Promise.all(["orders", "late"].map((topic) => quire.topic(topic).send(value)));
+  for await (const { value } of quire.topic("orders").consumeEach("billing", { from: "earliest" }))
+    if (value === "third") break;
 });
 
 let copies = 0;

@@ -14,8 +14,17 @@ test("the error of a broker that does not start contains its last output, which 
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const deaths: string[] = [];
   const logFile = join(folder, "logs", "broker.log");
-  const broker = new BrokerProcess({ nodeId: 1, address: "127.0.0.1:1", flags: ["--node-id", "zero"], logFile, onDeath: (how) => deaths.push(how) });
-  await assert.rejects(broker.start(), /broker 1 did not start:\nnodeId is "zero" \(flag --node-id\), which is not a whole number/);
+  const broker = new BrokerProcess({
+    nodeId: 1,
+    address: "127.0.0.1:1",
+    flags: ["--node-id", "zero"],
+    logFile,
+    onDeath: (how) => deaths.push(how),
+  });
+  await assert.rejects(
+    broker.start(),
+    /broker 1 did not start:\nnodeId is "zero" \(flag --node-id\), which is not a whole number/,
+  );
   assert.equal(broker.isRunning, false);
   assert.deepEqual(deaths, []);
   assert.match(readFileSync(logFile, "utf8"), /nodeId is "zero"/);
@@ -29,8 +38,22 @@ test("a broker whose folder is in use ends, even if its parent has a channel to 
   const brokers = await Promise.all(
     ["first", "second"].map(async (name) => {
       const [client, peer] = await freePorts(2);
-      const flags = ["--data-folder", join(folder, "data"), "--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--http-listen", "off"];
-      return new BrokerProcess({ nodeId: 1, address: `127.0.0.1:${client}`, flags, logFile: join(folder, `${name}.log`) });
+      const flags = [
+        "--data-folder",
+        join(folder, "data"),
+        "--listen",
+        `127.0.0.1:${client}`,
+        "--peer-listen",
+        `127.0.0.1:${peer}`,
+        "--http-listen",
+        "off",
+      ];
+      return new BrokerProcess({
+        nodeId: 1,
+        address: `127.0.0.1:${client}`,
+        flags,
+        logFile: join(folder, `${name}.log`),
+      });
     }),
   );
   const [first, second] = brokers;
@@ -43,7 +66,10 @@ test("a broker whose folder is in use ends, even if its parent has a channel to 
 
 test("warnings, errors and lines that are not from the logger are shown", () => {
   assert.equal(warningText('{"level":"info","time":"x","msg":"ready"}'), undefined);
-  assert.equal(warningText('{"level":"warn","time":"x","peer":2,"why":"closed","msg":"peer down"}'), "warn: peer down peer=2 why=closed");
+  assert.equal(
+    warningText('{"level":"warn","time":"x","peer":2,"why":"closed","msg":"peer down"}'),
+    "warn: peer down peer=2 why=closed",
+  );
   assert.equal(warningText("Segmentation fault"), "Segmentation fault");
   assert.equal(warningText("null"), "null");
 });
@@ -62,7 +88,9 @@ test("different processes get different ports", async () => {
     console.log(JSON.stringify(await freePorts(50)));
     process.stdin.once("data", () => process.exit());`;
   const run = (): { ports: Promise<number[]>; end: () => Promise<unknown> } => {
-    const child = spawn(process.execPath, ["--input-type=module", "--eval", script], { stdio: ["pipe", "pipe", "inherit"] });
+    const child = spawn(process.execPath, ["--input-type=module", "--eval", script], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     const ports = once(child.stdout, "data").then(([chunk]) => JSON.parse(String(chunk)) as number[]);
     return {
       ports,

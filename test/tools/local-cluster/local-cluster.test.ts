@@ -9,5 +9,8 @@ test("a new cluster fails with the error of a founder that does not start, altho
   const folder = mkdtempSync(join(tmpdir(), "quire-local-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const flagsOf = (nodeId: number) => (nodeId === 2 ? ["--no-such-flag"] : []);
-  await assert.rejects(LocalCluster.start({ folder, brokers: 2, flagsOf }), /broker 2 did not start:\nunknown argument/);
+  await assert.rejects(
+    LocalCluster.start({ folder, brokers: 2, flagsOf }),
+    /broker 2 did not start:\nunknown argument/,
+  );
 });

@@ -4,12 +4,14 @@ import fc from "fast-check";
 import type { Range } from "../../../src/base/records/copied-batch.js";
 import { without } from "../../../src/tools/mirror/finished-jobs.js";
 
-const offsetsOf = (ranges: readonly Range[]): number[] => ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
+const offsetsOf = (ranges: readonly Range[]): number[] =>
+  ranges.flatMap(({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at));
 
 /** Neighbours may touch, as at the end of a page. */
 const ranges = fc.array(fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 6 }))).map((steps) => {
   const made: Range[] = [];
-  for (const [gap, size] of steps) made.push({ from: (made.at(-1)?.to ?? 0) + gap, to: (made.at(-1)?.to ?? 0) + gap + size });
+  for (const [gap, size] of steps)
+    made.push({ from: (made.at(-1)?.to ?? 0) + gap, to: (made.at(-1)?.to ?? 0) + gap + size });
   return made;
 });
 

@@ -12,10 +12,21 @@ test("an unchanged position is set again every 10 minutes, which keeps its group
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   await topic.send(1);
   const real = quireSource({ source: quire, target: quire, stateKinds });
-  const groups = { ...real.groups, list: async () => ["readers"], inSource: async () => [{ topic: topic.name, partition: 0, committed: 1 }] };
+  const groups = {
+    ...real.groups,
+    list: async () => ["readers"],
+    inSource: async () => [{ topic: topic.name, partition: 0, committed: 1 }],
+  };
   const clock = new FakeClock();
   const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
-  const mirror = new Mirror({ source: { ...real, groups }, target: quire, choice, followsSettings: true, clock, findings: new Findings(() => {}) });
+  const mirror = new Mirror({
+    source: { ...real, groups },
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock,
+    findings: new Findings(() => {}),
+  });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
   await cluster.clock.advance(0);
@@ -26,7 +37,10 @@ test("an unchanged position is set again every 10 minutes, which keeps its group
     await mirror.followGroups();
     return set.mock.calls.flatMap((call) => call.arguments[1]).length;
   };
-  assert.deepEqual([await roundAfter(0), await roundAfter(599_000), await roundAfter(1_000), await roundAfter(1_000)], [1, 1, 2, 2]);
+  assert.deepEqual(
+    [await roundAfter(0), await roundAfter(599_000), await roundAfter(1_000), await roundAfter(1_000)],
+    [1, 1, 2, 2],
+  );
   await quire.groups().delete("readers");
   await roundAfter(600_000);
   const copy = { topic: "copy.numbers", partition: 0 };
@@ -45,7 +59,13 @@ test("the positions of a group that was deleted and created again move back with
     inSource: async () => commits.map((committed, partition) => ({ topic: topic.name, partition, committed })),
   };
   const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
-  const options = { target: quire, choice, followsSettings: true, clock: new FakeClock(), findings: new Findings(() => {}) };
+  const options = {
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock: new FakeClock(),
+    findings: new Findings(() => {}),
+  };
   const mirror = new Mirror({ ...options, source: { ...real, groups } });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
@@ -57,7 +77,12 @@ test("the positions of a group that was deleted and created again move back with
     const positions = await quire.copier().groupPositions("readers", places);
     rounds.push(`groups ${mirror.groupCount}, offsets ${positions.map(({ offset }) => offset).join(" ")}`);
   }
-  assert.deepEqual(rounds, ["groups 1, offsets 2 2", "groups 0, offsets 2 2", "groups 1, offsets 1 2", "groups 1, offsets 1 1"]);
+  assert.deepEqual(rounds, [
+    "groups 1, offsets 2 2",
+    "groups 0, offsets 2 2",
+    "groups 1, offsets 1 2",
+    "groups 1, offsets 1 1",
+  ]);
 });
 
 test("a position in a topic that was created again during a round does not reach the copy of the former topic", async (context) => {
@@ -68,7 +93,13 @@ test("a position in a topic that was created again during a round does not reach
   };
   await fillAndCommit(1);
   const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
-  const options = { target: quire, choice, followsSettings: true, clock: new FakeClock(), findings: new Findings(() => {}) };
+  const options = {
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock: new FakeClock(),
+    findings: new Findings(() => {}),
+  };
   const mirror = new Mirror({ ...options, source: quireSource({ source: quire, target: quire, stateKinds }) });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);

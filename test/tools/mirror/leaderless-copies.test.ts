@@ -18,13 +18,21 @@ test("idle partitions that get records while their copies have no leader do not 
   const clock = new FakeClock();
   const choice = topicChoice({ topics: ["numbers", "wide"], exclude: [], groups: [], prefix: "copy." });
   const source = quireSource({ source: quire, target: quire, stateKinds });
-  const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock, findings: new Findings(() => {}) });
+  const mirror = new Mirror({
+    source,
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock,
+    findings: new Findings(() => {}),
+  });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
   await cluster.clock.advance(0);
   // The client repeats a request to a partition without a leader for 30 s.
   const unanswered = () => new Promise<void>(() => {});
-  for (const { writer } of mirror.topics.get("wide")?.partitions ?? []) Object.assign(writer, { write: unanswered, findEnd: unanswered });
+  for (const { writer } of mirror.topics.get("wide")?.partitions ?? [])
+    Object.assign(writer, { write: unanswered, findEnd: unanswered });
   await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => wide.send(1, { partition })));
   await cluster.clock.advance(0);
   await topic.send(1);
@@ -47,7 +55,14 @@ test("busy partitions without a leader hold up other topics only once, however m
     if (!isLeaderless) return working.read(at, offset, options);
     return new Promise((_, reject) => clock.after(30_000, () => reject(new QuireError("LEADER_UNKNOWN", "no leader"))));
   };
-  const mirror = new Mirror({ source: { ...working, read }, target: quire, choice, followsSettings: true, clock, findings: new Findings(() => {}) });
+  const mirror = new Mirror({
+    source: { ...working, read },
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock,
+    findings: new Findings(() => {}),
+  });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
   const ends = [];

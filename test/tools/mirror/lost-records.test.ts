@@ -1,4 +1,7 @@
-/** A source that loses records is played by two topics with the same beginning. The mirror reads the second one in place of the first. */
+/**
+ * A source that loses records is played by two topics with the same beginning. The mirror reads the second one in place
+ * of the first.
+ */
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -12,7 +15,8 @@ import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { clusterWithTopic } from "../../testing/support.js";
 
-const LOST = /^numbers: offset 1 of partition 0 has another record in the source than in the copy: the source has lost records/;
+const LOST =
+  /^numbers: offset 1 of partition 0 has another record in the source than in the copy: the source has lost records/;
 
 /** Returns a running mirror that has copied the values 1 and 2. */
 async function setUp(context: TestContext, alter = (range: ReadRange): ReadRange => range) {
@@ -27,14 +31,23 @@ async function setUp(context: TestContext, alter = (range: ReadRange): ReadRange
       const read = (waitMs = 0) => real.read({ topic: name, partition }, offset, { ...options, waitMs }).then(alter);
       const { waitMs = 0 } = options;
       // The broker measures a wait in real time.
-      return waitMs === 0 ? read() : Promise.race([read(waitMs), new Promise<void>((resolve) => clock.after(waitMs, resolve)).then(() => read())]);
+      return waitMs === 0
+        ? read()
+        : Promise.race([read(waitMs), new Promise<void>((resolve) => clock.after(waitMs, resolve)).then(() => read())]);
     },
   };
   const lines: string[] = [];
   const clock = new FakeClock();
   const start = async (): Promise<Mirror> => {
     const choice = topicChoice({ topics: [topic.name], exclude: [], groups: [], prefix: "copy." });
-    const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock, findings: new Findings((line) => lines.push(line)) });
+    const mirror = new Mirror({
+      source,
+      target: quire,
+      choice,
+      followsSettings: true,
+      clock,
+      findings: new Findings((line) => lines.push(line)),
+    });
     context.after(() => mirror.stop());
     await mirror.followTopics(true);
     await cluster.clock.advance(0);
@@ -74,7 +87,9 @@ test("a running mirror notices the loss although no request fails", async (conte
 test("a copy that ends with unused offsets is compared before them", async (context) => {
   const { quire, topic, mirror, lines, start, replaceWith } = await setUp(context);
   mirror.stop();
-  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  const writer = await quire
+    .copier()
+    .writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
   await writer.write({ batches: [], nextOffset: 4 });
   await replaceWith([1, 7, 8, 9, 10]);
   await start();
@@ -93,7 +108,9 @@ test("a loss is found if the last record of the copy has an unused offset in the
 test("a loss is found if the source has a record where the copy ends with unused offsets", async (context) => {
   const { quire, topic, mirror, lines, start, replaceWith } = await setUp(context);
   mirror.stop();
-  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  const writer = await quire
+    .copier()
+    .writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
   await writer.write({ batches: [], nextOffset: 3 });
   await replaceWith([1, 2, 8, 9]);
   await start();
@@ -101,9 +118,14 @@ test("a loss is found if the source has a record where the copy ends with unused
 });
 
 test("a record that one Kafka replica had compacted away and the next leader still has is no loss", async (context) => {
-  const { quire, topic, mirror, lines, start, replaceWith, copyEnd } = await setUp(context, (range) => ({ ...range, compactedOffset: undefined }));
+  const { quire, topic, mirror, lines, start, replaceWith, copyEnd } = await setUp(context, (range) => ({
+    ...range,
+    compactedOffset: undefined,
+  }));
   mirror.stop();
-  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  const writer = await quire
+    .copier()
+    .writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
   await writer.write({ batches: [], nextOffset: 3 });
   await replaceWith([1, 2, 3, 4]);
   await start();
@@ -119,7 +141,10 @@ for (const first of [1, 7]) {
     for (const value of [8, 9]) await quire.topic("after").send(value, { key: "k" });
     await cluster.clock.advance("10 minutes");
     await start();
-    assert.deepEqual([/offset 0 of partition 0 has another record/.test(lines.join()), await copyEnd()], first === 1 ? [false, 3] : [true, 2]);
+    assert.deepEqual(
+      [/offset 0 of partition 0 has another record/.test(lines.join()), await copyEnd()],
+      first === 1 ? [false, 3] : [true, 2],
+    );
   });
 }
 

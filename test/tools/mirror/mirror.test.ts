@@ -8,7 +8,12 @@ import { shouldMove } from "../../../src/tools/mirror/group-mirror.js";
 import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
 
 test("a side gets its own variables, and neither those of the other side nor the plain ones", () => {
-  const environment = { HOME: "/home", QUIRE_TOKEN: "plain", QUIRE_SOURCE_TOKEN: "source", QUIRE_TARGET_CA_FILE: "ca.pem" };
+  const environment = {
+    HOME: "/home",
+    QUIRE_TOKEN: "plain",
+    QUIRE_SOURCE_TOKEN: "source",
+    QUIRE_TARGET_CA_FILE: "ca.pem",
+  };
   assert.deepEqual(environmentOf("source", environment), { HOME: "/home", QUIRE_TOKEN: "source" });
   assert.deepEqual(environmentOf("target", environment), { HOME: "/home", QUIRE_CA_FILE: "ca.pem" });
 });
@@ -16,8 +21,12 @@ test("a side gets its own variables, and neither those of the other side nor the
 test("the error for empty addresses names the flag or the variable of the side", async (context) => {
   process.env["QUIRE_SOURCE_BROKERS"] = "";
   context.after(() => delete process.env["QUIRE_SOURCE_BROKERS"]);
-  await assert.rejects(sideConnection("source", { brokers: undefined, profile: undefined }), { message: /^QUIRE_SOURCE_BROKERS is empty/ });
-  await assert.rejects(sideConnection("target", { brokers: " ", profile: undefined }), { message: /^--target-brokers is empty/ });
+  await assert.rejects(sideConnection("source", { brokers: undefined, profile: undefined }), {
+    message: /^QUIRE_SOURCE_BROKERS is empty/,
+  });
+  await assert.rejects(sideConnection("target", { brokers: " ", profile: undefined }), {
+    message: /^--target-brokers is empty/,
+  });
 });
 
 test("exclusions win over names and patterns, and invalid patterns are refused", () => {
@@ -49,7 +58,16 @@ test("an outage is told once, and so are a lasting error after it and its end", 
 });
 
 test("the status shows lag and rates, and does not say caught up while there is a problem", () => {
-  const idle: MirrorReport = { timeMs: 0, copiedRecords: 0, copiedBytes: 0, lag: 0, lagMs: 0, groups: 1, topics: [], problems: [] };
+  const idle: MirrorReport = {
+    timeMs: 0,
+    copiedRecords: 0,
+    copiedBytes: 0,
+    lag: 0,
+    lagMs: 0,
+    groups: 1,
+    topics: [],
+    problems: [],
+  };
   const busy = { ...idle, timeMs: 2_000, copiedRecords: 1_000, copiedBytes: 4_000_000, lag: 1_200, lagMs: 1_500 };
   assert.equal(statusLine(idle, idle), "0 topics, 1 group · caught up");
   assert.equal(statusLine(busy, idle), "0 topics, 1 group · lag 1,200 records, 1.5 s · copying 500/s, 2 MB/s");

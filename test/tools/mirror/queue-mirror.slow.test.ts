@@ -69,7 +69,10 @@ test("a mirror reports the done jobs that a target below level 9 would run again
   const calls = await given.quire.backupCalls();
   context.mock.getter(calls, "featureLevel", () => 8);
   context.mock.method(given.quire, "backupCalls", async () => calls);
-  assert.match(await given.round(), /^queue group a of numbers: has done jobs that would run again in the target, .*quire cluster upgrade there$/);
+  assert.match(
+    await given.round(),
+    /^queue group a of numbers: has done jobs that would run again in the target, .*quire cluster upgrade there$/,
+  );
   assert.equal((await given.copy.queue("a").describe()).waiting, 4);
 });
 
@@ -93,7 +96,8 @@ test("records that compaction removed before a group began are no missing jobs",
   assert.equal(await round(), "");
 });
 
-const REPLACED = /^queue group a of numbers: has unfinished jobs that workers in the target would not get, and whose records compaction has replaced[^\n]*$/;
+const REPLACED =
+  /^queue group a of numbers: has unfinished jobs that workers in the target would not get, and whose records compaction has replaced[^\n]*$/;
 
 /** Leaves the delayed job 1, whose record compaction has replaced with that of job 2. */
 async function replaceReminder({ clock, topic }: Awaited<ReturnType<typeof setUp>>): Promise<void> {
@@ -139,11 +143,15 @@ test("a mirror reports a replaced job that an older source does not return", asy
   await replaceReminder(given);
   const { source } = given.mirror.context;
   const { read } = source;
-  source.read = async (at, offset, options) => ({ ...(await read(at, offset, { ...options, withHidden: false })), compactedOffset: undefined });
+  source.read = async (at, offset, options) => ({
+    ...(await read(at, offset, { ...options, withHidden: false })),
+    compactedOffset: undefined,
+  });
   assert.match(await given.round(), REPLACED);
 });
 
-const UNHELD = /^queue group a of numbers: has dead letters that hold keys only in the source, .* retry or discard [^\n]*$/;
+const UNHELD =
+  /^queue group a of numbers: has dead letters that hold keys only in the source, .* retry or discard [^\n]*$/;
 
 /** Leaves the dead letter 1, which holds back job 2. */
 async function holdKey({ clock, topic }: Awaited<ReturnType<typeof setUp>>): Promise<void> {
@@ -255,7 +263,11 @@ test("a single run keeps an unfinished job whose record compaction replaces in t
   context.mock.method(mirror, "untilCaughtUp", () => clock.advance("10 minutes"));
   const write = process.stdout.write.bind(process.stdout);
   // The report is a text. The test runner writes bytes, which must reach its parent process.
-  context.mock.method(process.stdout, "write", (chunk: string | Uint8Array) => typeof chunk === "string" || write(chunk));
+  context.mock.method(
+    process.stdout,
+    "write",
+    (chunk: string | Uint8Array) => typeof chunk === "string" || write(chunk),
+  );
   await runMirror(mirror, { once: true, json: true, intervalMs: 1_000, signal: new AbortController().signal });
   const values: number[] = [];
   await copy.work("a", (value) => void values.push(value as number));

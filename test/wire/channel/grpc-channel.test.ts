@@ -9,15 +9,26 @@ import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 const RECONNECT_MS_MAX = 20_000;
 const bytes = (value: Buffer): Buffer => value;
 const Where = { path: "/Test/Where", requestStream: false, responseStream: false } as const;
-const method = { ...Where, requestSerialize: bytes, requestDeserialize: bytes, responseSerialize: bytes, responseDeserialize: bytes };
+const method = {
+  ...Where,
+  requestSerialize: bytes,
+  requestDeserialize: bytes,
+  responseSerialize: bytes,
+  responseDeserialize: bytes,
+};
 
 /** Starts a server that answers with its own address. */
 async function serve(t: TestContext, host: string, port: number): Promise<{ port: number; server: grpc.Server }> {
   const server = new grpc.Server();
   t.after(() => server.forceShutdown());
-  server.addService({ Where: method }, { Where: (_call: unknown, done: grpc.sendUnaryData<Buffer>) => done(null, Buffer.from(host)) });
+  server.addService(
+    { Where: method },
+    { Where: (_call: unknown, done: grpc.sendUnaryData<Buffer>) => done(null, Buffer.from(host)) },
+  );
   const bound = await new Promise<number>((resolve, reject) => {
-    server.bindAsync(`${host}:${port}`, grpc.ServerCredentials.createInsecure(), (error, at) => (error === null ? resolve(at) : reject(error)));
+    server.bindAsync(`${host}:${port}`, grpc.ServerCredentials.createInsecure(), (error, at) =>
+      error === null ? resolve(at) : reject(error),
+    );
   });
   return { port: bound, server };
 }
@@ -30,7 +41,9 @@ test("a channel soon finds a server that returns with another address behind its
   t.after(() => channel.close());
   const answer = (): Promise<string> =>
     new Promise((resolve) => {
-      channel.makeUnaryRequest(Where.path, bytes, bytes, Buffer.alloc(0), (error, value) => resolve(error?.details ?? String(value)));
+      channel.makeUnaryRequest(Where.path, bytes, bytes, Buffer.alloc(0), (error, value) =>
+        resolve(error?.details ?? String(value)),
+      );
     });
   assert.equal(await answer(), "127.0.0.2");
   server.forceShutdown();

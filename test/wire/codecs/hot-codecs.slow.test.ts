@@ -30,7 +30,9 @@ function generated(service: string, method: string, side: "request" | "response"
 function toProto(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(toProto);
   if (value === null || typeof value !== "object" || Buffer.isBuffer(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key === "body" ? "records" : key, toProto(item)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key === "body" ? "records" : key, toProto(item)]),
+  );
 }
 
 /** Removes the properties that proto-loader adds for `optional` fields. */
@@ -38,18 +40,29 @@ function fromProto(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(fromProto);
   if (value === null || typeof value !== "object" || Buffer.isBuffer(value)) return value;
   const entries = Object.entries(value).filter(([key]) => !key.startsWith("_"));
-  const result = Object.fromEntries(entries.map(([key, item]) => [key === "records" && "recordCount" in value ? "body" : key, fromProto(item)]));
+  const result = Object.fromEntries(
+    entries.map(([key, item]) => [key === "records" && "recordCount" in value ? "body" : key, fromProto(item)]),
+  );
   return "baseTimestampMs" in result && !("crc32" in result) ? { ...result, crc32: undefined } : result;
 }
 
-function testCodec<T extends object>(name: string, codec: Codec<T>, generatedCodec: Generated, arbitrary: fc.Arbitrary<object>): void {
+function testCodec<T extends object>(
+  name: string,
+  codec: Codec<T>,
+  generatedCodec: Generated,
+  arbitrary: fc.Arbitrary<object>,
+): void {
   test(`${name}: the hand-written codec and the generated one read and write the same`, () => {
     fc.assert(
       fc.property(arbitrary, (message) => {
         const encoded = codec.encode(message as never);
         assert.deepEqual(codec.decode(encoded), message, "the codec reads its own bytes");
         assert.deepEqual(fromProto(generatedCodec.decode(encoded)), message, "the generated codec reads them");
-        assert.deepEqual(codec.decode(generatedCodec.encode(toProto(message) as object)), message, "the codec reads those of the generated codec");
+        assert.deepEqual(
+          codec.decode(generatedCodec.encode(toProto(message) as object)),
+          message,
+          "the codec reads those of the generated codec",
+        );
       }),
       { numRuns: 300 },
     );
@@ -94,18 +107,46 @@ function checkDecoding(codec: { decode(bytes: Buffer): object }, bytes: Buffer):
 /** Field 1000: a varint, a fixed64, bytes, a group with a field in it, a fixed32. */
 const unknownFields = Buffer.from("c03eac02c13e0102030405060708c23e03aabbccc33e0801c43ec53e01020304", "hex");
 
-testCodec("ProduceRequest", produceRequestCodec, generated("ProduceService", "Produce", "request"), arbitraries.produceRequest);
-testCodec("ProduceResponse", produceResponseCodec, generated("ProduceService", "Produce", "response"), arbitraries.produceResponse);
+testCodec(
+  "ProduceRequest",
+  produceRequestCodec,
+  generated("ProduceService", "Produce", "request"),
+  arbitraries.produceRequest,
+);
+testCodec(
+  "ProduceResponse",
+  produceResponseCodec,
+  generated("ProduceService", "Produce", "response"),
+  arbitraries.produceResponse,
+);
 testCodec("FetchRequest", fetchRequestCodec, generated("FetchService", "Fetch", "request"), arbitraries.fetchRequest);
-testCodec("FetchResponse", fetchResponseCodec, generated("FetchService", "Fetch", "response"), arbitraries.fetchResponse);
-testCodec("SubscribeRequest", subscribeRequestCodec, generated("FetchService", "Subscribe", "request"), arbitraries.subscribeRequest);
-testCodec("SubscribeResponse", subscribeResponseCodec, generated("FetchService", "Subscribe", "response"), arbitraries.subscribeResponse);
+testCodec(
+  "FetchResponse",
+  fetchResponseCodec,
+  generated("FetchService", "Fetch", "response"),
+  arbitraries.fetchResponse,
+);
+testCodec(
+  "SubscribeRequest",
+  subscribeRequestCodec,
+  generated("FetchService", "Subscribe", "request"),
+  arbitraries.subscribeRequest,
+);
+testCodec(
+  "SubscribeResponse",
+  subscribeResponseCodec,
+  generated("FetchService", "Subscribe", "response"),
+  arbitraries.subscribeResponse,
+);
 testCodec("WorkRequest", workRequestCodec, generated("QueueService", "Work", "request"), arbitraries.workRequest);
 testCodec("WorkResponse", workResponseCodec, generated("QueueService", "Work", "response"), arbitraries.workResponse);
 
 test("the numbers of a list may arrive packed, one by one, or both", () => {
   // One settlement with the offsets 1, then 2 and 3 packed, then 4.
-  assert.deepEqual(workRequestCodec.decode(Buffer.from("1a082001220202032004", "hex")).settlements[0]?.offsets, [1, 2, 3, 4]);
+  assert.deepEqual(
+    workRequestCodec.decode(Buffer.from("1a082001220202032004", "hex")).settlements[0]?.offsets,
+    [1, 2, 3, 4],
+  );
 });
 
 test("the body of a batch is a slice of the message, not a copy", () => {
@@ -130,12 +171,18 @@ test("an int64 beyond 2^53 is refused", () => {
 
 test("a known field with another wire type is skipped like an unknown one", () => {
   // `topic`, a string, as a varint. Then `partition`.
-  assert.deepEqual(fetchRequestCodec.decode(Buffer.from("08071003", "hex")), fetchRequestCodec.decode(Buffer.from("1003", "hex")));
+  assert.deepEqual(
+    fetchRequestCodec.decode(Buffer.from("08071003", "hex")),
+    fetchRequestCodec.decode(Buffer.from("1003", "hex")),
+  );
 });
 
 test("groups that are nested too deeply are refused", () => {
   const open = Buffer.from("c33e", "hex");
-  assert.throws(() => fetchRequestCodec.decode(Buffer.concat(Array.from({ length: 10_000 }, () => open))), /nests groups too deeply/);
+  assert.throws(
+    () => fetchRequestCodec.decode(Buffer.concat(Array.from({ length: 10_000 }, () => open))),
+    /nests groups too deeply/,
+  );
 });
 
 for (const [service, name, method, arbitrary] of [
@@ -145,7 +192,8 @@ for (const [service, name, method, arbitrary] of [
 ] as const) {
   test(`${name}: the hand-written decoder reads the same as the generated one`, () => {
     const { encode, decode } = generated(service, name, "request");
-    const withoutMarks = (message: object): unknown => JSON.parse(JSON.stringify(message, (key, value) => (key.startsWith("_") ? undefined : value)));
+    const withoutMarks = (message: object): unknown =>
+      JSON.parse(JSON.stringify(message, (key, value) => (key.startsWith("_") ? undefined : value)));
     fc.assert(
       fc.property(arbitrary as fc.Arbitrary<object>, (message) => {
         const bytes = Buffer.concat([unknownFields, encode(message)]);

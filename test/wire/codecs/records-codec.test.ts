@@ -14,19 +14,27 @@ interface PlainRecord {
   readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
   readonly timestampDeltaMs: number;
 }
-const generated = loadProto(publicProtoFiles)["quire.v1.Records"] as MessageTypeDefinition<{ records: object[] }, { records: PlainRecord[] }>;
+const generated = loadProto(publicProtoFiles)["quire.v1.Records"] as MessageTypeDefinition<
+  { records: object[] },
+  { records: PlainRecord[] }
+>;
 
 const anyRecord: fc.Arbitrary<PlainRecord> = record({
   key: fc.option(bytes, { nil: undefined }),
   value: fc.option(bytes, { nil: undefined }),
   headers: fc.array(record({ key: text, value: bytes }), { maxLength: 3 }),
   timestampDeltaMs: fc.oneof(fc.integer(), fc.maxSafeInteger(), fc.constantFrom(0, -1)),
-}).map(({ key, value, ...rest }) => ({ ...rest, ...(key !== undefined && { key }), ...(value !== undefined && { value }) }));
+}).map(({ key, value, ...rest }) => ({
+  ...rest,
+  ...(key !== undefined && { key }),
+  ...(value !== undefined && { value }),
+}));
 
 function encode(records: readonly PlainRecord[], room = 64): Buffer {
   const encoder = new RecordsEncoder(room);
   let grown = 0;
-  for (const { key, value, timestampDeltaMs, headers } of records) grown += encoder.append(key, value, timestampDeltaMs, headers);
+  for (const { key, value, timestampDeltaMs, headers } of records)
+    grown += encoder.append(key, value, timestampDeltaMs, headers);
   const body = encoder.take();
   assert.equal(body.length, grown);
   return body;

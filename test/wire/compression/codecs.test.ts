@@ -11,7 +11,11 @@ const NAMES: readonly CodecName[] = ["gzip", "lz4", "zstd"];
 
 /** Bodies with and without repetitions, from a few bytes to several blocks of LZ4. */
 const bodies = fc
-  .tuple(fc.uint8Array({ minLength: 1, maxLength: 2_000 }), fc.integer({ min: 1, max: 400 }), fc.uint8Array({ maxLength: 2_000 }))
+  .tuple(
+    fc.uint8Array({ minLength: 1, maxLength: 2_000 }),
+    fc.integer({ min: 1, max: 400 }),
+    fc.uint8Array({ maxLength: 2_000 }),
+  )
   .map(([part, times, rest]) => Buffer.concat([...Array<Uint8Array>(times).fill(part), rest]));
 
 test("property: a compressed body is uncompressed to the same bytes, within its exact size", async () => {
@@ -44,11 +48,15 @@ test("a truncated body, garbage and the body of another codec are refused", asyn
     const codec = await loadCodec(name);
     const packed = await codec.compress(body);
     for (const cut of [5, packed.length - 1]) {
-      const whole = codec.uncompress(packed.subarray(0, cut), body.length).then(({ length }) => assert.equal(length, body.length));
+      const whole = codec
+        .uncompress(packed.subarray(0, cut), body.length)
+        .then(({ length }) => assert.equal(length, body.length));
       await assert.rejects(whole, `${name} cut at ${cut}`);
     }
     await assert.rejects(codec.uncompress(body, body.length), `${name} of plain text`);
-    for (const other of NAMES) if (other !== name) await assert.rejects((await loadCodec(other)).uncompress(packed, body.length), `${other} of ${name}`);
+    for (const other of NAMES)
+      if (other !== name)
+        await assert.rejects((await loadCodec(other)).uncompress(packed, body.length), `${other} of ${name}`);
   }
 });
 
@@ -92,7 +100,8 @@ test("three bodies are compressed at a time, in order, and those that fail or do
   };
   const compressor = new BatchCompressor(1, codec);
   const done: [string, string | undefined][] = [];
-  for (const name of ["aaaa", "bbbb", "cccc", "dddd", "eeee"]) compressor.compress(Buffer.from(name), (smaller) => done.push([name, smaller?.toString()]));
+  for (const name of ["aaaa", "bbbb", "cccc", "dddd", "eeee"])
+    compressor.compress(Buffer.from(name), (smaller) => done.push([name, smaller?.toString()]));
   assert.deepEqual(begun, ["aaaa", "bbbb", "cccc"]);
   finish.get("bbbb")?.(Buffer.from("b"));
   finish.get("aaaa")?.(Buffer.from("1234"));

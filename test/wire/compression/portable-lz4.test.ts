@@ -29,14 +29,17 @@ test("literals and matches of every short length survive", () => {
 });
 
 test("records become about as small as with the native LZ4, and are refused above the limit", () => {
-  const body = Buffer.from(JSON.stringify(Array.from({ length: 3_000 }, (_, id) => ({ id, customer: `customer-${id % 97}` }))));
+  const body = Buffer.from(
+    JSON.stringify(Array.from({ length: 3_000 }, (_, id) => ({ id, customer: `customer-${id % 97}` }))),
+  );
   const frame = compressLz4(body);
   assert.ok(frame.length < 1.2 * compressFrameSync(body).length);
   assert.throws(() => uncompressLz4(frame, body.length - 1), /contains more than/);
 });
 
 test("a match may begin in the previous block, but not before the frame", () => {
-  const frameWith = (distance: string): Buffer => Buffer.from(`04224d184040c0 02000080 6162 05000000 00${distance}1063 00000000`.replaceAll(" ", ""), "hex");
+  const frameWith = (distance: string): Buffer =>
+    Buffer.from(`04224d184040c0 02000080 6162 05000000 00${distance}1063 00000000`.replaceAll(" ", ""), "hex");
   assert.equal(uncompressLz4(frameWith("0200"), 100).toString(), "abababc");
   for (const distance of ["0300", "0000"]) assert.throws(() => uncompressLz4(frameWith(distance), 100), /damaged/);
 });

@@ -23,7 +23,12 @@ const tagged = (id: number, wireType: number, value: Buffer): Buffer =>
     value,
   ]);
 /** By wire type, values that lack their end. */
-const CUT_VALUES: Readonly<Record<number, readonly Buffer[]>> = { 0: [hex("80"), hex("818181")], 1: [hex("00000000")], 2: [hex("0361")], 5: [hex("0000")] };
+const CUT_VALUES: Readonly<Record<number, readonly Buffer[]>> = {
+  0: [hex("80"), hex("818181")],
+  1: [hex("00000000")],
+  2: [hex("0361")],
+  5: [hex("0000")],
+};
 /** An unknown field, which a reader that runs past the end of a nested message would take for the missing bytes. */
 const FOLLOWING = field(1_000, Buffer.alloc(8));
 
@@ -37,7 +42,9 @@ function cutMessages(type: protobuf.Type): { path: string; bytes: Buffer }[] {
     const nested = resolvedType instanceof protobuf.Type ? cutMessages(resolvedType) : [];
     return [
       ...values.map((value) => ({ path: name, bytes: tagged(id, wireType, value) })),
-      ...(repeated && wireType !== 2 ? values.map((value) => ({ path: `${name} (packed)`, bytes: around(value) })) : []),
+      ...(repeated && wireType !== 2
+        ? values.map((value) => ({ path: `${name} (packed)`, bytes: around(value) }))
+        : []),
       ...nested.map(({ path, bytes }) => ({ path: `${name}.${path}`, bytes: around(bytes) })),
     ];
   });
@@ -69,7 +76,8 @@ test("a request or a response with a cut value is refused, in every field of eve
 test("the key and the value of a map's entry are checked too", () => {
   const { responseDeserialize } = healthService.List;
   assert.deepEqual(responseDeserialize(field(1, hex("0a016112020801"))), { statuses: { a: { status: 1 } } });
-  for (const entry of ["0a0361", "0a016112020880"]) assert.throws(() => responseDeserialize(field(1, hex(entry))), MalformedError);
+  for (const entry of ["0a0361", "0a016112020880"])
+    assert.throws(() => responseDeserialize(field(1, hex(entry))), MalformedError);
 });
 
 test("a name is not read from bytes that only a lenient decoder takes for one, and unknown fields are skipped", () => {
@@ -81,6 +89,7 @@ test("a name is not read from bytes that only a lenient decoder takes for one, a
     "a padded length": `0a868080808000${name}`,
     "an open group": "13",
   };
-  for (const [what, bytes] of Object.entries(invalid)) assert.ok(requestDeserialize(hex(bytes)) instanceof MalformedRequest, what);
+  for (const [what, bytes] of Object.entries(invalid))
+    assert.ok(requestDeserialize(hex(bytes)) instanceof MalformedRequest, what);
   assert.deepEqual(requestDeserialize(hex(`7b0a01617c780175000000000a06${name}`)), { name: "orders" });
 });

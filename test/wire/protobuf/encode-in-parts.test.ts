@@ -20,16 +20,20 @@ function layout(sink: Sink, fields: readonly Buffer[]): void {
   }
 }
 
-const fieldsOf = (lengths: readonly number[]) => lengths.map((length, at) => Buffer.alloc(length, `field ${at} of ${length} bytes`));
+const fieldsOf = (lengths: readonly number[]) =>
+  lengths.map((length, at) => Buffer.alloc(length, `field ${at} of ${length} bytes`));
 
 test("the parts of a message are the bytes of the whole message, and contain the large fields themselves", () => {
   fc.assert(
-    fc.property(fc.array(fc.constantFrom(0, 1, 200, 32 * KIB - 1, 32 * KIB, 300 * KIB), { maxLength: 6 }), (lengths) => {
-      const fields = fieldsOf(lengths);
-      const parts = encodeInParts(layout, fields);
-      assert.ok(Buffer.concat(parts).equals(encode(layout, fields)));
-      for (const field of fields) assert.equal(parts.includes(field), field.length >= 32 * KIB);
-    }),
+    fc.property(
+      fc.array(fc.constantFrom(0, 1, 200, 32 * KIB - 1, 32 * KIB, 300 * KIB), { maxLength: 6 }),
+      (lengths) => {
+        const fields = fieldsOf(lengths);
+        const parts = encodeInParts(layout, fields);
+        assert.ok(Buffer.concat(parts).equals(encode(layout, fields)));
+        for (const field of fields) assert.equal(parts.includes(field), field.length >= 32 * KIB);
+      },
+    ),
     { seed: 1, numRuns: 100 },
   );
 });
@@ -41,9 +45,17 @@ test("a field that would keep much larger memory alive is copied", () => {
 async function openStream(t: TestContext, serve: (call: ServerDuplexStream<Buffer, Buffer[]>) => void) {
   const serialize = (fields: Buffer[]) => encode(layout, fields);
   const same = (bytes: Buffer) => bytes;
-  const codecs = { requestSerialize: serialize, requestDeserialize: same, responseSerialize: serialize, responseDeserialize: same };
+  const codecs = {
+    requestSerialize: serialize,
+    requestDeserialize: same,
+    responseSerialize: serialize,
+    responseDeserialize: same,
+  };
   const server = new GrpcServer(peerServerOptions);
-  server.addService({ Send: { path: "/test.Parts/Send", requestStream: true, responseStream: true, ...codecs } }, { Send: serve });
+  server.addService(
+    { Send: { path: "/test.Parts/Send", requestStream: true, responseStream: true, ...codecs } },
+    { Send: serve },
+  );
   const channel = dial(`127.0.0.1:${await listen(server, 0)}`, peerChannelOptions);
   t.after(() => {
     channel.close();
@@ -59,7 +71,8 @@ test("large and small messages arrive in order in both directions, also beyond t
   const requests: Buffer[] = [];
   const { call } = await openStream(t, (served) => {
     served.on("data", (bytes: Buffer) => requests.push(bytes));
-    // Large messages in both directions at once would block the connection: see "One direction" in the README of src/wire.
+    // Large messages in both directions at once would block the connection: see "One direction" in the README of
+    // src/wire.
     served.on("end", () => {
       for (const message of messages) served.write(message);
       served.end();

@@ -15,8 +15,14 @@ test("the server grants its wide receive window to streams and to the connection
   const session = http2.connect(`http://127.0.0.1:${port}`);
   try {
     session.on("error", () => {});
-    await until(() => session.remoteSettings.initialWindowSize === limits.flowControlWindowBytes, "each stream has the wide window");
-    await until(() => session.state.remoteWindowSize === limits.flowControlWindowBytes, "the connection has the wide window");
+    await until(
+      () => session.remoteSettings.initialWindowSize === limits.flowControlWindowBytes,
+      "each stream has the wide window",
+    );
+    await until(
+      () => session.state.remoteWindowSize === limits.flowControlWindowBytes,
+      "the connection has the wide window",
+    );
   } finally {
     session.close();
     server.forceShutdown();
@@ -38,7 +44,9 @@ test("a connection is closed if it is silent before its HTTP/2 settings", async 
 
 test("a stop does not wait for a client that never closes its side", async (t) => {
   const server = new GrpcServer(peerServerOptions);
-  const socket = net.connect({ port: await listen(server, 0), host: "127.0.0.1", allowHalfOpen: true }).on("error", () => {});
+  const socket = net
+    .connect({ port: await listen(server, 0), host: "127.0.0.1", allowHalfOpen: true })
+    .on("error", () => {});
   t.after(() => socket.destroy());
   await until(() => server.connections === 1, "the server has accepted the connection");
   let hasStopped = false;
@@ -55,12 +63,15 @@ test("a connection that has sent its HTTP/2 settings may be silent", async (t) =
   // A stall can close a connection before its settings arrive. The answer to a ping shows that they have.
   const open = async (): Promise<http2.ClientHttp2Session> => {
     const opened = http2.connect(`http://127.0.0.1:${port}`).on("error", () => {});
-    const isOpen = await new Promise((resolve) => opened.once("close", resolve).once("connect", () => opened.ping((error) => resolve(error === null))));
+    const isOpen = await new Promise((resolve) =>
+      opened.once("close", resolve).once("connect", () => opened.ping((error) => resolve(error === null))),
+    );
     return isOpen ? opened : open();
   };
   const session = await open();
   t.after(() => session.close());
-  // This connection opens after the session and is closed after the same silence, so the session's limit has passed too.
+  // This connection opens after the session and is closed after the same silence, so the session's limit has passed
+  // too.
   const later = net.connect(port, "127.0.0.1").on("error", () => {});
   later.resume();
   await until(() => later.closed, "a later silent connection is closed");
@@ -69,7 +80,12 @@ test("a connection that has sent its HTTP/2 settings may be silent", async (t) =
 
 test("a stream sends its messages in order, and needs no turn of the event loop for each", async () => {
   const same = (bytes: Buffer) => bytes;
-  const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same };
+  const codecs = {
+    requestSerialize: same,
+    requestDeserialize: same,
+    responseSerialize: same,
+    responseDeserialize: same,
+  };
   const method = { path: "/test.Numbers/Count", requestStream: false, responseStream: true, ...codecs };
   const numbers = Array.from({ length: 200 }, (_, number) => String(number));
   const turnsWithWrites = new Set<number>();
@@ -85,7 +101,9 @@ test("a stream sends its messages in order, and needs no turn of the event loop 
     call.end();
   };
   server.addService({ Count: method }, { Count });
-  const client = new Client(`127.0.0.1:${await listen(server, 0)}`, credentials.createInsecure(), { "grpc.enable_http_proxy": 0 });
+  const client = new Client(`127.0.0.1:${await listen(server, 0)}`, credentials.createInsecure(), {
+    "grpc.enable_http_proxy": 0,
+  });
   try {
     const received = await client.makeServerStreamRequest(method.path, same, same, Buffer.alloc(0)).toArray();
     assert.deepEqual(received.map(String), numbers);

@@ -24,7 +24,9 @@ const method = (path: string) => ({
   ...{ requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same },
 });
 
-/** Returns a gRPC message for `Send`, with one record whose field has this size. Field 1 is the key, and 2 the value. */
+/**
+ * Returns a gRPC message for `Send`, with one record whose field has this size. Field 1 is the key, and 2 the value.
+ */
 function request(bytes: number, field = 2): Buffer {
   const body = encode((sink) => {
     sink.begin(bytesField(3));
@@ -41,7 +43,10 @@ const LARGE = request(4 * MIB);
 /** Starts a server with room for one large request and one large response. Its handlers pause after each request. */
 async function serve(context: TestContext) {
   const clock = new FakeClock();
-  const server = new GrpcServer({ ...publicServerOptions, largeBytesMax: 6 * MIB }, { strangers: { clock, limits: strangerLimits } });
+  const server = new GrpcServer(
+    { ...publicServerOptions, largeBytesMax: 6 * MIB },
+    { strangers: { clock, limits: strangerLimits } },
+  );
   const streams: grpc.ServerDuplexStream<Buffer, Buffer>[] = [];
   const received: number[] = [];
   let checks = 0;
@@ -51,9 +56,14 @@ async function serve(context: TestContext) {
   });
   const keep = (call: (typeof streams)[number]): void => {
     streams.push(call);
-    call.on("error", () => {}).on("data", ({ length }: Buffer) => received.push(Math.round(length / MIB)) && call.pause());
+    call
+      .on("error", () => {})
+      .on("data", ({ length }: Buffer) => received.push(Math.round(length / MIB)) && call.pause());
   };
-  const methods = { send: { ...method(SEND), contentPath: createMethodTable().get(SEND)?.contentPath }, other: method(OTHER) };
+  const methods = {
+    send: { ...method(SEND), contentPath: createMethodTable().get(SEND)?.contentPath },
+    other: method(OTHER),
+  };
   server.addService(methods, { send: keep, other: keep });
   const port = await bindServer(server, "127.0.0.1:0", "listen");
   context.after(() => server.forceShutdown());
@@ -61,7 +71,9 @@ async function serve(context: TestContext) {
   const call = (path: string, data: Buffer, headers: http2.OutgoingHttpHeaders = {}) => {
     const session = http2.connect(`http://127.0.0.1:${port}`).on("error", () => {});
     context.after(() => session.destroy());
-    const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers }).on("error", () => {});
+    const stream = session
+      .request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers })
+      .on("error", () => {});
     stream.write(data);
     return {
       stream,
@@ -107,8 +119,16 @@ test("a large request that stalls loses its memory to one that waits", async (co
 
 test("strangers, other methods, and fields other than values keep the usual limit", async (context) => {
   const { received, call } = await serve(context);
-  const calls = [call(SEND, LARGE.subarray(0, 100), { stranger: "yes" }), call(OTHER, LARGE.subarray(0, 100)), call(SEND, request(4 * MIB, 1))];
-  assert.deepEqual(await Promise.all(calls.map(({ code }) => code)), [status.PERMISSION_DENIED, status.RESOURCE_EXHAUSTED, status.RESOURCE_EXHAUSTED]);
+  const calls = [
+    call(SEND, LARGE.subarray(0, 100), { stranger: "yes" }),
+    call(OTHER, LARGE.subarray(0, 100)),
+    call(SEND, request(4 * MIB, 1)),
+  ];
+  assert.deepEqual(await Promise.all(calls.map(({ code }) => code)), [
+    status.PERMISSION_DENIED,
+    status.RESOURCE_EXHAUSTED,
+    status.RESOURCE_EXHAUSTED,
+  ]);
   assert.deepEqual(received, []);
 });
 

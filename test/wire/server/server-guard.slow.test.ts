@@ -19,7 +19,12 @@ import { FakeClock } from "../../support/fake-clock.js";
 import { until } from "../../support/until.js";
 import { connectRaw, HTTP2_PREFACE, materialOf, ours, pemOf, read } from "../tls/tls-fixture.js";
 
-const [UNARY, BIDI, HEALTH_WATCH, REFLECTION] = ["/test.S/Unary", "/test.S/Bidi", "/grpc.test.S/Watch", "/grpc.test.S/Reflect"];
+const [UNARY, BIDI, HEALTH_WATCH, REFLECTION] = [
+  "/test.S/Unary",
+  "/test.S/Bidi",
+  "/grpc.test.S/Watch",
+  "/grpc.test.S/Reflect",
+];
 const same = (bytes: Buffer): Buffer => bytes;
 const method = (path: string, requestStream: boolean, responseStream: boolean) => ({
   ...{ path, requestStream, responseStream },
@@ -36,21 +41,39 @@ function message(length: number, sent = length): Buffer {
 async function serve(context: TestContext, own: Partial<StrangerLimits> = {}, ownTls: Partial<PortTls> = {}) {
   const clock = new FakeClock();
   const source = { material: materialOf(ours.broker(1)) };
-  const tls: PortTls = { audience: "clients", source, acceptsPlaintext: true, clock: systemClock, onFailure() {}, ...ownTls };
-  const server = new GrpcServer(publicServerOptions, { tls, strangers: { clock, limits: { ...strangerLimits, ...own } } });
+  const tls: PortTls = {
+    audience: "clients",
+    source,
+    acceptsPlaintext: true,
+    clock: systemClock,
+    onFailure() {},
+    ...ownTls,
+  };
+  const server = new GrpcServer(publicServerOptions, {
+    tls,
+    strangers: { clock, limits: { ...strangerLimits, ...own } },
+  });
   const [unaryCalls, streams] = [[] as grpc.Metadata[], [] as grpc.ServerDuplexStream<Buffer, Buffer>[]];
   const keep = (call: (typeof streams)[number]): number => streams.push(call);
   server.addService(
-    { unary: method(UNARY, false, false), bidi: method(BIDI, true, true), watch: method(HEALTH_WATCH, false, true), reflect: method(REFLECTION, true, true) },
     {
-      unary: (call: grpc.ServerUnaryCall<Buffer, Buffer>, done: grpc.sendUnaryData<Buffer>) => unaryCalls.push(call.metadata) && done(null, call.request),
+      unary: method(UNARY, false, false),
+      bidi: method(BIDI, true, true),
+      watch: method(HEALTH_WATCH, false, true),
+      reflect: method(REFLECTION, true, true),
+    },
+    {
+      unary: (call: grpc.ServerUnaryCall<Buffer, Buffer>, done: grpc.sendUnaryData<Buffer>) =>
+        unaryCalls.push(call.metadata) && done(null, call.request),
       ...{ bidi: keep, watch: keep, reflect: (call: (typeof streams)[number]) => keep(call.resume()) },
     },
   );
   const port = await bindServer(server, "127.0.0.1:0", "listen");
   context.after(() => server.forceShutdown());
   const open = (scheme = "https", options: http2.SecureClientSessionOptions = {}) => {
-    const session = http2.connect(`${scheme}://127.0.0.1:${port}`, { ca: read(ours.caFile), ...options }).on("error", () => {});
+    const session = http2
+      .connect(`${scheme}://127.0.0.1:${port}`, { ca: read(ours.caFile), ...options })
+      .on("error", () => {});
     context.after(() => session.destroy());
     return session;
   };
@@ -59,7 +82,9 @@ async function serve(context: TestContext, own: Partial<StrangerLimits> = {}, ow
 
 /** Starts a call. `status` is the code and the message of gRPC after the stream has closed. */
 function call(session: http2.ClientHttp2Session, path: string, headers: object = {}) {
-  const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers }).on("error", () => {});
+  const stream = session
+    .request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers })
+    .on("error", () => {});
   let text = "";
   const note = (fields: http2.IncomingHttpHeaders): void => {
     if ("grpc-status" in fields) text = `${fields["grpc-status"]} ${decodeURI(String(fields["grpc-message"]))}`;
@@ -78,7 +103,9 @@ test("each call knows its own connection", async (context) => {
   const { open, unaryCalls } = await serve(context);
   const sessions = [open("https", pemOf(ours.user("ada"))), open("http"), open()];
   for (const session of [...sessions, ...sessions]) assert.equal(await complete(session), "0 OK");
-  const seen = unaryCalls.map(connectionOf).map(({ isEncrypted, certificate }) => `${isEncrypted} ${certificate?.user}`);
+  const seen = unaryCalls
+    .map(connectionOf)
+    .map(({ isEncrypted, certificate }) => `${isEncrypted} ${certificate?.user}`);
   const expected = ["true ada", "false undefined", "true undefined"];
   assert.deepEqual(seen, [...expected, ...expected]);
 });
@@ -93,11 +120,16 @@ test("connections whose handshakes overlap keep their own address, traffic and c
   // The server accepts in order, so all sockets have arrived when a later one has been answered.
   assert.equal(await complete(open("http")), "0 OK");
   const addresses = sockets.map(({ localPort }) => `127.0.0.1:${localPort}`);
-  const sessions = users.map((user, at) => open("https", { socket: sockets[at], ...(user && pemOf(ours.user(user))) } as http2.SecureClientSessionOptions));
+  const sessions = users.map((user, at) =>
+    open("https", { socket: sockets[at], ...(user && pemOf(ours.user(user))) } as http2.SecureClientSessionOptions),
+  );
   for (const [at, session] of sessions.entries()) assert.equal(await complete(session, at * 100 * KIB), "0 OK");
 
   const listed = addresses.map((address) => accepted.find((connection) => connection.address === address));
-  const amounts = listed.map((one) => one && [one.traffic.bytesRead, one.traffic.bytesWritten].map((bytes) => Math.round(bytes / (100 * KIB))).join());
+  const amounts = listed.map(
+    (one) =>
+      one && [one.traffic.bytesRead, one.traffic.bytesWritten].map((bytes) => Math.round(bytes / (100 * KIB))).join(),
+  );
   assert.deepEqual(amounts, ["0,0", "1,1", "2,2"]);
   const certified = unaryCalls.slice(1).map((headers) => connectionOf(headers).certificate?.user);
   assert.deepEqual(certified, users);
@@ -119,7 +151,9 @@ test("a client without TLS gets ENCRYPTION_REQUIRED from a port that requires TL
   const { port, unaryCalls } = await serve(context, {}, { acceptsPlaintext: false });
   const channel = dial(`127.0.0.1:${port}`, {});
   context.after(() => channel.close());
-  const error = fromGrpcError(await new Promise((resolve) => channel.makeUnaryRequest(UNARY, same, same, Buffer.alloc(100_000), resolve)));
+  const error = fromGrpcError(
+    await new Promise((resolve) => channel.makeUnaryRequest(UNARY, same, same, Buffer.alloc(100_000), resolve)),
+  );
   assert.equal(error.reason, "ENCRYPTION_REQUIRED");
   assert.match(error.message, /accepts only connections with TLS; connect with TLS/);
   assert.equal(unaryCalls.length, 0);
@@ -127,15 +161,28 @@ test("a client without TLS gets ENCRYPTION_REQUIRED from a port that requires TL
 
 test("too large headers fail their call, and not the connection", async (context) => {
   const session = (await serve(context)).open();
-  assert.match(await complete(session, 10, { authorization: "x".repeat(33 * KIB) }), /^3 the headers of the call have \d+ bytes; the limit is 32768/);
+  assert.match(
+    await complete(session, 10, { authorization: "x".repeat(33 * KIB) }),
+    /^3 the headers of the call have \d+ bytes; the limit is 32768/,
+  );
   assert.equal(await complete(session, 10, { authorization: "x".repeat(30 * KIB) }), "0 OK");
 });
 
 test("calls that have not reached a login end after the time limit, and are not carried out", async (context) => {
   const { open, clock, unaryCalls, streams } = await serve(context);
   const session = open();
-  const [partial, unended, unread, reflection] = [call(session, UNARY), call(session, UNARY), call(session, BIDI), call(session, REFLECTION)];
-  const [admitted, watch, refused, unknown] = [call(session, BIDI), call(session, HEALTH_WATCH), call(session, BIDI), call(session, "/test.S/Unknown")];
+  const [partial, unended, unread, reflection] = [
+    call(session, UNARY),
+    call(session, UNARY),
+    call(session, BIDI),
+    call(session, REFLECTION),
+  ];
+  const [admitted, watch, refused, unknown] = [
+    call(session, BIDI),
+    call(session, HEALTH_WATCH),
+    call(session, BIDI),
+    call(session, "/test.S/Unknown"),
+  ];
   partial.stream.write(message(100, 10));
   unended.stream.write(message(10));
   watch.stream.end(message(0));
@@ -145,7 +192,8 @@ test("calls that have not reached a login end after the time limit, and are not 
   third?.emit("error", { code: 16, details: "who are you" });
   assert.equal(await complete(session), "0 OK");
   clock.advance(strangerLimits.requestMs);
-  for (const { status } of [partial, unended, unread, reflection]) assert.match(await status, /^4 the request did not arrive completely within 30000 ms/);
+  for (const { status } of [partial, unended, unread, reflection])
+    assert.match(await status, /^4 the request did not arrive completely within 30000 ms/);
   assert.deepEqual([await refused.status, (await unknown.status).split(" ")[0]], ["16 who are you", "12"]);
   admitted.stream.write(message(1));
   await once(admitted.stream, "data");

@@ -60,9 +60,15 @@ test("unusable files are refused at the start, with the setting and the problem"
     [ours.user("ada"), /is not the certificate of a broker; it must have the URI urn:quire:broker:1/],
     [foreign.broker(1), /lacks the authority \(CN=.*\(tls\.caFile\)/],
     [{ caFile: fileWith(ca + ca.slice(0, 200)) }, /incomplete or damaged.*\(tls\.caFile\)/],
-    [{ deviceCaFiles: [{ fleet: "a", file: ours.caFile }] }, /can also vouch for brokers or users.*\(tls\.deviceCaFiles\)/],
+    [
+      { deviceCaFiles: [{ fleet: "a", file: ours.caFile }] },
+      /can also vouch for brokers or users.*\(tls\.deviceCaFiles\)/,
+    ],
     [{ deviceCaFiles: [{ fleet: "a", file: ours.user("ada").certFile }] }, /can also vouch for brokers or users/],
-    [{ deviceCaFiles: [{ fleet: "a", file: foreign.caFile }], clientCaFile: foreign.caFile }, /can also vouch for brokers or users/],
+    [
+      { deviceCaFiles: [{ fleet: "a", file: foreign.caFile }], clientCaFile: foreign.caFile },
+      /can also vouch for brokers or users/,
+    ],
     [{ deviceCaFiles: [{ fleet: "a", file: foreign.user("ada").certFile }] }, /add the whole chain up to its root/],
     [{ clientCaFile: fileWith("") }, /contains no certificate.*\(tls\.clientCaFile\)/],
     [{ caFile: fileWith(ca.repeat(4_000)) }, /the limit for a PEM file is 1048576/],
@@ -147,7 +153,10 @@ test("a warning comes every day from 30 days before the expiry, and at a start w
   await pass(DAY_MS);
   assert.equal(warnings.length, 0);
   await pass(2 * DAY_MS);
-  assert.match(warnings.join("\n"), /^a certificate expires soon; renew it.*"kind":"broker".*"daysLeft":29}\n.*"daysLeft":28}$/);
+  assert.match(
+    warnings.join("\n"),
+    /^a certificate expires soon; renew it.*"kind":"broker".*"daysLeft":29}\n.*"daysLeft":28}$/,
+  );
   const late = await open(context, { ...good, ...(await ours.issue({ broker: 1, expiresInMs: 2.5 * DAY_MS })) });
   assert.match(late.warnings.join(), /"daysLeft":2}$/);
 });

@@ -21,7 +21,11 @@ export const read = (file: string): string => readFileSync(file, "utf8");
 export const pemOf = ({ certFile, keyFile }: CertificateFiles) => ({ cert: read(certFile), key: read(keyFile) });
 
 /** The material of a broker that trusts our authority for brokers and for users. */
-export const materialOf = (files: CertificateFiles): TlsMaterial => ({ ...pemOf(files), ca: read(ours.caFile), clientCa: read(ours.caFile) });
+export const materialOf = (files: CertificateFiles): TlsMaterial => ({
+  ...pemOf(files),
+  ca: read(ours.caFile),
+  clientCa: read(ours.caFile),
+});
 
 /** Resolves after the handshake with a server of our authority. */
 export function connectTls(context: TestContext, port: number, options: ConnectionOptions = {}): Promise<TLSSocket> {

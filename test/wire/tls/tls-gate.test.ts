@@ -19,7 +19,15 @@ async function serve(context: TestContext, options: Partial<PortTls> = {}) {
   const server = createServer((socket) => admitted.push(socket.on("error", () => {}).pipe(socket)));
   const onFailure = (_address: string, why: string): number => failures.push(why);
   const refusePlaintext = (socket: Socket): boolean => socket.write("use TLS");
-  const gate = new TlsGate({ audience: "clients", source, acceptsPlaintext: false, clock, onFailure, refusePlaintext, ...options });
+  const gate = new TlsGate({
+    audience: "clients",
+    source,
+    acceptsPlaintext: false,
+    clock,
+    onFailure,
+    refusePlaintext,
+    ...options,
+  });
   gate.guard(server);
   server.on("connection", (socket) => arrived.push(socket));
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -75,7 +83,11 @@ test("the authority for brokers does not vouch for users", async (context) => {
 
 test("the port for brokers admits only certificates of this cluster's brokers, and says why it refuses others", async (context) => {
   const { port, present, source, failures, admitted } = await serve(context, { audience: "brokers" });
-  source.material = { ...source.material, clientCa: read(foreign.caFile), deviceCas: [{ fleet: "sensors", ca: read(foreign.caFile) }] };
+  source.material = {
+    ...source.material,
+    clientCa: read(foreign.caFile),
+    deviceCas: [{ fleet: "sensors", ca: read(foreign.caFile) }],
+  };
   const expired = await ours.issue({ broker: 2, expiresInMs: -5_000 });
   for (const identity of [{}, pemOf(ours.user("ada")), pemOf(foreign.broker(2)), pemOf(expired)]) {
     const socket = await connectTls(context, port, identity);
@@ -95,7 +107,10 @@ test("new connections get a renewed certificate, and open ones continue", async 
   const { port, source } = await serve(context);
   const old = await connectTls(context, port);
   source.material = materialOf(await ours.issue({ broker: 1 }));
-  assert.equal((await connectTls(context, port)).getPeerX509Certificate()?.toString().trim(), source.material.cert.trim());
+  assert.equal(
+    (await connectTls(context, port)).getPeerX509Certificate()?.toString().trim(),
+    source.material.cert.trim(),
+  );
   assert.equal(await echo(old), "hello");
 });
 
@@ -105,7 +120,10 @@ test("AES-128-GCM is chosen although the client prefers AES-256, and a session c
     const socket = await connectTls(context, port, { maxVersion });
     assert.match(socket.getCipher().standardName, /AES_128_GCM/);
     await echo(socket);
-    assert.equal((await connectTls(context, port, { maxVersion, session: socket.getSession() })).isSessionReused(), false);
+    assert.equal(
+      (await connectTls(context, port, { maxVersion, session: socket.getSession() })).isSessionReused(),
+      false,
+    );
   }
 });
 
@@ -126,7 +144,10 @@ test("silent connections, stalled handshakes and refused connections are closed 
   assert.deepEqual([refused.bytesRead, silent.closed, stalled.closed], ["use TLS".length, false, false]);
   clock.advance(8_000);
   await until(() => silent.closed && stalled.closed);
-  assert.deepEqual(failures, ["the connection does not use TLS, and tls.mode is require", "the handshake did not end within 10000 ms"]);
+  assert.deepEqual(failures, [
+    "the connection does not use TLS, and tls.mode is require",
+    "the handshake did not end within 10000 ms",
+  ]);
   assert.equal(await echo(established), "hello");
   assert.deepEqual([admitted.length, clock.timers], [1, 0]);
 });
@@ -156,12 +177,21 @@ test("the queue for handshakes is limited, and a client that leaves it frees its
   const talkative = await send(STALLED_HANDSHAKE);
   talkative.write(Buffer.alloc(40_000));
   await until(() => talkative.closed);
-  assert.deepEqual(failures, ["1 connections wait for a handshake, which is the limit", "more than 32768 bytes arrived before the handshake"]);
+  assert.deepEqual(failures, [
+    "1 connections wait for a handshake, which is the limit",
+    "more than 32768 bytes arrived before the handshake",
+  ]);
 });
 
 test("a handshake that fails is reported and leaves nothing behind", async (context) => {
   const { port, clock, failures } = await serve(context);
-  const old = connect({ host: "127.0.0.1", port, minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "DEFAULT@SECLEVEL=0" });
+  const old = connect({
+    host: "127.0.0.1",
+    port,
+    minVersion: "TLSv1",
+    maxVersion: "TLSv1.1",
+    ciphers: "DEFAULT@SECLEVEL=0",
+  });
   await once(old, "error");
   await until(() => clock.timers === 0);
   assert.deepEqual(failures, ["the other side supports neither TLS 1.2 nor TLS 1.3"]);
@@ -181,7 +211,9 @@ test("the authority of a fleet vouches only for devices, whatever chain a client
 });
 
 test("the queue of a fleet has more room and time than a handshake", async (context) => {
-  const { send, clock, failures } = await serve(context, { limits: { connectionsPerStage: 1, handshakeMs: 100, queue: { connections: 2, waitMs: 9_000 } } });
+  const { send, clock, failures } = await serve(context, {
+    limits: { connectionsPerStage: 1, handshakeMs: 100, queue: { connections: 2, waitMs: 9_000 } },
+  });
   const [first] = [await send(), await send()];
   clock.advance(1_000);
   const socket = connect({ socket: first, host: "127.0.0.1", ca: read(ours.caFile) });

@@ -17,7 +17,10 @@ export class ByteCounter {
     return [...this.#byStack.values()];
   }
 
-  /** A small amount counts as `SAMPLE_BYTES` with a probability in proportion to its size, so the expected sum is the true one. */
+  /**
+   * A small amount counts as `SAMPLE_BYTES` with a probability in proportion to its size, so the expected sum is the
+   * true one.
+   */
   add(bytes: number): void {
     if (bytes < SAMPLE_BYTES && this.#random() * SAMPLE_BYTES >= bytes) return;
     const stack = currentStack();
@@ -34,5 +37,9 @@ function currentStack(): CodePosition[] {
   Error.prepareStackTrace = (_, sites) => sites;
   const sites = new Error().stack as unknown as readonly NodeJS.CallSite[];
   Object.assign(Error, { prepareStackTrace, stackTraceLimit });
-  return sites.map((site) => ({ functionName: site.getFunctionName() ?? "", url: site.getFileName() ?? "", lineNumber: (site.getLineNumber() ?? 1) - 1 }));
+  return sites.map((site) => ({
+    functionName: site.getFunctionName() ?? "",
+    url: site.getFileName() ?? "",
+    lineNumber: (site.getLineNumber() ?? 1) - 1,
+  }));
 }

@@ -1,4 +1,7 @@
-/** Wraps the functions of buffers that copy or allocate. Node's own modules use the original functions, so nothing is counted twice. */
+/**
+ * Wraps the functions of buffers that copy or allocate. Node's own modules use the original functions, so nothing is
+ * counted twice.
+ */
 
 type Method = (this: Uint8Array, ...args: unknown[]) => unknown;
 type BytesOf = (result: unknown, args: readonly unknown[], self: Uint8Array) => number;
@@ -11,7 +14,8 @@ const sizeOf = (value: unknown): number => (ArrayBuffer.isView(value) ? value.by
 const resultSize: BytesOf = (result) => sizeOf(result);
 const resultNumber: BytesOf = (result) => Number(result);
 /** `Buffer.from` shares the memory of an ArrayBuffer. */
-const fromSize: BytesOf = (result, [source]) => (typeof source === "string" || ArrayBuffer.isView(source) ? sizeOf(result) : 0);
+const fromSize: BytesOf = (result, [source]) =>
+  typeof source === "string" || ArrayBuffer.isView(source) ? sizeOf(result) : 0;
 
 const movedWithin: BytesOf = (_, [target, start, end], self) =>
   Math.min(self.subarray(start as number, end as number).byteLength, self.subarray(target as number).byteLength);

@@ -47,7 +47,12 @@ function startTime(): Stop<Recordings["time"]> {
     const { user, system } = process.cpuUsage(cpuBefore);
     const { profile } = ask<Pick<Recordings["time"], "profile">>(session, "Profiler.stop");
     session.disconnect();
-    return { profile: { nodes: profile.nodes }, intervalSeconds: SAMPLE_INTERVAL_US / 1e6, cpuSeconds: (user + system) / 1e6, threads };
+    return {
+      profile: { nodes: profile.nodes },
+      intervalSeconds: SAMPLE_INTERVAL_US / 1e6,
+      cpuSeconds: (user + system) / 1e6,
+      threads,
+    };
   };
 }
 
@@ -74,4 +79,8 @@ function startBytes(): Stop<Recordings["bytes"]> {
 }
 
 /** The functions that start the instruments. */
-export const instruments: { readonly [Name in Instrument]: () => Stop<Recordings[Name]> } = { time: startTime, heap: startHeap, bytes: startBytes };
+export const instruments: { readonly [Name in Instrument]: () => Stop<Recordings[Name]> } = {
+  time: startTime,
+  heap: startHeap,
+  bytes: startBytes,
+};

@@ -55,5 +55,9 @@ export type ProbeRequest = { readonly ask: "start"; readonly instrument: Instrum
 export type ProbeMessage =
   | { readonly kind: "hello"; readonly pid: number; readonly argv: readonly string[] }
   | { readonly kind: "answer"; readonly recorded?: Recorded<Instrument> }
-  | { readonly kind: "phase began"; readonly name: string; readonly processes: readonly (readonly [pid: number, name: string])[] }
+  | {
+      readonly kind: "phase began";
+      readonly name: string;
+      readonly processes: readonly (readonly [pid: number, name: string])[];
+    }
   | { readonly kind: "phase ended" };

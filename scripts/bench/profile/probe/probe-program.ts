@@ -1,4 +1,7 @@
-/** The probe, which NODE_OPTIONS loads into every process of a side. It records nothing but the traffic until it is asked to. */
+/**
+ * The probe, which NODE_OPTIONS loads into every process of a side. It records nothing but the traffic until it is
+ * asked to.
+ */
 import { subscribe } from "node:diagnostics_channel";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
@@ -61,7 +64,8 @@ function serve(port: number): void {
   const send = (message: ProbeMessage): void => void socket.write(`${JSON.stringify(message)}\n`);
   socket.unref();
   socket.setNoDelay(true);
-  // The data of the scenario is not used again, so its processes need no clean stop. They end with the profile, however that ends.
+  // The data of the scenario is not used again, so its processes need no clean stop. They end with the profile, however
+  // that ends.
   const end = (): void => void process.kill(process.pid, "SIGKILL");
   const lines = createInterface({ input: socket }).on("error", end).on("close", end);
   lines.on("line", (line) => send(answer(JSON.parse(line) as ProbeRequest)));

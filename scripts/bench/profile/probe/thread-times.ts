@@ -31,8 +31,13 @@ export function parseThreadTime(stat: string, position: number): ThreadTime {
   const nameEnd = stat.lastIndexOf(")");
   const fields = stat.slice(nameEnd + 2).split(" ");
   const isProfiler = stat.slice(0, nameEnd).includes("ProfEvntProc");
-  const kind: ThreadKind = position === 0 ? "event loop" : isProfiler ? "profiler" : position <= V8_THREADS ? "V8" : "pool";
-  return { kind, userSeconds: Number(fields[11]) / TICKS_PER_SECOND, kernelSeconds: Number(fields[12]) / TICKS_PER_SECOND };
+  const kind: ThreadKind =
+    position === 0 ? "event loop" : isProfiler ? "profiler" : position <= V8_THREADS ? "V8" : "pool";
+  return {
+    kind,
+    userSeconds: Number(fields[11]) / TICKS_PER_SECOND,
+    kernelSeconds: Number(fields[12]) / TICKS_PER_SECOND,
+  };
 }
 
 export const threadTimesBetween = (from: ThreadTimes, to: ThreadTimes): ThreadTime[] =>

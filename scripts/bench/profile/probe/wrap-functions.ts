@@ -1,12 +1,15 @@
 /**
- * Lets the probe wrap two functions of Quire. The code for this is appended to their chunks while they are loaded, so that a normal process has none of it,
- * and all lines keep their numbers.
+ * Lets the probe wrap two functions of Quire. The code for this is appended to their chunks while they are loaded, so
+ * that a normal process has none of it, and all lines keep their numbers.
  */
 import Module from "node:module";
 
 const WRAPPERS = "quire.profile.wrappers";
 
-/** The functions, and the modules that declare them. Both are in CommonJS chunks, because `quiremq/testing` contains them. */
+/**
+ * The functions, and the modules that declare them. Both are in CommonJS chunks, because `quiremq/testing` contains
+ * them.
+ */
 const MODULES = { crc32: "base/algorithms/crc32.js", checkBatch: "core/broker/write/check-batch.js" } as const;
 
 /** Each gets a function of `MODULES`, and returns the one that all its callers use instead. */
@@ -17,13 +20,17 @@ export function withWrappers(chunk: string): string {
   const calls = Object.entries(MODULES).map(([name, file]) => {
     if (!chunk.includes(`\n// dist/src/${file}\n`)) return "";
     if (!chunk.includes(`\nfunction ${name}(`))
-      throw new Error(`${file} does not declare ${name} any more; update scripts/bench/profile/probe/wrap-functions.ts`);
+      throw new Error(
+        `${file} does not declare ${name} any more; update scripts/bench/profile/probe/wrap-functions.ts`,
+      );
     return `\nexports.${name} = ${name} = globalThis[Symbol.for("${WRAPPERS}")].${name}(${name});`;
   });
   return chunk + calls.join("");
 }
 
-/** Applies to the chunks that are loaded afterwards. On Node 20, the public hooks of the loader do not reach `require`. */
+/**
+ * Applies to the chunks that are loaded afterwards. On Node 20, the public hooks of the loader do not reach `require`.
+ */
 export function wrapFunctions(wrappers: Wrappers): void {
   Reflect.set(globalThis, Symbol.for(WRAPPERS), wrappers);
   const loader = Module.prototype as unknown as { _compile(source: string, file: string, ...rest: unknown[]): unknown };

@@ -4,7 +4,8 @@ import type { Logger } from "../../../base/ports.js";
 /** Returns a logger for the client that writes to the application's logger. */
 export function nestLogger(bound: object = {}): Logger {
   const logger = new NestLogger("Quire");
-  const line = (fields: object, message: string): string => `${message} ${JSON.stringify({ ...bound, ...fields }, printable)}`;
+  const line = (fields: object, message: string): string =>
+    `${message} ${JSON.stringify({ ...bound, ...fields }, printable)}`;
   return {
     // Nest prints all levels by default, and the client's debug messages are too many for that.
     debug: () => {},
@@ -15,4 +16,5 @@ export function nestLogger(bound: object = {}): Logger {
   };
 }
 
-const printable = (_name: string, value: unknown): unknown => (value instanceof Error || typeof value === "bigint" ? String(value) : value);
+const printable = (_name: string, value: unknown): unknown =>
+  value instanceof Error || typeof value === "bigint" ? String(value) : value;

@@ -13,12 +13,17 @@ export const OUTCOME = "quire-nestjs-outcome";
 const VALUES_MAX = 10_000;
 
 /**
- * Calls a handler, and collects all values of its observable if `keepsValues`, and otherwise the last one. `stopSignal` unsubscribes, because an endless
- * observable would keep its slot for ever. The handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
+ * Calls a handler, and collects all values of its observable if `keepsValues`, and otherwise the last one. `stopSignal`
+ * unsubscribes, because an endless observable would keep its slot for ever. The handler's promise is awaited in any
+ * case: nothing can stop it, and it would run beside the next job of its slot.
  *
  * @internal
  */
-export async function collect(call: () => unknown, delivery: Pick<RequestContext, "signal" | "stopSignal">, keepsValues: boolean): Promise<Outcome> {
+export async function collect(
+  call: () => unknown,
+  delivery: Pick<RequestContext, "signal" | "stopSignal">,
+  keepsValues: boolean,
+): Promise<Outcome> {
   const { stopSignal } = delivery;
   // Using `signal` keeps the job from being done, which is right only if the handler is cut short.
   const throwIfStopped = (): void => (stopSignal.aborted ? delivery.signal.throwIfAborted() : undefined);
@@ -29,7 +34,11 @@ export async function collect(call: () => unknown, delivery: Pick<RequestContext
     if (!isObservable(result)) return { values: [result] };
     throwIfStopped();
     await result.pipe(takeUntil(fromEvent(stopSignal, "abort"))).forEach((value) => {
-      if (values.length === VALUES_MAX) throw new QuireError("RECORD_TOO_LARGE", `the handler has emitted more than ${VALUES_MAX} values; reply in pages`);
+      if (values.length === VALUES_MAX)
+        throw new QuireError(
+          "RECORD_TOO_LARGE",
+          `the handler has emitted more than ${VALUES_MAX} values; reply in pages`,
+        );
       if (keepsValues) values.push(value);
       else values[0] = value;
     });
@@ -37,7 +46,10 @@ export async function collect(call: () => unknown, delivery: Pick<RequestContext
     return { values };
   } catch (thrown) {
     // JSON would leave nothing of an Error. Nest's proxy takes an error that is not truthy for a success.
-    return { values, error: thrown instanceof Error || !thrown ? { status: "error", message: messageOf(thrown) } : thrown };
+    return {
+      values,
+      error: thrown instanceof Error || !thrown ? { status: "error", message: messageOf(thrown) } : thrown,
+    };
   }
 }
 

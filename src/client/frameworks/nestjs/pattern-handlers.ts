@@ -5,9 +5,10 @@ import { collect, type Outcome } from "./outcome.js";
 import type { QuireContext } from "./quire-context.js";
 
 /**
- * The handlers of one pattern. Nest chains those of an event: each calls its `next`, and joins both results. Up to Nest 11.1, that join ends as soon as one
- * observable is empty or fails, so the job would end while another handler still runs, and without its error. This class keeps the chain, through which the
- * handlers share a request scope, but takes each result out of the join.
+ * The handlers of one pattern. Nest chains those of an event: each calls its `next`, and joins both results. Up to Nest
+ * 11.1, that join ends as soon as one observable is empty or fails, so the job would end while another handler still
+ * runs, and without its error. This class keeps the chain, through which the handlers share a request scope, but takes
+ * each result out of the join.
  *
  * @internal
  */
@@ -20,7 +21,8 @@ export class PatternHandlers {
 
   constructor(route: string, first: MessageHandler) {
     const chain: MessageHandler[] = [];
-    for (let handler: MessageHandler | undefined = first; handler !== undefined; handler = handler.next) chain.push(handler);
+    for (let handler: MessageHandler | undefined = first; handler !== undefined; handler = handler.next)
+      chain.push(handler);
     this.isEvent = first.isEventHandler === true;
     this.options = commonOptions(route, this.isEvent ? chain : [first]);
     this.#first = first;
@@ -30,14 +32,20 @@ export class PatternHandlers {
     }
   }
 
-  /** Resolves when all handlers have ended, with the first failure if there is one. Several handlers have no common result. */
+  /**
+   * Resolves when all handlers have ended, with the first failure if there is one. Several handlers have no common
+   * result.
+   */
   async call(payload: unknown, context: QuireContext): Promise<Outcome> {
     const started: Promise<Outcome>[] = [];
     this.#outcomes.set(context, started);
     const outcomes = [await this.#collect(() => this.#first(payload, context), context)];
     // A handler has started the next one before it ends, so the loop reaches all of them.
     for (const outcome of started) outcomes.push(await outcome);
-    return outcomes.find(({ error }) => error !== undefined) ?? (started.length === 0 ? (outcomes[0] as Outcome) : { values: [] });
+    return (
+      outcomes.find(({ error }) => error !== undefined) ??
+      (started.length === 0 ? (outcomes[0] as Outcome) : { values: [] })
+    );
   }
 
   #start(call: () => unknown, context: QuireContext): void {
@@ -49,20 +57,28 @@ export class PatternHandlers {
   }
 }
 
-/** The handlers of a pattern share one worker, so an option of one applies to all. In a conflict the first handler wins, as in release 0.2.0. */
+/**
+ * The handlers of a pattern share one worker, so an option of one applies to all. In a conflict the first handler wins,
+ * as in release 0.2.0.
+ */
 function commonOptions(pattern: string, handlers: readonly MessageHandler[]): Record<string, unknown> {
   const options: Record<string, unknown> = {};
   for (const { extras } of handlers) {
     const own: unknown = extras?.["quire"] ?? {};
     if (typeof own !== "object") {
-      nestLogger().warn({ pattern }, `the extras quire are a ${typeof own}, and are ignored; use an object such as { concurrency: 10 }`);
+      nestLogger().warn(
+        { pattern },
+        `the extras quire are a ${typeof own}, and are ignored; use an object such as { concurrency: 10 }`,
+      );
       continue;
     }
     for (const [name, value] of Object.entries(own as object)) {
       if (value === undefined) continue;
       if (!(name in options)) options[name] = value;
       if (isDeepStrictEqual(options[name], value)) continue;
-      const problem = `the handlers of a pattern share one worker, but differ in ${name}; set it once, or serve them in different groups`;
+      const problem =
+        `the handlers of a pattern share one worker, but differ in ${name}; ` +
+        "set it once, or serve them in different groups";
       nestLogger().warn({ pattern, used: options[name], ignored: value }, problem);
     }
   }

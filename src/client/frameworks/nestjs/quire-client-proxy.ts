@@ -16,7 +16,10 @@ export type QuireClientProxyOptions = ClientSource &
 /** `emit` takes the options of `Topic.send`. `send` takes `key`, `headers`, `priority` and `timeoutMs`. */
 export type QuireRecordOptions = Omit<SendOptions, "signal"> & { readonly timeoutMs?: number };
 
-/** A payload with options: `proxy.emit("orders", new QuireRecord(order, { key, delayMs }))`. The handler gets only the value. */
+/**
+ * A payload with options: `proxy.emit("orders", new QuireRecord(order, { key, delayMs }))`. The handler gets only the
+ * value.
+ */
 export class QuireRecord<Value = unknown> {
   readonly value: Value;
   readonly options: QuireRecordOptions;
@@ -66,7 +69,10 @@ export class QuireClientProxy extends ClientProxy {
     return this.#quire as Client;
   }
 
-  /** Sends a record, also without a subscriber. The observable has its position when it is acknowledged. A failure is also logged. */
+  /**
+   * Sends a record, also without a subscriber. The observable has its position when it is acknowledged. A failure is
+   * also logged.
+   */
   override emit<Result = SendResult, Payload = unknown>(pattern: unknown, payload: Payload): Observable<Result> {
     const sent = super.emit<Result, Payload>(pattern, payload);
     const settled: Promise<unknown> = lastValueFrom(sent)
@@ -129,4 +135,5 @@ export class QuireClientProxy extends ClientProxy {
   }
 }
 
-const recordOf = (payload: unknown): QuireRecord => (payload instanceof QuireRecord ? payload : new QuireRecord(payload));
+const recordOf = (payload: unknown): QuireRecord =>
+  payload instanceof QuireRecord ? payload : new QuireRecord(payload);

@@ -22,12 +22,17 @@ export class QuireContext extends BaseRpcContext<[pattern: string, delivery: Job
     return this.args[1].attempt;
   }
 
-  /** Returns the signal that is aborted when the handler should end, for example because the requester has unsubscribed. */
+  /**
+   * Returns the signal that is aborted when the handler should end, for example because the requester has unsubscribed.
+   */
   getSignal(): AbortSignal {
     return this.args[1].signal;
   }
 
-  /** Returns the job of an `@EventPattern` handler, with `retryAfter`, `deadLetter` and `progress`. Undefined in a `@MessagePattern` handler. */
+  /**
+   * Returns the job of an `@EventPattern` handler, with `retryAfter`, `deadLetter` and `progress`. Undefined in a
+   * `@MessagePattern` handler.
+   */
   getJob(): Job<unknown> | undefined {
     return "expectsReply" in this.args[1] ? undefined : this.args[1];
   }

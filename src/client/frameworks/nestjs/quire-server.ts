@@ -9,14 +9,23 @@ import { PatternHandlers } from "./pattern-handlers.js";
 import { openTopic, type PatternTopicOptions, payloadSerializer, topicNameOf } from "./pattern-topics.js";
 import { QuireContext } from "./quire-context.js";
 
-/** Binds a handler to Quire alone, in an application with several transports: `@EventPattern("orders", QUIRE_TRANSPORT)`. */
+/**
+ * Binds a handler to Quire alone, in an application with several transports:
+ * `@EventPattern("orders", QUIRE_TRANSPORT)`.
+ */
 export const QUIRE_TRANSPORT: symbol = Symbol.for("quiremq");
 
 export type QuireServerOptions = ClientSource &
   PatternTopicOptions & {
-    /** The queue group, usually the name of the service. Its instances share the records, and each group gets all of them. */
+    /**
+     * The queue group, usually the name of the service. Its instances share the records, and each group gets all of
+     * them.
+     */
     readonly group: string;
-    /** The options of `Topic.work` for all `@EventPattern` handlers. The extras of a handler, `{ quire: { … } }`, replace single options. */
+    /**
+     * The options of `Topic.work` for all `@EventPattern` handlers. The extras of a handler, `{ quire: { … } }`,
+     * replace single options.
+     */
     readonly events?: WorkOptions;
     /** The options of `Topic.respond` for all `@MessagePattern` handlers, with the same extras. */
     readonly requests?: Omit<RespondOptions, "replySerializer">;
@@ -26,7 +35,10 @@ export type QuireServerOptions = ClientSource &
 
 type ServerEvents = { error: (error: Error) => void };
 
-/** The transport strategy of a Nest microservice. Each pattern is a topic, with a worker for an event and a responder for a message. */
+/**
+ * The transport strategy of a Nest microservice. Each pattern is a topic, with a worker for an event and a responder
+ * for a message.
+ */
 export class QuireServer extends Server<ServerEvents, "connected" | "disconnected"> implements CustomTransportStrategy {
   override transportId: symbol = QUIRE_TRANSPORT;
   readonly #options: QuireServerOptions;
@@ -39,7 +51,8 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
   /** @throws QuireError INVALID_SETTING */
   constructor(options: QuireServerOptions) {
     super();
-    if (typeof options?.group !== "string") refuse("group", 'QuireServer needs a group; use the name of the service, such as { group: "billing" }');
+    if (typeof options?.group !== "string")
+      refuse("group", 'QuireServer needs a group; use the name of the service, such as { group: "billing" }');
     this.#options = options;
   }
 
@@ -50,7 +63,8 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     if (known !== undefined && known.isEventHandler !== isEventHandler) {
       nestLogger().warn(
         { pattern: route },
-        "a pattern is both an @EventPattern and a @MessagePattern, so Nest calls only the message handler; rename one of them",
+        "a pattern is both an @EventPattern and a @MessagePattern, so Nest calls only the message handler; " +
+          "rename one of them",
       );
     }
     super.addHandler(...args);
@@ -75,21 +89,35 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     return this.#closing;
   }
 
-  /** `error` reports that the worker of a pattern has ended, for example because its topic was deleted. Without a listener, the process ends. */
+  /**
+   * `error` reports that the worker of a pattern has ended, for example because its topic was deleted. Without a
+   * listener, the process ends.
+   */
   on<Name extends keyof ServerEvents>(event: Name, listener: ServerEvents[Name]): void {
     this.#listeners.on(event, listener);
   }
 
   /** Returns the client. @throws Error before `listen` */
   unwrap<Client = Quire>(): Client {
-    if (this.#client === undefined) throw new Error("QuireServer has no client yet; await listen() or startAllMicroservices() first");
+    if (this.#client === undefined)
+      throw new Error("QuireServer has no client yet; await listen() or startAllMicroservices() first");
     return this.#client.quire as Client;
   }
 
   async #start(): Promise<void> {
-    const { group: _group, events: _events, requests: _requests, closeTimeoutMs: _closeTimeoutMs, createTopics, ...source } = this.#options;
+    const {
+      group: _group,
+      events: _events,
+      requests: _requests,
+      closeTimeoutMs: _closeTimeoutMs,
+      createTopics,
+      ...source
+    } = this.#options;
     checkDistinctTopics([...this.messageHandlers.keys()]);
-    const patterns = [...this.messageHandlers].map(([route, first]) => ({ route, handlers: new PatternHandlers(route, first) }));
+    const patterns = [...this.messageHandlers].map(([route, first]) => ({
+      route,
+      handlers: new PatternHandlers(route, first),
+    }));
     this.#client = await openClient(source, { logger: nestLogger() });
     for (const { route, handlers } of patterns) {
       if (this.#closing !== undefined) return;
@@ -106,26 +134,36 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     const { group, events, requests } = this.#options;
     const call = (payload: unknown, delivery: Job<unknown> | RequestContext): Promise<Outcome> =>
       this.#process(handlers, payload, new QuireContext([route, delivery]));
-    if (handlers.isEvent) return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), { ...events, ...handlers.options });
+    if (handlers.isEvent)
+      return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), {
+        ...events,
+        ...handlers.options,
+      });
     const options = { ...requests, ...handlers.options };
-    if ("replySerializer" in options) nestLogger().warn({ pattern: route }, "replies are always JSON; remove replySerializer");
+    if ("replySerializer" in options)
+      nestLogger().warn({ pattern: route }, "replies are always JSON; remove replySerializer");
     const answer = async (payload: unknown, request: RequestContext): Promise<unknown> => {
       const outcome = await call(payload, request);
-      return request.expectsReply && request.headers.some(({ key }) => key === OUTCOME) ? { [OUTCOME]: outcome } : lastValueOf(outcome);
+      return request.expectsReply && request.headers.some(({ key }) => key === OUTCOME)
+        ? { [OUTCOME]: outcome }
+        : lastValueOf(outcome);
     };
     return topic.respond(group, answer, { ...options, replySerializer: payloadSerializer });
   }
 
   /**
-   * Calls the handlers between the hooks that instrumentation sets from Nest 11.1 on. `Server.handleEvent` does so too, but does not wait for an observable,
-   * which is also how Nest returns errors. A failed job would count as done.
+   * Calls the handlers between the hooks that instrumentation sets from Nest 11.1 on. `Server.handleEvent` does so too,
+   * but does not wait for an observable, which is also how Nest returns errors. A failed job would count as done.
    */
   async #process(handlers: PatternHandlers, payload: unknown, context: QuireContext): Promise<Outcome> {
-    const run = (): Promise<Outcome> => handlers.call(payload, context).finally(() => this.onProcessingEndHook?.(this.transportId, context));
+    const run = (): Promise<Outcome> =>
+      handlers.call(payload, context).finally(() => this.onProcessingEndHook?.(this.transportId, context));
     if (this.onProcessingStartHook === undefined) return await run();
     // The hook need not return the result of its callback.
     return await new Promise((resolve, reject) => {
-      Promise.resolve(this.onProcessingStartHook(this.transportId, context, () => run().then(resolve, reject))).catch(reject);
+      Promise.resolve(this.onProcessingStartHook(this.transportId, context, () => run().then(resolve, reject))).catch(
+        reject,
+      );
     });
   }
 
@@ -144,7 +182,8 @@ function checkDistinctTopics(routes: readonly string[]): void {
   for (const route of routes) {
     const topic = topicNameOf(route);
     const other = routeOfTopic.get(topic);
-    if (other !== undefined) refuse("pattern", `the patterns ${other} and ${route} both have the topic ${topic}; rename one of them`);
+    if (other !== undefined)
+      refuse("pattern", `the patterns ${other} and ${route} both have the topic ${topic}; rename one of them`);
     routeOfTopic.set(topic, route);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The console's cookies. Browsers send a cookie to all ports of its host, so its name contains the port that the browser uses. Otherwise, a login at one broker
- * would replace the session at another broker of the same machine or SSH tunnel.
+ * The console's cookies. Browsers send a cookie to all ports of its host, so its name contains the port that the
+ * browser uses. Otherwise, a login at one broker would replace the session at another broker of the same machine or SSH
+ * tunnel.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isEncrypted } from "./browser-connection.js";
@@ -9,22 +10,28 @@ import { isEncrypted } from "./browser-connection.js";
 const SECURE_PREFIX = "__Host-";
 
 /** Behind a proxy, only the `Origin` of a `POST` tells that the browser uses HTTPS. */
-const usesHttps = (request: IncomingMessage): boolean => isEncrypted(request) || request.headers.origin?.startsWith("https:") === true;
+const usesHttps = (request: IncomingMessage): boolean =>
+  isEncrypted(request) || request.headers.origin?.startsWith("https:") === true;
 
 /** @param lifetimeSeconds default: until the browser is closed */
 function cookie(stem: string, lifetimeSeconds?: number) {
-  const nameOf = ({ headers }: IncomingMessage): string => `${stem}${(/:\d{1,5}$/.exec(headers.host ?? "")?.[0] ?? "").replace(":", "-")}`;
+  const nameOf = ({ headers }: IncomingMessage): string =>
+    `${stem}${(/:\d{1,5}$/.exec(headers.host ?? "")?.[0] ?? "").replace(":", "-")}`;
   return {
     read(request: IncomingMessage): string | undefined {
       const cookies = (request.headers.cookie ?? "").split(";").map((each) => each.trim());
-      const find = (name: string): string | undefined => cookies.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
+      const find = (name: string): string | undefined =>
+        cookies.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
       return find(SECURE_PREFIX + nameOf(request)) ?? (usesHttps(request) ? undefined : find(nameOf(request)));
     },
     /** Sets the cookie in the answer to a `POST`, or removes it. */
     write(request: IncomingMessage, response: ServerResponse, value: string | undefined): void {
       const [isSecure, seconds] = [usesHttps(request), value === undefined ? 0 : lifetimeSeconds];
       const text = `${isSecure ? SECURE_PREFIX : ""}${nameOf(request)}=${value ?? ""}; Path=/; HttpOnly; SameSite=Strict`;
-      response.appendHeader("Set-Cookie", `${text}${isSecure ? "; Secure" : ""}${seconds === undefined ? "" : `; Max-Age=${seconds}`}`);
+      response.appendHeader(
+        "Set-Cookie",
+        `${text}${isSecure ? "; Secure" : ""}${seconds === undefined ? "" : `; Max-Age=${seconds}`}`,
+      );
     },
   };
 }

@@ -11,19 +11,28 @@ const API_TOKEN_PREFIX = "quire_";
 /** The syntax of RFC 6750. */
 const BEARER = /^[\w.~+/-]+=*$/;
 
-const bearerOf = (secret: string): Credentials => (secret.startsWith(API_TOKEN_PREFIX) ? { token: secret } : { jwt: secret });
+const bearerOf = (secret: string): Credentials =>
+  secret.startsWith(API_TOKEN_PREFIX) ? { token: secret } : { jwt: secret };
 
 /** Reads a `LoginRequest`. It does not use `Fields`, whose errors repeat the values. @throws HttpError 400 */
 export function credentialsOfBody(body: unknown): Credentials {
-  const { user, password, token, ...others } = (typeof body === "object" && body !== null ? body : {}) as Readonly<Record<string, unknown>>;
+  const { user, password, token, ...others } = (typeof body === "object" && body !== null ? body : {}) as Readonly<
+    Record<string, unknown>
+  >;
   if (Object.keys(others).length === 0) {
     if (isText(user) && isText(password) && token === undefined) {
       if (!user.includes(":")) return { user, password };
-      throw new HttpError(400, "no user with a password has a colon in the name; users of an OpenID Connect provider log in with a JWT");
+      throw new HttpError(
+        400,
+        "no user with a password has a colon in the name; users of an OpenID Connect provider log in with a JWT",
+      );
     }
     if (isText(token) && user === undefined && password === undefined) {
       if (BEARER.test(token)) return bearerOf(token);
-      throw new HttpError(400, "the token has characters that no API token or JWT has; paste it without quotes and spaces");
+      throw new HttpError(
+        400,
+        "the token has characters that no API token or JWT has; paste it without quotes and spaces",
+      );
     }
   }
   throw new HttpError(400, "a login needs either user and password, or token");

@@ -9,7 +9,10 @@ import { LoginThrottle } from "./login-throttle.js";
 /** Each check needs a client, and a password costs a broker some processor time. */
 const CHECKS_MAX = 16;
 const CALLER_TIMEOUT_MS = 4_000;
-/** These failures say nothing against the credentials. A timeout is not among them, because brokers delay their answers to wrong passwords. */
+/**
+ * These failures say nothing against the credentials. A timeout is not among them, because brokers delay their answers
+ * to wrong passwords.
+ */
 const UNCHECKED: readonly Reason[] = ["BROKER_UNREACHABLE", "TLS_FAILED", "NOT_READY"];
 
 export interface LoginCheckOptions {
@@ -23,7 +26,10 @@ export interface LoginCheckOptions {
 }
 
 export interface LoginAttempt {
-  /** A function gets them from the OpenID Connect provider. It runs within the limits of logins, which therefore protect the provider too. */
+  /**
+   * A function gets them from the OpenID Connect provider. It runs within the limits of logins, which therefore protect
+   * the provider too.
+   */
   readonly credentials: Credentials | (() => Promise<Credentials>);
   readonly address: string;
 }
@@ -51,19 +57,28 @@ export class LoginCheck {
     this.#throttle = new LoginThrottle(options.clock);
   }
 
-  /** @throws HttpError 429 after too many failures of the address, 503; QuireError if the cluster refuses the credentials or does not answer */
+  /**
+   * @throws HttpError 429 after too many failures of the address, 503; QuireError if the cluster refuses the
+   *   credentials or does not answer
+   */
   async check({ credentials, address }: LoginAttempt): Promise<CheckedLogin> {
     const { connect, clock, logger, idleMs, admit } = this.#options;
-    if (this.#checks >= CHECKS_MAX) throw new HttpError(503, `${CHECKS_MAX} logins are under way; try again in a moment`);
+    if (this.#checks >= CHECKS_MAX)
+      throw new HttpError(503, `${CHECKS_MAX} logins are under way; try again in a moment`);
     const waitSeconds = Math.ceil(this.#throttle.attempt(address) / 1_000);
-    if (waitSeconds > 0) throw new HttpError(429, `too many logins from ${address} have failed; try again in ${waitSeconds} s`);
+    if (waitSeconds > 0)
+      throw new HttpError(429, `too many logins from ${address} have failed; try again in ${waitSeconds} s`);
     let client: SharedClient | undefined;
     this.#checks += 1;
     try {
       const login = { address, credentials: typeof credentials === "function" ? await credentials() : credentials };
       client = new SharedClient(() => connect(login), clock, idleMs);
       const caller = await client.use(callerOf);
-      if (caller.user === "") throw new HttpError(503, "a broker with auth.mode off has answered, which checks no credentials; set auth.mode on all brokers");
+      if (caller.user === "")
+        throw new HttpError(
+          503,
+          "a broker with auth.mode off has answered, which checks no credentials; set auth.mode on all brokers",
+        );
       admit?.(caller);
       this.#throttle.forgive(address);
       return { caller, client };

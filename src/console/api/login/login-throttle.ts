@@ -6,8 +6,9 @@ const INTERVAL_MS = 10_000;
 const ADDRESSES_MAX = 10_000;
 
 /**
- * Slows failed logins by the address of the browser. Brokers cannot do this, because they see only the address of the console. An attempt counts as failed
- * until it is forgiven, so parallel attempts gain nothing. A success forgives no other attempt, so a valid account does not help to guess further passwords.
+ * Slows failed logins by the address of the browser. Brokers cannot do this, because they see only the address of the
+ * console. An attempt counts as failed until it is forgiven, so parallel attempts gain nothing. A success forgives no
+ * other attempt, so a valid account does not help to guess further passwords.
  */
 export class LoginThrottle {
   readonly #clock: Clock;
@@ -39,7 +40,10 @@ export class LoginThrottle {
   }
 }
 
-/** Returns an IPv4 address unchanged, and the first half of an IPv6 address, because one machine can choose the second half freely. */
+/**
+ * Returns an IPv4 address unchanged, and the first half of an IPv6 address, because one machine can choose the second
+ * half freely.
+ */
 function networkOf(address: string): string {
   if (!address.includes(":")) return address;
   const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter((group) => group !== ""));

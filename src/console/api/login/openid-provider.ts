@@ -1,7 +1,14 @@
 import { readFile } from "node:fs/promises";
 import * as oauth from "oauth4webapi";
 import { ALGORITHMS, CLOCK_TOLERANCE_SECONDS } from "../../../base/access/jwt-rules.js";
-import { askProvider, ClientRefused, discover, discoveryUrlOf, isProtected, type ProviderDocument } from "../../../base/access/provider-requests.js";
+import {
+  askProvider,
+  ClientRefused,
+  discover,
+  discoveryUrlOf,
+  isProtected,
+  type ProviderDocument,
+} from "../../../base/access/provider-requests.js";
 import type { Clock, Logger } from "../../../base/ports.js";
 import { systemClock } from "../../../base/system-ports.js";
 import type { OpenIdSettings } from "../../console-security.js";
@@ -20,7 +27,10 @@ type Grant = (authentication: oauth.ClientAuth, options: oauth.TokenEndpointRequ
 /** The values that tie the steps of one login together. */
 export type LoginValues = Readonly<Record<"state" | "nonce" | "verifier" | "redirectUri", string>>;
 
-/** The console's requests to the OpenID Connect provider, through oauth4webapi. Their URLs come only from `jwt.issuer` and its discovery document. */
+/**
+ * The console's requests to the OpenID Connect provider, through oauth4webapi. Their URLs come only from `jwt.issuer`
+ * and its discovery document.
+ */
 export class OpenIdProvider {
   readonly #settings: OpenIdSettings;
   readonly #clock: Clock;
@@ -40,7 +50,8 @@ export class OpenIdProvider {
     const server = await this.#discover();
     const url = new URL(server.authorization_endpoint);
     const parameters = {
-      // Without it, Auth0 issues an opaque access token. Entra ID takes the audience from a scope, and refuses some parameters that it does not use.
+      // Without it, Auth0 issues an opaque access token. Entra ID takes the audience from a scope, and refuses some
+      // parameters that it does not use.
       audience: audience === clientId || isEntraId(server) ? "" : audience,
       ...Object.fromEntries(new URLSearchParams(loginParameters)),
       response_type: "code",
@@ -56,8 +67,15 @@ export class OpenIdProvider {
     return url.href;
   }
 
-  /** Checks the query of the provider's redirect, and returns a function that redeems its code. @throws HttpError 400, 403, 502 */
-  async accept(query: URLSearchParams, { state, nonce, verifier, redirectUri }: LoginValues): Promise<() => Promise<Tokens>> {
+  /**
+   * Checks the query of the provider's redirect, and returns a function that redeems its code.
+   *
+   * @throws HttpError 400, 403, 502
+   */
+  async accept(
+    query: URLSearchParams,
+    { state, nonce, verifier, redirectUri }: LoginValues,
+  ): Promise<() => Promise<Tokens>> {
     const [server, client] = [await this.#discover(), this.#client];
     let checked: URLSearchParams;
     try {
@@ -66,12 +84,22 @@ export class OpenIdProvider {
       if (!(thrown instanceof oauth.AuthorizationResponseError))
         throw new HttpError(400, `the redirect is not valid: ${(thrown as Error).message}; log in again`);
       const reason = thrown.error_description ?? thrown.error;
-      const remedy = /audience/i.test(reason) ? "; allow jwt.audience for this client, or set jwt.loginParameters to audience=" : "";
+      const remedy = /audience/i.test(reason)
+        ? "; allow jwt.audience for this client, or set jwt.loginParameters to audience="
+        : "";
       throw new HttpError(403, `the provider has refused the login: ${reason.slice(0, ERROR_LENGTH_MAX)}${remedy}`);
     }
     return () =>
       this.#redeem(server, async (authentication, options) => {
-        const response = await oauth.authorizationCodeGrantRequest(server, client, authentication, checked, redirectUri, verifier, options);
+        const response = await oauth.authorizationCodeGrantRequest(
+          server,
+          client,
+          authentication,
+          checked,
+          redirectUri,
+          verifier,
+          options,
+        );
         await oauth.processAuthorizationCodeResponse(server, client, response, { expectedNonce: nonce });
       });
   }
@@ -80,7 +108,11 @@ export class OpenIdProvider {
   async refresh(refreshToken: string): Promise<Tokens> {
     const [server, client] = [await this.#discover(), this.#client];
     return await this.#redeem(server, async (authentication, options) => {
-      await oauth.processRefreshTokenResponse(server, client, await oauth.refreshTokenGrantRequest(server, client, authentication, refreshToken, options));
+      await oauth.processRefreshTokenResponse(
+        server,
+        client,
+        await oauth.refreshTokenGrantRequest(server, client, authentication, refreshToken, options),
+      );
     });
   }
 
@@ -89,7 +121,9 @@ export class OpenIdProvider {
     if (this.#metadata !== undefined && this.#clock.monotonicMs() < this.#keptUntilMs) return this.#metadata;
     const { issuer } = this.#settings;
     this.#keptUntilMs = this.#clock.monotonicMs() + DISCOVERY_KEPT_MS;
-    this.#metadata = this.#ask("jwt.issuer", async (signal) => metadataOf(await discover(issuer, signal), issuer)).catch((thrown: unknown) => {
+    this.#metadata = this.#ask("jwt.issuer", async (signal) =>
+      metadataOf(await discover(issuer, signal), issuer),
+    ).catch((thrown: unknown) => {
       this.#keptUntilMs = this.#clock.monotonicMs() + FAILURE_KEPT_MS;
       throw thrown;
     });
@@ -99,7 +133,11 @@ export class OpenIdProvider {
   /** Computed for each use, because the library reads the system's clock. */
   get #client(): oauth.Client {
     const skewSeconds = Math.round((this.#clock.wallMs() - systemClock.wallMs()) / 1_000);
-    return { client_id: this.#settings.clientId, [oauth.clockSkew]: skewSeconds, [oauth.clockTolerance]: CLOCK_TOLERANCE_SECONDS };
+    return {
+      client_id: this.#settings.clientId,
+      [oauth.clockSkew]: skewSeconds,
+      [oauth.clockTolerance]: CLOCK_TOLERANCE_SECONDS,
+    };
   }
 
   #redeem(server: Metadata, grant: Grant): Promise<Tokens> {
@@ -114,7 +152,9 @@ export class OpenIdProvider {
         },
       };
       const [first, second] = authenticationsOf(server, await this.#clientSecret());
-      await grant(first, options).catch((thrown: unknown) => (second && thrown instanceof ClientRefused ? grant(second, options) : Promise.reject(thrown)));
+      await grant(first, options).catch((thrown: unknown) =>
+        second && thrown instanceof ClientRefused ? grant(second, options) : Promise.reject(thrown),
+      );
       return tokensOf(answer, this.#settings);
     });
   }
@@ -136,7 +176,8 @@ export class OpenIdProvider {
       return await run(timeout.signal);
     } catch (thrown) {
       // The causes of the library's errors hold tokens and claims, which must not reach the log.
-      const isInvalid = thrown instanceof oauth.OperationProcessingError || thrown instanceof oauth.UnsupportedOperationError;
+      const isInvalid =
+        thrown instanceof oauth.OperationProcessingError || thrown instanceof oauth.UnsupportedOperationError;
       const error = isInvalid ? new Error(thrown.message) : thrown;
       this.#logger.warn({ error }, "a request to the OpenID Connect provider has failed");
       const cause = error instanceof Error ? error.message : String(error);
@@ -154,15 +195,31 @@ function metadataOf(document: ProviderDocument, issuer: string): Metadata {
     if (typeof url === "string" && URL.canParse(url) && isProtected(url, issuer)) return url;
     throw new Error(`${discoveryUrlOf(issuer)} has no ${name} with https:`);
   };
-  const endpoints = { authorization_endpoint: urlOf("authorization_endpoint"), token_endpoint: urlOf("token_endpoint") };
-  // Keycloak announces `iss` in redirects even for a client that excludes it. It prevents a mix-up of providers (RFC 9207), and the console has only one.
-  return { id_token_signing_alg_values_supported: ALGORITHMS, ...document, issuer, ...endpoints, authorization_response_iss_parameter_supported: false };
+  const endpoints = {
+    authorization_endpoint: urlOf("authorization_endpoint"),
+    token_endpoint: urlOf("token_endpoint"),
+  };
+  // Keycloak announces `iss` in redirects even for a client that excludes it. It prevents a mix-up of providers (RFC
+  // 9207), and the console has only one.
+  return {
+    id_token_signing_alg_values_supported: ALGORITHMS,
+    ...document,
+    issuer,
+    ...endpoints,
+    authorization_response_iss_parameter_supported: false,
+  };
 }
 
 const isEntraId = (server: Metadata): boolean => "cloud_instance_name" in server;
 
-/** Returns the ways to send the secret, in the order to try them. A provider lists all that it has, but may allow each client only one. */
-function authenticationsOf({ token_endpoint_auth_methods_supported: methods }: Metadata, secret: string): [oauth.ClientAuth, oauth.ClientAuth?] {
+/**
+ * Returns the ways to send the secret, in the order to try them. A provider lists all that it has, but may allow each
+ * client only one.
+ */
+function authenticationsOf(
+  { token_endpoint_auth_methods_supported: methods }: Metadata,
+  secret: string,
+): [oauth.ClientAuth, oauth.ClientAuth?] {
   if (secret === "") return [oauth.None()];
   // `ClientSecretBasic` also escapes dots and dashes, which Google does not decode.
   const inHeader: oauth.ClientAuth = (_server, { client_id: id }, _form, headers) =>

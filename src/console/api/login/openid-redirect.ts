@@ -1,9 +1,10 @@
 /**
  * The authorization code flow of OpenID Connect, with PKCE (RFC 7636).
  *
- * State, nonce and code verifier are hashes of one secret, which only the browser's cookie holds. An unfinished login therefore needs no memory, and any broker
- * can finish it. The provider redirects to the page, which posts the code. Both steps are thus same-origin requests: strict cookies reach them, and their
- * `Origin`, which the server has checked, is the browser's address for the console even behind a proxy.
+ * State, nonce and code verifier are hashes of one secret, which only the browser's cookie holds. An unfinished login
+ * therefore needs no memory, and any broker can finish it. The provider redirects to the page, which posts the code.
+ * Both steps are thus same-origin requests: strict cookies reach them, and their `Origin`, which the server has
+ * checked, is the browser's address for the console even behind a proxy.
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -53,18 +54,31 @@ export class OpenIdRedirect {
     return { location };
   }
 
-  /** Checks the provider's redirect. Returns the path at which the login began, and a function that redeems the code. @throws HttpError 400, 403, 502 */
-  async accept(request: IncomingMessage, response: ServerResponse, body: unknown): Promise<RedirectAnswer & { readonly redeem: () => Promise<Credentials> }> {
+  /**
+   * Checks the provider's redirect. Returns the path at which the login began, and a function that redeems the code.
+   *
+   * @throws HttpError 400, 403, 502
+   */
+  async accept(
+    request: IncomingMessage,
+    response: ServerResponse,
+    body: unknown,
+  ): Promise<RedirectAnswer & { readonly redeem: () => Promise<Credentials> }> {
     const query = new URLSearchParams(Fields.ofBody(body, ["query"]).text("query"));
     const [secret = "", path = ""] = redirectCookie.read(request)?.split(".") ?? [];
     const values = valuesOf(secret, request);
     // Checked before the cookie is removed, so that a stray redirect does not end the login that is under way.
     if (secret === "" || digestOf(query.get("state") ?? "") !== digestOf(values.state)) {
-      throw new HttpError(400, "this login is not the last one that this browser has begun, or took more than ten minutes; log in again");
+      throw new HttpError(
+        400,
+        "this login is not the last one that this browser has begun, or took more than ten minutes; log in again",
+      );
     }
     redirectCookie.write(request, response, undefined);
     const getTokens = await this.#provider.accept(query, values);
-    const redeem = async (): Promise<Credentials> => ({ jwt: renewedJwt(await getTokens(), this.#provider, this.#ports.clock) });
+    const redeem = async (): Promise<Credentials> => ({
+      jwt: renewedJwt(await getTokens(), this.#provider, this.#ports.clock),
+    });
     return { location: returnPathOf(Buffer.from(path, "base64url").toString()), redeem };
   }
 }

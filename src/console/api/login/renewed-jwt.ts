@@ -6,8 +6,8 @@ const RENEWAL_MARGIN_MS = 60_000;
 const RENEWAL_PAUSE_MS = 10_000;
 
 /**
- * Returns the option `jwt` for the client of a session. Many providers issue JWTs for only five minutes, so it renews them with the refresh token. If that
- * fails, it returns the old JWT, whose expiry ends the session.
+ * Returns the option `jwt` for the client of a session. Many providers issue JWTs for only five minutes, so it renews
+ * them with the refresh token. If that fails, it returns the old JWT, whose expiry ends the session.
  */
 export function renewedJwt(first: Tokens, provider: OpenIdProvider, clock: Clock): () => Promise<string> {
   let { jwt, refreshToken } = first;

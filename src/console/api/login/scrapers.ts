@@ -27,7 +27,10 @@ export interface ScrapersOptions extends Pick<LoginCheckOptions, "connect" | "cl
   readonly security: ConsoleSecurity;
 }
 
-/** Decides who may read `/metrics`. A known scraper keeps its access while the cluster does not answer, because the metrics are needed most then. */
+/**
+ * Decides who may read `/metrics`. A known scraper keeps its access while the cluster does not answer, because the
+ * metrics are needed most then.
+ */
 export class Scrapers {
   readonly #options: ScrapersOptions;
   readonly #logins: LoginCheck;
@@ -40,7 +43,11 @@ export class Scrapers {
     this.#logins = new LoginCheck({ ...options, idleMs: CLIENT_IDLE_MS, admit: checkRights });
   }
 
-  /** Resolves if the request has the credentials of a user who may describe the cluster. @throws HttpError, QuireError */
+  /**
+   * Resolves if the request has the credentials of a user who may describe the cluster.
+   *
+   * @throws HttpError, QuireError
+   */
   async admit(request: IncomingMessage): Promise<void> {
     if (!maySendSecrets(request, this.#options.security)) throw new HttpError(403, NEEDS_HTTPS);
     const header = request.headers.authorization ?? "";
@@ -48,7 +55,8 @@ export class Scrapers {
     if (credentials === undefined) {
       throw new HttpError(
         401,
-        "/metrics needs the header Authorization (Basic or Bearer) of a user who may describe the cluster, or the setting http.openMetrics",
+        "/metrics needs the header Authorization (Basic or Bearer) of a user who may describe the cluster, " +
+          "or the setting http.openMetrics",
       );
     }
     const key = digestOf(header);
@@ -112,5 +120,8 @@ export class Scrapers {
 
 function checkRights({ user, unrestricted, rules }: Caller): void {
   if (unrestricted || allows(rules, { operation: "describe", resource: "cluster", name: "" })) return;
-  throw new QuireError("PERMISSION_DENIED", `${user} may not describe the cluster, which /metrics needs; add a rule that allows it`);
+  throw new QuireError(
+    "PERMISSION_DENIED",
+    `${user} may not describe the cluster, which /metrics needs; add a rule that allows it`,
+  );
 }

@@ -8,7 +8,10 @@ const HOUR_MS = 3_600_000;
 /** An open page sends requests while it is visible. */
 const IDLE_MS_MAX = HOUR_MS;
 const LIFETIME_MS_MAX = 12 * HOUR_MS;
-/** Above these numbers, a login ends the session that was unused for the longest time. One user therefore cannot displace all others. */
+/**
+ * Above these numbers, a login ends the session that was unused for the longest time. One user therefore cannot
+ * displace all others.
+ */
 const SESSIONS_MAX = 100;
 const SESSIONS_PER_USER_MAX = 10;
 
@@ -75,6 +78,9 @@ export class Sessions {
     this.#sessions.delete(visitor.key);
     this.#sessions.set(visitor.key, session);
     session.timer?.cancel();
-    session.timer = this.#clock.after(Math.max(0, Math.min(IDLE_MS_MAX, endMs - this.#clock.monotonicMs())), () => void this.end(visitor, "time limit"));
+    session.timer = this.#clock.after(
+      Math.max(0, Math.min(IDLE_MS_MAX, endMs - this.#clock.monotonicMs())),
+      () => void this.end(visitor, "time limit"),
+    );
   }
 }

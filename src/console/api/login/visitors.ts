@@ -52,7 +52,11 @@ export class Visitors {
     this.#redirect = options.security.openId && new OpenIdRedirect(options.security.openId, options);
   }
 
-  /** Calls `run` with the sender of a request. If the cluster refuses the credentials of a session, the session ends. @throws HttpError 401 */
+  /**
+   * Calls `run` with the sender of a request. If the cluster refuses the credentials of a session, the session ends.
+   *
+   * @throws HttpError 401
+   */
   async serve<Result>(request: IncomingMessage, run: (visitor: Visitor) => Promise<Result>): Promise<Result> {
     const visitor = this.#visitorOf(request);
     try {
@@ -63,23 +67,38 @@ export class Visitors {
     }
   }
 
-  /** Asks the cluster for the rights of a session at every call, so that the page learns of changed rules and revoked credentials. */
+  /**
+   * Asks the cluster for the rights of a session at every call, so that the page learns of changed rules and revoked
+   * credentials.
+   */
   async describe(request: IncomingMessage): Promise<SessionAnswer> {
     const { security, readOnly } = this.#options;
     const provider = security.openId && { provider: new URL(security.openId.issuer).host };
-    const common = { authMode: security.authMode, readOnly, needsHttps: !maySendSecrets(request, security), ...provider };
+    const common = {
+      authMode: security.authMode,
+      readOnly,
+      needsHttps: !maySendSecrets(request, security),
+      ...provider,
+    };
     if (this.#idOf(request) === undefined) return { ...common, state: "none" };
     try {
       return await this.serve(request, async (visitor) => {
         // A user stays logged in while the cluster does not answer.
         const caller = await visitor
           .use(callerOf)
-          .catch((thrown: unknown) => (isRefusal(thrown) || visitor.signal.aborted ? Promise.reject(thrown) : undefined));
-        const rights = caller && { unrestricted: caller.unrestricted, rules: caller.rules, credential: caller.credential };
+          .catch((thrown: unknown) =>
+            isRefusal(thrown) || visitor.signal.aborted ? Promise.reject(thrown) : undefined,
+          );
+        const rights = caller && {
+          unrestricted: caller.unrestricted,
+          rules: caller.rules,
+          credential: caller.credential,
+        };
         return { ...common, state: "active", user: visitor.user, ...(rights && { rights }) };
       });
     } catch (thrown) {
-      if (isRefusal(thrown) || (thrown instanceof HttpError && thrown.status === 401)) return { ...common, state: "ended" };
+      if (isRefusal(thrown) || (thrown instanceof HttpError && thrown.status === 401))
+        return { ...common, state: "ended" };
       throw thrown;
     }
   }
@@ -96,7 +115,11 @@ export class Visitors {
 
   /** @throws HttpError, QuireError */
   async finishRedirect(request: IncomingMessage, response: ServerResponse): Promise<RedirectAnswer> {
-    const { location, redeem } = await (this.#redirect ?? noProvider()).accept(request, response, await this.#readLogin(request));
+    const { location, redeem } = await (this.#redirect ?? noProvider()).accept(
+      request,
+      response,
+      await this.#readLogin(request),
+    );
     await this.#beginSession(request, response, redeem);
     return { location };
   }
@@ -114,11 +137,16 @@ export class Visitors {
     const { security } = this.#options;
     if (security.authMode === "off") throw new HttpError(409, "this broker has no logins (auth.mode is off)");
     if (!maySendSecrets(request, security)) throw new HttpError(403, NEEDS_HTTPS);
-    if (Number(request.headers["content-length"] ?? 0) > LOGIN_BYTES_MAX) throw new HttpError(413, `a login is limited to ${LOGIN_BYTES_MAX} bytes`);
+    if (Number(request.headers["content-length"] ?? 0) > LOGIN_BYTES_MAX)
+      throw new HttpError(413, `a login is limited to ${LOGIN_BYTES_MAX} bytes`);
     return await readJsonBody(request);
   }
 
-  async #beginSession(request: IncomingMessage, response: ServerResponse, credentials: LoginAttempt["credentials"]): Promise<void> {
+  async #beginSession(
+    request: IncomingMessage,
+    response: ServerResponse,
+    credentials: LoginAttempt["credentials"],
+  ): Promise<void> {
     const address = addressOf(request);
     const { caller, client } = await this.#logins.check({ credentials, address });
     await this.#endSessionOf(request, "new login");
@@ -133,7 +161,8 @@ export class Visitors {
 
   #visitorOf(request: IncomingMessage): Visitor {
     const id = this.#idOf(request);
-    if (id === undefined && this.#options.security.authMode === "required") throw new HttpError(401, "this console needs a login");
+    if (id === undefined && this.#options.security.authMode === "required")
+      throw new HttpError(401, "this console needs a login");
     // An ended session does not become anonymous, because with `auth.mode` optional it would gain all rights unnoticed.
     const visitor = id === undefined ? this.#anonymous : this.#sessions.find(id);
     if (visitor === undefined) throw sessionEnded();

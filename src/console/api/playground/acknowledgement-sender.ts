@@ -6,13 +6,19 @@ import type { Acknowledgement } from "../messages.js";
 
 const TOPIC = "playground-acknowledgements";
 const SEND_MS = 20;
-/** The maximum number of records that wait for their acknowledgement. While no broker answers, further ones are not sent. */
+/**
+ * The maximum number of records that wait for their acknowledgement. While no broker answers, further ones are not
+ * sent.
+ */
 const PENDING_MAX = 2_000;
 const KEPT_MS = 60_000;
 
 type Viewer = (acknowledgement: Acknowledgement) => void;
 
-/** Sends a small record every 20 ms while somebody watches, in turn to one partition for each broker. The loss of any broker therefore shows as a pause. */
+/**
+ * Sends a small record every 20 ms while somebody watches, in turn to one partition for each broker. The loss of any
+ * broker therefore shows as a pause.
+ */
 export class AcknowledgementSender {
   readonly #clock: Clock;
   readonly #brokers: () => number;

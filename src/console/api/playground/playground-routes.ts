@@ -7,7 +7,9 @@ import type { Acknowledgement, PlaygroundAnswer } from "../messages.js";
 import type { Route } from "../routes.js";
 import { AcknowledgementSender } from "./acknowledgement-sender.js";
 
-/** The requests with which the console of `quire dev` kills, pauses and starts brokers. All but the last need no broker. */
+/**
+ * The requests with which the console of `quire dev` kills, pauses and starts brokers. All but the last need no broker.
+ */
 export function playgroundRoutes(playground: Playground, clock: Clock): readonly Route[] {
   const sender = new AcknowledgementSender(clock, () => playground.brokers().length);
   const state = (): PlaygroundAnswer => ({ brokers: playground.brokers(), actions: PLAYGROUND_ACTIONS });
@@ -18,7 +20,10 @@ export function playgroundRoutes(playground: Playground, clock: Clock): readonly
       path: "/playground/brokers/:nodeId",
       async run({ nodeId, body }) {
         const fields = Fields.ofBody(body, ["action"]);
-        await playground.change(nodeId, fields.required("action", fields.oneOf("action", ["kill", "pause", "resume", "start"])));
+        await playground.change(
+          nodeId,
+          fields.required("action", fields.oneOf("action", ["kill", "pause", "resume", "start"])),
+        );
         return state();
       },
     },

@@ -5,10 +5,16 @@ import type { FoundRecord, SearchLine } from "../messages.js";
 import type { RecordMatcher } from "./record-matcher.js";
 import { SearchPace } from "./search-pace.js";
 
-/** The interval at which new matches are sent, and the maximum number of them. Nobody can read more, and the newest ones count. */
+/**
+ * The interval at which new matches are sent, and the maximum number of them. Nobody can read more, and the newest ones
+ * count.
+ */
 const SEND_MS = 200;
 const MATCHES_PER_SEND = 50;
-/** Without new records, a line is sent at this interval, because proxies and the console's server close idle connections. */
+/**
+ * Without new records, a line is sent at this interval, because proxies and the console's server close idle
+ * connections.
+ */
 const SILENCE_MS_MAX = 20_000;
 
 export interface LiveSearchOptions {
@@ -23,11 +29,27 @@ export interface LiveSearchOptions {
   readonly write: (line: SearchLine) => Promise<void>;
 }
 
-/** Follows the newest records until the signal is aborted. If too many records match, only the newest are sent, and `progress` counts all. */
-export async function followNewest({ topic, partitions, unavailable = [], matches, clock, signal, write }: LiveSearchOptions): Promise<void> {
+/**
+ * Follows the newest records until the signal is aborted. If too many records match, only the newest are sent, and
+ * `progress` counts all.
+ */
+export async function followNewest({
+  topic,
+  partitions,
+  unavailable = [],
+  matches,
+  clock,
+  signal,
+  write,
+}: LiveSearchOptions): Promise<void> {
   const counts = { scanned: 0, matches: 0 };
   let newest: FoundRecord[] = [];
-  const reader = topic.read({ ...(partitions !== undefined && { partitions }), from: "latest", outOfRange: "latest", signal });
+  const reader = topic.read({
+    ...(partitions !== undefined && { partitions }),
+    from: "latest",
+    outOfRange: "latest",
+    signal,
+  });
   await reader.started();
   await write({ kind: "progress", ...counts, total: 0, ...(unavailable.length > 0 && { unavailable }) });
   let sending: Promise<void> | undefined;
@@ -41,7 +63,8 @@ export async function followNewest({ topic, partitions, unavailable = [], matche
   let sentMs = clock.monotonicMs();
   const timer = clock.every(SEND_MS, () => {
     // A slow browser gets the next matches when it has accepted these.
-    if (sending !== undefined || (counts.scanned === scannedBefore && clock.monotonicMs() < sentMs + SILENCE_MS_MAX)) return;
+    if (sending !== undefined || (counts.scanned === scannedBefore && clock.monotonicMs() < sentMs + SILENCE_MS_MAX))
+      return;
     scannedBefore = counts.scanned;
     sentMs = clock.monotonicMs();
     sending = send().then(

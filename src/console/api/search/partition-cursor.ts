@@ -3,7 +3,10 @@ import { LIST_PREVIEW_BYTES, recordOf } from "../data.js";
 import type { FoundRecord } from "../messages.js";
 import type { RecordMatcher } from "./record-matcher.js";
 
-/** A match with its place in the order of the search, which lowers with the timestamp in a search backward. Lower places come first. */
+/**
+ * A match with its place in the order of the search, which lowers with the timestamp in a search backward. Lower places
+ * come first.
+ */
 interface Match {
   readonly record: FoundRecord;
   readonly place: number;
@@ -22,9 +25,11 @@ interface Block {
 }
 
 /**
- * Searches one partition block by block, forward or backward. Each block is read forward, because brokers send records in this order.
+ * Searches one partition block by block, forward or backward. Each block is read forward, because brokers send records
+ * in this order.
  *
- * Matches leave the cursor in the order of their offsets, even if their timestamps have another order. One offset is therefore enough to continue a search.
+ * Matches leave the cursor in the order of their offsets, even if their timestamps have another order. One offset is
+ * therefore enough to continue a search.
  */
 export class PartitionCursor {
   readonly partition: number;
@@ -63,7 +68,10 @@ export class PartitionCursor {
     return this.#at === this.#end;
   }
 
-  /** The position at which another search finds the matches that were not taken and the records that were not searched. Undefined if there are none. */
+  /**
+   * The position at which another search finds the matches that were not taken and the records that were not searched.
+   * Undefined if there are none.
+   */
   get resumeAt(): number | undefined {
     const first = this.first?.record.offset;
     if (first !== undefined) return this.#isBackward ? first + 1 : first;
@@ -94,7 +102,16 @@ export class PartitionCursor {
   begin(records: number, matchesMax: number): { readonly from: number; readonly to: number } {
     const from = this.#isBackward ? Math.max(this.#end, this.#at - records) : this.#at;
     const to = this.#isBackward ? this.#at : Math.min(this.#end, this.#at + records);
-    this.#block = { from, to, matchesMax, matches: [], isCut: false, scanned: 0, firstOffset: undefined, lowestPlace: Number.POSITIVE_INFINITY };
+    this.#block = {
+      from,
+      to,
+      matchesMax,
+      matches: [],
+      isCut: false,
+      scanned: 0,
+      firstOffset: undefined,
+      lowestPlace: Number.POSITIVE_INFINITY,
+    };
     return { from, to };
   }
 
@@ -119,7 +136,10 @@ export class PartitionCursor {
     return this.#block?.isCut === true;
   }
 
-  /** Whether a search backward has missed the first records of the current block. They were deleted, or their transaction was aborted. */
+  /**
+   * Whether a search backward has missed the first records of the current block. They were deleted, or their
+   * transaction was aborted.
+   */
   get lacksFirst(): boolean {
     const block = this.#block;
     return this.#isBackward && block !== undefined && !block.isCut && block.firstOffset !== block.from;
@@ -140,7 +160,8 @@ export class PartitionCursor {
       this.#end = this.#at;
     }
     if (block.scanned > 0) this.#place = block.lowestPlace;
-    // A single wrong timestamp must not hold up all later matches of the partition. A match therefore comes no later than those that follow it.
+    // A single wrong timestamp must not hold up all later matches of the partition. A match therefore comes no later
+    // than those that follow it.
     let place = Number.POSITIVE_INFINITY;
     this.#matches = found.toReversed().map((record) => {
       place = Math.min(place, this.#placeOf(record.timestampMs));

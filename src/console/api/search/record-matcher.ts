@@ -11,11 +11,15 @@ export function recordMatcher(key: Buffer | undefined, text: string | undefined)
 
 /** Selects the records with a text in the key, the value, or a name or value of a header, without regard to case. */
 function textMatcher(text: string): RecordMatcher {
-  // In UTF-8, the bytes of other characters never look like ASCII. ASCII text is therefore found in bytes that are read as Latin-1, which takes half the time.
+  // In UTF-8, the bytes of other characters never look like ASCII. ASCII text is therefore found in bytes that are read
+  // as Latin-1, which takes half the time.
   const isAscii = Buffer.byteLength(text) === text.length;
   const encoding = isAscii ? "latin1" : "utf8";
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), isAscii ? "i" : "iu");
-  const contains = (bytes: Buffer | undefined): boolean => bytes !== undefined && pattern.test(bytes.toString(encoding));
+  const contains = (bytes: Buffer | undefined): boolean =>
+    bytes !== undefined && pattern.test(bytes.toString(encoding));
   return ({ keyBytes, valueBytes, headers }) =>
-    contains(valueBytes) || contains(keyBytes) || headers.some((header) => pattern.test(header.key) || contains(header.value));
+    contains(valueBytes) ||
+    contains(keyBytes) ||
+    headers.some((header) => pattern.test(header.key) || contains(header.value));
 }

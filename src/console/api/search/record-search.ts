@@ -7,12 +7,18 @@ import type { RecordMatcher } from "./record-matcher.js";
 import { SearchPace } from "./search-pace.js";
 import { OFFSETS_TIMEOUT_MS } from "./search-plan.js";
 
-/** The maximum number of matches that wait for older or newer ones of other partitions, unless there are more partitions. */
+/**
+ * The maximum number of matches that wait for older or newer ones of other partitions, unless there are more
+ * partitions.
+ */
 const WAITING_MATCHES_MAX = 2_000;
 /** The maximum number of records that are read at once, and the factor by which this number grows during a search. */
 const BLOCK_RECORDS_MAX = 131_072;
 const BLOCK_GROWTH = 4;
-/** Offsets without records do not count towards `scanMax`, because a compacted partition has millions. A block counts at least this much, so that a search still ends. */
+/**
+ * Offsets without records do not count towards `scanMax`, because a compacted partition has millions. A block counts at
+ * least this much, so that a search still ends.
+ */
 const BLOCK_COST_MIN = 100;
 
 export interface RecordSearchOptions {
@@ -27,8 +33,8 @@ export interface RecordSearchOptions {
 }
 
 /**
- * Searches several partitions, and merges their matches by time. It reads a block of each partition that may have the next match. The first blocks are small,
- * because a search without conditions finds enough there; then they grow.
+ * Searches several partitions, and merges their matches by time. It reads a block of each partition that may have the
+ * next match. The first blocks are small, because a search without conditions finds enough there; then they grow.
  */
 export class RecordSearch {
   readonly #options: RecordSearchOptions;
@@ -40,7 +46,12 @@ export class RecordSearch {
   constructor(options: RecordSearchOptions) {
     this.#options = options;
     this.#pace = new SearchPace(options.clock, () =>
-      options.write({ kind: "progress", scanned: this.#sum("scanned"), total: this.#sum("total"), matches: this.#matches }),
+      options.write({
+        kind: "progress",
+        scanned: this.#sum("scanned"),
+        total: this.#sum("total"),
+        matches: this.#matches,
+      }),
     );
   }
 
@@ -55,7 +66,8 @@ export class RecordSearch {
       const unread = cursors.filter((cursor) => cursor.first === undefined && !cursor.isDone && cursor.place < before);
       if (unread.length > 0 && budget > 0) {
         const { isCut } = await this.#read(unread, Math.min(budget, blockRecords));
-        // Most of a cut block is read again. If such blocks grew too, a search would read megabytes for every few matches.
+        // Most of a cut block is read again. If such blocks grew too, a search would read megabytes for every few
+        // matches.
         blockRecords = isCut ? 2 * limit : Math.min(BLOCK_RECORDS_MAX, blockRecords * BLOCK_GROWTH);
       } else if (first !== undefined) await this.#found(first.take());
       else break;
@@ -77,7 +89,10 @@ export class RecordSearch {
   async #read(cursors: readonly PartitionCursor[], records: number): Promise<{ readonly isCut: boolean }> {
     const { topic, matches, limit, signal, clock } = this.#options;
     const blockRecords = Math.ceil(records / cursors.length);
-    const matchesMax = Math.max(1, Math.min(limit - this.#matches, Math.floor(WAITING_MATCHES_MAX / this.#options.cursors.length)));
+    const matchesMax = Math.max(
+      1,
+      Math.min(limit - this.#matches, Math.floor(WAITING_MATCHES_MAX / this.#options.cursors.length)),
+    );
     const scannedBefore = this.#sum("scanned");
     let received = 0;
     const blocks = cursors.map((cursor) => [cursor.partition, cursor.begin(blockRecords, matchesMax)] as const);
@@ -97,7 +112,10 @@ export class RecordSearch {
     }
     const isCut = cursors.some((cursor) => cursor.isCut);
     const partitions = cursors.filter((cursor) => cursor.lacksFirst).map((cursor) => cursor.partition);
-    const earliest = partitions.length === 0 ? undefined : await topic.offsets("earliest", { partitions, signal, timeoutMs: OFFSETS_TIMEOUT_MS });
+    const earliest =
+      partitions.length === 0
+        ? undefined
+        : await topic.offsets("earliest", { partitions, signal, timeoutMs: OFFSETS_TIMEOUT_MS });
     for (const cursor of cursors) cursor.finish(earliest?.get(cursor.partition));
     this.#spent += Math.min(this.#sum("scanned") - scannedBefore, Math.max(received, cursors.length * BLOCK_COST_MIN));
     // A search in a long gap reports its progress too.
@@ -110,7 +128,8 @@ export class RecordSearch {
 function firstOf(cursors: readonly PartitionCursor[]): PartitionCursor | undefined {
   let first: PartitionCursor | undefined;
   for (const cursor of cursors) {
-    if (cursor.first !== undefined && (first?.first === undefined || cursor.first.place < first.first.place)) first = cursor;
+    if (cursor.first !== undefined && (first?.first === undefined || cursor.first.place < first.first.place))
+      first = cursor;
   }
   return first;
 }

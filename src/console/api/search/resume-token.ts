@@ -18,9 +18,11 @@ export const resumeToken = ({ isBackward, sinceMs, positions }: ResumePoint): st
 /** @throws QuireError INVALID_FIELD */
 export function parseResumeToken(token: string): ResumePoint {
   const [, direction, sinceMs, positions] = TOKEN.exec(token) ?? [];
-  if (sinceMs === undefined || positions === undefined) return refuseField("resume", token, "use the `resume` of the last line of a search");
+  if (sinceMs === undefined || positions === undefined)
+    return refuseField("resume", token, "use the `resume` of the last line of a search");
   const numbers = positions.slice(1).split(".");
   const parsed = numbers.map((text) => (text === "" ? undefined : Number.parseInt(text, 36)));
-  if (parsed.some((at) => at !== undefined && !Number.isSafeInteger(at))) refuseField("resume", token, "use the `resume` of the last line of a search");
+  if (parsed.some((at) => at !== undefined && !Number.isSafeInteger(at)))
+    refuseField("resume", token, "use the `resume` of the last line of a search");
   return { isBackward: direction === "b", sinceMs: Number.parseInt(sinceMs, 36), positions: parsed };
 }

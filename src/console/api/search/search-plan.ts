@@ -30,10 +30,16 @@ export interface SearchPlan {
 }
 
 /** @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, or DEADLINE if the leaders do not answer */
-export async function planSearch(topic: Topic<unknown>, search: SearchRequest, { clock, signal, timeLookups }: SearchParts): Promise<SearchPlan> {
+export async function planSearch(
+  topic: Topic<unknown>,
+  search: SearchRequest,
+  { clock, signal, timeLookups }: SearchParts,
+): Promise<SearchPlan> {
   const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
   const start = startOf(search.start, count);
-  const chosen = partitionsToSearch(search, topic.name, count).filter((partition) => start.positions[partition] !== undefined);
+  const chosen = partitionsToSearch(search, topic.name, count).filter(
+    (partition) => start.positions[partition] !== undefined,
+  );
   const unavailable = chosen.filter((partition) => leaderless.has(partition));
   const partitions = chosen.filter((partition) => !leaderless.has(partition));
   const { isBackward, sinceMs } = start;
@@ -41,10 +47,18 @@ export async function planSearch(topic: Topic<unknown>, search: SearchRequest, {
   if (partitions.length > 0) {
     const limits = { partitions, signal, timeoutMs: OFFSETS_TIMEOUT_MS };
     const [earliest, latest] = await Promise.all([topic.offsets("earliest", limits), topic.offsets("latest", limits)]);
-    const times = start.isTime ? await timeLookups.run(() => topic.offsets({ timestampMs: sinceMs }, limits)) : undefined;
+    const times = start.isTime
+      ? await timeLookups.run(() => topic.offsets({ timestampMs: sinceMs }, limits))
+      : undefined;
     for (const partition of partitions) {
-      const [first, end, position] = [earliest.get(partition) ?? 0, latest.get(partition) ?? 0, start.positions[partition] ?? 0];
-      const range = isBackward ? { from: first, to: Math.min(position, end) } : { from: Math.max(first, position, times?.get(partition) ?? 0), to: end };
+      const [first, end, position] = [
+        earliest.get(partition) ?? 0,
+        latest.get(partition) ?? 0,
+        start.positions[partition] ?? 0,
+      ];
+      const range = isBackward
+        ? { from: first, to: Math.min(position, end) }
+        : { from: Math.max(first, position, times?.get(partition) ?? 0), to: end };
       cursors.push(new PartitionCursor(partition, isBackward, range));
     }
   }
@@ -52,12 +66,17 @@ export async function planSearch(topic: Topic<unknown>, search: SearchRequest, {
     const positions: (number | undefined)[] = Array.from({ length: count }, () => undefined);
     for (const partition of unavailable) positions[partition] = start.positions[partition];
     for (const { partition, resumeAt } of cursors) positions[partition] = resumeAt;
-    return positions.every((position) => position === undefined) ? undefined : resumeToken({ isBackward, sinceMs, positions });
+    return positions.every((position) => position === undefined)
+      ? undefined
+      : resumeToken({ isBackward, sinceMs, positions });
   };
   return { cursors, sinceMs, unavailable, resume };
 }
 
-/** Added partitions can move a key. A continued search therefore includes the partitions that it has not finished, whatever the key's partition is now. */
+/**
+ * Added partitions can move a key. A continued search therefore includes the partitions that it has not finished,
+ * whatever the key's partition is now.
+ */
 function partitionsToSearch(search: SearchRequest, topic: string, count: number): readonly number[] {
   const { start, partition } = search;
   const present = partitionsOf(search, topic, count);
@@ -69,11 +88,14 @@ function partitionsToSearch(search: SearchRequest, topic: string, count: number)
 /** Returns the positions at which a search begins. They may lie outside of the partition. */
 function startOf(start: SearchStart, count: number): ResumePoint & { readonly isTime: boolean } {
   const everywhere = (position: number): number[] => Array.from({ length: count }, () => position);
-  if (start === "newest") return { isBackward: true, sinceMs: 0, positions: everywhere(Number.MAX_SAFE_INTEGER), isTime: false };
+  if (start === "newest")
+    return { isBackward: true, sinceMs: 0, positions: everywhere(Number.MAX_SAFE_INTEGER), isTime: false };
   if (typeof start === "string") return { isBackward: false, sinceMs: 0, positions: everywhere(0), isTime: false };
   if ("offset" in start) return { isBackward: false, sinceMs: 0, positions: everywhere(start.offset), isTime: false };
-  if ("timestampMs" in start) return { isBackward: false, sinceMs: start.timestampMs, positions: everywhere(0), isTime: true };
-  // Partitions that were added since the search began have only newer records, which a search backward does not include.
+  if ("timestampMs" in start)
+    return { isBackward: false, sinceMs: start.timestampMs, positions: everywhere(0), isTime: true };
+  // Partitions that were added since the search began have only newer records, which a search backward does not
+  // include.
   const added = everywhere(0).slice(start.positions.length);
   return { ...start, positions: start.isBackward ? start.positions : [...start.positions, ...added], isTime: false };
 }
@@ -88,7 +110,8 @@ export async function partitionsOfTopic(
   for (;;) {
     const states = await topic.partitions({ signal });
     const leaderless = states.filter(({ leader }) => leader === undefined).map(({ partition }) => partition);
-    if (leaderless.length === 0 || clock.monotonicMs() >= deadlineMs) return { count: states.length, leaderless: new Set(leaderless) };
+    if (leaderless.length === 0 || clock.monotonicMs() >= deadlineMs)
+      return { count: states.length, leaderless: new Set(leaderless) };
     await delay(clock, LEADERS_RETRY_MS);
   }
 }

@@ -10,7 +10,13 @@ const FROM = "use newest, earliest, live, offset:NUMBER or time:MILLISECONDS";
 /** The text becomes a regular expression, whose size is limited. The time to compare a record also grows with it. */
 const TEXT_LENGTH_MAX = 1_000;
 
-export type SearchStart = "newest" | "earliest" | "live" | { readonly offset: number } | { readonly timestampMs: number } | ResumePoint;
+export type SearchStart =
+  | "newest"
+  | "earliest"
+  | "live"
+  | { readonly offset: number }
+  | { readonly timestampMs: number }
+  | ResumePoint;
 
 /** The checked parameters of a search. */
 export interface SearchRequest {
@@ -28,9 +34,11 @@ export function parseSearch(query: URLSearchParams): SearchRequest {
   const fields = Fields.ofQuery(query, NAMES);
   const [key, resume, partition] = [fields.text("key"), fields.text("resume"), fields.wholeNumber("partition")];
   const start = resume === undefined ? startOf(fields.text("from") ?? "newest") : parseResumeToken(resume);
-  if (typeof start === "object" && "offset" in start && partition === undefined) refuseField("from", fields.text("from"), "name the partition too");
+  if (typeof start === "object" && "offset" in start && partition === undefined)
+    refuseField("from", fields.text("from"), "name the partition too");
   const text = fields.text("text");
-  if (text !== undefined && text.length > TEXT_LENGTH_MAX) fields.refuse("text", `use at most ${TEXT_LENGTH_MAX} characters`);
+  if (text !== undefined && text.length > TEXT_LENGTH_MAX)
+    fields.refuse("text", `use at most ${TEXT_LENGTH_MAX} characters`);
   return {
     start,
     partition,
@@ -51,7 +59,11 @@ function startOf(from: string): SearchStart {
 }
 
 /** Returns the partitions to search in a topic with `count` partitions. @throws QuireError PARTITION_NOT_FOUND */
-export function partitionsOf({ partition, key, allPartitions }: SearchRequest, topic: string, count: number): readonly number[] {
+export function partitionsOf(
+  { partition, key, allPartitions }: SearchRequest,
+  topic: string,
+  count: number,
+): readonly number[] {
   if (partition !== undefined && partition >= count) throw partitionNotFound(topic, partition, count);
   if (partition !== undefined) return [partition];
   if (key !== undefined && !allPartitions) return [partitionOfKey(key, count)];

@@ -23,18 +23,25 @@ export function searchRoute(clock: Clock): Route {
     kind: "stream",
     path: "/topics/:topic/records",
     memoryBytes: SEARCH_MEMORY_BYTES,
-    run: (quire, request) => answerSearch(quire, request, parseSearch(request.query), { clock, timeLookups, signal: request.signal }),
+    run: (quire, request) =>
+      answerSearch(quire, request, parseSearch(request.query), { clock, timeLookups, signal: request.signal }),
   };
 }
 
 type WriteLine = (line: SearchLine) => Promise<void>;
 type RunSearch = (write: WriteLine) => Promise<void>;
 
-async function answerSearch(quire: Quire, request: StreamRequest, search: SearchRequest, parts: SearchParts): Promise<void> {
+async function answerSearch(
+  quire: Quire,
+  request: StreamRequest,
+  search: SearchRequest,
+  parts: SearchParts,
+): Promise<void> {
   const { signal } = parts;
   const topic = quire.topic(request.topic, { serializer: bytes });
   // What fails before the answer begins has another HTTP status.
-  const run = search.start === "live" ? await liveSearch(topic, search, parts) : await plannedSearch(topic, search, parts);
+  const run =
+    search.start === "live" ? await liveSearch(topic, search, parts) : await plannedSearch(topic, search, parts);
   const read = { topic: topic.name, partitions: search.partition === undefined ? undefined : [search.partition] };
   const writer = new LineWriter<SearchLine>(request.response, signal);
   try {
@@ -48,25 +55,49 @@ async function answerSearch(quire: Quire, request: StreamRequest, search: Search
   writer.end();
 }
 
-async function liveSearch(topic: Topic<unknown>, search: SearchRequest, { clock, signal }: SearchParts): Promise<RunSearch> {
+async function liveSearch(
+  topic: Topic<unknown>,
+  search: SearchRequest,
+  { clock, signal }: SearchParts,
+): Promise<RunSearch> {
   const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
   const chosen = partitionsOf(search, topic.name, count);
-  // A reader begins only when it knows the end of all its partitions. If none has a leader, there is nothing to do but wait.
-  const unavailable = chosen.every((partition) => leaderless.has(partition)) ? [] : chosen.filter((partition) => leaderless.has(partition));
+  // A reader begins only when it knows the end of all its partitions. If none has a leader, there is nothing to do but
+  // wait.
+  const unavailable = chosen.every((partition) => leaderless.has(partition))
+    ? []
+    : chosen.filter((partition) => leaderless.has(partition));
   const partitions = unavailable.length === 0 ? chosen : chosen.filter((partition) => !leaderless.has(partition));
-  const isAll = unavailable.length === 0 && search.partition === undefined && (search.key === undefined || search.allPartitions);
+  const isAll =
+    unavailable.length === 0 && search.partition === undefined && (search.key === undefined || search.allPartitions);
   const matches = recordMatcher(search.key, search.text);
-  return (write) => followNewest({ topic, partitions: isAll ? undefined : partitions, unavailable, matches, clock, signal, write });
+  return (write) =>
+    followNewest({ topic, partitions: isAll ? undefined : partitions, unavailable, matches, clock, signal, write });
 }
 
 async function plannedSearch(topic: Topic<unknown>, search: SearchRequest, parts: SearchParts): Promise<RunSearch> {
   const { cursors, sinceMs, unavailable, resume } = await planSearch(topic, search, parts);
   const hasText = recordMatcher(search.key, search.text);
-  const matches = sinceMs === 0 ? hasText : (record: ReceivedRecord<unknown>) => record.timestampMs >= sinceMs && hasText(record);
+  const matches =
+    sinceMs === 0 ? hasText : (record: ReceivedRecord<unknown>) => record.timestampMs >= sinceMs && hasText(record);
   const { limit, scanMax } = search;
   return async (write) => {
-    const counts = await new RecordSearch({ topic, cursors, matches, limit, scanMax, clock: parts.clock, signal: parts.signal, write }).run();
+    const counts = await new RecordSearch({
+      topic,
+      cursors,
+      matches,
+      limit,
+      scanMax,
+      clock: parts.clock,
+      signal: parts.signal,
+      write,
+    }).run();
     const token = resume();
-    await write({ kind: "end", ...counts, ...(token !== undefined && { resume: token }), ...(unavailable.length > 0 && { unavailable }) });
+    await write({
+      kind: "end",
+      ...counts,
+      ...(token !== undefined && { resume: token }),
+      ...(unavailable.length > 0 && { unavailable }),
+    });
   };
 }

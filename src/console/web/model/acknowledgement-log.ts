@@ -19,7 +19,9 @@ export interface Chapter {
   readonly isPaused: boolean;
 }
 
-/** The outcomes of the records that the playground sends. All times but those of the chapters are of the server's clock. */
+/**
+ * The outcomes of the records that the playground sends. All times but those of the chapters are of the server's clock.
+ */
 export interface AcknowledgementLog {
   /** The newest outcomes, in the order of their sending. */
   readonly recent: readonly Acknowledgement[];
@@ -33,7 +35,14 @@ export interface AcknowledgementLog {
 
 const CHAPTERS_MAX = 20;
 
-const chapter = (startMs: number, title: string): Chapter => ({ startMs, title, records: 0, failed: 0, longestMs: 0, isPaused: false });
+const chapter = (startMs: number, title: string): Chapter => ({
+  startMs,
+  title,
+  records: 0,
+  failed: 0,
+  longestMs: 0,
+  isPaused: false,
+});
 
 export const beginLog = (nowMs: number): AcknowledgementLog => ({
   recent: [],
@@ -45,8 +54,14 @@ export const beginLog = (nowMs: number): AcknowledgementLog => ({
 export function beginChapter(log: AcknowledgementLog, startMs: number, title: string): AcknowledgementLog {
   const [newest, ...earlier] = log.chapters;
   const waitedMs = pauseMs(log, startMs);
-  const ended = newest && waitedMs !== undefined ? { ...newest, longestMs: Math.max(newest.longestMs, waitedMs), isPaused: true } : newest;
-  return { ...log, chapters: [chapter(startMs, title), ...(ended === undefined ? [] : [ended]), ...earlier].slice(0, CHAPTERS_MAX) };
+  const ended =
+    newest && waitedMs !== undefined
+      ? { ...newest, longestMs: Math.max(newest.longestMs, waitedMs), isPaused: true }
+      : newest;
+  return {
+    ...log,
+    chapters: [chapter(startMs, title), ...(ended === undefined ? [] : [ended]), ...earlier].slice(0, CHAPTERS_MAX),
+  };
 }
 
 /** Begins to wait for outcomes. No records were sent before, so none of them waits. */
@@ -55,7 +70,9 @@ export const beginSending = (log: AcknowledgementLog, nowMs: number): Acknowledg
   answeredMs: new Map([[0, nowMs + log.clockAheadMs]]),
 });
 
-/** Adds outcomes to the newest chapter: a record that was under way when it began belongs to it, because it waited too. */
+/**
+ * Adds outcomes to the newest chapter: a record that was under way when it began belongs to it, because it waited too.
+ */
 export function append(log: AcknowledgementLog, added: readonly Acknowledgement[], nowMs: number): AcknowledgementLog {
   const [newest, ...earlier] = log.chapters;
   const last = added.at(-1);
@@ -63,7 +80,8 @@ export function append(log: AcknowledgementLog, added: readonly Acknowledgement[
   const recent = [...log.recent, ...added].sort((a, b) => a.sentMs - b.sentMs);
   const beginMs = (recent.at(-1)?.sentMs ?? 0) - SPAN_MS;
   const answeredMs = new Map(log.answeredMs);
-  for (const { partition, sentMs } of added) answeredMs.set(partition, Math.max(sentMs, answeredMs.get(partition) ?? 0));
+  for (const { partition, sentMs } of added)
+    answeredMs.set(partition, Math.max(sentMs, answeredMs.get(partition) ?? 0));
   return {
     recent: recent.filter(({ sentMs }) => sentMs > beginMs).slice(-KEPT_MAX),
     answeredMs,
@@ -86,7 +104,9 @@ export function pauseMs({ answeredMs, clockAheadMs }: AcknowledgementLog, nowMs:
   return Number.isFinite(longestMs) && longestMs >= PAUSE_MS_MIN ? longestMs : undefined;
 }
 
-/** Returns the longest wait of the records that were sent in each step. Those without an outcome have waited until now. */
+/**
+ * Returns the longest wait of the records that were sent in each step. Those without an outcome have waited until now.
+ */
 export function waits(log: AcknowledgementLog, nowMs: number): { times: number[]; values: (number | undefined)[] } {
   const endMs = nowMs + log.clockAheadMs;
   const startMs = Math.floor(endMs / STEP_MS) * STEP_MS - SPAN_MS;
@@ -94,8 +114,10 @@ export function waits(log: AcknowledgementLog, nowMs: number): { times: number[]
   const raise = (index: number, ms: number): void => {
     if (index in values) values[index] = Math.max(ms, values[index] ?? 0);
   };
-  for (const { sentMs, tookMs } of log.recent) if (tookMs !== undefined) raise(Math.floor((sentMs - startMs) / STEP_MS), tookMs);
-  const firstWaitingMs = pauseMs(log, nowMs) === undefined ? Number.POSITIVE_INFINITY : Math.min(...log.answeredMs.values());
+  for (const { sentMs, tookMs } of log.recent)
+    if (tookMs !== undefined) raise(Math.floor((sentMs - startMs) / STEP_MS), tookMs);
+  const firstWaitingMs =
+    pauseMs(log, nowMs) === undefined ? Number.POSITIVE_INFINITY : Math.min(...log.answeredMs.values());
   for (let index = Math.max(0, Math.floor((firstWaitingMs - startMs) / STEP_MS)); index < values.length; index++)
     raise(index, Math.min(endMs - firstWaitingMs, endMs - startMs - index * STEP_MS));
   return { times: values.map((_value, index) => startMs + index * STEP_MS), values };

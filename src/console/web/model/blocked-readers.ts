@@ -1,5 +1,7 @@
 import type { Problem } from "../../../client/index.js";
 
 /** Whether the problem is an open transaction that holds up the readers of one of these topics. */
-export const blocksReadersOf = ({ kind, topic }: Problem, topics: readonly { readonly topic: string }[] = []): boolean =>
-  kind === "TRANSACTION_BLOCKS_READERS" && topics.some((each) => each.topic === topic);
+export const blocksReadersOf = (
+  { kind, topic }: Problem,
+  topics: readonly { readonly topic: string }[] = [],
+): boolean => kind === "TRANSACTION_BLOCKS_READERS" && topics.some((each) => each.topic === topic);

@@ -13,7 +13,13 @@ export interface Quantity {
 
 export const QUANTITIES: readonly Quantity[] = [
   { title: "Disk sync", series: "sync_ms", least: 20, read: ({ syncMs }) => syncMs, format: formatDuration },
-  { title: "Event loop", series: "event_loop_delay_ms", least: 50, read: ({ eventLoopDelayMs }) => eventLoopDelayMs, format: formatDuration },
+  {
+    title: "Event loop",
+    series: "event_loop_delay_ms",
+    least: 50,
+    read: ({ eventLoopDelayMs }) => eventLoopDelayMs,
+    format: formatDuration,
+  },
   { title: "Processor", series: "cpu", least: 0.5, read: ({ cpu }) => cpu, format: formatShare },
   { title: "Memory", series: "memory_bytes", least: 5e8, read: ({ memoryBytes }) => memoryBytes, format: formatBytes },
 ];
@@ -34,5 +40,9 @@ export interface DiskUse {
 export function diskUse({ diskBytes, diskFreeBytes, diskFullInMs }: BrokerStatistics): DiskUse | undefined {
   if (diskBytes === undefined || diskFreeBytes === undefined || diskBytes === 0) return undefined;
   const used = 1 - diskFreeBytes / diskBytes;
-  return { used, freeBytes: diskFreeBytes, isUrgent: used > NEARLY_FULL || (diskFullInMs !== undefined && diskFullInMs < SOON_MS) };
+  return {
+    used,
+    freeBytes: diskFreeBytes,
+    isUrgent: used > NEARLY_FULL || (diskFullInMs !== undefined && diskFullInMs < SOON_MS),
+  };
 }

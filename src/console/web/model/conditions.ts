@@ -9,20 +9,29 @@ export interface ConditionText {
 
 export function topicHealth({ leaderlessPartitions, underReplicatedPartitions }: TopicStatistics): ConditionText {
   if (leaderlessPartitions > 0) return { severity: "bad", text: `${formatCount(leaderlessPartitions)} without leader` };
-  if (underReplicatedPartitions > 0) return { severity: "warning", text: plural(underReplicatedPartitions, "lacks a replica", "lack a replica") };
+  if (underReplicatedPartitions > 0)
+    return { severity: "warning", text: plural(underReplicatedPartitions, "lacks a replica", "lack a replica") };
   return { severity: "good", text: "complete" };
 }
 
 /** Below this growth, the lag counts as steady: it changes with every commit. */
 const GROWTH_LEAST = 0.5;
 
-/** Says where the lag of a group is going, and when it ends at the present rate. Returns a plain text if this is neither good nor bad. */
+/**
+ * Says where the lag of a group is going, and when it ends at the present rate. Returns a plain text if this is neither
+ * good nor bad.
+ */
 export function lagTrend({ lagRecords, lagGrowth, stalled }: GroupStatistics, nowMs: number): ConditionText | string {
   if (stalled !== undefined) {
-    return { severity: "warning", text: `${stalled.memberId === undefined ? "unread" : "stuck"} for ${formatDuration(nowMs - stalled.sinceMs)}` };
+    return {
+      severity: "warning",
+      text: `${stalled.memberId === undefined ? "unread" : "stuck"} for ${formatDuration(nowMs - stalled.sinceMs)}`,
+    };
   }
   if (lagGrowth === undefined || lagRecords === undefined) return UNKNOWN;
-  if (lagRecords > 0 && lagGrowth >= GROWTH_LEAST) return { severity: "warning", text: `rising ${formatRate(lagGrowth)}` };
-  if (lagRecords > 0 && lagGrowth <= -GROWTH_LEAST) return `↓ done in ${formatDuration((lagRecords / -lagGrowth) * 1000)}`;
+  if (lagRecords > 0 && lagGrowth >= GROWTH_LEAST)
+    return { severity: "warning", text: `rising ${formatRate(lagGrowth)}` };
+  if (lagRecords > 0 && lagGrowth <= -GROWTH_LEAST)
+    return `↓ done in ${formatDuration((lagRecords / -lagGrowth) * 1000)}`;
   return "steady";
 }

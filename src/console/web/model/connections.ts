@@ -1,27 +1,41 @@
 /** Texts about connections, which the page and `quire connection` share. */
 import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.js";
 
-const KINDS: Readonly<Record<ConnectionSubscription["kind"], string>> = { topic: "topic", group: "group", kafkaGroup: "group", queue: "queue" };
+const KINDS: Readonly<Record<ConnectionSubscription["kind"], string>> = {
+  topic: "topic",
+  group: "group",
+  kafkaGroup: "group",
+  queue: "queue",
+};
 
 /** A newer broker may send another kind. */
 export const kindText = ({ kind }: ConnectionSubscription): string => KINDS[kind] ?? kind;
 
 /** `orders`, `billing`, or `orders/mailer` for a queue group. */
-export const subscriptionName = ({ topic, group }: ConnectionSubscription): string => [topic, group].filter((name) => name !== "").join("/");
+export const subscriptionName = ({ topic, group }: ConnectionSubscription): string =>
+  [topic, group].filter((name) => name !== "").join("/");
 
 /** Groups come first, because they say more about a program than its topics. */
 export const sortedSubscriptions = ({ subscriptions }: ConnectionDescription): ConnectionSubscription[] =>
-  [...subscriptions].sort((a, b) => Number(a.kind === "topic") - Number(b.kind === "topic") || subscriptionName(a).localeCompare(subscriptionName(b), "en"));
+  [...subscriptions].sort(
+    (a, b) =>
+      Number(a.kind === "topic") - Number(b.kind === "topic") ||
+      subscriptionName(a).localeCompare(subscriptionName(b), "en"),
+  );
 
 /** Names the subscriptions that follow the first `shown`. Undefined if there are none. */
-export function furtherText({ subscriptions, hasMoreSubscriptions }: ConnectionDescription, shown: number): string | undefined {
+export function furtherText(
+  { subscriptions, hasMoreSubscriptions }: ConnectionDescription,
+  shown: number,
+): string | undefined {
   const further = subscriptions.length - shown;
   if (further <= 0) return hasMoreSubscriptions ? "and more" : undefined;
   return `and ${hasMoreSubscriptions ? "over " : ""}${further} more`;
 }
 
 export const CLOSE_EFFECT =
-  "Its requests in progress may fail. Most clients connect again at once; to keep one out, revoke its credential or its permissions first.";
+  "Its requests in progress may fail. Most clients connect again at once; " +
+  "to keep one out, revoke its credential or its permissions first.";
 
 /** Returns a sentence for each reason why the list is incomplete. */
 export function missingBrokerTexts({ unreportedBrokers, outdatedBrokers }: ConnectionPage): string[] {
@@ -33,5 +47,8 @@ export function missingBrokerTexts({ unreportedBrokers, outdatedBrokers }: Conne
         : `Brokers ${nodeIds.join(", ")} ${many}, so their connections are missing.`,
     ];
   };
-  return [...sentence(unreportedBrokers, "did not answer", "did not answer"), ...sentence(outdatedBrokers, "runs an older release", "run an older release")];
+  return [
+    ...sentence(unreportedBrokers, "did not answer", "did not answer"),
+    ...sentence(outdatedBrokers, "runs an older release", "run an older release"),
+  ];
 }

@@ -16,7 +16,10 @@ function bytesOf({ format, text }: Content): Uint8Array | undefined {
   return digits.length % 2 === 0 && /^[0-9a-f]*$/i.test(digits) ? bytesOfHex(digits) : undefined;
 }
 
-const asHex = (bytes: Uint8Array): Content => ({ format: "hex", text: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ") });
+const asHex = (bytes: Uint8Array): Content => ({
+  format: "hex",
+  text: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" "),
+});
 
 function asText(bytes: Uint8Array): Content | undefined {
   try {

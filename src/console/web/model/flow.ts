@@ -6,8 +6,25 @@ const SIBLINGS_MAX = 6;
 /** A bundle begins with this many of its failures visible. */
 const FAILURES_SHOWN = 3;
 
-const FAILED: readonly FlowJobState[] = ["dead", "missing", "expired", "cancelled", "discarded", "skipped", "duplicate"];
-const STATE_ORDER: readonly FlowJobState[] = [...FAILED, "retrying", "running", "blocked", "waiting", "delayed", "pending", "done"];
+const FAILED: readonly FlowJobState[] = [
+  "dead",
+  "missing",
+  "expired",
+  "cancelled",
+  "discarded",
+  "skipped",
+  "duplicate",
+];
+const STATE_ORDER: readonly FlowJobState[] = [
+  ...FAILED,
+  "retrying",
+  "running",
+  "blocked",
+  "waiting",
+  "delayed",
+  "pending",
+  "done",
+];
 
 /** Returns the jobs from the root to the given one, or none if the flow lacks it. */
 export function pathTo(root: FlowDescription, job: JobPlace & { readonly topic: string }): readonly FlowDescription[] {
@@ -26,10 +43,13 @@ export function membersOf(root: FlowDescription): readonly FlowDescription[] {
   return members;
 }
 
-export const countFailures = (root: FlowDescription): number => membersOf(root).filter(({ state }) => FAILED.includes(state)).length;
+export const countFailures = (root: FlowDescription): number =>
+  membersOf(root).filter(({ state }) => FAILED.includes(state)).length;
 
 /** Groups jobs by state, failures first. */
-export const byState = (jobs: readonly FlowDescription[]): readonly (readonly [FlowJobState, readonly FlowDescription[]])[] =>
+export const byState = (
+  jobs: readonly FlowDescription[],
+): readonly (readonly [FlowJobState, readonly FlowDescription[]])[] =>
   [...new Set(jobs.map(({ state }) => state))]
     .sort((a, b) => STATE_ORDER.indexOf(a) - STATE_ORDER.indexOf(b))
     .map((state) => [state, jobs.filter((job) => job.state === state)]);
@@ -42,7 +62,10 @@ export interface Bundle {
   readonly shown: number;
 }
 
-/** Bundles siblings. A job on `path` is always drawn, and so are the first jobs that have failed or have a failure below them. */
+/**
+ * Bundles siblings. A job on `path` is always drawn, and so are the first jobs that have failed or have a failure below
+ * them.
+ */
 export function bundlesOf(children: readonly FlowDescription[], path: readonly FlowDescription[]): readonly Bundle[] {
   if (children.length <= SIBLINGS_MAX) return [{ state: undefined, jobs: children, shown: children.length }];
   return byState(children).map(([state, jobs]) => {

@@ -11,7 +11,11 @@ function format(zone: Zone, options: Intl.DateTimeFormatOptions): Intl.DateTimeF
   const key = `${zone} ${JSON.stringify(options)}`;
   let found = formats.get(key);
   if (found === undefined) {
-    found = new Intl.DateTimeFormat("en-GB", { ...options, hourCycle: "h23", ...(zone === "UTC" && { timeZone: "UTC" }) });
+    found = new Intl.DateTimeFormat("en-GB", {
+      ...options,
+      hourCycle: "h23",
+      ...(zone === "UTC" && { timeZone: "UTC" }),
+    });
     formats.set(key, found);
   }
   return found;
@@ -27,10 +31,12 @@ const isDate = (value: Maybe): value is number => isKnown(value) && Math.abs(val
 export const formatClock = (ms: Maybe, zone: Zone): string => (isDate(ms) ? format(zone, CLOCK).format(ms) : UNKNOWN);
 
 /** `14:03` */
-export const formatMinute = (ms: Maybe, zone: Zone): string => (isDate(ms) ? format(zone, { hour: "2-digit", minute: "2-digit" }).format(ms) : UNKNOWN);
+export const formatMinute = (ms: Maybe, zone: Zone): string =>
+  isDate(ms) ? format(zone, { hour: "2-digit", minute: "2-digit" }).format(ms) : UNKNOWN;
 
 /** `14:03:20.204` */
-export const formatInstant = (ms: Maybe, zone: Zone): string => (isDate(ms) ? format(zone, { ...CLOCK, fractionalSecondDigits: 3 }).format(ms) : UNKNOWN);
+export const formatInstant = (ms: Maybe, zone: Zone): string =>
+  isDate(ms) ? format(zone, { ...CLOCK, fractionalSecondDigits: 3 }).format(ms) : UNKNOWN;
 
 /** `23 Dec 2026` */
 export const formatDay = (ms: Maybe, zone: Zone): string => (isDate(ms) ? format(zone, DAY).format(ms) : UNKNOWN);

@@ -1,5 +1,6 @@
 /**
- * Parses JSON text to a tree that keeps what `JSON.parse` loses: the digits of large numbers, the order of keys such as "2" and "1", and repeated keys.
+ * Parses JSON text to a tree that keeps what `JSON.parse` loses: the digits of large numbers, the order of keys such as
+ * "2" and "1", and repeated keys.
  */
 export type JsonNode =
   | { readonly kind: "object"; readonly entries: readonly (readonly [key: string, value: JsonNode])[] }

@@ -10,11 +10,21 @@ export interface Quantity {
 }
 
 /** Requires a unit, because a user who types 35 for days would otherwise get milliseconds. */
-const withUnit = (parse: Quantity["parse"]) => (text: string) => (/[a-z]|^\s*0\s*$/i.test(text) ? parse(text) : undefined);
+const withUnit = (parse: Quantity["parse"]) => (text: string) =>
+  /[a-z]|^\s*0\s*$/i.test(text) ? parse(text) : undefined;
 
 export const COUNT: Quantity = { format: String, parse: parseCount, remedy: "Use a whole number." };
-export const DURATION: Quantity = { format: formatDuration, parse: withUnit(parseDuration), remedy: "Use a number with ms, s, min, h or d." };
-export const SIZE: Quantity = { format: formatBytes, parse: withUnit(parseBytes), remedy: "Use a number with B, KiB or MiB." };
+export const DURATION: Quantity = {
+  format: formatDuration,
+  parse: withUnit(parseDuration),
+  remedy: "Use a number with ms, s, min, h or d.",
+};
+export const SIZE: Quantity = {
+  format: formatBytes,
+  parse: withUnit(parseBytes),
+  remedy: "Use a number with B, KiB or MiB.",
+};
 
 /** An empty field has no problem. */
-export const problemOf = ({ parse, remedy }: Quantity, text: string): string | undefined => (text === "" || parse(text) !== undefined ? undefined : remedy);
+export const problemOf = ({ parse, remedy }: Quantity, text: string): string | undefined =>
+  text === "" || parse(text) !== undefined ? undefined : remedy;

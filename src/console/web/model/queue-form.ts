@@ -21,7 +21,11 @@ const limitsAt = (name: "limits" | "tenantLimits"): readonly Setting[] => [
 ];
 
 /** `order` is missing, because it cannot change. */
-export const SETTING_GROUPS: readonly { readonly title: string; readonly note?: string; readonly settings: readonly Setting[] }[] = [
+export const SETTING_GROUPS: readonly {
+  readonly title: string;
+  readonly note?: string;
+  readonly settings: readonly Setting[];
+}[] = [
   {
     title: "Retries",
     settings: [
@@ -49,7 +53,11 @@ export const SETTING_GROUPS: readonly { readonly title: string; readonly note?: 
     title: "Dead letters",
     settings: [
       { path: "deadLetterTopic", label: "Topic" },
-      { path: "onExpiry", label: "Expired jobs", options: { deadLetter: "become dead letters", discard: "are discarded" } },
+      {
+        path: "onExpiry",
+        label: "Expired jobs",
+        options: { deadLetter: "become dead letters", discard: "are discarded" },
+      },
       { path: "afterDeadLetter", label: "Later jobs of the key", options: { pass: "pass", hold: "wait" } },
     ],
   },
@@ -67,7 +75,11 @@ export const SETTING_GROUPS: readonly { readonly title: string; readonly note?: 
     note: "Retention discards the jobs of an abandoned group.",
     settings: [
       { path: "abandonAfterMs", label: "Abandon without a worker after", quantity: DURATION, placeholder: "never" },
-      { path: "strict", label: "Commit each lease first (strict)", options: { false: "only with an order or a limit", true: "always" } },
+      {
+        path: "strict",
+        label: "Commit each lease first (strict)",
+        options: { false: "only with an order or a limit", true: "always" },
+      },
     ],
   },
 ];
@@ -77,19 +89,28 @@ const SETTINGS = SETTING_GROUPS.flatMap(({ settings }) => settings);
 /** The text of each setting, by its path. */
 type QueueForm = Readonly<Record<string, string>>;
 
-/** A summary omits these settings while they are off, although the cluster may store other numbers. Turning one on therefore sends the numbers shown. */
+/**
+ * A summary omits these settings while they are off, although the cluster may store other numbers. Turning one on
+ * therefore sends the numbers shown.
+ */
 const WHILE_OFF: Readonly<Record<string, object>> = {
   tenantLimits: { ratePeriodMs: QUEUE_NUMBERS.tenantRatePeriodMs.value },
   keepFinished: { bytes: QUEUE_NUMBERS.keepFinishedBytes.value },
 };
 
 function textOf(queue: QueueSummary, { path, quantity }: Setting): string {
-  const value = path.split(".").reduce<unknown>((parent, name) => (parent as Record<string, unknown> | undefined)?.[name], { ...WHILE_OFF, ...queue });
+  const value = path
+    .split(".")
+    .reduce<unknown>((parent, name) => (parent as Record<string, unknown> | undefined)?.[name], {
+      ...WHILE_OFF,
+      ...queue,
+    });
   if (value === undefined || value === 0) return "";
   return quantity?.format(Number(value)) ?? String(value);
 }
 
-export const queueFormOf = (queue: QueueSummary): QueueForm => Object.fromEntries(SETTINGS.map((setting) => [setting.path, textOf(queue, setting)]));
+export const queueFormOf = (queue: QueueSummary): QueueForm =>
+  Object.fromEntries(SETTINGS.map((setting) => [setting.path, textOf(queue, setting)]));
 
 function parse({ path, quantity, placeholder }: Setting, text: string): unknown {
   if (quantity === undefined) return path === "strict" ? text === "true" : text;
@@ -97,8 +118,8 @@ function parse({ path, quantity, placeholder }: Setting, text: string): unknown 
 }
 
 /**
- * Returns the edited settings, and the remedies for invalid fields by path. Unedited settings are left out, because another user may have changed them since,
- * and because some need further permissions or a higher feature level.
+ * Returns the edited settings, and the remedies for invalid fields by path. Unedited settings are left out, because
+ * another user may have changed them since, and because some need further permissions or a higher feature level.
  */
 export function queueChangeOf(
   queue: QueueSummary,
@@ -110,10 +131,16 @@ export function queueChangeOf(
     const value = parse(setting, form[setting.path] ?? "");
     const [name = "", part] = setting.path.split(".");
     if (value === undefined) problems.set(setting.path, setting.quantity?.remedy);
-    else change[name] = part === undefined ? value : { ...(name in queue ? {} : WHILE_OFF[name]), ...(change[name] as object | undefined), [part]: value };
+    else
+      change[name] =
+        part === undefined
+          ? value
+          : { ...(name in queue ? {} : WHILE_OFF[name]), ...(change[name] as object | undefined), [part]: value };
   }
   // An update replaces the whole filter.
   if ("filter" in change)
-    change["filter"] = normalFilter({ key: form["filter.key"], separator: form["filter.separator"], where: form["filter.where"] }) ?? null;
+    change["filter"] =
+      normalFilter({ key: form["filter.key"], separator: form["filter.separator"], where: form["filter.where"] }) ??
+      null;
   return { change, problems };
 }

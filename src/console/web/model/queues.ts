@@ -16,18 +16,32 @@ export const formatPlace = ({ partition, offset }: JobPlace): string => `${parti
 
 export const formatJob = (job: JobPlace & { readonly id: string | undefined }): string => job.id ?? formatPlace(job);
 
-/** Formats a number of a queue group. While partitions are unreported, the number is only a lower bound, and 0 says nothing. */
-export function formatReported(value: number, { unreportedPartitions }: Reported, format: (value: Maybe) => string = formatCount): string {
+/**
+ * Formats a number of a queue group. While partitions are unreported, the number is only a lower bound, and 0 says
+ * nothing.
+ */
+export function formatReported(
+  value: number,
+  { unreportedPartitions }: Reported,
+  format: (value: Maybe) => string = formatCount,
+): string {
   if (unreportedPartitions === 0) return format(value);
   return value === 0 ? UNKNOWN : `≥ ${format(value)}`;
 }
 
 /** `12 jobs`, or `at least 12 jobs` while partitions are unreported or records are unfiltered. */
-export const countedJobs = (count: number, { unreportedPartitions, unfiltered = 0 }: Reported & { readonly unfiltered?: number }, thing = "job"): string =>
-  `${unreportedPartitions + unfiltered > 0 ? "at least " : ""}${plural(count, thing)}`;
+export const countedJobs = (
+  count: number,
+  { unreportedPartitions, unfiltered = 0 }: Reported & { readonly unfiltered?: number },
+  thing = "job",
+): string => `${unreportedPartitions + unfiltered > 0 ? "at least " : ""}${plural(count, thing)}`;
 
-export const formatOldest = (queue: Reported & { readonly waiting: number; readonly oldestWaitingMs: number }): string =>
-  queue.waiting === 0 && queue.unreportedPartitions === 0 ? "none" : formatReported(queue.oldestWaitingMs, queue, formatDuration);
+export const formatOldest = (
+  queue: Reported & { readonly waiting: number; readonly oldestWaitingMs: number },
+): string =>
+  queue.waiting === 0 && queue.unreportedPartitions === 0
+    ? "none"
+    : formatReported(queue.oldestWaitingMs, queue, formatDuration);
 
 /** `5 min ago` or `in 5 min` */
 export function formatFromNow(timeMs: number | undefined, nowMs: number): string {
@@ -51,7 +65,8 @@ interface QueueState extends Reported {
 export function queueCondition(queue: QueueState): ConditionText | string {
   const { unreportedPartitions, paused, waiting, running, oldestWaitingMs, heldKeys, fullPartitions, workers } = queue;
   if (paused) return { severity: "warning", text: "paused" };
-  if (unreportedPartitions > 0) return { severity: "warning", text: `${plural(unreportedPartitions, "partition")} unknown` };
+  if (unreportedPartitions > 0)
+    return { severity: "warning", text: `${plural(unreportedPartitions, "partition")} unknown` };
   if (fullPartitions > 0) return { severity: "bad", text: `${plural(fullPartitions, "partition")} full` };
   if (workers === 0 && waiting > 0) return { severity: "warning", text: "no worker" };
   if (heldKeys > 0) return { severity: "warning", text: `${plural(heldKeys, "key")} held` };
@@ -63,28 +78,54 @@ function tenantRows({ tenantLimits }: QueueSummary): (readonly [name: string, va
   const { concurrency = 0, rate = 0, ratePeriodMs = 0 } = tenantLimits ?? {};
   return [
     ...(concurrency === 0 ? [] : [["tenant concurrency", `at most ${plural(concurrency, "job")}`] as const]),
-    ...(rate === 0 ? [] : [["tenant rate", `at most ${plural(rate, "job")} in ${formatExactly(ratePeriodMs)}`] as const]),
+    ...(rate === 0
+      ? []
+      : [["tenant rate", `at most ${plural(rate, "job")} in ${formatExactly(ratePeriodMs)}`] as const]),
   ];
 }
 
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
-  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs, filter, keepFinished } = queue;
-  const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0 || queue.tenantLimits !== undefined;
+  const {
+    order,
+    afterDeadLetter,
+    retries,
+    limits,
+    deadLetterTopic,
+    onExpiry,
+    strict,
+    abandonAfterMs,
+    filter,
+    keepFinished,
+  } = queue;
+  const isAlwaysStrict =
+    order === "key" || limits.concurrency > 0 || limits.rate > 0 || queue.tenantLimits !== undefined;
   return [
     ...(filter === undefined ? [] : [["filter", describeFilter(filter)] as const]),
     ["order", order === "key" ? "by key" : "none"],
-    ...(order === "key" ? [["after a dead letter", afterDeadLetter === "hold" ? "later jobs of its key wait" : "later jobs of its key pass"] as const] : []),
+    ...(order === "key"
+      ? [
+          [
+            "after a dead letter",
+            afterDeadLetter === "hold" ? "later jobs of its key wait" : "later jobs of its key pass",
+          ] as const,
+        ]
+      : []),
     ["attempts", formatCount(retries.attempts)],
     ["retry delay", `${formatExactly(retries.delayMsMin)} to ${formatExactly(retries.delayMsMax)}`],
     ["lost leases", `at most ${formatCount(retries.lostLeases)} for a job`],
     ["concurrency", limits.concurrency === 0 ? "no limit" : `at most ${plural(limits.concurrency, "job")}`],
-    ["rate", limits.rate === 0 ? "no limit" : `at most ${plural(limits.rate, "job")} in ${formatExactly(limits.ratePeriodMs)}`],
+    [
+      "rate",
+      limits.rate === 0 ? "no limit" : `at most ${plural(limits.rate, "job")} in ${formatExactly(limits.ratePeriodMs)}`,
+    ],
     ...tenantRows(queue),
     ["expired jobs", onExpiry === "discard" ? "are discarded" : "become dead letters"],
     [
       "finished jobs",
-      keepFinished === undefined ? "are not kept" : `kept for ${formatExactly(keepFinished.ms)}, up to ${formatBytes(keepFinished.bytes)} per partition`,
+      keepFinished === undefined
+        ? "are not kept"
+        : `kept for ${formatExactly(keepFinished.ms)}, up to ${formatBytes(keepFinished.bytes)} per partition`,
     ],
     ["dead-letter topic", deadLetterTopic],
     ["strict", strict ? "yes" : isAlwaysStrict ? "yes, because of the order or a limit" : "no"],
@@ -93,7 +134,11 @@ export function queueSettingRows(queue: QueueSummary): (readonly [name: string, 
 }
 
 /** `every 5 min` or `30 8 * * mon-fri (Europe/Berlin)` */
-export const formatRecurrence = ({ cron, timeZone = "UTC", everyMs = 0 }: Pick<ScheduleDescription, "cron" | "timeZone" | "everyMs">): string =>
+export const formatRecurrence = ({
+  cron,
+  timeZone = "UTC",
+  everyMs = 0,
+}: Pick<ScheduleDescription, "cron" | "timeZone" | "everyMs">): string =>
   cron === undefined ? `every ${formatExactly(everyMs)}` : `${cron} (${timeZone})`;
 
 /** A description names at most this many workers. */
@@ -102,9 +147,26 @@ const WORKERS_MAX = 100;
 export const formatWorkers = (queue: Reported & { readonly workers: readonly unknown[] }): string =>
   queue.workers.length >= WORKERS_MAX ? `≥ ${WORKERS_MAX}` : formatReported(queue.workers.length, queue);
 
-/** Returns what has happened since a group was created as rows of a table, without the rare events that have not happened. */
-export function queueTotalRows(queue: Reported & { readonly totals: QueueTotals }): (readonly [name: string, value: string])[] {
-  const { done, deadLettered, failedAttempts, lostLeases, expired, cancelled, duplicate, discarded, skipped, lateResults, revived } = queue.totals;
+/**
+ * Returns what has happened since a group was created as rows of a table, without the rare events that have not
+ * happened.
+ */
+export function queueTotalRows(
+  queue: Reported & { readonly totals: QueueTotals },
+): (readonly [name: string, value: string])[] {
+  const {
+    done,
+    deadLettered,
+    failedAttempts,
+    lostLeases,
+    expired,
+    cancelled,
+    duplicate,
+    discarded,
+    skipped,
+    lateResults,
+    revived,
+  } = queue.totals;
   const usual = { done, "dead-lettered": deadLettered, "failed attempts": failedAttempts, "lost leases": lostLeases };
   const rare = {
     expired,

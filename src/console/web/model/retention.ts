@@ -9,7 +9,14 @@ export function retention({ retentionMs = 0, retentionBytes = 0, tiered }: Topic
   return `${[age, size].filter((text) => text !== "").join(", or ")}.`;
 }
 
-export function tiering({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TopicDescription["settings"]): string {
+export function tiering({
+  tiered,
+  localRetentionMs = 0,
+  localRetentionBytes = 0,
+}: TopicDescription["settings"]): string {
   if (tiered !== true) return "New records are not uploaded. Those in the object store stay readable.";
-  return `Records are uploaded to the object store, and the older ones are lost if the store loses them. The disks keep them ${retention({ retentionMs: localRetentionMs, retentionBytes: localRetentionBytes })}`;
+  return (
+    "Records are uploaded to the object store, and the older ones are lost if the store loses them. " +
+    `The disks keep them ${retention({ retentionMs: localRetentionMs, retentionBytes: localRetentionBytes })}`
+  );
 }

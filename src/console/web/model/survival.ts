@@ -1,4 +1,7 @@
-/** Plays through failures of the brokers that have the replicas of one partition, by the rules in `base/topics/tolerance.ts`. */
+/**
+ * Plays through failures of the brokers that have the replicas of one partition, by the rules in
+ * `base/topics/tolerance.ts`.
+ */
 import type { QuorumSettings } from "../../../base/topics/quorum-settings.js";
 import { type Flush, tolerance } from "../../../base/topics/tolerance.js";
 
@@ -25,16 +28,29 @@ export interface Outcome {
   readonly mayStillFail: number;
 }
 
-export const healthy = (n: number): Survival => ({ fates: Array.from({ length: n }, () => "up"), leader: 0, event: "none" });
+export const healthy = (n: number): Survival => ({
+  fates: Array.from({ length: n }, () => "up"),
+  leader: 0,
+  event: "none",
+});
 
-/** Gives the broker at `position` a new fate. A leader that reaches fewer than W replicas steps down; an election needs max(W, R). */
-export function change({ fates, leader }: Survival, position: number, fate: BrokerFate, quorum: QuorumSettings): Survival {
+/**
+ * Gives the broker at `position` a new fate. A leader that reaches fewer than W replicas steps down; an election needs
+ * max(W, R).
+ */
+export function change(
+  { fates, leader }: Survival,
+  position: number,
+  fate: BrokerFate,
+  quorum: QuorumSettings,
+): Survival {
   const after = fates.map((old, index) => (index === position ? fate : old));
   const failed = after.filter((one) => one !== "up").length;
   const limits = tolerance(quorum, "batch");
   const keeps = leader !== undefined && after[leader] === "up" && failed <= limits.downForWrites;
   if (keeps) return { fates: after, leader, event: "none" };
-  if (failed > limits.downForElections) return { fates: after, leader: undefined, event: leader === undefined ? "none" : "stopped" };
+  if (failed > limits.downForElections)
+    return { fates: after, leader: undefined, event: leader === undefined ? "none" : "stopped" };
   return { fates: after, leader: after.indexOf("up"), event: "elected" };
 }
 

@@ -13,7 +13,10 @@ export function formatPartitions({ partitions, partitionCount }: OpenTransaction
 }
 
 /** Says which brokers are missing from the list. Undefined if all have answered. */
-export function unreportedText({ unreportedBrokers: brokers }: Pick<TransactionList, "unreportedBrokers">, missing = "Transactions"): string | undefined {
+export function unreportedText(
+  { unreportedBrokers: brokers }: Pick<TransactionList, "unreportedBrokers">,
+  missing = "Transactions",
+): string | undefined {
   if (brokers.length === 0) return undefined;
   const [subject, leads] = brokers.length === 1 ? ["Broker", "it leads"] : ["Brokers", "they lead"];
   return `${subject} ${brokers.join(", ")} did not answer. ${missing} in the partitions that ${leads} are missing.`;

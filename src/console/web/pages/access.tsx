@@ -21,7 +21,12 @@ export function Access({ tab }: { readonly tab: string | undefined }) {
   const { value, text, List, isPersonal } = TABS.find((each) => each.value === tab) ?? TABS[0];
   const authMode = session.value?.authMode ?? "required";
   return (
-    <Page title={text} actions={<Choice label="Access" options={TABS} value={value} onChange={(other) => navigate(`/access/${other}`)} />}>
+    <Page
+      title={text}
+      actions={
+        <Choice label="Access" options={TABS} value={value} onChange={(other) => navigate(`/access/${other}`)} />
+      }
+    >
       {authMode !== "required" && (
         <p class="note warning">
           <span>
@@ -29,7 +34,9 @@ export function Access({ tab }: { readonly tab: string | undefined }) {
           </span>
         </p>
       )}
-      <div class="admin-list">{isPersonal || !lacks(DESCRIBE_CLUSTER) ? <List /> : <NotPermitted permission={DESCRIBE_CLUSTER} />}</div>
+      <div class="admin-list">
+        {isPersonal || !lacks(DESCRIBE_CLUSTER) ? <List /> : <NotPermitted permission={DESCRIBE_CLUSTER} />}
+      </div>
     </Page>
   );
 }

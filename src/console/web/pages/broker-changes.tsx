@@ -12,7 +12,9 @@ import { pathOf, withQuery } from "../shell/requests.js";
 export const drainBroker = (nodeId: number): void =>
   confirmChange({
     title: `Drain broker ${nodeId}?`,
-    children: <p>Other brokers take over its leaderships until you resume it on the page “Brokers”. It keeps its replicas.</p>,
+    children: (
+      <p>Other brokers take over its leaderships until you resume it on the page “Brokers”. It keeps its replicas.</p>
+    ),
     action: "Drain the broker",
     run: change(pathOf("brokers", nodeId, "drain"), {}, `Broker ${nodeId} is being drained`),
   });
@@ -20,7 +22,9 @@ export const drainBroker = (nodeId: number): void =>
 export const resumeBroker = (nodeId: number): void =>
   confirmChange({
     title: `Resume broker ${nodeId}?`,
-    children: <p>Its drain or removal ends, and it can lead partitions again. Replicas that have moved do not return.</p>,
+    children: (
+      <p>Its drain or removal ends, and it can lead partitions again. Replicas that have moved do not return.</p>
+    ),
     action: "Resume the broker",
     run: change(pathOf("brokers", nodeId, "resume"), {}, `Broker ${nodeId} is active`),
   });
@@ -30,7 +34,8 @@ const Plan = ({ partitions, bytes, estimatedMs, notes, partial }: MovePlan) => (
     <p>
       {partitions === 0
         ? "There is nothing to move."
-        : `The plan changes ${plural(partitions, "partition")}, and copies ${formatBytes(bytes)} in about ${formatDuration(estimatedMs)}.`}
+        : `The plan changes ${plural(partitions, "partition")}, ` +
+          `and copies ${formatBytes(bytes)} in about ${formatDuration(estimatedMs)}.`}
       {partial && " A further plan is needed afterwards."}
     </p>
     {notes.map((note) => (
@@ -42,7 +47,11 @@ const Plan = ({ partitions, bytes, estimatedMs, notes, partial }: MovePlan) => (
 );
 
 const startMoves = ({ moves }: MovePlan) =>
-  change("/moves", { moves: moves.map(({ topic, topicId, partition, target }) => ({ topic, topicId, partition, target })) }, "The moves have started");
+  change(
+    "/moves",
+    { moves: moves.map(({ topic, topicId, partition, target }) => ({ topic, topicId, partition, target })) },
+    "The moves have started",
+  );
 
 export const rebalance = (): void =>
   openDialog(
@@ -62,17 +71,38 @@ export const replaceBroker = (nodeId: number): void => openDialog(<ReplaceBroker
 
 function ReplaceBroker({ nodeId }: { readonly nodeId: number }) {
   const [{ successor }, bind] = useForm(() => ({ successor: "0" }));
-  const others = cluster.value.answer?.brokers.filter((other) => other.nodeId !== nodeId && other.alive && other.state === "active") ?? [];
-  const options = { 0: "choose a broker", ...Object.fromEntries(others.map((other) => [other.nodeId, `broker ${other.nodeId} at ${other.address}`])) };
-  const replace = change(pathOf("brokers", nodeId, "replace"), { successor: Number(successor) }, `Broker ${nodeId} is being replaced`);
+  const others =
+    cluster.value.answer?.brokers.filter(
+      (other) => other.nodeId !== nodeId && other.alive && other.state === "active",
+    ) ?? [];
+  const options = {
+    0: "choose a broker",
+    ...Object.fromEntries(others.map((other) => [other.nodeId, `broker ${other.nodeId} at ${other.address}`])),
+  };
+  const replace = change(
+    pathOf("brokers", nodeId, "replace"),
+    { successor: Number(successor) },
+    `Broker ${nodeId} is being replaced`,
+  );
   return (
     <Dialog title={`Replace broker ${nodeId}?`}>
-      <p>The successor receives its replicas. Broker {nodeId} is then removed from the cluster, which cannot be undone.</p>
-      <Field label="Successor" options={options} note="A new broker appears here when it has joined the cluster." {...bind("successor")} />
+      <p>
+        The successor receives its replicas. Broker {nodeId} is then removed from the cluster, which cannot be undone.
+      </p>
+      <Field
+        label="Successor"
+        options={options}
+        note="A new broker appears here when it has joined the cluster."
+        {...bind("successor")}
+      />
       {successor === "0" ? (
         <CloseRow />
       ) : (
-        <Fetched<MovePlan> key={successor} path={withQuery(pathOf("brokers", nodeId, "replace-plan"), { successor })} fallback={<CloseRow />}>
+        <Fetched<MovePlan>
+          key={successor}
+          path={withQuery(pathOf("brokers", nodeId, "replace-plan"), { successor })}
+          fallback={<CloseRow />}
+        >
           {(plan) => (
             <>
               <Plan {...plan} />

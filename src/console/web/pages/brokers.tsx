@@ -136,7 +136,9 @@ function DiskUse({ broker }: { readonly broker: BrokerStatistics }) {
   return (
     <span class="two-lines">
       {isUrgent ? <Condition severity="warning">{formatShare(used)}</Condition> : formatShare(used)}
-      <small>{diskFullInMs === undefined ? `${formatBytes(freeBytes)} free` : `full in ${formatDuration(diskFullInMs)}`}</small>
+      <small>
+        {diskFullInMs === undefined ? `${formatBytes(freeBytes)} free` : `full in ${formatDuration(diskFullInMs)}`}
+      </small>
     </span>
   );
 }
@@ -190,6 +192,5 @@ function Charts({ brokers }: { readonly brokers: readonly BrokerStatistics[] }) 
   );
 }
 
-const LINES: Readonly<Record<string, readonly { readonly name: string; readonly series: string }[]>> = Object.fromEntries(
-  [...QUANTITIES, FREE_DISK].map(({ title, series }) => [series, [{ name: title, series }]]),
-);
+const LINES: Readonly<Record<string, readonly { readonly name: string; readonly series: string }[]>> =
+  Object.fromEntries([...QUANTITIES, FREE_DISK].map(({ title, series }) => [series, [{ name: title, series }]]));

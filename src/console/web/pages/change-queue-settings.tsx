@@ -6,20 +6,31 @@ import { Field, FieldGroup, useForm } from "../parts/field.js";
 import { toast } from "../parts/toast.js";
 import { changeQueue } from "./queue-changes.js";
 
-export const changeQueueSettings = (queue: QueueSummary, onChange: () => void): void => openDialog(<ChangeQueueSettings queue={queue} onChange={onChange} />);
+export const changeQueueSettings = (queue: QueueSummary, onChange: () => void): void =>
+  openDialog(<ChangeQueueSettings queue={queue} onChange={onChange} />);
 
 function ChangeQueueSettings({ queue, onChange }: { readonly queue: QueueSummary; readonly onChange: () => void }) {
   const [form, bind] = useForm(() => queueFormOf(queue));
   const { change, problems } = queueChangeOf(queue, form);
   return (
     <Dialog title={`Change the settings of ${queue.group}`} wide>
-      <p>Changes apply to all workers at once. A worker whose code names a setting sets it again when it starts, or fails if it names another filter.</p>
+      <p>
+        Changes apply to all workers at once. A worker whose code names a setting sets it again when it starts, or fails
+        if it names another filter.
+      </p>
       {SETTING_GROUPS.map(({ title, note, settings }) => (
         <FieldGroup key={title} title={title} note={note}>
           {settings
             .filter(({ path }) => path !== "afterDeadLetter" || queue.order === "key")
             .map(({ path, label, options, placeholder }) => (
-              <Field key={path} label={label} options={options} placeholder={placeholder} problem={problems.get(path)} {...bind(path)} />
+              <Field
+                key={path}
+                label={label}
+                options={options}
+                placeholder={placeholder}
+                problem={problems.get(path)}
+                {...bind(path)}
+              />
             ))}
         </FieldGroup>
       ))}

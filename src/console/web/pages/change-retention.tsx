@@ -14,7 +14,10 @@ export const changeRetention = (topic: TopicDescription): void => openDialog(<Ch
 
 const toField = (value = 0, unit: number): string => (value > 0 ? String(Number((value / unit).toFixed(3))) : "");
 
-/** Reads a limit, which is 0 if there is none. Undefined if the text is not a number above 0. A field shows `present` rounded, so an unchanged text means `present`. */
+/**
+ * Reads a limit, which is 0 if there is none. Undefined if the text is not a number above 0. A field shows `present`
+ * rounded, so an unchanged text means `present`.
+ */
 function fromField(text: string, unit: number, present = 0): number | undefined {
   if (text === toField(present, unit)) return present;
   if (text === "") return 0;
@@ -25,7 +28,10 @@ function fromField(text: string, unit: number, present = 0): number | undefined 
 function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicDescription }) {
   const days = useSignal(toField(settings.retentionMs, DAY_MS));
   const size = useSignal(toField(settings.retentionBytes, GB));
-  const [retentionMs, retentionBytes] = [fromField(days.value, DAY_MS, settings.retentionMs), fromField(size.value, GB, settings.retentionBytes)];
+  const [retentionMs, retentionBytes] = [
+    fromField(days.value, DAY_MS, settings.retentionMs),
+    fromField(size.value, GB, settings.retentionBytes),
+  ];
   const isReady = retentionMs !== undefined && retentionBytes !== undefined;
   return (
     <Dialog title={`How long does ${name} keep its records?`}>
@@ -38,10 +44,12 @@ function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicD
       )}
       {isReady && (
         <p role="status">
-          Records will be kept {retention({ ...settings, retentionMs, retentionBytes })} Older ones are deleted on all brokers, even if consumers have not
-          processed them. This cannot be undone.{" "}
-          {settings.tiered !== undefined && "The limits count both tiers, and delete the history in the object store too. "}
-          {settings.segmentBytes !== undefined && `Each partition frees up to ${formatBytes(settings.segmentBytes)} at once, so some stay longer.`}
+          Records will be kept {retention({ ...settings, retentionMs, retentionBytes })} Older ones are deleted on all
+          brokers, even if consumers have not processed them. This cannot be undone.{" "}
+          {settings.tiered !== undefined &&
+            "The limits count both tiers, and delete the history in the object store too. "}
+          {settings.segmentBytes !== undefined &&
+            `Each partition frees up to ${formatBytes(settings.segmentBytes)} at once, so some stay longer.`}
         </p>
       )}
       <ActionRow

@@ -1,5 +1,12 @@
 import type { ConnectionDescription, ConnectionPage, ConnectionSubscription } from "../../../client/index.js";
-import { CLOSE_EFFECT, furtherText, kindText, missingBrokerTexts, sortedSubscriptions, subscriptionName } from "../model/connections.js";
+import {
+  CLOSE_EFFECT,
+  furtherText,
+  kindText,
+  missingBrokerTexts,
+  sortedSubscriptions,
+  subscriptionName,
+} from "../model/connections.js";
 import { formatByteRate, formatDuration, formatRate, plural, UNKNOWN } from "../model/format.js";
 import { confirmChange } from "../parts/confirm.js";
 import { Page } from "../parts/page.js";
@@ -41,7 +48,11 @@ const actionsColumn = (onChange: () => void): Column<ConnectionDescription> => (
   title: "Actions",
   cell: (connection) => (
     <span class="row-actions">
-      <button type="button" aria-label={`Close connection ${connection.id}`} onClick={() => close(connection, onChange)}>
+      <button
+        type="button"
+        aria-label={`Close connection ${connection.id}`}
+        onClick={() => close(connection, onChange)}
+      >
         Close
       </button>
     </span>
@@ -115,7 +126,9 @@ const subscriptionLine = (subscription: ConnectionSubscription) => (
 
 function linkOf({ kind, topic, group }: ConnectionSubscription): string {
   if (kind === "queue") return links.queue(topic, group);
-  return kind === "group" || kind === "kafkaGroup" ? links.group({ group, kafka: kind === "kafkaGroup" }) : links.topic(topic);
+  return kind === "group" || kind === "kafkaGroup"
+    ? links.group({ group, kafka: kind === "kafkaGroup" })
+    : links.topic(topic);
 }
 
 const close = ({ id, protocol, address, user, clientId }: ConnectionDescription, onChange: () => void): void =>

@@ -58,7 +58,8 @@ function CreateTopic() {
         Keep the latest record of each key, instead of deleting records by age
       </label>
       <p>
-        {name.value === "" ? "The topic" : <code>{name.value}</code>} gets {plural(partitions.value, "partition")}. {survival(replicas.value)}
+        {name.value === "" ? "The topic" : <code>{name.value}</code>} gets {plural(partitions.value, "partition")}.{" "}
+        {survival(replicas.value)}
       </p>
       {isForbidden && (
         <p class="note" role="status">
@@ -82,7 +83,15 @@ function CreateTopic() {
   );
 }
 
-const NumberField = ({ id, value, max }: { readonly id: string; readonly value: Signal<number>; readonly max: number | undefined }) => (
+const NumberField = ({
+  id,
+  value,
+  max,
+}: {
+  readonly id: string;
+  readonly value: Signal<number>;
+  readonly max: number | undefined;
+}) => (
   <input
     id={id}
     type="number"

@@ -7,8 +7,8 @@ export const deleteGroup = (name: string, kafka: boolean): void =>
     title: `Delete the consumer group ${name}?`,
     children: (
       <p>
-        The committed offsets of <code>{name}</code> are deleted. If consumers join the group again, they begin at their start offset: they may process records
-        again, or skip some.
+        The committed offsets of <code>{name}</code> are deleted. If consumers join the group again, they begin at their
+        start offset: they may process records again, or skip some.
       </p>
     ),
     action: "Delete the group",

@@ -33,13 +33,28 @@ export const editSchedule = ({ topic, name }: ListedSchedule, onChange: () => vo
     </Dialog>,
   );
 
-const timesOf = ({ name = "", cron = "", timeZone = "", everyMs, overlap = "allow", missed = "recent" }: Partial<WholeSchedule> = {}) => ({
+const timesOf = ({
+  name = "",
+  cron = "",
+  timeZone = "",
+  everyMs,
+  overlap = "allow",
+  missed = "recent",
+}: Partial<WholeSchedule> = {}) => ({
   ...{ name, cron, timeZone, overlap, missed },
   kind: everyMs === undefined ? "cron" : "interval",
   every: everyMs === undefined ? "" : DURATION.format(everyMs),
 });
 
-function ScheduleForm({ topic, schedule, onChange }: { readonly topic: string; readonly schedule?: WholeSchedule; readonly onChange: () => void }) {
+function ScheduleForm({
+  topic,
+  schedule,
+  onChange,
+}: {
+  readonly topic: string;
+  readonly schedule?: WholeSchedule;
+  readonly onChange: () => void;
+}) {
   const [{ name, kind, cron, timeZone, every, overlap, missed }, bind] = useForm(() => timesOf(schedule));
   const [job, bindJob] = useForm(() => jobFormOf(schedule));
   const everyMs = DURATION.parse(every);
@@ -53,15 +68,27 @@ function ScheduleForm({ topic, schedule, onChange }: { readonly topic: string; r
   return (
     <>
       <p>
-        Each occurrence appends a record to <code>{topic}</code>, for all of its groups. A program that sets this schedule when it starts will overwrite it.
+        Each occurrence appends a record to <code>{topic}</code>, for all of its groups. A program that sets this
+        schedule when it starts will overwrite it.
       </p>
       {isNew && <Field label="Name" {...bind("name")} />}
       <FieldGroup title="Times">
-        <Field label="Repeat" options={{ cron: "by a cron expression", interval: "at an interval" }} {...bind("kind")} />
+        <Field
+          label="Repeat"
+          options={{ cron: "by a cron expression", interval: "at an interval" }}
+          {...bind("kind")}
+        />
         {kind === "cron" && <Field label="Cron expression" note="Such as 30 8 * * mon-fri" {...bind("cron")} />}
-        {kind === "cron" && <Field label="Time zone" placeholder="UTC" note="Such as Europe/Berlin" {...bind("timeZone")} />}
+        {kind === "cron" && (
+          <Field label="Time zone" placeholder="UTC" note="Such as Europe/Berlin" {...bind("timeZone")} />
+        )}
         {kind !== "cron" && (
-          <Field label="Every" note="Such as 5 min. A new interval counts from now." problem={problemOf(DURATION, every)} {...bind("every")} />
+          <Field
+            label="Every"
+            note="Such as 5 min. A new interval counts from now."
+            problem={problemOf(DURATION, every)}
+            {...bind("every")}
+          />
         )}
       </FieldGroup>
       <FieldGroup title="Overlapping and missed occurrences">

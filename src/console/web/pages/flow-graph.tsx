@@ -1,4 +1,6 @@
-/** A flow as a tree from left to right. It consists of nested lists, so keyboards and screen readers need nothing else. */
+/**
+ * A flow as a tree from left to right. It consists of nested lists, so keyboards and screen readers need nothing else.
+ */
 import { useSignal } from "@preact/signals";
 import type { FlowDescription, JobPlace, OnChildFailure } from "../../../client/index.js";
 import type { FlowAnswer } from "../../api/messages.js";
@@ -24,8 +26,16 @@ const EFFECTS: Readonly<Record<OnChildFailure, string>> = {
 };
 
 /** Shows nothing for a job outside of flows. */
-export function FlowGraph({ topic, group, partition, offset }: JobPlace & { readonly topic: string; readonly group: string }) {
-  const polled = usePolled<FlowAnswer>(withQuery(pathOf("queues", topic, group, "flow"), { partition, offset }), POLL_MS);
+export function FlowGraph({
+  topic,
+  group,
+  partition,
+  offset,
+}: JobPlace & { readonly topic: string; readonly group: string }) {
+  const polled = usePolled<FlowAnswer>(
+    withQuery(pathOf("queues", topic, group, "flow"), { partition, offset }),
+    POLL_MS,
+  );
   const root = polled.answer?.root;
   if (root === undefined) return <Failure polled={polled} />;
   const path = pathTo(root, { topic, partition, offset });
@@ -57,7 +67,10 @@ function Name({ job }: { readonly job: FlowDescription }) {
   const { topic, group, offset, id } = job;
   if (offset < 0) return <bdi>{id ?? "unknown job"}</bdi>;
   return (
-    <a href={group === undefined ? links.record(topic, job.partition, offset) : links.job({ topic, group }, job)} data-row="">
+    <a
+      href={group === undefined ? links.record(topic, job.partition, offset) : links.job({ topic, group }, job)}
+      data-row=""
+    >
       <bdi>{formatJob(job)}</bdi>
     </a>
   );
@@ -123,7 +136,8 @@ function Siblings({ bundle: { state, jobs, shown }, ...position }: Position & { 
       {state !== undefined && jobs.length > shown && (
         <li>
           <button type="button" class="flow-job bundle" data-state={state} onClick={showMore}>
-            <span>{rest === 0 ? "Show fewer" : plural(rest, drawn.length === 0 ? "job" : "more job")}</span> <JobStateText state={state} />
+            <span>{rest === 0 ? "Show fewer" : plural(rest, drawn.length === 0 ? "job" : "more job")}</span>{" "}
+            <JobStateText state={state} />
           </button>
         </li>
       )}

@@ -24,7 +24,11 @@ export const lagColumn: Column<GroupStatistics> = {
 
 export function Trend({ group }: { readonly group: GroupStatistics }) {
   const trend = lagTrend(group, measuredMs());
-  return typeof trend === "string" ? <span class="muted">{trend}</span> : <Condition severity={trend.severity}>{trend.text}</Condition>;
+  return typeof trend === "string" ? (
+    <span class="muted">{trend}</span>
+  ) : (
+    <Condition severity={trend.severity}>{trend.text}</Condition>
+  );
 }
 
 export const processedColumn: Column<GroupStatistics> = {
@@ -33,4 +37,8 @@ export const processedColumn: Column<GroupStatistics> = {
   cell: ({ recordsPerSecond }) => formatRate(recordsPerSecond),
 };
 
-export const membersColumn: Column<GroupStatistics> = { title: "Members", numeric: true, cell: ({ members }) => formatAbout(members) };
+export const membersColumn: Column<GroupStatistics> = {
+  title: "Members",
+  numeric: true,
+  cell: ({ members }) => formatAbout(members),
+};

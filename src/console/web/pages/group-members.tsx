@@ -26,7 +26,11 @@ const columnsFor = (members: readonly GroupMemberDescription[]): readonly Column
   { title: "Member", cell: (member) => <MemberName member={member} /> },
   ...(members.some((member) => member.address !== memberName(member)) ? [ADDRESS] : []),
   { title: "Partitions", numeric: true, cell: ({ partitions }) => formatCount(partitions) },
-  { title: "Last heartbeat", numeric: true, cell: ({ silentMs }) => (silentMs === 0 ? UNKNOWN : `${formatDuration(silentMs)} ago`) },
+  {
+    title: "Last heartbeat",
+    numeric: true,
+    cell: ({ silentMs }) => (silentMs === 0 ? UNKNOWN : `${formatDuration(silentMs)} ago`),
+  },
 ];
 
 export const Members = ({ members }: { readonly members: readonly GroupMemberDescription[] }) => (
@@ -37,7 +41,12 @@ export const Members = ({ members }: { readonly members: readonly GroupMemberDes
     {members.length === 0 ? (
       <p class="empty">No consumer is running in this group.</p>
     ) : (
-      <Table label="Members" columns={columnsFor(members)} rows={members.slice(0, SHOWN_MAX)} keyOf={({ memberId }) => memberId} />
+      <Table
+        label="Members"
+        columns={columnsFor(members)}
+        rows={members.slice(0, SHOWN_MAX)}
+        keyOf={({ memberId }) => memberId}
+      />
     )}
   </section>
 );

@@ -8,7 +8,10 @@ export interface GroupId {
 
 export const groupKey = ({ group, kafka }: GroupId): string => `${kafka ? "kafka" : "quire"} ${group}`;
 
-/** Returns the address of a group in the API. The name of a Kafka group is a parameter, because it can be `..` or contain slashes. */
+/**
+ * Returns the address of a group in the API. The name of a Kafka group is a parameter, because it can be `..` or
+ * contain slashes.
+ */
 export const groupPath = ({ group, kafka }: GroupId, ...action: readonly string[]): string =>
   kafka ? withQuery(pathOf("kafka-group", ...action), { name: group }) : pathOf("groups", group, ...action);
 

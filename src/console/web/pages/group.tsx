@@ -41,10 +41,17 @@ const LAG = [{ name: "Unprocessed", series: "lag_records" }];
 export function GroupPage({ name, kafka = false }: { readonly name: string; readonly kafka?: boolean }) {
   const description = usePolled<GroupDescription>(groupPath({ group: name, kafka }), POLL_MS);
   // The list has the trend and the stalled partition. Its filter selects by a part of the name.
-  const list = usePolled<StatisticsPage<GroupStatistics>>(withQuery("/groups", { contains: name.slice(0, FILTER_LENGTH_MAX), pageSize: 1000 }), POLL_MS);
-  const isThis = (other: Pick<Problem, "group" | "kafka">): boolean => other.group === name && (other.kafka ?? false) === kafka;
+  const list = usePolled<StatisticsPage<GroupStatistics>>(
+    withQuery("/groups", { contains: name.slice(0, FILTER_LENGTH_MAX), pageSize: 1000 }),
+    POLL_MS,
+  );
+  const isThis = (other: Pick<Problem, "group" | "kafka">): boolean =>
+    other.group === name && (other.kafka ?? false) === kafka;
   const statistics = list.answer?.items.find(isThis);
-  const problems = cluster.value.answer?.problems.filter((problem) => isThis(problem) || blocksReadersOf(problem, description.answer?.partitions)) ?? [];
+  const problems =
+    cluster.value.answer?.problems.filter(
+      (problem) => isThis(problem) || blocksReadersOf(problem, description.answer?.partitions),
+    ) ?? [];
   const subject = kafka ? { kafkaGroup: name } : { group: name };
   const { answer } = description;
   return (
@@ -56,7 +63,8 @@ export function GroupPage({ name, kafka = false }: { readonly name: string; read
       {answer?.kafka !== undefined && <KafkaDetails {...answer.kafka} />}
       {answer?.filter !== undefined && (
         <p class="muted">
-          Filter: <code>{describeFilter(answer.filter)}</code>. The numbers on this page also count the records that do not match.
+          Filter: <code>{describeFilter(answer.filter)}</code>. The numbers on this page also count the records that do
+          not match.
         </p>
       )}
       {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} members={answer?.memberList ?? []} />}
@@ -65,8 +73,23 @@ export function GroupPage({ name, kafka = false }: { readonly name: string; read
         {() => statistics !== undefined && <GroupFigures group={statistics} />}
       </Loaded>
       <div class="columns">
-        <HistoryChart title="Time behind" subject={subject} lines={DELAY} format={formatDuration} height={160} least={1_000} hasRange={false} />
-        <HistoryChart title="Unprocessed records" subject={subject} lines={LAG} format={formatAbout} height={160} least={10} />
+        <HistoryChart
+          title="Time behind"
+          subject={subject}
+          lines={DELAY}
+          format={formatDuration}
+          height={160}
+          least={1_000}
+          hasRange={false}
+        />
+        <HistoryChart
+          title="Unprocessed records"
+          subject={subject}
+          lines={LAG}
+          format={formatAbout}
+          height={160}
+          least={10}
+        />
       </div>
       <Loaded polled={description}>
         {({ partitions, memberList }) => (
@@ -104,12 +127,14 @@ function Stalled({
         <Mark severity="warning" />
         <span class="problem">
           <strong>
-            {memberId === undefined ? "Records wait from" : "Stuck on the record at"} offset {offset} of partition {partition} in {topic}
+            {memberId === undefined ? "Records wait from" : "Stuck on the record at"} offset {offset} of partition{" "}
+            {partition} in {topic}
           </strong>
           <span class="remedy">
             {memberId === undefined
               ? "No consumer of this group reads the partition: start one. "
-              : `Its consumer is ${member === undefined ? (clientId ?? memberId) : memberName(member)}: look into its log, or restart it. To skip the record, stop the consumers and reset the offsets. `}
+              : `Its consumer is ${member === undefined ? (clientId ?? memberId) : memberName(member)}: ` +
+                "look into its log, or restart it. To skip the record, stop the consumers and reset the offsets. "}
             <b>Open the record</b>
           </span>
         </span>
@@ -136,7 +161,13 @@ const GroupFigures = ({ group }: { readonly group: GroupStatistics }) => (
   />
 );
 
-function Actions({ group, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
+function Actions({
+  group,
+  stalled,
+}: {
+  readonly group: GroupDescription;
+  readonly stalled: StalledPartition | undefined;
+}) {
   const { name } = group;
   // One topic that the user may read is enough for a reset.
   const reads = group.partitions.map(({ topic }) => onTopic("read", topic));
@@ -170,10 +201,23 @@ function Partitions({
   const now = measuredMs();
   const columns: readonly Column<GroupPartitionDescription>[] = [
     { title: "Partition", cell: ({ topic, partition }) => `${topic} / ${partition}` },
-    { title: "Behind", numeric: true, main: true, cell: ({ lag, lagMs }) => (lag === 0 ? "up to date" : formatDuration(lagMs)) },
+    {
+      title: "Behind",
+      numeric: true,
+      main: true,
+      cell: ({ lag, lagMs }) => (lag === 0 ? "up to date" : formatDuration(lagMs)),
+    },
     { title: "Unprocessed", numeric: true, cell: ({ lag }) => formatCount(lag) },
-    { title: "Next offset", numeric: true, cell: ({ committed, lag }) => committed ?? (lag === undefined ? UNKNOWN : "start") },
-    { title: "Last commit", numeric: true, cell: ({ committedMs }) => (committedMs === undefined ? UNKNOWN : `${formatDuration(now - committedMs)} ago`) },
+    {
+      title: "Next offset",
+      numeric: true,
+      cell: ({ committed, lag }) => committed ?? (lag === undefined ? UNKNOWN : "start"),
+    },
+    {
+      title: "Last commit",
+      numeric: true,
+      cell: ({ committedMs }) => (committedMs === undefined ? UNKNOWN : `${formatDuration(now - committedMs)} ago`),
+    },
     { title: "Member", cell: ({ owner }) => <Owner member={owner === undefined ? undefined : owners.get(owner)} /> },
   ];
   const sorted = partitions.toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));

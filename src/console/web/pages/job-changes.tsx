@@ -16,7 +16,8 @@ type JobChange = (queue: QueueDescription, job: ListedJob, onChange: () => void)
 
 const placeOf = ({ partition, offset }: JobPlace): JobPlace => ({ partition, offset });
 
-const CANCEL_EFFECT = "The job does not run again in this group. If it is running, its worker is asked to stop it. This cannot be undone.";
+const CANCEL_EFFECT =
+  "The job does not run again in this group. If it is running, its worker is asked to stop it. This cannot be undone.";
 
 /** @throws Error if there is no such job, so that the dialog stays open and says so */
 async function cancel(queue: QueueDescription, job: string | JobPlace, onChange: () => void): Promise<void> {
@@ -36,7 +37,8 @@ const cancelJob: JobChange = (queue, job, onChange) =>
     run: () => cancel(queue, placeOf(job), onChange),
   });
 
-export const askForJobId = (queue: QueueDescription, onChange: () => void): void => openDialog(<CancelById queue={queue} onChange={onChange} />);
+export const askForJobId = (queue: QueueDescription, onChange: () => void): void =>
+  openDialog(<CancelById queue={queue} onChange={onChange} />);
 
 function CancelById({ queue, onChange }: { readonly queue: QueueDescription; readonly onChange: () => void }) {
   const id = useSignal("");
@@ -55,7 +57,13 @@ function CancelById({ queue, onChange }: { readonly queue: QueueDescription; rea
         <small>The jobId that the producer has sent with the record</small>
       </label>
       <p>{CANCEL_EFFECT}</p>
-      <ActionRow action="Cancel the job" dismissal="Close" isDangerous isReady={id.value !== ""} run={() => cancel(queue, id.value, onChange)} />
+      <ActionRow
+        action="Cancel the job"
+        dismissal="Close"
+        isDangerous
+        isReady={id.value !== ""}
+        run={() => cancel(queue, id.value, onChange)}
+      />
     </Dialog>
   );
 }
@@ -75,7 +83,8 @@ const promoteJob: JobChange = (queue, job, onChange) =>
     run: () => move(queue, job, { delayMs: 0 }, onChange),
   });
 
-const rescheduleJob: JobChange = (queue, job, onChange) => openDialog(<Reschedule job={job} run={(time) => move(queue, job, time, onChange)} />);
+const rescheduleJob: JobChange = (queue, job, onChange) =>
+  openDialog(<Reschedule job={job} run={(time) => move(queue, job, time, onChange)} />);
 
 function Reschedule({ job, run }: { readonly job: ListedJob; readonly run: (time: object) => Promise<void> }) {
   const [{ kind, delay, time }, bind] = useForm(() => ({ kind: "delayMs", delay: "1 h", time: "" }));
@@ -87,7 +96,11 @@ function Reschedule({ job, run }: { readonly job: ListedJob; readonly run: (time
       {kind !== "delayMs" && (
         <label>
           Time ({zone.value})
-          <input type="datetime-local" value={time} onInput={({ currentTarget }) => bind("time").onChange(currentTarget.value)} />
+          <input
+            type="datetime-local"
+            value={time}
+            onInput={({ currentTarget }) => bind("time").onChange(currentTarget.value)}
+          />
         </label>
       )}
       <p>The job becomes due then, in this group only.</p>
@@ -109,17 +122,31 @@ function wordsFor(queue: QueueDescription, jobs: DeadLetters) {
     return { title: `all dead letters of ${queue.group}`, subject, object: "all" };
   }
   if ("offset" in jobs) return { title: `the dead letter ${formatJob(jobs)}`, subject: "The job", object: "the job" };
-  return { title: plural(jobs.length, "selected dead letter"), subject: "Each job", object: plural(jobs.length, "job") };
+  return {
+    title: plural(jobs.length, "selected dead letter"),
+    subject: "Each job",
+    object: plural(jobs.length, "job"),
+  };
 }
 
 /** Returns how many dead letters were changed, in words. @throws Error if none of the named jobs is a dead letter */
-async function resolve(queue: QueueDescription, action: string, jobs: DeadLetters, onChange: () => void): Promise<string> {
+async function resolve(
+  queue: QueueDescription,
+  action: string,
+  jobs: DeadLetters,
+  onChange: () => void,
+): Promise<string> {
   const { count } = await (jobs !== "all" && "offset" in jobs
     ? changeQueue<CountAnswer>(queue, action, { job: placeOf(jobs) })
     : changeQueue<CountAnswer>(queue, action, { job: jobs === "all" ? jobs : jobs.map(placeOf) }).catch(mayBePartial));
   onChange();
-  if (count === 0 && jobs !== "all") throw new Error("Nothing was changed: the job is no longer a dead letter, or its topic has not acknowledged it yet.");
-  return Array.isArray(jobs) && count < jobs.length ? `${count} of ${plural(jobs.length, "dead letter")}` : plural(count, "dead letter");
+  if (count === 0 && jobs !== "all")
+    throw new Error(
+      "Nothing was changed: the job is no longer a dead letter, or its topic has not acknowledged it yet.",
+    );
+  return Array.isArray(jobs) && count < jobs.length
+    ? `${count} of ${plural(jobs.length, "dead letter")}`
+    : plural(count, "dead letter");
 }
 
 export function retryDead(queue: QueueDescription, jobs: DeadLetters, onChange: () => void): void {
@@ -128,7 +155,8 @@ export function retryDead(queue: QueueDescription, jobs: DeadLetters, onChange: 
     title: `Retry ${title}?`,
     children: (
       <p>
-        {subject} runs again in this group, with up to {plural(queue.retries.attempts, "attempt")} unless it was sent with its own number.
+        {subject} runs again in this group, with up to {plural(queue.retries.attempts, "attempt")} unless it was sent
+        with its own number.
       </p>
     ),
     action: `Retry ${object}`,
@@ -143,7 +171,8 @@ export function discardDead(queue: QueueDescription, jobs: DeadLetters, onChange
     title: `Discard ${title}?`,
     children: (
       <p>
-        {subject} is removed from the group, and cannot be retried any more. {holdsKey && "The later jobs of its key go on. "}
+        {subject} is removed from the group, and cannot be retried any more.{" "}
+        {holdsKey && "The later jobs of its key go on. "}
         Its copy in <code>{queue.deadLetterTopic}</code> stays.
       </p>
     ),

@@ -89,10 +89,25 @@ const JOB: Column<ListedJob> = {
 };
 const VALUE: Column<ListedJob> = { title: "Value", cell: (job) => <KeyAndValue record={job} /> };
 const PRIORITY: Column<ListedJob> = { title: "Priority", numeric: true, cell: ({ priority }) => priority };
-const attempts = (title: string): Column<ListedJob> => ({ title, numeric: true, cell: (job) => formatCount(job.attempts) });
-const time = (title: string): Column<ListedJob> => ({ title, numeric: true, cell: ({ timeMs }) => <FromNow timeMs={timeMs} /> });
-const pastTime = (title: string): Column<ListedJob> => ({ title, numeric: true, cell: ({ timeMs }) => <FromNow timeMs={timeMs} isPast /> });
-const failure = (isDead: boolean): Column<ListedJob> => ({ title: "Error", cell: (job) => <Failure job={job} isDead={isDead} /> });
+const attempts = (title: string): Column<ListedJob> => ({
+  title,
+  numeric: true,
+  cell: (job) => formatCount(job.attempts),
+});
+const time = (title: string): Column<ListedJob> => ({
+  title,
+  numeric: true,
+  cell: ({ timeMs }) => <FromNow timeMs={timeMs} />,
+});
+const pastTime = (title: string): Column<ListedJob> => ({
+  title,
+  numeric: true,
+  cell: ({ timeMs }) => <FromNow timeMs={timeMs} isPast />,
+});
+const failure = (isDead: boolean): Column<ListedJob> => ({
+  title: "Error",
+  cell: (job) => <Failure job={job} isDead={isDead} />,
+});
 
 const COLUMNS: Readonly<Record<ListedState, readonly Column<ListedJob>[]>> = {
   dead: [failure(true), attempts("Attempts"), pastTime("Died")],
@@ -104,7 +119,14 @@ const COLUMNS: Readonly<Record<ListedState, readonly Column<ListedJob>[]>> = {
     pastTime("Began"),
   ],
   waiting: [PRIORITY, attempts("Attempts"), pastTime("Due")],
-  delayed: [PRIORITY, { title: "Due", numeric: true, cell: ({ timeMs }) => (timeMs === undefined ? "after its children" : <FromNow timeMs={timeMs} />) }],
+  delayed: [
+    PRIORITY,
+    {
+      title: "Due",
+      numeric: true,
+      cell: ({ timeMs }) => (timeMs === undefined ? "after its children" : <FromNow timeMs={timeMs} />),
+    },
+  ],
   blocked: [PRIORITY],
   finished: [
     { title: "Result", cell: (job) => <Result job={job} /> },

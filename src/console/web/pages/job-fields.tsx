@@ -17,7 +17,10 @@ interface JobForm {
 
 const NONE: Content = { format: "none", text: "" };
 const PRIORITIES = Object.fromEntries(
-  Array.from({ length: queueLimits.priority + 1 }, (_, at) => [at, at === queueLimits.priority ? `${at} (first)` : `${at}`]),
+  Array.from({ length: queueLimits.priority + 1 }, (_, at) => [
+    at,
+    at === queueLimits.priority ? `${at} (first)` : `${at}`,
+  ]),
 );
 
 export interface JobTemplate extends Pick<WholeRecord, "key" | "value" | "headers"> {
@@ -33,7 +36,8 @@ export const jobFormOf = (job?: JobTemplate): JobForm => ({
   tenant: job?.tenant ?? "",
 });
 
-export const isValidJob = ({ key, value, headers }: JobForm): boolean => [key, value, ...headers.map((header) => header.value)].every(isValidContent);
+export const isValidJob = ({ key, value, headers }: JobForm): boolean =>
+  [key, value, ...headers.map((header) => header.value)].every(isValidContent);
 
 export const jobBodyOf = ({ key, value, headers, priority, tenant }: JobForm): object => ({
   key: newDataOf(key),
@@ -61,7 +65,8 @@ const FORMATS = [
   { value: "hex", text: "Hex" },
 ] as const;
 
-const isBrokenJson = ({ format, text }: Content): boolean => format === "text" && /^\s*[{[]/.test(text) && parseJsonTree(text) === undefined;
+const isBrokenJson = ({ format, text }: Content): boolean =>
+  format === "text" && /^\s*[{[]/.test(text) && parseJsonTree(text) === undefined;
 
 /** Offers only the formats that keep the bytes. */
 function ContentField({
@@ -72,7 +77,12 @@ function ContentField({
   onChange,
 }: Bound<Content> & { readonly label: string; readonly rows?: number; readonly isOptional?: boolean }) {
   const formats = useMemo(
-    () => ({ none: isOptional ? NONE : undefined, text: converted(content, "text"), hex: converted(content, "hex"), [content.format]: content }),
+    () => ({
+      none: isOptional ? NONE : undefined,
+      text: converted(content, "text"),
+      hex: converted(content, "hex"),
+      [content.format]: content,
+    }),
     [content, isOptional],
   );
   return (
@@ -107,14 +117,27 @@ function Headers({ value: headers, onChange }: Bound<JobForm["headers"]>) {
       {headers.map((header, at) => (
         // Names of headers can repeat.
         <div key={at} class="header-fields">
-          <Field label={`Header ${at + 1}`} placeholder="name" value={header.name} onChange={(name) => onChange(headers.with(at, { ...header, name }))} />
-          <ContentField label={`Value ${at + 1}`} value={header.value} onChange={(value) => onChange(headers.with(at, { ...header, value }))} />
+          <Field
+            label={`Header ${at + 1}`}
+            placeholder="name"
+            value={header.name}
+            onChange={(name) => onChange(headers.with(at, { ...header, name }))}
+          />
+          <ContentField
+            label={`Value ${at + 1}`}
+            value={header.value}
+            onChange={(value) => onChange(headers.with(at, { ...header, value }))}
+          />
           <button type="button" aria-label={`Remove header ${at + 1}`} onClick={() => remove(at)}>
             Remove
           </button>
         </div>
       ))}
-      <button ref={adder} type="button" onClick={() => onChange([...headers, { name: "", value: { format: "text", text: "" } }])}>
+      <button
+        ref={adder}
+        type="button"
+        onClick={() => onChange([...headers, { name: "", value: { format: "text", text: "" } }])}
+      >
         Add a header
       </button>
     </>

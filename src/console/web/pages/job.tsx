@@ -29,10 +29,21 @@ const POLL_MS = 2_000;
 const QUEUE_POLL_MS = 10_000;
 
 /** The job with the `id`, or with the `partition` and `offset`, in the page's address. */
-export function JobPage({ topic, group, query }: { readonly topic: string; readonly group: string; readonly query: URLSearchParams }) {
+export function JobPage({
+  topic,
+  group,
+  query,
+}: {
+  readonly topic: string;
+  readonly group: string;
+  readonly query: URLSearchParams;
+}) {
   const id = query.get("id") ?? undefined;
   const asked: JobPlace = { partition: Number(query.get("partition")), offset: Number(query.get("offset")) };
-  const polled = usePolled<JobAnswer>(withQuery(pathOf("queues", topic, group, "job"), id === undefined ? { ...asked } : { id }), POLL_MS);
+  const polled = usePolled<JobAnswer>(
+    withQuery(pathOf("queues", topic, group, "job"), id === undefined ? { ...asked } : { id }),
+    POLL_MS,
+  );
   const { answer: queue } = usePolled<QueueDescription>(pathOf("queues", topic, group), QUEUE_POLL_MS);
   const job = polled.answer?.job;
   const place = id === undefined ? asked : job;
@@ -48,9 +59,16 @@ export function JobPage({ topic, group, query }: { readonly topic: string; reado
       {place !== undefined && (
         // An id moves to another record when its job is replaced.
         <div key={formatPlace(place)} class="fresh">
-          {polled.answer !== undefined && <FlowGraph topic={topic} group={group} partition={place.partition} offset={place.offset} />}
+          {polled.answer !== undefined && (
+            <FlowGraph topic={topic} group={group} partition={place.partition} offset={place.offset} />
+          )}
           <Section title="Record">
-            <OpenedRecord topic={topic} partition={place.partition} offset={place.offset} fallback={job && <KeyAndValue record={job} />} />
+            <OpenedRecord
+              topic={topic}
+              partition={place.partition}
+              offset={place.offset}
+              fallback={job && <KeyAndValue record={job} />}
+            />
           </Section>
         </div>
       )}
@@ -65,7 +83,15 @@ const Unknown = ({ queue }: { readonly queue: QueueDescription | undefined }) =>
   </p>
 );
 
-const Actions = ({ queue, job, onChange }: { readonly queue: QueueDescription; readonly job: WholeJob; readonly onChange: () => void }) => (
+const Actions = ({
+  queue,
+  job,
+  onChange,
+}: {
+  readonly queue: QueueDescription;
+  readonly job: WholeJob;
+  readonly onChange: () => void;
+}) => (
   <>
     {Object.entries(JOB_CHANGES[job.state]).map(([verb, change]) => (
       <ActionButton key={verb} needs={onGroup("alter", queue.group)} onClick={() => change(queue, job, onChange)}>
@@ -78,7 +104,14 @@ const Actions = ({ queue, job, onChange }: { readonly queue: QueueDescription; r
   </>
 );
 
-const TIME_NAMES = { waiting: "Due", delayed: "Due", running: "Began", retrying: "Next attempt", dead: "Died", finished: "Finished" };
+const TIME_NAMES = {
+  waiting: "Due",
+  delayed: "Due",
+  running: "Began",
+  retrying: "Next attempt",
+  dead: "Died",
+  finished: "Finished",
+};
 
 function JobFigures({ job }: { readonly job: WholeJob }) {
   const { state, outcome, timeMs, attempts, priority, progress, worker } = job;
@@ -93,9 +126,15 @@ function JobFigures({ job }: { readonly job: WholeJob }) {
         },
         state === "blocked"
           ? { name: "Due", value: "after its children" }
-          : { name: TIME_NAMES[state], value: <FromNow timeMs={timeMs} isPast={state !== "delayed" && state !== "retrying"} />, more: exactly },
+          : {
+              name: TIME_NAMES[state],
+              value: <FromNow timeMs={timeMs} isPast={state !== "delayed" && state !== "retrying"} />,
+              more: exactly,
+            },
         { name: "Attempts", value: formatCount(attempts) },
-        state === "running" ? { name: "Progress", value: <Progress share={progress} /> } : { name: "Priority", value: priority },
+        state === "running"
+          ? { name: "Progress", value: <Progress share={progress} /> }
+          : { name: "Priority", value: priority },
       ]}
     />
   );
@@ -140,7 +179,15 @@ async function copy(text: string): Promise<void> {
   toast("Copied");
 }
 
-const Section = ({ title, copied, children }: { readonly title: string; readonly copied?: string; readonly children: ComponentChildren }) => (
+const Section = ({
+  title,
+  copied,
+  children,
+}: {
+  readonly title: string;
+  readonly copied?: string;
+  readonly children: ComponentChildren;
+}) => (
   <section aria-label={title}>
     <header class="section-head">
       <h2>{title}</h2>

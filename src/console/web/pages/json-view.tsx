@@ -18,11 +18,13 @@ export const JsonView = ({ node }: { readonly node: JsonNode }) => (
   </div>
 );
 
-const Name = ({ name }: { readonly name: string | undefined }) => (name === undefined ? null : <span class="name">{name}: </span>);
+const Name = ({ name }: { readonly name: string | undefined }) =>
+  name === undefined ? null : <span class="name">{name}: </span>;
 
 function Node({ name, node, level }: { readonly name?: string; readonly node: JsonNode; readonly level: number }) {
   if (node.kind === "object" || node.kind === "array") {
-    const members: readonly Member[] = node.kind === "object" ? node.entries : node.items.map((item, index) => [String(index), item]);
+    const members: readonly Member[] =
+      node.kind === "object" ? node.entries : node.items.map((item, index) => [String(index), item]);
     return <Group name={name} members={members} isArray={node.kind === "array"} level={level} />;
   }
   return (
@@ -95,7 +97,10 @@ function Group({
           </span>
         )}
       </summary>
-      {isOpen.value && members.slice(0, shown.value).map(([key, value], index) => <Node key={`${index} ${key}`} name={key} node={value} level={level + 1} />)}
+      {isOpen.value &&
+        members
+          .slice(0, shown.value)
+          .map(([key, value], index) => <Node key={`${index} ${key}`} name={key} node={value} level={level + 1} />)}
       {isOpen.value && members.length > shown.value && (
         <button
           type="button"

@@ -92,14 +92,17 @@ function explain(thrown: unknown, way: Way): string {
 function requestOf(form: HTMLFormElement, way: Way): LoginRequest {
   const values = new FormData(form);
   const text = (name: string): string => String(values.get(name) ?? "");
-  return way === "password" ? { user: text("username").trim(), password: text("password") } : { token: text("token").replace(/^\s*Bearer\s|\s/gi, "") };
+  return way === "password"
+    ? { user: text("username").trim(), password: text("password") }
+    : { token: text("token").replace(/^\s*Bearer\s|\s/gi, "") };
 }
 
 function LoginForm({ way }: { readonly way: Way }) {
   const form = useRef<HTMLFormElement>(null);
   const error = useSignal<string | undefined>(undefined);
   const isBusy = useSignal(false);
-  // An ordinary effect runs after the next paint, and could take the focus from a user who is already typing the password.
+  // An ordinary effect runs after the next paint, and could take the focus from a user who is already typing the
+  // password.
   useLayoutEffect(() => form.current?.querySelector("input")?.focus(), []);
   const send = async (element: HTMLFormElement): Promise<void> => {
     isBusy.value = true;
@@ -128,11 +131,26 @@ function LoginForm({ way }: { readonly way: Way }) {
         <>
           <label>
             User name
-            <input id="username" name="username" type="text" autocomplete="username" autocapitalize="none" spellcheck={false} required />
+            <input
+              id="username"
+              name="username"
+              type="text"
+              autocomplete="username"
+              autocapitalize="none"
+              spellcheck={false}
+              required
+            />
           </label>
           <label>
             Password
-            <input id="password" name="password" type="password" autocomplete="current-password" required {...described} />
+            <input
+              id="password"
+              name="password"
+              type="password"
+              autocomplete="current-password"
+              required
+              {...described}
+            />
           </label>
         </>
       ) : (

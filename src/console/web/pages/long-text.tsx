@@ -1,7 +1,10 @@
 import { useSignal } from "@preact/signals";
 import { formatCount } from "../model/format.js";
 
-/** This many characters are shown at first, and ten times as many after each click, because browsers are slow with long texts. */
+/**
+ * This many characters are shown at first, and ten times as many after each click, because browsers are slow with long
+ * texts.
+ */
 const SHOWN = 20_000;
 const GROWTH = 10;
 

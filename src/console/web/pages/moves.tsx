@@ -10,7 +10,10 @@ const POLL_MS = 2_000;
 const COLUMNS: readonly Column<MoveDescription>[] = [
   { title: "Partition", cell: ({ topic, partition }) => `${topic} / ${partition}` },
   { title: "Brokers", cell: ({ present, target }) => `${present.join(", ")} → ${target.join(", ")}` },
-  { title: "Phase", cell: ({ phase, obstacle }) => <Text>{obstacle === undefined ? phase : `${phase}: ${obstacle}`}</Text> },
+  {
+    title: "Phase",
+    cell: ({ phase, obstacle }) => <Text>{obstacle === undefined ? phase : `${phase}: ${obstacle}`}</Text>,
+  },
   { title: "To copy", numeric: true, main: true, cell: ({ missingBytes }) => formatBytes(missingBytes) },
 ];
 
@@ -25,7 +28,12 @@ export function Moves() {
       <Loaded polled={polled} rows={2}>
         {({ moves, totals }) => (
           <>
-            <Table label="Moves" columns={COLUMNS} rows={moves} keyOf={({ topic, partition }) => `${topic} ${partition}`} />
+            <Table
+              label="Moves"
+              columns={COLUMNS}
+              rows={moves}
+              keyOf={({ topic, partition }) => `${topic} ${partition}`}
+            />
             <p class="muted more">
               {plural(totals.moves, "move")} in all, with {formatBytes(totals.missingBytes)} to copy
             </p>

@@ -32,14 +32,23 @@ export function OpenedRecord({
   );
 }
 
-function Contents({ topic, path, record }: { readonly topic: string; readonly path: string; readonly record: WholeRecord }) {
+function Contents({
+  topic,
+  path,
+  record,
+}: {
+  readonly topic: string;
+  readonly path: string;
+  readonly record: WholeRecord;
+}) {
   const { partition, offset, timestampMs, key, value, headers } = record;
   return (
     <div class="record">
       <dl class="facts">
         <dt>Written</dt>
         <dd>
-          {formatDay(timestampMs, zone.value)}, {formatInstant(timestampMs, zone.value)} {zone.value === "UTC" ? "UTC" : ""}
+          {formatDay(timestampMs, zone.value)}, {formatInstant(timestampMs, zone.value)}{" "}
+          {zone.value === "UTC" ? "UTC" : ""}
         </dd>
         <dt>Place</dt>
         <dd>
@@ -89,7 +98,8 @@ function Contents({ topic, path, record }: { readonly topic: string; readonly pa
 }
 
 /** A key or the value of a header. The few that are long get the same view as values. */
-const Short = ({ data }: { readonly data: Data }) => (data.preview.length > PREVIEW_LENGTH ? <ValueView data={data} /> : <Preview data={data} />);
+const Short = ({ data }: { readonly data: Data }) =>
+  data.preview.length > PREVIEW_LENGTH ? <ValueView data={data} /> : <Preview data={data} />;
 
 const Header = ({ header }: { readonly header: WholeRecord["headers"][number] }) => (
   <>

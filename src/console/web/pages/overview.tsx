@@ -1,7 +1,17 @@
 import type { BrokerStatistics, GroupStatistics, StatisticsPage, TopicStatistics } from "../../../client/index.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { diskUse } from "../model/broker-resources.js";
-import { formatAbout, formatByteRate, formatBytes, formatCount, formatDuration, formatRate, formatShare, plural, UNKNOWN } from "../model/format.js";
+import {
+  formatAbout,
+  formatByteRate,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatRate,
+  formatShare,
+  plural,
+  UNKNOWN,
+} from "../model/format.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
@@ -22,7 +32,11 @@ const LISTED = 6;
 
 export const Overview = () => (
   <Page title="Overview">
-    {lacks(DESCRIBE_CLUSTER) ? <p class="note">{reasonOf(DESCRIBE_CLUSTER)} Its problems, brokers and traffic are therefore left out.</p> : <WholeCluster />}
+    {lacks(DESCRIBE_CLUSTER) ? (
+      <p class="note">{reasonOf(DESCRIBE_CLUSTER)} Its problems, brokers and traffic are therefore left out.</p>
+    ) : (
+      <WholeCluster />
+    )}
     {cluster.value.answer?.topics === 0 ? <NoTopics /> : <Lists />}
   </Page>
 );
@@ -38,7 +52,14 @@ const WholeCluster = () => (
       )}
     </Loaded>
     <div class="columns">
-      <HistoryChart title="Records per second" subject={CLUSTER} lines={RECORDS} format={formatRate} least={1} hasRange={false} />
+      <HistoryChart
+        title="Records per second"
+        subject={CLUSTER}
+        lines={RECORDS}
+        format={formatRate}
+        least={1}
+        hasRange={false}
+      />
       <HistoryChart title="Bytes per second" subject={CLUSTER} lines={BYTES} format={formatByteRate} least={1_000} />
     </div>
   </>
@@ -54,7 +75,11 @@ const BYTES = [
   { name: "Out", series: "bytes_out" },
 ];
 
-function Attention({ answer: { problems, problemCount, brokers, topics, groups, queues } }: { readonly answer: ClusterAnswer }) {
+function Attention({
+  answer: { problems, problemCount, brokers, topics, groups, queues },
+}: {
+  readonly answer: ClusterAnswer;
+}) {
   if (problems.length === 0) {
     return (
       <p class="all-well">
@@ -70,7 +95,9 @@ function Attention({ answer: { problems, problemCount, brokers, topics, groups, 
   return (
     <section aria-label="Needs attention">
       <Problems problems={problems} />
-      {problemCount > problems.length && <p class="muted">and {plural(problemCount - problems.length, "more problem")}</p>}
+      {problemCount > problems.length && (
+        <p class="muted">and {plural(problemCount - problems.length, "more problem")}</p>
+      )}
     </section>
   );
 }
@@ -81,11 +108,17 @@ function ClusterFigures({ answer: { traffic, brokers, movingPartitions } }: { re
     <Figures
       figures={[
         { name: "In", value: formatByteRate(traffic?.bytesIn), more: `${formatAbout(traffic?.recordsIn)} records/s` },
-        { name: "Out", value: formatByteRate(traffic?.bytesOut), more: `${formatAbout(traffic?.recordsOut)} records/s` },
+        {
+          name: "Out",
+          value: formatByteRate(traffic?.bytesOut),
+          more: `${formatAbout(traffic?.recordsOut)} records/s`,
+        },
         {
           name: "Brokers",
           value: `${alive} of ${brokers.length}`,
-          ...(movingPartitions > 0 ? { more: `${plural(movingPartitions, "partition")} moving` } : leaderSpread(brokers)),
+          ...(movingPartitions > 0
+            ? { more: `${plural(movingPartitions, "partition")} moving` }
+            : leaderSpread(brokers)),
         },
         { name: "Fullest disk", ...fullestDisk(brokers) },
       ]}
@@ -101,11 +134,16 @@ function leaderSpread(brokers: readonly BrokerStatistics[]): { readonly more?: s
   return { more: `each leads ${least === most ? "" : `${formatCount(least)} to `}${plural(most, "partition")}` };
 }
 
-/** Also names the disk that is full first. A small disk that fills fast is not the fullest one until shortly before its broker stops. */
+/**
+ * Also names the disk that is full first. A small disk that fills fast is not the fullest one until shortly before its
+ * broker stops.
+ */
 function fullestDisk(brokers: readonly BrokerStatistics[]): { readonly value: string; readonly more?: string } {
   const disks = brokers.flatMap((broker) => {
     const use = diskUse(broker);
-    return use === undefined ? [] : [{ nodeId: broker.nodeId, used: use.used, fullInMs: broker.diskFullInMs ?? Number.POSITIVE_INFINITY }];
+    return use === undefined
+      ? []
+      : [{ nodeId: broker.nodeId, used: use.used, fullInMs: broker.diskFullInMs ?? Number.POSITIVE_INFINITY }];
   });
   const [fullest] = disks.toSorted((a, b) => b.used - a.used);
   if (fullest === undefined) return { value: UNKNOWN };
@@ -119,9 +157,17 @@ function fullestDisk(brokers: readonly BrokerStatistics[]): { readonly value: st
 const TOPIC: Column<TopicStatistics> = { title: "Topic", cell: ({ topic }) => topic };
 const BUSIEST: readonly Column<TopicStatistics>[] = [
   TOPIC,
-  { title: "In and out", numeric: true, main: true, cell: ({ traffic }) => formatByteRate(traffic && traffic.bytesIn + traffic.bytesOut) },
+  {
+    title: "In and out",
+    numeric: true,
+    main: true,
+    cell: ({ traffic }) => formatByteRate(traffic && traffic.bytesIn + traffic.bytesOut),
+  },
 ];
-const LARGEST: readonly Column<TopicStatistics>[] = [TOPIC, { title: "Size", numeric: true, main: true, cell: ({ logBytes }) => formatBytes(logBytes) }];
+const LARGEST: readonly Column<TopicStatistics>[] = [
+  TOPIC,
+  { title: "Size", numeric: true, main: true, cell: ({ logBytes }) => formatBytes(logBytes) },
+];
 const SLOWEST: readonly Column<GroupStatistics>[] = [
   { title: "Group", cell: (group) => <GroupName {...group} /> },
   { ...behindColumn, main: true },
@@ -133,7 +179,13 @@ const topicLink = ({ topic }: TopicStatistics): string => links.topic(topic);
 
 const Lists = () => (
   <div class="columns lists">
-    <First title="Slowest consumer groups" all="/groups?order=lagTime" columns={SLOWEST} nameOf={groupKey} linkOf={links.group} />
+    <First
+      title="Slowest consumer groups"
+      all="/groups?order=lagTime"
+      columns={SLOWEST}
+      nameOf={groupKey}
+      linkOf={links.group}
+    />
     <First title="Busiest topics" all="/topics?order=traffic" columns={BUSIEST} nameOf={topicName} linkOf={topicLink} />
     <First title="Largest topics" all="/topics?order=size" columns={LARGEST} nameOf={topicName} linkOf={topicLink} />
   </div>
@@ -159,7 +211,11 @@ function First<Item>({ title, all, columns, nameOf, linkOf }: FirstProps<Item>) 
       </header>
       <Loaded polled={polled}>
         {({ items }) =>
-          items.length === 0 ? <p class="empty">None yet</p> : <Table label={title} rows={items} keyOf={nameOf} href={linkOf} columns={columns} />
+          items.length === 0 ? (
+            <p class="empty">None yet</p>
+          ) : (
+            <Table label={title} rows={items} keyOf={nameOf} href={linkOf} columns={columns} />
+          )
         }
       </Loaded>
     </section>

@@ -11,7 +11,11 @@ const PAGE = 100;
 
 const COLUMNS: readonly Column<PartitionStatistics>[] = [
   { title: "Partition", cell: ({ partition }) => partition },
-  { title: "Leader", cell: ({ leaderNodeId }) => (leaderNodeId === undefined ? <Condition severity="bad">none</Condition> : `broker ${leaderNodeId}`) },
+  {
+    title: "Leader",
+    cell: ({ leaderNodeId }) =>
+      leaderNodeId === undefined ? <Condition severity="bad">none</Condition> : `broker ${leaderNodeId}`,
+  },
   { title: "Replicas on brokers", cell: (partition) => <Replicas partition={partition} /> },
   { title: "In", numeric: true, main: true, cell: ({ traffic }) => formatByteRate(traffic?.bytesIn) },
   { title: "Out", numeric: true, cell: ({ traffic }) => formatByteRate(traffic?.bytesOut) },
@@ -24,7 +28,11 @@ function offsets({ earliest, latest }: PartitionStatistics): string {
   return earliest === latest ? "empty" : `${earliest}–${latest - 1}`;
 }
 
-const Replicas = ({ partition: { replicaNodeIds, incompleteNodeIds, targetNodeIds } }: { readonly partition: PartitionStatistics }) => (
+const Replicas = ({
+  partition: { replicaNodeIds, incompleteNodeIds, targetNodeIds },
+}: {
+  readonly partition: PartitionStatistics;
+}) => (
   <span class="replicas">
     {replicaNodeIds.map((nodeId) =>
       incompleteNodeIds.includes(nodeId) ? (
@@ -43,10 +51,17 @@ const Replicas = ({ partition: { replicaNodeIds, incompleteNodeIds, targetNodeId
 );
 
 /** 0: no leader. 1: an incomplete replica. 2: healthy. */
-const health = ({ leaderNodeId, incompleteNodeIds }: PartitionStatistics): number => (leaderNodeId === undefined ? 0 : incompleteNodeIds.length > 0 ? 1 : 2);
+const health = ({ leaderNodeId, incompleteNodeIds }: PartitionStatistics): number =>
+  leaderNodeId === undefined ? 0 : incompleteNodeIds.length > 0 ? 1 : 2;
 
 /** The partitions, those with problems first. */
-export function Partitions({ topic, partitions }: { readonly topic: string; readonly partitions: readonly PartitionStatistics[] }) {
+export function Partitions({
+  topic,
+  partitions,
+}: {
+  readonly topic: string;
+  readonly partitions: readonly PartitionStatistics[];
+}) {
   const shown = useSignal(FEW);
   const sorted = partitions.toSorted((a, b) => health(a) - health(b) || a.partition - b.partition);
   const more = partitions.length - shown.value;

@@ -4,7 +4,16 @@ import type { Timer } from "../../../base/ports.js";
 import type { Acknowledgement, PlaygroundAnswer } from "../../api/messages.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../../playground.js";
 import { browserClock } from "../browser-clock.js";
-import { type AcknowledgementLog, append, beginChapter, beginLog, beginSending, type Chapter, pauseMs, waits } from "../model/acknowledgement-log.js";
+import {
+  type AcknowledgementLog,
+  append,
+  beginChapter,
+  beginLog,
+  beginSending,
+  type Chapter,
+  pauseMs,
+  waits,
+} from "../model/acknowledgement-log.js";
 import { formatClock, formatCount, formatDuration, plural } from "../model/format.js";
 import { Chart } from "../parts/chart.js";
 import { ActionRow } from "../parts/confirm.js";
@@ -22,15 +31,26 @@ const POLL_MS = 1_000;
 const SHOW_MS = 200;
 const RETRY_MS = 1_000;
 
-const VERBS: Readonly<Record<PlaygroundAction, { readonly name: string; readonly done: string; readonly effect: string }>> = {
-  kill: { name: "Kill", done: "was killed", effect: "Its process ends at once, as in a crash (SIGKILL). Other brokers take over its partitions." },
+const VERBS: Readonly<
+  Record<PlaygroundAction, { readonly name: string; readonly done: string; readonly effect: string }>
+> = {
+  kill: {
+    name: "Kill",
+    done: "was killed",
+    effect: "Its process ends at once, as in a crash (SIGKILL). Other brokers take over its partitions.",
+  },
   pause: {
     name: "Pause",
     done: "was paused",
-    effect: "Its process stops without a word (SIGSTOP), as if the machine hung. Other brokers take over its partitions.",
+    effect:
+      "Its process stops without a word (SIGSTOP), as if the machine hung. Other brokers take over its partitions.",
   },
   resume: { name: "Resume", done: "goes on", effect: "Its process goes on, and it catches up." },
-  start: { name: "Start", done: "was started", effect: "It catches up from the others, and takes back its partitions." },
+  start: {
+    name: "Start",
+    done: "was started",
+    effect: "It catches up from the others, and takes back its partitions.",
+  },
 };
 
 const log = signal<AcknowledgementLog>(beginLog(browserClock.wallMs()));
@@ -46,7 +66,8 @@ export function Playground() {
   return (
     <Page title="Playground">
       <p class="lead">
-        This page sends records all the time and measures each acknowledgement. Kill a broker and see how long they pause, and that no record is lost.
+        This page sends records all the time and measures each acknowledgement. Kill a broker and see how long they
+        pause, and that no record is lost.
       </p>
       <Loaded polled={polled} rows={3}>
         {({ brokers, actions }) => (
@@ -76,7 +97,9 @@ function useAcknowledgements(): void {
     });
     const read = async (): Promise<void> => {
       log.value = beginSending(log.value, browserClock.wallMs());
-      await postLines<Acknowledgement>("/playground/acknowledgements", abort.signal, (line) => waiting.push(line)).catch(() => {});
+      await postLines<Acknowledgement>("/playground/acknowledgements", abort.signal, (line) =>
+        waiting.push(line),
+      ).catch(() => {});
       if (!abort.signal.aborted) retry = browserClock.after(RETRY_MS, () => void read());
     };
     void read();
@@ -98,7 +121,14 @@ function Acknowledgements() {
       <header class="section-head">
         <h2>Time until records are acknowledged</h2>
       </header>
-      <Chart title="Time until records are acknowledged, in the last minute" {...data} format={formatDuration} height={220} least={20} hasPeak />
+      <Chart
+        title="Time until records are acknowledged, in the last minute"
+        {...data}
+        format={formatDuration}
+        height={220}
+        least={20}
+        hasPeak
+      />
     </section>
   );
 }
@@ -145,7 +175,15 @@ function Broker({
   );
 }
 
-const Sure = ({ nodeId, action, run }: { readonly nodeId: number; readonly action: PlaygroundAction; readonly run: () => Promise<void> }) => (
+const Sure = ({
+  nodeId,
+  action,
+  run,
+}: {
+  readonly nodeId: number;
+  readonly action: PlaygroundAction;
+  readonly run: () => Promise<void>;
+}) => (
   <Dialog title={`${VERBS[action].name} broker ${nodeId}?`}>
     <p>{VERBS[action].effect}</p>
     <label class="check">
@@ -196,7 +234,10 @@ function Story({ brokers }: { readonly brokers: readonly PlaygroundBroker[] }) {
               ) : (
                 <Condition severity="warning">Acknowledgements have paused for {formatDuration(pausedMs)}.</Condition>
               )}
-              {index === 0 && running < needed && ` Records wait until ${needed} of ${brokers.length} brokers run, because a majority must store each of them.`}
+              {index === 0 &&
+                running < needed &&
+                ` Records wait until ${needed} of ${brokers.length} brokers run, ` +
+                  "because a majority must store each of them."}
             </div>
           </li>
         ))}

@@ -5,10 +5,17 @@ export const PREVIEW_LENGTH = 300;
 const BEFORE_MATCH = 30;
 
 /** The beginning of a key or value, or the part around the first match of `text`. */
-export function Preview({ data: { kind, preview, bytes }, text }: { readonly data: Data; readonly text?: string | undefined }) {
+export function Preview({
+  data: { kind, preview, bytes },
+  text,
+}: {
+  readonly data: Data;
+  readonly text?: string | undefined;
+}) {
   if (kind === "none") return <span class="muted">none</span>;
   if (bytes === 0) return <span class="muted">empty</span>;
-  if (kind === "binary") return <span class="muted">{preview.slice(0, PREVIEW_LENGTH).replace(/(..)(?=.)/g, "$1 ")}</span>;
+  if (kind === "binary")
+    return <span class="muted">{preview.slice(0, PREVIEW_LENGTH).replace(/(..)(?=.)/g, "$1 ")}</span>;
   const content = <Marked preview={preview} text={text} />;
   // Text has the direction of its first letter. JSON always begins at the left.
   return kind === "text" ? <bdi>{content}</bdi> : content;
@@ -33,7 +40,11 @@ function Marked({ preview, text }: { readonly preview: string; readonly text: st
 const patternOf = (text: string): RegExp => new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "iu");
 
 /** The beginning of a value in one line, with its key below. */
-export const KeyAndValue = ({ record: { key, value } }: { readonly record: { readonly key: Data; readonly value: Data } }) => (
+export const KeyAndValue = ({
+  record: { key, value },
+}: {
+  readonly record: { readonly key: Data; readonly value: Data };
+}) => (
   <span class="key-and-value">
     <span class="mono">
       <Preview data={value} />

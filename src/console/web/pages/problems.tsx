@@ -26,11 +26,20 @@ function LinkedProblem({ problem }: { readonly problem: Problem }) {
 }
 
 /** What needs attention, most urgent first, with what to do. */
-export const Problems = ({ problems, isLinked = true }: { readonly problems: readonly Problem[]; readonly isLinked?: boolean }) => (
+export const Problems = ({
+  problems,
+  isLinked = true,
+}: {
+  readonly problems: readonly Problem[];
+  readonly isLinked?: boolean;
+}) => (
   <ul class="problems">
     {problems.map((problem) => (
       <li
-        key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group} ${problem.kind === "MQTT_MESSAGES_LOST" && problem.remedy}`}
+        key={
+          `${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group} ` +
+          `${problem.kind === "MQTT_MESSAGES_LOST" && problem.remedy}`
+        }
       >
         {isLinked ? (
           <LinkedProblem problem={problem} />

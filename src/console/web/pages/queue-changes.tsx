@@ -1,4 +1,6 @@
-/** The dialogs that change a queue group. Each calls `onChange` afterwards, so that the page shows the effect at once. */
+/**
+ * The dialogs that change a queue group. Each calls `onChange` afterwards, so that the page shows the effect at once.
+ */
 import type { QueueDescription, QueueSummary } from "../../../client/index.js";
 import type { CountAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
@@ -18,7 +20,12 @@ export function mayBePartial(thrown: unknown): never {
 export const pauseQueue = (queue: QueueDescription, onChange: () => void): void =>
   confirmChange({
     title: `Pause ${queue.group}?`,
-    children: <p>No further jobs begin until the group is resumed. Jobs that workers hold go on. Producers can still send jobs, which then wait.</p>,
+    children: (
+      <p>
+        No further jobs begin until the group is resumed. Jobs that workers hold go on. Producers can still send jobs,
+        which then wait.
+      </p>
+    ),
     action: "Pause the group",
     run: async () => {
       await changeQueue(queue, "pause");
@@ -45,8 +52,9 @@ export const drainQueue = (queue: QueueDescription, onChange: () => void): void 
     children: (
       <>
         <p>
-          All waiting, delayed and retrying jobs are discarded, at present <strong>{countedJobs(queue.waiting + queue.delayed + queue.retrying, queue)}</strong>
-          . They never run in this group. This cannot be undone.
+          All waiting, delayed and retrying jobs are discarded, at present{" "}
+          <strong>{countedJobs(queue.waiting + queue.delayed + queue.retrying, queue)}</strong>. They never run in this
+          group. This cannot be undone.
         </p>
         <p>
           Running jobs, dead letters and the records in <code>{queue.topic}</code> stay.
@@ -68,11 +76,15 @@ export const deleteQueue = (queue: QueueDescription): void =>
     children: (
       <>
         <p>
-          The group is deleted with <strong>{countedJobs(queue.waiting + queue.delayed + queue.running + queue.retrying, queue, "unfinished job")}</strong> and{" "}
-          {countedJobs(queue.dead, queue, "dead letter")}, and its workers end. This cannot be undone.
+          The group is deleted with{" "}
+          <strong>
+            {countedJobs(queue.waiting + queue.delayed + queue.running + queue.retrying, queue, "unfinished job")}
+          </strong>{" "}
+          and {countedJobs(queue.dead, queue, "dead letter")}, and its workers end. This cannot be undone.
         </p>
         <p>
-          The records stay in <code>{queue.topic}</code>. A worker that starts later creates the group again, and may run finished jobs again.
+          The records stay in <code>{queue.topic}</code>. A worker that starts later creates the group again, and may
+          run finished jobs again.
         </p>
       </>
     ),

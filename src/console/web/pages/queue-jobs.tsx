@@ -50,7 +50,10 @@ interface ListProps extends JobsProps {
 export function Jobs({ queue, onChange }: JobsProps) {
   const { query } = route.value;
   // Chosen only once, because the list must not change its subject while somebody reads it.
-  const first = useRef(STATES.find(({ value }) => (value === "finished" ? queue.keepFinished !== undefined : queue[value] > 0)) ?? STATES[2]).current;
+  const first = useRef(
+    STATES.find(({ value }) => (value === "finished" ? queue.keepFinished !== undefined : queue[value] > 0)) ??
+      STATES[2],
+  ).current;
   const { value: state, thing } = STATES.find(({ value }) => value === query.get("state")) ?? first;
   const search = query.get("search") ?? "";
   const needed = onTopic("read", queue.topic);
@@ -62,17 +65,35 @@ export function Jobs({ queue, onChange }: JobsProps) {
     <section class="jobs" aria-label="Jobs">
       <header class="section-head">
         <h2>Jobs</h2>
-        {!lacks(needed) && <Choice label="State of the jobs" options={options} value={state} onChange={(value) => changeQuery({ state: value })} />}
+        {!lacks(needed) && (
+          <Choice
+            label="State of the jobs"
+            options={options}
+            value={state}
+            onChange={(value) => changeQuery({ state: value })}
+          />
+        )}
       </header>
       {lacks(needed) ? (
         <NotPermitted permission={needed} />
       ) : (
         <>
           <div class="toolbar">
-            <Filter label="Search ids, errors, keys and values" value={search} onChange={(text) => changeQuery({ search: text })} />
+            <Filter
+              label="Search ids, errors, keys and values"
+              value={search}
+              onChange={(text) => changeQuery({ search: text })}
+            />
             <FindJob queue={queue} />
           </div>
-          <JobList key={`${state} ${search}`} queue={queue} state={state} thing={thing} search={search} onChange={onChange} />
+          <JobList
+            key={`${state} ${search}`}
+            queue={queue}
+            state={state}
+            thing={thing}
+            search={search}
+            onChange={onChange}
+          />
         </>
       )}
     </section>
@@ -87,7 +108,14 @@ function FindJob({ queue }: Pick<JobsProps, "queue">) {
   };
   return (
     <form class="find-job" onSubmit={open}>
-      <input ref={id} aria-label="Id of a job in any state" placeholder="Id of a job in any state" required autocomplete="off" spellcheck={false} />
+      <input
+        ref={id}
+        aria-label="Id of a job in any state"
+        placeholder="Id of a job in any state"
+        required
+        autocomplete="off"
+        spellcheck={false}
+      />
       <button type="submit">Find</button>
     </form>
   );
@@ -99,7 +127,9 @@ function JobList(props: ListProps) {
   const path = withQuery(pathOf("queues", queue.topic, queue.group, "jobs"), { state, search, limit: limit.value });
   const polled = usePolled<JobsAnswer>(path, search === "" ? POLL_MS : SEARCH_POLL_MS);
   /** The rows stand still during a selection. New dead letters would otherwise push the chosen ones out of sight. */
-  const selection = useSignal<{ readonly rows: readonly ListedJob[]; readonly chosen: readonly ListedJob[] } | undefined>(undefined);
+  const selection = useSignal<
+    { readonly rows: readonly ListedJob[]; readonly chosen: readonly ListedJob[] } | undefined
+  >(undefined);
   const { rows = polled.answer?.jobs ?? [], chosen = [] } = selection.value ?? {};
   const choose = (jobs: readonly ListedJob[]): void => {
     selection.value = jobs.length === 0 ? undefined : { rows, chosen: jobs };
@@ -113,7 +143,10 @@ function JobList(props: ListProps) {
   const showMore = (): void => {
     limit.value = higher ?? limit.value;
   };
-  const actions: Column<ListedJob> = { title: "Actions", cell: (job) => <JobActions queue={queue} job={job} state={state} onChange={changed} /> };
+  const actions: Column<ListedJob> = {
+    title: "Actions",
+    cell: (job) => <JobActions queue={queue} job={job} state={state} onChange={changed} />,
+  };
   const mayAlter = state !== "finished" && mayChange(onGroup("alter", queue.group));
   const maySelect = state === "dead" && mayAlter;
   const total = state === "finished" || search !== "" ? undefined : queue[state];
@@ -125,14 +158,18 @@ function JobList(props: ListProps) {
           <p class="empty">{emptyText(props)}</p>
         ) : (
           <div>
-            {maySelect && <DeadLetterActions {...props} rows={rows} chosen={chosen} onChoose={choose} onChange={changed} />}
+            {maySelect && (
+              <DeadLetterActions {...props} rows={rows} chosen={chosen} onChoose={choose} onChange={changed} />
+            )}
             <Table
               label={`${thing}s`}
               columns={[...jobColumns(state), ...(mayAlter ? [actions] : [])]}
               rows={rows}
               keyOf={formatPlace}
               href={(job) => links.job(queue, job)}
-              selection={maySelect ? { chosen, onChoose: choose, labelOf: (job) => `Select job ${formatJob(job)}` } : undefined}
+              selection={
+                maySelect ? { chosen, onChoose: choose, labelOf: (job) => `Select job ${formatJob(job)}` } : undefined
+              }
             />
             <footer class="list-end">
               {isCut && (
@@ -163,7 +200,8 @@ function JobList(props: ListProps) {
 const SEARCH_RANGE = "A search examines about 10,000 jobs, and the first 256 bytes of keys and values.";
 
 function emptyText({ queue, state, thing, search }: ListProps): string {
-  if (state === "finished" && queue.keepFinished === undefined) return "The group keeps no finished jobs or results. Its settings can turn that on.";
+  if (state === "finished" && queue.keepFinished === undefined)
+    return "The group keeps no finished jobs or results. Its settings can turn that on.";
   return search === "" ? `No ${thing}s.` : `Found no ${thing} with “${search}”. ${SEARCH_RANGE}`;
 }
 
@@ -180,7 +218,12 @@ function DeadLetterActions({ queue, search, rows, chosen, onChoose, onChange }: 
   return (
     <div class="selection">
       <label class="check">
-        <input type="checkbox" checked={isComplete} indeterminate={chosen.length > 0 && !isComplete} onChange={() => onChoose(isComplete ? [] : rows)} />
+        <input
+          type="checkbox"
+          checked={isComplete}
+          indeterminate={chosen.length > 0 && !isComplete}
+          onChange={() => onChoose(isComplete ? [] : rows)}
+        />
         Select the {formatCount(rows.length)} shown
       </label>
       <span class="muted" role="status">
@@ -188,7 +231,12 @@ function DeadLetterActions({ queue, search, rows, chosen, onChoose, onChange }: 
       </span>
       <div class="actions">
         {Object.entries({ Retry: retryDead, Discard: discardDead }).map(([verb, change]) => (
-          <button key={verb} type="button" disabled={jobs !== "all" && jobs.length === 0} onClick={() => change(queue, jobs, onChange)}>
+          <button
+            key={verb}
+            type="button"
+            disabled={jobs !== "all" && jobs.length === 0}
+            onClick={() => change(queue, jobs, onChange)}
+          >
             {verb} {jobs === "all" ? "all" : "selected"}
           </button>
         ))}
@@ -198,13 +246,25 @@ function DeadLetterActions({ queue, search, rows, chosen, onChoose, onChange }: 
 }
 
 /** Rescheduling is left to the job's page, because a row has room for two buttons. */
-function JobActions({ queue, job, state, onChange }: JobsProps & { readonly job: ListedJob; readonly state: ListedState }) {
+function JobActions({
+  queue,
+  job,
+  state,
+  onChange,
+}: JobsProps & { readonly job: ListedJob; readonly state: ListedState }) {
   // The delayed jobs include the blocked ones, which have no time.
-  const changes = Object.entries(JOB_CHANGES[state === "delayed" && job.timeMs === undefined ? "blocked" : state]).filter(([verb]) => verb !== "Reschedule");
+  const changes = Object.entries(
+    JOB_CHANGES[state === "delayed" && job.timeMs === undefined ? "blocked" : state],
+  ).filter(([verb]) => verb !== "Reschedule");
   return (
     <span class="row-actions">
       {changes.map(([verb, change]) => (
-        <button key={verb} type="button" aria-label={`${verb} job ${formatJob(job)}`} onClick={() => change(queue, job, onChange)}>
+        <button
+          key={verb}
+          type="button"
+          aria-label={`${verb} job ${formatJob(job)}`}
+          onClick={() => change(queue, job, onChange)}
+        >
           {verb}
         </button>
       ))}

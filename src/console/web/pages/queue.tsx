@@ -35,11 +35,17 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
   // The list has the rates. A topic has at most 100 groups, so one page is enough.
   const list = usePolled<StatisticsPage<QueueStatistics>>(withQuery("/queues", { topic, contains: group }), POLL_MS);
   const problems =
-    cluster.value.answer?.problems.filter((problem) => (problem.topic === topic && problem.group === group) || blocksReadersOf(problem, [{ topic }])) ?? [];
+    cluster.value.answer?.problems.filter(
+      (problem) => (problem.topic === topic && problem.group === group) || blocksReadersOf(problem, [{ topic }]),
+    ) ?? [];
   const { answer, retry: onChange } = polled;
   const subject = { topic, queue: group };
   return (
-    <Page title={group} above={{ href: "/queues", text: "Queue groups" }} actions={offersChanges() && answer && <Actions queue={answer} onChange={onChange} />}>
+    <Page
+      title={group}
+      above={{ href: "/queues", text: "Queue groups" }}
+      actions={offersChanges() && answer && <Actions queue={answer} onChange={onChange} />}
+    >
       <Loaded polled={polled} rows={8}>
         {(queue) => (
           <>
@@ -47,8 +53,23 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
             <Problems problems={problems} isLinked={false} />
             <QueueFigures queue={queue} rates={list.answer?.items.find((item) => item.group === group)} />
             <div class="columns">
-              <HistoryChart title="Jobs per second" subject={subject} lines={RATES} format={formatRate} height={140} least={1} hasRange={false} />
-              <HistoryChart title="Waiting jobs" subject={subject} lines={WAITING} format={formatAbout} height={140} least={10} />
+              <HistoryChart
+                title="Jobs per second"
+                subject={subject}
+                lines={RATES}
+                format={formatRate}
+                height={140}
+                least={1}
+                hasRange={false}
+              />
+              <HistoryChart
+                title="Waiting jobs"
+                subject={subject}
+                lines={WAITING}
+                format={formatAbout}
+                height={140}
+                least={10}
+              />
             </div>
             <Jobs queue={queue} onChange={onChange} />
             <div class="columns">
@@ -77,7 +98,11 @@ interface QueueProps {
 
 const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => void }) => (
   <>
-    <ActionButton needs={onGroup("alter", queue.group)} isPrimary={queue.paused} onClick={() => (queue.paused ? resumeQueue : pauseQueue)(queue, onChange)}>
+    <ActionButton
+      needs={onGroup("alter", queue.group)}
+      isPrimary={queue.paused}
+      onClick={() => (queue.paused ? resumeQueue : pauseQueue)(queue, onChange)}
+    >
       {queue.paused ? "Resume" : "Pause"}
     </ActionButton>
     <ActionButton needs={onTopic("write", queue.topic)} onClick={() => sendJob(queue)}>
@@ -96,14 +121,22 @@ const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => vo
 );
 
 /** The topic, and what the numbers below do not show. */
-const Notes = ({ queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic } }: QueueProps) => (
+const Notes = ({
+  queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic },
+}: QueueProps) => (
   <div class="notes">
     <p class="muted">
       Runs the records of the topic <a href={links.topic(topic)}>{topic}</a> as jobs
     </p>
     {paused && <Note>Paused: no jobs begin. Running jobs go on, and new ones wait.</Note>}
-    {unreportedPartitions > 0 && <Note>The numbers lack the jobs of {plural(unreportedPartitions, "partition")}, whose leader does not answer.</Note>}
-    {unfiltered > 0 && <p class="muted">The numbers lack {plural(unfiltered, "record")} that the filter has not decided on yet.</p>}
+    {unreportedPartitions > 0 && (
+      <Note>
+        The numbers lack the jobs of {plural(unreportedPartitions, "partition")}, whose leader does not answer.
+      </Note>
+    )}
+    {unfiltered > 0 && (
+      <p class="muted">The numbers lack {plural(unfiltered, "record")} that the filter has not decided on yet.</p>
+    )}
     {unwrittenDeadLetters > 0 && (
       <p class="muted">
         The topic {deadLetterTopic} has not acknowledged {plural(unwrittenDeadLetters, "dead letter")} yet.
@@ -129,9 +162,17 @@ function QueueFigures({ queue, rates }: QueueProps & { readonly rates: QueueStat
         { name: "Waiting", value: about(waiting), more: `oldest: ${formatOldest(queue)}` },
         { name: "Running", value: about(running), more: `workers: ${formatWorkers(queue)}` },
         { name: "Retrying", value: about(retrying) },
-        { name: "Dead letters", value: about(dead), ...(heldKeys > 0 && { more: `held keys: ${formatCount(heldKeys)}` }) },
+        {
+          name: "Dead letters",
+          value: about(dead),
+          ...(heldKeys > 0 && { more: `held keys: ${formatCount(heldKeys)}` }),
+        },
         { name: "Delayed", value: about(delayed), ...(blocked > 0 && { more: `blocked: ${about(blocked)}` }) },
-        { name: "Done", value: formatRate(rates?.donePerSecond), more: `failed: ${formatRate(rates?.failedPerSecond)}` },
+        {
+          name: "Done",
+          value: formatRate(rates?.donePerSecond),
+          more: `failed: ${formatRate(rates?.failedPerSecond)}`,
+        },
       ]}
     />
   );
@@ -188,7 +229,12 @@ const Workers = ({ queue }: QueueProps) => (
     {queue.workers.length === 0 ? (
       <p class="empty">{queue.unreportedPartitions > 0 ? "Unknown" : "No worker is connected."}</p>
     ) : (
-      <Table label="Workers" columns={WORKER_COLUMNS} rows={queue.workers.slice(0, WORKERS_SHOWN_MAX)} keyOf={({ id }) => id} />
+      <Table
+        label="Workers"
+        columns={WORKER_COLUMNS}
+        rows={queue.workers.slice(0, WORKERS_SHOWN_MAX)}
+        keyOf={({ id }) => id}
+      />
     )}
     {queue.workers.length > WORKERS_SHOWN_MAX && (
       <p class="muted more">

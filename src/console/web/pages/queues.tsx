@@ -13,12 +13,19 @@ function State({ queue }: { readonly queue: QueueStatistics }) {
   const condition = queueCondition(queue);
   return (
     <span class="queue-state">
-      {typeof condition === "string" ? <span class="muted">{condition}</span> : <Condition severity={condition.severity}>{condition.text}</Condition>}
+      {typeof condition === "string" ? (
+        <span class="muted">{condition}</span>
+      ) : (
+        <Condition severity={condition.severity}>{condition.text}</Condition>
+      )}
     </span>
   );
 }
 
-const count = (title: string, name: "waiting" | "delayed" | "running" | "retrying" | "dead" | "workers"): Column<QueueStatistics> => ({
+const count = (
+  title: string,
+  name: "waiting" | "delayed" | "running" | "retrying" | "dead" | "workers",
+): Column<QueueStatistics> => ({
   title,
   numeric: true,
   cell: (queue) => <span class={queue[name] === 0 ? "muted" : ""}>{formatReported(queue[name], queue)}</span>,
@@ -27,7 +34,12 @@ const count = (title: string, name: "waiting" | "delayed" | "running" | "retryin
 const COLUMNS: readonly Column<QueueStatistics>[] = [
   { title: "State", main: true, cell: (queue) => <State queue={queue} /> },
   { ...count("Waiting", "waiting"), order: "waiting" },
-  { title: "Oldest", numeric: true, order: "oldestWaiting", cell: (queue) => <span class={queue.waiting === 0 ? "muted" : ""}>{formatOldest(queue)}</span> },
+  {
+    title: "Oldest",
+    numeric: true,
+    order: "oldestWaiting",
+    cell: (queue) => <span class={queue.waiting === 0 ? "muted" : ""}>{formatOldest(queue)}</span>,
+  },
   count("Running", "running"),
   count("Retrying", "retrying"),
   { ...count("Dead", "dead"), order: "dead" },
@@ -73,7 +85,10 @@ const LISTED = 20;
 
 /** The queue groups of a topic. Most topics have none, and then nothing is shown. */
 export function QueuesOfTopic({ topic }: { readonly topic: string }) {
-  const { answer } = usePolled<StatisticsPage<QueueStatistics>>(withQuery("/queues", { topic, order: "oldestWaiting", pageSize: LISTED }), POLL_MS);
+  const { answer } = usePolled<StatisticsPage<QueueStatistics>>(
+    withQuery("/queues", { topic, order: "oldestWaiting", pageSize: LISTED }),
+    POLL_MS,
+  );
   if (answer === undefined || answer.total === 0) return null;
   const { items, total } = answer;
   return (
@@ -88,7 +103,9 @@ export function QueuesOfTopic({ topic }: { readonly topic: string }) {
         keyOf={keyOf}
         href={href}
       />
-      {total > items.length && <p class="muted">and {plural(total - items.length, "more group")}, whose jobs wait less long</p>}
+      {total > items.length && (
+        <p class="muted">and {plural(total - items.length, "more group")}, whose jobs wait less long</p>
+      )}
     </section>
   );
 }

@@ -21,7 +21,8 @@ const LIMITS = [
 ] as const;
 type Limit = (typeof LIMITS)[number];
 
-const textOf = (quota: Quota | undefined, { name, quantity }: Limit): string => (quota?.[name] ? quantity.format(quota[name]) : "");
+const textOf = (quota: Quota | undefined, { name, quantity }: Limit): string =>
+  quota?.[name] ? quantity.format(quota[name]) : "";
 
 const ownerOf = ({ user, clientId }: Quota): string =>
   Object.entries({ user, "client id": clientId })
@@ -31,11 +32,18 @@ const ownerOf = ({ user, clientId }: Quota): string =>
 
 const COLUMNS: readonly Column<Quota>[] = [
   { title: "Applies to", cell: (quota) => <Text>{ownerOf(quota)}</Text> },
-  ...LIMITS.map((limit) => ({ title: limit.title, numeric: true, cell: (quota: Quota) => textOf(quota, limit) || <span class="muted">no limit</span> })),
+  ...LIMITS.map((limit) => ({
+    title: limit.title,
+    numeric: true,
+    cell: (quota: Quota) => textOf(quota, limit) || <span class="muted">no limit</span>,
+  })),
 ];
 
 const actions = (reload: () => void) =>
-  rowActions(ownerOf, (quota) => ({ Change: () => openDialog(<EditQuota present={quota} onChange={reload} />), Delete: () => deleteQuota(quota, reload) }));
+  rowActions(ownerOf, (quota) => ({
+    Change: () => openDialog(<EditQuota present={quota} onChange={reload} />),
+    Delete: () => deleteQuota(quota, reload),
+  }));
 
 export const Quotas = () => (
   <PagedTable
@@ -51,13 +59,18 @@ export const Quotas = () => (
         Add a quota
       </ActionButton>
     )}
-    empty={<p class="empty">No quotas. A quota limits the rates and connections of a user or a client id on each broker.</p>}
+    empty={
+      <p class="empty">No quotas. A quota limits the rates and connections of a user or a client id on each broker.</p>
+    }
   />
 );
 
 function EditQuota({ present, onChange }: { readonly present?: Quota; readonly onChange: () => void }) {
   const [owner, bindOwner] = useForm(() => ({ user: present?.user ?? "", clientId: present?.clientId ?? "" }));
-  const [texts, bind] = useForm(() => Object.fromEntries(LIMITS.map((limit) => [limit.name, textOf(present, limit)])) as Record<Limit["name"], string>);
+  const [texts, bind] = useForm(
+    () =>
+      Object.fromEntries(LIMITS.map((limit) => [limit.name, textOf(present, limit)])) as Record<Limit["name"], string>,
+  );
   const limits = Object.fromEntries(LIMITS.map(({ name, quantity }) => [name, quantity.parse(texts[name] || "0")]));
   const values = Object.values(limits);
   return (
@@ -70,7 +83,13 @@ function EditQuota({ present, onChange }: { readonly present?: Quota; readonly o
       )}
       <FieldGroup title="Limits on each broker" note="Set at least one. Sizes need a unit, such as 10 MiB.">
         {LIMITS.map(({ name, title, quantity }) => (
-          <Field key={name} label={title} placeholder="no limit" problem={problemOf(quantity, texts[name])} {...bind(name)} />
+          <Field
+            key={name}
+            label={title}
+            placeholder="no limit"
+            problem={problemOf(quantity, texts[name])}
+            {...bind(name)}
+          />
         ))}
       </FieldGroup>
       <ActionRow

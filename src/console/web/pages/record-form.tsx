@@ -25,7 +25,8 @@ function toField(ms: number, inZone: Zone): string {
 function fromOf(start: string, at: string): string | undefined {
   if (start === "newest") return undefined;
   if (start === "offset") return `offset:${/^\d+$/.test(at) ? at : 0}`;
-  if (start === "time") return Number.isNaN(parseTimeField(at, zone.value)) ? undefined : `time:${parseTimeField(at, zone.value)}`;
+  if (start === "time")
+    return Number.isNaN(parseTimeField(at, zone.value)) ? undefined : `time:${parseTimeField(at, zone.value)}`;
   return start;
 }
 
@@ -35,7 +36,15 @@ function textField(form: FormData, name: string): string | undefined {
 }
 
 /** Where to begin, and which records to find. */
-export function RecordForm({ topic, query, onFind }: { readonly topic: string; readonly query: SearchQuery; readonly onFind: () => void }) {
+export function RecordForm({
+  topic,
+  query,
+  onFind,
+}: {
+  readonly topic: string;
+  readonly query: SearchQuery;
+  readonly onFind: () => void;
+}) {
   const [given = "newest", at = ""] = query.from?.split(":") ?? [];
   const start = useSignal(given);
   const submit = (event: SubmitEvent): void => {
@@ -81,16 +90,37 @@ export function RecordForm({ topic, query, onFind }: { readonly topic: string; r
       {start.value === "time" && (
         <label>
           Time ({zone.value})
-          <input type="datetime-local" name="at" step="1" required defaultValue={toField(at === "" ? measuredMs() - HOUR_MS : Number(at), zone.value)} />
+          <input
+            type="datetime-local"
+            name="at"
+            step="1"
+            required
+            defaultValue={toField(at === "" ? measuredMs() - HOUR_MS : Number(at), zone.value)}
+          />
         </label>
       )}
       <label class="short">
         Partition
-        <input type="text" name="partition" inputMode="numeric" pattern="\d+" placeholder="all" defaultValue={query.partition ?? ""} />
+        <input
+          type="text"
+          name="partition"
+          inputMode="numeric"
+          pattern="\d+"
+          placeholder="all"
+          defaultValue={query.partition ?? ""}
+        />
       </label>
       <label>
         Key
-        <input type="text" name="key" class="mono" placeholder="exactly" autocomplete="off" spellcheck={false} defaultValue={query.key ?? ""} />
+        <input
+          type="text"
+          name="key"
+          class="mono"
+          placeholder="exactly"
+          autocomplete="off"
+          spellcheck={false}
+          defaultValue={query.key ?? ""}
+        />
       </label>
       <label class="long">
         Text

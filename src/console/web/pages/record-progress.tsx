@@ -8,7 +8,9 @@ export function RecordProgress({ search }: { readonly search: RecordSearch }) {
   return (
     <div class="progress-line">
       <span role="status">{progressText(search)}</span>
-      {isRunning && total !== undefined && total > 0 && !search.isLive && <progress value={scanned} max={total} aria-label="Scanned" />}
+      {isRunning && total !== undefined && total > 0 && !search.isLive && (
+        <progress value={scanned} max={total} aria-label="Scanned" />
+      )}
       {isRunning && (
         <button type="button" onClick={() => search.stop()}>
           Stop
@@ -29,7 +31,8 @@ function progressText({ isLive, state }: RecordSearch) {
   if (isLive) {
     return (
       <>
-        <span class={isRunning ? "live" : "muted"}>{isRunning ? "Live" : "Stopped"}</span> · {records.length >= RECORDS_MAX ? `the newest ${found}` : found}
+        <span class={isRunning ? "live" : "muted"}>{isRunning ? "Live" : "Stopped"}</span> ·{" "}
+        {records.length >= RECORDS_MAX ? `the newest ${found}` : found}
         {hasHeld && " · close the record to see newer ones"}
       </>
     );
@@ -47,8 +50,8 @@ export function LeftOut({ search, query }: { readonly search: RecordSearch; read
     <>
       {unavailable.length > 0 && (
         <p class="note warning">
-          Not searched, because {unavailable.length === 1 ? "it has" : "they have"} no leader: partition{unavailable.length === 1 ? "" : "s"}{" "}
-          {listOf(unavailable)}
+          Not searched, because {unavailable.length === 1 ? "it has" : "they have"} no leader: partition
+          {unavailable.length === 1 ? "" : "s"} {listOf(unavailable)}
         </p>
       )}
       {isOnePartition && !isRunning && error === undefined && (

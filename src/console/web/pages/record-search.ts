@@ -50,7 +50,10 @@ export class RecordSearch {
   #timer: Timer | undefined;
   /** Scanned records of the earlier parts of this search. */
   #scannedBefore = 0;
-  /** The results before the token, while the part that continues there has not reached its end. A repetition of that part finds its records again. */
+  /**
+   * The results before the token, while the part that continues there has not reached its end. A repetition of that
+   * part finds its records again.
+   */
   #beforeResume: Pick<SearchState, "records" | "scanned"> | undefined;
   #isHolding = false;
 
@@ -63,7 +66,10 @@ export class RecordSearch {
     return this.#query.from === "live";
   }
 
-  /** Starts the search, or continues it after it has ended. If the next matches could exceed `RECORDS_MAX`, the shown records are cleared first. */
+  /**
+   * Starts the search, or continues it after it has ended. If the next matches could exceed `RECORDS_MAX`, the shown
+   * records are cleared first.
+   */
   async run(): Promise<void> {
     const { resume } = this.state.value;
     const { records, scanned } = this.#beforeResume ?? this.state.value;
@@ -109,7 +115,11 @@ export class RecordSearch {
     } else {
       this.#change = { ...this.#change, scanned: this.#scannedBefore + line.scanned };
       if (line.kind === "progress")
-        this.#change = { ...this.#change, total: this.#scannedBefore + line.total, ...(line.unavailable && { unavailable: line.unavailable }) };
+        this.#change = {
+          ...this.#change,
+          total: this.#scannedBefore + line.total,
+          ...(line.unavailable && { unavailable: line.unavailable }),
+        };
       else {
         this.#change = { ...this.#change, resume: line.resume, unavailable: line.unavailable ?? [] };
         this.#beforeResume = undefined;
@@ -125,7 +135,12 @@ export class RecordSearch {
     const found = this.#isHolding ? [] : this.#found.splice(0);
     const hasHeld = this.#found.length > 0;
     const all = this.isLive ? [...found.reverse(), ...records] : [...records, ...found];
-    this.state.value = { ...this.state.value, ...this.#change, hasHeld, records: found.length === 0 ? records : all.slice(0, RECORDS_MAX) };
+    this.state.value = {
+      ...this.state.value,
+      ...this.#change,
+      hasHeld,
+      records: found.length === 0 ? records : all.slice(0, RECORDS_MAX),
+    };
     this.#change = {};
   }
 }

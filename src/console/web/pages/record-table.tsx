@@ -7,7 +7,8 @@ import { changeQuery, route } from "../shell/route.js";
 import { OpenedRecord } from "./opened-record.js";
 import { Preview } from "./preview.js";
 
-export const identityOf = ({ partition, offset }: Pick<FoundRecord, "partition" | "offset">): string => `${partition}:${offset}`;
+export const identityOf = ({ partition, offset }: Pick<FoundRecord, "partition" | "offset">): string =>
+  `${partition}:${offset}`;
 
 interface RecordTableProps {
   readonly topic: string;
@@ -30,7 +31,14 @@ export function RecordTable({ topic, records, text, isComplete }: RecordTablePro
         <table class="records" aria-label="Records">
           <Head />
           {records.map((record) => (
-            <Row key={identityOf(record)} topic={topic} record={record} text={text} today={today} isOpen={identityOf(record) === open} />
+            <Row
+              key={identityOf(record)}
+              topic={topic}
+              record={record}
+              text={text}
+              today={today}
+              isOpen={identityOf(record) === open}
+            />
           ))}
         </table>
       )}
@@ -85,7 +93,8 @@ function Row({ topic, record, text, today, isOpen }: RowProps) {
       <tbody class={isOpen ? "open" : ""}>
         <tr
           onClick={({ target }) => {
-            if (target instanceof Element && target.closest("button") === null && getSelection()?.isCollapsed !== false) toggle();
+            if (target instanceof Element && target.closest("button") === null && getSelection()?.isCollapsed !== false)
+              toggle();
           }}
         >
           <th scope="row" class="time">

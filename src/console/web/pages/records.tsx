@@ -61,14 +61,24 @@ export function Records({ topic }: { readonly topic: string }) {
       )}
       <RecordTable topic={topic} records={records} text={wanted.text} isComplete={!isRunning} />
       {records.length === 0 && isRunning && !search.isLive && <Skeleton rows={10} />}
-      {records.length === 0 && !isRunning && error === undefined && <Nothing topic={topic} state={state} query={wanted} />}
+      {records.length === 0 && !isRunning && error === undefined && (
+        <Nothing topic={topic} state={state} query={wanted} />
+      )}
       <LeftOut search={search} query={wanted} />
       {records.length > SHORT_LIST && !search.isLive && <RecordProgress search={search} />}
     </Page>
   );
 }
 
-function Nothing({ topic, state: { scanned, resume }, query }: { readonly topic: string; readonly state: SearchState; readonly query: SearchQuery }) {
+function Nothing({
+  topic,
+  state: { scanned, resume },
+  query,
+}: {
+  readonly topic: string;
+  readonly state: SearchState;
+  readonly query: SearchQuery;
+}) {
   if (query.key !== undefined || query.text !== undefined) {
     return (
       <p class="empty">

@@ -16,7 +16,10 @@ import { deleteGroup } from "./delete-group.js";
 import { deleteQueue } from "./queue-changes.js";
 import { addPartitions, changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
 
-type Offer = { readonly text: string } & ({ readonly href: string } | { readonly needs: Permission; readonly open: () => void });
+type Offer = { readonly text: string } & (
+  | { readonly href: string }
+  | { readonly needs: Permission; readonly open: () => void }
+);
 type OfferOf = (problem: Problem, advice: Advice) => Offer | undefined;
 
 /** The dialogs of a queue group show its present jobs and settings. */
@@ -30,7 +33,8 @@ const keepJobs = ({ topic, group }: QueueDescription): void =>
     title: `Keep the jobs of ${group}?`,
     children: (
       <p>
-        The group is never abandoned. Its unfinished jobs keep retention from deleting records, so <code>{topic}</code> can grow without limit.
+        The group is never abandoned. Its unfinished jobs keep retention from deleting records, so <code>{topic}</code>{" "}
+        can grow without limit.
       </p>
     ),
     action: "Keep the jobs",
@@ -40,37 +44,73 @@ const keepJobs = ({ topic, group }: QueueDescription): void =>
 const updateQueue: OfferOf = (problem, { flags }) => {
   const needs = onGroup("alter", problem.group ?? "");
   if (flags["abandon-after"] === "0") return { text: "Keep the jobs", needs, open: withQueue(problem, keepJobs) };
-  return { text: "Change the limits", needs, open: withQueue(problem, (queue) => changeQueueSettings(queue, () => {})) };
+  return {
+    text: "Change the limits",
+    needs,
+    open: withQueue(problem, (queue) => changeQueueSettings(queue, () => {})),
+  };
 };
 
 const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
-  if (group !== undefined) return { text: "Add partitions", needs: onGroup("describe", group), open: () => addPartitions({ group, kafka: kafka === true }) };
+  if (group !== undefined)
+    return {
+      text: "Add partitions",
+      needs: onGroup("describe", group),
+      open: () => addPartitions({ group, kafka: kafka === true }),
+    };
   const needs = onTopic("alter", topic);
-  if ("replicas" in flags) return { text: "Reduce the replicas", needs, open: () => changeReplicas(topic, Number(flags["replicas"])) };
-  return "retention-size" in flags || "local-retention-size" in flags ? { text: "Limit the size", needs, open: () => limitSize(topic, flags) } : undefined;
+  if ("replicas" in flags)
+    return { text: "Reduce the replicas", needs, open: () => changeReplicas(topic, Number(flags["replicas"])) };
+  return "retention-size" in flags || "local-retention-size" in flags
+    ? { text: "Limit the size", needs, open: () => limitSize(topic, flags) }
+    : undefined;
 };
 
-const jobs = ({ topic = "", group = "" }: Problem, state: string | undefined): string => withQuery(links.queue(topic, group), { state });
+const jobs = ({ topic = "", group = "" }: Problem, state: string | undefined): string =>
+  withQuery(links.queue(topic, group), { state });
 const schedules: OfferOf = ({ topic = "" }) => ({ text: "Open the schedules", href: links.topic(topic) });
 
 const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
-  "broker drain": ({ nodeId = 0 }) => ({ text: `Drain broker ${nodeId}`, needs: ALTER_CLUSTER, open: () => drainBroker(nodeId) }),
+  "broker drain": ({ nodeId = 0 }) => ({
+    text: `Drain broker ${nodeId}`,
+    needs: ALTER_CLUSTER,
+    open: () => drainBroker(nodeId),
+  }),
   "broker remove": () => ({ text: "Show the progress", href: "/brokers" }),
-  "broker replace": (_, { operand }) => ({ text: `Replace broker ${operand}`, needs: ALTER_CLUSTER, open: () => replaceBroker(Number(operand)) }),
+  "broker replace": (_, { operand }) => ({
+    text: `Replace broker ${operand}`,
+    needs: ALTER_CLUSTER,
+    open: () => replaceBroker(Number(operand)),
+  }),
   "cluster rebalance": () => ({ text: "Rebalance", needs: ALTER_CLUSTER, open: rebalance }),
   "cluster status": () => ({ text: "Show the brokers", href: "/brokers" }),
-  consume: (_, { operand, flags }) => ({ text: "Open the record", href: links.record(operand, Number(flags["partition"]), Number(flags["from"])) }),
-  "group delete": ({ group = "", kafka }) => ({ text: "Delete the group", needs: onGroup("delete", group), open: () => deleteGroup(group, kafka === true) }),
+  consume: (_, { operand, flags }) => ({
+    text: "Open the record",
+    href: links.record(operand, Number(flags["partition"]), Number(flags["from"])),
+  }),
+  "group delete": ({ group = "", kafka }) => ({
+    text: "Delete the group",
+    needs: onGroup("delete", group),
+    open: () => deleteGroup(group, kafka === true),
+  }),
   "group describe": ({ group = "", kafka }) => ({ text: "Show the group", href: links.group({ group, kafka }) }),
   "queue dead list": (problem) => ({ text: "Show the dead letters", href: jobs(problem, "dead") }),
-  "queue delete": (problem) => ({ text: "Delete the group", needs: onGroup("delete", problem.group ?? ""), open: withQueue(problem, deleteQueue) }),
+  "queue delete": (problem) => ({
+    text: "Delete the group",
+    needs: onGroup("delete", problem.group ?? ""),
+    open: withQueue(problem, deleteQueue),
+  }),
   "queue jobs": (problem, { flags }) => ({ text: "Show the jobs", href: jobs(problem, flags["state"]) }),
   "queue update": updateQueue,
   rule: () => ({ text: "Open the rules", href: "/access/rules" }),
   "schedule list": schedules,
   "schedule set": schedules,
   "topic describe": (_, { operand }) => ({ text: "Show the partitions", href: links.topic(operand) }),
-  "topic trim": (_, { operand, flags }) => ({ text: "Delete the records", needs: onTopic("delete", operand), open: () => trimTopic(operand, flags) }),
+  "topic trim": (_, { operand, flags }) => ({
+    text: "Delete the records",
+    needs: onTopic("delete", operand),
+    open: () => trimTopic(operand, flags),
+  }),
   "topic update": updateTopic,
   "transaction list": () => ({ text: "Show the transactions", href: "/transactions" }),
 };
@@ -82,7 +122,8 @@ export function Remedies({ problem }: { readonly problem: Problem }) {
   return (
     <p class="actions remedies">
       {adviceOf(problem, [...pages.keys()]).map((advice) => {
-        const offer: Offer | undefined = pages.get(advice.command)?.(advice) ?? offers[advice.command]?.(problem, advice);
+        const offer: Offer | undefined =
+          pages.get(advice.command)?.(advice) ?? offers[advice.command]?.(problem, advice);
         if (offer === undefined) return null;
         if ("open" in offer)
           return (

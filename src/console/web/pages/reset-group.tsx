@@ -40,7 +40,10 @@ export const resetGroup = (group: GroupDescription, stalled: StalledPartition | 
 /** Says which consumers to stop. The cluster refuses to move the offsets under them. */
 const StillRunning = ({ group: { name, members, memberList } }: { readonly group: GroupDescription }) => (
   <Dialog title={`Stop the consumers of ${name} first`}>
-    <p>Offsets can only be reset while no consumer of the group is running. {members === 1 ? "One is" : `${formatCount(members)} are`} running:</p>
+    <p>
+      Offsets can only be reset while no consumer of the group is running.{" "}
+      {members === 1 ? "One is" : `${formatCount(members)} are`} running:
+    </p>
     <ul class="scrolled">
       {memberList.slice(0, SHOWN).map((member) => (
         <li key={member.memberId}>
@@ -61,7 +64,13 @@ function positionOf(target: Target | undefined, at: string): ResetRequest["to"] 
 }
 
 /** Moves the offsets of a group. Nothing is selected at first, and a preview must be seen before the change. */
-function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
+function ResetGroup({
+  group: { name, kafka, partitions },
+  stalled,
+}: {
+  readonly group: GroupDescription;
+  readonly stalled: StalledPartition | undefined;
+}) {
   const all = [...new Set(partitions.map(({ topic }) => topic))].filter((topic) => !lacks(onTopic("read", topic)));
   const topics = useSignal<readonly string[]>(all.length === 1 ? all : []);
   const target = useSignal<Target | undefined>(undefined);
@@ -72,9 +81,12 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
   const path = groupPath({ group: name, kafka: kafka !== undefined }, "reset");
   const to = positionOf(target.value, at.value);
   const isSkip = target.value === "skip" && stalled !== undefined;
-  const reset = isSkip ? { topics: [stalled.topic], partition: stalled.partition, to: { offset: stalled.offset + 1 } } : { topics: topics.value, to };
+  const reset = isSkip
+    ? { topics: [stalled.topic], partition: stalled.partition, to: { offset: stalled.offset + 1 } }
+    : { topics: topics.value, to };
   const isComplete = reset.to !== undefined && reset.topics.length > 0;
-  const request = (isPreview: boolean): Promise<ResetAnswer> => post<ResetAnswer>(path, { ...reset, preview: isPreview });
+  const request = (isPreview: boolean): Promise<ResetAnswer> =>
+    post<ResetAnswer>(path, { ...reset, preview: isPreview });
   /** A changed form needs a new preview. */
   const change = (apply: () => void): void => {
     apply();
@@ -108,7 +120,9 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
                 checked={topics.value.includes(topic)}
                 onChange={({ currentTarget }) =>
                   change(() => {
-                    topics.value = currentTarget.checked ? [...topics.value, topic] : topics.value.filter((other) => other !== topic);
+                    topics.value = currentTarget.checked
+                      ? [...topics.value, topic]
+                      : topics.value.filter((other) => other !== topic);
                   })
                 }
               />
@@ -139,13 +153,23 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
       {target.value === "time" && (
         <label>
           Time (of this computer)
-          <input type="datetime-local" step="1" value={at.value} onInput={({ currentTarget }) => choose(currentTarget.value)} />
+          <input
+            type="datetime-local"
+            step="1"
+            value={at.value}
+            onInput={({ currentTarget }) => choose(currentTarget.value)}
+          />
         </label>
       )}
       {target.value === "offset" && (
         <label>
           Offset
-          <input type="text" inputMode="numeric" value={at.value} onInput={({ currentTarget }) => choose(currentTarget.value)} />
+          <input
+            type="text"
+            inputMode="numeric"
+            value={at.value}
+            onInput={({ currentTarget }) => choose(currentTarget.value)}
+          />
         </label>
       )}
       {error.value !== undefined && (
@@ -167,7 +191,8 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
         run={async () => {
           const answer = await request(false);
           const failed = answer.partitions.find((partition) => partition.error !== undefined);
-          if (failed !== undefined) throw new Error(`Partition ${failed.partition} of ${failed.topic} was not reset: ${failed.error}`);
+          if (failed !== undefined)
+            throw new Error(`Partition ${failed.partition} of ${failed.topic} was not reset: ${failed.error}`);
           toast(`The offsets of ${name} were reset`);
         }}
       />
@@ -176,8 +201,13 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
 }
 
 function effect({ again, skipped }: ResetAnswer): string {
-  const parts = [...(again > 0 ? [`process ${plural(again, "record")} again`] : []), ...(skipped > 0 ? [`skip ${plural(skipped, "record")}`] : [])];
-  return parts.length === 0 ? "The group will continue where it is: nothing changes." : `The group will ${parts.join(" and ")}.`;
+  const parts = [
+    ...(again > 0 ? [`process ${plural(again, "record")} again`] : []),
+    ...(skipped > 0 ? [`skip ${plural(skipped, "record")}`] : []),
+  ];
+  return parts.length === 0
+    ? "The group will continue where it is: nothing changes."
+    : `The group will ${parts.join(" and ")}.`;
 }
 
 const Preview = ({ answer }: { readonly answer: ResetAnswer }) => (
@@ -197,6 +227,8 @@ const Preview = ({ answer }: { readonly answer: ResetAnswer }) => (
         ]}
       />
     </div>
-    {answer.partitions.length > SHOWN && <p class="muted">and {formatCount(answer.partitions.length - SHOWN)} more partitions</p>}
+    {answer.partitions.length > SHOWN && (
+      <p class="muted">and {formatCount(answer.partitions.length - SHOWN)} more partitions</p>
+    )}
   </div>
 );

@@ -12,11 +12,16 @@ import { Text } from "../parts/text.js";
 import { ALTER_CLUSTER, isRestricted, mayChange } from "../shell/rights.js";
 
 const effectOf = ({ deny }: AccessRule): string => (deny ? "deny" : "allow");
-const wordsOf = (rule: AccessRule): string => `${effectOf(rule)} ${rule.principal} ${rule.operation} on ${rule.resource}${rule.name && ` ${rule.name}`}`;
+const wordsOf = (rule: AccessRule): string =>
+  `${effectOf(rule)} ${rule.principal} ${rule.operation} on ${rule.resource}${rule.name && ` ${rule.name}`}`;
 
 const COLUMNS: readonly Column<AccessRule>[] = [
   { title: "Principal", cell: ({ principal }) => <Text>{principal}</Text> },
-  { title: "Effect", main: true, cell: (rule) => <Condition severity={rule.deny ? "bad" : "good"}>{effectOf(rule)}</Condition> },
+  {
+    title: "Effect",
+    main: true,
+    cell: (rule) => <Condition severity={rule.deny ? "bad" : "good"}>{effectOf(rule)}</Condition>,
+  },
   { title: "Operation", cell: ({ operation }) => operation },
   {
     title: "Resource",
@@ -32,7 +37,10 @@ const COLUMNS: readonly Column<AccessRule>[] = [
 ];
 
 const actions = (reload: () => void) =>
-  rowActions(wordsOf, (rule) => ({ Change: () => openDialog(<EditRule present={rule} onChange={reload} />), Delete: () => deleteRule(rule, reload) }));
+  rowActions(wordsOf, (rule) => ({
+    Change: () => openDialog(<EditRule present={rule} onChange={reload} />),
+    Delete: () => deleteRule(rule, reload),
+  }));
 
 export const Rules = () => (
   <PagedTable
@@ -56,31 +64,51 @@ const NEW_RULE: AccessRule = { principal: "", deny: false, operation: "read", re
 
 /** Warns a user whose own right to change rules comes from a rule. */
 const LockOut = ({ added, removed }: { readonly added?: AccessRule; readonly removed: AccessRule | undefined }) =>
-  isRestricted() && ((added?.resource === "cluster" && added.deny) || (removed?.resource === "cluster" && !removed.deny)) ? (
+  isRestricted() &&
+  ((added?.resource === "cluster" && added.deny) || (removed?.resource === "cluster" && !removed.deny)) ? (
     <p class="note warning">If this rule applies to you, you may lose the right to undo the change.</p>
   ) : null;
 
 function EditRule({ present, onChange }: { readonly present?: AccessRule; readonly onChange: () => void }) {
-  const [{ effect, ...form }, bind] = useForm(() => ({ ...(present ?? NEW_RULE), effect: effectOf(present ?? NEW_RULE) }));
+  const [{ effect, ...form }, bind] = useForm(() => ({
+    ...(present ?? NEW_RULE),
+    effect: effectOf(present ?? NEW_RULE),
+  }));
   const isNamed = form.resource !== "cluster";
   const rule: AccessRule = { ...form, deny: effect === "deny", name: isNamed ? form.name : "" };
-  const note = form.resource === "mqtt" ? "An MQTT filter. A level may be %u for the user, or %c for the client id." : "A final * matches any rest.";
+  const note =
+    form.resource === "mqtt"
+      ? "An MQTT filter. A level may be %u for the user, or %c for the client id."
+      : "A final * matches any rest.";
   return (
     <Dialog title={present ? "Change a rule" : "Add a rule"}>
-      <Field label="Principal" note="Such as user:ada, role:ops, role:oidc:payments, or user:* for all" {...bind("principal")} />
+      <Field
+        label="Principal"
+        note="Such as user:ada, role:ops, role:oidc:payments, or user:* for all"
+        {...bind("principal")}
+      />
       <FieldGroup title="Permission">
         <Field label="Effect" options={optionsOf(["allow", "deny"])} {...bind("effect")} />
         <Field label="Operation" options={optionsOf([...OPERATIONS, "all"])} {...bind("operation")} />
         <Field label="Resource" options={optionsOf(RESOURCES)} {...bind("resource")} />
       </FieldGroup>
       {isNamed && <Field label="Name" note={note} {...bind("name")} />}
-      <p>A request needs a rule that allows it, and none that denies it. The change also applies to connected clients.</p>
+      <p>
+        A request needs a rule that allows it, and none that denies it. The change also applies to connected clients.
+      </p>
       <LockOut added={rule} removed={present} />
       <ActionRow
         action={present ? "Replace the rule" : "Add the rule"}
         isDangerous={rule.deny || present !== undefined}
-        isReady={rule.principal !== "" && (!isNamed || rule.name !== "") && wordsOf(rule) !== wordsOf(present ?? NEW_RULE)}
-        run={change("/rules", { add: [rule], remove: present && [present] }, `The rule was ${present ? "replaced" : "added"}`, onChange)}
+        isReady={
+          rule.principal !== "" && (!isNamed || rule.name !== "") && wordsOf(rule) !== wordsOf(present ?? NEW_RULE)
+        }
+        run={change(
+          "/rules",
+          { add: [rule], remove: present && [present] },
+          `The rule was ${present ? "replaced" : "added"}`,
+          onChange,
+        )}
       />
     </Dialog>
   );

@@ -29,7 +29,12 @@ function When({ schedule }: { readonly schedule: ListedSchedule }) {
       </small>
       {heldBy !== undefined && (
         <small>
-          Held back: {heldBy.group === "" ? describeHolder(heldBy) : <a href={links.job({ topic, group: heldBy.group }, heldBy)}>{describeHolder(heldBy)}</a>}
+          Held back:{" "}
+          {heldBy.group === "" ? (
+            describeHolder(heldBy)
+          ) : (
+            <a href={links.job({ topic, group: heldBy.group }, heldBy)}>{describeHolder(heldBy)}</a>
+          )}
         </small>
       )}
     </span>
@@ -41,13 +46,20 @@ const COLUMNS: readonly Column<ListedSchedule>[] = [
   { title: "Value", cell: (schedule) => <KeyAndValue record={schedule} /> },
   { title: "When", cell: (schedule) => <When schedule={schedule} /> },
   { title: "Priority", numeric: true, cell: ({ priority }) => priority },
-  { title: "Next", numeric: true, cell: ({ nextMs, problem }) => (nextMs === undefined ? (problem ?? "never") : <FromNow timeMs={nextMs} />) },
+  {
+    title: "Next",
+    numeric: true,
+    cell: ({ nextMs, problem }) => (nextMs === undefined ? (problem ?? "never") : <FromNow timeMs={nextMs} />),
+  },
 ];
 
 /** The schedules of a topic. Nothing is shown if there are none and the user cannot create one. */
 export function Schedules({ topic }: { readonly topic: string }) {
   const contains = useSignal("");
-  const { answer, retry } = usePolled<SchedulesAnswer>(withQuery(pathOf("topics", topic, "schedules"), { contains: contains.value }), POLL_MS);
+  const { answer, retry } = usePolled<SchedulesAnswer>(
+    withQuery(pathOf("topics", topic, "schedules"), { contains: contains.value }),
+    POLL_MS,
+  );
   /** Keeps the filter, and the focus in it, when its text is deleted. */
   const wasFiltered = useSignal(false);
   const needs = onTopic("write", topic);
@@ -64,10 +76,18 @@ export function Schedules({ topic }: { readonly topic: string }) {
         <button type="button" aria-label={`Run schedule ${schedule.name} now`} onClick={() => runSchedule(schedule)}>
           Run
         </button>
-        <button type="button" aria-label={`Change schedule ${schedule.name}`} onClick={() => editSchedule(schedule, retry)}>
+        <button
+          type="button"
+          aria-label={`Change schedule ${schedule.name}`}
+          onClick={() => editSchedule(schedule, retry)}
+        >
           Change
         </button>
-        <button type="button" aria-label={`Delete schedule ${schedule.name}`} onClick={() => deleteSchedule(schedule, retry)}>
+        <button
+          type="button"
+          aria-label={`Delete schedule ${schedule.name}`}
+          onClick={() => deleteSchedule(schedule, retry)}
+        >
           Delete
         </button>
       </span>
@@ -77,7 +97,9 @@ export function Schedules({ topic }: { readonly topic: string }) {
     <section class="jobs">
       <header class="section-head">
         <h2>Schedules of the topic</h2>
-        {(total > schedules.length || wasFiltered.value) && <Filter label="Filter schedules by name" value={contains.value} onChange={filter} />}
+        {(total > schedules.length || wasFiltered.value) && (
+          <Filter label="Filter schedules by name" value={contains.value} onChange={filter} />
+        )}
         <ActionButton needs={needs} onClick={() => createSchedule(topic, retry)}>
           Create a schedule
         </ActionButton>
@@ -85,7 +107,12 @@ export function Schedules({ topic }: { readonly topic: string }) {
       {total === 0 ? (
         <p class="muted">No schedules.</p>
       ) : (
-        <Table label="Schedules" columns={mayChange(needs) ? [...COLUMNS, actions] : COLUMNS} rows={schedules} keyOf={({ name }) => name} />
+        <Table
+          label="Schedules"
+          columns={mayChange(needs) ? [...COLUMNS, actions] : COLUMNS}
+          rows={schedules}
+          keyOf={({ name }) => name}
+        />
       )}
       {total > schedules.length && <p class="muted more">and {plural(total - schedules.length, "more schedule")}</p>}
     </section>
@@ -97,8 +124,8 @@ const deleteSchedule = ({ topic, name }: ListedSchedule, onChange: () => void): 
     title: `Delete the schedule ${name}?`,
     children: (
       <p>
-        It appends no further records to <code>{topic}</code>, so no group of the topic gets these jobs. A program that sets the schedule when it starts will
-        create it again.
+        It appends no further records to <code>{topic}</code>, so no group of the topic gets these jobs. A program that
+        sets the schedule when it starts will create it again.
       </p>
     ),
     action: "Delete the schedule",

@@ -21,7 +21,12 @@ export const COMPATIBILITIES: Readonly<Record<Compatibility, string>> = {
 /** @param base the version with which the form begins */
 export const registerSchema = (base?: SchemaAnswer): void => openDialog(<RegisterSchema base={base} />);
 
-const formOf = ({ subject = "", format = "json-schema", message = "", definition = "" }: Partial<SchemaAnswer> = {}) => ({
+const formOf = ({
+  subject = "",
+  format = "json-schema",
+  message = "",
+  definition = "",
+}: Partial<SchemaAnswer> = {}) => ({
   subject,
   format,
   message,
@@ -33,7 +38,9 @@ function RegisterSchema({ base }: { readonly base: SchemaAnswer | undefined }) {
   const isReady = form.subject !== "" && form.definition !== "";
   const register = async (): Promise<RegisteredSchema> => {
     const schema = await post<RegisteredSchema>("/schemas", form);
-    toast(`Version ${schema.version} of ${schema.subject} ${schema.isNew ? "was registered" : "has this schema already"}`);
+    toast(
+      `Version ${schema.version} of ${schema.subject} ${schema.isNew ? "was registered" : "has this schema already"}`,
+    );
     return schema;
   };
   return (
@@ -41,18 +48,32 @@ function RegisterSchema({ base }: { readonly base: SchemaAnswer | undefined }) {
       <FieldGroup title="Schema">
         {base === undefined && <Field label="Subject" {...bind("subject")} />}
         <Field label="Format" options={FORMATS} {...bind("format")} />
-        {form.format === "protobuf" && <Field label="Message" note="Needed if the file has several" {...bind("message")} />}
+        {form.format === "protobuf" && (
+          <Field label="Message" note="Needed if the file has several" {...bind("message")} />
+        )}
       </FieldGroup>
-      <Field label="Definition" rows={12} note="A registered version cannot be changed or deleted." {...bind("definition")} />
+      <Field
+        label="Definition"
+        rows={12}
+        note="A registered version cannot be changed or deleted."
+        {...bind("definition")}
+      />
       <Check form={form} isReady={isReady} />
-      <ActionRow action="Register the schema" isReady={isReady} run={register} destination={({ subject, version }) => links.schema(subject, version)} />
+      <ActionRow
+        action="Register the schema"
+        isReady={isReady}
+        run={register}
+        destination={({ subject, version }) => links.schema(subject, version)}
+      />
     </Dialog>
   );
 }
 
 function verdictOf({ version, isCompatible, compatibility, problems }: SubjectReport): string {
   if (version === undefined) return "The schema is valid, and the first of its subject.";
-  const verdict = `The schema ${isCompatible ? "keeps" : "does not keep"} the compatibility “${compatibility}” with version ${version}.`;
+  const verdict =
+    `The schema ${isCompatible ? "keeps" : "does not keep"} the ` +
+    `compatibility “${compatibility}” with version ${version}.`;
   return [verdict, ...problems.map(({ path, reason }) => `${path}: ${reason}`)].join("\n");
 }
 
@@ -82,7 +103,13 @@ function Check({ form, isReady }: { readonly form: object; readonly isReady: boo
 export const changeCompatibility = (schema: SchemaAnswer, onChange: () => void): void =>
   openDialog(<ChangeCompatibility schema={schema} onChange={onChange} />);
 
-function ChangeCompatibility({ schema: { subject, compatibility }, onChange }: { readonly schema: SchemaAnswer; readonly onChange: () => void }) {
+function ChangeCompatibility({
+  schema: { subject, compatibility },
+  onChange,
+}: {
+  readonly schema: SchemaAnswer;
+  readonly onChange: () => void;
+}) {
   const [form, bind] = useForm(() => ({ subject, compatibility }));
   return (
     <Dialog title={`Change the compatibility of ${subject}`}>
@@ -92,7 +119,10 @@ function ChangeCompatibility({ schema: { subject, compatibility }, onChange }: {
         note={COMPATIBILITIES[form.compatibility]}
         {...bind("compatibility")}
       />
-      <ActionRow action="Change the compatibility" run={change("/schemas/update", form, `The compatibility of ${subject} was changed`, onChange)} />
+      <ActionRow
+        action="Change the compatibility"
+        run={change("/schemas/update", form, `The compatibility of ${subject} was changed`, onChange)}
+      />
     </Dialog>
   );
 }

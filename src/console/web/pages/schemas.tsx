@@ -40,14 +40,22 @@ export function Schemas() {
         columns={COLUMNS}
         keyOf={({ subject }) => subject}
         href={({ subject }) => links.schema(subject)}
-        empty={<p class="empty">No schemas yet. The cluster keeps JSON Schemas and Protobuf files, and each new version is checked against the last.</p>}
+        empty={
+          <p class="empty">
+            No schemas yet. The cluster keeps JSON Schemas and Protobuf files, and each new version is checked against
+            the last.
+          </p>
+        }
       />
     </Page>
   );
 }
 
 function SubjectPage({ subject }: { readonly subject: string }) {
-  const polled = usePolled<SchemaAnswer>(withQuery("/schema", { subject, version: route.value.query.get("version") ?? undefined }), WHOLE_LIST.pollMs);
+  const polled = usePolled<SchemaAnswer>(
+    withQuery("/schema", { subject, version: route.value.query.get("version") ?? undefined }),
+    WHOLE_LIST.pollMs,
+  );
   const { answer, retry } = polled;
   const actions = answer && (
     <>
@@ -66,10 +74,22 @@ function SubjectPage({ subject }: { readonly subject: string }) {
   );
 }
 
-const Version = ({ version, latestVersion, format, message, compatibility, registeredMs, definition }: SchemaAnswer) => (
+const Version = ({
+  version,
+  latestVersion,
+  format,
+  message,
+  compatibility,
+  registeredMs,
+  definition,
+}: SchemaAnswer) => (
   <div class="data">
     <div>
-      <select aria-label="Version" value={version} onChange={({ currentTarget }) => changeQuery({ version: currentTarget.value })}>
+      <select
+        aria-label="Version"
+        value={version}
+        onChange={({ currentTarget }) => changeQuery({ version: currentTarget.value })}
+      >
         {Array.from({ length: latestVersion }, (_, age) => latestVersion - age).map((each) => (
           <option key={each} value={each}>
             Version {each} of {latestVersion}
@@ -96,6 +116,9 @@ const Version = ({ version, latestVersion, format, message, compatibility, regis
         {compatibility}. {COMPATIBILITIES[compatibility]}
       </dd>
     </dl>
-    <ValueView key={version} data={{ kind: format === "protobuf" ? "text" : "json", preview: definition, bytes: new Blob([definition]).size }} />
+    <ValueView
+      key={version}
+      data={{ kind: format === "protobuf" ? "text" : "json", preview: definition, bytes: new Blob([definition]).size }}
+    />
   </div>
 );

@@ -24,7 +24,10 @@ export const copyJob = ({ topic, group }: QueueSummary, job: ListedJob): void =>
   openDialog(
     <Dialog title={`Send a copy of the job ${formatJob(job)}`} wide>
       <p>The original stays as it is. The copy has only the options below, and belongs to no flow.</p>
-      <Fetched<WholeRecord> fallback={<CloseRow />} path={pathOf("topics", topic, "records", job.partition, job.offset)}>
+      <Fetched<WholeRecord>
+        fallback={<CloseRow />}
+        path={pathOf("topics", topic, "records", job.partition, job.offset)}
+      >
         {(record) =>
           isWholeRecord(record) ? (
             <SendJob topic={topic} group={group} template={{ ...record, priority: job.priority }} />
@@ -51,14 +54,28 @@ export function runSchedule({ topic, name }: ListedSchedule): void {
   );
 }
 
-function SendJob({ topic, group, template }: { readonly topic: string; readonly group?: string; readonly template?: JobTemplate }) {
+function SendJob({
+  topic,
+  group,
+  template,
+}: {
+  readonly topic: string;
+  readonly group?: string;
+  readonly template?: JobTemplate;
+}) {
   const [job, bindJob] = useForm(() => jobFormOf(template));
   const [{ id, delay }, bind] = useForm(() => ({ id: "", delay: "" }));
   const problem = problemOf(DURATION, delay);
   const send = async (): Promise<void> => {
-    const sent = await post<SentAnswer>(pathOf("topics", topic, "records"), { ...jobBodyOf(job), jobId: id || undefined, delayMs: DURATION.parse(delay) });
-    if (sent.duplicateOf !== undefined) throw new Error(`The job does not run, because the job ${sent.partition}:${sent.duplicateOf} has the same id.`);
-    const href = group === undefined ? links.record(topic, sent.partition, sent.offset) : links.job({ topic, group }, sent);
+    const sent = await post<SentAnswer>(pathOf("topics", topic, "records"), {
+      ...jobBodyOf(job),
+      jobId: id || undefined,
+      delayMs: DURATION.parse(delay),
+    });
+    if (sent.duplicateOf !== undefined)
+      throw new Error(`The job does not run, because the job ${sent.partition}:${sent.duplicateOf} has the same id.`);
+    const href =
+      group === undefined ? links.record(topic, sent.partition, sent.offset) : links.job({ topic, group }, sent);
     toast(
       <>
         Sent the job <a href={href}>{id || formatPlace(sent)}</a>

@@ -28,7 +28,12 @@ async function send(topic: string, record: NewRecord): Promise<void> {
 export const sendRecord = (topic: string): void => openDialog(<SendRecord topic={topic} />);
 
 function SendRecord({ topic }: { readonly topic: string }) {
-  const [{ key, partition, value, headers }, bind] = useForm(() => ({ key: "", partition: "", value: "", headers: "" }));
+  const [{ key, partition, value, headers }, bind] = useForm(() => ({
+    key: "",
+    partition: "",
+    value: "",
+    headers: "",
+  }));
   const isTombstone = useSignal(false);
   const lines = headers.split("\n").filter((line) => line.trim() !== "");
   const badLine = lines.find((line) => !/^[^:]+:/.test(line));
@@ -37,7 +42,12 @@ function SendRecord({ topic }: { readonly topic: string }) {
     <Dialog title={`Send a record to ${topic}`} wide>
       <div class="side-by-side">
         <Field label="Key" {...bind("key")} note="Records with the same key keep their order." />
-        <Field label="Partition" {...bind("partition")} placeholder="by key" note={isPartition ? "" : "Use a whole number."} />
+        <Field
+          label="Partition"
+          {...bind("partition")}
+          placeholder="by key"
+          note={isPartition ? "" : "Use a whole number."}
+        />
       </div>
       {!isTombstone.value && <Field label="Value" {...bind("value")} rows={8} />}
       <label class="check">
@@ -91,8 +101,8 @@ export const sendAgain = (topic: string, record: WholeRecord): void =>
   openDialog(
     <Dialog title={`Send this record to ${topic} again?`}>
       <p>
-        A copy of the record at offset {record.offset} ({formatBytes(record.value.bytes)}) is added at the end of partition {record.partition}. All consumers of{" "}
-        <code>{topic}</code> get it once more.
+        A copy of the record at offset {record.offset} ({formatBytes(record.value.bytes)}) is added at the end of
+        partition {record.partition}. All consumers of <code>{topic}</code> get it once more.
       </p>
       <ActionRow
         action="Send again"
@@ -101,7 +111,10 @@ export const sendAgain = (topic: string, record: WholeRecord): void =>
             partition: record.partition,
             ...(record.key.kind !== "none" && { key: newData(record.key) }),
             ...(record.value.kind !== "none" && { value: newData(record.value) }),
-            headers: record.headers.map(({ name, value }) => ({ name, value: value.kind === "none" ? null : newData(value) })),
+            headers: record.headers.map(({ name, value }) => ({
+              name,
+              value: value.kind === "none" ? null : newData(value),
+            })),
           })
         }
       />

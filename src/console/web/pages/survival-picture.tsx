@@ -8,15 +8,25 @@ import { Mark } from "../parts/mark.js";
 
 const NEXT: Readonly<Record<BrokerFate, BrokerFate>> = { up: "down", down: "lost", lost: "up" };
 const FATES: Readonly<Record<BrokerFate, string>> = { up: "up", down: "down", lost: "disk lost" };
-const CLICKS: Readonly<Record<BrokerFate, string>> = { up: "Click to fail it", down: "Click to lose its disk", lost: "Click to undo both" };
+const CLICKS: Readonly<Record<BrokerFate, string>> = {
+  up: "Click to fail it",
+  down: "Click to lose its disk",
+  lost: "Click to undo both",
+};
 
 interface SurvivalPictureProps {
   readonly topic: TopicDescription;
   readonly partitions: readonly PartitionStatistics[];
 }
 
-/** What N, W and R mean: the replicas of a partition as shapes. A click on a broker fails it, and sentences say what goes on and what stops. */
-export function SurvivalPicture({ topic: { replicas: n, writeQuorum: w, readQuorum: r, settings }, partitions }: SurvivalPictureProps) {
+/**
+ * What N, W and R mean: the replicas of a partition as shapes. A click on a broker fails it, and sentences say what
+ * goes on and what stops.
+ */
+export function SurvivalPicture({
+  topic: { replicas: n, writeQuorum: w, readQuorum: r, settings },
+  partitions,
+}: SurvivalPictureProps) {
   const quorum = { n, w, r };
   const survival = useSignal<Survival>(healthy(n));
   const nodeIds = partitions[0]?.replicaNodeIds ?? [];
@@ -36,7 +46,9 @@ export function SurvivalPicture({ topic: { replicas: n, writeQuorum: w, readQuor
           Start again
         </button>
       </header>
-      <p class="muted">Try it: click a broker to fail it, again to lose its disk. This is a picture. Nothing happens to your cluster.</p>
+      <p class="muted">
+        Try it: click a broker to fail it, again to lose its disk. This is a picture. Nothing happens to your cluster.
+      </p>
       <div class="stage">
         <div class="brokers">
           {fates.map((fate, position) => {
@@ -104,22 +116,33 @@ function rowsOf({ survival, quorum, flush }: Situation) {
   const { n, w, r } = quorum;
   const [up, lost] = [countOf(survival, "up"), countOf(survival, "lost")];
   const toElect = Math.max(w, r);
-  const stopped = data ? `stop until ${toElect} of ${plural(n, "broker")} ${toElect === 1 ? "is" : "are"} up` : "stop, because too few replicas are left";
-  const noElection = writes ? "not possible: if the leader fails, the partition stops" : `not possible: they need ${plural(toElect, "replica")}`;
+  const stopped = data
+    ? `stop until ${toElect} of ${plural(n, "broker")} ${toElect === 1 ? "is" : "are"} up`
+    : "stop, because too few replicas are left";
+  const noElection = writes
+    ? "not possible: if the leader fails, the partition stops"
+    : `not possible: they need ${plural(toElect, "replica")}`;
   return [
     {
       name: "Writes",
       isGood: writes,
-      text: writes ? `go on: W=${w} of the ${plural(up, "broker")} that ${up === 1 ? "is" : "are"} up must store each record` : stopped,
+      text: writes
+        ? `go on: W=${w} of the ${plural(up, "broker")} that ${up === 1 ? "is" : "are"} up must store each record`
+        : stopped,
     },
     { name: "Reads", isGood: reads, text: reads ? "go on from the leader" : "stop, because there is no leader" },
-    { name: "Elections", isGood: elections, text: elections ? "possible: if the leader fails, another broker takes over" : noElection },
+    {
+      name: "Elections",
+      isGood: elections,
+      text: elections ? "possible: if the leader fails, another broker takes over" : noElection,
+    },
     {
       name: "Records",
       isGood: data,
       text: data
         ? safety(quorum, flush)
-        : `can be lost: an acknowledged record is certain to be on W=${plural(w, "disk")}, and ${lost} ${lost === 1 ? "is" : "are"} lost`,
+        : `can be lost: an acknowledged record is certain to be on W=${plural(w, "disk")}, ` +
+          `and ${lost} ${lost === 1 ? "is" : "are"} lost`,
     },
   ];
 }
@@ -139,7 +162,9 @@ function eventText({ survival, quorum, flush }: Situation): string {
   const isWhole = countOf(survival, "up") === quorum.n;
   const next = nextFailure(mayStillFail, isWhole ? "" : " more");
   if (isWhole) return `${quorum.n === 1 ? "The only broker is up" : "All brokers are up"}. ${next}`;
-  return survival.event === "elected" ? `The others have elected a new leader, after a short pause. ${next}` : `The partition goes on. ${next}`;
+  return survival.event === "elected"
+    ? `The others have elected a new leader, after a short pause. ${next}`
+    : `The partition goes on. ${next}`;
 }
 
 function nextFailure(mayStillFail: number, more: string): string {

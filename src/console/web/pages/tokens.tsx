@@ -29,7 +29,11 @@ const COLUMNS: readonly Column<ListedToken>[] = [
   { title: "Kind", cell: kindOf },
   { title: "Description", cell: ({ description }) => <Text>{description}</Text> },
   { title: "Created", numeric: true, cell: ({ createdMs }) => <FromNow timeMs={createdMs} isPast /> },
-  { title: "Expiry", numeric: true, cell: ({ expiresMs }) => (expiresMs === undefined ? "never" : <FromNow timeMs={expiresMs} />) },
+  {
+    title: "Expiry",
+    numeric: true,
+    cell: ({ expiresMs }) => (expiresMs === undefined ? "never" : <FromNow timeMs={expiresMs} />),
+  },
 ];
 
 const actions = (reload: () => void) =>
@@ -68,11 +72,21 @@ export const Tokens = () => (
 );
 
 function CreateToken({ onChange }: { readonly onChange: () => void }) {
-  const [{ user, kind, description, lifetime }, bind] = useForm(() => ({ user: ownUser(), kind: "token", description: "", lifetime: "" }));
+  const [{ user, kind, description, lifetime }, bind] = useForm(() => ({
+    user: ownUser(),
+    kind: "token",
+    description: "",
+    lifetime: "",
+  }));
   const problem = problemOf(DURATION, lifetime);
   const needsHttps = session.value?.needsHttps === true;
   const create = async (): Promise<void> => {
-    const token = await post<CreatedToken>("/tokens", { user, description, lifetimeMs: DURATION.parse(lifetime), accessKey: kind === "key" });
+    const token = await post<CreatedToken>("/tokens", {
+      user,
+      description,
+      lifetimeMs: DURATION.parse(lifetime),
+      accessKey: kind === "key",
+    });
     // The secret appears even if this dialog was dismissed, because it cannot be requested again.
     openDialog(<NewToken token={token} user={user} />);
     onChange();

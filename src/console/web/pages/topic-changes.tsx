@@ -13,7 +13,8 @@ import { pathOf } from "../shell/requests.js";
 import { lacks, onTopic, reasonOf } from "../shell/rights.js";
 import { groupPath } from "./group-name.js";
 
-const update = (topic: string, body: object) => change(pathOf("topics", topic, "update"), body, `The topic ${topic} was changed`);
+const update = (topic: string, body: object) =>
+  change(pathOf("topics", topic, "update"), body, `The topic ${topic} was changed`);
 
 export function limitSize(topic: string, flags: Advice["flags"]): void {
   const { "retention-size": total = "", "local-retention-size": local = "", "segment-size": segment = "" } = flags;
@@ -23,13 +24,20 @@ export function limitSize(topic: string, flags: Advice["flags"]): void {
       <p>
         {total === ""
           ? "Older records stay in the object store, where reads are slower."
-          : "Older records are deleted on all brokers, even if consumers have not processed them. This cannot be undone."}
+          : "Older records are deleted on all brokers, even if consumers have not processed them. " +
+            "This cannot be undone."}
         {segment !== "" && ` The segment size becomes ${segment}.`}
       </p>
     ),
     action: "Limit the size",
     isDangerous: total !== "",
-    run: update(topic, { settings: { retentionBytes: SIZE.parse(total), localRetentionBytes: SIZE.parse(local), segmentBytes: SIZE.parse(segment) } }),
+    run: update(topic, {
+      settings: {
+        retentionBytes: SIZE.parse(total),
+        localRetentionBytes: SIZE.parse(local),
+        segmentBytes: SIZE.parse(segment),
+      },
+    }),
   });
 }
 
@@ -37,9 +45,14 @@ export function trimTopic(topic: string, { partition, before }: Advice["flags"])
   const isAll = before === "latest" && partition === undefined;
   const body = isAll ? {} : { partition: Number(partition), beforeOffset: Number(before) };
   confirmChange({
-    title: isAll ? `Delete all records of ${topic}?` : `Delete the records before offset ${before} in partition ${partition} of ${topic}?`,
+    title: isAll
+      ? `Delete all records of ${topic}?`
+      : `Delete the records before offset ${before} in partition ${partition} of ${topic}?`,
     children: (
-      <p>They are deleted even if consumers have not processed them, and queue groups lose the jobs and dead letters among them. This cannot be undone.</p>
+      <p>
+        They are deleted even if consumers have not processed them, and queue groups lose the jobs and dead letters
+        among them. This cannot be undone.
+      </p>
     ),
     action: "Delete the records",
     isDangerous: true,
@@ -50,7 +63,12 @@ export function trimTopic(topic: string, { partition, before }: Advice["flags"])
 export const changeReplicas = (topic: string, replicas: number): void =>
   confirmChange({
     title: `Reduce ${topic} to ${plural(replicas, "replica")}?`,
-    children: <p>The other replicas are deleted, and both quorums become the majority. The topic then survives the loss of fewer brokers or disks.</p>,
+    children: (
+      <p>
+        The other replicas are deleted, and both quorums become the majority. The topic then survives the loss of fewer
+        brokers or disks.
+      </p>
+    ),
     action: "Reduce the replicas",
     isDangerous: true,
     run: update(topic, { replicas }),
@@ -70,13 +88,31 @@ function PartitionsForm({ topics }: { readonly topics: readonly string[] }) {
   const [partitions = 0, needs] = [COUNT.parse(count), onTopic("alter", topic)];
   return (
     <>
-      <Field label="Topic" options={optionsOf(topics)} problem={lacks(needs) ? reasonOf(needs) : undefined} {...bind("topic")} />
+      <Field
+        label="Topic"
+        options={optionsOf(topics)}
+        problem={lacks(needs) ? reasonOf(needs) : undefined}
+        {...bind("topic")}
+      />
       <Fetched<TopicAnswer> key={topic} path={pathOf("topics", topic)} fallback={<CloseRow />}>
         {({ topic: { partitions: present } }) => (
           <>
-            <Field label="New number of partitions" note={`More than the present ${present}`} problem={problemOf(COUNT, count)} {...bind("count")} />
-            <p>Keys move to other partitions, so a key's new records can be processed before its old ones. Partitions cannot be removed.</p>
-            <ActionRow action="Add the partitions" isDangerous isReady={partitions > present && !lacks(needs)} run={update(topic, { partitions })} />
+            <Field
+              label="New number of partitions"
+              note={`More than the present ${present}`}
+              problem={problemOf(COUNT, count)}
+              {...bind("count")}
+            />
+            <p>
+              Keys move to other partitions, so a key's new records can be processed before its old ones. Partitions
+              cannot be removed.
+            </p>
+            <ActionRow
+              action="Add the partitions"
+              isDangerous
+              isReady={partitions > present && !lacks(needs)}
+              run={update(topic, { partitions })}
+            />
           </>
         )}
       </Fetched>

@@ -15,7 +15,11 @@ const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
 export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
   const { settings, replicas: n, writeQuorum: w, readQuorum: r, createdMs } = topic;
   const flush = settings.flush ?? "batch";
-  const { sentences } = explainDurability({ quorum: { n, w, r }, flush, flushIntervalMs: settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT });
+  const { sentences } = explainDurability({
+    quorum: { n, w, r },
+    flush,
+    flushIntervalMs: settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT,
+  });
   const compaction = compactionOf(settings);
   return (
     <section>

@@ -17,9 +17,21 @@ export function TopicTiers({ partitions }: { readonly partitions: readonly Parti
       <Figures
         figures={[
           { name: "Stored", value: formatBytes(tier.storedBytes), more: `in ${plural(tier.objects, "object")}` },
-          { name: "To upload", value: formatBytes(tier.lagBytes), more: tier.lagBytes === 0 ? "nothing waits" : `for ${formatDuration(tier.lagMs)}` },
-          { name: "Requests, all topics", value: formatAbout(store?.requests), more: `${formatAbout(store?.failedRequests)} failed` },
-          { name: "Cache hits, all topics", value: formatShare(store?.hitShare), more: `of ${plural(store?.reads, "read")}` },
+          {
+            name: "To upload",
+            value: formatBytes(tier.lagBytes),
+            more: tier.lagBytes === 0 ? "nothing waits" : `for ${formatDuration(tier.lagMs)}`,
+          },
+          {
+            name: "Requests, all topics",
+            value: formatAbout(store?.requests),
+            more: `${formatAbout(store?.failedRequests)} failed`,
+          },
+          {
+            name: "Cache hits, all topics",
+            value: formatShare(store?.hitShare),
+            more: `of ${plural(store?.reads, "read")}`,
+          },
         ]}
       />
     </section>

@@ -39,7 +39,13 @@ export function TopicPage({ name }: { readonly name: string }) {
       <Loaded polled={polled} rows={2}>
         {({ partitions }) => <TopicFigures partitions={partitions} />}
       </Loaded>
-      <HistoryChart title="Records per second" subject={{ topic: name }} lines={RECORDS} format={formatRate} least={1} />
+      <HistoryChart
+        title="Records per second"
+        subject={{ topic: name }}
+        lines={RECORDS}
+        format={formatRate}
+        least={1}
+      />
       <Details polled={polled} name={name} />
     </Page>
   );
@@ -84,8 +90,9 @@ const deleteTopic = (name: string): void =>
     title: `Delete the topic ${name}?`,
     children: (
       <p>
-        All records of <code>{name}</code> are deleted on all brokers, with its queue groups, its schedules and the offsets that consumer groups have committed
-        in it. If it is the topic of an AMQP queue, that queue is deleted too. This cannot be undone.
+        All records of <code>{name}</code> are deleted on all brokers, with its queue groups, its schedules and the
+        offsets that consumer groups have committed in it. If it is the topic of an AMQP queue, that queue is deleted
+        too. This cannot be undone.
       </p>
     ),
     action: "Delete the topic",
@@ -95,14 +102,19 @@ const deleteTopic = (name: string): void =>
   });
 
 /** The sum of a quantity of all partitions that report it. Undefined if none does. */
-function sum(partitions: readonly PartitionStatistics[], quantity: (partition: PartitionStatistics) => number | undefined): number | undefined {
+function sum(
+  partitions: readonly PartitionStatistics[],
+  quantity: (partition: PartitionStatistics) => number | undefined,
+): number | undefined {
   const known = partitions.map(quantity).filter((value) => value !== undefined);
   return known.length === 0 ? undefined : known.reduce((a, b) => a + b, 0);
 }
 
 function TopicFigures({ partitions }: { readonly partitions: readonly PartitionStatistics[] }) {
   const rate = (name: keyof Traffic): number | undefined => sum(partitions, ({ traffic }) => traffic?.[name]);
-  const records = sum(partitions, ({ earliest, latest }) => (earliest === undefined || latest === undefined ? undefined : latest - earliest));
+  const records = sum(partitions, ({ earliest, latest }) =>
+    earliest === undefined || latest === undefined ? undefined : latest - earliest,
+  );
   const silent = partitions.filter(({ latest }) => latest === undefined).length;
   const count = plural(partitions.length, "partition");
   return (
@@ -110,7 +122,11 @@ function TopicFigures({ partitions }: { readonly partitions: readonly PartitionS
       figures={[
         { name: "In", value: formatRate(rate("recordsIn")), more: formatByteRate(rate("bytesIn")) },
         { name: "Out", value: formatRate(rate("recordsOut")), more: formatByteRate(rate("bytesOut")) },
-        { name: "Records", value: formatAbout(records), more: silent === 0 ? `in ${count}` : `${silent} of ${count} unknown` },
+        {
+          name: "Records",
+          value: formatAbout(records),
+          more: silent === 0 ? `in ${count}` : `${silent} of ${count} unknown`,
+        },
         {
           name: "Size",
           value: formatBytes(sum(partitions, ({ logBytes }) => logBytes)),
@@ -123,7 +139,10 @@ function TopicFigures({ partitions }: { readonly partitions: readonly PartitionS
 
 /** The consumer groups that read the topic, with their lag in it. */
 function Readers({ topic }: { readonly topic: string }) {
-  const polled = usePolled<StatisticsPage<GroupStatistics>>(withQuery("/groups", { topic, order: "lagTime", pageSize: 20 }), POLL_MS);
+  const polled = usePolled<StatisticsPage<GroupStatistics>>(
+    withQuery("/groups", { topic, order: "lagTime", pageSize: 20 }),
+    POLL_MS,
+  );
   return (
     <section>
       <header class="section-head">
@@ -149,7 +168,9 @@ function Readers({ topic }: { readonly topic: string }) {
                   membersColumn,
                 ]}
               />
-              {total > items.length && <p class="muted">and {plural(total - items.length, "more group")}, which are less far behind</p>}
+              {total > items.length && (
+                <p class="muted">and {plural(total - items.length, "more group")}, which are less far behind</p>
+              )}
             </>
           )
         }

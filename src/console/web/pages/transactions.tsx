@@ -31,7 +31,11 @@ export function Transactions() {
   const isUnsupported = polled.error instanceof RequestError && polled.error.reason === "FEATURE_LEVEL_UNSUPPORTED";
   return (
     <Page title="Transactions">
-      {isUnsupported ? <Unsupported /> : <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>}
+      {isUnsupported ? (
+        <Unsupported />
+      ) : (
+        <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>
+      )}
       {protocols.map(({ TransactionsSection }) => TransactionsSection && <TransactionsSection />)}
     </Page>
   );
@@ -51,7 +55,11 @@ function OpenTransactions({ list, onChange }: { readonly list: TransactionList; 
     title: "Actions",
     cell: (transaction) => (
       <span class="row-actions">
-        <button type="button" aria-label={`Abort transaction ${transaction.id}`} onClick={() => abort(transaction, onChange)}>
+        <button
+          type="button"
+          aria-label={`Abort transaction ${transaction.id}`}
+          onClick={() => abort(transaction, onChange)}
+        >
           Abort
         </button>
       </span>
@@ -63,9 +71,17 @@ function OpenTransactions({ list, onChange }: { readonly list: TransactionList; 
       <Summary list={list} />
       <section class="jobs">
         {list.open.length === 0 ? (
-          <p class="empty">{noneOpenText(list)} Most transactions end within milliseconds. One that stays open holds up readers, and appears here.</p>
+          <p class="empty">
+            {noneOpenText(list)} Most transactions end within milliseconds. One that stays open holds up readers, and
+            appears here.
+          </p>
         ) : (
-          <Table label="Open transactions" columns={mayChange(onCluster("alter")) ? [...COLUMNS, actions] : COLUMNS} rows={list.open} keyOf={({ id }) => id} />
+          <Table
+            label="Open transactions"
+            columns={mayChange(onCluster("alter")) ? [...COLUMNS, actions] : COLUMNS}
+            rows={list.open}
+            keyOf={({ id }) => id}
+          />
         )}
         {omitted !== undefined && <p class="muted more">{omitted}</p>}
       </section>
@@ -99,8 +115,8 @@ const abort = ({ id, description, records }: OpenTransaction, onChange: () => vo
           </p>
         )}
         <p>
-          This discards its {plural(records, "record")}. Its offsets and jobs stay unprocessed, and its commit will fail. The readers of its partitions
-          continue.
+          This discards its {plural(records, "record")}. Its offsets and jobs stay unprocessed, and its commit will
+          fail. The readers of its partitions continue.
         </p>
       </>
     ),
@@ -108,7 +124,11 @@ const abort = ({ id, description, records }: OpenTransaction, onChange: () => vo
     isDangerous: true,
     run: async () => {
       const { outcome } = await post<AbortAnswer>(pathOf("transactions", id, "abort"));
-      toast(outcome === "aborted" ? `Transaction ${id} was aborted` : `Nothing was aborted: transaction ${id} was committed first`);
+      toast(
+        outcome === "aborted"
+          ? `Transaction ${id} was aborted`
+          : `Nothing was aborted: transaction ${id} was committed first`,
+      );
       onChange();
     },
   });

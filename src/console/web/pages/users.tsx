@@ -22,7 +22,8 @@ const COLUMNS: readonly Column<ListedUser>[] = [
   { title: "Password", cell: ({ hasPassword }) => (hasPassword ? "set" : "none") },
   {
     title: "Tokens",
-    cell: ({ name, tokens }) => (tokens === 0 ? "none" : <a href={withQuery("/access/tokens", { contains: name })}>{plural(tokens, "token")}</a>),
+    cell: ({ name, tokens }) =>
+      tokens === 0 ? "none" : <a href={withQuery("/access/tokens", { contains: name })}>{plural(tokens, "token")}</a>,
   },
 ];
 
@@ -31,7 +32,8 @@ const actions = (reload: () => void) =>
     ({ name }) => name,
     (user) => ({
       "Change roles": mayChange(ALTER_CLUSTER) && (() => openDialog(<ChangeRoles user={user} onChange={reload} />)),
-      "Change password": mayChangeLogin(user.name, ["password"]) && (() => openDialog(<ChangePassword user={user} onChange={reload} />)),
+      "Change password":
+        mayChangeLogin(user.name, ["password"]) && (() => openDialog(<ChangePassword user={user} onChange={reload} />)),
       Delete: mayChange(ALTER_CLUSTER) && (() => deleteUser(user, reload)),
     }),
   );
@@ -50,7 +52,9 @@ export const Users = () => (
         Create a user
       </ActionButton>
     )}
-    empty={<p class="empty">No users to show. Users of an OpenID Connect provider are not stored, and need only rules.</p>}
+    empty={
+      <p class="empty">No users to show. Users of an OpenID Connect provider are not stored, and need only rules.</p>
+    }
   />
 );
 
@@ -63,7 +67,9 @@ const ROLES_NOTE = "Separated by commas. The rules of a role apply to all of its
 const rolesOf = (text: string): string[] => text.match(/[^\s,]+/g) ?? [];
 
 const OwnUser = ({ name }: { readonly name: string }) =>
-  name === session.value?.user ? <p class="note warning">You are logged in as this user, so the change can end your session or your rights.</p> : null;
+  name === session.value?.user ? (
+    <p class="note warning">You are logged in as this user, so the change can end your session or your rights.</p>
+  ) : null;
 
 /** Returns the fields for a new password. `password` is undefined while they differ. */
 function useNewPassword() {
@@ -72,7 +78,12 @@ function useNewPassword() {
     <NeedsHttps />
   ) : (
     <>
-      <Field label="New password" isSecret note={`At least ${accessLimits.passwordLengthMin} characters`} {...bind("password")} />
+      <Field
+        label="New password"
+        isSecret
+        note={`At least ${accessLimits.passwordLengthMin} characters`}
+        {...bind("password")}
+      />
       <Field
         label="Repeat the password"
         isSecret
@@ -109,7 +120,10 @@ function ChangeRoles({ user: { name, roles: present }, onChange }: UserChange) {
     <Dialog title={`Change the roles of ${name}`}>
       <Field label="Roles" note={ROLES_NOTE} {...bind("roles")} />
       <OwnUser name={name} />
-      <ActionRow action="Change the roles" run={change("/users/update", { name, roles: rolesOf(roles) }, `The roles of ${name} were changed`, onChange)} />
+      <ActionRow
+        action="Change the roles"
+        run={change("/users/update", { name, roles: rolesOf(roles) }, `The roles of ${name} were changed`, onChange)}
+      />
     </Dialog>
   );
 }
@@ -121,9 +135,23 @@ function ChangePassword({ user: { name, hasPassword }, onChange }: UserChange) {
   const body = isSet ? { name, password, keepOldPasswordMs: DURATION.parse(keep) } : { name, password: null };
   return (
     <Dialog title={`Change the password of ${name}`}>
-      {hasPassword && <Field label="Change" options={{ set: "replace the password", remove: "remove the password" }} {...bind("kind")} />}
+      {hasPassword && (
+        <Field
+          label="Change"
+          options={{ set: "replace the password", remove: "remove the password" }}
+          {...bind("kind")}
+        />
+      )}
       {isSet && fields}
-      {isSet && hasPassword && <Field label="Keep the old one valid for" placeholder="0 s" note="Such as 1 h" problem={problem} {...bind("keep")} />}
+      {isSet && hasPassword && (
+        <Field
+          label="Keep the old one valid for"
+          placeholder="0 s"
+          note="Such as 1 h"
+          problem={problem}
+          {...bind("keep")}
+        />
+      )}
       {hasPassword && <p>Clients that use the old password lose their access when it ends.</p>}
       <OwnUser name={name} />
       <ActionRow
@@ -142,7 +170,8 @@ const deleteUser = ({ name, tokens }: ListedUser, onChange: () => void): void =>
     children: (
       <>
         <p>
-          The user is deleted with its rules, its quotas and <strong>{plural(tokens, "token")}</strong>. Its clients lose their access. This cannot be undone.
+          The user is deleted with its rules, its quotas and <strong>{plural(tokens, "token")}</strong>. Its clients
+          lose their access. This cannot be undone.
         </p>
         <OwnUser name={name} />
       </>

@@ -16,12 +16,17 @@ const NAMES: Readonly<Record<View, string>> = { json: "JSON", text: "Text", hex:
 const WHOLE_BYTES_MAX = 1_000_000;
 
 export const isWhole = ({ bytes }: Data): boolean => bytes <= WHOLE_BYTES_MAX;
-export const isWholeRecord = ({ key, value, headers }: WholeRecord): boolean => [key, value, ...headers.map((header) => header.value)].every(isWhole);
+export const isWholeRecord = ({ key, value, headers }: WholeRecord): boolean =>
+  [key, value, ...headers.map((header) => header.value)].every(isWhole);
 
 /** A value as a JSON tree, as text or as hexadecimal digits: always as text nodes, never as markup. */
 export function ValueView({ data, actions }: { readonly data: Data; readonly actions?: ComponentChildren }) {
   const tree = useMemo(() => (data.kind === "json" && isWhole(data) ? parseJsonTree(data.preview) : undefined), [data]);
-  const views: View[] = [...(tree === undefined ? [] : ["json" as const]), ...(data.kind === "binary" ? [] : ["text" as const]), "hex"];
+  const views: View[] = [
+    ...(tree === undefined ? [] : ["json" as const]),
+    ...(data.kind === "binary" ? [] : ["text" as const]),
+    "hex",
+  ];
   const chosen = useSignal<View>(views[0] ?? "text");
   return (
     <div class="data">
@@ -40,16 +45,38 @@ export function ValueView({ data, actions }: { readonly data: Data; readonly act
       </div>
       {data.kind === "none" && <p class="muted">The record has no value.</p>}
       {data.kind !== "none" && data.bytes === 0 && <p class="muted">The value is empty.</p>}
-      {!isWhole(data) && <p class="muted">The value has {formatBytes(data.bytes)}. This is its beginning; download it to see all.</p>}
+      {!isWhole(data) && (
+        <p class="muted">The value has {formatBytes(data.bytes)}. This is its beginning; download it to see all.</p>
+      )}
       {data.bytes > 0 && <Content data={data} view={chosen.value} tree={tree} />}
     </div>
   );
 }
 
-function Content({ data: { kind, preview }, view, tree }: { readonly data: Data; readonly view: View; readonly tree: JsonNode | undefined }) {
-  const bytes = useMemo(() => (kind === "binary" ? bytesOfHex(preview) : new TextEncoder().encode(preview)), [kind, preview]);
+function Content({
+  data: { kind, preview },
+  view,
+  tree,
+}: {
+  readonly data: Data;
+  readonly view: View;
+  readonly tree: JsonNode | undefined;
+}) {
+  const bytes = useMemo(
+    () => (kind === "binary" ? bytesOfHex(preview) : new TextEncoder().encode(preview)),
+    [kind, preview],
+  );
   if (view === "json" && tree !== undefined) return <JsonView node={tree} />;
-  if (view === "hex") return <LongText key="hex" unit="bytes" length={bytes.length} textOf={(end) => hexLines(bytes, end).join("\n")} />;
+  if (view === "hex")
+    return <LongText key="hex" unit="bytes" length={bytes.length} textOf={(end) => hexLines(bytes, end).join("\n")} />;
   const direction = kind === "text" ? "auto" : "ltr";
-  return <LongText key="text" unit="characters" direction={direction} length={preview.length} textOf={(end) => preview.slice(0, end)} />;
+  return (
+    <LongText
+      key="text"
+      unit="characters"
+      direction={direction}
+      length={preview.length}
+      textOf={(end) => preview.slice(0, end)}
+    />
+  );
 }

@@ -2,8 +2,9 @@ import { post } from "../shell/requests.js";
 import { toast } from "./toast.js";
 
 /** Returns the `run` of a dialog that posts one request, and then shows `outcome`. */
-export const change = (path: string, body: object, outcome: string, onChange?: () => void) => async (): Promise<void> => {
-  await post(path, body);
-  toast(outcome);
-  onChange?.();
-};
+export const change =
+  (path: string, body: object, outcome: string, onChange?: () => void) => async (): Promise<void> => {
+    await post(path, body);
+    toast(outcome);
+    onChange?.();
+  };

@@ -10,7 +10,9 @@ const COLOURS = ["--line-1", "--line-2"] as const;
 /** Steps of an axis with times in milliseconds. */
 const SECOND_MS = 1000;
 const TIME_STEPS = [1, 2, 5, 10, 20, 50, 100, 200, 500].concat(
-  [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14_400, 28_800, 86_400, 172_800, 604_800].map((seconds) => seconds * SECOND_MS),
+  [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14_400, 28_800, 86_400, 172_800, 604_800].map(
+    (seconds) => seconds * SECOND_MS,
+  ),
 );
 
 /** Steps of the time axis in seconds. */
@@ -19,14 +21,24 @@ const CLOCK_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 72
 const LETTER_WIDTH = 7;
 
 /** The room for the labels of an axis. */
-const widthOf = (labels: readonly string[] | null): number => 10 + LETTER_WIDTH * Math.max(3, ...(labels ?? []).map((label) => label.length));
+const widthOf = (labels: readonly string[] | null): number =>
+  10 + LETTER_WIDTH * Math.max(3, ...(labels ?? []).map((label) => label.length));
 
 /** @param props returns the present properties: the highest value of an axis can change after the chart's creation */
-export function chartOptions(props: () => ChartProps, zone: Zone, onCursor: (index: number | undefined) => void): uPlot.Options {
+export function chartOptions(
+  props: () => ChartProps,
+  zone: Zone,
+  onCursor: (index: number | undefined) => void,
+): uPlot.Options {
   const { lines, format, hasPeak = false } = props();
   const style = getComputedStyle(document.documentElement);
   const colour = (name: string): string => style.getPropertyValue(name).trim();
-  const axis = { stroke: colour("--muted"), font: "12px system-ui, sans-serif", ticks: { show: false }, grid: { stroke: colour("--border"), width: 1 } };
+  const axis = {
+    stroke: colour("--muted"),
+    font: "12px system-ui, sans-serif",
+    ticks: { show: false },
+    grid: { stroke: colour("--border"), width: 1 },
+  };
   return {
     width: 300,
     height: 100,
@@ -35,7 +47,14 @@ export function chartOptions(props: () => ChartProps, zone: Zone, onCursor: (ind
     padding: [16, 0, 0, 0],
     scales: { y: { range: (_chart, _low, high) => [0, Math.max(props().least ?? 0, high ?? 0) * 1.05 || 1] } },
     axes: [
-      { ...axis, grid: { show: false }, size: 28, space: 70, incrs: CLOCK_STEPS, values: (chart, splits) => timeLabels(chart, splits, zone) },
+      {
+        ...axis,
+        grid: { show: false },
+        size: 28,
+        space: 70,
+        incrs: CLOCK_STEPS,
+        values: (chart, splits) => timeLabels(chart, splits, zone),
+      },
       {
         ...axis,
         size: (_chart, labels) => widthOf(labels),
@@ -51,13 +70,19 @@ export function chartOptions(props: () => ChartProps, zone: Zone, onCursor: (ind
         return { stroke, width: 1.75, dash: index === 0 ? [] : [6, 4], points: { show: false } };
       }),
     ],
-    hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? undefined)], draw: hasPeak ? [(chart) => drawPeak(chart, format, colour("--text"))] : [] },
+    hooks: {
+      setCursor: [({ cursor }) => onCursor(cursor.idx ?? undefined)],
+      draw: hasPeak ? [(chart) => drawPeak(chart, format, colour("--text"))] : [],
+    },
   };
 }
 
 const PEAK_WIDTH = 70;
 
-/** Writes the highest value of the first line beside its point: before it if there is room, because a wait declines after its peak. */
+/**
+ * Writes the highest value of the first line beside its point: before it if there is room, because a wait declines
+ * after its peak.
+ */
 function drawPeak(chart: uPlot, format: ChartProps["format"], colour: string): void {
   const values = chart.data[1] ?? [];
   const high = Math.max(0, ...Array.from(values, (value) => value ?? 0));
@@ -75,7 +100,10 @@ function drawPeak(chart: uPlot, format: ChartProps["format"], colour: string): v
   ctx.restore();
 }
 
-/** The labels of the time axis, without those that the end of the chart would cut off, or that would touch the other axis. */
+/**
+ * The labels of the time axis, without those that the end of the chart would cut off, or that would touch the other
+ * axis.
+ */
 function timeLabels({ scales, bbox }: uPlot, splits: readonly number[], zone: Zone): string[] {
   const { min = 0, max = 0 } = scales["x"] ?? {};
   const pixelsPerSecond = bbox.width / devicePixelRatio / (max - min);

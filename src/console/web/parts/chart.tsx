@@ -32,7 +32,8 @@ const toData = (times: readonly number[], lines: readonly Line[]): uPlot.Aligned
   ...lines.map(({ values }) => values.map((value) => value ?? null)),
 ];
 
-const lastKnown = (values: Line["values"]): number | undefined => values.findLast((value): value is number => typeof value === "number");
+const lastKnown = (values: Line["values"]): number | undefined =>
+  values.findLast((value): value is number => typeof value === "number");
 
 function summary({ title, lines, format }: ChartProps): string {
   const texts = lines.map(({ name, values }) => {
@@ -45,7 +46,10 @@ function summary({ title, lines, format }: ChartProps): string {
   return `${title}. ${texts.join(". ")}.`;
 }
 
-/** A chart of values over time, with the value under the pointer in its legend, and a summary in words for screen readers. */
+/**
+ * A chart of values over time, with the value under the pointer in its legend, and a summary in words for screen
+ * readers.
+ */
 export function Chart(props: ChartProps) {
   const { times, lines, format, height = HEIGHT } = props;
   const place = useRef<HTMLDivElement>(null);

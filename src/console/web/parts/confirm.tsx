@@ -19,14 +19,18 @@ interface Confirmation<Answer> {
   /** The text of the button that changes nothing. Default: "Cancel". */
   readonly dismissal?: string;
   readonly isDangerous?: boolean;
-  /** Makes the change. The dialog stays open with the message if it fails. A toast shows the message if the dialog was dismissed. */
+  /**
+   * Makes the change. The dialog stays open with the message if it fails. A toast shows the message if the dialog was
+   * dismissed.
+   */
   readonly run: () => Promise<Answer>;
   /** The address of the page that opens after the change, unless the dialog was dismissed. */
   readonly destination?: (answer: Answer) => string;
 }
 
 /** Asks before a change, and shows why it failed. */
-export const confirmChange = <Answer,>(confirmation: Confirmation<Answer>): void => openDialog(<Confirm {...confirmation} />);
+export const confirmChange = <Answer,>(confirmation: Confirmation<Answer>): void =>
+  openDialog(<Confirm {...confirmation} />);
 
 function Confirm<Answer>({ title, children, ...row }: Confirmation<Answer>) {
   return (
@@ -61,7 +65,8 @@ export function ActionRow<Answer>({
     try {
       const answer = await run();
       if (!isOpen()) return;
-      // The dialog closes no later than the new page appears, because a modal dialog keeps the focus from the page's title.
+      // The dialog closes no later than the new page appears, because a modal dialog keeps the focus from the page's
+      // title.
       closeDialog();
       if (destination !== undefined) navigate(destination(answer));
     } catch (thrown) {
@@ -83,7 +88,12 @@ export function ActionRow<Answer>({
         <button type="button" onClick={closeDialog}>
           {dismissal}
         </button>
-        <button type="button" class={isDangerous ? "danger" : "primary"} disabled={!isReady || isBusy.value} onClick={() => void act()}>
+        <button
+          type="button"
+          class={isDangerous ? "danger" : "primary"}
+          disabled={!isReady || isBusy.value}
+          onClick={() => void act()}
+        >
           {action}
         </button>
       </footer>
@@ -94,7 +104,12 @@ export function ActionRow<Answer>({
 const upgrade = (): void =>
   confirmChange({
     title: "Upgrade the cluster?",
-    children: <p>The cluster gets the newest feature level of its brokers. Brokers of an older release cannot rejoin it afterwards. This cannot be undone.</p>,
+    children: (
+      <p>
+        The cluster gets the newest feature level of its brokers. Brokers of an older release cannot rejoin it
+        afterwards. This cannot be undone.
+      </p>
+    ),
     action: "Raise the feature level",
     isDangerous: true,
     run: change("/cluster/upgrade", {}, "The cluster has the newest feature level of its brokers"),
@@ -107,4 +122,5 @@ export const UpgradeButton = () => (
 );
 
 /** Follows the message of a failure, because any request can need a newer feature level. */
-export const AdvisedUpgrade = ({ message }: { readonly message: string }) => (message.includes("quire cluster upgrade") ? <UpgradeButton /> : null);
+export const AdvisedUpgrade = ({ message }: { readonly message: string }) =>
+  message.includes("quire cluster upgrade") ? <UpgradeButton /> : null;

@@ -21,7 +21,10 @@ export function openDialog(dialog: ComponentChildren): void {
   opened.value = { id, dialog, close };
 }
 
-/** Returns a function that closes the surrounding dialog and no other: the event `close` and the end of a change can arrive when the next dialog is open. */
+/**
+ * Returns a function that closes the surrounding dialog and no other: the event `close` and the end of a change can
+ * arrive when the next dialog is open.
+ */
 export const useCloseDialog = (): (() => void) => useContext(Close);
 
 export function DialogPlace() {
@@ -42,7 +45,15 @@ export const CloseRow = () => (
 );
 
 /** A modal dialog. The browser keeps the focus inside, and gives it back afterwards. */
-export function Dialog({ title, children, wide = false }: { readonly title: string; readonly children: ComponentChildren; readonly wide?: boolean }) {
+export function Dialog({
+  title,
+  children,
+  wide = false,
+}: {
+  readonly title: string;
+  readonly children: ComponentChildren;
+  readonly wide?: boolean;
+}) {
   const element = useRef<HTMLDialogElement>(null);
   const close = useCloseDialog();
   // An ordinary effect ends after the element has left the document, when `close` no longer returns the focus.

@@ -35,12 +35,27 @@ interface FieldProps<Value> extends Bound<Value> {
   readonly problem?: string | undefined;
 }
 
-export function Field<Value extends string>({ label, value, onChange, rows, options, isSecret, placeholder = "", note, problem }: FieldProps<Value>) {
+export function Field<Value extends string>({
+  label,
+  value,
+  onChange,
+  rows,
+  options,
+  isSecret,
+  placeholder = "",
+  note,
+  problem,
+}: FieldProps<Value>) {
   const id = useId();
-  const onInput = ({ currentTarget }: { readonly currentTarget: { readonly value: string } }): void => onChange(currentTarget.value as Value);
+  const onInput = ({ currentTarget }: { readonly currentTarget: { readonly value: string } }): void =>
+    onChange(currentTarget.value as Value);
   const common = { id, value, onInput, "aria-invalid": problem !== undefined, "aria-describedby": `${id}-note` };
   const typed = { ...common, class: "mono", placeholder, spellcheck: false };
-  const line = isSecret ? <input type="password" autocomplete="new-password" {...typed} /> : <input type="text" autocomplete="off" {...typed} />;
+  const line = isSecret ? (
+    <input type="password" autocomplete="new-password" {...typed} />
+  ) : (
+    <input type="text" autocomplete="off" {...typed} />
+  );
   return (
     <div class="field">
       <label for={id}>{label}</label>
@@ -62,10 +77,19 @@ export function Field<Value extends string>({ label, value, onChange, rows, opti
 }
 
 /** The options of a menu whose texts are its values. */
-export const optionsOf = (values: readonly string[]): Record<string, string> => Object.fromEntries(values.map((value) => [value, value]));
+export const optionsOf = (values: readonly string[]): Record<string, string> =>
+  Object.fromEntries(values.map((value) => [value, value]));
 
 /** Related fields side by side. */
-export const FieldGroup = ({ title, note, children }: { readonly title: string; readonly note?: string | undefined; readonly children: ComponentChildren }) => (
+export const FieldGroup = ({
+  title,
+  note,
+  children,
+}: {
+  readonly title: string;
+  readonly note?: string | undefined;
+  readonly children: ComponentChildren;
+}) => (
   <fieldset class="field-group">
     <legend>{title}</legend>
     <div>{children}</div>

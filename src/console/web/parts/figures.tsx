@@ -4,7 +4,11 @@ import type { ComponentChildren } from "preact";
 export const Figures = ({
   figures,
 }: {
-  readonly figures: readonly { readonly name: string; readonly value: ComponentChildren; readonly more?: ComponentChildren }[];
+  readonly figures: readonly {
+    readonly name: string;
+    readonly value: ComponentChildren;
+    readonly more?: ComponentChildren;
+  }[];
 }) => (
   <dl class="figures">
     {figures.map(({ name, value, more }) => (

@@ -5,9 +5,18 @@ import { browserClock } from "../browser-clock.js";
 const TYPING_MS = 200;
 
 /** A text field that selects rows by their name. The key `/` focuses it. */
-export function Filter({ label, value, onChange }: { readonly label: string; readonly value: string; readonly onChange: (value: string) => void }) {
+export function Filter({
+  label,
+  value,
+  onChange,
+}: {
+  readonly label: string;
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}) {
   const timer = useRef<Timer>(null);
-  // An ordinary effect ends after the next paint. Until then, the timer could write the filter into the next page's address.
+  // An ordinary effect ends after the next paint. Until then, the timer could write the filter into the next page's
+  // address.
   useLayoutEffect(() => () => timer.current?.cancel(), []);
   return (
     <input

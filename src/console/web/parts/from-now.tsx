@@ -13,5 +13,9 @@ interface FromNowProps {
 export function FromNow({ timeMs, isPast = false }: FromNowProps) {
   if (timeMs === undefined) return <>{UNKNOWN}</>;
   const nowMs = isPast ? Math.max(timeMs, measuredMs()) : measuredMs();
-  return <span title={`${formatDay(timeMs, zone.value)}, ${formatClock(timeMs, zone.value)}`}>{formatFromNow(timeMs, nowMs)}</span>;
+  return (
+    <span title={`${formatDay(timeMs, zone.value)}, ${formatClock(timeMs, zone.value)}`}>
+      {formatFromNow(timeMs, nowMs)}
+    </span>
+  );
 }

@@ -52,9 +52,21 @@ export const RangeChoice = () => (
 );
 
 /** How statistics of the cluster, a topic, a group or a broker have changed in the last minutes or hours. */
-export function HistoryChart({ title, subject, lines, format, height = HEIGHT, least, hasRange = true, onHighest }: HistoryChartProps) {
+export function HistoryChart({
+  title,
+  subject,
+  lines,
+  format,
+  height = HEIGHT,
+  least,
+  hasRange = true,
+  onHighest,
+}: HistoryChartProps) {
   // `withQuery` would leave out the empty name that a Kafka group can have.
-  const polled = usePolled<History>(`/history?${new URLSearchParams({ ...subject, durationMs: range.value })}`, POLL_MS);
+  const polled = usePolled<History>(
+    `/history?${new URLSearchParams({ ...subject, durationMs: range.value })}`,
+    POLL_MS,
+  );
   const history = polled.answer;
   const data = useMemo(() => {
     if (history === undefined) return { times: [], lines: lines.map(({ name }) => ({ name, values: [] })) };
@@ -62,9 +74,15 @@ export function HistoryChart({ title, subject, lines, format, height = HEIGHT, l
     const all = lines.map((line) => ({ name: line.name, values: series[line.series] ?? [] }));
     const skipped = firstShown(all.map(({ values }) => values));
     const chosen = all.map(({ name, values }) => ({ name, values: values.slice(skipped) }));
-    return { times: (chosen[0]?.values ?? []).map((_value, index) => startMs + (skipped + index + 1) * stepMs), lines: chosen };
+    return {
+      times: (chosen[0]?.values ?? []).map((_value, index) => startMs + (skipped + index + 1) * stepMs),
+      lines: chosen,
+    };
   }, [history, lines]);
-  useEffect(() => onHighest?.(Math.max(0, ...data.lines.flatMap(({ values }) => values.map((value) => value ?? 0)))), [data, onHighest]);
+  useEffect(
+    () => onHighest?.(Math.max(0, ...data.lines.flatMap(({ values }) => values.map((value) => value ?? 0)))),
+    [data, onHighest],
+  );
   const isEmpty = data.lines.every(({ values }) => values.every((value) => value == null));
   const words = RANGES.find(({ value }) => value === range.value)?.words;
   return (
@@ -79,7 +97,13 @@ export function HistoryChart({ title, subject, lines, format, height = HEIGHT, l
           {history !== undefined && `No values in the last ${words}`}
         </p>
       ) : (
-        <Chart title={`${title} in the last ${words}`} {...data} format={format} height={height} {...(least !== undefined && { least })} />
+        <Chart
+          title={`${title} in the last ${words}`}
+          {...data}
+          format={format}
+          height={height}
+          {...(least !== undefined && { least })}
+        />
       )}
     </section>
   );

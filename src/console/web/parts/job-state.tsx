@@ -3,9 +3,19 @@ import { Condition, type Severity } from "./mark.js";
 
 type State = FlowJobState | "finished";
 
-const SEVERITIES: Readonly<Partial<Record<State, Severity>>> = { done: "good", dead: "bad", missing: "bad", retrying: "warning", expired: "warning" };
+const SEVERITIES: Readonly<Partial<Record<State, Severity>>> = {
+  done: "good",
+  dead: "bad",
+  missing: "bad",
+  retrying: "warning",
+  expired: "warning",
+};
 
 export function JobStateText({ state }: { readonly state: State }) {
   const severity = SEVERITIES[state];
-  return severity === undefined ? <span class="condition">{state}</span> : <Condition severity={severity}>{state}</Condition>;
+  return severity === undefined ? (
+    <span class="condition">{state}</span>
+  ) : (
+    <Condition severity={severity}>{state}</Condition>
+  );
 }

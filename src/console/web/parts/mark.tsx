@@ -14,7 +14,13 @@ export const Mark = ({ severity }: { readonly severity: Severity }) => (
 );
 
 /** A condition in words, with its mark. */
-export const Condition = ({ severity, children }: { readonly severity: Severity; readonly children: ComponentChildren }) => (
+export const Condition = ({
+  severity,
+  children,
+}: {
+  readonly severity: Severity;
+  readonly children: ComponentChildren;
+}) => (
   <span class="condition">
     <Mark severity={severity} /> {children}
   </span>

@@ -2,8 +2,9 @@
 export const NeedsHttps = () => (
   <p class="note warning" role="alert">
     <span>
-      This connection is not encrypted, so it cannot carry a password or a token. Open the console with <code>https://</code>, which needs the broker's setting{" "}
-      <code>tls.certFile</code>. Behind a proxy with HTTPS, set <code>auth.allowPlaintext</code>.
+      This connection is not encrypted, so it cannot carry a password or a token. Open the console with{" "}
+      <code>https://</code>, which needs the broker's setting <code>tls.certFile</code>. Behind a proxy with HTTPS, set{" "}
+      <code>auth.allowPlaintext</code>.
     </span>
   </p>
 );

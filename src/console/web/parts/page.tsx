@@ -3,7 +3,10 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 
 let isFirst = true;
 
-/** The frame of a view: its title and its actions. The title gets the focus, so that a screen reader announces the new page. */
+/**
+ * The frame of a view: its title and its actions. The title gets the focus, so that a screen reader announces the new
+ * page.
+ */
 export function Page({
   title,
   above,
@@ -17,7 +20,8 @@ export function Page({
   readonly children: ComponentChildren;
 }) {
   const heading = useRef<HTMLHeadingElement>(null);
-  // An ordinary effect runs after the next paint. Until then, the focus would be nowhere, and keys would go to the body.
+  // An ordinary effect runs after the next paint. Until then, the focus would be nowhere, and keys would go to the
+  // body.
   useLayoutEffect(() => {
     document.title = `${title} · Quire`;
     if (!isFirst) heading.current?.focus({ preventScroll: true });

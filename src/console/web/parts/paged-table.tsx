@@ -40,15 +40,34 @@ interface PagedTableProps<Item, Answer> {
   readonly empty: ComponentChildren;
 }
 
-/** A list that the server filters, sorts and divides into pages of 100 rows. The address of the page keeps the filter and the order. */
-export function PagedTable<Item, Answer extends StatisticsPage<Item> = StatisticsPage<Item>>(props: PagedTableProps<Item, Answer>) {
-  const { path, thing, things = `${thing}s`, searched = "name", actions, keyOf, href, orderDefault, warningsOf, empty } = props;
+/**
+ * A list that the server filters, sorts and divides into pages of 100 rows. The address of the page keeps the filter
+ * and the order.
+ */
+export function PagedTable<Item, Answer extends StatisticsPage<Item> = StatisticsPage<Item>>(
+  props: PagedTableProps<Item, Answer>,
+) {
+  const {
+    path,
+    thing,
+    things = `${thing}s`,
+    searched = "name",
+    actions,
+    keyOf,
+    href,
+    orderDefault,
+    warningsOf,
+    empty,
+  } = props;
   const { query } = route.value;
   const contains = query.get("contains") ?? "";
   const order = query.get("order") ?? orderDefault;
   /** The tokens of the pages up to the present one. */
   const pages = useSignal<readonly string[]>([]);
-  const polled = usePolled<Answer>(withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }), props.pollMs ?? POLL_MS);
+  const polled = usePolled<Answer>(
+    withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }),
+    props.pollMs ?? POLL_MS,
+  );
   const select = (changes: Readonly<Record<string, string>>): void => {
     pages.value = [];
     changeQuery(changes);
@@ -58,7 +77,11 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
   return (
     <>
       <div class="toolbar">
-        <Filter label={`Filter ${things} by ${searched}`} value={contains} onChange={(value) => select({ contains: value })} />
+        <Filter
+          label={`Filter ${things} by ${searched}`}
+          value={contains}
+          onChange={(value) => select({ contains: value })}
+        />
         <span class="muted" role="status">
           {polled.answer !== undefined && plural(polled.answer.total, thing, things)}
         </span>
@@ -74,7 +97,15 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
         {({ items, total, next }) => (
           <>
             {items.length > 0 && (
-              <Table label={things} columns={columns} rows={items} keyOf={keyOf} href={href} order={order} onOrder={(value) => select({ order: value })} />
+              <Table
+                label={things}
+                columns={columns}
+                rows={items}
+                keyOf={keyOf}
+                href={href}
+                order={order}
+                onOrder={(value) => select({ order: value })}
+              />
             )}
             {items.length === 0 &&
               (contains === "" ? (

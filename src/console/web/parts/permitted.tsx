@@ -10,7 +10,12 @@ interface ButtonProps {
 }
 
 /** A button that begins a change. A read-only console has none. */
-export function ActionButton({ needs, isPrimary = false, onClick, children }: ButtonProps & { readonly isPrimary?: boolean; readonly onClick: () => void }) {
+export function ActionButton({
+  needs,
+  isPrimary = false,
+  onClick,
+  children,
+}: ButtonProps & { readonly isPrimary?: boolean; readonly onClick: () => void }) {
   if (!offersChanges()) return null;
   if (lacks(needs)) return <ForbiddenButton needs={needs}>{children}</ForbiddenButton>;
   return (
@@ -20,7 +25,10 @@ export function ActionButton({ needs, isPrimary = false, onClick, children }: Bu
   );
 }
 
-/** Unlike a button with `disabled`, it takes the focus and clicks, so that keyboards and touch screens get the reason too. */
+/**
+ * Unlike a button with `disabled`, it takes the focus and clicks, so that keyboards and touch screens get the reason
+ * too.
+ */
 export const ForbiddenButton = ({ needs, children }: ButtonProps) => (
   <button type="button" aria-disabled="true" title={reasonOf(needs)} onClick={() => toast(reasonOf(needs))}>
     {children}

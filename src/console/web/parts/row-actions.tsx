@@ -4,7 +4,10 @@ import type { Column } from "./table.js";
 type RowActions = Readonly<Record<string, (() => void) | false>>;
 
 /** Returns the last column of a table. `nameOf` tells screen readers the row of a button. */
-export const rowActions = <Item,>(nameOf: (item: Item) => string, actionsOf: (item: Item) => RowActions): Column<Item> => ({
+export const rowActions = <Item,>(
+  nameOf: (item: Item) => string,
+  actionsOf: (item: Item) => RowActions,
+): Column<Item> => ({
   title: "Actions",
   cell: (item) => (
     <span class="row-actions">

@@ -50,7 +50,9 @@ function Late({ askedMs }: { readonly askedMs: number }) {
   );
 }
 
-const Age = ({ polled }: { readonly polled: Polled<unknown> }) => <span class="muted">Values are {formatDuration(now.value - polled.receivedMs)} old.</span>;
+const Age = ({ polled }: { readonly polled: Polled<unknown> }) => (
+  <span class="muted">Values are {formatDuration(now.value - polled.receivedMs)} old.</span>
+);
 
 /** Shows an answer, or grey rows in its place until it has arrived. Values older than 30 seconds are muted. */
 export function Loaded<Answer>({

@@ -34,8 +34,21 @@ interface TableProps<Item> {
   readonly selection?: Selection<Item> | undefined;
 }
 
-/** A table whose rows become cards of two lines on narrow screens. The roles are explicit, because browsers drop those of tables with another layout. */
-export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder, isMarked, selection }: TableProps<Item>) {
+/**
+ * A table whose rows become cards of two lines on narrow screens. The roles are explicit, because browsers drop those
+ * of tables with another layout.
+ */
+export function Table<Item>({
+  label,
+  columns,
+  rows,
+  keyOf,
+  href,
+  order,
+  onOrder,
+  isMarked,
+  selection,
+}: TableProps<Item>) {
   const [name, ...others] = columns;
   if (name === undefined) return null;
   return (
@@ -49,13 +62,23 @@ export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder,
       </thead>
       <tbody role="rowgroup">
         {rows.map((item) => (
-          <tr key={keyOf(item)} role="row" class={isMarked?.(item) || selection?.chosen.includes(item) ? "marked" : ""} onClick={href && openRow}>
+          <tr
+            key={keyOf(item)}
+            role="row"
+            class={isMarked?.(item) || selection?.chosen.includes(item) ? "marked" : ""}
+            onClick={href && openRow}
+          >
             <th scope="row" role="rowheader">
               {selection !== undefined && <RowCheck item={item} {...selection} />}
               {href === undefined ? name.cell(item) : <RowLink href={href(item)}>{name.cell(item)}</RowLink>}
             </th>
             {others.map((column) => (
-              <td key={column.title} role="cell" class={`${column.numeric ? "numeric" : ""} ${column.main ? "main" : ""}`} data-title={column.title}>
+              <td
+                key={column.title}
+                role="cell"
+                class={`${column.numeric ? "numeric" : ""} ${column.main ? "main" : ""}`}
+                data-title={column.title}
+              >
                 {column.cell(item)}
               </td>
             ))}
@@ -85,7 +108,12 @@ const RowLink = ({ href, children }: { readonly href: string; readonly children:
 /** A click anywhere in a row opens its link, unless it ends the selection of text or hits another control. */
 function openRow(event: MouseEvent): void {
   const { target, currentTarget } = event;
-  if (!(target instanceof Element) || !(currentTarget instanceof Element) || target.closest("a, button, details, label") !== null) return;
+  if (
+    !(target instanceof Element) ||
+    !(currentTarget instanceof Element) ||
+    target.closest("a, button, details, label") !== null
+  )
+    return;
   if (getSelection()?.isCollapsed === false) return;
   currentTarget.querySelector<HTMLAnchorElement>("a[data-row]")?.click();
 }

@@ -1,2 +1,4 @@
 /** A text that a client has chosen. */
-export const Text = ({ children }: { readonly children: string | undefined }) => <bdi class="client-text">{children}</bdi>;
+export const Text = ({ children }: { readonly children: string | undefined }) => (
+  <bdi class="client-text">{children}</bdi>
+);

@@ -1,7 +1,16 @@
 import type { Signal } from "@preact/signals";
 
-/** The buttons below a list whose pages have tokens. `tokens` has those of all pages up to the shown one, except for the first page. */
-export function TokenPages({ tokens, next }: { readonly tokens: Signal<readonly string[]>; readonly next: string | undefined }) {
+/**
+ * The buttons below a list whose pages have tokens. `tokens` has those of all pages up to the shown one, except for the
+ * first page.
+ */
+export function TokenPages({
+  tokens,
+  next,
+}: {
+  readonly tokens: Signal<readonly string[]>;
+  readonly next: string | undefined;
+}) {
   const after = tokens.value.at(-1);
   const turnTo = (pages: readonly string[]): void => {
     tokens.value = pages;
@@ -14,7 +23,11 @@ export function TokenPages({ tokens, next }: { readonly tokens: Signal<readonly 
         Previous
       </button>
       <span>Page {tokens.value.length + 1}</span>
-      <button type="button" disabled={next === undefined || next === after} onClick={() => turnTo(tokens.value.concat(next ?? []))}>
+      <button
+        type="button"
+        disabled={next === undefined || next === after}
+        onClick={() => turnTo(tokens.value.concat(next ?? []))}
+      >
         Next
       </button>
     </nav>

@@ -37,7 +37,11 @@ export function App() {
   const { answer, error } = useSession();
   if (answer === undefined && error === undefined) return null;
   const isLoginWanted = route.value.segments[0] === "login" && answer?.authMode === "optional";
-  if (answer !== undefined && answer.state !== "active" && (answer.state === "ended" || answer.authMode === "required" || isLoginWanted)) {
+  if (
+    answer !== undefined &&
+    answer.state !== "active" &&
+    (answer.state === "ended" || answer.authMode === "required" || isLoginWanted)
+  ) {
     return <Login session={answer} />;
   }
   return <Frame />;
@@ -71,7 +75,8 @@ function Frame() {
 function needsOf([view = "", name, part, detail]: Route["segments"]): readonly Permission[] {
   if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
-  if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
+  if (view === "queues" && name !== undefined && part !== undefined)
+    return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
   if (view === "schemas") return [onSchemas("read")];
   return view === "transactions" || view === "connections" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
@@ -89,7 +94,8 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
     );
   }
   if (ofProtocol !== undefined) return <>{ofProtocol.page}</>;
-  if (view === "topics" && name !== undefined) return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
+  if (view === "topics" && name !== undefined)
+    return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
   if (view === "groups" && name !== undefined) return <GroupPage key={name} name={name} />;
   if (view === "queues" && name !== undefined && part !== undefined) {
     return detail === "job" ? (
@@ -100,7 +106,8 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   }
   if (view === "" || view === "login") return <Overview />;
   if (view === "topics") return <Topics />;
-  if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
+  if (view === "groups")
+    return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
@@ -121,7 +128,9 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
 function Elsewhere() {
   const { answer, error } = cluster.value;
   if (!(error instanceof RequestError && error.reason === "UNREACHABLE") || answer === undefined) return null;
-  const others = answer.brokers.filter(({ nodeId, httpAddress, alive }) => alive && httpAddress !== undefined && nodeId !== answer.answeredBy);
+  const others = answer.brokers.filter(
+    ({ nodeId, httpAddress, alive }) => alive && httpAddress !== undefined && nodeId !== answer.answeredBy,
+  );
   return (
     <div class="elsewhere" role="alert">
       <strong>Broker {answer.answeredBy}, which serves this page, does not answer.</strong>
@@ -145,7 +154,11 @@ function Announcements() {
   const first = answer?.problems[0];
   return (
     <div class="unseen" role="status" aria-label="Problems">
-      {answer === undefined ? "" : first === undefined ? "No problems" : `${plural(answer.problemCount, "problem")}. ${first.summary}`}
+      {answer === undefined
+        ? ""
+        : first === undefined
+          ? "No problems"
+          : `${plural(answer.problemCount, "problem")}. ${first.summary}`}
     </div>
   );
 }

@@ -1,4 +1,7 @@
-/** Copies text. Browsers offer their clipboard only to pages from this machine or with TLS, and can refuse it. Others copy from a field. */
+/**
+ * Copies text. Browsers offer their clipboard only to pages from this machine or with TLS, and can refuse it. Others
+ * copy from a field.
+ */
 export async function copyText(text: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text);

@@ -25,7 +25,8 @@ export const showKeys = (): void =>
     </Dialog>,
   );
 
-const isTyping = (target: EventTarget | null): boolean => target instanceof Element && target.matches("input, textarea, select, [contenteditable]");
+const isTyping = (target: EventTarget | null): boolean =>
+  target instanceof Element && target.matches("input, textarea, select, [contenteditable]");
 
 /** Moves the focus to the next or previous row. Returns false if there is none. */
 function moveRow(step: 1 | -1): boolean {

@@ -18,7 +18,9 @@ export const PROTOCOL_POLL_MS = 30_000;
 const ICONS = {
   overview: "M3 13h4l3-8 4 14 3-6h4",
   topics: "M4 6h16M4 12h16M4 18h16",
-  groups: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7Zm-6 9c0-3.5 2.5-6 6-6s6 2.500 6 6M16 4.500a3.500 3.500 0 0 1 0 6M18 14.500c2 .8 3 2.800 3 5.500",
+  groups:
+    "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7Zm-6 9c0-3.5 2.5-6 6-6s6 2.500 " +
+    "6 6M16 4.500a3.500 3.500 0 0 1 0 6M18 14.500c2 .8 3 2.800 3 5.500",
   queues: "M4 7v10M9 7v10M14 12h7M18 9l3 3-3 3",
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
   connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
@@ -29,7 +31,15 @@ const ICONS = {
 };
 
 /** `icon` is an SVG path in a box of 24 by 24. */
-export function Item({ href, icon, children }: { readonly href: string; readonly icon: string; readonly children: ComponentChildren }) {
+export function Item({
+  href,
+  icon,
+  children,
+}: {
+  readonly href: string;
+  readonly icon: string;
+  readonly children: ComponentChildren;
+}) {
   const isHere = `/${route.value.segments[0] ?? ""}` === href;
   return (
     <li>
@@ -121,7 +131,10 @@ function Account() {
         <span class="unseen">Logged in as </span>
         <bdi>{user}</bdi>
       </strong>
-      <button type="button" onClick={() => void logOut().catch((error: unknown) => toast(`You are still logged in. ${messageOf(error)}`))}>
+      <button
+        type="button"
+        onClick={() => void logOut().catch((error: unknown) => toast(`You are still logged in. ${messageOf(error)}`))}
+      >
         Log out
       </button>
     </div>

@@ -34,8 +34,8 @@ function remember(path: string, answer: unknown, receivedMs: number): void {
 }
 
 /**
- * Requests `path` now and `everyMs` after each answer. A hidden tab asks nothing. When `path` changes, the previous answer stays until the next one arrives,
- * so that nothing jumps. Without a path, nothing is requested.
+ * Requests `path` now and `everyMs` after each answer. A hidden tab asks nothing. When `path` changes, the previous
+ * answer stays until the next one arrives, so that nothing jumps. Without a path, nothing is requested.
  */
 export function usePolled<Answer>(path: string | undefined, everyMs: number): Polled<Answer> {
   const state = useSignal<Omit<Polled<Answer>, "retry">>(startOf<Answer>(path));
@@ -44,7 +44,8 @@ export function usePolled<Answer>(path: string | undefined, everyMs: number): Po
   useEffect(() => {
     if (path === undefined) return;
     const cached = known.get(path);
-    if (cached !== undefined) state.value = { ...state.value, answer: cached.answer as Answer, receivedMs: cached.receivedMs };
+    if (cached !== undefined)
+      state.value = { ...state.value, answer: cached.answer as Answer, receivedMs: cached.receivedMs };
     return poll<Answer>(path, everyMs, (change) => {
       state.value = { ...state.value, ...change };
     });
@@ -59,11 +60,20 @@ export function usePolled<Answer>(path: string | undefined, everyMs: number): Po
 
 function startOf<Answer>(path: string | undefined): Omit<Polled<Answer>, "retry"> {
   const cached = path === undefined ? undefined : known.get(path);
-  return { answer: cached?.answer as Answer | undefined, receivedMs: cached?.receivedMs ?? 0, askedMs: undefined, error: undefined };
+  return {
+    answer: cached?.answer as Answer | undefined,
+    receivedMs: cached?.receivedMs ?? 0,
+    askedMs: undefined,
+    error: undefined,
+  };
 }
 
 /** Returns a function that ends the requests. */
-function poll<Answer>(path: string, everyMs: number, onChange: (change: Partial<Omit<Polled<Answer>, "retry">>) => void): () => void {
+function poll<Answer>(
+  path: string,
+  everyMs: number,
+  onChange: (change: Partial<Omit<Polled<Answer>, "retry">>) => void,
+): () => void {
   const abort = new AbortController();
   let timer: Timer | undefined;
   let isAsking = false;

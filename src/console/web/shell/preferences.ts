@@ -1,4 +1,7 @@
-/** What a person has chosen in this browser. Without storage, for example in a private window, the choice lasts as long as the page. */
+/**
+ * What a person has chosen in this browser. Without storage, for example in a private window, the choice lasts as long
+ * as the page.
+ */
 import { computed, effect, signal } from "@preact/signals";
 import type { Zone } from "../model/format.js";
 

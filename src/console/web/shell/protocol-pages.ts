@@ -6,8 +6,13 @@ import type { Route } from "./route.js";
 
 /** What a protocol adds to the console. */
 export interface ProtocolPages {
-  /** Returns the page at this address, with the permissions without which it has nothing to show. Undefined if the address is not the protocol's. */
-  view(segments: Route["segments"]): { readonly needs: readonly Permission[]; readonly page: ComponentChild } | undefined;
+  /**
+   * Returns the page at this address, with the permissions without which it has nothing to show. Undefined if the
+   * address is not the protocol's.
+   */
+  view(
+    segments: Route["segments"],
+  ): { readonly needs: readonly Permission[]; readonly page: ComponentChild } | undefined;
   /** Its item in the navigation, which hides itself while the protocol is unused. */
   readonly NavigationItem?: ComponentType;
   /** A section at the end of the page of transactions. */

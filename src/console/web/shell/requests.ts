@@ -12,7 +12,8 @@ export class RequestError extends Error {
   }
 }
 
-export const isDenied = (error: unknown): boolean => error instanceof RequestError && error.reason === "PERMISSION_DENIED";
+export const isDenied = (error: unknown): boolean =>
+  error instanceof RequestError && error.reason === "PERMISSION_DENIED";
 
 /** Counts the answers which suggest that the session has ended. */
 export const refusals = signal(0);
@@ -20,7 +21,8 @@ export const refusals = signal(0);
 type Parameters = Readonly<Record<string, string | number | undefined>>;
 
 /** Encodes every name, so that no name changes the meaning of a path. */
-export const pathOf = (...parts: readonly (string | number)[]): string => `/${parts.map((part) => encodeURIComponent(part)).join("/")}`;
+export const pathOf = (...parts: readonly (string | number)[]): string =>
+  `/${parts.map((part) => encodeURIComponent(part)).join("/")}`;
 
 /** Appends the parameters that have a value. */
 export function withQuery(path: string, parameters: Parameters): string {
@@ -44,7 +46,10 @@ async function call(path: string, options: RequestInit): Promise<Response> {
 
 async function errorOf(response: Response): Promise<ApiError> {
   const answer: Partial<ApiError> | null = await response.json().catch(() => null);
-  return { reason: answer?.reason ?? "HTTP", message: answer?.message ?? `The broker answered with the HTTP status ${response.status}.` };
+  return {
+    reason: answer?.reason ?? "HTTP",
+    message: answer?.message ?? `The broker answered with the HTTP status ${response.status}.`,
+  };
 }
 
 /** @throws RequestError */
@@ -52,7 +57,11 @@ export async function get<Answer>(path: string, signal?: AbortSignal): Promise<A
   return (await call(path, { ...(signal !== undefined && { signal }) })).json();
 }
 
-const posting = (body: unknown): RequestInit => ({ method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+const posting = (body: unknown): RequestInit => ({
+  method: "POST",
+  headers: { "Content-Type": "application/json" },
+  body: JSON.stringify(body),
+});
 
 /** @throws RequestError */
 export async function post<Answer>(path: string, body: unknown = {}): Promise<Answer> {

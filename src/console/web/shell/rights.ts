@@ -12,21 +12,31 @@ export const onSchemas = (operation: Operation): Permission => onTopic(operation
 export const isRestricted = (): boolean => session.value?.rights?.unrestricted === false;
 
 /** Whether the user is known to lack a permission. */
-export const lacks = (permission: Permission): boolean => isRestricted() && !allows(session.value?.rights?.rules ?? [], permission);
+export const lacks = (permission: Permission): boolean =>
+  isRestricted() && !allows(session.value?.rights?.rules ?? [], permission);
 
 /** Whether the console is not read-only. False until the server has said so. */
 export const offersChanges = (): boolean => session.value?.readOnly === false;
 
 export const mayChange = (permission: Permission): boolean => offersChanges() && !lacks(permission);
 
-/** Whether the password or the tokens of `user` may be changed. Users need no permission for their own, if they have logged in with one of `credentials`. */
+/**
+ * Whether the password or the tokens of `user` may be changed. Users need no permission for their own, if they have
+ * logged in with one of `credentials`.
+ */
 export const mayChangeLogin = (user: string, credentials: readonly CredentialKind[]): boolean =>
-  mayChange(ALTER_CLUSTER) || (offersChanges() && user === session.value?.user && credentials.some((kind) => kind === session.value?.rights?.credential));
+  mayChange(ALTER_CLUSTER) ||
+  (offersChanges() &&
+    user === session.value?.user &&
+    credentials.some((kind) => kind === session.value?.rights?.credential));
 
 /** Whether the user may create a topic of some name. A rule's pattern stands for the names that it matches. */
 export const mayCreateTopics = (): boolean =>
   offersChanges() &&
-  (!isRestricted() || (session.value?.rights?.rules ?? []).some(({ resource, name }) => resource === "topic" && !lacks(onTopic("create", name))));
+  (!isRestricted() ||
+    (session.value?.rights?.rules ?? []).some(
+      ({ resource, name }) => resource === "topic" && !lacks(onTopic("create", name)),
+    ));
 
 /** A sentence for a user who lacks the permission. */
 export const reasonOf = ({ operation, resource, name }: Permission): string =>

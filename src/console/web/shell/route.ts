@@ -41,14 +41,21 @@ export const links = {
   topic: (topic: string): string => pathOf("topics", topic),
   records: (topic: string): string => pathOf("topics", topic, "records"),
   record: (topic: string, partition: number, offset: number): string =>
-    withQuery(pathOf("topics", topic, "records"), { partition, from: `offset:${offset}`, open: `${partition}:${offset}` }),
+    withQuery(pathOf("topics", topic, "records"), {
+      partition,
+      from: `offset:${offset}`,
+      open: `${partition}:${offset}`,
+    }),
   /** The name of a Kafka group is a parameter, because it can be `..` or empty. */
   group: ({ group, kafka }: { readonly group: string; readonly kafka?: boolean | undefined }): string =>
     kafka ? `/groups?${new URLSearchParams({ kafka: group })}` : pathOf("groups", group),
   queue: (topic: string, group: string): string => pathOf("queues", topic, group),
   /** An id is a parameter, because it can be any text. */
   job: ({ topic, group }: { readonly topic: string; readonly group: string }, job: string | JobPlace): string =>
-    withQuery(pathOf("queues", topic, group, "job"), typeof job === "string" ? { id: job } : { partition: job.partition, offset: job.offset }),
+    withQuery(
+      pathOf("queues", topic, group, "job"),
+      typeof job === "string" ? { id: job } : { partition: job.partition, offset: job.offset },
+    ),
   schema: (subject: string, version?: number): string => withQuery("/schemas", { subject, version }),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
 };
@@ -60,8 +67,23 @@ export function followLinks(): void {
   });
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
-    if (link === null || event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
-    if (link.origin !== location.origin || link.target !== "" || link.hasAttribute("download") || link.pathname.startsWith("/api/")) return;
+    if (
+      link === null ||
+      event.defaultPrevented ||
+      event.button !== 0 ||
+      event.metaKey ||
+      event.ctrlKey ||
+      event.shiftKey ||
+      event.altKey
+    )
+      return;
+    if (
+      link.origin !== location.origin ||
+      link.target !== "" ||
+      link.hasAttribute("download") ||
+      link.pathname.startsWith("/api/")
+    )
+      return;
     if (link.getAttribute("href")?.startsWith("#")) return;
     event.preventDefault();
     navigate(link.pathname + link.search);

@@ -1,4 +1,7 @@
-/** Who is logged in. When that changes, the document is loaded again, so that nothing of one user stays in the page for the next. */
+/**
+ * Who is logged in. When that changes, the document is loaded again, so that nothing of one user stays in the page for
+ * the next.
+ */
 import { signal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import type { LoginRequest, RedirectAnswer, SessionAnswer } from "../../api/messages.js";
@@ -41,13 +44,18 @@ export const redirectError = signal<unknown>(undefined);
 export async function beginRedirect(): Promise<void> {
   redirectError.value = undefined;
   try {
-    location.assign((await post<RedirectAnswer>("/login/redirect", { path: location.pathname + location.search })).location);
+    location.assign(
+      (await post<RedirectAnswer>("/login/redirect", { path: location.pathname + location.search })).location,
+    );
   } catch (thrown) {
     redirectError.value = thrown;
   }
 }
 
-/** Logs in with the code from the provider's redirect. Returns whether that has succeeded, in which case another document is loading. */
+/**
+ * Logs in with the code from the provider's redirect. Returns whether that has succeeded, in which case another
+ * document is loading.
+ */
 export async function finishRedirect(): Promise<boolean> {
   const query = location.search;
   // The code must not stay in the browser's history.

@@ -7,7 +7,12 @@ import type { DetailsPage } from "./details/details-page.js";
 export interface Backup {
   capture(at: CopyTarget, choice?: { readonly withHalfMessages?: boolean }): Promise<CapturedPartition>;
   export(at: CopyTarget, range: ExportRange & { readonly carried: boolean }, signal: AbortSignal): Promise<Exported>;
-  captureJobs(group: number, partition: number, from: number, choice?: { readonly withoutDeadLetters?: boolean }): Promise<CapturedJobs>;
+  captureJobs(
+    group: number,
+    partition: number,
+    from: number,
+    choice?: { readonly withoutDeadLetters?: boolean },
+  ): Promise<CapturedJobs>;
   restoreJobs(group: number, partition: number, jobs: FinishedJobs): Promise<void>;
   indexAttached(at: CopyTarget, offset: number, signal: AbortSignal): Promise<Indexed>;
   exportDetails(at: CopyTarget, request: DetailsRead): Promise<ExportedDetails>;

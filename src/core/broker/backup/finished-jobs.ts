@@ -4,7 +4,12 @@ import type { DeadLetter } from "../queues/state/queue-steps.js";
 import type { CapturedJobs } from "./backup-port.js";
 
 /** Returns a page of the finished jobs from `from` to `end`. */
-export function finishedJobs(group: GroupState, from: number, end: number, { withoutDeadLetters = false } = {}): CapturedJobs {
+export function finishedJobs(
+  group: GroupState,
+  from: number,
+  end: number,
+  { withoutDeadLetters = false } = {},
+): CapturedJobs {
   const dead = withoutDeadLetters ? [] : group.dead.offsets.list(from, backupLimits.deadLettersAtOnce + 1);
   let to = Math.min(end, dead[backupLimits.deadLettersAtOnce] ?? end);
   const finished: [number, number][] = [];
@@ -17,6 +22,8 @@ export function finishedJobs(group: GroupState, from: number, end: number, { wit
     finished.push([first, after]);
     first = group.nextFinished(after);
   }
-  const deadLetters = dead.filter((offset) => offset < to).map((offset) => ({ offset, ...(group.dead.get(offset) as DeadLetter) }));
+  const deadLetters = dead
+    .filter((offset) => offset < to)
+    .map((offset) => ({ offset, ...(group.dead.get(offset) as DeadLetter) }));
   return { finished, deadLetters, next: to < end ? to : 0 };
 }

@@ -1,4 +1,7 @@
-/** An attached partition begins without the state that its batches had built: delays, priorities, job ids and flows. A restore builds it again. */
+/**
+ * An attached partition begins without the state that its batches had built: delays, priorities, job ids and flows. A
+ * restore builds it again.
+ */
 import { QuireError } from "../../../base/errors.js";
 import { offset as toOffset } from "../../../base/ids.js";
 import { backupLimits } from "../../../base/limits.js";
@@ -24,25 +27,44 @@ export const takesAttachedJobs = (replica: Replica): boolean =>
   isUntouchedCopy(replica) && findState(replica, TierState)?.attached?.endOffset === replica.highWatermark;
 
 /** Handles the batches of one read. @throws QuireError PRECONDITION_FAILED, and as `Cursor.read` */
-export async function indexAttached(options: CursorOptions, led: LedQueuePartition, offset: number, signal: AbortSignal): Promise<Indexed> {
+export async function indexAttached(
+  options: CursorOptions,
+  led: LedQueuePartition,
+  offset: number,
+  signal: AbortSignal,
+): Promise<Indexed> {
   const { topic, partition, replica } = led;
   const end = findState(replica, TierState)?.attached?.endOffset;
-  if (end === undefined) throw new QuireError("PRECONDITION_FAILED", `${topic}/${partition} is not attached; run quire restore --attach --take-over first`);
+  if (end === undefined)
+    throw new QuireError(
+      "PRECONDITION_FAILED",
+      `${topic}/${partition} is not attached; run quire restore --attach --take-over first`,
+    );
   const from = Math.max(offset, earliestOffset(replica));
   if (from >= end) return { nextOffset: end, committedHalfMessages: [] };
   const cursor = new Cursor(options, { topic, partition, ...AS_COPY }, toOffset(from));
-  const frames = (await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted)).filter(({ baseOffset }) => baseOffset < end);
+  const frames = (await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted)).filter(
+    ({ baseOffset }) => baseOffset < end,
+  );
   // Retention may have moved during the read, and a mark without its record would stop a group.
   const range = { from: Math.max(from, earliestOffset(replica)), end };
-  if (takesAttachedJobs(replica)) await Promise.all(frames.flatMap((frame) => stepsOf(led, frame, range)).map((step) => led.writer.write(step)));
-  const committedHalfMessages = frames.filter(commitsHalfMessage).flatMap(({ recordIndex }) => (recordIndex ? decodeHalfIndex(recordIndex) : []));
+  if (takesAttachedJobs(replica))
+    await Promise.all(frames.flatMap((frame) => stepsOf(led, frame, range)).map((step) => led.writer.write(step)));
+  const committedHalfMessages = frames
+    .filter(commitsHalfMessage)
+    .flatMap(({ recordIndex }) => (recordIndex ? decodeHalfIndex(recordIndex) : []));
   return { nextOffset: Math.min(cursor.position, end), committedHalfMessages };
 }
 
-function stepsOf(led: LedQueuePartition, frame: Frame, { from, end }: { readonly from: number; readonly end: number }): IndexAttachedStep[] {
+function stepsOf(
+  led: LedQueuePartition,
+  frame: Frame,
+  { from, end }: { readonly from: number; readonly end: number },
+): IndexAttachedStep[] {
   const { baseOffset, acceptedTimeMs } = frame;
   const index = recordIndexOf(led, copiedBatch(frame), led.replica, led.services.view);
-  const jobs = index === undefined ? [] : decodeJobIndex(index.bytes).jobs.filter(({ position }) => baseOffset + position >= from);
+  const jobs =
+    index === undefined ? [] : decodeJobIndex(index.bytes).jobs.filter(({ position }) => baseOffset + position >= from);
   const steps: IndexAttachedStep[] = [];
   while (jobs.length > 0) {
     const rows = encodeJobIndex({ occurrence: undefined, jobs: jobs.splice(0, JOBS_PER_STEP) }).toString("base64");

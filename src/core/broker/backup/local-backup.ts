@@ -23,7 +23,17 @@ import type { CursorOptions } from "../read/cursor.js";
 import { earliestOffset } from "../readable-range.js";
 import { TierState } from "../tiers/state/tier-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
-import type { Backup, CapturedJobs, CapturedPartition, DetailsRead, DetailsWrite, Exported, ExportedDetails, ExportRange, Indexed } from "./backup-port.js";
+import type {
+  Backup,
+  CapturedJobs,
+  CapturedPartition,
+  DetailsRead,
+  DetailsWrite,
+  Exported,
+  ExportedDetails,
+  ExportRange,
+  Indexed,
+} from "./backup-port.js";
 import { exportDetails, hasJobDetails } from "./details/export-details.js";
 import { importDetails } from "./details/import-details.js";
 import { exportCarried, exportLog } from "./export-batches.js";
@@ -49,7 +59,8 @@ export class LocalBackup implements Backup {
     const replica = await this.#confirmed(at);
     const transactions = findState(replica, OpenTransactions);
     const startOffset = earliestOffset(replica);
-    const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
+    const isNeeded = ({ from, to }: { from: number; to: number }): boolean =>
+      (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
     const hasJobs = (findState(replica, QueueState) ?? findState(replica, FlowState)) !== undefined;
     const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
     const halfCapture = withHalfMessages ? this.#options.parts.captureHalfMessages(replica) : 0;
@@ -67,18 +78,35 @@ export class LocalBackup implements Backup {
       ),
       hasTransactions: transactions !== undefined || this.#options.view.topic(COORDINATOR_TOPIC) !== undefined,
       hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
-      hasHiddenJobs: findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
-      ...(this.#options.view.featureLevel >= JOB_FEATURES_LEVEL && { hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)) }),
+      hasHiddenJobs:
+        findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
+      ...(this.#options.view.featureLevel >= JOB_FEATURES_LEVEL && {
+        hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)),
+      }),
     };
   }
 
-  /** The leadership is confirmed for each request, because a replaced leader may lack the marker that has aborted a batch. */
-  async export(at: CopyTarget, range: ExportRange & { readonly carried: boolean }, signal: AbortSignal): Promise<Exported> {
+  /**
+   * The leadership is confirmed for each request, because a replaced leader may lack the marker that has aborted a
+   * batch.
+   */
+  async export(
+    at: CopyTarget,
+    range: ExportRange & { readonly carried: boolean },
+    signal: AbortSignal,
+  ): Promise<Exported> {
     const replica = await this.#confirmed(at);
-    return await (range.carried ? exportCarried(this.#options, replica, range) : exportLog(this.#options, at, range, signal));
+    return await (range.carried
+      ? exportCarried(this.#options, replica, range)
+      : exportLog(this.#options, at, range, signal));
   }
 
-  async captureJobs(group: number, partition: number, from: number, choice: { readonly withoutDeadLetters?: boolean } = {}): Promise<CapturedJobs> {
+  async captureJobs(
+    group: number,
+    partition: number,
+    from: number,
+    choice: { readonly withoutDeadLetters?: boolean } = {},
+  ): Promise<CapturedJobs> {
     const { queues } = this.#options;
     const led = queues.dispatcher(group, partition).partition;
     await confirm(this.#options, led, led.replica);
@@ -87,12 +115,21 @@ export class LocalBackup implements Backup {
 
   async restoreJobs(group: number, partition: number, jobs: FinishedJobs): Promise<void> {
     const { replica, writer } = this.#options.queues.dispatcher(group, partition).partition;
-    const { refused } = await writer.write({ kind: "restore", group, ...jobs, ...(takesAttachedJobs(replica) && { from: earliestOffset(replica) }) });
+    const { refused } = await writer.write({
+      kind: "restore",
+      group,
+      ...jobs,
+      ...(takesAttachedJobs(replica) && { from: earliestOffset(replica) }),
+    });
     if (refused.length === 0) return;
     const limit = backupLimits.unfinishedMax;
-    throw new QuireError("INVALID_FIELD", `finished leaves more than ${limit} jobs before offset ${refused[0]} unfinished; send the ranges in rising order`, {
-      details: { field: "finished", limit },
-    });
+    throw new QuireError(
+      "INVALID_FIELD",
+      `finished leaves more than ${limit} jobs before offset ${refused[0]} unfinished; send the ranges in rising order`,
+      {
+        details: { field: "finished", limit },
+      },
+    );
   }
 
   async indexAttached(at: CopyTarget, offset: number, signal: AbortSignal): Promise<Indexed> {

@@ -4,7 +4,8 @@ import type { ProduceRequest } from "../data-plane-port.js";
 import type { RecordCodec, RecordCursor } from "../formats/record-codec.js";
 
 /**
- * Refuses a batch for a compacted topic if a record has no key, because compaction would keep that record for ever. Compressed batches are not checked.
+ * Refuses a batch for a compacted topic if a record has no key, because compaction would keep that record for ever.
+ * Compressed batches are not checked.
  *
  * @throws QuireError INVALID_FIELD, CORRUPT_BATCH
  */
@@ -13,7 +14,10 @@ export function checkKeys({ topic, batch }: ProduceRequest, records: Pick<Record
   const position = batch.kafka?.firstKeyless ?? firstKeyless(records.cursor(batch.body));
   if (position < 0) return;
   const description = `topic ${topic} is compacted, and record ${position} of the batch has no key; give every record a key`;
-  throw new QuireError("INVALID_FIELD", description, { details: { topic, position }, fields: [{ field: "batch.records", description }] });
+  throw new QuireError("INVALID_FIELD", description, {
+    details: { topic, position },
+    fields: [{ field: "batch.records", description }],
+  });
 }
 
 function firstKeyless(cursor: RecordCursor): number {

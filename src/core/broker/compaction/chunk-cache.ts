@@ -17,7 +17,10 @@ export interface ChunkRequest {
   readonly withHidden?: boolean;
 }
 
-/** Keeps the chunks of which consumers or queue groups have read only a part, so that small reads do not read a whole chunk each. One cache serves all partitions. */
+/**
+ * Keeps the chunks of which consumers or queue groups have read only a part, so that small reads do not read a whole
+ * chunk each. One cache serves all partitions.
+ */
 export class ChunkCache {
   readonly #records: Pick<RecordCodec, "uncompress">;
   /** In the order of their last use. */
@@ -36,7 +39,10 @@ export class ChunkCache {
     return (await readChunk(log, chunk, this.#records)).fragments;
   }
 
-  /** Returns the batches for a consumer's request, and the offset at which the next one continues. Keeps the fragments if some are left. */
+  /**
+   * Returns the batches for a consumer's request, and the offset at which the next one continues. Keeps the fragments
+   * if some are left.
+   */
   take(
     chunk: Chunk,
     fragments: readonly Fragment[],
@@ -65,7 +71,8 @@ export class ChunkCache {
 
   keep(chunk: Chunk, fragments: readonly Fragment[]): void {
     this.drop(chunk);
-    if (this.#fragments.size >= CHUNKS_MAX) for (const oldest of this.#fragments.keys()) if (this.#fragments.delete(oldest)) break;
+    if (this.#fragments.size >= CHUNKS_MAX)
+      for (const oldest of this.#fragments.keys()) if (this.#fragments.delete(oldest)) break;
     this.#fragments.set(chunk, fragments);
   }
 }

@@ -13,7 +13,10 @@ export interface ChunkSummary {
   readonly newestMs: number;
 }
 
-/** The remaining records of a range of offsets, in one entry. The entry may have records outside the range, which no longer count. */
+/**
+ * The remaining records of a range of offsets, in one entry. The entry may have records outside the range, which no
+ * longer count.
+ */
 export interface Chunk extends ChunkSummary {
   readonly from: number;
   readonly to: number;
@@ -23,11 +26,17 @@ export interface Chunk extends ChunkSummary {
 
 /** Says which entries contain the records before `compactedTo`. An offset that no chunk covers has no record. */
 export class ChunkDirectory implements ModuleState {
-  /** The records before this offset are read from chunks, and all others from their batches. No batch contains both kinds. */
+  /**
+   * The records before this offset are read from chunks, and all others from their batches. No batch contains both
+   * kinds.
+   */
   compactedTo = 0;
   /** The log index of the newest chunk. */
   lastIndex = 0;
-  /** Sorted, and without overlaps. The last ones extend beyond `compactedTo` while a batch is spread over several chunks. */
+  /**
+   * Sorted, and without overlaps. The last ones extend beyond `compactedTo` while a batch is spread over several
+   * chunks.
+   */
   #chunks: Chunk[] = [];
 
   get isEmpty(): boolean {
@@ -49,11 +58,18 @@ export class ChunkDirectory implements ModuleState {
     return chunk !== undefined && Math.max(offset, chunk.from) < this.compactedTo ? chunk : undefined;
   }
 
-  /** Estimates how many records of a range were removed. The result is exact unless the range begins or ends within a chunk. */
+  /**
+   * Estimates how many records of a range were removed. The result is exact unless the range begins or ends within a
+   * chunk.
+   */
   countRemoved(from: number, to: number): number {
     const end = Math.min(to, this.compactedTo);
     let removed = Math.max(0, end - from);
-    for (let at = this.#place(from), chunk = this.#chunks[at]; chunk !== undefined && Math.max(from, chunk.from) < end; chunk = this.#chunks[++at]) {
+    for (
+      let at = this.#place(from), chunk = this.#chunks[at];
+      chunk !== undefined && Math.max(from, chunk.from) < end;
+      chunk = this.#chunks[++at]
+    ) {
       removed -= partOf(chunk, Math.max(from, chunk.from), Math.min(end, chunk.to)).records;
     }
     return removed;
@@ -107,7 +123,12 @@ export class ChunkDirectory implements ModuleState {
     this.lastIndex = reader.number();
     while (reader.hasMore) {
       const from = (this.#chunks.at(-1)?.to ?? 0) + reader.number();
-      this.#chunks.push(chunkOf({ from, to: from + reader.number(), index: reader.number(), bytes: reader.number() }, readSummary(reader)));
+      this.#chunks.push(
+        chunkOf(
+          { from, to: from + reader.number(), index: reader.number(), bytes: reader.number() },
+          readSummary(reader),
+        ),
+      );
     }
   }
 
@@ -132,11 +153,18 @@ export const chunkOf = (
 /** Returns a part of a chunk, as if its records were spread evenly. */
 function partOf(chunk: Chunk, from: number, to: number): Chunk {
   const share = (amount: number): number => Math.ceil(amount * ((to - from) / (chunk.to - chunk.from)));
-  const summary = { ...chunk, records: Math.min(to - from, share(chunk.records)), hiddenBytes: share(chunk.hiddenBytes) };
+  const summary = {
+    ...chunk,
+    records: Math.min(to - from, share(chunk.records)),
+    hiddenBytes: share(chunk.hiddenBytes),
+  };
   return chunkOf({ from, to, index: chunk.index, bytes: share(chunk.bytes) }, summary);
 }
 
-export function writeSummary(writer: ByteWriter, { records, hiddenBytes, maxTimestampMs, newestMs }: ChunkSummary): void {
+export function writeSummary(
+  writer: ByteWriter,
+  { records, hiddenBytes, maxTimestampMs, newestMs }: ChunkSummary,
+): void {
   for (const value of [records, hiddenBytes, maxTimestampMs, newestMs]) writer.number(value);
 }
 

@@ -7,10 +7,15 @@ import type { ChunkSummary } from "./chunk-directory.js";
 import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";
 import type { ChunkStep } from "./pass-steps.js";
 
-/** A chunk is full at this size or this number of fragments. A consumer that wants one record reads and decodes its whole chunk. */
+/**
+ * A chunk is full at this size or this number of fragments. A consumer that wants one record reads and decodes its
+ * whole chunk.
+ */
 export const CHUNK_BYTES = MIB;
 const CHUNK_FRAGMENTS = 8_192;
-/** A chunk also ends when it replaces this many bytes, so that the log is cut during a pass in which few records remain. */
+/**
+ * A chunk also ends when it replaces this many bytes, so that the log is cut during a pass in which few records remain.
+ */
 const REPLACED_BYTES = 64 * MIB;
 
 export interface ChunkWriterOptions {
@@ -75,7 +80,10 @@ export class ChunkWriter {
     const draft = this.#draft;
     const bytes = fragment.body.length;
     if (draft.bodyBytes + bytes > this.#bodies.length)
-      this.#bodies = Buffer.concat([this.#bodies], draft.bodyBytes + bytes + Math.min(draft.bodyBytes + bytes, CHUNK_BYTES));
+      this.#bodies = Buffer.concat(
+        [this.#bodies],
+        draft.bodyBytes + bytes + Math.min(draft.bodyBytes + bytes, CHUNK_BYTES),
+      );
     this.#bodies.set(fragment.body, draft.bodyBytes);
     draft.table.add(fragment);
     draft.fragments += 1;
@@ -88,7 +96,8 @@ export class ChunkWriter {
     draft.maxTimestampMs = Math.max(draft.maxTimestampMs, fragment.maxTimestampMs);
     const { spanMsMax } = this.#options;
     const dateMs = this.#dateOf(fragment, source);
-    // Only the chunk remembers a date that is not the fragment's own. Newer fragments would move that date forward in each pass.
+    // Only the chunk remembers a date that is not the fragment's own. Newer fragments would move that date forward in
+    // each pass.
     const hasOwnDate = acceptedMsOf(fragment) <= dateMs + spanMsMax;
     draft.newestMsMax = Math.min(draft.newestMsMax, hasOwnDate ? dateMs + spanMsMax : dateMs);
     draft.newestMs = Math.max(draft.newestMs, dateMs);
@@ -127,17 +136,24 @@ export class ChunkWriter {
     });
   }
 
-  /** Returns a fragment that fits into an answer. A record of a compressed batch can be larger than any batch, and then stays compressed. */
+  /**
+   * Returns a fragment that fits into an answer. A record of a compressed batch can be larger than any batch, and then
+   * stays compressed.
+   */
   async shrink(fragment: Fragment, bytesMax: number): Promise<Fragment> {
     const body = await this.#options.records.gzip(fragment.body);
     if (body.length <= bytesMax) return { ...fragment, compression: Compression.gzip, body };
     throw new QuireError(
       "RECORD_TOO_LARGE",
-      `the record at offset ${fragment.baseOffset} is ${body.length} bytes after compression; the limit is ${bytesMax}; write a smaller record with its key`,
+      `the record at offset ${fragment.baseOffset} is ${body.length} bytes after compression; ` +
+        `the limit is ${bytesMax}; write a smaller record with its key`,
     );
   }
 
-  /** Frames of version 1 have no accepted time, and a time in the future comes from a wrong clock. Such records count from their first pass. */
+  /**
+   * Frames of version 1 have no accepted time, and a time in the future comes from a wrong clock. Such records count
+   * from their first pass.
+   */
   #dateOf(fragment: Fragment, { chunk }: FragmentSource): number {
     const { latestMs, isCertain } = this.#options.now;
     const dateMs = Math.min(acceptedMsOf(fragment), chunk?.newestMs ?? Number.POSITIVE_INFINITY);

@@ -13,7 +13,11 @@ export interface CompactedFrames {
   readonly removed: readonly { readonly from: number; readonly to: number }[];
 }
 
-/** Reads records for queue groups from one chunk, beginning at an offset that is compacted. @throws QuireError as `readChunk` */
+/**
+ * Reads records for queue groups from one chunk, beginning at an offset that is compacted.
+ *
+ * @throws QuireError as `readChunk`
+ */
 export async function compactedFrames(
   replica: Replica,
   chunks: ChunkCache,
@@ -32,6 +36,8 @@ export async function compactedFrames(
   if (taken.length < later.length) chunks.keep(chunk, fragments);
   else chunks.drop(chunk);
   const starts = [offset, ...taken.map(endOfFragment)];
-  const removed = starts.map((from, at) => ({ from, to: later[at]?.baseOffset ?? end })).filter(({ from, to }) => from < to);
+  const removed = starts
+    .map((from, at) => ({ from, to: later[at]?.baseOffset ?? end }))
+    .filter(({ from, to }) => from < to);
   return { frames: taken.map((fragment) => frameOfFragment(fragment, chunk.index)), removed };
 }

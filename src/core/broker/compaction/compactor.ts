@@ -17,9 +17,15 @@ import { PassLog } from "./pass-log.js";
 import { type PassPlan, planPass } from "./pass-plan.js";
 import { PassState } from "./pass-state.js";
 
-/** After a failed pass, a partition waits for this number of checks, because the next pass would read the same records and probably fail again. */
+/**
+ * After a failed pass, a partition waits for this number of checks, because the next pass would read the same records
+ * and probably fail again.
+ */
 const CHECKS_AFTER_FAILURE = 30;
-/** On a nearly full disk, a pass may let the log grow by this size before it has to free as much. The bytes come from the disk's reserve. */
+/**
+ * On a nearly full disk, a pass may let the log grow by this size before it has to free as much. The bytes come from
+ * the disk's reserve.
+ */
 const OVERDRAFT_BYTES = 32 * MIB;
 /** With retention by age, the records of a chunk are at most this part of that age apart. */
 const SPAN_OF_RETENTION = 1 / 8;
@@ -58,7 +64,10 @@ export class Compactor {
   readonly #options: CompactorOptions;
   /** The monotonic time before which a partition gets no pass. */
   readonly #waitingUntilMs = new WeakMap<Replica, number>();
-  /** Until then, no pass may need the object store. One timeout for each tiered partition would keep the others from their turns. */
+  /**
+   * Until then, no pass may need the object store. One timeout for each tiered partition would keep the others from
+   * their turns.
+   */
   #storeRetryMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
   #isStopped = false;
@@ -67,7 +76,10 @@ export class Compactor {
     this.#options = options;
   }
 
-  /** Runs the passes that are due, unless an earlier call still does. The partial passes of a large partition take turns with the other partitions. */
+  /**
+   * Runs the passes that are due, unless an earlier call still does. The partial passes of a large partition take turns
+   * with the other partitions.
+   */
   async check(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -92,15 +104,26 @@ export class Compactor {
     const { view, clock, time, checkMs } = this.#options;
     const { machine: partition, term } = replica;
     // After a restart, the view has the settings of an old snapshot until it is ready.
-    const found = replica.serving && view.ready && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
+    const found =
+      replica.serving && view.ready && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
     const compaction = found?.topic.isReadOnly ? undefined : found && compactionOf(found.topic.settings);
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
     const now = time.now();
-    if (now.earliestMs === 0 || clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY)) return undefined;
-    if (clock.monotonicMs() < this.#storeRetryMs && historyOf(replica).logStart.index < replica.log.logStart.index) return undefined;
+    if (now.earliestMs === 0 || clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY))
+      return undefined;
+    if (clock.monotonicMs() < this.#storeRetryMs && historyOf(replica).logStart.index < replica.log.logStart.index)
+      return undefined;
     const { name, settings } = found.topic;
-    const plan = planPass({ replica, partition, settings: { ...compaction, segmentAgeMs: settings.segmentAgeMs }, now, checkMs });
-    return plan && { replica, term, partition, at: { topic: name, partition: found.partition.partition }, settings, plan };
+    const plan = planPass({
+      replica,
+      partition,
+      settings: { ...compaction, segmentAgeMs: settings.segmentAgeMs },
+      now,
+      checkMs,
+    });
+    return (
+      plan && { replica, term, partition, at: { topic: name, partition: found.partition.partition }, settings, plan }
+    );
   }
 
   /** Returns whether the pass was partial. */
@@ -116,7 +139,10 @@ export class Compactor {
       // Carried records within the pass would count as growth of the log, and make the next pass due.
       await queues.beforeCompaction(replica, plan.to);
       if (this.#obstacle(due) !== undefined) return false;
-      const { cleanTo, removedRecords, isPartial } = await this.#run(due, replica.log.bytes + (mayOverdraw ? OVERDRAFT_BYTES : 0));
+      const { cleanTo, removedRecords, isPartial } = await this.#run(
+        due,
+        replica.log.bytes + (mayOverdraw ? OVERDRAFT_BYTES : 0),
+      );
       metrics.counter("quire_compaction_passes_total", { outcome: "completed" }).add();
       metrics.counter("quire_compaction_removed_records_total", {}).add(removedRecords);
       const tookMs = Math.round(clock.monotonicMs() - beganMs);
@@ -156,7 +182,10 @@ export class Compactor {
       beforeRemoval: (end) => this.#options.parts?.beforeRemoval(replica, end),
       tombstonesTo: plan.tombstonesTo,
       recordBytesMax: servedBytesMaxOf(settings),
-      spanMsMax: hasRetention(settings) && settings.retentionMs > 0 ? settings.retentionMs * SPAN_OF_RETENTION : Number.POSITIVE_INFINITY,
+      spanMsMax:
+        hasRetention(settings) && settings.retentionMs > 0
+          ? settings.retentionMs * SPAN_OF_RETENTION
+          : Number.POSITIVE_INFINITY,
     }).run();
   }
 
@@ -170,17 +199,23 @@ export class Compactor {
 
   /** A batch without an accepted time counts by the date of its segment. */
   #hasAged(acceptedMs: number, { compactionLagMs = 0 }: TopicSettings): boolean {
-    return compactionLagMs === 0 || (acceptedMs > 0 && acceptedMs + compactionLagMs <= this.#options.time.now().earliestMs);
+    return (
+      compactionLagMs === 0 || (acceptedMs > 0 && acceptedMs + compactionLagMs <= this.#options.time.now().earliestMs)
+    );
   }
 
   #obstacle({ replica, term, settings }: Due): string | undefined {
-    if (this.#isStopped || !replica.serving || replica.term !== term) return "this broker no longer leads the partition";
+    if (this.#isStopped || !replica.serving || replica.term !== term)
+      return "this broker no longer leads the partition";
     const present = this.#options.view.partitionOf(replica.replicaSetId)?.topic.settings;
     const isSame = JSON.stringify(present && compactionOf(present)) === JSON.stringify(compactionOf(settings));
     return isSame ? undefined : "the settings of the topic have changed";
   }
 
-  /** All voters need room, because a follower with a full disk cannot refuse chunks: it would then miss the entries that free its space. */
+  /**
+   * All voters need room, because a follower with a full disk cannot refuse chunks: it would then miss the entries that
+   * free its space.
+   */
   #hasRoom({ configuration }: Replica, bytes: number): boolean {
     const { view, hasRoom, hasRoomAt } = this.#options;
     return configuration.voters.every(({ nodeId }) => nodeId === view.self || hasRoomAt(nodeId)) && hasRoom(bytes);
@@ -189,7 +224,14 @@ export class Compactor {
   #failed({ replica, at }: Due, thrown: unknown): void {
     const { clock, checkMs, metrics, logger } = this.#options;
     const { reason, message: why } = toQuireError(thrown);
-    const isLasting = ["UNSUPPORTED", "LOG_CORRUPT", "STORE_DAMAGED", "CORRUPT_BATCH", "RECORD_TOO_LARGE", "DISK_FULL"].includes(reason);
+    const isLasting = [
+      "UNSUPPORTED",
+      "LOG_CORRUPT",
+      "STORE_DAMAGED",
+      "CORRUPT_BATCH",
+      "RECORD_TOO_LARGE",
+      "DISK_FULL",
+    ].includes(reason);
     metrics.counter("quire_compaction_passes_total", { outcome: isLasting ? "failed" : "interrupted" }).add();
     if (reason === "STORE_UNAVAILABLE") this.#storeRetryMs = clock.monotonicMs() + CHECKS_AFTER_FAILURE * checkMs;
     if (isLasting) this.#waitingUntilMs.set(replica, clock.monotonicMs() + CHECKS_AFTER_FAILURE * checkMs);

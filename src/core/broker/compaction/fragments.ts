@@ -1,8 +1,9 @@
 /**
- * A fragment is a part of a batch: records with consecutive offsets, whose bytes are unchanged. Readers get each fragment as a batch.
+ * A fragment is a part of a batch: records with consecutive offsets, whose bytes are unchanged. Readers get each
+ * fragment as a batch.
  *
- * The table of a chunk describes its fragments in order (`formats/bytes.ts`). Offsets, times and terms are differences from the fragment
- * before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
+ * The table of a chunk describes its fragments in order (`formats/bytes.ts`). Offsets, times and terms are differences
+ * from the fragment before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
  */
 
 import { crc32 } from "../../../base/algorithms/crc32.js";
@@ -28,7 +29,9 @@ export interface Fragment {
   readonly uncompressedBytes: number;
   /** Whether compaction has removed the records for consumers, and keeps them only for queue groups. */
   readonly isHidden: boolean;
-  /** Whether the body is a whole Kafka batch. A pass converts such a batch, so a chunk has one only if it is malformed. */
+  /**
+   * Whether the body is a whole Kafka batch. A pass converts such a batch, so a chunk has one only if it is malformed.
+   */
   readonly isKafkaBatch?: boolean;
   readonly recordIndex: Buffer | undefined;
   readonly body: Buffer;
@@ -39,7 +42,16 @@ export const endOfFragment = ({ baseOffset, recordCount }: Fragment): number => 
 export const isCompressedFragment = ({ isKafkaBatch, compression, body }: Fragment): boolean =>
   isKafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : compression !== Compression.none;
 
-export const fragmentOfFrame = ({ kind, baseOffset, batch, term: termOf, acceptedTimeMs, bodyFormat, recordIndex, body }: Frame): Fragment => ({
+export const fragmentOfFrame = ({
+  kind,
+  baseOffset,
+  batch,
+  term: termOf,
+  acceptedTimeMs,
+  bodyFormat,
+  recordIndex,
+  body,
+}: Frame): Fragment => ({
   baseOffset,
   recordCount: batch.recordCount,
   term: termOf,
@@ -82,7 +94,10 @@ export const frameOfFragment = (fragment: Fragment, index: number): Frame => ({
   body: fragment.body,
 });
 
-/** The lowest two bits of the flags are the compression. `isEarlier` is the sign of the difference of timestamps, which is too large for zigzag encoding. */
+/**
+ * The lowest two bits of the flags are the compression. `isEarlier` is the sign of the difference of timestamps, which
+ * is too large for zigzag encoding.
+ */
 const COMPRESSION = 3;
 const Flag = { isHidden: 4, isEarlier: 8, hasTerm: 16, hasPriority: 32, hasIndex: 64, isKafkaBatch: 128 } as const;
 
@@ -106,7 +121,9 @@ export class FragmentTableWriter {
     const previous = this.#previous;
     const laterMs = fragment.baseTimestampMs - previous.baseTimestampMs;
     const present =
-      (fragment.term === previous.term ? 0 : Flag.hasTerm) | (fragment.priority === 0 ? 0 : Flag.hasPriority) | (fragment.recordIndex ? Flag.hasIndex : 0);
+      (fragment.term === previous.term ? 0 : Flag.hasTerm) |
+      (fragment.priority === 0 ? 0 : Flag.hasPriority) |
+      (fragment.recordIndex ? Flag.hasIndex : 0);
     const kind = (fragment.isHidden ? Flag.isHidden : 0) | (fragment.isKafkaBatch ? Flag.isKafkaBatch : 0);
     writer.number(fragment.compression | kind | (laterMs < 0 ? Flag.isEarlier : 0) | present);
     writer.number(fragment.baseOffset - previous.baseOffset - previous.recordCount);
@@ -125,7 +142,11 @@ export class FragmentTableWriter {
 
 const NO_BODY = Buffer.alloc(0);
 
-/** Returns the fragments of a chunk. Their bodies are slices of `bodies`, and empty without it. @throws QuireError LOG_CORRUPT */
+/**
+ * Returns the fragments of a chunk. Their bodies are slices of `bodies`, and empty without it.
+ *
+ * @throws QuireError LOG_CORRUPT
+ */
 export function decodeFragments(table: Buffer, bodies?: Buffer): Fragment[] {
   const reader = new ByteReader(table);
   const fragments: Fragment[] = [];

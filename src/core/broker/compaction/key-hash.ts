@@ -4,8 +4,9 @@ import type { Random } from "../../../base/ports.js";
 export const HASH_WORDS = 3;
 
 /**
- * Hashes keys with HalfSipHash-2-4 (Aumasson and Bernstein), whose 32-bit arithmetic is fast in JavaScript. The first two words are its 64-bit result, and the
- * third comes from four further rounds. Each pass draws a new secret, and no hash leaves the broker, so producers cannot choose keys that collide.
+ * Hashes keys with HalfSipHash-2-4 (Aumasson and Bernstein), whose 32-bit arithmetic is fast in JavaScript. The first
+ * two words are its 64-bit result, and the third comes from four further rounds. Each pass draws a new secret, and no
+ * hash leaves the broker, so producers cannot choose keys that collide.
  */
 export class KeyHash {
   readonly #secret: Int32Array;
@@ -46,9 +47,18 @@ export class KeyHash {
 
 const rotate = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
 
-/** Returns a little-endian word of a key. The last word has fewer than four bytes of the key, and its length in the highest byte. */
+/**
+ * Returns a little-endian word of a key. The last word has fewer than four bytes of the key, and its length in the
+ * highest byte.
+ */
 function wordAt(bytes: Uint8Array, at: number, start: number, end: number): number {
-  if (at + 4 <= end) return (bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24);
+  if (at + 4 <= end)
+    return (
+      (bytes[at] as number) |
+      ((bytes[at + 1] as number) << 8) |
+      ((bytes[at + 2] as number) << 16) |
+      ((bytes[at + 3] as number) << 24)
+    );
   let word = (end - start) << 24;
   for (let next = at; next < end; next++) word |= (bytes[next] as number) << (8 * (next - at));
   return word;

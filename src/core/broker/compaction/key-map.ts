@@ -9,8 +9,9 @@ const LOAD_USUAL = 0.5;
 const DISTANCE_MAX = 2 ** 32 - 2;
 
 /**
- * The newest offset of each key, in a hash table with linear probing. A slot has 64 bits of the key's hash, and the third word of the hash chooses the first
- * slot. A search compares at most about 50 slots on average, so it confuses two keys with a probability below 2^-58.
+ * The newest offset of each key, in a hash table with linear probing. A slot has 64 bits of the key's hash, and the
+ * third word of the hash chooses the first slot. A search compares at most about 50 slots on average, so it confuses
+ * two keys with a probability below 2^-58.
  */
 export class KeyMap {
   readonly #words: Int32Array<ArrayBuffer>;
@@ -18,7 +19,10 @@ export class KeyMap {
   readonly #firstOffset: number;
   #size = 0;
 
-  /** The map has room for `keys.min` keys even if that exceeds the memory, because a batch cannot be divided between passes. */
+  /**
+   * The map has room for `keys.min` keys even if that exceeds the memory, because a batch cannot be divided between
+   * passes.
+   */
   constructor(bytesMax: number, firstOffset: number, keys: { readonly min: number; readonly max: number }) {
     const slots = Math.min(Math.ceil(keys.max / LOAD_USUAL), Math.floor(bytesMax / SLOT_BYTES));
     this.#slots = Math.max(slots, Math.ceil(keys.min / LOAD_MAX) + 1);
@@ -50,7 +54,10 @@ export class KeyMap {
     return this.#offsetAt(this.#find(hashes, at));
   }
 
-  /** Gives the memory to a new object, so that V8 frees it with the next collection of new objects. The map must not be used afterwards. */
+  /**
+   * Gives the memory to a new object, so that V8 frees it with the next collection of new objects. The map must not be
+   * used afterwards.
+   */
   free(): void {
     const { buffer } = this.#words;
     structuredClone(buffer, { transfer: [buffer] });

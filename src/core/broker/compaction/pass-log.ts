@@ -19,7 +19,10 @@ import { type ReadChunk, readChunk } from "./read-chunk.js";
 const READ_BYTES = MIB;
 /** The number of steps that may wait for their commit. A batch of a producer waits behind them. */
 const PROPOSED_MAX = 2;
-/** The part of each read that counts for `ReadPace`. A pass reads new records twice and the older ones once, and must still keep up with producers. */
+/**
+ * The part of each read that counts for `ReadPace`. A pass reads new records twice and the older ones once, and must
+ * still keep up with producers.
+ */
 const PACED_SHARE = 0.5;
 
 export interface PassLogOptions {
@@ -38,11 +41,17 @@ export interface PassLogOptions {
 
 const interrupted = (why: string): QuireError => new QuireError("CANCELLED", why);
 
-/** The reads and writes of one pass. Its methods throw a `QuireError`: CANCELLED if the pass cannot continue, or that of the log or the replica. */
+/**
+ * The reads and writes of one pass. Its methods throw a `QuireError`: CANCELLED if the pass cannot continue, or that of
+ * the log or the replica.
+ */
 export class PassLog {
   readonly #options: PassLogOptions;
   readonly #proposed: Promise<Placed | Error>[] = [];
-  /** Reads of a long range take turns with two buffers. New ones would live long enough to stay until V8 collects its whole heap. */
+  /**
+   * Reads of a long range take turns with two buffers. New ones would live long enough to stay until V8 collects its
+   * whole heap.
+   */
   readonly #memories: Buffer[] = [];
   #pass = 0;
   #sequence = 0;
@@ -87,7 +96,10 @@ export class PassLog {
     );
   }
 
-  /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works, and later reuses their memory. */
+  /**
+   * Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works,
+   * and later reuses their memory.
+   */
   async *batches(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { replica, pause } = this.#options;
     const start = Math.max(from, historyOf(replica).startOffset);
@@ -104,7 +116,9 @@ export class PassLog {
         await pause();
         const aborted = abortedOffsets(replica);
         const isCommitted = (frame: Frame): boolean => !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1));
-        yield frames.filter((frame) => hasRecords(frame) && frame.baseOffset < to && isCommitted(frame) && !frame.isAborted).map(fragmentOfFrame);
+        yield frames
+          .filter((frame) => hasRecords(frame) && frame.baseOffset < to && isCommitted(frame) && !frame.isAborted)
+          .map(fragmentOfFrame);
       }
     } finally {
       await reading?.catch(() => undefined);
@@ -115,7 +129,8 @@ export class PassLog {
   async #readAfter(last: Frame, turn: number): Promise<Frame[]> {
     const log = historyOf(this.#options.replica);
     this.#memories[turn] ??= memoryForReads(READ_BYTES);
-    const from = last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1);
+    const from =
+      last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1);
     return await this.#read(from, this.#memories[turn]);
   }
 
@@ -147,7 +162,8 @@ export class PassLog {
     const { obstacle, state } = this.#options;
     const why = obstacle();
     if (why !== undefined) throw interrupted(why);
-    if (state.runningPass !== this.#pass) throw interrupted("the partition has refused a step, for example because a queue group has begun");
+    if (state.runningPass !== this.#pass)
+      throw interrupted("the partition has refused a step, for example because a queue group has begun");
   }
 
   #propose(proposal: Proposal): Promise<Placed | Error> {

@@ -1,4 +1,7 @@
-/** Decides when a partition needs a pass. A pass writes all remaining records again, so the work that waits must be in proportion to their size. */
+/**
+ * Decides when a partition needs a pass. A pass writes all remaining records again, so the work that waits must be in
+ * proportion to their size.
+ */
 
 import { KIB, MIB } from "../../../base/limits.js";
 import type { Moment } from "../../../base/ports.js";
@@ -30,7 +33,10 @@ export interface PassPlan {
   /** The range of the records that no pass has examined and that no open transaction precedes. */
   readonly from: number;
   readonly to: number;
-  /** The records before this offset are older than the lag, by the dates of their segments. Later ones may be old enough too. */
+  /**
+   * The records before this offset are older than the lag, by the dates of their segments. Later ones may be old enough
+   * too.
+   */
   readonly oldTo: number;
   readonly tombstonesTo: number;
   /** Whether the pass is useless unless the record at `from` is old enough. */
@@ -43,7 +49,10 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
   const state = partition.stateOf(PassState);
   const directory = partition.stateOf(ChunkDirectory);
   const from = Math.max(state.cleanTo, partition.logStartOffset());
-  const to = Math.min(replica.highWatermark, partition.find(OpenTransactions)?.firstNeededOffset() ?? Number.POSITIVE_INFINITY);
+  const to = Math.min(
+    replica.highWatermark,
+    partition.find(OpenTransactions)?.firstNeededOffset() ?? Number.POSITIVE_INFINITY,
+  );
   const oldSegment = wholeLogOf(replica)
     .segments()
     .findLast(({ endedMs }) => endedMs + settings.compactionLagMs <= now.earliestMs);
@@ -53,7 +62,8 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
   if (state.isBehind) return plan;
 
   const { bytes } = directory;
-  // Without new records, the log has grown by other entries, such as the commits of consumer groups. Chunks keep those from being dropped.
+  // Without new records, the log has grown by other entries, such as the commits of consumer groups. Chunks keep those
+  // from being dropped.
   const hasGrown = grownBytes(planned) - bytes >= Math.max(bytes, GROWTH_BYTES_MIN);
   if (hasGrown && bytes > 0 && from === replica.highWatermark) return plan;
 
@@ -64,7 +74,9 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
   if (isOverdue && (tombstonesTo > 0 || finishedBytes > 0)) return plan;
   if (isRested && 2 * finishedBytes > bytes) return plan;
   const hasManyRecords = isRested && oldTo - from >= directory.chunks.reduce((sum, { records }) => sum + records, 0);
-  return from < to && (hasGrown || isOverdue || hasManyRecords) ? { ...plan, needsOldRecord: oldTo <= from } : undefined;
+  return from < to && (hasGrown || isOverdue || hasManyRecords)
+    ? { ...plan, needsOldRecord: oldTo <= from }
+    : undefined;
 }
 
 const waitMs = ({ settings, checkMs }: PlannedPartition, bytes: number): number =>
@@ -73,7 +85,10 @@ const waitMs = ({ settings, checkMs }: PlannedPartition, bytes: number): number 
 /** Returns the size of the log from the segment on in which the last pass has begun, or from that of an older chunk. */
 function grownBytes({ replica, partition }: PlannedPartition): number {
   const log = wholeLogOf(replica);
-  const since = Math.min(partition.stateOf(PassState).recent.at(-1)?.index ?? 0, partition.stateOf(ChunkDirectory).oldestNeededIndex());
+  const since = Math.min(
+    partition.stateOf(PassState).recent.at(-1)?.index ?? 0,
+    partition.stateOf(ChunkDirectory).oldestNeededIndex(),
+  );
   return log.segments().reduce((rest, { last, bytes }) => (last.index < since ? rest - bytes : rest), log.bytes);
 }
 
@@ -82,5 +97,8 @@ function finishedJobBytes(partition: PartitionState): number {
   const queues = partition.find(QueueState);
   if (queues === undefined) return 0;
   const { chunks } = partition.stateOf(ChunkDirectory);
-  return chunks.reduce((sum, { from, to, hiddenBytes }) => (hiddenBytes > 0 && queues.nextNeeded(from) >= to ? sum + hiddenBytes : sum), 0);
+  return chunks.reduce(
+    (sum, { from, to, hiddenBytes }) => (hiddenBytes > 0 && queues.nextNeeded(from) >= to ? sum + hiddenBytes : sum),
+    0,
+  );
 }

@@ -14,7 +14,9 @@ const LIST_LENGTH_MAX = 64;
 interface RunningPass {
   readonly index: number;
   readonly term: number;
-  /** `QueueState.newestGroup` at the beginning. A later group needs records that the leader may have decided to remove. */
+  /**
+   * `QueueState.newestGroup` at the beginning. A later group needs records that the leader may have decided to remove.
+   */
   readonly newestGroup: number;
   /** The sequence of the next step. */
   sequence: number;
@@ -50,9 +52,20 @@ interface Passes {
   tombstones: Tombstones[];
 }
 
-const noPasses = (): Passes => ({ cleanTo: 0, endedMs: 0, running: undefined, unfinished: undefined, isBehind: false, recent: [], tombstones: [] });
+const noPasses = (): Passes => ({
+  cleanTo: 0,
+  endedMs: 0,
+  running: undefined,
+  unfinished: undefined,
+  isBehind: false,
+  recent: [],
+  tombstones: [],
+});
 
-/** The replicated progress of compaction. Applies the steps of passes, and ignores those that no longer fit the partition. */
+/**
+ * The replicated progress of compaction. Applies the steps of passes, and ignores those that no longer fit the
+ * partition.
+ */
 export class PassState implements ModuleState {
   readonly #states: ModuleStates;
   #passes = noPasses();
@@ -85,7 +98,10 @@ export class PassState implements ModuleState {
     return this.#passes.running?.index;
   }
 
-  /** A pass need not move the chunks after this log index, because they do not keep the log from being cut where the work has begun. */
+  /**
+   * A pass need not move the chunks after this log index, because they do not keep the log from being cut where the
+   * work has begun.
+   */
   get freshAfter(): number {
     return this.#passes.unfinished?.index ?? Number.POSITIVE_INFINITY;
   }
@@ -95,7 +111,10 @@ export class PassState implements ModuleState {
     return this.#passes.recent;
   }
 
-  /** Returns the offset before which all tombstones have been the only records of their keys since `timeMs`; 0 if there are no such tombstones. */
+  /**
+   * Returns the offset before which all tombstones have been the only records of their keys since `timeMs`; 0 if there
+   * are no such tombstones.
+   */
   tombstonesTo(timeMs: number): number {
     return this.#passes.tombstones.findLast(({ sinceMs }) => sinceMs <= timeMs)?.to ?? 0;
   }
@@ -105,7 +124,8 @@ export class PassState implements ModuleState {
     const { pass, sequence, step } = decodeStep(entry.body);
     const { running } = this.#passes;
     if (running?.index !== pass) return;
-    const isNext = running.term === entry.term && running.sequence === sequence && running.newestGroup === this.#newestGroup;
+    const isNext =
+      running.term === entry.term && running.sequence === sequence && running.newestGroup === this.#newestGroup;
     running.sequence += 1;
     if (!isNext || !this.#fits(step, running, entry, logStartOffset)) this.#passes.running = undefined;
     else if (step.kind === "end") this.#end(step, entry);
@@ -142,18 +162,30 @@ export class PassState implements ModuleState {
     passes.unfinished ??= { index, offset };
     passes.isBehind = true;
     const all = [...passes.recent, { index, offset, lastIndex: index, lastOffset: offset, bytes: 0 }];
-    passes.recent = all.filter((_, at) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > Math.max(compactedTo, logStartOffset));
+    passes.recent = all.filter(
+      (_, at) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > Math.max(compactedTo, logStartOffset),
+    );
     if (passes.recent.length > LIST_LENGTH_MAX) mergeClosest(passes.recent);
   }
 
-  #fits(step: ChunkStep | EndStep, { writtenTo }: RunningPass, { baseOffset: nextOffset }: Frame, logStartOffset: number): boolean {
+  #fits(
+    step: ChunkStep | EndStep,
+    { writtenTo }: RunningPass,
+    { baseOffset: nextOffset }: Frame,
+    logStartOffset: number,
+  ): boolean {
     const replacedTo = Math.max(this.#directory.compactedTo, logStartOffset);
     if (step.kind === "end") return step.cleanTo <= replacedTo && step.tombstonesTo <= this.cleanTo;
     const end = Math.min(nextOffset, this.#states.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
     return step.from <= Math.max(replacedTo, writtenTo) && step.to <= end;
   }
 
-  #addChunk({ from, to, wholeTo, fragmentsFrom, fragmentsTo, summary }: ChunkStep, running: RunningPass, entry: Frame, logStartOffset: number): void {
+  #addChunk(
+    { from, to, wholeTo, fragmentsFrom, fragmentsTo, summary }: ChunkStep,
+    running: RunningPass,
+    entry: Frame,
+    logStartOffset: number,
+  ): void {
     const directory = this.#directory;
     const bytes = frameBytes(entry);
     running.writtenTo = to;
@@ -164,7 +196,9 @@ export class PassState implements ModuleState {
     directory.replace(
       from,
       to,
-      fragmentsFrom === fragmentsTo ? undefined : chunkOf({ from: fragmentsFrom, to: fragmentsTo, index: entry.index, bytes }, summary),
+      fragmentsFrom === fragmentsTo
+        ? undefined
+        : chunkOf({ from: fragmentsFrom, to: fragmentsTo, index: entry.index, bytes }, summary),
     );
     directory.trimmed(logStartOffset);
     directory.compactedTo = Math.max(directory.compactedTo, wholeTo);
@@ -179,27 +213,40 @@ export class PassState implements ModuleState {
     passes.cleanTo = Math.max(passes.cleanTo, cleanTo);
     passes.endedMs = acceptedTimeMs;
     passes.isBehind = isPartial;
-    // Under constant load all passes may be partial. Their chunks must then be moved too, or the log could never be cut after them.
+    // Under constant load all passes may be partial. Their chunks must then be moved too, or the log could never be cut
+    // after them.
     if (!isPartial || cleanTo >= (passes.unfinished?.offset ?? 0)) passes.unfinished = undefined;
     passes.tombstones = passes.tombstones.filter(({ to }) => to > tombstonesTo);
     if (!hasTombstones) return;
-    passes.tombstones.push({ to: passes.cleanTo, sinceMs: Math.max(acceptedTimeMs, passes.tombstones.at(-1)?.sinceMs ?? 0) });
+    passes.tombstones.push({
+      to: passes.cleanTo,
+      sinceMs: Math.max(acceptedTimeMs, passes.tombstones.at(-1)?.sinceMs ?? 0),
+    });
     if (passes.tombstones.length > LIST_LENGTH_MAX) passes.tombstones.splice(mostCrowded(passes.tombstones), 1);
   }
 }
 
 /**
- * Merges the two neighbours that span the fewest entries, but never the running pass. An item that took part in every merge would never leave the list, and
- * retention would subtract its long deleted chunks from the size of the partition.
+ * Merges the two neighbours that span the fewest entries, but never the running pass. An item that took part in every
+ * merge would never leave the list, and retention would subtract its long deleted chunks from the size of the
+ * partition.
  */
 function mergeClosest(recent: RecentPass[]): void {
   const spans = recent.slice(2).map(({ index }, before) => index - (recent[before] as RecentPass).index);
   const at = spans.indexOf(Math.min(...spans));
   const [first, second] = recent.slice(at) as [RecentPass, RecentPass];
-  recent.splice(at, 2, { ...first, lastIndex: second.lastIndex, lastOffset: second.lastOffset, bytes: first.bytes + second.bytes });
+  recent.splice(at, 2, {
+    ...first,
+    lastIndex: second.lastIndex,
+    lastOffset: second.lastOffset,
+    bytes: first.bytes + second.bytes,
+  });
 }
 
-/** Returns the position of the item whose neighbours are closest in time. Without this item, its tombstones wait for the time of the next one. */
+/**
+ * Returns the position of the item whose neighbours are closest in time. Without this item, its tombstones wait for the
+ * time of the next one.
+ */
 function mostCrowded(list: readonly Tombstones[]): number {
   const spans = list.slice(2).map(({ sinceMs }, before) => sinceMs - (list[before] as Tombstones).sinceMs);
   return spans.indexOf(Math.min(...spans)) + 1;

@@ -1,7 +1,9 @@
 /**
- * The steps of a pass. A pass begins with an empty entry of kind `compactionBegin`, and each step is an entry of kind `compactionStep`.
+ * The steps of a pass. A pass begins with an empty entry of kind `compactionBegin`, and each step is an entry of kind
+ * `compactionStep`.
  *
- * Format (`formats/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
+ * Format (`formats/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the
+ * fields in the order of `encodeStep`.
  */
 
 import { ByteReader, ByteWriter } from "../formats/bytes.js";
@@ -55,24 +57,31 @@ export function encodeStep({ pass, sequence, step }: NumberedStep): Buffer {
   const writer = new ByteWriter();
   for (const value of [VERSION, pass, sequence, Kind[step.kind]]) writer.number(value);
   if (step.kind === "end") {
-    for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)]) writer.number(value);
+    for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)])
+      writer.number(value);
     return writer.written;
   }
-  for (const value of [step.from, step.to, step.wholeTo, step.fragmentsFrom, step.fragmentsTo, step.uncompressedBytes]) writer.number(value);
+  for (const value of [step.from, step.to, step.wholeTo, step.fragmentsFrom, step.fragmentsTo, step.uncompressedBytes])
+    writer.number(value);
   writeSummary(writer, step.summary);
   writer.bytes(step.table);
   writer.number(step.bodies.length);
   return Buffer.concat([writer.written, step.bodies]);
 }
 
-/** Does not look into the table and the bodies of a chunk, which are slices of `body`. @throws QuireError UNSUPPORTED for a newer release; LOG_CORRUPT */
+/**
+ * Does not look into the table and the bodies of a chunk, which are slices of `body`.
+ *
+ * @throws QuireError UNSUPPORTED for a newer release; LOG_CORRUPT
+ */
 export function decodeStep(body: Buffer): NumberedStep {
   const reader = new ByteReader(body);
   checkVersion("an entry of compaction", reader.number(), VERSION);
   const pass = reader.number();
   const sequence = reader.number();
   const kind = reader.number();
-  if (kind !== Kind.chunk && kind !== Kind.end) throw corruptEntry(`a step of compaction is of the unknown kind ${kind}`);
+  if (kind !== Kind.chunk && kind !== Kind.end)
+    throw corruptEntry(`a step of compaction is of the unknown kind ${kind}`);
   return { pass, sequence, step: kind === Kind.chunk ? readChunk(reader) : readEnd(reader) };
 }
 
@@ -83,7 +92,10 @@ function readChunk(reader: ByteReader): ChunkStep {
   const fragmentsFrom = reader.number();
   const fragmentsTo = reader.number();
   if (from >= to || wholeTo > to || fragmentsFrom < from || fragmentsTo < fragmentsFrom || fragmentsTo > to) {
-    throw corruptEntry(`a chunk has the offsets ${from} to ${to}, fragments from ${fragmentsFrom} to ${fragmentsTo}, and is whole to ${wholeTo}`);
+    throw corruptEntry(
+      `a chunk has the offsets ${from} to ${to}, fragments from ${fragmentsFrom} to ${fragmentsTo}, ` +
+        `and is whole to ${wholeTo}`,
+    );
   }
   return {
     kind: "chunk",

@@ -43,8 +43,9 @@ export interface PassResult {
 }
 
 /**
- * One pass of compaction over a partition, by its leader. It notes the newest offset of each key from `PassState.cleanTo` on, as far as the memory reaches.
- * It then writes all records up to there again as chunks, except those that have a newer record or are expired tombstones.
+ * One pass of compaction over a partition, by its leader. It notes the newest offset of each key from
+ * `PassState.cleanTo` on, as far as the memory reaches. It then writes all records up to there again as chunks, except
+ * those that have a newer record or are expired tombstones.
  */
 export class Pass {
   readonly #options: PassOptions;
@@ -81,7 +82,13 @@ export class Pass {
       const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
       await this.#options.beforeRemoval?.(cleanTo);
       await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
-      await log.write({ kind: "end", cleanTo, tombstonesTo, hasTombstones: this.#hasTombstones, isPartial: this.#isPartial });
+      await log.write({
+        kind: "end",
+        cleanTo,
+        tombstonesTo,
+        hasTombstones: this.#hasTombstones,
+        isPartial: this.#isPartial,
+      });
       return { cleanTo, removedRecords: this.#removedRecords, isPartial: this.#isPartial };
     } finally {
       this.#freeKeys();
@@ -101,10 +108,14 @@ export class Pass {
       for (const fragment of fragments) {
         if (fragment.isHidden || endOfFragment(fragment) <= from) continue;
         if (!isOldEnough(fragment)) return Math.max(from, fragment.baseOffset);
-        this.#keys ??= new KeyMap(memoryBytes, fragment.baseOffset, { min: fragment.recordCount, max: to - fragment.baseOffset });
+        this.#keys ??= new KeyMap(memoryBytes, fragment.baseOffset, {
+          min: fragment.recordCount,
+          max: to - fragment.baseOffset,
+        });
         this.#isPartial = !this.#keys.hasRoom(fragment.recordCount, endOfFragment(fragment));
         if (this.#isPartial) return fragment.baseOffset;
-        if (await this.#scanned.scan(fragment, { hashesKeys: true })) await this.#inSlices(fragment, (first, end) => this.#noteSlice(fragment, first, end));
+        if (await this.#scanned.scan(fragment, { hashesKeys: true }))
+          await this.#inSlices(fragment, (first, end) => this.#noteSlice(fragment, first, end));
       }
     }
     return Math.max(from, to);
@@ -114,7 +125,8 @@ export class Pass {
   async *#fragments(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { log } = this.#options;
     const directory = this.#directory;
-    for (let chunk = directory.next(from); chunk !== undefined; chunk = directory.next(chunk.to)) yield (await log.chunk(chunk)).fragments;
+    for (let chunk = directory.next(from); chunk !== undefined; chunk = directory.next(chunk.to))
+      yield (await log.chunk(chunk)).fragments;
     yield* log.batches(Math.max(from, directory.compactedTo), to);
   }
 
@@ -130,7 +142,9 @@ export class Pass {
     }
   }
 
-  /** A duplicate replaces only duplicates. If it replaced its job, a queue group that begins later would run neither. */
+  /**
+   * A duplicate replaces only duplicates. If it replaced its job, a queue group that begins later would run neither.
+   */
   #noteDuplicate(at: number, offset: number): void {
     this.#hasDuplicates = true;
     this.#replaced.add(this.#keys?.set(this.#scanned.duplicateHashOf(at), 0, offset) ?? -1);
@@ -144,7 +158,8 @@ export class Pass {
   async #rewrite(to: number): Promise<void> {
     const directory = this.#directory;
     const { lastIndex, compactedTo } = directory;
-    // The batches that were appended between the old chunks come first. Until they are replaced, no segment with an old chunk can be dropped.
+    // The batches that were appended between the old chunks come first. Until they are replaced, no segment with an old
+    // chunk can be dropped.
     const betweenTo = Math.min(to, this.#state.recent.at(-2)?.lastOffset ?? 0);
     if (betweenTo > compactedTo && directory.bytes > CHUNK_BYTES) {
       await this.#rewriteBatches(betweenTo, this.#writerFrom(compactedTo));
@@ -153,7 +168,8 @@ export class Pass {
     const writer = this.#writerFrom(Math.min(this.#start, directory.chunks[0]?.from ?? this.#start));
     for (const chunk of [...directory.chunks]) {
       // Small chunks are always written again, which merges them.
-      const mayStay = chunk.index > this.#state.freshAfter && chunk.index <= lastIndex && chunk.bytes >= CHUNK_BYTES / 16;
+      const mayStay =
+        chunk.index > this.#state.freshAfter && chunk.index <= lastIndex && chunk.bytes >= CHUNK_BYTES / 16;
       await this.#rewriteChunk(chunk, writer, mayStay);
     }
     if (this.#replaced.covers(Math.max(this.#start, directory.compactedTo), to)) this.#freeKeys();
@@ -169,7 +185,8 @@ export class Pass {
   /** Replaces the batches before `to`, and ends the writer's last chunk. */
   async #rewriteBatches(to: number, writer: ChunkWriter): Promise<void> {
     for await (const batches of this.#options.log.batches(Math.max(this.#start, this.#directory.compactedTo), to)) {
-      for (const batch of batches) await this.#rewriteFragment(batch, writer, { chunk: undefined, wasCompressed: isCompressedFragment(batch) });
+      for (const batch of batches)
+        await this.#rewriteFragment(batch, writer, { chunk: undefined, wasCompressed: isCompressedFragment(batch) });
     }
     writer.passed(to, 0);
     await writer.flush();
@@ -180,7 +197,9 @@ export class Pass {
     if (mayStay && !(await this.#changesAny(fragments))) {
       writer.passed(chunk.from, 0);
       await writer.flush(chunk.from, chunk.to);
-    } else for (const fragment of fragments) await this.#rewriteFragment(fragment, writer, { chunk, wasCompressed: isCompressed });
+    } else
+      for (const fragment of fragments)
+        await this.#rewriteFragment(fragment, writer, { chunk, wasCompressed: isCompressed });
     writer.passed(chunk.to, 0);
   }
 
@@ -188,7 +207,11 @@ export class Pass {
     const nextNeeded = this.#nextNeeded;
     for (const fragment of fragments) {
       const present = fragment.isHidden ? Fate.hide : Fate.keep;
-      if (!(await this.#judge(fragment)) || this.#fates.subarray(0, fragment.recordCount).every((fate) => fate === present)) continue;
+      if (
+        !(await this.#judge(fragment)) ||
+        this.#fates.subarray(0, fragment.recordCount).every((fate) => fate === present)
+      )
+        continue;
       // The fragments are judged again.
       this.#nextNeeded = nextNeeded;
       return true;
@@ -196,7 +219,10 @@ export class Pass {
     return false;
   }
 
-  /** A chunk may end within a batch, which readers use until its last part is written, but not within a fragment of an earlier chunk. */
+  /**
+   * A chunk may end within a batch, which readers use until its last part is written, but not within a fragment of an
+   * earlier chunk.
+   */
   async #rewriteFragment(fragment: Fragment, writer: ChunkWriter, source: FragmentSource): Promise<void> {
     writer.passed(fragment.baseOffset, 0);
     if (writer.isFull || writer.isTooLate(fragment, source)) await writer.flush();
@@ -228,7 +254,8 @@ export class Pass {
     const offset = baseOffset + at;
     if (offset < this.#start) return Fate.remove;
     if (!isHidden && !this.#isObsolete(offset, at)) return Fate.keep;
-    if (this.#nextNeeded < offset) this.#nextNeeded = this.#options.partition.find(QueueState)?.nextNeeded(offset) ?? Number.POSITIVE_INFINITY;
+    if (this.#nextNeeded < offset)
+      this.#nextNeeded = this.#options.partition.find(QueueState)?.nextNeeded(offset) ?? Number.POSITIVE_INFINITY;
     return this.#nextNeeded === offset ? Fate.hide : Fate.remove;
   }
 

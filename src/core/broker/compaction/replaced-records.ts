@@ -1,7 +1,10 @@
 /** 8 MiB of bits. A pass that notes more records finds the later ones by their keys. */
 const OFFSETS_MAX = 2 ** 26;
 
-/** One bit for each offset of a range: whether a pass has noted a later record with the same key. Testing it saves a hash and a search in the `KeyMap`. */
+/**
+ * One bit for each offset of a range: whether a pass has noted a later record with the same key. Testing it saves a
+ * hash and a search in the `KeyMap`.
+ */
 export class ReplacedRecords {
   readonly #from: number;
   readonly #to: number;

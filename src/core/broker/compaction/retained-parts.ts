@@ -10,17 +10,26 @@ import { PassState } from "./pass-state.js";
 const NO_ENTRY = { index: logIndex(0), term: term(0) };
 
 /**
- * Returns the parts of a partition from which retention chooses, in the order of their offsets, and the size of the partition. The parts are the chunks, and
- * then the complete segments with later records. The sizes of segments do not include chunks, or retention would count the same records several times.
+ * Returns the parts of a partition from which retention chooses, in the order of their offsets, and the size of the
+ * partition. The parts are the chunks, and then the complete segments with later records. The sizes of segments do not
+ * include chunks, or retention would count the same records several times.
  */
-export function retainedParts(replica: Pick<Replica, "log" | "machine">): { readonly parts: readonly SegmentInfo[]; readonly bytes: number } {
+export function retainedParts(replica: Pick<Replica, "log" | "machine">): {
+  readonly parts: readonly SegmentInfo[];
+  readonly bytes: number;
+} {
   const log = wholeLogOf(replica);
   const directory = findState(replica, ChunkDirectory);
   if (directory === undefined || directory.isEmpty) return { parts: log.segments(), bytes: log.bytes };
   const { chunks, compactedTo } = directory;
   const parts: SegmentInfo[] = chunks
     .filter(({ from }) => from < compactedTo)
-    .map(({ to, bytes, newestMs }) => ({ last: NO_ENTRY, endOffset: offset(Math.min(to, compactedTo)), bytes, endedMs: newestMs }));
+    .map(({ to, bytes, newestMs }) => ({
+      last: NO_ENTRY,
+      endOffset: offset(Math.min(to, compactedTo)),
+      bytes,
+      endedMs: newestMs,
+    }));
   const passes = (findState(replica, PassState)?.recent ?? []).map((pass) => ({ ...pass }));
   let before: number = log.logStart.index;
   // Called for each segment in order. The chunks of a pass are assumed to lie in the first of its segments.

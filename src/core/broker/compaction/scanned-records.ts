@@ -41,12 +41,21 @@ export class ScannedRecords {
     try {
       if (fragment.isKafkaBatch) this.body = await this.#codec.fromKafka(fragment, this.#pause);
       else if (fragment.compression === Compression.none) this.body = fragment.body;
-      else this.body = await this.#codec.uncompress({ baseOffset: fragment.baseOffset, batch: fragment, body: fragment.body });
+      else
+        this.body = await this.#codec.uncompress({
+          baseOffset: fragment.baseOffset,
+          batch: fragment,
+          body: fragment.body,
+        });
       // A record takes at least two bytes.
       if (2 * fragment.recordCount > this.body.length) return false;
       this.#reserve(fragment.recordCount);
       const cursor = this.#codec.cursor(this.body);
-      for (let at = this.#scanSlice(cursor, 0, fragment.recordCount); at < fragment.recordCount; at = this.#scanSlice(cursor, at, fragment.recordCount))
+      for (
+        let at = this.#scanSlice(cursor, 0, fragment.recordCount);
+        at < fragment.recordCount;
+        at = this.#scanSlice(cursor, at, fragment.recordCount)
+      )
         await this.#pause();
       if (fragment.recordIndex !== undefined) this.#markDuplicates(fragment.recordIndex);
       return !cursor.next();
@@ -61,9 +70,13 @@ export class ScannedRecords {
     return at === 0 ? 0 : (this.ends[at - 1] as number);
   }
 
-  /** Returns a second hash of a record's key, under which a pass notes the duplicates of that key. The next call reuses the array. */
+  /**
+   * Returns a second hash of a record's key, under which a pass notes the duplicates of that key. The next call reuses
+   * the array.
+   */
   duplicateHashOf(at: number): Int32Array {
-    for (let word = 0; word < HASH_WORDS; word++) this.#duplicateHash[word] = ~(this.hashes[at * HASH_WORDS + word] as number);
+    for (let word = 0; word < HASH_WORDS; word++)
+      this.#duplicateHash[word] = ~(this.hashes[at * HASH_WORDS + word] as number);
     return this.#duplicateHash;
   }
 

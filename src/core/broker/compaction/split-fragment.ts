@@ -8,7 +8,10 @@ import type { ScannedRecords } from "./scanned-records.js";
 /** What a pass does with a record. `hide` removes it for consumers, and keeps it for queue groups. */
 export const Fate = { remove: 0, keep: 1, hide: 2 } as const;
 
-/** A fragment ends before it exceeds this size or number of records. This bounds a chunk, which cannot end within the parts of an earlier fragment. */
+/**
+ * A fragment ends before it exceeds this size or number of records. This bounds a chunk, which cannot end within the
+ * parts of an earlier fragment.
+ */
 const FRAGMENT_BYTES_MAX = 256 * KIB;
 const FRAGMENT_RECORDS_MAX = 4_096;
 

@@ -1,4 +1,7 @@
-/** The requests that copy partitions with their offsets. copy.proto describes the fields, which have the same names here. */
+/**
+ * The requests that copy partitions with their offsets. copy.proto describes the fields, which have the same names
+ * here.
+ */
 import type { CopiedBatch, QueuePosition } from "../../../base/records/copied-batch.js";
 import type { TopicPartition } from "../../cluster/view.js";
 

@@ -39,7 +39,12 @@ const WIDE_GAPS_MAX = 100_000;
  *
  * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED
  */
-export function copyEntries(request: CopyWrite, replica: Replica, end: number, { batchBytesMax, view }: Admission): Proposal[] {
+export function copyEntries(
+  request: CopyWrite,
+  replica: Replica,
+  end: number,
+  { batchBytesMax, view }: Admission,
+): Proposal[] {
   if ((findState(replica, AbortedOffsets)?.wideGaps.all.length ?? 0) >= WIDE_GAPS_MAX) {
     throw full(request, WIDE_GAPS_MAX, "long ranges of unused offsets; trim the partition");
   }
@@ -57,7 +62,13 @@ export function copyEntries(request: CopyWrite, replica: Replica, end: number, {
     skipTo(batch.baseOffset);
     const header = checkedHeader(batch, batchBytesMax);
     const kind = batch.hidden === true ? EntryKind.gap : EntryKind.records;
-    entries.push({ kind, bodyFormat: BodyFormat.quireRecords, batch: header, recordIndex: recordIndexOf(request, batch, replica, view), body: batch.records });
+    entries.push({
+      kind,
+      bodyFormat: BodyFormat.quireRecords,
+      batch: header,
+      recordIndex: recordIndexOf(request, batch, replica, view),
+      body: batch.records,
+    });
     next = batchEnd(batch);
   }
   skipTo(request.endOffset);
@@ -66,7 +77,15 @@ export function copyEntries(request: CopyWrite, replica: Replica, end: number, {
 
 /** The ids of producers mean nothing in another cluster, so a copied batch has none. */
 function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHeader {
-  const { recordCount, compression, baseTimestampMs, maxTimestampMs, priority, uncompressedBytes, records: body } = batch;
+  const {
+    recordCount,
+    compression,
+    baseTimestampMs,
+    maxTimestampMs,
+    priority,
+    uncompressedBytes,
+    records: body,
+  } = batch;
   const header = checkBatch(
     {
       recordCount,
@@ -81,31 +100,58 @@ function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHe
       uncompressedBytes,
       body,
     },
-    // The source has accepted these records, perhaps compressed or under other limits, so only the size of the batch counts.
+    // The source has accepted these records, perhaps compressed or under other limits, so only the size of the batch
+    // counts.
     { recordBytesMax: batchBytesMax, batchBytesMax },
   );
   return Object.assign(header, { producerEpoch: COPIED_EPOCH });
 }
 
-/** Checks the options of jobs and encodes them again, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
-export function recordIndexOf(request: TopicPartition, batch: CopiedBatch, replica: Replica, view: ClusterView): RecordIndex | undefined {
+/**
+ * Checks the options of jobs and encodes them again, because a replica stops if it cannot apply them. The id of a
+ * schedule is left out like that of a producer.
+ */
+export function recordIndexOf(
+  request: TopicPartition,
+  batch: CopiedBatch,
+  replica: Replica,
+  view: ClusterView,
+): RecordIndex | undefined {
   if (batch.jobs.length === 0) return undefined;
-  // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of their source.
-  const given = checkedJobs(batch).map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job));
+  // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of
+  // their source.
+  const given = checkedJobs(batch).map((job) =>
+    job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job,
+  );
   if (given.length === 0) return undefined;
   if (given.some(usesJobFeatures)) checkJobFeaturesEnabled(view);
   const state = findState(replica, QueueState);
-  if ((state?.marks.offsets.size ?? 0) - (state?.flowEntries.backloggedJobs ?? 0) >= queueLimits.marksPerPartition && given.some(({ dueMs }) => dueMs !== 0)) {
+  if (
+    (state?.marks.offsets.size ?? 0) - (state?.flowEntries.backloggedJobs ?? 0) >= queueLimits.marksPerPartition &&
+    given.some(({ dueMs }) => dueMs !== 0)
+  ) {
     throw full(request, queueLimits.marksPerPartition, "delayed records; wait until some are finished or expired");
   }
   // Without workers, a copy may keep more job ids than its source. To lose further ids is better than to stop the copy.
   const hasRoomForIds = (state?.jobIds.size ?? 0) < queueLimits.jobIdsPerPartition;
-  const bytes = encodeJobIndex({ occurrence: undefined, jobs: hasRoomForIds ? given : given.map((job) => ({ ...job, jobId: "" })) });
+  const bytes = encodeJobIndex({
+    occurrence: undefined,
+    jobs: hasRoomForIds ? given : given.map((job) => ({ ...job, jobId: "" })),
+  });
   return { bytes, crc32: crc32(bytes) };
 }
 
 function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): readonly IndexedJob[] {
-  const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId, replaces = [], retries }: IndexedJob): boolean =>
+  const isValid = ({
+    position,
+    priority,
+    dueMs,
+    expiresMs,
+    uniqueUntilMs,
+    jobId,
+    replaces = [],
+    retries,
+  }: IndexedJob): boolean =>
     position < recordCount &&
     replaces.every((earlier) => earlier < baseOffset + position) &&
     RETRY_FIELDS.every((name) => (retries?.[name] ?? 0) <= QUEUE_NUMBERS[name].max) &&
@@ -123,8 +169,13 @@ function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): rea
     problem = thrown.reason === "LOG_CORRUPT" ? "they cannot be decoded" : thrown.message;
   }
   const description = `of the batch at offset ${baseOffset} are invalid: ${problem}; pass the bytes from ReadCopy unchanged`;
-  throw new QuireError("INVALID_FIELD", `the jobs ${description}`, { fields: [{ field: "batches.jobs", description }] });
+  throw new QuireError("INVALID_FIELD", `the jobs ${description}`, {
+    fields: [{ field: "batches.jobs", description }],
+  });
 }
 
 const full = ({ topic, partition }: TopicPartition, limit: number, what: string): QuireError =>
-  new QuireError("QUOTA_EXCEEDED", `${topic}/${partition} has reached its limit of ${limit} ${what}`, { details: { limit }, retryAfterMs: 1_000 });
+  new QuireError("QUOTA_EXCEEDED", `${topic}/${partition} has reached its limit of ${limit} ${what}`, {
+    details: { limit },
+    retryAfterMs: 1_000,
+  });

@@ -8,8 +8,9 @@ import type { TrafficCounters } from "../partition/partition-traffic.js";
 const SLICE_ENTRIES = 128;
 
 /**
- * Proposes entries that must get consecutive offsets from the present end of the log on. Stops after a refused entry, and if the log has changed between two
- * slices, because the later entries would get other offsets. Calls `done` when every proposed entry has its outcome.
+ * Proposes entries that must get consecutive offsets from the present end of the log on. Stops after a refused entry,
+ * and if the log has changed between two slices, because the later entries would get other offsets. Calls `done` when
+ * every proposed entry has its outcome.
  */
 export function proposeInRow(
   { clock, traffic }: { readonly clock: Clock; readonly traffic: TrafficCounters },
@@ -32,11 +33,13 @@ export function proposeInRow(
   const settle = ({ batch, body }: Proposal, outcome: Committed | Error): void => {
     if (outcome instanceof Error) failure ??= outcome;
     else isPartial = true;
-    if (!(outcome instanceof Error) && batch !== undefined) traffic.written(replica.replicaSetId, batch.recordCount, body.length);
+    if (!(outcome instanceof Error) && batch !== undefined)
+      traffic.written(replica.replicaSetId, batch.recordCount, body.length);
     close();
   };
   const proposeSlice = (endOffset: number): void => {
-    if (replica.term !== term || replica.log.endOffset !== endOffset) failure ??= new QuireError("CONFLICT", "another write or an election came in between");
+    if (replica.term !== term || replica.log.endOffset !== endOffset)
+      failure ??= new QuireError("CONFLICT", "another write or an election came in between");
     const end = Math.min(entries.length, placedCount + SLICE_ENTRIES);
     for (let at = placedCount; at < end && failure === undefined; at++) {
       const entry = entries[at] as Proposal;

@@ -15,7 +15,9 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
   const states = findState(replica, QueueState)?.groups;
   return groups.flatMap(({ id, name }) => {
     const state = states?.get(id);
-    return state === undefined ? [] : { group: name, offset: Math.min(state.nextUnfinished(0), readableOffset(replica)) };
+    return state === undefined
+      ? []
+      : { group: name, offset: Math.min(state.nextUnfinished(0), readableOffset(replica)) };
   });
 }
 
@@ -24,21 +26,34 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
  *
  * @throws QuireError NOT_READY if a new group has not begun in the partition yet
  */
-export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
+export function queuePositionEntries(
+  replica: Replica,
+  groups: readonly QueueGroupInfo[],
+  positions: readonly QueuePosition[],
+): Proposal[] {
   const states = findState(replica, QueueState)?.groups;
-  const steps = positions.flatMap(({ group: name, offset, finished = [], held = [], retried = [], freed = [] }): QueueStep[] => {
-    const id = groups.find((group) => group.name === name)?.id;
-    if (id === undefined) return [];
-    const state = states?.get(id);
-    if (state === undefined)
-      throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, { details: { group: name }, retryAfterMs: 20 });
-    if (!state.isUnworked) return [];
-    const own: QueueStep[] = [];
-    const letters = held.map((letter) => ({ ...letter, reason: DEAD_REASONS.find((known) => known === letter.reason) }));
-    if (held.length + retried.length + freed.length > 0) own.push({ kind: "follow-dead", group: id, held: letters, retried, freed });
-    if (state.nextUnfinished(0) < offset || finished.length > 0)
-      own.push({ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) });
-    return own;
-  });
+  const steps = positions.flatMap(
+    ({ group: name, offset, finished = [], held = [], retried = [], freed = [] }): QueueStep[] => {
+      const id = groups.find((group) => group.name === name)?.id;
+      if (id === undefined) return [];
+      const state = states?.get(id);
+      if (state === undefined)
+        throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, {
+          details: { group: name },
+          retryAfterMs: 20,
+        });
+      if (!state.isUnworked) return [];
+      const own: QueueStep[] = [];
+      const letters = held.map((letter) => ({
+        ...letter,
+        reason: DEAD_REASONS.find((known) => known === letter.reason),
+      }));
+      if (held.length + retried.length + freed.length > 0)
+        own.push({ kind: "follow-dead", group: id, held: letters, retried, freed });
+      if (state.nextUnfinished(0) < offset || finished.length > 0)
+        own.push({ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) });
+      return own;
+    },
+  );
   return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
 }

@@ -35,7 +35,11 @@ export const AS_COPY = { kafkaCompressions: 0, isCopy: true } as const;
 const NO_JOBS = Buffer.alloc(0);
 
 /** Returns committed batches from exactly the requested offset on, or from the log start offset if that is higher. */
-export async function readCopy(options: ReadCopyOptions, request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {
+export async function readCopy(
+  options: ReadCopyOptions,
+  request: CopyRead,
+  signal: AbortSignal,
+): Promise<CopyReadResult> {
   const served = (): Replica => copiedPartition({ view: options.view, partitions: options.fetch.partitions }, request);
   const { from, fetched } = await fetchRetained(options, served, request, signal);
   // The topic may have been replaced during the wait.
@@ -45,11 +49,14 @@ export async function readCopy(options: ReadCopyOptions, request: CopyRead, sign
     endOffset: fetched.readableOffset,
     compactedOffset: compactedOffset(replica),
     origins: findState(replica, CopyState)?.origins ?? [],
-    queuePositions: request.withQueuePositions ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic)) : [],
+    queuePositions: request.withQueuePositions
+      ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic))
+      : [],
   };
   if (request.maxBytes === 0) return { ...state, batches: [], nextOffset: from };
   const [first] = fetched.frames;
-  if (first === undefined || first.baseOffset >= from) return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
+  if (first === undefined || first.baseOffset >= from)
+    return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
   const rest = await restOf({ records: options.records, clock: options.fetch.clock }, first, from);
   return { ...state, batches: [rest], nextOffset: from + rest.recordCount };
 }
@@ -67,7 +74,8 @@ async function fetchRetained(
     const from = offset(Math.max(wanted, logStartOffset));
     const end = readableOffset(replica);
     // A request without batches needs no read from the disk.
-    if (maxBytes === 0 && end > wanted) return { from, fetched: { frames: [], readableOffset: end, logStartOffset, nextOffset: from } };
+    if (maxBytes === 0 && end > wanted)
+      return { from, fetched: { frames: [], readableOffset: end, logStartOffset, nextOffset: from } };
     const request = {
       topic,
       partition,
@@ -82,7 +90,8 @@ async function fetchRetained(
     try {
       return { from, fetched: await fetch(options.fetch, request, signal) };
     } catch (thrown) {
-      if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE" && from < earliestOffset(served()))) throw thrown;
+      if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE" && from < earliestOffset(served())))
+        throw thrown;
     }
   }
 }
@@ -106,14 +115,25 @@ export interface RestOptions {
   readonly clock: Clock;
 }
 
-/** Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others. */
+/**
+ * Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others.
+ */
 export async function restOf({ records: codec, clock }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
   const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
-  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)), limits.largeBatchBytes);
+  const { ends } = await codec.layoutInSlices(
+    body,
+    frame.batch.recordCount,
+    () => new Promise((resolve) => clock.soon(resolve)),
+    limits.largeBatchBytes,
+  );
   const first = from - frame.baseOffset;
   const start = ends[first - 1] as number;
   let recordCount = 1;
-  while (from + recordCount < endOffsetOf(frame) && (ends[first + recordCount] as number) - start <= copyLimits.readBytes) recordCount += 1;
+  while (
+    from + recordCount < endOffsetOf(frame) &&
+    (ends[first + recordCount] as number) - start <= copyLimits.readBytes
+  )
+    recordCount += 1;
   const plain = body.subarray(start, ends[first + recordCount - 1]);
   // One record of a compressed batch can be larger than any batch.
   const isCompressed = frame.batch.compression !== Compression.none && plain.length > copyLimits.readBytes;

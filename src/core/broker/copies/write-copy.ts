@@ -31,15 +31,23 @@ export interface WriteCopyOptions extends ProduceOptions {
 }
 
 /**
- * Appends batches at their offsets if the log ends where the request expects it. The check and the first proposal happen without a wait between them, so no
- * other entry can take one of the offsets.
+ * Appends batches at their offsets if the log ends where the request expects it. The check and the first proposal
+ * happen without a wait between them, so no other entry can take one of the offsets.
  */
-export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
+export async function writeCopy(
+  options: WriteCopyOptions,
+  request: CopyWrite,
+  timeoutMs: number,
+): Promise<CopyWriteResult> {
   const { expectedEndOffset, origins, milestone = "" } = request;
   let replica = copiedPartition(options, request);
   const first = firstOrigins(replica, origins);
   if (first.length > 0) {
-    await append(options, request, { replica, entries: [{ kind: EntryKind.origins, body: encodeOrigins(first) }], timeoutMs });
+    await append(options, request, {
+      replica,
+      entries: [{ kind: EntryKind.origins, body: encodeOrigins(first) }],
+      timeoutMs,
+    });
     replica = copiedPartition(options, request);
   }
   checkOrigin(request, replica);
@@ -49,14 +57,18 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
     await confirm(options, request, replica);
     throw endMismatch(request, end);
   }
-  const batchBytesMax = mayHaveLargeRecords(options.partitions.serving(request).topic.settings) ? limits.largeBatchBytes : options.batchBytesMax;
-  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, { batchBytesMax, view: options.view });
+  const batchBytesMax = mayHaveLargeRecords(options.partitions.serving(request).topic.settings)
+    ? limits.largeBatchBytes
+    : options.batchBytesMax;
+  const copies =
+    expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, { batchBytesMax, view: options.view });
   const entries = [
     ...(copies.length > 0 ? backlogEntries(options, request, replica) : []),
     ...copies,
     ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions),
   ];
-  if (findState(replica, CopyState)?.takes(milestone) === true) entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
+  if (findState(replica, CopyState)?.takes(milestone) === true)
+    entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
   else await confirm(options, request, replica);
   if (request.expireBefore > earliestOffset(replica)) await expire(options, request, timeoutMs);
@@ -67,9 +79,12 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
 
 /** A mirror needs no backlog of flows, because it imports every job that its source still needs. */
 function backlogEntries({ view }: WriteCopyOptions, { batches }: CopyWrite, replica: Replica): Proposal[] {
-  if (view.featureLevel < WHOLE_FLOWS_LEVEL || findState(replica, QueueState)?.flowEntries.backlog !== undefined) return [];
+  if (view.featureLevel < WHOLE_FLOWS_LEVEL || findState(replica, QueueState)?.flowEntries.backlog !== undefined)
+    return [];
   const isRestore = findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_ORIGIN_PREFIX) === true;
-  return isRestore && batches.some(({ jobs }) => jobs.length > 0) ? [{ kind: EntryKind.queueSteps, body: encodeSteps([{ kind: "flow-backlog" }]) }] : [];
+  return isRestore && batches.some(({ jobs }) => jobs.length > 0)
+    ? [{ kind: EntryKind.queueSteps, body: encodeSteps([{ kind: "flow-backlog" }]) }]
+    : [];
 }
 
 /** Returns the texts of the entry that begins a copy, or none. Only a restore may continue attached records. */
@@ -77,15 +92,22 @@ function firstOrigins(replica: Replica, origins: readonly string[]): readonly st
   const [[origin = ""], end] = [origins, replica.highWatermark];
   if ((findState(replica, CopyState)?.origins.length ?? 0) > 0) return [];
   if (end === 0) return origins;
-  return origin.startsWith(RESTORE_ORIGIN_PREFIX) && findState(replica, TierState)?.attached?.endOffset === end ? adoptionOf(origin, end) : [];
+  return origin.startsWith(RESTORE_ORIGIN_PREFIX) && findState(replica, TierState)?.attached?.endOffset === end
+    ? adoptionOf(origin, end)
+    : [];
 }
 
-/** Treats the records before `expireBefore` like an expired segment. Its size is 0, so that the needed records are carried however many they are. */
+/**
+ * Treats the records before `expireBefore` like an expired segment. Its size is 0, so that the needed records are
+ * carried however many they are.
+ */
 async function expire(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<void> {
   const { partitions, deadlines, queues } = options;
   const replica = copiedPartition(options, request);
   const endOffset = offset(Math.min(request.expireBefore, readableOffset(replica)));
-  const before = await queues.beforeRetention(replica, [{ last: { index: logIndex(0), term: term(0) }, endOffset, bytes: 0, endedMs: 0 }]);
+  const before = await queues.beforeRetention(replica, [
+    { last: { index: logIndex(0), term: term(0) }, endOffset, bytes: 0, endedMs: 0 },
+  ]);
   await trim({ partitions, deadlines, timeoutMs }, request, before);
 }
 
@@ -109,7 +131,8 @@ function checkOrigin({ topic, partition, origins: [wanted] }: CopyWrite, replica
 const endMismatch = ({ topic, partition, expectedEndOffset }: CopyWrite, endOffset: number): QuireError =>
   new QuireError(
     "END_OFFSET_MISMATCH",
-    `${topic}/${partition} ends at offset ${endOffset}, not at ${expectedEndOffset}; nothing was written; continue from its end`,
+    `${topic}/${partition} ends at offset ${endOffset}, not at ${expectedEndOffset}; nothing was written; ` +
+      "continue from its end",
     {
       details: { topic, partition, endOffset },
     },
@@ -124,13 +147,20 @@ interface Append {
 /** Proposes entries in a row, and resolves when all are applied. */
 function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, timeoutMs }: Append): Promise<void> {
   const { topic, partition } = at;
-  const bytes = entries.reduce((sum, { body, recordIndex }) => sum + FRAME_HEADER_BYTES_MAX + body.length + (recordIndex?.bytes.length ?? 0), 0);
+  const bytes = entries.reduce(
+    (sum, { body, recordIndex }) => sum + FRAME_HEADER_BYTES_MAX + body.length + (recordIndex?.bytes.length ?? 0),
+    0,
+  );
   checkRoom(options, at, bytes, replica);
   options.inflight.take(bytes);
   const unknown = (why: string): QuireError =>
-    new QuireError("WRITE_OUTCOME_UNKNOWN", `the copy to ${topic}/${partition} ${why}; a part of it may be written, and sending it again does no harm`, {
-      details: { topic, partition, timeoutMs },
-    });
+    new QuireError(
+      "WRITE_OUTCOME_UNKNOWN",
+      `the copy to ${topic}/${partition} ${why}; a part of it may be written, and sending it again does no harm`,
+      {
+        details: { topic, partition, timeoutMs },
+      },
+    );
   return options.deadlines.within<void>(
     timeoutMs,
     () => unknown(`was not confirmed within ${timeoutMs} ms`),
@@ -138,7 +168,8 @@ function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, ti
       proposeInRow(options, replica, entries, (failure, isPartial) => {
         options.inflight.give(bytes);
         if (failure === undefined) resolve();
-        else reject(isPartial ? unknown(`was interrupted (${failure.message})`) : options.partitions.explain(at, failure));
+        else
+          reject(isPartial ? unknown(`was interrupted (${failure.message})`) : options.partitions.explain(at, failure));
       }),
   );
 }

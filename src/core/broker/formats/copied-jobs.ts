@@ -1,4 +1,7 @@
-/** What backups and mirrors must know about the record index of a batch. They cannot leave it to the target, because an older broker misreads newer fields. */
+/**
+ * What backups and mirrors must know about the record index of a batch. They cannot leave it to the target, because an
+ * older broker misreads newer fields.
+ */
 import { QuireError } from "../../../base/errors.js";
 import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.js";
 import type { CopiedBatch } from "../../../base/records/copied-batch.js";

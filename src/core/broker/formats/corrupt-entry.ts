@@ -1,6 +1,6 @@
 /**
- * Checks of the content of log entries. Checksums find damage by a disk or a network, but a faulty broker can send any content. The error stops only the
- * replica, whereas a broken invariant would stop the broker, again at every start.
+ * Checks of the content of log entries. Checksums find damage by a disk or a network, but a faulty broker can send any
+ * content. The error stops only the replica, whereas a broken invariant would stop the broker, again at every start.
  */
 import { QuireError } from "../../../base/errors.js";
 
@@ -22,6 +22,7 @@ export function readEntrySteps(body: Buffer): object[] {
   } catch (cause) {
     throw corruptEntry("its steps are not JSON", cause);
   }
-  if (!Array.isArray(steps) || !steps.every((step) => typeof step?.kind === "string")) throw corruptEntry("it is not a list of steps");
+  if (!Array.isArray(steps) || !steps.every((step) => typeof step?.kind === "string"))
+    throw corruptEntry("it is not a list of steps");
   return steps;
 }

@@ -1,6 +1,7 @@
 /**
- * A `FlowLink` in record indexes and snapshots. Format (`bytes.ts`): the id of the flow, the node, the group, 1 and the parent or 0, and the children after
- * their number. A child's topic is empty if the child before it has the same. All texts are ASCII.
+ * A `FlowLink` in record indexes and snapshots. Format (`bytes.ts`): the id of the flow, the node, the group, 1 and the
+ * parent or 0, and the children after their number. A child's topic is empty if the child before it has the same. All
+ * texts are ASCII.
  */
 import type { FlowLink, FlowRelative } from "../../../base/queues/flow-link.js";
 import type { ByteReader, ByteWriter } from "./bytes.js";
@@ -15,7 +16,11 @@ export function writeLink(writer: ByteWriter, { flowId, node, group, parent, chi
   children.forEach((child, at) => writeRelative(writer, child, children[at - 1]));
 }
 
-function writeRelative(writer: ByteWriter, { topic, partition, node, onFailure }: FlowRelative, previous: FlowRelative | undefined): void {
+function writeRelative(
+  writer: ByteWriter,
+  { topic, partition, node, onFailure }: FlowRelative,
+  previous: FlowRelative | undefined,
+): void {
   writer.latin1(topic === previous?.topic ? "" : topic);
   writer.number(partition);
   writer.number(node);

@@ -1,11 +1,15 @@
-/** The record index of the batch that commits a half message: the byte 3, then the transaction id. From feature level 9 on. */
+/**
+ * The record index of the batch that commits a half message: the byte 3, then the transaction id. From feature level 9
+ * on.
+ */
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import type { Frame } from "../../../base/records/frame.js";
 import type { RecordIndex } from "../../../base/records/record-batch.js";
 
 const HALF = 3;
 
-export const commitsHalfMessage = ({ recordIndex }: Pick<Frame, "recordIndex">): boolean => recordIndex !== undefined && recordIndex.bytes[0] === HALF;
+export const commitsHalfMessage = ({ recordIndex }: Pick<Frame, "recordIndex">): boolean =>
+  recordIndex !== undefined && recordIndex.bytes[0] === HALF;
 
 export function encodeHalfIndex(transactionId: string): RecordIndex {
   const bytes = Buffer.from(String.fromCharCode(HALF) + transactionId, "latin1");

@@ -1,4 +1,7 @@
-/** The expiry times in a record index, in the form in which MQTT's feeds get them: pairs of a position and a time (`bytes.ts`). */
+/**
+ * The expiry times in a record index, in the form in which MQTT's feeds get them: pairs of a position and a time
+ * (`bytes.ts`).
+ */
 import type { Frame } from "../../../base/records/frame.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 import { decodeJobIndex } from "./job-index.js";

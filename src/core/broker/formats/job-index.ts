@@ -1,8 +1,10 @@
 /**
- * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas apply it without reading the body.
+ * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas
+ * apply it without reading the body.
  *
- * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
- * position, the priority and flags as one number, and the fields that the flags name. `merged-index.ts` and `half-index.ts` take the numbers 2 to 4.
+ * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the
+ * jobs until the end. A job has its position, the priority and flags as one number, and the fields that the flags name.
+ * `merged-index.ts` and `half-index.ts` take the numbers 2 to 4.
  */
 
 import { QuireError } from "../../../base/errors.js";
@@ -30,13 +32,18 @@ export interface IndexedJob {
   /** A value of `IdMode`. This field and the following ones exist from feature level 9 on. */
   readonly idMode?: number | undefined;
   /** 0 stands for the setting of the group. */
-  readonly retries?: { readonly failuresMax: number; readonly retryDelayMsMin: number; readonly retryDelayMsMax: number } | undefined;
+  readonly retries?:
+    | { readonly failuresMax: number; readonly retryDelayMsMin: number; readonly retryDelayMsMax: number }
+    | undefined;
   readonly flow?: FlowLink | undefined;
   /** The offsets of the earlier jobs that this one replaces. */
   readonly replaces?: readonly number[] | undefined;
   /** The ids of the groups that skip this unique job, while others run it. */
   readonly skippedBy?: readonly number[] | undefined;
-  /** The offsets of earlier records with this unique id that a filter had not examined. Its group skips this job if one of them is an unfinished job. */
+  /**
+   * The offsets of earlier records with this unique id that a filter had not examined. Its group skips this job if one
+   * of them is an unfinished job.
+   */
   readonly rivals?: readonly number[] | undefined;
   /** 20 further bits of a hash of the tenant. */
   readonly tenantCheck?: number | undefined;
@@ -45,7 +52,10 @@ export interface IndexedJob {
 /** One of the times at which a schedule appends a record. */
 export interface Occurrence {
   readonly scheduleId: number;
-  /** The schedule continues after this time: that of the occurrence, or a later one if the leader skips missed occurrences. */
+  /**
+   * The schedule continues after this time: that of the occurrence, or a later one if the leader skips missed
+   * occurrences.
+   */
   readonly timeMs: number;
 }
 
@@ -57,9 +67,22 @@ export interface JobIndex {
 
 const VERSION = 1;
 const PRIORITY = 15;
-/** `tenantCheck` is stored above the flags. Earlier releases ignore it there, so such jobs can still be copied to them. */
+/**
+ * `tenantCheck` is stored above the flags. Earlier releases ignore it there, so such jobs can still be copied to them.
+ */
 const TENANT_CHECK_UNIT = 2 ** 22;
-const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512, unique: 1_024, replace: 2_048, retries: 4_096, flow: 8_192 } as const;
+const Flag = {
+  due: 16,
+  key: 32,
+  jobId: 64,
+  expires: 128,
+  tenant: 256,
+  duplicate: 512,
+  unique: 1_024,
+  replace: 2_048,
+  retries: 4_096,
+  flow: 8_192,
+} as const;
 /** The fields that are lists of numbers, with their flags. */
 const LISTS = [
   ["replaces", 16_384],
@@ -77,7 +100,9 @@ export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
 }
 
 /** Returns the index of a batch that consists of these batches. */
-export function joinJobIndexes(batches: readonly { readonly recordCount: number; readonly jobs: readonly IndexedJob[] }[]): Buffer {
+export function joinJobIndexes(
+  batches: readonly { readonly recordCount: number; readonly jobs: readonly IndexedJob[] }[],
+): Buffer {
   const writer = new ByteWriter();
   writer.number(VERSION);
   writer.number(0);
@@ -95,7 +120,8 @@ function writeJob(writer: ByteWriter, job: IndexedJob, recordsBefore: number): v
   const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
   writer.number(recordsBefore + position);
   writer.number(
-    (job.tenantCheck ?? 0) * TENANT_CHECK_UNIT + (priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job)),
+    (job.tenantCheck ?? 0) * TENANT_CHECK_UNIT +
+      (priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job)),
   );
   if (dueMs !== 0) writer.number(dueMs);
   if (expiresMs !== 0) writer.number(expiresMs);
@@ -109,7 +135,8 @@ function writeJob(writer: ByteWriter, job: IndexedJob, recordsBefore: number): v
   writeFeatures(writer, job);
 }
 
-const listFlags = (job: IndexedJob): number => (job.idMode ? LISTS.reduce((flags, [name, flag]) => (job[name] ? flags | flag : flags), 0) : 0);
+const listFlags = (job: IndexedJob): number =>
+  job.idMode ? LISTS.reduce((flags, [name, flag]) => (job[name] ? flags | flag : flags), 0) : 0;
 
 function writeList(writer: ByteWriter, list: readonly number[] | undefined): void {
   if (list !== undefined) for (const value of [list.length, ...list]) writer.number(value);
@@ -122,10 +149,14 @@ function readList(reader: ByteReader): number[] {
 }
 
 const featureFlags = ({ idMode, retries, flow }: IndexedJob): number =>
-  (idMode === IdMode.unique ? Flag.unique : 0) | (idMode === IdMode.replace ? Flag.replace : 0) | (retries ? Flag.retries : 0) | (flow ? Flag.flow : 0);
+  (idMode === IdMode.unique ? Flag.unique : 0) |
+  (idMode === IdMode.replace ? Flag.replace : 0) |
+  (retries ? Flag.retries : 0) |
+  (flow ? Flag.flow : 0);
 
 function writeFeatures(writer: ByteWriter, { retries, flow }: IndexedJob): void {
-  if (retries !== undefined) for (const value of [retries.failuresMax, retries.retryDelayMsMin, retries.retryDelayMsMax]) writer.number(value);
+  if (retries !== undefined)
+    for (const value of [retries.failuresMax, retries.retryDelayMsMin, retries.retryDelayMsMax]) writer.number(value);
   if (flow !== undefined) writeLink(writer, flow);
 }
 
@@ -138,7 +169,8 @@ export function decodeJobIndex(bytes: Buffer): JobIndex {
   const jobs: IndexedJob[] = [];
   while (reader.hasMore) {
     const job = readJob(reader);
-    if (job.position <= (jobs.at(-1)?.position ?? -1)) throw corruptEntry("the positions in a record index do not rise");
+    if (job.position <= (jobs.at(-1)?.position ?? -1))
+      throw corruptEntry("the positions in a record index do not rise");
     jobs.push(job);
   }
   return { occurrence, jobs };
@@ -160,7 +192,8 @@ function readJob(reader: ByteReader): IndexedJob {
   };
   if (flags & (Flag.unique | Flag.replace)) job.idMode = flags & Flag.unique ? IdMode.unique : IdMode.replace;
   if (job.idMode) for (const [name, flag] of LISTS) if (flags & flag) job[name] = readList(reader);
-  if (flags & Flag.retries) job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
+  if (flags & Flag.retries)
+    job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);
   if (flags >= TENANT_CHECK_UNIT) job.tenantCheck = Math.floor(flags / TENANT_CHECK_UNIT) % 2 ** 20;
   return job;
@@ -168,5 +201,9 @@ function readJob(reader: ByteReader): IndexedJob {
 
 /** @throws QuireError UNSUPPORTED */
 export function checkVersion(what: string, version: number, known: number): void {
-  if (version !== known) throw new QuireError("UNSUPPORTED", `${what} has version ${version}, and this broker knows ${known}; run the version that wrote it`);
+  if (version !== known)
+    throw new QuireError(
+      "UNSUPPORTED",
+      `${what} has version ${version}, and this broker knows ${known}; run the version that wrote it`,
+    );
 }

@@ -1,9 +1,10 @@
 /**
- * The record index of a merged batch: the batches of producers that it consists of, in order (`broker/merge/README.md`).
+ * The record index of a merged batch: the batches of producers that it consists of, in order
+ * (`broker/merge/README.md`).
  *
- * The first byte is 2, where the index of jobs has 1. Each part then has its producer id (int64), epoch, base sequence and record count (int32), little-endian.
- * If a part has job options, the first byte is 4 (feature level 9). The length of an index of jobs for the whole batch (uint32) and that index then precede the
- * parts.
+ * The first byte is 2, where the index of jobs has 1. Each part then has its producer id (int64), epoch, base sequence
+ * and record count (int32), little-endian. If a part has job options, the first byte is 4 (feature level 9). The length
+ * of an index of jobs for the whole batch (uint32) and that index then precede the parts.
  */
 
 import { crc32 } from "../../../base/algorithms/crc32.js";
@@ -32,7 +33,8 @@ export function jobIndexOf(frame: Pick<Frame, "recordIndex">): Buffer | undefine
 
 function partsAt(bytes: Buffer): number {
   const at = bytes[0] === MERGED_WITH_JOBS ? JOBS_AT + (bytes.length < JOBS_AT ? 0 : bytes.readUInt32LE(1)) : 1;
-  if (at > bytes.length || (bytes.length - at) % PART_BYTES !== 0) throw corruptEntry(`the index of a merged batch cannot have ${bytes.length} bytes`);
+  if (at > bytes.length || (bytes.length - at) % PART_BYTES !== 0)
+    throw corruptEntry(`the index of a merged batch cannot have ${bytes.length} bytes`);
   return at;
 }
 
@@ -51,9 +53,15 @@ export function encodeMergedIndex(parts: readonly BatchPart[], jobIndex?: Buffer
   return { bytes, crc32: crc32(bytes) };
 }
 
-/** Returns the batches of producers that a frame with records consists of: only its own, unless it is merged. @throws QuireError LOG_CORRUPT */
+/**
+ * Returns the batches of producers that a frame with records consists of: only its own, unless it is merged.
+ *
+ * @throws QuireError LOG_CORRUPT
+ */
 export const partsOf = (frame: Pick<Frame, "recordIndex" | "batch">): readonly BatchPart[] =>
-  frame.recordIndex !== undefined && isMerged(frame) ? decodeMergedIndex(frame.recordIndex.bytes, frame.batch.recordCount) : [frame.batch];
+  frame.recordIndex !== undefined && isMerged(frame)
+    ? decodeMergedIndex(frame.recordIndex.bytes, frame.batch.recordCount)
+    : [frame.batch];
 
 /** @throws QuireError LOG_CORRUPT */
 export function decodeMergedIndex(bytes: Buffer, recordCount: number): BatchPart[] {
@@ -66,10 +74,12 @@ export function decodeMergedIndex(bytes: Buffer, recordCount: number): BatchPart
       baseSequence: bytes.readInt32LE(at + 12),
       recordCount: bytes.readInt32LE(at + 16),
     };
-    if (!Number.isSafeInteger(part.producerId) || part.recordCount < 1) throw corruptEntry(`part ${parts.length} of a merged batch is invalid`);
+    if (!Number.isSafeInteger(part.producerId) || part.recordCount < 1)
+      throw corruptEntry(`part ${parts.length} of a merged batch is invalid`);
     records += part.recordCount;
     parts.push(part);
   }
-  if (records !== recordCount) throw corruptEntry(`a merged batch has ${recordCount} records, but its parts have ${records}`);
+  if (records !== recordCount)
+    throw corruptEntry(`a merged batch has ${recordCount} records, but its parts have ${records}`);
   return parts;
 }

@@ -4,7 +4,10 @@ import type { ByteReader, ByteWriter } from "./bytes.js";
 const SPAN = 32_768;
 const EDGES_MIN = 8;
 
-/** The members among `SPAN` consecutive offsets, as sorted edges: each run has its first position and the position after its last. */
+/**
+ * The members among `SPAN` consecutive offsets, as sorted edges: each run has its first position and the position after
+ * its last.
+ */
 class Block {
   readonly base: number;
   edges = new Uint16Array(EDGES_MIN);
@@ -80,8 +83,8 @@ class Block {
 }
 
 /**
- * A set of offsets, stored as runs. A run takes four bytes, so a member never takes more, and consecutive members take almost nothing. Ranges include `from`
- * and exclude `to`.
+ * A set of offsets, stored as runs. A run takes four bytes, so a member never takes more, and consecutive members take
+ * almost nothing. Ranges include `from` and exclude `to`.
  */
 export class OffsetSet {
   /** Sorted, and never empty. */
@@ -124,7 +127,11 @@ export class OffsetSet {
   count(from: number, to: number): number {
     if (from >= to) return 0;
     let count = 0;
-    for (let at = this.#place(from), block = this.#blocks[at]; block !== undefined && block.base < to; block = this.#blocks[++at]) {
+    for (
+      let at = this.#place(from), block = this.#blocks[at];
+      block !== undefined && block.base < to;
+      block = this.#blocks[++at]
+    ) {
       count += block.count(Math.max(from - block.base, 0), Math.min(to - block.base, SPAN));
     }
     return count;
@@ -143,7 +150,11 @@ export class OffsetSet {
   /** Returns the first offset at or after `offset` that is no member. */
   nextGap(offset: number): number {
     let gap = offset;
-    for (let at = this.#place(offset), block = this.#blocks[at]; block !== undefined && block.base <= gap; block = this.#blocks[++at]) {
+    for (
+      let at = this.#place(offset), block = this.#blocks[at];
+      block !== undefined && block.base <= gap;
+      block = this.#blocks[++at]
+    ) {
       const rank = block.rank(gap - block.base);
       if ((rank & 1) === 0) break;
       gap = block.base + (block.edges[rank] as number);
@@ -154,7 +165,12 @@ export class OffsetSet {
   /** Returns up to `countMax` members, beginning at `from`. */
   list(from: number, countMax: number): number[] {
     const members: number[] = [];
-    for (let offset = this.next(from); offset < Number.POSITIVE_INFINITY && members.length < countMax; offset = this.next(offset + 1)) members.push(offset);
+    for (
+      let offset = this.next(from);
+      offset < Number.POSITIVE_INFINITY && members.length < countMax;
+      offset = this.next(offset + 1)
+    )
+      members.push(offset);
     return members;
   }
 
@@ -163,7 +179,8 @@ export class OffsetSet {
     for (const { base, edges, length } of this.#blocks) {
       writer.number(base);
       writer.number(length);
-      for (let at = 0; at < length; at++) writer.number((edges[at] as number) - (at === 0 ? 0 : (edges[at - 1] as number)));
+      for (let at = 0; at < length; at++)
+        writer.number((edges[at] as number) - (at === 0 ? 0 : (edges[at - 1] as number)));
     }
   }
 

@@ -9,14 +9,21 @@ import type { RecordCodec, RecordCursor } from "./record-codec.js";
 /** Each unpacked batch may take twice `limits.uncompressedBytes`. */
 const UNPACKING_MAX = 2;
 
-/** Returns the largest timestamp of a batch whose records have deltas of up to `deltaMs`, within the range that a header can state. */
-export const timestampAfter = (baseTimestampMs: number, deltaMs: number): number => Math.min(baseTimestampMs + deltaMs, limits.timestampMsMax);
+/**
+ * Returns the largest timestamp of a batch whose records have deltas of up to `deltaMs`, within the range that a header
+ * can state.
+ */
+export const timestampAfter = (baseTimestampMs: number, deltaMs: number): number =>
+  Math.min(baseTimestampMs + deltaMs, limits.timestampMsMax);
 
 /** Returns the largest timestamp of uncompressed records, at least `baseTimestampMs`. */
 export const largestTimestampMs = (baseTimestampMs: number, cursor: RecordCursor): number =>
   timestampAfter(baseTimestampMs, scan(cursor, Number.POSITIVE_INFINITY).deltaMs);
 
-/** Returns the largest timestamp delta in about `bytes` further bytes, at least 0. Stops at a malformed record, as readers do. */
+/**
+ * Returns the largest timestamp delta in about `bytes` further bytes, at least 0. Stops at a malformed record, as
+ * readers do.
+ */
 function scan(cursor: RecordCursor, bytes: number): { readonly deltaMs: number; readonly hasMore: boolean } {
   const sliceEnd = cursor.end + bytes;
   let deltaMs = 0;
@@ -40,7 +47,10 @@ export class RecordTimes {
     this.#pause = () => new Promise((resolve) => clock.soon(resolve));
   }
 
-  /** Returns the largest timestamp of a batch, and its uncompressed size. For a batch that cannot be unpacked, the header is all that is known. */
+  /**
+   * Returns the largest timestamp of a batch, and its uncompressed size. For a batch that cannot be unpacked, the
+   * header is all that is known.
+   */
   async measure(fragment: Fragment): Promise<{ readonly maxTimestampMs: number; readonly bytes: number }> {
     await this.#slots.acquire();
     try {
@@ -49,7 +59,8 @@ export class RecordTimes {
       for (let deltaMs = 0; ; await this.#pause()) {
         const slice = scan(cursor, MIB);
         deltaMs = Math.max(deltaMs, slice.deltaMs);
-        if (!slice.hasMore) return { maxTimestampMs: timestampAfter(fragment.baseTimestampMs, deltaMs), bytes: records.length };
+        if (!slice.hasMore)
+          return { maxTimestampMs: timestampAfter(fragment.baseTimestampMs, deltaMs), bytes: records.length };
       }
     } catch (thrown) {
       if (thrown instanceof QuireError) return { maxTimestampMs: fragment.maxTimestampMs, bytes: fragment.body.length };

@@ -7,13 +7,19 @@ import { findFragment } from "../compaction/read-chunk.js";
 import type { ModuleStates } from "../partition/partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 
-/** The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups do not change. */
+/**
+ * The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups
+ * do not change.
+ */
 const KEPT_MAX = 1_000;
 
 export interface BatchTime {
   /** The base timestamp of the batch, which its producer has set. */
   readonly timestampMs: number;
-  /** The time at which the leader appended the batch. Equals `timestampMs` for a frame of version 1, which does not contain this time. */
+  /**
+   * The time at which the leader appended the batch. Equals `timestampMs` for a frame of version 1, which does not
+   * contain this time.
+   */
   readonly acceptedMs: number;
 }
 
@@ -41,19 +47,23 @@ export class BatchTimes {
     this.#log = log;
   }
 
-  /** Returns the result of `at` if it needs no read. A remembered record does not count if compaction may have removed it since. */
+  /**
+   * Returns the result of `at` if it needs no read. A remembered record does not count if compaction may have removed
+   * it since.
+   */
   known(offset: Offset): TimedRecord | undefined {
     const kept = this.#kept.get(offset);
     if (kept === undefined) return undefined;
     const { record, chunk } = kept;
     const directory = this.#states.find(ChunkDirectory);
-    if (record.offset < (directory?.compactedTo ?? 0)) return chunk !== undefined && chunk === directory?.next(record.offset) ? record : undefined;
+    if (record.offset < (directory?.compactedTo ?? 0))
+      return chunk !== undefined && chunk === directory?.next(record.offset) ? record : undefined;
     return record;
   }
 
   /**
-   * Returns the record at `offset`, or the next one if compaction has removed it. Undefined if the log has no such record before `end`, the readable
-   * offset, and it is not remembered.
+   * Returns the record at `offset`, or the next one if compaction has removed it. Undefined if the log has no such
+   * record before `end`, the readable offset, and it is not remembered.
    *
    * @throws QuireError LOG_CORRUPT, SHUTTING_DOWN
    */
@@ -76,8 +86,10 @@ export class BatchTimes {
   async #find(offset: Offset): Promise<Kept | undefined> {
     const log = this.#log;
     const directory = this.#states.find(ChunkDirectory);
-    const compacted = directory && (await findFragment(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
-    if (compacted !== undefined) return { record: recordOf(compacted, offset), chunk: directory?.next(Math.max(offset, compacted.baseOffset)) };
+    const compacted =
+      directory && (await findFragment(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
+    if (compacted !== undefined)
+      return { record: recordOf(compacted, offset), chunk: directory?.next(Math.max(offset, compacted.baseOffset)) };
     const first = Math.max(offset, directory?.compactedTo ?? 0);
     const next = (this.#states.find(AbortedOffsets)?.nextGap(first) ?? first) as Offset;
     if (next >= log.endOffset) return undefined;

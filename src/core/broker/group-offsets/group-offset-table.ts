@@ -10,7 +10,10 @@ export interface GroupOffset {
   readonly offset: Offset | undefined;
   /** The generation of the last accepted change. Changes from older generations are ignored. */
   readonly generation: number;
-  /** The time at which the offset last changed, by the leader's clock, in milliseconds since 1970; 0 if the group has committed no offset. */
+  /**
+   * The time at which the offset last changed, by the leader's clock, in milliseconds since 1970; 0 if the group has
+   * committed no offset.
+   */
   readonly committedMs: number;
 }
 
@@ -25,8 +28,9 @@ const GROUP_BYTES = 1 + 8 + 8 + 8;
 const NO_OFFSET = -1;
 
 /**
- * The committed offsets of consumer groups in a partition. A change from an older generation has no effect, and only a reset moves an offset back. These rules
- * are checked when an entry is applied. All replicas therefore reach the same state, and the rules hold even if the leader's cluster metadata is out of date.
+ * The committed offsets of consumer groups in a partition. A change from an older generation has no effect, and only a
+ * reset moves an offset back. These rules are checked when an entry is applied. All replicas therefore reach the same
+ * state, and the rules hold even if the leader's cluster metadata is out of date.
  */
 export class GroupOffsetTable implements ModuleState {
   readonly #groups = new Map<string, GroupOffset>();
@@ -40,7 +44,10 @@ export class GroupOffsetTable implements ModuleState {
     return this.size === 0;
   }
 
-  /** The effects of the last applied entry, one for each of its changes. The leader reads them when it learns the outcome of its proposal. */
+  /**
+   * The effects of the last applied entry, one for each of its changes. The leader reads them when it learns the
+   * outcome of its proposal.
+   */
   get decisions(): readonly GroupOffsetDecision[] {
     return this.#decisions;
   }
@@ -80,8 +87,12 @@ export class GroupOffsetTable implements ModuleState {
     }
     // Even a faulty proposal must not commit an offset beyond the last record.
     const committed = offset(Math.min(change.offset, nextOffset));
-    const hasMoved = known?.offset === undefined || (change.kind === "reset" ? committed !== known.offset : committed > known.offset);
-    this.#groups.set(group, hasMoved ? { offset: committed, generation, committedMs: nowMs } : { ...known, generation });
+    const hasMoved =
+      known?.offset === undefined || (change.kind === "reset" ? committed !== known.offset : committed > known.offset);
+    this.#groups.set(
+      group,
+      hasMoved ? { offset: committed, generation, committedMs: nowMs } : { ...known, generation },
+    );
     return true;
   }
 
@@ -110,7 +121,8 @@ export class GroupOffsetTable implements ModuleState {
       const length = from.readUInt8(at);
       const numbersAt = at + 1 + length;
       assert(numbersAt + 24 <= from.length, "the offset of a group in a snapshot is complete");
-      const number = (i: number): number => assertSafeInteger(Number(from.readBigInt64LE(numbersAt + 8 * i)), "number in a snapshot's group offsets");
+      const number = (i: number): number =>
+        assertSafeInteger(Number(from.readBigInt64LE(numbersAt + 8 * i)), "number in a snapshot's group offsets");
       const committed = number(1);
       this.#groups.set(from.toString("latin1", at + 1, numbersAt), {
         offset: committed === NO_OFFSET ? undefined : offset(committed),

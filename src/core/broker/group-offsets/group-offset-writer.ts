@@ -29,8 +29,9 @@ const ENTRY_BYTES_MAX = 64 * KIB;
 const WAITING_CHANGES_MAX = 10_000;
 
 /**
- * Writes the offsets of consumer groups into the log of a partition that this broker leads. Proposes one entry at a time. Changes that arrive in the meantime
- * are combined in the next entry, which makes many commits cheap. When an entry is applied, `GroupOffsetTable` decides which of its changes take effect.
+ * Writes the offsets of consumer groups into the log of a partition that this broker leads. Proposes one entry at a
+ * time. Changes that arrive in the meantime are combined in the next entry, which makes many commits cheap. When an
+ * entry is applied, `GroupOffsetTable` decides which of its changes take effect.
  */
 export class GroupOffsetWriter implements ModuleLeadership {
   readonly table: GroupOffsetTable;
@@ -47,13 +48,15 @@ export class GroupOffsetWriter implements ModuleLeadership {
     this.#partition = partition;
     this.#services = services;
     this.table = partition.states.stateOf(GroupOffsetTable);
-    this.times = new BatchTimes(partition.replica.log, partition.states, (offset) => storedTimeOf(partition.replica, offset));
+    this.times = new BatchTimes(partition.replica.log, partition.states, (offset) =>
+      storedTimeOf(partition.replica, offset),
+    );
   }
 
   /**
-   * Writes changes in one entry. `settled` is called once: with the effect of the last change, or with an error if the changes were not written or their
-   * outcome is unknown. The returned function withdraws the changes if they are not proposed yet. If it returns true, they are withdrawn, and `settled` is not
-   * called.
+   * Writes changes in one entry. `settled` is called once: with the effect of the last change, or with an error if the
+   * changes were not written or their outcome is unknown. The returned function withdraws the changes if they are not
+   * proposed yet. If it returns true, they are withdrawn, and `settled` is not called.
    *
    * @throws QuireError QUOTA_EXCEEDED, THROTTLED; nothing was written
    */
@@ -89,7 +92,9 @@ export class GroupOffsetWriter implements ModuleLeadership {
 
   /** Returns the recent commit rate of a group in records per second, as measured in this term. */
   rateOf(group: string): number {
-    return this.#rates.get(group)?.perSecond(this.table.get(group)?.offset ?? 0, this.#services.clock.monotonicMs()) ?? 0;
+    return (
+      this.#rates.get(group)?.perSecond(this.table.get(group)?.offset ?? 0, this.#services.clock.monotonicMs()) ?? 0
+    );
   }
 
   #pump(): void {
@@ -114,7 +119,10 @@ export class GroupOffsetWriter implements ModuleLeadership {
 
   #propose(together: readonly Waiting[]): void {
     this.#proposed = together;
-    const body = encodeGroupOffsetsEntry({ nowMs: this.#services.clock.wallMs(), changes: together.flatMap(({ changes }) => changes) });
+    const body = encodeGroupOffsetsEntry({
+      nowMs: this.#services.clock.wallMs(),
+      changes: together.flatMap(({ changes }) => changes),
+    });
     this.#partition.replica.propose({ kind: EntryKind.groupOffsets, body }, (outcome) => {
       this.#proposed = [];
       if (outcome instanceof Error) for (const { settled } of together) settled(outcome);
@@ -124,8 +132,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
   }
 
   /**
-   * Updates the commit rates, and reports the effects of an entry to the callers of `write`. Must run directly after the entry was applied, because the next
-   * entry replaces `table.decisions`.
+   * Updates the commit rates, and reports the effects of an entry to the callers of `write`. Must run directly after
+   * the entry was applied, because the next entry replaces `table.decisions`.
    */
   #applied(together: readonly Waiting[], { term }: Committed): void {
     const { decisions } = this.table;
@@ -160,7 +168,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
   }
 
   /**
-   * Refuses a new group if the partition has the maximum number of groups. Groups whose first change is not applied yet count too.
+   * Refuses a new group if the partition has the maximum number of groups. Groups whose first change is not applied yet
+   * count too.
    *
    * @throws QuireError QUOTA_EXCEEDED
    */
@@ -174,7 +183,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
     if (this.table.size + newcomers.size < limit) return;
     throw new QuireError(
       "QUOTA_EXCEEDED",
-      `${this.#partition.name} keeps the offsets of ${limit} groups, which is the limit; delete groups that are not needed`,
+      `${this.#partition.name} keeps the offsets of ${limit} groups, which is the limit; ` +
+        "delete groups that are not needed",
       {
         details: { limit },
         retryAfterMs: 1_000,
@@ -183,9 +193,13 @@ export class GroupOffsetWriter implements ModuleLeadership {
   }
 
   #tooMany(): QuireError {
-    return new QuireError("THROTTLED", `${WAITING_CHANGES_MAX} commits wait for ${this.#partition.name}, which is the limit; try again in a moment`, {
-      details: { limit: WAITING_CHANGES_MAX },
-      retryAfterMs: 100,
-    });
+    return new QuireError(
+      "THROTTLED",
+      `${WAITING_CHANGES_MAX} commits wait for ${this.#partition.name}, which is the limit; try again in a moment`,
+      {
+        details: { limit: WAITING_CHANGES_MAX },
+        retryAfterMs: 100,
+      },
+    );
   }
 }

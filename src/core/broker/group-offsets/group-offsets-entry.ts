@@ -4,13 +4,13 @@ import { type Offset, offset } from "../../../base/ids.js";
 import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.js";
 
 /**
- * A change to the state of a consumer group in a partition. A change has no effect if the partition knows a newer generation of the group when the entry is
- * applied.
+ * A change to the state of a consumer group in a partition. A change has no effect if the partition knows a newer
+ * generation of the group when the entry is applied.
  */
 export type GroupOffsetChange =
   /**
-   * Generations before `generation` can no longer commit. The partition has a new owner, or a reset follows. A committed offset of generation `since` or older
-   * belongs to a deleted group of the same name, and is removed.
+   * Generations before `generation` can no longer commit. The partition has a new owner, or a reset follows. A
+   * committed offset of generation `since` or older belongs to a deleted group of the same name, and is removed.
    */
   | { readonly kind: "claim"; readonly group: string; readonly generation: number; readonly since: number }
   /** The group has processed all records below `offset`. */
@@ -29,17 +29,23 @@ export interface GroupOffsetsEntry {
 const VERSION = 1;
 const Kind = { claim: 1, commit: 2, reset: 3, forget: 4 } as const;
 const HEAD_BYTES = 1 + 8;
-/** The size of a change without the name of the group: the kind, the length of the name, the generation and a second number. */
+/**
+ * The size of a change without the name of the group: the kind, the length of the name, the generation and a second
+ * number.
+ */
 const CHANGE_BYTES = 1 + 1 + 8 + 8;
 
 export const groupOffsetChangeBytes = ({ group }: GroupOffsetChange): number => CHANGE_BYTES + group.length;
 
 /**
- * Encodes the version (u8), the time and the changes. Each change has its kind (u8), the length of the group's name (u8), the name in ASCII, the generation and
- * a second number: `since` for a claim, 0 for a deleted group, otherwise the offset. The time, the generation and the second number are int64, little-endian.
+ * Encodes the version (u8), the time and the changes. Each change has its kind (u8), the length of the group's name
+ * (u8), the name in ASCII, the generation and a second number: `since` for a claim, 0 for a deleted group, otherwise
+ * the offset. The time, the generation and the second number are int64, little-endian.
  */
 export function encodeGroupOffsetsEntry({ nowMs, changes }: GroupOffsetsEntry): Buffer {
-  const body = Buffer.allocUnsafe(changes.reduce((bytes, change) => bytes + groupOffsetChangeBytes(change), HEAD_BYTES));
+  const body = Buffer.allocUnsafe(
+    changes.reduce((bytes, change) => bytes + groupOffsetChangeBytes(change), HEAD_BYTES),
+  );
   body[0] = VERSION;
   let at = writeInt64(body, 1, nowMs);
   for (const change of changes) {
@@ -63,13 +69,21 @@ export function decodeGroupOffsetsEntry(body: Buffer): GroupOffsetsEntry {
     const length = body[at + 1] ?? 0;
     const end = at + CHANGE_BYTES + length;
     if (length === 0 || end > body.length) throw corruptEntry("a change in a groupOffsets entry is incomplete");
-    changes.push(readChange(body[at] ?? 0, body.toString("latin1", at + 2, at + 2 + length), readEntryNumber(body, end - 16), readEntryNumber(body, end - 8)));
+    changes.push(
+      readChange(
+        body[at] ?? 0,
+        body.toString("latin1", at + 2, at + 2 + length),
+        readEntryNumber(body, end - 16),
+        readEntryNumber(body, end - 8),
+      ),
+    );
     at = end;
   }
   return { nowMs: readEntryNumber(body, 1), changes };
 }
 
-const lastNumberOf = (change: GroupOffsetChange): number => (change.kind === "claim" ? change.since : change.kind === "forget" ? 0 : change.offset);
+const lastNumberOf = (change: GroupOffsetChange): number =>
+  change.kind === "claim" ? change.since : change.kind === "forget" ? 0 : change.offset;
 
 function readChange(kind: number, group: string, generation: number, lastNumber: number): GroupOffsetChange {
   switch (kind) {
@@ -86,7 +100,8 @@ function readChange(kind: number, group: string, generation: number, lastNumber:
   }
 }
 
-const newer = (what: string): QuireError => new QuireError("UNSUPPORTED", `${what}, which this broker does not know; run the version that wrote it`);
+const newer = (what: string): QuireError =>
+  new QuireError("UNSUPPORTED", `${what}, which this broker does not know; run the version that wrote it`);
 
 const writeInt64 = (into: Buffer, at: number, value: number): number =>
   into.writeBigInt64LE(BigInt(assertSafeInteger(value, "number in a groupOffsets entry")), at);

@@ -1,19 +1,22 @@
-/** The interface with which the gRPC services commit and read the offsets of consumer groups, in partitions that this broker leads. */
+/**
+ * The interface with which the gRPC services commit and read the offsets of consumer groups, in partitions that this
+ * broker leads.
+ */
 import type { Offset, Term } from "../../../base/ids.js";
 import type { TopicPartition } from "../../cluster/view.js";
 
 export interface OffsetCommit extends TopicPartition {
   readonly group: string;
   /**
-   * Empty for a reset, which may move the offset back. Unless `ifNone` is true, a reset requires that the group has no members, and that `generation` is the
-   * group's newest.
+   * Empty for a reset, which may move the offset back. Unless `ifNone` is true, a reset requires that the group has no
+   * members, and that `generation` is the group's newest.
    */
   readonly memberId: string;
   readonly generation: number;
   readonly offset: Offset;
   /**
-   * If true, a reset has an effect only if the group has no committed offset in this partition. Such a reset is also allowed while the group has members, if
-   * none of them owns the partition.
+   * If true, a reset has an effect only if the group has no committed offset in this partition. Such a reset is also
+   * allowed while the group has members, if none of them owns the partition.
    */
   readonly ifNone?: boolean;
 }
@@ -22,7 +25,10 @@ export interface CommittedOffsetQuery extends TopicPartition {
   readonly group: string;
   /** The member that owns the partition and begins to read it. Undefined for a query that only returns the offset. */
   readonly owner: { readonly memberId: string; readonly generation: number } | undefined;
-  /** For a group that stores its offsets elsewhere: returns the lag at this offset, and ignores `group`. Such a query is not linearizable. */
+  /**
+   * For a group that stores its offsets elsewhere: returns the lag at this offset, and ignores `group`. Such a query is
+   * not linearizable.
+   */
   readonly assumedOffset?: Offset;
 }
 
@@ -35,7 +41,10 @@ export interface CommittedOffset {
   readonly committedMs: number;
   readonly logStartOffset: Offset;
   readonly readableOffset: Offset;
-  /** The offset of the group's next record, which is neither trimmed, aborted nor removed by compaction. Has no meaning for a group without a lag. */
+  /**
+   * The offset of the group's next record, which is neither trimmed, aborted nor removed by compaction. Has no meaning
+   * for a group without a lag.
+   */
   readonly nextOffset: Offset;
   /** The number of aborted records between the group's next record and `readableOffset`. */
   readonly abortedRecords: number;
@@ -48,15 +57,17 @@ export interface CommittedOffset {
 
 export interface GroupOffsets {
   /**
-   * Commits an offset. Resolves with the group's committed offset when W replicas have it on disk. A repeated commit does no harm.
+   * Commits an offset. Resolves with the group's committed offset when W replicas have it on disk. A repeated commit
+   * does no harm.
    *
-   * @throws QuireError STALE_GENERATION, PARTITION_NOT_OWNED, OFFSET_OUT_OF_RANGE, GROUP_NOT_FOUND, GROUP_NOT_EMPTY (a reset), QUOTA_EXCEEDED, THROTTLED;
-   * NOT_READY (a generation that this broker does not know yet), QUORUM_UNAVAILABLE, WRITE_OUTCOME_UNKNOWN, and those of `ServedPartitions`
+   * @throws QuireError STALE_GENERATION, PARTITION_NOT_OWNED, OFFSET_OUT_OF_RANGE, GROUP_NOT_FOUND, GROUP_NOT_EMPTY (a
+   *   reset), QUOTA_EXCEEDED, THROTTLED; NOT_READY (a generation that this broker does not know yet),
+   *   QUORUM_UNAVAILABLE, WRITE_OUTCOME_UNKNOWN, and those of `ServedPartitions`
    */
   commitOffset(commit: OffsetCommit): Promise<{ readonly offset: Offset; readonly term: Term }>;
   /**
-   * Returns the committed offset. The read is linearizable. If the query has an owner, W replicas have the owner's generation on disk before the result is
-   * returned, and older generations can no longer commit.
+   * Returns the committed offset. The read is linearizable. If the query has an owner, W replicas have the owner's
+   * generation on disk before the result is returned, and older generations can no longer commit.
    *
    * @throws QuireError as `commitOffset`, and LOG_CORRUPT
    */

@@ -15,7 +15,10 @@ export interface OwnerRequest extends TopicPartition {
   readonly ifNone?: boolean;
 }
 
-/** The maximum time to wait for a generation that this broker does not know. The metadata normally reaches all brokers within milliseconds. */
+/**
+ * The maximum time to wait for a generation that this broker does not know. The metadata normally reaches all brokers
+ * within milliseconds.
+ */
 const AWAIT_MS_MAX = 1_000;
 
 interface Waiter extends Expiring {
@@ -24,8 +27,9 @@ interface Waiter extends Expiring {
 }
 
 /**
- * Checks whether a member owns a partition, according to the cluster metadata that this broker has applied. The metadata may be out of date. Only the next
- * owner's claim in the partition's log excludes former owners with certainty.
+ * Checks whether a member owns a partition, according to the cluster metadata that this broker has applied. The
+ * metadata may be out of date. Only the next owner's claim in the partition's log excludes former owners with
+ * certainty.
  */
 export class GroupOwners {
   readonly #groups: GroupsView;
@@ -86,7 +90,10 @@ export class GroupOwners {
   }
 }
 
-/** Whether `generation` belongs to a deleted group. A newer group with the same name does not inherit the offsets of the deleted one. */
+/**
+ * Whether `generation` belongs to a deleted group. A newer group with the same name does not inherit the offsets of the
+ * deleted one.
+ */
 export const isDeletedGroup = (groups: GroupsView, group: string, generation: number): boolean =>
   generation <= (groups.group(group)?.begunAfter ?? groups.newestGeneration);
 
@@ -95,26 +102,46 @@ function checkOwner(request: OwnerRequest, { owners, begunAfter }: GroupInfo): v
   if (owner?.memberId === request.memberId && owner.generation === request.generation) return;
   if (request.generation <= begunAfter) throw staleGeneration(request, begunAfter + 1);
   if (owner !== undefined && owner.generation > request.generation) throw staleGeneration(request, owner.generation);
-  throw refusal("PARTITION_NOT_OWNED", request, owner === undefined ? "no member owns it at the moment" : "another member owns it");
+  throw refusal(
+    "PARTITION_NOT_OWNED",
+    request,
+    owner === undefined ? "no member owns it at the moment" : "another member owns it",
+  );
 }
 
 function checkReset(request: OwnerRequest, { members, owners, generation }: GroupInfo): void {
   if (request.ifNone === true && !owners.has(request.replicaSetId) && request.generation <= generation) return;
   if (members.size > 0) {
-    throw refusal("GROUP_NOT_EMPTY", request, `the group has ${members.size} members, and offsets are reset only while it has none; stop its consumers first`);
+    throw refusal(
+      "GROUP_NOT_EMPTY",
+      request,
+      `the group has ${members.size} members, and offsets are reset only while it has none; stop its consumers first`,
+    );
   }
   if (request.generation < generation) throw staleGeneration(request, generation);
-  if (request.generation > generation) throw refusal("PARTITION_NOT_OWNED", request, `the group's newest generation is ${generation}`);
+  if (request.generation > generation)
+    throw refusal("PARTITION_NOT_OWNED", request, `the group's newest generation is ${generation}`);
 }
 
 /** Returns the error for a request whose generation is out of date. */
 export const staleGeneration = (request: Omit<OwnerRequest, "replicaSetId">, current: number): QuireError =>
-  refusal("STALE_GENERATION", request, `the partition has a newer owner, of generation ${current}; release it and follow the newest assignment`, {
-    currentGeneration: current,
-  });
+  refusal(
+    "STALE_GENERATION",
+    request,
+    `the partition has a newer owner, of generation ${current}; release it and follow the newest assignment`,
+    {
+      currentGeneration: current,
+    },
+  );
 
 const unknownGeneration = (request: OwnerRequest, newest: number): QuireError =>
-  refusal("NOT_READY", request, `this broker knows generations up to ${newest} only; try again in a moment`, { newestGeneration: newest }, 100);
+  refusal(
+    "NOT_READY",
+    request,
+    `this broker knows generations up to ${newest} only; try again in a moment`,
+    { newestGeneration: newest },
+    100,
+  );
 
 function refusal(
   reason: "GROUP_NOT_FOUND" | "GROUP_NOT_EMPTY" | "PARTITION_NOT_OWNED" | "STALE_GENERATION" | "NOT_READY",
@@ -124,8 +151,12 @@ function refusal(
   retryAfterMs?: number,
 ): QuireError {
   const requester = memberId === "" ? "a reset" : `member ${memberId}`;
-  return new QuireError(reason, `${topic}/${partition} refused ${requester} of group ${group} in generation ${generation}: ${why}`, {
-    details: { topic, partition, group, memberId, generation, ...details },
-    ...(retryAfterMs !== undefined && { retryAfterMs }),
-  });
+  return new QuireError(
+    reason,
+    `${topic}/${partition} refused ${requester} of group ${group} in generation ${generation}: ${why}`,
+    {
+      details: { topic, partition, group, memberId, generation, ...details },
+      ...(retryAfterMs !== undefined && { retryAfterMs }),
+    },
+  );
 }

@@ -49,14 +49,28 @@ export class LocalGroupOffsets implements GroupOffsets {
     // The offset of a transaction would otherwise undo the reset.
     if (memberId === "") await this.#untilFree(commit, replica, HELD_MS_MAX);
     const known = writer.table.get(group);
-    if (commit.ifNone === true && known?.offset !== undefined && known.generation > info.begunAfter) return { offset: known.offset, term: replica.term };
+    if (commit.ifNone === true && known?.offset !== undefined && known.generation > info.begunAfter)
+      return { offset: known.offset, term: replica.term };
     if (known !== undefined && known.generation > generation) throw staleGeneration(commit, known.generation);
-    const isCommitted = memberId !== "" && known?.offset !== undefined && known.generation === generation && commit.offset <= known.offset;
+    const isCommitted =
+      memberId !== "" &&
+      known?.offset !== undefined &&
+      known.generation === generation &&
+      commit.offset <= known.offset;
     // W replicas already have the offset on disk. Another entry would only make the log longer.
     if (isCommitted) return { offset: known.offset, term: replica.term };
     const claim: GroupOffsetChange = { kind: "claim", group, generation, since: info.begunAfter };
-    const change: GroupOffsetChange = { kind: memberId === "" ? "reset" : "commit", group, generation, offset: commit.offset };
-    const { accepted, after, term } = await this.#write(writer, commit, known?.generation === generation ? [change] : [claim, change]);
+    const change: GroupOffsetChange = {
+      kind: memberId === "" ? "reset" : "commit",
+      group,
+      generation,
+      offset: commit.offset,
+    };
+    const { accepted, after, term } = await this.#write(
+      writer,
+      commit,
+      known?.generation === generation ? [change] : [claim, change],
+    );
     if (!accepted || after?.offset === undefined) throw staleGeneration(commit, after?.generation ?? generation);
     return { offset: after.offset, term };
   }
@@ -64,17 +78,23 @@ export class LocalGroupOffsets implements GroupOffsets {
   async committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset> {
     const { replica } = this.#options.partitions.serving(query);
     const led = { replica, writer: this.#options.leaderships.of(replica, GroupOffsetWriter) };
-    if (query.assumedOffset !== undefined) return this.#answer("", led, { offset: query.assumedOffset, generation: 0, committedMs: 0 }, "acceptedMs");
+    if (query.assumedOffset !== undefined)
+      return this.#answer("", led, { offset: query.assumedOffset, generation: 0, committedMs: 0 }, "acceptedMs");
     if (query.owner !== undefined) return this.#answer(query.group, led, await this.#claimed(query, query.owner, led));
     await confirm(this.#options, query, replica);
-    // A transaction that was committed before this call usually ends here within milliseconds. A query without an owner does not fail because of a slow one.
+    // A transaction that was committed before this call usually ends here within milliseconds. A query without an owner
+    // does not fail because of a slow one.
     await this.#untilFree(query, replica, HELD_QUERY_MS_MAX)?.catch(() => {});
     const known = led.writer.table.get(query.group);
     const isDeleted = known !== undefined && isDeletedGroup(this.#options.groups, query.group, known.generation);
     return this.#answer(query.group, led, isDeleted ? undefined : known);
   }
 
-  /** Checks an offset of a transaction like a commit. Returns `since` for the claim of the group. @throws QuireError as `commitOffset` */
+  /**
+   * Checks an offset of a transaction like a commit. Returns `since` for the claim of the group.
+   *
+   * @throws QuireError as `commitOffset`
+   */
   async checkHold(commit: OffsetCommit, replica: Replica): Promise<number> {
     const writer = this.#options.leaderships.of(replica, GroupOffsetWriter);
     const { begunAfter } = await this.#owners.check({ ...commit, replicaSetId: replica.replicaSetId });
@@ -92,7 +112,10 @@ export class LocalGroupOffsets implements GroupOffsets {
     this.#owners.close();
   }
 
-  /** Makes sure that the log contains the owner's claim, so that older generations can no longer commit. Returns the group's state in the partition. */
+  /**
+   * Makes sure that the log contains the owner's claim, so that older generations can no longer commit. Returns the
+   * group's state in the partition.
+   */
   async #claimed(
     query: CommittedOffsetQuery,
     { memberId, generation }: NonNullable<CommittedOffsetQuery["owner"]>,
@@ -101,7 +124,8 @@ export class LocalGroupOffsets implements GroupOffsets {
     const claim = { ...query, memberId, generation };
     const { begunAfter } = await this.#owners.check({ ...claim, replicaSetId: replica.replicaSetId });
     let known = writer.table.get(query.group);
-    // The offset of a transaction of a deleted group, even a forgotten one, must not arrive after the claim, which removes the offsets of that group.
+    // The offset of a transaction of a deleted group, even a forgotten one, must not arrive after the claim, which
+    // removes the offsets of that group.
     if (known === undefined || known.generation <= begunAfter) await this.#untilFree(query, replica, HELD_MS_MAX);
     if (known?.generation === generation) await confirm(this.#options, query, replica);
     else if (known === undefined || known.generation < generation)
@@ -113,7 +137,11 @@ export class LocalGroupOffsets implements GroupOffsets {
     return known;
   }
 
-  #untilFree({ topic, partition, group }: TopicPartition & { readonly group: string }, replica: Replica, waitMs: number): Promise<void> | undefined {
+  #untilFree(
+    { topic, partition, group }: TopicPartition & { readonly group: string },
+    replica: Replica,
+    waitMs: number,
+  ): Promise<void> | undefined {
     return untilOffsetFree(this.#options.deadlines, replica, { topic, partition, group, waitMs });
   }
 
@@ -144,13 +172,19 @@ export class LocalGroupOffsets implements GroupOffsets {
     };
   }
 
-  #write(writer: GroupOffsetWriter, at: TopicPartition, changes: readonly GroupOffsetChange[]): Promise<WrittenGroupOffset> {
+  #write(
+    writer: GroupOffsetWriter,
+    at: TopicPartition,
+    changes: readonly GroupOffsetChange[],
+  ): Promise<WrittenGroupOffset> {
     const { partitions, deadlines, confirmMsMax } = this.#options;
     let withdraw = (): boolean => false;
     const late = (): QuireError => notConfirmed(at, confirmMsMax, { isWithdrawn: withdraw() });
     return deadlines.within(confirmMsMax, late, (resolve, reject) => {
       try {
-        withdraw = writer.write(changes, (outcome) => (outcome instanceof Error ? reject(partitions.explain(at, outcome)) : resolve(outcome)));
+        withdraw = writer.write(changes, (outcome) =>
+          outcome instanceof Error ? reject(partitions.explain(at, outcome)) : resolve(outcome),
+        );
       } catch (refusal) {
         if (!(refusal instanceof QuireError)) throw refusal;
         reject(refusal);
@@ -160,23 +194,42 @@ export class LocalGroupOffsets implements GroupOffsets {
 }
 
 /** Checks that an offset can be committed: it may be below the log start offset, but not above the high watermark. */
-function checkOffset({ topic, partition, offset: committed }: TopicPartition & { readonly offset: Offset }, replica: Replica): void {
+function checkOffset(
+  { topic, partition, offset: committed }: TopicPartition & { readonly offset: Offset },
+  replica: Replica,
+): void {
   const latest = replica.highWatermark;
   if (committed >= 0 && committed <= latest) return;
-  throw new QuireError("OFFSET_OUT_OF_RANGE", `offset ${committed} of ${topic}/${partition} cannot be committed; the last record ends at ${latest}`, {
-    details: { topic, partition, offset: committed, earliest: earliestOffset(replica), latest, term: replica.term },
-  });
+  throw new QuireError(
+    "OFFSET_OUT_OF_RANGE",
+    `offset ${committed} of ${topic}/${partition} cannot be committed; the last record ends at ${latest}`,
+    {
+      details: { topic, partition, offset: committed, earliest: earliestOffset(replica), latest, term: replica.term },
+    },
+  );
 }
 
-function notConfirmed({ topic, partition }: TopicPartition, ms: number, { isWithdrawn }: { readonly isWithdrawn: boolean }): QuireError {
+function notConfirmed(
+  { topic, partition }: TopicPartition,
+  ms: number,
+  { isWithdrawn }: { readonly isWithdrawn: boolean },
+): QuireError {
   const details = { topic, partition };
   if (isWithdrawn) {
-    return new QuireError("QUORUM_UNAVAILABLE", `too few replicas of ${topic}/${partition} answered within ${ms} ms; nothing was committed`, {
-      details,
-      retryAfterMs: 500,
-    });
+    return new QuireError(
+      "QUORUM_UNAVAILABLE",
+      `too few replicas of ${topic}/${partition} answered within ${ms} ms; nothing was committed`,
+      {
+        details,
+        retryAfterMs: 500,
+      },
+    );
   }
-  return new QuireError("WRITE_OUTCOME_UNKNOWN", `the commit for ${topic}/${partition} was not confirmed within ${ms} ms; sending it again does no harm`, {
-    details,
-  });
+  return new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the commit for ${topic}/${partition} was not confirmed within ${ms} ms; sending it again does no harm`,
+    {
+      details,
+    },
+  );
 }

@@ -1,6 +1,9 @@
 /** The normal time between two samples. A rate usually covers one to two such intervals. */
 const SAMPLE_MS = 15_000;
-/** The shortest time over which a rate is calculated. Without this limit, the first commits of a group would result in an enormous rate. */
+/**
+ * The shortest time over which a rate is calculated. Without this limit, the first commits of a group would result in
+ * an enormous rate.
+ */
 const SPAN_MS_MIN = 1_000;
 
 interface Sample {

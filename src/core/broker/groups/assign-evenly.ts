@@ -4,7 +4,10 @@ import { type ClassLoad, type MemberLoad, MemberLoads } from "./member-loads.js"
 import type { Sliced } from "./sliced.js";
 
 export interface EvenlyOptions {
-  /** A member gives partitions away only while it has more than `tolerance` times its even share. With 0, every member may give partitions away. */
+  /**
+   * A member gives partitions away only while it has more than `tolerance` times its even share. With 0, every member
+   * may give partitions away.
+   */
   readonly tolerance: number;
 }
 
@@ -14,11 +17,15 @@ const STEPS_PER_SLICE = 2_000;
 const ROUNDS_MAX = 50;
 
 /**
- * Assigns partitions evenly with few moves. Members first keep the partitions that they own, except those of topics to which they no longer subscribe. Each
- * other partition is given to the subscriber with the fewest partitions. Then single partitions move from members with many to members with fewer, as long as
- * this makes the assignment more even and `tolerance` allows it. If all members have the same subscription, no even assignment needs fewer moves.
+ * Assigns partitions evenly with few moves. Members first keep the partitions that they own, except those of topics to
+ * which they no longer subscribe. Each other partition is given to the subscriber with the fewest partitions. Then
+ * single partitions move from members with many to members with fewer, as long as this makes the assignment more even
+ * and `tolerance` allows it. If all members have the same subscription, no even assignment needs fewer moves.
  */
-export function* assignEvenly({ classes, topics, owner }: AssignmentInput, { tolerance }: EvenlyOptions): Sliced<TargetAssignment> {
+export function* assignEvenly(
+  { classes, topics, owner }: AssignmentInput,
+  { tolerance }: EvenlyOptions,
+): Sliced<TargetAssignment> {
   const loads = new MemberLoads(classes, topics);
   const work = { steps: 0 };
   const free = keepOwned(loads, topics, owner);
@@ -61,7 +68,11 @@ interface FreePartition {
 }
 
 /** Assigns the partitions that members keep, and returns those that still need an owner. */
-function keepOwned(loads: MemberLoads, topics: AssignmentInput["topics"], owner: AssignmentInput["owner"]): FreePartition[] {
+function keepOwned(
+  loads: MemberLoads,
+  topics: AssignmentInput["topics"],
+  owner: AssignmentInput["owner"],
+): FreePartition[] {
   const free: FreePartition[] = [];
   topics.forEach((partitions, topic) => {
     const of = loads.classesOf(topic);
@@ -79,13 +90,19 @@ function keepOwned(loads: MemberLoads, topics: AssignmentInput["topics"], owner:
 }
 
 /**
- * Returns the best move of a partition from `giver`: to the subscriber with the fewest partitions. Undefined if no move would make the assignment more even.
+ * Returns the best move of a partition from `giver`: to the subscriber with the fewest partitions. Undefined if no move
+ * would make the assignment more even.
  */
-function moveFrom(loads: MemberLoads, giver: MemberLoad, work: { steps: number }): { taker: MemberLoad; topic: number } | undefined {
+function moveFrom(
+  loads: MemberLoads,
+  giver: MemberLoad,
+  work: { steps: number },
+): { taker: MemberLoad; topic: number } | undefined {
   let best: { taker: MemberLoad; topic: number } | undefined;
   for (const topic of giver.byTopic.keys()) {
     const taker = leastLoaded(loads.classesOf(topic), work);
-    if (taker !== undefined && taker.load <= giver.load - 2 && (best === undefined || taker.load < best.taker.load)) best = { taker, topic };
+    if (taker !== undefined && taker.load <= giver.load - 2 && (best === undefined || taker.load < best.taker.load))
+      best = { taker, topic };
     if (best?.taker.load === loads.least) break;
   }
   return best;

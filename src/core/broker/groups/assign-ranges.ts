@@ -2,15 +2,15 @@ import type { AssignmentInput, TargetAssignment } from "./assignment.js";
 import type { Sliced } from "./sliced.js";
 
 /**
- * The maximum number of sorted member lists that are kept for further topics with the same subscribers. Without a limit, each topic of a group could add a
- * list.
+ * The maximum number of sorted member lists that are kept for further topics with the same subscribers. Without a
+ * limit, each topic of a group could add a list.
  */
 const MERGED_MAX = 16;
 
 /**
- * Gives each subscriber of a topic a range of consecutive partitions. If the partitions do not divide evenly, the first members get one more. Topics with the
- * same subscribers and the same number of partitions are divided alike, so partitions with the same number have the same owner. Works like Kafka's
- * RangeAssignor.
+ * Gives each subscriber of a topic a range of consecutive partitions. If the partitions do not divide evenly, the first
+ * members get one more. Topics with the same subscribers and the same number of partitions are divided alike, so
+ * partitions with the same number have the same owner. Works like Kafka's RangeAssignor.
  */
 export function* assignRanges({ classes, topics, order }: AssignmentInput): Sliced<TargetAssignment> {
   const target: TargetAssignment = new Map();
@@ -51,4 +51,5 @@ export function* assignRanges({ classes, topics, order }: AssignmentInput): Slic
   return target;
 }
 
-const byFirst = ([a]: readonly [string, string], [b]: readonly [string, string]): number => (a < b ? -1 : a > b ? 1 : 0);
+const byFirst = ([a]: readonly [string, string], [b]: readonly [string, string]): number =>
+  a < b ? -1 : a > b ? 1 : 0;

@@ -9,8 +9,9 @@ import type { Sliced } from "./sliced.js";
 const CHARACTERS_PER_SLICE = 200_000;
 
 /**
- * Prepares the input of `assign`: groups members by subscription, and finds the topics of each subscription. Names of missing topics are ignored. The result
- * contains only subscribed topics, so that the cost of a rebalance does not grow with the cluster.
+ * Prepares the input of `assign`: groups members by subscription, and finds the topics of each subscription. Names of
+ * missing topics are ignored. The result contains only subscribed topics, so that the cost of a rebalance does not grow
+ * with the cluster.
  *
  * @param topics sorted by name
  */
@@ -49,7 +50,10 @@ export function* assignmentInput(
 }
 
 /** Leaves out the topics without subscribers, and renumbers the others in the same order. */
-function* onlySubscribed(classes: readonly MemberClass[], topics: readonly TopicInfo[]): Sliced<Pick<AssignmentInput, "classes" | "topics">> {
+function* onlySubscribed(
+  classes: readonly MemberClass[],
+  topics: readonly TopicInfo[],
+): Sliced<Pick<AssignmentInput, "classes" | "topics">> {
   const subscribed = new Set<number>();
   for (const { topics: places } of classes) {
     for (const place of places) subscribed.add(place);
@@ -62,11 +66,15 @@ function* onlySubscribed(classes: readonly MemberClass[], topics: readonly Topic
     renumbered.push({ members, topics: places.map((place) => newPlaces.get(place) as number) });
     yield;
   }
-  return { classes: renumbered, topics: kept.map((place) => (topics[place] as TopicInfo).assignments.map(({ replicaSetId }) => replicaSetId)) };
+  return {
+    classes: renumbered,
+    topics: kept.map((place) => (topics[place] as TopicInfo).assignments.map(({ replicaSetId }) => replicaSetId)),
+  };
 }
 
 function subscribedPlaces({ topics: names, pattern }: GroupSubscription, topics: readonly TopicInfo[]): number[] {
-  if (pattern === "") return names.map((name) => placeOf(topics, name)).filter((place, at) => topics[place]?.name === names[at]);
+  if (pattern === "")
+    return names.map((name) => placeOf(topics, name)).filter((place, at) => topics[place]?.name === names[at]);
   const matches = matcher(pattern);
   return topics.flatMap(({ name }, at) => (matches(name) ? [at] : []));
 }

@@ -20,8 +20,8 @@ export interface AssignmentInput {
   /** Returns the sort key of a member. */
   readonly order: (memberId: string) => string;
   /**
-   * Returns the next owner of a partition if one is already chosen, otherwise its present owner. The strategies ignore an owner that has left or no longer
-   * subscribes to the topic.
+   * Returns the next owner of a partition if one is already chosen, otherwise its present owner. The strategies ignore
+   * an owner that has left or no longer subscribes to the topic.
    */
   readonly owner: (id: ReplicaSetId) => string | undefined;
 }
@@ -29,7 +29,10 @@ export interface AssignmentInput {
 /** The intended owner of each partition. Partitions without subscribers are missing. */
 export type TargetAssignment = Map<ReplicaSetId, string>;
 
-/** Computes the target assignment. Equal input gives an equal result. A group that has reached its target keeps it until its members or topics change. */
+/**
+ * Computes the target assignment. Equal input gives an equal result. A group that has reached its target keeps it until
+ * its members or topics change.
+ */
 export function assign(strategy: AssignmentStrategy, input: AssignmentInput): Sliced<TargetAssignment> {
   switch (strategy) {
     case "range":

@@ -4,18 +4,25 @@ import type { GroupInfo } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 
 /**
- * Chooses a group's coordinator: the current one if this broker is connected to it, otherwise the first live broker by rendezvous hashing.
+ * Chooses a group's coordinator: the current one if this broker is connected to it, otherwise the first live broker by
+ * rendezvous hashing.
  * @param without a broker that is stopping and must not be chosen
  * @returns undefined if no broker can be chosen
  */
-export function chooseCoordinator(view: ClusterView, name: string, group: GroupInfo | undefined, without?: NodeId): NodeId | undefined {
+export function chooseCoordinator(
+  view: ClusterView,
+  name: string,
+  group: GroupInfo | undefined,
+  without?: NodeId,
+): NodeId | undefined {
   if (group !== undefined && group.coordinator !== without && view.isAlive(group.coordinator)) return group.coordinator;
   return firstAlive(view, name, without);
 }
 
 /**
- * Chooses a live broker by rendezvous hashing (Thaler and Ravishankar, 1998), which spreads groups evenly over the brokers. When a broker stops, only its
- * groups move. A drained or leaving broker is chosen only if no other broker is alive.
+ * Chooses a live broker by rendezvous hashing (Thaler and Ravishankar, 1998), which spreads groups evenly over the
+ * brokers. When a broker stops, only its groups move. A drained or leaving broker is chosen only if no other broker is
+ * alive.
  */
 function firstAlive(view: ClusterView, name: string, without: NodeId | undefined): NodeId | undefined {
   let first: NodeId | undefined;

@@ -2,7 +2,13 @@ import { placeOf } from "../../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../../base/ports.js";
 import { leaderUnknown, metadataNotRead } from "../../../base/refusals.js";
-import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupsAdmin, GroupsView } from "../../cluster/group-info.js";
+import type {
+  AssignmentStrategy,
+  GroupInfo,
+  GroupMemberInfo,
+  GroupsAdmin,
+  GroupsView,
+} from "../../cluster/group-info.js";
 import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
 import { subscribesTo } from "./assignment-input.js";
 import { chooseCoordinator } from "./choose-coordinator.js";
@@ -44,18 +50,21 @@ export interface MemberHandle {
 }
 
 /**
- * The time after which the controller takes over a group whose coordinator is down. If a member enters at another broker earlier, that broker takes the group
- * over immediately.
+ * The time after which the controller takes over a group whose coordinator is down. If a member enters at another
+ * broker earlier, that broker takes the group over immediately.
  */
 const TAKE_OVER_MS = 2_000;
 const HAND_OVER_MS_MAX = 2_000;
 const HAND_OVERS_AT_ONCE = 16;
-/** The time without a controller after which this broker stops coordinating groups. An election normally takes less time. */
+/**
+ * The time without a controller after which this broker stops coordinating groups. An election normally takes less
+ * time.
+ */
 const CUT_OFF_MS = 5_000;
 
 /**
- * The groups that this broker coordinates. A group is added when a member enters, when the metadata names this broker as its coordinator, or when this broker
- * is the controller and takes the group over.
+ * The groups that this broker coordinates. A group is added when a member enters, when the metadata names this broker
+ * as its coordinator, or when this broker is the controller and takes the group over.
  */
 export class GroupCoordinator {
   readonly #options: CoordinatorOptions;
@@ -83,7 +92,10 @@ export class GroupCoordinator {
       for (const runner of [...this.#runners.values()]) nextMs = Math.min(nextMs, runner.expire(nowMs, lateMs));
       return nextMs;
     });
-    this.#unwatch = [groups.watchGroups((names) => this.#groupsChanged(names)), view.watch((change) => this.#viewChanged(change))];
+    this.#unwatch = [
+      groups.watchGroups((names) => this.#groupsChanged(names)),
+      view.watch((change) => this.#viewChanged(change)),
+    ];
     this.#viewChanged();
   }
 
@@ -92,7 +104,11 @@ export class GroupCoordinator {
     return this.#runners.get(name);
   }
 
-  /** Checks that this broker may coordinate the group. @throws QuireError NOT_COORDINATOR, NOT_READY, LEADER_UNKNOWN, SHUTTING_DOWN */
+  /**
+   * Checks that this broker may coordinate the group.
+   *
+   * @throws QuireError NOT_COORDINATOR, NOT_READY, LEADER_UNKNOWN, SHUTTING_DOWN
+   */
   check(name: string): void {
     const { view, groups } = this.#options;
     if (!view.ready) throw metadataNotRead(view.self);
@@ -102,7 +118,11 @@ export class GroupCoordinator {
     if (coordinator !== view.self) throw notCoordinator(view, name, coordinator);
   }
 
-  /** Adds a member that asks to enter its group. @throws QuireError as `check`, INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream */
+  /**
+   * Adds a member that asks to enter its group.
+   *
+   * @throws QuireError as `check`, INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream
+   */
   enter({ group: name, member, strategy, filter, holding }: MemberRequest, stream: MemberStream): MemberHandle {
     this.check(name);
     const runner = this.#run(name);
@@ -117,8 +137,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Hands all groups over to other brokers, so that their members can enter there immediately. Ends the remaining streams after `HAND_OVER_MS_MAX` at the
-   * latest.
+   * Hands all groups over to other brokers, so that their members can enter there immediately. Ends the remaining
+   * streams after `HAND_OVER_MS_MAX` at the latest.
    */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -134,7 +154,12 @@ export class GroupCoordinator {
         const successor = chooseCoordinator(view, runner.name, undefined, view.self);
         await runner
           .handOver(successor)
-          .catch((error: unknown) => logger.warn({ group: runner?.name, error }, "could not transfer the coordination of a consumer group to another broker"));
+          .catch((error: unknown) =>
+            logger.warn(
+              { group: runner?.name, error },
+              "could not transfer the coordination of a consumer group to another broker",
+            ),
+          );
       }
     });
     let timer: Timer | undefined;
@@ -170,7 +195,10 @@ export class GroupCoordinator {
     return runner;
   }
 
-  /** Schedules a check of the changed groups. They are not checked immediately, because the metadata calls this function while it applies a command. */
+  /**
+   * Schedules a check of the changed groups. They are not checked immediately, because the metadata calls this function
+   * while it applies a command.
+   */
   #groupsChanged(names: readonly string[]): void {
     if (this.#changed.size === 0) this.#options.clock.soon(() => this.#checkChanged());
     for (const name of names) this.#changed.add(name);
@@ -210,8 +238,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Stops coordinating groups if this broker has no controller for `CUT_OFF_MS`. Without a controller, the broker does not learn that others have taken over
-   * its groups, so the members must look for their coordinator elsewhere.
+   * Stops coordinating groups if this broker has no controller for `CUT_OFF_MS`. Without a controller, the broker does
+   * not learn that others have taken over its groups, so the members must look for their coordinator elsewhere.
    */
   #checkController(): void {
     const { view, clock } = this.#options;
@@ -228,9 +256,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Ends all streams without changing the metadata, so that members keep their partitions when they enter again. Called after `CUT_OFF_MS` without a
-   * controller. Also called while this broker's replica of the metadata is rebuilt after damage, because existing groups and topics may then be missing from
-   * the view.
+   * Ends all streams without changing the metadata, so that members keep their partitions when they enter again. Called
+   * after `CUT_OFF_MS` without a controller. Also called while this broker's replica of the metadata is rebuilt after
+   * damage, because existing groups and topics may then be missing from the view.
    */
   #pause(): void {
     this.#endAll();
@@ -248,8 +276,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Takes over all groups whose coordinator is down, so that the sessions of silent members end. Only the controller does this, because a coordinator cannot
-   * change its groups without a connection to the controller. A coordinator that has only lost its connection to another broker continues.
+   * Takes over all groups whose coordinator is down, so that the sessions of silent members end. Only the controller
+   * does this, because a coordinator cannot change its groups without a connection to the controller. A coordinator
+   * that has only lost its connection to another broker continues.
    */
   #takeOverOrphans(): void {
     const { view, groups } = this.#options;
@@ -264,7 +293,8 @@ export class GroupCoordinator {
     const topics = view.topics();
     if (topics === before) return;
     this.#topics = topics;
-    const candidates = change === undefined || change.all ? new Set([...before, ...topics].map(({ name }) => name)) : change.topics;
+    const candidates =
+      change === undefined || change.all ? new Set([...before, ...topics].map(({ name }) => name)) : change.topics;
     const names = [...candidates].filter((name) => {
       const former = before[placeOf(before, name)];
       const now = view.topic(name);
@@ -276,9 +306,11 @@ export class GroupCoordinator {
 }
 
 /** Whether this broker must coordinate the group. A group without members needs no coordination. */
-const isOwn = (group: GroupInfo | undefined, view: ClusterView): boolean => group !== undefined && group.coordinator === view.self && group.members.size > 0;
+const isOwn = (group: GroupInfo | undefined, view: ClusterView): boolean =>
+  group !== undefined && group.coordinator === view.self && group.members.size > 0;
 
-const isOrphan = (group: GroupInfo, view: ClusterView): boolean => group.members.size > 0 && !view.isAlive(group.coordinator);
+const isOrphan = (group: GroupInfo, view: ClusterView): boolean =>
+  group.members.size > 0 && !view.isAlive(group.coordinator);
 
 /** Whether a member subscribes to one of the topics. Equal subscriptions are checked only once. */
 function isSubscribed(group: GroupInfo | undefined, topics: readonly string[]): boolean {

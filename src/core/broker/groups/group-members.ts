@@ -29,7 +29,10 @@ export interface EnteringMember {
   readonly holding: readonly ReplicaSetId[];
 }
 
-/** The members of one group, as its coordinator knows them: members that are entering or leaving, and a session for each member in the metadata. */
+/**
+ * The members of one group, as its coordinator knows them: members that are entering or leaving, and a session for each
+ * member in the metadata.
+ */
 export class GroupMembers {
   readonly #options: GroupMembersOptions;
   readonly #sessions = new Map<string, MemberSession>();
@@ -63,7 +66,9 @@ export class GroupMembers {
     return this.#sessions.get(memberId);
   }
 
-  /** Adds a member that asks to enter. If another stream waits to enter with the same member id, that stream is ended. */
+  /**
+   * Adds a member that asks to enter. If another stream waits to enter with the same member id, that stream is ended.
+   */
   enter(entering: EnteringMember): void {
     const { memberId } = entering.member;
     this.#entering.get(memberId)?.stream.end(replaced(memberId));
@@ -82,7 +87,10 @@ export class GroupMembers {
     if (session?.stream === stream) session.lastHeartbeatMs = this.#options.clock.monotonicMs();
   }
 
-  /** Notes which partitions the member has released. `version` identifies the newest assignment that the member has received. */
+  /**
+   * Notes which partitions the member has released. `version` identifies the newest assignment that the member has
+   * received.
+   */
   holds(memberId: string, stream: MemberStream, version: number, holding: ReadonlySet<ReplicaSetId>): void {
     const session = this.#sessions.get(memberId);
     if (session?.stream === stream) session.holds(version, holding);
@@ -106,8 +114,10 @@ export class GroupMembers {
   }
 
   /**
-   * Begins to remove members that were silent for their session timeout. Returns the time at which the next session may end.
-   * @param lateMs the time for which this broker could not receive heartbeats; it extends the sessions of connected members
+   * Begins to remove members that were silent for their session timeout. Returns the time at which the next session may
+   * end.
+   * @param lateMs the time for which this broker could not receive heartbeats; it extends the sessions of connected
+   *   members
    */
   expire(nowMs: number, lateMs: number): number {
     const { groupName, logger } = this.#options;
@@ -116,14 +126,20 @@ export class GroupMembers {
       if (session.stream !== undefined) session.lastHeartbeatMs += lateMs;
       if (session.dueMs > nowMs) nextMs = Math.min(nextMs, session.dueMs);
       else if (!this.#leaving.has(memberId)) {
-        logger.info({ group: groupName, memberId, sessionTimeoutMs: session.timeoutMs }, "a group member sent no heartbeat within its session timeout");
+        logger.info(
+          { group: groupName, memberId, sessionTimeoutMs: session.timeoutMs },
+          "a group member sent no heartbeat within its session timeout",
+        );
         this.#startLeaving(memberId);
       }
     }
     return nextMs;
   }
 
-  /** Runs a change to the metadata that removes these members. None of them is admitted again before the promise of `change` settles. */
+  /**
+   * Runs a change to the metadata that removes these members. None of them is admitted again before the promise of
+   * `change` settles.
+   */
   async whileRemoving<Result>(memberIds: readonly string[], change: () => Promise<Result>): Promise<Result> {
     this.#removing = new Set(memberIds);
     try {
@@ -155,14 +171,16 @@ export class GroupMembers {
   }
 
   /**
-   * Ends the sessions of members that the group no longer has. Begins a session for each member that is new or has another session timeout. Such a member has
-   * the whole timeout to connect.
+   * Ends the sessions of members that the group no longer has. Begins a session for each member that is new or has
+   * another session timeout. Such a member has the whole timeout to connect.
    */
   update(group: GroupInfo | undefined, before: GroupInfo | undefined): void {
     const { groupName, clock, due } = this.#options;
     for (const [memberId, session] of this.#sessions) {
       if (group?.members.has(memberId) === true) continue;
-      session.stream?.end(session.hasLeft ? undefined : fenced(groupName, memberId, successorOf(group, before?.members.get(memberId))));
+      session.stream?.end(
+        session.hasLeft ? undefined : fenced(groupName, memberId, successorOf(group, before?.members.get(memberId))),
+      );
       this.#sessions.delete(memberId);
     }
     for (const { memberId, sessionTimeoutMs } of group?.members.values() ?? []) {
@@ -181,7 +199,8 @@ export class GroupMembers {
     for (const [memberId, { member, stream, holding }] of this.#entering) {
       const known = group.members.get(memberId);
       const session = this.#sessions.get(memberId);
-      if (known === undefined || session === undefined || this.#removing.has(memberId) || !isSameMember(known, member)) continue;
+      if (known === undefined || session === undefined || this.#removing.has(memberId) || !isSameMember(known, member))
+        continue;
       this.#entering.delete(memberId);
       if (this.#leaving.delete(memberId)) leavingChanged();
       session.stream?.end(replaced(memberId));
@@ -223,8 +242,8 @@ type GenerationsById = ReadonlyMap<ReplicaSetId, number>;
 const NO_PARTITIONS: GenerationsById = new Map();
 
 /**
- * The partitions that each member owns and also has in the target assignment. They are computed again only when the group or its target has changed, not for
- * each member.
+ * The partitions that each member owns and also has in the target assignment. They are computed again only when the
+ * group or its target has changed, not for each member.
  */
 class AssignedPartitions {
   #group: GroupInfo | undefined;

@@ -2,7 +2,14 @@ import { type QuireError, toQuireError } from "../../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger } from "../../../base/ports.js";
 import { delay } from "../../../base/waiting.js";
-import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo, GroupsAdmin, GroupsView } from "../../cluster/group-info.js";
+import type {
+  AssignmentStrategy,
+  GroupChange,
+  GroupInfo,
+  GroupMemberInfo,
+  GroupsAdmin,
+  GroupsView,
+} from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import { assign, type TargetAssignment } from "./assignment.js";
 import { assignmentInput } from "./assignment-input.js";
@@ -23,15 +30,18 @@ export interface RunnerParts {
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly rebalances: Counter;
-  /** Called when the runner has ended, because this broker no longer coordinates the group or the group has no members. */
+  /**
+   * Called when the runner has ended, because this broker no longer coordinates the group or the group has no members.
+   */
   readonly ended: (runner: GroupRunner) => void;
   /** Called with the time at which a session may end, on the monotonic clock. */
   readonly due: (dueMs: number) => void;
 }
 
 /**
- * After a member has entered, a new target assignment is due when no further member has entered for `JOIN_QUIET_MS`, and after `JOIN_WAIT_MS_MAX` at the
- * latest. A thousand members that join at the same time then need few computations, not a thousand.
+ * After a member has entered, a new target assignment is due when no further member has entered for `JOIN_QUIET_MS`,
+ * and after `JOIN_WAIT_MS_MAX` at the latest. A thousand members that join at the same time then need few computations,
+ * not a thousand.
  */
 const JOIN_QUIET_MS = 30;
 const JOIN_WAIT_MS_MAX = 300;
@@ -39,9 +49,9 @@ const RETRY_MS_MIN = 25;
 const RETRY_MS_MAX = 1_000;
 
 /**
- * Coordinates one group: changes the metadata of the group step by step until the group has reached its target assignment. Only one change is under way at a
- * time. Events during a change are taken into account in the next one. The state of this object is not replicated, because another coordinator can continue
- * from the metadata.
+ * Coordinates one group: changes the metadata of the group step by step until the group has reached its target
+ * assignment. Only one change is under way at a time. Events during a change are taken into account in the next one.
+ * The state of this object is not replicated, because another coordinator can continue from the metadata.
  */
 export class GroupRunner {
   readonly name: string;
@@ -67,9 +77,21 @@ export class GroupRunner {
     this.#parts = parts;
     this.#group = parts.groups.group(name);
     this.#strategy = this.#group?.strategy ?? "uniform";
-    this.#recompute = new Debounce({ clock, quietMs: JOIN_QUIET_MS, waitMsMax: JOIN_WAIT_MS_MAX, due: () => this.#pump() });
+    this.#recompute = new Debounce({
+      clock,
+      quietMs: JOIN_QUIET_MS,
+      waitMsMax: JOIN_WAIT_MS_MAX,
+      due: () => this.#pump(),
+    });
     this.#recompute.now();
-    this.#members = new GroupMembers({ groupName: name, view, clock, logger, due, leavingChanged: () => this.#recompute.now() });
+    this.#members = new GroupMembers({
+      groupName: name,
+      view,
+      clock,
+      logger,
+      due,
+      leavingChanged: () => this.#recompute.now(),
+    });
     this.#members.update(this.#group, undefined);
     this.#pump();
   }
@@ -83,10 +105,19 @@ export class GroupRunner {
     return this.#target;
   }
 
-  /** Whether the group has reached its target assignment, no computation of a new target is pending, and no member is entering or leaving. */
+  /**
+   * Whether the group has reached its target assignment, no computation of a new target is pending, and no member is
+   * entering or leaving.
+   */
   get isSettled(): boolean {
     const { size = 0 } = this.#group?.owners ?? {};
-    if (this.#target === undefined || this.#recompute.isPending || this.#members.isAnyEntering || this.#members.leaving.size > 0) return false;
+    if (
+      this.#target === undefined ||
+      this.#recompute.isPending ||
+      this.#members.isAnyEntering ||
+      this.#members.leaving.size > 0
+    )
+      return false;
     if (size !== this.#target.size) return false;
     for (const [id, { memberId }] of this.#group?.owners ?? []) if (this.#target.get(id) !== memberId) return false;
     return true;
@@ -96,16 +127,21 @@ export class GroupRunner {
     return this.#members.session(memberId);
   }
 
-  /** Adds a member that asks to enter. @throws QuireError INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream */
+  /**
+   * Adds a member that asks to enter.
+   *
+   * @throws QuireError INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream
+   */
   enter(entering: EnteringMember, strategy: AssignmentStrategy | undefined): void {
     const { member, holding } = entering;
     const isBegun = (this.#group?.members.size ?? 0) > 0 || this.#members.isAnyEntering;
-    if (strategy !== undefined && isBegun && strategy !== this.#strategy) throw inconsistentStrategy(this.name, strategy, this.#strategy);
+    if (strategy !== undefined && isBegun && strategy !== this.#strategy)
+      throw inconsistentStrategy(this.name, strategy, this.#strategy);
     const refusal = filterRefusal(this.name, entering.filter, this.#group, this.#members.firstEntering);
     if (refusal !== undefined) throw refusal;
     const successor = successorOf(this.#group, member);
-    // A member that still holds partitions was replaced while it was disconnected, and is refused. A member that holds none is usually new, and may replace the
-    // successor.
+    // A member that still holds partitions was replaced while it was disconnected, and is refused. A member that holds
+    // none is usually new, and may replace the successor.
     if (successor !== undefined && holding.length > 0) throw fenced(this.name, member.memberId, successor);
     if (strategy !== undefined) this.#strategy = strategy;
     this.#members.enter(entering);
@@ -133,8 +169,9 @@ export class GroupRunner {
   }
 
   /**
-   * Begins to remove members whose session has ended. Returns the time at which the next session may end. `lateMs` is the time for which this broker could not
-   * receive heartbeats. `nowMs` and the result are times on the monotonic clock.
+   * Begins to remove members whose session has ended. Returns the time at which the next session may end. `lateMs` is
+   * the time for which this broker could not receive heartbeats. `nowMs` and the result are times on the monotonic
+   * clock.
    */
   expire(nowMs: number, lateMs: number): number {
     const nextMs = this.#members.expire(nowMs, lateMs);
@@ -147,7 +184,8 @@ export class GroupRunner {
     const group = this.#parts.groups.group(this.name);
     // This broker's own changes may arrive here only after their answers. They are then not newer than the known state.
     if (this.#running || this.#closed || !isNewer(group, this.#group, this.#parts.groups.newestGeneration)) return;
-    // `#adopt` may end streams, whose callbacks call this object. `#running` delays the next step until the new state is complete.
+    // `#adopt` may end streams, whose callbacks call this object. `#running` delays the next step until the new state
+    // is complete.
     this.#running = true;
     this.#adopt(group);
     this.#running = false;
@@ -172,7 +210,10 @@ export class GroupRunner {
     try {
       if (group !== undefined && group.members.size > 0 && successor !== undefined) {
         const { version, strategy } = group;
-        await admin.changeGroup({ group: this.name, version, coordinator: successor, strategy, nowMs: time.now().latestMs }, group);
+        await admin.changeGroup(
+          { group: this.name, version, coordinator: successor, strategy, nowMs: time.now().latestMs },
+          group,
+        );
       }
     } finally {
       this.end(successor);
@@ -192,7 +233,8 @@ export class GroupRunner {
     if (this.#running || this.#closed) return;
     this.#running = true;
     this.#run().catch((error: unknown) => {
-      // Refusals are handled in the loop. Any other error is a bug. It is thrown outside the promise, so that it stops the process.
+      // Refusals are handled in the loop. Any other error is a bug. It is thrown outside the promise, so that it stops
+      // the process.
       this.#parts.clock.soon(() => {
         throw error;
       });
@@ -203,7 +245,8 @@ export class GroupRunner {
     while (!this.#closed && !this.#isEnding) {
       if (this.#recompute.isDue) await this.#computeTarget();
       // New partitions that do not fit into the metadata must not prevent a takeover or the removal of a member.
-      const change = (this.#wasTooLarge ? this.#plan({ isMetadataFull: true }) : undefined) ?? this.#plan({ isMetadataFull: false });
+      const change =
+        (this.#wasTooLarge ? this.#plan({ isMetadataFull: true }) : undefined) ?? this.#plan({ isMetadataFull: false });
       if (change !== undefined) await this.#change(change);
       else if (!this.#recompute.isDue) break;
     }
@@ -214,7 +257,14 @@ export class GroupRunner {
   }
 
   #endIfEmpty(): void {
-    if (this.#running || this.#closed || this.#isEnding || this.#members.isAnyEntering || (this.#group?.members.size ?? 0) > 0) return;
+    if (
+      this.#running ||
+      this.#closed ||
+      this.#isEnding ||
+      this.#members.isAnyEntering ||
+      (this.#group?.members.size ?? 0) > 0
+    )
+      return;
     this.#closed = true;
     this.#recompute.cancel();
     this.#parts.ended(this);
@@ -228,7 +278,8 @@ export class GroupRunner {
     const members = [...(group?.members.values() ?? [])].filter(({ memberId }) => !this.#members.leaving.has(memberId));
     const stays = new Set(members.map(({ memberId }) => memberId));
     const former = this.#target;
-    // A partition that is being moved counts as owned by its next owner. Otherwise the new target could give it to a third member during the move.
+    // A partition that is being moved counts as owned by its next owner. Otherwise the new target could give it to a
+    // third member during the move.
     const owner = (id: ReplicaSetId): string | undefined => {
       const next = former?.get(id);
       return next !== undefined && stays.has(next) ? next : group?.owners.get(id)?.memberId;
@@ -274,14 +325,15 @@ export class GroupRunner {
   }
 
   /**
-   * Continues from the current metadata after a refused change or an unknown outcome. Each change contains the version of the group that it is based on, so no
-   * change is applied twice.
+   * Continues from the current metadata after a refused change or an unknown outcome. Each change contains the version
+   * of the group that it is based on, so no change is applied twice.
    */
   async #refused(error: QuireError, entered: readonly GroupMemberInfo[]): Promise<void> {
     if (this.#closed) return;
     if (error.reason === "QUOTA_EXCEEDED") this.#wasTooLarge = true;
     if (error.retry === "never" || error.reason === "QUOTA_EXCEEDED") this.#members.refuse(entered, error);
-    if (error.reason !== "CONFLICT") this.#parts.logger.warn({ group: this.name, why: error.message }, "a change to a consumer group was refused");
+    if (error.reason !== "CONFLICT")
+      this.#parts.logger.warn({ group: this.name, why: error.message }, "a change to a consumer group was refused");
     const { groups, clock } = this.#parts;
     const group = groups.group(this.name);
     if (error.reason !== "CONFLICT" || (group?.version ?? 0) <= (this.#group?.version ?? 0)) {
@@ -302,7 +354,9 @@ export class GroupRunner {
     this.#group = group;
     if (group !== undefined && isOthers(group, before, this.#parts.view)) return this.end(group.coordinator);
     if (group !== undefined && group.members.size > 0) this.#strategy = group.strategy;
-    const hasJoined = [...(group?.members.values() ?? [])].some((member) => before?.members.get(member.memberId) !== member);
+    const hasJoined = [...(group?.members.values() ?? [])].some(
+      (member) => before?.members.get(member.memberId) !== member,
+    );
     const hasLeft = [...(before?.members.keys() ?? [])].some((memberId) => group?.members.has(memberId) !== true);
     const hasReleased = [...(before?.owners.keys() ?? [])].some((id) => group?.owners.has(id) !== true);
     if (hasLeft || hasReleased) this.#recompute.now();
@@ -314,7 +368,8 @@ export class GroupRunner {
   }
 
   #admit(): void {
-    if (this.#group?.coordinator === this.#parts.view.self) this.#members.admit(this.#group, this.#strategy, this.#target);
+    if (this.#group?.coordinator === this.#parts.view.self)
+      this.#members.admit(this.#group, this.#strategy, this.#target);
   }
 
   #sendAssignments(): void {

@@ -77,7 +77,8 @@ export class MemberLoads {
     const subscribers = this.#classesOf.map((of) => [...of].reduce((sum, { size }) => sum + size, 0));
     classes.forEach(({ topics: places }, at) => {
       const of = loads[at];
-      for (const place of places) if (of !== undefined) of.share += (topics[place]?.length ?? 0) / Math.max(1, subscribers[place] ?? 1);
+      for (const place of places)
+        if (of !== undefined) of.share += (topics[place]?.length ?? 0) / Math.max(1, subscribers[place] ?? 1);
     });
   }
 
@@ -100,7 +101,10 @@ export class MemberLoads {
     for (const member of this.#members.values()) this.#active.add(member);
   }
 
-  /** Returns a member with the highest load, apart from the members in `stuck`. Skipped members are removed from the current round. */
+  /**
+   * Returns a member with the highest load, apart from the members in `stuck`. Skipped members are removed from the
+   * current round.
+   */
   fullest(stuck: ReadonlySet<MemberLoad>): MemberLoad | undefined {
     for (let member = this.#active.most(); member !== undefined; member = this.#active.most()) {
       if (!stuck.has(member)) return member;
@@ -128,7 +132,8 @@ export class MemberLoads {
 
   target(): TargetAssignment {
     const target: TargetAssignment = new Map();
-    for (const { id, byTopic } of this.#members.values()) for (const list of byTopic.values()) for (const set of list) target.set(set, id);
+    for (const { id, byTopic } of this.#members.values())
+      for (const list of byTopic.values()) for (const set of list) target.set(set, id);
     return target;
   }
 

@@ -19,10 +19,15 @@ export interface MemberStream {
   end(error?: QuireError): void;
 }
 
-/** A member's state at the coordinator: its stream, the time of its last message, and the partitions that it may be reading. This state is not replicated. */
+/**
+ * A member's state at the coordinator: its stream, the time of its last message, and the partitions that it may be
+ * reading. This state is not replicated.
+ */
 export class MemberSession {
   readonly timeoutMs: number;
-  /** The time from which the session timeout counts, on the monotonic clock: normally that of the member's last message. */
+  /**
+   * The time from which the session timeout counts, on the monotonic clock: normally that of the member's last message.
+   */
   lastHeartbeatMs: number;
   stream: MemberStream | undefined;
   /** Whether the member has asked to leave. */
@@ -31,8 +36,9 @@ export class MemberSession {
   #version = 0;
   #assigned: ReadonlyMap<ReplicaSetId, number> = new Map();
   /**
-   * The partitions that the member may be reading. The value is the version of the assignment that revoked the partition, or 0 if the partition is not revoked.
-   * Undefined before the first stream of this session. Until then, the member may be reading any partition.
+   * The partitions that the member may be reading. The value is the version of the assignment that revoked the
+   * partition, or 0 if the partition is not revoked. Undefined before the first stream of this session. Until then, the
+   * member may be reading any partition.
    */
   #held: Map<ReplicaSetId, number> | undefined;
 
@@ -46,7 +52,11 @@ export class MemberSession {
     return this.lastHeartbeatMs + this.timeoutMs;
   }
 
-  /** Attaches the member's new stream. @param holding the partitions that the member still holds from earlier streams */
+  /**
+   * Attaches the member's new stream.
+   *
+   * @param holding the partitions that the member still holds from earlier streams
+   */
   attach(stream: MemberStream, holding: Iterable<ReplicaSetId>, nowMs: number): void {
     this.stream = stream;
     this.hasLeft = false;
@@ -67,14 +77,20 @@ export class MemberSession {
   }
 
   /**
-   * Sends the member its partitions with their generations, if they differ from the last assignment on the current stream. The first assignment on a stream is
-   * always sent.
+   * Sends the member its partitions with their generations, if they differ from the last assignment on the current
+   * stream. The first assignment on a stream is always sent.
    */
   assign(assigned: ReadonlyMap<ReplicaSetId, number>, nameOf: (id: ReplicaSetId) => TopicPartition | undefined): void {
-    if (this.stream === undefined || this.#held === undefined || (this.#version > 0 && areEqual(assigned, this.#assigned))) return;
+    if (
+      this.stream === undefined ||
+      this.#held === undefined ||
+      (this.#version > 0 && areEqual(assigned, this.#assigned))
+    )
+      return;
     this.#version += 1;
     this.#assigned = assigned;
-    for (const [id, revokedBy] of this.#held) if (revokedBy === 0 && !assigned.has(id)) this.#held.set(id, this.#version);
+    for (const [id, revokedBy] of this.#held)
+      if (revokedBy === 0 && !assigned.has(id)) this.#held.set(id, this.#version);
     const partitions: Owned[] = [];
     for (const [id, generation] of assigned) {
       this.#held.set(id, 0);
@@ -85,11 +101,12 @@ export class MemberSession {
   }
 
   /**
-   * Notes which partitions the member has released. A partition is released if assignment `version` or an earlier one revoked it, and `holding` does not
-   * contain it. `version` is the newest assignment that the member has received.
+   * Notes which partitions the member has released. A partition is released if assignment `version` or an earlier one
+   * revoked it, and `holding` does not contain it. `version` is the newest assignment that the member has received.
    */
   holds(version: number, holding: ReadonlySet<ReplicaSetId>): void {
-    for (const [id, revokedBy] of this.#held ?? []) if (revokedBy > 0 && revokedBy <= version && !holding.has(id)) this.#held?.delete(id);
+    for (const [id, revokedBy] of this.#held ?? [])
+      if (revokedBy > 0 && revokedBy <= version && !holding.has(id)) this.#held?.delete(id);
   }
 }
 

@@ -14,9 +14,10 @@ export interface MissingStartOffsets {
 export const isPattern = (topic: string): boolean => topic.includes("*");
 
 /**
- * Finds the subscribed topics for which the group needs start offsets. A topic needs none if `GroupInfo.topics` contains its name or a matching pattern. The
- * group then already has a position in the topic, or the topic was created after the name or pattern was added, and is read from its first record. If
- * `GroupInfo.topics` is full, names may be missing from this list. No topic is then returned, because a start offset could skip records.
+ * Finds the subscribed topics for which the group needs start offsets. A topic needs none if `GroupInfo.topics`
+ * contains its name or a matching pattern. The group then already has a position in the topic, or the topic was created
+ * after the name or pattern was added, and is read from its first record. If `GroupInfo.topics` is full, names may be
+ * missing from this list. No topic is then returned, because a start offset could skip records.
  */
 export function missingStartOffsets(
   group: Pick<GroupInfo, "topics"> | undefined,
@@ -28,7 +29,9 @@ export function missingStartOffsets(
   const subscribed = new Set(names);
   const matches = pattern === "" ? (name: string): boolean => subscribed.has(name) : matcher(pattern);
   const patterns = [...begun].filter(isPattern).map(matcher);
-  const found = topics.filter(({ name }) => matches(name) && !begun.has(name) && !patterns.some((isBegun) => isBegun(name)));
+  const found = topics.filter(
+    ({ name }) => matches(name) && !begun.has(name) && !patterns.some((isBegun) => isBegun(name)),
+  );
   const marks = pattern === "" ? found.map(({ name }) => name) : begun.has(pattern) ? [] : [pattern];
   return { topics: found, marks };
 }

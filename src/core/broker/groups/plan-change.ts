@@ -24,10 +24,16 @@ export interface PlanInput {
   readonly topicOf: (id: ReplicaSetId) => string | undefined;
 }
 
-/** The limits for the members that one change admits. A change is a single entry in the log of the cluster metadata, so its size must be limited. */
+/**
+ * The limits for the members that one change admits. A change is a single entry in the log of the cluster metadata, so
+ * its size must be limited.
+ */
 const ENTERED_MAX = 1_000;
 const ENTERED_CHARACTERS_MAX = 1_000_000;
-/** The maximum number of partitions of a member. An assignment is a single message, and the member may read all its partitions on one stream. */
+/**
+ * The maximum number of partitions of a member. An assignment is a single message, and the member may read all its
+ * partitions on one stream.
+ */
 const PARTITIONS_PER_MEMBER_MAX = 10_000;
 
 /** Plans the next change to a group. Returns undefined if the group needs no change. */
@@ -37,7 +43,10 @@ export function planChange(input: PlanInput): GroupChange | undefined {
   const entered = firstOf(input.entering);
   const gone = new Set(left);
   const released = target === undefined ? [] : releasedOf(input, gone);
-  const assigned = target === undefined ? [] : assignedOf(input, { target, gone, released: new Set(released), replaced: replacedBy(entered, group) });
+  const assigned =
+    target === undefined
+      ? []
+      : assignedOf(input, { target, gone, released: new Set(released), replaced: replacedBy(entered, group) });
   const isTakeover = group !== undefined && group.coordinator !== coordinator;
   if (left.length + entered.length + released.length + assigned.length === 0 && !isTakeover) return undefined;
   const topics = [...newTopics(input, assigned), ...patternsOf(input, left)];
@@ -69,15 +78,27 @@ function firstOf(entering: Iterable<GroupMemberInfo>): GroupMemberInfo[] {
   return first;
 }
 
-/** Returns the members that are replaced by entering members with the same instance id. A replaced member gets no further partitions. */
+/**
+ * Returns the members that are replaced by entering members with the same instance id. A replaced member gets no
+ * further partitions.
+ */
 function replacedBy(entered: readonly GroupMemberInfo[], group: GroupInfo | undefined): ReadonlySet<string> {
-  const successors = new Map(entered.filter(({ instanceId }) => instanceId !== "").map(({ instanceId, memberId }) => [instanceId, memberId]));
+  const successors = new Map(
+    entered.filter(({ instanceId }) => instanceId !== "").map(({ instanceId, memberId }) => [instanceId, memberId]),
+  );
   if (successors.size === 0) return new Set();
   const members = [...(group?.members.values() ?? [])];
-  return new Set(members.filter(({ instanceId, memberId }) => (successors.get(instanceId) ?? memberId) !== memberId).map(({ memberId }) => memberId));
+  return new Set(
+    members
+      .filter(({ instanceId, memberId }) => (successors.get(instanceId) ?? memberId) !== memberId)
+      .map(({ memberId }) => memberId),
+  );
 }
 
-/** Returns the partitions that can be released: the target assignment takes them from their owner, which no longer reads them. */
+/**
+ * Returns the partitions that can be released: the target assignment takes them from their owner, which no longer reads
+ * them.
+ */
 function releasedOf({ group, target, mayHold }: PlanInput, gone: ReadonlySet<string>): ReplicaSetId[] {
   const released: ReplicaSetId[] = [];
   for (const [id, { memberId }] of group?.owners ?? []) {
@@ -93,7 +114,10 @@ interface AssignmentContext {
   readonly replaced: ReadonlySet<string>;
 }
 
-/** Returns the partitions to assign, by new owner: partitions that have no owner, and partitions that lose their owner in this change. */
+/**
+ * Returns the partitions to assign, by new owner: partitions that have no owner, and partitions that lose their owner
+ * in this change.
+ */
 function assignedOf(
   { group, isMetadataFull }: PlanInput,
   { target, gone, released, replaced }: AssignmentContext,
@@ -107,7 +131,13 @@ function assignedOf(
     if (owner === undefined && isMetadataFull === true) continue;
     if (owner !== undefined && !released.has(id) && !gone.has(owner.memberId)) continue;
     const count = counts.get(memberId) ?? 0;
-    if (!group.members.has(memberId) || gone.has(memberId) || replaced.has(memberId) || count >= PARTITIONS_PER_MEMBER_MAX) continue;
+    if (
+      !group.members.has(memberId) ||
+      gone.has(memberId) ||
+      replaced.has(memberId) ||
+      count >= PARTITIONS_PER_MEMBER_MAX
+    )
+      continue;
     counts.set(memberId, count + 1);
     const list = assigned.get(memberId);
     if (list === undefined) assigned.set(memberId, [id]);
@@ -117,10 +147,13 @@ function assignedOf(
 }
 
 /**
- * Returns the assigned topics that `GroupInfo.topics` does not contain. The group keeps their names, so that its committed offsets can be found while it has no
- * members.
+ * Returns the assigned topics that `GroupInfo.topics` does not contain. The group keeps their names, so that its
+ * committed offsets can be found while it has no members.
  */
-function newTopics({ group, topicOf }: PlanInput, assigned: readonly (readonly [string, readonly ReplicaSetId[]])[]): string[] {
+function newTopics(
+  { group, topicOf }: PlanInput,
+  assigned: readonly (readonly [string, readonly ReplicaSetId[]])[],
+): string[] {
   const known = new Set(group?.topics);
   const topics = new Set<string>();
   for (const [, ids] of assigned) {
@@ -134,12 +167,15 @@ function newTopics({ group, topicOf }: PlanInput, assigned: readonly (readonly [
 }
 
 /**
- * Returns the patterns that the group keeps from its leaving members. A topic that matches one of them but does not exist yet will be read from its first
- * record (`missingStartOffsets`). A member that owned no partition is ignored, because it may have left before the group read anything.
+ * Returns the patterns that the group keeps from its leaving members. A topic that matches one of them but does not
+ * exist yet will be read from its first record (`missingStartOffsets`). A member that owned no partition is ignored,
+ * because it may have left before the group read anything.
  */
 function patternsOf({ group }: PlanInput, left: readonly string[]): string[] {
   if (group === undefined || left.length === 0) return [];
   const owning = new Set([...group.owners.values()].map(({ memberId }) => memberId));
-  const patterns = new Set(left.map((memberId) => (owning.has(memberId) ? (group.members.get(memberId)?.pattern ?? "") : "")));
+  const patterns = new Set(
+    left.map((memberId) => (owning.has(memberId) ? (group.members.get(memberId)?.pattern ?? "") : "")),
+  );
   return [...patterns].filter((pattern) => pattern !== "" && !group.topics.includes(pattern));
 }

@@ -2,7 +2,10 @@ import type { Clock, Timer } from "../../../base/ports.js";
 
 /** The minimum time between two checks. Sessions that end within this time share a check. */
 const CHECK_MS_MIN = 50;
-/** The delay that a timer may have in a healthy process. If a timer is later than this, the broker was blocked and could not receive heartbeats. */
+/**
+ * The delay that a timer may have in a healthy process. If a timer is later than this, the broker was blocked and could
+ * not receive heartbeats.
+ */
 const LATE_MS = 500;
 
 /** One timer for all member sessions of a broker. */
@@ -13,7 +16,8 @@ export class SessionTimer {
   #dueMs = Number.POSITIVE_INFINITY;
 
   /**
-   * @param expire ends sessions, and returns the time at which the next one may end; `lateMs` is the time for which this broker could not receive heartbeats
+   * @param expire ends sessions, and returns the time at which the next one may end; `lateMs` is the time for which
+   *   this broker could not receive heartbeats
    */
   constructor(clock: Clock, expire: (nowMs: number, lateMs: number) => number) {
     this.#clock = clock;
@@ -21,8 +25,9 @@ export class SessionTimer {
   }
 
   /**
-   * Schedules a check for a session that may end at `dueMs` on the monotonic clock. The first check is `LATE_MS` earlier. If the broker is blocked then, that
-   * check is late, and the extended session still has time for the heartbeats that wait to be read. A check at `dueMs` alone would end the session first.
+   * Schedules a check for a session that may end at `dueMs` on the monotonic clock. The first check is `LATE_MS`
+   * earlier. If the broker is blocked then, that check is late, and the extended session still has time for the
+   * heartbeats that wait to be read. A check at `dueMs` alone would end the session first.
    */
   arm(dueMs: number): void {
     const nowMs = this.#clock.monotonicMs();

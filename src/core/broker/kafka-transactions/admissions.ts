@@ -6,7 +6,10 @@ import type { KafkaProducer } from "./id-steps.js";
 /** The answer holds only until the callback returns, so the callback must propose its entry at once. */
 export type Admit = (outcome: AdmittedTransaction | QuireError) => void;
 
-/** The most writes of one producer that wait for an answer. After a refusal they ask one by one, so the work grows with the square of their number. */
+/**
+ * The most writes of one producer that wait for an answer. After a refusal they ask one by one, so the work grows with
+ * the square of their number.
+ */
 const WAITING_MAX = 1_000;
 
 interface Waiter {
@@ -22,8 +25,9 @@ interface Question {
 }
 
 /**
- * Finds the transaction to which a batch or an offset of a Kafka producer belongs, for one participant during one term. The first write of a transaction asks
- * the coordinator, and the answer holds until the marker arrives. The writes of a producer are admitted in the order of their arrival.
+ * Finds the transaction to which a batch or an offset of a Kafka producer belongs, for one participant during one term.
+ * The first write of a transaction asks the coordinator, and the answer holds until the marker arrives. The writes of a
+ * producer are admitted in the order of their arrival.
  */
 export class Admissions {
   readonly #ask: (producer: KafkaProducer) => Promise<AdmittedTransaction | QuireError>;
@@ -63,7 +67,8 @@ export class Admissions {
     if (!(outcome instanceof QuireError)) this.#open.set(producer.producerId, { producer, transaction: outcome });
     first.admit(outcome);
     const isUnanswered = outcome instanceof QuireError && outcome.retry !== "never";
-    // A refusal does not apply to the writes that came after the question, because their transaction may have begun since.
+    // A refusal does not apply to the writes that came after the question, because their transaction may have begun
+    // since.
     for (const waiter of question.waiting) {
       if (isUnanswered) waiter.admit(outcome);
       else this.admit(waiter.producer, waiter.admit);
@@ -72,12 +77,20 @@ export class Admissions {
 }
 
 /** Only the coordinator knows whether the producer was fenced, and tells it at its next attempt. */
-const hasEnded = (): QuireError => new QuireError("NOT_READY", "the transaction has ended while the write waited for its coordinator", { retryAfterMs: 20 });
-
-const tooManyWaiting = (): QuireError =>
-  new QuireError("THROTTLED", `${WAITING_MAX} writes of this producer wait for its coordinator, which is the limit; try again in a moment`, {
-    details: { limit: WAITING_MAX },
-    retryAfterMs: 100,
+const hasEnded = (): QuireError =>
+  new QuireError("NOT_READY", "the transaction has ended while the write waited for its coordinator", {
+    retryAfterMs: 20,
   });
 
-const isSame = (a: KafkaProducer, b: KafkaProducer): boolean => a.producerEpoch === b.producerEpoch && a.transactionalId === b.transactionalId;
+const tooManyWaiting = (): QuireError =>
+  new QuireError(
+    "THROTTLED",
+    `${WAITING_MAX} writes of this producer wait for its coordinator, which is the limit; try again in a moment`,
+    {
+      details: { limit: WAITING_MAX },
+      retryAfterMs: 100,
+    },
+  );
+
+const isSame = (a: KafkaProducer, b: KafkaProducer): boolean =>
+  a.producerEpoch === b.producerEpoch && a.transactionalId === b.transactionalId;

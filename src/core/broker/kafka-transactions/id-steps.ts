@@ -23,11 +23,17 @@ export interface NewInstance {
 }
 
 export type IdStep =
-  /** With `isFair`, from feature level 9 on, a full coordinator keeps room for every user, and a producer id without an owner is replaced. */
+  /**
+   * With `isFair`, from feature level 9 on, a full coordinator keeps room for every user, and a producer id without an
+   * owner is replaced.
+   */
   | ({ readonly kind: "init"; readonly isFair?: true | undefined } & NewInstance)
   /** Begins a transaction unless one is open, and adds participants to it. */
   | ({ readonly kind: "add"; readonly participants: readonly number[] } & KafkaProducer)
-  /** The decision of the producer. It has no effect on a transaction after `epochMax`, which has begun while the request waited. */
+  /**
+   * The decision of the producer. It has no effect on a transaction after `epochMax`, which has begun while the request
+   * waited.
+   */
   | ({ readonly kind: "end"; readonly commit: boolean; readonly epochMax: number } & KafkaProducer)
   /** Aborts a transaction without its producer: after its timeout, for an operator, or because it was never begun. */
   | ({ readonly kind: "abort" } & TransactionId)

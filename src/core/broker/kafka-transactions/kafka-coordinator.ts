@@ -16,7 +16,9 @@ import { idRefusal, notInTransaction } from "./id-errors.js";
 import type { IdResult, IdStep, KafkaInstance, KafkaProducer, NewInstance } from "./id-steps.js";
 import type { KafkaTransaction, TransactionalId, TransactionalIds } from "./transactional-ids.js";
 
-/** The interval at which timeouts are checked and delivered transactions are completed, while there are transactions. */
+/**
+ * The interval at which timeouts are checked and delivered transactions are completed, while there are transactions.
+ */
 const TICK_MS = 250;
 /** The time for which a request waits for the markers of the previous transaction. It covers an election. */
 const MARKERS_MS_MAX = 3_000;
@@ -29,7 +31,10 @@ export interface CoordinatorHost {
   readonly state: TransactionalIds;
   readonly pause: CommitPause;
   isLed(): boolean;
-  /** Repeats the markers of a decided transaction while this leader leads. Calls `done` when all participants have written theirs. */
+  /**
+   * Repeats the markers of a decided transaction while this leader leads. Calls `done` when all participants have
+   * written theirs.
+   */
   sendMarkers(transaction: KafkaTransaction, done: () => void): void;
 }
 
@@ -54,12 +59,19 @@ export class KafkaCoordinator {
     this.#host = host;
     this.#state = host.state;
     this.#services = services;
-    this.#writer = new CombiningWriter({ at: host.at, replica: host.replica, kind: EntryKind.transactionalIds, state: host.state }, services);
+    this.#writer = new CombiningWriter(
+      { at: host.at, replica: host.replica, kind: EntryKind.transactionalIds, state: host.state },
+      services,
+    );
     this.deliverAll();
     this.#schedule();
   }
 
-  /** Starts an instance. Resolves when no partition accepts anything from earlier ones. @throws QuireError PRODUCER_FENCED, CONFLICT, QUOTA_EXCEEDED */
+  /**
+   * Starts an instance. Resolves when no partition accepts anything from earlier ones.
+   *
+   * @throws QuireError PRODUCER_FENCED, CONFLICT, QUOTA_EXCEEDED
+   */
   async init(instance: NewInstance): Promise<KafkaInstance> {
     const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
     const result = await this.#request({ kind: "init", ...instance, isFair });
@@ -69,11 +81,19 @@ export class KafkaCoordinator {
     return { producerId: result.producerId, producerEpoch: result.producerEpoch };
   }
 
-  /** Waits for the markers of the previous transaction, so that the client need not try again. @throws QuireError as `idRefusal` */
+  /**
+   * Waits for the markers of the previous transaction, so that the client need not try again.
+   *
+   * @throws QuireError as `idRefusal`
+   */
   async add(producer: KafkaProducer, participants: readonly number[]): Promise<void> {
-    const previous = typeof this.#state.find(producer) === "string" ? undefined : await this.#untilDelivered(producer.transactionalId);
+    const previous =
+      typeof this.#state.find(producer) === "string" ? undefined : await this.#untilDelivered(producer.transactionalId);
     // Both steps share an entry.
-    await Promise.all([previous && this.#write({ kind: "complete", ...nameOf(previous) }), this.#request({ kind: "add", ...producer, participants })]);
+    await Promise.all([
+      previous && this.#write({ kind: "complete", ...nameOf(previous) }),
+      this.#request({ kind: "add", ...producer, participants }),
+    ]);
   }
 
   /** Resolves when the decision is in the log. @throws QuireError as `idRefusal` */
@@ -82,17 +102,23 @@ export class KafkaCoordinator {
     const epochMax = (this.#state.all.get(producer.transactionalId)?.nextEpoch ?? 0) - 1;
     if (commit && pause.ended !== undefined) await pause.ended;
     if (commit) pause.admitted += 1;
-    if ((await this.#request({ kind: "end", ...producer, commit, epochMax })) === "decides") this.#count(commit ? "committed" : "aborted");
+    if ((await this.#request({ kind: "end", ...producer, commit, epochMax })) === "decides")
+      this.#count(commit ? "committed" : "aborted");
   }
 
-  /** Names the open transaction of a producer to one of its participants. @throws QuireError PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_TRANSACTION */
+  /**
+   * Names the open transaction of a producer to one of its participants.
+   *
+   * @throws QuireError PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_TRANSACTION
+   */
   async admit(request: TransactionRequest<"admit">): Promise<TransactionAnswer<"admit">> {
     // A replaced leader could name a transaction that has ended, or refuse one that has begun.
     await confirm({ ...this.#services, confirmMsMax: CONFIRM_MS_MAX }, this.#host.at, this.#host.replica);
     const id = this.#state.find(request);
     if (typeof id === "string") throw idRefusal(id, request.transactionalId);
     const { transaction, firstEpoch } = id;
-    if (transaction?.isCommitted !== undefined || transaction?.participants.includes(request.participant) !== true) throw notInTransaction(id.transactionalId);
+    if (transaction?.isCommitted !== undefined || transaction?.participants.includes(request.participant) !== true)
+      throw notInTransaction(id.transactionalId);
     return { epoch: transaction.epoch, firstEpoch };
   }
 
@@ -102,7 +128,10 @@ export class KafkaCoordinator {
     return this.#state.all;
   }
 
-  /** Answers a participant. A transaction that is complete has had its markers, so whatever is open under its name has come late. */
+  /**
+   * Answers a participant. A transaction that is complete has had its markers, so whatever is open under its name has
+   * come late.
+   */
   async outcome(request: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
     // This leader may have been replaced, or the name may belong to a transaction that has not begun.
     if (this.#state.transaction(request) === undefined) await this.#abort(request, "aborted");
@@ -112,11 +141,18 @@ export class KafkaCoordinator {
     return transaction.isCommitted && transaction.participants.includes(request.participant) ? "commit" : "abort";
   }
 
-  /** Aborts a transaction for an operator. Resolves with whether its commit came first. @throws QuireError PERMISSION_DENIED, INVALID_FIELD */
+  /**
+   * Aborts a transaction for an operator. Resolves with whether its commit came first.
+   *
+   * @throws QuireError PERMISSION_DENIED, INVALID_FIELD
+   */
   async abort(request: Ending): Promise<boolean> {
     const id = this.#state.ofProducer(request.producerId);
     if (request.commit)
-      throw new QuireError("PERMISSION_DENIED", `transaction ${transactionName(request)} belongs to a Kafka producer; only that can commit it`);
+      throw new QuireError(
+        "PERMISSION_DENIED",
+        `transaction ${transactionName(request)} belongs to a Kafka producer; only that can commit it`,
+      );
     if (isForeign(id, request.user)) throw refusalOf("foreign", request, undefined);
     const transaction = this.#state.transaction(request);
     if (transaction === undefined) throw refusalOf("superseded", request, undefined);
@@ -141,7 +177,8 @@ export class KafkaCoordinator {
 
   async #request(step: Extract<IdStep, { kind: "init" | "add" | "end" }>): Promise<IdResult> {
     const result = await this.#write(step);
-    if (typeof result === "string" && result !== "done" && result !== "decides") throw idRefusal(result, step.transactionalId);
+    if (typeof result === "string" && result !== "done" && result !== "decides")
+      throw idRefusal(result, step.transactionalId);
     this.#deliver(this.#state.all.get(step.transactionalId)?.transaction);
     return result;
   }
@@ -170,7 +207,11 @@ export class KafkaCoordinator {
     return delivery;
   }
 
-  /** Resolves with the decided transaction of an id, if there is one, when all its markers are written. @throws QuireError CONFLICT */
+  /**
+   * Resolves with the decided transaction of an id, if there is one, when all its markers are written.
+   *
+   * @throws QuireError CONFLICT
+   */
   async #untilDelivered(transactionalId: string): Promise<KafkaTransaction | undefined> {
     const transaction = this.#state.all.get(transactionalId)?.transaction;
     const delivery = this.#deliver(transaction);
@@ -209,7 +250,9 @@ export class KafkaCoordinator {
     if (!isDue) return;
     this.#tended.add(transaction);
     try {
-      await (delivery === undefined ? this.#abort(transaction, "timed_out") : this.#write({ kind: "complete", ...nameOf(transaction) }));
+      await (delivery === undefined
+        ? this.#abort(transaction, "timed_out")
+        : this.#write({ kind: "complete", ...nameOf(transaction) }));
     } catch (thrown) {
       // The next tick, or the next leader, tries again.
       if (!(thrown instanceof QuireError)) throw thrown;

@@ -9,7 +9,10 @@ import type { IdResult, IdStep, KafkaInstance, KafkaProducer } from "./id-steps.
 
 /** The highest of Kafka's epochs that a client gets. Clients treat the next one as an overflow. */
 export const PRODUCER_EPOCH_MAX = 0x7ffe;
-/** From this epoch of transactions on, a new instance gets another producer id. Each instance can therefore run a billion transactions. */
+/**
+ * From this epoch of transactions on, a new instance gets another producer id. Each instance can therefore run a
+ * billion transactions.
+ */
 const EPOCH_RENEWED = 2 ** 30;
 
 export interface KafkaTransaction extends TransactionId {
@@ -25,10 +28,15 @@ export interface TransactionalId extends KafkaProducer {
   readonly owner: string | undefined;
   /** The instance at whose own request this one was started. A retry of that request names it again. */
   readonly replaced: KafkaInstance | undefined;
-  /** The epoch of this instance's first transaction. Kafka's sequences begin there, and continue through the later ones. */
+  /**
+   * The epoch of this instance's first transaction. Kafka's sequences begin there, and continue through the later ones.
+   */
   readonly firstEpoch: number;
   nextEpoch: number;
-  /** Set when the cluster aborts a transaction. The producer does not know of that, and would otherwise commit the rest of it as a new one. */
+  /**
+   * Set when the cluster aborts a transaction. The producer does not know of that, and would otherwise commit the rest
+   * of it as a new one.
+   */
   isFenced: boolean;
   /** Whether the last decision of this instance was a commit. */
   hasCommitted: boolean;
@@ -104,27 +112,41 @@ export class TransactionalIds implements ModuleState {
       case "complete":
         return this.#complete(step);
       case "expire":
-        for (const id of this.all.values()) if (id.usedMs < step.beforeMs && id.transaction === undefined) this.#remove(id);
+        for (const id of this.all.values())
+          if (id.usedMs < step.beforeMs && id.transaction === undefined) this.#remove(id);
         return "done";
       default:
         return unreachable(step);
     }
   }
 
-  #init({ transactionalId, timeoutMs, spareId, replaces, owner, isFair }: Extract<IdStep, { kind: "init" }>, nowMs: number): IdResult {
+  #init(
+    { transactionalId, timeoutMs, spareId, replaces, owner, isFair }: Extract<IdStep, { kind: "init" }>,
+    nowMs: number,
+  ): IdResult {
     const known = this.all.get(transactionalId);
     if (known === undefined && !(isFair ? this.#makeRoomFor(owner, nowMs) : this.#makeRoom(nowMs))) return "full";
     if (known !== undefined && replaces !== undefined && !isSame(known, replaces)) {
-      return isSame(known.replaced, replaces) ? { producerId: known.producerId, producerEpoch: known.producerEpoch, hasAborted: false } : "fenced";
+      return isSame(known.replaced, replaces)
+        ? { producerId: known.producerId, producerEpoch: known.producerEpoch, hasAborted: false }
+        : "fenced";
     }
     const transaction = known?.transaction;
     const hasAborted = transaction !== undefined && transaction.isCommitted === undefined;
     if (hasAborted) transaction.isCommitted = false;
     // Every user can write with an id from an earlier release. A running producer keeps its id.
-    const getsOwner = isFair && replaces === undefined && known !== undefined && !hasOwner(known.producerId) && hasOwner(spareId);
+    const getsOwner =
+      isFair && replaces === undefined && known !== undefined && !hasOwner(known.producerId) && hasOwner(spareId);
     const { nextEpoch, ...instance } = successorOf(getsOwner ? undefined : known, spareId);
     if (known !== undefined) this.#remove(known);
-    const progress = { firstEpoch: nextEpoch, nextEpoch, isFenced: false, hasCommitted: false, transaction, usedMs: nowMs };
+    const progress = {
+      firstEpoch: nextEpoch,
+      nextEpoch,
+      isFenced: false,
+      hasCommitted: false,
+      transaction,
+      usedMs: nowMs,
+    };
     this.#insert({ transactionalId, ...instance, timeoutMs, owner, replaced: replaces, ...progress });
     return { ...instance, hasAborted };
   }
@@ -148,7 +170,8 @@ export class TransactionalIds implements ModuleState {
     const id = this.find(step);
     if (typeof id === "string") return id;
     const { transaction } = id;
-    if (transaction === undefined || transaction.isCommitted !== undefined) return step.commit === id.hasCommitted ? "done" : "contradicts";
+    if (transaction === undefined || transaction.isCommitted !== undefined)
+      return step.commit === id.hasCommitted ? "done" : "contradicts";
     if (transaction.epoch > step.epochMax) return "contradicts";
     transaction.isCommitted = step.commit;
     id.hasCommitted = step.commit;
@@ -179,13 +202,19 @@ export class TransactionalIds implements ModuleState {
   /** Returns whether there is room for another id. An id in use is never removed, because its producer would stop. */
   #makeRoom(nowMs: number): boolean {
     for (const id of this.all.values()) {
-      if (this.all.size < transactionLimits.producersPerCoordinator || id.usedMs + transactionLimits.producerIdleMs > nowMs) break;
+      if (
+        this.all.size < transactionLimits.producersPerCoordinator ||
+        id.usedMs + transactionLimits.producerIdleMs > nowMs
+      )
+        break;
       if (id.transaction === undefined) this.#remove(id);
     }
     return this.all.size < transactionLimits.producersPerCoordinator;
   }
 
-  /** Like `makeRoom`, but a user displaces no id of a user with fewer ids, and a user with few ids may exceed the limit. */
+  /**
+   * Like `makeRoom`, but a user displaces no id of a user with fewer ids, and a user with few ids may exceed the limit.
+   */
   #makeRoomFor(owner: string | undefined, nowMs: number): boolean {
     const { producersPerCoordinator: limit, producerIdleMs } = transactionLimits;
     if (this.all.size < limit) return true;
@@ -243,9 +272,13 @@ const SAVED_KEYS: (keyof TransactionalId | keyof KafkaTransaction)[] = [
   "isCommitted",
 ];
 
-const isSame = (a: KafkaInstance | undefined, b: KafkaInstance): boolean => a?.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
+const isSame = (a: KafkaInstance | undefined, b: KafkaInstance): boolean =>
+  a?.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
 
-const successorOf = (known: TransactionalId | undefined, spareId: number): KafkaInstance & { readonly nextEpoch: number } =>
+const successorOf = (
+  known: TransactionalId | undefined,
+  spareId: number,
+): KafkaInstance & { readonly nextEpoch: number } =>
   known === undefined || known.producerEpoch >= PRODUCER_EPOCH_MAX || known.nextEpoch >= EPOCH_RENEWED
     ? { producerId: spareId, producerEpoch: 0, nextEpoch: 0 }
     : { producerId: known.producerId, producerEpoch: known.producerEpoch + 1, nextEpoch: known.nextEpoch };

@@ -28,9 +28,9 @@ interface EntryProgress {
 type RoundsByFlush = Readonly<Record<TopicSettings["flush"], Rounds>>;
 
 /**
- * Proposes the batches of one partition during one term, in the order of their admission. Small batches wait for the first round in which the partition's
- * newest entry is written, and then become one entry. No batch is placed after an earlier one was refused without its producer having been told, which keeps
- * runs and sequences in order.
+ * Proposes the batches of one partition during one term, in the order of their admission. Small batches wait for the
+ * first round in which the partition's newest entry is written, and then become one entry. No batch is placed after an
+ * earlier one was refused without its producer having been told, which keeps runs and sequences in order.
  */
 export class BatchMerger implements RoundMember {
   readonly term: Term;
@@ -49,10 +49,12 @@ export class BatchMerger implements RoundMember {
   }
 
   /**
-   * Proposes the waiting batches if a new one cannot join them. Call this before any check that depends on the end of the log.
+   * Proposes the waiting batches if a new one cannot join them. Call this before any check that depends on the end of
+   * the log.
    *
    * @param bytesMax the limit for the size of a batch in this topic
-   * @returns the refusal of the waiting batches, if any. It applies to this batch too, which would otherwise overtake them
+   * @returns the refusal of the waiting batches, if any. It applies to this batch too, which would otherwise overtake
+   *   them
    */
   makeWay(part: Part | undefined, bytesMax: number): Error | undefined {
     // A callback of the proposal may admit further batches.
@@ -106,8 +108,10 @@ export class BatchMerger implements RoundMember {
       forEachAt(parts, position, onDiskAt);
       this.#written(entry);
     };
-    // The sequences were checked against the log of this term, and another leader may have appended the same batches since.
-    if (this.#replica.term !== this.term) settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
+    // The sequences were checked against the log of this term, and another leader may have appended the same batches
+    // since.
+    if (this.#replica.term !== this.term)
+      settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
     else this.#replica.propose(waiting.entry(), settle, { placed, onDisk });
     return entry.failure;
   }
@@ -149,7 +153,11 @@ const settleAt = (part: AdmittedBatch, { index, term, replicasOnDisk }: Committe
   part.settle({ index, term, baseOffset, replicasOnDisk });
 
 /** Calls `visit` with each part, the position of the entry, and the part's own base offset. */
-function forEachAt<At extends Placed>(parts: readonly AdmittedBatch[], entry: At, visit: (part: AdmittedBatch, entry: At, baseOffset: Offset) => void): void {
+function forEachAt<At extends Placed>(
+  parts: readonly AdmittedBatch[],
+  entry: At,
+  visit: (part: AdmittedBatch, entry: At, baseOffset: Offset) => void,
+): void {
   let records = 0;
   for (const part of parts) {
     visit(part, entry, offset(entry.baseOffset + records));

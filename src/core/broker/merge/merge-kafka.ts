@@ -1,5 +1,13 @@
-/** Joins the records of Kafka batches. Keys, values and headers keep their bytes, and only the deltas of timestamps and offsets are encoded again. */
-import { KafkaBatchAt as At, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../../base/records/kafka-batch.js";
+/**
+ * Joins the records of Kafka batches. Keys, values and headers keep their bytes, and only the deltas of timestamps and
+ * offsets are encoded again.
+ */
+import {
+  KafkaBatchAt as At,
+  KafkaAttribute,
+  kafkaAttributesOf,
+  readInt64BE,
+} from "../../../base/records/kafka-batch.js";
 import type { EncodedBatch, RecordsSummary } from "./merge-records.js";
 import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
 
@@ -7,8 +15,8 @@ import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } 
 const NULL = 1;
 
 /**
- * Like `isMergeable`, for a Kafka batch with uncompressed records. It is stricter than the check on arrival, because some clients fail on padded numbers,
- * lengths below -1, or header keys that are not UTF-8.
+ * Like `isMergeable`, for a Kafka batch with uncompressed records. It is stricter than the check on arrival, because
+ * some clients fail on padded numbers, lengths below -1, or header keys that are not UTF-8.
  */
 export function isMergeableKafka({ batch, body }: EncodedBatch): boolean {
   // Readers ignore the timestamps in the records of a batch with an append time.
@@ -41,7 +49,10 @@ function areFields(body: Buffer, start: number, end: number): boolean {
   return at === end;
 }
 
-/** Returns the end of the bytes whose length is at `at`, and sets `read.end` to their start. Returns -1 if they exceed `limit`, or if `at` is -1. */
+/**
+ * Returns the end of the bytes whose length is at `at`, and sets `read.end` to their start. Returns -1 if they exceed
+ * `limit`, or if `at` is -1.
+ */
 function fieldEnd(body: Buffer, at: number, limit: number): number {
   const zigzag = at < 0 ? -1 : varint(body, at);
   const end = read.end + (zigzag >> 1);
@@ -49,7 +60,10 @@ function fieldEnd(body: Buffer, at: number, limit: number): number {
 }
 
 /** Returns the records of mergeable batches, after room for a header. */
-export function joinKafkaRecords(parts: readonly EncodedBatch[], { baseTimestampMs, bytesMax }: RecordsSummary): Buffer {
+export function joinKafkaRecords(
+  parts: readonly EncodedBatch[],
+  { baseTimestampMs, bytesMax }: RecordsSummary,
+): Buffer {
   const into = Buffer.allocUnsafe(bytesMax);
   let to: number = At.records;
   let position = 0;

@@ -1,4 +1,7 @@
-/** Joins the bodies of batches to one `Records` message (records.proto). Keys, values and headers keep their bytes, and only the timestamps are encoded again. */
+/**
+ * Joins the bodies of batches to one `Records` message (records.proto). Keys, values and headers keep their bytes, and
+ * only the timestamps are encoded again.
+ */
 import { plainHeader, type RecordBatchHeader } from "../../../base/records/record-batch.js";
 import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
 
@@ -10,15 +13,20 @@ export interface EncodedBatch {
 const RECORD = 0x0a;
 const RecordField = { key: 0x0a, value: 0x12, header: 0x1a, timestampDelta: 0x20 } as const;
 const HeaderField = { key: 0x0a, value: 0x12, isNull: 0x18 } as const;
-/** A record may gain the tag and five bytes of a timestamp, and a byte of length. In Kafka's format: four of a timestamp, two of an offset, and one of length. */
+/**
+ * A record may gain the tag and five bytes of a timestamp, and a byte of length. In Kafka's format: four of a
+ * timestamp, two of an offset, and one of length.
+ */
 const RECORD_GROWTH_BYTES_MAX = 7;
 
 /** Returns the most bytes that a batch can take in a merged body. */
-export const mergedBytesMax = ({ batch, body }: EncodedBatch): number => body.length + batch.recordCount * RECORD_GROWTH_BYTES_MAX;
+export const mergedBytesMax = ({ batch, body }: EncodedBatch): number =>
+  body.length + batch.recordCount * RECORD_GROWTH_BYTES_MAX;
 
 /**
- * Whether every decoder can read the records of an uncompressed batch. A decoder gives up a whole body for one bad record, which must not hide the records of
- * other producers. The check is stricter than protobuf: it accepts only known fields, and a timestamp only as the last field, within the batch's own range.
+ * Whether every decoder can read the records of an uncompressed batch. A decoder gives up a whole body for one bad
+ * record, which must not hide the records of other producers. The check is stricter than protobuf: it accepts only
+ * known fields, and a timestamp only as the last field, within the batch's own range.
  */
 export function isMergeable({ batch, body }: EncodedBatch): boolean {
   let count = 0;
@@ -51,7 +59,10 @@ export function summaryOf(parts: readonly EncodedBatch[]): RecordsSummary {
   return about;
 }
 
-/** Returns one batch without a producer, with the records of all parts. The parts must be mergeable, with one priority and base timestamps within hours. */
+/**
+ * Returns one batch without a producer, with the records of all parts. The parts must be mergeable, with one priority
+ * and base timestamps within hours.
+ */
 export function mergeRecords(parts: readonly EncodedBatch[]): EncodedBatch {
   const about = summaryOf(parts);
   const body = joinRecords(parts, about);
@@ -62,7 +73,8 @@ export function mergeRecords(parts: readonly EncodedBatch[]): EncodedBatch {
 export function joinRecords(parts: readonly EncodedBatch[], { baseTimestampMs, bytesMax }: RecordsSummary): Buffer {
   const into = Buffer.allocUnsafe(bytesMax);
   let length = 0;
-  for (const { batch, body } of parts) length = writeShifted(into, length, body, batch.baseTimestampMs - baseTimestampMs);
+  for (const { batch, body } of parts)
+    length = writeShifted(into, length, body, batch.baseTimestampMs - baseTimestampMs);
   return into.subarray(0, length);
 }
 
@@ -86,7 +98,10 @@ function writeShifted(into: Buffer, from: number, body: Buffer, shiftMs: number)
   return to;
 }
 
-/** Returns the position of a record's timestamp, or `end` if it has none. Returns -1 if a field before that position is unknown or malformed. */
+/**
+ * Returns the position of a record's timestamp, or `end` if it has none. Returns -1 if a field before that position is
+ * unknown or malformed.
+ */
 function checkedFieldsEnd(body: Buffer, start: number, end: number): number {
   let at = start;
   while (at < end && body[at] !== RecordField.timestampDelta) {
@@ -109,7 +124,10 @@ function isHeader(body: Buffer, start: number, end: number): boolean {
   return true;
 }
 
-/** Returns the end of the bytes whose length is at `at`, and sets `read.end` to their start. Returns -1 if they exceed `limit`. */
+/**
+ * Returns the end of the bytes whose length is at `at`, and sets `read.end` to their start. Returns -1 if they exceed
+ * `limit`.
+ */
 function spanEnd(body: Buffer, at: number, limit: number): number {
   const length = varint(body, at);
   return length < 0 || read.end + length > limit ? -1 : read.end + length;

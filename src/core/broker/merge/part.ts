@@ -1,6 +1,11 @@
 import { MERGED_BATCHES_LEVEL, MERGED_KINDS_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
-import { KafkaAttribute, KafkaBatchAt, KafkaCompression, kafkaAttributesOf } from "../../../base/records/kafka-batch.js";
+import {
+  KafkaAttribute,
+  KafkaBatchAt,
+  KafkaCompression,
+  kafkaAttributesOf,
+} from "../../../base/records/kafka-batch.js";
 import { Compression, type RecordBatchHeader } from "../../../base/records/record-batch.js";
 import type { PreparedRequest } from "../data-plane-port.js";
 import type { CodecName, RecordCodec } from "../formats/record-codec.js";
@@ -35,9 +40,15 @@ export class Part implements EncodedBatch {
   static of(request: PreparedRequest, batch: RecordBatchHeader, featureLevel: number): Part | undefined {
     const { jobs, isTransactional, onStampUsed } = request;
     const { body, kafka } = request.batch;
-    if (isTransactional === true || Math.max(body.length, batch.uncompressedBytes) > limits.mergedPartBytes) return undefined;
-    const isPlain = kafka === undefined && batch.compression === Compression.none && jobs === undefined && onStampUsed === undefined;
-    if (featureLevel < (isPlain ? MERGED_BATCHES_LEVEL : MERGED_KINDS_LEVEL) || (jobs?.length ?? 0) > limits.mergedPartJobs) return undefined;
+    if (isTransactional === true || Math.max(body.length, batch.uncompressedBytes) > limits.mergedPartBytes)
+      return undefined;
+    const isPlain =
+      kafka === undefined && batch.compression === Compression.none && jobs === undefined && onStampUsed === undefined;
+    if (
+      featureLevel < (isPlain ? MERGED_BATCHES_LEVEL : MERGED_KINDS_LEVEL) ||
+      (jobs?.length ?? 0) > limits.mergedPartJobs
+    )
+      return undefined;
     // Any other attribute would be lost, and gives a number without a name.
     const stamp = onStampUsed === undefined ? 0 : KafkaAttribute.logAppendTime;
     const codec = kafka === undefined ? QUIRE_CODECS[batch.compression] : KAFKA_CODECS[kafkaAttributesOf(body) ^ stamp];
@@ -46,7 +57,8 @@ export class Part implements EncodedBatch {
 
   /** Whether one header can describe the records of both parts. */
   isLike({ batch, onStampUsed }: Part): boolean {
-    if (batch.priority !== this.batch.priority || (onStampUsed === undefined) !== (this.onStampUsed === undefined)) return false;
+    if (batch.priority !== this.batch.priority || (onStampUsed === undefined) !== (this.onStampUsed === undefined))
+      return false;
     return Math.abs(batch.baseTimestampMs - this.batch.baseTimestampMs) <= limits.mergedSpreadMs;
   }
 
@@ -59,7 +71,11 @@ export class Part implements EncodedBatch {
   #uncompress(records: RecordCodec): boolean {
     const { codec, body, isKafka } = this;
     if (codec === "none") return true;
-    const plain = records.uncompressSmall(codec, isKafka ? body.subarray(KafkaBatchAt.records) : body, limits.mergedPartBytes);
+    const plain = records.uncompressSmall(
+      codec,
+      isKafka ? body.subarray(KafkaBatchAt.records) : body,
+      limits.mergedPartBytes,
+    );
     if (plain === undefined) return false;
     this.body = isKafka ? Buffer.concat([body.subarray(0, KafkaBatchAt.records), plain]) : plain;
     return isKafka || plain.length === this.batch.uncompressedBytes;

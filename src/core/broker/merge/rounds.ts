@@ -1,18 +1,25 @@
 import type { Clock } from "../../../base/ports.js";
 import type { Deadlines, Slot } from "../partition/deadlines.js";
 
-/** After this time a round no longer holds back the next one, so that a partition with a stuck log cannot stop the others. */
+/**
+ * After this time a round no longer holds back the next one, so that a partition with a stuck log cannot stop the
+ * others.
+ */
 export const ROUND_MS_MAX = 10;
 
 /** A partition with waiting batches. */
 export interface RoundMember {
-  /** Proposes the batches. Returns whether their entry is being written, and then calls `written` when it is on this broker's disk or has an outcome. */
+  /**
+   * Proposes the batches. Returns whether their entry is being written, and then calls `written` when it is on this
+   * broker's disk or has an outcome.
+   */
   proposeInRound(written: () => void): boolean;
 }
 
 /**
- * Lets all partitions of a broker propose their waiting batches at the same moment. Their entries then share one sync, one message to each follower, and its
- * answer. A round begins at the end of a turn of the event loop, and ends when its first entry is written. See README.md.
+ * Lets all partitions of a broker propose their waiting batches at the same moment. Their entries then share one sync,
+ * one message to each follower, and its answer. A round begins at the end of a turn of the event loop, and ends when
+ * its first entry is written. See README.md.
  */
 export class Rounds {
   readonly #clock: Pick<Clock, "soon">;

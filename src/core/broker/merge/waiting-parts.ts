@@ -41,7 +41,14 @@ export class WaitingParts<Batch extends WaitingBatch> {
   accepts(part: Part | undefined, bytesMax: number): boolean {
     if (this.batches.length === 0) return true;
     const first = this.batches[0]?.part;
-    if (part === undefined || first === undefined || !first.isLike(part) || !first.open(this.#records) || !part.open(this.#records)) return false;
+    if (
+      part === undefined ||
+      first === undefined ||
+      !first.isLike(part) ||
+      !first.open(this.#records) ||
+      !part.open(this.#records)
+    )
+      return false;
     const bytes = mergedBytesMax(first) + this.#bytes + mergedBytesMax(part);
     const growth = this.#hasBothFormats || part.isKafka !== first.isKafka ? CONVERSION_GROWTH_MAX : 1;
     return bytes <= limits.mergedBatchBytes && bytes * growth <= bytesMax;
@@ -73,13 +80,26 @@ export class WaitingParts<Batch extends WaitingBatch> {
     const isStamped = first.onStampUsed !== undefined;
     // A reader of one part may lack the codec of another, and brokers uncompress only Kafka's format for such readers.
     const codec = this.#hasBothFormats || this.#hasSeveralCodecs ? "none" : first.codec;
-    let bodies: readonly EncodedBatch[] = this.#hasBothFormats ? parts.map((part) => inQuireFormat(part, records)) : parts;
+    let bodies: readonly EncodedBatch[] = this.#hasBothFormats
+      ? parts.map((part) => inQuireFormat(part, records))
+      : parts;
     if (isStamped) bodies = withOneTime(bodies, parts);
-    const { batch, body } = isKafka ? kafkaBatchOf(bodies, codec, isStamped, records) : quireBatchOf(bodies, codec, records);
-    const jobIndex = this.#hasJobs ? joinJobIndexes(batches.map(({ proposal, jobs = [] }) => ({ recordCount: proposal.batch.recordCount, jobs }))) : undefined;
+    const { batch, body } = isKafka
+      ? kafkaBatchOf(bodies, codec, isStamped, records)
+      : quireBatchOf(bodies, codec, records);
+    const jobIndex = this.#hasJobs
+      ? joinJobIndexes(batches.map(({ proposal, jobs = [] }) => ({ recordCount: proposal.batch.recordCount, jobs })))
+      : undefined;
     const headers = parts.map((part) => part.batch);
     const bodyFormat = isKafka ? BodyFormat.kafkaBatch : undefined;
-    return { kind: EntryKind.records, batch, recordIndex: encodeMergedIndex(headers, jobIndex), isTransactional: undefined, bodyFormat, body };
+    return {
+      kind: EntryKind.records,
+      batch,
+      recordIndex: encodeMergedIndex(headers, jobIndex),
+      isTransactional: undefined,
+      bodyFormat,
+      body,
+    };
   }
 }
 
@@ -92,7 +112,10 @@ const inQuireFormat = ({ batch, body, isKafka }: Part, records: RecordCodec): En
 function withOneTime(bodies: readonly EncodedBatch[], parts: readonly Part[]): EncodedBatch[] {
   const timeMs = summaryOf(parts).maxTimestampMs;
   for (const part of parts) part.onStampUsed?.(timeMs);
-  return bodies.map(({ batch, body }) => ({ batch: { ...batch, baseTimestampMs: timeMs, maxTimestampMs: timeMs }, body }));
+  return bodies.map(({ batch, body }) => ({
+    batch: { ...batch, baseTimestampMs: timeMs, maxTimestampMs: timeMs },
+    body,
+  }));
 }
 
 function quireBatchOf(parts: readonly EncodedBatch[], codec: CodecName, records: RecordCodec): EncodedBatch {
@@ -101,14 +124,30 @@ function quireBatchOf(parts: readonly EncodedBatch[], codec: CodecName, records:
   const plain = joinRecords(parts, summary);
   const body = (codec === "none" ? undefined : records.compressSmall(codec, plain)) ?? plain;
   const compression = body === plain ? Compression.none : Compression[codec];
-  return { batch: Object.assign(plainHeader(body, summary), { priority: parts[0]?.batch.priority ?? 0, compression, uncompressedBytes: plain.length }), body };
+  return {
+    batch: Object.assign(plainHeader(body, summary), {
+      priority: parts[0]?.batch.priority ?? 0,
+      compression,
+      uncompressedBytes: plain.length,
+    }),
+    body,
+  };
 }
 
-function kafkaBatchOf(parts: readonly EncodedBatch[], codec: CodecName, isStamped: boolean, records: RecordCodec): EncodedBatch {
+function kafkaBatchOf(
+  parts: readonly EncodedBatch[],
+  codec: CodecName,
+  isStamped: boolean,
+  records: RecordCodec,
+): EncodedBatch {
   const summary = summaryOf(parts);
   const plain = joinKafkaRecords(parts, summary);
   const packed = codec === "none" ? undefined : records.compressSmall(codec, plain.subarray(KafkaBatchAt.records));
   const body = packed === undefined ? plain : Buffer.concat([plain.subarray(0, KafkaBatchAt.records), packed]);
-  records.writeKafkaHeader(body, summary, KafkaCompression[packed === undefined ? "none" : codec] | (isStamped ? KafkaAttribute.logAppendTime : 0));
+  records.writeKafkaHeader(
+    body,
+    summary,
+    KafkaCompression[packed === undefined ? "none" : codec] | (isStamped ? KafkaAttribute.logAppendTime : 0),
+  );
   return { batch: plainHeader(body, summary), body };
 }

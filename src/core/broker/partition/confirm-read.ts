@@ -16,11 +16,16 @@ export interface ConfirmOptions {
  *
  * @throws QuireError NOT_LEADER, LEADER_UNKNOWN, QUORUM_UNAVAILABLE, THROTTLED, REPLICA_FAILED, SHUTTING_DOWN
  */
-export function confirm({ partitions, deadlines, confirmMsMax }: ConfirmOptions, at: TopicPartition, replica: Replica): Promise<void> {
+export function confirm(
+  { partitions, deadlines, confirmMsMax }: ConfirmOptions,
+  at: TopicPartition,
+  replica: Replica,
+): Promise<void> {
   const late = (): QuireError =>
     new QuireError(
       "QUORUM_UNAVAILABLE",
-      `too few replicas of ${at.topic}/${at.partition} confirmed within ${confirmMsMax} ms that broker ${partitions.self} leads it; try again when more are up`,
+      `too few replicas of ${at.topic}/${at.partition} confirmed within ${confirmMsMax} ` +
+        `ms that broker ${partitions.self} leads it; try again when more are up`,
       { details: { topic: at.topic, partition: at.partition }, retryAfterMs: 500 },
     );
   return deadlines.within<void>(confirmMsMax, late, (resolve, reject) => {
@@ -32,12 +37,17 @@ export function confirm({ partitions, deadlines, confirmMsMax }: ConfirmOptions,
 }
 
 /**
- * Returns the result of `answer`. If `answer` refuses an offset above the high watermark, its error is thrown only after R replicas have confirmed that this
- * broker still leads. Otherwise a leader that was replaced without noticing could refuse an offset that the new leader has.
+ * Returns the result of `answer`. If `answer` refuses an offset above the high watermark, its error is thrown only
+ * after R replicas have confirmed that this broker still leads. Otherwise a leader that was replaced without noticing
+ * could refuse an offset that the new leader has.
  *
  * @throws QuireError as `answer`, and as `confirm` if the leadership was not confirmed
  */
-export async function withConfirmedRange<T>(options: ConfirmOptions, at: TopicPartition, answer: () => Promise<T>): Promise<T> {
+export async function withConfirmedRange<T>(
+  options: ConfirmOptions,
+  at: TopicPartition,
+  answer: () => Promise<T>,
+): Promise<T> {
   try {
     return await answer();
   } catch (thrown) {
@@ -46,6 +56,11 @@ export async function withConfirmedRange<T>(options: ConfirmOptions, at: TopicPa
   }
 }
 
-/** Whether `thrown` is the refusal of an offset above the high watermark. Offsets before the log start need no confirmation, because no leader has them. */
+/**
+ * Whether `thrown` is the refusal of an offset above the high watermark. Offsets before the log start need no
+ * confirmation, because no leader has them.
+ */
 const isBeyondEnd = (thrown: unknown): boolean =>
-  thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE" && Number(thrown.details["offset"]) > Number(thrown.details["latest"]);
+  thrown instanceof QuireError &&
+  thrown.reason === "OFFSET_OUT_OF_RANGE" &&
+  Number(thrown.details["offset"]) > Number(thrown.details["latest"]);

@@ -6,12 +6,15 @@ export interface Expiring {
   expire(): void;
 }
 
-/** The objects whose deadlines are in the same period of `Deadlines`. Deleting an object from its slot cancels its deadline. */
+/**
+ * The objects whose deadlines are in the same period of `Deadlines`. Deleting an object from its slot cancels its
+ * deadline.
+ */
 export type Slot = Set<Expiring>;
 
 /**
- * Manages many deadlines with one timer, which runs only while there are deadlines. Calls `expire` for each object whose deadline has passed: never early, and
- * less than two periods late unless the event loop is blocked.
+ * Manages many deadlines with one timer, which runs only while there are deadlines. Calls `expire` for each object
+ * whose deadline has passed: never early, and less than two periods late unless the event loop is blocked.
  */
 export class Deadlines {
   readonly #clock: Clock;
@@ -43,9 +46,14 @@ export class Deadlines {
   }
 
   /**
-   * Calls `begin` with the functions that settle the returned promise. If neither is called within `delayMs`, the promise rejects with the result of `late`.
+   * Calls `begin` with the functions that settle the returned promise. If neither is called within `delayMs`, the
+   * promise rejects with the result of `late`.
    */
-  within<T>(delayMs: number, late: () => Error, begin: (resolve: (value: T) => void, reject: (error: Error) => void) => void): Promise<T> {
+  within<T>(
+    delayMs: number,
+    late: () => Error,
+    begin: (resolve: (value: T) => void, reject: (error: Error) => void) => void,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       const entry = { expire: () => reject(late()) };
       const slot = this.add(entry, delayMs);
@@ -74,7 +82,8 @@ export class Deadlines {
 
   #sweep(): void {
     const through = Math.floor(this.#clock.monotonicMs() / this.#periodMs);
-    // Visits the slots, not the periods since the last sweep: after a long pause of the process, there are far more periods than slots.
+    // Visits the slots, not the periods since the last sweep: after a long pause of the process, there are far more
+    // periods than slots.
     for (const [at, slot] of this.#slots) {
       if (at <= through) {
         this.#slots.delete(at);

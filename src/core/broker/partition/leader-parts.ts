@@ -2,9 +2,15 @@ import { assert } from "../../../base/assert.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { Subscribers } from "../write/subscribers.js";
 
-/** The part of a protocol that works on the partitions that this broker leads, such as the coordinators of Kafka's groups. */
+/**
+ * The part of a protocol that works on the partitions that this broker leads, such as the coordinators of Kafka's
+ * groups.
+ */
 export interface LeaderPart {
-  /** Called before a trim, retention or compaction removes records before `end`. The removal waits for the promise, if there is one. */
+  /**
+   * Called before a trim, retention or compaction removes records before `end`. The removal waits for the promise, if
+   * there is one.
+   */
   beforeRemoval?(replica: Replica, end: number): Promise<void> | undefined;
   /** Keeps the partition's half messages for a backup. Returns the number of the capture, or 0 without messages. */
   captureHalfMessages?(replica: Replica): number;
@@ -12,7 +18,10 @@ export interface LeaderPart {
   close?(): void;
 }
 
-/** The parts that protocols attach to the data plane when they start, which is before any replica starts. They are built from `LeaderServices`. */
+/**
+ * The parts that protocols attach to the data plane when they start, which is before any replica starts. They are built
+ * from `LeaderServices`.
+ */
 export class LeaderParts {
   /** A plain field, because writes and reads use it. */
   subscribers: Subscribers | undefined;

@@ -1,14 +1,23 @@
 import { assert } from "../../../base/assert.js";
 import type { ReplicaSetId, Term } from "../../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import type { LeadershipClass, LedPartition, ModuleLeadership, ModuleServices, PartitionModule } from "./partition-module.js";
+import type {
+  LeadershipClass,
+  LedPartition,
+  ModuleLeadership,
+  ModuleServices,
+  PartitionModule,
+} from "./partition-module.js";
 import { PartitionState } from "./partition-state.js";
 
 export interface ModuleLeadershipsOptions extends ModuleServices {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
 }
 
-/** Creates and keeps the `ModuleLeadership` objects of the partitions that this broker leads. A partition that uses no module has none. */
+/**
+ * Creates and keeps the `ModuleLeadership` objects of the partitions that this broker leads. A partition that uses no
+ * module has none.
+ */
 export class ModuleLeaderships {
   readonly #options: ModuleLeadershipsOptions;
   readonly #modules: readonly PartitionModule[];
@@ -23,8 +32,8 @@ export class ModuleLeaderships {
   }
 
   /**
-   * Returns the leadership object of one module for the replica's current term, and creates it at first use. The replica must belong to a partition and be
-   * serving.
+   * Returns the leadership object of one module for the replica's current term, and creates it at first use. The
+   * replica must belong to a partition and be serving.
    */
   of<Leadership extends ModuleLeadership>(replica: Replica, leadershipClass: LeadershipClass<Leadership>): Leadership {
     const led = this.#ledBy(replica);
@@ -34,15 +43,24 @@ export class ModuleLeaderships {
     return leadership;
   }
 
-  /** Like `of`, but returns undefined if this broker does not serve the partition, or if no leadership object of the module was created in this term. */
-  ifUsed<Leadership extends ModuleLeadership>(replica: Replica, leadershipClass: LeadershipClass<Leadership>): Leadership | undefined {
+  /**
+   * Like `of`, but returns undefined if this broker does not serve the partition, or if no leadership object of the
+   * module was created in this term.
+   */
+  ifUsed<Leadership extends ModuleLeadership>(
+    replica: Replica,
+    leadershipClass: LeadershipClass<Leadership>,
+  ): Leadership | undefined {
     const led = this.#led.get(replica);
     if (!replica.serving || led?.term !== replica.term) return undefined;
     for (const leadership of led.leaderships) if (leadership instanceof leadershipClass) return leadership;
     return undefined;
   }
 
-  /** Calls the module's `tick` for a partition, if this broker leads the partition and the partition has state of the module. */
+  /**
+   * Calls the module's `tick` for a partition, if this broker leads the partition and the partition has state of the
+   * module.
+   */
   tick(module: PartitionModule, replica: Replica): void {
     if (replica.serving) this.#ifHasState(module, replica)?.tick?.();
   }
@@ -62,7 +80,10 @@ export class ModuleLeaderships {
     const known = this.#led.get(replica);
     if (known?.term === replica.term) return known;
     const found = this.#options.view.partitionOf(replica.replicaSetId);
-    const led = new Led(replica, found === undefined ? `replica set ${replica.replicaSetId}` : `${found.topic.name}/${found.partition.partition}`);
+    const led = new Led(
+      replica,
+      found === undefined ? `replica set ${replica.replicaSetId}` : `${found.topic.name}/${found.partition.partition}`,
+    );
     this.#led.set(replica, led);
     return led;
   }
@@ -88,4 +109,5 @@ class Led implements LedPartition {
   }
 }
 
-const hasStateOf = (module: PartitionModule, { machine }: Replica): boolean => machine instanceof PartitionState && machine.hasStateOf(module);
+const hasStateOf = (module: PartitionModule, { machine }: Replica): boolean =>
+  machine instanceof PartitionState && machine.hasStateOf(module);

@@ -11,8 +11,8 @@ export interface ModuleTicksOptions {
 }
 
 /**
- * Regularly calls the `ModuleLeadership.tick` of each module, for the partitions that this broker leads and that have state of the module. A module has one
- * timer for all partitions.
+ * Regularly calls the `ModuleLeadership.tick` of each module, for the partitions that this broker leads and that have
+ * state of the module. A module has one timer for all partitions.
  */
 export class ModuleTicks {
   readonly #timers: readonly Timer[];

@@ -1,6 +1,6 @@
 /**
- * The interface of partition modules. A module is a feature that keeps replicated state in partitions, for example idempotent producers. Every module
- * has a folder with a file `…-module.ts`, and a line in `installed/state.ts`.
+ * The interface of partition modules. A module is a feature that keeps replicated state in partitions, for example
+ * idempotent producers. Every module has a folder with a file `…-module.ts`, and a line in `installed/state.ts`.
  */
 
 import type { Offset } from "../../../base/ids.js";
@@ -14,7 +14,10 @@ import type { Replica, StateMachine } from "../../replica/replica-ports.js";
 export interface PartitionModule {
   /** Identifies the module in the list of the kinds of state. It is not stored. */
   readonly name: string;
-  /** The kinds of log entries, apart from record batches, that change the state of this module. Several modules may use the same kind. */
+  /**
+   * The kinds of log entries, apart from record batches, that change the state of this module. Several modules may use
+   * the same kind.
+   */
   readonly entryKinds: readonly EntryKindCode[];
   /** Whether a record batch changes the state of this module. Called for every batch. */
   readonly isChangedBy?: (batch: Frame) => boolean;
@@ -35,13 +38,19 @@ export interface PartitionModule {
 /** `states` lets the entries of one module change the state of another. */
 export type StateClass<State extends ModuleState> = new (states: ModuleStates) => State;
 
-/** The state of one module in one partition. It depends only on the applied entries, and is therefore equal on all replicas. */
+/**
+ * The state of one module in one partition. It depends only on the applied entries, and is therefore equal on all
+ * replicas.
+ */
 export interface ModuleState {
   /** An empty state is left out of snapshots. */
   readonly isEmpty: boolean;
   /** Applies a committed entry: one of the module's kinds, or a record batch for which `isChangedBy` returned true. */
   apply(entry: Frame, logStartOffset: Offset): void;
-  /** Returns the first offset whose record the module needs in its original place. No `trim` entry deletes this record. Infinity if there is none. */
+  /**
+   * Returns the first offset whose record the module needs in its original place. No `trim` entry deletes this record.
+   * Infinity if there is none.
+   */
   firstNeededOffset?(logStartOffset: Offset): number;
   /** Called when a `trim` entry has raised the log start offset. */
   trimmed?(logStartOffset: Offset): void;
@@ -53,22 +62,28 @@ export interface ModuleState {
   storedThrough?(): number;
   /** Returns the content of the snapshot section. */
   encode(): Buffer;
-  /** Replaces the state with the content of a snapshot section. `version` is the section's version in the snapshot: the present one or an older one. */
+  /**
+   * Replaces the state with the content of a snapshot section. `version` is the section's version in the snapshot: the
+   * present one or an older one.
+   */
   decode(content: Buffer, version: number): void;
   clear(): void;
 }
 
 /**
- * The part of a module that is active while this broker leads a partition: requests in progress, proposals and timers. The object is created when the leader
- * begins to serve in its term, or at first use if the partition has no state of the module. It is discarded when the term ends, but may receive outcomes of
- * its proposals afterwards.
+ * The part of a module that is active while this broker leads a partition: requests in progress, proposals and timers.
+ * The object is created when the leader begins to serve in its term, or at first use if the partition has no state of
+ * the module. It is discarded when the term ends, but may receive outcomes of its proposals afterwards.
  */
 export interface ModuleLeadership {
   /** Called every `PartitionModule.tickMs` milliseconds while the partition has state of this module. */
   tick?(): void;
 }
 
-export type LeadershipClass<Leadership extends ModuleLeadership> = new (partition: LedPartition, services: ModuleServices) => Leadership;
+export type LeadershipClass<Leadership extends ModuleLeadership> = new (
+  partition: LedPartition,
+  services: ModuleServices,
+) => Leadership;
 
 /** A partition during one term in which this broker leads it. */
 export interface LedPartition {
@@ -82,7 +97,10 @@ export interface LedPartition {
 
 /** The states of all modules in one partition. */
 export interface ModuleStates {
-  /** Returns the state object of a module, and creates it at first use. The object stays the same while the replica runs, even if a snapshot is installed. */
+  /**
+   * Returns the state object of a module, and creates it at first use. The object stays the same while the replica
+   * runs, even if a snapshot is installed.
+   */
   stateOf<State extends ModuleState>(stateClass: StateClass<State>): State;
   /** Like `stateOf`, but returns undefined if the module was not used yet. Also accepts a base class of the state. */
   find<State extends ModuleState>(stateClass: abstract new (states: ModuleStates) => State): State | undefined;
@@ -93,7 +111,10 @@ export interface ModuleServices {
   readonly time: ClusterTime;
   readonly view: ClusterView;
   readonly groups: GroupsView;
-  /** Returns the first epoch of a named producer's newest instance, as far as this broker knows; undefined without a name. Counts as a use of the name. */
+  /**
+   * Returns the first epoch of a named producer's newest instance, as far as this broker knows; undefined without a
+   * name. Counts as a use of the name.
+   */
   readonly producerEpoch: (producerId: number) => number | undefined;
   readonly settings: PartitionSettings;
 }
@@ -112,7 +133,11 @@ const HOUSEKEEPING_MS_MIN = 100;
 const HOUSEKEEPING_MS_MAX = 3_600_000;
 
 /**
- * Returns the `tickMs` of modules whose work is not urgent: a fraction of the time after which idle producers expire, but at least 100 ms and at most an hour.
+ * Returns the `tickMs` of modules whose work is not urgent: a fraction of the time after which idle producers expire,
+ * but at least 100 ms and at most an hour.
  */
 export const housekeepingMs = ({ producers }: PartitionSettings): number =>
-  Math.min(HOUSEKEEPING_MS_MAX, Math.max(HOUSEKEEPING_MS_MIN, Math.round(producers.expireMs / HOUSEKEEPING_PER_EXPIRY)));
+  Math.min(
+    HOUSEKEEPING_MS_MAX,
+    Math.max(HOUSEKEEPING_MS_MIN, Math.round(producers.expireMs / HOUSEKEEPING_PER_EXPIRY)),
+  );

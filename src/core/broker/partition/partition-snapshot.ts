@@ -39,10 +39,18 @@ export function encodeSnapshot(version: SnapshotVersion, sections: readonly Snap
   return Buffer.concat(pieces);
 }
 
-/** Decodes a snapshot. The contents of its sections are slices of `snapshot`, not copies. @throws QuireError UNSUPPORTED for a newer format */
-export function decodeSnapshot(snapshot: Buffer): { readonly version: SnapshotVersion; readonly sections: readonly SnapshotSection[] } {
+/**
+ * Decodes a snapshot. The contents of its sections are slices of `snapshot`, not copies.
+ *
+ * @throws QuireError UNSUPPORTED for a newer format
+ */
+export function decodeSnapshot(snapshot: Buffer): {
+  readonly version: SnapshotVersion;
+  readonly sections: readonly SnapshotSection[];
+} {
   const version = snapshot.readUInt8(0);
-  if (version !== 1 && version !== 2) throw newerSnapshot(`partition snapshot has version ${version}, this broker knows 1 and 2`);
+  if (version !== 1 && version !== 2)
+    throw newerSnapshot(`partition snapshot has version ${version}, this broker knows 1 and 2`);
   const sections: SnapshotSection[] = [];
   for (let at = 1; at < snapshot.length; ) {
     const contentAt = at + HEAD_BYTES[version];
@@ -57,4 +65,5 @@ export function decodeSnapshot(snapshot: Buffer): { readonly version: SnapshotVe
   return { version, sections };
 }
 
-export const newerSnapshot = (what: string): QuireError => new QuireError("UNSUPPORTED", `${what}; run the version that wrote it`);
+export const newerSnapshot = (what: string): QuireError =>
+  new QuireError("UNSUPPORTED", `${what}; run the version that wrote it`);

@@ -8,14 +8,21 @@ import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../
 import { decodeTrimEntry } from "../formats/trim-entry.js";
 import type { History } from "../tiers/state/history-of.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
-import { decodeSnapshot, encodeSnapshot, newerSnapshot, type SnapshotSection, type SnapshotVersion } from "./partition-snapshot.js";
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+  newerSnapshot,
+  type SnapshotSection,
+  type SnapshotVersion,
+} from "./partition-snapshot.js";
 
 const OFFSETS_SECTION = { tag: 1, version: 1 } as const;
 const NO_STATES: readonly ModuleState[] = [];
 
 /**
- * The state machine of a partition. It keeps the next offset and the log start offset; all other state belongs to partition modules. The state object of a
- * module is created at its first use. This saves memory, because a broker may have ten thousand idle partitions.
+ * The state machine of a partition. It keeps the next offset and the log start offset; all other state belongs to
+ * partition modules. The state object of a module is created at its first use. This saves memory, because a broker may
+ * have ten thousand idle partitions.
  */
 export class PartitionState implements StateMachine, ModuleStates {
   /** The size of the entries that this object has applied. It is not part of the replicated state. */
@@ -26,9 +33,10 @@ export class PartitionState implements StateMachine, ModuleStates {
   #nextOffset = offset(0);
   #logStartOffset = offset(0);
   /**
-   * The format version of snapshots: 2 after a frame of version 2 was applied, otherwise 1. It depends only on the log, so that all replicas write the same
-   * snapshot. A broker that knows only version 1 never receives a snapshot of version 2, because a cluster writes frames of version 2 only if all its brokers
-   * support feature level 2, which includes both formats.
+   * The format version of snapshots: 2 after a frame of version 2 was applied, otherwise 1. It depends only on the log,
+   * so that all replicas write the same snapshot. A broker that knows only version 1 never receives a snapshot of
+   * version 2, because a cluster writes frames of version 2 only if all its brokers support feature level 2, which
+   * includes both formats.
    */
   #snapshotVersion: SnapshotVersion = 1;
 
@@ -125,7 +133,8 @@ export class PartitionState implements StateMachine, ModuleStates {
     const sections: SnapshotSection[] = [{ ...OFFSETS_SECTION, content: offsets }];
     for (const { stateClass, section } of this.#modules) {
       const state = this.find(stateClass);
-      // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use newer modules.
+      // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use
+      // newer modules.
       if (state !== undefined && !state.isEmpty) sections.push({ ...section, content: state.encode() });
     }
     return encodeSnapshot(this.#snapshotVersion, sections);
@@ -134,13 +143,15 @@ export class PartitionState implements StateMachine, ModuleStates {
   /**
    * Replaces the state with that of a snapshot. An empty buffer restores the initial state.
    *
-   * @throws QuireError UNSUPPORTED for a format or section that this broker does not know, because skipping a section would lose its state
+   * @throws QuireError UNSUPPORTED for a format or section that this broker does not know, because skipping a section
+   *   would lose its state
    */
   restore(snapshot: Buffer): void {
     this.#nextOffset = offset(0);
     this.#logStartOffset = offset(0);
     this.#snapshotVersion = 1;
-    // The state objects are cleared and not replaced, because requests that began while this replica was the leader may still use them.
+    // The state objects are cleared and not replaced, because requests that began while this replica was the leader may
+    // still use them.
     for (const state of this.#states) state.clear();
     if (snapshot.length === 0) return;
     const { version, sections } = decodeSnapshot(snapshot);
@@ -150,7 +161,8 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   #trim(before: Offset): void {
-    // Leaders never propose a trim beyond the high watermark. Even if one did, the log start offset must not exceed the next offset.
+    // Leaders never propose a trim beyond the high watermark. Even if one did, the log start offset must not exceed the
+    // next offset.
     let start = Math.min(before, this.#nextOffset);
     for (const state of this.#states) start = Math.min(start, state.firstNeededOffset?.(this.#logStartOffset) ?? start);
     if (start <= this.#logStartOffset) return;
@@ -159,18 +171,26 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   #applyBatch(frame: Frame): void {
-    assert(frame.baseOffset === this.#nextOffset, () => `entry ${frame.index} begins at offset ${frame.baseOffset}; the next offset is ${this.#nextOffset}`);
+    assert(
+      frame.baseOffset === this.#nextOffset,
+      () => `entry ${frame.index} begins at offset ${frame.baseOffset}; the next offset is ${this.#nextOffset}`,
+    );
     this.#nextOffset = endOffsetOf(frame);
-    for (const { isChangedBy, stateClass } of this.#modules) if (isChangedBy?.(frame) === true) this.stateOf(stateClass).apply(frame, this.#logStartOffset);
+    for (const { isChangedBy, stateClass } of this.#modules)
+      if (isChangedBy?.(frame) === true) this.stateOf(stateClass).apply(frame, this.#logStartOffset);
   }
 
   #applyToModules(frame: Frame): void {
     const { index, kind } = frame;
     const modules = this.#modules.filter(({ entryKinds }) => entryKinds.includes(kind));
     if (modules.length === 0) {
-      throw new QuireError("UNSUPPORTED", `entry ${index} is of kind ${kind}, which this version does not know; run the version that wrote it`, {
-        details: { index, kind },
-      });
+      throw new QuireError(
+        "UNSUPPORTED",
+        `entry ${index} is of kind ${kind}, which this version does not know; run the version that wrote it`,
+        {
+          details: { index, kind },
+        },
+      );
     }
     for (const { stateClass } of modules) this.stateOf(stateClass).apply(frame, this.#logStartOffset);
   }
@@ -178,9 +198,13 @@ export class PartitionState implements StateMachine, ModuleStates {
   #restoreSection({ tag, version, content }: SnapshotSection): void {
     const module = this.#modules.find(({ section }) => section.tag === tag);
     const known = tag === OFFSETS_SECTION.tag ? OFFSETS_SECTION : module?.section;
-    if (known === undefined) throw newerSnapshot(`partition snapshot has a section ${tag} that this broker does not know`);
+    if (known === undefined)
+      throw newerSnapshot(`partition snapshot has a section ${tag} that this broker does not know`);
     if (version > known.version) {
-      throw newerSnapshot(`section ${tag} of a partition snapshot has version ${version}, this broker knows versions up to ${known.version}`);
+      throw newerSnapshot(
+        `section ${tag} of a partition snapshot has version ${version}, ` +
+          `this broker knows versions up to ${known.version}`,
+      );
     }
     if (module !== undefined) {
       this.stateOf(module.stateClass).decode(content, version);
@@ -193,7 +217,10 @@ export class PartitionState implements StateMachine, ModuleStates {
 }
 
 /** Returns the state of a module in the replica of a partition, if the module was used there. */
-export const findState = <State extends ModuleState>({ machine }: Pick<Replica, "machine">, stateClass: StateClass<State>): State | undefined =>
-  machine instanceof PartitionState ? machine.find(stateClass) : undefined;
+export const findState = <State extends ModuleState>(
+  { machine }: Pick<Replica, "machine">,
+  stateClass: StateClass<State>,
+): State | undefined => (machine instanceof PartitionState ? machine.find(stateClass) : undefined);
 
-const readOffset = (from: Buffer, at: number): Offset => offset(assertSafeInteger(readInt64(from, at), "offset in a snapshot"));
+const readOffset = (from: Buffer, at: number): Offset =>
+  offset(assertSafeInteger(readInt64(from, at), "offset in a snapshot"));

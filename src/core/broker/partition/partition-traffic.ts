@@ -1,7 +1,10 @@
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Frame } from "../../../base/records/frame.js";
 
-/** The records that were written to a partition and sent from it to consumers, while this broker led it. The sizes are those of the batches' bodies. */
+/**
+ * The records that were written to a partition and sent from it to consumers, while this broker led it. The sizes are
+ * those of the batches' bodies.
+ */
 export class PartitionTraffic {
   recordsIn = 0;
   bytesIn = 0;
@@ -10,8 +13,8 @@ export class PartitionTraffic {
 }
 
 /**
- * Counts the traffic of the partitions that this broker leads. Counting a batch costs a few additions. A partition without traffic has no counter. The totals
- * only rise, also when this broker loses the leadership and gets it again.
+ * Counts the traffic of the partitions that this broker leads. Counting a batch costs a few additions. A partition
+ * without traffic has no counter. The totals only rise, also when this broker loses the leadership and gets it again.
  */
 export class TrafficCounters {
   readonly #partitions = new Map<ReplicaSetId, PartitionTraffic>();

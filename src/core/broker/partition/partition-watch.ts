@@ -9,8 +9,9 @@ interface Watched {
 }
 
 /**
- * Calls callbacks when the high watermark, leader or log start of a partition changes, or when this broker removes or replaces its replica. `Replica.watch`
- * does not promise to report a removal, so this class also watches the cluster view. All callbacks of a partition share one registration with its replica.
+ * Calls callbacks when the high watermark, leader or log start of a partition changes, or when this broker removes or
+ * replaces its replica. `Replica.watch` does not promise to report a removal, so this class also watches the cluster
+ * view. All callbacks of a partition share one registration with its replica.
  */
 export class PartitionWatch {
   readonly #replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -56,7 +57,10 @@ export class PartitionWatch {
   }
 }
 
-/** Iterates over a copy of the set. A callback may register again, and must then not be called a second time for the same change. */
+/**
+ * Iterates over a copy of the set. A callback may register again, and must then not be called a second time for the
+ * same change.
+ */
 const callAll = ({ callbacks }: Watched): void => {
   for (const callback of [...callbacks]) if (callbacks.has(callback)) callback();
 };

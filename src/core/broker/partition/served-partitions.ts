@@ -30,27 +30,35 @@ export class ServedPartitions {
     this.#closed = why;
   }
 
-  /** Whether this broker still runs the replica and accepts requests for it. A stopping broker refuses requests before its replicas stop. */
+  /**
+   * Whether this broker still runs the replica and accepts requests for it. A stopping broker refuses requests before
+   * its replicas stop.
+   */
   runs(replica: Replica): boolean {
     return this.#closed === undefined && this.#replicaOf(replica.replicaSetId) === replica;
   }
 
   /**
-   * Returns the partition if this broker leads it. This is enough to append a batch without a producer id, because a leader may append entries from the
-   * beginning of its term.
+   * Returns the partition if this broker leads it. This is enough to append a batch without a producer id, because a
+   * leader may append entries from the beginning of its term.
    *
-   * @throws QuireError NOT_READY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_LEADER, LEADER_UNKNOWN, REPLICA_FAILED, SHUTTING_DOWN
+   * @throws QuireError NOT_READY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_LEADER, LEADER_UNKNOWN, REPLICA_FAILED,
+   *   SHUTTING_DOWN
    */
   leading(at: TopicPartition): ServedPartition {
     if (this.#closed !== undefined) throw this.#closed;
     const topic = this.#topic(at);
     const partition = topic.assignments[at.partition];
-    if (partition === undefined) throw this.#view.ready ? partitionNotFound(at.topic, at.partition, topic.partitions) : metadataNotRead(this.#view.self);
+    if (partition === undefined)
+      throw this.#view.ready
+        ? partitionNotFound(at.topic, at.partition, topic.partitions)
+        : metadataNotRead(this.#view.self);
     const replica = this.#replicaOf(partition.replicaSetId);
     if (replica?.failure !== undefined) {
       throw new QuireError(
         "REPLICA_FAILED",
-        `the replica of ${name(at)} on broker ${this.#view.self} has stopped: ${replica.failure.message}; another replica takes over`,
+        `the replica of ${name(at)} on broker ${this.#view.self} has stopped: ${replica.failure.message}; ` +
+          "another replica takes over",
         {
           details: this.#details(at),
           cause: replica.failure,
@@ -62,8 +70,8 @@ export class ServedPartitions {
   }
 
   /**
-   * Returns the partition if this broker leads it and has applied an entry of its own term, which reads require. Before that, the leader's state may lack
-   * entries that earlier leaders have committed.
+   * Returns the partition if this broker leads it and has applied an entry of its own term, which reads require. Before
+   * that, the leader's state may lack entries that earlier leaders have committed.
    *
    * @throws QuireError as `leading`
    */
@@ -72,7 +80,8 @@ export class ServedPartitions {
     if (!replica.serving) {
       throw new QuireError(
         "NOT_READY",
-        `broker ${this.#view.self} was just elected leader of ${name(at)} and its quorum has not confirmed it yet; try again in a moment`,
+        `broker ${this.#view.self} was just elected leader of ${name(at)} ` +
+          "and its quorum has not confirmed it yet; try again in a moment",
         {
           details: { ...this.#details(at), term: replica.term },
           retryAfterMs: 20,
@@ -83,11 +92,13 @@ export class ServedPartitions {
   }
 
   /**
-   * Replaces a NOT_LEADER or LEADER_UNKNOWN error of a replica, because replicas know no addresses. The new error is NOT_LEADER with the leader's address, or
-   * LEADER_UNKNOWN if no other connected broker is known to lead the partition. Returns other errors unchanged, and all errors if the partition was deleted.
+   * Replaces a NOT_LEADER or LEADER_UNKNOWN error of a replica, because replicas know no addresses. The new error is
+   * NOT_LEADER with the leader's address, or LEADER_UNKNOWN if no other connected broker is known to lead the
+   * partition. Returns other errors unchanged, and all errors if the partition was deleted.
    */
   explain(at: TopicPartition, error: Error): Error {
-    if (!(error instanceof QuireError) || (error.reason !== "NOT_LEADER" && error.reason !== "LEADER_UNKNOWN")) return error;
+    if (!(error instanceof QuireError) || (error.reason !== "NOT_LEADER" && error.reason !== "LEADER_UNKNOWN"))
+      return error;
     const partition = this.#view.partition(at);
     if (partition === undefined) return error;
     return this.#notLeader(at, partition, this.#replicaOf(partition.replicaSetId), error);
@@ -102,13 +113,26 @@ export class ServedPartitions {
   #notLeader(at: TopicPartition, partition: PartitionInfo, replica: Replica | undefined, cause?: Error): QuireError {
     const leader = this.#newestLeader(partition.replicaSetId, replica);
     const broker = leader === undefined ? undefined : this.#view.broker(leader.nodeId);
-    if (leader === undefined || broker === undefined || leader.nodeId === this.#view.self || !this.#view.isAlive(leader.nodeId)) {
+    if (
+      leader === undefined ||
+      broker === undefined ||
+      leader.nodeId === this.#view.self ||
+      !this.#view.isAlive(leader.nodeId)
+    ) {
       return leaderUnknown(this.#view.self, name(at), { details: this.#details(at), cause });
     }
-    return notLeader(this.#view.self, name(at), { ...leader, address: broker.address }, { details: this.#details(at), cause });
+    return notLeader(
+      this.#view.self,
+      name(at),
+      { ...leader, address: broker.address },
+      { details: this.#details(at), cause },
+    );
   }
 
-  /** Returns the leader in the cluster view or the one that this broker's replica follows, whichever has the higher term. */
+  /**
+   * Returns the leader in the cluster view or the one that this broker's replica follows, whichever has the higher
+   * term.
+   */
   #newestLeader(id: ReplicaSetId, replica: Replica | undefined): LeaderHint | undefined {
     const announced = this.#view.leader(id);
     const followed = replica?.leader ?? undefined;

@@ -18,22 +18,26 @@ export interface WrittenBatch {
 
 export interface ProducerState {
   readonly epoch: number;
-  /** The newest batches of this epoch or Kafka instance, oldest first, without a gap: at least one, at most `limits.producerBatchesKept`. */
+  /**
+   * The newest batches of this epoch or Kafka instance, oldest first, without a gap: at least one, at most
+   * `limits.producerBatchesKept`.
+   */
   readonly batches: readonly WrittenBatch[];
   /** The time of the first `producers` entry after the newest batch; 0 before that entry. */
   readonly idleSinceMs: number;
 }
 
 /** Returns the sequence with which the producer's next batch begins. */
-export const sequenceAfter = ({ baseSequence, recordCount }: Omit<WrittenBatch, "baseOffset">): number => baseSequence + recordCount;
+export const sequenceAfter = ({ baseSequence, recordCount }: Omit<WrittenBatch, "baseOffset">): number =>
+  baseSequence + recordCount;
 
 const HEAD_BYTES = 8;
 const PRODUCER_BYTES = 8 + 4 + 8 + 1;
 const BATCH_BYTES = 4 + 4 + 8;
 
 /**
- * The idempotent producers of a partition. The table takes the time from `producers` entries and not from a clock, so that all replicas have the same table.
- * The table is sorted by idle time: each batch moves its producer to the end.
+ * The idempotent producers of a partition. The table takes the time from `producers` entries and not from a clock, so
+ * that all replicas have the same table. The table is sorted by idle time: each batch moves its producer to the end.
  */
 export class ProducerTable implements ModuleState {
   readonly #producers = new RecencyMap<number, ProducerState>();
@@ -65,7 +69,8 @@ export class ProducerTable implements ModuleState {
     if (frame.kind !== EntryKind.records) return this.advanceTime(decodeProducersEntry(frame.body));
     let { baseOffset } = frame;
     for (const part of partsOf(frame)) {
-      if (part.producerId > 0) this.addBatch(part, baseOffset, frame.isTransactional && frame.bodyFormat === BodyFormat.kafkaBatch);
+      if (part.producerId > 0)
+        this.addBatch(part, baseOffset, frame.isTransactional && frame.bodyFormat === BodyFormat.kafkaBatch);
       baseOffset = offset(baseOffset + part.recordCount);
     }
   }
@@ -73,23 +78,30 @@ export class ProducerTable implements ModuleState {
   /**
    * Adds a committed batch. It is not checked here, because the leader has checked it at admission.
    *
-   * @param spansEpochs true for a Kafka transaction, which has an epoch of its own but continues the sequences of the previous one
+   * @param spansEpochs true for a Kafka transaction, which has an epoch of its own but continues the sequences of the
+   *   previous one
    */
-  addBatch({ producerId, producerEpoch, baseSequence, recordCount }: BatchPart, baseOffset: Offset, spansEpochs = false): void {
+  addBatch(
+    { producerId, producerEpoch, baseSequence, recordCount }: BatchPart,
+    baseOffset: Offset,
+    spansEpochs = false,
+  ): void {
     const known = this.#producers.get(producerId);
     const written: WrittenBatch = { baseSequence, recordCount, baseOffset };
     const continues =
-      known?.epoch === producerEpoch || (spansEpochs && known !== undefined && baseSequence === kafkaSequenceAfter(known.batches.at(-1) as WrittenBatch));
+      known?.epoch === producerEpoch ||
+      (spansEpochs && known !== undefined && baseSequence === kafkaSequenceAfter(known.batches.at(-1) as WrittenBatch));
     const kept = continues ? known.batches.slice(1 - limits.producerBatchesKept) : [];
     this.#producers.setNewest(producerId, { epoch: producerEpoch, batches: kept.concat(written), idleSinceMs: 0 });
   }
 
   advanceTime({ nowMs, forgotten }: ProducersEntry): void {
     for (const id of forgotten) this.#producers.delete(id);
-    // The time must not go back when a leader's clock is behind that of its predecessor. Otherwise a producer would seem to have been idle for longer than it
-    // was.
+    // The time must not go back when a leader's clock is behind that of its predecessor. Otherwise a producer would
+    // seem to have been idle for longer than it was.
     this.#timeMs = Math.max(this.#timeMs, nowMs);
-    for (const [id, state] of this.entries()) if (state.idleSinceMs === 0) this.#producers.set(id, { ...state, idleSinceMs: this.#timeMs });
+    for (const [id, state] of this.entries())
+      if (state.idleSinceMs === 0) this.#producers.set(id, { ...state, idleSinceMs: this.#timeMs });
   }
 
   clear(): void {
@@ -97,7 +109,10 @@ export class ProducerTable implements ModuleState {
     this.#timeMs = 0;
   }
 
-  /** Encodes the time, and then for each producer: id, epoch, `idleSinceMs`, number of batches, and the sequence, record count and offset of each batch. */
+  /**
+   * Encodes the time, and then for each producer: id, epoch, `idleSinceMs`, number of batches, and the sequence, record
+   * count and offset of each batch.
+   */
   encode(): Buffer {
     let bytes = HEAD_BYTES;
     for (const [, { batches }] of this.entries()) bytes += PRODUCER_BYTES + batches.length * BATCH_BYTES;
@@ -118,7 +133,8 @@ export class ProducerTable implements ModuleState {
   }
 
   decode(from: Buffer): void {
-    const int64 = (at: number): number => assertSafeInteger(Number(from.readBigInt64LE(at)), "number in a snapshot's producers");
+    const int64 = (at: number): number =>
+      assertSafeInteger(Number(from.readBigInt64LE(at)), "number in a snapshot's producers");
     this.clear();
     this.#timeMs = int64(0);
     let at = HEAD_BYTES;
@@ -131,7 +147,11 @@ export class ProducerTable implements ModuleState {
       assert(count > 0, "a remembered producer has a batch");
       const batches: WrittenBatch[] = [];
       for (let n = 0; n < count; n++, at += BATCH_BYTES) {
-        batches.push({ baseSequence: from.readInt32LE(at), recordCount: from.readInt32LE(at + 4), baseOffset: offset(int64(at + 8)) });
+        batches.push({
+          baseSequence: from.readInt32LE(at),
+          recordCount: from.readInt32LE(at + 4),
+          baseOffset: offset(int64(at + 8)),
+        });
       }
       this.#producers.set(id, { epoch, batches, idleSinceMs });
     }

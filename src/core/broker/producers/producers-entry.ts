@@ -5,7 +5,9 @@ import { corruptEntry, readEntryNumber } from "../formats/corrupt-entry.js";
 export interface ProducersEntry {
   /** The cluster time at the leader that proposed the entry, in milliseconds since 1970. */
   readonly nowMs: number;
-  /** The ids of the producers to forget. They were idle for too long, or the partition needs room for other producers. */
+  /**
+   * The ids of the producers to forget. They were idle for too long, or the partition needs room for other producers.
+   */
   readonly forgotten: readonly number[];
 }
 
@@ -21,7 +23,8 @@ export function encodeProducersEntry({ nowMs, forgotten }: ProducersEntry): Buff
 
 /** @throws QuireError LOG_CORRUPT */
 export function decodeProducersEntry(body: Buffer): ProducersEntry {
-  if (body.length < 8 || body.length % 8 !== 0) throw corruptEntry(`a producers entry has a multiple of 8 bytes, not ${body.length}`);
+  if (body.length < 8 || body.length % 8 !== 0)
+    throw corruptEntry(`a producers entry has a multiple of 8 bytes, not ${body.length}`);
   const forgotten: number[] = [];
   for (let at = 8; at < body.length; at += 8) forgotten.push(readEntryNumber(body, at));
   return { nowMs: readEntryNumber(body, 0), forgotten };

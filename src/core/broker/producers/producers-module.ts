@@ -7,9 +7,9 @@ import { SequenceCheck } from "./sequence-check.js";
 /**
  * Idempotent producers: a batch that is sent several times is written only once.
  *
- * Each batch contains its producer's id, epoch and sequence. The partition remembers the epoch and the last five batches of each producer (`ProducerTable`).
- * It forgets idle producers after some time, and earlier if it remembers too many. Before the leader appends a batch, it checks the sequence
- * (`SequenceCheck`):
+ * Each batch contains its producer's id, epoch and sequence. The partition remembers the epoch and the last five
+ * batches of each producer (`ProducerTable`). It forgets idle producers after some time, and earlier if it remembers
+ * too many. Before the leader appends a batch, it checks the sequence (`SequenceCheck`):
  *
  * | The batch | Answer |
  * | --- | --- |
@@ -22,12 +22,14 @@ import { SequenceCheck } from "./sequence-check.js";
  *
  * A new epoch begins at sequence 0.
  *
- * Kafka's batches differ in three ways (`admitKafka`). An unknown producer may begin at any sequence, unless this broker has refused an earlier batch
- * (`RefusedBatches`). Sequences continue at 0 after 2^31 - 1. The transactions of one instance have an epoch each, and share their sequences.
+ * Kafka's batches differ in three ways (`admitKafka`). An unknown producer may begin at any sequence, unless this
+ * broker has refused an earlier batch (`RefusedBatches`). Sequences continue at 0 after 2^31 - 1. The transactions of
+ * one instance have an epoch each, and share their sequences.
  *
- * Each broker reserves blocks of 1,000 producer ids in the cluster metadata, so ids are unique in the cluster. The metadata keeps the id of a named producer
- * until the name expires (`ProducerNameExpiry`). Each new instance of that producer gets 8,192 epochs of its own, above those of earlier instances. After an
- * instance has given up a batch, it begins a new epoch in the partition of that batch. Its batches in other partitions are not affected.
+ * Each broker reserves blocks of 1,000 producer ids in the cluster metadata, so ids are unique in the cluster. The
+ * metadata keeps the id of a named producer until the name expires (`ProducerNameExpiry`). Each new instance of that
+ * producer gets 8,192 epochs of its own, above those of earlier instances. After an instance has given up a batch, it
+ * begins a new epoch in the partition of that batch. Its batches in other partitions are not affected.
  */
 export const producersModule: PartitionModule = {
   name: "producers",

@@ -6,8 +6,9 @@ interface Link<Key, Value> {
 }
 
 /**
- * A map whose keys can move to the end in constant time. Deleting a key of a `Map` and adding it again does not achieve that: V8 keeps each deleted entry in
- * the key's bucket until the table is full, so a busy key among 10,000 idle ones passes thousands of them in each move.
+ * A map whose keys can move to the end in constant time. Deleting a key of a `Map` and adding it again does not achieve
+ * that: V8 keeps each deleted entry in the key's bucket until the table is full, so a busy key among 10,000 idle ones
+ * passes thousands of them in each move.
  */
 export class RecencyMap<Key, Value> {
   readonly #links = new Map<Key, Link<Key, Value>>();

@@ -25,8 +25,9 @@ interface Refusals {
 }
 
 /**
- * The batches of Kafka producers that this broker has refused, and that their producers may send again. A partition accepts any first
- * sequence from a producer that it does not know. Without this memory, it would accept the batch after a refused one, and the retry would be out of order.
+ * The batches of Kafka producers that this broker has refused, and that their producers may send again. A partition
+ * accepts any first sequence from a producer that it does not know. Without this memory, it would accept the batch
+ * after a refused one, and the retry would be out of order.
  */
 export class RefusedBatches {
   readonly #clock: Clock;
@@ -46,7 +47,8 @@ export class RefusedBatches {
     const nowMs = this.#clock.monotonicMs();
     if (earlier !== undefined && !hasGivenUp(earlier, { baseSequence, nowMs })) {
       const beginsRetries = isAtOrBefore(baseSequence, earlier.latest);
-      if (beginsRetries && earlier.retriesFrom?.sequence !== baseSequence) earlier.retriesFrom = { sequence: baseSequence, sinceMs: nowMs };
+      if (beginsRetries && earlier.retriesFrom?.sequence !== baseSequence)
+        earlier.retriesFrom = { sequence: baseSequence, sinceMs: nowMs };
       earlier.latest = baseSequence;
       if (isAtOrBefore(earlier.highest, baseSequence)) earlier.highest = baseSequence;
       earlier.areRetried &&= isRetried;
@@ -54,15 +56,26 @@ export class RefusedBatches {
     }
     this.#refusals.delete(keyOf(request));
     if (this.#refusals.size >= KEPT_MAX) this.#refusals.delete(this.#refusals.keys().next().value as string);
-    this.#refusals.set(keyOf(request), { epoch, lowest: baseSequence, highest: baseSequence, latest: baseSequence, areRetried: isRetried, sinceMs: nowMs });
+    this.#refusals.set(keyOf(request), {
+      epoch,
+      lowest: baseSequence,
+      highest: baseSequence,
+      latest: baseSequence,
+      areRetried: isRetried,
+      sinceMs: nowMs,
+    });
   }
 
-  /** Forgets the refusals when the last refused batch is committed. They would otherwise stop the producer if the partition forgets it. */
+  /**
+   * Forgets the refusals when the last refused batch is committed. They would otherwise stop the producer if the
+   * partition forgets it.
+   */
   committed(request: ProduceRequest): void {
     if (this.#refusals.size === 0 || !hasKafkaSequence(request)) return;
     const { producerEpoch, baseSequence } = request.batch;
     const found = this.#refusals.get(keyOf(request));
-    if (found?.epoch === producerEpoch && isAtOrBefore(found.highest, baseSequence)) this.#refusals.delete(keyOf(request));
+    if (found?.epoch === producerEpoch && isAtOrBefore(found.highest, baseSequence))
+      this.#refusals.delete(keyOf(request));
   }
 
   /** Returns undefined unless an earlier batch of the same producer was refused. */
@@ -75,13 +88,16 @@ export class RefusedBatches {
 }
 
 /**
- * Whether the producer no longer sends the batches before this one. Another leader may have written them, and librdkafka drops the batches for a deleted topic
- * without a new epoch.
+ * Whether the producer no longer sends the batches before this one. Another leader may have written them, and
+ * librdkafka drops the batches for a deleted topic without a new epoch.
  */
-const hasGivenUp = ({ retriesFrom }: Refusals, { baseSequence, nowMs }: { baseSequence: number; nowMs: number }): boolean =>
-  retriesFrom?.sequence === baseSequence && retriesFrom.sinceMs + GIVEN_UP_MS <= nowMs;
+const hasGivenUp = (
+  { retriesFrom }: Refusals,
+  { baseSequence, nowMs }: { baseSequence: number; nowMs: number },
+): boolean => retriesFrom?.sequence === baseSequence && retriesFrom.sinceMs + GIVEN_UP_MS <= nowMs;
 
 const hasKafkaSequence = ({ batch }: ProduceRequest): boolean => batch.kafka !== undefined && batch.producerId !== 0;
 
 /** The topic comes last and is cut, because its name has not been checked. */
-const keyOf = ({ topic, partition, batch }: ProduceRequest): string => `${batch.producerId}/${partition}/${topic.slice(0, 249)}`;
+const keyOf = ({ topic, partition, batch }: ProduceRequest): string =>
+  `${batch.producerId}/${partition}/${topic.slice(0, 249)}`;

@@ -15,7 +15,8 @@ import { producersToForget } from "./producers-to-forget.js";
 type Outcome = Committed | Error;
 type Sequences = Pick<WrittenBatch, "baseSequence" | "recordCount">;
 
-const hasSameSequences = (a: Sequences, b: Sequences): boolean => a.baseSequence === b.baseSequence && a.recordCount === b.recordCount;
+const hasSameSequences = (a: Sequences, b: Sequences): boolean =>
+  a.baseSequence === b.baseSequence && a.recordCount === b.recordCount;
 
 /** A batch that this leader has proposed and not applied yet. */
 export interface PendingBatch {
@@ -23,7 +24,10 @@ export interface PendingBatch {
   readonly epoch: number;
   readonly baseSequence: number;
   readonly recordCount: number;
-  /** Whether the batch has its position in the log, or waits in the `BatchMerger`, which places no later batch if this one is refused. */
+  /**
+   * Whether the batch has its position in the log, or waits in the `BatchMerger`, which places no later batch if this
+   * one is refused.
+   */
   mayBeFollowed: boolean;
   /** Callbacks of retries that wait for the outcome of this batch. */
   readonly followers: ((outcome: Outcome) => void)[];
@@ -42,13 +46,17 @@ export type Admission =
 const TIMES_PER_EXPIRY = 8;
 /** The maximum number of producers that one entry removes, which limits the size of the entry. */
 const FORGOTTEN_PER_ENTRY_MAX = 10_000;
-/** A full table keeps one writer id for each broker, and this share of its size more, because a restart leaves an id behind that may be newer than others. */
+/**
+ * A full table keeps one writer id for each broker, and this share of its size more, because a restart leaves an id
+ * behind that may be newer than others.
+ */
 const FORMER_WRITERS_SHARE = 1 / 10;
 
 /**
- * Checks the batches of idempotent producers in one partition, during one term of its leader. Each batch is compared with the applied entries and with this
- * leader's own proposals. The log contains no other batches of these producers: a leader accepts their batches only after it has applied an entry of its own
- * term, and all entries of earlier leaders come before that entry. Therefore no sequence of an epoch is written twice while the partition remembers the
+ * Checks the batches of idempotent producers in one partition, during one term of its leader. Each batch is compared
+ * with the applied entries and with this leader's own proposals. The log contains no other batches of these producers:
+ * a leader accepts their batches only after it has applied an entry of its own term, and all entries of earlier leaders
+ * come before that entry. Therefore no sequence of an epoch is written twice while the partition remembers the
  * producer.
  *
  * Based on Kafka's idempotent producer (KIP-98, KIP-360).
@@ -58,8 +66,8 @@ export class SequenceCheck implements ModuleLeadership {
   readonly #services: ModuleServices;
   readonly #table: ProducerTable;
   /**
-   * The pending batches of each producer, oldest first, without a gap within an epoch. The last remaining list stays in the map even if it is empty, because V8
-   * reallocates a map when its only key is deleted and added again.
+   * The pending batches of each producer, oldest first, without a gap within an epoch. The last remaining list stays in
+   * the map even if it is empty, because V8 reallocates a map when its only key is deleted and added again.
    */
   readonly #pending = new Map<number, PendingBatch[]>();
   /** Producers that a pending `producers` entry will remove from the table. */
@@ -77,7 +85,8 @@ export class SequenceCheck implements ModuleLeadership {
     const known = this.#table.get(producerId);
     const pending = this.#pending.get(producerId)?.at(-1);
     const current = pending?.epoch ?? known?.epoch;
-    // A new instance of a named producer also fences the earlier one in partitions to which the new one has not written yet.
+    // A new instance of a named producer also fences the earlier one in partitions to which the new one has not written
+    // yet.
     const named = this.#services.producerEpoch(producerId) ?? 0;
     if (epoch < Math.max(named, current ?? 0)) throw this.#fenced(batch, Math.max(named, current ?? 0));
     const written = known?.epoch === epoch ? known : undefined;
@@ -85,7 +94,8 @@ export class SequenceCheck implements ModuleLeadership {
     const next = last === undefined ? 0 : sequenceAfter(last);
     if (batch.baseSequence > next) throw this.#gap(batch, next);
     if (batch.baseSequence < next) return this.#repeated(batch, written);
-    // The previous batch was proposed in a callback of the replica, and has no position in the log yet. If that proposal failed, this batch would leave a gap.
+    // The previous batch was proposed in a callback of the replica, and has no position in the log yet. If that
+    // proposal failed, this batch would leave a gap.
     if (pending?.mayBeFollowed === false) throw this.#notYet(batch);
     return { kind: "next" };
   }
@@ -93,11 +103,17 @@ export class SequenceCheck implements ModuleLeadership {
   /**
    * Like `admit`, by Kafka's rules.
    *
-   * @param firstEpoch the epoch in which the producer's sequences have begun: that of the batch, or that of an earlier transaction of the same instance
-   * @param refusedBefore returns the earlier batches that were refused, if any. While the producer retries them, the gap is not reported as
-   * OUT_OF_ORDER_SEQUENCE, after which librdkafka aborts its transaction or begins a new epoch.
+   * @param firstEpoch the epoch in which the producer's sequences have begun: that of the batch, or that of an earlier
+   *   transaction of the same instance
+   * @param refusedBefore returns the earlier batches that were refused, if any. While the producer retries them, the
+   *   gap is not reported as OUT_OF_ORDER_SEQUENCE, after which librdkafka aborts its transaction or begins a new
+   *   epoch.
    */
-  admitKafka(batch: RecordBatchHeader, firstEpoch: number, refusedBefore: () => { readonly areRetried: boolean } | undefined): Admission {
+  admitKafka(
+    batch: RecordBatchHeader,
+    firstEpoch: number,
+    refusedBefore: () => { readonly areRetried: boolean } | undefined,
+  ): Admission {
     const { producerId, producerEpoch, baseSequence } = batch;
     const known = this.#table.get(producerId);
     const pending = this.#pending.get(producerId)?.at(-1);
@@ -107,7 +123,8 @@ export class SequenceCheck implements ModuleLeadership {
     if (current === undefined) {
       const refused = refusedBefore();
       if (refused?.areRetried) throw this.#notYet(batch);
-      if (refused !== undefined) throw this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, "an earlier batch was refused; send that one first", {});
+      if (refused !== undefined)
+        throw this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, "an earlier batch was refused; send that one first", {});
       return { kind: "next" };
     }
     const last = current < firstEpoch ? undefined : (pending ?? known?.batches.at(-1));
@@ -122,7 +139,14 @@ export class SequenceCheck implements ModuleLeadership {
   begin({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader): PendingBatch {
     const isNew = this.#table.get(producerId) === undefined && !this.#isPending(producerId);
     if (isNew) this.#makeRoom();
-    const begun: PendingBatch = { producerId, epoch: producerEpoch, baseSequence, recordCount, mayBeFollowed: false, followers: [] };
+    const begun: PendingBatch = {
+      producerId,
+      epoch: producerEpoch,
+      baseSequence,
+      recordCount,
+      mayBeFollowed: false,
+      followers: [],
+    };
     const batches = this.#pending.get(producerId);
     if (batches === undefined) this.#pending.set(producerId, [begun]);
     else batches.push(begun);
@@ -140,8 +164,9 @@ export class SequenceCheck implements ModuleLeadership {
   }
 
   /**
-   * Proposes a `producers` entry that removes the expired producers, if there are any. While producers write, also proposes `producers` entries from time to
-   * time, because a producer counts as idle from the first `producers` entry after its newest batch.
+   * Proposes a `producers` entry that removes the expired producers, if there are any. While producers write, also
+   * proposes `producers` entries from time to time, because a producer counts as idle from the first `producers` entry
+   * after its newest batch.
    */
   tick(): void {
     const { expireMs } = this.#services.settings.producers;
@@ -157,8 +182,8 @@ export class SequenceCheck implements ModuleLeadership {
   }
 
   /**
-   * Makes room for a new producer: if the table is full, removes idle producers of the users who have the most. The newest ids of the brokers' writers stay,
-   * because their clients are promised that a retry writes once.
+   * Makes room for a new producer: if the table is full, removes idle producers of the users who have the most. The
+   * newest ids of the brokers' writers stay, because their clients are promised that a retry writes once.
    */
   #makeRoom(): void {
     const { settings, time, view } = this.#services;
@@ -167,7 +192,9 @@ export class SequenceCheck implements ModuleLeadership {
     for (const [id, { length }] of this.#pending) if (length > 0 && this.#table.get(id) === undefined) newcomers += 1;
     if (this.#table.size + newcomers - this.#leaving.size < perPartitionMax) return;
     const ids = Array.from(this.#table.entries(), ([id]) => id);
-    const writers = new Set(ids.filter(isWriterId).slice(-(view.brokers().length + Math.ceil(perPartitionMax * FORMER_WRITERS_SHARE))));
+    const writers = new Set(
+      ids.filter(isWriterId).slice(-(view.brokers().length + Math.ceil(perPartitionMax * FORMER_WRITERS_SHARE))),
+    );
     const idle = ids.filter((id) => this.#mayLeave(id) && !writers.has(id));
     const forgotten = producersToForget(idle, perPartitionMax, ownerMarkOf).slice(0, FORGOTTEN_PER_ENTRY_MAX);
     if (forgotten.length > 0) this.#propose(time.now().latestMs, forgotten);
@@ -183,9 +210,12 @@ export class SequenceCheck implements ModuleLeadership {
 
   #propose(nowMs: number, forgotten: readonly number[]): void {
     for (const id of forgotten) this.#leaving.add(id);
-    this.#partition.replica.propose({ kind: EntryKind.producers, body: encodeProducersEntry({ nowMs, forgotten }) }, () => {
-      for (const id of forgotten) this.#leaving.delete(id);
-    });
+    this.#partition.replica.propose(
+      { kind: EntryKind.producers, body: encodeProducersEntry({ nowMs, forgotten }) },
+      () => {
+        for (const id of forgotten) this.#leaving.delete(id);
+      },
+    );
   }
 
   #repeated(batch: RecordBatchHeader, known: ProducerState | undefined): Admission {
@@ -196,22 +226,27 @@ export class SequenceCheck implements ModuleLeadership {
     const written = known?.batches.find(isSame);
     if (written !== undefined) return { kind: "written", original: written };
     const oldest = known?.batches[0] ?? pending[0];
-    if (oldest !== undefined && sequenceAfter(batch) <= oldest.baseSequence) throw this.#forgotten(batch, oldest.baseSequence);
+    if (oldest !== undefined && sequenceAfter(batch) <= oldest.baseSequence)
+      throw this.#forgotten(batch, oldest.baseSequence);
     throw this.#different(batch);
   }
 
   /**
-   * Never throws DUPLICATE_SEQUENCE, which Kafka's clients treat as a success. An unknown producer may begin at any sequence, so a batch before the remembered
-   * ones may be one that a former leader has lost.
+   * Never throws DUPLICATE_SEQUENCE, which Kafka's clients treat as a success. An unknown producer may begin at any
+   * sequence, so a batch before the remembered ones may be one that a former leader has lost.
    */
   #repeatedInKafka(batch: RecordBatchHeader, firstEpoch: number, next: number): Admission {
     const known = this.#table.get(batch.producerId);
     const written = known !== undefined && known.epoch >= firstEpoch ? known.batches : [];
-    const pending = this.#pending.get(batch.producerId)?.find((other) => other.epoch === batch.producerEpoch && hasSameSequences(other, batch));
+    const pending = this.#pending
+      .get(batch.producerId)
+      ?.find((other) => other.epoch === batch.producerEpoch && hasSameSequences(other, batch));
     if (pending !== undefined) return { kind: "pending", original: pending };
     const original = written.find((other) => hasSameSequences(other, batch));
-    // A client may use the sequences of an aborted batch again if it got no answer for it. The offset of the original would hide the loss of the new records.
-    if (original !== undefined && !this.#mayBeAborted(original, known?.epoch !== batch.producerEpoch)) return { kind: "written", original };
+    // A client may use the sequences of an aborted batch again if it got no answer for it. The offset of the original
+    // would hide the loss of the new records.
+    if (original !== undefined && !this.#mayBeAborted(original, known?.epoch !== batch.producerEpoch))
+      return { kind: "written", original };
     throw this.#gap(batch, next);
   }
 
@@ -219,21 +254,30 @@ export class SequenceCheck implements ModuleLeadership {
   #mayBeAborted({ baseOffset }: WrittenBatch, isOfEarlierTransaction: boolean): boolean {
     const { states } = this.#partition;
     if (isOfEarlierTransaction && baseOffset < (states.find(TierState)?.forgottenAborts?.offset ?? 0)) return true;
-    return states.find(AbortedOffsets)?.has(baseOffset) === true || (isOfEarlierTransaction && baseOffset < states.firstBatchOffset());
+    return (
+      states.find(AbortedOffsets)?.has(baseOffset) === true ||
+      (isOfEarlierTransaction && baseOffset < states.firstBatchOffset())
+    );
   }
 
   #fenced(batch: RecordBatchHeader, current: number): QuireError {
-    const why = `the producer's epoch is now ${current}, because a newer instance of it has started, and this one can no longer write; start it again to take over`;
+    const why =
+      `the producer's epoch is now ${current}, because a newer instance of it has started, ` +
+      "and this one can no longer write; start it again to take over";
     return this.#refusal("PRODUCER_FENCED", batch, why, { currentEpoch: current });
   }
 
   #gap(batch: RecordBatchHeader, next: number): QuireError {
-    const why = `the next sequence is ${next}; a batch before this one is missing, or the producer was idle for so long that the partition has forgotten it; begin a new epoch at sequence 0`;
+    const why =
+      `the next sequence is ${next}; a batch before this one is missing, ` +
+      "or the producer was idle for so long that the partition has forgotten it; begin a new epoch at sequence 0";
     return this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, why, { nextSequence: next });
   }
 
   #forgotten(batch: RecordBatchHeader, oldest: number): QuireError {
-    const why = `the batch was written before, but its offset is no longer known: the partition remembers the last ${limits.producerBatchesKept} batches, from sequence ${oldest} on`;
+    const why =
+      "the batch was written before, but its offset is no longer known: " +
+      `the partition remembers the last ${limits.producerBatchesKept} batches, from sequence ${oldest} on`;
     return this.#refusal("DUPLICATE_SEQUENCE", batch, why, { oldestSequence: oldest });
   }
 

@@ -5,7 +5,10 @@ import type { Allocation, Demand } from "./queues-port.js";
 
 /** A partition that has not reported for this time wants nothing. */
 const SILENT_MS = ALLOCATION_MS;
-/** After this time without a report, the jobs of a partition no longer count. It has no leader then, and must not stop the others forever. */
+/**
+ * After this time without a report, the jobs of a partition no longer count. It has no leader then, and must not stop
+ * the others forever.
+ */
 export const FORGOTTEN_MS = 30_000;
 /** The time for which the division of the limit between partitions that want more than their share stays the same. */
 const TURN_MS = 200;
@@ -22,11 +25,14 @@ interface Account {
 }
 
 /**
- * Divides the limits of one group between its partitions. The controller has one for each term. It keeps no state on disk: a new one allocates nothing until every
- * partition has reported what it holds. Performs no IO.
+ * Divides the limits of one group between its partitions. The controller has one for each term. It keeps no state on
+ * disk: a new one allocates nothing until every partition has reported what it holds. Performs no IO.
  */
 export class LimitAllocator {
-  /** Identifies this allocator's call to `Calendar.wakeAt`. It has nothing to do, because partitions that want starts report regularly. */
+  /**
+   * Identifies this allocator's call to `Calendar.wakeAt`. It has nothing to do, because partitions that want starts
+   * report regularly.
+   */
   readonly stopClock = (): void => undefined;
   readonly #accounts = new Map<number, Account>();
   readonly #createdMs: number;
@@ -46,22 +52,36 @@ export class LimitAllocator {
   }
 
   /** `rateNowMs` is the time by which the rate is measured. It differs from `nowMs` only in a test cluster. */
-  allocate(settings: QueueSettings, partitions: number, demands: readonly Demand[], nowMs: number, rateNowMs = nowMs): Allocation[] {
-    // A report of a former leader, or one that arrives after its deadline, would free what the partition was allocated since.
+  allocate(
+    settings: QueueSettings,
+    partitions: number,
+    demands: readonly Demand[],
+    nowMs: number,
+    rateNowMs = nowMs,
+  ): Allocation[] {
+    // A report of a former leader, or one that arrives after its deadline, would free what the partition was allocated
+    // since.
     const current = demands.filter((demand) => isNewer(demand, this.#accounts.get(demand.partition)?.demand));
     for (const demand of current) {
       const isFirst = !this.#accounts.has(demand.partition);
-      if (isFirst && demand.sinceStartMs !== undefined) this.#earlierStartMs = Math.max(this.#earlierStartMs, rateNowMs - demand.sinceStartMs);
+      if (isFirst && demand.sinceStartMs !== undefined)
+        this.#earlierStartMs = Math.max(this.#earlierStartMs, rateNowMs - demand.sinceStartMs);
       const starts = this.#accounts.get(demand.partition)?.starts ?? 0;
       this.#accounts.set(demand.partition, { demand, reportedMs: nowMs, held: demand.held, starts });
       this.#starts += demand.unusedStarts;
     }
     const accounts = [...this.#accounts.values()].filter(({ reportedMs }) => nowMs - reportedMs < FORGOTTEN_MS);
-    const active = accounts.filter(({ reportedMs }) => nowMs - reportedMs < SILENT_MS).sort((a, b) => a.demand.partition - b.demand.partition);
+    const active = accounts
+      .filter(({ reportedMs }) => nowMs - reportedMs < SILENT_MS)
+      .sort((a, b) => a.demand.partition - b.demand.partition);
     const knowsAll = this.#accounts.size >= partitions || nowMs - this.#createdMs >= FORGOTTEN_MS;
     if (settings.rateMax > 0) {
-      // The first start keeps its distance from the last one of the previous controller, which any partition may still report.
-      const sinceStartMs = Math.min(rateNowMs - this.#earlierStartMs, knowsAll ? Number.POSITIVE_INFINITY : nowMs - this.#createdMs);
+      // The first start keeps its distance from the last one of the previous controller, which any partition may still
+      // report.
+      const sinceStartMs = Math.min(
+        rateNowMs - this.#earlierStartMs,
+        knowsAll ? Number.POSITIVE_INFINITY : nowMs - this.#createdMs,
+      );
       const isEarly = this.#lastServed.size === 0 && sinceStartMs < settings.ratePeriodMs / settings.rateMax;
       this.#waitMs = isEarly && knowsAll ? settings.ratePeriodMs / settings.rateMax - sinceStartMs : 0;
       if (!isEarly) this.#divideStarts(settings, active, rateNowMs);
@@ -92,16 +112,24 @@ export class LimitAllocator {
       account.starts = Math.min(account.starts, active.includes(account) ? account.demand.wanted : 0);
     }
     const assigned = active.reduce((sum, { starts }) => sum + starts, 0);
-    this.#starts = Math.min(this.#starts + (nowMs - this.#refilledMs) * perMs, Math.max(0, 1 + BURST_MS * perMs - assigned));
+    this.#starts = Math.min(
+      this.#starts + (nowMs - this.#refilledMs) * perMs,
+      Math.max(0, 1 + BURST_MS * perMs - assigned),
+    );
     this.#refilledMs = nowMs;
     while (this.#starts >= 1) {
       const wanting = active.filter(({ demand, starts }) => starts < demand.wanted);
       const priorities = wanting.reduce((set, { demand }) => set | (1 << highestOf(demand.priorities)), 0);
       const priority = this.#share.choose(priorities);
       const chosen = wanting.filter(({ demand }) => highestOf(demand.priorities) === priority);
-      const account = chosen.find(({ demand }) => demand.partition > (this.#lastServed.get(priority) ?? -1)) ?? chosen[0];
+      const account =
+        chosen.find(({ demand }) => demand.partition > (this.#lastServed.get(priority) ?? -1)) ?? chosen[0];
       if (account === undefined) return;
-      const starts = Math.min(Math.ceil(Math.floor(this.#starts) / chosen.length), account.demand.wanted - account.starts, this.#share.run(priorities));
+      const starts = Math.min(
+        Math.ceil(Math.floor(this.#starts) / chosen.length),
+        account.demand.wanted - account.starts,
+        this.#share.run(priorities),
+      );
       this.#share.served(priorities, priority, starts);
       account.starts += starts;
       this.#starts -= starts;
@@ -117,15 +145,16 @@ const isNewer = ({ term, report }: Demand, known: Demand | undefined): boolean =
 const FAIR_TURNS = 16;
 
 /**
- * Returns the number of jobs that should run in each partition. Partitions with higher priorities come first. Those with the same one get equal shares, as far
- * as they want them, and the remainder goes round with the turns.
+ * Returns the number of jobs that should run in each partition. Partitions with higher priorities come first. Those
+ * with the same one get equal shares, as far as they want them, and the remainder goes round with the turns.
  */
 function divideRunning(limit: number, accounts: readonly Account[], turn: number): Map<Account, number> {
   const shares = new Map<Account, number>();
   const isFair = turn % FAIR_TURNS === 0;
   // Both kinds of turns are counted separately, so that each reaches every partition, whatever their number is.
   const round = isFair ? turn / FAIR_TURNS : turn - Math.ceil(turn / FAIR_TURNS);
-  const priorityOf = ({ demand }: Account): number => (isFair ? 0 : demand.wanted === 0 ? 10 : highestOf(demand.priorities));
+  const priorityOf = ({ demand }: Account): number =>
+    isFair ? 0 : demand.wanted === 0 ? 10 : highestOf(demand.priorities);
   const needOf = ({ demand }: Account): number => demand.running + demand.wanted;
   let left = limit;
   for (const priority of [...new Set(accounts.map(priorityOf))].sort((a, b) => b - a)) {
@@ -133,7 +162,9 @@ function divideRunning(limit: number, accounts: readonly Account[], turn: number
     const first = round % Math.max(1, needy.length);
     const even = left / needy.length;
     // Partitions that need less than an even share come first, so that the others get what they leave.
-    const inTurn = [...needy.slice(first), ...needy.slice(0, first)].sort((a, b) => Math.min(needOf(a), even) - Math.min(needOf(b), even));
+    const inTurn = [...needy.slice(first), ...needy.slice(0, first)].sort(
+      (a, b) => Math.min(needOf(a), even) - Math.min(needOf(b), even),
+    );
     inTurn.forEach((account, at) => {
       const share = Math.min(needOf(account), Math.ceil(left / (inTurn.length - at)));
       shares.set(account, share);

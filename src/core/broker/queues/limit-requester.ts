@@ -19,7 +19,10 @@ interface LimitedQueue {
   readonly hasDemand: boolean;
 }
 
-/** Tells the controller regularly what the partitions of one group on this broker need of the group's limits, and gives them the shares that it allocates. */
+/**
+ * Tells the controller regularly what the partitions of one group on this broker need of the group's limits, and gives
+ * them the shares that it allocates.
+ */
 export class LimitRequester {
   readonly #queue: LimitedQueue;
   readonly #services: QueueServices;
@@ -49,11 +52,15 @@ export class LimitRequester {
   }
 
   get #isBusy(): boolean {
-    return [...this.#queue.dispatchers.values()].some((dispatcher) => dispatcher.leases.running + this.#wantedBy(dispatcher) > 0);
+    return [...this.#queue.dispatchers.values()].some(
+      (dispatcher) => dispatcher.leases.running + this.#wantedBy(dispatcher) > 0,
+    );
   }
 
   #wantedBy({ backlog, priorities }: Dispatcher): number {
-    return priorities !== 0 && (this.#queue.hasDemand || this.#services.clock.monotonicMs() < this.#demandUntilMs) ? backlog : 0;
+    return priorities !== 0 && (this.#queue.hasDemand || this.#services.clock.monotonicMs() < this.#demandUntilMs)
+      ? backlog
+      : 0;
   }
 
   #report(): void {
@@ -71,12 +78,17 @@ export class LimitRequester {
       .requestAllocations(this.#queue.info.id, demands)
       .then(
         (allocations) => this.#adopt(dispatchers, allocations, untilMs),
-        (error: unknown) => logger.debug({ group: this.#queue.info.name, error }, "no share of the group's limits was allocated; asking again"),
+        (error: unknown) =>
+          logger.debug(
+            { group: this.#queue.info.name, error },
+            "no share of the group's limits was allocated; asking again",
+          ),
       )
       .finally(() => {
         this.#isAsking = false;
         const isIdle = !this.#isBusy;
-        if (!this.#isStopped) this.#next = { isIdle, timer: clock.after(isIdle ? IDLE_MS : BUSY_MS, () => this.#report()) };
+        if (!this.#isStopped)
+          this.#next = { isIdle, timer: clock.after(isIdle ? IDLE_MS : BUSY_MS, () => this.#report()) };
       });
   }
 

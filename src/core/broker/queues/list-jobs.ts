@@ -10,8 +10,16 @@ import { isOnlyRescheduled } from "./state/tried-jobs.js";
 export const PREVIEW_BYTES = 256;
 const PAGES_PER_SLICE = 100;
 
-/** Returns the first jobs of one state in a partition, from an offset on. A list shorter than `countMax` tells the caller that the partition has no more. */
-export async function listJobs(dispatcher: Dispatcher, state: JobState | "blocked", from: number, countMax: number): Promise<ListedJob[]> {
+/**
+ * Returns the first jobs of one state in a partition, from an offset on. A list shorter than `countMax` tells the
+ * caller that the partition has no more.
+ */
+export async function listJobs(
+  dispatcher: Dispatcher,
+  state: JobState | "blocked",
+  from: number,
+  countMax: number,
+): Promise<ListedJob[]> {
   const jobs: ListedJob[] = [];
   for (let next = from; ; ) {
     const offsets = await offsetsOf(dispatcher, state, next, countMax);
@@ -26,7 +34,12 @@ export async function listJobs(dispatcher: Dispatcher, state: JobState | "blocke
   }
 }
 
-async function offsetsOf(dispatcher: Dispatcher, listed: JobState | "blocked", from: number, countMax: number): Promise<number[]> {
+async function offsetsOf(
+  dispatcher: Dispatcher,
+  listed: JobState | "blocked",
+  from: number,
+  countMax: number,
+): Promise<number[]> {
   const { state, partition } = dispatcher;
   const nowMs = partition.services.nowMs();
   if (listed === "running") return state.leased.list(from, countMax);
@@ -39,7 +52,8 @@ async function offsetsOf(dispatcher: Dispatcher, listed: JobState | "blocked", f
     const found = deadReason !== undefined ? "dead" : isDelayed ? "delayed" : dueMs > nowMs ? "retrying" : "waiting";
     if (found === listed && offset >= from && !state.leased.has(offset)) offsets.push(offset);
   }
-  if (listed === "waiting" || listed === "delayed") offsets.push(...(await markedOffsets(dispatcher, listed === "delayed", from, countMax)));
+  if (listed === "waiting" || listed === "delayed")
+    offsets.push(...(await markedOffsets(dispatcher, listed === "delayed", from, countMax)));
   if (listed === "waiting") offsets.push(...plainOffsets(dispatcher, from, countMax));
   const end = readableOffset(partition.replica);
   return offsets
@@ -48,16 +62,23 @@ async function offsetsOf(dispatcher: Dispatcher, listed: JobState | "blocked", f
     .slice(0, countMax);
 }
 
-async function markedOffsets({ state, partition, filter }: Dispatcher, wantsDelayed: boolean, from: number, countMax: number): Promise<number[]> {
+async function markedOffsets(
+  { state, partition, filter }: Dispatcher,
+  wantsDelayed: boolean,
+  from: number,
+  countMax: number,
+): Promise<number[]> {
   const { services } = partition;
   const { marks } = partition.state;
   const nowMs = services.nowMs();
   const offsets: number[] = [];
   for (const [at, page] of marks.pages.slice(marks.pageAt(from)).entries()) {
     if (offsets.length >= countMax) break;
-    if (at % PAGES_PER_SLICE === PAGES_PER_SLICE - 1) await new Promise<void>((resolve) => services.clock.soon(resolve));
+    if (at % PAGES_PER_SLICE === PAGES_PER_SLICE - 1)
+      await new Promise<void>((resolve) => services.clock.soon(resolve));
     readPage(page, from, page.to, ({ offset, isDelayed, timeMs }) => {
-      if ((isDelayed && timeMs > nowMs) === wantsDelayed && state.isUntouched(offset) && filter.hasPassed(offset)) offsets.push(offset);
+      if ((isDelayed && timeMs > nowMs) === wantsDelayed && state.isUntouched(offset) && filter.hasPassed(offset))
+        offsets.push(offset);
     });
   }
   return offsets;
@@ -86,8 +107,12 @@ export function describeJob(
   const tried = state.tried.get(offset);
   const letter = state.dead.get(offset);
   const lease = state.leaseOf(offset);
-  const record = batch !== undefined && batch.problem(at) === undefined ? partition.services.records.decode(batch.slice(at, at)) : undefined;
-  const dueMs = partition.state.flows?.blocked.has(offset) === true ? 0 : tried?.dueMs || job?.dueMs || batch?.acceptedMs(at) || 0;
+  const record =
+    batch !== undefined && batch.problem(at) === undefined
+      ? partition.services.records.decode(batch.slice(at, at))
+      : undefined;
+  const dueMs =
+    partition.state.flows?.blocked.has(offset) === true ? 0 : tried?.dueMs || job?.dueMs || batch?.acceptedMs(at) || 0;
   return {
     partition: partition.partition,
     offset,

@@ -16,9 +16,13 @@ import { WorkerShare } from "./worker-share.js";
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;
 
-const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean => available > 0 && (among?.has(partition.partition) ?? true);
+const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean =>
+  available > 0 && (among?.has(partition.partition) ?? true);
 
-/** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
+/**
+ * One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are
+ * connected to it.
+ */
 export class LocalQueue implements DispatcherOwner, DistributedGroup {
   info: QueueGroupInfo;
   visits = 0;
@@ -40,7 +44,10 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   readonly #takersWithRoom = new Set<Taker>();
   readonly #woken = new Set<Dispatcher>();
   readonly #waiters = new Set<() => void>();
-  /** The highest waiting priority after the last round, and the workers whose room has changed since. The other workers need no update while that priority is unchanged. */
+  /**
+   * The highest waiting priority after the last round, and the workers whose room has changed since. The other workers
+   * need no update while that priority is unchanged.
+   */
   #highest = -1;
   readonly #changed = new Set<Taker>();
   #isScheduled = false;
@@ -92,7 +99,10 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     return this.#takers.get(workerId)?.taker;
   }
 
-  /** Connects a worker, which also renews its leases. The caller must end an earlier connection of the same worker first. */
+  /**
+   * Connects a worker, which also renews its leases. The caller must end an earlier connection of the same worker
+   * first.
+   */
   attach(taker: Taker): void {
     this.visits += 1;
     this.#takers.set(taker.workerId, { taker, renewal: this.renewals.acquire(taker.workerId) });
@@ -103,7 +113,9 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     }
   }
 
-  /** Disconnects a worker. Unless it `hasLeft`, it keeps its leases until they end, because it may still run their jobs. */
+  /**
+   * Disconnects a worker. Unless it `hasLeft`, it keeps its leases until they end, because it may still run their jobs.
+   */
   detach(taker: Taker, hasLeft: boolean): void {
     if (this.takerOf(taker.workerId) !== taker) return;
     this.#takers.delete(taker.workerId);
@@ -237,7 +249,9 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     }
   }
 
-  /** Leases up to `countMax` jobs to a worker, by priority across partitions, until one lease is full. Returns how many. */
+  /**
+   * Leases up to `countMax` jobs to a worker, by priority across partitions, until one lease is full. Returns how many.
+   */
   #serve(taker: Taker, countMax: number): number {
     const drafts = new Map<Dispatcher, LeaseDraft>();
     let count = 0;
@@ -266,7 +280,8 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
 
   #prioritiesIn(partitions: Taker["partitions"]): PrioritySet {
     let priorities = 0;
-    for (const dispatcher of this.ready) if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
+    for (const dispatcher of this.ready)
+      if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
     return priorities;
   }
 

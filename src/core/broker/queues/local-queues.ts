@@ -100,9 +100,14 @@ export class LocalQueues implements QueuePartitionOwner {
     return [...this.#queues.values()];
   }
 
-  /** The held schedules in the partitions that this broker leads: those that it cannot interpret, then those held longest. */
+  /**
+   * The held schedules in the partitions that this broker leads: those that it cannot interpret, then those held
+   * longest.
+   */
   get heldSchedules(): readonly HeldSchedule[] {
-    return [...this.#led.values()].flatMap(({ heldSchedules }) => heldSchedules).sort((a, b) => (a.heldBy?.sinceMs ?? 0) - (b.heldBy?.sinceMs ?? 0));
+    return [...this.#led.values()]
+      .flatMap(({ heldSchedules }) => heldSchedules)
+      .sort((a, b) => (a.heldBy?.sinceMs ?? 0) - (b.heldBy?.sinceMs ?? 0));
   }
 
   hasGroups(topic: string): boolean {
@@ -117,7 +122,11 @@ export class LocalQueues implements QueuePartitionOwner {
     if (info !== undefined) return this.groupOf(info);
     if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
     const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
-    throw new QuireError("NOT_READY", `broker ${this.#options.view.self} does not know a queue group with the id ${id} yet; ${remedy}`, { retryAfterMs: 50 });
+    throw new QuireError(
+      "NOT_READY",
+      `broker ${this.#options.view.self} does not know a queue group with the id ${id} yet; ${remedy}`,
+      { retryAfterMs: 50 },
+    );
   }
 
   /** @throws QuireError as `queue`, and the errors of a partition that this broker does not serve */
@@ -127,24 +136,32 @@ export class LocalQueues implements QueuePartitionOwner {
     if (dispatcher?.partition.isLed === true) return dispatcher;
     const { topic, name } = queue.info;
     this.#options.partitions.serving({ topic, partition });
-    throw new QuireError("NOT_READY", `queue group ${name} is just beginning in ${topic}/${partition}; try again in a moment`, {
-      details: { topic, partition, group: name },
-      retryAfterMs: 20,
-    });
+    throw new QuireError(
+      "NOT_READY",
+      `queue group ${name} is just beginning in ${topic}/${partition}; try again in a moment`,
+      {
+        details: { topic, partition, group: name },
+        retryAfterMs: 20,
+      },
+    );
   }
 
   /** The replica must be serving. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
   intake(replica: Replica): JobIntake {
     const { featureLevel, ready } = this.#options.view;
     if (featureLevel >= QUEUES_LEVEL) return this.#partitionOf(replica).intake;
-    throw ready ? queuesNotEnabled(featureLevel) : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
+    throw ready
+      ? queuesNotEnabled(featureLevel)
+      : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
   }
 
   /** @throws QuireError the errors of a partition that this broker does not serve; NOT_READY, SHUTTING_DOWN */
   async answerFlows(request: FlowRequest): Promise<FlowAnswer<FlowKind>> {
     const { partitions, deadlines } = this.#options;
     const led = this.led(request);
-    return await answerFlows(led, request, () => confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, led.replica));
+    return await answerFlows(led, request, () =>
+      confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, led.replica),
+    );
   }
 
   /** @throws QuireError like `answerFlows` */
@@ -162,10 +179,13 @@ export class LocalQueues implements QueuePartitionOwner {
     const policy = this.#requiredPolicy(info);
     // A new leader has the replicated state before it has a dispatcher.
     const isClosing =
-      this.#partitionOf(this.#options.partitions.serving(request).replica).state.groups.get(info.id)?.served?.closure !== undefined ||
+      this.#partitionOf(this.#options.partitions.serving(request).replica).state.groups.get(info.id)?.served
+        ?.closure !== undefined ||
       this.#queues.get(info.id)?.dispatchers.get(request.partition)?.consumers?.isClosing === true;
     if (isClosing) throw queueClosing(info.amqp);
-    return policy.checksBatches?.(info) ? this.dispatcher(info.id, request.partition).limits?.admit(request) : undefined;
+    return policy.checksBatches?.(info)
+      ? this.dispatcher(info.id, request.partition).limits?.admit(request)
+      : undefined;
   }
 
   /** Lets the steps that wait in a partition share the sync of a batch that was just proposed. */
@@ -173,7 +193,9 @@ export class LocalQueues implements QueuePartitionOwner {
     if (this.#led.size > 0) this.#led.get(replica)?.writer.batchProposed();
   }
 
-  /** Saves what queue groups need from expired segments. Returns the offset before which retention may delete records. */
+  /**
+   * Saves what queue groups need from expired segments. Returns the offset before which retention may delete records.
+   */
   async beforeRetention(replica: Replica, expired: readonly SegmentInfo[]): Promise<Offset> {
     const end = expired.at(-1)?.endOffset ?? 0;
     if (!this.#uses(replica)) return offset(end);
@@ -183,7 +205,10 @@ export class LocalQueues implements QueuePartitionOwner {
     return offset(await carryForward(partition, expired, isQueue));
   }
 
-  /** Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments with carried records. */
+  /**
+   * Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments
+   * with carried records.
+   */
   async beforeCompaction(replica: Replica, end: number): Promise<void> {
     if (!this.#uses(replica)) return;
     const partition = this.#partitionOf(replica);
@@ -206,7 +231,13 @@ export class LocalQueues implements QueuePartitionOwner {
     const allocator = this.#allocators.byGroup.get(group) ?? new LimitAllocator(clock.monotonicMs());
     this.#allocators.byGroup.set(group, allocator);
     const { calendar } = clock;
-    const allocations = allocator.allocate(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
+    const allocations = allocator.allocate(
+      settings,
+      view.topic(topic)?.partitions ?? 0,
+      demands,
+      clock.monotonicMs(),
+      calendar && clock.wallMs(),
+    );
     // The clock of a test cluster must stop for each start, because a leap saves only a few of them.
     if (calendar !== undefined && settings.rateMax > 0 && demands.some(({ wanted }) => wanted > 0)) {
       calendar.wakeAt(clock.wallMs() + allocator.pauseMs(settings), allocator.stopClock);
@@ -220,7 +251,10 @@ export class LocalQueues implements QueuePartitionOwner {
     const { topic, settings } = this.queue(group).info;
     const limits = tenantLimitsOf(settings);
     const known = this.#tenantAllocators.get(group);
-    const allocator = known?.term === term && known.signature === signatureOf(limits) ? known : new TenantAllocator(term, limits, clock);
+    const allocator =
+      known?.term === term && known.signature === signatureOf(limits)
+        ? known
+        : new TenantAllocator(term, limits, clock);
     this.#tenantAllocators.set(group, allocator);
     return allocator.allocate(view.topic(topic)?.partitions ?? 0, reports);
   }
@@ -268,7 +302,8 @@ export class LocalQueues implements QueuePartitionOwner {
 
   #viewChanged({ all, leaders }: ViewChange): void {
     const { view, replicaOf } = this.#options;
-    if (this.#tenantAllocators.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true) this.#tenantAllocators.clear();
+    if (this.#tenantAllocators.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true)
+      this.#tenantAllocators.clear();
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
       this.#version = -1;
@@ -280,7 +315,10 @@ export class LocalQueues implements QueuePartitionOwner {
     this.#version = queues.version;
     this.#updateGroups(changed?.map(({ id }) => id) ?? this.#queues.keys());
     const topics = changed?.flatMap(({ topic }) => view.topic(topic) ?? []) ?? view.topics();
-    const ids = new Set([...topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)), ...leaders]);
+    const ids = new Set([
+      ...topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)),
+      ...leaders,
+    ]);
     for (const id of ids) {
       const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
       if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
@@ -307,7 +345,10 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   #uses(replica: Replica): boolean {
-    const topic = replica.serving && this.#closed === undefined ? this.#options.view.partitionOf(replica.replicaSetId)?.topic.name : undefined;
+    const topic =
+      replica.serving && this.#closed === undefined
+        ? this.#options.view.partitionOf(replica.replicaSetId)?.topic.name
+        : undefined;
     if (topic === undefined) return false;
     const hasState = replica.machine instanceof PartitionState && replica.machine.hasStateOf(queuesModule);
     return hasState || this.hasGroups(topic) || this.#options.queues().schedulesOf(topic).length > 0;
@@ -318,7 +359,12 @@ export class LocalQueues implements QueuePartitionOwner {
     if (known?.isLed === true) return known;
     known?.close();
     const found = this.#options.view.partitionOf(replica.replicaSetId);
-    const partition = new QueuePartition({ topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 }, replica, this.#services, this);
+    const partition = new QueuePartition(
+      { topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 },
+      replica,
+      this.#services,
+      this,
+    );
     this.#led.set(replica, partition);
     this.setTicking(partition, true);
     return partition;
@@ -328,6 +374,9 @@ export class LocalQueues implements QueuePartitionOwner {
 const ownsTopic = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true;
 
 const queueClosing = (queue: ServedQueue): QuireError =>
-  new QuireError("NOT_READY", `${describeQueue(queue)} may be about to be deleted; try again in a moment`, { retryAfterMs: 20 });
+  new QuireError("NOT_READY", `${describeQueue(queue)} may be about to be deleted; try again in a moment`, {
+    retryAfterMs: 20,
+  });
 
-const deleted = (name: string): QuireError => new QuireError("GROUP_NOT_FOUND", `the queue group ${name} was deleted, or its topic was`);
+const deleted = (name: string): QuireError =>
+  new QuireError("GROUP_NOT_FOUND", `the queue group ${name} was deleted, or its topic was`);

@@ -15,7 +15,10 @@ import { findJobs } from "./results/find-jobs.js";
 import { describeEnded, inspectJob } from "./results/inspect-job.js";
 import { newestJobs } from "./results/newest-jobs.js";
 
-export async function answerRequest(dispatcher: Dispatcher, request: PartitionRequest): Promise<PartitionAnswer<keyof PartitionRequests>> {
+export async function answerRequest(
+  dispatcher: Dispatcher,
+  request: PartitionRequest,
+): Promise<PartitionAnswer<keyof PartitionRequests>> {
   switch (request.kind) {
     case "begin":
       if (dispatcher.state.filterVersion < (request.filterVersion ?? 0)) throw formerFilter(dispatcher);
@@ -24,7 +27,11 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return positionOf(dispatcher);
     case "settle":
       return await new Promise((resolve, reject) => {
-        dispatcher.leases.settle(request, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)), true);
+        dispatcher.leases.settle(
+          request,
+          (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)),
+          true,
+        );
       });
     case "receipt":
       return await answerReceipt(dispatcher, request);
@@ -43,7 +50,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
     case "reschedule":
       return await rescheduleJob(dispatcher, request);
     case "drain":
-      return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group, ...keptName(dispatcher) })).count;
+      return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group, ...keptName(dispatcher) }))
+        .count;
     case "resolve":
       return await resolve(dispatcher, request);
     case "join":
@@ -61,10 +69,14 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
 }
 
 const formerFilter = ({ group, partition: { topic, partition } }: Dispatcher): QuireError =>
-  new QuireError("NOT_READY", `queue group ${group.info.name} still has its former filter in ${topic}/${partition}; try again in a moment`, {
-    details: { topic, partition, group: group.info.name },
-    retryAfterMs: 20,
-  });
+  new QuireError(
+    "NOT_READY",
+    `queue group ${group.info.name} still has its former filter in ${topic}/${partition}; try again in a moment`,
+    {
+      details: { topic, partition, group: group.info.name },
+      retryAfterMs: 20,
+    },
+  );
 
 function positionOf({ state, partition: { replica, term } }: Dispatcher): PartitionAnswer<"position"> {
   const end = replica.highWatermark;
@@ -75,31 +87,50 @@ function positionOf({ state, partition: { replica, term } }: Dispatcher): Partit
 }
 
 /** Only a tiered topic can outlive its groups. */
-function keptName({ partition: { services, topic }, group }: Pick<Dispatcher, "partition" | "group">): { keptAs?: string } {
+function keptName({ partition: { services, topic }, group }: Pick<Dispatcher, "partition" | "group">): {
+  keptAs?: string;
+} {
   const { view } = services;
-  return view.featureLevel >= ATTACHED_JOBS_LEVEL && view.topic(topic)?.settings.tiered !== undefined ? { keptAs: group.info.name } : {};
+  return view.featureLevel >= ATTACHED_JOBS_LEVEL && view.topic(topic)?.settings.tiered !== undefined
+    ? { keptAs: group.info.name }
+    : {};
 }
 
-async function cancel({ partition, state, group }: Dispatcher, request: PartitionRequest<"cancel">): Promise<PartitionAnswer<"cancel">> {
+async function cancel(
+  { partition, state, group }: Dispatcher,
+  request: PartitionRequest<"cancel">,
+): Promise<PartitionAnswer<"cancel">> {
   const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
   if (offset === undefined) return null;
   return await new Promise((resolve, reject) => {
-    partition.writer.add({ kind: "cancel", group: request.group, offsets: [offset], ...keptName({ partition, group }) }, (result) => {
-      if (result instanceof Error) return reject(result);
-      const lease = state.leaseOf(offset);
-      if (lease !== undefined) group.takerOf(lease.worker)?.revoke({ partition: partition.partition, leaseId: lease.id, offsets: [offset] }, "cancelled");
-      resolve(result.count === 0 ? null : { offset, wasRunning: lease !== undefined });
-    });
+    partition.writer.add(
+      { kind: "cancel", group: request.group, offsets: [offset], ...keptName({ partition, group }) },
+      (result) => {
+        if (result instanceof Error) return reject(result);
+        const lease = state.leaseOf(offset);
+        if (lease !== undefined)
+          group
+            .takerOf(lease.worker)
+            ?.revoke({ partition: partition.partition, leaseId: lease.id, offsets: [offset] }, "cancelled");
+        resolve(result.count === 0 ? null : { offset, wasRunning: lease !== undefined });
+      },
+    );
   });
 }
 
-async function resolve(dispatcher: Dispatcher, { action, offsets: given, from = 0, group }: PartitionRequest<"resolve">): Promise<PartitionAnswer<"resolve">> {
+async function resolve(
+  dispatcher: Dispatcher,
+  { action, offsets: given, from = 0, group }: PartitionRequest<"resolve">,
+): Promise<PartitionAnswer<"resolve">> {
   const { dead } = dispatcher.state;
   // Retried jobs join the order of their keys in the order of this list.
-  const offsets = given?.filter((offset) => dead.offsets.has(offset)).sort((a, b) => a - b) ?? dead.offsets.list(from, queueLimits.jobsAtOnce);
+  const offsets =
+    given?.filter((offset) => dead.offsets.has(offset)).sort((a, b) => a - b) ??
+    dead.offsets.list(from, queueLimits.jobsAtOnce);
   const last = offsets.at(-1);
   if (last === undefined) return { count: 0, next: undefined };
-  const step = action === "discard" ? ({ kind: "forget", group, offsets } as const) : await reviveStep(dispatcher, offsets);
+  const step =
+    action === "discard" ? ({ kind: "forget", group, offsets } as const) : await reviveStep(dispatcher, offsets);
   const { count } = await dispatcher.partition.writer.write(step);
   return { count, next: given === undefined ? dead.offsets.list(last + 1, 1)[0] : undefined };
 }
@@ -110,7 +141,8 @@ async function reviveStep({ partition, state, group }: Dispatcher, offsets: read
     const name = `${partition.topic}/${partition.partition}`;
     throw new QuireError(
       "THROTTLED",
-      `${state.tried.all.size} jobs of ${name} wait for another attempt; start workers, and retry the other dead letters then`,
+      `${state.tried.all.size} jobs of ${name} wait for another attempt; ` +
+        "start workers, and retry the other dead letters then",
       {
         details: { limit: queueLimits.triedBytesPerPartition / 2, bytes: state.tried.bytes },
         retryAfterMs: 200,

@@ -1,4 +1,7 @@
-/** The ways in which a group that serves a protocol's queue differs from an ordinary group. The protocol supplies the policy; see the README. */
+/**
+ * The ways in which a group that serves a protocol's queue differs from an ordinary group. The protocol supplies the
+ * policy; see the README.
+ */
 import { QuireError } from "../../../base/errors.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { ProduceRequest } from "../data-plane-port.js";
@@ -11,7 +14,10 @@ import type { ConsumerRequests, PartitionAnswer, PartitionRequest, Reservation, 
 import type { ServedGroupState } from "./state/served-group-state.js";
 
 export interface QueuePolicy {
-  /** Fair lanes let tenants take turns. FIFO lanes keep the order of the log, also for returned jobs and for records that are not read yet. */
+  /**
+   * Fair lanes let tenants take turns. FIFO lanes keep the order of the log, also for returned jobs and for records
+   * that are not read yet.
+   */
   readonly lanes: "fair" | "fifo";
   /** Whether lower priorities wait while a higher one has jobs. Otherwise each priority has its share. */
   readonly hasStrictPriorities: boolean;
@@ -26,7 +32,12 @@ export interface QueuePolicy {
   distribute?(group: DistributedGroup): Distribution;
 }
 
-export const ordinaryPolicy: QueuePolicy = { lanes: "fair", hasStrictPriorities: false, reclaimsLeases: false, retries: ordinaryRetries };
+export const ordinaryPolicy: QueuePolicy = {
+  lanes: "fair",
+  hasStrictPriorities: false,
+  reclaimsLeases: false,
+  retries: ordinaryRetries,
+};
 
 /** The policies that the protocols of a build supply. */
 export interface QueuePolicies {
@@ -35,7 +46,11 @@ export interface QueuePolicies {
 }
 
 export const policyMissing = ({ name, topic }: QueueGroupInfo): QuireError =>
-  new QuireError("UNSUPPORTED", `queue group ${name} of topic ${topic} serves a queue of a protocol that this broker lacks; run a build with all protocols`);
+  new QuireError(
+    "UNSUPPORTED",
+    `queue group ${name} of topic ${topic} serves a queue of a protocol that this broker lacks; ` +
+      "run a build with all protocols",
+  );
 
 /** The consumers of a served queue in one led partition. */
 export interface ConsumerRules {
@@ -66,8 +81,8 @@ export interface ConsumerRules {
 }
 
 /**
- * The expiry, the length limits and the dead letters of a served queue in one led partition. They replace those of the group's settings. Each round of the
- * dispatcher calls `update` and `advance`, hands out jobs, and calls `offered`.
+ * The expiry, the length limits and the dead letters of a served queue in one led partition. They replace those of the
+ * group's settings. Each round of the dispatcher calls `update` and `advance`, hands out jobs, and calls `offered`.
  */
 export interface MessageRules extends JobTimes {
   /** Whether no job may be handed out until a read has ended. */

@@ -6,15 +6,28 @@ import { noTotals } from "./state/group-state.js";
 /** A report names at most this many workers, those with the most jobs first. */
 const WORKERS_MAX = 100;
 
-/** Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is left out. */
+/**
+ * Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is
+ * left out.
+ */
 export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
   const group = queue.info.id;
   const parts: QueueReport[] = [];
   for (const dispatcher of [...queue.dispatchers.values()]) {
     const counts = await dispatcher.counter.count().catch(() => undefined);
     if (counts === undefined || !dispatcher.partition.isLed) continue;
-    const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({ id: worker, description: "", running: size }));
-    parts.push({ group, partitions: [dispatcher.partition.partition], fullPartitions: Number(dispatcher.isFull), workers, ...counts });
+    const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({
+      id: worker,
+      description: "",
+      running: size,
+    }));
+    parts.push({
+      group,
+      partitions: [dispatcher.partition.partition],
+      fullPartitions: Number(dispatcher.isFull),
+      workers,
+      ...counts,
+    });
   }
   const workers = queue.takers.map(({ workerId, description }) => ({ id: workerId, description, running: 0 }));
   if (queue.hasWaiters) workers.push({ id: "take", description: "calls that wait in Take", running: 0 });
@@ -26,11 +39,16 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
 
 export function sumReports(group: number, reports: readonly QueueReport[]): QueueReport {
   // The report of an earlier release lacks the numbers of filters.
-  const sum = (of: (report: QueueReport) => number | undefined): number => reports.reduce((total, report) => total + (of(report) ?? 0), 0);
+  const sum = (of: (report: QueueReport) => number | undefined): number =>
+    reports.reduce((total, report) => total + (of(report) ?? 0), 0);
   const workers = new Map<string, QueueReport["workers"][number]>();
   for (const { id, description, running } of reports.flatMap((report) => report.workers)) {
     const known = workers.get(id);
-    workers.set(id, { id, description: description || (known?.description ?? ""), running: running + (known?.running ?? 0) });
+    workers.set(id, {
+      id,
+      description: description || (known?.description ?? ""),
+      running: running + (known?.running ?? 0),
+    });
   }
   const totals = noTotals();
   for (const name of Object.keys(totals) as (keyof Totals)[]) totals[name] = sum((report) => report.totals[name]);
@@ -47,7 +65,9 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
     fullPartitions: sum((report) => report.fullPartitions),
     unfiltered: sum((report) => report.unfiltered),
     partitions: reports.flatMap(({ partitions }) => partitions),
-    waitingByPriority: Array.from({ length: queueLimits.priority + 1 }, (_, priority) => sum((report) => report.waitingByPriority[priority] ?? 0)),
+    waitingByPriority: Array.from({ length: queueLimits.priority + 1 }, (_, priority) =>
+      sum((report) => report.waitingByPriority[priority] ?? 0),
+    ),
     oldestWaitingMs: reports.reduce((oldest, report) => Math.max(oldest, report.oldestWaitingMs), 0),
     totals,
     workers: [...workers.values()].sort((a, b) => b.running - a.running).slice(0, WORKERS_MAX),

@@ -40,8 +40,9 @@ export interface QueueServices extends QueueOptions {
 }
 
 /**
- * Returns the time by which jobs are due and expire; 0 while it is unknown. Three or more brokers outvote a wrong clock. One or two cannot, and use their own:
- * the cautious bound, which protects records from retention, falls behind with every restart, and jobs would be late by that much.
+ * Returns the time by which jobs are due and expire; 0 while it is unknown. Three or more brokers outvote a wrong
+ * clock. One or two cannot, and use their own: the cautious bound, which protects records from retention, falls behind
+ * with every restart, and jobs would be late by that much.
  */
 export function queueTime({ view, time }: Pick<QueueOptions, "view" | "time">): number {
   const { earliestMs, latestMs } = time.now();
@@ -50,6 +51,10 @@ export function queueTime({ view, time }: Pick<QueueOptions, "view" | "time">): 
 
 /** The refusal of a request from which a time would be computed while `queueTime` is 0. */
 export const timeUnknown = (): QuireError =>
-  new QuireError("NOT_READY", "the brokers have not agreed on the time yet, which delays and schedules need; check their clocks if this lasts", {
-    retryAfterMs: 100,
-  });
+  new QuireError(
+    "NOT_READY",
+    "the brokers have not agreed on the time yet, which delays and schedules need; check their clocks if this lasts",
+    {
+      retryAfterMs: 100,
+    },
+  );

@@ -1,4 +1,7 @@
-/** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
+/**
+ * The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are
+ * plain data, so JSON can carry them.
+ */
 
 import type { QuireError } from "../../../base/errors.js";
 import type { EncodedResults, JobOutcome } from "../../../base/queues/job-results.js";
@@ -16,7 +19,10 @@ import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
 
 export type { Attempt, DeadReason, Totals };
 
-/** The jobs of one lease, in the order in which they should begin. The lists have one item for each job, except that some are empty if all items are. */
+/**
+ * The jobs of one lease, in the order in which they should begin. The lists have one item for each job, except that
+ * some are empty if all items are.
+ */
 export interface LeaseDelivery {
   readonly partition: number;
   readonly leaseId: number;
@@ -115,7 +121,17 @@ export interface Verdict {
   readonly cancelled: readonly number[];
 }
 
-export type JobEventKind = "waiting" | "started" | "progress" | "done" | "failed" | "lost" | "dead" | "expired" | "cancelled" | "duplicate";
+export type JobEventKind =
+  | "waiting"
+  | "started"
+  | "progress"
+  | "done"
+  | "failed"
+  | "lost"
+  | "dead"
+  | "expired"
+  | "cancelled"
+  | "duplicate";
 
 export interface JobEvent {
   readonly kind: JobEventKind;
@@ -146,7 +162,10 @@ export interface ListedJob {
   readonly jobId: string;
   readonly priority: number;
   readonly attempts: number;
-  /** When the job was accepted (waiting), is due (delayed, retrying), has begun (running) or has died. 0 if it is unknown. */
+  /**
+   * When the job was accepted (waiting), is due (delayed, retrying), has begun (running) or has died. 0 if it is
+   * unknown.
+   */
   readonly timeMs: number;
   readonly error: string;
   readonly deadReason: DeadReason | undefined;
@@ -207,7 +226,10 @@ export interface LookupRequests {
 export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly group: number;
   readonly partitions: readonly number[];
-  /** The records that the filter of the group has not decided on yet. No state counts them. Brokers of earlier releases leave it out. */
+  /**
+   * The records that the filter of the group has not decided on yet. No state counts them. Brokers of earlier releases
+   * leave it out.
+   */
   readonly unfiltered?: number;
   /** Those of the delayed jobs that wait for children. */
   readonly blocked?: number;
@@ -227,24 +249,42 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
 export interface ConsumerRequests {
   /** Makes a worker a consumer. Returns false if that conflicts with an exclusive one. */
   join(request: { readonly worker: string; readonly priority: number; readonly isExclusive: boolean }): boolean;
-  /** `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. From feature level 10 on. */
+  /**
+   * `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. From feature level 10 on.
+   */
   leave(request: { readonly worker: string; readonly isFinal?: true }): null;
   /** With `isUse`, the time of `x-expires` begins again. */
-  count(request: { readonly isUse: boolean }): { readonly ready: number; readonly unacknowledged: number; readonly consumers: number };
+  count(request: { readonly isUse: boolean }): {
+    readonly ready: number;
+    readonly unacknowledged: number;
+    readonly consumers: number;
+  };
   /** Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. */
   get(request: { readonly worker: string }): { readonly remaining: number } | null;
   purge(request: object): number;
   /** Decides to delete the queue, or returns the obstacle. From feature level 10 on. */
-  close(request: { readonly ifUnused: boolean; readonly ifEmpty: boolean }): Closure | "in use" | "not empty" | "not empty: delayed messages are not due yet";
-  /** Counts the dead letters before `end` that have not reached their exchange. The default is the end of the log. From feature level 10 on. */
+  close(request: {
+    readonly ifUnused: boolean;
+    readonly ifEmpty: boolean;
+  }): Closure | "in use" | "not empty" | "not empty: delayed messages are not due yet";
+  /**
+   * Counts the dead letters before `end` that have not reached their exchange. The default is the end of the log. From
+   * feature level 10 on.
+   */
   "owed-letters"(request: { readonly end: number | undefined }): { readonly end: number; readonly count: number };
 }
 
 /** The requests for one partition of a group, with their answers. */
 export interface PartitionRequests extends ConsumerRequests, LookupRequests {
-  /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
+  /**
+   * With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a
+   * later one.
+   */
   begin(request: { readonly filterVersion?: number }): null;
-  /** Returns the first unfinished offset and the number of unfinished jobs. `isContiguous`: they are all records from there on. From feature level 9 on. */
+  /**
+   * Returns the first unfinished offset and the number of unfinished jobs. `isContiguous`: they are all records from
+   * there on. From feature level 9 on.
+   */
   position(request: object): {
     readonly offset: number;
     readonly count: number;
@@ -255,20 +295,43 @@ export interface PartitionRequests extends ConsumerRequests, LookupRequests {
   settle(request: Omit<Settlement, "partition">): Verdict;
   /** Returns the offsets that the worker no longer has. */
   receipt(request: Receipt): readonly number[];
-  list(request: { readonly state: JobState | "blocked"; readonly from: number; readonly countMax: number }): readonly ListedJob[];
-  cancel(request: { readonly offset?: number; readonly jobId?: string }): { readonly offset: number; readonly wasRunning: boolean } | null;
+  list(request: {
+    readonly state: JobState | "blocked";
+    readonly from: number;
+    readonly countMax: number;
+  }): readonly ListedJob[];
+  cancel(request: {
+    readonly offset?: number;
+    readonly jobId?: string;
+  }): { readonly offset: number; readonly wasRunning: boolean } | null;
   /** Answers whether the job was waiting. */
-  reschedule(request: { readonly offset?: number; readonly jobId?: string; readonly delayMs: number; readonly deliverAtMs: number }): boolean;
+  reschedule(request: {
+    readonly offset?: number;
+    readonly jobId?: string;
+    readonly delayMs: number;
+    readonly deliverAtMs: number;
+  }): boolean;
   drain(request: object): number;
-  /** Retries or discards the given dead letters, or the first `queueLimits.jobsAtOnce` ones from the offset `from` on. */
-  resolve(request: { readonly action: "retry" | "discard"; readonly offsets?: readonly number[]; readonly from?: number }): {
+  /**
+   * Retries or discards the given dead letters, or the first `queueLimits.jobsAtOnce` ones from the offset `from` on.
+   */
+  resolve(request: {
+    readonly action: "retry" | "discard";
+    readonly offsets?: readonly number[];
+    readonly from?: number;
+  }): {
     readonly count: number;
     /** The offset of the next dead letter, if there is one. */
     readonly next: number | undefined;
   };
 }
 export type PartitionRequest<Kind extends keyof PartitionRequests = keyof PartitionRequests> = {
-  [Each in Kind]: Parameters<PartitionRequests[Each]>[0] & { readonly kind: Each; readonly topic: string; readonly group: number; readonly partition: number };
+  [Each in Kind]: Parameters<PartitionRequests[Each]>[0] & {
+    readonly kind: Each;
+    readonly topic: string;
+    readonly group: number;
+    readonly partition: number;
+  };
 }[Kind];
 export type PartitionAnswer<Kind extends keyof PartitionRequests> = ReturnType<PartitionRequests[Kind]>;
 
@@ -315,7 +378,10 @@ export interface ExchangeLetter {
 
 /** What the policy of served queues needs from its protocol's service. */
 export interface ServedQueueCluster {
-  /** Publishes dead letters to the exchange of their queue, in order. Returns the refusals of those that some target has not confirmed, by position. */
+  /**
+   * Publishes dead letters to the exchange of their queue, in order. Returns the refusals of those that some target has
+   * not confirmed, by position.
+   */
   routeDeadLetters(queue: ServedQueue, letters: readonly ExchangeLetter[]): Promise<ReadonlyMap<number, QuireError>>;
   /** Waits for the dead letters in all partitions of a group's queue. Returns false if some do not leave. */
   awaitDeadLetters(group: QueueGroupInfo): Promise<boolean>;
@@ -327,7 +393,11 @@ export interface ServedQueueCluster {
 
 export interface QueueCluster {
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
-  writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
+  writeDeadLetters(
+    group: QueueGroupInfo,
+    partition: number,
+    records: readonly Omit<DecodedRecord, "timestampDeltaMs">[],
+  ): Promise<void>;
   /** Returns PERMISSION_DENIED if no author of the schedule may write its topic. */
   scheduleRefusal(schedule: ScheduleInfo): QuireError | undefined;
   askFlows<Kind extends FlowKind>(request: FlowRequest<Kind> & { readonly kind: Kind }): Promise<FlowAnswer<Kind>>;
@@ -339,7 +409,10 @@ export interface QueueCluster {
   requestPermits(group: number, reports: readonly TenantReport[]): Promise<readonly TenantAnswer[]>;
 }
 
-/** A schedule that appends nothing, because the leader of its partition cannot interpret it, because its authors are denied, or because it is `heldBy` its last job. */
+/**
+ * A schedule that appends nothing, because the leader of its partition cannot interpret it, because its authors are
+ * denied, or because it is `heldBy` its last job.
+ */
 export interface HeldSchedule {
   readonly topic: string;
   readonly partition: number;

@@ -10,13 +10,22 @@ import type { PartitionRequest } from "./queues-port.js";
 /** The other half of the histories is left for failures. */
 const HISTORY_BYTES_MAX = queueLimits.triedBytesPerPartition / 2;
 
-/** Gives a job another due time in one group. Returns false if the job has begun or ended. @throws QuireError NOT_READY, QUOTA_EXCEEDED */
-export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRequest<"reschedule">, { isImported = false } = {}): Promise<boolean> {
+/**
+ * Gives a job another due time in one group. Returns false if the job has begun or ended.
+ *
+ * @throws QuireError NOT_READY, QUOTA_EXCEEDED
+ */
+export async function rescheduleJob(
+  dispatcher: Dispatcher,
+  request: PartitionRequest<"reschedule">,
+  { isImported = false } = {},
+): Promise<boolean> {
   const { partition, state, leases, filter, unfit, counter } = dispatcher;
   const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
   if (offset === undefined || offset >= partition.replica.highWatermark) return false;
   const isPostponed = !isImported && (request.delayMs > 0 || request.deliverAtMs > partition.services.nowMs());
-  const isMovable = (): boolean => (state.leased.has(offset) || leases.granting.has(offset) ? isPostponed : state.isWaiting(offset));
+  const isMovable = (): boolean =>
+    state.leased.has(offset) || leases.granting.has(offset) ? isPostponed : state.isWaiting(offset);
   if (!isMovable()) return false;
   if (offset >= readableOffset(partition.replica)) throw notReady(dispatcher, offset, "waits for an open transaction");
   const batch = await partition.batches.load(offset);
@@ -25,11 +34,19 @@ export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRe
   const at = batch.positionOf(offset);
   const job = batch.job(at);
   const history = state.tried.get(offset);
-  if (job?.isDuplicate === true || partition.state.flows?.blocked.has(offset) === true || partition.state.flowEntries.isBacklogged(offset, job)) return false;
+  if (
+    job?.isDuplicate === true ||
+    partition.state.flows?.blocked.has(offset) === true ||
+    partition.state.flowEntries.isBacklogged(offset, job)
+  )
+    return false;
   if (leases.granting.has(offset)) partition.writer.flush();
-  if (unfit.has(offset) || leases.granting.has(offset) || leases.fetched.isAwaited(offset)) throw notReady(dispatcher, offset, "is being changed");
-  // A filter leaves jobs with a history alone. An imported job has passed the filter of its source, and an unused copy runs none.
-  if (history === undefined && !isImported && !filter.hasPassed(offset)) throw notReady(dispatcher, offset, "has not passed the filter yet");
+  if (unfit.has(offset) || leases.granting.has(offset) || leases.fetched.isAwaited(offset))
+    throw notReady(dispatcher, offset, "is being changed");
+  // A filter leaves jobs with a history alone. An imported job has passed the filter of its source, and an unused copy
+  // runs none.
+  if (history === undefined && !isImported && !filter.hasPassed(offset))
+    throw notReady(dispatcher, offset, "has not passed the filter yet");
   const nowMs = partition.services.nowMs();
   if (nowMs === 0) throw timeUnknown();
   const dueMs = Math.max(nowMs + request.delayMs, request.deliverAtMs);
@@ -60,6 +77,7 @@ const notReady = ({ partition: { topic, partition } }: Dispatcher, offset: numbe
 const full = ({ partition: { topic, partition }, state: { tried } }: Dispatcher): QuireError =>
   new QuireError(
     "QUOTA_EXCEEDED",
-    `${tried.all.size} rescheduled or failed jobs of ${topic}/${partition} take ${tried.bytes} bytes, and the limit is ${HISTORY_BYTES_MAX}; send a job that replaces this one instead`,
+    `${tried.all.size} rescheduled or failed jobs of ${topic}/${partition} take ${tried.bytes} bytes, ` +
+      `and the limit is ${HISTORY_BYTES_MAX}; send a job that replaces this one instead`,
     { details: { limit: HISTORY_BYTES_MAX, bytes: tried.bytes }, retryAfterMs: 1_000 },
   );

@@ -3,7 +3,10 @@ import type { Clock } from "../../../base/ports.js";
 /** The time after which a round lets the event loop deliver jobs and answer other brokers. */
 const SLICE_MS = 2;
 
-/** Visits items in rounds, and pauses between them. The tick of a partition with a large backlog takes milliseconds, and a broker can lead hundreds of these. */
+/**
+ * Visits items in rounds, and pauses between them. The tick of a partition with a large backlog takes milliseconds, and
+ * a broker can lead hundreds of these.
+ */
 export class SlicedRounds<Item> {
   readonly #clock: Pick<Clock, "monotonicMs" | "soon">;
   readonly #visit: (item: Item) => void;

@@ -11,9 +11,17 @@ export interface TakeTerms {
 }
 
 /** Leases what is available now to a worker that has no stream. The jobs of each call end independently of others. */
-export function takeJobs(queue: LocalQueue, { countMax, leaseMs, receipts, partitions }: TakeTerms, random: Random): Promise<LeaseDelivery[]> {
+export function takeJobs(
+  queue: LocalQueue,
+  { countMax, leaseMs, receipts, partitions }: TakeTerms,
+  random: Random,
+): Promise<LeaseDelivery[]> {
   return new Promise((resolve) => {
-    if (receipts !== undefined && [...queue.dispatchers.values()].some(({ filter }) => filter.version !== receipts.filterVersion)) return resolve([]);
+    if (
+      receipts !== undefined &&
+      [...queue.dispatchers.values()].some(({ filter }) => filter.version !== receipts.filterVersion)
+    )
+      return resolve([]);
     const leases: LeaseDelivery[] = [];
     let reserved = 0;
     let isServed = false;

@@ -1,11 +1,15 @@
-/** A group is busy if this broker has served its workers more than `SERVINGS_MAX` times in the present or the last `WINDOW_MS`. */
+/**
+ * A group is busy if this broker has served its workers more than `SERVINGS_MAX` times in the present or the last
+ * `WINDOW_MS`.
+ */
 const WINDOW_MS = 250;
 const SERVINGS_MAX = 50;
 const BUSY_SHARE_MIN = 10;
 
 /**
- * Decides how many jobs a worker gets at once. Jobs are spread evenly, so that all workers help. In a busy group, every worker soon has its turn anyway, and
- * a lease costs three messages and two steps however few jobs it has. A worker then gets several jobs, if it has room for them.
+ * Decides how many jobs a worker gets at once. Jobs are spread evenly, so that all workers help. In a busy group, every
+ * worker soon has its turn anyway, and a lease costs three messages and two steps however few jobs it has. A worker
+ * then gets several jobs, if it has room for them.
  */
 export class WorkerShare {
   #windowEndMs = 0;

@@ -13,5 +13,7 @@ export interface DiskTurn {
   bytes: number;
 }
 
-/** The result of a read, or undefined if the read must continue after the leadership and the position are checked again. */
+/**
+ * The result of a read, or undefined if the read must continue after the leadership and the position are checked again.
+ */
 export type Step = Frame[] | undefined;

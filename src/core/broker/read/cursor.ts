@@ -25,11 +25,14 @@ import type { RecordSelector } from "./record-selector.js";
 import { STORE_PENDING, type StoreWait } from "./store-wait.js";
 
 /**
- * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the next record instead of reading on.
- * Between two record batches, there may be a million commits of consumer groups.
+ * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the
+ * next record instead of reading on. Between two record batches, there may be a million commits of consumer groups.
  */
 const SKIPPED_MAX = 100;
-/** The growth of converted batches does not shorten a read below this size, which has room for `SKIPPED_MAX` small entries. */
+/**
+ * The growth of converted batches does not shorten a read below this size, which has room for `SKIPPED_MAX` small
+ * entries.
+ */
 const SHORTENED_READ_BYTES_MIN = 32 * KIB;
 /** The stored bytes that one read passes to a filter. */
 const SCAN_BYTES_MAX = MIB;
@@ -45,8 +48,9 @@ export interface CursorOptions {
 }
 
 /**
- * Reads the committed batches of a partition in order, beginning at an offset. Each read checks again whether this broker may serve the partition, so a cursor
- * can be used across elections. Recent batches are read from memory without waiting, older ones from disk.
+ * Reads the committed batches of a partition in order, beginning at an offset. Each read checks again whether this
+ * broker may serve the partition, so a cursor can be used across elections. Recent batches are read from memory without
+ * waiting, older ones from disk.
  */
 export class Cursor {
   /** If set, a read returns nothing while its entries come from the object store. */
@@ -70,12 +74,22 @@ export class Cursor {
   #recordBytesMax = 0;
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
-  /** The factor by which conversion has enlarged the last batches. The next read from disk is shorter by it, because batches that do not fit are read again. */
+  /**
+   * The factor by which conversion has enlarged the last batches. The next read from disk is shorter by it, because
+   * batches that do not fit are read again.
+   */
   #growth = 1;
-  /** The size of the last selection of a filter, relative to the stored batches. The next read is sized so that its selection is likely to fit. */
+  /**
+   * The size of the last selection of a filter, relative to the stored batches. The next read is sized so that its
+   * selection is likely to fit.
+   */
   #selectedShare = 1;
 
-  constructor({ partitions, pace, reads, traffic, chunks, conversions, selector }: CursorOptions, at: ReadTarget, position: Offset) {
+  constructor(
+    { partitions, pace, reads, traffic, chunks, conversions, selector }: CursorOptions,
+    at: ReadTarget,
+    position: Offset,
+  ) {
     this.#partitions = partitions;
     this.#pace = pace;
     this.#reads = reads;
@@ -104,7 +118,11 @@ export class Cursor {
     this.#wasCaughtUp = false;
   }
 
-  /** Returns the partition's replica. @throws QuireError if this broker may not serve the partition, or if `position` is out of range */
+  /**
+   * Returns the partition's replica.
+   *
+   * @throws QuireError if this broker may not serve the partition, or if `position` is out of range
+   */
   check(): Replica {
     const { topic, replica } = this.#partitions.serving(this.#at);
     this.#recordBytesMax = servedBytesMaxOf(topic.settings);
@@ -113,27 +131,44 @@ export class Cursor {
     if (this.#position < earliest || this.#position > latest) {
       throw new QuireError(
         "OFFSET_OUT_OF_RANGE",
-        `${this.#at.topic}/${this.#at.partition} has offsets ${earliest} to ${latest}, not ${this.#position}; start at earliest or latest`,
-        { details: { topic: this.#at.topic, partition: this.#at.partition, offset: this.#position, earliest, latest, term: replica.term } },
+        `${this.#at.topic}/${this.#at.partition} has offsets ${earliest} to ${latest}, not ${this.#position}; ` +
+          "start at earliest or latest",
+        {
+          details: {
+            topic: this.#at.topic,
+            partition: this.#at.partition,
+            offset: this.#position,
+            earliest,
+            latest,
+            term: replica.term,
+          },
+        },
       );
     }
     return replica;
   }
 
   /**
-   * Whether the cursor has passed all readable records, and this broker still serves the partition. With this check, readers ignore changes that add no
-   * records to the partition, for example commits of consumer groups.
+   * Whether the cursor has passed all readable records, and this broker still serves the partition. With this check,
+   * readers ignore changes that add no records to the partition, for example commits of consumer groups.
    */
   isCaughtUp(replica: Replica): boolean {
-    return replica.serving && this.#position >= this.end(replica) && earliestOffset(replica) <= this.#position && this.#partitions.runs(replica);
+    return (
+      replica.serving &&
+      this.#position >= this.end(replica) &&
+      earliestOffset(replica) <= this.#position &&
+      this.#partitions.runs(replica)
+    );
   }
 
   /**
-   * Returns the next record batches, up to `bytesMax` including their headers, and advances `position` beyond them. With `atLeastOne`, the first batch is
-   * returned even if it is larger. The result is empty if there is no further readable batch, if the next one is too large, or if `isWanted` returned false
-   * after a wait for the disk. With a filter, it is also empty if a limited scan has found no match; `position` has then advanced.
+   * Returns the next record batches, up to `bytesMax` including their headers, and advances `position` beyond them.
+   * With `atLeastOne`, the first batch is returned even if it is larger. The result is empty if there is no further
+   * readable batch, if the next one is too large, or if `isWanted` returned false after a wait for the disk. With a
+   * filter, it is also empty if a limited scan has found no match; `position` has then advanced.
    *
-   * @throws QuireError as `check` and `KafkaConversions.partsOf`, LOG_CORRUPT, and the error of a batch that a filter cannot read
+   * @throws QuireError as `check` and `KafkaConversions.partsOf`, LOG_CORRUPT, and the error of a batch that a filter
+   *   cannot read
    */
   async read(bytesMax: number, atLeastOne: boolean, isWanted: () => boolean): Promise<Frame[]> {
     const disk: DiskTurn = { turn: undefined, bytes: 0 };
@@ -172,7 +207,8 @@ export class Cursor {
       const scan = filter === undefined ? options : this.#scanFor(options);
       const step = isCompacted ? this.#readChunk(replica, scan, disk) : this.#readBatches(replica, scan, disk);
       let taken = step instanceof Promise ? await step : step;
-      if (filter !== undefined && taken !== undefined) taken = await this.#select(filter, taken, from, replica, options);
+      if (filter !== undefined && taken !== undefined)
+        taken = await this.#select(filter, taken, from, replica, options);
       else if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
       else if (taken !== undefined && taken.length > 0) this.#growth = 1;
       if (taken === undefined) continue;
@@ -183,17 +219,31 @@ export class Cursor {
 
   #scanFor({ bytesMax, isWanted }: ReadOptions): ReadOptions {
     const fittingBytes = Math.ceil(Math.max(1, bytesMax) / this.#selectedShare);
-    return { bytesMax: Math.min(SCAN_BYTES_MAX, Math.max(SHORTENED_READ_BYTES_MIN, fittingBytes)), atLeastOne: true, isWanted };
+    return {
+      bytesMax: Math.min(SCAN_BYTES_MAX, Math.max(SHORTENED_READ_BYTES_MIN, fittingBytes)),
+      atLeastOne: true,
+      isWanted,
+    };
   }
 
-  /** Returns the matching records from the offset `from` on, and moves back to the first record that the selection has not reached. */
-  async #select(matcher: RecordMatcher, frames: Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
+  /**
+   * Returns the matching records from the offset `from` on, and moves back to the first record that the selection has
+   * not reached.
+   */
+  async #select(
+    matcher: RecordMatcher,
+    frames: Frame[],
+    from: Offset,
+    { replicaSetId }: Replica,
+    { bytesMax, atLeastOne }: ReadOptions,
+  ): Promise<Step> {
     if (frames.length === 0) return frames;
     const seeks = this.#seeks;
     const request = { frames, replicaSetId, matcher, from, bytesMax, atLeastOne, recordBytesMax: this.#recordBytesMax };
     const { fragments, fragmentBytes, rest, error } = await this.#selector.select(request);
     if (seeks !== this.#seeks) return undefined;
-    this.#selectedShare = fragmentBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
+    this.#selectedShare =
+      fragmentBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
     if (rest !== undefined) this.#moveBack(rest.offset, rest.frame);
     // The records before an unreadable batch are returned first.
     if (error !== undefined && this.#position === from) throw error;
@@ -208,8 +258,16 @@ export class Cursor {
 
   readonly #needsConversion = (frame: Frame): boolean => needsConversion(frame, this.#at);
 
-  /** Replaces Kafka batches by their parts from the offset `from` on. The parts may be much larger, so the cursor moves back to the first one that does not fit. */
-  async #convert(frames: readonly Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
+  /**
+   * Replaces Kafka batches by their parts from the offset `from` on. The parts may be much larger, so the cursor moves
+   * back to the first one that does not fit.
+   */
+  async #convert(
+    frames: readonly Frame[],
+    from: Offset,
+    { replicaSetId }: Replica,
+    { bytesMax, atLeastOne }: ReadOptions,
+  ): Promise<Step> {
     const seeks = this.#seeks;
     const taken: Frame[] = [];
     let bytes = 0;
@@ -251,20 +309,29 @@ export class Cursor {
     const cached = historyOf(replica).readCached(from, through, options.bytesMax);
     if (cached !== undefined) return this.#advance(cached, replica, options);
     // Gigabytes of chunks may lie between two batches.
-    if (from !== this.#foundIndex && from <= (findState(replica, ChunkDirectory)?.lastIndex ?? 0)) return this.#lookUp(replica);
+    if (from !== this.#foundIndex && from <= (findState(replica, ChunkDirectory)?.lastIndex ?? 0))
+      return this.#lookUp(replica);
     if (disk.turn === undefined) return this.#awaitTurn(replica, options, disk);
     const seeks = this.#seeks;
     return this.#readDisk(replica, from, through, options.bytesMax).then((frames) => {
       if (frames === undefined) return undefined;
       disk.bytes += bytesOf(frames);
       // The partition forgets which of the compacted batches were aborted.
-      return seeks !== this.#seeks || this.#position < compactedOffset(replica) ? undefined : this.#advance(frames, replica, options);
+      return seeks !== this.#seeks || this.#position < compactedOffset(replica)
+        ? undefined
+        : this.#advance(frames, replica, options);
     });
   }
 
-  /** A read ends before an open transaction. While transactions overlap, the batches behind it would otherwise be read again after each commit. */
+  /**
+   * A read ends before an open transaction. While transactions overlap, the batches behind it would otherwise be read
+   * again after each commit.
+   */
   #lastReadableIndex(replica: Replica): LogIndex {
-    const unreadable = this.end(replica) < replica.highWatermark ? findState(replica, OpenTransactions)?.firstUnreadableIndex() : undefined;
+    const unreadable =
+      this.end(replica) < replica.highWatermark
+        ? findState(replica, OpenTransactions)?.firstUnreadableIndex()
+        : undefined;
     return unreadable === undefined ? replica.commitIndex : indexPlus(unreadable, -1);
   }
 
@@ -289,7 +356,9 @@ export class Cursor {
     let fragments = chunk.records === 0 && !withHidden ? [] : this.#chunks.find(chunk);
     if (fragments === undefined) {
       if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
-      fragments = await this.#load(chunk.index <= localStartOf(replica).index, () => this.#chunks.load(historyOf(replica), chunk));
+      fragments = await this.#load(chunk.index <= localStartOf(replica).index, () =>
+        this.#chunks.load(historyOf(replica), chunk),
+      );
       disk.bytes += chunk.bytes;
       if (directory?.next(this.#position) !== chunk) return undefined;
     }
@@ -309,7 +378,9 @@ export class Cursor {
     const seeks = this.#seeks;
     const position = this.#position;
     try {
-      const found = await this.#load(position < localStartOf(replica).offset, () => historyOf(replica).indexOfOffset(position));
+      const found = await this.#load(position < localStartOf(replica).offset, () =>
+        historyOf(replica).indexOfOffset(position),
+      );
       if (seeks !== this.#seeks) return;
       this.#replica = replica;
       this.#index = found;
@@ -330,7 +401,10 @@ export class Cursor {
     return disk.turn === undefined ? [] : undefined;
   }
 
-  /** Moves past aborted records without reading them. The hidden batches of a copy count as aborted, so a reader that wants them passes nothing there. */
+  /**
+   * Moves past aborted records without reading them. The hidden batches of a copy count as aborted, so a reader that
+   * wants them passes nothing there.
+   */
   #passAborted(replica: Replica): void {
     if (this.#at.withHidden === true && this.#position < (findState(replica, CopyState)?.copiedEnd ?? 0)) return;
     const next = this.#at.uncommitted === true ? this.#position : abortedOffsets(replica).nextGap(this.#position);
@@ -341,16 +415,20 @@ export class Cursor {
 
   /** Returns `#index`, or undefined if the replica was replaced or its log no longer contains the entry at `#index`. */
   #knownIndex(replica: Replica): LogIndex | undefined {
-    const isLost = this.#replica !== replica || (this.#index !== undefined && this.#index <= historyOf(replica).logStart.index);
+    const isLost =
+      this.#replica !== replica || (this.#index !== undefined && this.#index <= historyOf(replica).logStart.index);
     return isLost ? undefined : this.#index;
   }
 
   async #readDisk(replica: Replica, from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[] | undefined> {
     const fittingBytes = Math.max(SHORTENED_READ_BYTES_MIN, Math.ceil(bytesMax / this.#growth));
     try {
-      return await this.#load(from <= localStartOf(replica).index, () => historyOf(replica).read(from, through, Math.min(bytesMax, fittingBytes)));
+      return await this.#load(from <= localStartOf(replica).index, () =>
+        historyOf(replica).read(from, through, Math.min(bytesMax, fittingBytes)),
+      );
     } catch (error) {
-      // Retention may have deleted the segment during the read. The caller then looks up the position again, or finds that it is out of range.
+      // Retention may have deleted the segment during the read. The caller then looks up the position again, or finds
+      // that it is out of range.
       if (from <= historyOf(replica).logStart.index) return undefined;
       throw error;
     }
@@ -369,7 +447,8 @@ export class Cursor {
           if (this.#position < earliestOffset(replica)) break;
           if (abortedOffsets(replica).has(next - 1)) this.#position = next;
         }
-        if (frame.isAborted && (this.#at.uncommitted !== true || this.#at.withoutAborted)) this.#position = offset(Math.max(this.#position, next));
+        if (frame.isAborted && (this.#at.uncommitted !== true || this.#at.withoutAborted))
+          this.#position = offset(Math.max(this.#position, next));
         if (next > this.#position) {
           bytes += frameBytes(frame);
           if (bytes > bytesMax && !(atLeastOne && taken.length === 0)) break;

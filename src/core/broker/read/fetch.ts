@@ -19,8 +19,9 @@ export interface FetchOptions extends CursorOptions, ConfirmOptions {
 }
 
 /**
- * Returns record batches, beginning with the one that contains the requested offset. Waits until `bytesMin` bytes are available, for at most `waitMsMax`. The
- * wait also ends when the next batch does not fit into the answer, when this broker no longer serves the partition, or when `signal` is aborted.
+ * Returns record batches, beginning with the one that contains the requested offset. Waits until `bytesMin` bytes are
+ * available, for at most `waitMsMax`. The wait also ends when the next batch does not fit into the answer, when this
+ * broker no longer serves the partition, or when `signal` is aborted.
  */
 export async function fetch(options: FetchOptions, request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {
   const cursor = new Cursor(options, request, request.offset);
@@ -38,18 +39,26 @@ export async function fetch(options: FetchOptions, request: FetchRequest, signal
       frames.push(...more);
       replica = cursor.check();
       const hasSkipped = request.filter !== undefined && cursor.position > before;
-      // Waiting would not help: the next batch is readable but does not fit into the answer, or the caller has aborted the fetch.
+      // Waiting would not help: the next batch is readable but does not fit into the answer, or the caller has aborted
+      // the fetch.
       if (more.length === 0 && !hasSkipped && cursor.position < cursor.end(replica)) bytes = Number.POSITIVE_INFINITY;
     } catch (error) {
-      // The batches in `partial` are committed, so they are returned even if a later read fails, for example because this broker has lost the leadership.
+      // The batches in `partial` are committed, so they are returned even if a later read fails, for example because
+      // this broker has lost the leadership.
       if (partial !== undefined && partial.frames.length > 0) return partial;
       throw error;
     }
     partial = fetchResult(options.partitions, replica, cursor, [...frames]);
     const waitMs = waitUntilMs - options.clock.monotonicMs();
-    if (bytes >= request.bytesMin || waitMs <= 0 || (request.endsWithProgress === true && cursor.position > request.offset)) return partial;
+    if (
+      bytes >= request.bytesMin ||
+      waitMs <= 0 ||
+      (request.endsWithProgress === true && cursor.position > request.offset)
+    )
+      return partial;
     // The caller may have aborted the fetch during the read. A signal that is already aborted would not end the wait.
-    if (cursor.position >= cursor.end(replica) && !signal.aborted) await waitForChange(options, replica, cursor, { waitMs, signal });
+    if (cursor.position >= cursor.end(replica) && !signal.aborted)
+      await waitForChange(options, replica, cursor, { waitMs, signal });
   }
 }
 
@@ -66,7 +75,11 @@ export const fetchResult = (
   leader: { nodeId: partitions.self, term: replica.term },
 });
 
-/** Resolves when the cursor is no longer caught up, when `waitMs` has passed, or when `signal` is aborted. @throws QuireError THROTTLED */
+/**
+ * Resolves when the cursor is no longer caught up, when `waitMs` has passed, or when `signal` is aborted.
+ *
+ * @throws QuireError THROTTLED
+ */
 function waitForChange(
   options: FetchOptions,
   replica: Replica,
@@ -76,7 +89,8 @@ function waitForChange(
   if (options.waiters >= options.waitersMax) {
     throw new QuireError(
       "THROTTLED",
-      `${options.waiters} fetches wait for records on this broker, which is the limit; set max_wait_ms to 0, or use Subscribe`,
+      `${options.waiters} fetches wait for records on this broker, which is the limit; ` +
+        "set max_wait_ms to 0, or use Subscribe",
       {
         details: { waiters: options.waiters, limit: options.waitersMax },
         retryAfterMs: 500,

@@ -3,8 +3,8 @@ import { filterLimits } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 
 /**
- * Limits the work of all filtered reads of a broker in each turn of the event loop. A limit for each read would not be enough: a thousand reads would
- * together delay the heartbeats of the replicas.
+ * Limits the work of all filtered reads of a broker in each turn of the event loop. A limit for each read would not be
+ * enough: a thousand reads would together delay the heartbeats of the replicas.
  */
 export class FilterTurns {
   readonly #clock: Pick<Clock, "soon">;
@@ -16,7 +16,10 @@ export class FilterTurns {
     this.#clock = clock;
   }
 
-  /** Calls `work` now or in a later turn, in the order of the calls. It returns its number of steps, which should not be far above `stepsPerTurn`. */
+  /**
+   * Calls `work` now or in a later turn, in the order of the calls. It returns its number of steps, which should not be
+   * far above `stepsPerTurn`.
+   */
   run(work: () => number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {

@@ -1,9 +1,10 @@
 /**
- * The index of a log trusts the largest timestamp in the header of each batch, and some headers understate it: a broker does not unpack every compressed batch,
- * and earlier releases stored the first timestamp if a producer omitted the largest one. A search by time therefore also reads the records before its result.
+ * The index of a log trusts the largest timestamp in the header of each batch, and some headers understate it: a broker
+ * does not unpack every compressed batch, and earlier releases stored the first timestamp if a producer omitted the
+ * largest one. A search by time therefore also reads the records before its result.
  *
- * An understated batch that reaches the wanted time is usually among the last ones before that result. To read all earlier ones would make the cost of every
- * search grow with the log.
+ * An understated batch that reaches the wanted time is usually among the last ones before that result. To read all
+ * earlier ones would make the cost of every search grow with the log.
  */
 
 import { QuireError } from "../../../base/errors.js";
@@ -19,7 +20,10 @@ import { findState } from "../partition/partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
 
-/** How far a search reads back from its latest result, in uncompressed bytes. The second size applies once it has met an understated batch. */
+/**
+ * How far a search reads back from its latest result, in uncompressed bytes. The second size applies once it has met an
+ * understated batch.
+ */
 const NEAR_BYTES = MIB;
 const FAR_BYTES = 16 * MIB;
 /** The fixed cost of a batch or another entry, as a size. */
@@ -78,7 +82,10 @@ export function throwIfCancelled({ signal }: TimeSearch): void {
   if (signal?.aborted === true) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
 }
 
-/** Returns the last batches before the offset `to`. The stretch is empty if compaction or a trim has moved them during the read, or if they are too large. */
+/**
+ * Returns the last batches before the offset `to`. The stretch is empty if compaction or a trim has moved them during
+ * the read, or if they are too large.
+ */
 async function readBefore(
   { codec }: RecordTimes,
   replica: Replica,
@@ -111,7 +118,10 @@ async function readBefore(
       frame.kind === EntryKind.records &&
       frame.baseOffset >= from &&
       (uncommitted || !(frame.isAborted ?? abortedOffsets(replica).has(endOffsetOf(frame) - 1)));
-    const wastedBytes = frames.reduce((sum, frame) => (isReadable(frame) ? sum : sum + ENTRY_BYTES + frame.body.length), 0);
+    const wastedBytes = frames.reduce(
+      (sum, frame) => (isReadable(frame) ? sum : sum + ENTRY_BYTES + frame.body.length),
+      0,
+    );
     return { from, batches: frames.filter(isReadable).map(fragmentOfFrame), entries: frames.length, wastedBytes };
   } catch (thrown) {
     if (isMoved() || first <= log.logStart.index) return again;

@@ -11,12 +11,17 @@ import type { ReadTarget } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 
 const CACHE_BYTES = 16 * MIB;
-/** A converted batch is divided into parts of at most this size, or of one record, because it may be 30 times as large as a message to a client. */
+/**
+ * A converted batch is divided into parts of at most this size, or of one record, because it may be 30 times as large
+ * as a message to a client.
+ */
 const PART_BYTES = 512 * KIB;
 
 /** Whether a frame is a Kafka batch that a reader does not understand. */
 export const needsConversion = ({ bodyFormat, body }: Frame, { kafkaCompressions }: ReadTarget): boolean =>
-  bodyFormat === BodyFormat.kafkaBatch && kafkaCompressions !== undefined && (kafkaCompressions & (1 << kafkaCompressionOf(body))) === 0;
+  bodyFormat === BodyFormat.kafkaBatch &&
+  kafkaCompressions !== undefined &&
+  (kafkaCompressions & (1 << kafkaCompressionOf(body))) === 0;
 
 interface Part {
   readonly first: number;
@@ -25,7 +30,9 @@ interface Part {
   readonly records: Buffer;
 }
 
-/** Converts Kafka batches for the readers that do not understand them. One instance serves all partitions of a broker. */
+/**
+ * Converts Kafka batches for the readers that do not understand them. One instance serves all partitions of a broker.
+ */
 export class KafkaConversions {
   readonly #records: RecordCodec;
   readonly #pause: () => Promise<void>;
@@ -40,8 +47,8 @@ export class KafkaConversions {
   }
 
   /**
-   * Returns frames with the records of a committed Kafka batch, in Quire's format. Each fits into a message. Copies get the parts of a compressed batch with gzip.
-   * Others get only a record with gzip that is larger than any batch.
+   * Returns frames with the records of a committed Kafka batch, in Quire's format. Each fits into a message. Copies get
+   * the parts of a compressed batch with gzip. Others get only a record with gzip that is larger than any batch.
    *
    * @param bytesMax see `servedBytesMaxOf`
    * @throws QuireError CORRUPT_BATCH, RECORD_TOO_LARGE, UNSUPPORTED
@@ -54,28 +61,42 @@ export class KafkaConversions {
   ): Promise<readonly Frame[]> {
     const isPacked = isCopy && isCompressed(frame);
     const key = ConversionCache.keyOf(`${replicaSetId}/${isPacked}/${bytesMax}`, frame);
-    const parts = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, isPacked, bytesMax).catch(toRefusal)));
+    const parts =
+      this.#cache.find(key) ??
+      (await this.#cache.convert(key, () => this.#convert(frame, isPacked, bytesMax).catch(toRefusal)));
     if (!(parts instanceof QuireError)) return parts;
     // A client that knows the format reports the problem for this batch alone, and can continue.
     if (kafkaCompressions !== 0) return [frame];
-    // One bad producer must not stop backups and mirrors. The copy keeps the bytes and the offsets, as a batch that cannot be read either.
+    // One bad producer must not stop backups and mirrors. The copy keeps the bytes and the offsets, as a batch that
+    // cannot be read either.
     if (isCopy && parts.reason !== "UNSUPPORTED")
-      return [{ ...frame, bodyFormat: BodyFormat.quireRecords, batch: { ...frame.batch, compression: Compression.gzip } }];
+      return [
+        { ...frame, bodyFormat: BodyFormat.quireRecords, batch: { ...frame.batch, compression: Compression.gzip } },
+      ];
     const details = { offset: frame.baseOffset, nextOffset: endOffsetOf(frame) };
-    throw new QuireError(parts.reason, `${parts.message}; to skip the batch, continue at offset ${details.nextOffset}`, { details, cause: parts });
+    throw new QuireError(
+      parts.reason,
+      `${parts.message}; to skip the batch, continue at offset ${details.nextOffset}`,
+      { details, cause: parts },
+    );
   }
 
   async #convert(frame: Frame, isPacked: boolean, bytesMax: number): Promise<Frame[]> {
     const { baseOffset, batch, body } = frame;
-    const records = await this.#records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, this.#pause);
+    const records = await this.#records.fromKafka(
+      { baseOffset, baseTimestampMs: batch.baseTimestampMs, body },
+      this.#pause,
+    );
     const frames: Frame[] = [];
     for (const part of this.#divide(records, batch)) {
       if (frames.length > 0) await this.#pause();
-      const partBody = isPacked || part.records.length > bytesMax ? await this.#records.gzip(part.records) : part.records;
+      const partBody =
+        isPacked || part.records.length > bytesMax ? await this.#records.gzip(part.records) : part.records;
       if (partBody.length > bytesMax) {
         throw new QuireError(
           "RECORD_TOO_LARGE",
-          `the record at offset ${baseOffset + part.first} is ${partBody.length} bytes with gzip; the limit is ${bytesMax}`,
+          `the record at offset ${baseOffset + part.first} is ${partBody.length} bytes with gzip; ` +
+            `the limit is ${bytesMax}`,
           { details: { bytes: partBody.length, limit: bytesMax } },
         );
       }
@@ -87,7 +108,12 @@ export class KafkaConversions {
   *#divide(records: Buffer, { baseTimestampMs }: RecordBatchHeader): Generator<Part> {
     const cursor = this.#records.cursor(records);
     let [first, count, start, end, deltaMs] = [0, 0, 0, 0, 0];
-    const part = (): Part => ({ first, recordCount: count - first, maxTimestampMs: baseTimestampMs + deltaMs, records: records.subarray(start, end) });
+    const part = (): Part => ({
+      first,
+      recordCount: count - first,
+      maxTimestampMs: baseTimestampMs + deltaMs,
+      records: records.subarray(start, end),
+    });
     while (cursor.next()) {
       if (count > first && cursor.end - start > PART_BYTES) {
         yield part();

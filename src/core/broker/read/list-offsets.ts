@@ -23,16 +23,24 @@ export interface ListOptions extends ConfirmOptions {
 
 export interface ListedOffset {
   readonly offset: Offset;
-  /** The largest timestamp of the batch that a search by timestamp has found. Undefined for other positions, and if no batch was found. */
+  /**
+   * The largest timestamp of the batch that a search by timestamp has found. Undefined for other positions, and if no
+   * batch was found.
+   */
   readonly timestampMs: number | undefined;
   readonly term: Term;
 }
 
 /**
- * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
- * before the call.
+ * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account
+ * all records that were committed before the call.
  */
-export async function listOffset(options: ListOptions, at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
+export async function listOffset(
+  options: ListOptions,
+  at: ReadTarget,
+  position: Position | TimeFrom,
+  signal?: AbortSignal,
+): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -63,9 +71,13 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
   const earliest = earliestOffset(replica);
   const latest = replica.highWatermark;
   if (requested >= earliest && requested <= latest) return requested;
-  throw new QuireError("OFFSET_OUT_OF_RANGE", `${at.topic}/${at.partition} has offsets ${earliest} to ${latest}, not ${requested}`, {
-    details: { topic: at.topic, partition: at.partition, offset: requested, earliest, latest, term: replica.term },
-  });
+  throw new QuireError(
+    "OFFSET_OUT_OF_RANGE",
+    `${at.topic}/${at.partition} has offsets ${earliest} to ${latest}, not ${requested}`,
+    {
+      details: { topic: at.topic, partition: at.partition, offset: requested, earliest, latest, term: replica.term },
+    },
+  );
 }
 
 interface BoundedSearch extends TimeSearch {
@@ -84,20 +96,32 @@ async function atTimestamp(
   const start = offset(Math.max(from, earliestOffset(replica)));
   const search = { timestampMs, uncommitted, end, signal };
   const indexed = start < end ? await findBatch(replica, search, start) : undefined;
-  const found = (await findUnderstatedBatch(times, replica, search, { from: start, to: Math.min(indexed?.baseOffset ?? end, end) })) ?? indexed;
+  const found =
+    (await findUnderstatedBatch(times, replica, search, {
+      from: start,
+      to: Math.min(indexed?.baseOffset ?? end, end),
+    })) ?? indexed;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
-  return { offset: offset(Math.max(found.baseOffset, from, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
+  return {
+    offset: offset(Math.max(found.baseOffset, from, earliestOffset(replica))),
+    timestampMs: found.maxTimestampMs,
+  };
 }
 
-/** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile, and a trim may delete them. */
+/**
+ * Searches the chunks and then the batches after them. Compaction may move records from the latter to the former
+ * meanwhile, and a trim may delete them.
+ */
 async function findBatch(replica: Replica, search: BoundedSearch, start: Offset): Promise<Fragment | undefined> {
-  const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= search.timestampMs;
+  const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean =>
+    maxTimestampMs >= search.timestampMs;
   const hasBatchAt = (from: Offset): boolean => from >= Math.max(compactedOffset(replica), earliestOffset(replica));
   for (let from = start; ; from = offset(Math.max(from, earliestOffset(replica)))) {
     const directory = findState(replica, ChunkDirectory);
     const searchedTo = offset(Math.max(from, compactedOffset(replica)));
-    const compacted = directory && (await findFragment(historyOf(replica), directory, { from, mayHave: isLate, isWanted: isLate }));
+    const compacted =
+      directory && (await findFragment(historyOf(replica), directory, { from, mayHave: isLate, isWanted: isLate }));
     if (compacted !== undefined || searchedTo >= replica.highWatermark) return compacted;
     from = searchedTo;
     try {
@@ -110,8 +134,8 @@ async function findBatch(replica: Replica, search: BoundedSearch, start: Offset)
 }
 
 /**
- * Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. The log also finds trimmed and aborted batches, so the
- * search may take several rounds.
+ * Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. The log also
+ * finds trimmed and aborted batches, so the search may take several rounds.
  *
  * @throws QuireError CANCELLED
  */
@@ -125,7 +149,11 @@ async function findFrame(replica: Replica, search: BoundedSearch, start: Offset)
     const next = offset(uncommitted ? kept : abortedOffsets(replica).nextGap(kept));
     if (next >= end) return undefined;
     // One large read passes many short aborted transactions, each of which would otherwise take a round.
-    const frames = await log.read(next === found.baseOffset ? found.index : await log.indexOfOffset(next), replica.commitIndex, MIB);
+    const frames = await log.read(
+      next === found.baseOffset ? found.index : await log.indexOfOffset(next),
+      replica.commitIndex,
+      MIB,
+    );
     for (const frame of frames) {
       if (frame.kind !== EntryKind.records || (!uncommitted && frame.isAborted)) continue;
       if (!uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;

@@ -15,15 +15,22 @@ export interface ReaderOptions extends CursorOptions, ConfirmOptions {
   readonly clock: Clock;
 }
 
-/** While a reader keeps up and its filter matches nothing, it reports its position at this interval instead of after each batch. */
+/**
+ * While a reader keeps up and its filter matches nothing, it reports its position at this interval instead of after
+ * each batch.
+ */
 const PROGRESS_MS = 250;
 /**
- * A filtered reader that is behind answers after this many scans, with or without a match. A message for each scan would cost the client more than the few
- * records in it, and more scans would hold up the other subscriptions of the stream.
+ * A filtered reader that is behind answers after this many scans, with or without a match. A message for each scan
+ * would cost the client more than the few records in it, and more scans would hold up the other subscriptions of the
+ * stream.
  */
 const SCANS_MAX = 8;
 
-/** Reads a partition in order for a subscription. A reader that has caught up costs little: it only has a callback registered with `PartitionWatch`. */
+/**
+ * Reads a partition in order for a subscription. A reader that has caught up costs little: it only has a callback
+ * registered with `PartitionWatch`.
+ */
 export class LocalReader implements PartitionReader {
   readonly #options: ReaderOptions;
   readonly #at: ReadTarget;
@@ -70,7 +77,9 @@ export class LocalReader implements PartitionReader {
     try {
       for (let scans = 1; ; scans++) {
         const end = this.#cursor.end(this.#replica());
-        const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
+        const frames = await withConfirmedRange(this.#options, this.#at, () =>
+          this.#cursor.read(bytesMax, true, () => !this.#isClosed),
+        );
         if (this.#isClosed) return undefined;
         const replica = this.#replica();
         this.#cursor.check();
@@ -85,7 +94,8 @@ export class LocalReader implements PartitionReader {
         const { position } = this.#cursor;
         if (position > this.#reported && this.#seeks === seeks) {
           const isBehind = position < this.#cursor.end(replica);
-          if (this.#at.filter === undefined || (isBehind ? scans >= SCANS_MAX : !this.#keepsUp || this.#isProgressDue)) return this.#report(replica, []);
+          if (this.#at.filter === undefined || (isBehind ? scans >= SCANS_MAX : !this.#keepsUp || this.#isProgressDue))
+            return this.#report(replica, []);
           if (isBehind) continue;
           this.#progressTimer ??= this.#options.clock.after(PROGRESS_MS, this.#onProgressDue);
         }
@@ -117,7 +127,10 @@ export class LocalReader implements PartitionReader {
     this.#progressTimer?.cancel();
   }
 
-  /** Adds the matches of further scans while the result is small. Returns undefined if the reader was moved or closed meanwhile. */
+  /**
+   * Adds the matches of further scans while the result is small. Returns undefined if the reader was moved or closed
+   * meanwhile.
+   */
   async #extend(first: FetchResult, bytesMax: number, scansMax: number): Promise<FetchResult | undefined> {
     const seeks = this.#seeks;
     let result = first;
@@ -165,12 +178,19 @@ export class LocalReader implements PartitionReader {
     this.#ready();
   };
 
-  /** A reader without credit does not notice the deletion of its topic, and its position means nothing in a later topic of the same name. */
+  /**
+   * A reader without credit does not notice the deletion of its topic, and its position means nothing in a later topic
+   * of the same name.
+   */
   #replica(): Replica {
     const { replica } = this.#options.partitions.serving(this.#at);
     if (replica.replicaSetId === this.#replicaSetId) return replica;
     const { topic } = this.#at;
-    throw new QuireError("TOPIC_NOT_FOUND", `topic ${JSON.stringify(topic)} was deleted and created again; subscribe again`, { details: { topic } });
+    throw new QuireError(
+      "TOPIC_NOT_FOUND",
+      `topic ${JSON.stringify(topic)} was deleted and created again; subscribe again`,
+      { details: { topic } },
+    );
   }
 
   #startWatching(replica: Replica): void {

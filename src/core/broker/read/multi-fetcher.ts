@@ -26,8 +26,8 @@ interface Part {
 }
 
 /**
- * Answers the successive fetches of one consumer. Keeps the cursors of the last fetch, because the next one nearly always continues there, and a new cursor
- * must search the log for its offset. Holds nothing that must be closed.
+ * Answers the successive fetches of one consumer. Keeps the cursors of the last fetch, because the next one nearly
+ * always continues there, and a new cursor must search the log for its offset. Holds nothing that must be closed.
  */
 export class LocalMultiFetcher implements MultiFetcher {
   readonly #options: FetchOptions;
@@ -54,11 +54,13 @@ export class LocalMultiFetcher implements MultiFetcher {
         // The usual partition has no new records, and costs no promise.
         if (this.#isCaughtUp(part)) continue;
         bytes += await this.#read(part, bytesMax - bytes, bytes === 0, signal);
-        // The answer is full. Each further partition would read a batch from disk, only to find that it does not fit either.
+        // The answer is full. Each further partition would read a batch from disk, only to find that it does not fit
+        // either.
         if (part.isFull && bytesMax - bytes < part.target.bytesMax - part.bytes) bytesMax = bytes;
       }
       const waitMs = waitUntilMs - clock.monotonicMs();
-      if (bytes >= request.bytesMin || waitMs <= 0 || signals.some(({ aborted }) => aborted) || parts.some(endsWait)) return parts.map(outcomeOf);
+      if (bytes >= request.bytesMin || waitMs <= 0 || signals.some(({ aborted }) => aborted) || parts.some(endsWait))
+        return parts.map(outcomeOf);
       if (parts.every((part) => this.#isCaughtUp(part))) await this.#waitForChange(parts, waitMs, signals);
     }
   }
@@ -127,7 +129,9 @@ export class LocalMultiFetcher implements MultiFetcher {
         for (const signal of signals) signal.removeEventListener("abort", end);
         resolve();
       };
-      const watches = parts.map(({ replica, cursor }) => replica && watch.watch(replica, () => cursor.isCaughtUp(replica) || end()));
+      const watches = parts.map(
+        ({ replica, cursor }) => replica && watch.watch(replica, () => cursor.isCaughtUp(replica) || end()),
+      );
       this.#waits.add(end);
       const timer = clock.after(waitMs, end);
       for (const signal of signals) signal.addEventListener("abort", end, { once: true });
@@ -135,13 +139,22 @@ export class LocalMultiFetcher implements MultiFetcher {
   }
 }
 
-/** A producer with acks=1 learns offsets before they are committed. After OFFSET_OUT_OF_RANGE, a consumer that seeks there would reset its position. */
+/**
+ * A producer with acks=1 learns offsets before they are committed. After OFFSET_OUT_OF_RANGE, a consumer that seeks
+ * there would reset its position.
+ */
 function checkCommitted({ topic, partition, offset }: FetchTarget, { highWatermark, log }: Replica): void {
   if (offset <= highWatermark || offset > log.endOffset) return;
-  throw new QuireError("NOT_READY", `the records of ${topic}/${partition} before offset ${offset} are not committed yet; try again in a moment`);
+  throw new QuireError(
+    "NOT_READY",
+    `the records of ${topic}/${partition} before offset ${offset} are not committed yet; try again in a moment`,
+  );
 }
 
-/** Whether a partition ends the wait: it has failed, it can add nothing more, or it has passed only offsets without records. */
+/**
+ * Whether a partition ends the wait: it has failed, it can add nothing more, or it has passed only offsets without
+ * records.
+ */
 const endsWait = ({ error, isFull, frames, cursor, target }: Part): boolean =>
   error !== undefined || isFull || (frames.length === 0 && cursor.position > target.offset);
 

@@ -9,7 +9,11 @@ export class ReadMetrics {
   readonly #fetchSeconds: Histogram;
   readonly #endToEndSeconds: Histogram;
 
-  constructor({ clock, time, metrics }: { readonly clock: Clock; readonly time: ClusterTime; readonly metrics: Metrics }) {
+  constructor({
+    clock,
+    time,
+    metrics,
+  }: { readonly clock: Clock; readonly time: ClusterTime; readonly metrics: Metrics }) {
     this.#clock = clock;
     this.#time = time;
     this.#fetchSeconds = metrics.histogram("quire_fetch_duration_seconds", {});
@@ -26,9 +30,10 @@ export class ReadMetrics {
   }
 
   /**
-   * Records the age of the first batch that a consumer gets after it had read everything. Both times come from the cluster time of this broker, so wrong clocks
-   * of producers and of other brokers make no difference. Batches that an earlier leader has accepted do not count, and neither do frames of version 1, which
-   * have no such time. Cluster time can be corrected in between. Ages below 0 are therefore ignored.
+   * Records the age of the first batch that a consumer gets after it had read everything. Both times come from the
+   * cluster time of this broker, so wrong clocks of producers and of other brokers make no difference. Batches that an
+   * earlier leader has accepted do not count, and neither do frames of version 1, which have no such time. Cluster time
+   * can be corrected in between. Ages below 0 are therefore ignored.
    */
   delivered({ term, acceptedTimeMs }: Frame, replica: Replica): void {
     if (acceptedTimeMs === 0 || term !== replica.term) return;

@@ -4,8 +4,8 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 
 /**
- * The lowest pace is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN` × the largest number of readers of one
- * partition. At this pace, each reader catches up.
+ * The lowest pace is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN` ×
+ * the largest number of readers of one partition. At this pace, each reader catches up.
  */
 const BYTES_PER_SECOND_MIN = 16 * MIB;
 const WRITTEN_TIMES_MIN = 1.5;
@@ -24,8 +24,8 @@ interface Waiting {
 }
 
 /**
- * Limits how fast a broker reads records from disk while producers write, by a `YieldingRate`. Reads from memory are not limited. All partitions of a broker
- * share one pace. A timer runs only while a read waits.
+ * Limits how fast a broker reads records from disk while producers write, by a `YieldingRate`. Reads from memory are
+ * not limited. All partitions of a broker share one pace. A timer runs only while a read waits.
  */
 export class ReadPace {
   readonly #clock: Clock;
@@ -33,7 +33,10 @@ export class ReadPace {
   /** The earliest time of the next read, on the monotonic clock. */
   #freeMs: number;
   readonly #waiting = new Fifo<Waiting>();
-  /** The number of reads of each replica that are in progress or waiting. `#readersMax` is the highest of these numbers in the current period. */
+  /**
+   * The number of reads of each replica that are in progress or waiting. `#readersMax` is the highest of these numbers
+   * in the current period.
+   */
   readonly #readers = new Map<object, number>();
   #readersMax = 1;
   #isClosed = false;
@@ -41,7 +44,9 @@ export class ReadPace {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#rate = new YieldingRate(clock, (committed) => Math.max(BYTES_PER_SECOND_MIN, committed * WRITTEN_TIMES_MIN * this.#readersMax));
+    this.#rate = new YieldingRate(clock, (committed) =>
+      Math.max(BYTES_PER_SECOND_MIN, committed * WRITTEN_TIMES_MIN * this.#readersMax),
+    );
     this.#freeMs = clock.monotonicMs();
   }
 
@@ -57,11 +62,13 @@ export class ReadPace {
   }
 
   /**
-   * Waits until the caller may read from disk, which can take seconds. Callers are served in order. After the read, the caller must call `done`.
+   * Waits until the caller may read from disk, which can take seconds. Callers are served in order. After the read, the
+   * caller must call `done`.
    *
    * @param source the partition's replica; the reads of each source are counted
    * @param bytesMax the requested size of the read
-   * @param isWanted called at the end of a wait; if it returns false, the promise resolves with undefined, and nothing may be read
+   * @param isWanted called at the end of a wait; if it returns false, the promise resolves with undefined, and nothing
+   *   may be read
    */
   async turn(source: object, bytesMax: number, isWanted: () => boolean): Promise<Turn | undefined> {
     this.#adjust();

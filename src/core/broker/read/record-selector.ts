@@ -12,7 +12,9 @@ import type { RecordCodec } from "../formats/record-codec.js";
 import { FilterTurns } from "./filter-turns.js";
 
 const CACHE_BYTES = 16 * MIB;
-/** An uncompressed batch with at most this many records is divided again for each read, which is cheaper than the cache. */
+/**
+ * An uncompressed batch with at most this many records is divided again for each read, which is cheaper than the cache.
+ */
 const UNCACHED_RECORDS_MAX = 2_000;
 /** A fragment ends at this size, because an uncompressed batch may be 30 times as large as a message to a client. */
 const FRAGMENT_BYTES = 512 * KIB;
@@ -27,7 +29,10 @@ export interface SelectionRequest {
   readonly matcher: RecordMatcher;
   /** Earlier records are not selected. */
   readonly from: Offset;
-  /** The maximum size of the fragments with their headers. With `atLeastOne`, the first record is selected even if it is larger. */
+  /**
+   * The maximum size of the fragments with their headers. With `atLeastOne`, the first record is selected even if it is
+   * larger.
+   */
   readonly bytesMax: number;
   readonly atLeastOne: boolean;
   /** See `servedBytesMaxOf`. Default: the limit of a usual topic. */
@@ -40,7 +45,9 @@ export interface Selected {
   readonly fragmentBytes: number;
   /** The first record that is neither selected nor skipped, and its frame. Undefined if there is none. */
   readonly rest: { readonly frame: Frame; readonly offset: Offset } | undefined;
-  /** Set if the frame of `rest` cannot be read. It is never passed on, because its readable records would be unfiltered. */
+  /**
+   * Set if the frame of `rest` cannot be read. It is never passed on, because its readable records would be unfiltered.
+   */
   readonly error: QuireError | undefined;
 }
 
@@ -50,7 +57,10 @@ interface Divided {
   readonly ends: Int32Array;
 }
 
-/** Selects the records that match a filter from committed batches of any format. One instance serves all partitions of a broker. */
+/**
+ * Selects the records that match a filter from committed batches of any format. One instance serves all partitions of a
+ * broker.
+ */
 export class RecordSelector {
   readonly #records: RecordCodec;
   readonly #turns: FilterTurns;
@@ -79,7 +89,11 @@ export class RecordSelector {
   #work(selection: Selection): number {
     const before = selection.steps;
     const stepsMax = before + filterLimits.stepsPerTurn;
-    for (let frame = selection.frame; frame !== undefined && !selection.isOver && selection.steps < stepsMax; frame = selection.frame) {
+    for (
+      let frame = selection.frame;
+      frame !== undefined && !selection.isOver && selection.steps < stepsMax;
+      frame = selection.frame
+    ) {
       if (selection.divided === undefined) {
         if (!isCheap(frame)) break;
         selection.begin(this.#divide(frame));
@@ -99,17 +113,24 @@ export class RecordSelector {
 
   async #divideCached(frame: Frame, { replicaSetId, recordBytesMax }: SelectionRequest): Promise<Divided | QuireError> {
     const key = `${ConversionCache.keyOf(replicaSetId, frame)}/${frame.offsetSpan}/${recordBytesMax}`;
-    return this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#divideInSlices(frame, recordBytesMax).catch(toRefusal)));
+    return (
+      this.#cache.find(key) ??
+      (await this.#cache.convert(key, () => this.#divideInSlices(frame, recordBytesMax).catch(toRefusal)))
+    );
   }
 
   async #divideInSlices(frame: Frame, recordBytesMax: number | undefined): Promise<Divided> {
     const body = await this.#plainBody(frame);
-    return { body, ends: (await this.#records.layoutInSlices(body, frame.batch.recordCount, this.#pause, recordBytesMax)).ends };
+    return {
+      body,
+      ends: (await this.#records.layoutInSlices(body, frame.batch.recordCount, this.#pause, recordBytesMax)).ends,
+    };
   }
 
   #plainBody(frame: Frame): Buffer | Promise<Buffer> {
     const { baseOffset, batch, body } = frame;
-    if (frame.bodyFormat === BodyFormat.kafkaBatch) return this.#records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, this.#pause);
+    if (frame.bodyFormat === BodyFormat.kafkaBatch)
+      return this.#records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, this.#pause);
     // The cache gets a copy, because a slice would keep the whole read in memory.
     return hasPlainBody(frame) ? Buffer.from(body) : this.#records.uncompress(frame);
   }
@@ -194,17 +215,30 @@ class Selection {
   result(): Selected {
     const { frame } = this;
     const rest = frame && { frame, offset: offset(Math.max(this.#request.from, frame.baseOffset + this.#recordAt)) };
-    return { fragments: this.#fragments, fragmentBytes: this.#fragmentBytes, rest, error: frame && this.#error && unreadable(frame, this.#error) };
+    return {
+      fragments: this.#fragments,
+      fragmentBytes: this.#fragmentBytes,
+      rest,
+      error: frame && this.#error && unreadable(frame, this.#error),
+    };
   }
 }
 
 function unreadable(frame: Frame, cause: QuireError): QuireError {
   const nextOffset = endOffsetOf(frame);
-  const message = `the filter cannot read the batch at offset ${frame.baseOffset}: ${cause.message}; to skip the batch, continue at offset ${nextOffset}`;
-  return new QuireError(cause.reason, message, { cause, details: cause.reason === "CORRUPT_BATCH" ? { offset: frame.baseOffset, nextOffset } : {} });
+  const message =
+    `the filter cannot read the batch at offset ${frame.baseOffset}: ${cause.message}; ` +
+    `to skip the batch, continue at offset ${nextOffset}`;
+  return new QuireError(cause.reason, message, {
+    cause,
+    details: cause.reason === "CORRUPT_BATCH" ? { offset: frame.baseOffset, nextOffset } : {},
+  });
 }
 
-/** A fragment has no producer, like the batches that compaction writes. Its largest timestamp is that of the whole batch. */
+/**
+ * A fragment has no producer, like the batches that compaction writes. Its largest timestamp is that of the whole
+ * batch.
+ */
 const fragmentOf = (frame: Frame, first: number, recordCount: number, body: Buffer): Frame => ({
   version: frame.version,
   index: frame.index,

@@ -7,7 +7,10 @@ export const STORE_PENDING = new Error("the read waits for the object store");
 /** A failure is reported after this time. Kafka consumers retry without a pause, and each attempt costs a request. */
 const FAILURE_PAUSE_MS = 500;
 
-/** Lets a cursor return while the object store answers, so that the other partitions of its client go on. The next read finds the entries in the cache. */
+/**
+ * Lets a cursor return while the object store answers, so that the other partitions of its client go on. The next read
+ * finds the entries in the cache.
+ */
 export class StoreWait {
   isPending = false;
   readonly #clock: Clock;
@@ -37,7 +40,10 @@ export class StoreWait {
     // If the cache has evicted the entries already, another wait could end the same way.
     if (outcome === "loaded") return await reading;
     const answer = reading.catch((thrown: unknown) => (isStoreError(thrown) ? STORE_PENDING : undefined));
-    const result = await Promise.race([answer, new Promise<Error>((resolve) => this.#clock.soon(() => resolve(STORE_PENDING)))]);
+    const result = await Promise.race([
+      answer,
+      new Promise<Error>((resolve) => this.#clock.soon(() => resolve(STORE_PENDING))),
+    ]);
     if (result !== STORE_PENDING || waits !== this.#waits) return await reading;
     const end = (ended: "loaded" | Error): void => {
       if (waits !== this.#waits) return;

@@ -19,7 +19,10 @@ const EMPTY_LOG_BYTES_MAX = 64 * KIB;
 export interface RetentionJobOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf" | "ready">;
-  /** Whether this broker is connected to the controller and has applied its changes. Otherwise, the settings of a topic may have changed. */
+  /**
+   * Whether this broker is connected to the controller and has applied its changes. Otherwise, the settings of a topic
+   * may have changed.
+   */
   readonly isMetadataCurrent: () => boolean;
   /** Deletes the records of these segments, and returns the new log start offset. */
   readonly expire: (at: TopicPartition, segments: readonly SegmentInfo[]) => Promise<Offset>;
@@ -34,9 +37,9 @@ export interface RetentionJobOptions {
 }
 
 /**
- * Periodically deletes expired records. The leader of a partition finds expired segments by age and size, and proposes a `trim` entry, which deletes their
- * records on all replicas. The age of a segment is measured in cluster time and does not depend on the timestamps of its records. A broker has one timer for
- * all partitions.
+ * Periodically deletes expired records. The leader of a partition finds expired segments by age and size, and proposes
+ * a `trim` entry, which deletes their records on all replicas. The age of a segment is measured in cluster time and
+ * does not depend on the timestamps of its records. A broker has one timer for all partitions.
  */
 export class RetentionJob {
   readonly #options: RetentionJobOptions;
@@ -71,12 +74,14 @@ export class RetentionJob {
         // A read-only topic follows its owner, which may have another retention by now, or be lost.
         if (found === undefined || found.topic.isReadOnly || !hasRetention(found.topic.settings)) continue;
         const at = { topic: found.topic.name, partition: found.partition.partition };
-        if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
+        if (hasRecordsInHead(replica))
+          segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
         const segments = isMetadataCurrent() ? expiredSegments(replica, found.topic.settings, now) : [];
         const isOverdue = (): boolean => isHeadOverdue(replica, found.topic.settings, now);
         if (this.#expiring.has(replica) || (segments.length === 0 && !isOverdue())) continue;
         const expiry = this.#expire(replica, at, segments, isOverdue);
-        // Carrying records may wait for the object store, which must not keep the other partitions from freeing the disk.
+        // Carrying records may wait for the object store, which must not keep the other partitions from freeing the
+        // disk.
         if (storedParts(replica).length === 0) await expiry;
       }
       // The age of a segment counts from its completion, so the clock of a test cluster must not leap far beyond that.
@@ -90,7 +95,12 @@ export class RetentionJob {
     this.#timer.cancel();
   }
 
-  async #expire(replica: Replica, at: TopicPartition, segments: readonly SegmentInfo[], isOverdue: () => boolean): Promise<void> {
+  async #expire(
+    replica: Replica,
+    at: TopicPartition,
+    segments: readonly SegmentInfo[],
+    isOverdue: () => boolean,
+  ): Promise<void> {
     const { expire, completeSegment, logger } = this.#options;
     const before = replica.logStartOffset;
     this.#expiring.add(replica);
@@ -117,8 +127,9 @@ function expiredSegments(replica: Replica, retention: Retention, { earliestMs }:
 }
 
 /**
- * Whether an expired segment follows all carried records. They must then be carried again, or a partition without new records would keep all later entries,
- * such as the attempts of its jobs. Their own segments do not count, because a small `retentionBytes` would let each copy cause the next one.
+ * Whether an expired segment follows all carried records. They must then be carried again, or a partition without new
+ * records would keep all later entries, such as the attempts of its jobs. Their own segments do not count, because a
+ * small `retentionBytes` would let each copy cause the next one.
  */
 function isHeldByCarriedRecords(replica: Replica, expired: readonly SegmentInfo[]): boolean {
   const pieces = findState(replica, QueueState)?.pieces ?? [];
@@ -126,16 +137,24 @@ function isHeldByCarriedRecords(replica: Replica, expired: readonly SegmentInfo[
   return pieces.length > 0 && pieces.every(({ index }) => index <= through);
 }
 
-/** Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more entries would keep its last records. */
+/**
+ * Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more
+ * entries would keep its last records.
+ */
 function isHeadOverdue(replica: Replica, { retentionMs }: Retention, now: Moment): boolean {
   return retentionMs > 0 && replica.log.isHeadOld(now) && (hasRecordsInHead(replica) || isEmptiedQueue(replica));
 }
 
-/** Whether the log of an AMQP queue is large although no record is left. Its acknowledgements and carried records need one more entry to be deleted. */
+/**
+ * Whether the log of an AMQP queue is large although no record is left. Its acknowledgements and carried records need
+ * one more entry to be deleted.
+ */
 function isEmptiedQueue(replica: Replica): boolean {
   const { log, logStartOffset } = replica;
-  const state = log.bytes > EMPTY_LOG_BYTES_MAX && logStartOffset === log.endOffset ? findState(replica, QueueState) : undefined;
+  const state =
+    log.bytes > EMPTY_LOG_BYTES_MAX && logStartOffset === log.endOffset ? findState(replica, QueueState) : undefined;
   return state?.pieces.length === 0 && [...state.groups.values()].some(({ served }) => served !== undefined);
 }
 
-const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean => log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);
+const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean =>
+  log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);

@@ -15,19 +15,29 @@ export interface TrimOptions {
   readonly partitions: ServedPartitions;
   readonly deadlines: Deadlines;
   readonly timeoutMs: number;
-  /** Set if unfinished jobs are discarded. Otherwise, the log start offset stops at the first one that was not carried forward. */
+  /**
+   * Set if unfinished jobs are discarded. Otherwise, the log start offset stops at the first one that was not carried
+   * forward.
+   */
   readonly queues?: Pick<LocalQueues, "beforeTrim">;
   readonly parts?: Pick<LeaderParts, "beforeRemoval">;
 }
 
-/** The time for which a trim waits for open transactions. The marker of a commit is written about 100 ms after its answer. */
+/**
+ * The time for which a trim waits for open transactions. The marker of a commit is written about 100 ms after its
+ * answer.
+ */
 const MARKER_WAIT_MS = 500;
 
 /**
- * Waits for a short time until no transaction with records before `before` is open. A client learns of its commit before the marker is written, so its
- * next trim would otherwise stop at its own transaction.
+ * Waits for a short time until no transaction with records before `before` is open. A client learns of its commit
+ * before the marker is written, so its next trim would otherwise stop at its own transaction.
  */
-export async function untilMarked({ partitions, deadlines }: Omit<TrimOptions, "timeoutMs">, at: TopicPartition, before: Offset): Promise<void> {
+export async function untilMarked(
+  { partitions, deadlines }: Omit<TrimOptions, "timeoutMs">,
+  at: TopicPartition,
+  before: Offset,
+): Promise<void> {
   const { replica } = partitions.serving(at);
   const isMarked = (): boolean => (findState(replica, OpenTransactions)?.firstNeededOffset() ?? before) >= before;
   if (before > replica.highWatermark || isMarked()) return;
@@ -44,7 +54,10 @@ export async function untilMarked({ partitions, deadlines }: Omit<TrimOptions, "
   });
 }
 
-/** Moves the log start offset forward to `before`, unless it is already at or after `before`. Returns the resulting log start offset. */
+/**
+ * Moves the log start offset forward to `before`, unless it is already at or after `before`. Returns the resulting log
+ * start offset.
+ */
 export async function trim(options: TrimOptions, at: TopicPartition, before: Offset): Promise<Offset> {
   const { partitions, deadlines, timeoutMs, queues, parts } = options;
   const { replica } = partitions.serving(at);
@@ -52,9 +65,13 @@ export async function trim(options: TrimOptions, at: TopicPartition, before: Off
   const latest = replica.highWatermark;
   if (before < 0 || before > latest) {
     const earliest = earliestOffset(replica);
-    throw new QuireError("OFFSET_OUT_OF_RANGE", `cannot trim ${at.topic}/${at.partition} before offset ${before}; it has offsets ${earliest} to ${latest}`, {
-      details: { ...details, offset: before, earliest, latest },
-    });
+    throw new QuireError(
+      "OFFSET_OUT_OF_RANGE",
+      `cannot trim ${at.topic}/${at.partition} before offset ${before}; it has offsets ${earliest} to ${latest}`,
+      {
+        details: { ...details, offset: before, earliest, latest },
+      },
+    );
   }
   // The trim stops at an open transaction, so the jobs from there on must stay too.
   const firstOpen = findState(replica, OpenTransactions)?.firstNeededOffset() ?? before;
@@ -73,7 +90,11 @@ export async function trim(options: TrimOptions, at: TopicPartition, before: Off
 }
 
 /** Appends a `trim` entry, even if it deletes nothing. */
-export function proposeTrim({ partitions, deadlines, timeoutMs }: TrimOptions, at: TopicPartition, before: Offset): Promise<void> {
+export function proposeTrim(
+  { partitions, deadlines, timeoutMs }: TrimOptions,
+  at: TopicPartition,
+  before: Offset,
+): Promise<void> {
   const { replica } = partitions.serving(at);
   return deadlines.within<void>(
     timeoutMs,
@@ -88,6 +109,10 @@ export function proposeTrim({ partitions, deadlines, timeoutMs }: TrimOptions, a
 }
 
 const late = ({ topic, partition }: TopicPartition, timeoutMs: number): QuireError =>
-  new QuireError("WRITE_OUTCOME_UNKNOWN", `the trim of ${topic}/${partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`, {
-    details: { topic, partition },
-  });
+  new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the trim of ${topic}/${partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`,
+    {
+      details: { topic, partition },
+    },
+  );

@@ -17,7 +17,9 @@ import type { TierServices } from "./upload/tier-services.js";
 import { TieredReplica } from "./upload/tiered-replica.js";
 import { Transfers } from "./upload/transfers.js";
 
-export interface LocalTiersOptions extends OwnerServices, Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
+export interface LocalTiersOptions
+  extends OwnerServices,
+    Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
   readonly replicas: () => Iterable<Replica>;
   readonly isDiskLow: () => boolean;
   readonly periodMs: number;
@@ -80,13 +82,17 @@ export class LocalTiers {
 
   #folderOf({ replicaSetId }: Replica): string {
     const found = this.#options.view.partitionOf(replicaSetId);
-    if (found === undefined) throw new QuireError("NOT_READY", "this broker no longer knows the partition; try again", { retryAfterMs: 100 });
+    if (found === undefined)
+      throw new QuireError("NOT_READY", "this broker no longer knows the partition; try again", { retryAfterMs: 100 });
     return partitionFolder(found.topic.topicId, found.partition.partition);
   }
 
   #readOnlyOf(replica: Replica): ReadOnlyReplica | undefined {
     if (!this.#readOnly.has(replica) && this.#options.view.partitionOf(replica.replicaSetId)?.topic.isReadOnly) {
-      this.#readOnly.set(replica, new ReadOnlyReplica({ services: this.services, replica, folder: this.#folderOf(replica) }));
+      this.#readOnly.set(
+        replica,
+        new ReadOnlyReplica({ services: this.services, replica, folder: this.#folderOf(replica) }),
+      );
     }
     return this.#readOnly.get(replica);
   }
@@ -95,7 +101,10 @@ export class LocalTiers {
     const { formerIds } = this.#options;
     if (formerIds.length > 0 && !this.#recovered.has(replica)) {
       const recovery = { formerIds, checkPlace: () => this.keeper.claim.checkPlace() };
-      this.#recovered.set(replica, new RecoveredReplica({ services: this.services, replica, folder: this.#folderOf(replica) }, recovery));
+      this.#recovered.set(
+        replica,
+        new RecoveredReplica({ services: this.services, replica, folder: this.#folderOf(replica) }, recovery),
+      );
     }
     return this.#recovered.get(replica);
   }
@@ -120,7 +129,9 @@ export class LocalTiers {
         recovered.tick();
         continue;
       }
-      const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
+      const tiered =
+        this.#replicas.get(replica) ??
+        new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
       this.#replicas.set(replica, tiered);
       tiered.tick(topic, partition, isDiskLow());
     }

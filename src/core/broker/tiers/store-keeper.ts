@@ -27,7 +27,9 @@ export class StoreKeeper {
     this.admin = storeAdmin(services, this.#claimant);
     const purge = new TopicPurge(services, this.claim, () => this.#leads);
     const retried = (what: string, work: () => Promise<void>) => {
-      const task = new RetriedTask(services.clock, ({ message: why }) => services.logger.warn({ why }, `could not ${what}; trying again`));
+      const task = new RetriedTask(services.clock, ({ message: why }) =>
+        services.logger.warn({ why }, `could not ${what}; trying again`),
+      );
       return () => task.run(work);
     };
     this.#tasks = [
@@ -56,7 +58,9 @@ export class StoreKeeper {
     const { metadata, view } = this.#services;
     const { claim } = metadata.notes();
     if (claim?.clusterId === view.clusterId) return;
-    const isNeeded = claim !== undefined || view.topics().some(({ settings, isReadOnly }) => settings.tiered !== undefined && !isReadOnly);
+    const isNeeded =
+      claim !== undefined ||
+      view.topics().some(({ settings, isReadOnly }) => settings.tiered !== undefined && !isReadOnly);
     if (isNeeded) await this.#claimant.claim({ takesOver: false });
   }
 
@@ -65,7 +69,9 @@ export class StoreKeeper {
     const { metadata, view, store, replicaOf, logger } = this.#services;
     const seeds = [...metadata.notes().seeds];
     // A follower knows its leader before anything is committed. Other brokers learn of it only afterwards.
-    const begun = seeds.flatMap(([id, seed]) => (view.leader(id) === undefined || replicaOf(id)?.appliedIndex === (seed?.index ?? 0) ? [] : id));
+    const begun = seeds.flatMap(([id, seed]) =>
+      view.leader(id) === undefined || replicaOf(id)?.appliedIndex === (seed?.index ?? 0) ? [] : id,
+    );
     if (begun.length > 0) await metadata.change({ begun });
     const failures = new StoreFailures();
     for (const [id, present] of seeds) {
@@ -75,9 +81,16 @@ export class StoreKeeper {
       if (standing.kind === "elsewhere") throw new QuireError("STORE_UNAVAILABLE", refusalOf(standing));
       if (!topic.isReadOnly && (standing.kind === "unclaimed" || this.#claimant.unsettledMs() > 0)) continue;
       await failures.attempt(async () => {
-        const { seed, extent } = seedOf(partition, await newestManifest(store, partitionFolder(topic.topicId, partition)), view);
+        const { seed, extent } = seedOf(
+          partition,
+          await newestManifest(store, partitionFolder(topic.topicId, partition)),
+          view,
+        );
         await metadata.change(seed === undefined ? { begun: [id] } : { seed: [id, seed] });
-        logger.warn({ topic: topic.name, ...extent }, "a partition that has lost all its logs continues from the store");
+        logger.warn(
+          { topic: topic.name, ...extent },
+          "a partition that has lost all its logs continues from the store",
+        );
       });
     }
     failures.throwFirst();

@@ -1,10 +1,20 @@
 import { KIB, MIB } from "../../../base/limits.js";
 
-/** The cluster's object store. Every call ends within a time limit. A failed `put` or `delete` may still take effect, at any later time. */
+/**
+ * The cluster's object store. Every call ends within a time limit. A failed `put` or `delete` may still take effect, at
+ * any later time.
+ */
 export interface TierStore {
-  /** Resolves when the store has confirmed the whole content with its checksum. @throws QuireError STORE_UNAVAILABLE, like all methods */
+  /**
+   * Resolves when the store has confirmed the whole content with its checksum.
+   *
+   * @throws QuireError STORE_UNAVAILABLE, like all methods
+   */
   put(key: string, content: Buffer): Promise<void>;
-  /** Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. The result may be a part of `into`. */
+  /**
+   * Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. The result may be a
+   * part of `into`.
+   */
   get(key: string, range?: { readonly from: number; readonly to: number }, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the objects in and below a folder, in any order. */
   pages(folder: string): AsyncIterable<readonly { readonly key: string }[]>;
@@ -15,13 +25,27 @@ export interface TierStore {
 
 /** Decides whether this cluster may change the store. */
 export interface StoreClaim {
-  /** Returns a number that rises whenever another cluster takes the store over. Cheap. @throws QuireError if this broker must not write or delete now */
+  /**
+   * Returns a number that rises whenever another cluster takes the store over. Cheap.
+   *
+   * @throws QuireError if this broker must not write or delete now
+   */
   generation(): Promise<number>;
-  /** Must precede each deletion. The first call after a start takes a while. @throws QuireError if a copy of the cluster is running, or may exist */
+  /**
+   * Must precede each deletion. The first call after a start takes a while.
+   *
+   * @throws QuireError if a copy of the cluster is running, or may exist
+   */
   checkAlone(): Promise<void>;
-  /** Whether this broker has found the claim in its store. Otherwise it cannot read what others upload, and must keep its segments. */
+  /**
+   * Whether this broker has found the claim in its store. Otherwise it cannot read what others upload, and must keep
+   * its segments.
+   */
   isRightStore(): boolean;
-  /** Ends the claim of a generation for all brokers that hold it, until an operator takes the store over. Returns the advice for the operator. */
+  /**
+   * Ends the claim of a generation for all brokers that hold it, until an operator takes the store over. Returns the
+   * advice for the operator.
+   */
   dispute(generation: number): Promise<string>;
 }
 
@@ -41,7 +65,10 @@ export interface TierSettings {
 }
 
 export const tierLimits = {
-  /** The usual size of an object, unless the segments of its topic are smaller. An object may reach twice this size, plus one entry. */
+  /**
+   * The usual size of an object, unless the segments of its topic are smaller. An object may reach twice this size,
+   * plus one entry.
+   */
   objectBytes: 32 * MIB,
   /** The unit of reads from an object. */
   blockBytes: 512 * KIB,
@@ -52,7 +79,9 @@ export const tierLimits = {
   /** This many of the oldest parts stay outside pages, so that retention does not open a page that was just made. */
   oldestParts: 16,
   damagedObjects: 16,
-  /** The aborted offsets that the state keeps of entries which have left the disk. Lags count forgotten ones as records. */
+  /**
+   * The aborted offsets that the state keeps of entries which have left the disk. Lags count forgotten ones as records.
+   */
   abortedOffsets: 1_000,
 } as const;
 
@@ -60,7 +89,10 @@ export const tierLimits = {
 export interface TierReport {
   readonly storedBytes: number;
   readonly objects: number;
-  /** The approximate size of the entries that are not uploaded, and the time since the first of them. 0 while tiering is off. */
+  /**
+   * The approximate size of the entries that are not uploaded, and the time since the first of them. 0 while tiering is
+   * off.
+   */
   readonly lagBytes: number;
   readonly lagMs: number;
   /** Why the last attempt to change the store has failed, and for how long attempts have failed. */

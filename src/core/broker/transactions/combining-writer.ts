@@ -13,7 +13,9 @@ const ENTRY_BYTES = 256 * KIB;
 /** The maximum number of steps without an outcome. */
 const STEPS_MAX = 50_000;
 const CONFIRM_MS_MAX = 10_000;
-/** A step for which nobody waits is held back for this time, because a round of replication costs more than many steps. */
+/**
+ * A step for which nobody waits is held back for this time, because a round of replication costs more than many steps.
+ */
 const LINGER_MS = 100;
 
 type WriterServices = Pick<TransactionServices, "clock" | "deadlines" | "partitions">;
@@ -32,8 +34,9 @@ export interface WrittenLog<Result> {
 }
 
 /**
- * Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. A writer serves only the term in which it was
- * created: if this broker leads again later, the objects of that term would not learn of the step.
+ * Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. A writer
+ * serves only the term in which it was created: if this broker leads again later, the objects of that term would not
+ * learn of the step.
  */
 export class CombiningWriter<Step, Result> {
   readonly #log: WrittenLog<Result>;
@@ -50,13 +53,21 @@ export class CombiningWriter<Step, Result> {
     this.#term = log.replica.term;
   }
 
-  /** Resolves when the step is applied. @throws QuireError THROTTLED, NOT_READY, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does not lead */
+  /**
+   * Resolves when the step is applied.
+   *
+   * @throws QuireError THROTTLED, NOT_READY, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does
+   *   not lead
+   */
   write(step: Step, { mayLinger = false } = {}): Promise<Result> {
     const { deadlines, partitions } = this.#services;
     const { at } = this.#log;
     const name = (): string => `${at.topic}/${at.partition}`;
     const late = (): QuireError =>
-      new QuireError("WRITE_OUTCOME_UNKNOWN", `${name()} did not confirm a change within ${CONFIRM_MS_MAX} ms; repeating it does no harm`);
+      new QuireError(
+        "WRITE_OUTCOME_UNKNOWN",
+        `${name()} did not confirm a change within ${CONFIRM_MS_MAX} ms; repeating it does no harm`,
+      );
     return deadlines.within<Result>(CONFIRM_MS_MAX, late, (resolve, reject) => {
       if (this.#unsettled >= STEPS_MAX) {
         const message = `${STEPS_MAX} changes wait for ${name()}, which is the limit; try again in a moment`;
@@ -86,7 +97,8 @@ export class CombiningWriter<Step, Result> {
     this.#lingering = undefined;
     while (this.#pending.length > 0) {
       let count = 0;
-      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++) bytes += (this.#pending[count] as Pending<Result>).json.length;
+      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++)
+        bytes += (this.#pending[count] as Pending<Result>).json.length;
       this.#propose(this.#pending.splice(0, count));
     }
   }
@@ -104,4 +116,8 @@ export class CombiningWriter<Step, Result> {
 }
 
 const termEnded = ({ topic, partition }: TopicPartition): QuireError =>
-  new QuireError("NOT_READY", `${topic}/${partition} has had an election while a change was waiting; try again in a moment`, { retryAfterMs: 20 });
+  new QuireError(
+    "NOT_READY",
+    `${topic}/${partition} has had an election while a change was waiting; try again in a moment`,
+    { retryAfterMs: 20 },
+  );

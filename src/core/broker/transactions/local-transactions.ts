@@ -19,7 +19,13 @@ import { type HoldUp, holdUpOf, longestByTopic } from "./participant/hold-ups.js
 import { OpenTransactions } from "./participant/open-transactions.js";
 import { OpenWatch } from "./participant/open-watch.js";
 import { Participant, type ParticipantServices } from "./participant/participant.js";
-import type { ReportedTransaction, RequestKind, TransactionAnswer, TransactionReport, TransactionRequest } from "./transactions-port.js";
+import type {
+  ReportedTransaction,
+  RequestKind,
+  TransactionAnswer,
+  TransactionReport,
+  TransactionRequest,
+} from "./transactions-port.js";
 
 /** The participants and the coordinators among the partitions that this broker leads. */
 export class LocalTransactions {
@@ -48,16 +54,26 @@ export class LocalTransactions {
       for (const id of [...this.#unplaced, ...leaders]) this.#resume(id);
     });
     metrics.gauge("quire_transactions_open", (report) => report(this.report().total, {}));
-    metrics.gauge("quire_transaction_oldest_open_seconds", (report) => report((this.report().open[0]?.openMs ?? 0) / 1_000, {}));
+    metrics.gauge("quire_transaction_oldest_open_seconds", (report) =>
+      report((this.report().open[0]?.openMs ?? 0) / 1_000, {}),
+    );
   }
 
-  /** Returns the participant of a replica that is serving. Must be called before a batch of a transaction is proposed. @throws QuireError as `checkEnabled` */
+  /**
+   * Returns the participant of a replica that is serving. Must be called before a batch of a transaction is proposed.
+   *
+   * @throws QuireError as `checkEnabled`
+   */
   participant(at: TopicPartition, replica: Replica): Participant {
     if (this.#participants.get(replica)?.term !== replica.term) this.#checkCoordinators();
     return this.#participantOf(at, replica);
   }
 
-  /** Kafka's clients find their coordinator themselves, so their requests are never forwarded. @throws QuireError the errors of a partition that this broker does not serve */
+  /**
+   * Kafka's clients find their coordinator themselves, so their requests are never forwarded.
+   *
+   * @throws QuireError the errors of a partition that this broker does not serve
+   */
   kafkaCoordinator(at: TopicPartition): KafkaCoordinator {
     return this.#coordinator(at).kafka;
   }
@@ -140,7 +156,8 @@ export class LocalTransactions {
   async #mark(request: TransactionRequest<"marker">): Promise<void> {
     const participant = this.#participant(request);
     // The topic was deleted and created again, and one of the two brokers does not know it yet.
-    if (participant.replica.replicaSetId !== request.participant) throw metadataBehind(this.#services.view.self, request.topic);
+    if (participant.replica.replicaSetId !== request.participant)
+      throw metadataBehind(this.#services.view.self, request.topic);
     await participant.mark(request, request.commit, request.isAwaited);
   }
 
@@ -166,9 +183,14 @@ export class LocalTransactions {
     const { view } = this.#services;
     if (view.topic(COORDINATOR_TOPIC) !== undefined) return;
     this.checkEnabled();
-    throw new QuireError("NOT_READY", `broker ${view.self} knows no coordinators of transactions yet; call RegisterProducer first, or try again in a moment`, {
-      retryAfterMs: 50,
-    });
+    throw new QuireError(
+      "NOT_READY",
+      `broker ${view.self} knows no coordinators of transactions yet; ` +
+        "call RegisterProducer first, or try again in a moment",
+      {
+        retryAfterMs: 50,
+      },
+    );
   }
 
   #coordinatorOf(at: TopicPartition, replica: Replica): Coordinator {
@@ -186,7 +208,9 @@ export class LocalTransactions {
     this.#unplaced.delete(id);
     if (replica?.serving !== true) return;
     const isParticipant = findState(replica, OpenTransactions)?.isEmpty === false;
-    const isCoordinator = findState(replica, CoordinatorState)?.isEmpty === false || findState(replica, TransactionalIds)?.isEmpty === false;
+    const isCoordinator =
+      findState(replica, CoordinatorState)?.isEmpty === false ||
+      findState(replica, TransactionalIds)?.isEmpty === false;
     if (!isParticipant && !isCoordinator) return;
     const found = view.partitionOf(id);
     if (found === undefined) return void this.#unplaced.add(id);

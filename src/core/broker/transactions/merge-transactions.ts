@@ -5,13 +5,19 @@ import type { ReportedTransaction } from "./transactions-port.js";
 const PARTITIONS_NAMED_MAX = 20;
 
 /** Joins the parts of the same transactions. Returns the oldest ones first, and the number of all. */
-export function mergeTransactions(parts: Iterable<ReportedTransaction>): { readonly open: ReportedTransaction[]; readonly total: number } {
+export function mergeTransactions(parts: Iterable<ReportedTransaction>): {
+  readonly open: ReportedTransaction[];
+  readonly total: number;
+} {
   const byName = new Map<string, ReportedTransaction>();
   for (const part of parts) {
     const known = byName.get(transactionName(part));
     byName.set(transactionName(part), known === undefined ? part : join(known, part));
   }
-  return { open: [...byName.values()].sort((a, b) => b.openMs - a.openMs).slice(0, transactionLimits.listed), total: byName.size };
+  return {
+    open: [...byName.values()].sort((a, b) => b.openMs - a.openMs).slice(0, transactionLimits.listed),
+    total: byName.size,
+  };
 }
 
 const join = (a: ReportedTransaction, b: ReportedTransaction): ReportedTransaction => ({

@@ -5,7 +5,8 @@ import { checkVersion } from "../formats/job-index.js";
 const VERSION = 1;
 
 /** @param steps each step as JSON */
-export const encodeSteps = (steps: readonly string[]): Buffer => Buffer.from(`${String.fromCharCode(VERSION)}[${steps.join(",")}]`);
+export const encodeSteps = (steps: readonly string[]): Buffer =>
+  Buffer.from(`${String.fromCharCode(VERSION)}[${steps.join(",")}]`);
 
 /** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */
 export function decodeSteps<Step>(body: Buffer): Step[] {

@@ -6,7 +6,10 @@ import { CoordinatorState } from "./coordinator/coordinator-state.js";
 import { AbortedOffsets } from "./participant/aborted-offsets.js";
 import { OpenTransactions } from "./participant/open-transactions.js";
 
-/** `LocalTransactions` manages the partitions that this broker leads. The section of open transactions must follow those of queue groups and of Kafka's groups, to which it refers. */
+/**
+ * `LocalTransactions` manages the partitions that this broker leads. The section of open transactions must follow those
+ * of queue groups and of Kafka's groups, to which it refers.
+ */
 export const transactionModules: readonly PartitionModule[] = [
   {
     name: "open-transactions",
@@ -16,7 +19,12 @@ export const transactionModules: readonly PartitionModule[] = [
     stateClass: OpenTransactions,
   },
   { name: "aborted-offsets", entryKinds: [], section: { tag: 6, version: 1 }, stateClass: AbortedOffsets },
-  { name: "transaction-coordinator", entryKinds: [EntryKind.coordinatorSteps], section: { tag: 7, version: 1 }, stateClass: CoordinatorState },
+  {
+    name: "transaction-coordinator",
+    entryKinds: [EntryKind.coordinatorSteps],
+    section: { tag: 7, version: 1 },
+    stateClass: CoordinatorState,
+  },
   {
     name: "transactional-ids",
     entryKinds: [EntryKind.transactionalIds],

@@ -7,7 +7,10 @@ import type { ServedPartitions } from "../partition/served-partitions.js";
 import type { AskLeaders } from "./transactions-port.js";
 
 export interface TransactionOptions {
-  /** Whether the cluster metadata shows that the partition was deleted. False for a partition that this broker does not know yet. */
+  /**
+   * Whether the cluster metadata shows that the partition was deleted. False for a partition that this broker does not
+   * know yet.
+   */
   readonly isDeleted: (id: ReplicaSetId) => boolean;
   readonly askLeaders: AskLeaders;
 }

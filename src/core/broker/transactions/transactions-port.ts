@@ -1,4 +1,7 @@
-/** The requests about transactions, each for the leader of one partition. They are plain data, and travel between brokers as JSON. All can be repeated. */
+/**
+ * The requests about transactions, each for the leader of one partition. They are plain data, and travel between
+ * brokers as JSON. All can be repeated.
+ */
 
 import type { QuireError } from "../../../base/errors.js";
 import type { Term } from "../../../base/ids.js";
@@ -29,7 +32,9 @@ export interface Ending extends TransactionId {
   readonly user?: string | undefined;
 }
 
-/** The answer of a participant. `lost` are the jobs that their lease does not have. If there are any, no job is held. */
+/**
+ * The answer of a participant. `lost` are the jobs that their lease does not have. If there are any, no job is held.
+ */
 export interface Held {
   readonly participant: number;
   readonly lost: readonly number[];
@@ -62,26 +67,39 @@ export interface AdmittedTransaction {
   readonly firstEpoch: number;
 }
 
-/** A participant is a partition that takes part in a transaction. Its number is the id of its replica set, which a new topic of the same name does not have. */
+/**
+ * A participant is a partition that takes part in a transaction. Its number is the id of its replica set, which a new
+ * topic of the same name does not have.
+ */
 interface Requests {
   /** For the coordinator. */
   register(request: Registration): Term;
   fence(request: NamedInstance): null;
   end(request: Ending): { readonly committed: boolean; readonly term: Term };
   /** The question of a participant in which the transaction has been open for `openMs`. */
-  outcome(request: TransactionId & { readonly participant: number; readonly openMs: number }): "open" | "commit" | "abort";
+  outcome(
+    request: TransactionId & { readonly participant: number; readonly openMs: number },
+  ): "open" | "commit" | "abort";
   describe(request: { readonly producerId: number }): Pick<Registration, "description" | "timeoutMs"> | null;
   /** Both return a text that changes with the term and with every commit. From feature level 6 on. */
   pause(request: { readonly pauseMs: number }): string;
   resume(request: object): string;
-  /** The question of a participant before the first write of a Kafka producer's transaction. From feature level 7 on. */
+  /**
+   * The question of a participant before the first write of a Kafka producer's transaction. From feature level 7 on.
+   */
   admit(request: KafkaProducer & { readonly participant: number }): AdmittedTransaction;
 
   /** For a participant. */
   "hold-offset"(request: TransactionId & OffsetProgress): Held;
   "hold-jobs"(request: TransactionId & JobsProgress): Held;
   /** `isAwaited` says that the next transaction of the producer waits for the marker. */
-  marker(request: TransactionId & { readonly participant: number; readonly commit: boolean; readonly isAwaited?: boolean | undefined }): null;
+  marker(
+    request: TransactionId & {
+      readonly participant: number;
+      readonly commit: boolean;
+      readonly isAwaited?: boolean | undefined;
+    },
+  ): null;
 }
 
 export type RequestKind = keyof Requests;
@@ -90,7 +108,10 @@ export type TransactionRequest<Kind extends RequestKind = RequestKind> = {
 }[Kind];
 export type TransactionAnswer<Kind extends RequestKind> = ReturnType<Requests[Kind]>;
 
-/** Sends each request once to the leader of its partition, all at the same time. Resolves with one outcome for each, and never rejects. */
+/**
+ * Sends each request once to the leader of its partition, all at the same time. Resolves with one outcome for each, and
+ * never rejects.
+ */
 export type AskLeaders = <Kind extends RequestKind>(
   requests: readonly (TransactionRequest<Kind> & { readonly kind: Kind })[],
 ) => Promise<TransactionAnswer<Kind> | QuireError>[];

@@ -23,13 +23,17 @@ interface Services {
 /** The batches of one producer id in one partition that wait for their own unpacking, or for that of an earlier one. */
 interface Line {
   last: Promise<void>;
-  /** Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they would overtake the retry. */
+  /**
+   * Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they
+   * would overtake the retry.
+   */
   refusals: number;
 }
 
 /**
- * The entrance for the batches of producers. In a topic with `timestampType: "append"`, it writes the leader's time into each batch before `produce` sees it.
- * The stored bytes then have that time, so readers of every release, searches, compaction, tiers and copies agree without knowing the setting.
+ * The entrance for the batches of producers. In a topic with `timestampType: "append"`, it writes the leader's time
+ * into each batch before `produce` sees it. The stored bytes then have that time, so readers of every release,
+ * searches, compaction, tiers and copies agree without knowing the setting.
  */
 export class AppendTimes {
   readonly #options: ProduceOptions;
@@ -47,7 +51,10 @@ export class AppendTimes {
   /** Has the contract of `DataPlane.produce`. */
   produce(request: ProduceRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
     const options = this.#options;
-    const isWaiting = this.#lines.size > 0 && this.#lines.get(request.topic)?.has(keyOf(request)) === true && request.batch.kafka === undefined;
+    const isWaiting =
+      this.#lines.size > 0 &&
+      this.#lines.get(request.topic)?.has(keyOf(request)) === true &&
+      request.batch.kafka === undefined;
     if (!isWaiting && !this.#isStamped(request)) return produce(options, request, done, transaction);
     let { batch } = request;
     let replica: Replica;
@@ -56,12 +63,14 @@ export class AppendTimes {
       replica = led.replica;
       // The producer's checksum is verified here, because it does not fit the changed bytes.
       if (batch.kafka === undefined) checkForTopic(options, batch, led.topic.settings);
-      if (batch.kafka === undefined && batch.compression === Compression.none) batch = { ...batch, body: this.#services.records.clearDeltas(batch.body) };
+      if (batch.kafka === undefined && batch.compression === Compression.none)
+        batch = { ...batch, body: this.#services.records.clearDeltas(batch.body) };
     } catch (thrown) {
       this.#refuse(request, thrown, done);
       return undefined;
     }
-    if (!isWaiting && batch.compression === Compression.none) return this.#stamp({ ...request, batch }, done, transaction);
+    if (!isWaiting && batch.compression === Compression.none)
+      return this.#stamp({ ...request, batch }, done, transaction);
     this.#enqueue(request, batch, replica, done);
     return replica.term;
   }
@@ -79,8 +88,15 @@ export class AppendTimes {
   #stamp(request: PreparedRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
     const { records, time } = this.#services;
     let appendTimeMs = Math.floor(time.now().latestMs);
-    const body = request.batch.kafka === undefined ? request.batch.body : records.stampKafka(request.batch.body, appendTimeMs);
-    const batch = { ...request.batch, body, crc32: undefined, baseTimestampMs: appendTimeMs, maxTimestampMs: appendTimeMs };
+    const body =
+      request.batch.kafka === undefined ? request.batch.body : records.stampKafka(request.batch.body, appendTimeMs);
+    const batch = {
+      ...request.batch,
+      body,
+      crc32: undefined,
+      baseTimestampMs: appendTimeMs,
+      maxTimestampMs: appendTimeMs,
+    };
     let isNew = false;
     const onStampUsed = (timeMs: number): void => {
       isNew = true;
@@ -89,18 +105,35 @@ export class AppendTimes {
     const answer: Done = (outcome) => {
       if (outcome instanceof Error || request.acks === "none") done(outcome);
       else if (isNew) done({ ...outcome, appendTimeMs });
-      else this.#storedTime(request, outcome.baseOffset).then((ms) => done(ms === undefined ? outcome : { ...outcome, appendTimeMs: ms }), done);
+      else
+        this.#storedTime(request, outcome.baseOffset).then(
+          (ms) => done(ms === undefined ? outcome : { ...outcome, appendTimeMs: ms }),
+          done,
+        );
     };
     return produce(this.#options, { ...request, batch, onStampUsed }, answer, transaction);
   }
 
-  /** Reads the time of a retried batch from the log. Retries are rare, and a time in the producer table would enlarge that of every partition. */
+  /**
+   * Reads the time of a retried batch from the log. Retries are rare, and a time in the producer table would enlarge
+   * that of every partition.
+   */
   async #storedTime({ topic, partition, batch }: ProduceRequest, offset: Offset): Promise<number | undefined> {
     const { inflight } = this.#options;
     inflight.takeAgain(batch.body.length);
     await this.#reading.acquire();
     try {
-      const [frame] = (await this.#services.fetch({ topic, partition, offset, uncommitted: true, bytesMax: 1, bytesMin: 1, waitMsMax: 0 })).frames;
+      const [frame] = (
+        await this.#services.fetch({
+          topic,
+          partition,
+          offset,
+          uncommitted: true,
+          bytesMax: 1,
+          bytesMin: 1,
+          waitMsMax: 0,
+        })
+      ).frames;
       if (frame === undefined || frame.baseOffset >= offset + batch.recordCount) return undefined;
       // The times differ if the original is older than the setting.
       return frame.batch.baseTimestampMs === frame.batch.maxTimestampMs ? frame.batch.maxTimestampMs : undefined;
@@ -129,7 +162,8 @@ export class AppendTimes {
     const last: Promise<void> = line.last.then(async () => {
       try {
         const cleared = batch.compression === Compression.none ? batch : await this.#unpackAndClear(batch);
-        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term) throw interrupted(request);
+        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term)
+          throw interrupted(request);
         if (this.#isStamped(request)) this.#stamp({ ...request, batch: cleared, hasWaited: true }, answer);
         else produce(this.#options, { ...request, hasWaited: true }, answer);
       } catch (thrown) {
@@ -144,13 +178,21 @@ export class AppendTimes {
 
   async #unpackAndClear(batch: OfferedBatch): Promise<OfferedBatch> {
     const pause = (): Promise<void> => new Promise((resolve) => this.#options.clock.soon(resolve));
-    return { ...batch, ...(await withSlot(this.#unpacking, () => this.#services.records.clearCompressedDeltas(batch, pause))) };
+    return {
+      ...batch,
+      ...(await withSlot(this.#unpacking, () => this.#services.records.clearCompressedDeltas(batch, pause))),
+    };
   }
 }
 
 const keyOf = ({ partition, batch }: ProduceRequest): string => `${partition}/${batch.producerId}`;
 
 const interrupted = ({ topic, partition }: ProduceRequest): QuireError =>
-  new QuireError("NOT_READY", `${topic}/${partition} has had an election or refused an earlier batch while this one waited; try again in a moment`, {
-    retryAfterMs: 20,
-  });
+  new QuireError(
+    "NOT_READY",
+    `${topic}/${partition} has had an election or refused an earlier batch while this one waited; ` +
+      "try again in a moment",
+    {
+      retryAfterMs: 20,
+    },
+  );

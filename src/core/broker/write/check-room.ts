@@ -8,16 +8,20 @@ export interface RoomOptions {
   readonly view: Pick<ClusterView, "self" | "topic">;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
   readonly hasRoom: (bytes: number) => boolean;
-  /** Whether the disk of another broker has room, according to its latest announcement. True while that broker is not connected. */
+  /**
+   * Whether the disk of another broker has room, according to its latest announcement. True while that broker is not
+   * connected.
+   */
   readonly hasRoomAt: (broker: NodeId) => boolean;
   /** Whether another broker is connected to this one. */
   readonly isAlive: (broker: NodeId) => boolean;
 }
 
 /**
- * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would also block the entries after it, such as
- * a `trim` entry that frees space. A broker that is down counts as having space, unless the disk of another replica is full.
- * Every source of records calls this, so it also refuses those of a read-only topic.
+ * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would
+ * also block the entries after it, such as a `trim` entry that frees space. A broker that is down counts as having
+ * space, unless the disk of another replica is full. Every source of records calls this, so it also refuses those of a
+ * read-only topic.
  */
 export function checkRoom(options: RoomOptions, at: TopicPartition, bytes: number, { configuration }: Replica): void {
   if (options.view.topic(at.topic)?.isReadOnly) throw readOnlyTopic(at.topic);
@@ -26,7 +30,11 @@ export function checkRoom(options: RoomOptions, at: TopicPartition, bytes: numbe
   if (!options.hasRoom(bytes)) throw diskFull(at, [options.view.self]);
 }
 
-function checkVoters({ hasRoomAt, isAlive, view }: RoomOptions, at: TopicPartition, { voters, w }: Pick<Replica["configuration"], "voters" | "w">): void {
+function checkVoters(
+  { hasRoomAt, isAlive, view }: RoomOptions,
+  at: TopicPartition,
+  { voters, w }: Pick<Replica["configuration"], "voters" | "w">,
+): void {
   let full: NodeId[] | undefined;
   for (const { nodeId } of voters) if (nodeId !== view.self && !hasRoomAt(nodeId)) full = [...(full ?? []), nodeId];
   if (full === undefined) return;
@@ -35,10 +43,12 @@ function checkVoters({ hasRoomAt, isAlive, view }: RoomOptions, at: TopicPartiti
 }
 
 function diskFull({ topic, partition }: TopicPartition, brokers: readonly NodeId[]): QuireError {
-  const disks = brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
+  const disks =
+    brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
   return new QuireError(
     "DISK_FULL",
-    `${disks} nearly full, and ${topic}/${partition} accepts no records; reads continue. Free space, shorten the retention time or add disk space`,
+    `${disks} nearly full, and ${topic}/${partition} accepts no records; reads continue. ` +
+      "Free space, shorten the retention time or add disk space",
     {
       details: { topic, partition, brokers: brokers.join(",") },
       retryAfterMs: 1_000,

@@ -7,8 +7,9 @@ import { isLarge } from "../../../base/topics/size-limits.js";
 const LARGE_TIMES = 2;
 
 /**
- * Limits the memory of admitted batches. A new batch is admitted if their total size is below the limit, so the total can exceed the limit by less than one
- * batch. A batch counts until the replica has finished with it, even if its producer already has an answer: after a timeout, the batch is still in memory.
+ * Limits the memory of admitted batches. A new batch is admitted if their total size is below the limit, so the total
+ * can exceed the limit by less than one batch. A batch counts until the replica has finished with it, even if its
+ * producer already has an answer: after a timeout, the batch is still in memory.
  */
 export class InflightBytes {
   readonly max: number;
@@ -47,7 +48,8 @@ export class InflightBytes {
     if (this.#bytes >= this.max) {
       throw new QuireError(
         "THROTTLED",
-        `${this.#bytes} bytes wait to be written on this broker; the limit is ${this.max} (produce.inflightBytesMax); try again in a moment`,
+        `${this.#bytes} bytes wait to be written on this broker; ` +
+          `the limit is ${this.max} (produce.inflightBytesMax); try again in a moment`,
         {
           details: { bytes: this.#bytes, limit: this.max },
           retryAfterMs: 100,
@@ -70,9 +72,10 @@ export class InflightBytes {
   }
 
   /**
-   * Calls `run` once, when the total size is below the limit. Waiting callbacks are called in the order of their registration. They are never called
-   * synchronously, because a batch that is proposed in the callback of another proposal is not appended immediately. Until then, the next batch of an
-   * idempotent producer would be refused. The returned function cancels the call.
+   * Calls `run` once, when the total size is below the limit. Waiting callbacks are called in the order of their
+   * registration. They are never called synchronously, because a batch that is proposed in the callback of another
+   * proposal is not appended immediately. Until then, the next batch of an idempotent producer would be refused. The
+   * returned function cancels the call.
    */
   onDrain(run: () => void): () => void {
     const waiter = (): void => run();

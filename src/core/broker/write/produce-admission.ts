@@ -8,7 +8,10 @@ export interface ProduceAdmission {
 }
 
 /** Returns the memory for which a batch of this size must wait, or undefined if the batch is admitted now. */
-export function fullAdmissionFor(dataPlane: ProduceAdmission & { readonly largeAdmission: ProduceAdmission }, bytes: number): ProduceAdmission | undefined {
+export function fullAdmissionFor(
+  dataPlane: ProduceAdmission & { readonly largeAdmission: ProduceAdmission },
+  bytes: number,
+): ProduceAdmission | undefined {
   const admission = isLarge(bytes) ? dataPlane.largeAdmission : dataPlane;
   return admission.inflightBytes >= admission.inflightBytesMax ? admission : undefined;
 }

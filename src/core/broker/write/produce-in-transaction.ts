@@ -5,7 +5,10 @@ import type { Participant } from "../transactions/participant/participant.js";
 import type { AppendTimes } from "./append-times.js";
 import { noteRefusal, type ProduceOptions } from "./produce.js";
 
-/** Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may have to wait for the coordinator. */
+/**
+ * Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may
+ * have to wait for the coordinator.
+ */
 export function produceInTransaction(
   options: ProduceOptions,
   appendTimes: AppendTimes,
@@ -31,7 +34,8 @@ export function produceInTransaction(
     try {
       if (outcome instanceof QuireError) throw outcome;
       // The answer holds for one term of one partition, and a topic may have been created again.
-      if (!participant.isLed || options.partitions.serving(request).replica !== participant.replica) throw hasChanged(request);
+      if (!participant.isLed || options.partitions.serving(request).replica !== participant.replica)
+        throw hasChanged(request);
       appendTimes.produce(request, done, outcome);
     } catch (thrown) {
       refuse(thrown);
@@ -40,4 +44,8 @@ export function produceInTransaction(
 }
 
 const hasChanged = ({ topic, partition }: ProduceRequest): QuireError =>
-  new QuireError("NOT_READY", `${topic}/${partition} has changed while the batch waited for its transaction; try again in a moment`, { retryAfterMs: 20 });
+  new QuireError(
+    "NOT_READY",
+    `${topic}/${partition} has changed while the batch waited for its transaction; try again in a moment`,
+    { retryAfterMs: 20 },
+  );

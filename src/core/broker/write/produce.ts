@@ -85,12 +85,17 @@ interface Refused {
 }
 
 /**
- * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent producer repeats a recent batch, the
- * batch is not appended again, and the answer is the outcome of the original.
+ * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent
+ * producer repeats a recent batch, the batch is not appended again, and the answer is the outcome of the original.
  *
  * @param transaction the transaction of a Kafka batch. The frame gets its epoch in place of the producer's.
  */
-export function produce(options: ProduceOptions, given: PreparedRequest, answer: Done, transaction?: AdmittedTransaction): Term | undefined {
+export function produce(
+  options: ProduceOptions,
+  given: PreparedRequest,
+  answer: Done,
+  transaction?: AdmittedTransaction,
+): Term | undefined {
   let request = given;
   let admitted: Admitted;
   try {
@@ -108,7 +113,11 @@ export function produce(options: ProduceOptions, given: PreparedRequest, answer:
     // The original is committed, so at least W replicas have it on disk.
     const { baseOffset } = admission.original;
     const duplicates = request.jobs && intake?.duplicatesOf(request.jobs, baseOffset);
-    done(request.acks === "none" ? unconfirmed(term) : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates));
+    done(
+      request.acks === "none"
+        ? unconfirmed(term)
+        : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates),
+    );
     return term;
   }
   if (transaction === undefined && request.hasWaited !== true) takeMemory(options, request);
@@ -125,11 +134,16 @@ export function produce(options: ProduceOptions, given: PreparedRequest, answer:
 }
 
 /**
- * Refuses a batch after R replicas have confirmed that this broker still leads. A leader that was paused and replaced does not know the producer's latest
- * batches, and would refuse the next one because of a gap. The producer would then begin a new epoch, in which the partition does not recognise retries of
- * earlier batches and could write them twice.
+ * Refuses a batch after R replicas have confirmed that this broker still leads. A leader that was paused and replaced
+ * does not know the producer's latest batches, and would refuse the next one because of a gap. The producer would then
+ * begin a new epoch, in which the partition does not recognise retries of earlier batches and could write them twice.
  */
-function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why }: { replica: Replica; why: QuireError }, done: Done): void {
+function refuse(
+  options: ProduceOptions,
+  request: ProduceRequest,
+  { replica, why }: { replica: Replica; why: QuireError },
+  done: Done,
+): void {
   const confirmMsMax = Math.min(options.confirmMsMax, request.timeoutMs);
   const answer = (error: QuireError): void => {
     options.inflight.give(request.batch.body.length);
@@ -164,7 +178,12 @@ const withParticipant =
       outcome instanceof Error
         ? outcome
         : withDuplicates(
-            { baseOffset: outcome.baseOffset, term: outcome.term, replicasOnDisk: outcome.replicasOnDisk, participant: replicaSetId },
+            {
+              baseOffset: outcome.baseOffset,
+              term: outcome.term,
+              replicasOnDisk: outcome.replicasOnDisk,
+              participant: replicaSetId,
+            },
             outcome.duplicates,
           ),
     );
@@ -175,7 +194,9 @@ const unconfirmed = (term: Term): ProduceResult => ({ baseOffset: offset(-1), te
 const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] | undefined): ProduceResult =>
   duplicates === undefined || duplicates.length === 0 ? result : { ...result, duplicates };
 
-/** A refusal waits for the check of the sequence, because the batch may have been written before its topic was mapped. */
+/**
+ * A refusal waits for the check of the sequence, because the batch may have been written before its topic was mapped.
+ */
 function withSubscriberRules(options: ProduceOptions, request: PreparedRequest): RuledRequest {
   const { subscribers } = options.parts;
   if (subscribers?.guards(request.topic) !== true) return request;
@@ -191,12 +212,16 @@ function admit(options: ProduceOptions, request: RuledRequest, transaction: Admi
   if (request.isTransactional === true) checkTransactional(request);
   else checkNoFlows(request);
   // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
-  const { topic, replica } = request.batch.producerId === 0 && request.jobs === undefined ? partitions.leading(request) : partitions.serving(request);
+  const { topic, replica } =
+    request.batch.producerId === 0 && request.jobs === undefined
+      ? partitions.leading(request)
+      : partitions.serving(request);
   if (request.topicId !== undefined && request.topicId !== topic.topicId) throw otherTopic(request, topic.topicId);
   if (request.ifTerm !== undefined && request.ifTerm !== replica.term) {
     throw new QuireError(
       "STALE_TERM",
-      `${request.topic}/${request.partition} has had an election since the previous batch: its term is ${replica.term}, not ${request.ifTerm}`,
+      `${request.topic}/${request.partition} has had an election since the previous batch: ` +
+        `its term is ${replica.term}, not ${request.ifTerm}`,
       {
         details: { topic: request.topic, partition: request.partition, term: replica.term },
       },
@@ -205,63 +230,108 @@ function admit(options: ProduceOptions, request: RuledRequest, transaction: Admi
   const bytes = request.batch.body.length;
   const batch = checkForTopic(options, request.batch, topic.settings);
   if (omitsLargestTimestamp(request.batch))
-    Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
+    Object.assign(batch, {
+      maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)),
+    });
   const merger = options.mergers.of(replica);
   const intake = request.jobs && options.queues.intake(replica);
   let part = Part.of(request, batch, options.view.featureLevel);
   if (part !== undefined && request.jobs !== undefined && !intake?.mayWait(request.jobs)) part = undefined;
   // A batch with acks=none must not wait for a disk.
-  const rounds = part === undefined || request.acks === "none" ? undefined : options.mergers.rounds[topic.settings.flush];
+  const rounds =
+    part === undefined || request.acks === "none" ? undefined : options.mergers.rounds[topic.settings.flush];
   const refusal = merger.makeWay(part, filledBatchBytesOf(options, topic.settings));
   if (refusal !== undefined) throw partitions.explain(request, refusal);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
   if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
-  const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
-  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, part, rounds };
+  const admission =
+    sequences === undefined
+      ? ({ kind: "next" } as const)
+      : admissionOf(options, request, { sequences, batch, firstEpoch });
+  if (admission.kind !== "next")
+    return {
+      replica,
+      batch,
+      sequences,
+      admission,
+      intake,
+      indexed: undefined,
+      reservation: undefined,
+      merger,
+      part,
+      rounds,
+    };
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   if (request.refusalIfNew !== undefined) throw request.refusalIfNew;
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request.isTransactional);
   checkRoom(options, request, bytes, replica);
-  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, part, rounds };
+  return {
+    replica,
+    batch,
+    sequences,
+    admission,
+    intake,
+    indexed,
+    reservation: options.queues.reserve(request),
+    merger,
+    part,
+    rounds,
+  };
 }
 
 /** Not a permanent refusal, because this broker may be the one that has missed the new topic. */
 const otherTopic = ({ topic, partition }: ProduceRequest, knownId: string): QuireError =>
-  new QuireError("NOT_READY", `topic ${topic} was deleted and created again, and has the id ${knownId} on this broker; refresh the metadata, and try again`, {
-    details: { topic, partition },
-    retryAfterMs: 20,
-  });
+  new QuireError(
+    "NOT_READY",
+    `topic ${topic} was deleted and created again, and has the id ${knownId} on this broker; ` +
+      "refresh the metadata, and try again",
+    {
+      details: { topic, partition },
+      retryAfterMs: 20,
+    },
+  );
 
 /** Until the view is ready, the topic's settings come from an old snapshot, and must not cause a permanent refusal. */
-export function checkForTopic(options: ProduceOptions, offered: OfferedBatch, settings: TopicSettings): RecordBatchHeader {
+export function checkForTopic(
+  options: ProduceOptions,
+  offered: OfferedBatch,
+  settings: TopicSettings,
+): RecordBatchHeader {
   const { view, records } = options;
   const { body, kafka } = offered;
   let batch: RecordBatchHeader;
   try {
     batch = checkBatch(offered, sizeLimitsOf(options, settings));
   } catch (thrown) {
-    const isSize = thrown instanceof QuireError && (thrown.reason === "RECORD_TOO_LARGE" || thrown.reason === "BATCH_TOO_LARGE");
+    const isSize =
+      thrown instanceof QuireError && (thrown.reason === "RECORD_TOO_LARGE" || thrown.reason === "BATCH_TOO_LARGE");
     throw isSize && !view.ready && body.length <= limits.largeBatchBytes ? metadataNotRead(view.self) : thrown;
   }
-  if (isLarge(body.length) && batch.compression === Compression.none && kafka === undefined) checkOnlyValuesLarge(records.cursor(body));
+  if (isLarge(body.length) && batch.compression === Compression.none && kafka === undefined)
+    checkOnlyValuesLarge(records.cursor(body));
   return batch;
 }
 
-/** Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted. */
+/**
+ * Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted.
+ */
 function checkCompacted({ view, records }: ProduceOptions, request: ProduceRequest): void {
   try {
     checkKeys(request, records);
   } catch (thrown) {
-    throw thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && !view.ready ? metadataNotRead(view.self) : thrown;
+    throw thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && !view.ready
+      ? metadataNotRead(view.self)
+      : thrown;
   }
 }
 
 /**
- * Under overload, refuses the lowest priorities first: priority 0 when half of the memory for batches is used, and each higher one a twentieth later. Only in
- * topics with queue groups, so that other producers are slowed down as before, without errors.
+ * Under overload, refuses the lowest priorities first: priority 0 when half of the memory for batches is used, and each
+ * higher one a twentieth later. Only in topics with queue groups, so that other producers are slowed down as before,
+ * without errors.
  */
 function checkPriority({ inflight, queues }: ProduceOptions, { topic, jobs = [] }: ProduceRequest): void {
   if (inflight.bytes * 2 < inflight.max || !queues.hasGroups(topic)) return;
@@ -270,7 +340,8 @@ function checkPriority({ inflight, queues }: ProduceOptions, { topic, jobs = [] 
   if (inflight.bytes < limit) return;
   throw new QuireError(
     "THROTTLED",
-    `${inflight.bytes} bytes wait to be written on this broker; the limit for priority ${priority} is ${limit} (a part of produce.inflightBytesMax); try again in a moment`,
+    `${inflight.bytes} bytes wait to be written on this broker; ` +
+      `the limit for priority ${priority} is ${limit} (a part of produce.inflightBytesMax); try again in a moment`,
     { details: { bytes: inflight.bytes, limit, priority }, retryAfterMs: 100 - 10 * priority },
   );
 }
@@ -282,7 +353,9 @@ function admissionOf(
   { sequences, batch, firstEpoch }: { sequences: SequenceCheck; batch: RecordBatchHeader; firstEpoch: number },
 ): Admission | Refused {
   try {
-    return request.batch.kafka === undefined ? sequences.admit(batch) : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.before(request));
+    return request.batch.kafka === undefined
+      ? sequences.admit(batch)
+      : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.before(request));
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.retry === "never") return { kind: "refused", why: thrown };
     throw thrown;
@@ -290,8 +363,8 @@ function admissionOf(
 }
 
 /**
- * An admitted batch, with the callback for its outcome. The callback is called once: when the batch meets the condition of `acks`, when it has failed, or at
- * the deadline.
+ * An admitted batch, with the callback for its outcome. The callback is called once: when the batch meets the condition
+ * of `acks`, when it has failed, or at the deadline.
  */
 class PendingProduce implements Expiring, AdmittedBatch {
   readonly proposal: AdmittedBatch["proposal"];
@@ -311,7 +384,14 @@ class PendingProduce implements Expiring, AdmittedBatch {
     const { batch, indexed } = admitted;
     const { body, kafka } = request.batch;
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
-    this.proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional: request.isTransactional, bodyFormat, body };
+    this.proposal = {
+      kind: EntryKind.records,
+      batch,
+      recordIndex: indexed?.recordIndex,
+      isTransactional: request.isTransactional,
+      bodyFormat,
+      body,
+    };
     this.part = admitted.part;
     this.jobs = indexed?.jobs;
     this.#admitted = admitted;
@@ -345,7 +425,8 @@ class PendingProduce implements Expiring, AdmittedBatch {
 
   onDisk(term: Term, baseOffset: Offset): void {
     const { acks } = this.#request;
-    if (acks === "leader") this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, this.#admitted.indexed?.duplicates));
+    if (acks === "leader")
+      this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, this.#admitted.indexed?.duplicates));
   }
 
   settle(outcome: Committed | Error): void {
@@ -364,7 +445,10 @@ class PendingProduce implements Expiring, AdmittedBatch {
     this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
   }
 
-  /** Answers a retry of a batch that is not committed yet: immediately for acks=none, otherwise with the outcome of the original. */
+  /**
+   * Answers a retry of a batch that is not committed yet: immediately for acks=none, otherwise with the outcome of the
+   * original.
+   */
   follow(original: PendingBatch): void {
     const { replica, intake } = this.#admitted;
     const { term } = replica;
@@ -372,17 +456,25 @@ class PendingProduce implements Expiring, AdmittedBatch {
     this.placedIn = term;
     if (this.#request.acks === "none") this.#answer(unconfirmed(term));
     original.followers.push((outcome) => {
-      this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, jobs && intake?.duplicatesOf(jobs, outcome.baseOffset)));
+      this.#settle(
+        outcome instanceof Error
+          ? outcome
+          : withDuplicates(outcome, jobs && intake?.duplicatesOf(jobs, outcome.baseOffset)),
+      );
     });
   }
 
   expire(): void {
     const { topic, partition, timeoutMs, batch } = this.#request;
-    const remedy = batch.producerId === 0 ? "so send it again only if duplicates do no harm" : "so send the same batch again; it is written only once";
+    const remedy =
+      batch.producerId === 0
+        ? "so send it again only if duplicates do no harm"
+        : "so send the same batch again; it is written only once";
     this.#answer(
       new QuireError(
         "WRITE_OUTCOME_UNKNOWN",
-        `the batch for ${topic}/${partition} was not confirmed within ${timeoutMs} ms; the batch may or may not have been written, ${remedy}`,
+        `the batch for ${topic}/${partition} was not confirmed within ${timeoutMs} ms; ` +
+          `the batch may or may not have been written, ${remedy}`,
         {
           details: { topic, partition, timeoutMs },
         },

@@ -6,8 +6,8 @@ import { AIM, countExcess, TOLERANCE } from "./fair-shares.js";
 const SWEEPS_MAX = 50;
 
 /**
- * Evens out the preferred leaders if one of `receivers` is outside the tolerance. This copies nothing. A partition that the draft has not changed yet gets
- * another preferred leader only among `receivers`.
+ * Evens out the preferred leaders if one of `receivers` is outside the tolerance. This copies nothing. A partition that
+ * the draft has not changed yet gets another preferred leader only among `receivers`.
  */
 export function* balanceLeaders(draft: Draft, receivers: readonly Holder[]): Steps {
   const share = draft.holders.reduce((sum, { leaders }) => sum + leaders, 0) / draft.holders.length;
@@ -23,8 +23,11 @@ export function* balanceLeaders(draft: Draft, receivers: readonly Holder[]): Ste
       yield;
       if (!isOpen(row)) continue;
       const leader = row.holders[0] as Holder;
-      const best = row.holders.reduce((least, holder) => (holder.leaders < least.leaders && (mayReceive.has(holder) || isChanged(row)) ? holder : least));
-      const isNeeded = (leader.leaders > share && !isWithin(AIM, leader)) || (best.leaders < share && !isWithin(AIM, best));
+      const best = row.holders.reduce((least, holder) =>
+        holder.leaders < least.leaders && (mayReceive.has(holder) || isChanged(row)) ? holder : least,
+      );
+      const isNeeded =
+        (leader.leaders > share && !isWithin(AIM, leader)) || (best.leaders < share && !isWithin(AIM, best));
       if (leader.leaders - best.leaders < 2 || !isNeeded) continue;
       draft.prefer(row, best);
       hasChanged = true;
@@ -33,5 +36,6 @@ export function* balanceLeaders(draft: Draft, receivers: readonly Holder[]): Ste
   }
 
   // Partitions that move anyway come first, because their change needs no further move.
-  for (const isOpen of [isChanged, () => true]) for (let count = 0; count < SWEEPS_MAX; count++) if (!(yield* sweep(isOpen))) break;
+  for (const isOpen of [isChanged, () => true])
+    for (let count = 0; count < SWEEPS_MAX; count++) if (!(yield* sweep(isOpen))) break;
 }

@@ -1,6 +1,6 @@
 /**
- * Evens out replicas and bytes by local search. The cost of a draft is the sum of the squares by which its brokers miss their aims. Every step lowers that cost,
- * so the search ends, and never returns to an earlier draft.
+ * Evens out replicas and bytes by local search. The cost of a draft is the sum of the squares by which its brokers miss
+ * their aims. Every step lowers that cost, so the search ends, and never returns to an earlier draft.
  */
 import { closeness } from "../failure-domains.js";
 import type { Steps } from "./balance-types.js";
@@ -10,7 +10,10 @@ import { AIM, bytesExcess, bytesScale, countExcess, fairShares, type Share, TOLE
 
 /** Limits the time of a plan. Usual clusters need fewer than ten sweeps. */
 const SWEEPS_MAX = 50;
-/** A step must gain this part of the square of its relative size. Otherwise large partitions would move back and forth as they grow. */
+/**
+ * A step must gain this part of the square of its relative size. Otherwise large partitions would move back and forth
+ * as they grow.
+ */
 const GAIN_PART_MIN = 0.1;
 const GAIN_MIN = 1e-12;
 
@@ -20,13 +23,18 @@ interface Step {
   readonly gain: number;
 }
 
-/** Spreads each partition over the machines and racks. Then evens out the load if one of `receivers` is outside the tolerance. Only `receivers` get new replicas. */
+/**
+ * Spreads each partition over the machines and racks. Then evens out the load if one of `receivers` is outside the
+ * tolerance. Only `receivers` get new replicas.
+ */
 export function* balanceReplicas(draft: Draft, receivers: readonly Holder[]): Steps {
   const search = new ReplicaSearch(draft, receivers, yield* fairShares(draft));
   yield* search.mendCrowding();
   if (receivers.every((holder) => search.isTolerable(holder))) return;
-  // Steps from a broker above its share to one below it come first, because any other step needs a further one to make up for it.
-  for (const isDirect of [true, false]) for (let sweep = 0; sweep < SWEEPS_MAX; sweep++) if (!(yield* search.sweep(isDirect))) break;
+  // Steps from a broker above its share to one below it come first, because any other step needs a further one to make
+  // up for it.
+  for (const isDirect of [true, false])
+    for (let sweep = 0; sweep < SWEEPS_MAX; sweep++) if (!(yield* search.sweep(isDirect))) break;
 }
 
 class ReplicaSearch {
@@ -44,7 +52,10 @@ class ReplicaSearch {
 
   isTolerable(holder: Holder): boolean {
     const share = this.#shareOf(holder);
-    return countExcess(holder.replicas, share.replicas, TOLERANCE) === 0 && bytesExcess(holder.bytes, share.bytes, TOLERANCE) === 0;
+    return (
+      countExcess(holder.replicas, share.replicas, TOLERANCE) === 0 &&
+      bytesExcess(holder.bytes, share.bytes, TOLERANCE) === 0
+    );
   }
 
   *mendCrowding(): Steps {
@@ -57,7 +68,10 @@ class ReplicaSearch {
     }
   }
 
-  /** Moves at most one replica of each partition, so that the moves are spread over many partitions. Returns whether it has moved any. */
+  /**
+   * Moves at most one replica of each partition, so that the moves are spread over many partitions. Returns whether it
+   * has moved any.
+   */
   *sweep(isDirect: boolean): Steps<boolean> {
     if (this.#draft.holders.every((holder) => this.#cost(holder, 0, 0) === 0)) return false;
     this.#candidates.renew();
@@ -71,9 +85,14 @@ class ReplicaSearch {
     return hasMoved;
   }
 
-  /** The neediest brokers may lack room, or share a machine with another replica. All receivers are tried then, because the spread comes first. */
+  /**
+   * The neediest brokers may lack room, or share a machine with another replica. All receivers are tried then, because
+   * the spread comes first.
+   */
   #bestMend(row: Row): Step | undefined {
-    return this.#bestMendAmong(row, (from) => this.#candidates.for(from)) ?? this.#bestMendAmong(row, () => this.#receivers);
+    return (
+      this.#bestMendAmong(row, (from) => this.#candidates.for(from)) ?? this.#bestMendAmong(row, () => this.#receivers)
+    );
   }
 
   /** Takes the step whatever it costs, and prefers the emptiest destination among equal ones. */
@@ -96,7 +115,8 @@ class ReplicaSearch {
     const { bytes } = row.partition;
     for (const from of row.holders) {
       if (isDirect && this.#surplus(from, bytes) <= 0) continue;
-      const gainOfSource = this.#gain(from, -1, -bytes) - GAIN_PART_MIN * (bytes / bytesScale(this.#shareOf(from).bytes)) ** 2;
+      const gainOfSource =
+        this.#gain(from, -1, -bytes) - GAIN_PART_MIN * (bytes / bytesScale(this.#shareOf(from).bytes)) ** 2;
       for (const to of this.#destinations(row, from)) {
         const gain = gainOfSource + this.#gain(to, 1, bytes);
         if (gain <= (best?.gain ?? GAIN_MIN) || (isDirect && this.#surplus(to, bytes) >= 0)) continue;
@@ -117,10 +137,15 @@ class ReplicaSearch {
     this.#candidates.changed();
   }
 
-  /** Returns how far a broker is above its share, with the weights that a replica of this size has in the two measures. */
+  /**
+   * Returns how far a broker is above its share, with the weights that a replica of this size has in the two measures.
+   */
   #surplus(holder: Holder, bytes: number): number {
     const share = this.#shareOf(holder);
-    return (holder.replicas - share.replicas) / Math.max(1, share.replicas) ** 2 + (bytes * (holder.bytes - share.bytes)) / bytesScale(share.bytes) ** 2;
+    return (
+      (holder.replicas - share.replicas) / Math.max(1, share.replicas) ** 2 +
+      (bytes * (holder.bytes - share.bytes)) / bytesScale(share.bytes) ** 2
+    );
   }
 
   #gain(holder: Holder, replicas: number, bytes: number): number {
@@ -129,7 +154,10 @@ class ReplicaSearch {
 
   #cost(holder: Holder, replicas: number, bytes: number): number {
     const share = this.#shareOf(holder);
-    return countExcess(holder.replicas + replicas, share.replicas, AIM) ** 2 + bytesExcess(holder.bytes + bytes, share.bytes, AIM) ** 2;
+    return (
+      countExcess(holder.replicas + replicas, share.replicas, AIM) ** 2 +
+      bytesExcess(holder.bytes + bytes, share.bytes, AIM) ** 2
+    );
   }
 
   #shareOf(holder: Holder): Share {

@@ -17,7 +17,10 @@ export interface BalanceBroker {
 export interface BalancePartition extends TopicPartition {
   /** The size of one replica. */
   readonly bytes: number;
-  /** What a new replica copies, if it skips the records in the object store. It still needs room for `bytes`, to which it grows. */
+  /**
+   * What a new replica copies, if it skips the records in the object store. It still needs room for `bytes`, to which
+   * it grows.
+   */
   readonly copyBytes?: number | undefined;
   /** The preferred leader comes first. For a partition that moves already, this is the target of its move. */
   readonly replicas: readonly NodeId[];

@@ -7,8 +7,9 @@ const ALL_MAX = 16;
 const NEEDIEST = 6;
 
 /**
- * The brokers that are tried as the destination of a replica. In a large cluster these are only the neediest ones, so that the time of a plan does not grow
- * with the product of partitions and brokers. While the draft does not change, the same brokers are tried, so a finished draft is finished for every later plan.
+ * The brokers that are tried as the destination of a replica. In a large cluster these are only the neediest ones, so
+ * that the time of a plan does not grow with the product of partitions and brokers. While the draft does not change,
+ * the same brokers are tried, so a finished draft is finished for every later plan.
  */
 export class Candidates {
   readonly #receivers: readonly Holder[];
@@ -47,14 +48,19 @@ export class Candidates {
     const general = new Set<Holder>();
     this.#neediest = { rack: new Map(), machine: new Map() };
     for (const measure of ["replicas", "bytes"] as const) {
-      const needs = withRoom.map((holder) => ({ holder, surplus: holder[measure] - (this.#shares.get(holder)?.[measure] ?? 0) }));
+      const needs = withRoom.map((holder) => ({
+        holder,
+        surplus: holder[measure] - (this.#shares.get(holder)?.[measure] ?? 0),
+      }));
       const sorted = needs.sort((a, b) => a.surplus - b.surplus).map(({ holder }) => holder);
       for (const holder of sorted.slice(0, NEEDIEST)) general.add(holder);
       for (const level of ["rack", "machine"] as const) {
         const firsts = firstOfEach(level, sorted);
-        // The first broker of several racks and machines is tried too, because the neediest brokers may all be where a replica is already.
+        // The first broker of several racks and machines is tried too, because the neediest brokers may all be where a
+        // replica is already.
         for (const holder of firsts.slice(0, NEEDIEST)) general.add(holder);
-        for (const holder of firsts) this.#neediest[level].set(holder[level], [...(this.#neediest[level].get(holder[level]) ?? []), holder]);
+        for (const holder of firsts)
+          this.#neediest[level].set(holder[level], [...(this.#neediest[level].get(holder[level]) ?? []), holder]);
       }
     }
     this.#general = [...general];

@@ -1,4 +1,7 @@
-/** Decides how full a disk may be. A disk counts as 100 % full when only its reserve is free, because it then refuses records. */
+/**
+ * Decides how full a disk may be. A disk counts as 100 % full when only its reserve is free, because it then refuses
+ * records.
+ */
 
 export interface DiskLimits {
   /** The setting `balance.diskPercentMax`. */
@@ -14,13 +17,18 @@ export interface DiskUse {
   readonly refusesRecords?: boolean;
 }
 
-/** Moves fill a disk only up to this many points below the maximum, and a relief empties it as far, so that one relief does not cause the next. */
+/**
+ * Moves fill a disk only up to this many points below the maximum, and a relief empties it as far, so that one relief
+ * does not cause the next.
+ */
 const MARGIN_PERCENT = 5;
 
 /** Returns the bytes that moves may add to a disk. A negative number is the amount that a relief takes away. */
-export const roomBytesOf = (disk: DiskUse, limits: DiskLimits): number => bytesUntil(limits.percentMax - MARGIN_PERCENT, disk, limits);
+export const roomBytesOf = (disk: DiskUse, limits: DiskLimits): number =>
+  bytesUntil(limits.percentMax - MARGIN_PERCENT, disk, limits);
 
-export const needsRelief = (disk: DiskUse, limits: DiskLimits): boolean => bytesUntil(limits.percentMax, disk, limits) < 0;
+export const needsRelief = (disk: DiskUse, limits: DiskLimits): boolean =>
+  bytesUntil(limits.percentMax, disk, limits) < 0;
 
 function bytesUntil(percent: number, { diskBytes, diskFreeBytes }: DiskUse, { reserveBytes }: DiskLimits): number {
   if (diskBytes === undefined || diskFreeBytes === undefined) return Number.POSITIVE_INFINITY;

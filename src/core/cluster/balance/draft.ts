@@ -32,15 +32,18 @@ const LARGE_PART = 0.02;
 /** The number of size classes for each doubling of the size. */
 const CLASSES_PER_DOUBLING = 4;
 
-/** The placement that the planner changes step by step. A plan is the difference between the input and the final draft, so a step that is undone costs nothing. */
+/**
+ * The placement that the planner changes step by step. A plan is the difference between the input and the final draft,
+ * so a step that is undone costs nothing.
+ */
 export class Draft {
   /** The available brokers. */
   readonly holders: readonly Holder[];
   /** All partitions whose brokers are available, including fixed ones. */
   readonly placed: Row[] = [];
   /**
-   * The partitions that may change, in the order in which the planner tries them. Large partitions come first, so that small ones even out the rest. The others
-   * take turns by topic, so that each topic contributes its part of the moves.
+   * The partitions that may change, in the order in which the planner tries them. Large partitions come first, so that
+   * small ones even out the rest. The others take turns by topic, so that each topic contributes its part of the moves.
    */
   readonly rows: Row[] = [];
 
@@ -79,10 +82,15 @@ export class Draft {
 
   /** Whether `to` lacks a replica of the row, and has room for one. */
   canReceive(row: Row, to: Holder): boolean {
-    return !row.holders.includes(to) && (hadReplica(row, to) || (to.roomBytes > 0 && to.roomBytes >= row.partition.bytes));
+    return (
+      !row.holders.includes(to) && (hadReplica(row, to) || (to.roomBytes > 0 && to.roomBytes >= row.partition.bytes))
+    );
   }
 
-  /** Gives the place of `from` to `to`. The space that `from` gains does not count as room, because it is free only after the move. */
+  /**
+   * Gives the place of `from` to `to`. The space that `from` gains does not count as room, because it is free only
+   * after the move.
+   */
   move(row: Row, from: Holder, to: Holder): void {
     const { bytes } = row.partition;
     const place = row.holders.indexOf(from);
@@ -110,7 +118,13 @@ export class Draft {
       const { topic, partition, replicas: present, bytes, copyBytes = bytes } = row.partition;
       if (isChanged(row)) {
         const copies = row.holders.filter((holder) => !hadReplica(row, holder)).length;
-        moves.push({ topic, partition, present, target: row.holders.map(({ nodeId }) => nodeId), bytes: copies * copyBytes });
+        moves.push({
+          topic,
+          partition,
+          present,
+          target: row.holders.map(({ nodeId }) => nodeId),
+          bytes: copies * copyBytes,
+        });
       }
       yield;
     }
@@ -122,7 +136,10 @@ export class Draft {
     const largeBytes = (LARGE_PART * this.holders.reduce((sum, { bytes }) => sum + bytes, 0)) / this.holders.length;
     const partitionCounts = new Map<string, number>();
     for (const { partition } of this.placed) {
-      partitionCounts.set(partition.topic, Math.max(partitionCounts.get(partition.topic) ?? 0, partition.partition + 1));
+      partitionCounts.set(
+        partition.topic,
+        Math.max(partitionCounts.get(partition.topic) ?? 0, partition.partition + 1),
+      );
       yield;
     }
     const classes = new Map<number, Row[]>();
@@ -146,9 +163,13 @@ export const sizeClass = (bytes: number): number => Math.floor(CLASSES_PER_DOUBL
 /** Whether the broker has a replica of the row before the plan. */
 export const hadReplica = (row: Row, holder: Holder): boolean => row.original.includes(holder);
 
-export const isChanged = (row: Row): boolean => row.holders[0] !== row.original[0] || row.holders.some((holder) => !hadReplica(row, holder));
+export const isChanged = (row: Row): boolean =>
+  row.holders[0] !== row.original[0] || row.holders.some((holder) => !hadReplica(row, holder));
 
-/** Returns by how much a move changes the sum of the `closeness` of all pairs of the row's replicas. No step of the planner raises this sum. */
+/**
+ * Returns by how much a move changes the sum of the `closeness` of all pairs of the row's replicas. No step of the
+ * planner raises this sum.
+ */
 export function crowdingChange({ holders }: Row, from: Holder, to: Holder): number {
   let change = 0;
   for (const other of holders) if (other !== from) change += closeness(other, to) - closeness(other, from);

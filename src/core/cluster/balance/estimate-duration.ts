@@ -6,7 +6,10 @@ const PLAN_MS = 1_000;
 
 export interface Work {
   readonly moves: number;
-  /** The most bytes that one broker sends, and that one receives. The brokers work at the same time, so the busiest one decides. */
+  /**
+   * The most bytes that one broker sends, and that one receives. The brokers work at the same time, so the busiest one
+   * decides.
+   */
   readonly sentBytesMax: number;
   readonly receivedBytesMax: number;
 }

@@ -15,7 +15,10 @@ export interface Share {
   readonly bytes: number;
 }
 
-/** Returns by how much a count is outside `part` of its share, relative to the share. The whole numbers next to the share are always inside. */
+/**
+ * Returns by how much a count is outside `part` of its share, relative to the share. The whole numbers next to the
+ * share are always inside.
+ */
 export function countExcess(count: number, share: number, part: number): number {
   const high = Math.max(Math.ceil(share), share * (1 + part));
   const low = Math.min(Math.floor(share), share * (1 - part));
@@ -23,7 +26,8 @@ export function countExcess(count: number, share: number, part: number): number 
 }
 
 /** Like `countExcess`, for bytes. */
-export const bytesExcess = (bytes: number, share: number, part: number): number => Math.max(0, Math.abs(bytes - share) / bytesScale(share) - part);
+export const bytesExcess = (bytes: number, share: number, part: number): number =>
+  Math.max(0, Math.abs(bytes - share) / bytesScale(share) - part);
 
 export const bytesScale = (share: number): number => Math.max(share, SHARE_BYTES_MIN);
 
@@ -35,14 +39,16 @@ interface Rack {
 }
 
 /**
- * Returns the share of each available broker. The shares are equal unless the racks forbid it. With three replicas in three racks, for example, every rack has
- * a replica of every partition, so the brokers of a small rack have larger shares.
+ * Returns the share of each available broker. The shares are equal unless the racks forbid it. With three replicas in
+ * three racks, for example, every rack has a replica of every partition, so the brokers of a small rack have larger
+ * shares.
  */
 export function* fairShares(draft: Draft): Steps<ReadonlyMap<Holder, Share>> {
   const racks = yield* racksOf(draft);
   const shareOf = (measure: keyof Share): ((rack: Rack) => number) => {
     const total = draft.holders.reduce((sum, holder) => sum + holder[measure], 0);
-    const at = (level: number, { holders, least, most }: Rack): number => Math.min(most[measure], Math.max(least[measure], level * holders.length));
+    const at = (level: number, { holders, least, most }: Rack): number =>
+      Math.min(most[measure], Math.max(least[measure], level * holders.length));
     let [low, high] = [0, total];
     for (let step = 0; step < BISECTIONS; step++) {
       const level = (low + high) / 2;
@@ -53,24 +59,34 @@ export function* fairShares(draft: Draft): Steps<ReadonlyMap<Holder, Share>> {
     return (rack) => Math.round((1e6 * at(high, rack)) / rack.holders.length) / 1e6;
   };
   const [replicas, bytes] = [shareOf("replicas"), shareOf("bytes")];
-  return new Map(racks.flatMap((rack) => rack.holders.map((holder) => [holder, { replicas: replicas(rack), bytes: bytes(rack) }] as const)));
+  return new Map(
+    racks.flatMap((rack) =>
+      rack.holders.map((holder) => [holder, { replicas: replicas(rack), bytes: bytes(rack) }] as const),
+    ),
+  );
 }
 
 function* racksOf(draft: Draft): Steps<Rack[]> {
   const racks = new Map<number, Rack>();
   const rackOf = ({ rack }: Holder): Rack => racks.get(rack) as Rack;
-  const add = ({ least, most }: Rack, { replicas, bytes }: Share, [leastTimes, mostTimes]: readonly [number, number]): void => {
+  const add = (
+    { least, most }: Rack,
+    { replicas, bytes }: Share,
+    [leastTimes, mostTimes]: readonly [number, number],
+  ): void => {
     least.replicas += leastTimes * replicas;
     least.bytes += leastTimes * bytes;
     most.replicas += mostTimes * replicas;
     most.bytes += mostTimes * bytes;
   };
   for (const holder of draft.holders) {
-    if (!racks.has(holder.rack)) racks.set(holder.rack, { holders: [], least: { replicas: 0, bytes: 0 }, most: { replicas: 0, bytes: 0 } });
+    if (!racks.has(holder.rack))
+      racks.set(holder.rack, { holders: [], least: { replicas: 0, bytes: 0 }, most: { replicas: 0, bytes: 0 } });
     rackOf(holder).holders.push(holder);
     add(rackOf(holder), holder, [1, 1]);
   }
-  // The replicas of partitions with an unavailable broker stay in their racks. All others are taken out here, and added by their bounds below.
+  // The replicas of partitions with an unavailable broker stay in their racks. All others are taken out here, and added
+  // by their bounds below.
   const byReplicas = new Map<number, Share>();
   for (const { holders, partition } of draft.placed) {
     for (const holder of holders) add(rackOf(holder), { replicas: 1, bytes: partition.bytes }, [-1, -1]);
@@ -79,12 +95,14 @@ function* racksOf(draft: Draft): Steps<Rack[]> {
     yield;
   }
   const all = [...racks.values()];
-  const spread = (perRack: number): number => all.reduce((sum, { holders }) => sum + Math.min(holders.length, perRack), 0);
+  const spread = (perRack: number): number =>
+    all.reduce((sum, { holders }) => sum + Math.min(holders.length, perRack), 0);
   for (const [replicas, partitions] of byReplicas) {
     let least = 0;
     while (least < replicas && spread(least + 1) <= replicas) least += 1;
     const most = spread(least) < replicas ? least + 1 : least;
-    for (const rack of all) add(rack, partitions, [Math.min(rack.holders.length, least), Math.min(rack.holders.length, most)]);
+    for (const rack of all)
+      add(rack, partitions, [Math.min(rack.holders.length, least), Math.min(rack.holders.length, most)]);
   }
   return all;
 }

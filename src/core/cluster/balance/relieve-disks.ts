@@ -17,7 +17,8 @@ export function* relieveDisks(draft: Draft, excessBytes: ReadonlyMap<NodeId, num
       draft.move(row, from, roomiest);
       leftBytes -= row.partition.bytes;
     };
-    // The largest replicas that do not exceed the need give the fewest moves. The smallest of the others covers the rest.
+    // The largest replicas that do not exceed the need give the fewest moves. The smallest of the others covers the
+    // rest.
     for (const row of descending) {
       if (row.partition.bytes <= leftBytes) tryToMove(row);
       yield;
@@ -31,10 +32,14 @@ export function* relieveDisks(draft: Draft, excessBytes: ReadonlyMap<NodeId, num
 
 /** Returns the rows of each broker with an excess, the largest first. */
 function* replicasBySize(draft: Draft, excessBytes: ReadonlyMap<NodeId, number>): Steps<Map<Holder, Row[]>> {
-  const classes = new Map<Holder, Row[][]>(draft.holders.flatMap((holder) => (excessBytes.has(holder.nodeId) ? [[holder, []]] : [])));
+  const classes = new Map<Holder, Row[][]>(
+    draft.holders.flatMap((holder) => (excessBytes.has(holder.nodeId) ? [[holder, []]] : [])),
+  );
   for (const row of draft.rows) {
     const { bytes } = row.partition;
-    for (const ofHolder of bytes < REPLICA_BYTES_MIN ? [] : row.holders.flatMap((holder) => (classes.has(holder) ? [classes.get(holder) ?? []] : []))) {
+    for (const ofHolder of bytes < REPLICA_BYTES_MIN
+      ? []
+      : row.holders.flatMap((holder) => (classes.has(holder) ? [classes.get(holder) ?? []] : []))) {
       const rows = ofHolder[sizeClass(bytes)] ?? [];
       ofHolder[sizeClass(bytes)] = rows;
       rows.push(row);

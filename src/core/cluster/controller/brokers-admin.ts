@@ -1,7 +1,18 @@
 import { Slots } from "../../../base/algorithms/slots.js";
-import { encodeListeners, hasListeners, PROTOCOL_NAME, storedListeners } from "../../../base/cluster/listener-addresses.js";
+import {
+  encodeListeners,
+  hasListeners,
+  PROTOCOL_NAME,
+  storedListeners,
+} from "../../../base/cluster/listener-addresses.js";
 import { QuireError } from "../../../base/errors.js";
-import { DOMAIN_CHECK_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../../base/feature-level.js";
+import {
+  DOMAIN_CHECK_LEVEL,
+  MACHINES_LEVEL,
+  NEWEST_FEATURE_LEVEL,
+  OLDEST_FEATURE_LEVEL,
+  OPERATIONS_LEVEL,
+} from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { operationsNotEnabled } from "../../../base/refusals.js";
@@ -16,7 +27,9 @@ import { movesAdmin } from "./moves-admin.js";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom">;
 
-/** The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent. */
+/**
+ * The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent.
+ */
 const BROKERS_NAMED_MAX = 10;
 
 export interface EvacuationAdmin {
@@ -28,7 +41,8 @@ export function brokersAdmin(
   leader: MetadataLeader,
   options: Options,
 ): BrokersAdmin & EvacuationAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> {
-  // Evacuations and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has ended the others, and outlive the removal.
+  // Evacuations and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has
+  // ended the others, and outlive the removal.
   const turn = new Slots(1);
   const inTurn = async (task: () => Promise<void>): Promise<void> => {
     await turn.acquire();
@@ -41,14 +55,16 @@ export function brokersAdmin(
     },
     raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
     setBrokerState(nodeId, state, { successor, allowFewerDomains } = {}) {
-      const set = (): Promise<void> => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor, allowFewerDomains }));
+      const set = (): Promise<void> =>
+        leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor, allowFewerDomains }));
       return state === "active" ? inTurn(set) : set();
     },
     checkRemoval(nodeId, removal) {
       leader.check();
       checkRemoval(options, nodeId, removal);
     },
-    evacuate: (sizes) => inTurn(() => startMoves(leader, options, planEvacuation(options.view, options.hasRoom, sizes).moves)),
+    evacuate: (sizes) =>
+      inTurn(() => startMoves(leader, options, planEvacuation(options.view, options.hasRoom, sizes).moves)),
   };
 }
 
@@ -64,7 +80,12 @@ function checkRemoval({ view, machine }: Options, nodeId: NodeId, removal: Remov
   if (!brokers.all.has(nodeId)) return;
   if (removal.successor !== undefined) checkSuccessor({ nodeId, successor: removal.successor }, brokers.all);
   checkEnoughStay(nodeId, brokers.all.values(), topics.all.values());
-  if (keepsDomains(view, removal)) checkDomainsStay(nodeId, { brokers: brokers.all.values(), topics: topics.all.values(), voters: brokers.voters.length });
+  if (keepsDomains(view, removal))
+    checkDomainsStay(nodeId, {
+      brokers: brokers.all.values(),
+      topics: topics.all.values(),
+      voters: brokers.voters.length,
+    });
 }
 
 interface StateRequest extends RemovalOptions {
@@ -83,9 +104,13 @@ async function setState(leader: MetadataLeader, options: Options, request: State
   }
   const isResumed = state === "active" && view.broker(nodeId)?.state === "leaving";
   const start = (moves: readonly MoveRequest[]): Promise<void> => startMoves(leader, options, moves);
-  // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was leaving.
+  // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was
+  // leaving.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));
-  const removal = { ...(successor !== undefined && { successor }), ...(keepsDomains(view, request) && { keepsDomains: true as const }) };
+  const removal = {
+    ...(successor !== undefined && { successor }),
+    ...(keepsDomains(view, request) && { keepsDomains: true as const }),
+  };
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && removal) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
   // Another request may have started moves off the broker before the state was stored.
@@ -93,25 +118,35 @@ async function setState(leader: MetadataLeader, options: Options, request: State
   else if (successor !== undefined) await start(planSuccession(view, hasRoom, nodeId));
 }
 
-async function register(leader: MetadataLeader, { view, logger }: Options, broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration> {
+async function register(
+  leader: MetadataLeader,
+  { view, logger }: Options,
+  broker: BrokerInfo,
+  featureLevel: number,
+): Promise<BrokerRegistration> {
   checkBroker(broker);
   if (featureLevel < view.featureLevel) throw tooOld(broker.nodeId, featureLevel, view.featureLevel);
   const former = view.broker(broker.nodeId);
   if (former !== undefined && former.incarnation !== broker.incarnation && isRunning(former, view)) {
     throw new QuireError(
       "CONFLICT",
-      `a broker with node id ${broker.nodeId} and another disk is already running at ${former.peerAddress}; give each broker its own node id. If the other broker has just stopped, try again in a second`,
+      `a broker with node id ${broker.nodeId} and another disk is already running at ${former.peerAddress}; ` +
+        "give each broker its own node id. If the other broker has just stopped, try again in a second",
       { details: { nodeId: broker.nodeId, peerAddress: former.peerAddress }, retryAfterMs: 1_000 },
     );
   }
   // Without its machine, a new broker would get replicas of the same partitions as the other brokers there.
-  if (former === undefined && broker.machine !== undefined && view.featureLevel < MACHINES_LEVEL) throw machinesNotEnabled(broker.nodeId, view.featureLevel);
+  if (former === undefined && broker.machine !== undefined && view.featureLevel < MACHINES_LEVEL)
+    throw machinesNotEnabled(broker.nodeId, view.featureLevel);
   const registration = await leader.propose({
     kind: "register-broker",
     broker: encodeListeners(atLevel(broker, view.featureLevel)),
     ...(view.featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel: view.featureLevel }),
   });
-  logger.info({ nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration }, "broker registered");
+  logger.info(
+    { nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration },
+    "broker registered",
+  );
   return registration;
 }
 
@@ -125,7 +160,8 @@ const atLevel = ({ listeners = {}, machine, ...broker }: BrokerInfo, featureLeve
 const machinesNotEnabled = (nodeId: NodeId, featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `broker ${nodeId} names a machine, which needs feature level ${MACHINES_LEVEL}; the cluster has level ${featureLevel}: upgrade all brokers, then run \`quire cluster upgrade\``,
+    `broker ${nodeId} names a machine, which needs feature level ${MACHINES_LEVEL}; ` +
+      `the cluster has level ${featureLevel}: upgrade all brokers, then run \`quire cluster upgrade\``,
     { details: { featureLevel: MACHINES_LEVEL, brokers: nodeId } },
   );
 
@@ -142,7 +178,10 @@ async function raiseFeatureLevel(leader: MetadataLeader, { view, logger }: Optio
   return view.featureLevel;
 }
 
-/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a broker is not connected or does not support the level. The error names these brokers */
+/**
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a broker is not connected or does not support the level. The error
+ *   names these brokers
+ */
 export function checkFeatureLevelSupport(view: ClusterView, featureLevel: number): void {
   const problems: string[] = [];
   const nodeIds: NodeId[] = [];
@@ -150,14 +189,18 @@ export function checkFeatureLevelSupport(view: ClusterView, featureLevel: number
     const supported = view.featureLevelOf(nodeId);
     if (supported !== undefined && supported >= featureLevel) continue;
     nodeIds.push(nodeId);
-    problems.push(`broker ${nodeId} at ${peerAddress} ${supported === undefined ? "is not connected" : `supports only level ${supported}`}`);
+    problems.push(
+      `broker ${nodeId} at ${peerAddress} ` +
+        `${supported === undefined ? "is not connected" : `supports only level ${supported}`}`,
+    );
   }
   if (problems.length === 0) return;
   const more = problems.length - BROKERS_NAMED_MAX;
   const named = [...problems.slice(0, BROKERS_NAMED_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join(", ");
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `the cluster's feature level cannot be raised to ${featureLevel}: ${named}; upgrade and start these brokers, then try again. To replace a broker that is permanently lost, start a new broker with the same node id`,
+    `the cluster's feature level cannot be raised to ${featureLevel}: ${named}; upgrade and start these brokers, ` +
+      "then try again. To replace a broker that is permanently lost, start a new broker with the same node id",
     { details: { featureLevel, brokers: nodeIds.join(",") } },
   );
 }
@@ -165,7 +208,8 @@ export function checkFeatureLevelSupport(view: ClusterView, featureLevel: number
 const tooOld = (nodeId: NodeId, supported: number, featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `broker ${nodeId} supports feature level ${supported}; the cluster has level ${featureLevel}: upgrade broker ${nodeId}`,
+    `broker ${nodeId} supports feature level ${supported}; ` +
+      `the cluster has level ${featureLevel}: upgrade broker ${nodeId}`,
     { details: { featureLevel, brokers: nodeId } },
   );
 
@@ -176,9 +220,11 @@ function checkBroker(broker: BrokerInfo): void {
   if (!Number.isInteger(broker.nodeId) || broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax)
     refuse("node_id", `is ${broker.nodeId}; it must be a whole number from 1 to ${limits.nodeIdMax}`);
   const listeners = Object.entries(broker.listeners ?? {});
-  if (listeners.length > limits.listenersPerBroker) refuse("listeners", `has ${listeners.length} entries; the limit is ${limits.listenersPerBroker}`);
+  if (listeners.length > limits.listenersPerBroker)
+    refuse("listeners", `has ${listeners.length} entries; the limit is ${limits.listenersPerBroker}`);
   // The controller stores a protocol that it does not know, because the broker may run a newer release.
-  if (!listeners.every(([name]) => PROTOCOL_NAME.test(name))) refuse("listeners", "has a name that is not 1 to 15 lower-case letters and digits");
+  if (!listeners.every(([name]) => PROTOCOL_NAME.test(name)))
+    refuse("listeners", "has a name that is not 1 to 15 lower-case letters and digits");
   for (const [field, text, min] of [
     ["incarnation", broker.incarnation, 1],
     ["address", broker.address, 3],
@@ -187,6 +233,7 @@ function checkBroker(broker: BrokerInfo): void {
     ["rack", broker.rack, 0],
     ["machine", broker.machine ?? "", 0],
   ] as const) {
-    if (text.length < min || text.length > 255) refuse(field, `has ${text.length} characters; it must have ${min} to 255`);
+    if (text.length < min || text.length > 255)
+      refuse(field, `has ${text.length} characters; it must have ${min} to 255`);
   }
 }

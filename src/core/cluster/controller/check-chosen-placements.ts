@@ -3,18 +3,25 @@ import type { NodeId } from "../../../base/ids.js";
 import { isLost } from "../lost-broker.js";
 import type { ClusterView } from "../view.js";
 
-/** Checks the brokers that a caller has chosen for new partitions. @throws QuireError INVALID_FIELD for the field `placements` */
+/**
+ * Checks the brokers that a caller has chosen for new partitions.
+ *
+ * @throws QuireError INVALID_FIELD for the field `placements`
+ */
 export function checkChosenPlacements(
   placements: readonly (readonly NodeId[])[],
   { partitions, replicas }: { readonly partitions: number; readonly replicas: number },
   view: Pick<ClusterView, "broker">,
 ): void {
-  if (placements.length !== partitions) refuse(`brokers are named for ${placements.length} partitions; name them for all ${partitions} new ones`);
+  if (placements.length !== partitions)
+    refuse(`brokers are named for ${placements.length} partitions; name them for all ${partitions} new ones`);
   for (const nodes of placements) {
-    if (nodes.length !== replicas || new Set(nodes).size !== replicas) refuse(`each partition needs ${replicas} different brokers`);
+    if (nodes.length !== replicas || new Set(nodes).size !== replicas)
+      refuse(`each partition needs ${replicas} different brokers`);
     for (const nodeId of nodes) {
       const broker = view.broker(nodeId);
-      if (broker === undefined || broker.state === "leaving" || isLost(broker)) refuse(`broker ${nodeId} is not in the cluster, or leaves it; name another`);
+      if (broker === undefined || broker.state === "leaving" || isLost(broker))
+        refuse(`broker ${nodeId} is not in the cluster, or leaves it; name another`);
     }
   }
 }

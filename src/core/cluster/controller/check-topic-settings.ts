@@ -1,6 +1,17 @@
 import { QuireError } from "../../../base/errors.js";
-import { APPEND_TIME_LEVEL, KAFKA_CONFIGS_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../../base/feature-level.js";
-import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../../base/refusals.js";
+import {
+  APPEND_TIME_LEVEL,
+  KAFKA_CONFIGS_LEVEL,
+  LARGE_RECORDS_LEVEL,
+  OPERATIONS_LEVEL,
+  TIERS_LEVEL,
+} from "../../../base/feature-level.js";
+import {
+  appendTimeNotEnabled,
+  compactionNotEnabled,
+  largeRecordsNotEnabled,
+  tiersNotEnabled,
+} from "../../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../../base/topics/cleanup.js";
 import { checkKafkaConfigs } from "../../../base/topics/kafka-configs.js";
 import { describeBounds, isWithin, topicBounds } from "../../../base/topics/number-bounds.js";
@@ -8,18 +19,24 @@ import { turnsTieringOn, withoutTiering } from "../../../base/topics/tiering.js"
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../../base/topics/timestamp-type.js";
 import type { TopicSettings } from "../view.js";
 
-const STORED_FROM_LEVEL: Readonly<Record<string, number>> = { cleanup: OPERATIONS_LEVEL, timestampType: APPEND_TIME_LEVEL, kafkaConfigs: KAFKA_CONFIGS_LEVEL };
+const STORED_FROM_LEVEL: Readonly<Record<string, number>> = {
+  cleanup: OPERATIONS_LEVEL,
+  timestampType: APPEND_TIME_LEVEL,
+  kafkaConfigs: KAFKA_CONFIGS_LEVEL,
+};
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
 export function checkTopicSettings(settings: Partial<TopicSettings>): void {
   const { tiered = false, timestampType = "create", kafkaConfigs = {}, ...others } = settings;
   checkKafkaConfigs(kafkaConfigs);
-  if (!TIMESTAMP_TYPES.includes(timestampType)) throw invalid("timestampType", `is ${JSON.stringify(timestampType)}; it must be "create" or "append"`);
+  if (!TIMESTAMP_TYPES.includes(timestampType))
+    throw invalid("timestampType", `is ${JSON.stringify(timestampType)}; it must be "create" or "append"`);
   if (typeof tiered !== "boolean") throw invalid("tiered", `is ${JSON.stringify(tiered)}; it must be true or false`);
   for (const [name, value] of Object.entries(others)) {
     if (value === undefined) continue;
     if (name === "flush") {
-      if (value !== "batch" && value !== "interval") throw invalid(name, `is ${JSON.stringify(value)}; it must be "batch" or "interval"`);
+      if (value !== "batch" && value !== "interval")
+        throw invalid(name, `is ${JSON.stringify(value)}; it must be "batch" or "interval"`);
     } else if (name === "cleanup") {
       if (!CLEANUPS.some((cleanup) => cleanup === value))
         throw invalid(name, `is ${JSON.stringify(value)}; it must be "delete", "compact" or "compact-delete"`);
@@ -34,32 +51,49 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
 }
 
 /**
- * Returns the settings as a metadata command contains them. Undefined values are left out, because they would overwrite defaults or present settings. Below
- * the feature level of compaction, commands have the format that brokers of earlier releases know.
+ * Returns the settings as a metadata command contains them. Undefined values are left out, because they would overwrite
+ * defaults or present settings. Below the feature level of compaction, commands have the format that brokers of earlier
+ * releases know.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
   if (featureLevel < OPERATIONS_LEVEL && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
-  if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined) throw largeRecordsNotEnabled(featureLevel);
+  if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined)
+    throw largeRecordsNotEnabled(featureLevel);
   if (featureLevel < TIERS_LEVEL && turnsTieringOn(settings)) throw tiersNotEnabled(featureLevel);
   if (featureLevel < APPEND_TIME_LEVEL && usesAppendTime(settings)) throw appendTimeNotEnabled(featureLevel);
   const known = featureLevel < TIERS_LEVEL ? withoutTiering(settings) : settings;
-  return Object.fromEntries(Object.entries(known).filter(([name, value]) => value !== undefined && featureLevel >= (STORED_FROM_LEVEL[name] ?? 0)));
+  return Object.fromEntries(
+    Object.entries(known).filter(
+      ([name, value]) => value !== undefined && featureLevel >= (STORED_FROM_LEVEL[name] ?? 0),
+    ),
+  );
 }
 
 /**
- * Decides `tiered` for a change of settings. It stays absent until it is turned on, because its presence tells brokers that the store may hold objects of the
- * topic.
+ * Decides `tiered` for a change of settings. It stays absent until it is turned on, because its presence tells brokers
+ * that the store may hold objects of the topic.
  *
  * @throws QuireError INVALID_SETTING if tiering is turned on without a store
  */
-export function resolveTiering(change: Partial<TopicSettings>, present: Partial<TopicSettings>, hasStore: boolean): Partial<TopicSettings> {
+export function resolveTiering(
+  change: Partial<TopicSettings>,
+  present: Partial<TopicSettings>,
+  hasStore: boolean,
+): Partial<TopicSettings> {
   const { tiered: _, ...others } = change;
   if (!turnsTieringOn(change)) return present.tiered === undefined ? others : change;
   if (hasStore || present.tiered === true) return { ...change, tiered: true };
-  throw invalid("tiered", "needs an object store, and the controller has none; set tiering.store on all brokers, or try it with: quire dev --tiered");
+  throw invalid(
+    "tiered",
+    "needs an object store, and the controller has none; " +
+      "set tiering.store on all brokers, or try it with: quire dev --tiered",
+  );
 }
 
 const invalid = (name: string, why: string): QuireError =>
-  new QuireError("INVALID_SETTING", `settings.${name} ${why}`, { details: { setting: name }, fields: [{ field: `settings.${name}`, description: why }] });
+  new QuireError("INVALID_SETTING", `settings.${name} ${why}`, {
+    details: { setting: name },
+    fields: [{ field: `settings.${name}`, description: why }],
+  });

@@ -2,12 +2,15 @@ import { QuireError } from "../../../base/errors.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 
-/** A heartbeat tells a follower only of the commits that it has acknowledged, so the slower followers need later rounds. */
+/**
+ * A heartbeat tells a follower only of the commits that it has acknowledged, so the slower followers need later rounds.
+ */
 const PAUSES_MS = [2, 4, 10];
 
 /**
- * Returns a function that tells the followers of a commit now. They would otherwise learn of it with the next heartbeat, and a client that waits for all
- * brokers could make only about ten changes a second. A read sends a round of heartbeats.
+ * Returns a function that tells the followers of a commit now. They would otherwise learn of it with the next
+ * heartbeat, and a client that waits for all brokers could make only about ten changes a second. A read sends a round
+ * of heartbeats.
  */
 export function commitAnnouncer(leader: Pick<MetadataLeader, "check">, clock: Clock): () => void {
   let timer: Timer | undefined;

@@ -31,7 +31,10 @@ export interface ControllerOptions {
   readonly topicDefaults: TopicSettings;
   /** Whether this broker has `tiering.store`. Default: false. */
   readonly hasStore?: boolean;
-  /** The default for new topics. It is not in `topicDefaults`, because internal topics and those of AMQP queues do not get it. */
+  /**
+   * The default for new topics. It is not in `topicDefaults`, because internal topics and those of AMQP queues do not
+   * get it.
+   */
   readonly localRetentionMs?: number;
   readonly reportMoves: ReportMoves;
   /** Whether a broker's disk has room for records. */
@@ -54,8 +57,8 @@ export type Controller = ClusterAdmin &
   ReturnType<typeof groupsAdmin>;
 
 /**
- * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The
- * other brokers refuse them.
+ * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's
+ * leader accepts changes to the metadata. The other brokers refuse them.
  */
 export function createController(options: ControllerOptions): Controller {
   const leader = new MetadataLeader(options);

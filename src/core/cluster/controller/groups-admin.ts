@@ -3,12 +3,18 @@ import type { GroupChange, GroupInfo, GroupsAdmin, GroupVersionAdmin } from "../
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 
-/** `GroupsAdmin` without the argument `before`. The controller does not need it, because its metadata contains the group. */
+/**
+ * `GroupsAdmin` without the argument `before`. The controller does not need it, because its metadata contains the
+ * group.
+ */
 interface LocalGroupsAdmin extends GroupsAdmin, GroupVersionAdmin {
   changeGroup(change: GroupChange): Promise<GroupInfo>;
 }
 
-export const groupsAdmin = (leader: MetadataLeader, { machine, logger }: Pick<ControllerOptions, "machine" | "logger">): LocalGroupsAdmin => ({
+export const groupsAdmin = (
+  leader: MetadataLeader,
+  { machine, logger }: Pick<ControllerOptions, "machine" | "logger">,
+): LocalGroupsAdmin => ({
   async changeGroup(change) {
     leader.check();
     checkGroupName(change.group);

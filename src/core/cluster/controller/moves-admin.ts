@@ -36,9 +36,13 @@ export function movesAdmin(leader: MetadataLeader, options: Options): MovesAdmin
       }),
     cancelMoves: (partitions) =>
       change(async () => {
-        const ids = partitions === "all" ? machine.state.sections.topics.moving : new Set(partitions.map((at) => replicaSetOf(view, at)));
+        const ids =
+          partitions === "all"
+            ? machine.state.sections.topics.moving
+            : new Set(partitions.map((at) => replicaSetOf(view, at)));
         let cancelled = 0;
-        for (const some of inCommands([...ids])) cancelled += await leader.propose({ kind: "cancel-moves", replicaSetIds: some });
+        for (const some of inCommands([...ids]))
+          cancelled += await leader.propose({ kind: "cancel-moves", replicaSetIds: some });
         logger.info({ partitions: cancelled }, "moves cancelled");
         return cancelled;
       }),
@@ -81,17 +85,27 @@ function replicaSetOf(view: Options["view"], at: TopicPartition): ReplicaSetId {
 function targetOf(view: Options["view"], { target, topicId: plannedId, ...at }: MoveRequest): MoveTarget {
   const { replicas, topicId } = topicOf(view, at.topic);
   if (plannedId !== undefined && plannedId !== topicId) {
-    throw new QuireError("TOPIC_NOT_FOUND", `topic "${at.topic}" was deleted and created again after the plan was made; make a new plan`, {
-      details: { topic: at.topic },
-    });
+    throw new QuireError(
+      "TOPIC_NOT_FOUND",
+      `topic "${at.topic}" was deleted and created again after the plan was made; make a new plan`,
+      {
+        details: { topic: at.topic },
+      },
+    );
   }
   const replicaSetId = replicaSetOf(view, at);
   const refuse = (why: string): never => {
     const description = `${at.topic}/${at.partition} cannot move to brokers ${target.join(", ")}: ${why}`;
-    throw new QuireError("INVALID_FIELD", description, { details: { ...at }, fields: [{ field: "target", description }] });
+    throw new QuireError("INVALID_FIELD", description, {
+      details: { ...at },
+      fields: [{ field: "target", description }],
+    });
   };
   if (target.length !== replicas || new Set(target).size !== replicas) {
-    refuse(`name ${replicas} different brokers, one for each replica, or change the number with "quire topic update --replicas"`);
+    refuse(
+      `name ${replicas} different brokers, one for each replica, ` +
+        'or change the number with "quire topic update --replicas"',
+    );
   }
   for (const nodeId of target) {
     const broker = view.broker(nodeId);
@@ -104,6 +118,8 @@ function targetOf(view: Options["view"], { target, topicId: plannedId, ...at }: 
 
 function checkThrottle(bytesPerSecond: number): void {
   if (bytesPerSecond === 0 || (Number.isSafeInteger(bytesPerSecond) && bytesPerSecond >= BYTES_PER_SECOND_MIN)) return;
-  const description = `the throttle is ${bytesPerSecond} bytes per second; it must be a whole number of at least ${BYTES_PER_SECOND_MIN}, or 0 for no throttle`;
+  const description =
+    `the throttle is ${bytesPerSecond} bytes per second; ` +
+    `it must be a whole number of at least ${BYTES_PER_SECOND_MIN}, or 0 for no throttle`;
   throw new QuireError("INVALID_FIELD", description, { fields: [{ field: "bytes_per_second", description }] });
 }

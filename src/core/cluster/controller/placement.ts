@@ -22,10 +22,14 @@ export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number =>
   Math.min(3, countMachines(view.brokers().filter(({ state }) => state !== "leaving")));
 
 /**
- * Returns the brokers that may get replicas of new partitions: the connected brokers. If these are on fewer than `replicas` machines, the machines that are down
- * count too, because a replica that is late does less harm than two replicas that fail together. None of the brokers is leaving.
+ * Returns the brokers that may get replicas of new partitions: the connected brokers. If these are on fewer than
+ * `replicas` machines, the machines that are down count too, because a replica that is late does less harm than two
+ * replicas that fail together. None of the brokers is leaving.
  */
-export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "broker" | "topics" | "isAlive">): Candidate[] {
+export function candidatesFor(
+  replicas: number,
+  view: Pick<LocalView, "brokers" | "broker" | "topics" | "isAlive">,
+): Candidate[] {
   const counts = new Map<NodeId, { replicas: number; preferredLeaders: number }>();
   for (const { nodeId } of view.brokers()) counts.set(nodeId, { replicas: 0, preferredLeaders: 0 });
   for (const { assignments } of view.topics()) {
@@ -58,15 +62,18 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
 }
 
 /**
- * Keeps the drained brokers of fewer machines than a partition has replicas, so that each partition gets a broker that may lead it. Machines and racks come
- * first. A machine keeps all its drained brokers or none, because its replicas would otherwise pile up on a few of them.
+ * Keeps the drained brokers of fewer machines than a partition has replicas, so that each partition gets a broker that
+ * may lead it. Machines and racks come first. A machine keeps all its drained brokers or none, because its replicas
+ * would otherwise pile up on a few of them.
  */
 function withFewDrained(candidates: Candidate[], replicas: number, view: Pick<ClusterView, "broker">): Candidate[] {
   const drained = candidates.filter(({ nodeId }) => view.broker(nodeId)?.state === "drained");
   const keptMachines = [...new Set(drained.map(machineOf))].slice(0, replicas - 1);
   const surplus = drained.filter((candidate) => !keptMachines.includes(machineOf(candidate)));
   const rest = candidates.filter((candidate) => !surplus.includes(candidate));
-  return countMachines(rest) >= replicas && countRacks(rest) >= Math.min(replicas, countRacks(candidates)) ? rest : candidates;
+  return countMachines(rest) >= replicas && countRacks(rest) >= Math.min(replicas, countRacks(candidates))
+    ? rest
+    : candidates;
 }
 
 export interface PlacementRequest {
@@ -78,9 +85,10 @@ export interface PlacementRequest {
 }
 
 /**
- * Returns the brokers of each partition's replicas, the preferred leader first. The replicas of a partition are on different brokers, and on different machines
- * and in different racks if there are enough. Within these rules, the replicas and the preferred leaders of the new partitions are spread evenly: where possible,
- * their numbers differ by at most one between brokers. The load from existing partitions decides only between otherwise equal brokers.
+ * Returns the brokers of each partition's replicas, the preferred leader first. The replicas of a partition are on
+ * different brokers, and on different machines and in different racks if there are enough. Within these rules, the
+ * replicas and the preferred leaders of the new partitions are spread evenly: where possible, their numbers differ by
+ * at most one between brokers. The load from existing partitions decides only between otherwise equal brokers.
  *
  * @throws QuireError NOT_ENOUGH_BROKERS
  */
@@ -88,7 +96,8 @@ export function place({ partitions, replicas, candidates, rotation }: PlacementR
   if (replicas > candidates.length) {
     throw new QuireError(
       "NOT_ENOUGH_BROKERS",
-      `${replicas} replicas need ${replicas} brokers; the cluster has ${candidates.length}: request fewer replicas or add brokers`,
+      `${replicas} replicas need ${replicas} brokers; ` +
+        `the cluster has ${candidates.length}: request fewer replicas or add brokers`,
       {
         details: { replicas, brokers: candidates.length },
       },

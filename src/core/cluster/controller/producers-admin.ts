@@ -5,7 +5,10 @@ import type { ClusterAdmin } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 
-/** The changes by which unused producer names expire. Callers must check that the cluster has feature level 4, because older brokers stop at these commands. */
+/**
+ * The changes by which unused producer names expire. Callers must check that the cluster has feature level 4, because
+ * older brokers stop at these commands.
+ */
 export interface ProducerNamesAdmin {
   /** Records that these named producers are in use now. */
   recordProducerUse(producerIds: readonly number[]): Promise<void>;
@@ -23,7 +26,10 @@ export const producersAdmin = (
     leader.check();
     if (!Number.isInteger(count) || count < 1 || count > limits.producerIdsAtOnce) {
       const description = `count is ${count}; it must be a whole number from 1 to ${limits.producerIdsAtOnce}`;
-      throw new QuireError("INVALID_FIELD", description, { details: { count }, fields: [{ field: "count", description }] });
+      throw new QuireError("INVALID_FIELD", description, {
+        details: { count },
+        fields: [{ field: "count", description }],
+      });
     }
     return await leader.propose({ kind: "reserve-producer-ids", count });
   },
@@ -39,6 +45,7 @@ export const producersAdmin = (
   },
   async forgetProducerNames(usedBeforeMs) {
     const names = await leader.propose({ kind: "forget-producer-names", usedBeforeMs });
-    if (names.length > 0) logger.info({ count: names.length, producers: names.slice(0, NAMES_LOGGED_MAX) }, "forgot unused producer names");
+    if (names.length > 0)
+      logger.info({ count: names.length, producers: names.slice(0, NAMES_LOGGED_MAX) }, "forgot unused producer names");
   },
 });

@@ -7,9 +7,13 @@ import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 
-export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<ControllerOptions, "machine" | "logger">): QueuesAdmin => ({
+export const queuesAdmin = (
+  leader: MetadataLeader,
+  { machine, logger }: Pick<ControllerOptions, "machine" | "logger">,
+): QueuesAdmin => ({
   async changeQueues(command) {
-    // Without the confirmation, a replaced controller could take a change for none, or refuse it because of old metadata.
+    // Without the confirmation, a replaced controller could take a change for none, or refuse it because of old
+    // metadata.
     await leader.check().readIndex();
     const { sections } = machine.state;
     if (sections.featureLevel.level < QUEUES_LEVEL) throw queuesNotEnabled(sections.featureLevel.level);
@@ -19,7 +23,8 @@ export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<Co
     const id = unchangedId(command, sections);
     if (id !== undefined) return { id, version: sections.queues.version };
     const change = await leader.propose(command);
-    const { topic, name }: { topic?: string; name: string } = command.kind === "set-schedule" ? command.schedule : command;
+    const { topic, name }: { topic?: string; name: string } =
+      command.kind === "set-schedule" ? command.schedule : command;
     logger.info({ topic, name, ...(command.kind === "configure-queue" && command.settings) }, MESSAGES[command.kind]);
     return change;
   },
@@ -46,7 +51,11 @@ function checkOwner(command: QueueCommand, { queues }: MetadataSections): void {
   checkOwnedGroupChange(group, command.settings);
 }
 
-/** Returns the id of the group or schedule if the command would change nothing. @throws QuireError the refusal of the command */
+/**
+ * Returns the id of the group or schedule if the command would change nothing.
+ *
+ * @throws QuireError the refusal of the command
+ */
 function unchangedId(command: QueueCommand, sections: MetadataSections): number | undefined {
   const { queues } = sections;
   if (command.kind === "configure-queue") {

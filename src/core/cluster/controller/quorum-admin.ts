@@ -28,9 +28,16 @@ export const quorumAdmin = (leader: MetadataLeader, self: NodeId): QuorumAdmin =
     await leader.check().readIndex();
     const replica = leader.check();
     const { voters, incoming, learners } = replica.configuration;
-    const joining = incoming?.voters.filter(({ replicaId }) => voters.every((voter) => voter.replicaId !== replicaId)) ?? [];
+    const joining =
+      incoming?.voters.filter(({ replicaId }) => voters.every((voter) => voter.replicaId !== replicaId)) ?? [];
     const describe = ({ nodeId, replicaId }: Member): QuorumMember => ({ nodeId, match: replica.matchOf(replicaId) });
     const { term, commitIndex } = replica;
-    return { leader: self, term, commitIndex, voters: [...voters, ...joining].map(describe), learners: learners.map(describe) };
+    return {
+      leader: self,
+      term,
+      commitIndex,
+      voters: [...voters, ...joining].map(describe),
+      learners: learners.map(describe),
+    };
   },
 });

@@ -1,7 +1,7 @@
 /**
- * Spreads replicas and preferred leaders evenly over brokers. A greedy algorithm makes a first placement. Chains of moves then even out the numbers of replicas
- * and leaderships. For leaderships, this is the search for an optimal semi-matching (Harvey, Ladner, Lovász and Tamir, "Semi-matchings for bipartite graphs and
- * load balancing", 2003).
+ * Spreads replicas and preferred leaders evenly over brokers. A greedy algorithm makes a first placement. Chains of
+ * moves then even out the numbers of replicas and leaderships. For leaderships, this is the search for an optimal
+ * semi-matching (Harvey, Ladner, Lovász and Tamir, "Semi-matchings for bipartite graphs and load balancing", 2003).
  */
 
 import type { NodeId } from "../../../base/ids.js";
@@ -14,8 +14,8 @@ export interface Domain {
 }
 
 /**
- * The load of a broker while new partitions are placed. `replicas` and `leaders` count its replicas and preferred leaderships of the new partitions, and the
- * `…Elsewhere` fields count those of existing partitions.
+ * The load of a broker while new partitions are placed. `replicas` and `leaders` count its replicas and preferred
+ * leaderships of the new partitions, and the `…Elsewhere` fields count those of existing partitions.
  */
 export interface Load {
   readonly nodeId: NodeId;
@@ -27,7 +27,10 @@ export interface Load {
   readonly leadersElsewhere: number;
 }
 
-/** Chooses the brokers for the replicas of each partition, and updates `loads`. Returns one row of brokers for each partition. */
+/**
+ * Chooses the brokers for the replicas of each partition, and updates `loads`. Returns one row of brokers for each
+ * partition.
+ */
 export function spreadReplicas(loads: readonly Load[], partitions: number, replicas: number): Load[][] {
   const rows: Load[][] = [];
   for (let partition = 0; partition < partitions; partition++) {
@@ -43,7 +46,10 @@ export function spreadReplicas(loads: readonly Load[], partitions: number, repli
   return rows;
 }
 
-/** Chooses the preferred leader of each partition, moves it to the front of the partition's row in `rows`, and updates `loads`. */
+/**
+ * Chooses the preferred leader of each partition, moves it to the front of the partition's row in `rows`, and updates
+ * `loads`.
+ */
 export function spreadLeaders(loads: readonly Load[], rows: Load[][]): void {
   for (const row of rows) {
     const leader = row.reduce((best, load) => (compareLeaders(load, best) < 0 ? load : best));
@@ -88,7 +94,10 @@ const crowding = (load: Load, row: readonly Load[], replaced?: Load): number =>
 
 const compareDomains = (a: Domain, b: Domain): number => a.replicas / a.brokers - b.replicas / b.brokers;
 const compareReplicas = (a: Load, b: Load): number =>
-  a.replicas - b.replicas || compareDomains(a.rack, b.rack) || compareDomains(a.machine, b.machine) || a.replicasElsewhere - b.replicasElsewhere;
+  a.replicas - b.replicas ||
+  compareDomains(a.rack, b.rack) ||
+  compareDomains(a.machine, b.machine) ||
+  a.replicasElsewhere - b.replicasElsewhere;
 const compareLeaders = (a: Load, b: Load): number => a.leaders - b.leaders || a.leadersElsewhere - b.leadersElsewhere;
 
 function levelReplicas(loads: readonly Load[], rows: Load[][]): void {
@@ -107,9 +116,10 @@ function levelReplicas(loads: readonly Load[], rows: Load[][]): void {
 }
 
 /**
- * Evens out the counts of the brokers. Searches for a shortest chain of brokers from a high count to a count that is at least two lower, and moves one replica
- * or leadership from each broker of the chain to the next. Repeats this until there is no such chain, or until a limit is reached. A move can make another move
- * of the same chain impossible, so each move is checked again. If it is no longer possible, a new search begins.
+ * Evens out the counts of the brokers. Searches for a shortest chain of brokers from a high count to a count that is at
+ * least two lower, and moves one replica or leadership from each broker of the chain to the next. Repeats this until
+ * there is no such chain, or until a limit is reached. A move can make another move of the same chain impossible, so
+ * each move is checked again. If it is no longer possible, a new search begins.
  */
 function level(
   loads: readonly Load[],
@@ -129,7 +139,11 @@ function level(
   }
 }
 
-function findChain(loads: readonly Load[], count: (load: Load) => number, movable: (from: Load, to: Load) => unknown): Load[] | undefined {
+function findChain(
+  loads: readonly Load[],
+  count: (load: Load) => number,
+  movable: (from: Load, to: Load) => unknown,
+): Load[] | undefined {
   const lowest = Math.min(...loads.map(count));
   const fullest = [...loads].sort((a, b) => count(b) - count(a)).filter((load) => count(load) > lowest + 1);
   for (const start of fullest) {

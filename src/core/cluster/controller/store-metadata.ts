@@ -23,22 +23,40 @@ export function storeMetadata(options: Options): StoreMetadata {
   };
 }
 
-async function attach(leader: MetadataLeader, { view, machine, random, logger }: Options, { topic, seeds, replaces, validateOnly }: Attachment): Promise<void> {
-  const { topicId, createdMs, version, isReadOnly, name, partitions, replicas, writeQuorum, readQuorum, settings } = topic;
+async function attach(
+  leader: MetadataLeader,
+  { view, machine, random, logger }: Options,
+  { topic, seeds, replaces, validateOnly }: Attachment,
+): Promise<void> {
+  const { topicId, createdMs, version, isReadOnly, name, partitions, replicas, writeQuorum, readQuorum, settings } =
+    topic;
   const spec = { name, partitions, replicas, writeQuorum, readQuorum, settings };
   const { sections } = machine.state;
   checkTopicName(name);
   checkSizes(name, seeds);
-  const placements = place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
+  const placements = place({
+    partitions,
+    replicas,
+    candidates: candidatesFor(replicas, view),
+    rotation: random.below(65_536),
+  });
   if (replaces?.name !== name) sections.topics.checkCreate(spec, placements, sections);
   if (validateOnly) return;
   if (sumOf([...sections.store.seeds.values()], (seed) => seed?.state.length ?? 0) > SEEDS_BYTES_MAX) {
-    throw new QuireError("NOT_READY", "the topics that were attached before have no leaders yet; try again", { retryAfterMs: 1_000 });
+    throw new QuireError("NOT_READY", "the topics that were attached before have no leaders yet; try again", {
+      retryAfterMs: 1_000,
+    });
   }
   const attempt = random.uuid();
-  const staged = await Promise.all(seeds.flatMap((seed, partition) => (seed ? leader.propose({ kind: "stage-seed", attempt, partition, seed }) : [])));
-  if (replaces !== undefined) await leader.propose({ kind: "delete-topic", name: replaces.name, topicId, ifReadOnly: true });
-  const attached = { seeds: { attempt, count: staged.length }, fields: { createdMs, version, ...(isReadOnly && { isReadOnly }) } };
+  const staged = await Promise.all(
+    seeds.flatMap((seed, partition) => (seed ? leader.propose({ kind: "stage-seed", attempt, partition, seed }) : [])),
+  );
+  if (replaces !== undefined)
+    await leader.propose({ kind: "delete-topic", name: replaces.name, topicId, ifReadOnly: true });
+  const attached = {
+    seeds: { attempt, count: staged.length },
+    fields: { createdMs, version, ...(isReadOnly && { isReadOnly }) },
+  };
   await leader.propose({ kind: "create-topic", topicId, createdMs, spec, placements, attached });
   logger.info({ topic: name, topicId, partitions, isReadOnly }, "topic attached");
 }
@@ -48,5 +66,8 @@ function checkSizes(name: string, seeds: Attachment["seeds"]): void {
   const [largest, all] = [Math.max(...sizes), sumOf(sizes, (size) => size)];
   if (largest <= SEED_BYTES_MAX && all <= SEEDS_BYTES_MAX) return;
   const found = `the compressed manifests of topic ${name} have up to ${largest} bytes each, and ${all} together`;
-  throw new QuireError("QUOTA_EXCEEDED", `${found}; the limits are ${SEED_BYTES_MAX} and ${SEEDS_BYTES_MAX}: restore this topic from a backup`);
+  throw new QuireError(
+    "QUOTA_EXCEEDED",
+    `${found}; the limits are ${SEED_BYTES_MAX} and ${SEEDS_BYTES_MAX}: restore this topic from a backup`,
+  );
 }

@@ -18,9 +18,15 @@ import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, defaultReplicas, place } from "./placement.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasStore" | "localRetentionMs" | "hasRoom" | "clock" | "random" | "logger">;
+type Options = Pick<
+  ControllerOptions,
+  "view" | "machine" | "topicDefaults" | "hasStore" | "localRetentionMs" | "hasRoom" | "clock" | "random" | "logger"
+>;
 
-export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
+export const topicsAdmin = (
+  leader: MetadataLeader,
+  options: Options,
+): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
   updateTopic: (name, change) => leader.confirmRefusals(() => update(leader, options, name, change)),
   deleteTopic: (name, onlyId) =>
@@ -37,11 +43,24 @@ async function create(leader: MetadataLeader, options: Options, request: TopicRe
   const { clock, random, logger } = options;
   const spec = specOf(request, options);
   const placements = placePartitions(options, spec.partitions, spec.replicas, request.placements);
-  const command: CreateTopic = { kind: "create-topic", topicId: random.uuid(), createdMs: clock.wallMs(), spec, placements };
+  const command: CreateTopic = {
+    kind: "create-topic",
+    topicId: random.uuid(),
+    createdMs: clock.wallMs(),
+    spec,
+    placements,
+  };
   if (request.validateOnly === true) return validate(command, options);
   const topic = await leader.propose(command);
   logger.info(
-    { topic: topic.name, topicId: topic.topicId, partitions: topic.partitions, n: topic.replicas, w: topic.writeQuorum, r: topic.readQuorum },
+    {
+      topic: topic.name,
+      topicId: topic.topicId,
+      partitions: topic.partitions,
+      n: topic.replicas,
+      w: topic.writeQuorum,
+      r: topic.readQuorum,
+    },
     "topic created",
   );
   return topic;
@@ -51,10 +70,15 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   const topic = topicOf(options.view, name);
   const { partitions = topic.partitions, replicas = topic.replicas, settings } = change;
   const isResized = replicas !== topic.replicas;
-  const { writeQuorum = isResized ? majority(replicas) : undefined, readQuorum = isResized ? majority(replicas) : undefined } = change;
+  const {
+    writeQuorum = isResized ? majority(replicas) : undefined,
+    readQuorum = isResized ? majority(replicas) : undefined,
+  } = change;
   checkPartitions(partitions);
   if (partitions < topic.partitions) {
-    const description = `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, because records would be lost`;
+    const description =
+      `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, ` +
+      "because records would be lost";
     throw new QuireError("INVALID_FIELD", description, {
       details: { partitions, current: topic.partitions },
       fields: [{ field: "partitions", description }],
@@ -71,20 +95,36 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     topicId: topic.topicId,
     partitionsBefore: topic.partitions,
     ...(change.ifVersion !== undefined && { ifVersion: change.ifVersion }),
-    added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
+    added:
+      partitions === topic.partitions
+        ? []
+        : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
     ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas, change.targets) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
     ...(settings !== undefined && {
-      settings: resolveTiering(settingsAtLevel(settings, options.view.featureLevel), topic.settings, options.hasStore === true),
+      settings: resolveTiering(
+        settingsAtLevel(settings, options.view.featureLevel),
+        topic.settings,
+        options.hasStore === true,
+      ),
     }),
   });
   options.logger.info({ topic: name, change }, "topic changed");
   return updated;
 }
 
-/** Returns the brokers of each partition for another number of replicas. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS */
-function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replicas: number, chosen: TopicChange["targets"]): readonly (readonly NodeId[])[] {
+/**
+ * Returns the brokers of each partition for another number of replicas.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS
+ */
+function resizedPlacements(
+  { view, hasRoom }: Options,
+  topic: TopicInfo,
+  replicas: number,
+  chosen: TopicChange["targets"],
+): readonly (readonly NodeId[])[] {
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   if (chosen !== undefined) {
     checkChosenPlacements(chosen, { partitions: topic.partitions, replicas }, view);
@@ -95,16 +135,23 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
     const present = partition.replicas.map(({ nodeId }) => nodeId);
     const target = chooser.choose(topic, finalBrokers(partition), replicas, present);
     if (target !== undefined) return target;
-    const brokers = view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
+    const brokers = view
+      .brokers()
+      .filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
     const lack =
       brokers < replicas
-        ? `${replicas} replicas need ${replicas} brokers; ${brokers} are connected, have room and stay in the cluster: request fewer replicas or add brokers`
-        : `${replicas} replicas need a machine on which no broker is connected and has room; start its brokers, or free space there`;
+        ? `${replicas} replicas need ${replicas} brokers; ` +
+          `${brokers} are connected, have room and stay in the cluster: request fewer replicas or add brokers`
+        : `${replicas} replicas need a machine on which no broker is connected and has room; ` +
+          "start its brokers, or free space there";
     throw new QuireError("NOT_ENOUGH_BROKERS", lack, { details: { replicas, brokers } });
   });
 }
 
-function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false, localRetentionMs = 0 }: Options): TopicSpec {
+function specOf(
+  request: TopicRequest,
+  { view, topicDefaults, hasStore = false, localRetentionMs = 0 }: Options,
+): TopicSpec {
   if (!isInternalTopic(request.name)) checkTopicName(request.name);
   checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = defaultReplicas(view) } = request;
@@ -113,24 +160,42 @@ function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false, 
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
   checkTopicSettings(request.settings ?? {});
   const given = settingsAtLevel(request.settings ?? {}, view.featureLevel);
-  const isTieredByDefault = localRetentionMs > 0 && hasStore && view.featureLevel >= TIERS_LEVEL && given.tiered !== false && !isInternalTopic(request.name);
+  const isTieredByDefault =
+    localRetentionMs > 0 &&
+    hasStore &&
+    view.featureLevel >= TIERS_LEVEL &&
+    given.tiered !== false &&
+    !isInternalTopic(request.name);
   return {
     name: request.name,
     partitions,
     replicas,
     writeQuorum,
     readQuorum,
-    settings: { ...topicDefaults, ...resolveTiering(isTieredByDefault ? { localRetentionMs, ...given } : given, {}, hasStore) },
+    settings: {
+      ...topicDefaults,
+      ...resolveTiering(isTieredByDefault ? { localRetentionMs, ...given } : given, {}, hasStore),
+    },
   };
 }
 
-function placePartitions({ view, random }: Options, partitions: number, replicas: number, chosen: TopicRequest["placements"]): CreateTopic["placements"] {
-  if (chosen === undefined) return place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
+function placePartitions(
+  { view, random }: Options,
+  partitions: number,
+  replicas: number,
+  chosen: TopicRequest["placements"],
+): CreateTopic["placements"] {
+  if (chosen === undefined)
+    return place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
   checkChosenPlacements(chosen, { partitions, replicas }, view);
   return chosen;
 }
 
-/** Returns the topic that the command would create, with placeholders for its ids. @throws QuireError the refusal of the command */
+/**
+ * Returns the topic that the command would create, with placeholders for its ids.
+ *
+ * @throws QuireError the refusal of the command
+ */
 function validate({ spec, placements, createdMs }: CreateTopic, { machine }: Options): TopicInfo {
   const { sections } = machine.state;
   sections.topics.checkCreate(spec, placements, sections);
@@ -153,5 +218,8 @@ export function topicOf(view: ControllerOptions["view"], name: string): StoredTo
 function checkPartitions(partitions: number): void {
   if (Number.isInteger(partitions) && partitions >= 1 && partitions <= limits.partitionsPerTopic) return;
   const description = `partitions is ${partitions}; it must be a whole number from 1 to ${limits.partitionsPerTopic}`;
-  throw new QuireError("INVALID_FIELD", description, { details: { partitions }, fields: [{ field: "partitions", description }] });
+  throw new QuireError("INVALID_FIELD", description, {
+    details: { partitions },
+    fields: [{ field: "partitions", description }],
+  });
 }

@@ -12,8 +12,8 @@ export interface Founder extends BrokerInfo {
 }
 
 /**
- * The description of a cluster. It is written when the cluster is created, never changes, and has the same bytes on every broker. It determines the state of
- * the metadata before the first entry.
+ * The description of a cluster. It is written when the cluster is created, never changes, and has the same bytes on
+ * every broker. It determines the state of the metadata before the first entry.
  */
 export interface FoundingRecord {
   readonly clusterId: string;
@@ -23,13 +23,22 @@ export interface FoundingRecord {
   readonly r: number;
   /** The peer list of all founders, in canonical form. */
   readonly peerList: string;
-  /** The feature level with which the cluster was created. Absent for level 1, so that the record has the format of release 0.1.0. */
+  /**
+   * The feature level with which the cluster was created. Absent for level 1, so that the record has the format of
+   * release 0.1.0.
+   */
   readonly featureLevel?: number;
-  /** The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the record, and gives it a new id. */
+  /**
+   * The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the
+   * record, and gives it a new id.
+   */
   readonly recoveredFrom?: readonly string[];
 }
 
-/** The proof that a broker belongs to a cluster. It is written to the broker's disk once, before any other data of the cluster. */
+/**
+ * The proof that a broker belongs to a cluster. It is written to the broker's disk once, before any other data of the
+ * cluster.
+ */
 export interface ClusterMembership {
   readonly founding: FoundingRecord;
   readonly nodeId: NodeId;
@@ -60,7 +69,14 @@ export function makeFoundingRecord(
       replicaId: (index + 1) as ReplicaId,
     }));
   const quorum = majority(founders.length);
-  return { clusterId, founders, w: quorum, r: quorum, peerList, ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }) };
+  return {
+    clusterId,
+    founders,
+    w: quorum,
+    r: quorum,
+    peerList,
+    ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }),
+  };
 }
 
 /** Returns the initial configuration of the metadata's replica set. */
@@ -71,11 +87,16 @@ export const metadataInitial = (record: FoundingRecord): QuorumSet => ({
 });
 
 /** Returns the founder with the node id and the incarnation of `broker`, that is, with the same disk. */
-export const founderOf = (record: FoundingRecord, broker: Pick<BrokerInfo, "nodeId" | "incarnation">): Founder | undefined =>
+export const founderOf = (
+  record: FoundingRecord,
+  broker: Pick<BrokerInfo, "nodeId" | "incarnation">,
+): Founder | undefined =>
   record.founders.find((founder) => founder.nodeId === broker.nodeId && founder.incarnation === broker.incarnation);
 
-export const encodeFoundingRecord = (record: FoundingRecord): Buffer => Buffer.from(JSON.stringify({ version: VERSION, ...record }));
-export const encodeClusterMembership = (membership: ClusterMembership): Buffer => Buffer.from(JSON.stringify({ version: VERSION, ...membership }));
+export const encodeFoundingRecord = (record: FoundingRecord): Buffer =>
+  Buffer.from(JSON.stringify({ version: VERSION, ...record }));
+export const encodeClusterMembership = (membership: ClusterMembership): Buffer =>
+  Buffer.from(JSON.stringify({ version: VERSION, ...membership }));
 
 /** @throws QuireError INVALID_FIELD if the bytes are not a founding record, or if the record needs a newer release */
 export function decodeFoundingRecord(bytes: Buffer): FoundingRecord {
@@ -103,21 +124,39 @@ function parse(bytes: Buffer, what: string): object {
   }
   if (typeof value !== "object" || value === null) throw malformed(what, "is not an object");
   const { version, ...rest } = value as { version?: unknown };
-  if (version !== VERSION) throw malformed(what, `has version ${String(version)}; this broker supports version ${VERSION}: upgrade this broker`);
+  if (version !== VERSION)
+    throw malformed(
+      what,
+      `has version ${String(version)}; this broker supports version ${VERSION}: upgrade this broker`,
+    );
   return rest;
 }
 
 function checkFounding(value: unknown): asserts value is FoundingRecord {
   const record = (value ?? {}) as Partial<FoundingRecord>;
   const { founders, clusterId, peerList, w, r, featureLevel } = record;
-  if (typeof clusterId !== "string" || clusterId === "" || typeof peerList !== "string" || !isCount(w) || !isCount(r) || !Array.isArray(founders)) {
+  if (
+    typeof clusterId !== "string" ||
+    clusterId === "" ||
+    typeof peerList !== "string" ||
+    !isCount(w) ||
+    !isCount(r) ||
+    !Array.isArray(founders)
+  ) {
     throw malformed("founding record", "lacks fields");
   }
-  if (featureLevel !== undefined && !isCount(featureLevel)) throw malformed("founding record", `has feature level ${String(featureLevel)}`);
+  if (featureLevel !== undefined && !isCount(featureLevel))
+    throw malformed("founding record", `has feature level ${String(featureLevel)}`);
   if (featureLevel !== undefined && featureLevel > NEWEST_FEATURE_LEVEL)
-    throw malformed("founding record", `has feature level ${featureLevel}; this broker supports level ${NEWEST_FEATURE_LEVEL} and below: upgrade this broker`);
-  if (record.recoveredFrom !== undefined && !Array.isArray(record.recoveredFrom)) throw malformed("founding record", "has no list of former ids");
-  if (founders.length < 1 || founders.length > limits.replicasPerPartition) throw malformed("founding record", `names ${founders.length} founders`);
+    throw malformed(
+      "founding record",
+      `has feature level ${featureLevel}; ` +
+        `this broker supports level ${NEWEST_FEATURE_LEVEL} and below: upgrade this broker`,
+    );
+  if (record.recoveredFrom !== undefined && !Array.isArray(record.recoveredFrom))
+    throw malformed("founding record", "has no list of former ids");
+  if (founders.length < 1 || founders.length > limits.replicasPerPartition)
+    throw malformed("founding record", `names ${founders.length} founders`);
   for (const founder of founders as Partial<Founder>[]) {
     const texts = [founder.incarnation, founder.address, founder.peerAddress, founder.rack];
     if (!isCount(founder.nodeId) || !isCount(founder.replicaId) || texts.some((text) => typeof text !== "string"))
@@ -127,4 +166,5 @@ function checkFounding(value: unknown): asserts value is FoundingRecord {
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) > 0;
 
-const malformed = (what: string, why: string, cause?: unknown): QuireError => new QuireError("INVALID_FIELD", `the ${what} ${why}`, { cause });
+const malformed = (what: string, why: string, cause?: unknown): QuireError =>
+  new QuireError("INVALID_FIELD", `the ${what} ${why}`, { cause });

@@ -1,9 +1,13 @@
-/** The ports for messages between brokers that are forming a cluster. Founding records are sent as encoded bytes (`cluster-membership.ts`). */
+/**
+ * The ports for messages between brokers that are forming a cluster. Founding records are sent as encoded bytes
+ * (`cluster-membership.ts`).
+ */
 import type { BrokerInfo, BrokerRegistration } from "../view.js";
 
 /**
  * - `empty`: the disk is new, and the broker may found a cluster.
- * - `joining`: the disk is new, and the broker is becoming a member of a cluster or was started to join one. It cannot found a cluster.
+ * - `joining`: the disk is new, and the broker is becoming a member of a cluster or was started to join one. It cannot
+ *   found a cluster.
  * - `formed`: the broker belongs to a cluster.
  */
 export type FormationState = "empty" | "joining" | "formed";
@@ -24,11 +28,17 @@ export interface ProbeAnswer {
 
 /** Sends requests to other brokers, which need not belong to a cluster. Every failure rejects the returned promise. */
 export interface FormationPeers {
-  /** `nodeId` is the broker that must answer, if it is known. With TLS, the certificate of the other broker must name it. */
+  /**
+   * `nodeId` is the broker that must answer, if it is known. With TLS, the certificate of the other broker must name
+   * it.
+   */
   probe(peerAddress: string, nodeId?: number): Promise<ProbeAnswer>;
   /** Sends the encoded founding record. Resolves when the other broker has it on disk. */
   found(peerAddress: string, foundingRecord: Buffer, nodeId?: number): Promise<void>;
-  /** Calls `ClusterAdmin.registerBroker` through the broker at `peerAddress`, which forwards the request to the controller. */
+  /**
+   * Calls `ClusterAdmin.registerBroker` through the broker at `peerAddress`, which forwards the request to the
+   * controller.
+   */
   register(peerAddress: string, broker: BrokerInfo): Promise<BrokerRegistration>;
 }
 
@@ -37,8 +47,8 @@ export interface FormationHandler {
   onProbe(): ProbeAnswer;
   /**
    * Accepts a founding record, and resolves when the record is on disk.
-   * @throws QuireError CLUSTER_MISMATCH if the record does not name this broker with its present disk, or if this broker has accepted another record or is
-   * joining a cluster; INVALID_FIELD if the record cannot be decoded
+   * @throws QuireError CLUSTER_MISMATCH if the record does not name this broker with its present disk, or if this
+   *   broker has accepted another record or is joining a cluster; INVALID_FIELD if the record cannot be decoded
    */
   onFound(foundingRecord: Buffer): Promise<void>;
 }

@@ -26,7 +26,10 @@ export interface FormationOptions {
   readonly join: readonly string[];
   /** See `FormationSituation`. */
   readonly foundingObstacle?: string | undefined;
-  /** How long a founder waits for the call of a running cluster before it creates one. The time begins when all founders have answered. Default: 0. */
+  /**
+   * How long a founder waits for the call of a running cluster before it creates one. The time begins when all founders
+   * have answered. Default: 0.
+   */
   readonly listenMs?: number;
   readonly store: ClusterMembershipStore;
   readonly network: FormationPeers;
@@ -39,17 +42,23 @@ const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
 
 /**
- * Makes this broker a member of a cluster, as a founder or by joining. A disk belongs to one cluster permanently. Also answers the probes of other brokers,
- * both before and after this broker has become a member.
+ * Makes this broker a member of a cluster, as a founder or by joining. A disk belongs to one cluster permanently. Also
+ * answers the probes of other brokers, both before and after this broker has become a member.
  */
 export class Formation implements FormationHandler {
   readonly #options: FormationOptions;
   #membership: ClusterMembership | undefined;
   #encodedRecord: Buffer | undefined;
-  /** Set when the write of the membership to disk begins. From then on, this broker cannot join or found another cluster. */
+  /**
+   * Set when the write of the membership to disk begins. From then on, this broker cannot join or found another
+   * cluster.
+   */
   #saving: { readonly clusterId: string; readonly done: Promise<void> } | undefined;
   #registering = false;
-  /** The peer address of the last broker that has called. Silence does not clear it, because a cluster that has stopped calling still exists. */
+  /**
+   * The peer address of the last broker that has called. Silence does not clear it, because a cluster that has stopped
+   * calling still exists.
+   */
   #caller: string | undefined;
   #hasListened = false;
   #wake: () => void = () => undefined;
@@ -62,8 +71,9 @@ export class Formation implements FormationHandler {
 
   /**
    * Reads the membership from disk. Must finish before other brokers can probe this broker.
-   * @throws QuireError INVALID_SETTING if the broker has no membership, and `peers` is invalid or both `peers` and `join` are empty; DATA_FOLDER_MISMATCH for a
-   * membership of another broker or disk; INVALID_FIELD if the membership cannot be decoded
+   * @throws QuireError INVALID_SETTING if the broker has no membership, and `peers` is invalid or both `peers` and
+   *   `join` are empty; DATA_FOLDER_MISMATCH for a membership of another broker or disk; INVALID_FIELD if the
+   *   membership cannot be decoded
    */
   static async open(options: FormationOptions): Promise<Formation> {
     const formation = new Formation(options);
@@ -71,7 +81,10 @@ export class Formation implements FormationHandler {
     if (bytes !== undefined && bytes.length > 0) formation.#adopt(decodeClusterMembership(bytes));
     else if (options.peers.length > 0) checkPeerList(options.peers, options.self.nodeId);
     else if (options.join.length === 0)
-      throw new QuireError("INVALID_SETTING", "this broker does not belong to a cluster yet; set peers to create a cluster, or join to join an existing one");
+      throw new QuireError(
+        "INVALID_SETTING",
+        "this broker does not belong to a cluster yet; set peers to create a cluster, or join to join an existing one",
+      );
     return formation;
   }
 
@@ -80,7 +93,11 @@ export class Formation implements FormationHandler {
     return this.#membership;
   }
 
-  /** Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit. @throws QuireError SHUTTING_DOWN when aborted; BROKER_REMOVED */
+  /**
+   * Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit.
+   *
+   * @throws QuireError SHUTTING_DOWN when aborted; BROKER_REMOVED
+   */
   async form(signal: AbortSignal): Promise<ClusterMembership> {
     const { self, peers, foundingObstacle, random } = this.#options;
     const stop = (): void => this.#wake();
@@ -93,14 +110,18 @@ export class Formation implements FormationHandler {
         const step = decideFormation({ self, peers, foundingObstacle, ...(await this.#probeAll()) });
         const listenMs = step.kind === "found" ? this.#beginListening() : 0;
         if (listenMs === 0) await this.#act(step);
-        if (this.#membership === undefined && !signal.aborted) await this.#pause(listenMs || pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)));
+        if (this.#membership === undefined && !signal.aborted)
+          await this.#pause(listenMs || pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)));
       }
     } finally {
       signal.removeEventListener("abort", stop);
     }
   }
 
-  /** Notes that the broker at `peerAddress` expects this broker in its cluster. This broker then founds none, and keeps the other founders from it. */
+  /**
+   * Notes that the broker at `peerAddress` expects this broker in its cluster. This broker then founds none, and keeps
+   * the other founders from it.
+   */
   onCall(peerAddress: string): void {
     this.#caller = peerAddress;
   }
@@ -112,12 +133,18 @@ export class Formation implements FormationHandler {
       const busy = this.#saving !== undefined || this.#registering || this.#caller !== undefined || peers.length === 0;
       return { ...known, state: busy ? "joining" : "empty" };
     }
-    return { ...known, state: "formed", clusterId: this.#membership.founding.clusterId, foundingRecord: this.#encodedRecord };
+    return {
+      ...known,
+      state: "formed",
+      clusterId: this.#membership.founding.clusterId,
+      foundingRecord: this.#encodedRecord,
+    };
   }
 
   async onFound(foundingRecord: Buffer): Promise<void> {
     const founding = decodeFoundingRecord(foundingRecord);
-    if (this.#registering) throw new QuireError("CLUSTER_MISMATCH", `broker ${this.#options.self.nodeId} is already joining a cluster`);
+    if (this.#registering)
+      throw new QuireError("CLUSTER_MISMATCH", `broker ${this.#options.self.nodeId} is already joining a cluster`);
     await this.#becomeFounder(founding);
   }
 
@@ -126,7 +153,10 @@ export class Formation implements FormationHandler {
     const { listenMs = 0 } = this.#options;
     if (this.#hasListened || listenMs === 0) return 0;
     this.#hasListened = true;
-    this.#log({ kind: "wait", why: `this broker creates a cluster in ${listenMs} ms, unless a running cluster calls it` });
+    this.#log({
+      kind: "wait",
+      why: `this broker creates a cluster in ${listenMs} ms, unless a running cluster calls it`,
+    });
     return listenMs;
   }
 
@@ -150,8 +180,9 @@ export class Formation implements FormationHandler {
   }
 
   /**
-   * Founds a cluster. The founding record is on this broker's disk before it is sent to any other broker. If this broker crashes in between, the others get the
-   * record when they probe this broker after its restart. If its disk is lost too, no broker has the record, and a new cluster is founded.
+   * Founds a cluster. The founding record is on this broker's disk before it is sent to any other broker. If this
+   * broker crashes in between, the others get the record when they probe this broker after its restart. If its disk is
+   * lost too, no broker has the record, and a new cluster is founded.
    */
   async #found({ brokers, peerList, featureLevel }: Extract<FormationStep, { kind: "found" }>): Promise<void> {
     const { network, random, logger, self } = this.#options;
@@ -161,11 +192,15 @@ export class Formation implements FormationHandler {
     const record = encodeFoundingRecord(founding);
     for (const { nodeId, peerAddress } of founding.founders) {
       if (nodeId === self.nodeId) continue;
-      // Sending the record only saves time. If a founder does not receive it, the founder gets it in the answer to its next probe.
+      // Sending the record only saves time. If a founder does not receive it, the founder gets it in the answer to its
+      // next probe.
       void network
         .found(peerAddress, record, nodeId)
         .catch((error: unknown) =>
-          logger.warn({ nodeId, peerAddress, why: toQuireError(error).message }, "a founder has not accepted the founding record yet"),
+          logger.warn(
+            { nodeId, peerAddress, why: toQuireError(error).message },
+            "a founder has not accepted the founding record yet",
+          ),
         );
     }
   }
@@ -174,9 +209,13 @@ export class Formation implements FormationHandler {
     const { nodeId, incarnation } = this.#options.self;
     const founder = founderOf(founding, this.#options.self);
     if (founder === undefined) {
-      throw new QuireError("CLUSTER_MISMATCH", `the founding record of cluster ${founding.clusterId} does not name broker ${nodeId} with its current disk`, {
-        details: { nodeId, incarnation },
-      });
+      throw new QuireError(
+        "CLUSTER_MISMATCH",
+        `the founding record of cluster ${founding.clusterId} does not name broker ${nodeId} with its current disk`,
+        {
+          details: { nodeId, incarnation },
+        },
+      );
     }
     await this.#become({ founding, nodeId, incarnation, metadataReplicaId: founder.replicaId });
   }
@@ -204,12 +243,19 @@ export class Formation implements FormationHandler {
     const { clusterId } = membership.founding;
     const present = this.#membership?.founding.clusterId ?? this.#saving?.clusterId;
     if (present !== undefined && present !== clusterId) {
-      throw new QuireError("CLUSTER_MISMATCH", `broker ${membership.nodeId} belongs to cluster ${present}, not to ${clusterId}`, {
-        details: { clusterId: present },
-      });
+      throw new QuireError(
+        "CLUSTER_MISMATCH",
+        `broker ${membership.nodeId} belongs to cluster ${present}, not to ${clusterId}`,
+        {
+          details: { clusterId: present },
+        },
+      );
     }
     if (this.#membership !== undefined) return;
-    this.#saving ??= { clusterId, done: this.#options.store.save(encodeClusterMembership(membership)).then(() => this.#adopt(membership)) };
+    this.#saving ??= {
+      clusterId,
+      done: this.#options.store.save(encodeClusterMembership(membership)).then(() => this.#adopt(membership)),
+    };
     await this.#saving.done;
     this.#wake();
   }
@@ -219,7 +265,10 @@ export class Formation implements FormationHandler {
     if (membership.nodeId !== nodeId || membership.incarnation !== incarnation) {
       throw new QuireError(
         "DATA_FOLDER_MISMATCH",
-        `the database in the data folder belongs to broker ${membership.nodeId} (incarnation ${membership.incarnation}, cluster ${membership.founding.clusterId}), and the identity file to broker ${nodeId} (incarnation ${incarnation}); restore both from the same broker, and give each broker its own folder`,
+        `the database in the data folder belongs to broker ${membership.nodeId} (incarnation ` +
+          `${membership.incarnation}, cluster ${membership.founding.clusterId}), ` +
+          `and the identity file to broker ${nodeId} (incarnation ${incarnation}); ` +
+          "restore both from the same broker, and give each broker its own folder",
         { details: { found: membership.nodeId, nodeId } },
       );
     }
@@ -229,15 +278,21 @@ export class Formation implements FormationHandler {
 
   async #probeAll(): Promise<Pick<FormationSituation, "probed" | "caller">> {
     const { peers, join, self, network } = this.#options;
-    const targets = [...peers.filter((peer) => peer.nodeId !== self.nodeId), ...join.map((peerAddress) => ({ peerAddress, nodeId: undefined }))];
+    const targets = [
+      ...peers.filter((peer) => peer.nodeId !== self.nodeId),
+      ...join.map((peerAddress) => ({ peerAddress, nodeId: undefined })),
+    ];
     const probe = async (target: Omit<Probed, "answer">): Promise<Probed> => ({
       ...target,
       answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined),
     });
     const probed = await Promise.all(targets.map(probe));
-    const caller = this.#caller === undefined ? undefined : await probe({ peerAddress: this.#caller, nodeId: undefined });
-    if (caller?.answer === undefined || caller.answer.state === "formed" || caller.peerAddress !== this.#caller) return { probed, caller };
-    // The caller was emptied too, as when a deployment is recreated broker by broker. Any member that is left calls while this broker listens again.
+    const caller =
+      this.#caller === undefined ? undefined : await probe({ peerAddress: this.#caller, nodeId: undefined });
+    if (caller?.answer === undefined || caller.answer.state === "formed" || caller.peerAddress !== this.#caller)
+      return { probed, caller };
+    // The caller was emptied too, as when a deployment is recreated broker by broker. Any member that is left calls
+    // while this broker listens again.
     this.#caller = undefined;
     this.#hasListened = false;
     return { probed };

@@ -16,9 +16,10 @@ export interface FounderCallsOptions {
 }
 
 /**
- * Keeps founders with empty folders from creating a second cluster. Their settings and disks are the same as at a first start, and name no broker that joined
- * later, so only the cluster can tell them that it exists. While no founder is connected, the controller therefore calls their addresses, and without a
- * controller every broker does. A connected founder makes the calls unnecessary, because it answers the probes of the others.
+ * Keeps founders with empty folders from creating a second cluster. Their settings and disks are the same as at a first
+ * start, and name no broker that joined later, so only the cluster can tell them that it exists. While no founder is
+ * connected, the controller therefore calls their addresses, and without a controller every broker does. A connected
+ * founder makes the calls unnecessary, because it answers the probes of the others.
  */
 export class FounderCalls {
   readonly #options: FounderCallsOptions;
@@ -72,7 +73,8 @@ export class FounderCalls {
     this.#reported = clusterId;
     logger.warn(
       { ...founder, clusterId },
-      "a second cluster runs with the settings of this cluster's founders, and programs that start with their addresses use it; unless that is intended, stop its brokers",
+      "a second cluster runs with the settings of this cluster's founders, " +
+        "and programs that start with their addresses use it; unless that is intended, stop its brokers",
     );
   }
 }

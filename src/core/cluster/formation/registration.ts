@@ -9,7 +9,10 @@ export interface RegistrationOptions {
   readonly view: ClusterView;
   /** Calls `ClusterAdmin.registerBroker` at the controller. */
   readonly register: (broker: BrokerInfo) => Promise<unknown>;
-  /** Calls `ClusterAdmin.registerBroker` through any other broker that answers. Used while this broker has no current metadata, or knows no controller. */
+  /**
+   * Calls `ClusterAdmin.registerBroker` through any other broker that answers. Used while this broker has no current
+   * metadata, or knows no controller.
+   */
   readonly registerElsewhere: (broker: BrokerInfo) => Promise<unknown>;
   /** Called when the answer to a registration shows that this broker was removed from the cluster. */
   readonly onRemoved: (why: QuireError) => void;
@@ -19,16 +22,20 @@ export interface RegistrationOptions {
 
 const RETRY_MS_MIN = 200;
 const RETRY_MS_MAX = 10_000;
-/** The time without current metadata after which this broker registers through another broker. A normal start takes much less time. */
+/**
+ * The time without current metadata after which this broker registers through another broker. A normal start takes much
+ * less time.
+ */
 const LOST_MS = 3_000;
 
 /**
  * Registers this broker again when its addresses, its machine or its rack differ from those in the cluster metadata.
  *
- * The other brokers normally learn a new address from this broker's connections (`Hello.peerAddress`). This fails if the other brokers run a release that
- * ignores the field. It also fails if only `join` contains valid addresses of the other brokers, because the links need the node id of each address, and `join`
- * has no node ids. In both cases, this broker never gets current metadata, so it registers through any broker that answers. In the same way, a
- * broker learns of its removal after all brokers that it knew have left too.
+ * The other brokers normally learn a new address from this broker's connections (`Hello.peerAddress`). This fails if
+ * the other brokers run a release that ignores the field. It also fails if only `join` contains valid addresses of the
+ * other brokers, because the links need the node id of each address, and `join` has no node ids. In both cases, this
+ * broker never gets current metadata, so it registers through any broker that answers. In the same way, a broker learns
+ * of its removal after all brokers that it knew have left too.
  */
 export class Registration {
   readonly #options: RegistrationOptions;
@@ -66,7 +73,13 @@ export class Registration {
     if (known === undefined || known.incarnation !== self.incarnation) return;
     const hasListeners = areEqual(known.listeners ?? {}, storedListeners(self.listeners ?? {}, view.featureLevel));
     const hasMachine = view.featureLevel < MACHINES_LEVEL || known.machine === self.machine;
-    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasListeners && hasMachine) {
+    if (
+      known.address === self.address &&
+      known.peerAddress === self.peerAddress &&
+      known.rack === self.rack &&
+      hasListeners &&
+      hasMachine
+    ) {
       this.#retryMs = RETRY_MS_MIN;
       return;
     }
@@ -82,24 +95,37 @@ export class Registration {
     } catch (thrown) {
       const error = toQuireError(thrown);
       if (error.reason === "BROKER_REMOVED") return onRemoved(error);
-      // A failure is normal while the metadata has no quorum. No warning is needed, because the links log which brokers are not connected.
+      // A failure is normal while the metadata has no quorum. No warning is needed, because the links log which brokers
+      // are not connected.
       logger.debug({ why: error.message }, "could not register the address of this broker through another broker");
     }
     this.#lostTimer = undefined;
     this.#check();
   }
 
-  /** Registers this broker and then pauses. The pause is needed even after a success, because the change reaches this broker's metadata only a moment later. */
+  /**
+   * Registers this broker and then pauses. The pause is needed even after a success, because the change reaches this
+   * broker's metadata only a moment later.
+   */
   async #register(): Promise<void> {
     const { self, register, clock, logger } = this.#options;
     try {
       await register(self);
       logger.info(
-        { address: self.address, peerAddress: self.peerAddress, ...addressFields(self.listeners), rack: self.rack, machine: self.machine },
+        {
+          address: self.address,
+          peerAddress: self.peerAddress,
+          ...addressFields(self.listeners),
+          rack: self.rack,
+          machine: self.machine,
+        },
         "registered the address of this broker",
       );
     } catch (error) {
-      logger.warn({ why: toQuireError(error).message, retryInMs: this.#retryMs }, "could not register the address of this broker");
+      logger.warn(
+        { why: toQuireError(error).message, retryInMs: this.#retryMs },
+        "could not register the address of this broker",
+      );
     }
     this.#busy = false;
     if (this.#stopped) return;
@@ -111,4 +137,5 @@ export class Registration {
   }
 }
 
-const areEqual = (a: AddressByProtocol, b: AddressByProtocol): boolean => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);
+const areEqual = (a: AddressByProtocol, b: AddressByProtocol): boolean =>
+  Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);

@@ -17,21 +17,32 @@ import { userAfter, withoutToken, withToken } from "./user-changes.js";
 import { UserTable } from "./user-table.js";
 
 interface SavedAccess {
-  readonly access?: { readonly version: number; readonly users: StoredUser[]; readonly rules: AccessRule[]; readonly quotas: Quota[] };
+  readonly access?: {
+    readonly version: number;
+    readonly users: StoredUser[];
+    readonly rules: AccessRule[];
+    readonly quotas: Quota[];
+  };
 }
 
 /** Removes the access keys from a snapshot of the metadata, so that nothing in it can be used to log in. */
 export function withoutAccessKeys(snapshot: string): string {
   const saved: SavedAccess = JSON.parse(snapshot);
   if (saved.access === undefined) return snapshot;
-  const users = saved.access.users.map((user) => ({ ...user, tokens: user.tokens.filter(({ secret }) => secret === undefined) }));
+  const users = saved.access.users.map((user) => ({
+    ...user,
+    tokens: user.tokens.filter(({ secret }) => secret === undefined),
+  }));
   return JSON.stringify({ ...saved, access: { ...saved.access, users } });
 }
 
 /** The commands exist from feature level 5 on, where every command has a time. */
 type Dated = Pick<ApplyContext, "acceptedTimeMs">;
 
-/** Users with their credentials, access rules and quotas. The cost of a command depends only on the users and principals that it names. */
+/**
+ * Users with their credentials, access rules and quotas. The cost of a command depends only on the users and principals
+ * that it names.
+ */
 export class Access implements MetadataSection {
   readonly users = new UserTable();
   readonly rules = new RuleTable();
@@ -49,7 +60,8 @@ export class Access implements MetadataSection {
     },
     "create-token": (command: CreateToken, { acceptedTimeMs: nowMs = 0 }: Dated): Applied<AccessChange> =>
       this.#store(withToken(this.users.find(command.user), command, nowMs)),
-    "delete-token": ({ user, id }: DeleteToken): Applied<AccessChange> => this.#store(withoutToken(this.users.find(user), id)),
+    "delete-token": ({ user, id }: DeleteToken): Applied<AccessChange> =>
+      this.#store(withoutToken(this.users.find(user), id)),
     "change-rules": (command: ChangeRules): Applied<AccessChange> => this.#changed(this.rules.change(command)),
     "set-quota": ({ quota, ifPresent }: SetQuota): Applied<AccessChange> => {
       const present = this.quotas.get(quota);
@@ -66,7 +78,14 @@ export class Access implements MetadataSection {
   /** Leaves the field out until the first command, so that snapshots stay the same below feature level 5. */
   save(): SavedAccess {
     if (this.#version === 0) return {};
-    return { access: { version: this.#version, users: [...this.users.all.values()], rules: this.rules.all(), quotas: this.quotas.all() } };
+    return {
+      access: {
+        version: this.#version,
+        users: [...this.users.all.values()],
+        rules: this.rules.all(),
+        quotas: this.quotas.all(),
+      },
+    };
   }
 
   restore({ access }: SavedAccess): void {

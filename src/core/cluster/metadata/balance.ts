@@ -8,10 +8,17 @@ interface ChangeBalanceNotes extends BalanceChange {
 }
 
 interface Saved {
-  readonly balance?: { readonly newcomers: readonly NodeId[]; readonly declinedReliefs: readonly NodeId[]; readonly pinned: readonly ReplicaSetId[] };
+  readonly balance?: {
+    readonly newcomers: readonly NodeId[];
+    readonly declinedReliefs: readonly NodeId[];
+    readonly pinned: readonly ReplicaSetId[];
+  };
 }
 
-/** The notes on automatic moves. Each command also drops the notes on removed brokers and deleted partitions, which bounds the section. */
+/**
+ * The notes on automatic moves. Each command also drops the notes on removed brokers and deleted partitions, which
+ * bounds the section.
+ */
 export class Balance implements MetadataSection, BalanceNotes {
   readonly newcomers = new Set<NodeId>();
   readonly declinedReliefs = new Set<NodeId>();
@@ -27,14 +34,21 @@ export class Balance implements MetadataSection, BalanceNotes {
     },
   };
 
-  /** Notes a new broker. One that joins below `OPERATIONS_LEVEL` is no newcomer, so that an upgrade moves no data by itself. */
+  /**
+   * Notes a new broker. One that joins below `OPERATIONS_LEVEL` is no newcomer, so that an upgrade moves no data by
+   * itself.
+   */
   joined(nodeId: NodeId, featureLevel: number): void {
     if (featureLevel >= OPERATIONS_LEVEL) this.newcomers.add(nodeId);
   }
 
   /** Leaves an empty section out, so that snapshots below `OPERATIONS_LEVEL` keep their bytes. */
   save(): Saved {
-    const balance = { newcomers: [...this.newcomers], declinedReliefs: [...this.declinedReliefs], pinned: [...this.pinned] };
+    const balance = {
+      newcomers: [...this.newcomers],
+      declinedReliefs: [...this.declinedReliefs],
+      pinned: [...this.pinned],
+    };
     return Object.values(balance).some((list) => list.length > 0) ? { balance } : {};
   }
 

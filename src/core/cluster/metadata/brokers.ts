@@ -17,14 +17,15 @@ export interface StoredBroker extends BrokerInfo {
 }
 
 /**
- * Registers a new broker, or new addresses, a new rack or a new disk of a known broker. For a new disk, all replicas of the broker are replaced by new ones.
+ * Registers a new broker, or new addresses, a new rack or a new disk of a known broker. For a new disk, all replicas of
+ * the broker are replaced by new ones.
  */
 interface RegisterBroker {
   readonly kind: "register-broker";
   readonly broker: BrokerInfo & EncodedListeners;
   /**
-   * The cluster's feature level when the controller checked that the broker supports it. Absent for level 1. The command is refused if the level has been
-   * raised since the check.
+   * The cluster's feature level when the controller checked that the broker supports it. Absent for level 1. The
+   * command is refused if the level has been raised since the check.
    */
   readonly featureLevel?: number;
 }
@@ -38,7 +39,10 @@ interface SetBrokerState {
   readonly keepsDomains?: true;
 }
 
-/** Chooses the brokers that should vote on the metadata. The controller then changes the configuration of the metadata's replica set. */
+/**
+ * Chooses the brokers that should vote on the metadata. The controller then changes the configuration of the metadata's
+ * replica set.
+ */
 interface SetMetadataVoters {
   readonly kind: "set-metadata-voters";
   readonly voters: readonly NodeId[];
@@ -66,7 +70,10 @@ const MEMBERS_CHANGED = { ...BROKERS_CHANGED, replicaSets: [METADATA_REPLICA_SET
 
 export class Brokers implements MetadataSection {
   readonly #brokers = new Map<NodeId, StoredBroker>();
-  /** The incarnations of replaced disks, each with its broker's node id. A broker with one of these incarnations cannot register. */
+  /**
+   * The incarnations of replaced disks, each with its broker's node id. A broker with one of these incarnations cannot
+   * register.
+   */
   readonly #retired = new Map<string, NodeId>();
   /** The incarnations of all disks that removed brokers have had. */
   readonly #removed = new Set<string>();
@@ -77,11 +84,15 @@ export class Brokers implements MetadataSection {
 
   constructor({ founders }: FoundingRecord) {
     this.#founders = founders;
-    for (const { replicaId: metadataReplicaId, ...broker } of founders) this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId });
+    for (const { replicaId: metadataReplicaId, ...broker } of founders)
+      this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId });
   }
 
   readonly commands = {
-    "register-broker": ({ broker: encoded, featureLevel = OLDEST_FEATURE_LEVEL }: RegisterBroker, context: ApplyContext): Applied<BrokerRegistration> => {
+    "register-broker": (
+      { broker: encoded, featureLevel = OLDEST_FEATURE_LEVEL }: RegisterBroker,
+      context: ApplyContext,
+    ): Applied<BrokerRegistration> => {
       const broker = decodeListeners(encoded);
       const former = this.#brokers.get(broker.nodeId);
       this.#checkIncarnation(broker);
@@ -90,16 +101,21 @@ export class Brokers implements MetadataSection {
       this.#brokers.set(broker.nodeId, { ...withoutOptional(former), ...broker });
       return { result: { metadataReplicaId: former.metadataReplicaId }, change: BROKERS_CHANGED };
     },
-    "set-broker-state": (command: SetBrokerState, context: ApplyContext): Applied<undefined> => this.#setState(command, context),
+    "set-broker-state": (command: SetBrokerState, context: ApplyContext): Applied<undefined> =>
+      this.#setState(command, context),
     "set-metadata-voters": (command: SetMetadataVoters): Applied<undefined> => this.#setVoters(command),
-    "remove-broker": (command: RemoveBroker, context: ApplyContext): Applied<undefined> => this.#remove(command, context),
+    "remove-broker": (command: RemoveBroker, context: ApplyContext): Applied<undefined> =>
+      this.#remove(command, context),
   };
 
   get all(): ReadonlyMap<NodeId, StoredBroker> {
     return this.#brokers;
   }
 
-  /** The brokers that should vote on the metadata. The configuration of the metadata's replica set follows a change with a delay. */
+  /**
+   * The brokers that should vote on the metadata. The configuration of the metadata's replica set follows a change with
+   * a delay.
+   */
   get voters(): readonly NodeId[] {
     return this.#voters ?? this.#founders.map(({ nodeId }) => nodeId);
   }
@@ -139,18 +155,32 @@ export class Brokers implements MetadataSection {
     this.#formerFounders = new Map(formerFounders);
   }
 
-  #setState({ nodeId, state, successor, keepsDomains }: SetBrokerState, { sections }: ApplyContext): Applied<undefined> {
+  #setState(
+    { nodeId, state, successor, keepsDomains }: SetBrokerState,
+    { sections }: ApplyContext,
+  ): Applied<undefined> {
     const former = this.#get(nodeId);
     // A script that drains each broker before it stops must not cancel a removal.
-    if (former.state === "leaving" && state !== "active" && successor === undefined) return { result: undefined, change: NO_CHANGE };
+    if (former.state === "leaving" && state !== "active" && successor === undefined)
+      return { result: undefined, change: NO_CHANGE };
     if (state === "leaving") {
       if (successor !== undefined) checkSuccessor({ nodeId, successor }, this.#brokers);
       checkEnoughStay(nodeId, this.#brokers.values(), sections.topics.all.values());
-      if (keepsDomains) checkDomainsStay(nodeId, { brokers: this.#brokers.values(), topics: sections.topics.all.values(), voters: this.voters.length });
-      for (const { successor: named, ...other } of this.#brokers.values()) if (named === nodeId) this.#brokers.set(other.nodeId, other);
+      if (keepsDomains)
+        checkDomainsStay(nodeId, {
+          brokers: this.#brokers.values(),
+          topics: sections.topics.all.values(),
+          voters: this.voters.length,
+        });
+      for (const { successor: named, ...other } of this.#brokers.values())
+        if (named === nodeId) this.#brokers.set(other.nodeId, other);
     }
     const { state: _state, successor: _successor, ...active } = former;
-    this.#brokers.set(nodeId, { ...active, ...(state !== "active" && { state }), ...(successor !== undefined && { successor }) });
+    this.#brokers.set(nodeId, {
+      ...active,
+      ...(state !== "active" && { state }),
+      ...(successor !== undefined && { successor }),
+    });
     return { result: undefined, change: BROKERS_CHANGED };
   }
 
@@ -162,10 +192,12 @@ export class Brokers implements MetadataSection {
 
   #remove({ nodeId }: RemoveBroker, { sections }: ApplyContext): Applied<undefined> {
     const { state, incarnation, peerAddress } = this.#get(nodeId);
-    if (state !== "leaving" || this.voters.includes(nodeId) || hasPartitionsOn(nodeId, sections.topics.all.values())) throw changedMeanwhile(nodeId);
+    if (state !== "leaving" || this.voters.includes(nodeId) || hasPartitionsOn(nodeId, sections.topics.all.values()))
+      throw changedMeanwhile(nodeId);
     this.#brokers.delete(nodeId);
     const isFounder = this.#founders.some((founder) => founder.nodeId === nodeId) && !this.#formerFounders.has(nodeId);
-    if (isFounder && sections.featureLevel.level >= FORMER_FOUNDERS_LEVEL) this.#formerFounders.set(nodeId, peerAddress);
+    if (isFounder && sections.featureLevel.level >= FORMER_FOUNDERS_LEVEL)
+      this.#formerFounders.set(nodeId, peerAddress);
     this.#removed.add(incarnation);
     for (const [former, owner] of this.#retired) {
       if (owner !== nodeId) continue;
@@ -181,13 +213,18 @@ export class Brokers implements MetadataSection {
     return broker;
   }
 
-  #registerDisk(broker: BrokerInfo, former: StoredBroker | undefined, { sections }: ApplyContext): Applied<BrokerRegistration> {
+  #registerDisk(
+    broker: BrokerInfo,
+    former: StoredBroker | undefined,
+    { sections }: ApplyContext,
+  ): Applied<BrokerRegistration> {
     if (former === undefined) this.#checkCount();
     const metadataReplicaId = sections.replicaIds.newReplicaId();
     this.#brokers.set(broker.nodeId, { ...(former && withoutOptional(former)), ...broker, metadataReplicaId });
     if (former === undefined) sections.balance.joined(broker.nodeId, sections.featureLevel.level);
     else this.#retired.set(former.incarnation, broker.nodeId);
-    const replaced = former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
+    const replaced =
+      former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
     return {
       result: { metadataReplicaId },
       change: { ...replaced, brokers: true, replicaSets: [METADATA_REPLICA_SET, ...replaced.replicaSets] },
@@ -199,7 +236,8 @@ export class Brokers implements MetadataSection {
     if (!this.#retired.has(incarnation)) return;
     throw new QuireError(
       "CLUSTER_MISMATCH",
-      `the disk of broker ${nodeId} (incarnation ${incarnation}) was replaced by another disk and cannot be used again; empty its data folder, then restart the broker`,
+      `the disk of broker ${nodeId} (incarnation ${incarnation}) was replaced by another ` +
+        "disk and cannot be used again; empty its data folder, then restart the broker",
       { details: { nodeId, incarnation } },
     );
   }
@@ -208,7 +246,8 @@ export class Brokers implements MetadataSection {
     if (this.#brokers.size < limits.brokersPerCluster) return;
     throw new QuireError(
       "QUOTA_EXCEEDED",
-      `the cluster has ${this.#brokers.size} brokers; the limit is ${limits.brokersPerCluster}: start or join another cluster`,
+      `the cluster has ${this.#brokers.size} brokers; ` +
+        `the limit is ${limits.brokersPerCluster}: start or join another cluster`,
     );
   }
 }
@@ -217,4 +256,6 @@ export class Brokers implements MetadataSection {
 const withoutOptional = ({ listeners: _listeners, machine: _machine, ...broker }: StoredBroker): StoredBroker => broker;
 
 const changedMeanwhile = (nodeId: NodeId): QuireError =>
-  new QuireError("CONFLICT", `the state or the duties of broker ${nodeId} changed at the same time; try again`, { retryAfterMs: 100 });
+  new QuireError("CONFLICT", `the state or the duties of broker ${nodeId} changed at the same time; try again`, {
+    retryAfterMs: 100,
+  });

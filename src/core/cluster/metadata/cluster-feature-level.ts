@@ -7,8 +7,8 @@ interface RaiseFeatureLevel {
   readonly kind: "raise-feature-level";
   readonly featureLevel: number;
   /**
-   * The incarnations of the brokers that the controller has found to support the level. The command is refused if a broker with another incarnation has
-   * registered since.
+   * The incarnations of the brokers that the controller has found to support the level. The command is refused if a
+   * broker with another incarnation has registered since.
    */
   readonly incarnations: readonly string[];
 }
@@ -22,9 +22,13 @@ export class ClusterFeatureLevel implements MetadataSection {
   }
 
   readonly commands = {
-    "raise-feature-level": ({ featureLevel, incarnations }: RaiseFeatureLevel, { sections }: ApplyContext): Applied<undefined> => {
+    "raise-feature-level": (
+      { featureLevel, incarnations }: RaiseFeatureLevel,
+      { sections }: ApplyContext,
+    ): Applied<undefined> => {
       checkSupported(featureLevel);
-      for (const { nodeId, incarnation } of sections.brokers.all.values()) if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
+      for (const { nodeId, incarnation } of sections.brokers.all.values())
+        if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
       this.#level = Math.max(this.#level, featureLevel);
       // Brokers register the addresses that the former level has not stored.
       return { result: undefined, change: { ...NO_CHANGE, brokers: true } };
@@ -47,17 +51,20 @@ export class ClusterFeatureLevel implements MetadataSection {
 }
 
 /**
- * Returns the error for a conflict between the registration of a broker and a raise of the feature level. The command that is applied second is refused,
- * because nobody has checked that the broker supports the new level.
+ * Returns the error for a conflict between the registration of a broker and a raise of the feature level. The command
+ * that is applied second is refused, because nobody has checked that the broker supports the new level.
  */
 export const raisedMeanwhile = (nodeId: number): QuireError =>
-  new QuireError("CONFLICT", `broker ${nodeId} registered while the cluster's feature level was raised; try again`, { retryAfterMs: 100 });
+  new QuireError("CONFLICT", `broker ${nodeId} registered while the cluster's feature level was raised; try again`, {
+    retryAfterMs: 100,
+  });
 
 /** @throws QuireError UNSUPPORTED for the level of a newer release */
 function checkSupported(featureLevel: number): void {
   if (featureLevel <= NEWEST_FEATURE_LEVEL) return;
   throw new QuireError(
     "UNSUPPORTED",
-    `the cluster has feature level ${featureLevel}; this broker supports level ${NEWEST_FEATURE_LEVEL} and below: upgrade this broker`,
+    `the cluster has feature level ${featureLevel}; ` +
+      `this broker supports level ${NEWEST_FEATURE_LEVEL} and below: upgrade this broker`,
   );
 }

@@ -14,14 +14,20 @@ interface ChangeGroup {
   readonly change: GroupChange;
 }
 
-/** Deletes a consumer group. The command is refused if the group has members or, when `expectedVersion` is given, another version. */
+/**
+ * Deletes a consumer group. The command is refused if the group has members or, when `expectedVersion` is given,
+ * another version.
+ */
 interface DeleteGroup {
   readonly kind: "delete-group";
   readonly name: string;
   readonly expectedVersion?: number;
 }
 
-/** The approximate sizes, in bytes, of a group, an owned partition and a member in a snapshot. The lengths of topic names, patterns and ids are added. */
+/**
+ * The approximate sizes, in bytes, of a group, an owned partition and a member in a snapshot. The lengths of topic
+ * names, patterns and ids are added.
+ */
 const GROUP_BYTES = 400;
 const OWNER_BYTES = 24;
 const MEMBER_BYTES = 32;
@@ -32,12 +38,18 @@ export class ConsumerGroups implements MetadataSection {
   #nextGeneration = 1;
   readonly #groups = new Map<string, GroupInfo>();
   readonly #groupBytes = new Map<string, number>();
-  /** The names of the groups in which each replica set has an owner. Without this map, the deletion of a topic would have to search all groups. */
+  /**
+   * The names of the groups in which each replica set has an owner. Without this map, the deletion of a topic would
+   * have to search all groups.
+   */
   readonly #groupsAt = new Map<ReplicaSetId, Set<string>>();
   #bytes = 0;
 
   readonly commands = {
-    "change-group": ({ change }: ChangeGroup, { sections, acceptedTimeMs = change.nowMs }: ApplyContext): Applied<GroupInfo> => {
+    "change-group": (
+      { change }: ChangeGroup,
+      { sections, acceptedTimeMs = change.nowMs }: ApplyContext,
+    ): Applied<GroupInfo> => {
       if (!this.#groups.has(change.group)) sections.queues.checkFreeForConsumers(change.group);
       const group = this.#change({ ...change, nowMs: acceptedTimeMs }, (id) => sections.topics.hasPartition(id));
       return { result: group, change: { ...NO_CHANGE, groups: [group.name] } };
@@ -52,7 +64,10 @@ export class ConsumerGroups implements MetadataSection {
     return this.#groups;
   }
 
-  /** The newest generation in the cluster. The generations of deleted groups count, and each deletion uses up a generation. 0 before the first generation. */
+  /**
+   * The newest generation in the cluster. The generations of deleted groups count, and each deletion uses up a
+   * generation. 0 before the first generation.
+   */
   get newestGeneration(): number {
     return this.#nextGeneration - 1;
   }
@@ -92,7 +107,8 @@ export class ConsumerGroups implements MetadataSection {
     if (before === undefined && this.#groups.size >= limits.groups) {
       throw new QuireError(
         "QUOTA_EXCEEDED",
-        `the cluster has ${this.#groups.size} consumer groups; the limit is ${limits.groups}: delete those that are not needed`,
+        `the cluster has ${this.#groups.size} consumer groups; ` +
+          `the limit is ${limits.groups}: delete those that are not needed`,
         { details: { limit: limits.groups } },
       );
     }
@@ -110,13 +126,17 @@ export class ConsumerGroups implements MetadataSection {
     if (group === undefined) throw groupNotFound(name);
     if (group.members.size > 0) throw groupNotEmpty(name, group.members.size);
     if (version !== undefined && group.version !== version) {
-      throw new QuireError("CONFLICT", `group ${name} was changed at the same time; read its current state, then try again`, {
-        details: { group: name, version },
-      });
+      throw new QuireError(
+        "CONFLICT",
+        `group ${name} was changed at the same time; read its current state, then try again`,
+        {
+          details: { group: name, version },
+        },
+      );
     }
     this.#unset(group);
-    // A deletion uses up a generation, even if the group never had one. A later group with the same name therefore has a higher `begunAfter`. The versions do
-    // not distinguish the two groups, because each group starts at version 1.
+    // A deletion uses up a generation, even if the group never had one. A later group with the same name therefore has
+    // a higher `begunAfter`. The versions do not distinguish the two groups, because each group starts at version 1.
     this.#nextGeneration += 1;
   }
 
@@ -126,14 +146,17 @@ export class ConsumerGroups implements MetadataSection {
     if (total <= limits.groupsBytes || bytes <= before) return;
     throw new QuireError(
       "QUOTA_EXCEEDED",
-      `the consumer groups of the cluster would take ${total} bytes of its metadata; the limit is ${limits.groupsBytes}: use fewer members, patterns instead of many names, or delete groups that are not needed`,
+      `the consumer groups of the cluster would take ${total} bytes of its metadata; ` +
+        `the limit is ${limits.groupsBytes}: use fewer members, patterns instead of many names, ` +
+        "or delete groups that are not needed",
       { details: { bytes: total, limit: limits.groupsBytes }, retryAfterMs: 1_000 },
     );
   }
 
   #set(group: GroupInfo): void {
     const before = this.#groups.get(group.name);
-    if (before !== undefined) for (const id of before.owners.keys()) if (!group.owners.has(id)) this.#removeAt(id, group.name);
+    if (before !== undefined)
+      for (const id of before.owners.keys()) if (!group.owners.has(id)) this.#removeAt(id, group.name);
     for (const id of group.owners.keys()) {
       if (before?.owners.has(id) === true) continue;
       const names = this.#groupsAt.get(id);
@@ -170,7 +193,8 @@ function bytesOf({ members, owners, topics, filter }: GroupInfo): number {
 function bytesOfMember(member: GroupMemberInfo): number {
   let bytes = memberBytes.get(member);
   if (bytes !== undefined) return bytes;
-  bytes = MEMBER_BYTES + member.memberId.length + member.instanceId.length + member.clientId.length + member.pattern.length;
+  bytes =
+    MEMBER_BYTES + member.memberId.length + member.instanceId.length + member.clientId.length + member.pattern.length;
   for (const topic of member.topics) bytes += topic.length + 3;
   memberBytes.set(member, bytes);
   return bytes;

@@ -5,28 +5,36 @@ import { plural } from "../../../base/text/format.js";
 import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner } from "../group-info.js";
 
 export interface GroupChangeContext {
-  /** The generation for partitions that the change assigns. It is higher than every earlier generation in the cluster. */
+  /**
+   * The generation for partitions that the change assigns. It is higher than every earlier generation in the cluster.
+   */
   readonly generation: number;
   /** Whether the replica set belongs to an existing partition. */
   readonly exists: (id: ReplicaSetId) => boolean;
 }
 
 /**
- * Returns the group after a change. The function is pure. A broker whose change was accepted by the controller can therefore compute the group's new state
- * itself.
+ * Returns the group after a change. The function is pure. A broker whose change was accepted by the controller can
+ * therefore compute the group's new state itself.
  *
- * Every owner is a member, and a partition has at most one owner. A partition gets another owner only after it was released, or when a member with the same
- * instance id replaces its owner.
+ * Every owner is a member, and a partition has at most one owner. A partition gets another owner only after it was
+ * released, or when a member with the same instance id replaces its owner.
  *
- * @throws QuireError CONFLICT (the group has another version, or a partition cannot be assigned), GROUP_NOT_EMPTY, QUOTA_EXCEEDED
+ * @throws QuireError CONFLICT (the group has another version, or a partition cannot be assigned), GROUP_NOT_EMPTY,
+ *   QUOTA_EXCEEDED
  */
-export function applyGroupChange(before: GroupInfo | undefined, change: GroupChange, context: GroupChangeContext): GroupInfo {
+export function applyGroupChange(
+  before: GroupInfo | undefined,
+  change: GroupChange,
+  context: GroupChangeContext,
+): GroupInfo {
   const version = before?.version ?? 0;
   if (change.version !== version) throw conflict(change, `has version ${version} by now, not ${change.version}`);
   const members = new Map(before?.members);
   const owners = new Map(before?.owners);
   for (const memberId of change.left ?? []) members.delete(memberId);
-  if ((change.left ?? []).length > 0) for (const [id, { memberId }] of owners) if (!members.has(memberId)) owners.delete(id);
+  if ((change.left ?? []).length > 0)
+    for (const [id, { memberId }] of owners) if (!members.has(memberId)) owners.delete(id);
   for (const id of change.released ?? []) owners.delete(id);
   const hasSuccessor = enter(members, owners, change.entered ?? [], context.generation);
   if (members.size > limits.membersPerGroup) throw tooManyMembers(change.group, members.size);
@@ -50,10 +58,15 @@ export function applyGroupChange(before: GroupInfo | undefined, change: GroupCha
 }
 
 /**
- * Adds the new members and updates the present ones. A new member with the instance id of another member replaces that member and gets its partitions. Returns
- * whether a partition got another owner.
+ * Adds the new members and updates the present ones. A new member with the instance id of another member replaces that
+ * member and gets its partitions. Returns whether a partition got another owner.
  */
-function enter(members: Map<string, GroupMemberInfo>, owners: Map<ReplicaSetId, GroupOwner>, entered: readonly GroupMemberInfo[], generation: number): boolean {
+function enter(
+  members: Map<string, GroupMemberInfo>,
+  owners: Map<ReplicaSetId, GroupOwner>,
+  entered: readonly GroupMemberInfo[],
+  generation: number,
+): boolean {
   const byInstance = new Map<string, string>();
   for (const { instanceId, memberId } of members.values()) if (instanceId !== "") byInstance.set(instanceId, memberId);
   const successors = new Map<string, string>();
@@ -72,7 +85,12 @@ function enter(members: Map<string, GroupMemberInfo>, owners: Map<ReplicaSetId, 
     let successor = successors.get(owner.memberId);
     if (successor === undefined || members.has(owner.memberId)) continue;
     // If one change adds several members with the same instance id, the last one gets the partitions.
-    for (let next = successors.get(successor); next !== undefined && !members.has(successor); next = successors.get(successor)) successor = next;
+    for (
+      let next = successors.get(successor);
+      next !== undefined && !members.has(successor);
+      next = successors.get(successor)
+    )
+      successor = next;
     owners.set(id, { memberId: successor, generation });
     hasChanged = true;
   }
@@ -91,7 +109,8 @@ function assign(
     if (!members.has(memberId)) throw conflict(change, `has no member ${memberId}`);
     for (const id of replicaSets) {
       const owner = owners.get(id);
-      if (owner !== undefined) throw conflict(change, `already has ${owner.memberId} as the owner of replica set ${id}`);
+      if (owner !== undefined)
+        throw conflict(change, `already has ${owner.memberId} as the owner of replica set ${id}`);
       if (!exists(id)) throw conflict(change, `cannot own replica set ${id}, which does not exist`);
       owners.set(id, { memberId, generation });
       hasAssigned = true;
@@ -109,24 +128,40 @@ function topicsOf(before: GroupInfo | undefined, { topics = [] }: GroupChange): 
 function emptySince(before: GroupInfo | undefined, members: number, { nowMs, newGeneration }: GroupChange): number {
   if (members > 0) return 0;
   const wasEmpty = before !== undefined && before.members.size === 0;
-  // A group without members gets a new generation only to commit offsets, for example in a reset. This use of the group postpones its expiry.
+  // A group without members gets a new generation only to commit offsets, for example in a reset. This use of the group
+  // postpones its expiry.
   return wasEmpty && newGeneration !== true ? before.emptySinceMs : nowMs;
 }
 
 const conflict = ({ group, version }: GroupChange, why: string): QuireError =>
-  new QuireError("CONFLICT", `group ${group} ${why}; read its current state, then try again`, { details: { group, version }, retryAfterMs: 50 });
+  new QuireError("CONFLICT", `group ${group} ${why}; read its current state, then try again`, {
+    details: { group, version },
+    retryAfterMs: 50,
+  });
 
 export const groupNotEmpty = (group: string, members: number): QuireError =>
-  new QuireError("GROUP_NOT_EMPTY", `group ${group} has ${plural(members, "member")}; stop them first, or wait until their sessions have ended`, {
-    details: { group, members },
-  });
+  new QuireError(
+    "GROUP_NOT_EMPTY",
+    `group ${group} has ${plural(members, "member")}; stop them first, or wait until their sessions have ended`,
+    {
+      details: { group, members },
+    },
+  );
 
 export const groupNotFound = (group: string): QuireError =>
-  new QuireError("GROUP_NOT_FOUND", `there is no group ${JSON.stringify(group)}; check the spelling, or start a consumer, which creates the group`, {
-    details: { group },
-  });
+  new QuireError(
+    "GROUP_NOT_FOUND",
+    `there is no group ${JSON.stringify(group)}; check the spelling, or start a consumer, which creates the group`,
+    {
+      details: { group },
+    },
+  );
 
 const tooManyMembers = (group: string, members: number): QuireError =>
-  new QuireError("QUOTA_EXCEEDED", `group ${group} would have ${members} members; the limit is ${limits.membersPerGroup}: use fewer consumers`, {
-    details: { group, members, limit: limits.membersPerGroup },
-  });
+  new QuireError(
+    "QUOTA_EXCEEDED",
+    `group ${group} would have ${members} members; the limit is ${limits.membersPerGroup}: use fewer consumers`,
+    {
+      details: { group, members, limit: limits.membersPerGroup },
+    },
+  );

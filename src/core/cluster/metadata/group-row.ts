@@ -3,7 +3,13 @@ import type { Filter } from "../../../base/filters/filter.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaSetId } from "../../../base/ids.js";
 import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupOwner, GroupSubscription } from "../group-info.js";
 
-type MemberRow = readonly [memberId: string, instanceId: string, clientId: string, sessionTimeoutMs: number, subscription: number];
+type MemberRow = readonly [
+  memberId: string,
+  instanceId: string,
+  clientId: string,
+  sessionTimeoutMs: number,
+  subscription: number,
+];
 
 /** A consumer group in a snapshot of the metadata. */
 export interface GroupRow {
@@ -16,7 +22,10 @@ export interface GroupRow {
   readonly filter?: Filter;
   readonly emptySinceMs: number;
   readonly topics: readonly string[];
-  /** The distinct subscriptions of the members. Many members have the same subscription, so the row of a member contains only a position in this list. */
+  /**
+   * The distinct subscriptions of the members. Many members have the same subscription, so the row of a member contains
+   * only a position in this list.
+   */
   readonly subscriptions: readonly (readonly [topics: readonly string[], pattern: string])[];
   readonly members: readonly MemberRow[];
   /** Three numbers for each owned partition: replica set, position of the owner in `members`, generation. */
@@ -24,21 +33,31 @@ export interface GroupRow {
 }
 
 export function rowOf({ members, owners, ...group }: GroupInfo): GroupRow {
-  const subscriptions = new Map<string, { readonly place: number; readonly row: readonly [readonly string[], string] }>();
+  const subscriptions = new Map<
+    string,
+    { readonly place: number; readonly row: readonly [readonly string[], string] }
+  >();
   const places = new Map<string, number>();
-  const memberRows = [...members.values()].map(({ memberId, instanceId, clientId, sessionTimeoutMs, topics, pattern }, at): MemberRow => {
-    places.set(memberId, at);
-    const key = `${pattern}:${topics.join(",")}`;
-    let subscription = subscriptions.get(key);
-    if (subscription === undefined) {
-      subscription = { place: subscriptions.size, row: [topics, pattern] };
-      subscriptions.set(key, subscription);
-    }
-    return [memberId, instanceId, clientId, sessionTimeoutMs, subscription.place];
-  });
+  const memberRows = [...members.values()].map(
+    ({ memberId, instanceId, clientId, sessionTimeoutMs, topics, pattern }, at): MemberRow => {
+      places.set(memberId, at);
+      const key = `${pattern}:${topics.join(",")}`;
+      let subscription = subscriptions.get(key);
+      if (subscription === undefined) {
+        subscription = { place: subscriptions.size, row: [topics, pattern] };
+        subscriptions.set(key, subscription);
+      }
+      return [memberId, instanceId, clientId, sessionTimeoutMs, subscription.place];
+    },
+  );
   const ownerRows: number[] = [];
   for (const [id, { memberId, generation }] of owners) ownerRows.push(id, places.get(memberId) ?? -1, generation);
-  return { ...group, subscriptions: [...subscriptions.values()].map(({ row }) => row), members: memberRows, owners: ownerRows };
+  return {
+    ...group,
+    subscriptions: [...subscriptions.values()].map(({ row }) => row),
+    members: memberRows,
+    owners: ownerRows,
+  };
 }
 
 export function groupOf({ subscriptions, members: memberRows, owners: ownerRows, ...group }: GroupRow): GroupInfo {
@@ -52,7 +71,15 @@ export function groupOf({ subscriptions, members: memberRows, owners: ownerRows,
   for (let at = 0; at + 2 < ownerRows.length; at += 3) {
     const member = list[ownerRows[at + 1] as number];
     assert(member !== undefined, "an owner is a member");
-    owners.set(replicaSetId(ownerRows[at] as number), { memberId: member.memberId, generation: ownerRows[at + 2] as number });
+    owners.set(replicaSetId(ownerRows[at] as number), {
+      memberId: member.memberId,
+      generation: ownerRows[at + 2] as number,
+    });
   }
-  return { ...group, coordinator: nodeId(group.coordinator), members: new Map(list.map((member) => [member.memberId, member])), owners };
+  return {
+    ...group,
+    coordinator: nodeId(group.coordinator),
+    members: new Map(list.map((member) => [member.memberId, member])),
+    owners,
+  };
 }

@@ -3,12 +3,15 @@ import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
 import type { MetadataCommand } from "./metadata-sections.js";
 
 /**
- * The newest version of the command format. It is used from feature level 2 on, and release 0.1.0 refuses it. From that level on, the time at which the leader
- * appended the log entry is used instead of the times in a command.
+ * The newest version of the command format. It is used from feature level 2 on, and release 0.1.0 refuses it. From that
+ * level on, the time at which the leader appended the log entry is used instead of the times in a command.
  */
 const VERSION_MAX = 2;
 
-/** Encodes a command as JSON, with the version of the format as `version`. A command must not have a field with this name. */
+/**
+ * Encodes a command as JSON, with the version of the format as `version`. A command must not have a field with this
+ * name.
+ */
 export const encodeCommand = <Command extends { readonly kind: string } = MetadataCommand>(
   command: NoInfer<Command> & { readonly version?: never },
   featureLevel: number = OLDEST_FEATURE_LEVEL,
@@ -25,5 +28,7 @@ export function decodeCommand(body: Buffer): MetadataCommand {
 export const unknownCommand = (kind: string, version?: number): QuireError =>
   new QuireError(
     "UNSUPPORTED",
-    `the cluster metadata has a command ${JSON.stringify(kind)}${version === undefined ? "" : ` of version ${version}`}, which this broker does not support; upgrade this broker`,
+    "the cluster metadata has a command " +
+      `${JSON.stringify(kind)}${version === undefined ? "" : ` of version ${version}`}, ` +
+      "which this broker does not support; upgrade this broker",
   );

@@ -15,7 +15,10 @@ export interface Expectation {
   outcome: { readonly result: unknown } | { readonly refusal: QuireError } | undefined;
 }
 
-/** The state machine of the cluster metadata's replica on this broker. It also keeps the outcomes of the commands that this broker has proposed. */
+/**
+ * The state machine of the cluster metadata's replica on this broker. It also keeps the outcomes of the commands that
+ * this broker has proposed.
+ */
 export class MetadataMachine implements StateMachine {
   readonly detail: ReadDetail = "whole";
   readonly state: MetadataState;
@@ -31,8 +34,8 @@ export class MetadataMachine implements StateMachine {
    * @throws QuireError UNSUPPORTED for a command of a newer release, which stops the replica
    */
   apply(frame: Frame): void {
-    // Some entries contain no command, such as the first entry of a term. Watchers are called nevertheless, because the cluster view can become ready when such
-    // an entry is applied.
+    // Some entries contain no command, such as the first entry of a term. Watchers are called nevertheless, because the
+    // cluster view can become ready when such an entry is applied.
     if (frame.kind === EntryKind.command) this.#applyCommand(frame);
     else this.#notify(NO_CHANGE);
   }
@@ -46,7 +49,8 @@ export class MetadataMachine implements StateMachine {
       change = applied.change;
       if (expectation !== undefined) expectation.outcome = { result: applied.result };
     } catch (refusal) {
-      // If this broker skipped a command of a newer release, its state would differ from that of the other brokers from then on.
+      // If this broker skipped a command of a newer release, its state would differ from that of the other brokers from
+      // then on.
       if (!(refusal instanceof QuireError) || refusal.reason === "UNSUPPORTED") throw refusal;
       if (expectation !== undefined) expectation.outcome = { refusal };
       return;
@@ -71,8 +75,8 @@ export class MetadataMachine implements StateMachine {
   }
 
   /**
-   * Stores the outcome of the entry at this log index in the returned object when the entry is applied. Must be called before the entry can be applied, and
-   * followed by `forget`.
+   * Stores the outcome of the entry at this log index in the returned object when the entry is applied. Must be called
+   * before the entry can be applied, and followed by `forget`.
    */
   expect(index: LogIndex): Expectation {
     const expectation: Expectation = { index, outcome: undefined };
@@ -86,7 +90,8 @@ export class MetadataMachine implements StateMachine {
   }
 
   /**
-   * Calls `changed` synchronously after each applied entry and each restored snapshot, but not after a refused command. The returned function ends the calls.
+   * Calls `changed` synchronously after each applied entry and each restored snapshot, but not after a refused command.
+   * The returned function ends the calls.
    */
   watch(changed: (change: MetadataChange) => void): () => void {
     this.#watchers.add(changed);

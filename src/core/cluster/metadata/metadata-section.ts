@@ -13,8 +13,8 @@ export interface Applied<Result = unknown> {
 export interface ApplyContext {
   readonly sections: MetadataSections;
   /**
-   * The time at which the leader appended the command, in milliseconds since 1970 by cluster time. Undefined if the command was appended at feature level 1. A
-   * time in the command itself is then used instead.
+   * The time at which the leader appended the command, in milliseconds since 1970 by cluster time. Undefined if the
+   * command was appended at feature level 1. A time in the command itself is then used instead.
    */
   readonly acceptedTimeMs: number | undefined;
   /** The log index of the command. */
@@ -22,14 +22,22 @@ export interface ApplyContext {
 }
 
 /**
- * One kind of cluster metadata, such as topics: its commands, its state and its fields in a snapshot. `metadata-sections.ts` lists all sections.
+ * One kind of cluster metadata, such as topics: its commands, its state and its fields in a snapshot.
+ * `metadata-sections.ts` lists all sections.
  *
- * The same commands in the same order must give the same state on every broker. A section therefore uses no clock and no random numbers.
+ * The same commands in the same order must give the same state on every broker. A section therefore uses no clock and
+ * no random numbers.
  */
 export interface MetadataSection {
-  /** The handlers of the section's commands, by kind. A handler applies the command, or throws a `QuireError` and leaves all sections unchanged. */
+  /**
+   * The handlers of the section's commands, by kind. A handler applies the command, or throws a `QuireError` and leaves
+   * all sections unchanged.
+   */
   readonly commands: Readonly<Record<string, (command: never, context: ApplyContext) => Applied>>;
-  /** Returns the section's fields of a snapshot. At feature level 1, these are the fields of release 0.1.0, in the same order. */
+  /**
+   * Returns the section's fields of a snapshot. At feature level 1, these are the fields of release 0.1.0, in the same
+   * order.
+   */
   save(): object;
   /** Restores the state from the section's fields of a snapshot. Called at most once, on a new section. */
   restore(snapshot: never): void;

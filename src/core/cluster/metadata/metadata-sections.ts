@@ -13,7 +13,10 @@ import type { CommandOf, ResultOf, SectionKey } from "./section-key.js";
 import { StoreSection } from "./store-section.js";
 import { Topics } from "./topics.js";
 
-/** Creates all sections of the cluster metadata, in their order in a snapshot. A new kind of metadata needs a file with its section, and a line here. */
+/**
+ * Creates all sections of the cluster metadata, in their order in a snapshot. A new kind of metadata needs a file with
+ * its section, and a line here.
+ */
 export const createSections = (founding: FoundingRecord, protocols: readonly SectionKey<ProtocolSection>[]) => ({
   featureLevel: new ClusterFeatureLevel(founding),
   replicaIds: new ReplicaIds(founding),
@@ -32,9 +35,9 @@ export type MetadataSections = ReturnType<typeof createSections>;
 type AnySection = MetadataSections[keyof MetadataSections];
 
 /**
- * A command of the core that changes the cluster metadata. It is the body of an entry of kind `command`. It is checked when it is applied, because other commands may have
- * changed the metadata since it was proposed. Random values, such as topic ids and placements, are part of the command, so that every broker applies the same
- * values.
+ * A command of the core that changes the cluster metadata. It is the body of an entry of kind `command`. It is checked
+ * when it is applied, because other commands may have changed the metadata since it was proposed. Random values, such
+ * as topic ids and placements, are part of the command, so that every broker applies the same values.
  */
 export type MetadataCommand = CommandOf<AnySection>;
 export type CommandResult<Kind extends MetadataCommand["kind"]> = ResultOf<AnySection, Kind>;

@@ -15,12 +15,15 @@ import type { SectionKey } from "./section-key.js";
 const VERSION_AT_LEVEL_1 = 1;
 const VERSION = 2;
 
-/** The configuration that a replica set should have according to the cluster metadata. Its `basis`, if any, is a minimum. */
+/**
+ * The configuration that a replica set should have according to the cluster metadata. Its `basis`, if any, is a
+ * minimum.
+ */
 export type TargetConfiguration = Omit<Configuration, "incoming">;
 
 /**
- * The state of the cluster metadata, with a section for each kind of metadata. The same founding record and the same commands give the same state on every
- * broker. `Own` types further commands, which belong to a protocol.
+ * The state of the cluster metadata, with a section for each kind of metadata. The same founding record and the same
+ * commands give the same state on every broker. `Own` types further commands, which belong to a protocol.
  */
 export class MetadataState<Own extends { readonly kind: string } = never> {
   readonly founding: FoundingRecord;
@@ -42,7 +45,8 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
   /**
    * @param acceptedTimeMs see `ApplyContext`
    * @param index the log index of the command
-   * @throws QuireError if the command is refused; UNSUPPORTED for a command of a newer release. The state is then unchanged
+   * @throws QuireError if the command is refused; UNSUPPORTED for a command of a newer release. The state is then
+   *   unchanged
    */
   apply(command: MetadataCommand | Own, acceptedTimeMs?: number, index = 0): Applied {
     const sections = this.#sections;
@@ -60,15 +64,25 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
     return Buffer.from(JSON.stringify(Object.assign({ version, clusterId: this.founding.clusterId }, ...saved)));
   }
 
-  /** @throws QuireError UNSUPPORTED for a snapshot of a newer release or with a missing protocol, CLUSTER_MISMATCH for a snapshot of another cluster. The state is then unchanged */
+  /**
+   * @throws QuireError UNSUPPORTED for a snapshot of a newer release or with a missing protocol, CLUSTER_MISMATCH for a
+   *   snapshot of another cluster. The state is then unchanged
+   */
   restore(bytes: Buffer): void {
     const snapshot = JSON.parse(bytes.toString());
     const { version, clusterId } = snapshot;
     if (version !== VERSION && version !== VERSION_AT_LEVEL_1) {
-      throw new QuireError("UNSUPPORTED", `the snapshot of the cluster metadata has version ${version}; this broker knows ${VERSION}: upgrade this broker`);
+      throw new QuireError(
+        "UNSUPPORTED",
+        `the snapshot of the cluster metadata has version ${version}; ` +
+          `this broker knows ${VERSION}: upgrade this broker`,
+      );
     }
     if (clusterId !== this.founding.clusterId)
-      throw new QuireError("CLUSTER_MISMATCH", `the snapshot of the metadata is of cluster ${clusterId}, not of ${this.founding.clusterId}`);
+      throw new QuireError(
+        "CLUSTER_MISMATCH",
+        `the snapshot of the metadata is of cluster ${clusterId}, not of ${this.founding.clusterId}`,
+      );
     const sections = createSections(this.founding, this.#protocols);
     for (const section of Object.values(sections)) section.restore(snapshot);
     this.#sections = sections;
@@ -76,12 +90,16 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
 
   /** Whether the replica set was deleted. Returns false for an unknown set that newer metadata may have created. */
   isDeleted(id: ReplicaSetId): boolean {
-    return id !== METADATA_REPLICA_SET && this.#sections.replicaIds.wasAssigned(id) && !this.#sections.topics.hasPartition(id);
+    return (
+      id !== METADATA_REPLICA_SET &&
+      this.#sections.replicaIds.wasAssigned(id) &&
+      !this.#sections.topics.hasPartition(id)
+    );
   }
 
   /**
-   * Whether a replica of a partition has moved away, or its move was cancelled. It then counts for nothing, and never will again. Returns false for a replica
-   * that newer metadata may have created.
+   * Whether a replica of a partition has moved away, or its move was cancelled. It then counts for nothing, and never
+   * will again. Returns false for a replica that newer metadata may have created.
    */
   isMovedAway(id: ReplicaSetId, replicaId: ReplicaId): boolean {
     const partition = this.#sections.topics.partitionOf(id)?.partition;
@@ -96,14 +114,16 @@ export class MetadataState<Own extends { readonly kind: string } = never> {
     if (found === undefined) return undefined;
     const { replicas, move } = found.partition;
     const { writeQuorum: w, readQuorum: r } = quorumsOf(found.topic, found.partition);
-    // A leaving replica that the target names again may have left the configuration. It must catch up before the move can switch back to it.
-    const learners = move === undefined ? [] : [...move.joining, ...move.leaving.filter(({ nodeId }) => move.target.includes(nodeId))];
+    // A leaving replica that the target names again may have left the configuration. It must catch up before the move
+    // can switch back to it.
+    const learners =
+      move === undefined ? [] : [...move.joining, ...move.leaving.filter(({ nodeId }) => move.target.includes(nodeId))];
     return { voters: replicas, w, r, learners, ...(move?.switchedAt !== undefined && { basis: move.switchedAt }) };
   }
 
   /**
-   * Returns the target configuration of the metadata's own replica set. The chosen brokers are voters, even after their disks were replaced. All other brokers
-   * are learners.
+   * Returns the target configuration of the metadata's own replica set. The chosen brokers are voters, even after their
+   * disks were replaced. All other brokers are learners.
    */
   #metadataTarget(): TargetConfiguration {
     const voters: Member[] = [];

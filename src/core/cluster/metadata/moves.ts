@@ -39,7 +39,10 @@ interface ThrottleMoves {
   readonly bytesPerSecond: number;
 }
 
-/** The commands that move partitions, and the throttle. The moves themselves are stored with their partitions. Commands skip partitions that were deleted. */
+/**
+ * The commands that move partitions, and the throttle. The moves themselves are stored with their partitions. Commands
+ * skip partitions that were deleted.
+ */
 export class Moves implements MetadataSection {
   #bytesPerSecond = 0;
 
@@ -86,14 +89,24 @@ export class Moves implements MetadataSection {
   }
 }
 
-function checkTarget({ replicas }: StoredPartition, target: readonly NodeId[], count: number, sections: MetadataSections): void {
+function checkTarget(
+  { replicas }: StoredPartition,
+  target: readonly NodeId[],
+  count: number,
+  sections: MetadataSections,
+): void {
   checkPlacements(count, [target], sections);
-  const leaving = target.find((nodeId) => isLeaving(nodeId, sections) && !replicas.some((replica) => replica.nodeId === nodeId));
+  const leaving = target.find(
+    (nodeId) => isLeaving(nodeId, sections) && !replicas.some((replica) => replica.nodeId === nodeId),
+  );
   if (leaving === undefined) return;
-  throw new QuireError("CONFLICT", `broker ${leaving} is being removed and gets no replicas; choose another broker`, { details: { nodeId: leaving } });
+  throw new QuireError("CONFLICT", `broker ${leaving} is being removed and gets no replicas; choose another broker`, {
+    details: { nodeId: leaving },
+  });
 }
 
-const isLeaving = (nodeId: NodeId, { brokers }: MetadataSections): boolean => brokers.all.get(nodeId)?.state === "leaving";
+const isLeaving = (nodeId: NodeId, { brokers }: MetadataSections): boolean =>
+  brokers.all.get(nodeId)?.state === "leaving";
 
 function mayCancel(partition: StoredPartition, sections: MetadataSections): boolean {
   const { move, replicas } = partition;
@@ -101,7 +114,10 @@ function mayCancel(partition: StoredPartition, sections: MetadataSections): bool
   return !replicas.some(({ nodeId }) => isLeaving(nodeId, sections));
 }
 
-function advanced({ replicaSetId, step, changedAt }: MoveStep, { sections, index }: ApplyContext): StoredPartition | undefined {
+function advanced(
+  { replicaSetId, step, changedAt }: MoveStep,
+  { sections, index }: ApplyContext,
+): StoredPartition | undefined {
   const partition = sections.topics.partitionOf(replicaSetId)?.partition;
   const move = partition?.move;
   if (partition === undefined || move?.changedAt !== changedAt) return undefined;

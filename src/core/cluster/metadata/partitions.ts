@@ -1,4 +1,6 @@
-/** Creates the partitions of a topic, replaces their replicas, and converts partitions to rows of a snapshot and back. */
+/**
+ * Creates the partitions of a topic, replaces their replicas, and converts partitions to rows of a snapshot and back.
+ */
 import type { NodeId, ReplicaId, ReplicaSetId } from "../../../base/ids.js";
 import type { Member, QuorumSet } from "../../replica/replica-ports.js";
 import type { PartitionInfo } from "../view.js";
@@ -6,7 +8,10 @@ import type { StoredMove } from "./partition-move.js";
 import type { ReplicaIds } from "./replica-ids.js";
 
 export interface StoredPartition extends PartitionInfo {
-  /** The configuration of the replica set before its first entry. It never changes, because replicas that are added later begin with this configuration too. */
+  /**
+   * The configuration of the replica set before its first entry. It never changes, because replicas that are added
+   * later begin with this configuration too.
+   */
   readonly initial: QuorumSet;
   readonly move?: StoredMove;
 }
@@ -24,7 +29,10 @@ export interface PartitionsRequest {
   readonly quorums: Quorums;
 }
 
-export const createPartitions = ({ first, placements, quorums }: PartitionsRequest, ids: ReplicaIds): StoredPartition[] =>
+export const createPartitions = (
+  { first, placements, quorums }: PartitionsRequest,
+  ids: ReplicaIds,
+): StoredPartition[] =>
   placements.map((nodes, index) => {
     const replicas = nodes.map((nodeId) => ({ replicaId: ids.newReplicaId(), nodeId }));
     return {
@@ -36,8 +44,8 @@ export const createPartitions = ({ first, placements, quorums }: PartitionsReque
   });
 
 /**
- * Replaces the replica of a broker that has a new disk. The new replica has a new id, because it may lack entries that the former replica has acknowledged
- * (safety rule 7 in `docs/safety.md`).
+ * Replaces the replica of a broker that has a new disk. The new replica has a new id, because it may lack entries that
+ * the former replica has acknowledged (safety rule 7 in `docs/safety.md`).
  */
 export function replaceReplica(partition: StoredPartition, nodeId: NodeId, ids: ReplicaIds): StoredPartition {
   const replaced = (list: readonly Member[]): Member[] =>
@@ -46,35 +54,59 @@ export function replaceReplica(partition: StoredPartition, nodeId: NodeId, ids: 
   return {
     ...partition,
     replicas: replaced(replicas),
-    ...(move && { move: { ...move, joining: replaced(move.joining), leaving: move.leaving.filter((replica) => replica.nodeId !== nodeId) } }),
+    ...(move && {
+      move: {
+        ...move,
+        joining: replaced(move.joining),
+        leaving: move.leaving.filter((replica) => replica.nodeId !== nodeId),
+      },
+    }),
   };
 }
 
 /** Two numbers for each member: replica id and node id. */
 type MembersRow = readonly number[];
 /**
- * A partition in a snapshot. It is an array, because a cluster has many partitions and snapshots should be small. W, R and the members of the initial
- * configuration are included only if that configuration differs from the present one.
+ * A partition in a snapshot. It is an array, because a cluster has many partitions and snapshots should be small. W, R
+ * and the members of the initial configuration are included only if that configuration differs from the present one.
  */
-export type PartitionRow = readonly [ReplicaSetId, MembersRow] | readonly [ReplicaSetId, MembersRow, number, number, MembersRow];
+export type PartitionRow =
+  | readonly [ReplicaSetId, MembersRow]
+  | readonly [ReplicaSetId, MembersRow, number, number, MembersRow];
 
-export function rowOf({ replicaSetId, replicas, initial }: StoredPartition, { writeQuorum, readQuorum }: Quorums): PartitionRow {
+export function rowOf(
+  { replicaSetId, replicas, initial }: StoredPartition,
+  { writeQuorum, readQuorum }: Quorums,
+): PartitionRow {
   const now = membersRow(replicas);
   const first = membersRow(initial.voters);
-  const isInitial = initial.w === writeQuorum && initial.r === readQuorum && now.length === first.length && now.every((id, at) => id === first[at]);
+  const isInitial =
+    initial.w === writeQuorum &&
+    initial.r === readQuorum &&
+    now.length === first.length &&
+    now.every((id, at) => id === first[at]);
   return isInitial ? [replicaSetId, now] : [replicaSetId, now, initial.w, initial.r, first];
 }
 
-export function partitionOf(row: PartitionRow, partition: number, { writeQuorum, readQuorum }: Quorums): StoredPartition {
+export function partitionOf(
+  row: PartitionRow,
+  partition: number,
+  { writeQuorum, readQuorum }: Quorums,
+): StoredPartition {
   const replicas = members(row[1]);
-  const initial: QuorumSet = row.length === 2 ? { voters: replicas, w: writeQuorum, r: readQuorum } : { voters: members(row[4]), w: row[2], r: row[3] };
+  const initial: QuorumSet =
+    row.length === 2
+      ? { voters: replicas, w: writeQuorum, r: readQuorum }
+      : { voters: members(row[4]), w: row[2], r: row[3] };
   return { partition, replicaSetId: row[0], replicas, initial };
 }
 
-const membersRow = (list: readonly Member[]): MembersRow => list.flatMap(({ replicaId, nodeId }) => [replicaId, nodeId]);
+const membersRow = (list: readonly Member[]): MembersRow =>
+  list.flatMap(({ replicaId, nodeId }) => [replicaId, nodeId]);
 
 function members(row: MembersRow): Member[] {
   const list: Member[] = [];
-  for (let at = 0; at + 1 < row.length; at += 2) list.push({ replicaId: row[at] as ReplicaId, nodeId: row[at + 1] as NodeId });
+  for (let at = 0; at + 1 < row.length; at += 2)
+    list.push({ replicaId: row[at] as ReplicaId, nodeId: row[at + 1] as NodeId });
   return list;
 }

@@ -7,8 +7,8 @@ import type { ProducerInfo } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
 /**
- * The number of epochs that a named producer gets when it is initialized. If the producer gives up a batch, it continues with the next of these epochs, without
- * another request.
+ * The number of epochs that a named producer gets when it is initialized. If the producer gives up a batch, it
+ * continues with the next of these epochs, without another request.
  */
 export const EPOCHS_PER_INIT = 8_192;
 
@@ -17,7 +17,10 @@ interface ReserveProducerIds {
   readonly count: number;
 }
 
-/** Starts a new instance of a named producer. The producer keeps its id and gets higher epochs, which fence its former instance. */
+/**
+ * Starts a new instance of a named producer. The producer keeps its id and gets higher epochs, which fence its former
+ * instance.
+ */
 interface InitProducer {
   readonly kind: "init-producer";
   readonly name: string;
@@ -25,7 +28,10 @@ interface InitProducer {
   readonly owner?: string | undefined;
 }
 
-/** Dates the last use of named producers with the time of the command. Ids without a name are ignored. From feature level 4 on. */
+/**
+ * Dates the last use of named producers with the time of the command. Ids without a name are ignored. From feature
+ * level 4 on.
+ */
 interface RecordProducerUse {
   readonly kind: "record-producer-use";
   readonly producerIds: readonly number[];
@@ -42,7 +48,10 @@ export interface NamedProducer {
   readonly producerId: number;
   /** The first epoch of the newest initialization. */
   readonly epoch: number;
-  /** The last recorded use, in cluster time. Undefined until a use is recorded at feature level 4; the name is not forgotten before that. */
+  /**
+   * The last recorded use, in cluster time. Undefined until a use is recorded at feature level 4; the name is not
+   * forgotten before that.
+   */
   readonly usedMs: number | undefined;
   /** The user who has first used the name. It only counts the names of each user, and grants nothing. */
   readonly owner?: string;
@@ -52,8 +61,9 @@ export interface NamedProducer {
 type NamedRow = readonly [name: string, producerId: number, epoch: number, usedMs?: number, owner?: string];
 
 /**
- * The counter for producer ids, and the named producers. Names are part of the cluster metadata because every partition leader must know the newest epoch of
- * each name, and the metadata already reaches all of them. `ProducerNameExpiry` removes unused names.
+ * The counter for producer ids, and the named producers. Names are part of the cluster metadata because every partition
+ * leader must know the newest epoch of each name, and the metadata already reaches all of them. `ProducerNameExpiry`
+ * removes unused names.
  */
 export class Producers implements MetadataSection {
   #nextId = 1;
@@ -70,7 +80,10 @@ export class Producers implements MetadataSection {
       result: this.#init(command, sections.featureLevel.level >= TRANSACTIONS_LEVEL ? acceptedTimeMs : undefined),
       change: NO_CHANGE,
     }),
-    "record-producer-use": ({ producerIds }: RecordProducerUse, { acceptedTimeMs }: ApplyContext): Applied<undefined> => {
+    "record-producer-use": (
+      { producerIds }: RecordProducerUse,
+      { acceptedTimeMs }: ApplyContext,
+    ): Applied<undefined> => {
       for (const producerId of producerIds) {
         const known = this.#byId.get(producerId);
         if (known !== undefined) this.#set({ ...known, usedMs: dateOfUse(known, acceptedTimeMs) });
@@ -113,7 +126,8 @@ export class Producers implements MetadataSection {
   /** Also accepts a snapshot from before idempotent producers existed, which lacks the field `producers`. */
   restore({ producers: [nextId, named] = [1, []] }: ReturnType<Producers["save"]>): void {
     this.#nextId = nextId;
-    for (const [name, producerId, epoch, usedMs, owner] of named) this.#set({ name, producerId, epoch, usedMs, ...(owner !== undefined && { owner }) });
+    for (const [name, producerId, epoch, usedMs, owner] of named)
+      this.#set({ name, producerId, epoch, usedMs, ...(owner !== undefined && { owner }) });
   }
 
   #reserve(count: number): number {
@@ -128,15 +142,22 @@ export class Producers implements MetadataSection {
     if (known === undefined && !this.#hasRoomFor(owner)) {
       throw new QuireError(
         "QUOTA_EXCEEDED",
-        `the cluster has ${this.#byName.size} named producers; the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; from feature level ${TRANSACTIONS_LEVEL} on, the cluster forgets names that are unused for producers.expireMs`,
+        `the cluster has ${this.#byName.size} named producers; ` +
+          `the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; ` +
+          `from feature level ${TRANSACTIONS_LEVEL} on, ` +
+          "the cluster forgets names that are unused for producers.expireMs",
         { details: { limit: limits.namedProducers } },
       );
     }
     const epoch = known === undefined ? 0 : known.epoch + EPOCHS_PER_INIT;
     if (epoch + EPOCHS_PER_INIT > limits.sequenceMax) {
-      throw new QuireError("QUOTA_EXCEEDED", `producer ${name} was initialized ${epoch / EPOCHS_PER_INIT} times and has no epochs left: use another name`, {
-        details: { limit: limits.sequenceMax },
-      });
+      throw new QuireError(
+        "QUOTA_EXCEEDED",
+        `producer ${name} was initialized ${epoch / EPOCHS_PER_INIT} times and has no epochs left: use another name`,
+        {
+          details: { limit: limits.sequenceMax },
+        },
+      );
     }
     const producer = { producerId: known?.producerId ?? this.#reserve(1), epoch };
     // A snapshot has no owner for a name without a date.
@@ -149,7 +170,10 @@ export class Producers implements MetadataSection {
     const { size } = this.#byName;
     const limit = limits.namedProducers;
     if (size < limit) return true;
-    return owner !== undefined && hasReserve({ size, owned: [...this.#byName.values()].filter((each) => each.owner === owner).length, limit });
+    return (
+      owner !== undefined &&
+      hasReserve({ size, owned: [...this.#byName.values()].filter((each) => each.owner === owner).length, limit })
+    );
   }
 
   #set(producer: NamedProducer): void {

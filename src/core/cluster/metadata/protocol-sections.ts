@@ -7,7 +7,10 @@ import type { MetadataChange } from "./metadata-change.js";
 import type { MetadataSection } from "./metadata-section.js";
 import { SECTION_FIELDS, type SectionField, type SectionKey, type TopicQueue } from "./section-key.js";
 
-/** A protocol's section. The core's sections call its hooks while they apply a command, so the hooks must be deterministic too. */
+/**
+ * A protocol's section. The core's sections call its hooks while they apply a command, so the hooks must be
+ * deterministic too.
+ */
 export interface ProtocolSection extends MetadataSection {
   /** Rises with every change for which other brokers may wait. */
   readonly version: number;
@@ -17,7 +20,11 @@ export interface ProtocolSection extends MetadataSection {
   deletionRefusal?(topic: string): QuireError | undefined;
   /** Returns the section's own fields of the `MetadataChange`. */
   topicDeleted?(topic: string): object;
-  /** Called before a queue group is deleted. Returns the same as `topicDeleted`. @throws QuireError to refuse the deletion */
+  /**
+   * Called before a queue group is deleted. Returns the same as `topicDeleted`.
+   *
+   * @throws QuireError to refuse the deletion
+   */
   deletingGroup?(group: QueueGroupInfo): object;
 }
 
@@ -68,12 +75,18 @@ export class ProtocolSections implements MetadataSection {
     return Object.assign({}, ...this.#all.map((section) => section.save()));
   }
 
-  /** @throws QuireError UNSUPPORTED for the state of a protocol that is not installed, because the next snapshot would lack it */
+  /**
+   * @throws QuireError UNSUPPORTED for the state of a protocol that is not installed, because the next snapshot would
+   *   lack it
+   */
   restore(snapshot: Partial<Record<SectionField, unknown>>): void {
     const missing = SECTION_FIELDS.find((field) => snapshot[field] !== undefined && !this.#byField.has(field));
     if (missing !== undefined) {
       const protocol = missing.toUpperCase();
-      throw new QuireError("UNSUPPORTED", `the cluster metadata has state of ${protocol}, which this build lacks; run a build with ${protocol}`);
+      throw new QuireError(
+        "UNSUPPORTED",
+        `the cluster metadata has state of ${protocol}, which this build lacks; run a build with ${protocol}`,
+      );
     }
     // The cast is safe, because each section reads only the field that it has saved.
     for (const section of this.#all) section.restore(snapshot as never);

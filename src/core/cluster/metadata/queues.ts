@@ -5,7 +5,12 @@ import { QuireError } from "../../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../../base/filters/filter.js";
 import { queueLimits } from "../../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../../base/names.js";
-import { checkQueueSettings, defaultQueueSettings, hasTenantLimits, type QueueSettings } from "../../../base/queues/queue-settings.js";
+import {
+  checkQueueSettings,
+  defaultQueueSettings,
+  hasTenantLimits,
+  type QueueSettings,
+} from "../../../base/queues/queue-settings.js";
 import type { ServedQueue } from "../../../base/queues/served-queue.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.js";
@@ -27,7 +32,12 @@ import type { MetadataSections } from "./metadata-sections.js";
 
 interface SavedQueues {
   readonly shareSettings?: [string, Partial<ShareSettings>][];
-  readonly queues?: { readonly nextId: number; readonly version: number; readonly groups: QueueGroupInfo[]; readonly schedules: ScheduleInfo[] };
+  readonly queues?: {
+    readonly nextId: number;
+    readonly version: number;
+    readonly groups: QueueGroupInfo[];
+    readonly schedules: ScheduleInfo[];
+  };
 }
 
 /** The number of recent changes that `changedSince` knows at least. */
@@ -48,7 +58,10 @@ class ByTopic<Item extends { readonly id: number; readonly topic: string; readon
 
   set(item: Item): void {
     const others = this.of(item.topic);
-    this.#byTopic.set(item.topic, this.byId.has(item.id) ? others.map((other) => (other.id === item.id ? item : other)) : [...others, item]);
+    this.#byTopic.set(
+      item.topic,
+      this.byId.has(item.id) ? others.map((other) => (other.id === item.id ? item : other)) : [...others, item],
+    );
     this.byId.set(item.id, item);
   }
 
@@ -75,17 +88,23 @@ export class Queues implements MetadataSection, QueuesView {
   readonly commands = {
     "configure-queue": (command: ConfigureQueue, { sections }: ApplyContext): Applied<QueueChange> => {
       const [known, group] = [this.#groups.find(command.topic, command.name), this.configured(command, sections)];
-      if (known !== undefined && known.id !== group.id) this.#remove(this.#groups, known.topic, known.name, queueNotFound);
+      if (known !== undefined && known.id !== group.id)
+        this.#remove(this.#groups, known.topic, known.name, queueNotFound);
       return this.#store(this.#groups, group);
     },
     "configure-share-group": (command: ConfigureShareGroup): Applied<QueueChange> => this.#configureShareGroup(command),
     "delete-queue": ({ topic, name }: DeleteQueue, { sections }: ApplyContext): Applied<QueueChange> => {
       const group = this.#groups.find(topic, name);
       const ofAmqp = group?.amqp && sections.protocols.deletingGroup(group);
-      return { result: this.#remove(this.#groups, topic, name, queueNotFound).result, change: { ...NO_CHANGE, ...ofAmqp } };
+      return {
+        result: this.#remove(this.#groups, topic, name, queueNotFound).result,
+        change: { ...NO_CHANGE, ...ofAmqp },
+      };
     },
-    "set-schedule": (command: SetSchedule, { sections }: ApplyContext): Applied<QueueChange> => this.#store(this.#schedules, this.scheduled(command, sections)),
-    "delete-schedule": ({ topic, name }: DeleteSchedule): Applied<QueueChange> => this.#remove(this.#schedules, topic, name, scheduleNotFound),
+    "set-schedule": (command: SetSchedule, { sections }: ApplyContext): Applied<QueueChange> =>
+      this.#store(this.#schedules, this.scheduled(command, sections)),
+    "delete-schedule": ({ topic, name }: DeleteSchedule): Applied<QueueChange> =>
+      this.#remove(this.#schedules, topic, name, scheduleNotFound),
   };
 
   get version(): number {
@@ -93,7 +112,9 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   groups(): readonly QueueGroupInfo[] {
-    return [...this.#groups.byId.values()].sort((a, b) => ((a.topic === b.topic ? a.name < b.name : a.topic < b.topic) ? -1 : 1));
+    return [...this.#groups.byId.values()].sort((a, b) =>
+      (a.topic === b.topic ? a.name < b.name : a.topic < b.topic) ? -1 : 1,
+    );
   }
 
   group(id: number): QueueGroupInfo | undefined {
@@ -122,14 +143,20 @@ export class Queues implements MetadataSection, QueuesView {
 
   changedSince(version: number): readonly { readonly id: number; readonly topic: string }[] | undefined {
     const { since, changes } = this.#recent;
-    return version < since ? undefined : changes.slice(changes.findLastIndex((change) => change.version <= version) + 1);
+    return version < since
+      ? undefined
+      : changes.slice(changes.findLastIndex((change) => change.version <= version) + 1);
   }
 
   /**
-   * Creates the group of an AMQP queue, and returns its id. A consumer group may have the same name, because it must not be able to block declarations.
+   * Creates the group of an AMQP queue, and returns its id. A consumer group may have the same name, because it must
+   * not be able to block declarations.
    * @throws QuireError QUOTA_EXCEEDED if the topic has too many groups
    */
-  createForAmqp({ topic, name, amqp }: Required<Pick<QueueGroupInfo, "topic" | "name" | "amqp">>, abandonAfterMs?: number): number {
+  createForAmqp(
+    { topic, name, amqp }: Required<Pick<QueueGroupInfo, "topic" | "name" | "amqp">>,
+    abandonAfterMs?: number,
+  ): number {
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
     const settings = { ...defaultQueueSettings(topic, name), ...(abandonAfterMs !== undefined && { abandonAfterMs }) };
     this.#ofAmqp.add(this.#nextId);
@@ -147,16 +174,23 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   #configureShareGroup({ name, change, onlyAdds }: ConfigureShareGroup): Applied<QueueChange> {
-    if (onlyAdds && this.#shareSettings.has(name)) return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
+    if (onlyAdds && this.#shareSettings.has(name))
+      return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
     // The removal of a limit that was never set must not replace that of a queue group.
-    const keepsLimit = change.deliveriesMax === undefined || (change.deliveriesMax === null && this.shareSettings(name).deliveriesMax === undefined);
+    const keepsLimit =
+      change.deliveriesMax === undefined ||
+      (change.deliveriesMax === null && this.shareSettings(name).deliveriesMax === undefined);
     const chosen = Object.entries({ ...this.shareSettings(name), ...change }).filter(([, value]) => value !== null);
     const isNew = chosen.length > 0 && !this.#shareSettings.has(name);
-    if (isNew) checkCount("the cluster", "configurations of share groups", this.#shareSettings.size, queueLimits.groups);
+    if (isNew)
+      checkCount("the cluster", "configurations of share groups", this.#shareSettings.size, queueLimits.groups);
     if (chosen.length === 0) this.#shareSettings.delete(name);
     else this.#shareSettings.set(name, Object.fromEntries(chosen));
     const failuresMax = change.deliveriesMax ?? SHARE_DEFAULTS.deliveriesMax;
-    const groups = keepsLimit || onlyAdds ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
+    const groups =
+      keepsLimit || onlyAdds
+        ? []
+        : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
     for (const group of groups) this.#groups.set({ ...group, settings: { ...group.settings, failuresMax } });
     this.#nextVersion(groups);
     return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
@@ -171,10 +205,19 @@ export class Queues implements MetadataSection, QueuesView {
   /** @throws QuireError GROUP_KIND_MISMATCH if a queue group has the name */
   checkFreeForConsumers(name: string): void {
     const group = [...this.#groups.byId.values()].find((other) => other.name === name && other.amqp === undefined);
-    if (group !== undefined) throw kindMismatch(name, `is a queue group of topic ${group.topic}, whose workers share records`, "quire queue delete");
+    if (group !== undefined)
+      throw kindMismatch(
+        name,
+        `is a queue group of topic ${group.topic}, whose workers share records`,
+        "quire queue delete",
+      );
   }
 
-  /** Returns the group as the command would leave it: the present object if nothing changes. @throws QuireError the refusal of the command */
+  /**
+   * Returns the group as the command would leave it: the present object if nothing changes.
+   *
+   * @throws QuireError the refusal of the command
+   */
   configured(command: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
     const group = this.#withSettings(command, sections);
     const deadLetterRoute = deadLetterRouteAfter(command, this.#groups.find(command.topic, command.name));
@@ -188,7 +231,10 @@ export class Queues implements MetadataSection, QueuesView {
     const partitions = partitionsOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
-    const { filter: named, ...others }: QueueSettings = { ...(known?.settings ?? { ...defaultQueueSettings(topic, name), ...defaults }), ...given };
+    const { filter: named, ...others }: QueueSettings = {
+      ...(known?.settings ?? { ...defaultQueueSettings(topic, name), ...defaults }),
+      ...given,
+    };
     const filter = normalFilter(named);
     const settings = { ...others, ...(filter && { filter }) };
     const hasNewFilter = !isSameFilter(filter, known?.settings.filter);
@@ -196,22 +242,37 @@ export class Queues implements MetadataSection, QueuesView {
     if (hasNewFilter && filter !== undefined) this.#checkRoomForFilter(known);
     if (known !== undefined && settings.orderByKey !== known.settings.orderByKey) {
       const order = known.settings.orderByKey ? "ordered by key" : "not ordered by key";
-      throw new QuireError("INCONSISTENT_GROUP", `queue group ${name} is ${order}, which cannot change; leave the order out, or use a new group`, {
-        details: { group: name },
-      });
+      throw new QuireError(
+        "INCONSISTENT_GROUP",
+        `queue group ${name} is ${order}, which cannot change; leave the order out, or use a new group`,
+        {
+          details: { group: name },
+        },
+      );
     }
     if (known?.amqp !== undefined && hasTenantLimits(settings)) {
-      const message = `queue group ${name} serves an AMQP queue, whose order allows no limits for each tenant; limit the whole group instead`;
+      const message =
+        `queue group ${name} serves an AMQP queue, whose order allows no limits for each tenant; ` +
+        "limit the whole group instead";
       throw new QuireError("INVALID_SETTING", message, { details: { group: name } });
     }
     checkQueueSettings(settings, topic);
     checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);
-    const begun = { id: this.#nextId, topic, name, latestPartitions: create === "latest" ? partitions : 0, settings, ...(startOffsets && { startOffsets }) };
+    const begun = {
+      id: this.#nextId,
+      topic,
+      name,
+      latestPartitions: create === "latest" ? partitions : 0,
+      settings,
+      ...(startOffsets && { startOffsets }),
+    };
     if (known !== undefined && restarts === true) return restarted(known, begun);
-    if (known !== undefined && hasNewFilter) return { ...known, settings, filterVersion: (known.filterVersion ?? 0) + 1 };
+    if (known !== undefined && hasNewFilter)
+      return { ...known, settings, filterVersion: (known.filterVersion ?? 0) + 1 };
     // The place of the filter among the fields must not count as a change.
     if (known !== undefined) return unlessEqual({ ...known, settings: { ...known.settings, ...settings } }, known);
-    if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
+    if (sections.groups.all.has(name))
+      throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
     checkCount("the cluster", "queue groups", this.#groups.byId.size - this.#ofAmqp.size, queueLimits.groups);
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
     return { ...begun, ...(isShare && { isShare }) };
@@ -222,7 +283,10 @@ export class Queues implements MetadataSection, QueuesView {
     const partitions = partitionsOf(spec.topic, sections);
     const known = this.#schedules.find(spec.topic, spec.name);
     const { key } = spec.record;
-    const ownPartition = partitionOfKey(key === undefined ? Buffer.from(spec.name) : Buffer.from(key, "base64"), partitions);
+    const ownPartition = partitionOfKey(
+      key === undefined ? Buffer.from(spec.name) : Buffer.from(key, "base64"),
+      partitions,
+    );
     // Only its partition knows the last occurrence, so a schedule that moves is a new one.
     if (known === undefined || (key !== known.record.key && ownPartition !== known.partition)) {
       this.#checkRoomBeside(known);
@@ -239,7 +303,9 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   #checkRoomForFilter(known: QueueGroupInfo | undefined): void {
-    const filters = [...this.#groups.byId.values()].flatMap((other) => (other === known ? [] : (other.settings.filter ?? [])));
+    const filters = [...this.#groups.byId.values()].flatMap((other) =>
+      other === known ? [] : (other.settings.filter ?? []),
+    );
     const bytes = filters.reduce((sum, { key = "", where = "" }) => sum + Buffer.byteLength(key + where), 0);
     checkCount("the cluster", "bytes in the filters of queue groups", bytes, queueLimits.filtersBytes);
   }
@@ -247,7 +313,11 @@ export class Queues implements MetadataSection, QueuesView {
   #checkRoomBeside(known: ScheduleInfo | undefined): void {
     const others = [...this.#schedules.byId.values()].filter((other) => other !== known);
     checkCount("the cluster", "schedules", others.length, queueLimits.schedules);
-    const bytes = others.reduce((sum, { record }) => sum + (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length, 0);
+    const bytes = others.reduce(
+      (sum, { record }) =>
+        sum + (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length,
+      0,
+    );
     checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
   }
 
@@ -263,7 +333,12 @@ export class Queues implements MetadataSection, QueuesView {
   save(): SavedQueues {
     if (this.#version === 0) return {};
     return {
-      queues: { nextId: this.#nextId, version: this.#version, groups: [...this.#groups.byId.values()], schedules: [...this.#schedules.byId.values()] },
+      queues: {
+        nextId: this.#nextId,
+        version: this.#version,
+        groups: [...this.#groups.byId.values()],
+        schedules: [...this.#schedules.byId.values()],
+      },
       ...(this.#shareSettings.size > 0 && { shareSettings: [...this.#shareSettings] }),
     };
   }
@@ -287,7 +362,12 @@ export class Queues implements MetadataSection, QueuesView {
     return this.#changed(item);
   }
 
-  #remove<Item extends QueueGroupInfo | ScheduleInfo>(items: ByTopic<Item>, topic: string, name: string, notFound: typeof queueNotFound): Applied<QueueChange> {
+  #remove<Item extends QueueGroupInfo | ScheduleInfo>(
+    items: ByTopic<Item>,
+    topic: string,
+    name: string,
+    notFound: typeof queueNotFound,
+  ): Applied<QueueChange> {
     const item = items.find(topic, name);
     if (item === undefined) throw notFound(topic, name);
     items.delete(item);
@@ -304,27 +384,38 @@ export class Queues implements MetadataSection, QueuesView {
     this.#version += 1;
     const { changes } = this.#recent;
     for (const { id, topic } of changed) changes.push({ version: this.#version, id, topic });
-    const forgotten = changes.length > 2 * RECENT_CHANGES ? changes.splice(0, changes.length - RECENT_CHANGES).at(-1) : undefined;
+    const forgotten =
+      changes.length > 2 * RECENT_CHANGES ? changes.splice(0, changes.length - RECENT_CHANGES).at(-1) : undefined;
     if (forgotten !== undefined) this.#recent.since = forgotten.version;
   }
 }
 
-const unlessEqual = <Item>(changed: Item, known: Item): Item => (JSON.stringify(changed) === JSON.stringify(known) ? known : changed);
+const unlessEqual = <Item>(changed: Item, known: Item): Item =>
+  JSON.stringify(changed) === JSON.stringify(known) ? known : changed;
 
 /** Returns the present object if nothing changes. */
-function deadLetterRouteAfter({ topic, name, settings, by }: ConfigureQueue, known: QueueGroupInfo | undefined): DeadLetterRoute | undefined {
+function deadLetterRouteAfter(
+  { topic, name, settings, by }: ConfigureQueue,
+  known: QueueGroupInfo | undefined,
+): DeadLetterRoute | undefined {
   const route = known?.deadLetterRoute;
   const named = settings.deadLetterTopic;
   if (by === undefined || (known !== undefined && named === undefined)) return route;
   if (known === undefined || named !== known.settings.deadLetterTopic) {
-    return by.authors && { authors: by.authors, isChosen: by.isChosen ?? (named !== undefined && named !== defaultQueueSettings(topic, name).deadLetterTopic) };
+    return (
+      by.authors && {
+        authors: by.authors,
+        isChosen: by.isChosen ?? (named !== undefined && named !== defaultQueueSettings(topic, name).deadLetterTopic),
+      }
+    );
   }
   const authors = joinAuthors(route?.authors, by.authors);
   return route === undefined || authors === route.authors ? route : authors && { ...route, authors };
 }
 
 function restarted(known: QueueGroupInfo, begun: QueueGroupInfo): QueueGroupInfo {
-  if (known.amqp !== undefined) throw kindMismatch(known.name, "serves an AMQP queue", servedQueueCommand("delete", known.amqp));
+  if (known.amqp !== undefined)
+    throw kindMismatch(known.name, "serves an AMQP queue", servedQueueCommand("delete", known.amqp));
   return { ...begun, ...(known.isShare && { isShare: true }) };
 }
 
@@ -336,22 +427,42 @@ function partitionsOf(topic: string, sections: MetadataSections): number {
 
 function checkCount(owner: string, what: string, count: number, limit: number): void {
   if (count < limit) return;
-  throw new QuireError("QUOTA_EXCEEDED", `${owner} has ${count} ${what}; the limit is ${limit}: delete those that are not needed`, { details: { limit } });
+  throw new QuireError(
+    "QUOTA_EXCEEDED",
+    `${owner} has ${count} ${what}; the limit is ${limit}: delete those that are not needed`,
+    { details: { limit } },
+  );
 }
 
-/** Skipped records never return. If a worker could change the filter, two versions of a program would lose each other's jobs. */
+/**
+ * Skipped records never return. If a worker could change the filter, two versions of a program would lose each other's
+ * jobs.
+ */
 function otherFilter({ name, settings }: QueueGroupInfo, named: Filter | undefined): QuireError {
-  const quoted = (filter: Filter | undefined): string => (filter === undefined ? "no filter" : `the filter "${describeFilter(filter)}"`);
+  const quoted = (filter: Filter | undefined): string =>
+    filter === undefined ? "no filter" : `the filter "${describeFilter(filter)}"`;
   const problem = `queue group ${name} has ${quoted(settings.filter)}, and the request names ${quoted(named)}`;
-  return new QuireError("INCONSISTENT_GROUP", `${problem}; leave the filter out, change it first with "quire queue update", or use a new group`, {
-    details: { group: name },
-  });
+  return new QuireError(
+    "INCONSISTENT_GROUP",
+    `${problem}; leave the filter out, change it first with "quire queue update", or use a new group`,
+    {
+      details: { group: name },
+    },
+  );
 }
 
 const kindMismatch = (group: string, what: string, command: string): QuireError =>
-  new QuireError("GROUP_KIND_MISMATCH", `${group} ${what}; choose another name, or delete that group with "${command}"`, { details: { group } });
+  new QuireError(
+    "GROUP_KIND_MISMATCH",
+    `${group} ${what}; choose another name, or delete that group with "${command}"`,
+    { details: { group } },
+  );
 
 const scheduleNotFound = (topic: string, schedule: string): QuireError =>
-  new QuireError("SCHEDULE_NOT_FOUND", `topic ${topic} has no schedule ${schedule}; "quire schedule list" shows the existing ones`, {
-    details: { topic, schedule },
-  });
+  new QuireError(
+    "SCHEDULE_NOT_FOUND",
+    `topic ${topic} has no schedule ${schedule}; "quire schedule list" shows the existing ones`,
+    {
+      details: { topic, schedule },
+    },
+  );

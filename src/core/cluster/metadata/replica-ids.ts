@@ -5,9 +5,10 @@ import type { MetadataSection } from "./metadata-section.js";
 /**
  * Counters for the ids of replicas and replica sets. They never decrease, so no id is used twice.
  *
- * The counter for replica sets also shows whether the replica set of a partition was deleted, even to a broker with old metadata. If the id of the set is below
- * the counter and belongs to no partition, the set was deleted permanently. If the id is at or above the counter, newer metadata may contain the set. The
- * counter for replicas shows in the same way whether a replica has moved away.
+ * The counter for replica sets also shows whether the replica set of a partition was deleted, even to a broker with old
+ * metadata. If the id of the set is below the counter and belongs to no partition, the set was deleted permanently. If
+ * the id is at or above the counter, newer metadata may contain the set. The counter for replicas shows in the same way
+ * whether a replica has moved away.
  */
 export class ReplicaIds implements MetadataSection {
   #nextReplicaId: number;

@@ -1,6 +1,9 @@
 import type { ScopedName } from "../../../base/queues/served-queue.js";
 
-/** The fields of a metadata snapshot that belong to protocols. A section leaves its field out until it is used. A field is never renamed or reused. */
+/**
+ * The fields of a metadata snapshot that belong to protocols. A section leaves its field out until it is used. A field
+ * is never renamed or reused.
+ */
 export const SECTION_FIELDS = ["amqp", "mqtt"] as const;
 export type SectionField = (typeof SECTION_FIELDS)[number];
 
@@ -12,7 +15,10 @@ export interface SectionKey<Section extends object> {
 
 type HandlersOf<Section> = Section extends { readonly commands: infer Commands } ? Commands[keyof Commands] : never;
 type CommandOfHandler<Handler> = Handler extends (command: infer Command, context: never) => unknown ? Command : never;
-type ResultOfHandler<Handler, Kind> = Handler extends (command: infer Command, context: never) => { readonly result: infer Result }
+type ResultOfHandler<Handler, Kind> = Handler extends (
+  command: infer Command,
+  context: never,
+) => { readonly result: infer Result }
   ? Command extends { readonly kind: Kind }
     ? Result
     : never

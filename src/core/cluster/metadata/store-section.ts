@@ -12,7 +12,10 @@ interface ChangeStoreNotes extends StoreChange {
   readonly kind: "change-store-notes";
 }
 
-/** The seeds of a topic may not fit into one command, so they precede its `create-topic`. Another attempt discards those of the former one. */
+/**
+ * The seeds of a topic may not fit into one command, so they precede its `create-topic`. Another attempt discards those
+ * of the former one.
+ */
 interface StageSeed {
   readonly kind: "stage-seed";
   readonly attempt: string;
@@ -40,7 +43,10 @@ export class StoreSection implements MetadataSection, StoreNotes {
   #staged: StageSeed[] = [];
 
   readonly commands = {
-    "change-store-notes": ({ claim, deleted, purged = [], seed, begun = [] }: ChangeStoreNotes, { sections }: ApplyContext): Applied<undefined> => {
+    "change-store-notes": (
+      { claim, deleted, purged = [], seed, begun = [] }: ChangeStoreNotes,
+      { sections }: ApplyContext,
+    ): Applied<undefined> => {
       if (claim !== undefined && claim.generation > (this.claim?.generation ?? 0)) {
         this.claim = claim;
         this.deleted = new Set(deleted ?? this.deleted);
@@ -82,7 +88,9 @@ export class StoreSection implements MetadataSection, StoreNotes {
   /** Leaves an empty section out, so that snapshots below `TIERS_LEVEL` keep their bytes. */
   save(): Saved {
     const isEmpty = this.claim === undefined && this.seeds.size + this.#staged.length === 0;
-    return isEmpty ? {} : { store: { claim: this.claim, deleted: [...this.deleted], seeds: [...this.seeds], staged: this.#staged } };
+    return isEmpty
+      ? {}
+      : { store: { claim: this.claim, deleted: [...this.deleted], seeds: [...this.seeds], staged: this.#staged } };
   }
 
   restore({ store }: Saved): void {

@@ -11,7 +11,14 @@ import type { MetadataChange } from "./metadata-change.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
 import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
-import { createPartitions, type PartitionRow, partitionOf, replaceReplica, rowOf, type StoredPartition } from "./partitions.js";
+import {
+  createPartitions,
+  type PartitionRow,
+  partitionOf,
+  replaceReplica,
+  rowOf,
+  type StoredPartition,
+} from "./partitions.js";
 import type { ReplicaIds } from "./replica-ids.js";
 import type { StagedSeeds } from "./store-section.js";
 
@@ -22,13 +29,19 @@ export interface StoredTopic extends TopicInfo {
 export interface CreateTopic {
   readonly kind: "create-topic";
   readonly topicId: string;
-  /** The creation time of the topic at feature level 1. At higher levels, the time at which the controller appended the command is used instead. */
+  /**
+   * The creation time of the topic at feature level 1. At higher levels, the time at which the controller appended the
+   * command is used instead.
+   */
   readonly createdMs: number;
   readonly spec: TopicSpec;
   /** The brokers of each partition's replicas, starting with the preferred leader. */
   readonly placements: readonly (readonly NodeId[])[];
   /** Present for a topic that begins from the object store. From feature level 9 on. */
-  readonly attached?: { readonly seeds: StagedSeeds; readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly"> };
+  readonly attached?: {
+    readonly seeds: StagedSeeds;
+    readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly">;
+  };
 }
 
 interface UpdateTopic {
@@ -36,7 +49,10 @@ interface UpdateTopic {
   readonly name: string;
   /** The command is refused if the topic `name` has another id when the command is applied. */
   readonly topicId: string;
-  /** The number of partitions that the topic had when `added` was chosen. If the number has changed, a command that adds partitions is refused. */
+  /**
+   * The number of partitions that the topic had when `added` was chosen. If the number has changed, a command that adds
+   * partitions is refused.
+   */
   readonly partitionsBefore: number;
   /** See `TopicChange.ifVersion`. */
   readonly ifVersion?: number;
@@ -70,9 +86,12 @@ export class Topics implements MetadataSection {
   readonly #moving = new Set<ReplicaSetId>();
 
   readonly commands = {
-    "create-topic": (command: CreateTopic, context: ApplyContext): Applied<StoredTopic> => this.#create(command, context),
-    "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> => this.#update(command, context),
-    "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> => this.#delete(command, sections),
+    "create-topic": (command: CreateTopic, context: ApplyContext): Applied<StoredTopic> =>
+      this.#create(command, context),
+    "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> =>
+      this.#update(command, context),
+    "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> =>
+      this.#delete(command, sections),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
@@ -107,7 +126,9 @@ export class Topics implements MetadataSection {
   /** Gives new ids to all partition replicas of a broker that has a new disk. */
   replaceReplicas(nodeId: NodeId, ids: ReplicaIds): MetadataChange {
     const partitions = [...this.#topics.values()].flatMap(({ assignments }) => assignments);
-    const onBroker = partitions.filter((partition) => everyReplica(partition).some((replica) => replica.nodeId === nodeId));
+    const onBroker = partitions.filter((partition) =>
+      everyReplica(partition).some((replica) => replica.nodeId === nodeId),
+    );
     return this.replacePartitions(onBroker.map((partition) => replaceReplica(partition, nodeId, ids)));
   }
 
@@ -135,16 +156,30 @@ export class Topics implements MetadataSection {
 
   restore({ topics }: ReturnType<Topics["save"]>): void {
     for (const { rows, moves, ...topic } of topics) {
-      const assignments = rows.map((row, partition) => ({ ...partitionOf(row, partition, topic), ...(moves?.[partition] && { move: moves[partition] }) }));
+      const assignments = rows.map((row, partition) => ({
+        ...partitionOf(row, partition, topic),
+        ...(moves?.[partition] && { move: moves[partition] }),
+      }));
       this.#set({ ...topic, partitions: assignments.length, assignments });
     }
   }
 
-  #create({ spec, topicId, createdMs, placements, attached }: CreateTopic, { sections, acceptedTimeMs = createdMs }: ApplyContext): Applied<StoredTopic> {
+  #create(
+    { spec, topicId, createdMs, placements, attached }: CreateTopic,
+    { sections, acceptedTimeMs = createdMs }: ApplyContext,
+  ): Applied<StoredTopic> {
     this.checkCreate(spec, placements, sections);
     if (attached !== undefined) this.#checkAttach(topicId, attached.seeds, sections);
     const assignments = createPartitions({ first: 0, placements, quorums: spec }, sections.replicaIds);
-    const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments, ...attached?.fields };
+    const topic: StoredTopic = {
+      ...spec,
+      topicId,
+      createdMs: acceptedTimeMs,
+      version: 1,
+      partitions: assignments.length,
+      assignments,
+      ...attached?.fields,
+    };
     this.#set(topic);
     sections.protocols.topicCreated(topic);
     if (attached !== undefined) sections.store.topicAttached(topic);
@@ -155,22 +190,40 @@ export class Topics implements MetadataSection {
     const topic = this.#get(command.name);
     const { replicas = topic.replicas, targets = [] } = command.resize ?? {};
     const isOutdated = command.ifVersion !== undefined && command.ifVersion !== topic.version;
-    if (isOutdated || topic.topicId !== command.topicId || (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)) {
-      throw new QuireError("CONFLICT", `topic ${command.name} was changed at the same time; read its current state, then try again`, { retryAfterMs: 100 });
+    if (
+      isOutdated ||
+      topic.topicId !== command.topicId ||
+      (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)
+    ) {
+      throw new QuireError(
+        "CONFLICT",
+        `topic ${command.name} was changed at the same time; read its current state, then try again`,
+        { retryAfterMs: 100 },
+      );
     }
-    const quorums = { writeQuorum: command.writeQuorum ?? topic.writeQuorum, readQuorum: command.readQuorum ?? topic.readQuorum };
+    const quorums = {
+      writeQuorum: command.writeQuorum ?? topic.writeQuorum,
+      readQuorum: command.readQuorum ?? topic.readQuorum,
+    };
     checkQuorum({ n: replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
     checkPlacements(replicas, [...targets, ...command.added], sections);
     this.#checkPartitions(topic.partitions, command.added.length);
-    const kafkaConfigs = command.settings?.kafkaConfigs && kafkaConfigsAfter(topic.settings.kafkaConfigs, command.settings.kafkaConfigs);
-    const added = createPartitions({ first: topic.partitions, placements: command.added, quorums }, sections.replicaIds);
+    const kafkaConfigs =
+      command.settings?.kafkaConfigs && kafkaConfigsAfter(topic.settings.kafkaConfigs, command.settings.kafkaConfigs);
+    const added = createPartitions(
+      { first: topic.partitions, placements: command.added, quorums },
+      sections.replicaIds,
+    );
     const existing = topic.assignments.map((partition) => {
       const target = targets[partition.partition];
       return target === undefined ? partition : resized(partition, target, quorumsOf(topic, partition), index);
     });
     const assignments = [...existing, ...added];
     const settings = { ...topic.settings, ...command.settings, ...(kafkaConfigs && { kafkaConfigs }) };
-    const grown = added.length > 0 && sections.featureLevel.level >= ROCKETMQ_LEVEL && { originalPartitions: topic.originalPartitions ?? topic.partitions };
+    const grown = added.length > 0 &&
+      sections.featureLevel.level >= ROCKETMQ_LEVEL && {
+        originalPartitions: topic.originalPartitions ?? topic.partitions,
+      };
     const updated: StoredTopic = {
       ...topic,
       ...grown,
@@ -185,8 +238,14 @@ export class Topics implements MetadataSection {
     return { result: updated, change: changeOf(updated) };
   }
 
-  /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete({ name, topicId, ifReadOnly }: DeleteTopic, { groups, queues, protocols, store }: MetadataSections): Applied<undefined> {
+  /**
+   * Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not
+   * been removed from disk yet do no harm.
+   */
+  #delete(
+    { name, topicId, ifReadOnly }: DeleteTopic,
+    { groups, queues, protocols, store }: MetadataSections,
+  ): Applied<undefined> {
     const topic = this.#get(name);
     if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
     if (ifReadOnly && !topic.isReadOnly) throw topicExists(topic, topic);
@@ -200,7 +259,10 @@ export class Topics implements MetadataSection {
     }
     queues.topicDeleted(name);
     store.topicDeleted(topic);
-    return { result: undefined, change: { ...change, ...protocols.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
+    return {
+      result: undefined,
+      change: { ...change, ...protocols.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) },
+    };
   }
 
   /** Two topics with one id would write into one folder. */
@@ -211,14 +273,19 @@ export class Topics implements MetadataSection {
 
   #checkPartitions(before: number, added: number): void {
     if (before + added > limits.partitionsPerTopic || (before === 0 && added === 0)) {
-      throw new QuireError("INVALID_FIELD", `${before + added} partitions; a topic has 1 to ${limits.partitionsPerTopic}`, {
-        fields: [{ field: "partitions", description: `1 to ${limits.partitionsPerTopic}` }],
-      });
+      throw new QuireError(
+        "INVALID_FIELD",
+        `${before + added} partitions; a topic has 1 to ${limits.partitionsPerTopic}`,
+        {
+          fields: [{ field: "partitions", description: `1 to ${limits.partitionsPerTopic}` }],
+        },
+      );
     }
     if (this.#places.size + added > limits.partitionsPerCluster) {
       throw new QuireError(
         "QUOTA_EXCEEDED",
-        `${this.#places.size} partitions and ${added} more; the limit of a cluster is ${limits.partitionsPerCluster}: delete topics that are not needed`,
+        `${this.#places.size} partitions and ${added} more; ` +
+          `the limit of a cluster is ${limits.partitionsPerCluster}: delete topics that are not needed`,
       );
     }
   }
@@ -245,7 +312,11 @@ export class Topics implements MetadataSection {
 
 export function topicRowOf({ assignments, partitions: _, ...topic }: StoredTopic): TopicRow {
   const moves = assignments.flatMap(({ partition, move }) => (move === undefined ? [] : [[partition, move] as const]));
-  return { ...topic, rows: assignments.map((partition) => rowOf(partition, topic)), ...(moves.length > 0 && { moves: Object.fromEntries(moves) }) };
+  return {
+    ...topic,
+    rows: assignments.map((partition) => rowOf(partition, topic)),
+    ...(moves.length > 0 && { moves: Object.fromEntries(moves) }),
+  };
 }
 
 const changeOf = ({ name, assignments }: StoredTopic): MetadataChange => ({
@@ -255,13 +326,21 @@ const changeOf = ({ name, assignments }: StoredTopic): MetadataChange => ({
 });
 
 /** @throws QuireError CONFLICT unless each placement names `replicas` different brokers of the cluster */
-export function checkPlacements(replicas: number, placements: readonly (readonly NodeId[])[], { brokers }: MetadataSections): void {
+export function checkPlacements(
+  replicas: number,
+  placements: readonly (readonly NodeId[])[],
+  { brokers }: MetadataSections,
+): void {
   for (const nodes of placements) {
     const areKnown = nodes.every((nodeId) => brokers.all.has(nodeId));
     if (areKnown && nodes.length === replicas && new Set(nodes).size === replicas) continue;
-    throw new QuireError("CONFLICT", `the placement ${nodes.join(", ")} does not name ${replicas} different brokers of this cluster; try again`, {
-      retryAfterMs: 100,
-    });
+    throw new QuireError(
+      "CONFLICT",
+      `the placement ${nodes.join(", ")} does not name ${replicas} different brokers of this cluster; try again`,
+      {
+        retryAfterMs: 100,
+      },
+    );
   }
 }
 
@@ -272,11 +351,24 @@ function topicExists(existing: StoredTopic, requested: TopicSpec): QuireError {
     replicas === requested.replicas &&
     writeQuorum === requested.writeQuorum &&
     readQuorum === requested.readQuorum &&
-    Object.entries(requested.settings).every(([key, value]) => key === "kafkaConfigs" || existing.settings[key as keyof TopicSettings] === value);
+    Object.entries(requested.settings).every(
+      ([key, value]) => key === "kafkaConfigs" || existing.settings[key as keyof TopicSettings] === value,
+    );
   const how = `${partitions} ${partitions === 1 ? "partition" : "partitions"}, N=${replicas} W=${writeQuorum} R=${readQuorum}`;
   return new QuireError(
     "TOPIC_ALREADY_EXISTS",
-    `topic ${name} already exists, with ${how}${isAsRequested ? ", as requested" : ""}; update it, or choose another name`,
-    { details: { topic: name, topicId, partitions, replicas, writeQuorum, readQuorum, asRequested: isAsRequested ? "true" : "false" } },
+    `topic ${name} already exists, with ${how}${isAsRequested ? ", as requested" : ""}; ` +
+      "update it, or choose another name",
+    {
+      details: {
+        topic: name,
+        topicId,
+        partitions,
+        replicas,
+        writeQuorum,
+        readQuorum,
+        asRequested: isAsRequested ? "true" : "false",
+      },
+    },
   );
 }

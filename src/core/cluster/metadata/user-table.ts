@@ -28,7 +28,8 @@ export class UserTable {
   set(user: StoredUser): void {
     const known = this.#byName.get(user.name);
     const bytes = this.#bytes + bytesOf(user) - (known === undefined ? 0 : bytesOf(known));
-    if (known === undefined) checkAccessLimit("the cluster", "users", { count: this.#byName.size + 1, limit: accessLimits.users });
+    if (known === undefined)
+      checkAccessLimit("the cluster", "users", { count: this.#byName.size + 1, limit: accessLimits.users });
     if (known === undefined || growsByRequest(known, user)) {
       checkAccessLimit("the cluster", "bytes of users and tokens", { count: bytes, limit: accessLimits.usersBytes });
     }
@@ -54,9 +55,14 @@ export class UserTable {
 
 const bytesOf = (user: StoredUser): number => Buffer.byteLength(JSON.stringify(user));
 
-/** Whether tokens or roles need more room. A change of the password does not count, because it must work in a full cluster too. */
+/**
+ * Whether tokens or roles need more room. A change of the password does not count, because it must work in a full
+ * cluster too.
+ */
 const growsByRequest = (before: StoredUser, after: StoredUser): boolean =>
   JSON.stringify([after.roles, after.tokens]).length > JSON.stringify([before.roles, before.tokens]).length;
 
 export const userNotFound = (user: string): QuireError =>
-  new QuireError("USER_NOT_FOUND", `there is no user ${user}; "quire user list" shows the existing ones`, { details: { user } });
+  new QuireError("USER_NOT_FOUND", `there is no user ${user}; "quire user list" shows the existing ones`, {
+    details: { user },
+  });

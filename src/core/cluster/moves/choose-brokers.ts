@@ -31,8 +31,9 @@ class Load {
 }
 
 /**
- * Chooses brokers for the partitions of one topic after the other, when replicas must leave a broker or their number changes. Machines come first, then
- * racks, then the replicas of the same topic, then all replicas. Partitions of one topic tend to have the same size, so the bytes are spread too.
+ * Chooses brokers for the partitions of one topic after the other, when replicas must leave a broker or their number
+ * changes. Machines come first, then racks, then the replicas of the same topic, then all replicas. Partitions of one
+ * topic tend to have the same size, so the bytes are spread too.
  */
 export class BrokerChooser {
   readonly #view: ChooserView;
@@ -47,14 +48,23 @@ export class BrokerChooser {
   }
 
   /**
-   * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
-   * undefined if too few brokers are connected and have room, or if the only machines without a replica have no such broker at present. The same holds for
-   * racks, if the partition would otherwise be in fewer racks with the same number of replicas.
+   * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as
+   * possible. None of them is leaving. Returns undefined if too few brokers are connected and have room, or if the only
+   * machines without a replica have no such broker at present. The same holds for racks, if the partition would
+   * otherwise be in fewer racks with the same number of replicas.
    *
-   * @param present the brokers that have a replica now. They are dropped last and added first, because they need no copy
-   * @param fits whether a copy keeps the disk of a broker within its limit. Other brokers are a last resort, or needed for a machine or a rack
+   * @param present the brokers that have a replica now. They are dropped last and added first, because they need no
+   *   copy
+   * @param fits whether a copy keeps the disk of a broker within its limit. Other brokers are a last resort, or needed
+   *   for a machine or a rack
    */
-  choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before, fits = (_: NodeId) => true): readonly NodeId[] | undefined {
+  choose(
+    topic: TopicInfo,
+    before: readonly NodeId[],
+    count: number,
+    present = before,
+    fits = (_: NodeId) => true,
+  ): readonly NodeId[] | undefined {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
     const { load } = this.#topic;
     const chosen = this.#kept(before);
@@ -71,7 +81,9 @@ export class BrokerChooser {
       chosen.splice(chosen.indexOf(dropped as NodeId), 1);
     }
     while (chosen.length < count) {
-      const free = this.#view.brokers().filter((broker) => this.#takesReplicas(broker) && !chosen.includes(broker.nodeId));
+      const free = this.#view
+        .brokers()
+        .filter((broker) => this.#takesReplicas(broker) && !chosen.includes(broker.nodeId));
       const added = least(
         free.map(({ nodeId }) => nodeId),
         (nodeId) => [
@@ -83,12 +95,17 @@ export class BrokerChooser {
           ...loadOf(nodeId),
         ],
       );
-      if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen))) return undefined;
-      if (count === before.length && this.#inRackOf(added, chosen) > 0 && this.#canRegainRack(chosen, before)) return undefined;
+      if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen)))
+        return undefined;
+      if (count === before.length && this.#inRackOf(added, chosen) > 0 && this.#canRegainRack(chosen, before))
+        return undefined;
       chosen.push(added);
     }
     const leader = this.#stayOrSuccessor(before[0] as NodeId, before);
-    const first = leader !== undefined && chosen.includes(leader) ? leader : least(chosen, (nodeId) => [load.leaders(nodeId), this.#cluster.leaders(nodeId)]);
+    const first =
+      leader !== undefined && chosen.includes(leader)
+        ? leader
+        : least(chosen, (nodeId) => [load.leaders(nodeId), this.#cluster.leaders(nodeId)]);
     const target = [first as NodeId, ...chosen.filter((nodeId) => nodeId !== first)];
     for (const counted of [load, this.#cluster]) {
       counted.count(before, -1);
@@ -100,7 +117,9 @@ export class BrokerChooser {
   /** Returns the best of the brokers that are down or full, for a partition for which `choose` finds too few. */
   awaited(before: readonly NodeId[]): NodeId | undefined {
     const kept = this.#kept(before);
-    const unable = this.#view.brokers().filter((broker) => broker.state !== "leaving" && !this.#takesReplicas(broker) && !kept.includes(broker.nodeId));
+    const unable = this.#view
+      .brokers()
+      .filter((broker) => broker.state !== "leaving" && !this.#takesReplicas(broker) && !kept.includes(broker.nodeId));
     const lost = unable.filter(isLost).map(({ nodeId }) => nodeId);
     return least(
       unable.map(({ nodeId }) => nodeId),
@@ -108,11 +127,16 @@ export class BrokerChooser {
     );
   }
 
-  /** Returns the brokers that stay, and the successors of the others. A successor is left out if its machine has another replica. */
+  /**
+   * Returns the brokers that stay, and the successors of the others. A successor is left out if its machine has another
+   * replica.
+   */
   #kept(before: readonly NodeId[]): NodeId[] {
     const all = [...new Set(before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []))];
     const staying = all.filter((nodeId) => before.includes(nodeId));
-    return all.filter((nodeId, at) => staying.includes(nodeId) || this.#onMachineOf(nodeId, [...staying, ...all.slice(0, at)]) === 0);
+    return all.filter(
+      (nodeId, at) => staying.includes(nodeId) || this.#onMachineOf(nodeId, [...staying, ...all.slice(0, at)]) === 0,
+    );
   }
 
   /** Returns the broker itself if it stays in the cluster, otherwise its successor if that can take the replica. */
@@ -120,7 +144,9 @@ export class BrokerChooser {
     const broker = this.#view.broker(nodeId);
     if (broker?.state !== "leaving") return broker?.nodeId;
     const successor = broker.successor === undefined ? undefined : this.#view.broker(broker.successor);
-    return successor === undefined || successor.state === "leaving" || before.includes(successor.nodeId) ? undefined : successor.nodeId;
+    return successor === undefined || successor.state === "leaving" || before.includes(successor.nodeId)
+      ? undefined
+      : successor.nodeId;
   }
 
   #takesReplicas({ nodeId, state }: BrokerInfo): boolean {
@@ -133,14 +159,16 @@ export class BrokerChooser {
   }
 
   #hasUnusedMachine(chosen: readonly NodeId[]): boolean {
-    const isUnused = ({ nodeId }: BrokerInfo): boolean => !chosen.includes(nodeId) && this.#onMachineOf(nodeId, chosen) === 0;
+    const isUnused = ({ nodeId }: BrokerInfo): boolean =>
+      !chosen.includes(nodeId) && this.#onMachineOf(nodeId, chosen) === 0;
     return this.#view.brokers().some((broker) => broker.state !== "leaving" && !isLost(broker) && isUnused(broker));
   }
 
   /** Whether `chosen` is in fewer racks than `before`, and a further rack has a broker that stays. */
   #canRegainRack(chosen: readonly NodeId[], before: readonly NodeId[]): boolean {
     if (racksOf(this.#view, chosen) >= racksOf(this.#view, before)) return false;
-    const isUnused = ({ nodeId }: BrokerInfo): boolean => !chosen.includes(nodeId) && this.#inRackOf(nodeId, chosen) + this.#onMachineOf(nodeId, chosen) === 0;
+    const isUnused = ({ nodeId }: BrokerInfo): boolean =>
+      !chosen.includes(nodeId) && this.#inRackOf(nodeId, chosen) + this.#onMachineOf(nodeId, chosen) === 0;
     return this.#view.brokers().some((broker) => broker.state !== "leaving" && !isLost(broker) && isUnused(broker));
   }
 
@@ -154,11 +182,14 @@ export class BrokerChooser {
   /** Counts the other brokers among `chosen` that are in the broker's rack. */
   #inRackOf(nodeId: NodeId, chosen: readonly NodeId[]): number {
     const rack = this.#view.broker(nodeId)?.rack;
-    return rack === "" ? 0 : chosen.filter((other) => other !== nodeId && this.#view.broker(other)?.rack === rack).length;
+    return rack === ""
+      ? 0
+      : chosen.filter((other) => other !== nodeId && this.#view.broker(other)?.rack === rack).length;
   }
 }
 
-export const racksOf = (view: ChooserView, brokers: readonly NodeId[]): number => countRacks(brokers.flatMap((nodeId) => view.broker(nodeId) ?? []));
+export const racksOf = (view: ChooserView, brokers: readonly NodeId[]): number =>
+  countRacks(brokers.flatMap((nodeId) => view.broker(nodeId) ?? []));
 
 /** Returns the first broker with the lowest figures, which are compared in their order. */
 function least(brokers: readonly NodeId[], figuresOf: (nodeId: NodeId) => readonly number[]): NodeId | undefined {

@@ -31,14 +31,18 @@ function bytesOf(partition: PartitionInfo, { bytes, members }: MoveReport): Move
   const joining = partition.move?.joining ?? [];
   const empty = emptyBrokers(partition).length;
   let missing = empty * bytes;
-  for (const { replicaId } of joining) missing += Math.min(bytes, members.find((member) => member.replicaId === replicaId)?.missingBytes ?? bytes);
+  for (const { replicaId } of joining)
+    missing += Math.min(bytes, members.find((member) => member.replicaId === replicaId)?.missingBytes ?? bytes);
   return { total: (empty + joining.length) * bytes, missing };
 }
 
 function obstacleOf(topic: TopicInfo, partition: PartitionInfo, { view, hasRoom }: Surroundings): string | undefined {
   if (view.leader(partition.replicaSetId) === undefined) return "the partition has no leader";
   const target = finalBrokers(partition);
-  const added = phaseOf(partition) === "switching" ? target : target.filter((nodeId) => !partition.replicas.some((replica) => replica.nodeId === nodeId));
+  const added =
+    phaseOf(partition) === "switching"
+      ? target
+      : target.filter((nodeId) => !partition.replicas.some((replica) => replica.nodeId === nodeId));
   const isAlive = (nodeId: NodeId): boolean => view.isAlive(nodeId);
   const needed = added.length > 0 && hasQuorums(target, topic, isAlive) ? added : [...added, ...target];
   const down = needed.find((nodeId) => !isAlive(nodeId));

@@ -11,18 +11,23 @@ import { collectReports } from "./move-report.js";
 import { planEvacuation, type Sizes } from "./plan-evacuation.js";
 import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
 
-export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
+export interface MoveJobOptions
+  extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
   readonly admin: Pick<Controller, "evacuate" | "updateTopic">;
   /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
   readonly measure?: () => Promise<Sizes>;
 }
 
-/** The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a whole. */
+/**
+ * The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a
+ * whole.
+ */
 const ROUND_MS = 200;
 
 /**
- * Leads moves through their phases, and starts those that nobody has to ask for. Exists on every broker, but works only on the controller. All progress is in
- * the metadata, so the next controller continues where this one has ended. Sets no timer while nothing has to move.
+ * Leads moves through their phases, and starts those that nobody has to ask for. Exists on every broker, but works only
+ * on the controller. All progress is in the metadata, so the next controller continues where this one has ended. Sets
+ * no timer while nothing has to move.
  */
 export class MoveJob {
   readonly #options: MoveJobOptions;
@@ -72,7 +77,11 @@ export class MoveJob {
   #lacksCoordinatorReplicas(topic: string): boolean {
     const { view, hasRoom } = this.#options;
     if ((view.topic(topic)?.replicas ?? COORDINATOR_REPLICAS) >= COORDINATOR_REPLICAS) return false;
-    return countMachines(view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId))) >= COORDINATOR_REPLICAS;
+    return (
+      countMachines(
+        view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)),
+      ) >= COORDINATOR_REPLICAS
+    );
   }
 
   async #round(): Promise<void> {
@@ -81,11 +90,13 @@ export class MoveJob {
       this.#leader.check();
       await this.#advance();
       await this.#evacuate();
-      for (const topic of INTERNAL_TOPICS) if (this.#lacksCoordinatorReplicas(topic)) await admin.updateTopic(topic, { replicas: COORDINATOR_REPLICAS });
+      for (const topic of INTERNAL_TOPICS)
+        if (this.#lacksCoordinatorReplicas(topic)) await admin.updateTopic(topic, { replicas: COORDINATOR_REPLICAS });
       this.#lastFailure = undefined;
     } catch (error) {
       const { message } = toQuireError(error);
-      if (message !== this.#lastFailure && view.controller === view.self) logger.warn({ why: message }, "could not advance the moves yet; trying again");
+      if (message !== this.#lastFailure && view.controller === view.self)
+        logger.warn({ why: message }, "could not advance the moves yet; trying again");
       this.#lastFailure = message;
     }
   }
@@ -105,7 +116,10 @@ export class MoveJob {
     const asked = moving.filter(needsReport).map(({ partition }) => partition.replicaSetId);
     const reports = await collectReports({ view, reportMoves }, asked);
     const hasLeader = (id: ReplicaSetId): boolean => view.leader(id) !== undefined;
-    const steps = planSteps(moving, { reports, hasLeader, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(0, MOVES_PER_COMMAND);
+    const steps = planSteps(moving, { reports, hasLeader, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(
+      0,
+      MOVES_PER_COMMAND,
+    );
     if (steps.length === 0 || this.#isStopped) return;
     await this.#leader.propose({ kind: "advance-moves", steps });
     if (machine.state.sections.topics.moving.size === 0) logger.info({}, "all moves are complete");
@@ -116,7 +130,9 @@ export class MoveJob {
     return [...topics.moving].flatMap((id) => {
       const found = topics.partitionOf(id);
       const move = found?.partition.move;
-      return found === undefined || move === undefined ? [] : { partition: found.partition, move, quorums: found.topic };
+      return found === undefined || move === undefined
+        ? []
+        : { partition: found.partition, move, quorums: found.topic };
     });
   }
 }

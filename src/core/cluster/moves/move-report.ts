@@ -15,7 +15,9 @@ export interface MemberReport {
 
 export interface MoveReport {
   readonly replicaSetId: ReplicaSetId;
-  /** What a new replica copies: the leader's log, without the entries that it skips because the object store has them. */
+  /**
+   * What a new replica copies: the leader's log, without the entries that it skips because the object store has them.
+   */
   readonly bytes: number;
   /** The members of the configuration in force. */
   readonly members: readonly MemberReport[];
@@ -23,7 +25,9 @@ export interface MoveReport {
   readonly committedBasis: number;
 }
 
-/** Asks a broker, which may be this one, about replica sets. The answer leaves out those that the broker does not lead. */
+/**
+ * Asks a broker, which may be this one, about replica sets. The answer leaves out those that the broker does not lead.
+ */
 export type ReportMoves = (from: NodeId, ids: readonly ReplicaSetId[]) => Promise<readonly MoveReport[]>;
 
 /** Reports on the replica sets that this broker leads. */
@@ -61,12 +65,23 @@ export class MoveReporter {
       missingBytes: bytesAfter(copiedAfter(leader, leader.matchOf(replicaId) ?? logIndex(0))),
     }));
     // Uploads can overtake a replica that has begun to copy.
-    const bytes = stored === 0 ? log.bytes : Math.max(bytesAfter(stored), ...members.map(({ isVoter, missingBytes }) => (isVoter ? 0 : missingBytes)));
-    return { replicaSetId, bytes, members, committedBasis: leader.isConfigurationCommitted && incoming === undefined ? basis : 0 };
+    const bytes =
+      stored === 0
+        ? log.bytes
+        : Math.max(bytesAfter(stored), ...members.map(({ isVoter, missingBytes }) => (isVoter ? 0 : missingBytes)));
+    return {
+      replicaSetId,
+      bytes,
+      members,
+      committedBasis: leader.isConfigurationCommitted && incoming === undefined ? basis : 0,
+    };
   }
 }
 
-/** Asks the leaders of the replica sets for their reports. A set whose leader is unknown or does not answer has no report. */
+/**
+ * Asks the leaders of the replica sets for their reports. A set whose leader is unknown or does not answer has no
+ * report.
+ */
 export async function collectReports(
   { view, reportMoves }: { readonly view: Pick<ClusterView, "leader">; readonly reportMoves: ReportMoves },
   ids: Iterable<ReplicaSetId>,

@@ -21,11 +21,16 @@ export interface Evacuation {
   readonly stranded: number;
 }
 
-/** Plans moves for the partitions that would otherwise keep a replica on a leaving broker. A disk that is missing in `sizes` has no limit. */
+/**
+ * Plans moves for the partitions that would otherwise keep a replica on a leaving broker. A disk that is missing in
+ * `sizes` has no limit.
+ */
 export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => boolean, sizes?: Sizes): Evacuation {
   const room = new Map(sizes?.brokers.map(({ nodeId, roomBytes }) => [nodeId, roomBytes]));
   const roomOf = (nodeId: NodeId): number => room.get(nodeId) ?? Number.POSITIVE_INFINITY;
-  const partitionBytes = new Map(sizes?.partitions.map(({ topic, partition, bytes }) => [`${topic}/${partition}`, bytes]));
+  const partitionBytes = new Map(
+    sizes?.partitions.map(({ topic, partition, bytes }) => [`${topic}/${partition}`, bytes]),
+  );
   const leaving = new Set(view.brokers().flatMap(({ nodeId, state }) => (state === "leaving" ? nodeId : [])));
   const moves: MoveRequest[] = [];
   let stranded = 0;
@@ -38,7 +43,8 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
       const present = partition.replicas.map(({ nodeId }) => nodeId);
       const bytes = partitionBytes.get(`${topic.name}/${partition.partition}`) ?? 0;
       const target = chooser.choose(topic, before, topic.replicas, present, (nodeId) => bytes <= roomOf(nodeId));
-      for (const nodeId of target ?? []) if (!before.includes(nodeId) && !present.includes(nodeId)) room.set(nodeId, roomOf(nodeId) - bytes);
+      for (const nodeId of target ?? [])
+        if (!before.includes(nodeId) && !present.includes(nodeId)) room.set(nodeId, roomOf(nodeId) - bytes);
       if (target === undefined) stranded += 1;
       else moves.push({ topic: topic.name, partition: partition.partition, target });
     }
@@ -47,7 +53,11 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
 }
 
 /** Returns why a replica of a leaving broker gets no move, with the remedy. */
-export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): string | undefined {
+export function evacuationObstacle(
+  view: ChooserView,
+  hasRoom: (broker: NodeId) => boolean,
+  leaving: NodeId,
+): string | undefined {
   if (view.broker(leaving)?.state !== "leaving") return undefined;
   const staying = view.brokers().filter(({ state }) => state !== "leaving").length;
   const chooser = new BrokerChooser(view, hasRoom);
@@ -55,7 +65,8 @@ export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) 
     for (const partition of topic.assignments) {
       const before = finalBrokers(partition);
       if (!before.includes(leaving) || chooser.choose(topic, before, topic.replicas) !== undefined) continue;
-      // A topic that was placed just before the removal was stored, and created just after it, has escaped the checks of both.
+      // A topic that was placed just before the removal was stored, and created just after it, has escaped the checks
+      // of both.
       const lack = lackOfBrokers(staying, [topic]);
       const awaited = chooser.awaited(before);
       if (lack !== undefined || awaited === undefined) return lack?.why;
@@ -66,8 +77,15 @@ export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) 
   return undefined;
 }
 
-/** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down or full. */
-export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): MoveRequest[] {
+/**
+ * Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the
+ * successor out, or wait for a broker that is down or full.
+ */
+export function planSuccession(
+  view: ChooserView,
+  hasRoom: (broker: NodeId) => boolean,
+  leaving: NodeId,
+): MoveRequest[] {
   const successor = view.broker(leaving)?.successor;
   if (successor === undefined) return [];
   const chooser = new BrokerChooser(view, hasRoom);
@@ -79,13 +97,22 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
       const isStalled = hasStalledMove(info, (nodeId) => view.isAlive(nodeId) && hasRoom(nodeId));
       if (!isStalled && move.target.includes(successor)) return [];
       const target = chooser.choose(topic, present, topic.replicas);
-      return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
+      return target !== undefined && (isStalled || target.includes(successor))
+        ? { topic: topic.name, partition, target }
+        : [];
     }),
   );
 }
 
-/** Gives the moves off a broker targets that keep its replicas, as if it were active already. They still empty other leaving brokers. */
-export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => boolean, resumed: NodeId): MoveRequest[] {
+/**
+ * Gives the moves off a broker targets that keep its replicas, as if it were active already. They still empty other
+ * leaving brokers.
+ */
+export function planResumption(
+  view: ChooserView,
+  hasRoom: (broker: NodeId) => boolean,
+  resumed: NodeId,
+): MoveRequest[] {
   const brokers = view.brokers().map((broker): BrokerInfo => {
     const { state: _state, successor: _successor, ...active } = broker;
     return broker.nodeId === resumed ? active : broker;
@@ -107,8 +134,9 @@ export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => b
 }
 
 /**
- * Counts the partitions that a removal would leave on fewer machines, and those in fewer racks. Brokers that are down or full count as usable, because the
- * removal waits for them. The partitions of other leaving brokers of the same machine count too, because they may have waited for this broker.
+ * Counts the partitions that a removal would leave on fewer machines, and those in fewer racks. Brokers that are down
+ * or full count as usable, because the removal waits for them. The partitions of other leaving brokers of the same
+ * machine count too, because they may have waited for this broker.
  */
 export function countDomainLosses(
   view: ChooserView,
@@ -119,12 +147,20 @@ export function countDomainLosses(
   if (!hasRacks && countMachines(view.brokers()) === view.brokers().length) return losses;
   const brokers = view
     .brokers()
-    .map((broker): BrokerInfo => (broker.nodeId === nodeId ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) } : broker));
+    .map(
+      (broker): BrokerInfo =>
+        broker.nodeId === nodeId
+          ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) }
+          : broker,
+    );
   const machine = machineOf(view.broker(nodeId) ?? { nodeId });
-  const leaving = new Set(brokers.flatMap((broker) => (broker.state === "leaving" && machineOf(broker) === machine ? broker.nodeId : [])));
+  const leaving = new Set(
+    brokers.flatMap((broker) => (broker.state === "leaving" && machineOf(broker) === machine ? broker.nodeId : [])),
+  );
   const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
   const chooser = new BrokerChooser({ ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) }, () => true);
-  const machinesOf = (nodeIds: readonly NodeId[]): number => countMachines(nodeIds.flatMap((id) => view.broker(id) ?? []));
+  const machinesOf = (nodeIds: readonly NodeId[]): number =>
+    countMachines(nodeIds.flatMap((id) => view.broker(id) ?? []));
   for (const topic of allTopics(view)) {
     for (const before of topic.assignments.map(finalBrokers)) {
       if (!before.some((id) => leaving.has(id))) continue;

@@ -1,6 +1,6 @@
 /**
- * Reads frames from reused memory, where they have the same format as on disk. A reader gets a copy, because the memory may be overwritten while the reader
- * still uses the frame.
+ * Reads frames from reused memory, where they have the same format as on disk. A reader gets a copy, because the memory
+ * may be overwritten while the reader still uses the frame.
  */
 import { assert } from "../../../base/assert.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";

@@ -6,7 +6,10 @@ import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 
 const BLOCK_BYTES = 512 * KIB;
-/** The maximum number of free blocks that are kept for reuse. Without a maximum, the memory that a burst has needed would never be freed. */
+/**
+ * The maximum number of free blocks that are kept for reuse. Without a maximum, the memory that a burst has needed
+ * would never be freed.
+ */
 const SPARE_MAX = 4;
 
 interface Block {
@@ -16,9 +19,10 @@ interface Block {
 }
 
 /**
- * Memory for frames that must stay until they are released, however long that takes. Many frames share a block, so that V8 visits a few large blocks instead of
- * tens of thousands of objects when it collects its whole heap. A block becomes free when all its frames are released and new frames go to a later block. Few
- * blocks are partly empty, because logs release frames in about the order in which they were added.
+ * Memory for frames that must stay until they are released, however long that takes. Many frames share a block, so that
+ * V8 visits a few large blocks instead of tens of thousands of objects when it collects its whole heap. A block becomes
+ * free when all its frames are released and new frames go to a later block. Few blocks are partly empty, because logs
+ * release frames in about the order in which they were added.
  */
 export class TailBlocks {
   readonly #blocks = new Map<number, Block>();

@@ -3,26 +3,34 @@ import { TailBlocks } from "./tail-blocks.js";
 import { TailRing } from "./tail-ring.js";
 import { type SyncedFrames, TailWindow } from "./tail-window.js";
 
-/** The share of the cache's memory for frames that are in a segment or in the journal, but still in the buffers in which they were received. */
+/**
+ * The share of the cache's memory for frames that are in a segment or in the journal, but still in the buffers in which
+ * they were received.
+ */
 const RECEIVED_SHARE = 1 / 8;
 /**
- * The maximum number of `SyncedFrames` that are still in the buffers in which they were received. Without this limit, small frames would be copied much later
- * than large ones.
+ * The maximum number of `SyncedFrames` that are still in the buffers in which they were received. Without this limit,
+ * small frames would be copied much later than large ones.
  */
 const RECEIVED_GROUPS_MAX = 128;
-/** The age at which such frames are copied. A busy broker collects its new objects about every 100 ms, and an object that outlives two collections is old. */
+/**
+ * The age at which such frames are copied. A busy broker collects its new objects about every 100 ms, and an object
+ * that outlives two collections is old.
+ */
 const RECEIVED_MS_MAX = 50;
 
 /**
- * The newest frames of all logs of a broker in memory, within one budget. The oldest frames are removed first, whichever log they belong to. Released
- * frames are removed even if there is room for them (`Log.release`).
+ * The newest frames of all logs of a broker in memory, within one budget. The oldest frames are removed first,
+ * whichever log they belong to. Released frames are removed even if there is room for them (`Log.release`).
  *
- * A received frame stays in the buffer of its network message until it is in a segment or in the journal, and for a short time after that. Followers and
- * consumers nearly always read it during that time. Then the frame is copied to memory that is reused. The reason is that V8 frees short-lived objects cheaply,
- * but must visit its whole heap to free older ones. For tens of megabytes a second that live for half a second, these visits would cost more than the copies.
+ * A received frame stays in the buffer of its network message until it is in a segment or in the journal, and for a
+ * short time after that. Followers and consumers nearly always read it during that time. Then the frame is copied to
+ * memory that is reused. The reason is that V8 frees short-lived objects cheaply, but must visit its whole heap to free
+ * older ones. For tens of megabytes a second that live for half a second, these visits would cost more than the copies.
  *
- * Frames that are not yet in their log's segments stay in memory regardless of the budget, because `LogWriter` reads them from this cache. Their size is
- * limited by the bytes that producers and leaders may have in flight, and by the limits for unwritten entries.
+ * Frames that are not yet in their log's segments stay in memory regardless of the budget, because `LogWriter` reads
+ * them from this cache. Their size is limited by the bytes that producers and leaders may have in flight, and by the
+ * limits for unwritten entries.
  */
 export class TailCache {
   readonly #clock: Pick<Clock, "monotonicMs">;

@@ -6,8 +6,8 @@ import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 
 /**
- * A ring buffer of frames, allocated once. New frames overwrite the oldest ones. Positions always rise and are never used again, so `holds` can tell whether
- * the frame at a position still exists.
+ * A ring buffer of frames, allocated once. New frames overwrite the oldest ones. Positions always rise and are never
+ * used again, so `holds` can tell whether the frame at a position still exists.
  */
 export class TailRing {
   readonly bytes: number;
@@ -19,7 +19,10 @@ export class TailRing {
     this.bytes = bytes;
   }
 
-  /** The part of the buffer that contains frames. The rest takes no memory, because the operating system provides memory only for pages that were written. */
+  /**
+   * The part of the buffer that contains frames. The rest takes no memory, because the operating system provides memory
+   * only for pages that were written.
+   */
   get usedBytes(): number {
     return Math.min(this.#head, this.bytes);
   }
@@ -33,7 +36,10 @@ export class TailRing {
     return position >= this.#head - this.bytes;
   }
 
-  /** Copies a frame into the buffer and returns its position, or undefined if the frame is larger than the buffer. An outline must be read as an outline. */
+  /**
+   * Copies a frame into the buffer and returns its position, or undefined if the frame is larger than the buffer. An
+   * outline must be read as an outline.
+   */
   put(frame: Frame, detail: ReadDetail): number | undefined {
     const isOmitted = detail === "outline" && frame.kind === EntryKind.records;
     const bytes = frameBytes(frame) - (isOmitted ? frame.body.length : 0);

@@ -27,7 +27,11 @@ export function frameWithOffset(window: TailWindow, offset: Offset, { after, las
   return found !== undefined && found.offsetSpan > 0 && endOffsetOf(found) > offset ? found : undefined;
 }
 
-export function firstWhere(window: TailWindow, { after, last }: Range, isMatch: (frame: TailEntry) => boolean): TailEntry | undefined {
+export function firstWhere(
+  window: TailWindow,
+  { after, last }: Range,
+  isMatch: (frame: TailEntry) => boolean,
+): TailEntry | undefined {
   const { oldest } = window;
   if (oldest === undefined) return undefined;
   for (let index = Math.max(oldest.index, after + 1); index <= last; index++) {

@@ -8,7 +8,10 @@ import { IndexedQueue } from "./indexed-queue.js";
 import type { TailBlocks } from "./tail-blocks.js";
 import type { TailRing } from "./tail-ring.js";
 
-/** Written frames of this total size lose their released bodies at once. Smaller ones wait, because most are released whole before they are copied. */
+/**
+ * Written frames of this total size lose their released bodies at once. Smaller ones wait, because most are released
+ * whole before they are copied.
+ */
 const OUTLINED_BYTES_MIN = 64 * KIB;
 
 /** The fields of a frame that are needed for searches. They can be read without copying the body. */
@@ -29,8 +32,9 @@ interface TailWindowCallbacks {
 }
 
 /**
- * The frames of one log that are in memory, without a gap up to the last appended frame. The oldest ones are in the log's segments and were copied to the
- * `TailRing`. After them come unwritten entries, which were copied to `TailBlocks`. The newest frames are still in the buffers in which they were received.
+ * The frames of one log that are in memory, without a gap up to the last appended frame. The oldest ones are in the
+ * log's segments and were copied to the `TailRing`. After them come unwritten entries, which were copied to
+ * `TailBlocks`. The newest frames are still in the buffers in which they were received.
  */
 export class TailWindow {
   readonly #ring: TailRing;
@@ -83,8 +87,8 @@ export class TailWindow {
   }
 
   /**
-   * The log index of this log's last entry in the journal. Frames through this index may be copied. They must stay in memory until they are in the log's
-   * segments.
+   * The log index of this log's last entry in the journal. Frames through this index may be copied. They must stay in
+   * memory until they are in the log's segments.
    */
   set journaledIndex(index: LogIndex) {
     const before = later(this.#writtenIndex, this.#journaledIndex);
@@ -99,7 +103,9 @@ export class TailWindow {
     this.#dropReleased();
   }
 
-  /** Allows the window to keep only the outlines of the frames through this index once they are in the log's segments. */
+  /**
+   * Allows the window to keep only the outlines of the frames through this index once they are in the log's segments.
+   */
   releaseBodies(through: LogIndex): void {
     this.#outlinedIndex = later(this.#outlinedIndex, through);
   }
@@ -114,7 +120,8 @@ export class TailWindow {
     const unwritten = this.#unwritten.get(index);
     if (unwritten !== undefined) return this.#blocks.frame(unwritten, detail);
     const written = this.#written.get(index);
-    if (written === undefined || !this.#ring.holds(written) || (detail === "whole" && index <= this.#outlinedIndex)) return undefined;
+    if (written === undefined || !this.#ring.holds(written) || (detail === "whole" && index <= this.#outlinedIndex))
+      return undefined;
     const frame = this.#ring.frame(written, detail);
     assert(frame.index === index, "a position in the ring belongs to one frame");
     return frame;
@@ -131,7 +138,10 @@ export class TailWindow {
     return received === undefined ? this.#copiedHeader(index)?.bytes : frameBytes(received);
   }
 
-  /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. Returns undefined if the first frame is not in memory. */
+  /**
+   * Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. Returns undefined if
+   * the first frame is not in memory.
+   */
   read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole"): Frame[] | undefined {
     const first = this.get(from, detail);
     if (first === undefined) return undefined;
@@ -162,7 +172,10 @@ export class TailWindow {
     this.cut(logIndex(1));
   }
 
-  /** Copies the received frames through this index that are in a segment or in the journal, so that the buffers of their network messages can be freed. */
+  /**
+   * Copies the received frames through this index that are in a segment or in the journal, so that the buffers of their
+   * network messages can be freed.
+   */
   copyThrough(through: LogIndex): void {
     while (this.#received.size > 0 && this.#received.first <= through) {
       const frame = this.#received.get(this.#received.first) as Frame;
@@ -188,8 +201,8 @@ export class TailWindow {
   }
 
   /**
-   * Copies a frame to the ring. If the frame is larger than the ring, it is removed from memory together with all earlier frames, because the window must have
-   * no gap.
+   * Copies a frame to the ring. If the frame is larger than the ring, it is removed from memory together with all
+   * earlier frames, because the window must have no gap.
    */
   #copyToRing(frame: Frame): void {
     const position = this.#ring.put(frame, frame.index <= this.#outlinedIndex ? "outline" : "whole");
@@ -202,8 +215,10 @@ export class TailWindow {
   #onSynced(before: LogIndex, index: LogIndex): void {
     if (this.#received.size === 0) return;
     let bytes = 0;
-    for (let i = later(indexPlus(before, 1), this.#received.first); i <= index; i = indexPlus(i, 1)) bytes += this.bytesOf(i) ?? 0;
-    if (bytes >= OUTLINED_BYTES_MIN && index <= Math.min(this.#outlinedIndex, this.#writtenIndex)) this.copyThrough(index);
+    for (let i = later(indexPlus(before, 1), this.#received.first); i <= index; i = indexPlus(i, 1))
+      bytes += this.bytesOf(i) ?? 0;
+    if (bytes >= OUTLINED_BYTES_MIN && index <= Math.min(this.#outlinedIndex, this.#writtenIndex))
+      this.copyThrough(index);
     else if (bytes > 0) this.#callbacks.onSynced({ window: this, through: index, bytes });
   }
 
@@ -218,7 +233,8 @@ export class TailWindow {
     while (this.#written.size > 0 && this.#written.first <= this.#releasedIndex) this.#written.shift();
     const droppable = this.#releasedIndex < this.#writtenIndex ? this.#releasedIndex : this.#writtenIndex;
     if (this.#written.size > 0) return;
-    while (this.#unwritten.size > 0 && this.#unwritten.first <= droppable) this.#blocks.release(this.#unwritten.shift() as number);
+    while (this.#unwritten.size > 0 && this.#unwritten.first <= droppable)
+      this.#blocks.release(this.#unwritten.shift() as number);
     if (this.#unwritten.size > 0) return;
     while (this.#received.size > 0 && this.#received.first <= droppable) this.#received.shift();
   }

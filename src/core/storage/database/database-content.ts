@@ -17,14 +17,18 @@ export function decodeValue(value: Buffer): Buffer | undefined {
 }
 
 /**
- * Returns a checksum of a key and its stored value. For speed, it is computed from the checksum in the value, not from all bytes. The result is a signed
- * 32-bit integer, which V8 stores without allocating memory.
+ * Returns a checksum of a key and its stored value. For speed, it is computed from the checksum in the value, not from
+ * all bytes. The result is a signed 32-bit integer, which V8 stores without allocating memory.
  */
-export const entryChecksum = (key: string, value: Buffer): number => crc32(key, value.length >= CHECKSUM_BYTES ? value.readUInt32LE() : value.length) | 0;
+export const entryChecksum = (key: string, value: Buffer): number =>
+  crc32(key, value.length >= CHECKSUM_BYTES ? value.readUInt32LE() : value.length) | 0;
 
 const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1);
 
-/** A summary of a database's content: a checksum of each key and its value, the number of keys directly below each prefix, and the sum of all checksums. */
+/**
+ * A summary of a database's content: a checksum of each key and its value, the number of keys directly below each
+ * prefix, and the sum of all checksums.
+ */
 export class DatabaseContent {
   readonly #checksums = new Map<string, number>();
   readonly #counts = new Map<string, number>();

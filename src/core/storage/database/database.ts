@@ -1,9 +1,11 @@
 /**
- * The port for key-value databases. `level-database.ts` is the adapter for a real disk. A single database may lose or change values without an error, so
- * `mirrored-database.ts` combines two databases into a reliable one.
+ * The port for key-value databases. `level-database.ts` is the adapter for a real disk. A single database may lose or
+ * change values without an error, so `mirrored-database.ts` combines two databases into a reliable one.
  */
 
-export type Change = { readonly type: "put"; readonly key: string; readonly value: Buffer } | { readonly type: "del"; readonly key: string };
+export type Change =
+  | { readonly type: "put"; readonly key: string; readonly value: Buffer }
+  | { readonly type: "del"; readonly key: string };
 
 export interface Database {
   get(key: string): Promise<Buffer | undefined>;
@@ -18,9 +20,15 @@ export interface Database {
 
 /** The databases on one disk, identified by the paths of their folders. */
 export interface Databases {
-  /** Returns a number that rises whenever a process of any release opens the database; 0 if the database does not exist. */
+  /**
+   * Returns a number that rises whenever a process of any release opens the database; 0 if the database does not exist.
+   */
   openings(folder: string): Promise<number>;
-  /** Opens or creates a database. @throws QuireError DATA_FOLDER_IN_USE, or LOG_CORRUPT if the database is too damaged to be opened */
+  /**
+   * Opens or creates a database.
+   *
+   * @throws QuireError DATA_FOLDER_IN_USE, or LOG_CORRUPT if the database is too damaged to be opened
+   */
   open(folder: string): Promise<Database>;
   /** Removes a database, which must not be open. */
   remove(folder: string): Promise<void>;

@@ -7,12 +7,16 @@ import { makeLastingFolder } from "../files.js";
 import type { Change, Database, Databases } from "./database.js";
 
 /**
- * The size of the write buffer and of the block cache. LevelDB's defaults are 4 and 8 MiB, but these databases are small, and their values are rarely read.
+ * The size of the write buffer and of the block cache. LevelDB's defaults are 4 and 8 MiB, but these databases are
+ * small, and their values are rarely read.
  */
 const BUFFER_BYTES = MIB;
 /** A character that sorts after every character of a key. */
 const END = "\uffff";
-/** The name of a manifest. Whenever LevelDB opens a database, it creates a manifest with a higher number (`VersionSet::Recover`, with `reuse_logs` off). */
+/**
+ * The name of a manifest. Whenever LevelDB opens a database, it creates a manifest with a higher number
+ * (`VersionSet::Recover`, with `reuse_logs` off).
+ */
 const MANIFEST = /^MANIFEST-(\d+)$/;
 const TABLE_OR_LOG = /^\d+\.(ldb|sst|log)$/;
 
@@ -23,8 +27,8 @@ export const levelDatabases: Databases = {
 
   async open(folder) {
     const names = await namesIn(folder);
-    // Without the file CURRENT, LevelDB would create an empty database and delete the files of the former one. A folder with only a manifest is not damaged: a
-    // process ended while LevelDB created a new database there.
+    // Without the file CURRENT, LevelDB would create an empty database and delete the files of the former one. A folder
+    // with only a manifest is not damaged: a process ended while LevelDB created a new database there.
     if (!names.includes("CURRENT") && names.some((name) => TABLE_OR_LOG.test(name))) {
       throw damaged(folder, "its file CURRENT is missing");
     }
@@ -32,7 +36,12 @@ export const levelDatabases: Databases = {
     if (names.length === 0) await makeLastingFolder(nodeFiles, folder);
     // It is a native module, which a test cluster must not load.
     const { Level: Opened } = await import("level");
-    const level = new Opened<string, Buffer>(folder, { keyEncoding: "utf8", valueEncoding: "buffer", writeBufferSize: BUFFER_BYTES, cacheSize: BUFFER_BYTES });
+    const level = new Opened<string, Buffer>(folder, {
+      keyEncoding: "utf8",
+      valueEncoding: "buffer",
+      writeBufferSize: BUFFER_BYTES,
+      cacheSize: BUFFER_BYTES,
+    });
     try {
       await level.open();
     } catch (error) {
@@ -82,7 +91,8 @@ async function namesIn(folder: string): Promise<string[]> {
 }
 
 /**
- * Matches the messages of errors for missing and unreadable files. LevelDB reports these errors with the same code as a full disk or missing permissions.
+ * Matches the messages of errors for missing and unreadable files. LevelDB reports these errors with the same code as a
+ * full disk or missing permissions.
  */
 const DAMAGE = /No such file or directory|Input\/output error|Is a directory|Invalid argument/i;
 
@@ -90,9 +100,15 @@ function openingError(folder: string, error: Error): Error {
   const { cause } = error;
   if (!(cause instanceof Error && "code" in cause)) return error;
   if (cause.code === "LEVEL_LOCKED") {
-    return new QuireError("DATA_FOLDER_IN_USE", `the database in ${folder} is open in another process; stop that process first`, { cause: error });
+    return new QuireError(
+      "DATA_FOLDER_IN_USE",
+      `the database in ${folder} is open in another process; stop that process first`,
+      { cause: error },
+    );
   }
-  return cause.code === "LEVEL_CORRUPTION" || DAMAGE.test(cause.message) ? damaged(folder, cause.message, error) : error;
+  return cause.code === "LEVEL_CORRUPTION" || DAMAGE.test(cause.message)
+    ? damaged(folder, cause.message, error)
+    : error;
 }
 
 const damaged = (folder: string, why: string, cause?: Error): QuireError =>

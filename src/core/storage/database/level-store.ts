@@ -7,12 +7,15 @@ import { levelDatabases } from "./level-database.js";
 import type { MirroredDatabase } from "./mirrored-database.js";
 import { openMirrored } from "./open-mirrored.js";
 
-/** Formats a number for a key. All numbers have 16 digits, enough for every safe integer, so that keys are sorted by number. */
+/**
+ * Formats a number for a key. All numbers have 16 digits, enough for every safe integer, so that keys are sorted by
+ * number.
+ */
 const digits = (value: number): string => String(value).padStart(16, "0");
 
 /**
- * The keys of the database. The value of a snapshot consists of the length of a JSON header, the header and the state. The values of `value/` keys are the
- * bytes that `put` received. All other values are JSON.
+ * The keys of the database. The value of a snapshot consists of the length of a JSON header, the header and the state.
+ * The values of `value/` keys are the bytes that `put` received. All other values are JSON.
  */
 const keys = {
   replica: (id: ReplicaSetId) => `replica/${digits(id)}`,
@@ -33,7 +36,10 @@ export const openStoreIn =
 /** Opens a replica store on a real disk. */
 export const openLevelStore = openStoreIn(levelDatabases);
 
-/** The replica store in a key-value database. Only one write is under way at a time. Changes that arrive in the meantime are written and synced together. */
+/**
+ * The replica store in a key-value database. Only one write is under way at a time. Changes that arrive in the meantime
+ * are written and synced together.
+ */
 export class LevelStore implements ReplicaStore {
   readonly #database: MirroredDatabase;
   #queued: Change[] = [];
@@ -53,7 +59,10 @@ export class LevelStore implements ReplicaStore {
 
   createReplica(record: ReplicaRecord, initial: Snapshot): Promise<void> {
     const { replicaSetId: id } = record;
-    return this.#write([put(keys.replica(id), json(record)), put(keys.snapshot(id, initial.index), encodeSnapshot(initial))]);
+    return this.#write([
+      put(keys.replica(id), json(record)),
+      put(keys.snapshot(id, initial.index), encodeSnapshot(initial)),
+    ]);
   }
 
   async removeReplica(id: ReplicaSetId): Promise<void> {
@@ -74,7 +83,8 @@ export class LevelStore implements ReplicaStore {
       older.push(decodeSnapshot(value));
       if (isWanted === undefined) return;
       const wanted = older.findLast(isWanted);
-      for (const [at, snapshot] of older.entries()) if (snapshot !== wanted && snapshot.state.length > 0) older[at] = { ...snapshot, state: Buffer.alloc(0) };
+      for (const [at, snapshot] of older.entries())
+        if (snapshot !== wanted && snapshot.state.length > 0) older[at] = { ...snapshot, state: Buffer.alloc(0) };
     });
     return oldestFirst.reverse();
   }
@@ -102,7 +112,10 @@ export class LevelStore implements ReplicaStore {
     return this.#database.keys(keys.snapshots(id));
   }
 
-  /** Adds changes to the next write. Resolves when they are on disk. After a failed write, all later writes are refused (safety rule 11). */
+  /**
+   * Adds changes to the next write. Resolves when they are on disk. After a failed write, all later writes are refused
+   * (safety rule 11).
+   */
   #write(changes: readonly Change[]): Promise<void> {
     this.#queued.push(...changes);
     this.#next ??= this.#running
@@ -121,7 +134,8 @@ export class LevelStore implements ReplicaStore {
     if (this.#failure !== undefined) {
       throw new QuireError(
         "REPLICA_FAILED",
-        `the database stopped after an error: ${this.#failure.message}; correct the problem with the disk, then restart the broker`,
+        `the database stopped after an error: ${this.#failure.message}; ` +
+          "correct the problem with the disk, then restart the broker",
         {
           cause: this.#failure,
         },
@@ -150,6 +164,9 @@ function encodeSnapshot({ state, ...header }: Snapshot): Buffer {
 
 function decodeSnapshot(bytes: Buffer): Snapshot {
   const end = 4 + bytes.readUInt32LE();
-  const { index, term, nextOffset, configuration } = JSON.parse(bytes.toString("utf8", 4, end)) as Omit<Snapshot, "state">;
+  const { index, term, nextOffset, configuration } = JSON.parse(bytes.toString("utf8", 4, end)) as Omit<
+    Snapshot,
+    "state"
+  >;
   return { index, term, nextOffset, configuration, state: bytes.subarray(end) };
 }

@@ -5,22 +5,31 @@ import { type DatabaseContent, decodeValue, encodeValue, entryChecksum } from ".
 /** The key of the `Note` in each copy of the database. All other keys contain a slash. */
 export const NOTE_KEY = "check";
 
-/** A note in each copy of the database. It shows later whether the copy is complete and up to date. Every write updates the notes in both copies. */
+/**
+ * A note in each copy of the database. It shows later whether the copy is complete and up to date. Every write updates
+ * the notes in both copies.
+ */
 export interface Note {
   /** The number of the last write. */
   readonly sequence: number;
   /** `DatabaseContent.sum` after the last write. */
   readonly sum: number;
   /**
-   * The value of `Databases.openings` for the first copy, read after the last opening by a release later than 0.1.0. If the value has risen since, release
-   * 0.1.0 may have opened the first copy and changed it. Release 0.1.0 knows neither notes nor the second copy.
+   * The value of `Databases.openings` for the first copy, read after the last opening by a release later than 0.1.0. If
+   * the value has risen since, release 0.1.0 may have opened the first copy and changed it. Release 0.1.0 knows neither
+   * notes nor the second copy.
    *
-   * In the note of the second copy, `opening` means that the first copy is being opened, and `lost` that the first copy must not be used.
+   * In the note of the second copy, `opening` means that the first copy is being opened, and `lost` that the first copy
+   * must not be used.
    */
   readonly openings: number | "opening" | "lost";
 }
 
-export const putNote = (note: Note): Change => ({ type: "put", key: NOTE_KEY, value: encodeValue(Buffer.from(JSON.stringify(note))) });
+export const putNote = (note: Note): Change => ({
+  type: "put",
+  key: NOTE_KEY,
+  value: encodeValue(Buffer.from(JSON.stringify(note))),
+});
 
 type Entry = readonly [key: string, value: Buffer];
 
@@ -33,9 +42,10 @@ interface MirroredDatabaseOptions {
 }
 
 /**
- * A database in two copies, because LevelDB drops a damaged part of its log without an error and may return wrong values from a damaged table. A write resolves
- * when it is on disk in both copies. A read uses the checksums in memory to detect a value that is missing, damaged, outdated or stored under the wrong key. It
- * then returns the value from the other copy.
+ * A database in two copies, because LevelDB drops a damaged part of its log without an error and may return wrong
+ * values from a damaged table. A write resolves when it is on disk in both copies. A read uses the checksums in memory
+ * to detect a value that is missing, damaged, outdated or stored under the wrong key. It then returns the value from
+ * the other copy.
  *
  * Only one write is under way at a time.
  */
@@ -58,14 +68,18 @@ export class MirroredDatabase {
   async get(key: string): Promise<Buffer | undefined> {
     const read = async (copy: Database): Promise<Entry[] | undefined> => {
       const value = await copy.get(key);
-      return this.#checked(value === undefined ? [] : [[key, value]], Number(this.#content.checksumOf(key) !== undefined));
+      return this.#checked(
+        value === undefined ? [] : [[key, value]],
+        Number(this.#content.checksumOf(key) !== undefined),
+      );
     };
     const [found] = await this.#read(key, read);
     return found?.[1];
   }
 
   /**
-   * Returns the keys that begin with `prefix`, and their values, sorted by key. `prefix` must end with a slash, and these keys must contain no slash after it.
+   * Returns the keys that begin with `prefix`, and their values, sorted by key. `prefix` must end with a slash, and
+   * these keys must contain no slash after it.
    *
    * @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged below `prefix`
    */
@@ -87,14 +101,17 @@ export class MirroredDatabase {
   }
 
   /**
-   * Returns the keys that begin with `prefix`. `prefix` must end with a slash, and these keys must contain no slash after it.
+   * Returns the keys that begin with `prefix`. `prefix` must end with a slash, and these keys must contain no slash
+   * after it.
    *
    * @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged below `prefix`
    */
   keys(prefix: string): Promise<readonly string[]> {
     return this.#read(prefix, async (copy) => {
       const keys = await copy.keys(prefix);
-      const isRight = keys.length === this.#content.countOf(prefix) && keys.every((key) => this.#content.checksumOf(key) !== undefined);
+      const isRight =
+        keys.length === this.#content.countOf(prefix) &&
+        keys.every((key) => this.#content.checksumOf(key) !== undefined);
       return isRight ? keys : undefined;
     });
   }
@@ -109,8 +126,12 @@ export class MirroredDatabase {
   }
 
   async #write(changes: readonly Change[]): Promise<void> {
-    const stored = changes.map((change): Change => (change.type === "put" ? { ...change, value: encodeValue(change.value) } : change));
-    const checksums = new Map(stored.map((change) => [change.key, change.type === "put" ? entryChecksum(change.key, change.value) : undefined]));
+    const stored = changes.map(
+      (change): Change => (change.type === "put" ? { ...change, value: encodeValue(change.value) } : change),
+    );
+    const checksums = new Map(
+      stored.map((change) => [change.key, change.type === "put" ? entryChecksum(change.key, change.value) : undefined]),
+    );
     let { sum } = this.#content;
     for (const [key, checksum] of checksums) sum += (checksum ?? 0) - (this.#content.checksumOf(key) ?? 0);
     const note = { ...this.#note, sequence: this.#note.sequence + 1, sum };
@@ -126,7 +147,8 @@ export class MirroredDatabase {
    */
   async #read<T>(at: string, read: (copy: Database) => Promise<T | undefined>): Promise<T> {
     const found = await read(this.#copies[0]).catch(() => undefined);
-    // A write may have changed the values during the read. Only a read between two writes can show that a copy is damaged.
+    // A write may have changed the values during the read. Only a read between two writes can show that a copy is
+    // damaged.
     return found ?? this.#inTurn(() => this.#readEither(at, read));
   }
 
@@ -165,7 +187,8 @@ export class MirroredDatabase {
 const bothDamaged = (key: string): QuireError =>
   new QuireError(
     "LOG_CORRUPT",
-    `both copies of the database are damaged at ${key}; remove this broker's data folder and restart the broker, which then gets its data from the other brokers`,
+    `both copies of the database are damaged at ${key}; ` +
+      "remove this broker's data folder and restart the broker, which then gets its data from the other brokers",
     {
       details: { key },
     },

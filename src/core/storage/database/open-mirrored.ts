@@ -1,4 +1,7 @@
-/** Opens the two copies of a database, chooses the copy with the last written values, and restores the other copy from it. */
+/**
+ * Opens the two copies of a database, chooses the copy with the last written values, and restores the other copy from
+ * it.
+ */
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { MIB } from "../../../base/limits.js";
@@ -16,7 +19,8 @@ export interface Finding {
 }
 
 /**
- * Chooses the copy with the last written values, but never one that cannot be read. Release 0.1.0 uses only the first copy and writes no notes.
+ * Chooses the copy with the last written values, but never one that cannot be read. Release 0.1.0 uses only the first
+ * copy and writes no notes.
  *
  * | First copy | Second copy | Choice |
  * | --- | --- | --- |
@@ -29,10 +33,12 @@ export interface Finding {
  * @returns undefined if neither copy can be trusted
  */
 export function rightCopy(first: Finding, second: Finding, openings: number): "first" | "second" | undefined {
-  if (first.isWhole && second.isWhole) return (second.note?.sequence ?? 0) > (first.note?.sequence ?? 0) ? "second" : "first";
+  if (first.isWhole && second.isWhole)
+    return (second.note?.sequence ?? 0) > (first.note?.sequence ?? 0) ? "second" : "first";
   if (first.isWhole) return "first";
   const known = (second.isWhole ? second.note : first.note)?.openings;
-  if (known === undefined || (typeof known === "number" && openings > known)) return first.isReadable ? "first" : undefined;
+  if (known === undefined || (typeof known === "number" && openings > known))
+    return first.isReadable ? "first" : undefined;
   // "opening": a process ended while it opened the first copy, and release 0.1.0 may have used that copy since.
   return second.isWhole && known !== "opening" ? "second" : undefined;
 }
@@ -50,7 +56,11 @@ interface Copy extends Finding {
  * @param onDamaged called with a message to log when a copy is damaged
  * @throws QuireError DATA_FOLDER_IN_USE, or LOG_CORRUPT if neither copy can be trusted
  */
-export async function openMirrored(databases: Databases, folder: string, onDamaged: (what: string) => void): Promise<MirroredDatabase> {
+export async function openMirrored(
+  databases: Databases,
+  folder: string,
+  onDamaged: (what: string) => void,
+): Promise<MirroredDatabase> {
   const open: Database[] = [];
   const tracked: Databases = {
     ...databases,
@@ -73,7 +83,10 @@ export async function openMirrored(databases: Databases, folder: string, onDamag
     }
     if (right === "second") await noteOpenings(second, first.isWhole ? await databases.openings(folder) : "lost");
     const [source, target] = right === "first" ? [first, second] : [second, first];
-    if (source.isWhole && !target.isWhole) onDamaged(`the database in ${target.folder} is missing, incomplete or damaged; it is restored from its other copy`);
+    if (source.isWhole && !target.isWhole)
+      onDamaged(
+        `the database in ${target.folder} is missing, incomplete or damaged; it is restored from its other copy`,
+      );
     const restored = await restore(tracked, source, target);
     const copies = right === "first" ? ([opened(source), restored] as const) : ([restored, opened(source)] as const);
     const note: Note = {
@@ -81,14 +94,15 @@ export async function openMirrored(databases: Databases, folder: string, onDamag
       sum: source.content.sum,
       openings: await databases.openings(folder),
     };
-    // The first copy gets the new note first. If only the second copy had it, the next process could take the first one for damaged and replace it. If that
-    // process ended too early, release 0.1.0 would not find its data.
+    // The first copy gets the new note first. If only the second copy had it, the next process could take the first one
+    // for damaged and replace it. If that process ended too early, release 0.1.0 would not find its data.
     for (const copy of copies) await copy.batch([putNote(note)], { sync: true });
     return new MirroredDatabase({
       copies,
       content: source.content,
       note,
-      onDamaged: (key) => onDamaged(`one copy of the database in ${folder} is damaged at ${key}; the other copy is read`),
+      onDamaged: (key) =>
+        onDamaged(`one copy of the database in ${folder} is damaged at ${key}; the other copy is read`),
     });
   } catch (error) {
     await Promise.all(open.map((database) => database.close()));
@@ -97,8 +111,8 @@ export async function openMirrored(databases: Databases, folder: string, onDamag
 }
 
 /**
- * Opens the first copy. If the second copy is up to date, its note is `opening` in the meantime. If this process ends before the first copy is open, the next
- * process then knows that the state of the first copy is uncertain.
+ * Opens the first copy. If the second copy is up to date, its note is `opening` in the meantime. If this process ends
+ * before the first copy is open, the next process then knows that the state of the first copy is uncertain.
  */
 async function openFirst(databases: Databases, folder: string, second: Copy, openings: number): Promise<Copy> {
   if (!second.isWhole || second.note?.openings !== openings) return openCopy(databases, folder);
@@ -106,14 +120,17 @@ async function openFirst(databases: Databases, folder: string, second: Copy, ope
   try {
     return await openCopy(databases, folder, async () => noteOpenings(second, await databases.openings(folder)));
   } catch (error) {
-    // The first copy may be open in a process of release 0.1.0, which may still change it. The note of the second copy gets its former number back, so that the
-    // next process notices that release 0.1.0 has opened the first copy.
+    // The first copy may be open in a process of release 0.1.0, which may still change it. The note of the second copy
+    // gets its former number back, so that the next process notices that release 0.1.0 has opened the first copy.
     await noteOpenings(second, openings).catch(() => undefined);
     throw error;
   }
 }
 
-/** @param onOpened called after the database is opened or found damaged; the content of the database is read after the promise of `onOpened` has resolved */
+/**
+ * @param onOpened called after the database is opened or found damaged; the content of the database is read after the
+ *   promise of `onOpened` has resolved
+ */
 async function openCopy(databases: Databases, folder: string, onOpened?: () => Promise<void>): Promise<Copy> {
   const database = await databases.open(folder).catch((error: unknown) => {
     if (error instanceof QuireError && error.reason === "LOG_CORRUPT") return undefined;
@@ -133,7 +150,14 @@ async function openCopy(databases: Databases, folder: string, onOpened?: () => P
   } catch {
     return { folder, database, content, note: undefined, isReadable: false, isWhole: false };
   }
-  return { folder, database, content, note, isReadable: database !== undefined, isWhole: areValuesRight && note?.sum === content.sum };
+  return {
+    folder,
+    database,
+    content,
+    note,
+    isReadable: database !== undefined,
+    isWhole: areValuesRight && note?.sum === content.sum,
+  };
 }
 
 /** Writes the state of the first copy to the note of the second one. Resolves when the note is on disk. */
@@ -142,8 +166,9 @@ async function noteOpenings({ database, note, content }: Copy, openings: Note["o
 }
 
 /**
- * Notes in the damaged first copy that this process has opened it. Otherwise, the next process would take this opening for one by release 0.1.0, and would
- * trust the copy. The checksum in the note stays as it is, so the copy still counts as damaged.
+ * Notes in the damaged first copy that this process has opened it. Otherwise, the next process would take this opening
+ * for one by release 0.1.0, and would trust the copy. The checksum in the note stays as it is, so the copy still counts
+ * as damaged.
  */
 async function keepRefused({ database, note }: Copy, openings: number): Promise<void> {
   if (note !== undefined) await database?.batch([putNote({ ...note, openings })], { sync: true });
@@ -158,7 +183,9 @@ async function restore(databases: Databases, source: Copy, target: Copy): Promis
 }
 
 async function copyEntries(source: Copy, target: Database, present: DatabaseContent): Promise<Database> {
-  let changes: Change[] = [...present.keys()].filter((key) => source.content.checksumOf(key) === undefined).map((key) => ({ type: "del", key }));
+  let changes: Change[] = [...present.keys()]
+    .filter((key) => source.content.checksumOf(key) === undefined)
+    .map((key) => ({ type: "del", key }));
   let bytes = 0;
   for await (const [key, value] of opened(source).entries("")) {
     if (key === NOTE_KEY || source.content.checksumOf(key) === present.checksumOf(key)) continue;
@@ -182,6 +209,7 @@ function opened({ database }: Copy): Database {
 const neitherTrusted = (folder: string): QuireError =>
   new QuireError(
     "LOG_CORRUPT",
-    `the database in ${folder} is damaged, and its copy is damaged or may be outdated; remove this broker's data folder and restart the broker, which then gets its data from the other brokers`,
+    `the database in ${folder} is damaged, and its copy is damaged or may be outdated; ` +
+      "remove this broker's data folder and restart the broker, which then gets its data from the other brokers",
     { details: { folder } },
   );

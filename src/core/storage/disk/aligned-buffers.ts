@@ -1,6 +1,9 @@
 /** The memory for direct reads and writes (O_DIRECT), which bypass the page cache. */
 
-/** The alignment of memory, position and length in a direct read or write, in bytes. No common device requires a larger one. */
+/**
+ * The alignment of memory, position and length in a direct read or write, in bytes. No common device requires a larger
+ * one.
+ */
 export const BLOCK_BYTES = 4_096;
 const WASM_PAGE_BYTES = 65_536;
 
@@ -31,8 +34,8 @@ export class AlignedBuffers {
 }
 
 /**
- * Allocates the buffers in WebAssembly memory, which is aligned to pages, unlike the memory of an ordinary Buffer. Returns an empty array if the allocation
- * fails, for example because the address space of the process is limited.
+ * Allocates the buffers in WebAssembly memory, which is aligned to pages, unlike the memory of an ordinary Buffer.
+ * Returns an empty array if the allocation fails, for example because the address space of the process is limited.
  */
 function allocate(count: number, bytes: number): Buffer[] {
   try {

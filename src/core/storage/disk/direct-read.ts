@@ -1,18 +1,22 @@
 /**
- * Large reads that bypass the page cache (O_DIRECT), if the operating system and the file system support them. They are used for complete segments, which are
- * usually read once, from beginning to end. In the page cache, the pages of such a read would replace pages that other reads need. On virtual machines, copying
- * from new pages of the cache is also slow: in a cluster whose logs were read from the start, it took a sixth of the processor time (`perf record`).
+ * Large reads that bypass the page cache (O_DIRECT), if the operating system and the file system support them. They are
+ * used for complete segments, which are usually read once, from beginning to end. In the page cache, the pages of such
+ * a read would replace pages that other reads need. On virtual machines, copying from new pages of the cache is also
+ * slow: in a cluster whose logs were read from the start, it took a sixth of the processor time (`perf record`).
  */
 import fs from "node:fs";
 import { KIB, limits } from "../../../base/limits.js";
 import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
 import { SecondDescriptor } from "./second-descriptor.js";
 
-/** The size of the smallest direct read, in bytes. Smaller reads are faster through the page cache, because the operating system reads ahead. */
+/**
+ * The size of the smallest direct read, in bytes. Smaller reads are faster through the page cache, because the
+ * operating system reads ahead.
+ */
 export const DIRECT_READ_BYTES_MIN = 128 * 1_024;
 /**
- * The memory for direct reads. A buffer has room for the batches of a message to a consumer, and for 64 KiB of neighbouring bytes that are
- * read with them. If no buffer is free, a read goes through the page cache.
+ * The memory for direct reads. A buffer has room for the batches of a message to a consumer, and for 64 KiB of
+ * neighbouring bytes that are read with them. If no buffer is free, a read goes through the page cache.
  */
 const buffers = new AlignedBuffers(4, limits.sharedMessageBytes + 64 * KIB);
 
@@ -30,12 +34,17 @@ export class DirectReader {
   }
 
   /**
-   * Reads up to `into.length` bytes at `position`, but only as many as fit into one aligned buffer. Whole blocks are read from the device, and the requested
-   * part is copied to `into`.
+   * Reads up to `into.length` bytes at `position`, but only as many as fit into one aligned buffer. Whole blocks are
+   * read from the device, and the requested part is copied to `into`.
    *
    * @param otherwise called instead of `done` if a direct read is not possible, for example because no buffer is free
    */
-  read(into: Buffer, position: number, done: (error: Error | null, bytesRead: number) => void, otherwise: () => void): void {
+  read(
+    into: Buffer,
+    position: number,
+    done: (error: Error | null, bytesRead: number) => void,
+    otherwise: () => void,
+  ): void {
     const descriptor = this.#descriptor.get();
     const buffer = descriptor === undefined ? undefined : buffers.take();
     if (descriptor === undefined || buffer === undefined) return otherwise();

@@ -1,10 +1,11 @@
 /**
- * Large writes that bypass the page cache (O_DIRECT), if the operating system and the file system support them. New entries are read soon, from the tail cache,
- * or much later, from disk. Their pages in the page cache would hardly be used. On virtual machines, the creation of those pages took half of a broker's
- * processor time under load.
+ * Large writes that bypass the page cache (O_DIRECT), if the operating system and the file system support them. New
+ * entries are read soon, from the tail cache, or much later, from disk. Their pages in the page cache would hardly be
+ * used. On virtual machines, the creation of those pages took half of a broker's processor time under load.
  *
- * Only whole blocks are written directly, after they are copied to aligned memory. The bytes before the first and after the last whole block go through the
- * page cache. The file therefore has its exact length, and no block is written directly and through the page cache at the same time.
+ * Only whole blocks are written directly, after they are copied to aligned memory. The bytes before the first and after
+ * the last whole block go through the page cache. The file therefore has its exact length, and no block is written
+ * directly and through the page cache at the same time.
  */
 import fs from "node:fs";
 import { limits } from "../../../base/limits.js";
@@ -12,8 +13,8 @@ import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
 import { SecondDescriptor } from "./second-descriptor.js";
 
 /**
- * The size of the smallest direct write, in bytes. A direct write of this size is faster than a write through the page cache, although it takes up to three
- * system calls.
+ * The size of the smallest direct write, in bytes. A direct write of this size is faster than a write through the page
+ * cache, although it takes up to three system calls.
  */
 export const DIRECT_BYTES_MIN = 128 * 1_024;
 /** The memory for direct writes. If no buffer is free, a write goes through the page cache. */
@@ -36,9 +37,15 @@ export class DirectWriter {
    * Writes only whole blocks from the beginning of the chunks, and at most as many as fit into one aligned buffer.
    *
    * @param position the beginning of a block
-   * @param otherwise called instead of `done` if a direct write is not possible, for example because no buffer is free; nothing is written then
+   * @param otherwise called instead of `done` if a direct write is not possible, for example because no buffer is free;
+   *   nothing is written then
    */
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void, otherwise: () => void): void {
+  write(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+    otherwise: () => void,
+  ): void {
     const descriptor = this.#descriptor.get();
     const buffer = descriptor === undefined ? undefined : buffers.take();
     if (descriptor === undefined || buffer === undefined) return otherwise();

@@ -6,23 +6,30 @@ import { SecondDescriptor } from "./second-descriptor.js";
 
 /** A full batch and anything larger gains more from bypassing the page cache (`direct-write.ts`). */
 export const SYNCED_WRITE_BYTES_MAX = 256 * KIB - 1;
-/** A file is busy from its second write within this time. Only busy files get a second descriptor, because a broker can have thousands of logs. */
+/**
+ * A file is busy from its second write within this time. Only busy files get a second descriptor, because a broker can
+ * have thousands of logs.
+ */
 export const BUSY_MS = 250;
 export const BUSY_FILES_MAX = 256;
 
 let busyFiles = 0;
 
 /**
- * Syncs one open file, if possible together with the write before the sync (O_DSYNC). A separate sync costs a second trip through the thread pool and the
- * event loop, and on busy cores each trip takes longer than the disk.
+ * Syncs one open file, if possible together with the write before the sync (O_DSYNC). A separate sync costs a second
+ * trip through the thread pool and the event loop, and on busy cores each trip takes longer than the disk.
  *
- * Such a write syncs only its own bytes and the length of the file (`generic_write_sync` in Linux), so every other change must be reported to `changed`.
+ * Such a write syncs only its own bytes and the length of the file (`generic_write_sync` in Linux), so every other
+ * change must be reported to `changed`.
  */
 export class FileSyncer {
   readonly #file: number;
   readonly #clock: Pick<Clock, "monotonicMs">;
   #descriptor: SecondDescriptor | undefined;
-  /** The number of changes that need a sync, and how many of them are on disk. The first stands for whatever happened before the file was opened. */
+  /**
+   * The number of changes that need a sync, and how many of them are on disk. The first stands for whatever happened
+   * before the file was opened.
+   */
   #changes = 1;
   #syncedChanges = 0;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
@@ -38,12 +45,17 @@ export class FileSyncer {
   }
 
   /** Writes and syncs in one system call. Returns false and does nothing if that would not save the next sync. */
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): boolean {
+  write(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+  ): boolean {
     const bytes = totalBytes(chunks);
     const descriptor = this.#isSynced && bytes <= SYNCED_WRITE_BYTES_MAX ? this.#descriptorIfBusy() : undefined;
     if (descriptor === undefined) return false;
     fs.writev(descriptor, chunks as Buffer[], position, (error, written) => {
-      // libuv drops an error that follows a partial write (`uv__fs_write_all`). The next sync reports it, because Linux tells each descriptor once.
+      // libuv drops an error that follows a partial write (`uv__fs_write_all`). The next sync reports it, because Linux
+      // tells each descriptor once.
       if (error !== null || written < bytes) this.changed();
       done(error, written);
     });

@@ -12,8 +12,8 @@ import { FileSyncer } from "./file-syncer.js";
 const FLAGS: Record<OpenMode, string> = { read: "r", write: "r+", create: "wx+", replace: "w+" };
 
 /**
- * On Windows, a file cannot be replaced while another program, such as a virus scanner, has it open, and a deleted file stays in its folder until it is closed.
- * These are the errors, and the pauses between attempts.
+ * On Windows, a file cannot be replaced while another program, such as a virus scanner, has it open, and a deleted file
+ * stays in its folder until it is closed. These are the errors, and the pauses between attempts.
  */
 const IN_USE_CODES: ReadonlySet<unknown> = new Set(["EPERM", "EACCES", "EBUSY", "ENOTEMPTY"]);
 const IN_USE_PAUSES_MS = [10, 50, 250, 1_000] as const;
@@ -24,7 +24,10 @@ const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).
 const settled = (run: (done: (error: Error | null) => void) => void): Promise<void> =>
   new Promise((resolve, reject) => run((error) => (error === null ? resolve() : reject(error))));
 
-/** Implements `OpenFile` with the callback functions of `fs`. `fs/promises` would cost an additional object for each file and a promise for each call. */
+/**
+ * Implements `OpenFile` with the callback functions of `fs`. `fs/promises` would cost an additional object for each
+ * file and a promise for each call.
+ */
 class NodeFile implements OpenFile {
   readonly #descriptor: number;
   readonly #writer: DirectWriter;
@@ -39,7 +42,12 @@ class NodeFile implements OpenFile {
     this.#syncer = new FileSyncer(descriptor, systemClock);
   }
 
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void, isSyncNext?: boolean): void {
+  write(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+    isSyncNext?: boolean,
+  ): void {
     if (isSyncNext === true && this.#syncer.write(chunks, position, done)) return;
     this.#withoutSync(chunks, position, (error, written) => {
       this.#syncer.changed();
@@ -51,8 +59,14 @@ class NodeFile implements OpenFile {
     this.#syncer.sync(done);
   }
 
-  read(into: Buffer, position: number, done: (error: Error | null, bytesRead: number) => void, isReadOnce?: boolean): void {
-    const throughCache = (): void => fs.read(this.#descriptor, into, 0, into.length, position, (error, read) => done(error, read));
+  read(
+    into: Buffer,
+    position: number,
+    done: (error: Error | null, bytesRead: number) => void,
+    isReadOnce?: boolean,
+  ): void {
+    const throughCache = (): void =>
+      fs.read(this.#descriptor, into, 0, into.length, position, (error, read) => done(error, read));
     if (isReadOnce === true && this.#reader.isFor(into.length)) this.#reader.read(into, position, done, throughCache);
     else throughCache();
   }
@@ -72,16 +86,25 @@ class NodeFile implements OpenFile {
     await settled((done) => fs.close(this.#descriptor, done));
   }
 
-  #withoutSync(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
+  #withoutSync(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+  ): void {
     if (!this.#writer.isFor(totalBytes(chunks))) return this.#throughCache(chunks, position, done);
     const toBlock = position % BLOCK_BYTES === 0 ? 0 : BLOCK_BYTES - (position % BLOCK_BYTES);
     if (toBlock > 0) return this.#throughCache(firstBytesOf(chunks, toBlock), position, done);
     return this.#writer.write(chunks, position, done, () => this.#throughCache(chunks, position, done));
   }
 
-  #throughCache(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
+  #throughCache(
+    chunks: readonly Buffer[],
+    position: number,
+    done: (error: Error | null, bytesWritten: number) => void,
+  ): void {
     const [only] = chunks;
-    if (chunks.length === 1 && only !== undefined) fs.write(this.#descriptor, only, 0, only.length, position, (error, written) => done(error, written));
+    if (chunks.length === 1 && only !== undefined)
+      fs.write(this.#descriptor, only, 0, only.length, position, (error, written) => done(error, written));
     else fs.writev(this.#descriptor, chunks as Buffer[], position, (error, written) => done(error, written));
   }
 }
@@ -90,7 +113,9 @@ class NodeFile implements OpenFile {
 export const nodeFiles: Files = {
   open: (path, mode) =>
     new Promise((resolve, reject) =>
-      fs.open(path, FLAGS[mode], 0o644, (error, descriptor) => (error === null ? resolve(new NodeFile(descriptor)) : reject(error))),
+      fs.open(path, FLAGS[mode], 0o644, (error, descriptor) =>
+        error === null ? resolve(new NodeFile(descriptor)) : reject(error),
+      ),
     ),
 
   list: (folder) => orUndefined(fsp.readdir(folder)),
@@ -116,7 +141,8 @@ export const nodeFiles: Files = {
   },
 
   async makeFolder(path) {
-    // The folders hold records and the verifiers of passwords. The mode of a folder also covers the files that LevelDB creates in it.
+    // The folders hold records and the verifiers of passwords. The mode of a folder also covers the files that LevelDB
+    // creates in it.
     await fsp.mkdir(path, { recursive: true, mode: 0o700 });
   },
 

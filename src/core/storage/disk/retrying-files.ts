@@ -9,10 +9,11 @@ const PAUSES_MS = [10, 100, 1_000] as const;
 const BLOCKING_ATTEMPTS = PAUSES_MS.length + 1;
 
 /**
- * Wraps another `Files` and repeats reads that fail with EIO, because device errors may be temporary. Reads through an `OpenFile` that can also write are not
- * repeated. A failed write or sync is never repeated (safety rule 11).
+ * Wraps another `Files` and repeats reads that fail with EIO, because device errors may be temporary. Reads through an
+ * `OpenFile` that can also write are not repeated. A failed write or sync is never repeated (safety rule 11).
  *
- * The error is LOG_CORRUPT, as for damaged bytes, if all attempts fail with EIO or if a file that is opened for reading does not exist.
+ * The error is LOG_CORRUPT, as for damaged bytes, if all attempts fail with EIO or if a file that is opened for reading
+ * does not exist.
  */
 export class RetryingFiles implements Files {
   readonly #files: Files;
@@ -98,7 +99,12 @@ class RetryingFile implements OpenFile {
     this.#clock = clock;
   }
 
-  read(into: Buffer, position: number, done: (error: Error | null, bytesRead: number) => void, isReadOnce?: boolean): void {
+  read(
+    into: Buffer,
+    position: number,
+    done: (error: Error | null, bytesRead: number) => void,
+    isReadOnce?: boolean,
+  ): void {
     const attempt = (failures: number): void => {
       const attempted = (error: Error | null, bytesRead: number): void => {
         if (error === null) return done(null, bytesRead);
@@ -128,7 +134,8 @@ class RetryingFile implements OpenFile {
   }
 }
 
-const hasCode = (error: unknown, code: string): boolean => error instanceof Error && "code" in error && error.code === code;
+const hasCode = (error: unknown, code: string): boolean =>
+  error instanceof Error && "code" in error && error.code === code;
 
 const isTransient = (error: unknown): boolean => hasCode(error, "EIO");
 
@@ -136,7 +143,11 @@ const isTransient = (error: unknown): boolean => hasCode(error, "EIO");
 function asDamage(error: unknown): Error {
   if (!(error instanceof Error)) return new Error(String(error));
   if (!isTransient(error) && !hasCode(error, "ENOENT")) return error;
-  return new QuireError("LOG_CORRUPT", `a log cannot be read: ${error.message}; check the disk; other replicas may still have the lost entries`, {
-    cause: error,
-  });
+  return new QuireError(
+    "LOG_CORRUPT",
+    `a log cannot be read: ${error.message}; check the disk; other replicas may still have the lost entries`,
+    {
+      cause: error,
+    },
+  );
 }

@@ -15,15 +15,18 @@ export class SecondDescriptor {
     this.#flags = flags;
   }
 
-  /** Returns the second descriptor, or undefined if it is not open yet or not available. The first call opens the descriptor in the background. */
+  /**
+   * Returns the second descriptor, or undefined if it is not open yet or not available. The first call opens the
+   * descriptor in the background.
+   */
   get(): number | undefined {
     if (this.#descriptor === "unopened") this.#open();
     return typeof this.#descriptor === "number" && !this.#isRefused ? this.#descriptor : undefined;
   }
 
   /**
-   * Ends its use after the file system has refused a call: `get` returns undefined from then on. The descriptor stays open until `close`, because other
-   * calls may be using it.
+   * Ends its use after the file system has refused a call: `get` returns undefined from then on. The descriptor stays
+   * open until `close`, because other calls may be using it.
    */
   giveUp(): void {
     this.#isRefused = true;

@@ -1,7 +1,8 @@
 /**
- * The format of the journal's files. Numbers are little-endian. A file consists of a header and journal groups. A journal group consists of a header, a table
- * of parts, and the frames of these parts. A part contains consecutive entries of one log. Frames have the same format as in segments, but their headers
- * contain the number of the journal group instead of that of a write group.
+ * The format of the journal's files. Numbers are little-endian. A file consists of a header and journal groups. A
+ * journal group consists of a header, a table of parts, and the frames of these parts. A part contains consecutive
+ * entries of one log. Frames have the same format as in segments, but their headers contain the number of the journal
+ * group instead of that of a write group.
  *
  * | File header, at | bytes | field |
  * | --- | --- | --- |
@@ -30,14 +31,21 @@
  * | 24 | 4 | number of frames |
  * | 28 | 4 | size of these frames |
  *
- * The table precedes the frames, and the checksum in the group's header covers only the header and the table. If a group was not written completely, the table
- * can therefore still show which logs have entries in the group.
+ * The table precedes the frames, and the checksum in the group's header covers only the header and the table. If a
+ * group was not written completely, the table can therefore still show which logs have entries in the group.
  */
 
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { readInt64, writeInt64 } from "../../../base/algorithms/int64.js";
 import { assert } from "../../../base/assert.js";
-import { type LogIndex, logIndex, type ReplicaId, type ReplicaSetId, replicaId, replicaSetId } from "../../../base/ids.js";
+import {
+  type LogIndex,
+  logIndex,
+  type ReplicaId,
+  type ReplicaSetId,
+  replicaId,
+  replicaSetId,
+} from "../../../base/ids.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../../base/records/frame-codec.js";
 import type { ReplicaRecord } from "../replica-store.js";
@@ -96,10 +104,17 @@ export function decodeFileHeader(bytes: Buffer): JournalFileHeader | "newer" | u
   return { number: readInt64(bytes, 8), follows: readInt64(bytes, 16) };
 }
 
-/** Returns the size of a part in a journal group, including its row in the table. @param frameBytes the size of the part's frames */
+/**
+ * Returns the size of a part in a journal group, including its row in the table.
+ *
+ * @param frameBytes the size of the part's frames
+ */
 export const partBytes = (frameBytes: number): number => PART_BYTES + frameBytes;
 
-/** Encodes a journal group at the beginning of `into`, which must be large enough. Returns the size of the group in bytes. */
+/**
+ * Encodes a journal group at the beginning of `into`, which must be large enough. Returns the size of the group in
+ * bytes.
+ */
 export function encodeGroup(into: Buffer, group: number, parts: readonly JournalPart[]): number {
   const tableEnd = GROUP_HEADER_BYTES + parts.length * PART_BYTES;
   let at = tableEnd;
@@ -139,8 +154,8 @@ function writePart(into: Buffer, at: number, part: PartExtent): void {
 }
 
 /**
- * Decodes the header and the table of the journal group at position `at`. Returns undefined if they are damaged or incomplete. Does not read the frames, which
- * may extend beyond `bytes`.
+ * Decodes the header and the table of the journal group at position `at`. Returns undefined if they are damaged or
+ * incomplete. Does not read the frames, which may extend beyond `bytes`.
  */
 export function readGroup(bytes: Buffer, at: number): GroupExtent | undefined {
   if (bytes.length - at < GROUP_HEADER_BYTES || bytes.readUInt32LE(at) !== GROUP_MAGIC) return undefined;
@@ -155,12 +170,14 @@ export function readGroup(bytes: Buffer, at: number): GroupExtent | undefined {
 }
 
 /**
- * Whether the header has 0 where each row has its number of frames, and no row has. A table then has no header as a row. Recovery looks for groups at every
- * position, also within records, and could otherwise be made to checksum the same bytes thousands of times.
+ * Whether the header has 0 where each row has its number of frames, and no row has. A table then has no header as a
+ * row. Recovery looks for groups at every position, also within records, and could otherwise be made to checksum the
+ * same bytes thousands of times.
  */
 function isPlausibleTable(bytes: Buffer, at: number, tableEnd: number): boolean {
   if (bytes.readUInt32LE(at + 24) !== 0) return false;
-  for (let row = at + GROUP_HEADER_BYTES; row < tableEnd; row += PART_BYTES) if (bytes.readUInt32LE(row + 24) === 0) return false;
+  for (let row = at + GROUP_HEADER_BYTES; row < tableEnd; row += PART_BYTES)
+    if (bytes.readUInt32LE(row + 24) === 0) return false;
   return true;
 }
 
@@ -177,8 +194,8 @@ function readPart(bytes: Buffer, at: number): PartExtent {
 }
 
 /**
- * Checks and returns the frames of a journal group, by part. Returns undefined if a frame is damaged or incomplete. Record indexes and bodies are slices of
- * `bytes`.
+ * Checks and returns the frames of a journal group, by part. Returns undefined if a frame is damaged or incomplete.
+ * Record indexes and bodies are slices of `bytes`.
  */
 export function readFrames(bytes: Buffer, { parts, bodyAt }: GroupExtent): JournalPart[] | undefined {
   const read: JournalPart[] = [];

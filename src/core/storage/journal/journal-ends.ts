@@ -5,8 +5,8 @@ import type { Files, OpenFile } from "../files.js";
 import { NoteFile } from "../note-file.js";
 
 /**
- * The name of the file in the journal's folder that contains the end of each journal file. Release 0.1.0 does not know this file and removes it. Outdated ends
- * are therefore never applied to journal files that release 0.1.0 has written.
+ * The name of the file in the journal's folder that contains the end of each journal file. Release 0.1.0 does not know
+ * this file and removes it. Outdated ends are therefore never applied to journal files that release 0.1.0 has written.
  */
 export const JOURNAL_ENDS_NAME = "ends";
 const HEADER_BYTES = 8;
@@ -16,8 +16,9 @@ const END_BYTES = 16;
 export type JournalEnds = ReadonlyMap<number, number>;
 
 /**
- * Saves the end of each journal file, so that recovery can detect a file that was cut off. If a file was cut off, any log may have lost entries, because it is
- * unknown which logs had entries in the missing journal groups. `NoteFile` explains when a saved end may be outdated.
+ * Saves the end of each journal file, so that recovery can detect a file that was cut off. If a file was cut off, any
+ * log may have lost entries, because it is unknown which logs had entries in the missing journal groups. `NoteFile`
+ * explains when a saved end may be outdated.
  */
 export class JournalEndsFile {
   readonly #notes: NoteFile;
@@ -35,7 +36,10 @@ export class JournalEndsFile {
     return new JournalEndsFile(await files.open(path, exists ? "write" : "create"), clock, ends);
   }
 
-  /** Sets the end of a journal file to the number of its last synced journal group. Does not wait until the end is written. */
+  /**
+   * Sets the end of a journal file to the number of its last synced journal group. Does not wait until the end is
+   * written.
+   */
   note(file: number, group: number): void {
     this.#ends.set(file, group);
     this.#notes.changed();
@@ -63,8 +67,8 @@ export async function readJournalEnds(files: Files, folder: string): Promise<Jou
 }
 
 /**
- * Encodes the ends: a CRC-32 of the other fields, the count of journal files, then the number of each file and of its last synced journal group. On disk,
- * bytes of an earlier, longer version may follow.
+ * Encodes the ends: a CRC-32 of the other fields, the count of journal files, then the number of each file and of its
+ * last synced journal group. On disk, bytes of an earlier, longer version may follow.
  */
 function encode(ends: JournalEnds): Buffer {
   const bytes = Buffer.allocUnsafe(HEADER_BYTES + ends.size * END_BYTES);

@@ -67,9 +67,13 @@ export class JournalFiles {
     return former?.number ?? 0;
   }
 
-  /** Creates the next file when the current one is half full, so that appends rarely wait for its creation. Called after each write of a journal group. */
+  /**
+   * Creates the next file when the current one is half full, so that appends rarely wait for its creation. Called after
+   * each write of a journal group.
+   */
   prepare(): void {
-    if (this.#current === undefined || this.#current.bytes < this.#options.fileBytes / 2 || this.#next !== undefined) return;
+    if (this.#current === undefined || this.#current.bytes < this.#options.fileBytes / 2 || this.#next !== undefined)
+      return;
     this.#next = this.#create(this.#current.number);
     // If the creation fails, `advance` reports the error.
     this.#next.catch(() => undefined);
@@ -86,7 +90,9 @@ export class JournalFiles {
     return false;
   }
 
-  /** Marks all files as no longer needed by the log. Files before the current one are then removed if no log needs them. */
+  /**
+   * Marks all files as no longer needed by the log. Files before the current one are then removed if no log needs them.
+   */
   release(log: string): void {
     for (const logs of this.#neededBy.values()) logs.delete(log);
     this.#removeSoon();
@@ -110,7 +116,9 @@ export class JournalFiles {
     const file = await files.open(`${folder}/${journalName(number)}`, "create");
     try {
       const header = encodeFileHeader({ number, follows });
-      await new Promise<void>((resolve, reject) => writeFully(file, [header], 0, (error) => (error === null ? resolve() : reject(error))));
+      await new Promise<void>((resolve, reject) =>
+        writeFully(file, [header], 0, (error) => (error === null ? resolve() : reject(error))),
+      );
       await syncFile(file);
       await files.syncFolder(folder);
       this.#neededBy.set(number, new Set());
@@ -132,7 +140,11 @@ export class JournalFiles {
   async #removeUnneeded(): Promise<void> {
     this.#isRemovalDue = false;
     const { files, folder, list, ends, group } = this.#options;
-    const unneeded = new Set([...this.#neededBy].filter(([number, logs]) => logs.size === 0 && number < this.#firstKept).map(([number]) => number));
+    const unneeded = new Set(
+      [...this.#neededBy]
+        .filter(([number, logs]) => logs.size === 0 && number < this.#firstKept)
+        .map(([number]) => number),
+    );
     if (unneeded.size === 0) return;
     for (const number of unneeded) {
       this.#neededBy.delete(number);

@@ -10,8 +10,8 @@ interface Saved {
 }
 
 /**
- * The list of the journal's files, saved in the broker's database. A listed file that is missing on disk counts as damage. A file that is not listed does not
- * belong to the journal.
+ * The list of the journal's files, saved in the broker's database. A listed file that is missing on disk counts as
+ * damage. A file that is not listed does not belong to the journal.
  */
 export class JournalList {
   readonly #store: Pick<ReplicaStore, "put">;
@@ -28,7 +28,10 @@ export class JournalList {
 
   static async load(store: Pick<ReplicaStore, "get" | "put">): Promise<JournalList> {
     const saved = await store.get(KEY);
-    return new JournalList(store, saved === undefined ? { files: [], group: 0 } : (JSON.parse(saved.toString()) as Saved));
+    return new JournalList(
+      store,
+      saved === undefined ? { files: [], group: 0 } : (JSON.parse(saved.toString()) as Saved),
+    );
   }
 
   /** The numbers of the files, ascending. */
@@ -42,8 +45,8 @@ export class JournalList {
   }
 
   /**
-   * The highest number that a listed file ever had. The numbers of listed files are never reused. Otherwise, the saved end of a removed file
-   * (`journal-ends.ts`) could be applied to a new file.
+   * The highest number that a listed file ever had. The numbers of listed files are never reused. Otherwise, the saved
+   * end of a removed file (`journal-ends.ts`) could be applied to a new file.
    */
   get lastFile(): number {
     return this.#lastFile;

@@ -13,27 +13,41 @@ import type { JournalTail } from "./replay.js";
 import { type UnwrittenLog, WriteBehind, type WriteBehindLimits } from "./write-behind.js";
 
 export interface JournalLimits extends WriteBehindLimits {
-  /** The maximum size of an append to the journal, in bytes. Larger appends are written only to the log's segments, because writing them twice is expensive. */
+  /**
+   * The maximum size of an append to the journal, in bytes. Larger appends are written only to the log's segments,
+   * because writing them twice is expensive.
+   */
   readonly partBytesMax: number;
-  /** The size at which a journal file is full, in bytes. Larger files would delay the start of a broker, which reads all remaining journal files. */
+  /**
+   * The size at which a journal file is full, in bytes. Larger files would delay the start of a broker, which reads all
+   * remaining journal files.
+   */
   readonly fileBytes: number;
 }
 
-export const JOURNAL_LIMITS: JournalLimits = { partBytesMax: bounds.journalAppendBytes, fileBytes: 16 * MIB, bytesMax: 8 * MIB, ageMsMax: 20_000 };
+export const JOURNAL_LIMITS: JournalLimits = {
+  partBytesMax: bounds.journalAppendBytes,
+  fileBytes: 16 * MIB,
+  bytesMax: 8 * MIB,
+  ageMsMax: 20_000,
+};
 const GROUP_BYTES_MAX = MIB;
 /** An estimate of the memory that a frame takes in addition to its encoded size, in bytes. */
 const FRAME_OVERHEAD_BYTES = 16;
-/** A new process skips this many journal group numbers. The last journal group before a crash may be unreadable, and its number must not be used again. */
+/**
+ * A new process skips this many journal group numbers. The last journal group before a crash may be unreadable, and its
+ * number must not be used again.
+ */
 const GROUPS_SKIPPED = 2;
 /**
- * After damage, a new process skips this many journal group numbers. Unreadable files contain fewer journal groups. These groups may become readable again, and
- * new groups must not have the same numbers.
+ * After damage, a new process skips this many journal group numbers. Unreadable files contain fewer journal groups.
+ * These groups may become readable again, and new groups must not have the same numbers.
  */
 const GROUPS_SKIPPED_AFTER_DAMAGE = 2 ** 32;
 
 /**
- * The outcome of an append to the journal. `synced`: the entries are on disk. `refused`: the journal did not write the entries. An error: the entries may be on
- * disk.
+ * The outcome of an append to the journal. `synced`: the entries are on disk. `refused`: the journal did not write the
+ * entries. An error: the entries may be on disk.
  */
 export type JournalOutcome = "synced" | "refused" | Error;
 
@@ -58,8 +72,8 @@ interface WaitingAppend extends Append {
 interface JournalOptions {
   readonly files: Files;
   /**
-   * The folder of the journal, created if it does not exist. Files that do not belong to the journal are removed from it. The parent folder must already be on
-   * disk.
+   * The folder of the journal, created if it does not exist. Files that do not belong to the journal are removed from
+   * it. The parent folder must already be on disk.
    */
   readonly folder: string;
   readonly store: Pick<ReplicaStore, "get" | "put" | "replicas">;
@@ -86,21 +100,35 @@ export async function openJournal(options: JournalOptions): Promise<Journal> {
   if (names === undefined || names.length === 0) await makeLastingFolder(files, folder);
   else await files.syncFolder(folder);
   const ends = await readJournalEnds(files, folder);
-  const recovered = await recoverJournal({ files, folder, listed: list.files, group: list.group, replicas: await store.replicas(), ends });
+  const recovered = await recoverJournal({
+    files,
+    folder,
+    listed: list.files,
+    group: list.group,
+    replicas: await store.replicas(),
+    ends,
+  });
   const listed = new Set([...list.files.map(journalName), JOURNAL_ENDS_NAME]);
   for (const name of names ?? []) if (!listed.has(name)) await files.remove(`${folder}/${name}`);
-  const endsFile = await JournalEndsFile.open(files, clock, folder, new Map([...ends].filter(([file]) => list.files.includes(file))));
+  const endsFile = await JournalEndsFile.open(
+    files,
+    clock,
+    folder,
+    new Map([...ends].filter(([file]) => list.files.includes(file))),
+  );
   // A file that was created but never listed may have a higher number than all listed files.
   const lastFile = Math.max(list.lastFile, ...(names ?? []).map(journalNumber));
   return new Journal(options, { list, lastFile, ends: endsFile, recovered });
 }
 
 /**
- * Writes the small appends of all logs of a broker to a shared file, so that appends of many logs share a sync. An entry counts as on disk when it is synced in
- * the journal. The log writes the entry to its own segments later, in a larger write group. Only one journal group is written and synced at a time. Appends
- * that arrive in the meantime wait for a later journal group.
+ * Writes the small appends of all logs of a broker to a shared file, so that appends of many logs share a sync. An
+ * entry counts as on disk when it is synced in the journal. The log writes the entry to its own segments later, in a
+ * larger write group. Only one journal group is written and synced at a time. Appends that arrive in the meantime wait
+ * for a later journal group.
  *
- * A failed write or sync ends the journal (safety rule 11). The logs with entries in the failed journal group fail, and the others continue without a journal.
+ * A failed write or sync ends the journal (safety rule 11). The logs with entries in the failed journal group fail, and
+ * the others continue without a journal.
  */
 export class Journal {
   readonly #options: JournalOptions;
@@ -126,7 +154,16 @@ export class Journal {
     const { files, folder, limits } = options;
     this.#options = options;
     const { logsOf } = recovered;
-    this.#files = new JournalFiles({ files, folder, fileBytes: limits.fileBytes, list, ends, lastFile, logsOf, group: () => this.#group });
+    this.#files = new JournalFiles({
+      files,
+      folder,
+      fileBytes: limits.fileBytes,
+      list,
+      ends,
+      lastFile,
+      logsOf,
+      group: () => this.#group,
+    });
     this.#ends = ends;
     this.#recovered = recovered;
     this.#writeBehind = new WriteBehind(options.clock, options.limits);
@@ -149,9 +186,11 @@ export class Journal {
   }
 
   /**
-   * Returns this log's entries that previous processes left in the journal, and the unreadable journal groups that may have contained more of them.
+   * Returns this log's entries that previous processes left in the journal, and the unreadable journal groups that may
+   * have contained more of them.
    *
-   * @throws QuireError REPLICA_FAILED when the log failed in this process and left entries in the journal, which only the next process can read
+   * @throws QuireError REPLICA_FAILED when the log failed in this process and left entries in the journal, which only
+   *   the next process can read
    */
   tailOf(record: ReplicaRecord): JournalTail {
     const key = logKeyOf(record);
@@ -159,7 +198,10 @@ export class Journal {
     return this.#recovered.tailOf(record);
   }
 
-  /** Queues frames of a log for a later journal group. All earlier entries of the log must already be synced, in its segments or in the journal. */
+  /**
+   * Queues frames of a log for a later journal group. All earlier entries of the log must already be synced, in its
+   * segments or in the journal.
+   */
   append({ log, frames, bytes }: Append, done: (outcome: JournalOutcome) => void): void {
     this.#waiting.push({ log, frames, bytes, done });
     this.#wake();
@@ -174,8 +216,8 @@ export class Journal {
   }
 
   /**
-   * Allows journal files to be removed although they contain entries of this log. Called when the log does not need these entries any more, for example because
-   * its segments contain them.
+   * Allows journal files to be removed although they contain entries of this log. Called when the log does not need
+   * these entries any more, for example because its segments contain them.
    */
   release(record: ReplicaRecord): void {
     const key = logKeyOf(record);
@@ -184,7 +226,10 @@ export class Journal {
     this.#writeBehind.done(key);
   }
 
-  /** Stops asking the log to write its unwritten entries to its segments. These entries stay in the journal for the next process. */
+  /**
+   * Stops asking the log to write its unwritten entries to its segments. These entries stay in the journal for the next
+   * process.
+   */
   abandon(record: ReplicaRecord): void {
     this.#writeBehind.done(logKeyOf(record));
   }
@@ -198,7 +243,10 @@ export class Journal {
     await this.#ends.close().catch(() => undefined);
   }
 
-  /** Starts the next journal group at the end of the event loop's current turn, so that further appends in this turn join it. */
+  /**
+   * Starts the next journal group at the end of the event loop's current turn, so that further appends in this turn
+   * join it.
+   */
   #wake(): void {
     if (this.#isWoken || this.#isBusy) return;
     this.#isWoken = true;
@@ -245,7 +293,13 @@ export class Journal {
     this.#isBusy = true;
     this.#group += 1;
     this.#stage ??= Buffer.allocUnsafeSlow(GROUP_BYTES_MAX);
-    const parts = group.map(({ log: { record }, frames }): JournalPart => ({ replicaSetId: record.replicaSetId, replicaId: record.replicaId, frames }));
+    const parts = group.map(
+      ({ log: { record }, frames }): JournalPart => ({
+        replicaSetId: record.replicaSetId,
+        replicaId: record.replicaId,
+        frames,
+      }),
+    );
     const bytes = encodeGroup(this.#stage, this.#group, parts);
     const { clock } = this.#options;
     const beginMs = clock.monotonicMs();
@@ -257,7 +311,8 @@ export class Journal {
         this.#syncSeconds.record((clock.monotonicMs() - beginMs) / 1_000);
         into.bytes += bytes;
         this.#ends.note(into.number, this.#group);
-        for (const { log, frames, bytes: frameBytes } of group) this.#synced(into.number, log, frameBytes + frames.length * FRAME_OVERHEAD_BYTES);
+        for (const { log, frames, bytes: frameBytes } of group)
+          this.#synced(into.number, log, frameBytes + frames.length * FRAME_OVERHEAD_BYTES);
         return this.#groupDone(group, "synced");
       });
     };
@@ -287,5 +342,6 @@ export class Journal {
 const failedBefore = (key: string): QuireError =>
   new QuireError(
     "REPLICA_FAILED",
-    `log ${key} stopped after an error, and its last entries are only in the journal; correct the problem with the disk, then restart the broker`,
+    `log ${key} stopped after an error, and its last entries are only in the journal; ` +
+      "correct the problem with the disk, then restart the broker",
   );

@@ -22,8 +22,9 @@ interface LogInJournalOptions {
 }
 
 /**
- * The entries of one log in the journal. An entry is unwritten until it is also in the log's segments. An entry is void if recovery has to ignore it, for
- * example after a truncation. Only one write of a log, to the journal or to its segments, is under way at a time (`LogWriter`).
+ * The entries of one log in the journal. An entry is unwritten until it is also in the log's segments. An entry is void
+ * if recovery has to ignore it, for example after a truncation. Only one write of a log, to the journal or to its
+ * segments, is under way at a time (`LogWriter`).
  */
 export class LogInJournal implements JournaledLog {
   readonly record: ReplicaRecord;
@@ -32,12 +33,16 @@ export class LogInJournal implements JournaledLog {
   readonly #window: TailWindow;
   readonly #due: () => void;
   #index: LogIndex;
-  /** The log index of the last entry that this process may have written to the journal and that is neither truncated nor void; 0 if there is none. */
+  /**
+   * The log index of the last entry that this process may have written to the journal and that is neither truncated nor
+   * void; 0 if there is none.
+   */
   #submitted = logIndex(0);
   #voidThrough: number;
   /**
-   * Whether a checkpoint must still make entries in the journal void. Until that checkpoint is on disk, the log releases none of its entries in the journal.
-   * Otherwise, recovery could find truncated entries without the entries before them, and would treat the gap as damage.
+   * Whether a checkpoint must still make entries in the journal void. Until that checkpoint is on disk, the log
+   * releases none of its entries in the journal. Otherwise, recovery could find truncated entries without the entries
+   * before them, and would treat the gap as damage.
    */
   #isCut = false;
   #bytes = 0;
@@ -54,12 +59,18 @@ export class LogInJournal implements JournaledLog {
     this.#due = due;
   }
 
-  /** The log index of the last entry that was synced in the journal, or was in the segments when the log was opened. The segments may contain later entries. */
+  /**
+   * The log index of the last entry that was synced in the journal, or was in the segments when the log was opened. The
+   * segments may contain later entries.
+   */
   get index(): LogIndex {
     return this.#index;
   }
 
-  /** The number of the last journal group in which this log's entries are void. Saved in the checkpoint, so that truncated entries do not return. */
+  /**
+   * The number of the last journal group in which this log's entries are void. Saved in the checkpoint, so that
+   * truncated entries do not return.
+   */
   get voidThrough(): number {
     return this.#voidThrough;
   }
@@ -73,7 +84,10 @@ export class LogInJournal implements JournaledLog {
     return this.#isAsked || this.#bytes >= UNWRITTEN_BYTES_MAX;
   }
 
-  /** Returns the frames from `first` through `last` for an append to the journal; undefined if they are too large or the journal is not open. */
+  /**
+   * Returns the frames from `first` through `last` for an append to the journal; undefined if they are too large or the
+   * journal is not open.
+   */
   framesFor(first: LogIndex, last: LogIndex): Frame[] | undefined {
     if (!this.#journal.isOpen) return undefined;
     const frames: Frame[] = [];
@@ -109,16 +123,16 @@ export class LogInJournal implements JournaledLog {
   }
 
   /**
-   * Releases the log's entries in the journal if the segments contain all of them. Does nothing while a checkpoint must still make some of them void. `through`
-   * is the log index of the last synced entry in the segments.
+   * Releases the log's entries in the journal if the segments contain all of them. Does nothing while a checkpoint must
+   * still make some of them void. `through` is the log index of the last synced entry in the segments.
    */
   written(through: LogIndex): void {
     if (through >= this.#index && !this.#isCut) this.#release();
   }
 
   /**
-   * Marks entry `from` and all later ones as truncated. Returns whether this process may have written some of them to the journal. If so, a checkpoint has to
-   * make them void.
+   * Marks entry `from` and all later ones as truncated. Returns whether this process may have written some of them to
+   * the journal. If so, a checkpoint has to make them void.
    */
   cut(from: LogIndex): boolean {
     const isInJournal = this.#submitted >= from;
@@ -129,14 +143,15 @@ export class LogInJournal implements JournaledLog {
   }
 
   /**
-   * Makes all current entries of the log in the journal void as soon as the next checkpoint is on disk. The segments must already contain the entries that
-   * the log still needs.
+   * Makes all current entries of the log in the journal void as soon as the next checkpoint is on disk. The segments
+   * must already contain the entries that the log still needs.
    */
   void(): void {
     this.#voidThrough = this.#journal.group;
     this.#submitted = logIndex(0);
     this.#isCut = true;
-    // Waiting appends are withdrawn, because they would join a later journal group, in which the log's entries are not void.
+    // Waiting appends are withdrawn, because they would join a later journal group, in which the log's entries are not
+    // void.
     this.#journal.withdraw(this);
   }
 

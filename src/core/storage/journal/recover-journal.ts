@@ -3,7 +3,15 @@ import { indexPlus, type LogIndex } from "../../../base/ids.js";
 import type { Doubt } from "../../consensus/types.js";
 import type { Files } from "../files.js";
 import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
-import { decodeFileHeader, GROUP_MAGIC_BYTES, type GroupExtent, JOURNAL_HEADER_BYTES, type JournalPart, readFrames, readGroup } from "./journal-codec.js";
+import {
+  decodeFileHeader,
+  GROUP_MAGIC_BYTES,
+  type GroupExtent,
+  JOURNAL_HEADER_BYTES,
+  type JournalPart,
+  readFrames,
+  readGroup,
+} from "./journal-codec.js";
 import type { JournalEnds } from "./journal-ends.js";
 import { journalName } from "./journal-list.js";
 import type { JournalTail } from "./replay.js";
@@ -16,7 +24,9 @@ interface Loss {
   readonly kind: Doubt["kind"];
   /** The number of the last lost group; infinity if it is unknown which groups are lost. */
   readonly group: number;
-  /** The log index of each log's last entry in the lost group, by log key; undefined if all logs may have lost entries. */
+  /**
+   * The log index of each log's last entry in the lost group, by log key; undefined if all logs may have lost entries.
+   */
   readonly through: ReadonlyMap<string, LogIndex> | undefined;
 }
 
@@ -26,7 +36,10 @@ export class RecoveredJournal {
   group: number;
   /** The keys of the logs that have, or may have, entries in a file, by file number. */
   readonly logsOf = new Map<number, Set<string>>();
-  /** The keys of the logs that existed before this process and are not released yet. Only they can have entries or losses. */
+  /**
+   * The keys of the logs that existed before this process and are not released yet. Only they can have entries or
+   * losses.
+   */
   readonly #replicas: Set<string>;
   readonly #parts = new Map<string, { group: number; frames: JournalPart["frames"] }[]>();
   #losses: readonly Loss[] = [];
@@ -39,8 +52,13 @@ export class RecoveredJournal {
 
   tailOf(record: ReplicaRecord): JournalTail {
     const key = logKeyOf(record);
-    const losses = this.#replicas.has(key) ? this.#losses.filter(({ through }) => through === undefined || through.has(key)) : [];
-    return { parts: this.#parts.get(key) ?? [], lost: losses.map(({ kind, group, through }) => ({ kind, group, through: through?.get(key) })) };
+    const losses = this.#replicas.has(key)
+      ? this.#losses.filter(({ through }) => through === undefined || through.has(key))
+      : [];
+    return {
+      parts: this.#parts.get(key) ?? [],
+      lost: losses.map(({ kind, group, through }) => ({ kind, group, through: through?.get(key) })),
+    };
   }
 
   /** Discards the entries and losses of a log. See `Journal.release`. */
@@ -63,12 +81,18 @@ export class RecoveredJournal {
     }
   }
 
-  /** Whether damage was found. An unreadable last journal group of a process is not damage, because a crash can cause it. */
+  /**
+   * Whether damage was found. An unreadable last journal group of a process is not damage, because a crash can cause
+   * it.
+   */
   get isDamaged(): boolean {
     return this.#losses.some(({ kind }) => kind === "damaged");
   }
 
-  /** Adds a loss, which concerns the logs in `loss.through`, or all logs if that is undefined. The file is kept until each of these logs is released. */
+  /**
+   * Adds a loss, which concerns the logs in `loss.through`, or all logs if that is undefined. The file is kept until
+   * each of these logs is released.
+   */
   lose(file: number, loss: Loss): void {
     for (const key of loss.through?.keys() ?? this.#replicas) if (this.#replicas.has(key)) this.#addLog(file, key);
     this.#losses = [...this.#losses, loss];
@@ -97,7 +121,14 @@ interface RecoveryOptions {
  *
  * @throws QuireError DATA_FOLDER_MISMATCH when a newer release wrote the journal
  */
-export async function recoverJournal({ files, folder, listed, group, replicas, ends }: RecoveryOptions): Promise<RecoveredJournal> {
+export async function recoverJournal({
+  files,
+  folder,
+  listed,
+  group,
+  replicas,
+  ends,
+}: RecoveryOptions): Promise<RecoveredJournal> {
   const recovered = new RecoveredJournal(group, replicas.map(logKeyOf));
   const pathOf = (number: number): string => `${folder}/${journalName(number)}`;
   let before: { readonly number: number; readonly last: number; readonly isWhole: boolean } | undefined;
@@ -114,8 +145,8 @@ export async function recoverJournal({ files, folder, listed, group, replicas, e
     const isCutOff = (range?.last ?? 0) < (ends.get(number) ?? 0);
     if (isCutOff) recovered.lose(number, DAMAGED);
     else if (loss !== undefined) recovered.lose(number, loss);
-    // A process writes journal groups to a file only after everything in the previous file is synced. It creates the file earlier, so a file without journal
-    // groups proves nothing.
+    // A process writes journal groups to a file only after everything in the previous file is synced. It creates the
+    // file earlier, so a file without journal groups proves nothing.
     if (before !== undefined && header.follows === before.number && bytes.length > JOURNAL_HEADER_BYTES) {
       const isNext = range === undefined ? !Number.isNaN(before.last) : range.first === before.last + 1;
       if (!(before.isWhole && isNext)) recovered.lose(before.number, DAMAGED);
@@ -137,13 +168,19 @@ async function readFile(files: Files, path: string): Promise<Buffer | undefined>
   }
 }
 
-/** The result of reading one journal file: the numbers of the first and last journal group that were read, and the loss that ended the reading, if any. */
+/**
+ * The result of reading one journal file: the numbers of the first and last journal group that were read, and the loss
+ * that ended the reading, if any.
+ */
 interface FoundGroups {
   readonly range: { readonly first: number; readonly last: number } | undefined;
   readonly loss: Loss | undefined;
 }
 
-/** Adds the journal groups of a file to `recovered`, up to the end of the file or the first journal group that is missing or damaged. */
+/**
+ * Adds the journal groups of a file to `recovered`, up to the end of the file or the first journal group that is
+ * missing or damaged.
+ */
 function readGroups(bytes: Buffer, number: number, recovered: RecoveredJournal): FoundGroups {
   let at = JOURNAL_HEADER_BYTES;
   let range: { first: number; last: number } | undefined;
@@ -155,8 +192,12 @@ function readGroups(bytes: Buffer, number: number, recovered: RecoveredJournal):
     if (next === undefined || parts === undefined) {
       const newest = newestBeyond(bytes, next?.end ?? at, expected);
       recovered.group = Math.max(recovered.group, newest);
-      // A crash can interrupt only the write of a process's last journal group. If a later group exists, this one was synced, and is now damaged.
-      return { range, loss: newest === expected ? { kind: "torn", group: expected, through: next && lastEntries(next) } : DAMAGED };
+      // A crash can interrupt only the write of a process's last journal group. If a later group exists, this one was
+      // synced, and is now damaged.
+      return {
+        range,
+        loss: newest === expected ? { kind: "torn", group: expected, through: next && lastEntries(next) } : DAMAGED,
+      };
     }
     recovered.add(number, next, parts);
     range = { first: range?.first ?? expected, last: expected };
@@ -165,11 +206,12 @@ function readGroups(bytes: Buffer, number: number, recovered: RecoveredJournal):
   return { range, loss: undefined };
 }
 
-const lastEntries = ({ parts }: GroupExtent): Map<string, LogIndex> => new Map(parts.map((part) => [logKeyOf(part), indexPlus(part.first, part.count - 1)]));
+const lastEntries = ({ parts }: GroupExtent): Map<string, LogIndex> =>
+  new Map(parts.map((part) => [logKeyOf(part), indexPlus(part.first, part.count - 1)]));
 
 /**
- * Searches for headers of journal groups from position `from` and returns the highest group number, but at least `least`. Ignores numbers that are too high for
- * this file, because records may contain bytes that look like a header.
+ * Searches for headers of journal groups from position `from` and returns the highest group number, but at least
+ * `least`. Ignores numbers that are too high for this file, because records may contain bytes that look like a header.
  */
 function newestBeyond(bytes: Buffer, from: number, least: number): number {
   let newest = least;
@@ -181,4 +223,8 @@ function newestBeyond(bytes: Buffer, from: number, least: number): number {
 }
 
 export const newerRelease = (folder: string): QuireError =>
-  new QuireError("DATA_FOLDER_MISMATCH", `the journal in ${folder} was written by a newer release; run that release, or one after it`, { details: { folder } });
+  new QuireError(
+    "DATA_FOLDER_MISMATCH",
+    `the journal in ${folder} was written by a newer release; run that release, or one after it`,
+    { details: { folder } },
+  );

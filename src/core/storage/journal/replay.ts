@@ -1,4 +1,7 @@
-/** Pure functions that decide which entries of the journal a log takes over when it is opened. `README.md` explains the rules. */
+/**
+ * Pure functions that decide which entries of the journal a log takes over when it is opened. `README.md` explains the
+ * rules.
+ */
 
 import { indexPlus, type LogIndex } from "../../../base/ids.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
@@ -6,12 +9,22 @@ import type { Doubt } from "../../consensus/types.js";
 import type { LogState } from "../segments/log-state.js";
 import { mergeDoubts } from "../segments/recovery-rules.js";
 
-/** One log's entries that previous processes left in the journal, and the unreadable journal groups that may have contained more of them. */
+/**
+ * One log's entries that previous processes left in the journal, and the unreadable journal groups that may have
+ * contained more of them.
+ */
 export interface JournalTail {
   /** The log's entries by journal group, in the order in which they were written. */
   readonly parts: readonly { readonly group: number; readonly frames: readonly Frame[] }[];
-  /** Unreadable journal groups that may have contained entries of this log. `through`: the log index of the last such entry, if known. */
-  readonly lost: readonly { readonly kind: Doubt["kind"]; readonly group: number; readonly through: LogIndex | undefined }[];
+  /**
+   * Unreadable journal groups that may have contained entries of this log. `through`: the log index of the last such
+   * entry, if known.
+   */
+  readonly lost: readonly {
+    readonly kind: Doubt["kind"];
+    readonly group: number;
+    readonly through: LogIndex | undefined;
+  }[];
 }
 
 export interface Replay {
@@ -23,9 +36,14 @@ export interface Replay {
 /**
  * Returns the entries in the journal that follow the log's last entry, and a doubt if entries may be lost.
  *
- * @param voidThrough the number of the last journal group in which this log's entries are void; see `Checkpoint.voidThrough`
+ * @param voidThrough the number of the last journal group in which this log's entries are void; see
+ *   `Checkpoint.voidThrough`
  */
-export function replayOf(log: Pick<LogState, "lastIndex" | "lastTerm" | "endOffset" | "logStart" | "termAt">, tail: JournalTail, voidThrough: number): Replay {
+export function replayOf(
+  log: Pick<LogState, "lastIndex" | "lastTerm" | "endOffset" | "logStart" | "termAt">,
+  tail: JournalTail,
+  voidThrough: number,
+): Replay {
   const frames: Frame[] = [];
   let next = indexPlus(log.lastIndex, 1);
   let { lastTerm, endOffset } = log;
@@ -33,7 +51,8 @@ export function replayOf(log: Pick<LogState, "lastIndex" | "lastTerm" | "endOffs
     if (part.group <= voidThrough) continue;
     for (const frame of part.frames) {
       if (frame.index < next) {
-        // Since its last truncation the log has had only one history. An entry that is found twice must therefore have the same term both times.
+        // Since its last truncation the log has had only one history. An entry that is found twice must therefore have
+        // the same term both times.
         const known = frames[frame.index - log.lastIndex - 1]?.term ?? log.termAt(frame.index);
         if (frame.index > log.logStart.index && known !== frame.term) return damaged(frames, frame.index);
         continue;
@@ -45,8 +64,12 @@ export function replayOf(log: Pick<LogState, "lastIndex" | "lastTerm" | "endOffs
       endOffset = endOffsetOf(frame);
     }
   }
-  const missed = tail.lost.filter(({ group, through }) => group > voidThrough && (through === undefined || through >= next));
-  const doubt = missed.map(({ kind }): Doubt => ({ kind, from: next })).reduce<Doubt | undefined>(mergeDoubts, undefined);
+  const missed = tail.lost.filter(
+    ({ group, through }) => group > voidThrough && (through === undefined || through >= next),
+  );
+  const doubt = missed
+    .map(({ kind }): Doubt => ({ kind, from: next }))
+    .reduce<Doubt | undefined>(mergeDoubts, undefined);
   return { frames, doubt };
 }
 

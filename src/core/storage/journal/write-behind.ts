@@ -9,15 +9,15 @@ export interface UnwrittenLog {
 
 const CHECK_MS = 100;
 /**
- * The maximum number of logs that are asked to write their unwritten entries concurrently. These writes and syncs slow down appends that wait for an
- * acknowledgement.
+ * The maximum number of logs that are asked to write their unwritten entries concurrently. These writes and syncs slow
+ * down appends that wait for an acknowledgement.
  */
 const ASKED_MAX = 8;
 
 export interface WriteBehindLimits {
   /**
-   * The size of unwritten entries in memory, in bytes, above which more logs are asked to write them to their segments. The entries of logs that were already
-   * asked do not count.
+   * The size of unwritten entries in memory, in bytes, above which more logs are asked to write them to their segments.
+   * The entries of logs that were already asked do not count.
    */
   readonly bytesMax: number;
   readonly ageMsMax: number;
@@ -32,11 +32,12 @@ interface Unwritten {
 }
 
 /**
- * Asks logs to write their unwritten entries to their segments when the entries of all logs take too much memory, when a log's entries are old, or when they
- * prevent the removal of an old journal file. The log that has waited longest is asked first.
+ * Asks logs to write their unwritten entries to their segments when the entries of all logs take too much memory, when
+ * a log's entries are old, or when they prevent the removal of an old journal file. The log that has waited longest is
+ * asked first.
  *
- * A log may write early when its entries have reached half of the maximum age. Each check selects a few such logs. Otherwise, a thousand logs that began to
- * wait at the same time would all reach the maximum age at the same time.
+ * A log may write early when its entries have reached half of the maximum age. Each check selects a few such logs.
+ * Otherwise, a thousand logs that began to wait at the same time would all reach the maximum age at the same time.
  */
 export class WriteBehind {
   readonly #clock: Clock;
@@ -48,7 +49,10 @@ export class WriteBehind {
   #askedBytes = 0;
   /** The number of logs that may still write early, before a limit requires it. Set by each check. */
   #earlyLeft = 0;
-  /** The number of a journal file. Logs with unwritten entries in earlier files have to write them, so that these files can be removed. */
+  /**
+   * The number of a journal file. Logs with unwritten entries in earlier files have to write them, so that these files
+   * can be removed.
+   */
   #firstFile = 0;
   #timer: Timer | undefined;
 
@@ -57,7 +61,10 @@ export class WriteBehind {
     this.#limits = limits;
   }
 
-  /** Adds unwritten entries of a log. `file` is the number of the journal file that contains them, and `bytes` is the memory that they take. */
+  /**
+   * Adds unwritten entries of a log. `file` is the number of the journal file that contains them, and `bytes` is the
+   * memory that they take.
+   */
   add(log: UnwrittenLog, file: number, bytes: number): void {
     const unwritten = this.#unwritten.get(log.key);
     this.#bytes += bytes;
@@ -80,7 +87,10 @@ export class WriteBehind {
     this.#ask();
   }
 
-  /** Asks logs to write the unwritten entries that are in journal files before `file`, so that these files can be removed. */
+  /**
+   * Asks logs to write the unwritten entries that are in journal files before `file`, so that these files can be
+   * removed.
+   */
   clear(file: number): void {
     this.#firstFile = file;
     this.#ask();

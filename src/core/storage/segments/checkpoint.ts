@@ -5,8 +5,9 @@ import { type Files, replaceFile } from "../files.js";
 import type { LogStateImage } from "./log-state.js";
 
 /**
- * The part of a log that is known to be on disk. Frames that follow this part in the files are valid only if the number of their write group is above
- * `group`. A checkpoint therefore also makes a truncation permanent: truncated entries are invalid even before their bytes are removed.
+ * The part of a log that is known to be on disk. Frames that follow this part in the files are valid only if the number
+ * of their write group is above `group`. A checkpoint therefore also makes a truncation permanent: truncated entries
+ * are invalid even before their bytes are removed.
  */
 export interface Checkpoint extends LogStateImage {
   readonly format: number;
@@ -16,13 +17,14 @@ export interface Checkpoint extends LogStateImage {
   readonly index: readonly number[] | null;
   readonly doubt?: Doubt;
   /**
-   * The id of the machine's boot during which the log began to report entries before they are synced (`flush: interval`); empty if unknown. If the machine has
-   * booted again since, reported entries may be missing. If this field is absent, all reported entries are synced.
+   * The id of the machine's boot during which the log began to report entries before they are synced
+   * (`flush: interval`); empty if unknown. If the machine has booted again since, reported entries may be missing. If
+   * this field is absent, all reported entries are synced.
    */
   readonly deferredIn?: string;
   /**
-   * The number of the last journal group in which recovery ignores this log's entries, for example because the log was truncated after they were written.
-   * Absent if it is 0.
+   * The number of the last journal group in which recovery ignores this log's entries, for example because the log was
+   * truncated after they were written. Absent if it is 0.
    */
   readonly voidThrough?: number;
 }
@@ -30,11 +32,14 @@ export interface Checkpoint extends LogStateImage {
 export const CHECKPOINT_FORMAT = 1;
 export const CHECKPOINT_NAME = "checkpoint";
 /**
- * The name of the file that is written when a log fails, for example after a failed write or sync. It contains a checkpoint of the last synced state; see
- * `segmented-log.ts`.
+ * The name of the file that is written when a log fails, for example after a failed write or sync. It contains a
+ * checkpoint of the last synced state; see `segmented-log.ts`.
  */
 export const FAILED_NAME = "failed";
-/** The name of the empty file that is written when the recovery of a log fails. The next attempt then does not trust the page cache; see `recover-log.ts`. */
+/**
+ * The name of the empty file that is written when the recovery of a log fails. The next attempt then does not trust the
+ * page cache; see `recover-log.ts`.
+ */
 export const UNSURE_NAME = "unsure";
 
 export const encodeCheckpoint = (checkpoint: Checkpoint): Buffer => encodeCheckedJson(checkpoint);
@@ -48,8 +53,8 @@ export function decodeCheckpoint(bytes: Buffer): Checkpoint | "newer" | undefine
 
 const DUE_AFTER_BYTES = 8 * MIB;
 /**
- * A checkpoint is due only after the log has written this many times the size of the last checkpoint. This keeps regular checkpoints below 2 % of all written
- * bytes.
+ * A checkpoint is due only after the log has written this many times the size of the last checkpoint. This keeps
+ * regular checkpoints below 2 % of all written bytes.
  */
 const DUE_AFTER_SIZES = 64;
 
@@ -63,7 +68,10 @@ export class CheckpointFile {
   /** The size of the last checkpoint, in bytes. */
   #size = 0;
 
-  /** @param image returns the contents of the checkpoint. Called when a write begins, so that a checkpoint is never older than the request for it */
+  /**
+   * @param image returns the contents of the checkpoint. Called when a write begins, so that a checkpoint is never
+   *   older than the request for it
+   */
   constructor(files: Files, folder: string, image: () => Checkpoint) {
     this.#files = files;
     this.#folder = folder;
@@ -75,7 +83,10 @@ export class CheckpointFile {
     return bytes >= Math.max(DUE_AFTER_BYTES, DUE_AFTER_SIZES * this.#size);
   }
 
-  /** Writes a checkpoint. Resolves when it is on disk. After a failure all later calls fail too, because the state of the disk is unknown. */
+  /**
+   * Writes a checkpoint. Resolves when it is on disk. After a failure all later calls fail too, because the state of
+   * the disk is unknown.
+   */
   write(): Promise<void> {
     this.#next ??= this.#running.then(() => {
       this.#next = undefined;

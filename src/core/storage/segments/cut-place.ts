@@ -20,8 +20,9 @@ interface CutPlaceOptions {
 }
 
 /**
- * Returns the place at which entry `from` begins, for a truncation. In the rare case that the entry is not in memory, the process may block on reads from disk,
- * because a truncation takes effect immediately. These reads also rebuild the segment's offset index if that is not in memory either.
+ * Returns the place at which entry `from` begins, for a truncation. In the rare case that the entry is not in memory,
+ * the process may block on reads from disk, because a truncation takes effect immediately. These reads also rebuild the
+ * segment's offset index if that is not in memory either.
  *
  * @throws QuireError LOG_CORRUPT
  */
@@ -41,8 +42,8 @@ export function cutPlaceOf({ files, folder, state, window }: CutPlaceOptions, fr
 }
 
 /**
- * Finds the place of entry `from` by reading frame headers, starting at the last known place at or before that entry. Also sets `Segment.index` if it is
- * undefined, because new entries are written to this segment after the truncation.
+ * Finds the place of entry `from` by reading frame headers, starting at the last known place at or before that entry.
+ * Also sets `Segment.index` if it is undefined, because new entries are written to this segment after the truncation.
  */
 function findOnDisk(files: Files, folder: string, segment: Segment, from: LogIndex): EntryPlace {
   const path = `${folder}/${segmentName(segment.first)}`;
@@ -57,7 +58,12 @@ function findOnDisk(files: Files, folder: string, segment: Segment, from: LogInd
     }
     const header = readFrameHeader(chunk, position - chunkAt);
     if (typeof header === "string") throw corruptSegment(segment, position, header);
-    if (segment.index === undefined) index.offer({ index: header.index, offset: header.baseOffset, position }, segment.maxTimestampMs, INDEX_EVERY_BYTES);
+    if (segment.index === undefined)
+      index.offer(
+        { index: header.index, offset: header.baseOffset, position },
+        segment.maxTimestampMs,
+        INDEX_EVERY_BYTES,
+      );
     if (header.index === from) {
       segment.index = index;
       return { position, offset: header.baseOffset };

@@ -21,16 +21,17 @@ export interface EndNote {
 }
 
 /**
- * The size of a slot in the file, in bytes. A slot contains the end of one log: a CRC-32 of the bytes after it, four unused bytes, and four 64-bit numbers
- * (replica set, replica, log index, write group). A free slot contains only zeros.
+ * The size of a slot in the file, in bytes. A slot contains the end of one log: a CRC-32 of the bytes after it, four
+ * unused bytes, and four 64-bit numbers (replica set, replica, log index, write group). A free slot contains only
+ * zeros.
  */
 const SLOT_BYTES = 40;
 /** The slots of a block are written together, because a write costs far more than its bytes. */
 const BLOCK_BYTES = 100 * SLOT_BYTES;
 
 /**
- * Saves the ends of all logs in one file. If a log is cut off between two entries that follow its last checkpoint, its own files look complete, and only the
- * saved end shows the loss. `NoteFile` explains when a saved end may be outdated.
+ * Saves the ends of all logs in one file. If a log is cut off between two entries that follow its last checkpoint, its
+ * own files look complete, and only the saved end shows the loss. `NoteFile` explains when a saved end may be outdated.
  */
 export class LogEnds {
   readonly #notes: NoteFile;
@@ -56,7 +57,11 @@ export class LogEnds {
 
   static async open(files: Files, clock: Clock, path: string): Promise<LogEnds> {
     const bytes = await files.readAll(path);
-    return new LogEnds(await files.open(path, bytes === undefined ? "create" : "write"), clock, bytes ?? Buffer.alloc(0));
+    return new LogEnds(
+      await files.open(path, bytes === undefined ? "create" : "write"),
+      clock,
+      bytes ?? Buffer.alloc(0),
+    );
   }
 
   noteOf(record: ReplicaRecord): EndNote {
@@ -68,7 +73,10 @@ export class LogEnds {
     };
   }
 
-  /** Frees the slot of a log that is removed. Resolves when that is on disk, because a new log of the same replica would seem cut off by the former end. */
+  /**
+   * Frees the slot of a log that is removed. Resolves when that is on disk, because a new log of the same replica would
+   * seem cut off by the former end.
+   */
   async forget(record: ReplicaRecord): Promise<void> {
     const key = logKeyOf(record);
     const position = this.#positions.get(key);
@@ -106,7 +114,10 @@ export class LogEnds {
   /** Returns copies, because slots change while a write is under way. */
   #takeChanged(): Note[] {
     const content = this.#bytes.subarray(0, this.#size);
-    const notes = [...this.#changed].map((position) => ({ bytes: Buffer.from(content.subarray(position, position + BLOCK_BYTES)), position }));
+    const notes = [...this.#changed].map((position) => ({
+      bytes: Buffer.from(content.subarray(position, position + BLOCK_BYTES)),
+      position,
+    }));
     this.#changed.clear();
     return notes;
   }

@@ -26,16 +26,21 @@ import { walkHeaders } from "./segment-walk.js";
 
 /** The maximum size of a read call, in bytes. Only a single larger frame exceeds it. */
 const CHUNK_BYTES_MAX = 4 * MIB;
-/** The usual size of a read call for an outline (`ReadDetail`), in bytes. All chunks of an outline use the same memory. */
+/**
+ * The usual size of a read call for an outline (`ReadDetail`), in bytes. All chunks of an outline use the same memory.
+ */
 const OUTLINE_BYTES = 256 * KIB;
 /**
- * The minimum average frame size, in bytes, for which an outline skips the bodies and reads each header with its own call. A read call costs about as much as
- * copying this many bytes.
+ * The minimum average frame size, in bytes, for which an outline skips the bodies and reads each header with its own
+ * call. A read call costs about as much as copying this many bytes.
  */
 const SKIPPED_BODY_BYTES_MIN = 64 * KIB;
 /** The size of a read call for a single header in an outline, in bytes. */
 const HEADER_READ_BYTES = 4 * KIB;
-/** The sizes of the read calls in a search. The wanted header is often the first one, but a search by time may pass most of a segment. */
+/**
+ * The sizes of the read calls in a search. The wanted header is often the first one, but a search by time may pass most
+ * of a segment.
+ */
 const SEARCH_CHUNKS = { chunkBytes: 32 * KIB, chunkBytesMax: MIB };
 const NO_MEMORY = Buffer.alloc(0);
 
@@ -49,8 +54,8 @@ interface LogReaderOptions {
 }
 
 /**
- * Reads entries of a log: written ones from its files, later ones from memory. If entries are removed during a read, its result may be wrong; `LogReads`
- * repeats such a read.
+ * Reads entries of a log: written ones from its files, later ones from memory. If entries are removed during a read,
+ * its result may be wrong; `LogReads` repeats such a read.
  */
 export class LogReader {
   readonly #options: LogReaderOptions;
@@ -65,20 +70,32 @@ export class LogReader {
     return this.#options.writtenIndex();
   }
 
-  /** Must be called when entries are removed. Closes the removed segments, and forgets all places, including those that reads under way find afterwards. */
+  /**
+   * Must be called when entries are removed. Closes the removed segments, and forgets all places, including those that
+   * reads under way find afterwards.
+   */
   forget(removed: readonly Segment[]): void {
     this.#ends = undefined;
     for (const segment of removed) this.#options.openSegments.forget(segment);
   }
 
-  /** Closes the segments, and refuses to open them again. An open file would keep its space on disk after the log is deleted. */
+  /**
+   * Closes the segments, and refuses to open them again. An open file would keep its space on disk after the log is
+   * deleted.
+   */
   close(): void {
     this.#isClosed = true;
     this.forget(this.#options.state.segments);
   }
 
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. */
-  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail, memory: Buffer = NO_MEMORY): Promise<Frame[]> {
+  async read(
+    from: LogIndex,
+    through: LogIndex,
+    bytesMax: number,
+    detail: ReadDetail,
+    memory: Buffer = NO_MEMORY,
+  ): Promise<Frame[]> {
     const { state, window } = this.#options;
     this.#ends ??= new ReadEnds();
     const ends = this.#ends;
@@ -98,11 +115,15 @@ export class LogReader {
     }
     const rest = next <= through ? window.read(next, through, bytesLeft) : undefined;
     const [first] = rest ?? [];
-    if (rest !== undefined && first !== undefined && (found.length === 0 || frameBytes(first) <= bytesLeft)) found.push(...rest);
+    if (rest !== undefined && first !== undefined && (found.length === 0 || frameBytes(first) <= bytesLeft))
+      found.push(...rest);
     return found;
   }
 
-  /** Returns the header of the first entry in the segment's file for which `isMatch` is true. The search begins at the place that `start` returns. */
+  /**
+   * Returns the header of the first entry in the segment's file for which `isMatch` is true. The search begins at the
+   * place that `start` returns.
+   */
   async find(
     segment: Segment,
     start: (index: OffsetIndex, ends: ReadEnds) => Place,
@@ -116,15 +137,20 @@ export class LogReader {
       const place = start(index, ends);
       if (place.index > last) return undefined;
       let expected = place.index;
-      const end = await walkHeaders(file, { position: place.position, end: segment.bytes, ...SEARCH_CHUNKS }, (header, position) => {
-        if (header.index > last) return false;
-        if (header.index !== expected) throw corruptSegment(segment, position, "the log index of another entry");
-        expected += 1;
-        if (isMatch(header)) found = header;
-        return found === undefined && header.index < last;
-      });
+      const end = await walkHeaders(
+        file,
+        { position: place.position, end: segment.bytes, ...SEARCH_CHUNKS },
+        (header, position) => {
+          if (header.index > last) return false;
+          if (header.index !== expected) throw corruptSegment(segment, position, "the log index of another entry");
+          expected += 1;
+          if (isMatch(header)) found = header;
+          return found === undefined && header.index < last;
+        },
+      );
       if (end.problem !== "end" && end.problem !== "stopped") throw corruptSegment(segment, end.position, end.problem);
-      if (found !== undefined && found.index > place.index) ends.add({ index: found.index, offset: found.baseOffset, position: end.position });
+      if (found !== undefined && found.index > place.index)
+        ends.add({ index: found.index, offset: found.baseOffset, position: end.position });
       return found;
     });
   }
@@ -133,7 +159,9 @@ export class LogReader {
     const { state, openSegments } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return this.#use(segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory, largeReads: openSegments.largeReads }, request));
+    return this.#use(segment, (file, index) =>
+      readFrames(file, { segment, index, ends, isReadOnce, memory, largeReads: openSegments.largeReads }, request),
+    );
   }
 
   #use<T>(segment: Segment, read: (file: OpenFile, index: OffsetIndex) => Promise<T>): Promise<T> {
@@ -154,8 +182,9 @@ interface SegmentRead {
 }
 
 /**
- * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before the damage, and the next read reports
- * it. If frames are missing at the end of the file, the whole read fails, even if it has found intact frames.
+ * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before
+ * the damage, and the next read reports it. If frames are missing at the end of the file, the whole read fails, even if
+ * it has found intact frames.
  */
 async function readFrames(
   file: OpenFile,
@@ -180,16 +209,26 @@ async function readFrames(
     } finally {
       slots?.release();
     }
-    const part = framesIn(chunk, { ...request, expected, bytesMax: bytesLeft, atLeastOne: request.atLeastOne && found.length === 0 });
-    if (part.problem !== undefined && found.length + part.frames.length === 0) throw corruptSegment(segment, position + part.bytes, part.problem);
+    const part = framesIn(chunk, {
+      ...request,
+      expected,
+      bytesMax: bytesLeft,
+      atLeastOne: request.atLeastOne && found.length === 0,
+    });
+    if (part.problem !== undefined && found.length + part.frames.length === 0)
+      throw corruptSegment(segment, position + part.bytes, part.problem);
     found.push(...part.frames);
     for (const frame of part.frames) bytesLeft -= frameBytes(frame);
     position += part.bytes;
     expected += part.count;
     if (part.problem !== undefined || part.isFull) break;
-    if (part.bytes === 0 && chunk.length < part.bytesNeeded && chunk.length < chunkBytes) throw corruptSegment(segment, position, "the file ends");
+    if (part.bytes === 0 && chunk.length < part.bytesNeeded && chunk.length < chunkBytes)
+      throw corruptSegment(segment, position, "the file ends");
     const outlineBytes = part.bytes >= SKIPPED_BODY_BYTES_MIN * part.count ? HEADER_READ_BYTES : OUTLINE_BYTES;
-    chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft));
+    chunkBytes = Math.max(
+      part.bytesNeeded,
+      isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft),
+    );
   }
   const last = found.at(-1);
   if (last !== undefined) ends.add({ index: expected, offset: endOffsetOf(last), position });
@@ -197,15 +236,16 @@ async function readFrames(
 }
 
 /**
- * Estimates how many bytes from `start` on contain the requested frames and the next header. Without the index, a read would also fetch most of a large frame
- * that does not fit into `bytesMax`, and the next read would fetch it again.
+ * Estimates how many bytes from `start` on contain the requested frames and the next header. Without the index, a read
+ * would also fetch most of a large frame that does not fit into `bytesMax`, and the next read would fetch it again.
  */
 function usefulBytes(index: OffsetIndex, start: FramePlace, { from, bytesMax }: FrameRequest): number {
   const limit = start.position + bytesMax + (start.index < from ? READ_SLACK_BYTES : 0);
   const last = index.atOrBeforePosition(limit);
   const endsBeyondLimit = index.atOrBeforeIndex(last.index + 1).index > last.index;
   // Without a known place after the first frame, that frame may exceed `bytesMax`.
-  const end = last.index > from ? (endsBeyondLimit ? last.position : limit) + FRAME_HEADER_BYTES_MAX : Number.POSITIVE_INFINITY;
+  const end =
+    last.index > from ? (endsBeyondLimit ? last.position : limit) + FRAME_HEADER_BYTES_MAX : Number.POSITIVE_INFINITY;
   return Math.min(end - start.position, READ_SLACK_BYTES + bytesMax);
 }
 
@@ -220,7 +260,10 @@ interface FrameRequest {
 
 interface ChunkPart {
   readonly frames: Frame[];
-  /** The size of all frames that were returned or skipped, in bytes. The last of these frames may extend beyond the chunk. */
+  /**
+   * The size of all frames that were returned or skipped, in bytes. The last of these frames may extend beyond the
+   * chunk.
+   */
   readonly bytes: number;
   /** The number of frames that were returned or skipped. */
   readonly count: number;
@@ -232,10 +275,13 @@ interface ChunkPart {
 }
 
 /**
- * Returns the requested frames of a chunk that begins with entry `expected`, and checks their checksums. Record indexes and bodies are slices of the chunk.
- * An outline contains copies instead, and omits the bodies of record batches.
+ * Returns the requested frames of a chunk that begins with entry `expected`, and checks their checksums. Record indexes
+ * and bodies are slices of the chunk. An outline contains copies instead, and omits the bodies of record batches.
  */
-function framesIn(chunk: Buffer, { from, through, bytesMax, atLeastOne, detail, expected }: FrameRequest & { expected: number }): ChunkPart {
+function framesIn(
+  chunk: Buffer,
+  { from, through, bytesMax, atLeastOne, detail, expected }: FrameRequest & { expected: number },
+): ChunkPart {
   const frames: Frame[] = [];
   let at = 0;
   let index = expected;
@@ -259,7 +305,8 @@ function framesIn(chunk: Buffer, { from, through, bytesMax, atLeastOne, detail, 
       if (bytesRead > bytesLeft && !(atLeastOne && frames.length === 0)) return part({ isFull: true });
       if (at + bytesRead > chunk.length) return part({ bytesNeeded: bytesRead });
       const content = chunk.subarray(at + headerBytesOf(header.version), at + bytesRead);
-      if (!(isLeftOut ? isRecordIndexIntact(header, content) : isContentIntact(header, content))) return part({ problem: "body checksum" });
+      if (!(isLeftOut ? isRecordIndexIntact(header, content) : isContentIntact(header, content)))
+        return part({ problem: "body checksum" });
       const frame = frameOf(header, detail === "outline" && content.length > 0 ? Buffer.from(content) : content);
       frames.push(isLeftOut ? { ...frame, omittedBytes: header.bodyBytes } : frame);
       bytesLeft -= bytesRead;

@@ -18,8 +18,8 @@ interface LogReadsOptions {
 }
 
 /**
- * Reads entries of a log from memory or from its files. If entries are removed during a read from files, the read is repeated, because its result may be
- * wrong.
+ * Reads entries of a log from memory or from its files. If entries are removed during a read from files, the read is
+ * repeated, because its result may be wrong.
  */
 export class LogReads {
   readonly #options: LogReadsOptions;
@@ -31,13 +31,19 @@ export class LogReads {
     this.#options = options;
   }
 
-  /** Repeats all file reads that are under way or, after `close`, makes them fail. Called when entries are removed from the log or its files are closed. */
+  /**
+   * Repeats all file reads that are under way or, after `close`, makes them fail. Called when entries are removed from
+   * the log or its files are closed.
+   */
   repeat(removed: readonly Segment[] = []): void {
     this.#epoch += 1;
     this.#options.reader.forget(removed);
   }
 
-  /** Stops reporting damage, and makes reads that would be repeated fail with SHUTTING_DOWN. Called when the log is being closed. */
+  /**
+   * Stops reporting damage, and makes reads that would be repeated fail with SHUTTING_DOWN. Called when the log is
+   * being closed.
+   */
   close(): void {
     this.#isClosed = true;
   }
@@ -51,7 +57,13 @@ export class LogReads {
   }
 
   /** See `Log.read`. */
-  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail, memory?: Buffer): Promise<Frame[]> {
+  async read(
+    from: LogIndex,
+    through: LogIndex,
+    bytesMax: number,
+    detail: ReadDetail,
+    memory?: Buffer,
+  ): Promise<Frame[]> {
     const cached = this.readCached(from, through, bytesMax, detail);
     if (cached !== undefined) return cached;
     const { state, reader } = this.#options;
@@ -81,7 +93,8 @@ export class LogReads {
       if (found !== undefined) return found.index;
       throw new QuireError(
         "LOG_CORRUPT",
-        `the log has no entry with offset ${offset}, although it is within the range of the log; other replicas may still have the entry`,
+        `the log has no entry with offset ${offset}, although it is within the range of the log; ` +
+          "other replicas may still have the entry",
         { details: { offset } },
       );
     });
@@ -95,13 +108,21 @@ export class LogReads {
         index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
       // Memory is searched first, because its entries may be written and released while the files are searched.
       const { writtenIndex } = reader;
-      const frame = firstWhere(window, { after: logIndex(Math.max(writtenIndex, from - 1)), last: state.lastIndex }, isLate);
+      const frame = firstWhere(
+        window,
+        { after: logIndex(Math.max(writtenIndex, from - 1)), last: state.lastIndex },
+        isLate,
+      );
       for (const segment of state.segments) {
         if (segment.last < from || segment.maxTimestampMs < timestampMs) continue;
         if (Math.max(segment.first, from) > writtenIndex) break;
         // A segment that was removed during the search must not be opened again. The search is repeated in that case.
         if (state.segmentOf(segment.first) !== segment) return undefined;
-        const found = await reader.find(segment, (index) => index.atOrBeforeIndex(Math.max(from, index.beforeTimestamp(timestampMs).index)), isLate);
+        const found = await reader.find(
+          segment,
+          (index) => index.atOrBeforeIndex(Math.max(from, index.beforeTimestamp(timestampMs).index)),
+          isLate,
+        );
         if (found !== undefined) return { index: found.index, baseOffset: found.baseOffset };
       }
       return frame && { index: frame.index, baseOffset: frame.baseOffset };

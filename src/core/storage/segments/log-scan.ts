@@ -10,13 +10,27 @@ import type { LogEnd } from "./log-ends.js";
 import { type Durable, LogState } from "./log-state.js";
 import { OffsetIndex } from "./offset-index.js";
 import { doubtAfter, isPlausible, judgeHeader, provesDamage, type ScanPoint } from "./recovery-rules.js";
-import { decodeSegmentHeader, firstIndexesOf, SEGMENT_HEADER_BYTES, type SegmentStart, segmentName } from "./segment.js";
+import {
+  decodeSegmentHeader,
+  firstIndexesOf,
+  SEGMENT_HEADER_BYTES,
+  type SegmentStart,
+  segmentName,
+} from "./segment.js";
 import { findHeaders, type ScanEnd, scanFrames } from "./segment-scan.js";
 
 const INDEX_EVERY_BYTES = 128 * KIB;
 
-/** Returns the header of a segment, or undefined if the header is missing or damaged. @throws QuireError DATA_FOLDER_MISMATCH */
-async function readSegmentHeader(files: Files, folder: string, first: LogIndex): Promise<{ start: SegmentStart; group: number } | undefined> {
+/**
+ * Returns the header of a segment, or undefined if the header is missing or damaged.
+ *
+ * @throws QuireError DATA_FOLDER_MISMATCH
+ */
+async function readSegmentHeader(
+  files: Files,
+  folder: string,
+  first: LogIndex,
+): Promise<{ start: SegmentStart; group: number } | undefined> {
   return withFile(files, `${folder}/${segmentName(first)}`, "read", async (file) => {
     const header = decodeSegmentHeader(await readFully(file, Buffer.alloc(SEGMENT_HEADER_BYTES), 0));
     if (header === "newer") throw newerRelease(folder);
@@ -25,7 +39,11 @@ async function readSegmentHeader(files: Files, folder: string, first: LogIndex):
 }
 
 export const newerRelease = (folder: string): QuireError =>
-  new QuireError("DATA_FOLDER_MISMATCH", `the log in ${folder} was written by a newer release; run that release, or one after it`, { details: { folder } });
+  new QuireError(
+    "DATA_FOLDER_MISMATCH",
+    `the log in ${folder} was written by a newer release; run that release, or one after it`,
+    { details: { folder } },
+  );
 
 export interface LogScanOptions {
   readonly files: Files;
@@ -33,15 +51,18 @@ export interface LogScanOptions {
   readonly checkpoint: Checkpoint;
   /** The names of the files in the folder. */
   readonly names: readonly string[];
-  /** Whether the log's checkpoint is lost. If so, `checkpoint` is that of an empty log, although the segments may contain acknowledged entries. */
+  /**
+   * Whether the log's checkpoint is lost. If so, `checkpoint` is that of an empty log, although the segments may
+   * contain acknowledged entries.
+   */
   readonly isCheckpointLost: boolean;
   /** Whether a sync may have failed earlier. If so, the page cache may contain bytes that are not on disk. */
   readonly isUnsure: boolean;
 }
 
 /**
- * Reads the entries of a log that its last checkpoint does not cover. Does not change the files; `repairLog` changes them afterwards. Call
- * `checkKnownSegments` first, then `scanTail` if the result was true, then `checkEnd`.
+ * Reads the entries of a log that its last checkpoint does not cover. Does not change the files; `repairLog` changes
+ * them afterwards. Call `checkKnownSegments` first, then `scanTail` if the result was true, then `checkEnd`.
  */
 export class LogScan {
   readonly state: LogState;
@@ -55,7 +76,10 @@ export class LogScan {
   readonly #options: LogScanOptions;
   /** The write group of the last accepted entry. */
   #group: number;
-  /** The highest number of a write group that was found, even in bytes that will be removed. New write groups must have higher numbers. */
+  /**
+   * The highest number of a write group that was found, even in bytes that will be removed. New write groups must have
+   * higher numbers.
+   */
   #groupMax: number;
 
   constructor(options: LogScanOptions) {
@@ -66,7 +90,10 @@ export class LogScan {
     this.#groupMax = checkpoint.group;
     const { head } = this.state;
     if (head !== undefined && checkpoint.index !== null) {
-      head.index = new OffsetIndex({ index: head.first, offset: head.baseOffset, position: SEGMENT_HEADER_BYTES }, checkpoint.index);
+      head.index = new OffsetIndex(
+        { index: head.first, offset: head.baseOffset, position: SEGMENT_HEADER_BYTES },
+        checkpoint.index,
+      );
     }
   }
 
@@ -75,8 +102,8 @@ export class LogScan {
   }
 
   /**
-   * Compares the segments in the checkpoint with the sizes of their files. If a file is missing or too short, ends the log at the last valid entry before the
-   * missing bytes, and returns false.
+   * Compares the segments in the checkpoint with the sizes of their files. If a file is missing or too short, ends the
+   * log at the last valid entry before the missing bytes, and returns false.
    */
   async checkKnownSegments(): Promise<boolean> {
     const { files, folder, names } = this.#options;
@@ -114,8 +141,8 @@ export class LogScan {
     for (const [i, first] of later.entries()) {
       const size = (await files.size(this.#path(first))) ?? 0;
       const header = await readSegmentHeader(files, folder, first);
-      // After a truncation, nothing new is written until the truncated entries are removed. If some of them are still on disk, an unreadable file therefore
-      // contains truncated entries too.
+      // After a truncation, nothing new is written until the truncated entries are removed. If some of them are still
+      // on disk, an unreadable file therefore contains truncated entries too.
       hasRemains ||= end?.why === "stale" || (header !== undefined && header.group <= closedGroup);
       if (header === undefined ? hasRemains : header.group <= closedGroup) {
         this.removed.add(first);
@@ -124,8 +151,8 @@ export class LogScan {
       const isLast = i === later.length - 1;
       if (end !== undefined && end.why !== "end") return this.#giveUp(later.slice(i), { isFollowed: true });
       if (header === undefined && isLast) {
-        // The previous process probably ended before the first write to this segment was complete. If the file is empty, nothing was written, so no entry is
-        // missing.
+        // The previous process probably ended before the first write to this segment was complete. If the file is
+        // empty, nothing was written, so no entry is missing.
         return this.#giveUp(later.slice(i), size === 0 ? undefined : { isFollowed: false });
       }
       const { lastIndex, endOffset } = this.state;
@@ -134,8 +161,8 @@ export class LogScan {
       }
       this.#groupMax = Math.max(this.#groupMax, header.group);
       if (isUnsure && !isCheckpointLost) {
-        // No checkpoint names this segment or a later one. The entries of these segments were not acknowledged, or are still in the journal. The segments are
-        // removed, because even their names may be missing on disk.
+        // No checkpoint names this segment or a later one. The entries of these segments were not acknowledged, or are
+        // still in the journal. The segments are removed, because even their names may be missing on disk.
         for (const each of later.slice(i)) this.removed.add(each);
         break;
       }
@@ -148,11 +175,13 @@ export class LogScan {
   }
 
   /**
-   * Compares the end of the log with the end that `LogEnds` saved. If the log ends earlier, synced entries are missing, which causes a doubt. Ignores a saved
-   * end that is not newer than the checkpoint, because the log may have been truncated since.
+   * Compares the end of the log with the end that `LogEnds` saved. If the log ends earlier, synced entries are missing,
+   * which causes a doubt. Ignores a saved end that is not newer than the checkpoint, because the log may have been
+   * truncated since.
    */
   checkEnd(noted: LogEnd | undefined): void {
-    if (noted === undefined || noted.group <= this.#options.checkpoint.group || noted.index <= this.state.lastIndex) return;
+    if (noted === undefined || noted.group <= this.#options.checkpoint.group || noted.index <= this.state.lastIndex)
+      return;
     this.#groupMax = Math.max(this.#groupMax, noted.group);
     this.doubt = doubtAfter(this.#point, { isProven: true, isFollowed: false });
   }
@@ -191,8 +220,15 @@ export class LogScan {
     });
   }
 
-  /** Searches for intact frame headers after the first unusable byte, because they can prove that a synced entry is missing. */
-  async #lookBeyond(file: OpenFile, end: { position: number; size: number; why: "bad" | "stale" }, closedGroup: number): Promise<ScanEnd> {
+  /**
+   * Searches for intact frame headers after the first unusable byte, because they can prove that a synced entry is
+   * missing.
+   */
+  async #lookBeyond(
+    file: OpenFile,
+    end: { position: number; size: number; why: "bad" | "stale" },
+    closedGroup: number,
+  ): Promise<ScanEnd> {
     const at = this.#point;
     let isProven = false;
     let isNewerThanStale = false;
@@ -214,7 +250,12 @@ export class LogScan {
   }
 
   get #point(): ScanPoint {
-    return { lastIndex: this.state.lastIndex, lastTerm: this.state.lastTerm, endOffset: this.state.endOffset, group: this.#group };
+    return {
+      lastIndex: this.state.lastIndex,
+      lastTerm: this.state.lastTerm,
+      endOffset: this.state.endOffset,
+      group: this.#group,
+    };
   }
 
   #path(first: LogIndex): string {

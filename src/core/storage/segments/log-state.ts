@@ -6,7 +6,14 @@ import { EntryKind } from "../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import type { LogPosition, TermRun } from "../../consensus/types.js";
 import type { LogSettings, SegmentInfo } from "../log.js";
-import { beginSegment, SEGMENT_HEADER_BYTES, type Segment, type SegmentExtent, type SegmentStart, segmentOfExtent } from "./segment.js";
+import {
+  beginSegment,
+  SEGMENT_HEADER_BYTES,
+  type Segment,
+  type SegmentExtent,
+  type SegmentStart,
+  segmentOfExtent,
+} from "./segment.js";
 
 /** The fields of a frame, or of its header, that `LogState` uses. */
 export type EntryExtent = Pick<Frame, "index" | "term" | "baseOffset" | "offsetSpan" | "batch">;
@@ -18,8 +25,8 @@ export interface EntryPlace {
 }
 
 /**
- * The end of the synced part of a log's segments: the last entry, the place at which that entry ends, and the number of the last write group that was synced or
- * discarded.
+ * The end of the synced part of a log's segments: the last entry, the place at which that entry ends, and the number of
+ * the last write group that was synced or discarded.
  */
 export interface Durable {
   readonly index: LogIndex;
@@ -39,12 +46,16 @@ const INDEX_EVERY_BYTES_MIN = 16 * KIB;
 /** The maximum number of frames in the offset index of a segment that has the configured size. */
 const INDEX_ENTRIES = 1_024;
 
-/** The date of a segment that began at an unknown cluster time. It is later than every real date, so the segment cannot expire before `date` corrects it. */
+/**
+ * The date of a segment that began at an unknown cluster time. It is later than every real date, so the segment cannot
+ * expire before `date` corrects it.
+ */
 const UNDATED_MS = Number.MAX_SAFE_INTEGER;
 
 /**
- * The start, the end, the segments and the term runs of a log. Contains no entries and does no IO. `append` decides to which segment an entry belongs, before
- * the entry is written. A segment is complete as soon as the entry after it is appended.
+ * The start, the end, the segments and the term runs of a log. Contains no entries and does no IO. `append` decides to
+ * which segment an entry belongs, before the entry is written. A segment is complete as soon as the entry after it is
+ * appended.
  */
 export class LogState {
   #logStart: LogPosition;
@@ -103,12 +114,20 @@ export class LogState {
     return this.#infos;
   }
 
-  /** Returns the complete segments. Their `endedMs` never decreases, even if a slow clock gave a segment an earlier date than the segment before it. */
+  /**
+   * Returns the complete segments. Their `endedMs` never decreases, even if a slow clock gave a segment an earlier date
+   * than the segment before it.
+   */
   #makeInfos(): SegmentInfo[] {
     let endedMs = 0;
     return this.#segments.slice(0, -1).map((segment, i) => {
       endedMs = Math.max(endedMs, segment.createdMs, this.#segments[i + 1]?.createdMs ?? 0);
-      return { last: { index: segment.last, term: segment.lastTerm }, endOffset: segment.endOffset, bytes: segment.bytes, endedMs };
+      return {
+        last: { index: segment.last, term: segment.lastTerm },
+        endOffset: segment.endOffset,
+        bytes: segment.bytes,
+        endedMs,
+      };
     });
   }
 
@@ -131,23 +150,35 @@ export class LogState {
     return head !== undefined && segmentAgeMs > 0 && now.earliestMs - head.createdMs >= segmentAgeMs;
   }
 
-  /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, if the last is full or old, or for compaction. */
+  /**
+   * Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, if the last is full
+   * or old, or for compaction.
+   */
   append(entry: EntryExtent & Pick<Frame, "kind">, bytes: number, settings: LogSettings, now: Moment): void {
     const { head } = this;
     const isFull = head !== undefined && head.last >= head.first && head.bytes + bytes > settings.segmentBytes;
     // Only whole segments are dropped, so the records that a pass replaces must not share one with its chunks.
     const isReplaced = head !== undefined && head.last >= head.first && entry.kind === EntryKind.compactionBegin;
-    if (head === undefined || isFull || this.isHeadOld(settings, now) || isReplaced) this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
+    if (head === undefined || isFull || this.isHeadOld(settings, now) || isReplaced)
+      this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
     this.extend(entry, bytes, Math.max(INDEX_EVERY_BYTES_MIN, Math.floor(settings.segmentBytes / INDEX_ENTRIES)));
   }
 
   begin(createdMs: number): Segment {
-    return this.beginFrom({ first: indexPlus(this.lastIndex, 1), previousTerm: this.lastTerm, baseOffset: this.endOffset, createdMs });
+    return this.beginFrom({
+      first: indexPlus(this.lastIndex, 1),
+      previousTerm: this.lastTerm,
+      baseOffset: this.endOffset,
+      createdMs,
+    });
   }
 
   /** Begins a new segment with these properties, which must match the end of the log. */
   beginFrom(start: SegmentStart): Segment {
-    assert(start.first === this.lastIndex + 1 && start.baseOffset === this.endOffset, "a segment begins where the one before it ends");
+    assert(
+      start.first === this.lastIndex + 1 && start.baseOffset === this.endOffset,
+      "a segment begins where the one before it ends",
+    );
     const segment = beginSegment(start);
     this.#segments.push(segment);
     this.#infos = undefined;
@@ -166,9 +197,16 @@ export class LogState {
     const { head } = this;
     assert(head !== undefined, "an entry belongs to a segment");
     assert(entry.index === this.lastIndex + 1, () => `entry ${entry.index} does not follow entry ${this.lastIndex}`);
-    assert(entry.term >= this.lastTerm, () => `entry ${entry.index} has term ${entry.term}, before term ${this.lastTerm} of the one before it`);
-    assert(entry.baseOffset === this.endOffset, () => `entry ${entry.index} begins at offset ${entry.baseOffset}, the log ends at ${this.endOffset}`);
-    if (entry.term !== this.lastTerm || this.#termRuns.length === 0) this.#termRuns.push({ term: entry.term, first: entry.index });
+    assert(
+      entry.term >= this.lastTerm,
+      () => `entry ${entry.index} has term ${entry.term}, before term ${this.lastTerm} of the one before it`,
+    );
+    assert(
+      entry.baseOffset === this.endOffset,
+      () => `entry ${entry.index} begins at offset ${entry.baseOffset}, the log ends at ${this.endOffset}`,
+    );
+    if (entry.term !== this.lastTerm || this.#termRuns.length === 0)
+      this.#termRuns.push({ term: entry.term, first: entry.index });
     const place = { index: entry.index, offset: entry.baseOffset, position: head.bytes };
     head.index?.offer(place, head.maxTimestampMs, indexEveryBytes);
     head.bytes += bytes;
@@ -217,7 +255,10 @@ export class LogState {
     return removed;
   }
 
-  /** Removes the segments whose last entry is at or before `through`, but never the last segment. Returns the removed segments. */
+  /**
+   * Removes the segments whose last entry is at or before `through`, but never the last segment. Returns the removed
+   * segments.
+   */
   drop(through: LogIndex): Segment[] {
     const count = this.#segments.slice(0, -1).filter((segment) => segment.last <= through).length;
     const dropped = this.#segments.slice(0, count);
@@ -248,9 +289,20 @@ export class LogState {
       .filter((segment) => segment.first <= index)
       .map(({ index: _, ...extent }): SegmentExtent => {
         if (extent.last <= index) return extent;
-        return { ...extent, last: index, lastTerm: this.termAt(index) ?? extent.previousTerm, endOffset: offset(place.offset), bytes: place.position };
+        return {
+          ...extent,
+          last: index,
+          lastTerm: this.termAt(index) ?? extent.previousTerm,
+          endOffset: offset(place.offset),
+          bytes: place.position,
+        };
       });
-    return { logStart: this.#logStart, startOffset: this.#startOffset, segments, termRuns: clipRuns(this.#termRuns, this.#logStart.index, index) };
+    return {
+      logStart: this.#logStart,
+      startOffset: this.#startOffset,
+      segments,
+      termRuns: clipRuns(this.#termRuns, this.#logStart.index, index),
+    };
   }
 
   get end(): EntryPlace {
@@ -263,12 +315,16 @@ function clipRuns(runs: readonly TermRun[], start: LogIndex, last: LogIndex): Te
   const clipped: TermRun[] = [];
   for (const [i, run] of runs.entries()) {
     const end = runs[i + 1]?.first ?? Number.POSITIVE_INFINITY;
-    if (run.first <= last && end > start + 1) clipped.push({ term: run.term, first: logIndex(Math.max(run.first, start + 1)) });
+    if (run.first <= last && end > start + 1)
+      clipped.push({ term: run.term, first: logIndex(Math.max(run.first, start + 1)) });
   }
   return last <= start ? [] : clipped;
 }
 
-/** Returns the position of the last item for which `holds` is true, or -1. `holds` must also be true for all items before that one. */
+/**
+ * Returns the position of the last item for which `holds` is true, or -1. `holds` must also be true for all items
+ * before that one.
+ */
 function lastWhere<T>(items: readonly T[], holds: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;

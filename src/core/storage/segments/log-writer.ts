@@ -28,34 +28,41 @@ interface LogWriterOptions {
   readonly checkpoint: CheckpointFile;
   readonly durable: Durable;
   /**
-   * Creates the object that manages this log's entries in the journal; undefined without a journal. `due` is called when the unwritten entries have to be
-   * written to the segments.
+   * Creates the object that manages this log's entries in the journal; undefined without a journal. `due` is called
+   * when the unwritten entries have to be written to the segments.
    */
   readonly openJournal: ((due: () => void) => LogInJournal) | undefined;
   readonly endNote: EndNote | undefined;
   /**
-   * Writes a checkpoint which says whether entries are reported before they are synced (`flush: interval`). Called before the first such entry is written, and
-   * after a change to `batch` when the last one is synced.
+   * Writes a checkpoint which says whether entries are reported before they are synced (`flush: interval`). Called
+   * before the first such entry is written, and after a change to `batch` when the last one is synced.
    */
   readonly markDeferred: (isDeferred: boolean) => Promise<void>;
-  /** Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0 would treat as damage. */
+  /**
+   * Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0
+   * would treat as damage.
+   */
   readonly raiseDataFormat: () => Promise<void>;
-  /** Called when more entries are synced, with the position of the last one. With `flush: interval`, called when the entries are written. */
+  /**
+   * Called when more entries are synced, with the position of the last one. With `flush: interval`, called when the
+   * entries are written.
+   */
   readonly onSynced: (last: LogPosition) => void;
   /** Called once, after the first failed step, such as a write or sync. No entries are written or synced afterwards. */
   readonly onFailed: (error: Error) => void;
 }
 
 /**
- * Writes the entries of a log to its files. One write or sync is under way at a time; entries that are appended in the meantime form the next write group
- * (group commit).
+ * Writes the entries of a log to its files. One write or sync is under way at a time; entries that are appended in the
+ * meantime form the next write group (group commit).
  *
- * A write group never spans two segments, and a segment begins only when everything before it is synced. Bad bytes outside the last group of the last segment
- * are therefore damage, never an interrupted write. The first group of a segment is reported to `onSynced` only when a checkpoint on disk names the segment.
- * Otherwise, the loss of the file would not be noticed (safety rule 10).
+ * A write group never spans two segments, and a segment begins only when everything before it is synced. Bad bytes
+ * outside the last group of the last segment are therefore damage, never an interrupted write. The first group of a
+ * segment is reported to `onSynced` only when a checkpoint on disk names the segment. Otherwise, the loss of the file
+ * would not be noticed (safety rule 10).
  *
- * Small appends are usually written to the journal, and reported when they are synced there. Their entries are written to the segments later, in a larger write
- * group that may also contain new entries (`journal/README.md`).
+ * Small appends are usually written to the journal, and reported when they are synced there. Their entries are written
+ * to the segments later, in a larger write group that may also contain new entries (`journal/README.md`).
  *
  * Truncated entries are removed from the files before new entries are written.
  */
@@ -117,8 +124,9 @@ export class LogWriter {
   }
 
   /**
-   * Starts the next write at the end of the event loop's current turn. Further appends in this turn join the same write group, which saves a quarter of the
-   * syncs when there are many small appends. Called after an append or a change of `flush`.
+   * Starts the next write at the end of the event loop's current turn. Further appends in this turn join the same write
+   * group, which saves a quarter of the syncs when there are many small appends. Called after an append or a change of
+   * `flush`.
    */
   wake(): void {
     if (this.#isWoken || this.#isBusy) return;
@@ -129,14 +137,17 @@ export class LogWriter {
     });
   }
 
-  /** Ensures that the data folder has format 2 before the next write. Called before `wake` when a frame of version 2 was appended. */
+  /**
+   * Ensures that the data folder has format 2 before the next write. Called before `wake` when a frame of version 2 was
+   * appended.
+   */
   appendedVersion2(): void {
     this.#isDataFormatDue = !this.#isDataFormatRaised;
   }
 
   /**
-   * Starts to remove truncated entries from the files, and to make them void in the journal. Called after `LogState.cut`, which returned the segments
-   * `removed`.
+   * Starts to remove truncated entries from the files, and to make them void in the journal. Called after
+   * `LogState.cut`, which returned the segments `removed`.
    */
   cut(from: LogIndex, removed: readonly Segment[]): void {
     const { state } = this.#options;
@@ -146,13 +157,15 @@ export class LogWriter {
     this.#writes.cut(logIndex(from - 1), end);
     const isInJournal = this.inJournal?.cut(from) ?? false;
     if (isOnDisk || isInJournal) this.#cutFilesLater(removed, state.head, end.position);
-    // From now on, checkpoints end before entry `from`. If this log's entries in the journal were not void, recovery could restore truncated entries, or report
-    // a gap as damage.
+    // From now on, checkpoints end before entry `from`. If this log's entries in the journal were not void, recovery
+    // could restore truncated entries, or report a gap as damage.
     if (isDurable) this.inJournal?.void();
     this.#continue();
   }
 
-  /** Starts to remove all entries from the files, and to make them void in the journal. Called after `LogState.reset`. */
+  /**
+   * Starts to remove all entries from the files, and to make them void in the journal. Called after `LogState.reset`.
+   */
   reset(removed: readonly Segment[]): void {
     const { state, window } = this.#options;
     this.#writes.reset(state.lastIndex, state.end);
@@ -163,7 +176,10 @@ export class LogWriter {
     this.#continue();
   }
 
-  /** Resolves when all appended entries are synced in the segments and all truncated ones are removed, or as soon as entry `through` is synced there. */
+  /**
+   * Resolves when all appended entries are synced in the segments and all truncated ones are removed, or as soon as
+   * entry `through` is synced there.
+   */
   idle(through = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
@@ -183,8 +199,8 @@ export class LogWriter {
   }
 
   /**
-   * Permanently stops all writes and syncs. After a failed sync, the kernel may have dropped pages that are not on disk, and a second sync would succeed
-   * without writing them (safety rule 11).
+   * Permanently stops all writes and syncs. After a failed sync, the kernel may have dropped pages that are not on
+   * disk, and a second sync would succeed without writing them (safety rule 11).
    */
   fail(error: Error): void {
     if (this.#failure !== undefined) return;
@@ -204,14 +220,20 @@ export class LogWriter {
     if (this.#isBusy || this.#failure !== undefined) return;
     const { state, settings } = this.#options;
     const { submitted } = this.#writes;
-    while ((this.#idleWaiters[0]?.through ?? Number.POSITIVE_INFINITY) <= this.durable.index) this.#idleWaiters.shift()?.resolve();
+    while ((this.#idleWaiters[0]?.through ?? Number.POSITIVE_INFINITY) <= this.durable.index)
+      this.#idleWaiters.shift()?.resolve();
     const isIdleAwaited = this.#idleWaiters.length > 0;
-    this.#isFlushDue ||= isIdleAwaited && this.#isDirty && this.#idleWaiters.some(({ through }) => through <= this.writtenIndex);
+    this.#isFlushDue ||=
+      isIdleAwaited && this.#isDirty && this.#idleWaiters.some(({ through }) => through <= this.writtenIndex);
     const journaled = this.inJournal?.index ?? 0;
     const hasJournaled = submitted < journaled;
     const hasNew = Math.max(submitted, journaled) < state.lastIndex;
     const isDeferralOver = this.#isDeferred && settings().flush === "batch";
-    if (this.#isDirty && (this.#isFlushDue || isDeferralOver || this.#cut !== undefined || (isIdleAwaited && !hasNew && !hasJournaled))) this.#sync(undefined);
+    if (
+      this.#isDirty &&
+      (this.#isFlushDue || isDeferralOver || this.#cut !== undefined || (isIdleAwaited && !hasNew && !hasJournaled))
+    )
+      this.#sync(undefined);
     else if (this.#cut !== undefined && !hasJournaled) this.#run(this.#cutFiles(this.#cut));
     else if (this.#cut !== undefined) this.#writeNext();
     else if (hasNew && this.#isDataFormatDue) this.#run(this.#raiseDataFormat());
@@ -248,7 +270,10 @@ export class LogWriter {
     this.#isDeferred = isDeferred;
   }
 
-  /** Writes the new entries to the journal, but only if they are small and everything before them is synced. Returns whether the write has begun. */
+  /**
+   * Writes the new entries to the journal, but only if they are small and everything before them is synced. Returns
+   * whether the write has begun.
+   */
   #writeToJournal(): boolean {
     const { state, settings } = this.#options;
     const { inJournal } = this;
@@ -272,8 +297,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes the next write group to its segment. If the file of that segment is not open, syncs the previous file or opens the new one instead. A later step
-   * then writes the group.
+   * Writes the next write group to its segment. If the file of that segment is not open, syncs the previous file or
+   * opens the new one instead. A later step then writes the group.
    */
   #writeNext(): void {
     const { state, window, settings } = this.#options;
@@ -285,8 +310,8 @@ export class LogWriter {
       else this.#run(this.#file.open(segment, { begins: first === segment.first }));
       return;
     }
-    // While a truncation is pending, only entries that are synced in the journal are written. Newer ones wait for the checkpoint that makes this log's entries
-    // in the journal void.
+    // While a truncation is pending, only entries that are synced in the journal are written. Newer ones wait for the
+    // checkpoint that makes this log's entries in the journal void.
     const through = this.#cut === undefined ? segment.last : this.safeIndex;
     const { written, mark } = this.#writes;
     const group = takeWriteGroup(segment, window, { first, through, position: written.place.position }, mark);
@@ -327,7 +352,8 @@ export class LogWriter {
       if (this.#file.isUnnamed) return this.#run(this.#nameSegment(group));
       this.#synced();
       this.inJournal?.written(this.durable.index);
-      // A reset may have moved the end beyond the files. Until its checkpoint is on disk, recovery would take that end for proof of missing entries.
+      // A reset may have moved the end beyond the files. Until its checkpoint is on disk, recovery would take that end
+      // for proof of missing entries.
       if (this.#cut === undefined) this.#options.endNote?.write(this.durable);
       if (this.#options.checkpoint.isDueAfter(this.#bytesSinceCheckpoint)) this.#checkpointSoon();
       this.#reportGroup(group);
@@ -336,8 +362,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes a checkpoint that names the new segment, then reports the group. The name of the file is synced first, because a segment that is in the checkpoint
-   * and missing on disk counts as damage.
+   * Writes a checkpoint that names the new segment, then reports the group. The name of the file is synced first,
+   * because a segment that is in the checkpoint and missing on disk counts as damage.
    */
   async #nameSegment(group: PendingGroup | undefined): Promise<void> {
     const { files, folder, checkpoint } = this.#options;
@@ -360,7 +386,8 @@ export class LogWriter {
 
   /** Reports the group without the entries that were truncated since it was written. */
   #reportGroup(group: PendingGroup | undefined): void {
-    if (group !== undefined && this.writtenIndex >= group.first) this.#report(logIndex(Math.min(group.last, this.writtenIndex)));
+    if (group !== undefined && this.writtenIndex >= group.first)
+      this.#report(logIndex(Math.min(group.last, this.writtenIndex)));
   }
 
   #report(index: LogIndex): void {
@@ -381,12 +408,12 @@ export class LogWriter {
   }
 
   /**
-   * Writes a checkpoint that makes the truncation permanent, then removes the truncated bytes. New entries are written only after that. If recovery finds
-   * truncated entries, it therefore knows that no newer entries were written.
+   * Writes a checkpoint that makes the truncation permanent, then removes the truncated bytes. New entries are written
+   * only after that. If recovery finds truncated entries, it therefore knows that no newer entries were written.
    */
   async #cutFiles(cut: PendingCut): Promise<void> {
-    // `written` is read before the checkpoint is written. A further truncation could lower it during that write, and the file would then become shorter than
-    // the checkpoint says.
+    // `written` is read before the checkpoint is written. A further truncation could lower it during that write, and
+    // the file would then become shorter than the checkpoint says.
     const { written } = this.#writes;
     this.#cut = undefined;
     if (this.#file.segment !== cut.kept) await this.#file.close();

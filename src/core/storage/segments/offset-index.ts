@@ -7,12 +7,16 @@ export interface Place {
   readonly position: number;
 }
 
-/** A place is saved as four numbers: log index, base offset and position of a frame, and an upper bound of the timestamps in all earlier frames. */
+/**
+ * A place is saved as four numbers: log index, base offset and position of a frame, and an upper bound of the
+ * timestamps in all earlier frames.
+ */
 const WIDTH = 4;
 
 /**
- * A sparse index of the frames in a segment. For a log index, an offset or a timestamp, it returns a place at or before the wanted frame. A search through the
- * frame headers from there finds the frame. The index can be rebuilt from the segment.
+ * A sparse index of the frames in a segment. For a log index, an offset or a timestamp, it returns a place at or before
+ * the wanted frame. A search through the frame headers from there finds the frame. The index can be rebuilt from the
+ * segment.
  */
 export class OffsetIndex {
   readonly #start: Place;
@@ -39,7 +43,10 @@ export class OffsetIndex {
     return this.#numbers.slice(0, length);
   }
 
-  /** Adds the frame at `place` if it is at least `everyBytes` after the last added frame. The segment's first frame counts as added. */
+  /**
+   * Adds the frame at `place` if it is at least `everyBytes` after the last added frame. The segment's first frame
+   * counts as added.
+   */
   offer(place: Place, maxTimestampBefore: number, everyBytes: number): void {
     if (place.position - (this.#numbers.at(-2) ?? this.#start.position) < everyBytes) return;
     this.#numbers.push(place.index, place.offset, place.position, maxTimestampBefore);
@@ -58,7 +65,10 @@ export class OffsetIndex {
     return this.#last((entry) => this.#at(entry, 2) <= position);
   }
 
-  /** Returns the last known place whose base offset is at most `offset`. The frame that contains `offset` is at this place or after it. */
+  /**
+   * Returns the last known place whose base offset is at most `offset`. The frame that contains `offset` is at this
+   * place or after it.
+   */
   atOrBeforeOffset(offset: number): Place {
     return this.#last((entry) => this.#at(entry, 1) <= offset);
   }
@@ -69,8 +79,8 @@ export class OffsetIndex {
   }
 
   /**
-   * Returns the last place for which `holds` is true, or the place of the segment's first frame if there is none. If `holds` is false for a place, it must also
-   * be false for all later places.
+   * Returns the last place for which `holds` is true, or the place of the segment's first frame if there is none. If
+   * `holds` is false for a place, it must also be false for all later places.
    */
   #last(holds: (entry: number) => boolean): Place {
     let low = 0;

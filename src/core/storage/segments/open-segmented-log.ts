@@ -7,13 +7,18 @@ import { SegmentedLog, type SegmentedLogOptions } from "./segmented-log.js";
 /**
  * Opens a log in segment files, or creates it.
  *
- * @throws QuireError DATA_FOLDER_MISMATCH when a newer release wrote the log; LOG_CORRUPT, also reported to `onDamaged`, when the log cannot be recovered;
- * REPLICA_FAILED when the log failed in this process and has entries that only the journal contains
+ * @throws QuireError DATA_FOLDER_MISMATCH when a newer release wrote the log; LOG_CORRUPT, also reported to
+ *   `onDamaged`, when the log cannot be recovered; REPLICA_FAILED when the log failed in this process and has entries
+ *   that only the journal contains
  */
 export async function openSegmentedLog(options: SegmentedLogOptions): Promise<SegmentedLog> {
   const { journal: journaled, callbacks, endNote } = options;
   const tail = journaled?.journal.tailOf(journaled.record);
-  const recovered = await recoverLog({ ...options, journalGroup: journaled?.journal.group ?? 0, noted: endNote?.last }).catch((error: unknown) => {
+  const recovered = await recoverLog({
+    ...options,
+    journalGroup: journaled?.journal.group ?? 0,
+    noted: endNote?.last,
+  }).catch((error: unknown) => {
     if (isDamage(error)) callbacks.onDamaged?.(error);
     throw error;
   });

@@ -27,9 +27,15 @@ interface SavedIndex {
   readonly numbers: readonly number[];
 }
 
-/** The most recently used segments of all logs of a broker: their files, open for reading, and the offset indexes of complete segments. */
+/**
+ * The most recently used segments of all logs of a broker: their files, open for reading, and the offset indexes of
+ * complete segments.
+ */
 export class OpenSegments {
-  /** Limits the reads of large frames in all logs. A reader asks for a megabyte, and cannot know that it will get many more. */
+  /**
+   * Limits the reads of large frames in all logs. A reader asks for a megabyte, and cannot know that it will get many
+   * more.
+   */
   readonly largeReads = new Slots(LARGE_READS_MAX);
   readonly #files: Files;
   readonly #max: number;
@@ -59,7 +65,10 @@ export class OpenSegments {
     }
   }
 
-  /** Closes the segment's file as soon as no read uses it. Called when the file is removed or shortened, or its log is closed. */
+  /**
+   * Closes the segment's file as soon as no read uses it. Called when the file is removed or shortened, or its log is
+   * closed.
+   */
   forget(segment: Segment): void {
     const open = this.#open.get(segment);
     if (open === undefined) return;
@@ -68,10 +77,18 @@ export class OpenSegments {
     if (open.users === 0) closeQuietly(open);
   }
 
-  /** Saves the offset index of a complete segment in a file beside it. The file is not synced, because the index can be rebuilt. */
+  /**
+   * Saves the offset index of a complete segment in a file beside it. The file is not synced, because the index can be
+   * rebuilt.
+   */
   async saveIndex(folder: string, segment: Segment): Promise<void> {
     if (segment.index === undefined) return;
-    const saved: SavedIndex = { first: segment.first, last: segment.last, bytes: segment.bytes, numbers: segment.index.numbers };
+    const saved: SavedIndex = {
+      first: segment.first,
+      last: segment.last,
+      bytes: segment.bytes,
+      numbers: segment.index.numbers,
+    };
     try {
       await writeFile(this.#files, `${folder}/${indexName(segment.first)}`, encodeCheckedJson(saved), { sync: false });
     } catch {
@@ -86,7 +103,12 @@ export class OpenSegments {
       this.#open.set(segment, known);
       return known;
     }
-    const open: OpenSegment = { file: this.#files.open(`${folder}/${segmentName(segment.first)}`, "read"), index: undefined, users: 0, isForgotten: false };
+    const open: OpenSegment = {
+      file: this.#files.open(`${folder}/${segmentName(segment.first)}`, "read"),
+      index: undefined,
+      users: 0,
+      isForgotten: false,
+    };
     open.file.catch(() => this.#open.get(segment) === open && this.#open.delete(segment));
     this.#open.set(segment, open);
     return open;
@@ -105,7 +127,8 @@ export class OpenSegments {
     const bytes = await this.#files.readAll(`${folder}/${indexName(segment.first)}`).catch(() => undefined);
     const saved = bytes === undefined ? undefined : (decodeCheckedJson(bytes) as SavedIndex | undefined);
     const start = { index: segment.first, offset: segment.baseOffset, position: SEGMENT_HEADER_BYTES };
-    if (saved?.first === segment.first && saved.last === segment.last && saved.bytes === segment.bytes) return new OffsetIndex(start, saved.numbers);
+    if (saved?.first === segment.first && saved.last === segment.last && saved.bytes === segment.bytes)
+      return new OffsetIndex(start, saved.numbers);
     return rebuildIndex(segment, file);
   }
 
@@ -121,8 +144,8 @@ export class OpenSegments {
 }
 
 /**
- * Builds the offset index of a segment from its frame headers. Stops at a damaged header without an error, because a read that reaches this header reports the
- * damage.
+ * Builds the offset index of a segment from its frame headers. Stops at a damaged header without an error, because a
+ * read that reaches this header reports the damage.
  */
 async function rebuildIndex(segment: Segment, file: OpenFile): Promise<OffsetIndex> {
   const index = emptyIndex(segment);

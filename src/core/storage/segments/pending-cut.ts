@@ -22,7 +22,8 @@ interface CutLog {
 /**
  * Removes truncated entries from the files of a log, after a checkpoint has made the truncation permanent.
  *
- * @param written the end of the entries in the files. It may be before the cut, because entries that the journal refused are not in the files yet
+ * @param written the end of the entries in the files. It may be before the cut, because entries that the journal
+ *   refused are not in the files yet
  */
 export async function removeCut(
   { files, folder, openSegments, state }: CutLog,
@@ -37,7 +38,8 @@ export async function removeCut(
   try {
     await shorten(files, folder, openSegments, kept, position);
   } catch (error) {
-    // The error does not matter if the log no longer contains the segment, for example because retention has removed it in the meantime.
+    // The error does not matter if the log no longer contains the segment, for example because retention has removed it
+    // in the meantime.
     if (state.segments.includes(kept)) throw error;
   }
 }
@@ -48,7 +50,13 @@ export async function removeSegment(files: Files, folder: string, segment: Segme
   await files.remove(`${folder}/${indexName(segment.first)}`);
 }
 
-async function shorten(files: Files, folder: string, openSegments: OpenSegments, segment: Segment, position: number): Promise<void> {
+async function shorten(
+  files: Files,
+  folder: string,
+  openSegments: OpenSegments,
+  segment: Segment,
+  position: number,
+): Promise<void> {
   await files.remove(`${folder}/${indexName(segment.first)}`);
   const file = await files.open(`${folder}/${segmentName(segment.first)}`, "write");
   try {

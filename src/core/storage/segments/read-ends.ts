@@ -6,8 +6,8 @@ export type FramePlace = Pick<Place, "index" | "position">;
 const ENDS_MAX = 8;
 
 /**
- * The places at which the latest reads and searches of a log have ended. Most reads continue there. From the nearest place of the offset index, they would
- * fetch a part of the previous read again.
+ * The places at which the latest reads and searches of a log have ended. Most reads continue there. From the nearest
+ * place of the offset index, they would fetch a part of the previous read again.
  */
 export class ReadEnds {
   readonly #ends: Place[] = [];
@@ -21,7 +21,10 @@ export class ReadEnds {
     return this.#ends.find((end) => end.offset === offset && end.index > segment.first && end.index <= segment.last);
   }
 
-  /** Returns the place of an entry, if it is known. The read before the first entry of a segment has ended in another file. */
+  /**
+   * Returns the place of an entry, if it is known. The read before the first entry of a segment has ended in another
+   * file.
+   */
   find(segment: Segment, index: number): FramePlace | undefined {
     return index === segment.first ? undefined : this.#ends.find((end) => end.index === index);
   }

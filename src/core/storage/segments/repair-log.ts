@@ -3,13 +3,21 @@ import { KIB } from "../../../base/limits.js";
 import type { Doubt } from "../../consensus/types.js";
 import { DIRECT_BYTES_MIN } from "../disk/direct-write.js";
 import { type OpenFile, readFully, replaceFile, syncFile, withFile, writeFully } from "../files.js";
-import { CHECKPOINT_FORMAT, CHECKPOINT_NAME, type Checkpoint, encodeCheckpoint, FAILED_NAME, UNSURE_NAME } from "./checkpoint.js";
+import {
+  CHECKPOINT_FORMAT,
+  CHECKPOINT_NAME,
+  type Checkpoint,
+  encodeCheckpoint,
+  FAILED_NAME,
+  UNSURE_NAME,
+} from "./checkpoint.js";
 import type { LogScan, LogScanOptions } from "./log-scan.js";
 import { indexName, segmentName, strayIndexesOf } from "./segment.js";
 
 /**
- * The size of a write in `rewrite`, in bytes. It must be small enough to go through the page cache. A direct write would drop the cached pages around it. After
- * a failed sync, these pages may be the only copy of bytes that are not rewritten yet.
+ * The size of a write in `rewrite`, in bytes. It must be small enough to go through the page cache. A direct write
+ * would drop the cached pages around it. After a failed sync, these pages may be the only copy of bytes that are not
+ * rewritten yet.
  */
 const REWRITE_BYTES = 64 * KIB;
 assert(REWRITE_BYTES < DIRECT_BYTES_MIN, "bytes that are written again go through the page cache");
@@ -23,15 +31,17 @@ interface RepairOptions extends LogScanOptions {
 }
 
 /**
- * Changes the files of a log to match the result of the scan. First, the valid entries after the checkpoint are synced, because the previous process may have
- * ended before their sync. Then a new checkpoint is written if necessary, for example to save a doubt. Unusable bytes are removed last.
+ * Changes the files of a log to match the result of the scan. First, the valid entries after the checkpoint are synced,
+ * because the previous process may have ended before their sync. Then a new checkpoint is written if necessary, for
+ * example to save a doubt. Unusable bytes are removed last.
  *
  * @returns whether the checkpoint on disk is up to date
  */
 export async function repairLog(options: RepairOptions): Promise<boolean> {
   const { files, folder, names, scan, doubt, isCheckpointDue } = options;
   if (scan.isTailUnsynced) await syncTail(options);
-  // A crash during the removal of a segment can leave its offset index. No sync is needed, because the next recovery would remove the file again.
+  // A crash during the removal of a segment can leave its offset index. No sync is needed, because the next recovery
+  // would remove the file again.
   for (const name of strayIndexesOf(names)) await files.remove(`${folder}/${name}`);
   const hasGarbage = scan.isTailCut || scan.removed.size > 0 || MARKS.some((name) => names.includes(name));
   if (!isCheckpointDue && !hasGarbage && scan.doubt === undefined && !scan.isHeadUnnamed) return !scan.isTailUnsynced;
@@ -51,11 +61,16 @@ async function syncTail({ files, folder, checkpoint, isUnsure, scan }: RepairOpt
   await files.syncFolder(folder);
 }
 
-/** Reads bytes and writes them again. After a failed sync, the kernel may treat them as already written, and the next sync would then omit them. */
+/**
+ * Reads bytes and writes them again. After a failed sync, the kernel may treat them as already written, and the next
+ * sync would then omit them.
+ */
 async function rewrite(file: OpenFile, { from, to }: { from: number; to: number }): Promise<void> {
   for (let at = from; at < to; at += REWRITE_BYTES) {
     const bytes = await readFully(file, Buffer.allocUnsafe(Math.min(REWRITE_BYTES, to - at)), at);
-    await new Promise<void>((resolve, reject) => writeFully(file, [bytes], at, (error) => (error === null ? resolve() : reject(error))));
+    await new Promise<void>((resolve, reject) =>
+      writeFully(file, [bytes], at, (error) => (error === null ? resolve() : reject(error))),
+    );
   }
 }
 

@@ -22,7 +22,10 @@ export class SegmentFile {
   #file: OpenFile | undefined;
   /** The start of the last write, if that may have done the work of the next sync. */
   #syncBeginMs: number | undefined;
-  /** Whether the segment is missing from the checkpoint on disk. If so, entries that only this segment contains must not be reported yet. */
+  /**
+   * Whether the segment is missing from the checkpoint on disk. If so, entries that only this segment contains must not
+   * be reported yet.
+   */
   isUnnamed = false;
 
   constructor(options: SegmentFileOptions) {
@@ -34,7 +37,10 @@ export class SegmentFile {
     return this.#segment;
   }
 
-  /** Closes the file of the previous segment, which must be synced, and opens the file of this one. `begins`: whether the file has to be created. */
+  /**
+   * Closes the file of the previous segment, which must be synced, and opens the file of this one. `begins`: whether
+   * the file has to be created.
+   */
   async open(segment: Segment, { begins }: { readonly begins: boolean }): Promise<void> {
     const { files, folder } = this.#options;
     const former = this.#file;

@@ -1,14 +1,21 @@
 /** Reads segments during recovery, when a file may contain bytes that are not frames. */
 
 import { MIB } from "../../../base/limits.js";
-import { contentAt, FRAME_HEADER_BYTES_MAX, FRAME_MAGIC, type FrameHeader, isContentIntact, readFrameHeader } from "../../../base/records/frame-codec.js";
+import {
+  contentAt,
+  FRAME_HEADER_BYTES_MAX,
+  FRAME_MAGIC,
+  type FrameHeader,
+  isContentIntact,
+  readFrameHeader,
+} from "../../../base/records/frame-codec.js";
 import { type OpenFile, readFully } from "../files.js";
 
 const CHUNK_BYTES = MIB;
 
 /**
- * A buffer that all chunks of a scan share. A broker may read gigabytes when it starts. With a new buffer for each chunk, hundreds of megabytes would wait
- * for garbage collection.
+ * A buffer that all chunks of a scan share. A broker may read gigabytes when it starts. With a new buffer for each
+ * chunk, hundreds of megabytes would wait for garbage collection.
  */
 class ChunkMemory {
   #memory: Buffer = Buffer.alloc(0);
@@ -21,8 +28,9 @@ class ChunkMemory {
 }
 
 /**
- * The position at which `scanFrames` ended, and the reason. `end`: the file ends after a frame. `bad`: the next bytes are not the next frame of the log.
- * `stale`: the next frame is an entry that was truncated or discarded earlier. `newer`: a later release wrote the next frame.
+ * The position at which `scanFrames` ended, and the reason. `end`: the file ends after a frame. `bad`: the next bytes
+ * are not the next frame of the log. `stale`: the next frame is an entry that was truncated or discarded earlier.
+ * `newer`: a later release wrote the next frame.
  */
 export interface ScanEnd {
   readonly position: number;
@@ -30,8 +38,8 @@ export interface ScanEnd {
 }
 
 /**
- * Reads the frames from `position` to `size`, and calls `accept` with the header of each valid frame. Stops at the first frame that is damaged, that a newer
- * release wrote, or for which `judge` does not return `next`.
+ * Reads the frames from `position` to `size`, and calls `accept` with the header of each valid frame. Stops at the
+ * first frame that is damaged, that a newer release wrote, or for which `judge` does not return `next`.
  */
 export async function scanFrames(
   file: OpenFile,
@@ -63,8 +71,14 @@ export async function scanFrames(
   return { position: at, why: "end" };
 }
 
-/** Searches all bytes from `position` to `size`, and calls `found` for every frame header that this release can read. */
-export async function findHeaders(file: OpenFile, { position, size }: { position: number; size: number }, found: (header: FrameHeader) => void): Promise<void> {
+/**
+ * Searches all bytes from `position` to `size`, and calls `found` for every frame header that this release can read.
+ */
+export async function findHeaders(
+  file: OpenFile,
+  { position, size }: { position: number; size: number },
+  found: (header: FrameHeader) => void,
+): Promise<void> {
   const memory = new ChunkMemory();
   let at = position;
   while (at < size) {

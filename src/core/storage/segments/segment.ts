@@ -1,5 +1,6 @@
 /**
- * A segment is one file of a log. Its name is the log index of its first frame. A header of 64 bytes precedes the frames. Numbers are little-endian:
+ * A segment is one file of a log. Its name is the log index of its first frame. A header of 64 bytes precedes the
+ * frames. Numbers are little-endian:
  *
  * | at | bytes | field |
  * | --- | --- | --- |
@@ -50,12 +51,15 @@ export interface Segment extends Omit<SegmentStart, "createdMs"> {
   lastTerm: Term;
   endOffset: Offset;
   maxTimestampMs: number;
-  /** The offset index, usually kept here only while the log writes to this segment. If it is undefined, a read that needs the index loads or rebuilds it. */
+  /**
+   * The offset index, usually kept here only while the log writes to this segment. If it is undefined, a read that
+   * needs the index loads or rebuilds it.
+   */
   index: OffsetIndex | undefined;
 }
 
-// The fields are listed one by one to save memory: if an object is created by spreading another, V8 gives it a hidden class of its own, which takes several
-// hundred bytes.
+// The fields are listed one by one to save memory: if an object is created by spreading another, V8 gives it a hidden
+// class of its own, which takes several hundred bytes.
 export const segmentOfExtent = (extent: SegmentExtent, index: OffsetIndex | undefined): Segment => ({
   first: extent.first,
   previousTerm: extent.previousTerm,
@@ -121,14 +125,20 @@ export function decodeSegmentHeader(bytes: Buffer): { start: SegmentStart; group
   if (bytes.readUInt32LE(CRC_AT) !== crc32(bytes.subarray(0, CRC_AT))) return undefined;
   if (bytes.readUInt32LE(4) !== VERSION) return "newer";
   const number = (i: number): number => Number(bytes.readBigInt64LE(8 + 8 * i));
-  const start = { first: logIndex(number(0)), previousTerm: term(number(1)), baseOffset: offset(number(2)), createdMs: number(3) };
+  const start = {
+    first: logIndex(number(0)),
+    previousTerm: term(number(1)),
+    baseOffset: offset(number(2)),
+    createdMs: number(3),
+  };
   return { start, group: number(4) };
 }
 
 export const corruptSegment = (segment: Segment, position: number, problem: string): QuireError =>
   new QuireError(
     "LOG_CORRUPT",
-    `segment ${segment.first} of a log cannot be read at byte ${position} (${problem}); other replicas may still have the lost entries`,
+    `segment ${segment.first} of a log cannot be read at byte ${position} (${problem}); ` +
+      "other replicas may still have the lost entries",
     {
       details: { segment: segment.first, position, problem },
     },

@@ -27,7 +27,9 @@ import type { RecoveredLog } from "./recover-log.js";
 import { mergeDoubts } from "./recovery-rules.js";
 
 export interface SegmentedLogOptions {
-  /** Must be a `RetryingFiles`, which repeats a read after a temporary error and reports a persistent error as damage. */
+  /**
+   * Must be a `RetryingFiles`, which repeats a read after a temporary error and reports a persistent error as damage.
+   */
   readonly files: Files;
   /** The folder for the files of this log only. Created if it does not exist. */
   readonly folder: string;
@@ -44,17 +46,23 @@ export interface SegmentedLogOptions {
   /** Receives the duration of each sync of a segment, in seconds. */
   readonly syncSeconds: Histogram;
   /**
-   * Whether the replica is new and has acknowledged nothing. Its folder may then be missing or empty. For any other replica, a missing or empty folder means
-   * that the log is lost.
+   * Whether the replica is new and has acknowledged nothing. Its folder may then be missing or empty. For any other
+   * replica, a missing or empty folder means that the log is lost.
    */
   readonly isNew: boolean;
   /** The id of the machine's current boot; empty if unknown. Only used with `flush: interval`. */
   readonly bootId: string;
-  /** Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0 would treat as damage. */
+  /**
+   * Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0
+   * would treat as damage.
+   */
   readonly raiseDataFormat: () => Promise<void>;
   /** The saved end of the log, by which recovery can detect that the log was cut off. */
   readonly endNote?: EndNote;
-  /** The journal that all logs of a broker share for small appends, and the replica that identifies this log's entries in it. */
+  /**
+   * The journal that all logs of a broker share for small appends, and the replica that identifies this log's entries
+   * in it.
+   */
   readonly journal?: { readonly journal: Journal; readonly record: ReplicaRecord };
 }
 
@@ -100,32 +108,51 @@ export class SegmentedLog implements Log {
       settings: () => this.#settings,
       checkpoint: this.#checkpoint,
       durable,
-      openJournal: journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due })),
+      openJournal:
+        journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due })),
       endNote,
       markDeferred: (isDeferred) => this.#markDeferred(isDeferred),
       raiseDataFormat,
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
     });
-    this.#reader = new LogReader({ folder, state, window, openSegments, writtenIndex: () => this.#writer.writtenIndex });
-    this.#reads = new LogReads({ state, window, reader: this.#reader, onDamaged: (error) => callbacks.onDamaged?.(error) });
+    this.#reader = new LogReader({
+      folder,
+      state,
+      window,
+      openSegments,
+      writtenIndex: () => this.#writer.writtenIndex,
+    });
+    this.#reads = new LogReads({
+      state,
+      window,
+      reader: this.#reader,
+      onDamaged: (error) => callbacks.onDamaged?.(error),
+    });
   }
 
   /**
-   * Appends the entries that only the journal contains. Resolves when these entries and the log's doubt, if any, are on disk.
+   * Appends the entries that only the journal contains. Resolves when these entries and the log's doubt, if any, are on
+   * disk.
    *
-   * If the log is in doubt, later recoveries ignore all its current entries in the journal. Some of these entries may be unreadable now, but readable to a
-   * later process, which must not append them.
+   * If the log is in doubt, later recoveries ignore all its current entries in the journal. Some of these entries may
+   * be unreadable now, but readable to a later process, which must not append them.
    *
-   * The same holds if the journal has failed. Its last group may contain entries of this log that only a later process finds.
+   * The same holds if the journal has failed. Its last group may contain entries of this log that only a later process
+   * finds.
    *
-   * Lowers `Checkpoint.voidThrough` if it is above `Journal.group`. A higher value would make recovery ignore entries that the log adds to the journal later.
+   * Lowers `Checkpoint.voidThrough` if it is above `Journal.group`. A higher value would make recovery ignore entries
+   * that the log adds to the journal later.
    */
   async replay(replay: Replay, journal: Pick<Journal, "group" | "isOpen">): Promise<void> {
     if (replay.frames.length > 0) this.append(replay.frames.map(copyOf));
     await this.#writer.idle();
     const { inJournal } = this.#writer;
-    if (inJournal === undefined || (this.#doubt === undefined && journal.isOpen && inJournal.voidThrough <= journal.group)) return;
+    if (
+      inJournal === undefined ||
+      (this.#doubt === undefined && journal.isOpen && inJournal.voidThrough <= journal.group)
+    )
+      return;
     inJournal.void();
     await this.#orFail(this.#checkpoint.write());
     inJournal.voided();
@@ -181,10 +208,16 @@ export class SegmentedLog implements Log {
 
   truncate(from: LogIndex): void {
     this.#assertUsable();
-    assert(from > this.logStart.index, () => `cannot truncate from ${from}: the log begins after ${this.logStart.index}`);
+    assert(
+      from > this.logStart.index,
+      () => `cannot truncate from ${from}: the log begins after ${this.logStart.index}`,
+    );
     if (from > this.lastIndex) return;
     this.#isChanged = true;
-    const removed = this.#state.cut(from, cutPlaceOf({ ...this.#options, state: this.#state, window: this.#window }, from));
+    const removed = this.#state.cut(
+      from,
+      cutPlaceOf({ ...this.#options, state: this.#state, window: this.#window }, from),
+    );
     this.#window.cut(from);
     this.#reads.repeat(removed);
     this.#syncedIndex = logIndex(Math.min(this.#syncedIndex, from - 1));
@@ -195,7 +228,13 @@ export class SegmentedLog implements Log {
     return this.#reads.readCached(from, through, bytesMax, detail);
   }
 
-  read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole", memory?: Buffer): Promise<Frame[]> {
+  read(
+    from: LogIndex,
+    through: LogIndex,
+    bytesMax: number,
+    detail: ReadDetail = "whole",
+    memory?: Buffer,
+  ): Promise<Frame[]> {
     return this.#reads.read(from, through, bytesMax, detail, memory);
   }
 
@@ -238,13 +277,16 @@ export class SegmentedLog implements Log {
     const limit = isDeferred ? through : Math.min(through, this.#syncedIndex);
     const end = this.segments().findLast(({ last }) => last.index <= limit)?.last.index;
     if (end === undefined) return this.logStart;
-    // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because the records may be years old.
+    // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because
+    // the records may be years old.
     if (isDeferred) await this.#writer.idle(this.lastIndex);
     // Synced entries may be only in the journal.
     else if (end > this.#writer.durable.index) await this.#writer.idle(end);
     this.#assertUsable();
-    // A truncation during the wait may have made the segment the newest again. The replica may have no snapshot at the end of an earlier one.
-    if (end > this.#writer.durable.index || !this.segments().some(({ last }) => last.index === end)) return this.logStart;
+    // A truncation during the wait may have made the segment the newest again. The replica may have no snapshot at the
+    // end of an earlier one.
+    if (end > this.#writer.durable.index || !this.segments().some(({ last }) => last.index === end))
+      return this.logStart;
     const dropped = this.#state.drop(end);
     const { logStart } = this;
     this.#reads.repeat(dropped);
@@ -275,7 +317,10 @@ export class SegmentedLog implements Log {
     this.#settings = settings;
   }
 
-  /** Syncs all entries, writes a checkpoint if necessary, and closes the files. After a failed write or sync, only closes the files. */
+  /**
+   * Syncs all entries, writes a checkpoint if necessary, and closes the files. After a failed write or sync, only
+   * closes the files.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -286,7 +331,8 @@ export class SegmentedLog implements Log {
     if (this.#writer.failure === undefined) await this.#writer.idle().catch(() => undefined);
     if (this.#writer.failure === undefined && this.#isChanged) {
       this.#deferredIn = undefined;
-      // Recovery can ignore this log's entries in the journal, because the segments contain all entries. Journal files may remain if other logs need them.
+      // Recovery can ignore this log's entries in the journal, because the segments contain all entries. Journal files
+      // may remain if other logs need them.
       this.#writer.inJournal?.void();
       await this.#checkpoint.write().catch((error: Error) => this.#writer.fail(error));
     }
@@ -303,8 +349,9 @@ export class SegmentedLog implements Log {
   }
 
   /**
-   * Reports the failure, and writes the file `failed`, which makes the next recovery discard all entries that are not known to be synced. After a failed sync,
-   * the page cache may contain pages that are not on disk. The file itself needs no sync, because the page cache keeps it as long as those pages.
+   * Reports the failure, and writes the file `failed`, which makes the next recovery discard all entries that are not
+   * known to be synced. After a failed sync, the page cache may contain pages that are not on disk. The file itself
+   * needs no sync, because the page cache keeps it as long as those pages.
    */
   #failed(error: Error): void {
     const { files, folder, callbacks } = this.#options;
@@ -350,9 +397,13 @@ export class SegmentedLog implements Log {
     if (this.#closing !== undefined) throw new QuireError("SHUTTING_DOWN", "the log is being closed");
     const { failure } = this.#writer;
     if (failure === undefined) return;
-    throw new QuireError("REPLICA_FAILED", `this log stopped after an error: ${failure.message}; correct the problem with the disk, then restart the broker`, {
-      cause: failure,
-    });
+    throw new QuireError(
+      "REPLICA_FAILED",
+      `this log stopped after an error: ${failure.message}; correct the problem with the disk, then restart the broker`,
+      {
+        cause: failure,
+      },
+    );
   }
 }
 

@@ -8,8 +8,8 @@ import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segme
 import type { PendingGroup } from "./write-state.js";
 
 /**
- * A write group ends after this many chunks. One `writev` accepts at most 1,024. The difference leaves room for the segment's header and the chunks of the
- * last frame.
+ * A write group ends after this many chunks. One `writev` accepts at most 1,024. The difference leaves room for the
+ * segment's header and the chunks of the last frame.
  */
 const CHUNKS_MAX = 1_000;
 const BYTES_MAX = 4 * MIB;
@@ -31,10 +31,15 @@ interface GroupRequest {
 }
 
 /**
- * Returns the next write group of a segment. The frame headers are encoded here, because they contain the number of the group, which is known only now. The
- * bodies are not copied.
+ * Returns the next write group of a segment. The frame headers are encoded here, because they contain the number of the
+ * group, which is known only now. The bodies are not copied.
  */
-export function takeWriteGroup(segment: Segment, window: TailWindow, { first, through, position }: GroupRequest, mark: WriteGroupMark): WriteGroup {
+export function takeWriteGroup(
+  segment: Segment,
+  window: TailWindow,
+  { first, through, position }: GroupRequest,
+  mark: WriteGroupMark,
+): WriteGroup {
   const { frames, headerBytes } = framesOfGroup(window, first, Math.min(segment.last, through));
   const last = frames.at(-1);
   assert(last !== undefined, "a write group has a frame");
@@ -52,7 +57,15 @@ export function takeWriteGroup(segment: Segment, window: TailWindow, { first, th
     end += frameBytes(frame);
   }
   const start = begins ? 0 : position;
-  return { first, last: last.index, end: { position: end, offset: endOffsetOf(last) }, chunks, position: start, bytes: end - start, frames: frames.length };
+  return {
+    first,
+    last: last.index,
+    end: { position: end, offset: endOffsetOf(last) },
+    chunks,
+    position: start,
+    bytes: end - start,
+    frames: frames.length,
+  };
 }
 
 function framesOfGroup(window: TailWindow, first: LogIndex, last: number): { frames: Frame[]; headerBytes: number } {

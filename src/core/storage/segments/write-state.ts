@@ -3,8 +3,8 @@ import type { WriteGroupMark } from "../../../base/records/frame-codec.js";
 import type { Durable, EntryPlace } from "./log-state.js";
 
 /**
- * The entries of a write group that is being written. A truncation during the write lowers `last` and `end`. If `last` is then below `first`, the group
- * contains no entries any more.
+ * The entries of a write group that is being written. A truncation during the write lowers `last` and `end`. If `last`
+ * is then below `first`, the group contains no entries any more.
  */
 export interface PendingGroup {
   readonly first: LogIndex;
@@ -47,7 +47,10 @@ export class WriteState {
     return this.#submitted;
   }
 
-  /** The write group of the next frame, and the frame's position in it. No write group with a higher number is on disk, not even in part. */
+  /**
+   * The write group of the next frame, and the frame's position in it. No write group with a higher number is on disk,
+   * not even in part.
+   */
   get mark(): WriteGroupMark {
     return { group: this.#groupNumber, groupPosition: this.#groupPosition };
   }
@@ -111,8 +114,9 @@ export class WriteState {
   }
 
   /**
-   * The last write group with frames that may be on disk. A removal of synced entries also discards an unsynced group after them. If a checkpoint did not cover
-   * that group, recovery would take its frames for proof that synced entries are missing.
+   * The last write group with frames that may be on disk. A removal of synced entries also discards an unsynced group
+   * after them. If a checkpoint did not cover that group, recovery would take its frames for proof that synced entries
+   * are missing.
    */
   get #lastUsedGroup(): number {
     return this.#groupPosition > 0 ? this.#groupNumber : this.#durable.group;

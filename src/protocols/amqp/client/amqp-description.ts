@@ -5,7 +5,9 @@ import type { BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "../model/
 type WithJson<Spec> = Omit<Spec, "arguments" | "authors"> & { readonly arguments: Readonly<Record<string, unknown>> };
 
 /** Makes all but the named fields optional. */
-type Given<Fields, Name extends keyof Fields> = Pick<Fields, Name> & { readonly [Other in Exclude<keyof Fields, Name>]?: Fields[Other] | undefined };
+type Given<Fields, Name extends keyof Fields> = Pick<Fields, Name> & {
+  readonly [Other in Exclude<keyof Fields, Name>]?: Fields[Other] | undefined;
+};
 
 /** The AMQP objects by their kind, as lists return them. */
 export interface AmqpObjects {
@@ -26,12 +28,18 @@ export interface AmqpQueueStorage {
   readonly ownsTopic?: boolean | undefined;
 }
 
-/** By default, an object is in the virtual host `/` and durable, an exchange is `direct`, and a binding leads to a queue. */
+/**
+ * By default, an object is in the virtual host `/` and durable, an exchange is `direct`, and a binding leads to a
+ * queue.
+ */
 export interface AmqpDeclarations {
   readonly vhost: VhostSpec;
   readonly policy: Given<AmqpObjects["policy"], "name" | "pattern" | "definition">;
   readonly exchange: Given<WithJson<ExchangeSpec>, "name">;
-  readonly queue: Given<Pick<AmqpObjects["queue"], "vhost" | "name" | "durable" | "arguments"> & { readonly attach: AmqpQueueStorage }, "name">;
+  readonly queue: Given<
+    Pick<AmqpObjects["queue"], "vhost" | "name" | "durable" | "arguments"> & { readonly attach: AmqpQueueStorage },
+    "name"
+  >;
   readonly binding: Given<WithJson<BindingSpec>, "source" | "destination">;
 }
 

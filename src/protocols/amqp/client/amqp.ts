@@ -41,7 +41,10 @@ export interface AmqpPageOptions extends ListAmqpOptions {
 }
 
 export interface ImportDefinitionsOptions extends CallLimits {
-  /** The virtual host for the definitions of a single one. Of other definitions, only this virtual host and its users are imported. */
+  /**
+   * The virtual host for the definitions of a single one. Of other definitions, only this virtual host and its users
+   * are imported.
+   */
   readonly vhost?: string | undefined;
   /** Whether to report the outcomes without changing anything. */
   readonly dryRun?: boolean | undefined;
@@ -54,7 +57,9 @@ interface ListDetails {
 }
 
 /** @internal */
-type StoredObjects = { readonly [Kind in AmqpKind]: readonly (ObjectLists<ListedObjects["queue"]>[Kind][number] & WithAuthorship)[] };
+type StoredObjects = {
+  readonly [Kind in AmqpKind]: readonly (ObjectLists<ListedObjects["queue"]>[Kind][number] & WithAuthorship)[];
+};
 
 const LIST_NAMES = ["vhost", "contains", "source", ...LIMIT_NAMES];
 const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
@@ -69,7 +74,9 @@ const FIELDS: { readonly [Kind in AmqpKind]: Record<keyof AmqpDeclarations[Kind]
   binding: { vhost: "/", source: "", destination: "", destinationType: "queue", routingKey: "", arguments: {} },
 };
 
-/** Administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. `Quire.amqp` returns this object. */
+/**
+ * Administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. `Quire.amqp` returns this object.
+ */
 export class AmqpAdmin {
   readonly #calls: Calls;
   readonly #options: ClientOptions;
@@ -80,22 +87,44 @@ export class AmqpAdmin {
     this.#options = options;
   }
 
-  /** Returns the objects that the user may describe, sorted by virtual host and name. @throws QuireError VHOST_NOT_FOUND */
+  /**
+   * Returns the objects that the user may describe, sorted by virtual host and name.
+   *
+   * @throws QuireError VHOST_NOT_FOUND
+   */
   async list<Kind extends AmqpKind>(kind: Kind, options: ListAmqpOptions = {}): Promise<AmqpObjects[Kind][]> {
     checkNames("list", options, LIST_NAMES);
     return (await this.#all(kind, options)).map(withJson<Kind>);
   }
 
   /** Like `list`, for one page. */
-  async page<Kind extends AmqpKind>(kind: Kind, options: AmqpPageOptions = {}): Promise<StatisticsPage<AmqpObjects[Kind]>> {
+  async page<Kind extends AmqpKind>(
+    kind: Kind,
+    options: AmqpPageOptions = {},
+  ): Promise<StatisticsPage<AmqpObjects[Kind]>> {
     checkNames("page", options, ["order", "pageSize", "after", ...LIST_NAMES]);
-    const page = await this.#page(kind, { ...options, pageSize: checkNumber("pageSize", options.pageSize ?? PAGE_SIZE.value, PAGE_SIZE) });
+    const page = await this.#page(kind, {
+      ...options,
+      pageSize: checkNumber("pageSize", options.pageSize ?? PAGE_SIZE.value, PAGE_SIZE),
+    });
     return { ...page, items: page.items.map(withJson<Kind>) };
   }
 
-  /** Creates an object unless an equal one exists, or replaces a policy. @throws QuireError PRECONDITION_FAILED, and VHOST_NOT_FOUND and the like */
-  async declare<Kind extends AmqpKind>(kind: Kind, declaration: AmqpDeclarations[Kind], callLimits: CallLimits = {}): Promise<void> {
-    await this.declareExactly(objectOf(kind, declaration), "attach" in declaration ? declaration.attach : undefined, callLimits);
+  /**
+   * Creates an object unless an equal one exists, or replaces a policy.
+   *
+   * @throws QuireError PRECONDITION_FAILED, and VHOST_NOT_FOUND and the like
+   */
+  async declare<Kind extends AmqpKind>(
+    kind: Kind,
+    declaration: AmqpDeclarations[Kind],
+    callLimits: CallLimits = {},
+  ): Promise<void> {
+    await this.declareExactly(
+      objectOf(kind, declaration),
+      "attach" in declaration ? declaration.attach : undefined,
+      callLimits,
+    );
   }
 
   /**
@@ -109,7 +138,11 @@ export class AmqpAdmin {
     options: CallLimits & { readonly ifUnused?: boolean; readonly ifEmpty?: boolean } = {},
   ): Promise<number> {
     checkNames("delete", options, ["ifUnused", "ifEmpty", ...LIMIT_NAMES]);
-    const request = { object: objectMessage(objectOf(kind, name)), ifUnused: options.ifUnused, ifEmpty: options.ifEmpty };
+    const request = {
+      object: objectMessage(objectOf(kind, name)),
+      ifUnused: options.ifUnused,
+      ifEmpty: options.ifEmpty,
+    };
     let mayBeDeleted = false;
     try {
       const answer = await this.#change(amqpService.DeleteAmqpObject, request, options, () => {
@@ -125,11 +158,13 @@ export class AmqpAdmin {
   /** Removes the ready messages of a queue, and returns their number. @throws QuireError QUEUE_NOT_FOUND */
   async purge(queue: AmqpNames["queue"], callLimits: CallLimits = {}): Promise<number> {
     checkNames("purge", queue, ["vhost", "name"]);
-    return (await this.#change(amqpService.PurgeAmqpQueue, { vhost: queue.vhost ?? "/", name: queue.name }, callLimits)).messages;
+    return (await this.#change(amqpService.PurgeAmqpQueue, { vhost: queue.vhost ?? "/", name: queue.name }, callLimits))
+      .messages;
   }
 
   /**
-   * Creates the missing objects from RabbitMQ's definitions, and returns the outcome for each object. It changes no existing object, so it can be repeated.
+   * Creates the missing objects from RabbitMQ's definitions, and returns the outcome for each object. It changes no
+   * existing object, so it can be repeated.
    *
    * @param definitions the parsed JSON of `rabbitmqctl export_definitions`
    * @throws QuireError INVALID_FIELD and ENCRYPTION_REQUIRED before any change
@@ -137,11 +172,16 @@ export class AmqpAdmin {
   async importDefinitions(definitions: unknown, options: ImportDefinitionsOptions = {}): Promise<ImportEntry[]> {
     checkNames("importDefinitions", options, ["vhost", "dryRun", "onProgress", ...LIMIT_NAMES]);
     const file = readDefinitions(definitions, options.vhost);
-    if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== "")) throw plaintextError("a password hash");
+    if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== ""))
+      throw plaintextError("a password hash");
     const entries = new Map<string, ImportEntry>();
     let done = 0;
     for (const part of definitionsParts(file)) {
-      const answer = await this.#change(amqpService.ImportDefinitions, { json: part.json, dryRun: options.dryRun }, options);
+      const answer = await this.#change(
+        amqpService.ImportDefinitions,
+        { json: part.json, dryRun: options.dryRun },
+        options,
+      );
       for (const entry of answer.entries) {
         // Later parts repeat the objects that they refer to.
         const key = JSON.stringify([entry.kind, entry.vhost, entry.name]);
@@ -153,8 +193,14 @@ export class AmqpAdmin {
     return [...entries.values()];
   }
 
-  /** Returns the stored objects in the format of RabbitMQ's definitions, without users. @throws QuireError VHOST_NOT_FOUND */
-  async exportDefinitions(options: CallLimits & { readonly vhost?: string | undefined } = {}): Promise<Record<string, unknown>> {
+  /**
+   * Returns the stored objects in the format of RabbitMQ's definitions, without users.
+   *
+   * @throws QuireError VHOST_NOT_FOUND
+   */
+  async exportDefinitions(
+    options: CallLimits & { readonly vhost?: string | undefined } = {},
+  ): Promise<Record<string, unknown>> {
     checkNames("exportDefinitions", options, ["vhost", ...LIMIT_NAMES]);
     return definitionsJson(await this.storedObjects(options), options.vhost);
   }
@@ -175,18 +221,30 @@ export class AmqpAdmin {
     callLimits: CallLimits,
     restored: WithAuthorship = {},
   ): Promise<void> {
-    if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic") await this.#checkQueueTypesEnabled(callLimits);
-    await this.#change(amqpService.DeclareAmqpObject, { object: objectMessage(object), ...(attach && { attach }), ...restored }, callLimits);
+    if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic")
+      await this.#checkQueueTypesEnabled(callLimits);
+    await this.#change(
+      amqpService.DeclareAmqpObject,
+      { object: objectMessage(object), ...(attach && { attach }), ...restored },
+      callLimits,
+    );
   }
 
   /** A broker of release 0.3.0 would ignore the default type. */
   async #checkQueueTypesEnabled({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): Promise<void> {
-    const { metadata } = await this.#calls.call(clusterService.GetMetadata, { pageSize: 1 }, { timeoutMs, ...(signal && { signal }) });
+    const { metadata } = await this.#calls.call(
+      clusterService.GetMetadata,
+      { pageSize: 1 },
+      { timeoutMs, ...(signal && { signal }) },
+    );
     const level = Math.max(1, metadata?.featureLevel ?? 0);
     if (level < AMQP_RULES_LEVEL) throw amqpNotEnabled(level, "a default queue type", AMQP_RULES_LEVEL);
   }
 
-  async #all<Kind extends AmqpKind>(kind: Kind, options: ListAmqpOptions & ListDetails): Promise<ListedObjects[Kind][]> {
+  async #all<Kind extends AmqpKind>(
+    kind: Kind,
+    options: ListAmqpOptions & ListDetails,
+  ): Promise<ListedObjects[Kind][]> {
     const items: ListedObjects[Kind][] = [];
     let after: string | undefined;
     do {
@@ -197,11 +255,30 @@ export class AmqpAdmin {
     return items;
   }
 
-  async #page<Kind extends AmqpKind>(kind: Kind, options: AmqpPageOptions & ListDetails): Promise<StatisticsPage<ListedObjects[Kind]>> {
+  async #page<Kind extends AmqpKind>(
+    kind: Kind,
+    options: AmqpPageOptions & ListDetails,
+  ): Promise<StatisticsPage<ListedObjects[Kind]>> {
     const { vhost, contains, source, order, withoutStatus, withAuthors, pageSize, after: pageToken } = options;
-    const request = { kind, vhost, contains, source, fullestFirst: order === "ready", withoutStatus, withAuthors, pageSize, pageToken };
-    const { objects, total, nextPageToken } = await this.#calls.callUpgraded(amqpService.ListAmqpObjects, request, options).catch(explainUnsupported);
-    return { items: objects.map((message) => ({ ...objectFrom(kind, message), ...authorshipIn(message) })), total, next: nextPageToken || undefined };
+    const request = {
+      kind,
+      vhost,
+      contains,
+      source,
+      fullestFirst: order === "ready",
+      withoutStatus,
+      withAuthors,
+      pageSize,
+      pageToken,
+    };
+    const { objects, total, nextPageToken } = await this.#calls
+      .callUpgraded(amqpService.ListAmqpObjects, request, options)
+      .catch(explainUnsupported);
+    return {
+      items: objects.map((message) => ({ ...objectFrom(kind, message), ...authorshipIn(message) })),
+      total,
+      next: nextPageToken || undefined,
+    };
   }
 
   #change<Request, Response>(
@@ -211,20 +288,30 @@ export class AmqpAdmin {
     onOutcomeUnknown = () => {},
   ): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
-    return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown).catch(explainUnsupported);
+    return this.#calls
+      .callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown)
+      .catch(explainUnsupported);
   }
 }
 
 function objectOf(kind: AmqpKind, given: object): AmqpObject {
   checkNames(`the ${kind}`, given, Object.keys(FIELDS[kind]));
-  const fields: Record<string, unknown> = { ...FIELDS[kind], ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) };
-  return { kind, spec: { ...fields, ...("arguments" in fields && { arguments: tableOfJson(fields["arguments"] as object) }) } } as AmqpObject;
+  const fields: Record<string, unknown> = {
+    ...FIELDS[kind],
+    ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)),
+  };
+  return {
+    kind,
+    spec: { ...fields, ...("arguments" in fields && { arguments: tableOfJson(fields["arguments"] as object) }) },
+  } as AmqpObject;
 }
 
 /** Leaves out the TTLs of a queue, which only backups need. */
 function withJson<Kind extends AmqpKind>(listed: ListedObjects[AmqpKind]): AmqpObjects[Kind] {
   const { ttls: _, ...object } = { ttls: [], ...listed };
-  return ("arguments" in object ? { ...object, arguments: jsonOfTable(object.arguments) } : object) as AmqpObjects[Kind];
+  return (
+    "arguments" in object ? { ...object, arguments: jsonOfTable(object.arguments) } : object
+  ) as AmqpObjects[Kind];
 }
 
 function explainUnsupported(error: unknown): never {

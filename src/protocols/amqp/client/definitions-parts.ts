@@ -13,11 +13,15 @@ export interface DefinitionsPart {
 }
 
 /**
- * Divides a file into requests. Each also has the entries that its own ones refer to, so the broker needs no memory of earlier requests, not even in a dry run.
+ * Divides a file into requests. Each also has the entries that its own ones refer to, so the broker needs no memory of
+ * earlier requests, not even in a dry run.
  *
  * @internal
  */
-export function* definitionsParts(file: DefinitionsFile, entriesMax: number = amqpLimits.importEntriesAtOnce): Generator<DefinitionsPart> {
+export function* definitionsParts(
+  file: DefinitionsFile,
+  entriesMax: number = amqpLimits.importEntriesAtOnce,
+): Generator<DefinitionsPart> {
   const referencesOf = references(file);
   let part = new Map<Entry, ListName>();
   let [entries, bytes] = [0, 0];
@@ -45,7 +49,8 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
   const keyOf = (list: ListName, name: string, vhost = ""): string => JSON.stringify([list, name, vhost]);
   const known = new Map<string, Placed>();
   for (const list of ["vhosts", "users", "exchanges", "queues"] as const) {
-    for (const entry of file[list]) known.set(keyOf(list, entry.name, "vhost" in entry ? entry.vhost : ""), [list, entry]);
+    for (const entry of file[list])
+      known.set(keyOf(list, entry.name, "vhost" in entry ? entry.vhost : ""), [list, entry]);
   }
   const topicPermissions = groupBy(file.topic_permissions, ({ user, vhost }) => keyOf("permissions", user, vhost));
   return (list, entry) => {
@@ -54,11 +59,15 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
     if (list === "permissions") {
       const { user, vhost } = entry as FileEntry<"permissions">;
       keys.push(keyOf("users", user));
-      for (const each of topicPermissions.get(keyOf(list, user, vhost)) ?? []) limiting.push(["topic_permissions", each]);
+      for (const each of topicPermissions.get(keyOf(list, user, vhost)) ?? [])
+        limiting.push(["topic_permissions", each]);
     }
     if (list === "bindings") {
       const { vhost, source, destination, destination_type: type } = entry as FileEntry<"bindings">;
-      keys.push(keyOf("exchanges", source, vhost), keyOf(type === "queue" ? "queues" : "exchanges", destination, vhost));
+      keys.push(
+        keyOf("exchanges", source, vhost),
+        keyOf(type === "queue" ? "queues" : "exchanges", destination, vhost),
+      );
     }
     return [...keys.flatMap((key) => (known.has(key) ? [known.get(key) as Placed] : [])), ...limiting];
   };

@@ -12,10 +12,13 @@ import { type ServerIdentity, serverPropertiesOf } from "./server-properties.js"
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; give the client a user and a password, or a certificate",
-  encryptionRequired: "the client would send its password without TLS; use amqps://, or set auth.allowPlaintext if the network encrypts",
+  encryptionRequired:
+    "the client would send its password without TLS; use amqps://, or set auth.allowPlaintext if the network encrypts",
 };
 
-export interface AmqpListenerOptions extends Omit<ListenerParts, "openSession">, Partial<Pick<AmqpEdge, "createParts">> {
+export interface AmqpListenerOptions
+  extends Omit<ListenerParts, "openSession">,
+    Partial<Pick<AmqpEdge, "createParts">> {
   readonly routing: AmqpRouting;
   readonly settings: ServerIdentity;
 }
@@ -66,7 +69,8 @@ export class AmqpListener implements Listener {
 
   start(): Promise<void> {
     this.#unwatch = this.#stored.watch((changes) => {
-      for (const change of changes) if (change.kind === "vhost" && !this.#stored.hasVhost(change.vhost)) this.#vhostDeleted(change.vhost);
+      for (const change of changes)
+        if (change.kind === "vhost" && !this.#stored.hasVhost(change.vhost)) this.#vhostDeleted(change.vhost);
     });
     return this.#listener.start();
   }
@@ -77,7 +81,10 @@ export class AmqpListener implements Listener {
     return this.#listener.stop(graceMs);
   }
 
-  /** The name may belong to a new virtual host before the next periodic check. The microtask keeps the closing out of the metadata's update. */
+  /**
+   * The name may belong to a new virtual host before the next periodic check. The microtask keeps the closing out of
+   * the metadata's update.
+   */
   #vhostDeleted(vhost: string): void {
     queueMicrotask(() => {
       for (const connection of this.#connections) connection.vhostDeleted(vhost);

@@ -1,4 +1,7 @@
-/** The reply codes with which channels and connections are closed. They are those of RabbitMQ, because clients branch on them. */
+/**
+ * The reply codes with which channels and connections are closed. They are those of RabbitMQ, because clients branch on
+ * them.
+ */
 
 import { type GrpcStatusName, type QuireError, type Reason, toQuireError } from "../../../base/errors.js";
 import { type CloseReason, ConnectionRefusal } from "../../../server/listener/connection-refusal.js";
@@ -57,7 +60,10 @@ const BY_REASON: Partial<Record<Reason, ReplyName>> = {
   DISK_FULL: "RESOURCE_ERROR",
 };
 
-/** Trouble in the cluster closes the connection, because clients recover from that by themselves, and from a closed channel they do not. */
+/**
+ * Trouble in the cluster closes the connection, because clients recover from that by themselves, and from a closed
+ * channel they do not.
+ */
 const BY_STATUS: Record<GrpcStatusName, ReplyName> = {
   CANCELLED: "CONNECTION_FORCED",
   UNKNOWN: "INTERNAL_ERROR",
@@ -86,7 +92,10 @@ export function replyOf(thrown: unknown): Reply {
   return { replyCode, replyText: shortened(`${name} - ${error.message}`), isHard: replyCode < 400 || replyCode >= 500 };
 }
 
-export function closeFieldsOf({ replyCode, replyText }: Reply, cause: MethodKind | undefined): Omit<Method<"channel.close">, "kind"> {
+export function closeFieldsOf(
+  { replyCode, replyText }: Reply,
+  cause: MethodKind | undefined,
+): Omit<Method<"channel.close">, "kind"> {
   const { classId, methodId } = cause === undefined ? { classId: 0, methodId: 0 } : METHODS[cause];
   return { replyCode, replyText, classId, methodId };
 }
@@ -99,10 +108,15 @@ const CLOSE_REASONS: Partial<Record<ReplyName, CloseReason>> = {
   INTERNAL_ERROR: "refused",
 };
 
-/** Returns what the listener logs and counts for an error that closes a connection. Undefined if the client has done nothing wrong. */
+/**
+ * Returns what the listener logs and counts for an error that closes a connection. Undefined if the client has done
+ * nothing wrong.
+ */
 export function refusalOf(error: unknown): unknown {
   if (!(error instanceof AmqpException)) return error;
-  return error.reply === "CONNECTION_FORCED" ? undefined : new ConnectionRefusal(CLOSE_REASONS[error.reply] ?? "malformed", error.message);
+  return error.reply === "CONNECTION_FORCED"
+    ? undefined
+    : new ConnectionRefusal(CLOSE_REASONS[error.reply] ?? "malformed", error.message);
 }
 
 /** Cuts a text to the size of a short string, between two characters. */

@@ -34,9 +34,10 @@ export const serverPropertiesOf = ({ product, version }: ServerIdentity, cluster
 ];
 
 /**
- * Whether a client expects `basic.qos` without `global` to change its running consumers. kombu does, unless the server is RabbitMQ 3.3 or later. Celery raises
- * the limit for each task with a countdown, and would otherwise stall. The limit still counts for each consumer: other users of kombu, such as nameko, consume
- * requests and replies on one channel, and would deadlock with a shared one.
+ * Whether a client expects `basic.qos` without `global` to change its running consumers. kombu does, unless the server
+ * is RabbitMQ 3.3 or later. Celery raises the limit for each task with a countdown, and would otherwise stall. The
+ * limit still counts for each consumer: other users of kombu, such as nameko, consume requests and replies on one
+ * channel, and would deadlock with a shared one.
  */
 export function expectsLivePrefetch(clientProduct: string, { product, version }: ServerIdentity): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);

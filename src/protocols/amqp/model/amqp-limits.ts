@@ -6,7 +6,10 @@ export const amqpLimits = {
   nameBytes: 255,
   /** The arguments of one exchange, queue or binding, and the definition of one policy. */
   argumentsBytes: 16_384,
-  /** The stored objects of a cluster. `storedBytes` counts their names and arguments, which are part of the cluster metadata. */
+  /**
+   * The stored objects of a cluster. `storedBytes` counts their names and arguments, which are part of the cluster
+   * metadata.
+   */
   vhosts: 1_000,
   exchanges: 100_000,
   storedQueues: 50_000,
@@ -18,19 +21,30 @@ export const amqpLimits = {
   patternInstructions: 1_024,
   /** The consumers of one stored queue. They are part of its replicated state. */
   consumersPerQueue: 20_000,
-  /** The lease of a delivery. It is long, so that idle consumers renew rarely: a leader notices a lost broker by its link instead. */
+  /**
+   * The lease of a delivery. It is long, so that idle consumers renew rarely: a leader notices a lost broker by its
+   * link instead.
+   */
   leaseMs: 30_000,
-  /** A leader takes back a consumer's messages after this many of its ticks of a second without the consumer's stream and the link to its broker, or without one of them. */
+  /**
+   * A leader takes back a consumer's messages after this many of its ticks of a second without the consumer's stream
+   * and the link to its broker, or without one of them.
+   */
   goneTicks: 2,
   unreachableTicks: 8,
   /** The time for which a new leader waits for consumers that may hold uncommitted leases. */
   reclaimMs: 150,
-  /** The time for which a request about a stored queue waits for a leader, and a leader for the next message of a get. */
+  /**
+   * The time for which a request about a stored queue waits for a leader, and a leader for the next message of a get.
+   */
   leaderWaitMs: 30_000,
   getWaitMs: 5_000,
   /** The time for which an ending consumer waits for each answer of a leader. */
   leaveWaitMs: 5_000,
-  /** The time for which a stored auto-delete queue waits for a new consumer, after it has lost the last one with a broker. */
+  /**
+   * The time for which a stored auto-delete queue waits for a new consumer, after it has lost the last one with a
+   * broker.
+   */
   reconnectMs: 300_000,
   /** The deletion of a stored queue stops waiting for its dead letters when none has left for this time. */
   stalledLettersMs: 5_000,
@@ -42,7 +56,10 @@ export const amqpLimits = {
   markerWaitMs: 1_000,
   /** The nesting of tables and arrays. It bounds the recursion of the parser. */
   tableDepth: 100,
-  /** The dead letters of a stored queue that wait for their targets. Further expired or dropped messages stay in the log until there is room. */
+  /**
+   * The dead letters of a stored queue that wait for their targets. Further expired or dropped messages stay in the log
+   * until there is room.
+   */
   dyingMessages: 20_000,
   /** The body of a message. RabbitMQ has the same default. */
   bodyBytes: 16 * MIB,
@@ -55,7 +72,10 @@ export const amqpLimits = {
   readAheadBytes: 128 * KIB,
   /** The memory of a connection's messages that wait for their queues, at which its publishes pause. */
   unconfirmedBytes: 64 * MIB,
-  /** The decoded headers of one message, times the number of its queues. Each copy is encoded separately, in one turn of the event loop. */
+  /**
+   * The decoded headers of one message, times the number of its queues. Each copy is encoded separately, in one turn of
+   * the event loop.
+   */
   copiedHeaderBytes: 256 * MIB,
   /** The header `amqp-types` of a record. A larger one is not decoded, because no frame could carry it. */
   typesHeaderBytes: 256 * KIB,
@@ -63,27 +83,42 @@ export const amqpLimits = {
   largeBodyBytes: 2 * MIB,
   /** The messages that a connection sends on several channels at once, and has not completed. */
   incompleteBytes: 128 * MIB,
-  /** The unsent output of a connection at which its consumers get no new credit, and the further replies at which its requests wait. */
+  /**
+   * The unsent output of a connection at which its consumers get no new credit, and the further replies at which its
+   * requests wait.
+   */
   unsentDeliveryBytes: 256 * KIB,
   unsentReplyBytes: 4 * MIB,
   /** The deadline of a declaration, a get or another request. */
   requestMs: 30_000,
   /** The time for which publishes wait before the client gets `connection.blocked`. */
   blockedAfterMs: 5_000,
-  /** The time for which the broker's `connection.close` waits for the last confirms. It is shorter than the grace that an administrator's close allows. */
+  /**
+   * The time for which the broker's `connection.close` waits for the last confirms. It is shorter than the grace that
+   * an administrator's close allows.
+   */
   closeWaitMs: 500,
   consumersPerChannel: 10_000,
   consumersPerConnection: 50_000,
-  /** The deliveries that a consumer without a prefetch limit may hold, and those of `basic.get` for each channel and queue. It is the highest prefetch limit. */
+  /**
+   * The deliveries that a consumer without a prefetch limit may hold, and those of `basic.get` for each channel and
+   * queue. It is the highest prefetch limit.
+   */
   unacknowledgedMessages: 65_535,
   /** The deliveries to one consumer in a turn of the event loop. It bounds the credit that its queue gets. */
   deliveriesPerTurn: 1_000,
-  /** The time for which the consumers of a channel leave shared credit to each other, and for which one that has not used it is then passed over. */
+  /**
+   * The time for which the consumers of a channel leave shared credit to each other, and for which one that has not
+   * used it is then passed over.
+   */
   prefetchTurnMs: 50,
   prefetchQuietMs: 500,
   /** A delivery without a consumer timeout is logged after this time. RabbitMQ would close its channel. */
   longHeldMs: 1_800_000,
-  /** The unsent output of a connection up to which consumers use the credit that they have, and up to which direct replies are sent instead of dropped. */
+  /**
+   * The unsent output of a connection up to which consumers use the credit that they have, and up to which direct
+   * replies are sent instead of dropped.
+   */
   unsentGrantedBytes: 4 * MIB,
   unreadReplyBytes: 32 * MIB,
   /** The memory of the messages in one open transaction, and in all of a broker. */
@@ -93,7 +128,10 @@ export const amqpLimits = {
   commitMs: 30_000,
   /** The pause between attempts with messages that have met a full disk. */
   fullDiskRetryMs: 1_000,
-  /** The management API: the size of a request's head and body, and the requests that a broker answers at once. The body also bounds the answer of a get. */
+  /**
+   * The management API: the size of a request's head and body, and the requests that a broker answers at once. The body
+   * also bounds the answer of a get.
+   */
   managementHeadBytes: 32 * KIB,
   managementBodyBytes: 10 * MIB,
   managementRequests: 64,
@@ -110,7 +148,10 @@ export const amqpLimits = {
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */
   streamLookupMs: 30_000,
-  /** A client divides an import into requests of this many entries or bytes. The entries that they refer to do not count. */
+  /**
+   * A client divides an import into requests of this many entries or bytes. The entries that they refer to do not
+   * count.
+   */
   importEntriesAtOnce: 200,
   importBytesAtOnce: MIB,
   /** The entries in one request of an import over gRPC. */
@@ -129,19 +170,26 @@ export const temporaryLimits = {
   argumentBytes: 8 * MIB,
   deadLetterBatchBytes: MIB,
   deadLetterRetryMs: 500,
-  /** A name stays with its owner for this many election timeouts without a controller, and at least for `leaseMsMin`. */
+  /**
+   * A name stays with its owner for this many election timeouts without a controller, and at least for `leaseMsMin`.
+   */
   electionsPerLease: 5,
   leaseMsMin: 5_000,
   renewalsPerLease: 10,
   /** The controller waits for the duration of a lease times this factor. */
   leaseMargin: 1.1,
-  /** A broker trusts its copy of a directory for this time after a ping. While it routes, it pings again after `pingMs`. */
+  /**
+   * A broker trusts its copy of a directory for this time after a ping. While it routes, it pings again after `pingMs`.
+   */
   currentMs: 1_000,
   pingMs: 200,
   redialMs: 200,
   /** A message between brokers. */
   chunkBytes: MIB / 4,
-  /** The unsent bytes of a link at which publishers and consumers wait, at which messages are refused, and at which the link is closed. */
+  /**
+   * The unsent bytes of a link at which publishers and consumers wait, at which messages are refused, and at which the
+   * link is closed.
+   */
   backlogBytes: 2 * MIB,
   refusalBytes: 384 * MIB,
   linkBytes: 512 * MIB,

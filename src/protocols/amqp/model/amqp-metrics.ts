@@ -13,7 +13,9 @@ export const amqpMetrics = {
   quire_amqp_published_total: {
     type: "counter",
     labels: ["outcome"],
-    help: "Messages of AMQP clients: routed to a queue, or unroutable and then returned or dropped. Routed messages that a queue refused also count as refused.",
+    help:
+      "Messages of AMQP clients: routed to a queue, or unroutable and then returned or dropped. " +
+      "Routed messages that a queue refused also count as refused.",
   },
   quire_amqp_dead_letters_total: {
     type: "counter",
@@ -28,7 +30,9 @@ export const amqpMetrics = {
   quire_amqp_objects: {
     type: "gauge",
     labels: ["kind"],
-    help: "AMQP objects that this broker knows, by kind: vhost, policy, exchange, binding, stored_queue, stream or temporary_queue. Use the maximum, not the sum.",
+    help:
+      "AMQP objects that this broker knows, by kind: vhost, policy, exchange, binding, stored_queue, " +
+      "stream or temporary_queue. Use the maximum, not the sum.",
   },
   quire_amqp_channels: {
     type: "gauge",

@@ -1,5 +1,6 @@
 /**
- * The permissions of AMQP as access rules. RabbitMQ's `configure` is `create` and `delete`; `write` and `read` keep their names.
+ * The permissions of AMQP as access rules. RabbitMQ's `configure` is `create` and `delete`; `write` and `read` keep
+ * their names.
  */
 import type { Operation, Permission } from "../../../base/access/access.js";
 import { ruleNameOf, ruleNameOfVhost } from "../../../base/access/scoped-rule-names.js";
@@ -8,8 +9,14 @@ import type { AmqpName } from "./topology.js";
 /** The name of the default exchange in rules, as in RabbitMQ. */
 export const DEFAULT_EXCHANGE_NAME = "amq.default";
 
-/** `describe` opens a connection, `alter` changes policies, and `create` and `delete` concern the virtual host itself. */
-export const onVhost = (operation: Operation, vhost: string): Permission => ({ operation, resource: "vhost", name: ruleNameOfVhost(vhost) });
+/**
+ * `describe` opens a connection, `alter` changes policies, and `create` and `delete` concern the virtual host itself.
+ */
+export const onVhost = (operation: Operation, vhost: string): Permission => ({
+  operation,
+  resource: "vhost",
+  name: ruleNameOfVhost(vhost),
+});
 
 /** `write` publishes to the exchange or binds it to a source. `read` binds a destination to it. */
 export const onExchange = (operation: Operation, { vhost, name }: AmqpName): Permission => ({

@@ -4,27 +4,41 @@ import { AMQP_LEVEL } from "../../../base/feature-level.js";
 import { levelNotReached } from "../../../base/refusals.js";
 import type { AmqpName } from "./topology.js";
 
-export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string => `${kind} '${name}' in vhost '${vhost}'`;
+export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string =>
+  `${kind} '${name}' in vhost '${vhost}'`;
 
 const detailsOf = ({ vhost, name }: AmqpName) => ({ details: { vhost, name } });
 
-export const amqpNotEnabled = (featureLevel: number, feature = "AMQP", needed = AMQP_LEVEL): QuireError => levelNotReached(feature, { needed, featureLevel });
+export const amqpNotEnabled = (featureLevel: number, feature = "AMQP", needed = AMQP_LEVEL): QuireError =>
+  levelNotReached(feature, { needed, featureLevel });
 
-export const vhostNotFound = (vhost: string): QuireError => new QuireError("VHOST_NOT_FOUND", `vhost ${vhost} not found`, { details: { vhost } });
+export const vhostNotFound = (vhost: string): QuireError =>
+  new QuireError("VHOST_NOT_FOUND", `vhost ${vhost} not found`, { details: { vhost } });
 
-export const exchangeNotFound = (at: AmqpName): QuireError => new QuireError("EXCHANGE_NOT_FOUND", `no ${describeObject("exchange", at)}`, detailsOf(at));
+export const exchangeNotFound = (at: AmqpName): QuireError =>
+  new QuireError("EXCHANGE_NOT_FOUND", `no ${describeObject("exchange", at)}`, detailsOf(at));
 
-export const amqpQueueNotFound = (at: AmqpName): QuireError => new QuireError("QUEUE_NOT_FOUND", `no ${describeObject("queue", at)}`, detailsOf(at));
+export const amqpQueueNotFound = (at: AmqpName): QuireError =>
+  new QuireError("QUEUE_NOT_FOUND", `no ${describeObject("queue", at)}`, detailsOf(at));
 
 export const queueLocked = (at: AmqpName): QuireError =>
-  new QuireError("QUEUE_LOCKED", `cannot obtain exclusive access to locked ${describeObject("queue", at)}; it belongs to another connection`, detailsOf(at));
+  new QuireError(
+    "QUEUE_LOCKED",
+    `cannot obtain exclusive access to locked ${describeObject("queue", at)}; it belongs to another connection`,
+    detailsOf(at),
+  );
 
 export const exclusiveConsumer = (at: AmqpName): QuireError =>
   new QuireError("EXCLUSIVE_CONSUMER", `${describeObject("queue", at)} in exclusive use`, detailsOf(at));
 
 export const queueFull = (at: AmqpName, limit: string): QuireError =>
-  new QuireError("QUEUE_FULL", `${describeObject("queue", at)} has reached ${limit}; consume from it, or raise the limit`, {
-    details: { vhost: at.vhost, name: at.name, limit },
-  });
+  new QuireError(
+    "QUEUE_FULL",
+    `${describeObject("queue", at)} has reached ${limit}; consume from it, or raise the limit`,
+    {
+      details: { vhost: at.vhost, name: at.name, limit },
+    },
+  );
 
-export const preconditionFailed = (message: string, at?: AmqpName): QuireError => new QuireError("PRECONDITION_FAILED", message, at && detailsOf(at));
+export const preconditionFailed = (message: string, at?: AmqpName): QuireError =>
+  new QuireError("PRECONDITION_FAILED", message, at && detailsOf(at));

@@ -1,7 +1,13 @@
 /** The listener and the settings of AMQP. */
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
 import { address, choice, duration, text } from "../../../base/settings/kinds.js";
-import { type HasProtocols, type ManagementPort, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
+import {
+  type HasProtocols,
+  type ManagementPort,
+  type ProtocolSettings,
+  type SectionOf,
+  sectionOf,
+} from "../../../base/settings/protocol-settings.js";
 
 export const AMQP_MANAGEMENT: ManagementPort = {
   name: "amqp-management",
@@ -23,7 +29,10 @@ const settings = {
   confirmNeeds: choice({
     default: "controller",
     of: ["nothing", "controller", "all-brokers"],
-    doc: "The brokers that must be in reach before an AMQP message is confirmed. controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
+    doc:
+      "The brokers that must be in reach before an AMQP message is confirmed. " +
+      "controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, " +
+      "but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
   }),
   product: text({
     default: "Quire",
@@ -41,7 +50,9 @@ const settings = {
     default: 300_000,
     min: 0,
     max: 3_650 * 86_400_000,
-    doc: "How long messages are refused for a binding or alternate exchange whose author has lost a permission. Later ones skip it.",
+    doc:
+      "How long messages are refused for a binding or alternate exchange whose author has lost a permission. " +
+      "Later ones skip it.",
   }),
 };
 
@@ -56,4 +67,5 @@ export const amqpSettings: ProtocolSettings = {
   settings,
 };
 
-export const amqpConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: amqpSettings.name, settings });
+export const amqpConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+  sectionOf(config, { name: amqpSettings.name, settings });

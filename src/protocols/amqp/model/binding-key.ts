@@ -1,8 +1,17 @@
 import { encodeTable } from "./table-codec.js";
 import type { BindingSpec } from "./topology.js";
 
-/** Identifies a binding within its virtual host. As in RabbitMQ, the order of the arguments does not count, but their types do. */
-export function bindingKey({ source, destinationType, destination, routingKey, arguments: table }: BindingSpec): string {
+/**
+ * Identifies a binding within its virtual host. As in RabbitMQ, the order of the arguments does not count, but their
+ * types do.
+ */
+export function bindingKey({
+  source,
+  destinationType,
+  destination,
+  routingKey,
+  arguments: table,
+}: BindingSpec): string {
   const sorted = [...table].sort(([a], [b]) => (a === b ? 0 : a < b ? -1 : 1));
   return JSON.stringify([source, destinationType, destination, routingKey, encodeTable(sorted).toString("base64")]);
 }

@@ -1,4 +1,7 @@
-/** Reads the JSON of RabbitMQ's definitions: checks its form, and fills in defaults. Unknown fields are ignored, because each release of RabbitMQ adds some. */
+/**
+ * Reads the JSON of RabbitMQ's definitions: checks its form, and fills in defaults. Unknown fields are ignored, because
+ * each release of RabbitMQ adds some.
+ */
 
 import { QuireError } from "../../../base/errors.js";
 import { isJsonObject } from "../../../base/is-json-object.js";
@@ -15,18 +18,27 @@ interface FieldType<Value> {
   read(value: unknown): Value | undefined;
 }
 
-const text: FieldType<string> = { expected: "a text", read: (value) => (typeof value === "string" ? value : undefined) };
+const text: FieldType<string> = {
+  expected: "a text",
+  read: (value) => (typeof value === "string" ? value : undefined),
+};
 /** RabbitMQ also accepts the words in quotes. */
 const flag: FieldType<boolean> = {
   expected: "true or false",
   read: (value) => [true, false].find((each) => value === each || value === String(each)),
 };
-const integer: FieldType<number> = { expected: "a whole number", read: (value) => (Number.isSafeInteger(value) ? (value as number) : undefined) };
+const integer: FieldType<number> = {
+  expected: "a whole number",
+  read: (value) => (Number.isSafeInteger(value) ? (value as number) : undefined),
+};
 /** Erlang writes some objects as lists of pairs, and thus an empty one as an empty list. */
 const object: FieldType<Json> = {
   expected: "an object",
   read(value) {
-    const json = Array.isArray(value) && value.every((pair) => Array.isArray(pair) && typeof pair[0] === "string") ? Object.fromEntries(value) : value;
+    const json =
+      Array.isArray(value) && value.every((pair) => Array.isArray(pair) && typeof pair[0] === "string")
+        ? Object.fromEntries(value)
+        : value;
     if (!isJsonObject(json)) return undefined;
     // Refuses names that are too long, and nesting that would overflow the stack.
     tableOfJson(json);
@@ -38,10 +50,15 @@ const words: FieldType<readonly string[]> = {
   expected: "a list of texts",
   read(value) {
     const list = typeof value === "string" ? value.split(",") : value;
-    return Array.isArray(list) && list.every((word) => typeof word === "string") ? [...new Set(list.flatMap((word) => word.trim() || []))] : undefined;
+    return Array.isArray(list) && list.every((word) => typeof word === "string")
+      ? [...new Set(list.flatMap((word) => word.trim() || []))]
+      : undefined;
   },
 };
-const or = <Value>(type: FieldType<Value>, otherwise: Value): FieldType<Value> => ({ ...type, read: (value) => type.read(value ?? otherwise) });
+const or = <Value>(type: FieldType<Value>, otherwise: Value): FieldType<Value> => ({
+  ...type,
+  read: (value) => type.read(value ?? otherwise),
+});
 
 const table = or(object, {});
 const optional = or(text, "");
@@ -50,22 +67,45 @@ const named = { vhost: text, name: text };
 /** The lists of a file, in an order in which no entry needs a later one. */
 const FIELDS = {
   vhosts: { name: text, default_queue_type: optional, metadata: table },
-  users: { name: text, password_hash: optional, password: optional, hashing_algorithm: optional, tags: or(words, []), limits: table },
+  users: {
+    name: text,
+    password_hash: optional,
+    password: optional,
+    hashing_algorithm: optional,
+    tags: or(words, []),
+    limits: table,
+  },
   permissions: { vhost: text, user: text, configure: optional, write: optional, read: optional },
   topic_permissions: { vhost: text, user: text, exchange: text, write: optional, read: optional },
   global_parameters: { name: text },
   parameters: { ...named, component: text },
   policies: { ...named, pattern: text, "apply-to": or(text, "all"), priority: or(integer, 0), definition: object },
-  exchanges: { ...named, type: or(text, "direct"), durable: or(flag, true), auto_delete: or(flag, false), internal: or(flag, false), arguments: table },
+  exchanges: {
+    ...named,
+    type: or(text, "direct"),
+    durable: or(flag, true),
+    auto_delete: or(flag, false),
+    internal: or(flag, false),
+    arguments: table,
+  },
   queues: { ...named, type: optional, durable: or(flag, true), auto_delete: or(flag, false), arguments: table },
-  bindings: { vhost: text, source: text, destination: text, destination_type: or(text, "queue"), routing_key: optional, arguments: table },
+  bindings: {
+    vhost: text,
+    source: text,
+    destination: text,
+    destination_type: or(text, "queue"),
+    routing_key: optional,
+    arguments: table,
+  },
 } as const;
 
 export type ListName = keyof typeof FIELDS;
 export const LIST_NAMES = Object.keys(FIELDS) as readonly ListName[];
 
 export type FileEntry<List extends ListName> = {
-  readonly [Field in keyof (typeof FIELDS)[List]]: (typeof FIELDS)[List][Field] extends FieldType<infer Value> ? Value : never;
+  readonly [Field in keyof (typeof FIELDS)[List]]: (typeof FIELDS)[List][Field] extends FieldType<infer Value>
+    ? Value
+    : never;
 };
 
 /** This is itself a valid file of definitions, in which each entry names its virtual host, and occurs once. */
@@ -103,7 +143,12 @@ export function readDefinitions(json: unknown, vhost?: string): DefinitionsFile 
   const lists = LIST_NAMES.map((list) => [list, readList(list, json[list] ?? [], home)]);
   const file = Object.fromEntries(lists) as DefinitionsFile;
   const isOfOneVhost = home !== undefined && json["vhosts"] === undefined;
-  const whole = isOfOneVhost ? { ...file, vhosts: readList("vhosts", [{ name: home, metadata: json["metadata"] }], home) as FileEntry<"vhosts">[] } : file;
+  const whole = isOfOneVhost
+    ? {
+        ...file,
+        vhosts: readList("vhosts", [{ name: home, metadata: json["metadata"] }], home) as FileEntry<"vhosts">[],
+      }
+    : file;
   if (vhost === undefined) return whole;
   const chosen = onlyVhost(whole, vhost);
   if (countOf(chosen) > Number(isOfOneVhost) || countOf(file) === 0) return chosen;
@@ -120,19 +165,26 @@ function readList(list: ListName, given: unknown, vhost: string | undefined): Js
     const identity = sortedJson(IDENTITY[list].map((field) => entry[field]));
     const earlier = entries.get(identity);
     if (earlier === undefined) entries.set(identity, entry);
-    else if (sortedJson(earlier) !== sortedJson(entry)) refuse(`${list}[${at}] defines ${shown(JSON.parse(identity))} again, with other values; remove one`);
+    else if (sortedJson(earlier) !== sortedJson(entry))
+      refuse(`${list}[${at}] defines ${shown(JSON.parse(identity))} again, with other values; remove one`);
   }
   return [...entries.values()];
 }
 
-function readEntry(path: string, fields: Readonly<Record<string, FieldType<unknown>>>, item: unknown, vhost: string | undefined): Json {
+function readEntry(
+  path: string,
+  fields: Readonly<Record<string, FieldType<unknown>>>,
+  item: unknown,
+  vhost: string | undefined,
+): Json {
   if (!isJsonObject(item)) refuse(`${path} is not an object`);
   const entry: Record<string, unknown> = {};
   for (const [field, { expected, read }] of Object.entries(fields)) {
     const value = field === "vhost" ? (item[field] ?? vhost) : item[field];
     entry[field] = read(value);
     if (entry[field] !== undefined) continue;
-    if (value === undefined && field === "vhost") refuse(`${path} names no virtual host; choose one for the import, as with --vhost`);
+    if (value === undefined && field === "vhost")
+      refuse(`${path} names no virtual host; choose one for the import, as with --vhost`);
     const found = value === undefined ? "missing" : field.startsWith("password") ? "invalid" : shown(value);
     refuse(`${path}.${field} is ${found}; it must be ${expected}`);
   }
@@ -142,7 +194,10 @@ function readEntry(path: string, fields: Readonly<Record<string, FieldType<unkno
 /** Keeps the users that have permissions in the virtual host. */
 function onlyVhost(file: DefinitionsFile, vhost: string): DefinitionsFile {
   const users = new Set(file.permissions.filter((each) => each.vhost === vhost).map(({ user }) => user));
-  const within = LIST_NAMES.map((list) => [list, (file[list] as readonly Json[]).filter((entry) => entry["vhost"] === vhost)]);
+  const within = LIST_NAMES.map((list) => [
+    list,
+    (file[list] as readonly Json[]).filter((entry) => entry["vhost"] === vhost),
+  ]);
   return {
     ...(Object.fromEntries(within) as DefinitionsFile),
     vhosts: file.vhosts.filter(({ name }) => name === vhost),
@@ -152,4 +207,5 @@ function onlyVhost(file: DefinitionsFile, vhost: string): DefinitionsFile {
 
 /** RabbitMQ writes the text `undefined` for a virtual host without a default. */
 export const defaultQueueTypeOf = (vhost: FileEntry<"vhosts">): QueueType | undefined =>
-  QUEUE_TYPES.find((type) => type === vhost.default_queue_type) ?? QUEUE_TYPES.find((type) => type === vhost.metadata["default_queue_type"]);
+  QUEUE_TYPES.find((type) => type === vhost.default_queue_type) ??
+  QUEUE_TYPES.find((type) => type === vhost.metadata["default_queue_type"]);

@@ -24,7 +24,14 @@ export const queueJson = ({ vhost, name, durable, autoDelete, arguments: table }
   arguments: jsonOfTable(table),
 });
 
-export const bindingJson = ({ vhost, source, destination, destinationType, routingKey, arguments: table }: BindingSpec) => ({
+export const bindingJson = ({
+  vhost,
+  source,
+  destination,
+  destinationType,
+  routingKey,
+  arguments: table,
+}: BindingSpec) => ({
   ...{ source, vhost, destination, destination_type: destinationType, routing_key: routingKey },
   arguments: jsonOfTable(table),
 });
@@ -34,23 +41,30 @@ export const policyJson = ({ vhost, name, pattern, applyTo, priority, definition
   ...{ definition, priority },
 });
 
-export type ObjectLists<Queue = AmqpQueueSpec> = { readonly [Kind in Exclude<AmqpKind, "queue">]: readonly AmqpSpecs[Kind][] } & {
+export type ObjectLists<Queue = AmqpQueueSpec> = {
+  readonly [Kind in Exclude<AmqpKind, "queue">]: readonly AmqpSpecs[Kind][];
+} & {
   readonly queue: readonly Queue[];
 };
 
 /** Leaves out the built-in exchanges, and the temporary queues with their bindings. */
-export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(lists: ObjectLists<Queue>): ObjectLists<Queue> {
+export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(
+  lists: ObjectLists<Queue>,
+): ObjectLists<Queue> {
   const queue = lists.queue.filter(({ kind }) => kind !== "temporary");
   const names = new Set(queue.map(keyOfName));
   const binding = lists.binding.filter(
-    ({ vhost, destination: name, destinationType }) => destinationType === "exchange" || names.has(keyOfName({ vhost, name })),
+    ({ vhost, destination: name, destinationType }) =>
+      destinationType === "exchange" || names.has(keyOfName({ vhost, name })),
   );
   return { ...lists, queue, binding, exchange: lists.exchange.filter((each) => !isBuiltIn(each)) };
 }
 
 /** The objects in the definitions of one virtual host do not name it, so that they can be imported into another one. */
 export function definitionsJson(lists: ObjectLists, vhost: string | undefined): Record<string, unknown> {
-  const typed = new Set(lists.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)));
+  const typed = new Set(
+    lists.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)),
+  );
   const placed = (entries: readonly { readonly vhost: string }[]): readonly object[] =>
     vhost === undefined ? entries : entries.map(({ vhost: _, ...entry }) => entry);
   return {
@@ -61,7 +75,12 @@ export function definitionsJson(lists: ObjectLists, vhost: string | undefined): 
     parameters: [],
     policies: placed(lists.policy.map(policyJson)),
     // An import would give the default type to a queue that is older than the default.
-    queues: placed(lists.queue.map((queue) => ({ ...queueJson(queue), ...(typed.has(queue.vhost) && { type: queueTypeOf(queue.arguments) }) }))),
+    queues: placed(
+      lists.queue.map((queue) => ({
+        ...queueJson(queue),
+        ...(typed.has(queue.vhost) && { type: queueTypeOf(queue.arguments) }),
+      })),
+    ),
     exchanges: placed(lists.exchange.map(exchangeJson)),
     bindings: placed(lists.binding.map(bindingJson)),
   };

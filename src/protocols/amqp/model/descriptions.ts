@@ -19,7 +19,10 @@ export type AmqpObject = { [Kind in AmqpKind]: { readonly kind: Kind; readonly s
 
 /** The location of a queue's messages. */
 export interface AmqpQueuePlace {
-  /** A `stored` queue is a topic with a queue group, and a `stream` only a topic. A `temporary` queue is in the memory of one broker. */
+  /**
+   * A `stored` queue is a topic with a queue group, and a `stream` only a topic. A `temporary` queue is in the memory
+   * of one broker.
+   */
   readonly kind: "stored" | "stream" | "temporary";
   readonly topic: string | undefined;
   readonly group: string | undefined;
@@ -27,7 +30,10 @@ export interface AmqpQueuePlace {
   readonly ownsTopic: boolean;
 }
 
-/** A number is undefined while it is unknown, for example because the leader does not answer. Numbers are up to a few seconds old. */
+/**
+ * A number is undefined while it is unknown, for example because the leader does not answer. Numbers are up to a few
+ * seconds old.
+ */
 export interface AmqpQueueStatus {
   /** The node id of the leader, or of the broker that has a temporary queue. */
   readonly nodeId: number | undefined;
@@ -49,9 +55,20 @@ export interface AmqpQueueDescription extends AmqpQueueSpec, AmqpQueuePlace, Amq
 /** Whether every virtual host has the exchange. Clients cannot declare such names. */
 export const isBuiltIn = ({ name }: { readonly name: string }): boolean => name === "" || name.startsWith("amq.");
 
-/** Returns a text for people that identifies a binding in its virtual host. It ignores the widths of numbers and the order of arguments. */
-export function bindingName({ source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string {
-  const name = `${JSON.stringify(source)} to ${destinationType} ${JSON.stringify(destination)} with key ${JSON.stringify(routingKey)}`;
+/**
+ * Returns a text for people that identifies a binding in its virtual host. It ignores the widths of numbers and the
+ * order of arguments.
+ */
+export function bindingName({
+  source,
+  destination,
+  destinationType,
+  routingKey,
+  arguments: table,
+}: BindingSpec): string {
+  const name =
+    `${JSON.stringify(source)} to ${destinationType} ${JSON.stringify(destination)} ` +
+    `with key ${JSON.stringify(routingKey)}`;
   return table.length === 0 ? name : `${name} and ${sortedJson(jsonOfTable(table))}`;
 }
 

@@ -31,7 +31,9 @@ const TYPE_NAMES: Readonly<Record<FieldValue["type"], string>> = {
 
 export const typeNameOf = ({ type }: FieldValue): string => TYPE_NAMES[type];
 
-/** Returns the same text for equal values. The width of a number does not count, but an integer differs from a float. */
+/**
+ * Returns the same text for equal values. The width of a number does not count, but an integer differs from a float.
+ */
 export function comparableOf(field: FieldValue): string {
   if (field.type === "S" || field.type === "x") return `S${field.value.toString("latin1")}`;
   if (field.type === "f" || field.type === "d") return `d${field.value}`;
@@ -50,21 +52,36 @@ interface Compared<Value> {
 }
 
 const inequivalent = (kind: Kind, at: AmqpName, name: string, { received, current }: Compared<string>) =>
-  preconditionFailed(`inequivalent arg '${name}' for ${describeObject(kind, at)}: received ${received} but current is ${current}`, at);
+  preconditionFailed(
+    `inequivalent arg '${name}' for ${describeObject(kind, at)}: received ${received} but current is ${current}`,
+    at,
+  );
 
 /** @throws QuireError PRECONDITION_FAILED */
-export function checkSameProperty(kind: Kind, at: AmqpName, name: string, { received, current }: Compared<string | boolean>): void {
+export function checkSameProperty(
+  kind: Kind,
+  at: AmqpName,
+  name: string,
+  { received, current }: Compared<string | boolean>,
+): void {
   if (received !== current) throw inequivalent(kind, at, name, { received: `'${received}'`, current: `'${current}'` });
 }
 
 /** @throws QuireError PRECONDITION_FAILED */
-export function checkSameArguments(kind: Kind, at: AmqpName, names: readonly string[], tables: Compared<FieldTable>): void {
+export function checkSameArguments(
+  kind: Kind,
+  at: AmqpName,
+  names: readonly string[],
+  tables: Compared<FieldTable>,
+): void {
   for (const name of names) {
     const [received, current] = [fieldOf(tables.received, name), fieldOf(tables.current, name)];
     if ((received && comparableOf(received)) === (current && comparableOf(current))) continue;
     const shown = (field: FieldValue | undefined): string => {
       if (field === undefined) return "none";
-      return received && current ? `'${shownField(field)}'` : `the value '${shownField(field)}' of type '${typeNameOf(field)}'`;
+      return received && current
+        ? `'${shownField(field)}'`
+        : `the value '${shownField(field)}' of type '${typeNameOf(field)}'`;
     };
     throw inequivalent(kind, at, name, { received: shown(received), current: shown(current) });
   }

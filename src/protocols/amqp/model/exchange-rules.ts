@@ -14,11 +14,16 @@ const MATCH_MODES = ["all", "any", "all-with-x", "any-with-x"];
 /** @throws QuireError PRECONDITION_FAILED */
 export function exchangeTypeOf(text: string): ExchangeType {
   const type = EXCHANGE_TYPES.find((each) => each === text);
-  if (type === undefined) throw preconditionFailed(`unknown exchange type '${text}'; use one of ${EXCHANGE_TYPES.join(", ")}`);
+  if (type === undefined)
+    throw preconditionFailed(`unknown exchange type '${text}'; use one of ${EXCHANGE_TYPES.join(", ")}`);
   return type;
 }
 
-/** Returns the type by which the exchange routes. @throws QuireError PRECONDITION_FAILED, but never for an exchange that was declared */
+/**
+ * Returns the type by which the exchange routes.
+ *
+ * @throws QuireError PRECONDITION_FAILED, but never for an exchange that was declared
+ */
 export function routingTypeOf(spec: ExchangeSpec): RoutingType {
   const named = spec.type === "x-delayed-message" ? stringOf(fieldOf(spec.arguments, DELAYED_TYPE)) : spec.type;
   const type = EXCHANGE_TYPES.find((each) => each === named);
@@ -32,7 +37,10 @@ export function checkExchangeSpec(spec: ExchangeSpec): void {
   routingTypeOf(spec);
   const alternate = fieldOf(spec.arguments, ALTERNATE_EXCHANGE);
   if (alternate === undefined || alternate.type === "S") return;
-  throw preconditionFailed(`invalid type '${typeNameOf(alternate)}' for arg '${ALTERNATE_EXCHANGE}' in ${describeObject("exchange", spec)}`, spec);
+  throw preconditionFailed(
+    `invalid type '${typeNameOf(alternate)}' for arg '${ALTERNATE_EXCHANGE}' in ${describeObject("exchange", spec)}`,
+    spec,
+  );
 }
 
 /** @throws QuireError PRECONDITION_FAILED */
@@ -50,6 +58,9 @@ export function checkBindingArguments(source: ExchangeSpec, table: FieldTable): 
   checkArgumentsSize(table, source);
   const mode = routingTypeOf(source) === "headers" ? fieldOf(table, "x-match") : undefined;
   if (mode === undefined || MATCH_MODES.includes(stringOf(mode) ?? "")) return;
-  const problem = mode.type === "S" ? `value ${shownField(mode)}; expected ${MATCH_MODES.join(", ")}` : `type ${typeNameOf(mode)}; expected longstr`;
+  const problem =
+    mode.type === "S"
+      ? `value ${shownField(mode)}; expected ${MATCH_MODES.join(", ")}`
+      : `type ${typeNameOf(mode)}; expected longstr`;
   throw preconditionFailed(`Invalid x-match field ${problem}`, source);
 }

@@ -1,7 +1,13 @@
-/** AMQP's tables, which hold headers and arguments. Each value keeps its type on the wire, so that a table is written as it was read. */
+/**
+ * AMQP's tables, which hold headers and arguments. Each value keeps its type on the wire, so that a table is written as
+ * it was read.
+ */
 import { bytesOf, textOf } from "./short-text.js";
 
-/** The letters are those of RabbitMQ, which differ from the specification (https://www.rabbitmq.com/amqp-0-9-1-errata, section 3). */
+/**
+ * The letters are those of RabbitMQ, which differ from the specification (https://www.rabbitmq.com/amqp-0-9-1-errata,
+ * section 3).
+ */
 export type FieldValue =
   | { readonly type: "t"; readonly value: boolean }
   | { readonly type: NumberType; readonly value: number }
@@ -23,18 +29,23 @@ export type Field = readonly [name: string, value: FieldValue];
 /** A name may occur twice. The first occurrence then counts. */
 export type FieldTable = readonly Field[];
 
-export const fieldOf = (table: FieldTable | undefined, name: string): FieldValue | undefined => table?.find((field) => field[0] === name)?.[1];
+export const fieldOf = (table: FieldTable | undefined, name: string): FieldValue | undefined =>
+  table?.find((field) => field[0] === name)?.[1];
 
 export const withoutField = (table: FieldTable, name: string): FieldTable => table.filter((field) => field[0] !== name);
 
-export const withField = (table: FieldTable | undefined, name: string, value: FieldValue): FieldTable => [...withoutField(table ?? [], name), [name, value]];
+export const withField = (table: FieldTable | undefined, name: string, value: FieldValue): FieldTable => [
+  ...withoutField(table ?? [], name),
+  [name, value],
+];
 
 export const textField = (text: string): FieldValue => ({ type: "S", value: bytesOf(text) });
 
 export const longField = (value: number): FieldValue => ({ type: "l", value: BigInt(value) });
 
 /** Returns the text of a string, or undefined for another type. */
-export const stringOf = (field: FieldValue | undefined): string | undefined => (field?.type === "S" ? textOf(field.value) : undefined);
+export const stringOf = (field: FieldValue | undefined): string | undefined =>
+  field?.type === "S" ? textOf(field.value) : undefined;
 
 /** Returns an integer of any width, or undefined for another type. */
 export function integerOf(field: FieldValue | undefined): number | undefined {

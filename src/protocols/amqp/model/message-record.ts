@@ -1,8 +1,10 @@
 /**
- * Converts between an AMQP message and a record. This is a stored format, and docs/amqp.md describes it for readers of other protocols.
+ * Converts between an AMQP message and a record. This is a stored format, and docs/amqp.md describes it for readers of
+ * other protocols.
  *
- * Every header of a message becomes a header of the record, as text or JSON. A header that is not a string is also in `amqp-types`, an AMQP table, from which
- * it is restored exactly. JSON with a list of types is not enough: it rounds large integers, reorders keys, and cannot hold bytes.
+ * Every header of a message becomes a header of the record, as text or JSON. A header that is not a string is also in
+ * `amqp-types`, an AMQP table, from which it is restored exactly. JSON with a list of types is not enough: it rounds
+ * large integers, reorders keys, and cannot hold bytes.
  */
 import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
@@ -73,7 +75,13 @@ export function recordOfMessage({ exchange, routingKey, properties, body, isDead
 function addTable(headers: RecordHeader[], table: FieldTable): void {
   const names = new Set<string>();
   for (const [name, field] of table) {
-    if (headers.length + 1 >= limits.headersPerRecord || name.startsWith(PREFIX) || names.has(name) || hasEscapedBytes(name)) continue;
+    if (
+      headers.length + 1 >= limits.headersPerRecord ||
+      name.startsWith(PREFIX) ||
+      names.has(name) ||
+      hasEscapedBytes(name)
+    )
+      continue;
     names.add(name);
     headers.push({ key: name, value: readable(field) });
   }
@@ -82,7 +90,8 @@ function addTable(headers: RecordHeader[], table: FieldTable): void {
   if (typed.length > 0 || table.length === 0) headers.push({ key: TYPES, value: encodeTable(typed) });
 }
 
-const readable = (field: FieldValue): Buffer => (field.type === "S" || field.type === "x" ? field.value : Buffer.from(JSON.stringify(jsonOfField(field))));
+const readable = (field: FieldValue): Buffer =>
+  field.type === "S" || field.type === "x" ? field.value : Buffer.from(JSON.stringify(jsonOfField(field)));
 
 /** Accepts any record. A header that names a property and has no valid value stays an ordinary header. */
 export function messageOfRecord({ key, value, headers }: MessageRecord, queue: string): AmqpMessage {
@@ -115,7 +124,12 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   if (typed !== undefined || plain.length > 0) properties.headers = merged(plain, typed ?? []);
   const message = { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
   if (!(isDeadLetter || copies || isShortened)) return message;
-  return { ...message, ...(isDeadLetter && { isDeadLetter }), ...(copies && { copies }), ...(isShortened && { isShortened }) };
+  return {
+    ...message,
+    ...(isDeadLetter && { isDeadLetter }),
+    ...(copies && { copies }),
+    ...(isShortened && { isShortened }),
+  };
 }
 
 function setProperty(properties: MessageProperties, { key, value }: RecordHeader): boolean {
@@ -137,7 +151,10 @@ function merged(plain: FieldTable, typed: FieldTable): FieldTable {
   const byName = new Map(typed);
   if (plain.every(([name]) => byName.has(name))) return typed;
   const present = new Set(plain.map(([name]) => name));
-  return [...plain.map(([name, value]): Field => [name, byName.get(name) ?? value]), ...typed.filter(([name]) => !present.has(name))];
+  return [
+    ...plain.map(([name, value]): Field => [name, byName.get(name) ?? value]),
+    ...typed.filter(([name]) => !present.has(name)),
+  ];
 }
 
 function tableOrUndefined(bytes: Buffer): FieldTable | undefined {

@@ -1,6 +1,9 @@
 import type { FieldTable } from "./field-table.js";
 
-/** The properties of class `basic`, in their order on the wire. An absent property differs from an empty one. Texts are those of short-text.ts. */
+/**
+ * The properties of class `basic`, in their order on the wire. An absent property differs from an empty one. Texts are
+ * those of short-text.ts.
+ */
 export interface MessageProperties {
   contentType?: string;
   contentEncoding?: string;
@@ -28,7 +31,10 @@ export interface AmqpMessage {
   readonly body: Buffer;
   /** Whether a broker has written the header `x-death`, and not a client. */
   readonly isDeadLetter?: boolean;
-  /** The `CC` and `BCC` that route a dead letter of the message, if they differ from its headers. Consumers do not get them. */
+  /**
+   * The `CC` and `BCC` that route a dead letter of the message, if they differ from its headers. Consumers do not get
+   * them.
+   */
   readonly copies?: FieldTable;
   /** Whether the message lacks the key of its record, or the end of a header's name. */
   readonly isShortened?: boolean;

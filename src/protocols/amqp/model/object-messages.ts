@@ -40,15 +40,25 @@ export interface ListedObjects extends AmqpSpecs {
 export function objectMessage({ kind, spec }: AmqpObject): Init<AmqpObjectMessage> {
   const fields = {
     ...spec,
-    ...("arguments" in spec && { arguments: { json: JSON.stringify(jsonOfTable(spec.arguments)), table: encodeTable(spec.arguments) } }),
+    ...("arguments" in spec && {
+      arguments: { json: JSON.stringify(jsonOfTable(spec.arguments)), table: encodeTable(spec.arguments) },
+    }),
     ...("definition" in spec && { definitionJson: JSON.stringify(spec.definition) }),
   };
   return { [kind]: fields } as Init<AmqpObjectMessage>;
 }
 
-export function queueMessage(queue: AmqpQueueDescription, hasStatus: boolean, ttls: readonly FormerTtl[]): Init<AmqpObjectMessage> {
+export function queueMessage(
+  queue: AmqpQueueDescription,
+  hasStatus: boolean,
+  ttls: readonly FormerTtl[],
+): Init<AmqpObjectMessage> {
   const { topic, group, ownsTopic } = queue;
-  const spec = { ...queue, ...(topic !== undefined && { storage: { topic, group, ownsTopic, ttls } }), ...(hasStatus && { status: queue }) };
+  const spec = {
+    ...queue,
+    ...(topic !== undefined && { storage: { topic, group, ownsTopic, ttls } }),
+    ...(hasStatus && { status: queue }),
+  };
   return objectMessage({ kind: "queue", spec });
 }
 
@@ -70,13 +80,25 @@ const READERS: { readonly [Kind in AmqpKind]: (message: Messages[Kind]) => Liste
     ...({ kind, type } as Pick<AmqpQueueDescription, "kind" | "type">),
     ...{ topic: storage?.topic, group: storage?.group || undefined, ownsTopic: storage?.ownsTopic ?? false },
     ttls: (storage?.ttls ?? []).map(({ untilMs, ttlMs, endOffsets }) => ttlPeriod(untilMs, ttlMs, endOffsets)),
-    ...{ nodeId: status?.nodeId, ready: status?.ready, unacknowledged: status?.unacknowledged, delayed: status?.delayed, consumers: status?.consumers },
+    ...{
+      nodeId: status?.nodeId,
+      ready: status?.ready,
+      unacknowledged: status?.unacknowledged,
+      delayed: status?.delayed,
+      consumers: status?.consumers,
+    },
     publishedPerSecond: status?.publishedPerSecond,
     deliveredPerSecond: status?.deliveredPerSecond,
     acknowledgedPerSecond: status?.acknowledgedPerSecond,
   }),
   binding: ({ vhost, source, destination, destinationType, routingKey, arguments: given }) => ({
-    ...{ vhost, source, destination, destinationType: (destinationType || "queue") as BindingSpec["destinationType"], routingKey },
+    ...{
+      vhost,
+      source,
+      destination,
+      destinationType: (destinationType || "queue") as BindingSpec["destinationType"],
+      routingKey,
+    },
     arguments: tableFrom(given),
   }),
 };
@@ -89,11 +111,15 @@ function tableFrom(given: AmqpArgumentsMessage | null): FieldTable {
   if (given === null) return [];
   if (given.table.length === 0) return tableOfJson(parseObject(given.json, "arguments.json"));
   if (given.table.length <= amqpLimits.argumentsBytes) return readTable(given.table);
-  throw new QuireError("INVALID_FIELD", `arguments.table has ${given.table.length} bytes; the limit is ${amqpLimits.argumentsBytes}`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `arguments.table has ${given.table.length} bytes; the limit is ${amqpLimits.argumentsBytes}`,
+  );
 }
 
 function parseObject(json: string, field: string): Record<string, unknown> {
-  const refusal = (cause?: unknown) => new QuireError("INVALID_FIELD", `${field} is ${shown(json)}; use a JSON object`, { details: { field }, cause });
+  const refusal = (cause?: unknown) =>
+    new QuireError("INVALID_FIELD", `${field} is ${shown(json)}; use a JSON object`, { details: { field }, cause });
   let parsed: unknown;
   try {
     parsed = JSON.parse(json || "{}");

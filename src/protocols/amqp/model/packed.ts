@@ -11,9 +11,14 @@ export type Packed<Spec extends WithArguments> = Omit<Spec, "arguments"> & { rea
 
 const NO_ARGUMENTS: FieldTable = [];
 
-export const pack = <Spec extends WithArguments>(spec: Spec): Packed<Spec> => ({ ...spec, arguments: encodeTable(spec.arguments).toString("base64") });
+export const pack = <Spec extends WithArguments>(spec: Spec): Packed<Spec> => ({
+  ...spec,
+  arguments: encodeTable(spec.arguments).toString("base64"),
+});
 
-export function unpack<Fields extends { readonly arguments: string }>(packed: Fields): Omit<Fields, "arguments"> & WithArguments {
+export function unpack<Fields extends { readonly arguments: string }>(
+  packed: Fields,
+): Omit<Fields, "arguments"> & WithArguments {
   if (packed.arguments === "") return { ...packed, arguments: NO_ARGUMENTS };
   // A table lives long and shares the memory of its bytes, which therefore must not come from Node's pool.
   const bytes = Buffer.alloc(Buffer.byteLength(packed.arguments, "base64"), packed.arguments, "base64");

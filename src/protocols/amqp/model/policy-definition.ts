@@ -34,33 +34,55 @@ const TARGETS: Readonly<Record<PolicySpec["applyTo"], readonly PolicyTarget[]>> 
   streams: ["stream"],
 };
 
-const CLASSIC_KEYS = ["ha-mode", "ha-params", "ha-promote-on-failure", "ha-promote-on-shutdown", "ha-sync-mode", "queue-master-locator", "queue-mode"];
+const CLASSIC_KEYS = [
+  "ha-mode",
+  "ha-params",
+  "ha-promote-on-failure",
+  "ha-promote-on-shutdown",
+  "ha-sync-mode",
+  "queue-master-locator",
+  "queue-mode",
+];
 const QUORUM_KEYS = ["max-in-memory-bytes", "max-in-memory-length", "target-group-size"];
 
-/** Keys that are ignored still decide which policy applies. This agrees with `unsupported_policies` of the queue types in RabbitMQ 4.2. */
+/**
+ * Keys that are ignored still decide which policy applies. This agrees with `unsupported_policies` of the queue types
+ * in RabbitMQ 4.2.
+ */
 function typesSupporting(key: string): readonly QueueType[] | undefined {
   if (CLASSIC_KEYS.includes(key)) return ["classic"];
   if (QUORUM_KEYS.includes(key)) return ["quorum"];
   return QUEUE_ARGUMENTS.get(`x-${key}`)?.types;
 }
 
-/** As in RabbitMQ, a policy skips a queue whose type does not support one of its keys, and the policy with the next priority applies. */
+/**
+ * As in RabbitMQ, a policy skips a queue whose type does not support one of its keys, and the policy with the next
+ * priority applies.
+ */
 export function targetsOf({ applyTo, definition, followsRabbitMq }: RevisedPolicy): PolicyTarget[] {
-  const types = Object.keys(definition).map((key) => (followsRabbitMq ? typesSupporting(key) : QUEUE_ARGUMENTS.get(`x-${key}`)?.types));
-  return TARGETS[applyTo].filter((target) => target === "exchange" || types.every((supporting) => supporting?.includes(target) ?? true));
+  const types = Object.keys(definition).map((key) =>
+    followsRabbitMq ? typesSupporting(key) : QUEUE_ARGUMENTS.get(`x-${key}`)?.types,
+  );
+  return TARGETS[applyTo].filter(
+    (target) => target === "exchange" || types.every((supporting) => supporting?.includes(target) ?? true),
+  );
 }
 
 /** Checks everything except the pattern. @throws QuireError PRECONDITION_FAILED, INVALID_FIELD */
 export function checkPolicyDefinition(policy: PolicySpec): void {
   const { applyTo, priority, definition } = policy;
-  const invalid = (problem: string) => preconditionFailed(`invalid ${describeObject("policy", policy)}: ${problem}`, policy);
+  const invalid = (problem: string) =>
+    preconditionFailed(`invalid ${describeObject("policy", policy)}: ${problem}`, policy);
   if (!Object.hasOwn(TARGETS, applyTo)) throw invalid(`apply-to must be one of ${Object.keys(TARGETS).join(", ")}`);
   if (!Number.isSafeInteger(priority)) throw invalid(`the priority is ${priority}; use a whole number`);
   const table = tableOfJson(definition);
   const bytes = Buffer.byteLength(JSON.stringify(definition));
-  if (bytes > amqpLimits.argumentsBytes) throw invalid(`the definition has ${bytes} bytes; the limit is ${amqpLimits.argumentsBytes}`);
+  if (bytes > amqpLimits.argumentsBytes)
+    throw invalid(`the definition has ${bytes} bytes; the limit is ${amqpLimits.argumentsBytes}`);
   for (const [key, field] of table) {
-    const problem = POLICY_KEYS.includes(key) ? (QUEUE_ARGUMENTS.get(`x-${key}`)?.check ?? checkName)(field) : undefined;
+    const problem = POLICY_KEYS.includes(key)
+      ? (QUEUE_ARGUMENTS.get(`x-${key}`)?.check ?? checkName)(field)
+      : undefined;
     if (problem !== undefined) throw invalid(`${key}: ${problem}`);
   }
 }

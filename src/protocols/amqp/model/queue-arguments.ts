@@ -1,4 +1,7 @@
-/** The arguments of queues that RabbitMQ knows, with its checks. A policy names the same settings without `x-`. Other arguments are stored and ignored. */
+/**
+ * The arguments of queues that RabbitMQ knows, with its checks. A policy names the same settings without `x-`. Other
+ * arguments are stored and ignored.
+ */
 import { amqpLimits } from "./amqp-limits.js";
 import { typeNameOf } from "./equivalence.js";
 import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
@@ -52,16 +55,26 @@ export const QUEUE_ARGUMENTS: ReadonlyMap<string, QueueArgument> = new Map<strin
   ["x-max-length", { check: integer(0), types: QUEUES }],
   ["x-max-length-bytes", { check: integer(0), types: ALL }],
   ["x-max-priority", { check: integer(0, 255, "max_value_exceeded"), types: ["classic"] }],
-  ["x-overflow", { check: oneOf(["drop-head", "reject-publish", "reject-publish-dlx"], "invalid_overflow"), types: QUEUES }],
-  ["x-single-active-consumer", { check: (field) => (field.type === "t" ? undefined : unacceptable(field)), types: QUEUES }],
+  [
+    "x-overflow",
+    { check: oneOf(["drop-head", "reject-publish", "reject-publish-dlx"], "invalid_overflow"), types: QUEUES },
+  ],
+  [
+    "x-single-active-consumer",
+    { check: (field) => (field.type === "t" ? undefined : unacceptable(field)), types: QUEUES },
+  ],
   ["x-consumer-timeout", { check: integer(0), types: ALL, mayDiffer: true }],
   ["x-delivery-limit", { check: integer(Number.NEGATIVE_INFINITY), types: ["quorum"] }],
   ["x-max-age", { check: text((age) => intervalMsOf(age) !== undefined, "invalid_max_age"), types: ["stream"] }],
   ["x-stream-max-segment-size-bytes", { check: integer(0), types: ["stream"] }],
   ["x-quire-topic", { check: checkName, types: ALL }],
-  ["x-dead-letter-strategy", { check: oneOf(["at-most-once", "at-least-once"], "invalid_dlx_strategy"), types: ["quorum"], mayDiffer: true }],
+  [
+    "x-dead-letter-strategy",
+    { check: oneOf(["at-most-once", "at-least-once"], "invalid_dlx_strategy"), types: ["quorum"], mayDiffer: true },
+  ],
   ["x-quorum-initial-group-size", { check: integer(1), types: ["quorum"], mayDiffer: true }],
   ["x-initial-cluster-size", { check: integer(1), types: ["stream"], mayDiffer: true }],
 ]);
 
-export const consumerPriorityOf = (consumerArguments: FieldTable): number => integerOf(fieldOf(consumerArguments, "x-priority")) ?? 0;
+export const consumerPriorityOf = (consumerArguments: FieldTable): number =>
+  integerOf(fieldOf(consumerArguments, "x-priority")) ?? 0;

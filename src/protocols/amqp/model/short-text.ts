@@ -1,6 +1,7 @@
 /**
- * Converts between the bytes of a short string and text, without loss. Clients put any bytes into properties, such as a binary correlation id. If the bytes are
- * not UTF-8, each byte from 0x80 on becomes a lone surrogate, which no UTF-8 yields.
+ * Converts between the bytes of a short string and text, without loss. Clients put any bytes into properties, such as a
+ * binary correlation id. If the bytes are not UTF-8, each byte from 0x80 on becomes a lone surrogate, which no UTF-8
+ * yields.
  */
 import { isUtf8 } from "node:buffer";
 
@@ -10,7 +11,9 @@ const ESCAPED = /[\udc80-\udcff]/u;
 export function textOf(bytes: Buffer, start = 0, end = bytes.length): string {
   const text = bytes.toString("utf8", start, end);
   if (!text.includes("\ufffd") || isUtf8(bytes.subarray(start, end))) return text;
-  return Array.from(bytes.subarray(start, end), (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE + byte)).join("");
+  return Array.from(bytes.subarray(start, end), (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE + byte)).join(
+    "",
+  );
 }
 
 export const hasEscapedBytes = (text: string): boolean => ESCAPED.test(text);

@@ -11,7 +11,8 @@ const LENGTH_BYTES = 4;
 const VALUE_BYTES = 128;
 
 /** Strings in the result share the memory of `bytes`. @throws QuireError INVALID_FIELD */
-export const readTable = (bytes: Buffer, start = 0, end = bytes.length): FieldTable => new TableReader(bytes, start).table(end, 0);
+export const readTable = (bytes: Buffer, start = 0, end = bytes.length): FieldTable =>
+  new TableReader(bytes, start).table(end, 0);
 
 export function encodeTable(table: FieldTable): Buffer {
   const bytes = Buffer.allocUnsafe(tableBytes(table));
@@ -154,7 +155,10 @@ class TableReader {
         return { type, scale: bytes.readUInt8(this.#take(1, end)), value: bytes.readInt32BE(this.#take(4, end)) };
       case "S":
       case "x":
-        return { type, value: bytes.subarray(this.#take(bytes.readUInt32BE(this.#take(LENGTH_BYTES, end)), end), this.#at) };
+        return {
+          type,
+          value: bytes.subarray(this.#take(bytes.readUInt32BE(this.#take(LENGTH_BYTES, end)), end), this.#at),
+        };
       case "A":
         return { type, value: this.#array(this.#enter(end, depth), depth + 1) };
       case "F":
@@ -174,7 +178,8 @@ class TableReader {
 
   /** Moves to the content of an array or a table, and returns its end. */
   #enter(end: number, depth: number): number {
-    if (depth >= amqpLimits.tableDepth) throw malformed(`it has more than ${amqpLimits.tableDepth} levels, which is the limit`);
+    if (depth >= amqpLimits.tableDepth)
+      throw malformed(`it has more than ${amqpLimits.tableDepth} levels, which is the limit`);
     const length = this.#bytes.readUInt32BE(this.#take(LENGTH_BYTES, end));
     this.#at = this.#take(length, end);
     return this.#at + length;

@@ -1,4 +1,7 @@
-/** Converts between tables and JSON, for readers of other protocols, the management API and definitions. JSON lacks the widths of numbers. */
+/**
+ * Converts between tables and JSON, for readers of other protocols, the management API and definitions. JSON lacks the
+ * widths of numbers.
+ */
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../../base/errors.js";
 import { shown } from "../../../base/shown.js";
@@ -40,15 +43,22 @@ export function jsonOfField(field: FieldValue): unknown {
 export function tableOfJson(json: object, depth = 0): FieldTable {
   return Object.entries(json).map(([name, value]) => {
     if (byteLengthOf(name) <= amqpLimits.nameBytes) return [name, fieldOfJson(value, depth)];
-    throw new QuireError("INVALID_FIELD", `the name ${shown(name)} has ${byteLengthOf(name)} bytes; the limit is ${amqpLimits.nameBytes}`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `the name ${shown(name)} has ${byteLengthOf(name)} bytes; the limit is ${amqpLimits.nameBytes}`,
+    );
   });
 }
 
 function fieldOfJson(value: unknown, depth: number): FieldValue {
   if (typeof value === "string") return { type: "S", value: Buffer.from(value) };
   if (typeof value === "boolean") return { type: "t", value };
-  if (typeof value === "number") return Number.isSafeInteger(value) ? { type: "l", value: BigInt(value) } : { type: "d", value };
+  if (typeof value === "number")
+    return Number.isSafeInteger(value) ? { type: "l", value: BigInt(value) } : { type: "d", value };
   if (typeof value !== "object" || value === null) return { type: "V" };
-  if (depth >= amqpLimits.tableDepth) throw new QuireError("INVALID_FIELD", `a table has more than ${amqpLimits.tableDepth} levels, which is the limit`);
-  return Array.isArray(value) ? { type: "A", value: value.map((item) => fieldOfJson(item, depth + 1)) } : { type: "F", value: tableOfJson(value, depth + 1) };
+  if (depth >= amqpLimits.tableDepth)
+    throw new QuireError("INVALID_FIELD", `a table has more than ${amqpLimits.tableDepth} levels, which is the limit`);
+  return Array.isArray(value)
+    ? { type: "A", value: value.map((item) => fieldOfJson(item, depth + 1)) }
+    : { type: "F", value: tableOfJson(value, depth + 1) };
 }

@@ -12,7 +12,10 @@ export const QUEUE_TYPES: readonly QueueType[] = ["classic", "quorum", "stream"]
 
 export interface VhostSpec {
   readonly name: string;
-  /** The type of later queues whose declarations name none. A declaration of the virtual host without it changes nothing. From feature level 10 on. */
+  /**
+   * The type of later queues whose declarations name none. A declaration of the virtual host without it changes
+   * nothing. From feature level 10 on.
+   */
   readonly defaultQueueType?: QueueType | undefined;
 }
 
@@ -58,7 +61,10 @@ export interface PolicySpec extends AmqpName, Authored {
 }
 
 export interface RevisedPolicy extends PolicySpec {
-  /** Present if the policy was set at feature level 10 or above. An older one keeps its effect until it is set again, so an upgrade changes no queue. */
+  /**
+   * Present if the policy was set at feature level 10 or above. An older one keeps its effect until it is set again, so
+   * an upgrade changes no queue.
+   */
   readonly followsRabbitMq?: true;
 }
 

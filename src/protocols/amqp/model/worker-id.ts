@@ -1,4 +1,7 @@
-/** The ids of the workers behind AMQP's consumers and gets. An id names the broker of the channel, so that a leader notices when that broker is gone. */
+/**
+ * The ids of the workers behind AMQP's consumers and gets. An id names the broker of the channel, so that a leader
+ * notices when that broker is gone.
+ */
 import type { NodeId } from "../../../base/ids.js";
 import type { Random } from "../../../base/ports.js";
 

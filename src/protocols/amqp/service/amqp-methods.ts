@@ -6,9 +6,17 @@ import { amqpService } from "../model/amqp-rpcs.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import * as amqp from "./amqp-service.js";
 
-/** The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the changes as commands. */
+/**
+ * The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the
+ * changes as commands.
+ */
 export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("clients", [
-  unary(amqpService.ListAmqpObjects, { deadlineMs: ADMIN_MS, writes: false, needs: filtered, handle: amqp.listAmqpObjects }),
+  unary(amqpService.ListAmqpObjects, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: filtered,
+    handle: amqp.listAmqpObjects,
+  }),
   unary(amqpService.DeclareAmqpObject, {
     deadlineMs: ADMIN_MS,
     writes: true,

@@ -14,8 +14,15 @@ const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
   delayed: ({ delayed }) => delayed,
 };
 
-/** Registers the metrics of AMQP's objects. If a metric has too many series, the first ones are kept, so the fullest queues come first. */
-export function addAmqpMetrics(brokerMetrics: Metrics, { view, amqp }: AmqpRouting, measured: () => readonly MeasuredQueue[]): void {
+/**
+ * Registers the metrics of AMQP's objects. If a metric has too many series, the first ones are kept, so the fullest
+ * queues come first.
+ */
+export function addAmqpMetrics(
+  brokerMetrics: Metrics,
+  { view, amqp }: AmqpRouting,
+  measured: () => readonly MeasuredQueue[],
+): void {
   const metrics = metricsOf(brokerMetrics, amqpMetrics);
   metrics.gauge("quire_amqp_objects", (each) => {
     if (amqpOf(view).version === 0 && amqp.temporary.list("/").length === 0) return;
@@ -55,6 +62,7 @@ export function addAmqpMetrics(brokerMetrics: Metrics, { view, amqp }: AmqpRouti
     for (const { labels, count } of series.sort((a, b) => b.count - a.count)) each(count, labels);
   });
   metrics.gauge("quire_amqp_queue_consumers", (each) => {
-    for (const { labels, report } of led().sort((a, b) => b.report.waiting - a.report.waiting)) each(report.workers, labels);
+    for (const { labels, report } of led().sort((a, b) => b.report.waiting - a.report.waiting))
+      each(report.workers, labels);
   });
 }

@@ -25,7 +25,8 @@ const storedTopologyOf = (view: AmqpView): StoredTopology => ({
   rulesOf: (spec) => queueRulesOf(spec.arguments, view.policyFor(queueTypeOf(spec.arguments), spec)),
   watch: (watcher) =>
     view.watch((changes) => {
-      for (const change of changes) if (change.kind === "exchange" && change.isDeleted) watcher.exchangeDeleted(change.exchange.id);
+      for (const change of changes)
+        if (change.kind === "exchange" && change.isDeleted) watcher.exchangeDeleted(change.exchange.id);
       if (changes.some(({ kind }) => kind === "all" || kind === "vhost" || kind === "policies")) watcher.changed();
     }),
 });

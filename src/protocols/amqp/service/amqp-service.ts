@@ -1,10 +1,22 @@
-/** The RPCs of AmqpService. They pass the caller's session on, because the functions that they call check the permissions and write the audit log. */
+/**
+ * The RPCs of AmqpService. They pass the caller's session on, because the functions that they call check the
+ * permissions and write the audit log.
+ */
 
 import { createHash } from "node:crypto";
 import type { Edge } from "../../../api/edge.js";
 import { ListPage } from "../../../api/list-page.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../../../api/security/authorship.js";
-import { count, integer, offsetField, queueGroupName, refuseField, required, timestampField, topicName } from "../../../api/validate.js";
+import {
+  count,
+  integer,
+  offsetField,
+  queueGroupName,
+  refuseField,
+  required,
+  timestampField,
+  topicName,
+} from "../../../api/validate.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
@@ -61,11 +73,15 @@ const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(ob
 
 const keyOf = (...parts: readonly string[]): string => parts.join("\0");
 
-const ROWS: Readonly<Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>> = {
+const ROWS: Readonly<
+  Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>
+> = {
   vhost: (edge, { chosenVhost, matches }, context) =>
     listObjects(edge, "vhost", chosenVhost, context)
       .filter(({ name }) => matches(name))
-      .map((spec) => rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost: withCounts(edge, spec.name, context) }))),
+      .map((spec) =>
+        rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost: withCounts(edge, spec.name, context) })),
+      ),
   policy: (edge, { chosenVhost, matches }, context) =>
     listObjects(edge, "policy", chosenVhost, context).flatMap((spec) =>
       matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [],
@@ -85,23 +101,48 @@ const ROWS: Readonly<Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Sele
     const describe = await queueDescriber(edge, withoutStatus ? undefined : edge.statistics, queues, context);
     const rows = queues.map((queue) => {
       const { spec, kind, rules } = queue;
-      const ttls = kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL ? ttlPeriodsOf(rules, edge.time.now().latestMs) : [];
-      const row = rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus, ttls));
+      const ttls =
+        kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL
+          ? ttlPeriodsOf(rules, edge.time.now().latestMs)
+          : [];
+      const row = rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () =>
+        queueMessage(describe(queue), !withoutStatus, ttls),
+      );
       const ttlBytes = sumOf(ttls, ({ endOffsets = [] }) => NUMBER_BYTES * (3 + endOffsets.length));
-      return { row: { ...row, bytes: () => row.bytes() + ttlBytes }, ready: fullestFirst ? (describe(queue).ready ?? 0) : 0 };
+      return {
+        row: { ...row, bytes: () => row.bytes() + ttlBytes },
+        ready: fullestFirst ? (describe(queue).ready ?? 0) : 0,
+      };
     });
     if (fullestFirst) rows.sort((a, b) => b.ready - a.ready || (a.row.key < b.row.key ? -1 : 1));
     return rows.map(({ row }) => row);
   },
   binding: (edge, { chosenVhost, matches, source }, context) =>
     listObjects(edge, "binding", chosenVhost, context)
-      .filter((each) => (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches))
+      .filter(
+        (each) =>
+          (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches),
+      )
       .map((spec) => rowOf(keyOfBinding(spec), { kind: "binding", spec })),
 };
 
 /** The arguments are hashed, because a page token contains the key. */
-const keyOfBinding = ({ vhost, source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string =>
-  keyOf(vhost, source, destination, destinationType, routingKey, table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"));
+const keyOfBinding = ({
+  vhost,
+  source,
+  destination,
+  destinationType,
+  routingKey,
+  arguments: table,
+}: BindingSpec): string =>
+  keyOf(
+    vhost,
+    source,
+    destination,
+    destinationType,
+    routingKey,
+    table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"),
+  );
 
 const withCounts = (edge: Edge & AmqpRouting, name: string, context: CallContext) => ({
   name,
@@ -118,9 +159,12 @@ export async function listAmqpObjects(
   context: CallContext,
 ): Promise<Init<messages.ListAmqpObjectsResponse>> {
   const { vhost, contains, source, fullestFirst } = request;
-  const kind = AMQP_KINDS.find((each) => each === request.kind) ?? refuseField("kind", `is ${shown(request.kind)}`, `use one of ${AMQP_KINDS.join(", ")}`);
+  const kind =
+    AMQP_KINDS.find((each) => each === request.kind) ??
+    refuseField("kind", `is ${shown(request.kind)}`, `use one of ${AMQP_KINDS.join(", ")}`);
   for (const [field, text] of Object.entries({ vhost, contains, source })) {
-    if (text.length > amqpLimits.nameBytes) refuseField(field, `has ${text.length} characters`, `the limit is ${amqpLimits.nameBytes}`);
+    if (text.length > amqpLimits.nameBytes)
+      refuseField(field, `has ${text.length} characters`, `the limit is ${amqpLimits.nameBytes}`);
   }
   const page = new ListPage(request, JSON.stringify([kind, vhost, contains, source, fullestFirst]));
   checkReady(edge.view);
@@ -154,11 +198,21 @@ export async function declareAmqpObject(
   const parsed = parseObject(object);
   const authors = authorship ? parseAuthors(edge, authorship, call) : undefined;
   if (attach === null) await declareObject(edge, parsed, call, undefined, authors);
-  else if (parsed.kind !== "queue") refuseField("attach", `is set for the kind ${parsed.kind}`, "set it only for a queue");
+  else if (parsed.kind !== "queue")
+    refuseField("attach", `is set for the kind ${parsed.kind}`, "set it only for a queue");
   else {
-    const [topic, group] = [topicName(attach.topic, "attach.topic"), attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group")];
+    const [topic, group] = [
+      topicName(attach.topic, "attach.topic"),
+      attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group"),
+    ];
     const ttls = parseTtls(attach, edge.view.topic(topic)?.partitions ?? limits.partitionsPerTopic);
-    await declareObject(edge, parsed, call, { topic, group, ownsTopic: attach.ownsTopic, ...(ttls.length > 0 && { ttls }) }, authors);
+    await declareObject(
+      edge,
+      parsed,
+      call,
+      { topic, group, ownsTopic: attach.ownsTopic, ...(ttls.length > 0 && { ttls }) },
+      authors,
+    );
   }
   return {};
 }
@@ -168,7 +222,14 @@ export async function deleteAmqpObject(
   request: messages.DeleteAmqpObjectRequest,
   call: SessionCall,
 ): Promise<messages.DeleteAmqpObjectResponse> {
-  return { messages: await deleteObject(edge, parseObject(request.object), { ifUnused: request.ifUnused, ifEmpty: request.ifEmpty }, call) };
+  return {
+    messages: await deleteObject(
+      edge,
+      parseObject(request.object),
+      { ifUnused: request.ifUnused, ifEmpty: request.ifEmpty },
+      call,
+    ),
+  };
 }
 
 export async function purgeAmqpQueue(
@@ -191,7 +252,10 @@ export async function importDefinitions(
   return { entries: await importFile(edge, file, { dryRun }, call) };
 }
 
-function parseTtls({ ttls }: NonNullable<messages.DeclareAmqpObjectRequest["attach"]>, partitions: number): FormerTtl[] {
+function parseTtls(
+  { ttls }: NonNullable<messages.DeclareAmqpObjectRequest["attach"]>,
+  partitions: number,
+): FormerTtl[] {
   count(ttls, "attach.ttls", 0, amqpLimits.formerTtls + 1);
   return ttls.map(({ untilMs, ttlMs, endOffsets }) => {
     count(endOffsets, "attach.ttls.end_offsets", 0, partitions);

@@ -1,4 +1,7 @@
-/** Commits the publishes and acks of a channel as one transaction of Quire, which is atomic across stored queues and streams. */
+/**
+ * Commits the publishes and acks of a channel as one transaction of Quire, which is atomic across stored queues and
+ * streams.
+ */
 
 import { hasDenials } from "../../../base/access/check-permissions.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
@@ -41,11 +44,18 @@ export class AmqpTransactions {
     return this.#bytes;
   }
 
-  /** Counts the memory of messages that wait for their commit. A negative number frees it. @throws QuireError THROTTLED */
+  /**
+   * Counts the memory of messages that wait for their commit. A negative number frees it.
+   *
+   * @throws QuireError THROTTLED
+   */
   reserve(bytes: number): void {
     const limit = amqpLimits.openTransactionsBytes;
     if (bytes > 0 && this.#bytes + bytes > limit) {
-      throw new QuireError("THROTTLED", `the open transactions on this broker hold ${this.#bytes} bytes; the limit is ${limit}: commit more often`);
+      throw new QuireError(
+        "THROTTLED",
+        `the open transactions on this broker hold ${this.#bytes} bytes; the limit is ${limit}: commit more often`,
+      );
     }
     this.#bytes += bytes;
   }
@@ -53,27 +63,37 @@ export class AmqpTransactions {
   /**
    * Temporary queues get their copies after the commit, and may refuse them.
    *
-   * @param wasBehind whether this broker may have missed a change when it routed a message. A deleted queue then fails the commit, as in `publishToTopic`
-   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only a temporary queue lacks its messages; any other
-   * error if it has no effect
+   * @param wasBehind whether this broker may have missed a change when it routed a message. A deleted queue then fails
+   *   the commit, as in `publishToTopic`
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only a
+   *   temporary queue lacks its messages; any other error if it has no effect
    */
   async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind = false): Promise<void> {
     // A rule may have changed since the messages were routed.
     if (hasDenials(call.permissions)) await call.require([...copies.keys()].flatMap(toReach));
     const stored = [...copies].filter(([{ kind }]) => kind !== "temporary");
     const messageCount = stored.reduce((sum, [, messages]) => sum + messages.length, 0);
-    // A single message is atomic by itself, and saves the round to the coordinator. A plain ack would not report a lease that a failover has lost.
-    if (messageCount > 1 || jobs.length > 0 || (wasBehind && stored.length > 0)) await this.#transact(new Map(stored), jobs, call, wasBehind);
+    // A single message is atomic by itself, and saves the round to the coordinator. A plain ack would not report a
+    // lease that a failover has lost.
+    if (messageCount > 1 || jobs.length > 0 || (wasBehind && stored.length > 0))
+      await this.#transact(new Map(stored), jobs, call, wasBehind);
     else for (const refusal of await refusalsOf(stored, call)) throw refusal;
     const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
-    for (const { message } of await refusalsOf(temporary, call)) throw preconditionFailed(`partial tx completion: ${message}`);
+    for (const { message } of await refusalsOf(temporary, call))
+      throw preconditionFailed(`partial tx completion: ${message}`);
   }
 
-  /** An abort returns the acknowledged messages to their queues, so only a transaction without acks is sure to survive a failover. */
+  /**
+   * An abort returns the acknowledged messages to their queues, so only a transaction without acks is sure to survive a
+   * failover.
+   */
   async #transact(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind: boolean): Promise<void> {
     const { clock, random } = this.#routing;
     if (jobs.length > transactionLimits.progressPerRequest) {
-      throw preconditionFailed(`the transaction acknowledges ${jobs.length} batches; the limit is ${transactionLimits.progressPerRequest}: commit more often`);
+      throw preconditionFailed(
+        `the transaction acknowledges ${jobs.length} batches; ` +
+          `the limit is ${transactionLimits.progressPerRequest}: commit more often`,
+      );
     }
     const context = ownCall(countdown(clock, amqpLimits.commitMs));
     for (let attempt = 1; ; attempt++) {
@@ -93,7 +113,8 @@ export class AmqpTransactions {
     const byTopic = new Map<string, PlainRecord[]>();
     const topicIds = new Map<string, string | undefined>();
     for (const [queue, messages] of copies) {
-      const info = routing.amqp.topology.queue(queue.spec) === queue ? amqpOf(routing.view).queue(queue.spec) : undefined;
+      const info =
+        routing.amqp.topology.queue(queue.spec) === queue ? amqpOf(routing.view).queue(queue.spec) : undefined;
       if (info === undefined && (wasBehind || queue.wasDeletedEmpty === true)) throw amqpQueueNotFound(queue.spec);
       if (info === undefined) continue;
       topicIds.set(info.topic, routing.view.topic(info.topic)?.topicId);
@@ -102,19 +123,39 @@ export class AmqpTransactions {
     }
     return [...byTopic].flatMap(([topic, records]) => {
       const parts = distributeRecords(routing, topic, records);
-      const batches = encodeBatches(parts, routing.time.now().latestMs, sizeLimitsFor({ limits: routing.writer.limits, view: routing.view }, topic));
+      const batches = encodeBatches(
+        parts,
+        routing.time.now().latestMs,
+        sizeLimitsFor({ limits: routing.writer.limits, view: routing.view }, topic),
+      );
       return batches.map(
-        (batch, at): PartitionAppend => ({ topic, topicId: topicIds.get(topic), acks: "quorum", batch, ...(parts[at] as (typeof parts)[number]) }),
+        (batch, at): PartitionAppend => ({
+          topic,
+          topicId: topicIds.get(topic),
+          acks: "quorum",
+          batch,
+          ...(parts[at] as (typeof parts)[number]),
+        }),
       );
     });
   }
 }
 
-async function refusalsOf(copies: readonly [AmqpQueue, readonly Published[]][], call: SessionCall): Promise<QuireError[]> {
+async function refusalsOf(
+  copies: readonly [AmqpQueue, readonly Published[]][],
+  call: SessionCall,
+): Promise<QuireError[]> {
   const answers = await Promise.all(copies.map(([queue, messages]) => queue.publish(messages, call)));
   return answers.flatMap((refusals) => [...refusals.values()]);
 }
 
-/** A missing topic is new to its leader, or the next attempt leaves it out. A full queue or disk would not change in time. */
+/**
+ * A missing topic is new to its leader, or the next attempt leaves it out. A full queue or disk would not change in
+ * time.
+ */
 const isPassing = ({ reason, status }: QuireError): boolean =>
-  reason === "TRANSACTION_ABORTED" || reason === "TOPIC_NOT_FOUND" || reason === "NOT_LEADER" || reason === "STALE_TERM" || status === "UNAVAILABLE";
+  reason === "TRANSACTION_ABORTED" ||
+  reason === "TOPIC_NOT_FOUND" ||
+  reason === "NOT_LEADER" ||
+  reason === "STALE_TERM" ||
+  status === "UNAVAILABLE";

@@ -31,7 +31,9 @@ export interface Publisher {
   readonly call: SessionCall;
 }
 
-/** Routes the messages that arrive together. It checks the permission for each exchange once, so it must not be kept. */
+/**
+ * Routes the messages that arrive together. It checks the permission for each exchange once, so it must not be kept.
+ */
 export class MessageRouter {
   readonly #topology: TopologyView;
   readonly #publisher: Publisher;
@@ -45,15 +47,21 @@ export class MessageRouter {
   /**
    * Returns a promise only if this broker must catch up first.
    *
-   * @param isConfirmed whether the publisher gets a confirm or commits. Its message must then miss no binding; the default exchange has none
+   * @param isConfirmed whether the publisher gets a confirm or commits. Its message must then miss no binding; the
+   *   default exchange has none
    * @throws QuireError PERMISSION_DENIED, EXCHANGE_NOT_FOUND, PRECONDITION_FAILED, NOT_READY
    */
   route(message: AmqpMessage, isConfirmed = false): RoutedMessage | Promise<RoutedMessage> {
     const waiting = this.#checkPermission(message.exchange);
     if (waiting !== undefined) return waiting.then(() => this.route(message, isConfirmed));
     const { call } = this.#publisher;
-    const behind = isConfirmed && message.exchange !== "" ? this.#topology.catchUpToConfirm(call) : this.#topology.catchUpIfPossible(call);
-    return behind === undefined ? this.#routeOrCatchUp(message, isConfirmed) : behind.then(() => this.#routeOrCatchUp(message, isConfirmed));
+    const behind =
+      isConfirmed && message.exchange !== ""
+        ? this.#topology.catchUpToConfirm(call)
+        : this.#topology.catchUpIfPossible(call);
+    return behind === undefined
+      ? this.#routeOrCatchUp(message, isConfirmed)
+      : behind.then(() => this.#routeOrCatchUp(message, isConfirmed));
   }
 
   #checkPermission(name: string): Promise<unknown> | undefined {
@@ -68,17 +76,22 @@ export class MessageRouter {
     const routed = this.#route(message, isConfirmed);
     if (routed !== undefined && routed.queues.length > 0) return routed;
     const behind = this.#topology.catchUp(this.#publisher.call, isConfirmed);
-    return behind === undefined ? (routed ?? this.#refuse(message)) : behind.then(() => this.#route(message, isConfirmed) ?? this.#refuse(message));
+    return behind === undefined
+      ? (routed ?? this.#refuse(message))
+      : behind.then(() => this.#route(message, isConfirmed) ?? this.#refuse(message));
   }
 
   #route(message: AmqpMessage, isConfirmed: boolean): RoutedMessage | undefined {
     const exchange = this.#topology.exchange({ vhost: this.#publisher.vhost, name: message.exchange });
     if (exchange === undefined) return undefined;
-    if (exchange.internal) throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
+    if (exchange.internal)
+      throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
     checkProperties(message, this.#publisher.user);
     const route = this.#topology.route(exchange, message);
     const { queues, delayed } = route;
-    const refusal = heldRefusal(message, route, isConfirmed) ?? publisherRefusal(this.#topology, message, route, this.#publisher.call.permissions);
+    const refusal =
+      heldRefusal(message, route, isConfirmed) ??
+      publisherRefusal(this.#topology, message, route, this.#publisher.call.permissions);
     if (refusal !== undefined) return { queues: [], delayed, message, refusal };
     const routed = { queues, delayed, message: withHiddenBlindCopies(message) };
     if (delayed.size > 0 || message.properties.priority) checkOptions(routed);
@@ -91,16 +104,31 @@ export class MessageRouter {
   }
 }
 
-/** Like RabbitMQ's plugin, this negates `x-delay`, so that a message that is published again with its headers does not wait again. */
+/**
+ * Like RabbitMQ's plugin, this negates `x-delay`, so that a message that is published again with its headers does not
+ * wait again.
+ */
 export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "delayed">, queue: AmqpQueue): Published {
   const delayMs = delayed.has(queue) ? delayMsOf(message) : 0;
   if (delayMs === 0) return { message, delayMs };
-  const headers = withField(message.properties.headers, "x-delay", delayMs < 2 ** 31 ? { type: "I", value: -delayMs } : longField(-delayMs));
+  const headers = withField(
+    message.properties.headers,
+    "x-delay",
+    delayMs < 2 ** 31 ? { type: "I", value: -delayMs } : longField(-delayMs),
+  );
   return { message: { ...message, properties: { ...message.properties, headers } }, delayMs };
 }
 
-/** Publishes a single message, and charges the quotas. Returns whether it reached a queue. @throws QuireError as `MessageRouter.route`, or a queue's refusal */
-export async function publishMessage(topology: TopologyView, message: AmqpMessage, publisher: Publisher): Promise<boolean> {
+/**
+ * Publishes a single message, and charges the quotas. Returns whether it reached a queue.
+ *
+ * @throws QuireError as `MessageRouter.route`, or a queue's refusal
+ */
+export async function publishMessage(
+  topology: TopologyView,
+  message: AmqpMessage,
+  publisher: Publisher,
+): Promise<boolean> {
   const { call } = publisher;
   await call.turn(usageOf(message));
   const routed = await new MessageRouter(topology, publisher).route(message, true);
@@ -119,12 +147,16 @@ export const usageOf = (message: AmqpMessage): Usage => ({
 
 function checkProperties({ properties: { expiration, userId, headers } }: AmqpMessage, user: string): void {
   if (expiration !== undefined && !(/^\+?\d+$/.test(expiration) && Number(expiration) <= queueLimits.ttlMs)) {
-    throw preconditionFailed(`invalid expiration '${expiration}': use a whole number of milliseconds from 0 to ${queueLimits.ttlMs}`);
+    throw preconditionFailed(
+      `invalid expiration '${expiration}': use a whole number of milliseconds from 0 to ${queueLimits.ttlMs}`,
+    );
   }
-  if (userId !== undefined && userId !== user) throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
+  if (userId !== undefined && userId !== user)
+    throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
   if (headers === undefined) return;
   for (const name of ["CC", "BCC"]) {
-    if ((fieldOf(headers, name)?.type ?? "A") !== "A") throw preconditionFailed(`invalid message: the header ${name} must be an array of routing keys`);
+    if ((fieldOf(headers, name)?.type ?? "A") !== "A")
+      throw preconditionFailed(`invalid message: the header ${name} must be an array of routing keys`);
   }
 }
 
@@ -137,7 +169,13 @@ function checkOptions(routed: RoutedMessage): void {
 }
 
 function checkCopies({ message, queues }: RoutedMessage): void {
-  const [bytes, limit] = [queues.length * (decodedBytes(message.properties.headers) + decodedBytes(message.copies)), amqpLimits.copiedHeaderBytes];
+  const [bytes, limit] = [
+    queues.length * (decodedBytes(message.properties.headers) + decodedBytes(message.copies)),
+    amqpLimits.copiedHeaderBytes,
+  ];
   if (bytes > limit)
-    throw preconditionFailed(`the headers need ${bytes} bytes of memory for ${queues.length} queues; the limit is ${limit}: send fewer headers`);
+    throw preconditionFailed(
+      `the headers need ${bytes} bytes of memory for ${queues.length} queues; ` +
+        `the limit is ${limit}: send fewer headers`,
+    );
 }

@@ -12,7 +12,10 @@ import { offsetRanges, startsOf } from "./stream-starts.js";
 import { StreamSubscription } from "./stream-subscription.js";
 import { publishToTopic, topicRefusal } from "./topic-publish.js";
 
-/** A stream: a topic without a queue group. Each consumer reads all of it from a start of its own, and only retention removes messages. */
+/**
+ * A stream: a topic without a queue group. Each consumer reads all of it from a start of its own, and only retention
+ * removes messages.
+ */
 export class StreamQueue implements AmqpQueue {
   readonly kind = "stream";
   readonly ownerConnection = undefined;
@@ -58,7 +61,10 @@ export class StreamQueue implements AmqpQueue {
     return this.#withTopic(async (stream) => {
       const starts = await startsOf(this.#routing, stream, consumer.arguments, call);
       const exists = (): boolean => this.#current() !== undefined;
-      return StreamSubscription.open({ routing: this.#routing, stream, exists, consumer, call: topicCall(call, stream) }, starts);
+      return StreamSubscription.open(
+        { routing: this.#routing, stream, exists, consumer, call: topicCall(call, stream) },
+        starts,
+      );
     });
   }
 
@@ -89,6 +95,9 @@ export class StreamQueue implements AmqpQueue {
   }
 
   #unsupported(method: string, remedy: string): QuireError {
-    return new QuireError("UNSUPPORTED", `${method} not supported by stream ${describeObject("queue", this.#first)}; ${remedy}`);
+    return new QuireError(
+      "UNSUPPORTED",
+      `${method} not supported by stream ${describeObject("queue", this.#first)}; ${remedy}`,
+    );
   }
 }

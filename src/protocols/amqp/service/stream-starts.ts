@@ -1,4 +1,7 @@
-/** Turns `x-stream-offset` into offsets. They are fixed before `basic.consume-ok`, so that `next` includes every message that is published after it. */
+/**
+ * Turns `x-stream-offset` into offsets. They are fixed before `basic.consume-ok`, so that `next` includes every message
+ * that is published after it.
+ */
 
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
@@ -20,21 +23,33 @@ export interface StreamStart {
 }
 
 /** Returns the start in each partition. @throws QuireError PRECONDITION_FAILED, TOPIC_NOT_FOUND */
-export async function startsOf(routing: AmqpRouting, stream: StoredQueueInfo, consumerArguments: FieldTable, call: CallContext): Promise<StreamStart[]> {
+export async function startsOf(
+  routing: AmqpRouting,
+  stream: StoredQueueInfo,
+  consumerArguments: FieldTable,
+  call: CallContext,
+): Promise<StreamStart[]> {
   const field = fieldOf(consumerArguments, "x-stream-offset");
   const text = field === undefined ? "next" : field.type === "S" ? field.value.toString() : "";
   const given = integerOf(field);
   const ageMs = intervalMsOf(text);
   const at = async (position: Position) =>
-    (await offsetsAt(routing, stream.topic, position, call)).map((offset) => ({ readFrom: offset, deliverFrom: offset }));
-  const since = (timeMs: number) => at({ kind: "timestamp", timestampMs: Math.min(Math.max(0, timeMs), Number.MAX_SAFE_INTEGER) });
+    (await offsetsAt(routing, stream.topic, position, call)).map((offset) => ({
+      readFrom: offset,
+      deliverFrom: offset,
+    }));
+  const since = (timeMs: number) =>
+    at({ kind: "timestamp", timestampMs: Math.min(Math.max(0, timeMs), Number.MAX_SAFE_INTEGER) });
   if (text === "first") return at({ kind: "earliest" });
   if (text === "next") return at({ kind: "latest" });
   if (field?.type === "T") return since(Number(field.value) * 1_000);
   if (ageMs !== undefined) return since(routing.clock.wallMs() - ageMs);
   if (text !== "last" && given === undefined) {
     const expected = "expected first, last, next, an offset, a timestamp, or an interval such as 7D";
-    throw preconditionFailed(`invalid arg 'x-stream-offset' for ${describeObject("queue", stream)}: ${expected}`, stream);
+    throw preconditionFailed(
+      `invalid arg 'x-stream-offset' for ${describeObject("queue", stream)}: ${expected}`,
+      stream,
+    );
   }
   return (await offsetRanges(routing, stream.topic, call)).map(({ earliest, latest }) => {
     const deliverFrom = Math.max(earliest, given ?? latest - 1);
@@ -42,13 +57,25 @@ export async function startsOf(routing: AmqpRouting, stream: StoredQueueInfo, co
   });
 }
 
-export async function offsetRanges(routing: AmqpRouting, topic: string, call: CallContext): Promise<{ readonly earliest: number; readonly latest: number }[]> {
-  const [starts, ends] = await Promise.all([offsetsAt(routing, topic, { kind: "earliest" }, call), offsetsAt(routing, topic, { kind: "latest" }, call)]);
+export async function offsetRanges(
+  routing: AmqpRouting,
+  topic: string,
+  call: CallContext,
+): Promise<{ readonly earliest: number; readonly latest: number }[]> {
+  const [starts, ends] = await Promise.all([
+    offsetsAt(routing, topic, { kind: "earliest" }, call),
+    offsetsAt(routing, topic, { kind: "latest" }, call),
+  ]);
   return starts.map((earliest, partition) => ({ earliest, latest: Math.max(earliest, ends[partition] ?? 0) }));
 }
 
 /** Returns one offset for each partition. */
-export async function offsetsAt(routing: AmqpRouting, topic: string, position: Position, call: CallContext): Promise<number[]> {
+export async function offsetsAt(
+  routing: AmqpRouting,
+  topic: string,
+  position: Position,
+  call: CallContext,
+): Promise<number[]> {
   const queries = routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition, position }));
   if (queries === undefined) throw topicNotFound(topic);
   const remainingMs = countdown(routing.clock, Math.min(call.remainingMs(), amqpLimits.streamLookupMs));

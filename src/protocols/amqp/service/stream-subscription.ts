@@ -29,7 +29,10 @@ export interface StreamReading {
   readonly call: SessionCall;
 }
 
-/** One consumer's cursor in a stream. It reads only while the consumer has room, and holds one portion at most. Acknowledgements are only credit. */
+/**
+ * One consumer's cursor in a stream. It reads only while the consumer has room, and holds one portion at most.
+ * Acknowledgements are only credit.
+ */
 export class StreamSubscription implements Subscription {
   readonly #reading: StreamReading;
   readonly #starts: readonly StreamStart[];
@@ -78,9 +81,18 @@ export class StreamSubscription implements Subscription {
 
   async #follow(): Promise<void> {
     const { routing, stream, call } = this.#reading;
-    const starts = new Map([...this.#positions].map(([partition, at]): [number, Position] => [partition, { kind: "offset", offset: offset(at) }]));
+    const starts = new Map(
+      [...this.#positions].map(([partition, at]): [number, Position] => [
+        partition,
+        { kind: "offset", offset: offset(at) },
+      ]),
+    );
     // A filter that matches everything turns batches of any format and compression into plain records.
-    const reader = await followTopic(routing, { topic: stream.topic, starts, from: { kind: "earliest" }, filter: compileFilter({}) }, call);
+    const reader = await followTopic(
+      routing,
+      { topic: stream.topic, starts, from: { kind: "earliest" }, filter: compileFilter({}) },
+      call,
+    );
     this.#reader = reader;
     onAbort(reader.signal, () => this.#wake());
     if (this.#hasEnded) reader.close();
@@ -93,13 +105,18 @@ export class StreamSubscription implements Subscription {
       for (let next = deliveries.next(); !next.done && (await this.#hasRoom()); ) {
         const some: Delivery[] = [];
         // The room may have changed during the await.
-        for (const { room } = consumer; !next.done && some.length < room; next = deliveries.next()) some.push(next.value);
+        for (const { room } = consumer; !next.done && some.length < room; next = deliveries.next())
+          some.push(next.value);
         if (some.length > 0 && !this.#hasEnded) consumer.deliver(some);
       }
     }
   }
 
-  /** Waits for room. Returns false if the subscription has ended. @throws QuireError the reason why the reader has ended */
+  /**
+   * Waits for room. Returns false if the subscription has ended.
+   *
+   * @throws QuireError the reason why the reader has ended
+   */
   async #hasRoom(): Promise<boolean> {
     while (!this.#hasEnded) {
       this.#reader?.signal.throwIfAborted();
@@ -121,7 +138,9 @@ export class StreamSubscription implements Subscription {
         if (await this.#skipUnreadable(toQuireError(thrown))) continue;
         if (toQuireError(thrown).reason !== "OFFSET_OUT_OF_RANGE") throw thrown;
         const earliest = await offsetsAt(routing, stream.topic, { kind: "earliest" }, call);
-        const overtaken = [...earliest.entries()].filter(([partition, first]) => first > (this.#positions.get(partition) ?? first));
+        const overtaken = [...earliest.entries()].filter(
+          ([partition, first]) => first > (this.#positions.get(partition) ?? first),
+        );
         if (overtaken.length === 0) throw thrown;
         for (const [partition, first] of overtaken) this.#positions.set(partition, first);
         await this.#follow();
@@ -129,10 +148,18 @@ export class StreamSubscription implements Subscription {
     }
   }
 
-  /** Nobody checks a compressed batch when it is written, and AMQP clients would resume at the same offset for ever. Returns false for any other error. */
+  /**
+   * Nobody checks a compressed batch when it is written, and AMQP clients would resume at the same offset for ever.
+   * Returns false for any other error.
+   */
   async #skipUnreadable({ reason, details }: QuireError): Promise<boolean> {
-    const [partition, first, next] = [Number(details["partition"]), Number(details["offset"]), Number(details["nextOffset"])];
-    if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(partition + first + next)) return false;
+    const [partition, first, next] = [
+      Number(details["partition"]),
+      Number(details["offset"]),
+      Number(details["nextOffset"]),
+    ];
+    if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(partition + first + next))
+      return false;
     metricsOf(this.#reading.routing.brokerMetrics, amqpMetrics)
       .counter("quire_amqp_stream_skipped_total", {})
       .add(next - first);
@@ -148,7 +175,10 @@ export class StreamSubscription implements Subscription {
       const cursor = new RecordsCursor(body);
       for (let at = baseOffset; cursor.next(); at++) {
         if (at < deliverFrom) continue;
-        const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers() }, stream.name);
+        const message = messageOfRecord(
+          { key: cursor.key, value: cursor.value, headers: cursor.headers() },
+          stream.name,
+        );
         const withOffset = withField(message.properties.headers, "x-stream-offset", longField(at));
         const headers = stream.ownsTopic ? withOffset : withField(withOffset, "quire-partition", longField(partition));
         yield new BriefDelivery({ ...message, properties: { ...message.properties, headers } }, false);
@@ -161,7 +191,8 @@ export class StreamSubscription implements Subscription {
     this.#end();
     const { consumer, stream, call } = this.#reading;
     if (call.signal.aborted) return;
-    if (error.reason === "TOPIC_NOT_FOUND" || error.reason === "QUEUE_NOT_FOUND") consumer.cancelled(amqpQueueNotFound(stream));
+    if (error.reason === "TOPIC_NOT_FOUND" || error.reason === "QUEUE_NOT_FOUND")
+      consumer.cancelled(amqpQueueNotFound(stream));
     else if (error.reason === "PERMISSION_DENIED") consumer.cancelled(error);
     else consumer.lost(error);
   }

@@ -27,8 +27,9 @@ const OVERHEAD_BYTES = 16;
 /**
  * Implements `AmqpQueue.publish`. `queue` is undefined after its deletion.
  *
- * A message that the deletion overtakes counts as deleted with the queue, whatever its write ends with. That does not hold if this broker was behind: the
- * deletion may then have preceded the publish, and the message may belong in a successor. Nor does it hold if `refusalAfterDeletion` returns an error.
+ * A message that the deletion overtakes counts as deleted with the queue, whatever its write ends with. That does not
+ * hold if this broker was behind: the deletion may then have preceded the publish, and the message may belong in a
+ * successor. Nor does it hold if `refusalAfterDeletion` returns an error.
  */
 export async function publishToTopic(
   routing: AmqpRouting,
@@ -43,14 +44,18 @@ export async function publishToTopic(
   const topic = routing.view.topic(queue.topic);
   // Dead letters are not checked earlier, and the leader refuses a write as a whole.
   const isOneByOne =
-    routing.dataPlane.parts.subscribers?.guards(queue.topic) === true && messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
+    routing.dataPlane.parts.subscribers?.guards(queue.topic) === true &&
+    messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
   const bytesMax = isOneByOne ? 0 : Math.min(WRITE_BYTES, topic?.settings.batchBytesMax ?? WRITE_BYTES);
   const refusals = new Map<number, QuireError>();
   const wasCurrent = routing.amqp.topology.isCurrent;
   await Promise.all(
     splitRecords(records, bytesMax).map(async ({ first, part }) => {
       try {
-        for (const { positions, outcome } of await write(routing, queue.topic, part, writing, { topicId: topic?.topicId, mayOverflow: true })) {
+        for (const { positions, outcome } of await write(routing, queue.topic, part, writing, {
+          topicId: topic?.topicId,
+          mayOverflow: true,
+        })) {
           if (outcome instanceof QuireError) for (const position of positions) refusals.set(first + position, outcome);
         }
       } catch (thrown) {
@@ -60,7 +65,8 @@ export async function publishToTopic(
     }),
   );
   if (refusals.size === 0) return NO_REFUSALS;
-  if (wasCurrent && amqpOf(routing.view).queue(queue)?.id !== queue.id) return refuseAll(refusals.keys(), refusalAfterDeletion?.());
+  if (wasCurrent && amqpOf(routing.view).queue(queue)?.id !== queue.id)
+    return refuseAll(refusals.keys(), refusalAfterDeletion?.());
   if (queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
   return refusals;
 }
@@ -68,7 +74,10 @@ export async function publishToTopic(
 const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): Refusals =>
   error === undefined ? NO_REFUSALS : new Map(Array.from(positions, (position) => [position, error]));
 
-/** A message keeps its QUEUE_FULL only if its dead letter is confirmed, because the source of a dead letter then stops sending it. */
+/**
+ * A message keeps its QUEUE_FULL only if its dead letter is confirmed, because the source of a dead letter then stops
+ * sending it.
+ */
 async function deadLetterOverflow(
   routing: AmqpRouting,
   queue: StoredQueueInfo,
@@ -76,7 +85,10 @@ async function deadLetterOverflow(
   refusals: Map<number, QuireError>,
 ): Promise<void> {
   const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
-  const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
+  const letters = positions.map((position) => ({
+    message: (messages[position] as Published).message,
+    reason: "maxlen" as const,
+  }));
   const current = amqpOf(routing.view).queue(queue) ?? queue;
   const failures = await sendDeadLetters(routing, current, current.rules, letters).catch(
     (thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])),
@@ -84,12 +96,17 @@ async function deadLetterOverflow(
   for (const [at, error] of failures) refusals.set(positions[at] as number, error);
 }
 
-export function recordsFor(routing: AmqpRouting, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+export function recordsFor(
+  routing: AmqpRouting,
+  queue: StoredQueueInfo,
+  messages: readonly Published[],
+): PlainRecord[] {
   const { view, dataPlane } = routing;
   const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
   const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
-  const isKeyed = isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
+  const isKeyed =
+    isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;
@@ -101,11 +118,18 @@ export function recordsFor(routing: AmqpRouting, queue: StoredQueueInfo, message
 }
 
 /** Implements `AmqpQueue.refusalOf`. */
-export function topicRefusal(routing: AmqpRouting, queue: StoredQueueInfo, published: Published): QuireError | undefined {
+export function topicRefusal(
+  routing: AmqpRouting,
+  queue: StoredQueueInfo,
+  published: Published,
+): QuireError | undefined {
   const { subscribers } = routing.dataPlane.parts;
   const job = subscribers?.guards(queue.topic) === true ? jobOf(queue, published) : null;
   if (job === null || hasLeftMqtt(routing, queue.vhost, published.message)) return undefined;
-  return subscribers?.orderRefusal({ topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: routing.time.now().latestMs }, job);
+  return subscribers?.orderRefusal(
+    { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: routing.time.now().latestMs },
+    job,
+  );
 }
 
 function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {
@@ -116,7 +140,10 @@ function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }:
 }
 
 /** Returns parts of at most `bytesMax`, in order. A larger record is a part of its own. */
-export function splitRecords(records: readonly PlainRecord[], bytesMax: number): { readonly first: number; readonly part: PlainRecord[] }[] {
+export function splitRecords(
+  records: readonly PlainRecord[],
+  bytesMax: number,
+): { readonly first: number; readonly part: PlainRecord[] }[] {
   const parts: { first: number; part: PlainRecord[] }[] = [];
   let room = 0;
   records.forEach((record, first) => {

@@ -4,11 +4,22 @@ import type { QuireError } from "../../../base/errors.js";
 import type { Closure } from "../../../core/broker/queues/state/served-group-state.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { AmqpMessage } from "../model/message.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueType } from "../model/topology.js";
+import type {
+  AmqpName,
+  AmqpQueueSpec,
+  BindingSpec,
+  ExchangeInfo,
+  ExchangeSpec,
+  PolicySpec,
+  QueueType,
+} from "../model/topology.js";
 import type { ExistingTopic } from "../state/amqp-info.js";
 import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
 
-/** The virtual hosts with their stored and temporary objects, as this broker knows them. Nothing here checks the permissions of a caller. */
+/**
+ * The virtual hosts with their stored and temporary objects, as this broker knows them. Nothing here checks the
+ * permissions of a caller.
+ */
 export interface TopologyView {
   vhosts(): readonly string[];
   hasVhost(vhost: string): boolean;
@@ -21,19 +32,23 @@ export interface TopologyView {
   /** Without the implicit bindings of the default exchange. */
   bindings(vhost: string): readonly BindingSpec[];
   policies(vhost: string): readonly PolicySpec[];
-  /** Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. @param origin the queue that a dead letter has left */
+  /**
+   * Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges.
+   *
+   * @param origin the queue that a dead letter has left
+   */
   route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route;
   /**
-   * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller must wait for the promise before it
-   * routes, or reports an object as missing.
+   * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller
+   * must wait for the promise before it routes, or reports an object as missing.
    *
    * @param isConfirmed whether the caller may confirm a message as unroutable
    * @throws QuireError NOT_READY
    */
   catchUp(context: CallContext, isConfirmed?: boolean): Promise<void> | undefined;
   /**
-   * Like `catchUp`, but never rejects, and does not wait while the controller is out of reach, so that publishes go on. The caller may then deliver a message,
-   * but needs `catchUp` before it reports one as unroutable.
+   * Like `catchUp`, but never rejects, and does not wait while the controller is out of reach, so that publishes go on.
+   * The caller may then deliver a message, but needs `catchUp` before it reports one as unroutable.
    */
   catchUpIfPossible(context: CallContext): Promise<void> | undefined;
   /** Precedes the routing of a message that is to be confirmed. See `ConfirmNeeds`. @throws QuireError NOT_READY */
@@ -41,8 +56,9 @@ export interface TopologyView {
 }
 
 /**
- * The setting `amqp.confirmNeeds`: the brokers that must vouch for this broker's bindings before it confirms a message. The controller knows the stored ones.
- * Only its owner knows those of a temporary queue, and an owner that is cut off looks like one that has failed.
+ * The setting `amqp.confirmNeeds`: the brokers that must vouch for this broker's bindings before it confirms a message.
+ * The controller knows the stored ones. Only its owner knows those of a temporary queue, and an owner that is cut off
+ * looks like one that has failed.
  */
 export type ConfirmNeeds = "nothing" | "controller" | "all-brokers";
 
@@ -53,13 +69,19 @@ export interface Route {
   readonly delayed: ReadonlySet<AmqpQueue>;
   /** The exchanges that the message has passed. Absent for the default exchange. */
   readonly exchanges?: Iterable<ExchangeInfo>;
-  /** Set if a binding or an alternate exchange was left out, because its authors lack a permission. A dead letter without a queue must then wait. */
+  /**
+   * Set if a binding or an alternate exchange was left out, because its authors lack a permission. A dead letter
+   * without a queue must then wait.
+   */
   readonly suspended?: QuireError | undefined;
   /** Like `suspended`, during `amqp.suspendedRouteMs`. The message must then be refused if its sender can keep it. */
   readonly held?: QuireError | undefined;
 }
 
-/** The request of a client. Its connection is known by an id that is unique in the cluster, and its exclusive queues end with `closed`. */
+/**
+ * The request of a client. Its connection is known by an id that is unique in the cluster, and its exclusive queues end
+ * with `closed`.
+ */
 export interface TopologyCall {
   readonly call: SessionCall;
   /** Undefined for an operator's request, which may delete an exclusive queue but not declare one. */
@@ -83,9 +105,11 @@ export interface QueueDeletion {
 }
 
 /**
- * Changes the topology with RabbitMQ's checks and permissions. Each method is idempotent, and resolves when all connected brokers know the change.
+ * Changes the topology with RabbitMQ's checks and permissions. Each method is idempotent, and resolves when all
+ * connected brokers know the change.
  *
- * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, QUEUE_LOCKED, PRECONDITION_FAILED, PERMISSION_DENIED
+ * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, QUEUE_LOCKED, PRECONDITION_FAILED,
+ *   PERMISSION_DENIED
  */
 export interface TopologyAdmin {
   /** `defaultQueueType` also changes a virtual host that exists. */
@@ -106,7 +130,10 @@ export interface TopologyAdmin {
   unbind(binding: BindingSpec, by: TopologyCall): Promise<void>;
   setPolicy(policy: PolicySpec, by: TopologyCall): Promise<void>;
   deletePolicy(at: AmqpName, by: TopologyCall): Promise<void>;
-  /** Returns a queue for consuming, purging or counting. Checks `read` if the use needs it, and that an exclusive queue belongs to the connection. */
+  /**
+   * Returns a queue for consuming, purging or counting. Checks `read` if the use needs it, and that an exclusive queue
+   * belongs to the connection.
+   */
   useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
 }
 

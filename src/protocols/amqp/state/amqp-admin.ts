@@ -28,7 +28,10 @@ export function amqpAdmin(options: Options): AmqpAdmin {
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
         if (command.kind !== "declare-amqp-queue") return command;
         const { topic } = command;
-        return { ...command, topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, topicDefaults, rotation++) } : topic };
+        return {
+          ...command,
+          topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, topicDefaults, rotation++) } : topic,
+        };
       }),
     async newestAmqpVersion() {
       await operationsAdmin.newestMetadataIndex();
@@ -37,8 +40,15 @@ export function amqpAdmin(options: Options): AmqpAdmin {
   };
 }
 
-/** The brokers take turns. Counting their loads would visit every partition for each queue, and would place queues that are declared together alike. */
-function newTopic({ view, clock, random }: Options, topicDefaults: TopicSettings, rotation: number): Omit<NewTopic, "mayNameTopic"> {
+/**
+ * The brokers take turns. Counting their loads would visit every partition for each queue, and would place queues that
+ * are declared together alike.
+ */
+function newTopic(
+  { view, clock, random }: Options,
+  topicDefaults: TopicSettings,
+  rotation: number,
+): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
   const candidates = candidatesFor(replicas, {
     brokers: () => view.brokers(),
@@ -49,7 +59,13 @@ function newTopic({ view, clock, random }: Options, topicDefaults: TopicSettings
   return {
     topicId: random.uuid(),
     createdMs: clock.wallMs(),
-    spec: { partitions: 1, replicas, writeQuorum: majority(replicas), readQuorum: majority(replicas), settings: topicDefaults },
+    spec: {
+      partitions: 1,
+      replicas,
+      writeQuorum: majority(replicas),
+      readQuorum: majority(replicas),
+      settings: topicDefaults,
+    },
     placements: place({ partitions: 1, replicas, candidates, rotation }),
   };
 }

@@ -1,9 +1,22 @@
-/** The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them. Temporary queues are not stored. */
+/**
+ * The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them.
+ * Temporary queues are not stored.
+ */
 import type { Authors } from "../../../base/access/authors.js";
 import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import type { Packed } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, FormerTtl, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
+import type {
+  AmqpName,
+  AmqpQueueSpec,
+  BindingSpec,
+  ExchangeInfo,
+  ExchangeSpec,
+  FormerTtl,
+  PolicySpec,
+  QueueType,
+  StoredQueueInfo,
+} from "../model/topology.js";
 
 /** The same object represents a binding until it is deleted, or a snapshot is restored. */
 export interface StoredBinding extends BindingSpec {
@@ -26,7 +39,10 @@ export interface AmqpMetadataChange extends MetadataChange {
   readonly amqp?: readonly AmqpChange[];
 }
 
-/** The virtual host `/` and the exchanges `amq.*` of each virtual host exist without a declaration. Lists are empty for an unknown virtual host. */
+/**
+ * The virtual host `/` and the exchanges `amq.*` of each virtual host exist without a declaration. Lists are empty for
+ * an unknown virtual host.
+ */
 export interface AmqpView {
   /** Rises with every change. */
   readonly version: number;
@@ -46,7 +62,10 @@ export interface AmqpView {
   policyFor(target: PolicyTarget, at: AmqpName): PolicySpec | undefined;
   /** False for an id that newer metadata may contain. */
   isExchangeDeleted(id: number): boolean;
-  /** Calls `changed` synchronously after each command that changes something, until the returned function is called. `changed` must not throw. */
+  /**
+   * Calls `changed` synchronously after each command that changes something, until the returned function is called.
+   * `changed` must not throw.
+   */
   watch(changed: (changes: readonly AmqpChange[]) => void): () => void;
 }
 
@@ -97,7 +116,10 @@ export interface AmqpOutcome {
 
 /** Only the controller accepts these requests. `ClusterAdmin` names the errors of other brokers. */
 export interface AmqpAdmin {
-  /** @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, PRECONDITION_FAILED, FEATURE_LEVEL_UNSUPPORTED */
+  /**
+   * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, PRECONDITION_FAILED,
+   *   FEATURE_LEVEL_UNSUPPORTED
+   */
   changeAmqp(command: AmqpCommand): Promise<AmqpOutcome>;
   /** Returns a version that has every acknowledged change. */
   newestAmqpVersion(): Promise<number>;

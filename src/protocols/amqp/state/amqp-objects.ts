@@ -12,8 +12,24 @@ import { type Packed, pack, unpack } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
 import { checkSameQueue, queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import { ttlPeriodsOf, withFormerTtls } from "../model/queue-ttl.js";
-import type { BindingSpec, ExchangeInfo, ExchangeSpec, FormerTtl, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
-import type { AmqpChange, AmqpCommand, AmqpMetadataChange, AmqpOutcome, DeclareAmqpQueue, ExistingTopic, StoredBinding } from "./amqp-info.js";
+import type {
+  BindingSpec,
+  ExchangeInfo,
+  ExchangeSpec,
+  FormerTtl,
+  PolicySpec,
+  QueueType,
+  StoredQueueInfo,
+} from "../model/topology.js";
+import type {
+  AmqpChange,
+  AmqpCommand,
+  AmqpMetadataChange,
+  AmqpOutcome,
+  DeclareAmqpQueue,
+  ExistingTopic,
+  StoredBinding,
+} from "./amqp-info.js";
 import { AmqpStore, exceeded, type Vhost } from "./amqp-store.js";
 import { revised } from "./policy-table.js";
 import { adoptStorage, createStorage, deleteStorage, type NewTopic, updateStorage } from "./queue-storage.js";
@@ -48,15 +64,23 @@ const PREDECLARED = {
   "amq.match": "headers",
 } as const;
 
-/** Returns the TTLs of the messages in a group that a new queue takes over. If they are unknown, as after a mirror, the policy counts as set just now. */
-function backlogTtls(table: FieldTable, topic: CreateAmqpQueue["topic"], { sections, acceptedTimeMs = 0 }: ApplyContext): readonly FormerTtl[] {
+/**
+ * Returns the TTLs of the messages in a group that a new queue takes over. If they are unknown, as after a mirror, the
+ * policy counts as set just now.
+ */
+function backlogTtls(
+  table: FieldTable,
+  topic: CreateAmqpQueue["topic"],
+  { sections, acceptedTimeMs = 0 }: ApplyContext,
+): readonly FormerTtl[] {
   if ("topicId" in topic || topic.group === undefined || sections.featureLevel.level < AMQP_RULES_LEVEL) return [];
   return topic.ttls ?? ttlPeriodsOf(queueRulesOf(table), acceptedTimeMs);
 }
 
 /**
- * The virtual hosts of AMQP with their exchanges, stored queues, bindings and policies. A queue exists exactly as long as its topic and its group. The cost of a
- * command depends on the objects that it changes, except that a policy is compared with every queue of its virtual host.
+ * The virtual hosts of AMQP with their exchanges, stored queues, bindings and policies. A queue exists exactly as long
+ * as its topic and its group. The cost of a command depends on the objects that it changes, except that a policy is
+ * compared with every queue of its virtual host.
  */
 export class AmqpObjects implements ProtocolSection {
   static readonly field = "amqp";
@@ -76,11 +100,18 @@ export class AmqpObjects implements ProtocolSection {
       if (defaultQueueType !== undefined) this.#store.setDefaultQueueType(vhost, defaultQueueType);
       return this.#applied([]);
     },
-    "delete-vhost": ({ vhost }: Command<"delete-vhost">, context: ApplyContext): Applied<AmqpOutcome> => this.#applied(this.#deleteVhost(vhost, context)),
-    "declare-exchange": ({ exchange }: Command<"declare-exchange">): Applied<AmqpOutcome> => this.#applied(this.#declareExchange(unpack(exchange))),
-    "delete-exchange": (command: Command<"delete-exchange">): Applied<AmqpOutcome> => this.#applied(this.#deleteExchange(command)),
-    "declare-amqp-queue": (command: CreateAmqpQueue, context: ApplyContext): Applied<AmqpOutcome> => this.#applied(this.#declareQueue(command, context)),
-    "delete-amqp-queue": ({ vhost, name, id, wasEmpty }: Command<"delete-amqp-queue">, context: ApplyContext): Applied<AmqpOutcome> => {
+    "delete-vhost": ({ vhost }: Command<"delete-vhost">, context: ApplyContext): Applied<AmqpOutcome> =>
+      this.#applied(this.#deleteVhost(vhost, context)),
+    "declare-exchange": ({ exchange }: Command<"declare-exchange">): Applied<AmqpOutcome> =>
+      this.#applied(this.#declareExchange(unpack(exchange))),
+    "delete-exchange": (command: Command<"delete-exchange">): Applied<AmqpOutcome> =>
+      this.#applied(this.#deleteExchange(command)),
+    "declare-amqp-queue": (command: CreateAmqpQueue, context: ApplyContext): Applied<AmqpOutcome> =>
+      this.#applied(this.#declareQueue(command, context)),
+    "delete-amqp-queue": (
+      { vhost, name, id, wasEmpty }: Command<"delete-amqp-queue">,
+      context: ApplyContext,
+    ): Applied<AmqpOutcome> => {
       const queue = this.vhosts.get(vhost)?.queues.get(name);
       return this.#applied(queue?.id === id ? [this.#deleteQueue(queue, context, wasEmpty)] : []);
     },
@@ -90,8 +121,10 @@ export class AmqpObjects implements ProtocolSection {
       if (stored !== undefined) this.#store.deleteBinding(stored);
       return this.#applied([]);
     },
-    "join-authors": (command: Command<"join-authors">): Applied<AmqpOutcome> => this.#applied(this.#joinAuthors(command)),
-    "set-policy": ({ policy }: Command<"set-policy">, context: ApplyContext): Applied<AmqpOutcome> => this.#applied(this.#setPolicy(policy, context)),
+    "join-authors": (command: Command<"join-authors">): Applied<AmqpOutcome> =>
+      this.#applied(this.#joinAuthors(command)),
+    "set-policy": ({ policy }: Command<"set-policy">, context: ApplyContext): Applied<AmqpOutcome> =>
+      this.#applied(this.#setPolicy(policy, context)),
     "delete-policy": ({ vhost, name }: Command<"delete-policy">, context: ApplyContext): Applied<AmqpOutcome> => {
       const policy = this.vhosts.get(vhost)?.policies.get(name);
       if (policy !== undefined) this.#store.deletePolicy(policy);
@@ -122,13 +155,19 @@ export class AmqpObjects implements ProtocolSection {
   }
 
   /**
-   * Deletes the queue that a group serves, before the group is deleted. The controller refuses such a command, but the logs of release 0.3.0 may have it.
-   * @throws QuireError PRECONDITION_FAILED if the queue owns its topic, because the right to delete a group must not delete a topic
+   * Deletes the queue that a group serves, before the group is deleted. The controller refuses such a command, but the
+   * logs of release 0.3.0 may have it.
+   * @throws QuireError PRECONDITION_FAILED if the queue owns its topic, because the right to delete a group must not
+   *   delete a topic
    */
   deletingGroup({ name, topic, amqp: served }: QueueGroupInfo): Pick<AmqpMetadataChange, "amqp"> {
     const queue = served && this.vhosts.get(served.vhost)?.queues.get(served.name);
     if (queue?.ownsTopic === true) {
-      throw preconditionFailed(`queue group ${name} serves the AMQP ${describeObject("queue", queue)}; delete that queue, or the topic ${topic}`, queue);
+      throw preconditionFailed(
+        `queue group ${name} serves the AMQP ${describeObject("queue", queue)}; ` +
+          `delete that queue, or the topic ${topic}`,
+        queue,
+      );
     }
     if (queue !== undefined) this.#store.deleteQueue(queue);
     return this.#takeChanges();
@@ -138,7 +177,9 @@ export class AmqpObjects implements ProtocolSection {
   save(): SavedAmqp {
     if (this.#version === 0) return {};
     const all = [...this.vhosts.values()];
-    const defaultQueueTypes = [...this.vhosts].flatMap(([name, { defaultQueueType: type }]) => (type === undefined ? [] : [[name, type] as const]));
+    const defaultQueueTypes = [...this.vhosts].flatMap(([name, { defaultQueueType: type }]) =>
+      type === undefined ? [] : [[name, type] as const],
+    );
     return {
       amqp: {
         version: this.#version,
@@ -175,7 +216,16 @@ export class AmqpObjects implements ProtocolSection {
     if (this.vhosts.size >= amqpLimits.vhosts) throw exceeded(this.vhosts.size, "virtual hosts", amqpLimits.vhosts);
     this.#store.addVhost(vhost);
     for (const [name, type] of Object.entries(PREDECLARED)) {
-      this.#store.addExchange({ id: this.#nextId++, vhost, name, type, durable: true, autoDelete: false, internal: false, arguments: [] });
+      this.#store.addExchange({
+        id: this.#nextId++,
+        vhost,
+        name,
+        type,
+        durable: true,
+        autoDelete: false,
+        internal: false,
+        arguments: [],
+      });
     }
     return [];
   }
@@ -200,7 +250,17 @@ export class AmqpObjects implements ProtocolSection {
     if (known !== undefined) checkSameExchange(known, spec);
     else {
       this.#store.checkRoom("exchanges", spec);
-      this.#store.addExchange({ id: this.#nextId++, vhost, name, type, durable, autoDelete, internal, arguments: spec.arguments, ...authorsIn(spec) });
+      this.#store.addExchange({
+        id: this.#nextId++,
+        vhost,
+        name,
+        type,
+        durable,
+        autoDelete,
+        internal,
+        arguments: spec.arguments,
+        ...authorsIn(spec),
+      });
     }
     return [];
   }
@@ -209,7 +269,8 @@ export class AmqpObjects implements ProtocolSection {
     const vhost = this.vhosts.get(vhostName);
     const exchange = vhost?.exchanges.get(name);
     if (vhost === undefined || exchange?.id !== id) return [];
-    if (ifUnused && vhost.bindings.from(name).size > 0) throw preconditionFailed(`${describeObject("exchange", exchange)} in use`, exchange);
+    if (ifUnused && vhost.bindings.from(name).size > 0)
+      throw preconditionFailed(`${describeObject("exchange", exchange)} in use`, exchange);
     this.#store.deleteExchange(exchange);
     return [];
   }
@@ -225,12 +286,28 @@ export class AmqpObjects implements ProtocolSection {
     }
     this.#store.checkRoom("storedQueues", spec);
     const policy = policies.policyFor(queueTypeOf(table), name);
-    const queue = { id: this.#nextId, vhost, name, autoDelete, rules: withFormerTtls(queueRulesOf(table, policy), backlogTtls(table, topic, context)) };
+    const queue = {
+      id: this.#nextId,
+      vhost,
+      name,
+      autoDelete,
+      rules: withFormerTtls(queueRulesOf(table, policy), backlogTtls(table, topic, context)),
+    };
     const { change, ...storage } =
-      "topicId" in topic ? createStorage(queue, topic, context) : { ...adoptStorage(queue, topic, context.sections), change: NO_CHANGE };
+      "topicId" in topic
+        ? createStorage(queue, topic, context)
+        : { ...adoptStorage(queue, topic, context.sections), change: NO_CHANGE };
     this.#nextId += 1;
     // A literal that begins with a spread would cost a hidden class for each queue.
-    this.#store.setQueue({ durable, exclusive: false, arguments: table, ...queue, ...storage, policy: policy?.name, ...authorsIn(spec) });
+    this.#store.setQueue({
+      durable,
+      exclusive: false,
+      arguments: table,
+      ...queue,
+      ...storage,
+      policy: policy?.name,
+      ...authorsIn(spec),
+    });
     return [change];
   }
 
@@ -245,11 +322,21 @@ export class AmqpObjects implements ProtocolSection {
     const exchange = exchanges.get(source);
     if (exchange === undefined) throw exchangeNotFound({ vhost, name: source });
     if (destinationType === "queue" && !queues.has(destination)) throw amqpQueueNotFound({ vhost, name: destination });
-    if (destinationType === "exchange" && !exchanges.has(destination)) throw exchangeNotFound({ vhost, name: destination });
+    if (destinationType === "exchange" && !exchanges.has(destination))
+      throw exchangeNotFound({ vhost, name: destination });
     checkBindingArguments(exchange, table);
     if (bindings.find(spec) !== undefined) return [];
     this.#store.checkRoom("storedBindings", spec);
-    this.#store.addBinding({ vhost, source, exchangeId: exchange.id, destinationType, destination, routingKey, arguments: table, ...authorsIn(spec) });
+    this.#store.addBinding({
+      vhost,
+      source,
+      exchangeId: exchange.id,
+      destinationType,
+      destination,
+      routingKey,
+      arguments: table,
+      ...authorsIn(spec),
+    });
     return [];
   }
 
@@ -266,8 +353,14 @@ export class AmqpObjects implements ProtocolSection {
     return [];
   }
 
-  #setPolicy({ vhost, name, pattern, applyTo, priority, definition, authors }: PolicySpec, context: ApplyContext): MetadataChange[] {
-    const policy = revised({ vhost, name, pattern, applyTo, priority, definition, ...authorsIn({ authors }) }, context.sections.featureLevel.level);
+  #setPolicy(
+    { vhost, name, pattern, applyTo, priority, definition, authors }: PolicySpec,
+    context: ApplyContext,
+  ): MetadataChange[] {
+    const policy = revised(
+      { vhost, name, pattern, applyTo, priority, definition, ...authorsIn({ authors }) },
+      context.sections.featureLevel.level,
+    );
     const known = this.#store.vhost(vhost).policies.get(name);
     if (JSON.stringify(known) === JSON.stringify(policy)) return [];
     this.#store.checkRoom("policies", policy, known);
@@ -275,15 +368,23 @@ export class AmqpObjects implements ProtocolSection {
   }
 
   /** Updates the queues to which the changed policy has applied, or which it matches now. */
-  #applyPolicies(changed: PolicySpec, matches: (target: PolicyTarget, name: string) => boolean, context: ApplyContext): MetadataChange[] {
+  #applyPolicies(
+    changed: PolicySpec,
+    matches: (target: PolicyTarget, name: string) => boolean,
+    context: ApplyContext,
+  ): MetadataChange[] {
     const { queues, policies } = this.#store.vhost(changed.vhost);
-    const affected = [...queues.values()].filter(({ policy, rules, name }) => policy === changed.name || matches(rules.type, name));
+    const affected = [...queues.values()].filter(
+      ({ policy, rules, name }) => policy === changed.name || matches(rules.type, name),
+    );
     return affected.flatMap((before) => {
       const policy = policies.policyFor(before.rules.type, before.name);
       if (policy?.name === before.policy && before.policy !== changed.name) return [];
       const after = queueRulesOf(before.arguments, policy);
       const rules =
-        context.sections.featureLevel.level < AMQP_RULES_LEVEL ? after : withFormerTtls(after, ttlPeriodsOf(before.rules, context.acceptedTimeMs ?? 0));
+        context.sections.featureLevel.level < AMQP_RULES_LEVEL
+          ? after
+          : withFormerTtls(after, ttlPeriodsOf(before.rules, context.acceptedTimeMs ?? 0));
       const queue = { ...before, policy: policy?.name, rules };
       this.#store.setQueue(queue);
       return updateStorage(queue, before.rules, context);

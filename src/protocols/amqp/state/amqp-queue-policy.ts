@@ -8,7 +8,8 @@ import { checksBatches } from "./message-limits/length-admission.js";
 const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
 
 /** Whether a message becomes a dead letter if its present delivery ends without an acknowledgement. */
-const isLastAttempt = ({ attempts }: TriedJob, { served }: Rules): boolean => attempts >= (served?.deliveryLimit ?? Number.POSITIVE_INFINITY);
+const isLastAttempt = ({ attempts }: TriedJob, { served }: Rules): boolean =>
+  attempts >= (served?.deliveryLimit ?? Number.POSITIVE_INFINITY);
 
 /** The delivery limit replaces the limits and the backoff of the group's settings. */
 const retries: RetryPolicy = {
@@ -17,7 +18,10 @@ const retries: RetryPolicy = {
   fateOf(result, job, rules) {
     const { outcome, delayMs } = result;
     if (outcome !== "retry" && outcome !== "fail") return ordinaryRetries.fateOf(result, job, rules);
-    return { ending: "postponed", ...(isLastAttempt(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }) };
+    return {
+      ending: "postponed",
+      ...(isLastAttempt(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }),
+    };
   },
   fateOfLost: (job, rules) => ({ ending: "lost", ...(isLastAttempt(job, rules) && BEYOND_LIMIT) }),
   isLastAttempt,

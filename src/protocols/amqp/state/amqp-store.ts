@@ -5,7 +5,15 @@ import { amqpLimits } from "../model/amqp-limits.js";
 import { vhostNotFound } from "../model/amqp-refusals.js";
 import { byteLengthOf } from "../model/short-text.js";
 import { tableBytes } from "../model/table-codec.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
+import type {
+  AmqpQueueSpec,
+  BindingSpec,
+  ExchangeInfo,
+  ExchangeSpec,
+  PolicySpec,
+  QueueType,
+  StoredQueueInfo,
+} from "../model/topology.js";
 import type { AmqpChange, StoredBinding } from "./amqp-info.js";
 import { BindingTable } from "./binding-table.js";
 import { PolicyTable } from "./policy-table.js";
@@ -18,7 +26,12 @@ export interface Vhost {
   defaultQueueType?: QueueType;
 }
 
-const COUNTED = { exchanges: "exchanges", storedQueues: "stored queues", storedBindings: "bindings of stored queues and exchanges", policies: "policies" };
+const COUNTED = {
+  exchanges: "exchanges",
+  storedQueues: "stored queues",
+  storedBindings: "bindings of stored queues and exchanges",
+  policies: "policies",
+};
 type Counted = keyof typeof COUNTED;
 type Sized = ExchangeSpec | AmqpQueueSpec | BindingSpec | PolicySpec;
 
@@ -26,10 +39,16 @@ function bytesOf(object: Sized): number {
   if ("pattern" in object) return Buffer.byteLength(JSON.stringify(object));
   const names = "source" in object ? [object.source, object.destination, object.routingKey] : [object.name];
   const authorBytes = object.authors === undefined ? 0 : Buffer.byteLength(JSON.stringify(object.authors));
-  return names.reduce((sum, name) => sum + byteLengthOf(name), byteLengthOf(object.vhost) + tableBytes(object.arguments) + authorBytes);
+  return names.reduce(
+    (sum, name) => sum + byteLengthOf(name),
+    byteLengthOf(object.vhost) + tableBytes(object.arguments) + authorBytes,
+  );
 }
 
-/** The stored AMQP objects with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom`, `joinAuthors` and `vhost` refuse anything. */
+/**
+ * The stored AMQP objects with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom`,
+ * `joinAuthors` and `vhost` refuse anything.
+ */
 export class AmqpStore {
   readonly vhosts = new Map<string, Vhost>();
   readonly exchangeIds = new Set<number>();
@@ -59,14 +78,20 @@ export class AmqpStore {
 
   /** @throws QuireError QUOTA_EXCEEDED */
   checkRoom(kind: Counted, object: Sized, replaced?: Sized): void {
-    if (replaced === undefined && this.#counts[kind] >= amqpLimits[kind]) throw exceeded(this.#counts[kind], COUNTED[kind], amqpLimits[kind]);
+    if (replaced === undefined && this.#counts[kind] >= amqpLimits[kind])
+      throw exceeded(this.#counts[kind], COUNTED[kind], amqpLimits[kind]);
     const added = bytesOf(object) - (replaced === undefined ? 0 : bytesOf(replaced));
     if (added > 0 && this.#bytes + added > amqpLimits.storedBytes)
       throw exceeded(this.#bytes, "bytes in the names and arguments of AMQP objects", amqpLimits.storedBytes);
   }
 
   addVhost(vhost: string): void {
-    this.vhosts.set(vhost, { exchanges: new Map(), queues: new Map(), bindings: new BindingTable(), policies: new PolicyTable() });
+    this.vhosts.set(vhost, {
+      exchanges: new Map(),
+      queues: new Map(),
+      bindings: new BindingTable(),
+      policies: new PolicyTable(),
+    });
     this.#changes.push({ kind: "vhost", vhost });
   }
 
@@ -95,7 +120,8 @@ export class AmqpStore {
 
   deleteExchange(exchange: ExchangeInfo): void {
     const { exchanges, bindings } = this.vhost(exchange.vhost);
-    for (const binding of new Set([...bindings.from(exchange.name), ...bindings.to("exchange", exchange.name)])) this.deleteBinding(binding);
+    for (const binding of new Set([...bindings.from(exchange.name), ...bindings.to("exchange", exchange.name)]))
+      this.deleteBinding(binding);
     exchanges.delete(exchange.name);
     this.exchangeIds.delete(exchange.id);
     this.#count("exchanges", exchange, -1);
@@ -168,4 +194,8 @@ export class AmqpStore {
 }
 
 export const exceeded = (count: number, what: string, limit: number): QuireError =>
-  new QuireError("QUOTA_EXCEEDED", `the cluster has ${count} ${what}; the limit is ${limit}: delete those that are not needed`, { details: { limit } });
+  new QuireError(
+    "QUOTA_EXCEEDED",
+    `the cluster has ${count} ${what}; the limit is ${limit}: delete those that are not needed`,
+    { details: { limit } },
+  );

@@ -7,7 +7,10 @@ import type { StoredBinding } from "./amqp-info.js";
 export class BindingTable {
   readonly #byKey = new Map<string, StoredBinding>();
   readonly #bySource = new SetsByKey<string, StoredBinding>();
-  readonly #byDestination = { queue: new SetsByKey<string, StoredBinding>(), exchange: new SetsByKey<string, StoredBinding>() };
+  readonly #byDestination = {
+    queue: new SetsByKey<string, StoredBinding>(),
+    exchange: new SetsByKey<string, StoredBinding>(),
+  };
 
   get all(): StoredBinding[] {
     return [...this.#byKey.values()];

@@ -7,7 +7,10 @@ import type { Vhost } from "./amqp-store.js";
 
 type AmqpSource = Pick<ClusterView, "section" | "watchMetadata">;
 
-/** Returns this broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays valid when a snapshot is restored. */
+/**
+ * Returns this broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays valid when a
+ * snapshot is restored.
+ */
 export const amqpOf = (view: AmqpSource): AmqpView => new LocalAmqp(view);
 
 class LocalAmqp implements AmqpView {

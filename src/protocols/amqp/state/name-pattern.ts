@@ -6,7 +6,10 @@ import { amqpLimits } from "../model/amqp-limits.js";
 /** Loaded at its first use, because most brokers never need it. */
 const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");
 
-/** RE2 has no lookahead, but RabbitMQ's users often exclude names with `^(?!amq\.)`. A `|` in the rest would begin an alternative without the exclusion. */
+/**
+ * RE2 has no lookahead, but RabbitMQ's users often exclude names with `^(?!amq\.)`. A `|` in the rest would begin an
+ * alternative without the exclusion.
+ */
 const EXCLUSION = /^\^\(\?!((?:\\.|[^\\()[])*)\)(?![*+?{])([^|]*)$/;
 
 export interface NamePattern {
@@ -35,7 +38,9 @@ export function patternProblem(pattern: string): string | undefined {
   if (pattern.length > patternLength) return `has ${pattern.length} characters; the limit is ${patternLength}`;
   try {
     const size = namePattern(pattern).instructions;
-    return size > patternInstructions ? `takes ${size} instructions; the limit is ${patternInstructions}; use fewer repetitions` : undefined;
+    return size > patternInstructions
+      ? `takes ${size} instructions; the limit is ${patternInstructions}; use fewer repetitions`
+      : undefined;
   } catch (thrown) {
     if (!(thrown instanceof re2().RE2JSException)) throw thrown;
     return `is not valid in RE2's syntax, and the only lookahead is a leading ^(?!a|b): ${thrown.message}`;

@@ -8,7 +8,9 @@ import { namePattern, patternProblem } from "./name-pattern.js";
 export function checkPolicyPattern(policy: PolicySpec): void {
   const problem = patternProblem(policy.pattern);
   if (problem === undefined) return;
-  const remedy = policy.pattern.includes("(?!") ? "; to exclude names, match them with a policy of higher priority" : "";
+  const remedy = policy.pattern.includes("(?!")
+    ? "; to exclude names, match them with a policy of higher priority"
+    : "";
   throw preconditionFailed(`the pattern of ${describeObject("policy", policy)} ${problem}${remedy}`, policy);
 }
 
@@ -22,9 +24,13 @@ interface Entry {
   readonly matches: (name: string) => boolean;
 }
 
-const applies = ({ targets, matches }: Entry, target: PolicyTarget, name: string): boolean => targets.includes(target) && matches(name);
+const applies = ({ targets, matches }: Entry, target: PolicyTarget, name: string): boolean =>
+  targets.includes(target) && matches(name);
 
-/** The policies of one virtual host. Of those that match, the one with the highest priority applies, and of equal ones the first by name. */
+/**
+ * The policies of one virtual host. Of those that match, the one with the highest priority applies, and of equal ones
+ * the first by name.
+ */
 export class PolicyTable {
   /** In the order of precedence. */
   #entries: readonly Entry[] = [];
@@ -41,11 +47,15 @@ export class PolicyTable {
     return this.#entries.find((entry) => applies(entry, target, name))?.policy;
   }
 
-  /** Returns a test of whether this policy alone matches an object. The policy must have passed `checkPolicyPattern`. */
+  /**
+   * Returns a test of whether this policy alone matches an object. The policy must have passed `checkPolicyPattern`.
+   */
   set(policy: PolicySpec): (target: PolicyTarget, name: string) => boolean {
     const entry = { policy, targets: targetsOf(policy), matches: namePattern(policy.pattern).matches };
     this.delete(policy.name);
-    this.#entries = [...this.#entries, entry].sort(({ policy: a }, { policy: b }) => b.priority - a.priority || (a.name < b.name ? -1 : 1));
+    this.#entries = [...this.#entries, entry].sort(
+      ({ policy: a }, { policy: b }) => b.priority - a.priority || (a.name < b.name ? -1 : 1),
+    );
     return (target, name) => applies(entry, target, name);
   }
 

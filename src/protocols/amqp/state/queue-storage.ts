@@ -24,7 +24,10 @@ type Storage = Pick<StoredQueueInfo, "topic" | "group" | "ownsTopic">;
 
 /** The name of the queue group in an owned topic. */
 const GROUP = "amqp";
-/** The default topic of MQTT. No queue gets this name, even in a build without MQTT, because all builds must replay a log alike. */
+/**
+ * The default topic of MQTT. No queue gets this name, even in a build without MQTT, because all builds must replay a
+ * log alike.
+ */
 const RESERVED_TOPIC = "mqtt";
 
 const servedOf = ({ vhost, name, autoDelete, rules }: NewQueue, ownsTopic: boolean): ServedQueue => ({
@@ -36,30 +39,56 @@ const servedOf = ({ vhost, name, autoDelete, rules }: NewQueue, ownsTopic: boole
 });
 
 /** @throws QuireError the refusals of creating a topic. Nothing is changed then */
-export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyContext): Storage & { readonly change: MetadataChange } {
+export function createStorage(
+  queue: NewQueue,
+  topic: NewTopic,
+  context: ApplyContext,
+): Storage & { readonly change: MetadataChange } {
   const { topics, queues } = context.sections;
   const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== RESERVED_TOPIC);
-  if (name === undefined) throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, { retryAfterMs: 10 });
+  if (name === undefined)
+    throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, {
+      retryAfterMs: 10,
+    });
   const { topicId, createdMs, placements } = topic;
   // With spreads, the settings of each queue would have a hidden class of their own.
-  const spec = { ...topic.spec, name, settings: Object.assign({}, topic.spec.settings, ownedTopicSettings(queue.rules)) };
-  const { change } = topics.commands["create-topic"]({ kind: "create-topic", topicId, createdMs, placements, spec }, context);
-  const group = queue.rules.type === "stream" ? undefined : queues.createForAmqp({ topic: name, name: GROUP, amqp: servedOf(queue, true) });
+  const spec = {
+    ...topic.spec,
+    name,
+    settings: Object.assign({}, topic.spec.settings, ownedTopicSettings(queue.rules)),
+  };
+  const { change } = topics.commands["create-topic"](
+    { kind: "create-topic", topicId, createdMs, placements, spec },
+    context,
+  );
+  const group =
+    queue.rules.type === "stream"
+      ? undefined
+      : queues.createForAmqp({ topic: name, name: GROUP, amqp: servedOf(queue, true) });
   return { topic: name, group, ownsTopic: true, change };
 }
 
 /** @throws QuireError TOPIC_NOT_FOUND, GROUP_NOT_FOUND, PRECONDITION_FAILED, QUOTA_EXCEEDED. Nothing is changed then */
-export function adoptStorage(queue: NewQueue, existing: ExistingTopic, { topics, queues, protocols }: MetadataSections): Storage {
+export function adoptStorage(
+  queue: NewQueue,
+  existing: ExistingTopic,
+  { topics, queues, protocols }: MetadataSections,
+): Storage {
   const { topic, group: named, ownsTopic, abandonAfterMs } = existing;
   if (!topics.all.has(topic)) throw topicNotFound(topic);
-  const taken = (what: string) => preconditionFailed(`${describeObject("queue", queue)} cannot use ${what}, which belongs to another queue`, queue);
+  const taken = (what: string) =>
+    preconditionFailed(`${describeObject("queue", queue)} cannot use ${what}, which belongs to another queue`, queue);
   if (ownsTopic && protocols.queuesOfTopic(topic).some((other) => other.ownsTopic)) throw taken(`topic ${topic}`);
   if (queue.rules.type === "stream") return { topic, group: undefined, ownsTopic };
   const groupNamed = (name: string) => queues.groupsOf(topic).find((group) => group.name === name);
   if (named === undefined) {
     let name = `${GROUP}-${queue.id}`;
     while (groupNamed(name) !== undefined) name += "-";
-    return { topic, ownsTopic, group: queues.createForAmqp({ topic, name, amqp: servedOf(queue, ownsTopic) }, abandonAfterMs) };
+    return {
+      topic,
+      ownsTopic,
+      group: queues.createForAmqp({ topic, name, amqp: servedOf(queue, ownsTopic) }, abandonAfterMs),
+    };
   }
   const group = groupNamed(named);
   if (group === undefined) throw queueNotFound(topic, named);
@@ -76,7 +105,10 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
   const topic = topics.all.get(queue.topic);
   if (topic === undefined || !queue.ownsTopic || Object.keys(settings).length === 0) return NO_CHANGE;
   const { name, topicId, partitions } = topic;
-  return topics.commands["update-topic"]({ kind: "update-topic", name, topicId, partitionsBefore: partitions, added: [], settings }, context).change;
+  return topics.commands["update-topic"](
+    { kind: "update-topic", name, topicId, partitionsBefore: partitions, added: [], settings },
+    context,
+  ).change;
 }
 
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {

@@ -1,11 +1,16 @@
-/** The commands of AMQP. Every run of `quire` loads this table, so it imports its commands only when they are needed. */
+/**
+ * The commands of AMQP. Every run of `quire` loads this table, so it imports its commands only when they are needed.
+ */
 import type { CommandModule } from "yargs";
 import { commandGroup } from "../../../cli/command-line/command.js";
 import { type Commands, lazyGroup } from "../../../cli/command-line/command-table.js";
 import type { AmqpKind } from "../model/descriptions.js";
 
 const amqpGroup = (kind: AmqpKind, summary: string) => async (): Promise<CommandModule> => {
-  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([import("./commands/amqp-list.js"), import("./commands/amqp-change.js")]);
+  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([
+    import("./commands/amqp-list.js"),
+    import("./commands/amqp-change.js"),
+  ]);
   return commandGroup(`amqp ${kind}`, summary, [amqpListCommands[kind], ...amqpChangeCommands[kind]]);
 };
 

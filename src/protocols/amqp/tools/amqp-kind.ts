@@ -7,7 +7,9 @@ import { amqpRoutes } from "./authored-routes.js";
 import { amqpPart } from "./backup/amqp-part.js";
 import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "./cluster-file/amqp-section.js";
 
-const ORDINARY_COPY = "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; see docs/mirror.md";
+const ORDINARY_COPY =
+  "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; " +
+  "see docs/mirror.md";
 
 export const amqpKind: StateKind = {
   name: "AMQP objects",
@@ -35,7 +37,9 @@ async function objectsOf(quire: Quire): Promise<Set<string>> {
   const lists = await quire.amqp().storedObjects({});
   return new Set([
     ...lists.vhost.flatMap(({ name }) => (name === "/" ? [] : `virtual host ${name}`)),
-    ...(["exchange", "policy", "queue"] as const).flatMap((kind) => lists[kind].map(({ name, vhost }) => `${kind} ${name} in ${vhost}`)),
+    ...(["exchange", "policy", "queue"] as const).flatMap((kind) =>
+      lists[kind].map(({ name, vhost }) => `${kind} ${name} in ${vhost}`),
+    ),
     ...lists.binding.map((binding) => `binding from ${bindingName(binding)} in ${binding.vhost}`),
   ]);
 }

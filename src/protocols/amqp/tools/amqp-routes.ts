@@ -15,7 +15,13 @@ export const amqpRoutes: readonly Route[] = [
     }
   }),
   readRoute("/amqp/objects", ["kind", "vhost", "source", ...PAGE_FIELDS], async (quire, fields) => {
-    const selection = { vhost: fields.text("vhost"), source: fields.text("source"), order: fields.oneOf("order", ["name", "ready"]) };
-    return await quire.amqp().page(fields.required("kind", fields.oneOf("kind", AMQP_KINDS)), { ...pageOf(fields), ...selection });
+    const selection = {
+      vhost: fields.text("vhost"),
+      source: fields.text("source"),
+      order: fields.oneOf("order", ["name", "ready"]),
+    };
+    return await quire
+      .amqp()
+      .page(fields.required("kind", fields.oneOf("kind", AMQP_KINDS)), { ...pageOf(fields), ...selection });
   }),
 ];

@@ -23,7 +23,10 @@ const pairs = <Item,>(title: string, of: (item: Item) => Readonly<Record<string,
   ),
 });
 
-const count = (title: string, name: "ready" | "unacknowledged" | "delayed" | "consumers"): Column<AmqpObjects["queue"]> => ({
+const count = (
+  title: string,
+  name: "ready" | "unacknowledged" | "delayed" | "consumers",
+): Column<AmqpObjects["queue"]> => ({
   title,
   numeric: true,
   cell: (queue) => <span class={queue[name] ? "" : "muted"}>{formatCount(queue[name])}</span>,
@@ -131,11 +134,16 @@ function Objects({ vhosts }: AmqpAnswer) {
   if (vhost === undefined) return <p class="empty">There is no virtual host that you may see.</p>;
   const tab = TABS.find(({ value }) => value === query.get("kind")) ?? TABS[0];
   const source = query.get("source") ?? undefined;
-  const open = (change: Readonly<Record<string, string>>): void => navigate(withQuery("/amqp", { vhost, kind: tab.value, ...change }));
+  const open = (change: Readonly<Record<string, string>>): void =>
+    navigate(withQuery("/amqp", { vhost, kind: tab.value, ...change }));
   return (
     <>
       <div class="toolbar">
-        <select aria-label="Virtual host" value={vhost} onChange={({ currentTarget }) => open({ vhost: currentTarget.value })}>
+        <select
+          aria-label="Virtual host"
+          value={vhost}
+          onChange={({ currentTarget }) => open({ vhost: currentTarget.value })}
+        >
           {vhosts.map(({ name, queues }) => (
             <option key={name} value={name}>
               {name} ({plural(queues, "queue")})

@@ -3,7 +3,9 @@ export const kafkaMetrics = {
   quire_kafka_group_lag_records: {
     type: "gauge",
     labels: ["group", "topic", "partition"],
-    help: "Like `quire_group_lag_records`, for the Kafka groups that this broker coordinates. Partitions without a committed offset do not count.",
+    help:
+      "Like `quire_group_lag_records`, for the Kafka groups that this broker coordinates. " +
+      "Partitions without a committed offset do not count.",
   },
   quire_kafka_group_lag_seconds: {
     type: "gauge",

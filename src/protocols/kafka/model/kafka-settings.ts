@@ -3,10 +3,18 @@
 import { KAFKA_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
-import { type HasProtocols, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
+import {
+  type HasProtocols,
+  type ProtocolSettings,
+  type SectionOf,
+  sectionOf,
+} from "../../../base/settings/protocol-settings.js";
 
 const settings = {
-  autoCreateTopics: yesOrNo({ default: false, doc: "Whether a missing topic is created when a Kafka client asks for it." }),
+  autoCreateTopics: yesOrNo({
+    default: false,
+    doc: "Whether a missing topic is created when a Kafka client asks for it.",
+  }),
   defaultPartitions: integer({
     default: 1,
     min: 1,
@@ -23,7 +31,9 @@ const settings = {
     default: 45_000,
     min: 1_000,
     max: 1_800_000,
-    doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
+    doc:
+      "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. " +
+      "Classic consumers choose their own.",
   }),
 };
 
@@ -39,4 +49,5 @@ export const kafkaSettings: ProtocolSettings = {
   settings,
 };
 
-export const kafkaConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: kafkaSettings.name, settings });
+export const kafkaConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+  sectionOf(config, { name: kafkaSettings.name, settings });

@@ -12,8 +12,8 @@ export interface ApiFacts {
 }
 
 /**
- * The broker's side of an API. A value that is read has all fields, with their defaults if the version lacks them. In a value to write, each field may be
- * omitted, and fields that the version lacks are ignored.
+ * The broker's side of an API. A value that is read has all fields, with their defaults if the version lacks them. In a
+ * value to write, each field may be omitted, and fields that the version lacks are ignored.
  */
 export interface ApiCodec<Request, Response> extends ApiFacts {
   /** @throws MalformedMessageError */

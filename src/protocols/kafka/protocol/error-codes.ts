@@ -143,4 +143,5 @@ export const ErrorCode = {
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
 /** Returns the name of a code, for logs and messages. */
-export const errorNameOf = (code: number): string => Object.entries(ErrorCode).find(([, known]) => known === code)?.[0] ?? `error ${code}`;
+export const errorNameOf = (code: number): string =>
+  Object.entries(ErrorCode).find(([, known]) => known === code)?.[0] ?? `error ${code}`;

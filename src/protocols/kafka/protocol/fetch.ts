@@ -46,7 +46,10 @@ export interface PartitionData {
   readonly batches: PlacedBatch[];
 }
 
-/** A whole record batch. Its base offset and leader epoch are replaced on the way, which its checksum allows. Before `FETCH_BATCHES_FROM`, a message set. */
+/**
+ * A whole record batch. Its base offset and leader epoch are replaced on the way, which its checksum allows. Before
+ * `FETCH_BATCHES_FROM`, a message set.
+ */
 export interface PlacedBatch {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
@@ -110,8 +113,15 @@ export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
   },
 };
 
-function readTopic<Item>(reader: KafkaReader, version: number, readItem: () => Item): { topic: string; partitions: Item[] } {
-  const topic = { topic: version >= FETCH_BY_ID_FROM ? reader.uuid() : reader.string(), partitions: reader.array(readItem) };
+function readTopic<Item>(
+  reader: KafkaReader,
+  version: number,
+  readItem: () => Item,
+): { topic: string; partitions: Item[] } {
+  const topic = {
+    topic: version >= FETCH_BY_ID_FROM ? reader.uuid() : reader.string(),
+    partitions: reader.array(readItem),
+  };
   reader.skipTags();
   return topic;
 }
@@ -130,7 +140,11 @@ function readPartition(reader: KafkaReader, version: number): FetchPartition {
 function writePartition(writer: KafkaWriter, partition: PartitionData, version: number): void {
   writer.int32(partition.index);
   const { errorCode } = partition;
-  writer.int16(version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode);
+  writer.int16(
+    version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : errorCode,
+  );
   writer.int64(partition.highWatermark);
   if (version >= 4) writer.int64(partition.lastStableOffset);
   if (version >= 5) writer.int64(partition.logStartOffset);

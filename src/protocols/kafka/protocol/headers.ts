@@ -16,14 +16,26 @@ export interface RequestHeader {
   readonly clientId: string | null;
 }
 
-/** Reads the fields that the headers of all APIs and versions share, from a message without its length. `readRequestBody` continues from there. */
+/**
+ * Reads the fields that the headers of all APIs and versions share, from a message without its length.
+ * `readRequestBody` continues from there.
+ */
 export function readRequestHeader(reader: KafkaReader): RequestHeader {
   reader.isFlexible = false;
-  return { apiKey: reader.int16(), apiVersion: reader.int16(), correlationId: reader.int32(), clientId: reader.nullableString() };
+  return {
+    apiKey: reader.int16(),
+    apiVersion: reader.int16(),
+    correlationId: reader.int32(),
+    clientId: reader.nullableString(),
+  };
 }
 
 /** Skips the tagged fields of the header, and reads the request. Like Kafka, it ignores bytes after the request. */
-export function readRequestBody<Request>(api: ApiFacts & Pick<ApiCodec<Request, unknown>, "readRequest">, reader: KafkaReader, version: number): Request {
+export function readRequestBody<Request>(
+  api: ApiFacts & Pick<ApiCodec<Request, unknown>, "readRequest">,
+  reader: KafkaReader,
+  version: number,
+): Request {
   reader.isFlexible = version >= api.flexibleFrom;
   reader.skipTags();
   return api.readRequest(reader, version);
@@ -45,7 +57,11 @@ export function encodeResponse<Response>(
 }
 
 /** Returns a whole request: length, header and body. */
-export function encodeRequest<Request>(api: ClientCodec<Request, unknown>, header: Omit<RequestHeader, "apiKey">, request: Request): Buffer[] {
+export function encodeRequest<Request>(
+  api: ClientCodec<Request, unknown>,
+  header: Omit<RequestHeader, "apiKey">,
+  request: Request,
+): Buffer[] {
   return withLength((writer) => {
     writer.int16(api.key);
     writer.int16(header.apiVersion);
@@ -58,14 +74,19 @@ export function encodeRequest<Request>(api: ClientCodec<Request, unknown>, heade
 }
 
 /** Reads a response from the byte after its correlation id. */
-export function readResponseBody<Response>(api: ClientCodec<never, Response>, reader: KafkaReader, version: number): Response {
+export function readResponseBody<Response>(
+  api: ClientCodec<never, Response>,
+  reader: KafkaReader,
+  version: number,
+): Response {
   reader.isFlexible = responseHeaderHasTags(api, version);
   reader.skipTags();
   return api.readResponse(reader, version);
 }
 
 /** A client reads the response to ApiVersions before it knows the broker's versions, so that header never changes. */
-const responseHeaderHasTags = (api: ApiFacts, version: number): boolean => version >= api.flexibleFrom && api.key !== API_VERSIONS_KEY;
+const responseHeaderHasTags = (api: ApiFacts, version: number): boolean =>
+  version >= api.flexibleFrom && api.key !== API_VERSIONS_KEY;
 
 function withLength(write: (writer: KafkaWriter) => void): Buffer[] {
   const writer = new KafkaWriter();

@@ -1,6 +1,9 @@
 import { QuireError } from "../../../base/errors.js";
 
-/** The bytes are not a message of Kafka's protocol, or the message exceeds a limit of the reader. No later message on the connection can be trusted. */
+/**
+ * The bytes are not a message of Kafka's protocol, or the message exceeds a limit of the reader. No later message on
+ * the connection can be trusted.
+ */
 export class MalformedMessageError extends QuireError {
   override name = "MalformedMessageError";
 

@@ -1,4 +1,7 @@
-/** The broker's side of Produce. Written by hand, because every batch passes it. Record bytes stay slices of the message. */
+/**
+ * The broker's side of Produce. Written by hand, because every batch passes it. Record bytes stay slices of the
+ * message.
+ */
 import type { ApiCodec } from "./api-codec.js";
 import { ErrorCode } from "./error-codes.js";
 import type { KafkaReader } from "./reader.js";
@@ -67,7 +70,10 @@ export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
 };
 
 /** Reads only the first fields of a request. */
-export function readProduceHead(reader: KafkaReader, version: number): Pick<ProduceRequest, "transactionalId" | "acks"> {
+export function readProduceHead(
+  reader: KafkaReader,
+  version: number,
+): Pick<ProduceRequest, "transactionalId" | "acks"> {
   reader.isFlexible = version >= FLEXIBLE_FROM;
   return { transactionalId: version >= 3 ? reader.nullableString() : null, acks: reader.int16() };
 }
@@ -80,9 +86,17 @@ function readPartition(reader: KafkaReader): PartitionRecords {
 
 const UNKNOWN = -1;
 
-function writeResult(writer: KafkaWriter, { index, errorCode, errorMessage, baseOffset, appendTimeMs = UNKNOWN }: PartitionResult, version: number): void {
+function writeResult(
+  writer: KafkaWriter,
+  { index, errorCode, errorMessage, baseOffset, appendTimeMs = UNKNOWN }: PartitionResult,
+  version: number,
+): void {
   writer.int32(index);
-  writer.int16(version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode);
+  writer.int16(
+    version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : errorCode,
+  );
   writer.int64(baseOffset);
   if (version >= 2) writer.int64(appendTimeMs);
   // The log start offset, which clients need only after UNKNOWN_PRODUCER_ID.

@@ -5,14 +5,14 @@ import { MalformedMessageError } from "./malformed-message-error.js";
 export const STRING_BYTES_MAX = 0x7fff;
 
 /**
- * The most elements in all arrays of one request. An element can take one byte in the message and a hundred in memory, so the size of the message alone is no
- * useful bound.
+ * The most elements in all arrays of one request. An element can take one byte in the message and a hundred in memory,
+ * so the size of the message alone is no useful bound.
  */
 export const REQUEST_ELEMENTS_MAX = 100_000;
 
 /**
- * Reads the primitive types of Kafka's protocol from one complete message. Each method either returns a value or throws a `MalformedMessageError`, and checks
- * a length before it allocates anything.
+ * Reads the primitive types of Kafka's protocol from one complete message. Each method either returns a value or throws
+ * a `MalformedMessageError`, and checks a length before it allocates anything.
  */
 export class KafkaReader {
   /** Whether lengths are compact and structures end with tagged fields. A codec sets it from the version. */
@@ -54,12 +54,17 @@ export class KafkaReader {
     return this.#bytes.readInt32BE(this.#take(4));
   }
 
-  /** Always returns a safe integer: a value beyond ±(2^53 − 1), such as Java's `Long.MAX_VALUE`, becomes the nearest one. */
+  /**
+   * Always returns a safe integer: a value beyond ±(2^53 − 1), such as Java's `Long.MAX_VALUE`, becomes the nearest
+   * one.
+   */
   int64(): number {
     const at = this.#take(8);
     const high = this.#bytes.readInt32BE(at);
     const low = this.#bytes.readUInt32BE(at + 4);
-    return high === 0 ? low : Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, high * 2 ** 32 + low));
+    return high === 0
+      ? low
+      : Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, high * 2 ** 32 + low));
   }
 
   float64(): number {
@@ -92,15 +97,19 @@ export class KafkaReader {
   nullableString(): string | null {
     const length = this.isFlexible ? this.uvarint() - 1 : this.int16();
     if (length < 0) return null;
-    if (length > STRING_BYTES_MAX) throw this.#malformed(`a string has ${length} bytes; the limit is ${STRING_BYTES_MAX}`);
+    if (length > STRING_BYTES_MAX)
+      throw this.#malformed(`a string has ${length} bytes; the limit is ${STRING_BYTES_MAX}`);
     const at = this.#take(length);
     const text = this.#bytes.toString("utf8", at, at + length);
     // Each invalid byte becomes three, and no response could repeat the result.
-    if (length > STRING_BYTES_MAX / 3 && Buffer.byteLength(text) > STRING_BYTES_MAX) throw this.#malformed("a long string is not UTF-8");
+    if (length > STRING_BYTES_MAX / 3 && Buffer.byteLength(text) > STRING_BYTES_MAX)
+      throw this.#malformed("a long string is not UTF-8");
     return text;
   }
 
-  /** Returns a slice of the message. Copy it before keeping it for long, because it keeps the whole message in memory. */
+  /**
+   * Returns a slice of the message. Copy it before keeping it for long, because it keeps the whole message in memory.
+   */
   bytes(): Buffer {
     return this.#required(this.nullableBytes(), "a field of bytes");
   }
@@ -138,7 +147,10 @@ export class KafkaReader {
     this.tags(undefined);
   }
 
-  /** Calls `readField` for each tagged field at the end of a structure. It can read only the bytes of that field; those that it leaves are skipped. */
+  /**
+   * Calls `readField` for each tagged field at the end of a structure. It can read only the bytes of that field; those
+   * that it leaves are skipped.
+   */
   tags(readField: ((tag: number) => void) | undefined): void {
     if (!this.isFlexible) return;
     for (let left = this.#admit(this.uvarint()); left > 0; left--) {
@@ -163,15 +175,18 @@ export class KafkaReader {
 
   /** Checks a number of elements. Each takes at least one byte. */
   #admit(count: number): number {
-    if (count > this.remaining) throw this.#malformed(`${count} elements are announced, but only ${this.remaining} bytes follow`);
+    if (count > this.remaining)
+      throw this.#malformed(`${count} elements are announced, but only ${this.remaining} bytes follow`);
     this.#elements += count;
-    if (this.#elements > this.#elementsMax) throw this.#malformed(`its arrays have more than ${this.#elementsMax} elements; split it into several`);
+    if (this.#elements > this.#elementsMax)
+      throw this.#malformed(`its arrays have more than ${this.#elementsMax} elements; split it into several`);
     return count;
   }
 
   /** Moves past `length` bytes, and returns where they start. */
   #take(length: number): number {
-    if (length > this.remaining) throw this.#malformed(`a field has ${length} bytes, but only ${this.remaining} follow`);
+    if (length > this.remaining)
+      throw this.#malformed(`a field has ${length} bytes, but only ${this.remaining} follow`);
     const at = this.#at;
     this.#at += length;
     return at;

@@ -11,7 +11,10 @@ export interface TaggedField {
   write(writer: KafkaWriter): void;
 }
 
-/** Writes the primitive types of Kafka's protocol into a list of buffers. A value that its type cannot express throws a `RangeError`. */
+/**
+ * Writes the primitive types of Kafka's protocol into a list of buffers. A value that its type cannot express throws a
+ * `RangeError`.
+ */
 export class KafkaWriter {
   /** Whether lengths are compact and structures end with tagged fields. A codec sets it from the version. */
   isFlexible = false;
@@ -85,7 +88,8 @@ export class KafkaWriter {
 
   string(value: string): void {
     const length = Buffer.byteLength(value);
-    if (length > STRING_BYTES_MAX) throw new RangeError(`a string has ${length} bytes; the limit of Kafka's protocol is ${STRING_BYTES_MAX}`);
+    if (length > STRING_BYTES_MAX)
+      throw new RangeError(`a string has ${length} bytes; the limit of Kafka's protocol is ${STRING_BYTES_MAX}`);
     this.#stringLength(length);
     this.#room(length).write(value, this.#at, length);
     this.#at += length;
@@ -150,7 +154,9 @@ export class KafkaWriter {
     if (this.isFlexible) this.int8(0);
   }
 
-  /** Ends a structure with tagged fields, which must be in the order of their tags. `false` stands for an absent field. */
+  /**
+   * Ends a structure with tagged fields, which must be in the order of their tags. `false` stands for an absent field.
+   */
   tags(fields: readonly (TaggedField | false)[]): void {
     if (!this.isFlexible) return;
     const present = fields.filter((field) => field !== false);
@@ -174,7 +180,9 @@ export class KafkaWriter {
   #room(length: number): Buffer {
     if (this.#at + length <= this.#chunk.length) return this.#chunk;
     this.#closePart();
-    this.#chunk = Buffer.allocUnsafe(Math.max(length, CHUNK_BYTES_MIN, Math.min(this.#chunk.length * 4, CHUNK_BYTES_MAX)));
+    this.#chunk = Buffer.allocUnsafe(
+      Math.max(length, CHUNK_BYTES_MIN, Math.min(this.#chunk.length * 4, CHUNK_BYTES_MAX)),
+    );
     this.#start = 0;
     this.#at = 0;
     return this.#chunk;

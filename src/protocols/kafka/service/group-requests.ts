@@ -1,4 +1,7 @@
-/** The requests with which operators and statistics reach the coordinators of Kafka's groups, and the leaders of their topics. Between brokers, they travel as JSON. */
+/**
+ * The requests with which operators and statistics reach the coordinators of Kafka's groups, and the leaders of their
+ * topics. Between brokers, they travel as JSON.
+ */
 
 import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
@@ -19,7 +22,13 @@ import type { GroupOffset } from "../../../server/routing/request-types.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
-import { type CoordinatedPart, describeLocally, kafkaGroupNotFound, type ListedGroups, listLocally } from "./local-descriptions.js";
+import {
+  type CoordinatedPart,
+  describeLocally,
+  kafkaGroupNotFound,
+  type ListedGroups,
+  listLocally,
+} from "./local-descriptions.js";
 
 export interface CommittedAt extends TopicPartition {
   readonly offset: number;
@@ -33,7 +42,12 @@ export type KafkaGroupRequest = TopicPartition &
     | { readonly kind: "list"; readonly prefix: string; readonly after: string | undefined }
     | { readonly kind: "describe"; readonly group: string; readonly after: GroupPlace }
     | { readonly kind: "delete"; readonly group: string }
-    | { readonly kind: "reset"; readonly group: string; readonly offsets: readonly CommittedAt[]; readonly validateOnly: boolean }
+    | {
+        readonly kind: "reset";
+        readonly group: string;
+        readonly offsets: readonly CommittedAt[];
+        readonly validateOnly: boolean;
+      }
     /** The lag that a group with this offset has, and the offset at which it continues. */
     | { readonly kind: "lag"; readonly offset: number }
   );
@@ -98,7 +112,8 @@ function needs(request: KafkaGroupRequest): Permission[] {
   // The broker that asks leaves out the groups that its caller may not see.
   if (request.kind === "list") return [];
   if (request.kind === "lag") return [onTopic("describe", request.topic)];
-  if (request.kind === "reset") return [onGroup("read", request.group), ...request.offsets.map(({ topic }) => onTopic("read", topic))];
+  if (request.kind === "reset")
+    return [onGroup("read", request.group), ...request.offsets.map(({ topic }) => onTopic("read", topic))];
   return [onGroup(request.kind, request.group)];
 }
 
@@ -115,7 +130,13 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
       return await resetLocally(routing, request);
     case "lag": {
       const { topic, partition, offset } = request;
-      const { term, ...lag } = await dataPlane.committedOffset({ topic, partition, group: "", owner: undefined, assumedOffset: offset as Offset });
+      const { term, ...lag } = await dataPlane.committedOffset({
+        topic,
+        partition,
+        group: "",
+        owner: undefined,
+        assumedOffset: offset as Offset,
+      });
       return { ...lag, leader: { nodeId: view.self, term } };
     }
     default:
@@ -127,10 +148,15 @@ async function deleteLocally({ dataPlane }: Routing, group: string): Promise<nul
   const coordinator = kafkaGroupsOf(dataPlane).of(group);
   const refusal = await coordinator.deleteGroup(group);
   if (refusal === undefined) return null;
-  throw refusal.refusal === "NON_EMPTY_GROUP" ? groupNotEmpty(group, coordinator.describe(group)?.members.length ?? 0) : kafkaGroupNotFound(group);
+  throw refusal.refusal === "NON_EMPTY_GROUP"
+    ? groupNotEmpty(group, coordinator.describe(group)?.members.length ?? 0)
+    : kafkaGroupNotFound(group);
 }
 
-async function resetLocally({ dataPlane, view }: Routing, { group, offsets, validateOnly }: Asked<"reset">): Promise<Answers["reset"]> {
+async function resetLocally(
+  { dataPlane, view }: Routing,
+  { group, offsets, validateOnly }: Asked<"reset">,
+): Promise<Answers["reset"]> {
   const coordinator = kafkaGroupsOf(dataPlane).of(group);
   const members = coordinator.describe(group)?.members.length ?? 0;
   if (members > 0) throw groupNotEmpty(group, members);
@@ -140,7 +166,9 @@ async function resetLocally({ dataPlane, view }: Routing, { group, offsets, vali
     if (replicaSetId === undefined) throw metadataBehind(view.self, at.topic);
     return { replicaSetId, offset: at.offset, leaderEpoch: -1, metadata: at.metadata ?? "" };
   });
-  const before = commits.map(({ replicaSetId }) => coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? null);
+  const before = commits.map(
+    ({ replicaSetId }) => coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? null,
+  );
   const refusal = validateOnly ? undefined : await coordinator.commitOffsets(group, commits);
   if (refusal !== undefined) throw new QuireError("QUOTA_EXCEEDED", refusal.message ?? refusal.refusal);
   return before;

@@ -6,7 +6,12 @@ import { KAFKA_LEVEL } from "../../../base/feature-level.js";
 import type { Offset } from "../../../base/ids.js";
 import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import { visibleSummary } from "../../../server/routing/describe-group.js";
-import type { DescribedPartition, GroupDescription, GroupPlace, GroupSummary } from "../../../server/routing/group-description.js";
+import type {
+  DescribedPartition,
+  GroupDescription,
+  GroupPlace,
+  GroupSummary,
+} from "../../../server/routing/group-description.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
 import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
 import type { GroupOffset, GroupSelection } from "../../../server/routing/request-types.js";
@@ -17,14 +22,23 @@ import type { KafkaRouting } from "./kafka-routing.js";
 import { kafkaGroupNotFound, type ListedGroups } from "./local-descriptions.js";
 
 /** Returns the first selected groups that the caller may see. If there are more, it returns at least one. */
-export async function listKafkaGroups(routing: KafkaRouting, { prefix, after: first, countMax }: GroupSelection, context: CallContext): Promise<ListedGroups> {
+export async function listKafkaGroups(
+  routing: KafkaRouting,
+  { prefix, after: first, countMax }: GroupSelection,
+  context: CallContext,
+): Promise<ListedGroups> {
   const partitions = routing.view.topic(KAFKA_GROUPS_TOPIC)?.assignments ?? [];
   for (let after = first; ; ) {
-    const requests = partitions.map(({ partition }) => ({ kind: "list", topic: KAFKA_GROUPS_TOPIC, partition, prefix, after }) as const);
+    const requests = partitions.map(
+      ({ partition }) => ({ kind: "list", topic: KAFKA_GROUPS_TOPIC, partition, prefix, after }) as const,
+    );
     const { groups, hasMore } = merge(await askEach<"list">(routing, requests, context));
     const visible = groups.filter(({ name }) => maySee(context, "group", name));
     if (visible.length > 0 || !hasMore)
-      return { groups: visible.slice(0, countMax).map((group) => visibleSummary(group, context)), hasMore: hasMore || visible.length > countMax };
+      return {
+        groups: visible.slice(0, countMax).map((group) => visibleSummary(group, context)),
+        hasMore: hasMore || visible.length > countMax,
+      };
     after = groups.at(-1)?.name;
   }
 }
@@ -39,17 +53,30 @@ function merge(outcomes: readonly (ListedGroups | QuireError)[]): ListedGroups {
     if (outcome.hasMore) ends.push(outcome.groups.at(-1)?.name ?? "");
   }
   const [end] = ends.sort();
-  return { groups: groups.filter(({ name }) => end === undefined || name <= end).sort((a, b) => (a.name < b.name ? -1 : 1)), hasMore: end !== undefined };
+  return {
+    groups: groups.filter(({ name }) => end === undefined || name <= end).sort((a, b) => (a.name < b.name ? -1 : 1)),
+    hasMore: end !== undefined,
+  };
 }
 
-export async function describeKafkaGroup(routing: KafkaRouting, group: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
+export async function describeKafkaGroup(
+  routing: KafkaRouting,
+  group: string,
+  after: GroupPlace,
+  context: CallContext,
+): Promise<GroupDescription> {
   await checkAnyGroup(routing, group, context);
-  const part = await ask<"describe">(routing, { kind: "describe", ...kafkaCoordinatorOf(group), group, after }, context);
+  const part = await ask<"describe">(
+    routing,
+    { kind: "describe", ...kafkaCoordinatorOf(group), group, after },
+    context,
+  );
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
   const visible = part.partitions.filter(({ topic }) => isVisible(topic));
   // Without a committed offset, the answer is needed only for the range of the partition.
   const requests = visible.map(
-    ({ topic, partition, progress }) => ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const,
+    ({ topic, partition, progress }) =>
+      ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const,
   );
   const lags = await askEach<"lag">(routing, requests, context);
   const partitions = visible.map(({ topic, partition, memberId, progress, metadata }, at): DescribedPartition => {
@@ -80,11 +107,17 @@ export async function deleteKafkaGroup(routing: KafkaRouting, group: string, con
 }
 
 /** Like `resetOffsets`. The offsets of all positions that were found are committed at once. */
-export async function resetKafkaOffsets(routing: KafkaRouting, reset: OffsetReset, context: CallContext): Promise<ResetResult[]> {
+export async function resetKafkaOffsets(
+  routing: KafkaRouting,
+  reset: OffsetReset,
+  context: CallContext,
+): Promise<ResetResult[]> {
   const { group, partitions, positionOf, validateOnly } = reset;
   const { featureLevel } = routing.view;
   if (featureLevel < KAFKA_LEVEL) {
-    const message = `Kafka's groups need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
+    const message =
+      `Kafka's groups need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade";
     throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: KAFKA_LEVEL } });
   }
   await routing.kafkaCalls.ensureCoordinators(context);
@@ -92,15 +125,22 @@ export async function resetKafkaOffsets(routing: KafkaRouting, reset: OffsetRese
   const targets = await listOffsets(routing, queries, context);
   const results = partitions.map((at, i): ResetResult => {
     const target = targets[i];
-    const outcome = target instanceof QuireError ? { offset: undefined, error: target } : { offset: target?.offset, error: undefined };
+    const outcome =
+      target instanceof QuireError
+        ? { offset: undefined, error: target }
+        : { offset: target?.offset, error: undefined };
     return { ...at, offsetBefore: undefined, ...outcome };
   });
   const offsets = results.flatMap(({ topic, partition, offset }) =>
     offset === undefined ? [] : { topic, partition, offset, metadata: reset.metadata?.get(`${topic}/${partition}`) },
   );
-  const before = (await ask<"reset">(routing, { kind: "reset", ...kafkaCoordinatorOf(group), group, offsets, validateOnly }, context)).values();
+  const before = (
+    await ask<"reset">(routing, { kind: "reset", ...kafkaCoordinatorOf(group), group, offsets, validateOnly }, context)
+  ).values();
   return results.map((result) =>
-    result.offset === undefined ? result : { ...result, offsetBefore: (before.next().value ?? undefined) as Offset | undefined },
+    result.offset === undefined
+      ? result
+      : { ...result, offsetBefore: (before.next().value ?? undefined) as Offset | undefined },
   );
 }
 

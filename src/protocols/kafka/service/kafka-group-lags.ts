@@ -6,10 +6,18 @@ import { runSliced, type Sliced } from "../../../core/broker/groups/sliced.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.js";
 import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "../../../server/statistics/group-lags.js";
-import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../state/groups/inspect-group.js";
+import {
+  type InspectedGroup,
+  inspectGroup,
+  type OffsetProgress,
+  ownersOf,
+  partitionKey,
+} from "../state/groups/inspect-group.js";
 import type { LocalKafkaGroups } from "../state/groups/local-kafka-groups.js";
 
-type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedRecords" | "lagMs"> & { readonly nextOffset: number };
+type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedRecords" | "lagMs"> & {
+  readonly nextOffset: number;
+};
 
 export interface KafkaGroupLagsOptions {
   readonly groups: Pick<LocalKafkaGroups, "coordinators">;
@@ -32,14 +40,22 @@ const NO_KAFKA_LAGS: MeasuredKafkaLags = { groups: [], partitions: [] };
 const OFFSETS_MAX = 20_000;
 /** Further groups are left out, so that the report fits into a message between brokers. */
 const REPORT_BYTES_MAX = 1.5 * MIB;
-/** A report waits this long for a measurement, and otherwise contains the last one, because a slow leader must not make this broker seem to hang. */
+/**
+ * A report waits this long for a measurement, and otherwise contains the last one, because a slow leader must not make
+ * this broker seem to hang.
+ */
 const WAIT_MS_MAX = 250;
 /** A long measurement is repeated less often, so that measurements run for at most this share of the time. */
 const SHARE_MAX = 0.2;
-/** Without this limit, a pause of the process during a measurement would stop measurements for several times as long. */
+/**
+ * Without this limit, a pause of the process during a measurement would stop measurements for several times as long.
+ */
 const INTERVAL_MS_MAX = 10_000;
 
-/** Measures the lag of the Kafka groups that this broker coordinates. Their offsets are here, but the ends of their partitions are at the leaders. */
+/**
+ * Measures the lag of the Kafka groups that this broker coordinates. Their offsets are here, but the ends of their
+ * partitions are at the leaders.
+ */
 export class KafkaGroupLags {
   readonly #options: KafkaGroupLagsOptions;
   #latest = NO_KAFKA_LAGS;
@@ -75,7 +91,10 @@ export class KafkaGroupLags {
       const groups = await runSliced(clock, this.#inspect());
       const asked = groups.flatMap(({ offsets }) => offsets).slice(0, OFFSETS_MAX);
       const outcomes = await lagsAt(asked);
-      this.#latest = await runSliced(clock, reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), clock.wallMs()));
+      this.#latest = await runSliced(
+        clock,
+        reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), clock.wallMs()),
+      );
     } finally {
       this.#nextMs = beganMs + Math.min(INTERVAL_MS_MAX, (clock.monotonicMs() - beganMs) / SHARE_MAX);
     }
@@ -104,7 +123,11 @@ function* reportsOf(groups: readonly InspectedGroup[], lags: Lags, nowMs: number
   const reports: { readonly report: KafkaGroupReport; readonly bytes: number; readonly lagMs: number }[] = [];
   for (const group of groups) {
     const report = reportOf(group, lags, { nowMs, partitions });
-    reports.push({ report, bytes: Buffer.byteLength(JSON.stringify(report)), lagMs: report.topics.reduce((max, { lagMs = 0 }) => Math.max(max, lagMs), 0) });
+    reports.push({
+      report,
+      bytes: Buffer.byteLength(JSON.stringify(report)),
+      lagMs: report.topics.reduce((max, { lagMs = 0 }) => Math.max(max, lagMs), 0),
+    });
     yield;
   }
   let room = REPORT_BYTES_MAX;
@@ -118,13 +141,25 @@ function* reportsOf(groups: readonly InspectedGroup[], lags: Lags, nowMs: number
 }
 
 /** Also adds the lag in each partition to `partitions`. */
-function reportOf(inspected: InspectedGroup, lags: Lags, { nowMs, partitions }: { nowMs: number; partitions: PartitionLag[] }): KafkaGroupReport {
+function reportOf(
+  inspected: InspectedGroup,
+  lags: Lags,
+  { nowMs, partitions }: { nowMs: number; partitions: PartitionLag[] },
+): KafkaGroupReport {
   const { groupId: group, members, offsets } = inspected;
   const rows = new Map<string, Row>();
   let isComplete = true;
   for (const progress of offsets) {
     const { topic, partition, recordsPerSecond } = progress;
-    const row = rows.get(topic) ?? { group: "", topic, lagRecords: 0, lagMs: 0, recordsPerSecond: 0, stalledOffset: 0, stalledSinceMs: 0 };
+    const row = rows.get(topic) ?? {
+      group: "",
+      topic,
+      lagRecords: 0,
+      lagMs: 0,
+      recordsPerSecond: 0,
+      stalledOffset: 0,
+      stalledSinceMs: 0,
+    };
     rows.set(topic, row);
     row.recordsPerSecond += recordsPerSecond;
     const lag = lags.get(progress);
@@ -135,12 +170,19 @@ function reportOf(inspected: InspectedGroup, lags: Lags, { nowMs, partitions }: 
   const owners = ownersOf(inspected);
   const stalledOwners = topics.flatMap(({ topic, stalledPartition: partition }) => {
     const owner = partition === undefined ? undefined : owners.get(partitionKey({ topic, partition }));
-    return owner === undefined || partition === undefined ? [] : { topic, partition, memberId: owner.memberId, clientId: owner.clientId };
+    return owner === undefined || partition === undefined
+      ? []
+      : { topic, partition, memberId: owner.memberId, clientId: owner.clientId };
   });
   return { group, members: members.length, topics, isComplete, stalledOwners };
 }
 
-function addLag(row: Row, { partition, offset, movedMs }: OffsetProgress, lag: Lag, nowMs: number): Pick<PartitionLag, "lagRecords" | "lagMs"> {
+function addLag(
+  row: Row,
+  { partition, offset, movedMs }: OffsetProgress,
+  lag: Lag,
+  nowMs: number,
+): Pick<PartitionLag, "lagRecords" | "lagMs"> {
   const lagRecords = Math.max(0, lag.readableOffset - Math.max(offset, lag.logStartOffset) - lag.abortedRecords);
   if (lagRecords === 0) return { lagRecords, lagMs: 0 };
   row.lagRecords += lagRecords;

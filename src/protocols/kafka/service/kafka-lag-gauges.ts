@@ -12,12 +12,19 @@ export function addKafkaLagGauges(metrics: Metrics, measured: () => MeasuredKafk
   );
 }
 
-/** Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. A stall in another partition is known nevertheless. */
+/**
+ * Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. A stall in another
+ * partition is known nevertheless.
+ */
 const lagsOf = (measured: MeasuredKafkaLags | undefined): Lags | undefined =>
   measured && {
     partitions: measured.partitions,
-    groups: measured.groups.flatMap(({ group, topics, isComplete }) => (isComplete ? topics.map((topic) => ({ ...topic, group })) : [])),
+    groups: measured.groups.flatMap(({ group, topics, isComplete }) =>
+      isComplete ? topics.map((topic) => ({ ...topic, group })) : [],
+    ),
     incomplete: measured.groups.flatMap(({ group, topics, isComplete }) =>
-      isComplete ? [] : topics.filter(({ stalledPartition }) => stalledPartition !== undefined).map((topic) => ({ ...topic, group })),
+      isComplete
+        ? []
+        : topics.filter(({ stalledPartition }) => stalledPartition !== undefined).map((topic) => ({ ...topic, group })),
     ),
   };

@@ -6,7 +6,13 @@ import type { TopicPartition } from "../../../core/cluster/view.js";
 import { lastPlace } from "../../../server/routing/describe-group.js";
 import type { DescribedMember, GroupPlace, GroupSummary } from "../../../server/routing/group-description.js";
 import type { Routing } from "../../../server/routing/routing.js";
-import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../state/groups/inspect-group.js";
+import {
+  type InspectedGroup,
+  inspectGroup,
+  type OffsetProgress,
+  ownersOf,
+  partitionKey,
+} from "../state/groups/inspect-group.js";
 import type { KafkaGroupCoordinator } from "../state/groups/kafka-group-coordinator.js";
 import type { KafkaMemberDescription } from "../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
@@ -33,7 +39,10 @@ export interface CoordinatedPart {
   readonly next: GroupPlace;
 }
 
-/** The lists of all coordinators fit into one message, and so does a part of a description, even if its texts are as long as possible. */
+/**
+ * The lists of all coordinators fit into one message, and so does a part of a description, even if its texts are as
+ * long as possible.
+ */
 const LIST_LENGTH_MAX = 64 * KIB;
 const MEMBERS_LENGTH_MAX = MIB;
 const METADATA_LENGTH_MAX = 256 * KIB;
@@ -41,12 +50,23 @@ const PARTITIONS_MAX = 1_000;
 const TOPICS_LISTED_MAX = 100;
 
 export const kafkaGroupNotFound = (group: string): QuireError =>
-  new QuireError("GROUP_NOT_FOUND", `there is no Kafka group ${JSON.stringify(group)}; "quire group list" shows the existing ones`, { details: { group } });
+  new QuireError(
+    "GROUP_NOT_FOUND",
+    `there is no Kafka group ${JSON.stringify(group)}; "quire group list" shows the existing ones`,
+    { details: { group } },
+  );
 
-export function listLocally(routing: Routing, request: TopicPartition & { readonly prefix: string; readonly after: string | undefined }): ListedGroups {
+export function listLocally(
+  routing: Routing,
+  request: TopicPartition & { readonly prefix: string; readonly after: string | undefined },
+): ListedGroups {
   const { prefix, after } = request;
   const coordinator = kafkaGroupsOf(routing.dataPlane).at(request);
-  const ids = coordinator.list().flatMap(({ groupId }) => (groupId.startsWith(prefix) && (after === undefined || groupId > after) ? [groupId] : []));
+  const ids = coordinator
+    .list()
+    .flatMap(({ groupId }) =>
+      groupId.startsWith(prefix) && (after === undefined || groupId > after) ? [groupId] : [],
+    );
   const groups: GroupSummary[] = [];
   let length = 0;
   for (const groupId of ids.sort()) {
@@ -59,7 +79,10 @@ export function listLocally(routing: Routing, request: TopicPartition & { readon
   return { groups, hasMore: groups.length < ids.length };
 }
 
-export function describeLocally(routing: Routing, { group: groupId, after }: { readonly group: string; readonly after: GroupPlace }): CoordinatedPart {
+export function describeLocally(
+  routing: Routing,
+  { group: groupId, after }: { readonly group: string; readonly after: GroupPlace },
+): CoordinatedPart {
   const group = inspect(routing, kafkaGroupsOf(routing.dataPlane).of(groupId), groupId);
   const summary = summarize(routing, group);
   const sorted = group.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)).map(describeMember);
@@ -77,7 +100,12 @@ export function describeLocally(routing: Routing, { group: groupId, after }: { r
   for (const at of all.slice(0, PARTITIONS_MAX)) {
     if (length > METADATA_LENGTH_MAX) break;
     const metadata = metadataOf(routing, groupId, at);
-    partitions.push({ ...at, memberId: owners.get(partitionKey(at))?.memberId, progress: offsets.get(partitionKey(at)), ...(metadata && { metadata }) });
+    partitions.push({
+      ...at,
+      memberId: owners.get(partitionKey(at))?.memberId,
+      progress: offsets.get(partitionKey(at)),
+      ...(metadata && { metadata }),
+    });
     length += JSON.stringify(metadata).length;
   }
   const last = all.length > partitions.length ? all[partitions.length - 1] : undefined;
@@ -114,7 +142,10 @@ function inspect({ view, clock }: Routing, coordinator: KafkaGroupCoordinator, g
   return group;
 }
 
-function summarize({ view }: Routing, { groupId, state, type, protocolType, protocol, members, offsets }: InspectedGroup): GroupSummary {
+function summarize(
+  { view }: Routing,
+  { groupId, state, type, protocolType, protocol, members, offsets }: InspectedGroup,
+): GroupSummary {
   const partitions = [...offsets, ...members.flatMap((member) => member.partitions)];
   return {
     name: groupId,

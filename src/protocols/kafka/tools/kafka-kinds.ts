@@ -23,7 +23,9 @@ const offsetMetadata: StateKind = {
     copied: FROM_LEVEL,
     find({ manifest, featureLevel }) {
       if (featureLevel >= EXACT_COPIES_LEVEL) return [];
-      const names = manifest.topics.flatMap(({ partitions }) => partitions.flatMap(({ kafkaGroups = [] }) => kafkaGroups.map(({ group }) => group)));
+      const names = manifest.topics.flatMap(({ partitions }) =>
+        partitions.flatMap(({ kafkaGroups = [] }) => kafkaGroups.map(({ group }) => group)),
+      );
       return namedThings(names, "Kafka group", `below feature level ${EXACT_COPIES_LEVEL}, any offset metadata of`);
     },
   },
@@ -32,7 +34,8 @@ const offsetMetadata: StateKind = {
     async find({ source, featureLevel, hasGroup }) {
       if (featureLevel >= EXACT_COPIES_LEVEL) return [];
       const names = (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name).filter(hasGroup);
-      const [level, part] = featureLevel < KAFKA_LEVEL ? [KAFKA_LEVEL, "the offsets"] : [EXACT_COPIES_LEVEL, "any offset metadata"];
+      const [level, part] =
+        featureLevel < KAFKA_LEVEL ? [KAFKA_LEVEL, "the offsets"] : [EXACT_COPIES_LEVEL, "any offset metadata"];
       return namedThings(names, "Kafka group", `below feature level ${level}, ${part} of`);
     },
   },

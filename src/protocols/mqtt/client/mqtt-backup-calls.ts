@@ -24,11 +24,17 @@ export class MqttBackupCalls {
   async sources({ withCoordinators = false } = {}): Promise<messages.ListMqttSourcesResponse> {
     const { calls, cache } = this.#client.metadata;
     if (cache.featureLevel < MQTT_LEVEL) return { version: 0, topics: [], coordinators: [] };
-    return await calls.callAt(cache.address(cache.controllerNodeId), backupService.ListMqttSources, { withCoordinators }, this.#limits());
+    return await calls.callAt(
+      cache.address(cache.controllerNodeId),
+      backupService.ListMqttSources,
+      { withCoordinators },
+      this.#limits(),
+    );
   }
 
   #caller<Request, Response>(method: UnaryMethod<Request, Response>): (request: Init<Request>) => Promise<Response> {
-    return (request) => this.#leaders.repeat(() => this.#client.metadata.calls.call(method, request, this.#limits(), () => {}));
+    return (request) =>
+      this.#leaders.repeat(() => this.#client.metadata.calls.call(method, request, this.#limits(), () => {}));
   }
 
   #limits(): { readonly timeoutMs: number } {

@@ -14,7 +14,9 @@ interface PageOptions extends CallLimits {
 
 export interface MqttGroupsOptions extends PageOptions {
   readonly contains?: string | undefined;
-  /** Default: `name`. In the other orders, an item whose number changes between two pages may be skipped or repeated. */
+  /**
+   * Default: `name`. In the other orders, an item whose number changes between two pages may be skipped or repeated.
+   */
   readonly order?: MqttOrder | undefined;
 }
 
@@ -37,12 +39,21 @@ export interface MqttPage<Item> extends MqttGaps {
 
 export type MqttRetainedPage = Pick<MqttPage<MqttMessage>, "items" | "next">;
 
-const MAXIMA: Readonly<Record<string, number>> = { pageSize: limits.pageSize, nodeId: limits.nodeIdMax, payloadBytesMax: limits.largeBatchBytes };
+const MAXIMA: Readonly<Record<string, number>> = {
+  pageSize: limits.pageSize,
+  nodeId: limits.nodeIdMax,
+  payloadBytesMax: limits.largeBatchBytes,
+};
 
-export const checkText = (name: string, value: unknown): string => (typeof value === "string" ? value : refuse(name, `${name} is ${shown(value)}; use text`));
+export const checkText = (name: string, value: unknown): string =>
+  typeof value === "string" ? value : refuse(name, `${name} is ${shown(value)}; use text`);
 
 /** @throws QuireError INVALID_SETTING */
-export function listRequest<Options extends PageOptions>(what: string, options: Options, names: readonly (keyof Options & string)[]) {
+export function listRequest<Options extends PageOptions>(
+  what: string,
+  options: Options,
+  names: readonly (keyof Options & string)[],
+) {
   const fields = [...names, "after", "pageSize"] as const;
   checkNames(what, options, [...fields, "timeoutMs", "signal"]);
   for (const name of fields.filter((field) => options[field] !== undefined)) {

@@ -8,7 +8,9 @@ import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable } 
 import { covers, nameProblem, sizeProblem } from "../model/names.js";
 
 export interface MqttMappingRequest extends Omit<Mapping, "partitions"> {
-  /** The number of partitions over which the MQTT topics are spread. Default: as before, or all that the topic has now. */
+  /**
+   * The number of partitions over which the MQTT topics are spread. Default: as before, or all that the topic has now.
+   */
   readonly partitions?: number | undefined;
 }
 
@@ -27,8 +29,16 @@ export const tableFrom = ({ version, mappings, defaultPartitions }: MappingTable
 
 export function checkMapping(mapping: MqttMappingRequest): Mapping {
   checkNames("a mapping", mapping, ["filter", "topic", "partitions"]);
-  for (const field of ["filter", "topic"] as const) if (typeof mapping[field] !== "string") refuse(field, `${field} is ${shown(mapping[field])}; use a string`);
-  return { ...mapping, partitions: checkNumber("partitions", mapping.partitions ?? 0, { value: 0, min: 0, max: limits.partitionsPerTopic }) };
+  for (const field of ["filter", "topic"] as const)
+    if (typeof mapping[field] !== "string") refuse(field, `${field} is ${shown(mapping[field])}; use a string`);
+  return {
+    ...mapping,
+    partitions: checkNumber("partitions", mapping.partitions ?? 0, {
+      value: 0,
+      min: 0,
+      max: limits.partitionsPerTopic,
+    }),
+  };
 }
 
 export function placeOf({ mappings, defaultPartitions }: MappingTable, name: string): MqttPlace {
@@ -36,19 +46,32 @@ export function placeOf({ mappings, defaultPartitions }: MappingTable, name: str
   if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}`);
   const mapping = mappings.find(({ filter }) => covers(filter, name));
   const partitions = mapping?.partitions ?? Math.max(1, defaultPartitions);
-  return { topic: mapping?.topic ?? DEFAULT_MQTT_TOPIC, partition: partitionOfKey(Buffer.from(name), partitions), filter: mapping?.filter };
+  return {
+    topic: mapping?.topic ?? DEFAULT_MQTT_TOPIC,
+    partition: partitionOfKey(Buffer.from(name), partitions),
+    filter: mapping?.filter,
+  };
 }
 
 export function withMapping(mappings: readonly Mapping[], mapping: Mapping, position: number | undefined): Mapping[] {
   const list = mappings.filter(({ filter }) => filter !== mapping.filter);
   // A filter covers itself, so an existing mapping keeps its position.
   const usual = mappings.findIndex(({ filter }) => covers(filter, mapping.filter)) + 1 || list.length + 1;
-  list.splice(checkNumber("position", position ?? usual, { value: usual, min: 1, max: list.length + 1 }) - 1, 0, mapping);
+  list.splice(
+    checkNumber("position", position ?? usual, { value: usual, min: 1, max: list.length + 1 }) - 1,
+    0,
+    mapping,
+  );
   return list;
 }
 
-export function withoutMapping(mappings: readonly Mapping[], filter: string, { mustExist }: { readonly mustExist: boolean }): Mapping[] {
+export function withoutMapping(
+  mappings: readonly Mapping[],
+  filter: string,
+  { mustExist }: { readonly mustExist: boolean },
+): Mapping[] {
   const list = mappings.filter((mapping) => mapping.filter !== filter);
-  if (mustExist && list.length === mappings.length) throw invalidMappings(`no mapping has the filter ${shown(filter)}; to list them, run: quire mqtt mappings`);
+  if (mustExist && list.length === mappings.length)
+    throw invalidMappings(`no mapping has the filter ${shown(filter)}; to list them, run: quire mqtt mappings`);
   return list;
 }

@@ -7,7 +7,14 @@ import { checkNames, checkNumber } from "../../../client/options/option-checks.j
 import { withoutMarks } from "../../../client/shared/without-marks.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
-import type { MqttClient, MqttClientDetail, MqttMessage, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../model/descriptions.js";
+import type {
+  MqttClient,
+  MqttClientDetail,
+  MqttMessage,
+  MqttSharedGroup,
+  MqttSharedGroupDetail,
+  MqttSummary,
+} from "../model/descriptions.js";
 import type { ChangedMappings, MappingTable } from "../model/mapping.js";
 import { mqttService } from "../model/mqtt-rpcs.js";
 import { nameProblem } from "../model/names.js";
@@ -20,7 +27,15 @@ import {
   type MqttRetainedOptions,
   type MqttRetainedPage,
 } from "./mqtt-lists.js";
-import { checkMapping, type MqttMappingRequest, type MqttPlace, placeOf, tableFrom, withMapping, withoutMapping } from "./mqtt-mappings.js";
+import {
+  checkMapping,
+  type MqttMappingRequest,
+  type MqttPlace,
+  placeOf,
+  tableFrom,
+  withMapping,
+  withoutMapping,
+} from "./mqtt-mappings.js";
 
 export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions"> {
   /** 1 is the first. Default: the filter's present position, or else the last one at which it can match. */
@@ -63,20 +78,34 @@ export class MqttAdmin {
 
   /** Returns a session with its subscriptions and will. @throws QuireError SESSION_NOT_FOUND */
   async client(clientId: string, callLimits: CallLimits = {}): Promise<MqttClientDetail> {
-    const { client, filters, will, ...rest } = await this.#read(mqttService.GetMqttClient, { clientId: checkText("clientId", clientId) }, callLimits);
-    return withoutMarks({ ...(client as MqttClient), filters: filters.map(withoutMarks), ...(will && { will: withoutMarks(will) }), ...rest });
+    const { client, filters, will, ...rest } = await this.#read(
+      mqttService.GetMqttClient,
+      { clientId: checkText("clientId", clientId) },
+      callLimits,
+    );
+    return withoutMarks({
+      ...(client as MqttClient),
+      filters: filters.map(withoutMarks),
+      ...(will && { will: withoutMarks(will) }),
+      ...rest,
+    });
   }
 
   /**
-   * Closes the session's connection, sends its will, and discards its subscriptions and backlog. If an answer is lost, the repeated request may also delete a
-   * session that the client has begun meanwhile.
+   * Closes the session's connection, sends its will, and discards its subscriptions and backlog. If an answer is lost,
+   * the repeated request may also delete a session that the client has begun meanwhile.
    *
    * @throws QuireError SESSION_NOT_FOUND
    */
   async deleteSession(clientId: string, callLimits: CallLimits = {}): Promise<void> {
     let mayBeDeleted = false;
     try {
-      await this.#change(mqttService.DeleteMqttSession, { clientId: checkText("clientId", clientId) }, callLimits, () => (mayBeDeleted = true));
+      await this.#change(
+        mqttService.DeleteMqttSession,
+        { clientId: checkText("clientId", clientId) },
+        callLimits,
+        () => (mayBeDeleted = true),
+      );
     } catch (error) {
       if (!(mayBeDeleted && error instanceof QuireError && error.reason === "SESSION_NOT_FOUND")) throw error;
     }
@@ -91,11 +120,19 @@ export class MqttAdmin {
 
   /** Returns the group of `$share/GROUP/FILTER` with its members. @throws QuireError GROUP_NOT_FOUND */
   async sharedGroup(filter: string, callLimits: CallLimits = {}): Promise<MqttSharedGroupDetail> {
-    const { group, clients } = await this.#read(mqttService.GetMqttSharedGroup, { filter: checkText("filter", filter) }, callLimits);
+    const { group, clients } = await this.#read(
+      mqttService.GetMqttSharedGroup,
+      { filter: checkText("filter", filter) },
+      callLimits,
+    );
     return { ...(group as MqttSharedGroup), clients: clients.map(withoutMarks) };
   }
 
-  /** Returns a page of retained messages, by partition and then by name. @throws QuireError INVALID_NAME; CONFLICT if the mappings change between pages */
+  /**
+   * Returns a page of retained messages, by partition and then by name.
+   *
+   * @throws QuireError INVALID_NAME; CONFLICT if the mappings change between pages
+   */
   async retained(options: MqttRetainedOptions = {}): Promise<MqttRetainedPage> {
     const request = listRequest("retained", options, ["filter", "payloadBytesMax"]);
     const { messages, nextPageToken } = await this.#read(mqttService.ListMqttRetained, request, options);
@@ -103,23 +140,38 @@ export class MqttAdmin {
   }
 
   /** Returns the retained message of an MQTT topic, or undefined. @throws QuireError INVALID_NAME */
-  async retainedMessage(name: string, options: CallLimits & Pick<MqttRetainedOptions, "payloadBytesMax"> = {}): Promise<MqttMessage | undefined> {
+  async retainedMessage(
+    name: string,
+    options: CallLimits & Pick<MqttRetainedOptions, "payloadBytesMax"> = {},
+  ): Promise<MqttMessage | undefined> {
     const problem = nameProblem(checkText("name", name));
-    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}; give one MQTT topic, without wildcards`);
+    if (problem !== undefined)
+      throw new QuireError(
+        "INVALID_NAME",
+        `the MQTT topic ${shown(name)} ${problem}; give one MQTT topic, without wildcards`,
+      );
     for (let after: string | undefined; ; ) {
       const { items, next } = await this.retained({ ...options, filter: name, after });
       if (items.length > 0 || next === undefined) return items[0];
-      if (next === after) throw new QuireError("NOT_READY", "retained messages are moving after a change of the mappings; try again");
+      if (next === after)
+        throw new QuireError("NOT_READY", "retained messages are moving after a change of the mappings; try again");
       after = next;
     }
   }
 
-  /** Deletes the retained messages that match, without telling subscribers. Returns their number, which a failover can make too low. */
+  /**
+   * Deletes the retained messages that match, without telling subscribers. Returns their number, which a failover can
+   * make too low.
+   */
   async deleteRetained(filter: string, callLimits: CallLimits = {}): Promise<number> {
-    return (await this.#change(mqttService.DeleteMqttRetained, { filter: checkText("filter", filter) }, callLimits)).deleted;
+    return (await this.#change(mqttService.DeleteMqttRetained, { filter: checkText("filter", filter) }, callLimits))
+      .deleted;
   }
 
-  /** Returns the mappings from filters to topics. The first match wins, and other MQTT topics go to the Quire topic `mqtt`. */
+  /**
+   * Returns the mappings from filters to topics. The first match wins, and other MQTT topics go to the Quire topic
+   * `mqtt`.
+   */
   async mappings(callLimits: CallLimits = {}): Promise<MappingTable> {
     return tableFrom(await this.#read(mqttService.ListMqttMappings, {}, callLimits));
   }
@@ -129,7 +181,11 @@ export class MqttAdmin {
     return placeOf(await this.mappings(callLimits), name);
   }
 
-  /** Adds a mapping, or replaces that of the filter. Earlier records stay in their topic. @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD */
+  /**
+   * Adds a mapping, or replaces that of the filter. Earlier records stay in their topic.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD
+   */
   async map(filter: string, topic: string, options: MqttMapOptions = {}): Promise<ChangedMappings> {
     checkNames("map", options, ["position", "partitions", ...LIMIT_NAMES]);
     const mapping = checkMapping({ filter, topic, partitions: options.partitions });
@@ -139,41 +195,67 @@ export class MqttAdmin {
   /** Removes the mapping of exactly this filter. Its topic stays. @throws QuireError INVALID_FIELD if there is none */
   unmap(filter: string, callLimits: CallLimits = {}): Promise<ChangedMappings> {
     // An earlier attempt may have succeeded without an answer.
-    return this.#edit((mappings, attempt) => withoutMapping(mappings, filter, { mustExist: attempt === 1 }), callLimits);
+    return this.#edit(
+      (mappings, attempt) => withoutMapping(mappings, filter, { mustExist: attempt === 1 }),
+      callLimits,
+    );
   }
 
-  /** Replaces all mappings. @throws QuireError PRECONDITION_FAILED if they have changed since `version`; TOPIC_NOT_FOUND, INVALID_FIELD */
+  /**
+   * Replaces all mappings.
+   *
+   * @throws QuireError PRECONDITION_FAILED if they have changed since `version`; TOPIC_NOT_FOUND, INVALID_FIELD
+   */
   async setMappings(table: MqttMappingsRequest, callLimits: CallLimits = {}): Promise<ChangedMappings> {
     // The result of a change is a valid argument.
     checkNames("setMappings", table, ["version", "mappings", "defaultPartitions", "isMovingRetained"]);
     const request = {
       expectedVersion: checkNumber("version", table.version, { value: 0, min: 0, max: 0x7fff_ffff }),
       mappings: table.mappings.map(checkMapping),
-      defaultPartitions: checkNumber("defaultPartitions", table.defaultPartitions ?? 0, { value: 0, min: 0, max: limits.partitionsPerTopic }),
+      defaultPartitions: checkNumber("defaultPartitions", table.defaultPartitions ?? 0, {
+        value: 0,
+        min: 0,
+        max: limits.partitionsPerTopic,
+      }),
     };
     const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
     return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };
   }
 
-  async #edit(edit: (mappings: MappingTable["mappings"], attempt: number) => MappingTable["mappings"], callLimits: CallLimits): Promise<ChangedMappings> {
+  async #edit(
+    edit: (mappings: MappingTable["mappings"], attempt: number) => MappingTable["mappings"],
+    callLimits: CallLimits,
+  ): Promise<ChangedMappings> {
     for (let attempt = 1; ; attempt++) {
       const { version, mappings } = await this.mappings(callLimits);
       try {
         return await this.setMappings({ version, mappings: edit(mappings, attempt) }, callLimits);
       } catch (error) {
-        if (attempt === EDIT_ATTEMPTS || !(error instanceof QuireError && error.reason === "PRECONDITION_FAILED")) throw error;
+        if (attempt === EDIT_ATTEMPTS || !(error instanceof QuireError && error.reason === "PRECONDITION_FAILED"))
+          throw error;
       }
     }
   }
 
-  #read<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, callLimits: CallLimits): Promise<Response> {
+  #read<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    callLimits: CallLimits,
+  ): Promise<Response> {
     return this.#calls.callUpgraded(method, request, callLimits).catch(explainUnsupported);
   }
 
   /** The request must be idempotent. */
-  #change<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, given: CallLimits, onRepeated = () => {}): Promise<Response> {
+  #change<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    given: CallLimits,
+    onRepeated = () => {},
+  ): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
-    return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onRepeated).catch(explainUnsupported);
+    return this.#calls
+      .callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onRepeated)
+      .catch(explainUnsupported);
   }
 }
 

@@ -14,7 +14,17 @@ export type {
   MqttSummary,
   MqttTotals,
 } from "../model/descriptions.js";
-export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../model/mapping.js";
+export type {
+  ChangedMappings as ChangedMqttMappings,
+  Mapping as MqttMapping,
+  MappingTable as MqttMappings,
+} from "../model/mapping.js";
 export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./mqtt.js";
-export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "./mqtt-lists.js";
+export type {
+  MqttClientsOptions,
+  MqttGroupsOptions,
+  MqttPage,
+  MqttRetainedOptions,
+  MqttRetainedPage,
+} from "./mqtt-lists.js";
 export type { MqttMappingRequest, MqttPlace } from "./mqtt-mappings.js";

@@ -10,10 +10,14 @@ import { Turn } from "./connection/turn.js";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; give the client a user name and a password, or a certificate",
-  encryptionRequired: "the client has sent its password without TLS; use mqtts:// or wss://, or set auth.allowPlaintext if the network encrypts",
+  encryptionRequired:
+    "the client has sent its password without TLS; " +
+    "use mqtts:// or wss://, or set auth.allowPlaintext if the network encrypts",
 };
 
-export interface MqttListenerOptions extends Pick<ListenerParts, "port" | "sockets">, Pick<MqttEdge, "settings" | "hosts" | "sessions" | "random"> {
+export interface MqttListenerOptions
+  extends Pick<ListenerParts, "port" | "sockets">,
+    Pick<MqttEdge, "settings" | "hosts" | "sessions" | "random"> {
   readonly clock: Clock;
 }
 

@@ -9,7 +9,10 @@ export const packetLimits = {
   /** A longer name gets no alias from the broker. */
   aliasedNameLength: 256,
   reasonLength: 1_000,
-  /** Keeps the length of the properties in one byte. With two, the client of Eclipse Paho's tests misreads the codes behind them. */
+  /**
+   * Keeps the length of the properties in one byte. With two, the client of Eclipse Paho's tests misreads the codes
+   * behind them.
+   */
   subackReasonBytes: 124,
   /** The HTTP request that opens a WebSocket. */
   upgradeBytes: 16 * KIB,
@@ -17,7 +20,9 @@ export const packetLimits = {
   readAheadBytes: 32 * KIB,
   /** The memory of a parsed request beside its bytes. */
   requestOverheadBytes: 128,
-  /** The unsent bytes above which deliveries wait. At least the high-water mark of a socket, so that `drain` follows. */
+  /**
+   * The unsent bytes above which deliveries wait. At least the high-water mark of a socket, so that `drain` follows.
+   */
   congestionBytes: 64 * KIB,
   /** The answers during one congestion above which the socket is paused. */
   unsentAnswerBytes: 256 * KIB,

@@ -41,7 +41,8 @@ export class MqttRefusal extends ConnectionRefusal {
 }
 
 export const malformed = (message: string): MqttRefusal => new MqttRefusal(Code.malformed, "malformed", message);
-export const protocolError = (message: string): MqttRefusal => new MqttRefusal(Code.protocolError, "malformed", message);
+export const protocolError = (message: string): MqttRefusal =>
+  new MqttRefusal(Code.protocolError, "malformed", message);
 
 type Codes = Partial<Record<Reason, number>> & { readonly other: number };
 
@@ -65,7 +66,8 @@ const CODES: Readonly<Record<"connack" | "puback" | "suback" | "disconnect", Cod
     other: Code.unavailable,
   },
   puback: { ...REFUSALS, RECORD_TOO_LARGE: Code.quotaExceeded, other: Code.unspecified },
-  // A denial is 0x80 in both versions, because clients that began with 3.1.1, and Eclipse Paho's tests, look for this code alone.
+  // A denial is 0x80 in both versions, because clients that began with 3.1.1, and Eclipse Paho's tests, look for this
+  // code alone.
   suback: { INVALID_NAME: Code.invalidFilter, QUOTA_EXCEEDED: Code.quotaExceeded, other: Code.unspecified },
   disconnect: {
     ...REFUSALS,
@@ -87,7 +89,9 @@ export function codeOf(packet: keyof typeof CODES, error: unknown): number {
 
 /** Returns the Reason String. The details of a fault stay in the log. */
 export const textOf = (error: unknown): string =>
-  error instanceof ConnectionRefusal || (error instanceof QuireError && error.reason !== "INTERNAL") ? error.message : "the broker has failed; see its log";
+  error instanceof ConnectionRefusal || (error instanceof QuireError && error.reason !== "INTERNAL")
+    ? error.message
+    : "the broker has failed; see its log";
 
 /** The return codes of a CONNACK in MQTT 3.1.1. Other failures close the connection without one. */
 export const RETURN_CODES: Readonly<Record<number, number>> = {

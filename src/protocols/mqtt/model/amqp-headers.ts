@@ -1,4 +1,7 @@
-/** Reads the stored headers of AMQP messages, which docs/amqp.md describes. Records keep them in a build without AMQP too. */
+/**
+ * Reads the stored headers of AMQP messages, which docs/amqp.md describes. Records keep them in a build without AMQP
+ * too.
+ */
 import { KIB } from "../../../base/limits.js";
 
 interface Header {
@@ -7,11 +10,33 @@ interface Header {
 }
 
 /** These headers only route or store a message. */
-const ENVELOPE = new Set(["amqp-exchange", "amqp-routing-key", "amqp-dead-letter", "amqp-copies", "amqp-delivery-mode", "amqp-priority"]);
+const ENVELOPE = new Set([
+  "amqp-exchange",
+  "amqp-routing-key",
+  "amqp-dead-letter",
+  "amqp-copies",
+  "amqp-delivery-mode",
+  "amqp-priority",
+]);
 /** A table with the typed values of other headers. */
 const TYPES = "amqp-types";
 const TYPES_BYTES_MAX = 256 * KIB;
-const FIXED_BYTES: Readonly<Record<string, number>> = { t: 1, b: 1, B: 1, s: 2, u: 2, I: 4, i: 4, f: 4, d: 8, l: 8, L: 8, T: 8, D: 5, V: 0 };
+const FIXED_BYTES: Readonly<Record<string, number>> = {
+  t: 1,
+  b: 1,
+  B: 1,
+  s: 2,
+  u: 2,
+  I: 4,
+  i: 4,
+  f: 4,
+  d: 8,
+  l: 8,
+  L: 8,
+  T: 8,
+  D: 5,
+  V: 0,
+};
 const TYPES_WITH_LENGTH = "SxAF";
 
 /** Whether a header with the prefix `amqp-` has content for consumers that the other headers lack. */
@@ -28,7 +53,10 @@ function fieldNames(table: Buffer): string[] | undefined {
   for (let at = 0; at < table.length; ) {
     const typeAt = at + 1 + table.readUInt8(at);
     const type = String.fromCharCode(table[typeAt] ?? 0);
-    const valueBytes = TYPES_WITH_LENGTH.includes(type) && typeAt + 5 <= table.length ? 4 + table.readUInt32BE(typeAt + 1) : FIXED_BYTES[type];
+    const valueBytes =
+      TYPES_WITH_LENGTH.includes(type) && typeAt + 5 <= table.length
+        ? 4 + table.readUInt32BE(typeAt + 1)
+        : FIXED_BYTES[type];
     if (valueBytes === undefined || typeAt + 1 + valueBytes > table.length) return undefined;
     names.push(table.toString("utf8", at + 1, typeAt));
     at = typeAt + 1 + valueBytes;

@@ -1,4 +1,7 @@
-/** The standards let a client disconnect at control characters and noncharacters (MQTT 5, section 1.5.4). libmosquitto and Paho for Java do, at each redelivery. */
+/**
+ * The standards let a client disconnect at control characters and noncharacters (MQTT 5, section 1.5.4). libmosquitto
+ * and Paho for Java do, at each redelivery.
+ */
 import { type MessageProperties, NO_PROPERTIES, type StoredMessage } from "./message.js";
 
 export const UNWANTED_CHARACTER = /[\p{Control}\p{Noncharacter_Code_Point}]/u;
@@ -10,7 +13,10 @@ const checked = new WeakMap<StoredMessage, StoredMessage>();
 
 const isReadable = (text = ""): boolean => !UNWANTED_CHARACTER.test(text);
 
-/** Returns the message itself, a copy without the properties that have such a character, or undefined if its name has one. */
+/**
+ * Returns the message itself, a copy without the properties that have such a character, or undefined if its name has
+ * one.
+ */
 export function deliverable(message: StoredMessage): StoredMessage | undefined {
   if (!isReadable(message.name)) return undefined;
   if (message.properties === NO_PROPERTIES) return message;
@@ -24,13 +30,17 @@ export function deliverable(message: StoredMessage): StoredMessage | undefined {
 }
 
 /** Whether a subscriber with MQTT 3.1.1, which has no properties, misses a part of the message. */
-export const needsProperties = ({ properties: { user, contentType, responseName, correlationData } }: StoredMessage): boolean =>
-  (user ?? contentType ?? responseName ?? correlationData) !== undefined;
+export const needsProperties = ({
+  properties: { user, contentType, responseName, correlationData },
+}: StoredMessage): boolean => (user ?? contentType ?? responseName ?? correlationData) !== undefined;
 
 function readableProperties(properties: MessageProperties): MessageProperties {
   const contentType = isReadable(properties.contentType) ? properties.contentType : undefined;
   const responseName = isReadable(properties.responseName) ? properties.responseName : undefined;
   const user = properties.user?.filter(([name, value]) => isReadable(name) && isReadable(value));
-  const isWhole = contentType === properties.contentType && responseName === properties.responseName && user?.length === properties.user?.length;
+  const isWhole =
+    contentType === properties.contentType &&
+    responseName === properties.responseName &&
+    user?.length === properties.user?.length;
   return isWhole ? properties : { ...properties, contentType, responseName, user };
 }

@@ -80,8 +80,8 @@ export interface MqttClientDetail extends MqttClient {
   readonly will?: MqttMessage | undefined;
   readonly willDelayMs: number;
   /**
-   * The messages in the memory of the client's broker. Absent if the client is offline, or its broker did not answer. The subscriptions and counts of a session
-   * that ends with its connection are unknown then.
+   * The messages in the memory of the client's broker. Absent if the client is offline, or its broker did not answer.
+   * The subscriptions and counts of a session that ends with its connection are unknown then.
    */
   readonly queued?: number | undefined;
   /** The messages that this broker has dropped for the present connection. Absent like `queued`. */

@@ -3,7 +3,8 @@ import { hasWildcard } from "./names.js";
 const LEVEL_BYTES = 64;
 
 /** Returns the approximate memory of a filter's levels in a tree. Replicas apply it in their limits. */
-export const treeBytesOf = (filter: string): number => (hasWildcard(filter) ? LEVEL_BYTES * filter.split("/").length : 0);
+export const treeBytesOf = (filter: string): number =>
+  hasWildcard(filter) ? LEVEL_BYTES * filter.split("/").length : 0;
 
 /** A level of filters. A single child has no map, because a fleet has a branch for each device. */
 class Node<Value> {

@@ -1,4 +1,7 @@
-/** The reasons for which an accepted message does not reach a subscriber. They are the labels of `quire_mqtt_dropped_total`. */
+/**
+ * The reasons for which an accepted message does not reach a subscriber. They are the labels of
+ * `quire_mqtt_dropped_total`.
+ */
 export const DROP_REASONS = [
   /** Retention, compaction or the deletion of its topic has removed the record. */
   "retention",
@@ -42,26 +45,45 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     cause: "retention or compaction removed their records before the delivery",
     remedy: `${FIND}, and delete unused sessions or keep the records longer`,
   },
-  backlog_limit: { cause: "the backlogs of a coordinator reached their limit", remedy: `${FIND}, and delete unused sessions` },
-  slow_subscriber: { cause: "subscribers read too slowly", remedy: `${FIND} or in the logs; use persistent sessions with QoS 1, or raise \`mqtt.queuedMax\`` },
-  session_expired: { cause: "sessions expired with a backlog", remedy: "If these clients return, raise their session expiry and `mqtt.sessionExpiryMsMax`" },
+  backlog_limit: {
+    cause: "the backlogs of a coordinator reached their limit",
+    remedy: `${FIND}, and delete unused sessions`,
+  },
+  slow_subscriber: {
+    cause: "subscribers read too slowly",
+    remedy: `${FIND} or in the logs; use persistent sessions with QoS 1, or raise \`mqtt.queuedMax\``,
+  },
+  session_expired: {
+    cause: "sessions expired with a backlog",
+    remedy: "If these clients return, raise their session expiry and `mqtt.sessionExpiryMsMax`",
+  },
   session_ended: { cause: "sessions or subscriptions were ended with a backlog" },
   message_expired: { cause: "they expired, as their publishers had asked" },
-  too_large: { cause: "they exceeded the Maximum Packet Size of subscribers", remedy: `${FIND}, and raise their limit or publish smaller messages` },
+  too_large: {
+    cause: "they exceeded the Maximum Packet Size of subscribers",
+    remedy: `${FIND}, and raise their limit or publish smaller messages`,
+  },
   denied: { cause: "access rules forbade the delivery or the will" },
-  refused: { cause: "wills or messages with QoS 0 could not be stored", remedy: "Look for `dropped MQTT messages` in the logs, which name the clients" },
+  refused: {
+    cause: "wills or messages with QoS 0 could not be stored",
+    remedy: "Look for `dropped MQTT messages` in the logs, which name the clients",
+  },
   foreign_record: {
     cause: "their keys are not MQTT topics that are mapped to their Quire topic",
     remedy: "Check the keys with `quire mqtt mappings --name KEY`",
   },
-  retained_limit: { cause: "a partition had no room to retain them", remedy: "Run `quire mqtt delete-retained`, or map the MQTT topics to more partitions" },
+  retained_limit: {
+    cause: "a partition had no room to retain them",
+    remedy: "Run `quire mqtt delete-retained`, or map the MQTT topics to more partitions",
+  },
   unreadable_name: {
     cause: "their MQTT topics have characters that subscribers cannot read",
     remedy: "Correct the keys of the writer; the logs show such an MQTT topic",
   },
 } satisfies Record<DropReason, Explanation>;
 
-export const explainDrop = (reason: string): Explanation => EXPLANATIONS[reason] ?? { cause: "a newer release knows the reason" };
+export const explainDrop = (reason: string): Explanation =>
+  EXPLANATIONS[reason] ?? { cause: "a newer release knows the reason" };
 
 export const isRequested = (reason: DropReason): boolean => explainDrop(reason).remedy === undefined;
 

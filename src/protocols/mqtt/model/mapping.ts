@@ -22,7 +22,10 @@ export interface MappingTable {
 }
 
 export interface ChangedMappings extends MappingTable {
-  /** Whether retained messages may still be in their former topics, which must not be deleted yet. Setting the same mappings again waits once more. */
+  /**
+   * Whether retained messages may still be in their former topics, which must not be deleted yet. Setting the same
+   * mappings again waits once more.
+   */
   readonly isMovingRetained: boolean;
 }
 
@@ -31,9 +34,15 @@ export const mappingLimits = {
   filterBytes: 256,
   /** Replicas apply this limit, so a change needs a feature level. */
   formerTables: 200,
-  /** Replaced mappings admit records with timestamps up to this long after the change, because brokers and services do not switch at the same moment. */
+  /**
+   * Replaced mappings admit records with timestamps up to this long after the change, because brokers and services do
+   * not switch at the same moment.
+   */
   overlapMs: 5 * 60_000,
-  /** A broker without a controller accepts messages for this long. The rest of `overlapMs` covers the differences of clocks. */
+  /**
+   * A broker without a controller accepts messages for this long. The rest of `overlapMs` covers the differences of
+   * clocks.
+   */
   aloneMs: 4 * 60_000,
   /** Replaced mappings are kept at least this long, for feeds that are behind. */
   keptMs: 60 * 60_000,
@@ -45,16 +54,26 @@ export const invalidMappings = (description: string): QuireError =>
 /** @throws QuireError INVALID_FIELD for an invalid filter, and for one that an earlier filter hides */
 export function checkMappingFilters(filters: readonly string[]): void {
   const { mappings, filterBytes } = mappingLimits;
-  if (filters.length > mappings) throw invalidMappings(`there are ${filters.length} mappings; the limit is ${mappings}: combine some with wildcards`);
+  if (filters.length > mappings)
+    throw invalidMappings(
+      `there are ${filters.length} mappings; the limit is ${mappings}: combine some with wildcards`,
+    );
   for (const [at, filter] of filters.entries()) {
     const bytes = Buffer.byteLength(filter);
-    if (bytes > filterBytes) throw invalidMappings(`the filter of mapping ${at + 1} has ${bytes} bytes; the limit is ${filterBytes}`);
-    const problem = isShared(filter) ? "is a shared subscription; leave out $share/GROUP/" : (filterProblem(filter) ?? sizeProblem(filter));
+    if (bytes > filterBytes)
+      throw invalidMappings(`the filter of mapping ${at + 1} has ${bytes} bytes; the limit is ${filterBytes}`);
+    const problem = isShared(filter)
+      ? "is a shared subscription; leave out $share/GROUP/"
+      : (filterProblem(filter) ?? sizeProblem(filter));
     if (problem !== undefined) throw invalidMappings(`the filter ${JSON.stringify(filter)} ${problem}`);
     const earlier = filters.slice(0, at).find((other) => covers(other, filter));
-    if (earlier === filter) throw invalidMappings(`the filter ${JSON.stringify(filter)} is mapped twice; remove one mapping`);
+    if (earlier === filter)
+      throw invalidMappings(`the filter ${JSON.stringify(filter)} is mapped twice; remove one mapping`);
     if (earlier !== undefined) {
-      throw invalidMappings(`the mapping of ${JSON.stringify(filter)} can never match, because ${JSON.stringify(earlier)} comes first; change their order`);
+      throw invalidMappings(
+        `the mapping of ${JSON.stringify(filter)} can never match, ` +
+          `because ${JSON.stringify(earlier)} comes first; change their order`,
+      );
     }
   }
 }

@@ -2,7 +2,14 @@
 import { isUtf8 } from "node:buffer";
 import { limits } from "../../../base/limits.js";
 import { hasAmqpContent } from "./amqp-headers.js";
-import { type Message, type MessageProperties, NO_PROPERTIES, type Qos, type StoredMessage, type UserProperty } from "./message.js";
+import {
+  type Message,
+  type MessageProperties,
+  NO_PROPERTIES,
+  type Qos,
+  type StoredMessage,
+  type UserProperty,
+} from "./message.js";
 import { nameProblem, sizeProblem } from "./names.js";
 
 interface Header {
@@ -57,7 +64,11 @@ const RETAIN_HEADER = header(MqttHeader.retain, "true");
 let latest = { clientId: "", header: header(MqttHeader.clientId, "") };
 
 /** The record shares the payload's memory. */
-export function recordOfMessage({ name, payload, qos, retain, properties }: Message, clientId: string, timestampMs: number): MessageRecord {
+export function recordOfMessage(
+  { name, payload, qos, retain, properties }: Message,
+  clientId: string,
+  timestampMs: number,
+): MessageRecord {
   if (latest.clientId !== clientId) latest = { clientId, header: header(MqttHeader.clientId, clientId) };
   const headers = [QOS_HEADERS[qos], latest.header];
   if (retain) headers.push(RETAIN_HEADER);
@@ -65,7 +76,10 @@ export function recordOfMessage({ name, payload, qos, retain, properties }: Mess
   return { key: Buffer.from(name), value: payload, headers, timestampMs };
 }
 
-function addProperties(headers: Header[], { isUtf8, expirySeconds, contentType, responseName, correlationData, user = [] }: MessageProperties): void {
+function addProperties(
+  headers: Header[],
+  { isUtf8, expirySeconds, contentType, responseName, correlationData, user = [] }: MessageProperties,
+): void {
   if (isUtf8 !== undefined) headers.push(header(MqttHeader.format, isUtf8 ? "1" : "0"));
   if (expirySeconds !== undefined) headers.push(header(MqttHeader.expiry, String(expirySeconds)));
   if (contentType !== undefined) headers.push(header(MqttHeader.contentType, contentType));
@@ -96,7 +110,8 @@ export function nameOfKey(key: Buffer | undefined): string | undefined {
 export const expiryHeader = (expiresAtMs: number): Header => header(MqttHeader.expiresAt, String(expiresAtMs));
 
 /**
- * Returns undefined if the key is no name. Leaves out headers that MQTT cannot carry, because a client must disconnect at an invalid string.
+ * Returns undefined if the key is no name. Leaves out headers that MQTT cannot carry, because a client must disconnect
+ * at an invalid string.
  *
  * @param jobExpiresMs the expiry in the record's job options
  */
@@ -125,37 +140,49 @@ export function messageOfRecord(
       if (!readProperty(properties, AMQP_PROPERTIES.get(key) ?? key, value)) isShortened = true;
     } else isShortened ||= hasAmqpContent({ key, value }, headers);
   }
-  // MQTT and AMQP messages state their TTL in a header too. A TTL of 0 lasts a second, so that present subscribers get the message.
+  // MQTT and AMQP messages state their TTL in a header too. A TTL of 0 lasts a second, so that present subscribers get
+  // the message.
   const statedMs = Math.min(ttlMs, (properties?.expirySeconds ?? NEVER) * 1_000);
   if (statedMs > 0 && jobExpiresMs < timestampMs + statedMs) expiresAtMs = Math.min(expiresAtMs, jobExpiresMs);
   const seconds = Math.ceil(Math.max(0, Math.min(ttlMs, expiresAtMs - timestampMs)) / 1_000);
-  if (Number.isFinite(seconds)) properties = { ...properties, expirySeconds: Math.min(seconds, properties?.expirySeconds ?? SECONDS_MAX) };
+  if (Number.isFinite(seconds))
+    properties = { ...properties, expirySeconds: Math.min(seconds, properties?.expirySeconds ?? SECONDS_MAX) };
   const whole = { name, payload, qos, retain, properties: properties ?? NO_PROPERTIES, clientId, offset, timestampMs };
   const message = isShortened ? { ...whole, isShortened } : whole;
   return Number.isFinite(expiresAtMs) ? { ...message, expiresAtMs } : message;
 }
 
-const millisecondsOf = (value: Buffer): number => (/^\+?\d+$/.test(value.toString()) ? Number(value.toString()) : NEVER);
+const millisecondsOf = (value: Buffer): number =>
+  /^\+?\d+$/.test(value.toString()) ? Number(value.toString()) : NEVER;
 
-type ReadProperties = { -readonly [Name in Exclude<keyof MessageProperties, "user">]?: MessageProperties[Name] } & { user?: UserProperty[] };
+type ReadProperties = { -readonly [Name in Exclude<keyof MessageProperties, "user">]?: MessageProperties[Name] } & {
+  user?: UserProperty[];
+};
 
 /** Returns false if the header, or a part of it, is left out. */
 function readProperty(into: ReadProperties, key: string, value: Buffer): boolean {
   if (key === MqttHeader.moreProperties) return addPairs(into, value);
   if (key === MqttHeader.format) return setOnce(into, "isUtf8", isTrue(value));
-  if (key === MqttHeader.correlationData) return setOnce(into, "correlationData", value.length <= STRING_BYTES_MAX ? value : undefined);
+  if (key === MqttHeader.correlationData)
+    return setOnce(into, "correlationData", value.length <= STRING_BYTES_MAX ? value : undefined);
   const text = textOf(value);
   if (text === undefined) return false;
-  if (key === MqttHeader.expiry) return setOnce(into, "expirySeconds", /^\d+$/.test(text) ? Math.min(Number(text), SECONDS_MAX) : undefined);
+  if (key === MqttHeader.expiry)
+    return setOnce(into, "expirySeconds", /^\d+$/.test(text) ? Math.min(Number(text), SECONDS_MAX) : undefined);
   if (key === MqttHeader.contentType) return setOnce(into, "contentType", text);
-  if (key === MqttHeader.responseName) return setOnce(into, "responseName", nameProblem(text) === undefined ? text : undefined);
+  if (key === MqttHeader.responseName)
+    return setOnce(into, "responseName", nameProblem(text) === undefined ? text : undefined);
   if (!isText(key)) return false;
   addUserProperty(into, [key, text]);
   return true;
 }
 
 /** Returns false if the value is invalid, or replaces that of an earlier header. */
-function setOnce<Name extends keyof ReadProperties>(into: ReadProperties, name: Name, value: ReadProperties[Name]): boolean {
+function setOnce<Name extends keyof ReadProperties>(
+  into: ReadProperties,
+  name: Name,
+  value: ReadProperties[Name],
+): boolean {
   const isFirst = into[name] === undefined;
   into[name] = value;
   return isFirst && value !== undefined;
@@ -187,7 +214,8 @@ const qosOf = (value: Buffer): Qos => (value.length !== 1 ? 1 : value[0] === 0x3
 
 const isTrue = (value: Buffer): boolean => value.length <= 4 && ["true", "1"].includes(value.toString());
 
-const isText = (text: unknown): boolean => typeof text === "string" && Buffer.byteLength(text) <= STRING_BYTES_MAX && !/\0|\p{Surrogate}/u.test(text);
+const isText = (text: unknown): boolean =>
+  typeof text === "string" && Buffer.byteLength(text) <= STRING_BYTES_MAX && !/\0|\p{Surrogate}/u.test(text);
 
 function textOf(bytes: Buffer): string | undefined {
   if (bytes.length > STRING_BYTES_MAX) return undefined;

@@ -30,7 +30,9 @@ export interface StoredMessage extends Message {
   readonly offset: number;
   /** The record's timestamp, from which `expirySeconds` counts. */
   readonly timestampMs: number;
-  /** The exact time of expiry, if the writer has given one. `expirySeconds` then ends in the same second, or earlier. */
+  /**
+   * The exact time of expiry, if the writer has given one. `expirySeconds` then ends in the same second, or earlier.
+   */
   readonly expiresAtMs?: number;
   /** Whether the record has headers that the message lacks. */
   readonly isShortened?: boolean;
@@ -39,5 +41,9 @@ export interface StoredMessage extends Message {
 export const NO_PROPERTIES: MessageProperties = {};
 
 /** Returns the time at which a message expires, or Infinity. */
-export const expiryOf = ({ timestampMs, expiresAtMs = Number.POSITIVE_INFINITY, properties: { expirySeconds } }: StoredMessage): number =>
+export const expiryOf = ({
+  timestampMs,
+  expiresAtMs = Number.POSITIVE_INFINITY,
+  properties: { expirySeconds },
+}: StoredMessage): number =>
   expirySeconds === undefined ? expiresAtMs : Math.min(expiresAtMs, timestampMs + expirySeconds * 1_000);

@@ -2,7 +2,10 @@ import { FILTER_LEVELS_MAX } from "../../../base/access/level-filters.js";
 import { assert } from "../../../base/assert.js";
 import { KIB, lineLimits, MIB } from "../../../base/limits.js";
 
-/** The limits of names, sessions and deliveries. Replicas apply those under `coordinator`, so a change of one needs a feature level. */
+/**
+ * The limits of names, sessions and deliveries. Replicas apply those under `coordinator`, so a change of one needs a
+ * feature level.
+ */
 export const mqttLimits = {
   /** A name or a filter, in UTF-8. */
   nameBytes: 4 * KIB,
@@ -32,7 +35,10 @@ export const mqttLimits = {
     receivedIdsWhenShort: 32,
   },
 
-  /** The time for which a host and a coordinator may be out of touch. The host then closes the connections, and the coordinator sends their wills. */
+  /**
+   * The time for which a host and a coordinator may be out of touch. The host then closes the connections, and the
+   * coordinator sends their wills.
+   */
   graceMs: 10_000,
   /** How long a CONNECT waits for the last messages and acknowledgements of the connection that it replaces. */
   takeoverMs: 2_000,
@@ -46,10 +52,16 @@ export const mqttLimits = {
   batchBytes: 128 * KIB,
   /** The decoded batches that a broker keeps. */
   cacheBytes: 24 * MIB,
-  /** The messages that wait in the memory of a broker for all its connections. Beyond it, each connection may have only `queuedWhenShort`. */
+  /**
+   * The messages that wait in the memory of a broker for all its connections. Beyond it, each connection may have only
+   * `queuedWhenShort`.
+   */
   queuedPerBroker: 2_000_000,
   queuedWhenShort: 100,
 } as const;
 
-assert(lineLimits.heartbeatMs * lineLimits.silentHeartbeats < mqttLimits.graceMs / 2, "a host can replace a silent pipe within the grace period");
+assert(
+  lineLimits.heartbeatMs * lineLimits.silentHeartbeats < mqttLimits.graceMs / 2,
+  "a host can replace a silent pipe within the grace period",
+);
 assert(mqttLimits.takeoverMs < mqttLimits.requestMs, "a CONNECT outlasts its takeover");

@@ -13,13 +13,17 @@ export const mqttMetrics = {
   quire_mqtt_messages: {
     type: "gauge",
     labels: ["state"],
-    help: "Undelivered MQTT messages, by state: backlog, inflight, or outbox for wills and QoS 2 on the way to their topics.",
+    help:
+      "Undelivered MQTT messages, by state: backlog, inflight, " +
+      "or outbox for wills and QoS 2 on the way to their topics.",
   },
   quire_mqtt_outbox_oldest_seconds: {
     type: "gauge",
     unit: "seconds",
     labels: [],
-    help: "Age of the oldest message in an outbox of this broker's MQTT coordinators, or 0. Use the maximum, not the sum.",
+    help:
+      "Age of the oldest message in an outbox of this broker's MQTT coordinators, or 0. " +
+      "Use the maximum, not the sum.",
   },
   quire_mqtt_coordinator_used_ratio: {
     type: "gauge",

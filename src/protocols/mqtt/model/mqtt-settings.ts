@@ -3,7 +3,13 @@ import { isStoredName } from "../../../base/access/access-names.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import { bytes, duration, integer, origins, text, yesOrNo } from "../../../base/settings/kinds.js";
-import { type CheckedConfig, type HasProtocols, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
+import {
+  type CheckedConfig,
+  type HasProtocols,
+  type ProtocolSettings,
+  type SectionOf,
+  sectionOf,
+} from "../../../base/settings/protocol-settings.js";
 import { mqttLimits } from "./mqtt-limits.js";
 
 const SECOND_MS = 1000;
@@ -20,10 +26,18 @@ const settings = {
     default: 100_000,
     min: 1,
     max: mqttLimits.queuedPerBroker,
-    doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a persistent session does not count.",
+    doc:
+      "Maximum number of messages that wait in memory for a slow MQTT client. " +
+      "The backlog of a persistent session does not count.",
   }),
-  strictMessages: yesOrNo({ default: true, doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options." }),
-  emojiNames: yesOrNo({ default: true, doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on." }),
+  strictMessages: yesOrNo({
+    default: true,
+    doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options.",
+  }),
+  emojiNames: yesOrNo({
+    default: true,
+    doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on.",
+  }),
   receiveMax: integer({
     default: 1_024,
     min: 1,
@@ -40,7 +54,9 @@ const settings = {
     default: 30 * DAY_MS,
     min: 0,
     max: 3_650 * DAY_MS,
-    doc: "Longest time for which an MQTT session outlives its connection. Persistent sessions of MQTT 3.1.1 get this time.",
+    doc:
+      "Longest time for which an MQTT session outlives its connection. " +
+      "Persistent sessions of MQTT 3.1.1 get this time.",
   }),
   keepAliveMsMax: duration({
     default: 0,
@@ -52,15 +68,21 @@ const settings = {
     default: 150_000,
     min: 1,
     max: 1_000_000,
-    doc: "Maximum number of MQTT connections of this broker. They get at most three quarters of its limit of open files.",
+    doc:
+      "Maximum number of MQTT connections of this broker. " +
+      "They get at most three quarters of its limit of open files.",
   }),
   anonymousUser: text({
     default: "",
     lengthMax: 128,
-    doc: "Admits MQTT clients without credentials, under the rules and quotas of this user. Without it, `auth.mode` decides.",
+    doc:
+      "Admits MQTT clients without credentials, under the rules and quotas of this user. " +
+      "Without it, `auth.mode` decides.",
   }),
   origins: origins({
-    doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
+    doc:
+      "Web pages that may use MQTT without a password or token, " +
+      "beside those on `localhost` and on the broker's host. `*`: all.",
   }),
 };
 
@@ -75,13 +97,26 @@ export const mqttSettings: ProtocolSettings = {
   settings,
 };
 
-export const mqttConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: mqttSettings.name, settings });
+export const mqttConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+  sectionOf(config, { name: mqttSettings.name, settings });
 
 function anonymousContradictions(config: CheckedConfig): string[] {
   const { auth, security } = config;
   const user = mqttConfig(config).anonymousUser;
   if (user === "") return [];
-  if (!isStoredName(user)) return [`mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; use characters from a-z 0-9 . _ - @`];
-  if (auth.administrators.includes(user)) return [`mqtt.anonymousUser is ${user}, who is in auth.administrators, so no rule would apply; choose another name`];
-  return security.required ? ["security.required is true, but mqtt.anonymousUser admits clients without a login; remove one of the two settings"] : [];
+  if (!isStoredName(user))
+    return [
+      `mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; ` +
+        "use characters from a-z 0-9 . _ - @",
+    ];
+  if (auth.administrators.includes(user))
+    return [
+      `mqtt.anonymousUser is ${user}, who is in auth.administrators, so no rule would apply; choose another name`,
+    ];
+  return security.required
+    ? [
+        "security.required is true, but mqtt.anonymousUser admits clients without a login; " +
+          "remove one of the two settings",
+      ]
+    : [];
 }

@@ -1,4 +1,7 @@
-/** MQTT's topic names and topic filters (section 4.7 of both standards). Quire calls them names and filters, because a topic is a log. */
+/**
+ * MQTT's topic names and topic filters (section 4.7 of both standards). Quire calls them names and filters, because a
+ * topic is a log.
+ */
 import { levelsProblem } from "../../../base/access/level-filters.js";
 import { mqttLimits } from "./mqtt-limits.js";
 
@@ -23,7 +26,8 @@ export function sizeProblem(text: string): string | undefined {
 export const hasWildcard = (filter: string): boolean => filter.endsWith("#") || filter.includes("+");
 
 /** A filter that begins with a wildcard matches no name that begins with `$`. */
-const hides = (filter: string, other: string): boolean => other.startsWith("$") && (filter.startsWith("#") || filter.startsWith("+"));
+const hides = (filter: string, other: string): boolean =>
+  other.startsWith("$") && (filter.startsWith("#") || filter.startsWith("+"));
 
 /** Whether `filter` matches a name, or every name that another filter matches. */
 export function covers(filter: string, nameOrFilter: string): boolean {

@@ -6,8 +6,8 @@ import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/i
 import { onCluster } from "../../../server/routing/needs.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { MappingTable } from "../model/mapping.js";
-import type { MqttCommand } from "../state/mappings/mqtt-info.js";
 import { changeMqtt } from "../state/mappings/mqtt-admin.js";
+import type { MqttCommand } from "../state/mappings/mqtt-info.js";
 
 export interface MqttControllerCalls {
   change(request: { readonly command: MqttCommand }, call: CallContext): Promise<MappingTable>;

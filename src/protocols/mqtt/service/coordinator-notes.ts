@@ -17,7 +17,10 @@ export type HostNote = readonly [id: number, connectionId: number, request: Host
 export type Given = readonly (InflightMessage | SharedDelivery)[];
 
 export type CoordinatorNote =
-  /** The first note: all connections of the host, with all their in-flight messages or shared deliveries. The host then repeats its unanswered requests. */
+  /**
+   * The first note: all connections of the host, with all their in-flight messages or shared deliveries. The host then
+   * repeats its unanswered requests.
+   */
   | readonly ["welcome", connections: readonly (readonly [connectionId: number, given: Given])[]]
   | readonly ["answer", id: number, outcome: Outcome]
   | readonly ["given", connectionId: number, given: Given]
@@ -46,7 +49,9 @@ export interface Answers {
   readonly join: readonly SharedDelivery[];
 }
 
-export type AnswerTo<Request extends HostRequest> = Request["kind"] extends keyof Answers ? Answers[Request["kind"]] : null;
+export type AnswerTo<Request extends HostRequest> = Request["kind"] extends keyof Answers
+  ? Answers[Request["kind"]]
+  : null;
 
 /** Returns the partition that coordinates a client id or a shared filter. `$mqtt` must exist. */
 export function coordinatorOf(view: ClusterView, key: string): ReplicaSetId {
@@ -54,4 +59,7 @@ export function coordinatorOf(view: ClusterView, key: string): ReplicaSetId {
   return (partitions[partitionOfKey(Buffer.from(key), partitions.length)] as PartitionInfo).replicaSetId;
 }
 
-export const pendingPublishOf = (name: string, record: MessageRecord): PendingPublish => ({ name, record: encodeRecords([record], 0).body.toString("base64") });
+export const pendingPublishOf = (name: string, record: MessageRecord): PendingPublish => ({
+  name,
+  record: encodeRecords([record], 0).body.toString("base64"),
+});

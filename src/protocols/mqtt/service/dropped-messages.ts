@@ -19,7 +19,9 @@ export class DroppedMessages {
 
   recent(): MqttReport["losses"] {
     const nowMs = this.#routing.clock.monotonicMs();
-    return [...this.#series].flatMap(([reason, { count, endMs }]) => (nowMs < endMs && !isRequested(reason) ? { reason, count } : []));
+    return [...this.#series].flatMap(([reason, { count, endMs }]) =>
+      nowMs < endMs && !isRequested(reason) ? { reason, count } : [],
+    );
   }
 
   readonly count: CountDropped = (reason, count, about) => {
@@ -29,9 +31,15 @@ export class DroppedMessages {
     this.totals.set(reason, total);
     const nowMs = clock.monotonicMs();
     const series = this.#series.get(reason);
-    this.#series.set(reason, { count: count + (series !== undefined && nowMs < series.endMs ? series.count : 0), endMs: nowMs + RECENT_MS });
+    this.#series.set(reason, {
+      count: count + (series !== undefined && nowMs < series.endMs ? series.count : 0),
+      endMs: nowMs + RECENT_MS,
+    });
     if (nowMs - (this.#loggedMs.get(reason) ?? -LOG_PERIOD_MS) < LOG_PERIOD_MS) return;
     this.#loggedMs.set(reason, nowMs);
-    mqttBroker.logger[isRequested(reason) ? "info" : "warn"]({ reason, count, total, ...about }, "dropped MQTT messages; docs/mqtt.md explains the reasons");
+    mqttBroker.logger[isRequested(reason) ? "info" : "warn"](
+      { reason, count, total, ...about },
+      "dropped MQTT messages; docs/mqtt.md explains the reasons",
+    );
   };
 }

@@ -19,7 +19,9 @@ export async function preparedHome({ mqtt: { mappings }, view }: MqttRouting, na
 
 export function textRefusal(kind: "name" | "filter", text: string): QuireError | undefined {
   const problem = sizeProblem(text);
-  return problem === undefined ? undefined : new QuireError("INVALID_NAME", `the ${kind} ${shown(text)} ${problem}; shorten it`);
+  return problem === undefined
+    ? undefined
+    : new QuireError("INVALID_NAME", `the ${kind} ${shown(text)} ${problem}; shorten it`);
 }
 
 /** Tools trust `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
@@ -27,17 +29,25 @@ export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireErr
   if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
       "INVALID_NAME",
-      `the MQTT topic ${shown(name)} has a control character or noncharacter, at which subscribers disconnect (mqtt.strictMessages); remove it`,
+      `the MQTT topic ${shown(name)} has a control character or noncharacter, ` +
+        "at which subscribers disconnect (mqtt.strictMessages); remove it",
     );
   }
   if (!name.startsWith("$SYS/") && !name.startsWith("$share/")) return textRefusal("name", name);
-  return new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} is reserved, like all below $SYS and $share; use another one`);
+  return new QuireError(
+    "INVALID_NAME",
+    `the MQTT topic ${shown(name)} is reserved, like all below $SYS and $share; use another one`,
+  );
 }
 
 export const tooLarge = (bytes: number, limit: number, remedy: string): QuireError =>
-  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its MQTT topic and properties; the limit is ${limit} ${remedy}`, {
-    details: { bytes, limit },
-  });
+  new QuireError(
+    "RECORD_TOO_LARGE",
+    `the message takes ${bytes} bytes with its MQTT topic and properties; the limit is ${limit} ${remedy}`,
+    {
+      details: { bytes, limit },
+    },
+  );
 
 export function sizeRefusal({ view, writer }: MqttRouting, { topic }: Source, bytes: number): QuireError | undefined {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);

@@ -44,10 +44,18 @@ export async function restoreRetained(
   context: CallContext,
 ): Promise<Init<messages.RestoreMqttRetainedResponse>> {
   const at = parsePartition(request);
-  const range = request.replay && { from: offsetField(request.replay.from, "replay.from"), to: offsetField(request.replay.to, "replay.to") };
+  const range = request.replay && {
+    from: offsetField(request.replay.from, "replay.from"),
+    to: offsetField(request.replay.to, "replay.to"),
+  };
   if (request.onlyOffsets) checkExactCopies(edge.view, "the offsets of restored retained messages");
   const skipped = request.records.length > 0 ? await retained.restoreRetained(edge, at, request.records) : 0;
-  return { skipped, nextOffset: range ? await retained.replayRetained(edge, at, { ...range, onlyOffsets: request.onlyOffsets }, context) : 0 };
+  return {
+    skipped,
+    nextOffset: range
+      ? await retained.replayRetained(edge, at, { ...range, onlyOffsets: request.onlyOffsets }, context)
+      : 0,
+  };
 }
 
 export async function exportSessions(
@@ -57,8 +65,15 @@ export async function exportSessions(
   return (await edge.mqtt.backup.export(parseCoordinator(request), request.pageToken)) ?? {};
 }
 
-export async function stageSessions(edge: Edge & MqttRouting<MqttParts>, request: messages.StageMqttSessionsRequest): Promise<Empty> {
-  const [coordinator, origin, number] = [parseCoordinator(request), parseOrigin(request), offsetField(request.number, "number")];
+export async function stageSessions(
+  edge: Edge & MqttRouting<MqttParts>,
+  request: messages.StageMqttSessionsRequest,
+): Promise<Empty> {
+  const [coordinator, origin, number] = [
+    parseCoordinator(request),
+    parseOrigin(request),
+    offsetField(request.number, "number"),
+  ];
   checkPage(request.page, (key) => partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) === coordinator);
   await edge.mqtt.backup.stage(coordinator, origin, number, request.page);
   return {};
@@ -73,7 +88,8 @@ export async function restoreSessions(
     topic: topicName(topic, `topics[${at}].topic`),
     endOffsets: endOffsets.map((end) => offsetField(end, `topics[${at}].end_offsets`)),
   }));
-  if (new Set(topics.map(({ topic }) => topic)).size < topics.length) refuseField("topics", "has a topic twice", "name each topic once");
+  if (new Set(topics.map(({ topic }) => topic)).size < topics.length)
+    refuseField("topics", "has a topic twice", "name each topic once");
   return { lost: await edge.mqtt.backup.restore(parseCoordinator(request), parseOrigin(request), request, topics) };
 }
 
@@ -82,9 +98,12 @@ const parsePartition = ({ topic, partition }: TopicPartition): TopicPartition =>
   partition: partitionNumber(partition, "partition"),
 });
 
-const parseCoordinator = ({ coordinator }: { readonly coordinator: number }): number => integer(coordinator, "coordinator", 0, MQTT_PARTITIONS - 1);
+const parseCoordinator = ({ coordinator }: { readonly coordinator: number }): number =>
+  integer(coordinator, "coordinator", 0, MQTT_PARTITIONS - 1);
 
 const parseOrigin = ({ origin }: { readonly origin: string }): string => shortText(origin, "origin");
 
 const shortText = (text: string, field: string): string =>
-  text !== "" && text.length <= copyLimits.originLength ? text : refuseField(field, `has ${text.length} characters`, `use 1 to ${copyLimits.originLength}`);
+  text !== "" && text.length <= copyLimits.originLength
+    ? text
+    : refuseField(field, `has ${text.length} characters`, `use 1 to ${copyLimits.originLength}`);

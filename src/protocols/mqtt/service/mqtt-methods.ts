@@ -16,7 +16,12 @@ import type { MqttRouting } from "./mqtt-routing.js";
 import * as mqtt from "./mqtt-service.js";
 
 const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFor("clients", [
-  unary(mqttService.ListMqttMappings, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listMappings }),
+  unary(mqttService.ListMqttMappings, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: listMappings,
+  }),
   // A mapping decides who can read and write the messages of devices, so it needs the same permission as a rule.
   unary(mqttService.SetMqttMappings, {
     deadlineMs: ADMIN_MS,
@@ -30,13 +35,43 @@ const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFo
     }),
     handle: setMappings,
   }),
-  unary(mqttService.GetMqttSummary, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.getMqttSummary }),
-  unary(mqttService.ListMqttClients, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.listMqttClients }),
-  unary(mqttService.ListMqttSharedGroups, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.listMqttSharedGroups }),
-  unary(mqttService.GetMqttSharedGroup, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.getMqttSharedGroup }),
+  unary(mqttService.GetMqttSummary, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.getMqttSummary,
+  }),
+  unary(mqttService.ListMqttClients, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.listMqttClients,
+  }),
+  unary(mqttService.ListMqttSharedGroups, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.listMqttSharedGroups,
+  }),
+  unary(mqttService.GetMqttSharedGroup, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.getMqttSharedGroup,
+  }),
   // These two handlers leave out the content of a will or a message whose name the user may not read.
-  unary(mqttService.GetMqttClient, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.getMqttClient }),
-  unary(mqttService.ListMqttRetained, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqtt.listMqttRetained }),
+  unary(mqttService.GetMqttClient, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.getMqttClient,
+  }),
+  unary(mqttService.ListMqttRetained, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqtt.listMqttRetained,
+  }),
   unary(mqttService.DeleteMqttSession, {
     deadlineMs: ADMIN_MS,
     writes: true,
@@ -66,7 +101,11 @@ const backupMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = [
     deadlineMs: ADMIN_MS,
     writes: false,
     needs: ({ topic }) => [onTopic("read", topic)],
-    usage: { request: () => READ, response: ({ records, recordCount = 0 }) => ({ records: recordCount, bytes: records?.length ?? 0 }), pacesResponse: true },
+    usage: {
+      request: () => READ,
+      response: ({ records, recordCount = 0 }) => ({ records: recordCount, bytes: records?.length ?? 0 }),
+      pacesResponse: true,
+    },
     handle: mqttBackup.exportRetained,
   }),
   unary(backupService.RestoreMqttRetained, {
@@ -78,7 +117,12 @@ const backupMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = [
     handle: mqttBackup.restoreRetained,
   }),
   // The pages contain no payloads.
-  unary(backupService.ExportMqttSessions, { deadlineMs: ADMIN_MS, writes: false, needs: describesCluster, handle: mqttBackup.exportSessions }),
+  unary(backupService.ExportMqttSessions, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: describesCluster,
+    handle: mqttBackup.exportSessions,
+  }),
   unary(backupService.StageMqttSessions, {
     deadlineMs: ADMIN_MS,
     writes: true,

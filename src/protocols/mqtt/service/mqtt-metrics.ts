@@ -6,7 +6,10 @@ import { mqttMetrics } from "../model/mqtt-metrics.js";
 import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
-/** Registers the metrics of MQTT. Counters exist from the start, because Prometheus sees no increase in the first value of a series. */
+/**
+ * Registers the metrics of MQTT. Counters exist from the start, because Prometheus sees no increase in the first value
+ * of a series.
+ */
 export function addMqttMetrics(brokerMetrics: Metrics, { mqtt }: MqttRouting<MqttParts>): void {
   const metrics = metricsOf(brokerMetrics, mqttMetrics);
   const { local } = mqtt.operator;

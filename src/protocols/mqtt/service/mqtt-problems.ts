@@ -14,7 +14,9 @@ const STUCK_MS = 30_000;
 
 /** A hash spreads the sessions, so a cause affects all brokers alike, and is one problem. */
 export function* mqttProblems({ now, seen }: Findings): Iterable<Problem> {
-  const reports = now.brokers.flatMap(({ report }: { readonly report?: ReportWithMqtt | undefined }) => report?.mqtt ?? []);
+  const reports = now.brokers.flatMap(
+    ({ report }: { readonly report?: ReportWithMqtt | undefined }) => report?.mqtt ?? [],
+  );
   const waitMs = Math.max(...reports.map(({ outboxWaitMs }) => outboxWaitMs));
   if (waitMs >= STUCK_MS) {
     yield {
@@ -28,8 +30,11 @@ export function* mqttProblems({ now, seen }: Findings): Iterable<Problem> {
   if (fullness >= NEARLY_FULL) {
     yield {
       kind: "MQTT_COORDINATOR_FULL",
-      summary: `An MQTT coordinator is ${formatShare(fullness)} full, and ${fullness < 1 ? "at 100 % " : ""}refuses new sessions and subscriptions`,
-      remedy: "Delete unused sessions, which `quire mqtt clients --state offline` lists, and lower `mqtt.sessionExpiryMsMax`",
+      summary:
+        `An MQTT coordinator is ${formatShare(fullness)} full, ` +
+        `and ${fullness < 1 ? "at 100 % " : ""}refuses new sessions and subscriptions`,
+      remedy:
+        "Delete unused sessions, which `quire mqtt clients --state offline` lists, and lower `mqtt.sessionExpiryMsMax`",
       sinceMs: seen.since("an MQTT coordinator is nearly full"),
     };
   }

@@ -23,8 +23,8 @@ export interface SharedParts {
 }
 
 /**
- * `Routing` with the parts that only MQTT uses. They form a ladder, so that no part depends on those that use it: `SharedParts`, then `CoordinatorParts` for
- * coordinators and hosts, then all `MqttParts` for backups and operators.
+ * `Routing` with the parts that only MQTT uses. They form a ladder, so that no part depends on those that use it:
+ * `SharedParts`, then `CoordinatorParts` for coordinators and hosts, then all `MqttParts` for backups and operators.
  */
 export interface MqttRouting<Parts extends SharedParts = SharedParts> extends Routing {
   readonly mqtt: Parts;

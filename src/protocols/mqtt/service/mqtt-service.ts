@@ -21,7 +21,9 @@ import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
 const PAGE_SIZE = 100;
-/** A page of retained messages joins at most this many answers of leaders, and ends with the one that exceeds this size. */
+/**
+ * A page of retained messages joins at most this many answers of leaders, and ends with the one that exceeds this size.
+ */
 const RETAINED_PAGE = { reads: 32, bytes: MIB };
 
 export const getMqttSummary = ({ mqtt }: MqttRouting<MqttParts>) => mqtt.operator.summary();
@@ -37,7 +39,11 @@ export async function listMqttClients({ mqtt }: MqttRouting<MqttParts>, request:
   return { ...page, clients: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
 }
 
-export async function getMqttClient({ mqtt }: MqttRouting<MqttParts>, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
+export async function getMqttClient(
+  { mqtt }: MqttRouting<MqttParts>,
+  { clientId }: wire.GetMqttClientRequest,
+  context: CallContext,
+) {
   const { will, ...detail } = await mqtt.operator.client(text(clientId, "client_id"));
   return { ...detail, will: will && messageFor(mqtt, context, will) };
 }
@@ -47,7 +53,10 @@ export async function deleteMqttSession({ mqtt }: MqttRouting<MqttParts>, { clie
   return {};
 }
 
-export async function listMqttSharedGroups({ mqtt }: MqttRouting<MqttParts>, request: wire.ListMqttSharedGroupsRequest) {
+export async function listMqttSharedGroups(
+  { mqtt }: MqttRouting<MqttParts>,
+  request: wire.ListMqttSharedGroupsRequest,
+) {
   const query = queryOf(request);
   const page = await mqtt.operator.groups(query);
   return { ...page, groups: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
@@ -58,41 +67,89 @@ export async function getMqttSharedGroup({ mqtt }: MqttRouting<MqttParts>, { fil
   return { group, clients };
 }
 
-export async function listMqttRetained({ mqtt, view }: MqttRouting<MqttParts>, request: wire.ListMqttRetainedRequest, context: CallContext) {
+export async function listMqttRetained(
+  { mqtt, view }: MqttRouting<MqttParts>,
+  request: wire.ListMqttRetainedRequest,
+  context: CallContext,
+) {
   const size = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE);
   const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
   let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
   checkReady(view);
   if (view.featureLevel < MQTT_LEVEL) return {};
   const found: StoredMessage[] = [];
-  for (let [reads, bytes] = [0, 0]; after !== undefined && found.length < size && reads < RETAINED_PAGE.reads && bytes < RETAINED_PAGE.bytes; reads++) {
+  for (
+    let [reads, bytes] = [0, 0];
+    after !== undefined && found.length < size && reads < RETAINED_PAGE.reads && bytes < RETAINED_PAGE.bytes;
+    reads++
+  ) {
     context.signal.throwIfAborted();
-    const { messages, next } = await mqtt.retained.list({ filter: request.filter || undefined, after, countMax: size - found.length });
+    const { messages, next } = await mqtt.retained.list({
+      filter: request.filter || undefined,
+      after,
+      countMax: size - found.length,
+    });
     // The source waits for messages that move.
     if (next === after) break;
     found.push(...messages);
     bytes += sumOf(messages, (message) => bytesOfRecord(recordOfMessage(message, message.clientId, 0)));
     after = next;
   }
-  return { messages: found.map((message) => messageFor(mqtt, context, message, payloadBytesMax)), nextPageToken: tokenOf(after ?? "") };
+  return {
+    messages: found.map((message) => messageFor(mqtt, context, message, payloadBytesMax)),
+    nextPageToken: tokenOf(after ?? ""),
+  };
 }
 
-export async function deleteMqttRetained({ mqtt, view }: MqttRouting<MqttParts>, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
+export async function deleteMqttRetained(
+  { mqtt, view }: MqttRouting<MqttParts>,
+  { filter }: wire.DeleteMqttRetainedRequest,
+  { signal }: CallContext,
+) {
   checkReady(view);
   checkMqttEnabled(view.featureLevel);
   return { deleted: await mqtt.retained.delete(filter, signal) };
 }
 
 /** Leaves out the content unless the caller could also get it by subscribing. */
-function messageFor(mqtt: MqttParts, { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
+function messageFor(
+  mqtt: MqttParts,
+  { permissions }: CallContext,
+  message: StoredMessage,
+  payloadBytesMax?: number,
+): MqttMessage {
   const { name, qos, retain, clientId, timestampMs, payload, properties } = message;
   const { expirySeconds, contentType, responseName, correlationData, user = [] } = properties;
-  const facts = { name, qos, retain, clientId, timestampMs, expirySeconds, payloadBytes: payload.length, userProperties: [] };
-  // The rules would take such a name, which only another protocol can write, for a shared subscription to the rest of it.
-  if (permissions !== undefined && (isShared(name) || !permissions.allows({ operation: "read", resource: "mqtt", name }))) return facts;
-  if (permissions?.allows(implied({ operation: "read", resource: "topic", name: mqtt.mappings.topicOf(name) })) === false) return facts;
+  const facts = {
+    name,
+    qos,
+    retain,
+    clientId,
+    timestampMs,
+    expirySeconds,
+    payloadBytes: payload.length,
+    userProperties: [],
+  };
+  // The rules would take such a name, which only another protocol can write, for a shared subscription to the rest of
+  // it.
+  if (
+    permissions !== undefined &&
+    (isShared(name) || !permissions.allows({ operation: "read", resource: "mqtt", name }))
+  )
+    return facts;
+  if (
+    permissions?.allows(implied({ operation: "read", resource: "topic", name: mqtt.mappings.topicOf(name) })) === false
+  )
+    return facts;
   const userProperties = user.map(([name, value]) => ({ name, value }));
-  return { ...facts, payload: payload.subarray(0, payloadBytesMax), contentType, responseName, correlationData, userProperties };
+  return {
+    ...facts,
+    payload: payload.subarray(0, payloadBytesMax),
+    contentType,
+    responseName,
+    correlationData,
+    userProperties,
+  };
 }
 
 function queryOf(request: wire.ListMqttSharedGroupsRequest): ListQuery {
@@ -117,11 +174,23 @@ function tokenAfter({ rows, hasMore }: Page<unknown>, { order }: ListQuery): str
 function readToken(token: string, form: RegExp): RegExpExecArray | undefined {
   if (token === "") return undefined;
   const parts = token.length > 4 * mqttLimits.nameBytes ? null : form.exec(Buffer.from(token, "base64url").toString());
-  return parts ?? refuseField("page_token", "was not made for this list and order", "use the next_page_token of the previous response", "INVALID_PAGE_TOKEN");
+  return (
+    parts ??
+    refuseField(
+      "page_token",
+      "was not made for this list and order",
+      "use the next_page_token of the previous response",
+      "INVALID_PAGE_TOKEN",
+    )
+  );
 }
 
 const text = (value: string, field: string): string =>
-  value.length <= mqttLimits.nameBytes ? value : refuseField(field, `has ${value.length} characters`, `use at most ${mqttLimits.nameBytes}`);
+  value.length <= mqttLimits.nameBytes
+    ? value
+    : refuseField(field, `has ${value.length} characters`, `use at most ${mqttLimits.nameBytes}`);
 
 const choice = <Name extends string>(value: string, field: string, names: readonly Name[]): Name | undefined =>
-  value === "" ? undefined : (names.find((name) => name === value) ?? refuseField(field, `is ${shown(value)}`, `use ${names.join(", ")}`));
+  value === ""
+    ? undefined
+    : (names.find((name) => name === value) ?? refuseField(field, `is ${shown(value)}`, `use ${names.join(", ")}`));

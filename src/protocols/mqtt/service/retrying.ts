@@ -19,7 +19,12 @@ export const pauseAfter = (routing: MqttRouting, failures: number, signal: Abort
   awaitView(routing, retryDelayMs(failures, DELAYS, routing.random), signal, () => true);
 
 /** Repeats `attempt` until it succeeds. @throws QuireError the reason of the signal, or a failure that `isFinal` */
-export async function retrying<T>(routing: MqttRouting, signal: AbortSignal, attempt: () => Promise<T>, isFinal?: (error: QuireError) => boolean): Promise<T> {
+export async function retrying<T>(
+  routing: MqttRouting,
+  signal: AbortSignal,
+  attempt: () => Promise<T>,
+  isFinal?: (error: QuireError) => boolean,
+): Promise<T> {
   for (let failures = 1; ; failures++) {
     signal.throwIfAborted();
     try {
@@ -27,7 +32,11 @@ export async function retrying<T>(routing: MqttRouting, signal: AbortSignal, att
     } catch (thrown) {
       const error = expected(thrown);
       if (isFinal?.(error)) throw error;
-      if (failures === LOGGED_FAILURE) routing.mqttBroker.logger.warn({ reason: error.reason, why: error.message }, "MQTT messages are held up; trying again");
+      if (failures === LOGGED_FAILURE)
+        routing.mqttBroker.logger.warn(
+          { reason: error.reason, why: error.message },
+          "MQTT messages are held up; trying again",
+        );
     }
     await pauseAfter(routing, failures, signal);
   }

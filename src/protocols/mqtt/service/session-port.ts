@@ -1,4 +1,7 @@
-/** What the MQTT listener and the sessions give each other. The listener knows packets, and the sessions know the cluster. */
+/**
+ * What the MQTT listener and the sessions give each other. The listener knows packets, and the sessions know the
+ * cluster.
+ */
 import type { QuireError } from "../../../base/errors.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { Message, Qos, StoredMessage } from "../model/message.js";
@@ -43,29 +46,36 @@ export interface SessionClient {
   /** Sends PUBREL. */
   release(packetId: number): void;
   /**
-   * The connection must call `close`, and disconnect. The reason is MEMBER_FENCED after a takeover, BUFFER_FULL for a slow subscriber, CANCELLED if an
-   * administrator has deleted the session, and any other for trouble in the cluster.
+   * The connection must call `close`, and disconnect. The reason is MEMBER_FENCED after a takeover, BUFFER_FULL for a
+   * slow subscriber, CANCELLED if an administrator has deleted the session, and any other for trouble in the cluster.
    */
   end(why: QuireError): void;
 }
 
 export interface SessionClosing {
-  /** `postpone` is for a broker that stops: the will is sent only if the client does not return within `mqttLimits.graceMs`. */
+  /**
+   * `postpone` is for a broker that stops: the will is sent only if the client does not return within
+   * `mqttLimits.graceMs`.
+   */
   readonly will: "send" | "discard" | "postpone";
   /** The Session Expiry Interval of a DISCONNECT. */
   readonly expiryMs?: number | undefined;
 }
 
-/** The callbacks of a session may be called before their method returns. After `end` or `close`, they may never be called. */
+/**
+ * The callbacks of a session may be called before their method returns. After `end` or `close`, they may never be
+ * called.
+ */
 export interface Session {
   /** The flag Session Present. */
   readonly isPresent: boolean;
   /** Call it after writing CONNACK. */
   start(): void;
   /**
-   * Stores a message whose name is valid by `nameProblem`. Recognises a repeated message with QoS 2. Messages finish in any order, so the caller orders
-   * their acknowledgements. An error is a final refusal, and the message is not stored: PERMISSION_DENIED, INVALID_NAME, RECORD_TOO_LARGE or QUOTA_EXCEEDED.
-   * Every other failure ends the session, so that the client sends the message again.
+   * Stores a message whose name is valid by `nameProblem`. Recognises a repeated message with QoS 2. Messages finish in
+   * any order, so the caller orders their acknowledgements. An error is a final refusal, and the message is not stored:
+   * PERMISSION_DENIED, INVALID_NAME, RECORD_TOO_LARGE or QUOTA_EXCEEDED. Every other failure ends the session, so that
+   * the client sends the message again.
    */
   publish(message: Message, packetId: number, done: (refusal?: QuireError) => void): void;
   /** Ask after each `publish`. While the promise is pending, pass on no further message. It never rejects. */
@@ -75,8 +85,8 @@ export interface Session {
   /** `refusal` is a PUBREC with a reason code of 0x80 or more. Returns false if no delivery waits for this packet. */
   acknowledge(packet: "puback" | "pubrec" | "refusal" | "pubcomp", packetId: number): boolean;
   /**
-   * Send SUBACK in `done`; the messages of the subscriptions follow it. Until then, pass on no PUBLISH, SUBSCRIBE or UNSUBSCRIBE, but do pass on
-   * acknowledgements. An error is PERMISSION_DENIED, INVALID_NAME or QUOTA_EXCEEDED.
+   * Send SUBACK in `done`; the messages of the subscriptions follow it. Until then, pass on no PUBLISH, SUBSCRIBE or
+   * UNSUBSCRIBE, but do pass on acknowledgements. An error is PERMISSION_DENIED, INVALID_NAME or QUOTA_EXCEEDED.
    */
   subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): void;
   /** Like `subscribe`. */
@@ -85,7 +95,10 @@ export interface Session {
   pinged(): void;
   /** Call it when `isCongested` has become false. */
   drained(): void;
-  /** Resolves when the messages and acknowledgements that were passed on are stored, or have failed. Never rejects. Only the first call counts. */
+  /**
+   * Resolves when the messages and acknowledgements that were passed on are stored, or have failed. Never rejects. Only
+   * the first call counts.
+   */
   close(closing: SessionClosing): Promise<void>;
 }
 
@@ -93,8 +106,8 @@ export interface Sessions {
   /**
    * Handles CONNECT. Abort the signal if the client goes meanwhile, and close a session that is returned nevertheless.
    *
-   * @throws QuireError PERMISSION_DENIED for the will or for the session of another user; INVALID_NAME and RECORD_TOO_LARGE for the will; QUOTA_EXCEEDED;
-   * others for trouble in the cluster
+   * @throws QuireError PERMISSION_DENIED for the will or for the session of another user; INVALID_NAME and
+   *   RECORD_TOO_LARGE for the will; QUOTA_EXCEEDED; others for trouble in the cluster
    */
   open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session>;
 }

@@ -4,18 +4,31 @@ import type { EvictionReason } from "../state/sessions/ledger.js";
 
 export function evictionError(why: EvictionReason): QuireError {
   if (why === "taken over")
-    return new QuireError("MEMBER_FENCED", "another connection with this client id has taken over the session; give each client its own id");
+    return new QuireError(
+      "MEMBER_FENCED",
+      "another connection with this client id has taken over the session; give each client its own id",
+    );
   if (why === "deleted") return new QuireError("CANCELLED", "an administrator has deleted the session");
-  return new QuireError("LEADER_UNKNOWN", "this broker has lost touch with the coordinator of the session; connect again, if possible to another broker");
+  return new QuireError(
+    "LEADER_UNKNOWN",
+    "this broker has lost touch with the coordinator of the session; connect again, if possible to another broker",
+  );
 }
 
 export const connectOvertaken = (): QuireError =>
-  new QuireError("DEADLINE", "another connection with this client id has begun while this one waited for its coordinator; connect again to replace it");
+  new QuireError(
+    "DEADLINE",
+    "another connection with this client id has begun while this one waited for its coordinator; " +
+      "connect again to replace it",
+  );
 
 export function coordinatorFull(): QuireError {
   const limit = mqttLimits.coordinator.sessionBytes;
-  const message = `the sessions of a coordinator have reached their limit of ${limit} bytes; delete unused sessions, or lower mqtt.sessionExpiryMsMax`;
+  const message =
+    `the sessions of a coordinator have reached their limit of ${limit} bytes; ` +
+    "delete unused sessions, or lower mqtt.sessionExpiryMsMax";
   return new QuireError("QUOTA_EXCEEDED", message, { details: { limit } });
 }
 
-export const leftBehind = (): QuireError => new QuireError("THROTTLED", "the connection has ended while too many messages waited for their topics");
+export const leftBehind = (): QuireError =>
+  new QuireError("THROTTLED", "the connection has ended while too many messages waited for their topics");

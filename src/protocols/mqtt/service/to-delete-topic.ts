@@ -3,7 +3,9 @@ import type { ClusterView } from "../../../core/cluster/view.js";
 import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 
-/** Deleting MQTT's default topic needs the permission of the commands that delete its sessions and retained messages. */
+/**
+ * Deleting MQTT's default topic needs the permission of the commands that delete its sessions and retained messages.
+ */
 export function toDeleteTopic(view: ClusterView, topic: string): Permission[] {
   if (topic !== DEFAULT_MQTT_TOPIC || mqttOf(view).defaultPartitions === 0) return [];
   const why = `topic ${topic} holds MQTT's backlogs and retained messages, which "quire mqtt" deletes`;

@@ -5,14 +5,28 @@ import { checkTopicName } from "../../../base/names.js";
 import type { Quire } from "../../../client/index.js";
 import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
 import { count, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
-import { type Action, may, type Planning, refuseSetting, type Section } from "../../../tools/cluster-file/sections/section.js";
+import {
+  type Action,
+  may,
+  type Planning,
+  refuseSetting,
+  type Section,
+} from "../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
 import { checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { covers } from "../model/names.js";
 
 const shape = record(
-  { filter: text("An MQTT filter, with + and # as wildcards."), topic: text("The Quire topic that holds the messages of matching MQTT topics.") },
-  { partitions: count("The partitions over which the MQTT topics are spread. Default: all.", { min: 1, max: limits.partitionsPerTopic }) },
+  {
+    filter: text("An MQTT filter, with + and # as wildcards."),
+    topic: text("The Quire topic that holds the messages of matching MQTT topics."),
+  },
+  {
+    partitions: count("The partitions over which the MQTT topics are spread. Default: all.", {
+      min: 1,
+      max: limits.partitionsPerTopic,
+    }),
+  },
 );
 type Entry = ValueOf<typeof shape>;
 
@@ -37,14 +51,20 @@ export const mqttMappings: Section<Entry> = {
   compare({ wanted, differences }, planning) {
     const lists = [planning.found(mqttMappings), planning.wanted(mqttMappings)];
     const isInBoth = (label: string): boolean => lists.every((list) => list.has(label));
-    const [before, after] = lists.map((list) => [...list.keys()].filter(isInBoth).indexOf(mqttMappings.label(wanted)) + 1);
+    const [before, after] = lists.map(
+      (list) => [...list.keys()].filter(isInBoth).indexOf(mqttMappings.label(wanted)) + 1,
+    );
     return before === after ? differences : [...differences, { setting: "position", before, after }];
   },
   set({ wanted: { topic, partitions = 1 }, found }, planning) {
     const label = topicLabel(topic);
-    const available = planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;
+    const available =
+      planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;
     if (partitions > available) refuseSetting("partitions", `is ${partitions}; give ${label} at least as many`);
-    return { ...setAll(planning), losses: found ? ["MQTT topics move, so subscribers may get their earlier messages after newer ones."] : [] };
+    return {
+      ...setAll(planning),
+      losses: found ? ["MQTT topics move, so subscribers may get their earlier messages after newer ones."] : [],
+    };
   },
   remove: (_, planning) => setAll(planning),
 };
@@ -60,7 +80,10 @@ function setAll(planning: Planning): Action {
       const { isMovingRetained } = await planning.quire.mqtt().setMappings(request);
       // A later action may delete their former topic.
       if (isMovingRetained && planning.prunes)
-        throw new QuireError("NOT_READY", "retained messages are still moving; wait before you prune their former topic");
+        throw new QuireError(
+          "NOT_READY",
+          "retained messages are still moving; wait before you prune their former topic",
+        );
     },
   };
 }

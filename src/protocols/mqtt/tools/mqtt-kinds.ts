@@ -4,7 +4,9 @@ import { MqttBackupCalls } from "../client/mqtt-backup-calls.js";
 import { mqttPart } from "./backup/mqtt-part.js";
 import { mqttMappings } from "./mappings-section.js";
 
-const ORDINARY_COPY = "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; see docs/mirror.md";
+const ORDINARY_COPY =
+  "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; " +
+  "see docs/mirror.md";
 
 const mappedTopics = async (quire: Quire): Promise<Set<string>> =>
   new Set((await (await quire.backupCalls()).of(MqttBackupCalls).sources()).topics.map(({ topic }) => topic));
@@ -36,7 +38,8 @@ const sessions: StateKind = {
   mirror: { omitted: "", notNamedBecause: "the notice of each mapped topic names them" },
   definition: {
     omitted: "",
-    find: async ({ quire }) => ((await mappedTopics(quire)).size > 0 ? ["MQTT's sessions, retained messages and defaultPartitions"] : []),
+    find: async ({ quire }) =>
+      (await mappedTopics(quire)).size > 0 ? ["MQTT's sessions, retained messages and defaultPartitions"] : [],
   },
 };
 

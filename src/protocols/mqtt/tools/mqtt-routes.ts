@@ -15,16 +15,29 @@ const parameter = (query: URLSearchParams, name: string): string => Fields.ofQue
 const listOf = (fields: Fields) => ({ ...pageOf(fields), order: fields.oneOf("order", MQTT_ORDERS) });
 
 function shownMessage({ payload, correlationData, ...rest }: MqttMessage): ShownMqttMessage {
-  const data = payload && dataOf(payload.length < rest.payloadBytes ? wholeCharacters(payload) : payload, payload.length);
-  return { ...rest, payload: data && { ...data, bytes: rest.payloadBytes }, correlationHex: correlationData?.toString("hex") };
+  const data =
+    payload && dataOf(payload.length < rest.payloadBytes ? wholeCharacters(payload) : payload, payload.length);
+  return {
+    ...rest,
+    payload: data && { ...data, bytes: rest.payloadBytes },
+    correlationHex: correlationData?.toString("hex"),
+  };
 }
 
 /** The requests of the page for MQTT. */
 export const mqttRoutes: readonly Route[] = [
   { kind: "read", path: "/mqtt", run: (quire) => quire.mqtt().summary() },
   { kind: "read", path: "/mqtt/mappings", run: (quire) => quire.mqtt().mappings() },
-  { kind: "read", path: "/mqtt/groups", run: async (quire, { query }) => await quire.mqtt().sharedGroups(listOf(Fields.ofQuery(query, PAGE_FIELDS))) },
-  { kind: "read", path: "/mqtt/group", run: async (quire, { query }) => await quire.mqtt().sharedGroup(parameter(query, "filter")) },
+  {
+    kind: "read",
+    path: "/mqtt/groups",
+    run: async (quire, { query }) => await quire.mqtt().sharedGroups(listOf(Fields.ofQuery(query, PAGE_FIELDS))),
+  },
+  {
+    kind: "read",
+    path: "/mqtt/group",
+    run: async (quire, { query }) => await quire.mqtt().sharedGroup(parameter(query, "filter")),
+  },
   readRoute("/mqtt/clients", [...PAGE_FIELDS, "state"], (quire, fields) =>
     quire.mqtt().clients({ ...listOf(fields), state: fields.oneOf("state", MQTT_STATES) }),
   ),
@@ -42,7 +55,9 @@ export const mqttRoutes: readonly Route[] = [
     memoryBytes: limits.responseBytes,
     async run(quire, { query }): Promise<MqttRetainedAnswer> {
       const fields = Fields.ofQuery(query, ["filter", "after"]);
-      const { items, next } = await quire.mqtt().retained({ filter: fields.text("filter"), after: fields.text("after"), payloadBytesMax: LIST_PREVIEW_BYTES });
+      const { items, next } = await quire
+        .mqtt()
+        .retained({ filter: fields.text("filter"), after: fields.text("after"), payloadBytesMax: LIST_PREVIEW_BYTES });
       return { items: items.map(shownMessage), next };
     },
   },
@@ -51,7 +66,9 @@ export const mqttRoutes: readonly Route[] = [
     path: "/mqtt/message",
     memoryBytes: limits.responseBytes,
     async run(quire, { query }) {
-      const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { payloadBytesMax: WHOLE_PREVIEW_BYTES });
+      const message = await quire
+        .mqtt()
+        .retainedMessage(parameter(query, "name"), { payloadBytesMax: WHOLE_PREVIEW_BYTES });
       if (message === undefined) throw new HttpError(404, "this MQTT topic has no retained message");
       return shownMessage(message);
     },
@@ -62,16 +79,21 @@ export const mqttRoutes: readonly Route[] = [
     memoryBytes: limits.largeBatchBytes,
     async run(quire, { query, response, signal }) {
       const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { signal });
-      if (message?.payload === undefined) throw new HttpError(404, "this MQTT topic has no retained message that you may read");
+      if (message?.payload === undefined)
+        throw new HttpError(404, "this MQTT topic has no retained message that you may read");
       sendDownload(response, "payload.bin", message.payload);
     },
   },
-  changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) => quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic"))),
+  changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) =>
+    quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic")),
+  ),
   changeRoute("/mqtt/unmap", ["filter"], (quire, fields) => quire.mqtt().unmap(fields.requiredText("filter"))),
   changeRoute("/mqtt/delete-session", ["id"], (quire, fields) => quire.mqtt().deleteSession(fields.requiredText("id"))),
   changeRoute(
     "/mqtt/delete-retained",
     ["filter"],
-    async (quire, fields): Promise<CountAnswer> => ({ count: await quire.mqtt().deleteRetained(fields.requiredText("filter")) }),
+    async (quire, fields): Promise<CountAnswer> => ({
+      count: await quire.mqtt().deleteRetained(fields.requiredText("filter")),
+    }),
   ),
 ];

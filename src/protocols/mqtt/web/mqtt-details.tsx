@@ -35,7 +35,10 @@ import {
 
 export const POLL_MS = 3_000;
 
-export const count = <Name extends string>(title: string, name: Name): Column<{ readonly [Key in NoInfer<Name>]?: number | undefined }> => ({
+export const count = <Name extends string>(
+  title: string,
+  name: Name,
+): Column<{ readonly [Key in NoInfer<Name>]?: number | undefined }> => ({
   title,
   numeric: true,
   cell: (item) => <span class={item[name] ? "" : "muted"}>{formatCount(item[name])}</span>,
@@ -67,7 +70,10 @@ const MEMBER_COLUMNS: readonly Column<MqttSharedGroupDetail["clients"][number]>[
 const above = (tab: string) => ({ href: withQuery("/mqtt", { tab }), text: "MQTT" });
 
 const countFigures = ({ backlog, inflight, lost }: MqttCounts) =>
-  Object.entries({ Backlog: backlog, "In flight": inflight, Lost: lost }).map(([name, value]) => ({ name, value: formatCount(value) }));
+  Object.entries({ Backlog: backlog, "In flight": inflight, Lost: lost }).map(([name, value]) => ({
+    name,
+    value: formatCount(value),
+  }));
 
 const Section = ({ title, children }: { readonly title: string; readonly children: ComponentChildren }) => (
   <section>
@@ -101,7 +107,11 @@ interface MessageProps {
 const Message = ({ message: { payload, ...message }, further, download }: MessageProps) => (
   <div class="data">
     <Facts facts={[...messageFacts(message), further]} />
-    {payload === undefined ? <p class="muted">The payload is {HIDDEN_PAYLOAD}.</p> : <ValueView key={payload.kind} data={payload} />}
+    {payload === undefined ? (
+      <p class="muted">The payload is {HIDDEN_PAYLOAD}.</p>
+    ) : (
+      <ValueView key={payload.kind} data={payload} />
+    )}
     {payload !== undefined && !isWhole(payload) && download !== undefined && (
       <p>
         <a class="button" href={download} download>
@@ -132,12 +142,19 @@ export function ClientPage({ id }: { readonly id: string }) {
                 ["Expires", expiryText(client, measuredMs())],
               ]}
             />
-            {client.nodeId !== undefined && <p class={client.queued === undefined ? "note warning" : "muted"}>{hostText(client)}</p>}
+            {client.nodeId !== undefined && (
+              <p class={client.queued === undefined ? "note warning" : "muted"}>{hostText(client)}</p>
+            )}
             <Section title="Subscriptions">
               {client.filters.length === 0 ? (
                 <p class="empty">No subscriptions found.</p>
               ) : (
-                <Table label="Subscriptions" columns={SUBSCRIPTION_COLUMNS} rows={client.filters} keyOf={({ filter }) => filter} />
+                <Table
+                  label="Subscriptions"
+                  columns={SUBSCRIPTION_COLUMNS}
+                  rows={client.filters}
+                  keyOf={({ filter }) => filter}
+                />
               )}
             </Section>
             <Section title="Will">
@@ -161,7 +178,12 @@ export function SharedGroupPage({ filter }: { readonly filter: string }) {
       <Loaded polled={polled}>
         {({ clients, members, online, ...counts }) => (
           <>
-            <Figures figures={[{ name: "Members", value: formatCount(members), more: `${formatCount(online)} online` }, ...countFigures(counts)]} />
+            <Figures
+              figures={[
+                { name: "Members", value: formatCount(members), more: `${formatCount(online)} online` },
+                ...countFigures(counts),
+              ]}
+            />
             <Table
               label="Members"
               columns={MEMBER_COLUMNS}
@@ -223,6 +245,9 @@ const deleteMessage = (filter: string): void =>
     ),
     action: "Delete the message",
     isDangerous: true,
-    run: () => post<CountAnswer>("/mqtt/delete-retained", { filter }).then((answer) => toast(`Deleted ${plural(answer.count, "retained message")}`)),
+    run: () =>
+      post<CountAnswer>("/mqtt/delete-retained", { filter }).then((answer) =>
+        toast(`Deleted ${plural(answer.count, "retained message")}`),
+      ),
     destination: () => above("retained").href,
   });

@@ -18,8 +18,15 @@ type Mapping = MqttMappings["mappings"][number];
 const POLL_MS = 5_000;
 
 const COLUMNS: readonly Column<Mapping>[] = [
-  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">all others</span> : <Text>{filter}</Text>) },
-  { title: "Topic", main: true, cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>) },
+  {
+    title: "Filter",
+    cell: ({ filter }) => (filter === "" ? <span class="muted">all others</span> : <Text>{filter}</Text>),
+  },
+  {
+    title: "Topic",
+    main: true,
+    cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>),
+  },
   { title: "Partitions", numeric: true, cell: ({ partitions }) => formatCount(partitions) },
 ];
 
@@ -40,7 +47,12 @@ export function Mappings() {
       </div>
       <Loaded polled={polled}>
         {({ mappings, defaultPartitions: partitions }) => (
-          <Table label="Mappings" columns={columns} rows={[...mappings, { filter: "", topic: "mqtt", partitions }]} keyOf={({ filter }) => filter} />
+          <Table
+            label="Mappings"
+            columns={columns}
+            rows={[...mappings, { filter: "", topic: "mqtt", partitions }]}
+            keyOf={({ filter }) => filter}
+          />
         )}
       </Loaded>
     </div>
@@ -53,8 +65,15 @@ function MapFilter({ onChange }: { readonly onChange: () => void }) {
     <Dialog title="Map a filter to a topic">
       <Field label="Filter" note="Such as sensors/#. A mapping with the same filter is replaced." {...bind("filter")} />
       <Field label="Topic" {...bind("topic")} />
-      <p>New messages with matching MQTT topics go to this Quire topic, whose readers can see them. Earlier records stay in their topic.</p>
-      <ActionRow action="Map the filter" isReady={form.filter !== "" && form.topic !== ""} run={change("/mqtt/map", form, "The filter was mapped", onChange)} />
+      <p>
+        New messages with matching MQTT topics go to this Quire topic, whose readers can see them. Earlier records stay
+        in their topic.
+      </p>
+      <ActionRow
+        action="Map the filter"
+        isReady={form.filter !== "" && form.topic !== ""}
+        run={change("/mqtt/map", form, "The filter was mapped", onChange)}
+      />
     </Dialog>
   );
 }

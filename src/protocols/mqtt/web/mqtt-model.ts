@@ -4,21 +4,28 @@ import { formatBytes, formatDuration, plural, UNKNOWN } from "../../../console/w
 import type { ShownMqttMessage } from "./mqtt-answers.js";
 
 export const DELETE_SESSION_EFFECT =
-  "Its connection is closed, its will is sent, and its subscriptions and backlog are discarded. The client can connect again.";
+  "Its connection is closed, its will is sent, and its subscriptions and backlog are discarded. " +
+  "The client can connect again.";
 export const DELETE_RETAINED_EFFECT = "Present subscribers are not told, and the records stay in their topics.";
 export const HIDDEN_PAYLOAD = "hidden: you may not read this MQTT topic";
 
 export function gapTexts({ unavailableCoordinators: { length }, unreportedBrokers: brokers = [] }: MqttGaps): string[] {
   const named = `${brokers.length === 1 ? "Broker" : "Brokers"} ${brokers.join(", ")}`;
   return [
-    ...(length === 0 ? [] : [`${plural(length, "coordinator")} did not answer, so sessions and shared groups may be missing.`]),
-    ...(brokers.length === 0 ? [] : [`${named} did not answer, so connected clients and dropped messages may be missing.`]),
+    ...(length === 0
+      ? []
+      : [`${plural(length, "coordinator")} did not answer, so sessions and shared groups may be missing.`]),
+    ...(brokers.length === 0
+      ? []
+      : [`${named} did not answer, so connected clients and dropped messages may be missing.`]),
   ];
 }
 
-export const stateText = ({ nodeId }: Pick<MqttClient, "nodeId">): string => (nodeId === undefined ? "offline" : `on broker ${nodeId}`);
+export const stateText = ({ nodeId }: Pick<MqttClient, "nodeId">): string =>
+  nodeId === undefined ? "offline" : `on broker ${nodeId}`;
 
-export const sinceText = ({ sinceMs }: MqttClient, nowMs: number): string => formatDuration(Math.max(0, nowMs - sinceMs));
+export const sinceText = ({ sinceMs }: MqttClient, nowMs: number): string =>
+  formatDuration(Math.max(0, nowMs - sinceMs));
 
 export function expiryText({ nodeId, sinceMs, expiryMs }: MqttClient, nowMs: number): string {
   if (nodeId === undefined) return `in ${formatDuration(Math.max(0, sinceMs + expiryMs - nowMs))}`;
@@ -28,12 +35,18 @@ export function expiryText({ nodeId, sinceMs, expiryMs }: MqttClient, nowMs: num
 /** Returns a sentence about the client's broker, or undefined for an offline client. */
 export function hostText({ nodeId, queued, connectionLost }: Omit<MqttClientDetail, "will">): string | undefined {
   if (nodeId === undefined) return undefined;
-  if (queued === undefined) return `Broker ${nodeId} did not report this connection, so subscriptions and messages may be missing.`;
-  return `Broker ${nodeId} has ${plural(queued, "message")} in memory for this connection, and has dropped ${plural(connectionLost, "message")}.`;
+  if (queued === undefined)
+    return `Broker ${nodeId} did not report this connection, so subscriptions and messages may be missing.`;
+  return (
+    `Broker ${nodeId} has ${plural(queued, "message")} in memory for this connection, ` +
+    `and has dropped ${plural(connectionLost, "message")}.`
+  );
 }
 
 export const optionsText = ({ noLocal, retainAsPublished, identifier }: MqttSubscription): string =>
-  [noLocal && "no local", retainAsPublished && "retain as published", identifier > 0 && `identifier ${identifier}`].filter(Boolean).join(", ") || UNKNOWN;
+  [noLocal && "no local", retainAsPublished && "retain as published", identifier > 0 && `identifier ${identifier}`]
+    .filter(Boolean)
+    .join(", ") || UNKNOWN;
 
 export type Fact = readonly [name: string, value: string];
 

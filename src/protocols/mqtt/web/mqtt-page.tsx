@@ -38,7 +38,11 @@ const STATES = [
   { value: "offline", text: "Offline" },
 ];
 
-const COUNTS = [{ ...count("Backlog", "backlog"), order: "backlog", main: true }, count("In flight", "inflight"), { ...count("Lost", "lost"), order: "lost" }];
+const COUNTS = [
+  { ...count("Backlog", "backlog"), order: "backlog", main: true },
+  count("In flight", "inflight"),
+  { ...count("Lost", "lost"), order: "lost" },
+];
 
 const CLIENT_COLUMNS: readonly Column<MqttClient>[] = [
   { title: "Client id", order: "name", cell: ({ clientId }) => <Text>{clientId}</Text> },
@@ -71,8 +75,14 @@ export function Mqtt() {
 
 function Overview() {
   const polled = usePolled<MqttSummary>("/mqtt", POLL_MS);
-  const topics = [{ topic: DEFAULT_MQTT_TOPIC }, ...(usePolled<MqttMappings>("/mqtt/mappings", POLL_MS).answer?.mappings ?? [])];
-  const problems = cluster.value.answer?.problems.filter((problem) => problem.kind.startsWith("MQTT_") || blocksReadersOf(problem, topics)) ?? [];
+  const topics = [
+    { topic: DEFAULT_MQTT_TOPIC },
+    ...(usePolled<MqttMappings>("/mqtt/mappings", POLL_MS).answer?.mappings ?? []),
+  ];
+  const problems =
+    cluster.value.answer?.problems.filter(
+      (problem) => problem.kind.startsWith("MQTT_") || blocksReadersOf(problem, topics),
+    ) ?? [];
   return (
     <Page title="MQTT">
       {problems.length > 0 && <Problems problems={problems} isLinked={false} />}
@@ -97,7 +107,11 @@ const Totals = (summary: MqttSummary) => (
   <Figures
     figures={[
       { name: "Online", value: formatCount(summary.online), more: `${formatCount(summary.offline)} offline` },
-      { name: "Subscriptions", value: formatCount(summary.subscriptions), more: plural(summary.sharedGroups, "shared group") },
+      {
+        name: "Subscriptions",
+        value: formatCount(summary.subscriptions),
+        more: plural(summary.sharedGroups, "shared group"),
+      },
       {
         name: "Backlog",
         value: formatCount(summary.backlog),
@@ -120,8 +134,15 @@ function Lists(summary: MqttSummary) {
   return (
     <>
       <div class="toolbar">
-        <Choice label="List" options={TABS} value={tab} onChange={(value) => navigate(withQuery("/mqtt", { tab: value }))} />
-        {tab === "clients" && <Choice label="State" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />}
+        <Choice
+          label="List"
+          options={TABS}
+          value={tab}
+          onChange={(value) => navigate(withQuery("/mqtt", { tab: value }))}
+        />
+        {tab === "clients" && (
+          <Choice label="State" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />
+        )}
       </div>
       {tab === "clients" && (
         <PagedTable<MqttClient, MqttPage<MqttClient>>
@@ -157,6 +178,8 @@ function Lists(summary: MqttSummary) {
 const Dropped = ({ dropped }: MqttSummary) => (
   <>
     <p class="muted">{dropped.length === 0 ? "No" : "These"} messages were dropped since the brokers started.</p>
-    {dropped.length > 0 && <Table label="Dropped messages" columns={DROPPED_COLUMNS} rows={dropped} keyOf={({ reason }) => reason} />}
+    {dropped.length > 0 && (
+      <Table label="Dropped messages" columns={DROPPED_COLUMNS} rows={dropped} keyOf={({ reason }) => reason} />
+    )}
   </>
 );

@@ -39,7 +39,11 @@ export function Retained() {
   return (
     <>
       <div class="toolbar">
-        <Filter label="MQTT filter, such as sensors/#" value={filter} onChange={(value) => changeQuery({ filter: value })} />
+        <Filter
+          label="MQTT filter, such as sensors/#"
+          value={filter}
+          onChange={(value) => changeQuery({ filter: value })}
+        />
       </div>
       <Pages key={filter} filter={filter} />
     </>
@@ -55,9 +59,17 @@ function Pages({ filter }: { readonly filter: string }) {
       {({ items, next }) => (
         <>
           {items.length > 0 && (
-            <Table label="Retained messages" columns={COLUMNS} rows={items} keyOf={({ name }) => name} href={({ name }) => mqttLink("message", name)} />
+            <Table
+              label="Retained messages"
+              columns={COLUMNS}
+              rows={items}
+              keyOf={({ name }) => name}
+              href={({ name }) => mqttLink("message", name)}
+            />
           )}
-          {items.length === 0 && <p class="empty">No retained messages found{(next ?? after) !== undefined && " on this page"}.</p>}
+          {items.length === 0 && (
+            <p class="empty">No retained messages found{(next ?? after) !== undefined && " on this page"}.</p>
+          )}
           <TokenPages tokens={tokens} next={next} />
         </>
       )}

@@ -12,14 +12,21 @@ export class HalfBackupCalls {
 
   async *exportHalfMessages(partition: BackupPartition, capture: number): AsyncGenerator<Buffer> {
     for (let position = 0; ; ) {
-      const { page, nextPosition } = await this.#leaders.transfer(partition, backupService.ExportHalfMessages, { partition, capture, position });
+      const { page, nextPosition } = await this.#leaders.transfer(partition, backupService.ExportHalfMessages, {
+        partition,
+        capture,
+        position,
+      });
       yield page;
       if (nextPosition === 0) return;
       position = nextPosition;
     }
   }
 
-  async restoreHalfMessages(partition: BackupPartition, page: { readonly page: Buffer; readonly number: number; readonly untilMs: number }): Promise<void> {
+  async restoreHalfMessages(
+    partition: BackupPartition,
+    page: { readonly page: Buffer; readonly number: number; readonly untilMs: number },
+  ): Promise<void> {
     await this.#leaders.transfer(partition, backupService.RestoreHalfMessages, { partition, ...page });
   }
 }

@@ -24,7 +24,10 @@ export interface HalfMessage {
 }
 
 export interface HalfMessageCounts {
-  /** Up to 1,000 topics with half messages, those with the most dead ones first. `oldestAgeMs` is the age of the oldest undecided message, or 0. */
+  /**
+   * Up to 1,000 topics with half messages, those with the most dead ones first. `oldestAgeMs` is the age of the oldest
+   * undecided message, or 0.
+   */
   readonly topics: readonly {
     readonly topic: string;
     readonly undecided: number;
@@ -51,7 +54,10 @@ export interface HalfMessagePage {
   readonly nextPageToken: string | undefined;
 }
 
-/** Lists and decides the half messages of RocketMQ producers, from feature level 9 on. `Quire.halfMessages` returns this object. */
+/**
+ * Lists and decides the half messages of RocketMQ producers, from feature level 9 on. `Quire.halfMessages` returns this
+ * object.
+ */
 export class HalfMessages {
   readonly #calls: Calls;
   readonly #adminTimeoutMs: number;
@@ -64,29 +70,52 @@ export class HalfMessages {
 
   /** Counts the half messages of the topics that the user may see. The numbers are about a second old. */
   async count(limits: CallLimits = {}): Promise<HalfMessageCounts> {
-    const { topics, unreportedBrokers } = await this.#calls.callUpgraded(transactionService.CountHalfMessages, {}, limits);
+    const { topics, unreportedBrokers } = await this.#calls.callUpgraded(
+      transactionService.CountHalfMessages,
+      {},
+      limits,
+    );
     return { topics, unreportedBrokers };
   }
 
-  /** Returns a page, ordered by partition and transaction id. @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_PAGE_TOKEN */
+  /**
+   * Returns a page, ordered by partition and transaction id.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_PAGE_TOKEN
+   */
   async list(topic: string, options: ListHalfMessagesOptions = {}): Promise<HalfMessagePage> {
     checkNames("list", options, ["state", "pageSize", "pageToken", "timeoutMs", "signal"]);
     const { state, pageSize, pageToken, ...limits } = options;
-    const { messages, nextPageToken } = await this.#calls.callUpgraded(transactionService.ListHalfMessages, { topic, state, pageSize, pageToken }, limits);
+    const { messages, nextPageToken } = await this.#calls.callUpgraded(
+      transactionService.ListHalfMessages,
+      { topic, state, pageSize, pageToken },
+      limits,
+    );
     return { messages: messages as readonly HalfMessage[], nextPageToken: nextPageToken || undefined };
   }
 
-  /** Appends the message to its topic, once. @throws QuireError HALF_MESSAGE_NOT_FOUND; HALF_MESSAGE_DECIDED if it was discarded */
+  /**
+   * Appends the message to its topic, once.
+   *
+   * @throws QuireError HALF_MESSAGE_NOT_FOUND; HALF_MESSAGE_DECIDED if it was discarded
+   */
   commit(topic: string, transactionId: string, limits: CallLimits = {}): Promise<void> {
     return this.#decide({ topic, transactionId, outcome: "committed" }, limits);
   }
 
-  /** Rolls the message back, so that it is never delivered. @throws QuireError HALF_MESSAGE_NOT_FOUND; HALF_MESSAGE_DECIDED if it was committed */
+  /**
+   * Rolls the message back, so that it is never delivered.
+   *
+   * @throws QuireError HALF_MESSAGE_NOT_FOUND; HALF_MESSAGE_DECIDED if it was committed
+   */
   discard(topic: string, transactionId: string, limits: CallLimits = {}): Promise<void> {
     return this.#decide({ topic, transactionId, outcome: "discarded" }, limits);
   }
 
   async #decide(request: Record<"topic" | "transactionId" | "outcome", string>, limits: CallLimits): Promise<void> {
-    await this.#calls.callUpgraded(transactionService.DecideHalfMessage, request, { timeoutMs: this.#adminTimeoutMs, ...limits });
+    await this.#calls.callUpgraded(transactionService.DecideHalfMessage, request, {
+      timeoutMs: this.#adminTimeoutMs,
+      ...limits,
+    });
   }
 }

@@ -1,2 +1,8 @@
 /** The types that the package exports for RocketMQ. */
-export type { HalfMessage, HalfMessageCounts, HalfMessagePage, HalfMessages, ListHalfMessagesOptions } from "./half-messages.js";
+export type {
+  HalfMessage,
+  HalfMessageCounts,
+  HalfMessagePage,
+  HalfMessages,
+  ListHalfMessagesOptions,
+} from "./half-messages.js";

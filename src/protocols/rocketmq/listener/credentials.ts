@@ -1,4 +1,7 @@
-/** The login of RocketMQ clients: each call names an access key, and carries an HMAC-SHA1 of its header `x-mq-date-time`. */
+/**
+ * The login of RocketMQ clients: each call names an access key, and carries an HMAC-SHA1 of its header
+ * `x-mq-date-time`.
+ */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { QuireError } from "../../../base/errors.js";
 import type { ActiveCall } from "../../../server/listener/grpc/active-call.js";
@@ -6,13 +9,17 @@ import type { SignedCredentials } from "../../../server/security/logins/login.js
 import type { LoginMessages } from "../../../server/security/logins/login-policy.js";
 
 export const LOGIN_MESSAGES: LoginMessages = {
-  credentialsRequired: 'this broker requires a login; give the client an access key and its secret, which "quire token create --access-key" prints',
+  credentialsRequired:
+    "this broker requires a login; " +
+    'give the client an access key and its secret, which "quire token create --access-key" prints',
   encryptionRequired:
-    "this broker accepts access keys only on connections with TLS; enable TLS in the client and set tls.certFile on the brokers, or set auth.allowPlaintext",
+    "this broker accepts access keys only on connections with TLS; " +
+    "enable TLS in the client and set tls.certFile on the brokers, or set auth.allowPlaintext",
 };
 
 /** The Go and C++ clients append `/REGION/SERVICE` to the access key. */
-const AUTHORIZATION = /^MQv2-HMAC-SHA1 Credential=([^,/]+)(?:\/[^,]*)?, ?SignedHeaders=x-mq-date-time, ?Signature=([0-9a-fA-F]{40})$/;
+const AUTHORIZATION =
+  /^MQv2-HMAC-SHA1 Credential=([^,/]+)(?:\/[^,]*)?, ?SignedHeaders=x-mq-date-time, ?Signature=([0-9a-fA-F]{40})$/;
 /** The Python and Go clients also sign when their credentials are empty. */
 const WITHOUT_KEY = /^MQv2-HMAC-SHA1 Credential=[,/]/;
 /** The Rust client writes RFC 3339, and the others the basic format of ISO 8601. */
@@ -25,10 +32,14 @@ export function secretOf({ headers }: Pick<ActiveCall, "headers">): (() => Signe
   return () => {
     const [, id, signature] = AUTHORIZATION.exec(authorization) ?? [];
     if (id === undefined || signature === undefined) {
-      throw malformed("authorization", '"MQv2-HMAC-SHA1 Credential=ACCESS_KEY, SignedHeaders=x-mq-date-time, Signature=" and 40 hexadecimal digits');
+      throw malformed(
+        "authorization",
+        '"MQv2-HMAC-SHA1 Credential=ACCESS_KEY, SignedHeaders=x-mq-date-time, Signature=" and 40 hexadecimal digits',
+      );
     }
     const dateTime = headers.get("x-mq-date-time")[0]?.toString() ?? "";
-    const isSignedWith = (secret: string): boolean => timingSafeEqual(createHmac("sha1", secret).update(dateTime).digest(), Buffer.from(signature, "hex"));
+    const isSignedWith = (secret: string): boolean =>
+      timingSafeEqual(createHmac("sha1", secret).update(dateTime).digest(), Buffer.from(signature, "hex"));
     return { kind: "token", id, signedMs: parseDateTime(dateTime), isSignedWith };
   };
 }
@@ -40,4 +51,5 @@ function parseDateTime(text: string): number {
 }
 
 /** The message leaves out the value, because it reaches the audit log and may hold a secret. */
-const malformed = (header: string, form: string): QuireError => new QuireError("CREDENTIALS_REFUSED", `the header ${header} is malformed; send ${form}`);
+const malformed = (header: string, form: string): QuireError =>
+  new QuireError("CREDENTIALS_REFUSED", `the header ${header} is malformed; send ${form}`);

@@ -4,7 +4,14 @@ import type { Logger, Metrics } from "../../../base/ports.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import type { Consumers } from "./consume/consumers.js";
-import type { Init, Proto, ReceiveMessageRequest, ReceiveMessageResponse, TelemetryCommand, UnaryName } from "./messages.js";
+import type {
+  Init,
+  Proto,
+  ReceiveMessageRequest,
+  ReceiveMessageResponse,
+  TelemetryCommand,
+  UnaryName,
+} from "./messages.js";
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
@@ -24,7 +31,10 @@ export interface RocketmqEdge {
   readonly consumers: Consumers;
 }
 
-/** A call that has passed the login. Its handler checks permissions and charges quotas. The signal is aborted at every end, also after a success. */
+/**
+ * A call that has passed the login. Its handler checks permissions and charges quotas. The signal is aborted at every
+ * end, also after a success.
+ */
 export type RocketmqCall = SessionCall & {
   /** The header `x-mq-client-id`, which is unique for each client object. Never empty. */
   readonly clientId: string;
@@ -48,13 +58,21 @@ export interface Received {
   undelivered(): void;
 }
 
-export type ReceiveHandler = (edge: RocketmqEdge, request: ReceiveMessageRequest, call: RocketmqCall) => Promise<Received>;
+export type ReceiveHandler = (
+  edge: RocketmqEdge,
+  request: ReceiveMessageRequest,
+  call: RocketmqCall,
+) => Promise<Received>;
 
 /** Drops the command and returns false if the client lags or the stream has ended. */
 export type SendCommand = (command: Init<TelemetryCommand>) => boolean;
 
 /** The returned function gets the client's commands one at a time. A rejection ends the stream with its status. */
-export type TelemetryHandler = (edge: RocketmqEdge, call: RocketmqCall, send: SendCommand) => (command: TelemetryCommand) => Promise<void>;
+export type TelemetryHandler = (
+  edge: RocketmqEdge,
+  call: RocketmqCall,
+  send: SendCommand,
+) => (command: TelemetryCommand) => Promise<void>;
 
 export type RocketmqHandlers = { readonly [Name in UnaryName]?: UnaryHandler<Name> } & {
   readonly ReceiveMessage?: ReceiveHandler;

@@ -15,7 +15,8 @@ const ofTags = new Map<string, Filter | undefined>();
 const ofSql = new Map<string, Filter | undefined>();
 
 /**
- * Returns the filter in normal form, or undefined for all messages. Spaces, the case of keywords and the order of tags do not change the result.
+ * Returns the filter in normal form, or undefined for all messages. Spaces, the case of keywords and the order of tags
+ * do not change the result.
  *
  * @throws Refusal ILLEGAL_FILTER_EXPRESSION
  */

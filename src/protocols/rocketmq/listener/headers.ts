@@ -1,6 +1,6 @@
 /**
- * The headers that hold the system properties of a message, as text. Writers of other protocols may set them, for example to tag a record. The broker
- * therefore trusts none of them, and checks each before a client gets it.
+ * The headers that hold the system properties of a message, as text. Writers of other protocols may set them, for
+ * example to tag a record. The broker therefore trusts none of them, and checks each before a client gets it.
  */
 export const RocketmqHeader = {
   id: "rocketmq-message-id",

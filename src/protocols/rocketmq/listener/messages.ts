@@ -1,6 +1,6 @@
 /**
- * The messages of `apache.rocketmq.v2`, decoded by the rules in wire/messages/messages.ts. The build generates their types from the files in proto/.
- * A message to the client is an `Init`, in which every field may be left out.
+ * The messages of `apache.rocketmq.v2`, decoded by the rules in wire/messages/messages.ts. The build generates their
+ * types from the files in proto/. A message to the client is an `Init`, in which every field may be left out.
  */
 
 import type { MethodDescriptor } from "../../../wire/descriptors.js";
@@ -49,8 +49,13 @@ export type UnaryName =
   | "SyncLiteSubscription"
   | "UpdateOffset";
 
-export type MessagingService = { readonly [Name in UnaryName]: UnaryMethod<Proto<`${Name}Request`>, Proto<`${Name}Response`>> } & {
-  readonly [Name in "ReceiveMessage" | "PullMessage"]: ServerStreamMethod<Proto<`${Name}Request`>, Proto<`${Name}Response`>>;
+export type MessagingService = {
+  readonly [Name in UnaryName]: UnaryMethod<Proto<`${Name}Request`>, Proto<`${Name}Response`>>;
+} & {
+  readonly [Name in "ReceiveMessage" | "PullMessage"]: ServerStreamMethod<
+    Proto<`${Name}Request`>,
+    Proto<`${Name}Response`>
+  >;
 } & { readonly Telemetry: BidiMethod<TelemetryCommand, TelemetryCommand> };
 
 const schema = { services, types };
@@ -66,6 +71,8 @@ function codecsOf(_service: string, _method: string, descriptor: MethodDescripto
   };
 }
 
-const methods = service<MessagingService>("apache.rocketmq.v2.MessagingService", {}, (name) => generatedMethods(name, codecsOf, schema));
+const methods = service<MessagingService>("apache.rocketmq.v2.MessagingService", {}, (name) =>
+  generatedMethods(name, codecsOf, schema),
+);
 /** The `contentPath` is `messages.body`. */
 export const messagingService = { ...methods, SendMessage: { ...methods.SendMessage, contentPath: [1, 4] } };

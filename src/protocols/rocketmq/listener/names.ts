@@ -1,6 +1,7 @@
 /**
- * Maps RocketMQ's names to Quire's. Clients refuse dots, and Quire refuses `%` and `|`, so `%` stands for a dot and `|` becomes `_7C`. A namespace is a
- * prefix, also of dead-letter topics, so that one access rule covers it. Several spellings can name one topic, so permissions apply to the result.
+ * Maps RocketMQ's names to Quire's. Clients refuse dots, and Quire refuses `%` and `|`, so `%` stands for a dot and `|`
+ * becomes `_7C`. A namespace is a prefix, also of dead-letter topics, so that one access rule covers it. Several
+ * spellings can name one topic, so permissions apply to the result.
  */
 import { limits } from "../../../base/limits.js";
 import { isTopicName } from "../../../base/names.js";
@@ -13,7 +14,8 @@ type Given = Resource | null | undefined;
 const DEAD_LETTERS = "%DLQ%";
 
 const escaped = (name: string): string => name.replaceAll("%", ".").replaceAll("|", "_7C");
-const prefixOf = (resource: Given): string => (resource?.resourceNamespace ? `${escaped(resource.resourceNamespace)}.` : "");
+const prefixOf = (resource: Given): string =>
+  resource?.resourceNamespace ? `${escaped(resource.resourceNamespace)}.` : "";
 
 /** @throws Refusal ILLEGAL_TOPIC */
 export const topicOf = (topic: Given): string => nameOf(topic, "topic", Code.ILLEGAL_TOPIC);
@@ -25,7 +27,10 @@ export const groupOf = (group: Given): string => nameOf(group, "consumer group",
 export const deadLetterTopicOf = (group: Given): string =>
   nameOf(group && { ...group, name: DEAD_LETTERS + group.name }, "dead-letter topic", Code.ILLEGAL_CONSUMER_GROUP);
 
-/** Returns the name by which a client in the namespace of `neighbour` reaches a topic. A topic outside the namespace keeps its whole name. */
+/**
+ * Returns the name by which a client in the namespace of `neighbour` reaches a topic. A topic outside the namespace
+ * keeps its whole name.
+ */
 export function clientNameOf(topic: string, neighbour: Resource): string {
   const prefix = prefixOf(neighbour);
   return topic
@@ -41,5 +46,9 @@ function nameOf(resource: Given, what: string, code: Code): string {
   const mapped = isShort ? prefixOf(resource) + escaped(name.startsWith(DEAD_LETTERS) ? name.slice(1) : name) : "";
   if (isTopicName(mapped)) return mapped;
   const given = shown(name) + (resourceNamespace ? ` in the namespace ${shown(resourceNamespace)}` : "");
-  throw new Refusal(code, `${given} cannot name a ${what}; use up to ${limits.topicNameLength} characters from A-Z a-z 0-9 % | _ -, including the namespace`);
+  throw new Refusal(
+    code,
+    `${given} cannot name a ${what}; ` +
+      `use up to ${limits.topicNameLength} characters from A-Z a-z 0-9 % | _ -, including the namespace`,
+  );
 }

@@ -1,6 +1,7 @@
 /**
- * A delayed message has a job id, which its partition keeps until the delivery time. A recall appends a record that cancels the job with this id. The id has
- * a prefix and the delivery time, so an invented handle reaches only messages that still wait. A handle has no topic id, so it also works in a copy.
+ * A delayed message has a job id, which its partition keeps until the delivery time. A recall appends a record that
+ * cancels the job with this id. The id has a prefix and the delivery time, so an invented handle reaches only messages
+ * that still wait. A handle has no topic id, so it also works in a copy.
  */
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../base/errors.js";
@@ -19,22 +20,35 @@ const HANDLE = /^(\d{1,5}):(rocketmq:([1-9]\d{0,14}):[0-9a-f]{1,8}:(.+))$/s;
 const MARGIN_MS = 30_000;
 
 /**
- * The id also deduplicates the retries of a producer, which has a handle only for its last attempt. Clients in containers can generate equal message ids, so
- * the body counts too.
+ * The id also deduplicates the retries of a producer, which has a handle only for its last attempt. Clients in
+ * containers can generate equal message ids, so the body counts too.
  */
-export const recallableJob = (messageId: string, deliverAtMs: number, body: Buffer, nowMs: number): Partial<JobOptions> => ({
+export const recallableJob = (
+  messageId: string,
+  deliverAtMs: number,
+  body: Buffer,
+  nowMs: number,
+): Partial<JobOptions> => ({
   deliverAtMs,
   jobId: `rocketmq:${deliverAtMs}:${crc32(body).toString(16)}:${messageId}`,
   deduplicateMs: Math.min(Math.max(0, Math.ceil(deliverAtMs - nowMs)) + MARGIN_MS, queueLimits.delayMs),
 });
 
-export const recallHandleOf = (partition: number, job: JobOptions | null | undefined): string => (job?.jobId ? `${partition}:${job.jobId}` : "");
+export const recallHandleOf = (partition: number, job: JobOptions | null | undefined): string =>
+  job?.jobId ? `${partition}:${job.jobId}` : "";
 
-export const recallMessage: UnaryHandler<"RecallMessage"> = async ({ routing }, { topic: resource, recallHandle }, call) => {
+export const recallMessage: UnaryHandler<"RecallMessage"> = async (
+  { routing },
+  { topic: resource, recallHandle },
+  call,
+) => {
   const topic = topicOf(resource);
   const [, partition, jobId, deliverAtMs, messageId] = HANDLE.exec(recallHandle) ?? [];
   if (jobId === undefined || messageId === undefined) {
-    throw new Refusal(Code.BAD_REQUEST, `${shown(recallHandle)} is no recall handle; use the one in the receipt of a delayed message`);
+    throw new Refusal(
+      Code.BAD_REQUEST,
+      `${shown(recallHandle)} is no recall handle; use the one in the receipt of a delayed message`,
+    );
   }
   const settings = routing.view.topic(topic)?.settings;
   const record = {

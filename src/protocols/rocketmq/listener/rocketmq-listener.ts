@@ -62,7 +62,11 @@ export function rocketmqListener(
       call.clientId = clientIdIn(call.headers);
     },
   });
-  const consumers = createConsumers({ routing, stopped: listener.stopped, whenDisconnected: listener.live.whenDisconnected });
+  const consumers = createConsumers({
+    routing,
+    stopped: listener.stopped,
+    whenDisconnected: listener.live.whenDisconnected,
+  });
   const edge: RocketmqEdge = { routing, logger, metrics, settings, consumers };
   const served = Object.entries(messagingService).map(([name, { path, requestStream, responseStream }]) => {
     const method = { name, listener, edge, count: counterOf(metrics, name) };
@@ -77,7 +81,8 @@ export function rocketmqListener(
 const notImplemented = (name: string) => (): never => {
   throw new Refusal(
     Code.NOT_IMPLEMENTED,
-    `Quire does not serve ${name}: it has no pull consumers and no lite topics; use a simple consumer or a push consumer`,
+    `Quire does not serve ${name}: it has no pull consumers and no lite topics; ` +
+      "use a simple consumer or a push consumer",
   );
 };
 
@@ -88,7 +93,13 @@ function counterOf(metrics: Metrics, method: string): Method["count"] {
   return (answer) => {
     const code = answer?.status?.code ?? Code.OK;
     if (!counters.has(code))
-      counters.set(code, metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_requests_total", { method, code: CODE_NAMES.get(code) ?? "" }));
+      counters.set(
+        code,
+        metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_requests_total", {
+          method,
+          code: CODE_NAMES.get(code) ?? "",
+        }),
+      );
     counters.get(code)?.add();
   };
 }
@@ -111,21 +122,31 @@ function serveUnary(
   );
 }
 
-/** A client that does not read its responses gets no further messages, so that they go to other consumers and cost no memory. */
+/**
+ * A client that does not read its responses gets no further messages, so that they go to other consumers and cost no
+ * memory.
+ */
 function serveReceive(
   { listener: { calls, unsent }, edge, count }: Method,
   handle: ReceiveHandler,
 ): handleServerStreamingCall<ReceiveMessageRequest, ReceiveMessageResponse> {
   return (grpcCall) => {
     const { metadata } = grpcCall;
-    const answer = async (stream: ServerStream<ReceiveMessageResponse>, request: ReceiveMessageRequest): Promise<void> => {
+    const answer = async (
+      stream: ServerStream<ReceiveMessageResponse>,
+      request: ReceiveMessageRequest,
+    ): Promise<void> => {
       const call = { ...stream.session, clientId: clientIdIn(metadata), sentAt: sentAtIn(metadata) };
       const { address } = call.caller;
-      if (!unsent.hasRoom(address)) await new Promise<void>((resume) => onAbort(call.signal, unsent.whenRoom(address, resume)));
+      if (!unsent.hasRoom(address))
+        await new Promise<void>((resume) => onAbort(call.signal, unsent.whenRoom(address, resume)));
       const received = await handle(edge, withNamespace(request, metadata), call);
       if (stream.hasEnded || !unsent.hasRoom(address)) {
         received.undelivered();
-        throw new QuireError("THROTTLED", "earlier responses on this connection are unread; read them, and then receive again");
+        throw new QuireError(
+          "THROTTLED",
+          "earlier responses on this connection are unread; read them, and then receive again",
+        );
       }
       let bytes = 0;
       for (const response of received.responses) {
@@ -144,14 +165,18 @@ function serveReceive(
   };
 }
 
-function serveTelemetry({ listener, edge }: Method, open: TelemetryHandler): handleBidiStreamingCall<TelemetryCommand, Init<TelemetryCommand>> {
+function serveTelemetry(
+  { listener, edge }: Method,
+  open: TelemetryHandler,
+): handleBidiStreamingCall<TelemetryCommand, Init<TelemetryCommand>> {
   return (grpcCall) =>
     listener.calls.bidi<TelemetryCommand, Init<TelemetryCommand>>((stream) => {
       const { metadata } = grpcCall;
       let isHandling = false;
       let isHalfClosed = false;
       // The next command waits until its answer has room.
-      const proceed = (): void => (isHalfClosed && !isHandling ? stream.end() : stream.read(!isHandling && stream.writable));
+      const proceed = (): void =>
+        isHalfClosed && !isHandling ? stream.end() : stream.read(!isHandling && stream.writable);
       const handleOne = async (command: TelemetryCommand): Promise<void> => {
         isHandling = true;
         proceed();
@@ -159,7 +184,8 @@ function serveTelemetry({ listener, edge }: Method, open: TelemetryHandler): han
         isHandling = false;
         proceed();
       };
-      const receive = (command: TelemetryCommand): void => void handleOne(command).catch((thrown: unknown) => stream.fail(thrown));
+      const receive = (command: TelemetryCommand): void =>
+        void handleOne(command).catch((thrown: unknown) => stream.fail(thrown));
       const halfClosed = (): void => {
         isHalfClosed = true;
         proceed();
@@ -167,7 +193,14 @@ function serveTelemetry({ listener, edge }: Method, open: TelemetryHandler): han
       stream.serve({ receive, halfClosed, writable: proceed, closed() {} }, UNSENT_COMMAND_BYTES_MAX);
       const handle = open(edge, { ...stream.session, clientId: clientIdIn(metadata) }, (command) => {
         if (!stream.writable) return false;
-        stream.write(command, bytesOf("recoverOrphanedTransactionCommand" in command ? command.recoverOrphanedTransactionCommand?.message : undefined));
+        stream.write(
+          command,
+          bytesOf(
+            "recoverOrphanedTransactionCommand" in command
+              ? command.recoverOrphanedTransactionCommand?.message
+              : undefined,
+          ),
+        );
         return true;
       });
     })(grpcCall);

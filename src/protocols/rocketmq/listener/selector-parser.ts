@@ -5,7 +5,14 @@ import { type Condition, ConditionParser, type Operator } from "../../../base/fi
 import { RocketmqHeader, SYSTEM_PROPERTIES } from "./headers.js";
 
 const SPACE_AND_COMMENTS = /(?:\s|--[^\n\r]*|\/\*.*?\*\/)*/sy;
-const MIRRORED: Readonly<Record<Operator, Operator>> = { "=": "=", "<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<=" };
+const MIRRORED: Readonly<Record<Operator, Operator>> = {
+  "=": "=",
+  "<>": "<>",
+  "<": ">",
+  "<=": ">=",
+  ">": "<",
+  ">=": "<=",
+};
 
 const not = (part: Condition): Condition => ({ kind: "not", part });
 export const oneOf = (name: string, texts: readonly string[]): Condition => ({
@@ -21,12 +28,17 @@ const NEVER = not(ALWAYS);
 const isBoolean = ({ kind, value }: Token): boolean => kind === "sign" && (value === "TRUE" || value === "FALSE");
 const isLiteral = (token: Token): boolean => token.kind === "number" || token.kind === "text" || isBoolean(token);
 
-/** Drops the suffix of `5L`. LIKE and ESCAPE are names in RocketMQ, so they are keywords only before a text, where no name can be. */
+/**
+ * Drops the suffix of `5L`. LIKE and ESCAPE are names in RocketMQ, so they are keywords only before a text, where no
+ * name can be.
+ */
 function selectorTokens(source: FilterText): Token[] {
   return conditionTokens(source, SPACE_AND_COMMENTS).flatMap((token, at, tokens): Token | [] => {
     const written = source.text.slice(token.start, token.end);
     if (/^L$/i.test(written) && tokens[at - 1]?.kind === "number" && tokens[at - 1]?.end === token.start) return [];
-    return /^(LIKE|ESCAPE)$/i.test(written) && tokens[at + 1]?.kind !== "text" ? { ...token, kind: "name", value: written } : token;
+    return /^(LIKE|ESCAPE)$/i.test(written) && tokens[at + 1]?.kind !== "text"
+      ? { ...token, kind: "name", value: written }
+      : token;
   });
 }
 
@@ -44,15 +56,18 @@ export class SelectorParser extends ConditionParser {
     if (!isLiteral(this.next)) return super.test();
     const left = this.advance();
     const operator = this.operator();
-    if (operator === undefined) return isBoolean(left) ? (left.value === "TRUE" ? ALWAYS : NEVER) : this.expected("one of = <> < <= > >=");
-    if (this.next.kind !== left.kind || !isLiteral(this.next)) return this.compared(this.name(), MIRRORED[operator], left);
+    if (operator === undefined)
+      return isBoolean(left) ? (left.value === "TRUE" ? ALWAYS : NEVER) : this.expected("one of = <> < <= > >=");
+    if (this.next.kind !== left.kind || !isLiteral(this.next))
+      return this.compared(this.name(), MIRRORED[operator], left);
     const right = this.advance();
     const [a, b] = left.kind === "number" ? [Number(left.value), Number(right.value)] : [left.value, right.value];
     return operator.includes(a < b ? "<" : a > b ? ">" : "=") ? ALWAYS : NEVER;
   }
 
   protected override name(): string {
-    if (this.next.value === "__SHARDINGKEY") this.refuse(this.next, "reads the message group", "send the group in a property too, and compare that");
+    if (this.next.value === "__SHARDINGKEY")
+      this.refuse(this.next, "reads the message group", "send the group in a property too, and compare that");
     const name = super.name();
     return SYSTEM_PROPERTIES.get(name) ?? name;
   }
@@ -65,7 +80,8 @@ export class SelectorParser extends ConditionParser {
   }
 
   protected override membership(name: string): Condition {
-    if (this.next.kind !== "name" || !/^(CONTAINS|STARTSWITH|ENDSWITH)$/i.test(this.next.value)) return super.membership(name);
+    if (this.next.kind !== "name" || !/^(CONTAINS|STARTSWITH|ENDSWITH)$/i.test(this.next.value))
+      return super.membership(name);
     const word = this.advance().value.toUpperCase();
     const text = Buffer.from(this.pattern().value);
     const parts = [...(word === "STARTSWITH" ? [] : [ANY_TEXT]), ...text, ...(word === "ENDSWITH" ? [] : [ANY_TEXT])];

@@ -17,7 +17,10 @@ const MESSAGES_MAX = 4_096;
 
 const isHalf = ({ systemProperties }: Message): boolean => systemProperties?.messageType === MessageType.TRANSACTION;
 
-/** One bad message refuses the whole request. The client's queue is ignored, because each language hashes message groups differently. */
+/**
+ * One bad message refuses the whole request. The client's queue is ignored, because each language hashes message groups
+ * differently.
+ */
 export const sendMessage: UnaryHandler<"SendMessage"> = async (edge, { messages }, call) => {
   const { routing } = edge;
   let topic: string;
@@ -41,17 +44,28 @@ export const sendMessage: UnaryHandler<"SendMessage"> = async (edge, { messages 
 function commonTopic(messages: readonly Message[]): string {
   const { length } = messages;
   if (length === 0 || length > MESSAGES_MAX) {
-    throw new Refusal(length === 0 ? Code.MESSAGE_CORRUPTED : Code.PAYLOAD_TOO_LARGE, `the request has ${length} messages; send 1 to ${MESSAGES_MAX}`);
+    throw new Refusal(
+      length === 0 ? Code.MESSAGE_CORRUPTED : Code.PAYLOAD_TOO_LARGE,
+      `the request has ${length} messages; send 1 to ${MESSAGES_MAX}`,
+    );
   }
   const topic = topicOf(messages[0]?.topic);
   if (length === 1) return topic;
-  if (messages.some(isHalf)) throw new Refusal(Code.BAD_REQUEST, "a batch contains a transactional message; send that message alone");
+  if (messages.some(isHalf))
+    throw new Refusal(Code.BAD_REQUEST, "a batch contains a transactional message; send that message alone");
   const other = messages.find((message) => topicOf(message.topic) !== topic);
   if (other === undefined) return topic;
-  throw new Refusal(Code.MESSAGE_CORRUPTED, `a batch has messages for ${topic} and ${topicOf(other.topic)}; send one batch for each topic`);
+  throw new Refusal(
+    Code.MESSAGE_CORRUPTED,
+    `a batch has messages for ${topic} and ${topicOf(other.topic)}; send one batch for each topic`,
+  );
 }
 
-function recordsOf({ view, writer, time }: RocketmqRouting, topic: string, messages: readonly Message[]): PlainRecord[] {
+function recordsOf(
+  { view, writer, time }: RocketmqRouting,
+  topic: string,
+  messages: readonly Message[],
+): PlainRecord[] {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
   const options = { nowMs: time.now().latestMs, bodyBytesMax: recordBytesMax };
   let bytes = 0;
@@ -59,11 +73,18 @@ function recordsOf({ view, writer, time }: RocketmqRouting, topic: string, messa
     const record = recordOf(message, options);
     bytes += record.value?.length ?? 0;
     if (bytes <= batchBytesMax) return record;
-    throw new Refusal(Code.PAYLOAD_TOO_LARGE, `the bodies take more than ${batchBytesMax} bytes (produce.batchBytesMax); send fewer messages at a time`);
+    throw new Refusal(
+      Code.PAYLOAD_TOO_LARGE,
+      `the bodies take more than ${batchBytesMax} bytes (produce.batchBytesMax); send fewer messages at a time`,
+    );
   });
 }
 
-function responseOf(parts: readonly WrittenPart[], messages: readonly Message[], records: readonly PlainRecord[]): SendMessageResponse {
+function responseOf(
+  parts: readonly WrittenPart[],
+  messages: readonly Message[],
+  records: readonly PlainRecord[],
+): SendMessageResponse {
   const failed = parts.filter(({ outcome }) => outcome instanceof QuireError);
   if (failed.length === parts.length) throw failed[0]?.outcome;
   const entries: Init<SendResultEntry>[] = new Array(messages.length);
@@ -71,8 +92,20 @@ function responseOf(parts: readonly WrittenPart[], messages: readonly Message[],
     positions.forEach((position, at) => {
       const messageId = messages[position]?.systemProperties?.messageId;
       if (outcome instanceof QuireError) entries[position] = { status: statusOf(outcome), messageId };
-      else entries[position] = { status: OK, messageId, offset: outcome.baseOffset + at, recallHandle: recallHandleOf(partition, records[position]?.job) };
+      else
+        entries[position] = {
+          status: OK,
+          messageId,
+          offset: outcome.baseOffset + at,
+          recallHandle: recallHandleOf(partition, records[position]?.job),
+        };
     });
   }
-  return { status: failed.length === 0 ? OK : { code: Code.MULTIPLE_RESULTS, message: "some messages have failed; see the status of each entry" }, entries };
+  return {
+    status:
+      failed.length === 0
+        ? OK
+        : { code: Code.MULTIPLE_RESULTS, message: "some messages have failed; see the status of each entry" },
+    entries,
+  };
 }

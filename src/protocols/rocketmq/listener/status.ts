@@ -46,5 +46,8 @@ const BY_STATUS: Partial<Record<GrpcStatusName, Code>> = {
 export function statusOf(thrown: unknown): Status {
   if (thrown instanceof Refusal) return { code: thrown.code, message: thrown.message };
   const { reason, status, retry, message } = toQuireError(thrown);
-  return { code: BY_REASON[reason] ?? BY_STATUS[status] ?? (retry === "never" ? Code.BAD_REQUEST : Code.HA_NOT_AVAILABLE), message };
+  return {
+    code: BY_REASON[reason] ?? BY_STATUS[status] ?? (retry === "never" ? Code.BAD_REQUEST : Code.HA_NOT_AVAILABLE),
+    message,
+  };
 }

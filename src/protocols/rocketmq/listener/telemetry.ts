@@ -8,7 +8,10 @@ import { Code, OK, Refusal } from "./status.js";
 import { attachProducer } from "./transactions.js";
 
 /** The Java client throws unless a producer's back-off is exponential. */
-const SEND_BACKOFF = { maxAttempts: 3, exponentialBackoff: { initial: protoTimeOf(100), max: protoTimeOf(1_000), multiplier: 2 } } as const;
+const SEND_BACKOFF = {
+  maxAttempts: 3,
+  exponentialBackoff: { initial: protoTimeOf(100), max: protoTimeOf(1_000), multiplier: 2 },
+} as const;
 /** The broker keeps the topics of a producer while its stream lasts. */
 const TOPICS_MAX = 10_000;
 
@@ -22,11 +25,21 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
     // A client's other commands answer questions that Quire never asks.
     if (command.command !== "settings" || call.signal.aborted) return;
     const { settings } = command;
-    const answer = (own: Init<Settings>): boolean => send({ status: OK, settings: { ...settings, ...own, metric: { on: false } } as Init<Settings> });
-    if (settings.pubSub === "subscription") return void answer(await consumerSettings(edge, settings.subscription, settings, call));
-    if (settings.pubSub !== "publishing") throw new Refusal(Code.UNRECOGNIZED_CLIENT_TYPE, "the settings have neither publishing nor subscription; set one");
+    const answer = (own: Init<Settings>): boolean =>
+      send({ status: OK, settings: { ...settings, ...own, metric: { on: false } } as Init<Settings> });
+    if (settings.pubSub === "subscription")
+      return void answer(await consumerSettings(edge, settings.subscription, settings, call));
+    if (settings.pubSub !== "publishing")
+      throw new Refusal(
+        Code.UNRECOGNIZED_CLIENT_TYPE,
+        "the settings have neither publishing nor subscription; set one",
+      );
     const { length } = settings.publishing.topics;
-    if (length > TOPICS_MAX) throw new Refusal(Code.BAD_REQUEST, `the producer names ${length} topics; name at most ${TOPICS_MAX} in one client`);
+    if (length > TOPICS_MAX)
+      throw new Refusal(
+        Code.BAD_REQUEST,
+        `the producer names ${length} topics; name at most ${TOPICS_MAX} in one client`,
+      );
     const detachFormer = detachProducer;
     detachProducer = attachProducer(edge, settings, call, send);
     detachFormer();
@@ -45,9 +58,17 @@ export const notifyClientTermination: UnaryHandler<"NotifyClientTermination"> = 
   return Promise.resolve({});
 };
 
-/** A producer has one size limit, and may send to topics that it has not named. It gets the highest limit, and each topic enforces its own. */
-function producerSettings({ routing: { view }, settings }: RocketmqEdge, { topics }: Proto<"Publishing">): Init<Settings> {
-  const maxBodySize = view.topics().reduce((max, topic) => Math.max(max, topic.settings.recordBytesMax ?? 0), settings.recordBytesMax);
+/**
+ * A producer has one size limit, and may send to topics that it has not named. It gets the highest limit, and each
+ * topic enforces its own.
+ */
+function producerSettings(
+  { routing: { view }, settings }: RocketmqEdge,
+  { topics }: Proto<"Publishing">,
+): Init<Settings> {
+  const maxBodySize = view
+    .topics()
+    .reduce((max, topic) => Math.max(max, topic.settings.recordBytesMax ?? 0), settings.recordBytesMax);
   // Every topic takes every type, also those that its route does not list.
   return { backoffPolicy: SEND_BACKOFF, publishing: { topics, maxBodySize, validateMessageType: false } };
 }

@@ -14,25 +14,53 @@ import { type Message, MessageType, msOf, type Settings, TransactionResolution }
 import { topicOf } from "./names.js";
 import { Code, Refusal } from "./status.js";
 
-/** Checks the permission and the quota, stores a half message, and returns its transaction id. @throws Refusal, QuireError */
-export async function sendHalf({ routing, settings }: RocketmqEdge, topic: string, record: PlainRecord, message: Message, call: RocketmqCall): Promise<string> {
+/**
+ * Checks the permission and the quota, stores a half message, and returns its transaction id.
+ *
+ * @throws Refusal, QuireError
+ */
+export async function sendHalf(
+  { routing, settings }: RocketmqEdge,
+  topic: string,
+  record: PlainRecord,
+  message: Message,
+  call: RocketmqCall,
+): Promise<string> {
   await call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: bytesOfRecords([record]) });
   await call.require([{ operation: "write", resource: "topic", name: topic }]);
   const { messageId = "", orphanedTransactionRecoveryDuration: duration } = message.systemProperties ?? {};
   const checkAfterMs = (duration && msOf(duration)) || settings.transactionCheckAfterMs;
   if (checkAfterMs < 0 || checkAfterMs > halfLimits.checkMs) {
-    throw new Refusal(Code.BAD_REQUEST, `orphaned_transaction_recovery_duration is ${checkAfterMs} ms; use 0 to ${halfLimits.checkMs} ms`);
+    throw new Refusal(
+      Code.BAD_REQUEST,
+      `orphaned_transaction_recovery_duration is ${checkAfterMs} ms; use 0 to ${halfLimits.checkMs} ms`,
+    );
   }
-  const checks = { checkAfterMs, checkIntervalMs: settings.transactionCheckIntervalMs, checksMax: settings.transactionChecksMax };
-  return await storeHalfMessage(routing, { topic, record, messageId, clientId: call.clientId, sentTo: message.topic?.name ?? "", ...checks }, call);
+  const checks = {
+    checkAfterMs,
+    checkIntervalMs: settings.transactionCheckIntervalMs,
+    checksMax: settings.transactionChecksMax,
+  };
+  return await storeHalfMessage(
+    routing,
+    { topic, record, messageId, clientId: call.clientId, sentTo: message.topic?.name ?? "", ...checks },
+    call,
+  );
 }
 
-export const endTransaction: UnaryHandler<"EndTransaction"> = async ({ routing }, { topic: resource, transactionId, resolution }, call) => {
+export const endTransaction: UnaryHandler<"EndTransaction"> = async (
+  { routing },
+  { topic: resource, transactionId, resolution },
+  call,
+) => {
   await call.turn({ requestsPerSecond: 1 });
   const topic = topicOf(resource);
   await call.require([{ operation: "write", resource: "topic", name: topic }]);
   if (partitionOfTransaction(transactionId) === undefined) {
-    throw new Refusal(Code.INVALID_TRANSACTION_ID, `${shown(transactionId)} is not a transaction id; pass the id from SendMessage or from the check unchanged`);
+    throw new Refusal(
+      Code.INVALID_TRANSACTION_ID,
+      `${shown(transactionId)} is not a transaction id; pass the id from SendMessage or from the check unchanged`,
+    );
   }
   // The Python client reports a checker's answer "unknown" in this way.
   if (resolution === TransactionResolution.TRANSACTION_RESOLUTION_UNSPECIFIED) return {};
@@ -44,16 +72,36 @@ export const endTransaction: UnaryHandler<"EndTransaction"> = async ({ routing }
     await decideHalfMessage(routing, topic, { transactionId, outcome, user: userOf(call) }, call);
     return {};
   } catch (thrown) {
-    throw thrown instanceof QuireError && thrown.reason === "HALF_MESSAGE_NOT_FOUND" ? new Refusal(Code.INVALID_TRANSACTION_ID, thrown.message) : thrown;
+    throw thrown instanceof QuireError && thrown.reason === "HALF_MESSAGE_NOT_FOUND"
+      ? new Refusal(Code.INVALID_TRANSACTION_ID, thrown.message)
+      : thrown;
   }
 };
 
-/** Lets leaders ask a producer about half messages, until the returned function is called. @throws Refusal ILLEGAL_TOPIC */
-export function attachProducer({ routing }: RocketmqEdge, settings: Settings, call: RocketmqCall, send: SendCommand): () => void {
-  const topics = new Map((settings.pubSub === "publishing" ? settings.publishing.topics : []).map((resource) => [topicOf(resource), resource]));
+/**
+ * Lets leaders ask a producer about half messages, until the returned function is called.
+ *
+ * @throws Refusal ILLEGAL_TOPIC
+ */
+export function attachProducer(
+  { routing }: RocketmqEdge,
+  settings: Settings,
+  call: RocketmqCall,
+  send: SendCommand,
+): () => void {
+  const topics = new Map(
+    (settings.pubSub === "publishing" ? settings.publishing.topics : []).map((resource) => [
+      topicOf(resource),
+      resource,
+    ]),
+  );
   const ask = ({ topic, partition }: TopicPartition, half: HalfMessage): boolean => {
     const record = { ...routing.dataPlane.parts.get(LocalHalfMessages).recordOf(half), timestampMs: half.storedMs };
-    const plain = messageOf(record, { topic: topics.get(topic) ?? { name: half.sentTo, resourceNamespace: "" }, partition, offset: 0 });
+    const plain = messageOf(record, {
+      topic: topics.get(topic) ?? { name: half.sentTo, resourceNamespace: "" },
+      partition,
+      offset: 0,
+    });
     const message = { ...plain, systemProperties: { ...plain.systemProperties, messageType: MessageType.TRANSACTION } };
     return send({ recoverOrphanedTransactionCommand: { message, transactionId: half.transactionId } });
   };

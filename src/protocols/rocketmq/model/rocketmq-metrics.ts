@@ -15,21 +15,29 @@ export const rocketmqMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["topic"],
-    help: "Age of the oldest undecided half message in the partitions that this broker leads. Use the maximum, not the sum.",
+    help:
+      "Age of the oldest undecided half message in the partitions that this broker leads. " +
+      "Use the maximum, not the sum.",
   },
   quire_half_message_events_total: {
     type: "counter",
     labels: ["event"],
-    help: "Changes of half messages that this broker has made as their leader, by event: stored, checked, dead, committed or discarded.",
+    help:
+      "Changes of half messages that this broker has made as their leader, by event: stored, checked, dead, " +
+      "committed or discarded.",
   },
   quire_rocketmq_filter_conflicts_total: {
     type: "counter",
     labels: [],
-    help: "Receives of RocketMQ consumers that were refused, because another consumer of their group uses another filter.",
+    help:
+      "Receives of RocketMQ consumers that were refused, " +
+      "because another consumer of their group uses another filter.",
   },
   quire_rocketmq_requests_total: {
     type: "counter",
     labels: ["method", "code"],
-    help: "Answered calls of RocketMQ clients, by method and by the code of their status, such as OK or TOPIC_NOT_FOUND.",
+    help:
+      "Answered calls of RocketMQ clients, by method and by the code of their status, " +
+      "such as OK or TOPIC_NOT_FOUND.",
   },
 } as const;

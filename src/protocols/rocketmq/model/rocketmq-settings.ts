@@ -1,21 +1,39 @@
 /** The listener and the settings of RocketMQ. */
 import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
-import { type HasProtocols, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
+import {
+  type HasProtocols,
+  type ProtocolSettings,
+  type SectionOf,
+  sectionOf,
+} from "../../../base/settings/protocol-settings.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
 
 const settings = {
-  autoCreateTopics: yesOrNo({ default: false, doc: "Whether a missing topic is created when a RocketMQ client asks for its route." }),
+  autoCreateTopics: yesOrNo({
+    default: false,
+    doc: "Whether a missing topic is created when a RocketMQ client asks for its route.",
+  }),
   transactionCheckAfterMs: duration({
     default: 60 * SECOND_MS,
     min: 0,
     max: 7 * DAY_MS,
     doc: "Time after which a producer is first asked about an undecided half message, unless the message has its own.",
   }),
-  transactionCheckIntervalMs: duration({ default: 60 * SECOND_MS, min: 100, max: 7 * DAY_MS, doc: "Time between two checks of a half message." }),
-  transactionChecksMax: integer({ default: 15, min: 1, max: 100_000, doc: "Number of checks after which an undecided half message is dead." }),
+  transactionCheckIntervalMs: duration({
+    default: 60 * SECOND_MS,
+    min: 100,
+    max: 7 * DAY_MS,
+    doc: "Time between two checks of a half message.",
+  }),
+  transactionChecksMax: integer({
+    default: 15,
+    min: 1,
+    max: 100_000,
+    doc: "Number of checks after which an undecided half message is dead.",
+  }),
 };
 
 export const rocketmqSettings: ProtocolSettings = {
@@ -30,4 +48,5 @@ export const rocketmqSettings: ProtocolSettings = {
   settings,
 };
 
-export const rocketmqConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: rocketmqSettings.name, settings });
+export const rocketmqConfig = (config: HasProtocols): SectionOf<typeof settings> =>
+  sectionOf(config, { name: rocketmqSettings.name, settings });

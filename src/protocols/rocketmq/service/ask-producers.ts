@@ -18,7 +18,11 @@ const ROUND_MS = 5_000;
 const TRIES_MAX = 3;
 
 /** See `AskProducers`. Each check asks one producer, so that two cannot contradict each other. */
-export async function askProducers(routing: RocketmqRouting, at: TopicPartition, messages: readonly HalfMessage[]): Promise<number> {
+export async function askProducers(
+  routing: RocketmqRouting,
+  at: TopicPartition,
+  messages: readonly HalfMessage[],
+): Promise<number> {
   const remainingMs = countdown(routing.clock, ROUND_MS);
   const bySender = new Map<string, readonly Candidate[]>();
   for (const [position, message] of messages.entries()) {
@@ -44,10 +48,16 @@ async function findCandidates(routing: RocketmqRouting, at: TopicPartition, send
 }
 
 /** The candidates take turns, because a producer without a checker ignores the question. */
-async function askOne(routing: RocketmqRouting, at: TopicPartition, message: HalfMessage, candidates: readonly Candidate[]): Promise<boolean> {
+async function askOne(
+  routing: RocketmqRouting,
+  at: TopicPartition,
+  message: HalfMessage,
+  candidates: readonly Candidate[],
+): Promise<boolean> {
   for (let tries = 0; tries < Math.min(TRIES_MAX, candidates.length); tries++) {
     const { nodeId, clientId } = candidates[(message.checks + tries) % candidates.length] as Candidate;
-    if (await askHalfBroker(routing, nodeId, { kind: "check", ...at, clientId, message }, shortCall(routing))) return true;
+    if (await askHalfBroker(routing, nodeId, { kind: "check", ...at, clientId, message }, shortCall(routing)))
+      return true;
   }
   return false;
 }

@@ -12,10 +12,14 @@ type ReportWithHalfMessages = BrokerReport & { readonly halfMessages?: readonly 
 const TOPICS_MAX = 1_000;
 
 /** Returns the counts in the reports of brokers, each of which covers the partitions that it leads. */
-export const reportedCounts = (brokers: readonly { readonly report?: ReportWithHalfMessages | undefined }[]): HalfMessageCount[] =>
-  brokers.flatMap(({ report }) => report?.halfMessages ?? []);
+export const reportedCounts = (
+  brokers: readonly { readonly report?: ReportWithHalfMessages | undefined }[],
+): HalfMessageCount[] => brokers.flatMap(({ report }) => report?.halfMessages ?? []);
 
-/** Adds up the counts of each topic. The topics with the most dead messages come first, so that the limit drops them last. */
+/**
+ * Adds up the counts of each topic. The topics with the most dead messages come first, so that the limit drops them
+ * last.
+ */
 export function countsByTopic(parts: readonly HalfMessageCount[]): HalfMessageCount[] {
   const counts = [...groupBy(parts, ({ topic }) => topic)].map(([topic, some]) => ({
     topic,

@@ -5,12 +5,28 @@ import { READ, writeOf } from "../../../api/security/usage.js";
 import { whole } from "../../../server/listener/grpc/method-rules.js";
 import { onTopic } from "../../../server/routing/needs.js";
 import { backupService, transactionService } from "../../../wire/services.js";
-import { countHalfMessages, decideHalfMessage, exportHalfMessages, listHalfMessages, restoreHalfMessages } from "./half-message-service.js";
+import {
+  countHalfMessages,
+  decideHalfMessage,
+  exportHalfMessages,
+  listHalfMessages,
+  restoreHalfMessages,
+} from "./half-message-service.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 export const halfMessageMethods: readonly MethodRow<Edge & RocketmqRouting>[] = [
-  unary(transactionService.CountHalfMessages, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: countHalfMessages }),
-  unary(transactionService.ListHalfMessages, { deadlineMs: ADMIN_MS, writes: false, needs: ({ topic }) => [onTopic("read", topic)], handle: listHalfMessages }),
+  unary(transactionService.CountHalfMessages, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: filtered,
+    handle: countHalfMessages,
+  }),
+  unary(transactionService.ListHalfMessages, {
+    deadlineMs: ADMIN_MS,
+    writes: false,
+    needs: ({ topic }) => [onTopic("read", topic)],
+    handle: listHalfMessages,
+  }),
   unary(transactionService.DecideHalfMessage, {
     deadlineMs: APPEND_MS,
     writes: true,
@@ -22,7 +38,11 @@ export const halfMessageMethods: readonly MethodRow<Edge & RocketmqRouting>[] = 
     deadlineMs: APPEND_MS,
     writes: false,
     needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")],
-    usage: { request: () => READ, response: ({ page }) => ({ records: 0, bytes: page?.length ?? 0 }), pacesResponse: true },
+    usage: {
+      request: () => READ,
+      response: ({ page }) => ({ records: 0, bytes: page?.length ?? 0 }),
+      pacesResponse: true,
+    },
     isTunnelled: true,
     handle: exportHalfMessages,
   }),

@@ -9,7 +9,8 @@ export function addHalfMessageMetrics(brokerMetrics: Metrics, halfMessages: Pick
   const metrics = metricsOf(brokerMetrics, rocketmqMetrics);
   const counts = () => countsByTopic(halfMessages.report());
   metrics.gauge("quire_half_messages", (each) => {
-    for (const count of counts()) for (const state of ["undecided", "dead"] as const) each(count[state], { topic: count.topic, state });
+    for (const count of counts())
+      for (const state of ["undecided", "dead"] as const) each(count[state], { topic: count.topic, state });
   });
   metrics.gauge("quire_half_message_bytes", (each) => {
     for (const { topic, bytes } of counts()) each(bytes, { topic });

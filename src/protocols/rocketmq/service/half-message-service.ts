@@ -49,12 +49,20 @@ export async function listHalfMessages(
   };
 }
 
-export async function decideHalfMessage(edge: Edge & RocketmqRouting, request: messages.DecideHalfMessageRequest, context: CallContext): Promise<Empty> {
+export async function decideHalfMessage(
+  edge: Edge & RocketmqRouting,
+  request: messages.DecideHalfMessageRequest,
+  context: CallContext,
+): Promise<Empty> {
   const { transactionId } = request;
   const topic = topicName(request.topic, "topic");
   const outcome = oneOf(["committed", "discarded"], request.outcome, "outcome");
   if (partitionOfTransaction(transactionId) === undefined) {
-    refuseField("transaction_id", `is ${JSON.stringify(transactionId.slice(0, 100))}`, 'use a transaction id from "quire half-message list", not a message id');
+    refuseField(
+      "transaction_id",
+      `is ${JSON.stringify(transactionId.slice(0, 100))}`,
+      'use a transaction id from "quire half-message list", not a message id',
+    );
   }
   await half.decideHalfMessage(edge, topic, { transactionId, outcome }, context);
   return {};
@@ -70,9 +78,16 @@ export async function exportHalfMessages(
   return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }
 
-export async function restoreHalfMessages(edge: Edge & RocketmqRouting, request: backup.RestoreHalfMessagesRequest): Promise<Empty> {
+export async function restoreHalfMessages(
+  edge: Edge & RocketmqRouting,
+  request: backup.RestoreHalfMessagesRequest,
+): Promise<Empty> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
-  const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
+  const write = {
+    page: request.page,
+    number: offsetField(request.number, "number"),
+    untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax),
+  };
   checkJobFeaturesEnabled(edge.view, "half messages");
   await edge.dataPlane.parts.get(LocalHalfMessages).restorePage(at, write);
   return {};

@@ -1,4 +1,7 @@
-/** Stores, decides and lists half messages through any broker. The callers check permissions. state/README.md has the design. */
+/**
+ * Stores, decides and lists half messages through any broker. The callers check permissions. state/README.md has the
+ * design.
+ */
 import { createHash } from "node:crypto";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
@@ -21,7 +24,8 @@ import { askHalfLeader } from "./half-requests.js";
 import { userOf } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
 
-export interface NewHalfMessage extends Pick<HalfMessage, "messageId" | "clientId" | "sentTo" | "checksMax" | "checkIntervalMs"> {
+export interface NewHalfMessage
+  extends Pick<HalfMessage, "messageId" | "clientId" | "sentTo" | "checksMax" | "checkIntervalMs"> {
   readonly topic: string;
   readonly record: Pick<PlainRecord, "value" | "headers">;
   readonly checkAfterMs: number;
@@ -33,19 +37,30 @@ export interface HalfPage {
   readonly next: string | undefined;
 }
 
-/** Returns the transaction id. A repetition, with the same user, message id and value, stores nothing. @throws QuireError */
+/**
+ * Returns the transaction id. A repetition, with the same user, message id and value, stores nothing.
+ *
+ * @throws QuireError
+ */
 export async function storeHalfMessage(
   routing: RocketmqRouting,
   { topic, record, checkAfterMs, ...about }: NewHalfMessage,
   context: CallContext,
 ): Promise<string> {
   const info = await findTopic(routing, topic, context);
-  if (compactionOf(info.settings) !== undefined) throw invalidField("topic", `${topic} is compacted, and half messages have no key; use another topic`);
+  if (compactionOf(info.settings) !== undefined)
+    throw invalidField("topic", `${topic} is compacted, and half messages have no key; use another topic`);
   const user = userOf(context);
-  for (const [field, { length }] of Object.entries({ "the message id": about.messageId, "the client id": about.clientId, "the user": user })) {
-    if (length > halfLimits.textLength) throw invalidField(field, `has ${length} characters; the limit is ${halfLimits.textLength}`);
+  for (const [field, { length }] of Object.entries({
+    "the message id": about.messageId,
+    "the client id": about.clientId,
+    "the user": user,
+  })) {
+    if (length > halfLimits.textLength)
+      throw invalidField(field, `has ${length} characters; the limit is ${halfLimits.textLength}`);
   }
-  // Clients in containers can generate equal message ids, so the value counts too. The headers do not, because a repetition has a new born time.
+  // Clients in containers can generate equal message ids, so the value counts too. The headers do not, because a
+  // repetition has a new born time.
   const hash = createHash("sha256")
     .update(JSON.stringify([user, about.messageId]))
     .update(record.value ?? "")
@@ -73,19 +88,36 @@ export async function storeHalfMessage(
   return transactionId;
 }
 
-/** Commits or discards an undecided or dead message. Can be repeated. @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED */
-export async function decideHalfMessage(routing: RocketmqRouting, topic: string, decision: HalfDecision, context: CallContext): Promise<void> {
+/**
+ * Commits or discards an undecided or dead message. Can be repeated.
+ *
+ * @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED
+ */
+export async function decideHalfMessage(
+  routing: RocketmqRouting,
+  topic: string,
+  decision: HalfDecision,
+  context: CallContext,
+): Promise<void> {
   const { partitions } = await findTopic(routing, topic, context);
   const partition = partitionOfTransaction(decision.transactionId) ?? partitions;
   if (partition >= partitions) {
-    throw new QuireError("HALF_MESSAGE_NOT_FOUND", `the transaction id is not one of topic ${topic}; pass the id from the broker unchanged`, {
-      details: { topic },
-    });
+    throw new QuireError(
+      "HALF_MESSAGE_NOT_FOUND",
+      `the transaction id is not one of topic ${topic}; pass the id from the broker unchanged`,
+      {
+        details: { topic },
+      },
+    );
   }
   await askHalfLeader(routing, { ...decision, kind: "decide", topic, partition }, context);
 }
 
-/** Returns a page, ordered by partition and then by transaction id. @throws QuireError INVALID_PAGE_TOKEN, and the error of an unavailable partition */
+/**
+ * Returns a page, ordered by partition and then by transaction id.
+ *
+ * @throws QuireError INVALID_PAGE_TOKEN, and the error of an unavailable partition
+ */
 export async function listHalfMessages(
   routing: RocketmqRouting,
   topic: string,
@@ -94,7 +126,8 @@ export async function listHalfMessages(
 ): Promise<HalfPage> {
   const { partitions, originalPartitions = partitions } = await findTopic(routing, topic, context);
   const first = after === undefined ? 0 : partitionOfTransaction(after);
-  if (first === undefined) throw new QuireError("INVALID_PAGE_TOKEN", "the page token is invalid; pass that of the previous page unchanged");
+  if (first === undefined)
+    throw new QuireError("INVALID_PAGE_TOKEN", "the page token is invalid; pass that of the previous page unchanged");
   const count = Math.min(countMax, halfLimits.pageSize);
   const found: ListedHalfMessage[] = [];
   for (let partition = first; partition < originalPartitions && found.length <= count; partition++) {
@@ -108,17 +141,29 @@ function findTopic({ view, topicLookup }: RocketmqRouting, topic: string, contex
   checkTopicName(topic);
   checkReady(view);
   checkJobFeaturesEnabled(view, "half messages");
-  return topicLookup.withNewest([topic], context, async () => view.topic(topic) ?? Promise.reject(topicNotFound(topic)));
+  return topicLookup.withNewest(
+    [topic],
+    context,
+    async () => view.topic(topic) ?? Promise.reject(topicNotFound(topic)),
+  );
 }
 
-function encode({ view, writer }: RocketmqRouting, topic: string, { value, headers }: NewHalfMessage["record"]): Buffer {
+function encode(
+  { view, writer }: RocketmqRouting,
+  topic: string,
+  { value, headers }: NewHalfMessage["record"],
+): Buffer {
   const records = [{ headers, ...(value && { value }) }];
   checkRecords(records, "messages", 0);
   const { recordBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
   const { body } = encodeBatch({ partition: 0, positions: [0], records }, 0, recordBytesMax, () => "the message");
   const [bytes, limit] = [body.length, halfLimits.recordBytes];
   if (bytes <= limit) return body;
-  throw new QuireError("RECORD_TOO_LARGE", `the half message is ${bytes} bytes; the limit is ${limit} in every topic; send a reference to the content`, {
-    details: { bytes, limit },
-  });
+  throw new QuireError(
+    "RECORD_TOO_LARGE",
+    `the half message is ${bytes} bytes; the limit is ${limit} in every topic; send a reference to the content`,
+    {
+      details: { bytes, limit },
+    },
+  );
 }

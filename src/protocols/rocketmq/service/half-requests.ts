@@ -10,9 +10,9 @@ import type { TopicPartition } from "../../../core/cluster/view.js";
 import { brokersOnly, onTopic } from "../../../server/routing/needs.js";
 import type { Ask } from "../../../server/routing/peers/peer-call.js";
 import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
+import { LocalHalfMessages } from "../state/local-half-messages.js";
 import type { Sender } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
-import { LocalHalfMessages } from "../state/local-half-messages.js";
 
 interface HalfRequests {
   /** For the leader of the partition. */
@@ -26,7 +26,9 @@ interface HalfRequests {
 }
 
 type Kind = keyof HalfRequests;
-type HalfRequest = { [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each } }[Kind];
+type HalfRequest = {
+  [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each };
+}[Kind];
 type HalfAnswer<Asked extends Kind = Kind> = ReturnType<HalfRequests[Asked]>;
 
 export type HalfCalls = Ask<{ readonly request: HalfRequest }, HalfAnswer>;
@@ -76,7 +78,9 @@ export async function askHalfLeader<Request extends HalfRequest>(
 ): Promise<HalfAnswer<Request["kind"]>> {
   const repeat = (first: unknown): Promise<unknown> => {
     if (toQuireError(first).reason !== "WRITE_OUTCOME_UNKNOWN" || context.signal.aborted) throw first;
-    return routing.halfCalls.again({ request }, context).catch((second: unknown) => Promise.reject(toQuireError(second).retry === "never" ? second : first));
+    return routing.halfCalls
+      .again({ request }, context)
+      .catch((second: unknown) => Promise.reject(toQuireError(second).retry === "never" ? second : first));
   };
   return (await routing.halfCalls({ request }, context).catch(repeat)) as HalfAnswer<Request["kind"]>;
 }
@@ -89,5 +93,7 @@ export async function askHalfBroker<Request extends HalfRequest>(
   context: CallContext,
 ): Promise<HalfAnswer<Request["kind"]> | undefined> {
   const answer = routing.halfCalls.at(nodeId, { request }, context);
-  return (await (nodeId === routing.view.self ? answer : answer.catch(() => undefined))) as HalfAnswer<Request["kind"]> | undefined;
+  return (await (nodeId === routing.view.self ? answer : answer.catch(() => undefined))) as
+    | HalfAnswer<Request["kind"]>
+    | undefined;
 }

@@ -28,15 +28,24 @@ export class LiveProducers {
     return () => void this.#producers.delete(producer);
   }
 
-  /** Returns the client ids of producers that may be asked about the messages of a sender. The sender itself is never left out. */
+  /**
+   * Returns the client ids of producers that may be asked about the messages of a sender. The sender itself is never
+   * left out.
+   */
   candidates(topic: string, sender: Sender): string[] {
-    const ids = [...this.#producers].filter((producer) => mayAsk(producer, topic, sender)).map(({ clientId }) => clientId);
+    const ids = [...this.#producers]
+      .filter((producer) => mayAsk(producer, topic, sender))
+      .map(({ clientId }) => clientId);
     return [...new Set(ids)].filter((clientId, at) => at < CANDIDATES_MAX || clientId === sender.clientId);
   }
 
   /** Uses the client's newest stream, because an older one may have broken unnoticed. */
   check(at: TopicPartition, clientId: string, message: HalfMessage): boolean {
-    return [...this.#producers].findLast((producer) => producer.clientId === clientId && mayAsk(producer, at.topic, message))?.ask(at, message) === true;
+    return (
+      [...this.#producers]
+        .findLast((producer) => producer.clientId === clientId && mayAsk(producer, at.topic, message))
+        ?.ask(at, message) === true
+    );
   }
 }
 

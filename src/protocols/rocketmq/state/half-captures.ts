@@ -22,7 +22,9 @@ const KEPT_MS = 600_000;
 const KEPT_BYTES_MAX = 2 * halfLimits.bytesPerBroker;
 const CAPTURE_BYTES = KIB;
 
-/** Keeps the half messages that partitions had at a capture, for a backup to read. Most are decided sooner than that. */
+/**
+ * Keeps the half messages that partitions had at a capture, for a backup to read. Most are decided sooner than that.
+ */
 export class HalfCaptures {
   readonly #deadlines: Deadlines;
   readonly #kept = new Map<string, Expiring & { readonly messages: readonly HalfMessage[] }>();
@@ -56,25 +58,38 @@ export class HalfCaptures {
   page({ replicaSetId }: Replica, capture: number, position: number): HalfCapturePage {
     const messages = this.#kept.get(`${replicaSetId}/${capture}`)?.messages;
     if (messages === undefined) {
-      throw new QuireError("PRECONDITION_FAILED", `capture ${capture} of half messages has expired, or its leader has changed; capture the partitions again`);
+      throw new QuireError(
+        "PRECONDITION_FAILED",
+        `capture ${capture} of half messages has expired, or its leader has changed; capture the partitions again`,
+      );
     }
     let bytes = 0;
     const next = messages.findIndex((message, at) => {
       if (at >= position) bytes += Buffer.byteLength(JSON.stringify(message));
       return at > position && bytes > PAGE_BYTES;
     });
-    return { page: Buffer.from(JSON.stringify(messages.slice(position, next < 0 ? undefined : next))), nextPosition: Math.max(0, next) };
+    return {
+      page: Buffer.from(JSON.stringify(messages.slice(position, next < 0 ? undefined : next))),
+      nextPosition: Math.max(0, next),
+    };
   }
 }
 
-/** Undecided messages get all their checks again, because producers need time to move to the restored cluster. @throws QuireError INVALID_FIELD */
+/**
+ * Undecided messages get all their checks again, because producers need time to move to the restored cluster.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function decodeHalfPage(page: Buffer, partition: number, records: Pick<RecordCodec, "layout">): HalfMessage[] {
   const check = (given: HalfMessage): HalfMessage => {
-    const { transactionId, messageId, user, clientId, sentTo, state, storedMs, dueMs, checksMax, checkIntervalMs } = given;
+    const { transactionId, messageId, user, clientId, sentTo, state, storedMs, dueMs, checksMax, checkIntervalMs } =
+      given;
     const texts = { transactionId, messageId, user, clientId, sentTo };
     const numbers = { storedMs, dueMs, checksMax, checkIntervalMs, checks: state === "dead" ? given.checks : 0 };
-    if (!Object.values(texts).every((text) => typeof text === "string" && text.length <= halfLimits.textLength)) throw new Error("a text is invalid");
-    if (!Object.values(numbers).every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a number is invalid");
+    if (!Object.values(texts).every((text) => typeof text === "string" && text.length <= halfLimits.textLength))
+      throw new Error("a text is invalid");
+    if (!Object.values(numbers).every((number) => Number.isSafeInteger(number) && number >= 0))
+      throw new Error("a number is invalid");
     if (partitionOfTransaction(transactionId) !== partition) throw new Error("a message belongs to another partition");
     if (state !== "dead" && state !== "undecided") throw new Error("a state is unknown");
     if (typeof given.record !== "string") throw new Error("a record is missing");
@@ -84,10 +99,17 @@ export function decodeHalfPage(page: Buffer, partition: number, records: Pick<Re
   };
   try {
     const list: unknown = JSON.parse(page.toString());
-    if (!Array.isArray(list) || list.some((item) => !isJsonObject(item))) throw new Error("the page is not a list of objects");
+    if (!Array.isArray(list) || list.some((item) => !isJsonObject(item)))
+      throw new Error("the page is not a list of objects");
     return list.map(check);
   } catch (cause) {
-    const description = `is not a list of the half messages of partition ${partition}; pass the bytes from ExportHalfMessages unchanged`;
-    throw new QuireError("INVALID_FIELD", `page ${description}`, { details: { field: "page" }, fields: [{ field: "page", description }], cause });
+    const description =
+      `is not a list of the half messages of partition ${partition}; ` +
+      "pass the bytes from ExportHalfMessages unchanged";
+    throw new QuireError("INVALID_FIELD", `page ${description}`, {
+      details: { field: "page" },
+      fields: [{ field: "page", description }],
+      cause,
+    });
   }
 }

@@ -12,7 +12,14 @@ import { encodeSteps } from "../../../core/broker/transactions/steps-codec.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { Proposal, Replica } from "../../../core/replica/replica-ports.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
-import { type AskProducers, belongsTo, type HalfDecision, type HalfMessage, type HalfOutcome, halfLimits } from "./half-messages-port.js";
+import {
+  type AskProducers,
+  belongsTo,
+  type HalfDecision,
+  type HalfMessage,
+  type HalfOutcome,
+  halfLimits,
+} from "./half-messages-port.js";
 import { bytesOf, HalfState, type HalfStep } from "./half-state.js";
 
 /** What the leaders of one broker share. */
@@ -25,10 +32,21 @@ interface LeadingBroker {
 /** Outcomes are forgotten in steps of this time, so that few entries are needed. */
 const FORGET_MS = 5_000;
 
-export const halfLimitReached = (holder: string, limit: number, what: string, remedy = "decide or discard some"): QuireError =>
-  new QuireError("QUOTA_EXCEEDED", `${holder} has reached its limit of ${limit} ${what}; ${remedy}`, { details: { limit }, retryAfterMs: 1_000 });
+export const halfLimitReached = (
+  holder: string,
+  limit: number,
+  what: string,
+  remedy = "decide or discard some",
+): QuireError =>
+  new QuireError("QUOTA_EXCEEDED", `${holder} has reached its limit of ${limit} ${what}; ${remedy}`, {
+    details: { limit },
+    retryAfterMs: 1_000,
+  });
 
-/** Changes the half messages of a partition during one term. It is created when all entries of earlier terms are applied. */
+/**
+ * Changes the half messages of a partition during one term. It is created when all entries of earlier terms are
+ * applied.
+ */
 export class HalfLeader {
   readonly at: TopicPartition;
   readonly replica: Replica;
@@ -39,7 +57,10 @@ export class HalfLeader {
   readonly #term: Term;
   readonly #services: LeaderServices;
   readonly #broker: LeadingBroker;
-  /** The proposed decisions. Replicas cannot refuse a batch, so only this prevents a second record. A caller's timeout must not remove one. */
+  /**
+   * The proposed decisions. Replicas cannot refuse a batch, so only this prevents a second record. A caller's timeout
+   * must not remove one.
+   */
   readonly #deciding = new Map<string, Promise<void>>();
   #isTending = false;
 
@@ -55,7 +76,10 @@ export class HalfLeader {
 
   get isLed(): boolean {
     return (
-      this.replica.role === "leader" && this.replica.failure === undefined && this.replica.term === this.#term && this.#services.partitions.runs(this.replica)
+      this.replica.role === "leader" &&
+      this.replica.failure === undefined &&
+      this.replica.term === this.#term &&
+      this.#services.partitions.runs(this.replica)
     );
   }
 
@@ -64,7 +88,8 @@ export class HalfLeader {
     if (this.state.knows(message.transactionId)) return;
     const ageMs = this.#services.time.now().earliestMs - message.storedMs;
     // A repetition may have overtaken this request, and its outcome may be forgotten.
-    if (ageMs > halfLimits.rememberedMsMin) throw new QuireError("DEADLINE", `the half message took ${ageMs} ms to reach ${this.#name}; send it again`);
+    if (ageMs > halfLimits.rememberedMsMin)
+      throw new QuireError("DEADLINE", `the half message took ${ageMs} ms to reach ${this.#name}; send it again`);
     await this.#inTime(this.#add([message], { kind: "store", message }));
     this.#count("stored");
   }
@@ -73,18 +98,30 @@ export class HalfLeader {
   async restore(page: number, messages: readonly HalfMessage[]): Promise<void> {
     if (page > this.state.restoredPages) await confirm(this.#services, this.at, this.replica);
     const next = this.state.restoredPages;
-    if (page > next) throw new QuireError("PRECONDITION_FAILED", `${this.#name} needs page ${next} of its half messages, not ${page}; send the pages in order`);
+    if (page > next)
+      throw new QuireError(
+        "PRECONDITION_FAILED",
+        `${this.#name} needs page ${next} of its half messages, not ${page}; send the pages in order`,
+      );
     if (page === next) await this.#inTime(this.#add(messages, { kind: "restore", page, messages }));
   }
 
-  /** Can be repeated. @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED, PERMISSION_DENIED, DISK_FULL, WRITE_OUTCOME_UNKNOWN */
+  /**
+   * Can be repeated.
+   *
+   * @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED, PERMISSION_DENIED, DISK_FULL,
+   *   WRITE_OUTCOME_UNKNOWN
+   */
   async decide({ transactionId, outcome, user }: HalfDecision): Promise<void> {
     // A leader that was replaced without noticing lacks the newest messages.
     if (!this.state.knows(transactionId)) await confirm(this.#services, this.at, this.replica);
     const message = this.state.messages.get(transactionId);
     if (message !== undefined) {
       if (user !== undefined && !belongsTo(message, user)) {
-        throw new QuireError("PERMISSION_DENIED", `another user has sent half message ${transactionId}; only that user or an operator can decide it`);
+        throw new QuireError(
+          "PERMISSION_DENIED",
+          `another user has sent half message ${transactionId}; only that user or an operator can decide it`,
+        );
       }
       await this.#inTime(this.#deciding.get(transactionId) ?? this.#proposeDecision(message, outcome));
     }
@@ -92,7 +129,9 @@ export class HalfLeader {
     if (actual === outcome) return;
     const details = { topic: this.at.topic, transactionId };
     if (actual === undefined) {
-      const text = `${this.#name} has no half message ${transactionId}; it was never stored, or was decided more than a minute ago`;
+      const text =
+        `${this.#name} has no half message ${transactionId}; ` +
+        "it was never stored, or was decided more than a minute ago";
       throw new QuireError("HALF_MESSAGE_NOT_FOUND", text, { details });
     }
     const text = `half message ${transactionId} is ${actual} already, and cannot be ${outcome}`;
@@ -139,11 +178,14 @@ export class HalfLeader {
     await confirm(this.#services, this.at, this.replica);
     const dying = due.filter(({ checks, checksMax }) => checks >= checksMax);
     const others = due.filter((message) => !dying.includes(message));
-    const transactionIds = [...dying, ...others.slice(0, await ask(this.at, others))].map(({ transactionId }) => transactionId);
+    const transactionIds = [...dying, ...others.slice(0, await ask(this.at, others))].map(
+      ({ transactionId }) => transactionId,
+    );
     await this.#write({ kind: "check", transactionIds, nowMs: Math.ceil(time.now().latestMs) });
     this.#count("checked", transactionIds.length - dying.length);
     this.#count("dead", dying.length);
-    if (dying.length > 0) logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
+    if (dying.length > 0)
+      logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
   }
 
   async #add(messages: readonly HalfMessage[], step: HalfStep): Promise<void> {
@@ -152,9 +194,15 @@ export class HalfLeader {
     const bytes = sumOf(messages, bytesOf);
     const count = state.messages.size + storing.count + messages.length;
     if (count > perPartition) throw halfLimitReached(this.#name, perPartition, "half messages");
-    if (state.messageBytes + storing.bytes + bytes > bytesPerPartition) throw halfLimitReached(this.#name, bytesPerPartition, "bytes of half messages");
+    if (state.messageBytes + storing.bytes + bytes > bytesPerPartition)
+      throw halfLimitReached(this.#name, bytesPerPartition, "bytes of half messages");
     if (count + state.outcomes.size > outcomesPerPartition) {
-      throw halfLimitReached(this.#name, outcomesPerPartition, "half messages in a minute", "send fewer, or create a topic with more partitions");
+      throw halfLimitReached(
+        this.#name,
+        outcomesPerPartition,
+        "half messages in a minute",
+        "send fewer, or create a topic with more partitions",
+      );
     }
     this.#services.checkRoom(this.at, bytes, this.replica);
     this.#broker.takeMemory(bytes);
@@ -171,7 +219,8 @@ export class HalfLeader {
   #proposeDecision(message: HalfMessage, outcome: HalfOutcome): Promise<void> {
     const { transactionId } = message;
     const nowMs = Math.ceil(this.#services.time.now().latestMs);
-    const proposed = outcome === "committed" ? this.#append(message, nowMs) : this.#write({ kind: "discard", transactionId, nowMs });
+    const proposed =
+      outcome === "committed" ? this.#append(message, nowMs) : this.#write({ kind: "discard", transactionId, nowMs });
     const settled = proposed.finally(() => this.#deciding.delete(transactionId)).then(() => this.#count(outcome));
     this.#deciding.set(transactionId, settled);
     return settled;
@@ -198,15 +247,23 @@ export class HalfLeader {
   /** After a rejection, the entry is not written, or this term has ended. */
   #propose(proposal: Proposal): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (!this.isLed) throw new QuireError("NOT_READY", `${this.#name} has had an election; try again in a moment`, { retryAfterMs: 20 });
-      this.replica.propose(proposal, (outcome) => (outcome instanceof Error ? reject(this.#services.partitions.explain(this.at, outcome)) : resolve()));
+      if (!this.isLed)
+        throw new QuireError("NOT_READY", `${this.#name} has had an election; try again in a moment`, {
+          retryAfterMs: 20,
+        });
+      this.replica.propose(proposal, (outcome) =>
+        outcome instanceof Error ? reject(this.#services.partitions.explain(this.at, outcome)) : resolve(),
+      );
     });
   }
 
   #inTime(change: Promise<void>): Promise<void> {
     const { deadlines, confirmMsMax } = this.#services;
     const late = (): QuireError =>
-      new QuireError("WRITE_OUTCOME_UNKNOWN", `${this.#name} did not confirm a change within ${confirmMsMax} ms; repeating it does no harm`);
+      new QuireError(
+        "WRITE_OUTCOME_UNKNOWN",
+        `${this.#name} did not confirm a change within ${confirmMsMax} ms; repeating it does no harm`,
+      );
     return deadlines.within<void>(confirmMsMax, late, (resolve, reject) => void change.then(resolve, reject));
   }
 }

@@ -26,7 +26,9 @@ export const halfLimits = {
 
 export type HalfOutcome = "committed" | "discarded";
 
-/** `dead`: all checks have passed without a decision. Nobody is asked any more, but the message can still be decided. */
+/**
+ * `dead`: all checks have passed without a decision. Nobody is asked any more, but the message can still be decided.
+ */
 export type HalfMessageState = "undecided" | "dead";
 
 export interface HalfMessage {
@@ -81,11 +83,15 @@ export interface HalfReport extends TopicPartition {
   readonly oldestAgeMs: number;
 }
 
-/** Asks producers for the outcomes of the first messages, and resolves with their number. A message without a live producer counts too. */
+/**
+ * Asks producers for the outcomes of the first messages, and resolves with their number. A message without a live
+ * producer counts too.
+ */
 export type AskProducers = (at: TopicPartition, messages: readonly HalfMessage[]) => Promise<number>;
 
 /** Whether a producer of this user may be asked about a message, and decide it. */
-export const belongsTo = (message: Pick<HalfMessage, "user">, user: string): boolean => message.user === "" || message.user === user;
+export const belongsTo = (message: Pick<HalfMessage, "user">, user: string): boolean =>
+  message.user === "" || message.user === user;
 
 /** Returns undefined for a text that is no transaction id. */
 export const partitionOfTransaction = (transactionId: string): number | undefined =>

@@ -51,12 +51,17 @@ export class HalfState implements ModuleState {
   }
 
   apply(entry: Frame): void {
-    if (entry.recordIndex !== undefined) this.#decide(decodeHalfIndex(entry.recordIndex), ["committed", entry.batch.baseTimestampMs]);
+    if (entry.recordIndex !== undefined)
+      this.#decide(decodeHalfIndex(entry.recordIndex), ["committed", entry.batch.baseTimestampMs]);
     else for (const step of decodeSteps<HalfStep>(entry.body)) this.#applyStep(step);
   }
 
   encode(): Buffer {
-    const saved: Saved = { messages: [...this.messages.values()], outcomes: [...this.outcomes], restoredPages: this.restoredPages };
+    const saved: Saved = {
+      messages: [...this.messages.values()],
+      outcomes: [...this.outcomes],
+      restoredPages: this.restoredPages,
+    };
     return Buffer.from(JSON.stringify(saved));
   }
 
@@ -115,6 +120,11 @@ export class HalfState implements ModuleState {
     const message = this.messages.get(transactionId);
     if (message === undefined) return;
     const { checks, checksMax, checkIntervalMs } = message;
-    this.messages.set(transactionId, checks < checksMax ? { ...message, checks: checks + 1, dueMs: nowMs + checkIntervalMs } : { ...message, state: "dead" });
+    this.messages.set(
+      transactionId,
+      checks < checksMax
+        ? { ...message, checks: checks + 1, dueMs: nowMs + checkIntervalMs }
+        : { ...message, state: "dead" },
+    );
   }
 }

@@ -14,7 +14,14 @@ import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { Replica } from "../../../core/replica/replica-ports.js";
 import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
 import { HalfLeader, halfLimitReached } from "./half-leader.js";
-import { type AskProducers, type HalfMessage, type HalfReport, type HalfSelection, halfLimits, type ListedHalfMessage } from "./half-messages-port.js";
+import {
+  type AskProducers,
+  type HalfMessage,
+  type HalfReport,
+  type HalfSelection,
+  halfLimits,
+  type ListedHalfMessage,
+} from "./half-messages-port.js";
 import { HalfState } from "./half-state.js";
 
 const TICK_MS = 1_000;
@@ -55,7 +62,12 @@ export class LocalHalfMessages implements LeaderPart {
       .slice(0, countMax)
       .map(({ record, ...message }) => {
         const { value = Buffer.alloc(0) } = this.recordOf({ record });
-        return { ...message, partition: at.partition, valueBytes: value.length, preview: value.toString("base64", 0, halfLimits.previewBytes) };
+        return {
+          ...message,
+          partition: at.partition,
+          valueBytes: value.length,
+          preview: value.toString("base64", 0, halfLimits.previewBytes),
+        };
       });
   }
 
@@ -70,7 +82,13 @@ export class LocalHalfMessages implements LeaderPart {
       if (!isLed || messages.size === 0) return [];
       const undecided = [...messages.values()].filter(({ state }) => state === "undecided");
       const oldestAgeMs = Math.floor(undecided.reduce((oldest, { storedMs }) => Math.max(oldest, nowMs - storedMs), 0));
-      return { ...at, undecided: undecided.length, dead: messages.size - undecided.length, bytes: messageBytes, oldestAgeMs };
+      return {
+        ...at,
+        undecided: undecided.length,
+        dead: messages.size - undecided.length,
+        bytes: messageBytes,
+        oldestAgeMs,
+      };
     });
   }
 
@@ -82,12 +100,19 @@ export class LocalHalfMessages implements LeaderPart {
     return this.#captures.page(await this.#confirmed(at), capture, position);
   }
 
-  async restorePage(at: CopyTarget, { page, number, untilMs }: { page: Buffer; number: number; untilMs: number }): Promise<void> {
+  async restorePage(
+    at: CopyTarget,
+    { page, number, untilMs }: { page: Buffer; number: number; untilMs: number },
+  ): Promise<void> {
     const { topic, partition } = at;
     if (!findState(await this.#confirmed(at), CopyState)?.origins.length) {
-      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, { details: { topic, partition } });
+      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, {
+        details: { topic, partition },
+      });
     }
-    const messages = decodeHalfPage(page, partition, this.#options.records).filter(({ storedMs }) => untilMs === 0 || storedMs <= untilMs);
+    const messages = decodeHalfPage(page, partition, this.#options.records).filter(
+      ({ storedMs }) => untilMs === 0 || storedMs <= untilMs,
+    );
     await this.at(at).restore(number, messages);
   }
 
@@ -121,7 +146,10 @@ export class LocalHalfMessages implements LeaderPart {
     this.#start();
     const known = this.#leaders.get(replica);
     if (known?.isLed === true) return known;
-    const leader = new HalfLeader(at, replica, this.#options, { takeMemory: (bytes) => this.#takeMemory(bytes), stepApplied: () => this.#markCalendar() });
+    const leader = new HalfLeader(at, replica, this.#options, {
+      takeMemory: (bytes) => this.#takeMemory(bytes),
+      stepApplied: () => this.#markCalendar(),
+    });
     this.#leaders.set(replica, leader);
     this.#markCalendar();
     return leader;
@@ -130,7 +158,8 @@ export class LocalHalfMessages implements LeaderPart {
   #takeMemory(bytes: number): void {
     this.#start();
     const limit = halfLimits.bytesPerBroker;
-    if (this.#bytes + bytes > limit) throw halfLimitReached(`broker ${this.#options.view.self}`, limit, "bytes of half messages");
+    if (this.#bytes + bytes > limit)
+      throw halfLimitReached(`broker ${this.#options.view.self}`, limit, "bytes of half messages");
     this.#bytes += bytes;
   }
 
@@ -139,7 +168,10 @@ export class LocalHalfMessages implements LeaderPart {
     const { calendar } = this.#options.clock;
     if (calendar === undefined) return;
     const messages = [...this.#leaders.values()].flatMap(({ state }) => [...state.messages.values()]);
-    const nextMs = messages.reduce((first, { state, dueMs }) => (state === "dead" ? first : Math.min(first, dueMs)), Number.POSITIVE_INFINITY);
+    const nextMs = messages.reduce(
+      (first, { state, dueMs }) => (state === "dead" ? first : Math.min(first, dueMs)),
+      Number.POSITIVE_INFINITY,
+    );
     calendar.wakeAt(nextMs, this.#wake);
   }
 
@@ -160,6 +192,7 @@ export class LocalHalfMessages implements LeaderPart {
     if (busy.length === 0) return this.close();
     this.#measure();
     const { ask } = this;
-    if (ask !== undefined) for (const leader of busy) void leader.tend(ask, 2 * this.#bytes >= halfLimits.bytesPerBroker);
+    if (ask !== undefined)
+      for (const leader of busy) void leader.tend(ask, 2 * this.#bytes >= halfLimits.bytesPerBroker);
   }
 }

@@ -11,10 +11,20 @@ const decideCommand = (verb: keyof typeof HALF_DECISIONS, summary: string) =>
     summary,
     positionals: {
       topic: { type: "string", demandOption: true, describe: "Name of the topic" },
-      ids: { type: "string", array: true, demandOption: true, describe: "Transaction ids from quire half-message list" },
+      ids: {
+        type: "string",
+        array: true,
+        demandOption: true,
+        describe: "Transaction ids from quire half-message list",
+      },
     },
     options: { ...yesOption, ...jsonOption, ...connectionOptions },
-    examples: [[`$0 half-message ${verb} orders 0-5f1c9a7e20b4d8365f1c9a7e20b4d836`, "with several ids, the command stops at the first failure"]],
+    examples: [
+      [
+        `$0 half-message ${verb} orders 0-5f1c9a7e20b4d8365f1c9a7e20b4d836`,
+        "with several ids, the command stops at the first failure",
+      ],
+    ],
     async run(args) {
       const { topic, ids } = args;
       const { outcome, effect } = HALF_DECISIONS[verb];
@@ -31,4 +41,7 @@ const decideCommand = (verb: keyof typeof HALF_DECISIONS, summary: string) =>
 
 export const halfMessageCommitCommand = decideCommand("commit", "Commit half messages, so that consumers receive them");
 
-export const halfMessageDiscardCommand = decideCommand("discard", "Roll back half messages, so that they are never delivered");
+export const halfMessageDiscardCommand = decideCommand(
+  "discard",
+  "Roll back half messages, so that they are never delivered",
+);

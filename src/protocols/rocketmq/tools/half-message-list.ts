@@ -43,9 +43,17 @@ export const halfMessageListCommand = command({
     const shared = { title: "quire half-message list", json: <Data>(data: Data) => data };
     if (topic !== undefined) {
       const none = `Topic ${topic} has no ${state === undefined ? "" : `${state} `}half messages.`;
-      return await showReport(args, { ...shared, get: (quire) => list(quire, topic, state), text: (listed: Listed) => listText(listed) ?? none });
+      return await showReport(args, {
+        ...shared,
+        get: (quire) => list(quire, topic, state),
+        text: (listed: Listed) => listText(listed) ?? none,
+      });
     }
-    if (state !== undefined) throw new QuireError("INVALID_FIELD", "--state needs a topic; name one, or leave the flag out to count both states");
+    if (state !== undefined)
+      throw new QuireError(
+        "INVALID_FIELD",
+        "--state needs a topic; name one, or leave the flag out to count both states",
+      );
     await showReport(args, { ...shared, get: (quire) => quire.halfMessages().count(), text: countsText });
   },
 });
@@ -71,7 +79,9 @@ function listText({ messages, hasMore }: Listed): string | undefined {
     printable(messageId),
     fitText(printable(preview), VALUE_COLUMNS),
   ]);
-  const more = hasMore ? `\n\nThe topic has more than these ${formatCount(messages.length)}. Decide some to see the others.` : "";
+  const more = hasMore
+    ? `\n\nThe topic has more than these ${formatCount(messages.length)}. Decide some to see the others.`
+    : "";
   return table(["TRANSACTION", "STATE", "SENT", "CHECKS", "MESSAGE ID", "VALUE"], rows) + more;
 }
 
@@ -83,6 +93,7 @@ function countsText(counts: HalfMessageCounts): string {
     formatCount(dead),
     formatBytes(bytes),
   ]);
-  const found = rows.length === 0 ? "No half messages were found." : table(["TOPIC", "UNDECIDED", "OLDEST", "DEAD", "SIZE"], rows);
+  const found =
+    rows.length === 0 ? "No half messages were found." : table(["TOPIC", "UNDECIDED", "OLDEST", "DEAD", "SIZE"], rows);
   return [found, unreportedText(counts, "Half messages") ?? []].flat().join("\n\n");
 }

@@ -20,7 +20,9 @@ export const halfMessagesPart: BackupPart = {
     const { point, topics, choices, checkFile, checkLevel } = target;
     if (!choices.groups) {
       const chosen = new Set(topics.map(({ source }) => source.name));
-      const names = point.topics.flatMap((topic) => (chosen.has(topic.name) && halfFilesOf(topic).length > 0 ? topic.name : []));
+      const names = point.topics.flatMap((topic) =>
+        chosen.has(topic.name) && halfFilesOf(topic).length > 0 ? topic.name : [],
+      );
       return { leftOut: namedThings(names, "topic", "the half messages of") };
     }
     const files = topics.flatMap(({ source }) => halfFilesOf(source));
@@ -31,7 +33,11 @@ export const halfMessagesPart: BackupPart = {
     return {
       leftOut: [],
       committedInStore: (topic, partition, ids) => restore.exclude(topic, partition, ids),
-      restore: { stage: "writes", run: async (signal) => void (await forEachLimited(topics, TOPICS_AT_ONCE, (topic) => restore.add(topic, signal))) },
+      restore: {
+        stage: "writes",
+        run: async (signal) =>
+          void (await forEachLimited(topics, TOPICS_AT_ONCE, (topic) => restore.add(topic, signal))),
+      },
     };
   },
 };
@@ -39,7 +45,9 @@ export const halfMessagesPart: BackupPart = {
 /** @throws QuireError PRECONDITION_FAILED if a leader has changed since the capture */
 async function saveHalfMessages(run: PartRun, topics: readonly CapturedTopic[]): Promise<CapturedPart> {
   const saved = new Map<string, SavedFile[]>();
-  const all = topics.flatMap(({ description, partitions }) => placesOf(description).map((place, at) => ({ place, capture: partitions[at]?.halfCapture })));
+  const all = topics.flatMap(({ description, partitions }) =>
+    placesOf(description).map((place, at) => ({ place, capture: partitions[at]?.halfCapture })),
+  );
   await forEachLimited(all, PARTITIONS_AT_ONCE, async ({ place, capture }) => {
     if (!capture) return;
     const files: SavedFile[] = [];
@@ -77,7 +85,8 @@ class HalfRestore {
     if (undecided === undefined) {
       undecided = new Set();
       for (const file of source.partitions[partition]?.halfMessages ?? []) {
-        for (const { transactionId } of messagesOf(await this.#target.destination.content(halfKey(file), file))) undecided.add(transactionId);
+        for (const { transactionId } of messagesOf(await this.#target.destination.content(halfKey(file), file)))
+          undecided.add(transactionId);
       }
       this.#undecided.set(chain, undecided);
     }
@@ -94,7 +103,11 @@ class HalfRestore {
         signal.throwIfAborted();
         const saved = await destination.content(halfKey(file), file);
         const page =
-          undecided === undefined ? saved : Buffer.from(JSON.stringify(messagesOf(saved).filter(({ transactionId }) => undecided.has(transactionId))));
+          undecided === undefined
+            ? saved
+            : Buffer.from(
+                JSON.stringify(messagesOf(saved).filter(({ transactionId }) => undecided.has(transactionId))),
+              );
         await calls.restoreHalfMessages({ topic, topicId: "", partition }, { page, number, untilMs });
       }
     }

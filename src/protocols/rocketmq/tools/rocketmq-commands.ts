@@ -1,4 +1,7 @@
-/** The commands of RocketMQ. Every run of `quire` loads this table, so it imports its commands only when they are needed. */
+/**
+ * The commands of RocketMQ. Every run of `quire` loads this table, so it imports its commands only when they are
+ * needed.
+ */
 import { type Commands, lazyGroup } from "../../../cli/command-line/command-table.js";
 
 const commands: Commands = {

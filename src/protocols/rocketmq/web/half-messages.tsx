@@ -26,7 +26,11 @@ const VALUE_LENGTH = 80;
 const COUNT_COLUMNS: readonly Column<HalfMessageCounts["topics"][number]>[] = [
   { title: "Topic", cell: ({ topic }) => topic },
   { title: "Undecided", numeric: true, cell: ({ undecided }) => formatCount(undecided) },
-  { title: "Oldest", numeric: true, cell: ({ undecided, oldestAgeMs }) => formatDuration(undecided === 0 ? undefined : oldestAgeMs) },
+  {
+    title: "Oldest",
+    numeric: true,
+    cell: ({ undecided, oldestAgeMs }) => formatDuration(undecided === 0 ? undefined : oldestAgeMs),
+  },
   { title: "Dead", numeric: true, cell: ({ dead }) => formatCount(dead) },
   { title: "Size", numeric: true, cell: ({ bytes }) => formatBytes(bytes) },
 ];
@@ -59,10 +63,15 @@ const STATES = [
 
 export function HalfMessages({ topic }: { readonly topic: string }) {
   const state = route.value.query.get("state") ?? "";
-  const choice = <Choice label="State" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />;
+  const choice = (
+    <Choice label="State" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />
+  );
   return (
     <Page title="Half messages" above={{ href: links.topic(topic), text: topic }} actions={choice}>
-      <p class="muted">These messages wait for a RocketMQ producer to commit them or roll them back. Producers are no longer asked about dead ones.</p>
+      <p class="muted">
+        These messages wait for a RocketMQ producer to commit them or roll them back. Producers are no longer asked
+        about dead ones.
+      </p>
       <Pages key={state} topic={topic} state={state} />
     </Page>
   );
@@ -73,7 +82,10 @@ const anyText = (text: string) => <bdi class="any-length">{text}</bdi>;
 const COLUMNS: readonly Column<ShownHalfMessage>[] = [
   { title: "Message id", cell: ({ messageId }) => anyText(messageId) },
   { title: "State", cell: ({ state }) => state },
-  { title: "Value", cell: ({ preview }) => anyText(preview.length > VALUE_LENGTH ? `${preview.slice(0, VALUE_LENGTH)}…` : preview) },
+  {
+    title: "Value",
+    cell: ({ preview }) => anyText(preview.length > VALUE_LENGTH ? `${preview.slice(0, VALUE_LENGTH)}…` : preview),
+  },
   { title: "Sender", cell: ({ user, clientId }) => anyText(user || clientId) },
   { title: "Sent", numeric: true, cell: ({ storedMs }) => <FromNow timeMs={storedMs} isPast /> },
   { title: "Checks", numeric: true, cell: ({ checks, checksMax }) => `${checks} of ${checksMax}` },
@@ -81,7 +93,10 @@ const COLUMNS: readonly Column<ShownHalfMessage>[] = [
 
 function Pages({ topic, state }: { readonly topic: string; readonly state: string }) {
   const tokens = useSignal<readonly string[]>([]);
-  const polled = usePolled<HalfMessagesAnswer>(withQuery(halfMessagesLink(topic), { state, after: tokens.value.at(-1) }), POLL_MS);
+  const polled = usePolled<HalfMessagesAnswer>(
+    withQuery(halfMessagesLink(topic), { state, after: tokens.value.at(-1) }),
+    POLL_MS,
+  );
   const actions: Column<ShownHalfMessage> = {
     title: "Actions",
     cell: (message) => (
@@ -116,7 +131,12 @@ function Pages({ topic, state }: { readonly topic: string; readonly state: strin
   );
 }
 
-function decide(topic: string, message: ShownHalfMessage, verb: keyof typeof HALF_DECISIONS, onChange: () => void): void {
+function decide(
+  topic: string,
+  message: ShownHalfMessage,
+  verb: keyof typeof HALF_DECISIONS,
+  onChange: () => void,
+): void {
   const { title, effect, outcome } = HALF_DECISIONS[verb];
   confirmChange({
     title: `${title} this half message?`,

@@ -17,9 +17,20 @@ export interface HalfMessagesAnswer {
 
 export type ShownHalfMessage = HalfMessagesAnswer["items"][number];
 
-export const shownHalfMessage = (message: HalfMessage): ShownHalfMessage => ({ ...message, preview: new TextDecoder().decode(message.preview) });
+export const shownHalfMessage = (message: HalfMessage): ShownHalfMessage => ({
+  ...message,
+  preview: new TextDecoder().decode(message.preview),
+});
 
 export const HALF_DECISIONS = {
-  commit: { title: "Commit", outcome: "committed", effect: "Consumers receive a committed message, even if its producer rolls it back later." },
-  discard: { title: "Discard", outcome: "discarded", effect: "A discarded message is never delivered, even if its producer commits it later." },
+  commit: {
+    title: "Commit",
+    outcome: "committed",
+    effect: "Consumers receive a committed message, even if its producer rolls it back later.",
+  },
+  discard: {
+    title: "Discard",
+    outcome: "discarded",
+    effect: "A discarded message is never delivered, even if its producer commits it later.",
+  },
 } as const;

@@ -9,8 +9,12 @@ export const rocketmqPages: ProtocolPages = {
     return { needs: [onTopic("read", topic)], page: <HalfMessages key={topic} topic={topic} /> };
   },
   TransactionsSection: HalfMessageTopics,
-  problemLink: ({ kind, topic }) => (kind === "HALF_MESSAGES_DEAD" && topic !== undefined ? `${halfMessagesLink(topic)}?state=dead` : undefined),
+  problemLink: ({ kind, topic }) =>
+    kind === "HALF_MESSAGES_DEAD" && topic !== undefined ? `${halfMessagesLink(topic)}?state=dead` : undefined,
   remedies: {
-    "half-message list": ({ operand, flags }) => ({ text: "Show the half messages", href: withQuery(halfMessagesLink(operand), flags) }),
+    "half-message list": ({ operand, flags }) => ({
+      text: "Show the half messages",
+      href: withQuery(halfMessagesLink(operand), flags),
+    }),
   },
 };

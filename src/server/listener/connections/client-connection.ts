@@ -68,7 +68,10 @@ export class ClientConnection {
     this.#requests += 1;
   }
 
-  /** Notes who uses the connection. A request without a user or a client id leaves the known one, so that a client cannot hide behind a later request. */
+  /**
+   * Notes who uses the connection. A request without a user or a client id leaves the known one, so that a client
+   * cannot hide behind a later request.
+   */
   identify(caller: Pick<Caller, "principal" | "credential"> | undefined, clientId: string): void {
     if (clientId !== "") this.#clientId = clientId;
     if (caller?.principal === undefined) return;
@@ -96,7 +99,11 @@ export class ClientConnection {
     const { bytesRead, bytesWritten } = this.accepted.traffic;
     const { atMs, bytesIn, bytesOut, requests } = this.#older;
     const seconds = Math.max(RATE_MS_MIN, nowMs - atMs) / 1_000;
-    return { bytesIn: (bytesRead - bytesIn) / seconds, bytesOut: (bytesWritten - bytesOut) / seconds, requests: (this.#requests - requests) / seconds };
+    return {
+      bytesIn: (bytesRead - bytesIn) / seconds,
+      bytesOut: (bytesWritten - bytesOut) / seconds,
+      requests: (this.#requests - requests) / seconds,
+    };
   }
 
   describe(nowMs: number): Omit<ConnectionDescription, "id" | "nodeId"> {

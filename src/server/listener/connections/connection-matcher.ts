@@ -4,7 +4,10 @@ import type { ClientConnection } from "./client-connection.js";
 type Matcher = (connection: ClientConnection) => boolean;
 
 /** Returns the test of a selection. It ignores `nodeId`, because all connections of a registry have the same broker. */
-export function connectionMatcher(selection: ConnectionSelection, idOf: (connection: ClientConnection) => string): Matcher {
+export function connectionMatcher(
+  selection: ConnectionSelection,
+  idOf: (connection: ClientConnection) => string,
+): Matcher {
   const { id, user, protocol, clientId, topic, contains } = selection;
   const search = contains === undefined ? undefined : searchFor(contains, idOf);
   return (connection) =>

@@ -1,6 +1,12 @@
 import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
 import { connectionNotFound, formatConnectionId, parseConnectionId } from "../../../base/connections/connection-id.js";
-import { type ConnectionPlace, type ConnectionQuery, comparePlaces, rankOf, type SelectedConnections } from "../../../base/connections/connection-query.js";
+import {
+  type ConnectionPlace,
+  type ConnectionQuery,
+  comparePlaces,
+  rankOf,
+  type SelectedConnections,
+} from "../../../base/connections/connection-query.js";
 import { QuireError } from "../../../base/errors.js";
 import { connectionLimits } from "../../../base/limits.js";
 import type { Clock, Random, Timer } from "../../../base/ports.js";
@@ -21,7 +27,10 @@ interface Candidate extends ConnectionPlace {
 
 const RUN_LENGTH = 6;
 
-/** The open connections of all clients of one broker. One timer samples their counters, and runs only while there is a connection. */
+/**
+ * The open connections of all clients of one broker. One timer samples their counters, and runs only while there is a
+ * connection.
+ */
 export class ConnectionRegistry implements LocalConnections {
   readonly #options: ConnectionRegistryOptions;
   readonly #bySerial = new Map<number, ClientConnection>();
@@ -51,7 +60,10 @@ export class ConnectionRegistry implements LocalConnections {
     this.#timer = undefined;
   }
 
-  /** Keeps at most twice `countMax` candidates, and describes only the page, because a broker can have 100,000 connections. */
+  /**
+   * Keeps at most twice `countMax` candidates, and describes only the page, because a broker can have 100,000
+   * connections.
+   */
   list({ selection, order, after, countMax }: ConnectionQuery): SelectedConnections {
     const { nodeId, clock } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -63,7 +75,12 @@ export class ConnectionRegistry implements LocalConnections {
     for (const connection of this.#bySerial.values()) {
       if (!matches(connection)) continue;
       total += 1;
-      const candidate = { rank: rankOf(order, connection.openedMs, connection.rates(nowMs)), nodeId, serial: connection.serial, connection };
+      const candidate = {
+        rank: rankOf(order, connection.openedMs, connection.rates(nowMs)),
+        nodeId,
+        serial: connection.serial,
+        connection,
+      };
       if (after !== undefined && comparePlaces(candidate, after) <= 0) continue;
       following += 1;
       if (worst !== undefined && comparePlaces(candidate, worst) > 0) continue;
@@ -72,7 +89,11 @@ export class ConnectionRegistry implements LocalConnections {
       worst = first.at(-1);
     }
     const page = first.sort(comparePlaces).slice(0, countMax);
-    return { connections: page.map(({ connection }) => this.#describe(connection, nowMs)), hasMore: following > countMax, total };
+    return {
+      connections: page.map(({ connection }) => this.#describe(connection, nowMs)),
+      hasMore: following > countMax,
+      total,
+    };
   }
 
   close(id: string): ConnectionDescription {
@@ -81,8 +102,13 @@ export class ConnectionRegistry implements LocalConnections {
     if (connection === undefined || this.#idOf(connection) !== id) throw connectionNotFound(id);
     const description = this.#describe(connection, clock.monotonicMs());
     this.remove(connection);
-    // Clients of every release treat this reason like a lost connection: they connect again, and know that writes in flight may have succeeded.
-    connection.accepted.close(new QuireError("BROKER_UNREACHABLE", `an administrator has closed this connection (${id})`, { details: { nodeId } }));
+    // Clients of every release treat this reason like a lost connection: they connect again, and know that writes in
+    // flight may have succeeded.
+    connection.accepted.close(
+      new QuireError("BROKER_UNREACHABLE", `an administrator has closed this connection (${id})`, {
+        details: { nodeId },
+      }),
+    );
     return description;
   }
 

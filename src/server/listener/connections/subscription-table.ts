@@ -5,7 +5,10 @@ import { connectionLimits } from "../../../base/limits.js";
 interface Use {
   /** The number of streams that hold the subscription. */
   holders: number;
-  /** The number of samples for which the last request keeps it listed. A count saves each request a reading of the clock. */
+  /**
+   * The number of samples for which the last request keeps it listed. A count saves each request a reading of the
+   * clock.
+   */
   samplesLeft: number;
 }
 
@@ -75,4 +78,5 @@ export class SubscriptionTable implements SubscriptionLog {
 const isInUse = ({ holders, samplesLeft }: Use): boolean => holders > 0 || samplesLeft > 0;
 
 /** The name of a topic has no spaces, so keys are unambiguous. */
-const keyOf = ({ kind, topic, group }: ConnectionSubscription): string => (kind === "topic" ? topic : `${kind} ${topic} ${group}`);
+const keyOf = ({ kind, topic, group }: ConnectionSubscription): string =>
+  kind === "topic" ? topic : `${kind} ${topic} ${group}`;

@@ -12,8 +12,8 @@ import type { ClientConnection } from "../connections/client-connection.js";
 import type { StreamQuota } from "./stream-quota.js";
 
 /**
- * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
- * delay it, and use `ActiveCall.onEnd` to learn how the call ends.
+ * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to
+ * refuse the call, return a promise to delay it, and use `ActiveCall.onEnd` to learn how the call ends.
  */
 export type CallStep = (call: ActiveCall) => void | Promise<void>;
 
@@ -29,7 +29,10 @@ export class ActiveCall {
   readonly method: string;
   readonly isStream: boolean;
   readonly headers: Metadata;
-  /** The request of a unary call or a server stream. Undefined for a bidirectional stream. An `UndecodedRequest` before the step `decodeRequest`. */
+  /**
+   * The request of a unary call or a server stream. Undefined for a bidirectional stream. An `UndecodedRequest` before
+   * the step `decodeRequest`.
+   */
   request: unknown;
   /** The context for the handler. A step may replace it, for example to add the caller's identity. */
   context: CallContext;
@@ -39,7 +42,10 @@ export class ActiveCall {
   answer: unknown;
   /** A step may set this to delay or refuse the response of a unary call. */
   beforeAnswer: ((answer: unknown) => Promise<void> | undefined) | undefined;
-  /** A step may set this to delay a message of a bidirectional stream, and with it all later ones. The promise must not reject. */
+  /**
+   * A step may set this to delay a message of a bidirectional stream, and with it all later ones. The promise must not
+   * reject.
+   */
   beforeMessage: ((message: unknown) => Promise<void> | undefined) | undefined;
   /** The quotas of a stream, if a step has set them. */
   quota: StreamQuota | undefined;
@@ -64,7 +70,10 @@ export class ActiveCall {
     this.context = { caller: { principal: undefined, address: call.getPeer() }, forwarded: false, signal, remainingMs };
   }
 
-  /** The connection on which the call has arrived. For a forwarded request, this is the connection of the broker that forwards it. */
+  /**
+   * The connection on which the call has arrived. For a forwarded request, this is the connection of the broker that
+   * forwards it.
+   */
   get connection(): ConnectionSecurity {
     return connectionOf(this.headers);
   }
@@ -83,7 +92,10 @@ export class ActiveCall {
     this.#call.sendMetadata(headers);
   }
 
-  /** Calls `listener` once, when the call ends. The argument is the error with which the call has ended, or undefined after a success. */
+  /**
+   * Calls `listener` once, when the call ends. The argument is the error with which the call has ended, or undefined
+   * after a success.
+   */
   onEnd(listener: (error: QuireError | undefined) => void): void {
     this.#endListeners.push(listener);
   }
@@ -102,5 +114,8 @@ export class ActiveCall {
   }
 }
 
-/** The reason with which the signal is aborted after a success. The abort stops work that the handler has started and not awaited. */
+/**
+ * The reason with which the signal is aborted after a success. The abort stops work that the handler has started and
+ * not awaited.
+ */
 const callEnded = new QuireError("CANCELLED", "the call has ended");

@@ -9,7 +9,10 @@ export interface CallEdge {
   readonly refusalOf?: (error: QuireError) => object;
 }
 
-/** Converts any thrown value to the error that the client receives. A broken invariant is also thrown outside of the call, which stops the process. */
+/**
+ * Converts any thrown value to the error that the client receives. A broken invariant is also thrown outside of the
+ * call, which stops the process.
+ */
 export function answerOf(thrown: unknown, { clock, logger }: CallEdge): QuireError {
   const error = toQuireError(thrown);
   const broken = thrown instanceof InvariantError ? thrown : error.cause;

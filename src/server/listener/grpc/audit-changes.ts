@@ -2,13 +2,19 @@ import { type Audit, changeEvent } from "../../security/audit.js";
 import type { CallStep } from "./active-call.js";
 import { callRuleOf, type MethodRules } from "./method-rules.js";
 
-/** Records each administrative change with its outcome, on the broker that the client has called. A call that is refused before this step is no change. */
+/**
+ * Records each administrative change with its outcome, on the broker that the client has called. A call that is refused
+ * before this step is no change.
+ */
 export const auditChanges =
   (audit: Audit, rules: MethodRules): CallStep =>
   (call) => {
     const row = callRuleOf(call, rules);
     if (call.isStream || row?.usesSession === true)
-      call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
+      call.guards = {
+        ...call.guards,
+        auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)),
+      };
     if (row === undefined) return;
     const requested = row.change?.(call.request as never);
     if (requested === undefined) return;

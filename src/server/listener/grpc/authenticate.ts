@@ -23,7 +23,10 @@ export interface AuthenticateOptions extends Omit<LoginPolicy, "logins"> {
   readonly whenDisconnected: (address: string, closed: () => void) => void;
 }
 
-/** The maximum size of the requests that wait for their login. A failed login is slow on purpose, and a stranger must not fill the memory with it. */
+/**
+ * The maximum size of the requests that wait for their login. A failed login is slow on purpose, and a stranger must
+ * not fill the memory with it.
+ */
 const WAITING_BYTES_MAX = 64 * MIB;
 /** Requests up to this size always wait, because the limit on calls bounds their memory. */
 const SMALL_REQUEST_BYTES = 16 * KIB;
@@ -40,11 +43,18 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
     if (isLasting(call, options.rules)) call.onEnd(logins.watch(login, (error) => call.end(error)));
   };
   return (call) => {
-    const attempt = { security: call.connection, messages: format.messages, connection: () => connectionOf(call), readSecret: format.secretOf(call) };
+    const attempt = {
+      security: call.connection,
+      messages: format.messages,
+      connection: () => connectionOf(call),
+      readSecret: format.secretOf(call),
+    };
     const credentials = credentialsToCheck(policy, attempt);
     if (credentials === undefined) return undefined;
     const login = logins.logIn(credentials, connectionOf(call), call.context.signal);
-    return login instanceof Promise ? wait(login, requestBytesOf(call)).then((accepted) => accept(call, accepted)) : accept(call, login);
+    return login instanceof Promise
+      ? wait(login, requestBytesOf(call)).then((accepted) => accept(call, accepted))
+      : accept(call, login);
   };
 }
 
@@ -79,7 +89,10 @@ function loginConnections({ whenDisconnected }: AuthenticateOptions): (call: Act
   };
 }
 
-/** Returns a function that waits for a login if there is room for the request. Otherwise the login continues alone, so that a retry need not wait. */
+/**
+ * Returns a function that waits for a login if there is room for the request. Otherwise the login continues alone, so
+ * that a retry need not wait.
+ */
 function waitingRoom(): (login: Promise<Login>, requestBytes: number) => Promise<Login> {
   let waitingBytes = 0;
   return (login, requestBytes) => {

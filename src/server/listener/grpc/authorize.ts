@@ -7,8 +7,8 @@ import type { CallStep } from "./active-call.js";
 import type { MethodRules } from "./method-rules.js";
 
 /**
- * Gives the call of a user its permissions, and refuses it unless they cover what its rule lists. The step runs where a request arrives, and again where
- * it is forwarded to.
+ * Gives the call of a user its permissions, and refuses it unless they cover what its rule lists. The step runs where a
+ * request arrives, and again where it is forwarded to.
  */
 export const authorize =
   <Lookup>(authorizer: Authorizer, rules: MethodRules<Lookup>, lookup: Lookup): CallStep =>
@@ -36,10 +36,19 @@ export const authorize =
     });
   };
 
-/** Only the pattern of a Join stream may be a prefix. Its decision reads all rules of the user, and a request can have thousands of names. */
+/**
+ * Only the pattern of a Join stream may be a prefix. Its decision reads all rules of the user, and a request can have
+ * thousands of names.
+ */
 function refusePrefixes(needed: readonly Permission[]): void {
   const prefix = needed.find(({ name }) => name.endsWith("*"));
   if (prefix === undefined) return;
-  const [field, description] = [prefix.resource, `is ${JSON.stringify(prefix.name.slice(0, 150))}; use a name without *`];
-  throw new QuireError("INVALID_NAME", `${field} ${description}`, { details: { field }, fields: [{ field, description }] });
+  const [field, description] = [
+    prefix.resource,
+    `is ${JSON.stringify(prefix.name.slice(0, 150))}; use a name without *`,
+  ];
+  throw new QuireError("INVALID_NAME", `${field} ${description}`, {
+    details: { field },
+    fields: [{ field, description }],
+  });
 }

@@ -3,9 +3,12 @@ import { bearerCredentials, type LoginMessages } from "../../security/logins/log
 import type { ActiveCall } from "./active-call.js";
 
 export const LOGIN_MESSAGES: LoginMessages = {
-  credentialsRequired: 'this broker requires a login; connect with a password, an API token, a JWT or a client certificate, or run "quire login"',
+  credentialsRequired:
+    "this broker requires a login; " +
+    'connect with a password, an API token, a JWT or a client certificate, or run "quire login"',
   encryptionRequired:
-    "this broker accepts and creates passwords and tokens only on connections with TLS; connect with TLS, or set auth.allowPlaintext on the brokers",
+    "this broker accepts and creates passwords and tokens only on connections with TLS; " +
+    "connect with TLS, or set auth.allowPlaintext on the brokers",
 };
 
 const BASIC = /^basic +([a-z0-9+/]+={0,2})$/i;
@@ -24,5 +27,8 @@ function parseAuthorization(header: string): Credentials {
   const text = Buffer.from(BASIC.exec(header)?.[1] ?? "", "base64").toString();
   const colon = text.indexOf(":");
   if (colon >= 0) return { kind: "password", user: text.slice(0, colon), password: text.slice(colon + 1) };
-  throw credentialsRefused('the header authorization is malformed; send "Basic " and user:password in Base64, or "Bearer " and an API token or a JWT');
+  throw credentialsRefused(
+    "the header authorization is malformed; " +
+      'send "Basic " and user:password in Base64, or "Bearer " and an API token or a JWT',
+  );
 }

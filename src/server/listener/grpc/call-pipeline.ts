@@ -27,14 +27,15 @@ export interface UnaryOptions {
 }
 
 /**
- * The time that a call continues after its deadline. The data plane has the same deadline, and can then still answer with a more precise error. Has no effect
- * if the client has set the deadline, because grpc-js then ends the call at the deadline.
+ * The time that a call continues after its deadline. The data plane has the same deadline, and can then still answer
+ * with a more precise error. Has no effect if the client has set the deadline, because grpc-js then ends the call at
+ * the deadline.
  */
 const OVERTIME_MS = 200;
 
 /**
- * Makes gRPC handlers from the functions and streams that implement a service. Every call gets a `CallContext` and passes the same steps. Any error
- * becomes a status with details, or the response from `CallEdge.refusalOf`.
+ * Makes gRPC handlers from the functions and streams that implement a service. Every call gets a `CallContext` and
+ * passes the same steps. Any error becomes a status with details, or the response from `CallEdge.refusalOf`.
  */
 export class CallPipeline {
   readonly #edge: CallEdge;
@@ -44,7 +45,11 @@ export class CallPipeline {
   readonly #streams = new Set<{ shutdown(reason: QuireError): void }>();
   #isClosed = false;
 
-  constructor(edge: CallEdge, steps: readonly CallStep[], { tunnel, unsent = new UnsentAnswers() }: PipelineOptions = {}) {
+  constructor(
+    edge: CallEdge,
+    steps: readonly CallStep[],
+    { tunnel, unsent = new UnsentAnswers() }: PipelineOptions = {},
+  ) {
     this.#unsent = unsent;
     this.#tunnel = tunnel;
     this.#edge = edge;
@@ -74,11 +79,14 @@ export class CallPipeline {
       const peer = call.getPeer();
       const fail = (thrown: unknown): void => void (active.hasEnded || active.end(answerOf(thrown, this.#edge)));
       const ask = (): Promise<Answer> =>
-        (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context, active);
+        (this.#tunnel?.call(active) as Promise<Answer> | undefined) ??
+        handle(active.request as Request, active.context, active);
       const reply = (answer: Answer): void => {
         if (active.hasEnded) return;
-        // The answer to a read is dropped and made again later, so that a client that does not read costs bounded memory.
-        if (!writes && !this.#unsent.hasRoom(peer)) return void this.#untilRoom(active, peer).then(ask).then(reply, fail);
+        // The answer to a read is dropped and made again later, so that a client that does not read costs bounded
+        // memory.
+        if (!writes && !this.#unsent.hasRoom(peer))
+          return void this.#untilRoom(active, peer).then(ask).then(reply, fail);
         active.answer = answer;
         active.end();
         const release = this.#unsent.send(peer, () => callback(null, answer));
@@ -86,7 +94,9 @@ export class CallPipeline {
         if (release !== undefined) call.once("cancelled", release);
       };
       // The answer to a change cannot be made again, so the change itself waits.
-      this.#run(active, () => (writes && !this.#unsent.hasRoom(peer) ? this.#untilRoom(active, peer).then(ask) : ask())).then(reply, fail);
+      this.#run(active, () =>
+        writes && !this.#unsent.hasRoom(peer) ? this.#untilRoom(active, peer).then(ask) : ask(),
+      ).then(reply, fail);
     };
   }
 
@@ -101,11 +111,15 @@ export class CallPipeline {
         request: call.request,
         ...(deadlineMs !== undefined && { remainingMs: this.#countdown(call, deadlineMs) }),
       });
-      this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, active.request as Request));
+      this.#open(active, new ServerStream(call, active, this.#edge), (stream) =>
+        open(stream, active.request as Request),
+      );
     };
   }
 
-  bidi<Request, Response>(open: (stream: BidiStream<Request, Response>) => void): handleBidiStreamingCall<Request, Response> {
+  bidi<Request, Response>(
+    open: (stream: BidiStream<Request, Response>) => void,
+  ): handleBidiStreamingCall<Request, Response> {
     return (call) => {
       const active = new ActiveCall(call, STREAM);
       this.#open(active, new BidiStream(call, active, this.#edge), open);
@@ -128,7 +142,9 @@ export class CallPipeline {
     if (this.#isClosed) return stream.fail(shuttingDown());
     this.#streams.add(stream);
     active.onEnd(() => this.#streams.delete(stream));
-    this.#run(active, async () => this.#tunnel?.open(active, stream as ServerStream<unknown>) || open(stream)).catch((thrown: unknown) => stream.fail(thrown));
+    this.#run(active, async () => this.#tunnel?.open(active, stream as ServerStream<unknown>) || open(stream)).catch(
+      (thrown: unknown) => stream.fail(thrown),
+    );
   }
 
   /** Never resolves if the call ends first. */
@@ -136,7 +152,10 @@ export class CallPipeline {
     return new Promise((resolve) => active.onEnd(this.#unsent.whenRoom(peer, resolve)));
   }
 
-  /** Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a promise. */
+  /**
+   * Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a
+   * promise.
+   */
   async #run<Answer>(active: ActiveCall, handle: () => Promise<Answer>): Promise<Answer> {
     for (const step of this.#steps) {
       const waiting = step(active);
@@ -153,9 +172,14 @@ export class CallPipeline {
 const STREAM = { isStream: true, remainingMs: () => Number.POSITIVE_INFINITY } as const;
 
 export const shuttingDown = (): QuireError =>
-  new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
+  new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", {
+    retryAfterMs: 100,
+  });
 
 const overdue = (writes: boolean): QuireError =>
   writes
-    ? new QuireError("WRITE_OUTCOME_UNKNOWN", "there was no result before the deadline; the request may or may not have been carried out")
+    ? new QuireError(
+        "WRITE_OUTCOME_UNKNOWN",
+        "there was no result before the deadline; the request may or may not have been carried out",
+      )
     : new QuireError("DEADLINE", "there was no result before the deadline; try again, or set a later deadline");

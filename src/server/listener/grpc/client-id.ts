@@ -4,4 +4,5 @@ import type { ActiveCall } from "./active-call.js";
 const CLIENT_ID_KEY = "quire-client-id";
 
 /** Returns the name that a client gives itself, or an empty text. */
-export const clientIdOf = ({ clientId, headers }: ActiveCall): string => boundedClientId(clientId ?? headers.get(CLIENT_ID_KEY)[0]?.toString() ?? "");
+export const clientIdOf = ({ clientId, headers }: ActiveCall): string =>
+  boundedClientId(clientId ?? headers.get(CLIENT_ID_KEY)[0]?.toString() ?? "");

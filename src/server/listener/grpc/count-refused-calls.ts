@@ -1,7 +1,10 @@
 import type { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { CallStep } from "./active-call.js";
 
-/** Counts the calls that end with an error. Calls that the client has cancelled do not count, because nobody gets the error. */
+/**
+ * Counts the calls that end with an error. Calls that the client has cancelled do not count, because nobody gets the
+ * error.
+ */
 export const countRefusedCalls =
   (metrics: EdgeMetrics): CallStep =>
   (call) =>

@@ -17,7 +17,10 @@ const OPENING_WAIT_MS_MAX = 10_000;
 
 type WhenDisconnected = (address: string, closed: () => void) => void;
 
-/** Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because they were counted where they arrived. */
+/**
+ * Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because
+ * they were counted where they arrived.
+ */
 export const enforceQuotas =
   (quotas: Quotas, rules: QuotaRules, whenDisconnected: WhenDisconnected): CallStep =>
   (call) => {
@@ -29,24 +32,36 @@ export const enforceQuotas =
     if (call.isStream) paceStream(call, quotas, meter, isBidi ? usage : NEVER_WAITS);
     if (isBidi || !meter.isLimited) return undefined;
     const { signal } = call.context;
-    const turn: Turn = (amounts) => awaitTurn(quotas.room, meter, amounts, { signal, throttled, waitMsMax: waitMsMaxOf(call) });
+    const turn: Turn = (amounts) =>
+      awaitTurn(quotas.room, meter, amounts, { signal, throttled, waitMsMax: waitMsMaxOf(call) });
     if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
     call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
     return turn(usage.request(call.request) ?? {});
   };
 
-/** For a protocol whose handlers charge their work themselves, through `ActiveCall.session`. A turn that would come too late for the call is refused. */
+/**
+ * For a protocol whose handlers charge their work themselves, through `ActiveCall.session`. A turn that would come too
+ * late for the call is refused.
+ */
 export const offerQuotas =
   (quotas: Quotas, whenDisconnected: WhenDisconnected): CallStep =>
   (call) => {
     if (!call.isStream && quotas.isEmpty) return;
     const throttled = (): void => {};
     const meter = countConnection(call, quotas, whenDisconnected, throttled);
-    call.guards = { ...call.guards, ...callQuota(quotas.room, meter, { signal: call.context.signal, throttled, waitMsMax: waitMsMaxOf(call) }) };
+    call.guards = {
+      ...call.guards,
+      ...callQuota(quotas.room, meter, { signal: call.context.signal, throttled, waitMsMax: waitMsMaxOf(call) }),
+    };
   };
 
 /** Returns the meter of the caller. @throws QuireError THROTTLED if the caller has too many other connections */
-function countConnection(call: ActiveCall, quotas: Quotas, whenDisconnected: WhenDisconnected, throttled: (throttle: Throttle) => void): Meter {
+function countConnection(
+  call: ActiveCall,
+  quotas: Quotas,
+  whenDisconnected: WhenDisconnected,
+  throttled: (throttle: Throttle) => void,
+): Meter {
   const { principal, address } = call.context.caller;
   const meter = quotas.meter({ user: principal, clientId: clientIdOf(call) });
   const connection: CountedConnection = { address, whenClosed: (closed) => whenDisconnected(address, closed) };
@@ -67,15 +82,18 @@ export const enforceQuotasInTunnel =
 function paceStream(call: ActiveCall, { room }: Quotas, meter: Meter, usage: MethodUsage): void {
   const quota = new StreamQuota({ meter, usage, room, acceptsNotices: acceptsNotices(call.headers) });
   call.quota = quota;
-  call.guards = { ...call.guards, ...callQuota(room, meter, { signal: call.context.signal, throttled: (throttle) => quota.tell(throttle) }) };
+  call.guards = {
+    ...call.guards,
+    ...callQuota(room, meter, { signal: call.context.signal, throttled: (throttle) => quota.tell(throttle) }),
+  };
   call.onEnd(() => quota.close());
 }
 
 type Turn = (usage: Usage) => Promise<void> | undefined;
 
 /**
- * Of the calls that were admitted together, the first response uses their turn, and the others wait for a further one. If the first waited too, a stream that
- * shares the quota could overtake it in every attempt.
+ * Of the calls that were admitted together, the first response uses their turn, and the others wait for a further one.
+ * If the first waited too, a stream that shares the quota could overtake it in every attempt.
  */
 async function admitAndPace(call: ActiveCall, meter: Meter, usage: MethodUsage, turn: Turn): Promise<void> {
   await turn(usage.request(call.request) ?? {});
@@ -92,10 +110,14 @@ async function admitAndPace(call: ActiveCall, meter: Meter, usage: MethodUsage, 
 
 function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
   const amount = answer === undefined ? undefined : usage.response?.(answer);
-  return amount === undefined || amount.records === 0 ? {} : { bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records };
+  return amount === undefined || amount.records === 0
+    ? {}
+    : { bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records };
 }
 
 function waitMsMaxOf({ isStream, context }: ActiveCall): number {
   const remainingMs = context.remainingMs();
-  return isStream && remainingMs === Number.POSITIVE_INFINITY ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
+  return isStream && remainingMs === Number.POSITIVE_INFINITY
+    ? OPENING_WAIT_MS_MAX
+    : remainingMs - Math.min(WORK_MS, remainingMs / 2);
 }

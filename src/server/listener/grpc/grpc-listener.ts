@@ -39,7 +39,10 @@ export interface GrpcProtocol {
   readonly refusalOf: (error: QuireError) => object;
 }
 
-/** The port of another protocol over gRPC. Its handlers check permissions and charge quotas through the `session` of their calls, like protocols on sockets. */
+/**
+ * The port of another protocol over gRPC. Its handlers check permissions and charge quotas through the `session` of
+ * their calls, like protocols on sockets.
+ */
 export class GrpcListener implements Listener {
   readonly calls: CallPipeline;
   readonly unsent = new UnsentAnswers();
@@ -105,7 +108,8 @@ export class GrpcListener implements Listener {
     const { port, routing } = this.#parts;
     await bindServer(this.#server, port.listen, `${port.name}.listen`);
     const ping = this.#server.ping?.bind(this.#server);
-    this.#pings = ping && routing.clock.every(PING_INTERVAL_MS, () => this.live.pingAll(ping, () => this.#countClosed("idle")));
+    this.#pings =
+      ping && routing.clock.every(PING_INTERVAL_MS, () => this.live.pingAll(ping, () => this.#countClosed("idle")));
   }
 
   stop(graceMs: number): Promise<void> {
@@ -118,7 +122,8 @@ export class GrpcListener implements Listener {
   #checkCluster(): void {
     const { routing, port } = this.#parts;
     const refusal = clusterRefusal(routing.view, port);
-    if (refusal !== undefined) throw new QuireError(routing.view.ready ? "FEATURE_LEVEL_UNSUPPORTED" : "NOT_READY", refusal.message);
+    if (refusal !== undefined)
+      throw new QuireError(routing.view.ready ? "FEATURE_LEVEL_UNSUPPORTED" : "NOT_READY", refusal.message);
   }
 
   #countClosed(reason: CloseReason): void {

@@ -7,7 +7,10 @@ export interface CallLimits {
   readonly streamsMax: number;
 }
 
-/** Limits the unary calls in progress, and the open streams of each method. `streams` receives the number of open streams by method. */
+/**
+ * Limits the unary calls in progress, and the open streams of each method. `streams` receives the number of open
+ * streams by method.
+ */
 export function limitCalls({ unaryCallsMax, streamsMax }: CallLimits, streams: Map<string, number>): CallStep {
   let unaryCalls = 0;
   return (call) => {
@@ -29,14 +32,22 @@ export function limitCalls({ unaryCallsMax, streamsMax }: CallLimits, streams: M
 
 const tooManyStreams = (method: string, streams: number, limit: number): QuireError => {
   const name = method.slice(method.lastIndexOf("/") + 1);
-  return new QuireError("TOO_MANY_STREAMS", `${streams} ${name} streams are open on this broker, which is the limit; use one stream for many partitions`, {
-    details: { streams, limit },
-    retryAfterMs: 1_000,
-  });
+  return new QuireError(
+    "TOO_MANY_STREAMS",
+    `${streams} ${name} streams are open on this broker, which is the limit; use one stream for many partitions`,
+    {
+      details: { streams, limit },
+      retryAfterMs: 1_000,
+    },
+  );
 };
 
 const tooManyCalls = (limit: number): QuireError =>
-  new QuireError("THROTTLED", `${limit} calls are in progress on this broker, which is the limit; try again in a moment`, {
-    details: { limit },
-    retryAfterMs: 200,
-  });
+  new QuireError(
+    "THROTTLED",
+    `${limit} calls are in progress on this broker, which is the limit; try again in a moment`,
+    {
+      details: { limit },
+      retryAfterMs: 200,
+    },
+  );

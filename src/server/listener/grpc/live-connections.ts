@@ -1,6 +1,9 @@
 import type { ServerConnection } from "../../../wire/transport.js";
 
-/** A connection is closed after 30 to 40 seconds of silence. Rounds count instead of time, so that a stall of the broker closes none. */
+/**
+ * A connection is closed after 30 to 40 seconds of silence. Rounds count instead of time, so that a stall of the broker
+ * closes none.
+ */
 export const PING_INTERVAL_MS = 10_000;
 const SILENT_ROUNDS_MAX = 3;
 
@@ -11,7 +14,9 @@ interface LiveConnection {
   silentRounds: number;
 }
 
-/** Tells when the connections of a gRPC server close, on any network, and closes those of clients that have vanished. */
+/**
+ * Tells when the connections of a gRPC server close, on any network, and closes those of clients that have vanished.
+ */
 export class LiveConnections {
   readonly #byAddress = new Map<string, LiveConnection>();
 

@@ -8,13 +8,21 @@ import type { ActiveCall } from "./active-call.js";
 export interface CallRule<Request, Lookup> {
   /** Returns the permissions that a request needs. The request is decoded, but its fields are not checked yet. */
   readonly needs: (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
-  /** Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is revoked. */
+  /**
+   * Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is
+   * revoked.
+   */
   readonly waits?: boolean;
-  /** Whether the handler of a unary method checks permissions and records changes itself, through `ActiveCall.session`. */
+  /**
+   * Whether the handler of a unary method checks permissions and records changes itself, through `ActiveCall.session`.
+   */
   readonly usesSession?: boolean;
   /** Whether the request or its response contains a password or a token. */
   readonly carriesSecret?: (request: Request) => boolean;
-  /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */
+  /**
+   * Returns the fields for the audit log if the request is an administrative change. They never include a secret or a
+   * record.
+   */
   readonly change?: (request: Request) => object | undefined;
   /** Returns further fields for the audit log, from the answer to a successful change. */
   readonly changed?: (answer: never) => object;
@@ -32,13 +40,17 @@ export interface StreamRule {
 export type MethodRules<Lookup = never> = ReadonlyMap<string, CallRule<never, Lookup> | StreamRule>;
 
 /** Undefined for a bidirectional stream. */
-export function callRuleOf<Lookup>({ method }: ActiveCall, rules: MethodRules<Lookup>): CallRule<never, Lookup> | undefined {
+export function callRuleOf<Lookup>(
+  { method }: ActiveCall,
+  rules: MethodRules<Lookup>,
+): CallRule<never, Lookup> | undefined {
   const rule = rules.get(method);
   return rule === undefined || "steps" in rule ? undefined : rule;
 }
 
 /** Whether the call is a stream or a long poll. Whatever ends the streams of a client also ends its long polls. */
-export const isLasting = (call: ActiveCall, rules: MethodRules): boolean => call.isStream || callRuleOf(call, rules)?.waits === true;
+export const isLasting = (call: ActiveCall, rules: MethodRules): boolean =>
+  call.isStream || callRuleOf(call, rules)?.waits === true;
 
 export interface Amount {
   readonly records: number;
@@ -50,7 +62,10 @@ export interface MethodUsage<Request = unknown, Response = unknown> {
   request(message: Request): Usage | undefined;
   /** Returns the records in a response. */
   response?(message: Response): Amount | undefined;
-  /** Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so the call must change nothing. */
+  /**
+   * Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so
+   * the call must change nothing.
+   */
   readonly pacesResponse?: boolean;
 }
 
@@ -58,8 +73,8 @@ export interface QuotaRule<Request = unknown, Response = unknown> {
   /** See `usageOf` for the default. */
   readonly usage?: MethodUsage<Request, Response>;
   /**
-   * Whether no quota delays or refuses this unary method. Most such calls finish work that was admitted earlier: a delay would end leases, or keep a
-   * transaction open, for which other readers wait.
+   * Whether no quota delays or refuses this unary method. Most such calls finish work that was admitted earlier: a
+   * delay would end leases, or keep a transaction open, for which other readers wait.
    */
   readonly isExempt?: boolean;
 }
@@ -71,7 +86,8 @@ export const NEVER_WAITS: MethodUsage = { request: () => undefined };
 const ONE_REQUEST: MethodUsage = { request: () => ({ requestsPerSecond: 1 }) };
 
 /**
- * By default, a call is one request, and the messages of a bidirectional stream never wait: they keep sessions and leases alive, or finish work, and a wait would
- * also hold up the heartbeats behind them.
+ * By default, a call is one request, and the messages of a bidirectional stream never wait: they keep sessions and
+ * leases alive, or finish work, and a wait would also hold up the heartbeats behind them.
  */
-export const usageOf = (rule: QuotaRule | undefined, isBidi: boolean): MethodUsage => rule?.usage ?? (isBidi ? NEVER_WAITS : ONE_REQUEST);
+export const usageOf = (rule: QuotaRule | undefined, isBidi: boolean): MethodUsage =>
+  rule?.usage ?? (isBidi ? NEVER_WAITS : ONE_REQUEST);

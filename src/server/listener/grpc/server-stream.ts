@@ -11,16 +11,20 @@ import type { SessionCall } from "../../security/session-call.js";
 import type { ActiveCall } from "./active-call.js";
 import { answerOf, type CallEdge } from "./answer-of.js";
 
-type WritableCall = Pick<Writable, "write" | "end" | "emit" | "on"> & Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;
+type WritableCall = Pick<Writable, "write" | "end" | "emit" | "on"> &
+  Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;
 
 /** The part of a stream that is specific to its method. */
 export interface StreamHandler {
   /**
-   * Called when HTTP/2 has accepted a message and more may be written. It is called even if the stream was writable before, because a handler may have a lower
-   * limit of its own.
+   * Called when HTTP/2 has accepted a message and more may be written. It is called even if the stream was writable
+   * before, because a handler may have a lower limit of its own.
    */
   writable(): void;
-  /** Called when the broker stops. The handler must end the stream with `reason` soon. Without this method, the stream ends immediately. */
+  /**
+   * Called when the broker stops. The handler must end the stream with `reason` soon. Without this method, the stream
+   * ends immediately.
+   */
   shutdown?(reason: QuireError): void;
   /** Called once when the stream has ended, for any reason. */
   closed(): void;
@@ -34,9 +38,9 @@ export interface BidiHandler<Request> extends StreamHandler {
 }
 
 /**
- * The server's side of a stream of messages to one client, with a limit on the bytes that wait for the client. gRPC limits the number of messages instead:
- * `write` returns false after 256 of them, which is far too late for messages of a megabyte. The bytes of a message count until HTTP/2 has accepted the message.
- * This takes longer with a slow client.
+ * The server's side of a stream of messages to one client, with a limit on the bytes that wait for the client. gRPC
+ * limits the number of messages instead: `write` returns false after 256 of them, which is far too late for messages of
+ * a megabyte. The bytes of a message count until HTTP/2 has accepted the message. This takes longer with a slow client.
  */
 export class ServerStream<Response> {
   readonly #call: WritableCall;
@@ -64,18 +68,27 @@ export class ServerStream<Response> {
     return this.#active.context;
   }
 
-  /** For the functions of `routing/streams`, which check permissions and charge quotas themselves. The notice of a delay travels with the next message. */
+  /**
+   * For the functions of `routing/streams`, which check permissions and charge quotas themselves. The notice of a delay
+   * travels with the next message.
+   */
   get session(): SessionCall {
     this.#session ??= this.#active.session;
     return this.#session;
   }
 
-  /** Whether another message may be written. This message may exceed the limit on waiting bytes, so that messages of any size can be sent. */
+  /**
+   * Whether another message may be written. This message may exceed the limit on waiting bytes, so that messages of any
+   * size can be sent.
+   */
   get writable(): boolean {
     return !this.#hasEnded && !this.#isFull && this.#waitingBytes < this.#waitingBytesMax;
   }
 
-  /** Tells when the client's quotas allow further records, and how many. When they do again, the handler's `writable` is called. */
+  /**
+   * Tells when the client's quotas allow further records, and how many. When they do again, the handler's `writable` is
+   * called.
+   */
   get outflow(): Outflow | undefined {
     return this.#active.quota?.outflow;
   }
@@ -118,7 +131,9 @@ export class ServerStream<Response> {
     if (!more) this.#isFull = true;
   }
 
-  /** Calls `beat` after each interval without a message to the client, unless the client is too slow to receive more. */
+  /**
+   * Calls `beat` after each interval without a message to the client, unless the client is too slow to receive more.
+   */
   onSilence(intervalMs: number, beat: () => void): void {
     const timer = this.#edge.clock.every(intervalMs, () => {
       if (!this.#hasWritten && this.writable) beat();

@@ -33,10 +33,16 @@ export class StreamQuota {
 
   constructor(options: StreamQuotaOptions) {
     this.#options = options;
-    this.outflow = new Outflow(options.meter, options.room, { throttled: (throttle) => this.tell(throttle), opened: () => this.stream?.wake() });
+    this.outflow = new Outflow(options.meter, options.room, {
+      throttled: (throttle) => this.tell(throttle),
+      opened: () => this.stream?.wake(),
+    });
   }
 
-  /** Counts a message of the client, and returns whether it must wait for `release`. No further message may be read meanwhile. */
+  /**
+   * Counts a message of the client, and returns whether it must wait for `release`. No further message may be read
+   * meanwhile.
+   */
   holds(message: unknown, release: () => void): boolean {
     const { meter, room, usage } = this.#options;
     const used = meter.isLimited ? usage.request(message) : undefined;
@@ -45,7 +51,10 @@ export class StreamQuota {
     return this.#cancelWait !== undefined;
   }
 
-  /** Counts a message to the client. Returns it with the notice of the latest delay, if the client has not received that notice yet. */
+  /**
+   * Counts a message to the client. Returns it with the notice of the latest delay, if the client has not received that
+   * notice yet.
+   */
   sending<Response>(message: Response): Response {
     const { meter, usage } = this.#options;
     const amount = meter.isLimited ? usage.response?.(message) : undefined;

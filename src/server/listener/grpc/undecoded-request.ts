@@ -2,7 +2,10 @@ import { assert } from "../../../base/assert.js";
 import { MalformedRequest } from "../../../wire/method.js";
 import type { RpcServer } from "../../../wire/transport.js";
 
-/** The bytes of a request. A decoded request can take 45 times their size, so a server decodes it only after it has checked the login. */
+/**
+ * The bytes of a request. A decoded request can take 45 times their size, so a server decodes it only after it has
+ * checked the login.
+ */
 export class UndecodedRequest {
   readonly length: number;
   readonly #deserialize: (bytes: Buffer) => unknown;
@@ -14,7 +17,11 @@ export class UndecodedRequest {
     this.#deserialize = deserialize;
   }
 
-  /** Returns the request and releases the bytes, because grpc-js keeps this object until the call ends. @throws QuireError INVALID_FIELD */
+  /**
+   * Returns the request and releases the bytes, because grpc-js keeps this object until the call ends.
+   *
+   * @throws QuireError INVALID_FIELD
+   */
   decode(): unknown {
     const bytes = this.#bytes;
     assert(bytes !== undefined, "a request is decoded once");
@@ -26,13 +33,14 @@ export class UndecodedRequest {
 }
 
 /**
- * Returns a view of a server whose handlers of unary calls and server streams get an `UndecodedRequest`. A bidirectional stream needs none, because grpc-js
- * decodes its messages only when the handler reads.
+ * Returns a view of a server whose handlers of unary calls and server streams get an `UndecodedRequest`. A
+ * bidirectional stream needs none, because grpc-js decodes its messages only when the handler reads.
  */
 export const withUndecodedRequests = (server: RpcServer): Pick<RpcServer, "addService"> => ({
   addService(service, handlers) {
     const methods = Object.entries(service).map(([name, method]) => {
-      const requestDeserialize = (bytes: Buffer): UndecodedRequest => new UndecodedRequest(bytes, method.requestDeserialize);
+      const requestDeserialize = (bytes: Buffer): UndecodedRequest =>
+        new UndecodedRequest(bytes, method.requestDeserialize);
       return [name, method.requestStream ? method : { ...method, requestDeserialize }];
     });
     server.addService(Object.fromEntries(methods), handlers);

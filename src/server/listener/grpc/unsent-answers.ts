@@ -5,7 +5,10 @@ import type { RpcServer } from "../../../wire/transport.js";
 const CONNECTION_BYTES_MAX = 8 * MIB;
 /** While this many bytes wait for all connections together, each has only one large answer at a time. */
 const BROKER_BYTES_MAX = 256 * MIB;
-/** Smaller answers are not counted. The socket takes them at once, unless the client has stopped reading, and then a stream's own state is as large. */
+/**
+ * Smaller answers are not counted. The socket takes them at once, unless the client has stopped reading, and then a
+ * stream's own state is as large.
+ */
 const COUNTED_BYTES_MIN = 4 * KIB;
 /** The calls that continue at a time. If all did, most would read their records again in vain. */
 const RESUMED_AT_ONCE = 8;
@@ -15,7 +18,9 @@ interface Connection {
   readonly waiting: Set<() => void>;
 }
 
-/** The size of the answers to unary calls that their clients have not read yet. grpc-js would queue any number of them. */
+/**
+ * The size of the answers to unary calls that their clients have not read yet. grpc-js would queue any number of them.
+ */
 export class UnsentAnswers {
   /** Only connections with counted answers or waiting calls, by the client's address. */
   readonly #connections = new Map<string, Connection>();
@@ -48,14 +53,20 @@ export class UnsentAnswers {
     return bytes === 0 || (bytes < CONNECTION_BYTES_MAX && this.#bytes < BROKER_BYTES_MAX);
   }
 
-  /** Calls `resume` when the connection, which must lack room now, has some again. Returns a function that cancels the wait. */
+  /**
+   * Calls `resume` when the connection, which must lack room now, has some again. Returns a function that cancels the
+   * wait.
+   */
   whenRoom(address: string, resume: () => void): () => void {
     const { waiting } = this.#connectionOf(address);
     waiting.add(resume);
     return () => void waiting.delete(resume);
   }
 
-  /** Calls `write`, which must serialize the answer before it returns. Returns a function for the end of the call's stream, if the answer counts. */
+  /**
+   * Calls `write`, which must serialize the answer before it returns. Returns a function for the end of the call's
+   * stream, if the answer counts.
+   */
   send(address: string, write: () => void): (() => void) | undefined {
     this.#lastBytes = 0;
     write();
@@ -85,6 +96,7 @@ export class UnsentAnswers {
   #resume(address: string, { bytes, waiting }: Connection): void {
     if (!this.hasRoom(address)) return;
     if (bytes === 0) this.#connections.delete(address);
-    for (const resume of [...waiting].slice(0, bytes === 0 ? undefined : RESUMED_AT_ONCE)) if (waiting.delete(resume)) resume();
+    for (const resume of [...waiting].slice(0, bytes === 0 ? undefined : RESUMED_AT_ONCE))
+      if (waiting.delete(resume)) resume();
   }
 }

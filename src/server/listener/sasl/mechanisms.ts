@@ -8,8 +8,10 @@ import { scramExchange } from "./scram-exchange.js";
 /** RFC 4616. @throws QuireError CREDENTIALS_REFUSED */
 export function readPlain(message: string): { readonly user: string; readonly password: string } {
   const [actsAs, user, password, ...rest] = message.split("\0");
-  if (user === undefined || password === undefined || rest.length > 0) throw credentialsRefused("the message of PLAIN is malformed");
-  if (actsAs !== "" && actsAs !== user) throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
+  if (user === undefined || password === undefined || rest.length > 0)
+    throw credentialsRefused("the message of PLAIN is malformed");
+  if (actsAs !== "" && actsAs !== user)
+    throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
   return { user, password };
 }
 

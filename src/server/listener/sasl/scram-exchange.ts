@@ -24,8 +24,10 @@ export function scramExchange(
   return async (message) => {
     if (begun !== undefined) return finish(hash, begun, message);
     const [, header = "", actsAs = "", bare, name = "", clientNonce] = CLIENT_FIRST.exec(message) ?? [];
-    if (bare === undefined) throw credentialsRefused("the first message of SCRAM is malformed, or asks for channel binding");
-    if (actsAs !== "" && actsAs !== name) throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
+    if (bare === undefined)
+      throw credentialsRefused("the first message of SCRAM is malformed, or asks for channel binding");
+    if (actsAs !== "" && actsAs !== name)
+      throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
     const user = name.replaceAll("=2C", ",").replaceAll("=3D", "=");
     const { salt, iterations } = await parametersOf(user);
     const nonce = `${clientNonce}${newNonce()}`;
@@ -37,7 +39,8 @@ export function scramExchange(
 
 function finish(hash: ScramParameters["hash"], { user, header, nonce, transcript }: Begun, message: string): SaslStep {
   const [, withoutProof, binding, finalNonce = "", proof = ""] = CLIENT_FINAL.exec(message) ?? [];
-  // Kafka does not check the binding, so a client may repeat the plain header although it has named an authorization id.
+  // Kafka does not check the binding, so a client may repeat the plain header although it has named an authorization
+  // id.
   const isBound = [header, "n,,"].some((each) => binding === Buffer.from(each).toString("base64"));
   // Before version 2.6.1, librdkafka repeats its own nonce in front.
   if (!isBound || !finalNonce.endsWith(nonce)) {

@@ -20,9 +20,15 @@ export interface BrokerProgress {
 
 const KEPT_NAMED_MAX = 100;
 
-export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonly MoveProgress[], evacuationObstacle: string | undefined): BrokerProgress {
+export function brokerProgress(
+  view: ClusterView,
+  nodeId: NodeId,
+  moves: readonly MoveProgress[],
+  evacuationObstacle: string | undefined,
+): BrokerProgress {
   const broker = view.broker(nodeId);
-  const canLead = (other: NodeId): boolean => other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
+  const canLead = (other: NodeId): boolean =>
+    other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
   let [replicas, leaders] = [0, 0];
   const kept: TopicPartition[] = [];
   const movesOff: MoveProgress[] = [];
@@ -52,4 +58,6 @@ export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonl
 }
 
 const hasReplica = ({ replicas, move }: PartitionInfo, nodeId: NodeId): boolean =>
-  [replicas, move?.joining ?? [], move?.leaving ?? []].some((list) => list.some((replica) => replica.nodeId === nodeId));
+  [replicas, move?.joining ?? [], move?.leaving ?? []].some((list) =>
+    list.some((replica) => replica.nodeId === nodeId),
+  );

@@ -1,6 +1,14 @@
-/** The requests about moves, brokers, the object store and versions of the metadata, which only the controller answers. */
+/**
+ * The requests about moves, brokers, the object store and versions of the metadata, which only the controller answers.
+ */
 import type { Permission } from "../../../base/access/access.js";
-import { ATOMIC_EDITS_LEVEL, DESCRIBE_QUORUM_LEVEL, ISSUED_IDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../../base/feature-level.js";
+import {
+  ATOMIC_EDITS_LEVEL,
+  DESCRIBE_QUORUM_LEVEL,
+  ISSUED_IDS_LEVEL,
+  OPERATIONS_LEVEL,
+  TIERS_LEVEL,
+} from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { operationsNotEnabled } from "../../../base/refusals.js";
 import type { AttachRequest } from "../../../base/topics/stored-topics.js";
@@ -45,14 +53,16 @@ function brokerCalls(routing: Routing) {
       kind: "set-broker-state",
       ...operation,
       ...alters,
-      answer: (request: { readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions) => setBrokerState(routing, request),
+      answer: (request: { readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions) =>
+        setBrokerState(routing, request),
     }),
     checkRemoval: peers.define({
       kind: "check-removal",
       ...operation,
       ...alters,
       writes: false,
-      answer: (request: { readonly nodeId: NodeId } & RemovalOptions) => void admin.checkRemoval(request.nodeId, request),
+      answer: (request: { readonly nodeId: NodeId } & RemovalOptions) =>
+        void admin.checkRemoval(request.nodeId, request),
     }),
     brokerProgress: peers.define({
       kind: "broker-progress",
@@ -71,7 +81,8 @@ function moveCalls(routing: Routing) {
       kind: "start-moves",
       ...operation,
       ...alters,
-      answer: (request: { readonly moves: readonly MoveRequest[]; readonly pin: boolean }) => startMoves(routing, request),
+      answer: (request: { readonly moves: readonly MoveRequest[]; readonly pin: boolean }) =>
+        startMoves(routing, request),
     }),
     listMoves: peers.define({
       kind: "list-moves",
@@ -81,12 +92,18 @@ function moveCalls(routing: Routing) {
       answer: async (request: MoveSelection & { readonly after: TopicPartition | undefined; readonly count: number }) =>
         movePage(await admin.listMoves(), request),
     }),
-    cancelMoves: peers.define({ kind: "cancel-moves", ...operation, ...alters, answer: (selection: MoveSelection) => cancelMoves(routing, selection) }),
+    cancelMoves: peers.define({
+      kind: "cancel-moves",
+      ...operation,
+      ...alters,
+      answer: (selection: MoveSelection) => cancelMoves(routing, selection),
+    }),
     throttleMoves: peers.define({
       kind: "throttle-moves",
       ...operation,
       ...alters,
-      answer: async ({ bytesPerSecond }: { readonly bytesPerSecond: number }) => void (await admin.throttleMoves(bytesPerSecond)),
+      answer: async ({ bytesPerSecond }: { readonly bytesPerSecond: number }) =>
+        void (await admin.throttleMoves(bytesPerSecond)),
     }),
   };
 }
@@ -102,7 +119,11 @@ function storeCalls(routing: Routing) {
       answer: ({ afterTopicId }: { readonly afterTopicId: string }) => storeOf(routing).describe(afterTopicId),
     }),
     takeOverStore: peers.define({ kind: "take-over-store", ...store, answer: () => storeOf(routing).takeOver() }),
-    attachTopic: peers.define({ kind: "attach-topic", ...store, answer: (request: AttachRequest) => storeOf(routing).attach(request) }),
+    attachTopic: peers.define({
+      kind: "attach-topic",
+      ...store,
+      answer: (request: AttachRequest) => storeOf(routing).attach(request),
+    }),
   };
 }
 
@@ -116,8 +137,13 @@ function metadataCalls(routing: Routing) {
       featureLevel: ATOMIC_EDITS_LEVEL,
       writes: true,
       needs: ({ name }) => [onTopic("alter", name)],
-      answer: async ({ name, change }: { readonly name: string; readonly change: Pick<TopicChange, "ifVersion" | "writeQuorum" | "settings"> }) =>
-        describeTopic(view, await routing.admin.updateTopic(name, change)),
+      answer: async ({
+        name,
+        change,
+      }: {
+        readonly name: string;
+        readonly change: Pick<TopicChange, "ifVersion" | "writeQuorum" | "settings">;
+      }) => describeTopic(view, await routing.admin.updateTopic(name, change)),
     }),
     describeQuorum: peers.define({
       kind: "describe-quorum",
@@ -132,16 +158,27 @@ function metadataCalls(routing: Routing) {
       ...compares,
       answer: ({ name }: { readonly name: string }) => operationsAdmin.newestGroupVersion(name),
     }),
-    /** Returns null if the topic does not exist. With `confirmed`, which earlier releases ignore, a controller that has been replaced does not answer. */
+    /**
+     * Returns null if the topic does not exist. With `confirmed`, which earlier releases ignore, a controller that has
+     * been replaced does not answer.
+     */
     topicVersion: peers.define({
       kind: "topic-version",
       ...operation,
       ...compares,
-      answer: async ({ name, confirmed }: { readonly name: string; readonly confirmed?: true }): Promise<TopicVersion | null> => {
+      answer: async ({
+        name,
+        confirmed,
+      }: {
+        readonly name: string;
+        readonly confirmed?: true;
+      }): Promise<TopicVersion | null> => {
         if (confirmed === true) await queuesAdmin.confirmController();
         checkController(routing);
         const topic = view.topic(name);
-        return topic === undefined ? null : { topicId: topic.topicId, version: topic.version, queuesVersion: routing.queues.view.version };
+        return topic === undefined
+          ? null
+          : { topicId: topic.topicId, version: topic.version, queuesVersion: routing.queues.view.version };
       },
     }),
     hasIssued: peers.define({

@@ -1,7 +1,10 @@
 import type { QueuesView } from "../../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
 
-/** The highest id of each kind in a request, or 0. Ids are issued in rising order, so a view that shows the highest one shows all. */
+/**
+ * The highest id of each kind in a request, or 0. Ids are issued in rising order, so a view that shows the highest one
+ * shows all.
+ */
 export interface IssuedIds {
   readonly queueId: number;
   /** An id without an owner. */

@@ -15,5 +15,8 @@ export function checkTiersEnabled(view: ClusterView): void {
 /** @throws QuireError PRECONDITION_FAILED */
 export function storeOf({ view, operationsAdmin: { store } }: Routing): StoreAdmin {
   if (store !== undefined) return store;
-  throw new QuireError("PRECONDITION_FAILED", `broker ${view.self} has no object store; set tiering.store on all brokers`);
+  throw new QuireError(
+    "PRECONDITION_FAILED",
+    `broker ${view.self} has no object store; set tiering.store on all brokers`,
+  );
 }

@@ -14,19 +14,29 @@ interface LinesOptions {
   pipeTo(broker: BrokerInfo): OpenBytePipe;
 }
 
-/** Opens the streams of one kind. The broker may be this one. No event is called before a method returns, and a failure to open is the event `ended`. */
+/**
+ * Opens the streams of one kind. The broker may be this one. No event is called before a method returns, and a failure
+ * to open is the event `ended`.
+ */
 export interface Dial {
   /** The line also ends when the view names another leader, because a replaced leader may not know it yet. */
   toLeader(partition: ReplicaSetId, greeting: unknown, events: LineEvents): Line;
   toBroker(nodeId: NodeId, greeting: unknown, events: LineEvents): Line;
 }
 
-/** `partition` is null after `toBroker`. Must not use the line before it has returned. @throws QuireError to refuse the line */
+/**
+ * `partition` is null after `toBroker`. Must not use the line before it has returned.
+ *
+ * @throws QuireError to refuse the line
+ */
 export type ServeLine = (partition: ReplicaSetId | null, greeting: unknown, line: Line) => LineEvents;
 
-export const brokerStops = (): QuireError => new QuireError("SHUTTING_DOWN", "the broker stops; connect to another one", { retryAfterMs: 100 });
+export const brokerStops = (): QuireError =>
+  new QuireError("SHUTTING_DOWN", "the broker stops; connect to another one", { retryAfterMs: 100 });
 
-/** Opens lines to the leaders of partitions, and accepts those of other brokers. All lines to one broker share a pipe. */
+/**
+ * Opens lines to the leaders of partitions, and accepts those of other brokers. All lines to one broker share a pipe.
+ */
 export class Lines {
   readonly #options: LinesOptions;
   readonly #servers = new Map<string, ServeLine>();
@@ -78,8 +88,12 @@ export class Lines {
 
   #openTo(nodeId: NodeId, kind: string, greeting: unknown, events: LineEvents): Line {
     const { view, clock } = this.#options;
-    const pipe = this.#isClosed || !view.isAlive(nodeId) ? undefined : (this.#dialled.get(nodeId) ?? this.#dial(nodeId));
-    return pipe?.open(kind, [null, greeting], events) ?? refusedLine(clock.after(0, () => events.ended(notConnected(nodeId))));
+    const pipe =
+      this.#isClosed || !view.isAlive(nodeId) ? undefined : (this.#dialled.get(nodeId) ?? this.#dial(nodeId));
+    return (
+      pipe?.open(kind, [null, greeting], events) ??
+      refusedLine(clock.after(0, () => events.ended(notConnected(nodeId))))
+    );
   }
 
   /** Serves a pipe that another broker has opened. */
@@ -96,7 +110,8 @@ export class Lines {
 
   readonly #acceptLine: AcceptLine = (kind, greeting, line) => {
     const serve = this.#servers.get(kind);
-    if (serve === undefined || !Array.isArray(greeting)) throw new QuireError("UNSUPPORTED", `this broker does not know the request ${kind}; upgrade it`);
+    if (serve === undefined || !Array.isArray(greeting))
+      throw new QuireError("UNSUPPORTED", `this broker does not know the request ${kind}; upgrade it`);
     return serve(greeting[0], greeting[1], line);
   };
 
@@ -123,7 +138,8 @@ export class Lines {
   #noLeader(partition: ReplicaSetId): QuireError {
     const { view } = this.#options;
     const found = view.partitionOf(partition);
-    if (found === undefined) return new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${partition}`);
+    if (found === undefined)
+      return new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${partition}`);
     return leaderUnknown(view.self, `${found.topic.name}/${found.partition.partition}`);
   }
 }

@@ -17,20 +17,32 @@ export interface PeerMessage {
 export interface BrokerCall<Request, Answer> {
   /** Unique within its RPC. A request has no field of this name. */
   readonly kind: string;
-  /** Only released kinds name their RPC. Default: `operations`, whose requests also need a cluster view that is ready. */
+  /**
+   * Only released kinds name their RPC. Default: `operations`, whose requests also need a cluster view that is ready.
+   */
   readonly rpc?: PeerRpc;
-  /** The level from which all brokers know the kind. Only the sender checks it, because the view of the receiver may lag. */
+  /**
+   * The level from which all brokers know the kind. Only the sender checks it, because the view of the receiver may
+   * lag.
+   */
   readonly featureLevel: number;
   /** Replaces the general refusal below that level. */
   readonly notEnabled?: (featureLevel: number) => QuireError;
-  /** Whether a repetition can change something. Such a request is sent once, and a lost answer is `WRITE_OUTCOME_UNKNOWN`. */
+  /**
+   * Whether a repetition can change something. Such a request is sent once, and a lost answer is
+   * `WRITE_OUTCOME_UNKNOWN`.
+   */
   readonly writes: boolean | ((request: Request) => boolean);
   /**
-   * Returns the permissions that the receiver demands of the user on whose behalf another broker asks. A broker's own requests need none. This is a second
-   * check: the method that the user has called must check its permissions too, because a broker that answers itself skips this one.
+   * Returns the permissions that the receiver demands of the user on whose behalf another broker asks. A broker's own
+   * requests need none. This is a second check: the method that the user has called must check its permissions too,
+   * because a broker that answers itself skips this one.
    */
   needs(request: Request): readonly Permission[];
-  /** Returns the queue group that the receiver must know before it checks permissions. Requests that the forwarder repeats need not wait like this. */
+  /**
+   * Returns the queue group that the receiver must know before it checks permissions. Requests that the forwarder
+   * repeats need not wait like this.
+   */
   queueId?(request: Request): number;
   /** @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY, without any effect, if this broker is not in charge */
   answer(request: Request, call: CallContext): Answer | Promise<Answer>;
@@ -42,7 +54,8 @@ export interface PeerCall<Request, Answer> extends BrokerCall<Request, Answer> {
 }
 
 /** A request to the leader of its partition. Requests with the same leader share a call. */
-export interface PartitionCall<Request extends TopicPartition, Answer> extends Omit<BrokerCall<Request, Answer>, "queueId"> {
+export interface PartitionCall<Request extends TopicPartition, Answer>
+  extends Omit<BrokerCall<Request, Answer>, "queueId"> {
   /** Returns the number of these requests that fit into one call, with their answers. */
   requestsPerCall(requests: readonly Request[]): number;
   /** Default: the receiver answers all requests of a call concurrently. */
@@ -55,7 +68,10 @@ export type AskBroker<Request, Answer> = (nodeId: NodeId, request: Request, call
 export interface Ask<Request, Answer> {
   /** Asks the broker in charge, and waits briefly if there is none. */
   (request: Request, call: CallContext): Promise<Answer>;
-  /** Repeats a write whose outcome is unknown, as often as a read. Only for requests whose repetition the receiver recognizes. */
+  /**
+   * Repeats a write whose outcome is unknown, as often as a read. Only for requests whose repetition the receiver
+   * recognizes.
+   */
   again(request: Request, call: CallContext): Promise<Answer>;
   at: AskBroker<Request, Answer>;
 }

@@ -11,7 +11,16 @@ import { mapSome } from "../map-some.js";
 import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 import type { RemoteBroker } from "../remote-broker.js";
 import { type Dial, Lines, type ServeLine } from "./lines.js";
-import type { Ask, AskBroker, AskPartitions, BrokerCall, PartitionCall, PeerCall, PeerMessage, PeerRpc } from "./peer-call.js";
+import type {
+  Ask,
+  AskBroker,
+  AskPartitions,
+  BrokerCall,
+  PartitionCall,
+  PeerCall,
+  PeerMessage,
+  PeerRpc,
+} from "./peer-call.js";
 
 /** Opens a pipe of bytes to another broker. */
 export type DialPipe = (broker: BrokerInfo, rpc: PipeRpc) => OpenBytePipe;
@@ -28,8 +37,8 @@ type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | 
 type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | "notEnabled">;
 
 /**
- * Carries the requests and streams between brokers. Every broker defines every kind when it starts, because any broker may be in charge. Each `define` method
- * takes the row of a kind, and returns the function that sends it.
+ * Carries the requests and streams between brokers. Every broker defines every kind when it starts, because any broker
+ * may be in charge. Each `define` method takes the row of a kind, and returns the function that sends it.
  */
 export class Peers {
   readonly #options: PeersOptions;
@@ -48,7 +57,11 @@ export class Peers {
     const { to } = row;
     const run = async (request: Request, call: CallContext, writes: boolean): Promise<Answer> => {
       this.#checkEnabled(row);
-      return await this.#options.forwarder.run(call, { to: to === "controller" ? to : to(request), writes, ...attemptsOf(row, request, call) });
+      return await this.#options.forwarder.run(call, {
+        to: to === "controller" ? to : to(request),
+        writes,
+        ...attemptsOf(row, request, call),
+      });
     };
     return Object.assign((request: Request, call: CallContext) => run(request, call, isWrite(row, request)), {
       again: (request: Request, call: CallContext) => run(request, call, false),
@@ -60,12 +73,17 @@ export class Peers {
     this.#serve(row, row);
     return async (nodeId, request, call) => {
       this.#checkEnabled(row);
-      return await this.#options.forwarder.runAt(nodeId, call, { writes: isWrite(row, request), ...attemptsOf(row, request, call) });
+      return await this.#options.forwarder.runAt(nodeId, call, {
+        writes: isWrite(row, request),
+        ...attemptsOf(row, request, call),
+      });
     };
   }
 
   /** A call has the field `requests`, and its answer has an `Outcome` for each. */
-  defineForPartitions<Request extends TopicPartition, Answer>(row: PartitionCall<Request, Answer>): AskPartitions<Request, Answer> {
+  defineForPartitions<Request extends TopicPartition, Answer>(
+    row: PartitionCall<Request, Answer>,
+  ): AskPartitions<Request, Answer> {
     const { forwarder } = this.#options;
     const local = async (request: Request, call: CallContext): Promise<Answer> => await row.answer(request, call);
     const remote = async (broker: RemoteBroker, requests: readonly Request[]): Promise<(Answer | QuireError)[]> =>
@@ -74,7 +92,9 @@ export class Peers {
     this.#serve<{ readonly requests: readonly Request[] }>(row, {
       needs: ({ requests }) => requests.flatMap((request) => row.needs(request)),
       answer: ({ requests }, call) =>
-        mapSome(requests, row.answersAtATime ?? requests.length, (request) => local(request, call).then((answer): Outcome => ({ answer }), refusedOutcome)),
+        mapSome(requests, row.answersAtATime ?? requests.length, (request) =>
+          local(request, call).then((answer): Outcome => ({ answer }), refusedOutcome),
+        ),
     });
     return {
       one: async (request, call) => {
@@ -84,22 +104,40 @@ export class Peers {
           if (outcome instanceof QuireError) throw outcome;
           return outcome as Answer;
         };
-        return await forwarder.run(call, { to: request, writes: isWrite(row, request), local: () => local(request, call), remote: only });
+        return await forwarder.run(call, {
+          to: request,
+          writes: isWrite(row, request),
+          local: () => local(request, call),
+          remote: only,
+        });
       },
       each: async (items, call) => {
         if (items.length > 0) this.#checkEnabled(row);
         const itemsPerCall = row.requestsPerCall(items);
-        return await forwarder.runEach(call, { items, writes: writes(items), itemsPerCall, local: (request) => local(request, call), remote });
+        return await forwarder.runEach(call, {
+          items,
+          writes: writes(items),
+          itemsPerCall,
+          local: (request) => local(request, call),
+          remote,
+        });
       },
       at: async (nodeId, requests, call) => {
         this.#checkEnabled(row);
         const all = () => Promise.all(requests.map((request) => local(request, call).catch(toRefusal)));
-        return await forwarder.runAt(nodeId, call, { writes: writes(requests), local: all, remote: (broker) => remote(broker, requests) });
+        return await forwarder.runAt(nodeId, call, {
+          writes: writes(requests),
+          local: all,
+          remote: (broker) => remote(broker, requests),
+        });
       },
     };
   }
 
-  /** Defines a kind of stream. A broker that does not know the kind ends the stream with UNSUPPORTED. Nothing checks permissions. */
+  /**
+   * Defines a kind of stream. A broker that does not know the kind ends the stream with UNSUPPORTED. Nothing checks
+   * permissions.
+   */
   stream(kind: string, accept: ServeLine): Dial {
     return this.#lines.serve(kind, accept);
   }
@@ -136,7 +174,11 @@ export class Peers {
     return this.#rowOf(rpc, request).queueId?.(request);
   }
 
-  /** Answers a request of another broker. JSON has no `undefined`, so an empty answer is null. @throws QuireError UNSUPPORTED for an unknown kind */
+  /**
+   * Answers a request of another broker. JSON has no `undefined`, so an empty answer is null.
+   *
+   * @throws QuireError UNSUPPORTED for an unknown kind
+   */
   async answer(rpc: PeerRpc, request: PeerMessage, call: CallContext): Promise<unknown> {
     return (await this.#rowOf(rpc, request).answer(request, call)) ?? null;
   }
@@ -151,7 +193,10 @@ export class Peers {
   #rowOf(rpc: PeerRpc, request: PeerMessage): Served<unknown> {
     const row = this.#rows.get(keyOf(rpc, request));
     if (row !== undefined) return row;
-    throw new QuireError("UNSUPPORTED", `broker ${this.#options.view.self} does not know the request ${request.kind}; upgrade it`);
+    throw new QuireError(
+      "UNSUPPORTED",
+      `broker ${this.#options.view.self} does not know the request ${request.kind}; upgrade it`,
+    );
   }
 
   #checkEnabled(row: Named): void {
@@ -169,9 +214,14 @@ const keyOf = (rpc: PeerRpc, { kind }: PeerMessage): string => `${rpc}/${kind}`;
 const isWrite = <Request>({ writes }: Pick<BrokerCall<Request, unknown>, "writes">, request: Request): boolean =>
   typeof writes === "boolean" ? writes : writes(request);
 
-const send = (broker: RemoteBroker, row: Named, request: object): Promise<unknown> => broker.ask(rpcOf(row), { kind: row.kind, ...request });
+const send = (broker: RemoteBroker, row: Named, request: object): Promise<unknown> =>
+  broker.ask(rpcOf(row), { kind: row.kind, ...request });
 
-const attemptsOf = <Request extends object, Answer>(row: BrokerCall<Request, Answer>, request: Request, call: CallContext) => ({
+const attemptsOf = <Request extends object, Answer>(
+  row: BrokerCall<Request, Answer>,
+  request: Request,
+  call: CallContext,
+) => ({
   local: async (): Promise<Answer> => await row.answer(request, call),
   // The other broker answers with the same row.
   remote: (broker: RemoteBroker) => send(broker, row, request) as Promise<Answer>,
@@ -184,6 +234,8 @@ function refusedOutcome(thrown: unknown): Outcome {
 }
 
 function notEnabled({ kind, featureLevel }: Named, present: number): QuireError {
-  const message = `the request ${kind} needs feature level ${featureLevel}, and the cluster has level ${present}; upgrade all brokers, then run: quire cluster upgrade`;
+  const message =
+    `the request ${kind} needs feature level ${featureLevel}, and the cluster has level ${present}; ` +
+    "upgrade all brokers, then run: quire cluster upgrade";
   return new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
 }

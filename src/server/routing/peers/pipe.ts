@@ -14,7 +14,10 @@ export interface Line {
 
 export interface LineEvents {
   receive(value: unknown): void;
-  /** Called once, unless this side closes the line first. The other side may have received any prefix of the sent values. */
+  /**
+   * Called once, unless this side closes the line first. The other side may have received any prefix of the sent
+   * values.
+   */
   ended(why: QuireError): void;
 }
 
@@ -32,7 +35,10 @@ const WAITING_BYTES_MAX = 256 * MIB;
 const NEWLINE = 0x0a;
 const CLOSED = new QuireError("BROKER_UNREACHABLE", "the other broker has closed the line");
 
-/** Carries the lines that one broker has opened to another, or to itself. Each note is JSON and ends with a newline. An empty note is a heartbeat. */
+/**
+ * Carries the lines that one broker has opened to another, or to itself. Each note is JSON and ends with a newline. An
+ * empty note is a heartbeat.
+ */
 export class Pipe {
   readonly #clock: Clock;
   readonly #accept: AcceptLine;
@@ -76,7 +82,8 @@ export class Pipe {
   #line(id: number): Line {
     return {
       send: (value) => void (this.#lines.has(id) && this.#send([id, "value", value])),
-      close: (why) => void (this.#lines.delete(id) && this.#send([id, "end", why === undefined ? null : toOutcome(why)])),
+      close: (why) =>
+        void (this.#lines.delete(id) && this.#send([id, "end", why === undefined ? null : toOutcome(why)])),
     };
   }
 
@@ -106,7 +113,8 @@ export class Pipe {
     const received = this.#received;
     const [begun, end] = [received.length, bytes.lastIndexOf(NEWLINE) + 1];
     received.push(bytes);
-    if (received.length > WAITING_BYTES_MAX) return this.#break(`has sent a note of more than ${WAITING_BYTES_MAX} bytes`);
+    if (received.length > WAITING_BYTES_MAX)
+      return this.#break(`has sent a note of more than ${WAITING_BYTES_MAX} bytes`);
     if (end === 0) return;
     const text = received.take(begun + end).toString();
     for (const json of text.split("\n")) {

@@ -9,7 +9,9 @@ export function askPartitions<Kind extends keyof PartitionRequests>(
   requests: readonly (PartitionRequest<Kind> & { readonly kind: Kind })[],
   context: CallContext,
 ): Promise<(PartitionAnswer<Kind> | QuireError)[]> {
-  return queueCalls.partitions.each(requests as readonly PartitionRequest[], context) as Promise<(PartitionAnswer<Kind> | QuireError)[]>;
+  return queueCalls.partitions.each(requests as readonly PartitionRequest[], context) as Promise<
+    (PartitionAnswer<Kind> | QuireError)[]
+  >;
 }
 
 /** Throws the first error among outcomes. */

@@ -7,6 +7,10 @@ export function attachWorker(queue: LocalQueue, taker: Taker): void {
   const { workerId } = taker;
   queue
     .takerOf(workerId)
-    ?.end(new QuireError("MEMBER_FENCED", `worker ${workerId} has opened another stream to this broker`, { details: { memberId: workerId } }));
+    ?.end(
+      new QuireError("MEMBER_FENCED", `worker ${workerId} has opened another stream to this broker`, {
+        details: { memberId: workerId },
+      }),
+    );
   queue.attach(taker);
 }

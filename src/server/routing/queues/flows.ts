@@ -21,7 +21,11 @@ export interface ListedFlowJob extends TopicPartition {
 }
 
 type Found = TopicPartition & { readonly view: FlowView };
-type Child = FlowRelative & { readonly parent: number; readonly parentNode: number; readonly end: FlowView["childEnds"][number] | undefined };
+type Child = FlowRelative & {
+  readonly parent: number;
+  readonly parentNode: number;
+  readonly end: FlowView["childEnds"][number] | undefined;
+};
 
 const LIST_BYTES = 3 * MIB;
 const JOB_BYTES = 48;
@@ -34,8 +38,16 @@ export function askFlows<Kind extends FlowKind>(
   return routing.queueCalls.flows({ request: request as FlowRequest }, context) as Promise<FlowAnswer<Kind>>;
 }
 
-/** Returns the jobs of the flow with this job, level by level, as far as they fit into a response. Empty if the job is in no known flow. */
-export async function listFlow(routing: Routing, at: TopicPartition, offset: number, context: CallContext): Promise<ListedFlowJob[]> {
+/**
+ * Returns the jobs of the flow with this job, level by level, as far as they fit into a response. Empty if the job is
+ * in no known flow.
+ */
+export async function listFlow(
+  routing: Routing,
+  at: TopicPartition,
+  offset: number,
+  context: CallContext,
+): Promise<ListedFlowJob[]> {
   const [view] = await askFlows(routing, { kind: "view", ...at, jobs: [offset] }, context);
   if (view == null || !maySee(context, view)) return [];
   const root = await rootOf(routing, { ...at, view }, context);
@@ -50,7 +62,8 @@ export async function listFlow(routing: Routing, at: TopicPartition, offset: num
       const job = listed(child, found);
       bytes += JOB_BYTES + job.topic.length + job.group.length + Buffer.byteLength(job.jobId + job.error);
       if (bytes > LIST_BYTES) return jobs;
-      if (found?.link.parent?.node === child.parentNode && next.length < flowLimits.jobs) next.push(...childrenOf(found, jobs.length));
+      if (found?.link.parent?.node === child.parentNode && next.length < flowLimits.jobs)
+        next.push(...childrenOf(found, jobs.length));
       jobs.push(job);
     }
     level = next;
@@ -60,7 +73,11 @@ export async function listFlow(routing: Routing, at: TopicPartition, offset: num
 
 async function rootOf(routing: Routing, start: Found, context: CallContext): Promise<Found> {
   let root = start;
-  for (let depth = 1, { parent } = root.view.link; parent != null && depth < flowLimits.depth; { parent } = root.view.link, depth++) {
+  for (
+    let depth = 1, { parent } = root.view.link;
+    parent != null && depth < flowLimits.depth;
+    { parent } = root.view.link, depth++
+  ) {
     const view = (await viewsOf(routing, start.view.link.flowId, [parent], context)).get(parent);
     if (view === undefined) break;
     root = { topic: parent.topic, partition: parent.partition, view };
@@ -72,13 +89,32 @@ const childrenOf = ({ link, childEnds }: FlowView, parent: number): Child[] =>
   link.children.map((child, at) => ({ ...child, parent, parentNode: link.node, end: childEnds[at] }));
 
 /** Without a view, a job has only what its parent knows of it. */
-function listed({ topic, partition, onFailure, parent, end }: Omit<Child, "node" | "parentNode">, view: FlowView | undefined): ListedFlowJob {
+function listed(
+  { topic, partition, onFailure, parent, end }: Omit<Child, "node" | "parentNode">,
+  view: FlowView | undefined,
+): ListedFlowJob {
   const { offset = end?.offset ?? -1, jobId = "", state = end?.state ?? "pending", error = "", link } = view ?? {};
-  return { topic, partition, onFailure, parent, offset, jobId, state, error, group: link?.group ?? "", childCount: link?.children.length ?? 0 };
+  return {
+    topic,
+    partition,
+    onFailure,
+    parent,
+    offset,
+    jobId,
+    state,
+    error,
+    group: link?.group ?? "",
+    childCount: link?.children.length ?? 0,
+  };
 }
 
 /** Leaves out the jobs that are forgotten, and those that the caller may not list. */
-async function viewsOf(routing: Routing, flowId: string, relatives: readonly FlowRelative[], context: CallContext): Promise<Map<FlowRelative, FlowView>> {
+async function viewsOf(
+  routing: Routing,
+  flowId: string,
+  relatives: readonly FlowRelative[],
+  context: CallContext,
+): Promise<Map<FlowRelative, FlowView>> {
   const { permissions } = context;
   const byPartition = new Map<string, FlowRelative[]>();
   for (const relative of relatives) {
@@ -90,10 +126,12 @@ async function viewsOf(routing: Routing, flowId: string, relatives: readonly Flo
     const { topic, partition } = open[0] as FlowRelative;
     while (open.length > 0 && permissions?.allows({ operation: "read", resource: "topic", name: topic }) !== false) {
       const jobs = open.slice(0, queueLimits.jobsAtOnce).map(({ node }) => ({ flowId, node }));
-      const answers = await askFlows(routing, { kind: "view", topic, partition, jobs }, context).catch((thrown: unknown) => {
-        if (isGone(toQuireError(thrown))) return jobs.map(() => null);
-        throw thrown;
-      });
+      const answers = await askFlows(routing, { kind: "view", topic, partition, jobs }, context).catch(
+        (thrown: unknown) => {
+          if (isGone(toQuireError(thrown))) return jobs.map(() => null);
+          throw thrown;
+        },
+      );
       open.splice(0, answers.length).forEach((relative, at) => {
         const view = answers[at];
         if (view != null && maySee(context, view)) views.set(relative, view);

@@ -1,4 +1,7 @@
-/** Finds out which RocketMQ consumers are alive. A consumer lives while it has a Telemetry stream to any broker, or sends heartbeats. */
+/**
+ * Finds out which RocketMQ consumers are alive. A consumer lives while it has a Telemetry stream to any broker, or
+ * sends heartbeats.
+ */
 
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
@@ -8,7 +11,11 @@ import type { Routing } from "../routing.js";
 
 const ANSWER_MS = 1_000;
 
-/** Returns the answers of the connected brokers that give one. @throws QuireError NOT_READY with `needsAll`, if one gives none */
+/**
+ * Returns the answers of the connected brokers that give one.
+ *
+ * @throws QuireError NOT_READY with `needsAll`, if one gives none
+ */
 export async function askAll<Request, Answer>(
   routing: Routing,
   ask: AskBroker<Request, Answer>,
@@ -19,17 +26,28 @@ export async function askAll<Request, Answer>(
   const brokers = routing.view.brokers().filter(({ nodeId }) => routing.view.isAlive(nodeId));
   const outcomes = await Promise.allSettled(brokers.map(({ nodeId }) => ask(nodeId, request, context)));
   const silent = needsAll && brokers.find((_, at) => outcomes[at]?.status === "rejected");
-  if (silent) throw new QuireError("NOT_READY", `broker ${silent.nodeId} has not named its consumers within ${ANSWER_MS} ms; try again in a moment`);
+  if (silent)
+    throw new QuireError(
+      "NOT_READY",
+      `broker ${silent.nodeId} has not named its consumers within ${ANSWER_MS} ms; try again in a moment`,
+    );
   return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
 }
 
-export async function liveAmong(routing: Routing, named: readonly string[], { needsAll = false } = {}): Promise<ReadonlySet<string>> {
+export async function liveAmong(
+  routing: Routing,
+  named: readonly string[],
+  { needsAll = false } = {},
+): Promise<ReadonlySet<string>> {
   const workers = [...new Set(named)];
   if (workers.every((worker) => routing.queues.pollers.isConnected(worker))) return new Set(workers);
   return new Set((await askAll(routing, routing.queueCalls.connected, { workers }, { needsAll })).flat());
 }
 
-/** Returns the live consumers that have recently received from a group with its present filter. A silent broker hides its own. */
+/**
+ * Returns the live consumers that have recently received from a group with its present filter. A silent broker hides
+ * its own.
+ */
 export async function livePollersOf(routing: Routing, { id, settings }: QueueGroupInfo): Promise<ReadonlySet<string>> {
   const users = await askAll(routing, routing.queueCalls.users, { group: id, where: settings.filter?.where ?? "" });
   const named = users.flatMap(({ pollers }) => pollers);

@@ -8,17 +8,26 @@ import type { Routing } from "../routing.js";
 
 const onTopic = (operation: "read" | "write", name: string): Permission => ({ operation, resource: "topic", name });
 
-const toDeadLetter = ({ topic, settings }: QueueGroupInfo): Permission[] => [onTopic("read", topic), onTopic("write", settings.deadLetterTopic)];
+const toDeadLetter = ({ topic, settings }: QueueGroupInfo): Permission[] => [
+  onTopic("read", topic),
+  onTopic("write", settings.deadLetterTopic),
+];
 
 export const toUseDeadLetterRoute = (group: QueueGroupInfo): Permission[] =>
   group.deadLetterRoute?.isChosen === true ? toDeadLetter(group) : toDeadLetter(group).map(implied);
 
 /** Whether a command is from a restore. */
 export const namesAuthors = (command: QueueCommand): boolean =>
-  command.kind === "set-schedule" ? command.authors !== undefined : command.kind === "configure-queue" && command.by !== undefined;
+  command.kind === "set-schedule"
+    ? command.authors !== undefined
+    : command.kind === "configure-queue" && command.by !== undefined;
 
 /** Names the caller in a command. Runs on the controller. */
-export function withAuthors({ authorRights, queues, view }: Routing, command: QueueCommand, { caller }: CallContext): QueueCommand {
+export function withAuthors(
+  { authorRights, queues, view }: Routing,
+  command: QueueCommand,
+  { caller }: CallContext,
+): QueueCommand {
   if (view.featureLevel < AUTHORS_LEVEL || namesAuthors(command)) return command;
   const authors = authorRights.authorsFor(caller);
   if (command.kind === "set-schedule") return { ...command, authors };
@@ -36,5 +45,10 @@ export function deadLetterRefusal({ authorRights }: Routing, group: QueueGroupIn
   return authorRights.refusal({ kind: "dead-letter-topic", title, authors }, toUseDeadLetterRoute(group));
 }
 
-export const scheduleRefusal = ({ authorRights }: Routing, { topic, name, authors }: ScheduleInfo): QuireError | undefined =>
-  authorRights.refusal({ kind: "schedule", title: `schedule ${name} of topic ${topic}`, authors }, [onTopic("write", topic)]);
+export const scheduleRefusal = (
+  { authorRights }: Routing,
+  { topic, name, authors }: ScheduleInfo,
+): QuireError | undefined =>
+  authorRights.refusal({ kind: "schedule", title: `schedule ${name} of topic ${topic}`, authors }, [
+    onTopic("write", topic),
+  ]);

@@ -8,13 +8,30 @@ import { queuesNotEnabled } from "../../../base/refusals.js";
 import type { FlowRequest } from "../../../core/broker/queues/flows/flows-port.js";
 import { answerRequest } from "../../../core/broker/queues/partition-requests.js";
 import { reportOf } from "../../../core/broker/queues/queue-report.js";
-import type { Attempt, Demand, PartitionRequest, PartitionRequests, QueueReport } from "../../../core/broker/queues/queues-port.js";
+import type {
+  Attempt,
+  Demand,
+  PartitionRequest,
+  PartitionRequests,
+  QueueReport,
+} from "../../../core/broker/queues/queues-port.js";
 import { type JobsWait, untilEnded } from "../../../core/broker/queues/results/until-ended.js";
 import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
 import type { TenantReport } from "../../../core/broker/queues/tenants/permit-messages.js";
 import type { QueueCommand } from "../../../core/cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
-import { brokersOnly, type Lookup, onCluster, onGroup, onJobs, onQueue, onTopic, queueOf, toConfigureQueue, toListJobs } from "../needs.js";
+import {
+  brokersOnly,
+  type Lookup,
+  onCluster,
+  onGroup,
+  onJobs,
+  onQueue,
+  onTopic,
+  queueOf,
+  toConfigureQueue,
+  toListJobs,
+} from "../needs.js";
 import type { Routing } from "../routing.js";
 import { namesAuthors, withAuthors } from "./queue-authors.js";
 
@@ -35,11 +52,24 @@ interface ReportRequest {
 const QUEUES = { rpc: "queues", featureLevel: QUEUES_LEVEL, notEnabled: queuesNotEnabled } as const;
 
 /** The requests that change nothing, or nothing more when they are repeated. */
-const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe", "receipt", "position"]);
+const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set([
+  "list",
+  "begin",
+  "find",
+  "inspect",
+  "newest",
+  "describe",
+  "receipt",
+  "position",
+]);
 
 const USERS_MAX = 1_000;
 
-export const defineQueueCalls = (routing: Routing) => ({ ...controllerCalls(routing), ...leaderCalls(routing), ...brokerCalls(routing) });
+export const defineQueueCalls = (routing: Routing) => ({
+  ...controllerCalls(routing),
+  ...leaderCalls(routing),
+  ...brokerCalls(routing),
+});
 
 function controllerCalls(routing: Routing) {
   const { peers, queues, queuesAdmin } = routing;
@@ -49,7 +79,8 @@ function controllerCalls(routing: Routing) {
       kind: "change",
       ...toController,
       needs: ({ command }) => [...toChange(command, routing), ...(namesAuthors(command) ? [onCluster("alter")] : [])],
-      answer: ({ command }: { readonly command: QueueCommand }, call: CallContext) => queuesAdmin.changeQueues(withAuthors(routing, command, call)),
+      answer: ({ command }: { readonly command: QueueCommand }, call: CallContext) =>
+        queuesAdmin.changeQueues(withAuthors(routing, command, call)),
     }),
     borrow: peers.define({
       kind: "borrow",
@@ -77,7 +108,11 @@ function leaderCalls(routing: Routing) {
       ...QUEUES,
       writes: ({ kind }) => !REPEATABLE.has(kind),
       requestsPerCall: (all) =>
-        all[0]?.kind === "list" ? 1 : all.some((each) => "results" in each || each.kind === "find" || each.kind === "inspect") ? 40 : 100,
+        all[0]?.kind === "list"
+          ? 1
+          : all.some((each) => "results" in each || each.kind === "find" || each.kind === "inspect")
+            ? 40
+            : 100,
       needs: (request) => toAskPartition(request, routing),
       answer: (request) => answerRequest(queues.dispatcher(request.group, request.partition), request),
     }),
@@ -88,7 +123,8 @@ function leaderCalls(routing: Routing) {
       // Every request can be repeated.
       writes: false,
       to: ({ request }) => request,
-      needs: ({ request }) => (request.kind === "view" || request.kind === "children" ? [onTopic("read", request.topic)] : brokersOnly()),
+      needs: ({ request }) =>
+        request.kind === "view" || request.kind === "children" ? [onTopic("read", request.topic)] : brokersOnly(),
       answer: ({ request }) => queues.answerFlows(request),
     }),
   };
@@ -108,18 +144,32 @@ function brokerCalls(routing: Routing) {
       kind: "report",
       ...QUEUES,
       writes: false,
-      needs: ({ groups }) => groups.filter((id) => queues.view.group(id) !== undefined).flatMap((id) => onQueue("describe", queueOf(routing, id))),
+      needs: ({ groups }) =>
+        groups
+          .filter((id) => queues.view.group(id) !== undefined)
+          .flatMap((id) => onQueue("describe", queueOf(routing, id))),
       answer: (request, call) => report(routing, request, call),
     }),
-    /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. First releases the jobs of a repeated attempt. */
-    peek: peers.defineForBrokers<PeekRequest, PrioritySet>({ kind: "peek", ...ofJobs, writes: false, answer: (request, call) => peek(routing, request, call) }),
+    /**
+     * Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. First releases the
+     * jobs of a repeated attempt.
+     */
+    peek: peers.defineForBrokers<PeekRequest, PrioritySet>({
+      kind: "peek",
+      ...ofJobs,
+      writes: false,
+      answer: (request, call) => peek(routing, request, call),
+    }),
     /** The records of the answer are in base64. */
     take: peers.defineForBrokers({
       kind: "take",
       ...ofJobs,
       writes: true,
       answer: async (request: TakeTerms & { readonly group: number }) =>
-        (await takeJobs(queues.queue(request.group), request, random)).map((lease) => ({ ...lease, records: lease.records.toString("base64") })),
+        (await takeJobs(queues.queue(request.group), request, random)).map((lease) => ({
+          ...lease,
+          records: lease.records.toString("base64"),
+        })),
     }),
     wait: peers.defineForBrokers({
       kind: "wait",
@@ -127,15 +177,20 @@ function brokerCalls(routing: Routing) {
       featureLevel: JOB_FEATURES_LEVEL,
       writes: false,
       needs: ({ group }) => toListJobs(queueOf(routing, group)),
-      answer: (request: JobsWait & { readonly group: number }, { signal }: CallContext) => untilEnded(queues.queue(request.group), request, clock, signal),
+      answer: (request: JobsWait & { readonly group: number }, { signal }: CallContext) =>
+        untilEnded(queues.queue(request.group), request, clock, signal),
     }),
     /** Returns those of the `Pollers` that are connected to the broker. */
     connected: peers.defineForBrokers({
       kind: "connected",
       ...ofPollers,
-      answer: ({ workers }: { readonly workers: readonly string[] }) => workers.filter((worker) => queues.pollers.isConnected(worker)),
+      answer: ({ workers }: { readonly workers: readonly string[] }) =>
+        workers.filter((worker) => queues.pollers.isConnected(worker)),
     }),
-    /** Returns some of the workers that rely on a condition of the group's filter: `Pollers` that have named it there, and those with a stream of jobs. */
+    /**
+     * Returns some of the workers that rely on a condition of the group's filter: `Pollers` that have named it there,
+     * and those with a stream of jobs.
+     */
     users: peers.defineForBrokers({
       kind: "users",
       ...ofPollers,
@@ -147,7 +202,11 @@ function brokerCalls(routing: Routing) {
   };
 }
 
-async function report(routing: Routing, { groups, versionMin = 0 }: ReportRequest, call: CallContext): Promise<QueueReport[]> {
+async function report(
+  routing: Routing,
+  { groups, versionMin = 0 }: ReportRequest,
+  call: CallContext,
+): Promise<QueueReport[]> {
   const { queues } = routing;
   const isCurrent = (): boolean => queues.view.version >= versionMin;
   if (!isCurrent()) await awaitView(routing, call.remainingMs(), call.signal, isCurrent);
@@ -156,7 +215,11 @@ async function report(routing: Routing, { groups, versionMin = 0 }: ReportReques
   return reports;
 }
 
-function peek({ clock, queues }: Routing, { group, waitMs, attempt }: PeekRequest, { signal }: CallContext): Promise<PrioritySet> {
+function peek(
+  { clock, queues }: Routing,
+  { group, waitMs, attempt }: PeekRequest,
+  { signal }: CallContext,
+): Promise<PrioritySet> {
   const queue = queues.queue(group);
   if (attempt !== undefined) for (const { leases } of queue.dispatchers.values()) leases.releaseAttempt(attempt);
   return new Promise((resolve) => {
@@ -175,7 +238,10 @@ function peek({ clock, queues }: Routing, { group, waitMs, attempt }: PeekReques
 function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
   switch (command.kind) {
     case "configure-queue":
-      return [...toConfigureQueue(command, lookup), ...(command.restarts === true ? [onGroup("delete", command.name)] : [])];
+      return [
+        ...toConfigureQueue(command, lookup),
+        ...(command.restarts === true ? [onGroup("delete", command.name)] : []),
+      ];
     case "configure-share-group":
       return [onGroup("alter", command.name)];
     case "delete-queue":
@@ -201,10 +267,19 @@ const OPERATION_OF = {
 } as const;
 
 function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
-  if (kind === "join" || kind === "leave" || kind === "count" || kind === "get" || kind === "purge" || kind === "close" || kind === "owed-letters")
+  if (
+    kind === "join" ||
+    kind === "leave" ||
+    kind === "count" ||
+    kind === "get" ||
+    kind === "purge" ||
+    kind === "close" ||
+    kind === "owed-letters"
+  )
     return brokersOnly();
   const queue = queueOf(lookup, group);
-  const showsJobs = kind === "list" || kind === "find" || kind === "inspect" || kind === "newest" || kind === "describe";
+  const showsJobs =
+    kind === "list" || kind === "find" || kind === "inspect" || kind === "newest" || kind === "describe";
   if (showsJobs) return toListJobs(queue);
   const operation = OPERATION_OF[kind];
   return operation === "describe" ? onQueue(operation, queue) : onJobs(operation, queue, lookup);

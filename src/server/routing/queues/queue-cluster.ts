@@ -18,7 +18,11 @@ const FLOWS_MS = 3_000;
 const WRITE_MS = 10_000;
 
 /** Lets the queue groups of this broker reach the rest of the cluster. */
-export const queueCluster = (routing: Routing, codec: RecordCodec, served: ServedQueueCluster | undefined): QueueCluster => ({
+export const queueCluster = (
+  routing: Routing,
+  codec: RecordCodec,
+  served: ServedQueueCluster | undefined,
+): QueueCluster => ({
   async writeDeadLetters(group, origin, letters) {
     const refusal = deadLetterRefusal(routing, group);
     if (refusal !== undefined) throw refusal;
@@ -26,19 +30,38 @@ export const queueCluster = (routing: Routing, codec: RecordCodec, served: Serve
     if (routing.view.topic(topic) === undefined) await createDeadLetterTopic(routing, group);
     const timestampMs = routing.time.now().latestMs;
     const body = Buffer.concat(letters.map((letter) => codec.encode({ ...letter, timestampDeltaMs: 0 })));
-    const batch = { ...plainHeader(body, { recordCount: letters.length, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs }), body };
-    const records = letters.map(({ key, value, headers }): PlainRecord => ({ ...(key && { key }), ...(value && { value }), headers, timestampMs }));
+    const batch = {
+      ...plainHeader(body, { recordCount: letters.length, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs }),
+      body,
+    };
+    const records = letters.map(
+      ({ key, value, headers }): PlainRecord => ({
+        ...(key && { key }),
+        ...(value && { value }),
+        headers,
+        timestampMs,
+      }),
+    );
     const partition = origin % (routing.view.topic(topic)?.partitions ?? 1);
-    await append(routing, { topic, partition, acks: "quorum", batch, records }, ownCall(countdown(routing.clock, WRITE_MS)));
+    await append(
+      routing,
+      { topic, partition, acks: "quorum", batch, records },
+      ownCall(countdown(routing.clock, WRITE_MS)),
+    );
   },
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
   served,
-  requestPermits: (group, reports) => routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
-  requestAllocations: (group, demands) => routing.queueCalls.borrow({ group, demands }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
+  requestPermits: (group, reports) =>
+    routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
+  requestAllocations: (group, demands) =>
+    routing.queueCalls.borrow({ group, demands }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
 });
 
-/** Creates a topic with one partition that is as durable as the topic of the jobs, and accepts large records if that one does. */
+/**
+ * Creates a topic with one partition that is as durable as the topic of the jobs, and accepts large records if that one
+ * does.
+ */
 async function createDeadLetterTopic(routing: Routing, { topic, settings }: QueueGroupInfo): Promise<void> {
   const origin = routing.view.topic(topic);
   if (origin === undefined) return;
@@ -46,7 +69,11 @@ async function createDeadLetterTopic(routing: Routing, { topic, settings }: Queu
   // A dead letter has more headers than its record.
   const sizes = mayHaveLargeRecords(origin.settings) ? { settings: { recordBytesMax: limits.largeRecordBytes } } : {};
   try {
-    await createTopic(routing, { name: settings.deadLetterTopic, replicas, writeQuorum, readQuorum, ...sizes }, ownCall(countdown(routing.clock, WRITE_MS)));
+    await createTopic(
+      routing,
+      { name: settings.deadLetterTopic, replicas, writeQuorum, readQuorum, ...sizes },
+      ownCall(countdown(routing.clock, WRITE_MS)),
+    );
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_ALREADY_EXISTS")) throw thrown;
   }

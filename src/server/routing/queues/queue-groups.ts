@@ -1,14 +1,25 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 import { type CallContext, countdown } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
-import { ABANDONED_QUEUES_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
+import {
+  ABANDONED_QUEUES_LEVEL,
+  FILTERS_LEVEL,
+  JOB_FEATURES_LEVEL,
+  QUEUES_LEVEL,
+} from "../../../base/feature-level.js";
 import { compileFilter } from "../../../base/filters/compile-filter.js";
 import { normalFilter } from "../../../base/filters/filter.js";
 import type { NodeId } from "../../../base/ids.js";
 import { queueLimits } from "../../../base/limits.js";
 import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
 import { TENANT_DEFAULTS } from "../../../base/queues/tenant-limits.js";
-import { filtersNotEnabled, jobFeaturesNotEnabled, metadataBehind, queueNotFound, queuesNotEnabled } from "../../../base/refusals.js";
+import {
+  filtersNotEnabled,
+  jobFeaturesNotEnabled,
+  metadataBehind,
+  queueNotFound,
+  queuesNotEnabled,
+} from "../../../base/refusals.js";
 import { sumReports } from "../../../core/broker/queues/queue-report.js";
 import type { QueueReport } from "../../../core/broker/queues/queues-port.js";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../../core/cluster/queue-info.js";
@@ -26,32 +37,53 @@ const LEADERS_MS_MAX = 1_000;
 const REPORT_MS_MAX = 2_000;
 
 /** Changes groups or schedules, and waits until this broker has applied the change. */
-export async function changeQueues(routing: Routing, command: QueueCommand, context: CallContext): Promise<QueueChange> {
+export async function changeQueues(
+  routing: Routing,
+  command: QueueCommand,
+  context: CallContext,
+): Promise<QueueChange> {
   const { view } = routing;
   checkReady(view);
   if (view.featureLevel < QUEUES_LEVEL) throw queuesNotEnabled(view.featureLevel);
   const change = await routing.queueCalls.change({ command }, context);
   const isVisible = (): boolean => routing.queues.view.version >= change.version;
-  if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  if (!isVisible())
+    await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
   return change;
 }
 
 /**
- * Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. For
- * the same reason, a group with a changed filter is returned only after every partition has that filter.
+ * Creates or changes a group. A group that skips the present records is returned only after it has begun in every
+ * partition, so it misses no later record. For the same reason, a group with a changed filter is returned only after
+ * every partition has that filter.
  */
-export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
+export async function configureQueue(
+  routing: Routing,
+  request: Omit<ConfigureQueue, "kind">,
+  context: CallContext,
+): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const checked = withAbandonment(routing, withCheckedFilter(routing, withTenantLimits(routing, withCheckedKeeping(routing, request))), context);
+  const checked = withAbandonment(
+    routing,
+    withCheckedFilter(routing, withTenantLimits(routing, withCheckedKeeping(routing, request))),
+    context,
+  );
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
-    throw routing.queues.view.isDeleted(id) ? queueNotFound(request.topic, request.name) : metadataBehind(routing.view.self, request.topic);
-  if (request.create === "latest") allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), context));
-  if (request.create === undefined && checked.settings.filter !== undefined) await awaitFilter(routing, group, version, context);
+    throw routing.queues.view.isDeleted(id)
+      ? queueNotFound(request.topic, request.name)
+      : metadataBehind(routing.view.self, request.topic);
+  if (request.create === "latest")
+    allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), context));
+  if (request.create === undefined && checked.settings.filter !== undefined)
+    await awaitFilter(routing, group, version, context);
   const isNew = request.create === "earliest" && before?.id !== id;
   const hasSettings = Object.keys(request.settings).length > 0;
-  await Promise.all([isNew && awaitBeginning(routing, group, context), hasSettings && awaitLeaders(routing, group, version, context)]);
+  await Promise.all([
+    isNew && awaitBeginning(routing, group, context),
+    hasSettings && awaitLeaders(routing, group, version, context),
+  ]);
   return group;
 }
 
@@ -74,14 +106,27 @@ function withTenantLimits({ view }: Routing, request: Omit<ConfigureQueue, "kind
   checkReady(view);
   if (view.featureLevel >= JOB_FEATURES_LEVEL) return request;
   if (hasTenantLimits(request.settings)) throw jobFeaturesNotEnabled(view.featureLevel, "limits for each tenant");
-  return { ...request, settings: Object.fromEntries(Object.entries(request.settings).filter(([name]) => !(name in TENANT_DEFAULTS))) };
+  return {
+    ...request,
+    settings: Object.fromEntries(Object.entries(request.settings).filter(([name]) => !(name in TENANT_DEFAULTS))),
+  };
 }
 
-/** Waits until every partition has the filter of a `QueuesView.version`. @throws QuireError if one has not, although the change is committed */
-async function awaitFilter(routing: Routing, group: QueueGroupInfo, version: number, context: CallContext): Promise<void> {
+/**
+ * Waits until every partition has the filter of a `QueuesView.version`.
+ *
+ * @throws QuireError if one has not, although the change is committed
+ */
+async function awaitFilter(
+  routing: Routing,
+  group: QueueGroupInfo,
+  version: number,
+  context: CallContext,
+): Promise<void> {
   if (routing.queues.view.version < version) throw metadataBehind(routing.view.self, group.topic);
   const { filterVersion } = group;
-  if (filterVersion !== undefined) allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin", filterVersion }), context));
+  if (filterVersion !== undefined)
+    allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin", filterVersion }), context));
 }
 
 /**
@@ -89,42 +134,81 @@ async function awaitFilter(routing: Routing, group: QueueGroupInfo, version: num
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
  */
-function withAbandonment({ view }: Routing, request: Omit<ConfigureQueue, "kind">, { permissions }: CallContext): Omit<ConfigureQueue, "kind"> {
+function withAbandonment(
+  { view }: Routing,
+  request: Omit<ConfigureQueue, "kind">,
+  { permissions }: CallContext,
+): Omit<ConfigureQueue, "kind"> {
   checkReady(view);
   if (view.featureLevel >= ABANDONED_QUEUES_LEVEL) {
     const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
-    return mayKeep ? request : { ...request, defaults: { ...request.defaults, abandonAfterMs: queueLimits.abandonAfterMs } };
+    return mayKeep
+      ? request
+      : { ...request, defaults: { ...request.defaults, abandonAfterMs: queueLimits.abandonAfterMs } };
   }
   const { abandonAfterMs = 0, ...settings } = request.settings;
   if (abandonAfterMs === 0) return { ...request, settings };
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `abandoning a queue group needs feature level ${ABANDONED_QUEUES_LEVEL}, and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `abandoning a queue group needs feature level ${ABANDONED_QUEUES_LEVEL}, ` +
+      `and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: ABANDONED_QUEUES_LEVEL } },
   );
 }
 
-/** Waits until the partitions have begun a new group, because reports lack their jobs until then. A partition without a leader is no error. */
+/**
+ * Waits until the partitions have begun a new group, because reports lack their jobs until then. A partition without a
+ * leader is no error.
+ */
 async function awaitBeginning(routing: Routing, group: QueueGroupInfo, context: CallContext): Promise<void> {
-  const soon = { ...context, remainingMs: countdown(routing.clock, Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5)) };
+  const soon = {
+    ...context,
+    remainingMs: countdown(routing.clock, Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5)),
+  };
   await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), soon);
 }
 
-/** Waits until the leaders obey new settings, such as a pause. A leader that does not answer is no error, because the change is committed. */
-async function awaitLeaders(routing: Routing, { topic }: QueueGroupInfo, versionMin: number, context: CallContext): Promise<void> {
+/**
+ * Waits until the leaders obey new settings, such as a pause. A leader that does not answer is no error, because the
+ * change is committed.
+ */
+async function awaitLeaders(
+  routing: Routing,
+  { topic }: QueueGroupInfo,
+  versionMin: number,
+  context: CallContext,
+): Promise<void> {
   const soon: CallContext = { ...context, remainingMs: () => Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5) };
-  await Promise.allSettled(leadersOf(routing, [topic]).map((nodeId) => routing.queueCalls.report(nodeId, { groups: [], versionMin }, soon)));
+  await Promise.allSettled(
+    leadersOf(routing, [topic]).map((nodeId) => routing.queueCalls.report(nodeId, { groups: [], versionMin }, soon)),
+  );
 }
 
-/** Returns a group. Asks the controller before it answers that there is none. With `create`, a missing group is created. */
-export async function findQueue(routing: Routing, topic: string, name: string, context: CallContext, create?: "earliest"): Promise<QueueGroupInfo> {
+/**
+ * Returns a group. Asks the controller before it answers that there is none. With `create`, a missing group is created.
+ */
+export async function findQueue(
+  routing: Routing,
+  topic: string,
+  name: string,
+  context: CallContext,
+  create?: "earliest",
+): Promise<QueueGroupInfo> {
   const groups = routing.view.ready ? routing.queues.view.groupsOf(topic) : [];
-  return groups.find((group) => group.name === name) ?? (await configureQueue(routing, { topic, name, create, settings: {} }, context));
+  return (
+    groups.find((group) => group.name === name) ??
+    (await configureQueue(routing, { topic, name, create, settings: {} }, context))
+  );
 }
 
 /** Returns one request for each partition of a group. */
 export function forPartitions<const Request>({ view }: Routing, { id, topic }: QueueGroupInfo, request: Request) {
-  return Array.from({ length: view.topic(topic)?.partitions ?? 0 }, (_, partition) => ({ ...request, topic, group: id, partition }));
+  return Array.from({ length: view.topic(topic)?.partitions ?? 0 }, (_, partition) => ({
+    ...request,
+    topic,
+    group: id,
+    partition,
+  }));
 }
 
 /** Returns the brokers that lead partitions of the topics. */
@@ -134,18 +218,25 @@ export function leadersOf({ view }: Routing, topics: Iterable<string>): NodeId[]
 }
 
 /** Returns one report for each group. It lacks the partitions whose leader is unknown or does not answer. */
-export async function reportQueues(routing: Routing, groups: readonly QueueGroupInfo[], context: CallContext): Promise<QueueReport[]> {
+export async function reportQueues(
+  routing: Routing,
+  groups: readonly QueueGroupInfo[],
+  context: CallContext,
+): Promise<QueueReport[]> {
   const request = { groups: groups.map(({ id }) => id) };
   const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.8) };
   const brokers = leadersOf(
     routing,
     groups.map(({ topic }) => topic),
   );
-  const reports = (await Promise.all(brokers.map((nodeId) => routing.queueCalls.report(nodeId, request, soon).catch(() => [])))).flat();
+  const reports = (
+    await Promise.all(brokers.map((nodeId) => routing.queueCalls.report(nodeId, request, soon).catch(() => [])))
+  ).flat();
   return groups.map(({ id }) => {
     // While a partition moves, two brokers may report it.
     const seen = new Set<number>();
-    const isNew = ({ partitions }: QueueReport): boolean => !partitions.some((partition) => seen.has(partition)) && partitions.every((each) => seen.add(each));
+    const isNew = ({ partitions }: QueueReport): boolean =>
+      !partitions.some((partition) => seen.has(partition)) && partitions.every((each) => seen.add(each));
     return sumReports(
       id,
       reports.filter((report) => report.group === id && isNew(report)),

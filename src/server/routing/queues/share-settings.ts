@@ -14,36 +14,69 @@ export function checkShareLevel({ view }: Routing): void {
   if (view.featureLevel >= SHARE_GROUPS_LEVEL) return;
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `share groups need feature level ${SHARE_GROUPS_LEVEL}, and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    `share groups need feature level ${SHARE_GROUPS_LEVEL}, and the cluster has level ${view.featureLevel}; ` +
+      "upgrade all brokers, then run: quire cluster upgrade",
     { details: { featureLevel: SHARE_GROUPS_LEVEL } },
   );
 }
 
-export const shareSettingsOf = ({ queues }: Routing, name: string): ShareSettings => ({ ...SHARE_DEFAULTS, ...queues.view.shareSettings(name) });
+export const shareSettingsOf = ({ queues }: Routing, name: string): ShareSettings => ({
+  ...SHARE_DEFAULTS,
+  ...queues.view.shareSettings(name),
+});
 
 /** Resolves when this broker has applied the change. The caller checks the values. */
-export async function changeShareSettings(routing: Routing, name: string, change: ShareSettingsChange, context: CallContext): Promise<void> {
+export async function changeShareSettings(
+  routing: Routing,
+  name: string,
+  change: ShareSettingsChange,
+  context: CallContext,
+): Promise<void> {
   checkShareLevel(routing);
   const { version } = await changeQueues(routing, { kind: "configure-share-group", name, change }, context);
   if (routing.queues.view.version < version) throw metadataNotRead(routing.view.self);
 }
 
 /** Like `shareSettingsOf`, after this broker has caught up with the controller's settings and queue groups. */
-export async function newestShareSettings(routing: Routing, name: string, { remainingMs, signal }: CallContext): Promise<ShareSettings> {
+export async function newestShareSettings(
+  routing: Routing,
+  name: string,
+  { remainingMs, signal }: CallContext,
+): Promise<ShareSettings> {
   await changeShareSettings(routing, name, {}, ownCall(remainingMs, signal));
   return shareSettingsOf(routing, name);
 }
 
 /** See `ConfigureShareGroup.onlyAdds`. The caller checks the values. */
-export async function addShareSettings(routing: Routing, name: string, change: ShareSettingsChange, context: CallContext): Promise<void> {
+export async function addShareSettings(
+  routing: Routing,
+  name: string,
+  change: ShareSettingsChange,
+  context: CallContext,
+): Promise<void> {
   checkShareLevel(routing);
   await changeQueues(routing, { kind: "configure-share-group", name, change, onlyAdds: true }, context);
 }
 
-/** Writes only the differences, because a written `deliveriesMax` replaces the limits of queue groups. The caller checks the values. */
-export async function replaceShareSettings(routing: Routing, name: string, wanted: Partial<ShareSettings>, context: CallContext): Promise<void> {
+/**
+ * Writes only the differences, because a written `deliveriesMax` replaces the limits of queue groups. The caller checks
+ * the values.
+ */
+export async function replaceShareSettings(
+  routing: Routing,
+  name: string,
+  wanted: Partial<ShareSettings>,
+  context: CallContext,
+): Promise<void> {
   await newestShareSettings(routing, name, context);
   const present = routing.queues.view.shareSettings(name);
-  const changed = (Object.keys(SHARE_DEFAULTS) as (keyof ShareSettings)[]).filter((setting) => wanted[setting] !== present[setting]);
-  await changeShareSettings(routing, name, Object.fromEntries(changed.map((setting) => [setting, wanted[setting] ?? null])), context);
+  const changed = (Object.keys(SHARE_DEFAULTS) as (keyof ShareSettings)[]).filter(
+    (setting) => wanted[setting] !== present[setting],
+  );
+  await changeShareSettings(
+    routing,
+    name,
+    Object.fromEntries(changed.map((setting) => [setting, wanted[setting] ?? null])),
+    context,
+  );
 }

@@ -24,16 +24,25 @@ const ANSWER_MS = 500;
 const LAG_MS = 5;
 /** The time for the commit of a lease with receipts. */
 const GRANT_MS = 5_000;
-/** The shortest wait in a group with limits. Its partitions request their shares only when a worker asks, so the first look may find nothing. */
+/**
+ * The shortest wait in a group with limits. Its partitions request their shares only when a worker asks, so the first
+ * look may find nothing.
+ */
 const LIMITED_WAIT_MS_MIN = 200;
 /** One request in this many ignores which broker has the highest priority, so that no job starves. */
 const FAIR_TURNS = 16;
 
 /**
- * Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller does not get. With `receipts`, leases are
- * returned even after the end of the call, so that the caller can release them.
+ * Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller
+ * does not get. With `receipts`, leases are returned even after the end of the call, so that the caller can release
+ * them.
  */
-export async function take(routing: Routing, group: QueueGroupInfo, request: TakeRequest, context: CallContext): Promise<LeaseDelivery[]> {
+export async function take(
+  routing: Routing,
+  group: QueueGroupInfo,
+  request: TakeRequest,
+  context: CallContext,
+): Promise<LeaseDelivery[]> {
   const { clock, random } = routing;
   const { receipts } = request;
   const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
@@ -44,16 +53,23 @@ export async function take(routing: Routing, group: QueueGroupInfo, request: Tak
     const { filterVersion = 0 } = routing.queues.queue(group.id).info;
     if (receipts !== undefined && filterVersion > receipts.filterVersion) return [];
     const brokers = leadersOf(routing, [group.topic]);
-    const peeked = await Promise.all(brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })));
+    const peeked = await Promise.all(
+      brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })),
+    );
     const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
-    const ranked = peeked.filter(({ priority }) => priority >= 0).map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }));
+    const ranked = peeked
+      .filter(({ priority }) => priority >= 0)
+      .map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }));
     for (const { nodeId } of ranked.sort((a, b) => b.rank - a.rank)) {
       if (context.signal.aborted) return [];
       const leases = await takeAt(routing, nodeId, { group: group.id, ...request }, context).catch(() => []);
       if (leases.length > 0) return leases;
     }
     // Jobs that were announced but not handed out are being read from disk, or were taken by others.
-    const waitMs = Math.min(WAIT_MS_MAX, endMs + (ranked.length > 0 ? Math.min(ANSWER_MS, context.remainingMs() * 0.05) : 0) - clock.monotonicMs());
+    const waitMs = Math.min(
+      WAIT_MS_MAX,
+      endMs + (ranked.length > 0 ? Math.min(ANSWER_MS, context.remainingMs() * 0.05) : 0) - clock.monotonicMs(),
+    );
     if (waitMs <= 0 || context.signal.aborted) return [];
     // A leader whose filter lags keeps announcing its jobs, so waiting for jobs would not pause.
     if (receipts !== undefined && ranked.length > 0) await awaitView(routing, LAG_MS, context.signal, () => true);
@@ -61,13 +77,28 @@ export async function take(routing: Routing, group: QueueGroupInfo, request: Tak
   }
 }
 
-async function takeAt(routing: Routing, nodeId: NodeId, request: TakeTerms & { readonly group: number }, context: CallContext): Promise<LeaseDelivery[]> {
+async function takeAt(
+  routing: Routing,
+  nodeId: NodeId,
+  request: TakeTerms & { readonly group: number },
+  context: CallContext,
+): Promise<LeaseDelivery[]> {
   if (nodeId === routing.view.self) return await takeJobs(routing.queues.queue(request.group), request, routing.random);
-  const leases = await routing.queueCalls.take(nodeId, request, request.receipts === undefined ? context : ownCall(countdown(routing.clock, GRANT_MS)));
+  const leases = await routing.queueCalls.take(
+    nodeId,
+    request,
+    request.receipts === undefined ? context : ownCall(countdown(routing.clock, GRANT_MS)),
+  );
   return leases.map((lease) => ({ ...lease, records: Buffer.from(lease.records, "base64") }));
 }
 
-async function waitForJobs(routing: Routing, brokers: readonly NodeId[], group: QueueGroupInfo, waitMs: number, context: CallContext): Promise<void> {
+async function waitForJobs(
+  routing: Routing,
+  brokers: readonly NodeId[],
+  group: QueueGroupInfo,
+  waitMs: number,
+  context: CallContext,
+): Promise<void> {
   const over = new AbortController();
   const { signal } = over;
   const end = (): void => over.abort();
@@ -77,7 +108,9 @@ async function waitForJobs(routing: Routing, brokers: readonly NodeId[], group: 
       .then((priorities) => (priorities === 0 ? awaitView(routing, RETRY_MS, signal, () => false) : undefined))
       .then(end);
   }
-  await awaitView(routing, waitMs, signal, () => leadersOf(routing, [group.topic]).some((nodeId) => !brokers.includes(nodeId)));
+  await awaitView(routing, waitMs, signal, () =>
+    leadersOf(routing, [group.topic]).some((nodeId) => !brokers.includes(nodeId)),
+  );
   unwatch();
   end();
 }

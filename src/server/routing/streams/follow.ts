@@ -11,10 +11,15 @@ import { checkRelayLevel } from "./relay-level.js";
 export type FollowTarget = TopicPartition & Omit<TopicSelection, "partitions" | "starts" | "from">;
 
 /**
- * Follows one partition, and continues at the next offset after each change of its leader. The first result of `next` has no batches, and tells the offset of
- * `from`. `next` also throws the errors of `followTopic`.
+ * Follows one partition, and continues at the next offset after each change of its leader. The first result of `next`
+ * has no batches, and tells the offset of `from`. `next` also throws the errors of `followTopic`.
  */
-export function follow(routing: Routing, at: FollowTarget, from: Position, call: SessionCall): Pick<TopicReader, "next" | "close"> {
+export function follow(
+  routing: Routing,
+  at: FollowTarget,
+  from: Position,
+  call: SessionCall,
+): Pick<TopicReader, "next" | "close"> {
   const opening = followTopic(routing, { ...at, partitions: [at.partition], from }, call);
   // A refusal waits for the first call of `next`.
   const opened = opening.catch(() => undefined);
@@ -25,11 +30,17 @@ export function follow(routing: Routing, at: FollowTarget, from: Position, call:
 }
 
 /**
- * Follows many partitions of a topic, which take turns. The reader ends with the call, when the permission is withdrawn, and when the topic is deleted.
+ * Follows many partitions of a topic, which take turns. The reader ends with the call, when the permission is
+ * withdrawn, and when the topic is deleted.
  *
- * @throws QuireError INVALID_NAME, PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_READY
+ * @throws QuireError INVALID_NAME, PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND,
+ *   NOT_READY
  */
-export async function followTopic(routing: Routing, selection: TopicSelection, call: SessionCall): Promise<TopicReader> {
+export async function followTopic(
+  routing: Routing,
+  selection: TopicSelection,
+  call: SessionCall,
+): Promise<TopicReader> {
   const { view, topicLookup } = routing;
   const needed = toRead(selection.topic);
   // The view also has the internal topics, whose names this check refuses.
@@ -47,7 +58,9 @@ export async function followTopic(routing: Routing, selection: TopicSelection, c
 
 function findTopic(view: ClusterView, { topic: name, topicId, partitions = [], starts }: TopicSelection): TopicInfo {
   const topic = view.topic(name);
-  const missing = [...partitions, ...(starts?.keys() ?? [])].find((partition) => topic?.assignments[partition] === undefined);
+  const missing = [...partitions, ...(starts?.keys() ?? [])].find(
+    (partition) => topic?.assignments[partition] === undefined,
+  );
   const isSame = topic !== undefined && (topicId === undefined || topicId === topic.topicId);
   if (isSame && missing === undefined) return topic;
   // A client that resumes may know more than a broker that is cut off, and would give up after a final refusal.

@@ -2,7 +2,11 @@ import { ownCall } from "../../../base/call-context.js";
 import { NO_QUOTA } from "../../security/quotas/call-quota.js";
 import type { CallAccess, SessionCall } from "../../security/session-call.js";
 
-const ALL_ALLOWED: CallAccess = { may: () => Promise.resolve(true), require: () => undefined, whenWithdrawn: () => () => {} };
+const ALL_ALLOWED: CallAccess = {
+  may: () => Promise.resolve(true),
+  require: () => undefined,
+  whenWithdrawn: () => () => {},
+};
 
 /** A call of the broker itself, without a deadline. Writes with the same signal keep their order. */
 export const ownSessionCall = (signal?: AbortSignal): SessionCall => ({

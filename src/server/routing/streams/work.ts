@@ -5,7 +5,14 @@ import { relayedWorkLimits } from "../../../base/limits.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
 import { partitionNotFound, queueNotFound } from "../../../base/refusals.js";
-import type { LeaseDelivery, LeasedOffsets, Outcome, Settlement, Taker, Verdict } from "../../../core/broker/queues/queues-port.js";
+import type {
+  LeaseDelivery,
+  LeasedOffsets,
+  Outcome,
+  Settlement,
+  Taker,
+  Verdict,
+} from "../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import type { ViewChange } from "../../../core/cluster/view.js";
 import type { CallOutflow, SessionCall } from "../../security/session-call.js";
@@ -17,39 +24,60 @@ import type { WorkReport } from "./work/work-channel.js";
 import type { WorkLink } from "./work/work-link.js";
 import { WorkLinks, type WorkRouting } from "./work/work-links.js";
 
-/** A worker as its protocol presents it. It gets no more jobs than its `room`. `end` is called at most once, and nothing is called after it or after `close`. */
-export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "leaseMs" | "room" | "deliver" | "revoke" | "askBack" | "end"> {
+/**
+ * A worker as its protocol presents it. It gets no more jobs than its `room`. `end` is called at most once, and nothing
+ * is called after it or after `close`.
+ */
+export interface WorkTaker
+  extends Pick<Taker, "workerId" | "description" | "leaseMs" | "room" | "deliver" | "revoke" | "askBack" | "end"> {
   /** Whether the client reads too slowly. It then gets only the jobs that are on their way already. */
   readonly isCongested?: boolean;
-  /** Whether the worker also takes the jobs that were on their way when its room shrank. Releasing them would let later ones overtake them. */
+  /**
+   * Whether the worker also takes the jobs that were on their way when its room shrank. Releasing them would let later
+   * ones overtake them.
+   */
   readonly takesSurplus?: boolean;
-  /** Whether a job that was lost on its way counts as an attempt. Later jobs may pass it, so an ordered consumer must not take it for a first delivery. */
+  /**
+   * Whether a job that was lost on its way counts as an attempt. Later jobs may pass it, so an ordered consumer must
+   * not take it for a first delivery.
+   */
   readonly countsUnreceived?: boolean;
-  /** The jobs that the worker still has from an earlier connection with the same id, each lease and job once. Its other jobs are released. */
+  /**
+   * The jobs that the worker still has from an earlier connection with the same id, each lease and job once. Its other
+   * jobs are released.
+   */
   readonly held?: readonly LeasedOffsets[];
-  /** A link was opened, or a partition has a new leader. Settlements that are made now reach the leader before any credit. */
+  /**
+   * A link was opened, or a partition has a new leader. Settlements that are made now reach the leader before any
+   * credit.
+   */
   relinked?(): void;
 }
 
 export interface Work {
   /** Must be called when the taker's `room` or `isCongested` has changed, other than by a delivery. */
   offer(): void;
-  /** Renews the worker's leases. Must be called about three times per `leaseMs` while the client lives. Without it, the worker gets no jobs, and loses its own. */
+  /**
+   * Renews the worker's leases. Must be called about three times per `leaseMs` while the client lives. Without it, the
+   * worker gets no jobs, and loses its own.
+   */
   renew(): void;
   /**
-   * Resolves when the result is committed, at whichever broker leads the partition by then. The caller limits the settlements that wait.
+   * Resolves when the result is committed, at whichever broker leads the partition by then. The caller limits the
+   * settlements that wait.
    *
    * @throws QuireError PARTITION_NOT_FOUND; WRITE_OUTCOME_UNKNOWN or the error of `end` if the work ends first
    */
   settle(settlement: Settlement): Promise<Verdict>;
   /**
-   * Takes no further jobs, and resolves when the pending settlements are answered or given up. If the worker `hasLeft`, its unsettled jobs are released as not
-   * begun. Otherwise it keeps them until their leases end. The end of the call closes the work in the second way.
+   * Takes no further jobs, and resolves when the pending settlements are answered or given up. If the worker `hasLeft`,
+   * its unsettled jobs are released as not begun. Otherwise it keeps them until their leases end. The end of the call
+   * closes the work in the second way.
    */
   close(hasLeft: boolean): Promise<void>;
   /**
-   * Resolves when the work is `linked` to every leader, or is `quiet`: no job is on its way and every result is answered. Also resolves after `waitMs`, and
-   * when the work has ended.
+   * Resolves when the work is `linked` to every leader, or is `quiet`: no job is on its way and every result is
+   * answered. Also resolves after `waitMs`, and when the work has ended.
    */
   until(state: "linked" | "quiet", waitMs: number): Promise<void>;
 }
@@ -60,8 +88,9 @@ export const toWork = (topic: string, group: string): Permission[] => [
 ];
 
 /**
- * Attaches a worker to every broker that leads a partition of the group, and follows the leaders. The taker ends with PERMISSION_DENIED, GROUP_NOT_FOUND,
- * MEMBER_FENCED if its id connects again, or NOT_READY if this broker is cut off. It is not called before this function returns.
+ * Attaches a worker to every broker that leads a partition of the group, and follows the leaders. The taker ends with
+ * PERMISSION_DENIED, GROUP_NOT_FOUND, MEMBER_FENCED if its id connects again, or NOT_READY if this broker is cut off.
+ * It is not called before this function returns.
  *
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
  */
@@ -100,7 +129,12 @@ class RelayedWork implements Work {
     this.#taker = taker;
     this.#renewedMs = routing.clock.monotonicMs();
     this.#outflow = call.outflow(() => this.offer());
-    const worker = { queueId: group.id, workerId: taker.workerId, description: taker.description, leaseMs: taker.leaseMs };
+    const worker = {
+      queueId: group.id,
+      workerId: taker.workerId,
+      description: taker.description,
+      leaseMs: taker.leaseMs,
+    };
     this.#links = new WorkLinks(routing, group.topic, worker, {
       receive: (link, report) => this.#receive(link, report),
       broken: () => this.#follow(),
@@ -226,7 +260,9 @@ class RelayedWork implements Work {
     this.#outflow.close();
     this.#links.close();
     const message = "the worker has ended before a leader answered its result, which may count or not";
-    this.#settlements.close(new QuireError("WRITE_OUTCOME_UNKNOWN", message, { details: { topic: this.#group.topic }, cause: this.#failure }));
+    this.#settlements.close(
+      new QuireError("WRITE_OUTCOME_UNKNOWN", message, { details: { topic: this.#group.topic }, cause: this.#failure }),
+    );
     for (const cleanUp of [...this.#cleanUps.splice(0), ...this.#waiters.keys()]) cleanUp();
   }
 
@@ -240,15 +276,22 @@ class RelayedWork implements Work {
     throw partitionNotFound(topic, partition, partitions);
   }
 
-  /** A leader refuses the repetition of a result as `settled`. For the `repeated` jobs, that is the answer to the first attempt, unless they were lost since. */
+  /**
+   * A leader refuses the repetition of a result as `settled`. For the `repeated` jobs, that is the answer to the first
+   * attempt, unless they were lost since.
+   */
   #verdict(jobs: Settlement, { late, lost, settled }: Answer, repeated: readonly number[]): Verdict {
     const accepted = new Set(settled.length === 0 ? NONE : repeated.filter((offset) => this.#held.has(jobs, offset)));
-    const cancelled = jobs.outcome === "progress" ? jobs.offsets.filter((offset) => this.#held.isCancelled(jobs, offset)) : NONE;
+    const cancelled =
+      jobs.outcome === "progress" ? jobs.offsets.filter((offset) => this.#held.isCancelled(jobs, offset)) : NONE;
     return { late, lost, settled: settled.filter((offset) => !accepted.has(offset)), cancelled };
   }
 
   #giveBack({ partition, leaseId, offsets }: LeasedOffsets, outcome: Outcome): void {
-    this.#settlements.add({ partition, leaseId, offsets, outcome, error: "", delayMs: 0, progress: undefined }, () => {});
+    this.#settlements.add(
+      { partition, leaseId, offsets, outcome, error: "", delayMs: 0, progress: undefined },
+      () => {},
+    );
   }
 
   #receive(link: WorkLink, { reminders, leases, lost, cancelled, askedBack, results }: WorkReport): void {
@@ -272,7 +315,8 @@ class RelayedWork implements Work {
     // A lease that was long on its way may have ended. One of an overdue leader may find its room taken.
     const isValid = !this.#held.hasEndedUnreceived(lease) && link.isConfirmed(nowMs);
     const isRefused = taker.takesSurplus === true ? !this.#isOpen : !this.#isOpen || lease.offsets.length > taker.room;
-    if (!isValid || isRefused) return this.#giveBack(lease, !isValid && taker.countsUnreceived === true ? "retry" : "release");
+    if (!isValid || isRefused)
+      return this.#giveBack(lease, !isValid && taker.countsUnreceived === true ? "retry" : "release");
     this.#held.add(lease, link);
     this.#links.served(link, lease);
     this.#outflow.sent(lease.offsets.length, lease.records.length);
@@ -284,8 +328,10 @@ class RelayedWork implements Work {
   #viewChanged({ all, topics, leaders }: ViewChange): void {
     const { view, queues } = this.#routing;
     const { topic, id } = this.#group;
-    const hasMoved = (): boolean => view.topic(topic)?.assignments.some(({ replicaSetId }) => leaders.has(replicaSetId)) !== false;
-    if (this.#ticks !== undefined || all || topics.has(topic) || queues.view.isDeleted(id) || hasMoved()) this.#follow();
+    const hasMoved = (): boolean =>
+      view.topic(topic)?.assignments.some(({ replicaSetId }) => leaders.has(replicaSetId)) !== false;
+    if (this.#ticks !== undefined || all || topics.has(topic) || queues.view.isDeleted(id) || hasMoved())
+      this.#follow();
   }
 
   #follow(): void {
@@ -298,7 +344,8 @@ class RelayedWork implements Work {
     const nowMs = this.#routing.clock.monotonicMs();
     this.#ticks ??= this.#routing.clock.every(relayedWorkLimits.tickMs, () => this.#tick());
     if (nowMs >= this.#followMs) {
-      if (this.#routing.queues.view.isDeleted(this.#group.id)) return this.#fail(queueNotFound(this.#group.topic, this.#group.name));
+      if (this.#routing.queues.view.isDeleted(this.#group.id))
+        return this.#fail(queueNotFound(this.#group.topic, this.#group.name));
       this.#followMs = this.#phase === "detaching" ? Number.POSITIVE_INFINITY : this.#links.follow(nowMs);
       this.#settlements.retry();
     }
@@ -343,8 +390,15 @@ class RelayedWork implements Work {
     const areLeasesKnown = this.#held.tick(this.#taker.leaseMs, (partition) => this.#links.toLeader(partition));
     const isCutOff = view.controller === undefined && !this.#links.hasLeader(clock.monotonicMs());
     this.#cutOffMs = isCutOff ? this.#cutOffMs + relayedWorkLimits.tickMs : 0;
-    if (!isCutOff && areLeasesKnown && this.#settlements.isIdle && this.#links.isAtRest) return this.#rest(clock.monotonicMs());
+    if (!isCutOff && areLeasesKnown && this.#settlements.isIdle && this.#links.isAtRest)
+      return this.#rest(clock.monotonicMs());
     if (this.#cutOffMs < relayedWorkLimits.cutOffMs) return this.#follow();
-    this.#fail(new QuireError("NOT_READY", `broker ${view.self} reaches no leader of ${this.#group.topic}; connect to another broker`, { retryAfterMs: 100 }));
+    this.#fail(
+      new QuireError(
+        "NOT_READY",
+        `broker ${view.self} reaches no leader of ${this.#group.topic}; connect to another broker`,
+        { retryAfterMs: 100 },
+      ),
+    );
   }
 }

@@ -24,9 +24,14 @@ export interface WriteOptions {
   readonly topicId?: string | undefined;
   /** Default: the keys choose the partitions, as in `partitionRecords`. */
   readonly partition?: number | undefined;
-  /** Refuses the records if an earlier write of the chain has failed. All writes of a chain must have the same signal. */
+  /**
+   * Refuses the records if an earlier write of the chain has failed. All writes of a chain must have the same signal.
+   */
   readonly chain?: WriteChain | undefined;
-  /** Whether the records that exceed the length of an AMQP queue form a part of their own, with QUEUE_FULL. By default, the others are refused with them. */
+  /**
+   * Whether the records that exceed the length of an AMQP queue form a part of their own, with QUEUE_FULL. By default,
+   * the others are refused with them.
+   */
   readonly mayOverflow?: boolean | undefined;
 }
 
@@ -35,7 +40,10 @@ export interface WrittenPart {
   readonly partition: number;
   /** The positions of the records in the write. */
   readonly positions: readonly number[];
-  /** After WRITE_OUTCOME_UNKNOWN, the records may be written, but not after those of a later write. After any other error, they are not written. */
+  /**
+   * After WRITE_OUTCOME_UNKNOWN, the records may be written, but not after those of a later write. After any other
+   * error, they are not written.
+   */
   readonly outcome: WrittenRecords | QuireError;
 }
 
@@ -52,11 +60,13 @@ interface Write {
 }
 
 /**
- * Charges the caller's quotas, checks its permission, and writes the records once, also through changes of their leaders. Writes whose calls have the same
- * `signal`, as those of one session or stream do, reach each partition in their order. Queued records are written even if their call ends, unless the
- * queues exceed their memory then. Ask `writeBacklog` after each write.
+ * Charges the caller's quotas, checks its permission, and writes the records once, also through changes of their
+ * leaders. Writes whose calls have the same `signal`, as those of one session or stream do, reach each partition in
+ * their order. Queued records are written even if their call ends, unless the queues exceed their memory then. Ask
+ * `writeBacklog` after each write.
  *
- * Resolves when all partitions have an outcome: at most `writeLimits.timeoutMs` after the records were queued, or at the call's deadline.
+ * Resolves when all partitions have an outcome: at most `writeLimits.timeoutMs` after the records were queued, or at
+ * the call's deadline.
  *
  * @throws QuireError if the write is refused as a whole; no record is written then
  */
@@ -73,18 +83,33 @@ export function write(
       link?.fail();
       reject(toQuireError(thrown));
     };
-    routing.writer.lines.run(call.signal, () => runSteps({ routing, topic, topicId, records, call, partition, link, mayOverflow, resolve }, 0), refuse);
+    routing.writer.lines.run(
+      call.signal,
+      () => runSteps({ routing, topic, topicId, records, call, partition, link, mayOverflow, resolve }, 0),
+      refuse,
+    );
   });
 }
 
 /**
- * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check or a full queue, and the promise resolves when they no longer
- * do. Read no further writes of the client until then, because nothing else bounds their memory.
+ * Returns undefined if the caller may write more. Otherwise its writes wait for a quota, a check or a full queue, and
+ * the promise resolves when they no longer do. Read no further writes of the client until then, because nothing else
+ * bounds their memory.
  */
-export const writeBacklog = ({ writer }: Routing, { signal }: SessionCall): Promise<void> | undefined => writer.lines.endOf(signal);
+export const writeBacklog = ({ writer }: Routing, { signal }: SessionCall): Promise<void> | undefined =>
+  writer.lines.endOf(signal);
 
-/** A step returns a promise only if it must wait, so that the usual write is queued synchronously. The quota comes first, and so limits refused writes too. */
-const STEPS: readonly ((write: Write) => Promise<unknown> | undefined)[] = [awaitQuota, awaitReadyView, awaitPermission, awaitTopic, enqueue];
+/**
+ * A step returns a promise only if it must wait, so that the usual write is queued synchronously. The quota comes
+ * first, and so limits refused writes too.
+ */
+const STEPS: readonly ((write: Write) => Promise<unknown> | undefined)[] = [
+  awaitQuota,
+  awaitReadyView,
+  awaitPermission,
+  awaitTopic,
+  enqueue,
+];
 
 function runSteps(write: Write, from: number): Promise<unknown> | undefined {
   for (let at = from; at < STEPS.length; at++) {
@@ -95,7 +120,11 @@ function runSteps(write: Write, from: number): Promise<unknown> | undefined {
 }
 
 function awaitQuota({ call, records }: Write): Promise<void> | undefined {
-  return call.turn({ requestsPerSecond: 1, recordsInPerSecond: records.length, bytesInPerSecond: bytesOfRecords(records) });
+  return call.turn({
+    requestsPerSecond: 1,
+    recordsInPerSecond: records.length,
+    bytesInPerSecond: bytesOfRecords(records),
+  });
 }
 
 /** Until then, the view may lack rules, partitions and the feature level. */
@@ -113,14 +142,25 @@ function awaitPermission({ call, topic }: Write): Promise<void> | undefined {
   return call.require([{ operation: "write", resource: "topic", name: topic }]);
 }
 
-function awaitTopic({ routing: { view, topicLookup }, topic, partition = 0, call }: Write): Promise<unknown> | undefined {
+function awaitTopic({
+  routing: { view, topicLookup },
+  topic,
+  partition = 0,
+  call,
+}: Write): Promise<unknown> | undefined {
   checkRelayLevel(view);
   if (partition < 0) throw invalidField("partition", `is ${partition}; partitions are numbered from 0`);
-  // A copy of the call, because the lookup asks the controller only once for each call, and a stream can last for months.
-  return view.partition({ topic, partition }) === undefined ? topicLookup.checkMissing([topic], { ...call }) : undefined;
+  // A copy of the call, because the lookup asks the controller only once for each call, and a stream can last for
+  // months.
+  return view.partition({ topic, partition }) === undefined
+    ? topicLookup.checkMissing([topic], { ...call })
+    : undefined;
 }
 
-/** If a queue is full, the records still enter it, and the caller's next write waits for their outcome. A full queue thus delays only its own writers. */
+/**
+ * If a queue is full, the records still enter it, and the caller's next write waits for their outcome. A full queue
+ * thus delays only its own writers.
+ */
 function enqueue(write: Write): Promise<void> | undefined {
   const { routing, call, link, resolve } = write;
   const { view, writer, time } = routing;
@@ -133,7 +173,9 @@ function enqueue(write: Write): Promise<void> | undefined {
   const hasLarge = batches.some(({ body }) => isLarge(body.length));
   if (hasLarge) writer.checkLargeRoom();
   const encoded = parts.map(({ records }, at) => encodedPart(batches[at] as PlainBatch, records));
-  const queues = parts.map(({ partition }) => writer.queueOf(topic.name, topic.assignments[partition] as PartitionInfo));
+  const queues = parts.map(({ partition }) =>
+    writer.queueOf(topic.name, topic.assignments[partition] as PartitionInfo),
+  );
   const isFull = queues.some((queue) => queue.isFull) || hasLarge;
   const timeoutMs = Math.min(writer.timeoutMs, call.remainingMs());
   const written: WrittenPart[] = new Array(parts.length);
@@ -159,7 +201,8 @@ function enqueue(write: Write): Promise<void> | undefined {
   });
   if (!isFull) return undefined;
   const answered = new Promise<void>((done) => (release = done));
-  // Waiting bounds the memory only while the session lasts. A client could otherwise leave one write behind with each of any number of streams.
+  // Waiting bounds the memory only while the session lasts. A client could otherwise leave one write behind with each
+  // of any number of streams.
   const leave = (): void => {
     if (writer.isOverfull) added.forEach((part, at) => queues[at]?.withdraw(part, leftBehind(topic.name)));
   };
@@ -170,7 +213,8 @@ function enqueue(write: Write): Promise<void> | undefined {
 const leftBehind = (topic: string): QuireError =>
   new QuireError(
     "THROTTLED",
-    `the call has ended while its records for ${topic} waited above produce.inflightBytesMax; they are not written, so send them again`,
+    `the call has ended while its records for ${topic} waited above produce.inflightBytesMax; ` +
+      "they are not written, so send them again",
     {
       details: { topic },
       retryAfterMs: 100,
@@ -178,12 +222,21 @@ const leftBehind = (topic: string): QuireError =>
   );
 
 /** Refuses everything that the leader would refuse, so that a shared batch seldom has to be split. */
-function checkedParts({ routing, records, partition }: Write, topic: TopicInfo, nowMs: number): readonly PartitionRecords[] {
+function checkedParts(
+  { routing, records, partition }: Write,
+  topic: TopicInfo,
+  nowMs: number,
+): readonly PartitionRecords[] {
   const { length } = records;
-  if (length === 0 || length > writeLimits.recordsPerWrite) throw invalidField("records", `has ${length} items; send 1 to ${writeLimits.recordsPerWrite}`);
+  if (length === 0 || length > writeLimits.recordsPerWrite)
+    throw invalidField("records", `has ${length} items; send 1 to ${writeLimits.recordsPerWrite}`);
   checkRecords(records, "records", nowMs);
   const keyless = compactionOf(topic.settings) === undefined ? -1 : records.findIndex(({ key }) => key === undefined);
-  if (keyless >= 0) throw invalidField(`records[${keyless}].key`, `is missing, and topic ${topic.name} is compacted; give every record a key`);
+  if (keyless >= 0)
+    throw invalidField(
+      `records[${keyless}].key`,
+      `is missing, and topic ${topic.name} is compacted; give every record a key`,
+    );
   if (partition === undefined) return distributeRecords(routing, topic.name, records);
   if (topic.assignments[partition] === undefined) throw partitionNotFound(topic.name, partition, topic.partitions);
   return [{ partition, positions: records.map((_, position) => position), records }];

@@ -1,7 +1,12 @@
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
-import type { Held, JobsProgress, OffsetProgress, TransactionRequest } from "../../../core/broker/transactions/transactions-port.js";
+import type {
+  Held,
+  JobsProgress,
+  OffsetProgress,
+  TransactionRequest,
+} from "../../../core/broker/transactions/transactions-port.js";
 import type { GroupInfo } from "../../../core/cluster/group-info.js";
 import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
@@ -23,16 +28,29 @@ type Hold = TransactionRequest<"hold-offset" | "hold-jobs">;
 const REFRESH_MS = 600_000;
 
 /** Adds offsets and jobs to a transaction. Returns one outcome for each, the offsets first. */
-export async function addProgress(routing: Routing, id: TransactionId, progress: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
+export async function addProgress(
+  routing: Routing,
+  id: TransactionId,
+  progress: Progress,
+  context: CallContext,
+): Promise<(Held | QuireError)[]> {
   const outcomes = await holdAll(routing, id, progress, context);
-  // The generation of an offset without a member comes from the cluster view, which may lack a reset or a deletion of the group.
-  const outdated = new Set(progress.offsets.filter(({ memberId }, at) => memberId === "" && isOutdated(outcomes[at])).map(({ group }) => group));
+  // The generation of an offset without a member comes from the cluster view, which may lack a reset or a deletion of
+  // the group.
+  const outdated = new Set(
+    progress.offsets
+      .filter(({ memberId }, at) => memberId === "" && isOutdated(outcomes[at]))
+      .map(({ group }) => group),
+  );
   for (const name of outdated) {
     // All offsets of the group are added again, because a leader that is behind too has accepted the old generation.
     const places = progress.offsets.flatMap(({ group, memberId }, at) => (group === name && memberId === "" ? at : []));
     const offsets = places.map((at) => progress.offsets[at] as Progress["offsets"][number]);
     const newest = await newestGroup(routing, name, context).catch(toQuireError);
-    const again = newest instanceof QuireError ? offsets.map(() => newest) : await holdAll(routing, id, { offsets, jobs: [] }, context);
+    const again =
+      newest instanceof QuireError
+        ? offsets.map(() => newest)
+        : await holdAll(routing, id, { offsets, jobs: [] }, context);
     for (const [i, at] of places.entries()) outcomes[at] = again[i] as Held | QuireError;
   }
   return outcomes;
@@ -41,26 +59,43 @@ export async function addProgress(routing: Routing, id: TransactionId, progress:
 const isOutdated = (outcome: unknown): boolean =>
   outcome instanceof QuireError && (outcome.reason === "STALE_GENERATION" || outcome.reason === "GROUP_NOT_FOUND");
 
-async function holdAll(routing: Routing, id: TransactionId, { offsets, jobs }: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
-  const holds = [...(await holdsOfOffsets(routing, id, offsets, context)), ...jobs.map((item) => holdOfJobs(routing, id, item))];
+async function holdAll(
+  routing: Routing,
+  id: TransactionId,
+  { offsets, jobs }: Progress,
+  context: CallContext,
+): Promise<(Held | QuireError)[]> {
+  const holds = [
+    ...(await holdsOfOffsets(routing, id, offsets, context)),
+    ...jobs.map((item) => holdOfJobs(routing, id, item)),
+  ];
   const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
   const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
     const first = await answer;
     const hold = asked[at] as Hold;
-    return first instanceof QuireError && mayBeLag(hold, first) ? await askLeader<Hold["kind"]>(routing, hold, context).catch(toQuireError) : first;
+    return first instanceof QuireError && mayBeLag(hold, first)
+      ? await askLeader<Hold["kind"]>(routing, hold, context).catch(toQuireError)
+      : first;
   });
   const outcomes = (await Promise.all(answers)).values();
   return holds.map((hold) => (hold instanceof QuireError ? hold : (outcomes.next().value as Held | QuireError)));
 }
 
-/** Whether a refusal may come from the cluster view of this broker or of the leader, or from a leader that is just beginning. */
+/**
+ * Whether a refusal may come from the cluster view of this broker or of the leader, or from a leader that is just
+ * beginning.
+ */
 function mayBeLag({ kind }: Hold, refusal: QuireError): boolean {
-  // A leader that refuses an offset and names its group has waited already, for the generation or for another transaction.
+  // A leader that refuses an offset and names its group has waited already, for the generation or for another
+  // transaction.
   if (refusal.reason === "NOT_READY") return kind === "hold-jobs" || refusal.details["group"] === undefined;
   return refusal.retry === "refresh" || isMissing(refusal);
 }
 
-/** The offsets without a member get the last generation of their group, because each topic that is new to the group begins another one. */
+/**
+ * The offsets without a member get the last generation of their group, because each topic that is new to the group
+ * begins another one.
+ */
 async function holdsOfOffsets(
   routing: Routing,
   { producerId, epoch }: TransactionId,
@@ -82,7 +117,11 @@ async function holdsOfOffsets(
   });
 }
 
-function holdOfJobs({ queues }: Routing, { producerId, epoch }: TransactionId, jobs: Progress["jobs"][number]): Hold | QuireError {
+function holdOfJobs(
+  { queues }: Routing,
+  { producerId, epoch }: TransactionId,
+  jobs: Progress["jobs"][number],
+): Hold | QuireError {
   try {
     return { kind: "hold-jobs", producerId, epoch, topic: queues.queue(jobs.group).info.topic, ...jobs };
   } catch (thrown) {
@@ -114,13 +153,18 @@ async function generationWithoutMember(
   return (await changeGroup(routing, { name, before }, { topics: [topic], newGeneration: true }, context)).generation;
 }
 
-const isUsable = ({ members, generation, begunAfter, topics, emptySinceMs }: GroupInfo, topic: string, nowMs: number): boolean =>
+const isUsable = (
+  { members, generation, begunAfter, topics, emptySinceMs }: GroupInfo,
+  topic: string,
+  nowMs: number,
+): boolean =>
   members.size === 0 && generation > begunAfter && topics.includes(topic) && emptySinceMs + REFRESH_MS > nowMs;
 
 /** Returns the error for jobs that their lease does not have. */
 export const jobsLost = ({ partition, lease }: Progress["jobs"][number], lost: readonly number[]): QuireError =>
   new QuireError(
     "LEASE_LOST",
-    `lease ${lease} in partition ${partition} does not have ${lost.length} of the jobs, for example that at offset ${lost[0]}; they are settled, or run elsewhere`,
+    `lease ${lease} in partition ${partition} does not have ${lost.length} of the jobs, ` +
+      `for example that at offset ${lost[0]}; they are settled, or run elsewhere`,
     { details: { partition, offset: lost[0] ?? 0 } },
   );

@@ -4,7 +4,12 @@ import type { CallContext } from "../../../base/call-context.js";
 import { type QuireError, toQuireError, toRefusal } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { leaderUnknown } from "../../../base/refusals.js";
-import type { AskLeaders, RequestKind, TransactionAnswer, TransactionRequest } from "../../../core/broker/transactions/transactions-port.js";
+import type {
+  AskLeaders,
+  RequestKind,
+  TransactionAnswer,
+  TransactionRequest,
+} from "../../../core/broker/transactions/transactions-port.js";
 import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 import { otherBroker } from "../remote-broker.js";
 import type { Routing } from "../routing.js";
@@ -13,31 +18,58 @@ import { REQUESTS_PER_CALL } from "./transaction-calls.js";
 type Asked<Kind extends RequestKind> = TransactionRequest<Kind> & { readonly kind: Kind };
 type Answers<Kind extends RequestKind> = Promise<TransactionAnswer<Kind> | QuireError>[];
 
-/** The time limit of the requests that a broker makes for itself. It is short, because a broker that does not answer is soon replaced. */
+/**
+ * The time limit of the requests that a broker makes for itself. It is short, because a broker that does not answer is
+ * soon replaced.
+ */
 const OWN_CALL_MS = 1_000;
 
 /** Answers the requests of `ownAskLeaders`. */
-export const answerEach = ({ transactions }: Routing, requests: readonly TransactionRequest[]): Promise<readonly Outcome[]> =>
+export const answerEach = (
+  { transactions }: Routing,
+  requests: readonly TransactionRequest[],
+): Promise<readonly Outcome[]> =>
   Promise.all(requests.map((each) => transactions.answer(each).then((answer) => ({ answer }), toOutcome)));
 
 /** Sends a request to the leader of its partition, and waits briefly for a leader if there is none. */
-export function askLeader<Kind extends RequestKind>(routing: Routing, request: Asked<Kind>, context: CallContext): Promise<TransactionAnswer<Kind>> {
-  return routing.transactionCalls.partitions.one(request as TransactionRequest, context) as Promise<TransactionAnswer<Kind>>;
+export function askLeader<Kind extends RequestKind>(
+  routing: Routing,
+  request: Asked<Kind>,
+  context: CallContext,
+): Promise<TransactionAnswer<Kind>> {
+  return routing.transactionCalls.partitions.one(request as TransactionRequest, context) as Promise<
+    TransactionAnswer<Kind>
+  >;
 }
 
 /** See `AskLeaders`. */
-export function askLeaders<Kind extends RequestKind>(routing: Routing, requests: readonly Asked<Kind>[], context: CallContext): Answers<Kind> {
+export function askLeaders<Kind extends RequestKind>(
+  routing: Routing,
+  requests: readonly Asked<Kind>[],
+  context: CallContext,
+): Answers<Kind> {
   return askThrough(routing, requests, async (leader, some) => {
-    if (otherBroker(routing.view, leader) === undefined) throw leaderUnknown(routing.view.self, "a partition of the transaction");
+    if (otherBroker(routing.view, leader) === undefined)
+      throw leaderUnknown(routing.view.self, "a partition of the transaction");
     return await routing.transactionCalls.partitions.at(leader, some, context);
   });
 }
 
-/** Lets the participants and coordinators of this broker reach each other, and those of other brokers through `links`. Their requests are small. */
+/**
+ * Lets the participants and coordinators of this broker reach each other, and those of other brokers through `links`.
+ * Their requests are small.
+ */
 export const ownAskLeaders =
-  (routing: () => Routing, links: { call(to: NodeId, requests: readonly TransactionRequest[], timeoutMs: number): Promise<readonly Outcome[]> }): AskLeaders =>
+  (
+    routing: () => Routing,
+    links: {
+      call(to: NodeId, requests: readonly TransactionRequest[], timeoutMs: number): Promise<readonly Outcome[]>;
+    },
+  ): AskLeaders =>
   (requests) =>
-    askThrough(routing(), requests, (leader, some) => links.call(leader, some, OWN_CALL_MS).then((outcomes) => outcomes.map(fromOutcome)));
+    askThrough(routing(), requests, (leader, some) =>
+      links.call(leader, some, OWN_CALL_MS).then((outcomes) => outcomes.map(fromOutcome)),
+    );
 
 function askThrough<Kind extends RequestKind>(
   { view, transactions }: Routing,

@@ -3,7 +3,11 @@ import { QuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import { mergeTransactions } from "../../../core/broker/transactions/merge-transactions.js";
-import type { Registration, ReportedTransaction, TransactionReport } from "../../../core/broker/transactions/transactions-port.js";
+import type {
+  Registration,
+  ReportedTransaction,
+  TransactionReport,
+} from "../../../core/broker/transactions/transactions-port.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { askLeaders } from "./ask-leaders.js";
@@ -24,14 +28,22 @@ export async function listTransactions(routing: Routing, context: CallContext): 
   transactions.checkEnabled();
   const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.4) };
   const brokers = view.brokers().map(({ nodeId }) => nodeId);
-  const answers = await Promise.all(brokers.map((nodeId) => routing.transactionCalls.report(nodeId, {}, soon).catch(() => undefined)));
+  const answers = await Promise.all(
+    brokers.map((nodeId) => routing.transactionCalls.report(nodeId, {}, soon).catch(() => undefined)),
+  );
   const reports = answers.filter((report) => report !== undefined);
   const { open, total } = mergeTransactions(reports.flatMap((report) => report.open));
-  const questions = open.map(({ producerId }) => ({ kind: "describe", ...coordinatorOf(producerId), producerId }) as const);
+  const questions = open.map(
+    ({ producerId }) => ({ kind: "describe", ...coordinatorOf(producerId), producerId }) as const,
+  );
   const producers = await Promise.all(askLeaders(routing, questions, soon));
-  const highest = (figure: "total" | "holdMsP50" | "holdMsP99"): number => Math.max(0, ...reports.map((report) => report[figure]));
+  const highest = (figure: "total" | "holdMsP50" | "holdMsP99"): number =>
+    Math.max(0, ...reports.map((report) => report[figure]));
   return {
-    open: open.map((transaction, at) => ({ ...transaction, ...((producers[at] instanceof QuireError ? null : producers[at]) ?? UNDESCRIBED) })),
+    open: open.map((transaction, at) => ({
+      ...transaction,
+      ...((producers[at] instanceof QuireError ? null : producers[at]) ?? UNDESCRIBED),
+    })),
     total: Math.max(total, highest("total")),
     unreportedBrokers: brokers.filter((_, at) => answers[at] === undefined),
     recentlyEnded: reports.reduce((sum, { recentlyEnded }) => sum + recentlyEnded, 0),

@@ -5,7 +5,10 @@ import type { Routing } from "../routing.js";
 import { askLeader } from "./ask-leaders.js";
 import { ensureCoordinators } from "./coordinators.js";
 
-const coordinators = Array.from({ length: COORDINATOR_PARTITIONS }, (_, partition) => ({ topic: COORDINATOR_TOPIC, partition }));
+const coordinators = Array.from({ length: COORDINATOR_PARTITIONS }, (_, partition) => ({
+  topic: COORDINATOR_TOPIC,
+  partition,
+}));
 
 /** Returns a token that changes with every commit. After a failure, the other coordinators do not stay paused. */
 export async function pauseCommits(routing: Routing, pauseMs: number, context: CallContext): Promise<string> {

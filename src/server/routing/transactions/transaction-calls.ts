@@ -17,7 +17,12 @@ export const REQUESTS_PER_CALL = 250;
 export function defineTransactionCalls(routing: Routing) {
   const { peers, transactions } = routing;
   // Every request can be repeated.
-  const shared = { rpc: "transactions", featureLevel: TRANSACTIONS_LEVEL, notEnabled: transactionsNotEnabled, writes: false } as const;
+  const shared = {
+    rpc: "transactions",
+    featureLevel: TRANSACTIONS_LEVEL,
+    notEnabled: transactionsNotEnabled,
+    writes: false,
+  } as const;
   return {
     partitions: peers.defineForPartitions<TransactionRequest, unknown>({
       kind: "partitions",
@@ -27,7 +32,12 @@ export function defineTransactionCalls(routing: Routing) {
       answer: (request) => transactions.answer(request),
     }),
     /** A broker reports the partitions that it leads. */
-    report: peers.defineForBrokers({ kind: "report", ...shared, needs: () => [onCluster("describe")], answer: () => transactions.report() }),
+    report: peers.defineForBrokers({
+      kind: "report",
+      ...shared,
+      needs: () => [onCluster("describe")],
+      answer: () => transactions.report(),
+    }),
     ensureCoordinators: defineInternalTopic(routing, {
       kind: "create-coordinators",
       featureLevel: TRANSACTIONS_LEVEL,

@@ -17,26 +17,53 @@ export interface IdSource {
   takeFor(coordinator: number, owner: string | undefined): Promise<number>;
 }
 
-/** Returns a new producer id for transactions. A producer with a name gets the coordinator of the name's id, where the next instance fences it. */
-export async function registerProducer(routing: Routing, ids: IdSource, wanted: Omit<Registration, "producerId">, context: CallContext): Promise<number> {
+/**
+ * Returns a new producer id for transactions. A producer with a name gets the coordinator of the name's id, where the
+ * next instance fences it.
+ */
+export async function registerProducer(
+  routing: Routing,
+  ids: IdSource,
+  wanted: Omit<Registration, "producerId">,
+  context: CallContext,
+): Promise<number> {
   await ensureCoordinators(routing, context);
   const { named, owner } = wanted;
-  const producerId = named === undefined ? (await ids.take(owner)).producerId : await ids.takeFor(coordinatorOf(named.producerId).partition, owner);
-  await askLeader(routing, { kind: "register", ...coordinatorOf(producerId), ...wanted, owner: recorded(routing, owner), producerId }, context);
+  const producerId =
+    named === undefined
+      ? (await ids.take(owner)).producerId
+      : await ids.takeFor(coordinatorOf(named.producerId).partition, owner);
+  await askLeader(
+    routing,
+    { kind: "register", ...coordinatorOf(producerId), ...wanted, owner: recorded(routing, owner), producerId },
+    context,
+  );
   return producerId;
 }
 
 /**
- * Fences the transactions of the earlier instances of a name. Must be called on a broker whose cluster metadata contains the new instance. If that metadata has
- * no coordinators, all later ones know the instance from the start.
+ * Fences the transactions of the earlier instances of a name. Must be called on a broker whose cluster metadata
+ * contains the new instance. If that metadata has no coordinators, all later ones know the instance from the start.
  */
-export async function fenceEarlier(routing: Routing, { producerId, epoch }: NamedInstance, context: CallContext): Promise<void> {
+export async function fenceEarlier(
+  routing: Routing,
+  { producerId, epoch }: NamedInstance,
+  context: CallContext,
+): Promise<void> {
   if (epoch === 0 || routing.view.topic(COORDINATOR_TOPIC) === undefined) return;
-  await askLeader(routing, { kind: "fence", ...coordinatorOf(producerId), producerId, epoch }, { ...context, forwarded: false });
+  await askLeader(
+    routing,
+    { kind: "fence", ...coordinatorOf(producerId), producerId, epoch },
+    { ...context, forwarded: false },
+  );
 }
 
 /** @throws QuireError as `Coordinator.end`. After other errors, the outcome is unknown */
-export async function endTransaction(routing: Routing, ending: Ending, context: CallContext): Promise<{ readonly committed: boolean; readonly term: Term }> {
+export async function endTransaction(
+  routing: Routing,
+  ending: Ending,
+  context: CallContext,
+): Promise<{ readonly committed: boolean; readonly term: Term }> {
   await ensureCoordinators(routing, context);
   const { producerId, epoch, commit } = ending;
   return await askLeader(
@@ -54,8 +81,13 @@ export async function endTransaction(routing: Routing, ending: Ending, context: 
   );
 }
 
-/** Returns the name of a user if coordinators may record it. A broker of an older release would ignore it, and decide differently. */
-const recorded = ({ view }: Routing, user: string | undefined): string | undefined => (view.featureLevel >= SECURITY_LEVEL ? user : undefined);
+/**
+ * Returns the name of a user if coordinators may record it. A broker of an older release would ignore it, and decide
+ * differently.
+ */
+const recorded = ({ view }: Routing, user: string | undefined): string | undefined =>
+  view.featureLevel >= SECURITY_LEVEL ? user : undefined;
 
 /** Whether an error of a commit proves that the transaction is aborted. */
-export const isCommitRefused = ({ reason }: QuireError): boolean => reason === "TRANSACTION_ABORTED" || reason === "PRODUCER_FENCED";
+export const isCommitRefused = ({ reason }: QuireError): boolean =>
+  reason === "TRANSACTION_ABORTED" || reason === "PRODUCER_FENCED";

@@ -55,7 +55,9 @@ export class WholeTransactions {
   async #hold(id: TransactionId, progress: Progress, participants: number[], context: CallContext): Promise<void> {
     const outcomes = (await addProgress(this.#routing, id, progress, context)).map((outcome, at) => {
       const jobs = progress.jobs[at - progress.offsets.length];
-      return outcome instanceof QuireError || jobs === undefined || outcome.lost.length === 0 ? outcome : jobsLost(jobs, outcome.lost);
+      return outcome instanceof QuireError || jobs === undefined || outcome.lost.length === 0
+        ? outcome
+        : jobsLost(jobs, outcome.lost);
     });
     collect(outcomes, participants);
   }
@@ -76,14 +78,17 @@ export class WholeTransactions {
   async #abort(id: TransactionId, participants: readonly number[]): Promise<void> {
     const context = ownCall(countdown(this.#routing.clock, ABORT_MS_MAX));
     // After a failure, the timeout aborts the transaction, and the producer is not used again.
-    const outcome = await endTransaction(this.#routing, { ...id, commit: false, participants }, context).catch(toQuireError);
+    const outcome = await endTransaction(this.#routing, { ...id, commit: false, participants }, context).catch(
+      toQuireError,
+    );
     if (!(outcome instanceof QuireError)) this.#giveBack(id);
   }
 
   async #takeProducer(context: CallContext): Promise<TransactionId> {
     const { clock, view } = this.#routing;
     const idle = this.#idle.pop();
-    if (idle !== undefined && clock.monotonicMs() - idle.sinceMs < transactionLimits.producerReuseMs) return { producerId: idle.producerId, epoch: idle.epoch };
+    if (idle !== undefined && clock.monotonicMs() - idle.sinceMs < transactionLimits.producerReuseMs)
+      return { producerId: idle.producerId, epoch: idle.epoch };
     const wanted = { timeoutMs: TIMEOUT_MS, description: `Transact at broker ${view.self}`, owner: BROKER_OWNER };
     return { producerId: await registerProducer(this.#routing, this.#ids, wanted, context), epoch: 0 };
   }
@@ -95,7 +100,10 @@ export class WholeTransactions {
 }
 
 /** Adds the participants of the answers to a list. @throws QuireError the first error among the outcomes */
-function collect<Answer extends { readonly participant?: number | undefined }>(outcomes: readonly (Answer | QuireError)[], participants: number[]): Answer[] {
+function collect<Answer extends { readonly participant?: number | undefined }>(
+  outcomes: readonly (Answer | QuireError)[],
+  participants: number[],
+): Answer[] {
   for (const outcome of outcomes) if (!(outcome instanceof QuireError)) participants.push(outcome.participant ?? 0);
   const error = outcomes.find((outcome) => outcome instanceof QuireError);
   if (error !== undefined) throw error;
@@ -111,10 +119,18 @@ function notCommitted(thrown: unknown): never {
 function commitFailed(thrown: unknown): never {
   const error = toQuireError(thrown);
   if (isCommitRefused(error)) throw aborted(error);
-  throw new QuireError("WRITE_OUTCOME_UNKNOWN", `the transaction may or may not be committed, because its coordinator did not answer: ${error.message}`, {
-    cause: error,
-  });
+  throw new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the transaction may or may not be committed, because its coordinator did not answer: ${error.message}`,
+    {
+      cause: error,
+    },
+  );
 }
 
 const aborted = (cause: QuireError): QuireError =>
-  new QuireError("TRANSACTION_ABORTED", `the transaction has no effect, and can be sent again; the cause: ${cause.message}`, { cause });
+  new QuireError(
+    "TRANSACTION_ABORTED",
+    `the transaction has no effect, and can be sent again; the cause: ${cause.message}`,
+    { cause },
+  );

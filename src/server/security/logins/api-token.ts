@@ -1,4 +1,6 @@
-/** An API token is `quire_`, its id, `_` and 256 random bits. With so many bits, a fast hash without salt protects it. */
+/**
+ * An API token is `quire_`, its id, `_` and 256 random bits. With so many bits, a fast hash without salt protects it.
+ */
 import { createHash } from "node:crypto";
 import { secretBytes } from "../../../base/system-ports.js";
 
@@ -12,7 +14,11 @@ export function newToken(): { readonly id: string; readonly secret: string; read
 }
 
 /** An access key is a token that signs calls, and is never sent. The result has the fields of its `StoredToken`. */
-export const newAccessKey = (): ReturnType<typeof newToken> => ({ id: secretBytes(8).toString("hex"), secret: secretBytes(32).toString("hex"), hash: "" });
+export const newAccessKey = (): ReturnType<typeof newToken> => ({
+  id: secretBytes(8).toString("hex"),
+  secret: secretBytes(32).toString("hex"),
+  hash: "",
+});
 
 export const isTokenId = (id: string): boolean => /^[0-9a-f]{16}$/.test(id);
 

@@ -1,14 +1,22 @@
-/** Logins with a certificate from the authority of a fleet. The prefix of their names keeps them apart from stored users and administrators. */
+/**
+ * Logins with a certificate from the authority of a fleet. The prefix of their names keeps them apart from stored users
+ * and administrators.
+ */
 import { DEVICE_PREFIX } from "../../../base/access/access-names.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { AccessView } from "../../../core/cluster/access-info.js";
 import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.js";
 import type { Identities } from "./stored-logins.js";
 
-/** A device has no stored user that could be deleted. A rule that denies it all operations on the cluster revokes its certificates instead. */
+/**
+ * A device has no stored user that could be deleted. A rule that denies it all operations on the cluster revokes its
+ * certificates instead.
+ */
 export const isLockedOut = (access: Pick<AccessView, "rulesOf">, user: string): boolean =>
   user.startsWith(DEVICE_PREFIX) &&
-  access.rulesOf(`user:${user}`).some(({ deny, operation, resource }) => deny && operation === "all" && resource === "cluster");
+  access
+    .rulesOf(`user:${user}`)
+    .some(({ deny, operation, resource }) => deny && operation === "all" && resource === "cluster");
 
 export class DeviceLogin implements Login {
   readonly credential = "certificate";
@@ -30,9 +38,13 @@ export class DeviceLogin implements Login {
 
   refusal(): QuireError | undefined {
     const { access, nowMs } = this.#identities;
-    if (nowMs() >= this.#expiresMs) return credentialsExpired(`the certificate of ${this.user}`, this.#expiresMs, "renew it, and connect again");
+    if (nowMs() >= this.#expiresMs)
+      return credentialsExpired(`the certificate of ${this.user}`, this.#expiresMs, "renew it, and connect again");
     if (access.version !== this.#admittedVersion && isLockedOut(access, this.user)) {
-      return credentialsRefused(`${this.user} is locked out by a rule that denies it all operations on the cluster; "quire rule remove" admits it again`);
+      return credentialsRefused(
+        `${this.user} is locked out by a rule that denies it all operations on the cluster; ` +
+          '"quire rule remove" admits it again',
+      );
     }
     this.#admittedVersion = access.version;
     return undefined;

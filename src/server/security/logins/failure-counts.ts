@@ -23,7 +23,10 @@ export class FailureCounts {
   }
 
   add(key: string): void {
-    this.#forgivenAtMs.set(key, this.#clock.monotonicMs() + Math.min(this.#debtMs(key) + FORGIVE_MS, FAILURES_MAX * FORGIVE_MS));
+    this.#forgivenAtMs.set(
+      key,
+      this.#clock.monotonicMs() + Math.min(this.#debtMs(key) + FORGIVE_MS, FAILURES_MAX * FORGIVE_MS),
+    );
   }
 
   /** Returns 0 up to `FREE_FAILURES` failures. The delay then doubles with each further one. */

@@ -6,7 +6,10 @@ export interface FairQueueLimits {
   readonly waitingPerSourceMax: number;
 }
 
-/** Runs a limited number of tasks at a time. Sources take turns, and each runs one task at a time, so one source cannot keep the others waiting. */
+/**
+ * Runs a limited number of tasks at a time. Sources take turns, and each runs one task at a time, so one source cannot
+ * keep the others waiting.
+ */
 export class FairQueue {
   readonly #limits: FairQueueLimits;
   /** The waiting tasks of each source that has a waiting or a running task. */
@@ -24,7 +27,8 @@ export class FairQueue {
   async run<Result>(source: string, task: () => Promise<Result>): Promise<Result> {
     const { waitingMax, waitingPerSourceMax } = this.#limits;
     const known = this.#waiting.get(source);
-    if (known !== undefined && known.length >= waitingPerSourceMax) throw tooManyWaiting(waitingPerSourceMax, " from this address");
+    if (known !== undefined && known.length >= waitingPerSourceMax)
+      throw tooManyWaiting(waitingPerSourceMax, " from this address");
     // A source's first task has extra room, so that a few sources cannot fill the queue for all others.
     if (this.#waitingCount >= (known === undefined ? 2 * waitingMax : waitingMax)) throw tooManyWaiting(waitingMax, "");
     await new Promise<void>((start) => {
@@ -56,4 +60,7 @@ export class FairQueue {
 }
 
 const tooManyWaiting = (limit: number, from: string): QuireError =>
-  new QuireError("THROTTLED", `${limit} credentials${from} are waiting to be checked; try again in a moment`, { details: { limit }, retryAfterMs: 500 });
+  new QuireError("THROTTLED", `${limit} credentials${from} are waiting to be checked; try again in a moment`, {
+    details: { limit },
+    retryAfterMs: 500,
+  });

@@ -49,7 +49,10 @@ export class JwtLogins {
     return known?.keys === this.#provider.keys ? known.login : undefined;
   }
 
-  /** @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED, THROTTLED; NOT_READY if the key is unknown and the provider does not answer */
+  /**
+   * @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED, THROTTLED; NOT_READY if the key is unknown and the
+   *   provider does not answer
+   */
   check(jwt: string, source: string): Promise<Login> {
     const hash = hashOfToken(jwt);
     const check = this.#checks.get(hash) ?? this.#check(jwt, hash, source).finally(() => this.#checks.delete(hash));
@@ -68,7 +71,9 @@ export class JwtLogins {
     const withNewKeys = await this.#verify(jwt, hash, source);
     if (withNewKeys !== undefined) return withNewKeys;
     if (areKeysCurrent) throw credentialsRefused("the JWT is not signed with a key of the provider in jwt.issuer");
-    const message = "the key of the JWT is unknown, and the OpenID Connect provider is slow or down; try again, and see the broker's log if it lasts";
+    const message =
+      "the key of the JWT is unknown, and the OpenID Connect provider is slow or down; " +
+      "try again, and see the broker's log if it lasts";
     throw new QuireError("NOT_READY", message, { retryAfterMs: 1_000 });
   }
 
@@ -76,7 +81,9 @@ export class JwtLogins {
     const { keys } = this.#provider;
     if (this.#verifier.keys !== keys) this.#verifier = new JwtVerifier(keys);
     const verifier = this.#verifier;
-    const verified = await this.#verifications.run(source, () => verifier.verify(jwt, { ...this.#settings, nowMs: this.#nowMs() }));
+    const verified = await this.#verifications.run(source, () =>
+      verifier.verify(jwt, { ...this.#settings, nowMs: this.#nowMs() }),
+    );
     if (verified === undefined) return undefined;
     const login = this.#loginOf(verified, hash, keys);
     this.#verified.set(hash, { login, keys });
@@ -97,7 +104,9 @@ export class JwtLogins {
         void this.#provider.refreshIfOld();
         const { keys } = this.#provider;
         if (keys !== compared.keys) compared = { keys, isWithdrawn: !keys.some(isSignedBy) };
-        return compared.isWithdrawn ? credentialsRefused("the provider has withdrawn the key of the JWT; get a new JWT") : undefined;
+        return compared.isWithdrawn
+          ? credentialsRefused("the provider has withdrawn the key of the JWT; get a new JWT")
+          : undefined;
       },
     };
   }

@@ -31,23 +31,29 @@ export interface LoginAttempt {
 }
 
 /** Whether passwords and tokens may travel on a connection, in either direction. */
-export const acceptsSecrets = ({ allowPlaintext }: Pick<LoginPolicy, "allowPlaintext">, { isEncrypted }: Pick<Security, "isEncrypted">): boolean =>
-  isEncrypted || allowPlaintext;
+export const acceptsSecrets = (
+  { allowPlaintext }: Pick<LoginPolicy, "allowPlaintext">,
+  { isEncrypted }: Pick<Security, "isEncrypted">,
+): boolean => isEncrypted || allowPlaintext;
 
 /**
- * Returns the credentials that `Logins` must check; undefined for a client that is admitted without a login. A secret has priority over a client certificate.
- * Refusals are audited.
+ * Returns the credentials that `Logins` must check; undefined for a client that is admitted without a login. A secret
+ * has priority over a client certificate. Refusals are audited.
  *
  * @throws QuireError ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
  */
-export function credentialsToCheck(policy: LoginPolicy, { security, messages, connection, readSecret }: LoginAttempt): Credentials | undefined {
+export function credentialsToCheck(
+  policy: LoginPolicy,
+  { security, messages, connection, readSecret }: LoginAttempt,
+): Credentials | undefined {
   try {
     if (readSecret !== undefined) {
       if (!acceptsSecrets(policy, security)) throw new QuireError("ENCRYPTION_REQUIRED", messages.encryptionRequired);
       return readSecret();
     }
     const certificate = certificateOf(security);
-    if (certificate === undefined && policy.isRequired) throw new QuireError("CREDENTIALS_REQUIRED", messages.credentialsRequired);
+    if (certificate === undefined && policy.isRequired)
+      throw new QuireError("CREDENTIALS_REQUIRED", messages.credentialsRequired);
     return certificate;
   } catch (thrown) {
     policy.logins?.reports.refusedUnchecked(toQuireError(thrown), undefined, connection());
@@ -55,9 +61,15 @@ export function credentialsToCheck(policy: LoginPolicy, { security, messages, co
   }
 }
 
-export const bearerCredentials = (secret: string): Credentials => ({ kind: secret.startsWith(TOKEN_PREFIX) ? "token" : "jwt", secret });
+export const bearerCredentials = (secret: string): Credentials => ({
+  kind: secret.startsWith(TOKEN_PREFIX) ? "token" : "jwt",
+  secret,
+});
 
-/** For protocols that have only a user name and a password. An API token takes the place of the password, and names its user itself. */
+/**
+ * For protocols that have only a user name and a password. An API token takes the place of the password, and names its
+ * user itself.
+ */
 export const passwordCredentials = (user: string, password: string): Credentials =>
   idOfToken(password) === undefined ? { kind: "password", user, password } : { kind: "token", secret: password };
 

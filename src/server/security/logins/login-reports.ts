@@ -39,7 +39,10 @@ export class LoginReports {
     this.#options.audit({ event: "login-refused", caller, fields: { reason: error.reason, problem: error.message } });
   }
 
-  /** Reports a refusal that has needed no check. Such refusals are not slowed down, so the audit log has each reason only once for each connection. */
+  /**
+   * Reports a refusal that has needed no check. Such refusals are not slowed down, so the audit log has each reason
+   * only once for each connection.
+   */
   refusedUnchecked(error: QuireError, credential: CredentialKind | undefined, connection: LoginConnection): void {
     this.#count(error, credential);
     if (!isFirst(error.reason, connection)) return;
@@ -51,12 +54,19 @@ export class LoginReports {
     this.#options.metrics.counter("quire_logins_refused_total", { credential: credential ?? "none", reason }).add();
   }
 
-  /** A name that was sent with a password counts only if the user exists, because it may be a password in the wrong field. */
+  /**
+   * A name that was sent with a password counts only if the user exists, because it may be a password in the wrong
+   * field.
+   */
   #userOf(credentials: Credentials): string | undefined {
     const { access } = this.#options;
     if (credentials.kind === "certificate") return credentials.user;
     if ("signedMs" in credentials) return access.userOfToken(credentials.id)?.name;
-    return (credentials.kind === "password" ? access.user(credentials.user) : access.userOfToken(idOfToken(credentials.secret) ?? ""))?.name;
+    return (
+      credentials.kind === "password"
+        ? access.user(credentials.user)
+        : access.userOfToken(idOfToken(credentials.secret) ?? "")
+    )?.name;
   }
 }
 

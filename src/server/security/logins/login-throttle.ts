@@ -9,7 +9,10 @@ const HELD_PER_SOURCE_MAX = 100;
 const HELD_MAX = 2_000;
 const SOURCES_KEPT = 10_000;
 
-/** Slows down the sources of failed logins, and the guessing of a user's password from many sources. It never refuses a login because of its user. */
+/**
+ * Slows down the sources of failed logins, and the guessing of a user's password from many sources. It never refuses a
+ * login because of its user.
+ */
 export class LoginThrottle {
   readonly #clock: Clock;
   readonly #bySource: FailureCounts;
@@ -36,19 +39,24 @@ export class LoginThrottle {
   }
 
   /**
-   * Waits as long as the recent guesses of the source, or for the user, demand. A source has one check at a time, so one wait after each wrong guess limits its
-   * rate of guesses. A wait before every check would also limit the correct passwords of a fleet behind that address.
+   * Waits as long as the recent guesses of the source, or for the user, demand. A source has one check at a time, so
+   * one wait after each wrong guess limits its rate of guesses. A wait before every check would also limit the correct
+   * passwords of a fleet behind that address.
    */
   async delay(source: string, user: string): Promise<void> {
-    const delayMs = Math.max(this.#hasWaited.get(source) === true ? 0 : this.#bySource.delayMs(source), this.#byUser.delayMs(user));
+    const delayMs = Math.max(
+      this.#hasWaited.get(source) === true ? 0 : this.#bySource.delayMs(source),
+      this.#byUser.delayMs(user),
+    );
     if (delayMs === 0) return;
     await delay(this.#clock, delayMs);
     this.#hasWaited.set(source, true);
   }
 
   /**
-   * Delays a refusal that is no guess: that of a token, a certificate, a JWT, or a password that was refused before. The delay limits the lines of the audit
-   * log, and holds up no other login. @throws QuireError THROTTLED if too many refusals are waiting
+   * Delays a refusal that is no guess: that of a token, a certificate, a JWT, or a password that was refused before.
+   * The delay limits the lines of the audit log, and holds up no other login. @throws QuireError THROTTLED if too many
+   * refusals are waiting
    */
   async delayRefusal(source: string): Promise<void> {
     this.#mistakes.add(source);
@@ -56,14 +64,24 @@ export class LoginThrottle {
     if (delayMs > 0) await this.#hold(`refusals of ${source}`, () => delay(this.#clock, delayMs));
   }
 
-  /** Runs a check that may wait. @throws QuireError THROTTLED if the source is slowed down and too many checks of such sources are waiting */
+  /**
+   * Runs a check that may wait.
+   *
+   * @throws QuireError THROTTLED if the source is slowed down and too many checks of such sources are waiting
+   */
   hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
-    return this.#bySource.delayMs(source) === 0 && this.#mistakes.delayMs(source) === 0 ? check() : this.#hold(source, check);
+    return this.#bySource.delayMs(source) === 0 && this.#mistakes.delayMs(source) === 0
+      ? check()
+      : this.#hold(source, check);
   }
 
   async #hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
     if ((this.#heldBySource.get(source) ?? 0) >= HELD_PER_SOURCE_MAX || this.#held >= HELD_MAX) {
-      throw new QuireError("THROTTLED", "too many logins from this address have failed; check the credentials, and try again later", { retryAfterMs: 1_000 });
+      throw new QuireError(
+        "THROTTLED",
+        "too many logins from this address have failed; check the credentials, and try again later",
+        { retryAfterMs: 1_000 },
+      );
     }
     this.#count(source, 1);
     try {

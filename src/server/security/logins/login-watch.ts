@@ -10,7 +10,10 @@ interface Watched {
   readonly end: (error: QuireError) => void;
 }
 
-/** Ends streams whose credentials were revoked or have expired. It checks all of them periodically, so the cost of a change does not depend on their number. */
+/**
+ * Ends streams whose credentials were revoked or have expired. It checks all of them periodically, so the cost of a
+ * change does not depend on their number.
+ */
 export class LoginWatch {
   readonly #clock: Clock;
   readonly #refusalOf: (login: Login) => QuireError | undefined;

@@ -70,11 +70,18 @@ export interface LoginConnection {
   readonly clientId?: string;
   /** Whether the login may wait in the `FleetQueue`. */
   readonly isOfFleet?: boolean;
-  /** The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains it. */
+  /**
+   * The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains
+   * it.
+   */
   readonly seen: Set<string>;
 }
 
-/** Returns the credentials that TLS has established; undefined without a certificate. @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED */
+/**
+ * Returns the credentials that TLS has established; undefined without a certificate.
+ *
+ * @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
+ */
 export function certificateOf(connection: {
   readonly certificate: Omit<CertificateCredentials, "kind"> | undefined;
   readonly certificateProblem?: string;
@@ -83,11 +90,18 @@ export function certificateOf(connection: {
   if (certificate !== undefined) return { kind: "certificate", ...certificate };
   if (problem === undefined) return undefined;
   const message = `the client certificate is not accepted: ${problem}`;
-  throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
+  throw problem.includes("expired")
+    ? new QuireError("CREDENTIALS_EXPIRED", message)
+    : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
 }
 
 /** Returns the fields of a `Caller` that follow from its login. */
-export const callerOf = ({ user, credential, roles, hasUnknownRoles }: Login): Omit<Caller, "address" | "clientId"> => ({
+export const callerOf = ({
+  user,
+  credential,
+  roles,
+  hasUnknownRoles,
+}: Login): Omit<Caller, "address" | "clientId"> => ({
   principal: user,
   credential,
   ...(roles && { roles }),
@@ -97,4 +111,7 @@ export const callerOf = ({ user, credential, roles, hasUnknownRoles }: Login): O
 export const credentialsRefused = (message: string): QuireError => new QuireError("CREDENTIALS_REFUSED", message);
 
 export const credentialsExpired = (what: string, expiresMs: number, remedy: string): QuireError =>
-  new QuireError("CREDENTIALS_EXPIRED", `${what} expired at ${new Date(Math.max(0, expiresMs)).toISOString()}; ${remedy}`);
+  new QuireError(
+    "CREDENTIALS_EXPIRED",
+    `${what} expired at ${new Date(Math.max(0, expiresMs)).toISOString()}; ${remedy}`,
+  );

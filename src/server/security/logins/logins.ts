@@ -9,7 +9,13 @@ import type { Audit } from "../audit.js";
 import { DeviceLogin } from "./device-login.js";
 import { FleetQueue } from "./fleet-queue.js";
 import { JwtLogins, type JwtSettings } from "./jwt-logins.js";
-import { type Credentials, credentialsRefused, type Login, type LoginConnection, type PasswordCredentials } from "./login.js";
+import {
+  type Credentials,
+  credentialsRefused,
+  type Login,
+  type LoginConnection,
+  type PasswordCredentials,
+} from "./login.js";
 import { LoginReports } from "./login-reports.js";
 import { LoginThrottle } from "./login-throttle.js";
 import { LoginWatch } from "./login-watch.js";
@@ -36,9 +42,10 @@ export interface LoginsOptions {
 }
 
 /**
- * Decides who a caller is, for any protocol. A broker accepts the credentials in its own copy of the metadata, and refuses others only after the controller has
- * confirmed that this copy is current. A broker that is cut off from the controller therefore keeps accepting the credentials that it knows, including those
- * that were revoked meanwhile, and answers NOT_READY for others.
+ * Decides who a caller is, for any protocol. A broker accepts the credentials in its own copy of the metadata, and
+ * refuses others only after the controller has confirmed that this copy is current. A broker that is cut off from the
+ * controller therefore keeps accepting the credentials that it knows, including those that were revoked meanwhile, and
+ * answers NOT_READY for others.
  */
 export class Logins {
   readonly reports: LoginReports;
@@ -66,7 +73,8 @@ export class Logins {
   }
 
   /**
-   * Returns the login, without a promise if the credentials are valid and need neither PBKDF2 nor the check of a JWT's signature.
+   * Returns the login, without a promise if the credentials are valid and need neither PBKDF2 nor the check of a JWT's
+   * signature.
    * @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED, NOT_READY, THROTTLED
    */
   logIn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Login | Promise<Login> {
@@ -81,7 +89,10 @@ export class Logins {
     return this.#logInSlowly(credentials, connection, signal);
   }
 
-  /** Returns what a client needs for its SCRAM proof. The controller is asked first, because a proof with an old salt fails, and clients do not try again. */
+  /**
+   * Returns what a client needs for its SCRAM proof. The controller is asked first, because a proof with an old salt
+   * fails, and clients do not try again.
+   */
   async scramParameters(user: string, hash: ScramParameters["hash"]): Promise<ScramParameters> {
     await this.#options.catchUp();
     return this.#passwords.scramParameters(user, hash);
@@ -92,29 +103,43 @@ export class Logins {
     return expiresMs === undefined ? 0 : Math.max(1, Math.floor(expiresMs - this.#identities.nowMs()));
   }
 
-  /** Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called before. */
+  /**
+   * Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called
+   * before.
+   */
   watch(login: Login, end: (error: QuireError) => void): () => void {
     return this.#watch.add({ login, end });
   }
 
-  /** Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends on neither. */
+  /**
+   * Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends
+   * on neither.
+   */
   refusalOf(login: Login): QuireError | undefined {
     const { view } = this.#options;
     const isStored = login.credential === "password" || login.credential === "token";
-    return view.ready || (!isStored && this.#identities.administrators.has(login.user)) ? login.refusal() : metadataNotRead(view.self);
+    return view.ready || (!isStored && this.#identities.administrators.has(login.user))
+      ? login.refusal()
+      : metadataNotRead(view.self);
   }
 
   #known(credentials: Credentials, connection: LoginConnection): Login | undefined {
     switch (credentials.kind) {
       case "password":
         if (!this.#options.view.ready) return undefined;
-        return "proves" in credentials ? this.#passwords.provenAtOnce(credentials, connection) : this.#passwords.cached(credentials, connection);
+        return "proves" in credentials
+          ? this.#passwords.provenAtOnce(credentials, connection)
+          : this.#passwords.cached(credentials, connection);
       case "certificate":
         if (credentials.role === undefined) return certificateLogin(this.#identities, credentials);
         // Below this level, no rule can lock a device out.
-        return this.#options.view.featureLevel < MQTT_LEVEL ? undefined : new DeviceLogin(this.#identities, credentials, credentials.role);
+        return this.#options.view.featureLevel < MQTT_LEVEL
+          ? undefined
+          : new DeviceLogin(this.#identities, credentials, credentials.role);
       case "token":
-        return "signedMs" in credentials ? accessKeyLogin(this.#identities, credentials) : tokenLogin(this.#identities, credentials.secret);
+        return "signedMs" in credentials
+          ? accessKeyLogin(this.#identities, credentials)
+          : tokenLogin(this.#identities, credentials.secret);
       case "jwt":
         return this.#jwts?.cached(credentials.secret);
       default:
@@ -126,37 +151,48 @@ export class Logins {
     try {
       const login = await this.#checkInTurn(credentials, connection, signal);
       this.reports.accepted(login, connection);
-      if (credentials.kind === "password" && !("proves" in credentials)) this.#replaceImported(credentials, login, connection);
+      if (credentials.kind === "password" && !("proves" in credentials))
+        this.#replaceImported(credentials, login, connection);
       return login;
     } catch (thrown) {
       if (!(thrown instanceof QuireError) || thrown.reason === "CANCELLED") throw thrown;
-      if (thrown.reason === "THROTTLED" || isUncheckedJwt(credentials, thrown)) this.reports.refusedUnchecked(thrown, credentials.kind, connection);
+      if (thrown.reason === "THROTTLED" || isUncheckedJwt(credentials, thrown))
+        this.reports.refusedUnchecked(thrown, credentials.kind, connection);
       else this.reports.refused(thrown, credentials, connection);
       throw thrown;
     }
   }
 
-  /** The login does not wait for this, because it must work without a controller. After a failure, a later login tries again. */
+  /**
+   * The login does not wait for this, because it must work without a controller. After a failure, a later login tries
+   * again.
+   */
   #replaceImported({ user, password }: PasswordCredentials, { key }: Login, { address }: LoginConnection): void {
     const { view, setUser, logger } = this.#options;
     const { id, imported } = view.access.user(user)?.password ?? { id: 0 };
     if (setUser === undefined || imported === undefined || key !== passwordKey(id) || this.#replacing.has(id)) return;
     this.#replacing.add(id);
     verifiersFor({ password, present: undefined, isRotation: false, address })
-      .then((verifiers) => setUser({ kind: "set-user", user, must: "exist", password: verifiers, replacesImported: id }))
+      .then((verifiers) =>
+        setUser({ kind: "set-user", user, must: "exist", password: verifiers, replacesImported: id }),
+      )
       .catch((error: unknown) => logger.warn({ error, user }, "could not replace an imported password"))
       .finally(() => this.#replacing.delete(id));
   }
 
   async #checkInTurn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
     const source = sourceOf(connection.address);
-    const isGuess = credentials.kind === "password" && ("proves" in credentials || !this.#passwords.isKnownMistake(credentials, source));
+    const isGuess =
+      credentials.kind === "password" &&
+      ("proves" in credentials || !this.#passwords.isKnownMistake(credentials, source));
     const check = (): Promise<Login> => this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
     try {
       return await (connection.isOfFleet ? this.#fleets.run(credentials, source, signal, check) : check());
     } catch (thrown) {
       // A slow provider and a full queue are no failures of the source.
-      const isUnchecked = isUncheckedJwt(credentials, thrown) || (thrown instanceof QuireError && ["THROTTLED", "CANCELLED"].includes(thrown.reason));
+      const isUnchecked =
+        isUncheckedJwt(credentials, thrown) ||
+        (thrown instanceof QuireError && ["THROTTLED", "CANCELLED"].includes(thrown.reason));
       if (!isGuess && !isUnchecked) await this.#throttle.delayRefusal(source);
       throw thrown;
     }
@@ -167,18 +203,23 @@ export class Logins {
     if (credentials.kind === "password") {
       const passwords = this.#passwords;
       return await this.#withNewest(credentials, () =>
-        "proves" in credentials ? passwords.prove(credentials, source, signal) : passwords.attempt(credentials, source, signal),
+        "proves" in credentials
+          ? passwords.prove(credentials, source, signal)
+          : passwords.attempt(credentials, source, signal),
       );
     }
-    if (credentials.kind !== "jwt") return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
-    if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
+    if (credentials.kind !== "jwt")
+      return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
+    if (this.#jwts === undefined)
+      throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
     return this.#unlessRefused(await this.#jwts.check(credentials.secret, source));
   }
 
   /** Runs `find` once more if it fails and this broker has lacked a change that may explain the failure. */
   async #withNewest(credentials: Credentials, find: () => Promise<Login | undefined>): Promise<Login> {
     const { view, catchUp } = this.#options;
-    const stored = (): unknown => (credentials.kind === "password" ? view.access.user(credentials.user) : view.access.version);
+    const stored = (): unknown =>
+      credentials.kind === "password" ? view.access.user(credentials.user) : view.access.version;
     const before = stored();
     const login = await find();
     if (login !== undefined) return this.#unlessRefused(login);
@@ -196,22 +237,30 @@ export class Logins {
 }
 
 /** Whether the broker could not decide about a JWT. */
-const isUncheckedJwt = ({ kind }: Credentials, thrown: unknown): boolean => kind === "jwt" && thrown instanceof QuireError && thrown.reason === "NOT_READY";
+const isUncheckedJwt = ({ kind }: Credentials, thrown: unknown): boolean =>
+  kind === "jwt" && thrown instanceof QuireError && thrown.reason === "NOT_READY";
 
 function unknownCredentials(credentials: Credentials): QuireError {
   if (credentials.kind === "password") return credentialsRefused("the user or the password is wrong");
   if ("signedMs" in credentials)
-    return credentialsRefused('the access key or its secret is wrong, or was revoked; "quire token create --access-key" creates one');
+    return credentialsRefused(
+      'the access key or its secret is wrong, or was revoked; "quire token create --access-key" creates one',
+    );
   if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
   if (credentials.role !== undefined)
-    return credentialsRefused(`devices need feature level ${MQTT_LEVEL}; upgrade all brokers, then run: quire cluster upgrade`);
-  return credentialsRefused(`the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`);
+    return credentialsRefused(
+      `devices need feature level ${MQTT_LEVEL}; upgrade all brokers, then run: quire cluster upgrade`,
+    );
+  return credentialsRefused(
+    `the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`,
+  );
 }
 
 const unconfirmed = (self: number): QuireError =>
   new QuireError(
     "NOT_READY",
-    `broker ${self} does not know these credentials, and cannot ask the controller whether they are new; try again, or ask another broker`,
+    `broker ${self} does not know these credentials, and cannot ask the controller whether they are new; ` +
+      "try again, or ask another broker",
     {
       retryAfterMs: 500,
     },

@@ -27,10 +27,12 @@ interface Attempt {
 }
 
 /**
- * Checks passwords. A source has one attempt at a time, which first waits for the throttle. A cache replaces PBKDF2 for correct passwords.
+ * Checks passwords. A source has one attempt at a time, which first waits for the throttle. A cache replaces PBKDF2 for
+ * correct passwords.
  *
- * An immediate answer from the cache tells a guesser that the password is correct, and a missing one that it is wrong. Only a connection or a source that has
- * logged in as the user before, and has sent few other passwords for this user, therefore gets an answer without an attempt.
+ * An immediate answer from the cache tells a guesser that the password is correct, and a missing one that it is wrong.
+ * Only a connection or a source that has logged in as the user before, and has sent few other passwords for this user,
+ * therefore gets an answer without an attempt.
  */
 export class PasswordLogins {
   readonly #identities: Identities;
@@ -45,7 +47,10 @@ export class PasswordLogins {
   /** Count the passwords that were not in the cache, by source and user, and by connection and user. */
   readonly #pairMisses: FailureCounts;
   readonly #connectionMisses: FailureCounts;
-  /** The failed attempts, with the stored password at their time. A device with an outdated password repeats one for ever, which is no further guess. */
+  /**
+   * The failed attempts, with the stored password at their time. A device with an outdated password repeats one for
+   * ever, which is no further guess.
+   */
   readonly #mistakes = new RecentMap<StoredPassword | "none">(MISTAKES_KEPT);
   readonly #attempts = new Map<string, Attempt>();
   readonly #turns = new FairQueue({ runningMax: 1_000, waitingMax: 2_000, waitingPerSourceMax: 200 });
@@ -62,18 +67,23 @@ export class PasswordLogins {
     const { user } = credentials;
     const digest = this.#digestOf(credentials);
     const login = this.#loginOf(credentials, this.#verifiers.get(digest));
-    if (login !== undefined && seen.has(login.key) && this.#connectionMisses.delayMs(`${address} ${user}`) === 0) return login;
+    if (login !== undefined && seen.has(login.key) && this.#connectionMisses.delayMs(`${address} ${user}`) === 0)
+      return login;
     const source = sourceOf(address);
     const pair = `${source} ${user}`;
     const isKnownPair = this.#pairs.get(pair) !== undefined;
     if (login !== undefined) return isKnownPair && this.#pairMisses.delayMs(pair) === 0 ? login : undefined;
-    if (this.#identities.access.user(user) === undefined || this.#attempts.has(this.#attemptKey(credentials, source))) return undefined;
+    if (this.#identities.access.user(user) === undefined || this.#attempts.has(this.#attemptKey(credentials, source)))
+      return undefined;
     this.#connectionMisses.add(`${address} ${user}`);
     if (isKnownPair) this.#pairMisses.add(pair);
     return undefined;
   }
 
-  /** Whether the source has sent this wrong password before. Its attempt still takes a turn, because a quick answer would reveal the mistakes of neighbours. */
+  /**
+   * Whether the source has sent this wrong password before. Its attempt still takes a turn, because a quick answer
+   * would reveal the mistakes of neighbours.
+   */
   isKnownMistake(credentials: PasswordCredentials, source: string): boolean {
     return this.#mistakes.get(this.#attemptKey(credentials, source)) === this.#storedFor(credentials);
   }
@@ -83,13 +93,19 @@ export class PasswordLogins {
     return this.#identities.access.user(user)?.password ?? "none";
   }
 
-  /** Returns undefined for a wrong password or an unknown user, and counts the failure. @throws QuireError THROTTLED, CANCELLED */
+  /**
+   * Returns undefined for a wrong password or an unknown user, and counts the failure.
+   *
+   * @throws QuireError THROTTLED, CANCELLED
+   */
   async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     signal.throwIfAborted();
     const key = this.#attemptKey(credentials, source);
     const attempt: Attempt = this.#attempts.get(key) ?? {
       callers: 0,
-      verifier: this.#turns.run(source, () => this.#verify(credentials, source, attempt)).finally(() => this.#attempts.delete(key)),
+      verifier: this.#turns
+        .run(source, () => this.#verify(credentials, source, attempt))
+        .finally(() => this.#attempts.delete(key)),
     };
     this.#attempts.set(key, attempt);
     attempt.callers += 1;
@@ -99,7 +115,10 @@ export class PasswordLogins {
     return this.#loginOf(credentials, await attempt.verifier.finally(forget));
   }
 
-  /** Returns the salt and the iterations for a SCRAM login. A name without a password gets made-up ones, which stay the same until the broker stops. */
+  /**
+   * Returns the salt and the iterations for a SCRAM login. A name without a password gets made-up ones, which stay the
+   * same until the broker stops.
+   */
   scramParameters(user: string, hash: ScramParameters["hash"]): ScramParameters {
     const madeUp = createHmac("sha256", this.#digestKey).update(`salt ${hash} ${user}`).digest();
     const verifier = validPasswords(this.#identities, user)[0]?.[hash];
@@ -115,7 +134,10 @@ export class PasswordLogins {
     return login;
   }
 
-  /** Like `attempt`, for a SCRAM proof. It is cheap to check, but it is a guess like any other, and takes the same turns. */
+  /**
+   * Like `attempt`, for a SCRAM proof. It is cheap to check, but it is a guess like any other, and takes the same
+   * turns.
+   */
   prove(credentials: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     return this.#turns.run(source, async () => {
       signal.throwIfAborted();
@@ -128,7 +150,10 @@ export class PasswordLogins {
     });
   }
 
-  /** A call does not share an attempt that began before the user's password changed, because that attempt may have used the old salt. */
+  /**
+   * A call does not share an attempt that began before the user's password changed, because that attempt may have used
+   * the old salt.
+   */
   #attemptKey(credentials: PasswordCredentials, source: string): string {
     return `${source} ${this.#digestOf(credentials)} ${this.#identities.access.user(credentials.user)?.password?.id}`;
   }
@@ -142,7 +167,10 @@ export class PasswordLogins {
     if (this.#mistakes.get(key) === stored) return undefined;
     const digest = this.#digestOf(credentials);
     const known = this.#verifiers.get(digest);
-    const verifier = this.#loginOf(credentials, known) === undefined ? await keyDerivations.run(source, () => this.#derive(credentials)) : known;
+    const verifier =
+      this.#loginOf(credentials, known) === undefined
+        ? await keyDerivations.run(source, () => this.#derive(credentials))
+        : known;
     if (verifier === undefined) {
       this.#throttle.failed(source, user);
       this.#mistakes.set(key, stored);
@@ -153,7 +181,10 @@ export class PasswordLogins {
     return verifier;
   }
 
-  /** Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then need one derivation. */
+  /**
+   * Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then
+   * need one derivation.
+   */
   async #derive(credentials: PasswordCredentials): Promise<string | undefined> {
     const valid = validPasswords(this.#identities, credentials.user);
     const imported = valid.flatMap((password) => password.imported ?? []);
@@ -164,7 +195,12 @@ export class PasswordLogins {
     const stored = valid
       .flatMap(({ sha256, sha512, isSeparate }) => (isSeparate ? [sha256, sha512] : [sha256]))
       .flatMap((verifier) => (verifier === undefined ? [] : parametersOf(verifier)));
-    const bySalt = new Map((stored.length + imported.length === 0 ? [this.#decoy] : stored).map((parameters) => [JSON.stringify(parameters), parameters]));
+    const bySalt = new Map(
+      (stored.length + imported.length === 0 ? [this.#decoy] : stored).map((parameters) => [
+        JSON.stringify(parameters),
+        parameters,
+      ]),
+    );
     for (const parameters of bySalt.values()) {
       const verifier = await deriveVerifier(credentials.password, parameters);
       if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
@@ -179,7 +215,9 @@ export class PasswordLogins {
   #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
     if (verifier === undefined) return undefined;
     return passwordLogin(this.#identities, user, ({ sha256 = "", sha512 = "", imported }) =>
-      imported === undefined ? isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier) : isSameSecret(imported, verifier),
+      imported === undefined
+        ? isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier)
+        : isSameSecret(imported, verifier),
     );
   }
 

@@ -15,8 +15,9 @@ export interface PasswordChange {
 }
 
 /**
- * Returns the verifiers to store for a password. They have new salts, with two exceptions. The present password keeps its verifiers, by which the metadata
- * recognizes it. A rotation keeps the salts, because SCRAM sends one salt to a client before it knows which of the two passwords the client has.
+ * Returns the verifiers to store for a password. They have new salts, with two exceptions. The present password keeps
+ * its verifiers, by which the metadata recognizes it. A rotation keeps the salts, because SCRAM sends one salt to a
+ * client before it knows which of the two passwords the client has.
  *
  * @throws QuireError THROTTLED
  */

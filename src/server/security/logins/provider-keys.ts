@@ -8,14 +8,17 @@ const FRESH_MS = 300_000;
 const RETRY_MS = 30_000;
 /** Anybody can send a JWT with an unknown key, so downloads keep this distance. */
 const DISTANCE_MS = 1_000;
-/** For the discovery document and the keys together. A download continues after the logins have stopped waiting, so that their retries succeed. */
+/**
+ * For the discovery document and the keys together. A download continues after the logins have stopped waiting, so that
+ * their retries succeed.
+ */
 const DOWNLOAD_MS_MAX = 20_000;
 /** After this time of a download, the known keys serve logins again. */
 export const KNOWN_KEYS_WAIT_MS = 1_000;
 
 /**
- * The public keys of an OpenID Connect provider. While the provider is down or slow, the known keys stay valid. `createRemoteJWKSet` of jose refuses all JWTs then,
- * and refuses a new key during its cooldown.
+ * The public keys of an OpenID Connect provider. While the provider is down or slow, the known keys stay valid.
+ * `createRemoteJWKSet` of jose refuses all JWTs then, and refuses a new key during its cooldown.
  */
 export class ProviderKeys {
   readonly #source: KeySource;
@@ -41,12 +44,17 @@ export class ProviderKeys {
     return this.#keys;
   }
 
-  /** Whether the last download is long overdue, because no JWT was in use. The keys may then have been withdrawn any time ago. */
+  /**
+   * Whether the last download is long overdue, because no JWT was in use. The keys may then have been withdrawn any
+   * time ago.
+   */
   get isStale(): boolean {
     return this.#clock.monotonicMs() - this.#triedMs > FRESH_MS + RETRY_MS;
   }
 
-  /** Starts a download if the keys are old. Returns it if it is worth waiting for, which it is not after a failed one. */
+  /**
+   * Starts a download if the keys are old. Returns it if it is worth waiting for, which it is not after a failed one.
+   */
   refreshIfOld(): Promise<boolean> | undefined {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#dueMs) return undefined;
@@ -55,7 +63,9 @@ export class ProviderKeys {
     return this.#isDown ? undefined : download;
   }
 
-  /** Resolves after a download that began after the call, and says whether it has succeeded. Callers share downloads. */
+  /**
+   * Resolves after a download that began after the call, and says whether it has succeeded. Callers share downloads.
+   */
   refresh(): Promise<boolean> {
     this.#next ??= this.#running.then(async () => {
       const waitMs = this.#startedMs + DISTANCE_MS - this.#clock.monotonicMs();
@@ -79,7 +89,9 @@ export class ProviderKeys {
   async #download(): Promise<boolean> {
     const { issuer } = this.#source;
     const abort = new AbortController();
-    const timer = this.#clock.after(DOWNLOAD_MS_MAX, () => abort.abort(new Error(`there was no answer within ${DOWNLOAD_MS_MAX} ms`)));
+    const timer = this.#clock.after(DOWNLOAD_MS_MAX, () =>
+      abort.abort(new Error(`there was no answer within ${DOWNLOAD_MS_MAX} ms`)),
+    );
     const slow = this.#clock.after(KNOWN_KEYS_WAIT_MS, () => {
       this.#triedMs = this.#clock.monotonicMs();
     });
@@ -91,7 +103,11 @@ export class ProviderKeys {
       if (this.#isDown) this.#logger.info({ issuer }, "the keys of the OpenID Connect provider are available again");
       this.#isDown = false;
     } catch (error) {
-      if (!this.#isDown) this.#logger.warn({ issuer, error }, "the keys of the OpenID Connect provider could not be fetched; only known keys are accepted");
+      if (!this.#isDown)
+        this.#logger.warn(
+          { issuer, error },
+          "the keys of the OpenID Connect provider could not be fetched; only known keys are accepted",
+        );
       this.#isDown = true;
     } finally {
       timer.cancel();

@@ -1,4 +1,7 @@
-/** A map that forgets the entries that have been unused longest. It keeps at least the last `size` used entries, and at most twice as many. */
+/**
+ * A map that forgets the entries that have been unused longest. It keeps at least the last `size` used entries, and at
+ * most twice as many.
+ */
 export class RecentMap<Value> {
   readonly #size: number;
   #young = new Map<string, Value>();

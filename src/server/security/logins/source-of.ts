@@ -1,8 +1,8 @@
 import { isIPv6 } from "node:net";
 
 /**
- * Returns the part of a caller's `host:port` by which logins are limited: an IPv4 address, or the first 64 bits of an IPv6 address, because one machine can
- * choose the other bits freely.
+ * Returns the part of a caller's `host:port` by which logins are limited: an IPv4 address, or the first 64 bits of an
+ * IPv6 address, because one machine can choose the other bits freely.
  */
 export function sourceOf(address: string): string {
   const host = address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");

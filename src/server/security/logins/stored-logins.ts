@@ -1,14 +1,23 @@
 /**
- * Compares credentials with the users in this broker's copy of the metadata. A login refers to ids and not to names, so a user that is deleted and created
- * again does not inherit it.
+ * Compares credentials with the users in this broker's copy of the metadata. A login refers to ids and not to names, so
+ * a user that is deleted and created again does not inherit it.
  */
 import { JWT_PREFIX } from "../../../base/access/access-names.js";
 import type { IdentityView, StoredPassword, StoredToken } from "../../../core/cluster/access-info.js";
 import { hashOfToken, idOfToken } from "./api-token.js";
-import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login, type SignedCredentials } from "./login.js";
+import {
+  type CertificateCredentials,
+  credentialsExpired,
+  credentialsRefused,
+  type Login,
+  type SignedCredentials,
+} from "./login.js";
 import { isSameSecret } from "./same-secret.js";
 
-/** Most RocketMQ clients sign their local time and mark it as UTC. Time zones reach from UTC−12 to UTC+14, and a clock may be 15 minutes off. */
+/**
+ * Most RocketMQ clients sign their local time and mark it as UTC. Time zones reach from UTC−12 to UTC+14, and a clock
+ * may be 15 minutes off.
+ */
 const SIGNED_BEHIND_MS_MAX = (12 * 60 + 15) * 60_000;
 const SIGNED_AHEAD_MS_MAX = (14 * 60 + 15) * 60_000;
 
@@ -32,7 +41,11 @@ export function validPasswords({ access, nowMs }: Identities, name: string): Sto
 export const passwordKey = (passwordId: number): string => `password ${passwordId}`;
 
 /** @param isPresented whether a stored password is the one that the client has presented */
-export function passwordLogin(identities: Identities, user: string, isPresented: (password: StoredPassword) => boolean): Login | undefined {
+export function passwordLogin(
+  identities: Identities,
+  user: string,
+  isPresented: (password: StoredPassword) => boolean,
+): Login | undefined {
   const { access } = identities;
   const passwordId = validPasswords(identities, user).find(isPresented)?.id;
   if (passwordId === undefined) return undefined;
@@ -42,7 +55,10 @@ export function passwordLogin(identities: Identities, user: string, isPresented:
     user,
     credential: "password",
     key: passwordKey(passwordId),
-    refusal: () => (isRevoked() ? credentialsRefused(`the password of user ${user} was changed, or the user was deleted; log in again`) : undefined),
+    refusal: () =>
+      isRevoked()
+        ? credentialsRefused(`the password of user ${user} was changed, or the user was deleted; log in again`)
+        : undefined,
   };
 }
 
@@ -54,16 +70,26 @@ export function tokenLogin(identities: Identities, secret: string): Login | unde
 }
 
 /** The signed time counts only at the start of a call, so a stream outlives its signature. */
-export function accessKeyLogin(identities: Identities, { id, signedMs, isSignedWith }: SignedCredentials): Login | undefined {
+export function accessKeyLogin(
+  identities: Identities,
+  { id, signedMs, isSignedWith }: SignedCredentials,
+): Login | undefined {
   const login = storedTokenLogin(identities, id, ({ secret }) => secret !== undefined && isSignedWith(secret));
   const nowMs = identities.nowMs();
-  if (login === undefined || (signedMs >= nowMs - SIGNED_BEHIND_MS_MAX && signedMs <= nowMs + SIGNED_AHEAD_MS_MAX)) return login;
+  if (login === undefined || (signedMs >= nowMs - SIGNED_BEHIND_MS_MAX && signedMs <= nowMs + SIGNED_AHEAD_MS_MAX))
+    return login;
   const [signed, now] = [signedMs, nowMs].map((ms) => new Date(ms).toISOString());
-  const message = `the call was signed at ${signed}, which is further from the cluster's time ${now} than any time zone; correct the client's clock`;
+  const message =
+    `the call was signed at ${signed}, which is further from the cluster's time ${now} than any time zone; ` +
+    "correct the client's clock";
   return { ...login, refusal: () => credentialsRefused(message) };
 }
 
-function storedTokenLogin({ access, nowMs }: Identities, tokenId: string, isPresented: (token: StoredToken) => boolean): Login | undefined {
+function storedTokenLogin(
+  { access, nowMs }: Identities,
+  tokenId: string,
+  isPresented: (token: StoredToken) => boolean,
+): Login | undefined {
   const user = access.userOfToken(tokenId);
   const token = user?.tokens.find(({ id }) => id === tokenId);
   if (user === undefined || token === undefined || !isPresented(token)) return undefined;
@@ -76,13 +102,19 @@ function storedTokenLogin({ access, nowMs }: Identities, tokenId: string, isPres
     ...(expiresMs > 0 && { expiresMs }),
     key: `token ${tokenId}`,
     refusal() {
-      if (expiresMs > 0 && nowMs() >= expiresMs) return credentialsExpired(`${noun} ${tokenId}`, expiresMs, `create a new one with "${command}"`);
-      return access.userOfToken(tokenId) === undefined ? credentialsRefused(`${noun} ${tokenId} was revoked; use another one`) : undefined;
+      if (expiresMs > 0 && nowMs() >= expiresMs)
+        return credentialsExpired(`${noun} ${tokenId}`, expiresMs, `create a new one with "${command}"`);
+      return access.userOfToken(tokenId) === undefined
+        ? credentialsRefused(`${noun} ${tokenId} was revoked; use another one`)
+        : undefined;
     },
   };
 }
 
-export function certificateLogin({ access, administrators, nowMs }: Identities, { user, expiresMs }: CertificateCredentials): Login | undefined {
+export function certificateLogin(
+  { access, administrators, nowMs }: Identities,
+  { user, expiresMs }: CertificateCredentials,
+): Login | undefined {
   // An administrator from the OpenID Connect provider logs in only with a JWT.
   const isAdministrator = administrators.has(user) && !user.startsWith(JWT_PREFIX);
   const userId = isAdministrator ? 0 : access.user(user)?.id;
@@ -92,8 +124,11 @@ export function certificateLogin({ access, administrators, nowMs }: Identities, 
     credential: "certificate",
     key: `certificate ${userId}`,
     refusal() {
-      if (nowMs() >= expiresMs) return credentialsExpired(`the certificate of user ${user}`, expiresMs, "renew it, and connect again");
-      return isAdministrator || access.user(user)?.id === userId ? undefined : credentialsRefused(`user ${user} was deleted, which revokes its certificate`);
+      if (nowMs() >= expiresMs)
+        return credentialsExpired(`the certificate of user ${user}`, expiresMs, "renew it, and connect again");
+      return isAdministrator || access.user(user)?.id === userId
+        ? undefined
+        : credentialsRefused(`user ${user} was deleted, which revokes its certificate`);
     },
   };
 }

@@ -4,7 +4,10 @@ import type { AccessView } from "../../../core/cluster/access-info.js";
 import type { Client, Rate } from "./precedence.js";
 import { RateBucket } from "./rate-bucket.js";
 
-/** The maximum number of client ids with an account of their own under quotas for each client id: on a broker, and of one user. */
+/**
+ * The maximum number of client ids with an account of their own under quotas for each client id: on a broker, and of
+ * one user.
+ */
 export const CLIENT_IDS_MAX = 10_000;
 export const CLIENT_IDS_PER_USER_MAX = 1_000;
 const SWEEP_MS = 10_000;
@@ -34,13 +37,23 @@ export class Account {
   }
 
   isUnused(nowMs: number): boolean {
-    return this.connections.size === 0 && this.waitingCalls === 0 && [...this.buckets.values()].every(({ bucket }) => bucket.isFull(nowMs));
+    return (
+      this.connections.size === 0 &&
+      this.waitingCalls === 0 &&
+      [...this.buckets.values()].every(({ bucket }) => bucket.isFull(nowMs))
+    );
   }
 }
 
-/** The accounts of a broker. An account is forgotten when a new one would be equal to it, so forgetting never cancels a debt. */
+/**
+ * The accounts of a broker. An account is forgotten when a new one would be equal to it, so forgetting never cancels a
+ * debt.
+ */
 export class Accounts {
-  /** Rises when accounts or buckets may have been removed. Those that were looked up earlier must then be looked up again. */
+  /**
+   * Rises when accounts or buckets may have been removed. Those that were looked up earlier must then be looked up
+   * again.
+   */
   generation = 0;
   readonly #clock: Clock;
   readonly #accounts = new Map<string, Account>();
@@ -56,13 +69,18 @@ export class Accounts {
     return this.#accounts.size;
   }
 
-  /** Returns the account in which a quota counts a client. Beyond the limits on client ids, the further ids of a user share one account. */
+  /**
+   * Returns the account in which a quota counts a client. Beyond the limits on client ids, the further ids of a user
+   * share one account.
+   */
   of(quota: Quota, client: Client): Account {
     const user = quota.user === "" ? "" : (client.user ?? "");
     if (quota.clientId === "") return this.#open(JSON.stringify([user]), undefined);
     const key = JSON.stringify([user, client.clientId]);
     if (quota.clientId !== "*" || this.#accounts.has(key)) return this.#open(key, undefined);
-    const isFull = this.#clientIds >= CLIENT_IDS_MAX || (user !== "" && (this.#clientIdsByUser.get(user) ?? 0) >= CLIENT_IDS_PER_USER_MAX);
+    const isFull =
+      this.#clientIds >= CLIENT_IDS_MAX ||
+      (user !== "" && (this.#clientIdsByUser.get(user) ?? 0) >= CLIENT_IDS_PER_USER_MAX);
     return isFull ? this.#open(JSON.stringify([user, null]), undefined) : this.#open(key, user);
   }
 

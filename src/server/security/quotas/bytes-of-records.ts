@@ -1,7 +1,9 @@
 interface CountedRecord {
   readonly key?: Uint8Array | undefined;
   readonly value?: Uint8Array | undefined;
-  readonly headers?: readonly { readonly key?: string | undefined; readonly value?: Uint8Array | undefined }[] | undefined;
+  readonly headers?:
+    | readonly { readonly key?: string | undefined; readonly value?: Uint8Array | undefined }[]
+    | undefined;
 }
 
 /** Returns the bytes that a quota counts for records that are not encoded as a batch. */

@@ -13,8 +13,17 @@ export interface TurnOptions {
   throttled(throttle: Throttle): void;
 }
 
-/** Counts work. Returns undefined if it need not wait. @throws QuireError THROTTLED if the wait would exceed `waitMsMax` */
-export function awaitTurn(room: WaitingRoom, meter: Meter, usage: Usage, { signal, ...waiter }: TurnOptions): Promise<void> | undefined {
+/**
+ * Counts work. Returns undefined if it need not wait.
+ *
+ * @throws QuireError THROTTLED if the wait would exceed `waitMsMax`
+ */
+export function awaitTurn(
+  room: WaitingRoom,
+  meter: Meter,
+  usage: Usage,
+  { signal, ...waiter }: TurnOptions,
+): Promise<void> | undefined {
   let settle: (error?: unknown) => void = () => {};
   const cancel = room.enter(meter, usage, { ...waiter, done: (error) => settle(error) });
   if (cancel === undefined) return undefined;
@@ -43,7 +52,13 @@ export const callQuota = (room: WaitingRoom, meter: Meter, options: TurnOptions)
   outflow: (opened) => new Outflow(meter, room, { throttled: options.throttled, opened }),
 });
 
-const OPEN_OUTFLOW: CallOutflow = { bytesMax: Number.POSITIVE_INFINITY, recordsMax: Number.POSITIVE_INFINITY, isOpen: () => true, sent() {}, close() {} };
+const OPEN_OUTFLOW: CallOutflow = {
+  bytesMax: Number.POSITIVE_INFINITY,
+  recordsMax: Number.POSITIVE_INFINITY,
+  isOpen: () => true,
+  sent() {},
+  close() {},
+};
 
 /** For a call that is counted elsewhere, such as one that another broker has forwarded. */
 export const NO_QUOTA: CallQuota = {

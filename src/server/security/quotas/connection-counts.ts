@@ -9,20 +9,30 @@ const RETRY_AFTER_MS = 1_000;
 export interface CountedConnection {
   /** The client's `host:port`. */
   readonly address: string;
-  /** Connections with the same identity count as one, because the newer one replaces the other. Default: the address. */
+  /**
+   * Connections with the same identity count as one, because the newer one replaces the other. Default: the address.
+   */
   readonly identity?: string | undefined;
   /** Calls `closed` once, when the connection has closed. */
   whenClosed(closed: () => void): void;
 }
 
-/** Counts a connection for a client from its first call until it closes. Before that call, the broker does not know whose connection it is. */
+/**
+ * Counts a connection for a client from its first call until it closes. Before that call, the broker does not know
+ * whose connection it is.
+ */
 export class ConnectionCounts {
   /** By identity. */
   readonly #counted = new Map<string, { readonly accounts: Set<Account>; readonly addresses: Set<string> }>();
 
-  /** Returns the limit that one more connection would exceed. A connection that counts already exceeds none, even after the limit was lowered. */
+  /**
+   * Returns the limit that one more connection would exceed. A connection that counts already exceeds none, even after
+   * the limit was lowered.
+   */
   excess({ client, connectionLimits }: Meter, { address, identity = address }: CountedConnection): Excess | undefined {
-    const full = connectionLimits.find(({ quota, account: { connections } }) => !connections.has(identity) && connections.size >= quota.connections);
+    const full = connectionLimits.find(
+      ({ quota, account: { connections } }) => !connections.has(identity) && connections.size >= quota.connections,
+    );
     return full && { client, quota: full.quota, limit: "connections", delayMs: RETRY_AFTER_MS };
   }
 

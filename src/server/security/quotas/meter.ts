@@ -5,7 +5,10 @@ import type { Account, Accounts } from "./accounts.js";
 import { type Client, enforcingQuotas, LIMITS, matchingQuotas, type Rate } from "./precedence.js";
 import type { RateBucket } from "./rate-bucket.js";
 
-/** The amounts that a piece of work uses. With the amount 0, it waits for the debt of that rate, and its use is counted when it is known. */
+/**
+ * The amounts that a piece of work uses. With the amount 0, it waits for the debt of that rate, and its use is counted
+ * when it is known.
+ */
 export type Usage = Readonly<Partial<Record<Rate, number>>>;
 
 export interface AppliedQuota {
@@ -78,7 +81,13 @@ export class Meter {
       for (const quota of enforcingQuotas(matching, limit)) {
         const account = accounts.of(quota, this.client);
         if (limit === "connections") this.#connectionLimits = this.#connectionLimits.concat({ quota, account });
-        else this.#rates = this.#rates.concat({ quota, account, rate: limit, bucket: account.bucket(limit, quota, clock.monotonicMs()) });
+        else
+          this.#rates = this.#rates.concat({
+            quota,
+            account,
+            rate: limit,
+            bucket: account.bucket(limit, quota, clock.monotonicMs()),
+          });
       }
     }
   }

@@ -8,13 +8,19 @@ export interface OutflowEvents {
   opened(): void;
 }
 
-/** Paces the records that one stream sends. Their size is known only after they are read, so each portion is counted afterwards and delays the next one. */
+/**
+ * Paces the records that one stream sends. Their size is known only after they are read, so each portion is counted
+ * afterwards and delays the next one.
+ */
 export class Outflow {
   readonly #meter: Meter;
   readonly #room: WaitingRoom;
   readonly #events: OutflowEvents;
   #cancelWait: (() => void) | undefined;
-  /** After a wait, the stream may send one portion even if other streams have made new debt. Otherwise the fastest stream would get the whole quota. */
+  /**
+   * After a wait, the stream may send one portion even if other streams have made new debt. Otherwise the fastest
+   * stream would get the whole quota.
+   */
   #hasTurn = false;
   /** The average in the last portion. Undefined before the first one. */
   #bytesPerRecord: number | undefined;
@@ -28,14 +34,22 @@ export class Outflow {
   /** The size of the next portion: what the quota allows in about one second. */
   get bytesMax(): number {
     if (!this.#meter.isLimited) return Number.POSITIVE_INFINITY;
-    return this.#portion(this.#meter.perSecond("bytesOutPerSecond"), this.#meter.perSecond("recordsOutPerSecond"), this.#bytesPerRecord ?? 0);
+    return this.#portion(
+      this.#meter.perSecond("bytesOutPerSecond"),
+      this.#meter.perSecond("recordsOutPerSecond"),
+      this.#bytesPerRecord ?? 0,
+    );
   }
 
   /** Like `bytesMax`, for a stream that counts records. */
   get recordsMax(): number {
     if (!this.#meter.isLimited) return Number.POSITIVE_INFINITY;
     const recordsPerByte = this.#bytesPerRecord === undefined ? 0 : 1 / this.#bytesPerRecord;
-    return this.#portion(this.#meter.perSecond("recordsOutPerSecond"), this.#meter.perSecond("bytesOutPerSecond"), recordsPerByte);
+    return this.#portion(
+      this.#meter.perSecond("recordsOutPerSecond"),
+      this.#meter.perSecond("bytesOutPerSecond"),
+      recordsPerByte,
+    );
   }
 
   /** Whether the stream may send a portion now. If not, `opened` follows. */

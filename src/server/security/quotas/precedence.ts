@@ -25,17 +25,22 @@ export interface Client {
 /** Returns the quotas that match a client, in the order of Kafka: the most specific one first. */
 export function matchingQuotas(access: Pick<AccessView, "quota">, { user, clientId }: Client): Quota[] {
   const clientIds = clientId === "" || clientId === "*" ? ["*"] : [clientId, "*"];
-  const ofUsers = user === undefined ? [] : [user, "*"].flatMap((name) => [...clientIds, ""].map((id) => ({ user: name, clientId: id })));
+  const ofUsers =
+    user === undefined
+      ? []
+      : [user, "*"].flatMap((name) => [...clientIds, ""].map((id) => ({ user: name, clientId: id })));
   return [...ofUsers, ...clientIds.map((id) => ({ user: "", clientId: id }))].flatMap((of) => access.quota(of) ?? []);
 }
 
 /**
- * Returns the quotas that enforce a limit: the first of `matching` that sets it. If that quota is for each client id, the quota for all clients of the user
- * applies too. Otherwise, a client could multiply the limit of its user by inventing ids.
+ * Returns the quotas that enforce a limit: the first of `matching` that sets it. If that quota is for each client id,
+ * the quota for all clients of the user applies too. Otherwise, a client could multiply the limit of its user by
+ * inventing ids.
  */
 export function enforcingQuotas(matching: readonly Quota[], limit: Limit): Quota[] {
   const first = matching.find((quota) => quota[limit] > 0);
   if (first === undefined) return [];
-  const ofUser = first.clientId === "*" ? matching.find((quota) => quota[limit] > 0 && quota.clientId === "") : undefined;
+  const ofUser =
+    first.clientId === "*" ? matching.find((quota) => quota[limit] > 0 && quota.clientId === "") : undefined;
   return ofUser === undefined ? [first] : [first, ofUser];
 }

@@ -10,8 +10,8 @@ const WAIT_MS_MAX = 1_000;
 const SWEEP_MS = 10_000;
 
 /**
- * Limits the producer ids that each user gets. Asking for them needs no permission, but costs entries in the logs of the cluster metadata and of coordinators,
- * which all users share.
+ * Limits the producer ids that each user gets. Asking for them needs no permission, but costs entries in the logs of
+ * the cluster metadata and of coordinators, which all users share.
  */
 export class ProducerIdRate {
   readonly #clock: Clock;
@@ -33,7 +33,9 @@ export class ProducerIdRate {
     this.#buckets.set(user, bucket);
     const waitMs = bucket.waitMs(bucket.nextPlace, nowMs);
     if (waitMs > WAIT_MS_MAX) {
-      const message = `user ${user} asks this broker for more than ${limit} producer ids per second, which is the limit; reuse producers, and try again`;
+      const message =
+        `user ${user} asks this broker for more than ${limit} producer ids per second, which is the limit; ` +
+        "reuse producers, and try again";
       throw new QuireError("THROTTLED", message, { details: { limit }, retryAfterMs: waitMs - WAIT_MS_MAX });
     }
     bucket.take(count, nowMs);

@@ -16,9 +16,16 @@ export interface Excess {
   readonly delayMs: number;
 }
 
-export const throttleOf = ({ quota, limit, delayMs }: Excess): Throttle => ({ quota: LIMIT_NAMES[limit], limit: quota[limit], delayMs });
+export const throttleOf = ({ quota, limit, delayMs }: Excess): Throttle => ({
+  quota: LIMIT_NAMES[limit],
+  limit: quota[limit],
+  delayMs,
+});
 
-/** Reports delays and refusals in the metrics and the log. The labels are those of the quota, so clients cannot create time series. */
+/**
+ * Reports delays and refusals in the metrics and the log. The labels are those of the quota, so clients cannot create
+ * time series.
+ */
 export class QuotaReports {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -26,7 +33,11 @@ export class QuotaReports {
   readonly #logged = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ clock, logger, metrics }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics }) {
+  constructor({
+    clock,
+    logger,
+    metrics,
+  }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics }) {
     this.#clock = clock;
     this.#logger = logger;
     this.#metrics = metrics;
@@ -46,7 +57,9 @@ export class QuotaReports {
     this.#log(excess, "a quota refuses calls of a client");
     const { quota, limit, delayMs } = throttleOf(excess);
     const { user, clientId } = excess.quota;
-    const owner = [user === "" ? [] : `user ${user}`, clientId === "" ? [] : `client id ${clientId}`].flat().join(" and ");
+    const owner = [user === "" ? [] : `user ${user}`, clientId === "" ? [] : `client id ${clientId}`]
+      .flat()
+      .join(" and ");
     return new QuireError("THROTTLED", `the quota of ${owner} limits ${quota} to ${limit} on this broker, and ${why}`, {
       details: { quota, limit, user, clientId },
       retryAfterMs: delayMs,
@@ -64,8 +77,15 @@ export class QuotaReports {
     const key = JSON.stringify([user, excess.quota.clientId === "" ? "" : clientId, excess.limit]);
     if (this.#logged.has(key)) return;
     this.#logged.add(key);
-    this.#logger.warn({ user, clientId, ...throttleOf(excess), quotaUser: excess.quota.user, quotaClientId: excess.quota.clientId }, message);
+    this.#logger.warn(
+      { user, clientId, ...throttleOf(excess), quotaUser: excess.quota.user, quotaClientId: excess.quota.clientId },
+      message,
+    );
   }
 }
 
-const labelsOf = ({ quota, limit }: Excess) => ({ quota: LIMIT_NAMES[limit], user: quota.user, client_id: quota.clientId });
+const labelsOf = ({ quota, limit }: Excess) => ({
+  quota: LIMIT_NAMES[limit],
+  user: quota.user,
+  client_id: quota.clientId,
+});

@@ -56,7 +56,10 @@ export class Quotas {
     const excess = this.#connections.excess(meter, connection);
     if (excess !== undefined) {
       throttled(throttleOf(excess));
-      throw this.#reports.refused(excess, "this connection would be one more; close another connection, or share one client");
+      throw this.#reports.refused(
+        excess,
+        "this connection would be one more; close another connection, or share one client",
+      );
     }
     this.#connections.add(meter, connection);
   }

@@ -1,6 +1,7 @@
 /**
- * A token bucket that holds one second of its rate, and can go into debt. Work of any size therefore passes in one piece, and later work waits longer. It counts
- * totals instead of a balance, so that each waiting request has a place in line that stays valid when the rate changes.
+ * A token bucket that holds one second of its rate, and can go into debt. Work of any size therefore passes in one
+ * piece, and later work waits longer. It counts totals instead of a balance, so that each waiting request has a place
+ * in line that stays valid when the rate changes.
  */
 export class RateBucket {
   #perSecond: number;
@@ -15,7 +16,9 @@ export class RateBucket {
     this.#updatedMs = nowMs;
   }
 
-  /** The place in line of the next request. Its turn comes when all earlier debt is paid and one more unit is granted. */
+  /**
+   * The place in line of the next request. Its turn comes when all earlier debt is paid and one more unit is granted.
+   */
   get nextPlace(): number {
     return this.#taken + 1;
   }
@@ -48,7 +51,10 @@ export class RateBucket {
   }
 
   #refill(nowMs: number): void {
-    this.#granted = Math.min(this.#taken + this.#perSecond, this.#granted + ((nowMs - this.#updatedMs) * this.#perSecond) / 1_000);
+    this.#granted = Math.min(
+      this.#taken + this.#perSecond,
+      this.#granted + ((nowMs - this.#updatedMs) * this.#perSecond) / 1_000,
+    );
     this.#updatedMs = nowMs;
   }
 }

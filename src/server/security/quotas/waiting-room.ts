@@ -14,7 +14,10 @@ const WAITING_BYTES_MAX = 64 * MIB;
 const TIMER_MS_MAX = 60_000;
 
 export interface Waiter {
-  /** The longest possible wait of a call. Absent for the work of a stream, which is never refused, because the stream itself bounds its memory. */
+  /**
+   * The longest possible wait of a call. Absent for the work of a stream, which is never refused, because the stream
+   * itself bounds its memory.
+   */
   readonly waitMsMax?: number;
   /** Called when the wait begins, when a changed quota alters it, and before a refusal. */
   throttled(throttle: Throttle): void;
@@ -37,9 +40,13 @@ interface Wait {
   timer?: Timer;
 }
 
-const heldBytes = ({ bytesInPerSecond = 0, bytesOutPerSecond = 0 }: Usage): number => bytesInPerSecond + bytesOutPerSecond;
+const heldBytes = ({ bytesInPerSecond = 0, bytesOutPerSecond = 0 }: Usage): number =>
+  bytesInPerSecond + bytesOutPerSecond;
 
-/** Delays work until its turn. Work is counted when it arrives, so it passes in the order of arrival, and its wait is known in advance. */
+/**
+ * Delays work until its turn. Work is counted when it arrives, so it passes in the order of arrival, and its wait is
+ * known in advance.
+ */
 export class WaitingRoom {
   readonly #clock: Clock;
   readonly #reports: QuotaReports;
@@ -85,15 +92,24 @@ export class WaitingRoom {
   #checkCall(delay: Delay, usage: Usage, waitMsMax: number): void {
     if (delay.delayMs > waitMsMax) throw this.#tooLate(delay);
     const bytes = heldBytes(usage);
-    // The account's own records count twice, so that it takes about half of the free room at most, and others can still wait.
-    const isFull = this.#calls >= this.#callsMax || (bytes > 0 && this.#bytes + delay.account.waitingBytes + bytes > WAITING_BYTES_MAX);
+    // The account's own records count twice, so that it takes about half of the free room at most, and others can still
+    // wait.
+    const isFull =
+      this.#calls >= this.#callsMax ||
+      (bytes > 0 && this.#bytes + delay.account.waitingBytes + bytes > WAITING_BYTES_MAX);
     if (isFull || delay.account.waitingCalls >= WAITING_CALLS_PER_ACCOUNT_MAX) {
-      throw this.#reports.refused(delay, `too many calls wait already; try again in ${delay.delayMs} ms, and make fewer calls at a time`);
+      throw this.#reports.refused(
+        delay,
+        `too many calls wait already; try again in ${delay.delayMs} ms, and make fewer calls at a time`,
+      );
     }
   }
 
   #tooLate(delay: Delay): QuireError {
-    return this.#reports.refused(delay, `the call would wait ${delay.delayMs} ms, which is too long for its deadline; try again after that time`);
+    return this.#reports.refused(
+      delay,
+      `the call would wait ${delay.delayMs} ms, which is too long for its deadline; try again after that time`,
+    );
   }
 
   /** A bucket that no longer applies to the client delays nothing. */
@@ -119,7 +135,10 @@ export class WaitingRoom {
     if (delay === undefined) {
       this.#leave(wait);
       waiter.done();
-    } else if (hasChanged && this.#clock.monotonicMs() - sinceMs + delay.delayMs > (waiter.waitMsMax ?? Number.POSITIVE_INFINITY)) {
+    } else if (
+      hasChanged &&
+      this.#clock.monotonicMs() - sinceMs + delay.delayMs > (waiter.waitMsMax ?? Number.POSITIVE_INFINITY)
+    ) {
       this.#giveUp(wait);
       waiter.done(this.#tooLate(delay));
     } else {
@@ -131,7 +150,8 @@ export class WaitingRoom {
   #giveUp(wait: Wait): void {
     if (!this.#waits.has(wait)) return;
     this.#leave(wait);
-    for (const { rate, bucket } of wait.meter.rates) if (wait.places.has(bucket)) bucket.giveBack(wait.usage[rate] ?? 0);
+    for (const { rate, bucket } of wait.meter.rates)
+      if (wait.places.has(bucket)) bucket.giveBack(wait.usage[rate] ?? 0);
   }
 
   #leave(wait: Wait): void {

@@ -12,7 +12,10 @@ export interface HistoryRecorderOptions {
   readonly history: History;
   readonly view: Pick<ClusterView, "ready" | "controller" | "self">;
   readonly snapshot: () => Promise<Snapshot>;
-  /** Requests a page of another broker's history. Fails if the broker does not answer, or runs a release without histories. */
+  /**
+   * Requests a page of another broker's history. Fails if the broker does not answer, or runs a release without
+   * histories.
+   */
   readonly ask: (broker: NodeId, query: HistoryQuery) => Promise<readonly SubjectValues[]>;
   /** Called with the state of each recorded step. */
   readonly onRecorded?: (snapshot: Snapshot) => void;
@@ -21,19 +24,26 @@ export interface HistoryRecorderOptions {
 
 /** The time between the end of a step and its recording. Timers may fire a little early. */
 const DELAY_MS = 100;
-/** Brokers record in turns, because a quorum hides the pause of one broker but not that of all. The last turn still gets the reports that were made for the first. */
+/**
+ * Brokers record in turns, because a quorum hides the pause of one broker but not that of all. The last turn still gets
+ * the reports that were made for the first.
+ */
 const TURNS = 4;
 const TURN_MS = 120;
 /** A timer that fires later than this belongs to a process that was paused, which has an old view of the cluster. */
 const LATE_MS_MAX = 2_000;
-/** The time after which an incomplete state is requested again. By then, a broker that has just started or was busy has usually reported. */
+/**
+ * The time after which an incomplete state is requested again. By then, a broker that has just started or was busy has
+ * usually reported.
+ */
 const REPEAT_MS = 1_100;
 /** The time after which a started broker copies the history. By then, it is usually connected to the others. */
 const FIRST_COPY_MS = 1_000;
 
 /**
- * Records the state of the cluster at the end of each step. All brokers do this at about the same time, so each of them makes one report for all. A broker copies
- * the steps that it has missed, for example while it was down, from the broker that has run for the longest time.
+ * Records the state of the cluster at the end of each step. All brokers do this at about the same time, so each of them
+ * makes one report for all. A broker copies the steps that it has missed, for example while it was down, from the
+ * broker that has run for the longest time.
  */
 export class HistoryRecorder {
   readonly #options: HistoryRecorderOptions;
@@ -97,7 +107,9 @@ export class HistoryRecorder {
   async #copyMissing({ brokers }: Snapshot): Promise<void> {
     const sinceMs = this.#missingSinceMs;
     if (sinceMs === undefined || this.#isCopying) return;
-    const others = brokers.flatMap(({ info, report }) => (report === undefined || info.nodeId === this.#options.view.self ? [] : { ...info, ...report }));
+    const others = brokers.flatMap(({ info, report }) =>
+      report === undefined || info.nodeId === this.#options.view.self ? [] : { ...info, ...report },
+    );
     others.sort((a, b) => a.startedMs - b.startedMs);
     this.#isCopying = true;
     for (const { nodeId } of others) {

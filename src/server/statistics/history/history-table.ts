@@ -80,7 +80,9 @@ export class HistoryTable<State> {
   /** Removes subjects whose ranks are much lower than those of others, and returns the others. */
   #replace(step: number, others: readonly State[]): readonly State[] {
     const { rankOf } = this.kind;
-    const replaceable = [...this.#kept].filter(([, { since }]) => step - since >= KEPT_STEPS_MIN).sort(([, a], [, b]) => a.rank - b.rank);
+    const replaceable = [...this.#kept]
+      .filter(([, { since }]) => step - since >= KEPT_STEPS_MIN)
+      .sort(([, a], [, b]) => a.rank - b.rank);
     const lowest = replaceable[0]?.[1].rank ?? Number.POSITIVE_INFINITY;
     const chosen: State[] = [];
     for (const state of this.#highestFirst(others.filter((other) => rankOf(other) > RANK_RATIO * lowest))) {

@@ -38,7 +38,8 @@ export class History {
 
   /** Records the state of the cluster. @param step the number of a step of `FINE` */
   *record(step: number, snapshot: Snapshot): Sliced<void> {
-    // A clock that was corrected by more than an hour would otherwise stop the history until it reaches the old time again.
+    // A clock that was corrected by more than an hour would otherwise stop the history until it reaches the old time
+    // again.
     if (step + FINE.steps <= this.#recorded) this.#tables = createTables();
     const { cluster, broker, topic, group, queue } = this.#tables;
     yield* cluster.record(step, [snapshot]);
@@ -50,7 +51,10 @@ export class History {
   }
 
   /** Returns the history of a subject up to the present. @param subject undefined if it does not exist */
-  of(subject: Subject | undefined, { durationMs, nowMs }: { readonly durationMs: number; readonly nowMs: number }): Series {
+  of(
+    subject: Subject | undefined,
+    { durationMs, nowMs }: { readonly durationMs: number; readonly nowMs: number },
+  ): Series {
     const resolution = durationMs <= FINE.stepMs * FINE.steps ? FINE : COARSE;
     const { stepMs } = resolution;
     const end = stepsUntil(nowMs - RECORDED_MS, resolution);
@@ -63,10 +67,20 @@ export class History {
         ?.ring(resolution)
         .read(end - count, count);
     if (subject === undefined || values === undefined) return { startMs, stepMs, series: [] };
-    return { startMs, stepMs, series: subjectKinds[subject.kind].quantities.map((name, at) => ({ name, values: values.slice(at * count, (at + 1) * count) })) };
+    return {
+      startMs,
+      stepMs,
+      series: subjectKinds[subject.kind].quantities.map((name, at) => ({
+        name,
+        values: values.slice(at * count, (at + 1) * count),
+      })),
+    };
   }
 
-  /** Returns the records per second by which the lag of a group has grown in the last minute, or since the group is known. Undefined if it is unknown. */
+  /**
+   * Returns the records per second by which the lag of a group has grown in the last minute, or since the group is
+   * known. Undefined if it is unknown.
+   */
   lagGrowth(group: GroupName): number | undefined {
     const lags =
       this.#tables.group
@@ -74,7 +88,9 @@ export class History {
         ?.ring(FINE)
         .read(this.#recorded - GROWTH_STEPS, GROWTH_STEPS + 1) ?? [];
     const first = lags.findIndex((lag) => !Number.isNaN(lag));
-    const growth = ((lags[GROWTH_STEPS] ?? Number.NaN) - (lags[first] ?? Number.NaN)) / ((GROWTH_STEPS - first) * (FINE.stepMs / 1_000));
+    const growth =
+      ((lags[GROWTH_STEPS] ?? Number.NaN) - (lags[first] ?? Number.NaN)) /
+      ((GROWTH_STEPS - first) * (FINE.stepMs / 1_000));
     return Number.isNaN(growth) ? undefined : growth;
   }
 

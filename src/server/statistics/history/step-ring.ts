@@ -1,9 +1,12 @@
 /**
- * The values of several quantities in the newest steps of time. Steps have a fixed length and are counted since 1970, so that the steps of all brokers agree.
- * An unknown value is NaN.
+ * The values of several quantities in the newest steps of time. Steps have a fixed length and are counted since 1970,
+ * so that the steps of all brokers agree. An unknown value is NaN.
  */
 export class StepRing {
-  /** The steps of the first quantity, then those of the second one, and so on. The place of a step is its number modulo `#steps`. */
+  /**
+   * The steps of the first quantity, then those of the second one, and so on. The place of a step is its number modulo
+   * `#steps`.
+   */
   readonly #values: Float32Array;
   readonly #steps: number;
   #newest = 0;
@@ -35,7 +38,11 @@ export class StepRing {
     return values;
   }
 
-  /** Replaces unknown values. @param values in the order of `read`; quantities that this ring does not have are ignored */
+  /**
+   * Replaces unknown values.
+   *
+   * @param values in the order of `read`; quantities that this ring does not have are ignored
+   */
   fill(first: number, count: number, values: readonly number[]): void {
     this.#extend(first + count - 1);
     for (const [index, value] of values.slice(0, this.#quantities * count).entries()) {
@@ -60,7 +67,8 @@ export class StepRing {
   /** Makes room for the steps up to `step`. Their values are unknown. */
   #extend(step: number): void {
     for (let next = Math.max(this.#newest, step - this.#steps) + 1; next <= step; next++) {
-      for (let quantity = 0; quantity < this.#quantities; quantity++) this.#values[this.#at(quantity, next)] = Number.NaN;
+      for (let quantity = 0; quantity < this.#quantities; quantity++)
+        this.#values[this.#at(quantity, next)] = Number.NaN;
     }
     this.#newest = Math.max(this.#newest, step);
   }

@@ -13,7 +13,8 @@ export const COARSE: Resolution = { stepMs: 300_000, steps: 288 };
 const FINE_PER_COARSE = COARSE.stepMs / FINE.stepMs;
 
 /** Returns the number of the first step that contains no complete step of `FINE` yet. */
-export const stepsUntil = (nowMs: number, { stepMs }: Resolution): number => Math.floor((Math.floor(nowMs / FINE.stepMs) * FINE.stepMs - 1) / stepMs) + 1;
+export const stepsUntil = (nowMs: number, { stepMs }: Resolution): number =>
+  Math.floor((Math.floor(nowMs / FINE.stepMs) * FINE.stepMs - 1) / stepMs) + 1;
 
 /** The history of one subject in both resolutions. It uses 2,592 bytes for each quantity. */
 export class SubjectHistory {
@@ -35,7 +36,9 @@ export class SubjectHistory {
   record(step: number, values: readonly number[]): void {
     this.#fine.set(step, values);
     const coarse = Math.floor(step / FINE_PER_COARSE);
-    const means = Array.from({ length: this.#quantities }, (_, quantity) => this.#mean(quantity, coarse * FINE_PER_COARSE));
+    const means = Array.from({ length: this.#quantities }, (_, quantity) =>
+      this.#mean(quantity, coarse * FINE_PER_COARSE),
+    );
     this.#coarse.set(coarse, means);
   }
 

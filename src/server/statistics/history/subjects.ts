@@ -16,8 +16,8 @@ export interface SubjectKind<State> {
   /** The maximum number of subjects that have a history. */
   readonly max: number;
   /**
-   * The names of the quantities, which `GetHistory` returns (statistics.proto). Brokers exchange their values without the names, so a new quantity must be the
-   * last one.
+   * The names of the quantities, which `GetHistory` returns (statistics.proto). Brokers exchange their values without
+   * the names, so a new quantity must be the last one.
    */
   readonly quantities: readonly string[];
   /** Returns the key of a subject. A topic or group that was deleted and created again has another key. */
@@ -33,9 +33,19 @@ export interface SubjectKind<State> {
 export type GroupName = Pick<GroupInfo, "name" | "begunAfter">;
 
 const TRAFFIC = ["records_in", "bytes_in", "records_out", "bytes_out"];
-const UNKNOWN_TRAFFIC: Traffic = { recordsIn: Number.NaN, bytesIn: Number.NaN, recordsOut: Number.NaN, bytesOut: Number.NaN };
+const UNKNOWN_TRAFFIC: Traffic = {
+  recordsIn: Number.NaN,
+  bytesIn: Number.NaN,
+  recordsOut: Number.NaN,
+  bytesOut: Number.NaN,
+};
 
-const trafficValues = ({ recordsIn, bytesIn, recordsOut, bytesOut } = UNKNOWN_TRAFFIC): readonly number[] => [recordsIn, bytesIn, recordsOut, bytesOut];
+const trafficValues = ({ recordsIn, bytesIn, recordsOut, bytesOut } = UNKNOWN_TRAFFIC): readonly number[] => [
+  recordsIn,
+  bytesIn,
+  recordsOut,
+  bytesOut,
+];
 const topicKey = ({ topicId }: TopicInfo): string => topicId;
 const groupKey = ({ name, begunAfter }: GroupName): string => `${begunAfter} ${name}`;
 
@@ -52,7 +62,13 @@ const broker: SubjectKind<BrokerState> = {
   quantities: [...TRAFFIC, "disk_free_bytes", "memory_bytes", "cpu", "event_loop_delay_ms", "sync_ms"],
   keyOf: ({ info }) => String(info.nodeId),
   valuesOf: ({ traffic, report }) => {
-    const resources = [report?.diskFreeBytes, report?.memoryBytes, report?.cpu, report?.eventLoopDelayMs, report?.syncMs];
+    const resources = [
+      report?.diskFreeBytes,
+      report?.memoryBytes,
+      report?.cpu,
+      report?.eventLoopDelayMs,
+      report?.syncMs,
+    ];
     return [...trafficValues(traffic), ...resources.map((value) => value ?? Number.NaN)];
   },
   rankOf: () => 0,

@@ -24,14 +24,20 @@ export interface MeasuredCluster extends BalanceInput {
   readonly silent: readonly NodeId[];
 }
 
-/** Each topic costs a request to its leaders, so only the partitions of the largest topics are measured one by one. The others count with a mean size. */
+/**
+ * Each topic costs a request to its leaders, so only the partitions of the largest topics are measured one by one. The
+ * others count with a mean size.
+ */
 const MEASURED_TOPICS_MAX = 200;
 const TOPICS_AT_A_TIME = 8;
 
 type Reports = ReadonlyMap<string, ReadonlyMap<number, PartitionReport>>;
 
 /** @param pinned the partitions that must not change, besides those that move already */
-export async function measureCluster(options: MeasureOptions, pinned: ReadonlySet<ReplicaSetId> = new Set()): Promise<MeasuredCluster> {
+export async function measureCluster(
+  options: MeasureOptions,
+  pinned: ReadonlySet<ReplicaSetId> = new Set(),
+): Promise<MeasuredCluster> {
   const { view, statistics, diskLimits, clock } = options;
   const { snapshot } = await statistics.cluster();
   const incomingBytes = new Map<NodeId, number>();
@@ -43,9 +49,17 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
       for (const { partition, replicaSetId, replicas, move } of assignments) {
         const bytes = sizeOf(topic, partition, view.leader(replicaSetId)?.nodeId);
         const present = replicas.map(({ nodeId }) => nodeId);
-        for (const nodeId of move?.target ?? []) if (!present.includes(nodeId)) incomingBytes.set(nodeId, (incomingBytes.get(nodeId) ?? 0) + bytes);
+        for (const nodeId of move?.target ?? [])
+          if (!present.includes(nodeId)) incomingBytes.set(nodeId, (incomingBytes.get(nodeId) ?? 0) + bytes);
         const copyBytes = unstoredBytes(snapshot.topics.get(topic), measured.get(topic)?.get(partition));
-        partitions.push({ topic, partition, bytes, copyBytes, replicas: move?.target ?? present, isFixed: move !== undefined || pinned.has(replicaSetId) });
+        partitions.push({
+          topic,
+          partition,
+          bytes,
+          copyBytes,
+          replicas: move?.target ?? present,
+          isFixed: move !== undefined || pinned.has(replicaSetId),
+        });
         yield;
       }
     }
@@ -58,13 +72,29 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
     const { nodeId, rack, state } = broker;
     const report = reports.get(nodeId);
     // The brokers of a machine usually share a disk, and each of them reports all of its room.
-    const roomBytes = report === undefined ? 0 : Math.floor(roomBytesOf(report, diskLimits) / (sharers.get(nodeId) ?? 1)) - (incomingBytes.get(nodeId) ?? 0);
-    return { nodeId, rack, machine: machineOf(broker), isAvailable: state === undefined && view.isAlive(nodeId), roomBytes };
+    const roomBytes =
+      report === undefined
+        ? 0
+        : Math.floor(roomBytesOf(report, diskLimits) / (sharers.get(nodeId) ?? 1)) - (incomingBytes.get(nodeId) ?? 0);
+    return {
+      nodeId,
+      rack,
+      machine: machineOf(broker),
+      isAvailable: state === undefined && view.isAlive(nodeId),
+      roomBytes,
+    };
   });
-  return { brokers, partitions, silent: brokers.flatMap(({ nodeId }) => (view.isAlive(nodeId) && reports.get(nodeId) === undefined ? nodeId : [])) };
+  return {
+    brokers,
+    partitions,
+    silent: brokers.flatMap(({ nodeId }) => (view.isAlive(nodeId) && reports.get(nodeId) === undefined ? nodeId : [])),
+  };
 }
 
-/** Returns the measured upload lag of a partition, or else the mean of its topic. Undefined if the lag does not show what the store lacks. */
+/**
+ * Returns the measured upload lag of a partition, or else the mean of its topic. Undefined if the lag does not show
+ * what the store lacks.
+ */
 function unstoredBytes(state: TopicState | undefined, report: PartitionReport | undefined): number | undefined {
   if (state?.topic.settings.tiered !== true || !state.tier?.storedBytes) return undefined;
   return report?.tier?.lagBytes ?? Math.round(state.tier.lagBytes / state.topic.partitions);
@@ -78,15 +108,24 @@ async function reportsOfLargest(statistics: MeasureOptions["statistics"], { topi
   const reports = new Map<string, ReadonlyMap<number, PartitionReport>>();
   const next = largest.values();
   const work = async (): Promise<void> => {
-    for (const { topic } of next) reports.set(topic.name, await statistics.partitions({ topic: topic.name, first: 0, count: topic.partitions }));
+    for (const { topic } of next)
+      reports.set(topic.name, await statistics.partitions({ topic: topic.name, first: 0, count: topic.partitions }));
   };
   await Promise.all(Array.from({ length: TOPICS_AT_A_TIME }, work));
   return reports;
 }
 
-/** Returns a function for the size of a partition: the measured one, or else the mean of its topic on its leader, or else the mean of its topic. */
-function sizes({ brokers, topics }: Snapshot, reports: Reports): (topic: string, partition: number, leader: NodeId | undefined) => number {
-  const ofLeaders = new Map(brokers.map(({ info, report }) => [info.nodeId, new Map(report?.topics.map((topic) => [topic.topic, topic]))]));
+/**
+ * Returns a function for the size of a partition: the measured one, or else the mean of its topic on its leader, or
+ * else the mean of its topic.
+ */
+function sizes(
+  { brokers, topics }: Snapshot,
+  reports: Reports,
+): (topic: string, partition: number, leader: NodeId | undefined) => number {
+  const ofLeaders = new Map(
+    brokers.map(({ info, report }) => [info.nodeId, new Map(report?.topics.map((topic) => [topic.topic, topic]))]),
+  );
   return (topic, partition, leader) => {
     const measured = reports.get(topic)?.get(partition)?.logBytes;
     if (measured !== undefined) return measured;

@@ -79,7 +79,8 @@ async function previewRebalance({ view, clock }: MeasureOptions, cluster: Measur
       }
     })(),
   );
-  const where = (holds: (broker: MeasuredCluster["brokers"][number]) => boolean): NodeId[] => cluster.brokers.filter(holds).map(({ nodeId }) => nodeId);
+  const where = (holds: (broker: MeasuredCluster["brokers"][number]) => boolean): NodeId[] =>
+    cluster.brokers.filter(holds).map(({ nodeId }) => nodeId);
   const moving = cluster.partitions.filter(({ isFixed }) => isFixed).length;
   const notes = [
     ...about(
@@ -100,13 +101,22 @@ async function previewRebalance({ view, clock }: MeasureOptions, cluster: Measur
   return { ...workOf(moves), moves, partial: all.length > moves.length, brokers: [...loads.values()], notes };
 }
 
-function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { nodeId, successor }: PreviewGoal & { kind: "removal" }): Preview {
-  const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean => replicas.some((replica) => replica.nodeId === nodeId);
-  const affected = cluster.partitions.filter((at) => at.replicas.includes(nodeId) || (at.isFixed && has(view.partition(at)?.replicas)));
+function previewRemoval(
+  { view }: MeasureOptions,
+  cluster: MeasuredCluster,
+  { nodeId, successor }: PreviewGoal & { kind: "removal" },
+): Preview {
+  const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean =>
+    replicas.some((replica) => replica.nodeId === nodeId);
+  const affected = cluster.partitions.filter(
+    (at) => at.replicas.includes(nodeId) || (at.isFixed && has(view.partition(at)?.replicas)),
+  );
   const copies = affected.map(({ replicas, bytes, copyBytes = bytes }) => ({ replicas, bytes: copyBytes }));
   const bytes = sumOf(copies, (copy) => copy.bytes);
   const receivers = cluster.brokers.filter((broker) =>
-    successor === undefined ? broker.nodeId !== nodeId && broker.isAvailable : broker.nodeId === successor && view.isAlive(successor),
+    successor === undefined
+      ? broker.nodeId !== nodeId && broker.isAvailable
+      : broker.nodeId === successor && view.isAlive(successor),
   );
   const notes = aboutRoom(
     cluster,
@@ -116,19 +126,37 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
   const losses = countDomainLosses(view, { nodeId, successor });
   if (losses.machines > 0) {
-    notes.push(`${plural(losses.machines, "partition")} will have several replicas on one machine, which fail together. To avoid that, add a machine first.`);
+    notes.push(
+      `${plural(losses.machines, "partition")} will have several replicas on one machine, which fail together. ` +
+        "To avoid that, add a machine first.",
+    );
   }
-  if (losses.racks > 0) notes.push(`${plural(losses.racks, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
+  if (losses.racks > 0)
+    notes.push(
+      `${plural(losses.racks, "partition")} will be in fewer racks. ` +
+        "To avoid that, replace the broker with one in its rack.",
+    );
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
-  const sentBytesMax = mostBytes(copies, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
-  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
+  const sentBytesMax = mostBytes(copies, ({ replicas }) =>
+    replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId),
+  );
+  return {
+    ...NO_LIST,
+    notes,
+    bytes,
+    work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) },
+  };
 }
 
 function aboutRoom({ silent }: MeasuredCluster, receivers: MeasuredCluster["brokers"], bytes: number): string[] {
-  if (receivers.length === 0 || bytes <= receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0)) return [];
+  if (receivers.length === 0 || bytes <= receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0))
+    return [];
   const unknown = receivers.map(({ nodeId }) => nodeId).filter((nodeId) => silent.includes(nodeId));
-  if (unknown.length > 0) return about(unknown, "The room for the replicas was not checked, because no report has come from");
-  return ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."];
+  if (unknown.length > 0)
+    return about(unknown, "The room for the replicas was not checked, because no report has come from");
+  return [
+    "The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention.",
+  ];
 }
 
 function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredCluster["partitions"]): string[] {
@@ -139,22 +167,35 @@ function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredClust
   const [first] = leaderless;
   if (first === undefined) return [];
   const which = `${plural(leaderless.length, "partition")} without a leader, such as ${first.topic}/${first.partition}`;
-  return [`The removal waits for ${which}. If the broker is lost for good, delete such topics, or see: quire doctor recover --help`];
+  return [
+    `The removal waits for ${which}. ` +
+      "If the broker is lost for good, delete such topics, or see: quire doctor recover --help",
+  ];
 }
 
 function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: MoveRequest): Preview {
   const info = view.partition(move);
   const present = info?.replicas.map(({ nodeId }) => nodeId) ?? [];
-  const { bytes = 0, copyBytes = bytes } = cluster.partitions.find(({ topic, partition }) => topic === move.topic && partition === move.partition) ?? {};
+  const { bytes = 0, copyBytes = bytes } =
+    cluster.partitions.find(({ topic, partition }) => topic === move.topic && partition === move.partition) ?? {};
   const added = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId) && !present.includes(nodeId));
-  const moves = present.join() === move.target.join() && info?.move === undefined ? [] : [{ ...move, present, bytes: added.length * copyBytes }];
-  const racksOf = (nodeIds: readonly NodeId[]): number => new Set(nodeIds.map((nodeId) => view.broker(nodeId)?.rack || nodeId)).size;
-  const where = (holds: (broker: (typeof added)[number]) => boolean): NodeId[] => added.filter(holds).map(({ nodeId }) => nodeId);
+  const moves =
+    present.join() === move.target.join() && info?.move === undefined
+      ? []
+      : [{ ...move, present, bytes: added.length * copyBytes }];
+  const racksOf = (nodeIds: readonly NodeId[]): number =>
+    new Set(nodeIds.map((nodeId) => view.broker(nodeId)?.rack || nodeId)).size;
+  const where = (holds: (broker: (typeof added)[number]) => boolean): NodeId[] =>
+    added.filter(holds).map(({ nodeId }) => nodeId);
   const targets = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId));
   const machines = countMachines(targets);
   const notes = [
-    ...(machines < targets.length ? [`The ${move.target.length} replicas will be on only ${plural(machines, "machine")}.`] : []),
-    ...(racksOf(move.target) < racksOf(present) ? [`The replicas will be in ${plural(racksOf(move.target), "rack")} instead of ${racksOf(present)}.`] : []),
+    ...(machines < targets.length
+      ? [`The ${move.target.length} replicas will be on only ${plural(machines, "machine")}.`]
+      : []),
+    ...(racksOf(move.target) < racksOf(present)
+      ? [`The replicas will be in ${plural(racksOf(move.target), "rack")} instead of ${racksOf(present)}.`]
+      : []),
     ...about(
       where(({ nodeId }) => !view.isAlive(nodeId)),
       "The move waits until these are connected",
@@ -172,7 +213,9 @@ function previewReplicaCount(
   { partitions, brokers }: MeasuredCluster,
   { topic, replicas }: PreviewGoal & { kind: "replica-count" },
 ): Preview {
-  const affected = partitions.filter((partition) => partition.topic === topic && partition.replicas.length !== replicas);
+  const affected = partitions.filter(
+    (partition) => partition.topic === topic && partition.replicas.length !== replicas,
+  );
   const copies = affected.map((partition) => ({
     ...partition,
     bytes: (partition.copyBytes ?? partition.bytes) * Math.max(0, replicas - partition.replicas.length),
@@ -183,8 +226,15 @@ function previewReplicaCount(
   const usable = view.brokers().filter((broker) => broker.state !== "leaving" && !isLost(broker));
   const machines = countMachines(usable);
   const notes =
-    machines < Math.min(replicas, usable.length) ? [`The ${replicas} replicas of each partition will be on only ${plural(machines, "machine")}.`] : [];
-  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers) } };
+    machines < Math.min(replicas, usable.length)
+      ? [`The ${replicas} replicas of each partition will be on only ${plural(machines, "machine")}.`]
+      : [];
+  return {
+    ...NO_LIST,
+    notes,
+    bytes,
+    work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers) },
+  };
 }
 
 const workOf = (moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> => ({
@@ -197,7 +247,10 @@ const workOf = (moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> 
 });
 
 /** Divides the bytes of each item among its brokers, and returns the highest sum of a broker. */
-function mostBytes<Item extends { readonly bytes: number }>(items: readonly Item[], brokersOf: (item: Item) => readonly NodeId[]): number {
+function mostBytes<Item extends { readonly bytes: number }>(
+  items: readonly Item[],
+  brokersOf: (item: Item) => readonly NodeId[],
+): number {
   const sums = new Map<NodeId, number>();
   for (const item of items) {
     const brokers = brokersOf(item);
@@ -211,5 +264,10 @@ const noLoad = (): Load => ({ replicas: 0, leaders: 0, bytes: 0 });
 /** Returns a note about some brokers, or none if there are no such brokers. */
 function about(nodeIds: readonly NodeId[], text: string): string[] {
   const more = nodeIds.length > BROKERS_NAMED_MAX ? ` and ${nodeIds.length - BROKERS_NAMED_MAX} more` : "";
-  return nodeIds.length === 0 ? [] : [`${text}: ${nodeIds.length === 1 ? "broker" : "brokers"} ${nodeIds.slice(0, BROKERS_NAMED_MAX).join(", ")}${more}.`];
+  return nodeIds.length === 0
+    ? []
+    : [
+        `${text}: ${nodeIds.length === 1 ? "broker" : "brokers"} ` +
+          `${nodeIds.slice(0, BROKERS_NAMED_MAX).join(", ")}${more}.`,
+      ];
 }

@@ -25,7 +25,8 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const isControlled = now.controller !== undefined || seen.lasting("no controller", ELECTION_MS) === undefined;
   for (const { info } of down) {
     const stops = (coordinators: Snapshot["coordinators"]): boolean =>
-      (coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 && seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
+      (coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 &&
+      seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
     const effects = [
       effectOf(lossOf(now, info.nodeId)),
       stops(now.coordinators) ? "some transactions cannot end" : "",
@@ -45,16 +46,25 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
 }
 
 function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"], isControlled: boolean): string {
-  if (state === "leaving") return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
-  if (isLost({ incarnation })) return `Start it with an empty data folder, or add a broker and run \`quire broker replace ${nodeId} NEW\``;
-  const start = `Start the broker at ${address} again; if it runs, check its network, and if it does not start, read the end of its log`;
+  if (state === "leaving")
+    return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
+  if (isLost({ incarnation }))
+    return `Start it with an empty data folder, or add a broker and run \`quire broker replace ${nodeId} NEW\``;
+  const start =
+    `Start the broker at ${address} again; ` +
+    "if it runs, check its network, and if it does not start, read the end of its log";
   // Only a controller can replace a broker.
-  if (!isControlled) return `${start}. If the missing brokers are lost for good, \`quire doctor\` on a remaining one explains the recovery`;
+  if (!isControlled)
+    return (
+      `${start}. If the missing brokers are lost for good, ` +
+      `\`quire doctor\` on a remaining one explains the recovery`
+    );
   return `${start}. If it is lost for good, add a broker and run \`quire broker replace ${nodeId} NEW\``;
 }
 
 /** `a`, `a, and b`, `a, b, and c` */
-const listOf = (clauses: readonly string[]): string => (clauses.length < 2 ? clauses.join("") : `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`);
+const listOf = (clauses: readonly string[]): string =>
+  clauses.length < 2 ? clauses.join("") : `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`;
 
 function lossOf({ topics }: Snapshot, nodeId: BrokerState["info"]["nodeId"]): Loss {
   const sum = { partitions: 0, stopped: 0, atLimit: 0 };
@@ -71,7 +81,9 @@ function lossOf({ topics }: Snapshot, nodeId: BrokerState["info"]["nodeId"]): Lo
 function effectOf({ partitions, stopped, atLimit }: Loss): string {
   if (stopped > 0) return `${plural(stopped, "partition")} ${stopped === 1 ? "accepts" : "accept"} no records`;
   if (atLimit > 0) return `${plural(atLimit, "partition")} will accept no records if another broker fails`;
-  return partitions > 0 ? `${plural(partitions, "partition")} ${partitions === 1 ? "has" : "have"} one replica less` : "";
+  return partitions > 0
+    ? `${plural(partitions, "partition")} ${partitions === 1 ? "has" : "have"} one replica less`
+    : "";
 }
 
 /** Finds a missing controller that no dead broker explains. */
@@ -82,7 +94,9 @@ export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
   yield {
     kind: "CONTROLLER_MISSING",
     summary: "The cluster has no controller, so topics cannot be changed and consumers cannot join their groups",
-    remedy: "Run `quire cluster status` on several brokers and `quire doctor` on their machines, and look for errors in the logs of the brokers",
+    remedy:
+      "Run `quire cluster status` on several brokers and `quire doctor` on their machines, " +
+      "and look for errors in the logs of the brokers",
     sinceMs,
   };
 }
@@ -90,7 +104,11 @@ export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
 /** Finds internal partitions without a leader that no dead broker explains. */
 export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Problem> {
   const kinds = [
-    { name: "transaction coordinator", count: now.coordinators?.unexplained ?? 0, effect: "some transactions cannot end, and their readers wait" },
+    {
+      name: "transaction coordinator",
+      count: now.coordinators?.unexplained ?? 0,
+      effect: "some transactions cannot end, and their readers wait",
+    },
     { name: "Kafka group coordinator", count: now.kafkaCoordinators?.unexplained ?? 0, effect: KAFKA_GROUPS_STOP },
     { name: "MQTT coordinator", count: now.mqttCoordinators?.unexplained ?? 0, effect: MQTT_STOPS },
   ].filter(({ count }) => count > 0);
@@ -101,7 +119,8 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary: `${names} ${verb} no leader, although all brokers are up; ${kinds.map(({ effect }) => effect).join("; ")}`,
-    remedy: "Run `quire cluster status`; on the brokers that it names, run `quire doctor` and look for errors in the logs",
+    remedy:
+      "Run `quire cluster status`; on the brokers that it names, run `quire doctor` and look for errors in the logs",
     sinceMs,
   };
 }
@@ -124,8 +143,13 @@ export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem
   const names = `${topics.slice(0, TOPICS_NAMED).join(", ")}${more > 0 ? ` and ${more.toLocaleString("en")} more` : ""}`;
   yield {
     kind: "PARTITIONS_LEADERLESS",
-    summary: `${plural(partitions, "partition")} of ${topics.length === 1 ? "topic" : "topics"} ${names} ${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} no records, although all brokers are up`,
-    remedy: `Run \`quire topic describe ${topic}\`; on the brokers that it names, run \`quire doctor\` and look for errors in the logs`,
+    summary:
+      `${plural(partitions, "partition")} of ${topics.length === 1 ? "topic" : "topics"} ` +
+      `${names} ${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} ` +
+      "no records, although all brokers are up",
+    remedy:
+      `Run \`quire topic describe ${topic}\`; ` +
+      `on the brokers that it names, run \`quire doctor\` and look for errors in the logs`,
     sinceMs: firstMs,
     ...(topics.length === 1 && { topic }),
   };

@@ -6,7 +6,9 @@ import type { Problem } from "./problem.js";
 import { freeSpace, stopGrowth } from "./retention-advice.js";
 
 const SOON_MS = 24 * 3_600_000;
-/** A forecast must hold for a part of the forecast time, at most this long, because a short burst does not fill a disk. */
+/**
+ * A forecast must hold for a part of the forecast time, at most this long, because a short burst does not fill a disk.
+ */
 const FORECAST_MS_MAX = 300_000;
 const FORECAST_PART = 1 / 120;
 /** A shorter time does not show which topic grows. */
@@ -14,7 +16,10 @@ const GROWTH_MS_MIN = 10_000;
 /** If topics cause less than this part of the used or growing space, something else fills the disk. */
 const TOPICS_PART = 0.5;
 
-/** Brokers measure a shared disk at different times. In between, its free space changes by less than this part of its size. */
+/**
+ * Brokers measure a shared disk at different times. In between, its free space changes by less than this part of its
+ * size.
+ */
 const MEASURED_APART = 0.01;
 
 /** Brokers on the same machine can share a disk. */
@@ -41,7 +46,13 @@ export function* diskProblems({ now, earlier, seen }: Findings): Iterable<Proble
     const sinceMs = seen.lasting(`${condition} soon`, Math.min(FORECAST_MS_MAX, fullInMs * FORECAST_PART));
     if (sinceMs === undefined) continue;
     const { cause, ...advice } = growthOf(disk, { now, earlier });
-    yield { kind: "DISK_FULL_SOON", summary: `${name} will be full in ${formatDuration(fullInMs)} at the present rate${cause}`, ...advice, sinceMs, nodeId };
+    yield {
+      kind: "DISK_FULL_SOON",
+      summary: `${name} will be full in ${formatDuration(fullInMs)} at the present rate${cause}`,
+      ...advice,
+      sinceMs,
+      nodeId,
+    };
   }
 }
 
@@ -56,11 +67,16 @@ function disksOf({ brokers }: Snapshot): Disk[] {
   return disks.map((sharing) => ({
     brokers: sharing,
     reports: sharing.flatMap(({ report }) => report ?? []),
-    name: `The disk of ${sharing.length === 1 ? "broker" : "brokers"} ${sharing.map(({ info }) => info.nodeId).join(", ")}`,
+    name:
+      `The disk of ${sharing.length === 1 ? "broker" : "brokers"} ` +
+      `${sharing.map(({ info }) => info.nodeId).join(", ")}`,
   }));
 }
 
-/** Whether two brokers probably use the same disk. A machine can have several disks of the same size, but they are rarely equally full. */
+/**
+ * Whether two brokers probably use the same disk. A machine can have several disks of the same size, but they are
+ * rarely equally full.
+ */
 function shareDisk(a: BrokerState, b: BrokerState): boolean {
   const { diskBytes = 0, diskFreeBytes = 0 } = a.report ?? {};
   const difference = Math.abs(diskFreeBytes - (b.report?.diskFreeBytes ?? 0));
@@ -75,7 +91,10 @@ function fullDisk({ reports, name }: Disk, now: Snapshot): Pick<Problem, "summar
   const { diskBytes = 0, diskFreeBytes = 0 } = reports[0] ?? {};
   const summary = `${name} is full, so ${reports.length === 1 ? "it accepts" : "they accept"} no records`;
   if (largest === undefined || totalOf(sizes) < TOPICS_PART * (diskBytes - diskFreeBytes))
-    return { summary: `${summary}; topics use only ${formatBytes(totalOf(sizes))} of it`, remedy: "Find what else fills this disk, or enlarge it" };
+    return {
+      summary: `${summary}; topics use only ${formatBytes(totalOf(sizes))} of it`,
+      remedy: "Find what else fills this disk, or enlarge it",
+    };
   const [topic, bytes] = largest;
   return {
     summary: `${summary}; topic ${topic} uses the most space, ${formatBytes(bytes)}`,
@@ -90,14 +109,17 @@ function growthOf(
   { now, earlier }: Pick<Findings, "now" | "earlier">,
 ): Pick<Problem, "remedy" | "topic"> & { readonly cause: string } {
   const elapsedMs = now.measuredMs - earlier.measuredMs;
-  const former = brokers.flatMap(({ info }) => earlier.brokers.find((broker) => broker.info.nodeId === info.nodeId)?.report ?? []);
+  const former = brokers.flatMap(
+    ({ info }) => earlier.brokers.find((broker) => broker.info.nodeId === info.nodeId)?.report ?? [],
+  );
   const other = { cause: "", remedy: "Find what fills this disk, or enlarge it" };
   if (elapsedMs < GROWTH_MS_MIN || former.length < brokers.length) return other;
   const sizes = bytesByTopic(former);
   const growth = new Map([...bytesByTopic(reports)].map(([topic, bytes]) => [topic, bytes - (sizes.get(topic) ?? 0)]));
   const fastest = mostOf(growth);
   const usedBytes = (former[0]?.diskFreeBytes ?? 0) - (reports[0]?.diskFreeBytes ?? 0);
-  if (fastest === undefined || totalOf(growth) < TOPICS_PART * usedBytes) return { ...other, cause: ", but topics cause only a small part of the growth" };
+  if (fastest === undefined || totalOf(growth) < TOPICS_PART * usedBytes)
+    return { ...other, cause: ", but topics cause only a small part of the growth" };
   const [topic, bytes] = fastest;
   return {
     cause: `; topic ${topic} grows the fastest, by ${formatBytes(bytes)} in the last ${formatDuration(elapsedMs)}`,
@@ -113,7 +135,8 @@ function bytesByTopic(reports: readonly BrokerReport[]): Map<string, number> {
   return sizes;
 }
 
-const totalOf = (sizes: ReadonlyMap<string, number>): number => [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+const totalOf = (sizes: ReadonlyMap<string, number>): number =>
+  [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
 
 /** Returns the topic with the most bytes. Undefined if no topic has any. */
 function mostOf(sizes: ReadonlyMap<string, number>): readonly [topic: string, bytes: number] | undefined {

@@ -15,7 +15,10 @@ import { transactionProblems } from "./transaction-problems.js";
 
 const KINDS = Object.keys(severities);
 
-/** Returns what needs attention, most urgent first, then the oldest first. Each cause is one problem, which names its effects. */
+/**
+ * Returns what needs attention, most urgent first, then the oldest first. Each cause is one problem, which names its
+ * effects.
+ */
 export function findProblems(findings: Findings, ofProtocols: readonly FindProblems[] = []): readonly Problem[] {
   const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...diskProblems(findings)];
   const explained = new Set(ofBrokers.flatMap(({ nodeId }) => nodeId ?? []));

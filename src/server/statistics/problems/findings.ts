@@ -13,5 +13,9 @@ export interface Findings {
 
 export type FindProblems = (findings: Findings) => Iterable<Problem>;
 
-/** Whether a broker has started within this time. A start in the future means that a clock was set back, or that the clocks of two brokers differ. */
-export const hasJustStarted = ({ startedMs }: BrokerReport, { measuredMs }: Snapshot, withinMs: number): boolean => Math.abs(measuredMs - startedMs) < withinMs;
+/**
+ * Whether a broker has started within this time. A start in the future means that a clock was set back, or that the
+ * clocks of two brokers differ.
+ */
+export const hasJustStarted = ({ startedMs }: BrokerReport, { measuredMs }: Snapshot, withinMs: number): boolean =>
+  Math.abs(measuredMs - startedMs) < withinMs;

@@ -1,7 +1,14 @@
 import { formatCount, formatDuration, plural } from "../../../base/text/format.js";
 import { shellWord } from "../../../base/text/shell-word.js";
 import { groupKeyOf } from "../group-facts.js";
-import { type GroupProgress, isUnread, longestStalled, ownerOf, progressOf, type StalledAt } from "../group-progress.js";
+import {
+  type GroupProgress,
+  isUnread,
+  longestStalled,
+  ownerOf,
+  progressOf,
+  type StalledAt,
+} from "../group-progress.js";
 import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -13,11 +20,16 @@ const UNCONSUMED_MS = 60_000;
 /** After a restart of the cluster or of a consumer, groups need this time to go on. */
 const RESUME_MS = 10_000;
 const BEHIND_MS = 30_000;
-/** A group falls behind if it processes less than 95 % of what arrives: its lag then grows by 0.05 seconds per second. */
+/**
+ * A group falls behind if it processes less than 95 % of what arrives: its lag then grows by 0.05 seconds per second.
+ */
 const GROWTH = 0.05;
 const GROWTH_MS_MIN = 20_000;
 
-/** Finds consumer groups that make no progress or fall behind. Records that no consumer reads are a problem of their own, which hides no other. */
+/**
+ * Finds consumer groups that make no progress or fall behind. Records that no consumer reads are a problem of their
+ * own, which hides no other.
+ */
 export function* groupProblems(findings: Findings): Iterable<Problem> {
   const { now } = findings;
   for (const group of now.groups.values()) {
@@ -28,7 +40,8 @@ export function* groupProblems(findings: Findings): Iterable<Problem> {
       progress.stalled === undefined ? behind(progress, findings) : stuck(group, progress.stalled, findings),
       unread && unconsumed(group, unread, findings),
     ];
-    for (const problem of problems) if (problem !== undefined) yield { ...problem, group: group.info.name, ...(group.info.kafka && { kafka: true }) };
+    for (const problem of problems)
+      if (problem !== undefined) yield { ...problem, group: group.info.name, ...(group.info.kafka && { kafka: true }) };
   }
 }
 
@@ -36,7 +49,9 @@ export function* groupProblems(findings: Findings): Iterable<Problem> {
 function namesOf({ info }: GroupState): { title: string; key: string; argument: string } {
   const { name, kafka } = info;
   const key = groupKeyOf(info);
-  return kafka ? { title: `Kafka group ${name}`, key, argument: `--kafka ${shellWord(name)}` } : { title: `Consumer group ${name}`, key, argument: name };
+  return kafka
+    ? { title: `Kafka group ${name}`, key, argument: `--kafka ${shellWord(name)}` }
+    : { title: `Consumer group ${name}`, key, argument: name };
 }
 
 /** Returns the progress of a group without the records that no consumer reads. */
@@ -50,22 +65,39 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
   const { title, key } = namesOf(group);
   const { topic, partition, offset, sinceMs } = stalled;
   const owner = ownerOf(group, stalled, now);
-  if (owner === undefined || seen.lasting(`group ${key} is stuck`, RESUME_MS) === undefined || now.measuredMs - sinceMs < STUCK_MS) return undefined;
+  if (
+    owner === undefined ||
+    seen.lasting(`group ${key} is stuck`, RESUME_MS) === undefined ||
+    now.measuredMs - sinceMs < STUCK_MS
+  )
+    return undefined;
   const clientId = members.get(owner)?.clientId ?? "";
   return {
     kind: "GROUP_STUCK",
-    summary: `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: consumer ${clientId === "" ? owner : `${clientId} (${owner})`} does not finish it`,
-    remedy: `Look at the log of this consumer, and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,
+    summary:
+      `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: ` +
+      `consumer ${clientId === "" ? owner : `${clientId} (${owner})`} does not finish it`,
+    remedy:
+      "Look at the log of this consumer, " +
+      `and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,
     sinceMs,
     topic,
   };
 }
 
-function unconsumed(group: GroupState, { topic, partition, sinceMs }: StalledAt, { now, seen }: Findings): Problem | undefined {
+function unconsumed(
+  group: GroupState,
+  { topic, partition, sinceMs }: StalledAt,
+  { now, seen }: Findings,
+): Problem | undefined {
   const { members } = group.info;
   const { title, key, argument } = namesOf(group);
   // While a group assigns its partitions anew, some of them have no owner for a moment.
-  if (seen.lasting(`group ${key} has no owner of a partition`, RESUME_MS) === undefined || now.measuredMs - sinceMs < UNCONSUMED_MS) return undefined;
+  if (
+    seen.lasting(`group ${key} has no owner of a partition`, RESUME_MS) === undefined ||
+    now.measuredMs - sinceMs < UNCONSUMED_MS
+  )
+    return undefined;
   const waiting = group.reports.reduce((sum, report) => sum + (report.topic === topic ? report.lagRecords : 0), 0);
   const wait = `${plural(waiting, "record")} ${waiting === 1 ? "waits" : "wait"}`;
   return members.size === 0
@@ -78,14 +110,19 @@ function unconsumed(group: GroupState, { topic, partition, sinceMs }: StalledAt,
       }
     : {
         kind: "GROUP_UNCONSUMED",
-        summary: `No consumer of group ${group.info.name} reads partition ${partition} of topic ${topic}, where records wait`,
+        summary:
+          `No consumer of group ${group.info.name} reads partition ${partition} of topic ${topic}, ` +
+          "where records wait",
         remedy: `Run \`quire group describe ${argument}\`, and check which topics its consumers subscribe to`,
         sinceMs,
         topic,
       };
 }
 
-function behind({ group, lagMs, lagRecords = 0, topics }: GroupProgress, { now, earlier, seen }: Findings): Problem | undefined {
+function behind(
+  { group, lagMs, lagRecords = 0, topics }: GroupProgress,
+  { now, earlier, seen }: Findings,
+): Problem | undefined {
   const { members } = group.info;
   const { title, key } = namesOf(group);
   if (lagMs === undefined || lagMs < BEHIND_MS || members.size === 0) return undefined;
@@ -98,13 +135,18 @@ function behind({ group, lagMs, lagRecords = 0, topics }: GroupProgress, { now, 
   const sinceMs = seen.lasting(condition, RESUME_MS);
   if (sinceMs === undefined) return undefined;
   const partitions = topics.reduce((sum, topic) => sum + (now.topics.get(topic)?.topic.partitions ?? 0), 0);
-  // One consumer processes a record of each of its partitions at the same time. If its handler only waits, another consumer adds nothing.
+  // One consumer processes a record of each of its partitions at the same time. If its handler only waits, another
+  // consumer adds nothing.
   return {
     kind: "GROUP_BEHIND",
-    summary: `${title} falls further and further behind: ${plural(lagRecords, "record")} wait, the oldest for ${formatDuration(lagMs)}`,
+    summary:
+      `${title} falls further and further behind: ${plural(lagRecords, "record")} wait, ` +
+      `the oldest for ${formatDuration(lagMs)}`,
     remedy:
       members.size < partitions
-        ? `If the consumers use their whole processor, start more: the group has ${members.size}, and ${partitions} can share its partitions. If they wait, for example for a database, shorten the wait or add partitions with \`quire topic update\``
+        ? `If the consumers use their whole processor, start more: the group has ${members.size}, ` +
+          `and ${partitions} can share its partitions. ` +
+          `If they wait, for example for a database, shorten the wait or add partitions with \`quire topic update\``
         : "Make the consumers faster, or add partitions with `quire topic update` and start more consumers",
     sinceMs,
   };

@@ -21,8 +21,10 @@ export class ProblemWatch {
       this.#later = now;
     }
     const problems = findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
-    // Without this, a single missed request would end the conditions that only this broker reports, and they would begin anew.
-    if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now))) this.#seen.keepOthers();
+    // Without this, a single missed request would end the conditions that only this broker reports, and they would
+    // begin anew.
+    if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now)))
+      this.#seen.keepOthers();
     return problems;
   }
 }

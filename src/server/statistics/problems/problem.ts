@@ -1,6 +1,6 @@
 /**
- * The kinds of problems with their severities, most urgent first. docs/monitoring.md explains them. `critical`: something does not work now, or one more
- * failure stops it. `warning`: something will stop working, or falls behind.
+ * The kinds of problems with their severities, most urgent first. docs/monitoring.md explains them. `critical`:
+ * something does not work now, or one more failure stops it. `warning`: something will stop working, or falls behind.
  */
 export const severities = {
   CONTROLLER_MISSING: "critical",

@@ -22,15 +22,24 @@ interface Subject extends QueueProgress {
   readonly words: string;
 }
 
-/** Finds queue groups whose jobs do not run, or end as dead letters. Long waits are a problem of their own only if no other explains them. */
+/**
+ * Finds queue groups whose jobs do not run, or end as dead letters. Long waits are a problem of their own only if no
+ * other explains them.
+ */
 export function* queueProblems(findings: Findings): Iterable<Problem> {
   for (const progress of findings.now.queues) {
     if (progress.waiting + progress.dead + progress.fullPartitions === 0) continue;
     const { topic, name, settings } = progress.info;
     const queue = { ...progress, title: `Queue group ${name} of topic ${topic}`, words: `${name} --topic ${topic}` };
-    const stopped = abandoned(queue, findings) ?? (settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings)));
+    const stopped =
+      abandoned(queue, findings) ??
+      (settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings)));
     const isExplained = settings.paused || stopped !== undefined || queue.heldKeys > 0;
-    const found = [stopped, isExplained ? undefined : behind(queue, findings), keysHeld(queue, findings) ?? deadLetters(queue, findings)];
+    const found = [
+      stopped,
+      isExplained ? undefined : behind(queue, findings),
+      keysHeld(queue, findings) ?? deadLetters(queue, findings),
+    ];
     for (const finding of found) if (finding !== undefined) yield { ...finding, topic, group: name };
   }
 }
@@ -46,16 +55,24 @@ function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Find
   if (unusedSinceMs === undefined || abandonAfterMs === 0) return undefined;
   const unusedMs = now.measuredMs - unusedSinceMs;
   if (unusedMs < abandonAfterMs / 5) return undefined;
-  const effect = unusedMs < abandonAfterMs ? `in ${formatDuration(abandonAfterMs - unusedMs)}, retention begins to discard` : "retention now discards";
+  const effect =
+    unusedMs < abandonAfterMs
+      ? `in ${formatDuration(abandonAfterMs - unusedMs)}, retention begins to discard`
+      : "retention now discards";
   return {
     kind: "QUEUE_ABANDONED",
     summary: `${title} has had no worker for ${formatDuration(unusedMs)}; ${effect} its jobs`,
-    remedy: `Start its workers, keep its jobs with \`quire queue update ${words} --abandon-after 0\`, or run \`${deletion(info, words)}\``,
+    remedy:
+      `Start its workers, keep its jobs with \`quire queue update ${words} --abandon-after 0\`, ` +
+      `or run \`${deletion(info, words)}\``,
     sinceMs: unusedSinceMs,
   };
 }
 
-function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
+function noWorker(
+  { info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject,
+  { seen }: Findings,
+): Finding | undefined {
   // A backlog without consumers is an ordinary use of an AMQP queue, for example for delays.
   if (info.amqp?.ownsTopic === true || waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;
   const sinceMs = seen.lasting(`queue ${info.id} has no worker`, NO_WORKER_MS);
@@ -63,7 +80,9 @@ function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, doneP
   return {
     kind: "QUEUE_NO_WORKER",
     summary: `${title} has no worker, and ${waits(waiting)}, the oldest for ${formatDuration(oldestWaitingMs)}`,
-    remedy: `Start its workers, or run \`${deletion(info, words)}\` if nobody needs it any more: its jobs keep retention from deleting records`,
+    remedy:
+      `Start its workers, or run \`${deletion(info, words)}\` if nobody needs it any more: ` +
+      "its jobs keep retention from deleting records",
     sinceMs,
   };
 }
@@ -74,20 +93,29 @@ function full({ info, title, words, fullPartitions }: Subject, { seen }: Finding
   if (info.amqp?.rules.deadLetterExchange !== undefined) {
     return {
       kind: "QUEUE_FULL",
-      summary: `The dead letters of ${describeQueue(info.amqp)} wait, because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
-      remedy: "Consume from that target, or raise its length limit; the broker's log names it. If an access rule is the cause, ROUTE_SUSPENDED names it",
+      summary:
+        `The dead letters of ${describeQueue(info.amqp)} wait, ` +
+        `because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
+      remedy:
+        "Consume from that target, or raise its length limit; the broker's log names it. " +
+        "If an access rule is the cause, ROUTE_SUSPENDED names it",
       sinceMs,
     };
   }
   return {
     kind: "QUEUE_FULL",
-    summary: `${title} begins no new jobs in ${plural(fullPartitions, "partition")}, because too many jobs have failed or run there`,
+    summary:
+      `${title} begins no new jobs in ${plural(fullPartitions, "partition")}, ` +
+      "because too many jobs have failed or run there",
     remedy: `Read the errors with \`quire queue jobs ${words} --state retrying\`, and repair their cause`,
     sinceMs,
   };
 }
 
-function behind({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
+function behind(
+  { info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject,
+  { seen }: Findings,
+): Finding | undefined {
   if (oldestWaitingMs < QUEUE_BEHIND_MS || (workers === 0 && donePerSecond === 0)) return undefined;
   const sinceMs = seen.lasting(`queue ${info.id} is behind`, RESUME_MS);
   if (sinceMs === undefined) return undefined;
@@ -104,13 +132,16 @@ function behind({ info, title, words, waiting, workers, oldestWaitingMs, donePer
 }
 
 const resolveRemedy = (words: string): string =>
-  `Read the errors with \`quire queue dead list ${words}\`, repair their cause, and then retry or discard the dead letters`;
+  `Read the errors with \`quire queue dead list ${words}\`, repair their cause, ` +
+  "and then retry or discard the dead letters";
 
 function keysHeld({ info, title, words, heldKeys }: Subject, { seen }: Findings): Finding | undefined {
   if (heldKeys === 0) return undefined;
   return {
     kind: "QUEUE_KEYS_HELD",
-    summary: `${title} runs no jobs of ${plural(heldKeys, "key")}, because ${heldKeys === 1 ? "a dead letter holds it" : "dead letters hold them"}`,
+    summary:
+      `${title} runs no jobs of ${plural(heldKeys, "key")}, ` +
+      `because ${heldKeys === 1 ? "a dead letter holds it" : "dead letters hold them"}`,
     remedy: resolveRemedy(words),
     sinceMs: seen.since(`queue ${info.id} holds keys`),
   };

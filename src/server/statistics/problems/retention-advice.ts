@@ -1,4 +1,7 @@
-/** Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are younger. */
+/**
+ * Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are
+ * younger.
+ */
 
 import { MIB } from "../../../base/limits.js";
 import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
@@ -10,31 +13,43 @@ export function stopGrowth(topic: string, now: Snapshot): string {
   if (hasTiers(topic, now)) return relyOnStore(topic, now);
   const ofQueue = shortenQueue(topic, now);
   if (ofQueue !== undefined) return ofQueue;
-  if (isOnlyCompacted(topic, now)) return "Retention does not apply to this compacted topic, so delete the keys that nobody needs with tombstones";
+  if (isOnlyCompacted(topic, now))
+    return "Retention does not apply to this compacted topic, so delete the keys that nobody needs with tombstones";
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   const half = Math.max(MIB, partitionBytes / 2);
   const flags =
     segmentBytes <= half
       ? `--retention-size ${sizeFlag(partitionBytes - segmentBytes)}`
       : `--retention-size ${sizeFlag(half)} --segment-size ${sizeFlag(half)}`;
-  return `Keep the topic at its present size with \`quire topic update ${topic} ${flags}\`, which deletes its oldest records even if they are unprocessed`;
+  return (
+    `Keep the topic at its present size with \`quire topic update ${topic} ${flags}\`, ` +
+    "which deletes its oldest records even if they are unprocessed"
+  );
 }
 
-/** Says how a topic frees space. Retention cannot do that for small partitions, because it deletes only whole segments. */
+/**
+ * Says how a topic frees space. Retention cannot do that for small partitions, because it deletes only whole segments.
+ */
 export function freeSpace(topic: string, now: Snapshot): string {
   if (hasTiers(topic, now)) return relyOnStore(topic, now);
   const ofQueue = shortenQueue(topic, now);
   if (ofQueue !== undefined) return ofQueue;
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   return segmentBytes <= partitionBytes / 2 && !isOnlyCompacted(topic, now)
-    ? `If nobody needs the older half of its records, delete it with \`quire topic update ${topic} --retention-size ${sizeFlag(partitionBytes / 2)}\``
+    ? "If nobody needs the older half of its records, " +
+        `delete it with \`quire topic update ${topic} --retention-size ${sizeFlag(partitionBytes / 2)}\``
     : `If nobody needs its records, delete them all with \`quire topic trim ${topic} --before latest\``;
 }
 
 /** Retention does not delete the backlog of an AMQP queue. */
 function shortenQueue(topic: string, { queues }: Snapshot): string | undefined {
-  const queue = queues.find(({ info, waiting }) => info.topic === topic && info.amqp?.ownsTopic === true && waiting > 0)?.info.amqp;
-  return queue && `Consume its AMQP queue, limit that with \`quire amqp policy set\`, or delete its messages with \`${servedQueueCommand("purge", queue)}\``;
+  const queue = queues.find(({ info, waiting }) => info.topic === topic && info.amqp?.ownsTopic === true && waiting > 0)
+    ?.info.amqp;
+  return (
+    queue &&
+    `Consume its AMQP queue, limit that with \`quire amqp policy set\`, ` +
+      `or delete its messages with \`${servedQueueCommand("purge", queue)}\``
+  );
 }
 
 const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(name)?.topic.settings.tiered !== undefined;
@@ -42,19 +57,30 @@ const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(nam
 /** A retention size that fits the disk would delete the whole history in the store. */
 function relyOnStore(topic: string, now: Snapshot): string {
   const { tier, ledBytes = 0 } = now.topics.get(topic) ?? {};
-  if ((tier?.lagBytes ?? 0) > ledBytes / 2) return `Most of its local records wait for their upload, so check the object store with \`quire doctor\``;
+  if ((tier?.lagBytes ?? 0) > ledBytes / 2)
+    return `Most of its local records wait for their upload, so check the object store with \`quire doctor\``;
   const size = sizeFlag(Math.max(MIB, sizesOf(topic, now).partitionBytes / 2));
-  return `Keep its older records only in the object store with \`quire topic update ${topic} --local-retention-size ${size}\``;
+  return (
+    "Keep its older records only in the object store with " +
+    `\`quire topic update ${topic} --local-retention-size ${size}\``
+  );
 }
 
-const isOnlyCompacted = (name: string, { topics }: Snapshot): boolean => !hasRetention(topics.get(name)?.topic.settings ?? {});
+const isOnlyCompacted = (name: string, { topics }: Snapshot): boolean =>
+  !hasRetention(topics.get(name)?.topic.settings ?? {});
 
 /** Returns the average size of a topic's replicas, and the size of its segments. */
-function sizesOf(name: string, { topics }: Snapshot): { readonly partitionBytes: number; readonly segmentBytes: number } {
+function sizesOf(
+  name: string,
+  { topics }: Snapshot,
+): { readonly partitionBytes: number; readonly segmentBytes: number } {
   const state = topics.get(name);
   if (state === undefined) return { partitionBytes: 0, segmentBytes: MIB };
   const { topic, ledBytes, reportedBytes } = state;
-  return { partitionBytes: (ledBytes ?? reportedBytes / topic.replicas) / topic.partitions, segmentBytes: topic.settings.segmentBytes };
+  return {
+    partitionBytes: (ledBytes ?? reportedBytes / topic.replicas) / topic.partitions,
+    segmentBytes: topic.settings.segmentBytes,
+  };
 }
 
 /** Rounds down to two digits, so that the command does not change with every snapshot. */

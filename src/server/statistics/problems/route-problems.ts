@@ -1,13 +1,16 @@
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
 
-/** Finds the bindings, dead-letter routes and schedules that access rules stop. Several brokers may report the same one. */
+/**
+ * Finds the bindings, dead-letter routes and schedules that access rules stop. Several brokers may report the same one.
+ */
 export function* routeProblems({ now, seen }: Findings): Iterable<Problem> {
   for (const text of new Set(now.brokers.flatMap(({ report }) => report?.suspendedRoutes ?? []))) {
     yield {
       kind: "ROUTE_SUSPENDED",
       summary: text.charAt(0).toUpperCase() + text.slice(1),
-      remedy: "Restore the permission with `quire rule`, declare the route again as a user who has it, or delete the route",
+      remedy:
+        "Restore the permission with `quire rule`, declare the route again as a user who has it, or delete the route",
       sinceMs: seen.since(text),
     };
   }

@@ -10,7 +10,10 @@ interface Finding extends Pick<Problem, "kind" | "remedy"> {
   summary(brokers: string, isOne: boolean): string;
 }
 
-/** Finds brokers that are open to their network, and certificates that expire. Brokers usually share settings and expiry, so one problem names all of them. */
+/**
+ * Finds brokers that are open to their network, and certificates that expire. Brokers usually share settings and
+ * expiry, so one problem names all of them.
+ */
 export function* securityProblems({ now, seen }: Findings): Iterable<Problem> {
   const joined = new Map<string, { readonly finding: Finding; readonly nodeIds: number[] }>();
   for (const { info, report } of now.brokers) {
@@ -25,17 +28,28 @@ export function* securityProblems({ now, seen }: Findings): Iterable<Problem> {
     const isOne = others.length === 0;
     const summary = finding.summary(`${isOne ? "broker" : "brokers"} ${nodeIds.join(", ")}`, isOne);
     const sinceMs = Math.min(...nodeIds.map((each) => seen.since(`${finding.kind} at broker ${each}`)));
-    yield { kind: finding.kind, summary, remedy: finding.remedy, sinceMs, ...(isOne && nodeId !== undefined && { nodeId }) };
+    yield {
+      kind: finding.kind,
+      summary,
+      remedy: finding.remedy,
+      sinceMs,
+      ...(isOne && nodeId !== undefined && { nodeId }),
+    };
   }
 }
 
 function* insecure({ lacksTls, lacksLogins }: BrokerReport): Iterable<Finding> {
   if (!lacksTls && !lacksLogins) return;
   const missing = [...(lacksTls ? ["TLS"] : []), ...(lacksLogins ? ["logins"] : [])].join(" or ");
-  const settings = [...(lacksTls ? ["`tls.mode: require` with a certificate"] : []), ...(lacksLogins ? ["`auth.mode: required`"] : [])].join(" and ");
+  const settings = [
+    ...(lacksTls ? ["`tls.mode: require` with a certificate"] : []),
+    ...(lacksLogins ? ["`auth.mode: required`"] : []),
+  ].join(" and ");
   yield {
     kind: "BROKER_INSECURE",
-    summary: (brokers, isOne) => `B${brokers.slice(1)} ${isOne ? "listens beyond loopback and does" : "listen beyond loopback and do"} not require ${missing}`,
+    summary: (brokers, isOne) =>
+      `B${brokers.slice(1)} ${isOne ? "listens beyond loopback and does" : "listen beyond loopback and do"} ` +
+      `not require ${missing}`,
     remedy: `Change to ${settings}, in the steps of docs/security.md`,
   };
 }
@@ -43,15 +57,20 @@ function* insecure({ lacksTls, lacksLogins }: BrokerReport): Iterable<Finding> {
 /** The authority of users is usually that of the brokers, so only the one that expires first is named. */
 function* expiring(certificates: readonly CertificateReport[], nowMs: number): Iterable<Finding> {
   for (const isOwn of [true, false]) {
-    const expiresMs = Math.min(...certificates.filter(({ kind }) => (kind === "broker") === isOwn).map((each) => each.expiresMs));
+    const expiresMs = Math.min(
+      ...certificates.filter(({ kind }) => (kind === "broker") === isOwn).map((each) => each.expiresMs),
+    );
     const leftMs = expiresMs - nowMs;
     if (leftMs > CERTIFICATE_WARNING_MS) continue;
     const day = new Date(expiresMs).toISOString().slice(0, 10);
-    const when = (isOne: boolean): string => (leftMs <= 0 ? `expired on ${day}` : `${isOne ? "expires" : "expire"} on ${day}, in ${formatDuration(leftMs)}`);
+    const when = (isOne: boolean): string =>
+      leftMs <= 0 ? `expired on ${day}` : `${isOne ? "expires" : "expire"} on ${day}, in ${formatDuration(leftMs)}`;
     yield {
       kind: leftMs <= 0 ? "CERTIFICATE_EXPIRED" : "CERTIFICATE_EXPIRING",
       summary: (brokers, isOne) =>
-        isOwn ? `The ${isOne ? "certificate" : "certificates"} of ${brokers} ${when(isOne)}` : `An authority of ${brokers} ${when(true)}`,
+        isOwn
+          ? `The ${isOne ? "certificate" : "certificates"} of ${brokers} ${when(isOne)}`
+          : `An authority of ${brokers} ${when(true)}`,
       remedy: isOwn
         ? "Run `quire certs renew`, and copy the new files to the brokers, which load them without a restart"
         : "Run `quire certs renew --authority`, and copy the new files to all brokers and clients",

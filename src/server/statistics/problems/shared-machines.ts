@@ -5,7 +5,12 @@ import type { Problem } from "./problem.js";
 
 /** Finds partitions that lose several replicas if one machine fails. */
 export function* sharedMachines({ now, seen }: Findings): Iterable<Problem> {
-  const affected = [...now.topics.values(), now.coordinators ?? [], now.kafkaCoordinators ?? [], now.mqttCoordinators ?? []]
+  const affected = [
+    ...now.topics.values(),
+    now.coordinators ?? [],
+    now.kafkaCoordinators ?? [],
+    now.mqttCoordinators ?? [],
+  ]
     .flat()
     .filter(({ crowded }) => crowded > 0);
   const machines = countMachines(now.brokers.map(({ info }) => info).filter(({ state }) => state !== "leaving"));
@@ -14,12 +19,15 @@ export function* sharedMachines({ now, seen }: Findings): Iterable<Problem> {
   const topic = (mendable ?? affected[0])?.topic;
   if (topic === undefined) return;
   const partitions = affected.reduce((sum, { crowded }) => sum + crowded, 0);
-  const names = affected.length === 1 ? `topic ${topic.name}` : `${topic.name} and ${plural(affected.length - 1, "other topic")}`;
+  const names =
+    affected.length === 1 ? `topic ${topic.name}` : `${topic.name} and ${plural(affected.length - 1, "other topic")}`;
   const isOfUser = now.topics.has(topic.name);
   const fewer = isOfUser ? `, or run \`quire topic update ${topic.name} --replicas ${machines}\`` : "";
   yield {
     kind: "REPLICAS_SHARE_MACHINE",
-    summary: `${plural(partitions, "partition")} of ${names} ${partitions === 1 ? "has" : "have"} several replicas on one machine, which fail together`,
+    summary:
+      `${plural(partitions, "partition")} of ${names} ${partitions === 1 ? "has" : "have"} ` +
+      "several replicas on one machine, which fail together",
     remedy: mendable ? "Run `quire cluster rebalance`" : `Add machines until there are ${topic.replicas}${fewer}`,
     sinceMs: seen.since("replicas share a machine"),
     ...(affected.length === 1 && isOfUser && { topic: topic.name }),

@@ -4,7 +4,10 @@ interface Sighting {
   readonly lastMs: number;
 }
 
-/** Remembers since when conditions hold, over successive snapshots. A condition that does not hold in one snapshot begins anew. */
+/**
+ * Remembers since when conditions hold, over successive snapshots. A condition that does not hold in one snapshot
+ * begins anew.
+ */
 export class Sightings {
   readonly #atMs: number;
   readonly #before: ReadonlyMap<string, Sighting>;
@@ -29,8 +32,14 @@ export class Sightings {
     return this.#atMs - sinceMs >= graceMs ? sinceMs : undefined;
   }
 
-  /** Returns the time since which a condition held that has ended less than `holdMs` ago and lasted at least `graceMs`. It can then go on as if it had not ended. */
-  ended(condition: string, { holdMs, graceMs }: { readonly holdMs: number; readonly graceMs: number }): number | undefined {
+  /**
+   * Returns the time since which a condition held that has ended less than `holdMs` ago and lasted at least `graceMs`.
+   * It can then go on as if it had not ended.
+   */
+  ended(
+    condition: string,
+    { holdMs, graceMs }: { readonly holdMs: number; readonly graceMs: number },
+  ): number | undefined {
     const sighting = this.#before.get(condition);
     if (sighting === undefined || Math.abs(this.#atMs - sighting.lastMs) >= holdMs) return undefined;
     this.#all.set(condition, sighting);

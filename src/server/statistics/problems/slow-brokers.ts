@@ -10,7 +10,10 @@ const SLOW_MS = 12_000;
 const HOLD_MS = 10_000;
 /** A broker that starts is busy, because it opens its logs and copies what it has missed. */
 const START_MS = 30_000;
-/** How many times slower than the others a broker must be. A broker that is slow stays so until it is below the second factor. */
+/**
+ * How many times slower than the others a broker must be. A broker that is slow stays so until it is below the second
+ * factor.
+ */
 const FACTOR = { begin: 4, end: 2 } as const;
 
 /** A duration that shows that a broker is slow. */
@@ -22,19 +25,25 @@ interface Sign {
   readonly remedy: string;
 }
 
-/** A late process also stores records late, so its sign comes first. The duration of syncs is no sign of its own, because a few slow syncs are normal. */
+/**
+ * A late process also stores records late, so its sign comes first. The duration of syncs is no sign of its own,
+ * because a few slow syncs are normal.
+ */
 const SIGNS: readonly Sign[] = [
   {
     msMin: 100,
     ms: ({ report }) => report?.eventLoopDelayMs,
     summary: (ms, othersMs) => `its process is up to ${ms} late, and the others up to ${othersMs}`,
-    remedy: "Look for other programs that use the processor or memory of its machine; `quire broker drain` relieves it meanwhile",
+    remedy:
+      "Look for other programs that use the processor or memory of its machine; " +
+      "`quire broker drain` relieves it meanwhile",
   },
   {
     msMin: 100,
     ms: ({ info }, snapshot) => followerDelay(snapshot, info.nodeId),
     summary: (ms, othersMs) => `it takes up to ${ms} to store a record, and the others up to ${othersMs}`,
-    remedy: "Compare its syncs to disk with those of the others: if they are slow too, check its disk, otherwise its network",
+    remedy:
+      "Compare its syncs to disk with those of the others: if they are slow too, check its disk, otherwise its network",
   },
 ];
 
@@ -51,7 +60,9 @@ export function* slowBrokers({ now, seen }: Findings): Iterable<Problem> {
     const sign = signOf(broker, now, seen.wasSeen(condition) ? FACTOR.end : FACTOR.begin);
     const { silentSinceMs } = broker;
     const isSlow = silentSinceMs !== undefined || sign !== undefined;
-    const slowSinceMs = isSlow ? seen.lasting(condition, SLOW_MS) : seen.ended(condition, { holdMs: HOLD_MS, graceMs: SLOW_MS });
+    const slowSinceMs = isSlow
+      ? seen.lasting(condition, SLOW_MS)
+      : seen.ended(condition, { holdMs: HOLD_MS, graceMs: SLOW_MS });
     if (silentSinceMs !== undefined && isSilent(broker, now))
       yield {
         kind: "BROKER_SILENT",
@@ -73,7 +84,11 @@ export function* slowBrokers({ now, seen }: Findings): Iterable<Problem> {
   }
 }
 
-function signOf(broker: BrokerState, snapshot: Snapshot, factor: number): { readonly summary: string; readonly remedy: string } | undefined {
+function signOf(
+  broker: BrokerState,
+  snapshot: Snapshot,
+  factor: number,
+): { readonly summary: string; readonly remedy: string } | undefined {
   if (broker.report === undefined || hasJustStarted(broker.report, snapshot, START_MS)) return undefined;
   for (const { msMin, ms, summary, remedy } of SIGNS) {
     const own = ms(broker, snapshot);
@@ -86,10 +101,13 @@ function signOf(broker: BrokerState, snapshot: Snapshot, factor: number): { read
 }
 
 /**
- * Returns how long the others wait for a broker to store records. A slow broker itself waits long for all others, so the shortest time counts.
+ * Returns how long the others wait for a broker to store records. A slow broker itself waits long for all others, so
+ * the shortest time counts.
  */
 function followerDelay({ brokers }: Snapshot, nodeId: number): number | undefined {
-  const delays = brokers.flatMap(({ report }) => report?.followers.find((follower) => follower.nodeId === nodeId)?.delayMs ?? []);
+  const delays = brokers.flatMap(
+    ({ report }) => report?.followers.find((follower) => follower.nodeId === nodeId)?.delayMs ?? [],
+  );
   return delays.length === 0 ? undefined : Math.min(...delays);
 }
 

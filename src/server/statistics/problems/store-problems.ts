@@ -12,7 +12,12 @@ const FAILED_REQUESTS_MIN = 5;
 /** The time beyond `tiering.uploadAfterMs`. */
 const OVERDUE_MS = 600_000;
 
-export const storeProblems = (findings: Findings): Problem[] => [...damaged(findings), ...missing(findings), ...failing(findings), ...behind(findings)];
+export const storeProblems = (findings: Findings): Problem[] => [
+  ...damaged(findings),
+  ...missing(findings),
+  ...failing(findings),
+  ...behind(findings),
+];
 
 function* damaged({ now, seen }: Findings): Iterable<Problem> {
   const objects = now.brokers.flatMap(({ report }) => report?.store?.damaged ?? []);
@@ -24,7 +29,11 @@ function* damaged({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "STORE_DAMAGED",
       summary: `The object ${key}, with ${offsets} of ${topic}/${partition}, is missing or damaged in the store${more}`,
-      remedy: `A broker that still has the records repairs it; otherwise check that tiering.store names the right store, then restore it from a version or copy of the bucket, or give up all records up to its end with \`quire topic trim ${topic} --partition ${partition} --before ${endOffset}\``,
+      remedy:
+        "A broker that still has the records repairs it; otherwise check that tiering.store names the right store, " +
+        "then restore it from a version or copy of the bucket, " +
+        "or give up all records up to its end with " +
+        `\`quire topic trim ${topic} --partition ${partition} --before ${endOffset}\``,
       sinceMs: seen.since(`topic ${topic} has damaged objects`),
       topic,
     };
@@ -38,7 +47,9 @@ function* missing({ now, seen }: Findings): Iterable<Problem> {
     const { nodeId } = info;
     yield {
       kind: "STORE_MISSING",
-      summary: `Broker ${nodeId} leads partitions of the tiered topic ${led.topic} without an object store, so it neither uploads records nor serves their history`,
+      summary:
+        `Broker ${nodeId} leads partitions of the tiered topic ${led.topic} without an object store, ` +
+        "so it neither uploads records nor serves their history",
       remedy: `Set tiering.store on broker ${nodeId} as on the others, and restart it`,
       sinceMs: seen.since(`broker ${nodeId} has no store`),
       nodeId,
@@ -53,8 +64,13 @@ function failureOf({ info, report }: BrokerState, earlier: Snapshot): string | u
   if (failingMs >= FAILING_MS) return failure;
   const former = earlier.brokers.find((broker) => broker.info.nodeId === info.nodeId)?.report;
   if (!former?.store || former.startedMs !== report.startedMs) return undefined;
-  const [failed, all] = [counts.failedRequests - former.store.counts.failedRequests, counts.requests - former.store.counts.requests];
-  return failed >= FAILED_REQUESTS_MIN && failed === all ? failure || `its last ${plural(failed, "request")} failed` : undefined;
+  const [failed, all] = [
+    counts.failedRequests - former.store.counts.failedRequests,
+    counts.requests - former.store.counts.requests,
+  ];
+  return failed >= FAILED_REQUESTS_MIN && failed === all
+    ? failure || `its last ${plural(failed, "request")} failed`
+    : undefined;
 }
 
 function* failing({ now, earlier, seen }: Findings): Iterable<Problem> {
@@ -64,13 +80,23 @@ function* failing({ now, earlier, seen }: Findings): Iterable<Problem> {
   const names = `${brokers.length === 1 ? "Broker" : "Brokers"} ${brokers.map(({ info }) => info.nodeId).join(", ")}`;
   const sinceMs = seen.since("the store fails");
   if (failureOf(first, earlier) === MOVED_ADVICE) {
-    const summary = "The object store keeps expired objects, because a data folder was copied or a broker has a new address";
-    return yield { kind: "STORE_FAILING", summary, remedy: "In the cluster that shall keep the store, run `quire restore --attach --take-over`", sinceMs };
+    const summary =
+      "The object store keeps expired objects, because a data folder was copied or a broker has a new address";
+    return yield {
+      kind: "STORE_FAILING",
+      summary,
+      remedy: "In the cluster that shall keep the store, run `quire restore --attach --take-over`",
+      sinceMs,
+    };
   }
   yield {
     kind: "STORE_FAILING",
-    summary: `${names} cannot use the object store, so new records stay on the disks and history may be unreadable: ${failureOf(first, earlier)}`,
-    remedy: `Run \`quire doctor\` with the settings of broker ${first.info.nodeId}, and repair the store or its credentials before the disks fill`,
+    summary:
+      `${names} cannot use the object store, so new records stay on the disks and history may be unreadable: ` +
+      `${failureOf(first, earlier)}`,
+    remedy:
+      `Run \`quire doctor\` with the settings of broker ${first.info.nodeId}, ` +
+      "and repair the store or its credentials before the disks fill",
     sinceMs,
   };
 }
@@ -78,14 +104,20 @@ function* failing({ now, earlier, seen }: Findings): Iterable<Problem> {
 function* behind({ now, earlier, seen }: Findings): Iterable<Problem> {
   const late = now.brokers.flatMap((broker) => {
     const { store, topics = [] } = broker.report ?? {};
-    return store && failureOf(broker, earlier) === undefined ? topics.filter(({ tier }) => tier && tier.lagMs >= store.uploadAfterMs + OVERDUE_MS) : [];
+    return store && failureOf(broker, earlier) === undefined
+      ? topics.filter(({ tier }) => tier && tier.lagMs >= store.uploadAfterMs + OVERDUE_MS)
+      : [];
   });
   for (const [topic, reports] of groupBy(late, (report) => report.topic)) {
     const { lagBytes, lagMs } = sumTiers(reports) ?? {};
     yield {
       kind: "STORE_BEHIND",
-      summary: `Topic ${topic} has ${formatBytes(lagBytes)} that have waited up to ${formatDuration(lagMs)} for their upload, and cannot leave the disks`,
-      remedy: "Compare the bandwidth to the store with the topic's traffic, and run `quire transaction list`, because uploads wait for open transactions",
+      summary:
+        `Topic ${topic} has ${formatBytes(lagBytes)} that have waited up to ${formatDuration(lagMs)} ` +
+        "for their upload, and cannot leave the disks",
+      remedy:
+        "Compare the bandwidth to the store with the topic's traffic, and run `quire transaction list`, " +
+        "because uploads wait for open transactions",
       sinceMs: seen.since(`the uploads of topic ${topic} are behind`),
       topic,
     };

@@ -5,10 +5,15 @@ import type { Problem } from "./problem.js";
 
 /** Lag and backlogs end at the first open transaction, so no other number shows this wait. */
 export function* transactionProblems({ now }: Findings): Iterable<Problem> {
-  for (const { topic, partition, transaction, openMs, waitingRecords } of longestByTopic(now.brokers.flatMap(({ report }) => report?.holdUps ?? []))) {
+  for (const { topic, partition, transaction, openMs, waitingRecords } of longestByTopic(
+    now.brokers.flatMap(({ report }) => report?.holdUps ?? []),
+  )) {
     yield {
       kind: "TRANSACTION_BLOCKS_READERS",
-      summary: `Readers of topic ${topic} wait behind the open transaction ${transaction}, which is ${formatDuration(openMs)} old and holds up ${plural(waitingRecords, "record")} in partition ${partition}`,
+      summary:
+        `Readers of topic ${topic} wait behind the open transaction ${transaction}, ` +
+        `which is ${formatDuration(openMs)} old and holds up ${plural(waitingRecords, "record")} ` +
+        `in partition ${partition}`,
       remedy: "Find its program with `quire transaction list`, and abort the transaction if that program hangs",
       sinceMs: now.measuredMs - openMs,
       topic,

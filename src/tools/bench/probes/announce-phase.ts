@@ -10,8 +10,15 @@ export interface AnnouncedPhase<Result = unknown> {
   run: () => Promise<Result>;
 }
 
-/** Runs a phase of a benchmark, and tells subscribers in this process about it. Only the profiler of `npm run bench` subscribes. */
-export function announcePhase<Result>(name: string, run: () => Promise<Result>, processes: ReadonlyMap<number, string> = new Map()): Promise<Result> {
+/**
+ * Runs a phase of a benchmark, and tells subscribers in this process about it. Only the profiler of `npm run bench`
+ * subscribes.
+ */
+export function announcePhase<Result>(
+  name: string,
+  run: () => Promise<Result>,
+  processes: ReadonlyMap<number, string> = new Map(),
+): Promise<Result> {
   const phase: AnnouncedPhase<Result> = { name, processes, run };
   channel(PHASE_CHANNEL).publish(phase);
   return phase.run();

@@ -1,7 +1,14 @@
 import type { Http2Stream } from "node:http2";
 
-/** The diagnostics channels on which `npm run bench` extends a probe. `write` has a `ProbeWrite`, and subscribers of `figures` add `ProbeSteps` to its message. */
-export const PROBE_CHANNELS = { startPhase: "quire:probe:start-phase", write: "quire:probe:write", figures: "quire:probe:figures" } as const;
+/**
+ * The diagnostics channels on which `npm run bench` extends a probe. `write` has a `ProbeWrite`, and subscribers of
+ * `figures` add `ProbeSteps` to its message.
+ */
+export const PROBE_CHANNELS = {
+  startPhase: "quire:probe:start-phase",
+  write: "quire:probe:write",
+  figures: "quire:probe:figures",
+} as const;
 
 export interface ProbeWrite {
   readonly stream: Http2Stream;
@@ -11,7 +18,10 @@ export interface ProbeWrite {
 /** Appended log entries, gRPC messages to other brokers, and bytes allocated on V8's heap. */
 export type ProbeSteps = Readonly<Partial<Record<"entries" | "peerMessages" | "heapBytes", number>>>;
 
-/** A request from a benchmark to the probe in a process. Requests and answers are JSON objects, one per line. Answers arrive in the order of the requests. */
+/**
+ * A request from a benchmark to the probe in a process. Requests and answers are JSON objects, one per line. Answers
+ * arrive in the order of the requests.
+ */
 export type ProbeRequest =
   /** Resets the counts and times of `ProbeFigures` to 0. */
   | { readonly ask: "startPhase" }

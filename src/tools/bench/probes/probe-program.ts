@@ -1,7 +1,8 @@
 /**
- * A probe, which is loaded into a process before its program (`node --import`). It counts file syncs and gRPC messages, measures the delay of the event loop,
- * and creates CPU profiles. The probe wraps functions of Node, so that it works in brokers and clients alike, and brokers need no counters for benchmarks.
- * Syncs by native code, such as LevelDB, are not counted.
+ * A probe, which is loaded into a process before its program (`node --import`). It counts file syncs and gRPC messages,
+ * measures the delay of the event loop, and creates CPU profiles. The probe wraps functions of Node, so that it works
+ * in brokers and clients alike, and brokers need no counters for benchmarks. Syncs by native code, such as LevelDB, are
+ * not counted.
  */
 import { channel } from "node:diagnostics_channel";
 import fs from "node:fs";
@@ -17,7 +18,9 @@ import { isMainThread } from "node:worker_threads";
 import { unreachable } from "../../../base/assert.js";
 import { PROBE_CHANNELS, type ProbeFigures, type ProbeHello, type ProbeRequest } from "./probe-messages.js";
 
-/** The period of the timer that measures the delay of the event loop. It is long enough not to disturb an idle broker. */
+/**
+ * The period of the timer that measures the delay of the event loop. It is long enough not to disturb an idle broker.
+ */
 const LOOP_RESOLUTION_MS = 20;
 const NS_PER_MS = 1e6;
 
@@ -55,8 +58,8 @@ function countSyncedWrites(): void {
 }
 
 /**
- * Counts gRPC messages by wrapping the `write` method of HTTP/2 streams. Only the last `write` of a message has a callback. Node does not export the class
- * of these streams, so this function gets the class from an instance.
+ * Counts gRPC messages by wrapping the `write` method of HTTP/2 streams. Only the last `write` of a message has a
+ * callback. Node does not export the class of these streams, so this function gets the class from an instance.
  */
 function countMessages(): void {
   const session = http2.connect("http://127.0.0.1", { createConnection: () => new PassThrough() });
@@ -165,5 +168,6 @@ function serve(): void {
   });
 }
 
-// A worker thread, such as that of the console, inherits `--import`. Its probe would have the same process id, and replace this one.
+// A worker thread, such as that of the console, inherits `--import`. Its probe would have the same process id, and
+// replace this one.
 if (isMainThread) serve();

@@ -6,7 +6,10 @@ import { packageFile } from "../../../base/package-file.js";
 import { systemClock } from "../../../base/system-ports.js";
 import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
 
-/** A process whose probe does not answer in this time hangs, and is left out of the figures. A busy one may need seconds, and its figures matter most. */
+/**
+ * A process whose probe does not answer in this time hangs, and is left out of the figures. A busy one may need
+ * seconds, and its figures matter most.
+ */
 const ANSWER_TIMEOUT_MS = 60_000;
 
 interface Connection {

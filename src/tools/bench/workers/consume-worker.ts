@@ -4,7 +4,10 @@ import { stampOf } from "./record-values.js";
 import { WorkerCounters } from "./worker-counters.js";
 import type { ConsumeJob } from "./worker-messages.js";
 
-/** After `stop`, a consumer checks at this interval whether more records have arrived. If not, it gives up, and the remaining records count as missing. */
+/**
+ * After `stop`, a consumer checks at this interval whether more records have arrived. If not, it gives up, and the
+ * remaining records count as missing.
+ */
 const SILENCE_MS_MAX = 20_000;
 
 /** Consumes records like a real program: decodes every record and reads its value. */
@@ -24,7 +27,10 @@ export class ConsumeWorker {
     this.#reader = quire.topic(topic, { serializer: bytes }).read({ from, partitions, outOfRange: "earliest" });
   }
 
-  /** Connects a consumer. Resolves when its start offsets are fixed. The consumer reads every record that is sent afterwards, even with `from: "latest"`. */
+  /**
+   * Connects a consumer. Resolves when its start offsets are fixed. The consumer reads every record that is sent
+   * afterwards, even with `from: "latest"`.
+   */
   static async open(job: ConsumeJob): Promise<ConsumeWorker> {
     const worker = new ConsumeWorker(await connect(job.connection), job);
     await worker.#reader.started();
@@ -42,7 +48,8 @@ export class ConsumeWorker {
         if (value === undefined) continue;
         batchBytes += value.length + (record.keyBytes?.length ?? 0);
         const stampMs = stampOf(value);
-        // Not every value has a timestamp. A value from before the start of this consumer is not timed, because it had to wait for the consumer.
+        // Not every value has a timestamp. A value from before the start of this consumer is not timed, because it had
+        // to wait for the consumer.
         if (stampMs >= startMs && stampMs <= nowMs) this.counters.addLatency(stampMs, nowMs);
       }
       this.counters.add(batch.size, batchBytes);

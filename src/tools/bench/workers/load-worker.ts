@@ -4,7 +4,10 @@ import type { Job, LoadCalls, WorkerReport } from "./worker-messages.js";
 import { WorkerProcess } from "./worker-process.js";
 
 const PROGRAM = packageFile("dist/package/worker-program.js");
-/** An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often (`docs/performance.md`). */
+/**
+ * An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often
+ * (`docs/performance.md`).
+ */
 const MEMORY_ARGUMENTS = ["--initial-old-space-size=96"];
 
 /** Starts a process that produces or consumes, and receives its reports. */
@@ -14,7 +17,10 @@ export class LoadWorker {
   readonly #process: WorkerProcess<LoadCalls, WorkerReport>;
   readonly #onReport: (report: WorkerReport) => void;
   readonly #ready: Promise<void>;
-  /** Resolves with the last report when a producer has no more records in flight, or when a consumer has stopped. Undefined until `begin` is called. */
+  /**
+   * Resolves with the last report when a producer has no more records in flight, or when a consumer has stopped.
+   * Undefined until `begin` is called.
+   */
   #done: Promise<WorkerReport> | undefined;
   #last: WorkerReport | undefined;
 
@@ -40,7 +46,11 @@ export class LoadWorker {
     return this.#last;
   }
 
-  /** Resolves when the clients are connected and the start offsets of a consumer are fixed. @throws QuireError if the worker cannot begin */
+  /**
+   * Resolves when the clients are connected and the start offsets of a consumer are fixed.
+   *
+   * @throws QuireError if the worker cannot begin
+   */
   ready(): Promise<void> {
     return this.#ready;
   }
@@ -58,8 +68,8 @@ export class LoadWorker {
   }
 
   /**
-   * Stops a producer immediately, and a consumer when it has read up to the offsets in `ends` or receives no more records. Resolves with the last report, when
-   * no records are in flight.
+   * Stops a producer immediately, and a consumer when it has read up to the offsets in `ends` or receives no more
+   * records. Resolves with the last report, when no records are in flight.
    *
    * @throws QuireError if the worker failed
    */

@@ -4,13 +4,16 @@ import type { RecordValues } from "./record-values.js";
 import type { DueRecords, SendSchedule } from "./send-schedule.js";
 import type { WorkerCounters } from "./worker-counters.js";
 
-/** The highest rate, in records per second, at which a process times every record. At a higher rate, it times only some of them. */
+/**
+ * The highest rate, in records per second, at which a process times every record. At a higher rate, it times only some
+ * of them.
+ */
 const SAMPLES_PER_SECOND = 20_000;
 
 export interface PacedRecords {
   /**
-   * The source of values. Each sender needs its own, because the memory of values is reused: a value may wait for room in the client's buffer while other
-   * senders create theirs.
+   * The source of values. Each sender needs its own, because the memory of values is reused: a value may wait for room
+   * in the client's buffer while other senders create theirs.
    */
   readonly values: RecordValues;
   readonly nextKey: () => Buffer | undefined;
@@ -39,8 +42,9 @@ class Sampler {
 }
 
 /**
- * Sends records at a fixed rate. Records that are due at the same time are sent and counted together. With a promise and a new value for each record, the
- * benchmark itself would take most of the producer's CPU time, and would need more memory the further it fell behind.
+ * Sends records at a fixed rate. Records that are due at the same time are sent and counted together. With a promise
+ * and a new value for each record, the benchmark itself would take most of the producer's CPU time, and would need more
+ * memory the further it fell behind.
  */
 export class PacedSender {
   readonly #topic: Topic<Uint8Array>;
@@ -49,7 +53,10 @@ export class PacedSender {
   readonly #counters: WorkerCounters;
   readonly #stamped: Sampler;
   readonly #timed: Sampler;
-  /** Whether `sendAll` has not taken all values yet, usually because the client's buffer is full. Records that become due in the meantime are sent later. */
+  /**
+   * Whether `sendAll` has not taken all values yet, usually because the client's buffer is full. Records that become
+   * due in the meantime are sent later.
+   */
   #isBlocked = false;
 
   constructor(topic: Topic<Uint8Array>, schedule: SendSchedule, records: PacedRecords, counters: WorkerCounters) {
@@ -63,8 +70,9 @@ export class PacedSender {
   }
 
   /**
-   * Sends the records that are due. The latency of a late record counts from the time at which it was due, so the figures contain the full length of a stall
-   * (no coordinated omission). The returned promises resolve when the records are acknowledged or have failed. They never reject.
+   * Sends the records that are due. The latency of a late record counts from the time at which it was due, so the
+   * figures contain the full length of a stall (no coordinated omission). The returned promises resolve when the
+   * records are acknowledged or have failed. They never reject.
    */
   sendDue(nowMs: number): Promise<void>[] {
     const sending: Promise<void>[] = [];
@@ -92,7 +100,10 @@ export class PacedSender {
     }
   }
 
-  /** Yields the values of records that are due. While the client's buffer is full, the client takes no further values, and `#isBlocked` stays true. */
+  /**
+   * Yields the values of records that are due. While the client's buffer is full, the client takes no further values,
+   * and `#isBlocked` stays true.
+   */
   *#values(atMs: number, records: number): Generator<Uint8Array> {
     this.#isBlocked = true;
     try {

@@ -6,7 +6,9 @@ import { SendSchedule } from "./send-schedule.js";
 import { WorkerCounters } from "./worker-counters.js";
 import type { ProduceJob } from "./worker-messages.js";
 
-/** In a bulk send, about one record in this many bytes is sent separately and timed, but at most every second record. */
+/**
+ * In a bulk send, about one record in this many bytes is sent separately and timed, but at most every second record.
+ */
 const BULK_BYTES_PER_SAMPLE = 20_000;
 /** The number of records after which a bulk send checks whether it has to stop. */
 const STOP_CHECK_RECORDS = 64;
@@ -39,7 +41,10 @@ export class ProduceWorker {
     return new ProduceWorker(job, await Promise.all(Array.from({ length: job.producers }, () => connect(options))));
   }
 
-  /** Sends records until `stop` is called. A bulk send also ends after its first failure. Resolves when all records are acknowledged or have failed. */
+  /**
+   * Sends records until `stop` is called. A bulk send also ends after its first failure. Resolves when all records are
+   * acknowledged or have failed.
+   */
   async run(): Promise<void> {
     const { rate, inFlight, producers } = this.#job;
     const startMs = machineMonotonicMs();
@@ -96,7 +101,12 @@ export class ProduceWorker {
 
   async #sendAtRate(topic: Topic<Uint8Array>, schedule: SendSchedule): Promise<void> {
     const { rate, recordBytes } = this.#job;
-    const records = { values: new RecordValues(recordBytes, this.#events), nextKey: () => this.#nextKey(), bytes: this.#recordBytes, rate };
+    const records = {
+      values: new RecordValues(recordBytes, this.#events),
+      nextKey: () => this.#nextKey(),
+      bytes: this.#recordBytes,
+      rate,
+    };
     const sender = new PacedSender(topic, schedule, records, this.counters);
     await new Promise<void>((resolve) => {
       const timer = systemClock.every(TICK_MS, () => {

@@ -1,7 +1,9 @@
 import { assert } from "../../../base/assert.js";
 import { jsonEvents, seededNumbers } from "./json-events.js";
 
-/** The size of the timestamp with which a value begins. The timestamp is the time at which the record was due or sent. */
+/**
+ * The size of the timestamp with which a value begins. The timestamp is the time at which the record was due or sent.
+ */
 export const STAMP_BYTES = 8;
 const POOL_BYTES = 1024 * 1024;
 /** More than a batch, because compression would find the repetitions. */
@@ -11,13 +13,33 @@ const STAMP_END_MIN = 0x3f;
 const RING_BYTES = 4 * 1024 * 1024;
 const RING_MIN = 64;
 const RING_MAX = 4_096;
-const WORDS = ["order", "customer", "paid", "shipped", "total", "currency", "EUR", "street", "created", "true", "false", "null", "item", "count", "sku"];
+const WORDS = [
+  "order",
+  "customer",
+  "paid",
+  "shipped",
+  "total",
+  "currency",
+  "EUR",
+  "street",
+  "created",
+  "true",
+  "false",
+  "null",
+  "item",
+  "count",
+  "sku",
+];
 
 /** Returns text that looks like JSON and is the same in every run. */
 function textPool(bytes: number): Buffer {
   const pool = Buffer.alloc(bytes);
   const below = seededNumbers();
-  for (let at = 0; at < bytes; ) at += pool.write(`{"${WORDS[below(WORDS.length)]}":"${WORDS[below(WORDS.length)]}","${below(1_000)}":${below(2 ** 31)}}`, at);
+  for (let at = 0; at < bytes; )
+    at += pool.write(
+      `{"${WORDS[below(WORDS.length)]}":"${WORDS[below(WORDS.length)]}","${below(1_000)}":${below(2 ** 31)}}`,
+      at,
+    );
   return pool;
 }
 
@@ -28,7 +50,10 @@ export function jsonPool(recordBytes: number): Buffer {
   return pool;
 }
 
-/** Creates the values of a benchmark's records: pieces of a text, or JSON events. In some values, a timestamp replaces the first bytes. */
+/**
+ * Creates the values of a benchmark's records: pieces of a text, or JSON events. In some values, a timestamp replaces
+ * the first bytes.
+ */
 export class RecordValues {
   readonly #bytes: number;
   readonly #isJson: boolean;
@@ -67,7 +92,9 @@ export class RecordValues {
 
   #fill(value: Buffer, atMs: number): Buffer {
     this.#copies += 1;
-    const from = this.#isJson ? (this.#copies * this.#bytes) % this.#pool.length : (this.#copies * 7_919) % (this.#pool.length - this.#bytes + 1);
+    const from = this.#isJson
+      ? (this.#copies * this.#bytes) % this.#pool.length
+      : (this.#copies * 7_919) % (this.#pool.length - this.#bytes + 1);
     this.#pool.copy(value, 0, from, from + this.#bytes);
     if (atMs > 0 || !this.#isJson) value.writeDoubleLE(atMs, 0);
     return value;
@@ -75,4 +102,5 @@ export class RecordValues {
 }
 
 /** Returns the timestamp of a value; 0 if it has none. */
-export const stampOf = (value: Buffer): number => ((value[STAMP_BYTES - 1] ?? 0) < STAMP_END_MIN ? 0 : value.readDoubleLE(0));
+export const stampOf = (value: Buffer): number =>
+  (value[STAMP_BYTES - 1] ?? 0) < STAMP_END_MIN ? 0 : value.readDoubleLE(0);

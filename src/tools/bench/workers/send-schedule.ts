@@ -3,7 +3,10 @@ export interface DueRecords {
   readonly records: number;
 }
 
-/** The times at which records are due at a fixed rate. They do not depend on the times at which earlier records were sent. */
+/**
+ * The times at which records are due at a fixed rate. They do not depend on the times at which earlier records were
+ * sent.
+ */
 export class SendSchedule {
   readonly #startMs: number;
   readonly #perSecond: number;
@@ -14,7 +17,10 @@ export class SendSchedule {
     this.#perSecond = perSecond;
   }
 
-  /** Yields the records that have become due since the last call. Due times are whole milliseconds after the start, because timers have that resolution. */
+  /**
+   * Yields the records that have become due since the last call. Due times are whole milliseconds after the start,
+   * because timers have that resolution.
+   */
   *takeDue(nowMs: number): Generator<DueRecords> {
     for (let atMs = this.#nextMs; atMs <= nowMs; atMs = this.#nextMs) {
       const before = this.#taken;

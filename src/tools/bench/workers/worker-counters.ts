@@ -48,7 +48,9 @@ export class WorkerCounters {
     this.#latenciesUs = [];
     const atMs = machineMonotonicMs();
     // Includes pauses that have not ended yet.
-    const longestPauseMs = isRequested ? Math.max(this.#longestPauseMs, ...[...this.#acknowledgedMs.values()].map((lastMs) => atMs - lastMs)) : 0;
+    const longestPauseMs = isRequested
+      ? Math.max(this.#longestPauseMs, ...[...this.#acknowledgedMs.values()].map((lastMs) => atMs - lastMs))
+      : 0;
     if (isRequested) this.#longestPauseMs = 0;
     return {
       atMs,

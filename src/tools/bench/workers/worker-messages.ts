@@ -43,10 +43,16 @@ export type Job = ProduceJob | ConsumeJob;
 export interface LoadCalls {
   /** Connects the clients. */
   open(job: Job): Promise<void>;
-  /** Produces or consumes records. Resolves with the last report, when the worker has stopped and no records are in flight. */
+  /**
+   * Produces or consumes records. Resolves with the last report, when the worker has stopped and no records are in
+   * flight.
+   */
   run(): Promise<WorkerReport>;
   report(): WorkerReport;
-  /** Stops a producer immediately, and a consumer when it has read its partitions up to the offsets in `ends` or receives no more records. */
+  /**
+   * Stops a producer immediately, and a consumer when it has read its partitions up to the offsets in `ends` or
+   * receives no more records.
+   */
   stop(ends: Readonly<Record<number, number>>): void;
 }
 
@@ -60,11 +66,14 @@ export interface WorkerReport {
   readonly bytes: number;
   readonly failed: number;
   readonly firstFailure: string | undefined;
-  /** Latencies since the previous report, in microseconds: from the time at which a record was due or sent until it was acknowledged or consumed. */
+  /**
+   * Latencies since the previous report, in microseconds: from the time at which a record was due or sent until it was
+   * acknowledged or consumed.
+   */
   readonly latenciesUs: Uint32Array;
   /**
-   * The longest pause between acknowledgements of a partition. Includes pauses that have not ended yet, but none that ended before the previous call of
-   * `report`. 0 in reports that `report` did not return.
+   * The longest pause between acknowledgements of a partition. Includes pauses that have not ended yet, but none that
+   * ended before the previous call of `report`. 0 in reports that `report` did not return.
    */
   readonly longestPauseMs: number;
 }

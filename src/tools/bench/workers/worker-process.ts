@@ -12,7 +12,13 @@ interface CallMessage<Calls> {
 
 type WorkerMessage =
   | { readonly kind: "result"; readonly id: number; readonly result: unknown }
-  | { readonly kind: "error"; readonly id: number; readonly reason: string; readonly message: string; readonly stack: string | undefined }
+  | {
+      readonly kind: "error";
+      readonly id: number;
+      readonly reason: string;
+      readonly message: string;
+      readonly stack: string | undefined;
+    }
   | { readonly kind: "notice"; readonly notice: unknown };
 
 export interface WorkerProcessOptions<Notice> {
@@ -43,7 +49,14 @@ export class WorkerProcess<Calls extends Functions<Calls>, Notice = never> {
   /** The reason for the end of the process; undefined while it is running. */
   #end: Error | undefined;
 
-  constructor({ name, program, programArguments = [], nodeArguments = [], environment = {}, onNotice }: WorkerProcessOptions<Notice>) {
+  constructor({
+    name,
+    program,
+    programArguments = [],
+    nodeArguments = [],
+    environment = {},
+    onNotice,
+  }: WorkerProcessOptions<Notice>) {
     this.#name = name;
     this.#child = fork(program, programArguments, {
       execArgv: [...nodeArguments],
@@ -54,7 +67,9 @@ export class WorkerProcess<Calls extends Functions<Calls>, Notice = never> {
       stdio: ["ignore", process.stderr.fd, "inherit", "ipc"],
     });
     this.#child.once("error", (error) => this.#ended(error));
-    this.#child.once("exit", (code, signal) => this.#ended(new QuireError("INTERNAL", `${name} ended with ${signal ?? `exit code ${code}`}`)));
+    this.#child.once("exit", (code, signal) =>
+      this.#ended(new QuireError("INTERNAL", `${name} ended with ${signal ?? `exit code ${code}`}`)),
+    );
     this.#child.on("message", (message: WorkerMessage) => {
       if (message.kind === "notice") onNotice?.(message.notice as Notice);
       else this.#settle(message);
@@ -72,11 +87,16 @@ export class WorkerProcess<Calls extends Functions<Calls>, Notice = never> {
    * @throws QuireError the error of the function, or INTERNAL if the process has ended. If the process could not start,
    * the error is that of Node.
    */
-  call<Name extends keyof Calls>(name: Name, ...parameters: Parameters<Calls[Name]>): Promise<Awaited<ReturnType<Calls[Name]>>> {
+  call<Name extends keyof Calls>(
+    name: Name,
+    ...parameters: Parameters<Calls[Name]>
+  ): Promise<Awaited<ReturnType<Calls[Name]>>> {
     if (this.#end !== undefined) return Promise.reject(this.#end);
     this.#calls += 1;
     const id = this.#calls;
-    const result = new Promise<Awaited<ReturnType<Calls[Name]>>>((resolve, reject) => this.#pending.set(id, { resolve, reject }));
+    const result = new Promise<Awaited<ReturnType<Calls[Name]>>>((resolve, reject) =>
+      this.#pending.set(id, { resolve, reject }),
+    );
     this.#child.send({ id, name, parameters });
     return result;
   }
@@ -91,7 +111,9 @@ export class WorkerProcess<Calls extends Functions<Calls>, Notice = never> {
     if (message.kind === "result") pending?.resolve(message.result as never);
     else {
       const { reason, stack } = message;
-      pending?.reject(new QuireError(isReason(reason) ? reason : "INTERNAL", `${this.#name}: ${message.message}`, { cause: stack }));
+      pending?.reject(
+        new QuireError(isReason(reason) ? reason : "INTERNAL", `${this.#name}: ${message.message}`, { cause: stack }),
+      );
     }
   }
 

@@ -1,4 +1,7 @@
-/** The program of a worker process. Producers and consumers do not share a process, because a shared event loop would disturb the measurement. */
+/**
+ * The program of a worker process. Producers and consumers do not share a process, because a shared event loop would
+ * disturb the measurement.
+ */
 import { assert } from "../../../base/assert.js";
 import { systemClock } from "../../../base/system-ports.js";
 import { ConsumeWorker } from "./consume-worker.js";

@@ -14,5 +14,8 @@ export function inlineYaml(value: unknown): string {
 
 function quoted(text: string): string {
   if (text.includes('"') && /^[ -&(-~]*$/.test(text)) return `'${text}'`;
-  return JSON.stringify(text).replace(INVISIBLE, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return JSON.stringify(text).replace(
+    INVISIBLE,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }

@@ -1,10 +1,19 @@
-/** The kinds of values in a cluster file. A shape reads, writes and describes its value, so validation, export and JSON Schema have one source. */
+/**
+ * The kinds of values in a cluster file. A shape reads, writes and describes its value, so validation, export and JSON
+ * Schema have one source.
+ */
 
 import { isUtf8 } from "node:buffer";
 import { shown } from "../../../base/shown.js";
 import { sortedJson } from "../../../base/sorted-json.js";
 import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
-import { durationAmbiguity, numberAmbiguity, parseBytes, parseCount, parseDuration } from "../../../base/text/parse-units.js";
+import {
+  durationAmbiguity,
+  numberAmbiguity,
+  parseBytes,
+  parseCount,
+  parseDuration,
+} from "../../../base/text/parse-units.js";
 import { suggest } from "../../../base/text/suggest.js";
 import { describeBounds, isWithin, type NumberBounds } from "../../../base/topics/number-bounds.js";
 import { LineError, type Problem, type Tree } from "./yaml-tree.js";
@@ -26,7 +35,10 @@ type Values<Of> = { readonly [Name in keyof Of]: ValueOf<Of[Name]> };
 const KIND_WORDS = { list: "a list", map: "a map", empty: "empty" };
 
 function refuse(tree: Tree, name: string, wanted: string): never {
-  throw new LineError(tree.line, `${name} is ${tree.kind === "scalar" ? shown(tree.text) : KIND_WORDS[tree.kind]}; use ${wanted}`);
+  throw new LineError(
+    tree.line,
+    `${name} is ${tree.kind === "scalar" ? shown(tree.text) : KIND_WORDS[tree.kind]}; use ${wanted}`,
+  );
 }
 
 /** Returns undefined after it has added a problem, so that one run reports all of them. */
@@ -43,23 +55,30 @@ export function collecting<Value>(problems: Problem[], read: () => Value): Value
 /** Generators write null for a value that is not set. That may mean "keep it" or "remove it", but rarely the text. */
 function spellingOf(tree: Tree & { kind: "scalar" }, name: string): string {
   if (tree.value !== null) return tree.text;
-  throw new LineError(tree.line, `${name} is null; give a value or leave it out, and put the text ${tree.text} in quotes if you mean that`);
+  throw new LineError(
+    tree.line,
+    `${name} is null; give a value or leave it out, and put the text ${tree.text} in quotes if you mean that`,
+  );
 }
 
 const scalar = <Value>(schema: object, wanted: string, parse: (text: string) => Value | undefined): Shape<Value> => ({
   schema,
-  read: (tree, name) => (tree.kind === "scalar" ? parse(spellingOf(tree, name)) : undefined) ?? refuse(tree, name, wanted),
+  read: (tree, name) =>
+    (tree.kind === "scalar" ? parse(spellingOf(tree, name)) : undefined) ?? refuse(tree, name, wanted),
   write: (value) => value,
 });
 
 /** Keeps the spelling, so `007` and `no` need no quotes. */
-export const text = (description: string): Shape<string> => scalar({ description, type: "string" }, "a text, in quotes if it has signs such as # or {", String);
+export const text = (description: string): Shape<string> =>
+  scalar({ description, type: "string" }, "a text, in quotes if it has signs such as # or {", String);
 
 export const choice = <const Word extends string>(description: string, words: readonly Word[]): Shape<Word> =>
   scalar({ description, enum: words }, `one of ${words.join(", ")}`, (given) => words.find((word) => word === given));
 
 export const flag = (description: string): Shape<boolean> =>
-  scalar({ description, type: "boolean" }, "true or false", (given) => (/^(false|no|off)$/i.test(given) ? false : /^(true|yes|on)$/i.test(given) || undefined));
+  scalar({ description, type: "boolean" }, "true or false", (given) =>
+    /^(false|no|off)$/i.test(given) ? false : /^(true|yes|on)$/i.test(given) || undefined,
+  );
 
 interface Unit {
   readonly noun: string;
@@ -75,10 +94,20 @@ const quantity =
       const withUnit = value === 0 ? undefined : format?.(value);
       return withUnit === undefined || withUnit.endsWith(" B") ? value : withUnit.replace(/[ ,]/g, "");
     };
-    const wanted = bounds.max === Number.MAX_SAFE_INTEGER ? noun : `${noun}: ${describeBounds(bounds, (value) => String(write(value)))}`;
-    const type = format ? { type: ["integer", "string"], pattern: "^[0-9][0-9_,.]* *[A-Za-z]{0,3}$" } : { type: "integer" };
+    const wanted =
+      bounds.max === Number.MAX_SAFE_INTEGER
+        ? noun
+        : `${noun}: ${describeBounds(bounds, (value) => String(write(value)))}`;
+    const type = format
+      ? { type: ["integer", "string"], pattern: "^[0-9][0-9_,.]* *[A-Za-z]{0,3}$" }
+      : { type: "integer" };
     return {
-      schema: { description: `${description} Use ${wanted}.`, ...type, minimum: bounds.zero ? 0 : bounds.min, maximum: bounds.max },
+      schema: {
+        description: `${description} Use ${wanted}.`,
+        ...type,
+        minimum: bounds.zero ? 0 : bounds.min,
+        maximum: bounds.max,
+      },
       read(tree, name) {
         const given = tree.kind === "scalar" ? tree.text : "";
         const [value, doubt] = [parse(given), ambiguity(given)];
@@ -94,13 +123,24 @@ export const count = quantity({
   parse: (given) => (/^-\d+$/.test(given) ? Number(given) : parseCount(given)),
   ambiguity: numberAmbiguity,
 });
-export const size = quantity({ noun: "a size such as 64MiB", parse: parseBytes, ambiguity: numberAmbiguity, format: formatBytes });
-export const duration = quantity({ noun: "a time such as 30s or 7d", parse: parseDuration, ambiguity: durationAmbiguity, format: formatDuration });
+export const size = quantity({
+  noun: "a size such as 64MiB",
+  parse: parseBytes,
+  ambiguity: numberAmbiguity,
+  format: formatBytes,
+});
+export const duration = quantity({
+  noun: "a time such as 30s or 7d",
+  parse: parseDuration,
+  ambiguity: durationAmbiguity,
+  format: formatDuration,
+});
 
 export const itemsOf = (tree: Tree, name: string): readonly Tree[] =>
   tree.kind === "list" ? tree.items : refuse(tree, name, 'a list whose entries begin with "- ", or [] for none');
 
-const fieldsOf = (tree: Tree, name: string): ReadonlyMap<string, Tree> => (tree.kind === "map" ? tree.fields : refuse(tree, name, "the form { name: value }"));
+const fieldsOf = (tree: Tree, name: string): ReadonlyMap<string, Tree> =>
+  tree.kind === "map" ? tree.fields : refuse(tree, name, "the form { name: value }");
 
 export const list = <Item>(description: string, item: Shape<Item>): Shape<readonly Item[]> => ({
   schema: { description, type: "array", items: item.schema },
@@ -112,10 +152,16 @@ export const list = <Item>(description: string, item: Shape<Item>): Shape<readon
 export function unknownName(name: string, tree: Tree, known: readonly string[]): Problem {
   const longer = known.filter((each) => each.toLowerCase().includes(name.toLowerCase())).slice(0, 2);
   const meant = longer.join(" or ") || suggest(name, known);
-  return { line: tree.line, text: `${shown(name)} is not known here; ${meant ? `did you mean ${meant}?` : `use ${known.join(", ")}`}` };
+  return {
+    line: tree.line,
+    text: `${shown(name)} is not known here; ${meant ? `did you mean ${meant}?` : `use ${known.join(", ")}`}`,
+  };
 }
 
-export function record<Needed extends Fields, Optional extends Fields>(needed: Needed, optional: Optional): Shape<Values<Needed> & Partial<Values<Optional>>> {
+export function record<Needed extends Fields, Optional extends Fields>(
+  needed: Needed,
+  optional: Optional,
+): Shape<Values<Needed> & Partial<Values<Optional>>> {
   const fields: Fields = { ...needed, ...optional };
   const shapes = new Map(Object.entries(fields));
   const required = Object.keys(needed);
@@ -126,7 +172,8 @@ export function record<Needed extends Fields, Optional extends Fields>(needed: N
     read(tree, owner, problems) {
       const given = fieldsOf(tree, owner);
       const values: Record<string, unknown> = {};
-      for (const name of required) if (!given.has(name)) problems.push({ line: tree.line, text: `${owner} has no ${name}; add it` });
+      for (const name of required)
+        if (!given.has(name)) problems.push({ line: tree.line, text: `${owner} has no ${name}; add it` });
       for (const [name, child] of given) {
         const shape = shapes.get(name);
         if (shape === undefined) problems.push(unknownName(name, child, [...shapes.keys()]));
@@ -134,14 +181,20 @@ export function record<Needed extends Fields, Optional extends Fields>(needed: N
       }
       return values as Values<Needed> & Partial<Values<Optional>>;
     },
-    write: (values) => Object.fromEntries([...shapes].flatMap(([name, shape]) => (values[name] === undefined ? [] : [[name, shape.write(values[name])]]))),
+    write: (values) =>
+      Object.fromEntries(
+        [...shapes].flatMap(([name, shape]) => (values[name] === undefined ? [] : [[name, shape.write(values[name])]])),
+      ),
   };
 }
 
 /** A map with any names. */
 export const table = <Value>(description: string, item: Shape<Value>): Shape<Readonly<Record<string, Value>>> => ({
   schema: { description, type: "object", additionalProperties: item.schema },
-  read: (tree, owner, problems) => Object.fromEntries([...fieldsOf(tree, owner)].map(([name, child]) => [name, item.read(child, shown(name), problems)])),
+  read: (tree, owner, problems) =>
+    Object.fromEntries(
+      [...fieldsOf(tree, owner)].map(([name, child]) => [name, item.read(child, shown(name), problems)]),
+    ),
   write: (values) => JSON.parse(sortedJson(values)),
 });
 
@@ -149,7 +202,8 @@ export const anyJson: Shape<unknown> = { schema: {}, read: jsonOf, write: (value
 
 function jsonOf(tree: Tree, name: string): unknown {
   if (tree.kind === "list") return tree.items.map((item) => jsonOf(item, name));
-  if (tree.kind === "map") return Object.fromEntries([...tree.fields].map(([key, child]) => [key, jsonOf(child, shown(key))]));
+  if (tree.kind === "map")
+    return Object.fromEntries([...tree.fields].map(([key, child]) => [key, jsonOf(child, shown(key))]));
   if (tree.kind === "empty") return refuse(tree, name, 'a value, or "" for an empty text');
   // Nothing tells here whether 007 or 10.000 is meant as YAML reads it.
   return typeof tree.value === "number" && String(tree.value) !== tree.text
@@ -158,13 +212,21 @@ function jsonOf(tree: Tree, name: string): unknown {
 }
 
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
-const binary = record({ base64: scalar({ type: "string", pattern: BASE64.source }, "base64", (given) => (BASE64.test(given) ? given : undefined)) }, {});
+const binary = record(
+  {
+    base64: scalar({ type: "string", pattern: BASE64.source }, "base64", (given) =>
+      BASE64.test(given) ? given : undefined,
+    ),
+  },
+  {},
+);
 
 export const content = (description: string): Shape<Uint8Array> => ({
   schema: { description, anyOf: [{ type: "string" }, binary.schema] },
   read(tree, name, problems) {
     if (tree.kind === "scalar") return Buffer.from(spellingOf(tree, name));
-    if (tree.kind === "map" && tree.fields.has("base64")) return Buffer.from(binary.read(tree, name, problems).base64 ?? "", "base64");
+    if (tree.kind === "map" && tree.fields.has("base64"))
+      return Buffer.from(binary.read(tree, name, problems).base64 ?? "", "base64");
     return refuse(tree, name, `a text, JSON in quotes such as '{"id":1}', or { base64: AAEC }`);
   },
   write: (bytes) => (isUtf8(bytes) ? Buffer.from(bytes).toString() : { base64: Buffer.from(bytes).toString("base64") }),
@@ -178,13 +240,21 @@ export interface Difference {
 }
 
 /** Compares only the settings that `wanted` has. */
-export function differencesOf(shape: Shape<unknown>, { wanted, found }: Record<"wanted" | "found", unknown>, setting = ""): Difference[] {
+export function differencesOf(
+  shape: Shape<unknown>,
+  { wanted, found }: Record<"wanted" | "found", unknown>,
+  setting = "",
+): Difference[] {
   if (wanted === undefined) return [];
   if (shape.fields === undefined) {
     const [before, after] = [found === undefined ? undefined : shape.write(found), shape.write(wanted)];
     return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ setting, before, after }];
   }
   return Object.entries(shape.fields).flatMap(([name, field]) =>
-    differencesOf(field, { wanted: Object(wanted)[name], found: Object(found)[name] }, setting === "" ? name : `${setting}.${name}`),
+    differencesOf(
+      field,
+      { wanted: Object(wanted)[name], found: Object(found)[name] },
+      setting === "" ? name : `${setting}.${name}`,
+    ),
   );
 }

@@ -2,8 +2,8 @@ import { QuireError } from "../../../base/errors.js";
 import type { Quire, TopicDescription } from "../../../client/index.js";
 
 /**
- * Refuses to raise W or R above the connected replicas of a partition. The partition would lose its leader, and without a leader neither a lower quorum nor a
- * move takes effect. Brokers accept such a change, because release 0.1.0 did.
+ * Refuses to raise W or R above the connected replicas of a partition. The partition would lose its leader, and without
+ * a leader neither a lower quorum nor a move takes effect. Brokers accept such a change, because release 0.1.0 did.
  *
  * @throws QuireError NOT_ENOUGH_BROKERS
  */
@@ -12,7 +12,10 @@ export async function checkHigherQuorums(
   topic: TopicDescription,
   { writeQuorum = 0, readQuorum = 0 }: Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum">>,
 ): Promise<void> {
-  const needed = Math.max(writeQuorum > topic.writeQuorum ? writeQuorum : 0, readQuorum > topic.readQuorum ? readQuorum : 0);
+  const needed = Math.max(
+    writeQuorum > topic.writeQuorum ? writeQuorum : 0,
+    readQuorum > topic.readQuorum ? readQuorum : 0,
+  );
   // The brokers explain a quorum above N.
   if (needed === 0 || needed > topic.replicas) return;
   const { brokers } = await quire.cluster();
@@ -21,7 +24,8 @@ export async function checkHigherQuorums(
     if (down[0] === undefined || replicas.length - down.length >= needed) continue;
     throw new QuireError(
       "NOT_ENOUGH_BROKERS",
-      `a quorum of ${needed} would stop ${topic.name}/${partition}, because broker ${down[0].nodeId} is not connected; start or replace that broker first`,
+      `a quorum of ${needed} would stop ${topic.name}/${partition}, ` +
+        `because broker ${down[0].nodeId} is not connected; start or replace that broker first`,
     );
   }
 }

@@ -3,7 +3,10 @@ import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
 import type { TopicDescription, TopicSettings } from "../../../client/index.js";
 
 /** Returns a sentence for each way in which a change of settings removes records that the topic has kept so far. */
-export function newRemovals({ name, settings: before }: Pick<TopicDescription, "name" | "settings">, change: TopicSettings): string[] {
+export function newRemovals(
+  { name, settings: before }: Pick<TopicDescription, "name" | "settings">,
+  change: TopicSettings,
+): string[] {
   const after = { ...before, ...change };
   return [...byRetention(name, before, after), ...byCompaction(name, before, after)];
 }
@@ -14,15 +17,22 @@ function byRetention(name: string, before: TopicSettings, after: TopicSettings):
   const which = hasRetention(before) ? "even if consumers have not processed them" : "even the latest record of a key";
   const removals: string[] = [];
   if (isLower("retentionMs")) {
-    removals.push(`This permanently deletes the records of topic ${name} that are older than ${formatDuration(limitOf(after, "retentionMs"))}, ${which}.`);
+    removals.push(
+      `This permanently deletes the records of topic ${name} that are older ` +
+        `than ${formatDuration(limitOf(after, "retentionMs"))}, ${which}.`,
+    );
   }
   if (isLower("retentionBytes")) {
     const size = formatBytes(limitOf(after, "retentionBytes"));
-    removals.push(`This permanently deletes the oldest records of topic ${name} in each partition that is larger than ${size}, ${which}.`);
+    removals.push(
+      `This permanently deletes the oldest records of topic ${name} ` +
+        `in each partition that is larger than ${size}, ${which}.`,
+    );
   }
   if (removals.length > 0 && before.tiered !== undefined) {
     removals.push(
-      "The limit counts both tiers, and deletes the history in the object store too. To free only the disks, use --local-retention or --local-retention-size.",
+      "The limit counts both tiers, and deletes the history in the object store too. " +
+        "To free only the disks, use --local-retention or --local-retention-size.",
     );
   }
   return removals;
@@ -39,11 +49,17 @@ function byCompaction(name: string, before: TopicSettings, after: TopicSettings)
   if (former === undefined) return [`${replaced}.`];
   const removals: string[] = [];
   if (next.compactionLagMs < former.compactionLagMs) {
-    removals.push(`${replaced}, after ${formatDuration(next.compactionLagMs)} instead of ${formatDuration(former.compactionLagMs)}.`);
+    removals.push(
+      `${replaced}, ` +
+        `after ${formatDuration(next.compactionLagMs)} instead of ${formatDuration(former.compactionLagMs)}.`,
+    );
   }
   if (next.tombstoneRetentionMs < former.tombstoneRetentionMs) {
     const time = formatDuration(next.tombstoneRetentionMs);
-    removals.push(`This permanently removes the tombstones of topic ${name} after ${time}. A reader that is further behind misses that keys were deleted.`);
+    removals.push(
+      `This permanently removes the tombstones of topic ${name} after ${time}. ` +
+        "A reader that is further behind misses that keys were deleted.",
+    );
   }
   return removals;
 }

@@ -3,15 +3,26 @@ import { formatDuration } from "../../../base/text/exact-units.js";
 import type { QueueOptions, QueueSummary } from "../../../client/index.js";
 
 /** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
-export function queueLosses(before: QueueSummary, { onExpiry, abandonAfterMs = 0, filter, keepFinished }: QueueOptions): string[] {
+export function queueLosses(
+  before: QueueSummary,
+  { onExpiry, abandonAfterMs = 0, filter, keepFinished }: QueueOptions,
+): string[] {
   const losses: string[] = [];
   const discards = `This permanently discards the jobs of queue group ${before.group}`;
-  if (onExpiry === "discard" && before.onExpiry !== "discard") losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
+  if (onExpiry === "discard" && before.onExpiry !== "discard")
+    losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
   if (abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs ?? Number.POSITIVE_INFINITY))
-    losses.push(`${discards} that are past the topic's retention, once the group has had no worker for ${formatDuration(abandonAfterMs)}.`);
-  if (filter != null && !isSameFilter(filter, before.filter)) losses.push(`${discards} that have not begun and do not match: ${describeFilter(filter)}.`);
+    losses.push(
+      `${discards} that are past the topic's retention, ` +
+        `once the group has had no worker for ${formatDuration(abandonAfterMs)}.`,
+    );
+  if (filter != null && !isSameFilter(filter, before.filter))
+    losses.push(`${discards} that have not begun and do not match: ${describeFilter(filter)}.`);
   const kept = before.keepFinished;
-  if (kept !== undefined && ((keepFinished?.ms ?? kept.ms) < kept.ms || (keepFinished?.bytes ?? kept.bytes) < kept.bytes))
+  if (
+    kept !== undefined &&
+    ((keepFinished?.ms ?? kept.ms) < kept.ms || (keepFinished?.bytes ?? kept.bytes) < kept.bytes)
+  )
     losses.push(`This permanently discards the results of queue group ${before.group} beyond the new limit.`);
   return losses;
 }

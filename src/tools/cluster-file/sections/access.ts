@@ -10,13 +10,27 @@ import { plaintextError } from "../../../client/options/security-options.js";
 import { unicodeText } from "../../../server/config/read-file.js";
 import { readSmallFile } from "../../../server/config/yaml-file.js";
 import { inlineYaml } from "../format/inline-yaml.js";
-import { choice, count, differencesOf, flag, list, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
+import {
+  choice,
+  count,
+  differencesOf,
+  flag,
+  list,
+  record,
+  type Shape,
+  size,
+  text,
+  type ValueOf,
+} from "../format/shapes.js";
 import { may, type Planning, refuseSetting, type Section } from "./section.js";
 
 const needs = [may("alter", "cluster")];
 const common = { featureLevel: SECURITY_LEVEL, toSeeAll: [may("describe", "cluster")] };
 
-const roleList: Shape<readonly string[]> = { ...list("All roles of the user.", text("The name of a role.")), write: (names) => [...new Set(names)].sort() };
+const roleList: Shape<readonly string[]> = {
+  ...list("All roles of the user.", text("The name of a role.")),
+  write: (names) => [...new Set(names)].sort(),
+};
 const userShape = record(
   { name: text("The name of the user.") },
   {
@@ -36,12 +50,17 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
   check({ name, roles = [], passwordEnv, passwordFile }) {
     storedName(name, "name");
     rolesField(roles, "roles");
-    if (passwordEnv !== undefined && passwordFile !== undefined) refuseSetting("passwordFile", "excludes passwordEnv; keep one of them");
+    if (passwordEnv !== undefined && passwordFile !== undefined)
+      refuseSetting("passwordFile", "excludes passwordEnv; keep one of them");
   },
   list: ({ quire }) => quire.security.users(),
   compare: ({ found, differences }, { environment }) =>
     differences.flatMap((each) =>
-      each.setting === "roles" ? each : found.hasPassword || !environment ? [] : { setting: "password", before: undefined, after: "set" },
+      each.setting === "roles"
+        ? each
+        : found.hasPassword || !environment
+          ? []
+          : { setting: "password", before: undefined, after: "set" },
     ),
   set({ wanted, found }, planning) {
     const { name, roles } = wanted;
@@ -54,7 +73,11 @@ export const users: Section<User, User & { readonly hasPassword: boolean }> = {
         if (found?.hasPassword !== true) password = passwordOf(wanted, planning);
         if (password !== undefined && !planning.quire.security.maySendSecrets) throw plaintextError("the password");
       },
-      run: () => planning.quire.security[found ? "updateUser" : "createUser"](name, { ...ifGiven("roles", roles), ...ifGiven("password", password) }),
+      run: () =>
+        planning.quire.security[found ? "updateUser" : "createUser"](name, {
+          ...ifGiven("roles", roles),
+          ...ifGiven("password", password),
+        }),
     };
   },
   remove: ({ name }, { quire }) => ({ needs, run: () => quire.security.deleteUser(name) }),
@@ -70,15 +93,21 @@ function passwordOf({ passwordEnv, passwordFile }: User, { environment, folder }
     try {
       password = unicodeText(readSmallFile(resolve(folder, passwordFile)));
     } catch (thrown) {
-      refuseSetting("passwordFile", `cannot be read (${(thrown as NodeJS.ErrnoException).code ?? "no short text"}); a relative path begins at ${folder}`);
+      refuseSetting(
+        "passwordFile",
+        `cannot be read (${(thrown as NodeJS.ErrnoException).code ?? "no short text"}); ` +
+          `a relative path begins at ${folder}`,
+      );
     }
   }
-  if (typeof password !== "string") refuseSetting("passwordEnv", "names a variable that is not set; export it, and write its name without $");
+  if (typeof password !== "string")
+    refuseSetting("passwordEnv", "names a variable that is not set; export it, and write its name without $");
   return passwordField(password.replace(/[\r\n]+$/, ""), "the password");
 }
 
 /** Rules and quotas are deleted with their user, but may also name one that is not stored. */
-const storedUser = (name: string, planning: Planning): string[] => [users.label({ name })].filter((label) => planning.found(users).has(label));
+const storedUser = (name: string, planning: Planning): string[] =>
+  [users.label({ name })].filter((label) => planning.found(users).has(label));
 
 const ruleShape = record(
   {
@@ -86,7 +115,10 @@ const ruleShape = record(
     operation: choice("The operation that the rule allows or denies.", [...OPERATIONS, "all"]),
     resource: choice("The kind of resource. group includes queue groups, and queue is an AMQP queue.", RESOURCES),
   },
-  { name: text("The name of the resource. A final * matches any rest. The cluster has no name."), deny: flag("Whether the rule denies. Default: false.") },
+  {
+    name: text("The name of the resource. A final * matches any rest. The cluster has no name."),
+    deny: flag("Whether the rule denies. Default: false."),
+  },
 );
 type Rule = ValueOf<typeof ruleShape>;
 const wholeRule = (rule: Rule): AccessRule => ({ name: "", deny: false, ...rule });
@@ -101,8 +133,13 @@ export const rules: Section<Rule> = {
     `rule ${principal} ${deny ? "deny" : "allow"} ${operation} on ${resource}${name ? ` ${name}` : ""}`,
   check: (rule) => void ruleField(wholeRule(rule), "rule"),
   list: async ({ quire }) =>
-    (await quire.security.rules()).map(({ name, deny, ...rule }) => ({ ...rule, ...(name !== "" && { name }), ...(deny && { deny }) })),
-  uses: ({ principal }, planning) => (principal.startsWith("user:") ? storedUser(principal.slice("user:".length), planning) : []),
+    (await quire.security.rules()).map(({ name, deny, ...rule }) => ({
+      ...rule,
+      ...(name !== "" && { name }),
+      ...(deny && { deny }),
+    })),
+  uses: ({ principal }, planning) =>
+    principal.startsWith("user:") ? storedUser(principal.slice("user:".length), planning) : [],
   compare: () => [],
   // A denial is in force whenever the rule that it restricts is.
   rank: ({ deny }) => (deny ? 0 : 1),
@@ -113,7 +150,10 @@ export const rules: Section<Rule> = {
   remove: (rule, { quire }) => ({ needs, run: () => quire.security.changeRules({ remove: [rule] }) }),
 };
 
-/** Whether the caller would lose the right to repeat or undo the changes, after any of them. `prunesRules` says whether unlisted rules are deleted. */
+/**
+ * Whether the caller would lose the right to repeat or undo the changes, after any of them. `prunesRules` says whether
+ * unlisted rules are deleted.
+ */
 export function locksCallerOut(planning: Planning, prunesRules: boolean): boolean {
   const { caller } = planning;
   const rights = [...needs, ...common.toSeeAll];
@@ -126,7 +166,11 @@ export function locksCallerOut(planning: Planning, prunesRules: boolean): boolea
     const own = all.filter(({ principal }) => principals.includes(principal)).map(wholeRule);
     return rights.every((right) => allows(own, right));
   };
-  return !(hasRights(caller.roles, both) && hasRights(newRoles, both) && hasRights(newRoles, prunesRules ? wanted : both));
+  return !(
+    hasRights(caller.roles, both) &&
+    hasRights(newRoles, both) &&
+    hasRights(newRoles, prunesRules ? wanted : both)
+  );
 }
 
 const quotaShape = record(
@@ -153,9 +197,13 @@ export const quotas: Section<ValueOf<typeof quotaShape>> = {
   shape: quotaShape,
   ...common,
   refersTo: [users],
-  label: ({ user, clientId }) => `quota of${user ? ` user ${inlineYaml(user)}` : ""}${clientId ? ` client ${inlineYaml(clientId)}` : ""}`,
+  label: ({ user, clientId }) =>
+    `quota of${user ? ` user ${inlineYaml(user)}` : ""}${clientId ? ` client ${inlineYaml(clientId)}` : ""}`,
   check: (quota) => void quotaField({ ...NO_QUOTA, ...quota }, "quota"),
-  list: async ({ quire }) => (await quire.security.quotas()).map((quota) => Object.fromEntries(Object.entries(quota).filter(([, value]) => value !== ""))),
+  list: async ({ quire }) =>
+    (await quire.security.quotas()).map((quota) =>
+      Object.fromEntries(Object.entries(quota).filter(([, value]) => value !== "")),
+    ),
   uses: ({ user = "" }, planning) => storedUser(user, planning),
   compare: ({ wanted, found }) => differencesOf(quotaShape, { wanted, found: { ...NO_QUOTA, ...found } }),
   set({ wanted, found }, { quire }) {

@@ -1,7 +1,13 @@
 import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
 import { type Filter, normalFilter } from "../../../base/filters/filter.js";
 import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.js";
-import { QUEUE_NUMBERS as bounds, changesKeeping, checkQueueSettings, defaultQueueSettings, hasTenantLimits } from "../../../base/queues/queue-settings.js";
+import {
+  QUEUE_NUMBERS as bounds,
+  changesKeeping,
+  checkQueueSettings,
+  defaultQueueSettings,
+  hasTenantLimits,
+} from "../../../base/queues/queue-settings.js";
 import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
@@ -26,11 +32,17 @@ const filterFields = {
   where: text("A condition on headers in SQL."),
 };
 /** A filter is replaced as a whole, and `{}` removes it. */
-const filter: Shape<Filter> = { ...record({}, filterFields), fields: undefined, write: (value) => normalFilter(value) ?? {} };
+const filter: Shape<Filter> = {
+  ...record({}, filterFields),
+  fields: undefined,
+  write: (value) => normalFilter(value) ?? {},
+};
 
 const shape = record({ name: text("The name of the group."), topic: text("The topic of its jobs.") }, {
   from: choice("The first job of a new group. An existing group keeps its position.", ["earliest", "latest"]),
-  shareGroup: flag("Whether a new group is a Kafka share group, which Kafka clients can delete. An existing group keeps its kind."),
+  shareGroup: flag(
+    "Whether a new group is a Kafka share group, which Kafka clients can delete. An existing group keeps its kind.",
+  ),
   order: choice("Whether the jobs of a key run one after another. It cannot change.", ["none", "key"]),
   afterDeadLetter: choice("Whether the later jobs of a key pass a dead letter, or wait.", ["pass", "hold"]),
   retries: record(
@@ -47,7 +59,10 @@ const shape = record({ name: text("The name of the group."), topic: text("The to
   limits: limitsOf("the group"),
   tenantLimits: limitsOf("each tenant"),
   strict: flag("Whether a job is sent only after its lease is committed."),
-  abandonAfterMs: duration("How long jobs may wait without a worker before retention discards them. 0: forever.", bounds.abandonAfterMs),
+  abandonAfterMs: duration(
+    "How long jobs may wait without a worker before retention discards them. 0: forever.",
+    bounds.abandonAfterMs,
+  ),
   keepFinished: record(
     {},
     {
@@ -60,7 +75,8 @@ const shape = record({ name: text("The name of the group."), topic: text("The to
 type Entry = ValueOf<typeof shape>;
 type Found = Entry & { readonly summary: QueueSummary; readonly isInternal: boolean };
 
-const consumerGroups = async (quire: Quire): Promise<Set<string>> => new Set((await quire.groups().list()).map(({ name }) => name));
+const consumerGroups = async (quire: Quire): Promise<Set<string>> =>
+  new Set((await quire.groups().list()).map(({ name }) => name));
 
 export const queueGroups: Section<Entry, Found> = {
   key: "queueGroups",
@@ -79,7 +95,9 @@ export const queueGroups: Section<Entry, Found> = {
     const groups = await cluster.quire.queues();
     // An AMQP queue creates its group, unless it is attached to an existing one.
     const serving = groups.some(({ amqpQueue }) => amqpQueue) ? cluster.sections : [];
-    const attached = new Set((await Promise.all(serving.map((section) => section.attachedGroups?.(cluster) ?? []))).flat());
+    const attached = new Set(
+      (await Promise.all(serving.map((section) => section.attachedGroups?.(cluster) ?? []))).flat(),
+    );
     return groups.map((summary) => ({
       ...{ tenantLimits: { concurrency: 0, rate: 0 }, abandonAfterMs: 0, keepFinished: { ms: 0 }, filter: {} },
       ...summary,
@@ -87,24 +105,38 @@ export const queueGroups: Section<Entry, Found> = {
       retries: { ...summary.retries, lostLeases: Math.max(summary.retries.lostLeases, bounds.lostLeasesMax.min) },
       name: summary.group,
       summary,
-      isInternal: summary.amqpQueue !== undefined && !attached.has(queueGroups.label({ name: summary.group, topic: summary.topic })),
+      isInternal:
+        summary.amqpQueue !== undefined &&
+        !attached.has(queueGroups.label({ name: summary.group, topic: summary.topic })),
     }));
   },
   isInternal: ({ isInternal }) => isInternal,
   uses: ({ topic }) => [topicLabel(topic)],
-  keeps: ({ topic, name, deadLetterTopic = defaultQueueSettings(topic, name).deadLetterTopic }) => [topicLabel(deadLetterTopic)],
+  keeps: ({ topic, name, deadLetterTopic = defaultQueueSettings(topic, name).deadLetterTopic }) => [
+    topicLabel(deadLetterTopic),
+  ],
   // The cluster does not report `from`, or the details of a feature that is off.
-  compare: ({ differences }) => differences.filter(({ before, setting }) => before !== undefined && setting !== "shareGroup"),
+  compare: ({ differences }) =>
+    differences.filter(({ before, setting }) => before !== undefined && setting !== "shareGroup"),
   async set({ wanted, found }, planning) {
     const { name, topic, from = "earliest", deadLetterTopic } = wanted;
     checkChange(wanted, found, planning.featureLevel);
     const [queue, options] = [planning.quire.topic(topic).queue(name), optionsOf(wanted)];
-    const needs = [may("describe", "topic", topic), may("describe", "group", name), may(found ? "alter" : "read", "group", name)];
-    if (deadLetterTopic !== undefined && deadLetterTopic !== (found ?? defaultQueueSettings(topic, name)).deadLetterTopic) {
+    const needs = [
+      may("describe", "topic", topic),
+      may("describe", "group", name),
+      may(found ? "alter" : "read", "group", name),
+    ];
+    if (
+      deadLetterTopic !== undefined &&
+      deadLetterTopic !== (found ?? defaultQueueSettings(topic, name)).deadLetterTopic
+    ) {
       needs.push(may("read", "topic", topic), may("write", "topic", deadLetterTopic));
     }
-    if (found !== undefined) return { needs, losses: queueLosses(found.summary, options), run: () => queue.update(options) };
-    if ((await planning.once(consumerGroups)).has(name)) refuseSetting("name", "belongs to a consumer group; choose another name, or delete that group");
+    if (found !== undefined)
+      return { needs, losses: queueLosses(found.summary, options), run: () => queue.update(options) };
+    if ((await planning.once(consumerGroups)).has(name))
+      refuseSetting("name", "belongs to a consumer group; choose another name, or delete that group");
     // Any other topic comes with an AMQP queue.
     const isLate = ![planning.wanted(topics), planning.found(topics)].some((known) => known.has(topicLabel(topic)));
     const created = {
@@ -117,7 +149,10 @@ export const queueGroups: Section<Entry, Found> = {
     const run = async () => (await planning.quire.backupCalls()).configureQueue(created).catch(rethrowWithOptionName);
     return { needs: [...needs, may("read", "topic", topic)], isLate, run };
   },
-  remove: ({ name, topic }, { quire }) => ({ needs: [may("delete", "group", name)], run: () => quire.topic(topic).queue(name).delete() }),
+  remove: ({ name, topic }, { quire }) => ({
+    needs: [may("delete", "group", name)],
+    run: () => quire.topic(topic).queue(name).delete(),
+  }),
 };
 
 const optionsOf = ({ name: _name, topic: _topic, from: _from, shareGroup: _kind, ...options }: Entry): QueueOptions =>
@@ -125,14 +160,21 @@ const optionsOf = ({ name: _name, topic: _topic, from: _from, shareGroup: _kind,
 
 function checkChange(wanted: Entry, found: Found | undefined, featureLevel: number): void {
   const { name, topic, order = found?.order } = wanted;
-  if (found !== undefined && order !== found.order) refuseSetting("order", `is ${found.order} in the cluster, and cannot change; use a new group`);
+  if (found !== undefined && order !== found.order)
+    refuseSetting("order", `is ${found.order} in the cluster, and cannot change; use a new group`);
   checkQueueGroupNameAtLevel(name, featureLevel);
   const change = settingsOf(optionsOf(wanted));
-  if (featureLevel < JOB_FEATURES_LEVEL && (changesKeeping(change) || hasTenantLimits(change) || normalFilter(change.filter) || change.abandonAfterMs)) {
+  if (
+    featureLevel < JOB_FEATURES_LEVEL &&
+    (changesKeeping(change) || hasTenantLimits(change) || normalFilter(change.filter) || change.abandonAfterMs)
+  ) {
     throw jobFeaturesNotEnabled(featureLevel, "keepFinished, tenantLimits, abandonAfterMs and filter");
   }
   try {
-    checkQueueSettings({ ...defaultQueueSettings(topic, name), ...(found && settingsOf(optionsOf(found))), ...change }, topic);
+    checkQueueSettings(
+      { ...defaultQueueSettings(topic, name), ...(found && settingsOf(optionsOf(found))), ...change },
+      topic,
+    );
   } catch (thrown) {
     rethrowWithOptionName(thrown);
   }

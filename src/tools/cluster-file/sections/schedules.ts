@@ -18,14 +18,20 @@ const shape = record(
   {
     cron: text("A cron expression, such as 30 8 * * mon-fri."),
     timeZone: text("The time zone of cron, such as Europe/Berlin. Default: UTC."),
-    everyMs: duration("An interval in place of cron.", { min: queueLimits.scheduleIntervalMsMin, max: queueLimits.delayMs }),
+    everyMs: duration("An interval in place of cron.", {
+      min: queueLimits.scheduleIntervalMsMin,
+      max: queueLimits.delayMs,
+    }),
     overlap: choice("What happens to an occurrence while the previous job is unfinished.", SCHEDULE_OVERLAPS),
     missed: choice("The occurrences that are appended after an outage.", MISSED_OCCURRENCES),
     priority: count("The priority of the jobs.", { min: 0, max: 9 }),
     tenant: text("The tenant of the jobs."),
     key: content("The key of the records."),
     value: content("The value of the records. JSON needs quotes around it."),
-    headers: list("The headers of the records.", record({ key: text("The name of the header."), value: content("Its value.") }, {})),
+    headers: list(
+      "The headers of the records.",
+      record({ key: text("The name of the header."), value: content("Its value.") }, {}),
+    ),
   },
 );
 type Entry = ValueOf<typeof shape>;
@@ -45,20 +51,28 @@ export const schedules: Section<Entry> = {
   },
   async list(cluster) {
     // Other callers get a schedule without its record.
-    const showsRecord = ({ topic }: ScheduleDescription): boolean => cluster.may(may("read", "topic", topic)) || cluster.may(may("write", "topic", topic));
+    const showsRecord = ({ topic }: ScheduleDescription): boolean =>
+      cluster.may(may("read", "topic", topic)) || cluster.may(may("write", "topic", topic));
     return (await cluster.quire.schedules()).filter(showsRecord).map(entryOf);
   },
   uses: ({ topic }) => [topicLabel(topic)],
-  compare: ({ wanted, found }) => differencesOf(shape, { wanted, found: { headers: [], timeZone: "", cron: "", tenant: "", ...found } }),
+  compare: ({ wanted, found }) =>
+    differencesOf(shape, { wanted, found: { headers: [], timeZone: "", cron: "", tenant: "", ...found } }),
   set({ wanted, found }, { quire, featureLevel }) {
     const whole = merged(wanted, found);
     checkWhole(whole);
     const { name, topic, value, ...options } = whole;
     const hasRules = (options.overlap ?? "allow") !== "allow" || (options.missed ?? "recent") !== "recent";
     if (hasRules && featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
-    return { needs: [may("write", "topic", topic)], run: () => quire.topic(topic, { serializer: unconverted }).schedule(name, value, options) };
+    return {
+      needs: [may("write", "topic", topic)],
+      run: () => quire.topic(topic, { serializer: unconverted }).schedule(name, value, options),
+    };
   },
-  remove: ({ name, topic }, { quire }) => ({ needs: [may("write", "topic", topic)], run: () => quire.topic(topic).unschedule(name) }),
+  remove: ({ name, topic }, { quire }) => ({
+    needs: [may("write", "topic", topic)],
+    run: () => quire.topic(topic).unschedule(name),
+  }),
 };
 
 const entryOf = ({ name, topic, overlap, missed, priority, ...others }: ScheduleDescription): Entry => ({
@@ -83,7 +97,10 @@ function checkWhole(entry: Entry): void {
   const { cron = "", timeZone = "", everyMs = 0, key, value, headers = [] } = entry;
   checkRecurrence({ cron, timeZone, everyMs }, systemClock.wallMs());
   writeRequest(value, unconverted, 0, entry, entry);
-  const bytes = headers.reduce((sum, header) => sum + Buffer.byteLength(header.key) + header.value.length, (key?.length ?? 0) + (value?.length ?? 0));
+  const bytes = headers.reduce(
+    (sum, header) => sum + Buffer.byteLength(header.key) + header.value.length,
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );
   if (bytes > queueLimits.scheduleRecordBytes)
     refuseSetting("value", `has ${bytes} bytes with key and headers; the limit is ${queueLimits.scheduleRecordBytes}`);
 }

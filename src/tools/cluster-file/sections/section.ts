@@ -59,7 +59,10 @@ export interface Comparison<Entry, Found> {
   readonly differences: readonly Difference[];
 }
 
-/** One list of a cluster file. `Entry` is an object in the file, and `Found` is one in the cluster. Only `Action.run` changes the cluster. */
+/**
+ * One list of a cluster file. `Entry` is an object in the file, and `Found` is one in the cluster. Only `Action.run`
+ * changes the cluster.
+ */
 export interface Section<Entry = unknown, Found extends Entry = Entry> {
   readonly key: string;
   readonly description: string;

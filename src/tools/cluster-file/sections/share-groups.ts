@@ -9,7 +9,10 @@ import { type Action, type Cluster, may, refuseSetting, type Section } from "./s
 const shape = record(
   {
     name: text("The id of the group."),
-    configs: table("Its configurations by Kafka's names, such as share.auto.offset.reset. They are replaced as a whole.", text("The value.")),
+    configs: table(
+      "Its configurations by Kafka's names, such as share.auto.offset.reset. They are replaced as a whole.",
+      text("The value."),
+    ),
   },
   {},
 );
@@ -24,21 +27,32 @@ export const shareGroups: Section<Entry> = {
   label: ({ name }) => `share group ${name}`,
   check(entry) {
     checkQueueGroupName(entry.name);
-    if (Object.keys(normalized(entry).configs).length === 0) refuseSetting("configs", "is empty; name a configuration, or remove the group from the file");
+    if (Object.keys(normalized(entry).configs).length === 0)
+      refuseSetting("configs", "is empty; name a configuration, or remove the group from the file");
   },
   async list({ quire }) {
     const groups = await (await quire.backupCalls()).shareConfigs();
-    return groups.map(({ group, configs }) => ({ name: group, configs: Object.fromEntries(configs.map(({ name, value }) => [name, value])) }));
+    return groups.map(({ group, configs }) => ({
+      name: group,
+      configs: Object.fromEntries(configs.map(({ name, value }) => [name, value])),
+    }));
   },
   compare: ({ wanted, found }) => differencesOf(shape, { wanted: normalized(wanted), found }),
   set: ({ wanted, found }, cluster) => write(wanted, cluster, { replace: found !== undefined }),
   remove: ({ name }, cluster) => write({ name, configs: {} }, cluster, { replace: true }),
 };
 
-function write({ name: group, configs: given }: Entry, cluster: Cluster, { replace }: { readonly replace: boolean }): Action {
+function write(
+  { name: group, configs: given }: Entry,
+  cluster: Cluster,
+  { replace }: { readonly replace: boolean },
+): Action {
   if (replace) checkExactCopies(cluster, "changes of share configurations");
   const configs = Object.entries(given).map(([name, value]) => ({ name, value }));
-  return { needs: [may("alter", "group", group)], run: async () => (await cluster.quire.backupCalls()).restoreShareConfigs({ group, configs, replace }) };
+  return {
+    needs: [may("alter", "group", group)],
+    run: async () => (await cluster.quire.backupCalls()).restoreShareConfigs({ group, configs, replace }),
+  };
 }
 
 /** Returns the values as the cluster reports them. @throws QuireError INVALID_SETTING */
@@ -46,7 +60,10 @@ function normalized(entry: Entry): Entry {
   const configs = Object.entries(entry.configs).map(([name, value]) => {
     const { parse, allowed } =
       SHARE_CONFIGS.find((config) => config.name === name) ??
-      refuseSetting("configs", `has the unknown name ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
+      refuseSetting(
+        "configs",
+        `has the unknown name ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`,
+      );
     return [name, String(parse(value) ?? refuseSetting("configs", `has ${shown(value)} for ${name}; use ${allowed}`))];
   });
   return { ...entry, configs: Object.fromEntries(configs) };

@@ -13,7 +13,19 @@ import { turnsTieringOn } from "../../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
 import { forEachLimited } from "../../backup/for-each-limited.js";
-import { choice, count, differencesOf, duration, flag, record, type Shape, size, table, text, type ValueOf } from "../format/shapes.js";
+import {
+  choice,
+  count,
+  differencesOf,
+  duration,
+  flag,
+  record,
+  type Shape,
+  size,
+  table,
+  text,
+  type ValueOf,
+} from "../format/shapes.js";
 import { checkHigherQuorums } from "../risks/check-higher-quorums.js";
 import { newRemovals } from "../risks/new-removals.js";
 import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
@@ -25,20 +37,29 @@ const REPLICAS = { min: 1, max: limits.replicasPerPartition };
 
 const settingShapes = {
   retentionMs: duration("How long records are kept. 0: forever.", bounds.retentionMs),
-  retentionBytes: size("The size above which a partition deletes its oldest records. 0: no limit.", bounds.retentionBytes),
+  retentionBytes: size(
+    "The size above which a partition deletes its oldest records. 0: no limit.",
+    bounds.retentionBytes,
+  ),
   cleanup: choice("Remove old records by retention, keep the latest record of each key, or do both.", CLEANUPS),
   compactionLagMs: duration("The minimum age of a record that compaction removes.", bounds.compactionLagMs),
   tombstoneRetentionMs: duration("How long readers can still see that a key was deleted.", bounds.tombstoneRetentionMs),
   tiered: flag("Whether records are uploaded to the object store."),
   localRetentionMs: duration("How long uploaded records also stay on the disks. 0: no limit.", bounds.localRetentionMs),
-  localRetentionBytes: size("The size above which a replica deletes uploaded records from its disk. 0: no limit.", bounds.localRetentionBytes),
+  localRetentionBytes: size(
+    "The size above which a replica deletes uploaded records from its disk. 0: no limit.",
+    bounds.localRetentionBytes,
+  ),
   segmentBytes: size("The size at which the next segment file begins.", bounds.segmentBytes),
   segmentAgeMs: duration("The age at which the next segment file begins. 0: no limit.", bounds.segmentAgeMs),
   flush: choice("Sync records to disk before they are acknowledged, or at intervals.", ["batch", "interval"]),
   flushIntervalMs: duration("The time between syncs with flush: interval.", bounds.flushIntervalMs),
   batchBytesMax: size("The maximum size of a batch.", bounds.batchBytesMax),
   recordBytesMax: size("The maximum size of a record. 0: the limit of the brokers.", bounds.recordBytesMax),
-  timestampType: choice("Whether records keep the timestamp of their producer, or get that of the leader.", TIMESTAMP_TYPES),
+  timestampType: choice(
+    "Whether records keep the timestamp of their producer, or get that of the leader.",
+    TIMESTAMP_TYPES,
+  ),
 } satisfies Record<keyof TopicSettings, Shape<unknown>>;
 
 const shape = record(
@@ -49,7 +70,10 @@ const shape = record(
     writeQuorum: count("W: the replicas that have a record on disk before it is acknowledged.", REPLICAS),
     readQuorum: count("R: the replicas that take part in an election.", REPLICAS),
     ...settingShapes,
-    kafkaConfigs: table("The configurations that Kafka tools read back. They have no effect.", text("The value as it was set.")),
+    kafkaConfigs: table(
+      "The configurations that Kafka tools read back. They have no effect.",
+      text("The value as it was set."),
+    ),
   },
 );
 type Entry = ValueOf<typeof shape>;
@@ -76,7 +100,8 @@ export const topics: Section<Entry, Found> = {
   list: listTopics,
   isInternal: ({ name, amqpQueue }) => name === SCHEMAS_TOPIC || OUTBOX_TOPIC.test(name) || amqpQueue !== undefined,
   keeps: ({ name }) => [topicLabel(`${name}.replies`)],
-  compare: ({ wanted, found }) => differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),
+  compare: ({ wanted, found }) =>
+    differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),
   set(comparison, cluster) {
     const { name, kafkaConfigs = {} } = comparison.wanted;
     const action = setTopic(comparison, cluster);
@@ -127,19 +152,43 @@ function setTopic({ wanted, found, differences }: Comparison<Entry, Found>, clus
   };
 }
 
-/** Includes the settings that were never set. An export without them would hide their drift, and get the defaults of another cluster. */
+/**
+ * Includes the settings that were never set. An export without them would hide their drift, and get the defaults of
+ * another cluster.
+ */
 function foundOf(topic: TopicDescription): Found {
   const localLimits = topic.settings.tiered === true && { localRetentionMs: 0, localRetentionBytes: 0 };
-  return { ...topic, cleanup: "delete", tiered: false, recordBytesMax: 0, timestampType: "create", ...localLimits, ...topic.settings };
+  return {
+    ...topic,
+    cleanup: "delete",
+    tiered: false,
+    recordBytesMax: 0,
+    timestampType: "create",
+    ...localLimits,
+    ...topic.settings,
+  };
 }
 
 function withImplied(wanted: Entry, found: Found): Entry {
   const { replicas = found.replicas } = wanted;
   const quorums = replicas !== found.replicas && { writeQuorum: majority(replicas), readQuorum: majority(replicas) };
-  return { ...quorums, ...(turnsTieringOn(wanted) && { tiered: true }), ...wanted, kafkaConfigs: { ...found.kafkaConfigs, ...wanted.kafkaConfigs } };
+  return {
+    ...quorums,
+    ...(turnsTieringOn(wanted) && { tiered: true }),
+    ...wanted,
+    kafkaConfigs: { ...found.kafkaConfigs, ...wanted.kafkaConfigs },
+  };
 }
 
-const optionsOf = ({ name: _name, kafkaConfigs: _configs, partitions, replicas, writeQuorum, readQuorum, ...settings }: Entry): UpdateTopicOptions => ({
+const optionsOf = ({
+  name: _name,
+  kafkaConfigs: _configs,
+  partitions,
+  replicas,
+  writeQuorum,
+  readQuorum,
+  ...settings
+}: Entry): UpdateTopicOptions => ({
   ...ifGiven("partitions", partitions),
   ...ifGiven("replicas", replicas),
   ...ifGiven("writeQuorum", writeQuorum),
@@ -149,29 +198,37 @@ const optionsOf = ({ name: _name, kafkaConfigs: _configs, partitions, replicas, 
 
 function update(before: TopicDescription, change: UpdateTopicOptions, cluster: Cluster): Action {
   const { name, partitions, replicas, writeQuorum, readQuorum, settings } = { ...before, ...change };
-  if (partitions < before.partitions) refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
+  if (partitions < before.partitions)
+    refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
   checkOwnedTopicChange(before.amqpQueue, before, change);
   checkSchemasChange(before, change.settings);
   const losses = newRemovals(before, settings);
-  if (partitions > before.partitions) losses.push("Keys go to other partitions, so their records may be read out of order. Partitions cannot be removed.");
+  if (partitions > before.partitions)
+    losses.push(
+      "Keys go to other partitions, so their records may be read out of order. Partitions cannot be removed.",
+    );
   if (replicas < before.replicas) losses.push("This deletes replicas, so the topic survives fewer failures.");
   if (writeQuorum < before.writeQuorum) losses.push("Acknowledged records are on fewer disks.");
-  if (unsyncedMs({ ...before.settings, ...settings }) > unsyncedMs(before.settings)) losses.push("A power failure can lose more acknowledged records.");
+  if (unsyncedMs({ ...before.settings, ...settings }) > unsyncedMs(before.settings))
+    losses.push("A power failure can lose more acknowledged records.");
   const topic = cluster.quire.topic(name);
   return {
     needs: [may("alter", "topic", name)],
     losses,
     async rehearse() {
-      if (replicas === before.replicas && cluster.may(may("describe", "cluster"))) await checkHigherQuorums(cluster.quire, before, change);
+      if (replicas === before.replicas && cluster.may(may("describe", "cluster")))
+        await checkHigherQuorums(cluster.quire, before, change);
       // An update has no dry run. A creation checks settings and replicas before it finds the existing topic.
       const n = replicas > before.replicas ? replicas : 1;
       const trial = { partitions: 1, replicas: n, writeQuorum: majority(n), readQuorum: majority(n), settings };
-      if (cluster.may(may("create", "topic", name))) await topic.create({ ...trial, validateOnly: true, ifNotExists: true });
+      if (cluster.may(may("create", "topic", name)))
+        await topic.create({ ...trial, validateOnly: true, ifNotExists: true });
     },
     // A request must name a field, even if only `kafkaConfigs` differ.
     run: () => topic.update({ partitions, ...change }),
   };
 }
 
-const unsyncedMs = ({ flush, flushIntervalMs = 0 }: TopicSettings): number => (flush === "interval" ? flushIntervalMs : 0);
+const unsyncedMs = ({ flush, flushIntervalMs = 0 }: TopicSettings): number =>
+  flush === "interval" ? flushIntervalMs : 0;

@@ -29,7 +29,10 @@ export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): 
   await savePendingRecovery(folder.store, undefined);
 }
 
-/** Appends the new configuration as an entry of a new term. The replica commits it, and all entries before it, when it has elected itself. */
+/**
+ * Appends the new configuration as an entry of a new term. The replica commits it, and all entries before it, when it
+ * has elected itself.
+ */
 async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): Promise<void> {
   const { replicaSetId, last, term, configuration, skipped = [] } = replica;
   const index = indexPlus(last.index, 1);
@@ -37,7 +40,10 @@ async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): 
   await disk.folder.store.saveHardState(replicaSetId, { term, votedFor: null });
   await withLog(disk, replica, async (log) => {
     if (log.termAt(index) !== term) {
-      assert(log.termAt(last.index) === last.term, () => `the log of replica set ${replicaSetId} has entry ${last.index}, as in its survey`);
+      assert(
+        log.termAt(last.index) === last.term,
+        () => `the log of replica set ${replicaSetId} has entry ${last.index}, as in its survey`,
+      );
       // The survey has found the entries after `last` to be unreadable.
       if (log.lastIndex >= index) log.truncate(index);
       const entry = { index, term, kind: EntryKind.configuration, payload: null, configuration };
@@ -47,7 +53,9 @@ async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): 
       // The abort of an unknown transaction sends no marker, and only raises the next epoch.
       const body = encodeSteps(skipped.map((id) => JSON.stringify({ kind: "abort", ...id } satisfies IdStep)));
       const kind = EntryKind.transactionalIds;
-      log.append(framesOf([{ index: indexPlus(index, 1), term, kind, payload: { kind, body } }], log.endOffset, frameOptions));
+      log.append(
+        framesOf([{ index: indexPlus(index, 1), term, kind, payload: { kind, body } }], log.endOffset, frameOptions),
+      );
     }
     if (log.doubt !== undefined) await log.clearDoubt();
   });
@@ -71,7 +79,10 @@ async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promis
   await store.removeReplica(record.replicaSetId);
 }
 
-/** Replaces the log of the metadata with the snapshot that all survivors share. The former log may be damaged, so it is not opened. */
+/**
+ * Replaces the log of the metadata with the snapshot that all survivors share. The former log may be damaged, so it is
+ * not opened.
+ */
 async function restartMetadata(disk: Disk, { membership, metadata }: BrokerSteps): Promise<void> {
   const { store } = disk.folder;
   const record = { replicaSetId: METADATA_REPLICA_SET, replicaId: membership.metadataReplicaId };

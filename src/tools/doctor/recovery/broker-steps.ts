@@ -1,4 +1,7 @@
-/** The part of a plan that one survivor carries out. It is saved in the broker's database first, so that an interrupted recovery needs nothing else. */
+/**
+ * The part of a plan that one survivor carries out. It is saved in the broker's database first, so that an interrupted
+ * recovery needs nothing else.
+ */
 import { assert } from "../../../base/assert.js";
 import { METADATA_REPLICA_SET, type NodeId, type Term, term } from "../../../base/ids.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
@@ -35,16 +38,37 @@ export function stepsOf(plan: RecoveryPlan, self: NodeId): BrokerSteps {
   const forced = plan.partitions.flatMap(({ action, source, nextTerm }): ForcedReplica[] => {
     if (action === "unchanged" || source?.nodeId !== self) return [];
     const { replicaSetId, replicaId, log } = source;
-    const configuration = { voters: [{ replicaId, nodeId: self }], w: 1, r: 1, learners: [], basis: metadataStart.index };
-    return [{ replicaSetId, replicaId, last: log.last, term: term(nextTerm), configuration, skipped: skippedEpochs(source.facts, newest) }];
+    const configuration = {
+      voters: [{ replicaId, nodeId: self }],
+      w: 1,
+      r: 1,
+      learners: [],
+      basis: metadataStart.index,
+    };
+    return [
+      {
+        replicaSetId,
+        replicaId,
+        last: log.last,
+        term: term(nextTerm),
+        configuration,
+        skipped: skippedEpochs(source.facts, newest),
+      },
+    ];
   });
   const isUnused = ({ replicaSetId, replicaId }: ReplicaRecord): boolean =>
     replicaSetId !== METADATA_REPLICA_SET &&
     !plan.before.isDeleted(replicaSetId) &&
-    after.targetOf(replicaSetId)?.voters.some((voter) => voter.replicaId === replicaId && voter.nodeId === self) !== true;
+    after.targetOf(replicaSetId)?.voters.some((voter) => voter.replicaId === replicaId && voter.nodeId === self) !==
+      true;
   return {
     command: `recover --lost ${lost.join(",") || "none"} --confirm ${codeOf(founding)}`,
-    membership: { founding, nodeId: self, incarnation: own.broker.incarnation, metadataReplicaId: own.metadataReplicaId },
+    membership: {
+      founding,
+      nodeId: self,
+      incarnation: own.broker.incarnation,
+      metadataReplicaId: own.metadataReplicaId,
+    },
     featureLevel: after.sections.featureLevel.level,
     forced,
     unused: own.copies.filter(isUnused).map(({ replicaSetId, replicaId }) => ({ replicaSetId, replicaId })),

@@ -1,4 +1,7 @@
-/** Predicts whether a replica set gets a leader when its surviving replicas start. Pure. It follows `core/consensus/voter.ts`. */
+/**
+ * Predicts whether a replica set gets a leader when its surviving replicas start. Pure. It follows
+ * `core/consensus/voter.ts`.
+ */
 import type { ReplicaId } from "../../../base/ids.js";
 import { isVoterOf } from "../../../core/consensus/configuration.js";
 import { floorOf, type Tail } from "../../../core/consensus/doubt.js";
@@ -32,7 +35,8 @@ function afterDoubts(logs: Logs): Logs {
   return afterDoubts(new Map(logs).set(id, { last, configuration }));
 }
 
-const reaches = ({ last }: StartingLog, floor: LogPosition | undefined): boolean => floor !== undefined && compareLogs(last, floor) >= 0;
+const reaches = ({ last }: StartingLog, floor: LogPosition | undefined): boolean =>
+  floor !== undefined && compareLogs(last, floor) >= 0;
 
 /** The floor of safety rule 10 when all surviving voters have replied. Undefined if their replies prove nothing. */
 function floorAmong(self: ReplicaId, { configuration, doubt }: StartingLog, logs: Logs): LogPosition | undefined {

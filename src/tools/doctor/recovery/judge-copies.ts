@@ -14,7 +14,10 @@ export interface Source extends PlacedCopy {
 export interface Verdict {
   /** Undefined if no survivor has a usable log. */
   readonly source: Source | undefined;
-  /** Whether the survivors elect no leader without a recovery, even after they have ended all the doubts that they can end. */
+  /**
+   * Whether the survivors elect no leader without a recovery, even after they have ended all the doubts that they can
+   * end.
+   */
   readonly isHalted: boolean;
   /** Whether the survivors elect a leader, and their whole logs are a quorum of the source's configuration. */
   readonly hasQuorum: boolean;
@@ -36,9 +39,12 @@ export interface Assignment {
 
 export function judgeCopies(copies: readonly PlacedCopy[], assignment?: Assignment): Verdict {
   const usable = copies.filter((copy): copy is Source => copy.log !== undefined);
-  // The log with the highest term may lack an entry that another survivor knows to be committed: a later leader, now lost, may have committed an entry of an
-  // earlier term (Figure 8 of the Raft paper). An election prevents this with its quorum, which the survivors do not have.
-  const [source] = usable.filter(({ log }) => usable.every((other) => contains(log, other.log.committed))).sort(mostCompleteFirst);
+  // The log with the highest term may lack an entry that another survivor knows to be committed: a later leader, now
+  // lost, may have committed an entry of an earlier term (Figure 8 of the Raft paper). An election prevents this with
+  // its quorum, which the survivors do not have.
+  const [source] = usable
+    .filter(({ log }) => usable.every((other) => contains(log, other.log.committed)))
+    .sort(mostCompleteFirst);
   const isWhole = ({ replicaId, nodeId }: Member): boolean =>
     usable.some((copy) => copy.replicaId === replicaId && copy.nodeId === nodeId && copy.log.doubt === undefined);
   const chosen = source ?? usable.sort(mostCompleteFirst)[0];
@@ -54,19 +60,26 @@ export function judgeCopies(copies: readonly PlacedCopy[], assignment?: Assignme
 }
 
 /**
- * Whether the survivors can elect a leader with the logs that they have after their start. A broker sets a log with unreadable entries aside, and begins it
- * again in doubt. It also creates the replicas that it had no time for. Such empty logs may help, and never count against an election: if the set halts
- * nevertheless, the next survey shows them as they are, whereas a needless recovery cannot be undone.
+ * Whether the survivors can elect a leader with the logs that they have after their start. A broker sets a log with
+ * unreadable entries aside, and begins it again in doubt. It also creates the replicas that it had no time for. Such
+ * empty logs may help, and never count against an election: if the set halts nevertheless, the next survey shows them
+ * as they are, whereas a needless recovery cannot be undone.
  */
 function mayElect(copies: readonly PlacedCopy[], assignment: Assignment | undefined): boolean {
   const kept = new Map(
-    copies.flatMap(({ replicaId, log, damage }) => (log === undefined || (damage !== undefined && log.doubt === "damaged") ? [] : [[replicaId, log] as const])),
+    copies.flatMap(({ replicaId, log, damage }) =>
+      log === undefined || (damage !== undefined && log.doubt === "damaged") ? [] : [[replicaId, log] as const],
+    ),
   );
   if (electsLeader(kept)) return true;
   if (assignment === undefined) return false;
-  const empty: StartingLog = { last: { index: logIndex(0), term: term(0) }, configuration: { ...assignment.initial, learners: [] } };
+  const empty: StartingLog = {
+    last: { index: logIndex(0), term: term(0) },
+    configuration: { ...assignment.initial, learners: [] },
+  };
   const logOf = ({ replicaId }: Member): StartingLog =>
-    kept.get(replicaId) ?? (copies.some((copy) => copy.replicaId === replicaId) ? { ...empty, doubt: "damaged" } : empty);
+    kept.get(replicaId) ??
+    (copies.some((copy) => copy.replicaId === replicaId) ? { ...empty, doubt: "damaged" } : empty);
   return electsLeader(new Map([...copies, ...assignment.members].map((member) => [member.replicaId, logOf(member)])));
 }
 

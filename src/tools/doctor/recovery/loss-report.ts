@@ -17,10 +17,16 @@ export interface PartitionReport {
   readonly action: PartitionPlan["action"];
   /** The broker with the most complete log. */
   readonly sourceNodeId: number | undefined;
-  /** The records from `keptFrom` up to, but not including, `keptTo` are kept. New records get the offsets from `keptTo` on. */
+  /**
+   * The records from `keptFrom` up to, but not including, `keptTo` are kept. New records get the offsets from `keptTo`
+   * on.
+   */
   readonly keptFrom: number;
   readonly keptTo: number;
-  /** The records from here to `keptFrom` were only in the store. They are kept unless the lost end of the log has deleted their objects. */
+  /**
+   * The records from here to `keptFrom` were only in the store. They are kept unless the lost end of the log has
+   * deleted their objects.
+   */
   readonly storedFrom?: number;
   readonly loss: Loss;
   /** The records from `keptTo` up to this offset are certainly lost. */
@@ -40,15 +46,23 @@ export interface LossReport {
   readonly lost: readonly number[];
   /** False if every replica set elects a leader by itself. */
   readonly isNeeded: boolean;
-  readonly metadata: { readonly loss: Loss; readonly sourceNodeId: number | undefined; readonly lastEntryMs: number | undefined };
-  /** The feature level of the recovered cluster. It is lower than before if a raise was in the lost end of the metadata. */
+  readonly metadata: {
+    readonly loss: Loss;
+    readonly sourceNodeId: number | undefined;
+    readonly lastEntryMs: number | undefined;
+  };
+  /**
+   * The feature level of the recovered cluster. It is lower than before if a raise was in the lost end of the metadata.
+   */
   readonly featureLevel: number;
   readonly partitions: readonly PartitionReport[];
   /** Consumer groups that were created in the lost end of the metadata. Their offsets are deleted. */
   readonly forgottenGroups: readonly string[];
   readonly kafkaOffsetsBeyondEnd: readonly OffsetBeyondEnd[];
   readonly hasQueues: boolean;
-  /** The partitions without a log that continue from the object store. Absent if the cluster is not known to use one. */
+  /**
+   * The partitions without a log that continue from the object store. Absent if the cluster is not known to use one.
+   */
   readonly fromStore?: readonly string[];
   /** Undefined if the cluster has never had transactions. */
   readonly transactions: TransactionsReport | undefined;
@@ -71,10 +85,17 @@ interface TransactionsReport {
 export function lossReport(plan: RecoveryPlan): LossReport {
   const { before, metadataVerdict: verdict, partitions } = plan;
   const { groups, queues } = before.sections;
-  const newGroups = partitions.flatMap(({ source }) => source?.facts?.groups ?? []).filter(({ generation }) => generation > groups.newestGeneration);
+  const newGroups = partitions
+    .flatMap(({ source }) => source?.facts?.groups ?? [])
+    .filter(({ generation }) => generation > groups.newestGeneration);
   const { claim, seeds } = plan.after.sections.store;
-  const fromStore = partitions.flatMap(({ topic, partition }) => (seeds.get(partition.replicaSetId) === null ? `${topic}/${partition.partition}` : []));
-  const usesStore = claim !== undefined || fromStore.length > 0 || partitions.some(({ source }) => source?.log.localStartOffset !== undefined);
+  const fromStore = partitions.flatMap(({ topic, partition }) =>
+    seeds.get(partition.replicaSetId) === null ? `${topic}/${partition.partition}` : [],
+  );
+  const usesStore =
+    claim !== undefined ||
+    fromStore.length > 0 ||
+    partitions.some(({ source }) => source?.log.localStartOffset !== undefined);
   return {
     code: codeOf(plan.founding),
     clusterId: before.founding.clusterId,
@@ -101,8 +122,12 @@ function partitionReport(plan: PartitionPlan, isKnownGroup: (name: string) => bo
   const { topic, partition, action, source, isComplete, committedOffset, copies } = plan;
   const keptTo = source?.log.endOffset ?? 0;
   const { startOffset = 0, localStartOffset = 0 } = source?.log ?? {};
-  // An adopted partition has another topic id, under which the store has nothing. The lost end of a log may have deleted objects.
-  const keptFrom = Math.max(startOffset, action === "adopted" || !isComplete || committedOffset > keptTo ? localStartOffset : 0);
+  // An adopted partition has another topic id, under which the store has nothing. The lost end of a log may have
+  // deleted objects.
+  const keptFrom = Math.max(
+    startOffset,
+    action === "adopted" || !isComplete || committedOffset > keptTo ? localStartOffset : 0,
+  );
   return {
     topic,
     partition: partition.partition,
@@ -115,13 +140,18 @@ function partitionReport(plan: PartitionPlan, isKnownGroup: (name: string) => bo
     lostTo: Math.max(keptTo, committedOffset),
     lastEntryMs: source?.log.lastAcceptedMs || undefined,
     damage: (source ?? copies[0])?.damage,
-    groups: (source?.facts?.groups ?? []).flatMap(({ name, offset }) => (offset === undefined || !isKnownGroup(name) ? [] : [{ name, offset }])),
+    groups: (source?.facts?.groups ?? []).flatMap(({ name, offset }) =>
+      offset === undefined || !isKnownGroup(name) ? [] : [{ name, offset }],
+    ),
   };
 }
 
 function kafkaOffsetsBeyondEnd(partitions: readonly PartitionPlan[]): OffsetBeyondEnd[] {
   const ends = new Map(
-    partitions.map(({ topic, partition: { partition, replicaSetId }, source }) => [replicaSetId, { topic, partition, keptTo: source?.log.endOffset ?? 0 }]),
+    partitions.map(({ topic, partition: { partition, replicaSetId }, source }) => [
+      replicaSetId,
+      { topic, partition, keptTo: source?.log.endOffset ?? 0 },
+    ]),
   );
   const facts = partitions.flatMap(({ source }) => source?.facts ?? []);
   const committing = new Set(facts.flatMap((each) => each.committing));
@@ -142,11 +172,19 @@ function transactionsReport(partitions: readonly PartitionPlan[]): TransactionsR
   if (coordinators.length === 0 && open.length === 0) return undefined;
   const report: Record<keyof TransactionsReport, string[]> = { committed: [], aborted: [], abortedInDoubt: [] };
   // A coordinator forgets a commit when all markers are written.
-  const mayLackMarker = new Set(partitions.flatMap(({ source, isComplete }) => (isComplete ? [] : (source?.facts?.openTransactions ?? []))));
+  const mayLackMarker = new Set(
+    partitions.flatMap(({ source, isComplete }) => (isComplete ? [] : (source?.facts?.openTransactions ?? []))),
+  );
   for (const name of open) {
     const coordinator = coordinators[coordinatorOf(Number.parseInt(name, 10)).partition];
     const isCommitted = coordinator?.source?.facts?.committing.includes(name) === true;
-    report[isCommitted ? "committed" : coordinator?.isComplete === true && !mayLackMarker.has(name) ? "aborted" : "abortedInDoubt"].push(name);
+    report[
+      isCommitted
+        ? "committed"
+        : coordinator?.isComplete === true && !mayLackMarker.has(name)
+          ? "aborted"
+          : "abortedInDoubt"
+    ].push(name);
   }
   return report;
 }

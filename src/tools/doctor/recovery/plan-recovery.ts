@@ -1,4 +1,7 @@
-/** Computes a recovery from the surveys of all survivors. Pure: the same surveys give the same plan on every survivor. `../README.md` says why it is safe. */
+/**
+ * Computes a recovery from the surveys of all survivors. Pure: the same surveys give the same plan on every survivor.
+ * `../README.md` says why it is safe.
+ */
 import { createHash } from "node:crypto";
 import { QuireError } from "../../../base/errors.js";
 import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replicaId, term } from "../../../base/ids.js";
@@ -31,7 +34,10 @@ export interface RecoveryPlan {
   readonly partitions: readonly PartitionPlan[];
 }
 
-/** The word that confirms a plan. It is the beginning of the new cluster id, so it shows that all survivors follow the same plan. */
+/**
+ * The word that confirms a plan. It is the beginning of the new cluster id, so it shows that all survivors follow the
+ * same plan.
+ */
 export const codeOf = ({ clusterId }: FoundingRecord): string => clusterId.slice(0, 8);
 
 /** @throws QuireError INVALID_FIELD if the surveys and the lost brokers are not exactly the brokers of one cluster */
@@ -39,10 +45,15 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   const surveys = [...given].sort((a, b) => a.broker.nodeId - b.broker.nodeId);
   const lost = [...new Set(lostGiven)].sort((a, b) => a - b);
   const former = commonFounding(surveys);
-  const all = surveys.flatMap(({ broker, copies }) => copies.map((copy): PlacedCopy => ({ ...copy, nodeId: broker.nodeId })));
+  const all = surveys.flatMap(({ broker, copies }) =>
+    copies.map((copy): PlacedCopy => ({ ...copy, nodeId: broker.nodeId })),
+  );
   const bySet = new Map<ReplicaSetId, PlacedCopy[]>();
   for (const copy of all) bySet.set(copy.replicaSetId, [...(bySet.get(copy.replicaSetId) ?? []), copy]);
-  const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? [], { initial: metadataInitial(former), members: [] });
+  const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? [], {
+    initial: metadataInitial(former),
+    members: [],
+  });
   const before = createMetadata(former).state;
   const best = surveys.find(({ broker }) => broker.nodeId === metadataVerdict.source?.nodeId);
   if (best !== undefined) before.restore(Buffer.from(best.metadata));
@@ -51,18 +62,27 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
     surveys,
     lost,
     before,
-    newer: all.flatMap(({ log }) => (log !== undefined && (log.configuration.basis ?? 0) > lastIndex ? log.configuration : [])),
+    newer: all.flatMap(({ log }) =>
+      log !== undefined && (log.configuration.basis ?? 0) > lastIndex ? log.configuration : [],
+    ),
   });
 
   const clusterId = uuidOf(JSON.stringify([surveys, lost]));
   const founding = { ...former, clusterId, recoveredFrom: [...(former.recoveredFrom ?? []), former.clusterId] };
   const counters = before.sections.replicaIds.save();
   const members = all.flatMap((copy) => [copy, ...(copy.log === undefined ? [] : membersOf(copy.log.configuration))]);
-  const usedIds = [...members.map((member) => member.replicaId), ...surveys.map(({ metadataReplicaId }) => metadataReplicaId)];
+  const usedIds = [
+    ...members.map((member) => member.replicaId),
+    ...surveys.map(({ metadataReplicaId }) => metadataReplicaId),
+  ];
   let nextReplicaId = Math.max(counters.nextReplicaId, maxOf(usedIds) + 1);
   const newReplicaId = () => replicaId(nextReplicaId++);
   const survivors = surveys.map(({ broker }) => broker.nodeId);
-  const { topics, partitions } = planTopics(before, [...bySet.keys()], clusterId, { survivors, copiesOf: (id) => bySet.get(id) ?? [], newReplicaId });
+  const { topics, partitions } = planTopics(before, [...bySet.keys()], clusterId, {
+    survivors,
+    copiesOf: (id) => bySet.get(id) ?? [],
+    newReplicaId,
+  });
   const changed = {
     clusterId,
     topics: topics.map(topicRowOf),
@@ -73,7 +93,10 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
         all.flatMap(({ facts }) => facts ?? []),
       )),
     nextReplicaId,
-    nextReplicaSetId: Math.max(counters.nextReplicaSetId, maxOf([...bySet.keys(), ...all.map(({ facts }) => facts?.replicaSetIdMax ?? 0)]) + 1),
+    nextReplicaSetId: Math.max(
+      counters.nextReplicaSetId,
+      maxOf([...bySet.keys(), ...all.map(({ facts }) => facts?.replicaSetIdMax ?? 0)]) + 1,
+    ),
   };
   const after = createMetadata(founding).state;
   after.restore(Buffer.from(JSON.stringify({ ...JSON.parse(before.snapshot().toString()), ...changed })));
@@ -83,11 +106,20 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   }
   // A leader does not change a configuration whose basis is beyond the metadata that it has applied.
   const index = logIndex(Math.max(lastIndex, maxOf(all.map(({ log }) => log?.configuration.basis ?? 0))) + 1);
-  const metadataStart = { index, term: term(metadataVerdict.nextTerm), configuration: metadataConfiguration(after, survivors) };
+  const metadataStart = {
+    index,
+    term: term(metadataVerdict.nextTerm),
+    configuration: metadataConfiguration(after, survivors),
+  };
   return { founding, surveys, lost, before, metadataVerdict, after, metadataStart, partitions };
 }
 
-function planTopics(before: MetadataState, stored: readonly ReplicaSetId[], clusterId: string, situation: PartitionsSituation) {
+function planTopics(
+  before: MetadataState,
+  stored: readonly ReplicaSetId[],
+  clusterId: string,
+  situation: PartitionsSituation,
+) {
   const topics: StoredTopic[] = [];
   const partitions: PartitionPlan[] = [];
   for (const topic of before.sections.topics.all.values()) {
@@ -106,9 +138,15 @@ function planTopics(before: MetadataState, stored: readonly ReplicaSetId[], clus
   return { topics, partitions };
 }
 
-/** All survivors begin with the same snapshot, so all surviving voters can vote. The reconciler adds the others when they have disks again. */
+/**
+ * All survivors begin with the same snapshot, so all surviving voters can vote. The reconciler adds the others when
+ * they have disks again.
+ */
 function metadataConfiguration({ sections: { brokers } }: MetadataState, survivors: readonly NodeId[]): Configuration {
-  const members = [...brokers.all.values()].map(({ nodeId, metadataReplicaId }) => ({ replicaId: metadataReplicaId, nodeId }));
+  const members = [...brokers.all.values()].map(({ nodeId, metadataReplicaId }) => ({
+    replicaId: metadataReplicaId,
+    nodeId,
+  }));
   const voters = members.filter(({ nodeId }) => survivors.includes(nodeId) && brokers.voters.includes(nodeId));
   const quorum = majority(voters.length);
   return { voters, w: quorum, r: quorum, learners: members.filter((member) => !voters.includes(member)) };
@@ -118,11 +156,14 @@ function commonFounding(surveys: readonly Survey[]): FoundingRecord {
   const [first] = surveys;
   const other = surveys.find(({ founding }) => founding.clusterId !== first?.founding.clusterId);
   if (first === undefined || other !== undefined) {
-    const [a, b] = [first, other].map((survey) => `broker ${survey?.broker.nodeId} to cluster ${survey?.founding.clusterId}`);
+    const [a, b] = [first, other].map(
+      (survey) => `broker ${survey?.broker.nodeId} to cluster ${survey?.founding.clusterId}`,
+    );
     throw invalid(`the surveys belong to different clusters, ${a} and ${b}; use the surveys of one cluster`);
   }
   const twice = surveys.find(({ broker }, at) => surveys[at - 1]?.broker.nodeId === broker.nodeId);
-  if (twice !== undefined) throw invalid(`there are two surveys of broker ${twice.broker.nodeId}; give the newest one only`);
+  if (twice !== undefined)
+    throw invalid(`there are two surveys of broker ${twice.broker.nodeId}; give the newest one only`);
   return first.founding;
 }
 
@@ -136,21 +177,32 @@ function checkBrokers({ surveys, lost, before, newer }: Brokers): void {
   const { brokers } = before.sections;
   const survivors: readonly number[] = surveys.map(({ broker }) => broker.nodeId);
   const both = lost.filter((nodeId) => survivors.includes(nodeId));
-  if (both.length > 0) throw invalid(`--lost names ${brokersText(both)}, whose data folder is part of this recovery; name only the brokers that are lost`);
+  if (both.length > 0)
+    throw invalid(
+      `--lost names ${brokersText(both)}, whose data folder is part of this recovery; ` +
+        "name only the brokers that are lost",
+    );
   const known = new Set<number>([...brokers.all.keys(), ...newer.flatMap(membersOf).map(({ nodeId }) => nodeId)]);
   const unknown = lost.filter((nodeId) => !known.has(nodeId));
-  if (unknown.length > 0) throw invalid(`--lost names ${brokersText(unknown)}, but the cluster has ${brokersText([...known])}; correct the list`);
+  if (unknown.length > 0)
+    throw invalid(
+      `--lost names ${brokersText(unknown)}, but the cluster has ${brokersText([...known])}; correct the list`,
+    );
   const withoutDisk = [...brokers.all.values()].filter(isLost).map(({ nodeId }): number => nodeId);
   const missing = [...known].filter((nodeId) => ![...survivors, ...lost, ...withoutDisk].includes(nodeId));
   if (missing.length > 0) {
     throw invalid(
-      `nothing is known about ${brokersText(missing)}, which may have newer records; for each survivor, run quire doctor survey there and name its file in --surveys, and name each lost broker in --lost`,
+      `nothing is known about ${brokersText(missing)}, which may have newer records; for each survivor, ` +
+        "run quire doctor survey there and name its file in --surveys, and name each lost broker in --lost",
     );
   }
-  const replaced = surveys.find(({ broker }) => brokers.isRetired(broker.incarnation) || brokers.isRemoved(broker.incarnation));
+  const replaced = surveys.find(
+    ({ broker }) => brokers.isRetired(broker.incarnation) || brokers.isRemoved(broker.incarnation),
+  );
   if (replaced !== undefined) {
     throw invalid(
-      `the data folder of broker ${replaced.broker.nodeId} was replaced or removed earlier; leave its survey out, and use its present folder if there is one`,
+      `the data folder of broker ${replaced.broker.nodeId} was replaced or removed earlier; ` +
+        "leave its survey out, and use its present folder if there is one",
     );
   }
 }

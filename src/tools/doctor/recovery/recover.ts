@@ -49,7 +49,8 @@ export async function recover(request: RecoveryRequest): Promise<RecoveryOutcome
     await change(config, own);
     return { state: "finished" };
   }
-  if (own.founding.recoveredFrom !== undefined && confirm === codeOf(own.founding)) return { state: "already-recovered" };
+  if (own.founding.recoveredFrom !== undefined && confirm === codeOf(own.founding))
+    return { state: "already-recovered" };
   const plan = planRecovery(await allSurveys(own, request.surveyFiles), request.lost);
   await checkNoneRuns(config, plan);
   const report = lossReport(plan);
@@ -58,7 +59,8 @@ export async function recover(request: RecoveryRequest): Promise<RecoveryOutcome
   if (confirm !== report.code) {
     throw new QuireError(
       "INVALID_FIELD",
-      `--confirm ${confirm} is not the code of this plan: a data folder, a survey, --lost or --deep is not the same as before; run the command without --confirm, and read the report again`,
+      `--confirm ${confirm} is not the code of this plan: a data folder, a survey, ` +
+        "--lost or --deep is not the same as before; run the command without --confirm, and read the report again",
     );
   }
   await change(config, stepsOf(plan, own.broker.nodeId));
@@ -68,7 +70,11 @@ export async function recover(request: RecoveryRequest): Promise<RecoveryOutcome
 /** Returns the survey of the folder, or the steps of its interrupted recovery. */
 async function readFolder(config: Config, isDeep: boolean): Promise<Survey | BrokerSteps> {
   const { dataFolder } = config;
-  if (await isInUse(dataFolder)) throw new QuireError("DATA_FOLDER_IN_USE", `the broker with the data folder ${dataFolder} is running; stop all brokers first`);
+  if (await isInUse(dataFolder))
+    throw new QuireError(
+      "DATA_FOLDER_IN_USE",
+      `the broker with the data folder ${dataFolder} is running; stop all brokers first`,
+    );
   const noCluster = new QuireError(
     "INVALID_SETTING",
     `the data folder ${dataFolder} belongs to no cluster; run this command with the settings of a surviving broker`,
@@ -80,7 +86,8 @@ async function readFolder(config: Config, isDeep: boolean): Promise<Survey | Bro
       if (pending !== undefined) return pending;
       const contents = await readContents(disk, isDeep);
       if (contents === undefined) throw noCluster;
-      // The survey takes the way through its file format, so that it gives the same plan as the file that another survivor reads.
+      // The survey takes the way through its file format, so that it gives the same plan as the file that another
+      // survivor reads.
       return decodeSurvey(encodeSurvey(surveyOf(contents, config)), dataFolder);
     });
   } catch (thrown) {
@@ -94,13 +101,17 @@ async function allSurveys(own: Survey, paths: readonly string[]): Promise<Survey
   const surveys: Survey[] = [];
   for (const path of paths) {
     const bytes = await readFile(path).catch(({ message }: Error) => {
-      throw new QuireError("INVALID_FIELD", `cannot read a survey: ${message}; copy the file of each survivor to this machine`);
+      throw new QuireError(
+        "INVALID_FIELD",
+        `cannot read a survey: ${message}; copy the file of each survivor to this machine`,
+      );
     });
     const survey = decodeSurvey(bytes, path);
     if (survey.broker.nodeId === own.broker.nodeId && !isSameDisk(survey, own)) {
       throw new QuireError(
         "INVALID_FIELD",
-        `${path} does not show the present data folder of broker ${own.broker.nodeId}; keep all brokers stopped, and make the surveys again`,
+        `${path} does not show the present data folder of broker ${own.broker.nodeId}; ` +
+          "keep all brokers stopped, and make the surveys again",
       );
     }
     surveys.push(survey);
@@ -120,7 +131,8 @@ async function checkNoneRuns(config: Config, { before }: RecoveryPlan): Promise<
     if (running.length === 0) return;
     throw new QuireError(
       "DATA_FOLDER_IN_USE",
-      `${running.join(" and ")} still ${running.length === 1 ? "runs with its" : "run with their"} data; stop all brokers first, and count every one with data as a survivor`,
+      `${running.join(" and ")} still ${running.length === 1 ? "runs with its" : "run with their"} data; ` +
+        "stop all brokers first, and count every one with data as a survivor",
     );
   } finally {
     transport.close();
@@ -132,7 +144,8 @@ async function change(config: Config, steps: BrokerSteps): Promise<void> {
   if (uid !== (process.getuid?.() ?? uid)) {
     throw new QuireError(
       "INVALID_SETTING",
-      `user ${uid} owns the data folder, and its broker could not use the files of another user; run this command with sudo -u '#${uid}'`,
+      `user ${uid} owns the data folder, and its broker could not use the files of another user; ` +
+        `run this command with sudo -u '#${uid}'`,
     );
   }
   const disk = await openDisk({ config, ports: systemPorts, logger: silentLogger, metrics: noOpMetrics });
@@ -144,4 +157,7 @@ async function change(config: Config, steps: BrokerSteps): Promise<void> {
 }
 
 const interrupted = ({ command }: BrokerSteps): QuireError =>
-  new QuireError("INVALID_FIELD", `a recovery of this data folder was interrupted; finish it with the same settings: quire doctor ${command}`);
+  new QuireError(
+    "INVALID_FIELD",
+    `a recovery of this data folder was interrupted; finish it with the same settings: quire doctor ${command}`,
+  );

@@ -10,9 +10,15 @@ import { maxOf, type PartitionFacts } from "../folder-contents.js";
 import { newestEpochs } from "./skipped-epochs.js";
 import type { Survey } from "./survey.js";
 
-/** How far counters jump beyond the highest known value, because the lost entries may have given further values to clients that still run. */
+/**
+ * How far counters jump beyond the highest known value, because the lost entries may have given further values to
+ * clients that still run.
+ */
 const COUNTER_JUMP = 2 ** 24;
-/** The same for the epochs of named producers, in initializations. It is smaller, because a name has only 262,144 of them. */
+/**
+ * The same for the epochs of named producers, in initializations. It is smaller, because a name has only 262,144 of
+ * them.
+ */
 const INITS_JUMP = 256;
 
 interface BrokersSituation {
@@ -22,20 +28,31 @@ interface BrokersSituation {
 }
 
 /**
- * The lost brokers stay registered, without a disk. Their replicas therefore stay assigned, and are filled when a broker with an empty folder takes the node
- * id, or when they are moved to other brokers.
+ * The lost brokers stay registered, without a disk. Their replicas therefore stay assigned, and are filled when a
+ * broker with an empty folder takes the node id, or when they are moved to other brokers.
  */
-export function recoveredBrokers(section: Brokers, { surveys, clusterId, newReplicaId }: BrokersSituation): ReturnType<Brokers["save"]> {
+export function recoveredBrokers(
+  section: Brokers,
+  { surveys, clusterId, newReplicaId }: BrokersSituation,
+): ReturnType<Brokers["save"]> {
   const saved = section.save();
   const brokers = new Map<NodeId, StoredBroker>();
   for (const broker of saved.brokers) {
     if (surveys.some((survey) => survey.broker.nodeId === broker.nodeId)) continue;
-    brokers.set(broker.nodeId, { ...broker, incarnation: lostIncarnation(clusterId, broker.nodeId), metadataReplicaId: newReplicaId() });
+    brokers.set(broker.nodeId, {
+      ...broker,
+      incarnation: lostIncarnation(clusterId, broker.nodeId),
+      metadataReplicaId: newReplicaId(),
+    });
   }
   for (const { broker, metadataReplicaId } of surveys) {
     const known = saved.brokers.find(({ nodeId }) => nodeId === broker.nodeId);
     // A survivor must not continue to leave, because it may have the only copies.
-    const { state: _state, successor: _successor, ...active } = known?.incarnation === broker.incarnation ? known : broker;
+    const {
+      state: _state,
+      successor: _successor,
+      ...active
+    } = known?.incarnation === broker.incarnation ? known : broker;
     brokers.set(broker.nodeId, { ...active, metadataReplicaId });
   }
   const replaced = saved.brokers.filter(({ nodeId, incarnation }) => brokers.get(nodeId)?.incarnation !== incarnation);
@@ -50,10 +67,14 @@ export function recoveredBrokers(section: Brokers, { surveys, clusterId, newRepl
 }
 
 /**
- * Returns the sections whose counters the lost end of the metadata may have raised. Partitions remember such values. A producer id that is given out again
- * would let a partition drop new batches as duplicates, and an old generation could never commit an offset.
+ * Returns the sections whose counters the lost end of the metadata may have raised. Partitions remember such values. A
+ * producer id that is given out again would let a partition drop new batches as duplicates, and an old generation could
+ * never commit an offset.
  */
-export function advancedCounters({ producers, groups, queues, featureLevel }: MetadataSections, facts: readonly PartitionFacts[]): object {
+export function advancedCounters(
+  { producers, groups, queues, featureLevel }: MetadataSections,
+  facts: readonly PartitionFacts[],
+): object {
   const [nextId = 1, named = []] = producers.save().producers ?? [];
   const epochs = newestEpochs(facts);
   const raised = named.map(([name, id, epoch, ...used]) => {
@@ -61,12 +82,19 @@ export function advancedCounters({ producers, groups, queues, featureLevel }: Me
     return [name, id, Math.min(inits * EPOCHS_PER_INIT, limits.sequenceMax), ...used];
   });
   const [nextGeneration = 1, rows = []] = groups.save().groups ?? [];
-  const first = Math.max(nextGeneration, maxOf(facts.flatMap((each) => each.groups.map(({ generation }) => generation)))) + COUNTER_JUMP;
+  const first =
+    Math.max(nextGeneration, maxOf(facts.flatMap((each) => each.groups.map(({ generation }) => generation)))) +
+    COUNTER_JUMP;
   const known = queues.save().queues ?? { nextId: 1, version: 0, groups: [], schedules: [] };
   return {
     producers: [Math.max(nextId, maxOf(facts.map(({ producerIdMax }) => producerIdMax))) + COUNTER_JUMP, raised],
     // Without owners, each partition is assigned again, in a new generation.
-    groups: [first + rows.length, rows.map((row, at) => ({ ...row, version: row.version + 1, generation: first + at, owners: [] }))],
-    ...(featureLevel.level >= QUEUES_LEVEL && { queues: { ...known, nextId: known.nextId + COUNTER_JUMP, version: known.version + COUNTER_JUMP } }),
+    groups: [
+      first + rows.length,
+      rows.map((row, at) => ({ ...row, version: row.version + 1, generation: first + at, owners: [] })),
+    ],
+    ...(featureLevel.level >= QUEUES_LEVEL && {
+      queues: { ...known, nextId: known.nextId + COUNTER_JUMP, version: known.version + COUNTER_JUMP },
+    }),
   };
 }

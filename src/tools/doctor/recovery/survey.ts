@@ -1,4 +1,7 @@
-/** What one stopped broker has on its disk. Survivors exchange their surveys as files, and each computes the same plan from them. */
+/**
+ * What one stopped broker has on its disk. Survivors exchange their surveys as files, and each computes the same plan
+ * from them.
+ */
 
 import { QuireError } from "../../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../../base/ids.js";
@@ -28,13 +31,25 @@ export interface PlacedCopy extends Copy {
 
 export function surveyOf({ membership, metadata, copies }: FolderContents, config: Config): Survey {
   const { nodeId, incarnation, metadataReplicaId, founding } = membership;
-  const broker = { nodeId, incarnation, address: clientAddressOf(config), peerAddress: peerAddressOf(config), rack: config.rack };
+  const broker = {
+    nodeId,
+    incarnation,
+    address: clientAddressOf(config),
+    peerAddress: peerAddressOf(config),
+    rack: config.rack,
+  };
   // A deleted replica set is never needed again, and its files may be half removed.
-  const kept = copies.filter(({ replicaSetId, log }) => log !== undefined || replicaSetId === METADATA_REPLICA_SET || !metadata.isDeleted(replicaSetId));
+  const kept = copies.filter(
+    ({ replicaSetId, log }) =>
+      log !== undefined || replicaSetId === METADATA_REPLICA_SET || !metadata.isDeleted(replicaSetId),
+  );
   return { broker, metadataReplicaId, founding, metadata: metadata.snapshot().toString(), copies: kept };
 }
 
-/** Returns the survey for other survivors. People copy its file between machines and leave it there, so it has no secrets. */
+/**
+ * Returns the survey for other survivors. People copy its file between machines and leave it there, so it has no
+ * secrets.
+ */
 export const sharedSurvey = (survey: Survey): Survey => ({ ...survey, metadata: withoutAccessKeys(survey.metadata) });
 
 export const encodeSurvey = (survey: Survey): Buffer => encodeCheckedJson({ format: FORMAT, ...survey });
@@ -43,7 +58,10 @@ export const encodeSurvey = (survey: Survey): Buffer => encodeCheckedJson({ form
 export function decodeSurvey(bytes: Buffer, path: string): Survey {
   const { format, ...survey } = (decodeCheckedJson(bytes) ?? {}) as { readonly format?: unknown } & Survey;
   if (format === FORMAT) return survey;
-  throw new QuireError("INVALID_FIELD", `${path} is not a complete survey of this release; run quire doctor survey again, and copy its file unchanged`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `${path} is not a complete survey of this release; run quire doctor survey again, and copy its file unchanged`,
+  );
 }
 
 /** Whether two surveys show the same disk with the same entries and votes. */

@@ -1,9 +1,26 @@
-/** A Nest application as `nest new` sets it up: CommonJS, with the compiler's older decorators. nestjs.slow.test.ts compiles and loads it. */
+/**
+ * A Nest application as `nest new` sets it up: CommonJS, with the compiler's older decorators. nestjs.slow.test.ts
+ * compiles and loads it.
+ */
 import { EventEmitter, once } from "node:events";
 import { Controller, Inject, Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
-import { type ClientProxy, ClientsModule, Ctx, EventPattern, MessagePattern, Payload, RpcException } from "@nestjs/microservices";
-import { QUIRE_TRANSPORT, QuireClientProxy, type QuireClientProxyOptions, type QuireContext, QuireServer } from "quiremq/nestjs";
+import {
+  type ClientProxy,
+  ClientsModule,
+  Ctx,
+  EventPattern,
+  MessagePattern,
+  Payload,
+  RpcException,
+} from "@nestjs/microservices";
+import {
+  QUIRE_TRANSPORT,
+  QuireClientProxy,
+  type QuireClientProxyOptions,
+  type QuireContext,
+  QuireServer,
+} from "quiremq/nestjs";
 import { concat, finalize, NEVER, of, range, throwError } from "rxjs";
 
 /** Handlers report what they see here, and the test releases those that wait. */
@@ -16,7 +33,14 @@ class ShopController {
   @EventPattern("order:Placed", QUIRE_TRANSPORT, { quire: { retries: { attempts: 2, delayMsMin: 1 } } })
   async placed(@Payload() order: { fails?: true; waits?: true }, @Ctx() context: QuireContext) {
     const released = order.waits && once(probe, "release");
-    probe.emit("placed", [order, context.getPattern(), context.getKey(), context.getHeader("shop"), context.getAttempt(), context.getJob()?.priority]);
+    probe.emit("placed", [
+      order,
+      context.getPattern(),
+      context.getKey(),
+      context.getHeader("shop"),
+      context.getAttempt(),
+      context.getJob()?.priority,
+    ]);
     if (order.fails) throw new RpcException("out of stock");
     if (!released) return;
     await released;
@@ -36,10 +60,16 @@ class ShopController {
 }
 
 export async function start(options: QuireClientProxyOptions) {
-  @Module({ imports: [ClientsModule.register([{ name: "QUIRE", customClass: QuireClientProxy, options }])], controllers: [ShopController] })
+  @Module({
+    imports: [ClientsModule.register([{ name: "QUIRE", customClass: QuireClientProxy, options }])],
+    controllers: [ShopController],
+  })
   class ShopModule {}
 
-  const app = await NestFactory.createMicroservice(ShopModule, { strategy: new QuireServer({ ...options, group: "shop" }), logger: false });
+  const app = await NestFactory.createMicroservice(ShopModule, {
+    strategy: new QuireServer({ ...options, group: "shop" }),
+    logger: false,
+  });
   await app.listen();
   return app;
 }

@@ -41,10 +41,15 @@ async function savepointInSql(tx: SqlTransaction, body: Body, run: (text: string
 
 /** Prisma's default of five seconds would end a transaction on a busy machine. */
 const PATIENCE = { maxWait: 300_000, timeout: 300_000 };
-const openPrisma = (address: Address) => new PrismaClient({ adapter: new PrismaPg(address), transactionOptions: PATIENCE });
+const openPrisma = (address: Address) =>
+  new PrismaClient({ adapter: new PrismaPg(address), transactionOptions: PATIENCE });
 const orders = pgTable("orders", { name: text("name") });
-const Order = new EntitySchema<{ name: string }>({ name: "orders", columns: { name: { type: "text", primary: true } } });
-const openTypeOrm = ({ user, ...address }: Address) => new DataSource({ type: "postgres", ...address, username: user, entities: [Order] }).initialize();
+const Order = new EntitySchema<{ name: string }>({
+  name: "orders",
+  columns: { name: { type: "text", primary: true } },
+});
+const openTypeOrm = ({ user, ...address }: Address) =>
+  new DataSource({ type: "postgres", ...address, username: user, entities: [Order] }).initialize();
 
 export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> = {
   async Prisma(address): Promise<Library> {
@@ -52,12 +57,20 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
     // The transactions of Prisma 6 do not nest.
     const nests = (tx: Prisma.TransactionClient): tx is typeof db => "$transaction" in tx;
     const savepoint = (tx: Prisma.TransactionClient, body: Body) =>
-      nests(tx) ? tx.$transaction((inner) => body(inner)) : savepointInSql(tx, body, (text) => tx.$executeRawUnsafe(text));
+      nests(tx)
+        ? tx.$transaction((inner) => body(inner))
+        : savepointInSql(tx, body, (text) => tx.$executeRawUnsafe(text));
     return {
       // @ts-expect-error
       outside: db,
       transaction: (body) =>
-        db.$transaction((tx) => body({ tx, insert: (name) => tx.order.create({ data: { name } }), savepoint: (inner) => savepoint(tx, inner) })),
+        db.$transaction((tx) =>
+          body({
+            tx,
+            insert: (name) => tx.order.create({ data: { name } }),
+            savepoint: (inner) => savepoint(tx, inner),
+          }),
+        ),
       close: () => db.$disconnect(),
     };
   },
@@ -81,12 +94,19 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
 
   async "Prisma 8"(address): Promise<Library> {
     const pool = new pg.Pool(address);
-    const db = prisma8({ contract: defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] }), pg: pool, verifyContractSignature: false });
+    const db = prisma8({
+      contract: defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] }),
+      pg: pool,
+      verifyContractSignature: false,
+    });
     const insertion = (name: string) => db.raw.sql`INSERT INTO orders VALUES (${name})`.affectedCount().build();
     return {
       // @ts-expect-error
       outside: db,
-      transaction: (body) => db.transaction((tx) => body({ tx, insert: (name) => tx.execute(insertion(name)), savepoint: (inner) => tx.transaction(inner) })),
+      transaction: (body) =>
+        db.transaction((tx) =>
+          body({ tx, insert: (name) => tx.execute(insertion(name)), savepoint: (inner) => tx.transaction(inner) }),
+        ),
       close: () => db.close().then(() => pool.end()),
     };
   },
@@ -97,7 +117,13 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
       // @ts-expect-error
       outside: db,
       transaction: (body) =>
-        db.transaction((tx) => body({ tx, insert: (name) => tx.insert(orders).values({ name }), savepoint: (inner) => tx.transaction(inner) })),
+        db.transaction((tx) =>
+          body({
+            tx,
+            insert: (name) => tx.insert(orders).values({ name }),
+            savepoint: (inner) => tx.transaction(inner),
+          }),
+        ),
       close: () => db.$client.end(),
     };
   },
@@ -108,13 +134,22 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
       // @ts-expect-error
       outside: db,
       transaction: (body) =>
-        db.transaction((tx) => body({ tx, insert: (name) => tx.insert(orders).values({ name }), savepoint: (inner) => tx.transaction(inner) })),
+        db.transaction((tx) =>
+          body({
+            tx,
+            insert: (name) => tx.insert(orders).values({ name }),
+            savepoint: (inner) => tx.transaction(inner),
+          }),
+        ),
       close: () => db.$client.end(),
     };
   },
 
   async Kysely(address): Promise<Library> {
-    const db = new Kysely<{ orders: { name: string } }>({ dialect: new PostgresDialect({ pool: new pg.Pool(address) }), plugins: [new CamelCasePlugin()] });
+    const db = new Kysely<{ orders: { name: string } }>({
+      dialect: new PostgresDialect({ pool: new pg.Pool(address) }),
+      plugins: [new CamelCasePlugin()],
+    });
     return {
       // @ts-expect-error
       outside: db,
@@ -135,7 +170,10 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
     return {
       // @ts-expect-error
       outside: db,
-      transaction: (body) => db.transaction((tx) => body({ tx, insert: (name) => tx("orders").insert({ name }), savepoint: (inner) => tx.transaction(inner) })),
+      transaction: (body) =>
+        db.transaction((tx) =>
+          body({ tx, insert: (name) => tx("orders").insert({ name }), savepoint: (inner) => tx.transaction(inner) }),
+        ),
       close: () => db.destroy(),
     };
   },
@@ -144,7 +182,10 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
     const db = await openTypeOrm(address);
     return {
       outside: db.manager,
-      transaction: (body) => db.transaction((tx) => body({ tx, insert: (name) => tx.insert(Order, { name }), savepoint: (inner) => tx.transaction(inner) })),
+      transaction: (body) =>
+        db.transaction((tx) =>
+          body({ tx, insert: (name) => tx.insert(Order, { name }), savepoint: (inner) => tx.transaction(inner) }),
+        ),
       close: () => db.destroy(),
     };
   },
@@ -163,7 +204,8 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
     return {
       // @ts-expect-error
       outside: db,
-      transaction: (body) => within(() => body({ tx, insert: (name) => tx.manager.insert(Order, { name }), savepoint: within })),
+      transaction: (body) =>
+        within(() => body({ tx, insert: (name) => tx.manager.insert(Order, { name }), savepoint: within })),
       close: () => db.destroy(),
     };
   },

@@ -24,7 +24,8 @@ await outbox.install(pool);
 const ODD_TEXT = String.raw`? ?? \? $1 $$ $& :name ' " \ ü😀`;
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const fail = (): Promise<never> => Promise.reject(new Error("on purpose"));
-const orderNames = async (): Promise<string[]> => (await pool.query("SELECT name FROM orders")).rows.map(({ name }) => name);
+const orderNames = async (): Promise<string[]> =>
+  (await pool.query("SELECT name FROM orders")).rows.map(({ name }) => name);
 const isPostgresJs3 = JSON.parse(readFileSync("node_modules/postgres/package.json", "utf8")).version.startsWith("3.");
 let topicCount = 0;
 
@@ -83,13 +84,22 @@ for (const name of Object.keys(LIBRARIES)) {
     const timestampMs = 1_700_000_000_123;
 
     await library.transaction(async ({ tx }) => {
-      for (const content of contents) await outbox.send(tx, binary, content, { key: content, headers, timestampMs, partition: 0 });
+      for (const content of contents)
+        await outbox.send(tx, binary, content, { key: content, headers, timestampMs, partition: 0 });
       await outbox.sendTombstone(tx, topic, ODD_TEXT, { timestampMs });
     });
 
     assert.deepEqual(
-      (await delivered(topic.name)).map((record) => [record.keyBytes, record.valueBytes, record.headers, record.timestampMs]),
-      [...contents.map((content) => [content, content, headers, timestampMs]), [Buffer.from(ODD_TEXT), undefined, [], timestampMs]],
+      (await delivered(topic.name)).map((record) => [
+        record.keyBytes,
+        record.valueBytes,
+        record.headers,
+        record.timestampMs,
+      ]),
+      [
+        ...contents.map((content) => [content, content, headers, timestampMs]),
+        [Buffer.from(ODD_TEXT), undefined, [], timestampMs],
+      ],
     );
   });
 
@@ -99,12 +109,20 @@ for (const name of Object.keys(LIBRARIES)) {
 
     for (const round of [1, 2]) {
       await library.transaction(async ({ tx }) => {
-        await outbox.send(tx, topic, `deduplicated ${round}`, { jobId: ODD_TEXT, deduplicateMs: 3_600_000, tenant: ODD_TEXT, priority: 7 });
+        await outbox.send(tx, topic, `deduplicated ${round}`, {
+          jobId: ODD_TEXT,
+          deduplicateMs: 3_600_000,
+          tenant: ODD_TEXT,
+          priority: 7,
+        });
         await outbox.send(tx, topic, `unique ${round}`, { jobId: "u", unique: true });
         await outbox.send(tx, topic, `replacing ${round}`, { jobId: "r", replace: true });
         await outbox.send(tx, topic, `debounced ${round}`, { jobId: "d", debounceMs: 3_600_000 });
         await outbox.send(tx, topic, "expired", { expiresAt: new Date(1) });
-        await outbox.send(tx, topic, "failing", { jobId: "f", retries: { attempts: 2, delayMsMin: 10, delayMsMax: 10 } });
+        await outbox.send(tx, topic, "failing", {
+          jobId: "f",
+          retries: { attempts: 2, delayMsMin: 10, delayMsMax: 10 },
+        });
       });
     }
     await delivered(topic.name);
@@ -115,7 +133,13 @@ for (const name of Object.keys(LIBRARIES)) {
     });
 
     await cluster.clock.advance("1 second");
-    assert.deepEqual(runs.splice(0).sort(), [`deduplicated 1, ${ODD_TEXT}, 7`, "failing, f, 0", "failing, f, 0", "replacing 2, r, 0", "unique 1, u, 0"]);
+    assert.deepEqual(runs.splice(0).sort(), [
+      `deduplicated 1, ${ODD_TEXT}, 7`,
+      "failing, f, 0",
+      "failing, f, 0",
+      "replacing 2, r, 0",
+      "unique 1, u, 0",
+    ]);
     await library.transaction(({ tx }) => outbox.send(tx, topic, "unique 3", { jobId: "u", unique: true }));
     await delivered(topic.name);
     await cluster.clock.advance("61 minutes");
@@ -127,12 +151,20 @@ for (const name of Object.keys(LIBRARIES)) {
     const sends: Promise<unknown>[] = [];
     let ended: SqlTransaction = library.outside;
 
-    await assert.rejects(outbox.send(library.outside, topic, "outside"), { reason: "INVALID_SETTING", message: /not an open transaction of \w+.*; pass the/ });
+    await assert.rejects(outbox.send(library.outside, topic, "outside"), {
+      reason: "INVALID_SETTING",
+      message: /not an open transaction of \w+.*; pass the/,
+    });
     const rolledBack = library.transaction(({ tx }) => {
       ended = tx;
       // Postgres.js 3 may never answer a statement that overlaps a rollback.
       if (isPostgresJs3 && name.endsWith("Postgres.js")) return fail();
-      sends.push(Promise.allSettled([outbox.send(tx, topic, "not awaited"), setImmediate().then(() => outbox.send(tx, topic, "during"))]));
+      sends.push(
+        Promise.allSettled([
+          outbox.send(tx, topic, "not awaited"),
+          setImmediate().then(() => outbox.send(tx, topic, "during")),
+        ]),
+      );
       return fail();
     });
     await assert.rejects(rolledBack, /on purpose/);

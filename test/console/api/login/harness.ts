@@ -16,7 +16,9 @@ export class FakeUsers {
     ["quire_token", "ada"],
     ["a.json.token", "oidc:cy"],
   ]);
-  rules: readonly AccessRule[] = [{ principal: "user:*", deny: false, operation: "describe", resource: "cluster", name: "" }];
+  rules: readonly AccessRule[] = [
+    { principal: "user:*", deny: false, operation: "describe", resource: "cluster", name: "" },
+  ];
   readonly connects: ConnectOptions[] = [];
   openClients = 0;
   calls = 0;
@@ -54,11 +56,17 @@ export async function serveLogins(context: TestContext, security: Partial<Consol
   const [cluster, clock, log] = [new FakeUsers(), new FakeClock(), [] as object[]];
   const record = (fields: object, message: string): void => void log.push({ ...fields, message });
   const logger = { ...silentLogger, info: record, warn: record };
-  const options = { security: { authMode: "required", allowPlaintext: true, openMetrics: false, ...security }, logger } as const;
+  const options = {
+    security: { authMode: "required", allowPlaintext: true, openMetrics: false, ...security },
+    logger,
+  } as const;
   const api = await serveApi(context, cluster.connect, options, clock);
   const send = async (path: string, headers: Record<string, string> = {}, body?: unknown) => {
     const text = JSON.stringify(body);
-    const answer = await ask(new URL(api.url).host, path, { headers, ...(body !== undefined && { method: "POST", body: text }) });
+    const answer = await ask(new URL(api.url).host, path, {
+      headers,
+      ...(body !== undefined && { method: "POST", body: text }),
+    });
     const [setCookie = ""] = answer.headers["set-cookie"] ?? [];
     return { ...answer, json: JSON.parse(answer.body.toString()), setCookie };
   };

@@ -1,4 +1,7 @@
-/** The settings of the manual, against providers that have the defaults of Keycloak, Auth0, Microsoft Entra ID and Google. */
+/**
+ * The settings of the manual, against providers that have the defaults of Keycloak, Auth0, Microsoft Entra ID and
+ * Google.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +17,8 @@ import { FakeClock } from "../../../support/fake-clock.js";
 import { LoginProvider, type Traits } from "./login-provider.js";
 
 const [CLIENT, SECRET] = ["1-a.apps.example", "a-b_c"];
-const hasScope = (query: URLSearchParams, scope: string): boolean => query.get("scope")?.split(" ").includes(scope) === true;
+const hasScope = (query: URLSearchParams, scope: string): boolean =>
+  query.get("scope")?.split(" ").includes(scope) === true;
 const OFFLINE = "profile email offline_access";
 
 const keycloak = (...mappedAudiences: string[]): Traits => ({
@@ -27,7 +31,8 @@ const auth0: Traits = {
   path: "/",
   accepts: ({ client_secret: secret }) => secret === SECRET,
   refuses: (query) => query.has("audience") && query.get("audience") !== "https://api.example",
-  accessClaims: (query) => (query.has("audience") ? { aud: [query.get("audience"), "https://tenant.example/userinfo"] } : undefined),
+  accessClaims: (query) =>
+    query.has("audience") ? { aud: [query.get("audience"), "https://tenant.example/userinfo"] } : undefined,
   renews: (query) => hasScope(query, "offline_access"),
 };
 const entra = (tokenVersion: 1 | 2): Traits => ({
@@ -37,7 +42,9 @@ const entra = (tokenVersion: 1 | 2): Traits => ({
   refuses: (query) => query.has("audience"),
   accessClaims(query) {
     const iss = "https://sts.windows.net/tenant/";
-    return hasScope(query, "api/.default") ? { aud: "api", roles: ["ops"], ...(tokenVersion === 1 && { iss }) } : { aud: "graph", iss };
+    return hasScope(query, "api/.default")
+      ? { aud: "api", roles: ["ops"], ...(tokenVersion === 1 && { iss }) }
+      : { aud: "graph", iss };
   },
   renews: (query) => hasScope(query, "offline_access"),
 });
@@ -50,26 +57,50 @@ const google: Traits = {
 };
 
 /** Logs in, renews the JWT, and returns the user and the roles that a broker finds in it. */
-async function logIn(t: TestContext, traits: Traits, own: Partial<OpenIdSettings & JwtSettings> = {}): Promise<string[]> {
-  const [server, clock, folder] = [await LoginProvider.start(t, traits), new FakeClock(), mkdtempSync(join(tmpdir(), "quire-test-"))];
+async function logIn(
+  t: TestContext,
+  traits: Traits,
+  own: Partial<OpenIdSettings & JwtSettings> = {},
+): Promise<string[]> {
+  const [server, clock, folder] = [
+    await LoginProvider.start(t, traits),
+    new FakeClock(),
+    mkdtempSync(join(tmpdir(), "quire-test-")),
+  ];
   t.after(() => rmSync(folder, { recursive: true }));
   const ports = { clock, logger: silentLogger, nowMs: () => clock.wallMs() };
   server.nowMs = ports.nowMs;
   server.claims = { aud: CLIENT, email: "cy@example.com", email_verified: true };
-  server.discovery = { ...traits.discovery, token_endpoint_auth_methods_supported: ["client_secret_post", "client_secret_basic"] };
-  const settings = { issuer: server.issuer, audience: CLIENT, clientId: CLIENT, clientSecretFile: join(folder, "secret"), scopes: "profile email", ...own };
+  server.discovery = {
+    ...traits.discovery,
+    token_endpoint_auth_methods_supported: ["client_secret_post", "client_secret_basic"],
+  };
+  const settings = {
+    issuer: server.issuer,
+    audience: CLIENT,
+    clientId: CLIENT,
+    clientSecretFile: join(folder, "secret"),
+    scopes: "profile email",
+    ...own,
+  };
   writeFileSync(settings.clientSecretFile, SECRET);
   const provider = new OpenIdProvider(settings, ports);
   const values = { state: "s", nonce: "n", verifier: "v", redirectUri: "https://quire.example/login/callback" };
   const redeem = await provider.accept(server.authorize(new URL(await provider.loginUrl(values))).searchParams, values);
   const { jwt } = await provider.refresh((await redeem()).refreshToken);
-  const { user, roles } = await new JwtLogins({ keysUrl: "", userClaim: "sub", rolesClaim: "", missingRoles: "none", ...settings }, ports).check(jwt, "test");
+  const { user, roles } = await new JwtLogins(
+    { keysUrl: "", userClaim: "sub", rolesClaim: "", missingRoles: "none", ...settings },
+    ports,
+  ).check(jwt, "test");
   return [user, ...(roles ?? [])];
 }
 
 test("Keycloak works with its ID token, and with an audience mapper", async (t) => {
   assert.deepEqual(await logIn(t, keycloak()), ["oidc:cy"]);
-  assert.deepEqual(await logIn(t, keycloak("api"), { audience: "api", rolesClaim: "realm_access.roles" }), ["oidc:cy", "oidc:ops"]);
+  assert.deepEqual(await logIn(t, keycloak("api"), { audience: "api", rolesClaim: "realm_access.roles" }), [
+    "oidc:cy",
+    "oidc:ops",
+  ]);
   await assert.rejects(logIn(t, keycloak(), { audience: "api" }), /is for \["account"\].*audience mapper/);
 });
 
@@ -78,7 +109,11 @@ test("Keycloak works for a client that excludes the issuer from redirects", asyn
 });
 
 test("a refusal of the audience names the setting that leaves it out", async (t) => {
-  const strict: Traits = { ...keycloak("api"), refuses: (query) => query.has("audience"), refusal: "the audience is not allowed" };
+  const strict: Traits = {
+    ...keycloak("api"),
+    refuses: (query) => query.has("audience"),
+    refusal: "the audience is not allowed",
+  };
   await assert.rejects(logIn(t, strict, { audience: "api" }), /set jwt.loginParameters to audience=/);
   assert.deepEqual(await logIn(t, strict, { audience: "api", loginParameters: "audience=" }), ["oidc:cy"]);
 });
@@ -99,14 +134,21 @@ test("Entra ID works with its ID token, and with a scope of an API that has vers
 });
 
 test("Google renews a session with its own parameters, which cannot replace those of the protocol", async (t) => {
-  assert.deepEqual(await logIn(t, google, { userClaim: "email", loginParameters: "access_type=offline&prompt=consent&nonce=x" }), ["oidc:cy@example.com"]);
+  assert.deepEqual(
+    await logIn(t, google, { userClaim: "email", loginParameters: "access_type=offline&prompt=consent&nonce=x" }),
+    ["oidc:cy@example.com"],
+  );
   await assert.rejects(logIn(t, google, { audience: "api" }), /jwt.audience equals jwt.clientId/);
 });
 
 test("only Google's issuer may lack its scheme", async () => {
   const key = await signingKey("a");
   const verify = async (iss: string) =>
-    new JwtVerifier([key.jwk]).verify(await key.sign({ iss, aud: "a", exp: 100 }), { issuer: `https://${iss}`, audience: "a", nowMs: 0 });
+    new JwtVerifier([key.jwk]).verify(await key.sign({ iss, aud: "a", exp: 100 }), {
+      issuer: `https://${iss}`,
+      audience: "a",
+      nowMs: 0,
+    });
   assert.ok(await verify("accounts.google.com"));
   await assert.rejects(verify("login.example"), { reason: "CREDENTIALS_REFUSED" });
 });

@@ -26,7 +26,10 @@ export interface Traits {
   renews?(query: URLSearchParams): boolean;
 }
 
-/** An OpenID Connect provider on the loopback interface, at which the user `cy` logs in to the client `console`. Codes and refresh tokens work once. */
+/**
+ * An OpenID Connect provider on the loopback interface, at which the user `cy` logs in to the client `console`. Codes
+ * and refresh tokens work once.
+ */
 export class LoginProvider {
   /** Replaces claims of ID tokens. */
   claims: object = {};
@@ -40,9 +43,14 @@ export class LoginProvider {
   readonly #codes = new Map<string, URLSearchParams>();
   readonly #server = createServer(async (request, response) => {
     const url = new URL(request.url ?? "", this.issuer);
-    if (url.pathname === "/authorize") return void response.setHeader("content-type", "text/html").end(`<a href="${this.authorize(url)}">Log in as cy</a>`);
+    if (url.pathname === "/authorize")
+      return void response
+        .setHeader("content-type", "text/html")
+        .end(`<a href="${this.authorize(url)}">Log in as cy</a>`);
     const answer = await this.#answer(url.pathname, request);
-    response.writeHead(answer && !("error" in answer) ? 200 : 400, { connection: "close" }).end(JSON.stringify(answer ?? { error: "invalid_grant" }));
+    response
+      .writeHead(answer && !("error" in answer) ? 200 : 400, { connection: "close" })
+      .end(JSON.stringify(answer ?? { error: "invalid_grant" }));
   });
 
   static async start(t: TestContext, traits?: Traits): Promise<LoginProvider> {
@@ -63,7 +71,9 @@ export class LoginProvider {
     this.#codes.set(code, query);
     const description = this.#traits.refusal ? `&error_description=${this.#traits.refusal}` : "";
     const result = this.#traits.refuses?.(query) ? `error=access_denied${description}` : `code=${code}`;
-    return new URL(`${query.get("redirect_uri")}?${result}&state=${query.get("state")}${this.#traits.namesIssuer ? `&iss=${this.issuer}` : ""}`);
+    return new URL(
+      `${query.get("redirect_uri")}?${result}&state=${query.get("state")}${this.#traits.namesIssuer ? `&iss=${this.issuer}` : ""}`,
+    );
   }
 
   async #answer(path: string, request: IncomingMessage): Promise<object | undefined> {
@@ -82,14 +92,24 @@ export class LoginProvider {
     const form = Object.fromEntries(new URLSearchParams(await text(request)));
     this.tokenRequests.push({ ...form, authorization: request.headers.authorization });
     if (this.#traits.accepts?.(this.tokenRequests.at(-1) ?? {}) === false) return { error: "invalid_client" };
-    const { grant_type: grant, code = "", code_verifier: verifier = "", redirect_uri: uri, refresh_token: refreshToken = "" } = form;
+    const {
+      grant_type: grant,
+      code = "",
+      code_verifier: verifier = "",
+      redirect_uri: uri,
+      refresh_token: refreshToken = "",
+    } = form;
     const earlier = this.refreshTokens.get(refreshToken);
-    if (grant === "refresh_token") return earlier && this.refreshTokens.delete(refreshToken) ? await this.#issue(earlier, {}) : undefined;
+    if (grant === "refresh_token")
+      return earlier && this.refreshTokens.delete(refreshToken) ? await this.#issue(earlier, {}) : undefined;
     const login = this.#codes.get(code);
     this.#codes.delete(code);
     const isProven =
-      login?.get("code_challenge_method") === "S256" && login.get("code_challenge") === createHash("sha256").update(verifier).digest("base64url");
-    return isProven && login.get("redirect_uri") === uri ? await this.#issue(login, { nonce: login.get("nonce") }) : undefined;
+      login?.get("code_challenge_method") === "S256" &&
+      login.get("code_challenge") === createHash("sha256").update(verifier).digest("base64url");
+    return isProven && login.get("redirect_uri") === uri
+      ? await this.#issue(login, { nonce: login.get("nonce") })
+      : undefined;
   }
 
   async #issue(query: URLSearchParams, own: object): Promise<object> {

@@ -14,7 +14,14 @@ const PROXIED = { host: "quire.example", origin: "https://quire.example" };
 /** Logins begin at one console, and finish at another. */
 async function twoConsoles(t: TestContext, settings: Partial<OpenIdSettings> = {}) {
   const provider = await LoginProvider.start(t);
-  const openId = { issuer: provider.issuer, audience: "console", clientId: "console", clientSecretFile: "", scopes: "email groups", ...settings };
+  const openId = {
+    issuer: provider.issuer,
+    audience: "console",
+    clientId: "console",
+    clientSecretFile: "",
+    scopes: "email groups",
+    ...settings,
+  };
   const [first, second] = [await serveLogins(t, { openId }), await serveLogins(t, { openId })];
   provider.nowMs = () => second.clock.wallMs();
   provider.onToken = (jwt) => claimsOf(jwt)["aud"] === openId.audience && second.cluster.secrets.set(jwt, "oidc:cy");
@@ -23,7 +30,8 @@ async function twoConsoles(t: TestContext, settings: Partial<OpenIdSettings> = {
     const url = new URL(json.location);
     return { url, setCookie, cookie: setCookie.split(";")[0] ?? "", query: provider.authorize(url).search };
   };
-  const finish = ({ cookie, query }: { cookie: string; query: string }) => second.send("/api/login/callback", { ...PROXIED, cookie }, { query });
+  const finish = ({ cookie, query }: { cookie: string; query: string }) =>
+    second.send("/api/login/callback", { ...PROXIED, cookie }, { query });
   return { ...second, provider, openId, begin, finish };
 }
 
@@ -45,17 +53,30 @@ test("a login behind a proxy begins at one broker, ends at another, and returns 
 test("a redirect works only in the browser that has begun the login, and only with its own code", async (t) => {
   const { begin, finish, provider, cluster } = await twoConsoles(t);
   const [own, other] = [await begin(), await begin()];
-  for (const cookie of ["", other.cookie, own.cookie.replace("__Host-", "")]) assert.equal((await finish({ ...own, cookie })).status, 400);
+  for (const cookie of ["", other.cookie, own.cookie.replace("__Host-", "")])
+    assert.equal((await finish({ ...own, cookie })).status, 400);
   assert.equal((await finish({ ...own, query: `${own.query}&iss=another` })).status, 400);
-  assert.match((await finish({ ...own, query: own.query.replace(/code=[^&]+/, "error=access_denied") })).json.message, /refused the login: access_denied/);
+  assert.match(
+    (await finish({ ...own, query: own.query.replace(/code=[^&]+/, "error=access_denied") })).json.message,
+    /refused the login: access_denied/,
+  );
   assert.equal(provider.tokenRequests.length, 0);
-  assert.match((await finish({ ...own, query: own.query.replace(/^[^&]+/, other.query.split("&")[0] ?? "") })).json.message, /invalid_grant/);
+  assert.match(
+    (await finish({ ...own, query: own.query.replace(/^[^&]+/, other.query.split("&")[0] ?? "") })).json.message,
+    /invalid_grant/,
+  );
   assert.equal(cluster.connects.length, 0);
 });
 
 test("ID tokens of other logins are refused, and after five failures the provider is not asked", async (t) => {
   const { begin, finish, provider } = await twoConsoles(t);
-  for (const [name, value] of Object.entries({ nonce: undefined, iss: "another", aud: ["another"], azp: "another", exp: 1 })) {
+  for (const [name, value] of Object.entries({
+    nonce: undefined,
+    iss: "another",
+    aud: ["another"],
+    azp: "another",
+    exp: 1,
+  })) {
     provider.claims = { aud: ["console", "another"], [name]: value };
     assert.match((await finish(await begin())).json.message, new RegExp(`does not fit this login: .*"${name}"`));
   }
@@ -64,7 +85,14 @@ test("ID tokens of other logins are refused, and after five failures the provide
 
 test("a login returns only to a page of the console", async (t) => {
   const { begin, finish } = await twoConsoles(t);
-  for (const path of ["//a.example", "/\\a.example", "/\t/a.example", "https://a.example", "/login/callback", `/${"a".repeat(5_000)}`]) {
+  for (const path of [
+    "//a.example",
+    "/\\a.example",
+    "/\t/a.example",
+    "https://a.example",
+    "/login/callback",
+    `/${"a".repeat(5_000)}`,
+  ]) {
     assert.deepEqual((await finish(await begin(path))).json, { location: "/" });
   }
 });
@@ -98,7 +126,10 @@ test("a session renews its JWT shortly before the expiry, until the provider ref
     const [, last] = await Promise.all([jwt(), jwt()]);
     return Number(claimsOf(last)["exp"]) - clock.wallMs() / 1_000;
   };
-  assert.deepEqual([await secondsLeft(200_000), await secondsLeft(50_000), await secondsLeft(900_000)], [100, 300, 300]);
+  assert.deepEqual(
+    [await secondsLeft(200_000), await secondsLeft(50_000), await secondsLeft(900_000)],
+    [100, 300, 300],
+  );
   provider.refreshTokens.clear();
   assert.deepEqual([await secondsLeft(299_000), await secondsLeft(2_000), provider.tokenRequests.length], [1, -1, 4]);
 });
@@ -106,14 +137,21 @@ test("a session renews its JWT shortly before the expiry, until the provider ref
 test("a login page without HTTPS is refused until the provider is repaired", async (t) => {
   const { send, provider, clock } = await twoConsoles(t);
   provider.discovery = { authorization_endpoint: "about:blank" };
-  assert.match((await send("/api/login/redirect", PROXIED, {})).json.message, /has no authorization_endpoint with https:/);
+  assert.match(
+    (await send("/api/login/redirect", PROXIED, {})).json.message,
+    /has no authorization_endpoint with https:/,
+  );
   provider.discovery = {};
   await clock.advance(5_000);
   assert.equal((await send("/api/login/redirect", PROXIED, {})).status, 200);
 });
 
 test("redirects, new passwords and new tokens need HTTPS", async (t) => {
-  const { send, cluster } = await serveLogins(t, { openId: (await twoConsoles(t)).openId, authMode: "optional", allowPlaintext: false });
+  const { send, cluster } = await serveLogins(t, {
+    openId: (await twoConsoles(t)).openId,
+    authMode: "optional",
+    allowPlaintext: false,
+  });
   for (const path of ["login/redirect", "login/callback", "users", "users/update", "tokens"]) {
     assert.match((await send(`/api/${path}`, {}, { password: "a secret" })).json.message, /only over HTTPS/, path);
   }

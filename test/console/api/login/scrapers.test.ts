@@ -11,8 +11,12 @@ test("a scraper needs valid credentials and the right to describe the cluster, a
   const { cluster, clock, send } = await serveLogins(context);
   const statusOf = async (headers: Record<string, string>): Promise<number> => (await send("/metrics", headers)).status;
   assert.equal((await send("/metrics")).headers["www-authenticate"], 'Bearer realm="quire"');
-  for (const authorization of ["Basic", `Basic ${btoa("bob")}`, "Digest a", "Bearer quire_wrong"]) assert.equal(await statusOf({ authorization }), 401);
-  assert.deepEqual([await statusOf(BEARER), await statusOf(BASIC), await statusOf(BEARER), cluster.openClients], [200, 200, 200, 2]);
+  for (const authorization of ["Basic", `Basic ${btoa("bob")}`, "Digest a", "Bearer quire_wrong"])
+    assert.equal(await statusOf({ authorization }), 401);
+  assert.deepEqual(
+    [await statusOf(BEARER), await statusOf(BASIC), await statusOf(BEARER), cluster.openClients],
+    [200, 200, 200, 2],
+  );
   cluster.secrets.delete("quire_token");
   cluster.rules = [];
   clock.advance(1_000);
@@ -42,9 +46,13 @@ test("failures of an address lock out neither its known scraper nor its browser"
   const { send } = await serveLogins(context);
   await send("/metrics", BEARER);
   const statuses: number[] = [];
-  for (let count = 0; count < 6; count++) statuses.push((await send("/metrics", { authorization: "Bearer quire_wrong" })).status);
+  for (let count = 0; count < 6; count++)
+    statuses.push((await send("/metrics", { authorization: "Bearer quire_wrong" })).status);
   assert.deepEqual(statuses, [401, 401, 401, 401, 401, 429]);
-  assert.deepEqual([(await send("/metrics", BEARER)).status, (await send("/api/login", {}, { token: "quire_token" })).status], [200, 200]);
+  assert.deepEqual(
+    [(await send("/metrics", BEARER)).status, (await send("/api/login", {}, { token: "quire_token" })).status],
+    [200, 200],
+  );
 });
 
 test("credentials for metrics are refused over plain HTTP", async (context) => {

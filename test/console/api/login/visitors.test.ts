@@ -8,8 +8,14 @@ const MINUTE_MS = 60_000;
 
 test("without a session, a console with required logins answers nothing and does not connect", async (context) => {
   const { cluster, send } = await serveLogins(context);
-  assert.deepEqual((await send("/api/session")).json, { authMode: "required", readOnly: false, needsHttps: false, state: "none" });
-  for (const path of ["/api/cluster", "/api/topics/a/records", "/api/topics/a/records/0/0/value"]) assert.equal((await send(path)).status, 401);
+  assert.deepEqual((await send("/api/session")).json, {
+    authMode: "required",
+    readOnly: false,
+    needsHttps: false,
+    state: "none",
+  });
+  for (const path of ["/api/cluster", "/api/topics/a/records", "/api/topics/a/records/0/0/value"])
+    assert.equal((await send(path)).status, 401);
   assert.equal((await send("/api/topics/a/delete", {}, {})).status, 401);
   assert.deepEqual(cluster.connects, []);
 });
@@ -17,10 +23,14 @@ test("without a session, a console with required logins answers nothing and does
 test("a password, an API token and a JWT each reach the cluster, with the address of the browser", async (context) => {
   const { cluster, send, logIn } = await serveLogins(context);
   const users: unknown[] = [];
-  for (const login of [BOB, { token: "quire_token" }, { token: "a.json.token" }]) users.push((await send("/api/session", await logIn(login))).json.user);
+  for (const login of [BOB, { token: "quire_token" }, { token: "a.json.token" }])
+    users.push((await send("/api/session", await logIn(login))).json.user);
   assert.deepEqual(users, ["bob", "ada", "oidc:cy"]);
   const [password, token, jwt] = cluster.connects;
-  assert.deepEqual([password?.user, token?.token, jwt?.jwt, jwt?.clientId], ["bob", "quire_token", "a.json.token", "console-127.0.0.1"]);
+  assert.deepEqual(
+    [password?.user, token?.token, jwt?.jwt, jwt?.clientId],
+    ["bob", "quire_token", "a.json.token", "console-127.0.0.1"],
+  );
 });
 
 test("identical reads of two users are not shared", async (context) => {
@@ -43,7 +53,10 @@ test("the cookie is hidden from scripts and other sites, is secure with HTTPS, a
   assert.match(proxied.setCookie, /^__Host-quire-session=[0-9a-f]{64}; Path=\/; HttpOnly; SameSite=Strict; Secure$/);
   const cookie = `${(await logIn(ADA, { host: "broker:9601" })).cookie}; ${(await logIn(BOB, { host: "broker:9602" })).cookie}`;
   const userAt = async (host: string): Promise<unknown> => (await send("/api/session", { host, cookie })).json.user;
-  assert.deepEqual([await userAt("broker:9601"), await userAt("broker:9602"), await userAt("broker:9603")], ["ada", "bob", undefined]);
+  assert.deepEqual(
+    [await userAt("broker:9601"), await userAt("broker:9602"), await userAt("broker:9603")],
+    ["ada", "bob", undefined],
+  );
 });
 
 test("a logout ends the session and its client, and the log has its story without a secret", async (context) => {
@@ -71,7 +84,10 @@ test("a revocation ends the session for good, and a cluster that does not answer
   cluster.beforeAnswer = async () => {};
   assert.deepEqual((await send("/api/session", ada)).json.rights, { unrestricted: false, rules: cluster.rules });
   cluster.secrets.clear();
-  assert.deepEqual([(await send("/api/session", ada)).json.state, (await send("/api/topics", bob)).status, cluster.openClients], ["ended", 401, 0]);
+  assert.deepEqual(
+    [(await send("/api/session", ada)).json.state, (await send("/api/topics", bob)).status, cluster.openClients],
+    ["ended", 401, 0],
+  );
   cluster.secrets.set(BOB.password, "bob");
   assert.equal((await send("/api/topics", bob)).status, 401);
 });
@@ -95,7 +111,10 @@ test("a user with many sessions displaces only own ones, and all sessions are li
   const { cluster, send, logIn } = await serveLogins(context);
   const [bob, first] = [await logIn(BOB), await logIn(ADA)];
   for (let count = 0; count < 10; count++) await logIn(ADA);
-  assert.deepEqual([(await send("/api/topics", first)).status, (await send("/api/topics", bob)).status, cluster.openClients], [401, 200, 11]);
+  assert.deepEqual(
+    [(await send("/api/topics", first)).status, (await send("/api/topics", bob)).status, cluster.openClients],
+    [401, 200, 11],
+  );
   for (let count = 0; count < 95; count++) {
     cluster.secrets.set(`quire_${count}`, `user-${count}`);
     await logIn({ token: `quire_${count}` });
@@ -105,9 +124,14 @@ test("a user with many sessions displaces only own ones, and all sessions are li
 
 test("after five failed logins, even parallel ones, the cluster is not asked for ten seconds", async (context) => {
   const { cluster, clock, send } = await serveLogins(context);
-  const answers = await Promise.all(Array.from({ length: 7 }, () => send("/api/login", {}, { ...ADA, password: "wrong" })));
+  const answers = await Promise.all(
+    Array.from({ length: 7 }, () => send("/api/login", {}, { ...ADA, password: "wrong" })),
+  );
   assert.deepEqual(answers.map(({ status }) => status).sort(), [401, 401, 401, 401, 401, 429, 429]);
-  assert.equal((await send("/api/login", {}, ADA)).json.message, "too many logins from 127.0.0.1 have failed; try again in 10 s");
+  assert.equal(
+    (await send("/api/login", {}, ADA)).json.message,
+    "too many logins from 127.0.0.1 have failed; try again in 10 s",
+  );
   assert.equal(cluster.connects.length, 5);
   clock.advance(10_000);
   assert.equal((await send("/api/login", {}, ADA)).status, 200);
@@ -139,7 +163,10 @@ test("a login is refused over plain HTTP, when it is malformed, and when a broke
 test("with optional logins, a browser is anonymous without a session, but not after its end", async (context) => {
   const { cluster, send, logIn } = await serveLogins(context, { authMode: "optional" });
   const ada = await logIn(ADA);
-  assert.deepEqual([(await send("/api/topics")).json, (await send("/api/topics", ada)).json], [{ of: "" }, { of: "ada" }]);
+  assert.deepEqual(
+    [(await send("/api/topics")).json, (await send("/api/topics", ada)).json],
+    [{ of: "" }, { of: "ada" }],
+  );
   cluster.secrets.clear();
   assert.deepEqual([(await send("/api/topics", ada)).status, (await send("/api/topics", ada)).status], [401, 401]);
 });

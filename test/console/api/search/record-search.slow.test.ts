@@ -17,7 +17,9 @@ async function served(context: TestContext, partitions = 3, records = 300) {
   const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", partitions);
   const topic = quire.topic<string>("t", { serializer: text });
-  const sent = Array.from({ length: records }, (_, at) => topic.send(String(at), { partition: at % partitions, timestampMs: 1_000 + at }));
+  const sent = Array.from({ length: records }, (_, at) =>
+    topic.send(String(at), { partition: at % partitions, timestampMs: 1_000 + at }),
+  );
   await Promise.all(sent);
   return { cluster, clock, topic, api: await serveApi(context, quire, {}, clock) };
 }
@@ -39,8 +41,15 @@ test("records are searched forward from the earliest record, an offset or a time
   const { api } = await served(context);
   const all = await api.search("/topics/t/records?from=earliest&limit=250");
   assert.deepEqual(values(all.records), numbers(0, 249));
-  assert.deepEqual(values((await api.search(`/topics/t/records?resume=${resumeOf(all.end)}`)).records), numbers(250, 299));
-  assert.deepEqual(values((await api.search("/topics/t/records?from=offset:97&partition=1")).records), ["292", "295", "298"]);
+  assert.deepEqual(
+    values((await api.search(`/topics/t/records?resume=${resumeOf(all.end)}`)).records),
+    numbers(250, 299),
+  );
+  assert.deepEqual(values((await api.search("/topics/t/records?from=offset:97&partition=1")).records), [
+    "292",
+    "295",
+    "298",
+  ]);
   assert.deepEqual(values((await api.search("/topics/t/records?from=time:1290")).records), numbers(290, 299));
 });
 
@@ -66,7 +75,9 @@ test("matches are found without regard to case in keys, values and headers, also
   await topic.send("x", { headers: { Trace: "4bf92f35" } });
   const api = await serveApi(context, quire);
   const offsets = async (text: string): Promise<number[]> =>
-    (await api.search(`/topics/t/records?from=earliest&text=${encodeURIComponent(text)}`)).records.map(({ offset }) => offset);
+    (await api.search(`/topics/t/records?from=earliest&text=${encodeURIComponent(text)}`)).records.map(
+      ({ offset }) => offset,
+    );
   assert.deepEqual(await offsets("köln (1+"), [0]);
   assert.deepEqual(await offsets("STRASSE"), []);
   assert.deepEqual(await offsets("αθηνα"), [1]);
@@ -105,13 +116,16 @@ test("a live search sends new records until the browser closes the request", asy
   const response = await fetch(`${api.url}/topics/t/records?from=live&text=new`, { signal: closing.signal });
   const lines: string[] = [];
   const reading = (async () => {
-    for await (const text of response.body?.pipeThrough(new TextDecoderStream()) ?? []) lines.push(...text.trim().split("\n"));
+    for await (const text of response.body?.pipeThrough(new TextDecoderStream()) ?? [])
+      lines.push(...text.trim().split("\n"));
   })();
   await until(() => lines.length > 0);
   await topic.send("old", { partition: 0 });
   await topic.send("new", { partition: 1 });
   await until(() => lines.length >= 3);
-  const found = lines.map((line) => JSON.parse(line) as SearchLine).flatMap((line) => (line.kind === "record" ? values([line.record]) : []));
+  const found = lines
+    .map((line) => JSON.parse(line) as SearchLine)
+    .flatMap((line) => (line.kind === "record" ? values([line.record]) : []));
   assert.deepEqual(found, ["new"]);
   closing.abort();
   await assert.rejects(reading);
@@ -134,7 +148,8 @@ test("searches are refused when they would need too much memory, and answered wh
 
 test("the newest records of one busy partition among many are found without reading the partition again and again", async (context) => {
   const { api, topic, cluster } = await served(context, 500, 0);
-  const partitionBytes = (): number => cluster.partition("t", 0).batches.reduce((sum, { body }) => sum + body.length, 0);
+  const partitionBytes = (): number =>
+    cluster.partition("t", 0).batches.reduce((sum, { body }) => sum + body.length, 0);
   for (let first = 0; first < 20_000; first += 100) await topic.sendAll(numbers(first, first + 99), { partition: 0 });
   assert.deepEqual(values((await api.search("/topics/t/records")).records), numbers(19_999, 19_900));
   const readBytes = cluster.brokers.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
@@ -152,7 +167,11 @@ test("offsets that compaction has emptied do not use up the limit of a search", 
   cluster.removeBatches("t", 0, emptied);
   assert.deepEqual(values((await api.search("/topics/t/records?scanMax=10000")).records), ["last", "0"]);
   assert.deepEqual(values((await api.search("/topics/t/records?scanMax=10000&from=earliest")).records), ["0", "last"]);
-  assert.notEqual(resumeOf((await api.search("/topics/t/records?scanMax=500")).end), "", "the limit also ends a search in a gap");
+  assert.notEqual(
+    resumeOf((await api.search("/topics/t/records?scanMax=500")).end),
+    "",
+    "the limit also ends a search in a gap",
+  );
 });
 
 for (const from of ["newest", "earliest"]) {
@@ -165,6 +184,9 @@ for (const from of ["newest", "earliest"]) {
     cluster.addPartition("t");
     const second = await api.search(`${path}&resume=${resumeOf(first.end)}`);
     const third = await api.search(`${path}&resume=${resumeOf(second.end)}`);
-    assert.deepEqual(values([...first.records, ...second.records, ...third.records]), from === "newest" ? numbers(5, 0) : numbers(0, 5));
+    assert.deepEqual(
+      values([...first.records, ...second.records, ...third.records]),
+      from === "newest" ? numbers(5, 0) : numbers(0, 5),
+    );
   });
 }

@@ -16,8 +16,16 @@ test("the batch of a carried record states the record's own timestamp as its lar
   partition.carry(0, 1, [0]);
   const encoder = new RecordsEncoder();
   encoder.append(undefined, "job", 70);
-  const body = encodeCarried({ from: 0, to: 1 }, [{ offset: 0, baseTimestampMs: 100, acceptedMs: 0, job: undefined, bytes: encoder.take() }]);
-  const replica = { machine: partition.machine, log: { read: async () => [{ kind: EntryKind.carriedRecords, body }] } } as unknown as Replica;
-  const { batches } = await exportCarried({ records: recordCodec, clock: systemClock }, replica, { offset: 0, endOffset: 1 });
+  const body = encodeCarried({ from: 0, to: 1 }, [
+    { offset: 0, baseTimestampMs: 100, acceptedMs: 0, job: undefined, bytes: encoder.take() },
+  ]);
+  const replica = {
+    machine: partition.machine,
+    log: { read: async () => [{ kind: EntryKind.carriedRecords, body }] },
+  } as unknown as Replica;
+  const { batches } = await exportCarried({ records: recordCodec, clock: systemClock }, replica, {
+    offset: 0,
+    endOffset: 1,
+  });
   assert.equal(batches[0]?.batch.maxTimestampMs, 170);
 });

@@ -38,8 +38,16 @@ export function keyedBatch(
   }
   const plain = encoder.take();
   const body = isCompressed ? gzipSync(plain) : plain;
-  const header = plainHeader(body, { recordCount: records.length, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs + records.length - 1 });
-  return { kind: EntryKind.records, body, batch: isCompressed ? { ...header, compression: Compression.gzip, uncompressedBytes: plain.length } : header };
+  const header = plainHeader(body, {
+    recordCount: records.length,
+    baseTimestampMs: timestampMs,
+    maxTimestampMs: timestampMs + records.length - 1,
+  });
+  return {
+    kind: EntryKind.records,
+    body,
+    batch: isCompressed ? { ...header, compression: Compression.gzip, uncompressedBytes: plain.length } : header,
+  };
 }
 
 /** Three real replicas of a compacted partition with logs in memory, and the data plane of whichever leads. */
@@ -105,7 +113,10 @@ export class CompactedCluster {
     this.replicas.cut(former.replicaId);
     this.#leader = await this.replicas.leader();
     this.replicas.heal();
-    await this.replicas.until("the former leader follows", () => former.leader?.nodeId === nodeId(this.leader.replicaId));
+    await this.replicas.until(
+      "the former leader follows",
+      () => former.leader?.nodeId === nodeId(this.leader.replicaId),
+    );
   }
 
   async transferTo(replica: LocalReplica): Promise<void> {
@@ -123,7 +134,10 @@ export class CompactedCluster {
   }
 
   /** Moves the clock, and runs the passes that are then due. */
-  async compact({ afterMs = REST_MS, ...change }: Partial<CompactorOptions> & { afterMs?: number } = {}): Promise<void> {
+  async compact({
+    afterMs = REST_MS,
+    ...change
+  }: Partial<CompactorOptions> & { afterMs?: number } = {}): Promise<void> {
     await this.wait(afterMs);
     await new Compactor({
       replicas: () => [this.leader],
@@ -173,10 +187,14 @@ export class CompactedCluster {
         new AbortController().signal,
       );
       for (const frame of fetched.frames) {
-        if (frame.baseOffset < next && next > from) throw new Error(`the batch at offset ${frame.baseOffset} overlaps the one before it`);
-        const cursor = new RecordsCursor(frame.batch.compression === Compression.none ? frame.body : await recordCodec.uncompress(frame));
+        if (frame.baseOffset < next && next > from)
+          throw new Error(`the batch at offset ${frame.baseOffset} overlaps the one before it`);
+        const cursor = new RecordsCursor(
+          frame.batch.compression === Compression.none ? frame.body : await recordCodec.uncompress(frame),
+        );
         for (next = frame.baseOffset; cursor.next(); next++) {
-          if (next >= from) records.push(`${next}:${cursor.key ?? ""}${cursor.value === undefined ? "" : `=${cursor.value}`}`);
+          if (next >= from)
+            records.push(`${next}:${cursor.key ?? ""}${cursor.value === undefined ? "" : `=${cursor.value}`}`);
         }
       }
       next = fetched.nextOffset;

@@ -15,7 +15,8 @@ import { SET } from "../../replica/replica-cluster.js";
 import { AT, CompactedCluster, keyedBatch, REST_MS } from "./compacted-cluster.js";
 
 const HOUR_MS = 3_600_000;
-const times = <Item>(count: number, item: (at: number) => Item): Item[] => Array.from({ length: count }, (_, at) => item(at));
+const times = <Item>(count: number, item: (at: number) => Item): Item[] =>
+  Array.from({ length: count }, (_, at) => item(at));
 const queueStep = (step: QueueStep): Proposal => ({ kind: EntryKind.queueSteps, body: encodeSteps([step]) });
 
 function inTransaction(producerId: number, ...records: string[]): Proposal {
@@ -54,7 +55,9 @@ test("a topic that gets one small record at a time stays small on every replica,
     for (let at = 0; at < 5; at++) await cluster.write(`key${at}=${round}`);
     await cluster.compact();
   }
-  await cluster.replicas.until("all logs are cut", () => cluster.replicas.replicas().every(({ log }) => log.bytes < KIB));
+  await cluster.replicas.until("all logs are cut", () =>
+    cluster.replicas.replicas().every(({ log }) => log.bytes < KIB),
+  );
   const { lastIndex } = cluster.leader.log;
   await cluster.compact({ afterMs: 1_000 * HOUR_MS });
   assert.equal(cluster.leader.log.lastIndex, lastIndex);
@@ -90,7 +93,8 @@ test("records that are younger than the lag stay", async () => {
 test("more keys than fit into the memory take several passes, with the same result", async () => {
   const cluster = await CompactedCluster.start();
   const metrics = new MemoryMetrics();
-  for (let batch = 0; batch < 20; batch++) await cluster.write(...times(50, (at) => `${(batch * 50 + at) % 400}=${batch}`));
+  for (let batch = 0; batch < 20; batch++)
+    await cluster.write(...times(50, (at) => `${(batch * 50 + at) % 400}=${batch}`));
   await cluster.compact({ memoryBytes: 2 * KIB, metrics });
   assert.deepEqual(
     await cluster.read(),
@@ -135,7 +139,10 @@ test("a record that is larger than any batch stays compressed", async () => {
   const large = `b=${"v".repeat(9 * MIB)}`;
   await cluster.propose(keyedBatch(["a=1", large, "a=2"], { isCompressed: true }));
   await cluster.compact();
-  const { frames } = await cluster.dataPlane.fetch({ ...AT, offset: offset(0), bytesMax: MIB, bytesMin: 0, waitMsMax: 0 }, new AbortController().signal);
+  const { frames } = await cluster.dataPlane.fetch(
+    { ...AT, offset: offset(0), bytesMax: MIB, bytesMin: 0, waitMsMax: 0 },
+    new AbortController().signal,
+  );
   assert.deepEqual(
     frames.map(({ baseOffset, body }) => [baseOffset, body.length < MIB]),
     [
@@ -152,7 +159,9 @@ test("a search by time finds compacted records and later ones", async () => {
   await cluster.propose(keyedBatch(["c=2"], { timestampMs: 200 }));
   await cluster.compact();
   await cluster.propose(keyedBatch(["d=1"], { timestampMs: 300 }));
-  const found = [0, 101, 102, 201, 301].map(async (timestampMs) => (await cluster.dataPlane.listOffset(AT, { kind: "timestamp", timestampMs })).offset);
+  const found = [0, 101, 102, 201, 301].map(
+    async (timestampMs) => (await cluster.dataPlane.listOffset(AT, { kind: "timestamp", timestampMs })).offset,
+  );
   assert.deepEqual(await Promise.all(found), [0, 0, 3, 4, 5]);
 });
 
@@ -252,7 +261,11 @@ test("retention by size deletes up to an open transaction, although one is alway
 });
 
 test("retention by size counts a record once, although the log has old copies of it", async () => {
-  const cluster = await CompactedCluster.start({ cleanup: "compact-delete", retentionBytes: 20 * KIB, compactionLagMs: HOUR_MS });
+  const cluster = await CompactedCluster.start({
+    cleanup: "compact-delete",
+    retentionBytes: 20 * KIB,
+    compactionLagMs: HOUR_MS,
+  });
   await cluster.write(`a=${"v".repeat(15 * KIB)}`);
   for (let round = 0; round < 4; round++) {
     await cluster.write(`b=${round}`);
@@ -288,7 +301,8 @@ test("a pass that loses its leader at any read leaves the latest values, and the
   ];
   for (let read = 1, isInterrupted = true; isInterrupted; read++) {
     const cluster = await CompactedCluster.start();
-    const write = (from: number, count: number, step: number) => cluster.write(...times(count, (at) => `${from + at * step}=${value}`));
+    const write = (from: number, count: number, step: number) =>
+      cluster.write(...times(count, (at) => `${from + at * step}=${value}`));
     await write(0, 80, 1);
     await cluster.compact();
     await write(0, 10, 8);
@@ -300,7 +314,11 @@ test("a pass that loses its leader at any read leaves the latest values, and the
     isInterrupted = cluster.leader !== leader;
     assert.deepEqual(keysOf(await cluster.read()).sort(), expected, `after read ${read}`);
     await cluster.compact({ afterMs: 0 });
-    assert.deepEqual((await cluster.read()).map((record) => record.split("=")[0]).sort(), expected, `after read ${read}`);
+    assert.deepEqual(
+      (await cluster.read()).map((record) => record.split("=")[0]).sort(),
+      expected,
+      `after read ${read}`,
+    );
     await cluster.replicas.until("all replicas have the same state", () =>
       cluster.replicas.replicas().every(({ machine }) => machine.snapshot().equals(cluster.leader.machine.snapshot())),
     );
@@ -342,7 +360,11 @@ test("a replica that has missed several passes gets the chunks, and can lead", a
 test("a queue group that begins during a pass ends the pass, and its jobs are then kept apart from the consumers' records", async () => {
   const cluster = await CompactedCluster.start();
   await cluster.write(`a=${"v".repeat(10 * KIB)}`, "a=2");
-  await cluster.compact({ pace: beforeRead(2, () => cluster.propose(queueStep({ kind: "begin", group: 1, isOrdered: false, from: "earliest" }))) });
+  await cluster.compact({
+    pace: beforeRead(2, () =>
+      cluster.propose(queueStep({ kind: "begin", group: 1, isOrdered: false, from: "earliest" })),
+    ),
+  });
   assert.equal(findState(cluster.leader, PassState)?.cleanTo, 0);
   await cluster.compact();
   assert.deepEqual(await cluster.read(), ["1:a=2"]);
@@ -368,7 +390,9 @@ test("on a full disk, an interrupted pass is not repeated until there is room", 
 test("a batch with a record without a key is refused", async () => {
   const cluster = await CompactedCluster.start();
   const { batch, body } = keyedBatch(["a=1", "=x"]);
-  const outcome = await new Promise((done) => cluster.dataPlane.produce({ ...AT, batch: { ...batch, body }, acks: "quorum", timeoutMs: 1_000 }, done));
+  const outcome = await new Promise((done) =>
+    cluster.dataPlane.produce({ ...AT, batch: { ...batch, body }, acks: "quorum", timeoutMs: 1_000 }, done),
+  );
   assert.match(String(outcome), /topic prices is compacted, and record 1 of the batch has no key/);
 });
 

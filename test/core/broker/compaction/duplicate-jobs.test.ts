@@ -7,7 +7,10 @@ import { PLAIN } from "../queues/state/partition.js";
 import { CompactedCluster, keyedBatch } from "./compacted-cluster.js";
 
 function duplicates(...records: readonly string[]) {
-  const bytes = encodeJobIndex({ occurrence: undefined, jobs: records.map((_, position) => ({ ...PLAIN, position, jobId: "id", isDuplicate: true })) });
+  const bytes = encodeJobIndex({
+    occurrence: undefined,
+    jobs: records.map((_, position) => ({ ...PLAIN, position, jobId: "id", isDuplicate: true })),
+  });
   return { ...keyedBatch(records), recordIndex: { bytes, crc32: crc32(bytes) } };
 }
 
@@ -29,7 +32,12 @@ test("a queue group that begins after compaction runs a job that has a duplicate
 for (const compactsBetween of [false, true]) {
   test(`a duplicate replaces only duplicates unless it is a tombstone, in ${compactsBetween ? "several passes" : "one pass"}`, async () => {
     const cluster = await CompactedCluster.start();
-    for (const batch of [keyedBatch(["a=1", "b=1", "c=1"]), duplicates("a=2", "b=2", "c=2"), duplicates("a=3", "c"), keyedBatch(["b=3"])]) {
+    for (const batch of [
+      keyedBatch(["a=1", "b=1", "c=1"]),
+      duplicates("a=2", "b=2", "c=2"),
+      duplicates("a=3", "c"),
+      keyedBatch(["b=3"]),
+    ]) {
       if (compactsBetween) await cluster.compact();
       await cluster.propose(batch);
     }

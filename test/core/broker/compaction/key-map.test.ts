@@ -33,7 +33,8 @@ test("a full map finds the newest offset of each key, and no other key", () => {
   const offsetOf = (key: number): number => first + 1 + key * 400_000;
   const map = new KeyMap(120_000, first, { min: 1, max: 1e9 });
   let keys = 0;
-  for (; map.hasRoom(1, offsetOf(keys) + 1); keys++) for (const offset of [first, offsetOf(keys)]) map.set(of(keys), 0, offset);
+  for (; map.hasRoom(1, offsetOf(keys) + 1); keys++)
+    for (const offset of [first, offsetOf(keys)]) map.set(of(keys), 0, offset);
   assert.equal(keys, 9_000);
   for (let key = 0; key < 2 * keys; key++) assert.equal(map.get(of(key), 0), key < keys ? offsetOf(key) : -1);
 });

@@ -26,7 +26,10 @@ test("an offset set answers like a plain set, also after it is written and read"
       while (model.has(gap)) gap += 1;
       for (const set of [changed, new OffsetSet().read(new ByteReader(writer.written))]) {
         assert.deepEqual([set.size, set.list(0, 1_000)], [model.size, members]);
-        assert.deepEqual([set.has(at), set.next(at), set.nextGap(at)], [model.has(at), members.find((each) => each >= at) ?? Number.POSITIVE_INFINITY, gap]);
+        assert.deepEqual(
+          [set.has(at), set.next(at), set.nextGap(at)],
+          [model.has(at), members.find((each) => each >= at) ?? Number.POSITIVE_INFINITY, gap],
+        );
         assert.equal(set.count(at, at + 30), members.filter((each) => each >= at && each < at + 30).length);
       }
     }),

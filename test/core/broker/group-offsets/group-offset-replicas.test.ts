@@ -86,13 +86,16 @@ class Brokers {
   }
 
   async commit(dataPlane: LocalDataPlane, to: number, generation: number, memberId = "m"): Promise<number> {
-    return (await this.done(dataPlane.commitOffset({ ...AT, group: GROUP, memberId, generation, offset: offset(to) }))).offset;
+    return (await this.done(dataPlane.commitOffset({ ...AT, group: GROUP, memberId, generation, offset: offset(to) })))
+      .offset;
   }
 
   /** Checks that all replicas have the same state, to the byte. */
   async agree(): Promise<Buffer> {
     const leader = await this.cluster.leader();
-    await this.cluster.until("all have applied it", () => this.cluster.replicas().every(({ appliedIndex }) => appliedIndex === leader.log.lastIndex));
+    await this.cluster.until("all have applied it", () =>
+      this.cluster.replicas().every(({ appliedIndex }) => appliedIndex === leader.log.lastIndex),
+    );
     const [first, ...others] = this.cluster.replicas().map((replica) => tableOf(replica).encode());
     assert.ok(first !== undefined);
     for (const other of others) assert.deepEqual(other, first);
@@ -109,7 +112,9 @@ test("an acknowledged commit, and the claim that excludes former owners, survive
   const dataPlane = await brokers.dataPlane();
   assert.equal(await brokers.commit(dataPlane, 4, first), 4);
   const second = brokers.groups.own(GROUP, SET, "n");
-  const begun = await brokers.done(dataPlane.committedOffset({ ...AT, group: GROUP, owner: { memberId: "n", generation: second } }));
+  const begun = await brokers.done(
+    dataPlane.committedOffset({ ...AT, group: GROUP, owner: { memberId: "n", generation: second } }),
+  );
   assert.equal(begun.offset, 4);
   brokers.cluster.kill(former.replicaId);
   const next = await brokers.dataPlane();
@@ -130,7 +135,9 @@ test("committed offsets survive new segments, snapshots and a restart of all bro
   const generation = brokers.groups.own(GROUP, SET, "m");
   const dataPlane = await brokers.dataPlane();
   const early = brokers.groups.own("early", SET, "m");
-  await brokers.done(dataPlane.commitOffset({ ...AT, group: "early", memberId: "m", generation: early, offset: offset(7) }));
+  await brokers.done(
+    dataPlane.commitOffset({ ...AT, group: "early", memberId: "m", generation: early, offset: offset(7) }),
+  );
   for (let to = 1; to <= 150; to++) await brokers.commit(dataPlane, to, generation);
   const before = await brokers.agree();
   const leader = await brokers.cluster.leader();

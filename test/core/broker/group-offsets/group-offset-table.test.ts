@@ -4,7 +4,10 @@ import fc from "fast-check";
 import { offset } from "../../../../src/base/ids.js";
 import { limits } from "../../../../src/base/limits.js";
 import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
+import type {
+  GroupOffsetChange,
+  GroupOffsetsEntry,
+} from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
 
 const END = offset(100);
 
@@ -15,8 +18,18 @@ function tableAfter(...changes: readonly GroupOffsetChange[]): GroupOffsetTable 
   return table;
 }
 const claim = (generation: number, since = 0): GroupOffsetChange => ({ kind: "claim", group: "g", generation, since });
-const commit = (generation: number, at: number): GroupOffsetChange => ({ kind: "commit", group: "g", generation, offset: offset(at) });
-const reset = (generation: number, at: number): GroupOffsetChange => ({ kind: "reset", group: "g", generation, offset: offset(at) });
+const commit = (generation: number, at: number): GroupOffsetChange => ({
+  kind: "commit",
+  group: "g",
+  generation,
+  offset: offset(at),
+});
+const reset = (generation: number, at: number): GroupOffsetChange => ({
+  kind: "reset",
+  group: "g",
+  generation,
+  offset: offset(at),
+});
 const forget = (generation: number): GroupOffsetChange => ({ kind: "forget", group: "g", generation });
 
 test("a claimed partition has no offset until the group commits one", () => {
@@ -81,7 +94,10 @@ const changeOf = (group: string): fc.Arbitrary<GroupOffsetChange> => {
   );
 };
 const entries: fc.Arbitrary<GroupOffsetsEntry[]> = fc.array(
-  fc.record({ nowMs: fc.nat(50), changes: fc.array(fc.constantFrom("a", "b", "c").chain(changeOf), { minLength: 1, maxLength: 4 }) }),
+  fc.record({
+    nowMs: fc.nat(50),
+    changes: fc.array(fc.constantFrom("a", "b", "c").chain(changeOf), { minLength: 1, maxLength: 4 }),
+  }),
   { maxLength: 30 },
 );
 
@@ -117,7 +133,10 @@ test("property: all replicas agree to the byte, wherever one of them started fro
       const other = new GroupOffsetTable();
       for (const [i, entry] of all.entries()) {
         if (i === at) {
-          other.applyChanges({ nowMs: 1, changes: [{ kind: "commit", group: "left behind", generation: 9, offset: offset(9) }] }, END);
+          other.applyChanges(
+            { nowMs: 1, changes: [{ kind: "commit", group: "left behind", generation: 9, offset: offset(9) }] },
+            END,
+          );
           other.decode(one.encode());
         }
         one.applyChanges(entry, END);
@@ -132,7 +151,10 @@ test("property: all replicas agree to the byte, wherever one of them started fro
 test("a full table with long names fits into a message between brokers", () => {
   const table = new GroupOffsetTable();
   for (let n = 0; n < limits.groupsPerPartition; n++) {
-    table.applyChanges({ nowMs: 1, changes: [{ ...commit(1, 1), group: `${n}`.padEnd(limits.topicNameLength, "x") }] }, END);
+    table.applyChanges(
+      { nowMs: 1, changes: [{ ...commit(1, 1), group: `${n}`.padEnd(limits.topicNameLength, "x") }] },
+      END,
+    );
   }
   assert.ok(table.encode().length < limits.peerMessageBytes / 16);
 });

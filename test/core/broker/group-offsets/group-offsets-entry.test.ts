@@ -16,7 +16,15 @@ const number = fc.maxSafeNat();
 const plain = { noNullPrototype: true } as const;
 const change: fc.Arbitrary<GroupOffsetChange> = fc.oneof(
   fc.record({ kind: fc.constant("claim" as const), group, generation: number, since: number }, plain),
-  fc.record({ kind: fc.constantFrom("commit" as const, "reset" as const), group, generation: number, offset: number.map(offset) }, plain),
+  fc.record(
+    {
+      kind: fc.constantFrom("commit" as const, "reset" as const),
+      group,
+      generation: number,
+      offset: number.map(offset),
+    },
+    plain,
+  ),
   fc.record({ kind: fc.constant("forget" as const), group, generation: number }, plain),
 );
 
@@ -42,11 +50,16 @@ test("the format of a newer release is refused, and an incomplete entry is a bro
   };
   await refusal("UNSUPPORTED", () => decodeGroupOffsetsEntry(changed(0, 2)));
   await refusal("UNSUPPORTED", () => decodeGroupOffsetsEntry(changed(9, 5)));
-  for (const end of [0, 8, 10, body.length - 1]) assert.throws(() => decodeGroupOffsetsEntry(body.subarray(0, end)), { reason: "LOG_CORRUPT" });
+  for (const end of [0, 8, 10, body.length - 1])
+    assert.throws(() => decodeGroupOffsetsEntry(body.subarray(0, end)), { reason: "LOG_CORRUPT" });
 });
 
 test("the longest group name fits into an entry, and a longer name is a broken invariant", () => {
-  const forget = (name: string): Buffer => encodeGroupOffsetsEntry({ nowMs: 1, changes: [{ kind: "forget", group: name, generation: 1 }] });
-  assert.equal(decodeGroupOffsetsEntry(forget("a".repeat(limits.topicNameLength))).changes[0]?.group.length, limits.topicNameLength);
+  const forget = (name: string): Buffer =>
+    encodeGroupOffsetsEntry({ nowMs: 1, changes: [{ kind: "forget", group: name, generation: 1 }] });
+  assert.equal(
+    decodeGroupOffsetsEntry(forget("a".repeat(limits.topicNameLength))).changes[0]?.group.length,
+    limits.topicNameLength,
+  );
   assert.throws(() => forget("a".repeat(256)), { name: "InvariantError" });
 });

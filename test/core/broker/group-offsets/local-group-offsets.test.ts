@@ -22,7 +22,10 @@ function owned(change: Parameters<typeof fixture>[0] = {}) {
   const begin = (memberId = "m", inGeneration = generation) =>
     dataPlane.committedOffset({ ...AT, group: "billing", owner: { memberId, generation: inGeneration } });
   const look = (group = "billing") => dataPlane.committedOffset({ ...AT, group, owner: undefined });
-  const entries = () => replica.frames.filter(({ kind }) => kind === EntryKind.groupOffsets).map(({ body }) => decodeGroupOffsetsEntry(body).changes);
+  const entries = () =>
+    replica.frames
+      .filter(({ kind }) => kind === EntryKind.groupOffsets)
+      .map(({ body }) => decodeGroupOffsetsEntry(body).changes);
   return { ...all, generation, commit, begin, look, entries };
 }
 
@@ -55,7 +58,10 @@ test("the claim of a new owner excludes the former one, even on a leader with ol
   assert.equal((await commit(3, { memberId: "n", generation: next })).offset, 3);
   // A leader with old metadata, which does not know of the change.
   groups.own("billing", replica.replicaSetId, "m");
-  replica.groupOffsets.applyChanges({ nowMs: 1, changes: [{ kind: "claim", group: "billing", generation: groups.newestGeneration + 5, since: 0 }] }, offset(4));
+  replica.groupOffsets.applyChanges(
+    { nowMs: 1, changes: [{ kind: "claim", group: "billing", generation: groups.newestGeneration + 5, since: 0 }] },
+    offset(4),
+  );
   await refusal("STALE_GENERATION", () => commit(4, { generation: groups.newestGeneration }));
   await refusal("STALE_GENERATION", () => begin("m", groups.newestGeneration));
   await refusal("STALE_GENERATION", () => commit(4, { generation }));
@@ -259,7 +265,10 @@ test("the offset of a deleted group is hidden at once, and forgotten by an entry
 test("a group that is created again inherits no offset from an open transaction of the old one, even after that is forgotten", async () => {
   const { begin, groups, replica, dataPlane, generation } = owned();
   const write = (step: object) =>
-    replica.propose({ kind: EntryKind.transaction, body: encodeSteps([JSON.stringify({ producerId: 1, epoch: 0, ...step })]) }, () => {});
+    replica.propose(
+      { kind: EntryKind.transaction, body: encodeSteps([JSON.stringify({ producerId: 1, epoch: 0, ...step })]) },
+      () => {},
+    );
   write({ kind: "hold-offset", group: "billing", generation, since: 0, offset: 3 });
   await settle();
   groups.delete("billing");

@@ -27,20 +27,31 @@ interface Case {
   readonly subscriptions: ReadonlyMap<string, readonly number[]>;
 }
 
-function share(strategy: AssignmentStrategy, { topics, subscriptions }: Case, before: TargetAssignment = new Map()): TargetAssignment {
+function share(
+  strategy: AssignmentStrategy,
+  { topics, subscriptions }: Case,
+  before: TargetAssignment = new Map(),
+): TargetAssignment {
   const classes = new Map<string, { members: string[]; topics: readonly number[] }>();
   for (const [id, places] of [...subscriptions].sort()) {
     const found = classes.get(places.join());
     if (found === undefined) classes.set(places.join(), { members: [id], topics: places });
     else found.members.push(id);
   }
-  const input: AssignmentInput = { classes: [...classes.values()], topics, order: (id) => id, owner: (id) => before.get(id) };
+  const input: AssignmentInput = {
+    classes: [...classes.values()],
+    topics,
+    order: (id) => id,
+    owner: (id) => before.get(id),
+  };
   return finish(assign(strategy, input));
 }
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `m${String(i).padStart(5, "0")}`);
-const all = (count: number, topics: number): Map<string, number[]> => new Map(names(count).map((id) => [id, Array.from({ length: topics }, (_, i) => i)]));
-const moves = (before: TargetAssignment, after: TargetAssignment): number => [...before].filter(([id, owner]) => after.get(id) !== owner).length;
+const all = (count: number, topics: number): Map<string, number[]> =>
+  new Map(names(count).map((id) => [id, Array.from({ length: topics }, (_, i) => i)]));
+const moves = (before: TargetAssignment, after: TargetAssignment): number =>
+  [...before].filter(([id, owner]) => after.get(id) !== owner).length;
 function loadsOf(target: TargetAssignment, subscriptions: ReadonlyMap<string, unknown>): Map<string, number> {
   const loads = new Map([...subscriptions.keys()].map((id) => [id, 0]));
   for (const owner of target.values()) loads.set(owner, (loads.get(owner) ?? 0) + 1);
@@ -55,7 +66,9 @@ const cases = fc
     fc.array(fc.array(fc.nat(3), { maxLength: 4 }), { minLength: 1, maxLength: 9 }),
   )
   .map(([sizes, lists]): Case => {
-    const subscriptions = new Map(lists.map((list, i) => [`m${i}`, [...new Set(list)].filter((place) => place < sizes.length).sort()]));
+    const subscriptions = new Map(
+      lists.map((list, i) => [`m${i}`, [...new Set(list)].filter((place) => place < sizes.length).sort()]),
+    );
     return { topics: topicsOf(...sizes), subscriptions };
   });
 
@@ -70,7 +83,11 @@ for (const strategy of strategies) {
           for (const id of partitions) {
             const owner = target.get(id);
             if (takers.length === 0) assert.equal(owner, undefined);
-            else assert.ok(owner !== undefined && takers.includes(owner), `partition ${id} of topic ${topic} is ${owner}'s, not of ${takers.join()}`);
+            else
+              assert.ok(
+                owner !== undefined && takers.includes(owner),
+                `partition ${id} of topic ${topic} is ${owner}'s, not of ${takers.join()}`,
+              );
           }
         });
         assert.equal(moves(target, share(strategy, now, target)), 0, "nothing moves without a reason");
@@ -85,7 +102,9 @@ test("uniform: members with equal subscriptions differ by at most one partition,
     fc.property(cases, cases, (now, former) => {
       const loads = loadsOf(share("uniform", now, share("range", former)), now.subscriptions);
       for (const [id, places] of now.subscriptions) {
-        const equals = [...now.subscriptions].filter(([, other]) => other.join() === places.join()).map(([other]) => loads.get(other) ?? 0);
+        const equals = [...now.subscriptions]
+          .filter(([, other]) => other.join() === places.join())
+          .map(([other]) => loads.get(other) ?? 0);
         assert.ok(spread(equals) <= 1, `${id} and its equals have ${equals.join()}`);
       }
     }),
@@ -98,12 +117,17 @@ test("uniform: with equal subscriptions, no even assignment moves fewer partitio
   fc.assert(
     fc.property(owners, ([members, had]) => {
       const now: Case = { topics: topicsOf(had.length), subscriptions: all(members, 1) };
-      const before: TargetAssignment = new Map(had.map((owner, i) => [replicaSetId(i + 1), names(10)[owner] as string]));
+      const before: TargetAssignment = new Map(
+        had.map((owner, i) => [replicaSetId(i + 1), names(10)[owner] as string]),
+      );
       const target = share("uniform", now, before);
       const kept = loadsOf(new Map([...before].filter(([, owner]) => now.subscriptions.has(owner))), now.subscriptions);
       const floor = Math.floor(had.length / members);
       const sorted = [...kept.values()].sort((a, b) => b - a);
-      const keepable = sorted.reduce((sum, load, i) => sum + Math.min(load, floor + (i < had.length % members ? 1 : 0)), 0);
+      const keepable = sorted.reduce(
+        (sum, load, i) => sum + Math.min(load, floor + (i < had.length % members ? 1 : 0)),
+        0,
+      );
       assert.equal(had.length - moves(before, target), keepable);
     }),
     { numRuns: 500 },
@@ -131,7 +155,8 @@ test("sticky: nothing moves until a member has more than one and a half times it
 test("range: each member has consecutive partitions, and the same ones of two equal topics", () => {
   const topics = topicsOf(7, 7);
   const target = share("range", { topics, subscriptions: all(3, 2) });
-  for (const partitions of topics) assert.deepEqual(partitions.map((id) => Number(target.get(id)?.slice(1))), [0, 0, 0, 1, 1, 2, 2]); // biome-ignore format: short
+  // biome-ignore format: short
+  for (const partitions of topics) assert.deepEqual(partitions.map((id) => Number(target.get(id)?.slice(1))), [0, 0, 0, 1, 1, 2, 2]);
 });
 
 for (const [members, partitions] of [
@@ -164,10 +189,25 @@ for (const [members, partitions] of [
 }
 
 test("members are grouped by subscription, and patterns become topics", () => {
-  const topic = (name: string, ids: number[]) => ({ name, assignments: ids.map((id) => ({ replicaSetId: replicaSetId(id) })) });
+  const topic = (name: string, ids: number[]) => ({
+    name,
+    assignments: ids.map((id) => ({ replicaSetId: replicaSetId(id) })),
+  });
   const topics = [topic("audit", [1]), topic("orders.eu", [2, 3]), topic("orders.us", [4])];
-  const member = (memberId: string, rest: object) => ({ memberId, instanceId: "", clientId: "", sessionTimeoutMs: 1, topics: [], pattern: "", ...rest });
-  const members = [member("b", { topics: ["orders.eu", "none"] }), member("c", { pattern: "orders.*" }), member("a", { topics: ["orders.eu", "none"] })];
+  const member = (memberId: string, rest: object) => ({
+    memberId,
+    instanceId: "",
+    clientId: "",
+    sessionTimeoutMs: 1,
+    topics: [],
+    pattern: "",
+    ...rest,
+  });
+  const members = [
+    member("b", { topics: ["orders.eu", "none"] }),
+    member("c", { pattern: "orders.*" }),
+    member("a", { topics: ["orders.eu", "none"] }),
+  ];
   const input = finish(assignmentInput(members, topics as never, () => undefined));
   assert.deepEqual(input.classes, [
     { members: ["a", "b"], topics: [0] },
@@ -179,13 +219,17 @@ test("members are grouped by subscription, and patterns become topics", () => {
 test("a star matches any characters, and matching time is bounded", () => {
   const matching = ["*", "orders", "orders*", "*orders", "o*s", "*rd*", "or*e*s", "o*r*d*e*r*s*"];
   for (const pattern of matching) assert.ok(matcher(pattern)("orders"), pattern);
-  for (const pattern of ["", "order", "*x*", "orders.*", "o*o*s", "*rs*rs", "rders*"]) assert.ok(!matcher(pattern)("orders"), pattern);
+  for (const pattern of ["", "order", "*x*", "orders.*", "o*o*s", "*rs*rs", "rders*"])
+    assert.ok(!matcher(pattern)("orders"), pattern);
   assert.ok(!matcher("aa*a")("aa"), "the first and the last piece must not overlap");
   assert.ok(!matcher(`${"*a".repeat(100)}b`)("a".repeat(249)));
 });
 
 test("the input has only the topics that members subscribe to", () => {
-  const topics = Array.from({ length: 900 }, (_, at) => ({ name: `t${100 + at}`, assignments: [{ replicaSetId: 100 + at }] }));
+  const topics = Array.from({ length: 900 }, (_, at) => ({
+    name: `t${100 + at}`,
+    assignments: [{ replicaSetId: 100 + at }],
+  }));
   const members = [
     { memberId: "a", instanceId: "", topics: ["missing", "t700", "unknown"], pattern: "" },
     { memberId: "b", instanceId: "", topics: ["t200", "t700"], pattern: "" },

@@ -10,7 +10,8 @@ function cluster(partitions = 6): Coordinators {
   made.createTopic("orders", partitions);
   return made;
 }
-const join = (made: Coordinators, id: string, options: MemberOptions = {}): TestMember => new TestMember(made, id, options).enter();
+const join = (made: Coordinators, id: string, options: MemberOptions = {}): TestMember =>
+  new TestMember(made, id, options).enter();
 
 /** Runs members like clients: they send heartbeats, and enter again at the named coordinator. */
 async function live(made: Coordinators, members: readonly TestMember[], ms: number): Promise<void> {
@@ -157,7 +158,14 @@ test("a coordinator without a controller ends its streams, and no partition move
   const controller = view?.controller ?? assert.fail("there is a controller");
   const at = a.at;
   if (controller === at)
-    view?.onOwnReplica({ replicaSetId: METADATA_REPLICA_SET, role: "follower", serving: false, term: term(100), leader: null, failure: undefined });
+    view?.onOwnReplica({
+      replicaSetId: METADATA_REPLICA_SET,
+      role: "follower",
+      serving: false,
+      term: term(100),
+      leader: null,
+      failure: undefined,
+    });
   else view?.onLeaderships(controller, [{ replicaSetId: METADATA_REPLICA_SET, term: term(100), leads: false }], false);
   await live(made, [a, b], 4_000);
   assert.deepEqual([a.isConnected, b.isConnected], [true, true], "an election may take this long");
@@ -178,7 +186,10 @@ test("a static member that was replaced while it was away does not replace its s
   a.cut();
   const next = new TestMember(made, "a2", { instanceId: "i" }).enter(a.at);
   await live(made, [next], 500);
-  assert.throws(() => a.enter(), { reason: "MEMBER_FENCED", details: { group: "billing", memberId: "a", successor: "a2" } });
+  assert.throws(() => a.enter(), {
+    reason: "MEMBER_FENCED",
+    details: { group: "billing", memberId: "a", successor: "a2" },
+  });
   await live(made, [next], 500);
   assert.deepEqual([next.held.size, next.ended], [6, undefined]);
   await made.clock.advance(20_000);
@@ -191,7 +202,9 @@ test("new partitions that do not fit into the metadata prevent neither a takeove
   await made.clock.advance(300);
   const { owners } = made.group();
   made.refusalOf = ({ assigned = [] }) =>
-    assigned.some(([, ids]) => ids.some((id) => !owners.has(id))) ? new QuireError("QUOTA_EXCEEDED", "the metadata is full") : undefined;
+    assigned.some(([, ids]) => ids.some((id) => !owners.has(id)))
+      ? new QuireError("QUOTA_EXCEEDED", "the metadata is full")
+      : undefined;
   made.growTopic("orders", 2);
   await made.clock.advance(300);
   assert.equal(a.held.size + b.held.size, 6);

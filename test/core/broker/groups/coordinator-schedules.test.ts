@@ -16,15 +16,31 @@ type Step =
   | { readonly do: "wait"; readonly ms: number };
 
 const step: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 8, arbitrary: fc.record({ do: fc.constantFrom("join", "leave", "cut", "hold", "return"), who: fc.nat(MEMBERS.length - 1) }) },
-  { weight: 2, arbitrary: fc.record({ do: fc.constantFrom("kill", "start", "stop"), broker: fc.constantFrom(...BROKERS) }) },
+  {
+    weight: 8,
+    arbitrary: fc.record({
+      do: fc.constantFrom("join", "leave", "cut", "hold", "return"),
+      who: fc.nat(MEMBERS.length - 1),
+    }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({ do: fc.constantFrom("kill", "start", "stop"), broker: fc.constantFrom(...BROKERS) }),
+  },
   {
     weight: 3,
-    arbitrary: fc.record({ do: fc.constantFrom("unlink", "unlink", "link"), broker: fc.constantFrom(...BROKERS), other: fc.constantFrom(...BROKERS) }),
+    arbitrary: fc.record({
+      do: fc.constantFrom("unlink", "unlink", "link"),
+      broker: fc.constantFrom(...BROKERS),
+      other: fc.constantFrom(...BROKERS),
+    }),
   },
   { weight: 1, arbitrary: fc.record({ do: fc.constant("slow" as const), ms: fc.constantFrom(1, 30, 200) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constantFrom("grow", "fail") }) },
-  { weight: 6, arbitrary: fc.record({ do: fc.constant("wait" as const), ms: fc.constantFrom(1, 7, 40, 300, 2_500, 6_000) }) },
+  {
+    weight: 6,
+    arbitrary: fc.record({ do: fc.constant("wait" as const), ms: fc.constantFrom(1, 7, 40, 300, 2_500, 6_000) }),
+  },
 );
 
 /** A group, its members and its brokers during one random run. */
@@ -128,7 +144,10 @@ class Schedule {
     }
   }
 
-  /** In one generation, at most one member holds a partition. This includes members that do not know yet that they are fenced. */
+  /**
+   * In one generation, at most one member holds a partition. This includes members that do not know yet that they are
+   * fenced.
+   */
   check(): void {
     const holders = new Map<string, string>();
     for (const { id, held } of this.members.values()) {

@@ -2,12 +2,23 @@
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, type Term } from "../../../../src/base/ids.js";
+import {
+  type LogIndex,
+  METADATA_REPLICA_SET,
+  type NodeId,
+  type ReplicaSetId,
+  type Term,
+} from "../../../../src/base/ids.js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { GroupCoordinator, type MemberHandle } from "../../../../src/core/broker/groups/group-coordinator.js";
 import type { MemberFilter } from "../../../../src/core/broker/groups/group-filter.js";
 import type { MemberStream, Owned } from "../../../../src/core/broker/groups/member-session.js";
-import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from "../../../../src/core/cluster/group-info.js";
+import type {
+  AssignmentStrategy,
+  GroupChange,
+  GroupInfo,
+  GroupMemberInfo,
+} from "../../../../src/core/cluster/group-info.js";
 import { LocalView } from "../../../../src/core/cluster/local-view.js";
 import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
 import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
@@ -50,12 +61,21 @@ export class Coordinators {
     this.elect();
     const admin = {
       // The changes of a killed broker are lost.
-      changeGroup: (change: GroupChange) => (this.views.get(id) === view ? this.#change(change) : new Promise<never>(() => undefined)),
+      changeGroup: (change: GroupChange) =>
+        this.views.get(id) === view ? this.#change(change) : new Promise<never>(() => undefined),
       deleteGroup: async (name: string) => this.#apply({ kind: "delete-group", name }),
     };
     this.coordinators.set(
       id,
-      new GroupCoordinator({ view, groups: view, admin, clock: this.clock, time: wallTime(this.clock), logger: silentLogger, metrics: this.metrics }),
+      new GroupCoordinator({
+        view,
+        groups: view,
+        admin,
+        clock: this.clock,
+        time: wallTime(this.clock),
+        logger: silentLogger,
+        metrics: this.metrics,
+      }),
     );
   }
 
@@ -75,7 +95,15 @@ export class Coordinators {
     const leadership = { replicaSetId: METADATA_REPLICA_SET, term: this.#term as Term, leads: true };
     for (const [self, view] of this.views) {
       if (self !== id) view.onLeaderships(node(id), [leadership], false);
-      else view.onOwnReplica({ replicaSetId: METADATA_REPLICA_SET, role: "leader", serving: true, term: leadership.term, leader: null, failure: undefined });
+      else
+        view.onOwnReplica({
+          replicaSetId: METADATA_REPLICA_SET,
+          role: "leader",
+          serving: true,
+          term: leadership.term,
+          leader: null,
+          failure: undefined,
+        });
     }
   }
 
@@ -94,7 +122,13 @@ export class Coordinators {
 
   createTopic(name: string, partitions: number): void {
     const placements = Array<NodeId[]>(partitions).fill([1, 2, 3].map(node));
-    this.#apply({ kind: "create-topic", topicId: `id-of-${name}`, createdMs: 0, spec: spec(name, partitions), placements });
+    this.#apply({
+      kind: "create-topic",
+      topicId: `id-of-${name}`,
+      createdMs: 0,
+      spec: spec(name, partitions),
+      placements,
+    });
   }
 
   deleteTopic(name: string): void {
@@ -111,7 +145,10 @@ export class Coordinators {
   /** Another broker takes the group over, removes its members and deletes it, before any view is updated. */
   takeAndDelete(coordinator: number, name = "billing"): void {
     const { version, strategy, members } = this.group(name);
-    this.#apply({ kind: "change-group", change: { group: name, version, coordinator: node(coordinator), strategy, nowMs: 0, left: [...members.keys()] } });
+    this.#apply({
+      kind: "change-group",
+      change: { group: name, version, coordinator: node(coordinator), strategy, nowMs: 0, left: [...members.keys()] },
+    });
     this.#apply({ kind: "delete-group", name });
   }
 
@@ -182,14 +219,29 @@ export class TestMember implements MemberStream {
   constructor(
     cluster: Coordinators,
     id: string,
-    { group = "billing", topics, pattern = "", strategy, filter, instanceId = "", sessionTimeoutMs = 10_000 }: MemberOptions = {},
+    {
+      group = "billing",
+      topics,
+      pattern = "",
+      strategy,
+      filter,
+      instanceId = "",
+      sessionTimeoutMs = 10_000,
+    }: MemberOptions = {},
   ) {
     this.id = id;
     this.#cluster = cluster;
     this.#group = group;
     this.#strategy = strategy;
     this.#filter = filter;
-    this.#info = { memberId: id, instanceId, clientId: "", sessionTimeoutMs, topics: topics ?? (pattern === "" ? ["orders"] : []), pattern };
+    this.#info = {
+      memberId: id,
+      instanceId,
+      clientId: "",
+      sessionTimeoutMs,
+      topics: topics ?? (pattern === "" ? ["orders"] : []),
+      pattern,
+    };
   }
 
   /** Enters at this broker, or at the coordinator that it names. */
@@ -200,7 +252,13 @@ export class TestMember implements MemberStream {
     this.#version = 0;
     try {
       this.#membership = coordinator.enter(
-        { group: this.#group, member: this.#info, strategy: this.#strategy, filter: this.#filter, holding: [...this.held.keys()] },
+        {
+          group: this.#group,
+          member: this.#info,
+          strategy: this.#strategy,
+          filter: this.#filter,
+          holding: [...this.held.keys()],
+        },
         this,
       );
       this.at = at;
@@ -235,7 +293,8 @@ export class TestMember implements MemberStream {
     assert.ok(version > this.#version);
     this.#version = version;
     const at = (owned: Owned): ReplicaSetId =>
-      this.#cluster.machine.state.sections.topics.all.get(owned.topic)?.assignments[owned.partition]?.replicaSetId as ReplicaSetId;
+      this.#cluster.machine.state.sections.topics.all.get(owned.topic)?.assignments[owned.partition]
+        ?.replicaSetId as ReplicaSetId;
     this.#assigned = new Map(partitions.map((owned) => [at(owned), owned.generation]));
     if (!this.holdsOn) this.giveBack();
   }

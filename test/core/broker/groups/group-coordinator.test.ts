@@ -10,7 +10,8 @@ function cluster(partitions = 6): Coordinators {
   made.createTopic("orders", partitions);
   return made;
 }
-const join = (made: Coordinators, id: string, options: MemberOptions = {}): TestMember => new TestMember(made, id, options).enter();
+const join = (made: Coordinators, id: string, options: MemberOptions = {}): TestMember =>
+  new TestMember(made, id, options).enter();
 const heldBy = (members: readonly TestMember[]): number[] => members.map(({ held }) => held.size);
 const reasonOf = (member: TestMember): string | undefined => member.ended?.error?.reason;
 
@@ -108,7 +109,9 @@ test("a member that is silent for its session timeout is fenced, and its later m
   a.enter();
   await made.clock.advance(300);
   assertDisjoint([a, b]);
-  for (const id of lastHeard) if (a.held.has(id)) assert.ok(a.events.includes(`-${id}@1`), "a fenced member stops, also if it gets the partition again");
+  for (const id of lastHeard)
+    if (a.held.has(id))
+      assert.ok(a.events.includes(`-${id}@1`), "a fenced member stops, also if it gets the partition again");
 });
 
 test("the partitions of a member without a stream are assigned after its session timeout", async () => {
@@ -230,7 +233,11 @@ test("a partition that is moving keeps its next owner when others join", async (
   const c = join(made, "c");
   await made.clock.advance(300);
   const kept = promised.filter((id) => runner?.target?.get(id) === "b");
-  assert.deepEqual([promised.length, kept.length], [6, 4], "only the share of the third member gets another next owner");
+  assert.deepEqual(
+    [promised.length, kept.length],
+    [6, 4],
+    "only the share of the third member gets another next owner",
+  );
   a.giveBack();
   await made.clock.advance(300);
   assert.deepEqual(heldBy([a, b, c]), [4, 4, 4]);

@@ -35,7 +35,8 @@ test("an empty group keeps its filter until a member names another one or asks f
     member.leave();
     await made.clock.advance(300);
     assert.deepEqual([made.group().filter, made.group().members.size], [filter ?? undefined, 0]);
-    if (filter !== null) assert.throws(() => join("old", undefined), { ...INCONSISTENT, message: /use a client that supports filters/ });
+    if (filter !== null)
+      assert.throws(() => join("old", undefined), { ...INCONSISTENT, message: /use a client that supports filters/ });
   }
   join("old", undefined);
   await made.clock.advance(300);
@@ -49,5 +50,8 @@ test("a member is refused if another filter reaches the metadata while it waits"
   first.cut();
   const second = join("b", US);
   await made.clock.advance(300);
-  assert.deepEqual([second.ended?.error?.reason, made.group().filter, [...made.group().members.keys()]], ["INCONSISTENT_GROUP", EU, ["a"]]);
+  assert.deepEqual(
+    [second.ended?.error?.reason, made.group().filter, [...made.group().members.keys()]],
+    ["INCONSISTENT_GROUP", EU, ["a"]],
+  );
 });

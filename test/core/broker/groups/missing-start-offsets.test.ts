@@ -8,8 +8,15 @@ const view = new FakeView(1);
 for (const name of ["orders.eu", "orders.us", "audit"]) view.addTopic(name);
 
 /** Returns the names of the topics, and the marks. */
-function missing(begun: readonly string[], subscription: { topics?: string[]; pattern?: string }): [string[], readonly string[]] {
-  const { topics, marks } = missingStartOffsets({ topics: begun }, { topics: [], pattern: "", ...subscription }, view.topics());
+function missing(
+  begun: readonly string[],
+  subscription: { topics?: string[]; pattern?: string },
+): [string[], readonly string[]] {
+  const { topics, marks } = missingStartOffsets(
+    { topics: begun },
+    { topics: [], pattern: "", ...subscription },
+    view.topics(),
+  );
   return [topics.map(({ name }) => name), marks];
 }
 

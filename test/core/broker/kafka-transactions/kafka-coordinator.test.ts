@@ -38,7 +38,9 @@ test("the next transaction waits for the markers of the previous one, continues 
   await broker.until(added);
   await broker.until(broker.write(producer, AT, 1, "b"));
   assert.equal((await broker.until(broker.write(producer, AT, 0, "a"))).baseOffset, 0);
-  await broker.until(answer({ kind: "marker", ...AT, ...name, participant: broker.replica(AT).replicaSetId, commit: true }));
+  await broker.until(
+    answer({ kind: "marker", ...AT, ...name, participant: broker.replica(AT).replicaSetId, commit: true }),
+  );
   await broker.until(broker.coordinator.end(producer, false));
   await broker.run(500);
   assert.deepEqual(broker.texts(AT), ["a"]);
@@ -61,8 +63,15 @@ test("a batch with the sequence of an aborted batch is also refused after compac
   const replica = broker.replica(AT);
   const append = (proposal: Proposal) => broker.until(proposeTo(replica, proposal));
   const { index: pass } = await append({ kind: EntryKind.compactionBegin, body: Buffer.alloc(0) });
-  const write = async (step: ChunkStep) => void (await append({ kind: EntryKind.compactionStep, body: encodeStep({ pass, sequence: 0, step }) }));
-  const writer = new ChunkWriter({ from: 0, write, records: recordCodec, now: wallTime(broker.clock).now(), spanMsMax: 0 });
+  const write = async (step: ChunkStep) =>
+    void (await append({ kind: EntryKind.compactionStep, body: encodeStep({ pass, sequence: 0, step }) }));
+  const writer = new ChunkWriter({
+    from: 0,
+    write,
+    records: recordCodec,
+    now: wallTime(broker.clock).now(),
+    spanMsMax: 0,
+  });
   writer.passed(1, 0);
   await writer.flush();
   await broker.until(broker.add(producer, AT));
@@ -72,13 +81,16 @@ test("a batch with the sequence of an aborted batch is also refused after compac
 test("a batch that has waited for its coordinator is not refused because a later one has filled the memory", async () => {
   const { broker, producer } = await begun();
   await broker.until(broker.add(producer, orders(1)));
-  await broker.until(Promise.all([broker.write(producer, orders(1), 0, "small"), broker.write(producer, orders(1), 1, "x".repeat(MIB))]));
+  await broker.until(
+    Promise.all([broker.write(producer, orders(1), 0, "small"), broker.write(producer, orders(1), 1, "x".repeat(MIB))]),
+  );
   assert.deepEqual([broker.texts(orders(1)).length, broker.dataPlane.inflightBytes], [2, 0]);
 });
 
 test("only a limited number of batches of one producer wait for its coordinator", async () => {
   const { broker, producer } = await begun();
-  for (let sequence = 0; sequence <= 1_000; sequence++) broker.write(producer, orders(1), sequence, "waits").catch(() => {});
+  for (let sequence = 0; sequence <= 1_000; sequence++)
+    broker.write(producer, orders(1), sequence, "waits").catch(() => {});
   await refusal("THROTTLED", () => broker.write(producer, orders(1), 1_001, "too many"));
 });
 
@@ -106,8 +118,12 @@ test("a new coordinator aborts a transaction at its timeout, and the producer co
 
 test("an operator sees and aborts a Kafka transaction, but cannot commit it", async () => {
   const { broker, producer, answer, name } = await begun();
-  const end = (commit: boolean) => broker.until(answer({ kind: "end", ...COORDINATOR, ...name, commit, participants: [] }));
-  assert.deepEqual(await answer({ kind: "describe", ...COORDINATOR, ...name }), { description: "id", timeoutMs: 60_000 });
+  const end = (commit: boolean) =>
+    broker.until(answer({ kind: "end", ...COORDINATOR, ...name, commit, participants: [] }));
+  assert.deepEqual(await answer({ kind: "describe", ...COORDINATOR, ...name }), {
+    description: "id",
+    timeoutMs: 60_000,
+  });
   await refusal("PERMISSION_DENIED", () => end(true));
   await end(false);
   await refusal("PRODUCER_FENCED", () => broker.until(broker.coordinator.end(producer, true)));
@@ -141,9 +157,14 @@ test("an unused transactional id expires, but not while it has a transaction", a
 test("an unknown idempotent producer begins at any sequence, continues at 0 after the last one, and begins a new epoch at 0", async () => {
   const broker = new ShakenBroker();
   const write = (producerEpoch: number, sequence: number) =>
-    broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch }, AT, sequence, "x")).then(({ baseOffset }) => baseOffset);
+    broker
+      .until(broker.write({ transactionalId: "", producerId: 7, producerEpoch }, AT, sequence, "x"))
+      .then(({ baseOffset }) => baseOffset);
   const last = 2 ** 31 - 1;
-  assert.deepEqual([await write(0, last - 1), await write(0, last), await write(0, 0), await write(0, last)], [0, 1, 2, 1]);
+  assert.deepEqual(
+    [await write(0, last - 1), await write(0, last), await write(0, 0), await write(0, last)],
+    [0, 1, 2, 1],
+  );
   await refusal("OUT_OF_ORDER_SEQUENCE", () => write(0, 2));
   for (const sequence of [1, 2, 3]) await write(0, sequence);
   // That batch was never written, and a client would take DUPLICATE_SEQUENCE for a success.
@@ -155,7 +176,8 @@ test("an unknown idempotent producer begins at any sequence, continues at 0 afte
 
 test("the second batch of an unknown producer does not overtake a first one that a new leader has refused", async () => {
   const broker = new ShakenBroker();
-  const write = (sequence: number) => broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
+  const write = (sequence: number) =>
+    broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
   broker.replica(AT).serving = false;
   await refusal("NOT_READY", () => write(0));
   broker.replica(AT).serving = true;
@@ -170,7 +192,8 @@ test("the batch after one that a transfer of the leadership has refused is neith
     broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, text));
   // The partition does not know the producer in the first round.
   for (const first of [0, 2]) {
-    const refuse = (_: unknown, done: (error: Error) => void) => done(new QuireError("LEADER_UNKNOWN", "the leadership is being transferred"));
+    const refuse = (_: unknown, done: (error: Error) => void) =>
+      done(new QuireError("LEADER_UNKNOWN", "the leadership is being transferred"));
     context.mock.method(broker.replica(AT), "propose", refuse, { times: 1 });
     await refusal("LEADER_UNKNOWN", () => write(first));
     await refusal("NOT_READY", () => write(first + 1));
@@ -183,7 +206,8 @@ test("the batch after one that a transfer of the leadership has refused is neith
 
 test("a refused batch that was written later does not stop a producer that the partition has forgotten", async () => {
   const broker = new ShakenBroker();
-  const write = (sequence: number) => broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
+  const write = (sequence: number) =>
+    broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
   broker.replica(AT).serving = false;
   await refusal("NOT_READY", () => write(0));
   broker.replica(AT).serving = true;
@@ -195,7 +219,8 @@ test("a refused batch that was written later does not stop a producer that the p
 
 test("a producer that gives up refused batches continues in order with the later ones", async () => {
   const broker = new ShakenBroker();
-  const write = (sequence: number) => broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
+  const write = (sequence: number) =>
+    broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
   const refused = async (...sequences: number[]) => {
     for (const sequence of sequences) await refusal("NOT_READY", () => write(sequence));
   };

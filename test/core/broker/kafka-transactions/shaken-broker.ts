@@ -40,7 +40,11 @@ class SteppedReplica extends FakeReplica {
     this.#clock = clock;
   }
 
-  override propose(proposal: Proposal, done: (outcome: Committed | Error) => void, options: { placed?: (at: Placed) => void } = {}): void {
+  override propose(
+    proposal: Proposal,
+    done: (outcome: Committed | Error) => void,
+    options: { placed?: (at: Placed) => void } = {},
+  ): void {
     this.#proposed.push({ proposal, done });
     options.placed?.({ index: logIndex(0), term: this.term, baseOffset: offset(0) });
   }
@@ -50,7 +54,9 @@ class SteppedReplica extends FakeReplica {
     next?.done({ ...this.#apply(next.proposal), replicasOnDisk: 2 });
   }
 
-  /** The next leader has the first `kept` open proposals, and starts from a snapshot. No proposer learns its outcome. */
+  /**
+   * The next leader has the first `kept` open proposals, and starts from a snapshot. No proposer learns its outcome.
+   */
   elect(kept: number): void {
     const open = this.#proposed.splice(0);
     this.serving = false;
@@ -61,7 +67,13 @@ class SteppedReplica extends FakeReplica {
     this.serving = true;
   }
 
-  #apply({ kind, body, batch = plainHeader(body), isTransactional = false, bodyFormat = bodyFormatOf(kind) }: Proposal): Placed {
+  #apply({
+    kind,
+    body,
+    batch = plainHeader(body),
+    isTransactional = false,
+    bodyFormat = bodyFormatOf(kind),
+  }: Proposal): Placed {
     const place = { index: logIndex(this.applied.length + 1), term: this.term, baseOffset: this.machine.nextOffset };
     const rest = { offsetSpan: batch.recordCount, acceptedTimeMs: this.#clock.wallMs(), recordIndex: undefined };
     const frame: Frame = { version: 2, kind, body, batch, isTransactional, bodyFormat, ...place, ...rest };
@@ -72,8 +84,9 @@ class SteppedReplica extends FakeReplica {
 }
 
 /**
- * A real data plane that leads all partitions. A seed decides the order of messages and commits. While `isShaken` is set, it also repeats, delays and loses
- * messages, and holds elections. The body of a batch is the text by which a test knows it.
+ * A real data plane that leads all partitions. A seed decides the order of messages and commits. While `isShaken` is
+ * set, it also repeats, delays and loses messages, and holds elections. The body of a batch is the text by which a test
+ * knows it.
  */
 export class ShakenBroker {
   readonly clock = new FakeClock();
@@ -94,7 +107,11 @@ export class ShakenBroker {
     this.random = new SeededRandom(seed);
     this.clock.soon = (run) => void this.#soon.push(run);
     this.#view.featureLevel = KAFKA_LEVEL;
-    for (const topic of [this.#view.addTopic("orders", 2), this.#view.addTopic(COORDINATOR_TOPIC), this.#view.addTopic(KAFKA_GROUPS_TOPIC)]) {
+    for (const topic of [
+      this.#view.addTopic("orders", 2),
+      this.#view.addTopic(COORDINATOR_TOPIC),
+      this.#view.addTopic(KAFKA_GROUPS_TOPIC),
+    ]) {
       for (const { replicaSetId, partition } of topic.assignments) {
         this.#replicas.set(replicaSetId, new SteppedReplica(replicaSetId, this.clock));
         this.#view.setLeader({ topic: topic.name, partition }, 1, 1);
@@ -103,7 +120,14 @@ export class ShakenBroker {
     const askLeaders = (requests: readonly TransactionRequest[]) => requests.map((request) => this.#ask(request));
     this.dataPlane = new LocalDataPlane({
       ...noQueues,
-      ...{ hasRoom: () => true, hasRoomAt: () => true, recordBytesMax: MIB, batchBytesMax: MIB, inflightBytesMax: MIB, fetchWaitersMax: 1 },
+      ...{
+        hasRoom: () => true,
+        hasRoomAt: () => true,
+        recordBytesMax: MIB,
+        batchBytesMax: MIB,
+        inflightBytesMax: MIB,
+        fetchWaitersMax: 1,
+      },
       askLeaders: askLeaders as AskLeaders,
       view: this.#view,
       replicaOf: (id) => this.#replicas.get(id),
@@ -130,7 +154,10 @@ export class ShakenBroker {
     { timeoutMs = 60_000, replaces }: { timeoutMs?: number; replaces?: KafkaProducer | undefined } = {},
   ): Promise<KafkaProducer> {
     this.#lastId += 6;
-    return { transactionalId, ...(await this.coordinator.init({ transactionalId, timeoutMs, spareId: this.#lastId, replaces })) };
+    return {
+      transactionalId,
+      ...(await this.coordinator.init({ transactionalId, timeoutMs, spareId: this.#lastId, replaces })),
+    };
   }
 
   add(producer: KafkaProducer, ...partitions: TopicPartition[]): Promise<void> {
@@ -141,13 +168,32 @@ export class ShakenBroker {
   }
 
   /** Writes one record. Without a transactional id, the producer is only idempotent. */
-  write({ transactionalId, producerId, producerEpoch }: KafkaProducer, at: TopicPartition, baseSequence: number, text: string): Promise<ProduceResult> {
+  write(
+    { transactionalId, producerId, producerEpoch }: KafkaProducer,
+    at: TopicPartition,
+    baseSequence: number,
+    text: string,
+  ): Promise<ProduceResult> {
     const body = Buffer.from(text);
     const header = plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 });
-    const batch = { ...header, producerId, producerEpoch, baseSequence, body, kafka: { largestBytes: 1, firstKeyless: -1 } };
-    const request: ProduceRequest = { ...at, acks: "quorum", timeoutMs: 30_000, batch, isTransactional: transactionalId !== "" };
+    const batch = {
+      ...header,
+      producerId,
+      producerEpoch,
+      baseSequence,
+      body,
+      kafka: { largestBytes: 1, firstKeyless: -1 },
+    };
+    const request: ProduceRequest = {
+      ...at,
+      acks: "quorum",
+      timeoutMs: 30_000,
+      batch,
+      isTransactional: transactionalId !== "",
+    };
     return new Promise((resolve, reject) => {
-      const done = (outcome: ProduceResult | Error): void => (outcome instanceof Error ? reject(outcome) : resolve(outcome));
+      const done = (outcome: ProduceResult | Error): void =>
+        outcome instanceof Error ? reject(outcome) : resolve(outcome);
       if (transactionalId === "") this.dataPlane.produce(request, done);
       else this.dataPlane.produceInTransaction(request, transactionalId, done);
     });
@@ -157,7 +203,12 @@ export class ShakenBroker {
   hold(producer: KafkaProducer, groupId: string): Promise<unknown> {
     const offsets = [{ replicaSetId: this.replica(orders(0)).replicaSetId, offset: 1, leaderEpoch: -1, metadata: "" }];
     const committer = { memberId: "", instanceId: null, generation: -1, isTransactional: true };
-    return holdInTransaction(this.dataPlane.transactions, kafkaGroupsOf(this.dataPlane).at(GROUPS), { producer, groupId, committer, offsets });
+    return holdInTransaction(this.dataPlane.transactions, kafkaGroupsOf(this.dataPlane).at(GROUPS), {
+      producer,
+      groupId,
+      committer,
+      offsets,
+    });
   }
 
   offsetOf(groupId: string): "none" | "held" | "committed" {
@@ -169,7 +220,9 @@ export class ShakenBroker {
   /** Returns the texts of the batches that are not aborted. */
   texts(at: TopicPartition): string[] {
     const { applied, machine } = this.replica(at);
-    const kept = applied.filter(({ kind, baseOffset }) => kind === EntryKind.records && !machine.stateOf(AbortedOffsets).has(baseOffset));
+    const kept = applied.filter(
+      ({ kind, baseOffset }) => kind === EntryKind.records && !machine.stateOf(AbortedOffsets).has(baseOffset),
+    );
     return kept.map(({ body }) => body.toString());
   }
 
@@ -195,7 +248,10 @@ export class ShakenBroker {
     return new Promise((resolve) => {
       const lost = new QuireError("BROKER_UNREACHABLE", "a message was lost");
       if (this.#happens(20)) this.#messages.push(() => resolve(lost));
-      else this.#messages.push(() => void answer().then((outcome) => this.#messages.push(() => resolve(this.#happens(20) ? lost : outcome))));
+      else
+        this.#messages.push(
+          () => void answer().then((outcome) => this.#messages.push(() => resolve(this.#happens(20) ? lost : outcome))),
+        );
     });
   }
 
@@ -220,7 +276,8 @@ export class ShakenBroker {
 
   async #step(): Promise<void> {
     for (const replica of this.#replicas.values()) if (this.random.oneIn(2)) replica.commitOne();
-    for (let left = Math.ceil(this.#messages.length / 2); left > 0; left--) this.#messages.splice(this.random.below(this.#messages.length), 1)[0]?.();
+    for (let left = Math.ceil(this.#messages.length / 2); left > 0; left--)
+      this.#messages.splice(this.random.below(this.#messages.length), 1)[0]?.();
     this.clock.advance(5);
     await new Promise(setImmediate);
     this.#endTurn();

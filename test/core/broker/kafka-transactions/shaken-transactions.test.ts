@@ -21,7 +21,10 @@ interface Attempt {
   outcome: "aborted" | "unknown" | "committed";
 }
 
-/** Follows the rules of Kafka's clients: it repeats a request until it has an answer, and takes a new epoch after it has given up a batch. */
+/**
+ * Follows the rules of Kafka's clients: it repeats a request until it has an answer, and takes a new epoch after it has
+ * given up a batch.
+ */
 class Client {
   readonly attempts: Attempt[] = [];
   readonly #broker: ShakenBroker;
@@ -53,7 +56,10 @@ class Client {
   }
 
   async #init(replaces: KafkaProducer | undefined): Promise<KafkaProducer> {
-    this.#producer = await this.#ask(() => this.#broker.init(this.#transactionalId, { timeoutMs: TIMEOUT_MS, replaces }), replaces !== undefined);
+    this.#producer = await this.#ask(
+      () => this.#broker.init(this.#transactionalId, { timeoutMs: TIMEOUT_MS, replaces }),
+      replaces !== undefined,
+    );
     this.#sequences = [0, 0];
     return this.#producer;
   }
@@ -63,7 +69,8 @@ class Client {
     const { random } = broker;
     for (const partition of random.shuffled([0, 1]).slice(random.below(2))) {
       await this.#ask(() => broker.add(producer, orders(partition)));
-      for (let left = 1 + random.below(2); left > 0; left--) await this.#ask(this.#batch(producer, partition, attempt), true);
+      for (let left = 1 + random.below(2); left > 0; left--)
+        await this.#ask(this.#batch(producer, partition, attempt), true);
       if (!random.oneIn(12)) continue;
       const abandoned = this.#batch(producer, partition, attempt);
       broker.clock.after(random.below(100), () => void broker.send(abandoned));
@@ -102,7 +109,9 @@ class Client {
 }
 
 function checkAtomic(broker: ShakenBroker, { name, texts, outcome }: Attempt): void {
-  const visible = [...broker.texts(orders(0)), ...broker.texts(orders(1))].filter((text) => text.startsWith(`${name}.`));
+  const visible = [...broker.texts(orders(0)), ...broker.texts(orders(1))].filter((text) =>
+    text.startsWith(`${name}.`),
+  );
   const isCommitted = outcome === "unknown" ? visible.length > 0 : outcome === "committed";
   assert.deepEqual(
     { name, visible: visible.sort(), offset: broker.offsetOf(name) },
@@ -113,8 +122,10 @@ function checkAtomic(broker: ShakenBroker, { name, texts, outcome }: Attempt): v
 function checkNothingFollowsMarkers(broker: ShakenBroker, partition: number): void {
   const ended = new Set<string>();
   for (const { kind, body, batch } of broker.replica(orders(partition)).applied) {
-    if (kind === EntryKind.transaction) for (const step of decodeSteps<ParticipantStep>(body)) ended.add(transactionName(step));
-    if (kind === EntryKind.records) assert.ok(!ended.has(`${batch.producerId}-${batch.producerEpoch}`), `batch ${body} follows its marker`);
+    if (kind === EntryKind.transaction)
+      for (const step of decodeSteps<ParticipantStep>(body)) ended.add(transactionName(step));
+    if (kind === EntryKind.records)
+      assert.ok(!ended.has(`${batch.producerId}-${batch.producerEpoch}`), `batch ${body} follows its marker`);
   }
 }
 
@@ -132,7 +143,8 @@ test("with lost, late and repeated messages, elections and rival instances, each
         checkAtomic(broker, attempt);
         outcomes.add(attempt.outcome);
       }
-      for (const at of [orders(0), orders(1), GROUPS]) assert.ok(broker.replica(at).machine.stateOf(OpenTransactions).isEmpty);
+      for (const at of [orders(0), orders(1), GROUPS])
+        assert.ok(broker.replica(at).machine.stateOf(OpenTransactions).isEmpty);
       for (const partition of [0, 1]) checkNothingFollowsMarkers(broker, partition);
       assert.equal(broker.replica(COORDINATOR).machine.stateOf(TransactionalIds).active.size, 0);
       assert.equal(broker.dataPlane.inflightBytes, 0);

@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { ownedId } from "../../../../src/base/access/producer-owner.js";
 import { transactionLimits } from "../../../../src/base/limits.js";
 import type { IdResult, IdStep, KafkaInstance } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
-import { PRODUCER_EPOCH_MAX, TransactionalIds } from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
+import {
+  PRODUCER_EPOCH_MAX,
+  TransactionalIds,
+} from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
 import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
 
 const instance = (producerId: number, producerEpoch: number): KafkaInstance => ({ producerId, producerEpoch });
@@ -14,9 +17,24 @@ const init = (spareId: number, replaces?: KafkaInstance, transactionalId = "id")
   spareId,
   replaces,
 });
-const add = (by: KafkaInstance, participants = [1]): IdStep => ({ kind: "add", transactionalId: "id", ...by, participants });
-const end = (by: KafkaInstance, commit: boolean, epochMax = 100): IdStep => ({ kind: "end", transactionalId: "id", ...by, commit, epochMax });
-const started = (producerId: number, producerEpoch: number): IdResult => ({ producerId, producerEpoch, hasAborted: false });
+const add = (by: KafkaInstance, participants = [1]): IdStep => ({
+  kind: "add",
+  transactionalId: "id",
+  ...by,
+  participants,
+});
+const end = (by: KafkaInstance, commit: boolean, epochMax = 100): IdStep => ({
+  kind: "end",
+  transactionalId: "id",
+  ...by,
+  commit,
+  epochMax,
+});
+const started = (producerId: number, producerEpoch: number): IdResult => ({
+  producerId,
+  producerEpoch,
+  hasAborted: false,
+});
 
 function apply(ids: TransactionalIds, steps: readonly IdStep[], acceptedTimeMs = 1_000): readonly IdResult[] {
   ids.apply({ body: encodeSteps(steps.map((step) => JSON.stringify(step))), acceptedTimeMs });
@@ -39,8 +57,18 @@ test("a retried end succeeds before and after the markers, and the opposite one 
   const ids = new TransactionalIds();
   const by = instance(6, 0);
   assert.deepEqual(apply(ids, [init(6), end(by, true), end(by, false)]).slice(1), ["contradicts", "done"]);
-  assert.deepEqual(apply(ids, [add(by), end(by, true), end(by, true), end(by, false), add(by)]), ["done", "decides", "done", "contradicts", "busy"]);
-  assert.deepEqual(apply(ids, [{ kind: "complete", producerId: 6, epoch: 0 }, end(by, true), end(by, false)]), ["done", "done", "contradicts"]);
+  assert.deepEqual(apply(ids, [add(by), end(by, true), end(by, true), end(by, false), add(by)]), [
+    "done",
+    "decides",
+    "done",
+    "contradicts",
+    "busy",
+  ]);
+  assert.deepEqual(apply(ids, [{ kind: "complete", producerId: 6, epoch: 0 }, end(by, true), end(by, false)]), [
+    "done",
+    "done",
+    "contradicts",
+  ]);
   // The last step has waited in the coordinator since the first transaction.
   assert.deepEqual(apply(ids, [add(by), end(by, true, 0)]), ["done", "contradicts"]);
 });
@@ -49,11 +77,16 @@ test("after the last epoch an id gets a new producer id, and the commit under th
   const ids = new TransactionalIds();
   const last = instance(6, PRODUCER_EPOCH_MAX);
   apply(ids, [...Array.from({ length: PRODUCER_EPOCH_MAX + 1 }, () => init(6)), add(last), end(last, true)]);
-  assert.deepEqual(apply(ids, [init(12, last), init(18, last), add(last)]), [started(12, 0), started(12, 0), "unknown"]);
+  assert.deepEqual(apply(ids, [init(12, last), init(18, last), add(last)]), [
+    started(12, 0),
+    started(12, 0),
+    "unknown",
+  ]);
   const restored = new TransactionalIds();
   restored.decode(ids.encode());
   assert.equal(restored.transaction({ producerId: 6, epoch: 0 })?.isCommitted, true);
-  for (const each of [ids, restored]) apply(each, [{ kind: "complete", producerId: 6, epoch: 0 }, add(instance(12, 0))]);
+  for (const each of [ids, restored])
+    apply(each, [{ kind: "complete", producerId: 6, epoch: 0 }, add(instance(12, 0))]);
   assert.deepEqual(restored.encode(), ids.encode());
   assert.equal(ids.ofProducer(6), undefined);
 });
@@ -67,10 +100,16 @@ test("no transaction gets a name that was aborted before it began", () => {
 test("a full coordinator refuses a new id until the oldest one has been idle for an hour, and a transaction has a limit of partitions", () => {
   const ids = new TransactionalIds();
   const { producersPerCoordinator, producerIdleMs, participants } = transactionLimits;
-  apply(ids, [init(6), ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => init(12 + 6 * n, undefined, `other-${n}`))]);
+  apply(ids, [
+    init(6),
+    ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => init(12 + 6 * n, undefined, `other-${n}`)),
+  ]);
   const tooMany = Array.from({ length: participants + 1 }, (_, n) => n);
   assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0), tooMany)]), ["full", "full"]);
-  assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "unknown"]);
+  assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0))], 1_000 + producerIdleMs), [
+    started(1, 0),
+    "unknown",
+  ]);
 });
 
 const fairInit = (owner: string, spareId: number, transactionalId = "id", replaces?: KafkaInstance): IdStep =>
@@ -79,15 +118,33 @@ const fairInit = (owner: string, spareId: number, transactionalId = "id", replac
 test("a user who fills a coordinator neither locks out other users nor displaces their idle ids, also after a snapshot", () => {
   const filled = new TransactionalIds();
   const { producersPerCoordinator, producerIdleMs } = transactionLimits;
-  apply(filled, [fairInit("ada", 6), ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => fairInit("eve", 12 + 6 * n, `eve-${n}`))]);
+  apply(filled, [
+    fairInit("ada", 6),
+    ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => fairInit("eve", 12 + 6 * n, `eve-${n}`)),
+  ]);
   const ids = new TransactionalIds();
   ids.decode(filled.encode());
   assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), fairInit("bob", 2, "bob")]), ["full", started(2, 0)]);
-  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "done"]);
+  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), add(instance(6, 0))], 1_000 + producerIdleMs), [
+    started(1, 0),
+    "done",
+  ]);
 });
 
 test("the next instance replaces a producer id without an owner, and a running producer keeps it", () => {
   const [first, second] = [ownedId(12, "id"), ownedId(18, "id")];
-  const steps = [init(6), fairInit("ada", first, "id", instance(6, 0)), fairInit("ada", first), add(instance(6, 1)), fairInit("ada", second)];
-  assert.deepEqual(apply(new TransactionalIds(), steps), [started(6, 0), started(6, 1), started(first, 0), "unknown", started(first, 1)]);
+  const steps = [
+    init(6),
+    fairInit("ada", first, "id", instance(6, 0)),
+    fairInit("ada", first),
+    add(instance(6, 1)),
+    fairInit("ada", second),
+  ];
+  assert.deepEqual(apply(new TransactionalIds(), steps), [
+    started(6, 0),
+    started(6, 1),
+    started(first, 0),
+    "unknown",
+    started(first, 1),
+  ]);
 });

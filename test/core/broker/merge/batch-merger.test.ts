@@ -11,7 +11,8 @@ import type { OfferedBatch } from "../../../../src/core/broker/data-plane-port.j
 import { BASE_TIMESTAMP_MS, batchOf } from "../../../support/batches.js";
 import { busyLeader } from "./busy-leader.js";
 
-const from = (producerId: number, baseSequence: number, values = ["a", "b"]): OfferedBatch => batchOf(values, { producerId, baseSequence });
+const from = (producerId: number, baseSequence: number, values = ["a", "b"]): OfferedBatch =>
+  batchOf(values, { producerId, baseSequence });
 
 test("batches that arrive while an entry is written become one entry, and each gets its own offset at its own acks level", () => {
   const { replica, dataPlane, send, answers, entries } = busyLeader();
@@ -100,7 +101,9 @@ test("waiting batches are refused after an election, even if this broker leads a
 test("if the waiting batches are refused, so is the batch that made them leave, and not because of a gap", (t) => {
   const { replica, send, answers, entries } = busyLeader();
   send(from(7, 0));
-  t.mock.method(replica, "propose").mock.mockImplementationOnce((_proposal, done) => done(new QuireError("NOT_READY", "the leader is changing")));
+  t.mock
+    .method(replica, "propose")
+    .mock.mockImplementationOnce((_proposal, done) => done(new QuireError("NOT_READY", "the leader is changing")));
   send(batchOf(["x"], { producerId: 7, baseSequence: 2, priority: 1 }));
   assert.deepEqual([answers, entries()], [["NOT_READY", "NOT_READY"], []]);
 });

@@ -27,6 +27,7 @@ export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel 
     });
   };
   /** The record counts of the parts of each entry after the first. */
-  const entries = (): number[][] => replica.frames.slice(1).map((frame) => partsOf(frame).map(({ recordCount }) => recordCount));
+  const entries = (): number[][] =>
+    replica.frames.slice(1).map((frame) => partsOf(frame).map(({ recordCount }) => recordCount));
   return { ...scene, send, answers, results, entries };
 }

@@ -3,7 +3,12 @@ import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import { type EncodedBatch, isMergeable, mergedBytesMax, mergeRecords } from "../../../../src/core/broker/merge/merge-records.js";
+import {
+  type EncodedBatch,
+  isMergeable,
+  mergedBytesMax,
+  mergeRecords,
+} from "../../../../src/core/broker/merge/merge-records.js";
 import { RecordsCursor, RecordsEncoder } from "../../../../src/wire/codecs/records-codec.js";
 import { BASE_TIMESTAMP_MS } from "../../../support/batches.js";
 
@@ -12,21 +17,37 @@ const content = fc.option(fc.uint8Array({ maxLength: 130, size: "max" }), { nil:
 const record = fc.record({
   key: content,
   value: content,
-  deltaMs: fc.oneof(fc.constant(0), fc.integer({ min: -70, max: 70 }), fc.integer({ min: -(2 ** 27), max: 2 ** 27 - 1 })),
-  headers: fc.array(fc.record({ key: fc.string({ unit: "grapheme" }), value: fc.string(), isNull: fc.boolean() }), { maxLength: 2 }),
+  deltaMs: fc.oneof(
+    fc.constant(0),
+    fc.integer({ min: -70, max: 70 }),
+    fc.integer({ min: -(2 ** 27), max: 2 ** 27 - 1 }),
+  ),
+  headers: fc.array(fc.record({ key: fc.string({ unit: "grapheme" }), value: fc.string(), isNull: fc.boolean() }), {
+    maxLength: 2,
+  }),
 });
-const part = fc.tuple(fc.array(record, { minLength: 1, maxLength: 4 }), fc.integer({ min: 0, max: 2_000 })).map(([records, laterMs]): EncodedBatch => {
-  const encoder = new RecordsEncoder(64);
-  for (const { key, value, deltaMs, headers } of records) encoder.append(key, value, deltaMs, headers);
-  const baseTimestampMs = BASE_TIMESTAMP_MS + laterMs;
-  const maxTimestampMs = baseTimestampMs + Math.max(0, ...records.map(({ deltaMs }) => deltaMs));
-  return { batch: plainHeader(encoder.body, { recordCount: records.length, baseTimestampMs, maxTimestampMs }), body: encoder.body };
-});
+const part = fc
+  .tuple(fc.array(record, { minLength: 1, maxLength: 4 }), fc.integer({ min: 0, max: 2_000 }))
+  .map(([records, laterMs]): EncodedBatch => {
+    const encoder = new RecordsEncoder(64);
+    for (const { key, value, deltaMs, headers } of records) encoder.append(key, value, deltaMs, headers);
+    const baseTimestampMs = BASE_TIMESTAMP_MS + laterMs;
+    const maxTimestampMs = baseTimestampMs + Math.max(0, ...records.map(({ deltaMs }) => deltaMs));
+    return {
+      batch: plainHeader(encoder.body, { recordCount: records.length, baseTimestampMs, maxTimestampMs }),
+      body: encoder.body,
+    };
+  });
 
 function recordsOf({ batch, body }: EncodedBatch): unknown[] {
   const records = [];
   for (const cursor = new RecordsCursor(body); cursor.next(); ) {
-    records.push({ key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: batch.baseTimestampMs + cursor.timestampDeltaMs });
+    records.push({
+      key: cursor.key,
+      value: cursor.value,
+      headers: cursor.headers(),
+      timestampMs: batch.baseTimestampMs + cursor.timestampDeltaMs,
+    });
   }
   return records;
 }
@@ -39,7 +60,10 @@ test("a merged batch has the records of its parts, with their timestamps, within
       const records = parts.flatMap(recordsOf);
       assert.deepEqual(recordsOf(merged), records);
       const { recordCount, crc32: checksum, uncompressedBytes, maxTimestampMs } = merged.batch;
-      assert.deepEqual([recordCount, checksum, uncompressedBytes], [records.length, crc32(merged.body), merged.body.length]);
+      assert.deepEqual(
+        [recordCount, checksum, uncompressedBytes],
+        [records.length, crc32(merged.body), merged.body.length],
+      );
       assert.equal(maxTimestampMs, Math.max(...parts.map(({ batch }) => batch.maxTimestampMs)));
       assert.ok(merged.body.length <= parts.reduce((sum, each) => sum + mergedBytesMax(each), 0));
     }),

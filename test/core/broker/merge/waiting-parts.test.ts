@@ -15,7 +15,15 @@ import { smallCodec } from "../../../../src/wire/compression/small-codecs.js";
 import { uncompressKafkaRecords } from "../../../../src/wire/compression/uncompress-kafka-records.js";
 import { kafkaToRecords, plainKafkaToRecords } from "../../../../src/wire/kafka-batches/kafka-to-records.js";
 import { BASE_TIMESTAMP_MS } from "../../../support/batches.js";
-import { ALL_PACKINGS, type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord, PACKINGS, recordsOfKafkaBatch } from "../../../support/kafka-records.js";
+import {
+  ALL_PACKINGS,
+  type BatchOptions,
+  type KafkaRecord,
+  kafkaBatch,
+  kafkaRecord,
+  PACKINGS,
+  recordsOfKafkaBatch,
+} from "../../../support/kafka-records.js";
 import { until } from "../../../support/until.js";
 import { busyLeader } from "./busy-leader.js";
 
@@ -25,7 +33,8 @@ const SEEDED = { seed: 1, numRuns: 60 };
 const recordOf = (value: string): KafkaRecord => kafkaRecord("key", value, BASE_TIMESTAMP_MS);
 const TEXT = [recordOf("compressible ".repeat(20))];
 
-const ofKafka = (records: readonly KafkaRecord[], options?: BatchOptions): OfferedBatch => offerKafkaBatch(kafkaBatch(records, options));
+const ofKafka = (records: readonly KafkaRecord[], options?: BatchOptions): OfferedBatch =>
+  offerKafkaBatch(kafkaBatch(records, options));
 
 function ofQuire(records: readonly KafkaRecord[], name: keyof typeof Compression): OfferedBatch {
   const original = ofKafka(records);
@@ -39,7 +48,10 @@ const KINDS = [
   ...(["none", "gzip", "lz4", "zstd"] as const).map((name) => (records: KafkaRecord[]) => ofQuire(records, name)),
 ];
 
-function framesOf(batches: readonly OfferedBatch[], { batchBytesMax = limits.batchBytes as number, level = MERGED_KINDS_LEVEL } = {}): Frame[] {
+function framesOf(
+  batches: readonly OfferedBatch[],
+  { batchBytesMax = limits.batchBytes as number, level = MERGED_KINDS_LEVEL } = {},
+): Frame[] {
   const { replica, send } = busyLeader({ batchBytesMax }, level);
   for (const batch of batches) send(batch);
   replica.syncAll();
@@ -50,7 +62,8 @@ function framesOf(batches: readonly OfferedBatch[], { batchBytesMax = limits.bat
 async function read(frame: Frame): Promise<KafkaRecord[]> {
   const { batch, body } = frame;
   assert.equal(batch.crc32, crc32(body));
-  const converted = async (from: Frame) => recordsOfKafkaBatch(await new KafkaBatches({ soon: setImmediate }).toKafkaBatch(from, 0));
+  const converted = async (from: Frame) =>
+    recordsOfKafkaBatch(await new KafkaBatches({ soon: setImmediate }).toKafkaBatch(from, 0));
   if (frame.bodyFormat !== BodyFormat.kafkaBatch) return converted(frame);
   assert.equal(offerKafkaBatch(body).maxTimestampMs, batch.maxTimestampMs);
   const records = await converted({ ...frame, body: await kafkaToRecords("the batch", { ...batch, body }) });
@@ -67,15 +80,22 @@ const header = fc.record(
   { noNullPrototype: true },
 );
 const timestampMs = fc.nat(limits.mergedSpreadMs).map((ms) => BASE_TIMESTAMP_MS + ms);
-const anyRecord = fc.record({ key: content, value: content, headers: fc.array(header, { maxLength: 2 }), timestampMs }, { noNullPrototype: true });
+const anyRecord = fc.record(
+  { key: content, value: content, headers: fc.array(header, { maxLength: 2 }), timestampMs },
+  { noNullPrototype: true },
+);
 const anyRecords = fc.array(anyRecord, { minLength: 1, maxLength: 3 });
 
 test("batches of any formats and codecs become one entry, in which readers of both protocols find their records", () =>
   fc.assert(
-    fc.asyncProperty(fc.array(anyRecords, { minLength: 2, maxLength: 4 }), fc.shuffledSubarray(KINDS, { minLength: 1, maxLength: 3 }), async (parts, kinds) => {
-      const frames = framesOf(parts.map((records, at) => kinds[at % kinds.length]?.(records) ?? assert.fail()));
-      assert.deepEqual(await Promise.all(frames.map(read)), [parts.flat()]);
-    }),
+    fc.asyncProperty(
+      fc.array(anyRecords, { minLength: 2, maxLength: 4 }),
+      fc.shuffledSubarray(KINDS, { minLength: 1, maxLength: 3 }),
+      async (parts, kinds) => {
+        const frames = framesOf(parts.map((records, at) => kinds[at % kinds.length]?.(records) ?? assert.fail()));
+        assert.deepEqual(await Promise.all(frames.map(read)), [parts.flat()]);
+      },
+    ),
     SEEDED,
   ));
 
@@ -121,15 +141,24 @@ test("a batch that is large, damaged or unusual keeps its own entry and bytes, b
 
 test("a changed byte in compressed Kafka records never affects their neighbours", () =>
   fc.assert(
-    fc.asyncProperty(fc.nat(18), fc.oneof(fc.nat(8), fc.nat(255)), fc.constantFrom(...KINDS), async (at, byte, kind) => {
-      const records = [{ ...recordOf("v"), headers: [{ key: Buffer.from("h"), value: Buffer.from("value") }] }];
-      const plain = kafkaBatch(records)
-        .subarray(61)
-        .fill(byte, at, at + 1);
-      const frames = framesOf([kind(TEXT), ofKafka(records, { packing: "gzip", damage: () => PACKINGS.gzip[1](plain) }), kind(TEXT)]);
-      const [first, last] = [await read(frames[0] ?? assert.fail()), await read(frames.at(-1) ?? assert.fail())];
-      assert.deepEqual([first[0], last.at(-1)], [...TEXT, ...TEXT]);
-    }),
+    fc.asyncProperty(
+      fc.nat(18),
+      fc.oneof(fc.nat(8), fc.nat(255)),
+      fc.constantFrom(...KINDS),
+      async (at, byte, kind) => {
+        const records = [{ ...recordOf("v"), headers: [{ key: Buffer.from("h"), value: Buffer.from("value") }] }];
+        const plain = kafkaBatch(records)
+          .subarray(61)
+          .fill(byte, at, at + 1);
+        const frames = framesOf([
+          kind(TEXT),
+          ofKafka(records, { packing: "gzip", damage: () => PACKINGS.gzip[1](plain) }),
+          kind(TEXT),
+        ]);
+        const [first, last] = [await read(frames[0] ?? assert.fail()), await read(frames.at(-1) ?? assert.fail())];
+        assert.deepEqual([first[0], last.at(-1)], [...TEXT, ...TEXT]);
+      },
+    ),
     SEEDED,
   ));
 
@@ -143,7 +172,8 @@ test("records that grow in their conversion stay within the limit for batches", 
 });
 
 test("below their feature level, Kafka batches and compressed batches are not merged", () => {
-  for (const part of [ofKafka(TEXT), ofQuire(TEXT, "gzip")]) assert.equal(framesOf([part, part], { level: MERGED_KINDS_LEVEL - 1 }).length, 2);
+  for (const part of [ofKafka(TEXT), ofQuire(TEXT, "gzip")])
+    assert.equal(framesOf([part, part], { level: MERGED_KINDS_LEVEL - 1 }).length, 2);
 });
 
 test("a later leader recognises Kafka's retries, also if a sequence wraps or an epoch begins within the entry", () => {
@@ -175,8 +205,14 @@ test("batches with append times share the latest one, which their producers are 
     replica.commitAll();
     replica.commitAll();
     const frame = replica.frames[1] ?? assert.fail();
-    const body = other.kafka === undefined ? frame.body : await kafkaToRecords("the batch", { ...frame.batch, body: frame.body });
-    const stored = await read({ ...frame, bodyFormat: BodyFormat.quireRecords, batch: plainHeader(body, frame.batch), body });
+    const body =
+      other.kafka === undefined ? frame.body : await kafkaToRecords("the batch", { ...frame.batch, body: frame.body });
+    const stored = await read({
+      ...frame,
+      bodyFormat: BodyFormat.quireRecords,
+      batch: plainHeader(body, frame.batch),
+      body,
+    });
     const times = [...stored.map((record) => record.timestampMs), ...results.map(({ appendTimeMs }) => appendTimeMs)];
     assert.deepEqual(times, new Array(6).fill(clock.wallMs()));
   }

@@ -5,7 +5,9 @@ import { Deadlines } from "../../../../src/core/broker/partition/deadlines.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 
 test("property: an entry expires once, never early and at most one period late, and a removed one never", () => {
-  const entries = fc.array(fc.record({ atMs: fc.nat(3_000), delayMs: fc.nat(2_000), removed: fc.boolean() }), { maxLength: 40 });
+  const entries = fc.array(fc.record({ atMs: fc.nat(3_000), delayMs: fc.nat(2_000), removed: fc.boolean() }), {
+    maxLength: 40,
+  });
   fc.assert(
     fc.property(entries, (planned) => {
       const clock = new FakeClock(0);

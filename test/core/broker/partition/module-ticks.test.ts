@@ -25,7 +25,10 @@ test("a leader forgets idle producers by an entry in the log, and proposes nothi
       await settle();
     }
   };
-  replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batchOf(["a"])), producerId: 7 }, body: batchOf(["a"]).body }, () => {});
+  replica.propose(
+    { kind: EntryKind.records, batch: { ...headerOf(batchOf(["a"])), producerId: 7 }, body: batchOf(["a"]).body },
+    () => {},
+  );
   await settle();
   await pass(59_000);
   assert.ok(replica.producers.get(7) !== undefined);

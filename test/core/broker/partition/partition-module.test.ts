@@ -4,7 +4,12 @@ import { type ReplicaSetId, term } from "../../../../src/base/ids.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { ModuleLeaderships } from "../../../../src/core/broker/partition/module-leaderships.js";
 import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
-import type { LedPartition, ModuleLeadership, ModuleState, PartitionModule } from "../../../../src/core/broker/partition/partition-module.js";
+import type {
+  LedPartition,
+  ModuleLeadership,
+  ModuleState,
+  PartitionModule,
+} from "../../../../src/core/broker/partition/partition-module.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
 import { installedModules } from "../../../../src/installed/state.js";
@@ -65,7 +70,14 @@ function scene() {
   const id = view.addTopic("orders").assignments[0]?.replicaSetId as ReplicaSetId;
   const replica = new FakeReplica(id, new PartitionState(modules));
   const settings = { producers: { expireMs: 60_000, perPartitionMax: 10 } };
-  const services = { clock, view, settings, time: wallTime(clock), groups: new FakeGroupsView(), producerEpoch: () => undefined };
+  const services = {
+    clock,
+    view,
+    settings,
+    time: wallTime(clock),
+    groups: new FakeGroupsView(),
+    producerEpoch: () => undefined,
+  };
   const leaderships = new ModuleLeaderships({ ...services, replicaOf: () => replica }, modules);
   const ticks = new ModuleTicks({ replicas: () => [replica], leaderships, clock, settings }, modules);
   const write = async (priority: number): Promise<void> => {
@@ -97,7 +109,10 @@ test("snapshots carry the state of a new module, and a broker without the module
   assert.equal(copy.stateOf(UrgentCount).urgent, 2);
   copy.restore(empty);
   assert.equal(copy.stateOf(UrgentCount).urgent, 0);
-  assert.throws(() => new PartitionState(installedModules).restore(state.snapshot()), /section 200 that this broker does not know/);
+  assert.throws(
+    () => new PartitionState(installedModules).restore(state.snapshot()),
+    /section 200 that this broker does not know/,
+  );
 });
 
 test("the leadership of a new module begins when the leader begins to serve, and lasts for one term", async () => {

@@ -18,7 +18,14 @@ import { refusal } from "../../../support/refusals.js";
 /** An entry for the end of the partition's log; two records unless the kind says otherwise. */
 function frameFor(state: PartitionState, change: Partial<Version1Fields> = {}): Frame {
   const records = batchOf(["a", "b"]);
-  const fields = { index: logIndex(1), term: term(1), kind: EntryKind.records, baseOffset: state.nextOffset, batch: headerOf(records), body: records.body };
+  const fields = {
+    index: logIndex(1),
+    term: term(1),
+    kind: EntryKind.records,
+    baseOffset: state.nextOffset,
+    batch: headerOf(records),
+    body: records.body,
+  };
   return version1Frame({ ...fields, ...change });
 }
 
@@ -26,7 +33,10 @@ function apply(state: PartitionState, change: Partial<Version1Fields> = {}, vers
   state.apply({ ...frameFor(state, change), version });
 }
 
-const trim = (before: number): Partial<Version1Fields> => ({ kind: EntryKind.trim, body: encodeTrimEntry(offset(before)) });
+const trim = (before: number): Partial<Version1Fields> => ({
+  kind: EntryKind.trim,
+  body: encodeTrimEntry(offset(before)),
+});
 
 function stateWithFourRecords(): PartitionState {
   const state = new PartitionState(installedModules);
@@ -120,7 +130,10 @@ test("a snapshot without module state has the offsets only, and clears the state
   assert.equal(plain.length, 22);
   const state = stateWithModules();
   state.restore(plain);
-  assert.deepEqual([state.nextOffset, state.stateOf(ProducerTable).size, state.stateOf(GroupOffsetTable).size], [4, 0, 0]);
+  assert.deepEqual(
+    [state.nextOffset, state.stateOf(ProducerTable).size, state.stateOf(GroupOffsetTable).size],
+    [4, 0, 0],
+  );
   assert.deepEqual(state.snapshot(), plain);
 });
 
@@ -129,7 +142,11 @@ test("snapshots have version 2 from the first entry of version 2 on, also after 
   apply(state, { kind: EntryKind.noOp }, 2);
   const snapshot = state.snapshot();
   assert.equal(snapshot[0], 2);
-  assert.deepEqual([snapshot.readUInt16LE(1), snapshot.readUInt16LE(3), snapshot.readUInt32LE(5)], [1, 1, 16], "tag, version and length of a section");
+  assert.deepEqual(
+    [snapshot.readUInt16LE(1), snapshot.readUInt16LE(3), snapshot.readUInt32LE(5)],
+    [1, 1, 16],
+    "tag, version and length of a section",
+  );
   const copy = new PartitionState(installedModules);
   copy.restore(snapshot);
   apply(copy, { kind: EntryKind.noOp }, 1);
@@ -141,7 +158,8 @@ test("snapshots have version 2 from the first entry of version 2 on, also after 
 
 test("a snapshot of a newer version, or with a newer section, is refused", async () => {
   const state = stateWithFourRecords();
-  const refuses = async (snapshot: Buffer): Promise<unknown> => refusal("UNSUPPORTED", () => new PartitionState(installedModules).restore(snapshot));
+  const refuses = async (snapshot: Buffer): Promise<unknown> =>
+    refusal("UNSUPPORTED", () => new PartitionState(installedModules).restore(snapshot));
   const version1 = state.snapshot();
   await refuses(Buffer.concat([Buffer.of(3), version1.subarray(1)]));
   await refuses(Buffer.concat([version1, Buffer.of(9, 1, 0, 0, 0, 0)]));
@@ -154,7 +172,9 @@ test("a snapshot of a newer version, or with a newer section, is refused", async
 test("an incomplete snapshot is a broken invariant", () => {
   const snapshot = stateWithModules().snapshot();
   for (const end of [3, 10, snapshot.length - 1])
-    assert.throws(() => new PartitionState(installedModules).restore(snapshot.subarray(0, end)), { name: "InvariantError" });
+    assert.throws(() => new PartitionState(installedModules).restore(snapshot.subarray(0, end)), {
+      name: "InvariantError",
+    });
 });
 
 test("a full table of producers fits into a message between brokers", () => {

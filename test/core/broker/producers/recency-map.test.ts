@@ -23,6 +23,7 @@ test("the order is that of a Map whose moved keys are deleted and added again", 
 test("producers that take turns leave no deleted entries in a Map", (t) => {
   const table = new ProducerTable();
   const deletions = t.mock.method(Map.prototype, "delete");
-  for (const producerId of [1, 2, 3, 1, 2, 1]) table.addBatch({ ...plainHeader(Buffer.alloc(1)), producerId }, offset(0));
+  for (const producerId of [1, 2, 3, 1, 2, 1])
+    table.addBatch({ ...plainHeader(Buffer.alloc(1)), producerId }, offset(0));
   assert.deepEqual([deletions.mock.callCount(), [...table.entries()].map(([id]) => id)], [0, [3, 2, 1]]);
 });

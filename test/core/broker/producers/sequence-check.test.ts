@@ -21,7 +21,12 @@ import { FakeView } from "../../../support/fake-view.js";
 import { refusal } from "../../../support/refusals.js";
 import { wallTime } from "../../../support/wall-time.js";
 
-const header = (producerId: number, producerEpoch: number, baseSequence: number, recordCount = 1): RecordBatchHeader => ({
+const header = (
+  producerId: number,
+  producerEpoch: number,
+  baseSequence: number,
+  recordCount = 1,
+): RecordBatchHeader => ({
   ...headerOf(batchOf(["x"])),
   producerId,
   producerEpoch,
@@ -52,7 +57,8 @@ class Partition {
 
   elect(): SequenceCheck {
     const { log } = new FakeReplica(replicaSetId(1));
-    const propose = (proposal: Proposal, done: (outcome: Committed | Error) => void) => void this.proposed.push({ proposal, done });
+    const propose = (proposal: Proposal, done: (outcome: Committed | Error) => void) =>
+      void this.proposed.push({ proposal, done });
     const services: ModuleServices = {
       clock: new FakeClock(),
       time: wallTime({ wallMs: () => this.wallMs }),
@@ -61,7 +67,10 @@ class Partition {
       producerEpoch: (id) => this.epochs.get(id),
       settings: { producers: { expireMs: EXPIRE_MS, perPartitionMax: this.#producersMax } },
     };
-    this.leading = new SequenceCheck({ name: "t/0", isLed: true, replica: { log, propose, machine: this.state }, states: this.state }, services);
+    this.leading = new SequenceCheck(
+      { name: "t/0", isLed: true, replica: { log, propose, machine: this.state }, states: this.state },
+      services,
+    );
     return this.leading;
   }
 
@@ -100,7 +109,10 @@ test("the next sequence is admitted, a retry gets the offset of the original, an
   const partition = new Partition();
   partition.write(header(7, 0, 0, 3));
   const at = partition.write(header(7, 0, 3, 2));
-  assert.deepEqual(partition.leading.admit(header(7, 0, 3, 2)), { kind: "written", original: { baseSequence: 3, recordCount: 2, baseOffset: at } });
+  assert.deepEqual(partition.leading.admit(header(7, 0, 3, 2)), {
+    kind: "written",
+    original: { baseSequence: 3, recordCount: 2, baseOffset: at },
+  });
   const gap = await refusal("OUT_OF_ORDER_SEQUENCE", () => partition.leading.admit(header(7, 0, 6)));
   assert.equal(gap.details["nextSequence"], 5);
   await refusal("OUT_OF_ORDER_SEQUENCE", () => partition.leading.admit(header(7, 1, 5)));
@@ -190,7 +202,8 @@ test("a full partition forgets the producer that was idle for the longest time w
 
 test("a full partition forgets a producer of the user who has the most, even if that of another user is older", () => {
   const partition = new Partition(4);
-  for (const id of [ownedId(1, "ada"), ...[2, 3, 4].map((number) => ownedId(number, "eve"))]) partition.write(header(id, 0, 0));
+  for (const id of [ownedId(1, "ada"), ...[2, 3, 4].map((number) => ownedId(number, "eve"))])
+    partition.write(header(id, 0, 0));
   partition.begin(header(ownedId(5, "eve"), 0, 0));
   assert.deepEqual(partition.applyEntries(), [ownedId(2, "eve")]);
 });
@@ -223,7 +236,19 @@ interface Step {
 }
 
 const step: fc.Arbitrary<Step> = fc.record({
-  kind: fc.constantFrom("send", "send", "send", "retry", "old", "gap", "epoch", "commit", "commit", "failover", "snapshot"),
+  kind: fc.constantFrom(
+    "send",
+    "send",
+    "send",
+    "retry",
+    "old",
+    "gap",
+    "epoch",
+    "commit",
+    "commit",
+    "failover",
+    "snapshot",
+  ),
   producer: fc.integer({ min: 1, max: 3 }),
   count: fc.integer({ min: 1, max: 4 }),
 });
@@ -249,8 +274,10 @@ class Model {
       state.next += count;
       state.sent.push(batch);
     } else if (kind === "retry") this.#retry(state.sent.at(-count));
-    else if (kind === "gap") assert.equal(this.#offer(header(producer, state.epoch, state.next + count)), "OUT_OF_ORDER_SEQUENCE");
-    else if (state.epoch > 0 && state.next > 0) assert.equal(this.#offer(header(producer, state.epoch - 1, 0)), "PRODUCER_FENCED");
+    else if (kind === "gap")
+      assert.equal(this.#offer(header(producer, state.epoch, state.next + count)), "OUT_OF_ORDER_SEQUENCE");
+    else if (state.epoch > 0 && state.next > 0)
+      assert.equal(this.#offer(header(producer, state.epoch - 1, 0)), "PRODUCER_FENCED");
   }
 
   #offer(batch: RecordBatchHeader): string {
@@ -306,7 +333,8 @@ class Model {
   }
 }
 
-const keyOf = ({ producerId, producerEpoch, baseSequence }: RecordBatchHeader): string => `${producerId}/${producerEpoch}/${baseSequence}`;
+const keyOf = ({ producerId, producerEpoch, baseSequence }: RecordBatchHeader): string =>
+  `${producerId}/${producerEpoch}/${baseSequence}`;
 
 test("property: each sequence is written once and found by its retries, through gaps, epochs, failovers and snapshots", () => {
   fc.assert(

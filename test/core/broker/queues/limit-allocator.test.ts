@@ -26,7 +26,11 @@ test("a new allocator allocates nothing until every partition has said what it h
   assert.equal(allocator.allocate(limit, 2, [demand(0)], 0)[0]?.running, 0);
   allocator.allocate(limit, 2, [demand(1, { held: 7, running: 7, wanted: 0 })], 1);
   assert.equal(allocator.allocate(limit, 2, [demand(0)], 2)[0]?.running, 3);
-  assert.deepEqual(allocator.allocate(limit, 2, [demand(1, { term: 0 })], 3), [], "a former leader gets nothing, and frees nothing");
+  assert.deepEqual(
+    allocator.allocate(limit, 2, [demand(1, { term: 0 })], 3),
+    [],
+    "a former leader gets nothing, and frees nothing",
+  );
   assert.equal(allocator.allocate(limit, 2, [demand(0, { held: 3 })], 4)[0]?.running, 3);
 });
 
@@ -43,7 +47,13 @@ test("a report that arrives after a later one frees nothing", () => {
 });
 
 test("however reports come and answers get lost, the partitions never run more than the limit", () => {
-  const report = fc.record({ partition: fc.nat(3), wanted: fc.nat(12), ended: fc.nat(5), priority: fc.nat(2), isLost: fc.boolean() });
+  const report = fc.record({
+    partition: fc.nat(3),
+    wanted: fc.nat(12),
+    ended: fc.nat(5),
+    priority: fc.nat(2),
+    isLost: fc.boolean(),
+  });
   fc.assert(
     fc.property(fc.array(report, { maxLength: 100, size: "max" }), (reports) => {
       const allocator = new LimitAllocator(0);
@@ -65,7 +75,8 @@ test("a limit below the number of partitions goes round, even to a lower priorit
   const served = new Set<number>();
   for (let nowMs = 0; nowMs < 15_000; nowMs += 25) {
     const demands = [demand(0, { priorities: 1 << 9 }), demand(1), demand(2), demand(3)];
-    for (const { partition, running } of allocator.allocate(settings({ concurrencyMax: 1 }), 4, demands, nowMs)) if (running > 0) served.add(partition);
+    for (const { partition, running } of allocator.allocate(settings({ concurrencyMax: 1 }), 4, demands, nowMs))
+      if (running > 0) served.add(partition);
   }
   assert.equal(served.size, 4);
 });
@@ -75,9 +86,14 @@ test("the rate is divided evenly, and what an idle hour has saved is a tenth of 
   const starts = [0, 0, 0];
   for (let nowMs = 3_600_000; nowMs < 3_610_000; nowMs += 10) {
     const partition = (nowMs / 10) % 3;
-    starts[partition] = (starts[partition] ?? 0) + (allocator.allocate(settings({ rateMax: 90 }), 3, [demand(partition)], nowMs)[0]?.starts ?? 0);
+    starts[partition] =
+      (starts[partition] ?? 0) +
+      (allocator.allocate(settings({ rateMax: 90 }), 3, [demand(partition)], nowMs)[0]?.starts ?? 0);
   }
-  assert.ok(starts.every((count) => count >= 295 && count <= 315) && starts.reduce((sum, count) => sum + count) <= 910, String(starts));
+  assert.ok(
+    starts.every((count) => count >= 295 && count <= 315) && starts.reduce((sum, count) => sum + count) <= 910,
+    String(starts),
+  );
 });
 
 test("the starts of a lower priority go to all of its partitions", () => {
@@ -85,7 +101,8 @@ test("the starts of a lower priority go to all of its partitions", () => {
   const served = new Set<number>();
   for (let nowMs = 0; nowMs < 5_000; nowMs += 25) {
     const demands = [demand(0, { priorities: 1 << 9 }), demand(1), demand(2)];
-    for (const { partition, starts } of allocator.allocate(settings({ rateMax: 10 }), 3, demands, nowMs)) if (starts > 0) served.add(partition);
+    for (const { partition, starts } of allocator.allocate(settings({ rateMax: 10 }), 3, demands, nowMs))
+      if (starts > 0) served.add(partition);
   }
   assert.equal(served.size, 3);
 });
@@ -94,8 +111,11 @@ test("a limit of one job reaches each of seventeen partitions beside an urgent o
   const allocator = new LimitAllocator(0);
   const served = new Set<number>();
   for (let nowMs = 0; nowMs < 60_000; nowMs += 200) {
-    const demands = Array.from({ length: 17 }, (_, partition) => demand(partition, { priorities: partition === 0 ? 1 << 9 : 1 }));
-    for (const { partition, running } of allocator.allocate(settings({ concurrencyMax: 1 }), 17, demands, nowMs)) if (running > 0) served.add(partition);
+    const demands = Array.from({ length: 17 }, (_, partition) =>
+      demand(partition, { priorities: partition === 0 ? 1 << 9 : 1 }),
+    );
+    for (const { partition, running } of allocator.allocate(settings({ concurrencyMax: 1 }), 17, demands, nowMs))
+      if (running > 0) served.add(partition);
   }
   assert.equal(served.size, 17);
 });

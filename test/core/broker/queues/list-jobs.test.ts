@@ -13,8 +13,13 @@ test("a list is full although compaction has removed records that the group stil
   const batch = { positionOf: () => 0, job: () => undefined, problem: () => "no content", acceptedMs: () => 0 };
   const batches = { load: async (offset: number) => (kept.includes(offset) ? batch : undefined) };
   const parts = { leases: { progress: new Map() }, filter: { end: 10, isSkipping: () => false } };
-  const dispatcher = { state: partition.group(), partition: { ...leaderOf(partition).led, batches }, ...parts } as unknown as Dispatcher;
-  const listed = async (countMax: number) => (await listJobs(dispatcher, "waiting", 0, countMax)).map(({ offset }) => offset);
+  const dispatcher = {
+    state: partition.group(),
+    partition: { ...leaderOf(partition).led, batches },
+    ...parts,
+  } as unknown as Dispatcher;
+  const listed = async (countMax: number) =>
+    (await listJobs(dispatcher, "waiting", 0, countMax)).map(({ offset }) => offset);
 
   assert.deepEqual(await listed(3), [0, 5, 6]);
   assert.deepEqual(await listed(5), kept);

@@ -10,7 +10,13 @@ test("a limit that is set again counts the jobs that have begun without it", asy
   for (const busy of [0, 1, 2]) {
     const queue = topic.queue(`group-${busy}`);
     const settle = () => cluster.clock.advance("1 second");
-    await topic.work(queue.group, () => new Promise(() => undefined), { from: "latest", concurrency: 10, limits: { concurrency: 1 } }).then(settle);
+    await topic
+      .work(queue.group, () => new Promise(() => undefined), {
+        from: "latest",
+        concurrency: 10,
+        limits: { concurrency: 1 },
+      })
+      .then(settle);
     await queue.update({ limits: { concurrency: 0 } }).then(settle);
     await topic.send(1, { partition: busy }).then(settle);
     await queue.pause().then(settle);

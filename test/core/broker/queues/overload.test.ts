@@ -10,10 +10,19 @@ import { AT, fixture } from "../fixture.js";
 
 const BATCH = batchOf(["x".repeat(1_000)]);
 
-/** A broker with room for 100 batches, none of which commits. Returns the function that offers it a batch and returns the refusal. */
+/**
+ * A broker with room for 100 batches, none of which commits. Returns the function that offers it a batch and returns
+ * the refusal.
+ */
 function overloaded(hasGroup: boolean): (priority: number) => QuireError | undefined {
   const queues = new Queues();
-  const group = { id: 1, topic: AT.topic, name: "workers", latestPartitions: 0, settings: defaultQueueSettings(AT.topic, "workers") };
+  const group = {
+    id: 1,
+    topic: AT.topic,
+    name: "workers",
+    latestPartitions: 0,
+    settings: defaultQueueSettings(AT.topic, "workers"),
+  };
   queues.restore({ queues: { nextId: 2, version: 1, groups: hasGroup ? [group] : [], schedules: [] } });
   const { dataPlane, view, replica } = fixture({ queues: () => queues, inflightBytesMax: 100 * BATCH.body.length });
   view.featureLevel = QUEUES_LEVEL;

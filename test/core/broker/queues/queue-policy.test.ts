@@ -26,10 +26,18 @@ async function given(queuePolicies: QueuePolicies) {
   const { dataPlane, view } = fixture({ queues: () => queues, queuePolicies });
   view.featureLevel = NEWEST_FEATURE_LEVEL;
   const configure = async (served?: ServedQueue): Promise<void> => {
-    const group = { id: GROUP, topic: AT.topic, name: "workers", latestPartitions: 0, settings: defaultQueueSettings(AT.topic, "workers") };
+    const group = {
+      id: GROUP,
+      topic: AT.topic,
+      name: "workers",
+      latestPartitions: 0,
+      settings: defaultQueueSettings(AT.topic, "workers"),
+    };
     const version = queues.version + 1;
     queues = new Queues();
-    queues.restore({ queues: { nextId: GROUP + 1, version, groups: [{ ...group, ...(served && { amqp: served }) }], schedules: [] } });
+    queues.restore({
+      queues: { nextId: GROUP + 1, version, groups: [{ ...group, ...(served && { amqp: served }) }], schedules: [] },
+    });
     view.changed();
     for (let turn = 0; turn < 12; turn++) await settle();
   };
@@ -45,7 +53,9 @@ async function given(queuePolicies: QueuePolicies) {
     const body = recordCodec.encode({ key: undefined, value: Buffer.from("job"), headers: [], timestampDeltaMs: 0 });
     const batch = { ...plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }), body };
     return new Promise((resolve) => {
-      dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 10_000, batch }, (outcome) => resolve((outcome as QuireError).reason ?? "written"));
+      dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 10_000, batch }, (outcome) =>
+        resolve((outcome as QuireError).reason ?? "written"),
+      );
     });
   };
   return { queues: dataPlane.queues, configure, write, ends };
@@ -55,7 +65,9 @@ test("a group that begins to serve a queue follows the policy of served queues",
   let rounds = 0;
   const distribution = { renewed() {}, tellWaiting() {}, deliver: () => ++rounds > 0 };
   const retries = { ...ordinaryPolicy.retries };
-  const { queues, configure, write, ends } = await given({ served: { ...ordinaryPolicy, retries, distribute: () => distribution } });
+  const { queues, configure, write, ends } = await given({
+    served: { ...ordinaryPolicy, retries, distribute: () => distribution },
+  });
   assert.equal(rounds, 0);
 
   await configure(SERVED);

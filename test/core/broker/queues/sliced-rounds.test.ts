@@ -7,10 +7,13 @@ function createRounds() {
   let nowMs = 0;
   const scheduled: (() => void)[] = [];
   const visited: number[] = [];
-  const rounds = new SlicedRounds<number>({ monotonicMs: () => nowMs, soon: (run) => void scheduled.push(run) }, (ms) => {
-    nowMs += ms;
-    visited.push(ms);
-  });
+  const rounds = new SlicedRounds<number>(
+    { monotonicMs: () => nowMs, soon: (run) => void scheduled.push(run) },
+    (ms) => {
+      nowMs += ms;
+      visited.push(ms);
+    },
+  );
   const nextTurn = (): void => {
     for (const run of scheduled.splice(0)) run();
   };

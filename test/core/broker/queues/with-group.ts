@@ -5,7 +5,13 @@ import { AT } from "../fixture.js";
 /** Returns metadata with one queue group of the fixture's topic. */
 export function withGroup(id: number, settings: Partial<QueueSettings> = {}): Queues {
   const queues = new Queues();
-  const group = { id, topic: AT.topic, name: "workers", latestPartitions: 0, settings: { ...defaultQueueSettings(AT.topic, "workers"), ...settings } };
+  const group = {
+    id,
+    topic: AT.topic,
+    name: "workers",
+    latestPartitions: 0,
+    settings: { ...defaultQueueSettings(AT.topic, "workers"), ...settings },
+  };
   queues.restore({ queues: { nextId: id + 1, version: id, groups: [group], schedules: [] } });
   return queues;
 }

@@ -11,7 +11,11 @@ import { refusal } from "../../../support/refusals.js";
 import { AT, fixture } from "../fixture.js";
 
 const never = new AbortController().signal;
-const fetch = (dataPlane: DataPlane, change: Partial<FetchRequest> = {}, signal: AbortSignal = never): Promise<FetchResult> =>
+const fetch = (
+  dataPlane: DataPlane,
+  change: Partial<FetchRequest> = {},
+  signal: AbortSignal = never,
+): Promise<FetchResult> =>
   dataPlane.fetch({ ...AT, offset: offset(0), bytesMax: MIB, bytesMin: 1, waitMsMax: 0, ...change }, signal);
 const offsets = (result: FetchResult): number[] => result.frames.map(({ baseOffset }) => baseOffset);
 
@@ -26,7 +30,11 @@ test("a fetch returns batches in offset order, without the entries between them 
   assert.equal(all.nextOffset, 3);
   assert.equal(all.readableOffset, 3);
   assert.deepEqual(all.leader, { nodeId: 1, term: 3 });
-  assert.deepEqual(offsets(await fetch(dataPlane, { offset: offset(1) })), [0, 2], "the first batch may begin before the offset");
+  assert.deepEqual(
+    offsets(await fetch(dataPlane, { offset: offset(1) })),
+    [0, 2],
+    "the first batch may begin before the offset",
+  );
   assert.deepEqual(offsets(await fetch(dataPlane, { offset: offset(2) })), [2]);
   assert.deepEqual(offsets(await fetch(dataPlane, { offset: offset(3) })), [], "an empty answer, at once");
 });
@@ -153,7 +161,10 @@ test("an offset that does not exist is refused, with the range of offsets that d
 
 test("commits of consumer groups do not wake a waiting fetch", async () => {
   const { dataPlane, replica } = fixture();
-  const answer = dataPlane.fetch({ ...AT, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 10_000 }, new AbortController().signal);
+  const answer = dataPlane.fetch(
+    { ...AT, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 10_000 },
+    new AbortController().signal,
+  );
   await settle();
   const [watcher] = replica.watchers;
   for (let n = 0; n < 3; n++) replica.addNoOp();
@@ -167,7 +178,8 @@ test("a reader behind overlapping transactions reads each batch from disk once",
   const { dataPlane, replica } = fixture();
   Object.assign(replica, { isCached: false, commitsAtOnce: false });
   const [batch, producerIds] = [batchOf(["a"]), [1, 2, 3, 4]];
-  for (const producerId of producerIds) replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batch), producerId }, body: batch.body }, () => {});
+  for (const producerId of producerIds)
+    replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batch), producerId }, body: batch.body }, () => {});
   for (const frame of replica.frames) Object.assign(frame, { isTransactional: true });
   replica.commitAll();
   assert.deepEqual(offsets(await fetch(dataPlane, { uncommitted: true })), [0, 1, 2, 3]);

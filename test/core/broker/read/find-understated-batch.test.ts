@@ -26,7 +26,14 @@ async function search({ dataPlane }: CompactedCluster, timestampMs: number): Pro
 
 test("a search by time finds the first stored batch with a late record, whatever its header states", async () => {
   const cluster = await CompactedCluster.start({ cleanup: "delete" });
-  for (const proposal of [understated(100), understated(200, false), understated(50), understated(203), understated(300)]) await cluster.propose(proposal);
+  for (const proposal of [
+    understated(100),
+    understated(200, false),
+    understated(50),
+    understated(203),
+    understated(300),
+  ])
+    await cluster.propose(proposal);
   const found = await Promise.all([103, 201, 205, 210, 309, 310].map((timestampMs) => search(cluster, timestampMs)));
   assert.deepEqual(found.map(String), ["0,109", "10,209", "10,209", "30,212", "40,309", "50,"]);
   await cluster.dataPlane.trim(AT, offset(20));
@@ -38,7 +45,8 @@ test("an understated batch counts for a reader of committed records only if it i
   for (const timestampMs of [100, 101]) replica.propose(understated(timestampMs), () => {});
   replica.commitAll();
   replica.machine.stateOf(AbortedOffsets).offsets.add(0, 10);
-  const at = async (uncommitted: boolean) => (await dataPlane.listOffset({ ...ORDERS, uncommitted }, { kind: "timestamp", timestampMs: 105 })).offset;
+  const at = async (uncommitted: boolean) =>
+    (await dataPlane.listOffset({ ...ORDERS, uncommitted }, { kind: "timestamp", timestampMs: 105 })).offset;
   assert.deepEqual([await at(false), await at(true)], [10, 0]);
 });
 
@@ -64,10 +72,15 @@ test("compaction stores the true largest timestamp of an understated batch", asy
 test("a search by time finds an understated fragment in a chunk of an earlier release", async (context) => {
   const cluster = await CompactedCluster.start();
   const { add } = ChunkWriter.prototype;
-  context.mock.method(ChunkWriter.prototype, "add", function (this: ChunkWriter, ...[fragment, source]: Parameters<typeof add>) {
-    add.call(this, { ...fragment, maxTimestampMs: fragment.baseTimestampMs }, source);
-  });
-  for (const proposal of [filler(1, 1), understated(100), understated(200), filler(1, 1)]) await cluster.propose(proposal);
+  context.mock.method(
+    ChunkWriter.prototype,
+    "add",
+    function (this: ChunkWriter, ...[fragment, source]: Parameters<typeof add>) {
+      add.call(this, { ...fragment, maxTimestampMs: fragment.baseTimestampMs }, source);
+    },
+  );
+  for (const proposal of [filler(1, 1), understated(100), understated(200), filler(1, 1)])
+    await cluster.propose(proposal);
   await cluster.compact();
   assert.equal(findState(cluster.leader, ChunkDirectory)?.chunks[0]?.maxTimestampMs, 200);
   await cluster.propose(understated(300));

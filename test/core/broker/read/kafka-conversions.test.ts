@@ -14,16 +14,33 @@ import { AT, CompactedCluster } from "../compaction/compacted-cluster.js";
 const { signal } = new AbortController();
 const DAMAGED: BatchOptions = { packing: "lz4", damage: (bytes) => bytes.subarray(1) };
 
-const produce = ({ dataPlane }: CompactedCluster, records: readonly KafkaRecord[], options?: BatchOptions): Promise<unknown> =>
+const produce = (
+  { dataPlane }: CompactedCluster,
+  records: readonly KafkaRecord[],
+  options?: BatchOptions,
+): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const batch = offerKafkaBatch(kafkaBatch(records, options));
-    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)));
+    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) =>
+      outcome instanceof Error ? reject(outcome) : resolve(outcome),
+    );
   });
-const fetch = ({ dataPlane }: CompactedCluster, from: number, change: Partial<FetchRequest> = {}): Promise<FetchResult> =>
-  dataPlane.fetch({ ...AT, offset: offset(from), bytesMax: MIB, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0, ...change }, signal);
+const fetch = (
+  { dataPlane }: CompactedCluster,
+  from: number,
+  change: Partial<FetchRequest> = {},
+): Promise<FetchResult> =>
+  dataPlane.fetch(
+    { ...AT, offset: offset(from), bytesMax: MIB, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0, ...change },
+    signal,
+  );
 const rangesOf = (frames: readonly Frame[]): string[] =>
-  frames.map(({ baseOffset, batch, bodyFormat }) => `${baseOffset}+${batch.recordCount}${bodyFormat === BodyFormat.kafkaBatch ? " kafka" : ""}`);
-const large = (count: number, bytes: number): KafkaRecord[] => Array.from({ length: count }, (_, at) => kafkaRecord(`${at}`, "x".repeat(bytes)));
+  frames.map(
+    ({ baseOffset, batch, bodyFormat }) =>
+      `${baseOffset}+${batch.recordCount}${bodyFormat === BodyFormat.kafkaBatch ? " kafka" : ""}`,
+  );
+const large = (count: number, bytes: number): KafkaRecord[] =>
+  Array.from({ length: count }, (_, at) => kafkaRecord(`${at}`, "x".repeat(bytes)));
 const targetOf = ({ topicId }: CompactedCluster) => ({ ...AT, topicId });
 
 test("a reader gets the Kafka batches that it understands as they are stored, and the others converted", async () => {
@@ -31,7 +48,11 @@ test("a reader gets the Kafka batches that it understands as they are stored, an
   await produce(cluster, [kafkaRecord("a", "1")]);
   await produce(cluster, [kafkaRecord("b", "2")], { packing: "xerial" });
   await cluster.write("c=3");
-  assert.deepEqual(rangesOf((await fetch(cluster, 0, { kafkaCompressions: undefined })).frames), ["0+1 kafka", "1+1 kafka", "2+1"]);
+  assert.deepEqual(rangesOf((await fetch(cluster, 0, { kafkaCompressions: undefined })).frames), [
+    "0+1 kafka",
+    "1+1 kafka",
+    "2+1",
+  ]);
   assert.deepEqual(rangesOf((await fetch(cluster, 0, { kafkaCompressions: 3 })).frames), ["0+1 kafka", "1+1", "2+1"]);
   assert.deepEqual(await cluster.read(), ["0:a=1", "1:b=2", "2:c=3"]);
 });
@@ -42,7 +63,8 @@ test("a batch that grows arrives in parts within the size that the reader asks f
   await cluster.write("last=1");
   const reader = cluster.dataPlane.reader({ ...AT, kafkaCompressions: 0 }, offset(3));
   const reads: string[][] = [];
-  for (let read = await reader.next(MIB); read !== undefined; read = await reader.next(MIB)) reads.push(rangesOf(read.frames));
+  for (let read = await reader.next(MIB); read !== undefined; read = await reader.next(MIB))
+    reads.push(rangesOf(read.frames));
   reader.close();
   assert.deepEqual(reads, [
     ["2+2", "4+2"],
@@ -58,9 +80,15 @@ test("a record that is larger than any batch arrives with gzip, or is refused if
   const [frame] = (await fetch(cluster, 0)).frames;
   assert.deepEqual([frame?.batch.compression, (frame?.body.length ?? MIB) < MIB], [Compression.gzip, true]);
   // The window of gzip is too small for these repetitions.
-  await produce(cluster, [{ ...kafkaRecord("a", null), value: Buffer.alloc(3 * MIB, randomBytes(100 * KIB)) }], { packing: "zstd" });
+  await produce(cluster, [{ ...kafkaRecord("a", null), value: Buffer.alloc(3 * MIB, randomBytes(100 * KIB)) }], {
+    packing: "zstd",
+  });
   await assert.rejects(fetch(cluster, 1), { reason: "RECORD_TOO_LARGE", message: /continue at offset 2/ });
-  const { nextOffset } = await cluster.dataPlane.backup.export(targetOf(cluster), { offset: 1, endOffset: 2, carried: false }, signal);
+  const { nextOffset } = await cluster.dataPlane.backup.export(
+    targetOf(cluster),
+    { offset: 1, endOffset: 2, carried: false },
+    signal,
+  );
   assert.equal(nextOffset, 2);
 });
 
@@ -72,9 +100,19 @@ test("a batch that cannot be unpacked stops a reader only at its own offset, and
   for (const first of ["0+2", "1+1"]) {
     const { frames, nextOffset } = await fetch(cluster, 0);
     assert.deepEqual([rangesOf(frames), nextOffset], [[first], 2]);
-    await assert.rejects(fetch(cluster, 2), { reason: "CORRUPT_BATCH", message: /offset 2 cannot be read.*lz4.*continue at offset 3/ });
-    assert.deepEqual(rangesOf((await fetch(cluster, 0, { kafkaCompressions: 2 ** 4 })).frames), [first, "2+1 kafka", "3+1"]);
-    const { batches } = await cluster.dataPlane.readCopy({ ...targetOf(cluster), offset: 2, maxBytes: MIB, maxWaitMs: 0, withQueuePositions: false }, signal);
+    await assert.rejects(fetch(cluster, 2), {
+      reason: "CORRUPT_BATCH",
+      message: /offset 2 cannot be read.*lz4.*continue at offset 3/,
+    });
+    assert.deepEqual(rangesOf((await fetch(cluster, 0, { kafkaCompressions: 2 ** 4 })).frames), [
+      first,
+      "2+1 kafka",
+      "3+1",
+    ]);
+    const { batches } = await cluster.dataPlane.readCopy(
+      { ...targetOf(cluster), offset: 2, maxBytes: MIB, maxWaitMs: 0, withQueuePositions: false },
+      signal,
+    );
     assert.deepEqual(
       batches.map(({ baseOffset }) => baseOffset),
       [2, 3],
@@ -85,8 +123,13 @@ test("a batch that cannot be unpacked stops a reader only at its own offset, and
 
 test("compaction compares the keys of both formats, and refuses a Kafka batch with a record that has none", async () => {
   const cluster = await CompactedCluster.start();
-  await assert.rejects(produce(cluster, [kafkaRecord("a", "1"), kafkaRecord(null, "2")]), { reason: "INVALID_FIELD", message: /record 1 .* has no key/ });
-  await produce(cluster, [kafkaRecord("a", "1", -1), kafkaRecord("b", "2"), kafkaRecord("", "")], { packing: "snappy" });
+  await assert.rejects(produce(cluster, [kafkaRecord("a", "1"), kafkaRecord(null, "2")]), {
+    reason: "INVALID_FIELD",
+    message: /record 1 .* has no key/,
+  });
+  await produce(cluster, [kafkaRecord("a", "1", -1), kafkaRecord("b", "2"), kafkaRecord("", "")], {
+    packing: "snappy",
+  });
   await cluster.write("a=3", "c=4");
   await produce(cluster, [kafkaRecord("c", null)]);
   await cluster.compact();
@@ -97,7 +140,11 @@ test("a backup that continues within a Kafka batch repeats no record after compa
   const cluster = await CompactedCluster.start();
   await produce(cluster, large(12, 100 * KIB), { packing: "lz4" });
   const exported = async (from: number): Promise<[number, number][]> => {
-    const { batches } = await cluster.dataPlane.backup.export(targetOf(cluster), { offset: from, endOffset: 12, carried: false }, signal);
+    const { batches } = await cluster.dataPlane.backup.export(
+      targetOf(cluster),
+      { offset: from, endOffset: 12, carried: false },
+      signal,
+    );
     return batches.map(({ batch }) => [batch.baseOffset, batch.compression]);
   };
   assert.deepEqual(
@@ -122,8 +169,10 @@ test("a reader of batches that grow reads them from disk about once, and returns
   const reads = countDiskReads(context, cluster.leader.log);
   const reader = cluster.dataPlane.reader({ ...AT, kafkaCompressions: 0 }, offset(0));
   context.after(() => reader.close());
-  const next = async (): Promise<readonly Frame[]> => (await reader.next(384 * KIB))?.frames ?? assert.fail("no batches");
-  for (let expected = 0; expected < count; ) for (const { baseOffset } of await next()) assert.equal(baseOffset, expected++);
+  const next = async (): Promise<readonly Frame[]> =>
+    (await reader.next(384 * KIB))?.frames ?? assert.fail("no batches");
+  for (let expected = 0; expected < count; )
+    for (const { baseOffset } of await next()) assert.equal(baseOffset, expected++);
   assert.ok(reads.entries < 1.5 * count, `${reads.entries} entries were read`);
   await next();
   assert.equal((await next()).length, 15);

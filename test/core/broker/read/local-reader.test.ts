@@ -8,7 +8,8 @@ import { FakeReplica } from "../../../support/fake-replica.js";
 import { refusal } from "../../../support/refusals.js";
 import { AT, fixture } from "../fixture.js";
 
-const next = async (reader: PartitionReader): Promise<number[] | undefined> => (await reader.next(1_000_000))?.frames.map(({ baseOffset }) => baseOffset);
+const next = async (reader: PartitionReader): Promise<number[] | undefined> =>
+  (await reader.next(1_000_000))?.frames.map(({ baseOffset }) => baseOffset);
 
 test("a reader continues at its position, and reports when there are more records", async () => {
   const { dataPlane, replica } = fixture();
@@ -182,7 +183,8 @@ test("a reader does not continue in a later topic of the same name", async () =>
   assert.deepEqual(await next(reader), [0]);
   replicas.clear();
   view.removeTopic("orders");
-  for (const { replicaSetId } of view.addTopic("orders").assignments) replicas.set(replicaSetId, new FakeReplica(replicaSetId));
+  for (const { replicaSetId } of view.addTopic("orders").assignments)
+    replicas.set(replicaSetId, new FakeReplica(replicaSetId));
   for (const created of replicas.values()) for (const value of ["x", "y"]) created.add([value]);
   await refusal("TOPIC_NOT_FOUND", () => next(reader));
 });

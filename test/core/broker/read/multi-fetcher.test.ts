@@ -18,14 +18,26 @@ function twoPartitions() {
   const other = new FakeReplica(partition.replicaSetId);
   parts.replicas.set(partition.replicaSetId, other);
   const fetcher = parts.dataPlane.multiFetcher();
-  const fetch = async (from: [number, number], change: Partial<MultiFetch> & { each?: number } = {}, signal = never) => {
-    const targets = ["orders", "payments"].map((topic, i) => ({ topic, partition: 0, offset: offset(from[i] ?? 0), bytesMax: change.each ?? MIB }));
-    return (await fetcher.fetch({ targets, uncommitted: false, bytesMax: MIB, bytesMin: 1, waitMsMax: 0, ...change }, signal)).map(summary);
+  const fetch = async (
+    from: [number, number],
+    change: Partial<MultiFetch> & { each?: number } = {},
+    signal = never,
+  ) => {
+    const targets = ["orders", "payments"].map((topic, i) => ({
+      topic,
+      partition: 0,
+      offset: offset(from[i] ?? 0),
+      bytesMax: change.each ?? MIB,
+    }));
+    return (
+      await fetcher.fetch({ targets, uncommitted: false, bytesMax: MIB, bytesMin: 1, waitMsMax: 0, ...change }, signal)
+    ).map(summary);
   };
   return { ...parts, other, fetch };
 }
 
-const summary = (outcome: FetchedPartition | QuireError) => (outcome instanceof QuireError ? outcome.reason : outcome.frames.map((frame) => frame.baseOffset));
+const summary = (outcome: FetchedPartition | QuireError) =>
+  outcome instanceof QuireError ? outcome.reason : outcome.frames.map((frame) => frame.baseOffset);
 
 test("successive fetches return the batches at the requested offsets, also after a step back", async () => {
   const { replica, other, fetch } = twoPartitions();
@@ -43,7 +55,11 @@ test("only the first batch of an answer exceeds a limit", async () => {
   assert.deepEqual(await fetch([0, 0], { bytesMax: 0 }), [[0], []]);
   assert.deepEqual(await fetch([2, 0], { each: 1 }), [[], [0]]);
   assert.deepEqual(await fetch([0, 0], { each: 1_500 }), [[0], [0]]);
-  assert.deepEqual(await fetch([0, 0], { bytesMax: 3_500, bytesMin: MIB, waitMsMax: 1_000 }), [[0, 1], [0]], "waiting would add nothing");
+  assert.deepEqual(
+    await fetch([0, 0], { bytesMax: 3_500, bytesMin: MIB, waitMsMax: 1_000 }),
+    [[0, 1], [0]],
+    "waiting would add nothing",
+  );
 });
 
 test("a full answer reads no further partitions", async (context) => {
@@ -51,8 +67,15 @@ test("a full answer reads no further partitions", async (context) => {
   for (const each of [replica, other]) each.add(KILOBYTE);
   other.isCached = false;
   const read = context.mock.method(other.log, "read");
-  const targets = ["orders", "orders", "payments"].map((topic) => ({ topic, partition: 0, offset: offset(0), bytesMax: MIB }));
-  const outcomes = await dataPlane.multiFetcher().fetch({ targets, uncommitted: false, bytesMax: 1_500, bytesMin: 1, waitMsMax: 0 }, never);
+  const targets = ["orders", "orders", "payments"].map((topic) => ({
+    topic,
+    partition: 0,
+    offset: offset(0),
+    bytesMax: MIB,
+  }));
+  const outcomes = await dataPlane
+    .multiFetcher()
+    .fetch({ targets, uncommitted: false, bytesMax: 1_500, bytesMin: 1, waitMsMax: 0 }, never);
   assert.deepEqual([outcomes.map(summary), read.mock.callCount()], [[[0], [], []], 0]);
 });
 
@@ -93,7 +116,10 @@ test("a partition that a fetch names twice is read twice", async () => {
   const target = { ...AT, offset: offset(0), bytesMax: MIB };
   const fetcher = dataPlane.multiFetcher();
   for (let round = 0; round < 2; round++) {
-    const outcomes = await fetcher.fetch({ targets: [target, target], uncommitted: true, bytesMax: MIB, bytesMin: 1, waitMsMax: 0 }, never);
+    const outcomes = await fetcher.fetch(
+      { targets: [target, target], uncommitted: true, bytesMax: MIB, bytesMin: 1, waitMsMax: 0 },
+      never,
+    );
     assert.deepEqual(outcomes.map(summary), [[0], [0]]);
   }
 });

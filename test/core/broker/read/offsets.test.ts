@@ -22,7 +22,11 @@ function withThreeBatches() {
 
 test("listing offsets finds the earliest one, the latest one, and any one between them", async () => {
   const { dataPlane, replica } = withThreeBatches();
-  assert.deepEqual(await dataPlane.listOffset(AT, { kind: "earliest" }), { offset: 0, timestampMs: undefined, term: 3 });
+  assert.deepEqual(await dataPlane.listOffset(AT, { kind: "earliest" }), {
+    offset: 0,
+    timestampMs: undefined,
+    term: 3,
+  });
   assert.equal((await dataPlane.listOffset(AT, { kind: "latest" })).offset, 4);
   assert.equal((await dataPlane.listOffset(AT, { kind: "offset", offset: offset(3) })).offset, 3);
   await refusal("OFFSET_OUT_OF_RANGE", () => dataPlane.listOffset(AT, { kind: "offset", offset: offset(5) }));
@@ -60,18 +64,25 @@ test("a search by time continues if retention deletes the segment that it has re
   assert.equal((await cluster.dataPlane.listOffset(PRICES, { kind: "timestamp", timestampMs: 0 })).offset, 6);
 });
 
-/** Searches a log in segments of 1 MiB for the time 150, while producers write. Batches of 64 KiB have these timestamps; only the last late one counts. */
+/**
+ * Searches a log in segments of 1 MiB for the time 150, while producers write. Batches of 64 KiB have these timestamps;
+ * only the last late one counts.
+ */
 async function searchOnDisk(timestamps: readonly number[], late: "trimmed" | "aborted", signal?: AbortSignal) {
   const { dataPlane, replica, clock } = fixture();
   for (const timestampMs of timestamps) replica.add(["v".repeat(64 * KIB)], timestampMs);
   replica.add(["found"], 200);
-  if (late === "trimmed") await dataPlane.trim(AT, offset(timestamps.findLastIndex((timestampMs) => timestampMs >= 150) + 1));
-  else for (const [at, timestampMs] of timestamps.entries()) if (timestampMs >= 150) replica.machine.stateOf(AbortedOffsets).offsets.add(at, at + 1);
+  if (late === "trimmed")
+    await dataPlane.trim(AT, offset(timestamps.findLastIndex((timestampMs) => timestampMs >= 150) + 1));
+  else
+    for (const [at, timestampMs] of timestamps.entries())
+      if (timestampMs >= 150) replica.machine.stateOf(AbortedOffsets).offsets.add(at, at + 1);
   const files = new FaultyFiles();
   const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: MIB } });
   log.append(replica.frames.map((frame) => ({ ...frame, version: 2, isTransactional: frame.offsetSpan > 0 })));
   await settled();
-  for (const method of ["read", "readCached", "indexOfOffset", "findTimestamp"] as const) Object.assign(replica.log, { [method]: log[method].bind(log) });
+  for (const method of ["read", "readCached", "indexOfOffset", "findTimestamp"] as const)
+    Object.assign(replica.log, { [method]: log[method].bind(log) });
   dataPlane.pace.committed(KIB, 1);
   clock.advance(100);
   let reads = 0;
@@ -80,7 +91,9 @@ async function searchOnDisk(timestamps: readonly number[], late: "trimmed" | "ab
     return undefined;
   };
   // The clock does not move, so a search that waits for the pace never ends.
-  const found = await dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 150 }, signal).finally(() => log.close());
+  const found = await dataPlane
+    .listOffset(AT, { kind: "timestamp", timestampMs: 150 }, signal)
+    .finally(() => log.close());
   assert.equal(found.offset, timestamps.length);
   return reads;
 }

@@ -6,14 +6,20 @@ import { FakeClock, settle } from "../../../support/fake-clock.js";
 const MIB = 1_048_576;
 const STEP_MS = 5;
 
-/** A broker that commits a batch of `written` bytes every 5 ms, after `tookMs`, and a reader that reads one megabyte after the other. */
+/**
+ * A broker that commits a batch of `written` bytes every 5 ms, after `tookMs`, and a reader that reads one megabyte
+ * after the other.
+ */
 class Scene {
   readonly clock = new FakeClock();
   readonly pace = new ReadPace(this.clock);
   readBytes = 0;
   #reading = false;
 
-  async pass(seconds: number, { tookMs, written = MIB / 10, readers = true }: { tookMs?: () => number; written?: number; readers?: boolean }): Promise<number> {
+  async pass(
+    seconds: number,
+    { tookMs, written = MIB / 10, readers = true }: { tookMs?: () => number; written?: number; readers?: boolean },
+  ): Promise<number> {
     const before = this.readBytes;
     for (let ms = 0; ms < seconds * 1_000; ms += STEP_MS) {
       if (tookMs !== undefined) this.pace.committed(written, tookMs());

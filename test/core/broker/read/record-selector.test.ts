@@ -16,13 +16,23 @@ import { AT, CompactedCluster, keyedBatch } from "../compaction/compacted-cluste
 const { signal } = new AbortController();
 const filter = compileFilter({ key: "a.#" });
 
-const produceKafka = ({ dataPlane }: CompactedCluster, keys: readonly string[], options?: BatchOptions): Promise<unknown> =>
+const produceKafka = (
+  { dataPlane }: CompactedCluster,
+  keys: readonly string[],
+  options?: BatchOptions,
+): Promise<unknown> =>
   new Promise((resolve, reject) => {
     const records = keys.map((key) => kafkaRecord(key, "v"));
     const batch = offerKafkaBatch(kafkaBatch(records, options));
-    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)));
+    dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, (outcome) =>
+      outcome instanceof Error ? reject(outcome) : resolve(outcome),
+    );
   });
-const fetch = ({ dataPlane }: CompactedCluster, from: number, change: Partial<FetchRequest> = {}): Promise<FetchResult> =>
+const fetch = (
+  { dataPlane }: CompactedCluster,
+  from: number,
+  change: Partial<FetchRequest> = {},
+): Promise<FetchResult> =>
   dataPlane.fetch({ ...AT, offset: offset(from), bytesMax: MIB, bytesMin: 1, waitMsMax: 0, filter, ...change }, signal);
 
 function keysOf(frames: readonly Frame[]): string[] {
@@ -140,7 +150,10 @@ test("an expensive filter yields to the event loop within one batch, and ends it
   const expensive = compileFilter({ key: `#.${"a.".repeat(28)}b` });
   const fetching = fetch(cluster, 0, { filter: expensive });
   await settle();
-  assert.ok(expensive.steps > 0 && expensive.steps < 8 * filterLimits.stepsPerTurn, `${expensive.steps} steps in three turns`);
+  assert.ok(
+    expensive.steps > 0 && expensive.steps < 8 * filterLimits.stepsPerTurn,
+    `${expensive.steps} steps in three turns`,
+  );
   const { nextOffset } = await fetching;
   assert.ok(nextOffset > 0 && nextOffset < 1_000);
 });

@@ -78,13 +78,19 @@ test("a broker that is cut off from the controller removes no records, because t
   const quire = await cluster.connect();
   const create = async (name: string, settings: object) => {
     const topic = quire.topic<string>(name);
-    await topic.create({ partitions: 3, replicas: 1, settings: { retentionMs: HOUR_MS, segmentAgeMs: HOUR_MS, ...settings } });
+    await topic.create({
+      partitions: 3,
+      replicas: 1,
+      settings: { retentionMs: HOUR_MS, segmentAgeMs: HOUR_MS, ...settings },
+    });
     return topic;
   };
   const [raised, unchanged] = [await create("raised", {}), await create("unchanged", {})];
   const compacted = await create("compacted", { cleanup: "compact", compactionLagMs: HOUR_MS });
   const topics = [raised, compacted, unchanged];
-  for (const topic of topics) for (const partition of [0, 1, 2]) for (const value of ["a", "b"]) await topic.send(value, { key: "key", partition });
+  for (const topic of topics)
+    for (const partition of [0, 1, 2])
+      for (const value of ["a", "b"]) await topic.send(value, { key: "key", partition });
   const counts = () =>
     Promise.all(
       topics.map(async (topic) => {
@@ -117,12 +123,16 @@ test("retention that has waited for the disk deletes nothing in a new topic of t
   await cluster.clock.advance("1 minute");
   const { read } = SegmentedLog.prototype;
   let finishRead: (() => void) | undefined;
-  const slow = t.mock.method(SegmentedLog.prototype, "read", async function (this: SegmentedLog, ...range: Parameters<typeof read>) {
-    slow.mock.restore();
-    const frames = await read.apply(this, range);
-    await new Promise<void>((resolve) => (finishRead = resolve));
-    return frames;
-  });
+  const slow = t.mock.method(
+    SegmentedLog.prototype,
+    "read",
+    async function (this: SegmentedLog, ...range: Parameters<typeof read>) {
+      slow.mock.restore();
+      const frames = await read.apply(this, range);
+      await new Promise<void>((resolve) => (finishRead = resolve));
+      return frames;
+    },
+  );
   for (let hours = 0; hours < 4; hours++) await cluster.clock.advance(HOUR_MS);
   assert.ok(finishRead !== undefined, "retention reads the delayed record");
 

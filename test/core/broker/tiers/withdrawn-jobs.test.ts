@@ -19,5 +19,8 @@ test("records that were not uploaded cancel no new job, and replace no old one",
   lost.cancelled.inherit("mail", cancelled);
   lost.idEffects.noteReplaced(1);
   restoreWithdrawn(attached, captureWithdrawn(lost, 9) ?? assert.fail(), 5);
-  assert.deepEqual([attached.cancelled.byName.get("mail")?.offsets.list(0, 9), attached.idEffects.replaced.size], [[4], 0]);
+  assert.deepEqual(
+    [attached.cancelled.byName.get("mail")?.offsets.list(0, 9), attached.idEffects.replaced.size],
+    [[4], 0],
+  );
 });

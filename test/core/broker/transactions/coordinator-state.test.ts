@@ -20,7 +20,10 @@ function coordinator() {
 test("the first decision about a transaction is final", () => {
   const { log, register, commit, abort } = coordinator();
   register(1);
-  assert.deepEqual([abort(1, 0), commit(1, 0), commit(1, 1), abort(1, 1)], ["aborts", "aborted", "commits", "committed"]);
+  assert.deepEqual(
+    [abort(1, 0), commit(1, 0), commit(1, 1), abort(1, 1)],
+    ["aborts", "aborted", "commits", "committed"],
+  );
   log.decide({ kind: "complete", names: ["1-1"] });
   assert.deepEqual([abort(1, 2), commit(1, 1), log.coordinator.committing.size], ["aborts", "committed", 0]);
   assert.deepEqual([commit(1, 3), commit(1, 1), commit(1, 2)], ["commits", "superseded", "superseded"]);
@@ -34,7 +37,10 @@ test("a new instance of a name fences the producers of earlier ones, but not the
   log.decide({ kind: "fence", producerId: 7, epoch: 10 });
   log.decide({ kind: "fence", producerId: 7, epoch: 5 });
   assert.deepEqual([commit(1, 0), commit(1, 1), commit(2, 0)], ["committed", "fenced", "commits"]);
-  assert.deepEqual([register(3, { producerId: 7, epoch: 5 }), register(4, { producerId: 7, epoch: 10 }), commit(4, 0)], ["fenced", "done", "commits"]);
+  assert.deepEqual(
+    [register(3, { producerId: 7, epoch: 5 }), register(4, { producerId: 7, epoch: 10 }), commit(4, 0)],
+    ["fenced", "done", "commits"],
+  );
 });
 
 test("an idle producer is forgotten and commits nothing more, while its undelivered commit stays", () => {
@@ -52,7 +58,9 @@ test("a user who floods a coordinator displaces only its own producers, unless t
   ] as const) {
     const { log, commit } = coordinator();
     const owners = ["ada", ...Array.from({ length: transactionLimits.producersPerCoordinator + 500 }, () => "eve")];
-    const steps = owners.map((owner, at) => JSON.stringify({ kind: "register", producerId: at + 1, timeoutMs: 1_000, description: "", owner, isFair }));
+    const steps = owners.map((owner, at) =>
+      JSON.stringify({ kind: "register", producerId: at + 1, timeoutMs: 1_000, description: "", owner, isFair }),
+    );
     log.apply(EntryKind.coordinatorSteps, encodeSteps(steps), { acceptedTimeMs: 1_000 });
     assert.deepEqual([commit(1, 0), commit(2, 0)], [expected, "unknown"]);
     assert.ok(log.coordinator.producers.size <= transactionLimits.producersPerCoordinator);

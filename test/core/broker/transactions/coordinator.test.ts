@@ -10,7 +10,9 @@ const ID = { producerId: 600, epoch: 0 };
 async function brokerWithProducer() {
   const broker = new ShakenBroker();
   const answer = broker.dataPlane.transactions.answer.bind(broker.dataPlane.transactions);
-  await broker.until(answer({ kind: "register", ...COORDINATOR, producerId: ID.producerId, timeoutMs: 100, description: "" }));
+  await broker.until(
+    answer({ kind: "register", ...COORDINATOR, producerId: ID.producerId, timeoutMs: 100, description: "" }),
+  );
   return { broker, answer, participant: broker.replica(orders(0)).replicaSetId };
 }
 

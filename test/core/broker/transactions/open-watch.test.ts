@@ -15,7 +15,9 @@ test("a broker asks about every open transaction, even if it has more of them th
       return Promise.resolve("open");
     });
   const watch = new OpenWatch({ clock, askLeaders } as unknown as TransactionServices);
-  const open = new Map(Array.from({ length: 12_000 }, (_, at) => [{ producerId: at + 1, epoch: 0 }, clock.monotonicMs()]));
+  const open = new Map(
+    Array.from({ length: 12_000 }, (_, at) => [{ producerId: at + 1, epoch: 0 }, clock.monotonicMs()]),
+  );
   watch.add({ isLed: true, open, replica: { replicaSetId: 1 } } as unknown as Participant);
 
   clock.advance(100);

@@ -2,14 +2,24 @@ import assert from "node:assert/strict";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
-import { CoordinatorState, type CoordinatorStep, type Decision } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
+import {
+  CoordinatorState,
+  type CoordinatorStep,
+  type Decision,
+} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
-import type { ParticipantResult, ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
+import type {
+  ParticipantResult,
+  ParticipantStep,
+} from "../../../../src/core/broker/transactions/participant/participant-steps.js";
 import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
 import { installedModules } from "../../../../src/installed/state.js";
 import { Partition } from "../queues/state/partition.js";
 
-/** A partition with transactions. It passes through a snapshot after each of their entries, so every test also shows that snapshots lose nothing. */
+/**
+ * A partition with transactions. It passes through a snapshot after each of their entries, so every test also shows
+ * that snapshots lose nothing.
+ */
 export class TransactionLog extends Partition {
   get open(): OpenTransactions {
     return this.machine.stateOf(OpenTransactions);
@@ -21,7 +31,11 @@ export class TransactionLog extends Partition {
 
   write(producerId: number, records: number): void {
     const body = Buffer.alloc(1);
-    this.apply(EntryKind.records, body, { offsetSpan: records, isTransactional: true, batch: { ...plainHeader(body), producerId, recordCount: records } });
+    this.apply(EntryKind.records, body, {
+      offsetSpan: records,
+      isTransactional: true,
+      batch: { ...plainHeader(body), producerId, recordCount: records },
+    });
     this.#reload();
   }
 

@@ -19,21 +19,32 @@ function plain(): OfferedBatch {
   return { ...plainHeader(body, { recordCount: 3, baseTimestampMs: 10, maxTimestampMs: 10 + 2 ** 40 }), body };
 }
 
-const packed = (): OfferedBatch => ({ ...plain(), compression: Compression.gzip, crc32: undefined, body: gzipSync(plain().body) });
+const packed = (): OfferedBatch => ({
+  ...plain(),
+  compression: Compression.gzip,
+  crc32: undefined,
+  body: gzipSync(plain().body),
+});
 
 /** A leader whose time is `now.latestMs`. */
 function leader(hasRoom = () => true) {
   const now = { earliestMs: 0, latestMs: 5_000, isCertain: true };
   const { dataPlane, view, topic, replica } = fixture({ records: recordCodec, time: { now: () => now }, hasRoom });
-  const setType = (timestampType: TimestampType) => view.addTopic("orders", 1, { ...topic, settings: { ...topic.settings, timestampType } });
+  const setType = (timestampType: TimestampType) =>
+    view.addTopic("orders", 1, { ...topic, settings: { ...topic.settings, timestampType } });
   setType("append");
   const write = async (batch: OfferedBatch): Promise<string> => {
-    const outcome = await new Promise<ProduceResult | Error>((done) => dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, done));
+    const outcome = await new Promise<ProduceResult | Error>((done) =>
+      dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch }, done),
+    );
     if (outcome instanceof QuireError) return outcome.reason;
     return outcome instanceof Error ? assert.fail(outcome) : `${outcome.baseOffset} at ${outcome.appendTimeMs}`;
   };
   const storedTimes = async (): Promise<number[]> => {
-    const { frames } = await dataPlane.fetch({ ...AT, offset: offset(0), bytesMax: 100_000, bytesMin: 0, waitMsMax: 0 }, new AbortController().signal);
+    const { frames } = await dataPlane.fetch(
+      { ...AT, offset: offset(0), bytesMax: 100_000, bytesMin: 0, waitMsMax: 0 },
+      new AbortController().signal,
+    );
     const times: number[] = [];
     for (const { batch, body } of frames) {
       const cursor = new RecordsCursor(batch.compression === Compression.none ? body : gunzipSync(body));

@@ -14,12 +14,19 @@ test("a valid batch passes, and omitted fields are filled in", () => {
   const { body, ...header } = good;
   assert.deepEqual(checkBatch(good, limits), header);
   const sparse = { ...good, crc32: undefined, uncompressedBytes: 0, maxTimestampMs: 0 };
-  assert.deepEqual(checkBatch(sparse, limits), { ...header, uncompressedBytes: body.length, maxTimestampMs: BASE_TIMESTAMP_MS });
+  assert.deepEqual(checkBatch(sparse, limits), {
+    ...header,
+    uncompressedBytes: body.length,
+    maxTimestampMs: BASE_TIMESTAMP_MS,
+  });
 });
 
 test("the records of a compressed batch are not checked", () => {
   const body = gzipSync(good.body);
-  const header = checkBatch({ ...good, compression: 1, body, crc32: undefined, recordCount: 77, uncompressedBytes: good.body.length }, limits);
+  const header = checkBatch(
+    { ...good, compression: 1, body, crc32: undefined, recordCount: 77, uncompressedBytes: good.body.length },
+    limits,
+  );
   assert.equal(header.recordCount, 77);
   assert.equal(header.uncompressedBytes, good.body.length);
 });
@@ -33,11 +40,26 @@ const refused: readonly (readonly [string, Partial<OfferedBatch>, Reason, string
   ["a negative record count", { recordCount: -1 }, "CORRUPT_BATCH", "batch.record_count"],
   ["too many records", { recordCount: 1_000_001 }, "CORRUPT_BATCH", "batch.record_count"],
   ["garbage for a body", { body: Buffer.from("garbage!"), uncompressedBytes: 0 }, "CORRUPT_BATCH", "batch.records"],
-  ["a body that is cut off", { body: good.body.subarray(0, -1), uncompressedBytes: 0 }, "CORRUPT_BATCH", "batch.records"],
+  [
+    "a body that is cut off",
+    { body: good.body.subarray(0, -1), uncompressedBytes: 0 },
+    "CORRUPT_BATCH",
+    "batch.records",
+  ],
   ["a wrong checksum", { crc32: 1 }, "CORRUPT_BATCH", "batch.crc32"],
   ["a length that disagrees", { uncompressedBytes: 5 }, "CORRUPT_BATCH", "batch.uncompressed_bytes"],
-  ["a compressed batch without its length", { compression: 3, uncompressedBytes: 0 }, "CORRUPT_BATCH", "batch.uncompressed_bytes"],
-  ["a compression bomb", { compression: 3, uncompressedBytes: 2 ** 31 - 1 }, "CORRUPT_BATCH", "batch.uncompressed_bytes"],
+  [
+    "a compressed batch without its length",
+    { compression: 3, uncompressedBytes: 0 },
+    "CORRUPT_BATCH",
+    "batch.uncompressed_bytes",
+  ],
+  [
+    "a compression bomb",
+    { compression: 3, uncompressedBytes: 2 ** 31 - 1 },
+    "CORRUPT_BATCH",
+    "batch.uncompressed_bytes",
+  ],
   ["an unknown compression", { compression: 9 }, "UNSUPPORTED", "batch.compression"],
   ["a negative time", { baseTimestampMs: -1 }, "INVALID_FIELD", "batch.base_timestamp_ms"],
   ["a time no Date can say", { maxTimestampMs: 8.64e15 + 1 }, "INVALID_FIELD", "batch.max_timestamp_ms"],
@@ -66,6 +88,8 @@ test("a record above the limit is refused with its size", async () => {
 test("the last sequence is 2^31 - 1", async () => {
   const numbered = { ...good, producerId: 7, baseSequence: 0x7fff_ffff - 3 };
   assert.equal(checkBatch(numbered, limits).baseSequence, 0x7fff_ffff - 3);
-  const error = await refusal("INVALID_FIELD", () => checkBatch({ ...numbered, baseSequence: 0x7fff_ffff - 2 }, limits));
+  const error = await refusal("INVALID_FIELD", () =>
+    checkBatch({ ...numbered, baseSequence: 0x7fff_ffff - 2 }, limits),
+  );
   assert.equal(error.fields[0]?.field, "batch.base_sequence");
 });

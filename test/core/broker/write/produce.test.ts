@@ -12,7 +12,14 @@ import { AT, fixture } from "../fixture.js";
 
 const produce = (
   dataPlane: DataPlane,
-  change: { acks?: AcksName; timeoutMs?: number; batch?: OfferedBatch; ifTerm?: Term; topic?: string; partition?: number } = {},
+  change: {
+    acks?: AcksName;
+    timeoutMs?: number;
+    batch?: OfferedBatch;
+    ifTerm?: Term;
+    topic?: string;
+    partition?: number;
+  } = {},
 ): Promise<ProduceResult> =>
   new Promise((resolve, reject) => {
     let calls = 0;
@@ -67,9 +74,19 @@ test("a broker that does not lead the partition names the leader", async () => {
   const { dataPlane, replica, view } = fixture();
   replica.stepDown({ nodeId: nodeId(2), term: term(4) });
   const error = await refusal("NOT_LEADER", () => produce(dataPlane));
-  assert.deepEqual(error.details, { topic: "orders", partition: 0, leaderNodeId: 2, leaderAddress: "127.0.0.1:2", term: 4 });
+  assert.deepEqual(error.details, {
+    topic: "orders",
+    partition: 0,
+    leaderNodeId: 2,
+    leaderAddress: "127.0.0.1:2",
+    term: 4,
+  });
   view.setLeader(AT, 3, 5);
-  assert.equal((await refusal("NOT_LEADER", () => produce(dataPlane))).details["leaderNodeId"], 3, "the newer term wins");
+  assert.equal(
+    (await refusal("NOT_LEADER", () => produce(dataPlane))).details["leaderNodeId"],
+    3,
+    "the newer term wins",
+  );
   view.setAlive(3, false);
   await refusal("LEADER_UNKNOWN", () => produce(dataPlane));
 });
@@ -105,7 +122,9 @@ test("a topic's former partitions and settings refuse no batch for good while th
   const { dataPlane, view, topic } = fixture();
   const reasons = async (): Promise<string[]> => {
     const changes = [{ partition: 1 }, { batch: batchOf(["a".repeat(200)]) }, { batch: batchOf(["no key"]) }];
-    return await Promise.all(changes.map((change) => produce(dataPlane, change).then(String, (error: QuireError) => error.reason)));
+    return await Promise.all(
+      changes.map((change) => produce(dataPlane, change).then(String, (error: QuireError) => error.reason)),
+    );
   };
   view.ready = false;
   await produce(dataPlane);
@@ -191,12 +210,17 @@ test("a closed data plane refuses with SHUTTING_DOWN", async () => {
   await refusal("SHUTTING_DOWN", () => produce(dataPlane));
 });
 
-const numbered = (baseSequence: number, producerEpoch = 0): OfferedBatch => batchOf(["a", "b"], { producerId: 7, producerEpoch, baseSequence });
+const numbered = (baseSequence: number, producerEpoch = 0): OfferedBatch =>
+  batchOf(["a", "b"], { producerId: 7, producerEpoch, baseSequence });
 
 test("a batch that is sent again gets the offset of the original, committed or not, and is appended once", async () => {
   const { dataPlane, replica } = fixture();
   replica.commitsAtOnce = false;
-  const answers = [produce(dataPlane, { batch: numbered(0) }), produce(dataPlane, { batch: numbered(0) }), produce(dataPlane, { batch: numbered(2) })];
+  const answers = [
+    produce(dataPlane, { batch: numbered(0) }),
+    produce(dataPlane, { batch: numbered(0) }),
+    produce(dataPlane, { batch: numbered(2) }),
+  ];
   replica.commitAll();
   assert.deepEqual(
     (await Promise.all(answers)).map(({ baseOffset }) => baseOffset),
@@ -264,7 +288,9 @@ test("an uncompressed batch that omits its largest timestamp is stored with it",
   const encoder = new RecordsEncoder();
   for (const deltaMs of [0, 70, -5]) encoder.append(undefined, "v", deltaMs);
   const body = encoder.take();
-  await produce(dataPlane, { batch: { ...plainHeader(body, { recordCount: 3, baseTimestampMs: 100, maxTimestampMs: 0 }), body } });
+  await produce(dataPlane, {
+    batch: { ...plainHeader(body, { recordCount: 3, baseTimestampMs: 100, maxTimestampMs: 0 }), body },
+  });
   assert.equal(replica.frames[0]?.batch.maxTimestampMs, 170);
 });
 

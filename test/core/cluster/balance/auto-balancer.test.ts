@@ -27,7 +27,11 @@ class Scene {
   started = 0;
   findsMoves = true;
   topicId = "first";
-  partition: PartitionInfo = { partition: 0, replicaSetId: replicaSetId(7), replicas: [{ nodeId: ONE, replicaId: replicaId(1) }] };
+  partition: PartitionInfo = {
+    partition: 0,
+    replicaSetId: replicaSetId(7),
+    replicas: [{ nodeId: ONE, replicaId: replicaId(1) }],
+  };
   whilePlanning = (): void => {};
 
   balancer(self = ONE, settings: Partial<AutoBalancerOptions["settings"]> = {}): AutoBalancer {
@@ -72,7 +76,9 @@ class Scene {
   }
 
   note(change: Parameters<AutoBalancerOptions["admin"]["changeBalanceNotes"]>[0]): void {
-    const context = { sections: { brokers: { all: this.#brokers }, topics: { hasPartition: () => true } } } as unknown as ApplyContext;
+    const context = {
+      sections: { brokers: { all: this.#brokers }, topics: { hasPartition: () => true } },
+    } as unknown as ApplyContext;
     this.notes.commands["change-balance-notes"]({ kind: "change-balance-notes", ...change }, context);
   }
 
@@ -107,7 +113,10 @@ test("brokers that join one after the other share one plan, and no timer runs be
   await scene.pass(DELAY_MS - 1);
   assert.equal(scene.started, 0);
   await scene.pass(1);
-  assert.deepEqual([scene.goals, scene.started, scene.notes.newcomers.size, scene.clock.timers], [[{ kind: "share", receivers: [TWO, THREE] }], 1, 0, 0]);
+  assert.deepEqual(
+    [scene.goals, scene.started, scene.notes.newcomers.size, scene.clock.timers],
+    [[{ kind: "share", receivers: [TWO, THREE] }], 1, 0, 0],
+  );
 });
 
 test("a share waits while a broker is down or a partition moves", async () => {
@@ -177,7 +186,8 @@ test("nothing moves to a broker that joined before the upgrade, or while the set
   assert.deepEqual(scene.goals, []);
 });
 
-const disks = (...percents: number[]) => new Map(percents.map((percent, at) => [nodeId(at + 1), { diskBytes: 1_000, diskFreeBytes: 1_000 - 10 * percent }]));
+const disks = (...percents: number[]) =>
+  new Map(percents.map((percent, at) => [nodeId(at + 1), { diskBytes: 1_000, diskFreeBytes: 1_000 - 10 * percent }]));
 
 async function measure(balancer: AutoBalancer, times: number, ...percents: number[]): Promise<void> {
   for (let count = 0; count < times; count++) await balancer.disksMeasured(disks(...percents));
@@ -223,7 +233,9 @@ test("a move that waits for a broker whose disk is full does not hold up the rel
   scene.setMoving(true);
   const balancer = scene.balancer();
   const reliefsAfter = async (refusing: NodeId): Promise<boolean[]> => {
-    const reports = new Map([...disks(90, 100, 10)].map(([id, disk]) => [id, { ...disk, refusesRecords: id === refusing }]));
+    const reports = new Map(
+      [...disks(90, 100, 10)].map(([id, disk]) => [id, { ...disk, refusesRecords: id === refusing }]),
+    );
     for (let count = 0; count < 2; count++) await balancer.disksMeasured(reports);
     return scene.goals.splice(0).map((goal) => goal.kind === "relieve" && goal.excessBytes.has(ONE));
   };

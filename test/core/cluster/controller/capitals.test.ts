@@ -12,7 +12,13 @@ async function controllerAt(featureLevel: number) {
   return broker.controller;
 }
 
-const withDeadLetters = { kind: "configure-queue", topic: "orders", name: "mail", create: "earliest", settings: { deadLetterTopic: "Dead" } } as const;
+const withDeadLetters = {
+  kind: "configure-queue",
+  topic: "orders",
+  name: "mail",
+  create: "earliest",
+  settings: { deadLetterTopic: "Dead" },
+} as const;
 
 test("topics whose names differ only in case are different topics", async () => {
   const controller = await controllerAt(KAFKA_LEVEL);
@@ -27,7 +33,8 @@ test("below the level of Kafka, no topic name with capitals enters the metadata"
 });
 
 test("a rule names groups and producers by any text, from the level of Kafka on", () => {
-  for (const name of ["My Group/1", "größe:*", "*"]) assert.ok(isRuleName("group", name) && isRuleName("producer", name), name);
+  for (const name of ["My Group/1", "größe:*", "*"])
+    assert.ok(isRuleName("group", name) && isRuleName("producer", name), name);
   for (const name of ["", "a\nb", "a*b", "**", "\ud800", "ä".repeat(125)]) assert.ok(!isRuleName("group", name), name);
   assert.deepEqual([isRuleName("topic", "Orders-*"), isRuleName("topic", "my orders")], [true, false]);
   const rule = { principal: "user:*", deny: false, operation: "read", resource: "group", name: "Billing" } as const;
@@ -38,7 +45,12 @@ test("a rule names groups and producers by any text, from the level of Kafka on"
 
 test("a queue group may have capitals only from the level of RocketMQ on", async () => {
   const command = { ...withDeadLetters, name: "Mail", settings: {} };
-  await assert.rejects((await controllerAt(ROCKETMQ_LEVEL - 1)).changeQueues(command), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  await assert.rejects((await controllerAt(ROCKETMQ_LEVEL - 1)).changeQueues(command), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
   const controller = await controllerAt(ROCKETMQ_LEVEL);
-  assert.notEqual((await controller.changeQueues(command)).id, (await controller.changeQueues({ ...command, name: "mail" })).id);
+  assert.notEqual(
+    (await controller.changeQueues(command)).id,
+    (await controller.changeQueues({ ...command, name: "mail" })).id,
+  );
 });

@@ -38,7 +38,8 @@ test("a new topic has the default settings, is spread over all brokers, and appe
   for (const n of [1, 2, 3]) assert.equal(preferred.filter((nodeId) => nodeId === n).length, 2);
   await cluster.clock.settle();
   assert.deepEqual(two.view.topic("orders"), topic);
-  for (const running of cluster.brokers.values()) assert.equal([...running.host.all()].length, 7, "six partitions and the metadata");
+  for (const running of cluster.brokers.values())
+    assert.equal([...running.host.all()].length, 7, "six partitions and the metadata");
 });
 
 test("with fewer than three brokers, a topic has one replica on each", async () => {
@@ -108,7 +109,10 @@ test("creating an existing topic is refused, with a detail that tells whether it
 
 test("of two simultaneous requests for one topic, one succeeds", async () => {
   const { one } = await setUp();
-  const outcomes = await Promise.allSettled([one.controller.createTopic({ name: "orders" }), one.controller.createTopic({ name: "orders" })]);
+  const outcomes = await Promise.allSettled([
+    one.controller.createTopic({ name: "orders" }),
+    one.controller.createTopic({ name: "orders" }),
+  ]);
   assert.deepEqual(
     outcomes.map(({ status }) => status),
     ["fulfilled", "rejected"],
@@ -131,8 +135,15 @@ test("an update can add partitions, keeps W and R valid, and leaves other fields
   await refused(controller.updateTopic("orders", { partitions: 1 }), "INVALID_FIELD");
   await refused(controller.updateTopic("orders", { writeQuorum: 1 }), "INVALID_QUORUM");
   await refused(controller.updateTopic("nothing", { partitions: 3 }), "TOPIC_NOT_FOUND");
-  const updated = await controller.updateTopic("orders", { partitions: 4, writeQuorum: 3, settings: { flush: "interval" } });
-  assert.deepEqual([updated.partitions, updated.writeQuorum, updated.readQuorum, updated.settings.flush, updated.version], [4, 3, 2, "interval", 2]);
+  const updated = await controller.updateTopic("orders", {
+    partitions: 4,
+    writeQuorum: 3,
+    settings: { flush: "interval" },
+  });
+  assert.deepEqual(
+    [updated.partitions, updated.writeQuorum, updated.readQuorum, updated.settings.flush, updated.version],
+    [4, 3, 2, "interval", 2],
+  );
   await cluster.clock.settle();
   assert.ok(one.host.calls.includes("update 1 interval"), "running replicas get the new settings");
   assert.ok(
@@ -199,10 +210,15 @@ test("the leader transfers its leadership to a voter that is connected and nearl
   const lagging = await refused(one.controller.transferLeader(at, node(2)), "NOT_READY");
   assert.match(lagging.message, /5000 entries behind/);
   await one.controller.transferLeader(at, node(3));
-  assert.deepEqual(one.host.get(id(1))?.transfers, [assignments[0]?.replicas.find((replica) => replica.nodeId === 3)?.replicaId]);
+  assert.deepEqual(one.host.get(id(1))?.transfers, [
+    assignments[0]?.replicas.find((replica) => replica.nodeId === 3)?.replicaId,
+  ]);
   assert.equal(two.view.leader(id(1))?.nodeId, 3);
   await cluster.stop(node(2));
-  await refused(cluster.brokers.get(node(3))?.controller.transferLeader(at, node(2)) ?? assert.fail(), "BROKER_UNREACHABLE");
+  await refused(
+    cluster.brokers.get(node(3))?.controller.transferLeader(at, node(2)) ?? assert.fail(),
+    "BROKER_UNREACHABLE",
+  );
 });
 
 test("leadership does not move to a broker with a new disk before its new replica votes", async () => {

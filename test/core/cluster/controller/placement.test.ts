@@ -5,7 +5,8 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { type Candidate, place } from "../../../../src/core/cluster/controller/placement.js";
 import { node } from "../examples.js";
 
-const candidates = (racks: readonly string[]): Candidate[] => racks.map((rack, at) => ({ nodeId: node(at + 1), rack, replicas: 0, preferredLeaders: 0 }));
+const candidates = (racks: readonly string[]): Candidate[] =>
+  racks.map((rack, at) => ({ nodeId: node(at + 1), rack, replicas: 0, preferredLeaders: 0 }));
 
 const difference = (brokers: readonly Candidate[], chosen: readonly number[]): number => {
   const counts = brokers.map(({ nodeId }) => chosen.filter((other) => other === nodeId).length);
@@ -34,7 +35,11 @@ test("without racks, the numbers of replicas and preferred leaders differ by at 
         ) <= 1,
         "leaders",
       );
-      assert.deepEqual(place({ partitions, replicas: n, candidates: [...all].reverse(), rotation }), rows, "deterministic");
+      assert.deepEqual(
+        place({ partitions, replicas: n, candidates: [...all].reverse(), rotation }),
+        rows,
+        "deterministic",
+      );
     }),
     { numRuns: 300 },
   );
@@ -100,7 +105,11 @@ test("moves after the greedy choice make the load even where racks allow it", ()
 });
 
 test("among equal brokers, the one with less load from other topics is chosen", () => {
-  const busy = candidates(["", "", "", ""]).map((candidate) => ({ ...candidate, replicas: candidate.nodeId * 10, preferredLeaders: 50 - candidate.nodeId }));
+  const busy = candidates(["", "", "", ""]).map((candidate) => ({
+    ...candidate,
+    replicas: candidate.nodeId * 10,
+    preferredLeaders: 50 - candidate.nodeId,
+  }));
   assert.deepEqual(place({ partitions: 1, replicas: 2, candidates: busy, rotation: 3 }), [[node(2), node(1)]]);
 });
 
@@ -122,6 +131,10 @@ test("many topics with one partition are spread as evenly as one large topic", (
 test("more replicas than brokers are refused", () => {
   assert.throws(
     () => place({ partitions: 1, replicas: 4, candidates: candidates(["", "", ""]), rotation: 0 }),
-    (error) => error instanceof QuireError && error.reason === "NOT_ENOUGH_BROKERS" && error.details["replicas"] === 4 && error.details["brokers"] === 3,
+    (error) =>
+      error instanceof QuireError &&
+      error.reason === "NOT_ENOUGH_BROKERS" &&
+      error.details["replicas"] === 4 &&
+      error.details["brokers"] === 3,
   );
 });

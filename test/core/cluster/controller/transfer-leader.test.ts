@@ -14,11 +14,19 @@ interface Follower {
   readonly isInDoubt?: boolean;
 }
 
-/** A leader with the entries 11 to 2,000, of which the last ones are in memory. The replica of broker 2 has the entries up to `match`. */
+/**
+ * A leader with the entries 11 to 2,000, of which the last ones are in memory. The replica of broker 2 has the entries
+ * up to `match`.
+ */
 function leading({ match, inMemoryFrom, isLearner = false, isInDoubt = false }: Follower) {
   const transfers: number[] = [];
   const leader: Leader = {
-    configuration: { voters: [member(1), member(2), member(3)], w: 2, r: 2, learners: isLearner ? [{ ...member(9), nodeId: nodeId(2) }] : [] },
+    configuration: {
+      voters: [member(1), member(2), member(3)],
+      w: 2,
+      r: 2,
+      learners: isLearner ? [{ ...member(9), nodeId: nodeId(2) }] : [],
+    },
     matchOf: () => (match === undefined ? undefined : logIndex(match)),
     progressOf: () => ({ match: undefined, probableMatch: logIndex(0), takesSnapshot: false, isInDoubt, votes: true }),
     transfer: async (to) => transfers.push(to) > 0,

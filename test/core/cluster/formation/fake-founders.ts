@@ -3,7 +3,11 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../../../src/base/ids.js";
 import { silentLogger } from "../../../../src/base/ports.js";
-import { type ClusterMembership, decodeClusterMembership, type FoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
+import {
+  type ClusterMembership,
+  decodeClusterMembership,
+  type FoundingRecord,
+} from "../../../../src/core/cluster/formation/cluster-membership.js";
 import { Formation } from "../../../../src/core/cluster/formation/formation.js";
 import type { FormationPeers, ProbeAnswer } from "../../../../src/core/cluster/formation/formation-types.js";
 import type { FoundingPeer } from "../../../../src/core/cluster/formation/peer-list.js";
@@ -92,7 +96,8 @@ export class Founder {
     const crash = this.crash;
     this.crash = undefined;
     if (crash !== "before save") {
-      if (this.disk !== undefined && this.disk.length > 0) this.net.violations.push(`the membership of broker ${this.nodeId} was written twice`);
+      if (this.disk !== undefined && this.disk.length > 0)
+        this.net.violations.push(`the membership of broker ${this.nodeId} was written twice`);
       this.disk = bytes;
     }
     if (crash === undefined) return;
@@ -138,14 +143,17 @@ export class Founders {
   }
 
   get formed(): boolean {
-    return [...this.all.values()].every((founder) => founder.outcome !== undefined && !(founder.outcome instanceof Error));
+    return [...this.all.values()].every(
+      (founder) => founder.outcome !== undefined && !(founder.outcome instanceof Error),
+    );
   }
 
   peersOf(dead: () => boolean): FormationPeers {
     const reach = async (address: string): Promise<{ formation: Formation; founder: Founder }> => {
       await Promise.resolve();
       const founder = this.all.get(address);
-      if (dead() || founder?.formation === undefined || this.cut.has(address)) throw new QuireError("BROKER_UNREACHABLE", `${address} does not answer`);
+      if (dead() || founder?.formation === undefined || this.cut.has(address))
+        throw new QuireError("BROKER_UNREACHABLE", `${address} does not answer`);
       return { formation: founder.formation, founder };
     };
     return {
@@ -157,9 +165,11 @@ export class Founders {
       register: async (address, info) => {
         const { founder } = await reach(address);
         const founding = founder.membership?.founding;
-        if (founding === undefined || !this.#hasController(founding)) throw new QuireError("LEADER_UNKNOWN", "no controller");
+        if (founding === undefined || !this.#hasController(founding))
+          throw new QuireError("LEADER_UNKNOWN", "no controller");
         if (this.removed.has(info.incarnation)) throw new QuireError("BROKER_REMOVED", "removed");
-        const metadataReplicaId = this.#registered.get(info.incarnation) ?? ((this.#registered.size + 101) as ReplicaId);
+        const metadataReplicaId =
+          this.#registered.get(info.incarnation) ?? ((this.#registered.size + 101) as ReplicaId);
         this.#registered.set(info.incarnation, metadataReplicaId);
         return { metadataReplicaId };
       },

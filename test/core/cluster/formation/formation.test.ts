@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../../src/base/errors.js";
-import { encodeClusterMembership, encodeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
+import {
+  encodeClusterMembership,
+  encodeFoundingRecord,
+} from "../../../../src/core/cluster/formation/cluster-membership.js";
 import { decideFormation, type Probed } from "../../../../src/core/cluster/formation/formation-plan.js";
 import { checkPeerList } from "../../../../src/core/cluster/formation/peer-list.js";
 import { broker, founding, node, rid } from "../examples.js";
@@ -51,7 +54,8 @@ for (const crash of ["before save", "after save"] as const) {
       await net.startAll();
       await net.clock.advance(5_000);
       assert.equal(net.at(victim).formation, undefined, "the broker has crashed");
-      if (victim === 1) assert.equal(net.at(2).disk, undefined, "the record is sent only after it is on the disk of broker 1");
+      if (victim === 1)
+        assert.equal(net.at(2).disk, undefined, "the record is sent only after it is on the disk of broker 1");
       await net.at(victim).start();
       await net.clock.until(() => net.formed);
       assert.equal(net.clusterIds().size, 1);
@@ -120,8 +124,14 @@ test("a broker refuses a founding record that names another disk", async () => {
   await net.at(2).start();
   const record = encodeFoundingRecord(founding(1, 2, 3));
   await assert.rejects(async () => await net.at(2).formation?.onFound(record), refusal("CLUSTER_MISMATCH"));
-  await assert.rejects(async () => await net.at(2).formation?.onFound(Buffer.from("garbage")), refusal("INVALID_FIELD"));
-  await assert.rejects(async () => await net.at(2).formation?.onFound(Buffer.from('{"version":7}')), refusal("INVALID_FIELD"));
+  await assert.rejects(
+    async () => await net.at(2).formation?.onFound(Buffer.from("garbage")),
+    refusal("INVALID_FIELD"),
+  );
+  await assert.rejects(
+    async () => await net.at(2).formation?.onFound(Buffer.from('{"version":7}')),
+    refusal("INVALID_FIELD"),
+  );
   assert.equal(net.at(2).disk, undefined);
 });
 
@@ -132,7 +142,10 @@ test("a member refuses the founding record of another cluster, and accepts its o
   const record = net.at(2).membership?.founding;
   assert.ok(record);
   await net.at(2).formation?.onFound(encodeFoundingRecord(record));
-  await assert.rejects(async () => await net.at(2).formation?.onFound(encodeFoundingRecord({ ...record, clusterId: "another" })), refusal("CLUSTER_MISMATCH"));
+  await assert.rejects(
+    async () => await net.at(2).formation?.onFound(encodeFoundingRecord({ ...record, clusterId: "another" })),
+    refusal("CLUSTER_MISMATCH"),
+  );
   assert.deepEqual(net.violations, []);
 });
 
@@ -153,7 +166,12 @@ test("a damaged membership is refused, not overwritten", async () => {
   net.at(1).disk = Buffer.from("{");
   await assert.rejects(net.at(1).start(), refusal("INVALID_FIELD"));
   net.at(1).disk = Buffer.from(
-    encodeClusterMembership({ founding: founding(1), nodeId: node(1), incarnation: "disk-1-0", metadataReplicaId: rid(1) })
+    encodeClusterMembership({
+      founding: founding(1),
+      nodeId: node(1),
+      incarnation: "disk-1-0",
+      metadataReplicaId: rid(1),
+    })
       .toString()
       .replace('"version":1', '"version":2'),
   );
@@ -178,7 +196,9 @@ test("different peer lists, wrong addresses and copied disks are reported, and t
   await net.clock.until(() => net.formed);
 
   const mixed = new Founders(1, 2);
-  mixed.at(1).peers = [mixed.at(1).peers[0], { nodeId: node(3), peerAddress: "host2:9801" }].filter((peer) => peer !== undefined);
+  mixed.at(1).peers = [mixed.at(1).peers[0], { nodeId: node(3), peerAddress: "host2:9801" }].filter(
+    (peer) => peer !== undefined,
+  );
   await mixed.startAll();
   await mixed.clock.advance(3_000);
   assert.match(mixed.at(1).problems.join(), /the peer list has broker 3 at host2:9801, but broker 2 answers there/);
@@ -186,8 +206,14 @@ test("different peer lists, wrong addresses and copied disks are reported, and t
 
 test("an invalid peer list is refused at start", () => {
   const peer = (id: number, peerAddress = `host${id}:9801`) => ({ nodeId: node(id), peerAddress });
-  assert.throws(() => checkPeerList([peer(1), peer(1, "other:1")], node(1)), /node id 1 is given to both host1:9801 and other:1/);
-  assert.throws(() => checkPeerList([peer(1), peer(2, "host1:9801")], node(1)), /host1:9801 is given to both broker 1 and broker 2/);
+  assert.throws(
+    () => checkPeerList([peer(1), peer(1, "other:1")], node(1)),
+    /node id 1 is given to both host1:9801 and other:1/,
+  );
+  assert.throws(
+    () => checkPeerList([peer(1), peer(2, "host1:9801")], node(1)),
+    /host1:9801 is given to both broker 1 and broker 2/,
+  );
   assert.throws(() => checkPeerList([peer(1), peer(2)], node(3)), /names brokers 1, 2, but not this one, 3/);
   assert.throws(
     () =>
@@ -272,11 +298,23 @@ test("a broker that is stopped while it waits for others leaves no timer", async
   assert.equal(net.clock.timers, 0);
 });
 
-type Step = { readonly id: number; readonly what: "start" | "kill" | "wipe" | "cut" | "heal"; readonly crash: CrashPoint; readonly ms: number };
+type Step = {
+  readonly id: number;
+  readonly what: "start" | "kill" | "wipe" | "cut" | "heal";
+  readonly crash: CrashPoint;
+  readonly ms: number;
+};
 const steps: fc.Arbitrary<Step[]> = fc.array(
   fc.record({
     id: fc.integer({ min: 1, max: 3 }),
-    what: fc.constantFrom("start" as const, "start" as const, "kill" as const, "wipe" as const, "cut" as const, "heal" as const),
+    what: fc.constantFrom(
+      "start" as const,
+      "start" as const,
+      "kill" as const,
+      "wipe" as const,
+      "cut" as const,
+      "heal" as const,
+    ),
     crash: fc.constantFrom("before save" as const, "after save" as const, undefined, undefined),
     ms: fc.constantFrom(0, 0, 60, 300, 1_500),
   }),
@@ -310,9 +348,14 @@ test("after any crashes and at most one lost disk, all brokers are in one cluste
       assert.deepEqual(net.violations, []);
       const record = net.at(1).membership?.founding;
       for (const founder of net.all.values()) {
-        const named = record?.founders.find((other) => other.nodeId === founder.nodeId && other.incarnation === founder.incarnation);
+        const named = record?.founders.find(
+          (other) => other.nodeId === founder.nodeId && other.incarnation === founder.incarnation,
+        );
         const own = founder.membership?.metadataReplicaId ?? 0;
-        assert.ok(named === undefined ? own > 100 : own === named.replicaId, "a founder's replica belongs to a founder's disk");
+        assert.ok(
+          named === undefined ? own > 100 : own === named.replicaId,
+          "a founder's replica belongs to a founder's disk",
+        );
       }
     }),
     { numRuns: 200 },
@@ -322,9 +365,17 @@ test("after any crashes and at most one lost disk, all brokers are in one cluste
 test("founders with join addresses found a cluster only if none answers there", () => {
   const peers = [1, 2].map((id) => ({ nodeId: node(id), peerAddress: `host${id}:9801` }));
   const answer = { featureLevel: 1, founders: "1@host1:9801,2@host2:9801" };
-  const other: Probed = { nodeId: node(2), peerAddress: "host2:9801", answer: { ...answer, broker: broker(2, "empty 2"), state: "empty" } };
+  const other: Probed = {
+    nodeId: node(2),
+    peerAddress: "host2:9801",
+    answer: { ...answer, broker: broker(2, "empty 2"), state: "empty" },
+  };
   const stepWith = (atJoin: Probed["answer"]): string =>
-    decideFormation({ self: broker(1, "empty 1"), peers, probed: [other, { nodeId: undefined, peerAddress: "host4:9801", answer: atJoin }] }).kind;
+    decideFormation({
+      self: broker(1, "empty 1"),
+      peers,
+      probed: [other, { nodeId: undefined, peerAddress: "host4:9801", answer: atJoin }],
+    }).kind;
   const four = { ...answer, broker: broker(4), founders: "" };
   assert.equal(stepWith({ ...four, state: "formed", foundingRecord: encodeFoundingRecord(founding(1, 2)) }), "join");
   assert.equal(stepWith({ ...four, state: "joining" }), "found");

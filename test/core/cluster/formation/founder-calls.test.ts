@@ -12,7 +12,13 @@ import { broker, founding, node } from "../examples.js";
 import { ManualClock } from "../manual-clock.js";
 
 const record = founding(1);
-const formed: ProbeAnswer = { broker: broker(4), featureLevel: 1, state: "formed", founders: "", foundingRecord: encodeFoundingRecord(record) };
+const formed: ProbeAnswer = {
+  broker: broker(4),
+  featureLevel: 1,
+  state: "formed",
+  founders: "",
+  foundingRecord: encodeFoundingRecord(record),
+};
 
 test("a called broker joins only with the peers of the caller's cluster, and founds none in any case", () => {
   const stepOf = (self: number, answer: ProbeAnswer | undefined): string => {
@@ -21,7 +27,10 @@ test("a called broker joins only with the peers of the caller's cluster, and fou
     return step.kind === "problem" ? step.why : step.kind;
   };
   assert.equal(stepOf(1, formed), "join");
-  assert.match(stepOf(2, formed), /host4:9801 has called .* founded with the peers 1@host1:9801.* set join .* newCluster: true$/);
+  assert.match(
+    stepOf(2, formed),
+    /host4:9801 has called .* founded with the peers 1@host1:9801.* set join .* newCluster: true$/,
+  );
   assert.match(stepOf(1, undefined), /does not answer now/);
 });
 
@@ -60,5 +69,8 @@ test("the metadata keeps the last address of a removed founder, but not for brok
     restored.restore(state.snapshot());
     return restored.sections.brokers.founders[0]?.peerAddress;
   };
-  assert.deepEqual([addressAt(FORMER_FOUNDERS_LEVEL), addressAt(FORMER_FOUNDERS_LEVEL - 1)], ["moved:9801", "host1:9801"]);
+  assert.deepEqual(
+    [addressAt(FORMER_FOUNDERS_LEVEL), addressAt(FORMER_FOUNDERS_LEVEL - 1)],
+    ["moved:9801", "host1:9801"],
+  );
 });

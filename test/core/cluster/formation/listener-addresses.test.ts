@@ -44,7 +44,9 @@ test("the address of a listener other than Kafka's is stored when the cluster re
 test("the command that registers a broker has the Kafka address in the field that earlier releases read", async () => {
   const { cluster, one } = await clusterAt(KAFKA_LEVEL);
   await one.controller.registerBroker({ ...broker(2), listeners }, NEWEST_FEATURE_LEVEL);
-  const command = decodeCommand(cluster.sets.get(METADATA_REPLICA_SET)?.frames.at(-1)?.body ?? assert.fail("nothing was proposed"));
+  const command = decodeCommand(
+    cluster.sets.get(METADATA_REPLICA_SET)?.frames.at(-1)?.body ?? assert.fail("nothing was proposed"),
+  );
   assert.deepEqual("broker" in command && command.broker, { ...broker(2), kafkaAddress: "two:9092" });
 });
 
@@ -76,8 +78,16 @@ test("a message between brokers has the Kafka address in the field that earlier 
 
 test("the controller refuses too many listeners, and wrong names and addresses", async () => {
   const { one } = await clusterAt(LISTENERS_LEVEL);
-  const many = Object.fromEntries(Array.from({ length: limits.listenersPerBroker + 1 }, (_, at) => [`p${at}`, "two:1"]));
-  for (const wrong of [many, { "": "two:1" }, { ["p".repeat(16)]: "two:1" }, { pigeon: "" }, { pigeon: "x".repeat(256) }]) {
+  const many = Object.fromEntries(
+    Array.from({ length: limits.listenersPerBroker + 1 }, (_, at) => [`p${at}`, "two:1"]),
+  );
+  for (const wrong of [
+    many,
+    { "": "two:1" },
+    { ["p".repeat(16)]: "two:1" },
+    { pigeon: "" },
+    { pigeon: "x".repeat(256) },
+  ]) {
     const registered = one.controller.registerBroker({ ...broker(2), listeners: wrong }, NEWEST_FEATURE_LEVEL);
     await assert.rejects(registered, { reason: "INVALID_FIELD", message: /^listeners/ });
   }

@@ -105,13 +105,26 @@ test("below the feature level of machines, a new broker with a machine is refuse
   const one = cluster.brokers.get(node(1));
   assert.ok(one);
   const register = (info: BrokerInfo) => one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL);
-  await assert.rejects(register({ ...broker(1001), machine: "big" }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /quire cluster upgrade/ });
+  await assert.rejects(register({ ...broker(1001), machine: "big" }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /quire cluster upgrade/,
+  });
   const self = { ...broker(1), machine: "big" };
   await register(self);
   assert.equal(one.view.broker(node(1))?.machine, undefined);
 
-  const unused = { registerElsewhere: () => assert.fail("this broker knows a controller"), onRemoved: () => assert.fail("this broker was not removed") };
-  const registration = new Registration({ ...unused, self, view: one.view, register, clock: cluster.clock, logger: silentLogger });
+  const unused = {
+    registerElsewhere: () => assert.fail("this broker knows a controller"),
+    onRemoved: () => assert.fail("this broker was not removed"),
+  };
+  const registration = new Registration({
+    ...unused,
+    self,
+    view: one.view,
+    register,
+    clock: cluster.clock,
+    logger: silentLogger,
+  });
   await one.controller.raiseFeatureLevel();
   await cluster.clock.until(() => one.view.broker(node(1))?.machine === "big");
   registration.stop();

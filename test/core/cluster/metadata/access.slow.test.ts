@@ -16,11 +16,30 @@ import { refusal } from "../../../support/refusals.js";
 import { founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
 
-const rule = (principal: string, name = "orders"): AccessRule => ({ principal, deny: false, operation: "read", resource: "topic", name });
-const rates = { bytesInPerSecond: 0, bytesOutPerSecond: 0, recordsInPerSecond: 0, recordsOutPerSecond: 0, requestsPerSecond: 0 };
+const rule = (principal: string, name = "orders"): AccessRule => ({
+  principal,
+  deny: false,
+  operation: "read",
+  resource: "topic",
+  name,
+});
+const rates = {
+  bytesInPerSecond: 0,
+  bytesOutPerSecond: 0,
+  recordsInPerSecond: 0,
+  recordsOutPerSecond: 0,
+  requestsPerSecond: 0,
+};
 const quota = (user: string, clientId: string, connections = 5): Quota => ({ user, clientId, ...rates, connections });
 const random = (bytes: number): string => secretBytes(bytes).toString("base64");
-const token = (user: string, id: string, lifetimeMs = 0): CreateToken => ({ kind: "create-token", user, id, hash: random(32), description: "", lifetimeMs });
+const token = (user: string, id: string, lifetimeMs = 0): CreateToken => ({
+  kind: "create-token",
+  user,
+  id,
+  hash: random(32),
+  description: "",
+  lifetimeMs,
+});
 const verifiers = (): PasswordVerifiers => ({
   sha256: `SCRAM-SHA-256$16384:${random(16)}$${random(32)}:${random(32)}`,
   sha512: `SCRAM-SHA-512$16384:${random(16)}$${random(64)}:${random(64)}`,
@@ -45,7 +64,10 @@ test("a user that is deleted and created again has no password, roles, tokens, r
   const access = new FakeAccess();
   for (const command of commands) access.apply(command);
   const { password, formerPassword, roles, tokens } = access.user("alice") ?? assert.fail();
-  assert.deepEqual([password, formerPassword, roles, tokens, access.userOfToken("a1")], [undefined, undefined, [], [], undefined]);
+  assert.deepEqual(
+    [password, formerPassword, roles, tokens, access.userOfToken("a1")],
+    [undefined, undefined, [], [], undefined],
+  );
   assert.deepEqual([...access.rules()], [rule("user:bob"), rule("role:alice")]);
   assert.deepEqual([[...access.quotas()], access.quotaCount], [[quota("", "alice")], 1]);
 });
@@ -75,7 +97,10 @@ test("the view shows a restored snapshot, and calls its watchers only if users, 
   access.watch(() => versions.push(access.version));
   for (let time = 0; time < 2; time++) machine.restore(state.snapshot());
   assert.deepEqual(versions, [8]);
-  assert.deepEqual([access.userOfToken("b1")?.tokens[0]?.expiresMs, access.rolesOf("alice"), access.quotaCount], [61_000, ["staff"], 3]);
+  assert.deepEqual(
+    [access.userOfToken("b1")?.tokens[0]?.expiresMs, access.rolesOf("alice"), access.quotaCount],
+    [61_000, ["staff"], 3],
+  );
 });
 
 test("a change of rules counts only real changes, and keeps the arrays of unchanged principals", () => {
@@ -83,23 +108,35 @@ test("a change of rules counts only real changes, and keeps the arrays of unchan
   access.apply({ kind: "change-rules", add: [rule("user:a"), rule("user:b")], remove: [] });
   const before = access.rulesOf("user:a");
   const denial = { ...rule("user:b"), deny: true };
-  const { added, removed } = access.apply({ kind: "change-rules", add: [rule("user:a"), denial, denial], remove: [rule("user:b"), rule("user:a", "other")] });
+  const { added, removed } = access.apply({
+    kind: "change-rules",
+    add: [rule("user:a"), denial, denial],
+    remove: [rule("user:b"), rule("user:a", "other")],
+  });
   assert.deepEqual([added, removed, access.rulesOf("user:b")], [1, 1, [denial]]);
   assert.equal(access.rulesOf("user:a"), before);
 });
 
 test("users, tokens, rules and quotas are limited, and a refused command changes nothing", async () => {
   const access = new FakeAccess();
-  const refused = async (command: AccessCommand): Promise<void> => void (await refusal("QUOTA_EXCEEDED", () => access.apply(command)));
+  const refused = async (command: AccessCommand): Promise<void> =>
+    void (await refusal("QUOTA_EXCEEDED", () => access.apply(command)));
   for (let at = 0; at < accessLimits.users; at++) access.apply({ kind: "set-user", user: `u${at}` });
   await refused({ kind: "set-user", user: "more" });
   for (let at = 0; at < accessLimits.tokensPerUser; at++) access.apply(token("u0", `t${at}`, 1_000));
   await refused(token("u0", "more"));
   assert.equal(access.apply(token("u0", "later"), 1_000).user?.tokens.length, 1, "expired tokens make room");
 
-  access.apply({ kind: "change-rules", add: Array.from({ length: accessLimits.rules }, (_, at) => rule(`user:u${at}`)), remove: [] });
+  access.apply({
+    kind: "change-rules",
+    add: Array.from({ length: accessLimits.rules }, (_, at) => rule(`user:u${at}`)),
+    remove: [],
+  });
   await refused({ kind: "change-rules", add: [rule("user:x"), rule("user:y")], remove: [rule("user:u1")] });
-  assert.deepEqual([access.rulesOf("user:u1").length, access.rulesOf("user:x").length, access.user("more")], [1, 0, undefined]);
+  assert.deepEqual(
+    [access.rulesOf("user:u1").length, access.rulesOf("user:x").length, access.user("more")],
+    [1, 0, undefined],
+  );
   for (let at = 0; at < accessLimits.quotas; at++) access.apply({ kind: "set-quota", quota: quota("*", `c${at}`) });
   await refused({ kind: "set-quota", quota: quota("*", "more") });
   access.apply({ kind: "set-quota", quota: quota("*", "c0", 0) });
@@ -108,11 +145,14 @@ test("users, tokens, rules and quotas are limited, and a refused command changes
 
 test("when users have reached their total size, a password can still be rotated", async () => {
   const access = new FakeAccess();
-  const roles = Array.from({ length: accessLimits.rolesPerUser }, (_, at) => String(at).padEnd(accessLimits.nameLength, "r"));
+  const roles = Array.from({ length: accessLimits.rolesPerUser }, (_, at) =>
+    String(at).padEnd(accessLimits.nameLength, "r"),
+  );
   access.apply({ kind: "set-user", user: "alice", password: verifiers() });
   for (const given of [roles, []]) {
     await refusal("QUOTA_EXCEEDED", () => {
-      for (let at = 0; at < 10_000; at++) access.apply({ kind: "set-user", user: `u${given.length}-${at}`, roles: given });
+      for (let at = 0; at < 10_000; at++)
+        access.apply({ kind: "set-user", user: `u${given.length}-${at}`, roles: given });
     });
   }
   await refusal("QUOTA_EXCEEDED", () => access.apply({ kind: "set-user", user: "alice", roles }));
@@ -150,7 +190,9 @@ test("below feature level 5 the controller writes no command, and after the upgr
   const { controller } = cluster.brokers.get(node(1)) ?? assert.fail();
   const { frames } = cluster.set(METADATA_REPLICA_SET);
   const length = frames.length;
-  const error = await refusal("FEATURE_LEVEL_UNSUPPORTED", () => controller.changeAccess({ kind: "set-user", user: "alice" }));
+  const error = await refusal("FEATURE_LEVEL_UNSUPPORTED", () =>
+    controller.changeAccess({ kind: "set-user", user: "alice" }),
+  );
   assert.match(error.message, /need feature level 5, and the cluster has level 4; .* quire cluster upgrade/);
   assert.equal(frames.length, length);
 

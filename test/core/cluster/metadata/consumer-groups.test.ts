@@ -21,11 +21,19 @@ const refusal = (reason: string) => (error: unknown) => error instanceof QuireEr
 /** A cluster whose topic has this many partitions, with the replica sets 1, 2, … */
 function stateWith(partitions = 4): MetadataState {
   const state = new MetadataState(founding(1, 2, 3));
-  state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", partitions), placements: Array(partitions).fill([1, 2, 3].map(node)) });
+  state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", partitions),
+    placements: Array(partitions).fill([1, 2, 3].map(node)),
+  });
   return state;
 }
-const apply = (state: MetadataState, step: GroupChange): GroupInfo => state.apply({ kind: "change-group", change: step }).result as GroupInfo;
-const ownersOf = (group: GroupInfo): unknown[] => [...group.owners].map(([set, { memberId, generation }]) => [set, memberId, generation]).sort();
+const apply = (state: MetadataState, step: GroupChange): GroupInfo =>
+  state.apply({ kind: "change-group", change: step }).result as GroupInfo;
+const ownersOf = (group: GroupInfo): unknown[] =>
+  [...group.owners].map(([set, { memberId, generation }]) => [set, memberId, generation]).sort();
 
 test("a group begins with its first change, and every change that assigns partitions has a generation of its own", () => {
   const state = stateWith();
@@ -33,14 +41,21 @@ test("a group begins with its first change, and every change that assigns partit
   assert.deepEqual([first.version, first.generation, first.begunAfter, first.emptySinceMs], [1, 1, 0, 0]);
   const other = apply(state, change(undefined, { group: "audit", entered: [member("x")], assigned: [["x", [id(1)]]] }));
   assert.deepEqual([other.generation, other.begunAfter], [2, 1], "a generation belongs to one group");
-  const moved = apply(state, change(first, { released: [id(2)], entered: [member("b")], assigned: [["b", [id(2), id(3)]]] }));
+  const moved = apply(
+    state,
+    change(first, { released: [id(2)], entered: [member("b")], assigned: [["b", [id(2), id(3)]]] }),
+  );
   assert.deepEqual(ownersOf(moved), [
     [1, "a", 1],
     [2, "b", 3],
     [3, "b", 3],
   ]);
   const quiet = apply(state, change(moved, { coordinator: node(2) }));
-  assert.deepEqual([quiet.version, quiet.generation, quiet.coordinator], [3, 3, 2], "a change that assigns nothing has no generation");
+  assert.deepEqual(
+    [quiet.version, quiet.generation, quiet.coordinator],
+    [3, 3, 2],
+    "a change that assigns nothing has no generation",
+  );
 });
 
 test("of two changes that are based on the same version, one is refused", () => {
@@ -48,7 +63,11 @@ test("of two changes that are based on the same version, one is refused", () => 
   const group = apply(state, change(undefined, { entered: [member("a")] }));
   apply(state, change(group, { coordinator: node(2) }));
   assert.throws(() => apply(state, change(group, { coordinator: node(3) })), refusal("CONFLICT"));
-  assert.throws(() => apply(state, change(undefined, { entered: [member("z")] })), refusal("CONFLICT"), "the group exists");
+  assert.throws(
+    () => apply(state, change(undefined, { entered: [member("z")] })),
+    refusal("CONFLICT"),
+    "the group exists",
+  );
   assert.throws(() => apply(state, { ...change(undefined), group: "none", version: 4 }), refusal("CONFLICT"));
   assert.equal(state.sections.groups.all.get("billing")?.coordinator, 2);
 });
@@ -99,7 +118,10 @@ test("a member that leaves releases its partitions, and the group is dated empty
   assert.equal(still.emptySinceMs, 9);
   const reset = apply(state, change(still, { newGeneration: true, nowMs: 30 }));
   assert.deepEqual([reset.generation, reset.emptySinceMs], [3, 30], "a reset of offsets uses the group");
-  assert.throws(() => apply(state, change(reset, { entered: [member("c")], newGeneration: true })), refusal("GROUP_NOT_EMPTY"));
+  assert.throws(
+    () => apply(state, change(reset, { entered: [member("c")], newGeneration: true })),
+    refusal("GROUP_NOT_EMPTY"),
+  );
 });
 
 test("a member with the instance id of another one gets its partitions in a new generation", () => {
@@ -121,7 +143,10 @@ test("a member with the instance id of another one gets its partitions in a new 
     [2, "a2", 2],
     [3, "b", 1],
   ]);
-  const twice = apply(state, change(next, { entered: [member("a3", { instanceId: "i" }), member("a4", { instanceId: "i" })] }));
+  const twice = apply(
+    state,
+    change(next, { entered: [member("a3", { instanceId: "i" }), member("a4", { instanceId: "i" })] }),
+  );
   assert.deepEqual(ownersOf(twice), [
     [1, "a4", 3],
     [2, "a4", 3],
@@ -136,7 +161,10 @@ test("the partitions of a deleted topic have no owner", () => {
   apply(state, change(undefined, { group: "audit", entered: [member("x")] }));
   const { change: touched } = state.apply({ kind: "delete-topic", name: "orders" });
   assert.deepEqual(touched.groups, ["billing"]);
-  assert.deepEqual([state.sections.groups.all.get("billing")?.owners.size, state.sections.groups.all.get("billing")?.version], [0, group.version + 1]);
+  assert.deepEqual(
+    [state.sections.groups.all.get("billing")?.owners.size, state.sections.groups.all.get("billing")?.version],
+    [0, group.version + 1],
+  );
 });
 
 test("a group can be deleted only without members and at the given version, and its successor has newer generations", () => {
@@ -161,7 +189,10 @@ test("of two successive groups with one name, the later one counts as newer, als
   const anew = apply(state, change(undefined, { entered: [member("b")] }));
   assert.ok(anew.version < former.version);
   assert.deepEqual(
-    [isNewer(anew, former, state.sections.groups.newestGeneration), isNewer(former, anew, state.sections.groups.newestGeneration)],
+    [
+      isNewer(anew, former, state.sections.groups.newestGeneration),
+      isNewer(former, anew, state.sections.groups.newestGeneration),
+    ],
     [true, false],
   );
 });
@@ -183,7 +214,11 @@ test("the numbers of groups and members and their bytes are limited", () => {
   assert.throws(() => apply(state, change(undefined, { entered: many })), refusal("QUOTA_EXCEEDED"));
   const topics = Array.from({ length: 1_000 }, (_, i) => `${i}`.padStart(249, "x"));
   const heavy = Array.from({ length: 200 }, (_, i) => member(`m${i}`, { topics }));
-  assert.throws(() => apply(state, change(undefined, { entered: heavy })), refusal("QUOTA_EXCEEDED"), "the bytes are limited too");
+  assert.throws(
+    () => apply(state, change(undefined, { entered: heavy })),
+    refusal("QUOTA_EXCEEDED"),
+    "the bytes are limited too",
+  );
   assert.equal(state.sections.groups.all.size, 0);
   for (let i = 0; i < limits.groups; i++) apply(state, change(undefined, { group: `g${i}`, coordinator: node(1) }));
   assert.throws(() => apply(state, change(undefined, { group: "more" })), refusal("QUOTA_EXCEEDED"));
@@ -193,7 +228,10 @@ test("a snapshot has the groups, and one from before there were groups has none"
   const state = stateWith();
   const group = apply(
     state,
-    change(undefined, { entered: [member("a", { instanceId: "i" }), member("b", { topics: [], pattern: "o*" })], assigned: [["b", [id(4)]]] }),
+    change(undefined, {
+      entered: [member("a", { instanceId: "i" }), member("b", { topics: [], pattern: "o*" })],
+      assigned: [["b", [id(4)]]],
+    }),
   );
   const copy = new MetadataState(founding(1, 2, 3));
   copy.restore(state.snapshot());
@@ -257,12 +295,16 @@ test("after any changes, owners are members, a generation belongs to one change,
         for (const [set, owner] of after.owners) {
           assert.ok(after.members.has(owner.memberId));
           const former = before?.owners.get(set);
-          if (former?.memberId !== owner.memberId) assert.ok(!used.has(owner.generation), "a new owner has a new generation");
+          if (former?.memberId !== owner.memberId)
+            assert.ok(!used.has(owner.generation), "a new owner has a new generation");
           if (former?.memberId !== owner.memberId) assert.equal(owner.generation, after.generation);
         }
         for (const owner of after.owners.values()) used.add(owner.generation);
         assert.deepEqual(
-          applyGroupChange(before, requested, { generation: before === undefined ? after.begunAfter + 1 : after.generation, exists: () => true }),
+          applyGroupChange(before, requested, {
+            generation: before === undefined ? after.begunAfter + 1 : after.generation,
+            exists: () => true,
+          }),
           after,
         );
       }

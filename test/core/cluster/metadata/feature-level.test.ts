@@ -3,7 +3,11 @@ import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { decodeFoundingRecord, encodeFoundingRecord, makeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
+import {
+  decodeFoundingRecord,
+  encodeFoundingRecord,
+  makeFoundingRecord,
+} from "../../../../src/core/cluster/formation/cluster-membership.js";
 import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
 import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
 import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
@@ -20,12 +24,17 @@ const refusal =
   (error: unknown): boolean =>
     error instanceof QuireError && error.reason === reason && message.test(error.message);
 
-const at = (cluster: FakeCluster, nodeId: number): FakeBroker => cluster.brokers.get(node(nodeId)) ?? assert.fail(`broker ${nodeId} is down`);
+const at = (cluster: FakeCluster, nodeId: number): FakeBroker =>
+  cluster.brokers.get(node(nodeId)) ?? assert.fail(`broker ${nodeId} is down`);
 
 /** A state at the newest level, with the brokers of `founding(1, 2, 3)`. */
 function raisedState(): MetadataState {
   const state = new MetadataState(founding(1, 2, 3));
-  state.apply({ kind: "raise-feature-level", featureLevel: NEWEST_FEATURE_LEVEL, incarnations: ["disk-1", "disk-2", "disk-3"] });
+  state.apply({
+    kind: "raise-feature-level",
+    featureLevel: NEWEST_FEATURE_LEVEL,
+    incarnations: ["disk-1", "disk-2", "disk-3"],
+  });
   return state;
 }
 
@@ -34,7 +43,10 @@ test("at level 1 the founding record, commands and snapshots are byte for byte t
   const state = new MetadataState(record);
   for (const command of releasedCommands) {
     state.apply(decodeCommand(Buffer.from(command)));
-    assert.equal(encodeCommand(decodeCommand(Buffer.from(command)), state.sections.featureLevel.level).toString(), command);
+    assert.equal(
+      encodeCommand(decodeCommand(Buffer.from(command)), state.sections.featureLevel.level).toString(),
+      command,
+    );
   }
   assert.equal(state.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
   assert.equal(state.snapshot().toString(), releasedSnapshot);
@@ -42,7 +54,10 @@ test("at level 1 the founding record, commands and snapshots are byte for byte t
   restored.restore(Buffer.from(releasedSnapshot));
   assert.equal(restored.snapshot().toString(), releasedSnapshot);
   const brokers = record.founders.map(({ replicaId: _, ...founder }) => founder);
-  assert.equal(encodeFoundingRecord(makeFoundingRecord("cluster-1", record.peerList, brokers)).toString(), releasedFoundingRecord);
+  assert.equal(
+    encodeFoundingRecord(makeFoundingRecord("cluster-1", record.peerList, brokers)).toString(),
+    releasedFoundingRecord,
+  );
 });
 
 test("a cluster begins at the smallest level that its founders support", async () => {
@@ -57,19 +72,31 @@ test("a cluster begins at the smallest level that its founders support", async (
     for (const { membership } of founders.all.values()) {
       assert.ok(membership);
       assert.equal(membership.founding.featureLevel, expected);
-      assert.equal(new MetadataState(membership.founding).sections.featureLevel.level, expected ?? OLDEST_FEATURE_LEVEL);
+      assert.equal(
+        new MetadataState(membership.founding).sections.featureLevel.level,
+        expected ?? OLDEST_FEATURE_LEVEL,
+      );
     }
   }
 });
 
 test("a broker refuses a founding record, a command and a snapshot of a newer level, and asks for its upgrade", () => {
   const newer = NEWEST_FEATURE_LEVEL + 1;
-  assert.throws(() => decodeFoundingRecord(encodeFoundingRecord({ ...founding(1), featureLevel: newer })), refusal("INVALID_FIELD", /upgrade this broker/));
+  assert.throws(
+    () => decodeFoundingRecord(encodeFoundingRecord({ ...founding(1), featureLevel: newer })),
+    refusal("INVALID_FIELD", /upgrade this broker/),
+  );
   const raise = encodeCommand({ kind: "raise-feature-level", featureLevel: newer, incarnations: [] });
-  assert.throws(() => new MetadataState(founding(1)).apply(decodeCommand(raise)), refusal("UNSUPPORTED", /upgrade this broker/));
+  assert.throws(
+    () => new MetadataState(founding(1)).apply(decodeCommand(raise)),
+    refusal("UNSUPPORTED", /upgrade this broker/),
+  );
   const snapshot = JSON.parse(raisedState().snapshot().toString()) as object;
   const restored = new MetadataState(founding(1, 2, 3));
-  assert.throws(() => restored.restore(Buffer.from(JSON.stringify({ ...snapshot, featureLevel: newer }))), refusal("UNSUPPORTED", /upgrade this broker/));
+  assert.throws(
+    () => restored.restore(Buffer.from(JSON.stringify({ ...snapshot, featureLevel: newer }))),
+    refusal("UNSUPPORTED", /upgrade this broker/),
+  );
 });
 
 test("the level of a snapshot is restored, whether it was taken before the raise or after it", () => {
@@ -96,7 +123,8 @@ test("of a registration and a raise at the same time, the one that is applied se
   const registered = new MetadataState(founding(1, 2, 3));
   registered.apply({ kind: "register-broker", broker: broker(4) });
   assert.throws(
-    () => registered.apply({ kind: "raise-feature-level", featureLevel: 2, incarnations: ["disk-1", "disk-2", "disk-3"] }),
+    () =>
+      registered.apply({ kind: "raise-feature-level", featureLevel: 2, incarnations: ["disk-1", "disk-2", "disk-3"] }),
     refusal("CONFLICT", /broker 4/),
   );
   assert.equal(registered.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
@@ -123,12 +151,18 @@ test("a raise names each broker that is not connected and each that is too old",
   const cluster = await clusterOfThree(founding(1, 2, 3));
   cluster.featureLevels.set(node(2), OLDEST_FEATURE_LEVEL);
   const { incarnation, replicas } = await cluster.stop(node(2));
-  await cluster.boot(broker(2), at(cluster, 1).cluster.founding.founders[1]?.replicaId ?? assert.fail(), { incarnation, replicas });
+  await cluster.boot(broker(2), at(cluster, 1).cluster.founding.founders[1]?.replicaId ?? assert.fail(), {
+    incarnation,
+    replicas,
+  });
   await cluster.stop(node(3));
   await assert.rejects(at(cluster, 1).controller.raiseFeatureLevel(), (error) => {
     assert.ok(error instanceof QuireError);
     assert.equal(error.reason, "FEATURE_LEVEL_UNSUPPORTED");
-    assert.match(error.message, /broker 2 at host2:9801 supports only level 1, broker 3 at host3:9801 is not connected; upgrade and start these brokers/);
+    assert.match(
+      error.message,
+      /broker 2 at host2:9801 supports only level 1, broker 3 at host3:9801 is not connected; upgrade and start these brokers/,
+    );
     assert.deepEqual(error.details, { featureLevel: NEWEST_FEATURE_LEVEL, brokers: "2,3" });
     return true;
   });
@@ -162,7 +196,10 @@ test("a raise that never reached another broker is lost with its controller, and
   await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
   await cluster.elect(METADATA_REPLICA_SET, node(2));
   assert.equal(at(cluster, 2).view.featureLevel, OLDEST_FEATURE_LEVEL);
-  await assert.rejects(at(cluster, 2).controller.raiseFeatureLevel(), refusal("FEATURE_LEVEL_UNSUPPORTED", /broker 1 at host1:9801 is not connected/));
+  await assert.rejects(
+    at(cluster, 2).controller.raiseFeatureLevel(),
+    refusal("FEATURE_LEVEL_UNSUPPORTED", /broker 1 at host1:9801 is not connected/),
+  );
 });
 
 test("a broker below the cluster's level cannot register, whether it is new or known", async () => {
@@ -206,5 +243,8 @@ test("commands of level 2 are dated by their frames, and those of level 1 by the
   apply(2, { ...create("new") }, { version: 2, acceptedTimeMs: 7 });
   apply(3, { kind: "change-group", change: change(undefined, { nowMs: 5 }) }, { version: 2, acceptedTimeMs: 8 });
   const { topics, groups } = machine.state.sections;
-  assert.deepEqual([topics.all.get("old")?.createdMs, topics.all.get("new")?.createdMs, groups.all.get("billing")?.emptySinceMs], [5, 7, 8]);
+  assert.deepEqual(
+    [topics.all.get("old")?.createdMs, topics.all.get("new")?.createdMs, groups.all.get("billing")?.emptySinceMs],
+    [5, 7, 8],
+  );
 });

@@ -59,19 +59,31 @@ test("a broker with a new disk gets new replica ids in all partitions, and its f
     ]),
   ).result as StoredTopic;
   const { result, change } = state.apply({ kind: "register-broker", broker: broker(2, "new-disk") });
-  const former = new Set(created.assignments.flatMap((partition) => partition.replicas.map((replica) => replica.replicaId)));
+  const former = new Set(
+    created.assignments.flatMap((partition) => partition.replicas.map((replica) => replica.replicaId)),
+  );
   for (const partition of state.sections.topics.all.get("orders")?.assignments ?? []) {
     const at = partition.replicas.findIndex((replica) => replica.nodeId === node(2));
     const replica = partition.replicas[at];
     assert.ok(replica !== undefined && !former.has(replica.replicaId), "the position stays, with a new id");
     assert.equal(at, partition.partition === 0 ? 1 : 0, "the preferred leader stays the preferred leader");
-    assert.deepEqual(partition.initial, created.assignments[partition.partition]?.initial, "the initial configuration never changes");
+    assert.deepEqual(
+      partition.initial,
+      created.assignments[partition.partition]?.initial,
+      "the initial configuration never changes",
+    );
   }
-  assert.deepEqual(result, { metadataReplicaId: state.targetOf(METADATA_REPLICA_SET)?.voters.find((voter) => voter.nodeId === node(2))?.replicaId });
+  assert.deepEqual(result, {
+    metadataReplicaId: state.targetOf(METADATA_REPLICA_SET)?.voters.find((voter) => voter.nodeId === node(2))
+      ?.replicaId,
+  });
   assert.deepEqual(change.replicaSets, [0, 1, 2]);
   assert.ok(state.sections.brokers.isRetired("disk-2"));
   assert.throws(() => state.apply({ kind: "register-broker", broker: broker(2) }), refusal("CLUSTER_MISMATCH"));
-  assert.throws(() => state.apply({ kind: "register-broker", broker: broker(9, "disk-2") }), refusal("CLUSTER_MISMATCH"));
+  assert.throws(
+    () => state.apply({ kind: "register-broker", broker: broker(9, "disk-2") }),
+    refusal("CLUSTER_MISMATCH"),
+  );
 });
 
 test("a deleted replica set is told apart from one that this state does not know yet", () => {
@@ -92,13 +104,23 @@ test("of two conflicting commands, the second is refused", () => {
   const { topicId } = state.apply(create("orders", [[1, 2, 3]])).result as StoredTopic;
   assert.throws(
     () => state.apply(create("orders", [[1, 2, 3]])),
-    (error) => error instanceof QuireError && error.reason === "TOPIC_ALREADY_EXISTS" && error.details["asRequested"] === "true",
+    (error) =>
+      error instanceof QuireError && error.reason === "TOPIC_ALREADY_EXISTS" && error.details["asRequested"] === "true",
   );
-  const grow: MetadataCommand = { kind: "update-topic", name: "orders", topicId, partitionsBefore: 1, added: [[node(1), node(2), node(3)]] };
+  const grow: MetadataCommand = {
+    kind: "update-topic",
+    name: "orders",
+    topicId,
+    partitionsBefore: 1,
+    added: [[node(1), node(2), node(3)]],
+  };
   state.apply(grow);
   assert.throws(() => state.apply(grow), refusal("CONFLICT"));
   assert.throws(() => state.apply({ ...grow, topicId: "another", added: [] }), refusal("CONFLICT"));
-  assert.throws(() => state.apply({ ...grow, partitionsBefore: 2, added: [], writeQuorum: 1 }), refusal("INVALID_QUORUM"));
+  assert.throws(
+    () => state.apply({ ...grow, partitionsBefore: 2, added: [], writeQuorum: 1 }),
+    refusal("INVALID_QUORUM"),
+  );
   assert.throws(() => state.apply({ kind: "delete-topic", name: "nothing" }), refusal("TOPIC_NOT_FOUND"));
   assert.throws(() => state.apply(create("elsewhere", [[1, 2, 9]])), refusal("CONFLICT"));
   assert.throws(() => state.apply(create("twice", [[1, 2, 2]])), refusal("CONFLICT"));
@@ -117,7 +139,10 @@ test("W and R change for all partitions of a topic, and the initial configuratio
     settings: { retentionMs: 60_000 },
   });
   const topic = state.sections.topics.all.get("orders");
-  assert.deepEqual([topic?.version, topic?.partitions, topic?.writeQuorum, topic?.settings.retentionMs], [2, 2, 3, 60_000]);
+  assert.deepEqual(
+    [topic?.version, topic?.partitions, topic?.writeQuorum, topic?.settings.retentionMs],
+    [2, 2, 3, 60_000],
+  );
   assert.deepEqual([state.targetOf(id(1))?.w, state.targetOf(id(2))?.w], [3, 3]);
   assert.deepEqual(
     topic?.assignments.map((partition) => partition.initial.w),
@@ -126,11 +151,17 @@ test("W and R change for all partitions of a topic, and the initial configuratio
 });
 
 test("a command of a newer release halts the replica", () => {
-  assert.deepEqual(decodeCommand(encodeCommand({ kind: "delete-topic", name: "x" })), { kind: "delete-topic", name: "x" });
+  assert.deepEqual(decodeCommand(encodeCommand({ kind: "delete-topic", name: "x" })), {
+    kind: "delete-topic",
+    name: "x",
+  });
   const machine = new MetadataMachine(founding(1));
   const paint = { index: 1, kind: EntryKind.command, body: Buffer.from('{"version":1,"kind":"paint-topic"}') } as Frame;
   assert.throws(() => machine.apply(paint), refusal("UNSUPPORTED"));
-  assert.throws(() => decodeCommand(Buffer.from('{"version":3,"kind":"delete-topic","name":"x"}')), refusal("UNSUPPORTED"));
+  assert.throws(
+    () => decodeCommand(Buffer.from('{"version":3,"kind":"delete-topic","name":"x"}')),
+    refusal("UNSUPPORTED"),
+  );
 });
 
 test("a snapshot of another cluster or of a newer release is refused", () => {
@@ -146,9 +177,15 @@ test("a proposer gets the outcome of its own entry, also if a later proposal has
   const lost = machine.expect(at);
   const later = machine.expect(at);
   machine.forget(lost);
-  machine.apply({ index: at, kind: EntryKind.command, body: encodeCommand({ kind: "delete-topic", name: "none" }) } as Frame);
+  machine.apply({
+    index: at,
+    kind: EntryKind.command,
+    body: encodeCommand({ kind: "delete-topic", name: "none" }),
+  } as Frame);
   assert.equal(lost.outcome, undefined);
-  assert.ok(later.outcome !== undefined && "refusal" in later.outcome && later.outcome.refusal.reason === "TOPIC_NOT_FOUND");
+  assert.ok(
+    later.outcome !== undefined && "refusal" in later.outcome && later.outcome.refusal.reason === "TOPIC_NOT_FOUND",
+  );
 });
 
 const nodes = fc.integer({ min: 1, max: 4 });
@@ -159,20 +196,31 @@ const rowsOf = (n: number): fc.Arbitrary<number[][]> =>
 const commands: fc.Arbitrary<MetadataCommand> = fc.oneof(
   fc
     .record({ nodeId: nodes, disk: fc.integer({ min: 1, max: 3 }) })
-    .map(({ nodeId, disk }): MetadataCommand => ({ kind: "register-broker", broker: broker(nodeId, `disk-${nodeId}-${disk}`) })),
-  topics.chain(({ name, n }) => rowsOf(n).map((rows) => create(name, rows))),
-  topics.chain(({ name, n }) =>
-    fc.record({ before: fc.integer({ min: 1, max: 3 }), added: fc.option(rowsOf(n)), w: fc.option(fc.integer({ min: 1, max: 3 })) }).map(
-      ({ before, added, w }): MetadataCommand => ({
-        kind: "update-topic",
-        name,
-        topicId: `id-of-${name}`,
-        partitionsBefore: before,
-        added: (added ?? []).map((row) => row.map(node)),
-        ...(w !== null && { writeQuorum: w }),
-        settings: { ...settings, retentionMs: before * 1_000 },
+    .map(
+      ({ nodeId, disk }): MetadataCommand => ({
+        kind: "register-broker",
+        broker: broker(nodeId, `disk-${nodeId}-${disk}`),
       }),
     ),
+  topics.chain(({ name, n }) => rowsOf(n).map((rows) => create(name, rows))),
+  topics.chain(({ name, n }) =>
+    fc
+      .record({
+        before: fc.integer({ min: 1, max: 3 }),
+        added: fc.option(rowsOf(n)),
+        w: fc.option(fc.integer({ min: 1, max: 3 })),
+      })
+      .map(
+        ({ before, added, w }): MetadataCommand => ({
+          kind: "update-topic",
+          name,
+          topicId: `id-of-${name}`,
+          partitionsBefore: before,
+          added: (added ?? []).map((row) => row.map(node)),
+          ...(w !== null && { writeQuorum: w }),
+          settings: { ...settings, retentionMs: before * 1_000 },
+        }),
+      ),
   ),
   topics.map(({ name }): MetadataCommand => ({ kind: "delete-topic", name })),
 );
@@ -233,16 +281,29 @@ test("no producer id is reserved twice, and a named producer keeps its id and ge
   assert.deepEqual([first.producerId, named.producerId, second.producerId], [1, 1_001, 1_002]);
   assert.equal(again.producerId, named.producerId);
   assert.equal(again.epoch, named.epoch + named.epochs);
-  assert.deepEqual([state.sections.producers.epochOf(named.producerId), state.sections.producers.epochOf(first.producerId)], [again.epoch, undefined]);
+  assert.deepEqual(
+    [state.sections.producers.epochOf(named.producerId), state.sections.producers.epochOf(first.producerId)],
+    [again.epoch, undefined],
+  );
   const copy = new MetadataState(founding(1, 2, 3));
   copy.restore(state.snapshot());
   assert.equal(copy.sections.producers.epochOf(named.producerId), again.epoch);
-  assert.deepEqual(copy.apply({ kind: "init-producer", name: "billing-1" }).result, { ...again, epoch: again.epoch + again.epochs });
-  assert.deepEqual(copy.apply({ kind: "reserve-producer-ids", count: 1 }).result, { producerId: 1_012, epoch: 0, epochs: limits.sequenceMax });
+  assert.deepEqual(copy.apply({ kind: "init-producer", name: "billing-1" }).result, {
+    ...again,
+    epoch: again.epoch + again.epochs,
+  });
+  assert.deepEqual(copy.apply({ kind: "reserve-producer-ids", count: 1 }).result, {
+    producerId: 1_012,
+    epoch: 0,
+    epochs: limits.sequenceMax,
+  });
 });
 
 test("a snapshot from before there were producers can be restored", () => {
-  const { producers: _, ...old } = JSON.parse(new MetadataState(founding(1, 2, 3)).snapshot().toString()) as Record<string, unknown>;
+  const { producers: _, ...old } = JSON.parse(new MetadataState(founding(1, 2, 3)).snapshot().toString()) as Record<
+    string,
+    unknown
+  >;
   const state = new MetadataState(founding(1, 2, 3));
   state.restore(Buffer.from(JSON.stringify(old)));
   assert.equal((state.apply({ kind: "reserve-producer-ids", count: 5 }).result as ProducerInfo).producerId, 1);
@@ -260,10 +321,18 @@ test("the number of named producers is limited, and so are the initializations o
 
 test("a user who has all producer names gets no more, and other users still get some, also after a snapshot", () => {
   const filled = new MetadataState(founding(1, 2, 3));
-  filled.apply({ kind: "raise-feature-level", featureLevel: PRODUCER_SHARES_LEVEL, incarnations: ["disk-1", "disk-2", "disk-3"] });
-  for (let n = 0; n < limits.namedProducers; n++) filled.apply({ kind: "init-producer", name: `p${n}`, owner: "eve" }, 1_000);
+  filled.apply({
+    kind: "raise-feature-level",
+    featureLevel: PRODUCER_SHARES_LEVEL,
+    incarnations: ["disk-1", "disk-2", "disk-3"],
+  });
+  for (let n = 0; n < limits.namedProducers; n++)
+    filled.apply({ kind: "init-producer", name: `p${n}`, owner: "eve" }, 1_000);
   const state = new MetadataState(founding(1, 2, 3));
   state.restore(filled.snapshot());
-  assert.throws(() => state.apply({ kind: "init-producer", name: "one-more", owner: "eve" }), refusal("QUOTA_EXCEEDED"));
+  assert.throws(
+    () => state.apply({ kind: "init-producer", name: "one-more", owner: "eve" }),
+    refusal("QUOTA_EXCEEDED"),
+  );
   assert.equal((state.apply({ kind: "init-producer", name: "billing", owner: "ada" }).result as ProducerInfo).epoch, 0);
 });

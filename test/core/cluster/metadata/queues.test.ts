@@ -7,12 +7,27 @@ import { founding, node, spec } from "../examples.js";
 
 test("a schedule can be set unchanged while the schedules exceed their size limit", () => {
   const state = new MetadataState({ ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL });
-  state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", 1), placements: [[1, 2, 3].map(node)] });
+  state.apply({
+    kind: "create-topic",
+    topicId: "t",
+    createdMs: 0,
+    spec: spec("orders", 1),
+    placements: [[1, 2, 3].map(node)],
+  });
   const set = (name: string, value: string) =>
     state.apply({
       kind: "set-schedule",
       nowMs: 0,
-      schedule: { topic: "orders", name, cron: "", timeZone: "", everyMs: 1_000, record: { value, headers: [] }, priority: 0, tenant: "" },
+      schedule: {
+        topic: "orders",
+        name,
+        cron: "",
+        timeZone: "",
+        everyMs: 1_000,
+        record: { value, headers: [] },
+        priority: 0,
+        tenant: "",
+      },
     });
   set("small", "a");
   set("large", "x".repeat(queueLimits.schedulesBytes));

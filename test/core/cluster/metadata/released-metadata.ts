@@ -1,4 +1,7 @@
-/** Written by the first release (commit 3cdeabf), which reads and writes feature level 1: its founding record, commands, and the snapshot after them. */
+/**
+ * Written by the first release (commit 3cdeabf), which reads and writes feature level 1: its founding record, commands,
+ * and the snapshot after them.
+ */
 export const releasedFoundingRecord =
   '{"version":1,"clusterId":"cluster-1","founders":[{"nodeId":1,"incarnation":"disk-1","address":"host1:9701","peerAddress":"host1:9801","rack":"","replicaId":1},{"nodeId":2,"incarnation":"disk-2","address":"host2:9701","peerAddress":"host2:9801","rack":"","replicaId":2},{"nodeId":3,"incarnation":"disk-3","address":"host3:9701","peerAddress":"host3:9801","rack":"","replicaId":3}],"w":2,"r":2,"peerList":"1@host1:9801,2@host2:9801,3@host3:9801"}';
 

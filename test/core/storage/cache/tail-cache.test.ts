@@ -108,7 +108,10 @@ test("unwritten frames are copied too, stay whatever the budget, and are kept li
   assert.equal(window.size, 1_000);
   assert.notEqual(window.get(at(1)), all[0]);
   assert.deepEqual(window.read(at(1), at(1_000), 1e9), all);
-  assert.ok(cache.unwrittenBytes >= 900 * BYTES && cache.unwrittenBytes <= 3 * 512 * KIB, `${cache.unwrittenBytes} bytes in blocks`);
+  assert.ok(
+    cache.unwrittenBytes >= 900 * BYTES && cache.unwrittenBytes <= 3 * 512 * KIB,
+    `${cache.unwrittenBytes} bytes in blocks`,
+  );
   window.writtenIndex = at(998);
   assert.deepEqual([window.get(at(999)), window.get(at(1_000))], all.slice(998));
   assert.ok(window.size > 2 && window.size <= 12, "written frames stay within the budget");
@@ -179,7 +182,11 @@ for (const bodyBytes of [10 * KIB, 100 * KIB]) {
     assert.deepEqual(follower.read(at(1), at(20), 1e9, "outline"), outlines);
     follower.cut(at(20));
     write(follower, all.slice(19));
-    assert.deepEqual([follower.get(at(19)), follower.get(at(20))], [undefined, all[19]], "the frame that replaces a truncated one keeps its body");
+    assert.deepEqual(
+      [follower.get(at(19)), follower.get(at(20))],
+      [undefined, all[19]],
+      "the frame that replaces a truncated one keeps its body",
+    );
   });
 }
 
@@ -202,7 +209,13 @@ test("after any calls, the window has the appended frames without a gap up to th
   fc.assert(
     fc.property(fc.nat(30_000), fc.array(step, { minLength: 50, maxLength: 200 }), (budget, steps) => {
       const cache = new TailCache(budget, STOPPED_CLOCK);
-      const models: Model[] = [0, 1, 2].map(() => ({ window: cache.window(), frames: [], written: 0, journaled: 0, released: 0 }));
+      const models: Model[] = [0, 1, 2].map(() => ({
+        window: cache.window(),
+        frames: [],
+        written: 0,
+        journaled: 0,
+        released: 0,
+      }));
       for (const { log, what, size } of steps) {
         carryOut(models[log] as Model, what, size);
         for (const model of models) check(model, budget);
@@ -214,7 +227,11 @@ test("after any calls, the window has the appended frames without a gap up to th
   );
 });
 
-function carryOut(model: Model, what: (typeof step extends fc.Arbitrary<infer Step> ? Step : never)["what"], size: number): void {
+function carryOut(
+  model: Model,
+  what: (typeof step extends fc.Arbitrary<infer Step> ? Step : never)["what"],
+  size: number,
+): void {
   const { window } = model;
   const last = model.frames.length;
   if (what === "push") {

@@ -14,7 +14,12 @@ after(() => rm(folder, { recursive: true }));
 let count = 0;
 const fresh = (): string => join(folder, String(count++));
 
-const configuration: Configuration = { voters: [{ replicaId: replicaId(7), nodeId: nodeId(1) }], w: 1, r: 1, learners: [] };
+const configuration: Configuration = {
+  voters: [{ replicaId: replicaId(7), nodeId: nodeId(1) }],
+  w: 1,
+  r: 1,
+  learners: [],
+};
 const snapshot = (index: number, state = `state ${index}`): Snapshot => ({
   index: logIndex(index),
   term: term(2),
@@ -54,7 +59,8 @@ test("replicas, hard states, snapshots and values survive a restart", async () =
 test("a new snapshot removes all but the given ones and replaces one with the same log index; the newest is the first", async () => {
   const store = await openLevelStore(fresh());
   await store.createReplica({ replicaSetId: one, replicaId: replicaId(7) }, snapshot(0));
-  for (const index of [9, 10, 200]) await store.saveSnapshot(one, snapshot(index), [logIndex(0), logIndex(9), logIndex(10)]);
+  for (const index of [9, 10, 200])
+    await store.saveSnapshot(one, snapshot(index), [logIndex(0), logIndex(9), logIndex(10)]);
   assert.deepEqual(
     (await store.snapshots(one)).map((kept) => kept.index),
     [200, 10, 9, 0],
@@ -68,7 +74,11 @@ test("only the newest wanted snapshot keeps its state in memory", async () => {
   const store = await openLevelStore(fresh());
   await store.createReplica({ replicaSetId: one, replicaId: replicaId(7) }, snapshot(0));
   for (const index of [9, 10]) await store.saveSnapshot(one, snapshot(index), [logIndex(0), logIndex(9)]);
-  assert.deepEqual(await store.snapshots(one, ({ index }) => index < 10), [snapshot(10, ""), snapshot(9), snapshot(0, "")]);
+  assert.deepEqual(await store.snapshots(one, ({ index }) => index < 10), [
+    snapshot(10, ""),
+    snapshot(9),
+    snapshot(0, ""),
+  ]);
   await store.close();
 });
 
@@ -80,14 +90,19 @@ test("removing a replica removes all of its data and none of others", async () =
   }
   await store.removeReplica(one);
   assert.deepEqual([await store.snapshots(one), (await store.hardState(one)).term], [[], 0]);
-  assert.deepEqual([(await store.snapshots(eleven)).length, (await store.hardState(two)).term, (await store.replicas()).length], [1, 3, 2]);
+  assert.deepEqual(
+    [(await store.snapshots(eleven)).length, (await store.hardState(two)).term, (await store.replicas()).length],
+    [1, 3, 2],
+  );
   await store.close();
 });
 
 test("changes during a sync share the next one, in order", async () => {
   const store = await openLevelStore(fresh());
   const before = store.syncs;
-  const saves = Array.from({ length: 200 }, (_, i) => store.saveHardState(replicaSetId(i % 10), { term: term(i), votedFor: null }));
+  const saves = Array.from({ length: 200 }, (_, i) =>
+    store.saveHardState(replicaSetId(i % 10), { term: term(i), votedFor: null }),
+  );
   await Promise.all(saves);
   assert.ok(store.syncs - before <= 3, `${store.syncs - before} syncs`);
   assert.equal((await store.hardState(replicaSetId(3))).term, 193);
@@ -112,7 +127,10 @@ test("every batch is synced in both copies before it is answered", async () => {
 test("closing the store waits for the changes under way", async () => {
   const path = fresh();
   const store = await openLevelStore(path);
-  const saves = Promise.all([store.put("a", Buffer.from("1")), store.saveHardState(one, { term: term(9), votedFor: null })]);
+  const saves = Promise.all([
+    store.put("a", Buffer.from("1")),
+    store.saveHardState(one, { term: term(9), votedFor: null }),
+  ]);
   await store.close();
   await saves;
   const again = await openLevelStore(path);

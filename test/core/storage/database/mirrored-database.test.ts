@@ -16,7 +16,8 @@ function inMemory(delay: () => Promise<void> = async () => undefined): Database 
     },
     async batch(changes) {
       await setImmediate();
-      for (const change of changes) change.type === "put" ? values.set(change.key, change.value) : values.delete(change.key);
+      for (const change of changes)
+        change.type === "put" ? values.set(change.key, change.value) : values.delete(change.key);
     },
     async *entries(prefix) {
       yield* [...values].filter(([key]) => key.startsWith(prefix));

@@ -47,7 +47,8 @@ test("the copy with the last written values is chosen, and neither if both may b
     [falsified(5), unreadable, 5, undefined],
     [unreadable, unreadable, 5, undefined],
   ];
-  for (const [first, second, openings, right] of rows) assert.equal(rightCopy(first, second, openings), right, JSON.stringify({ first, second, openings }));
+  for (const [first, second, openings, right] of rows)
+    assert.equal(rightCopy(first, second, openings), right, JSON.stringify({ first, second, openings }));
 });
 
 /** Saves a term for every replica set and closes the store. */
@@ -78,7 +79,11 @@ test("any damage to a file of one copy is repaired, and the store returns the la
     if (kind === 0) await rm(file);
     else if (kind === 1) await writeFile(file, bytes.subarray(0, at));
     else await writeFile(file, bytes.fill(random.below(256), at, Math.min(bytes.length, at + (kind === 2 ? 1 : 512))));
-    assert.deepEqual(await readTerms(path), [round, round, round], `round ${round}: ${["removed", "cut", "byte", "sector"][kind]} at ${at}, ${file}`);
+    assert.deepEqual(
+      await readTerms(path),
+      [round, round, round],
+      `round ${round}: ${["removed", "cut", "byte", "sector"][kind]} at ${at}, ${file}`,
+    );
   }
 });
 
@@ -87,7 +92,8 @@ const openWithLostEntry = openStoreIn({
   ...levelDatabases,
   open: async (copy) => {
     const database = await levelDatabases.open(copy);
-    if (!copy.endsWith("-copy")) await database.batch([{ type: "del", key: "hard-state/0000000000000002" }], { sync: true });
+    if (!copy.endsWith("-copy"))
+      await database.batch([{ type: "del", key: "hard-state/0000000000000002" }], { sync: true });
     return database;
   },
 });
@@ -104,7 +110,8 @@ test("two damaged copies are refused at every start", async () => {
   await saveTerms(path, 3);
   await rm(join(`${path}-copy`, "CURRENT"));
   await assert.rejects(openWithLostEntry(path), { reason: "LOG_CORRUPT" });
-  for (let start = 2; start < 4; start++) await assert.rejects(readTerms(path), { reason: "LOG_CORRUPT" }, `start ${start}`);
+  for (let start = 2; start < 4; start++)
+    await assert.rejects(readTerms(path), { reason: "LOG_CORRUPT" }, `start ${start}`);
 });
 
 test("changes that commit 3cdeabf makes in between are kept", async () => {
@@ -112,7 +119,9 @@ test("changes that commit 3cdeabf makes in between are kept", async () => {
   await saveTerms(path, 3);
   // Commit 3cdeabf uses only this copy.
   const released = new Level<string, Buffer>(path, { valueEncoding: "buffer" });
-  await released.put("hard-state/0000000000000002", encodeValue(Buffer.from('{"term":8,"votedFor":1}')), { sync: true });
+  await released.put("hard-state/0000000000000002", encodeValue(Buffer.from('{"term":8,"votedFor":1}')), {
+    sync: true,
+  });
   await released.close();
   const found: string[] = [];
   assert.deepEqual([await readTerms(path, found), found], [[3, 8, 3], []]);
@@ -125,10 +134,15 @@ test("changes that commit 3cdeabf makes in between are kept", async () => {
 /** Uses the folder like commit 3cdeabf, which knows only this copy. */
 async function saveByFirstRelease(released: Level<string, Buffer>, value: number): Promise<void> {
   for (const id of SETS) {
-    await released.put(`hard-state/${String(id).padStart(16, "0")}`, encodeValue(Buffer.from(JSON.stringify({ term: value, votedFor: null }))), { sync: true });
+    await released.put(
+      `hard-state/${String(id).padStart(16, "0")}`,
+      encodeValue(Buffer.from(JSON.stringify({ term: value, votedFor: null }))),
+      { sync: true },
+    );
   }
 }
-const openByFirstRelease = (path: string): Level<string, Buffer> => new Level<string, Buffer>(path, { valueEncoding: "buffer" });
+const openByFirstRelease = (path: string): Level<string, Buffer> =>
+  new Level<string, Buffer>(path, { valueEncoding: "buffer" });
 
 test("changes by commit 3cdeabf are kept when it opened the folder just before this release tried to", async () => {
   const path = fresh();
@@ -156,7 +170,8 @@ test("commit 3cdeabf can use its folder again, whichever writes of this release'
       open: async (copy) => {
         const database = await levelDatabases.open(copy);
         const batch = database.batch.bind(database);
-        database.batch = (...batched) => (writes++ === missing ? Promise.reject(new Error("the process ended")) : batch(...batched));
+        database.batch = (...batched) =>
+          writes++ === missing ? Promise.reject(new Error("the process ended")) : batch(...batched);
         return database;
       },
     });
@@ -173,7 +188,11 @@ test("commit 3cdeabf can use its folder again, whichever writes of this release'
     await openWithout(path, first);
     await openWithout(path, second);
     const after = openByFirstRelease(path);
-    assert.equal((await after.keys({ gte: "hard-state/", lt: "hard-state0" }).all()).length, SETS.length, `without writes ${first} and ${second}`);
+    assert.equal(
+      (await after.keys({ gte: "hard-state/", lt: "hard-state0" }).all()).length,
+      SETS.length,
+      `without writes ${first} and ${second}`,
+    );
     await after.close();
   }
 });
@@ -190,5 +209,8 @@ test("a database with two damaged copies is refused with an error that names the
   const path = fresh();
   await saveTerms(path, 3);
   for (const copy of [path, `${path}-copy`]) await rm(join(copy, "CURRENT"));
-  await assert.rejects(openLevelStore(path), { reason: "LOG_CORRUPT", message: /remove this broker's data folder and restart the broker/ });
+  await assert.rejects(openLevelStore(path), {
+    reason: "LOG_CORRUPT",
+    message: /remove this broker's data folder and restart the broker/,
+  });
 });

@@ -18,12 +18,19 @@ async function filled(context: TestContext): Promise<{ path: string; file: OpenF
   return { path, file, bytes };
 }
 
-const readOld = (file: OpenFile, position: number, length: number): Promise<Buffer> => readFully(file, Buffer.alloc(length), position, true);
+const readOld = (file: OpenFile, position: number, length: number): Promise<Buffer> =>
+  readFully(file, Buffer.alloc(length), position, true);
 
 test("a direct read returns the bytes of the file from any position, up to its end", async (context) => {
   const { file, bytes } = await filled(context);
-  const length = fc.oneof(fc.integer({ min: 1, max: BYTES + 9_000 }), fc.constantFrom(LARGE - 1, LARGE, 1_048_576, 1_081_344, 17 * 65_536, 17 * 65_536 + 1));
-  const position = fc.oneof(fc.integer({ min: 0, max: BYTES + 5_000 }), fc.constantFrom(0, 4_095, 4_096, 4_097, BYTES - 1, BYTES));
+  const length = fc.oneof(
+    fc.integer({ min: 1, max: BYTES + 9_000 }),
+    fc.constantFrom(LARGE - 1, LARGE, 1_048_576, 1_081_344, 17 * 65_536, 17 * 65_536 + 1),
+  );
+  const position = fc.oneof(
+    fc.integer({ min: 0, max: BYTES + 5_000 }),
+    fc.constantFrom(0, 4_095, 4_096, 4_097, BYTES - 1, BYTES),
+  );
   await fc.assert(
     fc.asyncProperty(position, length, async (at, count) => {
       assert.ok((await readOld(file, at, count)).equals(bytes.subarray(at, at + count)));
@@ -61,7 +68,8 @@ test("only large reads of old bytes go past the page cache, where the file syste
   await readOld(others, 0, LARGE - 1);
   assert.equal(directDescriptors(path, constants.O_RDONLY), 0);
   // The first call opens the descriptor, but does not wait for it.
-  for (let turn = 0; turn < 200 && directDescriptors(path, constants.O_RDONLY) === 0; turn++) await readOld(file, 0, BYTES);
+  for (let turn = 0; turn < 200 && directDescriptors(path, constants.O_RDONLY) === 0; turn++)
+    await readOld(file, 0, BYTES);
   const count = directDescriptors(path, constants.O_RDONLY);
   await Promise.all([file.close(), others.close()]);
   if (count === 0) return context.skip(`the file system of ${tmpdir()} has no O_DIRECT`);

@@ -22,8 +22,14 @@ function chunksOf(bytes: Buffer, lengths: readonly number[]): Buffer[] {
 test("the file contains exactly the appended bytes, whatever the sizes of the write groups", async (context) => {
   const { path, file } = await opened(context, "log");
   const group = fc.record({
-    bytes: fc.oneof(fc.integer({ min: 1, max: 5_000 }), fc.integer({ min: LARGE - 2, max: 3_000_000 }), fc.constantFrom(4_096, LARGE, 1_048_576)),
-    lengths: fc.array(fc.integer({ min: 1, max: 70_000 }), { minLength: 1, maxLength: 4 }).filter((each) => each.some((length) => length > 10_000)),
+    bytes: fc.oneof(
+      fc.integer({ min: 1, max: 5_000 }),
+      fc.integer({ min: LARGE - 2, max: 3_000_000 }),
+      fc.constantFrom(4_096, LARGE, 1_048_576),
+    ),
+    lengths: fc
+      .array(fc.integer({ min: 1, max: 70_000 }), { minLength: 1, maxLength: 4 })
+      .filter((each) => each.some((length) => length > 10_000)),
   });
   await fc.assert(
     fc.asyncProperty(fc.array(group, { minLength: 1, maxLength: 6 }), async (groups) => {
@@ -49,8 +55,11 @@ test("each of more simultaneously written files than there are buffers gets its 
   context.after(() => Promise.all(files.map((file) => file.close())));
   const bodies = files.map((_, seed) => bytesOf(2_500_001, seed));
   for (let round = 0; round < 2; round++)
-    await Promise.all(files.map((file, at) => written(file, chunksOf(bodies[at] ?? Buffer.alloc(0), [65_536]), round * 2_500_001)));
-  for (const [at, body] of bodies.entries()) assert.ok((await nodeFiles.readAll(`${folder}/${at}`))?.equals(Buffer.concat([body, body])));
+    await Promise.all(
+      files.map((file, at) => written(file, chunksOf(bodies[at] ?? Buffer.alloc(0), [65_536]), round * 2_500_001)),
+    );
+  for (const [at, body] of bodies.entries())
+    assert.ok((await nodeFiles.readAll(`${folder}/${at}`))?.equals(Buffer.concat([body, body])));
 });
 
 test("a file can be shortened within directly written bytes, and written to again", async (context) => {

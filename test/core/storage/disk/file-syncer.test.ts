@@ -14,7 +14,9 @@ const EIO = Object.assign(new Error("i/o error"), { code: "EIO" });
 type Done = (error: Error | null, bytes?: number) => void;
 
 async function writeAndSync(file: OpenFile, bytes = SMALL): Promise<void> {
-  await new Promise<void>((resolve, reject) => writeFully(file, [bytes], 0, (error) => (error === null ? resolve() : reject(error)), true));
+  await new Promise<void>((resolve, reject) =>
+    writeFully(file, [bytes], 0, (error) => (error === null ? resolve() : reject(error)), true),
+  );
   await syncFile(file);
 }
 
@@ -37,7 +39,8 @@ test("a write that replaces its sync uses a descriptor with O_DSYNC", ON_LINUX, 
   const { mock } = context.mock.method(fs, "writev");
   const bytes = bytesOf(SYNCED_WRITE_BYTES_MAX, 2);
   assert.equal(await syncsOf(() => writeAndSync(file, bytes)), 0);
-  const flags = /^flags:\s+(\d+)$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${mock.calls[0]?.arguments[0]}`, "utf8"))?.[1] ?? "0";
+  const flags =
+    /^flags:\s+(\d+)$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${mock.calls[0]?.arguments[0]}`, "utf8"))?.[1] ?? "0";
   assert.notEqual(Number.parseInt(flags, 8) & fs.constants.O_DSYNC, 0);
   assert.ok(fs.readFileSync(path).equals(bytes));
 });
@@ -55,7 +58,12 @@ test("every other change of a busy file gets a real sync", ON_LINUX, async (cont
 test("a sync does not cover a write that ends while it is under way", ON_LINUX, async (context) => {
   const { file, syncsOf } = await busyFile(context);
   await written(file, [SMALL], 0);
-  context.mock.method(fs, "fdatasync", (_: number, done: Done) => void written(file, [SMALL], 100).then(() => done(null)), { times: 1 });
+  context.mock.method(
+    fs,
+    "fdatasync",
+    (_: number, done: Done) => void written(file, [SMALL], 100).then(() => done(null)),
+    { times: 1 },
+  );
   await syncFile(file);
   assert.equal(await syncsOf(() => syncFile(file)), 1);
 });
@@ -73,18 +81,24 @@ test("a partial write, which may hide an error, is followed by a real sync", ON_
   assert.equal(await syncsOf(() => writeAndSync(file)), 1);
 });
 
-test("the error of a write with its sync is reported, and the file no longer counts as synced", ON_LINUX, async (context) => {
-  const { file, syncsOf } = await busyFile(context);
-  context.mock.method(fs, "writev", (...args: unknown[]) => (args.at(-1) as Done)(EIO, 0), { times: 1 });
-  await assert.rejects(writeAndSync(file), EIO);
-  assert.equal(await syncsOf(() => syncFile(file)), 1);
-});
+test(
+  "the error of a write with its sync is reported, and the file no longer counts as synced",
+  ON_LINUX,
+  async (context) => {
+    const { file, syncsOf } = await busyFile(context);
+    context.mock.method(fs, "writev", (...args: unknown[]) => (args.at(-1) as Done)(EIO, 0), { times: 1 });
+    await assert.rejects(writeAndSync(file), EIO);
+    assert.equal(await syncsOf(() => syncFile(file)), 1);
+  },
+);
 
 test("only a limited number of busy files get a second descriptor", ON_LINUX, async (context) => {
   let nowMs = 0;
   context.mock.method(systemClock, "monotonicMs", () => nowMs);
   context.mock.method(fs, "fdatasync", (_: number, done: Done) => done(null));
-  const files = await Promise.all(Array.from({ length: BUSY_FILES_MAX + 2 }, async () => (await opened(context, "log")).file));
+  const files = await Promise.all(
+    Array.from({ length: BUSY_FILES_MAX + 2 }, async () => (await opened(context, "log")).file),
+  );
   const { mock } = context.mock.method(fs, "open");
   const opensAfter = async (pauseMs: number): Promise<number> => {
     nowMs += pauseMs;

@@ -6,7 +6,8 @@ import { replaceFile } from "../../../../src/core/storage/files.js";
 import { temporaryFolder } from "../../../support/direct-files.js";
 import { pretendPlatform } from "../../../support/pretend-platform.js";
 
-const refuse = (): Promise<never> => Promise.reject(Object.assign(new Error("operation not permitted"), { code: "EPERM" }));
+const refuse = (): Promise<never> =>
+  Promise.reject(Object.assign(new Error("operation not permitted"), { code: "EPERM" }));
 
 test("on Windows, a file is replaced although folders cannot be synced and another program has it open for a moment", async (context) => {
   const folder = await temporaryFolder(context);
@@ -21,7 +22,12 @@ test("on Windows, a folder is removed although a deleted file in it stays open f
   const folder = `${await temporaryFolder(context)}/log`;
   await nodeFiles.makeFolder(folder);
   pretendPlatform(context, "win32");
-  context.mock.method(fsp, "rm", () => Promise.reject(Object.assign(new Error("directory not empty"), { code: "ENOTEMPTY" })), { times: 1 });
+  context.mock.method(
+    fsp,
+    "rm",
+    () => Promise.reject(Object.assign(new Error("directory not empty"), { code: "ENOTEMPTY" })),
+    { times: 1 },
+  );
   await nodeFiles.removeFolder(folder);
   assert.equal(await nodeFiles.list(folder), undefined);
 });

@@ -30,13 +30,23 @@ const framesOf = fc
   );
 
 const part: fc.Arbitrary<JournalPart> = fc
-  .record({ set: fc.integer({ min: 0, max: NUMBER_MAX }), replica: fc.integer({ min: 1, max: NUMBER_MAX }), frames: framesOf })
+  .record({
+    set: fc.integer({ min: 0, max: NUMBER_MAX }),
+    replica: fc.integer({ min: 1, max: NUMBER_MAX }),
+    frames: framesOf,
+  })
   .map(({ set, replica, frames }) => ({ replicaSetId: replicaSetId(set), replicaId: replicaId(replica), frames }));
 
-const group = fc.record({ number: fc.integer({ min: 1, max: NUMBER_MAX }), parts: fc.array(part, { minLength: 1, maxLength: 4 }) });
+const group = fc.record({
+  number: fc.integer({ min: 1, max: NUMBER_MAX }),
+  parts: fc.array(part, { minLength: 1, maxLength: 4 }),
+});
 
 /** Encodes a group between other bytes, as in a file. The memory is not empty before, which must not matter. */
-function encoded({ number, parts, before }: { number: number; parts: readonly JournalPart[]; before: number }): { bytes: Buffer; end: number } {
+function encoded({ number, parts, before }: { number: number; parts: readonly JournalPart[]; before: number }): {
+  bytes: Buffer;
+  end: number;
+} {
   const bytes = Buffer.alloc(GROUP_BYTES_MAX, 0xa5);
   const end = before + encodeGroup(bytes.subarray(before), number, parts);
   return { bytes: bytes.subarray(0, end + before), end };
@@ -92,7 +102,10 @@ test("a group that is cut off is not decoded, but a whole table still tells whic
 });
 
 test("frames in the place of another part are not decoded", () => {
-  const [one, other] = [frame({ index: 7, baseOffset: 6, body: "same" }), frame({ index: 8, baseOffset: 7, body: "size" })];
+  const [one, other] = [
+    frame({ index: 7, baseOffset: 6, body: "same" }),
+    frame({ index: 8, baseOffset: 7, body: "size" }),
+  ];
   const record = { replicaSetId: replicaSetId(1), replicaId: replicaId(1) };
   const { bytes, end } = encoded({
     number: 5,
@@ -104,11 +117,18 @@ test("frames in the place of another part are not decoded", () => {
   });
   const extent = readGroup(bytes, 0) ?? assert.fail("the group is decoded");
   const middle = extent.bodyAt + (extent.parts[0]?.bytes ?? 0);
-  const swapped = Buffer.concat([bytes.subarray(0, extent.bodyAt), bytes.subarray(middle, end), bytes.subarray(extent.bodyAt, middle)]);
+  const swapped = Buffer.concat([
+    bytes.subarray(0, extent.bodyAt),
+    bytes.subarray(middle, end),
+    bytes.subarray(extent.bodyAt, middle),
+  ]);
   assert.equal(partsIn(swapped, 0), undefined);
 });
 
-const fileHeader = fc.record({ number: fc.integer({ min: 1, max: NUMBER_MAX }), follows: fc.integer({ min: 0, max: NUMBER_MAX }) }, { noNullPrototype: true });
+const fileHeader = fc.record(
+  { number: fc.integer({ min: 1, max: NUMBER_MAX }), follows: fc.integer({ min: 0, max: NUMBER_MAX }) },
+  { noNullPrototype: true },
+);
 
 test("the header of a file is decoded as it was encoded, unless a bit is flipped or it is cut off", () => {
   fc.assert(

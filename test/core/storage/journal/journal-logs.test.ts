@@ -4,18 +4,29 @@ import { test } from "node:test";
 import { logIndex, offset, term } from "../../../../src/base/ids.js";
 import { KIB } from "../../../../src/base/limits.js";
 import { frames } from "../../../support/frames.js";
-import { entriesOf, JOURNAL_FOLDER, JournalDisk, type JournalProcess, logFolderOf, turnsUntil } from "../../../support/journal-disk.js";
+import {
+  entriesOf,
+  JOURNAL_FOLDER,
+  JournalDisk,
+  type JournalProcess,
+  logFolderOf,
+  turnsUntil,
+} from "../../../support/journal-disk.js";
 import { openTestLog, type TestLog } from "../../../support/storage-log.js";
 
 const LARGE_BYTES = 33 * KIB;
 
 /** A disk with one log, and its first process. */
-async function begin(log: ConstructorParameters<typeof JournalDisk>[0] = {}): Promise<{ disk: JournalDisk; journal: JournalProcess["journal"]; one: TestLog }> {
+async function begin(
+  log: ConstructorParameters<typeof JournalDisk>[0] = {},
+): Promise<{ disk: JournalDisk; journal: JournalProcess["journal"]; one: TestLog }> {
   const disk = new JournalDisk({ logs: [1], ...log });
   return { disk, ...(await next(disk)) };
 }
 
-async function next(disk: JournalDisk): Promise<{ journal: JournalProcess["journal"]; one: TestLog; close: JournalProcess["close"] }> {
+async function next(
+  disk: JournalDisk,
+): Promise<{ journal: JournalProcess["journal"]; one: TestLog; close: JournalProcess["close"] }> {
   const { journal, logs, close } = await disk.open();
   return { journal, one: logs[0] ?? assert.fail("one log"), close };
 }
@@ -29,7 +40,8 @@ async function quiet({ files }: JournalDisk): Promise<void> {
 }
 
 /** Opens the log from its segments alone. */
-const inSegments = async (disk: JournalDisk): Promise<TestLog["log"]> => (await openTestLog({ files: disk.files.restart(), folder: logFolderOf(1) })).log;
+const inSegments = async (disk: JournalDisk): Promise<TestLog["log"]> =>
+  (await openTestLog({ files: disk.files.restart(), folder: logFolderOf(1) })).log;
 
 const ends = {
   kill: (disk: JournalDisk) => disk.kill(),
@@ -54,7 +66,10 @@ test("a large append goes to the segments at once, together with all unwritten e
   one.log.append(frames(3, 3, { bodyBytes: LARGE_BYTES }));
   await one.settled();
   assert.equal(journal?.syncs, 1);
-  assert.deepEqual(await entriesOf(await inSegments(disk)), [...frames(1, 2), ...frames(3, 3, { bodyBytes: LARGE_BYTES })]);
+  assert.deepEqual(await entriesOf(await inSegments(disk)), [
+    ...frames(1, 2),
+    ...frames(3, 3, { bodyBytes: LARGE_BYTES }),
+  ]);
   one.log.append(frames(4, 4));
   await one.settled();
   assert.equal(journal?.syncs, 2, "the next small append goes to the journal");
@@ -113,7 +128,10 @@ for (const [name, end] of Object.entries(ends)) {
       await one.settled();
       end(disk);
       const again = await next(disk);
-      assert.deepEqual([await entriesOf(again.one.log), again.one.log.doubt], [[...frames(1, 2), ...frames(3, 3, { term: 2, bodyBytes })], undefined]);
+      assert.deepEqual(
+        [await entriesOf(again.one.log), again.one.log.doubt],
+        [[...frames(1, 2), ...frames(3, 3, { term: 2, bodyBytes })], undefined],
+      );
     }
   });
 
@@ -133,10 +151,14 @@ for (const [name, end] of Object.entries(ends)) {
       one.log.append(frames(2, 5));
       await one.settled();
       assert.ok(isCut);
-      for (const { index, term: termOf } of one.synced) assert.deepEqual([index <= 3, termOf], [true, index === 3 ? 2 : 1]);
+      for (const { index, term: termOf } of one.synced)
+        assert.deepEqual([index <= 3, termOf], [true, index === 3 ? 2 : 1]);
       end(disk);
       const again = await next(disk);
-      assert.deepEqual([await entriesOf(again.one.log), again.one.log.doubt], [[...frames(1, 2), ...frames(3, 3, { term: 2 })], undefined]);
+      assert.deepEqual(
+        [await entriesOf(again.one.log), again.one.log.doubt],
+        [[...frames(1, 2), ...frames(3, 3, { term: 2 })], undefined],
+      );
     }
   });
 
@@ -152,7 +174,10 @@ for (const [name, end] of Object.entries(ends)) {
       assert.equal(one.log.syncs, 0, "new entries go to the journal");
       end(disk);
       const again = await next(disk);
-      assert.deepEqual([again.one.log.logStart.index, await entriesOf(again.one.log), again.one.log.doubt], [start, after, undefined]);
+      assert.deepEqual(
+        [again.one.log.logStart.index, await entriesOf(again.one.log), again.one.log.doubt],
+        [start, after, undefined],
+      );
     }
   });
 }
@@ -164,7 +189,8 @@ test("a reset during a write of the journal removes the entries of that write", 
     await one.settled();
     let reset: Promise<void> | undefined;
     disk.files.fault = (operation, path) => {
-      if (operation === "write" && path.endsWith(".journal")) reset ??= one.log.reset({ index: logIndex(start), term: term(3) }, offset(70));
+      if (operation === "write" && path.endsWith(".journal"))
+        reset ??= one.log.reset({ index: logIndex(start), term: term(3) }, offset(70));
       return undefined;
     };
     one.log.append(frames(4, 9));
@@ -175,7 +201,10 @@ test("a reset during a write of the journal removes the entries of that write", 
     await one.settled();
     disk.kill();
     const again = await next(disk);
-    assert.deepEqual([await entriesOf(again.one.log), again.one.log.doubt], [frames(start + 1, start + 1, { term: 3, baseOffset: 70 }), undefined]);
+    assert.deepEqual(
+      [await entriesOf(again.one.log), again.one.log.doubt],
+      [frames(start + 1, start + 1, { term: 3, baseOffset: 70 }), undefined],
+    );
   }
 });
 

@@ -14,7 +14,10 @@ async function append({ log, settled }: TestLog, from: number, through: number, 
   await settled();
 }
 
-/** Logs 1, 2 and 3 have a group each; then logs 1 and 2 share one, which `spoil` damages. Without the file `ends`, nothing shows that this group was synced. */
+/**
+ * Logs 1, 2 and 3 have a group each; then logs 1 and 2 share one, which `spoil` damages. Without the file `ends`,
+ * nothing shows that this group was synced.
+ */
 async function diskWithLoss(spoil: (bytes: Buffer) => Buffer, { hasEnds = false } = {}): Promise<JournalDisk> {
   const disk = new JournalDisk({ logs: [1, 2, 3] });
   const { logs } = await disk.open();
@@ -79,7 +82,8 @@ test("a lost file is damage to every log, and stays listed until each log has sa
     ["damaged", "damaged", "damaged"],
   );
   // The logs are not closed, because that would write a checkpoint.
-  while ((await disk.store.get("journal"))?.includes('"files":[]') !== true) await new Promise((resolve) => setImmediate(resolve));
+  while ((await disk.store.get("journal"))?.includes('"files":[]') !== true)
+    await new Promise((resolve) => setImmediate(resolve));
   disk.cutPower();
   const again = await disk.open();
   assert.deepEqual(
@@ -163,7 +167,10 @@ test("after a lost file, a truncation from before the loss makes no new entry vo
   assert.equal(second.journal?.syncs, 1);
   disk.kill();
   const [third = assert.fail("one log")] = (await disk.open()).logs;
-  assert.deepEqual([await entriesOf(third.log), third.log.doubt], [[...frames(1, 8), ...frames(9, 9, { term: 3 })], undefined]);
+  assert.deepEqual(
+    [await entriesOf(third.log), third.log.doubt],
+    [[...frames(1, 8), ...frames(9, 9, { term: 3 })], undefined],
+  );
 });
 
 test("a doubt in one log does not affect the entries of others in the journal", async () => {

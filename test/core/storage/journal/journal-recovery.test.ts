@@ -38,7 +38,8 @@ test("a journal file that becomes readable again brings no old entry back", asyn
   await addSynced(two, 1, 10);
   await addSynced(one, 1, 5);
   scene.kill();
-  scene.files.fault = (operation, path) => (operation === "read" && path.startsWith(JOURNAL_FOLDER) ? { code: "EIO" } : undefined);
+  scene.files.fault = (operation, path) =>
+    operation === "read" && path.startsWith(JOURNAL_FOLDER) ? { code: "EIO" } : undefined;
   const second = await scene.openJournal();
   one = await openLog(scene, second, 1);
   assert.deepEqual(one.log.doubt, { kind: "damaged", from: 1 });
@@ -47,13 +48,20 @@ test("a journal file that becomes readable again brings no old entry back", asyn
   scene.kill();
   const third = await scene.openJournal();
   one = await openLog(scene, third, 1);
-  assert.ok(one.log.doubt !== undefined || termsOf(one).join() === "3,3,3,3,3", `terms ${termsOf(one)}, doubt ${JSON.stringify(one.log.doubt)}`);
+  assert.ok(
+    one.log.doubt !== undefined || termsOf(one).join() === "3,3,3,3,3",
+    `terms ${termsOf(one)}, doubt ${JSON.stringify(one.log.doubt)}`,
+  );
 });
 
 test("a kill during a sync, followed by a power cut while the next process opens its logs, is not damage", async () => {
   const scene = sceneOf(3);
   const first = await scene.openJournal({ fileBytes: 1e6 });
-  let [one, two, three] = [await openLog(scene, first, 1), await openLog(scene, first, 2), await openLog(scene, first, 3)];
+  let [one, two, three] = [
+    await openLog(scene, first, 1),
+    await openLog(scene, first, 2),
+    await openLog(scene, first, 3),
+  ];
   for (const each of [one, two, three]) await addSynced(each, 1, 2);
   add(two, 1, 600);
   // The entry is written, but not synced.
@@ -157,7 +165,8 @@ test("a failed log is not opened again without its entries in the journal", asyn
   const journal = await scene.openJournal({ fileBytes: 1e6 });
   let one = await openLog(scene, journal, 1);
   await addSynced(one, 1, 3);
-  scene.files.fault = (operation, path) => (operation === "sync" && path.startsWith("/data/log1/") ? { code: "EIO" } : undefined);
+  scene.files.fault = (operation, path) =>
+    operation === "sync" && path.startsWith("/data/log1/") ? { code: "EIO" } : undefined;
   add(one, 1, 2_000);
   await one.settled();
   assert.equal(one.failures.length, 1);
@@ -177,7 +186,8 @@ test("the entries of a failed journal group do not return in a log that was open
   await addSynced(one, 1, 1, 2_000);
   // The first sync is that of the file's header.
   let syncs = 0;
-  scene.files.fault = (operation, path) => (operation === "sync" && path.endsWith(".journal") && ++syncs > 1 ? { code: "EIO" } : undefined);
+  scene.files.fault = (operation, path) =>
+    operation === "sync" && path.endsWith(".journal") && ++syncs > 1 ? { code: "EIO" } : undefined;
   await addSynced(one, 1);
   assert.equal(one.failures.length, 1);
   await one.log.close();
@@ -273,7 +283,11 @@ test("a log drops the segments that it is asked to, even if their entries are on
 for (const flush of ["batch", "interval"] as const) {
   test(`with flush: ${flush}, a drop does not end at an earlier segment if a truncation makes its last segment the newest`, async () => {
     const scene = sceneOf(1);
-    const one = await openLog(scene, await scene.openJournal(), 1, { flush, flushIntervalMs: 60_000, segmentBytes: 500 });
+    const one = await openLog(scene, await scene.openJournal(), 1, {
+      flush,
+      flushIntervalMs: 60_000,
+      segmentBytes: 500,
+    });
     await addSynced(one, 1, 6, 100);
     assert.deepEqual(
       one.log.segments().map(({ last }) => last.index),

@@ -23,7 +23,9 @@ async function appendAndSettle(logs: readonly TestLog[], bodyBytes?: number): Pr
 }
 
 /** Opens a process whose journal has its first file. */
-async function open(disk: JournalDisk): Promise<Required<{ [Key in keyof JournalProcess]: NonNullable<JournalProcess[Key]> }>> {
+async function open(
+  disk: JournalDisk,
+): Promise<Required<{ [Key in keyof JournalProcess]: NonNullable<JournalProcess[Key]> }>> {
   const { journal, logs, close } = await disk.open();
   return { journal: journal ?? assert.fail("a journal"), logs, close };
 }
@@ -36,7 +38,8 @@ test("appends of many logs in one turn share a sync, and those that arrive durin
   const { syncs } = journal;
   const [early, late] = [logs.slice(0, 15), logs.slice(15)];
   disk.files.fault = (operation, path) => {
-    if (operation === "write" && isJournal(path) && journal.group === firstGroup + 1) for (const each of late.splice(0)) appendTo(each);
+    if (operation === "write" && isJournal(path) && journal.group === firstGroup + 1)
+      for (const each of late.splice(0)) appendTo(each);
     return undefined;
   };
   const firstGroup = journal.group;
@@ -86,7 +89,8 @@ for (const operation of ["write", "sync"] as const) {
       if (isPowerCut) disk.cutPower();
       else disk.kill();
       const again = await open(disk);
-      for (const [i, least] of [1, 1, 3, 1].entries()) assert.ok((again.logs[i]?.log.lastIndex ?? 0) >= least, `log ${i + 1}`);
+      for (const [i, least] of [1, 1, 3, 1].entries())
+        assert.ok((again.logs[i]?.log.lastIndex ?? 0) >= least, `log ${i + 1}`);
       assert.deepEqual([again.logs[2]?.log.doubt, again.logs[3]?.log.doubt], [undefined, undefined]);
       assert.ok(again.logs.every(({ log }) => log.doubt?.kind !== "damaged"));
     });
@@ -151,7 +155,8 @@ for (const [which, fileNumber] of [
   test(`when the ${which} file cannot be created, no log fails, and all continue with syncs of their own`, async () => {
     const disk = new JournalDisk({ limits: { fileBytes: 400 } });
     const { journal, logs } = await open(disk);
-    disk.files.fault = (operation, path) => (operation === "open" && path.endsWith(`${fileNumber}.journal`) ? { code: "ENOSPC" } : undefined);
+    disk.files.fault = (operation, path) =>
+      operation === "open" && path.endsWith(`${fileNumber}.journal`) ? { code: "ENOSPC" } : undefined;
     for (let round = 0; round < 6; round++) await appendAndSettle(logs);
     assert.deepEqual([journal.isOpen, logs.flatMap(({ failures }) => failures)], [false, []]);
     assert.ok(logs.every(({ log }) => log.syncs > 0));
@@ -213,7 +218,8 @@ test("logs that fail while they write their unwritten entries, or are closed, do
   assert.ok("advance" in clock && typeof clock.advance === "function");
   const { logs } = await open(disk);
   await appendAndSettle(logs);
-  disk.files.fault = (operation, path) => (operation === "open" && /log[1-8]\/.*\.log$/.test(path) ? { code: "EIO" } : undefined);
+  disk.files.fault = (operation, path) =>
+    operation === "open" && /log[1-8]\/.*\.log$/.test(path) ? { code: "EIO" } : undefined;
   await logs[8]?.log.close();
   for (let second = 0; second < 22; second++) clock.advance(1_000);
   await turnsUntil(() => logs.slice(9).every(({ log }) => log.syncs === 1));
@@ -236,7 +242,8 @@ test("a file that is not listed is removed, and its number is not used again", a
 test("the next file exists after a power cut, and is empty", async () => {
   const disk = new JournalDisk({ limits: { fileBytes: 2_000 } });
   const { logs } = await open(disk);
-  const listed = async (): Promise<number> => JSON.parse((await disk.store.get("journal"))?.toString() ?? "").files.length;
+  const listed = async (): Promise<number> =>
+    JSON.parse((await disk.store.get("journal"))?.toString() ?? "").files.length;
   await appendAndSettle(logs, 500);
   assert.equal(await listed(), 1);
   while ((await listed()) < 2) await new Promise((resolve) => setImmediate(resolve));

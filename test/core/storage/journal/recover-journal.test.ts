@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import { RetryingFiles } from "../../../../src/core/storage/disk/retrying-files.js";
-import { encodeFileHeader, JOURNAL_HEADER_BYTES, readGroup } from "../../../../src/core/storage/journal/journal-codec.js";
+import {
+  encodeFileHeader,
+  JOURNAL_HEADER_BYTES,
+  readGroup,
+} from "../../../../src/core/storage/journal/journal-codec.js";
 import { type RecoveredJournal, recoverJournal } from "../../../../src/core/storage/journal/recover-journal.js";
 import type { JournalTail } from "../../../../src/core/storage/journal/replay.js";
 import { FaultyFiles } from "../../../support/faulty-files.js";
@@ -16,7 +20,11 @@ const { frames } = makerOf("mixed");
 /** The broker's logs in these tests. */
 const LOGS = [1, 2, 3];
 
-const recover = (files: FaultyFiles, listed: readonly number[], { group = 0, logs = LOGS } = {}): Promise<RecoveredJournal> =>
+const recover = (
+  files: FaultyFiles,
+  listed: readonly number[],
+  { group = 0, logs = LOGS } = {},
+): Promise<RecoveredJournal> =>
   recoverJournal({
     files: new RetryingFiles(files, createImmediateClock()),
     folder: JOURNAL_FOLDER,
@@ -119,12 +127,20 @@ test("a missing file that is listed is damage to all logs, and the entries of th
       tailOf(recovered, 1).parts.map((part) => part.group),
       missing === 1 ? [12] : [11],
     );
-    assert.deepEqual([...(recovered.logsOf.get(missing) ?? [])], ["1-1", "2-2", "3-3"], "the file stays listed until each log has saved the doubt");
+    assert.deepEqual(
+      [...(recovered.logsOf.get(missing) ?? [])],
+      ["1-1", "2-2", "3-3"],
+      "the file stays listed until each log has saved the doubt",
+    );
   }
 });
 
 test("a file with a damaged header, or with that of another file, is damage to all logs", async () => {
-  for (const header of [spoiled(encodeFileHeader({ number: 1, follows: 0 }), 9), encodeFileHeader({ number: 2, follows: 0 }), Buffer.alloc(0)]) {
+  for (const header of [
+    spoiled(encodeFileHeader({ number: 1, follows: 0 }), 9),
+    encodeFileHeader({ number: 2, follows: 0 }),
+    Buffer.alloc(0),
+  ]) {
     const disk = await diskWith([first]);
     disk.damage(journalPath(1), (bytes) => Buffer.concat([header, bytes.subarray(JOURNAL_HEADER_BYTES)]));
     assert.deepEqual(
@@ -162,7 +178,13 @@ test("a torn last group with a whole table concerns only the logs in the table, 
 });
 
 test("a torn last group with a damaged table concerns all logs", async () => {
-  for (const torn of [third.subarray(0, 1), third.subarray(0, tableEnd(third) - 1), spoiled(third, 0), spoiled(third, 33), Buffer.alloc(200)]) {
+  for (const torn of [
+    third.subarray(0, 1),
+    third.subarray(0, tableEnd(third) - 1),
+    spoiled(third, 0),
+    spoiled(third, 33),
+    Buffer.alloc(200),
+  ]) {
     const recovered = await recover(await diskWith([first, second, torn]), [1]);
     assert.deepEqual(
       lossesIn(recovered),
@@ -174,7 +196,11 @@ test("a torn last group with a damaged table concerns all logs", async () => {
 });
 
 test("the torn group may be the first one of a file, with or without files before it", async () => {
-  assert.deepEqual(lossesIn(await recover(await diskWith([first, second], [third.subarray(0, -1)]), [1, 2])), [tornIn(13, 5), tornIn(13, 3), undefined]);
+  assert.deepEqual(lossesIn(await recover(await diskWith([first, second], [third.subarray(0, -1)]), [1, 2])), [
+    tornIn(13, 5),
+    tornIn(13, 3),
+    undefined,
+  ]);
   const recovered = await recover(await diskWith([third.subarray(0, 20)]), [1], { group: 12 });
   assert.deepEqual(lossesIn(recovered)[2], tornIn(13));
 });
@@ -182,11 +208,19 @@ test("the torn group may be the first one of a file, with or without files befor
 test("an empty next file does not prove that the last group of the current file was synced", async () => {
   const disk = await diskWith([first, second.subarray(0, -1)], []);
   assert.deepEqual(lossesIn(await recover(disk, [1, 2])), [tornIn(12, 3), undefined, undefined]);
-  assert.deepEqual(lossesIn(await recover(await diskWith([first, second], []), [1, 2])), [undefined, undefined, undefined]);
+  assert.deepEqual(lossesIn(await recover(await diskWith([first, second], []), [1, 2])), [
+    undefined,
+    undefined,
+    undefined,
+  ]);
 });
 
 test("bad bytes before a later group are damage to all logs, and the number of the later group is not used again", async () => {
-  for (const bad of [spoiled(second, second.length - 1), spoiled(second, 3), Buffer.concat([second.subarray(0, 9), Buffer.alloc(second.length - 9)])]) {
+  for (const bad of [
+    spoiled(second, second.length - 1),
+    spoiled(second, 3),
+    Buffer.concat([second.subarray(0, 9), Buffer.alloc(second.length - 9)]),
+  ]) {
     const recovered = await recover(await diskWith([first, bad, third]), [1]);
     assert.deepEqual(
       lossesIn(recovered),
@@ -274,7 +308,11 @@ test("a file of a newer release is refused, and nothing is changed", async () =>
 });
 
 test("logs that this broker no longer has keep no file and have no entries", async () => {
-  const recovered = await recover(await diskWith([first, second], [groupBytes(13, [partOf(9, frames(1, 1))])]), [1, 2], { logs: [2] });
+  const recovered = await recover(
+    await diskWith([first, second], [groupBytes(13, [partOf(9, frames(1, 1))])]),
+    [1, 2],
+    { logs: [2] },
+  );
   assert.deepEqual([...(recovered.logsOf.get(1) ?? [])], ["2-2"]);
   assert.equal(recovered.logsOf.get(2), undefined);
   assert.deepEqual(tailOf(recovered, 1), { parts: [], lost: undefined });
@@ -282,7 +320,10 @@ test("logs that this broker no longer has keep no file and have no entries", asy
 
 test("bytes in a record that look like a group cannot raise the group number beyond that of a real journal", async () => {
   const forged = groupBytes(Number.MAX_SAFE_INTEGER, [partOf(1, frames(1, 1))]);
-  const disk = await diskWith([first, spoiled(groupBytes(12, [partOf(1, [{ ...(frames(3, 3)[0] ?? assert.fail()), body: forged }])]), 3)]);
+  const disk = await diskWith([
+    first,
+    spoiled(groupBytes(12, [partOf(1, [{ ...(frames(3, 3)[0] ?? assert.fail()), body: forged }])]), 3),
+  ]);
   const recovered = await recover(disk, [1]);
   assert.ok(Number.isSafeInteger(recovered.group + 1_000_000_000), `group ${recovered.group}`);
 });

@@ -13,7 +13,8 @@ import { contractSettings } from "../log-contract.js";
 function logWith(held: readonly Frame[], start = 0): LogState {
   const logStart = { index: logIndex(start), term: term(start === 0 ? 0 : 1) };
   const log = new LogState({ logStart, startOffset: offset(start), segments: [], termRuns: [] });
-  for (const entry of held) log.append(entry, frameBytes(entry), contractSettings, { earliestMs: 0, latestMs: 0, isCertain: false });
+  for (const entry of held)
+    log.append(entry, frameBytes(entry), contractSettings, { earliestMs: 0, latestMs: 0, isCertain: false });
   return log;
 }
 
@@ -30,7 +31,11 @@ const torn = (group: number, through?: number): JournalTail["lost"] => [
 
 const damagedFrom = (from: number): Doubt => ({ kind: "damaged", from: logIndex(from) });
 
-function replayed(log: LogState, parts: readonly Part[], { lost, voidThrough = 0 }: { lost?: JournalTail["lost"]; voidThrough?: number } = {}): Replay {
+function replayed(
+  log: LogState,
+  parts: readonly Part[],
+  { lost, voidThrough = 0 }: { lost?: JournalTail["lost"]; voidThrough?: number } = {},
+): Replay {
   return replayOf(log, tailOf(parts, lost), voidThrough);
 }
 
@@ -76,7 +81,8 @@ test("an entry with a lower term than the one before it is damage", () => {
 
 test("an entry that does not begin at the end offset of the one before it is damage", () => {
   const log = logWith(frames(1, 3));
-  for (const baseOffset of [2, 4]) assert.deepEqual(replayed(log, [[1, frames(4, 4, { baseOffset })]]), { frames: [], doubt: damagedFrom(4) });
+  for (const baseOffset of [2, 4])
+    assert.deepEqual(replayed(log, [[1, frames(4, 4, { baseOffset })]]), { frames: [], doubt: damagedFrom(4) });
   const parts: Part[] = [[1, [...frames(4, 4), ...frames(5, 5, { baseOffset: 5 })]]];
   assert.deepEqual(replayed(log, parts), { frames: frames(4, 4), doubt: damagedFrom(5) });
 });
@@ -85,7 +91,10 @@ test("an entry with another term than in the segments is damage, because the log
   const log = logWith([...frames(1, 2), ...frames(3, 4, { term: 2 })]);
   assert.deepEqual(replayed(log, [[1, frames(3, 5)]]), { frames: [], doubt: damagedFrom(3) });
   assert.deepEqual(replayed(log, [[1, frames(2, 2, { term: 2 })]]), { frames: [], doubt: damagedFrom(2) });
-  assert.deepEqual(replayed(log, [[1, frames(3, 5, { term: 2 })]]), { frames: frames(5, 5, { term: 2 }), doubt: undefined });
+  assert.deepEqual(replayed(log, [[1, frames(3, 5, { term: 2 })]]), {
+    frames: frames(5, 5, { term: 2 }),
+    doubt: undefined,
+  });
 });
 
 test("entries in void groups are neither taken over nor missed", () => {
@@ -102,15 +111,28 @@ test("entries in void groups are neither taken over nor missed", () => {
 
 test("a lost group with a whole table leaves a doubt only if the log ends before the group does", () => {
   const log = logWith(frames(1, 3));
-  assert.deepEqual(replayed(log, [[1, frames(4, 5)]], { lost: torn(2, 6) }), { frames: frames(4, 5), doubt: { kind: "torn", from: 6 } });
-  assert.deepEqual(replayed(log, [[1, frames(4, 6)]], { lost: torn(2, 6) }), { frames: frames(4, 6), doubt: undefined });
-  assert.deepEqual(replayed(log, [], { lost: torn(2, 3) }), { frames: [], doubt: undefined }, "the entry is in the segments");
+  assert.deepEqual(replayed(log, [[1, frames(4, 5)]], { lost: torn(2, 6) }), {
+    frames: frames(4, 5),
+    doubt: { kind: "torn", from: 6 },
+  });
+  assert.deepEqual(replayed(log, [[1, frames(4, 6)]], { lost: torn(2, 6) }), {
+    frames: frames(4, 6),
+    doubt: undefined,
+  });
+  assert.deepEqual(
+    replayed(log, [], { lost: torn(2, 3) }),
+    { frames: [], doubt: undefined },
+    "the entry is in the segments",
+  );
 });
 
 test("a lost group with a damaged table leaves a doubt from the end of the log on", () => {
   const log = logWith(frames(1, 3));
   assert.deepEqual(replayed(log, [[1, frames(4, 5)]], { lost: torn(2) }).doubt, { kind: "torn", from: 6 });
-  assert.deepEqual(replayed(log, [], { lost: [{ kind: "damaged", group: Number.POSITIVE_INFINITY, through: undefined }] }).doubt, damagedFrom(4));
+  assert.deepEqual(
+    replayed(log, [], { lost: [{ kind: "damaged", group: Number.POSITIVE_INFINITY, through: undefined }] }).doubt,
+    damagedFrom(4),
+  );
 });
 
 test("a lost group that is void leaves no doubt, unless its number is unknown", () => {

@@ -13,8 +13,12 @@ const LIMITS: JournalLimits = { partBytesMax: 1_500, fileBytes: 3_000, bytesMax:
 export const sceneOf = (logs: number): JournalDisk =>
   new JournalDisk({ logs: Array.from({ length: logs }, (_, i) => i + 1), limits: LIMITS, clock: systemClock });
 
-export const openLog = (scene: JournalDisk, journal: Journal, log: number, settings?: Partial<LogSettings>): Promise<TestLog> =>
-  scene.openLog(recordOf(log), journal, settings && { settings });
+export const openLog = (
+  scene: JournalDisk,
+  journal: Journal,
+  log: number,
+  settings?: Partial<LogSettings>,
+): Promise<TestLog> => scene.openLog(recordOf(log), journal, settings && { settings });
 
 /** Appends the next entry of a log. */
 export function add({ log }: TestLog, term: number, size = 10): void {
@@ -35,4 +39,6 @@ export const turns = async (count: number): Promise<void> => {
 };
 
 export const termsOf = ({ log }: TestLog): (number | undefined)[] =>
-  Array.from({ length: log.lastIndex - log.logStart.index }, (_, i) => log.termAt((log.logStart.index + 1 + i) as never));
+  Array.from({ length: log.lastIndex - log.logStart.index }, (_, i) =>
+    log.termAt((log.logStart.index + 1 + i) as never),
+  );

@@ -71,7 +71,8 @@ test("a change to deferred syncs during a write loses no reported entry without 
   log.append(frames(1, 1));
   await settled();
   files.fault = (operation) => {
-    if (operation === "write") log.configure({ segmentBytes: 4_000, segmentAgeMs: 0, flush: "interval", flushIntervalMs: 60_000 });
+    if (operation === "write")
+      log.configure({ segmentBytes: 4_000, segmentAgeMs: 0, flush: "interval", flushIntervalMs: 60_000 });
     return undefined;
   };
   log.append(frames(2, 2));

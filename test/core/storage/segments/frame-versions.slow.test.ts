@@ -15,7 +15,10 @@ const { frame, frames } = makerOf("mixed");
 const SEGMENT = `/data/log/${segmentName(logIndex(1))}`;
 
 /** Entries 4, 5 and 6 are one of each kind; entries 1 to 3 too, without bodies. */
-const written: readonly Frame[] = [...[1, 2, 3].map((index) => frame({ index, baseOffset: 0, records: 0, body: "" })), ...frames(4, 6, { baseOffset: 0 })];
+const written: readonly Frame[] = [
+  ...[1, 2, 3].map((index) => frame({ index, baseOffset: 0, records: 0, body: "" })),
+  ...frames(4, 6, { baseOffset: 0 }),
+];
 
 /** The disk of a log with the first `count` entries, one write group each. */
 async function diskWith(count: number, { isClosed }: { isClosed: boolean }): Promise<FaultyFiles> {
@@ -35,7 +38,8 @@ const flip = (position: number) => (bytes: Buffer) => {
   bytes.writeUInt8(bytes.readUInt8(position) ^ (1 << (position % 8)), position);
   return bytes;
 };
-const endOf = (count: number): number => written.slice(0, count).reduce((sum, each) => sum + frameBytes(each), SEGMENT_HEADER_BYTES);
+const endOf = (count: number): number =>
+  written.slice(0, count).reduce((sum, each) => sum + frameBytes(each), SEGMENT_HEADER_BYTES);
 
 test("a flipped bit or a cut anywhere in the last frame is a torn end, whatever the frame's version and the versions before it", async () => {
   // The checkpoint that names the segment covers the first entry.

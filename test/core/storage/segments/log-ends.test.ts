@@ -1,4 +1,7 @@
-/** A log that was cut off exactly between two entries, after its last checkpoint, looks whole. Only the note of its end shows the cut. */
+/**
+ * A log that was cut off exactly between two entries, after its last checkpoint, looks whole. Only the note of its end
+ * shows the cut.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, offset, term } from "../../../../src/base/ids.js";
@@ -30,7 +33,9 @@ async function killed(): Promise<JournalDisk> {
 test("a log that was cut off between any two entries is damaged from there on", async () => {
   for (let kept = 0; kept < LAST; kept++) {
     const disk = await killed();
-    disk.files.damage(FILE, (bytes) => bytes.subarray(0, SEGMENT_HEADER_BYTES + kept * (headerBytesOf(1) + BODY_BYTES)));
+    disk.files.damage(FILE, (bytes) =>
+      bytes.subarray(0, SEGMENT_HEADER_BYTES + kept * (headerBytesOf(1) + BODY_BYTES)),
+    );
     const { logs } = await disk.open();
     assert.deepEqual([logs[0]?.log.lastIndex, logs[0]?.log.doubt], [kept, { kind: "damaged", from: kept + 1 }]);
     assert.equal(logs[1]?.log.doubt, undefined);
@@ -93,7 +98,10 @@ test("each log has a note that outlives the process, and a new log uses the slot
   assert.equal(await files.size("/data/ends"), size);
   files.damage("/data/ends", (bytes) => bytes.fill(1, 60, 70).subarray(0, -1));
   const damaged = await LogEnds.open(files, new FakeClock(), "/data/ends");
-  assert.deepEqual([one, two, three].map((record) => damaged.noteOf(record).last).filter((end) => end !== undefined).length, 1);
+  assert.deepEqual(
+    [one, two, three].map((record) => damaged.noteOf(record).last).filter((end) => end !== undefined).length,
+    1,
+  );
 });
 
 test("a write of some notes keeps those of the logs between them", async () => {
@@ -106,5 +114,6 @@ test("a write of some notes keeps those of the logs between them", async () => {
     await ends.close();
   }
   const ends = await LogEnds.open(files, new FakeClock(), "/data/ends");
-  for (const log of logs) assert.deepEqual(ends.noteOf(recordOf(log)).last, { index: log, group: log % 7 === 0 ? 7 : 1 });
+  for (const log of logs)
+    assert.deepEqual(ends.noteOf(recordOf(log)).last, { index: log, group: log % 7 === 0 ? 7 : 1 });
 });

@@ -105,7 +105,10 @@ test("a short write is continued", async () => {
   const files = new FaultyFiles();
   const { log, settled, failures } = await openTestLog({ files });
   let shortWrites = 0;
-  files.fault = (operation, path) => (operation === "write" && path.endsWith(".log") && shortWrites++ < 3 ? { code: "ENOSPC", writtenBytes: 77 } : undefined);
+  files.fault = (operation, path) =>
+    operation === "write" && path.endsWith(".log") && shortWrites++ < 3
+      ? { code: "ENOSPC", writtenBytes: 77 }
+      : undefined;
   log.append(frames(1, 5));
   await settled();
   assert.deepEqual([failures, shortWrites], [[], 4]);
@@ -151,12 +154,15 @@ test("opening a log repeats failed reads, and reports a lasting error as damage"
     await settled();
     const next = files.restart();
     let errors = 3;
-    next.fault = (operation, at) => (operation === "read" && at.endsWith(path) && errors-- > 0 ? { code: "EIO" } : undefined);
+    next.fault = (operation, at) =>
+      operation === "read" && at.endsWith(path) && errors-- > 0 ? { code: "EIO" } : undefined;
     const again = await openTestLog({ files: next, isNew: false, clock: createImmediateClock() });
     assert.deepEqual([errors < 0, again.log.lastIndex, again.log.doubt], [true, 5, undefined]);
     const last = files.restart();
     last.fault = (operation, at) => (operation === "read" && at.endsWith(path) ? { code: "EIO" } : undefined);
-    await assert.rejects(openTestLog({ files: last, isNew: false, clock: createImmediateClock() }), { reason: "LOG_CORRUPT" });
+    await assert.rejects(openTestLog({ files: last, isNew: false, clock: createImmediateClock() }), {
+      reason: "LOG_CORRUPT",
+    });
   }
 });
 
@@ -212,7 +218,10 @@ test("after a failed sync whose mark is damaged, the next process also writes th
       return operation === "sync" ? { code: "EIO" } : undefined;
     };
     await turns(20);
-    assert.ok(failures.length === 1 && (last === 6 || log.segments().length > segments), "the entries are in a segment that counts, or also in a new one");
+    assert.ok(
+      failures.length === 1 && (last === 6 || log.segments().length > segments),
+      "the entries are in a segment that counts, or also in a new one",
+    );
     const next = files.restart();
     assert.ok(next.paths().some((path) => path.endsWith(FAILED_NAME)));
     const again = await openTestLog({ files: next, settings, isNew: false });
@@ -220,7 +229,11 @@ test("after a failed sync whose mark is damaged, the next process also writes th
     assert.ok(lastIndex >= 5);
     assert.deepEqual(again.log.doubt, { kind: "torn", from: 6 });
     for (let chance = 0; chance < 10; chance++) {
-      const { log: afterPowerCut } = await openTestLog({ files: next.crash((bound) => chance % bound), settings, isNew: false });
+      const { log: afterPowerCut } = await openTestLog({
+        files: next.crash((bound) => chance % bound),
+        settings,
+        isNew: false,
+      });
       assert.equal(afterPowerCut.lastIndex, lastIndex);
       assert.deepEqual(await afterPowerCut.read(logIndex(1), lastIndex, 10_000), frames(1, lastIndex));
     }
@@ -258,7 +271,10 @@ test("a reset survives a crash, and a crash during it leaves the log from before
     const { log: again } = await openTestLog({ files: files.crash((bound) => diesAfter % bound), isNew: false });
     assert.equal(again.doubt, undefined);
     const isAfter = again.logStart.index === 9;
-    assert.deepEqual([again.logStart, again.lastIndex, again.startOffset], isAfter ? [{ index: 9, term: 2 }, 9, 6] : [{ index: 0, term: 0 }, 12, 0]);
+    assert.deepEqual(
+      [again.logStart, again.lastIndex, again.startOffset],
+      isAfter ? [{ index: 9, term: 2 }, 9, 6] : [{ index: 0, term: 0 }, 12, 0],
+    );
     assert.ok(isAfter || !isDone);
   }
 });
@@ -282,6 +298,9 @@ test("dropped segments do not return after a power cut at any time", async () =>
     const { log: again } = await openTestLog({ files: files.crash((bound) => diesAfter % bound), isNew: false });
     assert.deepEqual([again.doubt, again.lastIndex], [undefined, 12]);
     assert.ok(again.logStart.index === end || (again.logStart.index === 0 && !isDone));
-    assert.equal((await again.read(logIndex(again.logStart.index + 1), logIndex(12), 1e6)).length, 12 - again.logStart.index);
+    assert.equal(
+      (await again.read(logIndex(again.logStart.index + 1), logIndex(12), 1e6)).length,
+      12 - again.logStart.index,
+    );
   }
 });

@@ -19,14 +19,22 @@ for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
       if (operation === "read") calls += 1;
       return undefined;
     };
-    for (let next = 1; next <= log.lastIndex; reads++) next += (await log.read(logIndex(next), log.lastIndex, MIB)).length;
-    assert.ok(files.bytesRead < (bodyBytes < 512 * KIB ? 1.03 : 1.1) * log.bytes, `${files.bytesRead} bytes were read for ${log.bytes}`);
+    for (let next = 1; next <= log.lastIndex; reads++)
+      next += (await log.read(logIndex(next), log.lastIndex, MIB)).length;
+    assert.ok(
+      files.bytesRead < (bodyBytes < 512 * KIB ? 1.03 : 1.1) * log.bytes,
+      `${files.bytesRead} bytes were read for ${log.bytes}`,
+    );
     assert.equal(calls, reads);
   });
 }
 
 test("a read does not continue at the place of a truncated entry", async (context) => {
-  const { log, settled } = await openTestLog({ files: new FaultyFiles(), cacheBytes: 0, settings: { segmentBytes: MIB } });
+  const { log, settled } = await openTestLog({
+    files: new FaultyFiles(),
+    cacheBytes: 0,
+    settings: { segmentBytes: MIB },
+  });
   context.after(() => log.close());
   log.append(frames(1, 10, { bodyBytes: 100 }));
   await settled();
@@ -136,7 +144,12 @@ test("a log that fails while it removes segments leaves none of them open", asyn
     const open = watchSegments(files);
     await log.read(logIndex(1), logIndex(12), MIB);
     if (removal === "truncate") log.truncate(logIndex(2));
-    else await assert.rejects(removal === "drop" ? log.dropThrough(logIndex(8)) : log.reset({ index: logIndex(20), term: term(2) }, offset(20)));
+    else
+      await assert.rejects(
+        removal === "drop"
+          ? log.dropThrough(logIndex(8))
+          : log.reset({ index: logIndex(20), term: term(2) }, offset(20)),
+      );
     await log.close();
     await new Promise(setImmediate);
     assert.deepEqual([failures.length, open], [1, []], removal);

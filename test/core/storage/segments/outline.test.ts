@@ -31,14 +31,17 @@ async function openWritten(segmentBytes: number): Promise<{ log: Log; files: Fau
 }
 
 const outlined = (frames: readonly Frame[]): Frame[] =>
-  frames.map((each) => (each.kind === EntryKind.records ? { ...each, body: Buffer.alloc(0), omittedBytes: each.body.length } : each));
+  frames.map((each) =>
+    each.kind === EntryKind.records ? { ...each, body: Buffer.alloc(0), omittedBytes: each.body.length } : each,
+  );
 
 test("an outline has all headers, and all bodies except those of record batches, wherever it begins", async () => {
   for (const segmentBytes of [1e9, 200_000]) {
     const { log } = await openWritten(segmentBytes);
     for (const from of [1, 2, 3, 17, 40, COUNT]) {
       const read: Frame[] = [];
-      while (read.length < COUNT - from + 1) read.push(...(await log.read(logIndex(from + read.length), log.lastIndex, 10_000, "outline")));
+      while (read.length < COUNT - from + 1)
+        read.push(...(await log.read(logIndex(from + read.length), log.lastIndex, 10_000, "outline")));
       assert.deepEqual(read, outlined(written.slice(from - 1)));
     }
     assert.deepEqual(await log.read(logIndex(5), logIndex(9), 1e9, "outline"), outlined(written.slice(4, 9)));
@@ -72,7 +75,11 @@ test("a read uses the memory that it is given, and its frames are right even if 
 test("an outline does not read large bodies that it skips", async () => {
   const files = new FaultyFiles();
   const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 1e9 } });
-  log.append(Array.from({ length: 50 }, (_, at) => frame({ index: at + 1, baseOffset: at, body: Buffer.alloc(250_000, `${at};`) })));
+  log.append(
+    Array.from({ length: 50 }, (_, at) =>
+      frame({ index: at + 1, baseOffset: at, body: Buffer.alloc(250_000, `${at};`) }),
+    ),
+  );
   await settled();
   files.bytesRead = 0;
   assert.equal((await log.read(logIndex(1), log.lastIndex, 100_000, "outline")).length, 50);

@@ -1,4 +1,7 @@
-/** Recovery with a disk that loses any part of the unsynced bytes, in sectors of 512 bytes, and a process that dies at any call. */
+/**
+ * Recovery with a disk that loses any part of the unsynced bytes, in sectors of 512 bytes, and a process that dies at
+ * any call.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -33,12 +36,21 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       newTerm: fc.boolean(),
     }),
   },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant("truncate" as const), back: fc.integer({ min: 0, max: 12 }) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: fc.constant("truncate" as const), back: fc.integer({ min: 0, max: 12 }) }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("settle" as const) }) },
   { weight: 6, arbitrary: fc.record({ kind: fc.constant("turns" as const), count: fc.integer({ min: 1, max: 6 }) }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("drop" as const), back: fc.integer({ min: 0, max: 12 }) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("reset" as const), ahead: fc.integer({ min: 0, max: 5 }) }) },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constant("configure" as const), flush: fc.constantFrom("batch" as const, "interval" as const) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({
+      kind: fc.constant("configure" as const),
+      flush: fc.constantFrom("batch" as const, "interval" as const),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("other" as const), size: fc.integer({ min: 0, max: 700 }) }) },
 );
 
@@ -52,7 +64,9 @@ const life = fc.record({
 class Ledger {
   /** The expected entries, from entry 1 on. Removed ones may be undefined. */
   entries: (Frame | undefined)[] = [];
-  /** The states before truncations and resets that are not synced yet. A crash may bring back a prefix of any of them. */
+  /**
+   * The states before truncations and resets that are not synced yet. A crash may bring back a prefix of any of them.
+   */
   versions: (Frame | undefined)[][] = [];
   /** Entries through this index may be dropped, and are never truncated. */
   droppable = 0;
@@ -69,7 +83,12 @@ class Ledger {
     if (newTerm) this.term += 1;
     const made = sizes.map((size, i) => {
       const index = this.entries.length + 1 + i;
-      return frame({ index, term: this.term, baseOffset: index - 1, body: Buffer.alloc(size, `${this.term}/${index} `) });
+      return frame({
+        index,
+        term: this.term,
+        baseOffset: index - 1,
+        body: Buffer.alloc(size, `${this.term}/${index} `),
+      });
     });
     this.entries = [...this.entries, ...made];
     return made;
@@ -107,7 +126,10 @@ function assertIsPrefixOfSome(found: readonly Frame[], ledger: Ledger): void {
   assert.ok([ledger.entries, ...ledger.versions].some(isPrefixOf), "the log is a prefix of one of its former states");
 }
 
-/** Returns a disk with two logs of one broker. The files and limits of the journal are small, so that it is always being cleared. */
+/**
+ * Returns a disk with two logs of one broker. The files and limits of the journal are small, so that it is always being
+ * cleared.
+ */
 const diskOf = (hasJournal: boolean): JournalDisk =>
   new JournalDisk({
     limits: { partBytesMax: 1_500, fileBytes: 3_000, bytesMax: 6_000, ageMsMax: 5 },
@@ -151,10 +173,15 @@ async function live(disk: JournalDisk, ledger: Ledger, steps: readonly Step[]): 
   if (ledger.deferral === "cut" && log.doubt !== undefined) ledger.acked = 0;
   for (let i = start; i < ledger.acked; i++) {
     const expected = ledger.entries[i] ?? ledger.versions.at(-1)?.[i];
-    assert.deepEqual(found[i - start], expected, `entry ${i + 1} was synced and is gone or another, of ${ledger.acked}`);
+    assert.deepEqual(
+      found[i - start],
+      expected,
+      `entry ${i + 1} was synced and is gone or another, of ${ledger.acked}`,
+    );
   }
   assert.notEqual(log.doubt?.kind, "damaged", "a crash alone causes no damage");
-  if (ledger.doubt !== undefined) assert.ok(log.doubt !== undefined && log.doubt.from <= ledger.doubt.from, "a doubt is not forgotten");
+  if (ledger.doubt !== undefined)
+    assert.ok(log.doubt !== undefined && log.doubt.from <= ledger.doubt.from, "a doubt is not forgotten");
   ledger.doubt = log.doubt;
   ledger.entries = [...Array.from({ length: start }, () => undefined), ...found];
   ledger.versions = [];
@@ -169,7 +196,14 @@ async function live(disk: JournalDisk, ledger: Ledger, steps: readonly Step[]): 
     else if (each.kind === "settle") await settled();
     else if (each.kind === "turns") for (let turn = 0; turn < each.count; turn++) await new Promise(setImmediate);
     else if (each.kind === "other")
-      other.log.append([frame({ index: other.log.lastIndex + 1, term: 1, baseOffset: other.log.endOffset, body: Buffer.alloc(each.size) })]);
+      other.log.append([
+        frame({
+          index: other.log.lastIndex + 1,
+          term: 1,
+          baseOffset: other.log.endOffset,
+          body: Buffer.alloc(each.size),
+        }),
+      ]);
     else await change(log, ledger, each);
     if (files.calls > files.diesAfter) return;
     ledger.acked = log.syncedIndex;
@@ -207,19 +241,23 @@ async function liveUntilDeath(disk: JournalDisk, ledger: Ledger, steps: readonly
 for (const hasJournal of [false, true]) {
   test(`after a crash at any call, synced entries are read back, no others appear, and the doubt of a torn end lasts${hasJournal ? ", with a journal too" : ""}`, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(life, { minLength: 1, maxLength: 4, size: "max" }), fc.infiniteStream(fc.nat()), async (lives, chance) => {
-        const below = (bound: number): number => (chance.next().value as number) % bound;
-        const ledger = new Ledger();
-        const disk = diskOf(hasJournal);
-        for (const { steps, diesAfter, isPowerCut } of lives) {
-          disk.files.diesAfter = diesAfter;
-          await liveUntilDeath(disk, ledger, steps);
-          if (isPowerCut && ledger.deferral === "used") ledger.deferral = "cut";
-          if (isPowerCut) disk.cutPower(below);
-          else disk.kill();
-        }
-        await live(disk, ledger, []);
-      }),
+      fc.asyncProperty(
+        fc.array(life, { minLength: 1, maxLength: 4, size: "max" }),
+        fc.infiniteStream(fc.nat()),
+        async (lives, chance) => {
+          const below = (bound: number): number => (chance.next().value as number) % bound;
+          const ledger = new Ledger();
+          const disk = diskOf(hasJournal);
+          for (const { steps, diesAfter, isPowerCut } of lives) {
+            disk.files.diesAfter = diesAfter;
+            await liveUntilDeath(disk, ledger, steps);
+            if (isPowerCut && ledger.deferral === "used") ledger.deferral = "cut";
+            if (isPowerCut) disk.cutPower(below);
+            else disk.kill();
+          }
+          await live(disk, ledger, []);
+        },
+      ),
       { numRuns: 200, endOnFailure: true, includeErrorInReport: true },
     );
   });

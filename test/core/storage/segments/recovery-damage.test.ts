@@ -1,10 +1,17 @@
-/** Damage is not absence: whatever happens to the bytes of a stopped log, each synced entry is read back or known to be missing. */
+/**
+ * Damage is not absence: whatever happens to the bytes of a stopped log, each synced entry is read back or known to be
+ * missing.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { logIndex, offset, term } from "../../../../src/base/ids.js";
 import { frameBytes } from "../../../../src/base/records/frame-codec.js";
-import { CHECKPOINT_NAME, decodeCheckpoint, encodeCheckpoint } from "../../../../src/core/storage/segments/checkpoint.js";
+import {
+  CHECKPOINT_NAME,
+  decodeCheckpoint,
+  encodeCheckpoint,
+} from "../../../../src/core/storage/segments/checkpoint.js";
 import { SEGMENT_HEADER_BYTES, segmentName } from "../../../../src/core/storage/segments/segment.js";
 import { FaultyFiles } from "../../../support/faulty-files.js";
 import { type FrameVersions, frames } from "../../../support/frames.js";
@@ -20,7 +27,10 @@ interface WrittenLog {
 }
 
 /** The disk of a closed or killed log with `count` entries, one write group each. */
-async function written(count: number, { isClosed, segmentBytes = 100_000, versions = "version 1" }: WrittenLog): Promise<FaultyFiles> {
+async function written(
+  count: number,
+  { isClosed, segmentBytes = 100_000, versions = "version 1" }: WrittenLog,
+): Promise<FaultyFiles> {
   const files = new FaultyFiles();
   const { log, settled } = await openTestLog({ files, settings: { segmentBytes } });
   for (let index = 1; index <= count; index++) {
@@ -38,7 +48,10 @@ const flip = (position: number) => (bytes: Buffer) => {
 };
 /** The position of an entry in the first segment. */
 const frameAt = (index: number, versions: FrameVersions = "version 1"): number =>
-  frames(1, index - 1, { bodyBytes: 100, versions }).reduce((sum, frame) => sum + frameBytes(frame), SEGMENT_HEADER_BYTES);
+  frames(1, index - 1, { bodyBytes: 100, versions }).reduce(
+    (sum, frame) => sum + frameBytes(frame),
+    SEGMENT_HEADER_BYTES,
+  );
 
 for (const [name, versions, last] of [
   ["version 1", "version 1", 10],
@@ -63,7 +76,10 @@ for (const [name, versions, last] of [
       files.damage(path(1), change);
       const { log } = await reopen(files);
       assert.deepEqual([log.lastIndex, log.doubt], [last - 1, { kind: "torn", from: last }]);
-      assert.deepEqual(await log.read(logIndex(1), logIndex(99), 100_000), frames(1, last - 1, { bodyBytes: 100, versions }));
+      assert.deepEqual(
+        await log.read(logIndex(1), logIndex(99), 100_000),
+        frames(1, last - 1, { bodyBytes: 100, versions }),
+      );
     });
 
     test(`the same bytes before a later write group are damage: ${what}, in a frame of ${name}`, async () => {
@@ -221,7 +237,9 @@ test("a recovery whose new checkpoint vanishes before its rename fails, and the 
   const files = await written(10, { isClosed: false });
   files.damage(path(1), flip(frameAt(10) + 50));
   const rename = files.rename.bind(files);
-  context.mock.method(files, "rename", (from: string, to: string) => files.remove(from).then(() => rename(from, to)), { times: 1 });
+  context.mock.method(files, "rename", (from: string, to: string) => files.remove(from).then(() => rename(from, to)), {
+    times: 1,
+  });
   await assert.rejects(reopen(files), { code: "ENOENT" });
   const { log } = await reopen(files.restart());
   assert.deepEqual([log.lastIndex, log.doubt], [9, { kind: "torn", from: 10 }]);

@@ -28,7 +28,11 @@ const life: fc.Arbitrary<Life> = fc.record({
 });
 
 /** Appends entries group by group and truncates some. Returns the disk as the next process finds it. */
-async function live(files: FaultyFiles, { groups, cutBack, end }: Life, below: (bound: number) => number): Promise<{ files: FaultyFiles; last: number }> {
+async function live(
+  files: FaultyFiles,
+  { groups, cutBack, end }: Life,
+  below: (bound: number) => number,
+): Promise<{ files: FaultyFiles; last: number }> {
   const { log, settled } = await openTestLog({ files, settings, isNew: files.paths().length === 0 });
   const term = (log.termRuns.at(-1)?.term ?? 0) + 1;
   for (const count of groups) {
@@ -45,30 +49,34 @@ async function live(files: FaultyFiles, { groups, cutBack, end }: Life, below: (
 
 test("a log without one of its segments is in doubt from there on, however its process ended", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(life, { minLength: 1, maxLength: 3 }), fc.infiniteStream(fc.nat()), async (lives, chance) => {
-      const below = (bound: number): number => (chance.next().value as number) % bound;
-      let files = new FaultyFiles();
-      let last = 0;
-      for (const each of lives) ({ files, last } = await live(files, each, below));
-      for (const path of segmentsOf(files)) {
-        for (const how of ["gone", "empty", "without its header"] as const) {
-          const damaged = files.restart();
-          const first = Number(path.slice(-24, -4));
-          if (how === "gone") damaged.lose(path);
-          else {
-            // All processes share one disk, so the file is replaced by a cut copy.
-            const bytes = (await damaged.readAll(path)) ?? Buffer.alloc(0);
-            damaged.lose(path);
-            const file = await damaged.open(path, "create");
-            await new Promise((resolve) => file.write([bytes.subarray(0, how === "empty" ? 0 : 20)], 0, resolve));
+    fc.asyncProperty(
+      fc.array(life, { minLength: 1, maxLength: 3 }),
+      fc.infiniteStream(fc.nat()),
+      async (lives, chance) => {
+        const below = (bound: number): number => (chance.next().value as number) % bound;
+        let files = new FaultyFiles();
+        let last = 0;
+        for (const each of lives) ({ files, last } = await live(files, each, below));
+        for (const path of segmentsOf(files)) {
+          for (const how of ["gone", "empty", "without its header"] as const) {
+            const damaged = files.restart();
+            const first = Number(path.slice(-24, -4));
+            if (how === "gone") damaged.lose(path);
+            else {
+              // All processes share one disk, so the file is replaced by a cut copy.
+              const bytes = (await damaged.readAll(path)) ?? Buffer.alloc(0);
+              damaged.lose(path);
+              const file = await damaged.open(path, "create");
+              await new Promise((resolve) => file.write([bytes.subarray(0, how === "empty" ? 0 : 20)], 0, resolve));
+            }
+            const { log } = await reopen(damaged);
+            assert.deepEqual(log.doubt, { kind: "damaged", from: first }, `${path} of ${last} entries, ${how}`);
+            assert.equal(log.lastIndex, first - 1);
+            await log.close();
           }
-          const { log } = await reopen(damaged);
-          assert.deepEqual(log.doubt, { kind: "damaged", from: first }, `${path} of ${last} entries, ${how}`);
-          assert.equal(log.lastIndex, first - 1);
-          await log.close();
         }
-      }
-    }),
+      },
+    ),
     { numRuns: 60, includeErrorInReport: true },
   );
 });
@@ -137,7 +145,8 @@ test("after an opening that failed at any sync, a later one reports no entry tha
       while (files.calls <= diesAfter) await new Promise((resolve) => setImmediate(resolve));
       const second = files.restart();
       let syncs = 0;
-      second.fault = (operation) => ((operation === "sync" || operation === "sync-folder") && syncs++ === failing ? { code: "EIO" } : undefined);
+      second.fault = (operation) =>
+        (operation === "sync" || operation === "sync-folder") && syncs++ === failing ? { code: "EIO" } : undefined;
       const opened = await openTestLog({ files: second, settings, isNew: true }).catch(() => undefined);
       await opened?.log.close();
       const third = second.restart();
@@ -145,7 +154,11 @@ test("after an opening that failed at any sync, a later one reports no entry tha
       const { lastIndex, doubt } = log;
       for (let chance = 0; chance < 4; chance++) {
         const again = await openTestLog({ files: third.crash((bound) => chance % bound), settings, isNew: true });
-        assert.deepEqual([again.log.lastIndex, again.log.doubt], [lastIndex, doubt], `died after ${diesAfter} calls, sync ${failing} failed`);
+        assert.deepEqual(
+          [again.log.lastIndex, again.log.doubt],
+          [lastIndex, doubt],
+          `died after ${diesAfter} calls, sync ${failing} failed`,
+        );
         await again.log.close();
       }
     }

@@ -25,7 +25,10 @@ test("truncated entries are removed from the file before anything newer is on di
 
 test("a segment may be dropped before a truncation has shortened its file, and the log continues", async () => {
   for (const isBusy of [false, true]) {
-    const { log, settled, failures } = await openTestLog({ files: new FaultyFiles(), settings: { segmentBytes: 3_100 } });
+    const { log, settled, failures } = await openTestLog({
+      files: new FaultyFiles(),
+      settings: { segmentBytes: 3_100 },
+    });
     log.append(frames(1, 12, { term: 1, bodyBytes: 200 }));
     await settled();
     const boundary = log.segments()[0]?.last.index ?? 0;

@@ -26,7 +26,8 @@ test("the journal keeps the entries of a new segment until a checkpoint names th
   disk.kill();
 
   // The next process cannot open the log. Therefore the one after it does not trust the segment.
-  disk.files.fault = (operation, path) => (operation === "sync" && path.startsWith(logFolderOf(1)) ? { code: "EIO" } : undefined);
+  disk.files.fault = (operation, path) =>
+    operation === "sync" && path.startsWith(logFolderOf(1)) ? { code: "EIO" } : undefined;
   await assert.rejects(disk.open(), /EIO/);
   disk.kill();
   const opened = await disk.open();

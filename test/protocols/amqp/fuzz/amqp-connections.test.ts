@@ -29,7 +29,8 @@ test("an AMQP connection with damaged or misplaced frames ends without a fault o
   for (const seed of seeds) {
     const draw = drawFrom(seed);
     const scene = await ListenerScene.start();
-    scene.onEvent = () => (draw(2) === 0 ? undefined : new Promise((resolve) => scene.net.world.after(draw(20), "test", resolve)));
+    scene.onEvent = () =>
+      draw(2) === 0 ? undefined : new Promise((resolve) => scene.net.world.after(draw(20), "test", resolve));
     for (let round = 0; round < CONNECTIONS_PER_SEED; round++) {
       const pick = (frames: readonly Buffer[]): Buffer => frames[draw(frames.length)] as Buffer;
       const frames = [...OPENING, ...Array.from({ length: 12 }, () => pick(draw(8) === 0 ? any : usual))];
@@ -38,8 +39,17 @@ test("an AMQP connection with damaged or misplaced frames ends without a fault o
     }
     await scene.settle();
     const closed = scene.events.filter((event) => /^\d+ close$/.test(event)).length;
-    const left = { connections: scene.connections, faults: scene.closes("internal"), bytes: scene.sockets.budget.bytes, channels: scene.ports.length - closed };
-    assert.deepEqual(left, { connections: 0, faults: 0, bytes: 0, channels: 0 }, `QUIRE_FUZZ_SEED=${seed}: ${scene.warnings}`);
+    const left = {
+      connections: scene.connections,
+      faults: scene.closes("internal"),
+      bytes: scene.sockets.budget.bytes,
+      channels: scene.ports.length - closed,
+    };
+    assert.deepEqual(
+      left,
+      { connections: 0, faults: 0, bytes: 0, channels: 0 },
+      `QUIRE_FUZZ_SEED=${seed}: ${scene.warnings}`,
+    );
     assert.ok(scene.messages.length > 0);
   }
 });

@@ -12,7 +12,10 @@ import type { FieldTable } from "../../../../src/protocols/amqp/model/field-tabl
 import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
 import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.js";
 import { packMessage } from "../../../../src/protocols/amqp/service/temporary/queue/packed-message.js";
-import { FrameReader as RelayReader, writeFrame } from "../../../../src/protocols/amqp/service/temporary/relay/frames.js";
+import {
+  FrameReader as RelayReader,
+  writeFrame,
+} from "../../../../src/protocols/amqp/service/temporary/relay/frames.js";
 import type { Target } from "../../../fuzz/target.js";
 import { encoded, methodFrame, methodOf } from "../support/raw-client.js";
 
@@ -25,15 +28,27 @@ const FLAT: FieldTable = [
   ["V", { type: "V" }],
 ];
 const NESTED: FieldTable = [["A", { type: "A", value: [{ type: "F", value: FLAT }, { type: "V" }] }]];
-const PROPERTIES: readonly MessageProperties[] = [{}, { contentType: "text/plain", headers: NESTED, priority: 3, replyTo: "é", timestamp: 1n }];
+const PROPERTIES: readonly MessageProperties[] = [
+  {},
+  { contentType: "text/plain", headers: NESTED, priority: 3, replyTo: "é", timestamp: 1n },
+];
 
 /** A frame of each method. */
 export const amqpMethods = (channel: number): Buffer[] =>
-  (Object.keys(METHODS) as MethodKind[]).map((kind) => methodFrame(channel, kind, { queue: "jobs", arguments: FLAT, deliveryTag: 1 } as object));
+  (Object.keys(METHODS) as MethodKind[]).map((kind) =>
+    methodFrame(channel, kind, { queue: "jobs", arguments: FLAT, deliveryTag: 1 } as object),
+  );
 
 export const amqpPublishes = (channel: number): Buffer[] =>
   PROPERTIES.map((properties, at) =>
-    encoded((writer) => writer.content(channel, methodOf("basic.publish", { routingKey: "jobs" }), { properties, body: Buffer.alloc(10 + 5_000 * at) }), 4_096),
+    encoded(
+      (writer) =>
+        writer.content(channel, methodOf("basic.publish", { routingKey: "jobs" }), {
+          properties,
+          body: Buffer.alloc(10 + 5_000 * at),
+        }),
+      4_096,
+    ),
   );
 
 const refusing =
@@ -61,7 +76,9 @@ function readFrames(bytes: Buffer): unknown[] {
 
 function relayFrame(id: number, ofMessages: readonly MessageProperties[]): Buffer {
   const bytes = new ByteQueue();
-  const messages = ofMessages.map((properties) => packMessage({ exchange: "", routingKey: "jobs", properties, body: Buffer.from("body") }));
+  const messages = ofMessages.map((properties) =>
+    packMessage({ exchange: "", routingKey: "jobs", properties, body: Buffer.from("body") }),
+  );
   writeFrame(bytes, { id, content: { kind: "ping" }, messages });
   return bytes.take(bytes.length);
 }
@@ -82,17 +99,31 @@ function resealRelayFrame(bytes: Buffer): void {
 }
 
 export const amqpTargets: readonly Target[] = [
-  { name: "an AMQP table", valid: () => [FLAT, NESTED].map(encodeTable), parse: (bytes) => readTable(bytes), refusals: ["INVALID_FIELD"] },
+  {
+    name: "an AMQP table",
+    valid: () => [FLAT, NESTED].map(encodeTable),
+    parse: (bytes) => readTable(bytes),
+    refusals: ["INVALID_FIELD"],
+  },
   {
     name: "an AMQP method",
     valid: () => amqpMethods(1).map((frame) => frame.subarray(7, -1)),
     parse: refusing((bytes) => readMethod(bytes)),
     refusals: ["INVALID_FIELD"],
   },
-  { name: "AMQP frames", valid: () => [...amqpPublishes(1), Buffer.concat(amqpMethods(1))], parse: refusing(readFrames), refusals: ["INVALID_FIELD"] },
+  {
+    name: "AMQP frames",
+    valid: () => [...amqpPublishes(1), Buffer.concat(amqpMethods(1))],
+    parse: refusing(readFrames),
+    refusals: ["INVALID_FIELD"],
+  },
   {
     name: "frames of the relay for temporary queues",
-    valid: () => [relayFrame(0, []), relayFrame(1, PROPERTIES), Buffer.concat([relayFrame(2, [{}]), relayFrame(-2, [])])],
+    valid: () => [
+      relayFrame(0, []),
+      relayFrame(1, PROPERTIES),
+      Buffer.concat([relayFrame(2, [{}]), relayFrame(-2, [])]),
+    ],
     parse: readRelayFrames,
     reseal: resealRelayFrame,
     refusals: ["INVALID_FIELD"],

@@ -34,7 +34,9 @@ test("a connection that closes at once loses no publish", async () => {
 
 test("an administrator finds a connection by its name, and closes it with 320", async () => {
   const quire = await cluster().brokers.connect();
-  const connection = await connect(`amqp://${cluster().address(2)}`, { clientProperties: { connection_name: "billing" } });
+  const connection = await connect(`amqp://${cluster().address(2)}`, {
+    clientProperties: { connection_name: "billing" },
+  });
   const closed = once(connection, "close");
   const [listed] = (await quire.connections().list()).items.filter(({ clientId }) => clientId === "billing");
   assert.deepEqual([listed?.protocol, listed?.nodeId], ["amqp", 2]);

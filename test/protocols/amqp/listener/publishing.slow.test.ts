@@ -17,15 +17,23 @@ async function plainChannel(nodeId: number) {
 /** amqplib has no methods for transactions. */
 const TX = { select: 0x5a000a, commit: 0x5a0014, rollback: 0x5a001e };
 type RpcChannel = Channel & { rpc(method: number, fields: object, reply: number): Promise<unknown> };
-const tx = (channel: Channel, name: keyof typeof TX): Promise<unknown> => (channel as RpcChannel).rpc(TX[name], {}, TX[name] + 1);
+const tx = (channel: Channel, name: keyof typeof TX): Promise<unknown> =>
+  (channel as RpcChannel).rpc(TX[name], {}, TX[name] + 1);
 
-const declare = async (channel: Channel, options: Options.AssertQueue = {}): Promise<string> => (await channel.assertQueue(uniqueName("queue"), options)).queue;
+const declare = async (channel: Channel, options: Options.AssertQueue = {}): Promise<string> =>
+  (await channel.assertQueue(uniqueName("queue"), options)).queue;
 
-const take = async (channel: Channel, queue: string): Promise<GetMessage> => (await channel.get(queue)) || assert.fail(`${queue} is empty`);
+const take = async (channel: Channel, queue: string): Promise<GetMessage> =>
+  (await channel.get(queue)) || assert.fail(`${queue} is empty`);
 
 async function takeAll(channel: Channel, queue: string): Promise<string[]> {
   const bodies = [];
-  for (let got = await channel.get(queue, { noAck: true }); got !== false; got = await channel.get(queue, { noAck: true })) bodies.push(`${got.content}`);
+  for (
+    let got = await channel.get(queue, { noAck: true });
+    got !== false;
+    got = await channel.get(queue, { noAck: true })
+  )
+    bodies.push(`${got.content}`);
   return bodies;
 }
 
@@ -46,7 +54,9 @@ test("a request with two faults gets the reply code that RabbitMQ checks first",
   assert.equal((await client.next(1, "channel.close")).replyCode, 404);
   const owner = await plainChannel(2);
   const queue = await declare(owner, { exclusive: true });
-  await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", "", { "x-match": "some" }), { code: 406 });
+  await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", "", { "x-match": "some" }), {
+    code: 406,
+  });
   await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", ""), { code: 405 });
   await (await plainChannel(1)).unbindQueue(queue, "amq.direct", queue);
   await owner.bindQueue(queue, "amq.direct", queue);
@@ -57,7 +67,10 @@ test("an unroutable mandatory message is returned before its confirm, and anothe
   const channel = await cluster().channel();
   const events: string[] = [];
   channel.on("return", ({ fields, content }) => events.push(`${"replyCode" in fields && fields.replyCode} ${content}`));
-  for (const mandatory of [false, true]) channel.publish("amq.direct", "nowhere", body(`${mandatory}`), { mandatory }, () => events.push(`ack ${mandatory}`));
+  for (const mandatory of [false, true])
+    channel.publish("amq.direct", "nowhere", body(`${mandatory}`), { mandatory }, () =>
+      events.push(`ack ${mandatory}`),
+    );
   await channel.waitForConfirms();
   assert.ok(events.indexOf("312 true") < events.indexOf("ack true"));
   assert.deepEqual(events.toSorted(), ["312 true", "ack false", "ack true"]);
@@ -66,13 +79,18 @@ test("an unroutable mandatory message is returned before its confirm, and anothe
 test("one full queue makes a nack, and the other queue keeps its copy", async () => {
   const channel = await cluster().channel();
   const [full, other] = [await declare(channel, { maxLength: 1, overflow: "reject-publish" }), await declare(channel)];
-  const publish = (content: string) => new Promise((resolve) => channel.publish("", full, body(content), { CC: [other] }, (error) => resolve(error === null)));
+  const publish = (content: string) =>
+    new Promise((resolve) =>
+      channel.publish("", full, body(content), { CC: [other] }, (error) => resolve(error === null)),
+    );
   assert.deepEqual(await Promise.all([publish("a"), publish("b")]), [true, false]);
   assert.deepEqual([await takeAll(channel, full), await takeAll(channel, other)], [["a"], ["a", "b"]]);
 });
 
 test("invalid publishes close the channel with RabbitMQ's codes", async () => {
-  const { exchange: internal } = await (await cluster().channel()).assertExchange(uniqueName("exchange"), "fanout", { internal: true });
+  const { exchange: internal } = await (await cluster().channel()).assertExchange(uniqueName("exchange"), "fanout", {
+    internal: true,
+  });
   const cases: [exchange: string, options: Options.Publish, code: number][] = [
     ["missing", {}, 404],
     [internal, {}, 403],
@@ -104,11 +122,14 @@ test("a connection that closes without waiting for confirms loses no message, an
 
 test("a delayed message waits, and a later one passes it", async () => {
   const channel = await cluster().channel();
-  const { exchange } = await channel.assertExchange(uniqueName("exchange"), "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+  const { exchange } = await channel.assertExchange(uniqueName("exchange"), "x-delayed-message", {
+    arguments: { "x-delayed-type": "fanout" },
+  });
   for (const options of [{}, { exclusive: true }]) {
     const queue = await declare(channel, options);
     await channel.bindQueue(queue, exchange, "");
-    for (const delay of [3_600_000, 1]) channel.publish(exchange, "", body(`${delay}`), { headers: { "x-delay": delay } });
+    for (const delay of [3_600_000, 1])
+      channel.publish(exchange, "", body(`${delay}`), { headers: { "x-delay": delay } });
     await channel.waitForConfirms();
     const first = await new Promise<ConsumeMessage | null>((resolve) => channel.consume(queue, resolve));
     assert.deepEqual([`${first?.content}`, first?.properties.headers], ["1", { "x-delay": -1 }]);
@@ -117,7 +138,12 @@ test("a delayed message waits, and a later one passes it", async () => {
 
 test("a commit publishes to all queues and acknowledges, and a rollback does neither", async () => {
   const [channel, reader] = [await plainChannel(2), await cluster().channel(3)];
-  const [input, ...outputs] = [await declare(reader), await declare(reader), await declare(reader), await declare(reader, { exclusive: true })];
+  const [input, ...outputs] = [
+    await declare(reader),
+    await declare(reader),
+    await declare(reader),
+    await declare(reader, { exclusive: true }),
+  ];
   reader.sendToQueue(input, body("order"));
   await reader.waitForConfirms();
   await tx(channel, "select");

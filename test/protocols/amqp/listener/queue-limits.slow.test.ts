@@ -14,8 +14,16 @@ async function declare(channel: ConfirmChannel, options: Record<string, unknown>
 const into = (queue: string) => ({ "x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue });
 
 /** Resolves with the bodies that were confirmed. */
-async function send(channel: ConfirmChannel, queue: string, bodies: string, options: Options.Publish = {}): Promise<string> {
-  const confirm = (body: string) => new Promise((resolve) => channel.sendToQueue(queue, Buffer.from(body), options, (error) => resolve(error ? "" : body)));
+async function send(
+  channel: ConfirmChannel,
+  queue: string,
+  bodies: string,
+  options: Options.Publish = {},
+): Promise<string> {
+  const confirm = (body: string) =>
+    new Promise((resolve) =>
+      channel.sendToQueue(queue, Buffer.from(body), options, (error) => resolve(error ? "" : body)),
+    );
   return (await Promise.all([...bodies].map(confirm))).join("");
 }
 
@@ -29,7 +37,8 @@ async function receive(channel: ConfirmChannel, queue: string, count: number): P
 }
 
 const bodiesOf = (messages: readonly GetMessage[]): string => messages.map(({ content }) => content).join("");
-const deathsOf = ({ properties }: Message) => properties.headers?.["x-death"]?.map(({ queue, reason, count }) => [queue, reason, count]);
+const deathsOf = ({ properties }: Message) =>
+  properties.headers?.["x-death"]?.map(({ queue, reason, count }) => [queue, reason, count]);
 
 test("messages pass a chain of TTL queues in order, and carry their history", async () => {
   const channel = await cluster().channel();
@@ -44,7 +53,10 @@ test("messages pass a chain of TTL queues in order, and carry their history", as
     [second, "expired", 1],
     [first, "expired", 1],
   ]);
-  assert.deepEqual([message.properties.expiration, message.properties.headers?.["x-death"]?.[1]?.["original-expiration"]], [undefined, "0"]);
+  assert.deepEqual(
+    [message.properties.expiration, message.properties.headers?.["x-death"]?.[1]?.["original-expiration"]],
+    [undefined, "0"],
+  );
 });
 
 test("a rejected message may return through a retry queue again and again", async () => {
@@ -104,7 +116,10 @@ test("a transaction that exceeds the length fails, and writes nothing", async ()
 test("a full queue refuses the batch of an idempotent Kafka producer, and takes its next one when there is room", async (context) => {
   const channel = await cluster().channel();
   const topic = await declare(channel, { "x-max-length": 1, "x-overflow": "reject-publish" });
-  const kafka = new kafkajs.Kafka({ brokers: [...cluster().brokers.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING });
+  const kafka = new kafkajs.Kafka({
+    brokers: [...cluster().brokers.kafkaAddresses],
+    logLevel: kafkajs.logLevel.NOTHING,
+  });
   const producer = kafka.producer({ idempotent: true, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   context.after(() => producer.disconnect());
   await producer.connect();

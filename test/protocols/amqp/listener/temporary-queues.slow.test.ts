@@ -26,7 +26,11 @@ test("an exclusive queue is locked on every broker, and is gone when its connect
 });
 
 test("the largest message passes from a publisher through the owner to a consumer on a third broker", async () => {
-  const [publisher, owner, consumer] = await Promise.all([cluster().channel(1), cluster().channel(2), cluster().channel(3)]);
+  const [publisher, owner, consumer] = await Promise.all([
+    cluster().channel(1),
+    cluster().channel(2),
+    cluster().channel(3),
+  ]);
   const { queue } = await owner.assertQueue("", { durable: false, autoDelete: true });
   const messages = await consumed(consumer, queue);
   const body = randomBytes(amqpLimits.bodyBytes);
@@ -34,13 +38,21 @@ test("the largest message passes from a publisher through the owner to a consume
   await publisher.waitForConfirms();
   await owner.deleteQueue(queue);
   await until(() => messages.length === 2, "the message and the cancellation arrive");
-  assert.deepEqual([messages[0]?.content.equals(body), messages[0]?.properties.headers, messages[1]], [true, { nested: { n: 1 } }, null]);
+  assert.deepEqual(
+    [messages[0]?.content.equals(body), messages[0]?.properties.headers, messages[1]],
+    [true, { nested: { n: 1 } }, null],
+  );
 });
 
 test("a channel on another broker gets, requeues and rejects messages", async () => {
   const [owner, guest] = await Promise.all([cluster().channel(1), cluster().channel(2)]);
   const { queue: dead } = await guest.assertQueue("", { exclusive: true });
-  const { queue } = await owner.assertQueue(uniqueName("q"), { durable: false, autoDelete: true, deadLetterExchange: "", deadLetterRoutingKey: dead });
+  const { queue } = await owner.assertQueue(uniqueName("q"), {
+    durable: false,
+    autoDelete: true,
+    deadLetterExchange: "",
+    deadLetterRoutingKey: dead,
+  });
   const letters = await consumed(guest, dead);
   for (const text of ["a", "b"]) guest.sendToQueue(queue, Buffer.from(text));
   const get = async () => (await guest.get(queue)) || assert.fail("the queue has a message");
@@ -49,7 +61,10 @@ test("a channel on another broker gets, requeues and rejects messages", async ()
   assert.deepEqual([String(again.content), again.fields.redelivered, again.fields.messageCount], ["a", true, 1]);
   guest.reject(again, false);
   await until(() => letters.length === 1, "the dead letter arrives");
-  assert.deepEqual([letters[0]?.properties.headers?.["x-first-death-reason"], await guest.purgeQueue(queue)], ["rejected", { messageCount: 1 }]);
+  assert.deepEqual(
+    [letters[0]?.properties.headers?.["x-first-death-reason"], await guest.purgeQueue(queue)],
+    ["rejected", { messageCount: 1 }],
+  );
 });
 
 test("a direct reply reaches a channel on another broker, and only at its exact address", async () => {

@@ -10,13 +10,21 @@ import type { Config } from "../../../../src/server/config/settings.js";
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 
 test("the port of the management API must be a port of its own, and counts as open to the network", () => {
-  assert.throws(() => configOf({ amqp: { managementListen: "0.0.0.0:9701" } }), /amqp.managementListen and listen are both port 9701/);
-  assert.throws(() => configOf({ amqp: { listen: "127.0.0.1:5672", managementListen: "127.0.0.1:5672" } }), /are both port 5672/);
+  assert.throws(
+    () => configOf({ amqp: { managementListen: "0.0.0.0:9701" } }),
+    /amqp.managementListen and listen are both port 9701/,
+  );
+  assert.throws(
+    () => configOf({ amqp: { listen: "127.0.0.1:5672", managementListen: "127.0.0.1:5672" } }),
+    /are both port 5672/,
+  );
   assert.equal(exposureOf(configOf({ amqp: { managementListen: "0.0.0.0:15672" } })).lacksLogins, true);
 });
 
 test("the further brokers of a machine serve the management API on the following ports", () => {
-  const brokers = machineBrokers(configOf({ processes: 2, amqp: { listen: "127.0.0.1:5672", managementListen: "127.0.0.1:15672" } }));
+  const brokers = machineBrokers(
+    configOf({ processes: 2, amqp: { listen: "127.0.0.1:5672", managementListen: "127.0.0.1:15672" } }),
+  );
   assert.deepEqual(
     brokers.map(amqpConfig).map((amqp) => `${amqp.listen} ${amqp.managementListen}`),
     ["127.0.0.1:5672 127.0.0.1:15672", "127.0.0.1:5673 127.0.0.1:15673"],
@@ -29,5 +37,8 @@ test("quire dev serves the management API with AMQP, and only then", () => {
   assert.deepEqual(dev({}), { listenerPortBases: {}, flags: ["--amqp-management-listen=off"] });
   assert.deepEqual(dev({ amqp: true }), { listenerPortBases: { amqp: 5672, "amqp-management": 15_672 }, flags: [] });
   assert.deepEqual(dev({ "amqp-port-base": 2000 }).listenerPortBases, { amqp: 2000, "amqp-management": "free" });
-  assert.deepEqual(dev({ "amqp-management-port-base": 3000 }).listenerPortBases, { amqp: 5672, "amqp-management": 3000 });
+  assert.deepEqual(dev({ "amqp-management-port-base": 3000 }).listenerPortBases, {
+    amqp: 5672,
+    "amqp-management": 3000,
+  });
 });

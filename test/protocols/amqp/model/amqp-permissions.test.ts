@@ -7,7 +7,13 @@ import { AMQP_LEVEL } from "../../../../src/base/feature-level.js";
 import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
 import { aclsOf } from "../../../../src/protocols/kafka/listener/admin/access/acl.js";
 
-const rule = (name: string): AccessRule => ({ principal: "user:ada", deny: false, operation: "all", resource: "queue", name });
+const rule = (name: string): AccessRule => ({
+  principal: "user:ada",
+  deny: false,
+  operation: "all",
+  resource: "queue",
+  name,
+});
 
 test("a rule for one virtual host covers no other, and every name has a rule of its own", () => {
   assert.ok(allows([rule("shop:*")], onQueue("read", { vhost: "shop", name: "a:b" })));

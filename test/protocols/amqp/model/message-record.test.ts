@@ -3,9 +3,19 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../../src/base/errors.js";
 import { limits } from "../../../../src/base/limits.js";
-import { type FieldTable, type FieldValue, type NumberType, textField } from "../../../../src/protocols/amqp/model/field-table.js";
+import {
+  type FieldTable,
+  type FieldValue,
+  type NumberType,
+  textField,
+} from "../../../../src/protocols/amqp/model/field-table.js";
 import { delayMsOf } from "../../../../src/protocols/amqp/model/message-delay.js";
-import { type MessageRecord, messageOfRecord, type RecordHeader, recordOfMessage } from "../../../../src/protocols/amqp/model/message-record.js";
+import {
+  type MessageRecord,
+  messageOfRecord,
+  type RecordHeader,
+  recordOfMessage,
+} from "../../../../src/protocols/amqp/model/message-record.js";
 import { levelOf } from "../../../../src/protocols/amqp/model/priority-level.js";
 import { bytesOf, textOf } from "../../../../src/protocols/amqp/model/short-text.js";
 import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/table-codec.js";
@@ -13,11 +23,17 @@ import { encodeTable, readTable } from "../../../../src/protocols/amqp/model/tab
 const SEEDED = { seed: 53, numRuns: 300 };
 const bytes = fc.uint8Array({ maxLength: 12 }).map((array) => Buffer.from(array));
 const text = fc.oneof(bytes.map(textOf), fc.string({ unit: "grapheme", maxLength: 8 }));
-const name = fc.oneof(text, fc.constantFrom("a", "7", "__proto__", "amqp-types", "amqp-priority", "amqp-routing-key", "quire-key"));
+const name = fc.oneof(
+  text,
+  fc.constantFrom("a", "7", "__proto__", "amqp-types", "amqp-priority", "amqp-routing-key", "quire-key"),
+);
 const typed = <Type extends FieldValue["type"], Value>(type: Type, value: fc.Arbitrary<Value>) =>
   fc.record({ type: fc.constant(type), value }, { noNullPrototype: true });
 const integer = (type: NumberType, bits: number, isSigned: boolean) =>
-  typed(type, fc.integer(isSigned ? { min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 } : { min: 0, max: 2 ** bits - 1 }));
+  typed(
+    type,
+    fc.integer(isSigned ? { min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 } : { min: 0, max: 2 ** bits - 1 }),
+  );
 const long = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
 const { table } = fc.letrec<{ table: FieldTable; value: FieldValue }>((tie) => ({
   table: fc.array(fc.tuple(name, tie("value")), { maxLength: 5 }),
@@ -26,8 +42,21 @@ const { table } = fc.letrec<{ table: FieldTable; value: FieldValue }>((tie) => (
     typed("S", bytes),
     typed("x", bytes),
     typed("t", fc.boolean()),
-    ...[integer("b", 8, true), integer("B", 8, false), integer("s", 16, true), integer("u", 16, false), integer("I", 32, true), integer("i", 32, false)],
-    ...[typed("l", long), typed("L", long), typed("T", fc.bigInt(0n, 2n ** 64n - 1n)), typed("f", fc.float()), typed("d", fc.double())],
+    ...[
+      integer("b", 8, true),
+      integer("B", 8, false),
+      integer("s", 16, true),
+      integer("u", 16, false),
+      integer("I", 32, true),
+      integer("i", 32, false),
+    ],
+    ...[
+      typed("l", long),
+      typed("L", long),
+      typed("T", fc.bigInt(0n, 2n ** 64n - 1n)),
+      typed("f", fc.float()),
+      typed("d", fc.double()),
+    ],
     fc.constant({ type: "D", scale: 2, value: -12345 } as const),
     fc.constant({ type: "V" } as const),
     typed("A", fc.array(tie("value"), { maxLength: 3 })),
@@ -52,7 +81,8 @@ const stored = ({ value, headers }: MessageRecord): MessageRecord => ({
   value,
   headers: headers.map((header) => ({ ...header, key: Buffer.from(header.key).toString() })),
 });
-const texts = (headers: readonly RecordHeader[]) => Object.fromEntries(headers.map(({ key, value }) => [key, value.toString()]));
+const texts = (headers: readonly RecordHeader[]) =>
+  Object.fromEntries(headers.map(({ key, value }) => [key, value.toString()]));
 const header = (key: string, value: string): RecordHeader => ({ key, value: Buffer.from(value) });
 
 test("any bytes of a short string survive as text", () => {
@@ -95,12 +125,20 @@ test("a message with more headers than a record may have keeps them all", () => 
 });
 
 test("readers of other protocols get properties and headers as text or JSON", () => {
-  const nested: FieldValue = { type: "F", value: [["n", { type: "A", value: [{ type: "b", value: -1 }, { type: "V" }, { type: "l", value: 2n ** 60n }] }]] };
+  const nested: FieldValue = {
+    type: "F",
+    value: [["n", { type: "A", value: [{ type: "b", value: -1 }, { type: "V" }, { type: "l", value: 2n ** 60n }] }]],
+  };
   const headers: FieldTable = [
     ["task", textField("add")],
     ["args", nested],
   ];
-  const record = recordOfMessage({ exchange: "jobs", routingKey: "eu", properties: { priority: 3, headers }, body: Buffer.from("{}") });
+  const record = recordOfMessage({
+    exchange: "jobs",
+    routingKey: "eu",
+    properties: { priority: 3, headers },
+    body: Buffer.from("{}"),
+  });
   const { "amqp-types": _, ...readable } = texts(record.headers);
   assert.deepEqual(readable, {
     "amqp-routing-key": "eu",
@@ -112,7 +150,12 @@ test("readers of other protocols get properties and headers as text or JSON", ()
 });
 
 test("a record of another protocol is a persistent message of the default exchange, and its invalid properties stay headers", () => {
-  const headers = [header("amqp-content-type", "text/plain"), header("amqp-priority", "high"), header("amqp-types", "?"), header("é".repeat(200), "long")];
+  const headers = [
+    header("amqp-content-type", "text/plain"),
+    header("amqp-priority", "high"),
+    header("amqp-types", "?"),
+    header("é".repeat(200), "long"),
+  ];
   const plain: [string, string][] = [
     ["amqp-priority", "high"],
     ["amqp-types", "?"],
@@ -122,18 +165,26 @@ test("a record of another protocol is a persistent message of the default exchan
   assert.deepEqual(messageOfRecord({ key: Buffer.from("k"), headers }, "orders"), {
     exchange: "",
     routingKey: "orders",
-    properties: { contentType: "text/plain", deliveryMode: 2, headers: plain.map(([key, value]) => [key, textField(value)]) },
+    properties: {
+      contentType: "text/plain",
+      deliveryMode: 2,
+      headers: plain.map(([key, value]) => [key, textField(value)]),
+    },
     body: Buffer.alloc(0),
     isShortened: true,
   });
 });
 
 test("priorities are capped by the queue's, and scaled above 9 without joining the default one", () => {
-  assert.deepEqual([levelOf(7, 0), levelOf(7, 5), levelOf(undefined, 5), levelOf(0, 255), levelOf(1, 255), levelOf(255, 255)], [0, 5, 0, 0, 1, 9]);
+  assert.deepEqual(
+    [levelOf(7, 0), levelOf(7, 5), levelOf(undefined, 5), levelOf(0, 255), levelOf(1, 255), levelOf(255, 255)],
+    [0, 5, 0, 0, 1, 9],
+  );
 });
 
 test("a delay is a positive number of any type, or its digits", () => {
-  const delayOf = (field: FieldValue) => delayMsOf({ exchange: "", routingKey: "", properties: { headers: [["x-delay", field]] }, body: Buffer.alloc(0) });
+  const delayOf = (field: FieldValue) =>
+    delayMsOf({ exchange: "", routingKey: "", properties: { headers: [["x-delay", field]] }, body: Buffer.alloc(0) });
   const fields: FieldValue[] = [
     { type: "s", value: 5 },
     { type: "d", value: 6.5 },

@@ -20,7 +20,8 @@ async function given(context: TestContext) {
   return { quire, group };
 }
 
-const queueNames = async (quire: Quire): Promise<string[]> => (await quire.amqp().list("queue")).map(({ name }) => name).sort();
+const queueNames = async (quire: Quire): Promise<string[]> =>
+  (await quire.amqp().list("queue")).map(({ name }) => name).sort();
 
 test("a call that would break an AMQP queue is refused with the right call, and harmless ones work", async (context) => {
   const { quire, group } = await given(context);
@@ -36,7 +37,8 @@ test("a call that would break an AMQP queue is refused with the right call, and 
     [() => own.queue("amqp").update({ abandonAfterMs: 60_000 }), /abandonAfterMs.*quire amqp policy set/],
   ];
   for (const [call, message] of refused) await assert.rejects(call(), { reason: "PRECONDITION_FAILED", message });
-  for (const name of INTERNAL_TOPICS) await assert.rejects(async () => quire.topic(name).delete(), { reason: "INVALID_NAME" });
+  for (const name of INTERNAL_TOPICS)
+    await assert.rejects(async () => quire.topic(name).delete(), { reason: "INVALID_NAME" });
 
   await own.update({ partitions: 1, settings: { retentionMs: 3_600_000, cleanup: "delete" } });
   await own.queue("amqp").update({ filter: null, abandonAfterMs: 0 });

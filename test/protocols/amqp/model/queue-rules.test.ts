@@ -27,14 +27,23 @@ test("invalid declarations are refused with RabbitMQ's texts", () => {
     assert.throws(() => checkQueueSpec(spec), { reason: "PRECONDITION_FAILED", message });
   }
   checkQueueSpec(queueSpec("q", { "x-delivery-limit": 3, "x-max-priority": 5, unknown: [1] }));
-  assert.throws(() => checkPolicyDefinition(policySpec("p", "", { "message-ttl": "soon" })), /message-ttl: "expected integer/);
+  assert.throws(
+    () => checkPolicyDefinition(policySpec("p", "", { "message-ttl": "soon" })),
+    /message-ttl: "expected integer/,
+  );
 });
 
 test("declarations may differ in the width of integers and between classic and quorum, but not in values", () => {
   const current = queueSpec("q", { "x-message-ttl": 5, ...QUORUM });
   checkSameQueue(current, queueSpec("q", {}, { arguments: [["x-message-ttl", { type: "b", value: 5 }]] }));
-  assert.throws(() => checkSameQueue(current, queueSpec("q", { "x-message-ttl": 6 })), /inequivalent arg 'x-message-ttl' .*: received '6' but current is '5'/);
-  assert.throws(() => checkSameQueue(current, queueSpec("q")), /received none but current is the value '5' of type 'long'/);
+  assert.throws(
+    () => checkSameQueue(current, queueSpec("q", { "x-message-ttl": 6 })),
+    /inequivalent arg 'x-message-ttl' .*: received '6' but current is '5'/,
+  );
+  assert.throws(
+    () => checkSameQueue(current, queueSpec("q")),
+    /received none but current is the value '5' of type 'long'/,
+  );
   assert.throws(() => checkSameQueue(current, { ...current, durable: false }), /inequivalent arg 'durable'/);
   assert.throws(() => checkSameQueue(current, { ...current, exclusive: true }), { reason: "QUEUE_LOCKED" });
   assert.throws(() => checkSameQueue(queueSpec("q"), queueSpec("q", { "x-queue-type": "stream" })), /'x-queue-type'/);
@@ -48,11 +57,16 @@ test("declarations may differ in the consumer timeout, and in the arguments of a
 
 test("the lower of two limits applies, and otherwise the argument", () => {
   const json = { "x-message-ttl": 0, "x-max-length": 9, "x-dead-letter-exchange": "own" };
-  assert.deepEqual(rulesOf(json, { "message-ttl": 5, "max-length": 3, "dead-letter-exchange": "other", overflow: "reject-publish" }), {
-    ...{ type: "classic", priorityMax: 0, singleActiveConsumer: false },
-    ...{ messageTtlMs: 0, lengthMax: 3, deadLetterExchange: "own", overflow: "reject-publish" },
-  });
+  assert.deepEqual(
+    rulesOf(json, { "message-ttl": 5, "max-length": 3, "dead-letter-exchange": "other", overflow: "reject-publish" }),
+    {
+      ...{ type: "classic", priorityMax: 0, singleActiveConsumer: false },
+      ...{ messageTtlMs: 0, lengthMax: 3, deadLetterExchange: "own", overflow: "reject-publish" },
+    },
+  );
   const none = { ...QUORUM, "x-delivery-limit": -1 };
-  const limits = [rulesOf({}), rulesOf(QUORUM), rulesOf(none), rulesOf(none, { "delivery-limit": 4 })].map(({ deliveryLimit }) => deliveryLimit);
+  const limits = [rulesOf({}), rulesOf(QUORUM), rulesOf(none), rulesOf(none, { "delivery-limit": 4 })].map(
+    ({ deliveryLimit }) => deliveryLimit,
+  );
   assert.deepEqual(limits, [undefined, 20, undefined, 4]);
 });

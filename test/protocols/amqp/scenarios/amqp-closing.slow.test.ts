@@ -10,7 +10,8 @@ import { ScenarioQueue } from "./stored-queue-support.js";
 async function close(client: RawClient, what: "channel" | "connection"): Promise<string> {
   const answer = new Promise<string>((resolve) => {
     client.onMethod = (method) => {
-      if (method.kind.includes(".close")) resolve(method.kind === "connection.close" ? `connection.close ${method.replyCode}` : method.kind);
+      if (method.kind.includes(".close"))
+        resolve(method.kind === "connection.close" ? `connection.close ${method.replyCode}` : method.kind);
       return true;
     };
   });

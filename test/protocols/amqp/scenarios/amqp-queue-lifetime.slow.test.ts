@@ -17,14 +17,23 @@ const AUTO_DELETE = { queue: "q", durable: true, autoDelete: true };
 
 const refuse = () => Promise.reject(new QuireError("NOT_READY", "no controller"));
 const topologyOf = (broker: SimBroker | undefined) => broker?.routing?.amqp.topology ?? assert.fail("the broker runs");
-const knowing = ({ brokers }: Scenario): number => brokers.filter(({ routing }) => routing && amqpOf(routing.view).queue(at("q"))).length;
+const knowing = ({ brokers }: Scenario): number =>
+  brokers.filter(({ routing }) => routing && amqpOf(routing.view).queue(at("q"))).length;
 const withListeners = (script: (scenario: Scenario, brokers: [SimBroker, SimBroker, SimBroker]) => Promise<void>) =>
-  Scenario.run((scenario) => script(scenario, scenario.brokers as [SimBroker, SimBroker, SimBroker]), {}, { listeners: ["amqp"] });
+  Scenario.run(
+    (scenario) => script(scenario, scenario.brokers as [SimBroker, SimBroker, SimBroker]),
+    {},
+    { listeners: ["amqp"] },
+  );
 
 async function fullTarget(scenario: Scenario) {
   const topology = topologyOf(scenario.controller);
   await topology.setPolicy(policySpec("full", "target", { "max-length": 0, overflow: "reject-publish" }), by);
-  return { topology, target: await ScenarioQueue.declare(scenario, "target"), makeRoom: () => topology.deletePolicy(at("full"), by) };
+  return {
+    topology,
+    target: await ScenarioQueue.declare(scenario, "target"),
+    makeRoom: () => topology.deletePolicy(at("full"), by),
+  };
 }
 
 test("a queue expires only after its dead letters have arrived, also those in other partitions of an adopted topic", () =>
@@ -91,7 +100,12 @@ test("a queue whose expiry is decided is deleted, although the first attempt fai
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "q");
     const topology = topologyOf(queue.leader);
-    context.mock.method(topology, "deleteQueue", () => topology.deletePolicy(at("p"), by).then(() => scenario.sleep(500).then(refuse)), { times: 1 });
+    context.mock.method(
+      topology,
+      "deleteQueue",
+      () => topology.deletePolicy(at("p"), by).then(() => scenario.sleep(500).then(refuse)),
+      { times: 1 },
+    );
     await topology.setPolicy(policySpec("p", "q", { expires: SECOND_MS }), by);
     await scenario.until(() => !queue.exists, 15 * SECOND_MS);
   }));
@@ -100,7 +114,9 @@ test("if-empty keeps a queue whose message has become a dead letter just before 
   Scenario.run(async (scenario) => {
     const { topology } = await fullTarget(scenario);
     const queue = await ScenarioQueue.declare(scenario, "q", { ...TO_TARGET, "x-message-ttl": 0 });
-    context.mock.method(queue.on(scenario.controller) as StoredQueue, "awaitDeadLetters", () => queue.publish([1]).then(() => true));
+    context.mock.method(queue.on(scenario.controller) as StoredQueue, "awaitDeadLetters", () =>
+      queue.publish([1]).then(() => true),
+    );
     await assert.rejects(topology.deleteQueue(at("q"), { ifUnused: false, ifEmpty: true }, by), /not empty/);
   }));
 
@@ -108,7 +124,10 @@ test("x-expires and if-empty wait for delayed messages, but not for those that a
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "q", { "x-expires": 2 * SECOND_MS });
     await queue.publish([1], { delayMs: 10 * SECOND_MS });
-    await assert.rejects(topologyOf(queue.leader).deleteQueue(at("q"), { ifUnused: false, ifEmpty: true }, by), /not empty: delayed/);
+    await assert.rejects(
+      topologyOf(queue.leader).deleteQueue(at("q"), { ifUnused: false, ifEmpty: true }, by),
+      /not empty: delayed/,
+    );
     await scenario.sleep(8 * SECOND_MS);
     const consumer = await queue.consume(queue.followers[0]);
     await scenario.until(() => consumer.values.length === 1);
@@ -186,7 +205,8 @@ test("durable auto-delete and server-named queues survive a restart with their b
 
     const after = await connectAmqp(scenario, brokers[1]);
     after.publish(1, "", { exchange: "amq.fanout" });
-    for (const queue of names) assert.equal((await after.call(1, "queue.declare", { queue, passive: true })).messageCount, 2);
+    for (const queue of names)
+      assert.equal((await after.call(1, "queue.declare", { queue, passive: true })).messageCount, 2);
     await scenario.sleep(amqpLimits.reconnectMs + 5 * SECOND_MS);
     assert.deepEqual(
       topologyOf(brokers[2])

@@ -23,7 +23,8 @@ const succeeds = (request: Promise<unknown>): Promise<boolean> =>
     () => true,
     () => false,
   );
-const othersOf = ({ brokers, controller }: Scenario) => brokers.filter((broker) => broker !== controller) as [SimBroker, SimBroker];
+const othersOf = ({ brokers, controller }: Scenario) =>
+  brokers.filter((broker) => broker !== controller) as [SimBroker, SimBroker];
 
 async function publish(client: RawClient, exchange: string, routingKey = "old"): Promise<string> {
   const answer = new Promise<string>((resolve) => {
@@ -47,9 +48,14 @@ for (const condition of ["ifEmpty", "ifUnused"] as const) {
         await queue.publish([0], { through: two });
         await target.purge(call);
         await Promise.all([one, two].map((broker) => topologyOf(broker).catchUp(call)));
-        const use = async () => (condition === "ifUnused" ? queue.consume(two) : assert.equal((await target.publish(MESSAGES, call)).size, 0));
-        const remove = () => topologyOf(one).deleteQueue(target.spec, { ifEmpty: false, ifUnused: false, [condition]: true }, by);
-        const [isUsed, isDeleted] = await Promise.all([succeeds(scenario.sleep(step ** 2 / 4).then(use)), succeeds(scenario.sleep(3).then(remove))]);
+        const use = async () =>
+          condition === "ifUnused" ? queue.consume(two) : assert.equal((await target.publish(MESSAGES, call)).size, 0);
+        const remove = () =>
+          topologyOf(one).deleteQueue(target.spec, { ifEmpty: false, ifUnused: false, [condition]: true }, by);
+        const [isUsed, isDeleted] = await Promise.all([
+          succeeds(scenario.sleep(step ** 2 / 4).then(use)),
+          succeeds(scenario.sleep(3).then(remove)),
+        ]);
         assert.notEqual(isUsed, isDeleted, `step ${step}`);
         if (!isDeleted) await queue.publish([1]);
         outcomes.add(isDeleted);
@@ -64,7 +70,11 @@ test("the next leader of a closed queue admits no message, and completes the del
     const [broker] = queue.followers;
     const [routing, target] = [routingOf(broker), queue.on(broker)];
     const info = amqpOf(routing.view).queue(at("q")) ?? assert.fail();
-    await new QueueLeaders(routing, () => info, info).ask(0, { kind: "close", ifEmpty: true, ifUnused: false }, call.signal);
+    await new QueueLeaders(routing, () => info, info).ask(
+      0,
+      { kind: "close", ifEmpty: true, ifUnused: false },
+      call.signal,
+    );
     queue.leader?.process?.die();
 
     assert.equal((await target.publish(MESSAGES, call)).size, 1);
@@ -75,7 +85,11 @@ test("a broker without a controller confirms no message that misses a newer bind
   Scenario.run(
     async (scenario) => {
       const [controller = assert.fail(), [near, far]] = [scenario.controller, othersOf(scenario)];
-      await routingOf(controller).admin.createTopic({ name: "near", replicas: 1, placements: [[routingOf(near).view.self]] });
+      await routingOf(controller).admin.createTopic({
+        name: "near",
+        replicas: 1,
+        placements: [[routingOf(near).view.self]],
+      });
       await ScenarioQueue.declare(scenario, "old", { "x-quire-topic": "near" });
       const added = await ScenarioQueue.declare(scenario, "new");
       await topologyOf(near).bind(toQueue("amq.fanout", "old"), by);
@@ -131,7 +145,11 @@ test("with amqp.confirmNeeds=nothing, a broker without a controller confirms wit
   Scenario.run(
     async (scenario) => {
       const [controller = assert.fail(), [near, far]] = [scenario.controller, othersOf(scenario)];
-      await routingOf(controller).admin.createTopic({ name: "near", replicas: 1, placements: [[routingOf(near).view.self]] });
+      await routingOf(controller).admin.createTopic({
+        name: "near",
+        replicas: 1,
+        placements: [[routingOf(near).view.self]],
+      });
       await ScenarioQueue.declare(scenario, "old", { "x-quire-topic": "near" });
       await topologyOf(near).bind(toQueue("amq.fanout", "old"), by);
       const client = await confirming(scenario, far);

@@ -21,7 +21,9 @@ function rolesOf({ controller, brokers }: Scenario) {
 }
 
 const routed = (topology: Topology, exchange: string): string[] =>
-  topology.route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange)).queues.map(({ spec }) => spec.name);
+  topology
+    .route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))
+    .queues.map(({ spec }) => spec.name);
 
 test("a broker that lags knows each confirmed change, also if a second client has made the same one", () =>
   Scenario.run(async (scenario) => {
@@ -40,7 +42,9 @@ test("a broker that lags knows each confirmed change, also if a second client ha
     await one.setPolicy(policySpec("p", "q", { "max-length": 1 }), by);
     assert.equal(two.queue(at("q"))?.rules.lengthMax, 1);
     for (const name of ["a", "b"]) await one.declareQueue(queueSpec(name), by);
-    const preferred = ["q", "a", "b"].map((topic) => first.routing?.view.partition({ topic, partition: 0 })?.replicas[0]?.nodeId);
+    const preferred = ["q", "a", "b"].map(
+      (topic) => first.routing?.view.partition({ topic, partition: 0 })?.replicas[0]?.nodeId,
+    );
     assert.deepEqual(preferred.sort(), [1, 2, 3]);
   }));
 
@@ -49,7 +53,10 @@ test("repeated declarations rarely ask the controller, and a broker that has sta
     const { controller, second, one, two } = rolesOf(scenario);
     await two.declareExchange(exchangeSpec("x"), by);
     const admin = controller.routing?.amqpAdmin ?? assert.fail();
-    const [changes, versions] = [context.mock.method(admin, "changeAmqp"), context.mock.method(admin, "newestAmqpVersion")];
+    const [changes, versions] = [
+      context.mock.method(admin, "changeAmqp"),
+      context.mock.method(admin, "newestAmqpVersion"),
+    ];
     for (const _ of numbers(100)) await Promise.all([two.declareExchange(exchangeSpec("x"), by), scenario.sleep(10)]);
     assert.equal(changes.mock.callCount(), 0);
     assert.ok(versions.mock.callCount() <= 3);
@@ -67,10 +74,17 @@ test("repeated declarations rarely ask the controller, and a broker that has sta
 test("of two different declarations at the same time one is refused, and declarations outlast the controller", () =>
   Scenario.run(async (scenario) => {
     const { controller, one, two } = rolesOf(scenario);
-    const outcomes = await Promise.allSettled([one, two].map((topology, ttl) => topology.declareQueue(queueSpec("q", { "x-message-ttl": ttl }), by)));
-    assert.deepEqual(outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "OK")).sort(), ["OK", "PRECONDITION_FAILED"]);
+    const outcomes = await Promise.allSettled(
+      [one, two].map((topology, ttl) => topology.declareQueue(queueSpec("q", { "x-message-ttl": ttl }), by)),
+    );
+    assert.deepEqual(outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "OK")).sort(), [
+      "OK",
+      "PRECONDITION_FAILED",
+    ]);
 
-    const declared = numbers(8).map((count) => scenario.sleep(count / 2).then(() => one.declareQueue(queueSpec(`q${count}`), by)));
+    const declared = numbers(8).map((count) =>
+      scenario.sleep(count / 2).then(() => one.declareQueue(queueSpec(`q${count}`), by)),
+    );
     await scenario.sleep(2);
     controller.process?.die();
     await Promise.all(declared);
@@ -93,7 +107,13 @@ test("auto-delete exchanges end with their last binding, also along a chain and 
     const names = ["outer", "inner", "by-topic", "never-bound"];
     for (const name of names) await one.declareExchange(exchangeSpec(name, "fanout", {}, { autoDelete: true }), by);
     for (const name of ["a", "b", "c"]) await one.declareQueue(queueSpec(name), by);
-    for (const binding of [toExchange("outer", "inner"), toQueue("inner", "a"), toQueue("inner", "b"), toQueue("by-topic", "c")]) await one.bind(binding, by);
+    for (const binding of [
+      toExchange("outer", "inner"),
+      toQueue("inner", "a"),
+      toQueue("inner", "b"),
+      toQueue("by-topic", "c"),
+    ])
+      await one.bind(binding, by);
     const left = (): string[] => names.filter((name) => two.exchange(at(name)) !== undefined);
 
     await one.unbind(toQueue("inner", "a"), by);
@@ -114,7 +134,10 @@ test("temporary and stored queues share their names and their exchanges", () =>
         one.declareQueue(queueSpec(name), by),
         scenario.sleep(delayMs).then(() => two.declareQueue(temporary(name), by)),
       ]);
-      assert.deepEqual(outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "OK")).sort(), ["OK", "PRECONDITION_FAILED"]);
+      assert.deepEqual(
+        outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "OK")).sort(),
+        ["OK", "PRECONDITION_FAILED"],
+      );
     }
     await one.declareExchange(exchangeSpec("x", "fanout", {}, { autoDelete: true }), by);
     for (const spec of [queueSpec("stored"), temporary("temporary")]) {
@@ -138,12 +161,27 @@ test("each request needs its permissions, and reserved names are refused", () =>
       return { call: user.call, connection: undefined };
     };
     const adopting = queueSpec("adopting", { "x-quire-topic": "jobs" });
-    const requests: [Permission["operation"], Permission["resource"], string, (by: TopologyCall) => Promise<unknown>][] = [
+    const requests: [
+      Permission["operation"],
+      Permission["resource"],
+      string,
+      (by: TopologyCall) => Promise<unknown>,
+    ][] = [
       ["create", "vhost", "shop", (user) => one.createVhost("shop", user)],
       ["alter", "vhost", "/", (user) => one.setPolicy(policySpec("p", "", {}), user)],
       ["create", "exchange", "/:x", (user) => one.declareExchange(exchangeSpec("x"), user)],
-      ["write", "exchange", "/:x", (user) => one.declareExchange(exchangeSpec("y", "direct", { "alternate-exchange": "x" }), user)],
-      ["write", "exchange", "/:amq.default", (user) => one.declareQueue(queueSpec("q", { "x-dead-letter-exchange": "" }), user)],
+      [
+        "write",
+        "exchange",
+        "/:x",
+        (user) => one.declareExchange(exchangeSpec("y", "direct", { "alternate-exchange": "x" }), user),
+      ],
+      [
+        "write",
+        "exchange",
+        "/:amq.default",
+        (user) => one.declareQueue(queueSpec("q", { "x-dead-letter-exchange": "" }), user),
+      ],
       ["write", "topic", "jobs", (user) => one.declareQueue(adopting, user)],
       ["write", "topic", "jobs", (user) => one.bind(toQueue("x", "adopting"), user)],
       ["read", "topic", "jobs", (user) => one.useQueue(at("adopting"), "read", user)],
@@ -155,10 +193,15 @@ test("each request needs its permissions, and reserved names are refused", () =>
       ["delete", "vhost", "shop", (user) => one.deleteVhost("shop", user)],
     ];
     for (const [operation, resource, name, request] of requests) {
-      await assert.rejects(request(lacking({ operation, resource, name })), { details: { user: "ada", operation, resource, name } });
+      await assert.rejects(request(lacking({ operation, resource, name })), {
+        details: { user: "ada", operation, resource, name },
+      });
       await request(by);
     }
-    const { queue } = await one.declareQueue(queueSpec("payments"), lacking({ operation: "read", resource: "topic", name: "payments" }));
+    const { queue } = await one.declareQueue(
+      queueSpec("payments"),
+      lacking({ operation: "read", resource: "topic", name: "payments" }),
+    );
     assert.equal(queue.topic, "amqp._2F.payments");
     await assert.rejects(one.declareQueue(queueSpec("amq.q"), by), /reserved prefix/);
     await assert.rejects(one.deleteExchange(at("amq.topic"), ALWAYS, by), /deletion of system exchange/);

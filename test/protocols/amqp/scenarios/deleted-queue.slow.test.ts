@@ -54,5 +54,7 @@ test("a broker that has missed the replacement of a queue confirms no message th
     const { counts } = await admin.inspectQueue(at("q"), by);
     assert.ok(!isConfirmed || counts.ready === 1, "a confirmed message is in the queue");
     const { transactions } = publisher.routing?.amqp ?? assert.fail("the broker runs");
-    await assert.rejects(transactions.commit(new Map([[former, MESSAGES]]), [], call, true), { reason: "QUEUE_NOT_FOUND" });
+    await assert.rejects(transactions.commit(new Map([[former, MESSAGES]]), [], call, true), {
+      reason: "QUEUE_NOT_FOUND",
+    });
   }));

@@ -15,7 +15,12 @@ const messageOf = (value: number, bytes = 0): Published => ({
 });
 
 /** Declares queues until one has the wanted leader. */
-async function declareOn(scenario: Scenario, leader: SimBroker, prefix: string, options: object): Promise<{ queue: ScenarioQueue; name: string }> {
+async function declareOn(
+  scenario: Scenario,
+  leader: SimBroker,
+  prefix: string,
+  options: object,
+): Promise<{ queue: ScenarioQueue; name: string }> {
   for (const name of numbers(6).map((at) => `${prefix}-${at}`)) {
     const queue = await ScenarioQueue.declare(scenario, name, options);
     if (queue.leader === leader) return { queue, name };
@@ -26,41 +31,57 @@ async function declareOn(scenario: Scenario, leader: SimBroker, prefix: string, 
 for (const victim of ["leader", "accepting broker"] as const) {
   const role = victim === "leader" ? "source" : "target";
   test(`no dead letter is lost if the leader of its ${role} dies at any step`, () =>
-    atEveryStep({ action: "kill", victim, stride: 12, repairAfterMs: SECOND_MS }, async ({ scenario, leader, accepting, underFault }) => {
-      const target = await declareOn(scenario, accepting, "target", {});
-      const { queue } = await declareOn(scenario, leader, "source", { ...into(target.name), "x-message-ttl": 100, "x-max-length": 2 });
-      await queue.publish(numbers(4));
-      await underFault(() => scenario.sleep(200));
-      await scenario.sleep(5 * SECOND_MS);
-      assert.deepEqual([...new Set(valuesOf(await target.queue.getAll()))], numbers(4));
-      assert.deepEqual(await queue.getAll(), []);
-    }));
+    atEveryStep(
+      { action: "kill", victim, stride: 12, repairAfterMs: SECOND_MS },
+      async ({ scenario, leader, accepting, underFault }) => {
+        const target = await declareOn(scenario, accepting, "target", {});
+        const { queue } = await declareOn(scenario, leader, "source", {
+          ...into(target.name),
+          "x-message-ttl": 100,
+          "x-max-length": 2,
+        });
+        await queue.publish(numbers(4));
+        await underFault(() => scenario.sleep(200));
+        await scenario.sleep(5 * SECOND_MS);
+        assert.deepEqual([...new Set(valuesOf(await target.queue.getAll()))], numbers(4));
+        assert.deepEqual(await queue.getAll(), []);
+      },
+    ));
 }
 
 test("an acknowledgement covers no refused message, at whichever step the leader dies", () =>
-  atEveryStep({ action: "kill", victim: "leader", stride: 4, repairAfterMs: SECOND_MS }, async ({ scenario, leader, accepting, underFault }) => {
-    const { queue } = await declareOn(scenario, leader, "full", { "x-max-length": 4, "x-overflow": "reject-publish" });
-    await queue.publish([0], { through: accepting });
-    const publish = async (values: number[]): Promise<number[]> => {
-      const refusals = await queue.on(accepting).publish(
-        values.map((value) => messageOf(value)),
-        call,
-      );
-      return values.filter((_, position) => !refusals.has(position));
-    };
-    const confirmed = await underFault(() => Promise.all([publish([1, 2]), publish([3, 4]), publish([5])]));
-    await scenario.sleep(3 * SECOND_MS);
-    // A batch whose refusal was lost is in doubt, so all its messages are refused.
-    const stored = valuesOf(await queue.getAll(accepting));
-    assert.deepEqual(stored, [0, ...confirmed.flat()]);
-    assert.ok(stored.length === 1 || stored.length === 4, `the queue has ${stored}`);
-  }));
+  atEveryStep(
+    { action: "kill", victim: "leader", stride: 4, repairAfterMs: SECOND_MS },
+    async ({ scenario, leader, accepting, underFault }) => {
+      const { queue } = await declareOn(scenario, leader, "full", {
+        "x-max-length": 4,
+        "x-overflow": "reject-publish",
+      });
+      await queue.publish([0], { through: accepting });
+      const publish = async (values: number[]): Promise<number[]> => {
+        const refusals = await queue.on(accepting).publish(
+          values.map((value) => messageOf(value)),
+          call,
+        );
+        return values.filter((_, position) => !refusals.has(position));
+      };
+      const confirmed = await underFault(() => Promise.all([publish([1, 2]), publish([3, 4]), publish([5])]));
+      await scenario.sleep(3 * SECOND_MS);
+      // A batch whose refusal was lost is in doubt, so all its messages are refused.
+      const stored = valuesOf(await queue.getAll(accepting));
+      assert.deepEqual(stored, [0, ...confirmed.flat()]);
+      assert.ok(stored.length === 1 || stored.length === 4, `the queue has ${stored}`);
+    },
+  ));
 
 test("a queue frees its disks, first behind a held message and then completely", () =>
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "work");
-    const id = queue.leader?.routing?.view.partition({ topic: "work", partition: 0 })?.replicaSetId ?? assert.fail("the queue has a topic");
-    const largest = (): number => Math.max(...scenario.brokers.map(({ replicas }) => replicas?.get(id)?.log.bytes ?? 0));
+    const id =
+      queue.leader?.routing?.view.partition({ topic: "work", partition: 0 })?.replicaSetId ??
+      assert.fail("the queue has a topic");
+    const largest = (): number =>
+      Math.max(...scenario.brokers.map(({ replicas }) => replicas?.get(id)?.log.bytes ?? 0));
     await queue.publish([0]);
     const holder = await queue.consume(queue.leader as SimBroker, { prefetch: 1 });
     await queue.on().publish([messageOf(1, 200 * KIB)], call);
@@ -89,7 +110,10 @@ test("the batches of Quire's client wait for room in a full queue, and keep thei
     }
     await scenario.sleep(SECOND_MS);
     assert.equal((await queue.on().count(call)).ready, 8);
-    const consumer = await queue.consume(queue.leader as SimBroker, { prefetch: 1, handle: () => scenario.sleep(50).then(() => "ack") });
+    const consumer = await queue.consume(queue.leader as SimBroker, {
+      prefetch: 1,
+      handle: () => scenario.sleep(50).then(() => "ack"),
+    });
     await Promise.all(sent);
     await scenario.sleep(SECOND_MS);
     assert.deepEqual(consumer.values, numbers(12));

@@ -20,7 +20,8 @@ for (const fault of STEP_FAULTS) {
         return seen.value % 8 === 3 && !seen.redelivered ? "requeue" : "ack";
       };
       const consumers: ScenarioConsumer[] = [];
-      for (const broker of [leader, accepting, third]) consumers.push(await queue.consume(broker, { prefetch: 2, handle }));
+      for (const broker of [leader, accepting, third])
+        consumers.push(await queue.consume(broker, { prefetch: 2, handle }));
       await underFault(async () => {
         for (const value of numbers(MESSAGES / 4))
           await queue.publish(
@@ -101,7 +102,11 @@ test("a consumer of an adopted topic gets the messages of all partitions, one at
   Scenario.run(
     async (scenario, { topic }) => {
       const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
-      const consumer = await queue.consume(queue.followers[0], { prefetch: 1, exclusive: true, handle: async () => "ack" });
+      const consumer = await queue.consume(queue.followers[0], {
+        prefetch: 1,
+        exclusive: true,
+        handle: async () => "ack",
+      });
       await Promise.all(numbers(9).map((value) => topic.send(value, { partition: value % 3 })));
       await scenario.until(() => consumer.seen.length === 9, 2 * SECOND_MS);
       await consumer.subscription.close();
@@ -183,5 +188,9 @@ test("a message that was lost on its way to the consumer's broker is marked as r
     scenario.network.faults.reset(link.to, link.from);
     link.unblock();
     await scenario.until(() => new Set(consumer.values).size === 6);
-    assert.deepEqual(valuesOf(consumer.seen.filter(({ redelivered }) => !redelivered)), [2, 3, 4, 5], `${consumer.values}`);
+    assert.deepEqual(
+      valuesOf(consumer.seen.filter(({ redelivered }) => !redelivered)),
+      [2, 3, 4, 5],
+      `${consumer.values}`,
+    );
   }));

@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { fieldOf, integerOf } from "../../../../src/protocols/amqp/model/field-table.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { AmqpQueue, Delivery, Disposition, QueueConsumer, Subscription } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type {
+  AmqpQueue,
+  Delivery,
+  Disposition,
+  QueueConsumer,
+  Subscription,
+} from "../../../../src/protocols/amqp/service/amqp-queue.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import type { Scenario } from "../../../simulation/scenarios/scenario.js";
@@ -56,7 +62,10 @@ export class ScenarioQueue {
     { priority, delayMs = 0, through }: { priority?: number; delayMs?: number; through?: SimBroker } = {},
   ): Promise<void> {
     const properties = priority === undefined ? {} : { priority };
-    const messages = values.map((value) => ({ message: { exchange: "", routingKey: this.#at.name, properties, body: Buffer.from(String(value)) }, delayMs }));
+    const messages = values.map((value) => ({
+      message: { exchange: "", routingKey: this.#at.name, properties, body: Buffer.from(String(value)) },
+      delayMs,
+    }));
     assert.deepEqual([...(await this.on(through).publish(messages, call))], []);
   }
 

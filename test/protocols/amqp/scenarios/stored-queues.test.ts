@@ -50,7 +50,10 @@ test("priorities are strict, delayed messages join the end, and a quorum queue c
     await scenario.until(() => consumer.seen.length === 43);
     assert.deepEqual(consumer.values, [...numbers(40), 100, 101, 102]);
 
-    const limited = await ScenarioQueue.declare(scenario, "limited", { "x-queue-type": "quorum", "x-delivery-limit": 2 });
+    const limited = await ScenarioQueue.declare(scenario, "limited", {
+      "x-queue-type": "quorum",
+      "x-delivery-limit": 2,
+    });
     const refusing = await limited.consume(limited.followers[0], { handle: async () => "requeue" });
     await limited.publish([1]);
     await scenario.sleep(SECOND_MS);
@@ -90,7 +93,10 @@ test("consumers on all brokers take single messages in turn, after those of a hi
 
 test("the single active consumer stays through a failover, and its successor begins with its requeued messages", () =>
   Scenario.run(async (scenario) => {
-    const queue = await ScenarioQueue.declare(scenario, "q", { "x-queue-type": "quorum", "x-single-active-consumer": true });
+    const queue = await ScenarioQueue.declare(scenario, "q", {
+      "x-queue-type": "quorum",
+      "x-single-active-consumer": true,
+    });
     const [near, far] = queue.followers;
     const first = await queue.consume(far, { prefetch: 2 });
     const second = await queue.consume(near, { prefetch: 2 });
@@ -117,7 +123,10 @@ test("the single active consumer stays through a failover, and its successor beg
 test("an acknowledgement lingers at the leader only while nobody waits for it", () =>
   Scenario.run(async (scenario) => {
     const queue = await ScenarioQueue.declare(scenario, "q");
-    const waits: Record<string, (consumer: ScenarioConsumer, broker: SimBroker, acknowledged: Promise<void>) => Promise<unknown>> = {
+    const waits: Record<
+      string,
+      (consumer: ScenarioConsumer, broker: SimBroker, acknowledged: Promise<void>) => Promise<unknown>
+    > = {
       count: (_, broker) => queue.on(broker).count(call),
       cancel: ({ subscription }) => subscription.cancel(),
       close: ({ subscription }) => subscription.close(),
@@ -142,7 +151,14 @@ test("an acknowledgement lingers at the leader only while nobody waits for it", 
 
 test("a client's declaration of a queue with a TTL is answered when the queue has a leader", () =>
   Scenario.run(async ({ brokers: [{ routing = assert.fail() } = assert.fail()] }) => {
-    const spec = { vhost: "/", name: "q", durable: true, exclusive: false, autoDelete: false, arguments: tableOfJson({ "x-message-ttl": 1 }) };
+    const spec = {
+      vhost: "/",
+      name: "q",
+      durable: true,
+      exclusive: false,
+      autoDelete: false,
+      arguments: tableOfJson({ "x-message-ttl": 1 }),
+    };
     await routing.amqp.topology.declareQueue(spec, { call, connection: { id: "c", closed: call.signal } });
     const { replicaSetId } = routing.view.partition({ topic: "q", partition: 0 }) ?? assert.fail();
     assert.notEqual(routing.view.leader(replicaSetId), undefined);

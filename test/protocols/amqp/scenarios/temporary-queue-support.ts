@@ -29,8 +29,20 @@ export class ScenarioConnection {
   }
 
   /** Default: an exclusive queue. */
-  async declare(name: string, flags: Partial<AmqpQueueSpec> = { exclusive: true }, options: object = {}): Promise<AmqpQueue> {
-    const spec = { vhost: VHOST, name, durable: false, exclusive: false, autoDelete: false, arguments: tableOfJson(options), ...flags };
+  async declare(
+    name: string,
+    flags: Partial<AmqpQueueSpec> = { exclusive: true },
+    options: object = {},
+  ): Promise<AmqpQueue> {
+    const spec = {
+      vhost: VHOST,
+      name,
+      durable: false,
+      exclusive: false,
+      autoDelete: false,
+      arguments: tableOfJson(options),
+      ...flags,
+    };
     return (await this.amqp.topology.declareQueue(spec, this.by)).queue;
   }
 
@@ -39,7 +51,10 @@ export class ScenarioConnection {
   }
 
   bind(destination: string, source: string, routingKey = "", how: "bind" | "unbind" = "bind"): Promise<void> {
-    return this.amqp.topology[how]({ vhost: VHOST, source, destination, destinationType: "queue", routingKey, arguments: [] }, this.by);
+    return this.amqp.topology[how](
+      { vhost: VHOST, source, destination, destinationType: "queue", routingKey, arguments: [] },
+      this.by,
+    );
   }
 
   /** Returns `accepted` or the reason of the refusal, for each queue of the route. */
@@ -47,12 +62,25 @@ export class ScenarioConnection {
     const { topology } = this.amqp;
     const behind = topology.catchUpIfPossible(call);
     if (behind !== undefined) await behind;
-    const message = { exchange, routingKey, properties: {}, body: typeof value === "number" ? Buffer.from(String(value)) : value };
-    const { queues } = topology.route(topology.exchange({ vhost: VHOST, name: exchange }) ?? assert.fail("the exchange exists"), message);
-    return Promise.all(queues.map(async (queue) => (await queue.publish([{ message, delayMs: 0 }], call)).get(0)?.reason ?? "accepted"));
+    const message = {
+      exchange,
+      routingKey,
+      properties: {},
+      body: typeof value === "number" ? Buffer.from(String(value)) : value,
+    };
+    const { queues } = topology.route(
+      topology.exchange({ vhost: VHOST, name: exchange }) ?? assert.fail("the exchange exists"),
+      message,
+    );
+    return Promise.all(
+      queues.map(async (queue) => (await queue.publish([{ message, delayMs: 0 }], call)).get(0)?.reason ?? "accepted"),
+    );
   }
 
-  async consume(name: string, options: ConstructorParameters<typeof ScenarioConsumer>[0] = {}): Promise<ScenarioConsumer> {
+  async consume(
+    name: string,
+    options: ConstructorParameters<typeof ScenarioConsumer>[0] = {},
+  ): Promise<ScenarioConsumer> {
     const consumer = new ScenarioConsumer(options);
     consumer.subscription = await (await this.use(name)).consume(consumer, call);
     consumer.subscription.offer();
@@ -61,7 +89,14 @@ export class ScenarioConnection {
 }
 
 /** Returns a connection to each broker, that to the controller first. */
-export function connectToAll({ brokers, controller }: Scenario): [ScenarioConnection, ScenarioConnection, ScenarioConnection] {
-  const [first, second, third] = [controller, ...brokers.filter((broker) => broker !== controller)] as [SimBroker, SimBroker, SimBroker];
+export function connectToAll({
+  brokers,
+  controller,
+}: Scenario): [ScenarioConnection, ScenarioConnection, ScenarioConnection] {
+  const [first, second, third] = [controller, ...brokers.filter((broker) => broker !== controller)] as [
+    SimBroker,
+    SimBroker,
+    SimBroker,
+  ];
   return [new ScenarioConnection(first), new ScenarioConnection(second), new ScenarioConnection(third)];
 }

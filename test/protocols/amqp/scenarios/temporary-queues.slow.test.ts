@@ -25,22 +25,37 @@ test("what one broker has confirmed works at once on a broker that lags", () =>
     const consumer = await first.consume(name);
     await scenario.until(() => consumer.values.length === 2);
     await consumer.subscription.cancel();
-    assert.deepEqual([consumer.values, await lagging.publish("amq.fanout", "", 3), await lagging.publish("", name, 3)], [[1, 2], [], []]);
+    assert.deepEqual(
+      [consumer.values, await lagging.publish("amq.fanout", "", 3), await lagging.publish("", name, 3)],
+      [[1, 2], [], []],
+    );
   }));
 
 test("a consumer without room holds up no other queue, and large messages keep their order", () =>
   Scenario.run(async (scenario) => {
     const [publisher, owner, guest] = connectToAll(scenario);
     for (const name of ["stuck", "busy"]) await owner.declare(name, SHARED, { "x-single-active-consumer": true });
-    const [stuck, busy] = [await guest.consume("stuck"), await guest.consume("busy", { prefetch: 2, handle: async () => "ack" })];
+    const [stuck, busy] = [
+      await guest.consume("stuck"),
+      await guest.consume("busy", { prefetch: 2, handle: async () => "ack" }),
+    ];
     stuck.isCongested = true;
-    const body = (value: number): Buffer => Buffer.alloc(value % 5 === 0 ? MIB / 2 : 10, " ").fill(String(value), 0, String(value).length);
-    await Promise.all(numbers(20).flatMap((value) => ["stuck", "busy"].map((name) => publisher.publish("", name, body(value)))));
+    const body = (value: number): Buffer =>
+      Buffer.alloc(value % 5 === 0 ? MIB / 2 : 10, " ").fill(String(value), 0, String(value).length);
+    await Promise.all(
+      numbers(20).flatMap((value) => ["stuck", "busy"].map((name) => publisher.publish("", name, body(value)))),
+    );
     await scenario.until(() => busy.values.length === 20);
-    assert.ok((await (await owner.use("stuck")).count(call)).ready > 0, "the bytes on the way to a consumer are bounded");
+    assert.ok(
+      (await (await owner.use("stuck")).count(call)).ready > 0,
+      "the bytes on the way to a consumer are bounded",
+    );
     const successor = await owner.consume("stuck");
     await stuck.subscription.close();
-    assert.deepEqual([busy.values, successor.values, successor.seen.some(({ redelivered }) => redelivered)], [numbers(20), numbers(20), false]);
+    assert.deepEqual(
+      [busy.values, successor.values, successor.seen.some(({ redelivered }) => redelivered)],
+      [numbers(20), numbers(20), false],
+    );
   }));
 
 test("a broken link requeues deliveries as redelivered, refuses a publish in doubt, and brings the missed changes afterwards", () =>
@@ -58,7 +73,10 @@ test("a broken link requeues deliveries as redelivered, refuses a publish in dou
     heal();
     assert.equal(await guest.use(name), queue);
     assert.deepEqual(consumer.ends, ["cancelled BROKER_UNREACHABLE", "lost LEASE_LOST"]);
-    assert.deepEqual([await guest.publish("amq.direct", "old", 4), await guest.publish("amq.direct", "new", 5)], [[], ["accepted"]]);
+    assert.deepEqual(
+      [await guest.publish("amq.direct", "old", 4), await guest.publish("amq.direct", "new", 5)],
+      [[], ["accepted"]],
+    );
     const { seen } = await owner.consume(name);
     assert.match(seen.map(({ value, redelivered }) => `${value}${redelivered ? "r" : ""}`).join(), /^1r,(2,)?5$/);
   }));
@@ -115,7 +133,9 @@ test("of simultaneous declarations of one name, stored or temporary, one wins, a
   Scenario.run(async (scenario) => {
     const all = connectToAll(scenario);
     for (const [round, storing] of [undefined, ...all].entries()) {
-      const results = await Promise.allSettled(all.map((by) => by.declare(`q${round}`, by === storing ? { durable: true } : { exclusive: true })));
+      const results = await Promise.allSettled(
+        all.map((by) => by.declare(`q${round}`, by === storing ? { durable: true } : { exclusive: true })),
+      );
       assert.equal(results.filter(({ status }) => status === "fulfilled").length, 1);
     }
     const startMs = scenario.nowMs;
@@ -129,7 +149,15 @@ test("bindings end with their exchange, and rules follow the policies", () =>
   Scenario.run(async (scenario) => {
     const [first, owner] = connectToAll(scenario);
     const { topology } = first.amqp;
-    const exchange = { vhost: VHOST, name: "x", type: "fanout", durable: false, autoDelete: false, internal: false, arguments: [] } as const;
+    const exchange = {
+      vhost: VHOST,
+      name: "x",
+      type: "fanout",
+      durable: false,
+      autoDelete: false,
+      internal: false,
+      arguments: [],
+    } as const;
     await topology.declareExchange(exchange, first.by);
     const queue = await owner.declare("q", SHARED);
     await owner.bind("q", "x");
@@ -140,8 +168,14 @@ test("bindings end with their exchange, and rules follow the policies", () =>
     await topology.declareExchange(exchange, first.by);
     assert.deepEqual([await first.publish("x", "", 2), (await queue.count(call)).ready], [[], 1]);
     await scenario.until(() => removed.length === 1);
-    await topology.setPolicy({ vhost: VHOST, name: "p", pattern: "q", applyTo: "all", priority: 0, definition: { "max-length": 0 } }, first.by);
-    assert.deepEqual([...(await first.amqp.temporary.counts(VHOST, call)).values()], [{ ready: 0, unacknowledged: 0, consumers: 0 }]);
+    await topology.setPolicy(
+      { vhost: VHOST, name: "p", pattern: "q", applyTo: "all", priority: 0, definition: { "max-length": 0 } },
+      first.by,
+    );
+    assert.deepEqual(
+      [...(await first.amqp.temporary.counts(VHOST, call)).values()],
+      [{ ready: 0, unacknowledged: 0, consumers: 0 }],
+    );
   }));
 
 test("a broker that stops frees its names at once", () =>
@@ -160,7 +194,11 @@ test("a dead letter that a full queue on another broker refuses arrives when tha
   Scenario.run(async (scenario) => {
     const [first, second] = connectToAll(scenario);
     await second.declare("full", SHARED, { "x-max-length": 1, "x-overflow": "reject-publish" });
-    await first.declare("source", SHARED, { "x-message-ttl": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "full" });
+    await first.declare("source", SHARED, {
+      "x-message-ttl": 0,
+      "x-dead-letter-exchange": "",
+      "x-dead-letter-routing-key": "full",
+    });
     for (const value of [1, 2, 3]) await first.publish("", "source", value);
     await scenario.sleep(SECOND_MS);
     const consumer = await second.consume("full");
@@ -187,10 +225,14 @@ test("a lock never has two holders while brokers are killed and cut off", () =>
     let grants = 0;
     const compete = async (broker: SimBroker): Promise<void> => {
       const holder = { connection: new ScenarioConnection(broker), process: broker.process };
-      const refusal = await holder.connection.declare("lock").catch((thrown: unknown) => (thrown instanceof QuireError ? thrown : Promise.reject(thrown)));
+      const refusal = await holder.connection
+        .declare("lock")
+        .catch((thrown: unknown) => (thrown instanceof QuireError ? thrown : Promise.reject(thrown)));
       if (refusal instanceof QuireError) return holder.connection.close();
       grants += 1;
-      assert.ok([...holders].every(({ connection, process }) => connection.isEvicted || connection.broker.process !== process));
+      assert.ok(
+        [...holders].every(({ connection, process }) => connection.isEvicted || connection.broker.process !== process),
+      );
       holders.add(holder);
       await scenario.sleep(random.between(0, 1) < 0.7 ? 50 : 12 * SECOND_MS);
       holders.delete(holder);
@@ -198,7 +240,8 @@ test("a lock never has two holders while brokers are killed and cut off", () =>
     };
     const run = async (forMs: number): Promise<void> => {
       for (const endMs = scenario.nowMs + forMs; scenario.nowMs < endMs; await scenario.sleep(400)) {
-        for (const broker of scenario.brokers) if (broker.routing?.view.ready) compete(broker).catch((thrown: unknown) => scenario.world.fail(thrown));
+        for (const broker of scenario.brokers)
+          if (broker.routing?.view.ready) compete(broker).catch((thrown: unknown) => scenario.world.fail(thrown));
       }
     };
     for (let fault = 0; fault < 6; fault++) {

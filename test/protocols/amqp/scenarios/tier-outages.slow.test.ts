@@ -9,7 +9,10 @@ import { call, ScenarioQueue } from "./stored-queue-support.js";
 test("the byte limit of an AMQP queue counts the messages in the store, but no publisher waits for its outage", () =>
   onTierStage(async (stage) => {
     const { scenario, quire, store } = stage;
-    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-length-bytes": 20 * LARGE.length, "x-overflow": "reject-publish" });
+    const queue = await ScenarioQueue.declare(scenario, "q", {
+      "x-max-length-bytes": 20 * LARGE.length,
+      "x-overflow": "reject-publish",
+    });
     const message = { exchange: "", routingKey: "q", properties: {}, body: Buffer.from(LARGE) };
     const isAccepted = async () => [...(await queue.on().publish([{ message, delayMs: 0 }], call))].length === 0;
     const failOver = async () => {

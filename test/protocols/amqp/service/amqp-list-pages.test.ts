@@ -6,14 +6,27 @@ import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-ro
 import { listAmqpObjects } from "../../../../src/protocols/amqp/service/amqp-service.js";
 
 test("all pages of a list together describe each queue once", async () => {
-  const queues = Array.from({ length: 30 }, (_, at) => ({ kind: "stored", spec: { vhost: "/", name: `q${at}`, arguments: [] }, rules: { type: "classic" } }));
+  const queues = Array.from({ length: 30 }, (_, at) => ({
+    kind: "stored",
+    spec: { vhost: "/", name: `q${at}`, arguments: [] },
+    rules: { type: "classic" },
+  }));
   let described = 0;
   const edge = {
     amqp: { topology: { catchUpIfPossible: () => undefined, vhosts: () => ["/"], queues: () => queues } },
     view: { ready: true, section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: `group-${++described}` }) } },
   } as unknown as Edge & AmqpRouting;
-  const request = { kind: "queue", vhost: "", contains: "", source: "", fullestFirst: false, withoutStatus: true, pageSize: 10, pageToken: "" };
+  const request = {
+    kind: "queue",
+    vhost: "",
+    contains: "",
+    source: "",
+    fullestFirst: false,
+    withoutStatus: true,
+    pageSize: 10,
+    pageToken: "",
+  };
   const context = ownCall(() => 30_000);
   let listed = 0;
   do {

@@ -6,8 +6,16 @@ import { ownSessionCall } from "../../../../src/server/routing/streams/own-sessi
 import { exchangeSpec, messageTo } from "../support/specs.js";
 
 function route(queues: number, values: number): unknown {
-  const topology = { exchange: () => exchangeSpec("x"), catchUpIfPossible() {}, route: () => ({ queues: Array(queues).fill({}), delayed: new Set() }) };
-  const router = new MessageRouter(topology as unknown as TopologyView, { vhost: "/", user: "guest", call: ownSessionCall() });
+  const topology = {
+    exchange: () => exchangeSpec("x"),
+    catchUpIfPossible() {},
+    route: () => ({ queues: Array(queues).fill({}), delayed: new Set() }),
+  };
+  const router = new MessageRouter(topology as unknown as TopologyView, {
+    vhost: "/",
+    user: "guest",
+    call: ownSessionCall(),
+  });
   return router.route(messageTo("x", "", { list: Array(values).fill(null) }));
 }
 

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { QuireError } from "../../../../src/base/errors.js";
-import { type FieldValue, fieldOf, integerOf, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
+import {
+  type FieldValue,
+  fieldOf,
+  integerOf,
+  longField,
+  textField,
+} from "../../../../src/protocols/amqp/model/field-table.js";
 import type { StoredQueueInfo } from "../../../../src/protocols/amqp/model/topology.js";
 import type { Delivery } from "../../../../src/protocols/amqp/service/amqp-queue.js";
 import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
@@ -21,7 +27,8 @@ function startStream(context: TestContext, { ownsTopic = true } = {}) {
       arguments: start === undefined ? [] : [["x-stream-offset", start] as const],
       deliver(deliveries: readonly Delivery[]) {
         consumer.room -= deliveries.length;
-        for (const { message } of deliveries) consumer.seen.push(`${integerOf(fieldOf(message.properties.headers, "x-stream-offset"))}${message.body}`);
+        for (const { message } of deliveries)
+          consumer.seen.push(`${integerOf(fieldOf(message.properties.headers, "x-stream-offset"))}${message.body}`);
       },
       cancelled: ({ reason }: QuireError) => void consumer.ended.push(reason),
       lost: ({ reason }: QuireError) => void consumer.ended.push(`lost ${reason}`),

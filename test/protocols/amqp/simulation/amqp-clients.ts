@@ -53,10 +53,14 @@ export class AmqpClients implements ProtocolClients {
     };
     this.clients = [
       this.#create("declarer", () => options.isReady() && !this.isReady, declare),
-      ...plan.publishers.map((each, at) => this.#create(`publisher${at + 1}`, isWorking, (session, context) => publishConfirmed(session, context, each))),
+      ...plan.publishers.map((each, at) =>
+        this.#create(`publisher${at + 1}`, isWorking, (session, context) => publishConfirmed(session, context, each)),
+      ),
       this.#create("transactor", isWorking, transact),
       ...[...queues, SHARED, SINGLE].map((queue, at) =>
-        this.#create(`consumer${at + 1}`, queue === WORK ? isDraining : isConsuming, (session, context) => consume(session, context, queue)),
+        this.#create(`consumer${at + 1}`, queue === WORK ? isDraining : isConsuming, (session, context) =>
+          consume(session, context, queue),
+        ),
       ),
       this.#create("getter", isWorking, (session, context) => poll(session, context, SHARED)),
       ...[1, 2].map((number) => this.#create(`subscriber${number}`, isWorking, subscribe)),
@@ -69,7 +73,10 @@ export class AmqpClients implements ProtocolClients {
     for (const client of this.clients) client.start();
   }
 
-  /** Waits until every kind of client has succeeded again, then until the queues are empty and the brokers hold nothing of the clients. */
+  /**
+   * Waits until every kind of client has succeeded again, then until the queues are empty and the brokers hold nothing
+   * of the clients.
+   */
   async settle({ until, timeout, mayBeHalted, isDeceived, areClocksSteady }: Ending): Promise<void> {
     let left: string[] = [];
     const isNothingLeft = (find: () => string[]): Promise<boolean> =>
@@ -88,7 +95,9 @@ export class AmqpClients implements ProtocolClients {
 
   /** Returns the things that have not happened since the faults. A run therefore cannot pass without them. */
   #missingProgress(): string[] {
-    return Object.entries(this.#figures()).flatMap(([what, count]) => (count > (this.#atEndOfFaults?.[what] ?? 0) ? [] : [what]));
+    return Object.entries(this.#figures()).flatMap(([what, count]) =>
+      count > (this.#atEndOfFaults?.[what] ?? 0) ? [] : [what],
+    );
   }
 
   /** Lets the consumers empty the queues and leave, one step with each call. Returns what is still there. */
@@ -96,10 +105,17 @@ export class AmqpClients implements ProtocolClients {
     const unfinished = findUnfinished(this.history);
     const isEmpty = this.#leftovers.stored(({ ready, unacknowledged }) => ready + unacknowledged === 0).length === 0;
     this.#phase = isEmpty ? "idle" : "draining";
-    const stored = this.#leftovers.stored(({ ready, unacknowledged, consumers }) => ready + unacknowledged + consumers === 0);
+    const stored = this.#leftovers.stored(
+      ({ ready, unacknowledged, consumers }) => ready + unacknowledged + consumers === 0,
+    );
     this.#leftovers.count();
     const sessions = this.#sessions.size === 0 ? [] : [`${this.#sessions.size} open connections`];
-    return [...(unfinished === undefined ? [] : [unfinished.subject]), ...stored, ...sessions, ...this.#leftovers.inMemory()];
+    return [
+      ...(unfinished === undefined ? [] : [unfinished.subject]),
+      ...stored,
+      ...sessions,
+      ...this.#leftovers.inMemory(),
+    ];
   }
 
   addTo(tally: Tally): void {
@@ -110,7 +126,12 @@ export class AmqpClients implements ProtocolClients {
   /** Kills only while all brokers run, so that the queues mostly have a quorum. */
   #aimAt({ process }: SimBroker, random: RandomStream): void {
     const { world, plan, brokers } = this.#options;
-    if (plan.killOnceIn === undefined || this.#atEndOfFaults !== undefined || brokers.some(({ isRunning, isOff }) => !isRunning && !isOff)) return;
+    if (
+      plan.killOnceIn === undefined ||
+      this.#atEndOfFaults !== undefined ||
+      brokers.some(({ isRunning, isOff }) => !isRunning && !isOff)
+    )
+      return;
     if (!random.oneIn(plan.killOnceIn)) return;
     this.#kills += 1;
     world.after(0, "fault", () => process?.die());
@@ -161,7 +182,9 @@ export class AmqpClients implements ProtocolClients {
           for (; life.isOn(); await life.pause(RECONNECT_MS)) {
             if (!isWanted()) continue;
             this.#sessions.add(life);
-            await AmqpSession.run(context, (session) => use(session, context)).catch((error: unknown) => world.fail(error));
+            await AmqpSession.run(context, (session) => use(session, context)).catch((error: unknown) =>
+              world.fail(error),
+            );
             this.#sessions.delete(life);
           }
         },

@@ -28,7 +28,8 @@ export async function consume(session: AmqpSession, context: AmqpContext, queue:
     deliveries.set(delivery, credit?.term);
     if (term !== undefined && newTerm !== undefined && newTerm > term) context.countFailover();
     term = newTerm ?? term;
-    if (!method.redelivered && leaderOf(session, queue)?.nodeId === session.broker.nodeId) context.aimAt(session.broker);
+    if (!method.redelivered && leaderOf(session, queue)?.nodeId === session.broker.nodeId)
+      context.aimAt(session.broker);
     reply(session, context, method);
     life.process.clock.after(random.between(0, handlingMsMax), () => {
       if (session.isClosing || !session.isOpen) return;
@@ -65,7 +66,9 @@ export async function get(session: AmqpSession, { world }: AmqpContext, queue: s
   const askedMs = world.nowMs;
   session.send("basic.get", { queue });
   const answer = await session.client.next(CHANNEL, "basic.get-ok", "basic.get-empty");
-  return answer.kind === "basic.get-ok" ? { delivery: session.record(queue, answer, askedMs), deliveryTag: answer.deliveryTag } : undefined;
+  return answer.kind === "basic.get-ok"
+    ? { delivery: session.record(queue, answer, askedMs), deliveryTag: answer.deliveryTag }
+    : undefined;
 }
 
 function settle(session: AmqpSession, { random, phase }: AmqpContext, { delivery, deliveryTag }: Got): void {
@@ -81,10 +84,15 @@ function settle(session: AmqpSession, { random, phase }: AmqpContext, { delivery
  * A close-ok makes the acks final, except across a failover, which may take a message back without closing the channel.
  * @param deliveries each with the term of its queue's leader when the client asked for it
  */
-async function closeAfter(session: AmqpSession, { world }: AmqpContext, deliveries: ReadonlyMap<Delivery, number | undefined>): Promise<void> {
+async function closeAfter(
+  session: AmqpSession,
+  { world }: AmqpContext,
+  deliveries: ReadonlyMap<Delivery, number | undefined>,
+): Promise<void> {
   await session.close();
   for (const [delivery, term] of deliveries)
-    if (delivery.result === "ack" && term !== undefined && term === termOf(session, delivery.queue)) delivery.settledMs = world.nowMs;
+    if (delivery.result === "ack" && term !== undefined && term === termOf(session, delivery.queue))
+      delivery.settledMs = world.nowMs;
 }
 
 function reply(session: AmqpSession, { history }: AmqpContext, { content }: Received<"basic.deliver">): void {

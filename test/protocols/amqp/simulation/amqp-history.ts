@@ -1,4 +1,7 @@
-/** What the AMQP clients of a run have sent and received. Clients record an action before they send it, because they may die. Times are those of the world. */
+/**
+ * What the AMQP clients of a run have sent and received. Clients record an action before they send it, because they may
+ * die. Times are those of the world.
+ */
 
 /** The stored queue that gets the dead letters of all others. */
 export const DEAD = "dead";
@@ -73,7 +76,10 @@ export interface StoredQueue {
   readonly name: string;
   /** The reasons for which the queue itself may give up a message. */
   readonly deathReasons: readonly string[];
-  /** Whether one consumer at a time gets messages. Otherwise a message that one of them never got can reach another one late. */
+  /**
+   * Whether one consumer at a time gets messages. Otherwise a message that one of them never got can reach another one
+   * late.
+   */
   readonly isOrdered: boolean;
 }
 

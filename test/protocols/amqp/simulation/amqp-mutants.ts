@@ -3,7 +3,11 @@ import { type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
 const mutant = mutantsOf("amqp");
 
 export const amqpMutants: readonly Mutant[] = [
-  mutant("a message is confirmed when its first queue has it", ["protocols/amqp/listener/channel/publish-batcher.js", "open: routed.queues.length", "open: 1"]),
+  mutant("a message is confirmed when its first queue has it", [
+    "protocols/amqp/listener/channel/publish-batcher.js",
+    "open: routed.queues.length",
+    "open: 1",
+  ]),
   mutant("a new leader does not flag the messages that its predecessor may have sent", [
     "protocols/amqp/state/consumers/send-horizon.js",
     "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
@@ -19,5 +23,9 @@ export const amqpMutants: readonly Mutant[] = [
     "(this.#byName.get(key) ?? holder) !== holder",
     "false",
   ]),
-  mutant("a closing channel keeps the memory of its transaction", ["protocols/amqp/listener/channel/publishing.js", "this.#transaction?.discard();", ""]),
+  mutant("a closing channel keeps the memory of its transaction", [
+    "protocols/amqp/listener/channel/publishing.js",
+    "this.#transaction?.discard();",
+    "",
+  ]),
 ];

@@ -31,7 +31,10 @@ export interface AmqpPlan {
   readonly sessionMs: number;
   /** With the longer one, connections outlast the pauses of brokers. */
   readonly heartbeatSeconds: number;
-  /** One in this many first deliveries kills the leader that has sent it to its own client. The lease may not be committed then. */
+  /**
+   * One in this many first deliveries kills the leader that has sent it to its own client. The lease may not be
+   * committed then.
+   */
   readonly killOnceIn: number | undefined;
 }
 
@@ -45,7 +48,10 @@ export interface PublisherPlan {
 /** Stored queues have three replicas. */
 const DAMAGED_DISKS_MAX = 1;
 
-/** Replaces the clients of a plan with AMQP clients. One plain producer stays, with less load, so that an ordinary topic shares the disks. */
+/**
+ * Replaces the clients of a plan with AMQP clients. One plain producer stays, with less load, so that an ordinary topic
+ * shares the disks.
+ */
 export function withAmqp(plan: Plan, random: RandomStream): Plan & { readonly amqp: AmqpPlan } {
   const plain = plan.topics[0] as TopicPlan;
   const amqp: AmqpPlan = {
@@ -58,14 +64,22 @@ export function withAmqp(plan: Plan, random: RandomStream): Plan & { readonly am
     heartbeatSeconds: random.pick([2, 10]) ?? 2,
     killOnceIn: random.oneIn(2) ? 15 : undefined,
   };
-  const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
+  const producers = plan.producers
+    .slice(0, 1)
+    .map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
   const faultSeconds = { ...plan.faultSeconds, "leadership transfer": random.between(0.5, 3) };
-  const damagedDisksMax = plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
+  const damagedDisksMax =
+    plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
   return { ...plan, topics: [plain], producers, readers: [], groups: [], faultSeconds, damagedDisksMax, amqp };
 }
 
 function drawQueues(random: RandomStream): QueuePlan[] {
-  const queue = (name: string, keys: readonly string[], limits: object = {}, deathReasons: readonly string[] = []): QueuePlan => ({
+  const queue = (
+    name: string,
+    keys: readonly string[],
+    limits: object = {},
+    deathReasons: readonly string[] = [],
+  ): QueuePlan => ({
     name,
     keys,
     deathReasons,
@@ -74,7 +88,9 @@ function drawQueues(random: RandomStream): QueuePlan[] {
   });
   const refusing = (length: number): object => ({ "x-max-length": length, "x-overflow": "reject-publish" });
   return [
-    queue(SHARED, ["a", "c", "t1"], { "x-queue-type": "quorum", "x-delivery-limit": 1 + random.below(3) }, ["delivery_limit"]),
+    queue(SHARED, ["a", "c", "t1"], { "x-queue-type": "quorum", "x-delivery-limit": 1 + random.below(3) }, [
+      "delivery_limit",
+    ]),
     queue(SINGLE, ["a", "b", "t2"], { "x-single-active-consumer": true }),
     queue("expiring", ["c"], { "x-message-ttl": random.pick([20, 300, 2_000]) }, ["expired"]),
     queue("short", ["b"], refusing(1 + random.below(3))),

@@ -3,7 +3,16 @@ import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js"
 import { REPLY_TO } from "../../../../src/protocols/amqp/service/temporary/temporary-port.js";
 import { get } from "./amqp-consumers.js";
 import { DEAD, type Publish, type Transaction } from "./amqp-history.js";
-import { DEAD_EXCHANGE, EXCHANGE, FANOUT, FANOUT_KEY, KEYS, type PublisherPlan, TRANSACTION_KEYS, WORK } from "./amqp-plan.js";
+import {
+  DEAD_EXCHANGE,
+  EXCHANGE,
+  FANOUT,
+  FANOUT_KEY,
+  KEYS,
+  type PublisherPlan,
+  TRANSACTION_KEYS,
+  WORK,
+} from "./amqp-plan.js";
 import { type AmqpContext, type AmqpSession, CHANNEL } from "./amqp-session.js";
 
 /** The number of unconfirmed messages at which a publisher waits. */
@@ -11,21 +20,31 @@ const UNCONFIRMED_MAX = 40;
 
 export async function declareTopology(session: AmqpSession, { plan }: AmqpContext): Promise<void> {
   await session.call("exchange.declare", { exchange: EXCHANGE, type: "topic", durable: true });
-  for (const exchange of [FANOUT, DEAD_EXCHANGE]) await session.call("exchange.declare", { exchange, type: "fanout", durable: true });
+  for (const exchange of [FANOUT, DEAD_EXCHANGE])
+    await session.call("exchange.declare", { exchange, type: "fanout", durable: true });
   await session.call("exchange.bind", { source: EXCHANGE, destination: FANOUT, routingKey: FANOUT_KEY });
   for (const { name: queue, keys, arguments: limits } of plan.queues) {
     await session.call("queue.declare", { queue, durable: true, arguments: tableOfJson(limits) });
-    for (const routingKey of keys) await session.call("queue.bind", { queue, exchange: routingKey === FANOUT_KEY ? FANOUT : EXCHANGE, routingKey });
+    for (const routingKey of keys)
+      await session.call("queue.bind", { queue, exchange: routingKey === FANOUT_KEY ? FANOUT : EXCHANGE, routingKey });
   }
   await session.call("queue.bind", { queue: DEAD, exchange: DEAD_EXCHANGE });
 }
 
-/** Publishes with confirms, and asks for direct replies to some messages. It never repeats a message, so each duplicate is the broker's. */
-export async function publishConfirmed(session: AmqpSession, context: AmqpContext, { pauseMs, burst, bytesMax }: PublisherPlan): Promise<void> {
+/**
+ * Publishes with confirms, and asks for direct replies to some messages. It never repeats a message, so each duplicate
+ * is the broker's.
+ */
+export async function publishConfirmed(
+  session: AmqpSession,
+  context: AmqpContext,
+  { pauseMs, burst, bytesMax }: PublisherPlan,
+): Promise<void> {
   const { random, life, history } = context;
   const unconfirmed = new Map<number, Publish>();
   session.onMethod = (method) => {
-    if (method.kind === "basic.deliver") history.receivedReplies.push({ id: method.content?.properties.correlationId ?? "", session: session.name });
+    if (method.kind === "basic.deliver")
+      history.receivedReplies.push({ id: method.content?.properties.correlationId ?? "", session: session.name });
     if (method.kind !== "basic.ack" && method.kind !== "basic.nack") return;
     for (const [tag, sent] of unconfirmed) {
       if (method.multiple ? tag > method.deliveryTag : tag !== method.deliveryTag) continue;
@@ -35,10 +54,17 @@ export async function publishConfirmed(session: AmqpSession, context: AmqpContex
   };
   await session.call("confirm.select");
   await session.call("basic.consume", { queue: REPLY_TO, noAck: true });
-  for (let tag = 1; session.isWanted && context.phase() === "working"; await life.pause(random.between(0, 2 * pauseMs))) {
+  for (
+    let tag = 1;
+    session.isWanted && context.phase() === "working";
+    await life.pause(random.between(0, 2 * pauseMs))
+  ) {
     for (let left = burst; left > 0 && unconfirmed.size < UNCONFIRMED_MAX; left--) {
       const properties = random.oneIn(3) ? { replyTo: REPLY_TO } : {};
-      unconfirmed.set(tag++, publish(session, context, { routingKey: random.pick(KEYS) ?? "", bytes: random.below(bytesMax), properties }));
+      unconfirmed.set(
+        tag++,
+        publish(session, context, { routingKey: random.pick(KEYS) ?? "", bytes: random.below(bytesMax), properties }),
+      );
     }
   }
   await session.close();
@@ -88,10 +114,22 @@ function publish(
 ): Publish {
   const id = newName();
   const targets = plan.queues.filter(({ keys }) => keys.includes(routingKey)).map(({ name }) => name);
-  const sent = { id, session: session.name, sequence: history.publishes.size, routingKey, targets, body: id.padEnd(bytes, "."), sentMs: world.nowMs };
+  const sent = {
+    id,
+    session: session.name,
+    sequence: history.publishes.size,
+    routingKey,
+    targets,
+    body: id.padEnd(bytes, "."),
+    sentMs: world.nowMs,
+  };
   const recorded: Publish = { ...sent, ...(transaction && { transaction }) };
   history.publishes.set(id, recorded);
-  session.client.publish(CHANNEL, sent.body, { exchange: EXCHANGE, routingKey, properties: { ...properties, messageId: id } });
+  session.client.publish(CHANNEL, sent.body, {
+    exchange: EXCHANGE,
+    routingKey,
+    properties: { ...properties, messageId: id },
+  });
   return recorded;
 }
 

@@ -104,7 +104,11 @@ export class AmqpSession {
     if (this.#closed !== undefined) throw this.#closed;
   }
 
-  record(queue: string, { redelivered, content }: Received<"basic.deliver" | "basic.get-ok">, askedMs: number): Delivery {
+  record(
+    queue: string,
+    { redelivered, content }: Received<"basic.deliver" | "basic.get-ok">,
+    askedMs: number,
+  ): Delivery {
     const { world, history } = this.#context;
     const deaths = fieldOf(content?.properties.headers, "x-death");
     const [death] = deaths === undefined ? [] : (jsonOfField(deaths) as NonNullable<Delivery["death"]>[]);

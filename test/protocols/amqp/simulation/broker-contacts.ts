@@ -8,7 +8,9 @@ const RECOVERY_MS = 5_000;
 /** A link with less bandwidth may take longer for a ping than a broker waits. */
 const BYTES_PER_MS_MIN = 1_000;
 
-/** Knows which brokers could reach each other. A broker cannot route to a temporary queue of which it could not learn. */
+/**
+ * Knows which brokers could reach each other. A broker cannot route to a temporary queue of which it could not learn.
+ */
 export class BrokerContacts {
   readonly #world: World;
   readonly #network: SimNetwork;
@@ -24,7 +26,8 @@ export class BrokerContacts {
 
   /** Returns the brokers that have had a working link to `broker` since `sinceMs`, including itself. */
   of(broker: SimBroker, sinceMs: number): number[] {
-    const isCalm = (other: SimBroker): boolean => (this.#disturbedMs.get(pairOf(broker, other)) ?? Number.NEGATIVE_INFINITY) < sinceMs - RECOVERY_MS;
+    const isCalm = (other: SimBroker): boolean =>
+      (this.#disturbedMs.get(pairOf(broker, other)) ?? Number.NEGATIVE_INFINITY) < sinceMs - RECOVERY_MS;
     return this.#brokers.filter(isCalm).map(({ nodeId }) => nodeId);
   }
 
@@ -40,4 +43,5 @@ export class BrokerContacts {
   }
 }
 
-const pairOf = (a: SimBroker, b: SimBroker): string => `${Math.min(a.nodeId, b.nodeId)} ${Math.max(a.nodeId, b.nodeId)}`;
+const pairOf = (a: SimBroker, b: SimBroker): string =>
+  `${Math.min(a.nodeId, b.nodeId)} ${Math.max(a.nodeId, b.nodeId)}`;

@@ -4,7 +4,10 @@ import { Violation } from "../../../simulation/checkers/violation.js";
 import { type AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.js";
 
 /** @throws Violation of a rule that holds even if the queues are not drained */
-export function checkAmqpSafety(history: AmqpHistory, { areClocksSteady }: { readonly areClocksSteady: boolean }): void {
+export function checkAmqpSafety(
+  history: AmqpHistory,
+  { areClocksSteady }: { readonly areClocksSteady: boolean },
+): void {
   const index = new Index(history);
   for (const { session: subject, error: actual } of history.wrongCloses)
     throw new Violation({
@@ -24,7 +27,9 @@ export function checkAmqpSafety(history: AmqpHistory, { areClocksSteady }: { rea
   checkSubscriptions(index);
 }
 
-/** Returns the first message that a stored queue must still deliver, as the violation that it is if it never arrives. */
+/**
+ * Returns the first message that a stored queue must still deliver, as the violation that it is if it never arrives.
+ */
 export function findUnfinished(history: AmqpHistory): Violation | undefined {
   const index = new Index(history);
   for (const publish of history.publishes.values()) {
@@ -33,16 +38,23 @@ export function findUnfinished(history: AmqpHistory): Violation | undefined {
     for (const queue of publish.targets) {
       const letters = index.lettersOf(queue, id);
       const mustArrive =
-        confirmedMs !== undefined || (transaction === undefined ? index.of(queue, id).length + letters.length > 0 : index.hasCommitted(transaction));
-      if (!mustArrive || [...index.of(queue, id), ...letters].some((delivery) => index.isAcknowledged(delivery) || isInDoubt(delivery))) continue;
-      const invariant = transaction === undefined ? "a confirmed message reaches every stored queue" : "a transaction is atomic";
+        confirmedMs !== undefined ||
+        (transaction === undefined ? index.of(queue, id).length + letters.length > 0 : index.hasCommitted(transaction));
+      if (
+        !mustArrive ||
+        [...index.of(queue, id), ...letters].some((delivery) => index.isAcknowledged(delivery) || isInDoubt(delivery))
+      )
+        continue;
+      const invariant =
+        transaction === undefined ? "a confirmed message reaches every stored queue" : "a transaction is atomic";
       return index.violation(invariant, id, `it is consumed from ${queue}, or as its dead letter`, "it is missing");
     }
   }
   return undefined;
 }
 
-const isInDoubt = ({ transaction }: Delivery): boolean => transaction?.onlyAcknowledges === true && transaction.state === "committing";
+const isInDoubt = ({ transaction }: Delivery): boolean =>
+  transaction?.onlyAcknowledges === true && transaction.state === "committing";
 
 class Index {
   readonly history: AmqpHistory;
@@ -76,7 +88,10 @@ class Index {
 
   violation(invariant: string, id: string, expected: string, actual: string): Violation {
     const publish = this.history.publishes.get(id);
-    const evidence = [...(publish === undefined ? [] : [describePublish(publish)]), ...(this.#byId.get(id) ?? []).map(describeDelivery)];
+    const evidence = [
+      ...(publish === undefined ? [] : [describePublish(publish)]),
+      ...(this.#byId.get(id) ?? []).map(describeDelivery),
+    ];
     return new Violation({ invariant, subject: `message ${id}`, expected, actual, evidence });
   }
 }
@@ -86,30 +101,57 @@ function checkOrigin(index: Index, { queue, id, body, death }: Delivery): void {
   const publish = publishes.get(id);
   const source = queues.find(({ name }) => name === (queue === DEAD ? death?.queue : queue));
   const isRouted = source === undefined ? queue !== DEAD : publish?.targets.includes(source.name) === true;
-  if (publish?.body !== body || !isRouted) throw index.violation("only published messages arrive", id, "it was routed there", `${queue} has delivered it`);
+  if (publish?.body !== body || !isRouted)
+    throw index.violation("only published messages arrive", id, "it was routed there", `${queue} has delivered it`);
   if (publish.transaction?.state === "open")
-    throw index.violation("a transaction without a commit is invisible", id, "no delivery", `${queue} has delivered it`);
+    throw index.violation(
+      "a transaction without a commit is invisible",
+      id,
+      "no delivery",
+      `${queue} has delivered it`,
+    );
   if (death === undefined || source === undefined) return;
   const isRejected = index.of(source.name, id).some(({ result }) => result === "reject");
   const reasons = [...source.deathReasons, ...(isRejected ? ["rejected"] : [])];
   if (!reasons.includes(death.reason))
-    throw index.violation("a dead letter has its true reason", id, `one of [${reasons}]`, `${death.reason} in ${source.name}`);
+    throw index.violation(
+      "a dead letter has its true reason",
+      id,
+      `one of [${reasons}]`,
+      `${death.reason} in ${source.name}`,
+    );
 }
 
-/** A client can receive a delivery after a later one has reached another client, so the order of arrival proves nothing. */
+/**
+ * A client can receive a delivery after a later one has reached another client, so the order of arrival proves nothing.
+ */
 function checkRepeats(index: Index, deliveries: readonly Delivery[]): void {
   for (const one of deliveries) {
     // A failover may send a dead letter twice.
     if (one.queue === DEAD) return;
     for (const other of deliveries) {
       const isLater = other !== one && (!one.redelivered || other.askedMs > one.receivedMs);
-      if (isLater && !other.redelivered) throw index.violation("a repeated delivery has the flag redelivered", one.id, "the flag", describeDelivery(other));
+      if (isLater && !other.redelivered)
+        throw index.violation(
+          "a repeated delivery has the flag redelivered",
+          one.id,
+          "the flag",
+          describeDelivery(other),
+        );
       if (isLater && other.askedMs > (one.settledMs ?? Number.POSITIVE_INFINITY))
-        throw index.violation("a message does not return after its ack and a close-ok or commit-ok", one.id, "no further delivery", describeDelivery(other));
+        throw index.violation(
+          "a message does not return after its ack and a close-ok or commit-ok",
+          one.id,
+          "no further delivery",
+          describeDelivery(other),
+        );
     }
   }
-  const [first, second] = deliveries.filter((delivery) => delivery.transaction !== undefined && index.isAcknowledged(delivery));
-  if (first !== undefined && second !== undefined) throw index.violation("a transaction is atomic", first.id, "one commit acknowledges it", "two have");
+  const [first, second] = deliveries.filter(
+    (delivery) => delivery.transaction !== undefined && index.isAcknowledged(delivery),
+  );
+  if (first !== undefined && second !== undefined)
+    throw index.violation("a transaction is atomic", first.id, "one commit acknowledges it", "two have");
 }
 
 /** Only confirmed messages have a place in the order. */
@@ -118,11 +160,21 @@ function checkOrder(index: Index): void {
   const last = new Map<string, Publish>();
   for (const { queue, id, session, redelivered } of deliveries) {
     const publish = publishes.get(id);
-    if (redelivered || publish?.confirmedMs === undefined || queues.some(({ name, isOrdered }) => name === queue && !isOrdered)) continue;
+    if (
+      redelivered ||
+      publish?.confirmedMs === undefined ||
+      queues.some(({ name, isOrdered }) => name === queue && !isOrdered)
+    )
+      continue;
     const path = `${publish.session} ${queue} ${session}`;
     const before = last.get(path);
     if (before !== undefined && before.sequence > publish.sequence)
-      throw index.violation("first deliveries keep the order of their channel", id, `${queue} delivers it before ${before.id}`, `${session} got it later`);
+      throw index.violation(
+        "first deliveries keep the order of their channel",
+        id,
+        `${queue} delivers it before ${before.id}`,
+        `${session} got it later`,
+      );
     last.set(path, publish);
   }
 }
@@ -132,7 +184,12 @@ function checkReplies(index: Index): void {
   const sent = groupBy(sentReplies, ({ id }) => id);
   for (const { id, session } of receivedReplies) {
     if (sent.get(id)?.pop() === undefined || publishes.get(id)?.session !== session)
-      throw index.violation("a direct reply reaches only its requester, at most once", id, "no such reply", `${session} has received one`);
+      throw index.violation(
+        "a direct reply reaches only its requester, at most once",
+        id,
+        "no such reply",
+        `${session} has received one`,
+      );
   }
 }
 
@@ -153,10 +210,19 @@ function checkLock({ holds }: AmqpHistory): void {
 function checkSubscriptions(index: Index): void {
   for (const { queue, routingKey, owner, boundMs, untilMs } of index.history.subscriptions) {
     for (const { id, sentMs, confirmedMs = untilMs, contacts, ...publish } of index.history.publishes.values()) {
-      const mustArrive = publish.routingKey === routingKey && sentMs > boundMs && confirmedMs < untilMs && contacts?.includes(owner) === true;
+      const mustArrive =
+        publish.routingKey === routingKey &&
+        sentMs > boundMs &&
+        confirmedMs < untilMs &&
+        contacts?.includes(owner) === true;
       if (!mustArrive || index.of(queue, id).length > 0) continue;
       const expected = `it reaches ${queue} on broker ${owner}, which was bound at ${timeOf(boundMs)}`;
-      throw index.violation("a message that is confirmed after bind-ok reaches the temporary queue", id, expected, "it is missing");
+      throw index.violation(
+        "a message that is confirmed after bind-ok reaches the temporary queue",
+        id,
+        expected,
+        "it is missing",
+      );
     }
   }
 }
@@ -166,9 +232,19 @@ const timeOf = (ms: number | undefined): string => (ms === undefined ? "never" :
 const describePublish = ({ session, targets, sentMs, confirmedMs, transaction }: Publish): string =>
   `${timeOf(sentMs)}: ${session} publishes it to ${targets}${describeTransaction(transaction)}; confirmed: ${timeOf(confirmedMs)}`;
 
-const describeTransaction = (transaction: Transaction | undefined): string => (transaction === undefined ? "" : ` in ${transaction.id} (${transaction.state})`);
+const describeTransaction = (transaction: Transaction | undefined): string =>
+  transaction === undefined ? "" : ` in ${transaction.id} (${transaction.state})`;
 
-function describeDelivery({ queue, session, redelivered, receivedMs, death, result, transaction, settledMs }: Delivery): string {
+function describeDelivery({
+  queue,
+  session,
+  redelivered,
+  receivedMs,
+  death,
+  result,
+  transaction,
+  settledMs,
+}: Delivery): string {
   const from = `${queue}${death === undefined ? "" : ` (${death.reason} in ${death.queue})`}${redelivered ? ", redelivered" : ""}`;
   return `${timeOf(receivedMs)}: ${session} gets it from ${from}; ${result ?? "no result"}${describeTransaction(transaction)}; settled: ${timeOf(settledMs)}`;
 }

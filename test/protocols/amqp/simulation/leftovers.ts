@@ -33,18 +33,22 @@ export class Leftovers {
       const counts = await routing?.amqp.topology.queue({ vhost: VHOST, name })?.count(ownSessionCall());
       if (counts !== undefined) this.#counts.set(name, counts);
     };
-    for (const name of this.#queues) process?.world.after(0, "count", () => void count(name).catch(ignoreRefusal), process);
+    for (const name of this.#queues)
+      process?.world.after(0, "count", () => void count(name).catch(ignoreRefusal), process);
   }
 
   inMemory(): string[] {
-    return this.#brokers.flatMap(({ nodeId, routing }) => (routing === undefined ? [] : heldBy(routing.amqp).map((what) => `broker ${nodeId} has ${what}`)));
+    return this.#brokers.flatMap(({ nodeId, routing }) =>
+      routing === undefined ? [] : heldBy(routing.amqp).map((what) => `broker ${nodeId} has ${what}`),
+    );
   }
 }
 
 function heldBy({ topology, temporary, transactions }: AmqpParts): string[] {
   const held = {
     "temporary queues": temporary.list(VHOST).length,
-    "stored auto-delete queues": topology.queues(VHOST).filter(({ kind, spec }) => kind === "stored" && spec.autoDelete).length,
+    "stored auto-delete queues": topology.queues(VHOST).filter(({ kind, spec }) => kind === "stored" && spec.autoDelete)
+      .length,
     "temporary bindings": temporary.bindings(VHOST).length,
     consumers: temporary.consumers.of(VHOST).length,
     "bytes in temporary queues": temporary.usedBytes,

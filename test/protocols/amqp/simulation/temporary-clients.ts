@@ -7,7 +7,10 @@ const LOCK_ROUND_MS = 1_000;
 /** The type of the message that ends a subscription. */
 const LAST = "last";
 
-/** Binds a short-lived queue to the publishers' exchange. An auto-delete queue is stored if it is durable, and gets its consumer through another connection. */
+/**
+ * Binds a short-lived queue to the publishers' exchange. An auto-delete queue is stored if it is durable, and gets its
+ * consumer through another connection.
+ */
 export async function subscribe(session: AmqpSession, context: AmqpContext): Promise<void> {
   const { world, random, life, history } = context;
   const exclusive = random.oneIn(3);
@@ -41,7 +44,8 @@ export async function subscribe(session: AmqpSession, context: AmqpContext): Pro
     const untilMs = world.nowMs;
     consumer.client.publish(CHANNEL, "", { routingKey: queue, properties: { type: LAST } });
     for (let polls = 0; polls < 20 && consumer.isOpen && state === "open"; polls++) await life.pause(POLL_MS);
-    if (state === "complete") history.subscriptions.push({ queue, routingKey, owner: session.broker.nodeId, boundMs, untilMs });
+    if (state === "complete")
+      history.subscriptions.push({ queue, routingKey, owner: session.broker.nodeId, boundMs, untilMs });
     if (random.oneIn(2)) await consumer.close();
   };
   await (exclusive ? receive(session) : AmqpSession.run(context, receive));

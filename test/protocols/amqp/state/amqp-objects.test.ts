@@ -18,7 +18,8 @@ const placements = [[1, 2, 3].map(node)];
 
 function metadata(featureLevel = NEWEST_FEATURE_LEVEL) {
   const state = new MetadataState<CommandOf<AmqpObjects>>({ ...founding(1, 2, 3), featureLevel }, [AmqpObjects]);
-  const queue = (name: string, vhost = "/") => state.sections.protocols.get(AmqpObjects).vhosts.get(vhost)?.queues.get(name);
+  const queue = (name: string, vhost = "/") =>
+    state.sections.protocols.get(AmqpObjects).vhosts.get(vhost)?.queues.get(name);
   const newTopic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements };
   return {
     state,
@@ -28,7 +29,11 @@ function metadata(featureLevel = NEWEST_FEATURE_LEVEL) {
       return queue(declared.name, declared.vhost) ?? assert.fail();
     },
     adopt: (name: string, topic: string, group?: string) =>
-      state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic: { topic, group, ownsTopic: group !== undefined } }),
+      state.apply({
+        kind: "declare-amqp-queue",
+        queue: pack(queueSpec(name)),
+        topic: { topic, group, ownsTopic: group !== undefined },
+      }),
     createTopic: (name: string) => state.apply({ kind: "create-topic", ...newTopic, spec: spec(name) }),
     bindings: () =>
       state.sections.protocols
@@ -67,7 +72,14 @@ test("a queue takes no topic that exists, is reserved, or that its user may not 
   const names = ["orders", "taken", "twice", "a b_c", "orders.amqp.dead", "quire.schemas"];
   assert.deepEqual(
     names.map((name) => declare(queueSpec(name)).topic),
-    ["orders", "amqp._2F.taken", "amqp._2F.twice_-01234567", "amqp._2F.a_20b__c", "amqp._2F.orders.amqp_2Edead", "amqp._2F.quire.schemas"],
+    [
+      "orders",
+      "amqp._2F.taken",
+      "amqp._2F.twice_-01234567",
+      "amqp._2F.a_20b__c",
+      "amqp._2F.orders.amqp_2Edead",
+      "amqp._2F.quire.schemas",
+    ],
   );
   assert.equal(declare(queueSpec("payments"), false).topic, "amqp._2F.payments");
   assert.equal(declare(queueSpec("c", {}, { vhost: "a.b" })).topic, "amqp.a_2Eb.c");
@@ -79,8 +91,11 @@ test("no deletion leaves half a queue", () => {
   const [own] = ["own", "by-topic"].map((name) => declare(queueSpec(name)));
   createTopic("events");
   for (const name of ["adopted", "by-group"]) adopt(name, "events");
-  for (const name of ["own", "by-topic", "adopted", "by-group"]) state.apply({ kind: "bind", binding: pack(toQueue("amq.fanout", name)) });
-  assert.throws(() => state.apply({ kind: "delete-queue", topic: "own", name: "amqp" }), { reason: "PRECONDITION_FAILED" });
+  for (const name of ["own", "by-topic", "adopted", "by-group"])
+    state.apply({ kind: "bind", binding: pack(toQueue("amq.fanout", name)) });
+  assert.throws(() => state.apply({ kind: "delete-queue", topic: "own", name: "amqp" }), {
+    reason: "PRECONDITION_FAILED",
+  });
   state.apply({ kind: "delete-amqp-queue", ...at("own"), id: -1 });
   assert.equal(groups().length, 4);
 
@@ -91,8 +106,12 @@ test("no deletion leaves half a queue", () => {
     state.apply({ kind: "delete-amqp-queue", ...at("adopted"), id: queue("adopted")?.id ?? 0 }),
   ];
 
-  for (const { change } of changes) assert.equal((change as AmqpMetadataChange).amqp?.map(({ kind }) => kind).join(), "binding,queue");
-  assert.deepEqual([topics(), groups(), bindings(), state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.queues.size], [["events"], [], [], 0]);
+  for (const { change } of changes)
+    assert.equal((change as AmqpMetadataChange).amqp?.map(({ kind }) => kind).join(), "binding,queue");
+  assert.deepEqual(
+    [topics(), groups(), bindings(), state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.queues.size],
+    [["events"], [], [], 0],
+  );
 });
 
 test("deleting an exchange deletes its bindings in both directions, and deleting a virtual host its topics", () => {
@@ -100,10 +119,19 @@ test("deleting an exchange deletes its bindings in both directions, and deleting
   declare(queueSpec("q"));
   adopt("second", "q");
   state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec("x")) });
-  for (const binding of [toQueue("x", "q"), toExchange("x", "x"), toExchange("amq.topic", "x"), toQueue("amq.topic", "q")]) {
+  for (const binding of [
+    toQueue("x", "q"),
+    toExchange("x", "x"),
+    toExchange("amq.topic", "x"),
+    toQueue("amq.topic", "q"),
+  ]) {
     state.apply({ kind: "bind", binding: pack(binding) });
   }
-  const deletion = { kind: "delete-exchange", ...at("x"), id: state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.exchanges.get("x")?.id ?? 0 } as const;
+  const deletion = {
+    kind: "delete-exchange",
+    ...at("x"),
+    id: state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.exchanges.get("x")?.id ?? 0,
+  } as const;
   assert.throws(() => state.apply({ ...deletion, ifUnused: true }), /in use/);
   state.apply({ ...deletion, ifUnused: false });
   assert.deepEqual(bindings(), ["amq.topic>q"]);
@@ -147,7 +175,11 @@ test("ignored keys select the policy, and a policy overrides a stream's retentio
     state.apply({ kind: "set-policy", policy: policySpec("mirrored", "q", { "ha-mode": "all" }, { priority: 1 }) });
     state.apply({ kind: "set-policy", policy: policySpec("large", "", { "max-length-bytes": 9 }) });
     const stream = declare(queueSpec("log", { "x-queue-type": "stream", "x-max-length-bytes": 5 }));
-    return [declare(queueSpec("q1")).policy, declare(queueSpec("q2", { "x-queue-type": "quorum" })).policy, stream.rules.lengthBytesMax].join();
+    return [
+      declare(queueSpec("q1")).policy,
+      declare(queueSpec("q2", { "x-queue-type": "quorum" })).policy,
+      stream.rules.lengthBytesMax,
+    ].join();
   });
   assert.deepEqual(seen, ["mirrored,mirrored,5", "mirrored,large,9"]);
 });
@@ -155,7 +187,8 @@ test("ignored keys select the policy, and a policy overrides a stream's retentio
 test("a queue remembers a bounded number of former TTLs, and no message expires early for that", () => {
   const { state, queue, declare } = metadata();
   declare(queueSpec("q"));
-  for (let step = 1; step <= 20; step++) state.apply({ kind: "set-policy", policy: policySpec("p", "q", { "message-ttl": step }) }, 100 * step);
+  for (let step = 1; step <= 20; step++)
+    state.apply({ kind: "set-policy", policy: policySpec("p", "q", { "message-ttl": step }) }, 100 * step);
   const { rules } = queue("q") ?? assert.fail();
   assert.equal(rules.formerTtls?.length, amqpLimits.formerTtls);
   assert.deepEqual(
@@ -179,7 +212,8 @@ test("AMQP queues leave the limit of queue groups to others, and recent changes 
   const { state, declare } = metadata();
   const [amqp = assert.fail()] = ["q0", "q1"].map((name) => declare(queueSpec(name)));
   const { queues } = state.sections;
-  for (let count = 0; count < queueLimits.groups; count++) queues.createForAmqp({ topic: `other${count}`, name: "amqp", amqp });
+  for (let count = 0; count < queueLimits.groups; count++)
+    queues.createForAmqp({ topic: `other${count}`, name: "amqp", amqp });
   const { version } = queues;
   state.apply({ kind: "configure-queue", topic: "q0", name: "workers", create: "earliest", settings: {} });
   state.apply({ kind: "delete-topic", name: "q1" });

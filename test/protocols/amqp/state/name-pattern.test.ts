@@ -12,5 +12,6 @@ test("a pattern that begins with an exclusion matches the names that a backtrack
 });
 
 test("a lookahead that does not apply to the whole pattern is refused", () => {
-  for (const pattern of ["^(?!a)b|c", "^(?!a)?b", "^(?!a)(?!b)", "(?!a)b"]) assert.match(patternProblem(pattern) ?? "", /only lookahead/, pattern);
+  for (const pattern of ["^(?!a)b|c", "^(?!a)?b", "^(?!a)(?!b)", "(?!a)b"])
+    assert.match(patternProblem(pattern) ?? "", /only lookahead/, pattern);
 });

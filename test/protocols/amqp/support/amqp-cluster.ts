@@ -39,7 +39,10 @@ export class AmqpCluster implements AsyncDisposable {
     return this.brokers.amqpAddresses[nodeId - 1] ?? assert.fail(`there is no broker ${nodeId}`);
   }
 
-  /** Connects amqplib. Its `error` events are ignored, because the promises report the same. The connection is closed with the cluster. */
+  /**
+   * Connects amqplib. Its `error` events are ignored, because the promises report the same. The connection is closed
+   * with the cluster.
+   */
   async connect(nodeId = 1, vhost = "/"): Promise<ChannelModel> {
     const connection = await connect(`amqp://${this.address(nodeId)}/${encodeURIComponent(vhost)}`, { noDelay: true });
     connection.on("error", () => {});
@@ -79,7 +82,10 @@ export class AmqpCluster implements AsyncDisposable {
   }
 }
 
-/** Starts one cluster for all tests of the calling file. Its leaders stay, so the tests must stop no broker. They keep apart with `uniqueName`. */
+/**
+ * Starts one cluster for all tests of the calling file. Its leaders stay, so the tests must stop no broker. They keep
+ * apart with `uniqueName`.
+ */
 export function sharedCluster(options: Omit<ClusterOptions, "amqp"> = {}): () => AmqpCluster {
   let cluster: AmqpCluster | undefined;
   before(async () => {

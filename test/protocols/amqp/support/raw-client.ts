@@ -2,16 +2,30 @@ import assert from "node:assert/strict";
 import { readBodySize, readProperties } from "../../../../src/protocols/amqp/listener/codec/content-header.js";
 import { FrameReader } from "../../../../src/protocols/amqp/listener/codec/frame-reader.js";
 import { FrameWriter } from "../../../../src/protocols/amqp/listener/codec/frame-writer.js";
-import { FRAME_END, type Frame, FrameType, PROTOCOL_HEADER } from "../../../../src/protocols/amqp/listener/codec/frames.js";
+import {
+  FRAME_END,
+  type Frame,
+  FrameType,
+  PROTOCOL_HEADER,
+} from "../../../../src/protocols/amqp/listener/codec/frames.js";
 import { readMethod } from "../../../../src/protocols/amqp/listener/codec/method-codec.js";
-import { type Content, type Domain, METHODS, type Method, type MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import {
+  type Content,
+  type Domain,
+  METHODS,
+  type Method,
+  type MethodKind,
+} from "../../../../src/protocols/amqp/listener/codec/methods.js";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { FieldTable } from "../../../../src/protocols/amqp/model/field-table.js";
 import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
 import type { ByteSocket } from "../../../../src/server/listener/socket-port.js";
 
 /** A method of the broker. Only a delivery, a get-ok and a return have content. */
-export type Received<Kind extends MethodKind = MethodKind> = Method<Kind> & { readonly channel: number; readonly content?: Content };
+export type Received<Kind extends MethodKind = MethodKind> = Method<Kind> & {
+  readonly channel: number;
+  readonly content?: Content;
+};
 
 /** Missing fields are 0, false or empty. */
 export type Fields<Kind extends MethodKind> = Partial<Omit<Method<Kind>, "kind">>;
@@ -39,12 +53,25 @@ export class Closed extends Error {
   }
 }
 
-const EMPTY: Record<Domain, unknown> = { bit: false, octet: 0, short: 0, long: 0, longlong: 0, shortstr: "", longstr: Buffer.alloc(0), table: [] };
+const EMPTY: Record<Domain, unknown> = {
+  bit: false,
+  octet: 0,
+  short: 0,
+  long: 0,
+  longlong: 0,
+  shortstr: "",
+  longstr: Buffer.alloc(0),
+  table: [],
+};
 const CAPABILITIES = ["authentication_failure_close", "consumer_cancel_notify", "connection.blocked"];
 
 export function methodOf<Kind extends MethodKind>(kind: Kind, fields: Fields<Kind> = {}): Method<Kind> {
   const named = Object.entries<Domain>(METHODS[kind].fields).filter(([name]) => !name.startsWith("_"));
-  return { kind, ...Object.fromEntries(named.map(([name, domain]) => [name, EMPTY[domain]])), ...fields } as Method<Kind>;
+  return {
+    kind,
+    ...Object.fromEntries(named.map(([name, domain]) => [name, EMPTY[domain]])),
+    ...fields,
+  } as Method<Kind>;
 }
 
 export function encoded(write: (writer: FrameWriter) => void, frameMax: number = amqpLimits.frameBytes): Buffer {
@@ -63,7 +90,10 @@ export function frameOf(type: number, channel: number, payload: Buffer): Buffer 
   return Buffer.concat([head, payload, Buffer.of(FRAME_END)]);
 }
 
-/** A client on Quire's own codec, for a real or a simulated socket. It has no timers, and sends only what the test says: no heartbeat, and no close-ok. */
+/**
+ * A client on Quire's own codec, for a real or a simulated socket. It has no timers, and sends only what the test says:
+ * no heartbeat, and no close-ok.
+ */
 export class RawClient {
   readonly socket: ByteSocket;
   /** The methods that nothing has taken yet. */
@@ -94,10 +124,19 @@ export class RawClient {
   }
 
   /** Performs the whole handshake, and returns the broker's `connection.start`. @throws Closed */
-  async open({ vhost = "/", user = "guest", password = "guest", login, capabilities = CAPABILITIES, ...tuning }: OpenOptions = {}) {
+  async open({
+    vhost = "/",
+    user = "guest",
+    password = "guest",
+    login,
+    capabilities = CAPABILITIES,
+    ...tuning
+  }: OpenOptions = {}) {
     this.write(PROTOCOL_HEADER);
     const start = await this.next(0, "connection.start");
-    const clientProperties: FieldTable = [["capabilities", { type: "F", value: capabilities.map((name) => [name, { type: "t", value: true }]) }]];
+    const clientProperties: FieldTable = [
+      ["capabilities", { type: "F", value: capabilities.map((name) => [name, { type: "t", value: true }]) }],
+    ];
     await this.call(
       0,
       "connection.start-ok",
@@ -119,7 +158,12 @@ export class RawClient {
   }
 
   publish(channel: number, body: Buffer | string, { properties = {}, ...fields }: PublishOptions = {}): void {
-    this.write(encoded((writer) => writer.content(channel, methodOf("basic.publish", fields), { properties, body: Buffer.from(body) }), this.#frameMax));
+    this.write(
+      encoded(
+        (writer) => writer.content(channel, methodOf("basic.publish", fields), { properties, body: Buffer.from(body) }),
+        this.#frameMax,
+      ),
+    );
   }
 
   /** Sends a method, and waits for its reply. @throws Closed */
@@ -133,13 +177,18 @@ export class RawClient {
     return this.next(channel, reply);
   }
 
-  /** Takes the channel's oldest method of one of these kinds, or waits for it. @throws Closed if the broker closes the channel or the connection instead */
+  /**
+   * Takes the channel's oldest method of one of these kinds, or waits for it.
+   *
+   * @throws Closed if the broker closes the channel or the connection instead
+   */
   async next<Kind extends MethodKind>(channel: number, ...kinds: readonly Kind[]): Promise<Received<Kind>> {
     for (;;) {
       const at = this.received.findIndex((each) => each.channel === channel && kinds.includes(each.kind as Kind));
       if (at >= 0) return this.received.splice(at, 1)[0] as Received<Kind>;
       for (const each of this.received)
-        if (each.kind === "connection.close" || (each.kind === "channel.close" && each.channel === channel)) throw new Closed(each);
+        if (each.kind === "connection.close" || (each.kind === "channel.close" && each.channel === channel))
+          throw new Closed(each);
       if (this.hasEnded) throw new Closed({ replyCode: 0, replyText: "the socket has ended" });
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
@@ -158,7 +207,8 @@ export class RawClient {
     else if (type === FrameType.method) {
       assert.equal(this.#incomplete, undefined, "the broker sends the frames of a message together");
       const method = { ...readMethod(bytes, start, end), channel };
-      if (["basic.deliver", "basic.get-ok", "basic.return"].includes(method.kind)) this.#incomplete = { method, pieces: [], missing: 0 };
+      if (["basic.deliver", "basic.get-ok", "basic.return"].includes(method.kind))
+        this.#incomplete = { method, pieces: [], missing: 0 };
       else this.#add(method);
     } else this.#takeContent(bytes.subarray(start, end));
   }
@@ -170,7 +220,10 @@ export class RawClient {
     message.header ??= payload;
     if (message.missing > 0) return;
     this.#incomplete = undefined;
-    this.#add({ ...message.method, content: { properties: readProperties(message.header), body: Buffer.concat(message.pieces) } });
+    this.#add({
+      ...message.method,
+      content: { properties: readProperties(message.header), body: Buffer.concat(message.pieces) },
+    });
   }
 
   #add(received: Received): void {

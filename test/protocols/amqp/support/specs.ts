@@ -1,7 +1,14 @@
 /** Declarations in the virtual host `/`, with arguments as JSON. */
 import type { AmqpMessage } from "../../../../src/protocols/amqp/model/message.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, ExchangeType, PolicySpec } from "../../../../src/protocols/amqp/model/topology.js";
+import type {
+  AmqpName,
+  AmqpQueueSpec,
+  BindingSpec,
+  ExchangeSpec,
+  ExchangeType,
+  PolicySpec,
+} from "../../../../src/protocols/amqp/model/topology.js";
 
 export const at = (name: string): AmqpName => ({ vhost: "/", name });
 
@@ -10,7 +17,12 @@ export const queueSpec = (name: string, json: object = {}, change: Partial<AmqpQ
   ...change,
 });
 
-export const exchangeSpec = (name: string, type: ExchangeType = "fanout", json: object = {}, change: Partial<ExchangeSpec> = {}): ExchangeSpec => ({
+export const exchangeSpec = (
+  name: string,
+  type: ExchangeType = "fanout",
+  json: object = {},
+  change: Partial<ExchangeSpec> = {},
+): ExchangeSpec => ({
   ...{ ...at(name), type, durable: true, autoDelete: false, internal: false, arguments: tableOfJson(json) },
   ...change,
 });
@@ -25,7 +37,12 @@ export const toExchange = (source: string, destination: string, routingKey = "")
   destinationType: "exchange",
 });
 
-export const policySpec = (name: string, pattern: string, definition: PolicySpec["definition"], change: Partial<PolicySpec> = {}): PolicySpec => ({
+export const policySpec = (
+  name: string,
+  pattern: string,
+  definition: PolicySpec["definition"],
+  change: Partial<PolicySpec> = {},
+): PolicySpec => ({
   ...{ ...at(name), pattern, definition, priority: 0 },
   applyTo: "all",
   ...change,

@@ -9,20 +9,30 @@ test("an AMQP queue takes no data from a topic or group that stays", async (t) =
   const queues = (...entries: string[]): string => `\namqpQueues: [${entries.join()}]`;
   await apply(queues("{ name: failed }", "{ name: own }"));
   await apply(`topics: [{ name: a }]\n${group}`);
-  await assert.rejects(apply(queues(attached.replace("q,", "q, arguments: { x-max-length: 1 },"))), /jobs of queue group g.*--allow-loss/);
-  await assert.rejects(apply(`policies: [{ name: p, pattern: q, definition: { message-ttl: 1 } }]${queues(attached)}`), /jobs of queue group g/);
+  await assert.rejects(
+    apply(queues(attached.replace("q,", "q, arguments: { x-max-length: 1 },"))),
+    /jobs of queue group g.*--allow-loss/,
+  );
+  await assert.rejects(
+    apply(`policies: [{ name: p, pattern: q, definition: { message-ttl: 1 } }]${queues(attached)}`),
+    /jobs of queue group g/,
+  );
   await apply(queues(attached));
   for (const [file, message] of [
     [group + queues("{ name: failed }"), /AMQP queue q .*data of queue group g/],
     [queues(attached), /AMQP queue failed .*data of queue group g/],
-    [`topics: [{ name: a }, { name: own }]${queues(attached, "{ name: failed }")}`, /AMQP queue own .*data of topic own/],
+    [
+      `topics: [{ name: a }, { name: own }]${queues(attached, "{ name: failed }")}`,
+      /AMQP queue own .*data of topic own/,
+    ],
   ] as const)
     await assert.rejects(apply(file, { prunes: true }), message);
 });
 
 test("a default queue type makes no difference in the next run, and the durable queues of clients are neither exported nor pruned", async (t) => {
   const { quire, apply, exported } = await start(t);
-  const file = "virtualHosts: [{ name: /, defaultQueueType: quorum }]\namqpQueues: [{ name: q, arguments: { x-max-length: 5 } }]\nbindings: []";
+  const file =
+    "virtualHosts: [{ name: /, defaultQueueType: quorum }]\namqpQueues: [{ name: q, arguments: { x-max-length: 5 } }]\nbindings: []";
   await apply(file);
   await quire.amqp().importDefinitions({ queues: [{ vhost: "/", name: "brief", auto_delete: true }] });
   await quire.amqp().declare("binding", { source: "amq.fanout", destination: "brief" });

@@ -30,21 +30,40 @@ async function setUp(t: TestContext, given?: Awaited<ReturnType<typeof start>>) 
   const source = given ?? (await start(t, NOW_MS));
   const store = new MemoryStore();
   const destination = new Destination(store);
-  const backUp = async () => (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
+  const backUp = async () =>
+    (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
   const restore = async (quire: Quire, given: Partial<RestoreChoices> = {}, timeMs = Number.POSITIVE_INFINITY) => {
-    const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access: false, ...given };
-    await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, timeMs), choices), { signal });
+    const choices = {
+      topics: [],
+      renames: new Map(),
+      stateKinds,
+      replicasMax: 1,
+      groups: true,
+      access: false,
+      ...given,
+    };
+    await runRestore(
+      quire,
+      destination,
+      await planRestore(quire, destination, await pointAt(destination, timeMs), choices),
+      { signal },
+    );
   };
-  const formatOf = async (id: string): Promise<unknown> => JSON.parse(String(await store.get(`backups/${id}.jsonl`)).split("\n")[0] ?? "").format;
+  const formatOf = async (id: string): Promise<unknown> =>
+    JSON.parse(String(await store.get(`backups/${id}.jsonl`)).split("\n")[0] ?? "").format;
   return { source, backUp, restore, formatOf };
 }
 
-const waitingIn = async (quire: Quire, topic: string): Promise<number> => (await quire.topic(topic).queue("amqp").describe()).waiting;
+const waitingIn = async (quire: Quire, topic: string): Promise<number> =>
+  (await quire.topic(topic).queue("amqp").describe()).waiting;
 
 /** The TTLs of a queue contain the time of the request. */
 async function objectsOf(quire: Quire) {
   const objects = await quire.amqp().storedObjects({});
-  return { ...objects, queue: objects.queue.map(({ ttls, ...queue }) => ({ ...queue, ttls: ttls.map(({ ttlMs }) => ttlMs) })) };
+  return {
+    ...objects,
+    queue: objects.queue.map(({ ttls, ...queue }) => ({ ...queue, ttls: ttls.map(({ ttlMs }) => ttlMs) })),
+  };
 }
 
 const setTtl = (quire: Quire, ttlMs: number): Promise<void> =>
@@ -54,11 +73,26 @@ test("a restore brings back the objects and the unfinished messages, and expired
   const { source, backUp, restore, formatOf } = await setUp(t);
   assert.equal(await formatOf((await backUp()).id), 1);
   await source.quire.amqp().importDefinitions(SHOP);
-  const ofClients = [{ name: "amq.gen-a" }, { name: "auto", auto_delete: true }].map((queue) => ({ ...queue, vhost: "/" }));
+  const ofClients = [{ name: "amq.gen-a" }, { name: "auto", auto_delete: true }].map((queue) => ({
+    ...queue,
+    vhost: "/",
+  }));
   await source.quire.amqp().importDefinitions({ queues: ofClients });
   for (const name of ["/", "shop"]) await source.quire.amqp().declare("vhost", { name, defaultQueueType: "quorum" });
-  const exact = { vhost: "shop", source: "amq.match", destination: "log", destinationType: "queue", routingKey: "" } as const;
-  await source.quire.amqp().declareExactly({ kind: "binding", spec: { ...exact, arguments: [["id", { type: "x", value: Buffer.of(255) }]] } }, undefined, {});
+  const exact = {
+    vhost: "shop",
+    source: "amq.match",
+    destination: "log",
+    destinationType: "queue",
+    routingKey: "",
+  } as const;
+  await source.quire
+    .amqp()
+    .declareExactly(
+      { kind: "binding", spec: { ...exact, arguments: [["id", { type: "x", value: Buffer.of(255) }]] } },
+      undefined,
+      {},
+    );
   await source.quire.topic(ORDERS).send("finished");
   await source.quire.amqp().purge({ vhost: "shop", name: "orders" });
   await source.quire.topic(ORDERS).send("unfinished");
@@ -86,7 +120,9 @@ test("a backup has a format that release 0.3.0 refuses only while it has state o
   await amqp.declare("vhost", { name: "typed", defaultQueueType: "quorum" });
   assert.equal(await format(), 6);
   await amqp.delete("vhost", { name: "typed" });
-  await amqp.importDefinitions({ queues: [{ vhost: "/", name: "passing", durable: true, auto_delete: true, arguments: {} }] });
+  await amqp.importDefinitions({
+    queues: [{ vhost: "/", name: "passing", durable: true, auto_delete: true, arguments: {} }],
+  });
   assert.equal(await format(), 6);
   await amqp.delete("queue", { name: "passing" });
   await amqp.declare("queue", { name: "spared" });
@@ -109,19 +145,29 @@ test("a restore of one topic adds only what its queue needs, and never mixes wit
 
   const { quire, clock } = await start(t, NOW_MS);
   await quire.amqp().importDefinitions({ vhosts: SHOP.vhosts, queues: SHOP.queues.slice(0, 1) });
-  await assert.rejects(restore(quire), { reason: "TOPIC_ALREADY_EXISTS", message: /belongs to the AMQP queue graveyard in shop/ });
+  await assert.rejects(restore(quire), {
+    reason: "TOPIC_ALREADY_EXISTS",
+    message: /belongs to the AMQP queue graveyard in shop/,
+  });
   await restore(quire, { topics: [ORDERS] });
-  assert.deepEqual(await quire.amqp().list("vhost", { vhost: "shop" }), [{ name: "shop", policies: 0, exchanges: 1, queues: 2, bindings: 1 }]);
+  assert.deepEqual(await quire.amqp().list("vhost", { vhost: "shop" }), [
+    { name: "shop", policies: 0, exchanges: 1, queues: 2, bindings: 1 },
+  ]);
   await restore(quire, { topics: [ORDERS], renames: new Map([[ORDERS, "beside"]]), groups: false });
   await clock.advance("5 minutes");
   // Its dead-letter exchange is missing.
   assert.equal(await waitingIn(quire, ORDERS), 1);
-  assert.deepEqual([(await quire.topic("beside").describe()).amqpQueue, (await quire.topic("beside").offsets("earliest")).get(0)], [undefined, 0]);
+  assert.deepEqual(
+    [(await quire.topic("beside").describe()).amqpQueue, (await quire.topic("beside").offsets("earliest")).get(0)],
+    [undefined, 0],
+  );
 });
 
 test("a queue that is restored without the policy for its dead letters lets no message expire", async (t) => {
   const { source, backUp, restore } = await setUp(t);
-  await source.quire.amqp().declare("policy", { name: "p", pattern: "q", definition: { "dead-letter-exchange": "amq.fanout" } });
+  await source.quire
+    .amqp()
+    .declare("policy", { name: "p", pattern: "q", definition: { "dead-letter-exchange": "amq.fanout" } });
   await source.quire.amqp().declare("queue", { name: "q", arguments: { "x-message-ttl": 60_000 } });
   await source.quire.topic("q").send("delayed");
   await backUp();
@@ -143,7 +189,9 @@ test("a queue that was declared between two backups is restored with its binding
   await backUp();
   const { quire } = await start(t, NOW_MS);
   await restore(quire, {}, timeMs);
-  assert.deepEqual(await quire.amqp().list("vhost", { vhost: "shop" }), [{ name: "shop", policies: 0, exchanges: 2, queues: 3, bindings: 2 }]);
+  assert.deepEqual(await quire.amqp().list("vhost", { vhost: "shop" }), [
+    { name: "shop", policies: 0, exchanges: 2, queues: 3, bindings: 2 },
+  ]);
 });
 
 test("each restored message keeps the TTL with which it arrived, also through a second backup", async (t) => {

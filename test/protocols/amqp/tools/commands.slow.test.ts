@@ -12,7 +12,8 @@ const cluster = sharedCluster({ brokers: 1 });
 const reused = new ReusedQuire();
 after(() => reused.close());
 
-const quire = (line: string, ...more: string[]) => reused.run([...line.split(" "), ...more, "--brokers", cluster().brokers.addresses.join()]);
+const quire = (line: string, ...more: string[]) =>
+  reused.run([...line.split(" "), ...more, "--brokers", cluster().brokers.addresses.join()]);
 
 async function succeed(line: string): Promise<string> {
   const { code, stdout, stderr } = await quire(line);
@@ -24,9 +25,15 @@ test("an import says what it would do, and exits with 1 for a conflict", async (
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "definitions.json");
-  writeFileSync(file, JSON.stringify({ ...SHOP, parameters: [{ vhost: "shop", component: "shovel", name: "a\u001b[2J" }] }));
+  writeFileSync(
+    file,
+    JSON.stringify({ ...SHOP, parameters: [{ vhost: "shop", component: "shovel", name: "a\u001b[2J" }] }),
+  );
   const planned = await quire("amqp import", file, "--dry-run");
-  assert.match(planned.stdout, /^queue +3 +- .*Not carried over:\n {2}shovel a\uFFFD\[2J in shop\n.*10 objects would be created/ms);
+  assert.match(
+    planned.stdout,
+    /^queue +3 +- .*Not carried over:\n {2}shovel a\uFFFD\[2J in shop\n.*10 objects would be created/ms,
+  );
   for (const line of ["amqp vhost create shop", "amqp queue create orders --vhost shop"]) await succeed(line);
   const { code, stdout } = await quire("amqp import", file);
   assert.equal(code, 1);
@@ -44,14 +51,28 @@ test("objects from the command line route messages, and are listed with their nu
   await channel.waitForConfirms();
   await channel.get("jobs");
   await channel.assertQueue("brief", { exclusive: true });
-  const listed = /^\/ +brief +exclusive +0 +0 .*\n\/ +jobs +quorum +2 +1 +0 +0 .* jobs +cap +x-dead-letter-exchange="1"$/m;
+  const listed =
+    /^\/ +brief +exclusive +0 +0 .*\n\/ +jobs +quorum +2 +1 +0 +0 .* jobs +cap +x-dead-letter-exchange="1"$/m;
   await until(async () => listed.test(await succeed("amqp queue list --vhost /")), "the list has the numbers");
   assert.match(await succeed("topic list --prefix jobs"), /AMQP QUEUE\n.* jobs in \/\n/);
   assert.match(await succeed("queue describe amqp --topic jobs"), /^AMQP queue +jobs in \/$/m);
-  assert.deepEqual(JSON.parse(await succeed("amqp queue purge jobs --json")), { vhost: "/", name: "jobs", messages: 2 });
-  const refused = ["amqp binding delete events jobs", "amqp queue delete jbos", "amqp policy set cap --pattern x --set max-lenght=1"];
+  assert.deepEqual(JSON.parse(await succeed("amqp queue purge jobs --json")), {
+    vhost: "/",
+    name: "jobs",
+    messages: 2,
+  });
+  const refused = [
+    "amqp binding delete events jobs",
+    "amqp queue delete jbos",
+    "amqp policy set cap --pattern x --set max-lenght=1",
+  ];
   for (const [at, line] of refused.entries()) assert.equal((await quire(line)).code, [4, 4, 2][at], line);
-  for (const line of ["binding delete events jobs --argument region=7", "policy delete cap", "exchange delete events --if-unused", "queue delete jobs"]) {
+  for (const line of [
+    "binding delete events jobs --argument region=7",
+    "policy delete cap",
+    "exchange delete events --if-unused",
+    "queue delete jobs",
+  ]) {
     await succeed(`amqp ${line}`);
   }
   assert.match(await succeed("amqp vhost list"), /^\/ +1 +0 +0 +0$/m);
@@ -66,7 +87,10 @@ test("dead letters that wait for a full target are named by the description and 
   const message = await channel.get("held");
   assert.ok(message);
   channel.reject(message, false);
-  await until(async () => /^Refused: .* holds back 1 dead letter\./m.test(await succeed("queue describe amqp --topic held")), "the description names it");
+  await until(
+    async () => /^Refused: .* holds back 1 dead letter\./m.test(await succeed("queue describe amqp --topic held")),
+    "the description names it",
+  );
   assert.match((await quire("amqp queue delete held --yes")).stderr, /1 dead letter still waited/);
   assert.equal((await quire("amqp queue delete full --yes")).stderr, "");
 });

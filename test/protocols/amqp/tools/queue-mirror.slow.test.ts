@@ -10,7 +10,9 @@ test("an AMQP queue is copied as an ordinary topic and group, and the mirror sto
   const copy = quire.topic("copy.jobs");
   const { amqpQueue, settings } = await copy.describe();
   assert.deepEqual([amqpQueue, settings.retentionMs], [undefined, 7 * 86_400_000]);
-  await quire.amqp().declare("queue", { name: "taken-over", attach: { topic: copy.name, group: "amqp", ownsTopic: true } });
+  await quire
+    .amqp()
+    .declare("queue", { name: "taken-over", attach: { topic: copy.name, group: "amqp", ownsTopic: true } });
   assert.match(await round(), /copy\.jobs in the target belongs to the AMQP queue "taken-over"/);
   await quire.topic("jobs").send(2);
   await round();

@@ -1,4 +1,7 @@
-/** What the members of a classic group of the protocol type "consumer" put into their opaque bytes: a version, then a structure. */
+/**
+ * What the members of a classic group of the protocol type "consumer" put into their opaque bytes: a version, then a
+ * structure.
+ */
 
 import type { DataCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
 import { MalformedMessageError } from "../../../../src/protocols/kafka/protocol/malformed-message-error.js";
@@ -16,14 +19,18 @@ import {
 } from "../protocol/generated/consumer-protocol-subscription.js";
 
 /** Returns undefined if the bytes are something else, which is a member's right. */
-export const decodeSubscription = (bytes: Uint8Array): ConsumerProtocolSubscription | undefined => decode(ConsumerProtocolSubscriptionCodec, bytes);
+export const decodeSubscription = (bytes: Uint8Array): ConsumerProtocolSubscription | undefined =>
+  decode(ConsumerProtocolSubscriptionCodec, bytes);
 
 /** Returns undefined if the bytes are something else. They are empty while a member has no assignment. */
-export const decodeAssignment = (bytes: Uint8Array): ConsumerProtocolAssignment | undefined => decode(ConsumerProtocolAssignmentCodec, bytes);
+export const decodeAssignment = (bytes: Uint8Array): ConsumerProtocolAssignment | undefined =>
+  decode(ConsumerProtocolAssignmentCodec, bytes);
 
-export const encodeSubscription = (value: ConsumerProtocolSubscriptionInit, version = 0): Buffer => encode(ConsumerProtocolSubscriptionCodec, value, version);
+export const encodeSubscription = (value: ConsumerProtocolSubscriptionInit, version = 0): Buffer =>
+  encode(ConsumerProtocolSubscriptionCodec, value, version);
 
-export const encodeAssignment = (value: ConsumerProtocolAssignmentInit, version = 0): Buffer => encode(ConsumerProtocolAssignmentCodec, value, version);
+export const encodeAssignment = (value: ConsumerProtocolAssignmentInit, version = 0): Buffer =>
+  encode(ConsumerProtocolAssignmentCodec, value, version);
 
 function decode<Value>(codec: DataCodec<Value, never>, bytes: Uint8Array): Value | undefined {
   const reader = new KafkaReader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));

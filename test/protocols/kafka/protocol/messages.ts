@@ -1,4 +1,7 @@
-/** Random messages of Kafka's protocol. They are made from the schemas without the generator's code, so that a fault of that code shows. */
+/**
+ * Random messages of Kafka's protocol. They are made from the schemas without the generator's code, so that a fault of
+ * that code shows.
+ */
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import type { ApiFacts } from "../../../../src/protocols/kafka/protocol/api-codec.js";
@@ -34,11 +37,15 @@ const PRIMITIVES: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   records: bytes,
 };
 
-export const versionsOf = ({ minVersion, maxVersion }: ApiFacts): number[] => Array.from({ length: maxVersion - minVersion + 1 }, (_, i) => minVersion + i);
+export const versionsOf = ({ minVersion, maxVersion }: ApiFacts): number[] =>
+  Array.from({ length: maxVersion - minVersion + 1 }, (_, i) => minVersion + i);
 
 /** Returns messages with exactly the fields of a version. @param name of a schema, such as `JoinGroupRequest` */
 export function messageOf(name: string, version: number): fc.Arbitrary<object> {
-  const text = readFileSync(new URL(`../../../../../scripts/kafka-codec/schemas/${name}.json`, import.meta.url), "utf8");
+  const text = readFileSync(
+    new URL(`../../../../../scripts/kafka-codec/schemas/${name}.json`, import.meta.url),
+    "utf8",
+  );
   const schema: Schema = JSON.parse(text.replace(/^\s*\/\/.*$/gm, ""));
   const has = (range = "none"): boolean => {
     const [from = 0, to = from] = range.replace("+", "-99").split("-").map(Number);
@@ -46,11 +53,17 @@ export function messageOf(name: string, version: number): fc.Arbitrary<object> {
   };
   const structOf = (fields: readonly SchemaField[]): fc.Arbitrary<object> => {
     const present = fields.filter(({ versions }) => has(versions));
-    return fc.record(Object.fromEntries(present.map((field) => [field.name.replace(/^./, (first) => first.toLowerCase()), fieldOf(field)])));
+    return fc.record(
+      Object.fromEntries(
+        present.map((field) => [field.name.replace(/^./, (first) => first.toLowerCase()), fieldOf(field)]),
+      ),
+    );
   };
   const fieldOf = ({ type, fields, nullableVersions }: SchemaField): fc.Arbitrary<unknown> => {
     const element = type.replace("[]", "");
-    const one = PRIMITIVES[element] ?? structOf(fields ?? schema.commonStructs?.find((common) => common.name === element)?.fields ?? []);
+    const one =
+      PRIMITIVES[element] ??
+      structOf(fields ?? schema.commonStructs?.find((common) => common.name === element)?.fields ?? []);
     const value = element === type ? one : fc.array(one, { maxLength: 2 });
     return has(nullableVersions) ? fc.option(value) : value;
   };

@@ -6,7 +6,11 @@ import { JoinGroup } from "../../../../src/protocols/kafka/protocol/generated/jo
 import { Metadata } from "../../../../src/protocols/kafka/protocol/generated/metadata.js";
 import { OffsetCommit } from "../../../../src/protocols/kafka/protocol/generated/offset-commit.js";
 import { OffsetFetch } from "../../../../src/protocols/kafka/protocol/generated/offset-fetch.js";
-import { encodeResponse, readRequestBody, readRequestHeader } from "../../../../src/protocols/kafka/protocol/headers.js";
+import {
+  encodeResponse,
+  readRequestBody,
+  readRequestHeader,
+} from "../../../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
 import { decodeAssignment } from "../listener/consumer-protocol.js";
 
@@ -17,24 +21,60 @@ async function requestOf(api: string, version: number, fields: object): Promise<
   const request = kafkajs(`protocol/requests/${api}/v${version}/request`)(fields);
   const { buffer } = await kafkajs("protocol/request")({ correlationId: 9, clientId: "größe", request });
   const reader = new KafkaReader(buffer.subarray(4));
-  assert.deepEqual(readRequestHeader(reader), { apiKey: request.apiKey, apiVersion: version, correlationId: 9, clientId: "größe" });
+  assert.deepEqual(readRequestHeader(reader), {
+    apiKey: request.apiKey,
+    apiVersion: version,
+    correlationId: 9,
+    clientId: "größe",
+  });
   return reader;
 }
 
 test("requests of kafkajs are read, and fields that their version lacks have Kafka's defaults", async () => {
   const metadata = Buffer.from("opaque");
-  const join = { groupId: "billing", sessionTimeout: 30_000, memberId: "", protocolType: "consumer", groupProtocols: [{ name: "range", metadata }] };
+  const join = {
+    groupId: "billing",
+    sessionTimeout: 30_000,
+    memberId: "",
+    protocolType: "consumer",
+    groupProtocols: [{ name: "range", metadata }],
+  };
   assert.deepEqual(readRequestBody(JoinGroup, await requestOf("joinGroup", 0, join), 0), {
-    ...{ groupId: "billing", sessionTimeoutMs: 30_000, memberId: "", protocolType: "consumer", protocols: [{ name: "range", metadata }] },
+    ...{
+      groupId: "billing",
+      sessionTimeoutMs: 30_000,
+      memberId: "",
+      protocolType: "consumer",
+      protocols: [{ name: "range", metadata }],
+    },
     ...{ rebalanceTimeoutMs: -1, groupInstanceId: null, reason: null },
   });
-  const commit = { groupId: "g", groupGenerationId: 3, memberId: "m", topics: [{ topic: "t", partitions: [{ partition: 2, offset: "5000000000" }] }] };
+  const commit = {
+    groupId: "g",
+    groupGenerationId: 3,
+    memberId: "m",
+    topics: [{ topic: "t", partitions: [{ partition: 2, offset: "5000000000" }] }],
+  };
   assert.deepEqual(readRequestBody(OffsetCommit, await requestOf("offsetCommit", 5, commit), 5).topics, [
-    { name: "t", partitions: [{ partitionIndex: 2, committedOffset: 5_000_000_000, committedLeaderEpoch: -1, commitTimestamp: -1, committedMetadata: null }] },
+    {
+      name: "t",
+      partitions: [
+        {
+          partitionIndex: 2,
+          committedOffset: 5_000_000_000,
+          committedLeaderEpoch: -1,
+          commitTimestamp: -1,
+          committedMetadata: null,
+        },
+      ],
+    },
   ]);
   const all = readRequestBody(Metadata, await requestOf("metadata", 1, { topics: [] }), 1);
   assert.deepEqual([all.topics, all.allowAutoTopicCreation], [null, true]);
-  const assignment = kafkajs("consumer/assignerProtocol").MemberAssignment.encode({ version: 1, assignment: { t: [0, 4] } });
+  const assignment = kafkajs("consumer/assignerProtocol").MemberAssignment.encode({
+    version: 1,
+    assignment: { t: [0, 4] },
+  });
   assert.deepEqual(decodeAssignment(assignment)?.assignedPartitions, [{ topic: "t", partitions: [0, 4] }]);
 });
 
@@ -43,7 +83,9 @@ test("kafkajs reads a response, in which omitted fields have Kafka's defaults", 
     { partitionIndex: 1, committedOffset: -1, metadata: null },
     { partitionIndex: 2, committedOffset: 2 ** 40, metadata: "note" },
   ];
-  const message = Buffer.concat(encodeResponse(OffsetFetch, { apiVersion: 3, correlationId: 1 }, { topics: [{ name: "t", partitions }] }));
+  const message = Buffer.concat(
+    encodeResponse(OffsetFetch, { apiVersion: 3, correlationId: 1 }, { topics: [{ name: "t", partitions }] }),
+  );
   const expected = [
     { partition: 1, offset: "-1", metadata: null, errorCode: 0 },
     { partition: 2, offset: "1099511627776", metadata: "note", errorCode: 0 },
@@ -57,10 +99,26 @@ test("kafkajs reads a response, in which omitted fields have Kafka's defaults", 
 
 test("a flexible version has compact lengths and tagged fields, like the encoder of kafkajs", async () => {
   const Encoder = kafkajs("protocol/encoder");
-  const member = new Encoder().writeUVarIntString("m").writeUVarIntString(null).writeUVarIntBytes(Buffer.alloc(200, 1)).writeUVarInt(0);
+  const member = new Encoder()
+    .writeUVarIntString("m")
+    .writeUVarIntString(null)
+    .writeUVarIntBytes(Buffer.alloc(200, 1))
+    .writeUVarInt(0);
   const header = new Encoder().writeInt32(1).writeUVarInt(0);
-  const body = header.writeInt32(0).writeInt16(0).writeInt32(4).writeUVarIntString("range").writeUVarIntString("m").writeUVarIntString("n");
-  const response = { generationId: 4, protocolName: "range", leader: "m", memberId: "n", members: [{ memberId: "m", metadata: Buffer.alloc(200, 1) }] };
+  const body = header
+    .writeInt32(0)
+    .writeInt16(0)
+    .writeInt32(4)
+    .writeUVarIntString("range")
+    .writeUVarIntString("m")
+    .writeUVarIntString("n");
+  const response = {
+    generationId: 4,
+    protocolName: "range",
+    leader: "m",
+    memberId: "n",
+    members: [{ memberId: "m", metadata: Buffer.alloc(200, 1) }],
+  };
   const message = Buffer.concat(encodeResponse(JoinGroup, { apiVersion: 6, correlationId: 1 }, response));
   assert.deepEqual(message.subarray(4), body.writeUVarIntArray([member]).writeUVarInt(0).buffer);
 });

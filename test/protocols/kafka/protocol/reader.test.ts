@@ -10,16 +10,23 @@ function readerOf(hex: string, isFlexible = false): KafkaReader {
   return Object.assign(new KafkaReader(Buffer.from(hex.replaceAll(" ", ""), "hex")), { isFlexible });
 }
 
-const malformed = (text: RegExp) => (error: unknown) => error instanceof MalformedMessageError && text.test(error.message);
+const malformed = (text: RegExp) => (error: unknown) =>
+  error instanceof MalformedMessageError && text.test(error.message);
 
 test("a length beyond the message is refused before anything is read", () => {
-  assert.throws(() => readerOf("7fffffff 00").array(() => assert.fail()), malformed(/2147483647 elements are announced, but only 1 bytes follow/));
+  assert.throws(
+    () => readerOf("7fffffff 00").array(() => assert.fail()),
+    malformed(/2147483647 elements are announced, but only 1 bytes follow/),
+  );
   assert.throws(() => readerOf("ffffffff0f 00", true).bytes(), malformed(/4294967294 bytes, but only 1 follow/));
   assert.throws(() => readerOf("0003 6162").string(), malformed(/3 bytes, but only 2 follow/));
   assert.throws(() => readerOf("01 00 05 00", true).skipTags(), malformed(/5 bytes, but only 1 follow/));
   assert.throws(() => readerOf("ffffffff1f").uvarint(), malformed(/more than 32 bits/));
   assert.throws(() => readerOf("ffff").string(), malformed(/null/));
-  assert.throws(() => readerOf(`818002 ${"61".repeat(0x8000)}`, true).string(), malformed(/32768 bytes; the limit is 32767/));
+  assert.throws(
+    () => readerOf(`818002 ${"61".repeat(0x8000)}`, true).string(),
+    malformed(/32768 bytes; the limit is 32767/),
+  );
 });
 
 test("a string is refused if its invalid bytes would make it too long for a response", () => {
@@ -40,7 +47,12 @@ test("a request with too many elements is refused, however small they are", () =
 
 test("unknown tagged fields are skipped, and a known one cannot be read beyond its size", () => {
   const reader = readerOf("0267 00000001 026d 00 02 05 02 aaaa 09 00 2a");
-  assert.deepEqual(Heartbeat.readRequest(reader, 4), { groupId: "g", generationId: 1, memberId: "m", groupInstanceId: null });
+  assert.deepEqual(Heartbeat.readRequest(reader, 4), {
+    groupId: "g",
+    generationId: 1,
+    memberId: "m",
+    groupInstanceId: null,
+  });
   assert.equal(reader.int8(), 42);
   const short = readerOf("01 00 02 0000 0000", true);
   assert.throws(() => short.tags(() => short.int32()), malformed(/4 bytes, but only 2 follow/));
@@ -48,7 +60,10 @@ test("unknown tagged fields are skipped, and a known one cannot be read beyond i
 
 test("a long that JavaScript cannot hold becomes the nearest safe integer", () => {
   const reader = readerOf("7fffffffffffffff 8000000000000000 ffffffffffffffff");
-  assert.deepEqual([reader.int64(), reader.int64(), reader.int64()], [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, -1]);
+  assert.deepEqual(
+    [reader.int64(), reader.int64(), reader.int64()],
+    [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, -1],
+  );
 });
 
 test("the bytes of records are neither copied when they are written nor when they are read", () => {

@@ -1,9 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { encodeRequest, encodeResponse, readRequestBody, readRequestHeader, readResponseBody } from "../../../../src/protocols/kafka/protocol/headers.js";
+import {
+  encodeRequest,
+  encodeResponse,
+  readRequestBody,
+  readRequestHeader,
+  readResponseBody,
+} from "../../../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../listener/consumer-protocol.js";
+import {
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+} from "../listener/consumer-protocol.js";
 import { ALL_CODECS } from "./generated/all-codecs.js";
 import { messageOf, versionsOf } from "./messages.js";
 
@@ -11,7 +22,8 @@ const RUNS = { numRuns: 15 };
 
 /** Checks that `read` has each value of `written`. It also has the defaults of the fields that the version lacks. */
 function assertContains(read: unknown, written: unknown): void {
-  if (typeof written !== "object" || written === null || Buffer.isBuffer(written)) return assert.deepEqual(read, written);
+  if (typeof written !== "object" || written === null || Buffer.isBuffer(written))
+    return assert.deepEqual(read, written);
   if (Array.isArray(written)) assert.equal((read as unknown[]).length, written.length);
   for (const [key, value] of Object.entries(written)) assertContains((read as Record<string, unknown>)[key], value);
 }
@@ -39,8 +51,14 @@ for (const { broker, client } of ALL_CODECS) {
           assert.equal(reader.int32(), header.correlationId);
           assertContains(readResponseBody(client, reader, apiVersion), response);
         });
-      fc.assert(fc.property(messageOf(`${broker.name}Request`, apiVersion), checkRequest), { ...RUNS, examples: [[{}]] });
-      fc.assert(fc.property(messageOf(`${broker.name}Response`, apiVersion), checkResponse), { ...RUNS, examples: [[{}]] });
+      fc.assert(fc.property(messageOf(`${broker.name}Request`, apiVersion), checkRequest), {
+        ...RUNS,
+        examples: [[{}]],
+      });
+      fc.assert(fc.property(messageOf(`${broker.name}Response`, apiVersion), checkResponse), {
+        ...RUNS,
+        examples: [[{}]],
+      });
     }
   });
 }

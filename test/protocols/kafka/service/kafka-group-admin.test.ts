@@ -32,7 +32,11 @@ const routing = withKafkaCalls({
 async function listAll(context: CallContext): Promise<string[]> {
   const names: string[] = [];
   for (;;) {
-    const { groups, hasMore } = await listKafkaGroups(routing, { prefix: "", after: names.at(-1), countMax: 70 }, context);
+    const { groups, hasMore } = await listKafkaGroups(
+      routing,
+      { prefix: "", after: names.at(-1), countMax: 70 },
+      context,
+    );
     names.push(...groups.map(({ name }) => name));
     if (!hasMore) return names;
   }
@@ -49,8 +53,14 @@ test("the pages of Kafka's groups skip those that the caller may not see", async
 
 test("the members of a group whose pattern matches many topics are described in parts that fit into a message", () => {
   const topics = Array.from({ length: 200 }, (_, at) => String(at).padEnd(200, "."));
-  const members = Array.from({ length: 250 }, (_, at) => ({ memberId: String(at).padStart(3, "0"), topics, partitions: [] }));
-  const kafkaGroups = { of: () => ({ describe: () => ({ groupId: "g", state: "Stable", members }), stored: { groups: new Map() } }) };
+  const members = Array.from({ length: 250 }, (_, at) => ({
+    memberId: String(at).padStart(3, "0"),
+    topics,
+    partitions: [],
+  }));
+  const kafkaGroups = {
+    of: () => ({ describe: () => ({ groupId: "g", state: "Stable", members }), stored: { groups: new Map() } }),
+  };
   const large = { ...routing, dataPlane: { parts: { get: () => kafkaGroups } } } as unknown as Routing;
   const described: string[] = [];
   for (let after = firstPlace; after.memberId !== lastPlace.memberId; ) {
@@ -69,7 +79,13 @@ test("the members of a group whose pattern matches many topics are described in 
 test("a coordinator that does not know a partition of a reset yet asks for a retry", async () => {
   const kafkaGroups = { of: () => ({ describe: () => undefined }) };
   const behind = withKafkaCalls({ view: new FakeView(1), dataPlane: { parts: { get: () => kafkaGroups } } });
-  const reset = { kind: "reset", ...kafkaCoordinatorOf("g"), group: "g", offsets: [{ topic: "new", partition: 0, offset: 0 }], validateOnly: false } as const;
+  const reset = {
+    kind: "reset",
+    ...kafkaCoordinatorOf("g"),
+    group: "g",
+    offsets: [{ topic: "new", partition: 0, offset: 0 }],
+    validateOnly: false,
+  } as const;
   const request = { kind: "kafka-groups", requests: [reset] };
   const [outcome] = (
     (await behind.peers.answer(

@@ -5,7 +5,10 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { offset } from "../../../../src/base/ids.js";
 import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
 import { askEach } from "../../../../src/protocols/kafka/service/group-requests.js";
-import { KafkaGroupLags, type KafkaGroupLagsOptions } from "../../../../src/protocols/kafka/service/kafka-group-lags.js";
+import {
+  KafkaGroupLags,
+  type KafkaGroupLagsOptions,
+} from "../../../../src/protocols/kafka/service/kafka-group-lags.js";
 import type { KafkaGroupCoordinator } from "../../../../src/protocols/kafka/state/groups/kafka-group-coordinator.js";
 import { StoredGroups } from "../../../../src/protocols/kafka/state/groups/stored-groups.js";
 import { fixture } from "../../../core/broker/fixture.js";
@@ -13,7 +16,10 @@ import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeView } from "../../../support/fake-view.js";
 import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
 
-/** A group whose member owns `orders/0`. Without `ofLeader`, that partition ends at offset 10, and its records are an hour old. */
+/**
+ * A group whose member owns `orders/0`. Without `ofLeader`, that partition ends at offset 10, and its records are an
+ * hour old.
+ */
 function setUp(ofLeader?: KafkaGroupLagsOptions["lagsAt"]) {
   const [view, clock, stored] = [new FakeView(1), new FakeClock(), new StoredGroups()];
   const at = { topic: "orders", partition: 0 };
@@ -25,11 +31,26 @@ function setUp(ofLeader?: KafkaGroupLagsOptions["lagsAt"]) {
   const lag = { logStartOffset: offset(0), readableOffset: offset(10), abortedRecords: 1, lagMs: 3_600_000 };
   const lagsAt: KafkaGroupLagsOptions["lagsAt"] = async (offsets) => {
     clock.advance(leader.answerMs);
-    return offsets.map((asked) => (leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : { ...lag, nextOffset: asked.offset }));
+    return offsets.map((asked) =>
+      leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : { ...lag, nextOffset: asked.offset },
+    );
   };
-  const lags = new KafkaGroupLags({ groups: { coordinators: () => [coordinator] }, view, clock, lagsAt: ofLeader ?? lagsAt });
+  const lags = new KafkaGroupLags({
+    groups: { coordinators: () => [coordinator] },
+    view,
+    clock,
+    lagsAt: ofLeader ?? lagsAt,
+  });
   const commit = (committed: number): unknown =>
-    stored.step({ kind: "commit", group: "App", nowMs: clock.wallMs(), offsets: [{ replicaSetId, offset: committed, leaderEpoch: -1, metadata: "" }] }, 1);
+    stored.step(
+      {
+        kind: "commit",
+        group: "App",
+        nowMs: clock.wallMs(),
+        offsets: [{ replicaSetId, offset: committed, leaderEpoch: -1, metadata: "" }],
+      },
+      1,
+    );
   return { clock, leader, commit, lags, report: async () => (await lags.measure()).groups[0] ?? assert.fail() };
 }
 

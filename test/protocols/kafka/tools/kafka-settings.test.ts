@@ -11,14 +11,21 @@ test("a copy keeps at least the records that its Kafka topic keeps", () => {
   assert.deepEqual(settingsOf({ "retention.ms": "-1", "retention.bytes": "9223372036854775807" }), unlimited);
   assert.deepEqual(settingsOf({ "cleanup.policy": "", "retention.ms": "5000" }), unlimited);
   assert.deepEqual(settingsOf({}), unlimited);
-  assert.deepEqual(settingsOf({ "retention.ms": "0", "retention.bytes": "0" }), { cleanup: "delete", retentionMs: 1_000, retentionBytes: MIB });
+  assert.deepEqual(settingsOf({ "retention.ms": "0", "retention.bytes": "0" }), {
+    cleanup: "delete",
+    retentionMs: 1_000,
+    retentionBytes: MIB,
+  });
 });
 
 test("compaction is copied with its times", () => {
   const configs = { "retention.ms": "60000", "min.compaction.lag.ms": "5", "delete.retention.ms": "0" };
   const expected = { retentionMs: 60_000, retentionBytes: 0, compactionLagMs: 5, tombstoneRetentionMs: 1_000 };
   assert.deepEqual(settingsOf({ "cleanup.policy": "compact", ...configs }), { cleanup: "compact", ...expected });
-  assert.deepEqual(settingsOf({ "cleanup.policy": "delete, compact", ...configs }), { cleanup: "compact-delete", ...expected });
+  assert.deepEqual(settingsOf({ "cleanup.policy": "delete, compact", ...configs }), {
+    cleanup: "compact-delete",
+    ...expected,
+  });
 });
 
 test("the copy of a topic with large records accepts the largest", () => {
@@ -31,7 +38,10 @@ test("the copy of a topic with large records accepts the largest", () => {
 test("a copy follows the type of timestamps in both directions", () => {
   const withType = (type: string) => settingsOfKafkaTopic(new Map([["message.timestamp.type", type]]));
   const [create, append] = [withType("CreateTime"), withType("LogAppendTime")];
-  assert.deepEqual([changedSettings(append, create), changedSettings(create, append)], [{ timestampType: "append" }, { timestampType: "create" }]);
+  assert.deepEqual(
+    [changedSettings(append, create), changedSettings(create, append)],
+    [{ timestampType: "append" }, { timestampType: "create" }],
+  );
 });
 
 test("a target at the level of release 0.2.0 gets only the settings that it knows", () => {

@@ -14,7 +14,10 @@ function kafkaWith(count: number): KafkaCluster {
   for (let at = 0; at < count; at++) log.writeBigInt64BE(BigInt(at), at * batch.length);
   const send = async (_broker: unknown, _api: unknown, { maxBytes }: { maxBytes: number }) => {
     const records = log.subarray(0, Math.max(batch.length, maxBytes));
-    return { errorCode: 0, responses: [{ partitions: [{ errorCode: 0, logStartOffset: 0, lastStableOffset: count, records }] }] };
+    return {
+      errorCode: 0,
+      responses: [{ partitions: [{ errorCode: 0, logStartOffset: 0, lastStableOffset: count, records }] }],
+    };
   };
   return { brokers: { send }, leaderOf: () => 1, retrying: (run: () => unknown) => run() } as unknown as KafkaCluster;
 }
@@ -26,10 +29,19 @@ test("a read from Kafka fetches the requested size, at least one batch, and 1 Mi
   assert.equal((await source.read(at, 0, {})).batches.length, 63);
 });
 
-/** Reads offset 0 of a partition that ends at 5. `answer` returns the fields of each Fetch response, and may let time pass. */
+/**
+ * Reads offset 0 of a partition that ends at 5. `answer` returns the fields of each Fetch response, and may let time
+ * pass.
+ */
 async function readFirst(policy: string, answer: (request: FetchRequest, clock: FakeClock) => object): Promise<number> {
   const clock = new FakeClock();
-  const partition = { errorCode: 0, logStartOffset: 0, lastStableOffset: 5, preferredReadReplica: -1, records: Buffer.alloc(0) };
+  const partition = {
+    errorCode: 0,
+    logStartOffset: 0,
+    lastStableOffset: 5,
+    preferredReadReplica: -1,
+    records: Buffer.alloc(0),
+  };
   const send = async (_broker: unknown, _api: unknown, request: FetchRequest) => ({
     errorCode: 0,
     responses: [{ partitions: [{ ...partition, ...answer(request, clock) }] }],
@@ -39,7 +51,10 @@ async function readFirst(policy: string, answer: (request: FetchRequest, clock: 
     brokers: { send },
     topics: new Map([["orders", { topicId: "id", partitions: [{ replicaNodes: [1] }] }]]),
     refresh: async () => {},
-    askAny: async () => ({ supportedFeatures: [], results: [{ errorCode: 0, resourceName: "orders", configs: [{ name: "cleanup.policy", value: policy }] }] }),
+    askAny: async () => ({
+      supportedFeatures: [],
+      results: [{ errorCode: 0, resourceName: "orders", configs: [{ name: "cleanup.policy", value: policy }] }],
+    }),
     leaderOf: () => 1,
     retrying: (run: () => unknown) => run(),
     pause: async (delayMs: number) => clock.advance(delayMs),
@@ -52,7 +67,12 @@ async function readFirst(policy: string, answer: (request: FetchRequest, clock: 
 const ONE_RECORD = { records: kafkaBatch([kafkaRecord("k", "v")]) };
 
 test("a read from Kafka leaves time for tiered storage, and does not wait for new records", async () => {
-  assert.equal(await readFirst("delete", ({ maxWaitMs = 0, minBytes }) => (maxWaitMs >= 2_000 && minBytes === 0 ? ONE_RECORD : {})), 1);
+  assert.equal(
+    await readFirst("delete", ({ maxWaitMs = 0, minBytes }) =>
+      maxWaitMs >= 2_000 && minBytes === 0 ? ONE_RECORD : {},
+    ),
+    1,
+  );
 });
 
 test("a read from Kafka passes the last offsets of a partition if compaction has removed their batches", async () => {

@@ -26,7 +26,8 @@ const HEADERS = [
 const UPGRADE = Buffer.from(`GET / HTTP/1.1\r\n${HEADERS.join("\r\n")}\r\n\r\n`);
 
 /** A binary frame whose mask changes nothing. */
-const framed = (bytes: Buffer): Buffer => Buffer.concat([Buffer.of(0x82, 0xfe, bytes.length >> 8, bytes.length, 0, 0, 0, 0), bytes]);
+const framed = (bytes: Buffer): Buffer =>
+  Buffer.concat([Buffer.of(0x82, 0xfe, bytes.length >> 8, bytes.length, 0, 0, 0, 0), bytes]);
 
 function packetsOf(draw: Draw): Buffer[] {
   const protocolVersion = pick(draw, [4, 5] as const);
@@ -35,12 +36,22 @@ function packetsOf(draw: Draw): Buffer[] {
   return [...any.slice(0, 1), ...Array.from({ length: 16 }, () => pick(draw, draw(8) === 0 ? any : usual))];
 }
 
-const damaged = (parts: readonly Buffer[], draw: Draw): Buffer => Buffer.concat(parts.map((part) => (draw(16) === 0 ? mutate([part], draw) : part)));
+const damaged = (parts: readonly Buffer[], draw: Draw): Buffer =>
+  Buffer.concat(parts.map((part) => (draw(16) === 0 ? mutate([part], draw) : part)));
 
 function assertNothingLeft(scene: ListenerScene, seed: number): void {
   const sessions = scene.opened.filter(({ closing }) => closing === undefined).length;
-  const left = { connections: scene.listener.connections, faults: scene.closes("internal"), bytes: scene.sockets.budget.bytes, sessions };
-  assert.deepEqual(left, { connections: 0, faults: 0, bytes: 0, sessions: 0 }, `QUIRE_FUZZ_SEED=${seed}: ${JSON.stringify(left)} ${scene.warnings}`);
+  const left = {
+    connections: scene.listener.connections,
+    faults: scene.closes("internal"),
+    bytes: scene.sockets.budget.bytes,
+    sessions,
+  };
+  assert.deepEqual(
+    left,
+    { connections: 0, faults: 0, bytes: 0, sessions: 0 },
+    `QUIRE_FUZZ_SEED=${seed}: ${JSON.stringify(left)} ${scene.warnings}`,
+  );
   assert.ok(scene.messages.length > 0);
 }
 
@@ -48,7 +59,10 @@ test("an MQTT connection with damaged or misplaced packets ends without a fault 
   for (const seed of seeds) {
     const draw = drawFrom(seed);
     const scene = await ListenerScene.start(TIGHT);
-    scene.onEvent = (_, finish) => (draw(2) === 0 ? finish() : scene.net.world.after(draw(20), "test", () => finish(draw(8) === 0 ? DENIED : undefined)));
+    scene.onEvent = (_, finish) =>
+      draw(2) === 0
+        ? finish()
+        : scene.net.world.after(draw(20), "test", () => finish(draw(8) === 0 ? DENIED : undefined));
     for (let round = 0; round < CONNECTIONS_PER_SEED; round++) {
       const socket = scene.net.client.ports.connectSocket("server:1883").on("error", () => {});
       socket.resume().end(damaged(packetsOf(draw), draw));
@@ -69,7 +83,10 @@ test("the same holds for a damaged WebSocket", async (t) => {
       const socket = connect(port, "127.0.0.1").on("error", () => {});
       socket.resume().end(damaged([UPGRADE, ...packetsOf(draw).map(framed)], draw));
     }
-    await until(() => scene.accepted.length === CONNECTIONS_PER_SEED && scene.listener.connections === 0, `the connections of QUIRE_FUZZ_SEED=${seed} end`);
+    await until(
+      () => scene.accepted.length === CONNECTIONS_PER_SEED && scene.listener.connections === 0,
+      `the connections of QUIRE_FUZZ_SEED=${seed} end`,
+    );
     assertNothingLeft(scene, seed);
   }
 });

@@ -20,7 +20,10 @@ function target(name: string, valid: readonly Buffer[], before: readonly Buffer[
 
 export const mqttTargets: readonly Target[] = ([4, 5] as const).flatMap((version) => {
   const [connect, others] = [conversation(version).slice(0, 1), conversation(version).slice(1)];
-  return [target(`CONNECT of MQTT level ${version}`, connect, []), target(`packets of MQTT level ${version}`, others, connect)];
+  return [
+    target(`CONNECT of MQTT level ${version}`, connect, []),
+    target(`packets of MQTT level ${version}`, others, connect),
+  ];
 });
 
 export const mqttBackupTargets: readonly Target[] = [

@@ -27,6 +27,8 @@ test("one port serves TLS and secure WebSocket with certificates and any ALPN na
   assert.equal(String((await device.receive()).payload), "on");
 
   const { items } = await cluster.admin.connections().list();
-  await cluster.admin.connections().close(items.find(({ clientId }) => clientId === "device")?.id ?? assert.fail("the device is listed"));
+  await cluster.admin
+    .connections()
+    .close(items.find(({ clientId }) => clientId === "device")?.id ?? assert.fail("the device is listed"));
   assert.deepEqual([await device.ended(), await will], [0x98, "gone"]);
 });

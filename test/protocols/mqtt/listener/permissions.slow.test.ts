@@ -1,4 +1,7 @@
-/** The access rules of MQTT topics, from the socket to the log. All names share one partition, so a later message proves that an earlier one was withheld. */
+/**
+ * The access rules of MQTT topics, from the socket to the log. All names share one partition, so a later message proves
+ * that an earlier one was withheld.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { splitAddress } from "../../../../src/base/address.js";
@@ -16,7 +19,16 @@ const cluster = sharedCluster({
   brokers: 1,
   flags: [
     ...["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--mqtt-anonymous-user", "guest"],
-    ...["--tls-mode", "allow", "--tls-cert-file", ours.broker(1).certFile, "--tls-key-file", ours.broker(1).keyFile, "--tls-ca-file", ours.caFile],
+    ...[
+      "--tls-mode",
+      "allow",
+      "--tls-cert-file",
+      ours.broker(1).certFile,
+      "--tls-key-file",
+      ours.broker(1).keyFile,
+      "--tls-ca-file",
+      ours.caFile,
+    ],
     ...["--tls-device-ca-files", `sensors=${foreign.caFile}`],
   ],
 });
@@ -62,7 +74,8 @@ test("a denied message reaches nobody: MQTT 5 gets a reason code, and MQTT 3.1.1
 test("a subscription needs a rule that covers it, and a shared one also its group", async () => {
   const { asDevice, add, rule, own } = await scene();
   const device = await asDevice();
-  for (const filter of ["#", "site/+/t", `$share/billing/${own}`]) assert.equal(await device.subscribe(filter), REFUSED);
+  for (const filter of ["#", "site/+/t", `$share/billing/${own}`])
+    assert.equal(await device.subscribe(filter), REFUSED);
   assert.equal(await (await asDevice({ protocolVersion: 4 })).subscribe("#"), REFUSED);
   await add(rule("billing", { resource: "group" }));
   for (const filter of [`${own}/#`, `$share/billing/${own}`]) assert.equal(await device.subscribe(filter), 1);
@@ -125,7 +138,8 @@ test("a client without credentials has the rules of the anonymous user", async (
 test("a device with a certificate of its fleet publishes under its own name, until it is locked out", async (context) => {
   const { add, rule } = await scene();
   await add(rule("fleet/%u", { principal: "role:device:sensors" }));
-  const open = async () => new RawClient(await connectTls(context, splitAddress(cluster().address(1)).port, pemOf(foreign.user("ada"))));
+  const open = async () =>
+    new RawClient(await connectTls(context, splitAddress(cluster().address(1)).port, pemOf(foreign.user("ada"))));
   const device = await open();
   await device.connect();
   assert.deepEqual([await device.publish("fleet/ada", ""), await device.publish("fleet/eve", "")], [0, NOT_AUTHORIZED]);

@@ -10,5 +10,6 @@ test("an anonymous user that cannot work is refused with a remedy", () => {
     [{ mqtt: { anonymousUser: "admin" }, auth: { administrators: "admin" } }, /so no rule would apply/],
     [{ mqtt: { anonymousUser: "guest" }, security, tls, auth }, /admits clients without a login/],
   ];
-  for (const [content, message] of claims) assert.throws(() => resolve({ file: { name: "quire.yaml", content } }), { reason: "INVALID_SETTING", message });
+  for (const [content, message] of claims)
+    assert.throws(() => resolve({ file: { name: "quire.yaml", content } }), { reason: "INVALID_SETTING", message });
 });

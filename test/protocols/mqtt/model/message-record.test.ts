@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../../src/base/limits.js";
 import type { Message, UserProperty } from "../../../../src/protocols/mqtt/model/message.js";
-import { bytesOfRecord, messageOfRecord, recordOfMessage } from "../../../../src/protocols/mqtt/model/message-record.js";
+import {
+  bytesOfRecord,
+  messageOfRecord,
+  recordOfMessage,
+} from "../../../../src/protocols/mqtt/model/message-record.js";
 import { encodeRecords } from "../../../../src/server/routing/encode-batch.js";
 
 const many = Array.from({ length: 300 }, (_, at): UserProperty => [`n${at % 7}`, at % 5 === 0 ? "" : `é${at}`]);
@@ -15,7 +19,14 @@ const forged: UserProperty[] = [
 
 test("a record keeps all properties, and user properties in their order, whatever their number and names", () => {
   for (const user of [many, forged]) {
-    const properties = { isUtf8: false, expirySeconds: 0, contentType: "", responseName: "r/1", correlationData: Buffer.of(0, 255), user };
+    const properties = {
+      isUtf8: false,
+      expirySeconds: 0,
+      contentType: "",
+      responseName: "r/1",
+      correlationData: Buffer.of(0, 255),
+      user,
+    };
     const message: Message = { name: "\ufeffa/b", payload: Buffer.alloc(0), qos: 2, retain: true, properties };
     const record = recordOfMessage(message, "device", 5);
     assert.deepEqual(messageOfRecord(record, 7), { ...message, clientId: "device", offset: 7, timestampMs: 5 });
@@ -25,7 +36,14 @@ test("a record keeps all properties, and user properties in their order, whateve
 });
 
 test("the record of another protocol has QoS 1, and only the headers that MQTT can carry", () => {
-  const given = { text: "é", binary: Buffer.of(255), nul: "\0", long: "x".repeat(65_536), "mqtt-user-properties": '[["\\ud800","x"],5]', "mqtt-qos": "7" };
+  const given = {
+    text: "é",
+    binary: Buffer.of(255),
+    nul: "\0",
+    long: "x".repeat(65_536),
+    "mqtt-user-properties": '[["\\ud800","x"],5]',
+    "mqtt-qos": "7",
+  };
   const headers = Object.entries(given).map(([key, value]) => ({ key, value: Buffer.from(value) }));
   const message = messageOfRecord({ key: Buffer.from("a"), value: undefined, headers, timestampMs: 0 }, 0);
   assert.deepEqual([message?.qos, message?.payload.length, message?.properties], [1, 0, { user: [["text", "é"]] }]);

@@ -14,7 +14,8 @@ test("rules match like filters, for all pairs of up to three levels", () => {
     const [allowing, denying] = [[[allow(rule)]], [[deny(rule)]]];
     for (const filter of filters) {
       assert.equal(allowsName(allowing, "read", filter, values), covers(rule, filter), `${rule} covers ${filter}`);
-      if (!filter.startsWith("$")) assert.equal(deniesPartOf(denying, filter, values), overlap(rule, filter), `${rule} overlaps ${filter}`);
+      if (!filter.startsWith("$"))
+        assert.equal(deniesPartOf(denying, filter, values), overlap(rule, filter), `${rule} overlaps ${filter}`);
     }
   }
 });

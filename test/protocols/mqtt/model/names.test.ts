@@ -4,7 +4,9 @@ import { FilterTree } from "../../../../src/protocols/mqtt/model/filter-tree.js"
 import { covers, filterProblem, overlap, sizeProblem } from "../../../../src/protocols/mqtt/model/names.js";
 
 const textsOf = (levels: readonly string[], depth: number): string[] =>
-  depth === 0 ? [] : [...levels, ...textsOf(levels, depth - 1).flatMap((text) => levels.map((level) => `${text}/${level}`))];
+  depth === 0
+    ? []
+    : [...levels, ...textsOf(levels, depth - 1).flatMap((text) => levels.map((level) => `${text}/${level}`))];
 
 const NAMES = textsOf(["a", "x", "$s", ""], 4).filter((name) => name !== "");
 const FILTERS = textsOf(["a", "$s", "", "+", "#"], 3).filter((filter) => filterProblem(filter) === undefined);
@@ -44,11 +46,26 @@ test("a filter covers only filters whose names it has, and overlaps each one wit
       if (common > 0) assert.ok(overlap(outer, inner), `${outer} overlaps ${inner}`);
     }
   }
-  assert.deepEqual([covers("a/#", "a/+/b"), covers("a/+", "a/#"), overlap("a/+", "a"), overlap("#", "$s/a")], [true, false, false, false]);
+  assert.deepEqual(
+    [covers("a/#", "a/+/b"), covers("a/+", "a/#"), overlap("a/+", "a"), overlap("#", "$s/a")],
+    [true, false, false, false],
+  );
 });
 
 test("malformed and oversized filters have a problem", () => {
-  for (const filter of ["", "a#", "a/#/b", "+a", "a+", "#\n", "a\0", "$share/g", "$share//a", "$share/g/", "$share/+/a"])
+  for (const filter of [
+    "",
+    "a#",
+    "a/#/b",
+    "+a",
+    "a+",
+    "#\n",
+    "a\0",
+    "$share/g",
+    "$share//a",
+    "$share/g/",
+    "$share/+/a",
+  ])
     assert.ok(filterProblem(filter), filter);
   assert.equal(filterProblem("$share/g/#"), undefined);
   assert.deepEqual(["/".repeat(63), "/".repeat(64), "é".repeat(2_049)].map(sizeProblem), [

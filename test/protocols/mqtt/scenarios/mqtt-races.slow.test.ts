@@ -15,9 +15,11 @@ const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
 /** Far longer than a commit, and too short for an election. */
 const SLOW_MS = 300;
 
-const delay = ({ run }: MqttStage, from: SimBroker, to: SimBroker): void => run.scenario.network.faults.delay(from.machine.name, to.machine.name, SLOW_MS);
+const delay = ({ run }: MqttStage, from: SimBroker, to: SimBroker): void =>
+  run.scenario.network.faults.delay(from.machine.name, to.machine.name, SLOW_MS);
 
-const tablesOf = ({ routing }: SimBroker) => [...(routing?.mqtt.coordinators.led.values() ?? [])][0]?.tables ?? assert.fail("the broker coordinates");
+const tablesOf = ({ routing }: SimBroker) =>
+  [...(routing?.mqtt.coordinators.led.values() ?? [])][0]?.tables ?? assert.fail("the broker coordinates");
 
 const cutOffHost = ({ run: { scenario, accepting, leader, coordinator } }: MqttStage): void =>
   scenario.network.faults.isolate(accepting.machine.name, [leader.machine.name, coordinator.machine.name]);
@@ -33,33 +35,39 @@ testOnStage("a CONNECT does not wait for a connection whose end is being committ
   assert.ok(scenario.nowMs - startMs < mqttLimits.takeoverMs, `${scenario.nowMs - startMs} ms`);
 });
 
-testOnStage("a CONNECT that a cut-off broker passes on late leaves the newer connection and its session alone", async (stage) => {
-  const { scenario, leader } = stage.run;
-  const device = stage.device("device", { subscribes });
-  cutOffHost(stage);
-  const late = stage.raw();
-  late.send(connectPacket({ ...persistent(device.plan.clientId), clean: true }));
-  await scenario.sleep(3 * SECOND_MS);
-  stage.connect(device, leader);
-  await stage.until(() => device.isIdle);
-  scenario.network.faults.heal();
-  assert.equal((await late.next("connack")).reasonCode, 0x88);
-  device.publish(2);
-  await stage.delivered(device);
-  assert.equal(device.connections, 1);
-});
+testOnStage(
+  "a CONNECT that a cut-off broker passes on late leaves the newer connection and its session alone",
+  async (stage) => {
+    const { scenario, leader } = stage.run;
+    const device = stage.device("device", { subscribes });
+    cutOffHost(stage);
+    const late = stage.raw();
+    late.send(connectPacket({ ...persistent(device.plan.clientId), clean: true }));
+    await scenario.sleep(3 * SECOND_MS);
+    stage.connect(device, leader);
+    await stage.until(() => device.isIdle);
+    scenario.network.faults.heal();
+    assert.equal((await late.next("connack")).reasonCode, 0x88);
+    device.publish(2);
+    await stage.delivered(device);
+    assert.equal(device.connections, 1);
+  },
+);
 
-testOnStage("a broker's death causes the wills of only the devices that stay away for the grace period", async (stage) => {
-  const { scenario, accepting } = stage.run;
-  const back = await stage.connected("back", { subscribes, willDelaySeconds: 0 });
-  const gone = await stage.connected("gone", { willDelaySeconds: 0 });
-  accepting.process?.die();
-  gone.stop();
-  await scenario.sleep(mqttLimits.graceMs - SECOND_MS);
-  assert.equal(back.received.length, 0);
-  await scenario.sleep(3 * SECOND_MS);
-  assert.deepEqual(back.received, [gone.willOf(1)]);
-});
+testOnStage(
+  "a broker's death causes the wills of only the devices that stay away for the grace period",
+  async (stage) => {
+    const { scenario, accepting } = stage.run;
+    const back = await stage.connected("back", { subscribes, willDelaySeconds: 0 });
+    const gone = await stage.connected("gone", { willDelaySeconds: 0 });
+    accepting.process?.die();
+    gone.stop();
+    await scenario.sleep(mqttLimits.graceMs - SECOND_MS);
+    assert.equal(back.received.length, 0);
+    await scenario.sleep(3 * SECOND_MS);
+    assert.deepEqual(back.received, [gone.willOf(1)]);
+  },
+);
 
 for (const [how, patienceMs, laterMs] of [
   ["has left it", 3 * SECOND_MS, mqttLimits.graceMs],
@@ -78,7 +86,10 @@ for (const [how, patienceMs, laterMs] of [
     scenario.network.faults.heal();
     await stage.settle();
     assert.equal(watcher.received.filter((payload) => payload === queued).length, 1);
-    assert.ok(tablesOf(stage.run.coordinator).sessions.byClientId.get(device.plan.clientId)?.isOnline, "the former host ends only its own connection");
+    assert.ok(
+      tablesOf(stage.run.coordinator).sessions.byClientId.get(device.plan.clientId)?.isOnline,
+      "the former host ends only its own connection",
+    );
   });
 }
 
@@ -91,7 +102,9 @@ testOnStage("a subscription whose answer is lost with its coordinator keeps its 
   stage.connect(subscriber);
   await stage.until(() => subscriber.isConnected);
   const { log } =
-    [...(coordinator.replicas?.all() ?? [])].find((replica) => replica.serving && findState(replica, CoordinatorState)) ?? assert.fail("it leads");
+    [...(coordinator.replicas?.all() ?? [])].find(
+      (replica) => replica.serving && findState(replica, CoordinatorState),
+    ) ?? assert.fail("it leads");
   const { lastIndex } = log;
   await stage.when(() => log.lastIndex > lastIndex);
   scenario.network.faults.oneWay([coordinator.machine.name], [accepting.machine.name]);
@@ -129,7 +142,10 @@ testOnStage("live messages wait for slow retained ones", async (stage) => {
   const { retained } = accepting.routing?.mqtt ?? assert.fail("the broker runs");
   const page = retained.page.bind(retained);
   retained.page = (request) => scenario.sleep(SLOW_MS).then(() => page(request));
-  const subscribers = [await stage.connected("stored", { subscribes }), await stage.connected("clean", { subscribes, isClean: true })];
+  const subscribers = [
+    await stage.connected("stored", { subscribes }),
+    await stage.connected("clean", { subscribes, isClean: true }),
+  ];
   sent.push(publisher.publish(1));
   await stage.delivered(publisher);
   for (const { received } of subscribers) assert.deepEqual(received, sent);
@@ -149,20 +165,23 @@ testOnStage("a delivery continues with its packet id after PUBLISH, and with PUB
   assert.equal(stage.ledger.figures["deliveries with DUP"], 1);
 });
 
-testOnStage("an outbox batch that its coordinator has not seen arrive is stored once, and before its PUBREC", async (stage) => {
-  const { coordinator, leader } = stage.run;
-  const subscriber = await stage.connected("subscriber", { subscribes, isClean: true });
-  const publisher = await stage.connected("publisher");
-  delay(stage, leader, coordinator);
-  const sent = publisher.publish(2);
-  await stage.until(() => subscriber.received.length > 0);
-  assert.equal(tablesOf(coordinator).ledger.counts.receivedIds, 1, "no PUBREL has come");
-  coordinator.process?.die();
-  publisher.reconnect();
-  await stage.delivered(publisher);
-  await stage.settle();
-  assert.deepEqual(subscriber.received, [sent]);
-});
+testOnStage(
+  "an outbox batch that its coordinator has not seen arrive is stored once, and before its PUBREC",
+  async (stage) => {
+    const { coordinator, leader } = stage.run;
+    const subscriber = await stage.connected("subscriber", { subscribes, isClean: true });
+    const publisher = await stage.connected("publisher");
+    delay(stage, leader, coordinator);
+    const sent = publisher.publish(2);
+    await stage.until(() => subscriber.received.length > 0);
+    assert.equal(tablesOf(coordinator).ledger.counts.receivedIds, 1, "no PUBREL has come");
+    coordinator.process?.die();
+    publisher.reconnect();
+    await stage.delivered(publisher);
+    await stage.settle();
+    assert.deepEqual(subscriber.received, [sent]);
+  },
+);
 
 testOnStage("a packet id is free on every broker after its PUBCOMP", async (stage) => {
   const { accepting, coordinator } = stage.run;

@@ -4,7 +4,13 @@ import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { coordinatorOf } from "../../../../src/protocols/mqtt/service/coordinator-notes.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
-import { atEveryStep, type EveryStepOptions, runWithFault, type StepFault, type StepRun } from "../../../simulation/scenarios/every-step.js";
+import {
+  atEveryStep,
+  type EveryStepOptions,
+  runWithFault,
+  type StepFault,
+  type StepRun,
+} from "../../../simulation/scenarios/every-step.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import { leftovers, mqttStateOf } from "../simulation/broker-states.js";
 import { ALL_NAMES, Device, type DevicePlan } from "../simulation/device.js";
@@ -24,14 +30,18 @@ export class MqttStage {
 
   private constructor(run: StepRun) {
     this.run = run;
-    this.ledger = new MessageLedger((invariant, actual) => run.scenario.world.fail(new Error(`${invariant}: ${actual}`)));
+    this.ledger = new MessageLedger((invariant, actual) =>
+      run.scenario.world.fail(new Error(`${invariant}: ${actual}`)),
+    );
   }
 
   static async prepare(run: StepRun): Promise<MqttStage> {
     const { scenario, client, accepting } = run;
     const routing = accepting.routing ?? assert.fail("the broker runs");
     await prepareMqtt(scenario.brokers, { filter: ALL_NAMES, topic: client.topic.name, partitions: 0 }, 3);
-    await scenario.until(() => routing.view.topic(MQTT_TOPIC)?.assignments.every(({ replicaSetId }) => routing.view.leader(replicaSetId)));
+    await scenario.until(() =>
+      routing.view.topic(MQTT_TOPIC)?.assignments.every(({ replicaSetId }) => routing.view.leader(replicaSetId)),
+    );
     return new MqttStage(run);
   }
 
@@ -39,7 +49,10 @@ export class MqttStage {
   coordinated(keyOf: (number: number) => string, broker: SimBroker = this.run.coordinator): string {
     const { view } = broker.routing ?? assert.fail("the broker runs");
     const keys = numbers(100).map(keyOf);
-    return keys.find((key) => view.leader(coordinatorOf(view, key))?.nodeId === view.self) ?? assert.fail("each broker leads a coordinator");
+    return (
+      keys.find((key) => view.leader(coordinatorOf(view, key))?.nodeId === view.self) ??
+      assert.fail("each broker leads a coordinator")
+    );
   }
 
   device(role: string, plan: Partial<DevicePlan> = {}): Device {
@@ -54,12 +67,17 @@ export class MqttStage {
     const { scenario, client } = this.run;
     const { connectSocket } = scenario.network.portsOf(client.process);
     let next = scenario.brokers.indexOf(first);
-    return device.connect({ process: client.process, dial: () => connectSocket(`${scenario.brokers[next++ % 3]?.machine.name}:1883`) });
+    return device.connect({
+      process: client.process,
+      dial: () => connectSocket(`${scenario.brokers[next++ % 3]?.machine.name}:1883`),
+    });
   }
 
   /** Returns a client that has sent nothing. */
   raw({ machine }: SimBroker = this.run.accepting): RawClient {
-    return new RawClient(this.run.scenario.network.portsOf(this.run.client.process).connectSocket(`${machine.name}:1883`));
+    return new RawClient(
+      this.run.scenario.network.portsOf(this.run.client.process).connectSocket(`${machine.name}:1883`),
+    );
   }
 
   async connected(role: string, plan: Partial<DevicePlan> = {}, first?: SimBroker): Promise<Device> {
@@ -72,7 +90,9 @@ export class MqttStage {
   /** Checks after each packet of a device. Polling would add the steps of an idle cluster. */
   until(holds: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = this.run.client.process.clock.after(MINUTE_MS, () => reject(new Error(`within a minute: ${holds}; ${this.ledger.missing()}`)));
+      const timer = this.run.client.process.clock.after(MINUTE_MS, () =>
+        reject(new Error(`within a minute: ${holds}; ${this.ledger.missing()}`)),
+      );
       this.#check = () => (holds() ? resolve(timer.cancel()) : undefined);
       this.#check();
     });
@@ -103,7 +123,9 @@ export class MqttStage {
     await scenario.sleep(scenario.brokers.every(({ isRunning }) => isRunning) ? 3 * SECOND_MS : SECOND_MS / 2);
     await scenario.until(() => leftovers(scenario.brokers).length === 0);
     assert.deepEqual(this.ledger.missing(), []);
-    stateComparer(scenario.brokers, mqttStateOf, (text) => this.ledger.complain("all replicas have the same sessions and retained messages", text))();
+    stateComparer(scenario.brokers, mqttStateOf, (text) =>
+      this.ledger.complain("all replicas have the same sessions and retained messages", text),
+    )();
   }
 }
 
@@ -123,7 +145,13 @@ export function testEveryStep(
   for (const action of ["kill", "cut off"] as const) {
     for (const victim of ["accepting broker", "coordinator", "leader"] as const) {
       test(`${claim} after "${action}" of the ${victim} at any step`, async (context) => {
-        const options = { action, victim, stride: strides[action], repairAfterMs: action === "kill" ? "never" : CUT_MS, listeners: ["mqtt"] } as const;
+        const options = {
+          action,
+          victim,
+          stride: strides[action],
+          repairAfterMs: action === "kill" ? "never" : CUT_MS,
+          listeners: ["mqtt"],
+        } as const;
         const report: EveryStepOptions["report"] = (counts) => {
           steps = counts.steps;
           context.diagnostic(`${counts.tried} of ${steps} steps`);

@@ -2,21 +2,29 @@ import assert from "node:assert/strict";
 import { ALL_NAMES } from "../simulation/device.js";
 import { testEveryStep } from "./mqtt-stage.js";
 
-testEveryStep("retained and live messages join without a gap or a reversal", { kill: 131, "cut off": 251 }, async (stage) => {
-  const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
-  const publisher = await stage.connected("publisher");
-  const subscribers = [stage.device("stored", { subscribes, window: 8 }), stage.device("clean", { subscribes, window: 8, isClean: true })];
-  const [unchanged] = [publisher.publish(2, { name: 1, retain: true }), publisher.publish(1, { retain: true })];
-  await stage.delivered(publisher);
-  const newest = await stage.run.underFault(async () => {
-    for (const subscriber of subscribers) stage.connect(subscriber);
-    const sent = Array.from({ length: 6 }, () => publisher.publish(1, { retain: true }));
-    await stage.delivered(publisher, ...subscribers);
-    return sent.at(-1) as string;
-  });
-  await stage.settle();
-  for (const { received } of subscribers) assert.ok(received.includes(unchanged) && received.includes(newest), `${received}`);
-});
+testEveryStep(
+  "retained and live messages join without a gap or a reversal",
+  { kill: 131, "cut off": 251 },
+  async (stage) => {
+    const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
+    const publisher = await stage.connected("publisher");
+    const subscribers = [
+      stage.device("stored", { subscribes, window: 8 }),
+      stage.device("clean", { subscribes, window: 8, isClean: true }),
+    ];
+    const [unchanged] = [publisher.publish(2, { name: 1, retain: true }), publisher.publish(1, { retain: true })];
+    await stage.delivered(publisher);
+    const newest = await stage.run.underFault(async () => {
+      for (const subscriber of subscribers) stage.connect(subscriber);
+      const sent = Array.from({ length: 6 }, () => publisher.publish(1, { retain: true }));
+      await stage.delivered(publisher, ...subscribers);
+      return sent.at(-1) as string;
+    });
+    await stage.settle();
+    for (const { received } of subscribers)
+      assert.ok(received.includes(unchanged) && received.includes(newest), `${received}`);
+  },
+);
 
 for (const [qos, promise, strides] of [
   [1, "at least once", { kill: 67, "cut off": 71 }],

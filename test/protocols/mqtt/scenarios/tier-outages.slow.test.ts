@@ -16,7 +16,8 @@ test("during an outage, a new MQTT subscription gets live messages from a new le
       await away.publish("a/kept", "kept", { qos: 1, retain: true });
       await scenario.sleep(1_000);
       away.close();
-      for (const value of numbers(12)) await topic.send(value, { key: value < 2 ? "a/b" : "foreign", headers: { padding: value < 2 ? "" : LARGE } });
+      for (const value of numbers(12))
+        await topic.send(value, { key: value < 2 ? "a/b" : "foreign", headers: { padding: value < 2 ? "" : LARGE } });
       await offloaded(4);
       const end = beginOutage(stage);
       const nodeId = scenario.leader?.nodeId;

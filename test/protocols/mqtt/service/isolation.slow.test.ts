@@ -10,7 +10,8 @@ import { publishPacket } from "../support/raw-client.js";
 async function mapFrail({ client: { quire }, scenario }: MqttScenario): Promise<[number, number, number]> {
   await quire.topic("frail").create({ partitions: 1, replicas: 1 });
   await quire.mqtt().map("frail/#", "frail");
-  const nodeId = scenario.controller?.routing?.view.topic("frail")?.assignments[0]?.replicas[0]?.nodeId ?? assert.fail();
+  const nodeId =
+    scenario.controller?.routing?.view.topic("frail")?.assignments[0]?.replicas[0]?.nodeId ?? assert.fail();
   return [nodeId, (nodeId % 3) + 1, ((nodeId + 1) % 3) + 1];
 }
 
@@ -22,7 +23,12 @@ test("a Kafka batch that cannot be unpacked is counted and skipped", () =>
     for (const value of ["before", "damaged", "after"]) {
       const damage = (bytes: Buffer) => bytes.subarray(value === "damaged" ? 1 : 0);
       const batch = offerKafkaBatch(kafkaBatch([kafkaRecord("frail/a", value)], { packing: "xerial", damage }));
-      mqtt.broker(leader).routing?.dataPlane.produce({ topic: "frail", partition: 0, acks: "quorum", timeoutMs: 1_000, batch }, () => {});
+      mqtt
+        .broker(leader)
+        .routing?.dataPlane.produce(
+          { topic: "frail", partition: 0, acks: "quorum", timeoutMs: 1_000, batch },
+          () => {},
+        );
     }
     for (const client of clients) assert.deepEqual(await mqtt.payloads(client), ["before", "after"]);
     assert.ok(mqtt.dropped("foreign_record") > 0);
@@ -31,7 +37,10 @@ test("a Kafka batch that cannot be unpacked is counted and skipped", () =>
 test("a source without a leader keeps no subscriber out, and multiplies no will", () =>
   MqttScenario.run(async (mqtt) => {
     const [frail, host] = await mapFrail(mqtt);
-    const withWill = { clientId: "device", will: { topic: "frail/state", payload: Buffer.from("gone"), qos: 1 as const } };
+    const withWill = {
+      clientId: "device",
+      will: { topic: "frail/state", payload: Buffer.from("gone"), qos: 1 as const },
+    };
     const [device, former] = [await mqtt.raw(host, withWill), await mqtt.raw(host, persistent("watcher"))];
     await former.subscribe("#", { rh: 2 });
     await former.disconnect();
@@ -50,7 +59,11 @@ test("a source without a leader keeps no subscriber out, and multiplies no will"
 test("the waiting messages of a replaced connection are freed, and never follow those of the next one", () =>
   MqttScenario.run(async (mqtt) => {
     const [frail, first, second] = await mapFrail(mqtt);
-    const [watcher, other, former] = [await mqtt.raw(second), await mqtt.raw(first), await mqtt.raw(first, { clientId: "device" })];
+    const [watcher, other, former] = [
+      await mqtt.raw(second),
+      await mqtt.raw(first),
+      await mqtt.raw(first, { clientId: "device" }),
+    ];
     await watcher.subscribe("frail/state");
     mqtt.broker(frail).process?.die();
     await other.publish("frail/other", "occupies the lane", { qos: 0 });

@@ -20,7 +20,8 @@ test("retention, expiry and a deleted topic are counted, and the rest of a backl
     await subscribeAndLeave(mqtt, persistent("brief", { sessionExpiryInterval: 2 }), "$share/g/a");
     await subscribeAndLeave(mqtt, persistent("short", { sessionExpiryInterval: 2 }), "a");
     const publisher = await mqtt.raw(1);
-    for (const at of numbers(5)) await publisher.publish("a", `${at}`, { properties: at === 3 ? { messageExpiryInterval: 1 } : {} });
+    for (const at of numbers(5))
+      await publisher.publish("a", `${at}`, { properties: at === 3 ? { messageExpiryInterval: 1 } : {} });
     await scenario.sleep(5_000);
     assert.deepEqual([mqtt.dropped("session_expired"), mqtt.dropped("session_ended")], [5, 5]);
 

@@ -19,13 +19,18 @@ test("a stuck outbox and a nearly full coordinator are problems from their thres
 test("losses that nobody has asked for are one problem for each reason, until 15 minutes after the last", () => {
   let nowMs = 0;
   const cluster = new ObservedCluster<{ mqtt: MqttReport }>([mqttProblems]);
-  const dropped = new DroppedMessages({ clock: { monotonicMs: () => nowMs }, mqttBroker: { logger: { info() {}, warn() {} } } } as unknown as MqttRouting);
+  const dropped = new DroppedMessages({
+    clock: { monotonicMs: () => nowMs },
+    mqttBroker: { logger: { info() {}, warn() {} } },
+  } as unknown as MqttRouting);
   const after = (minutes: number): string[] => {
     nowMs += minutes * 60_000;
-    for (const nodeId of [1, 2]) cluster.report(nodeId, { mqtt: { losses: dropped.recent(), fullness: 0, outboxWaitMs: 0 } });
+    for (const nodeId of [1, 2])
+      cluster.report(nodeId, { mqtt: { losses: dropped.recent(), fullness: 0, outboxWaitMs: 0 } });
     return problemsOf(cluster).map((summary) => summary.replace(/:.*/, ""));
   };
-  for (const reason of ["retention", "retention", "message_expired", "session_ended", "denied"] as const) dropped.count(reason, 2);
+  for (const reason of ["retention", "retention", "message_expired", "session_ended", "denied"] as const)
+    dropped.count(reason, 2);
   assert.deepEqual(after(14), ["Brokers dropped 8 MQTT messages (retention)"]);
   assert.deepEqual(after(1), []);
   dropped.count("retention", 1);

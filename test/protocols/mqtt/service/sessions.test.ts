@@ -27,7 +27,10 @@ test("a session continues on another broker with its backlog, retained messages 
 
 test("the will of a replaced connection precedes the new one, and a dead broker's client has its will sent only if it stays away", () =>
   MqttScenario.run(async (mqtt) => {
-    const withWill = (clientId: string) => ({ clientId, will: { topic: `state/${clientId}`, payload: Buffer.from(`${clientId} gone`), qos: 1 as const } });
+    const withWill = (clientId: string) => ({
+      clientId,
+      will: { topic: `state/${clientId}`, payload: Buffer.from(`${clientId} gone`), qos: 1 as const },
+    });
     const watcher = await mqtt.raw(1);
     await watcher.subscribe("state/+");
     const first = await mqtt.raw(2, withWill("a"));

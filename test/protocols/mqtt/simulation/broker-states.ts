@@ -5,7 +5,8 @@ import { RetainedState } from "../../../../src/protocols/mqtt/state/retained/ret
 import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 
-export const mqttStateOf = (replica: Parameters<typeof findState>[0]) => findState(replica, CoordinatorState) ?? findState(replica, RetainedState);
+export const mqttStateOf = (replica: Parameters<typeof findState>[0]) =>
+  findState(replica, CoordinatorState) ?? findState(replica, RetainedState);
 
 const named = (owner: string, counts: Record<string, number>): string[] =>
   Object.entries(counts).flatMap(([what, count]) => (count === 0 ? [] : [`${owner} has ${count} ${what}`]));
@@ -20,8 +21,20 @@ export function leftovers(brokers: readonly SimBroker[], { withSessions = false 
       const { outboxBytes, flights: inflightMessages, receivedIds, bytes } = ledger.counts;
       const byConnection = sessions.byConnection.size + groups.byConnection.size;
       return named(`coordinator ${replica.replicaSetId}`, {
-        ...{ outboxBytes, inflightMessages, receivedIds, outboxEntries: outbox.entries.size, outboxBatches: outbox.batches.size },
-        ...(withSessions && { bytes, byConnection, sessions: sessions.byClientId.size, lists: backlogs.lists.size, tracks: backlogs.tracks.size }),
+        ...{
+          outboxBytes,
+          inflightMessages,
+          receivedIds,
+          outboxEntries: outbox.entries.size,
+          outboxBatches: outbox.batches.size,
+        },
+        ...(withSessions && {
+          bytes,
+          byConnection,
+          sessions: sessions.byClientId.size,
+          lists: backlogs.lists.size,
+          tracks: backlogs.tracks.size,
+        }),
       });
     });
     return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions?.memory ?? {})];

@@ -37,7 +37,10 @@ export interface DevicePorts {
 const RECONNECT_MS = 100;
 const NO_EXPIRY = 0xffff_ffff;
 
-/** A client that follows the standard. Its session survives its connections and its process. It always uses the lowest free packet id. */
+/**
+ * A client that follows the standard. Its session survives its connections and its process. It always uses the lowest
+ * free packet id.
+ */
 export class Device {
   readonly plan: DevicePlan;
   /** The payloads that its program has got. */
@@ -63,7 +66,10 @@ export class Device {
   constructor(plan: DevicePlan, ledger: MessageLedger) {
     this.plan = plan;
     this.#ledger = ledger;
-    this.#inbox = new Inbox({ receiveMax: plan.version === 4 ? 0xffff : plan.window, isShared: this.#isShared }, this.#complain);
+    this.#inbox = new Inbox(
+      { receiveMax: plan.version === 4 ? 0xffff : plan.window, isShared: this.#isShared },
+      this.#complain,
+    );
   }
 
   /** Whether it is connected, and all its exchanges are complete. */
@@ -93,9 +99,26 @@ export class Device {
     };
     const [name, payload] = [this.#name(0), this.willOf(this.connections)];
     const will = { topic: name, payload, qos: 2, properties: { willDelayInterval: willDelaySeconds ?? 0 } } as const;
-    if (willDelaySeconds !== undefined) this.#will = this.#ledger.publish({ name, payload, qos: 2, retain: false, connection: this.connections, isWill: true });
+    if (willDelaySeconds !== undefined)
+      this.#will = this.#ledger.publish({
+        name,
+        payload,
+        qos: 2,
+        retain: false,
+        connection: this.connections,
+        isWill: true,
+      });
     const properties = { sessionExpiryInterval: isClean ? 0 : NO_EXPIRY, receiveMaximum: window };
-    this.#send(connectPacket({ protocolVersion: version, clientId, clean: isClean, keepalive: 30, properties, ...(this.#will && { will }) }));
+    this.#send(
+      connectPacket({
+        protocolVersion: version,
+        clientId,
+        clean: isClean,
+        keepalive: 30,
+        properties,
+        ...(this.#will && { will }),
+      }),
+    );
     this.#watch();
     return client;
   }
@@ -128,10 +151,13 @@ export class Device {
   }
 
   get #isWaiting(): boolean {
-    return !this.isConnected || this.#unfinished.size > 0 || (this.plan.subscribes !== undefined && !this.#isSubscribed);
+    return (
+      !this.isConnected || this.#unfinished.size > 0 || (this.plan.subscribes !== undefined && !this.#isSubscribed)
+    );
   }
 
-  readonly #complain: Complain = (invariant, actual) => this.#ledger.complain(invariant, `${this.plan.clientId}, connection ${this.connections}: ${actual}`);
+  readonly #complain: Complain = (invariant, actual) =>
+    this.#ledger.complain(invariant, `${this.plan.clientId}, connection ${this.connections}: ${actual}`);
 
   #name(number: number): string {
     return `data/${this.plan.clientId}/${number}`;
@@ -173,7 +199,8 @@ export class Device {
   #connected({ reasonCode, returnCode, sessionPresent }: PacketOf<"connack">): void {
     const { clientId, subscribes, isClean } = this.plan;
     if ((reasonCode ?? returnCode) !== 0) return this.reconnect();
-    if (sessionPresent ? isClean : this.#hasSession) this.#complain("exactly the persistent sessions are present", `Session Present is ${sessionPresent}`);
+    if (sessionPresent ? isClean : this.#hasSession)
+      this.#complain("exactly the persistent sessions are present", `Session Present is ${sessionPresent}`);
     if (sessionPresent) this.#ledger.count("resumed sessions");
     if (this.#will !== undefined) this.#will.acknowledgedAt = this.#ledger.now();
     [this.isConnected, this.#hasSession] = [true, true];
@@ -183,17 +210,26 @@ export class Device {
       const { name, payload, qos, retain } = message;
       message.hasCopies = qos === 1;
       this.#ledger.count("repeated packets of devices");
-      this.#send(awaits === "pubcomp" ? { cmd: "pubrel", messageId } : publishPacket(name, payload, { qos, retain, messageId, dup: true }));
+      this.#send(
+        awaits === "pubcomp"
+          ? { cmd: "pubrel", messageId }
+          : publishPacket(name, payload, { qos, retain, messageId, dup: true }),
+      );
     }
     this.#sendUnsent();
     if (subscribes === undefined || this.#isSubscribed) return;
     this.#subscription = this.#ledger.subscribe(this.#isShared ? subscribes.filter : clientId, subscribes.qos);
-    this.#send({ cmd: "subscribe", messageId: 0xffff, subscriptions: [{ topic: subscribes.filter, qos: subscribes.qos }] });
+    this.#send({
+      cmd: "subscribe",
+      messageId: 0xffff,
+      subscriptions: [{ topic: subscribes.filter, qos: subscribes.qos }],
+    });
   }
 
   #granted({ granted }: PacketOf<"suback">): void {
     const subscription = this.#subscription;
-    if (subscription === undefined || granted[0] !== subscription.qos) return this.#complain("a subscription is granted", `SUBACK ${granted}`);
+    if (subscription === undefined || granted[0] !== subscription.qos)
+      return this.#complain("a subscription is granted", `SUBACK ${granted}`);
     subscription.grantedAt = Math.min(subscription.grantedAt, this.#ledger.now());
     this.#isSubscribed = true;
   }
@@ -215,7 +251,10 @@ export class Device {
     const [oldestId, sent] = [...this.#unfinished].find(([, { awaits }]) => awaits === cmd) ?? [];
     // A repeated PUBREL finds no id.
     if (sent === undefined || oldestId !== messageId || (reasonCode >= 0x80 && cmd !== "pubcomp"))
-      return this.#complain("messages are acknowledged once, in their order", `${cmd} ${messageId} with code ${reasonCode}`);
+      return this.#complain(
+        "messages are acknowledged once, in their order",
+        `${cmd} ${messageId} with code ${reasonCode}`,
+      );
     if (cmd !== "pubcomp") sent.message.acknowledgedAt = this.#ledger.now();
     sent.awaits = "pubcomp";
     if (cmd === "pubrec") this.#send({ cmd: "pubrel", messageId });
@@ -253,6 +292,9 @@ export class Device {
 
   #log(verb: string, packet: Packet): void {
     const content = packet.cmd === "publish" ? packet.payload : "reasonCode" in packet && packet.reasonCode;
-    this.#ports?.process.world.log(this.plan.clientId, () => `connection ${this.connections} ${verb} ${packet.cmd} ${packet.messageId ?? ""} ${content || ""}`);
+    this.#ports?.process.world.log(
+      this.plan.clientId,
+      () => `connection ${this.connections} ${verb} ${packet.cmd} ${packet.messageId ?? ""} ${content || ""}`,
+    );
   }
 }

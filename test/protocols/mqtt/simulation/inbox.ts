@@ -8,7 +8,10 @@ interface Received {
   isReleased: boolean;
 }
 
-/** The receiving half of a device's session. It checks the server's packets. Runs are too short for a stored session to use a packet id twice. */
+/**
+ * The receiving half of a device's session. It checks the server's packets. Runs are too short for a stored session to
+ * use a packet id twice.
+ */
 export class Inbox {
   readonly #receiveMax: number;
   readonly #isShared: boolean;
@@ -19,7 +22,10 @@ export class Inbox {
   #connection = 0;
   #isResumed = false;
 
-  constructor({ receiveMax, isShared }: { readonly receiveMax: number; readonly isShared: boolean }, complain: Complain) {
+  constructor(
+    { receiveMax, isShared }: { readonly receiveMax: number; readonly isShared: boolean },
+    complain: Complain,
+  ) {
     this.#receiveMax = receiveMax;
     this.#isShared = isShared;
     this.#complain = complain;
@@ -34,13 +40,20 @@ export class Inbox {
 
   /** The messages that wait for an acknowledgement or a PUBREL. */
   get unfinished(): number {
-    return this.#open.size + [...this.#byId.values()].filter(({ hasSentPubrec, isReleased }) => hasSentPubrec && !isReleased).length;
+    return (
+      this.#open.size +
+      [...this.#byId.values()].filter(({ hasSentPubrec, isReleased }) => hasSentPubrec && !isReleased).length
+    );
   }
 
   /** Returns whether the program gets the message. */
-  publish({ messageId: packetId = 0, qos, dup, retain, payload: bytes }: IPublishPacket, mayHaveCopies: boolean): boolean {
+  publish(
+    { messageId: packetId = 0, qos, dup, retain, payload: bytes }: IPublishPacket,
+    mayHaveCopies: boolean,
+  ): boolean {
     const payload = String(bytes);
-    const check = (holds: boolean, invariant: string): void => (holds ? undefined : this.#complain(invariant, `PUBLISH ${packetId} with ${payload}`));
+    const check = (holds: boolean, invariant: string): void =>
+      holds ? undefined : this.#complain(invariant, `PUBLISH ${packetId} with ${payload}`);
     check(!dup || (qos > 0 && this.#isResumed), "only a resumed session gets DUP");
     if (qos === 0) return true;
     check(!this.#open.has(packetId), "a packet id is not used again before its acknowledgement");
@@ -49,7 +62,10 @@ export class Inbox {
     if (this.#isShared && qos === 1) return true;
     const known = this.#byId.get(packetId);
     if (known === undefined) {
-      check(retain || mayHaveCopies || [...this.#byId.values()].every((other) => other.payload !== payload), "a repeated PUBLISH has the same packet id");
+      check(
+        retain || mayHaveCopies || [...this.#byId.values()].every((other) => other.payload !== payload),
+        "a repeated PUBLISH has the same packet id",
+      );
       const received = { payload: retain ? `retained ${payload}` : payload, connection: this.#connection };
       this.#byId.set(packetId, { ...received, hasSentPubrec: false, isReleased: false });
       return true;

@@ -67,8 +67,19 @@ export class MessageLedger {
 
   /** `owner` is a client id or a shared filter. */
   subscribe(owner: string, qos: Qos): Subscribed {
-    const fresh = { owner, qos, isShared: owner.startsWith("$share/"), askedAt: this.now(), grantedAt: NEVER, requests: 0 };
-    const subscription: Subscribed = this.#subscriptions.get(owner) ?? { ...fresh, live: new Set(), retained: new Map() };
+    const fresh = {
+      owner,
+      qos,
+      isShared: owner.startsWith("$share/"),
+      askedAt: this.now(),
+      grantedAt: NEVER,
+      requests: 0,
+    };
+    const subscription: Subscribed = this.#subscriptions.get(owner) ?? {
+      ...fresh,
+      live: new Set(),
+      retained: new Map(),
+    };
     subscription.requests += 1;
     this.#subscriptions.set(owner, subscription);
     return subscription;
@@ -91,15 +102,27 @@ export class MessageLedger {
     this.#subscriptions.delete(clientId);
   }
 
-  deliver(subscription: Subscribed, { name, payload, qos, retain }: Pick<Publication, "name" | "payload" | "qos" | "retain">): void {
+  deliver(
+    subscription: Subscribed,
+    { name, payload, qos, retain }: Pick<Publication, "name" | "payload" | "qos" | "retain">,
+  ): void {
     const message = this.#byPayload.get(payload);
     const actual = `${subscription.owner} has got ${payload} with QoS ${qos}`;
-    if (message?.name !== name || qos !== Math.min(message.qos, subscription.qos)) return this.complain("a message keeps its name and its QoS", actual);
-    const broken = retain ? this.#retainedProblem(subscription, message, qos) : this.#liveProblem(subscription, message, qos);
+    if (message?.name !== name || qos !== Math.min(message.qos, subscription.qos))
+      return this.complain("a message keeps its name and its QoS", actual);
+    const broken = retain
+      ? this.#retainedProblem(subscription, message, qos)
+      : this.#liveProblem(subscription, message, qos);
     if (broken !== undefined) this.complain(broken, actual);
     if (retain) subscription.retained.set(name, message);
     else subscription.live.add(message);
-    this.count(retain ? "retained deliveries" : message.isWill ? "wills" : `${subscription.isShared ? "shared " : ""}deliveries with QoS ${qos}`);
+    this.count(
+      retain
+        ? "retained deliveries"
+        : message.isWill
+          ? "wills"
+          : `${subscription.isShared ? "shared " : ""}deliveries with QoS ${qos}`,
+    );
   }
 
   /** Returns the messages that present subscriptions still have to get. */
@@ -109,8 +132,11 @@ export class MessageLedger {
         const { owner, live, retained, isShared } = subscription;
         const lacking = messages.filter((message) => isOwed(subscription, message));
         const value = messages.findLast((message) => message.retain && message.acknowledgedAt !== NEVER);
-        const hasValue = isShared || retained.has(name) || messages.some((message) => message.retain && live.has(message));
-        return [...lacking, ...(value === undefined || hasValue ? [] : [value])].map(({ payload }) => `${owner} lacks ${payload}`);
+        const hasValue =
+          isShared || retained.has(name) || messages.some((message) => message.retain && live.has(message));
+        return [...lacking, ...(value === undefined || hasValue ? [] : [value])].map(
+          ({ payload }) => `${owner} lacks ${payload}`,
+        );
       }),
     );
   }
@@ -118,22 +144,35 @@ export class MessageLedger {
   #liveProblem(subscription: Subscribed, message: Published, qos: Qos): string | undefined {
     const { live, retained, askedAt, requests, isShared } = subscription;
     const others = this.#ofName(message.name);
-    if (live.has(message)) return qos === 1 || message.hasCopies ? undefined : "a message with QoS 0 or 2 arrives at most once";
+    if (live.has(message))
+      return qos === 1 || message.hasCopies ? undefined : "a message with QoS 0 or 2 arrives at most once";
     if (message.isWill) {
-      const isLate = message.acknowledgedAt !== NEVER && others.some((other) => other.connection > message.connection && other.qos > 0 && live.has(other));
+      const isLate =
+        message.acknowledgedAt !== NEVER &&
+        others.some((other) => other.connection > message.connection && other.qos > 0 && live.has(other));
       return isLate && !isShared ? "a will precedes the messages of the next connection" : undefined;
     }
-    if (message.acknowledgedAt < askedAt && !message.hasCopies) return "a message that was acknowledged before SUBSCRIBE is not delivered live";
+    if (message.acknowledgedAt < askedAt && !message.hasCopies)
+      return "a message that was acknowledged before SUBSCRIBE is not delivered live";
     if (isShared || message.qos === 0) return undefined;
-    if (others.some((other) => other.sentAt < message.sentAt && isOwed(subscription, other))) return "the messages of a name arrive in order, without a gap";
-    const isOutdated = requests === 1 && !message.hasCopies && message.sentAt <= (retained.get(message.name)?.sentAt ?? 0);
+    if (others.some((other) => other.sentAt < message.sentAt && isOwed(subscription, other)))
+      return "the messages of a name arrive in order, without a gap";
+    const isOutdated =
+      requests === 1 && !message.hasCopies && message.sentAt <= (retained.get(message.name)?.sentAt ?? 0);
     return isOutdated ? "live messages are newer than the retained one" : undefined;
   }
 
-  #retainedProblem({ live, retained, askedAt, requests, isShared }: Subscribed, message: Published, qos: Qos): string | undefined {
+  #retainedProblem(
+    { live, retained, askedAt, requests, isShared }: Subscribed,
+    message: Published,
+    qos: Qos,
+  ): string | undefined {
     const others = this.#ofName(message.name);
     if (!message.retain || isShared) return "only a retained message has the flag, and not in a shared subscription";
-    if (!message.hasCopies && others.some((other) => other.retain && other.sentAt > message.sentAt && other.acknowledgedAt < askedAt))
+    if (
+      !message.hasCopies &&
+      others.some((other) => other.retain && other.sentAt > message.sentAt && other.acknowledgedAt < askedAt)
+    )
       return "the retained message is the newest one";
     if (requests > 1) return undefined;
     if (retained.has(message.name)) return qos === 1 ? undefined : "a SUBSCRIBE gets a retained message once";
@@ -146,4 +185,5 @@ export class MessageLedger {
 }
 
 /** A publisher repeats a message until it is acknowledged, so it is owed from its first PUBLISH on. */
-const isOwed = ({ grantedAt, live }: Subscribed, message: Published): boolean => message.qos > 0 && message.sentAt > grantedAt && !live.has(message);
+const isOwed = ({ grantedAt, live }: Subscribed, message: Published): boolean =>
+  message.qos > 0 && message.sentAt > grantedAt && !live.has(message);

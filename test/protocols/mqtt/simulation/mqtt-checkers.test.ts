@@ -6,18 +6,23 @@ import { MessageLedger } from "./message-ledger.js";
 
 const complain = (invariant: string): never => assert.fail(invariant);
 
-/** `a` and `b` precede the subscription, and `c` and `d` follow it. `w` is the will of an earlier connection. Capitals arrive as retained messages. */
+/**
+ * `a` and `b` precede the subscription, and `c` and `d` follow it. `w` is the will of an earlier connection. Capitals
+ * arrive as retained messages.
+ */
 function afterDeliveries(letters: string): MessageLedger {
   const ledger = new MessageLedger(complain);
   const publish = (payload: string): void => {
     const isWill = payload === "w";
-    ledger.publish({ name: "n", payload, qos: 2, retain: !isWill, connection: isWill ? 1 : 2, isWill }).acknowledgedAt = ledger.now();
+    ledger.publish({ name: "n", payload, qos: 2, retain: !isWill, connection: isWill ? 1 : 2, isWill }).acknowledgedAt =
+      ledger.now();
   };
   for (const payload of "wab") publish(payload);
   const subscription = ledger.subscribe("device", 2);
   subscription.grantedAt = ledger.now();
   for (const payload of "cd") publish(payload);
-  for (const letter of letters) ledger.deliver(subscription, { name: "n", payload: letter.toLowerCase(), qos: 2, retain: letter < "a" });
+  for (const letter of letters)
+    ledger.deliver(subscription, { name: "n", payload: letter.toLowerCase(), qos: 2, retain: letter < "a" });
   return ledger;
 }
 

@@ -37,14 +37,23 @@ export class MqttClients implements ProtocolClients {
     this.ledger = new MessageLedger((invariant, actual) =>
       onViolation(new Violation({ invariant, subject: "MQTT", expected: "no exception", actual, evidence: [] })),
     );
-    this.#compare = stateComparer(brokers, mqttStateOf, (text) => this.ledger.complain("all replicas have the same sessions and retained messages", text));
+    this.#compare = stateComparer(brokers, mqttStateOf, (text) =>
+      this.ledger.complain("all replicas have the same sessions and retained messages", text),
+    );
     this.#devices = plan.devices.map((each) => new Device(each, this.ledger));
     this.clients = [
-      new SimClient({ world, network, name: "installer", brokers: brokers.map(({ address }) => address), work: (life) => this.#install(life) }),
+      new SimClient({
+        world,
+        network,
+        name: "installer",
+        brokers: brokers.map(({ address }) => address),
+        work: (life) => this.#install(life),
+      }),
       ...this.#devices.map((device) => {
         const name = device.plan.clientId;
         const random = world.random(`client ${name}`);
-        const withoutQuire = (life: SocketLife): Promise<void> => this.#live(device, life, random).catch((error: unknown) => world.fail(error));
+        const withoutQuire = (life: SocketLife): Promise<void> =>
+          this.#live(device, life, random).catch((error: unknown) => world.fail(error));
         return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
       }),
     ];
@@ -69,7 +78,10 @@ export class MqttClients implements ProtocolClients {
     const devices = this.#devices;
     const publishers = devices.filter(({ plan }) => plan.willDelaySeconds !== undefined);
     const watchers = devices.filter(({ plan }) => plan.clientId === "archive");
-    const unfinished = (): string[] => [...devices.flatMap(({ isIdle, plan }) => (isIdle ? [] : [`${plan.clientId} waits`])), ...this.ledger.missing()];
+    const unfinished = (): string[] => [
+      ...devices.flatMap(({ isIdle, plan }) => (isIdle ? [] : [`${plan.clientId} waits`])),
+      ...this.ledger.missing(),
+    ];
     yield ["every message is acknowledged and delivered", unfinished];
     for (const publisher of publishers) for (const qos of [1, 2] as const) publisher.publish(qos, { name: qos - 1 });
     yield ["new messages are delivered", () => [...unfinished(), ...leftovers(brokers)]];
@@ -112,7 +124,10 @@ export class MqttClients implements ProtocolClients {
     for (; this.#phase === "faults"; await pause(random.between(0, 2 * plan.pauseMs))) {
       const burst = device.plan.willDelaySeconds === undefined || device.unsent > 0 ? 0 : 1 + random.below(4);
       for (let left = burst; left > 0; left--)
-        device.publish(random.pick([0, 1, 1, 2, 2, 2] as const) ?? 0, { name: random.below(2), retain: random.oneIn(3) });
+        device.publish(random.pick([0, 1, 1, 2, 2, 2] as const) ?? 0, {
+          name: random.below(2),
+          retain: random.oneIn(3),
+        });
       if (random.fraction() < plan.pauseMs / plan.connectionMs) this.#moveSoon(device, process.clock, random);
     }
     while (this.#phase === "calm") await pause(POLL_MS);

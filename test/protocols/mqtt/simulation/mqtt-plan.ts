@@ -20,7 +20,10 @@ export const MAPPED = { filter: "data/+/1", topic: "readings", partitions: 2 } a
 /** Coordinators and sources have three replicas. */
 const DAMAGED_DISKS_MAX = 1;
 
-/** Replaces the clients of a plan with devices. One plain producer stays, with less load, so that an ordinary topic shares the disks. */
+/**
+ * Replaces the clients of a plan with devices. One plain producer stays, with less load, so that an ordinary topic
+ * shares the disks.
+ */
 export function withMqtt(plan: Plan, random: RandomStream): Plan & { readonly mqtt: MqttPlan } {
   const device = (clientId: string, traits: Partial<DevicePlan>): DevicePlan => ({
     clientId,
@@ -48,7 +51,10 @@ export function withMqtt(plan: Plan, random: RandomStream): Plan & { readonly mq
     connectionMs: random.pick([1_500, 4_000, 12_000]) ?? 1_500,
   };
   const plain = plan.topics[0] as TopicPlan;
-  const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
-  const damagedDisksMax = plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
+  const producers = plan.producers
+    .slice(0, 1)
+    .map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
+  const damagedDisksMax =
+    plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
   return { ...plan, topics: [plain], producers, readers: [], groups: [], damagedDisksMax, mqtt };
 }

@@ -6,10 +6,31 @@ import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/cha
 import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappings/mqtt-info.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 
-/** Sets a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run. @throws QuireError */
-export async function prepareMqtt(brokers: readonly SimBroker[], mapping: MappingsChange["mappings"][number], coordinators: number | "usual"): Promise<void> {
-  const routing = brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving)?.routing ?? assert.fail("the cluster has a controller");
-  await setMappings(routing, { expectedVersion: 0, mappings: [mapping], defaultPartitions: 0 }, ownCall(countdown(routing.clock, 15_000)));
-  if (coordinators === "usual" || routing.view.topic(MQTT_TOPIC) !== undefined) await routing.mqtt.coordinators.prepare();
-  else await routing.admin.createTopic({ name: MQTT_TOPIC, partitions: coordinators, replicas: 3, settings: { retentionMs: 0, retentionBytes: 0 } });
+/**
+ * Sets a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run.
+ *
+ * @throws QuireError
+ */
+export async function prepareMqtt(
+  brokers: readonly SimBroker[],
+  mapping: MappingsChange["mappings"][number],
+  coordinators: number | "usual",
+): Promise<void> {
+  const routing =
+    brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving)?.routing ??
+    assert.fail("the cluster has a controller");
+  await setMappings(
+    routing,
+    { expectedVersion: 0, mappings: [mapping], defaultPartitions: 0 },
+    ownCall(countdown(routing.clock, 15_000)),
+  );
+  if (coordinators === "usual" || routing.view.topic(MQTT_TOPIC) !== undefined)
+    await routing.mqtt.coordinators.prepare();
+  else
+    await routing.admin.createTopic({
+      name: MQTT_TOPIC,
+      partitions: coordinators,
+      replicas: 3,
+      settings: { retentionMs: 0, retentionBytes: 0 },
+    });
 }

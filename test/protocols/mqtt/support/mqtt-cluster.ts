@@ -41,7 +41,11 @@ export class MqttCluster implements AsyncDisposable {
 
   /** Connects MQTT.js. Default: MQTT 5 over TCP, without reconnecting. */
   async connect(nodeId = 1, options: IClientOptions = {}): Promise<MqttClient> {
-    const client = await connectAsync(`${options.protocol ?? "mqtt"}://${this.address(nodeId)}`, { protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
+    const client = await connectAsync(
+      `${options.protocol ?? "mqtt"}://${this.address(nodeId)}`,
+      { protocolVersion: 5, reconnectPeriod: 0, ...options },
+      false,
+    );
     client.on("error", () => {});
     this.#closers.push(() => client.end(true));
     return client;
@@ -80,7 +84,10 @@ export class MqttCluster implements AsyncDisposable {
   }
 }
 
-/** Starts one cluster for all tests of the calling file. Its leaders stay, so the tests must stop no broker. They keep apart with `uniqueName`. */
+/**
+ * Starts one cluster for all tests of the calling file. Its leaders stay, so the tests must stop no broker. They keep
+ * apart with `uniqueName`.
+ */
 export function sharedCluster(options: Omit<ClusterOptions, "mqtt"> = {}): () => MqttCluster {
   let cluster: MqttCluster | undefined;
   before(async () => {

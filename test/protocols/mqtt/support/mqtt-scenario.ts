@@ -20,8 +20,15 @@ export class MqttScenario {
     this.client = client;
   }
 
-  static run(script: (mqtt: MqttScenario) => Promise<void>, brokers: Parameters<typeof Scenario.run>[2] = {}): Promise<void> {
-    return Scenario.run((scenario, client) => script(new MqttScenario(scenario, client)), {}, { listeners: ["mqtt"], ...brokers });
+  static run(
+    script: (mqtt: MqttScenario) => Promise<void>,
+    brokers: Parameters<typeof Scenario.run>[2] = {},
+  ): Promise<void> {
+    return Scenario.run(
+      (scenario, client) => script(new MqttScenario(scenario, client)),
+      {},
+      { listeners: ["mqtt"], ...brokers },
+    );
   }
 
   broker(nodeId: number) {
@@ -30,7 +37,10 @@ export class MqttScenario {
 
   /** Returns a client that has sent nothing. */
   socket(nodeId = 1, version: 4 | 5 = 5): RawClient {
-    return new RawClient(this.scenario.network.portsOf(this.client.process).connectSocket(`${this.broker(nodeId).machine.name}:1883`), version);
+    return new RawClient(
+      this.scenario.network.portsOf(this.client.process).connectSocket(`${this.broker(nodeId).machine.name}:1883`),
+      version,
+    );
   }
 
   /** Returns a client that has its CONNACK. Default: MQTT 5. @throws Closed */
@@ -45,7 +55,8 @@ export class MqttScenario {
     const payloads: string[] = [];
     for (let quietMs = 0; quietMs < SECOND_MS; quietMs += 50) {
       await this.scenario.sleep(50);
-      for (; client.received.some(({ cmd }) => cmd === "publish"); quietMs = 0) payloads.push(String((await client.receive()).payload));
+      for (; client.received.some(({ cmd }) => cmd === "publish"); quietMs = 0)
+        payloads.push(String((await client.receive()).payload));
     }
     return payloads;
   }

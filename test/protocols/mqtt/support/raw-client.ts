@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import type { Duplex } from "node:stream";
-import { generate, type IConnectPacket, type IPublishPacket, type ISubscribePacket, type ISubscription, type Packet, parser } from "mqtt-packet";
+import {
+  generate,
+  type IConnectPacket,
+  type IPublishPacket,
+  type ISubscribePacket,
+  type ISubscription,
+  type Packet,
+  parser,
+} from "mqtt-packet";
 
 export type PacketOf<Kind extends Packet["cmd"]> = Extract<Packet, { cmd: Kind }>;
 export type ConnectOptions = Partial<Omit<IConnectPacket, "cmd">>;
@@ -12,7 +20,11 @@ export class Closed extends Error {
 
   constructor(last: PacketOf<"connack" | "disconnect"> | undefined) {
     const code = last?.reasonCode ?? (last?.cmd === "connack" ? last.returnCode : undefined);
-    super(last === undefined ? "the connection has ended" : `${last.cmd} 0x${code?.toString(16)} ${last.properties?.reasonString ?? ""}`);
+    super(
+      last === undefined
+        ? "the connection has ended"
+        : `${last.cmd} 0x${code?.toString(16)} ${last.properties?.reasonString ?? ""}`,
+    );
     this.code = code;
   }
 }
@@ -26,7 +38,11 @@ export const connectPacket = (options: ConnectOptions = {}): IConnectPacket => (
   ...options,
 });
 
-export const publishPacket = (topic: string, payload: string | Buffer, options: PublishOptions = {}): IPublishPacket => ({
+export const publishPacket = (
+  topic: string,
+  payload: string | Buffer,
+  options: PublishOptions = {},
+): IPublishPacket => ({
   cmd: "publish",
   topic,
   payload,
@@ -36,7 +52,10 @@ export const publishPacket = (topic: string, payload: string | Buffer, options: 
   ...options,
 });
 
-/** A client on `mqtt-packet`, for a real or a simulated socket. It has no timers, and sends only what the test says: no ping, and no acknowledgement. */
+/**
+ * A client on `mqtt-packet`, for a real or a simulated socket. It has no timers, and sends only what the test says: no
+ * ping, and no acknowledgement.
+ */
 export class RawClient {
   readonly socket: Duplex;
   /** 4 is MQTT 3.1.1. */
@@ -78,7 +97,9 @@ export class RawClient {
 
   /** Sends packets or any bytes with one write. */
   send(...packets: (Packet | Buffer)[]): void {
-    const parts = packets.map((packet) => (Buffer.isBuffer(packet) ? packet : generate(packet, { protocolVersion: this.version })));
+    const parts = packets.map((packet) =>
+      Buffer.isBuffer(packet) ? packet : generate(packet, { protocolVersion: this.version }),
+    );
     if (this.socket.writable) this.socket.write(Buffer.concat(parts));
   }
 
@@ -90,7 +111,9 @@ export class RawClient {
   /** Takes the oldest packet of a kind, and with this packet id if one is given. @throws Closed */
   async next<Kind extends Packet["cmd"]>(kind: Kind, messageId?: number): Promise<PacketOf<Kind>> {
     for (;;) {
-      const at = this.received.findIndex((packet) => packet.cmd === kind && (messageId === undefined || packet.messageId === messageId));
+      const at = this.received.findIndex(
+        (packet) => packet.cmd === kind && (messageId === undefined || packet.messageId === messageId),
+      );
       if (at >= 0) return this.received.splice(at, 1)[0] as PacketOf<Kind>;
       if (this.hasEnded) throw new Closed(this.#disconnect);
       await this.#change();
@@ -118,7 +141,11 @@ export class RawClient {
   }
 
   /** Returns the granted QoS, or the reason code. Default: QoS 1. @throws Closed */
-  async subscribe(filter: string, options: Partial<Omit<ISubscription, "topic">> = {}, properties: ISubscribePacket["properties"] = {}): Promise<number> {
+  async subscribe(
+    filter: string,
+    options: Partial<Omit<ISubscription, "topic">> = {},
+    properties: ISubscribePacket["properties"] = {},
+  ): Promise<number> {
     const messageId = this.nextId();
     this.send({ cmd: "subscribe", messageId, subscriptions: [{ topic: filter, qos: 1, ...options }], properties });
     return Number((await this.next("suback", messageId)).granted[0]);

@@ -8,9 +8,15 @@ import { Program } from "../../../support/outside-clients/program.js";
 import { until, WAIT_MS_MAX } from "../../../support/until.js";
 import { MqttCluster } from "../support/mqtt-cluster.js";
 
-test("the page shows the sensors' values and the service's commands live, as text, and again after a reload", { skip: withoutBrowser }, async (t) => {
+test("the page shows the sensors' values and the service's commands live, as text, and again after a reload", {
+  skip: withoutBrowser,
+}, async (t) => {
   await using cluster = await MqttCluster.start({ brokers: 1 });
-  const env = { QUIRE_BROKERS: cluster.brokers.addresses.join(","), MQTT_PORTS: `${splitAddress(cluster.address(1)).port}`, PAGE_PORT: "0" };
+  const env = {
+    QUIRE_BROKERS: cluster.brokers.addresses.join(","),
+    MQTT_PORTS: `${splitAddress(cluster.address(1)).port}`,
+    PAGE_PORT: "0",
+  };
   const start = async (name: string): Promise<Program> => {
     const program = new Program(name, [process.execPath, `dist/examples/live-sensors/${name}.js`], devNull, { env });
     t.after(() => program.kill());

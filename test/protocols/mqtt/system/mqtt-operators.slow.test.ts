@@ -27,26 +27,50 @@ before(async () => {
   cluster = await MqttCluster.start({
     brokers: 1,
     http: true,
-    flags: [...STEADY_LEADERS, "--mqtt-strict-messages", "false", "--auth-mode", "optional", "--auth-allow-plaintext", "true"],
+    flags: [
+      ...STEADY_LEADERS,
+      "--mqtt-strict-messages",
+      "false",
+      "--auth-mode",
+      "optional",
+      "--auth-allow-plaintext",
+      "true",
+    ],
   });
   const away = await cluster.raw(1, { ...LASTING, clientId: "007" });
   for (const filter of ["a/#", "$share/g/a/#"]) await away.subscribe(filter);
   await away.disconnect();
-  const odd = await cluster.raw(1, { clientId: ODD, will: { topic: ODD, payload: Buffer.from(ODD) }, properties: { maximumPacketSize: 200 } });
+  const odd = await cluster.raw(1, {
+    clientId: ODD,
+    will: { topic: ODD, payload: Buffer.from(ODD) },
+    properties: { maximumPacketSize: 200 },
+  });
   for (const filter of [ODD, "a/long"]) await odd.subscribe(filter);
-  const payloads = { "a/json": '{"celsius":21}', "a/bytes": Buffer.from([255, 0]), "a/long": "€".repeat(900), [`a/${ODD}`]: ODD };
+  const payloads = {
+    "a/json": '{"celsius":21}',
+    "a/bytes": Buffer.from([255, 0]),
+    "a/long": "€".repeat(900),
+    [`a/${ODD}`]: ODD,
+  };
   const properties = { contentType: ODD, userProperties: { [ODD]: ODD } };
-  for (const [name, payload] of Object.entries(payloads)) await odd.publish(name, payload, { retain: true, properties });
+  for (const [name, payload] of Object.entries(payloads))
+    await odd.publish(name, payload, { retain: true, properties });
   await odd.publish(ODD, "echo", { qos: 0 });
   await odd.receive();
   const admin = (await cluster.brokers.connect()).mqtt();
-  await until(() => admin.summary().then(({ backlog, online }) => backlog === 8 && online === 1), "the coordinators have matched the messages");
+  await until(
+    () => admin.summary().then(({ backlog, online }) => backlog === 8 && online === 1),
+    "the coordinators have matched the messages",
+  );
 });
 after(() => Promise.all([reused[Symbol.asyncDispose](), cluster[Symbol.asyncDispose]()]));
 
 test("the commands show sessions, messages and losses, and print no control character of a device", async () => {
   assert.match(await output("mqtt status"), /1 online, 1 offline.*Backlog +8.*4 messages.*too_large +1/s);
-  assert.match(await output("mqtt clients --sort backlog --limit 1"), /007 +– +offline .* 2 +4 +0 +0 +in .*Showing 1 of 2/s);
+  assert.match(
+    await output("mqtt clients --sort backlog --limit 1"),
+    /007 +– +offline .* 2 +4 +0 +0 +in .*Showing 1 of 2/s,
+  );
   assert.equal(JSON.parse(await output("mqtt clients --state online --json")).clients[0].clientId, ODD);
   assert.match(await output(`mqtt client ${ODD}`), /dropped 1 message.*a\/long.*WILL/s);
   assert.match(await output("mqtt groups"), /\$share\/g\/a\/# +1 +0 +4/);
@@ -55,15 +79,30 @@ test("the commands show sessions, messages and losses, and print no control char
   assert.match(await output(`mqtt message a/${ODD}`), /Content type.*Property/s);
   assert.equal(await output("mqtt message a/json --raw"), '{"celsius":21}');
   assert.equal(JSON.parse(await output("mqtt message a/bytes --json")).payloadBase64, "/wA=");
-  for (const line of ["client none", "message none", "group none", "delete-session none"]) assert.equal((await quire(`mqtt ${line}`)).code, 4, line);
-  for (const line of ["clients --limit -1", "clients --user=", "retained a#", "message a/#"]) assert.equal((await quire(`mqtt ${line}`)).code, 2, line);
-  await until(async () => (await output("cluster status")).includes("dropped 1 MQTT message (too_large)"), "the loss is a warning");
+  for (const line of ["client none", "message none", "group none", "delete-session none"])
+    assert.equal((await quire(`mqtt ${line}`)).code, 4, line);
+  for (const line of ["clients --limit -1", "clients --user=", "retained a#", "message a/#"])
+    assert.equal((await quire(`mqtt ${line}`)).code, 2, line);
+  await until(
+    async () => (await output("cluster status")).includes("dropped 1 MQTT message (too_large)"),
+    "the loss is a warning",
+  );
 });
 
 test("the metrics have the same numbers", async () => {
   const lines = (await (await fetch(`http://${cluster.brokers.httpAddresses[0]}/metrics`)).text()).split("\n");
-  const states = ['sessions{state="offline"} 1', "subscriptions 4", 'messages{state="backlog"} 8', "retained_messages 4"];
-  const totals = ['received_total{qos="1"} 4', 'delivered_total{qos="0"} 1', 'dropped_total{reason="too_large"} 1', 'dropped_total{reason="retention"} 0'];
+  const states = [
+    'sessions{state="offline"} 1',
+    "subscriptions 4",
+    'messages{state="backlog"} 8',
+    "retained_messages 4",
+  ];
+  const totals = [
+    'received_total{qos="1"} 4',
+    'delivered_total{qos="0"} 1',
+    'dropped_total{reason="too_large"} 1',
+    'dropped_total{reason="retention"} 0',
+  ];
   for (const line of [...states, ...totals]) assert.ok(lines.includes(`quire_mqtt_${line}`), line);
 });
 
@@ -71,20 +110,27 @@ test("the content of retained messages and wills follows the rules for their nam
   const stubs = new Stubs(cluster.brokers.addresses[0] ?? "");
   t.after(() => stubs.close());
   await stubs.ask("SecurityService.SetUser", { name: "ada" });
-  for (const rule of ["allow ada describe --cluster", "allow ada read --mqtt a/+", "deny ada read --mqtt a/long"]) await output(`rule ${rule}`);
-  const metadata = { authorization: `Bearer ${(await stubs.ask("SecurityService.CreateToken", { user: "ada" })).secret}` };
+  for (const rule of ["allow ada describe --cluster", "allow ada read --mqtt a/+", "deny ada read --mqtt a/long"])
+    await output(`rule ${rule}`);
+  const metadata = {
+    authorization: `Bearer ${(await stubs.ask("SecurityService.CreateToken", { user: "ada" })).secret}`,
+  };
   const { will } = await stubs.ask("MqttService.GetMqttClient", { clientId: ODD }, { metadata });
   const first = await stubs.ask("MqttService.ListMqttRetained", { pageSize: 3 }, { metadata });
   const second = await stubs.ask("MqttService.ListMqttRetained", { pageToken: first.nextPageToken }, { metadata });
   assert.deepEqual([first.messages.length, second.messages.length], [3, 1]);
-  const shown = [will, ...first.messages, ...second.messages].filter((each) => each.payload || each.contentType || each.userProperties.length > 0);
+  const shown = [will, ...first.messages, ...second.messages].filter(
+    (each) => each.payload || each.contentType || each.userProperties.length > 0,
+  );
   assert.deepEqual(
     shown.map(({ name }) => name),
     ["a/bytes", "a/json"],
   );
 });
 
-test("the console shows the texts of devices as text, and deletes after a confirmation", { skip: withoutBrowser }, async (t) => {
+test("the console shows the texts of devices as text, and deletes after a confirmation", {
+  skip: withoutBrowser,
+}, async (t) => {
   const page = await openPage(t, PHONE);
   const click = (role: "link" | "button", name: string) => page.getByRole(role, { name }).first().click();
   await page.goto(`http://${cluster.brokers.httpAddresses[0]}/mqtt`);

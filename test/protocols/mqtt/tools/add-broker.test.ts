@@ -12,6 +12,9 @@ test("a broker on this machine gets the next ports, and no file of another broke
   const added = configOf(space, 4);
   const { listen, peerListen, http } = added;
   const mqtt = listenersOf(added).find(({ name }) => name === "mqtt");
-  assert.deepEqual([listen, peerListen, http.listen, mqtt?.listen], ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"]);
+  assert.deepEqual(
+    [listen, peerListen, http.listen, mqtt?.listen],
+    ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"],
+  );
   assert.doesNotMatch(space.read("broker-4/quire.yaml"), /broker-1/);
 });

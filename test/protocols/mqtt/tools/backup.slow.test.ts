@@ -29,14 +29,21 @@ const RETAIN = { retain: true };
 const SHARE = "$share/workers/tasks/#";
 const destination = new Destination(new MemoryStore());
 const coordinatorOf = (key: string): number => partitionOfKey(Buffer.from(key), MQTT_PARTITIONS);
-const clientsOf = (coordinator: number): string[] => Array.from({ length: 300 }, (_, n) => `c${n}`).filter((id) => coordinatorOf(id) === coordinator);
+const clientsOf = (coordinator: number): string[] =>
+  Array.from({ length: 300 }, (_, n) => `c${n}`).filter((id) => coordinatorOf(id) === coordinator);
 /** Its session is restored after its group. */
 const WORKER = clientsOf(MQTT_PARTITIONS - 1)[0] as string;
 
 /** A backup uses the ports of the system, so these get the time and the randomness of the simulated client. */
-async function backUp({ client: { quire, process } }: MqttScenario, to = destination, topics: string[] = []): Promise<Manifest> {
+async function backUp(
+  { client: { quire, process } }: MqttScenario,
+  to = destination,
+  topics: string[] = [],
+): Promise<Manifest> {
   const mocks = [
-    ...(["wallMs", "monotonicMs", "every"] as const).map((name) => mock.method(systemClock, name, process.clock[name].bind(process.clock))),
+    ...(["wallMs", "monotonicMs", "every"] as const).map((name) =>
+      mock.method(systemClock, name, process.clock[name].bind(process.clock)),
+    ),
     mock.method(systemRandom, "uuid", () => process.random.uuid()),
   ];
   try {
@@ -46,8 +53,21 @@ async function backUp({ client: { quire, process } }: MqttScenario, to = destina
   }
 }
 
-async function restore(quire: Quire, timeMs: number, given: Partial<RestoreChoices> = {}, from = destination): Promise<string> {
-  const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: false, ...given };
+async function restore(
+  quire: Quire,
+  timeMs: number,
+  given: Partial<RestoreChoices> = {},
+  from = destination,
+): Promise<string> {
+  const choices = {
+    topics: [],
+    renames: new Map(),
+    stateKinds,
+    replicasMax: undefined,
+    groups: true,
+    access: false,
+    ...given,
+  };
   const plan = await planRestore(quire, from, await pointAt(from, timeMs), choices);
   const lines = [planText(plan, undefined)];
   await runRestore(quire, from, plan, { signal, onWarning: (warning) => lines.push(warning) });
@@ -87,7 +107,10 @@ before(() =>
     await client.quire.topic("zzz").create({ partitions: 1 });
     await client.quire.topic("sensors").create({ partitions: 3 });
     await client.quire.mqtt().map("sensors/#", "sensors", { partitions: 2 });
-    const sender = await mqtt.raw(1, { ...persistent("sender"), will: { topic: "orders/will", payload: Buffer.from("will"), qos: 1 } });
+    const sender = await mqtt.raw(1, {
+      ...persistent("sender"),
+      will: { topic: "orders/will", payload: Buffer.from("will"), qos: 1 },
+    });
     await sender.publish("state/old", "trimmed", RETAIN);
     for (const name of ["changed", "cleared", "deleted"]) await sender.publish(`sensors/${name}`, name, RETAIN);
     await mqtt.broker(1).routing?.mqtt.retained.delete("sensors/deleted");
@@ -122,7 +145,8 @@ before(() =>
 );
 
 test("only a cluster that uses MQTT writes the new format", async () => {
-  const textOf = async ({ id }: Manifest): Promise<string> => String(await destination.store.get(`backups/${id}.jsonl`));
+  const textOf = async ({ id }: Manifest): Promise<string> =>
+    String(await destination.store.get(`backups/${id}.jsonl`));
   assert.match(await textOf(saved.unused), /^{"format":1,/);
   assert.doesNotMatch(await textOf(saved.unused), /mqtt/);
   assert.match(await textOf(saved.first), /^{"format":4,/);
@@ -135,7 +159,9 @@ test("clients continue their exchanges after a restore that was interrupted, and
     const { restoreSessions } = calls.of(MqttBackupCalls);
     assert.ok(coordinatorOf(SHARE) < coordinatorOf(WORKER));
     const failing: typeof restoreSessions = (request) =>
-      request.coordinator === coordinatorOf(WORKER) ? Promise.reject(new Error("interrupted")) : restoreSessions(request);
+      request.coordinator === coordinatorOf(WORKER)
+        ? Promise.reject(new Error("interrupted"))
+        : restoreSessions(request);
     Object.assign(calls.of(MqttBackupCalls), { restoreSessions: failing });
     quire.backupCalls = async () => calls;
     await assert.rejects(restore(quire, saved.first.timeMs), /interrupted/);
@@ -144,14 +170,19 @@ test("clients continue their exchanges after a restore that was interrupted, and
     Object.assign(calls.of(MqttBackupCalls), { restoreSessions });
     assert.doesNotMatch(await restore(quire, saved.first.timeMs), /Warning|lose/);
 
-    assert.deepEqual((await quire.mqtt().mappings()).mappings, [{ filter: "sensors/#", topic: "sensors", partitions: 2 }]);
+    assert.deepEqual((await quire.mqtt().mappings()).mappings, [
+      { filter: "sensors/#", topic: "sensors", partitions: 2 },
+    ]);
     assert.deepEqual(await retainedIn(mqtt), ["changed", "cleared", "trimmed"]);
     const sender = await mqtt.raw(1, persistent("sender"));
     await sender.publish("orders/a", "o4", { qos: 2, messageId: 77, dup: true });
     await sender.publish("orders/a", "o5");
     const busy = await mqtt.raw(1, persistent("busy"));
     const [release, repeated] = [await busy.next("pubrel"), await busy.receive()];
-    assert.deepEqual([release.messageId, repeated.messageId, repeated.dup, String(repeated.payload)], [...saved.ids, true, "o3"]);
+    assert.deepEqual(
+      [release.messageId, repeated.messageId, repeated.dup, String(repeated.payload)],
+      [...saved.ids, true, "o3"],
+    );
     assert.deepEqual(await mqtt.payloads(busy), ["o4", "o5"]);
     assert.deepEqual((await owedTo(mqtt, "sleeper")).sort(), ["o1", "o2", "o3", "o4", "o5", "s1"]);
     assert.deepEqual(await owedTo(mqtt, WORKER), ["t1", "t2"]);
@@ -164,19 +195,31 @@ test("clients continue their exchanges after a restore that was interrupted, and
 test("records after the saved state reach sessions and retained messages in a renamed topic, and those of a missing topic are counted", () =>
   MqttScenario.run(async (mqtt) => {
     const { quire } = mqtt.client;
-    const text = await restore(quire, saved.betweenMs, { topics: ["sensors"], renames: new Map([["sensors", "devices"]]) });
+    const text = await restore(quire, saved.betweenMs, {
+      topics: ["sensors"],
+      renames: new Map([["sensors", "devices"]]),
+    });
     assert.match(text, /1 mapping, 2 retained messages and 4 sessions.*only 1 of the 2 topics.*waiting messages \(8\)/);
     assert.equal((await quire.mqtt().locate("sensors/a")).topic, "devices");
     const sender = await mqtt.raw();
     for (let n = 0; n < 8; n++) await sender.publish("private", "at the offset of a lost message");
-    assert.deepEqual([await owedTo(mqtt, "sleeper"), await owedTo(mqtt, WORKER), await retainedIn(mqtt)], [["s1", "s2"], [], ["newer"]]);
+    assert.deepEqual(
+      [await owedTo(mqtt, "sleeper"), await owedTo(mqtt, WORKER), await retainedIn(mqtt)],
+      [["s1", "s2"], [], ["newer"]],
+    );
     const busy = await mqtt.raw(1, persistent("busy"));
-    assert.deepEqual([await mqtt.payloads(busy), busy.received.map(({ cmd, messageId }) => cmd === "pubrel" && messageId)], [[], saved.ids]);
+    assert.deepEqual(
+      [await mqtt.payloads(busy), busy.received.map(({ cmd, messageId }) => cmd === "pubrel" && messageId)],
+      [[], saved.ids],
+    );
   }));
 
 test("a time before the first backup with MQTT gives the mappings, and the retained messages among the records", () =>
   MqttScenario.run(async (mqtt) => {
-    assert.match(await restore(mqtt.client.quire, saved.beforeFirstMs), /1 mapping, 0 retained messages and 0 sessions/);
+    assert.match(
+      await restore(mqtt.client.quire, saved.beforeFirstMs),
+      /1 mapping, 0 retained messages and 0 sessions/,
+    );
     assert.deepEqual(await retainedIn(mqtt), ["changed", "cleared", "deleted"]);
   }));
 
@@ -189,7 +232,10 @@ test("a cluster keeps its own mappings, sessions and retained messages, and gets
     await (await mqtt.raw()).publish("sensors/changed", "own", RETAIN);
     assert.match(await again(), /0 sessions.*keeps its own MQTT mappings.*"sensors\/#" to sensors/);
     await quire.mqtt().map("sensors/#", "sensors");
-    assert.match(await again(), /keeps its own MQTT sessions and shared groups \(1\), so the saved sessions \(4\) are left out/);
+    assert.match(
+      await again(),
+      /keeps its own MQTT sessions and shared groups \(1\), so the saved sessions \(4\) are left out/,
+    );
     assert.deepEqual([await owedTo(mqtt, "resident"), await retainedIn(mqtt)], [["own"], ["cleared", "own"]]);
     await (await mqtt.raw(1, { clientId: "resident" })).disconnect();
     const visitor = await mqtt.raw(1, { clientId: clientsOf(coordinatorOf("sleeper"))[0] as string });
@@ -216,13 +262,19 @@ test("many pages of chosen topics survive a prune, are verified, and return", as
   await MqttScenario.run(async (mqtt) => {
     const calls = (await mqtt.client.quire.backupCalls()).of(MqttBackupCalls);
     await assert.rejects(calls.stageSessions({ origin: "a", page: '[["session"]]' }), { reason: "INVALID_FIELD" });
-    await assert.rejects(calls.restoreRetained({ topic: "mqtt", records: Buffer.of(10, 255) }), { reason: "CORRUPT_BATCH" });
+    await assert.rejects(calls.restoreRetained({ topic: "mqtt", records: Buffer.of(10, 255) }), {
+      reason: "CORRUPT_BATCH",
+    });
     await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, to);
     assert.deepEqual([await owedTo(mqtt, clients[3] as string), (await retainedIn(mqtt)).length], [["hello"], 3]);
   });
-  const file = [...filesOf(await to.manifest(kept[0] as string)).keys()].find((key) => key.startsWith("chunks/mqtt/")) as string;
+  const file = [...filesOf(await to.manifest(kept[0] as string)).keys()].find((key) =>
+    key.startsWith("chunks/mqtt/"),
+  ) as string;
   await to.store.put(file, Buffer.from("damaged"));
-  assert.deepEqual((await verifyBackups(to, kept, () => {}))[0]?.problems, [{ file, problem: "does not match its checksum" }]);
+  assert.deepEqual((await verifyBackups(to, kept, () => {}))[0]?.problems, [
+    { file, problem: "does not match its checksum" },
+  ]);
 });
 
 test("an export of sessions waits until the outbox is in its topics", () =>
@@ -246,8 +298,15 @@ test("a user who may not list the mappings gets the records and a warning", asyn
   t.after(() => cluster.stop());
   const quire = await cluster.connect();
   await quire.mqtt().map("a/#", "mqtt");
-  t.mock.method(Object.getPrototypeOf(quire.mqtt()), "mappings", () => Promise.reject(new QuireError("PERMISSION_DENIED", "denied")));
-  const { manifest, warnings } = await createBackup(quire, new Destination(new MemoryStore()), { topics: ["mqtt"], full: false, stateKinds, signal });
+  t.mock.method(Object.getPrototypeOf(quire.mqtt()), "mappings", () =>
+    Promise.reject(new QuireError("PERMISSION_DENIED", "denied")),
+  );
+  const { manifest, warnings } = await createBackup(quire, new Destination(new MemoryStore()), {
+    topics: ["mqtt"],
+    full: false,
+    stateKinds,
+    signal,
+  });
   assert.deepEqual([manifest.topics.length, manifest.mqtt], [1, undefined]);
   assert.match(warnings.join(), /sessions are not saved, because the user may not describe the cluster/);
 });
@@ -258,7 +317,11 @@ test("a session that has left before its retained messages gets each message onc
     const sender = await mqtt.raw();
     await sender.publish("doses/old", "before", { ...RETAIN, qos: 2 });
     // The scan cannot end before the client has left.
-    const page = mock.method(mqtt.broker(2).routing?.mqtt.retained ?? assert.fail(), "page", () => new Promise(() => {}));
+    const page = mock.method(
+      mqtt.broker(2).routing?.mqtt.retained ?? assert.fail(),
+      "page",
+      () => new Promise(() => {}),
+    );
     await leaveSubscribed(mqtt, "device", "doses/#");
     page.mock.restore();
     await sender.publish("doses/new", "after", { ...RETAIN, qos: 2 });
@@ -277,7 +340,11 @@ test("a session in a backup of release 0.3.0 gets the retained messages that wer
   await MqttScenario.run(async (mqtt) => {
     const { quire } = mqtt.client;
     await (await mqtt.raw()).publish("doses/old", "moved", { ...RETAIN, qos: 1 });
-    const page = mock.method(mqtt.broker(2).routing?.mqtt.retained ?? assert.fail(), "page", () => new Promise(() => {}));
+    const page = mock.method(
+      mqtt.broker(2).routing?.mqtt.retained ?? assert.fail(),
+      "page",
+      () => new Promise(() => {}),
+    );
     await leaveSubscribed(mqtt, "device", "doses/#");
     page.mock.restore();
     const before = await backUp(mqtt, own);
@@ -287,7 +354,10 @@ test("a session in a backup of release 0.3.0 gets the retained messages that wer
     const after = await backUp(mqtt, own);
     // That release has saved each scan as it was, whatever the mappings had become.
     const { hasCurrentScans: _, ...state } = mqttIn(after) ?? assert.fail();
-    await own.commit({ ...after, mqtt: { ...state, coordinators: mqttIn(before)?.coordinators ?? [] } }, { needsLevel10: false });
+    await own.commit(
+      { ...after, mqtt: { ...state, coordinators: mqttIn(before)?.coordinators ?? [] } },
+      { needsLevel10: false },
+    );
   });
   await MqttScenario.run(async (mqtt) => {
     assert.match(await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, own), /may get them more than once/);

@@ -4,7 +4,10 @@ import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { ReusedQuire } from "../../../support/reused-quire.js";
 
 test("the commands map, locate and unmap names, and say what a change does", async () => {
-  await using cluster = await InProcessCluster.start({ brokers: 1, flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
+  await using cluster = await InProcessCluster.start({
+    brokers: 1,
+    flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"],
+  });
   await using reused = new ReusedQuire();
   const quire = (line: string) => reused.run([...line.split(" "), "--brokers", cluster.addresses.join()]);
   const succeed = async (line: string): Promise<string> => {
@@ -23,10 +26,15 @@ test("the commands map, locate and unmap names, and say what a change does", asy
     topic: "sensors",
     partitions: 1,
   });
-  assert.equal(await succeed("mqtt mappings --name 007"), "007 goes to partition 0 of topic sensors, because it matches 007.\n");
+  assert.equal(
+    await succeed("mqtt mappings --name 007"),
+    "007 goes to partition 0 of topic sensors, because it matches 007.\n",
+  );
   assert.match((await quire("topic delete sensors --yes")).stderr, /quire mqtt unmap/);
   assert.match((await quire("mqtt unmap sensors/+")).stderr, /no mapping has the filter/);
   await succeed("mqtt unmap sensors/#");
   assert.match(await succeed("mqtt mappings --name sensors/7"), /topic mqtt, because it matches no mapping/);
-  assert.ok(cluster.logOf(1).some((line) => line["part"] === "audit" && JSON.stringify(line).includes('"filter":"007"')));
+  assert.ok(
+    cluster.logOf(1).some((line) => line["part"] === "audit" && JSON.stringify(line).includes('"filter":"007"')),
+  );
 });

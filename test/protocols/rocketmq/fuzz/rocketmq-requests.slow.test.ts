@@ -1,4 +1,6 @@
-/** Changes valid requests of every method of RocketMQ, in their fields or in their bytes, and sends them to a cluster. */
+/**
+ * Changes valid requests of every method of RocketMQ, in their fields or in their bytes, and sends them to a cluster.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
@@ -39,7 +41,22 @@ const TEXTS = [
   "x".repeat(127),
   "x".repeat(70_000),
 ];
-const NUMBERS = [0, 1, 2, 3, 4, 5, 6, -1, 1_000, 2 ** 31 - 1, -(2 ** 31), 2 ** 43, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER];
+const NUMBERS = [
+  0,
+  1,
+  2,
+  3,
+  4,
+  5,
+  6,
+  -1,
+  1_000,
+  2 ** 31 - 1,
+  -(2 ** 31),
+  2 ** 43,
+  Number.MAX_SAFE_INTEGER,
+  Number.MIN_SAFE_INTEGER,
+];
 
 type Name = keyof MessagingService;
 
@@ -64,7 +81,14 @@ const [topic, group] = [
   { name: "g", resourceNamespace: "" },
 ];
 const time = (seconds: number) => ({ seconds, nanos: 0 });
-const receive = { group, messageQueue: { topic, id: -1 }, batchSize: 1, invisibleDuration: time(600), longPollingTimeout: time(1), autoRenew: false };
+const receive = {
+  group,
+  messageQueue: { topic, id: -1 },
+  batchSize: 1,
+  invisibleDuration: time(600),
+  longPollingTimeout: time(1),
+  autoRenew: false,
+};
 const send = (properties: object, body = Buffer.from("body")) => ({
   messages: [{ topic, body, userProperties: { n: "1" }, systemProperties: { messageId: "M1", ...properties } }],
 });
@@ -76,13 +100,23 @@ async function examplesFor(client: RawClient, nowMs: number): Promise<Record<Nam
     send({ messageType: MessageType.TRANSACTION, orphanedTransactionRecoveryDuration: time(5) }),
     send({ messageType: MessageType.FIFO, messageGroup: "key" }),
     send({ messageType: MessageType.PRIORITY, priority: 1 }),
-    send({ tag: "A", keys: ["k"], bornTimestamp: protoTimeOf(nowMs), bornHost: "host", traceContext: "trace", queueId: 0 }),
+    send({
+      tag: "A",
+      keys: ["k"],
+      bornTimestamp: protoTimeOf(nowMs),
+      bornHost: "host",
+      traceContext: "trace",
+      queueId: 0,
+    }),
     send({ bodyEncoding: Encoding.GZIP }, gzipSync("body")),
   ];
-  const [delayed, half] = await Promise.all(sends.map(async (request) => (await client.ok("SendMessage", request)).entries[0]));
+  const [delayed, half] = await Promise.all(
+    sends.map(async (request) => (await client.ok("SendMessage", request)).entries[0]),
+  );
   const take = async () => ({
     messageId: "M1",
-    receiptHandle: (await client.receive(receive)).messages[0]?.systemProperties?.receiptHandle ?? assert.fail("a message arrives"),
+    receiptHandle:
+      (await client.receive(receive)).messages[0]?.systemProperties?.receiptHandle ?? assert.fail("a message arrives"),
   });
   const endpoints = { scheme: 3, addresses: [{ host: "broker-1.invalid", port: 8081 }] };
   const expression = { type: FilterType.SQL, expression: "n BETWEEN 0 AND 3 OR TAGS IN ('A')" };
@@ -102,7 +136,12 @@ async function examplesFor(client: RawClient, nowMs: number): Promise<Record<Nam
     ],
     Telemetry: [
       { settings: { clientType: ClientType.PRODUCER, backoffPolicy, publishing: { topics: [topic] } } },
-      { settings: { clientType: ClientType.PUSH_CONSUMER, subscription: { group, subscriptions: [{ topic, expression }], longPollingTimeout: time(1) } } },
+      {
+        settings: {
+          clientType: ClientType.PUSH_CONSUMER,
+          subscription: { group, subscriptions: [{ topic, expression }], longPollingTimeout: time(1) },
+        },
+      },
     ],
     Heartbeat: [{ group, clientType: ClientType.PUSH_CONSUMER }],
     NotifyClientTermination: [{ group }],
@@ -119,12 +158,16 @@ function exchange({ channel, metadata }: RawClient, name: Name, request: Buffer)
   const { path, responseDeserialize } = messagingService[name];
   const stream = channel.makeBidiStreamRequest<Buffer, object>(path, (bytes) => bytes, responseDeserialize, metadata);
   const statuses: Status[] = [];
-  stream.on("data", (response) => statuses.push(...[response, ...(response.entries ?? [])].flatMap(({ status }) => status ?? [])));
+  stream.on("data", (response) =>
+    statuses.push(...[response, ...(response.entries ?? [])].flatMap(({ status }) => status ?? [])),
+  );
   stream.write(request);
   stream.end();
   return new Promise((resolve, reject) => {
     stream.on("end", () => resolve(statuses));
-    stream.on("error", (error: ServiceError) => (name === "Telemetry" && error.code !== GrpcStatus.INTERNAL ? resolve(statuses) : reject(error)));
+    stream.on("error", (error: ServiceError) =>
+      name === "Telemetry" && error.code !== GrpcStatus.INTERNAL ? resolve(statuses) : reject(error),
+    );
   });
 }
 
@@ -145,7 +188,9 @@ for (const seed of seeds) {
       }
     };
     for (const [name, examples] of Object.entries(await examplesFor(client, mq.cluster.clock.now()))) {
-      const attempts = Promise.all(examples.flatMap((example) => Array.from({ length: CASES_PER_EXAMPLE }, () => attempt(name as Name, example))));
+      const attempts = Promise.all(
+        examples.flatMap((example) => Array.from({ length: CASES_PER_EXAMPLE }, () => attempt(name as Name, example))),
+      );
       const hasEnded = attempts.then(
         () => true,
         () => true,

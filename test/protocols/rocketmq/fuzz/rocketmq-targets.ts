@@ -16,12 +16,15 @@ const KEY = { id: "5f1c9a7e20b4d836//Rocketmq", secret: "secret" };
 export const rocketmqTargets: readonly Target[] = [
   {
     name: "the signature of a RocketMQ call",
-    valid: () => [0, "2027-02-01T07:59:00.5+08:00"].map((time) => Buffer.from(Object.values(signedHeaders(KEY, time)).join("\n"))),
+    valid: () =>
+      [0, "2027-02-01T07:59:00.5+08:00"].map((time) => Buffer.from(Object.values(signedHeaders(KEY, time)).join("\n"))),
     // The input has the headers `x-mq-date-time` and `authorization`, each on a line.
     parse(bytes) {
       const lines = bytes.toString("latin1").split("\n", 2);
       // `Metadata.set` would refuse most damaged values.
-      const headers = Object.assign(new Metadata(), { get: (name: string) => (name === "authorization" ? lines.slice(1) : lines) });
+      const headers = Object.assign(new Metadata(), {
+        get: (name: string) => (name === "authorization" ? lines.slice(1) : lines),
+      });
       return secretOf({ headers })?.().isSignedWith(KEY.secret);
     },
     refusals: ["CREDENTIALS_REFUSED"],
@@ -36,7 +39,11 @@ export const rocketmqTargets: readonly Target[] = [
 
 export const rocketmqFilterTargets: readonly Target[] = [
   {
-    ...parser("an SQL filter of RocketMQ", "where", `${WHERE} OR 1 = 1 AND 3L < like /* a */ AND TAGS NOT CONTAINS '%' -- b`),
+    ...parser(
+      "an SQL filter of RocketMQ",
+      "where",
+      `${WHERE} OR 1 = 1 AND 3L < like /* a */ AND TAGS NOT CONTAINS '%' -- b`,
+    ),
     parse: (bytes) => filterOf({ type: FilterType.SQL, expression: bytes.toString() }),
   },
 ];

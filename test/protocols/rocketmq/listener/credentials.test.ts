@@ -17,22 +17,35 @@ function withKey(lifetimeMs = 0) {
   const fixture = new LoginFixture();
   const key = newAccessKey();
   fixture.view.access.apply({ kind: "set-user", user: "shop" });
-  fixture.view.access.apply({ kind: "create-token", user: "shop", ...key, description: "", lifetimeMs }, fixture.clock.wallMs());
-  const signed = (by: { id: string; secret: string } = key, aheadMs = 0) => parse(signedHeaders(by, fixture.clock.wallMs() + aheadMs));
+  fixture.view.access.apply(
+    { kind: "create-token", user: "shop", ...key, description: "", lifetimeMs },
+    fixture.clock.wallMs(),
+  );
+  const signed = (by: { id: string; secret: string } = key, aheadMs = 0) =>
+    parse(signedHeaders(by, fixture.clock.wallMs() + aheadMs));
   return { fixture, key, signed };
 }
 
 test("the signatures of all official clients are understood", () => {
   // printf 20270131T235900Z | openssl dgst -sha1 -hmac secret
   const hmac = "2d575309d70c437392633656cdbad3c3a32489c8";
-  const header = (key: string, signature: string): string => `MQv2-HMAC-SHA1 Credential=${key}, SignedHeaders=x-mq-date-time, Signature=${signature}`;
-  const calls = [header("key", hmac), header("key", hmac.toUpperCase()), header("key//Rocketmq", hmac)].map((authorization) => ({
-    authorization,
-    "x-mq-date-time": "20270131T235900Z",
-  }));
-  for (const call of [...calls, signedHeaders({ id: "key", secret: "secret" }, "2027-02-01T07:59:00.123456789+08:00")]) {
+  const header = (key: string, signature: string): string =>
+    `MQv2-HMAC-SHA1 Credential=${key}, SignedHeaders=x-mq-date-time, Signature=${signature}`;
+  const calls = [header("key", hmac), header("key", hmac.toUpperCase()), header("key//Rocketmq", hmac)].map(
+    (authorization) => ({
+      authorization,
+      "x-mq-date-time": "20270131T235900Z",
+    }),
+  );
+  for (const call of [
+    ...calls,
+    signedHeaders({ id: "key", secret: "secret" }, "2027-02-01T07:59:00.123456789+08:00"),
+  ]) {
     const { id, signedMs, isSignedWith } = parse(call);
-    assert.deepEqual([id, signedMs, isSignedWith("secret"), isSignedWith("secreT")], ["key", Date.UTC(2027, 0, 31, 23, 59), true, false]);
+    assert.deepEqual(
+      [id, signedMs, isSignedWith("secret"), isSignedWith("secreT")],
+      ["key", Date.UTC(2027, 0, 31, 23, 59), true, false],
+    );
   }
 });
 
@@ -57,9 +70,13 @@ test("a malformed header is refused without being repeated", async () => {
 
 test("a signature with the local time of any zone logs in without waiting, and an older or later one is refused", async () => {
   const { fixture, key, signed } = withKey();
-  for (const hours of [-12.2, 0, 14.2]) assert.equal(Reflect.get(fixture.start(signed(key, hours * HOUR_MS)), "user"), "shop");
+  for (const hours of [-12.2, 0, 14.2])
+    assert.equal(Reflect.get(fixture.start(signed(key, hours * HOUR_MS)), "user"), "shop");
   for (const hours of [-12.3, 14.3]) {
-    assert.match((await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(signed(key, hours * HOUR_MS)))).message, /correct the client's clock/);
+    assert.match(
+      (await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(signed(key, hours * HOUR_MS)))).message,
+      /correct the client's clock/,
+    );
   }
 });
 
@@ -94,5 +111,7 @@ test("a wrong secret and an unknown key get one answer, and neither the audit lo
     fixture.audited.map(({ event, caller }) => `${event} ${caller.principal}`),
     ["login shop", "login-refused shop", "login-refused undefined"],
   );
-  assert.ok(!JSON.stringify([fixture.audited, [...fixture.view.access.users()].map(describeUser)]).includes(key.secret));
+  assert.ok(
+    !JSON.stringify([fixture.audited, [...fixture.view.access.users()].map(describeUser)]).includes(key.secret),
+  );
 });

@@ -8,13 +8,31 @@ import { matches } from "../../../base/filters/records.js";
 
 const sql = (expression: string) => filterOf({ type: FilterType.SQL, expression });
 const tags = (expression: string) => filterOf({ type: FilterType.TAG, expression });
-const PROPERTIES = { "rocketmq-tag": "Paid", n: "10", text: "it's 5%_é!", like: "a", Escape: "b", on: "True", off: "no", id: "9007199254740993" };
+const PROPERTIES = {
+  "rocketmq-tag": "Paid",
+  n: "10",
+  text: "it's 5%_é!",
+  like: "a",
+  Escape: "b",
+  on: "True",
+  off: "no",
+  id: "9007199254740993",
+};
 const HEADERS = Object.entries(PROPERTIES).map(([key, value]) => ({ key, value }));
 const holds = (expression: string): boolean => matches(sql(expression) ?? {}, "key", HEADERS);
 
 const CASES = {
   true: [
-    ["TAGS = 'Paid'", "TAGS is not null and TAGS in ('New', 'Paid')", "n > 9", "n = 10.0", "n = 10L", "9 < n", "'10' = n", "n BETWEEN -1 AND 10"],
+    [
+      "TAGS = 'Paid'",
+      "TAGS is not null and TAGS in ('New', 'Paid')",
+      "n > 9",
+      "n = 10.0",
+      "n = 10L",
+      "9 < n",
+      "'10' = n",
+      "n BETWEEN -1 AND 10",
+    ],
     [
       "gone IS NULL",
       "gone > 1 OR n = 10",
@@ -27,25 +45,54 @@ const CASES = {
       "TRUE",
       "2 <> 10",
     ],
-    ["text CONTAINS '%_é'", "text startswith 'it''s'", "text ENDSWITH '!'", "text NOT CONTAINS 'x'", "id = 9007199254740993", "n /* ' */ = -- x\n 10"],
+    [
+      "text CONTAINS '%_é'",
+      "text startswith 'it''s'",
+      "text ENDSWITH '!'",
+      "text NOT CONTAINS 'x'",
+      "id = 9007199254740993",
+      "n /* ' */ = -- x\n 10",
+    ],
   ],
   false: [
-    ["TAGS = 'paid'", "n NOT BETWEEN 1 AND 10", "n NOT IN ('10')", "10 > n", "gone > 1 AND n = 1", "(n = 10 OR on = TRUE) AND FALSE", "1 >= 2", "on = FALSE"],
+    [
+      "TAGS = 'paid'",
+      "n NOT BETWEEN 1 AND 10",
+      "n NOT IN ('10')",
+      "10 > n",
+      "gone > 1 AND n = 1",
+      "(n = 10 OR on = TRUE) AND FALSE",
+      "1 >= 2",
+      "on = FALSE",
+    ],
     ["text CONTAINS 'i_'", "text CONTAINS 'i%s'", "text STARTSWITH 't'", "text ENDSWITH 'é'", "id = 9007199254740992"],
     ["gone CONTAINS 'a'", "gone NOT CONTAINS 'a'", "text CONTAINS ''", "text NOT ENDSWITH ''"],
   ],
-  unknown: [["gone > 3", "gone <> 'a'", "gone NOT IN ('a')", "gone BETWEEN 1 AND 2", "gone = FALSE", "text > 3", "gone = 1 OR n = 1", "tags = 'Paid'"]],
+  unknown: [
+    [
+      "gone > 3",
+      "gone <> 'a'",
+      "gone NOT IN ('a')",
+      "gone BETWEEN 1 AND 2",
+      "gone = FALSE",
+      "text > 3",
+      "gone = 1 OR n = 1",
+      "tags = 'Paid'",
+    ],
+  ],
 };
 
 for (const [truth, expressions] of Object.entries(CASES)) {
   test(`SQL conditions that are ${truth}, and their negations`, () => {
-    for (const each of expressions.flat()) assert.deepEqual([holds(each), holds(`NOT (${each})`)], [truth === "true", truth === "false"], each);
+    for (const each of expressions.flat())
+      assert.deepEqual([holds(each), holds(`NOT (${each})`)], [truth === "true", truth === "false"], each);
   });
 }
 
 test("all spellings of a filter have one stored form, which is computed once", () => {
   const stored = { where: `"rocketmq-tag" IN ('A', 'it''s')` };
-  for (const filter of [tags("A||it's"), tags(" it's || A ||A||"), sql("(TAGS in('A','it''s'))")]) assert.deepEqual(filter, stored);
+  for (const filter of [tags("A||it's"), tags(" it's || A ||A||"), sql("(TAGS in('A','it''s'))")])
+    assert.deepEqual(filter, stored);
   assert.deepEqual([filterOf(null), tags(""), tags(" * "), sql("1=1")], [undefined, undefined, undefined, undefined]);
   assert.equal(sql("n = 1"), sql("n = 1"));
   assert.notDeepEqual(tags("n = 1"), sql("n = 1"));
@@ -54,7 +101,9 @@ test("all spellings of a filter have one stored form, which is computed once", (
 
 test("the text of a condition parses to the same condition", () => {
   const parse = (text: string) => parseCondition({ field: "where", text });
-  const condition = parse(`NOT (a BETWEEN -1e-9 AND 2e3 OR "b""c" NOT IN ('', X'00ff')) AND (d LIKE '%é_#%!' ESCAPE '#' OR e IS NOT NULL AND f <> TRUE)`);
+  const condition = parse(
+    `NOT (a BETWEEN -1e-9 AND 2e3 OR "b""c" NOT IN ('', X'00ff')) AND (d LIKE '%é_#%!' ESCAPE '#' OR e IS NOT NULL AND f <> TRUE)`,
+  );
   assert.deepEqual(parse(conditionText(condition)), condition);
 });
 

@@ -15,7 +15,11 @@ import { recordingLogger } from "../../../support/recording-logger.js";
 import { TcpProxy } from "../../../support/tcp-proxy.js";
 import { RawClient, type RawOptions } from "../support/raw-client.js";
 
-const CHANNEL = { ...clientChannelOptions, "grpc.use_local_subchannel_pool": 1, "grpc.ssl_target_name_override": "localhost" };
+const CHANNEL = {
+  ...clientChannelOptions,
+  "grpc.use_local_subchannel_pool": 1,
+  "grpc.ssl_target_name_override": "localhost",
+};
 
 interface SceneOptions {
   /** Default: no authentication. */
@@ -33,9 +37,26 @@ export async function listenerScene(handlers: RocketmqHandlers, options: SceneOp
   const { config } = resolve({ flags: { "node-id": "1", ...options.flags } });
   const transport = await openBrokerTransport({ config, ports: { ...systemPorts, clock }, logger, metrics });
   const [number = assert.fail()] = await freePorts(1);
-  const port = { name: "rocketmq", title: "RocketMQ", featureLevel: ROCKETMQ_LEVEL, listen: `127.0.0.1:${number}`, advertise: "" };
-  const parts = { port, routing: { clock, view } as never, guards, logger, metrics, limits: { unaryCallsMax: 100, streamsMax: 100 } };
-  const listener = rocketmqListener({ ...parts, createServer: transport.listenerServer(port.name) }, {} as never, handlers);
+  const port = {
+    name: "rocketmq",
+    title: "RocketMQ",
+    featureLevel: ROCKETMQ_LEVEL,
+    listen: `127.0.0.1:${number}`,
+    advertise: "",
+  };
+  const parts = {
+    port,
+    routing: { clock, view } as never,
+    guards,
+    logger,
+    metrics,
+    limits: { unaryCallsMax: 100, streamsMax: 100 },
+  };
+  const listener = rocketmqListener(
+    { ...parts, createServer: transport.listenerServer(port.name) },
+    {} as never,
+    handlers,
+  );
   await listener.start();
   const proxy = await TcpProxy.start(number);
   const clients: RawClient[] = [];
@@ -44,8 +65,16 @@ export async function listenerScene(handlers: RocketmqHandlers, options: SceneOp
   return {
     ...{ clock, metrics, view, guards, listener, proxy, stop, address: port.listen },
     /** With `tls`, it trusts any certificate, like the Java client. */
-    raw({ tls = false, address = port.listen, ...rest }: RawOptions & { tls?: boolean; address?: string } = {}): RawClient {
-      const dial = dialWith(tls ? credentials.createSsl(Buffer.alloc(0), null, null, { rejectUnauthorized: false }) : credentials.createInsecure());
+    raw({
+      tls = false,
+      address = port.listen,
+      ...rest
+    }: RawOptions & { tls?: boolean; address?: string } = {}): RawClient {
+      const dial = dialWith(
+        tls
+          ? credentials.createSsl(Buffer.alloc(0), null, null, { rejectUnauthorized: false })
+          : credentials.createInsecure(),
+      );
       const client = new RawClient(dial(address, CHANNEL), clock, rest);
       clients.push(client);
       return client;

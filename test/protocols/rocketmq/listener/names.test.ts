@@ -1,14 +1,36 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clientNameOf, deadLetterTopicOf, groupOf, topicOf } from "../../../../src/protocols/rocketmq/listener/names.js";
+import {
+  clientNameOf,
+  deadLetterTopicOf,
+  groupOf,
+  topicOf,
+} from "../../../../src/protocols/rocketmq/listener/names.js";
 import { Code } from "../../../../src/protocols/rocketmq/listener/status.js";
 
 const named = (name: string, resourceNamespace = "") => ({ name, resourceNamespace });
 
 test("% stands for a dot, and a namespace is a prefix, also of dead letters", () => {
-  const given = [named("Orders"), named("shop%orders"), named("shop.orders"), named("orders", "shop"), named("a|b"), named("%DLQ%Mail", "shop")];
-  assert.deepEqual(given.map(topicOf), ["Orders", "shop.orders", "shop.orders", "shop.orders", "a_7Cb", "shop.DLQ.Mail"]);
-  assert.deepEqual([groupOf(named("Mail", "shop")), deadLetterTopicOf(named("Mail", "shop"))], ["shop.Mail", "shop.DLQ.Mail"]);
+  const given = [
+    named("Orders"),
+    named("shop%orders"),
+    named("shop.orders"),
+    named("orders", "shop"),
+    named("a|b"),
+    named("%DLQ%Mail", "shop"),
+  ];
+  assert.deepEqual(given.map(topicOf), [
+    "Orders",
+    "shop.orders",
+    "shop.orders",
+    "shop.orders",
+    "a_7Cb",
+    "shop.DLQ.Mail",
+  ]);
+  assert.deepEqual(
+    [groupOf(named("Mail", "shop")), deadLetterTopicOf(named("Mail", "shop"))],
+    ["shop.Mail", "shop.DLQ.Mail"],
+  );
 });
 
 test("a topic with dots has a name that clients accept", () => {
@@ -23,7 +45,15 @@ test("a topic with dots has a name that clients accept", () => {
 });
 
 test("an invalid name gets the code of its kind", () => {
-  for (const bad of [null, named(""), named("%%"), named("a b"), named("$transactions"), named("a", "b/c"), named("a".repeat(248), "b")]) {
+  for (const bad of [
+    null,
+    named(""),
+    named("%%"),
+    named("a b"),
+    named("$transactions"),
+    named("a", "b/c"),
+    named("a".repeat(248), "b"),
+  ]) {
     assert.throws(() => topicOf(bad), { code: Code.ILLEGAL_TOPIC });
     assert.throws(() => groupOf(bad), { code: Code.ILLEGAL_CONSUMER_GROUP });
   }

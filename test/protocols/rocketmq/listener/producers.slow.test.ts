@@ -4,7 +4,13 @@ import { gzipSync } from "node:zlib";
 import { credentials } from "@grpc/grpc-js";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
 import { stateKinds } from "../../../../src/installed/state-kinds.js";
-import { AddressScheme, Encoding, type Init, protoTimeOf, type SystemProperties } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import {
+  AddressScheme,
+  Encoding,
+  type Init,
+  protoTimeOf,
+  type SystemProperties,
+} from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
 import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
@@ -38,8 +44,10 @@ before(async () => {
 after(() => mq[Symbol.asyncDispose]());
 
 const inAnHour = () => ({ deliveryTimestamp: protoTimeOf(mq.cluster.clock.now() + HOUR_MS) });
-const send = async (...messages: ReturnType<typeof message>[]) => (await mq.raw().ok("SendMessage", { messages })).entries;
-const recall = (name: string, recallHandle = "", nodeId = 1) => mq.raw(nodeId).call("RecallMessage", { topic: { name }, recallHandle });
+const send = async (...messages: ReturnType<typeof message>[]) =>
+  (await mq.raw().ok("SendMessage", { messages })).entries;
+const recall = (name: string, recallHandle = "", nodeId = 1) =>
+  mq.raw(nodeId).call("RecallMessage", { topic: { name }, recallHandle });
 /** Returns the jobs that a group runs now. */
 async function work(topic: string, group: string): Promise<unknown[]> {
   const ran: unknown[] = [];
@@ -65,17 +73,37 @@ test("the message group chooses the partition, each entry has its offset, and a 
   const topic = mq.quire.topic<string>("fifo");
   await topic.create({ partitions: 3 });
   const good = message("fifo", "refused");
-  const inflating = { ...message("fifo", "large", { bodyEncoding: Encoding.GZIP }), body: gzipSync(Buffer.alloc(1_000_000)) };
-  const refused = [[], [good, message("fifo", "b", { tag: "|" })], [good, message("other", "b")], [message("other", "b")], Array(500).fill(inflating)];
+  const inflating = {
+    ...message("fifo", "large", { bodyEncoding: Encoding.GZIP }),
+    body: gzipSync(Buffer.alloc(1_000_000)),
+  };
+  const refused = [
+    [],
+    [good, message("fifo", "b", { tag: "|" })],
+    [good, message("other", "b")],
+    [message("other", "b")],
+    Array(500).fill(inflating),
+  ];
   const codes = await Promise.all(refused.map((messages) => mq.raw().call("SendMessage", { messages }).then(codeOf)));
-  assert.deepEqual(codes, ["MESSAGE_CORRUPTED", "ILLEGAL_MESSAGE_TAG", "MESSAGE_CORRUPTED", "TOPIC_NOT_FOUND", "PAYLOAD_TOO_LARGE"]);
+  assert.deepEqual(codes, [
+    "MESSAGE_CORRUPTED",
+    "ILLEGAL_MESSAGE_TAG",
+    "MESSAGE_CORRUPTED",
+    "TOPIC_NOT_FOUND",
+    "PAYLOAD_TOO_LARGE",
+  ]);
   const groups = [..."abcdabcd"];
-  const entries = await send(...groups.map((messageGroup, at) => message("fifo", `${at}`, { messageGroup, queueId: at })));
+  const entries = await send(
+    ...groups.map((messageGroup, at) => message("fifo", `${at}`, { messageGroup, queueId: at })),
+  );
   const stored: string[] = [];
-  for await (const { value, partition, offset } of topic.read({ from: "earliest", to: "latest" })) stored.push(`${value} ${partition} ${offset}`);
+  for await (const { value, partition, offset } of topic.read({ from: "earliest", to: "latest" }))
+    stored.push(`${value} ${partition} ${offset}`);
   assert.deepEqual(
     stored.sort(),
-    entries.map(({ messageId, offset }, at) => `${messageId} ${partitionOfKey(Buffer.from(groups[at] ?? ""), 3)} ${offset}`),
+    entries.map(
+      ({ messageId, offset }, at) => `${messageId} ${partitionOfKey(Buffer.from(groups[at] ?? ""), 3)} ${offset}`,
+    ),
   );
 });
 
@@ -112,7 +140,8 @@ test("a handle recalls nothing but a delayed message that still waits", async ()
   await mq.cluster.clock.advance(HOUR_MS + 1_000);
   assert.match((await recall("kept", due?.recallHandle)).status?.message ?? "", /the time for its recall ended/);
   const invented = ["plain", "due", "job"].map((id) => `0:rocketmq:${Date.UTC(2031, 0)}:0:${id}`);
-  for (const handle of ["", "0:job", ...invented]) assert.equal(codeOf(await recall("kept", handle)), "BAD_REQUEST", handle);
+  for (const handle of ["", "0:job", ...invented])
+    assert.equal(codeOf(await recall("kept", handle)), "BAD_REQUEST", handle);
   assert.deepEqual((await work("kept", "mail")).sort(), ["due", "job", "plain"]);
 });
 
@@ -144,8 +173,20 @@ test("a recalled message reaches no present or later group, after restarts, in a
   }
 
   await createBackup(quire, destination, { topics, full: false, stateKinds, signal });
-  const choices = { topics, renames: new Map([["timers", "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
-  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
+  const choices = {
+    topics,
+    renames: new Map([["timers", "restored"]]),
+    stateKinds,
+    replicasMax: 1,
+    groups: true,
+    access: false,
+  };
+  await runRestore(
+    quire,
+    destination,
+    await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices),
+    { signal },
+  );
   const mirror = new Mirror({
     source: quireSource({ source: quire, target: quire, stateKinds }),
     target: quire,
@@ -163,7 +204,8 @@ test("a recalled message reaches no present or later group, after restarts, in a
   assert.equal((await quire.queues({ group: "Present" })).length, copies.length);
   for (const name of copies) assert.equal(codeOf(await recall(name, other?.recallHandle)), "OK", name);
   await cluster.clock.advance(HOUR_MS);
-  for (const name of copies) assert.deepEqual([await work(name, "Present"), await work(name, "Later")], [["kept"], ["kept"]], name);
+  for (const name of copies)
+    assert.deepEqual([await work(name, "Present"), await work(name, "Later")], [["kept"], ["kept"]], name);
 });
 
 test("with autoCreateTopics, clients that ask for a missing topic at once all get its route", async () => {
@@ -175,7 +217,10 @@ test("readers and writers get a route, only writers send and recall, and rules a
   await using cluster = await ContractCluster.start();
   const security = cluster.admin.security;
   await cluster.admin.topic("shop.orders").create({ partitions: 1 });
-  const channel = dialWith(credentials.createSsl(cluster.ca))(await cluster.addressOf(1, "rocketmq"), clientChannelOptions);
+  const channel = dialWith(credentials.createSsl(cluster.ca))(
+    await cluster.addressOf(1, "rocketmq"),
+    clientChannelOptions,
+  );
   t.after(() => channel.close());
   const topic = { resourceNamespace: "shop", name: "orders" };
   const messages = [message("shop%orders", "a", { deliveryTimestamp: protoTimeOf(Date.now() + HOUR_MS) })];
@@ -187,9 +232,20 @@ test("readers and writers get a route, only writers send and recall, and rules a
   ] as const) {
     await security.createUser(user);
     await security.changeRules({ add: [{ principal: `user:${user}`, operation, resource: "topic", name }] });
-    const client = new RawClient(channel, { wallMs: Date.now }, { headers: signedHeaders(await security.createToken({ user, accessKey: true }), Date.now()) });
-    const [route, sent] = [await client.call("QueryRoute", { topic, endpoints }), await client.call("SendMessage", { messages })];
+    const client = new RawClient(
+      channel,
+      { wallMs: Date.now },
+      { headers: signedHeaders(await security.createToken({ user, accessKey: true }), Date.now()) },
+    );
+    const [route, sent] = [
+      await client.call("QueryRoute", { topic, endpoints }),
+      await client.call("SendMessage", { messages }),
+    ];
     recallHandle ??= sent.entries[0]?.recallHandle;
-    assert.equal([route, sent, await client.call("RecallMessage", { topic, recallHandle })].map(codeOf).join(" "), codes, user);
+    assert.equal(
+      [route, sent, await client.call("RecallMessage", { topic, recallHandle })].map(codeOf).join(" "),
+      codes,
+      user,
+    );
   }
 });

@@ -17,7 +17,10 @@ import { codeOf } from "../support/raw-client.js";
 import { signedHeaders } from "../support/signed-headers.js";
 import { listenerScene } from "./listener-scene.js";
 
-const simple: RocketmqHandlers = { Heartbeat: async () => ({}), Telemetry: (_edge, _call, send) => async (command) => void send(command) };
+const simple: RocketmqHandlers = {
+  Heartbeat: async () => ({}),
+  Telemetry: (_edge, _call, send) => async (command) => void send(command),
+};
 const headers = signedHeaders({ id: "key", secret: "secret" }, Date.now());
 
 test("without a certificate and authentication, one port serves TLS and plain text, and ignores credentials", async () => {
@@ -38,7 +41,12 @@ test("tls.mode require refuses plain text, and says so", async (t) => {
   t.after(() => rmSync(folder, { recursive: true }));
   const { caFile, broker } = await makeCertificates(folder, { brokers: [1] });
   await using scene = await listenerScene(simple, {
-    flags: { "tls-ca-file": caFile, "tls-cert-file": broker(1).certFile, "tls-key-file": broker(1).keyFile, "tls-mode": "require" },
+    flags: {
+      "tls-ca-file": caFile,
+      "tls-cert-file": broker(1).certFile,
+      "tls-key-file": broker(1).keyFile,
+      "tls-mode": "require",
+    },
   });
   await scene.raw({ tls: true }).ok("Heartbeat", {});
   await assert.rejects(scene.raw().call("Heartbeat", {}), /connect with TLS/);
@@ -79,7 +87,10 @@ test("a broker that is catching up leaves its clients to the next address, and o
   await client.ok("Heartbeat", {});
   await until(() => first.listener.connections === 0);
   second.view.featureLevel = 8;
-  assert.match((await client.call("Heartbeat", {})).status?.message ?? "", /need feature level 9.*quire cluster upgrade/);
+  assert.match(
+    (await client.call("Heartbeat", {})).status?.message ?? "",
+    /need feature level 9.*quire cluster upgrade/,
+  );
 });
 
 test("the namespace of the header reaches the resources that have none", async () => {
@@ -92,7 +103,10 @@ test("the namespace of the header reaches the resources that have none", async (
 test("only the bodies of messages may make a request large", async () => {
   await using scene = await listenerScene({ SendMessage: async () => ({}) });
   await scene.raw().ok("SendMessage", { messages: [{ body: Buffer.alloc(16 * MIB) }] });
-  await assert.rejects(scene.raw().call("SendMessage", { messages: [{ userProperties: { a: "x".repeat(3 * MIB) } }] }), /only the values/);
+  await assert.rejects(
+    scene.raw().call("SendMessage", { messages: [{ userProperties: { a: "x".repeat(3 * MIB) } }] }),
+    /only the values/,
+  );
 });
 
 test("a stop ends a waiting receive with a status, and its messages are given back", async () => {
@@ -118,7 +132,10 @@ test("messages beyond the unread limit of a connection are given back, and it re
   await using scene = await listenerScene({
     async ReceiveMessage(_edge, { batchSize }) {
       if (batchSize > 0) await new Promise<void>((resolve) => waiting.push(resolve));
-      return { responses: [{ status: OK }, { message: { body: Buffer.alloc(3 * MIB) } }], undelivered: () => undelivered++ };
+      return {
+        responses: [{ status: OK }, { message: { body: Buffer.alloc(3 * MIB) } }],
+        undelivered: () => undelivered++,
+      };
     },
   });
   const client = scene.raw();
@@ -142,7 +159,10 @@ test("commands are handled one at a time, also after the client's last one, and 
   const telemetry = scene.raw().telemetry();
   telemetry.send({});
   telemetry.stream.end({});
-  assert.deepEqual([await telemetry.ended, telemetry.commands.length, events], [undefined, 2, ["begin", true, false, "begin", true, false]]);
+  assert.deepEqual(
+    [await telemetry.ended, telemetry.commands.length, events],
+    [undefined, 2, ["begin", true, false, "begin", true, false]],
+  );
 });
 
 test("a client that answers no ping loses its connection and its stream, and an idle one that answers keeps them", async (t) => {

@@ -9,7 +9,11 @@ suite("transactional messages", () => {
   let mq: Awaited<ReturnType<typeof startRocketmqCluster>>;
   let topics = 0;
   before(async () => {
-    mq = await startRocketmqCluster({ settings: { rocketmq: { transactionCheckAfterMs: 3_000, transactionCheckIntervalMs: 2_000, transactionChecksMax: 3 } } });
+    mq = await startRocketmqCluster({
+      settings: {
+        rocketmq: { transactionCheckAfterMs: 3_000, transactionCheckIntervalMs: 2_000, transactionChecksMax: 3 },
+      },
+    });
   });
   after(() => mq.cluster.stop());
 
@@ -27,8 +31,14 @@ suite("transactional messages", () => {
     assert.equal(await first.end(committed, "TRANSACTION_RESOLUTION_UNSPECIFIED"), "OK");
     assert.deepEqual(await sortedValues(topic), [4]);
     for (const producer of [first, second, third]) {
-      assert.deepEqual([await producer.end(committed, "COMMIT"), await producer.end(discarded, "ROLLBACK")], ["OK", "OK"]);
-      assert.deepEqual([await producer.end(committed, "ROLLBACK"), await producer.end(discarded, "COMMIT")], ["BAD_REQUEST", "BAD_REQUEST"]);
+      assert.deepEqual(
+        [await producer.end(committed, "COMMIT"), await producer.end(discarded, "ROLLBACK")],
+        ["OK", "OK"],
+      );
+      assert.deepEqual(
+        [await producer.end(committed, "ROLLBACK"), await producer.end(discarded, "COMMIT")],
+        ["BAD_REQUEST", "BAD_REQUEST"],
+      );
     }
     assert.deepEqual(await sortedValues(topic), [2, 4]);
     const jobs: unknown[] = [];
@@ -44,7 +54,10 @@ suite("transactional messages", () => {
     const ids = await Promise.all(values.map((value) => first.send(value)));
     for (const [at, producer] of [second, third].entries()) {
       await topic.update({ partitions: 3 + at });
-      assert.deepEqual(await Promise.all(values.map((value) => producer.send(value, { bornTimestamp: { seconds: at } }))), ids);
+      assert.deepEqual(
+        await Promise.all(values.map((value) => producer.send(value, { bornTimestamp: { seconds: at } }))),
+        ids,
+      );
       for (const id of ids) assert.equal(await producer.end(id, "COMMIT"), "OK");
     }
     await first.end(await first.send(5, { messageId: "ID1" }), "COMMIT");
@@ -62,7 +75,10 @@ suite("transactional messages", () => {
     assert.deepEqual([sender().length, other().length, stranger().length], [2, 1, 0]);
     for (const { transactionId, message } of [...sender(), ...other()]) {
       const { messageId, tag } = message?.systemProperties ?? {};
-      assert.deepEqual([transactionId, message?.topic?.name, String(message?.body), messageId, tag], [id, topic.name, "7", "ID7", "paid"]);
+      assert.deepEqual(
+        [transactionId, message?.topic?.name, String(message?.body), messageId, tag],
+        [id, topic.name, "7", "ID7", "paid"],
+      );
     }
     assert.equal(await second.end(id, "COMMIT"), "OK");
     assert.deepEqual(await sortedValues(topic), [7]);
@@ -70,7 +86,8 @@ suite("transactional messages", () => {
 
   test("bad requests get the protocol's status", async () => {
     const { first } = await setUp({ settings: { recordBytesMax: 4 * MIB } });
-    for (const id of ["", "x", `0-${"a".repeat(32)}`, `9-${"a".repeat(32)}`]) assert.equal(await first.end(id, "COMMIT"), "INVALID_TRANSACTION_ID");
+    for (const id of ["", "x", `0-${"a".repeat(32)}`, `9-${"a".repeat(32)}`])
+      assert.equal(await first.end(id, "COMMIT"), "INVALID_TRANSACTION_ID");
     assert.equal(await first.codeOfSend(1, { messageGroup: "g" }), "MESSAGE_PROPERTY_CONFLICT_WITH_TYPE");
     assert.equal(await first.codeOfSend(1, { orphanedTransactionRecoveryDuration: { seconds: -1 } }), "BAD_REQUEST");
     assert.equal(await first.codeOfSend(1, {}, 2 * MIB), "MESSAGE_BODY_TOO_LARGE");

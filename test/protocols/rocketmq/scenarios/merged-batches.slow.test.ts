@@ -16,7 +16,11 @@ test("the messages of rocketmq clients at several brokers share entries", () =>
         const metadata = new Metadata();
         metadata.set("x-mq-client-id", host);
         return async (body) => {
-          const systemProperties = { messageId: body, messageType: MessageType.NORMAL, bodyEncoding: Encoding.IDENTITY };
+          const systemProperties = {
+            messageId: body,
+            messageType: MessageType.NORMAL,
+            bodyEncoding: Encoding.IDENTITY,
+          };
           const { status } = await callUnary(
             channel,
             messagingService.SendMessage,

@@ -10,7 +10,10 @@ import { RawClient } from "../support/raw-client.js";
 test("a half message that was committed after the backup cannot be committed again", async () => {
   const { backUp, restore } = newBackups();
   const producerOf = ({ scenario, process, topic }: TierStage) =>
-    halfProducer(new RawClient(scenario.network.portsOf(process).dial("b1:8081", {}), process.clock, { clientId: "raw" }), topic.name);
+    halfProducer(
+      new RawClient(scenario.network.portsOf(process).dial("b1:8081", {}), process.clock, { clientId: "raw" }),
+      topic.name,
+    );
   const listeners = ["rocketmq"];
   const ids: string[] = [];
   const store = await lostAfter(

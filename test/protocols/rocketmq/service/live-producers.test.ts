@@ -16,6 +16,8 @@ test("only a connected producer of the sender's user is asked, and only while it
   add("gone", "shop")();
   const message = halfMessage(1);
   assert.deepEqual(producers.candidates("orders", message), ["colleague"]);
-  const asked = ["colleague", "sender", "denied", "gone"].filter((id) => producers.check({ topic: "orders", partition: 0 }, id, message));
+  const asked = ["colleague", "sender", "denied", "gone"].filter((id) =>
+    producers.check({ topic: "orders", partition: 0 }, id, message),
+  );
   assert.deepEqual(asked, ["colleague"]);
 });

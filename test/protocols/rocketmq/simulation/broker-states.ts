@@ -8,8 +8,12 @@ import type { StateOf } from "../../../simulation/run/state-comparer.js";
 import { type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";
 
 export const stateOf: StateOf = (replica) => {
-  const states = [findState(replica, QueueState), findState(replica, HalfState)].flatMap((state) => (state?.isEmpty === false ? state : []));
-  return states.length === 0 ? undefined : { isEmpty: false, encode: () => Buffer.concat(states.map((state) => state.encode())) };
+  const states = [findState(replica, QueueState), findState(replica, HalfState)].flatMap((state) =>
+    state?.isEmpty === false ? state : [],
+  );
+  return states.length === 0
+    ? undefined
+    : { isEmpty: false, encode: () => Buffer.concat(states.map((state) => state.encode())) };
 };
 
 /** Returns what the leaders of the topic have not finished. */
@@ -20,11 +24,16 @@ export function leftovers(brokers: readonly SimBroker[], plan: RocketmqPlan): st
     if (replicaSetId === undefined) return "no broker knows the topic";
     const leader = brokers.map(({ replicas }) => replicas?.get(replicaSetId)).find((replica) => replica?.serving);
     const groups = [...((leader && findState(leader, QueueState))?.groups ?? [])];
-    if (leader === undefined || groups.length < plan.groups.length) return `partition ${partition} lacks its leader or a group`;
-    const halves = [...(findState(leader, HalfState)?.messages.values() ?? [])].map(({ messageId }) => `${messageId} is undecided`);
+    if (leader === undefined || groups.length < plan.groups.length)
+      return `partition ${partition} lacks its leader or a group`;
+    const halves = [...(findState(leader, HalfState)?.messages.values() ?? [])].map(
+      ({ messageId }) => `${messageId} is undecided`,
+    );
     const jobs = groups.flatMap(([id, group]) => {
       const offset = group.nextUnfinished(0);
-      return offset >= leader.highWatermark && group.isUnworked ? [] : `group ${id} is at ${partition}/${offset} with ${group.leases.size} leases`;
+      return offset >= leader.highWatermark && group.isUnworked
+        ? []
+        : `group ${id} is at ${partition}/${offset} with ${group.leases.size} leases`;
     });
     return [...halves, ...jobs];
   });

@@ -11,7 +11,11 @@ const PRODUCERS = "protocols/rocketmq/service/live-producers.js";
 const byTest: Record<string, readonly Mutant[]> = {
   "test/protocols/rocketmq/state/half-leader.test.ts": [
     mutant("concurrent commits append a half message twice", [LEADER, "this.#deciding.get(transactionId) ?? ", ""]),
-    mutant("a half message is decided before earlier terms are applied", [LOCAL, "partitions.serving(at).replica", "partitions.leading(at).replica"]),
+    mutant("a half message is decided before earlier terms are applied", [
+      LOCAL,
+      "partitions.serving(at).replica",
+      "partitions.leading(at).replica",
+    ]),
     mutant("a half message is decided by the leader of an ended term", [LEADER, "if (!this.isLed)", "if (false)"]),
     mutant("a contrary decision about a half message succeeds", [LEADER, "actual === outcome", "actual !== undefined"]),
     mutant("a late repetition revives a decided half message", [STATE, " || this.outcomes.has(transactionId)", ""]),
@@ -30,7 +34,11 @@ const byTest: Record<string, readonly Mutant[]> = {
   "test/protocols/rocketmq/listener/transactions.test.ts": [
     mutant("added partitions double a repeated half message", [ROUTING, "info.originalPartitions ?? ", ""]),
     mutant("equal ids merge different half messages", [ROUTING, 'record.value ?? ""', '""']),
-    mutant("only one producer is ever asked about a half message", ["protocols/rocketmq/service/ask-producers.js", "message.checks + tries", "tries"]),
+    mutant("only one producer is ever asked about a half message", [
+      "protocols/rocketmq/service/ask-producers.js",
+      "message.checks + tries",
+      "tries",
+    ]),
   ],
   "test/protocols/rocketmq/scenarios/half-messages.slow.test.ts": [
     mutant(
@@ -50,9 +58,19 @@ const byTest: Record<string, readonly Mutant[]> = {
       "{ messages, expire }",
       "{ get messages() { return [...findState(replica, HalfState).messages.values()]; }, expire }",
     ]),
-    mutant("a repeated restore revives half messages", [STATE, "step.page !== this.restoredPages", "false"], [LEADER, "page === next", "true"]),
-    mutant("a restore to a time doubles half messages", ["tools/backup/restore-point.js", ", halfMessages: partition.halfMessages", ""]),
+    mutant(
+      "a repeated restore revives half messages",
+      [STATE, "step.page !== this.restoredPages", "false"],
+      [LEADER, "page === next", "true"],
+    ),
+    mutant("a restore to a time doubles half messages", [
+      "tools/backup/restore-point.js",
+      ", halfMessages: partition.halfMessages",
+      "",
+    ]),
   ],
 };
 
-export const halfMessageMutants: readonly Mutant[] = Object.entries(byTest).flatMap(([test, mutants]) => mutants.map((each) => leftTo(test, each)));
+export const halfMessageMutants: readonly Mutant[] = Object.entries(byTest).flatMap(([test, mutants]) =>
+  mutants.map((each) => leftTo(test, each)),
+);

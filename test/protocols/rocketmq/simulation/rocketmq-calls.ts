@@ -1,5 +1,12 @@
 import { Metadata } from "@grpc/grpc-js";
-import { Code, type Init, type Message, messagingService, type Proto, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import {
+  Code,
+  type Init,
+  type Message,
+  messagingService,
+  type Proto,
+  type Status,
+} from "../../../../src/protocols/rocketmq/listener/messages.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";
@@ -70,7 +77,9 @@ export class RocketmqCalls {
     });
     // The event `status` follows every error.
     stream.on("error", () => {});
-    stream.on("status", () => this.#options.process.clock.after(RECONNECT_MS, () => this.announce(settings, onCommand)));
+    stream.on("status", () =>
+      this.#options.process.clock.after(RECONNECT_MS, () => this.announce(settings, onCommand)),
+    );
     stream.write({ command: "settings", settings });
   }
 
@@ -89,6 +98,7 @@ export class RocketmqCalls {
     const code = status?.code ?? 0;
     const describe = (): string => `${path.split("/").at(-1)} gets ${code}: ${status?.message}`;
     if (code !== Code.OK) process.world.log(process.name, describe);
-    if (code < Code.INTERNAL_ERROR && !USUAL_CODES.includes(code) && !expected.includes(code)) complain("a fault explains each refusal", describe());
+    if (code < Code.INTERNAL_ERROR && !USUAL_CODES.includes(code) && !expected.includes(code))
+      complain("a fault explains each refusal", describe());
   }
 }

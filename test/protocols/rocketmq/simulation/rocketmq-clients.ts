@@ -26,11 +26,18 @@ const PRODUCERS = ["producer1", "producer2"];
 /** Correct clocks differ from the true time by up to 50 ms. */
 const SLACK_MS = 60;
 const COMPARE_MS = 500;
-const CHANNEL = { "grpc.max_reconnect_backoff_ms": 2_000, "grpc.keepalive_time_ms": 10_000, "grpc.keepalive_timeout_ms": 3_000 };
+const CHANNEL = {
+  "grpc.max_reconnect_backoff_ms": 2_000,
+  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_timeout_ms": 3_000,
+};
 
 const resourceOf = ({ name }: RocketmqGroup) => ({ name, resourceNamespace: "" });
 
-/** Two producers, two consumers for each group, and a Quire client that prepares the groups and reads the log and the dead letters. */
+/**
+ * Two producers, two consumers for each group, and a Quire client that prepares the groups and reads the log and the
+ * dead letters.
+ */
 export class RocketmqClients implements ProtocolClients {
   readonly clients: readonly SimClient[];
   readonly ledger: RocketmqLedger;
@@ -46,14 +53,36 @@ export class RocketmqClients implements ProtocolClients {
     this.#options = options;
     const { world, network, brokers, plan } = options;
     const slackMs = plan.isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY;
-    this.ledger = new RocketmqLedger({ groups: plan.groups, now: () => world.nowMs, slackMs, complain: this.#complain });
-    this.#run = { plan, ledger: this.ledger, phase: "faults", sending: new Set(PRODUCERS), awaitsSlowHandler: plan.hasSlowHandler };
-    this.#compare = stateComparer(brokers, stateOf, (text) => this.#complain("all replicas have the same leases and half messages", text));
+    this.ledger = new RocketmqLedger({
+      groups: plan.groups,
+      now: () => world.nowMs,
+      slackMs,
+      complain: this.#complain,
+    });
+    this.#run = {
+      plan,
+      ledger: this.ledger,
+      phase: "faults",
+      sending: new Set(PRODUCERS),
+      awaitsSlowHandler: plan.hasSlowHandler,
+    };
+    this.#compare = stateComparer(brokers, stateOf, (text) =>
+      this.#complain("all replicas have the same leases and half messages", text),
+    );
     const addresses = brokers.map(({ address }) => address);
     this.clients = [
-      new SimClient({ world, network, name: "auditor", brokers: addresses, connect: timingOptions(1, 30_000), work: (life) => this.#audit(life) }),
+      new SimClient({
+        world,
+        network,
+        name: "auditor",
+        brokers: addresses,
+        connect: timingOptions(1, 30_000),
+        work: (life) => this.#audit(life),
+      }),
       ...PRODUCERS.map((name) => this.#clientOf(name, (life) => produce(life, name))),
-      ...plan.groups.flatMap((group) => [1, 2].map((number) => this.#clientOf(`${group.name}${number}`, (life) => consume(life, group)))),
+      ...plan.groups.flatMap((group) =>
+        [1, 2].map((number) => this.#clientOf(`${group.name}${number}`, (life) => consume(life, group))),
+      ),
     ];
   }
 
@@ -80,7 +109,8 @@ export class RocketmqClients implements ProtocolClients {
     yield ["messages of all kinds are accepted", () => [...sending]];
     yield ["no message, lease or half message is left", () => leftovers(brokers, plan)];
     this.#unread.add(TOPIC);
-    for (const group of plan.groups) this.#unread.add(group.isPrepared ? LETTERS : deadLetterTopicOf(resourceOf(group)));
+    for (const group of plan.groups)
+      this.#unread.add(group.isPrepared ? LETTERS : deadLetterTopicOf(resourceOf(group)));
     yield ["the log and the dead letters can be read", () => [...this.#unread]];
     this.ledger.checkAtEnd();
     this.#compare();
@@ -89,7 +119,9 @@ export class RocketmqClients implements ProtocolClients {
   /** A report clips long lines, so each further line of `text` becomes evidence. */
   readonly #complain: Complain = (invariant, text) => {
     const [actual = "", ...evidence] = text.split("\n");
-    this.#options.onViolation(new Violation({ invariant, subject: "RocketMQ", expected: "no exception", actual, evidence }));
+    this.#options.onViolation(
+      new Violation({ invariant, subject: "RocketMQ", expected: "no exception", actual, evidence }),
+    );
   };
 
   #clientOf(name: string, program: (life: RocketmqLife) => Promise<void>): SimClient {
@@ -101,7 +133,14 @@ export class RocketmqClients implements ProtocolClients {
       const { dial } = network.portsOf(life.process);
       const channels = brokers.map(({ machine }) => dial(`${machine.name}:8081`, CHANNEL));
       const calls = new RocketmqCalls({ process: life.process, random, channels, complain: this.#complain });
-      await program({ ...life, run: this.#run, calls, random, now: () => world.nowMs, detach: (work) => void work.catch(fail) }).catch(fail);
+      await program({
+        ...life,
+        run: this.#run,
+        calls,
+        random,
+        now: () => world.nowMs,
+        detach: (work) => void work.catch(fail),
+      }).catch(fail);
     };
     return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
   }
@@ -130,13 +169,15 @@ export class RocketmqClients implements ProtocolClients {
   async #read({ quire }: ClientLife, topic: string): Promise<void> {
     // A group without dead letters may have no topic for them.
     if (this.#options.brokers.some(({ routing }) => routing?.view.topic(topic) !== undefined))
-      for await (const record of quire.topic(topic, { serializer: bytes }).read({ from: "earliest", to: "latest" })) this.#found(record);
+      for await (const record of quire.topic(topic, { serializer: bytes }).read({ from: "earliest", to: "latest" }))
+        this.#found(record);
     this.#unread.delete(topic);
   }
 
   #found({ value, headers, partition, offset }: ReceivedRecord<Uint8Array>): void {
     if (headers.some(({ key }) => key === RocketmqHeader.recalls)) return;
-    const origin = (name: string): string | undefined => headers.find(({ key }) => key === DEAD_LETTER_HEADER + name)?.value.toString();
+    const origin = (name: string): string | undefined =>
+      headers.find(({ key }) => key === DEAD_LETTER_HEADER + name)?.value.toString();
     const sent = this.ledger.identify(Buffer.from(value).toString(), value);
     if (sent === undefined) return;
     this.ledger.logged(sent, `${origin("partition") ?? partition}/${origin("offset") ?? offset}`);

@@ -1,5 +1,12 @@
 import { consumeLimits } from "../../../../src/protocols/rocketmq/listener/consume/consume-limits.js";
-import { ClientType, Code, type Message, messagingService, protoTimeOf, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import {
+  ClientType,
+  Code,
+  type Message,
+  messagingService,
+  protoTimeOf,
+  type Status,
+} from "../../../../src/protocols/rocketmq/listener/messages.js";
 import type { Answer, Delivery } from "./rocketmq-history.js";
 import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.js";
 import { type RocketmqGroup, TOPIC } from "./rocketmq-plan.js";
@@ -14,26 +21,43 @@ const BACKOFF_MS = 100;
 const PUSHED_MS = 4_000;
 const SLOW_HANDLER_MS = consumeLimits.renewedMs + 3_000;
 
-/** Receives like a simple consumer, or like a push consumer, whose messages the broker renews and which repeats the id of a failed receive. */
+/**
+ * Receives like a simple consumer, or like a push consumer, whose messages the broker renews and which repeats the id
+ * of a failed receive.
+ */
 export async function consume(life: RocketmqLife, group: RocketmqGroup): Promise<void> {
   const { run, calls, random, pause, now, isOn } = life;
   const { name, isPush, filter } = group;
   if (!group.isPrepared && life.number === 1) await pause(random.between(0, 5_000));
   const subscription = { group: { name }, subscriptions: [{ topic, expression: filter }] };
-  calls.announce({ clientType: isPush ? ClientType.PUSH_CONSUMER : ClientType.SIMPLE_CONSUMER, pubSub: "subscription", subscription }, () => {});
-  const common = { group: { name }, messageQueue: { topic, id: -1 }, filterExpression: filter, longPollingTimeout: protoTimeOf(WAIT_MS) };
+  calls.announce(
+    {
+      clientType: isPush ? ClientType.PUSH_CONSUMER : ClientType.SIMPLE_CONSUMER,
+      pubSub: "subscription",
+      subscription,
+    },
+    () => {},
+  );
+  const common = {
+    group: { name },
+    messageQueue: { topic, id: -1 },
+    filterExpression: filter,
+    longPollingTimeout: protoTimeOf(WAIT_MS),
+  };
   let attemptId = random.uuid();
   while (isOn()) {
     const [askedMs, invisibleMs] = [now(), isPush ? PUSHED_MS : drawInvisibleMs(life)];
     const own = isPush ? { autoRenew: true, attemptId } : { invisibleDuration: protoTimeOf(invisibleMs) };
     const messages = await calls.receive({ ...common, ...own, batchSize: random.pick([1, 4, 32]) ?? 1 }, WAIT_MS);
     // The network alone loses few answers. After the faults, only the repeated id brings back those of a push consumer.
-    const isLost = (): boolean => (run.phase === "faults" ? random.oneIn(15) : run.phase === "last" && isPush && random.oneIn(4));
+    const isLost = (): boolean =>
+      run.phase === "faults" ? random.oneIn(15) : run.phase === "last" && isPush && random.oneIn(4);
     if (messages === undefined || isLost()) await pause(FAILED_RECEIVE_MS);
     else {
       attemptId = random.uuid();
       const receive = { group, askedMs, receivedMs: now(), invisibleUntilMs: askedMs + invisibleMs };
-      for (const delivery of messages.flatMap((message) => record(life, message, receive) ?? [])) life.detach(handle(life, delivery, group));
+      for (const delivery of messages.flatMap((message) => record(life, message, receive) ?? []))
+        life.detach(handle(life, delivery, group));
       // Messages gather meanwhile, and then share a lease.
       if (run.phase === "faults" && random.oneIn(3)) await pause(random.between(0, 1_500));
     }
@@ -42,7 +66,11 @@ export async function consume(life: RocketmqLife, group: RocketmqGroup): Promise
 
 const drawInvisibleMs = ({ random }: RocketmqLife): number => random.pick([1_000, 3_000, 10_000]) ?? 0;
 
-function record({ run }: RocketmqLife, { systemProperties, body }: Message, receive: Omit<Delivery, "sent" | "attempt" | "handle">): Delivery | undefined {
+function record(
+  { run }: RocketmqLife,
+  { systemProperties, body }: Message,
+  receive: Omit<Delivery, "sent" | "attempt" | "handle">,
+): Delivery | undefined {
   const { messageId, queueId, queueOffset, deliveryAttempt = 0, receiptHandle = "" } = systemProperties ?? {};
   const sent = run.ledger.identify(messageId, body);
   if (sent === undefined) return undefined;
@@ -81,16 +109,27 @@ function change(life: RocketmqLife, delivery: Delivery, invisibleMs: number): Pr
 function end(life: RocketmqLife, delivery: Delivery, kind: "ack" | "forward"): Promise<void> {
   const { calls, run } = life;
   const request = requestOf(delivery);
-  const ack = () => calls.unary(messagingService.AckMessage, { ...request, entries: [request] }, Code.INVALID_RECEIPT_HANDLE);
-  const forward = () => calls.unary(messagingService.ForwardMessageToDeadLetterQueue, request, Code.INVALID_RECEIPT_HANDLE);
+  const ack = () =>
+    calls.unary(messagingService.AckMessage, { ...request, entries: [request] }, Code.INVALID_RECEIPT_HANDLE);
+  const forward = () =>
+    calls.unary(messagingService.ForwardMessageToDeadLetterQueue, request, Code.INVALID_RECEIPT_HANDLE);
   return untilAnswered(life, () => run.ledger.ending(delivery, kind), kind === "ack" ? ack : forward);
 }
 
-const requestOf = ({ group, sent, handle }: Delivery) => ({ topic, group: { name: group.name }, messageId: sent.id, receiptHandle: handle });
+const requestOf = ({ group, sent, handle }: Delivery) => ({
+  topic,
+  group: { name: group.name },
+  messageId: sent.id,
+  receiptHandle: handle,
+});
 
 type Call = () => Promise<{ readonly status: Status | null } | undefined>;
 
-async function untilAnswered({ pause }: RocketmqLife, begin: () => (answer: Answer) => void, call: Call): Promise<void> {
+async function untilAnswered(
+  { pause }: RocketmqLife,
+  begin: () => (answer: Answer) => void,
+  call: Call,
+): Promise<void> {
   for (; ; await pause(RETRY_MS)) {
     const answered = begin();
     const code = (await call())?.status?.code;

@@ -1,4 +1,7 @@
-/** What RocketMQ clients have asked for and seen. All times are those of the simulation, and not those of any machine's clock. */
+/**
+ * What RocketMQ clients have asked for and seen. All times are those of the simulation, and not those of any machine's
+ * clock.
+ */
 
 /** A message that a producer has sent once. */
 export interface Sent {

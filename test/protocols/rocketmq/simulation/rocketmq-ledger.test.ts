@@ -9,14 +9,28 @@ const group: GroupRules = { name: "G", isFifo: true, attemptsMax: 3, wants: ({ t
 function stage() {
   let nowMs = 0;
   const complaints = new Set<string>();
-  const ledger = new RocketmqLedger({ groups: [group], now: () => ++nowMs, slackMs: 0, complain: (invariant) => void complaints.add(invariant) });
+  const ledger = new RocketmqLedger({
+    groups: [group],
+    now: () => ++nowMs,
+    slackMs: 0,
+    complain: (invariant) => void complaints.add(invariant),
+  });
   const send = (traits: Partial<Sent> = {}): Sent => {
     const sent = { id: `M${nowMs}`, tag: "A", sentMs: ++nowMs, storedMs: ++nowMs, ...traits };
     ledger.sent.set(sent.id, sent);
     return sent;
   };
   const deliver = (sent: Sent, attempt = 1, traits: Partial<Delivery> = {}): Delivery => {
-    const delivery = { group, sent, attempt, handle: `h${attempt}`, askedMs: ++nowMs, receivedMs: ++nowMs, invisibleUntilMs: 0, ...traits };
+    const delivery = {
+      group,
+      sent,
+      attempt,
+      handle: `h${attempt}`,
+      askedMs: ++nowMs,
+      receivedMs: ++nowMs,
+      invisibleUntilMs: 0,
+      ...traits,
+    };
     ledger.logged(sent, sent.id);
     ledger.delivered(delivery);
     return delivery;
@@ -43,12 +57,24 @@ const BREACHES: readonly (readonly [invariant: string, history: (steps: ReturnTy
   ["a message stays invisible for its time", ({ send, deliver }) => deliver(deliver(send(), 1, HIDDEN).sent, 2)],
   ["a message can be recalled until it is due", ({ ledger, send }) => ledger.recallRefused(send({ dueMs: 100 }))],
   ["attempts rise", ({ send, deliver }) => deliver(deliver(send()).sent)],
-  ["a handle works during its invisible time", ({ ledger, send, deliver }) => ledger.ending(deliver(send(), 1, HIDDEN), "ack")("invalid")],
-  ["a dead letter was forwarded or has failed every attempt", ({ ledger, send }) => ledger.deadLettered(group, send(), 2)],
-  ["a message group keeps its order", ({ send, deliver }) => [send(KEYED), send(KEYED)].reverse().map((sent) => deliver(sent))],
+  [
+    "a handle works during its invisible time",
+    ({ ledger, send, deliver }) => ledger.ending(deliver(send(), 1, HIDDEN), "ack")("invalid"),
+  ],
+  [
+    "a dead letter was forwarded or has failed every attempt",
+    ({ ledger, send }) => ledger.deadLettered(group, send(), 2),
+  ],
+  [
+    "a message group keeps its order",
+    ({ send, deliver }) => [send(KEYED), send(KEYED)].reverse().map((sent) => deliver(sent)),
+  ],
   ["no message is lost", ({ ledger, send }) => [send(), ledger.checkAtEnd()]],
   ["each orphan is checked", ({ ledger, send }) => [send({ isHalf: true }), ledger.checkAtEnd()]],
-  ["a message is acknowledged or becomes a dead letter", ({ ledger, send, deliver }) => [deliver(send()), ledger.checkAtEnd()]],
+  [
+    "a message is acknowledged or becomes a dead letter",
+    ({ ledger, send, deliver }) => [deliver(send()), ledger.checkAtEnd()],
+  ],
 ];
 
 for (const [invariant, history] of BREACHES)

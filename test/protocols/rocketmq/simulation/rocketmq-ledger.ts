@@ -13,9 +13,13 @@ const NEVER = Number.POSITIVE_INFINITY;
 const keyOf = (group: GroupRules, { id }: Sent): string => `${id} in ${group.name}`;
 const rounded = (_name: string, value: unknown): unknown => (typeof value === "number" ? Math.round(value) : value);
 /** Begins a new line. */
-const shown = ({ group, sent, handle, ...facts }: Delivery): string => `\n${keyOf(group, sent)} ${handle}\n  ${JSON.stringify(facts, rounded)}`;
+const shown = ({ group, sent, handle, ...facts }: Delivery): string =>
+  `\n${keyOf(group, sent)} ${handle}\n  ${JSON.stringify(facts, rounded)}`;
 
-/** Checks what RocketMQ clients see. Answers can overtake each other, so only a call that began after the end of another counts as later. */
+/**
+ * Checks what RocketMQ clients see. Answers can overtake each other, so only a call that began after the end of another
+ * counts as later.
+ */
 export class RocketmqLedger {
   readonly figures: Record<string, number> = {};
   readonly sent = new Map<string, Sent>();
@@ -38,7 +42,8 @@ export class RocketmqLedger {
   identify(id: string | undefined, body: Uint8Array | undefined): Sent | undefined {
     const text = Buffer.from(body ?? []).toString();
     const sent = text === id ? this.sent.get(id) : undefined;
-    if (sent === undefined) this.#options.complain("each message was sent", `one has the id ${id} and the body ${text}`);
+    if (sent === undefined)
+      this.#options.complain("each message was sent", `one has the id ${id} and the body ${text}`);
     return sent;
   }
 
@@ -47,8 +52,10 @@ export class RocketmqLedger {
     const { complain } = this.#options;
     const first = this.#places.get(sent) ?? place;
     this.#places.set(sent, first);
-    if (first !== place) complain("a message is in the log once", `${JSON.stringify(sent)} is at ${first} and ${place}`);
-    if (sent.isHalf && sent.decision !== "commit") complain("only a committed half message is in the log", `${JSON.stringify(sent)} is at ${place}`);
+    if (first !== place)
+      complain("a message is in the log once", `${JSON.stringify(sent)} is at ${first} and ${place}`);
+    if (sent.isHalf && sent.decision !== "commit")
+      complain("only a committed half message is in the log", `${JSON.stringify(sent)} is at ${place}`);
   }
 
   delivered(delivery: Delivery): void {
@@ -91,7 +98,8 @@ export class RocketmqLedger {
 
   recallRefused(sent: Sent): void {
     const { now, slackMs, complain } = this.#options;
-    if (now() < (sent.dueMs ?? 0) - slackMs) complain("a message can be recalled until it is due", `${JSON.stringify(sent, rounded)} is refused at ${now()}`);
+    if (now() < (sent.dueMs ?? 0) - slackMs)
+      complain("a message can be recalled until it is due", `${JSON.stringify(sent, rounded)} is refused at ${now()}`);
   }
 
   deadLettered(group: GroupRules, sent: Sent, attempts: number): void {
@@ -100,7 +108,10 @@ export class RocketmqLedger {
     this.#deadLetters.add(key);
     const hasReason = attempts >= group.attemptsMax || deliveries.some(({ end }) => end?.kind === "forward");
     if (hasReason && !deliveries.some((each) => each.end?.kind === "ack" && this.#hasEndedInTime(each))) return;
-    this.#options.complain("a dead letter was forwarded or has failed every attempt", `${key} after ${attempts} attempts: ${deliveries.map(shown)}`);
+    this.#options.complain(
+      "a dead letter was forwarded or has failed every attempt",
+      `${key} after ${attempts} attempts: ${deliveries.map(shown)}`,
+    );
   }
 
   /** Call it when the brokers have nothing left to deliver, and the log and all dead letters have been read. */
@@ -109,16 +120,25 @@ export class RocketmqLedger {
     for (const sent of this.sent.values()) {
       const open = groups.find((group) => this.#isOpen(group, sent));
       if (!this.#places.has(sent)) this.#checkAbsent(sent);
-      else if (open) complain("a message is acknowledged or becomes a dead letter", `${keyOf(open, sent)}${this.#deliveriesOf(open, sent).map(shown)}`);
+      else if (open)
+        complain(
+          "a message is acknowledged or becomes a dead letter",
+          `${keyOf(open, sent)}${this.#deliveriesOf(open, sent).map(shown)}`,
+        );
     }
-    for (const [key, later] of this.#passed) if (!this.#deadLetters.has(key)) complain("a message group keeps its order", `${key} is passed by${shown(later)}`);
+    for (const [key, later] of this.#passed)
+      if (!this.#deadLetters.has(key))
+        complain("a message group keeps its order", `${key} is passed by${shown(later)}`);
   }
 
   #checkAbsent(sent: Sent): void {
     const wasStored = sent.storedMs !== undefined || sent.isChecked;
     // Retention may have deleted a recalled message.
     if (!wasStored || sent.decision === "rollback" || sent.mayBeRecalled) return;
-    this.#options.complain(sent.isHalf && sent.decision === undefined ? "each orphan is checked" : "no message is lost", JSON.stringify(sent));
+    this.#options.complain(
+      sent.isHalf && sent.decision === undefined ? "each orphan is checked" : "no message is lost",
+      JSON.stringify(sent),
+    );
   }
 
   #isOpen(group: GroupRules, sent: Sent): boolean {
@@ -139,7 +159,9 @@ export class RocketmqLedger {
     const { group, sent, invisibleUntilMs } = delivery;
     if (answer !== "unknown") this.count(answer === "ok" ? `${request}s` : "expired handles");
     // A late acknowledgement of an earlier attempt may have ended the message.
-    const mayBeGone = sent.mayBeRecalled || this.#deliveriesOf(group, sent).some((other) => other !== delivery && other.end !== undefined);
+    const mayBeGone =
+      sent.mayBeRecalled ||
+      this.#deliveriesOf(group, sent).some((other) => other !== delivery && other.end !== undefined);
     if (answer === "invalid" && !mayBeGone && now() < invisibleUntilMs - slackMs)
       complain("a handle works during its invisible time", `the ${request} is refused at ${now()}${shown(delivery)}`);
     this.#compareWithOthers(delivery);
@@ -147,15 +169,20 @@ export class RocketmqLedger {
 
   #compareWithOthers(delivery: Delivery): void {
     for (const other of this.#deliveriesOf(delivery.group, delivery.sent)) {
-      const invariant = other === delivery ? undefined : (this.#conflictOf(other, delivery) ?? this.#conflictOf(delivery, other));
+      const invariant =
+        other === delivery ? undefined : (this.#conflictOf(other, delivery) ?? this.#conflictOf(delivery, other));
       if (invariant !== undefined) this.#options.complain(invariant, `two deliveries${shown(other)}${shown(delivery)}`);
     }
   }
 
   #conflictOf(first: Delivery, next: Delivery): string | undefined {
     const isNewAttempt = next.attempt > first.attempt;
-    if ((first.end?.succeededMs ?? NEVER) < next.askedMs || (isNewAttempt && this.#hasEndedInTime(first))) return "an acknowledged message does not return";
-    if (isNewAttempt) return next.receivedMs < first.invisibleUntilMs - this.#options.slackMs ? "a message stays invisible for its time" : undefined;
+    if ((first.end?.succeededMs ?? NEVER) < next.askedMs || (isNewAttempt && this.#hasEndedInTime(first)))
+      return "an acknowledged message does not return";
+    if (isNewAttempt)
+      return next.receivedMs < first.invisibleUntilMs - this.#options.slackMs
+        ? "a message stays invisible for its time"
+        : undefined;
     return next.attempt === first.attempt || first.receivedMs < next.askedMs ? "attempts rise" : undefined;
   }
 
@@ -164,9 +191,14 @@ export class RocketmqLedger {
     for (const other of this.sent.values()) {
       if (other.messageGroup !== sent.messageGroup || !group.wants(other)) continue;
       const deliveries = this.#deliveriesOf(group, other);
-      if ((other.storedMs ?? NEVER) <= sent.sentMs && deliveries.every(({ end }) => end === undefined)) this.#passed.set(keyOf(group, other), delivery);
-      const later = (sent.storedMs ?? NEVER) <= other.sentMs ? deliveries.find(({ receivedMs }) => receivedMs < askedMs) : undefined;
-      if (later !== undefined) this.#options.complain("a message group keeps its order", `these are swapped${shown(later)}${shown(delivery)}`);
+      if ((other.storedMs ?? NEVER) <= sent.sentMs && deliveries.every(({ end }) => end === undefined))
+        this.#passed.set(keyOf(group, other), delivery);
+      const later =
+        (sent.storedMs ?? NEVER) <= other.sentMs
+          ? deliveries.find(({ receivedMs }) => receivedMs < askedMs)
+          : undefined;
+      if (later !== undefined)
+        this.#options.complain("a message group keeps its order", `these are swapped${shown(later)}${shown(delivery)}`);
     }
   }
 }

@@ -12,19 +12,39 @@ const RENEWER = "protocols/rocketmq/listener/consume/renewer.js";
 
 /** Mistakes in the listener, and in the deadlines of leases. */
 export const rocketmqMutants: readonly Mutant[] = [
-  mutant("a receipt is issued before its lease is committed", [LEASES, "draft.mustWait = true;", "draft.mustWait = false;"]),
+  mutant("a receipt is issued before its lease is committed", [
+    LEASES,
+    "draft.mustWait = true;",
+    "draft.mustWait = false;",
+  ]),
   mutant("a new leader does not watch inherited deadlines", [LEASES, "this.deadlines.inherit(id, deadlines);", ";"]),
   mutant("a new leader ends inherited deadlines after the grace period", [WATCH, "forMs + GRACE_MS", "GRACE_MS"]),
   mutant("a new leader forgets changed deadlines", [WATCH, "Object.entries(deadlines.changed)", "[]"]),
-  mutant("a changed deadline applies to the whole lease", [WATCH, "lease.changed.set(offset, end);", "lease.common = end;"]),
-  mutant("a snapshot lacks the deadlines of leases", ["core/broker/queues/state/lease.js", "deadlines, ...jobs", "...jobs"]),
+  mutant("a changed deadline applies to the whole lease", [
+    WATCH,
+    "lease.changed.set(offset, end);",
+    "lease.common = end;",
+  ]),
+  mutant("a snapshot lacks the deadlines of leases", [
+    "core/broker/queues/state/lease.js",
+    "deadlines, ...jobs",
+    "...jobs",
+  ]),
   mutant("a repeated receive leaves the lease of its lost answer", [RECEIVE, "if (!attemptId)", "if (true)"]),
   leftTo(
     "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
     mutant("a late receive releases the lease of its repetition", [WATCH, "lease.attempt.sentAt <= sentAt", "true"]),
   ),
-  mutant("the messages of a push consumer are not renewed", [RENEWER, "await setDeadline(consumeLimits.renewedMs)", "[]"]),
-  mutant("the messages of a dead push consumer are renewed", [RENEWER, "live.has(held.worker)", "true"], [RENEWER, "if (isClosed ||", "if ("]),
+  mutant("the messages of a push consumer are not renewed", [
+    RENEWER,
+    "await setDeadline(consumeLimits.renewedMs)",
+    "[]",
+  ]),
+  mutant(
+    "the messages of a dead push consumer are renewed",
+    [RENEWER, "live.has(held.worker)", "true"],
+    [RENEWER, "if (isClosed ||", "if ("],
+  ),
   mutant("a failed receipt is answered with OK", [SETTLE, "return statusOf(outcome);", "return OK;"]),
   mutant("a forwarded message is dropped", [SETTLE, 'outcome: "deadLetter"', 'outcome: "done"']),
   mutant("every delivery is the first attempt", [RECEIVE, "lease.earlierAttempts[at]", "0"]),
@@ -36,6 +56,10 @@ export const rocketmqMutants: readonly Mutant[] = [
     "recallableJob(messageId, deliverAtMs - (deliverAtMs % 1000),",
   ]),
   mutant("a recall goes to the first partition", [RECALL, "Number(partition)", "0"]),
-  mutant("a producer is never asked about orphans", ["protocols/rocketmq/listener/telemetry.js", "detachFormer();", "detachProducer();"]),
+  mutant("a producer is never asked about orphans", [
+    "protocols/rocketmq/listener/telemetry.js",
+    "detachFormer();",
+    "detachProducer();",
+  ]),
   mutant("a recall is confirmed but not written", [RECALL, "await write(", "[] ?? write("]),
 ];

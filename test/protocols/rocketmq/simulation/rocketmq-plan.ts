@@ -47,16 +47,25 @@ const BY_SQL: Choice = {
 /** Replaces the clients of a plan. All kinds of messages share one topic. */
 export function withRocketmq(plan: Plan, random: RandomStream): Plan & { readonly rocketmq: RocketmqPlan } {
   // Only a trimmed log has a snapshot. A group that begins late would miss its records.
-  const retention = random.oneIn(2) ? { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(2_000) } : undefined;
+  const retention = random.oneIn(2)
+    ? { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(2_000) }
+    : undefined;
   const topic = { ...(plan.topics[0] as TopicPlan), name: TOPIC, retention };
   const prepared = () => ({ isPrepared: true, attemptsMax: 3 + random.below(3) });
   const isFifoPushed = random.oneIn(2);
   const groups: RocketmqGroup[] = [
     { name: "Billing", isFifo: false, isPush: !isFifoPushed, ...ALL, ...prepared() },
     { name: "Shipping", isFifo: true, isPush: isFifoPushed, ...(random.oneIn(2) ? ALL : BY_TAG), ...prepared() },
-    { name: "Audit", isFifo: false, isPush: false, ...BY_SQL, ...(retention ? prepared() : { isPrepared: false, attemptsMax: DEFAULT_ATTEMPTS }) },
+    {
+      name: "Audit",
+      isFifo: false,
+      isPush: false,
+      ...BY_SQL,
+      ...(retention ? prepared() : { isPrepared: false, attemptsMax: DEFAULT_ATTEMPTS }),
+    },
   ];
-  // A trim deletes messages, new partitions move message groups, and jumps of several clocks can delay a message beyond the run.
+  // A trim deletes messages, new partitions move message groups, and jumps of several clocks can delay a message beyond
+  // the run.
   const excluded = ["trim", "more partitions", "clock jump"];
   const faults = Object.fromEntries(Object.entries(plan.faultSeconds).filter(([kind]) => !excluded.includes(kind)));
   const faultSeconds = { kill: random.between(8, 30), "client crash": random.between(3, 20), ...faults };
@@ -67,7 +76,8 @@ export function withRocketmq(plan: Plan, random: RandomStream): Plan & { readonl
     hasSlowHandler: random.oneIn(4),
     isTimeCertain: isTimeCertain({ ...plan, faultSeconds }),
   };
-  const damagedDisksMax = plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
+  const damagedDisksMax =
+    plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
   const topics = [topic, { ...topic, name: LETTERS, partitions: 1, retention: undefined }];
   return { ...plan, topics, producers: [], readers: [], groups: [], faultSeconds, damagedDisksMax, rocketmq };
 }

@@ -24,17 +24,22 @@ const topic = { name: TOPIC };
 /** Sends messages of all kinds, and answers checks, also for the orphans of other producers. */
 export async function produce(life: RocketmqLife, name: string): Promise<void> {
   const { run, calls, random, pause, detach } = life;
-  calls.announce({ clientType: ClientType.PRODUCER, pubSub: "publishing", publishing: { topics: [topic] } }, (command) => {
-    if (command.command !== "recoverOrphanedTransactionCommand") return;
-    const { message, transactionId } = command.recoverOrphanedTransactionCommand;
-    const sent = run.ledger.identify(message?.systemProperties?.messageId, message?.body);
-    if (sent === undefined) return;
-    sent.isChecked = true;
-    run.ledger.count("checks");
-    if (run.phase !== "faults" || !random.oneIn(8)) detach(decide(life, sent, { transactionId, source: TransactionSource.SOURCE_SERVER_CHECK }));
-  });
+  calls.announce(
+    { clientType: ClientType.PRODUCER, pubSub: "publishing", publishing: { topics: [topic] } },
+    (command) => {
+      if (command.command !== "recoverOrphanedTransactionCommand") return;
+      const { message, transactionId } = command.recoverOrphanedTransactionCommand;
+      const sent = run.ledger.identify(message?.systemProperties?.messageId, message?.body);
+      if (sent === undefined) return;
+      sent.isChecked = true;
+      run.ledger.count("checks");
+      if (run.phase !== "faults" || !random.oneIn(8))
+        detach(decide(life, sent, { transactionId, source: TransactionSource.SOURCE_SERVER_CHECK }));
+    },
+  );
   const sends: Promise<unknown>[] = [];
-  for (; run.phase === "faults"; await pause(random.between(0, 2 * run.plan.sendMs))) sends.push(send(life, random.pick(KINDS) ?? "NORMAL"));
+  for (; run.phase === "faults"; await pause(random.between(0, 2 * run.plan.sendMs)))
+    sends.push(send(life, random.pick(KINDS) ?? "NORMAL"));
   await Promise.all(sends);
   run.sending.delete(name);
   while (run.phase === "calm") await pause(RETRY_MS);
@@ -75,7 +80,8 @@ async function send(life: RocketmqLife, kind: Kind): Promise<boolean> {
   const { run, calls, random, pause, now } = life;
   const sent = draw(life, kind);
   run.ledger.sent.set(sent.id, sent);
-  const attempt = async () => (await calls.unary(messagingService.SendMessage, { messages: [messageOf(sent, kind)] }))?.entries[0];
+  const attempt = async () =>
+    (await calls.unary(messagingService.SendMessage, { messages: [messageOf(sent, kind)] }))?.entries[0];
   let entry = await attempt();
   // Repeating a send of another kind could add a duplicate.
   if (sent.isHalf && (entry?.status?.code !== Code.OK || random.oneIn(10))) entry = await attempt();
@@ -87,7 +93,8 @@ async function send(life: RocketmqLife, kind: Kind): Promise<boolean> {
     if (random.oneIn(3)) return true;
     await pause(random.between(0, random.oneIn(3) ? 3_000 : 20));
   }
-  if (kind === "TRANSACTION") await decide(life, sent, { transactionId: entry.transactionId, source: TransactionSource.SOURCE_CLIENT });
+  if (kind === "TRANSACTION")
+    await decide(life, sent, { transactionId: entry.transactionId, source: TransactionSource.SOURCE_CLIENT });
   if (kind === "DELAY" && random.oneIn(2)) await recall(life, sent, entry.recallHandle);
   return true;
 }
@@ -108,7 +115,11 @@ async function decide(
 ): Promise<void> {
   const end = (commits: boolean, ...expected: number[]) => {
     const resolution = commits ? TransactionResolution.COMMIT : TransactionResolution.ROLLBACK;
-    return calls.unary(messagingService.EndTransaction, { topic, messageId: sent.id, resolution, ...fields }, ...expected);
+    return calls.unary(
+      messagingService.EndTransaction,
+      { topic, messageId: sent.id, resolution, ...fields },
+      ...expected,
+    );
   };
   sent.decision ??= random.oneIn(3) ? "rollback" : "commit";
   if ((await end(sent.decision === "commit"))?.status?.code !== Code.OK) return;

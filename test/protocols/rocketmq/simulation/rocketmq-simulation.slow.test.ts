@@ -6,9 +6,13 @@ const RUN = { seed: 7, mode: "within", minutes: 0.5 } as const;
 
 test("a run with RocketMQ clients repeats too, and has redeliveries and checks of half messages", async () => {
   const run = { ...RUN, seed: 1, minutes: 0.1, protocol: "rocketmq" };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+  const [first, again] = [
+    await new ClusterSimulation(run).run(),
+    await new ClusterSimulation({ ...run, linesMax: 100 }).run(),
+  ];
 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
-  for (const figure of ["redeliveries", "checks"]) assert.ok((first.tally.protocol[figure] ?? 0) > 0, JSON.stringify(first.tally));
+  for (const figure of ["redeliveries", "checks"])
+    assert.ok((first.tally.protocol[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });

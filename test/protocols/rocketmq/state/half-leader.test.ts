@@ -8,7 +8,11 @@ import { PartitionState } from "../../../../src/core/broker/partition/partition-
 import { installedModules } from "../../../../src/installed/state.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.js";
-import { type HalfMessage, type HalfOutcome, halfLimits } from "../../../../src/protocols/rocketmq/state/half-messages-port.js";
+import {
+  type HalfMessage,
+  type HalfOutcome,
+  halfLimits,
+} from "../../../../src/protocols/rocketmq/state/half-messages-port.js";
 import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
 import { LocalHalfMessages } from "../../../../src/protocols/rocketmq/state/local-half-messages.js";
 import { FakeClock } from "../../../support/fake-clock.js";
@@ -27,7 +31,8 @@ function setUp(context: TestContext) {
     asked.push(...messages.map(({ messageId }) => messageId));
     return messages.length;
   };
-  const store = (number: number, changes?: Partial<HalfMessage>) => half.at(AT).store(halfMessage(number, { storedMs: clock.wallMs(), ...changes }));
+  const store = (number: number, changes?: Partial<HalfMessage>) =>
+    half.at(AT).store(halfMessage(number, { storedMs: clock.wallMs(), ...changes }));
   const decide = (number: number, outcome: HalfOutcome, user?: string) =>
     half.at(AT).decide({ transactionId: halfMessage(number).transactionId, outcome, user });
   const pass = async (seconds: number): Promise<void> => {
@@ -140,7 +145,14 @@ test("the replicas of a broker share a limit, also those that follow", async (co
 });
 
 test("a restore refuses a page that is invalid or out of order", async (context) => {
-  const changes = [{ record: "/w==" }, { record: "" }, { user: 1 }, { dueMs: -1 }, { state: "x" }, { transactionId: `1-${"0".repeat(32)}` }];
+  const changes = [
+    { record: "/w==" },
+    { record: "" },
+    { user: 1 },
+    { dueMs: -1 },
+    { state: "x" },
+    { transactionId: `1-${"0".repeat(32)}` },
+  ];
   for (const page of [{}, [null], ...changes.map((change) => [{ ...halfMessage(1), ...change }])]) {
     assert.throws(() => decodeHalfPage(Buffer.from(JSON.stringify(page)), 0, recordCodec), { reason: "INVALID_FIELD" });
   }

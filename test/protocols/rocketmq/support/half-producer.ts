@@ -1,5 +1,11 @@
 import type { Topic } from "../../../../src/client/index.js";
-import { ClientType, type Init, MessageType, type SystemProperties, TransactionResolution } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import {
+  ClientType,
+  type Init,
+  MessageType,
+  type SystemProperties,
+  TransactionResolution,
+} from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { codeOf, type RawClient } from "./raw-client.js";
 
 const LIMITS = { timeoutMs: 3_000 };
@@ -9,21 +15,36 @@ export function halfProducer(client: RawClient, name: string) {
   const topic = { name };
   const request = (value: number, system: Init<SystemProperties> = {}, bytes = 0) => ({
     messages: [
-      { topic, body: Buffer.from(String(value).padEnd(bytes)), systemProperties: { messageId: `ID${value}`, messageType: MessageType.TRANSACTION, ...system } },
+      {
+        topic,
+        body: Buffer.from(String(value).padEnd(bytes)),
+        systemProperties: { messageId: `ID${value}`, messageType: MessageType.TRANSACTION, ...system },
+      },
     ],
   });
   return {
     /** Returns the transaction id. */
-    send: async (...given: Parameters<typeof request>) => (await client.ok("SendMessage", request(...given), LIMITS)).entries[0]?.transactionId ?? "",
-    codeOfSend: async (...given: Parameters<typeof request>) => codeOf(await client.call("SendMessage", request(...given), LIMITS)),
+    send: async (...given: Parameters<typeof request>) =>
+      (await client.ok("SendMessage", request(...given), LIMITS)).entries[0]?.transactionId ?? "",
+    codeOfSend: async (...given: Parameters<typeof request>) =>
+      codeOf(await client.call("SendMessage", request(...given), LIMITS)),
     end: async (transactionId: string, resolution: keyof typeof TransactionResolution) =>
-      codeOf(await client.call("EndTransaction", { topic, transactionId, resolution: TransactionResolution[resolution] }, LIMITS)),
+      codeOf(
+        await client.call(
+          "EndTransaction",
+          { topic, transactionId, resolution: TransactionResolution[resolution] },
+          LIMITS,
+        ),
+      ),
     /** Opens the stream of a live producer. The returned function gives the checks that have arrived. */
     async listen(topics = [topic]) {
       const telemetry = client.telemetry();
       telemetry.send({ settings: { clientType: ClientType.PRODUCER, publishing: { topics } } });
       await telemetry.next();
-      return () => telemetry.commands.flatMap((each) => (each.command === "recoverOrphanedTransactionCommand" ? each.recoverOrphanedTransactionCommand : []));
+      return () =>
+        telemetry.commands.flatMap((each) =>
+          each.command === "recoverOrphanedTransactionCommand" ? each.recoverOrphanedTransactionCommand : [],
+        );
     },
   };
 }

@@ -31,7 +31,10 @@ interface RawCallOptions {
 export const codeOf = ({ status }: { readonly status?: Status | null | undefined }): string =>
   Object.entries(Code).find(([, code]) => code === status?.code)?.[0] ?? "no status";
 
-/** Calls RocketMQ's methods on one connection, real or simulated. It never retries. Only a failure of gRPC itself rejects a call. */
+/**
+ * Calls RocketMQ's methods on one connection, real or simulated. It never retries. Only a failure of gRPC itself
+ * rejects a call.
+ */
 export class RawClient {
   readonly channel: Channel;
   readonly metadata = new Metadata();
@@ -40,22 +43,39 @@ export class RawClient {
   constructor(channel: Channel, clock: Pick<Clock, "wallMs">, { clientId = "raw", headers }: RawOptions = {}) {
     this.channel = channel;
     this.#clock = clock;
-    for (const [name, value] of Object.entries({ "x-mq-client-id": clientId, ...headers })) this.metadata.set(name, value);
+    for (const [name, value] of Object.entries({ "x-mq-client-id": clientId, ...headers }))
+      this.metadata.set(name, value);
   }
 
-  call<Name extends UnaryName>(name: Name, request: Init<Proto<`${Name}Request`>>, options: RawCallOptions = {}): Promise<Proto<`${Name}Response`>> {
-    return callUnary(this.channel, messagingService[name as UnaryName] as unknown as UnaryMethod<unknown, never>, request, this.#optionsOf(options));
+  call<Name extends UnaryName>(
+    name: Name,
+    request: Init<Proto<`${Name}Request`>>,
+    options: RawCallOptions = {},
+  ): Promise<Proto<`${Name}Response`>> {
+    return callUnary(
+      this.channel,
+      messagingService[name as UnaryName] as unknown as UnaryMethod<unknown, never>,
+      request,
+      this.#optionsOf(options),
+    );
   }
 
   /** Like `call`, and asserts the status OK. */
-  async ok<Name extends UnaryName>(name: Name, request: Init<Proto<`${Name}Request`>>, options: RawCallOptions = {}): Promise<Proto<`${Name}Response`>> {
+  async ok<Name extends UnaryName>(
+    name: Name,
+    request: Init<Proto<`${Name}Request`>>,
+    options: RawCallOptions = {},
+  ): Promise<Proto<`${Name}Response`>> {
     const response: unknown = await this.call(name, request, options);
     const { status } = response as { status: Status | null };
     assert.equal(status?.code, Code.OK, `${name}: ${codeOf({ status })}: ${status?.message}`);
     return response as never;
   }
 
-  receive(request: Init<ReceiveMessageRequest>, options: RawCallOptions = {}): Promise<{ status: Status | undefined; messages: Message[] }> {
+  receive(
+    request: Init<ReceiveMessageRequest>,
+    options: RawCallOptions = {},
+  ): Promise<{ status: Status | undefined; messages: Message[] }> {
     return new Promise((resolve, reject) => {
       const stream = openServerStream(this.channel, messagingService.ReceiveMessage, request, this.#optionsOf(options));
       const messages: Message[] = [];
@@ -77,7 +97,9 @@ export class RawClient {
       commands.push(command);
       arrived();
     });
-    const ended = new Promise<Error | undefined>((resolve) => stream.on("error", resolve).on("end", () => resolve(undefined)));
+    const ended = new Promise<Error | undefined>((resolve) =>
+      stream.on("error", resolve).on("end", () => resolve(undefined)),
+    );
     return {
       stream,
       /** The commands that `next` has not returned yet. */
@@ -102,6 +124,10 @@ export class RawClient {
   }
 
   #optionsOf({ timeoutMs, ...options }: RawCallOptions) {
-    return { ...options, metadata: this.metadata, ...(timeoutMs !== undefined && { deadline: this.#clock.wallMs() + timeoutMs }) };
+    return {
+      ...options,
+      metadata: this.metadata,
+      ...(timeoutMs !== undefined && { deadline: this.#clock.wallMs() + timeoutMs }),
+    };
   }
 }

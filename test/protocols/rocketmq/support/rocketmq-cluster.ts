@@ -7,8 +7,20 @@ import { RawClient, type RawOptions } from "./raw-client.js";
 const STEP_MS = 250;
 
 /** Starts the in-memory cluster with RocketMQ listeners, and a client of Quire's own. Default: three brokers. */
-export async function startRocketmqCluster({ brokers = 3, seed = 1, settings = {} }: { brokers?: number; seed?: number; settings?: object } = {}) {
-  const cluster = new MemoryCluster({ seed, dateMs: Date.UTC(2030, 0), configs: brokerConfigs(brokers, settings, ["rocketmq"]) });
+export async function startRocketmqCluster({
+  brokers = 3,
+  seed = 1,
+  settings = {},
+}: {
+  brokers?: number;
+  seed?: number;
+  settings?: object;
+} = {}) {
+  const cluster = new MemoryCluster({
+    seed,
+    dateMs: Date.UTC(2030, 0),
+    configs: brokerConfigs(brokers, settings, ["rocketmq"]),
+  });
   await cluster.start();
   let clients = 0;
   return {
@@ -17,10 +29,14 @@ export async function startRocketmqCluster({ brokers = 3, seed = 1, settings = {
     /** Returns a client with a connection and an id of its own. */
     raw(nodeId = 1, options: RawOptions = {}): RawClient {
       const { dial, clock } = cluster.startClient();
-      return new RawClient(dial(`${hostOf(nodeId)}:8081`, clientChannelOptions), clock, { clientId: `raw-${++clients}`, ...options });
+      return new RawClient(dial(`${hostOf(nodeId)}:8081`, clientChannelOptions), clock, {
+        clientId: `raw-${++clients}`,
+        ...options,
+      });
     },
     /** Advances the clock before each check. */
-    until: (what: string, condition: () => boolean | Promise<boolean>) => until(() => cluster.clock.advance(STEP_MS).then(condition), what),
+    until: (what: string, condition: () => boolean | Promise<boolean>) =>
+      until(() => cluster.clock.advance(STEP_MS).then(condition), what),
     [Symbol.asyncDispose]: () => cluster.stop(),
   };
 }

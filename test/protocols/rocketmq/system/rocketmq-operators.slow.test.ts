@@ -45,14 +45,20 @@ test("dead half messages are counted, listed and decided", async (t) => {
   const producer = halfProducer(raw, "orders");
   const [one, two, three, four] = await Promise.all([1, 2, 3, 4].map((value) => producer.send(value)));
   await until("the messages are dead", async () => (await quire.halfMessages().count()).topics[0]?.dead === 4);
-  assert.deepEqual(metrics.read("quire_half_messages").at(-1), { value: 4, labels: { topic: "orders", state: "dead" } });
+  assert.deepEqual(metrics.read("quire_half_messages").at(-1), {
+    value: 4,
+    labels: { topic: "orders", state: "dead" },
+  });
   assert.match(await run("half-message list"), /\norders +0 +– +4 /);
   assert.match(await run("half-message list orders --state dead"), new RegExp(`\n${one} +dead .* 1 of 1 +ID1 +1\n`));
   assert.match(await run("half-message list orders --state undecided"), /has no undecided half messages/);
   assert.match(JSON.stringify((await api.get("/half-messages")).json), /"dead":4/);
 
   await run(`half-message commit orders ${one} ${two}`);
-  assert.deepEqual(JSON.parse(await run(`half-message discard orders ${three} --json`)), { transactionId: three, outcome: "discarded" });
+  assert.deepEqual(JSON.parse(await run(`half-message discard orders ${three} --json`)), {
+    transactionId: three,
+    outcome: "discarded",
+  });
   assert.match(await run(`half-message commit orders ${three}`, 1), /discarded already/);
   await run(`half-message commit orders 0-${"0".repeat(32)}`, 4);
   assert.match(await run("half-message commit orders 01A7", 2), /not a message id/);
@@ -61,7 +67,9 @@ test("dead half messages are counted, listed and decided", async (t) => {
   assert.equal((await api.post(`/topics/orders/half-messages/${four}/commit`, {})).status, 200);
 
   assert.deepEqual(await sortedValues(quire.topic<number>("orders")), [1, 2, 4]);
-  const counted = ["stored", "checked", "dead", "committed", "discarded"].map((event) => metrics.count("quire_half_message_events_total", { event }));
+  const counted = ["stored", "checked", "dead", "committed", "discarded"].map((event) =>
+    metrics.count("quire_half_message_events_total", { event }),
+  );
   assert.deepEqual([counted, metrics.read("quire_half_messages")], [[4, 4, 4, 3, 1], []]);
 });
 
@@ -76,10 +84,16 @@ test("a group with capitals and a filter is an ordinary queue group, and continu
   };
   const { metrics, raw, run, api } = await start(t);
   for (const [body, tag] of Object.entries({ done: "Paid", skipped: "Open", running: "Paid", waiting: "Paid" })) {
-    await raw.ok("SendMessage", { messages: [{ topic, body: Buffer.from(body), systemProperties: { messageId: body, tag } }] });
+    await raw.ok("SendMessage", {
+      messages: [{ topic, body: Buffer.from(body), systemProperties: { messageId: body, tag } }],
+    });
   }
   const [done] = await receive(raw, 1);
-  await raw.ok("AckMessage", { group, topic, entries: [{ messageId: "done", receiptHandle: done?.systemProperties?.receiptHandle }] });
+  await raw.ok("AckMessage", {
+    group,
+    topic,
+    entries: [{ messageId: "done", receiptHandle: done?.systemProperties?.receiptHandle }],
+  });
   await receive(raw, 1);
 
   assert.match(await run("queue list"), /GID_Billing/);
@@ -87,9 +101,13 @@ test("a group with capitals and a filter is an ordinary queue group, and continu
   assert.match(settings, /\nfilter .*'Paid'/);
   assert.match(await run("queue jobs GID_Billing --state running"), /running/);
   const labels = { topic: "orders", group: "GID_Billing", state: "running" };
-  await until("the job is measured", () => metrics.read("quire_queue_jobs").some((series) => isDeepStrictEqual(series, { value: 1, labels })));
+  await until("the job is measured", () =>
+    metrics.read("quire_queue_jobs").some((series) => isDeepStrictEqual(series, { value: 1, labels })),
+  );
   assert.match(JSON.stringify((await api.get("/queues/orders/GID_Billing")).json), /'Paid'/);
-  await until("the console finds the group", async () => JSON.stringify((await api.get("/queues?contains=billing")).json).includes("GID_Billing"));
+  await until("the console finds the group", async () =>
+    JSON.stringify((await api.get("/queues?contains=billing")).json).includes("GID_Billing"),
+  );
 
   await run(`backup create ${folder}`);
   const restored = await start(t);

@@ -36,24 +36,54 @@ async function setUp(context: TestContext, brokers = 1) {
   };
   /** Returns a function that repeats the restore. */
   const restore = async (timeMs = Number.POSITIVE_INFINITY) => {
-    const choices = { topics: [], renames: new Map([["orders", "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
+    const choices = {
+      topics: [],
+      renames: new Map([["orders", "restored"]]),
+      stateKinds,
+      replicasMax: 1,
+      groups: true,
+      access: false,
+    };
     const plan = await planRestore(quire, destination, await pointAt(destination, timeMs), choices);
     await runRestore(quire, destination, plan, { signal });
-    return () => runRestore(quire, destination, { ...plan, topics: plan.topics.map((topic) => ({ ...topic, action: "continue" })) }, { signal });
+    return () =>
+      runRestore(
+        quire,
+        destination,
+        { ...plan, topics: plan.topics.map((topic) => ({ ...topic, action: "continue" })) },
+        { signal },
+      );
   };
   const [source, restored] = [halfProducer(mq.raw(), "orders"), halfProducer(mq.raw(), "restored")];
-  return { mq, clock: mq.cluster.clock, destination, backUp, restore, source, restored, values: () => sortedValues(quire.topic("restored")) };
+  return {
+    mq,
+    clock: mq.cluster.clock,
+    destination,
+    backUp,
+    restore,
+    source,
+    restored,
+    values: () => sortedValues(quire.topic("restored")),
+  };
 }
 
 test("a restore has each message once, whether it was dead, undecided, or committed before or during the backup", async (context) => {
   const { clock, destination, backUp, restore, source, restored, values } = await setUp(context);
   const dead = await source.send(1);
   await clock.advance("3 minutes");
-  const [undecided, before, during] = [await source.send(2, {}, 2 * MIB - KIB), await source.send(3), await source.send(4)];
+  const [undecided, before, during] = [
+    await source.send(2, {}, 2 * MIB - KIB),
+    await source.send(3),
+    await source.send(4),
+  ];
   await source.end(before, "COMMIT");
   await clock.advance("70 seconds");
   const manifest = await backUp(() => source.end(during, "COMMIT"));
-  assert.deepEqual([...filesOf(manifest).keys()].sort(), [...(await destination.chunkSizes()).keys()].sort(), "prune and verify know all files");
+  assert.deepEqual(
+    [...filesOf(manifest).keys()].sort(),
+    [...(await destination.chunkSizes()).keys()].sort(),
+    "prune and verify know all files",
+  );
   const checks = await restored.listen();
   const repeat = await restore();
   assert.deepEqual(await values(), [3]);

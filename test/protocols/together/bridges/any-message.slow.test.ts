@@ -1,4 +1,7 @@
-/** Whatever one protocol accepts, the clients of all five read, or it is skipped or shortened, and counted. QUIRE_BRIDGE_SEED tries other messages. */
+/**
+ * Whatever one protocol accepts, the clients of all five read, or it is skipped or shortened, and counted.
+ * QUIRE_BRIDGE_SEED tries other messages.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import fc from "fast-check";
@@ -9,15 +12,50 @@ import { FiveClients, type Headers } from "./five-clients.js";
 const seed = Number(process.env["QUIRE_BRIDGE_SEED"] ?? 1);
 const MESSAGES = 60;
 
-const ODD = ["", " ", "\r\n", "\t", "\0", "\x7f", "\x85", "\ufdd0", "\uffff", "\u{1fffe}", "\ufeff", "é", "😀", "+", "#", "/", "[", "9".repeat(30), "-1"];
+const ODD = [
+  "",
+  " ",
+  "\r\n",
+  "\t",
+  "\0",
+  "\x7f",
+  "\x85",
+  "\ufdd0",
+  "\uffff",
+  "\u{1fffe}",
+  "\ufeff",
+  "é",
+  "😀",
+  "+",
+  "#",
+  "/",
+  "[",
+  "9".repeat(30),
+  "-1",
+];
 const NAMES = [
   ...["", "!", "__proto__", "constructor", "CC", "x-death", "quire-key", "n".repeat(300), "€".repeat(85)],
   ...["amqp-types", "amqp-timestamp", "amqp-priority", "amqp-routing-key", "amqp-content-type", "amqp-correlation-id"],
-  ...["mqtt-content-type", "mqtt-response-topic", "mqtt-user-properties", "mqtt-correlation-data", "mqtt-payload-format"],
-  ...["rocketmq-keys", "rocketmq-tag", "rocketmq-message-id", "rocketmq-born-ms", "rocketmq-delivery-ms", "rocketmq-properties"],
+  ...[
+    "mqtt-content-type",
+    "mqtt-response-topic",
+    "mqtt-user-properties",
+    "mqtt-correlation-data",
+    "mqtt-payload-format",
+  ],
+  ...[
+    "rocketmq-keys",
+    "rocketmq-tag",
+    "rocketmq-message-id",
+    "rocketmq-born-ms",
+    "rocketmq-delivery-ms",
+    "rocketmq-properties",
+  ],
 ];
 const word = fc.stringMatching(/^[a-z]{1,8}$/);
-const odd = fc.array(fc.oneof(word, fc.constantFrom(...ODD)), { minLength: 1, maxLength: 3 }).map((parts) => parts.join(""));
+const odd = fc
+  .array(fc.oneof(word, fc.constantFrom(...ODD)), { minLength: 1, maxLength: 3 })
+  .map((parts) => parts.join(""));
 const bytes = fc.uint8Array().map((array) => Buffer.from(array));
 const long = (...sizes: number[]) => fc.constantFrom(...sizes).map((size) => "x".repeat(size));
 const message = fc.record({
@@ -25,7 +63,11 @@ const message = fc.record({
   headers: fc.oneof(
     {
       weight: 8,
-      arbitrary: fc.dictionary(fc.oneof(word, odd, fc.constantFrom(...NAMES)), fc.oneof(word, odd, bytes, long(256, 9_000, 45_000, 65_535)), { maxKeys: 4 }),
+      arbitrary: fc.dictionary(
+        fc.oneof(word, odd, fc.constantFrom(...NAMES)),
+        fc.oneof(word, odd, bytes, long(256, 9_000, 45_000, 65_535)),
+        { maxKeys: 4 },
+      ),
     },
     fc.dictionary(word, word, { minKeys: 95, maxKeys: 130 }),
     fc.dictionary(word, long(45_000, 65_535), { minKeys: 3, maxKeys: 8 }),
@@ -36,27 +78,42 @@ const message = fc.record({
 /** The rule of libmosquitto. MQTT.js takes any text. */
 const endsConnection = (text: string): boolean =>
   Array.from(text, (each) => each.codePointAt(0) ?? 0).some(
-    (code) => code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0xfdd0 && code <= 0xfdef) || (code & 0xffff) >= 0xfffe,
+    (code) =>
+      code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0xfdd0 && code <= 0xfdef) || (code & 0xffff) >= 0xfffe,
   );
 const summaryOf = (body: unknown): string => `${String(body).trimEnd()} of ${String(body).length}`;
 
 /** Protocols act on these headers, or JavaScript clients cannot show them. */
 const SPECIAL = /^(amqp|mqtt|rocketmq)-|^(__proto__|constructor|quire-key)$/;
 /** These headers of well-formed messages are no content. */
-const ENVELOPE = /^(amqp-(exchange|routing-key|delivery-mode)|mqtt-(qos|retain|client-id)|rocketmq-(message-id|born-ms|born-host))$/;
+const ENVELOPE =
+  /^(amqp-(exchange|routing-key|delivery-mode)|mqtt-(qos|retain|client-id)|rocketmq-(message-id|born-ms|born-host))$/;
 const isSame = (stored: Buffer, got: unknown): boolean =>
-  got === `base64:${stored.toString("base64")}` || (Buffer.isBuffer(got) ? stored.equals(got) : stored.toString() === String(got));
+  got === `base64:${stored.toString("base64")}` ||
+  (Buffer.isBuffer(got) ? stored.equals(got) : stored.toString() === String(got));
 
-/** Asserts that a count covers each delivery that lacks a header of its record, and no delivery that is certainly whole. */
-function assertCounted(reader: string, count: number, deliveries: ReadonlyMap<string, Headers>, records: ReadonlyMap<string, Headers>, forged: Set<string>) {
+/**
+ * Asserts that a count covers each delivery that lacks a header of its record, and no delivery that is certainly whole.
+ */
+function assertCounted(
+  reader: string,
+  count: number,
+  deliveries: ReadonlyMap<string, Headers>,
+  records: ReadonlyMap<string, Headers>,
+  forged: Set<string>,
+) {
   let [lacking, doubtful] = [0, 0];
   for (const [summary, got] of deliveries) {
     const stored = records.get(summary) ?? assert.fail(summary);
-    const isMissing = ([name, value]: Headers[number]): boolean => !got.some((header) => header[0] === name && isSame(value as Buffer, header[1]));
+    const isMissing = ([name, value]: Headers[number]): boolean =>
+      !got.some((header) => header[0] === name && isSame(value as Buffer, header[1]));
     if (stored.some((header) => !SPECIAL.test(header[0]) && isMissing(header))) lacking += 1;
     else if (forged.has(summary) || stored.some(([name]) => SPECIAL.test(name) && !ENVELOPE.test(name))) doubtful += 1;
   }
-  assert.ok(count >= lacking && count <= lacking + doubtful, `${reader}: ${count} are counted, ${lacking} lack a header, and ${doubtful} more may lack one`);
+  assert.ok(
+    count >= lacking && count <= lacking + doubtful,
+    `${reader}: ${count} are counted, ${lacking} lack a header, and ${doubtful} more may lack one`,
+  );
 }
 
 let clients: FiveClients;
@@ -75,16 +132,23 @@ test(`each of the 25 pairs of protocols passes on all accepted messages (seed ${
     toDevice.push(summaryOf(body));
     texts.push(...strings);
   });
-  const shortened = (protocol: string): Promise<number> => clients.metric(`quire_shortened_deliveries_total{protocol="${protocol}"`);
+  const shortened = (protocol: string): Promise<number> =>
+    clients.metric(`quire_shortened_deliveries_total{protocol="${protocol}"`);
   const writers = Object.entries(await clients.writers("any"));
   const rounds: { name: string; count: number; deliveries: Map<string, Headers> }[] = [];
   // Special headers leave doubt whether a delivery is whole, so they have rounds of their own.
   for (const isForged of [false, true]) {
     for (const [at, [writer, write]] of writers.entries()) {
       const earlier = await shortened("mqtt");
-      for (const [number, { size, ...rest }] of fc.sample(message, { seed: seed * 5 + at, numRuns: MESSAGES }).entries()) {
+      for (const [number, { size, ...rest }] of fc
+        .sample(message, { seed: seed * 5 + at, numRuns: MESSAGES })
+        .entries()) {
         // A name with $ belongs to another topic.
-        if (String(rest.key).startsWith("$") || Object.keys(rest.headers).some((name) => SPECIAL.test(name)) !== isForged) continue;
+        if (
+          String(rest.key).startsWith("$") ||
+          Object.keys(rest.headers).some((name) => SPECIAL.test(name)) !== isForged
+        )
+          continue;
         const body = `${writer} ${number}`.padEnd(size);
         const [{ status }] = await Promise.allSettled([write({ ...rest, body })]);
         if (status === "fulfilled") accepted.push(summaryOf(body));
@@ -95,7 +159,11 @@ test(`each of the 25 pairs of protocols passes on all accepted messages (seed ${
       await write({ key: "last", body: last });
       accepted.push(summaryOf(binary), summaryOf(last));
       await until(() => toDevice.includes(summaryOf(last)));
-      rounds.push({ name: `${writer} to MQTT`, count: (await shortened("mqtt")) - earlier, deliveries: new Map(atDevice) });
+      rounds.push({
+        name: `${writer} to MQTT`,
+        count: (await shortened("mqtt")) - earlier,
+        deliveries: new Map(atDevice),
+      });
       atDevice.clear();
     }
   }
@@ -117,7 +185,8 @@ test(`each of the 25 pairs of protocols passes on all accepted messages (seed ${
     }, isDone);
     await until(isDone, `${reader} has all messages`);
     assert.deepEqual(got.toSorted(), accepted.toSorted(), reader);
-    if (protocol !== undefined) assertCounted(reader, (await shortened(protocol)) - earlier, deliveries, records, forged);
+    if (protocol !== undefined)
+      assertCounted(reader, (await shortened(protocol)) - earlier, deliveries, records, forged);
   }
   for (const { name, count, deliveries } of rounds) assertCounted(name, count, deliveries, records, forged);
 });
@@ -125,17 +194,22 @@ test(`each of the 25 pairs of protocols passes on all accepted messages (seed ${
 test("a delivery counts as shortened exactly if it lacks a header", async () => {
   await clients.create("short");
   await clients.quire.mqtt().map("$short/#", "short");
-  const counts = () => Promise.all(["mqtt", "amqp", "rocketmq"].map((name) => clients.metric(`quire_shortened_deliveries_total{protocol="${name}"`)));
+  const counts = () =>
+    Promise.all(
+      ["mqtt", "amqp", "rocketmq"].map((name) => clients.metric(`quire_shortened_deliveries_total{protocol="${name}"`)),
+    );
   const [earlier, got] = [await counts(), [] as unknown[]];
   const device = await clients.cluster.raw(1, { protocolVersion: 4 });
   await device.subscribe("$short/#");
   const producer = clients.kafka.producer();
   await producer.connect();
-  const messages = [{}, { repeated: ["a", "b"] }, { ["n".repeat(300)]: "x" }, { "rocketmq-priority": "high" }].map((headers) => ({
-    key: "$short/a",
-    value: "x",
-    headers,
-  }));
+  const messages = [{}, { repeated: ["a", "b"] }, { ["n".repeat(300)]: "x" }, { "rocketmq-priority": "high" }].map(
+    (headers) => ({
+      key: "$short/a",
+      value: "x",
+      headers,
+    }),
+  );
   await producer.send({ topic: "short", messages });
   await producer.disconnect();
   for (const _ of messages) await device.receive();
@@ -156,7 +230,8 @@ test("an AMQP stream skips and counts a record that only Kafka's compression has
   const producer = clients.kafka.producer();
   await producer.connect();
   const large = "x".repeat(3_000_000);
-  for (const value of ["before", large, "after"]) await producer.send({ topic: "packed", compression: kafkajs.CompressionTypes.GZIP, messages: [{ value }] });
+  for (const value of ["before", large, "after"])
+    await producer.send({ topic: "packed", compression: kafkajs.CompressionTypes.GZIP, messages: [{ value }] });
   await producer.disconnect();
   const got: string[] = [];
   await clients.readers("packed")["AMQP stream"]?.(

@@ -24,9 +24,11 @@ export type Headers = readonly (readonly [name: string, value: unknown])[];
 /** `texts` has the strings of an MQTT packet. Readers that get the stored records give no `headers`, except Quire's. */
 export type Receive = (body: unknown, headers?: Headers, texts?: readonly string[]) => void;
 
-const pairsOf = (headers: object = {}): Headers => Object.entries(headers).flatMap(([name, values]) => [values].flat().map((value) => [name, value] as const));
+const pairsOf = (headers: object = {}): Headers =>
+  Object.entries(headers).flatMap(([name, values]) => [values].flat().map((value) => [name, value] as const));
 
-const asTexts = (headers: Sent["headers"] = {}): [string, string][] => Object.entries(headers).map(([name, value]) => [name, String(value)]);
+const asTexts = (headers: Sent["headers"] = {}): [string, string][] =>
+  Object.entries(headers).map(([name, value]) => [name, String(value)]);
 
 export class FiveClients implements AsyncDisposable {
   readonly cluster: MqttCluster;
@@ -39,12 +41,27 @@ export class FiveClients implements AsyncDisposable {
     this.cluster = cluster;
     this.quire = quire;
     this.rabbit = rabbit;
-    this.kafka = new kafkajs.Kafka({ brokers: [...cluster.brokers.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
+    this.kafka = new kafkajs.Kafka({
+      brokers: [...cluster.brokers.kafkaAddresses],
+      logLevel: kafkajs.logLevel.NOTHING,
+      connectionTimeout: WAIT_MS_MAX,
+    });
   }
 
   static async start(): Promise<FiveClients> {
-    const cluster = await MqttCluster.start({ brokers: 1, kafka: true, amqp: true, rocketmq: true, http: true, flags: STEADY_LEADERS });
-    return new FiveClients(cluster, await cluster.brokers.connect(), await amqplib.connect(`amqp://${cluster.brokers.amqpAddresses[0]}?frameMax=8192`));
+    const cluster = await MqttCluster.start({
+      brokers: 1,
+      kafka: true,
+      amqp: true,
+      rocketmq: true,
+      http: true,
+      flags: STEADY_LEADERS,
+    });
+    return new FiveClients(
+      cluster,
+      await cluster.brokers.connect(),
+      await amqplib.connect(`amqp://${cluster.brokers.amqpAddresses[0]}?frameMax=8192`),
+    );
   }
 
   /** Also creates an AMQP queue on the topic, and a delaying exchange for it. All three have the same name. */
@@ -57,19 +74,33 @@ export class FiveClients implements AsyncDisposable {
   }
 
   async writers(topic: string): Promise<Record<"quire" | "kafka" | "amqp" | "mqtt" | "rocketmq", Write>> {
-    const [kafka, rocket, device] = [this.kafka.producer(), new Producer(this.#rocketOptions()), await this.cluster.connect()];
+    const [kafka, rocket, device] = [
+      this.kafka.producer(),
+      new Producer(this.#rocketOptions()),
+      await this.cluster.connect(),
+    ];
     const rabbit = await amqplib.connect(`amqp://${this.cluster.brokers.amqpAddresses[0]}`);
     this.#closers.push(() => Promise.all([kafka.disconnect(), rocket.shutdown(), rabbit.close()]));
     await Promise.all([kafka.connect(), rocket.startup()]);
     return {
       quire: async ({ body, ttlMs, ...rest }) =>
-        this.quire.topic(topic, { serializer: text }).send(body, { ...rest, ...(ttlMs && { expiresAt: new Date(Date.now() + ttlMs) }) }),
+        this.quire
+          .topic(topic, { serializer: text })
+          .send(body, { ...rest, ...(ttlMs && { expiresAt: new Date(Date.now() + ttlMs) }) }),
       kafka: ({ key, body, headers = {} }) => kafka.send({ topic, messages: [{ key, value: body, headers }] }),
       amqp: async ({ key, body, headers, delayMs, ttlMs, priority }) => {
         const channel = await rabbit.createConfirmChannel();
-        const options = { headers: { ...headers, ...(delayMs && { "x-delay": delayMs }) }, ...(ttlMs && { expiration: ttlMs }), ...(priority && { priority }) };
+        const options = {
+          headers: { ...headers, ...(delayMs && { "x-delay": delayMs }) },
+          ...(ttlMs && { expiration: ttlMs }),
+          ...(priority && { priority }),
+        };
         await new Promise((resolve, reject) => {
-          channel.on("error", reject).publish(topic, String(key), Buffer.from(body), options, (error) => (error ? reject(error) : resolve(undefined)));
+          channel
+            .on("error", reject)
+            .publish(topic, String(key), Buffer.from(body), options, (error) =>
+              error ? reject(error) : resolve(undefined),
+            );
         });
         await channel.close();
       },
@@ -77,10 +108,15 @@ export class FiveClients implements AsyncDisposable {
         if (key.length === 0) throw new Error("MQTT.js neither sends nor rejects a message without a name");
         const sender = device.connected ? device : await this.cluster.connect();
         const user = asTexts(headers);
-        const properties = { ...(user.length > 0 && { userProperties: Object.fromEntries(user) }), ...(ttlMs && { messageExpiryInterval: ttlMs / 1_000 }) };
+        const properties = {
+          ...(user.length > 0 && { userProperties: Object.fromEntries(user) }),
+          ...(ttlMs && { messageExpiryInterval: ttlMs / 1_000 }),
+        };
         await new Promise((resolve, reject) => {
           const closed = (): void => reject(new Error("closed"));
-          const sending = sender.once("close", closed).publishAsync(String(key), body, { qos: 1, retain: true, properties });
+          const sending = sender
+            .once("close", closed)
+            .publishAsync(String(key), body, { qos: 1, retain: true, properties });
           sending.finally(() => sender.off("close", closed)).then(resolve, reject);
         });
       },
@@ -92,7 +128,10 @@ export class FiveClients implements AsyncDisposable {
     };
   }
 
-  /** The names are those in docs/protocols.md. Each reader begins with the oldest message. Those that poll end at `isDone`. */
+  /**
+   * The names are those in docs/protocols.md. Each reader begins with the oldest message. Those that poll end at
+   * `isDone`.
+   */
   readers(topic: string): Record<string, (receive: Receive, isDone: () => boolean) => Promise<unknown>> {
     const records = this.quire.topic(topic, { serializer: text });
     return {
@@ -106,7 +145,9 @@ export class FiveClients implements AsyncDisposable {
         ),
       "Stored AMQP queue": (receive) => this.consumeAmqp(topic, receive),
       "AMQP stream": async (receive) => {
-        await (await this.rabbit.createChannel()).assertQueue(`${topic}-stream`, { arguments: { "x-queue-type": "stream", "x-quire-topic": topic } });
+        await (await this.rabbit.createChannel()).assertQueue(`${topic}-stream`, {
+          arguments: { "x-queue-type": "stream", "x-quire-topic": topic },
+        });
         await this.consumeAmqp(`${topic}-stream`, receive, { "x-stream-offset": "first" });
       },
       "Kafka consumer": async (receive) => {
@@ -131,7 +172,11 @@ export class FiveClients implements AsyncDisposable {
         }
       },
       "RocketMQ consumer": async (receive, isDone) => {
-        const consumer = new SimpleConsumer({ ...this.#rocketOptions(), consumerGroup: "Rockets", subscriptions: new Map([[topic, "*"]]) });
+        const consumer = new SimpleConsumer({
+          ...this.#rocketOptions(),
+          consumerGroup: "Rockets",
+          subscriptions: new Map([[topic, "*"]]),
+        });
         await consumer.startup();
         this.#closers.push(() => consumer.shutdown());
         await until(async () => {
@@ -145,13 +190,22 @@ export class FiveClients implements AsyncDisposable {
   async consumeAmqp(queue: string, receive: Receive, given: object = {}): Promise<void> {
     const channel = await this.rabbit.createChannel();
     await channel.prefetch(10_000);
-    await channel.consume(queue, (message) => receive(message?.content, pairsOf(message?.properties.headers)), { arguments: given });
+    await channel.consume(queue, (message) => receive(message?.content, pairsOf(message?.properties.headers)), {
+      arguments: given,
+    });
   }
 
   async subscribe(filter: string, receive: Receive): Promise<void> {
     const device = await this.cluster.connect();
-    device.on("message", (name, body, { properties: { userProperties = {}, contentType = "", responseTopic = "" } = {} }) =>
-      receive(body, pairsOf(userProperties), [name, contentType, responseTopic, ...Object.entries(userProperties).flat(2)]),
+    device.on(
+      "message",
+      (name, body, { properties: { userProperties = {}, contentType = "", responseTopic = "" } = {} }) =>
+        receive(body, pairsOf(userProperties), [
+          name,
+          contentType,
+          responseTopic,
+          ...Object.entries(userProperties).flat(2),
+        ]),
     );
     await device.subscribeAsync(filter, { qos: 1 });
   }
@@ -168,6 +222,11 @@ export class FiveClients implements AsyncDisposable {
   }
 
   #rocketOptions() {
-    return { endpoints: this.cluster.brokers.rocketmqAddresses.join(), namespace: "", requestTimeout: 30_000, logger: { info() {}, warn() {}, error() {} } };
+    return {
+      endpoints: this.cluster.brokers.rocketmqAddresses.join(),
+      namespace: "",
+      requestTimeout: 30_000,
+      logger: { info() {}, warn() {}, error() {} },
+    };
   }
 }

@@ -13,7 +13,9 @@ const headers = { "mqtt-retain": "true" };
 function tableOfManual(): Record<string, string[]> {
   const page = readFileSync(new URL("../../../../../docs/protocols.md", import.meta.url), "utf8");
   const rows = /^\| Target .*?\n\n/ms.exec(page)?.[0].trim().split("\n").slice(2) ?? [];
-  return Object.fromEntries(rows.map((row) => row.slice(2, -2).split(" | ")).map(([target, ...cells]) => [target, cells]));
+  return Object.fromEntries(
+    rows.map((row) => row.slice(2, -2).split(" | ")).map(([target, ...cells]) => [target, cells]),
+  );
 }
 
 /** Returns the row for a target that was sent these messages, and has received `got`. */
@@ -22,7 +24,8 @@ function rowOf(sent: readonly string[], got: readonly string[]): string[] {
     const bodies = sent.filter((body) => body.startsWith(option));
     if (bodies.length === 0) return "refused";
     if (bodies.every((body) => got.indexOf(body) > got.indexOf("first"))) return "log";
-    const holds = (body: string): boolean => (option === "urgent" ? got.slice(0, got.indexOf("first")).includes(body) : !got.includes(body));
+    const holds = (body: string): boolean =>
+      option === "urgent" ? got.slice(0, got.indexOf("first")).includes(body) : !got.includes(body);
     return bodies.every(holds) ? "holds" : got.join();
   });
 }
@@ -47,7 +50,10 @@ test("delay, expiry and priority hold where the manual says so", async () => {
       const message = { body: `${option} ${writer}`, ...given };
       // RocketMQ's client gives such a message no key.
       if (writer !== "rocketmq")
-        await assert.rejects(writers[writer]({ ...message, key: "device/b", headers }), /MQTT subscribers of topic options would ignore/);
+        await assert.rejects(
+          writers[writer]({ ...message, key: "device/b", headers }),
+          /MQTT subscribers of topic options would ignore/,
+        );
       await writers[writer]({ ...message, key: message.body });
       sent.push(message.body);
     }
@@ -64,7 +70,11 @@ test("delay, expiry and priority hold where the manual says so", async () => {
     toDevices.push(`expired ${compression}`);
   }
   const exact = await clients.cluster.raw(1, persistent("exact"));
-  await exact.publish("device/outbox", "expired outbox", { qos: 2, retain: true, properties: { messageExpiryInterval: 1 } });
+  await exact.publish("device/outbox", "expired outbox", {
+    qos: 2,
+    retain: true,
+    properties: { messageExpiryInterval: 1 },
+  });
   await channel.assertQueue("device/stream", { arguments: { "x-queue-type": "stream", "x-quire-topic": topic } });
   const confirming = await clients.rabbit.createConfirmChannel();
   confirming.sendToQueue("device/stream", Buffer.from("expired stream"), { headers, expiration: ttlMs });
@@ -92,7 +102,12 @@ test("delay, expiry and priority hold where the manual says so", async () => {
     await read(receive, isDone);
     await until(isDone, `${target} has the last message`);
     assert.equal(new Set(got).size, got.length, "no target gets a refused copy");
-    seen[target] = rowOf(target.includes("MQTT") ? toDevices : sent.filter((body) => !target.startsWith("Temporary") || body.endsWith("amqp")), got);
+    seen[target] = rowOf(
+      target.includes("MQTT")
+        ? toDevices
+        : sent.filter((body) => !target.startsWith("Temporary") || body.endsWith("amqp")),
+      got,
+    );
   }
   assert.deepEqual(seen, tableOfManual());
 });

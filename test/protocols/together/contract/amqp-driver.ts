@@ -1,4 +1,7 @@
-/** The topic is adopted by a stream of its name, so that every subscription gets all records. An exchange of that name leads to it. */
+/**
+ * The topic is adopted by a stream of its name, so that every subscription gets all records. An exchange of that name
+ * leads to it.
+ */
 import assert from "node:assert/strict";
 import { type ConnectionOptions, connect } from "node:tls";
 import { splitAddress } from "../../../../src/base/address.js";
@@ -10,11 +13,20 @@ import { type Driver, Refusal, type RefusalKind, type Subscription } from "./dri
 const WRITES = 1;
 const READS = 2;
 const EXTERNAL: OpenOptions = { login: { mechanism: "EXTERNAL" } };
-const KINDS: Readonly<Record<number, RefusalKind>> = { 0: "closed", 320: "closed", 403: "denied", 406: "too-large", 541: "unavailable" };
+const KINDS: Readonly<Record<number, RefusalKind>> = {
+  0: "closed",
+  320: "closed",
+  403: "denied",
+  406: "too-large",
+  541: "unavailable",
+};
 
 function refuse(thrown: unknown): never {
   if (!(thrown instanceof Closed)) throw thrown;
-  throw new Refusal(thrown.message.includes("Login was refused") ? "unauthenticated" : (KINDS[thrown.replyCode] ?? assert.fail(thrown)), thrown.message);
+  throw new Refusal(
+    thrown.message.includes("Login was refused") ? "unauthenticated" : (KINDS[thrown.replyCode] ?? assert.fail(thrown)),
+    thrown.message,
+  );
 }
 
 async function open(address: string, tls: ConnectionOptions, options: OpenOptions): Promise<RawClient> {
@@ -32,7 +44,9 @@ async function open(address: string, tls: ConnectionOptions, options: OpenOption
 /** With a prefetch of 1, each record is acknowledged when the next one is wanted. */
 async function subscribe(client: RawClient, queue: string, prefetchCount: number): Promise<Subscription> {
   await client.call(READS, "basic.qos", { prefetchCount }).catch(refuse);
-  await client.call(READS, "basic.consume", { queue, arguments: [["x-stream-offset", textField("first")]] }).catch(refuse);
+  await client
+    .call(READS, "basic.consume", { queue, arguments: [["x-stream-offset", textField("first")]] })
+    .catch(refuse);
   let deliveryTag = 0;
   return {
     async next() {
@@ -70,14 +84,20 @@ export const amqpDriver: Driver = {
     },
   },
   async connect({ address, ca, credentials, topic }) {
-    const login = credentials === undefined ? EXTERNAL : "token" in credentials ? { user: "token", password: credentials.token } : credentials;
+    const login =
+      credentials === undefined
+        ? EXTERNAL
+        : "token" in credentials
+          ? { user: "token", password: credentials.token }
+          : credentials;
     const client = await open(address, { ca }, login).catch(refuse);
     return {
       async write(value) {
         client.publish(WRITES, value, { exchange: topic });
         const { kind } = await client.next(WRITES, "basic.ack", "basic.nack").catch(refuse);
         // A nack has no reason.
-        if (kind === "basic.nack") throw new Refusal(value.length > limits.recordBytes ? "too-large" : "unavailable", "the message is refused");
+        if (kind === "basic.nack")
+          throw new Refusal(value.length > limits.recordBytes ? "too-large" : "unavailable", "the message is refused");
       },
       subscribe: () => subscribe(client, topic, 1),
       subscribeGreedily: (records) => subscribe(client, topic, records),

@@ -25,7 +25,11 @@ before(async () => {
 });
 after(() => cluster?.[Symbol.asyncDispose]());
 
-function claim(text: string, check: (scene: Scene, driver: Driver) => Promise<void>, options: Parameters<typeof Scene.create>[2] = {}): void {
+function claim(
+  text: string,
+  check: (scene: Scene, driver: Driver) => Promise<void>,
+  options: Parameters<typeof Scene.create>[2] = {},
+): void {
   for (const driver of drivers) {
     test(`${driver.name}: ${text}`, async () => {
       await using scene = await Scene.create(cluster, driver, options);
@@ -58,8 +62,11 @@ async function countRecords(subscription: Subscription, countMax: number): Promi
 const auditedIn = ({ nodeId }: Scene, fields: Readonly<Record<string, unknown>>): number =>
   cluster
     .audited(nodeId)
-    .filter((line) => Object.entries(fields).every(([name, value]) => (value instanceof RegExp ? value.test(String(line[name])) : line[name] === value)))
-    .length;
+    .filter((line) =>
+      Object.entries(fields).every(([name, value]) =>
+        value instanceof RegExp ? value.test(String(line[name])) : line[name] === value,
+      ),
+    ).length;
 
 claim("a client without credentials can neither write nor read", async (scene) => {
   assertOneOf(await scene.attempt(undefined, (client) => client.write("a")), "unauthenticated", "closed");
@@ -69,35 +76,47 @@ claim("a client without credentials can neither write nor read", async (scene) =
 
 claim("a client with a wrong token is told so, and can neither write nor read", async (scene) => {
   const { token } = scene.user.credentials;
-  const wrong = { token: `${token.slice(0, -8)}${[...token.slice(-8)].map((letter) => (letter === "a" ? "b" : "a")).join("")}` };
+  const wrong = {
+    token: `${token.slice(0, -8)}${[...token.slice(-8)].map((letter) => (letter === "a" ? "b" : "a")).join("")}`,
+  };
   assert.equal(await scene.attempt(wrong, (client) => client.write("a")), "unauthenticated");
   assert.equal(await scene.attempt(wrong, (client) => client.subscribe()), "unauthenticated");
   assert.deepEqual(await scene.stored(), []);
 });
 
-claim("a failed login and a denial are in the audit log, without a secret", async (scene, { objects, usesAccessKeys }) => {
-  const { name: user, tokenId, credentials } = scene.user;
-  const password = "not the password";
-  assert.equal(
-    await scene.attempt(usesAccessKeys ? { token: `${tokenId} ${password}` } : { user, password }, (client) => client.write("a")),
-    "unauthenticated",
-  );
-  await until(() => auditedIn(scene, { event: "login-refused", user }) === 1);
+claim(
+  "a failed login and a denial are in the audit log, without a secret",
+  async (scene, { objects, usesAccessKeys }) => {
+    const { name: user, tokenId, credentials } = scene.user;
+    const password = "not the password";
+    assert.equal(
+      await scene.attempt(usesAccessKeys ? { token: `${tokenId} ${password}` } : { user, password }, (client) =>
+        client.write("a"),
+      ),
+      "unauthenticated",
+    );
+    await until(() => auditedIn(scene, { event: "login-refused", user }) === 1);
 
-  const refusals = auditedIn(scene, { event: "login-refused" });
-  await scene.attempt(undefined, (client) => client.write("a"));
-  await until(() => auditedIn(scene, { event: "login-refused" }) > refusals, "a request without credentials is audited");
+    const refusals = auditedIn(scene, { event: "login-refused" });
+    await scene.attempt(undefined, (client) => client.write("a"));
+    await until(
+      () => auditedIn(scene, { event: "login-refused" }) > refusals,
+      "a request without credentials is audited",
+    );
 
-  await scene.withdrawRules();
-  await scene.attempt(credentials, (client) => client.write("a"));
-  for (const operation of ["read", "write"] as const) {
-    const name = objects?.permissionOf(operation, scene.topic)?.name ?? scene.topic;
-    // A read may be denied for a further group of the topic.
-    await until(() => auditedIn(scene, { event: "denied", user, operation, name: new RegExp(`^${name}(-\\d+)?$`) }) > 0);
-  }
-  const log = JSON.stringify(cluster.audited(scene.nodeId));
-  assert.ok(!log.includes(password) && !log.includes(credentials.token.slice(-20)));
-});
+    await scene.withdrawRules();
+    await scene.attempt(credentials, (client) => client.write("a"));
+    for (const operation of ["read", "write"] as const) {
+      const name = objects?.permissionOf(operation, scene.topic)?.name ?? scene.topic;
+      // A read may be denied for a further group of the topic.
+      await until(
+        () => auditedIn(scene, { event: "denied", user, operation, name: new RegExp(`^${name}(-\\d+)?$`) }) > 0,
+      );
+    }
+    const log = JSON.stringify(cluster.audited(scene.nodeId));
+    assert.ok(!log.includes(password) && !log.includes(credentials.token.slice(-20)));
+  },
+);
 
 claim("a revoked token ends a waiting read, and is refused on open and new connections", async (scene) => {
   const { name, tokenId, credentials } = scene.user;
@@ -136,7 +155,10 @@ claim("a withdrawn rule stops the writes of an open connection, and a read in pr
 claim(
   "a quota delays the writes of its user and of nobody else, and loses none",
   async (scene) => {
-    const [limited, other] = [await scene.connect(scene.user.credentials), await scene.connect(scene.bystander.credentials)];
+    const [limited, other] = [
+      await scene.connect(scene.user.credentials),
+      await scene.connect(scene.bystander.credentials),
+    ];
     await limited.write(COSTLY);
     const delayed = limited.write("delayed");
     const hasEnded = watch(delayed);
@@ -154,7 +176,11 @@ claim(
   "a quota delays the reads of its user and of nobody else, and loses none",
   async (scene) => {
     const subscribe = async ({ credentials } = scene.bystander) => await (await scene.connect(credentials)).subscribe();
-    const [limited, other, writer] = [await subscribe(scene.user), await subscribe(), await scene.connect(scene.bystander.credentials)];
+    const [limited, other, writer] = [
+      await subscribe(scene.user),
+      await subscribe(),
+      await scene.connect(scene.bystander.credentials),
+    ];
     await writer.write(COSTLY);
     assert.deepEqual([await limited.next(), await other.next()], [COSTLY, COSTLY]);
     const delayed = limited.next();
@@ -193,26 +219,32 @@ claim("half a request holds up nobody, and is discarded with its connection", as
   assert.deepEqual(await scene.stored(), ["whole", LARGE]);
 });
 
-claim("a client that never reads holds up nobody, and only a part of what it asks for waits in memory", async (scene) => {
-  const { client, proxy } = await scene.connectThroughProxy();
-  const greedy = await client.subscribeGreedily(GREED);
-  proxy.holdAnswers();
-  const other = await (await scene.connect(scene.bystander.credentials)).subscribe();
-  const writer = await scene.connect(scene.bystander.credentials);
-  for (let written = 0; written < GREED; written += 1) await Promise.all([writer.write(LARGE), other.next()]);
+claim(
+  "a client that never reads holds up nobody, and only a part of what it asks for waits in memory",
+  async (scene) => {
+    const { client, proxy } = await scene.connectThroughProxy();
+    const greedy = await client.subscribeGreedily(GREED);
+    proxy.holdAnswers();
+    const other = await (await scene.connect(scene.bystander.credentials)).subscribe();
+    const writer = await scene.connect(scene.bystander.credentials);
+    for (let written = 0; written < GREED; written += 1) await Promise.all([writer.write(LARGE), other.next()]);
 
-  // From now on, the client can get only the records that the broker has already tried to send.
-  await scene.withdrawRules();
-  proxy.restore();
-  await greedy.finish?.();
-  const waited = await countRecords(greedy, GREED);
-  assert.ok(waited > 0 && waited <= WAITING_MAX, `${waited} of ${GREED} MiB have waited for the client`);
-});
+    // From now on, the client can get only the records that the broker has already tried to send.
+    await scene.withdrawRules();
+    proxy.restore();
+    await greedy.finish?.();
+    const waited = await countRecords(greedy, GREED);
+    assert.ok(waited > 0 && waited <= WAITING_MAX, `${waited} of ${GREED} MiB have waited for the client`);
+  },
+);
 
-// All drivers share this claim, because a stop waits for clients that do not answer. It is the last one, because the broker stays down.
+// All drivers share this claim, because a stop waits for clients that do not answer. It is the last one, because the
+// broker stays down.
 test("a broker that stops answers or ends all requests, keeps what it has confirmed, and does not wait for a client that never reads", async () => {
   const through = 3;
-  const scenes = await Promise.all(drivers.map(async (driver) => ({ driver, scene: await Scene.create(cluster, driver, { through }) })));
+  const scenes = await Promise.all(
+    drivers.map(async (driver) => ({ driver, scene: await Scene.create(cluster, driver, { through }) })),
+  );
   const beginnings = scenes.map(async ({ driver, scene }) => ({ driver, ...(await beginRequests(scene)) }));
   try {
     const begun = await Promise.all(beginnings);
@@ -234,7 +266,10 @@ test("a broker that stops answers or ends all requests, keeps what it has confir
   }
 });
 
-/** Starts a client that reads until it is refused, and one that never reads. Prepares one that writes until it is refused. */
+/**
+ * Starts a client that reads until it is refused, and one that never reads. Prepares one that writes until it is
+ * refused.
+ */
 async function beginRequests(scene: Scene) {
   const { client, proxy } = await scene.connectThroughProxy();
   await client.subscribeGreedily(GREED);

@@ -1,4 +1,7 @@
-/** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
+/**
+ * What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor
+ * connects again.
+ */
 
 import type { Permission } from "../../../../src/base/access/access.js";
 import type { Quire } from "../../../../src/client/index.js";
@@ -10,7 +13,10 @@ export interface Driver {
   readonly protocol: string | "grpc";
   /** If false, the suite connects to a broker that does not lead the topic. */
   readonly needsLeader: boolean;
-  /** Whether clients log in only with access keys. `Credentials.token` is then the id and the secret, with a space between them. */
+  /**
+   * Whether clients log in only with access keys. `Credentials.token` is then the id and the secret, with a space
+   * between them.
+   */
   readonly usesAccessKeys?: boolean;
   /** Present if clients reach a topic through objects of the protocol. */
   readonly objects?: ProtocolObjects;
@@ -20,9 +26,14 @@ export interface Driver {
 
 export interface ProtocolObjects {
   /** Returns the object on which a user needs the operation, in place of the topic. */
-  permissionOf(operation: "describe" | "write" | "read", topic: string): Pick<Permission, "resource" | "name"> | undefined;
+  permissionOf(
+    operation: "describe" | "write" | "read",
+    topic: string,
+  ): Pick<Permission, "resource" | "name"> | undefined;
   /** Creates them with the administrator's certificate. */
-  create(options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate; readonly admin: Quire }): Promise<void>;
+  create(
+    options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate; readonly admin: Quire },
+  ): Promise<void>;
 }
 
 export type Credentials = { readonly token: string } | { readonly user: string; readonly password: string };
@@ -32,7 +43,10 @@ export interface ConnectOptions {
   /** The certificate of the authority. */
   readonly ca: Buffer;
   readonly credentials: Credentials | undefined;
-  /** It has one partition. A protocol that needs a group or a queue gives it this name too. Further groups begin with it and a hyphen. */
+  /**
+   * It has one partition. A protocol that needs a group or a queue gives it this name too. Further groups begin with it
+   * and a hyphen.
+   */
   readonly topic: string;
 }
 
@@ -43,8 +57,8 @@ export interface Client {
   /** Resolves when the broker has accepted a subscription. The topic is empty until then. */
   subscribe(): Promise<Subscription>;
   /**
-   * Like `subscribe`, but allows the broker to send this many records without a further message from the client. A protocol with credit grants enough of it.
-   * A protocol that polls sends this many requests for the first record.
+   * Like `subscribe`, but allows the broker to send this many records without a further message from the client. A
+   * protocol with credit grants enough of it. A protocol that polls sends this many requests for the first record.
    */
   subscribeGreedily(records: number): Promise<Subscription>;
   close(): void;
@@ -53,7 +67,10 @@ export interface Client {
 export interface Subscription {
   /** Waits for the value of the next record. */
   next(): Promise<string>;
-  /** Only in MQTT, where the broker cannot end a subscription, and skips denied records. Closes the connection behind the records that were sent. */
+  /**
+   * Only in MQTT, where the broker cannot end a subscription, and skips denied records. Closes the connection behind
+   * the records that were sent.
+   */
   finish?(): Promise<void>;
 }
 

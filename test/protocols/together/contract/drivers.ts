@@ -5,4 +5,12 @@ import { kafkaDriver } from "./kafka-driver.js";
 import { mqttDriver } from "./mqtt-driver.js";
 import { rocketmqDriver } from "./rocketmq-driver.js";
 
-export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver, mqttDriver, rocketmqDriver];
+export const drivers: readonly Driver[] = [
+  grpcCallsDriver,
+  grpcLeaderDriver,
+  grpcAnyBrokerDriver,
+  kafkaDriver,
+  amqpDriver,
+  mqttDriver,
+  rocketmqDriver,
+];

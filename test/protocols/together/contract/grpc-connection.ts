@@ -33,30 +33,68 @@ export class GrpcConnection {
     for (const [name, value] of Object.entries(headers)) this.#headers.set(name, value);
     this.#client = new grpc.Client(address, grpc.credentials.createSsl(ca), CHANNEL_OPTIONS);
     if (credentials === undefined) return;
-    this.#headers.set("authorization", "token" in credentials ? `Bearer ${credentials.token}` : `Basic ${btoa(`${credentials.user}:${credentials.password}`)}`);
+    this.#headers.set(
+      "authorization",
+      "token" in credentials
+        ? `Bearer ${credentials.token}`
+        : `Basic ${btoa(`${credentials.user}:${credentials.password}`)}`,
+    );
   }
 
   static async open(options: ConnectOptions, headers: Readonly<Record<string, string>> = {}): Promise<GrpcConnection> {
     const connection = new GrpcConnection(options, headers);
-    await new Promise<void>((resolve, reject) => connection.#client.waitForReady(Date.now() + WAIT_MS_MAX, (error) => (error ? reject(error) : resolve())));
+    await new Promise<void>((resolve, reject) =>
+      connection.#client.waitForReady(Date.now() + WAIT_MS_MAX, (error) => (error ? reject(error) : resolve())),
+    );
     return connection;
   }
 
-  call<Request, Response>({ path, requestSerialize, responseDeserialize }: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+  call<Request, Response>(
+    { path, requestSerialize, responseDeserialize }: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+  ): Promise<Response> {
     return new Promise((resolve, reject) => {
       const answered = (error: grpc.ServiceError | null, response?: Response): void =>
         response === undefined ? reject(refusalOf(fromGrpcError(error))) : resolve(response);
       const options = { deadline: Date.now() + WAIT_MS_MAX };
-      this.#calls.push(this.#client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, this.#headers, options, answered));
+      this.#calls.push(
+        this.#client.makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          request,
+          this.#headers,
+          options,
+          answered,
+        ),
+      );
     });
   }
 
-  serverStream<Request, Response>(method: ServerStreamMethod<Request, Response>, request: Init<Request>): Responses<Response> {
-    return this.#responsesOf(this.#client.makeServerStreamRequest(method.path, method.requestSerialize, method.responseDeserialize, request, this.#headers));
+  serverStream<Request, Response>(
+    method: ServerStreamMethod<Request, Response>,
+    request: Init<Request>,
+  ): Responses<Response> {
+    return this.#responsesOf(
+      this.#client.makeServerStreamRequest(
+        method.path,
+        method.requestSerialize,
+        method.responseDeserialize,
+        request,
+        this.#headers,
+      ),
+    );
   }
 
-  stream<Request, Response>(method: BidiMethod<Request, Response>): Responses<Response> & { write(request: Init<Request>): void } {
-    const call = this.#client.makeBidiStreamRequest(method.path, method.requestSerialize, method.responseDeserialize, this.#headers);
+  stream<Request, Response>(
+    method: BidiMethod<Request, Response>,
+  ): Responses<Response> & { write(request: Init<Request>): void } {
+    const call = this.#client.makeBidiStreamRequest(
+      method.path,
+      method.requestSerialize,
+      method.responseDeserialize,
+      this.#headers,
+    );
     return { ...this.#responsesOf<Response>(call), write: (request) => void call.write(request) };
   }
 
@@ -98,5 +136,8 @@ function kindOf(error: QuireError): RefusalKind | undefined {
   if (error.reason === "PERMISSION_DENIED") return "denied";
   if (error.reason.endsWith("_TOO_LARGE") || isGrpcLimit(error)) return "too-large";
   if (error.reason === "BROKER_UNREACHABLE" || error.reason === "CANCELLED") return "closed";
-  return error.status === "UNAVAILABLE" || ["NOT_LEADER", "TOPIC_NOT_FOUND", "WRITE_OUTCOME_UNKNOWN"].includes(error.reason) ? "unavailable" : undefined;
+  return error.status === "UNAVAILABLE" ||
+    ["NOT_LEADER", "TOPIC_NOT_FOUND", "WRITE_OUTCOME_UNKNOWN"].includes(error.reason)
+    ? "unavailable"
+    : undefined;
 }

@@ -36,9 +36,18 @@ export const grpcCallsDriver: Driver = {
     const { topic } = options;
     const connection = await GrpcConnection.open(options);
     return {
-      write: async (value) => check((await connection.call(produceService.Append, { topic, records: [{ value: Buffer.from(value) }] })).records[0]?.error),
+      write: async (value) =>
+        check(
+          (await connection.call(produceService.Append, { topic, records: [{ value: Buffer.from(value) }] })).records[0]
+            ?.error,
+        ),
       ...subscriptionsByPolling(async (offset, { waits }) => {
-        const { batches } = await connection.call(fetchService.Fetch, { topic, offset, maxBytes: 1, maxWaitMs: waits ? FETCH_WAIT_MS : 0 });
+        const { batches } = await connection.call(fetchService.Fetch, {
+          topic,
+          offset,
+          maxBytes: 1,
+          maxWaitMs: waits ? FETCH_WAIT_MS : 0,
+        });
         return batches.flatMap(valuesOf);
       }),
       close: () => connection.close(),
@@ -64,7 +73,9 @@ export const grpcLeaderDriver: Driver = {
         return message;
       }
       while ((await next()).step !== "started");
-      return subscriptionOf(() => next().then((message) => (message.step === "batches" ? message.batches.batches.flatMap(valuesOf) : [])));
+      return subscriptionOf(() =>
+        next().then((message) => (message.step === "batches" ? message.batches.batches.flatMap(valuesOf) : [])),
+      );
     }
     return {
       async write(value) {

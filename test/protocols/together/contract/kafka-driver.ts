@@ -20,13 +20,19 @@ const KINDS: Readonly<Record<number, RefusalKind>> = {
 };
 
 function check(errorCode: number | undefined): void {
-  if (errorCode !== ErrorCode.NONE) throw new Refusal(KINDS[errorCode ?? -1] ?? assert.fail(`unexpected error code ${errorCode}`), `error code ${errorCode}`);
+  if (errorCode !== ErrorCode.NONE)
+    throw new Refusal(
+      KINDS[errorCode ?? -1] ?? assert.fail(`unexpected error code ${errorCode}`),
+      `error code ${errorCode}`,
+    );
 }
 
 function refuse(thrown: unknown): never {
   if (!(thrown instanceof QuireError)) throw thrown;
   if (thrown.reason === "CREDENTIALS_REFUSED") throw new Refusal("unauthenticated", thrown.message);
-  throw thrown.reason === "BROKER_UNREACHABLE" || thrown.reason === "CANCELLED" ? new Refusal("closed", thrown.message) : thrown;
+  throw thrown.reason === "BROKER_UNREACHABLE" || thrown.reason === "CANCELLED"
+    ? new Refusal("closed", thrown.message)
+    : thrown;
 }
 
 export const kafkaDriver: Driver = {
@@ -46,8 +52,12 @@ export const kafkaDriver: Driver = {
     }
     return {
       async write(value) {
-        const topicData = [{ name: topic, partitionData: [{ index: 0, records: kafkaBatch([kafkaRecord(null, value)]) }] }];
-        const { responses } = await connection.send(ProduceClient, 11, { acks: -1, timeoutMs: WAIT_MS_MAX, topicData }).catch(refuse);
+        const topicData = [
+          { name: topic, partitionData: [{ index: 0, records: kafkaBatch([kafkaRecord(null, value)]) }] },
+        ];
+        const { responses } = await connection
+          .send(ProduceClient, 11, { acks: -1, timeoutMs: WAIT_MS_MAX, topicData })
+          .catch(refuse);
         check(responses[0]?.partitionResponses[0]?.errorCode);
       },
       ...subscriptionsByPolling(async (offset, { waits }) => {

@@ -16,15 +16,23 @@ const OF_CONNECTIONS: Kinds = {
   [Code.shuttingDown]: "unavailable",
   [Code.tooLarge]: "too-large",
 };
-const OF_REQUESTS: Kinds = { [Code.unspecified]: "denied", [Code.notAuthorized]: "denied", [Code.quotaExceeded]: "too-large" };
+const OF_REQUESTS: Kinds = {
+  [Code.unspecified]: "denied",
+  [Code.notAuthorized]: "denied",
+  [Code.quotaExceeded]: "too-large",
+};
 
 function refuse(thrown: unknown): never {
   if (!(thrown instanceof Closed)) throw thrown;
-  throw new Refusal(thrown.code === undefined ? "closed" : (OF_CONNECTIONS[thrown.code] ?? assert.fail(thrown)), thrown.message);
+  throw new Refusal(
+    thrown.code === undefined ? "closed" : (OF_CONNECTIONS[thrown.code] ?? assert.fail(thrown)),
+    thrown.message,
+  );
 }
 
 function check(code: number): void {
-  if (code >= 0x80) throw new Refusal(OF_REQUESTS[code] ?? assert.fail(`reason code ${code}`), "the request is refused");
+  if (code >= 0x80)
+    throw new Refusal(OF_REQUESTS[code] ?? assert.fail(`reason code ${code}`), "the request is refused");
 }
 
 export const mqttDriver: Driver = {
@@ -37,13 +45,22 @@ export const mqttDriver: Driver = {
   },
   async connect({ address, ca, credentials, topic }) {
     const client = new RawClient(connect({ ...splitAddress(address), ca }));
-    const login = credentials && ("token" in credentials ? { user: "token", password: credentials.token } : credentials);
+    const login =
+      credentials && ("token" in credentials ? { user: "token", password: credentials.token } : credentials);
     await client.connect(login && { username: login.user, password: Buffer.from(login.password) }).catch(refuse);
     // The broker's default window is large enough for a greedy client.
     async function subscribe(): Promise<Subscription> {
       await client.subscribe(topic).then(check, refuse);
-      return { next: () => client.receive().then(({ payload }) => String(payload), refuse), finish: () => client.disconnect() };
+      return {
+        next: () => client.receive().then(({ payload }) => String(payload), refuse),
+        finish: () => client.disconnect(),
+      };
     }
-    return { write: (value) => client.publish(topic, value).then(check, refuse), subscribe, subscribeGreedily: subscribe, close: () => client.close() };
+    return {
+      write: (value) => client.publish(topic, value).then(check, refuse),
+      subscribe,
+      subscribeGreedily: subscribe,
+      close: () => client.close(),
+    };
   },
 };

@@ -30,16 +30,25 @@ export const rocketmqDriver: Driver = {
   async connect({ credentials, ...options }) {
     const [id, secret = ""] = credentials !== undefined && "token" in credentials ? credentials.token.split(" ") : [];
     const [topic, group] = [{ name: options.topic }, { name: `${options.topic}-${++ids}` }];
-    const headers = { "x-mq-client-id": group.name, ...(id !== undefined && signedHeaders({ id, secret }, Date.now())) };
+    const headers = {
+      "x-mq-client-id": group.name,
+      ...(id !== undefined && signedHeaders({ id, secret }, Date.now())),
+    };
     const connection = await GrpcConnection.open({ ...options, credentials: undefined }, headers);
     const { subscribe } = subscriptionsByPolling(async (_offset, { waits }) => {
       const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: waits ? 120 : 0 } };
-      const responses = connection.serverStream(messagingService.ReceiveMessage, { group, messageQueue: { topic }, batchSize: 1, ...times });
+      const responses = connection.serverStream(messagingService.ReceiveMessage, {
+        group,
+        messageQueue: { topic },
+        batchSize: 1,
+        ...times,
+      });
       for (;;) {
         const response = await responses.next();
         if (response.content === "message") return [String(response.message.body)];
         if (response.content !== "status") continue;
-        if (response.status.code === Code.MESSAGE_NOT_FOUND || response.status.code === Code.TOO_MANY_REQUESTS) return [];
+        if (response.status.code === Code.MESSAGE_NOT_FOUND || response.status.code === Code.TOO_MANY_REQUESTS)
+          return [];
         check(response.status);
       }
     });

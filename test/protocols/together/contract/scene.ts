@@ -46,17 +46,28 @@ export class Scene implements AsyncDisposable {
   }
 
   /**
-   * @param options.through the broker for the clients. The topic then has three replicas instead of one, so that it outlives that broker
+   * @param options.through the broker for the clients. The topic then has three replicas instead of one, so that it
+   *   outlives that broker
    * @param options.quota the quota of `user`
    */
-  static async create(cluster: ContractCluster, driver: Driver, options: { through?: number; quota?: object } = {}): Promise<Scene> {
+  static async create(
+    cluster: ContractCluster,
+    driver: Driver,
+    options: { through?: number; quota?: object } = {},
+  ): Promise<Scene> {
     const scene = new Scene(cluster, driver);
     [scene.user, scene.bystander] = await Promise.all([scene.#createUser(), scene.#createUser()]);
     if (options.quota !== undefined) await cluster.admin.security.setQuota({ user: scene.user.name, ...options.quota });
     // The topic comes last, because a broker that serves it has then applied all the rest.
     scene.nodeId = await scene.#createTopic(options.through);
     scene.#address = await cluster.addressOf(scene.nodeId, driver.protocol);
-    await driver.objects?.create({ address: scene.#address, ca: cluster.ca, certificate: cluster.adminCertificate, admin: cluster.admin, topic: scene.topic });
+    await driver.objects?.create({
+      address: scene.#address,
+      ca: cluster.ca,
+      certificate: cluster.adminCertificate,
+      admin: cluster.admin,
+      topic: scene.topic,
+    });
     await scene.untilSubscribing(scene.bystander, "done");
     return scene;
   }
@@ -81,7 +92,10 @@ export class Scene implements AsyncDisposable {
 
   /** Waits until the broker has applied a change, which it shows by this outcome of a new subscription. */
   untilSubscribing({ credentials }: User, outcome: Outcome): Promise<void> {
-    return until(async () => (await this.attempt(credentials, (client) => client.subscribe())) === outcome, `a new subscription is ${outcome}`);
+    return until(
+      async () => (await this.attempt(credentials, (client) => client.subscribe())) === outcome,
+      `a new subscription is ${outcome}`,
+    );
   }
 
   /** Takes the rules for writing and reading from `user`, who may still see the topic. */
@@ -92,10 +106,16 @@ export class Scene implements AsyncDisposable {
 
   /** Returns the values in the topic. */
   async stored(): Promise<string[]> {
-    const end = (await this.cluster.admin.topic(this.topic).offsets("latest")).get(0) ?? assert.fail("the topic has a partition");
+    const end =
+      (await this.cluster.admin.topic(this.topic).offsets("latest")).get(0) ?? assert.fail("the topic has a partition");
     const { brokers, ca } = this.cluster;
     const address = brokers.brokers.find(({ isRunning }) => isRunning)?.address ?? "";
-    const client = await grpcCallsDriver.connect({ address, ca, credentials: { token: this.bystander.apiToken }, topic: this.topic });
+    const client = await grpcCallsDriver.connect({
+      address,
+      ca,
+      credentials: { token: this.bystander.apiToken },
+      topic: this.topic,
+    });
     this.#clients.push(client);
     const [subscription, values] = [await client.subscribe(), [] as string[]];
     while (values.length < end) values.push(await subscription.next());
@@ -111,10 +131,17 @@ export class Scene implements AsyncDisposable {
 
   #rulesOf(user: string, operations: readonly ("describe" | "write" | "read")[]) {
     return operations.flatMap((operation) => {
-      const core = (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({ resource, name: this.topic }));
+      const core = (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({
+        resource,
+        name: this.topic,
+      }));
       if (operation === "read") core.push({ resource: "group", name: `${this.topic}-*` });
       const own = this.#driver.objects?.permissionOf(operation, this.topic);
-      return [...core, ...(own === undefined ? [] : [own])].map((object) => ({ principal: `user:${user}`, operation, ...object }));
+      return [...core, ...(own === undefined ? [] : [own])].map((object) => ({
+        principal: `user:${user}`,
+        operation,
+        ...object,
+      }));
     });
   }
 
@@ -127,7 +154,12 @@ export class Scene implements AsyncDisposable {
       security.changeRules({ add: this.#rulesOf(name, ["describe", "write", "read"]) }),
     ]);
     const key = this.#driver.usesAccessKeys ? await security.createToken({ user: name, accessKey: true }) : undefined;
-    return { name, apiToken: secret, tokenId: key?.id ?? id, credentials: { token: key === undefined ? secret : `${key.id} ${key.secret}` } };
+    return {
+      name,
+      apiToken: secret,
+      tokenId: key?.id ?? id,
+      credentials: { token: key === undefined ? secret : `${key.id} ${key.secret}` },
+    };
   }
 
   /** Returns the broker for the clients. */
@@ -139,7 +171,9 @@ export class Scene implements AsyncDisposable {
     if (through !== undefined) {
       const leader = needsLeader ? through : other(through);
       // Only the preferred leader keeps its leadership.
-      await this.cluster.admin.admin.startMoves([{ topic: this.topic, partition: 0, target: [leader, other(leader), other(other(leader))] }]);
+      await this.cluster.admin.admin.startMoves([
+        { topic: this.topic, partition: 0, target: [leader, other(leader), other(other(leader))] },
+      ]);
       await topic.transferLeader(0, leader);
       return through;
     }

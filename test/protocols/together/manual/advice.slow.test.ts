@@ -1,4 +1,7 @@
-/** Parses all advice with the parser of `quire`, without running it. A command checks most of its values only when it runs, so those are not covered. */
+/**
+ * Parses all advice with the parser of `quire`, without running it. A command checks most of its values only when it
+ * runs, so those are not covered.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseCommandLine } from "../../../../src/cli/command-line/run-command-line.js";
@@ -36,7 +39,8 @@ function refusalOf(args: readonly string[]): Promise<string | undefined> {
   return refusal;
 }
 
-const exampleValue = (command: Command | undefined, flag: string): string => String(optionOf(command, flag)?.choices?.[0] ?? 1);
+const exampleValue = (command: Command | undefined, flag: string): string =>
+  String(optionOf(command, flag)?.choices?.[0] ?? 1);
 
 /** The parser accepts any text for such an option, so lines that differ only there are parsed once. */
 function isFreeText(command: Command | undefined, given: readonly string[], at: number): boolean {
@@ -51,14 +55,22 @@ async function problemOf({ words, rest, operands, isComplete }: CommandLine): Pr
   const mayLack = !isComplete || given.length < rest.length;
   // The words are from the table of commands.
   if (given.length === 0 && mayLack) return undefined;
-  const filled = given.map((word, at) => (isPlaceholder(word) || isFreeText(command, given, at) ? exampleValue(command, given[at - 1] ?? "") : word));
-  const refusal = await refusalOf([...words, ...(mayLack && command !== undefined ? completed(command, filled, operands) : filled)]);
-  if (refusal === undefined) for (const word of given) if (word.startsWith("--")) acceptedFlags.add(`${command?.name} ${word}`);
+  const filled = given.map((word, at) =>
+    isPlaceholder(word) || isFreeText(command, given, at) ? exampleValue(command, given[at - 1] ?? "") : word,
+  );
+  const refusal = await refusalOf([
+    ...words,
+    ...(mayLack && command !== undefined ? completed(command, filled, operands) : filled),
+  ]);
+  if (refusal === undefined)
+    for (const word of given) if (word.startsWith("--")) acceptedFlags.add(`${command?.name} ${word}`);
   return refusal;
 }
 
 function completed(command: Command, given: readonly string[], operands: number): string[] {
-  const required = Object.keys(command.options).filter((name) => command.options[name]?.demandOption === true && !given.includes(`--${name}`));
+  const required = Object.keys(command.options).filter(
+    (name) => command.options[name]?.demandOption === true && !given.includes(`--${name}`),
+  );
   const all = [...given, ...required.map((name) => `--${name}`)];
   const lacksValue = (word: string, next = "--"): boolean => next.startsWith("--") && takesValue(command, word);
   return [
@@ -67,10 +79,17 @@ function completed(command: Command, given: readonly string[], operands: number)
   ];
 }
 
-/** A flag in the file of a command belongs to that command, or to one that the same text names. Elsewhere it can belong to any command. */
+/**
+ * A flag in the file of a command belongs to that command, or to one that the same text names. Elsewhere it can belong
+ * to any command.
+ */
 function ownersOf({ file }: UserText, lines: readonly CommandLine[]): readonly Command[] {
-  const own = commands.filter(({ name }) => file === `src/cli/commands/${name.replaceAll(" ", "-")}.ts` && !ADVISING_OTHERS.includes(name));
-  return own.length === 0 ? commands : [...own, ...commands.filter(({ name }) => lines.some(({ words }) => words.join(" ") === name))];
+  const own = commands.filter(
+    ({ name }) => file === `src/cli/commands/${name.replaceAll(" ", "-")}.ts` && !ADVISING_OTHERS.includes(name),
+  );
+  return own.length === 0
+    ? commands
+    : [...own, ...commands.filter(({ name }) => lines.some(({ words }) => words.join(" ") === name))];
 }
 
 async function problemsIn(text: UserText): Promise<string[]> {
@@ -78,7 +97,8 @@ async function problemsIn(text: UserText): Promise<string[]> {
   const problems: string[] = [];
   const check = async (line: CommandLine): Promise<void> => {
     const problem = await problemOf(line);
-    if (problem !== undefined) problems.push(`${text.file}: quire ${[...line.words, ...line.rest].join(" ")}: ${problem}`);
+    if (problem !== undefined)
+      problems.push(`${text.file}: quire ${[...line.words, ...line.rest].join(" ")}: ${problem}`);
   };
   for (const line of lines) await check(line);
   for (const flag of bareFlags.filter((each) => !OTHER_FLAGS.includes(each))) {
@@ -92,7 +112,9 @@ async function problemsIn(text: UserText): Promise<string[]> {
 }
 
 test("every command line and flag in the manual, a help text or a message is accepted", async () => {
-  const examples = commands.flatMap(({ name, examples }) => examples.map((text) => ({ file: `quire ${name} --help`, text, isShell: true })));
+  const examples = commands.flatMap(({ name, examples }) =>
+    examples.map((text) => ({ file: `quire ${name} --help`, text, isShell: true })),
+  );
   const problems: string[] = [];
   for (const text of [...examples, ...texts]) problems.push(...(await problemsIn(text)));
   assert.ok(problems.length === 0, problems.join("\n"));
@@ -108,7 +130,8 @@ test("wrong advice is found in a shell, in quotes, in prose, and as a bare flag"
     [{ text: "add `--frobnicate`" }, /no command there has --frobnicate/],
     [{ file: "src/cli/commands/topic-list.ts", text: "add --yes" }, /no command there has --yes/],
   ];
-  for (const [text, problem] of claims) assert.match((await problemsIn({ file: "a.md", text: "", isShell: false, ...text })).join(), problem);
+  for (const [text, problem] of claims)
+    assert.match((await problemsIn({ file: "a.md", text: "", isShell: false, ...text })).join(), problem);
 });
 
 test("the texts include code blocks, messages, the console and the alerts", () => {

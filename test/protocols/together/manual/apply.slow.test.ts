@@ -9,7 +9,10 @@ import { ReusedQuire } from "../../../support/reused-quire.js";
 const PASSWORD = "correct horse";
 
 test("export and apply on the command line", async (t) => {
-  await using cluster = await InProcessCluster.start({ brokers: 1, flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
+  await using cluster = await InProcessCluster.start({
+    brokers: 1,
+    flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"],
+  });
   await using reused = new ReusedQuire();
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   t.after(() => rmSync(folder, { recursive: true }));

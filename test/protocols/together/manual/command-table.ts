@@ -20,7 +20,8 @@ function commandsOf(module: CommandModule, group: string): Command[] {
   };
   const recorder: Argv = new Proxy({} as Argv, { get: (_, method) => record(method) });
   (module.builder as (y: Argv) => Argv)(recorder);
-  const given = <T>(wanted: string): T[] => calls.filter(([method]) => method === wanted).map(([, first]) => first as T);
+  const given = <T>(wanted: string): T[] =>
+    calls.filter(([method]) => method === wanted).map(([, first]) => first as T);
   const name = `${group} ${nameOf(module)}`.trim();
   const [options] = given<Command["options"]>("options");
   if (options === undefined) return given<CommandModule>("command").flatMap((inner) => commandsOf(inner, name));
@@ -38,9 +39,14 @@ function commandsOf(module: CommandModule, group: string): Command[] {
 }
 
 // `doctor` is a group only if a word follows it.
-const modules = [...(await loadCommands([])), ...(await loadCommands(["doctor", "recover"])), ...(await loadCommands(["doctor", "survey"]))];
+const modules = [
+  ...(await loadCommands([])),
+  ...(await loadCommands(["doctor", "recover"])),
+  ...(await loadCommands(["doctor", "survey"])),
+];
 
 export const commands: readonly Command[] = modules.flatMap((module) => commandsOf(module, ""));
 
 /** Whether the words are a command, or the beginning of one. */
-export const beginsCommand = (words: readonly string[]): boolean => commands.some(({ name }) => `${name} `.startsWith(`${words.join(" ")} `));
+export const beginsCommand = (words: readonly string[]): boolean =>
+  commands.some(({ name }) => `${name} `.startsWith(`${words.join(" ")} `));

@@ -9,9 +9,18 @@ const sourcesOf = (pattern: RegExp): string[] =>
     .map((file) => readFileSync(`src/${file}`, "utf8"));
 
 test("the console offers every command that a problem advises, except those that need a broker's machine or a choice between two clusters", () => {
-  const remedies = sourcesOf(/(statistics\/problems\/.*|-problems)\.ts$/).flatMap((source) => source.replaceAll("\\`", "`").match(/`quire [^`]+`/g) ?? []);
+  const remedies = sourcesOf(/(statistics\/problems\/.*|-problems)\.ts$/).flatMap(
+    (source) => source.replaceAll("\\`", "`").match(/`quire [^`]+`/g) ?? [],
+  );
   // Only a browser can load the pages of protocols.
-  const ofProtocols = sourcesOf(/^protocols\/.*-pages\.tsx$/).flatMap((source) => source.match(/(?<=^ +")[a-z -]+(?=": \()/gm) ?? []);
+  const ofProtocols = sourcesOf(/^protocols\/.*-pages\.tsx$/).flatMap(
+    (source) => source.match(/(?<=^ +")[a-z -]+(?=": \()/gm) ?? [],
+  );
   const unknown = new Set(remedies.filter((remedy) => adviceOf({ remedy }, ofProtocols).length === 0));
-  assert.deepEqual([...unknown].sort(), ["`quire certs renew --authority`", "`quire certs renew`", "`quire doctor`", "`quire restore --attach --take-over`"]);
+  assert.deepEqual([...unknown].sort(), [
+    "`quire certs renew --authority`",
+    "`quire certs renew`",
+    "`quire doctor`",
+    "`quire restore --attach --take-over`",
+  ]);
 });

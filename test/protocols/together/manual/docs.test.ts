@@ -4,14 +4,28 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { settingNames, settings } from "../../../../src/node/settings.js";
 
-const pages = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md", "proto/README.md"].concat(
-  ["docs", "examples", "src", "test"].flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file))),
+const pages = [
+  "README.md",
+  "CHANGELOG.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
+  "deploy/README.md",
+  "proto/README.md",
+].concat(
+  ["docs", "examples", "src", "test"].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)),
+  ),
 );
 
 test("docs/command-line.md lists every setting as the code declares it", () => {
   const page = readFileSync("docs/command-line.md", "utf8").split("\n");
   const rows = settingNames.map((name) => {
-    const { doc, accepts, default: preset, show } = settings[name] as { doc: string; accepts: string; default: unknown; show(value: unknown): string };
+    const {
+      doc,
+      accepts,
+      default: preset,
+      show,
+    } = settings[name] as { doc: string; accepts: string; default: unknown; show(value: unknown): string };
     return `| \`${name}\` | ${doc} | ${accepts.replaceAll("|", "\\|")} | ${show(preset) || "–"} |`;
   });
   assert.deepEqual(
@@ -24,7 +38,9 @@ test("every link in a page leads to an existing file", () => {
   const broken = pages
     .filter((page) => page.endsWith(".md"))
     .flatMap((page) => {
-      const targets = [...readFileSync(page, "utf8").matchAll(/\]\((?!https?:)([^)#\s]+)[^)]*\)/g)].map(([, target = ""]) => target);
+      const targets = [...readFileSync(page, "utf8").matchAll(/\]\((?!https?:)([^)#\s]+)[^)]*\)/g)].map(
+        ([, target = ""]) => target,
+      );
       return targets.filter((target) => !existsSync(join(dirname(page), target))).map((target) => `${page}: ${target}`);
     });
   assert.deepEqual(broken, []);
@@ -46,14 +62,22 @@ test("every link to a heading leads to an existing one", () => {
     .filter((page) => page.endsWith(".md"))
     .flatMap((page) =>
       [...readFileSync(page, "utf8").matchAll(/\]\((?!https?:)([^)#\s]+\.md)?#([^)]+)\)/g)]
-        .filter(([, target, anchor = ""]) => !anchorsOf(target === undefined ? page : join(dirname(page), target)).includes(anchor))
+        .filter(
+          ([, target, anchor = ""]) =>
+            !anchorsOf(target === undefined ? page : join(dirname(page), target)).includes(anchor),
+        )
         .map(([link]) => `${page}: ${link}`),
     );
   assert.deepEqual(broken, []);
 });
 
 test("a newcomer can read the README, concepts, client and queues in half an hour", () => {
-  const text = ["README.md", "docs/concepts.md", "docs/client.md", "docs/queues.md"].map((page) => readFileSync(page, "utf8")).join("\n");
+  const text = ["README.md", "docs/concepts.md", "docs/client.md", "docs/queues.md"]
+    .map((page) => readFileSync(page, "utf8"))
+    .join("\n");
   const words = text.trim().split(/\s+/).length;
-  assert.ok(words <= 7_500, `these pages have ${words} words; the limit is 7,500. Move rare cases to docs/client-reference.md`);
+  assert.ok(
+    words <= 7_500,
+    `these pages have ${words} words; the limit is 7,500. Move rare cases to docs/client-reference.md`,
+  );
 });

@@ -8,7 +8,10 @@ export interface CommandLine {
   /** The arguments after them. */
   readonly rest: readonly string[];
   readonly operands: number;
-  /** Whether a user would copy it as it is. Otherwise it names a command or a flag, and may lack what the command requires. */
+  /**
+   * Whether a user would copy it as it is. Otherwise it names a command or a flag, and may lack what the command
+   * requires.
+   */
   readonly isComplete: boolean;
 }
 
@@ -18,7 +21,8 @@ export interface Advice {
 }
 
 /** The program's name where it begins a command line, and not where it names a user, a container or a folder. */
-const PROGRAM = /(?<![\w/.=@$-]|(?:-[ugo]|--name|--namespace|helm \w+|statefulset|chown|exec(?= quire quire)) )quire (?=[a-z-])/g;
+const PROGRAM =
+  /(?<![\w/.=@$-]|(?:-[ugo]|--name|--namespace|helm \w+|statefulset|chown|exec(?= quire quire)) )quire (?=[a-z-])/g;
 const FLAG = /(?<![\w-])--[a-z][a-z0-9-]*(?![\w-])/g;
 const SHELL_WORD = /(?:'[^']*'|"[^"]*"|[^\s'"])+/g;
 
@@ -48,16 +52,22 @@ export function adviceIn({ file, text, isShell }: UserText): Advice {
   prose += text.slice(at);
   if (isShell) return { lines, bareFlags: [] };
   // In a page, other code is the command line of another program.
-  const own = file.startsWith("src/") ? prose : prose.replace(/`([^`]*)`/g, (_, code: string) => (code.startsWith("--") ? code : ""));
+  const own = file.startsWith("src/")
+    ? prose
+    : prose.replace(/`([^`]*)`/g, (_, code: string) => (code.startsWith("--") ? code : ""));
   // A flag such as `--source-${name}` is known only when the program runs.
   return { lines, bareFlags: (own.match(FLAG) ?? []).filter((flag) => !flag.endsWith("-")) };
 }
 
 /** @param enclosure `shell`, `prose`, or the quotation mark around the command line */
 function lineAt(text: string, enclosure: string): { line: CommandLine; length: number } {
-  const ends: Readonly<Record<string, RegExp>> = { shell: / [|#<>&]| {3}|; |\)$|$/, prose: /[;:,.](?:\s|$)| \(|[)\n`"]| [|#<>&]| {3}|$/ };
+  const ends: Readonly<Record<string, RegExp>> = {
+    shell: / [|#<>&]| {3}|; |\)$|$/,
+    prose: /[;:,.](?:\s|$)| \(|[)\n`"]| [|#<>&]| {3}|$/,
+  };
   // Within quotes, a shell sees no operators.
-  const unquoted = enclosure === "shell" ? text.replace(/'[^']*'|"[^"]*"/g, (quoted) => "_".repeat(quoted.length)) : text;
+  const unquoted =
+    enclosure === "shell" ? text.replace(/'[^']*'|"[^"]*"/g, (quoted) => "_".repeat(quoted.length)) : text;
   const end = unquoted.search(ends[enclosure] ?? new RegExp(`${enclosure}| \\\\?[|#<>&]|$`));
   const found = [...text.slice(0, end).matchAll(SHELL_WORD)].slice(1);
   const given = found.map(([word]) => word.replace(/'([^']*)'|"([^"]*)"/g, "$1$2").replace(/^([a-z-]*[a-z])…$/, "$1"));
@@ -73,7 +83,10 @@ function lineAt(text: string, enclosure: string): { line: CommandLine; length: n
   };
 }
 
-/** In prose, a command line ends at the first word for which the command has no place. `count` includes the placeholders that `rest` leaves out. */
+/**
+ * In prose, a command line ends at the first word for which the command has no place. `count` includes the placeholders
+ * that `rest` leaves out.
+ */
 function argumentsOf(
   words: readonly string[],
   given: readonly string[],

@@ -10,12 +10,17 @@ import { unknownMetrics } from "../../../deploy/metric-names.js";
 const page = readFileSync("docs/monitoring.md", "utf8").split("\n");
 
 test("the alerts and the dashboard use only metrics and labels that exist", () => {
-  assert.deepEqual(unknownMetrics([...ruleExpressions, ...dashboardQueries.map(({ expression }) => expression)], recordedNames), []);
+  assert.deepEqual(
+    unknownMetrics([...ruleExpressions, ...dashboardQueries.map(({ expression }) => expression)], recordedNames),
+    [],
+  );
 });
 
 test("docs/monitoring.md lists every alert as alerts.yml declares it", () => {
   const rows = alertRules.map(({ alert, labels, annotations: { cause, first_step: firstStep } }) => {
-    const step = firstStep.replaceAll(/\{\{ if .*?\{\{ end \}\}/g, "").replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => label.toUpperCase());
+    const step = firstStep
+      .replaceAll(/\{\{ if .*?\{\{ end \}\}/g, "")
+      .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => label.toUpperCase());
     return `| ${alert} | ${labels["severity"]} | ${cause} | ${step} |`;
   });
   assert.deepEqual(
@@ -25,7 +30,9 @@ test("docs/monitoring.md lists every alert as alerts.yml declares it", () => {
 });
 
 test("docs/monitoring.md lists every metric as the code declares it", () => {
-  const rows = Object.entries(metrics).map(([name, { type, labels, help }]) => `| \`${name}\` | ${[type, ...labels].join(", ")} | ${help} |`);
+  const rows = Object.entries(metrics).map(
+    ([name, { type, labels, help }]) => `| \`${name}\` | ${[type, ...labels].join(", ")} | ${help} |`,
+  );
   assert.deepEqual(
     page.filter((line) => line.startsWith("| `quire_")),
     rows,

@@ -20,8 +20,15 @@ const filesIn = (folder: string, pattern: RegExp): string[] =>
 const read = (file: string): string => readFileSync(file, "utf8").replaceAll("\r\n", "\n");
 
 export function userTexts(): UserText[] {
-  const pages = ["README.md", "SECURITY.md", ...["docs", "deploy", "examples", "proto"].flatMap((folder) => filesIn(folder, /\.md$/))];
-  const others = [...filesIn("deploy", /(alerts\.yml|NOTES\.txt|quire\.yaml|values\.yaml)$/), ...filesIn("proto", /\.proto$/)];
+  const pages = [
+    "README.md",
+    "SECURITY.md",
+    ...["docs", "deploy", "examples", "proto"].flatMap((folder) => filesIn(folder, /\.md$/)),
+  ];
+  const others = [
+    ...filesIn("deploy", /(alerts\.yml|NOTES\.txt|quire\.yaml|values\.yaml)$/),
+    ...filesIn("proto", /\.proto$/),
+  ];
   return [
     ...pages.flatMap(textsOfPage),
     ...others.map((file) => ({ file, text: read(file).replace(/\{\{.*?\}\}/g, HOLE), isShell: false })),
@@ -33,7 +40,10 @@ function textsOfPage(file: string): UserText[] {
   return read(file)
     .split(/^ *```/m)
     .flatMap((part, at): UserText[] => {
-      if (at % 2 === 0) return part.split(/\n\n|\n(?=[|-])/).map((text) => ({ file, text: text.replaceAll("\n", " "), isShell: false }));
+      if (at % 2 === 0)
+        return part
+          .split(/\n\n|\n(?=[|-])/)
+          .map((text) => ({ file, text: text.replaceAll("\n", " "), isShell: false }));
       const [language = "", ...lines] = part.replaceAll("\\\n", "").split("\n");
       return ["", "sh", "bash"].includes(language) ? lines.map((text) => ({ file, text, isShell: true })) : [];
     });
@@ -47,7 +57,8 @@ function stringsOf(file: string): UserText[] {
   new Visitor({
     Literal: ({ value }) => void (typeof value === "string" && texts.push(value)),
     TemplateLiteral: ({ quasis }) => void texts.push(quasis.map(({ value }) => value.cooked).join(HOLE)),
-    JSXElement: ({ children }) => void texts.push(children.map((child) => (child.type === "JSXText" ? child.value : HOLE)).join("")),
+    JSXElement: ({ children }) =>
+      void texts.push(children.map((child) => (child.type === "JSXText" ? child.value : HOLE)).join("")),
   }).visit(parseSync(file, source).program);
   // The examples come from the table of commands, with their computed parts.
   return texts.filter((text) => !text.startsWith("$0")).map((text) => ({ file, text, isShell: false }));

@@ -53,7 +53,10 @@ async function startFanout(brokers = 1): Promise<Stage> {
 }
 
 const taken = async ({ admin }: Stage): Promise<boolean[]> => [await admin.takes("all"), await admin.takes("orders")];
-const delivered = async (stage: Stage): Promise<boolean[]> => [await stage.admin.publish("amq.fanout"), ...(await taken(stage))];
+const delivered = async (stage: Stage): Promise<boolean[]> => [
+  await stage.admin.publish("amq.fanout"),
+  ...(await taken(stage)),
+];
 
 test("a suspended binding refuses confirmed messages for a limited time, which begins again with each suspension", async () => {
   await using stage = await startFanout(3);
@@ -135,7 +138,10 @@ test("a dead letter that is denied after it has reached a target holds up no oth
   await admin.publish("amq.fanout", "a").then(() => settle());
   await shop.addRules("deny write queue /:full");
   await admin.publish("amq.fanout", "b").then(() => settle());
-  assert.deepEqual([await admin.takes("free"), await admin.takes("copy"), await admin.takes("full")], [true, true, true]);
+  assert.deepEqual(
+    [await admin.takes("free"), await admin.takes("copy"), await admin.takes("full")],
+    [true, true, true],
+  );
   await shop.removeRules("deny write queue /:full").then(() => settle());
   assert.deepEqual([await admin.takes("copy"), await admin.takes("full")], [false, true]);
 });
@@ -159,14 +165,18 @@ test("routes outlast their first author if another user has declared them too, a
   await declareChain(await stage.addUser("next", BROAD, 2));
   const useWithout = async (user: string): Promise<void> => {
     await admin.quire.security.deleteUser(user);
-    for (const [exchange, key] of [["x"], ["amq.fanout"], ["", "first"], ["", "second"]] as const) await admin.publish(exchange, key);
+    for (const [exchange, key] of [["x"], ["amq.fanout"], ["", "first"], ["", "second"]] as const)
+      await admin.publish(exchange, key);
     await admin.sendExpiring();
     await stage.settle();
   };
   await useWithout("shop");
   assert.deepEqual([await stage.suspended(), await admin.takes("last"), await stage.hasRecord("to")], [[], true, true]);
   await useWithout("next");
-  assert.equal((await stage.suspended()).filter((text) => text.endsWith("its author next is deleted or locked out")).length, 6);
+  assert.equal(
+    (await stage.suspended()).filter((text) => text.endsWith("its author next is deleted or locked out")).length,
+    6,
+  );
 });
 
 test("a route without an author gets none from a later declaration", async () => {
@@ -196,9 +206,16 @@ test("the retry of an MQTT message reaches no device, but a delayed AMQP message
   const viewer = await shop.mqtt();
   await viewer.subscribe("#");
   await admin.queue("wait", expiringTo("", "ingest"));
-  await admin.queue("ingest", { "x-quire-topic": "to", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "wait" });
+  await admin.queue("ingest", {
+    "x-quire-topic": "to",
+    "x-dead-letter-exchange": "",
+    "x-dead-letter-routing-key": "wait",
+  });
   const device = await admin.mqtt();
-  for (const send of [() => device.publish("private/door", "4711"), () => admin.to.send("4711", { key: "private/door" })]) {
+  for (const send of [
+    () => device.publish("private/door", "4711"),
+    () => admin.to.send("4711", { key: "private/door" }),
+  ]) {
     await send();
     const { deliveryTag } = await admin.raw.call(1, "basic.get", { queue: "ingest" });
     admin.raw.send(1, "basic.reject", { deliveryTag });

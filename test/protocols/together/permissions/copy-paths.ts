@@ -22,21 +22,39 @@ const { signal } = new AbortController();
 /** The name of the topic `from` in the target. */
 const COPY = "copy.from";
 
-const backUp = (quire: Quire, destination: Destination) => createBackup(quire, destination, { topics: ["from"], full: false, stateKinds, signal });
+const backUp = (quire: Quire, destination: Destination) =>
+  createBackup(quire, destination, { topics: ["from"], full: false, stateKinds, signal });
 
 async function restore(quire: Quire, destination: Destination): Promise<void> {
-  const choices = { topics: ["from"], renames: new Map([["from", COPY]]), stateKinds, replicasMax: 1, groups: true, access: false };
-  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
+  const choices = {
+    topics: ["from"],
+    renames: new Map([["from", COPY]]),
+    stateKinds,
+    replicasMax: 1,
+    groups: true,
+    access: false,
+  };
+  await runRestore(
+    quire,
+    destination,
+    await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices),
+    { signal },
+  );
 }
 
 async function hasCopy(quire: Quire): Promise<boolean> {
   if ((await quire.topics({ prefix: COPY })).length === 0) return false;
-  for await (const { value } of quire.topic(COPY).read({ from: "earliest", to: "latest" })) if (value === SECRET) return true;
+  for await (const { value } of quire.topic(COPY).read({ from: "earliest", to: "latest" }))
+    if (value === SECRET) return true;
   return false;
 }
 
 /** Starts a mirror of the topic `from`, which keeps running. */
-export async function startMirror({ defer, settle }: Stage, sides: { source: Quire; target: Quire }, tell = (_line: string): void => {}): Promise<Mirror> {
+export async function startMirror(
+  { defer, settle }: Stage,
+  sides: { source: Quire; target: Quire },
+  tell = (_line: string): void => {},
+): Promise<Mirror> {
   const mirror = new Mirror({
     source: quireSource({ ...sides, stateKinds }),
     target: sides.target,
@@ -52,7 +70,11 @@ export async function startMirror({ defer, settle }: Stage, sides: { source: Qui
 }
 
 /** Lets both clusters work until the record is copied or refused. */
-async function isMirrored({ settle }: Stage, { context: { clock, findings } }: Mirror, target: Quire): Promise<boolean> {
+async function isMirrored(
+  { settle }: Stage,
+  { context: { clock, findings } }: Mirror,
+  target: Quire,
+): Promise<boolean> {
   for (let round = 0; round < 50; round++) {
     if (await hasCopy(target)) return true;
     if (findings.problems.some(({ error }) => error.reason === "PERMISSION_DENIED")) return false;
@@ -101,7 +123,10 @@ export const copyPaths: Readonly<Record<string, Path>> = {
       const source = await stage.otherCluster();
       await source.topic("from").create({ partitions: 1 });
       const mirror = await startMirror(stage, { source, target: stage.shop.quire });
-      return { send: () => source.topic("from").send(SECRET), arrived: () => isMirrored(stage, mirror, stage.admin.quire) };
+      return {
+        send: () => source.topic("from").send(SECRET),
+        arrived: () => isMirrored(stage, mirror, stage.admin.quire),
+      };
     },
   },
   Export: {

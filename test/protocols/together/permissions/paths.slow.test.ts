@@ -68,7 +68,8 @@ for (const [name, path] of Object.entries(paths)) {
       await checkWithdrawal(path, rule, path.needs.includes(rule) ? "removed" : "denied");
     }
     const waivable = path.waivable ?? (path.route && path.needs[0]);
-    if (waivable !== undefined) for (const how of ["removed", "denied"] as const) await checkWaiver(path, waivable, how);
+    if (waivable !== undefined)
+      for (const how of ["removed", "denied"] as const) await checkWaiver(path, waivable, how);
   });
 }
 

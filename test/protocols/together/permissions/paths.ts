@@ -1,4 +1,7 @@
-/** Every way in which a broker moves or shows content for a user. The part of a name before the colon is its row in docs/security.md. */
+/**
+ * Every way in which a broker moves or shows content for a user. The part of a name before the colon is its row in
+ * docs/security.md.
+ */
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import { protoTimeOf } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { halfProducer, sortedValues } from "../../rocketmq/support/half-producer.js";
@@ -50,7 +53,10 @@ export const paths: Readonly<Record<string, Path>> = {
     async open({ admin, shop }) {
       await admin.queue("in");
       await shop.raw.call(1, "basic.consume", { queue: "in" });
-      return { send: () => admin.publish("", "in"), arrived: () => shop.raw.received.some(({ kind }) => kind === "basic.deliver") };
+      return {
+        send: () => admin.publish("", "in"),
+        arrived: () => shop.raw.received.some(({ kind }) => kind === "basic.deliver"),
+      };
     },
   },
   "AMQP consumer: get": {
@@ -68,7 +74,10 @@ export const paths: Readonly<Record<string, Path>> = {
       await admin.queue("in", { "x-queue-type": "stream" });
       await shop.raw.call(1, "basic.qos", { prefetchCount: 1 });
       await shop.raw.call(1, "basic.consume", { queue: "in" });
-      return { send: () => admin.publish("", "in"), arrived: () => shop.raw.received.some(({ kind }) => kind === "basic.deliver") };
+      return {
+        send: () => admin.publish("", "in"),
+        arrived: () => shop.raw.received.some(({ kind }) => kind === "basic.deliver"),
+      };
     },
   },
   Binding: {
@@ -140,10 +149,15 @@ export const paths: Readonly<Record<string, Path>> = {
     implied: ["write queue /:out"],
     async open({ admin, shop }) {
       await admin.queue("out");
-      await admin.quire.amqp().declare("exchange", { name: "x", type: "x-delayed-message", arguments: { "x-delayed-type": "fanout" } });
+      await admin.quire
+        .amqp()
+        .declare("exchange", { name: "x", type: "x-delayed-message", arguments: { "x-delayed-type": "fanout" } });
       await admin.bind("x", "out");
       const properties = { headers: tableOfJson({ "x-delay": 500 }) };
-      return { send: () => shop.raw.publish(1, SECRET, { exchange: "x", properties }), arrived: () => admin.takes("out") };
+      return {
+        send: () => shop.raw.publish(1, SECRET, { exchange: "x", properties }),
+        arrived: () => admin.takes("out"),
+      };
     },
   },
   "Dead-letter exchange": {
@@ -225,7 +239,12 @@ export const paths: Readonly<Record<string, Path>> = {
     route: "waits",
     async open({ admin, shop, hasRecord, settle }) {
       const times = { invisibleDuration: protoTimeOf(10_000), longPollingTimeout: protoTimeOf(1) };
-      const received = (await shop.rocketmq()).receive({ group: { name: "g" }, messageQueue: { topic: { name: "from" } }, batchSize: 1, ...times });
+      const received = (await shop.rocketmq()).receive({
+        group: { name: "g" },
+        messageQueue: { topic: { name: "from" } },
+        batchSize: 1,
+        ...times,
+      });
       await Promise.all([received, settle()]);
       return { send: () => admin.sendExpiring(), arrived: () => hasRecord("DLQ.g") };
     },
@@ -253,7 +272,9 @@ export const paths: Readonly<Record<string, Path>> = {
     setUp: ["write topic to"],
     async open({ admin, shop }) {
       await admin.to.schedule("s", SECRET, { everyMs: 3_600_000 });
-      return { arrived: async () => String((await (await shop.quire.backupCalls()).schedules())[0]?.value).includes(SECRET) };
+      return {
+        arrived: async () => String((await (await shop.quire.backupCalls()).schedules())[0]?.value).includes(SECRET),
+      };
     },
   },
   "Job result": {
@@ -296,7 +317,10 @@ export const paths: Readonly<Record<string, Path>> = {
     async open({ admin, shop }) {
       const producer = halfProducer(await shop.rocketmq(), "to");
       const id = (await producer.codeOfSend(1)) === "OK" ? await producer.send(1) : "";
-      return { send: () => producer.end(id, "COMMIT"), arrived: async () => (await sortedValues(admin.quire.topic("to"))).length > 0 };
+      return {
+        send: () => producer.end(id, "COMMIT"),
+        arrived: async () => (await sortedValues(admin.quire.topic("to"))).length > 0,
+      };
     },
   },
   "Half message: in a list": {
@@ -333,7 +357,10 @@ export const paths: Readonly<Record<string, Path>> = {
       await device.subscribe("door");
       await device.disconnect();
       await (await admin.mqtt()).publish("door", SECRET);
-      return { send: async () => (device = await shop.mqtt(session)), arrived: () => device.received.some(({ cmd }) => cmd === "publish") };
+      return {
+        send: async () => (device = await shop.mqtt(session)),
+        arrived: () => device.received.some(({ cmd }) => cmd === "publish"),
+      };
     },
   },
   "MQTT delivery: of a retained message": {

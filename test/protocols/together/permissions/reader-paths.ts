@@ -8,7 +8,10 @@ import type { Path } from "./paths.js";
 import { SECRET, type Stage } from "./stage.js";
 
 /** @param start begins to receive the topic `from`, in a reader that stays open */
-const receiving = (needs: readonly string[], start: (stage: Stage, got: (value: unknown) => void) => Promise<{ done: Promise<unknown> }>): Path => ({
+const receiving = (
+  needs: readonly string[],
+  start: (stage: Stage, got: (value: unknown) => void) => Promise<{ done: Promise<unknown> }>,
+): Path => ({
   needs,
   async open(stage) {
     const values: unknown[] = [];
@@ -45,7 +48,10 @@ export const readerPaths: Readonly<Record<string, Path>> = {
       const reader = shop.from.read({ from: "earliest" })[Symbol.asyncIterator]();
       await admin.from.send("");
       await reader.next();
-      return { send: () => admin.from.send(SECRET), arrived: async () => (await reader.next()).value?.value === SECRET };
+      return {
+        send: () => admin.from.send(SECRET),
+        arrived: async () => (await reader.next()).value?.value === SECRET,
+      };
     },
   },
   "Reader: of Kafka": {
@@ -56,21 +62,33 @@ export const readerPaths: Readonly<Record<string, Path>> = {
       const leader = kafka.leaderOf({ topic: "from", partition: 0 });
       const topics = [{ topic: "from", partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }] }];
       const arrived = async (): Promise<boolean> => {
-        const { responses } = await kafka.brokers.send(leader, FetchClient, { replicaId: -1, maxWaitMs: 0, minBytes: 0, topics }, { maxVersion: 12 });
+        const { responses } = await kafka.brokers.send(
+          leader,
+          FetchClient,
+          { replicaId: -1, maxWaitMs: 0, minBytes: 0, topics },
+          { maxVersion: 12 },
+        );
         return succeeded("fetching", responses[0]?.partitions[0]).records?.includes(SECRET) === true;
       };
       await arrived();
       return { send: () => admin.from.send(SECRET), arrived };
     },
   },
-  "Consumer or worker: consumer": receiving(["read topic from", "read group g"], ({ shop }, got) => shop.from.consume("g", ({ value }) => got(value))),
-  "Consumer or worker: worker": receiving(["read topic from", "read group g"], ({ shop }, got) => shop.from.work("g", got)),
+  "Consumer or worker: consumer": receiving(["read topic from", "read group g"], ({ shop }, got) =>
+    shop.from.consume("g", ({ value }) => got(value)),
+  ),
+  "Consumer or worker: worker": receiving(["read topic from", "read group g"], ({ shop }, got) =>
+    shop.from.work("g", got),
+  ),
   "Consumer or worker: of a share group": {
     needs: ["read topic from", "read group from"],
     async open({ admin, shop }) {
       const member = await shop.kafka().join();
       await member.fetch();
-      return { send: () => admin.from.send(SECRET), arrived: async () => (await member.fetch()).join().includes(SECRET) };
+      return {
+        send: () => admin.from.send(SECRET),
+        arrived: async () => (await member.fetch()).join().includes(SECRET),
+      };
     },
   },
   "Consumer or worker: of RocketMQ": receiving(["read topic from", "read group g"], async ({ shop }, got) => {
@@ -82,7 +100,17 @@ export const readerPaths: Readonly<Record<string, Path>> = {
   "Console: a record": inConsole(["read topic from"], "/topics/from/records/0/0", sendRecord),
   "Console: a download": inConsole(["read topic from"], "/topics/from/records/0/0/value", sendRecord),
   "Console: a search": inConsole(["read topic from"], "/topics/from/records", sendRecord),
-  "Console: a list of jobs": inConsole(["read topic from", "describe group g"], "/queues/from/g/jobs?state=waiting", sendJob),
-  "Console: a job": inConsole(["read topic from", "describe group g"], "/queues/from/g/job?partition=0&offset=0", sendJob),
-  "Console: a schedule": inConsole(["read topic from"], "/topics/from/schedules", ({ admin }) => admin.from.schedule("s", SECRET, { everyMs: 3_600_000 })),
+  "Console: a list of jobs": inConsole(
+    ["read topic from", "describe group g"],
+    "/queues/from/g/jobs?state=waiting",
+    sendJob,
+  ),
+  "Console: a job": inConsole(
+    ["read topic from", "describe group g"],
+    "/queues/from/g/job?partition=0&offset=0",
+    sendJob,
+  ),
+  "Console: a schedule": inConsole(["read topic from"], "/topics/from/schedules", ({ admin }) =>
+    admin.from.schedule("s", SECRET, { everyMs: 3_600_000 }),
+  ),
 };

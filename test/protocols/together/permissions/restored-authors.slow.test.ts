@@ -21,8 +21,15 @@ const EVERYTHING = ["all vhost /", "all exchange /:*", "all queue /:*", "all top
 async function routesOf(quire: Quire) {
   const calls = await quire.backupCalls();
   const amqp = await quire.amqp().storedObjects({ withAuthors: true });
-  const routes = [...amqpRoutes(amqp), ...deadLetterRoutes(await calls.queues()), ...scheduleRoutes(await calls.schedules())];
-  return routes.map(({ title, authorship }) => `${title}: ${authorship.authors.map(({ user }) => user)}${authorship.isSuspended ? ", suspended" : ""}`);
+  const routes = [
+    ...amqpRoutes(amqp),
+    ...deadLetterRoutes(await calls.queues()),
+    ...scheduleRoutes(await calls.schedules()),
+  ];
+  return routes.map(
+    ({ title, authorship }) =>
+      `${title}: ${authorship.authors.map(({ user }) => user)}${authorship.isSuspended ? ", suspended" : ""}`,
+  );
 }
 
 /** Eve has a route of each kind. Only the binding of `open` works. */
@@ -39,24 +46,48 @@ async function backUpRoutes() {
   await eve.bind("news", "open");
   const calls = await eve.quire.backupCalls();
   await calls.configureQueue({ topic: "from", group: "workers", settings: { deadLetterTopic: "to" } });
-  await calls.setSchedule({ topic: "to", name: "tick", cron: "", timeZone: "", everyMs: 1_000, headers: [], priority: 0, tenant: "" });
+  await calls.setSchedule({
+    topic: "to",
+    name: "tick",
+    cron: "",
+    timeZone: "",
+    everyMs: 1_000,
+    headers: [],
+    priority: 0,
+    tenant: "",
+  });
   await eve.addRules("deny read exchange /:payroll", "deny write exchange /:sink", "deny write topic to");
   const destination = new Destination(new MemoryStore());
   const { manifest } = await createBackup(admin.quire, destination, { topics: [], full: false, stateKinds, signal });
   assert.match(String(await destination.store.get(`backups/${manifest.id}.jsonl`)), /^{"format":6,/);
-  return { destination, routes: await routesOf(admin.quire), exportLacks: await leftOutOfExport(admin.quire, stateKinds) };
+  return {
+    destination,
+    routes: await routesOf(admin.quire),
+    exportLacks: await leftOutOfExport(admin.quire, stateKinds),
+  };
 }
 
 const saved = await backUpRoutes();
 
 async function plan(quire: Quire, access: boolean) {
   const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access };
-  const planned = await planRestore(quire, saved.destination, await pointAt(saved.destination, Number.POSITIVE_INFINITY), choices);
-  return { leftOut: (await leftOutOfRestore(quire, planned, choices)).join("\n"), run: () => runRestore(quire, saved.destination, planned, { signal }) };
+  const planned = await planRestore(
+    quire,
+    saved.destination,
+    await pointAt(saved.destination, Number.POSITIVE_INFINITY),
+    choices,
+  );
+  return {
+    leftOut: (await leftOutOfRestore(quire, planned, choices)).join("\n"),
+    run: () => runRestore(quire, saved.destination, planned, { signal }),
+  };
 }
 
 test("routes that a denial has stopped stay suspended after a restore, also after an interrupted one", async (t) => {
-  assert.deepEqual([saved.routes.length, saved.routes.filter((route) => route.endsWith(": eve, suspended")).length], [7, 6]);
+  assert.deepEqual(
+    [saved.routes.length, saved.routes.filter((route) => route.endsWith(": eve, suspended")).length],
+    [7, 6],
+  );
   await using target = await startStage([]);
   const { admin } = target;
   const calls = Object.getPrototypeOf(await admin.quire.backupCalls());
@@ -68,13 +99,19 @@ test("routes that a denial has stopped stay suspended after a restore, also afte
   assert.deepEqual(await routesOf(admin.quire), saved.routes);
   for (const exchange of ["payroll", "news"]) await admin.publish(exchange);
   await target.settle();
-  assert.deepEqual([await admin.takes("eves"), await admin.takes("open"), await target.hasRecord("to")], [false, true, false]);
+  assert.deepEqual(
+    [await admin.takes("eves"), await admin.takes("open"), await target.hasRecord("to")],
+    [false, true, false],
+  );
 });
 
 test("without users and rules, suspended routes keep their authors, and the plan names the routes that lose them", async () => {
   await using target = await startStage([]);
   const { leftOut, run } = await plan(target.admin.quire, false);
-  assert.match(leftOut, /the authors of 1 route \(binding of open to news in \/\), because the cluster lacks these users/);
+  assert.match(
+    leftOut,
+    /the authors of 1 route \(binding of open to news in \/\), because the cluster lacks these users/,
+  );
   await run();
   const suspended = saved.routes.filter((route) => route.endsWith("suspended"));
   assert.deepEqual(await routesOf(target.admin.quire), suspended);
@@ -90,7 +127,13 @@ test("below feature level 10, the plan names the suspensions that a restore lift
 test("a dead-letter topic that needed no rule needs none after a restore", async () => {
   await using target = await startStage([]);
   const calls = await target.admin.quire.backupCalls();
-  const author = { user: "oidc:eve", credential: "jwt", hasOwnRoles: true, roles: ["oidc:staff"], hasUnknownRoles: false };
+  const author = {
+    user: "oidc:eve",
+    credential: "jwt",
+    hasOwnRoles: true,
+    roles: ["oidc:staff"],
+    hasUnknownRoles: false,
+  };
   const authorship = { authors: [author], isImplied: true, isSuspended: false };
   await calls.configureQueue({ topic: "from", group: "workers", settings: { deadLetterTopic: "to" }, authorship });
   assert.deepEqual((await calls.queues())[0]?.authorship, authorship);
@@ -100,21 +143,48 @@ test("only a user who may describe the cluster sees authors, and only one who ma
   await using target = await startStage(EVERYTHING);
   const { shop, admin } = target;
   const { leftOut, run } = await plan(shop.quire, false);
-  assert.match(leftOut, /the authors of 7 routes .* user shop may not alter the cluster.*\nthe authors of 6 suspended routes/);
+  assert.match(
+    leftOut,
+    /the authors of 7 routes .* user shop may not alter the cluster.*\nthe authors of 6 suspended routes/,
+  );
   await run();
-  assert.deepEqual([(await routesOf(admin.quire)).filter((route) => route.endsWith(": shop")).length >= 7, await routesOf(shop.quire)], [true, []]);
+  assert.deepEqual(
+    [(await routesOf(admin.quire)).filter((route) => route.endsWith(": shop")).length >= 7, await routesOf(shop.quire)],
+    [true, []],
+  );
   const author = { user: "admin", credential: "token", hasOwnRoles: false, roles: [], hasUnknownRoles: false };
   const authorship = { authors: [author], isImplied: false, isSuspended: false };
   const calls = await shop.quire.backupCalls();
-  const spec = { vhost: "/", source: "payroll", destination: "open", destinationType: "queue", routingKey: "", arguments: [] } as const;
+  const spec = {
+    vhost: "/",
+    source: "payroll",
+    destination: "open",
+    destinationType: "queue",
+    routingKey: "",
+    arguments: [],
+  } as const;
   for (const request of [
     () => shop.quire.amqp().declareExactly({ kind: "binding", spec }, undefined, {}, { authorship }),
     () => calls.configureQueue({ topic: "from", group: "others", settings: {}, authorship }),
-    () => calls.setSchedule({ topic: "to", name: "tock", cron: "", timeZone: "", everyMs: 1_000, headers: [], priority: 0, tenant: "", authorship }),
+    () =>
+      calls.setSchedule({
+        topic: "to",
+        name: "tock",
+        cron: "",
+        timeZone: "",
+        everyMs: 1_000,
+        headers: [],
+        priority: 0,
+        tenant: "",
+        authorship,
+      }),
   ])
     await assert.rejects(request, /user shop may not alter the cluster/);
 });
 
 test("an export names the suspended routes, which would work in a copy", () => {
-  assert.match(saved.exportLacks.join("\n"), /the authors of 6 suspended routes \(alternate exchange of first in \/, binding of eves to payroll in \//);
+  assert.match(
+    saved.exportLacks.join("\n"),
+    /the authors of 6 suspended routes \(alternate exchange of first in \/, binding of eves to payroll in \//,
+  );
 });

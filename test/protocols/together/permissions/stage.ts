@@ -24,7 +24,8 @@ const amqpOf = (raw: AmqpClient) => ({
   raw,
   queue: (queue: string, json: object = {}, exclusive = false) =>
     raw.call(1, "queue.declare", { queue, durable: true, exclusive, arguments: tableOfJson(json) }),
-  exchange: (exchange: string, json: object = {}) => raw.call(1, "exchange.declare", { exchange, type: "fanout", arguments: tableOfJson(json) }),
+  exchange: (exchange: string, json: object = {}) =>
+    raw.call(1, "exchange.declare", { exchange, type: "fanout", arguments: tableOfJson(json) }),
   bind: (exchange: string, queue: string) => raw.call(1, "queue.bind", { exchange, queue }),
   /** Returns whether the message is confirmed. */
   async publish(exchange: string, routingKey = ""): Promise<boolean> {
@@ -45,18 +46,26 @@ export const expiringTo = (exchange: string, key?: string) => ({
   ...(key && { "x-dead-letter-routing-key": key }),
 });
 
-/** An in-memory cluster with the topics `from` and `to`, an administrator on the first broker, and the user `shop` on the last. */
+/**
+ * An in-memory cluster with the topics `from` and `to`, an administrator on the first broker, and the user `shop` on
+ * the last.
+ */
 export async function startStage(rules: readonly string[], brokers = 1, more: object = {}) {
   const settings = { "auth.mode": "optional", "auth.administrators": ["admin"], ...more };
   const dateMs = Date.UTC(2030, 0);
-  const cluster = new MemoryCluster({ seed: 1, dateMs, configs: brokerConfigs(brokers, settings, ["amqp", "kafka", "mqtt", "rocketmq"]) });
+  const cluster = new MemoryCluster({
+    seed: 1,
+    dateMs,
+    configs: brokerConfigs(brokers, settings, ["amqp", "kafka", "mqtt", "rocketmq"]),
+  });
   const clusters = [cluster];
   const deferred: (() => unknown)[] = [];
   await cluster.start();
   const { security } = await cluster.connect();
 
   async function addUser(user: string, granted: readonly string[], nodeId = brokers) {
-    const change = (kind: "add" | "remove", lines: readonly string[]) => security.changeRules({ [kind]: lines.map((line) => ruleOf(user, line)) });
+    const change = (kind: "add" | "remove", lines: readonly string[]) =>
+      security.changeRules({ [kind]: lines.map((line) => ruleOf(user, line)) });
     await security.createUser(user);
     await change("add", ["describe vhost /", ...granted]);
     const { secret } = await security.createToken({ user });
@@ -76,14 +85,18 @@ export async function startStage(rules: readonly string[], brokers = 1, more: ob
       sendExpiring: () => quire.topic("from").send(SECRET, { expiresAt: new Date(clock.wallMs() + 500) }),
       addRules: (...lines: string[]) => change("add", lines),
       removeRules: (...lines: string[]) => change("remove", lines),
-      policy: (pattern: string, definition: Record<string, unknown>) => quire.amqp().declare("policy", { name: "policy", pattern, definition }),
+      policy: (pattern: string, definition: Record<string, unknown>) =>
+        quire.amqp().declare("policy", { name: "policy", pattern, definition }),
       async mqtt(options: ConnectOptions = {}) {
         const client = new MqttClient(connectSocket(`${host}:1883`));
         await client.connect({ username: user, password: Buffer.from(secret), ...options });
         return client;
       },
       /** A member of the share group `from`. */
-      kafka: () => new ShareClient({ brokers: [`${host}:9092`], clock, connectSocket }, "from", { login: { mechanism: "PLAIN", user, password: secret } }),
+      kafka: () =>
+        new ShareClient({ brokers: [`${host}:9092`], clock, connectSocket }, "from", {
+          login: { mechanism: "PLAIN", user, password: secret },
+        }),
       async rocketmq() {
         const headers = signedHeaders(await security.createToken({ user, accessKey: true }), clock.wallMs());
         return new RocketmqClient(dial(`${host}:8081`, clientChannelOptions), clock, { headers });
@@ -110,8 +123,10 @@ export async function startStage(rules: readonly string[], brokers = 1, more: ob
     },
     defer: (end: () => unknown): void => void deferred.push(end),
     hasRecord: async (name: string) =>
-      (await admin.quire.topics()).some((topic) => topic.name === name) && (await admin.quire.topic(name).offsets("latest")).get(0) !== 0,
-    suspended: async () => (await securityWarnings(admin.quire)).flatMap(({ kind, summary }) => (kind === "ROUTE_SUSPENDED" ? summary : [])),
+      (await admin.quire.topics()).some((topic) => topic.name === name) &&
+      (await admin.quire.topic(name).offsets("latest")).get(0) !== 0,
+    suspended: async () =>
+      (await securityWarnings(admin.quire)).flatMap(({ kind, summary }) => (kind === "ROUTE_SUSPENDED" ? summary : [])),
     async [Symbol.asyncDispose]() {
       for (const end of deferred) await end();
       for (const each of clusters) await each.stop();

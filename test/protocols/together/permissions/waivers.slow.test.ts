@@ -13,14 +13,17 @@ const calls: Record<string, { readonly permission: string; run(user: Stage["shop
 
 for (const strictRules of [true, false]) {
   test(`with auth.strictRules: ${strictRules}, a call without a new rule ${strictRules ? "is refused" : "works"}, and a denial refuses it`, async () => {
-    await using stage = await startStage(["alter vhost /", "all topic *", "all group *"], 1, { "auth.strictRules": strictRules });
+    await using stage = await startStage(["alter vhost /", "all topic *", "all group *"], 1, {
+      "auth.strictRules": strictRules,
+    });
     const { admin, shop } = stage;
     await admin.queue("q");
     for (const [name, { permission, run }] of Object.entries(calls)) {
       await shop.addRules(`deny ${permission}`);
       await assert.rejects(run(shop), { reason: "PERMISSION_DENIED", message: /"quire rule"$/ }, name);
       await shop.removeRules(`deny ${permission}`);
-      if (strictRules) await assert.rejects(run(shop), { reason: "PERMISSION_DENIED", message: /auth\.strictRules: false/ }, name);
+      if (strictRules)
+        await assert.rejects(run(shop), { reason: "PERMISSION_DENIED", message: /auth\.strictRules: false/ }, name);
       else await run(shop);
     }
     await assert.rejects(shop.quire.security.createUser("other"), { reason: "PERMISSION_DENIED" });

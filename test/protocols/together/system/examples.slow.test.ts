@@ -1,4 +1,7 @@
-/** Runs each program of examples/ twice against one cluster. `npm run test:languages` runs the one that needs Python and Go. */
+/**
+ * Runs each program of examples/ twice against one cluster. `npm run test:languages` runs the one that needs Python and
+ * Go.
+ */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -52,12 +55,16 @@ const STORIES: Readonly<Record<string, Story>> = {
   "video-flow": {
     // A job may run twice on a busy machine.
     normalize: (lines) => [...new Set(lines)],
-    lines: () => ["holiday: left out a size, because the source is too small", "holiday: published holiday-480.mp4 and holiday-1080.mp4"],
+    lines: () => [
+      "holiday: left out a size, because the source is too small",
+      "holiday: published holiday-480.mp4 and holiday-1080.mp4",
+    ],
   },
   "five-protocols": {
     lines: () =>
       ["Quire", "Kafka", "AMQP", "MQTT", "RocketMQ"].map(
-        (reader) => `${reader} reads: hi from MQTT, hello from Quire, ahoj from Kafka, salut from AMQP, 你好 from RocketMQ`,
+        (reader) =>
+          `${reader} reads: hi from MQTT, hello from Quire, ahoj from Kafka, salut from AMQP, 你好 from RocketMQ`,
       ),
   },
   "from-bullmq": {
@@ -75,7 +82,8 @@ const STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   "from-kafkajs": {
-    // A transaction that is repeated on a busy machine leaves a gap in the offsets. kafkajs chooses partition 2 for this key.
+    // A transaction that is repeated on a busy machine leaves a gap in the offsets. kafkajs chooses partition 2 for
+    // this key.
     normalize: (lines) => lines.map((line) => line.replace(/offset \d+/, "offset N")),
     lines: () => [
       "sent to partition 2 at offset N",
@@ -107,7 +115,10 @@ describe("the examples", { concurrency: 3 }, () => {
       const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --disable-warning=TimeoutNegativeWarning`;
       const env = { ...process.env, ...listeners, NODE_OPTIONS, QUIRE_BROKERS: cluster.addresses.join(",") };
       for (const run of [0, 1]) {
-        const { stdout, stderr } = await promisify(execFile)(process.execPath, [`dist/examples/${name}.js`], { env, timeout: WAIT_MS_MAX });
+        const { stdout, stderr } = await promisify(execFile)(process.execPath, [`dist/examples/${name}.js`], {
+          env,
+          timeout: WAIT_MS_MAX,
+        });
         assert.deepEqual({ stderr, lines: normalize(stdout.trimEnd().split("\n")) }, { stderr: "", lines: lines(run) });
       }
     });

@@ -23,17 +23,28 @@ const FORECAST = "quire_disk_full_seconds";
 /** Exists only with TLS. */
 const EXPIRY = "quire_certificate_expiry_timestamp_seconds";
 
-/** Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals have no time series before the first. */
+/**
+ * Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals
+ * have no time series before the first.
+ */
 async function load(cluster: InProcessCluster): Promise<() => Promise<void>> {
   const quire = await cluster.connect();
   const orders = quire.topic<string>("orders");
   await orders.create({ partitions: 3, settings: { tiered: true } });
   const producer = new RawClient(systemPorts.dial(cluster.rocketmqAddresses[0] ?? "", {}), systemClock);
-  const half = { topic: { name: "orders" }, body: Buffer.from("x"), systemProperties: { messageId: "open", messageType: MessageType.TRANSACTION } };
+  const half = {
+    topic: { name: "orders" },
+    body: Buffer.from("x"),
+    systemProperties: { messageId: "open", messageType: MessageType.TRANSACTION },
+  };
   await producer.ok("SendMessage", { messages: [half] }).finally(() => producer.close());
   const consumer = await orders.consume("billing", () => {});
   const worker = await orders.work("mailer", () => {}, { concurrency: 100 });
-  const kafka = new kafkajs.Kafka({ brokers: [...cluster.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 20, maxRetryTime: 1_000 } });
+  const kafka = new kafkajs.Kafka({
+    brokers: [...cluster.kafkaAddresses],
+    logLevel: kafkajs.logLevel.NOTHING,
+    retry: { retries: 20, maxRetryTime: 1_000 },
+  });
   const kafkaConsumer = kafka.consumer({ groupId: "Audit", maxWaitTimeInMs: 200 });
   await kafkaConsumer.subscribe({ topics: ["orders"] });
   await kafkaConsumer.run({ eachBatch: async () => {} });
@@ -59,7 +70,9 @@ async function withoutData(prometheus: PrometheusServer, queries: typeof dashboa
     .filter(({ expression }) => !expression.includes(FORECAST) && !expression.includes(EXPIRY))
     .map(async ({ title, expression, labels }) => {
       const [series] = await prometheus.series(expression);
-      return series === undefined ? [`${title}: ${expression}`] : labels.filter((label) => !(label in series)).map((label) => `${title}: ${label}`);
+      return series === undefined
+        ? [`${title}: ${expression}`]
+        : labels.filter((label) => !(label in series)).map((label) => `${title}: ${label}`);
     });
   return (await Promise.all(missing)).flat();
 }
@@ -77,7 +90,12 @@ async function untilEmpty(what: string, list: () => Promise<string[]>): Promise<
 test("Prometheus watches a cluster with the files of deploy", { skip: withoutPrometheus }, async (context) => {
   const store = await mkdtemp(join(tmpdir(), "quire-store-"));
   context.after(() => rm(store, { recursive: true, maxRetries: 3 }));
-  await using cluster = await InProcessCluster.start({ http: true, kafka: true, rocketmq: true, flags: ["--tiering-store", store] });
+  await using cluster = await InProcessCluster.start({
+    http: true,
+    kafka: true,
+    rocketmq: true,
+    flags: ["--tiering-store", store],
+  });
   await using killed = await SpawnedBroker.replace(cluster, 2);
   await using prometheus = await PrometheusServer.start(cluster.folder, cluster.httpAddresses);
   const stopLoad = await load(cluster);
@@ -88,7 +106,9 @@ test("Prometheus watches a cluster with the files of deploy", { skip: withoutPro
   );
 
   await context.test("every metric of the alerts exists, with the labels that they select by", async () => {
-    const selectors = ruleExpressions.flatMap(metricsIn).map(({ name, labels }) => ({ title: name, expression: name, labels }));
+    const selectors = ruleExpressions
+      .flatMap(metricsIn)
+      .map(({ name, labels }) => ({ title: name, expression: name, labels }));
     await untilEmpty("all metrics exist", () => withoutData(prometheus, selectors));
   });
 
@@ -104,11 +124,14 @@ test("Prometheus watches a cluster with the files of deploy", { skip: withoutPro
   await stopLoad();
   await context.test("a killed broker is an alert and a critical problem until its return", async () => {
     const down = `QuireBrokerDown ${cluster.httpAddresses[1]}`;
-    const critical = async (): Promise<boolean> => (await prometheus.series('max(quire_problems{severity="critical"}) > 0')).length > 0;
+    const critical = async (): Promise<boolean> =>
+      (await prometheus.series('max(quire_problems{severity="critical"}) > 0')).length > 0;
     await killed.kill();
     await until("an alert names the broker", async () => (await prometheus.firing()).includes(down));
     await until("the metrics count a problem", critical);
-    await untilEmpty("the dashboard shows the alert", () => withoutData(prometheus, dashboardQueries.filter(aboutAlerts)));
+    await untilEmpty("the dashboard shows the alert", () =>
+      withoutData(prometheus, dashboardQueries.filter(aboutAlerts)),
+    );
     await killed.start();
     await until("the alert ends", async () => !(await prometheus.firing()).includes(down));
     await until("the metrics count no problem", async () => !(await critical()));

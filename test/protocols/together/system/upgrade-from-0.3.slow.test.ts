@@ -49,7 +49,10 @@ before(async () => {
     ],
   });
   const starting = Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, "released")));
-  const [oldClient] = await Promise.all([import(pathToFileURL(released.client).href) as Promise<{ connect: typeof connect }>, starting]);
+  const [oldClient] = await Promise.all([
+    import(pathToFileURL(released.client).href) as Promise<{ connect: typeof connect }>,
+    starting,
+  ]);
   old = await oldClient.connect({ brokers: cluster.addresses, ...CLIENT_OPTIONS });
   quire = await connect({ brokers: cluster.addresses, ...CLIENT_OPTIONS });
 });
@@ -69,15 +72,26 @@ function step(claim: string, run: () => Promise<void>): void {
 }
 
 const backup = (): string => join(cluster.folder, "backup");
-const site = (client: Quire, nodeId: number): Site => ({ quire: client, grpc: cluster.addresses[nodeId - 1] ?? "", ...listenersOf(nodeId) });
+const site = (client: Quire, nodeId: number): Site => ({
+  quire: client,
+  grpc: cluster.addresses[nodeId - 1] ?? "",
+  ...listenersOf(nodeId),
+});
 const round = async (client: Quire, nodeId: number): Promise<void> => {
   await forEachKind((kind) => kind.use(site(client, nodeId), rounds));
   rounds += 1;
 };
 const settled = (): Promise<void> => until(() => isWhole(quire).catch(() => false), "the cluster is whole");
-const restart = (nodeId: number, version: "released" | "this"): Promise<void> => cluster.run(nodeId, version).then(settled);
-const command = async (args: readonly string[], { program = undefined as string | undefined, brokers = cluster.addresses } = {}): Promise<string> => {
-  const { code, stdout, stderr } = await runQuire([...args, "--brokers", brokers.join()], program === undefined ? {} : { program });
+const restart = (nodeId: number, version: "released" | "this"): Promise<void> =>
+  cluster.run(nodeId, version).then(settled);
+const command = async (
+  args: readonly string[],
+  { program = undefined as string | undefined, brokers = cluster.addresses } = {},
+): Promise<string> => {
+  const { code, stdout, stderr } = await runQuire(
+    [...args, "--brokers", brokers.join()],
+    program === undefined ? {} : { program },
+  );
   assert.equal(code, 0, stderr);
   return stdout;
 };
@@ -91,10 +105,15 @@ step("0.3.0 gets state of every kind, and makes a backup", async () => {
 
 step("today's client and commands work with brokers of 0.3.0, and refuse what those would ignore", async () => {
   await round(quire, 2);
-  await assert.rejects(quire.amqp().declare("vhost", { name: "typed", defaultQueueType: "quorum" }), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  await assert.rejects(quire.amqp().declare("vhost", { name: "typed", defaultQueueType: "quorum" }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+  });
   assert.match(await command(["cluster", "status"]), /level/i);
   await command(["backup", "create", join(cluster.folder, "newer")]);
-  await command(["restore", join(cluster.folder, "newer"), "--topic", "mail", "--rename", "mail=copy", "--yes"], released);
+  await command(
+    ["restore", join(cluster.folder, "newer"), "--topic", "mail", "--rename", "mail=copy", "--yes"],
+    released,
+  );
   assert.deepEqual(await quire.topic("copy").offsets("latest"), await quire.topic("mail").offsets("latest"));
   await quire.topic("copy").delete();
 });
@@ -121,7 +140,10 @@ step("0.3.0 continues with all that today's leaders have written below level 10"
 step("the level rises only when all brokers are upgraded, and the client of 0.3.0 keeps working", async () => {
   await restart(1, "this");
   // A controller of 0.3.0 knows no higher level, and answers with the current one.
-  assert.match(String(await quire.raiseFeatureLevel().catch(({ reason }) => reason)), /^(9|FEATURE_LEVEL_UNSUPPORTED)$/);
+  assert.match(
+    String(await quire.raiseFeatureLevel().catch(({ reason }) => reason)),
+    /^(9|FEATURE_LEVEL_UNSUPPORTED)$/,
+  );
   await restart(3, "this");
   await command(["cluster", "upgrade"]);
   assert.equal((await quire.cluster()).featureLevel, NEWEST_FEATURE_LEVEL);
@@ -136,10 +158,21 @@ step("everything is whole, and 0.3.0 refuses the data folder", async () => {
 });
 
 step("today's program restores the backup of 0.3.0 whole", async () => {
-  await using target = await InProcessCluster.start({ brokers: 1, amqp: true, mqtt: true, kafka: true, flags: flagsWith(join(cluster.folder, "other")) });
+  await using target = await InProcessCluster.start({
+    brokers: 1,
+    amqp: true,
+    mqtt: true,
+    kafka: true,
+    flags: flagsWith(join(cluster.folder, "other")),
+  });
   await target.untilComplete(1);
   await command(["restore", backup(), "--replicas", "1", "--yes"], { brokers: target.addresses });
-  const [grpc = "", amqp = "", mqtt = "", kafka = ""] = [target.addresses, target.amqpAddresses, target.mqttAddresses, target.kafkaAddresses].flat();
+  const [grpc = "", amqp = "", mqtt = "", kafka = ""] = [
+    target.addresses,
+    target.amqpAddresses,
+    target.mqttAddresses,
+    target.kafkaAddresses,
+  ].flat();
   const restored = { quire: await target.connect(CLIENT_OPTIONS), grpc, amqp, mqtt, kafka };
   // Backups have no passwords.
   await restored.quire.security.updateUser(USER.user, { password: USER.password });

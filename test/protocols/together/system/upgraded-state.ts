@@ -1,4 +1,7 @@
-/** State of every kind that a cluster must keep through an upgrade. Round 0 leaves it, and each further round uses it and adds its number. */
+/**
+ * State of every kind that a cluster must keep through an upgrade. Round 0 leaves it, and each further round uses it
+ * and adds its number.
+ */
 import assert from "node:assert/strict";
 import { type ConfirmChannel, connect as connectAmqp } from "amqplib";
 import kafkajs from "kafkajs";
@@ -85,12 +88,17 @@ const jobs: Kind = {
     await using _worker = await mail.work("mailer", (value, job) =>
       value === "dead" ? job.deadLetter("on purpose") : value === "postponed" ? job.retryAfter(HOUR_MS) : undefined,
     );
-    await untilQueue(mail.queue("mailer"), (queue) => queue.dead + queue.retrying + queue.totals.done === 3 && queue.unwrittenDeadLetters === 0);
+    await untilQueue(
+      mail.queue("mailer"),
+      (queue) => queue.dead + queue.retrying + queue.totals.done === 3 && queue.unwrittenDeadLetters === 0,
+    );
   },
   async use({ quire }, round) {
     const mail = quire.topic<string>("mail");
     assert.equal((await mail.send("again", { jobId: "unique", unique: true })).duplicateOf, 3);
-    assert.ok(await mail.queue("mailer").reschedule(await mail.send(`${round}`, { jobId: `${round}` }), { delayMs: HOUR_MS }));
+    assert.ok(
+      await mail.queue("mailer").reschedule(await mail.send(`${round}`, { jobId: `${round}` }), { delayMs: HOUR_MS }),
+    );
   },
   async check({ quire }, rounds) {
     const queue = quire.topic("mail").queue("mailer");
@@ -101,7 +109,10 @@ const jobs: Kind = {
     for (const id of ["postponed", "unique", ...rounds.map(String)]) await queue.promote(id);
     await queue.retryDead("all");
     await using _worker = await quire.topic<string>("mail").work("mailer", (value) => void ran.push(value));
-    await untilQueue(queue, ({ waiting, running, retrying, delayed, dead }) => waiting + running + retrying + delayed + dead === 0);
+    await untilQueue(
+      queue,
+      ({ waiting, running, retrying, delayed, dead }) => waiting + running + retrying + delayed + dead === 0,
+    );
     assert.deepEqual(distinct(ran).sort(), [...rounds.map(String), "dead", "postponed", "unique"]);
   },
 };
@@ -113,7 +124,12 @@ const flows: Kind = {
   },
   async use({ quire }, value) {
     const [reports, queries, reviews] = [quire.topic("reports"), quire.topic("queries"), quire.topic("reviews")];
-    await quire.sendFlow({ topic: reports, group: "run", value, children: [queries, reviews].map((topic) => ({ topic, group: "run", value })) });
+    await quire.sendFlow({
+      topic: reports,
+      group: "run",
+      value,
+      children: [queries, reviews].map((topic) => ({ topic, group: "run", value })),
+    });
     await using _worker = await queries.work("run", (round) => `query ${round}`);
     await untilQueue(queries.queue("run"), ({ totals }) => totals.done === value + 1);
   },
@@ -132,7 +148,9 @@ const users: Kind = {
   async leave({ quire }) {
     await quire.topic("notes").create({ partitions: 1 });
     await quire.security.createUser(USER.user, { password: USER.password });
-    await quire.security.changeRules({ add: [{ principal: `user:${USER.user}`, operation: "all", resource: "topic", name: "notes*" }] });
+    await quire.security.changeRules({
+      add: [{ principal: `user:${USER.user}`, operation: "all", resource: "topic", name: "notes*" }],
+    });
   },
   async use({ grpc }, round) {
     await using ada = await connect({ brokers: [grpc], ...CLIENT_OPTIONS, ...USER });
@@ -160,7 +178,11 @@ const withChannel = <Result>({ amqp }: Site, work: (channel: ConfirmChannel) => 
   });
 
 const setTtl = ({ quire }: Site, ttlMs: number): Promise<void> =>
-  quire.amqp().declare("policy", { name: "limits", pattern: "^orders$", definition: { "message-ttl": ttlMs, "dead-letter-exchange": "failed" } });
+  quire.amqp().declare("policy", {
+    name: "limits",
+    pattern: "^orders$",
+    definition: { "message-ttl": ttlMs, "dead-letter-exchange": "failed" },
+  });
 
 const amqp: Kind = {
   async leave(site) {
@@ -202,17 +224,29 @@ const amqp: Kind = {
 
 const SESSION = { clientId: "display", clean: false, properties: { sessionExpiryInterval: 3_600 } };
 
-const withMqtt = ({ mqtt }: Site, options: IClientOptions, work: (client: MqttClient) => Promise<unknown>): Promise<void> =>
+const withMqtt = (
+  { mqtt }: Site,
+  options: IClientOptions,
+  work: (client: MqttClient) => Promise<unknown>,
+): Promise<void> =>
   retried(async () => {
     const client = await connectAsync(`mqtt://${mqtt}`, { protocolVersion: 5, reconnectPeriod: 0, ...options }, false);
-    const closed = new Promise((_, reject) => client.on("error", reject).on("close", () => reject(new Error("the connection has closed"))));
+    const closed = new Promise((_, reject) =>
+      client.on("error", reject).on("close", () => reject(new Error("the connection has closed"))),
+    );
     await Promise.race([work(client), closed]).finally(() => client.endAsync(true));
   });
 
 const mqtt: Kind = {
   leave: (site) => withMqtt(site, SESSION, (client) => client.subscribeAsync("house/#", { qos: 1 })),
   use: (site, round) =>
-    withMqtt(site, {}, (client) => client.publishAsync(`house/${round}`, `${round}`, { qos: 1, retain: true, properties: { messageExpiryInterval: 3_600 } })),
+    withMqtt(site, {}, (client) =>
+      client.publishAsync(`house/${round}`, `${round}`, {
+        qos: 1,
+        retain: true,
+        properties: { messageExpiryInterval: 3_600 },
+      }),
+    ),
   async check(site, rounds) {
     const { items } = await site.quire.mqtt().retained();
     assert.deepEqual(
@@ -222,7 +256,9 @@ const mqtt: Kind = {
     const received = new Set<number>();
     const client = mqttClient(`mqtt://${site.mqtt}`, { protocolVersion: 5, reconnectPeriod: 100, ...SESSION });
     client.on("error", () => {}).on("message", (_name, payload) => received.add(Number(payload)));
-    await until(() => received.size === rounds.length, "the session has got its backlog").finally(() => client.endAsync(true));
+    await until(() => received.size === rounds.length, "the session has got its backlog").finally(() =>
+      client.endAsync(true),
+    );
     assert.deepEqual(received, new Set(rounds));
   },
 };
@@ -241,14 +277,24 @@ const kafka: Kind = {
   },
   async use({ quire }, round) {
     await quire.topic("clicks").send(round);
-    await retried(() => quire.groups().reset("counter", { topics: ["clicks"], to: { offset: round + 1 }, kafka: true }));
+    await retried(() =>
+      quire.groups().reset("counter", { topics: ["clicks"], to: { offset: round + 1 }, kafka: true }),
+    );
   },
   async check({ kafka }, rounds) {
-    const admin = new kafkajs.Kafka({ brokers: [kafka], connectionTimeout: WAIT_MS_MAX, logLevel: kafkajs.logLevel.NOTHING }).admin();
-    const offsets = await retried(() => admin.fetchOffsets({ groupId: "counter", topics: ["clicks"] })).finally(() => admin.disconnect());
+    const admin = new kafkajs.Kafka({
+      brokers: [kafka],
+      connectionTimeout: WAIT_MS_MAX,
+      logLevel: kafkajs.logLevel.NOTHING,
+    }).admin();
+    const offsets = await retried(() => admin.fetchOffsets({ groupId: "counter", topics: ["clicks"] })).finally(() =>
+      admin.disconnect(),
+    );
     assert.equal(offsets[0]?.partitions[0]?.offset, `${rounds.length}`);
     using connection = await KafkaConnection.open(kafka, { timeoutMs: WAIT_MS_MAX });
-    const { results } = await connection.send(DescribeConfigsClient, 4, { resources: [{ ...SHARE_GROUP, configurationKeys: [LIMIT] }] });
+    const { results } = await connection.send(DescribeConfigsClient, 4, {
+      resources: [{ ...SHARE_GROUP, configurationKeys: [LIMIT] }],
+    });
     assert.equal(results[0]?.configs[0]?.value, "7");
   },
 };
@@ -262,7 +308,9 @@ const tiers: Kind = {
     const history = quire.topic("history");
     await history.queue("run").cancel(await history.send(round));
     const [{ topicId }, store] = await Promise.all([history.describe(), quire.storeCalls()]);
-    await retried(async () => assert.equal((await store.attach({ topicId, validateOnly: true })).partitions[0]?.endOffset, round + 1));
+    await retried(async () =>
+      assert.equal((await store.attach({ topicId, validateOnly: true })).partitions[0]?.endOffset, round + 1),
+    );
   },
   async check({ quire }, rounds) {
     assert.deepEqual(await valuesOf(quire.topic("history")), rounds);
@@ -274,6 +322,8 @@ const tiers: Kind = {
 export async function forEachKind(work: (kind: Kind) => Promise<void> | undefined): Promise<void> {
   const kinds = Object.entries({ transactions, jobs, flows, users, amqp, mqtt, kafka, tiers });
   const failures: string[] = [];
-  await Promise.all(kinds.map(([name, kind]) => work(kind)?.catch((error: Error) => failures.push(`${name}: ${error.stack}`))));
+  await Promise.all(
+    kinds.map(([name, kind]) => work(kind)?.catch((error: Error) => failures.push(`${name}: ${error.stack}`))),
+  );
   assert.equal(failures.join("\n"), "");
 }

@@ -1,4 +1,7 @@
-/** Adds a row to the table of listeners. It must run before any module that reads the table, so it needs a process of its own. */
+/**
+ * Adds a row to the table of listeners. It must run before any module that reads the table, so it needs a process of
+ * its own.
+ */
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import type { ProtocolSettings } from "../../../../src/base/settings/protocol-settings.js";
 import { protocolSettings } from "../../../../src/installed/settings.js";

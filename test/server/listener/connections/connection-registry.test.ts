@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConnectionSelection } from "../../../../src/base/connections/connection-description.js";
 import { type ConnectionQuery, placeOf } from "../../../../src/base/connections/connection-query.js";
-import { kafkaGroupSubscription, queueSubscription, topicSubscription } from "../../../../src/base/connections/subscription-log.js";
+import {
+  kafkaGroupSubscription,
+  queueSubscription,
+  topicSubscription,
+} from "../../../../src/base/connections/subscription-log.js";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { ConnectionRegistry } from "../../../../src/server/listener/connections/connection-registry.js";
 import { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
@@ -15,9 +19,14 @@ function createRegistry(seed = 1) {
   const open = (protocol = "grpc", address = "10.0.0.7:4000") => {
     const traffic = { bytesRead: 0, bytesWritten: 0 };
     const closes: QuireError[] = [];
-    return { traffic, closes, connection: registry.add({ protocol, address, isEncrypted: false, traffic, close: (why) => closes.push(why) }) };
+    return {
+      traffic,
+      closes,
+      connection: registry.add({ protocol, address, isEncrypted: false, traffic, close: (why) => closes.push(why) }),
+    };
   };
-  const list = (query: Partial<ConnectionQuery> = {}) => registry.list({ selection: {}, order: "age", after: undefined, countMax: 100, ...query });
+  const list = (query: Partial<ConnectionQuery> = {}) =>
+    registry.list({ selection: {}, order: "age", after: undefined, countMax: 100, ...query });
   const first = () => list().connections[0] ?? assert.fail("there is a connection");
   return { clock, registry, open, list, first };
 }
@@ -34,7 +43,10 @@ test("rates cover the last five to ten seconds, and fall to zero", () => {
     clock.advance(500);
   }
   const { bytesIn, bytesOut, requests, openMs } = first();
-  assert.deepEqual({ bytesIn, bytesOut, requests, openMs }, { bytesIn: 1_000, bytesOut: 30, requests: 1, openMs: 72_000 });
+  assert.deepEqual(
+    { bytesIn, bytesOut, requests, openMs },
+    { bytesIn: 1_000, bytesOut: 30, requests: 1, openMs: 72_000 },
+  );
   clock.advance(10_000);
   assert.deepEqual([first().bytesIn, first().bytesOut, first().requests], [0, 0, 0]);
 });
@@ -59,7 +71,10 @@ test("a connection shows its latest users, and a request without a login hides n
   for (const principal of ["ann", "bob", "ann"]) connection.identify({ principal, credential: "token" }, "proxy");
   connection.identify({ principal: undefined }, "");
   const { user, credential, otherUsers, clientId } = first();
-  assert.deepEqual({ user, credential, otherUsers, clientId }, { user: "ann", credential: "token", otherUsers: ["bob"], clientId: "proxy" });
+  assert.deepEqual(
+    { user, credential, otherUsers, clientId },
+    { user: "ann", credential: "token", otherUsers: ["bob"], clientId: "proxy" },
+  );
   assert.equal(list({ selection: { user: "bob" } }).total, 1);
   for (let count = 0; count < 50; count++) connection.identify({ principal: `user-${count}`, credential: "jwt" }, "");
   assert.equal(first().otherUsers.length, 10);
@@ -97,11 +112,23 @@ test("a selection needs all of its fields to match", () => {
   connection.subscriptions.touch(queueSubscription({ topic: "orders", name: "mailer" }));
   open("grpc", "10.0.0.2:2");
   const found = (selection: ConnectionSelection) => list({ selection }).connections.map(({ protocol }) => protocol);
-  const selections = [{ id: first().id }, { protocol: "kafka" }, { user: "ann" }, { clientId: "Till-3" }, { topic: "orders" }];
+  const selections = [
+    { id: first().id },
+    { protocol: "kafka" },
+    { user: "ann" },
+    { clientId: "Till-3" },
+    { topic: "orders" },
+  ];
   for (const selection of [...selections, ...["tILL", "mail", "0.1:", "ann"].map((contains) => ({ contains }))]) {
     assert.deepEqual(found(selection), ["kafka"], JSON.stringify(selection));
   }
-  for (const selection of [{ user: "ann", protocol: "grpc" }, { topic: "mailer" }, { clientId: "Till" }, { contains: "t.ll" }, { contains: "([\\" }])
+  for (const selection of [
+    { user: "ann", protocol: "grpc" },
+    { topic: "mailer" },
+    { clientId: "Till" },
+    { contains: "t.ll" },
+    { contains: "([\\" },
+  ])
     assert.deepEqual(found(selection), []);
 });
 
@@ -114,7 +141,11 @@ test("pages by rate contain each connection once, the busiest first", () => {
     for (const { id, bytesOut } of page.connections) seen.set(id, bytesOut);
     assert.equal(page.total, 50);
     if (!page.hasMore) break;
-    page = list({ order: "bytesOut", countMax: 5, after: placeOf("bytesOut", page.connections.at(-1) ?? assert.fail("a page is not empty")) });
+    page = list({
+      order: "bytesOut",
+      countMax: 5,
+      after: placeOf("bytesOut", page.connections.at(-1) ?? assert.fail("a page is not empty")),
+    });
   }
   assert.deepEqual(
     [...seen.values()],

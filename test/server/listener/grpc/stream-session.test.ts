@@ -15,9 +15,17 @@ test("the session of a server stream obeys a quota that is set later, and the ne
     written.push(message);
     done();
   };
-  const received = { getPath: () => "/toy/Follow", getPeer: () => "client:1", metadata: new Metadata(), sendMetadata() {} };
+  const received = {
+    getPath: () => "/toy/Follow",
+    getPeer: () => "client:1",
+    metadata: new Metadata(),
+    sendMetadata() {},
+  };
   const call = new ActiveCall(received, { isStream: true, request: {}, remainingMs: () => Number.POSITIVE_INFINITY });
-  const stream = new ServerStream(Object.assign(new Writable({ objectMode: true, write }), received), call, { clock, logger: silentLogger });
+  const stream = new ServerStream(Object.assign(new Writable({ objectMode: true, write }), received), call, {
+    clock,
+    logger: silentLogger,
+  });
   await enforceQuotas(quotas, new Map([[call.method, { usage: { request: () => undefined } }]]), () => {})(call);
   stream.serve({ writable() {}, closed() {} }, 1_000);
   let opened = 0;
@@ -28,5 +36,7 @@ test("the session of a server stream obeys a quota that is set later, and the ne
   clock.advance(2_000);
   assert.equal(opened, 1);
   stream.write({ text: "next" }, 10);
-  assert.deepEqual(written, [{ text: "next", throttle: { quota: "bytes_out_per_second", limit: 100, delayMs: 2_000 } }]);
+  assert.deepEqual(written, [
+    { text: "next", throttle: { quota: "bytes_out_per_second", limit: 100, delayMs: 2_000 } },
+  ]);
 });

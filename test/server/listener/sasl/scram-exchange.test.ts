@@ -18,7 +18,9 @@ const begin = (nonce = SERVER_NONCE) =>
 
 test("the proof in the example of the standard fits only its password, and gets the signature of the example", async () => {
   const exchange = begin();
-  assert.deepEqual(await exchange(FIRST), { challenge: `r=rOprNGfwEbeRWgbNEkqO${SERVER_NONCE},s=${PARAMETERS.salt},i=4096` });
+  assert.deepEqual(await exchange(FIRST), {
+    challenge: `r=rOprNGfwEbeRWgbNEkqO${SERVER_NONCE},s=${PARAMETERS.salt},i=4096`,
+  });
   const step = await exchange(FINAL);
   assert.ok("credentials" in step && "proves" in step.credentials);
   assert.equal(step.credentials.proves(await deriveVerifier("pen", PARAMETERS)), false);
@@ -43,5 +45,7 @@ test("a client that has named itself as the authorization id may repeat the plai
   const exchange = begin();
   await exchange(FIRST.replace("n,,", "n,a=user,"));
   assert.ok("credentials" in (await exchange(FINAL)));
-  await assert.rejects(async () => await exchange(FINAL.replace("biws", btoa("n,a=admin,"))), { reason: "CREDENTIALS_REFUSED" });
+  await assert.rejects(async () => await exchange(FINAL.replace("biws", btoa("n,a=admin,"))), {
+    reason: "CREDENTIALS_REFUSED",
+  });
 });

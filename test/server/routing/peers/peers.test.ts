@@ -20,8 +20,15 @@ const NEWS = { topic: "news" };
 const call = ownCall(() => 20_000);
 const as = (principal: string): CallContext => ({ ...call, caller: { principal, address: "client:1" } });
 
-/** Defines a new kind on all brokers. `ask` sends it from a broker that is not the controller. `answered` lists the brokers that have run it as controller. */
-function defineGreeting(scenario: Scenario, changes: Partial<Row> = {}, whileAnswering: () => Promise<void> | undefined = () => undefined) {
+/**
+ * Defines a new kind on all brokers. `ask` sends it from a broker that is not the controller. `answered` lists the
+ * brokers that have run it as controller.
+ */
+function defineGreeting(
+  scenario: Scenario,
+  changes: Partial<Row> = {},
+  whileAnswering: () => Promise<void> | undefined = () => undefined,
+) {
   const controller = scenario.controller ?? assert.fail();
   const answered: number[] = [];
   const define = ({ peers, view, queuesAdmin }: Routing) =>
@@ -39,7 +46,9 @@ function defineGreeting(scenario: Scenario, changes: Partial<Row> = {}, whileAns
       },
       ...changes,
     } satisfies Row);
-  const [ask] = scenario.brokers.filter((broker) => broker !== controller).map(({ routing }) => define(routing ?? assert.fail()));
+  const [ask] = scenario.brokers
+    .filter((broker) => broker !== controller)
+    .map(({ routing }) => define(routing ?? assert.fail()));
   define(controller.routing ?? assert.fail());
   return { ask: ask ?? assert.fail(), answered, controller: controller.routing?.view.self ?? assert.fail() };
 }
@@ -61,12 +70,22 @@ test("a new kind needs only its row to reach the controller from another broker"
 test("the receiver refuses a request whose user lacks a permission of the row", async (t) => {
   // Scenarios have no logins. Each broker defines its requests when it starts, which reveals its `Peers`.
   const defined = t.mock.method(Peers.prototype, "define");
-  const cluster = await startTestCluster({ brokers: 2, settings: { "auth.mode": "optional", "auth.administrators": "root" } });
+  const cluster = await startTestCluster({
+    brokers: 2,
+    settings: { "auth.mode": "optional", "auth.administrators": "root" },
+  });
   t.after(() => cluster.stop());
   const brokers = [...new Set(defined.mock.calls.map((each) => each.this as Peers))];
   const answered: number[] = [];
-  const row = { kind: "greet", featureLevel: 1, writes: true, needs: ({ topic }: typeof NEWS) => [onTopic("alter", topic)] };
-  const [ask = assert.fail()] = brokers.map((peers, at) => peers.defineForBrokers({ ...row, answer: () => void answered.push(at + 1) }));
+  const row = {
+    kind: "greet",
+    featureLevel: 1,
+    writes: true,
+    needs: ({ topic }: typeof NEWS) => [onTopic("alter", topic)],
+  };
+  const [ask = assert.fail()] = brokers.map((peers, at) =>
+    peers.defineForBrokers({ ...row, answer: () => void answered.push(at + 1) }),
+  );
   await assert.rejects(ask(nodeId(2), NEWS, as("ada")), { reason: "PERMISSION_DENIED", message: /news/ });
   assert.deepEqual(answered, []);
   await ask(nodeId(2), NEWS, as("root"));
@@ -86,7 +105,9 @@ for (const named of [false, true]) {
   test(`a write to ${named ? "a named broker" : "the controller"} whose answer is lost has an unknown outcome, and is not repeated`, () =>
     Scenario.run(async (scenario) => {
       const { ask, answered, controller } = defineGreeting(scenario, {}, dying(scenario));
-      await assert.rejects(named ? ask.at(controller, NEWS, call) : ask(NEWS, call), { reason: "WRITE_OUTCOME_UNKNOWN" });
+      await assert.rejects(named ? ask.at(controller, NEWS, call) : ask(NEWS, call), {
+        reason: "WRITE_OUTCOME_UNKNOWN",
+      });
       await scenario.sleep(10_000);
       assert.deepEqual(answered, [controller]);
     }));
@@ -103,8 +124,18 @@ test("a broker refuses a request and a stream of an unknown kind, and keeps runn
   Scenario.run(async (scenario) => {
     const [one, two] = scenario.brokers.map(({ routing }): Routing => routing ?? assert.fail()) as [Routing, Routing];
     for (const rpc of ["operations", "queues", "transactions"] as const) {
-      const ask = one.peers.defineForBrokers({ kind: "greet", rpc, featureLevel: 1, writes: false, needs: () => [], answer() {} });
-      await assert.rejects(ask(two.view.self, {}, call), { reason: "UNSUPPORTED", message: "broker 2 does not know the request greet; upgrade it" });
+      const ask = one.peers.defineForBrokers({
+        kind: "greet",
+        rpc,
+        featureLevel: 1,
+        writes: false,
+        needs: () => [],
+        answer() {},
+      });
+      await assert.rejects(ask(two.view.self, {}, call), {
+        reason: "UNSUPPORTED",
+        message: "broker 2 does not know the request greet; upgrade it",
+      });
     }
     const dial = one.peers.stream("greet", () => assert.fail());
     const why = await new Promise<QuireError>((ended) => dial.toBroker(two.view.self, null, { receive() {}, ended }));
@@ -115,9 +146,14 @@ test("a broker refuses a request and a stream of an unknown kind, and keeps runn
 test("a new kind of stream carries values in both directions, in order", () =>
   Scenario.run(async (scenario) => {
     const [one, two] = scenario.brokers.map(({ routing }): Routing => routing ?? assert.fail()) as [Routing, Routing];
-    two.peers.stream("echo", (_partition, greeting, line) => ({ receive: (value) => line.send(`${greeting} ${value}`), ended() {} }));
+    two.peers.stream("echo", (_partition, greeting, line) => ({
+      receive: (value) => line.send(`${greeting} ${value}`),
+      ended() {},
+    }));
     const received: unknown[] = [];
-    const line = one.peers.stream("echo", () => assert.fail()).toBroker(two.view.self, "hello", { receive: (value) => received.push(value), ended() {} });
+    const line = one.peers
+      .stream("echo", () => assert.fail())
+      .toBroker(two.view.self, "hello", { receive: (value) => received.push(value), ended() {} });
     for (const value of ["a", "b"]) line.send(value);
     await scenario.until(() => received.length === 2);
     assert.deepEqual(received, ["hello a", "hello b"]);
@@ -135,7 +171,10 @@ test("a broken invariant fails the whole call for several partitions, and a refu
       requestsPerCall: () => 1,
       answer: ({ partition }) => Promise.reject(partition === 0 ? new QuireError("NOT_READY", "later") : broken),
     });
-    const messageFor = (...partitions: number[]) => ({ kind: "fail", requests: partitions.map((partition) => ({ ...NEWS, partition })) });
+    const messageFor = (...partitions: number[]) => ({
+      kind: "fail",
+      requests: partitions.map((partition) => ({ ...NEWS, partition })),
+    });
     assert.match(JSON.stringify(await peers.answer("operations", messageFor(0), call)), /NOT_READY/);
     await assert.rejects(peers.answer("operations", messageFor(0, 1), call), broken);
   }));
@@ -144,7 +183,8 @@ test("the wait for ids parses only the requests of an RPC with a row that names 
   Scenario.run(async (scenario) => {
     const routing = scenario.controller?.routing ?? assert.fail();
     const methods = createMethodTable();
-    const idsIn = ({ path }: { readonly path: string }, json: string) => methods.get(path)?.ids?.({ json } as never, routing);
+    const idsIn = ({ path }: { readonly path: string }, json: string) =>
+      methods.get(path)?.ids?.({ json } as never, routing);
     assert.deepEqual(idsIn(queuePeerService.Ask, '{"kind":"peek","group":7}'), { queues: [7] });
     assert.deepEqual(idsIn(transactionPeerService.AskTransactions, "not parsed"), {});
     assert.deepEqual(idsIn(operationsPeerService.Operate, "not parsed"), {});

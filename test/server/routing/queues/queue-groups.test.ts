@@ -67,5 +67,8 @@ test("a filter is refused while a leader of an earlier release could ignore it",
   const request = { topic: "orders", name: "eu", create: "earliest", settings: { filter: { key: "eu.#" } } } as const;
   const context = ownCall(() => 60_000);
 
-  await assert.rejects(configureQueue(routing, request, context), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /filters need feature level 9/ });
+  await assert.rejects(configureQueue(routing, request, context), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /filters need feature level 9/,
+  });
 });

@@ -43,7 +43,9 @@ test("a result for a job that another worker has got names the lease as a cause"
 test("a result for a deleted group does not refuse the other results of its request", async (t) => {
   const { topic, calls } = await clusterWithCalls(t);
   await topic.send(1);
-  const takeOne = async (group: string) => ({ token: (await calls.call(queueService.Take, { topic: "jobs", group, maxWaitMs: 5_000 }, {})).jobs[0]?.token });
+  const takeOne = async (group: string) => ({
+    token: (await calls.call(queueService.Take, { topic: "jobs", group, maxWaitMs: 5_000 }, {})).jobs[0]?.token,
+  });
   const [deleted, kept] = [await takeOne("deleted"), await takeOne("kept")];
   await topic.queue("deleted").delete();
 

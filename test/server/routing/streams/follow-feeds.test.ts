@@ -16,7 +16,8 @@ const LARGE_BYTES = LARGE.body.length;
 
 /** All these batches share one body. */
 function addLarge(replica: FakeReplica, count: number): void {
-  for (let batch = 0; batch < count; batch++) replica.propose({ kind: EntryKind.records, batch: headerOf(LARGE), body: LARGE.body }, () => {});
+  for (let batch = 0; batch < count; batch++)
+    replica.propose({ kind: EntryKind.records, batch: headerOf(LARGE), body: LARGE.body }, () => {});
   replica.commitAll();
 }
 
@@ -73,7 +74,9 @@ test("readers with different filters share a feed, and a selection that fills it
   for (const key of ["a", "a", "b", "a", "b"]) encoder.append(key, "x", 0);
   const body = encoder.take();
   replica.propose({ kind: EntryKind.records, batch: headerOf(batchOf(["x"], { recordCount: 5 })), body }, () => {});
-  const [a, b] = ["a", "b"].map((key) => collect(follow(routing, { ...ORDERS, filter: compileFilter({ key }) }, EARLIEST, call), 1));
+  const [a, b] = ["a", "b"].map((key) =>
+    collect(follow(routing, { ...ORDERS, filter: compileFilter({ key }) }, EARLIEST, call), 1),
+  );
   await settle();
   assert.deepEqual([a?.offsets, b?.offsets, relay.bytes], [[0, 1, 3], [2, 4], body.length]);
 });

@@ -6,7 +6,11 @@ import { MIB } from "../../../../src/base/limits.js";
 import { createRouting } from "../../../../src/server/routing/routing.js";
 import type { FollowedBatches } from "../../../../src/server/routing/streams/follow/feed-reader.js";
 import { LocalRead } from "../../../../src/server/routing/streams/follow/local-read.js";
-import { bodyBytesOf, type ReadBatches, type RemoteReads } from "../../../../src/server/routing/streams/follow/partition-read.js";
+import {
+  bodyBytesOf,
+  type ReadBatches,
+  type RemoteReads,
+} from "../../../../src/server/routing/streams/follow/partition-read.js";
 import type { TopicReader } from "../../../../src/server/routing/streams/follow/topic-reader.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
@@ -19,7 +23,10 @@ import { noWorkChannel } from "../../../support/no-queues.js";
 export const ORDERS = { topic: "orders", partition: 0 } as const;
 export const EARLIEST = { kind: "earliest" } as const;
 
-/** Three brokers that reach each other by function calls. Readers use broker 1, and broker 2 leads all partitions of `orders`. */
+/**
+ * Three brokers that reach each other by function calls. Readers use broker 1, and broker 2 leads all partitions of
+ * `orders`.
+ */
 export function startBrokers(context: TestContext, partitions = 1) {
   const clock = new FakeClock();
   const start = (nodeId: number) => {
@@ -61,7 +68,8 @@ export function startBrokers(context: TestContext, partitions = 1) {
   });
   /** Makes a broker the leader, with one batch for each value. The former leader does not learn of it. */
   const lead = (nodeId: 1 | 2 | 3, partition = 0, values: readonly string[] = []): FakeReplica => {
-    const { replicaSetId } = brokers[nodeId].view.partition({ topic: "orders", partition }) ?? assert.fail("the partition exists");
+    const { replicaSetId } =
+      brokers[nodeId].view.partition({ topic: "orders", partition }) ?? assert.fail("the partition exists");
     const replica = new FakeReplica(replicaSetId);
     for (const value of values) replica.add([value]);
     brokers[nodeId].replicas.set(replicaSetId, replica);
@@ -75,11 +83,28 @@ export function startBrokers(context: TestContext, partitions = 1) {
     clock.advance(ms);
     await settle();
   };
-  return { call, audited, deny, setQuota, end, brokers, view, routing, clock, relay, lead, pass, replicas, replica: replicas[0] as FakeReplica };
+  return {
+    call,
+    audited,
+    deny,
+    setQuota,
+    end,
+    brokers,
+    view,
+    routing,
+    clock,
+    relay,
+    lead,
+    pass,
+    replicas,
+    replica: replicas[0] as FakeReplica,
+  };
 }
 
 export const offsetsOf = ({ batches, fromOffset }: FollowedBatches): number[] =>
-  batches.flatMap(({ baseOffset, recordCount }) => Array.from({ length: recordCount }, (_, at) => baseOffset + at)).filter((offset) => offset >= fromOffset);
+  batches
+    .flatMap(({ baseOffset, recordCount }) => Array.from({ length: recordCount }, (_, at) => baseOffset + at))
+    .filter((offset) => offset >= fromOffset);
 
 /** Reads until the reader ends. */
 export function collect(reader: Pick<TopicReader, "next">, bytesMax = MIB) {

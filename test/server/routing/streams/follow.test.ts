@@ -73,7 +73,9 @@ test("neither the records nor the errors of another topic with the same name rea
   view.addTopic("orders", 1, { topicId: "created again" });
   await settle();
   for (const seen of readers) assert.deepEqual([seen.offsets, seen.reason], [[], "TOPIC_NOT_FOUND"]);
-  await assert.rejects(followTopic(routing, { topic: "orders", topicId: "id-of-orders", from: EARLIEST }, call), { message: /created again/ });
+  await assert.rejects(followTopic(routing, { topic: "orders", topicId: "id-of-orders", from: EARLIEST }, call), {
+    message: /created again/,
+  });
 });
 
 test("a trimmed offset is out of range, even while a feed still has its records", async (context) => {
@@ -120,7 +122,9 @@ test("a reader needs the permission to read, and ends when it is withdrawn", asy
 test("a user without the permission does not learn whether a topic exists", async (context) => {
   const { routing, call, deny } = startBrokers(context);
   deny({ ...READ_ORDERS, name: "missing" });
-  await assert.rejects(followTopic(routing, { topic: "missing", from: EARLIEST }, call), { reason: "PERMISSION_DENIED" });
+  await assert.rejects(followTopic(routing, { topic: "missing", from: EARLIEST }, call), {
+    reason: "PERMISSION_DENIED",
+  });
 });
 
 test("a quota paces a reader", async (context) => {
@@ -136,8 +140,12 @@ test("a quota paces a reader", async (context) => {
 
 test("a missing topic or partition and a low feature level are refused", async (context) => {
   const { routing, call, view } = startBrokers(context);
-  await assert.rejects(follow(routing, { ...ORDERS, topic: "other" }, EARLIEST, call).next(MIB), { reason: "TOPIC_NOT_FOUND" });
-  await assert.rejects(follow(routing, { ...ORDERS, partition: 1 }, EARLIEST, call).next(MIB), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(follow(routing, { ...ORDERS, topic: "other" }, EARLIEST, call).next(MIB), {
+    reason: "TOPIC_NOT_FOUND",
+  });
+  await assert.rejects(follow(routing, { ...ORDERS, partition: 1 }, EARLIEST, call).next(MIB), {
+    reason: "PARTITION_NOT_FOUND",
+  });
   view.featureLevel = RELAY_LEVEL - 1;
   await assert.rejects(follow(routing, ORDERS, EARLIEST, call).next(MIB), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
 });

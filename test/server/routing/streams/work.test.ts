@@ -5,9 +5,20 @@ import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
 import { relayedWorkLimits } from "../../../../src/base/limits.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import type { LocalQueues } from "../../../../src/core/broker/queues/local-queues.js";
-import type { LeaseDelivery, LeasedOffsets, Outcome, Settlement } from "../../../../src/core/broker/queues/queues-port.js";
+import type {
+  LeaseDelivery,
+  LeasedOffsets,
+  Outcome,
+  Settlement,
+} from "../../../../src/core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
-import type { NumberedSettlement, WorkChannel, WorkChannelEvents, WorkOrder, WorkReport } from "../../../../src/server/routing/streams/work/work-channel.js";
+import type {
+  NumberedSettlement,
+  WorkChannel,
+  WorkChannelEvents,
+  WorkOrder,
+  WorkReport,
+} from "../../../../src/server/routing/streams/work/work-channel.js";
 import { work } from "../../../../src/server/routing/streams/work.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { fakeSessionCall } from "../../../support/fake-session-call.js";
@@ -19,8 +30,18 @@ const NO_VERDICT = { late: [], lost: [], settled: [] };
 const ACCEPTED = { ...NO_VERDICT, cancelled: [] };
 const { patienceMsMin, silenceMs, tickMs } = relayedWorkLimits;
 
-const jobs = (partition: number, leaseId: number, ...offsets: number[]): LeasedOffsets => ({ partition, leaseId, offsets });
-const result = (leased: LeasedOffsets, outcome: Outcome = "done"): Settlement => ({ ...leased, outcome, error: "", delayMs: 0, progress: undefined });
+const jobs = (partition: number, leaseId: number, ...offsets: number[]): LeasedOffsets => ({
+  partition,
+  leaseId,
+  offsets,
+});
+const result = (leased: LeasedOffsets, outcome: Outcome = "done"): Settlement => ({
+  ...leased,
+  outcome,
+  error: "",
+  delayMs: 0,
+  progress: undefined,
+});
 
 /** The leader's end of a channel. It answers pings by itself, unless it is frozen. */
 class FakeLeader implements WorkChannel {
@@ -83,14 +104,19 @@ class FakeLeader implements WorkChannel {
 
   answer(outcome: Partial<WorkReport["results"][number]["outcome"]> = {}): void {
     const { id } = this.settlements.at(-1) as NumberedSettlement;
-    this.report({ results: [{ id, outcome: outcome instanceof QuireError ? outcome : { ...NO_VERDICT, ...outcome } }] });
+    this.report({
+      results: [{ id, outcome: outcome instanceof QuireError ? outcome : { ...NO_VERDICT, ...outcome } }],
+    });
   }
 }
 
 type Session = ReturnType<typeof fakeSessionCall>;
 
 /** Broker 1 accepts the worker. Broker 2 leads partition 0, and broker 3 partition 1. */
-async function start(room: number, { held = [], prepare }: { held?: LeasedOffsets[]; prepare?: (session: Session, view: FakeView) => void } = {}) {
+async function start(
+  room: number,
+  { held = [], prepare }: { held?: LeasedOffsets[]; prepare?: (session: Session, view: FakeView) => void } = {},
+) {
   const clock = new FakeClock(1_000);
   const view = new FakeView(1);
   view.featureLevel = RELAY_LEVEL;
@@ -106,7 +132,8 @@ async function start(room: number, { held = [], prepare }: { held?: LeasedOffset
       taker.room -= offsets.length;
       taker.events.push(`jobs ${leaseId} ${offsets}`);
     },
-    revoke: ({ leaseId, offsets }: LeasedOffsets, why: string) => void taker.events.push(`${why} ${leaseId} ${offsets}`),
+    revoke: ({ leaseId, offsets }: LeasedOffsets, why: string) =>
+      void taker.events.push(`${why} ${leaseId} ${offsets}`),
     end: ({ reason }: QuireError) => void taker.events.push(reason),
   };
   const queues = { view: { isDeleted: () => false } } as unknown as LocalQueues;
@@ -131,7 +158,18 @@ async function start(room: number, { held = [], prepare }: { held?: LeasedOffset
     return pass();
   };
   await pass();
-  return { worker, taker, session, clock, leaders, at, lead, pass, makeRoom, credits: () => [at(2).credit, at(3).credit] };
+  return {
+    worker,
+    taker,
+    session,
+    clock,
+    leaders,
+    at,
+    lead,
+    pass,
+    makeRoom,
+    credits: () => [at(2).credit, at(3).credit],
+  };
 }
 
 test("the room is spread over idle leaders, and moves to waiting jobs only when its recall is answered", async () => {
@@ -330,7 +368,9 @@ test("a worker without a permission reaches no leader, and one whose permission 
 });
 
 test("a quota holds back credit, so that the jobs stay free for other workers", async () => {
-  const { at, credits, pass } = await start(100, { prepare: (session) => session.setQuota({ recordsOutPerSecond: 2 }) });
+  const { at, credits, pass } = await start(100, {
+    prepare: (session) => session.setQuota({ recordsOutPerSecond: 2 }),
+  });
   let delivered = 0;
   at(2).report({ waitingPriority: 0 });
   for (let step = 0; step < 10; step++) {
@@ -345,5 +385,8 @@ test("a quota holds back credit, so that the jobs stay free for other workers", 
 test("a cluster below the feature level refuses the worker", async () => {
   const prepare = (_: Session, view: FakeView): void => void Object.assign(view, { featureLevel: RELAY_LEVEL - 1 });
 
-  await assert.rejects(start(1, { prepare }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /quire cluster upgrade/ });
+  await assert.rejects(start(1, { prepare }), {
+    reason: "FEATURE_LEVEL_UNSUPPORTED",
+    message: /quire cluster upgrade/,
+  });
 });

@@ -16,7 +16,8 @@ for (const why of ["its epochs for new queues are used up", "another partition h
     assert.equal(await old, "WRITE_OUTCOME_UNKNOWN");
     for (let period = 0; period < 3; period++) await advance(writeLimits.idleMs);
     void send("other", { partition: 1 });
-    if (why === "another partition has fenced it") (await next()).answer(new QuireError("PRODUCER_FENCED", "a client has used the id"));
+    if (why === "another partition has fenced it")
+      (await next()).answer(new QuireError("PRODUCER_FENCED", "a client has used the id"));
     await deliver();
     assert.deepEqual([stored(1), producer.ids], [["other"], 2]);
 
@@ -32,7 +33,10 @@ test("a queue leaves the id of a batch that it has given up when its own partiti
   void send("old");
   const late = await next();
   await advance(OVERDUE_MS);
-  await arrive({ ...late, request: { ...late.request, batch: { ...late.request.batch, producerEpoch: limits.sequenceMax } } });
+  await arrive({
+    ...late,
+    request: { ...late.request, batch: { ...late.request.batch, producerEpoch: limits.sequenceMax } },
+  });
   const result = send("new");
   await deliver();
   assert.deepEqual([await result, stored()], [1, ["old", "new"]]);

@@ -24,9 +24,16 @@ interface Attempt {
 }
 
 export const lostAnswer = new NoAnswerError(new QuireError("BROKER_UNREACHABLE", "the connection was closed"), true);
-export const recordOf = (value: string, more: Partial<PlainRecord> = {}): PlainRecord => ({ value: Buffer.from(value), headers: [], ...more });
+export const recordOf = (value: string, more: Partial<PlainRecord> = {}): PlainRecord => ({
+  value: Buffer.from(value),
+  headers: [],
+  ...more,
+});
 
-/** Broker 1 writes to the two partitions of `orders`, which the real data plane of broker 2 leads. The test carries the batches and moves the clock. */
+/**
+ * Broker 1 writes to the two partitions of `orders`, which the real data plane of broker 2 leads. The test carries the
+ * batches and moves the clock.
+ */
 export function writeFixture(context: TestContext, settings: Partial<WriterSettings> = {}) {
   const { asked, leader, replicas } = linkBrokers(context);
   const { view } = asked;
@@ -42,7 +49,15 @@ export function writeFixture(context: TestContext, settings: Partial<WriterSetti
   };
   const producer = { ids: 0, epochs: 1_000 };
   const takeProducerId = async () => ({ producerId: ++producer.ids, epoch: 0, epochs: producer.epochs });
-  const writer = new Writer({ ...localWrites, relay, ...settings, view, clock, dataPlane: asked.dataPlane, takeProducerId });
+  const writer = new Writer({
+    ...localWrites,
+    relay,
+    ...settings,
+    view,
+    clock,
+    dataPlane: asked.dataPlane,
+    takeProducerId,
+  });
   const routing = { ...asked.routing, clock, writer };
   const session = fakeSessionCall(clock);
 
@@ -59,19 +74,48 @@ export function writeFixture(context: TestContext, settings: Partial<WriterSetti
   };
   /** Gives a batch to the leader, and returns its answer. */
   const arrive = ({ request }: Attempt): Promise<WrittenRecords | QuireError> =>
-    new Promise((resolve) => void leader.dataPlane.produce(request, (outcome) => resolve(outcome instanceof Error ? toQuireError(outcome) : outcome)));
+    new Promise(
+      (resolve) =>
+        void leader.dataPlane.produce(request, (outcome) =>
+          resolve(outcome instanceof Error ? toQuireError(outcome) : outcome),
+        ),
+    );
   /** Carries all batches and their answers. */
   const deliver = async (): Promise<void> => {
-    for (await advance(400); attempts.length > 0; await advance(400)) for (const attempt of attempts.splice(0)) attempt.answer(await arrive(attempt));
+    for (await advance(400); attempts.length > 0; await advance(400))
+      for (const attempt of attempts.splice(0)) attempt.answer(await arrive(attempt));
   };
   /** Resolves with the offset of the first record, or the reason of the error. */
-  const send = (records: string | readonly PlainRecord[], { call = session.call, ...options }: WriteOptions & { call?: SessionCall } = {}) =>
-    write(routing, "orders", typeof records === "string" ? [recordOf(records)] : records, call, { partition: 0, ...options }).then(
+  const send = (
+    records: string | readonly PlainRecord[],
+    { call = session.call, ...options }: WriteOptions & { call?: SessionCall } = {},
+  ) =>
+    write(routing, "orders", typeof records === "string" ? [recordOf(records)] : records, call, {
+      partition: 0,
+      ...options,
+    }).then(
       ([part]) => (part?.outcome instanceof QuireError ? part.outcome.reason : part?.outcome.baseOffset),
       (error: QuireError) => error.reason,
     );
   const stored = (partition = 0): string[] => recordsOf(replicas[partition] as FakeReplica).map(({ value }) => value);
-  return { asked, leader, replicas, view, clock, writer, routing, session, producer, attempts, advance, next, arrive, deliver, send, stored };
+  return {
+    asked,
+    leader,
+    replicas,
+    view,
+    clock,
+    writer,
+    routing,
+    session,
+    producer,
+    attempts,
+    advance,
+    next,
+    arrive,
+    deliver,
+    send,
+    stored,
+  };
 }
 
 export function recordsOf({ frames }: FakeReplica): { value: string; timestampMs: number }[] {

@@ -59,7 +59,8 @@ test("while the memory of this broker is full, a write gets its turn before a pr
   replica.commitsAtOnce = false;
   const batch = batchOf(new Array(30).fill("x".repeat(60 * KIB)));
   const fill = (): void => {
-    while (dataPlane.inflightBytes < dataPlane.inflightBytesMax) dataPlane.produce({ ...FIRST, acks: "quorum", timeoutMs: 60_000, batch }, () => {});
+    while (dataPlane.inflightBytes < dataPlane.inflightBytesMax)
+      dataPlane.produce({ ...FIRST, acks: "quorum", timeoutMs: 60_000, batch }, () => {});
   };
   fill();
   const before = replica.log.endOffset;
@@ -181,7 +182,15 @@ for (const [reason, [producerEpoch, recordCount, batches]] of Object.entries(int
     const { batch } = attempt.request;
     const body = Buffer.concat(new Array(recordCount).fill(batch.body));
     for (let at = 0; at < batches; at++) {
-      const foreign = { ...batch, body, crc32: undefined, uncompressedBytes: 0, recordCount, producerEpoch, baseSequence: at };
+      const foreign = {
+        ...batch,
+        body,
+        crc32: undefined,
+        uncompressedBytes: 0,
+        recordCount,
+        producerEpoch,
+        baseSequence: at,
+      };
       await arrive({ ...attempt, request: { ...attempt.request, batch: foreign } });
     }
     const refusal = await arrive(attempt);
@@ -264,7 +273,13 @@ test("a record that only the leader refuses fails no other write of its batch", 
 test("a failed write stops the later writes of its chain, but neither the earlier ones nor those of others", async (context) => {
   const { send, deliver, stored } = writeFixture(context, LENIENT);
   const [chain, other] = [new WriteChain(), new WriteChain()];
-  const results = [send("a", { chain }), send(REFUSED_BY_LEADER, { chain }), send("b", { chain }), send("c", { chain: other }), send([], { chain: other })];
+  const results = [
+    send("a", { chain }),
+    send(REFUSED_BY_LEADER, { chain }),
+    send("b", { chain }),
+    send("c", { chain: other }),
+    send([], { chain: other }),
+  ];
   await deliver();
   assert.deepEqual(await Promise.all(results), [0, "RECORD_TOO_LARGE", "EARLIER_BATCH_REFUSED", 1, "INVALID_FIELD"]);
   assert.deepEqual(stored(), ["a", "c"]);

@@ -12,8 +12,11 @@ test("a transaction commits offsets in several topics that are new to a group wi
     await quire.topic(name).sendAll([1, 2]);
   }
   const commit = (topics: readonly string[], offset: number) =>
-    stubs.ask("TransactionService.Transact", { progress: { offsets: topics.map((topic) => ({ group: "plain", topic, offset })) } });
-  const committed = async () => (await quire.groups().describe("plain")).partitions.map((partition) => partition.committed);
+    stubs.ask("TransactionService.Transact", {
+      progress: { offsets: topics.map((topic) => ({ group: "plain", topic, offset })) },
+    });
+  const committed = async () =>
+    (await quire.groups().describe("plain")).partitions.map((partition) => partition.committed);
 
   await commit(["a", "b"], 1);
   assert.deepEqual(await committed(), [1, 1]);

@@ -9,7 +9,8 @@ import { refusal } from "../../../support/refusals.js";
 test("sources take turns, with a limited number of running and waiting tasks", async () => {
   const queue = new FairQueue({ runningMax: 2, waitingMax: 3, waitingPerSourceMax: 2 });
   const running = new Map<string, () => void>();
-  const run = (name: string): Promise<void> => queue.run(name.slice(0, 1), () => new Promise<void>((end) => running.set(name, end)));
+  const run = (name: string): Promise<void> =>
+    queue.run(name.slice(0, 1), () => new Promise<void>((end) => running.set(name, end)));
   const finish = async (name: string): Promise<string[]> => {
     running.get(name)?.();
     running.delete(name);
@@ -31,7 +32,10 @@ test("sources take turns, with a limited number of running and waiting tasks", a
 
 test("a task that fails makes room for the next one", async () => {
   const queue = new FairQueue({ runningMax: 1, waitingMax: 3, waitingPerSourceMax: 3 });
-  const [failed, next] = [queue.run("a", () => Promise.reject(new Error("failed"))), queue.run("a", async () => "next")];
+  const [failed, next] = [
+    queue.run("a", () => Promise.reject(new Error("failed"))),
+    queue.run("a", async () => "next"),
+  ];
   await assert.rejects(failed, /failed/);
   assert.equal(await next, "next");
 });
@@ -46,7 +50,23 @@ test("a recent map forgets the entries that are not used", () => {
 });
 
 test("the source of a login is its IPv4 address or its IPv6 network, with or without brackets", () => {
-  const addresses = ["10.0.0.1:80", "::ffff:10.0.0.1:80", "[2001:db8::1]:80", "2001:db8:0:0:5:6:7:8:80", "2001:db8:0:1::1:80", "::1:80", "unknown"];
-  const sources = ["10.0.0.1", "10.0.0.1", "2001:db8:0:0::/64", "2001:db8:0:0::/64", "2001:db8:0:1::/64", "0:0:0:0::/64", "unknown"];
+  const addresses = [
+    "10.0.0.1:80",
+    "::ffff:10.0.0.1:80",
+    "[2001:db8::1]:80",
+    "2001:db8:0:0:5:6:7:8:80",
+    "2001:db8:0:1::1:80",
+    "::1:80",
+    "unknown",
+  ];
+  const sources = [
+    "10.0.0.1",
+    "10.0.0.1",
+    "2001:db8:0:0::/64",
+    "2001:db8:0:0::/64",
+    "2001:db8:0:1::/64",
+    "0:0:0:0::/64",
+    "unknown",
+  ];
   assert.deepEqual(addresses.map(sourceOf), sources);
 });

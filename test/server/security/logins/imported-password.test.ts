@@ -10,10 +10,20 @@ async function afterFirstLogin() {
   const fixture = new LoginFixture();
   const apply = (command: SetUser): void => void fixture.view.access.apply(command, 0);
   const hash = readSaltedHash(passwordHash("old"), "rabbit_password_hashing_sha256") ?? assert.fail();
-  apply({ kind: "set-user", user: "app", imported: await importedVerifier(hash, { hash: "sha256", iterations: 1, salt: "c2FsdA==" }) });
+  apply({
+    kind: "set-user",
+    user: "app",
+    imported: await importedVerifier(hash, { hash: "sha256", iterations: 1, salt: "c2FsdA==" }),
+  });
   const login = await fixture.logIn(password("app", "old"));
   await until(() => fixture.proposed.length > 0);
-  return { fixture, apply, login, replace: () => apply(fixture.proposed[0] as SetUser), stored: () => fixture.view.access.user("app")?.password };
+  return {
+    fixture,
+    apply,
+    login,
+    replace: () => apply(fixture.proposed[0] as SetUser),
+    stored: () => fixture.view.access.user("app")?.password,
+  };
 }
 
 test("the first login replaces an imported password with SCRAM verifiers, and stays valid", async () => {

@@ -16,9 +16,18 @@ async function start(context: TestContext, settings: (issuer: string) => Partial
   context.after(() => provider.close());
   const fixture = new LoginFixture({ issuer: provider.issuer, ...settings(provider.issuer) });
   const { clock } = fixture;
-  const claims = (change: object = {}) => ({ iss: provider.issuer, aud: "quire", sub: "Ann", exp: clock.wallMs() / 1_000 + 3_600, ...change });
+  const claims = (change: object = {}) => ({
+    iss: provider.issuer,
+    aud: "quire",
+    sub: "Ann",
+    exp: clock.wallMs() / 1_000 + 3_600,
+    ...change,
+  });
   let hosts = 0;
-  /** Each login has a new address and comes a second after the last one, so that it waits neither for the throttle nor for a download. */
+  /**
+   * Each login has a new address and comes a second after the last one, so that it waits neither for the throttle nor
+   * for a download.
+   */
   const logIn = async (secret: string | Promise<string>): Promise<Login> => {
     clock.advance(1_000);
     return await fixture.start({ kind: "jwt", secret: await secret }, connection(`10.0.0.${++hosts}:1`));
@@ -28,7 +37,9 @@ async function start(context: TestContext, settings: (issuer: string) => Partial
 
 test("a JWT logs in with its user and roles, is verified once, and is refused from its expiry on", async (context) => {
   const { provider, fixture, clock, claims, logIn } = await start(context);
-  const secret = await first.sign(claims({ aud: ["other", "quire"], groups: ["Dev Team", 7, "", "ops", "ops"], exp: clock.wallMs() / 1_000 + 100 }));
+  const secret = await first.sign(
+    claims({ aud: ["other", "quire"], groups: ["Dev Team", 7, "", "ops", "ops"], exp: clock.wallMs() / 1_000 + 100 }),
+  );
   const login = await logIn(secret);
   assert.deepEqual([login.user, login.credential, login.roles], ["oidc:Ann", "jwt", ["oidc:Dev Team", "oidc:ops"]]);
   assert.equal(fixture.start({ kind: "jwt", secret }), login);
@@ -58,7 +69,8 @@ test("each wrong JWT is refused with its problem", async (context) => {
     [/algorithm/, new UnsecuredJWT(claims()).encode()],
     [/neither/, "not.a.jwt"],
   ];
-  for (const [problem, secret] of wrong) assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, problem);
+  for (const [problem, secret] of wrong)
+    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, problem);
 });
 
 test("a new key works at once, and a withdrawn one ends its logins after the next download", async (context) => {
@@ -90,7 +102,11 @@ test("a key that was withdrawn while no JWT was used is refused from the first l
   await logIn(known);
   provider.keys = [second];
   clock.advance(30 * MINUTE_MS);
-  await Promise.all([known, unseen].map((secret) => refusal("CREDENTIALS_REFUSED", async () => await fixture.start({ kind: "jwt", secret }))));
+  await Promise.all(
+    [known, unseen].map((secret) =>
+      refusal("CREDENTIALS_REFUSED", async () => await fixture.start({ kind: "jwt", secret })),
+    ),
+  );
 });
 
 test("keys without ids rotate too", async (context) => {
@@ -145,7 +161,10 @@ test("JWTs with unknown keys share a download, which waits for a second after th
 
 test("a discovery document of another issuer, or with keys outside HTTP, is not followed", async (context) => {
   const { provider, claims, logIn } = await start(context);
-  for (const discovery of [{ issuer: `${provider.issuer}/other` }, { jwks_uri: `data:application/json,${JSON.stringify({ keys: [first.jwk] })}` }]) {
+  for (const discovery of [
+    { issuer: `${provider.issuer}/other` },
+    { jwks_uri: `data:application/json,${JSON.stringify({ keys: [first.jwk] })}` },
+  ]) {
     provider.discovery = discovery;
     await refusal("NOT_READY", () => logIn(first.sign(claims())));
   }
@@ -155,7 +174,9 @@ test("claims can be nested, and an email address must not be unverified", async 
   const { claims, logIn } = await start(context, () => ({ userClaim: "email", rolesClaim: "realm_access.roles" }));
   const { user, roles } = await logIn(first.sign(claims({ email: "ann@example.com", realm_access: { roles: "ops" } })));
   assert.deepEqual([user, roles], ["oidc:ann@example.com", ["oidc:ops"]]);
-  await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims({ email: "ann@example.com", email_verified: false }))));
+  await refusal("CREDENTIALS_REFUSED", () =>
+    logIn(first.sign(claims({ email: "ann@example.com", email_verified: false }))),
+  );
 });
 
 test("a broker that has not read the metadata accepts only the JWT of an administrator", async (context) => {
@@ -167,13 +188,15 @@ test("a broker that has not read the metadata accepts only the JWT of an adminis
 
 test("only access tokens and ID tokens log in", async (context) => {
   const { claims, logIn } = await start(context);
-  for (const typ of ["JWT", "at+jwt", "application/AT+JWT"]) await logIn(first.sign(claims({ typ: "Bearer" }), { typ }));
+  for (const typ of ["JWT", "at+jwt", "application/AT+JWT"])
+    await logIn(first.sign(claims({ typ: "Bearer" }), { typ }));
   const others = [
     ...["logout+jwt", "secevent+jwt", "application/dpop+jwt"].map((typ) => first.sign(claims(), { typ })),
     first.sign(claims({ events: { "http://schemas.openid.net/event/backchannel-logout": {} } })),
     first.sign(claims({ typ: "Refresh" })),
   ];
-  for (const secret of others) assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, /an access token or an ID token/);
+  for (const secret of others)
+    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, /an access token or an ID token/);
 });
 
 test("an access token of Cognito names its audience in client_id, and no other token does", async (context) => {
@@ -181,14 +204,20 @@ test("an access token of Cognito names its audience in client_id, and no other t
   const cognito = { aud: undefined, token_use: "access", client_id: "quire" };
   assert.equal((await logIn(first.sign(claims(cognito)))).user, "oidc:Ann");
   for (const change of [{ client_id: "other" }, { token_use: "id" }, { token_use: undefined }, { aud: "other" }]) {
-    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims({ ...cognito, ...change }))))).message, /jwt.audience/);
+    assert.match(
+      (await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims({ ...cognito, ...change }))))).message,
+      /jwt.audience/,
+    );
   }
 });
 
 test("a JWT that only refers to its roles is refused", async (context) => {
   const { claims, logIn } = await start(context, () => ({ missingRoles: "none" }));
   for (const overage of [{ _claim_names: { groups: "src1" } }, { hasgroups: true }]) {
-    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims(overage))))).message, /left the claim groups out/);
+    assert.match(
+      (await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims(overage))))).message,
+      /left the claim groups out/,
+    );
   }
   await logIn(first.sign(claims({ _claim_names: { address: "src1" } })));
 });
@@ -210,7 +239,11 @@ for (const [settings, expected] of [
 
 test("a slow provider delays a known key once by a second, and an unknown key works when the provider has answered", async (context) => {
   const { provider, fixture, clock, claims, logIn } = await start(context, (issuer) => ({ keysUrl: `${issuer}/keys` }));
-  const [known, other, rotated] = await Promise.all([first.sign(claims()), first.sign(claims({ sub: "Bob" })), second.sign(claims())]);
+  const [known, other, rotated] = await Promise.all([
+    first.sign(claims()),
+    first.sign(claims({ sub: "Bob" })),
+    second.sign(claims()),
+  ]);
   await logIn(known);
   let answer = (): void => {};
   provider.delay = new Promise((resolve) => {

@@ -37,7 +37,15 @@ export class LoginFixture {
       catchUp: () => this.catchUp(),
       setUser: async (command) => void this.proposed.push(command),
       administrators: ["root", "oidc:boss"],
-      jwt: { issuer: "", audience: "quire", keysUrl: "", userClaim: "sub", rolesClaim: "groups", missingRoles: "unknown", ...jwt },
+      jwt: {
+        issuer: "",
+        audience: "quire",
+        keysUrl: "",
+        userClaim: "sub",
+        rolesClaim: "groups",
+        missingRoles: "unknown",
+        ...jwt,
+      },
       clock: this.clock,
       time: wallTime(this.clock),
       audit: (event) => this.audited.push(event),
@@ -47,9 +55,14 @@ export class LoginFixture {
   }
 
   /** Sets a password like the RPC does. A user's first password has one iteration, so that tests are quick. */
-  async setPassword(user: string, text: string, { keepOldPasswordMs = 0 }: Pick<SetUser, "keepOldPasswordMs"> = {}): Promise<void> {
+  async setPassword(
+    user: string,
+    text: string,
+    { keepOldPasswordMs = 0 }: Pick<SetUser, "keepOldPasswordMs"> = {},
+  ): Promise<void> {
     const present = this.view.access.user(user)?.password;
-    const cheap = (hash: "sha256" | "sha512"): Promise<string> => deriveVerifier(text, { hash, iterations: 1, salt: secretBytes(16).toString("base64") });
+    const cheap = (hash: "sha256" | "sha512"): Promise<string> =>
+      deriveVerifier(text, { hash, iterations: 1, salt: secretBytes(16).toString("base64") });
     const verifiers =
       present === undefined
         ? { sha256: await cheap("sha256"), sha512: await cheap("sha512") }
@@ -63,7 +76,11 @@ export class LoginFixture {
     return { kind: "token", id, secret };
   }
 
-  start(credentials: Credentials, on = connection(), signal: AbortSignal = new AbortController().signal): Login | Promise<Login> {
+  start(
+    credentials: Credentials,
+    on = connection(),
+    signal: AbortSignal = new AbortController().signal,
+  ): Login | Promise<Login> {
     return this.logins.logIn(credentials, on, signal);
   }
 

@@ -17,7 +17,9 @@ async function withAlice(): Promise<LoginFixture> {
 /** Returns how long a login from this host waits, whatever its outcome. */
 async function delayOf(fixture: LoginFixture, credentials: Credentials, host: string): Promise<number> {
   const startMs = fixture.clock.monotonicMs();
-  await fixture.logIn(credentials, connection(`${host}:1`)).catch((error: QuireError) => assert.equal(error.reason, "CREDENTIALS_REFUSED"));
+  await fixture
+    .logIn(credentials, connection(`${host}:1`))
+    .catch((error: QuireError) => assert.equal(error.reason, "CREDENTIALS_REFUSED"));
   return fixture.clock.monotonicMs() - startMs;
 }
 
@@ -25,7 +27,8 @@ const GROWING_DELAYS_MS = [0, 0, 0, 0, 0, 0, 125, 250, 500, 1_000, 1_000];
 
 test("failed logins slow their address down, but no other one, and are forgiven later", async () => {
   const fixture = await withAlice();
-  for (const [at, delayMs] of GROWING_DELAYS_MS.entries()) assert.equal(await delayOf(fixture, password(`user-${at}`, "guess"), "10.0.0.9"), delayMs);
+  for (const [at, delayMs] of GROWING_DELAYS_MS.entries())
+    assert.equal(await delayOf(fixture, password(`user-${at}`, "guess"), "10.0.0.9"), delayMs);
   assert.equal(await delayOf(fixture, { kind: "token", secret: "quire_guess" }, "10.0.0.9"), 1_000);
   assert.equal(await delayOf(fixture, fixture.createToken("alice"), "10.0.0.9"), 0);
   assert.equal(await delayOf(fixture, right, "10.0.0.1"), 0);
@@ -58,7 +61,8 @@ test("the cache tells a guesser nothing, also at the user's own address, and the
   };
   assert.equal(await isImmediate(connection("10.0.0.9:1")), false);
 
-  for (let guess = 0; guess < 7; guess++) await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(password("alice", `guess ${guess}`), guesser));
+  for (let guess = 0; guess < 7; guess++)
+    await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(password("alice", `guess ${guess}`), guesser));
   assert.deepEqual([await isImmediate(guesser), await isImmediate(own)], [false, true]);
   // Behind a proxy, the guesser can share a connection on which the user has logged in.
   assert.equal(await isImmediate(guesser), false);
@@ -68,7 +72,9 @@ test("a slowed address can keep only a few calls waiting, and cancelled ones cos
   const fixture = await withAlice();
   for (let guess = 0; guess < 10; guess++) await delayOf(fixture, password("alice", `guess ${guess}`), "10.0.0.9");
   const abort = new AbortController();
-  const waiting = Array.from({ length: 100 }, (_, guess) => fixture.start(password("alice", `next ${guess}`), connection("10.0.0.9:1"), abort.signal));
+  const waiting = Array.from({ length: 100 }, (_, guess) =>
+    fixture.start(password("alice", `next ${guess}`), connection("10.0.0.9:1"), abort.signal),
+  );
   await refusal("THROTTLED", () => fixture.start(right, connection("10.0.0.9:1")));
 
   abort.abort();
@@ -81,9 +87,15 @@ test("a slowed address can keep only a few calls waiting, and cancelled ones cos
 
 test("SCRAM proofs are slowed down like passwords, except from an address that has proved the password and then guessed little", async () => {
   const fixture = await withAlice();
-  const proof = (isRight: boolean): Credentials => ({ kind: "password", user: "alice", hash: "sha512", proves: () => isRight });
+  const proof = (isRight: boolean): Credentials => ({
+    kind: "password",
+    user: "alice",
+    hash: "sha512",
+    proves: () => isRight,
+  });
   await fixture.logIn(proof(true), connection("10.0.0.1:1"));
-  for (const [at, delayMs] of GROWING_DELAYS_MS.entries()) assert.equal(await delayOf(fixture, proof(false), `10.1.0.${at}`), delayMs);
+  for (const [at, delayMs] of GROWING_DELAYS_MS.entries())
+    assert.equal(await delayOf(fixture, proof(false), `10.1.0.${at}`), delayMs);
   assert.equal(await delayOf(fixture, proof(true), "10.0.0.1"), 0);
   assert.equal(await delayOf(fixture, proof(true), "10.0.0.2"), 1_000);
   for (const _ of GROWING_DELAYS_MS) await delayOf(fixture, proof(false), "10.0.0.1");
@@ -92,7 +104,9 @@ test("SCRAM proofs are slowed down like passwords, except from an address that h
 
 test("a name without a password gets a salt of the usual form, which does not change", async () => {
   const { logins } = await withAlice();
-  const [alice, nobody, again, other] = await Promise.all(["alice", "nobody", "nobody", "other"].map((user) => logins.scramParameters(user, "sha256")));
+  const [alice, nobody, again, other] = await Promise.all(
+    ["alice", "nobody", "nobody", "other"].map((user) => logins.scramParameters(user, "sha256")),
+  );
   assert.equal(nobody?.salt.length, alice?.salt.length);
   assert.deepEqual(again, nobody);
   assert.notDeepEqual(other, nobody);

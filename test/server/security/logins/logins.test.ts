@@ -14,13 +14,22 @@ async function withAlice(): Promise<LoginFixture> {
   return fixture;
 }
 
-const certificate = ({ clock }: LoginFixture, user: string): Credentials => ({ kind: "certificate", user, expiresMs: clock.wallMs() + HOUR_MS });
+const certificate = ({ clock }: LoginFixture, user: string): Credentials => ({
+  kind: "certificate",
+  user,
+  expiresMs: clock.wallMs() + HOUR_MS,
+});
 
 test("a wrong password, an unknown user and a user without a password get the same answer", async () => {
   const fixture = await withAlice();
   fixture.view.access.apply({ kind: "set-user", user: "bob" });
   const messages = new Set<string>();
-  for (const wrong of [password("alice", "first secreT"), password("alic", "efirst secret"), password("bob", ""), password("alice", "")]) {
+  for (const wrong of [
+    password("alice", "first secreT"),
+    password("alic", "efirst secret"),
+    password("bob", ""),
+    password("alice", ""),
+  ]) {
     await fixture.logIn(password("alice", "first secret"));
     messages.add((await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(wrong))).message);
   }
@@ -39,7 +48,10 @@ test("a wrong password costs one derivation, also for an unknown user and during
   context.after(() => hook.disable());
   const costOf = async (credentials: Credentials, address: string): Promise<number> => {
     derivations = 0;
-    await Promise.allSettled([fixture.start(credentials, connection(address)), fixture.start(credentials, connection(address))]);
+    await Promise.allSettled([
+      fixture.start(credentials, connection(address)),
+      fixture.start(credentials, connection(address)),
+    ]);
     return derivations;
   };
   assert.equal(await costOf(password("alice", "wrong"), "10.0.0.1:1"), 1);
@@ -55,10 +67,17 @@ test("repeated calls log in without a promise, and are audited once for each con
   // More calls than a source may have attempts, so they must share one.
   await Promise.all(Array.from({ length: 500 }, () => fixture.start(password("alice", "first secret"), one)));
   for (const on of [one, other, one, other]) {
-    for (const credentials of [password("alice", "first secret"), token]) assert.ok(!(fixture.start(credentials, on) instanceof Promise));
+    for (const credentials of [password("alice", "first secret"), token])
+      assert.ok(!(fixture.start(credentials, on) instanceof Promise));
   }
   assert.deepEqual(
-    fixture.audited.map(({ event, caller, fields }) => [event, caller.principal, caller.credential, caller.address, fields]),
+    fixture.audited.map(({ event, caller, fields }) => [
+      event,
+      caller.principal,
+      caller.credential,
+      caller.address,
+      fields,
+    ]),
     [one, other].flatMap(({ address }) => [
       ["login", "alice", "password", address, {}],
       ["login", "alice", "token", address, { tokenId: token.id }],
@@ -83,14 +102,18 @@ test("a refusal is audited without the secret, and without a name that is no use
     ["alice", undefined, "alice", undefined, undefined].map((user) => `login-refused ${user}`),
   );
   assert.doesNotMatch(JSON.stringify(fixture.audited), /hunter2|7777/);
-  assert.equal(fixture.metrics.count("quire_logins_refused_total", { credential: "token", reason: "CREDENTIALS_REFUSED" }), 2);
+  assert.equal(
+    fixture.metrics.count("quire_logins_refused_total", { credential: "token", reason: "CREDENTIALS_REFUSED" }),
+    2,
+  );
 });
 
 test("after a rotation the former password logs in for a while, and its streams continue until a password is set without one", async () => {
   const fixture = await withAlice();
   const first = await fixture.logIn(password("alice", "first secret"));
   // The second call is a retry, which must not displace the first password.
-  for (let call = 0; call < 2; call++) await fixture.setPassword("alice", "second secret", { keepOldPasswordMs: HOUR_MS });
+  for (let call = 0; call < 2; call++)
+    await fixture.setPassword("alice", "second secret", { keepOldPasswordMs: HOUR_MS });
   await fixture.logIn(password("alice", "first secret"), connection("10.0.0.2:1"));
   const second = await fixture.logIn(password("alice", "second secret"));
 
@@ -118,7 +141,11 @@ test("a removed password is revoked", async () => {
 test("a user that is deleted and created again inherits no login", async () => {
   const fixture = await withAlice();
   const token = fixture.createToken("alice");
-  const logins = [await fixture.logIn(password("alice", "first secret")), await fixture.logIn(token), await fixture.logIn(certificate(fixture, "alice"))];
+  const logins = [
+    await fixture.logIn(password("alice", "first secret")),
+    await fixture.logIn(token),
+    await fixture.logIn(certificate(fixture, "alice")),
+  ];
   fixture.view.access.apply({ kind: "delete-user", user: "alice" });
   await fixture.setPassword("alice", "first secret");
   assert.deepEqual(
@@ -131,7 +158,8 @@ test("a user that is deleted and created again inherits no login", async () => {
 
 test("a certificate logs in until it expires, if it names a stored user or an administrator", async () => {
   const fixture = await withAlice();
-  for (const user of ["bob", "oidc:boss"]) await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(certificate(fixture, user)));
+  for (const user of ["bob", "oidc:boss"])
+    await refusal("CREDENTIALS_REFUSED", () => fixture.logIn(certificate(fixture, user)));
   const valid = [certificate(fixture, "alice"), certificate(fixture, "root")];
   for (const credentials of valid) assert.equal((await fixture.logIn(credentials)).credential, "certificate");
   fixture.clock.advance(HOUR_MS);
@@ -143,7 +171,13 @@ test("a broker that has not read the metadata accepts only an administrator's ce
   const token = fixture.createToken("alice");
   await fixture.logIn(password("alice", "first secret"));
   fixture.view.ready = false;
-  for (const credentials of [password("alice", "first secret"), password("bob", "x"), token, certificate(fixture, "alice"), certificate(fixture, "bob")]) {
+  for (const credentials of [
+    password("alice", "first secret"),
+    password("bob", "x"),
+    token,
+    certificate(fixture, "alice"),
+    certificate(fixture, "bob"),
+  ]) {
     await refusal("NOT_READY", () => fixture.logIn(credentials));
   }
   assert.equal((await fixture.logIn(certificate(fixture, "root"))).user, "root");
@@ -158,13 +192,21 @@ test("credentials that another broker has just created work at the first attempt
   const token = fixture.createToken("alice");
   const hash = access.userOfToken(token.id)?.tokens[0]?.hash ?? "";
   access.apply({ kind: "delete-token", user: "alice", id: token.id });
-  fixture.catchUp = () => access.changeAccess({ kind: "create-token", user: "alice", id: token.id, hash, description: "", lifetimeMs: 0 }).then(() => true);
+  fixture.catchUp = () =>
+    access
+      .changeAccess({ kind: "create-token", user: "alice", id: token.id, hash, description: "", lifetimeMs: 0 })
+      .then(() => true);
   assert.equal((await fixture.logIn(token)).user, "alice");
 });
 
 test("a new password that arrives while it is being checked works for the earlier call and for a later one", async () => {
   const fixture = await withAlice();
-  const verifiers = await verifiersFor({ password: "second secret", present: undefined, isRotation: false, address: "" });
+  const verifiers = await verifiersFor({
+    password: "second secret",
+    present: undefined,
+    isRotation: false,
+    address: "",
+  });
   const earlier = fixture.start(password("alice", "second secret"));
   // The derivation begins with the old salt, and cannot end before the next turn of the event loop.
   for (let tick = 0; tick < 100; tick++) await Promise.resolve();
@@ -178,5 +220,6 @@ test("a broker without a controller accepts the credentials that it knows, and a
   fixture.catchUp = async () => false;
   await fixture.logIn(password("alice", "first secret"));
   await fixture.logIn(fixture.createToken("alice"));
-  for (const unknown of [password("alice", "newer secret"), certificate(fixture, "bob")]) await refusal("NOT_READY", () => fixture.logIn(unknown));
+  for (const unknown of [password("alice", "newer secret"), certificate(fixture, "bob")])
+    await refusal("NOT_READY", () => fixture.logIn(unknown));
 });

@@ -17,7 +17,10 @@ export async function signingKey(kid: string | undefined, alg = "ES256"): Promis
   };
 }
 
-/** An OpenID Connect provider on the loopback interface, which serves its discovery document and the keys that a test sets. */
+/**
+ * An OpenID Connect provider on the loopback interface, which serves its discovery document and the keys that a test
+ * sets.
+ */
 export class MockProvider {
   keys: readonly SigningKey[] = [];
   isDown = false;
@@ -31,10 +34,16 @@ export class MockProvider {
     this.requests.push(url);
     await this.delay;
     const documents: Record<string, object> = {
-      "/realm/.well-known/openid-configuration": { issuer: this.issuer, jwks_uri: `${this.issuer}/keys`, ...this.discovery },
+      "/realm/.well-known/openid-configuration": {
+        issuer: this.issuer,
+        jwks_uri: `${this.issuer}/keys`,
+        ...this.discovery,
+      },
       "/realm/keys": { keys: this.keys.map(({ jwk }) => jwk) },
     };
-    response.writeHead(this.isDown ? 503 : url in documents ? 200 : 404, { connection: "close" }).end(JSON.stringify(documents[url] ?? {}));
+    response
+      .writeHead(this.isDown ? 503 : url in documents ? 200 : 404, { connection: "close" })
+      .end(JSON.stringify(documents[url] ?? {}));
   });
 
   get issuer(): string {

@@ -10,7 +10,9 @@ test("a verifier checks the client's proof and makes the server's signature of t
   const messages = `n=user,r=rOprNGfwEbeRWgbNEkqO,r=${nonce},s=${salt},i=4096,c=biws,r=${nonce}`;
   const proof = Buffer.from("dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=", "base64");
 
-  const [name, parameters, keys = ""] = (await deriveVerifier("pencil", { hash: "sha256", iterations: 4096, salt })).split("$");
+  const [name, parameters, keys = ""] = (
+    await deriveVerifier("pencil", { hash: "sha256", iterations: 4096, salt })
+  ).split("$");
 
   assert.deepEqual([name, parameters], ["SCRAM-SHA-256", `4096:${salt}`]);
   const [storedKey = "", serverKey = ""] = keys.split(":");
@@ -23,7 +25,10 @@ test("a verifier checks the client's proof and makes the server's signature of t
 test("a password gets both verifiers with new salts, unless it is the present one or rotates it", async () => {
   const change = { password: "first secret", present: undefined, isRotation: false, address: "" };
   const present = await verifiersFor(change);
-  const saltsOf = ({ sha256, sha512 }: typeof present): string[] => [parametersOf(sha256).salt, parametersOf(sha512).salt];
+  const saltsOf = ({ sha256, sha512 }: typeof present): string[] => [
+    parametersOf(sha256).salt,
+    parametersOf(sha512).salt,
+  ];
   assert.match(present.sha256, /^SCRAM-SHA-256\$16384:.{24}\$.{44}:.{44}$/);
   assert.match(present.sha512, /^SCRAM-SHA-512\$16384:.{24}\$.{88}:.{88}$/);
   assert.deepEqual(await verifiersFor({ ...change, present }), present);

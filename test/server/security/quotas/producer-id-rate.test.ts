@@ -6,7 +6,8 @@ import { ProducerIdRate } from "../../../../src/server/security/quotas/producer-
 import { FakeClock } from "../../../support/fake-clock.js";
 import { refusal } from "../../../support/refusals.js";
 
-const callOf = (principal: string): CallContext => ({ caller: { principal }, permissions: {}, forwarded: false }) as CallContext;
+const callOf = (principal: string): CallContext =>
+  ({ caller: { principal }, permissions: {}, forwarded: false }) as CallContext;
 
 test("a user who asks for too many producer ids waits and is then refused, and other users do not wait", async () => {
   const clock = new FakeClock();

@@ -15,7 +15,12 @@ const REQUEST = { requestsPerSecond: 1 };
 const bytes = (bytesInPerSecond: number): Usage => ({ bytesInPerSecond });
 
 function ask(quotas: Quotas, client: Client, usage: Usage, waitMsMax?: number) {
-  const work = { isDone: false, error: undefined as QuireError | undefined, delaysMs: [] as number[], cancel: (): void => {} };
+  const work = {
+    isDone: false,
+    error: undefined as QuireError | undefined,
+    delaysMs: [] as number[],
+    cancel: (): void => {},
+  };
   const cancel = quotas.room.enter(quotas.meter(client), usage, {
     ...(waitMsMax === undefined ? {} : { waitMsMax }),
     throttled: ({ delayMs }) => work.delaysMs.push(delayMs),
@@ -52,7 +57,9 @@ test("a message above the rate passes whole, and the next one pays for it", () =
 
 test("for each limit, the most specific quota that sets it applies", () => {
   const { quotas, set } = createQuotas();
-  const order = ["alice/app", "alice/*", "alice/", "*/app", "*/*", "*/", "/app", "/*"].map((text) => text.split("/") as [string, string]);
+  const order = ["alice/app", "alice/*", "alice/", "*/app", "*/*", "*/", "/app", "/*"].map(
+    (text) => text.split("/") as [string, string],
+  );
   set("alice", "other", { requestsPerSecond: 1 });
   set("bob", "", { requestsPerSecond: 1 });
   const meter = quotas.meter(ALICE);
@@ -73,7 +80,11 @@ for (const user of ["alice", "*"]) {
     set(user, "", { requestsPerSecond: 20 });
     const ids = [...Array.from({ length: 100 }, (_, at) => `id-${at}`), "", "*"];
     assert.equal(doneOf(ids.map((clientId) => ask(quotas, { user: "alice", clientId }, REQUEST))), 20);
-    assert.equal(ask(quotas, { user: "bob", clientId: "id-1" }, REQUEST).isDone, true, "each user has an account of its own");
+    assert.equal(
+      ask(quotas, { user: "bob", clientId: "id-1" }, REQUEST).isDone,
+      true,
+      "each user has an account of its own",
+    );
   });
 }
 
@@ -81,13 +92,19 @@ test("any number of client ids takes bounded memory, which is freed only when th
   const { quotas, clock, set } = createQuotas();
   set("", "*", { bytesInPerSecond: 100 });
   set("alice", "*", { bytesInPerSecond: 100 });
-  for (let at = 0; at < 2 * CLIENT_IDS_PER_USER_MAX; at++) quotas.meter({ user: "alice", clientId: `id-${at}` }).charge(bytes(1));
+  for (let at = 0; at < 2 * CLIENT_IDS_PER_USER_MAX; at++)
+    quotas.meter({ user: "alice", clientId: `id-${at}` }).charge(bytes(1));
   assert.equal(quotas.accounts, CLIENT_IDS_PER_USER_MAX + 1);
   const debtor = quotas.meter({ user: undefined, clientId: "debtor" });
   debtor.charge(bytes(30_100));
-  for (let at = 0; at < CLIENT_IDS_MAX + 100; at++) quotas.meter({ user: undefined, clientId: `id-${at}` }).charge(bytes(1));
+  for (let at = 0; at < CLIENT_IDS_MAX + 100; at++)
+    quotas.meter({ user: undefined, clientId: `id-${at}` }).charge(bytes(1));
   assert.equal(quotas.accounts, CLIENT_IDS_MAX + 2);
-  assert.equal(ask(quotas, { user: undefined, clientId: "late" }, bytes(1)).isDone, false, "further ids share one account");
+  assert.equal(
+    ask(quotas, { user: undefined, clientId: "late" }, bytes(1)).isDone,
+    false,
+    "further ids share one account",
+  );
   clock.advance(100_000);
   assert.equal(quotas.accounts, 1);
   assert.deepEqual(ask(quotas, debtor.client, bytes(1)).delaysMs, [200_010]);
@@ -118,10 +135,18 @@ test("a call that cannot wait is refused with the quota and a time, and neither 
   set("*", "", { bytesInPerSecond: 1_000 });
   ask(quotas, ALICE, bytes(2_999));
   const details = { quota: "bytes_in_per_second", limit: 1_000, user: "*", clientId: "" };
-  assert.throws(() => ask(quotas, ALICE, bytes(5_000), 1_999), { reason: "THROTTLED", retry: "wait", retryAfterMs: 2_000, details });
+  assert.throws(() => ask(quotas, ALICE, bytes(5_000), 1_999), {
+    reason: "THROTTLED",
+    retry: "wait",
+    retryAfterMs: 2_000,
+    details,
+  });
   ask(quotas, ALICE, bytes(5_000), 2_000).cancel();
   assert.deepEqual(ask(quotas, ALICE, bytes(1), 2_000).delaysMs, [2_000]);
-  assert.equal(metrics.count("quire_quota_refusals_total", { quota: "bytes_in_per_second", user: "*", client_id: "" }), 1);
+  assert.equal(
+    metrics.count("quire_quota_refusals_total", { quota: "bytes_in_per_second", user: "*", client_id: "" }),
+    1,
+  );
 });
 
 test("the number and the size of waiting calls are limited, but streams always wait", () => {
@@ -181,7 +206,11 @@ test("a connection counts until it closes, even if the quota is set while its st
   quotas.follow(quotas.meter(ALICE), at("host:1"));
   set("alice", "", { connections: 2 });
   connect("host:2");
-  assert.throws(() => connect("host:3"), { reason: "THROTTLED", retryAfterMs: 1_000, message: /user alice limits connections to 2/ });
+  assert.throws(() => connect("host:3"), {
+    reason: "THROTTLED",
+    retryAfterMs: 1_000,
+    message: /user alice limits connections to 2/,
+  });
   closers.get("host:2")?.();
   connect("host:3");
   set("alice", "", { connections: 1 });
@@ -196,7 +225,10 @@ test("every delay counts in the metric, and the log has few lines", () => {
   assert.equal(warnings.length, 1);
   assert.match(warnings[0] ?? "", /alice.*requests_per_second/);
   clock.advance(3_000);
-  assert.equal(metrics.count("quire_quota_delay_seconds_total", { quota: "requests_per_second", user: "*", client_id: "" }), 1 + 2 + 3);
+  assert.equal(
+    metrics.count("quire_quota_delay_seconds_total", { quota: "requests_per_second", user: "*", client_id: "" }),
+    1 + 2 + 3,
+  );
   for (let at = 0; at < 200; at++) ask(quotas, { user: `user-${at % 100}`, clientId: "" }, REQUEST);
   assert.equal(warnings.length, 20);
   clock.advance(60_000);

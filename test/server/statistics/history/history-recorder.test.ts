@@ -62,7 +62,10 @@ class Cluster {
     this.#recorders.set(id, recorder);
   }
 
-  /** Returns the state of the cluster. Its traffic is unknown in the first second of each step, as if a broker reported late. */
+  /**
+   * Returns the state of the cluster. Its traffic is unknown in the first second of each step, as if a broker reported
+   * late.
+   */
   #snapshot(): Snapshot {
     const passedMs = this.clock.wallMs() - this.#firstMs;
     this.askedMs.push(passedMs);
@@ -98,7 +101,11 @@ test("all brokers have the same history, also after a restart and after missed s
   await cluster.pass(30);
   cluster.start(1);
   await cluster.pass(3);
-  assert.deepEqual(cluster.traffic(1, 12), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12], "a started broker does not wait for the next step");
+  assert.deepEqual(
+    cluster.traffic(1, 12),
+    [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12],
+    "a started broker does not wait for the next step",
+  );
   await cluster.pass(12);
   assert.deepEqual(cluster.traffic(1, 13), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
 
@@ -111,7 +118,11 @@ test("all brokers have the same history, also after a restart and after missed s
 
   cluster.clock.stall(25_000);
   await cluster.pass(15);
-  assert.deepEqual(cluster.traffic(2, 5), [17, Number.NaN, Number.NaN, Number.NaN, 21], "a process that was paused does not record its old view");
+  assert.deepEqual(
+    cluster.traffic(2, 5),
+    [17, Number.NaN, Number.NaN, Number.NaN, 21],
+    "a process that was paused does not record its old view",
+  );
 });
 
 test("a broker copies the history later if no other one answers", async (t) => {

@@ -3,7 +3,12 @@ import { test } from "node:test";
 import type { HistoryQuery } from "../../../../src/core/links/broker-report.js";
 import { KAFKA_BEGUN_AFTER } from "../../../../src/server/statistics/group-facts.js";
 import { History } from "../../../../src/server/statistics/history/history.js";
-import { clusterSubject, groupSubject, type Subject, topicSubject } from "../../../../src/server/statistics/history/subjects.js";
+import {
+  clusterSubject,
+  groupSubject,
+  type Subject,
+  topicSubject,
+} from "../../../../src/server/statistics/history/subjects.js";
 import type { Snapshot } from "../../../../src/server/statistics/snapshot.js";
 import { finish, snapshotOf } from "./snapshot-of.js";
 
@@ -20,13 +25,16 @@ function topicIn(snapshot: Snapshot, name: string): Subject {
 
 /** Returns the bytes per second that the history has of a subject. */
 function bytesIn(history: History, subject: Subject, step: number, durationMs = 60_000): readonly number[] {
-  return history.of(subject, { durationMs, nowMs: nowMs(step) }).series.find(({ name }) => name === "bytes_in")?.values ?? [];
+  return (
+    history.of(subject, { durationMs, nowMs: nowMs(step) }).series.find(({ name }) => name === "bytes_in")?.values ?? []
+  );
 }
 
 test("a history has a value for every ten seconds of the last hour, and means of five minutes for 24 hours", () => {
   const history = new History();
   const last = NOON + 3 * HOUR_STEPS - 1;
-  for (let step = NOON; step <= last; step++) finish(history.record(step, snapshotOf({ topics: { orders: step % 30 } })));
+  for (let step = NOON; step <= last; step++)
+    finish(history.record(step, snapshotOf({ topics: { orders: step % 30 } })));
   const topic = topicIn(snapshotOf({}), "orders");
 
   const hour = history.of(topic, { durationMs: 3_600_000, nowMs: nowMs(last) });
@@ -50,7 +58,8 @@ test("a history has a value for every ten seconds of the last hour, and means of
 
 test("steps without a recording are unknown, also if the clock was changed", () => {
   const history = new History();
-  const record = (step: number, value: number): void => finish(history.record(step, snapshotOf({ topics: { orders: value } })));
+  const record = (step: number, value: number): void =>
+    finish(history.record(step, snapshotOf({ topics: { orders: value } })));
   record(NOON, 1);
   record(NOON + 3, 2);
   assert.deepEqual(bytesIn(history, clusterSubject, NOON + 3), [Number.NaN, Number.NaN, 1, Number.NaN, Number.NaN, 2]);
@@ -89,19 +98,26 @@ test("of more than 1,000 topics, the busiest have a history, and keep it for at 
   const history = new History();
   const names = Array.from({ length: 1_200 }, (_, at) => `topic-${at}`);
   const busyFrom = (first: number) =>
-    snapshotOf({ topics: Object.fromEntries(names.map((name, at) => [name, at >= first && at < first + 1_000 ? 10 + at : 0])) });
+    snapshotOf({
+      topics: Object.fromEntries(names.map((name, at) => [name, at >= first && at < first + 1_000 ? 10 + at : 0])),
+    });
   const late = busyFrom(200);
   const early = busyFrom(0);
   const isKept = (at: number, step: number): boolean => bytesIn(history, topicIn(late, `topic-${at}`), step).length > 0;
   const kept = (step: number): number => names.filter((_, at) => isKept(at, step)).length;
 
   finish(history.record(NOON, late));
-  assert.deepEqual([isKept(0, NOON), isKept(199, NOON), isKept(200, NOON), isKept(1_199, NOON), kept(NOON)], [false, false, true, true, 1_000]);
+  assert.deepEqual(
+    [isKept(0, NOON), isKept(199, NOON), isKept(200, NOON), isKept(1_199, NOON), kept(NOON)],
+    [false, false, true, true, 1_000],
+  );
   finish(history.record(NOON + 1, early));
   assert.equal(isKept(199, NOON + 1), false, "a burst takes no place from another topic");
 
   const next = NOON + HOUR_STEPS;
-  const oneBusy = snapshotOf({ topics: Object.fromEntries(names.map((name, at) => [name, at === 5 ? 1_000 : at === 300 ? 0 : 10])) });
+  const oneBusy = snapshotOf({
+    topics: Object.fromEntries(names.map((name, at) => [name, at === 5 ? 1_000 : at === 300 ? 0 : 10])),
+  });
   finish(history.record(next, oneBusy));
   assert.deepEqual([isKept(5, next), isKept(6, next), isKept(300, next), kept(next)], [true, false, false, 1_000]);
 });
@@ -120,7 +136,8 @@ test("the growth of a group's lag covers the last minute", () => {
 test("a broker copies the unknown values of another one in pages, and keeps its own", () => {
   const [full, started] = [new History(), new History()];
   const topics = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`topic-${at}`, at + 1]));
-  for (let step = NOON; step < NOON + 10; step++) finish(full.record(step, snapshotOf({ topics, groups: { billing: 4 } })));
+  for (let step = NOON; step < NOON + 10; step++)
+    finish(full.record(step, snapshotOf({ topics, groups: { billing: 4 } })));
   const own = snapshotOf({ topics: { "topic-7": 100 }, groups: { billing: 5 } });
   finish(started.record(NOON + 9, own));
 

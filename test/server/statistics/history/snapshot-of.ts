@@ -27,7 +27,13 @@ interface Contents {
 }
 
 /** Returns the state of a cluster whose first broker leads all partitions. */
-export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, kafkaGroups = [], startedMs = [0] }: Contents): Snapshot {
+export function snapshotOf({
+  topics = { orders: 1 },
+  topicId,
+  groups = {},
+  kafkaGroups = [],
+  startedMs = [0],
+}: Contents): Snapshot {
   const view = new FakeView(
     1,
     startedMs.map((_, at) => brokerAt(at + 1, `127.0.0.1:${at + 1}`)),
@@ -63,7 +69,10 @@ export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, kafka
             ...{ group, topic: "orders", lagRecords, lagMs: lagRecords * 10 },
             ...{ recordsPerSecond: 1, stalledOffset: 0, stalledSinceMs: 0 },
           })),
-    kafkaGroups: at > 0 ? [] : kafkaGroups.map((group) => ({ group, members: 1, topics: [], isComplete: true, stalledOwners: [] })),
+    kafkaGroups:
+      at > 0
+        ? []
+        : kafkaGroups.map((group) => ({ group, members: 1, topics: [], isComplete: true, stalledOwners: [] })),
     queues: [],
     followers: [],
   });
@@ -71,7 +80,19 @@ export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, kafka
     const { assignments } = view.addTopic(name, 1, topicId === undefined ? {} : { topicId });
     for (const { partition } of assignments) view.setLeader({ topic: name, partition }, 1, term(1));
   }
-  const brokers = view.brokers().map((info, at) => ({ info, isAlive: true, silentSinceMs: undefined, report: reportOf(startedMs[at] ?? 0, at) }));
+  const brokers = view
+    .brokers()
+    .map((info, at) => ({ info, isAlive: true, silentSinceMs: undefined, report: reportOf(startedMs[at] ?? 0, at) }));
   const { self, controller } = view;
-  return finish(combine({ measuredMs: 0, self, controller, brokers, placements: finish(new Placements(view).all()), groups: groupsView.groups(), queues: [] }));
+  return finish(
+    combine({
+      measuredMs: 0,
+      self,
+      controller,
+      brokers,
+      placements: finish(new Placements(view).all()),
+      groups: groupsView.groups(),
+      queues: [],
+    }),
+  );
 }

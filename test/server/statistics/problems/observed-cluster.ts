@@ -2,7 +2,13 @@ import { nodeId, term } from "../../../../src/base/ids.js";
 import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { ServedQueue } from "../../../../src/base/queues/served-queue.js";
 import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
-import type { BrokerReport, FollowerReport, GroupReport, QueueGroupReport, TopicReport } from "../../../../src/core/links/broker-report.js";
+import type {
+  BrokerReport,
+  FollowerReport,
+  GroupReport,
+  QueueGroupReport,
+  TopicReport,
+} from "../../../../src/core/links/broker-report.js";
 import { Placements } from "../../../../src/server/statistics/placements.js";
 import type { FindProblems } from "../../../../src/server/statistics/problems/findings.js";
 import type { Problem } from "../../../../src/server/statistics/problems/problem.js";
@@ -56,7 +62,8 @@ export class ObservedCluster<ProtocolFields = unknown> {
   /** Kills a broker, and elects others for its partitions. */
   kill(broker: number): void {
     this.view.setAlive(broker, false);
-    for (let partition = 0; partition < 6; partition++) if (1 + (partition % 3) === broker) this.lead(partition, 1 + (broker % 3));
+    for (let partition = 0; partition < 6; partition++)
+      if (1 + (partition % 3) === broker) this.lead(partition, 1 + (broker % 3));
   }
 
   report(broker: number, change: Partial<BrokerReport> | (Partial<BrokerReport> & ProtocolFields)): void {
@@ -73,11 +80,23 @@ export class ObservedCluster<ProtocolFields = unknown> {
 
   /** Sets the progress of a group in the partitions of `orders` that broker 1 leads. */
   progress(group: string, change: Partial<GroupReport>): void {
-    const progress = { group, topic: "orders", lagRecords: 0, lagMs: 0, recordsPerSecond: 1, stalledOffset: 0, stalledSinceMs: 0, ...change };
+    const progress = {
+      group,
+      topic: "orders",
+      lagRecords: 0,
+      lagMs: 0,
+      recordsPerSecond: 1,
+      stalledOffset: 0,
+      stalledSinceMs: 0,
+      ...change,
+    };
     this.report(1, { groups: [progress] });
   }
 
-  /** Sets the jobs of a queue group `mailer` in the partitions of `orders` that broker 1 leads. The other partitions have none. */
+  /**
+   * Sets the jobs of a queue group `mailer` in the partitions of `orders` that broker 1 leads. The other partitions
+   * have none.
+   */
   jobs(change: Partial<QueueGroupReport>, settings: Partial<QueueSettings> = {}, amqp?: ServedQueue): void {
     this.#queues = [
       {
@@ -112,7 +131,12 @@ export class ObservedCluster<ProtocolFields = unknown> {
       const isAlive = this.view.isAlive(info.nodeId);
       const silentSinceMs = isAlive ? this.silent.get(info.nodeId) : undefined;
       const isKnown = isAlive && silentSinceMs === undefined;
-      return { info, isAlive, silentSinceMs, report: isKnown ? { ...HEALTHY, ...this.#reports.get(info.nodeId) } : undefined };
+      return {
+        info,
+        isAlive,
+        silentSinceMs,
+        report: isKnown ? { ...HEALTHY, ...this.#reports.get(info.nodeId) } : undefined,
+      };
     });
     const placements = finish(new Placements(this.view).all());
     return finish(

@@ -94,7 +94,12 @@ const cases: readonly Case[] = [
       if (cluster.view.topic(COORDINATOR_TOPIC) === undefined) cluster.view.addTopic(COORDINATOR_TOPIC, 1);
       cluster.kill(2);
     },
-    problems: [["BROKER_DOWN", /Broker 2 .*: 6 partitions will accept no records if another broker fails, and some transactions cannot end/]],
+    problems: [
+      [
+        "BROKER_DOWN",
+        /Broker 2 .*: 6 partitions will accept no records if another broker fails, and some transactions cannot end/,
+      ],
+    ],
   },
   { name: "an election", given: (cluster) => cluster.lead(4, 0), seconds: 4 },
   {
@@ -131,14 +136,21 @@ const cases: readonly Case[] = [
     seconds: 20,
     problems: [["BROKER_SLOW", /Broker 3 .* up to 152 ms late, and the others up to 10 ms/]],
   },
-  { name: "brokers on a busy machine", given: (cluster) => [1, 2, 3].forEach((id) => cluster.report(id, { eventLoopDelayMs: 150 + 50 * id })) },
+  {
+    name: "brokers on a busy machine",
+    given: (cluster) => [1, 2, 3].forEach((id) => cluster.report(id, { eventLoopDelayMs: 150 + 50 * id })),
+  },
   {
     name: "a broker that stores records late",
     given: (cluster) => cluster.delays((from, to) => (from === 3 || to === 3 ? 200 : 5)),
     problems: [["BROKER_SLOW", /Broker 3 .* takes up to 200 ms to store a record/]],
   },
   { name: "brokers that are far apart", given: (cluster) => cluster.delays(() => 200) },
-  { name: "a short pause of a broker", given: (cluster, second) => cluster.report(3, { eventLoopDelayMs: second % 60 < 10 ? 500 : 10 }), seconds: 70 },
+  {
+    name: "a short pause of a broker",
+    given: (cluster, second) => cluster.report(3, { eventLoopDelayMs: second % 60 < 10 ? 500 : 10 }),
+    seconds: 70,
+  },
   {
     name: "a broker that starts",
     given: (cluster) => cluster.report(3, { startedMs: cluster.nowMs - 5_000, eventLoopDelayMs: 900 }),
@@ -158,12 +170,21 @@ const cases: readonly Case[] = [
     seconds: 1,
     problems: [["REPLICAS_INCOMPLETE", /Broker 3 is back/]],
   },
-  { name: "a broker that catches up", given: (cluster) => cluster.report(1, { followers: [{ nodeId: 3, incomplete: 2 }] }), seconds: 10 },
+  {
+    name: "a broker that catches up",
+    given: (cluster) => cluster.report(1, { followers: [{ nodeId: 3, incomplete: 2 }] }),
+    seconds: 10,
+  },
 
   {
     name: "a full disk, which the replicas on it explain",
     given: (cluster) => {
-      cluster.report(2, { diskBytes: 100 * GB, diskFreeBytes: GB, refusesRecords: true, topics: [sized("orders", 10 * GB), sized("clicks", 80 * GB)] });
+      cluster.report(2, {
+        diskBytes: 100 * GB,
+        diskFreeBytes: GB,
+        refusesRecords: true,
+        topics: [sized("orders", 10 * GB), sized("clicks", 80 * GB)],
+      });
       cluster.report(1, { followers: [{ nodeId: 2, incomplete: 4 }] });
     },
     problems: [["DISK_FULL", /disk of broker 2 is full.*clicks uses the most space, 80 GB/]],
@@ -171,7 +192,8 @@ const cases: readonly Case[] = [
   {
     name: "one full disk of several equal ones in the same machine",
     given: (cluster) => {
-      for (const id of [1, 2, 3]) cluster.report(id, { diskBytes: 100 * GB, diskFreeBytes: id === 2 ? GB : 60 * GB, refusesRecords: id === 2 });
+      for (const id of [1, 2, 3])
+        cluster.report(id, { diskBytes: 100 * GB, diskFreeBytes: id === 2 ? GB : 60 * GB, refusesRecords: id === 2 });
     },
     problems: [["DISK_FULL", /disk of broker 2 is full, so it accepts/]],
   },
@@ -179,19 +201,36 @@ const cases: readonly Case[] = [
     name: "a disk that a topic fills, shared by all brokers",
     given: (cluster, second) => {
       const topics = [sized("orders", 50 * GB), sized("clicks", second * 1e7)];
-      for (const id of [1, 2, 3]) cluster.report(id, { diskBytes: 500 * GB, diskFreeBytes: 300 * GB - second * 3e7, diskFullInMs: 5 * HOUR_MS, topics });
+      for (const id of [1, 2, 3])
+        cluster.report(id, {
+          diskBytes: 500 * GB,
+          diskFreeBytes: 300 * GB - second * 3e7,
+          diskFullInMs: 5 * HOUR_MS,
+          topics,
+        });
     },
     seconds: 400,
-    problems: [["DISK_FULL_SOON", /brokers 1, 2, 3 will be full in 5 h.*clicks grows the fastest, by 2.97 GB in the last 99 s/]],
+    problems: [
+      ["DISK_FULL_SOON", /brokers 1, 2, 3 will be full in 5 h.*clicks grows the fastest, by 2.97 GB in the last 99 s/],
+    ],
   },
   {
     name: "a disk that another program fills",
     given: (cluster, second) =>
-      cluster.report(2, { diskBytes: 500 * GB, diskFreeBytes: 300 * GB - second * 1e7, diskFullInMs: 5 * HOUR_MS, topics: [sized("orders", second * 1e3)] }),
+      cluster.report(2, {
+        diskBytes: 500 * GB,
+        diskFreeBytes: 300 * GB - second * 1e7,
+        diskFullInMs: 5 * HOUR_MS,
+        topics: [sized("orders", second * 1e3)],
+      }),
     seconds: 400,
     problems: [["DISK_FULL_SOON", /topics cause only a small part/]],
   },
-  { name: "a disk with room for days", given: (cluster) => cluster.report(2, { diskBytes: 500 * GB, diskFullInMs: 72 * HOUR_MS }), seconds: 400 },
+  {
+    name: "a disk with room for days",
+    given: (cluster) => cluster.report(2, { diskBytes: 500 * GB, diskFullInMs: 72 * HOUR_MS }),
+    seconds: 400,
+  },
 
   {
     name: "a consumer that hangs",
@@ -328,7 +367,12 @@ test("the remedy for a disk names no retention for a topic that is only compacte
     const cluster = new ObservedCluster();
     Object.assign(cluster.view.topic("orders")?.settings ?? {}, { cleanup: "compact" });
     const [problem] = cluster.after(25, (second) =>
-      cluster.report(1, { ...change, topics: [sized("orders", second * GB)], diskBytes: 500 * GB, diskFreeBytes: (500 - second) * GB }),
+      cluster.report(1, {
+        ...change,
+        topics: [sized("orders", second * GB)],
+        diskBytes: 500 * GB,
+        diskFreeBytes: (500 - second) * GB,
+      }),
     );
     assert.equal(problem?.topic, "orders");
     assert.doesNotMatch(problem.remedy, /--retention-size/);

@@ -17,17 +17,43 @@ interface Case {
 const LATE = { waiting: 70, oldestWaitingMs: 600_000 };
 
 const cases: readonly Case[] = [
-  { name: "jobs without a worker", jobs: LATE, problems: [/^QUEUE_NO_WORKER .*mailer of topic orders has no worker, and 70 jobs wait.*mailer --topic orders/] },
+  {
+    name: "jobs without a worker",
+    jobs: LATE,
+    problems: [/^QUEUE_NO_WORKER .*mailer of topic orders has no worker, and 70 jobs wait.*mailer --topic orders/],
+  },
   { name: "workers that restart", jobs: LATE, seconds: 50 },
   { name: "a paused group", jobs: LATE, settings: { paused: true } },
   { name: "workers that use Take", jobs: { waiting: 3, donePerSecond: 2 } },
   { name: "delayed jobs without a worker", jobs: { delayed: 3 } },
   { name: "a backlog of a minute", jobs: { waiting: 70, oldestWaitingMs: 60_000, workers: 1 } },
-  { name: "a long wait", jobs: { ...LATE, workers: 1 }, problems: [/^QUEUE_BEHIND .*the oldest for 10 min.*none, start more workers/] },
-  { name: "a long wait with a limit", jobs: { ...LATE, workers: 1 }, settings: { rateMax: 5 }, problems: [/^QUEUE_BEHIND .*raise the limits/] },
-  { name: "a full partition", jobs: { ...LATE, workers: 1, fullPartitions: 1 }, problems: [/^QUEUE_FULL .*in 1 partition/] },
-  { name: "a held key", jobs: { ...LATE, workers: 1, dead: 1, heldKeys: 1, deadLetterAgeMs: 0 }, problems: [/^QUEUE_KEYS_HELD .*1 key/] },
-  { name: "new dead letters", jobs: { dead: 2, deadLetterAgeMs: 0 }, seconds: 1, problems: [/^QUEUE_DEAD_LETTERS .*2 dead letters/] },
+  {
+    name: "a long wait",
+    jobs: { ...LATE, workers: 1 },
+    problems: [/^QUEUE_BEHIND .*the oldest for 10 min.*none, start more workers/],
+  },
+  {
+    name: "a long wait with a limit",
+    jobs: { ...LATE, workers: 1 },
+    settings: { rateMax: 5 },
+    problems: [/^QUEUE_BEHIND .*raise the limits/],
+  },
+  {
+    name: "a full partition",
+    jobs: { ...LATE, workers: 1, fullPartitions: 1 },
+    problems: [/^QUEUE_FULL .*in 1 partition/],
+  },
+  {
+    name: "a held key",
+    jobs: { ...LATE, workers: 1, dead: 1, heldKeys: 1, deadLetterAgeMs: 0 },
+    problems: [/^QUEUE_KEYS_HELD .*1 key/],
+  },
+  {
+    name: "new dead letters",
+    jobs: { dead: 2, deadLetterAgeMs: 0 },
+    seconds: 1,
+    problems: [/^QUEUE_DEAD_LETTERS .*2 dead letters/],
+  },
   { name: "old dead letters", jobs: { dead: 2, deadLetterAgeMs: 900_000 } },
   { name: "dead letters that were retried", jobs: { waiting: 1, workers: 1, deadLetterAgeMs: 0 } },
 ];

@@ -5,7 +5,8 @@ import { ObservedCluster } from "./observed-cluster.js";
 
 const DAY_MS = 86_400_000;
 
-const problemsOf = (cluster: ObservedCluster): string[] => cluster.after(1).map(({ kind, summary }) => `${kind} ${summary.replace(/\d{4}-\d\d-\d\d/, "DAY")}`);
+const problemsOf = (cluster: ObservedCluster): string[] =>
+  cluster.after(1).map(({ kind, summary }) => `${kind} ${summary.replace(/\d{4}-\d\d-\d\d/, "DAY")}`);
 
 test("brokers that lack the same protection are one problem, which ends when they have it", () => {
   const cluster = new ObservedCluster();
@@ -22,7 +23,9 @@ test("brokers that lack the same protection are one problem, which ends when the
 test("a certificate is a warning from 30 days before it expires, and critical afterwards", () => {
   const cluster = new ObservedCluster();
   const expire = (nodeId: number, days: Readonly<Record<string, number>>): void => {
-    const certificates = Object.entries(days).map(([kind, left]): CertificateReport => ({ kind, expiresMs: cluster.nowMs + left * DAY_MS }));
+    const certificates = Object.entries(days).map(
+      ([kind, left]): CertificateReport => ({ kind, expiresMs: cluster.nowMs + left * DAY_MS }),
+    );
     cluster.report(nodeId, { certificates });
   };
   expire(1, { broker: 30.1, authority: 30.1, client_authority: 30.1 });

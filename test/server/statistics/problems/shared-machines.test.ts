@@ -5,11 +5,14 @@ import { ObservedCluster } from "./observed-cluster.js";
 test("replicas on one machine are a problem, whose remedy depends on the number of machines", () => {
   const cluster = new ObservedCluster();
   const problems = (): string[] => cluster.after(1).map(({ kind, summary, remedy }) => `${kind} ${summary}. ${remedy}`);
-  const found = "REPLICAS_SHARE_MACHINE 6 partitions of topic orders have several replicas on one machine, which fail together";
+  const found =
+    "REPLICAS_SHARE_MACHINE 6 partitions of topic orders have several replicas on one machine, which fail together";
   cluster.view.setMachine(3, "big");
   assert.deepEqual(problems(), []);
   cluster.view.setMachine(2, "big");
-  assert.deepEqual(problems(), [`${found}. Add machines until there are 3, or run \`quire topic update orders --replicas 2\``]);
+  assert.deepEqual(problems(), [
+    `${found}. Add machines until there are 3, or run \`quire topic update orders --replicas 2\``,
+  ]);
   cluster.view.setMachine(4, "small");
   assert.deepEqual(problems(), [`${found}. Run \`quire cluster rebalance\``]);
 });

@@ -34,7 +34,9 @@ test("late uploads are a problem of their own only while the store works", () =>
 
 test("damage, a leader without a store, and a store that fails only readers are problems", () => {
   const cluster = tieredCluster();
-  cluster.report(1, { store: { ...store, damaged: [{ topic: "orders", partition: 3, key: "a/b", startOffset: 5, endOffset: 9 }] } });
+  cluster.report(1, {
+    store: { ...store, damaged: [{ topic: "orders", partition: 3, key: "a/b", startOffset: 5, endOffset: 9 }] },
+  });
   cluster.report(2, { store: null });
   cluster.report(3, { store: { ...store, counts: { ...counts, requests: 15, failedRequests: 5 } } });
   assert.deepEqual(kindsIn(cluster), ["STORE_DAMAGED", "STORE_MISSING", "STORE_FAILING"]);
@@ -43,7 +45,8 @@ test("damage, a leader without a store, and a store that fails only readers are 
 
 test("the advice for a full disk does not delete the history in the store", () => {
   const cluster = tieredCluster();
-  for (const advise of [freeSpace, stopGrowth]) assert.match(advise("orders", cluster.snapshot()), /orders --local-retention-size 150MiB`/);
+  for (const advise of [freeSpace, stopGrowth])
+    assert.match(advise("orders", cluster.snapshot()), /orders --local-retention-size 150MiB`/);
   for (const broker of [1, 2]) cluster.report(broker, { topics: topics({ lagBytes: 600 * MIB }) });
   assert.match(freeSpace("orders", cluster.snapshot()), /quire doctor/);
 });
@@ -51,6 +54,7 @@ test("the advice for a full disk does not delete the history in the store", () =
 test("only a broker with much less than the leader has a short log", () => {
   const cluster = tieredCluster();
   cluster.report(2, { topics: topics({}, MIB) });
-  const isShort = (broker: number) => hasShortLog(cluster.snapshot(), "orders", { leader: nodeId(1), preferred: nodeId(broker) });
+  const isShort = (broker: number) =>
+    hasShortLog(cluster.snapshot(), "orders", { leader: nodeId(1), preferred: nodeId(broker) });
   assert.deepEqual([2, 3].map(isShort), [true, false]);
 });

@@ -26,10 +26,25 @@ const broken = (history: Partial<KeyedHistory>): string | undefined =>
   })?.invariant;
 
 const read = (offsets: readonly number[], at: number): string | undefined =>
-  broken({ reads: [{ reader: "r", partition: 0, from: 0, to: 6, at, records: offsets.map((offset) => ({ offset, entry: ENTRIES[offset] ?? "" })) }] });
+  broken({
+    reads: [
+      {
+        reader: "r",
+        partition: 0,
+        from: 0,
+        to: 6,
+        at,
+        records: offsets.map((offset) => ({ offset, entry: ENTRIES[offset] ?? "" })),
+      },
+    ],
+  });
 
 const view = (entries: readonly string[], includes: number): string | undefined =>
-  broken({ views: [{ reader: "t", includes: [includes], at: 1, entries: new Map(entries.map((entry) => [keyOf(entry), entry])) }] });
+  broken({
+    views: [
+      { reader: "t", includes: [includes], at: 1, entries: new Map(entries.map((entry) => [keyOf(entry), entry])) },
+    ],
+  });
 
 test("a reader may miss replaced records and old tombstones, and nothing else", () => {
   assert.equal(read([2, 3, 4], 100), undefined);

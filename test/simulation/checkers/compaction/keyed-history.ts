@@ -1,9 +1,12 @@
-/** The history of a compacted topic: everything that was appended, and what clients saw of it. Partitions are numbers. */
+/**
+ * The history of a compacted topic: everything that was appended, and what clients saw of it. Partitions are numbers.
+ */
 import type { Moment } from "../client-history.js";
 import type { LoggedRecord } from "../transactions/transaction-history.js";
 
 /** A record as one text: `key=value`, or only the key for a tombstone. */
-export const entryOf = (key: string | undefined, value: string | undefined): string => (value === undefined ? `${key}` : `${key}=${value}`);
+export const entryOf = (key: string | undefined, value: string | undefined): string =>
+  value === undefined ? `${key}` : `${key}=${value}`;
 export const keyOf = (entry: string): string => entry.split("=", 1)[0] ?? "";
 export const isTombstone = (entry: string): boolean => !entry.includes("=");
 

@@ -3,13 +3,33 @@ import { test } from "node:test";
 import { JobPromises } from "./job-promises.js";
 import type { IntendedJob, JobStory } from "./job-story.js";
 
-const intended = (more: Partial<IntendedJob> = {}): IntendedJob => ({ name: "j", topic: "t", group: "g", options: {}, children: [], ...more });
-const DONE = { group: "g", partition: 0, isTransactional: true, proposedMs: 0, endedMs: 10, lease: 1, hasSucceeded: true, mayBeCancelled: false };
+const intended = (more: Partial<IntendedJob> = {}): IntendedJob => ({
+  name: "j",
+  topic: "t",
+  group: "g",
+  options: {},
+  children: [],
+  ...more,
+});
+const DONE = {
+  group: "g",
+  partition: 0,
+  isTransactional: true,
+  proposedMs: 0,
+  endedMs: 10,
+  lease: 1,
+  hasSucceeded: true,
+  mayBeCancelled: false,
+};
 
-function violatedBy(sends: readonly IntendedJob[], ...stories: readonly (Partial<JobStory> & Pick<JobStory, "job">)[]): string[] {
+function violatedBy(
+  sends: readonly IntendedJob[],
+  ...stories: readonly (Partial<JobStory> & Pick<JobStory, "job">)[]
+): string[] {
   const invariants: string[] = [];
   const promises = new JobPromises((_, { invariant }) => invariants.push(invariant));
-  for (const [offset, story] of stories.entries()) promises.appended({ ...DONE, stage: "finished", ends: ["done"], offset, ...story }, false);
+  for (const [offset, story] of stories.entries())
+    promises.appended({ ...DONE, stage: "finished", ends: ["done"], offset, ...story }, false);
   promises.checkAtEnd(sends);
   return invariants;
 }
@@ -28,7 +48,8 @@ test("a flow must have each job once, or none if it is not acknowledged", () => 
 
 test("only a committed send before its end may replace a debounced job", () => {
   const job = intended({ options: { jobId: "id", debounceMs: 100 } });
-  const after = (successor: Partial<JobStory>): string[] => violatedBy([], { job, ends: ["cancelled"] }, { job, ...successor });
+  const after = (successor: Partial<JobStory>): string[] =>
+    violatedBy([], { job, ends: ["cancelled"] }, { job, ...successor });
 
   assert.deepEqual(after({}), []);
   assert.deepEqual(after({ stage: "aborted" }), ["the last debounced send runs"]);

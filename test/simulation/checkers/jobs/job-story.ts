@@ -24,7 +24,10 @@ export interface IntendedJob {
   place?: JobPlace;
 }
 
-/** What has happened to one record in one group, according to the committed entries. Each attempt of a transaction has records of its own. */
+/**
+ * What has happened to one record in one group, according to the committed entries. Each attempt of a transaction has
+ * records of its own.
+ */
 export interface JobStory extends JobPlace {
   readonly job: IntendedJob;
   readonly group: string;
@@ -45,11 +48,14 @@ export interface JobStory extends JobPlace {
   mayBeCancelled: boolean;
 }
 
-export const isUnfinished = ({ stage }: JobStory): boolean => stage === "waiting" || stage === "running" || stage === "dying";
+export const isUnfinished = ({ stage }: JobStory): boolean =>
+  stage === "waiting" || stage === "running" || stage === "dying";
 
-export const nameOf = ({ job, group, partition, offset }: JobStory): string => `${job.name} in ${group} at ${job.topic}/${partition}:${offset}`;
+export const nameOf = ({ job, group, partition, offset }: JobStory): string =>
+  `${job.name} in ${group} at ${job.topic}/${partition}:${offset}`;
 
 /** What the handler of an attempt returns. */
-export const resultOf = (name: string, group: string, lease: number): string => `${name} in ${group} with lease ${lease}`;
+export const resultOf = (name: string, group: string, lease: number): string =>
+  `${name} in ${group} with lease ${lease}`;
 
 export const jobsOfFlow = (job: IntendedJob): IntendedJob[] => [job, ...job.children.flatMap(jobsOfFlow)];

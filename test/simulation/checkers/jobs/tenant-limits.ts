@@ -5,7 +5,8 @@ import type { JobStory } from "./job-story.js";
 
 type Groups = readonly { readonly name: string; readonly settings: QueueOptions }[];
 
-const tenantOf = ({ job: { options }, group }: JobStory): string => `tenant "${options.tenant ?? options.key ?? ""}" in ${group}`;
+const tenantOf = ({ job: { options }, group }: JobStory): string =>
+  `tenant "${options.tenant ?? options.key ?? ""}" in ${group}`;
 
 /** Checks the committed leases of each tenant like those of a group with the tenant's limits. */
 export class TenantLimits {
@@ -17,7 +18,8 @@ export class TenantLimits {
   constructor(groups: Groups, stories: readonly JobStory[], report: (subject: string, problem: Problem) => void) {
     this.#groups = groups;
     this.#stories = stories;
-    this.#report = (tenant, problem) => problem && report(tenant, { ...problem, invariant: problem.invariant.replace("group", "tenant") });
+    this.#report = (tenant, problem) =>
+      problem && report(tenant, { ...problem, invariant: problem.invariant.replace("group", "tenant") });
   }
 
   leased(story: JobStory, proposedMs: number): void {
@@ -34,11 +36,19 @@ export class TenantLimits {
 
   #limitsOf(story: JobStory): GroupLimits {
     const tenant = tenantOf(story);
-    const { concurrency = 0, rate = 0, ratePeriodMs = 1_000 } = this.#groups.find(({ name }) => name === story.group)?.settings.tenantLimits ?? {};
-    const { limits = new GroupLimits({ concurrencyMax: concurrency, rateMax: rate, ratePeriodMs }), partitions = new Set<number>() } =
-      this.#tenants.get(tenant) ?? {};
+    const {
+      concurrency = 0,
+      rate = 0,
+      ratePeriodMs = 1_000,
+    } = this.#groups.find(({ name }) => name === story.group)?.settings.tenantLimits ?? {};
+    const {
+      limits = new GroupLimits({ concurrencyMax: concurrency, rateMax: rate, ratePeriodMs }),
+      partitions = new Set<number>(),
+    } = this.#tenants.get(tenant) ?? {};
     const running = (): number =>
-      this.#stories.filter((each) => each.stage === "running" && each.partition === story.partition && tenantOf(each) === tenant).length;
+      this.#stories.filter(
+        (each) => each.stage === "running" && each.partition === story.partition && tenantOf(each) === tenant,
+      ).length;
     if (!partitions.has(story.partition)) limits.addPartition(story.partition, running);
     this.#tenants.set(tenant, { limits, partitions: partitions.add(story.partition) });
     return limits;

@@ -13,7 +13,9 @@ export interface SentJob {
   readonly jobId: string;
 }
 
-/** The committed records of one partition. Checks their record index against what was sent, and against earlier records. */
+/**
+ * The committed records of one partition. Checks their record index against what was sent, and against earlier records.
+ */
 export class AppendedJobs {
   /** In the order of their offsets. */
   readonly records: JobRecord[] = [];
@@ -27,7 +29,10 @@ export class AppendedJobs {
     this.#time = time;
   }
 
-  /** `sent` is undefined for a record without options. `proposedMs` is the true time at which the leader has accepted it. */
+  /**
+   * `sent` is undefined for a record without options. `proposedMs` is the true time at which the leader has accepted
+   * it.
+   */
   add(record: JobRecord, sent: SentJob | undefined, proposedMs: number): Problem | undefined {
     this.records.push(record);
     // A leader decides about a duplicate on arrival, and the batch may then wait for others.
@@ -36,7 +41,10 @@ export class AppendedJobs {
   }
 
   /** The interval of a schedule must not change. */
-  occurred({ scheduleId, timeMs }: Occurrence, { sinceMs, everyMs, name }: Pick<ScheduleInfo, "sinceMs" | "everyMs" | "name">): Problem | undefined {
+  occurred(
+    { scheduleId, timeMs }: Occurrence,
+    { sinceMs, everyMs, name }: Pick<ScheduleInfo, "sinceMs" | "everyMs" | "name">,
+  ): Problem | undefined {
     const nextMs = (this.#occurrences.get(scheduleId) ?? sinceMs) + everyMs;
     // A record that skips missed occurrences names a time between two of them.
     this.#occurrences.set(scheduleId, timeMs - ((timeMs - sinceMs) % everyMs));
@@ -55,10 +63,22 @@ export class AppendedJobs {
     const { dueMs } = record;
     const isDueRight =
       sent.delayMs > 0
-        ? dueMs > 0 && dueMs >= sent.sentMs + sent.delayMs - behindMsMax && dueMs <= proposedMs + sent.delayMs + aheadMsMax
+        ? dueMs > 0 &&
+          dueMs >= sent.sentMs + sent.delayMs - behindMsMax &&
+          dueMs <= proposedMs + sent.delayMs + aheadMsMax
         : dueMs === sent.deliverAtMs || (dueMs === 0 && sent.deliverAtMs <= proposedMs + aheadMsMax);
-    if (isDueRight && record.priority === sent.priority && record.expiresMs === sent.expiresMs && record.jobId === sent.jobId) return undefined;
-    return { invariant: "a job has the options with which it was sent", expected: JSON.stringify(sent), actual: JSON.stringify(record) };
+    if (
+      isDueRight &&
+      record.priority === sent.priority &&
+      record.expiresMs === sent.expiresMs &&
+      record.jobId === sent.jobId
+    )
+      return undefined;
+    return {
+      invariant: "a job has the options with which it was sent",
+      expected: JSON.stringify(sent),
+      actual: JSON.stringify(record),
+    };
   }
 
   #duplicateProblem(record: JobRecord, decidedMs: number): Problem | undefined {
@@ -66,7 +86,8 @@ export class AppendedJobs {
     const original = this.#originals.get(jobId);
     if (jobId !== "" && !isDuplicate) this.#originals.set(jobId, record);
     const leftMs = (original?.uniqueUntilMs ?? Number.NEGATIVE_INFINITY) - decidedMs;
-    if (isDuplicate ? original !== undefined && leftMs > -this.#time.behindMsMax : leftMs <= this.#time.aheadMsMax) return undefined;
+    if (isDuplicate ? original !== undefined && leftMs > -this.#time.behindMsMax : leftMs <= this.#time.aheadMsMax)
+      return undefined;
     return {
       invariant: "a record is a duplicate if an earlier one has its job id, within the time for deduplication",
       expected: `record ${offset} is ${isDuplicate ? "no duplicate" : `a duplicate of record ${original?.offset}`}`,

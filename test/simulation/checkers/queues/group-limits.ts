@@ -1,7 +1,10 @@
 import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { Problem } from "../violation.js";
 
-/** The jobs of a partition count for 30 seconds after its last report to the controller. A lease follows a report within 2 seconds, and clocks may be fast. */
+/**
+ * The jobs of a partition count for 30 seconds after its last report to the controller. A lease follows a report within
+ * 2 seconds, and clocks may be fast.
+ */
 const COUNTED_MS = 18_000;
 const CLOCK_RATE_MAX = 1.4;
 /** The starts of this time may be saved and then begin together. */
@@ -17,7 +20,10 @@ interface Partition {
 export class GroupLimits {
   readonly #settings: Pick<QueueSettings, "concurrencyMax" | "rateMax" | "ratePeriodMs">;
   readonly #partitions = new Map<number, Partition>();
-  /** The jobs that were leased, and as negative numbers those that have not begun after all, with the times at which the steps were proposed. */
+  /**
+   * The jobs that were leased, and as negative numbers those that have not begun after all, with the times at which the
+   * steps were proposed.
+   */
   readonly #starts: { readonly jobs: number; readonly atMs: number }[] = [];
 
   constructor(settings: Pick<QueueSettings, "concurrencyMax" | "rateMax" | "ratePeriodMs">) {
@@ -34,7 +40,8 @@ export class GroupLimits {
     (this.#partitions.get(partition) as Partition).grantedMs = proposedMs;
     if (rateMax > 0) this.#starts.push({ jobs, atMs: proposedMs });
     const counted = [...this.#partitions].filter(([, { grantedMs }]) => Math.abs(proposedMs - grantedMs) < COUNTED_MS);
-    if (concurrencyMax === 0 || counted.reduce((sum, [, { running }]) => sum + running(), 0) <= concurrencyMax) return undefined;
+    if (concurrencyMax === 0 || counted.reduce((sum, [, { running }]) => sum + running(), 0) <= concurrencyMax)
+      return undefined;
     return {
       invariant: "the concurrency of a group is never exceeded",
       expected: `at most ${concurrencyMax} leased jobs`,
@@ -58,7 +65,11 @@ export class GroupLimits {
       lastMs = startMs;
       if (excess <= burst) continue;
       const expected = `${rateMax} jobs in ${ratePeriodMs} ms, and at most ${Math.floor(burst)} more`;
-      return { invariant: "the rate of a group is not exceeded", expected, actual: `${Math.ceil(excess)} more by ${startMs}` };
+      return {
+        invariant: "the rate of a group is not exceeded",
+        expected,
+        actual: `${Math.ceil(excess)} more by ${startMs}`,
+      };
     }
     return undefined;
   }

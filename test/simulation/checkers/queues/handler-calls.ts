@@ -13,7 +13,9 @@ export interface HandlerCall {
   readonly attempt: number;
   readonly value: string;
   readonly priority: number;
-  /** Whether the worker begins a job only while it knows that the lease lasts. A worker that uses `Take` cannot know it. */
+  /**
+   * Whether the worker begins a job only while it knows that the lease lasts. A worker that uses `Take` cannot know it.
+   */
   readonly knowsLease: boolean;
   /** Whether the worker ends the attempt after `timeoutMs`, whatever the handler does. */
   readonly mayTimeOut: boolean;
@@ -53,7 +55,11 @@ export class HandlerCalls {
     );
     if (call.value !== value || call.priority !== priority) {
       const invariant = "a handler gets the record that was sent";
-      return { invariant, expected: `job ${offset} is "${value}" with priority ${priority}`, actual: `"${call.value}" with priority ${call.priority}` };
+      return {
+        invariant,
+        expected: `job ${offset} is "${value}" with priority ${priority}`,
+        actual: `"${call.value}" with priority ${call.priority}`,
+      };
     }
     // A dead letter that has expired before it was due runs at once when it is retried.
     if (!job.isRevived && isInFuture(dueMs, this.#time)) {
@@ -71,7 +77,8 @@ export class HandlerCalls {
     const call = this.#find(job, lease);
     const fits = {
       done: call?.result === "succeeded",
-      failed: deadReason === "rejected" ? call?.result === "rejected" : call?.result === "threw" || call?.mayTimeOut === true,
+      failed:
+        deadReason === "rejected" ? call?.result === "rejected" : call?.result === "threw" || call?.mayTimeOut === true,
       postponed: call !== undefined,
       released: call === undefined,
       lost: true,
@@ -79,11 +86,20 @@ export class HandlerCalls {
     const subject = `job ${job.record.offset} with lease ${lease}`;
     if (!fits[ending]) {
       const actual = call === undefined ? "no handler was called" : `the handler has ${call.result ?? "not ended"}`;
-      return { invariant: "a job is settled with the result of its handler", expected: `a reason why ${subject} is ${ending}`, actual };
+      return {
+        invariant: "a job is settled with the result of its handler",
+        expected: `a reason why ${subject} is ${ending}`,
+        actual,
+      };
     }
     // 0 is the time of a worker that has given up the handler while it closed.
-    if (ending !== "postponed" || dueMs === 0 || dueMs >= (call?.notBeforeMs ?? 0) - this.#time.behindMsMax) return undefined;
-    return { invariant: "nothing is delivered before it is due", expected: `${subject} waits until ${call?.notBeforeMs}`, actual: `it is due at ${dueMs}` };
+    if (ending !== "postponed" || dueMs === 0 || dueMs >= (call?.notBeforeMs ?? 0) - this.#time.behindMsMax)
+      return undefined;
+    return {
+      invariant: "nothing is delivered before it is due",
+      expected: `${subject} waits until ${call?.notBeforeMs}`,
+      actual: `it is due at ${dueMs}`,
+    };
   }
 
   /** Checks what the cluster has told a worker about the result of a call. */
@@ -92,7 +108,11 @@ export class HandlerCalls {
     const isAccepted = ending === "done" || ending === "failed" || ending === "postponed";
     const truth = isAccepted ? "accepted" : job.doneBy === lease ? "late" : "lost";
     if (verdict === "unknown" || verdict === truth) return undefined;
-    return { invariant: "a worker is told whether its result counts", expected: `${truth} for job ${job.record.offset} with lease ${lease}`, actual: verdict };
+    return {
+      invariant: "a worker is told whether its result counts",
+      expected: `${truth} for job ${job.record.offset} with lease ${lease}`,
+      actual: verdict,
+    };
   }
 
   /** Checks all calls when every lease that can still be committed is. `term` is the term of the last entry. */
@@ -110,10 +130,18 @@ export class HandlerCalls {
     const grant = grants.get(lease);
     const expected = `job ${record.offset} has lease ${lease}`;
     if (grant === undefined)
-      return { invariant: "a strict group sends a job only after its lease is committed", expected, actual: "no replica has applied it" };
+      return {
+        invariant: "a strict group sends a job only after its lease is committed",
+        expected,
+        actual: "no replica has applied it",
+      };
     // A worker measures the lease with its own clock.
     if (grant.ending !== "lost" || !knowsLease || this.#time.aheadMsMax === Number.POSITIVE_INFINITY) return undefined;
-    return { invariant: "a job does not begin after its lease has ended", expected, actual: "the lease was lost before the handler was called" };
+    return {
+      invariant: "a job does not begin after its lease has ended",
+      expected,
+      actual: "the lease was lost before the handler was called",
+    };
   }
 
   #find(job: LedgerJob, lease: number): HandlerCall | undefined {
@@ -121,21 +149,39 @@ export class HandlerCalls {
   }
 }
 
-/** The ledger grants only waiting jobs, so the end of each committed lease explains the next call. Other calls need a failover or an operator. */
+/**
+ * The ledger grants only waiting jobs, so the end of each committed lease explains the next call. Other calls need a
+ * failover or an operator.
+ */
 function leaseProblem(job: LedgerJob, { lease }: HandlerCall, term: number): Problem | undefined {
   const grant = job.grants.get(lease);
   const expected = `lease ${lease} of job ${job.record.offset} counts as an attempt`;
-  if (grant !== undefined) return grant.ending === "released" ? { invariant: EXPLAINED, expected, actual: "it counts as not begun" } : undefined;
+  if (grant !== undefined)
+    return grant.ending === "released"
+      ? { invariant: EXPLAINED, expected, actual: "it counts as not begun" }
+      : undefined;
   if (!job.refusedLeases.has(lease)) {
-    return termOfLease(lease) < term ? undefined : { invariant: EXPLAINED, expected, actual: "it was never committed, although its leader still leads" };
+    return termOfLease(lease) < term
+      ? undefined
+      : { invariant: EXPLAINED, expected, actual: "it was never committed, although its leader still leads" };
   }
   const wasOvertaken = job.finish === "cancelled" || job.finish === "discarded";
-  return wasOvertaken ? undefined : { invariant: EXPLAINED, expected, actual: "the leader has sent a job that was not waiting" };
+  return wasOvertaken
+    ? undefined
+    : { invariant: EXPLAINED, expected, actual: "the leader has sent a job that was not waiting" };
 }
 
-function attemptProblem({ grants, record }: LedgerJob, { lease, attempt }: HandlerCall, previous: HandlerCall | undefined): Problem | undefined {
+function attemptProblem(
+  { grants, record }: LedgerJob,
+  { lease, attempt }: HandlerCall,
+  previous: HandlerCall | undefined,
+): Problem | undefined {
   const committed = grants.get(lease)?.attempt;
   if (committed === undefined ? attempt >= (previous?.attempt ?? 1) : attempt === committed) return undefined;
   const expected = committed === undefined ? `at least attempt ${previous?.attempt}` : `attempt ${committed}`;
-  return { invariant: "attempts never go back", expected: `${expected} of job ${record.offset} with lease ${lease}`, actual: `attempt ${attempt}` };
+  return {
+    invariant: "attempts never go back",
+    expected: `${expected} of job ${record.offset} with lease ${lease}`,
+    actual: `attempt ${attempt}`,
+  };
 }

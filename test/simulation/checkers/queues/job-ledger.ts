@@ -1,7 +1,13 @@
 import { unreachable } from "../../../../src/base/assert.js";
 import { type Finish, noTotals } from "../../../../src/core/broker/queues/state/group-state.js";
 import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
-import type { DeadReason, Ending, GrantStep, GroupStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
+import type {
+  DeadReason,
+  Ending,
+  GrantStep,
+  GroupStep,
+  SettleStep,
+} from "../../../../src/core/broker/queues/state/queue-steps.js";
 import type { TenantStep } from "../../../../src/core/broker/queues/tenants/tenant-state.js";
 import type { JobRecord } from "./job-record.js";
 
@@ -47,8 +53,8 @@ export type LedgerStep = Exclude<GroupStep, TenantStep> | { readonly kind: "purg
 export type ChangeListener = (job: LedgerJob, step: LedgerStep) => void;
 
 /**
- * What the committed steps have made of each job of one group and partition. It implements `src/core/broker/queues/state/group-steps.ts` a second time, with one
- * object for each job, and forgets nothing.
+ * What the committed steps have made of each job of one group and partition. It implements
+ * `src/core/broker/queues/state/group-steps.ts` a second time, with one object for each job, and forgets nothing.
  */
 export class JobLedger {
   /** By offset. */
@@ -85,14 +91,21 @@ export class JobLedger {
 
   #namedBy(step: LedgerStep): LedgerJob[] {
     // An offset lies in one of the ranges if an odd number of their bounds is at or before it.
-    if (step.kind === "filter") return [...this.open].filter(({ record }) => step.offsets.filter((bound) => bound <= record.offset).length % 2 === 1);
-    if ("offsets" in step && step.offsets !== undefined) return step.offsets.flatMap((offset) => this.jobs.get(offset) ?? []);
-    return [...this.open].filter((job) => step.kind !== "settle" || (job.stage === "leased" && job.lease === step.lease));
+    if (step.kind === "filter")
+      return [...this.open].filter(
+        ({ record }) => step.offsets.filter((bound) => bound <= record.offset).length % 2 === 1,
+      );
+    if ("offsets" in step && step.offsets !== undefined)
+      return step.offsets.flatMap((offset) => this.jobs.get(offset) ?? []);
+    return [...this.open].filter(
+      (job) => step.kind !== "settle" || (job.stage === "leased" && job.lease === step.lease),
+    );
   }
 
   /** Returns undefined if the step does not fit the job. */
   #changeOf(job: LedgerJob, step: LedgerStep, term: number): (() => void) | undefined {
-    const ifIn = (stage: LedgerJob["stage"], change: () => void): (() => void) | undefined => (job.stage === stage ? change : undefined);
+    const ifIn = (stage: LedgerJob["stage"], change: () => void): (() => void) | undefined =>
+      job.stage === stage ? change : undefined;
     switch (step.kind) {
       case "grant":
         return ifIn("waiting", () => grant(job, step));
@@ -102,7 +115,9 @@ export class JobLedger {
       case "skip":
         return ifIn("waiting", () => this.#finish(job, step.why));
       case "filter":
-        return job.grants.size === 0 && !job.isRevived ? ifIn("waiting", () => this.#finish(job, "skipped")) : undefined;
+        return job.grants.size === 0 && !job.isRevived
+          ? ifIn("waiting", () => this.#finish(job, "skipped"))
+          : undefined;
       case "condemn":
         return ifIn("waiting", () => Object.assign(job, { stage: "dying", deadReason: step.reason }));
       case "bury":
@@ -112,7 +127,10 @@ export class JobLedger {
       case "forget":
         return ifIn("dead", () => this.#close(job));
       case "cancel":
-        return ifIn("waiting", () => this.#finish(job, "cancelled")) ?? ifIn("leased", () => Object.assign(job, { isCancelled: true }));
+        return (
+          ifIn("waiting", () => this.#finish(job, "cancelled")) ??
+          ifIn("leased", () => Object.assign(job, { isCancelled: true }))
+        );
       case "drain":
         return ifIn("waiting", () => this.#finish(job, "discarded"));
       case "purge":
@@ -150,12 +168,25 @@ export class JobLedger {
 
   #bury(job: LedgerJob, holdsKeys: boolean): void {
     this.totals.deadLettered += 1;
-    Object.assign(job, { stage: "dead", finish: "deadLettered", holdsKey: job.holdsKey && holdsKeys && job.deadReason !== "expired" });
+    Object.assign(job, {
+      stage: "dead",
+      finish: "deadLettered",
+      holdsKey: job.holdsKey && holdsKeys && job.deadReason !== "expired",
+    });
   }
 
   #revive(job: LedgerJob): void {
     this.totals.revived += 1;
-    Object.assign(job, { stage: "waiting", finish: undefined, deadReason: undefined, isRevived: true, failures: 0, lostLeases: 0, lease: 0, dueMs: 0 });
+    Object.assign(job, {
+      stage: "waiting",
+      finish: undefined,
+      deadReason: undefined,
+      isRevived: true,
+      failures: 0,
+      lostLeases: 0,
+      lease: 0,
+      dueMs: 0,
+    });
   }
 
   #purge(job: LedgerJob): void {
@@ -181,7 +212,9 @@ function grant(job: LedgerJob, { lease }: GrantStep): void {
   Object.assign(job, { stage: "leased", lease, holdsKey: true });
 }
 
-/** A success counts without a lease if nobody has got the job since that lease, which was lost or was never committed. */
+/**
+ * A success counts without a lease if nobody has got the job since that lease, which was lost or was never committed.
+ */
 function isLateSuccess(job: LedgerJob, { ending, lease, mayBeUncommitted }: SettleStep, term: number): boolean {
   if (ending !== "done" || job.stage !== "waiting") return false;
   if (job.lease === lease) return job.grants.get(lease)?.ending === "lost";

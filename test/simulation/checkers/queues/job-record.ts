@@ -1,4 +1,7 @@
-/** A committed record of a topic with queue groups. Times are cluster times from its record index; 0 means that one is not set. */
+/**
+ * A committed record of a topic with queue groups. Times are cluster times from its record index; 0 means that one is
+ * not set.
+ */
 export interface JobRecord {
   readonly offset: number;
   readonly value: string;

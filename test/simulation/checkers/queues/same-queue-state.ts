@@ -6,7 +6,10 @@ import type { Problem } from "../violation.js";
 
 const FIELDS = Object.keys(UNTRIED) as (keyof TriedJob)[];
 
-/** Compares the queue state of each replica of a partition with that of the first replica that has applied the same entry. */
+/**
+ * Compares the queue state of each replica of a partition with that of the first replica that has applied the same
+ * entry.
+ */
 export class SameQueueState {
   /** After each entry that may change the state, in the order of the log. */
   readonly #digests: { readonly index: number; readonly digest: number }[] = [];
@@ -20,7 +23,8 @@ export class SameQueueState {
 
   /** Checks a state after any applied entry, such as the last one of a snapshot. */
   problemAt(index: number, state: QueueState | undefined): Problem | undefined {
-    const first = this.#digests[firstPosition(this.#digests.length, (at) => (this.#digests[at]?.index ?? 0) > index) - 1];
+    const first =
+      this.#digests[firstPosition(this.#digests.length, (at) => (this.#digests[at]?.index ?? 0) > index) - 1];
     const [expected, actual] = [first?.digest ?? 0, digestOf(state)];
     if (expected === actual) return undefined;
     return {
@@ -39,9 +43,16 @@ function digestOf(state: QueueState | undefined): number {
     [...leases.values()].map(({ id, worker, leaseMs, jobs }) => [id, worker, leaseMs, jobs]),
     [...dead.holding],
   ]);
-  const flows = [...(state.flows?.jobs.values() ?? [])].map(({ offset, dueMs, unmet, fatal, bytes, ends, childEnds }) => [
-    [offset, dueMs, unmet, fatal, bytes, state.flows?.blocked.has(offset)],
-    [...ends.map(({ end }) => end), ...childEnds].map((end) => end && [end.state, end.version, end.result, end.error]),
-  ]);
-  return crc32(JSON.stringify([groups, flows, [...state.occurrences], state.pieces, state.marks.offsets.size, state.jobIds.size]), crc32(state.encode()));
+  const flows = [...(state.flows?.jobs.values() ?? [])].map(
+    ({ offset, dueMs, unmet, fatal, bytes, ends, childEnds }) => [
+      [offset, dueMs, unmet, fatal, bytes, state.flows?.blocked.has(offset)],
+      [...ends.map(({ end }) => end), ...childEnds].map(
+        (end) => end && [end.state, end.version, end.result, end.error],
+      ),
+    ],
+  );
+  return crc32(
+    JSON.stringify([groups, flows, [...state.occurrences], state.pieces, state.marks.offsets.size, state.jobIds.size]),
+    crc32(state.encode()),
+  );
 }

@@ -46,7 +46,10 @@ test("a replica differs if it has another state after the same entry, or after a
   same.applied(3, stateWith(100));
   same.applied(7, stateWith(200));
 
-  assert.deepEqual([same.applied(3, stateWith(100)), same.problemAt(6, stateWith(100)), same.problemAt(2, undefined)], [undefined, undefined, undefined]);
+  assert.deepEqual(
+    [same.applied(3, stateWith(100)), same.problemAt(6, stateWith(100)), same.problemAt(2, undefined)],
+    [undefined, undefined, undefined],
+  );
   assert.ok(same.applied(7, stateWith(100)));
   assert.ok(same.problemAt(5, undefined));
 });

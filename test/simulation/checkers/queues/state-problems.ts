@@ -14,7 +14,12 @@ export function stateProblem(ledger: JobLedger, state: GroupState, nextOffset: n
     const problem = jobProblem(job, state);
     if (problem !== undefined) return problem;
   }
-  const expected = JSON.stringify({ unfinished: ledger.open.size - dead, running: ledger.running, dead, ...ledger.totals });
+  const expected = JSON.stringify({
+    unfinished: ledger.open.size - dead,
+    running: ledger.running,
+    dead,
+    ...ledger.totals,
+  });
   const actual = JSON.stringify({
     unfinished: state.countUnfinished(0, nextOffset),
     running: state.leased.size,
@@ -27,8 +32,13 @@ export function stateProblem(ledger: JobLedger, state: GroupState, nextOffset: n
 function jobProblem(job: LedgerJob, state: GroupState): Problem | undefined {
   const { offset } = job.record;
   const stage = stageIn(state, offset);
-  if (stage !== job.stage) return { invariant: FINISHED_ONCE, expected: `job ${offset} is ${job.stage}`, actual: `it is ${stage}` };
-  const { attempts = 0, failures = 0, lostLeases = 0 } = stage === "dead" ? { ...job, ...state.dead.get(offset) } : (state.tried.get(offset) ?? {});
+  if (stage !== job.stage)
+    return { invariant: FINISHED_ONCE, expected: `job ${offset} is ${job.stage}`, actual: `it is ${stage}` };
+  const {
+    attempts = 0,
+    failures = 0,
+    lostLeases = 0,
+  } = stage === "dead" ? { ...job, ...state.dead.get(offset) } : (state.tried.get(offset) ?? {});
   if (attempts === job.attempts && failures === job.failures && lostLeases === job.lostLeases) return undefined;
   return {
     invariant: "attempts, failures and lost leases are counted, each on their own",
@@ -44,7 +54,11 @@ function stageIn(state: GroupState, offset: number): LedgerJob["stage"] {
 }
 
 /** `isCarried` tells whether the state names a committed entry with a copy of the record. */
-export function retentionProblem(ledger: JobLedger, logStartOffset: number, isCarried: (offset: number) => boolean): Problem | undefined {
+export function retentionProblem(
+  ledger: JobLedger,
+  logStartOffset: number,
+  isCarried: (offset: number) => boolean,
+): Problem | undefined {
   for (const { record, stage } of ledger.open) {
     if (record.offset >= logStartOffset) break;
     if (isCarried(record.offset)) continue;

@@ -10,11 +10,28 @@ export const NOW_MS = 1_700_000_000_000;
 export const TIME: TrueTime = { nowMs: () => NOW_MS, aheadMsMax: 50, behindMsMax: 1_000 };
 
 export const record = (offset: number, change: Partial<JobRecord> = {}): JobRecord => ({
-  ...{ offset, value: `v${offset}`, key: "k", priority: 0, dueMs: 0, expiresMs: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false },
+  ...{
+    offset,
+    value: `v${offset}`,
+    key: "k",
+    priority: 0,
+    dueMs: 0,
+    expiresMs: 0,
+    jobId: "",
+    uniqueUntilMs: 0,
+    isDuplicate: false,
+  },
   ...change,
 });
 
-export const grant = (lease: number, ...offsets: number[]): GrantStep => ({ kind: "grant", group: 1, lease, worker: "w", leaseMs: 1_000, offsets });
+export const grant = (lease: number, ...offsets: number[]): GrantStep => ({
+  kind: "grant",
+  group: 1,
+  lease,
+  worker: "w",
+  leaseMs: 1_000,
+  offsets,
+});
 
 /** Settles all jobs of a lease. */
 export const settle = (lease: number, ending: SettleStep["ending"], more: Partial<SettleStep> = {}): SettleStep => ({
@@ -25,7 +42,10 @@ export const settle = (lease: number, ending: SettleStep["ending"], more: Partia
   ...more,
 });
 
-/** The checkers of one group with the jobs 0 and 1, which have the same key. Its operator asks for nothing but cancellations. */
+/**
+ * The checkers of one group with the jobs 0 and 1, which have the same key. Its operator asks for nothing but
+ * cancellations.
+ */
 export class TestGroup extends ObservedGroup {
   /** The violated invariants. */
   readonly found: string[];
@@ -35,8 +55,18 @@ export class TestGroup extends ObservedGroup {
     const found: string[] = [];
     const written = new Set<number>();
     super(
-      { id: 1, topic: "t", name: "g", latestPartitions: 0, settings: { ...defaultQueueSettings("t", "g"), ...settings } },
-      { time: TIME, wasRequested: (kind) => kind === "cancel", isInDeadLetterTopic: (job) => written.has(job.record.offset) },
+      {
+        id: 1,
+        topic: "t",
+        name: "g",
+        latestPartitions: 0,
+        settings: { ...defaultQueueSettings("t", "g"), ...settings },
+      },
+      {
+        time: TIME,
+        wasRequested: (kind) => kind === "cancel",
+        isInDeadLetterTopic: (job) => written.has(job.record.offset),
+      },
       (problem) => problem && found.push(problem.invariant),
     );
     this.found = found;
@@ -56,7 +86,17 @@ export class TestGroup extends ObservedGroup {
 
   /** Calls a handler for job 0. */
   call(lease: number, change: Partial<HandlerCall> = {}): this {
-    return this.note(this.calls.began(this.job, { lease, attempt: 1, value: "v0", priority: 0, knowsLease: true, mayTimeOut: false, ...change }));
+    return this.note(
+      this.calls.began(this.job, {
+        lease,
+        attempt: 1,
+        value: "v0",
+        priority: 0,
+        knowsLease: true,
+        mayTimeOut: false,
+        ...change,
+      }),
+    );
   }
 
   end(term = 0): this {

@@ -2,7 +2,14 @@ import { endOffsetOf, type Frame } from "../../../../src/base/records/frame.js";
 import { decodeFrames } from "../../../../src/base/records/frame-codec.js";
 import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import type { Manifest } from "../../../../src/core/broker/tiers/objects/manifest.js";
-import { compareWrites, copiesOf, keyOf, manifestFolder, type ObjectName, parseName } from "../../../../src/core/broker/tiers/objects/object-names.js";
+import {
+  compareWrites,
+  copiesOf,
+  keyOf,
+  manifestFolder,
+  type ObjectName,
+  parseName,
+} from "../../../../src/core/broker/tiers/objects/object-names.js";
 import type { StoredPart } from "../../../../src/core/broker/tiers/state/stored-part.js";
 import { TierState } from "../../../../src/core/broker/tiers/state/tier-state.js";
 import { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.js";
@@ -21,7 +28,9 @@ export class StoredPartition {
   readonly #pages = new WeakMap<Buffer, readonly StoredPart[]>();
   #state: Pick<TierState, "parts" | "published" | "version" | "damaged"> = new TierState();
   #needs = { offset: 0, index: Number.POSITIVE_INFINITY };
-  /** The highest log start of any replica. Each may become the leader, so the store must have what any of them lacks. */
+  /**
+   * The highest log start of any replica. Each may become the leader, so the store must have what any of them lacks.
+   */
   #droppedThrough = 0;
 
   constructor(folder: string, objects: ReadonlyMap<string, Buffer>) {
@@ -46,7 +55,8 @@ export class StoredPartition {
     this.#needs = { offset: machine.firstBatchOffset(), index: machine.oldestNeededIndex() };
     const before = this.#state;
     this.#state = { ...(machine.find(TierState) ?? before) };
-    if (this.#state.version === before.version && this.#state.published?.name === before.published?.name) return undefined;
+    if (this.#state.version === before.version && this.#state.published?.name === before.published?.name)
+      return undefined;
     return this.#missing("the state", this.keys) ?? this.#wrongEntry() ?? this.#lostEntry();
   }
 
@@ -59,13 +69,19 @@ export class StoredPartition {
   storeChanged(): Problem | undefined {
     const prefix = `${manifestFolder(this.#folder)}/`;
     const idOf = (key: string): ObjectName => parseName(key.slice(prefix.length)) as ObjectName;
-    const [newest = ""] = [...this.#objects.keys()].filter((key) => key.startsWith(prefix)).sort((a, b) => compareWrites(idOf(b), idOf(a)));
+    const [newest = ""] = [...this.#objects.keys()]
+      .filter((key) => key.startsWith(prefix))
+      .sort((a, b) => compareWrites(idOf(b), idOf(a)));
     const text = this.#objects.get(newest)?.toString().split("\n")[1];
     const parts = text === undefined ? [] : (JSON.parse(text) as Manifest).parts;
     return this.#missing("the state", this.keys) ?? this.#missing("the newest manifest", this.#keysOf(parts));
   }
 
-  /** Returns the work that the leader has left. @param wantedTo the offset before which the store must have all retained records */
+  /**
+   * Returns the work that the leader has left.
+   *
+   * @param wantedTo the offset before which the store must have all retained records
+   */
   whyBehind(wantedTo: number): string | undefined {
     const { parts, published, version, damaged } = this.#state;
     const storedTo = Math.max(parts.at(-1)?.endOffset ?? 0, this.#needs.offset);
@@ -73,30 +89,42 @@ export class StoredPartition {
     if (version !== (published?.version ?? 0)) return "the manifest is outdated";
     if (damaged.length > 0) return `${damaged[0]?.name} counts as damaged`;
     const [oldest] = this.#logObjects();
-    return oldest !== undefined && oldest.last < this.#firstNeeded() && oldest.endOffset <= this.#needs.offset ? `${oldest.name} has expired` : undefined;
+    return oldest !== undefined && oldest.last < this.#firstNeeded() && oldest.endOffset <= this.#needs.offset
+      ? `${oldest.name} has expired`
+      : undefined;
   }
 
-  /** Each level has less than a page of parts at either end of the history. Failed requests may delay pages, so this holds only after the faults. */
+  /**
+   * Each level has less than a page of parts at either end of the history. Failed requests may delay pages, so this
+   * holds only after the faults.
+   */
   whyLarge(): string | undefined {
     const { pageParts, oldestParts } = tierLimits;
     const levels = 1 + Math.floor(Math.log(Math.max(1, this.#compared.size)) / Math.log(pageParts));
     const { length } = this.#state.parts;
-    return length > oldestParts + 2 * levels * (pageParts - 1) ? `${length} parts after ${this.#compared.size} uploads` : undefined;
+    return length > oldestParts + 2 * levels * (pageParts - 1)
+      ? `${length} parts after ${this.#compared.size} uploads`
+      : undefined;
   }
 
   #missing(namer: string, keys: readonly string[]): Problem | undefined {
     const key = keys.find((each) => !this.#objects.has(each));
-    return key === undefined ? undefined : { invariant: `${namer} names only existing objects`, expected: key, actual: "the store does not have it" };
+    return key === undefined
+      ? undefined
+      : { invariant: `${namer} names only existing objects`, expected: key, actual: "the store does not have it" };
   }
 
   #wrongEntry(): Problem | undefined {
     for (const { name, first, last, bytes } of this.#logObjects()) {
       if (this.#compared.has(name)) continue;
       this.#compared.add(name);
-      const texts = decodeFrames((this.#objects.get(keyOf(this.#folder, name)) as Buffer).subarray(0, bytes)).map(describe);
+      const texts = decodeFrames((this.#objects.get(keyOf(this.#folder, name)) as Buffer).subarray(0, bytes)).map(
+        describe,
+      );
       for (let index = first; index <= last; index++) {
         const [expected, found] = [this.#entries[index]?.text ?? `entry ${index}/`, texts[index - first] ?? "nothing"];
-        if (!found.startsWith(expected)) return { invariant: "an object has the committed entries", expected, actual: `${found} in ${name}` };
+        if (!found.startsWith(expected))
+          return { invariant: "an object has the committed entries", expected, actual: `${found} in ${name}` };
       }
     }
     return undefined;
@@ -109,7 +137,11 @@ export class StoredPartition {
     if (next > Math.max(this.#droppedThrough, this.#state.parts.at(-1)?.last ?? 0)) return undefined;
     const stored = this.#state.parts.map(({ first, last }) => `${first}-${last}`).join(", ") || "nothing";
     const actual = `a log starts after entry ${this.#droppedThrough}, and the store has ${stored}`;
-    return { invariant: "every retained entry is in some tier", expected: this.#entries[next]?.text ?? `entry ${next}`, actual };
+    return {
+      invariant: "every retained entry is in some tier",
+      expected: this.#entries[next]?.text ?? `entry ${next}`,
+      actual,
+    };
   }
 
   #firstNeeded(): number {

@@ -34,8 +34,18 @@ const transactionWith = (changes: Partial<ProgramTransaction> = {}): ProgramTran
   ...changes,
 });
 
-/** Checks a correct history with some changes: a transaction processes a record, and its second attempt commits at time 20. */
-function violatedBy({ transaction, read, progress, markers = ["committed", "committed"], firstAttempt = "aborted", history }: Changes): string | undefined {
+/**
+ * Checks a correct history with some changes: a transaction processes a record, and its second attempt commits at
+ * time 20.
+ */
+function violatedBy({
+  transaction,
+  read,
+  progress,
+  markers = ["committed", "committed"],
+  firstAttempt = "aborted",
+  history,
+}: Changes): string | undefined {
   const [source, a, b] = [new RecordLedger(), new RecordLedger(), new RecordLedger()];
   source.append(["input"], undefined, 1);
   a.append(["x"], "1-0", 11);
@@ -48,7 +58,19 @@ function violatedBy({ transaction, read, progress, markers = ["committed", "comm
     logs: new Map(Object.entries({ "in/0": source.records, "a/0": a.records, "b/0": b.records })),
     commits: new Map([["1-1", 20]]),
     transactions: [transactionWith(transaction)],
-    reads: read === undefined ? [] : [{ reader: "r", partition: "a/0", at: 25, records: [{ offset: 1, value: "x" }], range: { from: 0, to: 2 }, ...read }],
+    reads:
+      read === undefined
+        ? []
+        : [
+            {
+              reader: "r",
+              partition: "a/0",
+              at: 25,
+              records: [{ offset: 1, value: "x" }],
+              range: { from: 0, to: 2 },
+              ...read,
+            },
+          ],
     instances: [],
     progress: [{ group: "g", partition: "in/0", processedBefore: 1, excused: new Set(), ...progress }],
     ...history,
@@ -57,7 +79,8 @@ function violatedBy({ transaction, read, progress, markers = ["committed", "comm
 
 const NO_EFFECT: Changes = { markers: ["aborted", "aborted"], transaction: { outcome: "unknown" } };
 const successor = (knownAt: number): Changes => ({ history: { instances: [{ name: "n", startedAt: 2, knownAt }] } });
-const halfOf = (partition: string, value: string): ProgramTransaction => transactionWith({ writes: [{ partition, value }], offsets: undefined });
+const halfOf = (partition: string, value: string): ProgramTransaction =>
+  transactionWith({ writes: [{ partition, value }], offsets: undefined });
 
 const BROKEN: Readonly<Record<string, Changes>> = {
   "invented read": { read: { records: [{ offset: 1, value: "z" }] } },
@@ -76,7 +99,8 @@ const BROKEN: Readonly<Record<string, Changes>> = {
   "effect without progress": { progress: { processedBefore: 0 } },
 };
 
-for (const [invariant, changes] of Object.entries(BROKEN)) test(`the check finds: ${invariant}`, () => assert.equal(violatedBy(changes), invariant));
+for (const [invariant, changes] of Object.entries(BROKEN))
+  test(`the check finds: ${invariant}`, () => assert.equal(violatedBy(changes), invariant));
 
 test("a read between the commit and the marker, a commit before the next instance, and a trimmed source are no violations", () => {
   assert.equal(violatedBy({ read: {} }), undefined);

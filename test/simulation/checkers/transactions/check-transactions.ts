@@ -1,9 +1,19 @@
 import { type Problem, Violation } from "../violation.js";
-import type { CommittedRead, GroupProgress, LoggedRecord, Position, ProgramTransaction, TransactionHistory } from "./transaction-history.js";
+import type {
+  CommittedRead,
+  GroupProgress,
+  LoggedRecord,
+  Position,
+  ProgramTransaction,
+  TransactionHistory,
+} from "./transaction-history.js";
 
 type Copy = Position & { readonly record: LoggedRecord };
 
-/** Returns the first violation in the history of a run with transactions. A value is visible if a marker has committed a copy of it. */
+/**
+ * Returns the first violation in the history of a run with transactions. A value is visible if a marker has committed a
+ * copy of it.
+ */
 export function checkTransactions(history: TransactionHistory): Violation | undefined {
   return new HistoryCheck(history).violations().next().value;
 }
@@ -17,10 +27,12 @@ class HistoryCheck {
 
   constructor(history: TransactionHistory) {
     this.#history = history;
-    for (const [partition, records] of history.logs) records.forEach((record, offset) => add(this.#copies, record.value, { partition, offset, record }));
+    for (const [partition, records] of history.logs)
+      records.forEach((record, offset) => add(this.#copies, record.value, { partition, offset, record }));
     for (const transaction of history.transactions) {
       const { source, writes } = transaction;
-      if (source !== undefined && writes.some(({ value }) => this.#visible(value).length > 0)) add(this.#effects, sourceKey(source), transaction);
+      if (source !== undefined && writes.some(({ value }) => this.#visible(value).length > 0))
+        add(this.#effects, sourceKey(source), transaction);
     }
   }
 
@@ -28,16 +40,27 @@ class HistoryCheck {
     const { reads, transactions, progress = [] } = this.#history;
     for (const read of reads) {
       const problem = this.#recordProblem(read) ?? this.#rangeProblem(read);
-      if (problem !== undefined) yield new Violation({ ...problem, subject: `${read.reader} in ${read.partition} at ${read.at}`, evidence: [] });
+      if (problem !== undefined)
+        yield new Violation({ ...problem, subject: `${read.reader} in ${read.partition} at ${read.at}`, evidence: [] });
     }
     for (const transaction of transactions) {
-      const problem = this.#visibilityProblem(transaction) ?? this.#completenessProblem(transaction) ?? this.#fencingProblem(transaction);
-      if (problem !== undefined) yield new Violation({ ...problem, subject: transaction.name, evidence: this.#describe(transaction) });
+      const problem =
+        this.#visibilityProblem(transaction) ??
+        this.#completenessProblem(transaction) ??
+        this.#fencingProblem(transaction);
+      if (problem !== undefined)
+        yield new Violation({ ...problem, subject: transaction.name, evidence: this.#describe(transaction) });
     }
     for (const [subject, effects] of this.#effects) {
       if (effects.length === 1) continue;
       const evidence = effects.flatMap((transaction) => this.#describe(transaction));
-      yield new Violation({ invariant: "doubled effect", subject, expected: "one visible transaction", actual: `${effects.length}`, evidence });
+      yield new Violation({
+        invariant: "doubled effect",
+        subject,
+        expected: "one visible transaction",
+        actual: `${effects.length}`,
+        evidence,
+      });
     }
     for (const each of progress) yield* this.#progressViolations(each);
     return undefined;
@@ -47,24 +70,48 @@ class HistoryCheck {
     for (const { offset, value } of records) {
       const logged = this.#history.logs.get(partition)?.[offset];
       const actual = `"${value}" at offset ${offset}`;
-      if (logged?.value !== value) return { invariant: "invented read", expected: `"${logged?.value}", as in the log`, actual };
-      if (logged.fate === "aborted") return { invariant: "aborted read", expected: `no record of the aborted transaction ${logged.transaction}`, actual };
-      if (logged.transaction !== undefined && (this.#history.commits.get(logged.transaction) ?? Number.POSITIVE_INFINITY) > at)
-        return { invariant: "uncommitted read", expected: `no record of ${logged.transaction} before its commit`, actual };
+      if (logged?.value !== value)
+        return { invariant: "invented read", expected: `"${logged?.value}", as in the log`, actual };
+      if (logged.fate === "aborted")
+        return {
+          invariant: "aborted read",
+          expected: `no record of the aborted transaction ${logged.transaction}`,
+          actual,
+        };
+      if (
+        logged.transaction !== undefined &&
+        (this.#history.commits.get(logged.transaction) ?? Number.POSITIVE_INFINITY) > at
+      )
+        return {
+          invariant: "uncommitted read",
+          expected: `no record of ${logged.transaction} before its commit`,
+          actual,
+        };
     }
     return undefined;
   }
 
   #rangeProblem({ partition, records, range, at }: CommittedRead): Problem | undefined {
     if (range === undefined) return undefined;
-    const repeated = records.find(({ offset }, position) => offset <= (records[position - 1]?.offset ?? range.from - 1));
-    if (repeated !== undefined) return { invariant: "repeated read", expected: `rising offsets from ${range.from}`, actual: `offset ${repeated.offset}` };
+    const repeated = records.find(
+      ({ offset }, position) => offset <= (records[position - 1]?.offset ?? range.from - 1),
+    );
+    if (repeated !== undefined)
+      return {
+        invariant: "repeated read",
+        expected: `rising offsets from ${range.from}`,
+        actual: `offset ${repeated.offset}`,
+      };
     const log = this.#history.logs.get(partition) ?? [];
     const got = new Set(records.map(({ offset }) => offset));
     for (let offset = range.from; offset < Math.min(range.to, log.length); offset++) {
       const { value, fate, trimmedAt } = log[offset] as LoggedRecord;
       if (got.has(offset) || fate === "aborted" || trimmedAt <= at) continue;
-      return { invariant: "skipped read", expected: `"${value}" at offset ${offset}`, actual: `the offsets from ${range.from} to ${range.to} without it` };
+      return {
+        invariant: "skipped read",
+        expected: `"${value}" at offset ${offset}`,
+        actual: `the offsets from ${range.from} to ${range.to} without it`,
+      };
     }
     return undefined;
   }
@@ -75,10 +122,13 @@ class HistoryCheck {
       const [first] = visible;
       if (first === undefined) continue;
       const actual = `"${value}" is visible at ${visible.map(describePosition).join(" and ")}`;
-      if (outcome === "aborted") return { invariant: "an aborted transaction has no effect", expected: "no visible record", actual };
-      if (visible.length > 1) return { invariant: "a transaction is committed once", expected: "one visible copy", actual };
+      if (outcome === "aborted")
+        return { invariant: "an aborted transaction has no effect", expected: "no visible record", actual };
+      if (visible.length > 1)
+        return { invariant: "a transaction is committed once", expected: "one visible copy", actual };
       const expected = describePosition({ partition, offset: offsets?.[at] ?? first.offset });
-      if (expected !== describePosition(first)) return { invariant: "the result of a transaction names its records", expected, actual };
+      if (expected !== describePosition(first))
+        return { invariant: "the result of a transaction names its records", expected, actual };
     }
     return undefined;
   }
@@ -87,8 +137,11 @@ class HistoryCheck {
     const missing = writes.filter(({ value }) => this.#visible(value).length === 0);
     if (this.#history.progress === undefined || missing.length === 0) return undefined;
     const actual = `${missing.length} of ${writes.length} records are not visible`;
-    if (missing.length < writes.length) return { invariant: "partial transaction", expected: "all records or none", actual };
-    return outcome === "committed" ? { invariant: "a committed transaction is visible", expected: "all records", actual } : undefined;
+    if (missing.length < writes.length)
+      return { invariant: "partial transaction", expected: "all records or none", actual };
+    return outcome === "committed"
+      ? { invariant: "a committed transaction is visible", expected: "all records", actual }
+      : undefined;
   }
 
   #fencingProblem({ instance, requestedAt, writes }: ProgramTransaction): Problem | undefined {
@@ -119,9 +172,17 @@ class HistoryCheck {
         });
       }
       if (effect !== undefined || offset >= processedBefore || fate !== "committed" || excused.has(offset)) continue;
-      const attempts = this.#history.transactions.filter(({ source }) => source !== undefined && sourceKey(source) === subject);
+      const attempts = this.#history.transactions.filter(
+        ({ source }) => source !== undefined && sourceKey(source) === subject,
+      );
       const evidence = attempts.flatMap((transaction) => this.#describe(transaction));
-      yield new Violation({ invariant: "lost effect", subject, expected: `an effect of "${value}": ${progress}`, actual: "none", evidence });
+      yield new Violation({
+        invariant: "lost effect",
+        subject,
+        expected: `an effect of "${value}": ${progress}`,
+        actual: "none",
+        evidence,
+      });
     }
   }
 
@@ -134,7 +195,8 @@ class HistoryCheck {
     return [
       `${name} asked for its commit at ${requestedAt}; its program knows: ${outcome}`,
       ...copies.map(
-        ({ record, ...position }) => `"${record.value}" at ${describePosition(position)} in ${record.transaction}: ${record.fate} at ${record.markedAt}`,
+        ({ record, ...position }) =>
+          `"${record.value}" at ${describePosition(position)} in ${record.transaction}: ${record.fate} at ${record.markedAt}`,
       ),
     ];
   }
@@ -142,7 +204,8 @@ class HistoryCheck {
 
 const describePosition = ({ partition, offset }: Position): string => `${partition}@${offset}`;
 
-const sourceKey = (source: Position & { readonly group: string }): string => `${describePosition(source)} in group ${source.group}`;
+const sourceKey = (source: Position & { readonly group: string }): string =>
+  `${describePosition(source)} in group ${source.group}`;
 
 function add<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
   if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);

@@ -4,7 +4,10 @@ import type { LoggedRecord } from "./transaction-history.js";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** Repeats the committed batches, markers and trims of a partition, with one object for each record. It keeps the records that a trim deletes. */
+/**
+ * Repeats the committed batches, markers and trims of a partition, with one object for each record. It keeps the
+ * records that a trim deletes.
+ */
 export class RecordLedger {
   /** Each at its offset. */
   readonly records: LoggedRecord[] = [];
@@ -17,8 +20,13 @@ export class RecordLedger {
   }
 
   append(values: readonly string[], transaction: string | undefined, now: Moment): void {
-    const state = transaction === undefined ? ({ fate: "committed", markedAt: now } as const) : ({ fate: "open", markedAt: NEVER } as const);
-    const records = values.map((value): LoggedRecord => ({ value, transaction, fate: state.fate, markedAt: state.markedAt, trimmedAt: NEVER }));
+    const state =
+      transaction === undefined
+        ? ({ fate: "committed", markedAt: now } as const)
+        : ({ fate: "open", markedAt: NEVER } as const);
+    const records = values.map(
+      (value): LoggedRecord => ({ value, transaction, fate: state.fate, markedAt: state.markedAt, trimmedAt: NEVER }),
+    );
     this.records.push(...records);
     if (transaction !== undefined) this.#open.set(transaction, [...(this.#open.get(transaction) ?? []), ...records]);
   }

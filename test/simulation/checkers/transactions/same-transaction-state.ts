@@ -25,7 +25,12 @@ export class SameTransactionState {
 /** Includes what a replica derives from a snapshot, because the snapshot itself would not show an error in it. */
 function digestOf(state: PartitionState): number {
   const open = state.find(OpenTransactions);
-  const holders = [...(open?.all.values() ?? [])].flatMap(({ offsets }) => offsets.map(({ group }) => open?.holderOf(group)?.producerId));
+  const holders = [...(open?.all.values() ?? [])].flatMap(({ offsets }) =>
+    offsets.map(({ group }) => open?.holderOf(group)?.producerId),
+  );
   const heldJobs = [...(state.find(QueueState)?.groups.values() ?? [])].map(({ held }) => held.size);
-  return crc32(`${open?.firstNeededOffset() ?? Number.POSITIVE_INFINITY} ${holders} ${heldJobs}`, crc32(state.snapshot()));
+  return crc32(
+    `${open?.firstNeededOffset() ?? Number.POSITIVE_INFINITY} ${holders} ${heldJobs}`,
+    crc32(state.snapshot()),
+  );
 }

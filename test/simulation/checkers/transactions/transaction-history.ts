@@ -1,4 +1,7 @@
-/** What the clients of a run with transactions did and saw, and what the logs contain, as plain data. `check-transactions.ts` checks it. */
+/**
+ * What the clients of a run with transactions did and saw, and what the logs contain, as plain data.
+ * `check-transactions.ts` checks it.
+ */
 import type { Moment } from "../client-history.js";
 
 /** A place in a log. `partition` is `topic/partition`. */
@@ -26,7 +29,10 @@ export interface Instance {
   knownAt: Moment;
 }
 
-/** A transaction as a program sees it: a call of `quire.transaction`, a call of a handler, or the requests with one epoch. */
+/**
+ * A transaction as a program sees it: a call of `quire.transaction`, a call of a handler, or the requests with one
+ * epoch.
+ */
 export interface ProgramTransaction {
   readonly name: string;
   readonly writes: readonly { readonly partition: string; readonly value: string }[];

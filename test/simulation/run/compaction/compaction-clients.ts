@@ -41,7 +41,9 @@ export class CompactionClients {
     this.#options = options;
     const { plan, observer } = options;
     this.observer = observer;
-    this.writers = plan.writers.map((writer, at) => this.#create(`keys${at + 1}`, (life, context) => writeKeys(life, context, writer)));
+    this.writers = plan.writers.map((writer, at) =>
+      this.#create(`keys${at + 1}`, (life, context) => writeKeys(life, context, writer)),
+    );
     this.finishers = [
       ...Array.from({ length: plan.tables }, (_, at) => this.#reader(`table${at + 1}`, keepTable)),
       ...(plan.hasGroup ? [this.#reader("consumer", consumeKeys)] : []),
@@ -87,7 +89,9 @@ export class CompactionClients {
       connect: { ...connect, deliveryTimeoutMs: 5_000 },
       startMemberHost: startLocalMemberHost,
       work: async (life) => {
-        life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()));
+        life.process.onDeath(
+          () => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()),
+        );
         while (life.isOn() && !isReady()) await life.pause(RETRY_MS);
         await work(life, context).catch((error: unknown) => world.fail(error));
       },

@@ -10,7 +10,13 @@ import { decodeSteps } from "../../../../src/core/broker/transactions/steps-code
 import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
 import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { checkCompaction } from "../../checkers/compaction/check-compaction.js";
-import { entryOf, type KeyedHistory, type KeyedRead, type KeyedRecord, type KeyedView } from "../../checkers/compaction/keyed-history.js";
+import {
+  entryOf,
+  type KeyedHistory,
+  type KeyedRead,
+  type KeyedRecord,
+  type KeyedView,
+} from "../../checkers/compaction/keyed-history.js";
 import { RecordLedger } from "../../checkers/transactions/record-ledger.js";
 import type { World } from "../../kernel/world.js";
 import type { PartitionNames } from "../partition-names.js";
@@ -33,8 +39,8 @@ export class CompactionObserver {
   readonly #names: PartitionNames;
   readonly #logs = new Map<number, ObservedLog>();
   /**
-   * The proposed batches by their checksum, because replicas apply batches without their bodies. The age of a batch counts from its first proposal, which may
-   * be long before its commit.
+   * The proposed batches by their checksum, because replicas apply batches without their bodies. The age of a batch
+   * counts from its first proposal, which may be long before its commit.
    */
   readonly #proposals = new Map<number | undefined, { readonly body: Buffer; readonly atMs: number }>();
   readonly #acknowledged: KeyedHistory["acknowledged"][number][] = [];
@@ -59,7 +65,10 @@ export class CompactionObserver {
 
   /** By partition, the offset after the last record. */
   get ends(): number[] {
-    return Array.from({ length: Math.max(-1, ...this.#logs.keys()) + 1 }, (_, partition) => this.#logs.get(partition)?.ledger.records.length ?? 0);
+    return Array.from(
+      { length: Math.max(-1, ...this.#logs.keys()) + 1 },
+      (_, partition) => this.#logs.get(partition)?.ledger.records.length ?? 0,
+    );
   }
 
   get hasOpenTransaction(): boolean {
@@ -71,7 +80,11 @@ export class CompactionObserver {
       ledger.records.map((record, offset) => {
         // Readers get the records of a transaction when its coordinator has decided, which is before the marker.
         const markedAt = this.#commits.get(record.transaction ?? "");
-        return { ...record, appendedAt: appendedAt[offset] ?? 0, ...(markedAt !== undefined && record.fate !== "aborted" && { fate: "committed", markedAt }) };
+        return {
+          ...record,
+          appendedAt: appendedAt[offset] ?? 0,
+          ...(markedAt !== undefined && record.fate !== "aborted" && { fate: "committed", markedAt }),
+        };
       });
     return new Map([...this.#logs].map(([partition, log]) => [partition, recordsOf(log)]));
   }
@@ -86,7 +99,8 @@ export class CompactionObserver {
     const apply = machine.apply.bind(machine);
     machine.apply = (frame) => {
       apply(frame);
-      for (const name of machine.find(CoordinatorState)?.committing.keys() ?? []) if (!this.#commits.has(name)) this.#commits.set(name, this.#world.nowMs);
+      for (const name of machine.find(CoordinatorState)?.committing.keys() ?? [])
+        if (!this.#commits.has(name)) this.#commits.set(name, this.#world.nowMs);
       const [topic, partition] = this.#names.get(id)?.split("/") ?? [];
       if (topic === KEYED) this.#applied(Number(partition), frame, machine);
     };
@@ -109,7 +123,13 @@ export class CompactionObserver {
   /** @throws Violation */
   check(): void {
     const times = isTimeCertain(this.#plan) ? this.#plan.compaction : undefined;
-    const violation = checkCompaction({ logs: this.logs, acknowledged: this.#acknowledged, reads: this.#reads, views: this.#views, times });
+    const violation = checkCompaction({
+      logs: this.logs,
+      acknowledged: this.#acknowledged,
+      reads: this.#reads,
+      views: this.#views,
+      times,
+    });
     if (violation !== undefined) throw violation;
   }
 
@@ -131,7 +151,11 @@ export class CompactionObserver {
       const cursor = new RecordsCursor(proposal.body);
       const entries: string[] = [];
       while (cursor.next()) entries.push(entryOf(cursor.key?.toString(), cursor.value?.toString()));
-      ledger.append(entries, isTransactional ? transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch }) : undefined, nowMs);
+      ledger.append(
+        entries,
+        isTransactional ? transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch }) : undefined,
+        nowMs,
+      );
       log.appendedAt.push(...entries.map(() => proposal.atMs));
     }
     for (const step of kind === EntryKind.transaction ? decodeSteps<ParticipantStep>(body) : []) {

@@ -29,7 +29,10 @@ export interface KeyedWriterPlan {
 /** The coordinators of transactions have five replicas at most. */
 const DAMAGED_DISKS_MAX = 2;
 
-/** Replaces the clients of a plan with those of a compacted topic. One plain producer stays, with less load, so that an ordinary topic shares the disks. */
+/**
+ * Replaces the clients of a plan with those of a compacted topic. One plain producer stays, with less load, so that an
+ * ordinary topic shares the disks.
+ */
 export function withCompaction(plan: Plan, random: RandomStream): Plan {
   const plain = plan.topics[0] as TopicPlan;
   const hasRetention = random.oneIn(5);
@@ -40,7 +43,12 @@ export function withCompaction(plan: Plan, random: RandomStream): Plan {
     ...(plan.topics.at(-1) as TopicPlan),
     name: KEYED,
     retention: hasRetention ? { segmentAgeMs, retentionMs: 8_000 + random.below(15_000) } : undefined,
-    settings: { cleanup: hasRetention ? "compact-delete" : "compact", compactionLagMs, tombstoneRetentionMs, segmentAgeMs },
+    settings: {
+      cleanup: hasRetention ? "compact-delete" : "compact",
+      compactionLagMs,
+      tombstoneRetentionMs,
+      segmentAgeMs,
+    },
   };
   const kinds = random.oneIn(2) ? (["none"] as const) : (["none", "completed", "abandoned", "abandoned"] as const);
   const writers = Array.from({ length: 1 + random.below(3) }, () => ({
@@ -59,8 +67,19 @@ export function withCompaction(plan: Plan, random: RandomStream): Plan {
     tables: 1 + random.below(2),
     hasGroup: random.oneIn(2),
   };
-  const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
+  const producers = plan.producers
+    .slice(0, 1)
+    .map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
   const faultSeconds = { ...plan.faultSeconds, "leadership transfer": random.between(1, 6) };
   const damagedDisksMax = Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX);
-  return { ...plan, topics: [plain, topic], producers, readers: [], groups: [], faultSeconds, damagedDisksMax, compaction };
+  return {
+    ...plan,
+    topics: [plain, topic],
+    producers,
+    readers: [],
+    groups: [],
+    faultSeconds,
+    damagedDisksMax,
+    compaction,
+  };
 }

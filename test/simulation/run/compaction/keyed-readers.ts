@@ -11,9 +11,15 @@ import { drawWrite, type KeyedContext } from "./keyed-writers.js";
 const PAUSE_MS_MAX = 2_000;
 const WAIT = { timeoutMs: 5_000 };
 
-const seen = ({ offset, key, valueBytes }: ReceivedRecord<string>): SeenRecord => ({ offset, entry: entryOf(key, valueBytes?.toString()) });
+const seen = ({ offset, key, valueBytes }: ReceivedRecord<string>): SeenRecord => ({
+  offset,
+  entry: entryOf(key, valueBytes?.toString()),
+});
 
-/** Opens a table, compares it with the acknowledged writes from time to time, writes through it, and stops its process for longer than tombstones stay. */
+/**
+ * Opens a table, compares it with the acknowledged writes from time to time, writes through it, and stops its process
+ * for longer than tombstones stay.
+ */
 export async function keepTable(life: ClientLife, context: KeyedContext): Promise<boolean> {
   const includes = context.observer.acknowledgedEnds;
   const table = await life.quire.topic(KEYED, { serializer: text }).table(WAIT);
@@ -25,14 +31,25 @@ export async function keepTable(life: ClientLife, context: KeyedContext): Promis
   }
 }
 
-async function useTable(life: ClientLife, context: KeyedContext, table: Table<string>, opened: readonly number[]): Promise<boolean> {
+async function useTable(
+  life: ClientLife,
+  context: KeyedContext,
+  table: Table<string>,
+  opened: readonly number[],
+): Promise<boolean> {
   const { client, random, plan, observer, isQuiet, areFaultsOver } = context;
   const { process } = life;
   const entries = followChanges(table);
   for (let includes = opened; ; ) {
     if (entries.size !== table.size || [...table].some(([key, value]) => entries.get(key) !== entryOf(key, value))) {
       const [expected, actual] = [JSON.stringify([...table]), [...entries.values()].join(" ")];
-      throw new Violation({ invariant: "the events of a table add up to its content", subject: client, expected, actual, evidence: [] });
+      throw new Violation({
+        invariant: "the events of a table add up to its content",
+        subject: client,
+        expected,
+        actual,
+        evidence: [],
+      });
     }
     observer.viewed({ reader: client, includes, entries: new Map(entries) });
     if (!life.isOn() || (!areFaultsOver() && random.oneIn(15))) return false;
@@ -60,7 +77,10 @@ async function useTable(life: ClientLife, context: KeyedContext, table: Table<st
 
 function followChanges(table: Table<string>): ReadonlyMap<string, string> {
   const entries = new Map<string, string>();
-  table.onChange(({ kind, key, value }) => (kind === "set" ? entries.set(key, entryOf(key, value)) : entries.delete(key)), { existing: true });
+  table.onChange(
+    ({ kind, key, value }) => (kind === "set" ? entries.set(key, entryOf(key, value)) : entries.delete(key)),
+    { existing: true },
+  );
   return entries;
 }
 
@@ -71,7 +91,11 @@ export async function readRange(life: ClientLife, context: KeyedContext): Promis
   const partition = random.below(plan.topic.partitions);
   const end = observer.acknowledgedEnds[partition] ?? 0;
   const from = random.oneIn(3) ? 0 : random.below(end + 1);
-  await readPartition(life, context, { partition, from, to: random.oneIn(2) ? end : from + random.below(end - from + 1) });
+  await readPartition(life, context, {
+    partition,
+    from,
+    to: random.oneIn(2) ? end : from + random.below(end - from + 1),
+  });
   return context.isQuiet();
 }
 
@@ -82,22 +106,35 @@ async function readPartition(
 ): Promise<SeenRecord[]> {
   const { partition, from, to } = range;
   const records: SeenRecord[] = [];
-  const reader = life.quire.topic(KEYED, { serializer: text }).read({ partitions: [partition], from: { offset: from }, to: { offset: to } });
+  const reader = life.quire
+    .topic(KEYED, { serializer: text })
+    .read({ partitions: [partition], from: { offset: from }, to: { offset: to } });
   for await (const record of reader) records.push(seen(record));
   observer.read({ reader: client, partition, from, to, records });
   return records;
 }
 
 /** Consumes in a group. After the faults, its lag must become 0. */
-export async function consumeKeys(life: ClientLife, { client, random, observer, isQuiet }: KeyedContext): Promise<boolean> {
+export async function consumeKeys(
+  life: ClientLife,
+  { client, random, observer, isQuiet }: KeyedContext,
+): Promise<boolean> {
   const next = new Map<number, number>();
   const handler = (record: ReceivedRecord<string>): void => {
     const { partition, offset } = record;
     // After it has lost a partition, a member begins at the committed offset again.
-    observer.read({ reader: client, partition, from: Math.min(offset, next.get(partition) ?? offset), to: offset + 1, records: [seen(record)] });
+    observer.read({
+      reader: client,
+      partition,
+      from: Math.min(offset, next.get(partition) ?? offset),
+      to: offset + 1,
+      records: [seen(record)],
+    });
     next.set(partition, offset + 1);
   };
-  const consumer = await life.quire.topic(KEYED, { serializer: text }).consume(KEYED_GROUP, handler, { sessionTimeoutMs: 3_000 });
+  const consumer = await life.quire
+    .topic(KEYED, { serializer: text })
+    .consume(KEYED_GROUP, handler, { sessionTimeoutMs: 3_000 });
   consumer.done.catch(ignoreRefusal);
   try {
     await life.pause(random.between(500, 4 * PAUSE_MS_MAX));
@@ -109,7 +146,10 @@ export async function consumeKeys(life: ClientLife, { client, random, observer, 
   return false;
 }
 
-/** After the faults, reads every replica from its start until compaction has done its work there, and compares the result with the last writes. */
+/**
+ * After the faults, reads every replica from its start until compaction has done its work there, and compares the
+ * result with the last writes.
+ */
 export async function readAllReplicas(life: ClientLife, context: KeyedContext): Promise<boolean> {
   const { client, observer, isQuiet } = context;
   await life.pause(PAUSE_MS_MAX);
@@ -123,13 +163,18 @@ export async function readAllReplicas(life: ClientLife, context: KeyedContext): 
     for (const { partition, replicas } of partitions) {
       await topic.transferLeader(partition, replicas[replica % replicas.length] ?? 0).catch(ignoreRefusal);
       const from = (await topic.offsets("earliest", { partitions: [partition] })).get(partition) ?? 0;
-      const records = await readPartition(life, context, { partition, from, to: Math.max(from, includes[partition] ?? 0) });
+      const records = await readPartition(life, context, {
+        partition,
+        from,
+        to: Math.max(from, includes[partition] ?? 0),
+      });
       const offsets = new Set(records.map(({ offset }) => offset));
       const replaced = replacedOffsets(observer.logs.get(partition) ?? []);
       const removed = replaced.filter((offset) => !offsets.has(offset)).length;
       if (removed < replaced.length) return false;
       observer.removed += removed;
-      for (const [key, entry] of new Map(records.map(({ entry }) => [keyOf(entry), entry]))) if (!isTombstone(entry)) entries.set(key, entry);
+      for (const [key, entry] of new Map(records.map(({ entry }) => [keyOf(entry), entry])))
+        if (!isTombstone(entry)) entries.set(key, entry);
     }
     // A write whose outcome was unknown may have arrived meanwhile, and replaced a record before the ends.
     if (observer.ends.join() !== includes.join()) return false;

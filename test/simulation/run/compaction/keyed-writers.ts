@@ -16,8 +16,14 @@ export interface KeyedContext {
   readonly isQuiet: () => boolean;
 }
 
-/** Draws a key, and a value or none. Small key numbers are frequent, so that a batch has both records that are soon replaced and records that stay. */
-export function drawWrite({ random, plan }: KeyedContext): { readonly key: string; readonly value: string | undefined } {
+/**
+ * Draws a key, and a value or none. Small key numbers are frequent, so that a batch has both records that are soon
+ * replaced and records that stay.
+ */
+export function drawWrite({ random, plan }: KeyedContext): {
+  readonly key: string;
+  readonly value: string | undefined;
+} {
   const key = `k${random.below(1 + random.below(plan.keys))}`;
   if (random.oneIn(plan.tombstoneOnceIn)) return { key, value: undefined };
   return { key, value: random.oneIn(20) ? "" : random.below(2 ** 32).toString(36) };
@@ -28,7 +34,10 @@ export async function writeKeys(life: ClientLife, context: KeyedContext, plan: K
   const { random, observer } = context;
   const topic = life.quire.topic(KEYED, { serializer: text });
   const send = async ({ key, value }: ReturnType<typeof drawWrite>): Promise<void> =>
-    observer.acknowledged(entryOf(key, value), await (value === undefined ? topic.sendTombstone(key) : topic.send(value, { key })));
+    observer.acknowledged(
+      entryOf(key, value),
+      await (value === undefined ? topic.sendTombstone(key) : topic.send(value, { key })),
+    );
   const transact = async (writes: readonly ReturnType<typeof drawWrite>[]): Promise<void> => {
     const cancelling = new AbortController();
     if (plan.transactions === "abandoned" && random.oneIn(3)) {
@@ -38,15 +47,19 @@ export async function writeKeys(life: ClientLife, context: KeyedContext, plan: K
     }
     const { records } = await life.quire.transaction(
       (tx) => {
-        for (const { key, value } of writes) value === undefined ? tx.sendTombstone(topic, key) : tx.send(topic, value, { key });
+        for (const { key, value } of writes)
+          value === undefined ? tx.sendTombstone(topic, key) : tx.send(topic, value, { key });
       },
       { signal: cancelling.signal },
     );
-    for (const [at, record] of records.entries()) observer.acknowledged(entryOf(writes[at]?.key, writes[at]?.value), record);
+    for (const [at, record] of records.entries())
+      observer.acknowledged(entryOf(writes[at]?.key, writes[at]?.value), record);
   };
   while (life.isOn()) {
     const writes = Array.from({ length: 1 + random.below(plan.burst) }, () => drawWrite(context));
-    await Promise.all((plan.transactions === "none" ? writes.map(send) : [transact(writes)]).map((sent) => sent.catch(ignoreRefusal)));
+    await Promise.all(
+      (plan.transactions === "none" ? writes.map(send) : [transact(writes)]).map((sent) => sent.catch(ignoreRefusal)),
+    );
     await life.pause(random.between(0, 2 * plan.pauseMs));
   }
 }

@@ -19,7 +19,10 @@ interface GroupStoriesOptions {
   readonly note: (text: () => string) => void;
 }
 
-/** Writes the stories of one group in one partition. It trusts the replica about which steps fit a job, which `--queues` checks with a ledger. */
+/**
+ * Writes the stories of one group in one partition. It trusts the replica about which steps fit a job, which `--queues`
+ * checks with a ledger.
+ */
 export class GroupStories {
   readonly #options: GroupStoriesOptions;
   readonly #stories = new Map<number, JobStory>();
@@ -30,9 +33,22 @@ export class GroupStories {
 
   append(record: Pick<JobStory, "job" | "offset" | "proposedMs" | "isTransactional">): void {
     const { name: group, partition, promises, note } = this.#options;
-    const story: JobStory = { ...record, group, partition, stage: "waiting", ends: [], endedMs: 0, lease: 0, hasSucceeded: false, mayBeCancelled: false };
+    const story: JobStory = {
+      ...record,
+      group,
+      partition,
+      stage: "waiting",
+      ends: [],
+      endedMs: 0,
+      lease: 0,
+      hasSucceeded: false,
+      mayBeCancelled: false,
+    };
     this.#stories.set(story.offset, story);
-    note(() => `${nameOf(story)} is appended: ${JSON.stringify(story.job.options)} [${story.job.children.map(({ name }) => name)}]`);
+    note(
+      () =>
+        `${nameOf(story)} is appended: ${JSON.stringify(story.job.options)} [${story.job.children.map(({ name }) => name)}]`,
+    );
     promises.appended(story, story.job.name === SCHEDULE);
   }
 
@@ -43,11 +59,14 @@ export class GroupStories {
   /** The operator may cancel a job whose transaction is open. The group's state then does not show the abort. */
   noteCancelledAborts(aborted: AbortedOffsets): void {
     for (const [offset, { stage, lease, mayBeCancelled }] of this.#stories) {
-      if (mayBeCancelled && stage === "finished" && lease === 0 && aborted.has(offset)) this.#at(offset, "is aborted").stage = "aborted";
+      if (mayBeCancelled && stage === "finished" && lease === 0 && aborted.has(offset))
+        this.#at(offset, "is aborted").stage = "aborted";
     }
   }
 
-  /** Listens beside the leader while a replica applies an entry. The returned function must be called after the entry. */
+  /**
+   * Listens beside the leader while a replica applies an entry. The returned function must be called after the entry.
+   */
   watch(state: QueueState, steps: readonly QueueStep[], proposedMs: number): () => void {
     const { id } = this.#options;
     const leader = state.observers.get(id);
@@ -101,8 +120,10 @@ export class GroupStories {
   /** Observers learn neither of aborted records nor of discarded dead letters. */
   #noteSilentEnds(group: GroupState): void {
     for (const [offset, story] of this.#stories) {
-      if (story.stage === "dead" && !group.dead.offsets.has(offset)) addEnd(this.#at(offset, "is discarded"), "cancelled");
-      else if (isUnfinished(story) && story.lease === 0 && !group.isUnfinished(offset)) this.#at(offset, "is aborted").stage = "aborted";
+      if (story.stage === "dead" && !group.dead.offsets.has(offset))
+        addEnd(this.#at(offset, "is discarded"), "cancelled");
+      else if (isUnfinished(story) && story.lease === 0 && !group.isUnfinished(offset))
+        this.#at(offset, "is aborted").stage = "aborted";
     }
   }
 

@@ -29,7 +29,9 @@ export class JobsClients {
         name,
         startMemberHost: (ports) => startLocalMemberHost(ports),
         work: (life) => {
-          life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()));
+          life.process.onDeath(
+            () => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()),
+          );
           return program({ ...life, run, random });
         },
       });
@@ -40,7 +42,12 @@ export class JobsClients {
     );
     this.#run = run;
     this.#senders = [create("s1", sendJobs), create("s2", sendJobs)];
-    this.clients = [...this.#senders, ...workers, create("awaiter", awaitResults), create("jobs-operator", operateJobs)];
+    this.clients = [
+      ...this.#senders,
+      ...workers,
+      create("awaiter", awaitResults),
+      create("jobs-operator", operateJobs),
+    ];
   }
 
   get isReady(): boolean {
@@ -53,7 +60,10 @@ export class JobsClients {
     for (const client of this.clients) client.start();
   }
 
-  /** Yields claims, each with a function that lists its obstacles. The caller waits for each goal before it takes the next one. */
+  /**
+   * Yields claims, each with a function that lists its obstacles. The caller waits for each goal before it takes the
+   * next one.
+   */
   *goals(): Generator<readonly [string, () => string[]]> {
     const run = this.#run;
     const { promises, tenants } = run.observer;
@@ -61,7 +71,9 @@ export class JobsClients {
       yield ["every send is answered", () => this.#senders.flatMap(({ name, isDone }) => (isDone ? [] : name))];
       yield ["the schedule is removed", () => (run.isUnscheduled ? [] : ["it exists"])];
       const unfinished = (): string[] =>
-        promises.stories.flatMap((story) => (isUnfinished(story) || story.stage === "dead" ? `${nameOf(story)} is ${story.stage}` : []));
+        promises.stories.flatMap((story) =>
+          isUnfinished(story) || story.stage === "dead" ? `${nameOf(story)} is ${story.stage}` : [],
+        );
       yield ["all jobs end", unfinished];
       promises.checkAtEnd(run.sends);
       tenants.checkAtEnd();

@@ -32,7 +32,10 @@ interface ObservedPartition {
 /** Replicas are compared after one entry in this many, because the state keeps all results and flows of a run. */
 const COMPARED_ONCE_IN = 16;
 
-/** Reports the entries of all partitions to the checkers of jobs. The first replica to apply an entry shows that it is committed. */
+/**
+ * Reports the entries of all partitions to the checkers of jobs. The first replica to apply an entry shows that it is
+ * committed.
+ */
 export class JobsObserver {
   readonly promises = new JobPromises((subject, problem) => this.#report(subject, problem));
   readonly tenants: TenantLimits;
@@ -48,14 +51,25 @@ export class JobsObserver {
   constructor(options: Omit<QueueObserverOptions, "recorder">) {
     this.#options = options;
     const { groups = [] } = options.plan.jobs ?? {};
-    this.tenants = new TenantLimits(groups, this.promises.stories, (subject, problem) => this.#report(subject, problem));
-    this.intended.set(SCHEDULE, { name: SCHEDULE, topic: groups[0]?.topic ?? "", group: "", options: {}, children: [] });
+    this.tenants = new TenantLimits(groups, this.promises.stories, (subject, problem) =>
+      this.#report(subject, problem),
+    );
+    this.intended.set(SCHEDULE, {
+      name: SCHEDULE,
+      topic: groups[0]?.topic ?? "",
+      group: "",
+      options: {},
+      children: [],
+    });
   }
 
   /** Whether every group has begun in all partitions of its topic. */
   get haveGroupsBegun(): boolean {
     const { topics, jobs } = this.#options.plan;
-    const planned = jobs?.groups.reduce((sum, { topic }) => sum + (topics.find(({ name }) => name === topic)?.partitions ?? 0), 0);
+    const planned = jobs?.groups.reduce(
+      (sum, { topic }) => sum + (topics.find(({ name }) => name === topic)?.partitions ?? 0),
+      0,
+    );
     return [...this.#partitions.values()].reduce((sum, { groups }) => sum + groups.size, 0) === planned;
   }
 
@@ -64,7 +78,9 @@ export class JobsObserver {
   }
 
   storyAt(group: string, { partition, offset }: JobPlace): JobStory | undefined {
-    return this.promises.stories.findLast((story) => story.offset === offset && story.partition === partition && story.group === group);
+    return this.promises.stories.findLast(
+      (story) => story.offset === offset && story.partition === partition && story.group === group,
+    );
   }
 
   observeMetadata(machine: MetadataMachine): void {
@@ -88,7 +104,10 @@ export class JobsObserver {
       if (frame.index > partition.index) this.#applyFirst(id, machine, frame, () => apply(frame));
       else apply(frame);
       const state = machine.find(QueueState);
-      const problem = state?.isEmpty === false && frame.index % COMPARED_ONCE_IN === 0 && partition.sameState.applied(frame.index, state);
+      const problem =
+        state?.isEmpty === false &&
+        frame.index % COMPARED_ONCE_IN === 0 &&
+        partition.sameState.applied(frame.index, state);
       if (problem) this.#report(this.#options.names.describe(id), problem);
     };
   }
@@ -98,15 +117,20 @@ export class JobsObserver {
     const partition = this.#partitionOf(id);
     const { groups } = partition;
     partition.index = frame.index;
-    const { body, atMs: proposedMs } = partition.proposed.get(`${frame.term} ${frame.batch.crc32}`) ?? { body: frame.body, atMs: world.nowMs };
+    const { body, atMs: proposedMs } = partition.proposed.get(`${frame.term} ${frame.batch.crc32}`) ?? {
+      body: frame.body,
+      atMs: world.nowMs,
+    };
     const steps = frame.kind === EntryKind.queueSteps ? decodeSteps(body) : [];
-    for (const step of steps) world.log(names.get(id) ?? "", () => `entry ${frame.index}/${frame.term}: ${JSON.stringify(step)}`);
+    for (const step of steps)
+      world.log(names.get(id) ?? "", () => `entry ${frame.index}/${frame.term}: ${JSON.stringify(step)}`);
     if (frame.kind === EntryKind.carriedRecords) this.count("entries carried forward");
     if (frame.kind === EntryKind.records && groups.size > 0) {
       const cursor = new RecordsCursor(body);
       for (let offset: number = frame.baseOffset; cursor.next(); offset++) {
         const job = this.intended.get(String(cursor.value)) as IntendedJob;
-        for (const group of groups.values()) group.append({ job, offset, proposedMs, isTransactional: frame.isTransactional });
+        for (const group of groups.values())
+          group.append({ job, offset, proposedMs, isTransactional: frame.isTransactional });
       }
     }
     const watches = [...groups.values()].map((group) => group.watch(machine.stateOf(QueueState), steps, proposedMs));
@@ -117,8 +141,21 @@ export class JobsObserver {
     if (frame.kind === EntryKind.trim) for (const group of groups.values()) group.trimmed(machine.logStartOffset());
     for (const step of steps) {
       if (step.kind !== "begin" || groups.has(step.group)) continue;
-      const identity = { id: step.group, name: this.#groupNames.get(step.group) ?? "", partition: Number(names.get(id)?.split("/")[1]) };
-      groups.set(step.group, new GroupStories({ ...identity, promises: this.promises, tenants: this.tenants, world, note: (text) => this.#note(text) }));
+      const identity = {
+        id: step.group,
+        name: this.#groupNames.get(step.group) ?? "",
+        partition: Number(names.get(id)?.split("/")[1]),
+      };
+      groups.set(
+        step.group,
+        new GroupStories({
+          ...identity,
+          promises: this.promises,
+          tenants: this.tenants,
+          world,
+          note: (text) => this.#note(text),
+        }),
+      );
     }
   }
 
@@ -133,11 +170,18 @@ export class JobsObserver {
   #report(subject: string, problem: Problem): void {
     const words = new Set(`${subject} ${problem.expected}`.split(" "));
     const evidence = this.#events.filter((event) => words.has(event.split(" ")[1] ?? ""));
-    this.#options.onViolation(new Violation({ ...problem, subject, evidence: evidence.length > 0 ? evidence : this.#events }));
+    this.#options.onViolation(
+      new Violation({ ...problem, subject, evidence: evidence.length > 0 ? evidence : this.#events }),
+    );
   }
 
   #partitionOf(id: ReplicaSetId): ObservedPartition {
-    const partition = this.#partitions.get(id) ?? { index: 0, sameState: new SameQueueState(), groups: new Map(), proposed: new Map() };
+    const partition = this.#partitions.get(id) ?? {
+      index: 0,
+      sameState: new SameQueueState(),
+      groups: new Map(),
+      proposed: new Map(),
+    };
     this.#partitions.set(id, partition);
     return partition;
   }

@@ -4,7 +4,11 @@ import { isTimeCertain, type Plan, type TopicPlan } from "../plan.js";
 
 export interface JobsPlan {
   readonly groups: readonly JobsGroupPlan[];
-  readonly schedule: { readonly everyMs: number; readonly overlap: "skip" | "wait"; readonly missed: "recent" | "last" | "all" };
+  readonly schedule: {
+    readonly everyMs: number;
+    readonly overlap: "skip" | "wait";
+    readonly missed: "recent" | "last" | "all";
+  };
   /** The mean times between two calls of a sender, and of the operator. */
   readonly sendMs: number;
   readonly operationMs: number;
@@ -41,11 +45,17 @@ export function withJobs(plan: Plan, random: RandomStream): Plan {
   const topics = plan.topics.map((topic) => ({
     ...topic,
     partitions: Math.min(2, topic.partitions),
-    retention: random.oneIn(4) ? undefined : { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(3_000) },
+    retention: random.oneIn(4)
+      ? undefined
+      : { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(3_000) },
   }));
   const jobs: JobsPlan = {
     groups: [...topics, ...topics.slice(0, random.below(2))].map((topic, at) => drawGroup(random, topic, `g${at + 1}`)),
-    schedule: { everyMs: 200 + random.below(800), overlap: oneOf(random, "skip", "wait"), missed: oneOf(random, "recent", "last", "all") },
+    schedule: {
+      everyMs: 200 + random.below(800),
+      overlap: oneOf(random, "skip", "wait"),
+      missed: oneOf(random, "recent", "last", "all"),
+    },
     sendMs: random.between(80, 300),
     operationMs: random.between(200, 800),
   };
@@ -56,13 +66,27 @@ export function withJobs(plan: Plan, random: RandomStream): Plan {
   const faultSeconds = { ...faults, "leadership transfer": random.between(0.5, 4), kill: random.between(5, 20) };
   const damagedDisksMax = Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX);
   const output = { ...(topics[0] as TopicPlan), name: OUTPUT, partitions: 1, retention: undefined };
-  return { ...plan, topics: [...topics, output], producers: [], readers: [], groups: [], faultSeconds, damagedDisksMax, jobs };
+  return {
+    ...plan,
+    topics: [...topics, output],
+    producers: [],
+    readers: [],
+    groups: [],
+    faultSeconds,
+    damagedDisksMax,
+    jobs,
+  };
 }
 
 function drawGroup(random: RandomStream, { name: topic }: TopicPlan, name: string): JobsGroupPlan {
   const settings: QueueOptions = {
     ...(random.oneIn(3) && { order: "key", afterDeadLetter: oneOf(random, "pass", "hold") }),
-    retries: { attempts: 1 + random.below(3), delayMsMin: oneOf(random, 1, 300), delayMsMax: 2_000, lostLeases: oneOf(random, 2, 10) },
+    retries: {
+      attempts: 1 + random.below(3),
+      delayMsMin: oneOf(random, 1, 300),
+      delayMsMax: 2_000,
+      lostLeases: oneOf(random, 2, 10),
+    },
     deadLetterTopic: OUTPUT,
     onExpiry: oneOf(random, "discard", "deadLetter"),
     keepFinished: { ms: KEPT_MS },

@@ -44,11 +44,15 @@ async function sendOne(life: JobsLife): Promise<void> {
   const job = random.oneIn(3) ? drawFlow(life, 0) : drawJob(life, drawId(random), []);
   const topic = quire.topic(job.topic);
   run.sends.push(job);
-  if (job.children.length === 0 && !random.oneIn(3)) return acknowledged(life, job, await topic.send(job.name, job.options));
+  if (job.children.length === 0 && !random.oneIn(3))
+    return acknowledged(life, job, await topic.send(job.name, job.options));
   // A transaction that is cancelled while it commits leaves aborted records.
   const controller = new AbortController();
   const { signal } = controller;
-  if (random.oneIn(6)) process.clock.after(random.between(0, 10), () => controller.abort(new QuireError("CANCELLED", "injected by the plan")));
+  if (random.oneIn(6))
+    process.clock.after(random.between(0, 10), () =>
+      controller.abort(new QuireError("CANCELLED", "injected by the plan")),
+    );
   const flowOf = (each: IntendedJob): Flow => ({
     ...each.options,
     topic: quire.topic(each.topic),
@@ -61,7 +65,11 @@ async function sendOne(life: JobsLife): Promise<void> {
   acknowledged(life, job, records[0] as JobPlace);
 }
 
-function acknowledged(life: JobsLife, job: IntendedJob, { partition, offset, children = [] }: JobPlace & Partial<FlowResult>): void {
+function acknowledged(
+  life: JobsLife,
+  job: IntendedJob,
+  { partition, offset, children = [] }: JobPlace & Partial<FlowResult>,
+): void {
   job.place = { partition, offset };
   if (life.random.oneIn(2)) life.run.awaited.add(job);
   job.children.forEach((child, at) => acknowledged(life, child, children[at] as FlowResult));
@@ -69,7 +77,12 @@ function acknowledged(life: JobsLife, job: IntendedJob, { partition, offset, chi
 
 function drawId(random: RandomStream): IntendedJob["options"] {
   const key = `k${random.below(2)}`;
-  return oneOf(random, {}, { key, jobId: `unique-${key}`, unique: true }, { key, jobId: `debounced-${key}`, debounceMs: 1 + random.below(2_000) });
+  return oneOf(
+    random,
+    {},
+    { key, jobId: `unique-${key}`, unique: true },
+    { key, jobId: `debounced-${key}`, debounceMs: 1 + random.below(2_000) },
+  );
 }
 
 function drawFlow(life: JobsLife, depth: number): IntendedJob {
@@ -86,7 +99,11 @@ function drawFlow(life: JobsLife, depth: number): IntendedJob {
   );
 }
 
-function drawJob({ run, random, process }: JobsLife, fixed: IntendedJob["options"], children: IntendedJob[]): IntendedJob {
+function drawJob(
+  { run, random, process }: JobsLife,
+  fixed: IntendedJob["options"],
+  children: IntendedJob[],
+): IntendedJob {
   const { topic, name: group } = oneOf(random, ...run.plan.groups);
   const options = {
     ...(!random.oneIn(4) && { key: `k${random.below(5)}` }),
@@ -130,7 +147,12 @@ export async function workOnJobs(life: JobsLife, group: JobsGroupPlan, plan: Job
   await worker?.close({ timeoutMs: oneOf(life.random, 0, 1_000) });
 }
 
-async function handle({ quire, run, random, process, pause }: JobsLife, group: JobsGroupPlan, plan: JobsWorkerPlan, job: Job<string>): Promise<unknown> {
+async function handle(
+  { quire, run, random, process, pause }: JobsLife,
+  group: JobsGroupPlan,
+  plan: JobsWorkerPlan,
+  job: Job<string>,
+): Promise<unknown> {
   const { observer } = run;
   const story = observer.storyAt(group.name, job) as JobStory;
   const happens = (onceIn: number): boolean => !run.areFaultsOver && random.oneIn(onceIn);
@@ -140,7 +162,8 @@ async function handle({ quire, run, random, process, pause }: JobsLife, group: J
     observer.promises.gotChildren(story, await job.children());
     observer.count("calls for parents");
   }
-  if (happens(3 * plan.haltsOnceIn)) process.world.after(random.between(0, 2 * plan.workMs), "worker crash", () => process.die());
+  if (happens(3 * plan.haltsOnceIn))
+    process.world.after(random.between(0, 2 * plan.workMs), "worker crash", () => process.die());
   if (happens(plan.haltsOnceIn) && !process.isPaused) {
     process.pause();
     process.world.after(random.between(0, 3 * plan.options.leaseMs), "resume", () => process.resume());
@@ -166,7 +189,8 @@ export async function operateJobs(life: JobsLife): Promise<void> {
     if (run.areFaultsOver) {
       if ((await quire.schedules()).length > 0) await topic.unschedule(SCHEDULE);
       run.isUnscheduled = true;
-      for (const group of plan.groups) await quire.topic(group.topic).queue(group.name)[oneOf(random, "retryDead", "discardDead")]("all");
+      for (const group of plan.groups)
+        await quire.topic(group.topic).queue(group.name)[oneOf(random, "retryDead", "discardDead")]("all");
     } else if (isScheduled) await changeJob(life);
     else if (observer.haveGroupsBegun) {
       await topic.schedule(SCHEDULE, SCHEDULE, plan.schedule);
@@ -178,7 +202,9 @@ export async function operateJobs(life: JobsLife): Promise<void> {
 
 async function changeJob({ quire, run, random }: JobsLife): Promise<unknown> {
   const wantsDead = random.oneIn(3);
-  const story = random.pick(run.observer.promises.stories.filter((each) => (wantsDead ? each.stage === "dead" : isUnfinished(each))));
+  const story = random.pick(
+    run.observer.promises.stories.filter((each) => (wantsDead ? each.stage === "dead" : isUnfinished(each))),
+  );
   if (story === undefined) return;
   const queue = quire.topic(story.job.topic).queue(story.group);
   if (wantsDead) return await queue[random.oneIn(4) ? "discardDead" : "retryDead"]([story]);

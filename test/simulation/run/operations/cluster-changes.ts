@@ -19,8 +19,9 @@ export const drawOperations = (random: RandomStream): OperationsPlan => ({
 type Operations = Quire["admin"];
 
 /**
- * A client that adds, drains, removes and replaces brokers, and moves partitions, without waiting for earlier operations to complete. It keeps at least as many
- * brokers as the cluster had founders, so that the metadata tolerates the damaged disks of the plan.
+ * A client that adds, drains, removes and replaces brokers, and moves partitions, without waiting for earlier
+ * operations to complete. It keeps at least as many brokers as the cluster had founders, so that the metadata tolerates
+ * the damaged disks of the plan.
  */
 export class ClusterChanges {
   readonly client: SimClient;
@@ -46,11 +47,19 @@ export class ClusterChanges {
         await life.pause(2 * this.#random.fraction() * pauseMs * plan.pace);
       }
       // A request to resume a broker may have arrived late.
-      for (const { nodeId } of this.#lost) while (!(await this.#hasSucceeded(() => operations.removeBroker(nodeId, ANY_RACKS)))) await this.#join(life);
+      for (const { nodeId } of this.#lost)
+        while (!(await this.#hasSucceeded(() => operations.removeBroker(nodeId, ANY_RACKS)))) await this.#join(life);
       while (!(await this.#hasSucceeded(() => operations.throttleMoves(0)))) await life.pause(100);
       this.client.end();
     };
-    this.client = new SimClient({ world, network, name: "admin", brokers: addresses, connect: { adminTimeoutMs: 3_000 * plan.pace }, work });
+    this.client = new SimClient({
+      world,
+      network,
+      name: "admin",
+      brokers: addresses,
+      connect: { adminTimeoutMs: 3_000 * plan.pace },
+      work,
+    });
   }
 
   faultsEnded(): void {
@@ -67,7 +76,14 @@ export class ClusterChanges {
       ...[join, join, move, move, move, move, move, remove, remove],
       () => operations.drainBroker(random.pick(this.#staying())?.nodeId ?? 1),
       () => this.#resume(operations, any()),
-      async () => await operations.startMoves((await operations.planRebalance()).moves.map(({ topic, partition, target }) => ({ topic, partition, target }))),
+      async () =>
+        await operations.startMoves(
+          (await operations.planRebalance()).moves.map(({ topic, partition, target }) => ({
+            topic,
+            partition,
+            target,
+          })),
+        ),
       () => operations.cancelMoves("all"),
       () => operations.throttleMoves(random.oneIn(2) ? 0 : 64 * KIB),
     ];
@@ -84,7 +100,9 @@ export class ClusterChanges {
     const topic = this.#random.pick([...(newestMetadata(this.#simulation.brokers)?.topics.all.values() ?? [])]);
     if (topic === undefined) return;
     const free = this.#staying().map(({ nodeId }) => nodeId);
-    const target = Array.from({ length: topic.replicas }).flatMap(() => free.splice(this.#random.below(Math.max(1, free.length)), 1));
+    const target = Array.from({ length: topic.replicas }).flatMap(() =>
+      free.splice(this.#random.below(Math.max(1, free.length)), 1),
+    );
     await operations.startMoves([{ topic: topic.name, partition: this.#random.below(topic.partitions), target }]);
   }
 
@@ -94,11 +112,19 @@ export class ClusterChanges {
     const staying = this.#staying();
     const broker = this.#random.pick(staying);
     if (broker === undefined || staying.length <= plan.brokers) return;
-    const successor = this.#random.oneIn(3) ? this.#random.pick(staying.filter((other) => other !== broker))?.nodeId : undefined;
+    const successor = this.#random.oneIn(3)
+      ? this.#random.pick(staying.filter((other) => other !== broker))?.nodeId
+      : undefined;
     this.#leaving.add(broker);
     await operations.removeBroker(broker.nodeId, { ...ANY_RACKS, ...(successor !== undefined && { successor }) });
     const { damaged } = this.#keeper;
-    if (broker.isOff || this.#areFaultsOver || !this.#random.oneIn(3) || !(damaged.has(broker) || damaged.size < plan.damagedDisksMax)) return;
+    if (
+      broker.isOff ||
+      this.#areFaultsOver ||
+      !this.#random.oneIn(3) ||
+      !(damaged.has(broker) || damaged.size < plan.damagedDisksMax)
+    )
+      return;
     damaged.add(broker);
     observer.diskDamaged(broker.machine);
     this.#lost.add(broker);

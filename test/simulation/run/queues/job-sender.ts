@@ -22,7 +22,10 @@ const FAR_MS = 86_400_000;
 const KEYS = Array.from({ length: 17 }, (_, hash) => collidingKeys(3, hash)).flat();
 
 /** Sends jobs with unique values and the options of the plan, whatever their outcome. */
-export async function sendJobs(life: ClientLife, { plan, random, recorder, observer }: JobSenderOptions): Promise<void> {
+export async function sendJobs(
+  life: ClientLife,
+  { plan, random, recorder, observer }: JobSenderOptions,
+): Promise<void> {
   const topic = life.quire.topic(plan.topic.name, { serializer: bytes });
   const client = `${life.process.name}-${life.number}`;
   const openSends = new Set<Promise<void>>();
@@ -36,7 +39,14 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
     const sentMs = observer.time.nowMs();
     const options = drawOptions(random, plan, sentMs);
     const { priority = 0, delayMs = 0, deliverAt, expiresAt, jobId = "" } = options;
-    observer.sent.set(value, { sentMs, priority, delayMs, deliverAtMs: deliverAt?.getTime() ?? 0, expiresMs: expiresAt?.getTime() ?? 0, jobId });
+    observer.sent.set(value, {
+      sentMs,
+      priority,
+      delayMs,
+      deliverAtMs: deliverAt?.getTime() ?? 0,
+      expiresMs: expiresAt?.getTime() ?? 0,
+      jobId,
+    });
     const settle = recorder.send({
       client,
       partition: `${plan.topic.name}/${partition}`,
@@ -45,10 +55,12 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
       acks: "quorum",
       mayRepeat: false,
     });
-    await topic.send(body, { ...options, ...(key !== undefined && { key }), headers: lotHeader(value), partition }).then(
-      ({ offset }) => settle({ kind: "acknowledged", offset, term: 0 }),
-      (thrown: unknown) => settle(outcomeOf(thrown)),
-    );
+    await topic
+      .send(body, { ...options, ...(key !== undefined && { key }), headers: lotHeader(value), partition })
+      .then(
+        ({ offset }) => settle({ kind: "acknowledged", offset, term: 0 }),
+        (thrown: unknown) => settle(outcomeOf(thrown)),
+      );
   };
 
   while (life.isOn()) {
@@ -58,7 +70,9 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
       const sent: Promise<void> = send(partition).finally(() => openSends.delete(sent));
       openSends.add(sent);
     }
-    await life.pause(plan.isInStep ? (step + 1) * plan.pauseMs - observer.time.nowMs() : random.between(0, 2 * plan.pauseMs));
+    await life.pause(
+      plan.isInStep ? (step + 1) * plan.pauseMs - observer.time.nowMs() : random.between(0, 2 * plan.pauseMs),
+    );
     if (openSends.size >= OPEN_SENDS_MAX) await Promise.race(openSends);
   }
   await Promise.all(openSends);

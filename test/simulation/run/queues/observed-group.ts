@@ -13,7 +13,11 @@ export class ObservedGroup {
   /** Whether the partition has ended the group, because it was deleted. */
   hasEnded = false;
 
-  constructor(info: QueueGroupInfo, context: Omit<RuleContext, "settings" | "open">, report: (problem: Problem | undefined) => void) {
+  constructor(
+    info: QueueGroupInfo,
+    context: Omit<RuleContext, "settings" | "open">,
+    report: (problem: Problem | undefined) => void,
+  ) {
     this.info = info;
     this.calls = new HandlerCalls(isStrict(info.settings), context.time);
     this.ledger = new JobLedger((job, step) => {

@@ -22,9 +22,13 @@ import { deadLetterOf, type QueueFacts, requestOf, valueIn } from "./queue-facts
 const NO_OPTIONS = { priority: 0, dueMs: 0, expiresMs: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
 
 /** `stateOf` would create the state, and so change what the broker does. */
-const queueStateOf = (machine: PartitionState): QueueState | undefined => (machine.hasStateOf(queuesModule) ? machine.stateOf(QueueState) : undefined);
+const queueStateOf = (machine: PartitionState): QueueState | undefined =>
+  machine.hasStateOf(queuesModule) ? machine.stateOf(QueueState) : undefined;
 
-/** Reports the entries of one partition to the checkers of queue groups. The first replica to apply an entry shows that it is committed. */
+/**
+ * Reports the entries of one partition to the checkers of queue groups. The first replica to apply an entry shows that
+ * it is committed.
+ */
 export class PartitionObserver {
   /** By id, also those that have ended. */
   readonly groups = new Map<number, ObservedGroup>();
@@ -77,7 +81,8 @@ export class PartitionObserver {
       isRestored = false;
       apply(frame);
       const state = queueStateOf(machine);
-      const isChange = jobIndexOf(frame) !== undefined || kind === EntryKind.queueSteps || kind === EntryKind.carriedRecords;
+      const isChange =
+        jobIndexOf(frame) !== undefined || kind === EntryKind.queueSteps || kind === EntryKind.carriedRecords;
       if (state !== undefined && isChange) this.#report(`at index ${index}`, this.#sameState.applied(index, state));
       if (index > this.#index) this.#committed(frame, machine, state);
     };
@@ -87,7 +92,10 @@ export class PartitionObserver {
     const { index, term, kind, batch } = frame;
     this.#index = index;
     this.term = term;
-    const { body, atMs } = this.#proposed.get(`${term} ${batch.crc32}`)?.shift() ?? { body: frame.body, atMs: this.#facts.time.nowMs() };
+    const { body, atMs } = this.#proposed.get(`${term} ${batch.crc32}`)?.shift() ?? {
+      body: frame.body,
+      atMs: this.#facts.time.nowMs(),
+    };
     if (kind === EntryKind.records) this.#addRecords(frame, body, atMs);
     if (state === undefined) return;
     if (kind === EntryKind.carriedRecords) {
@@ -106,12 +114,20 @@ export class PartitionObserver {
   }
 
   #compare(state: QueueState, machine: PartitionState): void {
-    const isCarried = (offset: number): boolean => this.#carried.get(state.pieceOf(offset)?.index ?? 0)?.includes(offset) === true;
+    const isCarried = (offset: number): boolean =>
+      this.#carried.get(state.pieceOf(offset)?.index ?? 0)?.includes(offset) === true;
     for (const { info, ledger } of this.#liveGroups()) {
       const group = state.groups.get(info.id);
-      const missing = { invariant: "a group lasts until it is deleted", expected: "its state", actual: "the partition has none" };
+      const missing = {
+        invariant: "a group lasts until it is deleted",
+        expected: "its state",
+        actual: "the partition has none",
+      };
       const problem = group === undefined ? missing : stateProblem(ledger, group, machine.nextOffset);
-      this.#report(`group ${info.name} at index ${this.#index}`, problem ?? retentionProblem(ledger, machine.logStartOffset(), isCarried));
+      this.#report(
+        `group ${info.name} at index ${this.#index}`,
+        problem ?? retentionProblem(ledger, machine.logStartOffset(), isCarried),
+      );
     }
   }
 
@@ -120,18 +136,27 @@ export class PartitionObserver {
     const jobIndex = jobIndexOf({ recordIndex });
     const { jobs = [], occurrence } = jobIndex === undefined ? {} : decodeJobIndex(jobIndex);
     const schedule = schedules.get(occurrence?.scheduleId ?? 0);
-    if (occurrence !== undefined && schedule !== undefined) this.#report(`offset ${baseOffset}`, this.#appended.occurred(occurrence, schedule));
+    if (occurrence !== undefined && schedule !== undefined)
+      this.#report(`offset ${baseOffset}`, this.#appended.occurred(occurrence, schedule));
     const cursor = new RecordsCursor(body);
     for (let position = 0; cursor.next(); position++) {
       const value = valueIn(cursor.value);
-      const origin = Object.fromEntries(cursor.headers().map((header) => [header.key.replace(DEAD_LETTER_HEADER, ""), header.value.toString()]));
+      const origin = Object.fromEntries(
+        cursor.headers().map((header) => [header.key.replace(DEAD_LETTER_HEADER, ""), header.value.toString()]),
+      );
       const { group, partition, offset, attempts, reason, lot } = origin;
       if (group !== undefined) {
         deadLetters.add(deadLetterOf({ group, partition, offset, attempts, reason, value }));
         continue;
       }
       const options = jobs.find((job) => job.position === position) ?? NO_OPTIONS;
-      const record: JobRecord = { ...options, offset: baseOffset + position, value, key: cursor.key?.toString(), ...(lot && { lot: Number(lot) }) };
+      const record: JobRecord = {
+        ...options,
+        offset: baseOffset + position,
+        value,
+        key: cursor.key?.toString(),
+        ...(lot && { lot: Number(lot) }),
+      };
       this.#report(`offset ${record.offset}`, this.#appended.add(record, sent.get(value), proposedMs));
       for (const { ledger } of this.#liveGroups()) ledger.add(record);
     }
@@ -142,7 +167,9 @@ export class PartitionObserver {
     const group = state.groups.get(id);
     if (known === undefined || group === undefined || this.groups.has(id)) return;
     const { name } = known.info;
-    const observed = new ObservedGroup(known.info, this.#contextOf(name), (problem) => this.#report(`group ${name} at index ${this.#index}`, problem));
+    const observed = new ObservedGroup(known.info, this.#contextOf(name), (problem) =>
+      this.#report(`group ${name} at index ${this.#index}`, problem),
+    );
     this.groups.set(id, observed);
     known.limits.addPartition(this.number, () => observed.ledger.running);
     // The carried records that a new group gets depend on when the leader has swept their marks.
@@ -153,14 +180,34 @@ export class PartitionObserver {
 
   #applyStep(step: Exclude<QueueStep, { kind: "begin" }>, term: number, proposedMs: number): void {
     if (step.kind === "keep-finished" || step.kind === "sweep-finished" || step.kind === "import-finished") return;
-    if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "pass-schedule" || step.kind === "omit") return;
+    if (
+      step.kind === "sweep" ||
+      step.kind === "sweep-ids" ||
+      step.kind === "end-schedule" ||
+      step.kind === "pass-schedule" ||
+      step.kind === "omit"
+    )
+      return;
     // No simulated group has `abandonAfterMs`, and no simulated topic is attached.
     if (step.kind === "unused" || step.kind === "abandon" || step.kind === "index-attached") return;
     if (step.kind === "pause-tenants" || step.kind === "sweep-tenants") return;
     if (step.kind === "flow-ends" || step.kind === "flow-forget" || step.kind === "import-flows") return;
-    if (step.kind === "flow-backlog" || step.kind === "flow-mark" || step.kind === "flow-load" || step.kind === "name-group") return;
+    if (
+      step.kind === "flow-backlog" ||
+      step.kind === "flow-mark" ||
+      step.kind === "flow-load" ||
+      step.kind === "name-group"
+    )
+      return;
     // The steps about AMQP consumers change no job.
-    if (step.kind === "serve-amqp" || step.kind === "join" || step.kind === "leave" || step.kind === "horizon" || step.kind === "close") return;
+    if (
+      step.kind === "serve-amqp" ||
+      step.kind === "join" ||
+      step.kind === "leave" ||
+      step.kind === "horizon" ||
+      step.kind === "close"
+    )
+      return;
     for (const group of this.#liveGroups()) {
       const { info, ledger } = group;
       if (step.kind !== "purge" && step.group !== info.id) continue;
@@ -168,7 +215,8 @@ export class PartitionObserver {
       if (step.kind === "end") group.hasEnded = true;
       else ledger.apply(step, term);
       const limits = this.#facts.groups.get(info.id)?.limits;
-      if (step.kind === "grant") this.#report(`group ${info.name}`, limits?.granted(this.number, ledger.running - running, proposedMs));
+      if (step.kind === "grant")
+        this.#report(`group ${info.name}`, limits?.granted(this.number, ledger.running - running, proposedMs));
       if (step.kind === "settle" && step.ending === "released") limits?.returned(running - ledger.running, proposedMs);
     }
   }

@@ -16,7 +16,12 @@ const RETRY_MS = 300;
 const OUTCOME = { succeeded: "done", threw: "fail", postponed: "retry", rejected: "deadLetter" } as const;
 
 /** Works like a program in another language, with `Take` and `Settle` through any broker. It renews no lease. */
-export async function runPollingWorker(life: ClientLife, options: SimWorkerOptions, network: SimNetwork, brokers: readonly string[]): Promise<void> {
+export async function runPollingWorker(
+  life: ClientLife,
+  options: SimWorkerOptions,
+  network: SimNetwork,
+  brokers: readonly string[],
+): Promise<void> {
   const { group, plan, random } = options;
   const queue = life.quire.topic(group.topic).queue(group.name);
   const { dial } = network.portsOf(life.process);
@@ -26,8 +31,16 @@ export async function runPollingWorker(life: ClientLife, options: SimWorkerOptio
       await queue.create({ ...group.settings, from: group.from });
       await channel.ready(life.process.clock.wallMs() + CALL_MS);
       while (life.isOn()) {
-        const request = { topic: group.topic, group: group.name, maxJobs: plan.concurrency, leaseMs: plan.leaseMs, maxWaitMs: WAIT_MS };
-        const { jobs } = await callUnary(channel, queueService.Take, request, { deadline: life.process.clock.wallMs() + CALL_MS });
+        const request = {
+          topic: group.topic,
+          group: group.name,
+          maxJobs: plan.concurrency,
+          leaseMs: plan.leaseMs,
+          maxWaitMs: WAIT_MS,
+        };
+        const { jobs } = await callUnary(channel, queueService.Take, request, {
+          deadline: life.process.clock.wallMs() + CALL_MS,
+        });
         await Promise.all(jobs.map((job) => work(life, options, channel, job)));
       }
     } catch (thrown) {
@@ -45,13 +58,25 @@ async function work(life: ClientLife, options: SimWorkerOptions, channel: Channe
   } = options;
   const { token, partition, offset, attempt, priority } = job;
   const [group = 0, , lease = 0] = token.split(".").map(Number);
-  const call: HandlerCall = { lease, attempt, priority, value: valueIn(job.value), knowsLease: false, mayTimeOut: false };
+  const call: HandlerCall = {
+    lease,
+    attempt,
+    priority,
+    value: valueIn(job.value),
+    knowsLease: false,
+    mayTimeOut: false,
+  };
   const judged = observer.began({ group, topic, partition, offset }, call, life.process.name);
   const { workMs, result, delayMs } = drawBehaviour(life, options);
   await life.pause(workMs);
   call.result = result;
   const results = [{ token, outcome: OUTCOMES.indexOf(OUTCOME[result]), ...(result === "postponed" && { delayMs }) }];
-  const answer = await callUnary(channel, queueService.Settle, { results }, { deadline: life.process.clock.wallMs() + CALL_MS }).catch(ignoreRefusal);
+  const answer = await callUnary(
+    channel,
+    queueService.Settle,
+    { results },
+    { deadline: life.process.clock.wallMs() + CALL_MS },
+  ).catch(ignoreRefusal);
   // An error does not say whether an earlier attempt of the broker to forward the result has counted.
   const verdict = answer?.verdicts[0];
   if (verdict?.error === null) judged(verdict.late ? "late" : "accepted");

@@ -40,9 +40,13 @@ export class QueueClients {
     const { plan, observer, recorder } = options;
     const areFaultsOver = (): boolean => this.#areFaultsOver;
     this.observer = observer;
-    this.senders = plan.senders.map((sender, at) => this.#create(`s${at + 1}`, (life, random) => sendJobs(life, { plan: sender, random, recorder, observer })));
+    this.senders = plan.senders.map((sender, at) =>
+      this.#create(`s${at + 1}`, (life, random) => sendJobs(life, { plan: sender, random, recorder, observer })),
+    );
     this.finishers = [
-      ...plan.groups.flatMap((group) => group.workers.map((worker, at) => this.#createWorker(`${group.name}-w${at + 1}`, group, worker))),
+      ...plan.groups.flatMap((group) =>
+        group.workers.map((worker, at) => this.#createWorker(`${group.name}-w${at + 1}`, group, worker)),
+      ),
       this.#create("queue-operator", (life, random) => operateQueues(life, { plan, random, observer, areFaultsOver })),
     ];
   }
@@ -59,9 +63,13 @@ export class QueueClients {
   #createWorker(name: string, group: QueueGroupPlan, plan: WorkerPlan): SimClient {
     const { world, network, brokers, observer } = this.#options;
     const client = this.#create(name, (life, random) => {
-      life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()));
+      life.process.onDeath(
+        () => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()),
+      );
       const options = { group, plan, random, observer, areFaultsOver: () => this.#areFaultsOver };
-      return plan.polls ? runPollingWorker(life, options, network, brokers) : runWorker(life, options, (id) => this.#groupIds.get(id) ?? 0);
+      return plan.polls
+        ? runPollingWorker(life, options, network, brokers)
+        : runWorker(life, options, (id) => this.#groupIds.get(id) ?? 0);
     });
     return client;
   }

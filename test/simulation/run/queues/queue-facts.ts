@@ -23,10 +23,12 @@ export interface QueueFacts {
 }
 
 /** `target` is `all`, a job id, or `partition/offset`. */
-export const requestOf = (kind: "cancel" | "drain" | "revive" | "forget", group: string, target: string): string => `${kind} ${group} ${target}`;
+export const requestOf = (kind: "cancel" | "drain" | "revive" | "forget", group: string, target: string): string =>
+  `${kind} ${group} ${target}`;
 
-export const deadLetterOf = (fields: Record<"group" | "partition" | "offset" | "attempts" | "reason" | "value", unknown>): string =>
-  [fields.group, fields.partition, fields.offset, fields.attempts, fields.reason, fields.value].join(" ");
+export const deadLetterOf = (
+  fields: Record<"group" | "partition" | "offset" | "attempts" | "reason" | "value", unknown>,
+): string => [fields.group, fields.partition, fields.offset, fields.attempts, fields.reason, fields.value].join(" ");
 
 /** Returns a value without its padding. */
 export const valueIn = (body: Uint8Array | undefined): string => {

@@ -41,7 +41,9 @@ export interface JobPlace {
 /** Correct clocks differ from the true time by up to 50 ms. */
 const AHEAD_MS_MAX = 60;
 
-/** Reports to the checkers of queue groups what replicas apply, what clients ask for, and which jobs their handlers get. */
+/**
+ * Reports to the checkers of queue groups what replicas apply, what clients ask for, and which jobs their handlers get.
+ */
 export class QueueObserver implements QueueFacts {
   readonly time: TrueTime;
   readonly groups = new Map<number, { readonly info: QueueGroupInfo; readonly limits: GroupLimits }>();
@@ -53,14 +55,21 @@ export class QueueObserver implements QueueFacts {
   readonly #partitions = new Map<ReplicaSetId, PartitionObserver>();
   readonly #machines = new WeakSet<MetadataMachine>();
   /** The newest metadata that any broker has applied. */
-  #metadata = { index: 0, groups: [] as readonly QueueGroupInfo[], schedules: 0, partitions: new Map<string, number>() };
+  #metadata = {
+    index: 0,
+    groups: [] as readonly QueueGroupInfo[],
+    schedules: 0,
+    partitions: new Map<string, number>(),
+  };
   readonly #occurrences = new Set<string>();
   /** The last event of each partition comes last. */
   readonly #events = new Map<string, string[]>();
 
   constructor(options: QueueObserverOptions) {
     this.#options = options;
-    const [aheadMsMax, behindMsMax] = isTimeCertain(options.plan) ? [AHEAD_MS_MAX, AGREEMENT_MS] : [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    const [aheadMsMax, behindMsMax] = isTimeCertain(options.plan)
+      ? [AHEAD_MS_MAX, AGREEMENT_MS]
+      : [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
     this.time = { nowMs: () => Math.floor(EPOCH_MS + options.world.nowMs), aheadMsMax, behindMsMax };
   }
 
@@ -76,7 +85,8 @@ export class QueueObserver implements QueueFacts {
       const schedules = [...topics.all.keys()].flatMap((topic) => queues.schedulesOf(topic));
       const partitions = new Map([...topics.all].map(([name, topic]) => [name, topic.partitions]));
       this.#metadata = { index: frame.index, groups: queues.groups(), schedules: schedules.length, partitions };
-      for (const info of queues.groups()) if (!this.groups.has(info.id)) this.groups.set(info.id, { info, limits: new GroupLimits(info.settings) });
+      for (const info of queues.groups())
+        if (!this.groups.has(info.id)) this.groups.set(info.id, { info, limits: new GroupLimits(info.settings) });
       for (const schedule of schedules) if (!this.schedules.has(schedule.id)) this.#scheduled(schedule);
     };
   }
@@ -104,7 +114,11 @@ export class QueueObserver implements QueueFacts {
     const group = this.#find(partition)?.groups.get(place.group);
     const job = group?.ledger.jobs.get(place.offset);
     const subject = `group ${this.groups.get(place.group)?.info.name}`;
-    this.note(partition, () => `${worker} begins job ${place.offset} of group ${place.group} with lease ${call.lease}, attempt ${call.attempt}`);
+    this.note(
+      partition,
+      () =>
+        `${worker} begins job ${place.offset} of group ${place.group} with lease ${call.lease}, attempt ${call.attempt}`,
+    );
     if (group === undefined || job === undefined) {
       this.report(partition, subject, {
         invariant: "a handler gets only committed jobs of its group",
@@ -115,7 +129,11 @@ export class QueueObserver implements QueueFacts {
     }
     this.report(partition, subject, group.calls.began(job, call));
     return (verdict) => {
-      this.note(partition, () => `${worker}: job ${place.offset} with lease ${call.lease} has ${call.result}, and the verdict is ${verdict}`);
+      this.note(
+        partition,
+        () =>
+          `${worker}: job ${place.offset} with lease ${call.lease} has ${call.result}, and the verdict is ${verdict}`,
+      );
       this.report(partition, subject, group.calls.judged(job, call, verdict));
     };
   }
@@ -142,10 +160,16 @@ export class QueueObserver implements QueueFacts {
         const partition = `${info.topic}/${number}`;
         const ledger = this.#find(partition)?.groups.get(info.id)?.ledger;
         const open = [...(ledger?.open ?? [])];
-        const isBehindRetry = ({ record }: LedgerJob): boolean => open.some((other) => other.holdsKey && other.record.key === record.key && mayWait(other));
-        const job = open.find((each) => !mayWait(each) && !(info.settings.orderByKey && each.stage === "waiting" && isBehindRetry(each)));
+        const isBehindRetry = ({ record }: LedgerJob): boolean =>
+          open.some((other) => other.holdsKey && other.record.key === record.key && mayWait(other));
+        const job = open.find(
+          (each) => !mayWait(each) && !(info.settings.orderByKey && each.stage === "waiting" && isBehindRetry(each)),
+        );
         if (ledger !== undefined && job === undefined) continue;
-        const what = job === undefined ? "has not begun" : `has job ${job.record.offset}, which is ${job.stage} after lease ${job.lease}`;
+        const what =
+          job === undefined
+            ? "has not begun"
+            : `has job ${job.record.offset}, which is ${job.stage} after lease ${job.lease}`;
         return { why: `group ${name} ${what} in ${partition}`, events: this.#events.get(partition) ?? [] };
       }
     }
@@ -155,9 +179,11 @@ export class QueueObserver implements QueueFacts {
   /** Runs the checks that need all commits. */
   checkAtEnd(): void {
     for (const { name, groups, term } of this.#partitions.values()) {
-      for (const { info, calls, hasEnded } of groups.values()) if (!hasEnded) this.report(name, `group ${info.name}`, calls.finalProblem(term));
+      for (const { info, calls, hasEnded } of groups.values())
+        if (!hasEnded) this.report(name, `group ${info.name}`, calls.finalProblem(term));
     }
-    for (const { info, limits } of this.groups.values()) this.report(info.topic, `group ${info.name}`, limits.rateProblem());
+    for (const { info, limits } of this.groups.values())
+      this.report(info.topic, `group ${info.name}`, limits.rateProblem());
   }
 
   addTo(tally: Tally): void {
@@ -181,12 +207,17 @@ export class QueueObserver implements QueueFacts {
     const { world } = this.#options;
     if (!world.trace.isReadable) return;
     world.log(partition, text);
-    this.#events.set(partition, [...(this.#events.get(partition) ?? []).slice(-40), `${world.nowMs.toFixed(1)} ${text()}`]);
+    this.#events.set(partition, [
+      ...(this.#events.get(partition) ?? []).slice(-40),
+      `${world.nowMs.toFixed(1)} ${text()}`,
+    ]);
   }
 
   report(partition: string, subject: string, problem: Problem | undefined): void {
     if (problem === undefined) return;
-    this.#options.onViolation(new Violation({ ...problem, subject: `${partition}, ${subject}`, evidence: this.#events.get(partition) ?? [] }));
+    this.#options.onViolation(
+      new Violation({ ...problem, subject: `${partition}, ${subject}`, evidence: this.#events.get(partition) ?? [] }),
+    );
   }
 
   /** Readers get the occurrences of schedules too, so each one is a send in the history. */
@@ -196,9 +227,12 @@ export class QueueObserver implements QueueFacts {
     if (this.#occurrences.has(value)) return;
     this.#occurrences.add(value);
     // The final reads leave out added partitions.
-    if (!plan.topics.some((topic) => name.startsWith(`${topic.name}/`) && number < topic.partitions)) recorder.deleted(name);
+    if (!plan.topics.some((topic) => name.startsWith(`${topic.name}/`) && number < topic.partitions))
+      recorder.deleted(name);
     const digest = digestOf("", Buffer.from(SCHEDULE));
-    recorder.send({ client: "schedules", partition: name, value, digest, acks: "quorum", mayRepeat: false })({ kind: "unknown" });
+    recorder.send({ client: "schedules", partition: name, value, digest, acks: "quorum", mayRepeat: false })({
+      kind: "unknown",
+    });
   }
 
   #scheduled(schedule: ScheduleInfo): void {
@@ -207,7 +241,11 @@ export class QueueObserver implements QueueFacts {
     // The command may be committed long after its time was read, but within the run.
     if (!isInFuture(sinceMs, this.time) && sinceMs >= EPOCH_MS - this.time.behindMsMax) return;
     const invariant = "no single wrong clock moves a schedule";
-    this.report(topic, `schedule ${name}`, { invariant, expected: `it begins at about ${this.time.nowMs()}`, actual: `it begins at ${sinceMs}` });
+    this.report(topic, `schedule ${name}`, {
+      invariant,
+      expected: `it begins at about ${this.time.nowMs()}`,
+      actual: `it begins at ${sinceMs}`,
+    });
   }
 
   #find(name: string): PartitionObserver | undefined {
@@ -215,7 +253,8 @@ export class QueueObserver implements QueueFacts {
   }
 
   #partitionOf(id: ReplicaSetId): PartitionObserver {
-    const partition = this.#partitions.get(id) ?? new PartitionObserver(() => this.#options.names.get(id) ?? `replica set ${id}`, this);
+    const partition =
+      this.#partitions.get(id) ?? new PartitionObserver(() => this.#options.names.get(id) ?? `replica set ${id}`, this);
     this.#partitions.set(id, partition);
     return partition;
   }

@@ -16,17 +16,24 @@ export interface QueueOperatorOptions {
 
 const TIDY_MS = 1_000;
 
-/** Sets the schedules and carries out the operations of the plan, which may fail. After the faults, it removes whatever keeps jobs from being finished. */
+/**
+ * Sets the schedules and carries out the operations of the plan, which may fail. After the faults, it removes whatever
+ * keeps jobs from being finished.
+ */
 export async function operateQueues(life: ClientLife, options: QueueOperatorOptions): Promise<void> {
   const { plan, random, observer, areFaultsOver } = options;
   const queues = plan.groups.map(({ topic, name }) => life.quire.topic(topic).queue(name));
   while (life.isOn() && !areFaultsOver()) {
     for (const { topic, name, everyMs } of plan.schedules) {
-      await life.quire.topic(topic, { serializer: bytes }).schedule(name, Buffer.from(name), { everyMs }).catch(ignoreRefusal);
+      await life.quire
+        .topic(topic, { serializer: bytes })
+        .schedule(name, Buffer.from(name), { everyMs })
+        .catch(ignoreRefusal);
     }
     await life.pause(random.between(0, 2 * plan.operationMs));
     const operation = random.pick(plan.operations);
-    if (operation !== undefined && !areFaultsOver()) await operate(life, options, operation, random.pick(queues) as Queue).catch(ignoreRefusal);
+    if (operation !== undefined && !areFaultsOver())
+      await operate(life, options, operation, random.pick(queues) as Queue).catch(ignoreRefusal);
   }
   // Again and again, because an earlier request may still be on its way.
   while (life.isOn()) {
@@ -44,14 +51,22 @@ async function unschedule({ quire }: ClientLife, { schedules }: QueuesPlan): Pro
   for (const { topic, name } of schedules) await quire.topic(topic).unschedule(name).catch(ignoreRefusal);
 }
 
-async function operate(life: ClientLife, { plan, random, observer }: QueueOperatorOptions, operation: Operation, queue: Queue): Promise<unknown> {
-  const request = (kind: Parameters<typeof requestOf>[0], target: string): unknown => observer.requests.add(requestOf(kind, queue.group, target));
+async function operate(
+  life: ClientLife,
+  { plan, random, observer }: QueueOperatorOptions,
+  operation: Operation,
+  queue: Queue,
+): Promise<unknown> {
+  const request = (kind: Parameters<typeof requestOf>[0], target: string): unknown =>
+    observer.requests.add(requestOf(kind, queue.group, target));
   const open = observer
     .openJobs(queue.group)
     .map(({ partition, job }) => ({ partition, offset: job.record.offset, jobId: job.record.jobId, stage: job.stage }));
   switch (operation) {
     case "cancel": {
-      const job = (random.oneIn(2) ? random.pick(open.filter(({ stage }) => stage === "leased")) : undefined) ?? random.pick(open);
+      const job =
+        (random.oneIn(2) ? random.pick(open.filter(({ stage }) => stage === "leased")) : undefined) ??
+        random.pick(open);
       if (job === undefined) return undefined;
       request("cancel", job.jobId || `${job.partition}/${job.offset}`);
       return await queue.cancel(job.jobId || job);
@@ -66,7 +81,8 @@ async function operate(life: ClientLife, { plan, random, observer }: QueueOperat
     case "retry":
     case "discard": {
       const places = open.filter(({ stage }) => stage === "dead" && random.oneIn(2));
-      for (const { partition, offset } of places) request(operation === "retry" ? "revive" : "forget", `${partition}/${offset}`);
+      for (const { partition, offset } of places)
+        request(operation === "retry" ? "revive" : "forget", `${partition}/${offset}`);
       return await (operation === "retry" ? queue.retryDead(places) : queue.discardDead(places));
     }
     case "delete":

@@ -23,7 +23,10 @@ export interface SenderPlan {
   readonly delayOnceIn: number;
   readonly expiryOnceIn: number;
   readonly jobIdOnceIn: number;
-  /** Whether all senders of the topic call at the same times, for the same partition. The leader then merges their batches. */
+  /**
+   * Whether all senders of the topic call at the same times, for the same partition. The leader then merges their
+   * batches.
+   */
   readonly isInStep?: boolean;
 }
 
@@ -61,21 +64,32 @@ export type Operation = (typeof OPERATIONS)[number];
 /** The name of every schedule, and the value of its records. */
 export const SCHEDULE = "tick";
 
-/** Replaces the producers and consumer groups of a plan with queue groups. Retention becomes shorter, so that jobs are carried forward within a run. */
+/**
+ * Replaces the producers and consumer groups of a plan with queue groups. Retention becomes shorter, so that jobs are
+ * carried forward within a run.
+ */
 export function withQueues(plan: Plan, random: RandomStream): Plan {
   const topics = plan.topics.slice(0, random.oneIn(4) ? 2 : 1).map((topic) => ({
     ...topic,
-    retention: random.oneIn(3) ? undefined : { segmentAgeMs: 1_000 + random.below(3_000), retentionMs: 1_000 + random.below(8_000) },
+    retention: random.oneIn(3)
+      ? undefined
+      : { segmentAgeMs: 1_000 + random.below(3_000), retentionMs: 1_000 + random.below(8_000) },
   }));
-  const operations = OPERATIONS.filter((operation) => random.oneIn(operation === "delete" || operation === "drain" ? 4 : 2));
+  const operations = OPERATIONS.filter((operation) =>
+    random.oneIn(operation === "delete" || operation === "drain" ? 4 : 2),
+  );
   // `Take` would create a deleted group again, with other settings.
   const mayPoll = !operations.includes("delete");
   const queues: QueuesPlan = {
     senders: topics.flatMap((topic) => Array.from({ length: 1 + random.below(2) }, () => drawSender(random, topic))),
     groups: topics.flatMap(({ name }) =>
-      Array.from({ length: random.oneIn(3) ? 2 : 1 }, (_, at) => drawGroup(random, { topic: name, name: `${name}-queue-${at + 1}` }, mayPoll)),
+      Array.from({ length: random.oneIn(3) ? 2 : 1 }, (_, at) =>
+        drawGroup(random, { topic: name, name: `${name}-queue-${at + 1}` }, mayPoll),
+      ),
     ),
-    schedules: topics.flatMap(({ name }) => (random.oneIn(2) ? { topic: name, name: SCHEDULE, everyMs: 300 + random.below(3_000) } : [])),
+    schedules: topics.flatMap(({ name }) =>
+      random.oneIn(2) ? { topic: name, name: SCHEDULE, everyMs: 300 + random.below(3_000) } : [],
+    ),
     operations,
     operationMs: random.between(500, 5_000),
   };
@@ -87,13 +101,19 @@ export function withQueues(plan: Plan, random: RandomStream): Plan {
     random.oneIn(3) ? { ...group, settings: { ...group.settings, filter: filterFrom(random.below(LOTS)) } } : group,
   );
   const inStep = (topic: TopicPlan): SenderPlan[] =>
-    Array.from({ length: 5 }, () => ({ ...drawSender(random, topic), pauseMs: 600, jobsPerCall: 1 + random.below(2), isInStep: true }));
+    Array.from({ length: 5 }, () => ({
+      ...drawSender(random, topic),
+      pauseMs: 600,
+      jobsPerCall: 1 + random.below(2),
+      isInStep: true,
+    }));
   const senders = random.oneIn(3) ? topics.flatMap(inStep) : queues.senders;
   return { ...plan, topics, faultSeconds, producers: [], readers, groups: [], queues: { ...queues, groups, senders } };
 }
 
 /** Draws a frequency, or 0 in half of all cases. */
-const sometimes = (random: RandomStream, min: number, max: number): number => (random.oneIn(2) ? 0 : min + random.below(max - min));
+const sometimes = (random: RandomStream, min: number, max: number): number =>
+  random.oneIn(2) ? 0 : min + random.below(max - min);
 
 function drawSender(random: RandomStream, topic: TopicPlan): SenderPlan {
   const jobsPerCall = random.pick([1, 1, 4, 20]) ?? 1;
@@ -109,16 +129,30 @@ function drawSender(random: RandomStream, topic: TopicPlan): SenderPlan {
   };
 }
 
-function drawGroup(random: RandomStream, { topic, name }: Pick<QueueGroupPlan, "topic" | "name">, mayPoll: boolean): QueueGroupPlan {
+function drawGroup(
+  random: RandomStream,
+  { topic, name }: Pick<QueueGroupPlan, "topic" | "name">,
+  mayPoll: boolean,
+): QueueGroupPlan {
   const settings: QueueOptions = {
     ...(random.oneIn(2) && { order: "key", afterDeadLetter: random.oneIn(2) ? "hold" : "pass" }),
-    retries: { attempts: 1 + random.below(4), delayMsMin: random.pick([1, 100, 1_000]) ?? 1, delayMsMax: 5_000, lostLeases: random.pick([2, 2, 4, 10]) ?? 10 },
+    retries: {
+      attempts: 1 + random.below(4),
+      delayMsMin: random.pick([1, 100, 1_000]) ?? 1,
+      delayMsMax: 5_000,
+      lostLeases: random.pick([2, 2, 4, 10]) ?? 10,
+    },
     deadLetterTopic: `dead-letters-of-${topic}`,
     onExpiry: random.oneIn(2) ? "discard" : "deadLetter",
-    limits: { concurrency: random.oneIn(4) ? 1 + random.below(6) : 0, rate: random.oneIn(6) ? 20 + random.below(40) : 0 },
+    limits: {
+      concurrency: random.oneIn(4) ? 1 + random.below(6) : 0,
+      rate: random.oneIn(6) ? 20 + random.below(40) : 0,
+    },
     strict: random.oneIn(5),
   };
-  const workers = Array.from({ length: 1 + random.below(3) }, (_, at) => drawWorker(random, mayPoll && at > 0 && random.oneIn(4)));
+  const workers = Array.from({ length: 1 + random.below(3) }, (_, at) =>
+    drawWorker(random, mayPoll && at > 0 && random.oneIn(4)),
+  );
   return { topic, name, settings, from: random.oneIn(6) ? "latest" : "earliest", workers };
 }
 

@@ -25,8 +25,15 @@ export interface Behaviour {
 
 const CHECK_MS = 250;
 
-/** Starts a worker, closes it, and starts the next one until the client ends. `groupIdOf` returns the id of the group that a worker has joined. */
-export async function runWorker(life: ClientLife, options: SimWorkerOptions, groupIdOf: (workerId: string) => number): Promise<void> {
+/**
+ * Starts a worker, closes it, and starts the next one until the client ends. `groupIdOf` returns the id of the group
+ * that a worker has joined.
+ */
+export async function runWorker(
+  life: ClientLife,
+  options: SimWorkerOptions,
+  groupIdOf: (workerId: string) => number,
+): Promise<void> {
   const { group, plan, random, areFaultsOver } = options;
   const { concurrency, leaseMs, timeoutMs } = plan;
   const { clock } = life.process;
@@ -35,7 +42,9 @@ export async function runWorker(life: ClientLife, options: SimWorkerOptions, gro
     if (!areFaultsOver() && random.oneIn(2)) await life.pause(random.between(0, 2 * plan.awayMs));
     let groupId = 0;
     const handler = (_: Uint8Array, job: Job<Uint8Array>): unknown => handle(life, options, groupId, job);
-    const worker = await topic.work(group.name, handler, { ...group.settings, from: group.from, concurrency, leaseMs, timeoutMs }).catch(ignoreRefusal);
+    const worker = await topic
+      .work(group.name, handler, { ...group.settings, from: group.from, concurrency, leaseMs, timeoutMs })
+      .catch(ignoreRefusal);
     if (worker === undefined) {
       await life.pause(CHECK_MS);
       continue;
@@ -61,14 +70,21 @@ export function ignoreRefusal(thrown: unknown): undefined {
 export function drawBehaviour({ process }: ClientLife, { plan, random, areFaultsOver }: SimWorkerOptions): Behaviour {
   if (areFaultsOver()) return { workMs: 0, result: "succeeded", delayMs: 0 };
   const has = (onceIn: number): boolean => onceIn > 0 && random.oneIn(onceIn);
-  if (has(plan.crashesOnceIn)) process.world.after(random.between(0, 2 * plan.workMs), "worker crash", () => process.die());
+  if (has(plan.crashesOnceIn))
+    process.world.after(random.between(0, 2 * plan.workMs), "worker crash", () => process.die());
   if (has(plan.pausesOnceIn) && !process.isPaused) {
     process.pause();
     process.world.after(random.between(0, 3 * plan.leaseMs), "resume", () => process.resume());
   }
   return {
     workMs: has(plan.hangsOnceIn) ? random.between(0, 20_000) : random.between(0, 2 * plan.workMs),
-    result: has(plan.throwsOnceIn) ? "threw" : has(plan.postponesOnceIn) ? "postponed" : has(plan.rejectsOnceIn) ? "rejected" : "succeeded",
+    result: has(plan.throwsOnceIn)
+      ? "threw"
+      : has(plan.postponesOnceIn)
+        ? "postponed"
+        : has(plan.rejectsOnceIn)
+          ? "rejected"
+          : "succeeded",
     delayMs: random.oneIn(4) ? 0 : random.below(8_000),
   };
 }
@@ -78,7 +94,14 @@ function handle(life: ClientLife, options: SimWorkerOptions, group: number, job:
   const { observer, plan, random } = options;
   const { topic, partition, offset, attempt, priority } = job;
   if (!process.isAlive) return undefined;
-  const call: HandlerCall = { lease: job.lease.id, attempt, priority, value: valueIn(job.valueBytes), knowsLease: true, mayTimeOut: plan.timeoutMs > 0 };
+  const call: HandlerCall = {
+    lease: job.lease.id,
+    attempt,
+    priority,
+    value: valueIn(job.valueBytes),
+    knowsLease: true,
+    mayTimeOut: plan.timeoutMs > 0,
+  };
   void job.settled.then(observer.began({ group, topic, partition, offset }, call, process.name));
   const { workMs, result, delayMs } = drawBehaviour(life, options);
   const end = (): void => {

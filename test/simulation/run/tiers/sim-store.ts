@@ -72,7 +72,9 @@ export class SimStore {
   }
 
   async *#list(process: SimProcess, folder: string): AsyncIterable<{ key: string }[]> {
-    const keys = await this.#request(process, "list", folder, () => [...this.objects.keys()].filter((key) => folder === "" || key.startsWith(`${folder}/`)));
+    const keys = await this.#request(process, "list", folder, () =>
+      [...this.objects.keys()].filter((key) => folder === "" || key.startsWith(`${folder}/`)),
+    );
     const files = keys.map((key) => ({ key, place: this.#random.fraction() })).sort((a, b) => a.place - b.place);
     yield files.splice(0, KEYS_PER_PAGE);
     while (files.length > 0) yield await this.#request(process, "list", folder, () => files.splice(0, KEYS_PER_PAGE));
@@ -89,15 +91,18 @@ export class SimStore {
     const { world, plan, count } = this.#options;
     const fault = this.#drawFault();
     const isChange = verb === "put" || verb === "delete";
-    const wayMs = (): number => this.#random.between(0, fault === undefined || this.#random.oneIn(2) ? plan.latencyMs : TIMEOUT_MS / 2);
+    const wayMs = (): number =>
+      this.#random.between(0, fault === undefined || this.#random.oneIn(2) ? plan.latencyMs : TIMEOUT_MS / 2);
     return new Promise((resolve, reject) => {
       const arrive = (): void => {
         world.log("store", () => `${verb} ${key} of ${process.name} ${fault ?? ""}`);
         if (isChange && !process.isAlive) count("changes by dead brokers");
         const result = carryOut();
-        if (fault === undefined || fault === "slow") world.after(wayMs(), "store answers", () => resolve(result), process);
+        if (fault === undefined || fault === "slow")
+          world.after(wayMs(), "store answers", () => resolve(result), process);
       };
-      const fail = (): void => reject(new QuireError("STORE_UNAVAILABLE", `cannot ${verb} ${key}: the request is ${fault}`));
+      const fail = (): void =>
+        reject(new QuireError("STORE_UNAVAILABLE", `cannot ${verb} ${key}: the request is ${fault}`));
       process.performEffect(() => {
         const thereMs = fault === "late" ? this.#random.between(0, DELAY_MS_MAX) : wayMs();
         if (fault !== "refused") world.after(thereMs, "store", arrive);
@@ -118,7 +123,10 @@ export class SimStore {
     return this.#random.oneIn(plan.faultOnceIn) ? this.#random.pick(plan.requestFaults) : undefined;
   }
 
-  /** Hides an object or a page, cuts it short, or changes one bit. New ones are preferred, because replicas can repair them. */
+  /**
+   * Hides an object or a page, cuts it short, or changes one bit. New ones are preferred, because replicas can repair
+   * them.
+   */
   #damage(): void {
     const candidates = [...this.objects].filter(([key]) => /\.(log|page|page-copy)$/.test(key));
     const [key, content] = this.#random.pick(candidates.slice(this.#random.oneIn(2) ? -3 : 0)) ?? [];

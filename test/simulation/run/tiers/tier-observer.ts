@@ -43,7 +43,11 @@ export class TierObserver {
 
   constructor(options: TierObserverOptions) {
     this.#options = options;
-    this.store = new SimStore({ ...options, count: (what) => this.count(what), changed: (key) => this.#storeChanged(key) });
+    this.store = new SimStore({
+      ...options,
+      count: (what) => this.count(what),
+      changed: (key) => this.#storeChanged(key),
+    });
   }
 
   count(what: string): void {
@@ -52,7 +56,8 @@ export class TierObserver {
 
   observeMetadata(machine: MetadataMachine): void {
     machine.watch(() => {
-      for (const topic of machine.state.sections.topics.all.values()) if (!this.#deletedMs.has(topic.topicId)) this.#learn(topic);
+      for (const topic of machine.state.sections.topics.all.values())
+        if (!this.#deletedMs.has(topic.topicId)) this.#learn(topic);
       for (const [id, { topic }] of this.#partitions) {
         if (!machine.state.isDeleted(id)) continue;
         this.#partitions.delete(id);
@@ -75,10 +80,18 @@ export class TierObserver {
     if (observed !== undefined) this.#report(observed.name, observed.stored.dropped(log.logStart.index));
   }
 
-  /** What must happen after the faults, in order. Each partition and key must pass once, because retention starts further rounds all the time. */
+  /**
+   * What must happen after the faults, in order. Each partition and key must pass once, because retention starts
+   * further rounds all the time.
+   */
   *goals(): Iterable<readonly [claim: string, obstacles: () => string[]]> {
     const ends = new Map([...this.#partitions.values()].map(({ stored }) => [stored, stored.endOffset]));
-    yield ["uploads catch up", this.#untilEach(({ topic, stored }) => stored.whyBehind(topic.settings.tiered === true ? (ends.get(stored) ?? 0) : 0))];
+    yield [
+      "uploads catch up",
+      this.#untilEach(({ topic, stored }) =>
+        stored.whyBehind(topic.settings.tiered === true ? (ends.get(stored) ?? 0) : 0),
+      ),
+    ];
     yield ["the state of the store is small", this.#untilEach(({ stored }) => stored.whyLarge())];
     yield ["late requests arrive", () => (this.#options.world.nowMs > this.store.quietMs ? [] : ["one is on its way"])];
     let unnamed = [...this.store.objects.keys()].filter((key) => PARTITION_KEY.test(key) && !this.#overdue.has(key));
@@ -100,30 +113,53 @@ export class TierObserver {
 
   #learn(topic: TopicInfo): void {
     for (const { replicaSetId, partition } of topic.assignments) {
-      const [known, folder, name] = [this.#partitions.get(replicaSetId), partitionFolder(topic.topicId, partition), `${topic.name}/${partition}`];
-      if (known === undefined) this.#partitions.set(replicaSetId, { name, folder, topic, stored: new StoredPartition(folder, this.store.objects) });
+      const [known, folder, name] = [
+        this.#partitions.get(replicaSetId),
+        partitionFolder(topic.topicId, partition),
+        `${topic.name}/${partition}`,
+      ];
+      if (known === undefined)
+        this.#partitions.set(replicaSetId, {
+          name,
+          folder,
+          topic,
+          stored: new StoredPartition(folder, this.store.objects),
+        });
       else if (topic.version > known.topic.version) known.topic = topic;
     }
   }
 
   #storeChanged(key: string): void {
     if (key.includes(`_${DISPUTED}_`))
-      this.#report(key, { invariant: "a cluster without a copy keeps its claim", expected: "no dispute", actual: "a leader has ended the claim" });
+      this.#report(key, {
+        invariant: "a cluster without a copy keeps its claim",
+        expected: "no dispute",
+        actual: "a leader has ended the claim",
+      });
     const [, topicId, partition] = PARTITION_KEY.exec(key) ?? [];
     if (topicId === undefined) return;
     // Half of the time, because a clock may be fast.
-    if (this.#options.world.nowMs > (this.#deletedMs.get(topicId) ?? Number.POSITIVE_INFINITY) + COLLECT_AFTER_MS / 2) this.#overdue.add(key);
+    if (this.#options.world.nowMs > (this.#deletedMs.get(topicId) ?? Number.POSITIVE_INFINITY) + COLLECT_AFTER_MS / 2)
+      this.#overdue.add(key);
     const content = this.store.objects.get(key);
-    const observed = [...this.#partitions.values()].find(({ folder }) => folder === partitionFolder(topicId, Number(partition)));
+    const observed = [...this.#partitions.values()].find(
+      ({ folder }) => folder === partitionFolder(topicId, Number(partition)),
+    );
     if (content !== undefined) this.#written(key, crc32(content));
     else this.count(observed === undefined ? "deletions for deleted topics" : "deletions");
-    if (observed !== undefined && (content === undefined || key.endsWith(".manifest"))) this.#report(observed.name, observed.stored.storeChanged());
+    if (observed !== undefined && (content === undefined || key.endsWith(".manifest")))
+      this.#report(observed.name, observed.stored.storeChanged());
   }
 
   #written(key: string, checksum: number): void {
     const first = this.#checksums.get(key) ?? checksum;
     this.#checksums.set(key, first);
-    if (first !== checksum) this.#report(key, { invariant: "no key gets two contents", expected: `checksum ${first}`, actual: `checksum ${checksum}` });
+    if (first !== checksum)
+      this.#report(key, {
+        invariant: "no key gets two contents",
+        expected: `checksum ${first}`,
+        actual: `checksum ${checksum}`,
+      });
     if (key.endsWith(".log")) this.count("objects");
     if (key.endsWith(".page")) this.count("pages");
   }

@@ -7,7 +7,10 @@ const NAME = "tiers";
 const RETRY_MS = 300;
 
 /** Returns a client that turns tiering off and on, and creates and deletes tiered topics. Its operations may fail. */
-export function tierOperator({ world, network, plan, addresses, operator, recorder }: ClusterSimulation, observer: TierObserver): SimClient {
+export function tierOperator(
+  { world, network, plan, addresses, operator, recorder }: ClusterSimulation,
+  observer: TierObserver,
+): SimClient {
   const random = world.random("tier operator");
   const untiered = new Set(plan.protocol?.topics);
   const topics = [...plan.topics.map(({ name }) => name), ...untiered];
@@ -21,11 +24,14 @@ export function tierOperator({ world, network, plan, addresses, operator, record
     observer.count("topics of other protocols");
   };
   const switchTiering = async ({ quire }: ClientLife): Promise<void> => {
-    const settings = random.oneIn(4) ? { tiered: false } : { tiered: true, localRetentionMs: random.oneIn(5) ? 0 : 1_000 };
+    const settings = random.oneIn(4)
+      ? { tiered: false }
+      : { tiered: true, localRetentionMs: random.oneIn(5) ? 0 : 1_000 };
     await quire.topic(random.pick(topics) as string).update({ settings });
     observer.count(settings.tiered ? "times turned on" : "times turned off");
   };
-  const createAndDelete = ({ quire, pause }: ClientLife): Promise<unknown> => operator.passingTopic(NAME, () => pause(random.between(0, 1_200)))(quire);
+  const createAndDelete = ({ quire, pause }: ClientLife): Promise<unknown> =>
+    operator.passingTopic(NAME, () => pause(random.between(0, 1_200)))(quire);
   const work = async (life: ClientLife): Promise<void> => {
     life.process.onDeath(() => recorder.clientDied(NAME));
     for (; life.isOn() && untiered.size > 0; await life.pause(RETRY_MS))
@@ -36,5 +42,12 @@ export function tierOperator({ world, network, plan, addresses, operator, record
       await (random.oneIn(4) ? createAndDelete : switchTiering)(life).catch(logFailure);
     }
   };
-  return new SimClient({ world, network, name: NAME, brokers: addresses, connect: { adminTimeoutMs: 15_000, deliveryTimeoutMs: 15_000 }, work });
+  return new SimClient({
+    world,
+    network,
+    name: NAME,
+    brokers: addresses,
+    connect: { adminTimeoutMs: 15_000, deliveryTimeoutMs: 15_000 },
+    work,
+  });
 }

@@ -3,12 +3,34 @@ import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import type { ProtocolStep } from "./observed-partition.js";
 
-const STEPS: readonly ProtocolStep[] = ["batch", "hold-offset", "hold-jobs", "commit", "commit", "abort", "marker", "marker", "fence", "complete"];
-const FAULTS = ["kill", "death during a call", "power loss", "pause", "isolation", "client crash", "client pause"] as const;
+const STEPS: readonly ProtocolStep[] = [
+  "batch",
+  "hold-offset",
+  "hold-jobs",
+  "commit",
+  "commit",
+  "abort",
+  "marker",
+  "marker",
+  "fence",
+  "complete",
+];
+const FAULTS = [
+  "kill",
+  "death during a call",
+  "power loss",
+  "pause",
+  "isolation",
+  "client crash",
+  "client pause",
+] as const;
 /** Short, so that a run has many of these faults and still commits. */
 const FAULT_MS_MAX = 2_500;
 
-/** Injects faults right after a step of the protocol: at the broker that has applied it, or at a client. Random times seldom hit these moments. */
+/**
+ * Injects faults right after a step of the protocol: at the broker that has applied it, or at a client. Random times
+ * seldom hit these moments.
+ */
 export class AimedFaults {
   readonly #simulation: ClusterSimulation;
   readonly #random: RandomStream;

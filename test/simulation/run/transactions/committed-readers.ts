@@ -14,7 +14,9 @@ const FETCH_PAUSE_MS_MAX = 600;
 export async function subscribe(life: ClientLife, { client, random, recorder, topics }: ClientContext): Promise<void> {
   while (life.isOn()) {
     const { name } = random.pick(topics) as TopicPlan;
-    const reading = life.quire.topic(name, { serializer: bytes }).read({ from: random.oneIn(3) ? "latest" : "earliest" });
+    const reading = life.quire
+      .topic(name, { serializer: bytes })
+      .read({ from: random.oneIn(3) ? "latest" : "earliest" });
     const end = life.process.clock.after(random.between(0, SESSION_MS_MAX), () => void reading.close());
     const positions = new Map<number, number>();
     try {
@@ -37,7 +39,9 @@ export async function subscribe(life: ClientLife, { client, random, recorder, to
 
 /** Reads all partitions with Fetch. Sometimes it goes back, possibly into a batch or into aborted records. */
 export async function fetchAll(life: ClientLife, { random, topics }: ClientContext, calls: RawCalls): Promise<void> {
-  const positions = topics.flatMap(({ name, partitions }) => Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition, offset: 0 })));
+  const positions = topics.flatMap(({ name, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition, offset: 0 })),
+  );
   while (life.isOn()) {
     const position = random.pick(positions) as (typeof positions)[number];
     if (random.oneIn(5)) position.offset = random.below(position.offset + 1);
@@ -48,9 +52,20 @@ export async function fetchAll(life: ClientLife, { random, topics }: ClientConte
 }
 
 /** Reads the committed records of a partition to its end, after the faults. @throws QuireError */
-export async function readToEnd(quire: Quire, recorder: TransactionRecorder, at: { topic: string; partition: number; offset: number }): Promise<void> {
-  const reading = quire.topic(at.topic, { serializer: bytes }).read({ from: { offset: at.offset }, to: "latest", partitions: [at.partition] });
+export async function readToEnd(
+  quire: Quire,
+  recorder: TransactionRecorder,
+  at: { topic: string; partition: number; offset: number },
+): Promise<void> {
+  const reading = quire
+    .topic(at.topic, { serializer: bytes })
+    .read({ from: { offset: at.offset }, to: "latest", partitions: [at.partition] });
   const records: ReturnType<typeof recordsOf> = [];
   for await (const batch of reading.batches()) records.push(...recordsOf(batch));
-  recorder.read({ reader: "the final read", partition: `${at.topic}/${at.partition}`, records, range: { from: at.offset, to: Number.POSITIVE_INFINITY } });
+  recorder.read({
+    reader: "the final read",
+    partition: `${at.topic}/${at.partition}`,
+    records,
+    range: { from: at.offset, to: Number.POSITIVE_INFINITY },
+  });
 }

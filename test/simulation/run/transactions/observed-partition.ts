@@ -6,7 +6,10 @@ import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/grou
 import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
 import { decodeSteps as decodeQueueSteps } from "../../../../src/core/broker/queues/state/queue-steps.js";
-import { CoordinatorState, type CoordinatorStep } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
+import {
+  CoordinatorState,
+  type CoordinatorStep,
+} from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
 import type { ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
 import { decodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
@@ -63,22 +66,28 @@ export class ObservedPartition {
     const committing = [...(state.find(CoordinatorState)?.committing.keys() ?? [])];
     for (const name of committing) if (!this.commits.has(name)) this.commits.set(name, events.now());
     this.pending = [...(state.find(OpenTransactions)?.all.keys() ?? []), ...committing];
-    for (const group of CONSUMER_GROUPS) this.processedBefore.set(group, state.find(GroupOffsetTable)?.get(group)?.offset ?? 0);
-    for (const group of state.find(QueueState)?.groups.values() ?? []) this.processedBefore.set(QUEUE_GROUP, group.nextUnfinished(0));
+    for (const group of CONSUMER_GROUPS)
+      this.processedBefore.set(group, state.find(GroupOffsetTable)?.get(group)?.offset ?? 0);
+    for (const group of state.find(QueueState)?.groups.values() ?? [])
+      this.processedBefore.set(QUEUE_GROUP, group.nextUnfinished(0));
   }
 
   #addBatch({ batch, body, isTransactional, baseOffset }: Frame, events: PartitionEvents): void {
     const cursor = new RecordsCursor(this.#bodies.get(batch.crc32) ?? body);
     const values: string[] = [];
     while (cursor.next()) values.push(wholeValue(cursor.value));
-    const transaction = isTransactional ? transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch }) : undefined;
+    const transaction = isTransactional
+      ? transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch })
+      : undefined;
     this.ledger.append(values, transaction, events.now());
-    if (isTransactional) events.onStep("batch", () => `batch of ${transaction} at offset ${baseOffset}: ${values.join(" ")}`);
+    if (isTransactional)
+      events.onStep("batch", () => `batch of ${transaction} at offset ${baseOffset}: ${values.join(" ")}`);
   }
 
   #addSteps({ body }: Frame, events: PartitionEvents): void {
     for (const step of decodeSteps<ParticipantStep | CoordinatorStep>(body)) {
-      if (step.kind === "marker") this.ledger.mark(transactionName(step), step.commit ? "committed" : "aborted", events.now());
+      if (step.kind === "marker")
+        this.ledger.mark(transactionName(step), step.commit ? "committed" : "aborted", events.now());
       events.onStep(step.kind, () => JSON.stringify(step));
     }
   }
@@ -88,7 +97,8 @@ export class ObservedPartition {
     for (const step of decodeQueueSteps(body)) {
       if (step.kind !== "purge") continue;
       events.onProblem(this.ledger.problemOfDiscarding(step.before));
-      for (let offset = 0; offset < Math.min(step.before, events.requestedTrim()); offset++) this.excused.get(QUEUE_GROUP)?.add(offset);
+      for (let offset = 0; offset < Math.min(step.before, events.requestedTrim()); offset++)
+        this.excused.get(QUEUE_GROUP)?.add(offset);
     }
   }
 

@@ -18,14 +18,21 @@ export interface Fetched {
 
 const CALL_MS = 2_000;
 
-/** Unary calls through any broker, like those of a program in another language. After a failure, the next call goes to another broker. */
+/**
+ * Unary calls through any broker, like those of a program in another language. After a failure, the next call goes to
+ * another broker.
+ */
 export class RawCalls {
   readonly #process: SimProcess;
   readonly #context: ClientContext;
   readonly #dial: () => Channel;
   #channel: Channel | undefined;
 
-  constructor(process: SimProcess, context: ClientContext, { network, brokers }: { readonly network: SimNetwork; readonly brokers: readonly string[] }) {
+  constructor(
+    process: SimProcess,
+    context: ClientContext,
+    { network, brokers }: { readonly network: SimNetwork; readonly brokers: readonly string[] },
+  ) {
     const { dial } = network.portsOf(process);
     this.#process = process;
     this.#context = context;
@@ -54,10 +61,12 @@ export class RawCalls {
   async fetch(at: { readonly topic: string; readonly partition: number; readonly offset: number }): Promise<Fetched> {
     const { client, recorder, random } = this.#context;
     const { topic, partition } = at;
-    const answer = await this.call(fetchService.Fetch, { ...at, maxBytes: random.pick([1, 500, 100_000]) ?? 1 }).catch((thrown: unknown) => {
-      if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE")) throw thrown;
-      return { batches: [], nextOffset: Math.max(at.offset, Number(thrown.details["earliest"])) };
-    });
+    const answer = await this.call(fetchService.Fetch, { ...at, maxBytes: random.pick([1, 500, 100_000]) ?? 1 }).catch(
+      (thrown: unknown) => {
+        if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE")) throw thrown;
+        return { batches: [], nextOffset: Math.max(at.offset, Number(thrown.details["earliest"])) };
+      },
+    );
     const records: Fetched["records"][number][] = [];
     for (const { body, baseOffset } of answer.batches) {
       const cursor = new RecordsCursor(body);
@@ -65,7 +74,12 @@ export class RawCalls {
         if (offset >= at.offset) records.push({ partition, offset, valueBytes: Buffer.from(cursor.value ?? []) });
     }
     const read = records.map(({ offset, valueBytes }) => ({ offset, value: wholeValue(valueBytes) }));
-    recorder.read({ reader: client, partition: `${topic}/${partition}`, records: read, range: { from: at.offset, to: answer.nextOffset } });
+    recorder.read({
+      reader: client,
+      partition: `${topic}/${partition}`,
+      records: read,
+      range: { from: at.offset, to: answer.nextOffset },
+    });
     return { records, nextOffset: answer.nextOffset };
   }
 

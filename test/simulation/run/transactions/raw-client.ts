@@ -37,7 +37,10 @@ const REFUSALS = ["TRANSACTION_ABORTED", "PRODUCER_FENCED"];
 const COMMIT_ATTEMPTS = 3;
 const LEASE_MS = 500;
 
-/** Runs transactions with the calls of the protocol. After any step it may stall, abort, abandon the transaction or die, and its requests may arrive late. */
+/**
+ * Runs transactions with the calls of the protocol. After any step it may stall, abort, abandon the transaction or die,
+ * and its requests may arrive late.
+ */
 export class RawClient {
   readonly #life: ClientLife;
   readonly #context: ClientContext;
@@ -65,10 +68,15 @@ export class RawClient {
 
   async #transact(): Promise<void> {
     const work = await this.#findWork(undefined);
-    const topics = work.parts.flatMap(({ writes }) => writes.map(({ topic, partition, value }) => ({ topic, partition, records: [{ value }] })));
+    const topics = work.parts.flatMap(({ writes }) =>
+      writes.map(({ topic, partition, value }) => ({ topic, partition, records: [{ value }] })),
+    );
     for (const part of work.parts) this.#context.recorder.requested(part);
     try {
-      const { records } = await this.#calls.call(transactionService.Transact, { topics, ...(work.progress && { progress: work.progress }) });
+      const { records } = await this.#calls.call(transactionService.Transact, {
+        topics,
+        ...(work.progress && { progress: work.progress }),
+      });
       const offsets = records.map(({ offset }) => offset);
       for (const { transaction, writes } of work.parts) transaction.offsets = offsets.splice(0, writes.length);
       conclude(work, "committed");
@@ -92,8 +100,10 @@ export class RawClient {
     for (const [at, step] of steps.entries()) {
       const joined = await step().catch((thrown: unknown) => this.#skipProcessed(thrown));
       participants.push(...(joined ?? []));
-      if (joined === undefined || random.oneIn(5 * steps.length)) return await this.#giveUp(id, participants, steps.slice(at + 1));
-      if (random.oneIn(6 * steps.length)) await this.#life.pause(random.between(0, 2 * Math.max(LEASE_MS, this.#plan.timeoutMs)));
+      if (joined === undefined || random.oneIn(5 * steps.length))
+        return await this.#giveUp(id, participants, steps.slice(at + 1));
+      if (random.oneIn(6 * steps.length))
+        await this.#life.pause(random.between(0, 2 * Math.max(LEASE_MS, this.#plan.timeoutMs)));
     }
     if (producer.isRegistered) await this.#commit(id, work, participants);
     else await this.#calls.call(transactionService.EndTransaction, { ...id, commit: true, participants });
@@ -110,7 +120,11 @@ export class RawClient {
     const instance = this.#plan.isNamed ? recorder.startInstance() : undefined;
     const named = instance && (await this.#calls.call(produceService.InitProducer, { name: TRANSACTIONS_NAME }));
     recorder.known(instance);
-    const request = { timeoutMs: this.#plan.timeoutMs, namedProducerId: named?.producerId, namedProducerEpoch: named?.epoch };
+    const request = {
+      timeoutMs: this.#plan.timeoutMs,
+      namedProducerId: named?.producerId,
+      namedProducerEpoch: named?.epoch,
+    };
     const { producerId } = await this.#calls.call(transactionService.RegisterProducer, request);
     return { producerId, instance, isRegistered: true, nextEpoch: 0 };
   }
@@ -120,7 +134,9 @@ export class RawClient {
     const { random, recorder } = this.#context;
     const kind = random.oneIn(4) ? "nothing" : this.#plan.progress;
     const work = kind === "offsets" ? await this.#fetchRecords() : kind === "jobs" ? await this.#takeJobs() : undefined;
-    return work !== undefined && work.parts.length > 0 ? work : { parts: [recorder.begin({ ...this.#context, recordsMax: 4, instance })] };
+    return work !== undefined && work.parts.length > 0
+      ? work
+      : { parts: [recorder.begin({ ...this.#context, recordsMax: 4, instance })] };
   }
 
   async #fetchRecords(): Promise<Work> {
@@ -131,13 +147,23 @@ export class RawClient {
     const onCommitted = (): void => void this.#positions.set(partition, offset);
     if (records.length === 0) onCommitted();
     const parts = records.map((record) => beginEffect(this.#context, RAW_GROUP, record));
-    return { parts, progress: { offsets: [{ group: RAW_GROUP, topic: SOURCE, partition, firstOffset, offset }] }, onCommitted };
+    return {
+      parts,
+      progress: { offsets: [{ group: RAW_GROUP, topic: SOURCE, partition, firstOffset, offset }] },
+      onCommitted,
+    };
   }
 
   async #takeJobs(): Promise<Work> {
     // Take would create the group, without the settings of the workers.
     await this.#calls.call(queueService.DescribeQueue, { topic: SOURCE, group: QUEUE_GROUP });
-    const { jobs } = await this.#calls.call(queueService.Take, { topic: SOURCE, group: QUEUE_GROUP, maxJobs: 3, leaseMs: LEASE_MS, maxWaitMs: 500 });
+    const { jobs } = await this.#calls.call(queueService.Take, {
+      topic: SOURCE,
+      group: QUEUE_GROUP,
+      maxJobs: 3,
+      leaseMs: LEASE_MS,
+      maxWaitMs: 500,
+    });
     const parts = jobs.map(({ partition, offset, value }) =>
       beginEffect(this.#context, QUEUE_GROUP, { partition, offset, valueBytes: Buffer.from(value ?? []) }),
     );
@@ -153,7 +179,14 @@ export class RawClient {
     }
     const appends = [...batches.values()].map((writes) => async () => {
       const { topic, partition } = writes[0] as Write;
-      const request = { topic, partition, records: writes.map(({ value }) => ({ value })), producerId, producerEpoch: epoch, transactional: true };
+      const request = {
+        topic,
+        partition,
+        records: writes.map(({ value }) => ({ value })),
+        producerId,
+        producerEpoch: epoch,
+        transactional: true,
+      };
       return [(await this.#calls.call(produceService.Append, request)).participant];
     });
     if (progress === undefined) return appends;
@@ -170,14 +203,21 @@ export class RawClient {
     const { random } = this.#context;
     if (random.oneIn(6) && !this.#context.areFaultsOver()) return this.#life.process.die();
     if (!random.oneIn(3))
-      await this.#calls.call(transactionService.EndTransaction, { ...id, commit: false, participants: random.oneIn(3) ? [] : [...participants] });
-    for (const step of remaining) if (random.oneIn(2)) this.#life.process.clock.after(random.between(0, 500), () => void step().catch(ignoreRefusal));
+      await this.#calls.call(transactionService.EndTransaction, {
+        ...id,
+        commit: false,
+        participants: random.oneIn(3) ? [] : [...participants],
+      });
+    for (const step of remaining)
+      if (random.oneIn(2))
+        this.#life.process.clock.after(random.between(0, 500), () => void step().catch(ignoreRefusal));
   }
 
   /** Sometimes an abort, like that of an operator, races with the commit. */
   async #commit(id: TransactionId, work: Work, participants: number[]): Promise<void> {
     const { random, recorder } = this.#context;
-    const end = (commit: boolean) => this.#calls.call(transactionService.EndTransaction, { ...id, commit, participants });
+    const end = (commit: boolean) =>
+      this.#calls.call(transactionService.EndTransaction, { ...id, commit, participants });
     for (const part of work.parts) recorder.requested(part);
     if (random.oneIn(10)) void end(false).catch(ignoreRefusal);
     for (let attempt = 0; attempt < COMMIT_ATTEMPTS; attempt++) {
@@ -194,7 +234,8 @@ export class RawClient {
 
   #skipProcessed(thrown: unknown): undefined {
     if (!(thrown instanceof QuireError)) throw thrown;
-    if (thrown.reason === "ALREADY_PROCESSED") this.#positions.set(Number(thrown.details["partition"]), Number(thrown.details["committed"]));
+    if (thrown.reason === "ALREADY_PROCESSED")
+      this.#positions.set(Number(thrown.details["partition"]), Number(thrown.details["committed"]));
     return undefined;
   }
 }

@@ -42,17 +42,28 @@ export class TransactionClients {
   constructor(options: TransactionClientsOptions) {
     this.#options = options;
     const { plan, observer } = options;
-    const callsOf = ({ process }: ClientLife, context: ClientContext): RawCalls => new RawCalls(process, context, options);
+    const callsOf = ({ process }: ClientLife, context: ClientContext): RawCalls =>
+      new RawCalls(process, context, options);
     this.observer = observer;
     this.others = [
-      ...plan.writers.map((writer, at) => this.#create(`writer${at + 1}`, (life, context) => writeTransactions(life, context, writer), writer.isNamed)),
-      ...plan.rawClients.map((raw, at) => this.#create(`raw${at + 1}`, (life, context) => new RawClient(life, context, raw, callsOf(life, context)).run())),
+      ...plan.writers.map((writer, at) =>
+        this.#create(`writer${at + 1}`, (life, context) => writeTransactions(life, context, writer), writer.isNamed),
+      ),
+      ...plan.rawClients.map((raw, at) =>
+        this.#create(`raw${at + 1}`, (life, context) =>
+          new RawClient(life, context, raw, callsOf(life, context)).run(),
+        ),
+      ),
       this.#create("subscriber", subscribe),
       this.#create("fetcher", (life, context) => fetchAll(life, context, callsOf(life, context))),
     ];
     this.finishers = [
-      ...plan.members.map((member, at) => this.#create(`member${at + 1}`, (life, context) => runConsumer(life, context, member))),
-      ...plan.workers.map((worker, at) => this.#create(`worker${at + 1}`, (life, context) => runWorker(life, context, worker))),
+      ...plan.members.map((member, at) =>
+        this.#create(`member${at + 1}`, (life, context) => runConsumer(life, context, member)),
+      ),
+      ...plan.workers.map((worker, at) =>
+        this.#create(`worker${at + 1}`, (life, context) => runWorker(life, context, worker)),
+      ),
     ];
   }
 
@@ -64,16 +75,28 @@ export class TransactionClients {
   #create(name: string, work: (life: ClientLife, context: ClientContext) => Promise<void>, isNamed = false): SimClient {
     const { world, network, brokers, plan, observer, isReady } = this.#options;
     const random = world.random(`client ${name}`);
-    const context = { client: name, random, recorder: observer.recorder, topics: plan.topics, areFaultsOver: () => this.#areFaultsOver };
+    const context = {
+      client: name,
+      random,
+      recorder: observer.recorder,
+      topics: plan.topics,
+      areFaultsOver: () => this.#areFaultsOver,
+    };
     const client: SimClient = new SimClient({
       world,
       network,
       name,
       brokers,
-      connect: { ...this.#options.connect, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS, ...(isNamed && { producer: TRANSACTIONS_NAME }) },
+      connect: {
+        ...this.#options.connect,
+        deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
+        ...(isNamed && { producer: TRANSACTIONS_NAME }),
+      },
       startMemberHost: startLocalMemberHost,
       work: async (life) => {
-        life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()));
+        life.process.onDeath(
+          () => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()),
+        );
         while (life.isOn() && !isReady()) await life.pause(READY_CHECK_MS);
         await work(life, context);
       },

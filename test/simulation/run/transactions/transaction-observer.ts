@@ -36,7 +36,10 @@ export class TransactionObserver {
     const { world, recorder, plan } = options;
     this.#options = options;
     this.recorder = new TransactionRecorder(world, recorder);
-    this.#finishingGroups = [...(plan.members.length > 0 ? [MEMBERS_GROUP] : []), ...(plan.workers.length > 0 ? [QUEUE_GROUP] : [])];
+    this.#finishingGroups = [
+      ...(plan.members.length > 0 ? [MEMBERS_GROUP] : []),
+      ...(plan.workers.length > 0 ? [QUEUE_GROUP] : []),
+    ];
   }
 
   proposed(id: ReplicaSetId, { kind, body }: Proposal): void {
@@ -53,7 +56,9 @@ export class TransactionObserver {
         world.log(process.name, () => `${names.describe(id)} applies ${text()}`);
         this.onStep(step, process);
       },
-      onProblem: (problem) => problem && onViolation(new Violation({ ...problem, subject: `${names.describe(id)} on ${process.name}`, evidence: [] })),
+      onProblem: (problem) =>
+        problem &&
+        onViolation(new Violation({ ...problem, subject: `${names.describe(id)} on ${process.name}`, evidence: [] })),
     };
     const apply = machine.apply.bind(machine);
     machine.apply = (frame) => {
@@ -68,8 +73,12 @@ export class TransactionObserver {
       if (pending.length > 0) return `transaction ${pending[0]} has not ended in ${name}`;
       const last = ledger.records.findLastIndex(({ fate }) => fate === "committed");
       for (const group of name.startsWith(`${SOURCE}/`) ? this.#finishingGroups : []) {
-        const next = Math.max(processedBefore.get(group) ?? 0, group === QUEUE_GROUP && processedBefore.has(group) ? 0 : ledger.logStart);
-        if (next <= last) return `group ${group} is at offset ${next} of ${name}, whose last committed record is at ${last}`;
+        const next = Math.max(
+          processedBefore.get(group) ?? 0,
+          group === QUEUE_GROUP && processedBefore.has(group) ? 0 : ledger.logStart,
+        );
+        if (next <= last)
+          return `group ${group} is at offset ${next} of ${name}, whose last committed record is at ${last}`;
       }
     }
     return undefined;
@@ -82,25 +91,42 @@ export class TransactionObserver {
       .filter(([name]) => name.startsWith(`${SOURCE}/`))
       .flatMap(([partition, { processedBefore, excused }]) =>
         [RAW_GROUP, ...this.#finishingGroups].map(
-          (group): GroupProgress => ({ group, partition, processedBefore: processedBefore.get(group) ?? 0, excused: excused.get(group) ?? new Set() }),
+          (group): GroupProgress => ({
+            group,
+            partition,
+            processedBefore: processedBefore.get(group) ?? 0,
+            excused: excused.get(group) ?? new Set(),
+          }),
         ),
       );
     const { transactions, reads, instances } = this.recorder;
     const logs = new Map(partitions.map(([name, { ledger }]) => [name, ledger.records]));
     const commits = new Map(partitions.flatMap(([, partition]) => [...partition.commits]));
-    const violation = checkTransactions({ logs, commits, transactions, reads, instances, progress: this.whyUnsettled() === undefined ? progress : undefined });
+    const violation = checkTransactions({
+      logs,
+      commits,
+      transactions,
+      reads,
+      instances,
+      progress: this.whyUnsettled() === undefined ? progress : undefined,
+    });
     if (violation !== undefined) throw violation;
   }
 
   addTo(tally: Tally): void {
-    const records = [...this.#partitions.values()].flatMap(({ ledger }) => ledger.records.filter(({ transaction }) => transaction !== undefined));
+    const records = [...this.#partitions.values()].flatMap(({ ledger }) =>
+      ledger.records.filter(({ transaction }) => transaction !== undefined),
+    );
     tally.transactions = this.recorder.transactions.length;
     tally.committedRecords = records.filter(({ fate }) => fate === "committed").length;
     tally.abortedRecords = records.filter(({ fate }) => fate === "aborted").length;
   }
 
   #named(): [name: string, partition: ObservedPartition][] {
-    return [...this.#partitions].map(([id, partition]) => [this.#options.names.get(id) ?? `replica set ${id}`, partition]);
+    return [...this.#partitions].map(([id, partition]) => [
+      this.#options.names.get(id) ?? `replica set ${id}`,
+      partition,
+    ]);
   }
 
   #partitionOf(id: ReplicaSetId): ObservedPartition {

@@ -39,7 +39,10 @@ export interface RawClientPlan {
   readonly progress: "nothing" | "offsets" | "jobs";
 }
 
-/** A transactional consumer or worker. A field that ends in `OnceIn` says that something happens to one record in this many. */
+/**
+ * A transactional consumer or worker. A field that ends in `OnceIn` says that something happens to one record in this
+ * many.
+ */
 export interface HandlerPlan {
   /** The session timeout or the lease. */
   readonly timeoutMs: number;
@@ -56,19 +59,31 @@ export interface HandlerPlan {
 /** The coordinators have five replicas at most. */
 const DAMAGED_DISKS_MAX = 2;
 
-/** Replaces the readers and consumer groups of a plan with clients that use transactions. One plain producer stays, with less load. */
+/**
+ * Replaces the readers and consumer groups of a plan with clients that use transactions. One plain producer stays, with
+ * less load.
+ */
 export function withTransactions(plan: Plan, random: RandomStream): Plan {
   const topics = [SOURCE, EFFECTS].map((name, at): TopicPlan => {
-    const retention = random.oneIn(2) ? undefined : { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(4_000) };
+    const retention = random.oneIn(2)
+      ? undefined
+      : { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(4_000) };
     return { ...((plan.topics[at] ?? plan.topics[0]) as TopicPlan), name, retention };
   });
   const hasNames = random.oneIn(2);
   const hasWorkers = random.oneIn(2);
-  const progress = random.pick(["nothing", "offsets", hasWorkers ? "jobs" : "offsets", hasWorkers ? "jobs" : "offsets"] as const) ?? "nothing";
-  const some = <Item>(min: number, max: number, draw: () => Item): Item[] => Array.from({ length: min + random.below(max - min + 1) }, draw);
+  const progress =
+    random.pick(["nothing", "offsets", hasWorkers ? "jobs" : "offsets", hasWorkers ? "jobs" : "offsets"] as const) ??
+    "nothing";
+  const some = <Item>(min: number, max: number, draw: () => Item): Item[] =>
+    Array.from({ length: min + random.below(max - min + 1) }, draw);
   const transactions: TransactionsPlan = {
     topics,
-    writers: some(1, 2, () => ({ pauseMs: random.between(200, 800), burst: random.pick([1, 2, 4]) ?? 1, isNamed: hasNames && !random.oneIn(4) })),
+    writers: some(1, 2, () => ({
+      pauseMs: random.between(200, 800),
+      burst: random.pick([1, 2, 4]) ?? 1,
+      isNamed: hasNames && !random.oneIn(4),
+    })),
     rawClients: some(1, 2, () => ({
       pauseMs: random.between(100, 500),
       timeoutMs: random.pick([100, 300, 1_000]) ?? 100,
@@ -79,8 +94,14 @@ export function withTransactions(plan: Plan, random: RandomStream): Plan {
     workers: hasWorkers ? some(1, 2, () => drawHandler(random)) : [],
     aimedMs: random.between(700, 5_000),
   };
-  const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: SOURCE, pauseMs: 500, recordsPerCall: 1, bytesMax: 100 }));
-  const faultSeconds = { ...plan.faultSeconds, "leadership transfer": random.between(1, 6), ...(random.oneIn(3) && { trim: random.between(0.5, 3) }) };
+  const producers = plan.producers
+    .slice(0, 1)
+    .map((producer) => ({ ...producer, topic: SOURCE, pauseMs: 500, recordsPerCall: 1, bytesMax: 100 }));
+  const faultSeconds = {
+    ...plan.faultSeconds,
+    "leadership transfer": random.between(1, 6),
+    ...(random.oneIn(3) && { trim: random.between(0.5, 3) }),
+  };
   return {
     ...plan,
     topics,

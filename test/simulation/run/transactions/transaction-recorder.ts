@@ -46,10 +46,19 @@ export class TransactionRecorder {
       const topic = random.pick(topics) as TopicPlan;
       return { topic: topic.name, partition: random.below(topic.partitions), value: Buffer.from(`${name}-${at}`) };
     });
-    const named = writes.map(({ topic, partition, value }) => ({ partition: `${topic}/${partition}`, value: value.toString() }));
+    const named = writes.map(({ topic, partition, value }) => ({
+      partition: `${topic}/${partition}`,
+      value: value.toString(),
+    }));
     // The history of plain records ends with an uncommitted read, which may contain any number of copies.
     for (const write of named)
-      this.#plain.send({ ...write, client, digest: digestOf("", Buffer.from(write.value)), acks: "quorum", mayRepeat: true })({ kind: "unknown" });
+      this.#plain.send({
+        ...write,
+        client,
+        digest: digestOf("", Buffer.from(write.value)),
+        acks: "quorum",
+        mayRepeat: true,
+      })({ kind: "unknown" });
     const transaction: ProgramTransaction = {
       name,
       writes: named,

@@ -1,5 +1,12 @@
 /** A consumer and a worker that read the source topic, and write an effect of each record through `tx`. */
-import { bytes, HandlerFailure, type Job, QuireError, type ReceivedRecord, type Transaction } from "../../../../src/client/index.js";
+import {
+  bytes,
+  HandlerFailure,
+  type Job,
+  QuireError,
+  type ReceivedRecord,
+  type Transaction,
+} from "../../../../src/client/index.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { ClientLife } from "../sim-client.js";
 import type { ClientContext } from "./client-context.js";
@@ -39,12 +46,15 @@ export function runWorker(life: ClientLife, context: ClientContext, plan: Handle
   const handler = (_: Uint8Array, job: Job<Uint8Array>): unknown => {
     const begun = beginEffect(context, QUEUE_GROUP, job);
     void job.settled.then((verdict) => {
-      if (begun.transaction.outcome === "unknown" && verdict !== "unknown") begun.transaction.outcome = verdict === "lost" ? "aborted" : "committed";
+      if (begun.transaction.outcome === "unknown" && verdict !== "unknown")
+        begun.transaction.outcome = verdict === "lost" ? "aborted" : "committed";
     });
     return handle(life, context, plan, begun, job.tx);
   };
   const options = { transactional: true, concurrency: 5, leaseMs: plan.timeoutMs, retries: JOB_RETRIES };
-  return keepRunning(life, context, plan, () => life.quire.topic(SOURCE, { serializer: bytes }).work(QUEUE_GROUP, handler, options));
+  return keepRunning(life, context, plan, () =>
+    life.quire.topic(SOURCE, { serializer: bytes }).work(QUEUE_GROUP, handler, options),
+  );
 }
 
 /** Records that a group has got a record, and begins the transaction with its effect. */
@@ -55,12 +65,28 @@ export function beginEffect(
 ): Begun {
   const { offset } = record;
   const partition = `${SOURCE}/${record.partition}`;
-  recorder.read({ reader: client, partition, records: [{ offset, value: wholeValue(record.valueBytes) }], range: undefined });
-  return recorder.begin({ client, random, topics: topics.filter(({ name }) => name === EFFECTS), recordsMax: 2, source: { group, partition, offset } });
+  recorder.read({
+    reader: client,
+    partition,
+    records: [{ offset, value: wholeValue(record.valueBytes) }],
+    range: undefined,
+  });
+  return recorder.begin({
+    client,
+    random,
+    topics: topics.filter(({ name }) => name === EFFECTS),
+    recordsMax: 2,
+    source: { group, partition, offset },
+  });
 }
 
 /** Starts a consumer or a worker, closes it, and starts the next one until the client ends. */
-async function keepRunning(life: ClientLife, { random, areFaultsOver }: ClientContext, plan: HandlerPlan, start: () => Promise<Running>): Promise<void> {
+async function keepRunning(
+  life: ClientLife,
+  { random, areFaultsOver }: ClientContext,
+  plan: HandlerPlan,
+  start: () => Promise<Running>,
+): Promise<void> {
   const { process } = life;
   while (life.isOn()) {
     const running = await start().catch(ignoreRefusal);
@@ -77,9 +103,16 @@ async function keepRunning(life: ClientLife, { random, areFaultsOver }: ClientCo
 }
 
 /** Sends the effect. During the faults, it may then throw, and kill or pause its process. */
-function handle(life: ClientLife, { random, recorder, areFaultsOver }: ClientContext, plan: HandlerPlan, begun: Begun, tx: Transaction): unknown {
+function handle(
+  life: ClientLife,
+  { random, recorder, areFaultsOver }: ClientContext,
+  plan: HandlerPlan,
+  begun: Begun,
+  tx: Transaction,
+): unknown {
   const { process, quire } = life;
-  for (const { topic, partition, value } of begun.writes) tx.send(quire.topic(topic, { serializer: bytes }), value, { partition });
+  for (const { topic, partition, value } of begun.writes)
+    tx.send(quire.topic(topic, { serializer: bytes }), value, { partition });
   if (areFaultsOver()) return recorder.requested(begun);
   // The delays let the fault hit any step of the commit.
   const delayMs = plan.commitIntervalMs + random.between(0, 30);

@@ -8,8 +8,15 @@ class ProgramFault extends Error {}
 /** The number of open transactions at which a client waits. */
 const OPEN_MAX = 12;
 
-/** Calls `quire.transaction` at the rate of the plan, until another instance fences this one. Some functions throw, and some transactions are cancelled. */
-export async function writeTransactions(life: ClientLife, { client, random, recorder, topics }: ClientContext, plan: WriterPlan): Promise<void> {
+/**
+ * Calls `quire.transaction` at the rate of the plan, until another instance fences this one. Some functions throw, and
+ * some transactions are cancelled.
+ */
+export async function writeTransactions(
+  life: ClientLife,
+  { client, random, recorder, topics }: ClientContext,
+  plan: WriterPlan,
+): Promise<void> {
   const { quire } = life;
   const instance = plan.isNamed ? recorder.startInstance() : undefined;
   const open = new Set<Promise<void>>();
@@ -22,7 +29,8 @@ export async function writeTransactions(life: ClientLife, { client, random, reco
     try {
       const { records } = await quire.transaction(
         (tx) => {
-          for (const { topic, partition, value } of begun.writes) tx.send(quire.topic(topic, { serializer: bytes }), value, { partition });
+          for (const { topic, partition, value } of begun.writes)
+            tx.send(quire.topic(topic, { serializer: bytes }), value, { partition });
           if (random.oneIn(10)) throw new ProgramFault();
           recorder.requested(begun);
         },

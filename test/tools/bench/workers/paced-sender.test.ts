@@ -11,10 +11,16 @@ type SendAll = (values: Iterable<Uint8Array>, options: SendAllOptions<Uint8Array
 
 const RESULT: SendAllResult = { records: 0, partitions: new Map() };
 
-function senderOf(sendAll: SendAll, { perSecond }: { readonly perSecond: number }): { readonly sender: PacedSender; readonly counters: WorkerCounters } {
+function senderOf(
+  sendAll: SendAll,
+  { perSecond }: { readonly perSecond: number },
+): { readonly sender: PacedSender; readonly counters: WorkerCounters } {
   const counters = new WorkerCounters();
   const records = { values: new RecordValues(100), nextKey: () => undefined, bytes: 100, rate: perSecond };
-  return { sender: new PacedSender({ sendAll } as Topic<Uint8Array>, new SendSchedule(0, perSecond), records, counters), counters };
+  return {
+    sender: new PacedSender({ sendAll } as Topic<Uint8Array>, new SendSchedule(0, perSecond), records, counters),
+    counters,
+  };
 }
 
 test("each record of a fixed rate is sent once; above 20,000 per second, only some are timed from the time at which they were due", async () => {

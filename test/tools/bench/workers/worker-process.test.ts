@@ -17,7 +17,12 @@ interface Calls {
 }
 
 function start(onNotice?: (notice: string) => void): WorkerProcess<Calls, string> {
-  return new WorkerProcess({ name: "worker 1", program: PROGRAM, programArguments: ["worker"], ...(onNotice && { onNotice }) });
+  return new WorkerProcess({
+    name: "worker 1",
+    program: PROGRAM,
+    programArguments: ["worker"],
+    ...(onNotice && { onNotice }),
+  });
 }
 
 if (IS_WORKER) {
@@ -39,7 +44,10 @@ if (IS_WORKER) {
   test("each call gets its own result, whatever the order in which the worker answers", async () => {
     const notices: string[] = [];
     const worker = start((notice) => notices.push(notice));
-    assert.deepEqual(await Promise.all([worker.call("afterNextSum"), worker.call("add", 50, 2), worker.call("add", 1, 1)]), ["late", 52, 2]);
+    assert.deepEqual(
+      await Promise.all([worker.call("afterNextSum"), worker.call("add", 50, 2), worker.call("add", 1, 1)]),
+      ["late", 52, 2],
+    );
     assert.deepEqual(notices, ["adding 50 and 2", "adding 1 and 1"]);
     worker.kill();
   });

@@ -31,17 +31,21 @@ test("after a stall, every record of a fixed rate is due once, at its original t
     ],
   );
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 200_000 }), fc.array(fc.double({ min: 0, max: 50, noNaN: true }), { maxLength: 20 }), (perSecond, steps) => {
-      const paced = new SendSchedule(0, perSecond);
-      let nowMs = 0;
-      let count = 0;
-      for (const step of steps) {
-        nowMs += step;
-        for (const { records } of paced.takeDue(nowMs)) count += records;
-      }
-      const exactly = (Math.floor(nowMs) * perSecond) / 1e3;
-      assert.ok(Math.abs(count - Math.floor(exactly)) <= 1, `${count} of ${exactly}`);
-    }),
+    fc.property(
+      fc.integer({ min: 1, max: 200_000 }),
+      fc.array(fc.double({ min: 0, max: 50, noNaN: true }), { maxLength: 20 }),
+      (perSecond, steps) => {
+        const paced = new SendSchedule(0, perSecond);
+        let nowMs = 0;
+        let count = 0;
+        for (const step of steps) {
+          nowMs += step;
+          for (const { records } of paced.takeDue(nowMs)) count += records;
+        }
+        const exactly = (Math.floor(nowMs) * perSecond) / 1e3;
+        assert.ok(Math.abs(count - Math.floor(exactly)) <= 1, `${count} of ${exactly}`);
+      },
+    ),
   );
 });
 
@@ -80,7 +84,10 @@ test("a report contains new latencies only, and the longest pause of a partition
   assert.equal(Math.round(report.longestPauseMs), 990);
   assert.ok(counters.report({ isRequested: true }).longestPauseMs < 900, "the pause was in the report before");
   counters.acknowledged(2, nowMs - 5_000);
-  assert.ok(counters.report({ isRequested: true }).longestPauseMs >= 5_000, "the partition has acknowledged nothing since");
+  assert.ok(
+    counters.report({ isRequested: true }).longestPauseMs >= 5_000,
+    "the partition has acknowledged nothing since",
+  );
 });
 
 test("JSON events have exactly the wanted size, and are the same in every run", () => {

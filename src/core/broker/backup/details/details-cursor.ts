@@ -1,10 +1,13 @@
-/** What the reader of job details has already. Format: a list of numbers (`bytes.ts`), first `FIELDS`, then three for each group. */
+/**
+ * What the reader of job details has already. Format: a list of numbers (`bytes.ts`), first `FIELDS`, then three for
+ * each group.
+ */
 import { QuireError } from "../../../../base/errors.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 
 /**
- * `part` is 0 between two passes, 1 in the flows, and 2 plus its position in a group. `stamp` is that of the flows when the pass began. The other fields after
- * `term` are those of `FlowSelection`.
+ * `part` is 0 between two passes, 1 in the flows, and 2 plus its position in a group. `stamp` is that of the flows when
+ * the pass began. The other fields after `term` are those of `FlowSelection`.
  */
 const FIELDS = ["term", "part", "stamp", "knownOffset", "knownStamp", "endOffset", "offset", "child"] as const;
 
@@ -23,7 +26,11 @@ export function encodeCursor(cursor: DetailsCursor): Buffer {
   return writer.written;
 }
 
-/** Stamps are not replicated, so only the positions remain of a cursor from another term. @throws QuireError INVALID_FIELD */
+/**
+ * Stamps are not replicated, so only the positions remain of a cursor from another term.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function decodeCursor(bytes: Buffer, term: number): DetailsCursor {
   const first: DetailsCursor = {
     term,
@@ -50,6 +57,9 @@ export function decodeCursor(bytes: Buffer, term: number): DetailsCursor {
     return cursor.term === term ? cursor : { ...first, isRestarted: true };
   } catch (cause) {
     const description = "is invalid; pass the bytes from ExportJobDetails unchanged, or none";
-    throw new QuireError("INVALID_FIELD", `cursor ${description}`, { fields: [{ field: "cursor", description }], cause });
+    throw new QuireError("INVALID_FIELD", `cursor ${description}`, {
+      fields: [{ field: "cursor", description }],
+      cause,
+    });
   }
 }

@@ -1,7 +1,8 @@
 /**
- * A page of job details. Format (`bytes.ts`): the version 1, the jobs of flows as bytes (`flow-copy.ts`), then groups until the end. A group has its name, its
- * finished jobs as bytes (`finished-page.ts`), and after their number its moved jobs, each as offset and due time.
- * In version 2, each group ends with its `Postponements`. Only pages that have any use this version.
+ * A page of job details. Format (`bytes.ts`): the version 1, the jobs of flows as bytes (`flow-copy.ts`), then groups
+ * until the end. A group has its name, its finished jobs as bytes (`finished-page.ts`), and after their number its
+ * moved jobs, each as offset and due time. In version 2, each group ends with its `Postponements`. Only pages that have
+ * any use this version.
  */
 import { QuireError } from "../../../../base/errors.js";
 import { backupLimits, KIB, queueLimits } from "../../../../base/limits.js";
@@ -49,7 +50,11 @@ export function encodeDetails({ flows, groups }: DetailsPage): Buffer {
   return writer.written;
 }
 
-/** Checks everything, because a replica stops if it cannot apply a step. @throws QuireError INVALID_FIELD; UNSUPPORTED for the page of a newer release */
+/**
+ * Checks everything, because a replica stops if it cannot apply a step.
+ *
+ * @throws QuireError INVALID_FIELD; UNSUPPORTED for the page of a newer release
+ */
 export function decodeDetails(bytes: Buffer): DetailsPage {
   if (bytes.length === 0) return { flows: [], groups: [] };
   checkDetailsSize(bytes);
@@ -68,10 +73,13 @@ export function decodeDetails(bytes: Buffer): DetailsPage {
 /** @throws QuireError INVALID_FIELD */
 export function checkDetailsSize({ length }: Buffer): void {
   if (length > backupLimits.detailsBytes)
-    throw invalid(`have ${length} bytes; the limit is ${backupLimits.detailsBytes}: send one page, with shorter topic names`);
+    throw invalid(
+      `have ${length} bytes; the limit is ${backupLimits.detailsBytes}: send one page, with shorter topic names`,
+    );
 }
 
-const invalid = (description: string): QuireError => new QuireError("INVALID_FIELD", `details ${description}`, { fields: [{ field: "details", description }] });
+const invalid = (description: string): QuireError =>
+  new QuireError("INVALID_FIELD", `details ${description}`, { fields: [{ field: "details", description }] });
 
 function read(reader: ByteReader): DetailsPage {
   const version = reader.number();
@@ -93,9 +101,14 @@ const isValidJob = ({ link, jobId, dueMs, end, childEnds }: CopiedFlowJob): bool
   childEnds.every(([position, childEnd]) => position < link.children.length && isValidEnd(childEnd));
 
 const isValidEnd = (end: JobEnd): boolean =>
-  Math.max(end.version, end.offset) < 2 ** 48 && end.offset >= -1 && end.jobId.length <= queueLimits.nameBytes && fits(end) && BASE64.test(end.result);
+  Math.max(end.version, end.offset) < 2 ** 48 &&
+  end.offset >= -1 &&
+  end.jobId.length <= queueLimits.nameBytes &&
+  fits(end) &&
+  BASE64.test(end.result);
 
-const fits = ({ result, error }: Pick<JobEnd, "result" | "error">): boolean => result.length <= RESULT_LENGTH_MAX && error.length <= 4 * KIB;
+const fits = ({ result, error }: Pick<JobEnd, "result" | "error">): boolean =>
+  result.length <= RESULT_LENGTH_MAX && error.length <= 4 * KIB;
 
 function isValidGroup({ finished, moved, postponed }: GroupDetails): boolean {
   if (postponed !== undefined && !areValidPostponements(postponed)) return false;

@@ -19,11 +19,16 @@ const movedByGroup = new WeakMap<GroupState, MovedJobs>();
 export function hasJobDetails({ state, services }: LedQueuePartition): boolean {
   if (state.flows?.isEmpty === false || (state.flows?.forgotten.offsets.size ?? 0) > 0) return true;
   const nowMs = services.nowMs();
-  const hasTimes = (group: GroupState): boolean => movedTimes(group, state.marks, nowMs).size + countPostponements(postponementsOf(group, nowMs)) > 0;
+  const hasTimes = (group: GroupState): boolean =>
+    movedTimes(group, state.marks, nowMs).size + countPostponements(postponementsOf(group, nowMs)) > 0;
   return [...state.groups.values()].some((group) => (group.finished?.keeping.ms ?? 0) > 0 || hasTimes(group));
 }
 
-/** Returns the next page of a pass, which has the changes of the flows and then those of each group. @throws QuireError INVALID_FIELD */
+/**
+ * Returns the next page of a pass, which has the changes of the flows and then those of each group.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function exportDetails(partition: LedQueuePartition, request: DetailsRead): ExportedDetails {
   const cursor = decodeCursor(request.cursor, partition.replica.term);
   const known = new Map(
@@ -36,13 +41,23 @@ export function exportDetails(partition: LedQueuePartition, request: DetailsRead
   for (const id of cursor.groups.keys()) if (!partition.state.groups.has(id)) cursor.groups.delete(id);
   if (cursor.part === Part.none) {
     const endOffset = Math.min(request.endOffset, readableOffset(partition.replica));
-    Object.assign(cursor, { part: Part.flows, stamp: partition.state.flows?.startStamps() ?? 0, endOffset, offset: 0, child: 0 });
+    Object.assign(cursor, {
+      part: Part.flows,
+      stamp: partition.state.flows?.startStamps() ?? 0,
+      endOffset,
+      offset: 0,
+      child: 0,
+    });
   }
-  const mayLackEnds = cursor.isRestarted || (cursor.part === Part.flows && (partition.state.flows?.forgotten.lostStamp ?? 0) > cursor.knownStamp);
+  const mayLackEnds =
+    cursor.isRestarted ||
+    (cursor.part === Part.flows && (partition.state.flows?.forgotten.lostStamp ?? 0) > cursor.knownStamp);
   const flows = cursor.part === Part.flows ? nextFlows(partition, ids, cursor) : [];
   const groups: GroupDetails[] = [];
   const postponing: GroupDetails[] = [];
-  for (const [group, id] of flows.length > 0 || cursor.part === Part.flows ? [] : [...ids].slice(cursor.part - Part.firstGroup)) {
+  for (const [group, id] of flows.length > 0 || cursor.part === Part.flows
+    ? []
+    : [...ids].slice(cursor.part - Part.firstGroup)) {
     const { finished, moved, postponed, isFull } = nextOfGroup(partition, id, cursor);
     if (finished.length < PAGE_BYTES / 2 && !isFull) cursor.part += 1;
     if (finished.length + moved.length > 0) groups.push({ group, finished, moved });
@@ -62,16 +77,32 @@ export function exportDetails(partition: LedQueuePartition, request: DetailsRead
 }
 
 /** Advances the cursor. */
-function nextFlows({ state: { flows } }: LedQueuePartition, ids: ReadonlyMap<string, number>, cursor: DetailsCursor): CopiedFlowJob[] {
+function nextFlows(
+  { state: { flows } }: LedQueuePartition,
+  ids: ReadonlyMap<string, number>,
+  cursor: DetailsCursor,
+): CopiedFlowJob[] {
   const page = flows && exportFlowJobs(flows, ids, cursor, PAGE_BYTES);
-  Object.assign(cursor, page?.next ?? { part: Part.firstGroup, knownOffset: flows === undefined ? 0 : cursor.endOffset, knownStamp: cursor.stamp });
+  Object.assign(
+    cursor,
+    page?.next ?? {
+      part: Part.firstGroup,
+      knownOffset: flows === undefined ? 0 : cursor.endOffset,
+      knownStamp: cursor.stamp,
+    },
+  );
   return page?.jobs ?? [];
 }
 
 /** Advances the group's entry in the cursor. */
-function nextOfGroup({ state, services }: LedQueuePartition, id: number, cursor: DetailsCursor): Omit<ChangePage, "stamp"> & Pick<GroupDetails, "finished"> {
+function nextOfGroup(
+  { state, services }: LedQueuePartition,
+  id: number,
+  cursor: DetailsCursor,
+): Omit<ChangePage, "stamp"> & Pick<GroupDetails, "finished"> {
   const group = state.groups.get(id);
-  if (group === undefined) return { finished: Buffer.alloc(0), moved: [], postponed: { jobs: [], pauses: [] }, isFull: false };
+  if (group === undefined)
+    return { finished: Buffer.alloc(0), moved: [], postponed: { jobs: [], pauses: [] }, isFull: false };
   const [position, knownStamp] = cursor.groups.get(id) ?? [0, 0];
   const { rows, next } = group.finished?.export(position) ?? { rows: Buffer.alloc(0), next: position };
   const page = new FinishedPage(rows);

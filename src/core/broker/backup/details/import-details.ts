@@ -16,17 +16,29 @@ import { hasRoomForCopies, importPostponements } from "./import-postponements.js
 /** Each may need a batch in memory. */
 const MOVES_AT_ONCE = 32;
 
-/** Can be repeated. Groups whose workers hold jobs are left as they are. @throws QuireError NOT_A_COPY, NOT_READY, INVALID_FIELD */
-export async function importDetails(partition: LedQueuePartition, dispatchers: readonly Dispatcher[], { page, renames }: DetailsWrite): Promise<void> {
+/**
+ * Can be repeated. Groups whose workers hold jobs are left as they are.
+ *
+ * @throws QuireError NOT_A_COPY, NOT_READY, INVALID_FIELD
+ */
+export async function importDetails(
+  partition: LedQueuePartition,
+  dispatchers: readonly Dispatcher[],
+  { page, renames }: DetailsWrite,
+): Promise<void> {
   checkCopied(partition, page);
   const unworked = dispatchers.filter(({ state }) => state.isUnworked);
   if (page.flows.length > 0) {
-    const rows = encodeFlowJobs(page.flows.map((job) => ({ ...job, link: renamedLink(job.link, (topic) => renames.get(topic) ?? topic) })));
+    const rows = encodeFlowJobs(
+      page.flows.map((job) => ({ ...job, link: renamedLink(job.link, (topic) => renames.get(topic) ?? topic) })),
+    );
     checkDetailsSize(rows);
     const nowMs = partition.services.nowMs();
     if (nowMs === 0) throw timeUnknown();
     const named = new Set(page.flows.map(({ link }) => link.group));
-    const groups = unworked.map(({ group: { info } }) => [info.name, info.id] as const).filter(([name]) => named.has(name));
+    const groups = unworked
+      .map(({ group: { info } }) => [info.name, info.id] as const)
+      .filter(([name]) => named.has(name));
     await partition.writer.write({ kind: "import-flows", nowMs, groups, rows: rows.toString("base64") });
   }
   for (const details of page.groups) {
@@ -40,11 +52,18 @@ export async function importDetails(partition: LedQueuePartition, dispatchers: r
 /** Any other offset belongs to a job of this cluster, now or later. */
 function checkCopied({ topic, partition, replica }: LedQueuePartition, { flows, groups }: DetailsPage): void {
   const copiedEndOffset = findState(replica, CopyState)?.copiedEnd ?? 0;
-  const ofGroups = groups.flatMap(({ finished, moved }) => [new FinishedPage(finished).offsetMax, ...moved.map(([offset]) => offset)]);
+  const ofGroups = groups.flatMap(({ finished, moved }) => [
+    new FinishedPage(finished).offsetMax,
+    ...moved.map(([offset]) => offset),
+  ]);
   const postponed = groups.flatMap((group) => group.postponed?.jobs ?? []);
-  const beyond = [...[...flows, ...postponed].map(({ offset }) => offset), ...ofGroups].find((offset) => offset >= copiedEndOffset);
+  const beyond = [...[...flows, ...postponed].map(({ offset }) => offset), ...ofGroups].find(
+    (offset) => offset >= copiedEndOffset,
+  );
   if (beyond === undefined) return;
-  const message = `${topic}/${partition} is a copy only up to offset ${copiedEndOffset}, and the details name offset ${beyond}; copy the records first`;
+  const message =
+    `${topic}/${partition} is a copy only up to offset ${copiedEndOffset}, and the details name offset ${beyond}; ` +
+    "copy the records first";
   throw new QuireError("NOT_A_COPY", message, { details: { topic, partition, copiedEndOffset } });
 }
 
@@ -53,16 +72,27 @@ async function importGroup(dispatcher: Dispatcher, { finished, moved }: GroupDet
   const group = dispatcher.group.info.id;
   // A setting that has just changed must precede the jobs in the log.
   results.update();
-  if (finished.length > 0 && results.isKeeping) await partition.writer.write({ kind: "import-finished", group, rows: finished.toString("base64") });
+  if (finished.length > 0 && results.isKeeping)
+    await partition.writer.write({ kind: "import-finished", group, rows: finished.toString("base64") });
   const changed = moved.filter(([offset, dueMs]) => {
     const history = state.tried.get(offset);
     return history === undefined || (isMoved(history) && history.dueMs !== dueMs);
   });
   changed.sort(([a], [b]) => a - b);
-  const request = { kind: "reschedule", topic: partition.topic, group, partition: partition.partition, delayMs: 0 } as const;
+  const request = {
+    kind: "reschedule",
+    topic: partition.topic,
+    group,
+    partition: partition.partition,
+    delayMs: 0,
+  } as const;
   while (changed.length > 0 && hasRoomForCopies(state)) {
     await Promise.all(
-      changed.splice(0, MOVES_AT_ONCE).map(([offset, deliverAtMs]) => rescheduleJob(dispatcher, { ...request, offset, deliverAtMs }, { isImported: true })),
+      changed
+        .splice(0, MOVES_AT_ONCE)
+        .map(([offset, deliverAtMs]) =>
+          rescheduleJob(dispatcher, { ...request, offset, deliverAtMs }, { isImported: true }),
+        ),
     );
   }
 }

@@ -8,7 +8,9 @@ import { isMoved } from "../../queues/state/tried-jobs.js";
 import type { MovedJob } from "./details-page.js";
 import { isSameHistory, type Postponements, type TenantPause } from "./postponements.js";
 
-/** Returns the due times by offset. A job that has begun before the time of its mark was promoted, and gets the time 0. */
+/**
+ * Returns the due times by offset. A job that has begun before the time of its mark was promoted, and gets the time 0.
+ */
 export function movedTimes(group: GroupState, marks: Marks, nowMs: number): Map<number, number> {
   const times = new Map<number, number>();
   const pages = new Set<number>();
@@ -40,7 +42,10 @@ export interface ChangePage {
   readonly isFull: boolean;
 }
 
-/** Stamps the changes of these times and of postponements, so that an export can leave out the ones that its reader has. Only a leader that is asked keeps this. */
+/**
+ * Stamps the changes of these times and of postponements, so that an export can leave out the ones that its reader has.
+ * Only a leader that is asked keeps this.
+ */
 export class MovedJobs {
   /** By the offset of a job or the negated id of a tenant, in the order of their stamps. */
   readonly #changes = new Map<number, Change & { readonly stamp: number }>();
@@ -49,7 +54,8 @@ export class MovedJobs {
   update(group: GroupState, times: ReadonlyMap<number, number>, { jobs, pauses }: Postponements): void {
     const now = new Map<number, Change>();
     for (const [offset, timeMs] of times) now.set(offset, { timeMs });
-    for (const attempts of jobs) now.set(attempts.offset, { timeMs: times.get(attempts.offset) ?? this.#begun(attempts.offset), attempts });
+    for (const attempts of jobs)
+      now.set(attempts.offset, { timeMs: times.get(attempts.offset) ?? this.#begun(attempts.offset), attempts });
     for (const [tenant, timeMs] of pauses) now.set(-tenant, { timeMs });
     for (const key of [...this.#changes.keys()]) {
       if (now.has(key)) continue;

@@ -30,7 +30,10 @@ export function postponementsOf({ tried, leases, tenants }: GroupState, nowMs: n
       const offset = Number(key);
       if (lease.find(offset) < 0) continue;
       const job = tried.get(offset) ?? UNTRIED;
-      jobs.set(offset, attemptsOf(offset, { ...job, attempts: job.attempts + 1, dueMs: untilMs, holdsKey: true, mayExpire: false }));
+      jobs.set(
+        offset,
+        attemptsOf(offset, { ...job, attempts: job.attempts + 1, dueMs: untilMs, holdsKey: true, mayExpire: false }),
+      );
     }
   }
   const pauses: TenantPause[] = [];
@@ -41,7 +44,10 @@ export function postponementsOf({ tried, leases, tenants }: GroupState, nowMs: n
   return { jobs: [...jobs.values()], pauses };
 }
 
-const attemptsOf = (offset: number, { dueMs, attempts, failures, lostLeases, holdsKey, mayExpire }: TriedJob): CopiedAttempts => ({
+const attemptsOf = (
+  offset: number,
+  { dueMs, attempts, failures, lostLeases, holdsKey, mayExpire }: TriedJob,
+): CopiedAttempts => ({
   offset,
   dueMs,
   attempts,
@@ -55,7 +61,8 @@ const FIELDS = ["dueMs", "attempts", "failures", "lostLeases", "holdsKey", "mayE
 
 type History = Omit<CopiedAttempts, "offset"> | undefined;
 
-export const isSameHistory = (one: History, other: History): boolean => FIELDS.every((name) => one?.[name] === other?.[name]);
+export const isSameHistory = (one: History, other: History): boolean =>
+  FIELDS.every((name) => one?.[name] === other?.[name]);
 
 /** Writes both lists after their lengths, as numbers. */
 export function writePostponements(writer: ByteWriter, { jobs, pauses }: Postponements): void {
@@ -68,12 +75,23 @@ export function readPostponements(reader: ByteReader): Postponements {
   const jobs: CopiedAttempts[] = [];
   const pauses: TenantPause[] = [];
   for (let left = next(); left > 0; left--)
-    jobs.push({ offset: next(), dueMs: next(), attempts: next(), failures: next(), lostLeases: next(), holdsKey: next() > 0, mayExpire: next() > 0 });
+    jobs.push({
+      offset: next(),
+      dueMs: next(),
+      attempts: next(),
+      failures: next(),
+      lostLeases: next(),
+      holdsKey: next() > 0,
+      mayExpire: next() > 0,
+    });
   for (let left = next(); left > 0; left--) pauses.push([next(), next()]);
   return { jobs, pauses };
 }
 
 export const areValidPostponements = (all: Postponements): boolean =>
   countPostponements(all) <= backupLimits.movedAtOnce &&
-  all.jobs.every(({ dueMs, attempts, failures, lostLeases }) => dueMs < BLOCKED_MS && Math.max(attempts, failures, lostLeases) <= ATTEMPTS_MAX) &&
+  all.jobs.every(
+    ({ dueMs, attempts, failures, lostLeases }) =>
+      dueMs < BLOCKED_MS && Math.max(attempts, failures, lostLeases) <= ATTEMPTS_MAX,
+  ) &&
   all.pauses.every(([tenant, untilMs]) => tenant > 0 && tenant < 2 ** 52 && untilMs < BLOCKED_MS);

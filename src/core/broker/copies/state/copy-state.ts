@@ -13,13 +13,21 @@ export const COPIED_EPOCH = -1;
 export const MILESTONE_MARK = "";
 
 /** Returns the texts of the `origins` entry that makes a copy of an attached partition. From feature level 10 on. */
-export const adoptionOf = (origin: string, attachedEnd: number): string[] => [MILESTONE_MARK, "", origin, String(attachedEnd)];
+export const adoptionOf = (origin: string, attachedEnd: number): string[] => [
+  MILESTONE_MARK,
+  "",
+  origin,
+  String(attachedEnd),
+];
 
 export const isCopied = ({ batch }: Frame): boolean => batch.producerEpoch === COPIED_EPOCH;
 
 /** Whose copy a partition is, and whether anything else was written to it. */
 export class CopyState implements ModuleState {
-  /** The ids of the source topic and of its own origins. Set once, while the partition is empty or has only attached records. Milestones follow them. */
+  /**
+   * The ids of the source topic and of its own origins. Set once, while the partition is empty or has only attached
+   * records. Milestones follow them.
+   */
   origins: readonly string[] = [];
   /** All offsets before this one were written as copies. The first other record stops it for ever. */
   copiedEnd = 0;
@@ -38,7 +46,8 @@ export class CopyState implements ModuleState {
       const origins = readOrigins(new ByteReader(entry.body));
       const [first, milestone = "", adopter, attachedEnd] = origins;
       if (first === MILESTONE_MARK && adopter !== undefined) this.#adopt(adopter, Number(attachedEnd), entry);
-      else if (first === MILESTONE_MARK) this.origins = this.takes(milestone) ? [...this.origins, milestone] : this.origins;
+      else if (first === MILESTONE_MARK)
+        this.origins = this.takes(milestone) ? [...this.origins, milestone] : this.origins;
       else if (this.origins.length === 0 && entry.baseOffset === 0) this.origins = origins;
       return;
     }
@@ -52,7 +61,9 @@ export class CopyState implements ModuleState {
 
   takes(milestone: string): boolean {
     const { origins } = this;
-    return milestone !== "" && origins.length > 0 && origins.length < copyLimits.origins && !origins.includes(milestone);
+    return (
+      milestone !== "" && origins.length > 0 && origins.length < copyLimits.origins && !origins.includes(milestone)
+    );
   }
 
   encode(): Buffer {

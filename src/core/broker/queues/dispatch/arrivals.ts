@@ -5,7 +5,10 @@ const SHORT_JOBS_MAX = 256;
 /** The number of jobs with which a tenant may pass at a time. Its further jobs are a backlog. */
 const PASSING_JOBS_MAX = 4;
 const TENANTS_MAX = 1_024;
-/** At `TENANTS_MAX`, sorting pauses until this many jobs have left. Most jobs of a topic with very many keys are therefore never counted. */
+/**
+ * At `TENANTS_MAX`, sorting pauses until this many jobs have left. Most jobs of a topic with very many keys are
+ * therefore never counted.
+ */
 const PAUSE_JOBS = 16 * TENANTS_MAX;
 const SORTED_AT_ONCE = 2_000;
 
@@ -17,8 +20,9 @@ interface TenantCounts {
 }
 
 /**
- * Keeps jobs in the order of their arrival, except that tenants with few jobs pass the backlogs of the others in every second turn. The jobs of one tenant keep
- * their order. All backlogs share one list, because turns among them would read the log in as many places as there are tenants.
+ * Keeps jobs in the order of their arrival, except that tenants with few jobs pass the backlogs of the others in every
+ * second turn. The jobs of one tenant keep their order. All backlogs share one list, because turns among them would
+ * read the log in as many places as there are tenants.
  */
 export class Arrivals {
   readonly #slots: JobSlots;
@@ -87,7 +91,9 @@ export class Arrivals {
     return slot;
   }
 
-  /** Sorts the jobs of the only tenant in constant time, so that the first job of another tenant need not wait for that. */
+  /**
+   * Sorts the jobs of the only tenant in constant time, so that the first job of another tenant need not wait for that.
+   */
   #endOnlyTenant(): void {
     this.#onlyTenant = undefined;
     if (this.size <= SHORT_JOBS_MAX) return;

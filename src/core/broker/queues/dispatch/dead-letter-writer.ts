@@ -19,14 +19,23 @@ const EMPTY: DecodedRecord = { key: undefined, value: undefined, headers: [], ti
 type Letter = Omit<DecodedRecord, "timestampDeltaMs">;
 
 const bytesOf = ({ key, value, headers }: Letter): number =>
-  headers.reduce((sum, header) => sum + Buffer.byteLength(header.key) + header.value.length, FRAMING_BYTES + (key?.length ?? 0) + (value?.length ?? 0));
+  headers.reduce(
+    (sum, header) => sum + Buffer.byteLength(header.key) + header.value.length,
+    FRAMING_BYTES + (key?.length ?? 0) + (value?.length ?? 0),
+  );
 
-/** Writes the dead letters of one group and partition to their topic, and finishes each only after the acknowledgement. A failover can write one twice. */
+/**
+ * Writes the dead letters of one group and partition to their topic, and finishes each only after the acknowledgement.
+ * A failover can write one twice.
+ */
 export class DeadLetterWriter {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
   readonly #state: GroupState;
-  /** These are written in the order of the log, so that many share a read. Those that are added meanwhile wait for the next round. */
+  /**
+   * These are written in the order of the log, so that many share a read. Those that are added meanwhile wait for the
+   * next round.
+   */
   #unwritten = new OffsetSet();
   #added = new OffsetSet();
   readonly #excerpts: Excerpts;
@@ -68,7 +77,10 @@ export class DeadLetterWriter {
     const { topic, partition, services } = this.#partition;
     if (error !== undefined && !this.#hasWarned && !this.#isClosed) {
       const { name: group, settings } = this.#group.info;
-      services.logger.warn({ topic, partition, group, deadLetterTopic: settings.deadLetterTopic, why: error.message }, "dead letters wait for their topic");
+      services.logger.warn(
+        { topic, partition, group, deadLetterTopic: settings.deadLetterTopic, why: error.message },
+        "dead letters wait for their topic",
+      );
     }
     this.#hasWarned = error !== undefined;
     this.#isWriting = false;
@@ -96,7 +108,8 @@ export class DeadLetterWriter {
     try {
       await services.queueCluster().writeDeadLetters(this.#group.info, partition, letters);
     } catch (thrown) {
-      const isTooLarge = thrown instanceof QuireError && (thrown.reason === "RECORD_TOO_LARGE" || thrown.reason === "BATCH_TOO_LARGE");
+      const isTooLarge =
+        thrown instanceof QuireError && (thrown.reason === "RECORD_TOO_LARGE" || thrown.reason === "BATCH_TOO_LARGE");
       if (!isTooLarge || bytesMax === 0) throw thrown;
       return await this.#writeSome(offsets.length === 1 ? 0 : Math.ceil(bytesMax / 2));
     }

@@ -17,6 +17,9 @@ export interface DispatcherGroup {
 export interface Allowance {
   running: number;
   starts: number;
-  /** The starts of jobs that have not begun after all. They go back to the allocator, whose bound keeps many returned jobs from becoming a burst. */
+  /**
+   * The starts of jobs that have not begun after all. They go back to the allocator, whose bound keeps many returned
+   * jobs from becoming a burst.
+   */
   returnedStarts: number;
 }

@@ -40,14 +40,17 @@ export interface DispatcherOwner extends DispatcherGroup {
   wake(dispatcher: Dispatcher): void;
 }
 
-/** A dispatcher first looks for jobs for up to this time, so that it does not begin with low priorities while higher ones are unknown to it. */
+/**
+ * A dispatcher first looks for jobs for up to this time, so that it does not begin with low priorities while higher
+ * ones are unknown to it.
+ */
 const FIRST_LOOK_MS = 100;
 /** The maximum number of finished jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
 
 /**
- * Hands out the jobs of one group in one partition that this broker leads. Everything in it is derived from the replicated state, and is built again by the
- * next leader.
+ * Hands out the jobs of one group in one partition that this broker leads. Everything in it is derived from the
+ * replicated state, and is built again by the next leader.
  */
 export class Dispatcher implements GroupObserver {
   readonly partition: LedQueuePartition;
@@ -63,7 +66,10 @@ export class Dispatcher implements GroupObserver {
   readonly limits: MessageRules | undefined;
   readonly tenants: LedTenants = new LedTenants(this);
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
-  /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
+  /**
+   * Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same
+   * partition.
+   */
   readonly #share: typeof STRICT_PRIORITIES;
   readonly #isFifo: boolean;
   readonly #loader: JobLoader;
@@ -92,7 +98,13 @@ export class Dispatcher implements GroupObserver {
     this.filter = new JobFilter({ partition, group, state, loader: this.#loader, wake: () => this.wake() });
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
-    this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
+    this.#keyReader = new KeyReader({
+      partition,
+      state,
+      loader: this.#loader,
+      unfit: this.#unfit,
+      wake: () => this.wake(),
+    });
     this.#drafter = new JobDrafter(this, this.#loader, this.#keyReader);
     this.leases = new GroupLeases({
       partition,
@@ -107,7 +119,8 @@ export class Dispatcher implements GroupObserver {
     this.counter = new JobCounter(partition, state, this.filter);
     this.consumers = state.served && policy.attach?.(this, state.served, this.#loader);
     this.limits = this.consumers?.limits;
-    this.#deadLetters = this.limits === undefined ? new DeadLetterWriter(partition, group, state, this.#loader.excerpts) : undefined;
+    this.#deadLetters =
+      this.limits === undefined ? new DeadLetterWriter(partition, group, state, this.#loader.excerpts) : undefined;
     this.#share = policy.hasStrictPriorities ? STRICT_PRIORITIES : new PriorityShare();
     this.#isFifo = policy.lanes === "fifo";
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
@@ -115,20 +128,30 @@ export class Dispatcher implements GroupObserver {
     group.added(this);
   }
 
-  /** The number of jobs that could be handed out, if the limits of the group allowed it. Some may have been finished meanwhile. */
+  /**
+   * The number of jobs that could be handed out, if the limits of the group allowed it. Some may have been finished
+   * meanwhile.
+   */
   get backlog(): number {
     return this.#lookUntilMs > 0 || this.group.info.settings.paused ? 0 : (this.#queue?.lanes.ready ?? 0);
   }
 
-  /** The priorities of these jobs. While too many jobs have a history, only those go on, because finishing them makes room. */
+  /**
+   * The priorities of these jobs. While too many jobs have a history, only those go on, because finishing them makes
+   * room.
+   */
   get priorities(): PrioritySet {
     return (this.state.isFull ? this.#queue?.lanes.triedPriorities : this.#queue?.lanes.priorities) ?? 0;
   }
 
-  /** Whether a limit of the partition keeps new jobs from beginning, or the dead letters of a served queue from leaving. */
+  /**
+   * Whether a limit of the partition keeps new jobs from beginning, or the dead letters of a served queue from leaving.
+   */
   get isFull(): boolean {
     if (this.tenants.gate?.isFull === true) return true;
-    return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.isBlocked === true;
+    return (
+      this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.isBlocked === true
+    );
   }
 
   get unfit(): UnfitJobs {
@@ -143,29 +166,53 @@ export class Dispatcher implements GroupObserver {
     return this.#isClosed;
   }
 
-  /** Whether it is certain that no job is ready. False while the dispatcher may still find one, in memory or on disk. */
+  /**
+   * Whether it is certain that no job is ready. False while the dispatcher may still find one, in memory or on disk.
+   */
   get isEmpty(): boolean {
     return this.#hasFoundAll && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
   }
 
-  /** Whether `tick` has nothing to do until the partition changes. Only served queues rest, because they come in thousands. */
+  /**
+   * Whether `tick` has nothing to do until the partition changes. Only served queues rest, because they come in
+   * thousands.
+   */
   get mayRest(): boolean {
-    if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined) return false;
+    if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined)
+      return false;
     const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
     return !hasTimes || this.state.nextUnfinished(0) >= this.partition.replica.highWatermark;
   }
 
   /** The number of jobs that can be handed out now. */
   get available(): number {
-    if (this.consumers?.isAwaiting || this.limits?.isReading || (this.#isFifo && (this.leases.isReturning || this.#mayOvertake))) return 0;
-    if (this.#loader.isLoadingNext || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
+    if (
+      this.consumers?.isAwaiting ||
+      this.limits?.isReading ||
+      (this.#isFifo && (this.leases.isReturning || this.#mayOvertake))
+    )
+      return 0;
+    if (
+      this.#loader.isLoadingNext ||
+      this.partition.writer.isStalled ||
+      this.#unfit.isFull ||
+      this.leases.hasLateResults
+    )
+      return 0;
     const { concurrencyMax, rateMax } = this.group.info.settings;
     const runningMax = concurrencyMax > 0 ? this.allowance.running : queueLimits.leasedPerPartition;
-    const jobs = Math.min(this.backlog, runningMax - this.leases.running, rateMax > 0 ? this.allowance.starts : Number.POSITIVE_INFINITY);
+    const jobs = Math.min(
+      this.backlog,
+      runningMax - this.leases.running,
+      rateMax > 0 ? this.allowance.starts : Number.POSITIVE_INFINITY,
+    );
     return this.priorities === 0 ? 0 : Math.max(0, jobs);
   }
 
-  /** Whether the next job of FIFO lanes would overtake a record that is not read yet. The marked jobs, which have all priorities above 0, are found first. */
+  /**
+   * Whether the next job of FIFO lanes would overtake a record that is not read yet. The marked jobs, which have all
+   * priorities above 0, are found first.
+   */
   get #mayOvertake(): boolean {
     if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;
     return this.#queue.lanes.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
@@ -208,14 +255,18 @@ export class Dispatcher implements GroupObserver {
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
     if (next === "again") this.wake();
     else if (next !== "done") this.#loader.load(next, "ahead");
-    if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
+    if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs)
+      this.#lookUntilMs = 0;
     // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
     if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
     if (services.clock.calendar === undefined) this.#timer.set(lanes.nextDueMs, nowMs);
     else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
-  /** Must be called after the deliveries of each round with a call to `advance`. `isCut` says that they continue in the next round. */
+  /**
+   * Must be called after the deliveries of each round with a call to `advance`. `isCut` says that they continue in the
+   * next round.
+   */
   offered(isCut: boolean): void {
     if (this.limits === undefined || this.#isClosed) return;
     const isHeldUp = isCut || this.#loader.isLoadingNext || this.leases.isReturning;
@@ -232,7 +283,10 @@ export class Dispatcher implements GroupObserver {
     if (this.limits?.expire(nowMs) === false) return 0;
     const before = draft.offsets.length;
     const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
-    for (let dropped = 0; lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX; ) {
+    for (
+      let dropped = 0;
+      lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX;
+    ) {
       if (this.#isFifo && this.#mayOvertake) break;
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
@@ -261,7 +315,8 @@ export class Dispatcher implements GroupObserver {
     this.partition.granted();
     this.#loader.granted();
     // The look-ahead has room again, or the keys of waiting jobs may be read.
-    if (this.#queue !== undefined && (this.#queue.finder.isWaitingForRoom || this.#queue.lanes.keys.asked.size > 0)) this.wake();
+    if (this.#queue !== undefined && (this.#queue.finder.isWaitingForRoom || this.#queue.lanes.keys.asked.size > 0))
+      this.wake();
   }
 
   /** Called every second. */
@@ -302,7 +357,8 @@ export class Dispatcher implements GroupObserver {
 
   started(offsets: readonly number[]): void {
     if (!this.#events.isWatched) return;
-    for (const offset of offsets) this.#events.add("started", offset, { attempt: (this.state.tried.get(offset)?.attempts ?? 0) + 1 });
+    for (const offset of offsets)
+      this.#events.add("started", offset, { attempt: (this.state.tried.get(offset)?.attempts ?? 0) + 1 });
   }
 
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
@@ -314,13 +370,17 @@ export class Dispatcher implements GroupObserver {
     if (job !== undefined || this.backlog > 0) this.wake();
     if (!this.#events.isWatched || how === "discarded" || how === "skipped") return;
     const attempt = (job?.attempts ?? 0) + Number(how === "done");
-    this.#events.add(how === "deadLettered" ? "dead" : how, offset, { attempt, error: how === "deadLettered" ? (job?.error ?? "") : "" });
+    this.#events.add(how === "deadLettered" ? "dead" : how, offset, {
+      attempt,
+      error: how === "deadLettered" ? (job?.error ?? "") : "",
+    });
   }
 
   returned(offset: number, why: Parameters<GroupObserver["returned"]>[1], job: TriedJob): void {
     this.leases.progress.delete(offset);
     const { attempts: attempt, error, dueMs, deadReason } = job;
-    if (why === "failed" || why === "lost") this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
+    if (why === "failed" || why === "lost")
+      this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
     if (why === "released") this.allowance.returnedStarts += 1;
     this.tenants.gate?.left(offset);
     this.limits?.returned(offset, deadReason !== undefined);
@@ -374,7 +434,11 @@ export class Dispatcher implements GroupObserver {
     this.#unfit.expire(
       pages,
       nowMs,
-      (offset) => offset < end && filter.hasPassed(offset) && !leases.granting.has(offset) && !partition.state.flowEntries.isBacklogged(offset),
+      (offset) =>
+        offset < end &&
+        filter.hasPassed(offset) &&
+        !leases.granting.has(offset) &&
+        !partition.state.flowEntries.isBacklogged(offset),
     );
   }
 
@@ -389,6 +453,9 @@ export class Dispatcher implements GroupObserver {
     const lanes = this.tenants.gate?.build() ?? new JobLanes(this.#isFifo ? "fifo" : "fair");
     restoreLanes(lanes, state);
     this.limits?.build();
-    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits) };
+    return {
+      lanes,
+      finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits),
+    };
   }
 }

@@ -3,7 +3,9 @@ import { filled, type JobSlots } from "./job-slots.js";
 
 const CAPACITY_MIN = 16;
 
-/** The jobs that are not due yet: a binary heap by time. Jobs with the same time leave it in the order of their offsets. */
+/**
+ * The jobs that are not due yet: a binary heap by time. Jobs with the same time leave it in the order of their offsets.
+ */
 export class DueHeap {
   readonly #table: JobSlots;
   #times = NO_FLOAT64S;
@@ -37,7 +39,8 @@ export class DueHeap {
     const slot = this.#slots[size] as number;
     let at = 0;
     for (let child = 1; child < size; child = 2 * at + 1) {
-      if (child + 1 < size && this.#isBefore(this.#times[child + 1] as number, this.#slots[child + 1] as number, child)) child += 1;
+      if (child + 1 < size && this.#isBefore(this.#times[child + 1] as number, this.#slots[child + 1] as number, child))
+        child += 1;
       if (this.#isBefore(timeMs, slot, child)) break;
       this.#put(at, this.#times[child] as number, this.#slots[child] as number);
       at = child;
@@ -63,7 +66,10 @@ export class DueHeap {
   #isBefore(timeMs: number, slot: number, other: number): boolean {
     const otherMs = this.#times[other] as number;
     const { offsets } = this.#table;
-    return timeMs < otherMs || (timeMs === otherMs && (offsets[slot] as number) < (offsets[this.#slots[other] as number] as number));
+    return (
+      timeMs < otherMs ||
+      (timeMs === otherMs && (offsets[slot] as number) < (offsets[this.#slots[other] as number] as number))
+    );
   }
 
   #put(at: number, timeMs: number, slot: number): void {

@@ -8,10 +8,15 @@ import type { JobLanes } from "./job-lanes.js";
 const LEAD_MS = 5_000;
 /** If more jobs are due within `LEAD_MS`, or ready already, they wait for workers rather than for reads. */
 const JOBS_MAX = 32_768;
-/** Records that are too large for an excerpt wait in the cache of batches. One round reads at most this much for them. */
+/**
+ * Records that are too large for an excerpt wait in the cache of batches. One round reads at most this much for them.
+ */
 const LARGE_BYTES_MAX = 4 * MIB;
 
-/** Reads the records of delayed jobs shortly before they are due, in the order of the log. Otherwise, each read would hold up all due jobs of the partition. */
+/**
+ * Reads the records of delayed jobs shortly before they are due, in the order of the log. Otherwise, each read would
+ * hold up all due jobs of the partition.
+ */
 export class DueReader {
   readonly #partition: Pick<LedQueuePartition, "batches" | "services">;
   readonly #group: GroupState;
@@ -77,6 +82,8 @@ export class DueReader {
 
   #isKept(offset: number): boolean {
     const { batches, services } = this.#partition;
-    return this.#excerpts.find(offset) !== undefined || (!services.cache.isNearlyFull && batches.find(offset) !== undefined);
+    return (
+      this.#excerpts.find(offset) !== undefined || (!services.cache.isNearlyFull && batches.find(offset) !== undefined)
+    );
   }
 }

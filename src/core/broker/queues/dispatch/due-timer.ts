@@ -2,7 +2,10 @@ import type { Clock, Timer } from "../../../../base/ports.js";
 
 /** The timer is set for at most this time, because cluster time may be corrected. */
 const TIMER_MS_MAX = 1_000;
-/** The timer fires at most once in each such period. Otherwise, many due jobs would cause a small lease for each partition in every millisecond. */
+/**
+ * The timer fires at most once in each such period. Otherwise, many due jobs would cause a small lease for each
+ * partition in every millisecond.
+ */
 const TIMER_STEP_MS = 10;
 
 /** Wakes a dispatcher when its next job is due. */

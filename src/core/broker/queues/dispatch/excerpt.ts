@@ -9,7 +9,10 @@ const OPTIONS_BYTES = 200;
 
 export type ExcerptRange = Pick<JobRecords, "from" | "to">;
 
-/** Copies of some readable records of a batch. It has the options only of jobs with an id, an expiry or retries, because the lanes know the others. */
+/**
+ * Copies of some readable records of a batch. It has the options only of jobs with an id, an expiry or retries, because
+ * the lanes know the others.
+ */
 export class Excerpt implements JobRecords {
   /** The approximate size of an excerpt without records. */
   static readonly EMPTY_BYTES = 800;
@@ -31,7 +34,12 @@ export class Excerpt implements JobRecords {
   /** Returns the approximate size of a record of the batch in an excerpt. */
   static bytesOf(batch: JobBatch, position: number): number {
     const job = keptJob(batch, position);
-    return RECORD_BYTES + (batch.job(position)?.tenant ? TENANT_BYTES : 0) + batch.size(position) + (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length);
+    return (
+      RECORD_BYTES +
+      (batch.job(position)?.tenant ? TENANT_BYTES : 0) +
+      batch.size(position) +
+      (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length)
+    );
   }
 
   /** @param offsets sorted, and within the range */
@@ -42,7 +50,8 @@ export class Excerpt implements JobRecords {
     this.createdMs = createdMs;
     this.#offsets = offsets;
     this.#baseTimestampsMs = positions.map((position) => batch.baseTimestampMs(position));
-    if (positions.some((position) => batch.job(position)?.tenant)) this.#tenants = positions.map((position) => tenantInOptions(batch.job(position)));
+    if (positions.some((position) => batch.job(position)?.tenant))
+      this.#tenants = positions.map((position) => tenantInOptions(batch.job(position)));
     // A buffer from Node's pool would keep the whole pool alive.
     this.#body = Buffer.allocUnsafeSlow(positions.reduce((sum, position) => sum + batch.size(position), 0));
     let end = 0;
@@ -56,7 +65,8 @@ export class Excerpt implements JobRecords {
 
   /** Returns whether one of the records is wanted. A record that was not wanted is never asked about again. */
   hasAny(isWanted: (offset: number) => boolean): boolean {
-    while (this.#rejected < this.#offsets.length && !isWanted(this.#offsets[this.#rejected] as number)) this.#rejected += 1;
+    while (this.#rejected < this.#offsets.length && !isWanted(this.#offsets[this.#rejected] as number))
+      this.#rejected += 1;
     return this.#rejected < this.#offsets.length;
   }
 

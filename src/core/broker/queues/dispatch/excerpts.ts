@@ -13,11 +13,13 @@ const OFFSETS_MAX = 16_384;
 const LIFETIME_MS = 120_000;
 
 /** A larger record would leave little room for others, and is not much cheaper to keep than its batch. */
-export const isExcerptable = (batch: JobBatch, offset: number): boolean => batch.size(batch.positionOf(offset)) <= BYTES_MAX / 2;
+export const isExcerptable = (batch: JobBatch, offset: number): boolean =>
+  batch.size(batch.positionOf(offset)) <= BYTES_MAX / 2;
 
 /**
- * Keeps the next jobs of each batch, for one group and partition. Random delays and order by key take jobs from hundreds of batches in turn. If these batches
- * exceed the cache, each job would otherwise cost a read of its whole batch.
+ * Keeps the next jobs of each batch, for one group and partition. Random delays and order by key take jobs from
+ * hundreds of batches in turn. If these batches exceed the cache, each job would otherwise cost a read of its whole
+ * batch.
  */
 export class Excerpts {
   readonly #group: GroupState;
@@ -30,19 +32,29 @@ export class Excerpts {
     this.#list = new BatchList(services.excerptCache);
   }
 
-  /** Does not touch the cache, which therefore drops the oldest excerpts first. These were made when the shares were larger. */
+  /**
+   * Does not touch the cache, which therefore drops the oldest excerpts first. These were made when the shares were
+   * larger.
+   */
   find(offset: number): JobRecords | undefined {
     const excerpt = this.#list.at(offset);
     return excerpt !== undefined && excerpt.positionOf(offset) >= 0 ? excerpt : undefined;
   }
 
-  /** Notes that a job had to wait for a read. Jobs that seem to run in log order get no excerpt, which would only cost time. */
+  /**
+   * Notes that a job had to wait for a read. Jobs that seem to run in log order get no excerpt, which would only cost
+   * time.
+   */
   missed(batch: JobBatch, offset: number, lanes: JobLanes): void {
     const dueMs = (this.#group.tried.get(offset) ?? batch.job(batch.positionOf(offset)))?.dueMs ?? 0;
-    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0 || lanes.hasTenantLimits)) this.add(batch, offset, lanes);
+    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0 || lanes.hasTenantLimits))
+      this.add(batch, offset, lanes);
   }
 
-  /** Makes an excerpt around the job at `offset`, unless its batch will stay cached. Returns the end of the offsets that were considered. */
+  /**
+   * Makes an excerpt around the job at `offset`, unless its batch will stay cached. Returns the end of the offsets that
+   * were considered.
+   */
   add(batch: JobBatch, offset: number, lanes: JobLanes): number {
     const { cache, excerptCache, clock, nowMs } = this.#services;
     if (!cache.isNearlyFull) return batch.to;
@@ -64,7 +76,9 @@ export class Excerpts {
   /** Drops the excerpts that are old or used up. Called every second. */
   tick(): void {
     const oldMs = this.#services.clock.monotonicMs() - LIFETIME_MS;
-    this.#list.retain((excerpt) => excerpt.createdMs > oldMs && excerpt.hasAny((offset) => this.#group.isUnfinished(offset)));
+    this.#list.retain(
+      (excerpt) => excerpt.createdMs > oldMs && excerpt.hasAny((offset) => this.#group.isUnfinished(offset)),
+    );
   }
 
   clear(): void {

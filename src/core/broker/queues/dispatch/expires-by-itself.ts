@@ -5,8 +5,9 @@ import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
 import { findState } from "../../partition/partition-state.js";
 
 /**
- * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with those that are copied from its source.
- * A mirror may bring more at any time, but a restore resumes its groups only after it has written all records.
+ * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with
+ * those that are copied from its source. A mirror may bring more at any time, but a restore resumes its groups only
+ * after it has written all records.
  */
 export function expiresByItself(replica: Replica, { paused }: { readonly paused: boolean }): boolean {
   if (!isUntouchedCopy(replica)) return true;

@@ -9,7 +9,10 @@ const PARKED_AT_ONCE = 2_000;
 /** The number of jobs with a history that may pass the others in a row. */
 const TRIED_TURNS_MAX = 32;
 
-/** Counts the tenants of the last 256 jobs. Tenants may share a counter, which only makes a quiet one take turns with the noisy ones. */
+/**
+ * Counts the tenants of the last 256 jobs. Tenants may share a counter, which only makes a quiet one take turns with
+ * the noisy ones.
+ */
 export class RecentTenants {
   readonly #counts = new Uint16Array(COUNTERS);
   readonly #window = new Uint16Array(WINDOW);
@@ -33,14 +36,18 @@ export class RecentTenants {
 const counterOf = (tenant: number): number => tenant >>> 22;
 
 /**
- * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first, with up to
- * half of the turns. Jobs of a noisy tenant are parked while other jobs wait. Tenants with few jobs pass the backlogs, even if none of these is noisy.
+ * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs
+ * with a history come first, with up to half of the turns. Jobs of a noisy tenant are parked while other jobs wait.
+ * Tenants with few jobs pass the backlogs, even if none of these is noisy.
  */
 export class FairLane {
   readonly #slots: JobSlots;
   readonly #recent: RecentTenants;
   #tried = EMPTY;
-  /** Each job without a history earns the others one turn. Jobs that postpone themselves would otherwise take all turns for ever. */
+  /**
+   * Each job without a history earns the others one turn. Jobs that postpone themselves would otherwise take all turns
+   * for ever.
+   */
   #triedTurns = TRIED_TURNS_MAX;
   /** A job that was taken and put back. */
   #next = EMPTY;
@@ -105,7 +112,8 @@ export class FairLane {
       const tenant = slots.tenants[slot] as number;
       if (this.#recent.isNoisy(tenant)) this.#park(tenant, slot);
       else {
-        // A quiet tenant keeps its turn. Otherwise, every second one of an even number of tenants would never be served.
+        // A quiet tenant keeps its turn. Otherwise, every second one of an even number of tenants would never be
+        // served.
         if (!isTurnQuiet && this.#turns.size > 1) this.#turns.push(this.#turns.shift() as number);
         return slot;
       }

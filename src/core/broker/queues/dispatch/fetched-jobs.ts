@@ -3,10 +3,16 @@ import type { Settlement } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 
-/** A worker whose event loop is blocked, that is older than release 0.4.0, or whose protocol has no such request, does not answer. */
+/**
+ * A worker whose event loop is blocked, that is older than release 0.4.0, or whose protocol has no such request, does
+ * not answer.
+ */
 const ANSWER_MS_MAX = 500;
 
-/** Asks workers to return leased jobs. Only a worker knows whether it has begun a job, or keeps it for a free slot or a batch. */
+/**
+ * Asks workers to return leased jobs. Only a worker knows whether it has begun a job, or keeps it for a free slot or a
+ * batch.
+ */
 export class FetchedJobs {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
@@ -33,7 +39,10 @@ export class FetchedJobs {
     return this.#awaited.has(offset);
   }
 
-  /** Resolves with true when the job's release is proposed, so that the caller's next step precedes any further grant. The job must not be awaited yet. */
+  /**
+   * Resolves with true when the job's release is proposed, so that the caller's next step precedes any further grant.
+   * The job must not be awaited yet.
+   */
   async takeBack(offset: number): Promise<boolean> {
     if (!this.askBack(offset)) return false;
     return await new Promise((resolve) => {

@@ -2,8 +2,8 @@ import { DueHeap } from "./due-heap.js";
 import { EMPTY, type JobSlots } from "./job-slots.js";
 
 /**
- * The due jobs of one priority under a policy with the lanes "fifo". They leave in the order of their offsets, so a returned job has its original place. A delayed job is placed
- * by the time at which it became due.
+ * The due jobs of one priority under a policy with the lanes "fifo". They leave in the order of their offsets, so a
+ * returned job has its original place. A delayed job is placed by the time at which it became due.
  */
 export class FifoLane {
   readonly #slots: JobSlots;
@@ -29,14 +29,16 @@ export class FifoLane {
 
   /** The offset of the next job; Infinity if there is none. */
   get firstOffset(): number {
-    const listed = this.#list === EMPTY ? Number.POSITIVE_INFINITY : (this.#slots.offsets[this.#slots.first(this.#list)] as number);
+    const listed =
+      this.#list === EMPTY ? Number.POSITIVE_INFINITY : (this.#slots.offsets[this.#slots.first(this.#list)] as number);
     return Math.min(listed, this.#late.firstMs, this.#tried.firstMs);
   }
 
   add(slot: number, isTried: boolean, wasDelayed: boolean): void {
     const offset = this.#slots.offsets[slot] as number;
     this.size += 1;
-    if (isTried || (offset < this.#lastOffset && !wasDelayed)) return (isTried ? this.#tried : this.#late).push(offset, slot);
+    if (isTried || (offset < this.#lastOffset && !wasDelayed))
+      return (isTried ? this.#tried : this.#late).push(offset, slot);
     this.#list = this.#slots.withLast(this.#list, slot);
     this.#lastOffset = Math.max(this.#lastOffset, offset);
   }
@@ -52,7 +54,12 @@ export class FifoLane {
   take(isTriedOnly: boolean): number {
     const { firstOffset } = this;
     this.size -= 1;
-    this.#takenFrom = isTriedOnly || this.#tried.firstMs === firstOffset ? this.#tried : this.#late.firstMs === firstOffset ? this.#late : undefined;
+    this.#takenFrom =
+      isTriedOnly || this.#tried.firstMs === firstOffset
+        ? this.#tried
+        : this.#late.firstMs === firstOffset
+          ? this.#late
+          : undefined;
     if (this.#takenFrom !== undefined) return this.#takenFrom.pop();
     const slot = this.#slots.first(this.#list);
     this.#list = this.#slots.withoutFirst(this.#list);

@@ -32,7 +32,9 @@ export interface GroupLeasesParts {
   readonly policy: { readonly lanes: "fair" | "fifo"; readonly reclaimsLeases: boolean };
   readonly events: JobEvents;
   readonly results: { readonly isAwaited: boolean };
-  /** Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it. */
+  /**
+   * Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it.
+   */
   readonly granted: (refused: readonly { readonly key: number; readonly offset: number }[]) => void;
   readonly wake: () => void;
 }
@@ -41,7 +43,13 @@ export type VerdictOutcome = (outcome: Verdict | Error) => void;
 
 const NONE: readonly number[] = [];
 const ACCEPTED: Verdict = { late: NONE, lost: NONE, settled: NONE, cancelled: NONE };
-const OVERDUE = { outcome: "fail", error: "not acknowledged within its invisible time", delayMs: 1, progress: undefined, awaitsResult: true } as const;
+const OVERDUE = {
+  outcome: "fail",
+  error: "not acknowledged within its invisible time",
+  delayMs: 1,
+  progress: undefined,
+  awaitsResult: true,
+} as const;
 
 /** Grants, settles and ends the leases of one group and partition. */
 export class GroupLeases {
@@ -70,7 +78,9 @@ export class GroupLeases {
     this.#parts = parts;
     this.fetched = new FetchedJobs(parts.partition, parts.group, parts.state);
     this.#reminders = new Reminders(parts.partition, parts.group, parts.state);
-    this.#watch = new LeaseWatch(parts.partition.services, parts.group.renewals, (worker, id) => this.#whenApplied(id, () => this.#expire(worker, id)));
+    this.#watch = new LeaseWatch(parts.partition.services, parts.group.renewals, (worker, id) =>
+      this.#whenApplied(id, () => this.#expire(worker, id)),
+    );
     for (const { worker, id, leaseMs, deadlines } of parts.state.leases.values()) {
       if (deadlines === undefined) this.#watch.add(worker, id, leaseMs, true);
       else this.deadlines.inherit(id, deadlines);
@@ -80,7 +90,11 @@ export class GroupLeases {
   get deadlines(): DeadlineWatch {
     const { partition, state } = this.#parts;
     this.#deadlines ??= new DeadlineWatch(partition.services, state, (id, offsets, done) =>
-      this.settle({ ...OVERDUE, partition: partition.partition, leaseId: id, offsets }, (outcome) => done(outcome instanceof Error), true),
+      this.settle(
+        { ...OVERDUE, partition: partition.partition, leaseId: id, offsets },
+        (outcome) => done(outcome instanceof Error),
+        true,
+      ),
     );
     return this.#deadlines;
   }
@@ -91,14 +105,17 @@ export class GroupLeases {
   }
 
   /**
-   * Whether a success without a lease is not applied yet. No job may be handed out meanwhile, because it may be that one. After a failover, a worker sends
-   * such results together with its credit.
+   * Whether a success without a lease is not applied yet. No job may be handed out meanwhile, because it may be that
+   * one. After a failover, a worker sends such results together with its credit.
    */
   get hasLateResults(): boolean {
     return this.#lateResults > 0;
   }
 
-  /** Whether FIFO lanes must hand out nothing, because earlier jobs are about to return to their head, or all are about to be discarded. */
+  /**
+   * Whether FIFO lanes must hand out nothing, because earlier jobs are about to return to their head, or all are about
+   * to be discarded.
+   */
   get isReturning(): boolean {
     return this.#returning > 0;
   }
@@ -160,28 +177,46 @@ export class GroupLeases {
     else if (!waits && this.#followers !== undefined) this.#followers.push(() => deliver(NONE));
     else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
-    const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
+    const time = group.info.settings.rateMax > 0 &&
+      view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
     const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
-    const step = { kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time, tenantStartMs, deadlines } as const;
+    const step = {
+      kind: "grant",
+      group: group.info.id,
+      lease: id,
+      worker,
+      leaseMs,
+      retries,
+      ...draft.sorted(),
+      ...time,
+      tenantStartMs,
+      deadlines,
+    } as const;
     this.#write(step, isHeldBack, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       onOutcome?.(refused.length);
       const why = group.retries.revokeReason;
       if (isHeldBack) deliver(refused);
-      else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, why);
+      else if (refused.length > 0 && !(outcome instanceof Error))
+        taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, why);
       if (this.#followers === followers) this.#followers = undefined;
       if (followers !== undefined) for (const run of followers) run();
       this.#granted(draft, { id, worker }, refused);
     });
   }
 
-  /** With its `taker`, progress also reclaims a lease that an earlier leader has not committed, if the policy allows that. */
+  /**
+   * With its `taker`, progress also reclaims a lease that an earlier leader has not committed, if the policy allows
+   * that.
+   */
   settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean, taker?: Taker): void {
-    if (settlement.pauseTenantMs) return settleWithPause(this.#parts, settlement, done, (rest, answer) => this.settle(rest, answer, true, taker));
+    if (settlement.pauseTenantMs)
+      return settleWithPause(this.#parts, settlement, done, (rest, answer) => this.settle(rest, answer, true, taker));
     const { group, state } = this.#parts;
     const { leaseId: lease, offsets, outcome } = settlement;
     this.fetched.settled(settlement);
-    if (outcome === "progress" && taker !== undefined && this.#parts.policy.reclaimsLeases) this.#reclaim(settlement, taker);
+    if (outcome === "progress" && taker !== undefined && this.#parts.policy.reclaimsLeases)
+      this.#reclaim(settlement, taker);
     if (outcome === "progress") return this.#whenApplied(lease, () => done(this.#noteProgress(settlement)));
     const { settings, id } = group.info;
     const isLate = outcome === "done" && !state.leases.has(lease) && !this.#proposed.has(lease);
@@ -189,39 +224,63 @@ export class GroupLeases {
     const mayBeUncommitted = isLate && !isStrict(settings) && termOfLease(lease) > 0;
     const rules = this.#rules();
     // The next attempt would be due in 1970. The worker keeps the lease, and sends the result again.
-    if (rules.nowMs === 0 && (outcome === "fail" || ((outcome === "retry" || outcome === "release") && settlement.delayMs > 0))) return done(timeUnknown());
+    if (
+      rules.nowMs === 0 &&
+      (outcome === "fail" || ((outcome === "retry" || outcome === "release") && settlement.delayMs > 0))
+    )
+      return done(timeUnknown());
     // Each failed job has a time of its own for the next attempt.
-    const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastAttempt(offsets, rules) : [offsets];
+    const parts =
+      outcome === "fail"
+        ? offsets.map((offset) => [offset])
+        : outcome === "retry"
+          ? this.#byLastAttempt(offsets, rules)
+          : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };
     let left = parts.length;
-    const retries = outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
+    const retries =
+      outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
     const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
     for (const part of parts) {
       const own = retries && { ...rules, settings: settingsOfJob(settings, retries, part[0] ?? 0) };
       const fate = group.retries.fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
-      const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
+      const step = {
+        kind: "settle",
+        group: id,
+        lease,
+        ...fate,
+        ...reported,
+        offsets: part,
+        ...(mayBeUncommitted && { mayBeUncommitted }),
+      } as const;
       if (isLate) this.#lateResults += 1;
-      this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#isAwaited(part), (result) => {
-        if (isLate && --this.#lateResults === 0) this.#parts.wake();
-        if (left === 0) return;
-        left = result instanceof Error ? 0 : left - 1;
-        if (result instanceof Error) return done(result);
-        sum.refused.push(...result.refused);
-        sum.late.push(...result.late);
-        if (left === 0) done(this.#verdict(lease, sum));
-      });
+      this.#write(
+        step,
+        isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#isAwaited(part),
+        (result) => {
+          if (isLate && --this.#lateResults === 0) this.#parts.wake();
+          if (left === 0) return;
+          left = result instanceof Error ? 0 : left - 1;
+          if (result instanceof Error) return done(result);
+          sum.refused.push(...result.refused);
+          sum.late.push(...result.late);
+          if (left === 0) done(this.#verdict(lease, sum));
+        },
+      );
     }
   }
 
   /** Returns all jobs of a worker that has left. It has settled every job that it has begun. */
   release(worker: string): void {
-    for (const lease of this.#watch.leasesOf(worker)) this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
+    for (const lease of this.#watch.leasesOf(worker))
+      this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
   }
 
   /** Returns the jobs of an earlier call whose answer the client has not got. */
   releaseAttempt(attempt: Attempt): void {
     const lease = this.#deadlines?.formerLeaseOf(attempt);
-    if (lease !== undefined) this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
+    if (lease !== undefined)
+      this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
   }
 
   /** Tells a worker which jobs it has. */
@@ -244,7 +303,10 @@ export class GroupLeases {
   #isAwaited(offsets: readonly number[]): boolean {
     const { results, partition } = this.#parts;
     const { flows } = partition.state;
-    return results.isAwaited || (flows !== undefined && offsets.some((offset) => flows.jobs.get(offset)?.link.parent != null));
+    return (
+      results.isAwaited ||
+      (flows !== undefined && offsets.some((offset) => flows.jobs.get(offset)?.link.parent != null))
+    );
   }
 
   #nextId(): number {
@@ -275,7 +337,11 @@ export class GroupLeases {
     this.#proposed.set(id, [() => this.#reminders.add(taker, id)]);
     this.#watch.add(worker, id, leaseMs, false);
     this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...jobs }, true, (outcome) => {
-      this.#granted({ offsets: jobs.offsets, keyOf: () => 0 }, { id, worker }, outcome instanceof Error ? jobs.offsets : outcome.refused);
+      this.#granted(
+        { offsets: jobs.offsets, keyOf: () => 0 },
+        { id, worker },
+        outcome instanceof Error ? jobs.offsets : outcome.refused,
+      );
     });
   }
 
@@ -304,11 +370,18 @@ export class GroupLeases {
     const offsets = state.leases.get(id)?.jobs.offsets;
     if (offsets === undefined || !partition.isLed) return;
     const rules = this.#rules();
-    const isLast = (offset: number): boolean => group.retries.fateOfLost(state.tried.get(offset) ?? UNTRIED, rules).deadReason !== undefined;
+    const isLast = (offset: number): boolean =>
+      group.retries.fateOfLost(state.tried.get(offset) ?? UNTRIED, rules).deadReason !== undefined;
     for (const part of [offsets.filter(isLast), offsets.filter((offset) => !isLast(offset))]) {
       if (part.length === 0) continue;
       this.#write(
-        { kind: "settle", group: group.info.id, lease: id, offsets: part, ...group.retries.fateOfLost(state.tried.get(part[0] ?? 0) ?? UNTRIED, rules) },
+        {
+          kind: "settle",
+          group: group.info.id,
+          lease: id,
+          offsets: part,
+          ...group.retries.fateOfLost(state.tried.get(part[0] ?? 0) ?? UNTRIED, rules),
+        },
         true,
       );
     }
@@ -319,12 +392,17 @@ export class GroupLeases {
     const { state, group, partition, events } = this.#parts;
     const lease = state.leases.get(id);
     // A lease that is no longer watched has ended, although that is not applied yet.
-    const isHeld = (offset: number): boolean => lease !== undefined && lease.find(offset) >= 0 && this.#watch.has(lease.worker, id);
+    const isHeld = (offset: number): boolean =>
+      lease !== undefined && lease.find(offset) >= 0 && this.#watch.has(lease.worker, id);
     const held = offsets.filter(isHeld);
-    if (lease !== undefined && held.length > 0) group.renewals.renew(lease.worker, partition.services.clock.monotonicMs());
+    if (lease !== undefined && held.length > 0)
+      group.renewals.renew(lease.worker, partition.services.clock.monotonicMs());
     for (const offset of progress === undefined ? NONE : held) {
       this.progress.set(offset, progress ?? 0);
-      events.add("progress", offset, { attempt: (state.tried.get(offset)?.attempts ?? 0) + 1, progress: progress ?? 0 });
+      events.add("progress", offset, {
+        attempt: (state.tried.get(offset)?.attempts ?? 0) + 1,
+        progress: progress ?? 0,
+      });
     }
     const verdict = this.#verdict(id, { count: 0, late: [], refused: offsets.filter((offset) => !isHeld(offset)) });
     return { ...verdict, cancelled: held.filter((offset) => state.tried.get(offset)?.isCancelled === true) };
@@ -337,7 +415,12 @@ export class GroupLeases {
       const job = state.tried.get(offset);
       return !state.isUnfinished(offset) || (job?.lastLease === lease && !job.awaitsResult);
     };
-    return { late, lost: refused.filter((offset) => !isSettled(offset)), settled: refused.filter(isSettled), cancelled: NONE };
+    return {
+      late,
+      lost: refused.filter((offset) => !isSettled(offset)),
+      settled: refused.filter(isSettled),
+      cancelled: NONE,
+    };
   }
 
   #rules(): Rules {
@@ -348,7 +431,8 @@ export class GroupLeases {
 
   #write(step: GroupStep, isUrgent: boolean, done?: StepOutcome): void {
     const { writer } = this.#parts.partition;
-    const returns = step.kind === "drain" || (step.kind === "settle" && step.ending !== "done" && step.deadReason === undefined);
+    const returns =
+      step.kind === "drain" || (step.kind === "settle" && step.ending !== "done" && step.deadReason === undefined);
     if (returns && this.#parts.policy.lanes === "fifo") writer.add(step, this.#whileReturning(done));
     else if (isUrgent) writer.add(step, done);
     else writer.addLater(step, done);

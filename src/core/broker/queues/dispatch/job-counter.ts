@@ -14,7 +14,10 @@ export type JobCounts = Omit<QueueReport, "group" | "partitions" | "workers" | "
 interface PageCounts {
   /** The end of the counted range: that of the page, unless the group's filter has not got so far. */
   readonly to: number;
-  /** The counts are valid while the numbers of unfinished and running jobs in that range are the same, and until the next job is due. */
+  /**
+   * The counts are valid while the numbers of unfinished and running jobs in that range are the same, and until the
+   * next job is due.
+   */
   readonly unfinished: number;
   readonly running: number;
   readonly validUntilMs: number;
@@ -39,13 +42,19 @@ function add(counts: number[], at: number, count: number): void {
   counts[at] = (counts[at] ?? 0) + count;
 }
 
-/** Counts the jobs of one group and partition by state. The cost follows the changes since the last count, not the number of jobs. */
+/**
+ * Counts the jobs of one group and partition by state. The cost follows the changes since the last count, not the
+ * number of jobs.
+ */
 export class JobCounter {
   readonly #partition: LedQueuePartition;
   readonly #state: GroupState;
   readonly #filter: Pick<JobFilter, "jobsEnd">;
   readonly #pages = new WeakMap<MarkPage, PageCounts>();
-  /** The state has no time for a job that may run again immediately, such as a retried dead letter. Its wait therefore begins again with a new leader. */
+  /**
+   * The state has no time for a job that may run again immediately, such as a retried dead letter. Its wait therefore
+   * begins again with a new leader.
+   */
   readonly #returnedMs = new WeakMap<TriedJob, number>();
   /** No untouched record without a mark lies before this offset. */
   #oldestPlain = { offset: 0, acceptedMs: 0 };
@@ -56,7 +65,10 @@ export class JobCounter {
     this.#state = state;
   }
 
-  /** Notes that a job with a history is waiting. Returns the time at which it is or became due; Infinity while the broker does not know the time. */
+  /**
+   * Notes that a job with a history is waiting. Returns the time at which it is or became due; Infinity while the
+   * broker does not know the time.
+   */
   noteWaiting(job: TriedJob): number {
     if (job.dueMs > 0) return job.dueMs;
     const sinceMs = this.#returnedMs.get(job) ?? this.#partition.services.nowMs();
@@ -77,7 +89,8 @@ export class JobCounter {
     const plainMs = await this.#oldestPlainMs();
     let decoded = 0;
     for (const page of [...state.marks.pages]) {
-      if (this.#pages.get(page) !== this.#countsOf(page, services.nowMs()) && ++decoded % PAGES_PER_SLICE === 0) await this.#pause();
+      if (this.#pages.get(page) !== this.#countsOf(page, services.nowMs()) && ++decoded % PAGES_PER_SLICE === 0)
+        await this.#pause();
     }
     const { leased, tried, dead, totals } = this.#state;
     const nowMs = services.nowMs();
@@ -88,7 +101,10 @@ export class JobCounter {
     let unwritten = 0;
     const { highWatermark } = replica;
     const jobsEnd = Math.min(this.#filter.jobsEnd, highWatermark);
-    let unfiltered = jobsEnd < highWatermark ? this.#state.countUnfinished(jobsEnd, highWatermark) - leased.count(jobsEnd, highWatermark) : 0;
+    let unfiltered =
+      jobsEnd < highWatermark
+        ? this.#state.countUnfinished(jobsEnd, highWatermark) - leased.count(jobsEnd, highWatermark)
+        : 0;
     for (const [offset, job] of tried.all) {
       const { deadReason, dueMs, priority } = job;
       if (offset >= jobsEnd && offset < highWatermark && !leased.has(offset)) unfiltered -= 1;
@@ -122,8 +138,9 @@ export class JobCounter {
   }
 
   /**
-   * Jobs with random delays change all pages while `count` pauses, and decoding them again at once would block the broker. Beyond one slice, pages therefore
-   * count as they were then. `begunSince` is the number of jobs in their ranges that have begun or ended meanwhile.
+   * Jobs with random delays change all pages while `count` pauses, and decoding them again at once would block the
+   * broker. Beyond one slice, pages therefore count as they were then. `begunSince` is the number of jobs in their
+   * ranges that have begun or ended meanwhile.
    */
   #sumPages(nowMs: number): PageSums {
     const sums = { waitingByPriority: noPriorities(), delayed: 0, begunSince: 0, oldestMs: Number.POSITIVE_INFINITY };
@@ -134,7 +151,11 @@ export class JobCounter {
       const counts = isKept ? known : this.#countsOf(page, nowMs);
       const { from } = page;
       const { to } = counts;
-      if (isKept) sums.begunSince += counts.unfinished - counts.running - (this.#state.countUnfinished(from, to) - this.#state.leased.count(from, to));
+      if (isKept)
+        sums.begunSince +=
+          counts.unfinished -
+          counts.running -
+          (this.#state.countUnfinished(from, to) - this.#state.leased.count(from, to));
       if (counts !== known) decoded += 1;
       sums.delayed += counts.delayed;
       sums.oldestMs = Math.min(sums.oldestMs, counts.oldestMs);
@@ -149,8 +170,17 @@ export class JobCounter {
     const unfinished = state.countUnfinished(page.from, to);
     const running = state.leased.count(page.from, to);
     const known = this.#pages.get(page);
-    if (known?.to === to && known.unfinished === unfinished && known.running === running && known.validUntilMs > nowMs) return known;
-    const counts = { to, unfinished, running, validUntilMs: Number.POSITIVE_INFINITY, delayed: 0, byPriority: [], oldestMs: Number.POSITIVE_INFINITY };
+    if (known?.to === to && known.unfinished === unfinished && known.running === running && known.validUntilMs > nowMs)
+      return known;
+    const counts = {
+      to,
+      unfinished,
+      running,
+      validUntilMs: Number.POSITIVE_INFINITY,
+      delayed: 0,
+      byPriority: [],
+      oldestMs: Number.POSITIVE_INFINITY,
+    };
     const soonMs = nowMs + this.#validMs();
     readPage(page, page.from, to, ({ offset, priority, isDelayed, timeMs }) => {
       const isDue = !isDelayed || timeMs <= nowMs;
@@ -169,7 +199,10 @@ export class JobCounter {
     return counts;
   }
 
-  /** The time for which the counts of a page are used again. It grows with the number of pages, because counting them takes longer. */
+  /**
+   * The time for which the counts of a page are used again. It grows with the number of pages, because counting them
+   * takes longer.
+   */
   #validMs(): number {
     const { length } = this.#partition.state.marks.pages;
     return length <= PAGES_PER_SLICE ? 0 : length * 10;

@@ -30,7 +30,8 @@ export class JobDrafter {
     const { slots } = lanes;
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
-    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || limits?.isLeaving(offset)) return "dropped";
+    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || limits?.isLeaving(offset))
+      return "dropped";
     if (job !== undefined && lanes.isFormerPlace(slot, job)) return "dropped";
     if (job !== undefined && job.dueMs > nowMs) {
       // Cluster time may have been set back.
@@ -57,14 +58,16 @@ export class JobDrafter {
       draft.isAlone = true;
     }
     const priority = slots.priorities[slot] as number;
-    const attempts = job?.attempts || (consumers?.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
+    const attempts =
+      job?.attempts || (consumers?.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
     if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
     leases.granting.add(offset);
     draft.mustWait ||= partition.intake.mayReplace(offset);
     limits?.picked(offset);
     // The record is at hand now. The next job of the key would cost a read.
-    if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
+    if (lanes.keys.lacksFingerprint(slot))
+      lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
     return "added";
   }
 

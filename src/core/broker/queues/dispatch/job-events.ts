@@ -5,7 +5,10 @@ import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
 import type { Excerpts } from "./excerpts.js";
 import type { JobFilter } from "./job-filter.js";
 
-/** The maximum number of events that wait for a read from disk, and of the appended records for which events are made at once. */
+/**
+ * The maximum number of events that wait for a read from disk, and of the appended records for which events are made at
+ * once.
+ */
 const WAITING_MAX = 20_000;
 const EVENTS_PER_MESSAGE = 1_000;
 
@@ -57,7 +60,18 @@ export class JobEvents {
   #push(kind: JobEventKind, offset: number, { attempt = 0, progress = 0, error = "", dueMs = 0 }: Details): void {
     const { partition, services } = this.#partition;
     if (this.#waiting.size >= WAITING_MAX) this.#missed += 1;
-    else this.#waiting.push({ kind, partition, offset, jobId: "", timeMs: services.nowMs(), attempt, progress, error, dueMs });
+    else
+      this.#waiting.push({
+        kind,
+        partition,
+        offset,
+        jobId: "",
+        timeMs: services.nowMs(),
+        attempt,
+        progress,
+        error,
+        dueMs,
+      });
     if (this.#isSending) return;
     this.#isSending = true;
     services.clock.soon(() => void this.#send());
@@ -69,13 +83,19 @@ export class JobEvents {
     for (let event = this.#waiting.shift(); event !== undefined; event = this.#waiting.shift()) {
       const { offset, kind, attempt } = event;
       const isNew = kind === "waiting" && attempt === 0;
-      const needsIndex = state.jobIds.hasOffset(offset) || kind === "duplicate" || (isNew && state.marks.offsets.has(offset));
+      const needsIndex =
+        state.jobIds.hasOffset(offset) || kind === "duplicate" || (isNew && state.marks.offsets.has(offset));
       const cached = batches.find(offset) ?? (isNew ? undefined : this.#excerpts.find(offset));
-      // An event without its job id is better than none, so a failed read is ignored. The replica reports damage itself.
+      // An event without its job id is better than none, so a failed read is ignored. The replica reports damage
+      // itself.
       const batch = cached ?? (needsIndex ? await batches.load(offset).catch(() => undefined) : undefined);
       const job = batch?.job(batch.positionOf(offset));
       if (!(isNew && job?.isDuplicate === true))
-        events.push(job === undefined ? event : { ...event, jobId: job.jobId, dueMs: isNew ? event.dueMs || job.dueMs : event.dueMs });
+        events.push(
+          job === undefined
+            ? event
+            : { ...event, jobId: job.jobId, dueMs: isNew ? event.dueMs || job.dueMs : event.dueMs },
+        );
       if (events.length < EVENTS_PER_MESSAGE && this.#waiting.size > 0) continue;
       for (const watcher of this.#watchers) watcher.events(events, this.#missed);
       events = [];

@@ -12,7 +12,10 @@ import type { DispatcherGroup } from "./dispatcher-group.js";
 import { expiresByItself } from "./expires-by-itself.js";
 import type { JobLoader } from "./job-loader.js";
 
-/** The number of records in a slice, which takes a few milliseconds. The groups and partitions of a broker take turns with these. */
+/**
+ * The number of records in a slice, which takes a few milliseconds. The groups and partitions of a broker take turns
+ * with these.
+ */
 const RECORDS_PER_SLICE = 8_192;
 /** This part of a slice needs no turn, so that a new job begins as soon as in a group without a filter. */
 const PROMPT_PART = 1 / 32;
@@ -28,14 +31,17 @@ export interface JobFilterParts {
 }
 
 /**
- * Applies the filter of a group to the untouched records of one partition, in the order of the log, and finishes those that do not match. It needs neither a
- * worker nor room in the lanes, and ignores delays. The rest of the dispatcher sees only the records before `end` that it is not skipping.
+ * Applies the filter of a group to the untouched records of one partition, in the order of the log, and finishes those
+ * that do not match. It needs neither a worker nor room in the lanes, and ignores delays. The rest of the dispatcher
+ * sees only the records before `end` that it is not skipping.
  */
 export class JobFilter {
   readonly #parts: JobFilterParts;
   /** The `filterVersion` of the group for which `#matcher` is set. */
   #version = -1;
-  /** `unknown` if this leader must not decide: its metadata lacks the newest filter, or it cannot compile the filter. */
+  /**
+   * `unknown` if this leader must not decide: its metadata lacks the newest filter, or it cannot compile the filter.
+   */
   #matcher: RecordMatcher | "none" | "unknown" = "unknown";
   /** The offset of the next record to examine. */
   #next = 0;
@@ -79,10 +85,15 @@ export class JobFilter {
 
   /** Whether an unfinished record is known to be a job. */
   hasPassed(offset: number): boolean {
-    return (!this.isActive || offset < this.#next) && this.#parts.state.isUnfinished(offset) && !this.isSkipping(offset);
+    return (
+      (!this.isActive || offset < this.#next) && this.#parts.state.isUnfinished(offset) && !this.isSkipping(offset)
+    );
   }
 
-  /** Adopts the filter in the settings of the group. Returns whether it has changed, so that the lanes must be built again. */
+  /**
+   * Adopts the filter in the settings of the group. Returns whether it has changed, so that the lanes must be built
+   * again.
+   */
   update(): boolean {
     const { group, state, partition, wake } = this.#parts;
     const { id, filterVersion: version = 0 } = group.info;
@@ -90,7 +101,8 @@ export class JobFilter {
     this.#version = version;
     this.#matcher = version < state.filterVersion ? "unknown" : this.#compile();
     this.#next = version > state.filterVersion ? 0 : state.filteredTo;
-    if (version > state.filterVersion) partition.writer.add({ kind: "filter", group: id, version, before: 0, offsets: [] }, wake);
+    if (version > state.filterVersion)
+      partition.writer.add({ kind: "filter", group: id, version, before: 0, offsets: [] }, wake);
     return true;
   }
 
@@ -98,7 +110,10 @@ export class JobFilter {
     if (this.isActive && !this.#isWaitingForTurn) this.#examine(PROMPT_PART);
   }
 
-  /** Called every second. Notes the progress over matching records, so that the next leader need not read a backlog again. */
+  /**
+   * Called every second. Notes the progress over matching records, so that the next leader need not read a backlog
+   * again.
+   */
   tick(): void {
     const { state, partition } = this.#parts;
     const isUnnoted = typeof this.#matcher === "object" && state.nextUnleased(state.filteredTo) < this.#next;
@@ -117,12 +132,18 @@ export class JobFilter {
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
       // Another version of Node may have checked the filter, with other letters of Unicode.
-      partition.services.logger.warn({ topic, group: name, why: thrown.message }, "cannot apply the filter of a queue group, whose new jobs wait; change it");
+      partition.services.logger.warn(
+        { topic, group: name, why: thrown.message },
+        "cannot apply the filter of a queue group, whose new jobs wait; change it",
+      );
       return "unknown";
     }
   }
 
-  /** A mirror may copy records before it copies a change of the filter. A copy therefore follows its source until it has workers of its own. */
+  /**
+   * A mirror may copy records before it copies a change of the filter. A copy therefore follows its source until it has
+   * workers of its own.
+   */
   get #mayDecide(): boolean {
     const { group, partition } = this.#parts;
     return group.visits > 0 || expiresByItself(partition.replica, group.info.settings);
@@ -157,11 +178,20 @@ export class JobFilter {
     if (bounds.length > 0) this.#propose(bounds);
   }
 
-  /** An unreadable record counts as a job, so that it becomes a dead letter instead of disappearing. `bounds` are the ranges that this slice skips. */
+  /**
+   * An unreadable record counts as a job, so that it becomes a dead letter instead of disappearing. `bounds` are the
+   * ranges that this slice skips.
+   */
   #matches(matcher: RecordMatcher, batch: JobBatch, offset: number, bounds: readonly number[]): boolean {
     const position = batch.positionOf(offset);
     if (batch.problem(position) !== undefined) return true;
-    if (batch.job(position)?.rivals?.some((rival) => this.#parts.state.isUnfinished(rival) && !this.isSkipping(rival) && !isWithin(bounds, rival)))
+    if (
+      batch
+        .job(position)
+        ?.rivals?.some(
+          (rival) => this.#parts.state.isUnfinished(rival) && !this.isSkipping(rival) && !isWithin(bounds, rival),
+        )
+    )
       return false;
     const record = batch.slice(position, position);
     const cursor = this.#parts.partition.services.records.cursor(record);
@@ -184,11 +214,15 @@ export class JobFilter {
   #propose(bounds: readonly number[]): void {
     const { partition, group, wake } = this.#parts;
     forEachRange(bounds, (from, to) => this.#skipping.add(from, to));
-    partition.writer.addLater({ kind: "filter", group: group.info.id, version: this.#version, before: this.#next, offsets: bounds }, () => {
-      forEachRange(bounds, (from, to) => this.#skipping.delete(from, to));
-      wake();
-    });
+    partition.writer.addLater(
+      { kind: "filter", group: group.info.id, version: this.#version, before: this.#next, offsets: bounds },
+      () => {
+        forEachRange(bounds, (from, to) => this.#skipping.delete(from, to));
+        wake();
+      },
+    );
   }
 }
 
-const isWithin = (bounds: readonly number[], offset: number): boolean => firstPosition(bounds.length, (at) => (bounds[at] as number) > offset) % 2 === 1;
+const isWithin = (bounds: readonly number[], offset: number): boolean =>
+  firstPosition(bounds.length, (at) => (bounds[at] as number) > offset) % 2 === 1;

@@ -30,7 +30,10 @@ export interface Unfit {
   unreadable(offset: number, problem: string): void;
 }
 
-/** Receives two times for each found job: its due time if it is delayed, or else its acceptance, and its expiry time or 0. */
+/**
+ * Receives two times for each found job: its due time if it is delayed, or else its acceptance, and its expiry time
+ * or 0.
+ */
 export interface JobTimes {
   found(offset: number, readyMs: number, expiresMs: number, isDelayed: boolean, isMarked: boolean): void;
 }
@@ -39,8 +42,9 @@ export interface JobTimes {
 export type Advance = "done" | "again" | number;
 
 /**
- * Finds the untouched jobs of one group and partition, and adds each to the lanes once. Marked records come from the replicated marks, without a read, so a
- * new leader knows all delays and priorities at once. The others come from the log. An ordered group takes both in the order of their offsets.
+ * Finds the untouched jobs of one group and partition, and adds each to the lanes once. Marked records come from the
+ * replicated marks, without a read, so a new leader knows all delays and priorities at once. The others come from the
+ * log. An ordered group takes both in the order of their offsets.
  */
 export class JobFinder {
   readonly #partition: LedQueuePartition;
@@ -57,12 +61,21 @@ export class JobFinder {
   #farFirstMs = Number.POSITIVE_INFINITY;
   #budget = 0;
   /**
-   * True in an ordered group until the search first reaches the end of the log or of the look-ahead. Meanwhile, delayed jobs become due by the times at which
-   * the examined records were accepted. This restores the order that the previous leader had.
+   * True in an ordered group until the search first reaches the end of the log or of the look-ahead. Meanwhile, delayed
+   * jobs become due by the times at which the examined records were accepted. This restores the order that the previous
+   * leader had.
    */
   #isReplaying: boolean;
 
-  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader, filter: JobFilter, times?: JobTimes) {
+  constructor(
+    partition: LedQueuePartition,
+    group: GroupState,
+    lanes: JobLanes,
+    unfit: Unfit,
+    keys: KeyReader,
+    filter: JobFilter,
+    times?: JobTimes,
+  ) {
     this.#partition = partition;
     this.#group = group;
     this.#lanes = lanes;
@@ -77,8 +90,8 @@ export class JobFinder {
   isWaitingForRoom = false;
 
   /**
-   * The found jobs that can expire but have no replicated mark: the partition had too many, or their marks were swept before this group began. Their pages exist
-   * only on this leader.
+   * The found jobs that can expire but have no replicated mark: the partition had too many, or their marks were swept
+   * before this group began. Their pages exist only on this leader.
    */
   unmarkedExpiries: MarkPage[] = [];
 
@@ -87,16 +100,23 @@ export class JobFinder {
     return this.#farFirstMs;
   }
 
-  /** A record without a mark from this offset on may be a job that is not in the lanes yet. Infinity while the look-ahead is full. */
+  /**
+   * A record without a mark from this offset on may be a job that is not in the lanes yet. Infinity while the
+   * look-ahead is full.
+   */
   get unexaminedFrom(): number {
     return this.isWaitingForRoom ? Number.POSITIVE_INFINITY : this.#plainNext;
   }
 
-  /** Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later records of their keys must follow them. */
+  /**
+   * Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later
+   * records of their keys must follow them.
+   */
   advance(nowMs: number, loaded?: JobBatch): Advance {
     this.#budget = JOBS_PER_SLICE;
     if (this.#farFirstMs <= nowMs) this.#addNear(nowMs);
-    if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs)) return "again";
+    if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs))
+      return "again";
     const next = this.#examine(nowMs, loaded);
     if (next !== "done" || !this.#isReplaying || (this.#filter.isBehind && !this.isWaitingForRoom)) return next;
     this.#isReplaying = false;
@@ -151,7 +171,8 @@ export class JobFinder {
       range.afterMs = horizonMs;
       range.firstMs = Number.POSITIVE_INFINITY;
       this.#partition.state.marks.forEach(from, to, (mark) => {
-        if (!mark.isDelayed || mark.timeMs <= afterMs || mark.timeMs === BLOCKED_MS || !this.#isNewJob(mark.offset)) return;
+        if (!mark.isDelayed || mark.timeMs <= afterMs || mark.timeMs === BLOCKED_MS || !this.#isNewJob(mark.offset))
+          return;
         if (mark.timeMs <= horizonMs) this.#addMarked(mark, mark.timeMs);
         else range.firstMs = Math.min(range.firstMs, mark.timeMs);
       });
@@ -199,7 +220,10 @@ export class JobFinder {
     return true;
   }
 
-  /** Admits the delayed jobs that precede a record which was accepted at this time. Returns whether the budget was enough. */
+  /**
+   * Admits the delayed jobs that precede a record which was accepted at this time. Returns whether the budget was
+   * enough.
+   */
   #replayUntil(acceptedMs: number): boolean {
     while (this.#isReplaying && this.#lanes.nextDueMs <= acceptedMs) {
       if (this.#budget-- <= 0) return false;
@@ -218,19 +242,28 @@ export class JobFinder {
     this.#farFirstMs = Math.min(this.#farFirstMs, range.firstMs);
     const last = this.#far.at(-1);
     const between = last === undefined ? 0 : this.#partition.state.marks.offsets.count(last.to, range.from);
-    if (last === undefined || last.afterMs !== range.afterMs || last.marks + between + range.marks > RANGE_MARKS_MAX) return void this.#far.push(range);
+    if (last === undefined || last.afterMs !== range.afterMs || last.marks + between + range.marks > RANGE_MARKS_MAX)
+      return void this.#far.push(range);
     last.to = range.to;
     last.marks += between + range.marks;
     last.firstMs = Math.min(last.firstMs, range.firstMs);
   }
 
-  /** Without order, marked jobs do not wait for room. They take none either, because a steady flow of them would keep all other jobs out. */
+  /**
+   * Without order, marked jobs do not wait for room. They take none either, because a steady flow of them would keep
+   * all other jobs out.
+   */
   #addMarked(mark: Mark, dueMs: number): void {
     this.#times?.found(mark.offset, mark.timeMs, mark.expiresMs, mark.isDelayed, true);
     this.#add(mark, dueMs, !this.#group.isOrdered);
   }
 
-  #add({ offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">, dueMs: number, isExtra: boolean, fingerprint?: number): void {
+  #add(
+    { offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">,
+    dueMs: number,
+    isExtra: boolean,
+    fingerprint?: number,
+  ): void {
     this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra, fingerprint);
   }
 
@@ -248,12 +281,23 @@ export class JobFinder {
       const job = batch.job(at);
       // The job gets a mark when the partition has room for it.
       if (job?.flow !== undefined && this.#partition.state.flowEntries.isBacklogged(offset, job)) continue;
-      if (this.#times !== undefined) this.#times.found(offset, job?.dueMs || batch.acceptedMs(at), job?.expiresMs ?? 0, Boolean(job?.dueMs), false);
-      else if (job !== undefined && job.expiresMs !== 0) expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
+      if (this.#times !== undefined)
+        this.#times.found(offset, job?.dueMs || batch.acceptedMs(at), job?.expiresMs ?? 0, Boolean(job?.dueMs), false);
+      else if (job !== undefined && job.expiresMs !== 0)
+        expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);
-      else if (job === undefined) this.#lanes.add(offset, 0, group.isOrdered ? batch.key(at) : 0, batch.key(at), 0, false, this.#keys.fingerprintOf(batch, at));
+      else if (job === undefined)
+        this.#lanes.add(
+          offset,
+          0,
+          group.isOrdered ? batch.key(at) : 0,
+          batch.key(at),
+          0,
+          false,
+          this.#keys.fingerprintOf(batch, at),
+        );
       else
         this.#add(
           { offset, priority: job.priority, key: job.key, tenant: job.tenant },

@@ -6,16 +6,19 @@ import { FifoLane } from "./fifo-lane.js";
 import { EMPTY, JobSlots } from "./job-slots.js";
 import { KeyOrder, UNKNOWN } from "./key-order.js";
 
-/** The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered group, in memory. */
+/**
+ * The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered
+ * group, in memory.
+ */
 const JOBS_MAX = 2_000_000;
 const KEYS_MAX = 200_000;
 /** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
 export const TRIED = 0x7fff_ffff;
 
 /**
- * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until it is due, then in an ordered group
- * until its key is free, and then in the lane of its priority. Performs no IO, and learns nothing about jobs that are finished meanwhile: the caller drops them
- * when it takes them.
+ * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until
+ * it is due, then in an ordered group until its key is free, and then in the lane of its priority. Performs no IO, and
+ * learns nothing about jobs that are finished meanwhile: the caller drops them when it takes them.
  */
 export class JobLanes {
   readonly hasTenantLimits: boolean = false;
@@ -52,7 +55,10 @@ export class JobLanes {
 
   /** The priorities in which jobs with a history are ready. */
   get triedPriorities(): PrioritySet {
-    return this.#lanes.reduce((priorities, lane, priority) => (lane?.hasTried === true ? priorities | (1 << priority) : priorities), 0);
+    return this.#lanes.reduce(
+      (priorities, lane, priority) => (lane?.hasTried === true ? priorities | (1 << priority) : priorities),
+      0,
+    );
   }
 
   /** The number of jobs in all stages. */
@@ -90,8 +96,19 @@ export class JobLanes {
     return this.#delayed.offsetsUntil(timeMs, countMax);
   }
 
-  /** Adds a job that has not begun, and returns its slot. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
-  add(offset: number, priority: number, key: number, tenant: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): number {
+  /**
+   * Adds a job that has not begun, and returns its slot. `key` is 0 unless the job must wait for its key. `dueMs` is 0
+   * if the job is due. An extra job takes no `room`.
+   */
+  add(
+    offset: number,
+    priority: number,
+    key: number,
+    tenant: number,
+    dueMs: number,
+    isExtra = false,
+    fingerprint = UNKNOWN,
+  ): number {
     const slot = this.slots.create(offset, priority, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
@@ -108,7 +125,10 @@ export class JobLanes {
     this.#places.set(history, slot);
   }
 
-  /** Whether the slot is left from before its job was retried or rescheduled. The job must wait for its key in its new place. */
+  /**
+   * Whether the slot is left from before its job was retried or rescheduled. The job must wait for its key in its new
+   * place.
+   */
   isFormerPlace(slot: number, history: TriedJob): boolean {
     return history.key !== 0 && !history.holdsKey && this.#places?.get(history) !== slot;
   }
@@ -118,7 +138,10 @@ export class JobLanes {
     return this.slots.tenants[slot] === TRIED;
   }
 
-  /** Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`. Returns whether none is left. */
+  /**
+   * Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`.
+   * Returns whether none is left.
+   */
   admitDue(nowMs: number, countMax: number, delayedMs = nowMs): boolean {
     let left = countMax;
     for (; left > 0 && this.#retries.firstMs <= nowMs; left--) this.#admit(this.#retries.pop());
@@ -126,7 +149,10 @@ export class JobLanes {
     return this.#retries.firstMs > nowMs && this.#delayed.firstMs > delayedMs;
   }
 
-  /** Removes and returns the next job of a priority, or `EMPTY`. The caller must pass it to `begin`, `drop` or `putBack`. */
+  /**
+   * Removes and returns the next job of a priority, or `EMPTY`. The caller must pass it to `begin`, `drop` or
+   * `putBack`.
+   */
   take(priority: number, isTriedOnly: boolean): number {
     const lane = this.#lanes[priority];
     if (lane === undefined || lane.size === 0 || (isTriedOnly && !lane.hasTried)) return EMPTY;
@@ -171,7 +197,8 @@ export class JobLanes {
     const priority = this.slots.priorities[slot] as number;
     this.#priorities |= 1 << priority;
     this.#ready += 1;
-    this.#lanes[priority] ??= this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
+    this.#lanes[priority] ??=
+      this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
     return this.#lanes[priority];
   }
 }

@@ -9,10 +9,15 @@ import { StoreOutage } from "./store-outage.js";
 
 const READ_RETRY_MS = 500;
 
-/** The purpose of a read: the group's filter, the look-ahead, the next job, the limits of a served queue, or the tenant of a job. */
+/**
+ * The purpose of a read: the group's filter, the look-ahead, the next job, the limits of a served queue, or the tenant
+ * of a job.
+ */
 type Purpose = "filter" | "ahead" | "next" | "limits" | "tenants";
 
-/** Provides the records for one dispatcher. It waits for at most one read for each purpose, and calls `wake` after each. */
+/**
+ * Provides the records for one dispatcher. It waits for at most one read for each purpose, and calls `wake` after each.
+ */
 export class JobLoader {
   readonly excerpts: Excerpts;
   readonly outage: StoreOutage;
@@ -21,8 +26,17 @@ export class JobLoader {
   readonly #wake: () => void;
   readonly #dueReader: DueReader;
   readonly #loading = { filter: false, ahead: false, next: false, limits: false, tenants: false };
-  /** The batches that were just read, until their first use. Two batches that do not fit into the cache together could otherwise evict each other for ever. */
-  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined, limits: undefined, tenants: undefined };
+  /**
+   * The batches that were just read, until their first use. Two batches that do not fit into the cache together could
+   * otherwise evict each other for ever.
+   */
+  readonly #loaded: Record<Purpose, JobBatch | undefined> = {
+    filter: undefined,
+    ahead: undefined,
+    next: undefined,
+    limits: undefined,
+    tenants: undefined,
+  };
   #isClosed = false;
 
   constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {
@@ -61,7 +75,8 @@ export class JobLoader {
       isAwaited = false;
       this.#wake();
     };
-    const warn = (why: string): void => services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
+    const warn = (why: string): void =>
+      services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
     const fail = (why: string): void => {
       if (this.#isClosed) return;
       warn(why);
@@ -70,7 +85,10 @@ export class JobLoader {
     // A filter must examine the records in order.
     const stuck = this.outage.mayReorder && purpose !== "filter" ? resume : this.#wake;
     const isStored = batches.storedUntil(offset) > offset;
-    (isStored ? this.outage.load(offset, { stuck, failed: ({ message }) => warn(message) }) : batches.load(offset)).then(
+    (isStored
+      ? this.outage.load(offset, { stuck, failed: ({ message }) => warn(message) })
+      : batches.load(offset)
+    ).then(
       (batch) => {
         if (batch === undefined && this.#group.isUnfinished(offset)) return fail("its record is missing");
         if (batch !== undefined && lanes !== undefined && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);

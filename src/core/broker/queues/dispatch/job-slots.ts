@@ -8,12 +8,18 @@ const CAPACITY_MIN = 64;
 /** Without jobs, a table keeps at most this many slots. */
 const CAPACITY_IDLE_MAX = 4_096;
 
-/** The jobs that a leader has in memory for one group, in 22 bytes each. A job is the number of its slot, and is in at most one list. */
+/**
+ * The jobs that a leader has in memory for one group, in 22 bytes each. A job is the number of its slot, and is in at
+ * most one list.
+ */
 export class JobSlots {
   offsets = NO_FLOAT64S;
   /** The hash of the tenant or, without one, of the key. */
   tenants = NO_INT32S;
-  /** The key that the job must free if it does not run. 0 if the group is not ordered, or if the job holds its key already. */
+  /**
+   * The key that the job must free if it does not run. 0 if the group is not ordered, or if the job holds its key
+   * already.
+   */
   keys = NO_INT32S;
   priorities = NO_UINT8S;
   #isExtra = NO_UINT8S;
@@ -110,7 +116,10 @@ export class JobSlots {
   }
 }
 
-export function filled<Numbers extends Float64Array | Int32Array | Uint8Array>(target: Numbers, source: Numbers): Numbers {
+export function filled<Numbers extends Float64Array | Int32Array | Uint8Array>(
+  target: Numbers,
+  source: Numbers,
+): Numbers {
   target.set(source.subarray(0, target.length));
   return target;
 }

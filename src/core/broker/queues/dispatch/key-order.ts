@@ -6,14 +6,20 @@ import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.js";
 export const UNKNOWN = 0;
 const NOBODY = -1;
 
-/** One key: the offset of the job that holds it, and the jobs that wait for it. Jobs wait here only if the fingerprint is known. */
+/**
+ * One key: the offset of the job that holds it, and the jobs that wait for it. Jobs wait here only if the fingerprint
+ * is known.
+ */
 interface Line {
   holder: number;
   fingerprint: number;
   waiting: SlotList;
 }
 
-/** All keys with one hash. There is nearly always one, so the bucket itself is the first line, with the holder `NOBODY` while it is unused. */
+/**
+ * All keys with one hash. There is nearly always one, so the bucket itself is the first line, with the holder `NOBODY`
+ * while it is unused.
+ */
 interface Bucket extends Line {
   /** The jobs that cannot be put into a line yet, because the first of them or a holder lacks its fingerprint. */
   unsorted: SlotList;
@@ -22,9 +28,10 @@ interface Bucket extends Line {
 }
 
 /**
- * Lets the jobs of each key pass one after the other. The replicated state knows a key only by a hash of 32 bits, for which a producer can choose collisions.
- * Jobs with one hash therefore wait for each other until their fingerprints show that their keys differ. A fingerprint needs the record, so it is asked for only
- * if a job would wait because of it. Performs no IO: `KeyReader` answers.
+ * Lets the jobs of each key pass one after the other. The replicated state knows a key only by a hash of 32 bits, for
+ * which a producer can choose collisions. Jobs with one hash therefore wait for each other until their fingerprints
+ * show that their keys differ. A fingerprint needs the record, so it is asked for only if a job would wait because of
+ * it. Performs no IO: `KeyReader` answers.
  */
 export class KeyOrder {
   /** The offsets of the jobs whose fingerprints are needed. */
@@ -50,7 +57,8 @@ export class KeyOrder {
 
   /** Must be called for each new slot that has a key. */
   setFingerprint(slot: number, fingerprint: number): void {
-    if (slot >= this.#fingerprints.length) this.#fingerprints = filled(new Float64Array(this.#slots.offsets.length), this.#fingerprints);
+    if (slot >= this.#fingerprints.length)
+      this.#fingerprints = filled(new Float64Array(this.#slots.offsets.length), this.#fingerprints);
     this.#fingerprints[slot] = fingerprint;
   }
 
@@ -66,7 +74,10 @@ export class KeyOrder {
   /** Estimates how many jobs of its key run before a job, up to `countMax`. */
   countPredecessors({ key, offset }: { readonly key: number; readonly offset: number }, countMax: number): number {
     const { waiting = EMPTY, unsorted = EMPTY } = this.#buckets.get(key) ?? {};
-    return Math.min(countMax, this.#slots.countThrough(waiting, offset, countMax) + this.#slots.countThrough(unsorted, offset, countMax));
+    return Math.min(
+      countMax,
+      this.#slots.countThrough(waiting, offset, countMax) + this.#slots.countThrough(unsorted, offset, countMax),
+    );
   }
 
   /** Notes that a job which has begun under an earlier leader holds its key. */
@@ -193,7 +204,9 @@ export class KeyOrder {
 
   /** Returns the slot of the first unsorted job if it has this offset, otherwise `EMPTY`. */
   #firstUnsorted({ unsorted }: Bucket, offset: number): number {
-    return unsorted !== EMPTY && this.#slots.offsets[this.#slots.first(unsorted)] === offset ? this.#slots.first(unsorted) : EMPTY;
+    return unsorted !== EMPTY && this.#slots.offsets[this.#slots.first(unsorted)] === offset
+      ? this.#slots.first(unsorted)
+      : EMPTY;
   }
 
   #ask(hash: number, offset: number): void {
@@ -206,12 +219,17 @@ export class KeyOrder {
   }
 }
 
-const isHeld = ({ holder, others }: Bucket): boolean => holder !== NOBODY || (others !== undefined && others.byHolder.size > 0);
+const isHeld = ({ holder, others }: Bucket): boolean =>
+  holder !== NOBODY || (others !== undefined && others.byHolder.size > 0);
 
 const hasUnknownHolder = ({ holder, fingerprint, others }: Bucket): boolean =>
-  (holder !== NOBODY && fingerprint === UNKNOWN) || (others !== undefined && others.byHolder.size > others.byFingerprint.size);
+  (holder !== NOBODY && fingerprint === UNKNOWN) ||
+  (others !== undefined && others.byHolder.size > others.byFingerprint.size);
 
-const lineHeldBy = (bucket: Bucket, offset: number): Line | undefined => (bucket.holder === offset ? bucket : bucket.others?.byHolder.get(offset));
+const lineHeldBy = (bucket: Bucket, offset: number): Line | undefined =>
+  bucket.holder === offset ? bucket : bucket.others?.byHolder.get(offset);
 
 const lineOf = (bucket: Bucket, fingerprint: number): Line | undefined =>
-  bucket.holder !== NOBODY && bucket.fingerprint === fingerprint ? bucket : bucket.others?.byFingerprint.get(fingerprint);
+  bucket.holder !== NOBODY && bucket.fingerprint === fingerprint
+    ? bucket
+    : bucket.others?.byFingerprint.get(fingerprint);

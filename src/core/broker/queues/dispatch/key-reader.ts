@@ -11,7 +11,10 @@ import type { UnfitJobs } from "./unfit-jobs.js";
 
 /** The number of fingerprints that one call to `advance` makes, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 4_096;
-/** The reads in a second while other jobs are ready. Nearly all jobs that are asked for do have the key for which they wait, so their reads gain nothing. */
+/**
+ * The reads in a second while other jobs are ready. Nearly all jobs that are asked for do have the key for which they
+ * wait, so their reads gain nothing.
+ */
 const BUSY_READS_PER_TICK = 4;
 
 export interface KeyReaderParts {
@@ -23,14 +26,17 @@ export interface KeyReaderParts {
 }
 
 /**
- * Makes the fingerprints for the `KeyOrder` of one group and partition. A fingerprint is a hash of 52 bits with a secret that never leaves this leader, so no
- * producer can choose keys that share one.
+ * Makes the fingerprints for the `KeyOrder` of one group and partition. A fingerprint is a hash of 52 bits with a
+ * secret that never leaves this leader, so no producer can choose keys that share one.
  */
 export class KeyReader {
   readonly #parts: KeyReaderParts;
   readonly #words = new Int32Array(HASH_WORDS);
   #hash: KeyHash | undefined;
-  /** The offset at which the search continues. It goes through the log again and again, so that the jobs of a batch share a read. */
+  /**
+   * The offset at which the search continues. It goes through the log again and again, so that the jobs of a batch
+   * share a read.
+   */
   #next = 0;
   /** The last read, until its first use. It has no batch if the record is missing. */
   #loaded: { readonly offset: number; readonly batch: JobBatch | undefined } | undefined;

@@ -23,7 +23,10 @@ function note<Value>(values: Value[], at: number, value: Value, blank: Value): v
 
 /** The jobs that are collected for one lease, in the order in which they should begin. */
 export class LeaseDraft {
-  /** A lease is full at this size. Two such leases and the largest record of a usual topic still fit into the 4 MiB of gRPC. */
+  /**
+   * A lease is full at this size. Two such leases and the largest record of a usual topic still fit into the 4 MiB of
+   * gRPC.
+   */
   static readonly BYTES_MAX = 512 * KIB;
   readonly offsets: number[] = [];
   /** One item for each job if tenants have limits, otherwise empty. */
@@ -47,7 +50,12 @@ export class LeaseDraft {
   wantsResults = false;
 
   get isFull(): boolean {
-    return this.isAlone || this.isClosed || this.bytes >= LeaseDraft.BYTES_MAX || this.offsets.length >= queueLimits.jobsAtOnce;
+    return (
+      this.isAlone ||
+      this.isClosed ||
+      this.bytes >= LeaseDraft.BYTES_MAX ||
+      this.offsets.length >= queueLimits.jobsAtOnce
+    );
   }
 
   /** `key` is the key that the job has taken in an ordered group, or 0. `expiresMs` is 0 if the job cannot expire. */
@@ -74,15 +82,22 @@ export class LeaseDraft {
   /** Returns the jobs as the replicated state keeps them. */
   sorted(): LeasedJobs {
     const { offsets } = this;
-    const order = this.#isSorted ? undefined : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
+    const order = this.#isSorted
+      ? undefined
+      : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
     const sort = (values: number[]): number[] => order?.map((at) => values[at] as number) ?? values;
     const unlessZero = (values: number[]): number[] | undefined => (values.length > 0 ? sort(values) : undefined);
-    return { offsets: sort(offsets), priorities: unlessZero(this.#priorities), keys: unlessZero(this.#keys), tenants: unlessZero(this.tenants) };
+    return {
+      offsets: sort(offsets),
+      priorities: unlessZero(this.#priorities),
+      keys: unlessZero(this.#keys),
+      tenants: unlessZero(this.tenants),
+    };
   }
 
   /**
-   * Returns the jobs for the worker, without the `refused` ones. May be called once: the draft lets go of its batches, because it may live until its grant is
-   * committed, and their buffers would grow old meanwhile.
+   * Returns the jobs for the worker, without the `refused` ones. May be called once: the draft lets go of its batches,
+   * because it may live until its grant is committed, and their buffers would grow old meanwhile.
    */
   takeDelivery(partition: number, leaseId: number, refused: readonly number[], nowMs: number): LeaseDelivery {
     if (refused.length > 0) return this.#without(new Set(refused)).takeDelivery(partition, leaseId, [], nowMs);
@@ -116,10 +131,19 @@ export class LeaseDraft {
     const rest = new LeaseDraft();
     rest.isAlone = this.isAlone;
     rest.wantsResults = this.wantsResults;
-    const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobRecords>(last - first + 1).fill(batch));
+    const batches = this.#runs
+      .splice(0)
+      .flatMap(({ batch, first, last }) => Array<JobRecords>(last - first + 1).fill(batch));
     this.offsets.forEach((offset, at) => {
       if (!refused.has(offset))
-        rest.add(batches[at] as JobRecords, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0, this.#expiresMs[at]);
+        rest.add(
+          batches[at] as JobRecords,
+          offset,
+          this.#priorities[at] ?? 0,
+          this.#keys[at] ?? 0,
+          this.#earlierAttempts[at] ?? 0,
+          this.#expiresMs[at],
+        );
     });
     rest.tenants.push(...this.tenants.filter((_, at) => !refused.has(this.offsets[at] as number)));
     return rest;

@@ -1,7 +1,10 @@
 import type { Expiring, Slot } from "../../partition/deadlines.js";
 import type { QueueServices } from "../queue-services.js";
 
-/** A new leader adds this to every lease. It exceeds the time for which a former leader may still have confirmed leases without knowing that it was replaced. */
+/**
+ * A new leader adds this to every lease. It exceeds the time for which a former leader may still have confirmed leases
+ * without knowing that it was replaced.
+ */
 const GRACE_MS = 2_000;
 /** A lease ends only if it is still overdue this much later. After a pause of this broker, renewals may wait unread. */
 const SECOND_LOOK_MS = 50;
@@ -44,7 +47,10 @@ interface Holder extends Expiring {
   wasOverdue: boolean;
 }
 
-/** The deadlines of the leases in one partition. A renewal extends all leases of its worker, and is not written to the log. */
+/**
+ * The deadlines of the leases in one partition. A renewal extends all leases of its worker, and is not written to the
+ * log.
+ */
 export class LeaseWatch {
   readonly #services: QueueServices;
   readonly #renewals: Renewals;

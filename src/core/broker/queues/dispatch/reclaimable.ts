@@ -5,7 +5,10 @@ import type { GroupState } from "../state/group-state.js";
 import type { LeasedJobs } from "../state/lease.js";
 import { termOfLease } from "../state/lease-id.js";
 
-/** Returns the jobs of a lease that an earlier leader has sent without committing it, except those that another worker has received since. Undefined if there are none. */
+/**
+ * Returns the jobs of a lease that an earlier leader has sent without committing it, except those that another worker
+ * has received since. Undefined if there are none.
+ */
 export function reclaimable(
   { leaseId, offsets: named }: LeasedOffsets,
   partition: LedQueuePartition,
@@ -15,10 +18,14 @@ export function reclaimable(
   const term = termOfLease(leaseId);
   if (term === 0 || term >= partition.term || state.leases.has(leaseId)) return undefined;
   const isFree = (offset: number): boolean =>
-    offset < partition.replica.highWatermark && state.isWaiting(offset) && !granting.has(offset) && (state.tried.get(offset)?.lastLease ?? 0) < leaseId;
+    offset < partition.replica.highWatermark &&
+    state.isWaiting(offset) &&
+    !granting.has(offset) &&
+    (state.tried.get(offset)?.lastLease ?? 0) < leaseId;
   const offsets = [...new Set(named)].filter(isFree).sort((a, b) => a - b);
   if (offsets.length === 0) return undefined;
   const marked = new Map<number, number>();
-  for (const offset of offsets) partition.state.marks.forEach(offset, offset + 1, ({ priority }) => marked.set(offset, priority));
+  for (const offset of offsets)
+    partition.state.marks.forEach(offset, offset + 1, ({ priority }) => marked.set(offset, priority));
   return { offsets, priorities: marked.size === 0 ? undefined : offsets.map((offset) => marked.get(offset) ?? 0) };
 }

@@ -4,7 +4,10 @@ import type { Taker } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 
-/** The number of jobs after which other work may run. A new leader with a million running jobs must serve new ones meanwhile. */
+/**
+ * The number of jobs after which other work may run. A new leader with a million running jobs must serve new ones
+ * meanwhile.
+ */
 const JOBS_PER_SLICE = 2_000;
 
 /** Tells workers which jobs they have in one partition, so that they return those that they have never received. */

@@ -32,8 +32,12 @@ export interface RetryPolicy {
 
 const LOST = "the lease ended, because the worker did not renew it";
 
-/** Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up no attempts of other jobs. */
-export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
+/**
+ * Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up
+ * no attempts of other jobs.
+ */
+export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean =>
+  lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
 
 function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);
@@ -42,15 +46,24 @@ function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob
   if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
   if (outcome !== "fail") return { ending: outcome === "done" ? "done" : "released" };
   if (job.failures + 1 >= rules.settings.failuresMax) return { ending: "failed", error: cut, deadReason: "failed" };
-  return { ending: "failed", error: cut, dueMs: rules.nowMs + (delayMs || backoffMs(job.failures, rules)), ...(awaitsResult && { awaitsResult }) };
+  return {
+    ending: "failed",
+    error: cut,
+    dueMs: rules.nowMs + (delayMs || backoffMs(job.failures, rules)),
+    ...(awaitsResult && { awaitsResult }),
+  };
 }
 
 /** A job whose worker has died runs again at once: it has waited for the whole lease already. */
 function fateOfLost(job: TriedJob, rules: Rules): Fate {
-  return job.lostLeases + 1 >= rules.settings.lostLeasesMax ? { ending: "lost", error: LOST, deadReason: "lost" } : { ending: "lost" };
+  return job.lostLeases + 1 >= rules.settings.lostLeasesMax
+    ? { ending: "lost", error: LOST, deadReason: "lost" }
+    : { ending: "lost" };
 }
 
-/** Doubles with each failure. The second half is random, so that jobs which have failed together do not return together. */
+/**
+ * Doubles with each failure. The second half is random, so that jobs which have failed together do not return together.
+ */
 function backoffMs(earlierFailures: number, { settings, random }: Rules): number {
   const ceiling = Math.min(settings.retryDelayMsMax, settings.retryDelayMsMin * 2 ** Math.min(earlierFailures, 40));
   return Math.ceil((ceiling / 2) * (1 + random.below(1_001) / 1_000));

@@ -17,8 +17,9 @@ interface ReadEvents {
 }
 
 /**
- * Keeps a failing object store from holding up the local jobs of a group without order. While a read is stuck, the dispatcher leaves the jobs in the store out
- * of its lanes, and afterwards it builds the lanes again. The replicated state does not change, so no job is lost or charged an attempt.
+ * Keeps a failing object store from holding up the local jobs of a group without order. While a read is stuck, the
+ * dispatcher leaves the jobs in the store out of its lanes, and afterwards it builds the lanes again. The replicated
+ * state does not change, so no job is lost or charged an attempt.
  */
 export class StoreOutage {
   readonly #partition: LedQueuePartition;
@@ -41,7 +42,10 @@ export class StoreOutage {
     return !this.#group.isOrdered && this.#group.served === undefined;
   }
 
-  /** Returns whether the caller must leave out a job that is not in memory. The jobs before a damaged one can still be read. */
+  /**
+   * Returns whether the caller must leave out a job that is not in memory. The jobs before a damaged one can still be
+   * read.
+   */
   leavesOut(offset: number): boolean {
     const stuck = this.#stuck;
     if (stuck === undefined || !this.mayReorder || (stuck.isDamaged && offset < stuck.offset)) return false;

@@ -10,11 +10,17 @@ import type { DispatcherGroup } from "./dispatcher-group.js";
 const EXPIRED = "nobody took the job before it expired";
 /** The maximum number of jobs whose step is not applied yet. */
 const PROPOSED_MAX = 20_000;
-/** A page of marks with several times of expiry is examined at most this often. A job that a worker would get is always checked. */
+/**
+ * A page of marks with several times of expiry is examined at most this often. A job that a worker would get is always
+ * checked.
+ */
 const RECHECK_MS = 5_000;
 const PAGES_PER_TICK = 200;
 
-/** Ends the jobs of one group and partition that must not run: duplicates, expired jobs, and records that cannot be read. */
+/**
+ * Ends the jobs of one group and partition that must not run: duplicates, expired jobs, and records that cannot be
+ * read.
+ */
 export class UnfitJobs {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
@@ -25,7 +31,10 @@ export class UnfitJobs {
   #open: { readonly problem: string; readonly offsets: number[] } | undefined;
   /** The time at which each page must be examined again. */
   readonly #checkMs = new WeakMap<MarkPage, number>();
-  /** The next such time at which a further job has expired. A test cluster must not stop again and again for an expired job that is running. */
+  /**
+   * The next such time at which a further job has expired. A test cluster must not stop again and again for an expired
+   * job that is running.
+   */
   readonly #stopMs = new WeakMap<MarkPage, number>();
 
   constructor(partition: LedQueuePartition, group: DispatcherGroup, state: GroupState, applied: () => void) {
@@ -68,7 +77,10 @@ export class UnfitJobs {
     });
   }
 
-  /** Expires the jobs in pages of marks although no worker asks for them. `isAvailable` says whether a waiting record could be handed out. */
+  /**
+   * Expires the jobs in pages of marks although no worker asks for them. `isAvailable` says whether a waiting record
+   * could be handed out.
+   */
   expire(pages: readonly MarkPage[], nowMs: number, isAvailable: (offset: number) => boolean): void {
     const { calendar } = this.#partition.services.clock;
     let left = PAGES_PER_TICK;
@@ -79,14 +91,17 @@ export class UnfitJobs {
       let futureMs = Number.POSITIVE_INFINITY;
       let hasExpired = false;
       readPage(page, page.from, page.to, ({ offset, expiresMs }) => {
-        if (expiresMs === 0 || !this.#state.isUnfinished(offset) || this.#state.tried.get(offset)?.mayExpire === false) return;
+        if (expiresMs === 0 || !this.#state.isUnfinished(offset) || this.#state.tried.get(offset)?.mayExpire === false)
+          return;
         if (expiresMs > nowMs) futureMs = Math.min(futureMs, expiresMs);
         hasExpired ||= expiresMs <= nowMs;
-        if (expiresMs <= nowMs && this.#state.isWaiting(offset) && isAvailable(offset) && !this.has(offset)) this.expired(offset);
+        if (expiresMs <= nowMs && this.#state.isWaiting(offset) && isAvailable(offset) && !this.has(offset))
+          this.expired(offset);
         else nextMs = Math.min(nextMs, expiresMs);
       });
       this.#checkMs.set(page, hasExpired ? Math.max(nextMs, nowMs + RECHECK_MS) : nextMs);
-      if (calendar !== undefined) this.#stopMs.set(page, hasExpired ? Math.max(futureMs, nowMs + RECHECK_MS) : futureMs);
+      if (calendar !== undefined)
+        this.#stopMs.set(page, hasExpired ? Math.max(futureMs, nowMs + RECHECK_MS) : futureMs);
     }
     calendar?.wakeAt(
       pages.reduce((first, page) => Math.min(first, this.#stopMs.get(page) ?? first), Number.POSITIVE_INFINITY),
@@ -95,7 +110,10 @@ export class UnfitJobs {
     this.flush();
   }
 
-  /** Proposes the added jobs. Must be called before a lease is proposed, because the next job of a key may begin only after its predecessor has ended. */
+  /**
+   * Proposes the added jobs. Must be called before a lease is proposed, because the next job of a key may begin only
+   * after its predecessor has ended.
+   */
   flush(): void {
     if (this.#open === undefined) return;
     const { problem, offsets } = this.#open;
@@ -107,7 +125,11 @@ export class UnfitJobs {
   }
 
   #add(offset: number, problem: string): void {
-    if (this.#open !== undefined && (this.#open.problem !== problem || this.#open.offsets.length >= queueLimits.jobsAtOnce)) this.flush();
+    if (
+      this.#open !== undefined &&
+      (this.#open.problem !== problem || this.#open.offsets.length >= queueLimits.jobsAtOnce)
+    )
+      this.flush();
     this.#open ??= { problem, offsets: [] };
     this.#open.offsets.push(offset);
     this.#proposed.add(offset);
@@ -117,6 +139,12 @@ export class UnfitJobs {
     const { id: group, settings } = this.#group.info;
     if (problem === "duplicate") return { kind: "skip", group, offsets, why: "duplicate" };
     if (problem === EXPIRED && settings.discardExpired) return { kind: "skip", group, offsets, why: "expired" };
-    return { kind: "condemn", group, offsets, reason: problem === EXPIRED ? "expired" : "unreadable", error: problem.slice(0, queueLimits.errorLength) };
+    return {
+      kind: "condemn",
+      group,
+      offsets,
+      reason: problem === EXPIRED ? "expired" : "unreadable",
+      error: problem.slice(0, queueLimits.errorLength),
+    };
   }
 }

@@ -12,7 +12,10 @@ interface WaitingJobs {
 interface Candidate {
   readonly offset: number;
   readonly dueMs: number;
-  /** Equal for jobs that run in the order of their times and offsets: those of one key in an ordered group, otherwise of one limited tenant or one priority. */
+  /**
+   * Equal for jobs that run in the order of their times and offsets: those of one key in an ordered group, otherwise of
+   * one limited tenant or one priority.
+   */
   readonly sequence: number;
 }
 
@@ -22,16 +25,25 @@ const PREDECESSORS_MAX = 65_536;
 const KEY_PREDECESSORS_MAX = 1_024;
 
 /**
- * Returns the offsets of a batch's waiting jobs that are due by `untilMs`, in the order in which they will probably run. Keys, priorities and retries take
- * turns, because the workers decide which of them advances. A wrong guess costs only a read.
+ * Returns the offsets of a batch's waiting jobs that are due by `untilMs`, in the order in which they will probably
+ * run. Keys, priorities and retries take turns, because the workers decide which of them advances. A wrong guess costs
+ * only a read.
  */
-export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { from, to }: ExcerptRange, untilMs: number): number[] {
+export function upcomingJobs(
+  { group, lanes }: WaitingJobs,
+  batch: JobBatch,
+  { from, to }: ExcerptRange,
+  untilMs: number,
+): number[] {
   const candidates: Candidate[] = [];
   for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
     const candidate = candidateAt({ group, lanes }, batch, offset);
     if (candidate !== undefined && candidate.dueMs <= untilMs) candidates.push(candidate);
   }
-  const countMax = Math.min(KEY_PREDECESSORS_MAX, PREDECESSORS_MAX / new Set(candidates.map(({ sequence }) => sequence)).size);
+  const countMax = Math.min(
+    KEY_PREDECESSORS_MAX,
+    PREDECESSORS_MAX / new Set(candidates.map(({ sequence }) => sequence)).size,
+  );
   const counts = new Map<number, number>();
   const turns: number[][] = [];
   for (const { offset, sequence } of candidates.sort((a, b) => a.dueMs - b.dueMs)) {
@@ -50,5 +62,9 @@ function candidateAt({ group, lanes }: WaitingJobs, batch: JobBatch, offset: num
   if (tried !== undefined) return { offset, dueMs: tried.dueMs, sequence: RETRIES };
   const job = batch.job(position);
   const tenant = lanes.hasTenantLimits && (job?.tenant || batch.key(position));
-  return { offset, dueMs: job?.dueMs ?? 0, sequence: (group.isOrdered && batch.key(position)) || tenant || (job?.priority ?? 0) };
+  return {
+    offset,
+    dueMs: job?.dueMs ?? 0,
+    sequence: (group.isOrdered && batch.key(position)) || tenant || (job?.priority ?? 0),
+  };
 }

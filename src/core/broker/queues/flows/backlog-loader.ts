@@ -11,7 +11,10 @@ const JOBS_PER_STEP = 2_000;
 /** The tail may have long runs of other or deleted records. */
 const OFFSETS_PER_STEP = 20_000;
 
-/** Loads the backlog of a partition in the order of its log, as room becomes free. The source has admitted its flows in this order, so the oldest can finish. */
+/**
+ * Loads the backlog of a partition in the order of its log, as room becomes free. The source has admitted its flows in
+ * this order, so the oldest can finish.
+ */
 export class BacklogLoader {
   readonly #partition: LedQueuePartition;
   readonly #flows: FlowState;
@@ -29,17 +32,23 @@ export class BacklogLoader {
 
   get #canLoad(): boolean {
     const { state, isLed, services } = this.#partition;
-    return state.flowEntries.hasBacklog && this.#flows.bytes < flowLimits.admittedBytes && isLed && services.nowMs() > 0;
+    return (
+      state.flowEntries.hasBacklog && this.#flows.bytes < flowLimits.admittedBytes && isLed && services.nowMs() > 0
+    );
   }
 
   async #load(): Promise<void> {
     this.#isBusy = true;
     try {
-      while (this.#canLoad) await (this.#partition.state.flowEntries.backloggedJobs > 0 ? this.#loadSome() : this.#markSome());
+      while (this.#canLoad)
+        await (this.#partition.state.flowEntries.backloggedJobs > 0 ? this.#loadSome() : this.#markSome());
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
       const { topic, partition, services } = this.#partition;
-      services.logger.debug({ topic, partition, why: thrown.message }, "could not load restored flows; trying again later");
+      services.logger.debug(
+        { topic, partition, why: thrown.message },
+        "could not load restored flows; trying again later",
+      );
     } finally {
       this.#isBusy = false;
     }
@@ -50,10 +59,15 @@ export class BacklogLoader {
     const { from = 0, to = 0 } = state.flowEntries.backlog?.tail ?? {};
     const jobs: TailJob[] = [];
     let offset = from;
-    for (; offset < Math.min(to, from + OFFSETS_PER_STEP) && jobs.length < Math.min(JOBS_PER_STEP, flowLimits.backlogJobs); offset++) {
+    for (
+      ;
+      offset < Math.min(to, from + OFFSETS_PER_STEP) && jobs.length < Math.min(JOBS_PER_STEP, flowLimits.backlogJobs);
+      offset++
+    ) {
       const batch = await batches.load(offset);
       const job = batch?.job(batch.positionOf(offset));
-      if (job?.flow !== undefined && !job.isDuplicate) jobs.push([offset, job.priority, job.expiresMs, job.key, job.tenant]);
+      if (job?.flow !== undefined && !job.isDuplicate)
+        jobs.push([offset, job.priority, job.expiresMs, job.key, job.tenant]);
     }
     await writer.write({ kind: "flow-mark", to: offset, jobs });
   }

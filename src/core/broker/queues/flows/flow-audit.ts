@@ -18,7 +18,10 @@ interface Question {
   readonly child: FlowRelative;
 }
 
-/** Asks about the children of parents that have waited for a while. A child cannot report if its topic was deleted, or if a copy lacks it. */
+/**
+ * Asks about the children of parents that have waited for a while. A child cannot report if its topic was deleted, or
+ * if a copy lacks it.
+ */
 export class FlowAudit {
   readonly #partition: LedQueuePartition;
   readonly #flows: FlowState;
@@ -44,7 +47,11 @@ export class FlowAudit {
     const groups = [...this.#partition.state.groups.values()];
     const parents: FlowJob[] = [];
     let offset = blocked.next(this.#round.from);
-    for (let left = seconds * CHILDREN_PER_TICK; left > 0 && offset < this.#round.to; offset = blocked.next(offset + 1), left--) {
+    for (
+      let left = seconds * CHILDREN_PER_TICK;
+      left > 0 && offset < this.#round.to;
+      offset = blocked.next(offset + 1), left--
+    ) {
       const job = jobs.get(offset) as FlowJob;
       if (!groups.some((group) => group.isUnfinished(job.offset))) continue;
       parents.push(job);
@@ -65,14 +72,18 @@ export class FlowAudit {
       job.link.children.forEach((child, position) => {
         if (verdictOf(child, job.childEnds[position]) === "passed") return;
         const key = `${child.topic}/${child.partition}`;
-        if (byPartition.get(key)?.push({ job, position, child }) === undefined) byPartition.set(key, [{ job, position, child }]);
+        if (byPartition.get(key)?.push({ job, position, child }) === undefined)
+          byPartition.set(key, [{ job, position, child }]);
       });
     }
     const answered = new Set(parents);
     const { topic, partition, services } = this.#partition;
     for (const questions of byPartition.values()) {
       await this.#ask(questions).catch((thrown: unknown) => {
-        services.logger.debug({ topic, partition, why: toQuireError(thrown).message }, "the children of waiting parents did not answer");
+        services.logger.debug(
+          { topic, partition, why: toQuireError(thrown).message },
+          "the children of waiting parents did not answer",
+        );
         for (const { job } of questions) answered.delete(job);
       });
     }
@@ -97,7 +108,9 @@ export class FlowAudit {
     const to = (questions[0] as Question).child;
     const edges = questions.map(({ job: { link }, child }) => [link.flowId, link.node, child.node] as const);
     try {
-      return await services.queueCluster().askFlows({ kind: "audit", topic: to.topic, partition: to.partition, from: { topic, partition }, edges });
+      return await services
+        .queueCluster()
+        .askFlows({ kind: "audit", topic: to.topic, partition: to.partition, from: { topic, partition }, edges });
     } catch (thrown) {
       if (isGone(toQuireError(thrown))) return edges.map(() => MISSING);
       throw thrown;

@@ -9,13 +9,15 @@ const HASH_MASK = 2 ** 22 - 1;
 const hashOf = (flowId: string): number => murmur2(Buffer.from(flowId)) & HASH_MASK;
 
 /**
- * The restored jobs of flows for which a partition has no room yet. The first `flowLimits.backlogJobs` have a mark that is never due, until the leader loads
- * their links from their records. The others are in the tail, and take no memory.
+ * The restored jobs of flows for which a partition has no room yet. The first `flowLimits.backlogJobs` have a mark that
+ * is never due, until the leader loads their links from their records. The others are in the tail, and take no memory.
  */
 export class FlowBacklog {
   /** The jobs with marks. */
   readonly offsets = new OffsetSet();
-  /** The range of the log whose flow jobs have no marks yet. It follows `offsets`, and may also contain other records. */
+  /**
+   * The range of the log whose flow jobs have no marks yet. It follows `offsets`, and may also contain other records.
+   */
   #tail: { readonly from: number; readonly to: number } | undefined;
   /** The offset of each flow's last job, by the hash of its id. */
   readonly #lastOffsets = new Map<number, number>();
@@ -41,7 +43,8 @@ export class FlowBacklog {
   /** Removes the records before `to` from the tail. `offsets` are its jobs that have got marks. */
   shortenTail(to: number, offsets: readonly number[]): void {
     for (const offset of offsets) this.offsets.add(offset);
-    if (this.#tail !== undefined) this.#tail = to < this.#tail.to ? { ...this.#tail, from: Math.max(this.#tail.from, to) } : undefined;
+    if (this.#tail !== undefined)
+      this.#tail = to < this.#tail.to ? { ...this.#tail, from: Math.max(this.#tail.from, to) } : undefined;
     if (this.isEmpty) this.#lastOffsets.clear();
   }
 
@@ -55,7 +58,10 @@ export class FlowBacklog {
 
   /** Whether a job of this flow may still be loaded. */
   mayHave(flowId: string): boolean {
-    return (this.#lastOffsets.get(hashOf(flowId)) ?? -1) >= Math.min(this.offsets.next(0), this.#tail?.from ?? Number.POSITIVE_INFINITY);
+    return (
+      (this.#lastOffsets.get(hashOf(flowId)) ?? -1) >=
+      Math.min(this.offsets.next(0), this.#tail?.from ?? Number.POSITIVE_INFINITY)
+    );
   }
 
   write(writer: ByteWriter): void {

@@ -1,6 +1,7 @@
 /**
- * The jobs of flows in backups and mirrors. Format of a job (`bytes.ts`): offset, link, job id, due time, its end or 0, and after their number the ends of
- * children, each after its position. Backups keep this format, so a change needs a new version in `details-page.ts`.
+ * The jobs of flows in backups and mirrors. Format of a job (`bytes.ts`): offset, link, job id, due time, its end or 0,
+ * and after their number the ends of children, each after its position. Backups keep this format, so a change needs a
+ * new version in `details-page.ts`.
  */
 import { type FlowLink, flowLimits, flowLinkBytes } from "../../../../base/queues/flow-link.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
@@ -40,12 +41,17 @@ const EXAMINED_MAX = 50_000;
 const IMPORTED_BYTES_MAX = flowLimits.admittedBytes + flowLimits.keptBytes;
 const NUMBERS_BYTES = 32;
 
-const bytesOf = (end: JobEnd | undefined): number => (end === undefined ? 0 : NUMBERS_BYTES + end.result.length + 3 * (end.jobId.length + end.error.length));
+const bytesOf = (end: JobEnd | undefined): number =>
+  end === undefined ? 0 : NUMBERS_BYTES + end.result.length + 3 * (end.jobId.length + end.error.length);
 
 /** Returns an upper bound for the size of a job without its ends. */
-export const rowBytesOf = ({ jobId, link }: Pick<FlowJob, "jobId" | "link">): number => NUMBERS_BYTES + 3 * jobId.length + flowLinkBytes(link);
+export const rowBytesOf = ({ jobId, link }: Pick<FlowJob, "jobId" | "link">): number =>
+  NUMBERS_BYTES + 3 * jobId.length + flowLinkBytes(link);
 
-/** Returns a page of changed jobs, and the beginning of the next page unless it is the last. `groups` has the ids of the groups whose ends are wanted. */
+/**
+ * Returns a page of changed jobs, and the beginning of the next page unless it is the last. `groups` has the ids of the
+ * groups whose ends are wanted.
+ */
 export function exportFlowJobs(
   flows: FlowState,
   groups: ReadonlyMap<string, number>,
@@ -59,7 +65,8 @@ export function exportFlowJobs(
     if (bytes >= pageBytes || examined >= EXAMINED_MAX) return { jobs, next: { offset, child: 0 } };
     const job = (flows.jobs.get(offset) ?? flows.forgotten.get(offset)) as FlowJob;
     const isNew = offset >= selection.knownOffset;
-    const ifChanged = (end: JobEnd | undefined): JobEnd | undefined => (end && (isNew || flows.stampOf(end) > selection.knownStamp) ? end : undefined);
+    const ifChanged = (end: JobEnd | undefined): JobEnd | undefined =>
+      end && (isNew || flows.stampOf(end) > selection.knownStamp) ? end : undefined;
     const { link, jobId, dueMs } = job;
     const end = ifChanged(job.endIn(groups.get(link.group)));
     const childEnds: [number, JobEnd][] = [];
@@ -99,14 +106,21 @@ export function importFlowJobs(flows: FlowState, step: ImportFlowsStep, marks: M
 }
 
 /** The effect of a `flow-load` step. An import may have overtaken it. */
-export function loadFlowJobs(flows: FlowState, step: Extract<BacklogStep, { kind: "flow-load" }>, marks: Marks, backlog: FlowBacklog): void {
-  for (const job of decodeFlowJobs(Buffer.from(step.rows, "base64"))) if (backlog.offsets.has(job.offset)) flows.add(new FlowJob(job.offset, job.link, job));
+export function loadFlowJobs(
+  flows: FlowState,
+  step: Extract<BacklogStep, { kind: "flow-load" }>,
+  marks: Marks,
+  backlog: FlowBacklog,
+): void {
+  for (const job of decodeFlowJobs(Buffer.from(step.rows, "base64")))
+    if (backlog.offsets.has(job.offset)) flows.add(new FlowJob(job.offset, job.link, job));
   const loaded = step.offsets.filter((offset) => backlog.take(offset));
   flows.loaded(loaded, step.nowMs, marks);
 }
 
 /** The source wins a tie, because a copy counts a version of its own for a replaced job or a held dead letter. */
-const replaces = (end: JobEnd, known: JobEnd | undefined): boolean => known?.state !== "done" && (end.state === "done" || end.version >= (known?.version ?? 0));
+const replaces = (end: JobEnd, known: JobEnd | undefined): boolean =>
+  known?.state !== "done" && (end.state === "done" || end.version >= (known?.version ?? 0));
 
 export function encodeFlowJobs(jobs: readonly CopiedFlowJob[]): Buffer {
   const writer = new ByteWriter();
@@ -133,7 +147,8 @@ export function decodeFlowJobs(bytes: Buffer): CopiedFlowJob[] {
     const code = reader.number();
     const end = code === 0 ? undefined : readEnd(reader, code);
     const childEnds: [number, JobEnd][] = [];
-    for (let left = reader.number(); left > 0; left--) childEnds.push([reader.number(), readEnd(reader, reader.number())]);
+    for (let left = reader.number(); left > 0; left--)
+      childEnds.push([reader.number(), readEnd(reader, reader.number())]);
     jobs.push({ ...job, end, childEnds });
   }
   return jobs;

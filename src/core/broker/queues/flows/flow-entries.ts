@@ -16,7 +16,10 @@ export interface SavedFlowEntries {
   readonly hasFlowBacklog?: true | undefined;
 }
 
-/** Applies the records and steps of flows for `QueueState`. Its own state is in the snapshot of that class, because the section of `FlowState` holds only jobs. */
+/**
+ * Applies the records and steps of flows for `QueueState`. Its own state is in the snapshot of that class, because the
+ * section of `FlowState` holds only jobs.
+ */
 export class FlowEntries {
   groupNames = new GroupNames();
   /** Only in a restored partition. */
@@ -41,16 +44,26 @@ export class FlowEntries {
     return this.backlog?.offsets.size ?? 0;
   }
 
-  /** Only the `job` from its record shows that a job without a mark is in the backlog. An import may have taken it out of the tail. */
+  /**
+   * Only the `job` from its record shows that a job without a mark is in the backlog. An import may have taken it out
+   * of the tail.
+   */
   isBacklogged(offset: number, job?: IndexedJob): boolean {
     if (this.backlog === undefined) return false;
-    return this.backlog.offsets.has(offset) || (job?.flow !== undefined && this.backlog.isInTail(offset) && this.flows?.jobs.has(offset) !== true);
+    return (
+      this.backlog.offsets.has(offset) ||
+      (job?.flow !== undefined && this.backlog.isInTail(offset) && this.flows?.jobs.has(offset) !== true)
+    );
   }
 
   /** Adds the job of a new record, and returns the time for its mark; undefined if it must not get one yet. */
   append(offset: number, link: FlowLink, job: IndexedJob, isCopied: boolean): number | undefined {
     const flows = this.#states?.stateOf(FlowState);
-    if (isCopied && this.backlog !== undefined && (this.hasBacklog || (flows?.bytes ?? 0) >= flowLimits.admittedBytes)) {
+    if (
+      isCopied &&
+      this.backlog !== undefined &&
+      (this.hasBacklog || (flows?.bytes ?? 0) >= flowLimits.admittedBytes)
+    ) {
       this.backlog.add(offset, link.flowId);
       return this.backlog.isInTail(offset) ? undefined : BLOCKED_MS;
     }
@@ -96,7 +109,17 @@ export class FlowEntries {
   #markTail({ to, jobs }: Extract<BacklogStep, { kind: "flow-mark" }>, marks: Marks): void {
     const { backlog, flows } = this;
     const left = jobs.filter(([offset]) => backlog?.isInTail(offset) === true && flows?.jobs.has(offset) !== true);
-    marks.insert(left.map(([offset, priority, expiresMs, key, tenant]) => ({ offset, priority, isDelayed: true, timeMs: BLOCKED_MS, expiresMs, key, tenant })));
+    marks.insert(
+      left.map(([offset, priority, expiresMs, key, tenant]) => ({
+        offset,
+        priority,
+        isDelayed: true,
+        timeMs: BLOCKED_MS,
+        expiresMs,
+        key,
+        tenant,
+      })),
+    );
     backlog?.shortenTail(
       to,
       left.map(([offset]) => offset),

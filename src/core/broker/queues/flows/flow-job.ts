@@ -1,8 +1,21 @@
 import { type FlowLink, type FlowRelative, ON_FAILURE } from "../../../../base/queues/flow-link.js";
 import { firstPosition } from "../../formats/first-position.js";
 
-/** `pending` is a dead letter that was retried, and `missing` a job that its partition does not know. Snapshots store the position of a name. */
-export const END_STATES = ["done", "dead", "pending", "cancelled", "expired", "duplicate", "discarded", "skipped", "missing"] as const;
+/**
+ * `pending` is a dead letter that was retried, and `missing` a job that its partition does not know. Snapshots store
+ * the position of a name.
+ */
+export const END_STATES = [
+  "done",
+  "dead",
+  "pending",
+  "cancelled",
+  "expired",
+  "duplicate",
+  "discarded",
+  "skipped",
+  "missing",
+] as const;
 
 /** How a job of a flow has ended in one queue group. */
 export interface JobEnd {
@@ -26,7 +39,8 @@ export const BLOCKED_MS = 2 ** 47;
 const JOB_BYTES = 400;
 const CHILD_BYTES = 150;
 
-export const textBytesOf = (end: JobEnd | undefined): number => (end === undefined ? 0 : end.jobId.length + end.result.length + end.error.length);
+export const textBytesOf = (end: JobEnd | undefined): number =>
+  end === undefined ? 0 : end.jobId.length + end.result.length + end.error.length;
 
 /** What a child means for its parent. */
 export function verdictOf({ onFailure }: FlowRelative, end: JobEnd | undefined): "open" | "passed" | "fail" | "skip" {
@@ -52,7 +66,10 @@ export class FlowJob {
   readonly jobId: string;
   /** The time before which the job is not due, whatever its children do. */
   readonly dueMs: number;
-  /** One for each group that has finished the job, because the replicated state does not know which group has the name in the link. */
+  /**
+   * One for each group that has finished the job, because the replicated state does not know which group has the name
+   * in the link.
+   */
   ends: readonly { readonly group: number; readonly end: JobEnd }[] = [];
   /** In the order of `link.children`. */
   readonly childEnds: (JobEnd | undefined)[];
@@ -93,9 +110,14 @@ export class FlowJob {
     return child?.node === node && child.topic === topic && child.partition === partition ? position : -1;
   }
 
-  /** Once all children have passed, nothing changes. The job therefore becomes due once, and all of its attempts get the same results. */
+  /**
+   * Once all children have passed, nothing changes. The job therefore becomes due once, and all of its attempts get the
+   * same results.
+   */
   accepts(position: number, end: JobEnd): boolean {
-    return this.unmet > 0 && position >= 0 && position < this.childEnds.length && isNewer(end, this.childEnds[position]);
+    return (
+      this.unmet > 0 && position >= 0 && position < this.childEnds.length && isNewer(end, this.childEnds[position])
+    );
   }
 
   setChildEnd(position: number, end: JobEnd): void {

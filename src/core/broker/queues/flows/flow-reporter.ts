@@ -11,7 +11,10 @@ const RETRY_MS_MAX = 500;
 
 type Reports = Map<FlowJob, JobEnd>;
 
-/** Tells parents how their children in this partition have ended, until they acknowledge it. A partition without a leader holds up no other. */
+/**
+ * Tells parents how their children in this partition have ended, until they acknowledge it. A partition without a
+ * leader holds up no other.
+ */
 export class FlowReporter {
   readonly #partition: LedQueuePartition;
   readonly #onAcknowledged: (job: FlowJob) => void;
@@ -40,7 +43,10 @@ export class FlowReporter {
   async #run(key: string, to: TopicPartition, reports: Reports, firstRetryMs: number): Promise<void> {
     for (let retryMs = firstRetryMs; reports.size > 0 && this.#partition.isLed; retryMs = RETRY_MS_MIN) {
       if (await this.#sendSome(to, reports)) continue;
-      this.#partition.services.clock.after(retryMs, () => void this.#run(key, to, reports, Math.min(2 * retryMs, RETRY_MS_MAX)));
+      this.#partition.services.clock.after(
+        retryMs,
+        () => void this.#run(key, to, reports, Math.min(2 * retryMs, RETRY_MS_MAX)),
+      );
       return;
     }
     this.#unsent.delete(key);
@@ -71,12 +77,19 @@ export class FlowReporter {
   /** Returns the positions of the reports that are not acknowledged. */
   async #send(to: TopicPartition, sent: readonly [FlowJob, JobEnd][]): Promise<Iterable<number>> {
     const { topic, partition, services } = this.#partition;
-    const reports = sent.map(([{ link }, end]) => [[link.flowId, (link.parent as FlowRelative).node, link.node], end] as const);
+    const reports = sent.map(
+      ([{ link }, end]) => [[link.flowId, (link.parent as FlowRelative).node, link.node], end] as const,
+    );
     try {
-      return await services.queueCluster().askFlows({ kind: "report", topic: to.topic, partition: to.partition, from: { topic, partition }, reports });
+      return await services
+        .queueCluster()
+        .askFlows({ kind: "report", topic: to.topic, partition: to.partition, from: { topic, partition }, reports });
     } catch (thrown) {
       const error = toQuireError(thrown);
-      services.logger.debug({ topic, partition, parentTopic: to.topic, why: error.message }, "the ends of children did not reach their parents");
+      services.logger.debug(
+        { topic, partition, parentTopic: to.topic, why: error.message },
+        "the ends of children did not reach their parents",
+      );
       return isGone(error) ? [] : sent.keys();
     }
   }

@@ -6,12 +6,27 @@ import { timeUnknown } from "../queue-services.js";
 import { type FlowJob, type JobEnd, MISSING } from "./flow-job.js";
 import { endOf, groupIdOf, isCommitted } from "./flow-lookup.js";
 import type { ChildEnd } from "./flow-steps.js";
-import { type ChildrenPage, FLOW_MESSAGE_BYTES, type FlowAnswer, type FlowKind, type FlowRequest, type FlowView, jsonBytesOf } from "./flows-port.js";
+import {
+  type ChildrenPage,
+  FLOW_MESSAGE_BYTES,
+  type FlowAnswer,
+  type FlowKind,
+  type FlowRequest,
+  type FlowView,
+  jsonBytesOf,
+} from "./flows-port.js";
 
-/** Resolves when a quorum has confirmed that this broker leads. A replaced leader lacks the newest jobs, and must not answer that they do not exist. */
+/**
+ * Resolves when a quorum has confirmed that this broker leads. A replaced leader lacks the newest jobs, and must not
+ * answer that they do not exist.
+ */
 type Confirm = () => Promise<unknown>;
 
-export async function answerFlows(partition: LedQueuePartition, request: FlowRequest, confirm: Confirm): Promise<FlowAnswer<FlowKind>> {
+export async function answerFlows(
+  partition: LedQueuePartition,
+  request: FlowRequest,
+  confirm: Confirm,
+): Promise<FlowAnswer<FlowKind>> {
   switch (request.kind) {
     case "report":
       return await receive(partition, request, confirm);
@@ -36,8 +51,15 @@ export async function writeEnds({ services, writer }: LedQueuePartition, ends: r
   await writer.write({ kind: "flow-ends", nowMs, ends });
 }
 
-/** A child runs only after its whole flow is written, so an unknown parent is in the backlog, or was finished and forgotten. */
-async function receive(partition: LedQueuePartition, { from, reports }: FlowRequest<"report">, confirm: Confirm): Promise<number[]> {
+/**
+ * A child runs only after its whole flow is written, so an unknown parent is in the backlog, or was finished and
+ * forgotten.
+ */
+async function receive(
+  partition: LedQueuePartition,
+  { from, reports }: FlowRequest<"report">,
+  confirm: Confirm,
+): Promise<number[]> {
   const again: number[] = [];
   const ends: ChildEnd[] = [];
   reports.forEach(([[flowId, node, child], end], at) => {
@@ -53,9 +75,17 @@ async function receive(partition: LedQueuePartition, { from, reports }: FlowRequ
 }
 
 /** Returns the answers for the first items, as far as they fit into a message. */
-function fitting<Item, Answer>(items: readonly Item[], answerOf: (item: Item) => Answer, bytesOf: (answer: Answer) => number): Answer[] {
+function fitting<Item, Answer>(
+  items: readonly Item[],
+  answerOf: (item: Item) => Answer,
+  bytesOf: (answer: Answer) => number,
+): Answer[] {
   const answers: Answer[] = [];
-  for (let bytes = 0; answers.length < items.length && bytes < FLOW_MESSAGE_BYTES; bytes += bytesOf(answers.at(-1) as Answer)) {
+  for (
+    let bytes = 0;
+    answers.length < items.length && bytes < FLOW_MESSAGE_BYTES;
+    bytes += bytesOf(answers.at(-1) as Answer)
+  ) {
     answers.push(answerOf(items[answers.length] as Item));
   }
   return answers;
@@ -70,7 +100,8 @@ const audit = (partition: LedQueuePartition, { from, edges }: FlowRequest<"audit
       if (job === undefined) return partition.state.flowEntries.backlog?.mayHave(flowId) === true ? null : MISSING;
       if (!isCommitted(partition, job)) return null;
       const { parent } = job.link;
-      const isParent = parent?.topic === from.topic && parent.partition === from.partition && parent.node === parentNode;
+      const isParent =
+        parent?.topic === from.topic && parent.partition === from.partition && parent.node === parentNode;
       return isParent ? (endOf(partition, job) ?? null) : MISSING;
     },
     (end) => jsonBytesOf(end ?? undefined),
@@ -83,7 +114,9 @@ const view = (partition: LedQueuePartition, { jobs }: FlowRequest<"view">): (Flo
       const { flows } = partition.state;
       const job = typeof key === "number" ? flows?.jobs.get(key) : flows?.find(key);
       if (job === undefined) return null;
-      const childEnds = job.childEnds.map((end) => (end === undefined ? null : { state: end.state, offset: end.offset }));
+      const childEnds = job.childEnds.map((end) =>
+        end === undefined ? null : { state: end.state, offset: end.offset },
+      );
       return { offset: job.offset, jobId: job.jobId, link: job.link, childEnds, ...stateOf(partition, job) };
     },
     (found) => (found === null ? 0 : 6 * (flowLinkBytes(found.link) + found.error.length + found.jobId.length)),
@@ -100,7 +133,10 @@ function stateOf(partition: LedQueuePartition, job: FlowJob): Pick<FlowView, "st
   return { state: dueMs <= partition.services.nowMs() ? "waiting" : attempts > 0 ? "retrying" : "delayed", error };
 }
 
-async function children(partition: LedQueuePartition, { offsets, skip }: FlowRequest<"children">): Promise<ChildrenPage[]> {
+async function children(
+  partition: LedQueuePartition,
+  { offsets, skip }: FlowRequest<"children">,
+): Promise<ChildrenPage[]> {
   const pages: ChildrenPage[] = [];
   let bytes = 0;
   for (const offset of offsets) {
@@ -108,11 +144,19 @@ async function children(partition: LedQueuePartition, { offsets, skip }: FlowReq
     const job = partition.state.flows?.jobs.get(offset);
     const all = job?.link.children ?? [];
     const page: ChildrenPage["children"][number][] = [];
-    for (let at = pages.length === 0 ? skip : 0, child = all[at]; child !== undefined && bytes < FLOW_MESSAGE_BYTES; child = all[++at]) {
+    for (
+      let at = pages.length === 0 ? skip : 0, child = all[at];
+      child !== undefined && bytes < FLOW_MESSAGE_BYTES;
+      child = all[++at]
+    ) {
       page.push({ ...child, end: job?.childEnds[at] ?? null });
       bytes += child.topic.length + jsonBytesOf(job?.childEnds[at]);
     }
-    pages.push({ count: all.length, children: page, isForgotten: job === undefined && (await mayBeParent(partition, offset)) });
+    pages.push({
+      count: all.length,
+      children: page,
+      isForgotten: job === undefined && (await mayBeParent(partition, offset)),
+    });
   }
   return pages;
 }

@@ -19,10 +19,16 @@ const JOBS_PER_SLICE = 2_000;
 /** Beyond `flowLimits.keptMsMin`, the jobs that nobody needs are kept for operators. */
 const KEPT_MS_MAX = 86_400_000;
 const KEPT_BYTES = 2 * MIB;
-/** Above this part of `flowLimits.keptBytes`, they are forgotten at once, because they would cost running flows their results. */
+/**
+ * Above this part of `flowLimits.keptBytes`, they are forgotten at once, because they would cost running flows their
+ * results.
+ */
 const CROWDED_PART = 0.75;
 
-/** Runs the flows of one partition that this broker leads: reports children, ends the parents of failed ones, and forgets old jobs. */
+/**
+ * Runs the flows of one partition that this broker leads: reports children, ends the parents of failed ones, and
+ * forgets old jobs.
+ */
 export class FlowRunner implements FlowObserver {
   readonly #partition: LedQueuePartition;
   readonly #dispatchers: ReadonlyMap<number, Dispatcher>;
@@ -34,7 +40,10 @@ export class FlowRunner implements FlowObserver {
   readonly #named = new WeakSet<Dispatcher>();
   readonly #changed = new Set<FlowJob>();
   /** The jobs that nobody needs, oldest first. */
-  readonly #unneeded = new Map<FlowJob, { readonly sinceMs: number; readonly dateMs: number; readonly bytes: number }>();
+  readonly #unneeded = new Map<
+    FlowJob,
+    { readonly sinceMs: number; readonly dateMs: number; readonly bytes: number }
+  >();
   #unneededBytes = 0;
   /** The parents with a step that ends them and is not applied yet. */
   readonly #ending = new Set<FlowJob>();
@@ -110,7 +119,8 @@ export class FlowRunner implements FlowObserver {
     const { replica } = this.#partition;
     if (!isUntouchedCopy(replica)) return true;
     return [...this.#dispatchers.values()].some(
-      ({ group: { info, hasDemand } }) => expiresByItself(replica, info.settings) || (hasDemand && !info.settings.paused),
+      ({ group: { info, hasDemand } }) =>
+        expiresByItself(replica, info.settings) || (hasDemand && !info.settings.paused),
     );
   }
 
@@ -130,7 +140,11 @@ export class FlowRunner implements FlowObserver {
       if (isActive) this.#endParent(job, false);
       if (this.#report(job, isActive) === "needed") continue;
       const known = this.#unneeded.get(job);
-      this.#unneeded.set(job, { sinceMs: known?.sinceMs ?? sinceMs, dateMs: known?.dateMs ?? this.#dateMs, bytes: job.bytes });
+      this.#unneeded.set(job, {
+        sinceMs: known?.sinceMs ?? sinceMs,
+        dateMs: known?.dateMs ?? this.#dateMs,
+        bytes: job.bytes,
+      });
       this.#unneededBytes += job.bytes - (known?.bytes ?? 0);
     }
     if (this.#isCrowded) this.#forget();
@@ -138,11 +152,13 @@ export class FlowRunner implements FlowObserver {
 
   #report(job: FlowJob, isActive: boolean): "needed" | "unneeded" {
     const end = endOf(this.#partition, job);
-    // An imported success is a fact. The parent in a copy may lack it, so the job must not be forgotten before its report.
+    // An imported success is a fact. The parent in a copy may lack it, so the job must not be forgotten before its
+    // report.
     if (end === undefined || ((isActive || end.state === "done") && !this.#reporter.report(job, end))) return "needed";
     if (end.state === "dead" || end.state === "pending") return "needed";
     // Every group of a parent's topic waits for the children, and gets their results.
-    if (job.childEnds.length > 0) for (const group of this.#partition.state.groups.values()) if (mayRun(group, job.offset)) return "needed";
+    if (job.childEnds.length > 0)
+      for (const group of this.#partition.state.groups.values()) if (mayRun(group, job.offset)) return "needed";
     return "unneeded";
   }
 
@@ -152,7 +168,13 @@ export class FlowRunner implements FlowObserver {
     const { offset } = job;
     for (const [id, { state, filter }] of this.#dispatchers) {
       const isRetried = state.tried.get(offset)?.mayExpire === false;
-      if (!state.isWaiting(offset) || !filter.hasPassed(offset) || (state.isFull && !isRetried) || (isRetried && !isAudited)) continue;
+      if (
+        !state.isWaiting(offset) ||
+        !filter.hasPassed(offset) ||
+        (state.isFull && !isRetried) ||
+        (isRetried && !isAudited)
+      )
+        continue;
       this.#ending.add(job);
       this.#partition.writer.add(endingStep(job, id), () => this.#ending.delete(job));
     }
@@ -165,7 +187,8 @@ export class FlowRunner implements FlowObserver {
     const offsets: number[] = [];
     for (const [job, { sinceMs, dateMs, bytes }] of this.#unneeded) {
       const ageMs = Math.max(nowMs - sinceMs, this.#dateMs - dateMs);
-      const keptMs = this.#unneededBytes > KEPT_BYTES || state.flowEntries.hasBacklog ? flowLimits.keptMsMin : KEPT_MS_MAX;
+      const keptMs =
+        this.#unneededBytes > KEPT_BYTES || state.flowEntries.hasBacklog ? flowLimits.keptMsMin : KEPT_MS_MAX;
       if (!this.#isCrowded && ageMs < keptMs) {
         if (keptMs < KEPT_MS_MAX) services.clock.calendar?.wakeAt(dateMs + keptMs, this.#forgetWhenDue);
         break;
@@ -175,11 +198,13 @@ export class FlowRunner implements FlowObserver {
       // A group may have begun meanwhile.
       if (this.#report(job, isActive) === "needed") continue;
       offsets.push(job.offset);
-      if (ageMs < flowLimits.keptMsMin) this.#flows.forgotten.add(job, { stamp: this.#flows.newestStampOf(job), sinceMs });
+      if (ageMs < flowLimits.keptMsMin)
+        this.#flows.forgotten.add(job, { stamp: this.#flows.newestStampOf(job), sinceMs });
     }
     this.#flows.forgotten.sweep(nowMs);
     offsets.sort((a, b) => a - b);
-    for (let at = 0; at < offsets.length; at += JOBS_PER_SLICE) writer.addLater({ kind: "flow-forget", offsets: offsets.slice(at, at + JOBS_PER_SLICE) });
+    for (let at = 0; at < offsets.length; at += JOBS_PER_SLICE)
+      writer.addLater({ kind: "flow-forget", offsets: offsets.slice(at, at + JOBS_PER_SLICE) });
   }
 }
 
@@ -203,5 +228,11 @@ function endingStep({ offset, link, childEnds }: FlowJob, group: number): GroupS
   const { topic, partition } = link.children[position] as FlowRelative;
   const name = end.jobId || (end.offset < 0 ? `number ${position + 1}` : `${partition}:${end.offset}`);
   const error = `its child ${name} in topic ${topic} ${FATES[end.state]}${end.error && `: ${end.error}`}`;
-  return { kind: "condemn", group, offsets: [offset], reason: "failed", error: error.slice(0, queueLimits.errorLength) };
+  return {
+    kind: "condemn",
+    group,
+    offsets: [offset],
+    reason: "failed",
+    error: error.slice(0, queueLimits.errorLength),
+  };
 }

@@ -1,4 +1,7 @@
-/** A job of a flow in a snapshot. Format (`bytes.ts`): offset, link, job id, due time, its ends with their groups, and an end or 0 for each child. */
+/**
+ * A job of a flow in a snapshot. Format (`bytes.ts`): offset, link, job id, due time, its ends with their groups, and
+ * an end or 0 for each child.
+ */
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { corruptEntry } from "../../formats/corrupt-entry.js";
 import { readLink, writeLink } from "../../formats/flow-link-bytes.js";
@@ -43,5 +46,12 @@ export function readFlowJob(reader: ByteReader): FlowJob {
 export function readEnd(reader: ByteReader, code: number): JobEnd {
   const state = END_STATES[code - 1];
   if (state === undefined) throw corruptEntry("a job of a flow has an unknown state");
-  return { state, version: reader.number(), offset: reader.signed(), jobId: reader.text(), result: reader.latin1(), error: reader.text() };
+  return {
+    state,
+    version: reader.number(),
+    offset: reader.signed(),
+    jobId: reader.text(),
+    result: reader.latin1(),
+    error: reader.text(),
+  };
 }

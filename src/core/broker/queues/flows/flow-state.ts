@@ -22,7 +22,9 @@ export interface FlowObserver {
 export type FlowKey = Pick<FlowLink, "flowId" | "node">;
 
 const keyOf = ({ flowId, node }: FlowKey): string => `${flowId}/${node}`;
-const NO_ROOM = `its result was dropped, because the flows of one partition have reached their limit of ${flowLimits.keptBytes} bytes; store large results elsewhere, and return their addresses`;
+const NO_ROOM =
+  `its result was dropped, because the flows of one partition have reached their limit of ${flowLimits.keptBytes} ` +
+  "bytes; store large results elsewhere, and return their addresses";
 
 /** The jobs of flows in one partition. `QueueState` applies the entries to it. */
 export class FlowState implements ModuleState {
@@ -34,10 +36,15 @@ export class FlowState implements ModuleState {
   observer: FlowObserver | undefined;
   /** Filled by the leader, and not part of the state either. */
   forgotten = new ForgottenJobs();
-  /** Several attempts of one transaction can be open at once. Only leaders look jobs up, so the first lookup builds this. */
+  /**
+   * Several attempts of one transaction can be open at once. Only leaders look jobs up, so the first lookup builds
+   * this.
+   */
   #byKey: Map<string, readonly FlowJob[]> | undefined;
   #bytes = 0;
-  /** Numbers the ends from the first export on, so that the next export finds the new ones. It is not part of the state. */
+  /**
+   * Numbers the ends from the first export on, so that the next export finds the new ones. It is not part of the state.
+   */
   #stamps: WeakMap<JobEnd, number> | undefined;
   #stamp = 0;
 
@@ -61,7 +68,9 @@ export class FlowState implements ModuleState {
   }
 
   newestStampOf({ ends, childEnds }: FlowJob): number {
-    return childEnds.concat(ends.map(({ end }) => end)).reduce((newest, end) => Math.max(newest, end === undefined ? 0 : this.stampOf(end)), 0);
+    return childEnds
+      .concat(ends.map(({ end }) => end))
+      .reduce((newest, end) => Math.max(newest, end === undefined ? 0 : this.stampOf(end)), 0);
   }
 
   /** Returns the first job with this key that is not aborted. Its transaction may be open. */
@@ -73,7 +82,10 @@ export class FlowState implements ModuleState {
     return this.#byKey.get(keyOf(key))?.[0];
   }
 
-  /** Adds the job of a new record. A mirror may bring the whole history of its source, and gets the jobs that it needs beyond the limit by an import. */
+  /**
+   * Adds the job of a new record. A mirror may bring the whole history of its source, and gets the jobs that it needs
+   * beyond the limit by an import.
+   */
   append(offset: number, link: FlowLink, job: IndexedJob, isCopied: boolean): void {
     if (!isCopied || this.#bytes < flowLimits.admittedBytes) this.add(new FlowJob(offset, link, job));
   }
@@ -101,16 +113,24 @@ export class FlowState implements ModuleState {
     this.blocked.delete(from, to);
   }
 
-  /** Notes the failures in a range that a group is about to finish. Only a `settle` step is a success, because a copy counts any finished job as done. */
+  /**
+   * Notes the failures in a range that a group is about to finish. Only a `settle` step is a success, because a copy
+   * counts any finished job as done.
+   */
   failing(id: number, group: GroupState, from: number, to: number, how: Exclude<Finish, "done">): void {
     for (let offset = this.offsets.next(from); offset < to; offset = this.offsets.next(offset + 1)) {
-      if (group.isUnfinished(offset)) this.#end(id, offset, how === "deadLettered" ? "dead" : how, { error: group.dead.get(offset)?.error });
+      if (group.isUnfinished(offset))
+        this.#end(id, offset, how === "deadLettered" ? "dead" : how, { error: group.dead.get(offset)?.error });
     }
   }
 
   /** Notes the successes in an applied step, and the dead letters that it has retried or discarded. */
   stepped(step: GroupStep, { refused }: StepResult): void {
-    if (this.isEmpty || !(step.kind === "revive" || step.kind === "forget" || (step.kind === "settle" && step.ending === "done"))) return;
+    if (
+      this.isEmpty ||
+      !(step.kind === "revive" || step.kind === "forget" || (step.kind === "settle" && step.ending === "done"))
+    )
+      return;
     const { group, offsets = [] } = step;
     // A step may name an offset twice, and then refuses the second one.
     const accepted = new Map<number, number>();
@@ -119,7 +139,8 @@ export class FlowState implements ModuleState {
     offsets.forEach((offset, at) => {
       if (accepted.get(offset) !== 1) return;
       accepted.delete(offset);
-      if (step.kind === "settle") this.#end(group, offset, "done", { result: step.results?.[at] ?? "", error: step.error });
+      if (step.kind === "settle")
+        this.#end(group, offset, "done", { result: step.results?.[at] ?? "", error: step.error });
       else this.#end(group, offset, step.kind === "revive" ? "pending" : "cancelled", {});
     });
   }
@@ -200,18 +221,38 @@ export class FlowState implements ModuleState {
     this.#byKey.set(key, this.#byKey.get(key)?.concat(job) ?? [job]);
   }
 
-  #end(group: number, offset: number, state: JobEnd["state"], { result = "", error = "" }: { result?: string; error?: string | undefined }): void {
+  #end(
+    group: number,
+    offset: number,
+    state: JobEnd["state"],
+    { result = "", error = "" }: { result?: string; error?: string | undefined },
+  ): void {
     const job = this.jobs.get(offset);
     if (job === undefined) return;
-    this.setEnd(job, group, { state, version: job.version + 1, offset, jobId: job.jobId, result: job.link.parent == null ? "" : result, error });
+    this.setEnd(job, group, {
+      state,
+      version: job.version + 1,
+      offset,
+      jobId: job.jobId,
+      result: job.link.parent == null ? "" : result,
+      error,
+    });
   }
 
   #fitting(end: JobEnd): JobEnd {
-    return end.result !== "" && this.#bytes + end.result.length > flowLimits.keptBytes ? { ...end, result: "", error: NO_ROOM } : end;
+    return end.result !== "" && this.#bytes + end.result.length > flowLimits.keptBytes
+      ? { ...end, result: "", error: NO_ROOM }
+      : end;
   }
 }
 
 /** Returns the time for the mark of a new record; 0 if it is not delayed. */
-export const firstDueMs = ({ flow, dueMs }: IndexedJob): number => (flow !== undefined && flow.children.length > 0 ? BLOCKED_MS : dueMs);
+export const firstDueMs = ({ flow, dueMs }: IndexedJob): number =>
+  flow !== undefined && flow.children.length > 0 ? BLOCKED_MS : dueMs;
 
-export const flowsModule: PartitionModule = { name: "flows", entryKinds: [], section: { tag: 20, version: 1 }, stateClass: FlowState };
+export const flowsModule: PartitionModule = {
+  name: "flows",
+  entryKinds: [],
+  section: { tag: 20, version: 1 },
+  stateClass: FlowState,
+};

@@ -8,7 +8,9 @@ export type FlowStep =
   | { readonly kind: "flow-ends"; readonly nowMs: number; readonly ends: readonly ChildEnd[] }
   | { readonly kind: "flow-forget"; readonly offsets: readonly number[] };
 
-/** Adds what the source of this copy knows. `rows` is the result of `encodeFlowJobs` in base64. From feature level 9 on. */
+/**
+ * Adds what the source of this copy knows. `rows` is the result of `encodeFlowJobs` in base64. From feature level 9 on.
+ */
 export interface ImportFlowsStep {
   readonly kind: "import-flows";
   readonly nowMs: number;

@@ -1,4 +1,7 @@
-/** The requests about flows that the leader of a partition answers. They are plain data, so JSON can carry them. From feature level 9 on. */
+/**
+ * The requests about flows that the leader of a partition answers. They are plain data, so JSON can carry them. From
+ * feature level 9 on.
+ */
 
 import { KIB } from "../../../../base/limits.js";
 import type { FlowLink, FlowRelative } from "../../../../base/queues/flow-link.js";
@@ -28,11 +31,19 @@ export interface ChildrenPage {
 
 /** An answer that is a list may cover only the first items of its request, but covers at least one. */
 export interface FlowRequests {
-  /** For parents. Returns the positions of the reports that must be sent again, because their parent is in an open transaction or in the backlog. */
-  report(request: { readonly from: TopicPartition; readonly reports: readonly (readonly [FlowEdge, JobEnd])[] }): readonly number[];
+  /**
+   * For parents. Returns the positions of the reports that must be sent again, because their parent is in an open
+   * transaction or in the backlog.
+   */
+  report(request: {
+    readonly from: TopicPartition;
+    readonly reports: readonly (readonly [FlowEdge, JobEnd])[];
+  }): readonly number[];
   /** For children. Returns null for a child that has not ended. */
   audit(request: { readonly from: TopicPartition; readonly edges: readonly FlowEdge[] }): readonly (JobEnd | null)[];
-  view(request: { readonly jobs: readonly (number | Pick<FlowLink, "flowId" | "node">)[] }): readonly (FlowView | null)[];
+  view(request: {
+    readonly jobs: readonly (number | Pick<FlowLink, "flowId" | "node">)[];
+  }): readonly (FlowView | null)[];
   /** Leaves out the first `skip` children of the first job. */
   children(request: { readonly offsets: readonly number[]; readonly skip: number }): readonly ChildrenPage[];
 }
@@ -47,6 +58,8 @@ export type FlowAnswer<Kind extends FlowKind> = ReturnType<FlowRequests[Kind]>;
 export const FLOW_MESSAGE_BYTES = 512 * KIB;
 
 /** Returns an upper bound for the size of an end with its address in JSON, where a character may take six bytes. */
-export const jsonBytesOf = (end: JobEnd | undefined): number => 200 + 6 * textBytesOf(end) - 5 * (end?.result.length ?? 0);
+export const jsonBytesOf = (end: JobEnd | undefined): number =>
+  200 + 6 * textBytesOf(end) - 5 * (end?.result.length ?? 0);
 
-export const flowStepBytes = (ends: readonly ChildEnd[]): number => ends.reduce((sum, [, , end]) => sum + jsonBytesOf(end), 0);
+export const flowStepBytes = (ends: readonly ChildEnd[]): number =>
+  ends.reduce((sum, [, , end]) => sum + jsonBytesOf(end), 0);

@@ -2,13 +2,19 @@ import { flowLimits } from "../../../../base/queues/flow-link.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { FlowJob } from "./flow-job.js";
 
-/** The jobs that a crowded partition has forgotten before `flowLimits.keptMsMin`. Its leader keeps them for that time, because a backup may still need their ends. */
+/**
+ * The jobs that a crowded partition has forgotten before `flowLimits.keptMsMin`. Its leader keeps them for that time,
+ * because a backup may still need their ends.
+ */
 export class ForgottenJobs {
   readonly offsets = new OffsetSet();
   /** The newest stamp of an end that was dropped before its time. */
   lostStamp = 0;
   /** Oldest first. */
-  readonly #kept = new Map<number, { readonly job: FlowJob; readonly bytes: number; readonly stamp: number; readonly sinceMs: number }>();
+  readonly #kept = new Map<
+    number,
+    { readonly job: FlowJob; readonly bytes: number; readonly stamp: number; readonly sinceMs: number }
+  >();
   #bytes = 0;
 
   get(offset: number): FlowJob | undefined {

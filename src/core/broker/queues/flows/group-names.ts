@@ -11,10 +11,16 @@ export interface SavedGroupNames {
   readonly deleted: [string, DeletedGroup][];
 }
 
-/** Beyond this number, the jobs of the oldest deleted group wait for a new one. The leader has forgotten them long before. */
+/**
+ * Beyond this number, the jobs of the oldest deleted group wait for a new one. The leader has forgotten them long
+ * before.
+ */
 const DELETED_MAX = 1_000;
 
-/** Tells a deleted group from one that has not begun yet. Links have only its name, which the cluster metadata loses with the group. Empty below feature level 10. */
+/**
+ * Tells a deleted group from one that has not begun yet. Links have only its name, which the cluster metadata loses
+ * with the group. Empty below feature level 10.
+ */
 export class GroupNames {
   /** By the id of the group. */
   readonly present: Map<number, string>;
@@ -41,6 +47,8 @@ export class GroupNames {
   }
 
   save(): SavedGroupNames | undefined {
-    return this.present.size + this.#deleted.size === 0 ? undefined : { present: [...this.present], deleted: [...this.#deleted] };
+    return this.present.size + this.#deleted.size === 0
+      ? undefined
+      : { present: [...this.present], deleted: [...this.#deleted] };
   }
 }

@@ -15,7 +15,11 @@ const RIVALS_MAX = 16;
 export type IdGroups = ReadonlyMap<
   number,
   {
-    readonly filter: { readonly isActive: boolean; hasPassed(offset: number): boolean; isSkipping(offset: number): boolean };
+    readonly filter: {
+      readonly isActive: boolean;
+      hasPassed(offset: number): boolean;
+      isSkipping(offset: number): boolean;
+    };
     readonly leases: { readonly granting: { has(offset: number): boolean } };
   }
 >;
@@ -42,14 +46,17 @@ export interface PlacedId extends Namesake, KnownJobId {
 
 type PlacedIds = Pick<ReadonlyMap<string, PlacedId>, "get">;
 
-/** `originalOffset` is set if no group runs the record. If `original` is set too, the offset may still change with it. */
+/**
+ * `originalOffset` is set if no group runs the record. If `original` is set too, the offset may still change with it.
+ */
 export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals"> & {
   readonly originalOffset?: number | undefined;
   readonly original?: PlacedId | undefined;
 };
 
 const NEW: IdVerdict = {};
-const unlessEmpty = (values: readonly number[]): readonly number[] | undefined => (values.length > 0 ? values : undefined);
+const unlessEmpty = (values: readonly number[]): readonly number[] | undefined =>
+  values.length > 0 ? values : undefined;
 
 /** Decides what the job ids of one new batch do. Changes nothing, because the batch may still be refused. */
 export class BatchIds {
@@ -81,34 +88,60 @@ export class BatchIds {
     const newest = previous ?? state.jobIds.find(jobId);
     let verdict = NEW;
     if (newest !== undefined) {
-      this.#checkOwner(jobId, previous === undefined ? uncommittedOwner(this.#partition, newest.offset) : previous.owner);
+      this.#checkOwner(
+        jobId,
+        previous === undefined ? uncommittedOwner(this.#partition, newest.offset) : previous.owner,
+      );
       if (idMode === IdMode.unique) verdict = this.#judgeUnique(this.#namesakes(jobId, previous));
-      else if (idMode === IdMode.replace) verdict = { replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)) };
+      else if (idMode === IdMode.replace)
+        verdict = { replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)) };
       else if (newest.uniqueUntilMs > this.#nowMs) verdict = { originalOffset: newest.offset, original: previous };
     }
     if (verdict.originalOffset !== undefined) return verdict;
     const { replaces, skippedBy } = verdict;
     const offset = replica.log.endOffset + position;
-    const placed = { jobId, position, offset, isWaiting: false, uniqueUntilMs, expiresMs, replaces, skippedBy, owner: this.#owner, previous, isApplied: false };
+    const placed = {
+      jobId,
+      position,
+      offset,
+      isWaiting: false,
+      uniqueUntilMs,
+      expiresMs,
+      replaces,
+      skippedBy,
+      owner: this.#owner,
+      previous,
+      isApplied: false,
+    };
     this.#newest.set(jobId, placed);
     this.added.push(placed);
     return verdict;
   }
 
-  /** Returns the job as it is stored: a replacement that groups skip like a duplicate. @throws QuireError INVALID_FIELD, and the errors of `judge` */
+  /**
+   * Returns the job as it is stored: a replacement that groups skip like a duplicate.
+   *
+   * @throws QuireError INVALID_FIELD, and the errors of `judge`
+   */
   recall(job: IndexedJob): IndexedJob {
     const { jobId } = job;
     const { state, topic, partition } = this.#partition;
     const refusal = (why: string): QuireError =>
-      new QuireError("INVALID_FIELD", `the job ${JSON.stringify(jobId)} of ${topic}/${partition} cannot be recalled, because ${why}`, {
-        details: { field: "job_id" },
-      });
-    if (this.#isOverdue(job)) throw refusal(`the time for its recall ended at ${new Date(job.expiresMs).toISOString()}`);
+      new QuireError(
+        "INVALID_FIELD",
+        `the job ${JSON.stringify(jobId)} of ${topic}/${partition} cannot be recalled, because ${why}`,
+        {
+          details: { field: "job_id" },
+        },
+      );
+    if (this.#isOverdue(job))
+      throw refusal(`the time for its recall ended at ${new Date(job.expiresMs).toISOString()}`);
     const placed = this.#newest.get(jobId) ?? this.#placedIds.get(jobId);
     const offset = (placed ?? state.jobIds.find(jobId))?.offset;
     if (offset === undefined) throw refusal("the partition does not know it");
     this.#checkOwner(jobId, placed === undefined ? uncommittedOwner(this.#partition, offset) : placed.owner);
-    for (const [id, { leased }] of state.groups) if (leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) throw refusal("a worker has it");
+    for (const [id, { leased }] of state.groups)
+      if (leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) throw refusal("a worker has it");
     this.recalled.push(offset);
     return { ...job, dueMs: 0, expiresMs: 0, isDuplicate: true, idMode: IdMode.replace, replaces: [offset] };
   }
@@ -119,10 +152,20 @@ export class BatchIds {
     if (other === undefined || (other.producerId === own?.producerId && other.epoch === own.epoch)) return;
     const { topic, partition } = this.#partition;
     const problem = `another open transaction has the job id ${JSON.stringify(jobId)} in ${topic}/${partition}`;
-    if (own !== undefined && own.producerId > other.producerId && this.#nowMs - (other.sinceMs ?? this.#nowMs) >= DEADLOCK_MS) {
-      throw new QuireError("TRANSACTION_ABORTED", `${problem}, and may be waiting for this one; abort this transaction, and repeat it`);
+    if (
+      own !== undefined &&
+      own.producerId > other.producerId &&
+      this.#nowMs - (other.sinceMs ?? this.#nowMs) >= DEADLOCK_MS
+    ) {
+      throw new QuireError(
+        "TRANSACTION_ABORTED",
+        `${problem}, and may be waiting for this one; abort this transaction, and repeat it`,
+      );
     }
-    throw new QuireError("NOT_READY", `${problem}; try again in a moment`, { details: { topic, partition }, retryAfterMs: 10 });
+    throw new QuireError("NOT_READY", `${problem}; try again in a moment`, {
+      details: { topic, partition },
+      retryAfterMs: 10,
+    });
   }
 
   /** Returns the records with the id that some group may still run, and that nothing replaces yet. Newest first. */
@@ -144,7 +187,8 @@ export class BatchIds {
     return namesakesOf(this.#partition, jobId).flatMap((offset) => {
       if (!isAwaited(offset, 0) || idEffects.replaced.has(offset) || idEffects.isDoomed(offset)) return [];
       const namesake = { offset, expiresMs: 0, skippedBy: idEffects.deferredAt(offset)?.skippedBy };
-      if (marks.offsets.has(offset)) marks.forEach(offset, offset + 1, ({ expiresMs }) => Object.assign(namesake, { expiresMs }));
+      if (marks.offsets.has(offset))
+        marks.forEach(offset, offset + 1, ({ expiresMs }) => Object.assign(namesake, { expiresMs }));
       return namesake;
     });
   }
@@ -158,7 +202,9 @@ export class BatchIds {
     for (const [id, group] of groups) {
       const filter = this.#groups.get(id)?.filter;
       const hasFilter = filter?.isActive ?? this.#hasFilter(id, group);
-      const offsets = namesakes.filter((each) => this.#holdsId(id, group, each) && !filter?.isSkipping(each.offset)).map(({ offset }) => offset);
+      const offsets = namesakes
+        .filter((each) => this.#holdsId(id, group, each) && !filter?.isSkipping(each.offset))
+        .map(({ offset }) => offset);
       const holder = offsets.find((offset) => !hasFilter || !group.isUntouched(offset) || filter?.hasPassed(offset));
       if (holder === undefined) for (const offset of offsets.slice(-RIVALS_MAX)) rivals.add(offset);
       else {
@@ -166,7 +212,9 @@ export class BatchIds {
         originalOffset = Math.max(originalOffset, holder);
       }
     }
-    return skippedBy.length === groups.size ? { originalOffset } : { skippedBy: unlessEmpty(skippedBy), rivals: unlessEmpty([...rivals]) };
+    return skippedBy.length === groups.size
+      ? { originalOffset }
+      : { skippedBy: unlessEmpty(skippedBy), rivals: unlessEmpty([...rivals]) };
   }
 
   /** For a group without a dispatcher, which the metadata of this broker may lack. */
@@ -176,12 +224,22 @@ export class BatchIds {
     return filterVersion > 0 || infos.some((info) => info.id === id && info.settings.filter !== undefined);
   }
 
-  /** A job whose end is certain frees its id at once. Otherwise, a new job would be skipped for one that never runs again. */
+  /**
+   * A job whose end is certain frees its id at once. Otherwise, a new job would be skipped for one that never runs
+   * again.
+   */
   #holdsId(id: number, group: GroupState, namesake: Namesake): boolean {
     const { offset, skippedBy } = namesake;
     const history = group.tried.get(offset);
-    if (!group.isUnfinished(offset) || skippedBy?.includes(id) || history?.isCancelled || history?.deadReason !== undefined) return false;
-    if (group.leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) return !this.#succeededIn(id).has(offset);
+    if (
+      !group.isUnfinished(offset) ||
+      skippedBy?.includes(id) ||
+      history?.isCancelled ||
+      history?.deadReason !== undefined
+    )
+      return false;
+    if (group.leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset))
+      return !this.#succeededIn(id).has(offset);
     return history?.mayExpire === false || !this.#isOverdue(namesake);
   }
 
@@ -194,7 +252,11 @@ export class BatchIds {
     let offsets = this.#succeeded.get(id);
     if (offsets === undefined) {
       const steps = this.#partition.writer.unapplied;
-      offsets = new Set(steps.flatMap((step) => (step.kind === "settle" && step.group === id && step.ending === "done" ? (step.offsets ?? []) : [])));
+      offsets = new Set(
+        steps.flatMap((step) =>
+          step.kind === "settle" && step.group === id && step.ending === "done" ? (step.offsets ?? []) : [],
+        ),
+      );
       this.#succeeded.set(id, offsets);
     }
     return offsets;

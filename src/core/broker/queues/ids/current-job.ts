@@ -14,7 +14,11 @@ export const uncommittedOwner = ({ replica }: LedQueuePartition, offset: number)
 /** @throws QuireError NOT_READY while it is unknown whether the transaction of a job commits */
 export function checkDecided(partition: LedQueuePartition, offset: number): void {
   if (uncommittedOwner(partition, offset) === undefined) return;
-  throw new QuireError("NOT_READY", `the job at offset ${offset} is part of an open transaction; try again when that has ended`, { retryAfterMs: 20 });
+  throw new QuireError(
+    "NOT_READY",
+    `the job at offset ${offset} is part of an open transaction; try again when that has ended`,
+    { retryAfterMs: 20 },
+  );
 }
 
 /** Returns the offsets of the applied records with an id that may still matter, newest first. */
@@ -23,16 +27,19 @@ export function namesakesOf({ state, replica, services }: LedQueuePartition, job
 }
 
 /**
- * Returns the offset of the job that an id stands for in a group: the newest unfinished one that is not replaced, or else the newest one. The id of a
- * finished job is forgotten soon after its `deduplicateMs`.
+ * Returns the offset of the job that an id stands for in a group: the newest unfinished one that is not replaced, or
+ * else the newest one. The id of a finished job is forgotten soon after its `deduplicateMs`.
  *
- * @throws QuireError NOT_READY if the choice depends on an open transaction, because its sender learns of the commit before this partition does
+ * @throws QuireError NOT_READY if the choice depends on an open transaction, because its sender learns of the commit
+ *   before this partition does
  */
 export function currentJob(partition: LedQueuePartition, group: GroupState, jobId: string): number | undefined {
   const { jobIds, idEffects } = partition.state;
   const newest = jobIds.find(jobId)?.offset;
   if (newest === undefined) return undefined;
-  const unfinished = [...new Set([newest, ...namesakesOf(partition, jobId)])].filter((offset) => group.isUnfinished(offset));
+  const unfinished = [...new Set([newest, ...namesakesOf(partition, jobId)])].filter((offset) =>
+    group.isUnfinished(offset),
+  );
   // A cancellation waits only if it must, because a worker could get the job first.
   if (unfinished.length > 1) for (const offset of unfinished) checkDecided(partition, offset);
   return unfinished.find((offset) => !idEffects.replaced.has(offset)) ?? newest;

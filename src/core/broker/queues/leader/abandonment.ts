@@ -10,9 +10,10 @@ const PAGES_PER_STEP = 256;
 const NOTES = 32;
 
 /**
- * Keeps a group that nobody works for from holding back retention for ever. A group with `abandonAfterMs` is abandoned in a partition when jobs have waited
- * there for that time while no worker has asked for any. This time is replicated, so a new leader continues the count. A long time that no leader has seen
- * does not count, because no worker could come and nobody was warned: an outage of the cluster, or a jump of its clock.
+ * Keeps a group that nobody works for from holding back retention for ever. A group with `abandonAfterMs` is abandoned
+ * in a partition when jobs have waited there for that time while no worker has asked for any. This time is replicated,
+ * so a new leader continues the count. A long time that no leader has seen does not count, because no worker could come
+ * and nobody was warned: an outage of the cluster, or a jump of its clock.
  */
 export class Abandonment {
   readonly #dispatcher: Dispatcher;
@@ -37,7 +38,10 @@ export class Abandonment {
     const nowMs = partition.services.nowMs();
     if (nowMs === 0) return;
     // The leaps of a test cluster's calendar stand for time in which it runs.
-    if (this.#tickedMs === 0 || (nowMs - this.#tickedMs >= LOOK_MS && partition.services.clock.calendar === undefined)) {
+    if (
+      this.#tickedMs === 0 ||
+      (nowMs - this.#tickedMs >= LOOK_MS && partition.services.clock.calendar === undefined)
+    ) {
       this.#watchedFromMs = nowMs;
       this.#usedMs = nowMs;
     }
@@ -70,7 +74,14 @@ export class Abandonment {
     }
     if (discarded === 0) return;
     partition.services.logger.warn(
-      { topic: partition.topic, partition: partition.partition, group: group.info.name, discarded, before: end, unusedMs: dueByMs - sinceMs },
+      {
+        topic: partition.topic,
+        partition: partition.partition,
+        group: group.info.name,
+        discarded,
+        before: end,
+        unusedMs: dueByMs - sinceMs,
+      },
       "discarded the old jobs and dead letters of an abandoned queue group; start its workers, or delete it",
     );
   }
@@ -112,12 +123,14 @@ export class Abandonment {
     const periodMs = Math.max(LOOK_MS, this.#afterMs / NOTES);
     const gapMs = this.#watchedFromMs - unusedUntilMs;
     const sinceMs = Math.min(nowMs, unusedSinceMs + (gapMs > 2 * periodMs ? gapMs : 0));
-    if (Math.abs(nowMs - unusedUntilMs) >= periodMs || nowMs - sinceMs >= this.#afterMs) await this.#note(sinceMs, nowMs);
+    if (Math.abs(nowMs - unusedUntilMs) >= periodMs || nowMs - sinceMs >= this.#afterMs)
+      await this.#note(sinceMs, nowMs);
   }
 
   async #note(sinceMs: number, untilMs: number): Promise<void> {
     const { group, state, partition } = this.#dispatcher;
-    if (untilMs !== state.unusedUntilMs && partition.isLed) await partition.writer.write({ kind: "unused", group: group.info.id, sinceMs, untilMs });
+    if (untilMs !== state.unusedUntilMs && partition.isLed)
+      await partition.writer.write({ kind: "unused", group: group.info.id, sinceMs, untilMs });
   }
 
   async #run(task: () => Promise<void>): Promise<void> {

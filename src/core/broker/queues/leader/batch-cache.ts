@@ -7,7 +7,10 @@ export interface Cached {
 
 const NEARLY_FULL = 0.8;
 
-/** Limits the memory of the cached batches of all partitions on one broker. The batch that was used longest ago is dropped first. */
+/**
+ * Limits the memory of the cached batches of all partitions on one broker. The batch that was used longest ago is
+ * dropped first.
+ */
 export class BatchCache {
   readonly #bytesMax: number;
   /** In the order of their last use, each with the function that removes it from its partition. */

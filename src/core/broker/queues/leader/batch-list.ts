@@ -25,7 +25,8 @@ export class BatchList<Batch extends Cached> {
 
   /** Replaces the batches that overlap this one. */
   add(batch: Batch): void {
-    for (let other = this.next(batch.from); other !== undefined && other.from < batch.to; other = this.next(batch.from)) this.drop(other);
+    for (let other = this.next(batch.from); other !== undefined && other.from < batch.to; other = this.next(batch.from))
+      this.drop(other);
     this.#cache.add(batch, () => this.drop(batch));
     this.#batches.splice(this.#place(batch.from), 0, batch);
   }

@@ -1,4 +1,7 @@
-/** Lets retention delete segments with records that queue groups still need, by copying these records to the end of the log under their original offsets. */
+/**
+ * Lets retention delete segments with records that queue groups still need, by copying these records to the end of the
+ * log under their original offsets.
+ */
 
 import { KIB, MIB } from "../../../../base/limits.js";
 import { flowLinkBytes } from "../../../../base/queues/flow-link.js";
@@ -12,28 +15,39 @@ import { PAGES_PER_STEP } from "./sweeper.js";
 /** The approximate maximum size of an entry. To hand out one carried record, the leader reads its whole entry. */
 const ENTRY_BYTES = 256 * KIB;
 const RECORD_BYTES = 64;
-/** This many bytes are always copied. More only if they are at most half of the deleted ones, or a long backlog would be rewritten again and again. */
+/**
+ * This many bytes are always copied. More only if they are at most half of the deleted ones, or a long backlog would be
+ * rewritten again and again.
+ */
 const CHEAP_BYTES = 16 * MIB;
 /**
- * A deleted segment counts as at least this many bytes, which limits the expired segments that stay to eight for each needed MiB. A higher value would let
- * the segments of the copies count for more than their size, and each copy could cause the next one.
+ * A deleted segment counts as at least this many bytes, which limits the expired segments that stay to eight for each
+ * needed MiB. A higher value would let the segments of the copies count for more than their size, and each copy could
+ * cause the next one.
  */
 const SEGMENT_BYTES_MIN = ENTRY_BYTES;
 
 /**
- * Carries the needed records of as many expired segments as is worthwhile. Returns the offset before which the log may then be trimmed.
+ * Carries the needed records of as many expired segments as is worthwhile. Returns the offset before which the log may
+ * then be trimmed.
  *
- * @param isQueue whether a served queue owns the topic. Its segments expire within a minute, so its backlog is carried only if that frees much space. A copy
- * would otherwise be the usual fate of a message, and would hide it from the readers of the topic.
+ * @param isQueue whether a served queue owns the topic. Its segments expire within a minute, so its backlog is carried
+ *   only if that frees much space. A copy would otherwise be the usual fate of a message, and would hide it from the
+ *   readers of the topic.
  * @throws QuireError UNSUPPORTED if this broker lacks the compression of a needed record
  */
-export async function carryForward(partition: LedQueuePartition, expired: readonly SegmentInfo[], isQueue = false): Promise<number> {
+export async function carryForward(
+  partition: LedQueuePartition,
+  expired: readonly SegmentInfo[],
+  isQueue = false,
+): Promise<number> {
   const { replica, state } = partition;
   const start = replica.logStartOffset;
   const end = expired.at(-1)?.endOffset ?? start;
   // Carried records that are too many to copy stay expired for months, and each check would examine all their marks.
   // The sweeper removes the marks of finished jobs, but without groups only this sweep removes due ones.
-  if ((end <= start || isQueue) && state.groups.size > 0 && lastWorthwhile(partition, expired, isQueue) === undefined) return start;
+  if ((end <= start || isQueue) && state.groups.size > 0 && lastWorthwhile(partition, expired, isQueue) === undefined)
+    return start;
   await sweepMarks(partition, end);
   const last = lastWorthwhile(partition, expired, isQueue);
   if (last === undefined) return start;
@@ -44,13 +58,20 @@ export async function carryForward(partition: LedQueuePartition, expired: readon
   return last.endOffset;
 }
 
-/** Prepares a pass of compaction over the records before `end`. Carries the pieces from earlier retention again, which would keep the log from being cut. */
+/**
+ * Prepares a pass of compaction over the records before `end`. Carries the pieces from earlier retention again, which
+ * would keep the log from being cut.
+ */
 export async function carryForCompaction(partition: LedQueuePartition, end: number): Promise<void> {
   await sweepMarks(partition, end);
-  for (const range of piecesThrough(partition, partition.replica.appliedIndex)) await carry(partition, range.from, range.to);
+  for (const range of piecesThrough(partition, partition.replica.appliedIndex))
+    await carry(partition, range.from, range.to);
 }
 
-/** Returns the ranges of the pieces in entries through a log index. Adjacent pieces are carried together, so that the entries do not become ever smaller. */
+/**
+ * Returns the ranges of the pieces in entries through a log index. Adjacent pieces are carried together, so that the
+ * entries do not become ever smaller.
+ */
 function piecesThrough({ state }: LedQueuePartition, through: number): { from: number; to: number }[] {
   const ranges: { from: number; to: number }[] = [];
   state.pieces.forEach(({ from, to, index }, at, pieces) => {
@@ -62,7 +83,10 @@ function piecesThrough({ state }: LedQueuePartition, through: number): { from: n
   return ranges;
 }
 
-/** Removes the marks before an offset that need not be carried, including those that were carried before. Works in slices, because there may be millions. */
+/**
+ * Removes the marks before an offset that need not be carried, including those that were carried before. Works in
+ * slices, because there may be millions.
+ */
 async function sweepMarks(partition: LedQueuePartition, end: number): Promise<void> {
   const { state, writer, services } = partition;
   const dueByMs = services.nowMs();
@@ -73,12 +97,18 @@ async function sweepMarks(partition: LedQueuePartition, end: number): Promise<vo
     marks.forEach(from, to, (mark) => {
       isWorthwhile ||= !state.keepsMark(mark, dueByMs);
     });
-    await (isWorthwhile ? writer.write({ kind: "sweep", from, to, dueByMs }) : new Promise<void>((resolve) => services.clock.soon(resolve)));
+    await (isWorthwhile
+      ? writer.write({ kind: "sweep", from, to, dueByMs })
+      : new Promise<void>((resolve) => services.clock.soon(resolve)));
     from = state.marks.offsets.next(to);
   }
 }
 
-function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentInfo[], isQueue: boolean): SegmentInfo | undefined {
+function lastWorthwhile(
+  partition: LedQueuePartition,
+  expired: readonly SegmentInfo[],
+  isQueue: boolean,
+): SegmentInfo | undefined {
   const { replica, state } = partition;
   const first = state.firstNeededOffset(replica.logStartOffset);
   let worthwhile: SegmentInfo | undefined;
@@ -101,7 +131,8 @@ function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentI
 /** Estimates the number of needed records in a range. */
 function countNeeded({ state }: LedQueuePartition, from: number, to: number): number {
   let count = state.marks.offsets.count(from, to);
-  for (const group of state.groups.values()) count = Math.max(count, group.countUnfinished(from, to) + group.dead.offsets.count(from, to));
+  for (const group of state.groups.values())
+    count = Math.max(count, group.countUnfinished(from, to) + group.dead.offsets.count(from, to));
   return count;
 }
 
@@ -117,8 +148,18 @@ async function carry(partition: LedQueuePartition, from: number, to: number): Pr
     if (batch.unsupported !== undefined) throw batch.unsupported;
     const at = batch.positionOf(offset);
     const job = batch.job(at);
-    records.push({ offset, baseTimestampMs: batch.baseTimestampMs(at), acceptedMs: batch.acceptedMs(at), job, bytes: Buffer.from(batch.slice(at, at)) });
-    bytes += RECORD_BYTES + batch.size(at) + (job?.jobId.length ?? 0) + (job?.flow === undefined ? 0 : flowLinkBytes(job.flow));
+    records.push({
+      offset,
+      baseTimestampMs: batch.baseTimestampMs(at),
+      acceptedMs: batch.acceptedMs(at),
+      job,
+      bytes: Buffer.from(batch.slice(at, at)),
+    });
+    bytes +=
+      RECORD_BYTES +
+      batch.size(at) +
+      (job?.jobId.length ?? 0) +
+      (job?.flow === undefined ? 0 : flowLinkBytes(job.flow));
     if (bytes < ENTRY_BYTES) continue;
     await propose(partition, encodeCarried({ from: start, to: offset + 1 }, records));
     records = [];
@@ -131,6 +172,8 @@ async function carry(partition: LedQueuePartition, from: number, to: number): Pr
 function propose(partition: LedQueuePartition, body: Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     if (!partition.isLed) return resolve();
-    partition.replica.propose({ kind: EntryKind.carriedRecords, body }, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve()));
+    partition.replica.propose({ kind: EntryKind.carriedRecords, body }, (outcome) =>
+      outcome instanceof Error ? reject(outcome) : resolve(),
+    );
   });
 }

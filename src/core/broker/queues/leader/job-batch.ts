@@ -32,7 +32,8 @@ export interface JobBatch extends JobRecords {
 }
 
 /** Returns the batch if it has the record. */
-export const withRecord = (batch: JobBatch | undefined, offset: number): JobBatch | undefined => (batch?.positionOf(offset) === -1 ? undefined : batch);
+export const withRecord = (batch: JobBatch | undefined, offset: number): JobBatch | undefined =>
+  batch?.positionOf(offset) === -1 ? undefined : batch;
 
 export interface LaidOut {
   readonly body: Buffer;
@@ -44,7 +45,10 @@ const RECORD_BYTES = 8;
 const OBJECT_BYTES = 200;
 const NO_BYTES = Buffer.alloc(0);
 
-/** A compressed batch that was read together with another one. It is uncompressed only on demand, because it may grow a thousandfold. */
+/**
+ * A compressed batch that was read together with another one. It is uncompressed only on demand, because it may grow a
+ * thousandfold.
+ */
 export class CompressedBatch {
   readonly from: number;
   readonly to: number;
@@ -57,7 +61,11 @@ export class CompressedBatch {
     this.to = endOffsetOf(frame);
     this.bytes = BATCH_BYTES + body.length + (recordIndex?.bytes.length ?? 0);
     // Slices would keep the buffer of the whole read alive.
-    this.frame = { ...frame, body: Buffer.from(body), recordIndex: recordIndex && { ...recordIndex, bytes: Buffer.from(recordIndex.bytes) } };
+    this.frame = {
+      ...frame,
+      body: Buffer.from(body),
+      recordIndex: recordIndex && { ...recordIndex, bytes: Buffer.from(recordIndex.bytes) },
+    };
   }
 }
 
@@ -175,7 +183,9 @@ export class CarriedBatch implements JobBatch {
   }
 
   key(position: number): number {
-    return this.size(position) === 0 ? 0 : (this.#codec.layout(this.slice(position), 1, this.size(position)).keys[0] ?? 0);
+    return this.size(position) === 0
+      ? 0
+      : (this.#codec.layout(this.slice(position), 1, this.size(position)).keys[0] ?? 0);
   }
 
   job(position: number): IndexedJob | undefined {

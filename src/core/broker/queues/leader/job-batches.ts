@@ -1,7 +1,14 @@
 import { QuireError, toQuireError } from "../../../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
-import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../../base/records/frame.js";
+import {
+  BodyFormat,
+  endOffsetOf,
+  type Frame,
+  hasPlainBody,
+  hasRecords,
+  isCompressed,
+} from "../../../../base/records/frame.js";
 import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
@@ -13,7 +20,15 @@ import { localStartOf } from "../../tiers/state/needs.js";
 import type { QueueServices } from "../queue-services.js";
 import type { QueueState } from "../state/queue-state.js";
 import { BatchList } from "./batch-list.js";
-import { AppendedBatch, type CachedBatch, CarriedBatch, CompressedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
+import {
+  AppendedBatch,
+  type CachedBatch,
+  CarriedBatch,
+  CompressedBatch,
+  type JobBatch,
+  type LaidOut,
+  laidOut,
+} from "./job-batch.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { StepWriter } from "./step-writer.js";
 
@@ -31,9 +46,15 @@ export class JobBatches {
   #last: JobBatch | undefined;
   /** No entry before `index` has a record from `offset` on. New records are found from here without a lookup. */
   #tail: { readonly offset: number; readonly index: LogIndex };
-  /** `QueueState.newestGroup` when the cached batches were read. A later group must not get those that compaction has removed since. */
+  /**
+   * `QueueState.newestGroup` when the cached batches were read. A later group must not get those that compaction has
+   * removed since.
+   */
   #newestGroup: number;
-  /** `retainNew` drops no batch before this offset, so that a batch that is read again for a retry serves further retries too. */
+  /**
+   * `retainNew` drops no batch before this offset, so that a batch that is read again for a retry serves further
+   * retries too.
+   */
   #newFrom: number;
   #isClosed = false;
 
@@ -63,7 +84,11 @@ export class JobBatches {
     return batch;
   }
 
-  /** Returns the batch with a committed record, or undefined if the record is deleted. @throws QuireError if the log cannot be read */
+  /**
+   * Returns the batch with a committed record, or undefined if the record is deleted.
+   *
+   * @throws QuireError if the log cannot be read
+   */
   async load(offset: number): Promise<JobBatch | undefined> {
     for (;;) {
       const found = this.find(offset);
@@ -83,7 +108,10 @@ export class JobBatches {
     }
   }
 
-  /** Returns the end of a range from `offset` whose records only the object store has; `offset` itself if its record is local. */
+  /**
+   * Returns the end of a range from `offset` whose records only the object store has; `offset` itself if its record is
+   * local.
+   */
   storedUntil(offset: number): number {
     const replica = this.#replica;
     const [source, local] = [this.#sourceOf(offset), localStartOf(replica)];
@@ -99,8 +127,9 @@ export class JobBatches {
   }
 
   /**
-   * Drops the newest batches, from the oldest of them on, until one is wanted. They keep the buffers of network messages alive. If these outlive two collections
-   * of new objects, V8 has to collect its whole heap every few seconds, which delays jobs by tens of milliseconds.
+   * Drops the newest batches, from the oldest of them on, until one is wanted. They keep the buffers of network
+   * messages alive. If these outlive two collections of new objects, V8 has to collect its whole heap every few
+   * seconds, which delays jobs by tens of milliseconds.
    */
   retainNew(isWanted: (batch: CachedBatch) => boolean): void {
     for (let batch = this.#cached.next(this.#newFrom); batch !== undefined; batch = this.#cached.next(this.#newFrom)) {
@@ -133,7 +162,10 @@ export class JobBatches {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
       if (frame === undefined || !hasPlainBody(frame)) return undefined;
       this.#tail = { offset: endOffsetOf(frame), index: indexPlus(frame.index, 1) };
-      if (hasRecords(frame)) return this.#keep(new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)));
+      if (hasRecords(frame))
+        return this.#keep(
+          new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)),
+        );
     }
     return undefined;
   }
@@ -151,10 +183,18 @@ export class JobBatches {
     const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
     this.#readAhead.add({ index, bytesMax, entries: frames.length });
     // A group that has begun after the partition forgot these aborts counts them as unfinished.
-    const aborted = frames.filter((frame) => frame.isAborted && this.#state.nextNeeded(frame.baseOffset) < endOffsetOf(frame));
+    const aborted = frames.filter(
+      (frame) => frame.isAborted && this.#state.nextNeeded(frame.baseOffset) < endOffsetOf(frame),
+    );
     if (aborted.length > 0)
-      await this.#writer.write({ kind: "omit", areAborted: true, offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]) });
-    const [first, ...others] = frames.filter((frame) => hasRecords(frame) && !frame.isAborted).slice(0, READ_BATCHES_MAX);
+      await this.#writer.write({
+        kind: "omit",
+        areAborted: true,
+        offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]),
+      });
+    const [first, ...others] = frames
+      .filter((frame) => hasRecords(frame) && !frame.isAborted)
+      .slice(0, READ_BATCHES_MAX);
     if (first === undefined) return undefined;
     const batch = await this.#decode(first);
     this.#passed(first);
@@ -167,11 +207,16 @@ export class JobBatches {
 
   /** A group that has begun after a pass counts the removed records as unfinished, until a step omits them. */
   async #readChunk(offset: number): Promise<JobBatch | undefined> {
-    const { frames, removed } = await compactedFrames(this.#replica, this.#services.chunks, { offset, framesMax: READ_BATCHES_MAX });
+    const { frames, removed } = await compactedFrames(this.#replica, this.#services.chunks, {
+      offset,
+      framesMax: READ_BATCHES_MAX,
+    });
     const [first, ...others] = frames;
     for (const frame of others) await this.#keepForLater(frame);
     const batch = first && this.#keep(await this.#decode(first));
-    const offsets = removed.filter(({ from, to }) => this.#state.nextNeeded(from) < to).flatMap(({ from, to }) => [from, to]);
+    const offsets = removed
+      .filter(({ from, to }) => this.#state.nextNeeded(from) < to)
+      .flatMap(({ from, to }) => [from, to]);
     if (offsets.length > 0) await this.#writer.write({ kind: "omit", offsets });
     return batch;
   }
@@ -198,8 +243,11 @@ export class JobBatches {
     const body = await (frame.bodyFormat === BodyFormat.kafkaBatch
       ? records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body: frame.body }, pause)
       : records.uncompress(frame));
-    // Until the view is ready, it may lack the topic's setting, and a job that is too large permanently becomes a dead letter.
-    const recordBytesMax = view.ready ? servedBytesMaxOf(view.partitionOf(this.#replica.replicaSetId)?.topic.settings) : limits.largeBatchBytes;
+    // Until the view is ready, it may lack the topic's setting, and a job that is too large permanently becomes a dead
+    // letter.
+    const recordBytesMax = view.ready
+      ? servedBytesMaxOf(view.partitionOf(this.#replica.replicaSetId)?.topic.settings)
+      : limits.largeBatchBytes;
     return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause, recordBytesMax) };
   }
 
@@ -207,7 +255,8 @@ export class JobBatches {
     const piece = this.#state.pieceOf(offset);
     if (piece === undefined) return undefined;
     const [frame] = await historyOf(this.#replica).read(logIndex(piece.index), logIndex(piece.index), 0);
-    if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${piece.index} does not contain the carried record ${offset}`);
+    if (frame?.kind !== EntryKind.carriedRecords)
+      throw new QuireError("LOG_CORRUPT", `entry ${piece.index} does not contain the carried record ${offset}`);
     return this.#keep(new CarriedBatch(frame, piece, this.#services.records));
   }
 

@@ -52,7 +52,10 @@ type Repetition = readonly [duplicate: { originalOffset: number }, original: Pla
 /** Checks the job options of new batches, finds duplicates, and makes the record index. */
 export class JobIntake {
   readonly #partition: LedQueuePartition;
-  /** The job ids of batches that are in the log, but not applied yet. An entry that depends on one of them cannot commit without it. */
+  /**
+   * The job ids of batches that are in the log, but not applied yet. An entry that depends on one of them cannot commit
+   * without it.
+   */
   readonly #placedIds = new Map<string, PlacedId>();
   /** The jobs that these batches replace. */
   readonly #replacing = new Set<number>();
@@ -66,29 +69,47 @@ export class JobIntake {
     this.#partition = partition;
   }
 
-  /** @throws QuireError INVALID_FIELD, CORRUPT_BATCH, BATCH_TOO_LARGE, QUOTA_EXCEEDED, NOT_READY, JOB_ALREADY_EXISTS, TRANSACTION_ABORTED */
-  index(batch: OfferedBatch, given: readonly BatchJob[], occurrence?: Occurrence, isTransactional = false): IndexedBatch {
+  /**
+   * @throws QuireError INVALID_FIELD, CORRUPT_BATCH, BATCH_TOO_LARGE, QUOTA_EXCEEDED, NOT_READY, JOB_ALREADY_EXISTS,
+   *   TRANSACTION_ABORTED
+   */
+  index(
+    batch: OfferedBatch,
+    given: readonly BatchJob[],
+    occurrence?: Occurrence,
+    isTransactional = false,
+  ): IndexedBatch {
     const { services } = this.#partition;
     const nowMs = services.nowMs();
     this.#check(batch, given, nowMs);
-    const keys = batch.compression === Compression.none ? services.records.layout(batch.body, batch.recordCount, batch.body.length).keys : undefined;
+    const keys =
+      batch.compression === Compression.none
+        ? services.records.layout(batch.body, batch.recordCount, batch.body.length).keys
+        : undefined;
     const owner = isTransactional ? { producerId: batch.producerId, epoch: batch.producerEpoch } : undefined;
     const ids = new BatchIds(this.#partition, this.#groups, this.#unappliedIds, owner);
     const duplicates: Duplicate[] = [];
     const repetitions: Repetition[] = [];
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
-      const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } = options ?? NO_JOB_OPTIONS;
+      const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } =
+        options ?? NO_JOB_OPTIONS;
       const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
       const name = tenant === "" ? undefined : Buffer.from(tenant);
       const job = {
         position,
         priority,
         dueMs,
-        expiresMs: ttlMs === undefined ? expiresAtMs : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
+        expiresMs:
+          ttlMs === undefined
+            ? expiresAtMs
+            : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: name === undefined ? 0 : keyHash(murmur2(name)),
         // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
-        tenantCheck: name === undefined || (services.view.ready && services.view.featureLevel < JOB_FEATURES_LEVEL) ? 0 : tenantCheck(name),
+        tenantCheck:
+          name === undefined || (services.view.ready && services.view.featureLevel < JOB_FEATURES_LEVEL)
+            ? 0
+            : tenantCheck(name),
         jobId,
         uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
         isDuplicate: false,
@@ -109,39 +130,70 @@ export class JobIntake {
     this.#checkFlows(batch, jobs);
     this.#checkRoom(jobs, ids.added.length);
     // A worker has the job already, so the lingering grant must precede this batch in the log.
-    if (ids.added.some(({ replaces }) => replaces?.some((offset) => this.#isGranting(offset)))) this.#partition.writer.flush();
-    return { recordIndex: this.#encode(batch, jobs, occurrence), jobs, duplicates, ...this.#tracking(ids, repetitions) };
+    if (ids.added.some(({ replaces }) => replaces?.some((offset) => this.#isGranting(offset))))
+      this.#partition.writer.flush();
+    return {
+      recordIndex: this.#encode(batch, jobs, occurrence),
+      jobs,
+      duplicates,
+      ...this.#tracking(ids, repetitions),
+    };
   }
 
   /**
-   * Whether the index of these jobs stays right if other entries overtake their batch. That is not so for a unique, replacing or recalling job with an earlier
-   * namesake: its index names offsets, and depends on the steps before it in the log.
+   * Whether the index of these jobs stays right if other entries overtake their batch. That is not so for a unique,
+   * replacing or recalling job with an earlier namesake: its index names offsets, and depends on the steps before it in
+   * the log.
    */
   mayWait(given: readonly BatchJob[]): boolean {
     return given.every(({ options }, at) => {
       if (!options?.idMode) return true;
       const { jobId } = options;
-      if (this.#unplacedIds.has(jobId) || this.#placedIds.has(jobId) || this.#partition.state.jobIds.find(jobId) !== undefined) return false;
+      if (
+        this.#unplacedIds.has(jobId) ||
+        this.#placedIds.has(jobId) ||
+        this.#partition.state.jobIds.find(jobId) !== undefined
+      )
+        return false;
       return given.findIndex((other) => other.options?.jobId === jobId) === at;
     });
   }
 
-  /** Whether a job may be replaced before a grant that is proposed now. A worker must then get it only after that grant is applied. */
+  /**
+   * Whether a job may be replaced before a grant that is proposed now. A worker must then get it only after that grant
+   * is applied.
+   */
   mayReplace(offset: number): boolean {
-    return (this.#replacing.size > 0 && this.#replacing.has(offset)) || this.#partition.state.idEffects.isDoomed(offset);
+    return (
+      (this.#replacing.size > 0 && this.#replacing.has(offset)) || this.#partition.state.idEffects.isDoomed(offset)
+    );
   }
 
   /** Returns the duplicates of a batch that is applied already, as far as their originals are still known. */
   duplicatesOf(given: readonly BatchJob[], baseOffset: number): Duplicate[] {
     return given.flatMap(({ position, options }) => {
-      const original = options?.jobId && (options.idMode ?? 0) < IdMode.replace ? this.#partition.state.jobIds.find(options.jobId) : undefined;
-      return original !== undefined && original.offset < baseOffset + position ? { position, originalOffset: original.offset } : [];
+      const original =
+        options?.jobId && (options.idMode ?? 0) < IdMode.replace
+          ? this.#partition.state.jobIds.find(options.jobId)
+          : undefined;
+      return original !== undefined && original.offset < baseOffset + position
+        ? { position, originalOffset: original.offset }
+        : [];
     });
   }
 
-  #featuresOf({ idMode, failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow }: JobOptions): Partial<IndexedJob> {
+  #featuresOf({
+    idMode,
+    failuresMax = 0,
+    retryDelayMsMin = 0,
+    retryDelayMsMax = 0,
+    flow,
+  }: JobOptions): Partial<IndexedJob> {
     checkJobFeaturesEnabled(this.#partition.services.view);
-    const retries = failuresMax + retryDelayMsMin + retryDelayMsMax === 0 ? undefined : { failuresMax, retryDelayMsMin, retryDelayMsMax };
+    const retries =
+      failuresMax + retryDelayMsMin + retryDelayMsMax === 0
+        ? undefined
+        : { failuresMax, retryDelayMsMin, retryDelayMsMax };
     return { idMode, retries, flow: flow ?? undefined };
   }
 
@@ -150,16 +202,24 @@ export class JobIntake {
     return false;
   }
 
-  /** A new batch shares the entry of the waiting ones. A proposal without a place may still be refused alone, and no group would then run the job. */
+  /**
+   * A new batch shares the entry of the waiting ones. A proposal without a place may still be refused alone, and no
+   * group would then run the job.
+   */
   #waitingId(jobId: string): PlacedId | undefined {
     const id = this.#unplacedIds.get(jobId);
     if (id === undefined || id.isWaiting) return id;
     const { topic, partition } = this.#partition;
-    const message = `an earlier job with the id ${JSON.stringify(jobId)} is not in the log of ${topic}/${partition} yet; try again in a moment`;
+    const message =
+      `an earlier job with the id ${JSON.stringify(jobId)} is not in the log of ${topic}/${partition} yet; ` +
+      "try again in a moment";
     throw new QuireError("NOT_READY", message, { details: { topic, partition }, retryAfterMs: 5 });
   }
 
-  #tracking({ added, recalled }: BatchIds, repetitions: readonly Repetition[]): Pick<IndexedBatch, "waits" | "placed" | "settled"> {
+  #tracking(
+    { added, recalled }: BatchIds,
+    repetitions: readonly Repetition[],
+  ): Pick<IndexedBatch, "waits" | "placed" | "settled"> {
     return {
       waits: (isWaiting) => {
         for (const id of added) {
@@ -192,7 +252,10 @@ export class JobIntake {
 
   /** A flow with a skipped job would be incomplete. */
   #checkFlows({ baseSequence }: OfferedBatch, jobs: readonly IndexedJob[]): void {
-    const taken = jobs.filter(({ flow, isDuplicate, skippedBy, rivals }) => flow !== undefined && (isDuplicate || (skippedBy ?? rivals) !== undefined));
+    const taken = jobs.filter(
+      ({ flow, isDuplicate, skippedBy, rivals }) =>
+        flow !== undefined && (isDuplicate || (skippedBy ?? rivals) !== undefined),
+    );
     if (taken[0] === undefined) return;
     const sequences = taken.slice(0, NAMED_MAX).map(({ position }) => baseSequence + position);
     throw jobAlreadyExists(this.#partition, taken[0].jobId, sequences);
@@ -203,13 +266,17 @@ export class JobIntake {
     let first = 0;
     for (const { position, keyHash: hash, options } of given) {
       if (position < first || position >= recordCount) {
-        throw invalidField("jobs.position", `is ${position}; positions must rise, and be below the ${recordCount} records of the batch`);
+        throw invalidField(
+          "jobs.position",
+          `is ${position}; positions must rise, and be below the ${recordCount} records of the batch`,
+        );
       }
       // Without its key, a marked job would run outside the order of that key.
       if (hash === undefined && compression !== Compression.none) {
         throw invalidField(
           "jobs.key_hash",
-          `is missing at position ${position} of a compressed batch; set it to the murmur2 of the key, or to 0 without a key`,
+          `is missing at position ${position} of a compressed batch; ` +
+            "set it to the murmur2 of the key, or to 0 without a key",
         );
       }
       first = position + 1;
@@ -224,14 +291,27 @@ export class JobIntake {
       const message = `${topic}/${partition} has reached its limit of ${limit} ${what}; ${remedy}, or add partitions`;
       throw new QuireError("QUOTA_EXCEEDED", message, { details: { limit }, retryAfterMs: 1_000 });
     };
-    if (((state.flows?.bytes ?? 0) >= flowLimits.admittedBytes || state.flowEntries.hasBacklog) && jobs.some(({ flow }) => flow !== undefined)) {
+    if (
+      ((state.flows?.bytes ?? 0) >= flowLimits.admittedBytes || state.flowEntries.hasBacklog) &&
+      jobs.some(({ flow }) => flow !== undefined)
+    ) {
       refuse("bytes for flows", flowLimits.admittedBytes, "wait until some are finished, discard their dead letters");
     }
-    if (state.marks.offsets.size - state.flowEntries.backloggedJobs >= queueLimits.marksPerPartition && jobs.some(({ dueMs }) => dueMs !== 0)) {
+    if (
+      state.marks.offsets.size - state.flowEntries.backloggedJobs >= queueLimits.marksPerPartition &&
+      jobs.some(({ dueMs }) => dueMs !== 0)
+    ) {
       refuse("delayed records", queueLimits.marksPerPartition, "wait until some are finished");
     }
-    if (newIds > 0 && state.jobIds.size + this.#placedIds.size + this.#unplacedIds.size >= queueLimits.jobIdsPerPartition) {
-      refuse("job ids", queueLimits.jobIdsPerPartition, "wait until some jobs are finished, shorten the time for deduplication");
+    if (
+      newIds > 0 &&
+      state.jobIds.size + this.#placedIds.size + this.#unplacedIds.size >= queueLimits.jobIdsPerPartition
+    ) {
+      refuse(
+        "job ids",
+        queueLimits.jobIdsPerPartition,
+        "wait until some jobs are finished, shorten the time for deduplication",
+      );
     }
   }
 
@@ -240,8 +320,12 @@ export class JobIntake {
     const total = body.length + bytes.length;
     const limit = limits.requestBytes + excessBytesOf(body);
     if (total <= limit) return { bytes, crc32: crc32(bytes) };
-    throw new QuireError("BATCH_TOO_LARGE", `the batch and the options of its jobs take ${total} bytes; the limit is ${limit}; send smaller batches`, {
-      details: { bytes: total, limit },
-    });
+    throw new QuireError(
+      "BATCH_TOO_LARGE",
+      `the batch and the options of its jobs take ${total} bytes; the limit is ${limit}; send smaller batches`,
+      {
+        details: { bytes: total, limit },
+      },
+    );
   }
 }

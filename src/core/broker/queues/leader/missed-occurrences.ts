@@ -6,7 +6,10 @@ type Times = Parameters<typeof nextOrObstacle>[0];
 /** The number of occurrences that one call finds. A cron expression can take a millisecond for each. */
 const SLICE = 10;
 
-/** Yields the occurrences after `afterMs` through `throughMs`, newest first. It halves the range, so that a long outage costs hardly more than a short one. */
+/**
+ * Yields the occurrences after `afterMs` through `throughMs`, newest first. It halves the range, so that a long outage
+ * costs hardly more than a short one.
+ */
 export function* newestOccurrences(times: Times, afterMs: number, throughMs: number): Generator<number, undefined> {
   if (afterMs >= throughMs) return;
   const firstMs = nextOrObstacle(times, afterMs);
@@ -17,7 +20,10 @@ export function* newestOccurrences(times: Times, afterMs: number, throughMs: num
   yield firstMs;
 }
 
-/** The due occurrences of a schedule with `missed: "all"`: the newest `queueLimits.missedOccurrences`. A new leader finds them again. */
+/**
+ * The due occurrences of a schedule with `missed: "all"`: the newest `queueLimits.missedOccurrences`. A new leader
+ * finds them again.
+ */
 export class OccurrenceBacklog {
   readonly #times: Times;
   /** Newest first. */
@@ -29,10 +35,16 @@ export class OccurrenceBacklog {
     this.#times = times;
   }
 
-  /** Returns the next occurrence to append, given the first one that is due. Returns undefined if the search needs another call. */
+  /**
+   * Returns the next occurrence to append, given the first one that is due. Returns undefined if the search needs
+   * another call.
+   */
   next(firstMs: number, nowMs: number): number | undefined {
     if (this.#search === undefined) {
-      this.#search = { rest: newestOccurrences(this.#times, Math.max(firstMs - 1, this.#searchedToMs), nowMs), foundMs: [] };
+      this.#search = {
+        rest: newestOccurrences(this.#times, Math.max(firstMs - 1, this.#searchedToMs), nowMs),
+        foundMs: [],
+      };
       this.#searchedToMs = Math.max(this.#searchedToMs, nowMs);
     }
     const { rest, foundMs } = this.#search;
@@ -42,7 +54,9 @@ export class OccurrenceBacklog {
       if (foundMs.push(timeMs) % SLICE === 0) return undefined;
     }
     this.#search = undefined;
-    this.#dueMs = [...foundMs, ...this.#dueMs].filter((timeMs) => timeMs >= firstMs).slice(0, queueLimits.missedOccurrences);
+    this.#dueMs = [...foundMs, ...this.#dueMs]
+      .filter((timeMs) => timeMs >= firstMs)
+      .slice(0, queueLimits.missedOccurrences);
     return this.#dueMs.at(-1) ?? firstMs;
   }
 }

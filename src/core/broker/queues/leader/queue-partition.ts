@@ -60,8 +60,16 @@ export class QueuePartition implements LedQueuePartition {
   #quietTicks = 0;
   #isClosed = false;
 
-  constructor({ topic, partition }: TopicPartition, replica: Replica, services: QueueServices, owner: QueuePartitionOwner) {
-    assert(replica.machine instanceof PartitionState && replica.serving, "queue groups belong to a partition that this broker serves");
+  constructor(
+    { topic, partition }: TopicPartition,
+    replica: Replica,
+    services: QueueServices,
+    owner: QueuePartitionOwner,
+  ) {
+    assert(
+      replica.machine instanceof PartitionState && replica.serving,
+      "queue groups belong to a partition that this broker serves",
+    );
     this.topic = topic;
     this.partition = partition;
     this.term = replica.term;
@@ -90,7 +98,10 @@ export class QueuePartition implements LedQueuePartition {
     return [...this.#schedules.values()].flatMap(({ held }) => held ?? []);
   }
 
-  /** Begins and ends groups and schedules as the cluster metadata says. Metadata that this broker has not applied yet changes nothing. */
+  /**
+   * Begins and ends groups and schedules as the cluster metadata says. Metadata that this broker has not applied yet
+   * changes nothing.
+   */
   reconcile(): void {
     if (!this.isLed || this.#reconciling > 0) return;
     // After the deletion of this topic, the groups and schedules under its name belong to a new one.
@@ -100,8 +111,10 @@ export class QueuePartition implements LedQueuePartition {
     const groups = queues.groupsOf(this.topic);
     this.#flows?.nameGroups();
     for (const [id, dispatcher] of this.dispatchers) {
-      // A group that has begun to serve a queue needs another dispatcher. The log may show the change before the metadata, which has the rules.
-      if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.limits !== undefined))) continue;
+      // A group that has begun to serve a queue needs another dispatcher. The log may show the change before the
+      // metadata, which has the rules.
+      if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.limits !== undefined)))
+        continue;
       this.dispatchers.delete(id);
       dispatcher.close();
     }
@@ -146,7 +159,8 @@ export class QueuePartition implements LedQueuePartition {
 
   /** Lets abandoned groups give up the records before `end`, which retention or compaction is about to examine. */
   async releaseAbandoned(end: number): Promise<void> {
-    for (const dispatcher of [...this.dispatchers.values()]) if (dispatcher.state.unusedSinceMs !== 0) await this.#abandonmentOf(dispatcher).release(end);
+    for (const dispatcher of [...this.dispatchers.values()])
+      if (dispatcher.state.unusedSinceMs !== 0) await this.#abandonmentOf(dispatcher).release(end);
   }
 
   granted(): void {
@@ -161,7 +175,12 @@ export class QueuePartition implements LedQueuePartition {
 
   get #mayRest(): boolean {
     const { marks, jobIds, pieces } = this.state;
-    if (this.dispatchers.size === 0 || marks.offsets.size + jobIds.size + pieces.length > 0 || this.state.flows?.isEmpty === false) return false;
+    if (
+      this.dispatchers.size === 0 ||
+      marks.offsets.size + jobIds.size + pieces.length > 0 ||
+      this.state.flows?.isEmpty === false
+    )
+      return false;
     if (this.state.flowEntries.hasBacklog || (this.state.flows?.forgotten.offsets.size ?? 0) > 0) return false;
     return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
   }
@@ -169,7 +188,8 @@ export class QueuePartition implements LedQueuePartition {
   /** Without its policy, a group keeps its state and its records, and hands out nothing. */
   #dispatch(info: QueueGroupInfo, state: GroupState): void {
     const policy = this.#owner.policyOf(state.served !== undefined);
-    if (policy !== undefined) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), state, policy));
+    if (policy !== undefined)
+      this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), state, policy));
   }
 
   #beforeTransfer(): void {
@@ -194,7 +214,9 @@ export class QueuePartition implements LedQueuePartition {
     for (const dispatcher of this.dispatchers.values()) dispatcher.close();
     const { topic, partition } = this;
     this.writer.close(
-      new QuireError("LEADER_UNKNOWN", `broker ${this.services.view.self} no longer leads ${topic}/${partition}`, { details: { topic, partition } }),
+      new QuireError("LEADER_UNKNOWN", `broker ${this.services.view.self} no longer leads ${topic}/${partition}`, {
+        details: { topic, partition },
+      }),
     );
     this.batches.close();
     this.#owner.closed(this);
@@ -215,7 +237,8 @@ export class QueuePartition implements LedQueuePartition {
   #reconcileSchedules(): void {
     const queues = this.services.queues();
     if (queues.version < this.state.schedulesVersion) return;
-    for (const id of this.state.occurrences.keys()) if (queues.isDeleted(id)) this.#change({ kind: "end-schedule", schedule: id, version: queues.version });
+    for (const id of this.state.occurrences.keys())
+      if (queues.isDeleted(id)) this.#change({ kind: "end-schedule", schedule: id, version: queues.version });
     for (const [id, runner] of this.#schedules) if (queues.isDeleted(id) && this.#schedules.delete(id)) runner.stop();
     for (const schedule of queues.schedulesOf(this.topic)) {
       if (schedule.partition !== this.partition) continue;

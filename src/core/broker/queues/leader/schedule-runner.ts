@@ -13,19 +13,27 @@ import type { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
 import { newestOccurrences, OccurrenceBacklog } from "./missed-occurrences.js";
 
-/** By default, occurrences that were missed within this time are all appended late. Of older ones only the first is, to avoid a flood. */
+/**
+ * By default, occurrences that were missed within this time are all appended late. Of older ones only the first is, to
+ * avoid a flood.
+ */
 const CATCH_UP_MS = 600_000;
 /** With `missed: "skip"`, an occurrence may be this late, so that a failover drops no daily job. */
 const LATE_MS_MAX = 60_000;
-/** The longest pause before the time is read again, because it may be corrected or be unknown. Also the pause after a refusal. */
+/**
+ * The longest pause before the time is read again, because it may be corrected or be unknown. Also the pause after a
+ * refusal.
+ */
 const PAUSE_MS_MAX = 1_000;
 
-const bytesOf = (base64: string | undefined): Buffer | undefined => (base64 === undefined ? undefined : Buffer.from(base64, "base64"));
+const bytesOf = (base64: string | undefined): Buffer | undefined =>
+  base64 === undefined ? undefined : Buffer.from(base64, "base64");
 
 /**
- * Appends the occurrences of one schedule to the partition that owns it. The record index names the occurrence, so the entry that appends a record also
- * notes that it was appended and which ones are skipped, and the next leader continues exactly after these. A decision to append nothing is a step. It
- * precedes the end of the job that has caused it, so the next leader cannot mistake the occurrence for a missed one.
+ * Appends the occurrences of one schedule to the partition that owns it. The record index names the occurrence, so the
+ * entry that appends a record also notes that it was appended and which ones are skipped, and the next leader continues
+ * exactly after these. A decision to append nothing is a step. It precedes the end of the job that has caused it, so
+ * the next leader cannot mistake the occurrence for a missed one.
  */
 export class ScheduleRunner {
   readonly #partition: LedQueuePartition;
@@ -48,18 +56,29 @@ export class ScheduleRunner {
     this.#wait(0);
   }
 
-  /** Set while this broker cannot interpret the schedule, while its authors are denied, or while the last job holds it back. */
+  /**
+   * Set while this broker cannot interpret the schedule, while its authors are denied, or while the last job holds it
+   * back.
+   */
   get held(): HeldSchedule | undefined {
     const { topic, partition, state, services } = this.#partition;
     const { id, name } = this.#schedule;
     const { offset = 0, heldSinceMs: sinceMs } = state.scheduledJobs.get(id) ?? {};
     if (this.#held !== undefined || sinceMs === undefined || !this.#wouldOverlap) return this.#held;
     const groups = services.queues().groupsOf(topic);
-    const heldBy = { partition, offset, sinceMs, group: groups.find((group) => state.groups.get(group.id)?.isUnfinished(offset))?.name ?? "" };
+    const heldBy = {
+      partition,
+      offset,
+      sinceMs,
+      group: groups.find((group) => state.groups.get(group.id)?.isUnfinished(offset))?.name ?? "",
+    };
     return { topic, partition, name, why: describeHolder(heldBy), heldBy };
   }
 
-  /** Every group must have finished the last job. Without groups, the job is unfinished while its record exists, because the first group may begin with it. */
+  /**
+   * Every group must have finished the last job. Without groups, the job is unfinished while its record exists, because
+   * the first group may begin with it.
+   */
   get #wouldOverlap(): boolean {
     const { state, replica } = this.#partition;
     const offset = state.scheduledJobs.get(this.#schedule.id)?.offset;
@@ -106,7 +125,8 @@ export class ScheduleRunner {
     this.#next = { afterMs, timeMs };
     if (timeMs > nowMs) this.#waitUntilDue(timeMs - nowMs);
     else if (this.#checkAuthors() === "denied") this.#wait(PAUSE_MS_MAX);
-    else if (this.#schedule.overlap !== undefined && !state.scheduledJobs.has(this.#schedule.id)) this.#pass({ throughMs: 0 });
+    else if (this.#schedule.overlap !== undefined && !state.scheduledJobs.has(this.#schedule.id))
+      this.#pass({ throughMs: 0 });
     else if (this.#wouldOverlap) this.#holdBack(nowMs);
     else this.#appendDue(timeMs, nowMs);
   }
@@ -120,7 +140,10 @@ export class ScheduleRunner {
   }
 
   get #hasWaited(): boolean {
-    return this.#schedule.overlap === "wait" && this.#partition.state.scheduledJobs.get(this.#schedule.id)?.heldSinceMs !== undefined;
+    return (
+      this.#schedule.overlap === "wait" &&
+      this.#partition.state.scheduledJobs.get(this.#schedule.id)?.heldSinceMs !== undefined
+    );
   }
 
   #holdBack(nowMs: number): void {
@@ -128,7 +151,10 @@ export class ScheduleRunner {
     else this.#pass({ throughMs: this.#schedule.overlap === "skip" ? nowMs : 0, heldMs: nowMs });
   }
 
-  /** Chooses among the occurrences from `timeMs` through `nowMs`. Those that have waited for the last job are not missed. */
+  /**
+   * Chooses among the occurrences from `timeMs` through `nowMs`. Those that have waited for the last job are not
+   * missed.
+   */
   #appendDue(timeMs: number, nowMs: number): void {
     const { missed } = this.#schedule;
     if (missed === "all") {
@@ -155,7 +181,10 @@ export class ScheduleRunner {
     const { topic, partition, services } = this.#partition;
     const { name } = this.#schedule;
     this.#held = { topic, partition, name, why };
-    services.logger.warn({ topic, partition, schedule: name, why }, "a schedule is held; run a newer Node on this broker, or change the schedule");
+    services.logger.warn(
+      { topic, partition, schedule: name, why },
+      "a schedule is held; run a newer Node on this broker, or change the schedule",
+    );
   }
 
   /** Appends the occurrence at `timeMs`, and skips the later ones through `throughMs`. */
@@ -166,7 +195,12 @@ export class ScheduleRunner {
       ...record.headers.map(({ key, value }) => ({ key, value: Buffer.from(value, "base64") })),
       { key: "quire-schedule", value: Buffer.from(name) },
     ];
-    const body = services.records.encode({ key: bytesOf(record.key), value: bytesOf(record.value), headers, timestampDeltaMs: 0 });
+    const body = services.records.encode({
+      key: bytesOf(record.key),
+      value: bytesOf(record.value),
+      headers,
+      timestampDeltaMs: 0,
+    });
     try {
       services.checkRoom(this.#partition, body.length, replica);
     } catch (thrown) {
@@ -176,14 +210,20 @@ export class ScheduleRunner {
       return;
     }
     services.proposeWaiting(replica);
-    const timestampMs = usesAppendTime(services.view.topic(topic)?.settings) ? Math.floor(services.time.now().latestMs) : timeMs;
+    const timestampMs = usesAppendTime(services.view.topic(topic)?.settings)
+      ? Math.floor(services.time.now().latestMs)
+      : timeMs;
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs });
     const job = { position: 0, options: { ...NO_JOB_OPTIONS, priority, tenant } };
     const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs: throughMs });
     this.#isProposed = true;
     replica.propose({ kind: EntryKind.records, batch, recordIndex, body }, (outcome) => {
       this.#isProposed = false;
-      if (outcome instanceof Error) services.logger.debug({ topic, schedule: name, why: toQuireError(outcome).message }, "an occurrence was not confirmed");
+      if (outcome instanceof Error)
+        services.logger.debug(
+          { topic, schedule: name, why: toQuireError(outcome).message },
+          "an occurrence was not confirmed",
+        );
       this.#wait(outcome instanceof Error ? PAUSE_MS_MAX : 0);
     });
   }

@@ -18,9 +18,15 @@ interface Pending {
 
 /** A step for which nobody waits is held back for this time, so that it shares an entry with other steps. */
 const LINGER_MS = 20;
-/** While batches arrive more often than this, the step then waits for the next batch, up to this time in all. It shares that batch's messages and syncs. */
+/**
+ * While batches arrive more often than this, the step then waits for the next batch, up to this time in all. It shares
+ * that batch's messages and syncs.
+ */
 const BUSY_LINGER_MS = 150;
-/** Steps for fewer offsets than this let batches pass for `FEW_LINGER_MS`. Their entry would slow down the job in that batch, and a failover repeats few jobs. */
+/**
+ * Steps for fewer offsets than this let batches pass for `FEW_LINGER_MS`. Their entry would slow down the job in that
+ * batch, and a failover repeats few jobs.
+ */
 const FEW_OFFSETS = 32;
 const FEW_LINGER_MS = 100;
 /** The pause after a refusal. A leader refuses entries while it tries to transfer its leadership, which may fail. */
@@ -49,7 +55,9 @@ export class StepWriter {
   readonly #proposed = new InFlightMap<number, readonly Pending[]>();
   #proposals = 0;
   #timer: Timer | undefined;
-  /** The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed. */
+  /**
+   * The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed.
+   */
   #addedMs = 0;
   #lastBatchMs = Number.NEGATIVE_INFINITY;
   #previousBatchMs = Number.NEGATIVE_INFINITY;
@@ -102,22 +110,29 @@ export class StepWriter {
     this.#lastBatchMs = this.#clock.monotonicMs();
     const waitedMs = this.#lastBatchMs - this.#addedMs;
     if (waitedMs < LINGER_MS) return;
-    if (waitedMs >= FEW_LINGER_MS || this.#pending.reduce((sum, { step }) => sum + offsetsIn(step), 0) >= FEW_OFFSETS) this.flush();
+    if (waitedMs >= FEW_LINGER_MS || this.#pending.reduce((sum, { step }) => sum + offsetsIn(step), 0) >= FEW_OFFSETS)
+      this.flush();
   }
 
   /** Resolves when the step is applied. */
   write(step: QueueStep): Promise<StepResult> {
-    return new Promise((resolve, reject) => this.add(step, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))));
+    return new Promise((resolve, reject) =>
+      this.add(step, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
+    );
   }
 
-  /** Proposes the pending steps now. Must not be called while an entry is applied, because the replica would then refuse them only later. */
+  /**
+   * Proposes the pending steps now. Must not be called while an entry is applied, because the replica would then refuse
+   * them only later.
+   */
   flush(): void {
     if (this.#isStalled) return;
     this.#timer?.cancel();
     this.#timer = undefined;
     while (this.#pending.length > 0 && !this.#isStalled) {
       let count = 0;
-      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++) bytes += bytesAtMost((this.#pending[count] as Pending).step);
+      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++)
+        bytes += bytesAtMost((this.#pending[count] as Pending).step);
       this.#propose(this.#pending.splice(0, count));
     }
   }
@@ -137,13 +152,16 @@ export class StepWriter {
   #propose(steps: readonly Pending[]): void {
     const proposal = this.#proposals++;
     this.#proposed.set(proposal, steps);
-    this.#replica.propose({ kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) }, (outcome) => {
-      this.#proposed.delete(proposal);
-      const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
-      if (isRefused && this.#closed === undefined) return this.#retry(steps);
-      const { results } = this.#state;
-      steps.forEach(({ done }, at) => done?.(outcome instanceof Error ? outcome : (results[at] as StepResult)));
-    });
+    this.#replica.propose(
+      { kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) },
+      (outcome) => {
+        this.#proposed.delete(proposal);
+        const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
+        if (isRefused && this.#closed === undefined) return this.#retry(steps);
+        const { results } = this.#state;
+        steps.forEach(({ done }, at) => done?.(outcome instanceof Error ? outcome : (results[at] as StepResult)));
+      },
+    );
   }
 
   #retry(steps: readonly Pending[]): void {

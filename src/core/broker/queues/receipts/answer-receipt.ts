@@ -3,7 +3,10 @@ import type { Receipt } from "../queues-port.js";
 import { termOfLease } from "../state/lease-id.js";
 import { deadlineAfter } from "./deadline-watch.js";
 
-/** Returns the offsets for which the receipt came too late. A repeated receipt gets the same answer, until the job is leased again. */
+/**
+ * Returns the offsets for which the receipt came too late. A repeated receipt gets the same answer, until the job is
+ * leased again.
+ */
 export function answerReceipt(dispatcher: Dispatcher, receipt: Receipt): Promise<readonly number[]> {
   const { state, leases, partition } = dispatcher;
   const { outcome, leaseId } = receipt;
@@ -14,21 +17,41 @@ export function answerReceipt(dispatcher: Dispatcher, receipt: Receipt): Promise
     return job?.lastLease === leaseId && job.error === receipt.error && !state.leased.has(offset);
   };
   return new Promise((resolve, reject) => {
-    const settlement = { error: "", delayMs: 0, ...receipt, outcome, partition: partition.partition, progress: undefined, awaitsResult: outcome === "fail" };
+    const settlement = {
+      error: "",
+      delayMs: 0,
+      ...receipt,
+      outcome,
+      partition: partition.partition,
+      progress: undefined,
+      awaitsResult: outcome === "fail",
+    };
     leases.settle(
       settlement,
-      (verdict) => (verdict instanceof Error ? reject(verdict) : resolve([...verdict.lost, ...verdict.settled].filter((offset) => !isRepeated(offset)))),
+      (verdict) =>
+        verdict instanceof Error
+          ? reject(verdict)
+          : resolve([...verdict.lost, ...verdict.settled].filter((offset) => !isRepeated(offset))),
       true,
     );
   });
 }
 
-async function changeDeadline({ state, leases, partition, group }: Dispatcher, { leaseId, offsets, delayMs = 0 }: Receipt): Promise<readonly number[]> {
+async function changeDeadline(
+  { state, leases, partition, group }: Dispatcher,
+  { leaseId, offsets, delayMs = 0 }: Receipt,
+): Promise<readonly number[]> {
   const lease = state.leases.get(leaseId);
   const held = offsets.filter((offset) => lease !== undefined && lease.find(offset) >= 0);
   // A deposed leader does not know the leases of its successor. Its step fails, so it never calls them ended.
   if (held.length === 0 && termOfLease(leaseId) <= partition.term) return offsets;
   leases.deadlines.change(leaseId, held, delayMs);
-  const step = { kind: "deadline", group: group.info.id, lease: leaseId, offsets, ...deadlineAfter(partition.services, delayMs) } as const;
+  const step = {
+    kind: "deadline",
+    group: group.info.id,
+    lease: leaseId,
+    offsets,
+    ...deadlineAfter(partition.services, delayMs),
+  } as const;
   return (await partition.writer.write(step)).refused;
 }

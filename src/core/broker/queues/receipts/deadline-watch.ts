@@ -5,7 +5,10 @@ import type { Attempt } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import type { Deadline, LeaseDeadlines } from "../state/lease-deadlines.js";
 
-/** A new leader adds this to every deadline. It covers the difference of the clocks, and acknowledgements that have waited for the election. */
+/**
+ * A new leader adds this to every deadline. It covers the difference of the clocks, and acknowledgements that have
+ * waited for the election.
+ */
 const GRACE_MS = 2_000;
 /** The pause while the cluster time is unknown, and after a failed expiry. */
 const RETRY_MS = 1_000;
@@ -58,7 +61,14 @@ export class DeadlineWatch {
 
   /** Adds a proposed lease. Its time begins with `start`, when the worker gets the jobs. */
   add(id: number, attempt: Attempt | undefined): void {
-    const lease: Watched = { id, attempt, common: { atMs: Number.POSITIVE_INFINITY }, changed: undefined, slot: undefined, expire: () => this.#check(lease) };
+    const lease: Watched = {
+      id,
+      attempt,
+      common: { atMs: Number.POSITIVE_INFINITY },
+      changed: undefined,
+      slot: undefined,
+      expire: () => this.#check(lease),
+    };
     this.#leases.set(id, lease);
     if (attempt !== undefined) this.#byAttempt.set(attempt.id, lease);
   }
@@ -72,15 +82,23 @@ export class DeadlineWatch {
 
   /** Adds a lease of an earlier leader. */
   inherit(id: number, deadlines: LeaseDeadlines): void {
-    const endOf = ({ untilMs, forMs }: Deadline): End => ({ ...this.#endAfter(forMs + GRACE_MS), ...(untilMs > 0 && { untilMs: untilMs + GRACE_MS }) });
+    const endOf = ({ untilMs, forMs }: Deadline): End => ({
+      ...this.#endAfter(forMs + GRACE_MS),
+      ...(untilMs > 0 && { untilMs: untilMs + GRACE_MS }),
+    });
     this.add(id, deadlines.attempt);
     const lease = this.#leases.get(id) as Watched;
     lease.common = endOf(deadlines);
-    lease.changed = deadlines.changed && new Map(Object.entries(deadlines.changed).map(([offset, deadline]) => [Number(offset), endOf(deadline)]));
+    lease.changed =
+      deadlines.changed &&
+      new Map(Object.entries(deadlines.changed).map(([offset, deadline]) => [Number(offset), endOf(deadline)]));
     this.#checkAfter(lease, GRACE_MS);
   }
 
-  /** Call it when the step is proposed. Otherwise the former deadline could end a job right after its change was accepted. */
+  /**
+   * Call it when the step is proposed. Otherwise the former deadline could end a job right after its change was
+   * accepted.
+   */
   change(id: number, offsets: readonly number[], forMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
@@ -95,7 +113,8 @@ export class DeadlineWatch {
     if (lease === undefined) return;
     lease.slot?.delete(lease);
     this.#leases.delete(id);
-    if (lease.attempt !== undefined && this.#byAttempt.get(lease.attempt.id) === lease) this.#byAttempt.delete(lease.attempt.id);
+    if (lease.attempt !== undefined && this.#byAttempt.get(lease.attempt.id) === lease)
+      this.#byAttempt.delete(lease.attempt.id);
   }
 
   close(): void {
@@ -108,7 +127,8 @@ export class DeadlineWatch {
 
   #checkAfter(lease: Watched, delayMs: number): void {
     lease.slot?.delete(lease);
-    if (this.#leases.get(lease.id) === lease) lease.slot = this.#services.deadlines.add(lease, Math.min(delayMs, TIMER_MS_MAX));
+    if (this.#leases.get(lease.id) === lease)
+      lease.slot = this.#services.deadlines.add(lease, Math.min(delayMs, TIMER_MS_MAX));
   }
 
   #check(lease: Watched): void {
@@ -122,7 +142,8 @@ export class DeadlineWatch {
     // The end of its transaction settles a held job.
     const offsets = stored?.jobs.offsets.filter((offset) => !this.#state.held.has(offset)) ?? [];
     const overdue = offsets.filter((offset) => leftMsOf(offset) <= 0);
-    if (overdue.length > 0) this.#overdue(lease.id, overdue, (hasFailed) => this.#checkAfter(lease, hasFailed ? RETRY_MS : 0));
+    if (overdue.length > 0)
+      this.#overdue(lease.id, overdue, (hasFailed) => this.#checkAfter(lease, hasFailed ? RETRY_MS : 0));
     else this.#checkAfter(lease, Math.min(...offsets.map(leftMsOf)));
   }
 }

@@ -17,7 +17,10 @@ const HEARD_MS = 25_000;
 /** Whole conditions could take 4 KiB for each use. */
 const digestOf = (where: string): string => where && hash("sha256", where, "base64");
 
-/** What this broker has seen of workers whose calls may reach any broker. Only the answers of all brokers together describe a worker. */
+/**
+ * What this broker has seen of workers whose calls may reach any broker. Only the answers of all brokers together
+ * describe a worker.
+ */
 export class Pollers {
   readonly #clock: Clock;
   /** The number of streams with which each worker shows that it lives. */
@@ -59,7 +62,10 @@ export class Pollers {
   }
 
   isConnected(worker: string): boolean {
-    return this.#streams.has(worker) || this.#clock.monotonicMs() < (this.#heardMs.get(worker) ?? Number.NEGATIVE_INFINITY) + HEARD_MS;
+    return (
+      this.#streams.has(worker) ||
+      this.#clock.monotonicMs() < (this.#heardMs.get(worker) ?? Number.NEGATIVE_INFINITY) + HEARD_MS
+    );
   }
 
   note(group: number, { worker, where }: Poller): void {
@@ -75,7 +81,9 @@ export class Pollers {
     this.#age();
     const digest = digestOf(where);
     const [newer, older] = this.#uses;
-    return [...new Map([...(older.get(group) ?? []), ...(newer.get(group) ?? [])])].filter(([, named]) => named === digest).map(([worker]) => worker);
+    return [...new Map([...(older.get(group) ?? []), ...(newer.get(group) ?? [])])]
+      .filter(([, named]) => named === digest)
+      .map(([worker]) => worker);
   }
 
   #age(): void {

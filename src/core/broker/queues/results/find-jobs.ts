@@ -8,28 +8,44 @@ import type { FinishedJob } from "./finished-page.js";
 
 const CONFIRM_MS_MAX = 2_000;
 
-/** Resolves when R replicas have confirmed that this broker still leads. A replaced leader would deny the jobs of its successor. @throws QuireError NOT_READY */
+/**
+ * Resolves when R replicas have confirmed that this broker still leads. A replaced leader would deny the jobs of its
+ * successor.
+ *
+ * @throws QuireError NOT_READY
+ */
 export async function confirmLeader({ partition: led }: Dispatcher): Promise<void> {
   const { topic, partition, replica, services } = led;
   const unconfirmed = (): QuireError =>
-    new QuireError("NOT_READY", `broker ${services.view.self} cannot confirm that it leads ${topic}/${partition}; try again in a moment`, {
-      retryAfterMs: 100,
-    });
+    new QuireError(
+      "NOT_READY",
+      `broker ${services.view.self} cannot confirm that it leads ${topic}/${partition}; try again in a moment`,
+      {
+        retryAfterMs: 100,
+      },
+    );
   await services.deadlines.within<unknown>(CONFIRM_MS_MAX, unconfirmed, (resolve, reject) => {
     replica.readIndex().then(resolve, () => reject(unconfirmed()));
   });
   if (!led.isLed) throw unconfirmed();
 }
 
-/** Returns the time up to which finished jobs count as dropped. Their page stays until the time of its newest job is over. */
-export const droppedUntilMs = ({ state, partition }: Dispatcher): number => partition.services.nowMs() - (state.finished?.keeping.ms ?? 0);
+/**
+ * Returns the time up to which finished jobs count as dropped. Their page stays until the time of its newest job is
+ * over.
+ */
+export const droppedUntilMs = ({ state, partition }: Dispatcher): number =>
+  partition.services.nowMs() - (state.finished?.keeping.ms ?? 0);
 
 export function keptJob(dispatcher: Dispatcher, offset: number): FinishedJob | undefined {
   const job = dispatcher.state.finished?.get(offset);
   return job !== undefined && job.timeMs > droppedUntilMs(dispatcher) ? job : undefined;
 }
 
-export async function findJobs(dispatcher: Dispatcher, { jobs, bytesMax }: PartitionRequest<"find">): Promise<(FoundJob | null)[]> {
+export async function findJobs(
+  dispatcher: Dispatcher,
+  { jobs, bytesMax }: PartitionRequest<"find">,
+): Promise<(FoundJob | null)[]> {
   const findAll = (names: readonly JobName[]): (FoundJob | null)[] => {
     let bytes = 0;
     return names.map((name) => {
@@ -51,26 +67,36 @@ export async function findJobs(dispatcher: Dispatcher, { jobs, bytesMax }: Parti
 
 export function findJob(dispatcher: Dispatcher, { offset, jobId }: JobName): FoundJob | null {
   const job = offset === undefined ? null : jobAt(dispatcher, offset);
-  if (job?.outcome === "duplicate" && jobId !== undefined) return jobAt(dispatcher, newestWith(dispatcher, jobId, job.offset) ?? job.offset);
+  if (job?.outcome === "duplicate" && jobId !== undefined)
+    return jobAt(dispatcher, newestWith(dispatcher, jobId, job.offset) ?? job.offset);
   const mayBeReplaced = job === null || job.outcome === "cancelled" || job.outcome === "forgotten";
   const newest = mayBeReplaced && jobId !== undefined ? newestWith(dispatcher, jobId) : undefined;
   return newest !== undefined && newest > (job?.offset ?? -1) ? jobAt(dispatcher, newest) : job;
 }
 
 /**
- * Returns the job before `end` that an id stands for: the newest unfinished one, or else the newest that the group still has. Records of open transactions
- * count, because their sender learns of the commit before this partition does.
+ * Returns the job before `end` that an id stands for: the newest unfinished one, or else the newest that the group
+ * still has. Records of open transactions count, because their sender learns of the commit before this partition does.
  */
-function newestWith({ state, partition }: Dispatcher, jobId: string, end = Number.POSITIVE_INFINITY): number | undefined {
+function newestWith(
+  { state, partition }: Dispatcher,
+  jobId: string,
+  end = Number.POSITIVE_INFINITY,
+): number | undefined {
   const known = namesakesOf(partition, jobId).filter((offset) => offset < end);
-  const unfinished = known.find((offset) => state.isUnfinished(offset) && !partition.state.idEffects.replaced.has(offset));
+  const unfinished = known.find(
+    (offset) => state.isUnfinished(offset) && !partition.state.idEffects.replaced.has(offset),
+  );
   if (unfinished !== undefined) return unfinished;
   const open = known.find((offset) => state.isUnfinished(offset) || state.dead.offsets.has(offset));
   const finished = state.finished?.offsetOf(hashesOf(jobId), end);
   return open === undefined ? (finished ?? known[0]) : Math.max(open, finished ?? 0);
 }
 
-/** Adds the id to the name of a duplicate, which then leads to its original. The result of `send` names the original only if it is one for all groups. */
+/**
+ * Adds the id to the name of a duplicate, which then leads to its original. The result of `send` names the original
+ * only if it is one for all groups.
+ */
 async function withIdOfDuplicate({ state, partition }: Dispatcher, name: JobName): Promise<JobName> {
   const { offset, jobId } = name;
   if (offset === undefined || jobId !== undefined || state.finished?.get(offset)?.outcome !== "duplicate") return name;
@@ -83,7 +109,8 @@ function jobAt(dispatcher: Dispatcher, offset: number): FoundJob | null {
   // The end of the log counts, because a sender may have its acknowledgement before the commit.
   if (state.isUnfinished(offset)) return offset < partition.replica.log.endOffset ? { offset } : null;
   const letter = state.dead.get(offset);
-  if (letter !== undefined) return { offset, outcome: "dead", timeMs: letter.timeMs, error: letter.error, deadReason: letter.reason };
+  if (letter !== undefined)
+    return { offset, outcome: "dead", timeMs: letter.timeMs, error: letter.error, deadReason: letter.reason };
   const job = keptJob(dispatcher, offset);
   if (job === undefined) return { offset, outcome: "forgotten", timeMs: 0 };
   return { offset, outcome: job.outcome, timeMs: job.timeMs, error: job.error, result: job.result };

@@ -18,13 +18,27 @@ export interface FinishedJob {
 }
 
 /** A row has these little-endian fields, then the error, then the result. */
-const At = { offset: 0, timeMs: 6, idLow: 12, idHigh: 16, outcome: 20, attempts: 21, errorBytes: 25, resultBytes: 27, end: 30 } as const;
+const At = {
+  offset: 0,
+  timeMs: 6,
+  idLow: 12,
+  idHigh: 16,
+  outcome: 20,
+  attempts: 21,
+  errorBytes: 25,
+  resultBytes: 27,
+  end: 30,
+} as const;
 const PAGE_BYTES = 32 * KIB;
 const NO_ROWS = Buffer.alloc(0);
 
-const rowEnd = (rows: Buffer, row: number): number => row + At.end + rows.readUInt16LE(row + At.errorBytes) + rows.readUIntLE(row + At.resultBytes, 3);
+const rowEnd = (rows: Buffer, row: number): number =>
+  row + At.end + rows.readUInt16LE(row + At.errorBytes) + rows.readUIntLE(row + At.resultBytes, 3);
 
-/** Finished jobs in the order in which they have ended. A row is named by the position of its first byte. A full page never changes. */
+/**
+ * Finished jobs in the order in which they have ended. A row is named by the position of its first byte. A full page
+ * never changes.
+ */
 export class FinishedPage {
   offsetMin = Number.POSITIVE_INFINITY;
   offsetMax = -1;
@@ -40,8 +54,11 @@ export class FinishedPage {
   constructor(rows: Buffer = NO_ROWS) {
     this.#buffer = rows;
     const isValid = (row: number): boolean =>
-      row + At.end <= rows.length && rowEnd(rows, row) <= rows.length && rows.readUInt8(row + At.outcome) < JOB_OUTCOMES.length;
-    for (; isValid(this.#length); this.#length = rowEnd(rows, this.#length)) this.#include(this.offsetAt(this.#length), this.timeMsAt(this.#length));
+      row + At.end <= rows.length &&
+      rowEnd(rows, row) <= rows.length &&
+      rows.readUInt8(row + At.outcome) < JOB_OUTCOMES.length;
+    for (; isValid(this.#length); this.#length = rowEnd(rows, this.#length))
+      this.#include(this.offsetAt(this.#length), this.timeMsAt(this.#length));
   }
 
   get length(): number {
@@ -60,7 +77,8 @@ export class FinishedPage {
   add({ offset, timeMs, id, outcome, attempts, error, result }: FinishedJob): number {
     const row = this.#length;
     const bytesMax = row + At.end + 3 * error.length + result.length;
-    if (bytesMax > this.#buffer.length) this.#buffer = Buffer.concat([this.bytes], Math.max(bytesMax, Math.min(4 * bytesMax, PAGE_BYTES + KIB)));
+    if (bytesMax > this.#buffer.length)
+      this.#buffer = Buffer.concat([this.bytes], Math.max(bytesMax, Math.min(4 * bytesMax, PAGE_BYTES + KIB)));
     const buffer = this.#buffer;
     const errorBytes = error === "" ? 0 : buffer.write(error, row + At.end);
     const resultBytes = result === "" ? 0 : buffer.write(result, row + At.end + errorBytes, "base64");
@@ -115,14 +133,19 @@ export class FinishedPage {
   /** Returns the highest offset before `end` of a job with an id that is no duplicate, or -1. */
   offsetOf([low, high]: IdHashes, end: number): number {
     if (this.isFull) this.#byId ??= this.#sorted(At.idLow);
-    const rows = this.#rowsWith(At.idLow, low, this.#byId).filter((row) => this.#buffer.readInt32LE(row + At.idHigh) === high);
-    const counts = (row: number): boolean => this.offsetAt(row) < end && JOB_OUTCOMES[this.#buffer.readUInt8(row + At.outcome)] !== "duplicate";
+    const rows = this.#rowsWith(At.idLow, low, this.#byId).filter(
+      (row) => this.#buffer.readInt32LE(row + At.idHigh) === high,
+    );
+    const counts = (row: number): boolean =>
+      this.offsetAt(row) < end && JOB_OUTCOMES[this.#buffer.readUInt8(row + At.outcome)] !== "duplicate";
     return rows.filter(counts).reduce((highest, row) => Math.max(highest, this.offsetAt(row)), -1);
   }
 
   /** Sorts with the row in the low 16 bits of each number, because a sort with a comparator is much slower. */
   #sorted(field: number): Uint16Array {
-    return new Uint16Array(new Float64Array(this.rows().map((row) => this.#buffer.readInt32LE(row + field) * 2 ** 16 + row)).sort());
+    return new Uint16Array(
+      new Float64Array(this.rows().map((row) => this.#buffer.readInt32LE(row + field) * 2 ** 16 + row)).sort(),
+    );
   }
 
   /** Returns the rows whose field begins with these 32 bits. */

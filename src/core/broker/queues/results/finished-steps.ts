@@ -12,6 +12,9 @@ export type FinishedStep = { readonly group: number } & (
   | (Keeping & { readonly kind: "keep-finished" })
   /** Drops the pages whose time is over. */
   | { readonly kind: "sweep-finished"; readonly nowMs: number }
-  /** Adds rows of `FinishedStore.export`, in base64, if the group keeps finished jobs. It finishes no job, and may be repeated. */
+  /**
+   * Adds rows of `FinishedStore.export`, in base64, if the group keeps finished jobs. It finishes no job, and may be
+   * repeated.
+   */
   | { readonly kind: "import-finished"; readonly rows: string }
 );

@@ -54,7 +54,16 @@ export class FinishedStore {
   }
 
   add(offset: number, outcome: JobOutcome, { attempts, error, result }: JobEnding): void {
-    if (this.#keeping.ms > 0) this.#append({ offset, timeMs: this.#owner.timeMs, id: this.#owner.idOf(offset), outcome, attempts, error, result });
+    if (this.#keeping.ms > 0)
+      this.#append({
+        offset,
+        timeMs: this.#owner.timeMs,
+        id: this.#owner.idOf(offset),
+        outcome,
+        attempts,
+        error,
+        result,
+      });
   }
 
   /** Adds the unfinished jobs of a range, which end without a result. */
@@ -81,7 +90,10 @@ export class FinishedStore {
 
   /** Returns the highest offset before `end` of a job with an id that is no duplicate. */
   offsetOf(id: IdHashes, end = Number.POSITIVE_INFINITY): number | undefined {
-    const offset = this.#pages.reduceRight((highest, page) => (page.offsetMax > highest ? Math.max(highest, page.offsetOf(id, end)) : highest), -1);
+    const offset = this.#pages.reduceRight(
+      (highest, page) => (page.offsetMax > highest ? Math.max(highest, page.offsetOf(id, end)) : highest),
+      -1,
+    );
     return offset < 0 ? undefined : offset;
   }
 
@@ -97,8 +109,9 @@ export class FinishedStore {
   }
 
   /**
-   * Returns the next rows for an `import-finished` step, oldest first; none at the end. `from` is 0 or an earlier `next`. Positions are the same on all
-   * replicas and only rise, so a mirror can keep one and later get only the new jobs.
+   * Returns the next rows for an `import-finished` step, oldest first; none at the end. `from` is 0 or an earlier
+   * `next`. Positions are the same on all replicas and only rise, so a mirror can keep one and later get only the new
+   * jobs.
    */
   export(from: number): { readonly rows: Buffer; readonly next: number } {
     const parts: Buffer[] = [];
@@ -106,13 +119,17 @@ export class FinishedStore {
     for (const page of this.#pages) {
       if (next - Math.max(from, this.#start) >= EXPORT_BYTES) break;
       const skipped = from - next;
-      if (skipped < page.length) parts.push(page.bytes.subarray(page.rows().find((row) => row >= skipped) ?? page.length));
+      if (skipped < page.length)
+        parts.push(page.bytes.subarray(page.rows().find((row) => row >= skipped) ?? page.length));
       next += page.length;
     }
     return { rows: Buffer.concat(parts), next };
   }
 
-  /** Adds the exported jobs whose offsets the store lacks, and returns their number. Malformed rows are skipped, because applying a step must not fail. */
+  /**
+   * Adds the exported jobs whose offsets the store lacks, and returns their number. Malformed rows are skipped, because
+   * applying a step must not fail.
+   */
   import(rows: Buffer): number {
     if (this.#keeping.ms === 0) return 0;
     const page = new FinishedPage(rows);

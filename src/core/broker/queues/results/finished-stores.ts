@@ -14,7 +14,10 @@ interface PartitionJobs {
 
 const NO_ID: IdHashes = [0, 0];
 
-/** The finished jobs of all groups in one partition: applies their steps, bounds their sum, and writes them into snapshots. */
+/**
+ * The finished jobs of all groups in one partition: applies their steps, bounds their sum, and writes them into
+ * snapshots.
+ */
 export class FinishedStores implements StoreOwner {
   timeMs = 0;
   discardsLeft = 0;
@@ -24,7 +27,9 @@ export class FinishedStores implements StoreOwner {
     this.#state = state;
   }
 
-  /** The ids of the groups with a store. Undefined without any, so that snapshots stay the same below feature level 9. */
+  /**
+   * The ids of the groups with a store. Undefined without any, so that snapshots stay the same below feature level 9.
+   */
   get groups(): number[] | undefined {
     const ids = [...this.#state.groups].filter(([, group]) => group.finished !== undefined).map(([id]) => id);
     return ids.length === 0 ? undefined : ids;

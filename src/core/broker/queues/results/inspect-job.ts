@@ -17,12 +17,17 @@ export async function inspectJob(dispatcher: Dispatcher, name: JobName): Promise
   // A worker may run the job while its grant lingers. The forwarder asks again.
   if (found !== null && dispatcher.leases.granting.has(found.offset)) {
     dispatcher.partition.writer.hurry();
-    throw new QuireError("NOT_READY", `the job at offset ${found.offset} is just being leased; try again in a moment`, { retryAfterMs: 20 });
+    throw new QuireError("NOT_READY", `the job at offset ${found.offset} is just being leased; try again in a moment`, {
+      retryAfterMs: 20,
+    });
   }
   return found === null || found.outcome === "forgotten" ? null : await detailsOf(dispatcher, found.offset);
 }
 
-export async function describeEnded(dispatcher: Dispatcher, { state, offsets }: PartitionRequest<"describe">): Promise<ListedJob[]> {
+export async function describeEnded(
+  dispatcher: Dispatcher,
+  { state, offsets }: PartitionRequest<"describe">,
+): Promise<ListedJob[]> {
   const jobs: ListedJob[] = [];
   // In the order of the log, each batch is read once.
   for (const offset of [...offsets].sort((a, b) => a - b)) {
@@ -37,14 +42,31 @@ async function detailsOf(dispatcher: Dispatcher, offset: number): Promise<JobDet
   const batch = offset < partition.replica.highWatermark ? await partition.batches.load(offset) : undefined;
   if (group.isUnfinished(offset) || group.dead.offsets.has(offset)) {
     const state = stateOf(dispatcher, offset, batch?.job(batch.positionOf(offset)));
-    return { job: describeJob(dispatcher, state, batch, offset), state, stack: group.stacks?.get(offset) ?? "", result: "" };
+    return {
+      job: describeJob(dispatcher, state, batch, offset),
+      state,
+      stack: group.stacks?.get(offset) ?? "",
+      result: "",
+    };
   }
   const kept = keptJob(dispatcher, offset);
   if (kept === undefined) return null;
   const { outcome, attempts, timeMs, error, result } = kept;
   const bytes = Buffer.from(result, "base64");
-  const ending = { outcome, attempts, timeMs, error, resultPreview: bytes.toString("base64", 0, PREVIEW_BYTES), resultBytes: bytes.length };
-  return { job: { ...describeJob(dispatcher, "finished", batch, offset), ...ending }, state: "finished", stack: "", result };
+  const ending = {
+    outcome,
+    attempts,
+    timeMs,
+    error,
+    resultPreview: bytes.toString("base64", 0, PREVIEW_BYTES),
+    resultBytes: bytes.length,
+  };
+  return {
+    job: { ...describeJob(dispatcher, "finished", batch, offset), ...ending },
+    state: "finished",
+    stack: "",
+    result,
+  };
 }
 
 function stateOf({ state, partition }: Dispatcher, offset: number, job: IndexedJob | undefined): JobState | "blocked" {
@@ -52,7 +74,8 @@ function stateOf({ state, partition }: Dispatcher, offset: number, job: IndexedJ
   const nowMs = partition.services.nowMs();
   if (state.leased.has(offset)) return "running";
   if (state.dead.offsets.has(offset) || tried?.deadReason !== undefined) return "dead";
-  if (partition.state.flows?.blocked.has(offset) === true || partition.state.flowEntries.isBacklogged(offset, job)) return "blocked";
+  if (partition.state.flows?.blocked.has(offset) === true || partition.state.flowEntries.isBacklogged(offset, job))
+    return "blocked";
   if (tried !== undefined) return tried.dueMs <= nowMs ? "waiting" : isOnlyRescheduled(tried) ? "delayed" : "retrying";
   return (job?.dueMs ?? 0) > nowMs ? "delayed" : "waiting";
 }

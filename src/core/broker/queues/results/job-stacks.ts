@@ -12,10 +12,16 @@ interface Stack {
 }
 
 const JOB_BYTES = 32;
-/** A full store shrinks to this part of its limit, because finding the oldest entry of a Map is slow after many deletions. */
+/**
+ * A full store shrinks to this part of its limit, because finding the oldest entry of a Map is slow after many
+ * deletions.
+ */
 const KEPT_PART = 0.9;
 
-/** The stack traces of the last errors in one group and partition. They are not part of the histories, whose limit stops new jobs. */
+/**
+ * The stack traces of the last errors in one group and partition. They are not part of the histories, whose limit stops
+ * new jobs.
+ */
 export class JobStacks {
   /** Oldest first. */
   readonly #byOffset = new Map<number, Stack>();
@@ -56,7 +62,10 @@ export class JobStacks {
   save(): SavedStacks | undefined {
     if (this.#byOffset.size === 0) return undefined;
     const positions = new Map([...new Set(this.#byOffset.values())].map((stack, at) => [stack, at]));
-    return { texts: [...positions.keys()].map(({ text }) => text), jobs: [...this.#byOffset].map(([offset, stack]) => [offset, positions.get(stack) ?? 0]) };
+    return {
+      texts: [...positions.keys()].map(({ text }) => text),
+      jobs: [...this.#byOffset].map(([offset, stack]) => [offset, positions.get(stack) ?? 0]),
+    };
   }
 
   #delete(offset: number): void {

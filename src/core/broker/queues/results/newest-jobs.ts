@@ -11,7 +11,8 @@ const UNWRITTEN_MS = 2 ** 48;
 
 export const newestFirst = (a: EndKey, b: EndKey): number => b[0] - a[0] || b[1] - a[1] || b[2] - a[2];
 
-export const newestJobs = (dispatcher: Dispatcher, request: Request): EndKey[] => (request.state === "dead" ? newestDead : newestFinished)(dispatcher, request);
+export const newestJobs = (dispatcher: Dispatcher, request: Request): EndKey[] =>
+  (request.state === "dead" ? newestDead : newestFinished)(dispatcher, request);
 
 const firstOf = (keys: EndKey[], { below, countMax }: Request): EndKey[] =>
   keys
@@ -36,16 +37,20 @@ function newestDead({ state: { dead, tried }, partition: { replica } }: Dispatch
   const { partition, below, countMax } = request;
   const { described, offsets } = dead;
   const keys = described.map((offset): EndKey => [Math.floor(dead.get(offset)?.timeMs ?? 0), partition, offset]);
-  for (const [offset, { deadReason }] of tried.dying === 0 ? [] : tried.all) if (deadReason !== undefined) keys.push([UNWRITTEN_MS, partition, offset]);
+  for (const [offset, { deadReason }] of tried.dying === 0 ? [] : tried.all)
+    if (deadReason !== undefined) keys.push([UNWRITTEN_MS, partition, offset]);
   // Older dead letters have lost their time, and follow from the highest offset down.
-  const end = below[0] === 0 && below[1] === partition ? Math.min(below[2], replica.highWatermark) : replica.highWatermark;
-  for (const offset of lastBefore(offsets, end, countMax + described.length)) if (!dead.isDescribed(offset)) keys.push([0, partition, offset]);
+  const end =
+    below[0] === 0 && below[1] === partition ? Math.min(below[2], replica.highWatermark) : replica.highWatermark;
+  for (const offset of lastBefore(offsets, end, countMax + described.length))
+    if (!dead.isDescribed(offset)) keys.push([0, partition, offset]);
   return firstOf(keys, request);
 }
 
 /** Returns `count` offsets, which include the last `count` before `end`. `firstPosition` handles only 31 bits. */
 function lastBefore(offsets: OffsetSet, end: number, count: number): number[] {
   let from = end;
-  for (let stride = 2 ** 48; stride >= 1; stride /= 2) if (stride <= from && offsets.count(from - stride, end) <= count) from -= stride;
+  for (let stride = 2 ** 48; stride >= 1; stride /= 2)
+    if (stride <= from && offsets.count(from - stride, end) <= count) from -= stride;
   return offsets.list(from, count);
 }

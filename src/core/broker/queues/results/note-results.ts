@@ -9,7 +9,9 @@ export function noteForgotten(group: GroupState, offset: number, { attempts, err
   group.finished?.add(offset, "discarded", { attempts, error, result: "" });
 }
 
-/** Calls `settle`, which applies the step, and keeps the results or the stack trace of the jobs that it has accepted. */
+/**
+ * Calls `settle`, which applies the step, and keeps the results or the stack trace of the jobs that it has accepted.
+ */
 export function noteSettlement(group: GroupState, step: SettleStep, settle: () => void): void {
   if (step.ending === "done" && group.finished !== undefined) noteSuccesses(group, step, settle);
   else if (step.ending !== "done" && step.error !== undefined) noteFailures(group, step, settle);
@@ -22,17 +24,21 @@ function noteSuccesses(group: GroupState, { offsets = [], results, error = "" }:
   settle();
   const areAllDone = group.totals.done - before === offsets.length;
   offsets.forEach((offset, at) => {
-    const isAccepted = areAllDone || (attempts[at] !== 0 && !group.isUnfinished(offset) && offsets.indexOf(offset) === at);
-    if (isAccepted) group.finished?.add(offset, "done", { attempts: attempts[at] as number, error, result: results?.[at] ?? "" });
+    const isAccepted =
+      areAllDone || (attempts[at] !== 0 && !group.isUnfinished(offset) && offsets.indexOf(offset) === at);
+    if (isAccepted)
+      group.finished?.add(offset, "done", { attempts: attempts[at] as number, error, result: results?.[at] ?? "" });
   });
 }
 
 /** The history has already counted an attempt whose result comes late. */
-const attemptsOf = (job: TriedJob | undefined): number => (job === undefined ? 1 : job.attempts + Number(!job.awaitsResult));
+const attemptsOf = (job: TriedJob | undefined): number =>
+  job === undefined ? 1 : job.attempts + Number(!job.awaitsResult);
 
 function noteFailures(group: GroupState, { offsets = [], stack }: SettleStep, settle: () => void): void {
   const running = offsets.filter((offset) => group.leased.has(offset));
   settle();
   if (stack !== undefined) group.stacks ??= new JobStacks();
-  for (const offset of running) if (!group.leased.has(offset) && group.isUnfinished(offset)) group.stacks?.set(offset, stack);
+  for (const offset of running)
+    if (!group.leased.has(offset) && group.isUnfinished(offset)) group.stacks?.set(offset, stack);
 }

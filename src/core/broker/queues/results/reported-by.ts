@@ -4,8 +4,14 @@ import type { SettleStep } from "../state/queue-steps.js";
 
 export type Reported = Pick<SettleStep, "results" | "error" | "stack">;
 
-/** Returns the results or the stack trace of a settlement for its step. Below their feature level they are dropped, because a refusal would repeat the job. */
-export function reportedBy(settlement: Pick<Settlement, "outcome" | "offsets"> & Reported, featureLevel: number): Reported | undefined {
+/**
+ * Returns the results or the stack trace of a settlement for its step. Below their feature level they are dropped,
+ * because a refusal would repeat the job.
+ */
+export function reportedBy(
+  settlement: Pick<Settlement, "outcome" | "offsets"> & Reported,
+  featureLevel: number,
+): Reported | undefined {
   const { outcome, offsets, results, error, stack } = settlement;
   if (featureLevel < JOB_FEATURES_LEVEL) return undefined;
   if (outcome === "done") return results !== undefined ? { results } : error ? { error } : undefined;

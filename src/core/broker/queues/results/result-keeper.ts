@@ -12,7 +12,10 @@ export interface JobWaiter {
   closed(): void;
 }
 
-/** The leader's part of the finished jobs of one group and partition: writes the setting into the log, expires jobs, and wakes the calls that wait. */
+/**
+ * The leader's part of the finished jobs of one group and partition: writes the setting into the log, expires jobs, and
+ * wakes the calls that wait.
+ */
 export class ResultKeeper {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
@@ -64,7 +67,9 @@ export class ResultKeeper {
   watch(offsets: readonly number[], waiter: JobWaiter): void {
     const { topic, partition, writer } = this.#partition;
     if (this.#waits + offsets.length > resultLimits.waits) {
-      const message = `${this.#waits} results of ${topic}/${partition} are awaited, and the limit is ${resultLimits.waits}; await fewer at once`;
+      const message =
+        `${this.#waits} results of ${topic}/${partition} are awaited, and the limit is ${resultLimits.waits}; ` +
+        "await fewer at once";
       throw new QuireError("THROTTLED", message, { details: { limit: resultLimits.waits }, retryAfterMs: 500 });
     }
     this.#waiters ??= new Map();

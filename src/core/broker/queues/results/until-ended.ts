@@ -12,11 +12,19 @@ export interface JobsWait {
 /** `moved`: this broker does not lead all partitions. */
 export type WaitEnd = "ended" | "moved" | "timeout";
 
-/** The caller names all other jobs again after each answer. A pause of this time for each of them bounds that work, and lets more jobs share the answer. */
+/**
+ * The caller names all other jobs again after each answer. A pause of this time for each of them bounds that work, and
+ * lets more jobs share the answer.
+ */
 const LINGER_MS_PER_JOB = 0.2;
 
 /** Resolves soon after one of some jobs has ended. @throws QuireError THROTTLED */
-export async function untilEnded(queue: LocalQueue, { jobs, waitMs }: JobsWait, clock: Clock, signal: AbortSignal): Promise<WaitEnd> {
+export async function untilEnded(
+  queue: LocalQueue,
+  { jobs, waitMs }: JobsWait,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<WaitEnd> {
   const cleanUps: (() => void)[] = [];
   const timers: Timer[] = [];
   const count = jobs.reduce((sum, [, offsets]) => sum + offsets.length, 0);

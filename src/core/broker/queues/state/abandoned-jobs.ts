@@ -1,10 +1,19 @@
-/** The effect of an `abandon` step. The leader calls `abandonedRanges` too, so that it writes no step without an effect. */
+/**
+ * The effect of an `abandon` step. The leader calls `abandonedRanges` too, so that it writes no step without an effect.
+ */
 import type { GroupState } from "./group-state.js";
 import type { Marks } from "./marks.js";
 import type { AbandonStep } from "./queue-steps.js";
 
-/** Returns the ranges with jobs or dead letters that the step discards. Jobs that are not due stay, and so do dead letters that are not written yet. */
-export function abandonedRanges(group: GroupState, marks: Marks, { from, to, dueByMs }: AbandonStep): [from: number, to: number][] {
+/**
+ * Returns the ranges with jobs or dead letters that the step discards. Jobs that are not due stay, and so do dead
+ * letters that are not written yet.
+ */
+export function abandonedRanges(
+  group: GroupState,
+  marks: Marks,
+  { from, to, dueByMs }: AbandonStep,
+): [from: number, to: number][] {
   if (group.unusedSinceMs === 0 || !group.isUnworked) return [];
   const kept: number[] = [];
   marks.forEach(from, to, ({ offset, isDelayed, timeMs }) => {
@@ -27,7 +36,8 @@ export function discardAbandoned(group: GroupState, marks: Marks, step: AbandonS
   const remaining = (): number => group.countUnfinished(step.from, step.to) + group.dead.offsets.size;
   const before = remaining();
   for (const [from, to] of abandonedRanges(group, marks, step)) {
-    for (let offset = group.dead.offsets.next(from); offset < to; offset = group.dead.offsets.next(offset)) group.dead.remove(offset);
+    for (let offset = group.dead.offsets.next(from); offset < to; offset = group.dead.offsets.next(offset))
+      group.dead.remove(offset);
     group.finish(from, to, "discarded");
   }
   for (const offset of group.tried.all.keys()) if (!group.isUnfinished(offset)) group.tried.delete(offset);

@@ -15,7 +15,10 @@ const CANCELLED_MAX = queueLimits.marksPerPartition;
 /** In place of the id of a group that only the former cluster had. */
 const INHERITED = 0;
 
-/** The cancelled and drained jobs of a tiered partition. They travel through the store by the name of their group. Empty below feature level 10. */
+/**
+ * The cancelled and drained jobs of a tiered partition. They travel through the store by the name of their group. Empty
+ * below feature level 10.
+ */
 export class CancelledJobs {
   /** Rises with each change that needs a new manifest. */
   changes = 0;
@@ -23,11 +26,20 @@ export class CancelledJobs {
 
   constructor(saved?: SavedCancelledJobs) {
     this.changes = saved?.changes ?? 0;
-    for (const [name, id, offsets] of saved?.groups ?? []) this.byName.set(name, { id, offsets: offsetsOfText(offsets) });
+    for (const [name, id, offsets] of saved?.groups ?? [])
+      this.byName.set(name, { id, offsets: offsetsOfText(offsets) });
   }
 
-  /** Applies a step, and notes the jobs that it finishes, or cancels while they run. A kept `cancel` step has one offset. */
-  record(step: Extract<GroupStep, { kind: "cancel" | "drain" }>, group: GroupState, nextOffset: number, steps: GroupSteps): StepResult {
+  /**
+   * Applies a step, and notes the jobs that it finishes, or cancels while they run. A kept `cancel` step has one
+   * offset.
+   */
+  record(
+    step: Extract<GroupStep, { kind: "cancel" | "drain" }>,
+    group: GroupState,
+    nextOffset: number,
+    steps: GroupSteps,
+  ): StepResult {
     const { group: id, keptAs: name = "" } = step;
     const from = step.kind === "cancel" ? (step.offsets[0] ?? nextOffset) : 0;
     const to = step.kind === "cancel" ? Math.min(from + 1, nextOffset) : nextOffset;
@@ -38,7 +50,8 @@ export class CancelledJobs {
     const offsets = known?.id === id ? known.offsets : new OffsetSet();
     if (offsets.size >= CANCELLED_MAX) offsets.delete(offsets.next(0), offsets.nextGap(offsets.next(0)));
     for (const range of before) offsets.add(...range);
-    for (let left = group.nextUnfinished(from); left < to; left = group.nextUnfinished(left + 1)) if (!group.tried.get(left)?.isCancelled) offsets.delete(left);
+    for (let left = group.nextUnfinished(from); left < to; left = group.nextUnfinished(left + 1))
+      if (!group.tried.get(left)?.isCancelled) offsets.delete(left);
     this.byName.set(name, { id, offsets });
     this.changes += 1;
     return result;
@@ -57,7 +70,8 @@ export class CancelledJobs {
   begin(name: string, id: number, group: GroupState): void {
     const offsets = this.byName.get(name)?.offsets;
     if (offsets === undefined || !this.isInherited(name)) return;
-    for (let from = offsets.next(0); Number.isFinite(from); from = offsets.next(offsets.nextGap(from))) group.finish(from, offsets.nextGap(from), "cancelled");
+    for (let from = offsets.next(0); Number.isFinite(from); from = offsets.next(offsets.nextGap(from)))
+      group.finish(from, offsets.nextGap(from), "cancelled");
     this.byName.set(name, { id, offsets });
   }
 
@@ -74,7 +88,9 @@ export class CancelledJobs {
 
   save(): SavedCancelledJobs | undefined {
     const { changes } = this;
-    return changes === 0 ? undefined : { changes, groups: [...this.byName].map(([name, { id, offsets }]) => [name, id, textOfOffsets(offsets)]) };
+    return changes === 0
+      ? undefined
+      : { changes, groups: [...this.byName].map(([name, { id, offsets }]) => [name, id, textOfOffsets(offsets)]) };
   }
 }
 

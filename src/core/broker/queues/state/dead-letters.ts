@@ -7,7 +7,10 @@ const DESCRIBED_MAX = 1_000;
 /** The approximate size of a job with a history in a snapshot, without its error. */
 export const JOB_BYTES = 48;
 
-/** The dead letters of one group and partition that nobody has retried or discarded. An older one takes at most eight bytes. */
+/**
+ * The dead letters of one group and partition that nobody has retried or discarded. An older one takes at most eight
+ * bytes.
+ */
 export class DeadLetters {
   readonly offsets = new OffsetSet();
   readonly #holding = new Map<number, DeadLetter>();
@@ -38,7 +41,8 @@ export class DeadLetters {
   get(offset: number): DeadLetter | undefined {
     const known = this.#holding.get(offset) ?? this.#described.get(offset);
     if (known !== undefined) return known;
-    for (const [attempts, offsets] of this.#older) if (offsets.has(offset)) return { attempts, reason: undefined, error: "", timeMs: 0, heldKey: 0 };
+    for (const [attempts, offsets] of this.#older)
+      if (offsets.has(offset)) return { attempts, reason: undefined, error: "", timeMs: 0, heldKey: 0 };
     return undefined;
   }
 

@@ -2,7 +2,10 @@ import type { GroupState } from "./group-state.js";
 import type { FollowDeadStep } from "./queue-steps.js";
 import { followsSource } from "./tried-jobs.js";
 
-/** Changes nothing while workers use the group. A finished job never becomes a dead letter, because its record may be gone. */
+/**
+ * Changes nothing while workers use the group. A finished job never becomes a dead letter, because its record may be
+ * gone.
+ */
 export function followDead(group: GroupState, { held, retried, freed }: FollowDeadStep, nextOffset: number): void {
   if (!group.isUnworked || !group.isOrdered) return;
   const { dead } = group;
@@ -14,7 +17,8 @@ export function followDead(group: GroupState, { held, retried, freed }: FollowDe
     group.totals.revived += 1;
   }
   for (const { offset, ...letter } of held) {
-    if (offset >= nextOffset || !(group.isUntouched(offset) || followsSource(group.tried.get(offset))) || group.isFull) continue;
+    if (offset >= nextOffset || !(group.isUntouched(offset) || followsSource(group.tried.get(offset))) || group.isFull)
+      continue;
     group.tried.delete(offset);
     dead.add(offset, letter);
     group.finish(offset, offset + 1, "deadLettered");

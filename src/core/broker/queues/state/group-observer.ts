@@ -3,7 +3,10 @@ import type { Lease } from "./lease.js";
 import type { Ending } from "./queue-steps.js";
 import type { TriedJob } from "./tried-jobs.js";
 
-/** Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not propose entries. */
+/**
+ * Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not
+ * propose entries.
+ */
 export interface GroupObserver {
   /** These jobs are leased. A later step of the same entry may already settle them. */
   started(offsets: readonly number[]): void;

@@ -12,7 +12,10 @@ import { type TriedJob, TriedJobs } from "./tried-jobs.js";
 /** The ways in which a job is finished. */
 export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded" | "skipped";
 
-/** What has happened since the group began. Every record that is not aborted is unfinished or counted under one `Finish`, once more each time it is `revived`. */
+/**
+ * What has happened since the group began. Every record that is not aborted is unfinished or counted under one
+ * `Finish`, once more each time it is `revived`.
+ */
 export type Totals = Record<Finish | "failedAttempts" | "lostLeases" | "lateResults" | "revived", number>;
 
 export const noTotals = (): Totals => ({
@@ -65,13 +68,18 @@ export class GroupState {
   /** Present once the group has had the setting `keepFinished`. `FinishedStores` writes it into snapshots. */
   finished: FinishedStore | undefined;
   stacks: JobStacks | undefined;
-  /** The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`. */
+  /**
+   * The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`.
+   */
   unusedSinceMs = 0;
   /** The last time at which a leader has noted that this is still so, or 0. */
   unusedUntilMs = 0;
   /** The last `GrantStep.startMs`, or 0. */
   lastStartMs = 0;
-  /** The newest `QueueGroupInfo.filterVersion` that a leader has applied. A leader with older cluster metadata must not apply its filter. */
+  /**
+   * The newest `QueueGroupInfo.filterVersion` that a leader has applied. A leader with older cluster metadata must not
+   * apply its filter.
+   */
   filterVersion = 0;
   /** The untouched records before this offset match that filter. */
   filteredTo = 0;
@@ -94,7 +102,8 @@ export class GroupState {
   /** Whether so many jobs have a history that no further ones may begin. */
   get isFull(): boolean {
     // A consumer with a large prefetch may hold all requeued messages, which must not stop the others.
-    if (this.served !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= queueLimits.requeuedBytesPerPartition;
+    if (this.served !== undefined)
+      return this.tried.dying >= DYING_MAX || this.tried.bytes >= queueLimits.requeuedBytesPerPartition;
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 
@@ -137,7 +146,8 @@ export class GroupState {
   nextUnleased(offset: number): number {
     const { leased } = this;
     let next = this.nextUnfinished(offset);
-    while (leased.has(next) && leased.count(next, next + STRIDE) === this.countUnfinished(next, next + STRIDE)) next = this.nextUnfinished(next + STRIDE);
+    while (leased.has(next) && leased.count(next, next + STRIDE) === this.countUnfinished(next, next + STRIDE))
+      next = this.nextUnfinished(next + STRIDE);
     while (leased.has(next)) next = this.nextUnfinished(leased.nextGap(next));
     return next;
   }
@@ -151,12 +161,16 @@ export class GroupState {
     return undefined;
   }
 
-  /** Finishes the unfinished records of a range. The caller removes their leases and histories. `job` is the history of a single one. */
+  /**
+   * Finishes the unfinished records of a range. The caller removes their leases and histories. `job` is the history of
+   * a single one.
+   */
   finish(from: number, to: number, how: Finish, job?: TriedJob): void {
     this.onFinish?.(from, to, how);
     this.stacks?.finish(from, to, this.dead.offsets);
     // Successes come with their `settle` step, and dead letters have a list of their own.
-    if (how !== "done" && how !== "deadLettered" && how !== "skipped") this.finished?.addRange(this, { from, to }, how, job);
+    if (how !== "done" && how !== "deadLettered" && how !== "skipped")
+      this.finished?.addRange(this, { from, to }, how, job);
     this.totals[how] += this.omit(from, to);
   }
 

@@ -36,7 +36,8 @@ export interface StepResult {
 export const noResult = (): StepResult => ({ count: 0, refused: [], late: [] });
 
 /** The history of such a job says nothing that its next lease does not say. */
-const wasOnlyReleased = ({ attempts, key, mayExpire, isCancelled }: TriedJob): boolean => attempts === 0 && key === 0 && mayExpire && !isCancelled;
+const wasOnlyReleased = ({ attempts, key, mayExpire, isCancelled }: TriedJob): boolean =>
+  attempts === 0 && key === 0 && mayExpire && !isCancelled;
 
 const begun = ({ isCopied: _, ...job }: TriedJob): TriedJob => ({ ...job, holdsKey: true, awaitsResult: false });
 
@@ -59,7 +60,9 @@ export class GroupSteps {
         noteSettlement(this.#group, step, () => this.#settle(step));
         break;
       case "deadline":
-        this.#result.refused.push(...(this.#group.leases.get(step.lease)?.changeDeadline(step.offsets, step) ?? step.offsets));
+        this.#result.refused.push(
+          ...(this.#group.leases.get(step.lease)?.changeDeadline(step.offsets, step) ?? step.offsets),
+        );
         break;
       case "skip":
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#finish(offset, step.why));
@@ -68,14 +71,21 @@ export class GroupSteps {
         skipFiltered(this.#group, step, this.#context.nextOffset);
         break;
       case "condemn":
-        this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#return(offset, "condemned", { deadReason: step.reason, error: step.error }));
+        this.#each(
+          step.offsets,
+          (offset) =>
+            this.#isWaiting(offset) &&
+            this.#return(offset, "condemned", { deadReason: step.reason, error: step.error }),
+        );
         break;
       case "bury":
         this.#each(step.offsets, (offset) => this.#bury(offset, step));
         this.#group.dead.shorten();
         break;
       case "revive":
-        this.#each(step.offsets, (offset, at) => this.#revive(offset, { priority: step.priorities[at] ?? 0, key: step.keys[at] ?? 0 }));
+        this.#each(step.offsets, (offset, at) =>
+          this.#revive(offset, { priority: step.priorities[at] ?? 0, key: step.keys[at] ?? 0 }),
+        );
         break;
       case "forget":
         this.#each(step.offsets, (offset) => this.#forget(offset));
@@ -123,7 +133,8 @@ export class GroupSteps {
     }
     group.leased.delete(0, before);
     for (const offset of group.tried.all.keys()) if (offset < before) group.tried.delete(offset);
-    for (let offset = group.dead.offsets.next(0); offset < before; offset = group.dead.offsets.next(offset)) group.dead.remove(offset);
+    for (let offset = group.dead.offsets.next(0); offset < before; offset = group.dead.offsets.next(offset))
+      group.dead.remove(offset);
     group.finish(0, before, "discarded");
     this.#context.observer?.cleared();
   }
@@ -153,7 +164,8 @@ export class GroupSteps {
     if (!isUnworked) return;
     for (const { offset, ...job } of jobs) {
       const present = tried.get(offset);
-      if (this.#isWaiting(offset) && (present === undefined || followsSource(present))) tried.set(offset, { ...UNTRIED, ...job, isCopied: true });
+      if (this.#isWaiting(offset) && (present === undefined || followsSource(present)))
+        tried.set(offset, { ...UNTRIED, ...job, isCopied: true });
     }
     // The held keys have changed.
     this.#context.observer?.cleared();
@@ -163,8 +175,15 @@ export class GroupSteps {
     offsets.forEach((offset, at) => this.#count(offset, change(offset, at)));
   }
 
-  /** Like `#each`. A run of jobs without a history is offered to `changeRun` first, which has the same effect in less time, or changes nothing. */
-  #eachRun(offsets: readonly number[], changeRun: (from: number, to: number) => boolean, change: (offset: number) => boolean): void {
+  /**
+   * Like `#each`. A run of jobs without a history is offered to `changeRun` first, which has the same effect in less
+   * time, or changes nothing.
+   */
+  #eachRun(
+    offsets: readonly number[],
+    changeRun: (from: number, to: number) => boolean,
+    change: (offset: number) => boolean,
+  ): void {
     forEachRun(offsets, (from, to) => {
       if (to - from > 1 && !this.#group.tried.hasAny(from, to) && changeRun(from, to)) this.#result.count += to - from;
       else for (let offset = from; offset < to; offset++) this.#count(offset, change(offset));
@@ -183,7 +202,10 @@ export class GroupSteps {
   #grant(step: GrantStep): void {
     const group = this.#group;
     const leaseRun = (from: number, to: number): boolean => {
-      const areWaiting = to <= this.#context.nextOffset && group.countUnfinished(from, to) === to - from && group.leased.count(from, to) === 0;
+      const areWaiting =
+        to <= this.#context.nextOffset &&
+        group.countUnfinished(from, to) === to - from &&
+        group.leased.count(from, to) === 0;
       if (!areWaiting || group.leases.has(step.lease)) return false;
       group.leased.add(from, to);
       return true;
@@ -204,7 +226,10 @@ export class GroupSteps {
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
     if (jobs.tenants !== undefined) group.useTenants().leased(step.lease, jobs.tenants, step.tenantStartMs);
     const { lease: id, worker, leaseMs, retries, deadlines } = step;
-    group.leases.set(id, new Lease({ id, worker, leaseMs, sinceMs: this.#context.timeMs, retries, deadlines }, jobs, group.tenants));
+    group.leases.set(
+      id,
+      new Lease({ id, worker, leaseMs, sinceMs: this.#context.timeMs, retries, deadlines }, jobs, group.tenants),
+    );
     this.#context.observer?.started(jobs.offsets);
   }
 
@@ -217,15 +242,22 @@ export class GroupSteps {
       if (held.has(offset)) return false;
       const position = lease?.find(offset) ?? -1;
       if (lease === undefined || position < 0) return this.#settleLate(step, offset);
-      if (step.ending === "released") this.#group.tenants?.released(lease, lease.tenantAt(position), this.#context.timeMs);
+      if (step.ending === "released")
+        this.#group.tenants?.released(lease, lease.tenantAt(position), this.#context.timeMs);
       lease.remove(position);
       this.#group.leased.delete(offset);
       const job = this.#group.tried.get(offset);
       if (step.ending === "done") return this.#finish(offset, "done", lease.keyAt(position));
-      if (job?.isCancelled === true) return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
+      if (job?.isCancelled === true)
+        return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
       // Another attempt could undo the work of the job that replaces this one.
-      if (this.#context.replaced?.has(offset)) return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
-      return this.#endAttempt(offset, step, job ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position) });
+      if (this.#context.replaced?.has(offset))
+        return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
+      return this.#endAttempt(
+        offset,
+        step,
+        job ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position) },
+      );
     });
     if (lease !== undefined) this.#tidy(lease);
   }
@@ -244,7 +276,11 @@ export class GroupSteps {
     return true;
   }
 
-  #endAttempt(offset: number, { ending, lease, dueMs = 0, error, deadReason, awaitsResult }: SettleStep, job: TriedJob): boolean {
+  #endAttempt(
+    offset: number,
+    { ending, lease, dueMs = 0, error, deadReason, awaitsResult }: SettleStep,
+    job: TriedJob,
+  ): boolean {
     const { totals } = this.#group;
     const hasRun = ending !== "released";
     if (ending === "failed") totals.failedAttempts += 1;
@@ -269,7 +305,11 @@ export class GroupSteps {
     if (ending !== "done" || !this.#isWaiting(offset)) return false;
     const job = this.#group.tried.get(offset) ?? UNTRIED;
     const wasLost = job.awaitsResult && job.lastLease === lease;
-    const wasUncommitted = mayBeUncommitted === true && termOfLease(lease) < this.#context.term && lease > job.lastLease && !this.#group.leases.has(lease);
+    const wasUncommitted =
+      mayBeUncommitted === true &&
+      termOfLease(lease) < this.#context.term &&
+      lease > job.lastLease &&
+      !this.#group.leases.has(lease);
     if (!wasLost && !wasUncommitted) return false;
     this.#result.late.push(offset);
     this.#group.totals.lateResults += 1;
@@ -282,11 +322,19 @@ export class GroupSteps {
     this.#context.observer?.leaseEnded(lease);
   }
 
-  #reschedule(offset: number, { dueMs, priority, key, forgetsRelease }: Extract<GroupStep, { kind: "reschedule" }>): boolean {
+  #reschedule(
+    offset: number,
+    { dueMs, priority, key, forgetsRelease }: Extract<GroupStep, { kind: "reschedule" }>,
+  ): boolean {
     const job = this.#group.tried.get(offset);
     const isReset = forgetsRelease === true && job?.attempts === 0 && job.lastLease > 0;
     if (isReset && job.holdsKey) this.#context.observer?.keyFreed(job.key, offset);
-    return this.#return(offset, "rescheduled", { dueMs, priority, key, ...(isReset && { lastLease: 0, holdsKey: false }) });
+    return this.#return(offset, "rescheduled", {
+      dueMs,
+      priority,
+      key,
+      ...(isReset && { lastLease: 0, holdsKey: false }),
+    });
   }
 
   #bury(offset: number, { holdsKeys, forgets }: Extract<GroupStep, { kind: "bury" }>): boolean {
@@ -308,7 +356,14 @@ export class GroupSteps {
     group.totals.revived += 1;
     this.#context.replaced?.delete(offset);
     const { attempts, error, heldKey } = letter;
-    return this.#return(offset, "revived", { attempts, error, priority, key: heldKey || key, holdsKey: heldKey !== 0, mayExpire: false });
+    return this.#return(offset, "revived", {
+      attempts,
+      error,
+      priority,
+      key: heldKey || key,
+      holdsKey: heldKey !== 0,
+      mayExpire: false,
+    });
   }
 
   #forget(offset: number): boolean {
@@ -323,22 +378,39 @@ export class GroupSteps {
     const lease = this.#group.leaseOf(offset);
     if (lease === undefined) return false;
     const position = lease.find(offset);
-    const job = this.#group.tried.get(offset) ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position), holdsKey: true };
+    const job = this.#group.tried.get(offset) ?? {
+      ...UNTRIED,
+      priority: lease.priorityAt(position),
+      key: lease.keyAt(position),
+      holdsKey: true,
+    };
     this.#group.tried.set(offset, { ...job, isCancelled: true });
     return true;
   }
 
-  /** Changes only offsets without leases and histories: those beyond the end of the log, or any in a group that has none. */
+  /**
+   * Changes only offsets without leases and histories: those beyond the end of the log, or any in a group that has
+   * none.
+   */
   #restore({ finished, deadLetters, from: attachedFrom }: FinishedJobs & { readonly from?: number }): void {
     const group = this.#group;
     const { observer } = this.#context;
-    const nextOffset = attachedFrom !== undefined && group.isUnworked && group.tried.all.size === 0 ? attachedFrom : this.#context.nextOffset;
-    const ranges = finished.filter(([, to]) => to > nextOffset).map(([from, to]) => [Math.max(from, nextOffset), to] as const);
+    const nextOffset =
+      attachedFrom !== undefined && group.isUnworked && group.tried.all.size === 0
+        ? attachedFrom
+        : this.#context.nextOffset;
+    const ranges = finished
+      .filter(([, to]) => to > nextOffset)
+      .map(([from, to]) => [Math.max(from, nextOffset), to] as const);
     const end = ranges.at(-1)?.[1] ?? 0;
-    const unfinished = ranges.reduce((left, [from, to]) => left - group.countUnfinished(from, to), group.countUnfinished(0, end));
+    const unfinished = ranges.reduce(
+      (left, [from, to]) => left - group.countUnfinished(from, to),
+      group.countUnfinished(0, end),
+    );
     if (unfinished > backupLimits.unfinishedMax) return this.#count(end, false);
     for (const [from, to] of ranges) group.omit(from, to);
-    for (const { offset, ...letter } of deadLetters) if (offset >= nextOffset && !group.dead.offsets.has(offset)) group.dead.add(offset, letter);
+    for (const { offset, ...letter } of deadLetters)
+      if (offset >= nextOffset && !group.dead.offsets.has(offset)) group.dead.add(offset, letter);
     group.dead.shorten();
     observer?.cleared();
   }
@@ -379,7 +451,12 @@ export class GroupSteps {
     const { observer } = this.#context;
     const job = this.#group.tried.get(offset);
     if (job !== undefined) this.#group.tried.delete(offset);
-    this.#group.finish(offset, offset + 1, how, endsAttempt ? { ...(job ?? UNTRIED), attempts: (job?.attempts ?? 0) + 1 } : job);
+    this.#group.finish(
+      offset,
+      offset + 1,
+      how,
+      endsAttempt ? { ...(job ?? UNTRIED), attempts: (job?.attempts ?? 0) + 1 } : job,
+    );
     observer?.finished(offset, how, job);
     const key = job?.holdsKey === true ? job.key : leasedKey;
     if (key !== 0) observer?.keyFreed(key, offset);

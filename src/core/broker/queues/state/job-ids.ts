@@ -19,14 +19,17 @@ export interface KnownJobId {
 }
 
 /**
- * The job ids of a partition, for deduplication and for cancellation by id. An id is stored as a hash of 64 bits. With a million ids, the probability that a
- * new id is mistaken for one of them is 5 × 10^-14.
+ * The job ids of a partition, for deduplication and for cancellation by id. An id is stored as a hash of 64 bits. With
+ * a million ids, the probability that a new id is mistaken for one of them is 5 × 10^-14.
  */
 export class JobIds {
   /** Sorted by offset. */
   #rows: Buffer = NO_ROWS;
   #size = 0;
-  /** A hash table with linear probing. Each slot has the number of a row plus one, or 0. Only leaders look ids up, so the first lookup builds it. */
+  /**
+   * A hash table with linear probing. Each slot has the number of a row plus one, or 0. Only leaders look ids up, so
+   * the first lookup builds it.
+   */
   #slots: Int32Array | undefined;
   /** The previous row with the id of a row, if there is one. Built with `#slots`. */
   readonly #earlier = new Map<number, number>();
@@ -37,7 +40,8 @@ export class JobIds {
 
   add(jobId: string, offset: number, uniqueUntilMs: number): void {
     const at = this.#size * ROW_BYTES;
-    if (at === this.#rows.length) this.#rows = ownCopy(this.#rows, Buffer.alloc(ROW_BYTES * Math.max(16, this.#size >> 2)));
+    if (at === this.#rows.length)
+      this.#rows = ownCopy(this.#rows, Buffer.alloc(ROW_BYTES * Math.max(16, this.#size >> 2)));
     const [low, high] = hashesOf(jobId);
     this.#rows.writeInt32LE(low, at);
     this.#rows.writeInt32LE(high, at + 4);
@@ -56,12 +60,16 @@ export class JobIds {
   }
 
   /**
-   * Returns the offsets of the kept records with this id, newest first. Later calls pass over the others until `resetLookups`, because a debounced id may
-   * have thousands of them.
+   * Returns the offsets of the kept records with this id, newest first. Later calls pass over the others until
+   * `resetLookups`, because a debounced id may have thousands of them.
    */
   findAll(jobId: string, isKept: IsKept, countMax: number): number[] {
     const offsets: number[] = [];
-    for (let row = this.#newestRow(jobId), later = row; row >= 0 && offsets.length < countMax; row = this.#earlier.get(row) ?? -1) {
+    for (
+      let row = this.#newestRow(jobId), later = row;
+      row >= 0 && offsets.length < countMax;
+      row = this.#earlier.get(row) ?? -1
+    ) {
       if (this.#isKept(row, isKept)) {
         offsets.push(this.#offset(row));
         later = row;
@@ -77,7 +85,11 @@ export class JobIds {
 
   /** Frees the ids of a range of aborted records. */
   abort(from: number, to: number): void {
-    for (let row = firstPosition(this.#size, (at) => this.#offset(at) >= from); row < this.#size && this.#offset(row) < to; row++) {
+    for (
+      let row = firstPosition(this.#size, (at) => this.#offset(at) >= from);
+      row < this.#size && this.#offset(row) < to;
+      row++
+    ) {
       this.#rows.writeUIntLE(ABORTED, row * ROW_BYTES + UNTIL_AT, 6);
     }
   }
@@ -142,7 +154,11 @@ export class JobIds {
   }
 
   #enter(slots: Int32Array, row: number): void {
-    const slot = this.#slotOf(slots, this.#rows.readInt32LE(row * ROW_BYTES), this.#rows.readInt32LE(row * ROW_BYTES + 4));
+    const slot = this.#slotOf(
+      slots,
+      this.#rows.readInt32LE(row * ROW_BYTES),
+      this.#rows.readInt32LE(row * ROW_BYTES + 4),
+    );
     if (slots[slot] !== 0) this.#earlier.set(row, (slots[slot] as number) - 1);
     slots[slot] = row + 1;
   }
@@ -167,7 +183,10 @@ export class JobIds {
   }
 }
 
-/** Returns the first 64 bits of the SHA-256 of an id. Ids often come from outside, so it must be hard to make up one that collides with another. */
+/**
+ * Returns the first 64 bits of the SHA-256 of an id. Ids often come from outside, so it must be hard to make up one
+ * that collides with another.
+ */
 export function hashesOf(jobId: string): [low: number, high: number] {
   const digest = hash("sha256", jobId, "hex");
   return [Number.parseInt(digest.slice(0, 8), 16) | 0, Number.parseInt(digest.slice(8, 16), 16) | 0];

@@ -6,7 +6,10 @@ export interface Deadline {
   readonly forMs: number;
 }
 
-/** A request for jobs that a client repeats with the same `id` if it has got no answer. `call` differs for each repetition. */
+/**
+ * A request for jobs that a client repeats with the same `id` if it has got no answer. `call` differs for each
+ * repetition.
+ */
 export interface Attempt {
   readonly id: string;
   readonly call: string;

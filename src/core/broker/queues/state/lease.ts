@@ -13,7 +13,10 @@ export interface LeaseTerms {
   readonly deadlines?: LeaseDeadlines | undefined;
 }
 
-/** The jobs of a lease, sorted by offset. `priorities` is undefined if all are 0, and `keys` if the group is not ordered. */
+/**
+ * The jobs of a lease, sorted by offset. `priorities` is undefined if all are 0, and `keys` if the group is not
+ * ordered.
+ */
 export interface LeasedJobs {
   readonly offsets: readonly number[];
   readonly priorities?: readonly number[] | undefined;
@@ -25,11 +28,19 @@ export interface LeasedJobs {
 export type SavedLease = LeaseTerms & LeasedJobs;
 
 /** Returns the jobs at the positions for which `isKept` is true. */
-export function someJobs({ offsets, priorities, keys, tenants }: LeasedJobs, isKept: (offset: number) => boolean): LeasedJobs {
+export function someJobs(
+  { offsets, priorities, keys, tenants }: LeasedJobs,
+  isKept: (offset: number) => boolean,
+): LeasedJobs {
   const kept = offsets.map(isKept);
   const filter = (_: number, at: number): boolean => kept[at] === true;
   return kept.includes(false)
-    ? { offsets: offsets.filter(filter), priorities: priorities?.filter(filter), keys: keys?.filter(filter), tenants: tenants?.filter(filter) }
+    ? {
+        offsets: offsets.filter(filter),
+        priorities: priorities?.filter(filter),
+        keys: keys?.filter(filter),
+        tenants: tenants?.filter(filter),
+      }
     : { offsets, priorities, keys, tenants };
 }
 
@@ -38,7 +49,8 @@ type Distances = number[] | Int16Array;
 const TYPED_JOBS_MIN = 24;
 
 function distancesOf(offsets: readonly number[], base: number): Distances {
-  if (offsets.length < TYPED_JOBS_MIN || (offsets.at(-1) as number) - base >= 2 ** 15) return offsets.map((offset) => offset - base);
+  if (offsets.length < TYPED_JOBS_MIN || (offsets.at(-1) as number) - base >= 2 ** 15)
+    return offsets.map((offset) => offset - base);
   const distances = new Int16Array(offsets.length);
   for (let at = 0; at < offsets.length; at++) distances[at] = (offsets[at] as number) - base;
   return distances;
@@ -63,7 +75,11 @@ export class Lease implements LeaseTerms {
   readonly #tenantState: TenantState | undefined;
   #size: number;
 
-  constructor({ id, worker, leaseMs, sinceMs, retries, deadlines }: LeaseTerms, { offsets, priorities, keys, tenants }: LeasedJobs, tenantState?: TenantState) {
+  constructor(
+    { id, worker, leaseMs, sinceMs, retries, deadlines }: LeaseTerms,
+    { offsets, priorities, keys, tenants }: LeasedJobs,
+    tenantState?: TenantState,
+  ) {
     this.id = id;
     this.worker = worker;
     this.leaseMs = leaseMs;
@@ -94,7 +110,12 @@ export class Lease implements LeaseTerms {
     for (const distance of this.#distances) if (distance >= 0) offsets.push(this.#base + distance);
     const isUnsettled = (_: number, at: number): boolean => (this.#distances[at] as number) >= 0;
     const tenants = this.#tenants && { tenants: this.#tenants.filter(isUnsettled) };
-    return { offsets, priorities: this.#priorities?.filter(isUnsettled), keys: this.#keys?.filter(isUnsettled), ...tenants };
+    return {
+      offsets,
+      priorities: this.#priorities?.filter(isUnsettled),
+      keys: this.#keys?.filter(isUnsettled),
+      ...tenants,
+    };
   }
 
   /** Returns the position of an unsettled job, or -1. The position is valid until the next call to `compact`. */
@@ -113,10 +134,14 @@ export class Lease implements LeaseTerms {
     return -1;
   }
 
-  /** Like `find`, for the first job of a range. Returns -1 unless all offsets of the range are unsettled jobs of this lease. */
+  /**
+   * Like `find`, for the first job of a range. Returns -1 unless all offsets of the range are unsettled jobs of this
+   * lease.
+   */
   findRun(from: number, to: number): number {
     const first = this.find(from);
-    for (let at = 1; first >= 0 && at < to - from; at++) if (this.#distances[first + at] !== from - this.#base + at) return -1;
+    for (let at = 1; first >= 0 && at < to - from; at++)
+      if (this.#distances[first + at] !== from - this.#base + at) return -1;
     return first;
   }
 
@@ -135,7 +160,9 @@ export class Lease implements LeaseTerms {
   /** Changes the deadline of unsettled jobs, and returns the other offsets. */
   changeDeadline(offsets: readonly number[], { untilMs, forMs }: Deadline): readonly number[] {
     if (this.deadlines === undefined) return offsets;
-    const changes = offsets.filter((offset) => this.find(offset) >= 0).map((offset) => [offset, { untilMs, forMs }] as const);
+    const changes = offsets
+      .filter((offset) => this.find(offset) >= 0)
+      .map((offset) => [offset, { untilMs, forMs }] as const);
     this.deadlines = { ...this.deadlines, changed: { ...this.deadlines.changed, ...Object.fromEntries(changes) } };
     return offsets.filter((offset) => this.find(offset) < 0);
   }
@@ -145,7 +172,8 @@ export class Lease implements LeaseTerms {
     const distances = this.#distances;
     const end = position + count;
     // V8 calls into its runtime for each element if one assignment meets both typed and plain arrays.
-    if (distances instanceof Int16Array) for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
+    if (distances instanceof Int16Array)
+      for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     else for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     this.#size -= count;
     const observer = this.#tenants && this.#tenantState?.observer;
@@ -173,6 +201,11 @@ export class Lease implements LeaseTerms {
   #unsettledDeadlines(): LeaseDeadlines | undefined {
     const { deadlines } = this;
     if (deadlines?.changed === undefined) return deadlines;
-    return { ...deadlines, changed: Object.fromEntries(Object.entries(deadlines.changed).filter(([offset]) => this.find(Number(offset)) >= 0)) };
+    return {
+      ...deadlines,
+      changed: Object.fromEntries(
+        Object.entries(deadlines.changed).filter(([offset]) => this.find(Number(offset)) >= 0),
+      ),
+    };
   }
 }

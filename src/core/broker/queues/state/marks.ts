@@ -2,7 +2,10 @@ import { ByteReader, ByteWriter, ownCopy } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 
-/** What a leader must know about a record with a delay, a priority or an expiry, without reading the log. 0 means that a field is not set. */
+/**
+ * What a leader must know about a record with a delay, a priority or an expiry, without reading the log. 0 means that a
+ * field is not set.
+ */
 export interface Mark {
   offset: number;
   priority: number;
@@ -49,7 +52,8 @@ export class Marks {
     if (first === undefined || last === undefined) return;
     const [from, to] = [this.pageAt(first.offset), this.pageAt(last.offset) + 1];
     const merged = [...marks];
-    for (const page of this.#pages.slice(from, to)) readPage(page, page.from, page.to, (mark) => merged.push({ ...mark }));
+    for (const page of this.#pages.slice(from, to))
+      readPage(page, page.from, page.to, (mark) => merged.push({ ...mark }));
     for (const { offset } of marks) this.offsets.add(offset);
     const pages = this.#pages.slice(0, from);
     appendTo(
@@ -66,7 +70,12 @@ export class Marks {
 
   /** Calls `visit` for the marks in a range. The object that it gets is reused for the next mark. */
   forEach(from: number, to: number, visit: (mark: Mark) => void): void {
-    for (let at = this.pageAt(from), page = this.#pages[at]; page !== undefined && page.from < to; page = this.#pages[++at]) readPage(page, from, to, visit);
+    for (
+      let at = this.pageAt(from), page = this.#pages[at];
+      page !== undefined && page.from < to;
+      page = this.#pages[++at]
+    )
+      readPage(page, from, to, visit);
   }
 
   /** Removes the marks in a range for which `isKept` returns false. */
@@ -93,7 +102,9 @@ export class Marks {
       if (changed.has(offset) || !this.offsets.has(offset)) continue;
       const at = this.pageAt(offset);
       const marks: Mark[] = [];
-      readPage(this.#pages[at] as MarkPage, 0, Number.POSITIVE_INFINITY, (mark) => marks.push({ ...mark, timeMs: dueMs.get(mark.offset) ?? mark.timeMs }));
+      readPage(this.#pages[at] as MarkPage, 0, Number.POSITIVE_INFINITY, (mark) =>
+        marks.push({ ...mark, timeMs: dueMs.get(mark.offset) ?? mark.timeMs }),
+      );
       for (const mark of marks) if (dueMs.has(mark.offset)) changed.set(mark.offset, mark);
       this.#pages[at] = extended(undefined, marks);
     }
@@ -112,7 +123,13 @@ export class Marks {
   read(reader: ByteReader): void {
     this.offsets.read(reader);
     for (let left = reader.number(); left > 0; left--) {
-      this.#pages.push({ from: reader.number(), to: reader.number(), count: reader.number(), lastTimeMs: reader.number(), bytes: ownCopy(reader.bytes()) });
+      this.#pages.push({
+        from: reader.number(),
+        to: reader.number(),
+        count: reader.number(),
+        lastTimeMs: reader.number(),
+        bytes: ownCopy(reader.bytes()),
+      });
     }
   }
 }
@@ -134,7 +151,13 @@ function extended(page: MarkPage | undefined, marks: readonly Mark[]): MarkPage 
   let lastTimeMs = page?.lastTimeMs ?? 0;
   for (const { offset, priority, isDelayed, timeMs, expiresMs, key, tenant } of marks) {
     writer.number(offset - to);
-    writer.number(priority | (isDelayed ? Flag.delayed : 0) | (key ? Flag.key : 0) | (expiresMs ? Flag.expires : 0) | (tenant ? Flag.tenant : 0));
+    writer.number(
+      priority |
+        (isDelayed ? Flag.delayed : 0) |
+        (key ? Flag.key : 0) |
+        (expiresMs ? Flag.expires : 0) |
+        (tenant ? Flag.tenant : 0),
+    );
     writer.signed(timeMs - lastTimeMs);
     if (expiresMs !== 0) writer.number(expiresMs);
     if (key !== 0) writer.hash(key);
@@ -148,7 +171,15 @@ function extended(page: MarkPage | undefined, marks: readonly Mark[]): MarkPage 
 
 export function readPage(page: MarkPage, from: number, to: number, visit: (mark: Mark) => void): void {
   const reader = new ByteReader(page.bytes);
-  const mark: Mark = { offset: page.from - 1, priority: 0, isDelayed: false, timeMs: 0, expiresMs: 0, key: 0, tenant: 0 };
+  const mark: Mark = {
+    offset: page.from - 1,
+    priority: 0,
+    isDelayed: false,
+    timeMs: 0,
+    expiresMs: 0,
+    key: 0,
+    tenant: 0,
+  };
   while (reader.hasMore) {
     mark.offset += reader.number() + 1;
     if (mark.offset >= to) return;

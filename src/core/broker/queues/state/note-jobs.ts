@@ -10,8 +10,8 @@ import type { JobIds } from "./job-ids.js";
 import type { Mark, Marks } from "./marks.js";
 
 /**
- * With this many marks, only delayed records get one. A leader finds the priority and the expiry of other records when it reads them, so these options then
- * apply only within its look-ahead.
+ * With this many marks, only delayed records get one. A leader finds the priority and the expiry of other records when
+ * it reads them, so these options then apply only within its look-ahead.
  */
 export const UNDELAYED_MARKS_MAX = queueLimits.marksPerPartition / 4;
 
@@ -40,7 +40,8 @@ export function noteJobs(state: JobNotes, jobs: readonly IndexedJob[], entry: Jo
     const offset = baseOffset + position;
     if (jobId !== "") state.jobIds.add(jobId, offset, uniqueUntilMs);
     // A restore finishes jobs before their records. They must not take the room of the unfinished ones.
-    if (flow !== undefined && !isTransactional && state.groups.size > 0 && state.nextNeeded(offset) !== offset) continue;
+    if (flow !== undefined && !isTransactional && state.groups.size > 0 && state.nextNeeded(offset) !== offset)
+      continue;
     const dueMs = flow === undefined ? job.dueMs : state.flowEntries.append(offset, flow, job, !isTransactional);
     if (dueMs === undefined || (dueMs === 0 && !(marksUndelayed && priority + expiresMs > 0))) continue;
     marks.push({ offset, priority, isDelayed: dueMs !== 0, timeMs: dueMs || acceptedTimeMs, expiresMs, key, tenant });
@@ -53,7 +54,12 @@ export function noteJobs(state: JobNotes, jobs: readonly IndexedJob[], entry: Jo
   }
 }
 
-export function applyIdEffect(state: JobNotes, offset: number, { replaces = [], skippedBy = [] }: IdEffect, { term, acceptedTimeMs: timeMs }: JobsEntry): void {
+export function applyIdEffect(
+  state: JobNotes,
+  offset: number,
+  { replaces = [], skippedBy = [] }: IdEffect,
+  { term, acceptedTimeMs: timeMs }: JobsEntry,
+): void {
   for (const earlier of replaces) state.idEffects.noteReplaced(earlier);
   for (const [id, group] of state.groups) {
     const steps = new GroupSteps(group, { term, timeMs, nextOffset: offset + 1, observer: state.observers.get(id) });

@@ -10,7 +10,11 @@ export function omitAborted(
   const { offsets: aborted, wideGaps } = known ?? {};
   // Wide gaps come first, because `omit` stores the unfinished offsets before a range, which must not include one.
   for (const gap of wideGaps?.all ?? []) group.omit(gap.from, gap.to);
-  for (let start = aborted?.next(logStartOffset) ?? nextOffset; aborted !== undefined && start < nextOffset; start = aborted.next(aborted.nextGap(start))) {
+  for (
+    let start = aborted?.next(logStartOffset) ?? nextOffset;
+    aborted !== undefined && start < nextOffset;
+    start = aborted.next(aborted.nextGap(start))
+  ) {
     group.omit(start, aborted.nextGap(start));
   }
 }

@@ -2,14 +2,20 @@ import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 
 /**
- * The jobs of a lease that have the same retries of their own; 0 stands for the setting of the group. Each grant takes them from the records, so any leader
- * can judge a failure without a read.
+ * The jobs of a lease that have the same retries of their own; 0 stands for the setting of the group. Each grant takes
+ * them from the records, so any leader can judge a failure without a read.
  */
 export type OwnRetries = readonly [failuresMax: number, delayMsMin: number, delayMsMax: number, offsets: number[]];
 
-export function withOwnRetries(list: OwnRetries[], offset: number, retries: NonNullable<IndexedJob["retries"]>): OwnRetries[] {
+export function withOwnRetries(
+  list: OwnRetries[],
+  offset: number,
+  retries: NonNullable<IndexedJob["retries"]>,
+): OwnRetries[] {
   const { failuresMax, retryDelayMsMin, retryDelayMsMax } = retries;
-  const same = list.find((each) => each[0] === failuresMax && each[1] === retryDelayMsMin && each[2] === retryDelayMsMax);
+  const same = list.find(
+    (each) => each[0] === failuresMax && each[1] === retryDelayMsMin && each[2] === retryDelayMsMax,
+  );
   if (same === undefined) list.push([failuresMax, retryDelayMsMin, retryDelayMsMax, [offset]]);
   else same[3].push(offset);
   return list;

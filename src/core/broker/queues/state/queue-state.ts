@@ -58,7 +58,10 @@ export class QueueState implements ModuleState {
   readonly observers = new Map<number, GroupObserver>();
   /** The results of the steps in the last applied entry, for the leader that has proposed it. */
   results: readonly StepResult[] = [];
-  /** The highest id of a group that has begun here. A leader with old cluster metadata therefore cannot begin a deleted group again. */
+  /**
+   * The highest id of a group that has begun here. A leader with old cluster metadata therefore cannot begin a deleted
+   * group again.
+   */
   #newestGroup = 0;
   #schedulesVersion = 0;
   /** The offset after the last job of an `index-attached` step. */
@@ -76,7 +79,10 @@ export class QueueState implements ModuleState {
 
   get isEmpty(): boolean {
     if (!this.idEffects.isEmpty || this.flowEntries.backlog !== undefined || this.cancelled.changes > 0) return false;
-    return this.#newestGroup + this.#schedulesVersion + this.#carriedTo === 0 && this.marks.offsets.size + this.jobIds.size + this.occurrences.size === 0;
+    return (
+      this.#newestGroup + this.#schedulesVersion + this.#carriedTo === 0 &&
+      this.marks.offsets.size + this.jobIds.size + this.occurrences.size === 0
+    );
   }
 
   /** Undefined until the partition gets a job of a flow. */
@@ -88,7 +94,10 @@ export class QueueState implements ModuleState {
     return this.#newestGroup;
   }
 
-  /** A `QueuesView` below this version may contain a schedule whose last occurrence is forgotten. A leader that ran it would repeat all occurrences. */
+  /**
+   * A `QueuesView` below this version may contain a schedule whose last occurrence is forgotten. A leader that ran it
+   * would repeat all occurrences.
+   */
   get schedulesVersion(): number {
     return this.#schedulesVersion;
   }
@@ -101,14 +110,21 @@ export class QueueState implements ModuleState {
     return pieceAt(this.#pieces, offset);
   }
 
-  /** Returns the first offset at or after `offset` whose record must be kept: it is marked, or unfinished or a dead letter in some group. */
+  /**
+   * Returns the first offset at or after `offset` whose record must be kept: it is marked, or unfinished or a dead
+   * letter in some group.
+   */
   nextNeeded(offset: number): number {
     let next = this.marks.offsets.next(offset);
-    for (const group of this.groups.values()) next = Math.min(next, group.nextUnfinished(offset), group.dead.offsets.next(offset));
+    for (const group of this.groups.values())
+      next = Math.min(next, group.nextUnfinished(offset), group.dead.offsets.next(offset));
     return next;
   }
 
-  /** Whether some group may still deliver the record. Without groups this is true, because the first group may begin with it. */
+  /**
+   * Whether some group may still deliver the record. Without groups this is true, because the first group may begin
+   * with it.
+   */
   isAwaited(offset: number): boolean {
     for (const group of this.groups.values()) if (group.isUnfinished(offset)) return true;
     return this.groups.size === 0 && !this.idEffects.replaced.has(offset);
@@ -119,14 +135,23 @@ export class QueueState implements ModuleState {
     return dueByMs === undefined || this.groups.size > 0 ? this.isAwaited(offset) : isDelayed && timeMs > dueByMs;
   }
 
-  /** Returns whether a job id must be kept: for its deduplication, or to find its job. Dead letters count with `keepsDead`. */
-  keepsJobId(nowMs: number, logStartOffset: number, keepsDead = false): (offset: number, uniqueUntilMs: number) => boolean {
+  /**
+   * Returns whether a job id must be kept: for its deduplication, or to find its job. Dead letters count with
+   * `keepsDead`.
+   */
+  keepsJobId(
+    nowMs: number,
+    logStartOffset: number,
+    keepsDead = false,
+  ): (offset: number, uniqueUntilMs: number) => boolean {
     // Without groups, a compacted topic would otherwise keep all job ids for ever.
     const start = Math.max(logStartOffset, this.#compactedTo);
     const isKeptRecord = (offset: number): boolean => offset >= start || this.nextNeeded(offset) === offset;
     const groups = keepsDead ? [...this.groups.values()] : [];
     return (offset, uniqueUntilMs) =>
-      uniqueUntilMs > nowMs || (this.isAwaited(offset) && isKeptRecord(offset)) || groups.some(({ dead }) => dead.offsets.has(offset));
+      uniqueUntilMs > nowMs ||
+      (this.isAwaited(offset) && isKeptRecord(offset)) ||
+      groups.some(({ dead }) => dead.offsets.has(offset));
   }
 
   firstNeededOffset(logStartOffset: number): number {
@@ -139,16 +164,22 @@ export class QueueState implements ModuleState {
 
   apply(entry: Frame, logStartOffset: number): void {
     this.finished.beginEntry(entry.acceptedTimeMs);
-    if (entry.kind === EntryKind.queueSteps) this.results = decodeSteps(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset) ?? noResult());
+    if (entry.kind === EntryKind.queueSteps)
+      this.results = decodeSteps(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset) ?? noResult());
     else if (entry.kind === EntryKind.carriedRecords) this.#applyCarried(entry, logStartOffset);
     else this.#applyIndex(entry);
   }
 
-  /** Returns the jobs that a transaction cannot hold, because their lease does not have them or another transaction holds them. */
+  /**
+   * Returns the jobs that a transaction cannot hold, because their lease does not have them or another transaction
+   * holds them.
+   */
   unholdable({ group: id, lease: leaseId, offsets }: JobsProgress): number[] {
     const group = this.groups.get(id);
     const lease = group?.leases.get(leaseId);
-    return offsets.filter((offset) => lease === undefined || lease.find(offset) < 0 || group?.held.has(offset) === true);
+    return offsets.filter(
+      (offset) => lease === undefined || lease.find(offset) < 0 || group?.held.has(offset) === true,
+    );
   }
 
   /** Keeps jobs in their lease until `settleHeld`. No step can settle them meanwhile. */
@@ -162,7 +193,10 @@ export class QueueState implements ModuleState {
     this.#applyStep({ kind: "settle", group, lease, offsets, ending, ...(ending === "done" && reported) }, entry, 0);
   }
 
-  /** Forgets aborted or removed records. No group has begun them, because groups wait for open transactions like all readers. */
+  /**
+   * Forgets aborted or removed records. No group has begun them, because groups wait for open transactions like all
+   * readers.
+   */
   omit(from: number, to: number): void {
     for (const group of this.groups.values()) group.omit(from, to);
     this.flows?.remove(from, to);
@@ -198,7 +232,8 @@ export class QueueState implements ModuleState {
       indexedTo: this.#indexedTo || undefined,
     };
     writer.text(JSON.stringify(saved));
-    for (const part of [this.marks, this.jobIds, ...this.groups.values(), this.finished, this.flowEntries]) part.write(writer);
+    for (const part of [this.marks, this.jobIds, ...this.groups.values(), this.finished, this.flowEntries])
+      part.write(writer);
     return writer.written;
   }
 
@@ -257,16 +292,28 @@ export class QueueState implements ModuleState {
   }
 
   #indexAttached({ rows, baseOffset, acceptedTimeMs }: IndexAttachedStep, term: Frame["term"]): void {
-    const jobs = decodeJobIndex(Buffer.from(rows, "base64")).jobs.filter(({ position }) => baseOffset + position >= this.#indexedTo);
+    const jobs = decodeJobIndex(Buffer.from(rows, "base64")).jobs.filter(
+      ({ position }) => baseOffset + position >= this.#indexedTo,
+    );
     for (const { position } of jobs) this.#indexedTo = baseOffset + position + 1;
     for (const observer of this.observers.values()) observer.cleared();
     this.flowEntries.applyStep({ kind: "flow-backlog" }, this.marks, acceptedTimeMs);
     noteJobs(this, jobs, { term, baseOffset, acceptedTimeMs, isTransactional: false });
   }
 
-  #applyStep(step: QueueStep, { term, acceptedTimeMs: timeMs, baseOffset: nextOffset }: Frame, logStartOffset: number): StepResult | undefined {
+  #applyStep(
+    step: QueueStep,
+    { term, acceptedTimeMs: timeMs, baseOffset: nextOffset }: Frame,
+    logStartOffset: number,
+  ): StepResult | undefined {
     const stepsOf = (id: number, group: GroupState): GroupSteps =>
-      new GroupSteps(group, { term, timeMs, nextOffset, observer: this.observers.get(id), replaced: this.idEffects.replaced });
+      new GroupSteps(group, {
+        term,
+        timeMs,
+        nextOffset,
+        observer: this.observers.get(id),
+        replaced: this.idEffects.replaced,
+      });
     switch (step.kind) {
       case "begin":
         if (step.group > this.#newestGroup) this.#begin(step, logStartOffset, nextOffset);
@@ -292,7 +339,9 @@ export class QueueState implements ModuleState {
         this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset, step.keepsDead));
         return undefined;
       case "omit":
-        forEachRange(step.offsets, (from, to) => this.omit(from, Math.min(to, step.areAborted ? nextOffset : this.#compactedTo)));
+        forEachRange(step.offsets, (from, to) =>
+          this.omit(from, Math.min(to, step.areAborted ? nextOffset : this.#compactedTo)),
+        );
         return undefined;
       case "purge":
         for (const [id, group] of this.groups) stepsOf(id, group).purge(Math.min(step.before, nextOffset));
@@ -353,7 +402,11 @@ export class QueueState implements ModuleState {
     return { ...noResult(), count };
   }
 
-  #begin({ group: id, isOrdered, from, offset = 0, keptAs }: Extract<QueueStep, { kind: "begin" }>, logStartOffset: number, nextOffset: number): void {
+  #begin(
+    { group: id, isOrdered, from, offset = 0, keptAs }: Extract<QueueStep, { kind: "begin" }>,
+    logStartOffset: number,
+    nextOffset: number,
+  ): void {
     const group = new GroupState(isOrdered, from === "latest" ? nextOffset : logStartOffset);
     if (from === "earliest") {
       // Marked records before the start of the log were carried forward, and the new group gets them too.
@@ -378,7 +431,8 @@ export class QueueState implements ModuleState {
   #applyCarried({ body, index }: Frame, logStartOffset: number): void {
     const { from, to, offsets } = decodeCarriedRange(body);
     const contained = new Set(offsets);
-    for (let offset = this.nextNeeded(from); offset < to; offset = this.nextNeeded(offset + 1)) if (!contained.has(offset)) return;
+    for (let offset = this.nextNeeded(from); offset < to; offset = this.nextNeeded(offset + 1))
+      if (!contained.has(offset)) return;
     if (this.firstNeededOffset(logStartOffset) >= from) this.#carriedTo = Math.max(this.#carriedTo, to);
     this.#pieces = withoutRange(this.#pieces, from, to);
     this.#pieces.push({ from, to, index, recordBytes: Math.ceil(body.length / Math.max(1, offsets.length)) });

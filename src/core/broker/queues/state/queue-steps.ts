@@ -1,6 +1,7 @@
 /**
- * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps as JSON, with `offsets` as differences.
- * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
+ * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps
+ * as JSON, with `offsets` as differences. A step is checked when it is applied, because other steps may have been
+ * applied since the leader chose it. It then skips the offsets that it does not fit.
  */
 
 import type { EncodedResults } from "../../../../base/queues/job-results.js";
@@ -16,7 +17,15 @@ import type { PassScheduleStep } from "./scheduled-jobs.js";
 import type { ServedStep } from "./served-group-state.js";
 
 /** Only the group of a served queue uses the last two. */
-export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
+export const DEAD_REASONS = [
+  "failed",
+  "rejected",
+  "lost",
+  "expired",
+  "unreadable",
+  "maxlen",
+  "delivery_limit",
+] as const;
 export type DeadReason = (typeof DEAD_REASONS)[number];
 
 export interface DeadLetter {
@@ -35,7 +44,10 @@ export interface FinishedJobs {
   readonly deadLetters: readonly (DeadLetter & { readonly offset: number })[];
 }
 
-/** Leases waiting jobs to a worker. `offsets` are sorted. `priorities` is absent if all are 0, and `keys` if the group is not ordered. */
+/**
+ * Leases waiting jobs to a worker. `offsets` are sorted. `priorities` is absent if all are 0, and `keys` if the group
+ * is not ordered.
+ */
 export interface GrantStep {
   readonly kind: "grant";
   readonly group: number;
@@ -49,7 +61,10 @@ export interface GrantStep {
   readonly startMs?: number;
   /** From feature level 9 on. */
   readonly retries?: readonly OwnRetries[] | undefined;
-  /** In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow. From feature level 9 on. */
+  /**
+   * In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow.
+   * From feature level 9 on.
+   */
   readonly tenants?: readonly number[] | undefined;
   readonly tenantStartMs?: number | undefined;
   readonly deadlines?: LeaseDeadlines | undefined;
@@ -105,7 +120,8 @@ export interface FollowDeadStep {
 }
 
 /** The part of a job's history that travels to a copy. */
-export interface CopiedAttempts extends Readonly<Record<"offset" | "dueMs" | "attempts" | "failures" | "lostLeases", number>> {
+export interface CopiedAttempts
+  extends Readonly<Record<"offset" | "dueMs" | "attempts" | "failures" | "lostLeases", number>> {
   readonly holdsKey: boolean;
   readonly mayExpire: boolean;
 }
@@ -117,7 +133,10 @@ export interface FollowAttemptsStep {
   readonly jobs: readonly (CopiedAttempts & { readonly priority: number; readonly key: number })[];
 }
 
-/** Finishes untouched records that do not match the filter of the group, and notes how far the leader has examined the log. From feature level 9 on. */
+/**
+ * Finishes untouched records that do not match the filter of the group, and notes how far the leader has examined the
+ * log. From feature level 9 on.
+ */
 export interface FilterStep {
   readonly kind: "filter";
   readonly group: number;
@@ -136,7 +155,10 @@ interface Kept {
 /** Applies the record index of a batch that came from the object store. From feature level 10 on. */
 export interface IndexAttachedStep {
   readonly kind: "index-attached";
-  /** The step has no effect if the log ends elsewhere, because marks and job ids must be added in the order of their offsets. */
+  /**
+   * The step has no effect if the log ends elsewhere, because marks and job ids must be added in the order of their
+   * offsets.
+   */
   readonly end: number;
   readonly baseOffset: number;
   readonly acceptedTimeMs: number;
@@ -153,7 +175,10 @@ export type GroupStep =
   | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" | "discarded" })
   /** Makes waiting jobs dead letters. */
   | (JobsStep<"condemn"> & { readonly reason: DeadReason; readonly error: string })
-  /** Finishes dead letters that their topic has acknowledged. With `forgets`, from feature level 9 on, the group does not list them. */
+  /**
+   * Finishes dead letters that their topic has acknowledged. With `forgets`, from feature level 9 on, the group does
+   * not list them.
+   */
   | (JobsStep<"bury"> & { readonly holdsKeys: boolean; readonly forgets?: boolean })
   /** Lets dead letters wait again. */
   | (JobsStep<"revive"> & { readonly priorities: readonly number[]; readonly keys: readonly number[] })
@@ -169,7 +194,10 @@ export type GroupStep =
       /** A job without attempts gives up its key, like one that no worker has fetched. From feature level 10 on. */
       readonly forgetsRelease?: true;
     })
-  /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
+  /**
+   * Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level
+   * 6 on.
+   */
   | {
       readonly kind: "follow";
       readonly group: number;
@@ -180,12 +208,18 @@ export type GroupStep =
   | FollowDeadStep
   | FollowAttemptsStep
   | TenantStep
-  /** Finishes jobs whose records a restore will append. From feature level 6 on. `from`, of level 10, includes the attached records from that offset on. */
+  /**
+   * Finishes jobs whose records a restore will append. From feature level 6 on. `from`, of level 10, includes the
+   * attached records from that offset on.
+   */
   | (FinishedJobs & { readonly kind: "restore"; readonly group: number; readonly from?: number })
   /** Discards all jobs that wait. */
   | ({ readonly kind: "drain"; readonly group: number } & Kept);
 
-/** Discards the dead letters of a range, and its jobs that are due by `dueByMs`, unless a worker has used the group again. From feature level 9 on. */
+/**
+ * Discards the dead letters of a range, and its jobs that are due by `dueByMs`, unless a worker has used the group
+ * again. From feature level 9 on.
+ */
 export interface AbandonStep {
   readonly kind: "abandon";
   readonly group: number;
@@ -215,13 +249,22 @@ export type QueueStep =
       readonly offset?: number | undefined;
     })
   | { readonly kind: "end"; readonly group: number }
-  /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */
+  /**
+   * Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and
+   * that no group needs.
+   */
   | { readonly kind: "sweep"; readonly from: number; readonly to: number; readonly dueByMs?: number }
-  /** Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, from feature level 9 on, not those of dead letters. */
+  /**
+   * Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, from feature level 9 on,
+   * not those of dead letters.
+   */
   | { readonly kind: "sweep-ids"; readonly nowMs: number; readonly keepsDead?: boolean }
   /** Discards everything about the records before an offset, because an operator deletes them. */
   | { readonly kind: "purge"; readonly before: number }
-  /** Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of each range. From feature level 6 on. */
+  /**
+   * Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of
+   * each range. From feature level 6 on.
+   */
   | {
       readonly kind: "omit";
       readonly offsets: readonly number[];
@@ -235,10 +278,14 @@ export type QueueStep =
 const VERSION = 1;
 
 const mapOffsets = (step: QueueStep, map: (offsets: readonly number[]) => number[]): QueueStep =>
-  "offsets" in step && step.offsets !== undefined && step.offsets.length > 1 ? { ...step, offsets: map(step.offsets) } : step;
+  "offsets" in step && step.offsets !== undefined && step.offsets.length > 1
+    ? { ...step, offsets: map(step.offsets) }
+    : step;
 
 export function encodeSteps(steps: readonly QueueStep[]): Buffer {
-  return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(steps.map((step) => mapOffsets(step, toDifferences))));
+  return Buffer.from(
+    String.fromCharCode(VERSION) + JSON.stringify(steps.map((step) => mapOffsets(step, toDifferences))),
+  );
 }
 
 /** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */

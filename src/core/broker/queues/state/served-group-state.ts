@@ -13,7 +13,9 @@ export interface Closure {
 }
 
 /** The steps of a group that serves a queue (`QueueGroupInfo.amqp`). From feature level 9 on. */
-export type ServedStep = { readonly group: number } /** Creates `GroupState.served`, like each of the other steps. */ & (
+export type ServedStep = {
+  readonly group: number;
+} /** Creates `GroupState.served`, like each of the other steps. */ & (
   | { readonly kind: "serve-amqp" }
   /** Refused if the new or a present consumer is exclusive. `autoDelete` needs feature level 10. */
   | ({ readonly kind: "join"; readonly worker: string; readonly autoDelete?: true } & ConsumerTerms)
@@ -37,7 +39,10 @@ export interface SavedServedGroup extends Horizons {
   readonly endsWithoutConsumers?: true;
 }
 
-/** The additional replicated state of a group that serves a queue. Every replica keeps it, whether or not its build has the policy. */
+/**
+ * The additional replicated state of a group that serves a queue. Every replica keeps it, whether or not its build has
+ * the policy.
+ */
 export class ServedGroupState {
   /** By the id of the worker, in the order in which they have joined. */
   readonly consumers: Map<string, ConsumerTerms>;
@@ -46,7 +51,13 @@ export class ServedGroupState {
   /** Whether the queue is an auto-delete queue that has had a consumer. */
   endsWithoutConsumers: boolean;
 
-  constructor({ consumers, closure, endsWithoutConsumers, ...horizons }: SavedServedGroup = { consumers: [], earlyBefore: [], doubtfulBefore: [] }) {
+  constructor(
+    { consumers, closure, endsWithoutConsumers, ...horizons }: SavedServedGroup = {
+      consumers: [],
+      earlyBefore: [],
+      doubtfulBefore: [],
+    },
+  ) {
     this.consumers = new Map(consumers);
     this.horizons = horizons;
     this.closure = closure;

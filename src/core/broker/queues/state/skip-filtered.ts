@@ -9,7 +9,10 @@ export function skipFiltered(group: GroupState, { version, before, offsets }: Fi
   group.filterVersion = version;
   forEachRange(offsets, (from, end) => {
     const to = Math.min(end, nextOffset);
-    if (from < to && group.leased.count(from, to) === 0 && !group.tried.hasAny(from, to)) group.finish(from, to, "skipped");
-    else for (let offset = from; offset < to; offset++) if (group.isUntouched(offset)) group.finish(offset, offset + 1, "skipped");
+    if (from < to && group.leased.count(from, to) === 0 && !group.tried.hasAny(from, to))
+      group.finish(from, to, "skipped");
+    else
+      for (let offset = from; offset < to; offset++)
+        if (group.isUntouched(offset)) group.finish(offset, offset + 1, "skipped");
   });
 }

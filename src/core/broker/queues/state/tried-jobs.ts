@@ -11,7 +11,10 @@ export interface TriedJob {
   readonly priority: number;
   /** The hash of the key in an ordered group, otherwise 0. */
   readonly key: number;
-  /** Whether the job has begun, so that no other job of its key may begin. False for a retried dead letter that waits for its turn. */
+  /**
+   * Whether the job has begun, so that no other job of its key may begin. False for a retried dead letter that waits
+   * for its turn.
+   */
   readonly holdsKey: boolean;
   /** The time of the next attempt; 0 for immediately. */
   readonly dueMs: number;
@@ -25,7 +28,10 @@ export interface TriedJob {
   readonly isCancelled: boolean;
   /** Set while the job waits to be written to the dead-letter topic. */
   readonly deadReason: DeadReason | undefined;
-  /** Whether the history comes from the source of this copy, and no worker has had the job here. From feature level 10 on. */
+  /**
+   * Whether the history comes from the source of this copy, and no worker has had the job here. From feature level 10
+   * on.
+   */
   readonly isCopied?: boolean;
 }
 
@@ -49,13 +55,24 @@ export const UNTRIED: TriedJob = {
 export const isOnlyRescheduled = ({ attempts, lastLease }: TriedJob): boolean => attempts + lastLease === 0;
 
 /** Whether the history has nothing but another due time. */
-export const isMoved = (job: TriedJob | undefined): boolean => job !== undefined && isOnlyRescheduled(job) && job.dueMs > 0 && job.deadReason === undefined;
+export const isMoved = (job: TriedJob | undefined): boolean =>
+  job !== undefined && isOnlyRescheduled(job) && job.dueMs > 0 && job.deadReason === undefined;
 
 /** Whether the source of a copy may replace the history, or finish the job. */
-export const followsSource = (job: TriedJob | undefined): boolean => isMoved(job) || (job?.isCopied === true && job.deadReason === undefined);
+export const followsSource = (job: TriedJob | undefined): boolean =>
+  isMoved(job) || (job?.isCopied === true && job.deadReason === undefined);
 
 /** The position of a reason is stored in snapshots. */
-const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"];
+const REASONS: readonly (DeadReason | undefined)[] = [
+  undefined,
+  "failed",
+  "rejected",
+  "lost",
+  "expired",
+  "unreadable",
+  "maxlen",
+  "delivery_limit",
+];
 
 /** The jobs of one group and partition that have a history, by offset. */
 export class TriedJobs {
@@ -105,8 +122,22 @@ export class TriedJobs {
     writer.number(this.#jobs.size);
     for (const [offset, job] of this.#jobs) {
       const flags =
-        Number(job.holdsKey) | (Number(job.awaitsResult) << 1) | (Number(job.mayExpire) << 2) | (Number(job.isCancelled) << 3) | (job.isCopied ? 16 : 0);
-      const numbers = [offset, flags, job.attempts, job.failures, job.lostLeases, job.priority, job.dueMs, job.lastLease, REASONS.indexOf(job.deadReason)];
+        Number(job.holdsKey) |
+        (Number(job.awaitsResult) << 1) |
+        (Number(job.mayExpire) << 2) |
+        (Number(job.isCancelled) << 3) |
+        (job.isCopied ? 16 : 0);
+      const numbers = [
+        offset,
+        flags,
+        job.attempts,
+        job.failures,
+        job.lostLeases,
+        job.priority,
+        job.dueMs,
+        job.lastLease,
+        REASONS.indexOf(job.deadReason),
+      ];
       for (const value of numbers) writer.number(value);
       writer.hash(job.key);
       writer.text(job.error);

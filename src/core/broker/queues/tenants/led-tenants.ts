@@ -8,7 +8,10 @@ import { SWEPT_MAX } from "./tenant-state.js";
 
 const SWEEP_TICKS = 10;
 
-/** The tenants of one group in a led partition. Has a gate while they have limits, and removes the starts and pauses that hold no job back any more. */
+/**
+ * The tenants of one group in a led partition. Has a gate while they have limits, and removes the starts and pauses
+ * that hold no job back any more.
+ */
 export class LedTenants {
   gate: TenantGate | undefined;
   readonly #led: GateOwner;
@@ -32,19 +35,24 @@ export class LedTenants {
   /** Called every second. */
   tick(): void {
     this.gate?.tick();
-    if (this.#led.state.tenants !== undefined && (++this.#ticks % SWEEP_TICKS === 0 || this.gate?.isFull === true)) this.#sweep(false);
+    if (this.#led.state.tenants !== undefined && (++this.#ticks % SWEEP_TICKS === 0 || this.gate?.isFull === true))
+      this.#sweep(false);
   }
 
   /** With `isAll`, ends all pauses too. */
   #sweep(isAll: boolean): void {
     const { partition, group, state } = this.#led;
     const nowMs = isAll ? Number.MAX_SAFE_INTEGER : partition.services.nowMs();
-    const expiry = { startedByMs: nowMs - Math.ceil(intervalOf(tenantLimitsOf(group.info.settings))), resumedByMs: nowMs };
+    const expiry = {
+      startedByMs: nowMs - Math.ceil(intervalOf(tenantLimitsOf(group.info.settings))),
+      resumedByMs: nowMs,
+    };
     if ((this.#isWriting && !isAll) || state.tenants?.hasExpired(expiry) !== true) return;
     this.#isWriting = true;
     partition.writer.add({ kind: "sweep-tenants", group: group.info.id, ...expiry }, (outcome) => {
       this.#isWriting = false;
-      if (!(outcome instanceof Error) && outcome.count === SWEPT_MAX) this.#sweep(isAll && !hasTenantLimits(group.info.settings));
+      if (!(outcome instanceof Error) && outcome.count === SWEPT_MAX)
+        this.#sweep(isAll && !hasTenantLimits(group.info.settings));
     });
   }
 }

@@ -19,14 +19,20 @@ export interface TenantReport {
   readonly isComplete: boolean;
   /** A tenant, the time since its last start (Infinity for none), and the rest of its pause. */
   readonly times: Rows;
-  /** A tenant, its running jobs, its unused permits, the permits that it wants, its highest priority, and its starts since its last row. */
+  /**
+   * A tenant, its running jobs, its unused permits, the permits that it wants, its highest priority, and its starts
+   * since its last row.
+   */
   readonly claims: Rows;
 }
 
 export interface TenantAnswer {
   /** The term of the controller. */
   readonly lender: number;
-  /** `unknown`: the partition must begin a new session. `closed`: the allocator waits for other partitions. `more`: further permits did not fit. */
+  /**
+   * `unknown`: the partition must begin a new session. `closed`: the allocator waits for other partitions. `more`:
+   * further permits did not fit.
+   */
   readonly status: "unknown" | "closed" | "open" | "more";
   /** A tenant and its further permits, or `RECALL`. */
   readonly permits: Rows;
@@ -39,9 +45,11 @@ export const RECALL = -1;
 const ROWS_MAX = 8_192;
 
 /** Returns the rows that the next of `partitions` may add to a message which has `rows`. */
-export const roomFor = (partitions: number, rows: number): number => Math.max(ROWS_MAX - rows, Math.ceil(ROWS_MAX / partitions));
+export const roomFor = (partitions: number, rows: number): number =>
+  Math.max(ROWS_MAX - rows, Math.ceil(ROWS_MAX / partitions));
 
-export const signatureOf = ({ concurrency, rate, ratePeriodMs }: TenantLimits): string => `${concurrency} ${rate}/${ratePeriodMs}`;
+export const signatureOf = ({ concurrency, rate, ratePeriodMs }: TenantLimits): string =>
+  `${concurrency} ${rate}/${ratePeriodMs}`;
 
 export function packRows(values: readonly number[]): Rows {
   if (values.length === 0) return "";

@@ -1,12 +1,18 @@
 import { NO_ROW, type TenantTable } from "./tenant-table.js";
 
-/** The first columns of a table whose rows take turns. `passed` counts the turns since a row's own, and `outranked` those lost to a higher priority in a row. */
+/**
+ * The first columns of a table whose rows take turns. `passed` counts the turns since a row's own, and `outranked`
+ * those lost to a higher priority in a row.
+ */
 export const Turn = { priority: 0, passed: 1, outranked: 2 } as const;
 
 /** The lower priorities get one turn in sixteen, as in the lanes. */
 const OUTRANKED_MAX = 15;
 
-/** Chooses the waiting row of a tenant that has the highest priority and has waited longest. Returns `NO_ROW` if none waits. */
+/**
+ * Chooses the waiting row of a tenant that has the highest priority and has waited longest. Returns `NO_ROW` if none
+ * waits.
+ */
 export function takeTurn(table: TenantTable, tenant: number, isWaiting: (row: number) => boolean): number {
   const first = table.first(tenant);
   if (first === NO_ROW || table.next(first) === NO_ROW) return first !== NO_ROW && isWaiting(first) ? first : NO_ROW;
@@ -25,7 +31,8 @@ export function takeTurn(table: TenantTable, tenant: number, isWaiting: (row: nu
     const outranked = table.get(row, Turn.outranked);
     table.raise(row, Turn.passed, 1);
     table.set(row, Turn.outranked, isOverdue || isHighest ? 0 : outranked + 1);
-    if ((isOverdue ? outranked > 0 : isHighest) && table.get(row, Turn.passed) > table.get(chosen, Turn.passed)) chosen = row;
+    if ((isOverdue ? outranked > 0 : isHighest) && table.get(row, Turn.passed) > table.get(chosen, Turn.passed))
+      chosen = row;
   }
   if (chosen !== NO_ROW) table.set(chosen, Turn.passed, 0);
   return chosen;

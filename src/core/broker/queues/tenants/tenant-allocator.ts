@@ -3,12 +3,23 @@ import type { Clock } from "../../../../base/ports.js";
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
 import { FORGOTTEN_MS } from "../limit-allocator.js";
 import { ALLOCATION_MS } from "../limit-requester.js";
-import { packRows, RECALL, readRows, roomFor, signatureOf, type TenantAnswer, type TenantReport } from "./permit-messages.js";
+import {
+  packRows,
+  RECALL,
+  readRows,
+  roomFor,
+  signatureOf,
+  type TenantAnswer,
+  type TenantReport,
+} from "./permit-messages.js";
 import { Turn, takeTurn } from "./take-turn.js";
 import { TenantRates } from "./tenant-rates.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
-/** What one partition has and wants of one tenant. `offered` permits wait for the partition's next report. `account` is the id of the one that has reported it. */
+/**
+ * What one partition has and wants of one tenant. `offered` permits wait for the partition's next report. `account` is
+ * the id of the one that has reported it.
+ */
 const Claim = { ...Turn, partition: 3, account: 4, running: 5, unused: 6, wanted: 7, offered: 8 } as const;
 
 /** The claims that one call reviews, and the tenants that it wakes. */
@@ -29,7 +40,10 @@ interface Account extends Pick<TenantReport, "partition" | "term" | "session"> {
 
 type AllocatorClock = Pick<Clock, "monotonicMs" | "wallMs" | "calendar">;
 
-/** Hands out the permits of one group's tenants. The controller has one for each term and each setting of the limits. Performs no IO. */
+/**
+ * Hands out the permits of one group's tenants. The controller has one for each term and each setting of the limits.
+ * Performs no IO.
+ */
 export class TenantAllocator {
   readonly term: number;
   readonly signature: string;
@@ -88,8 +102,10 @@ export class TenantAllocator {
   /** Returns undefined unless the report continues or repeats the newest session of its partition. */
   #receive(report: TenantReport): Account | undefined {
     const account = report.limits === this.signature ? this.#accountOf(report) : undefined;
-    if (account === undefined || (report.sequence !== account.sequence && report.sequence !== account.sequence + 1)) return undefined;
-    // Another allocator may have answered the first report too, so only the second one shows that the partition follows this allocator.
+    if (account === undefined || (report.sequence !== account.sequence && report.sequence !== account.sequence + 1))
+      return undefined;
+    // Another allocator may have answered the first report too, so only the second one shows that the partition follows
+    // this allocator.
     const isComplete = report.isComplete && report.sequence > 0;
     if (isComplete !== account.isComplete || this.#isSilent(account)) this.#unreviewed = Number.POSITIVE_INFINITY;
     account.reportedMs = this.#nowMs;
@@ -112,7 +128,15 @@ export class TenantAllocator {
     if (order === 0) return sequence === 0 || lender === this.term ? known : undefined;
     if (order < 0 || sequence > 0) return undefined;
     const progress = { sequence: -1, answer: undefined, reportedMs: this.#nowMs, isComplete: false };
-    const account: Account = { id: ++this.#lastAccount, partition, term, session, ...progress, offers: new Fifo(), recalls: new Set() };
+    const account: Account = {
+      id: ++this.#lastAccount,
+      partition,
+      term,
+      session,
+      ...progress,
+      offers: new Fifo(),
+      recalls: new Set(),
+    };
     this.#accounts.set(partition, account);
     return account;
   }
@@ -129,7 +153,11 @@ export class TenantAllocator {
     const isUrgent = wanted > 0 && priority > claims.get(row, Claim.priority);
     if (running + unused + wanted > 0) {
       if (row === NO_ROW) row = claims.add(tenant);
-      claims.set(row, Claim.offered, claims.get(row, Claim.account) === id ? Math.min(wanted, claims.get(row, Claim.offered)) : 0);
+      claims.set(
+        row,
+        Claim.offered,
+        claims.get(row, Claim.account) === id ? Math.min(wanted, claims.get(row, Claim.offered)) : 0,
+      );
       claims.set(row, Claim.partition, partition);
       claims.set(row, Claim.account, id);
       claims.set(row, Claim.running, running);
@@ -168,7 +196,10 @@ export class TenantAllocator {
     if (permits < permitsMax) this.#rates.wakeForNext(tenant, permits);
   }
 
-  /** Takes back the permits of a tenant from the partitions whose jobs have a lower priority. They count until the partitions confirm it. */
+  /**
+   * Takes back the permits of a tenant from the partitions whose jobs have a lower priority. They count until the
+   * partitions confirm it.
+   */
   #recall(tenant: number, priority: number): void {
     const claims = this.#claims;
     for (let row = claims.first(tenant); row !== NO_ROW; row = claims.next(row)) {
@@ -221,7 +252,11 @@ export class TenantAllocator {
     for (let left = SLICE; left > 0 && this.#unreviewed > 0; left--) {
       const row = --this.#unreviewed;
       const tenant = claims.tenantAt(row);
-      if (this.#accountAt(row) === undefined && this.#accounts.get(claims.get(row, Claim.partition))?.isComplete !== false) claims.delete(row);
+      if (
+        this.#accountAt(row) === undefined &&
+        this.#accounts.get(claims.get(row, Claim.partition))?.isComplete !== false
+      )
+        claims.delete(row);
       this.#offer(tenant);
     }
   }

@@ -34,7 +34,10 @@ interface Session {
   owedClaims: number;
 }
 
-/** Lets the jobs of one group and partition begin only with a permit of their tenant. Exists while the group has limits for each tenant. */
+/**
+ * Lets the jobs of one group and partition begin only with a permit of their tenant. Exists while the group has limits
+ * for each tenant.
+ */
 export class TenantGate implements TenantObserver {
   readonly #owner: GateOwner;
   readonly #loader: JobLoader;
@@ -60,7 +63,8 @@ export class TenantGate implements TenantObserver {
     this.#limits = tenantLimitsOf(owner.group.info.settings);
     this.#state = owner.state.useTenants();
     this.#state.observer = this;
-    for (const { jobs } of owner.state.leases.values()) for (const tenant of jobs.tenants ?? []) this.#ledger.change(tenant, Count.running, 1);
+    for (const { jobs } of owner.state.leases.values())
+      for (const tenant of jobs.tenants ?? []) this.#ledger.change(tenant, Count.running, 1);
   }
 
   /** Whether the next report should be sent without delay. */
@@ -92,7 +96,8 @@ export class TenantGate implements TenantObserver {
     if (signatureOf(limits) !== signatureOf(this.#limits)) this.#endSession();
     this.#limits = limits;
     const loaded = this.#loader.take("tenants");
-    if (!this.#unfit.isFull && this.#lanes?.sort((offset, slot) => this.#identify(offset, slot, loaded))) this.#expectsAnswer = true;
+    if (!this.#unfit.isFull && this.#lanes?.sort((offset, slot) => this.#identify(offset, slot, loaded)))
+      this.#expectsAnswer = true;
   }
 
   /** Called every second. */
@@ -120,7 +125,8 @@ export class TenantGate implements TenantObserver {
     const unclaimed = this.#unclaimed.subarray(0, Math.max(0, rowsMax - rows - this.#ledger.changes));
     for (const tenant of unclaimed) this.#ledger.touch(tenant);
     this.#unclaimed = after(this.#unclaimed, unclaimed.length);
-    for (; rows < rowsMax && this.#ledger.changes > 0; rows++, session.owedClaims--) this.#ledger.reportNext(claims, this.#lanes);
+    for (; rows < rowsMax && this.#ledger.changes > 0; rows++, session.owedClaims--)
+      this.#ledger.reportNext(claims, this.#lanes);
     const { partition, term } = this.#owner.partition;
     this.#expectsAnswer = false;
     session.unanswered = {
@@ -155,7 +161,8 @@ export class TenantGate implements TenantObserver {
   /** Returns the function to call when the lease of a draft with these tenants is applied or has failed. */
   granting(tenants: readonly number[]): (refused: number) => void {
     return (refused) => {
-      // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further permits.
+      // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further
+      // permits.
       const isNews = refused > 0 || this.#limits.rate > 0 || this.#limits.concurrency > DEMAND_MAX;
       for (const tenant of tenants) {
         if (isNews) this.#ledger.change(tenant, Count.granting, -1);
@@ -200,7 +207,8 @@ export class TenantGate implements TenantObserver {
   }
 
   #adopt(tenant: number, count: number): void {
-    if (count === RECALL || this.#lanes === undefined || (this.#paused.size > 0 && this.#paused.has(tenant))) return this.#ledger.giveBack(tenant);
+    if (count === RECALL || this.#lanes === undefined || (this.#paused.size > 0 && this.#paused.has(tenant)))
+      return this.#ledger.giveBack(tenant);
     this.#ledger.adjust(tenant, Count.permits, count);
     this.#lanes.usePermits(tenant);
   }
@@ -221,7 +229,11 @@ export class TenantGate implements TenantObserver {
     const times: number[] = [];
     const add = (tenant: number): void => {
       const { startMs, resumeMs } = this.#state.timesOf(tenant);
-      times.push(tenant, startMs === 0 ? Number.POSITIVE_INFINITY : Math.max(0, nowMs - startMs), Math.max(0, resumeMs - nowMs));
+      times.push(
+        tenant,
+        startMs === 0 ? Number.POSITIVE_INFINITY : Math.max(0, nowMs - startMs),
+        Math.max(0, resumeMs - nowMs),
+      );
     };
     for (const tenant of this.#paused) {
       if (times.length === 3 * rowsMax) break;
@@ -237,9 +249,14 @@ export class TenantGate implements TenantObserver {
   #identify(offset: number, slot: number, loaded: JobBatch | undefined): Identity {
     const { state, partition } = this.#owner;
     if (!state.isWaiting(offset) || this.#unfit.has(offset)) return "dropped";
-    // These return in another slot. Until their tenant has a permit, this one would keep their key from jobs of other tenants.
+    // These return in another slot. Until their tenant has a permit, this one would keep their key from jobs of other
+    // tenants.
     const history = state.tried.get(offset);
-    if (history !== undefined && (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))) return "dropped";
+    if (
+      history !== undefined &&
+      (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))
+    )
+      return "dropped";
     const records = this.#loader.find(offset) ?? withRecord(loaded, offset);
     if (records === undefined) {
       if (this.#loader.outage.leavesOut(offset)) return "dropped";
@@ -258,4 +275,5 @@ export class TenantGate implements TenantObserver {
 }
 
 /** Returns the rest of a list. An empty view would keep its memory. */
-const after = (tenants: Float64Array, count: number): Float64Array => (count < tenants.length ? tenants.subarray(count) : NO_FLOAT64S);
+const after = (tenants: Float64Array, count: number): Float64Array =>
+  count < tenants.length ? tenants.subarray(count) : NO_FLOAT64S;

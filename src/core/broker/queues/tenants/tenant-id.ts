@@ -1,4 +1,7 @@
-/** A tenant is known by 52 bits: the `keyHash` of its name, and a check of 20 bits above it. With the hash alone, a million tenants have about 100 equal pairs. */
+/**
+ * A tenant is known by 52 bits: the `keyHash` of its name, and a check of 20 bits above it. With the hash alone, a
+ * million tenants have about 100 equal pairs.
+ */
 import { murmur2 } from "../../../../base/algorithms/murmur2.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import { keyHash, type RecordCodec } from "../../formats/record-codec.js";
@@ -16,12 +19,15 @@ export function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): n
 }
 
 /** Returns 0 if the options name no tenant. */
-export const tenantInOptions = (job: IndexedJob | undefined): number => (job === undefined || job.tenant === 0 ? 0 : idOf(job.tenant, job.tenantCheck ?? 0));
+export const tenantInOptions = (job: IndexedJob | undefined): number =>
+  job === undefined || job.tenant === 0 ? 0 : idOf(job.tenant, job.tenantCheck ?? 0);
 
 /** Returns the tenant of a readable record whose options name none. */
 export function tenantOfKey(record: Buffer, codec: RecordCodec): number {
   const cursor = codec.cursor(record);
   cursor.next();
   const { keyStart, keyEnd } = cursor;
-  return keyStart < 0 ? NAMELESS : idOf(keyHash(murmur2(record, keyStart, keyEnd)), tenantCheck(record, keyStart, keyEnd));
+  return keyStart < 0
+    ? NAMELESS
+    : idOf(keyHash(murmur2(record, keyStart, keyEnd)), tenantCheck(record, keyStart, keyEnd));
 }

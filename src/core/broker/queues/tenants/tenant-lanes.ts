@@ -9,8 +9,9 @@ import { Count, type TenantLedger } from "./tenant-ledger.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
 /**
- * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a permit, in `list` or in the set with the
- * number `overflow`. `permitted` jobs are in the second lane. `returned` is the last slot that has come back from there, or `EMPTY`.
+ * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a
+ * permit, in `list` or in the set with the number `overflow`. `permitted` jobs are in the second lane. `returned` is
+ * the last slot that has come back from there, or `EMPTY`.
  */
 const Line = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
 
@@ -29,12 +30,16 @@ const RETURNED_MAX = 10_000;
 export type Identity = number | "unread" | "dropped";
 
 /**
- * The lanes of a group with limits for each tenant. They add two stages: from its lane, a job moves to the line of its tenant, and with a permit to a second
- * lane, from which it is handed out. A tenant has at least as many jobs there as permits. A job that finds no permit left returns to its line.
+ * The lanes of a group with limits for each tenant. They add two stages: from its lane, a job moves to the line of its
+ * tenant, and with a permit to a second lane, from which it is handed out. A tenant has at least as many jobs there as
+ * permits. A job that finds no permit left returns to its line.
  */
 export class TenantLanes extends JobLanes {
   override readonly hasTenantLimits = true;
-  /** Whether only jobs with a history may begin. The others then want no permits, because they would keep them from those jobs. */
+  /**
+   * Whether only jobs with a history may begin. The others then want no permits, because they would keep them from
+   * those jobs.
+   */
   isTriedOnly = false;
   readonly #ledger: TenantLedger;
   readonly #mayBegin: () => boolean;
@@ -93,7 +98,8 @@ export class TenantLanes extends JobLanes {
   priorityOf(tenant: number): number {
     const lines = this.#lines;
     let priority = 0;
-    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row)) priority = Math.max(priority, lines.get(row, Line.priority));
+    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row))
+      priority = Math.max(priority, lines.get(row, Line.priority));
     return priority;
   }
 
@@ -117,11 +123,17 @@ export class TenantLanes extends JobLanes {
     return count;
   }
 
-  /** Must be called when the allocator has decided on the sorted jobs. Those without a permit then leave the window. Returns whether `sort` has work. */
+  /**
+   * Must be called when the allocator has decided on the sorted jobs. Those without a permit then leave the window.
+   * Returns whether `sort` has work.
+   */
   widen(): boolean {
     let hasWork = false;
     for (let priority = 0; priority <= queueLimits.priority; priority++) {
-      const room = Math.max(this.#window[priority] as number, WINDOW - (this.isTriedOnly ? 0 : this.#permitted.readyIn(priority)));
+      const room = Math.max(
+        this.#window[priority] as number,
+        WINDOW - (this.isTriedOnly ? 0 : this.#permitted.readyIn(priority)),
+      );
       this.#window[priority] = room;
       hasWork ||= room > 0 && this.readyIn(priority) > 0;
     }
@@ -167,7 +179,10 @@ export class TenantLanes extends JobLanes {
     this.#permitted.putBack(slot);
   }
 
-  /** Frees the key of a job that was finished or rescheduled in its line, because the next job of the key may have another tenant. Returns whether it had one. */
+  /**
+   * Frees the key of a job that was finished or rescheduled in its line, because the next job of the key may have
+   * another tenant. Returns whether it had one.
+   */
   freeKeyOf(offset: number): boolean {
     const slot = this.#keyHolders.size === 0 ? undefined : this.#keyHolders.get(offset);
     if (slot === undefined) return false;
@@ -185,7 +200,8 @@ export class TenantLanes extends JobLanes {
     const row = this.#lineOf(slot);
     const isLong = lines.get(row, Line.held) >= LISTED_MAX || lines.get(row, Line.overflow) !== 0;
     if (this.#outranksPermitted(row)) this.#permit(row, slot);
-    else if (isLong && this.slots.keys[slot] === 0 && !this.isTried(slot) && this.#overflowing < OVERFLOW_MAX) this.#overflow(row, slot);
+    else if (isLong && this.slots.keys[slot] === 0 && !this.isTried(slot) && this.#overflowing < OVERFLOW_MAX)
+      this.#overflow(row, slot);
     else this.#hold(row, slot, this.slots.withLast(lines.get(row, Line.list), slot));
   }
 
@@ -194,7 +210,12 @@ export class TenantLanes extends JobLanes {
     const lines = this.#lines;
     const tenant = lines.tenantAt(own);
     const priority = lines.get(own, Line.priority);
-    if (priority === 0 || lines.get(own, Line.held) > 0 || lines.get(own, Line.permitted) >= this.#ledger.permitsOf(tenant)) return false;
+    if (
+      priority === 0 ||
+      lines.get(own, Line.held) > 0 ||
+      lines.get(own, Line.permitted) >= this.#ledger.permitsOf(tenant)
+    )
+      return false;
     for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row)) {
       if (lines.get(row, Line.priority) < priority && lines.get(row, Line.permitted) > 0) return true;
     }
@@ -286,13 +307,15 @@ export class TenantLanes extends JobLanes {
   }
 
   #setTenant(slot: number, tenant: number): void {
-    if (slot >= this.#tenants.length) this.#tenants = filled(new Float64Array(this.slots.offsets.length), this.#tenants);
+    if (slot >= this.#tenants.length)
+      this.#tenants = filled(new Float64Array(this.slots.offsets.length), this.#tenants);
     this.#tenants[slot] = tenant;
   }
 
   #sum(tenant: number, column: number): number {
     let sum = 0;
-    for (let row = this.#lines.first(tenant); row !== NO_ROW; row = this.#lines.next(row)) if (this.#mayRun(row)) sum += this.#lines.get(row, column);
+    for (let row = this.#lines.first(tenant); row !== NO_ROW; row = this.#lines.next(row))
+      if (this.#mayRun(row)) sum += this.#lines.get(row, column);
     return sum;
   }
 

@@ -1,7 +1,10 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { TenantTable } from "./tenant-table.js";
 
-/** A permit becomes `granting` when its job is picked, and `running` when the lease is applied. `starts` are not reported yet. */
+/**
+ * A permit becomes `granting` when its job is picked, and `running` when the lease is applied. `starts` are not
+ * reported yet.
+ */
 export const Count = { permits: 0, granting: 1, running: 2, starts: 3, isChanged: 4 } as const;
 
 /** What a partition holds of each tenant's limits, and which tenants it must report. Other tenants have no row. */
@@ -45,7 +48,10 @@ export class TenantLedger {
   }
 
   /** Appends the next changed tenant to `TenantReport.claims`. */
-  reportNext(claims: number[], waiting: { demandOf(tenant: number): number; priorityOf(tenant: number): number } | undefined): void {
+  reportNext(
+    claims: number[],
+    waiting: { demandOf(tenant: number): number; priorityOf(tenant: number): number } | undefined,
+  ): void {
     const rows = this.#rows;
     const tenant = this.#changed.shift() as number;
     const row = rows.first(tenant);
@@ -53,7 +59,14 @@ export class TenantLedger {
     const permits = rows.get(row, Count.permits);
     const unused = permits + rows.get(row, Count.granting);
     const demand = waiting?.demandOf(tenant) ?? 0;
-    claims.push(tenant, running, unused, Math.max(0, demand - permits), waiting?.priorityOf(tenant) ?? 0, rows.get(row, Count.starts));
+    claims.push(
+      tenant,
+      running,
+      unused,
+      Math.max(0, demand - permits),
+      waiting?.priorityOf(tenant) ?? 0,
+      rows.get(row, Count.starts),
+    );
     rows.set(row, Count.starts, 0);
     rows.set(row, Count.isChanged, 0);
     if (running + unused === 0) rows.delete(row);

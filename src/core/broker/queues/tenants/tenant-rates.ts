@@ -2,7 +2,10 @@ import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
-/** The starts of this time may happen at once. A start that is late by no more than this does not delay the following ones. */
+/**
+ * The starts of this time may happen at once. A start that is late by no more than this does not delay the following
+ * ones.
+ */
 export const BURST_MS = 100;
 const ROUNDING_MS = 1e-6;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -13,7 +16,10 @@ const Column = { startMs: 0, resumeMs: 1, wakeMs: 2 } as const;
 /** The time between two starts of a tenant; 0 without a rate. */
 export const intervalOf = ({ rate, ratePeriodMs }: TenantLimits): number => (rate === 0 ? 0 : ratePeriodMs / rate);
 
-/** The rates and pauses of a group's tenants, by the generic cell rate algorithm. Only a tenant that is held back by them has a row. */
+/**
+ * The rates and pauses of a group's tenants, by the generic cell rate algorithm. Only a tenant that is held back by
+ * them has a row.
+ */
 export class TenantRates {
   readonly #rows = new TenantTable(Float64Array, Column);
   readonly #wakes = new TimeHeap();
@@ -44,7 +50,8 @@ export class TenantRates {
     for (let left = Math.min(rows.size, 4_096 + 2 * this.#added); left > 0; left--) {
       const row = (Math.min(this.#sweptRow, rows.size) || rows.size) - 1;
       this.#sweptRow = row;
-      if (this.#isIdle(row) && rows.get(row, Column.resumeMs) <= nowMs && rows.get(row, Column.wakeMs) === 0) rows.delete(row);
+      if (this.#isIdle(row) && rows.get(row, Column.resumeMs) <= nowMs && rows.get(row, Column.wakeMs) === 0)
+        rows.delete(row);
     }
     this.#added = 0;
   }
@@ -66,10 +73,16 @@ export class TenantRates {
     const row = this.#rows.first(tenant);
     if (this.#rows.get(row, Column.resumeMs) > this.#nowMs) return 0;
     if (row === NO_ROW || this.#intervalMs === 0) return this.#burst;
-    return Math.min(this.#burst, Math.floor((this.#nowMs - this.#rows.get(row, Column.startMs) + ROUNDING_MS) / this.#intervalMs));
+    return Math.min(
+      this.#burst,
+      Math.floor((this.#nowMs - this.#rows.get(row, Column.startMs) + ROUNDING_MS) / this.#intervalMs),
+    );
   }
 
-  /** Notes a tenant that waits until more starts are allowed than it has `permits`. Time alone never allows more than a burst. */
+  /**
+   * Notes a tenant that waits until more starts are allowed than it has `permits`. Time alone never allows more than a
+   * burst.
+   */
   wakeForNext(tenant: number, permits: number): void {
     const rows = this.#rows;
     const row = rows.first(tenant);
@@ -85,13 +98,18 @@ export class TenantRates {
   charge(tenant: number, starts: number): void {
     if (starts === 0 || this.#intervalMs === 0) return;
     const row = this.#rowOf(tenant);
-    const beforeMs = this.#isIdle(row) ? this.#nowMs - this.#burst * this.#intervalMs : this.#rows.get(row, Column.startMs);
+    const beforeMs = this.#isIdle(row)
+      ? this.#nowMs - this.#burst * this.#intervalMs
+      : this.#rows.get(row, Column.startMs);
     // The bound keeps a start from counting twice if `restore` has it too.
     this.#rows.set(row, Column.startMs, Math.min(this.#nowMs, beforeMs + starts * this.#intervalMs));
   }
 
   /** Adds what the replicated state of a partition says. */
-  restore(tenant: number, { sinceStartMs, pauseMs }: { readonly sinceStartMs: number; readonly pauseMs: number }): void {
+  restore(
+    tenant: number,
+    { sinceStartMs, pauseMs }: { readonly sinceStartMs: number; readonly pauseMs: number },
+  ): void {
     const rows = this.#rows;
     const row = this.#rowOf(tenant);
     rows.set(row, Column.startMs, Math.max(rows.get(row, Column.startMs), this.#nowMs - sinceStartMs));
@@ -99,7 +117,10 @@ export class TenantRates {
   }
 
   #isIdle(row: number): boolean {
-    return this.#intervalMs === 0 || this.#nowMs - this.#rows.get(row, Column.startMs) > this.#burst * this.#intervalMs + BURST_MS;
+    return (
+      this.#intervalMs === 0 ||
+      this.#nowMs - this.#rows.get(row, Column.startMs) > this.#burst * this.#intervalMs + BURST_MS
+    );
   }
 
   #rowOf(tenant: number): number {

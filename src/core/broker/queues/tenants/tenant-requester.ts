@@ -13,7 +13,10 @@ interface GatedQueue {
   readonly dispatchers: ReadonlyMap<number, { readonly tenants: { readonly gate: TenantGate | undefined } }>;
 }
 
-/** Carries the reports of one group's partitions on this broker to the controller, one request at a time, and brings back the permits. */
+/**
+ * Carries the reports of one group's partitions on this broker to the controller, one request at a time, and brings
+ * back the permits.
+ */
 export class TenantRequester {
   readonly #queue: GatedQueue;
   readonly #services: QueueServices;

@@ -5,7 +5,12 @@ import { NO_ROW, TenantTable } from "./tenant-table.js";
 /** From feature level 9 on. */
 export type TenantStep =
   /** A pause is never shortened. */
-  | { readonly kind: "pause-tenants"; readonly group: number; readonly tenants: readonly number[]; readonly untilMs: number }
+  | {
+      readonly kind: "pause-tenants";
+      readonly group: number;
+      readonly tenants: readonly number[];
+      readonly untilMs: number;
+    }
   | (Expiry & { readonly kind: "sweep-tenants"; readonly group: number });
 
 /** A tenant is forgotten if its last start and the end of its pause are no later than these times. */
@@ -29,7 +34,10 @@ const ROW_BYTES = 32;
 /** One step forgets at most this many tenants, so that it takes a few milliseconds. */
 export const SWEPT_MAX = 50_000;
 
-/** The replicated state of a group's tenants in one partition: their pauses, and their last starts under a slow rate. Leases have the running jobs. */
+/**
+ * The replicated state of a group's tenants in one partition: their pauses, and their last starts under a slow rate.
+ * Leases have the running jobs.
+ */
 export class TenantState {
   /** Set by the leader. It is not part of the state. */
   observer: TenantObserver | undefined;
@@ -71,7 +79,8 @@ export class TenantState {
     const rows = this.#rows;
     if (step.kind === "sweep-tenants") {
       const { size } = rows;
-      for (let row = size - 1; row >= 0 && size - rows.size < SWEPT_MAX; row--) if (this.#isExpired(row, step)) rows.delete(row);
+      for (let row = size - 1; row >= 0 && size - rows.size < SWEPT_MAX; row--)
+        if (this.#isExpired(row, step)) rows.delete(row);
       return size - rows.size;
     }
     for (const tenant of step.tenants) {
@@ -92,7 +101,8 @@ export class TenantState {
     const view = new DataView(new ArrayBuffer(this.size * ROW_BYTES));
     for (let row = 0; row < this.size; row++) {
       view.setFloat64(row * ROW_BYTES, this.#rows.tenantAt(row), true);
-      for (let column = 0; column <= Column.resumeMs; column++) view.setFloat64(row * ROW_BYTES + 8 + 8 * column, this.#rows.get(row, column), true);
+      for (let column = 0; column <= Column.resumeMs; column++)
+        view.setFloat64(row * ROW_BYTES + 8 + 8 * column, this.#rows.get(row, column), true);
     }
     writer.bytes(new Uint8Array(view.buffer));
   }

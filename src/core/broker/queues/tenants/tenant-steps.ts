@@ -25,8 +25,8 @@ export const rememberedStart = ({ group, partition }: LedGroup): number | undefi
   intervalOf(tenantLimitsOf(group.info.settings)) > BURST_MS ? tenantTime(partition.services) : undefined;
 
 /**
- * Writes the pause of a settlement, and calls `settle` for the rest of it. The pause comes first, so that no job gets the permit which the result frees. The
- * answer waits for both.
+ * Writes the pause of a settlement, and calls `settle` for the rest of it. The pause comes first, so that no job gets
+ * the permit which the result frees. The answer waits for both.
  */
 export function settleWithPause(
   led: LedGroup,
@@ -39,13 +39,20 @@ export function settleWithPause(
   const isLimited = hasTenantLimits(group.info.settings);
   const held = rest.offsets.map((offset) => lease?.find(offset) ?? -1).filter((position) => position >= 0);
   const tenants = rest.tenant ? [rest.tenant] : [...new Set(held.map((position) => lease?.tenantAt(position) ?? 0))];
-  if (!rest.tenant && (!isLimited || tenants.includes(0))) return settle(rest, (outcome) => done(outcome instanceof Error ? outcome : noLimits(group)));
+  if (!rest.tenant && (!isLimited || tenants.includes(0)))
+    return settle(rest, (outcome) => done(outcome instanceof Error ? outcome : noLimits(group)));
   // The removal of the limits has ended all pauses. The verdict tells a worker that has lost its jobs.
   if (!isLimited || tenants.length === 0) return settle(rest, done);
   const nowMs = partition.services.nowMs();
   if (nowMs === 0) return done(timeUnknown());
-  if (state.useTenants().size >= queueLimits.tenantsPerPartition + queueLimits.leasedPerPartition) return done(tooManyPauses(partition));
-  const written = partition.writer.write({ kind: "pause-tenants", group: group.info.id, tenants, untilMs: nowMs + pauseTenantMs });
+  if (state.useTenants().size >= queueLimits.tenantsPerPartition + queueLimits.leasedPerPartition)
+    return done(tooManyPauses(partition));
+  const written = partition.writer.write({
+    kind: "pause-tenants",
+    group: group.info.id,
+    tenants,
+    untilMs: nowMs + pauseTenantMs,
+  });
   const failure = written.then(
     () => undefined,
     (error: Error) => error,
@@ -54,12 +61,18 @@ export function settleWithPause(
 }
 
 function noLimits({ info }: DispatcherGroup): QuireError {
-  const description = `needs a job that queue group ${info.name} has leased under tenant limits; the result counts, but nothing is paused; set tenant_concurrency_max or tenant_rate_max`;
-  return new QuireError("INVALID_FIELD", `pause_tenant_ms ${description}`, { fields: [{ field: "pause_tenant_ms", description }] });
+  const description =
+    `needs a job that queue group ${info.name} has leased under tenant limits; ` +
+    "the result counts, but nothing is paused; set tenant_concurrency_max or tenant_rate_max";
+  return new QuireError("INVALID_FIELD", `pause_tenant_ms ${description}`, {
+    fields: [{ field: "pause_tenant_ms", description }],
+  });
 }
 
 function tooManyPauses({ topic, partition }: LedQueuePartition): QuireError {
   const limit = queueLimits.tenantsPerPartition;
-  const message = `${topic}/${partition} is far beyond its limit of ${limit} paused tenants; wait until some pauses end, or add partitions`;
+  const message =
+    `${topic}/${partition} is far beyond its limit of ${limit} paused tenants; ` +
+    "wait until some pauses end, or add partitions";
   return new QuireError("QUOTA_EXCEEDED", message, { details: { limit }, retryAfterMs: 1_000 });
 }

@@ -6,8 +6,8 @@ const CAPACITY_MIN = 16;
 type Cells = Int32ArrayConstructor | Float64ArrayConstructor;
 
 /**
- * Rows of numbers by tenant, outside V8's heap: a hash table with chains. A tenant may have several rows. Rows are numbered from 0 to `size - 1`, in an order
- * that depends only on the calls to `add` and `delete`.
+ * Rows of numbers by tenant, outside V8's heap: a hash table with chains. A tenant may have several rows. Rows are
+ * numbered from 0 to `size - 1`, in an order that depends only on the calls to `add` and `delete`.
  */
 export class TenantTable {
   readonly #Cells: Cells;
@@ -125,7 +125,10 @@ export class TenantTable {
 
   #resize(): void {
     const capacity = Math.max(CAPACITY_MIN, Math.ceil(this.#size * 1.5));
-    const [cells, tenants] = [this.#cells.subarray(0, this.#size * this.#columns), this.#tenants.subarray(0, this.#size)];
+    const [cells, tenants] = [
+      this.#cells.subarray(0, this.#size * this.#columns),
+      this.#tenants.subarray(0, this.#size),
+    ];
     this.#cells = new this.#Cells(capacity * this.#columns);
     this.#cells.set(cells);
     this.#tenants = new Float64Array(capacity);

@@ -54,7 +54,8 @@ async function describe(services: OwnerServices, afterTopicId: string): Promise<
     const described = { topicId, name: "", createdMs: 0 };
     await failures.attempt(async () => {
       for (const partition of published.get(topicId) ?? []) {
-        const topic = (await newestManifest(services.store, partitionFolder(topicId, partition))).intact?.manifest.topic;
+        const topic = (await newestManifest(services.store, partitionFolder(topicId, partition))).intact?.manifest
+          .topic;
         if (topic !== undefined) return void Object.assign(described, { name: topic.name, createdMs: topic.createdMs });
       }
     });
@@ -72,8 +73,15 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   const { isOwned, published } = await survey(services, topicId);
   const wasPresent = present !== undefined && (readOnly || present.isReadOnly !== true);
   if (!readOnly && !validateOnly && !wasPresent) checkWritable(isOwned, claimant);
-  const found = new Map(await readEach(published.get(topicId) ?? [], async (at) => [at, await newestManifest(store, partitionFolder(topicId, at))] as const));
-  const isContinued = [...found.values()].some(({ intact }) => intact !== undefined && isOfSuccessor(intact.named, services));
+  const found = new Map(
+    await readEach(
+      published.get(topicId) ?? [],
+      async (at) => [at, await newestManifest(store, partitionFolder(topicId, at))] as const,
+    ),
+  );
+  const isContinued = [...found.values()].some(
+    ({ intact }) => intact !== undefined && isOfSuccessor(intact.named, services),
+  );
   // The plan of a takeover fails like the takeover itself.
   if (wasPresent && !readOnly && isContinued) await refuseOutdatedTopics(services);
   const stored = newestTopic(topicId, [...found.values()]);
@@ -82,15 +90,30 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
     return seedOf(partition, found.get(partition) ?? NOT_FOUND, view, former && view.leader(former.replicaSetId)?.term);
   });
   const partitions = seeded.map(({ extent }) => extent);
-  if (wasPresent) return { name: present.name, replicas: present.replicas, wasPresent, replacesReadOnly: false, partitions };
+  if (wasPresent)
+    return { name: present.name, replicas: present.replicas, wasPresent, replacesReadOnly: false, partitions };
   const name = request.name || (present ?? stored).name;
   if ((view.topic(name)?.topicId ?? topicId) !== topicId) {
-    const remedy = `delete it, or attach the stored one under another name with --rename ${stored.name}=NEW. If it comes from a backup, delete it, attach, and then restore the backup again`;
-    throw new QuireError("TOPIC_ALREADY_EXISTS", `this cluster has another topic ${name}; ${remedy}`, { details: { topic: name } });
+    const remedy =
+      `delete it, or attach the stored one under another name with --rename ${stored.name}=NEW. ` +
+      "If it comes from a backup, delete it, attach, and then restore the backup again";
+    throw new QuireError("TOPIC_ALREADY_EXISTS", `this cluster has another topic ${name}; ${remedy}`, {
+      details: { topic: name },
+    });
   }
-  const replicas = Math.min(stored.replicas, request.replicasMax || view.brokers().filter(({ state }) => state !== "leaving").length);
-  const quorums = replicas < stored.replicas && { replicas, writeQuorum: majority(replicas), readQuorum: majority(replicas) };
-  const [version, settings] = [Math.max(stored.version, present?.version ?? 0) + 1, { tiered: false, ...stored.settings, ...request.retention }];
+  const replicas = Math.min(
+    stored.replicas,
+    request.replicasMax || view.brokers().filter(({ state }) => state !== "leaving").length,
+  );
+  const quorums = replicas < stored.replicas && {
+    replicas,
+    writeQuorum: majority(replicas),
+    readQuorum: majority(replicas),
+  };
+  const [version, settings] = [
+    Math.max(stored.version, present?.version ?? 0) + 1,
+    { tiered: false, ...stored.settings, ...request.retention },
+  ];
   const topic = { ...stored, ...quorums, name, version, settings, ...(readOnly && { isReadOnly: true as const }) };
   const warned = await readEach(partitions, async (extent) => {
     const manifest = found.get(extent.partition)?.intact?.manifest;
@@ -102,21 +125,42 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
 }
 
 function checkWritable(isOwned: boolean, claimant: Claimant): void {
-  if (!isOwned) throw new QuireError("PRECONDITION_FAILED", "this cluster does not own the store; take it over first, or attach the topic read-only");
+  if (!isOwned)
+    throw new QuireError(
+      "PRECONDITION_FAILED",
+      "this cluster does not own the store; take it over first, or attach the topic read-only",
+    );
   const retryAfterMs = claimant.unsettledMs();
   if (retryAfterMs > 0)
-    throw new QuireError("NOT_READY", `the former owner of the store may write for ${retryAfterMs} ms more; try again then`, { retryAfterMs });
+    throw new QuireError(
+      "NOT_READY",
+      `the former owner of the store may write for ${retryAfterMs} ms more; try again then`,
+      { retryAfterMs },
+    );
 }
 
-/** Each partition publishes the topic at its own time. A recovery may have lost added partitions, whose manifests then have the higher number. */
+/**
+ * Each partition publishes the topic at its own time. A recovery may have lost added partitions, whose manifests then
+ * have the higher number.
+ */
 function newestTopic(topicId: string, found: readonly FoundManifest[]): Manifest["topic"] {
   const all = found.flatMap(({ intact }) => intact ?? []);
-  const [newest] = all.sort((a, b) => b.named.generation - a.named.generation || b.manifest.topic.version - a.manifest.topic.version);
-  if (newest !== undefined) return { ...newest.manifest.topic, partitions: Math.max(...all.map(({ manifest }) => manifest.topic.partitions)) };
+  const [newest] = all.sort(
+    (a, b) => b.named.generation - a.named.generation || b.manifest.topic.version - a.manifest.topic.version,
+  );
+  if (newest !== undefined)
+    return { ...newest.manifest.topic, partitions: Math.max(...all.map(({ manifest }) => manifest.topic.partitions)) };
   const file = found.find(({ damaged }) => damaged !== undefined)?.damaged;
   if (file === undefined)
-    throw new QuireError("TOPIC_NOT_FOUND", `the store has no topic with the id ${topicId}; quire restore --attach --dry-run lists its topics`);
-  throw new QuireError("STORE_DAMAGED", `all manifests of the topic are damaged, such as ${file}; restore them from a copy of the store`, {
-    details: { file },
-  });
+    throw new QuireError(
+      "TOPIC_NOT_FOUND",
+      `the store has no topic with the id ${topicId}; quire restore --attach --dry-run lists its topics`,
+    );
+  throw new QuireError(
+    "STORE_DAMAGED",
+    `all manifests of the topic are damaged, such as ${file}; restore them from a copy of the store`,
+    {
+      details: { file },
+    },
+  );
 }

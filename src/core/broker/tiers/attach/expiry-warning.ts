@@ -10,8 +10,15 @@ import { DamagedPart, Pages } from "../objects/pages.js";
 import type { OwnerServices } from "../owner/claims.js";
 import type { StoredPart } from "../state/stored-part.js";
 
-/** Says which records retention deletes as soon as a partition is attached as part of `topic`. Empty if it deletes none. */
-export async function expiryWarning(services: OwnerServices, topic: Manifest["topic"], manifest: Manifest, extent: AttachedPartition): Promise<string> {
+/**
+ * Says which records retention deletes as soon as a partition is attached as part of `topic`. Empty if it deletes none.
+ */
+export async function expiryWarning(
+  services: OwnerServices,
+  topic: Manifest["topic"],
+  manifest: Manifest,
+  extent: AttachedPartition,
+): Promise<string> {
   const { settings, topicId } = topic;
   if (!hasRetention(settings)) return "";
   const [pages, now] = [new Pages(services.store), { earliestMs: services.clock.wallMs(), logBytes: extent.bytes }];
@@ -29,10 +36,20 @@ export async function expiryWarning(services: OwnerServices, topic: Manifest["to
   const directory = new ChunkDirectory();
   if (manifest.chunks !== undefined) directory.decode(Buffer.from(manifest.chunks, "base64"));
   const chunks = directory.chunks.map(({ to, bytes, newestMs }) => ({ to, bytes, endedMs: newestMs }));
-  const end = Math.max(await expiredTo(manifest.parts), expiredThrough(chunks, { ...settings, retentionBytes: 0 }, now)?.to ?? 0);
+  const end = Math.max(
+    await expiredTo(manifest.parts),
+    expiredThrough(chunks, { ...settings, retentionBytes: 0 }, now)?.to ?? 0,
+  );
   if (end <= extent.startOffset) return "";
   const { retentionMs, retentionBytes } = settings;
-  const limits = [retentionMs > 0 && formatDuration(retentionMs), retentionBytes > 0 && formatBytes(retentionBytes)].filter(Boolean).join(" and ");
-  const flags = [retentionMs > 0 && "--retention-time 0", retentionBytes > 0 && "--retention-size 0"].filter(Boolean).join(" ");
-  return `the retention of ${limits} deletes the offsets from ${extent.startOffset} to ${end - 1} at once; to keep them, use ${flags}`;
+  const limits = [retentionMs > 0 && formatDuration(retentionMs), retentionBytes > 0 && formatBytes(retentionBytes)]
+    .filter(Boolean)
+    .join(" and ");
+  const flags = [retentionMs > 0 && "--retention-time 0", retentionBytes > 0 && "--retention-size 0"]
+    .filter(Boolean)
+    .join(" ");
+  return (
+    `the retention of ${limits} deletes the offsets from ${extent.startOffset} to ${end - 1} at once; ` +
+    `to keep them, use ${flags}`
+  );
 }

@@ -6,7 +6,10 @@ import type { TieredPartition } from "../upload/tier-services.js";
 import { newestManifest } from "./find-manifests.js";
 import { partsThrough, trimBefore } from "./follow-manifest.js";
 
-/** A replica of a read-only topic. Its leader follows the owner's retention, which deletes objects, and also pages whose objects remain. */
+/**
+ * A replica of a read-only topic. Its leader follows the owner's retention, which deletes objects, and also pages whose
+ * objects remain.
+ */
 export class ReadOnlyReplica {
   readonly #tiered: TieredPartition;
   readonly #task: RetriedTask;
@@ -16,7 +19,9 @@ export class ReadOnlyReplica {
   constructor(tiered: TieredPartition) {
     const { clock, logger } = tiered.services;
     this.#tiered = tiered;
-    this.#task = new RetriedTask(clock, ({ message: why }) => logger.warn({ folder: tiered.folder, why }, "could not follow the owner of a read-only topic"));
+    this.#task = new RetriedTask(clock, ({ message: why }) =>
+      logger.warn({ folder: tiered.folder, why }, "could not follow the owner of a read-only topic"),
+    );
   }
 
   tick(): void {
@@ -40,7 +45,8 @@ export class ReadOnlyReplica {
     if (state.parts.length === 0) return;
     const manifest = (await newestManifest(services.store, folder)).intact?.manifest;
     if (manifest === undefined) throw outdated(folder);
-    if (manifest.logStartOffset > replica.logStartOffset) await trimBefore(writer, Math.min(manifest.logStartOffset, replica.highWatermark));
+    if (manifest.logStartOffset > replica.logStartOffset)
+      await trimBefore(writer, Math.min(manifest.logStartOffset, replica.highWatermark));
     const parts = await partsThrough(writer, manifest.parts, state.storedThrough());
     const [[oldest], [former], needs] = [parts, state.parts, needsOf(replica)];
     if (oldest?.name === former?.name) return;
@@ -48,7 +54,9 @@ export class ReadOnlyReplica {
     const isEnough =
       oldest === undefined
         ? !state.parts.some((part) => isNeeded(part, needs))
-        : oldest.startOffset <= needs.offset && oldest.first <= needs.index && parts.at(-1)?.last === state.storedThrough();
+        : oldest.startOffset <= needs.offset &&
+          oldest.first <= needs.index &&
+          parts.at(-1)?.last === state.storedThrough();
     if (!isEnough) throw outdated(folder);
     await writer.splice(0, state.parts.length, parts);
   }
@@ -56,5 +64,9 @@ export class ReadOnlyReplica {
 
 function outdated(file: string): QuireError {
   const remedy = "delete the topic in this cluster, and run quire restore --attach again";
-  return new QuireError("STORE_DAMAGED", `the owner of the store has compacted or deleted records of this read-only topic; ${remedy}`, { details: { file } });
+  return new QuireError(
+    "STORE_DAMAGED",
+    `the owner of the store has compacted or deleted records of this read-only topic; ${remedy}`,
+    { details: { file } },
+  );
 }

@@ -19,8 +19,9 @@ interface Recovery {
 }
 
 /**
- * A replica in a cluster that was recovered after a lost quorum. The lost end of its log may have deleted objects and pages that the state still names. The
- * last manifest of the former cluster shows what is left, so the leader follows it before it publishes one of its own.
+ * A replica in a cluster that was recovered after a lost quorum. The lost end of its log may have deleted objects and
+ * pages that the state still names. The last manifest of the former cluster shows what is left, so the leader follows
+ * it before it publishes one of its own.
  */
 export class RecoveredReplica {
   readonly #tiered: TieredPartition;
@@ -33,7 +34,9 @@ export class RecoveredReplica {
     const { clock, logger } = tiered.services;
     this.#tiered = tiered;
     this.#recovery = recovery;
-    this.#task = new RetriedTask(clock, ({ message: why }) => logger.warn({ folder: tiered.folder, why }, "could not compare a recovered log with the store"));
+    this.#task = new RetriedTask(clock, ({ message: why }) =>
+      logger.warn({ folder: tiered.folder, why }, "could not compare a recovered log with the store"),
+    );
   }
 
   /** Uploads wait while this is true. */
@@ -42,7 +45,12 @@ export class RecoveredReplica {
     if (this.#hasFollowed || !replica.serving) return false;
     const state = findState(replica, TierState);
     const newest = state?.parts.at(-1);
-    return newest !== undefined && [newest, state?.published].every((written) => parseName(written?.name ?? "")?.clusterId !== services.view.clusterId);
+    return (
+      newest !== undefined &&
+      [newest, state?.published].every(
+        (written) => parseName(written?.name ?? "")?.clusterId !== services.view.clusterId,
+      )
+    );
   }
 
   /** Undefined unless a failure holds the uploads back. */
@@ -50,8 +58,17 @@ export class RecoveredReplica {
     const [{ failure }, { replica, services }] = [this.#task, this.#tiered];
     if (failure === undefined || !this.isPending) return undefined;
     const parts = findState(replica, TierState)?.parts ?? [];
-    const sizes = { storedBytes: sumOf(parts, (part) => part.bytes), objects: sumOf(parts, (part) => part.objects), lagBytes: 0, lagMs: 0 };
-    return { ...sizes, damaged: [], failure: { message: failure.message, forMs: Math.round(services.clock.monotonicMs() - failure.sinceMs) } };
+    const sizes = {
+      storedBytes: sumOf(parts, (part) => part.bytes),
+      objects: sumOf(parts, (part) => part.objects),
+      lagBytes: 0,
+      lagMs: 0,
+    };
+    return {
+      ...sizes,
+      damaged: [],
+      failure: { message: failure.message, forMs: Math.round(services.clock.monotonicMs() - failure.sinceMs) },
+    };
   }
 
   tick(): void {
@@ -77,13 +94,21 @@ export class RecoveredReplica {
     const isUsed = oldest !== undefined && oldest.first <= Math.max(local.index + 1, state.parts[0]?.first ?? 0);
     const { first, startOffset } = isUsed ? oldest : { first: local.index + 1, startOffset: local.offset };
     const lostChunk = machine.find(ChunkDirectory)?.chunks.findLast(({ index }) => index < first);
-    const [from, to] = [replica.logStartOffset, startOffset > needsOf(replica).offset ? startOffset : (lostChunk?.to ?? 0)];
+    const [from, to] = [
+      replica.logStartOffset,
+      startOffset > needsOf(replica).offset ? startOffset : (lostChunk?.to ?? 0),
+    ];
     if (to > from) {
       await trimBefore(writer, to);
-      services.logger.warn({ folder, from, to }, "the lost brokers had deleted the oldest records of a recovered partition");
+      services.logger.warn(
+        { folder, from, to },
+        "the lost brokers had deleted the oldest records of a recovered partition",
+      );
     }
     // Unfinished jobs hold a trim back. Their readers then meet a missing object, whose error says where to continue.
-    const missing = missingBefore(state.parts, { first, startOffset }).filter((part) => isNeeded(part, needsOf(replica)));
+    const missing = missingBefore(state.parts, { first, startOffset }).filter((part) =>
+      isNeeded(part, needsOf(replica)),
+    );
     await writer.splice(0, state.parts.length, [...missing, ...(isUsed ? left : [])]);
   }
 
@@ -93,7 +118,11 @@ export class RecoveredReplica {
     await this.#recovery.checkPlace();
     const [{ intact }, known] = [await newestManifest(services.store, folder), parseName(state.published?.name ?? "")];
     if (intact === undefined || !this.#recovery.formerIds.includes(intact.named.clusterId)) return undefined;
-    if ((known !== undefined && compareWrites(intact.named, known) <= 0) || intact.manifest.end.index < state.storedThrough()) return undefined;
+    if (
+      (known !== undefined && compareWrites(intact.named, known) <= 0) ||
+      intact.manifest.end.index < state.storedThrough()
+    )
+      return undefined;
     // A damaged page must not stop the uploads for ever.
     return await partsThrough(writer, intact.manifest.parts, state.storedThrough()).catch((thrown: unknown) =>
       thrown instanceof DamagedPart ? undefined : Promise.reject(thrown),

@@ -1,6 +1,7 @@
 /**
- * The format of an object with entries: their frames as brokers send them, then an `Outline` as JSON, its CRC-32 and its length, each as a little-endian
- * uint32. All replicas make the same bytes from the same range, so any of them can repair an object.
+ * The format of an object with entries: their frames as brokers send them, then an `Outline` as JSON, its CRC-32 and
+ * its length, each as a little-endian uint32. All replicas make the same bytes from the same range, so any of them can
+ * repair an object.
  */
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
@@ -60,8 +61,10 @@ export class LogObjectWriter {
       block = { position: this.#bytes, first: frame.index, startOffset: frame.baseOffset, maxTimestampMs: -1 };
       this.#blocks.push(block);
     }
-    if (frame.kind === EntryKind.records) block.maxTimestampMs = Math.max(block.maxTimestampMs, frame.batch.maxTimestampMs);
-    if (isAborted && this.#aborted.at(-1) === frame.baseOffset) this.#aborted[this.#aborted.length - 1] = endOffsetOf(frame);
+    if (frame.kind === EntryKind.records)
+      block.maxTimestampMs = Math.max(block.maxTimestampMs, frame.batch.maxTimestampMs);
+    if (isAborted && this.#aborted.at(-1) === frame.baseOffset)
+      this.#aborted[this.#aborted.length - 1] = endOffsetOf(frame);
     else if (isAborted) this.#aborted.push(frame.baseOffset, endOffsetOf(frame));
     this.#reserve(frameBytes(frame));
     this.#bytes = writeFrame(this.#content, this.#bytes, frame);
@@ -77,7 +80,10 @@ export class LogObjectWriter {
     const content = this.#content.subarray(0, bytes + outlineBytes);
     content.writeUInt32LE(text.length, content.writeUInt32LE(crc32(text), bytes + text.copy(content, bytes)));
     const { first, startOffset } = blocks[0] as Block;
-    const times = { maxTimestampMs: Math.max(...blocks.map((block) => block.maxTimestampMs)), endedMs: last.acceptedTimeMs };
+    const times = {
+      maxTimestampMs: Math.max(...blocks.map((block) => block.maxTimestampMs)),
+      endedMs: last.acceptedTimeMs,
+    };
     const range = { first, last: last.index, startOffset, endOffset: endOffsetOf(last) };
     return { content, part: { level: 0, crc32: crc32(content), ...range, ...times, bytes, objects: 1, outlineBytes } };
   }

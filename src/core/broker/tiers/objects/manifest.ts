@@ -1,4 +1,6 @@
-/** A manifest describes a partition to another cluster. It is a CRC-32 in 8 hexadecimal digits, a line break, and JSON. */
+/**
+ * A manifest describes a partition to another cluster. It is a CRC-32 in 8 hexadecimal digits, a line break, and JSON.
+ */
 
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../../base/errors.js";
@@ -12,7 +14,10 @@ export interface Manifest {
   readonly topic: Omit<TopicInfo, "assignments">;
   readonly partition: number;
   readonly publishedMs: number;
-  /** The end of the partition when its chunks were captured. It lies beyond the parts if tiering is off, or if the later entries are not needed. */
+  /**
+   * The end of the partition when its chunks were captured. It lies beyond the parts if tiering is off, or if the later
+   * entries are not needed.
+   */
   readonly end: { readonly index: number; readonly offset: number };
   readonly logStartOffset: number;
   readonly parts: readonly StoredPart[];
@@ -35,5 +40,8 @@ export function decodeManifest(content: Buffer): Manifest | undefined {
   if (text.length === 0 || Number(`0x${content.subarray(0, 8)}`) !== crc32(text)) return undefined;
   const manifest: Manifest = JSON.parse(text.toString());
   if (manifest.version === 1) return manifest;
-  throw new QuireError("UNSUPPORTED", `a manifest in the store has version ${manifest.version}, and this broker knows 1; run the release that wrote it`);
+  throw new QuireError(
+    "UNSUPPORTED",
+    `a manifest in the store has version ${manifest.version}, and this broker knows 1; run the release that wrote it`,
+  );
 }

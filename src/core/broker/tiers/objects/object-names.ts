@@ -1,4 +1,7 @@
-/** The keys in the store: `topics/TOPIC_ID/PARTITION/FIRST-LAST_CLUSTER_GENERATION-TERM-NUMBER.KIND`. No name is used for two contents. */
+/**
+ * The keys in the store: `topics/TOPIC_ID/PARTITION/FIRST-LAST_CLUSTER_GENERATION-TERM-NUMBER.KIND`. No name is used
+ * for two contents.
+ */
 
 /** A page is stored twice, because no replica could repair it. */
 export type ObjectKind = "log" | "page" | "page-copy" | "manifest";
@@ -27,14 +30,16 @@ export const topicFolder = (topicId: string): string => `topics/${topicId}`;
 export const partitionFolder = (topicId: string, partition: number): string => `${topicFolder(topicId)}/${partition}`;
 
 /** Manifests have a folder of their own, so that they can be found without listing the history. */
-export const keyOf = (folder: string, name: string): string => `${name.endsWith(".manifest") ? manifestFolder(folder) : folder}/${name}`;
+export const keyOf = (folder: string, name: string): string =>
+  `${name.endsWith(".manifest") ? manifestFolder(folder) : folder}/${name}`;
 export const manifestFolder = (folder: string): string => folder.replace(/^topics/, "manifests");
 
 export const nameOf = ({ first, last, clusterId, generation, term, number, kind }: ObjectName): string =>
   `${padded(first)}-${padded(last)}_${clusterId}_${generation}-${term}-${number}.${kind}`;
 
 /** Returns the names under which a part is stored. */
-export const copiesOf = ({ name, level }: { readonly name: string; readonly level: number }): string[] => (level === 0 ? [name] : [name, `${name}-copy`]);
+export const copiesOf = ({ name, level }: { readonly name: string; readonly level: number }): string[] =>
+  level === 0 ? [name] : [name, `${name}-copy`];
 
 /** Returns undefined for a file that no broker has written. */
 export function parseName(name: string): ObjectName | undefined {
@@ -51,4 +56,5 @@ export function parseName(name: string): ObjectName | undefined {
   };
 }
 
-export const compareWrites = (a: WriteId, b: WriteId): number => a.generation - b.generation || a.term - b.term || a.number - b.number;
+export const compareWrites = (a: WriteId, b: WriteId): number =>
+  a.generation - b.generation || a.term - b.term || a.number - b.number;

@@ -13,8 +13,14 @@ export class DamagedPart extends QuireError {
 
   constructor(folder: string, part: StoredPart, problem: string) {
     const [file, { startOffset, endOffset }] = [keyOf(folder, part.name), part];
-    const remedy = `a broker that still has them repairs it; otherwise check tiering.store, restore the object, or continue at offset ${endOffset}`;
-    super("STORE_DAMAGED", `the object ${file}, with the offsets from ${startOffset} to before ${endOffset}, ${problem}; ${remedy}`, { details: { file } });
+    const remedy =
+      "a broker that still has them repairs it; " +
+      `otherwise check tiering.store, restore the object, or continue at offset ${endOffset}`;
+    super(
+      "STORE_DAMAGED",
+      `the object ${file}, with the offsets from ${startOffset} to before ${endOffset}, ${problem}; ${remedy}`,
+      { details: { file } },
+    );
     this.part = part;
   }
 }
@@ -39,8 +45,15 @@ export class Pages {
     return parts;
   }
 
-  /** Returns the first object that `matches`, after the pages that lead to it. A page must match if one of its parts does. */
-  async pathTo(folder: string, parts: readonly StoredPart[], matches: (part: StoredPart) => boolean): Promise<StoredPart[]> {
+  /**
+   * Returns the first object that `matches`, after the pages that lead to it. A page must match if one of its parts
+   * does.
+   */
+  async pathTo(
+    folder: string,
+    parts: readonly StoredPart[],
+    matches: (part: StoredPart) => boolean,
+  ): Promise<StoredPart[]> {
     for (const part of parts) {
       if (!matches(part)) continue;
       if (part.level === 0) return [part];

@@ -1,4 +1,7 @@
-/** The jobs that must not run after an attachment. Jobs that are done do run again, because their output may be among the lost records. */
+/**
+ * The jobs that must not run after an attachment. Jobs that are done do run again, because their output may be among
+ * the lost records.
+ */
 import { KIB } from "../../../../base/limits.js";
 import type { OffsetSet } from "../../formats/offset-set.js";
 import { offsetsOfText, textOfOffsets } from "../../queues/state/cancelled-jobs.js";
@@ -13,7 +16,10 @@ export interface WithdrawnJobs {
   readonly knownFrom: number;
 }
 
-/** For the replaced jobs, and again for the cancelled ones of all groups: about 50,000 ranges. Every manifest repeats them. */
+/**
+ * For the replaced jobs, and again for the cancelled ones of all groups: about 50,000 ranges. Every manifest repeats
+ * them.
+ */
 const TEXT_BYTES_MAX = 256 * KIB;
 
 export function captureWithdrawn(state: QueueState | undefined, endOffset: number): WithdrawnJobs | undefined {
@@ -30,7 +36,9 @@ export function captureWithdrawn(state: QueueState | undefined, endOffset: numbe
     return text;
   };
   const { byName } = state.cancelled;
-  const cancelled = [...byName].map(([group, { offsets }]) => [group, newest(offsets, Math.max(KIB, TEXT_BYTES_MAX / byName.size))] as const);
+  const cancelled = [...byName].map(
+    ([group, { offsets }]) => [group, newest(offsets, Math.max(KIB, TEXT_BYTES_MAX / byName.size))] as const,
+  );
   const replaced = newest(state.idEffects.replaced, TEXT_BYTES_MAX);
   return { endOffset, replaced, cancelled, knownFrom };
 }

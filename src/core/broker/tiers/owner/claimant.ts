@@ -24,14 +24,24 @@ export class Claimant {
     this.#services = services;
   }
 
-  /** Returns the time for which the owner before the noted claim may still write. A new controller counts from the beginning. */
+  /**
+   * Returns the time for which the owner before the noted claim may still write. A new controller counts from the
+   * beginning.
+   */
   unsettledMs(): number {
-    const [generation, nowMs] = [this.#services.metadata.notes().claim?.generation ?? 0, this.#services.clock.monotonicMs()];
+    const [generation, nowMs] = [
+      this.#services.metadata.notes().claim?.generation ?? 0,
+      this.#services.clock.monotonicMs(),
+    ];
     if (this.#seen?.generation !== generation) this.#seen = { generation, sinceMs: nowMs };
     return generation <= 1 ? 0 : Math.max(0, Math.ceil(this.#seen.sinceMs + SETTLE_MS - nowMs));
   }
 
-  /** Does nothing if the cluster owns the store, unless a takeover confirms a move. @throws QuireError STORE_UNAVAILABLE, CONFLICT, PRECONDITION_FAILED, and the errors of `StoreMetadata` */
+  /**
+   * Does nothing if the cluster owns the store, unless a takeover confirms a move.
+   *
+   * @throws QuireError STORE_UNAVAILABLE, CONFLICT, PRECONDITION_FAILED, and the errors of `StoreMetadata`
+   */
   claim({ takesOver }: { readonly takesOver: boolean }): Promise<void> {
     return withSlot(this.#turn, async () => {
       const { store, metadata, view, random, logger } = this.#services;
@@ -90,10 +100,16 @@ export class Claimant {
     if (rival === undefined && added.some(({ token }) => token === claim.token)) return;
     await this.#withdraw();
     if (rival === undefined)
-      throw new QuireError("STORE_UNAVAILABLE", "the store does not list an object that it has confirmed; use one with consistent listings");
+      throw new QuireError(
+        "STORE_UNAVAILABLE",
+        "the store does not list an object that it has confirmed; use one with consistent listings",
+      );
     // Both may have withdrawn, and must not meet again.
     await delay(clock, random.below(BACK_OFF_MS_MAX));
-    throw new QuireError("CONFLICT", `cluster ${rival.clusterId} claims the store at the same time; give each cluster its own tiering.store`);
+    throw new QuireError(
+      "CONFLICT",
+      `cluster ${rival.clusterId} claims the store at the same time; give each cluster its own tiering.store`,
+    );
   }
 
   /** Also removes the marks of this cluster's topics, because a recovery can undo a deletion. */
@@ -101,7 +117,8 @@ export class Claimant {
     const { store, view } = this.#services;
     // Tools that copy a bucket may add an object for the folder itself, whose purge would fail for ever.
     const marked = new Set((await namesIn(store, DELETED_FOLDER)).filter((name) => /^[\w-]+$/.test(name)));
-    for (const { topicId, isReadOnly } of view.topics()) if (!isReadOnly && marked.delete(topicId)) await store.delete(`${DELETED_FOLDER}/${topicId}`);
+    for (const { topicId, isReadOnly } of view.topics())
+      if (!isReadOnly && marked.delete(topicId)) await store.delete(`${DELETED_FOLDER}/${topicId}`);
     return [...marked];
   }
 

@@ -2,7 +2,16 @@ import { QuireError } from "../../../../base/errors.js";
 import { MOVED_ADVICE, StoreFull } from "../../../../base/store-failures.js";
 import type { FolderPlace, StoreClaim } from "../tiers-port.js";
 import { RetriedTask } from "../upload/retried-task.js";
-import { endClaim, LEASE_MS, listClaims, movedKey, type OwnerServices, refusalOf, type Standing, standingOf } from "./claims.js";
+import {
+  endClaim,
+  LEASE_MS,
+  listClaims,
+  movedKey,
+  type OwnerServices,
+  refusalOf,
+  type Standing,
+  standingOf,
+} from "./claims.js";
 import { RollCall } from "./roll-call.js";
 
 interface Check {
@@ -32,8 +41,12 @@ export class HeldClaim implements StoreClaim {
     this.#services = services;
     this.#rollCall = new RollCall(services);
     this.#unmarked = services.place?.hasMoved ? services.place : undefined;
-    this.#marking = new RetriedTask(services.clock, ({ message: why }) => services.logger.warn({ why }, "could not tell the store of a moved data folder"));
-    this.#firstCheck = new RetriedTask(services.clock, ({ message: why }) => services.logger.warn({ why }, "this broker keeps its uploaded segments"));
+    this.#marking = new RetriedTask(services.clock, ({ message: why }) =>
+      services.logger.warn({ why }, "could not tell the store of a moved data folder"),
+    );
+    this.#firstCheck = new RetriedTask(services.clock, ({ message: why }) =>
+      services.logger.warn({ why }, "this broker keeps its uploaded segments"),
+    );
   }
 
   /** Call this from the moment at which the view is ready. */
@@ -85,13 +98,17 @@ export class HeldClaim implements StoreClaim {
   async standing(): Promise<Standing> {
     const { clock, metadata } = this.#services;
     const isRecent = ({ askedMs }: Check): boolean => clock.monotonicMs() < askedMs + LEASE_MS;
-    if (this.#last !== undefined && this.#last.token === metadata.notes().claim?.token && isRecent(this.#last)) return this.#last.standing;
+    if (this.#last !== undefined && this.#last.token === metadata.notes().claim?.token && isRecent(this.#last))
+      return this.#last.standing;
     this.#checking ??= this.#check().finally(() => {
       this.#checking = undefined;
     });
     const check = await this.#checking;
     if (isRecent(check)) return check.standing;
-    throw new QuireError("STORE_UNAVAILABLE", `the store took more than ${LEASE_MS} ms to list its claims; check the store and the network`);
+    throw new QuireError(
+      "STORE_UNAVAILABLE",
+      `the store took more than ${LEASE_MS} ms to list its claims; check the store and the network`,
+    );
   }
 
   /** The token of the noted claim, if it is older than this process. */
@@ -118,17 +135,24 @@ export class HeldClaim implements StoreClaim {
       logger.warn({}, MOVED_ADVICE);
     }
     // After a failure of the disk, the next start only writes the mark again.
-    await this.#unmarked?.settle().catch((error: unknown) => logger.warn({ error }, "could not note the place of the data folder"));
+    await this.#unmarked
+      ?.settle()
+      .catch((error: unknown) => logger.warn({ error }, "could not note the place of the data folder"));
     this.#unmarked = undefined;
   }
 
   async #callRoll(): Promise<void> {
     const generation = await this.generation();
     // A store without room for the call would otherwise stay full for ever.
-    const hasCopy = await this.#rollCall.findsCopy().catch((thrown: unknown) => (thrown instanceof StoreFull ? undefined : Promise.reject(thrown)));
+    const hasCopy = await this.#rollCall
+      .findsCopy()
+      .catch((thrown: unknown) => (thrown instanceof StoreFull ? undefined : Promise.reject(thrown)));
     if (hasCopy === false) this.#isAlone = true;
     if (hasCopy !== true) return;
-    this.#services.logger.error({}, "another running broker has this cluster id, node id and store; data folders were copied");
+    this.#services.logger.error(
+      {},
+      "another running broker has this cluster id, node id and store; data folders were copied",
+    );
     throw new QuireError("STORE_UNAVAILABLE", await this.dispute(generation));
   }
 

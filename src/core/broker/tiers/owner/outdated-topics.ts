@@ -10,8 +10,9 @@ export const isOfSuccessor = ({ generation, clusterId }: ObjectName, { metadata,
   generation > (metadata.notes().claim?.generation ?? 0) && !formerIds.includes(clusterId);
 
 /**
- * Refuses a takeover while another cluster has continued a writable topic of this one. The topic's next manifests would hide the newer history, and its
- * deletion would purge it. Returns whether the store has any writable topic of this cluster.
+ * Refuses a takeover while another cluster has continued a writable topic of this one. The topic's next manifests would
+ * hide the newer history, and its deletion would purge it. Returns whether the store has any writable topic of this
+ * cluster.
  *
  * @throws QuireError PRECONDITION_FAILED, STORE_UNAVAILABLE
  */
@@ -26,7 +27,14 @@ export async function refuseOutdatedTopics(services: OwnerServices): Promise<boo
   const own = services.view.topics().filter(({ topicId, isReadOnly }) => !isReadOnly && published.has(topicId));
   const names = own.flatMap(({ topicId, name }) => (continued.has(topicId) ? name : [])).sort();
   if (names.length === 0) return own.length > 0;
-  const shown = names.slice(0, NAMES_SHOWN_MAX).join(", ") + (names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : "");
-  const remedy = "save the records that only this cluster has, delete these topics here, which leaves the store unchanged, and take it over again";
-  throw new QuireError("PRECONDITION_FAILED", `another cluster has continued topics in the store that are outdated here: ${shown}; ${remedy}`);
+  const shown =
+    names.slice(0, NAMES_SHOWN_MAX).join(", ") +
+    (names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : "");
+  const remedy =
+    "save the records that only this cluster has, delete these topics here, which leaves the store unchanged, " +
+    "and take it over again";
+  throw new QuireError(
+    "PRECONDITION_FAILED",
+    `another cluster has continued topics in the store that are outdated here: ${shown}; ${remedy}`,
+  );
 }

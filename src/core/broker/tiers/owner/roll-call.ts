@@ -12,8 +12,9 @@ const ANSWER_MS = 2.5 * LISTEN_MS;
 const ANSWER_REQUESTS = 3;
 
 /**
- * Finds a running copy of this broker through the store. A process writes a random token, and any other process with the same cluster and node id writes
- * it back. Only one process at a time uses a data folder, so an answer proves a copy. The late write of a dead process cannot contain the token.
+ * Finds a running copy of this broker through the store. A process writes a random token, and any other process with
+ * the same cluster and node id writes it back. Only one process at a time uses a data folder, so an answer proves a
+ * copy. The late write of a dead process cannot contain the token.
  */
 export class RollCall {
   readonly #services: OwnerServices;
@@ -26,7 +27,9 @@ export class RollCall {
 
   constructor(services: OwnerServices) {
     this.#services = services;
-    this.#listening = new RetriedTask(services.clock, ({ message: why }) => services.logger.warn({ why }, "could not look for copies of this cluster"));
+    this.#listening = new RetriedTask(services.clock, ({ message: why }) =>
+      services.logger.warn({ why }, "could not look for copies of this cluster"),
+    );
   }
 
   listen(): void {

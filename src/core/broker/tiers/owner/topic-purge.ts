@@ -5,11 +5,17 @@ import type { StoreClaim } from "../tiers-port.js";
 import type { OwnerServices } from "./claims.js";
 
 const DELETIONS_AT_ONCE = 16;
-/** A broker that is cut off may still upload. While one is, a topic is forgotten only after this many searches in a row have found nothing. */
+/**
+ * A broker that is cut off may still upload. While one is, a topic is forgotten only after this many searches in a row
+ * have found nothing.
+ */
 const EMPTY_SEARCHES_MAX = 24;
 const MARK = Buffer.from("This topic was deleted.\n");
 
-/** Deletes the objects of deleted topics. The metadata names a topic until a later search finds nothing, so the next controller repeats the work. */
+/**
+ * Deletes the objects of deleted topics. The metadata names a topic until a later search finds nothing, so the next
+ * controller repeats the work.
+ */
 export class TopicPurge {
   readonly #services: OwnerServices;
   readonly #claim: StoreClaim;
@@ -34,8 +40,10 @@ export class TopicPurge {
     const { metadata, store, clock, settings, view, logger } = this.#services;
     const [former, folder, mark] = [this.#searches.get(topicId), topicFolder(topicId), `${DELETED_FOLDER}/${topicId}`];
     if (clock.monotonicMs() < (former?.nextMs ?? 0) || !(await this.#mayDelete(topicId))) return;
-    // If the cluster is lost now, the mark keeps its successor from attaching half a topic. A full store must do without it.
-    if (former === undefined) await store.put(mark, MARK).catch((thrown: unknown) => thrown instanceof StoreFull || Promise.reject(thrown));
+    // If the cluster is lost now, the mark keeps its successor from attaching half a topic. A full store must do
+    // without it.
+    if (former === undefined)
+      await store.put(mark, MARK).catch((thrown: unknown) => thrown instanceof StoreFull || Promise.reject(thrown));
     const objects = (await this.#empty(topicId, manifestFolder(folder))) + (await this.#empty(topicId, folder));
     if (!(await this.#mayDelete(topicId))) return;
     if (objects > 0) logger.info({ topicId, objects }, "deleted the objects of a deleted topic");
@@ -61,7 +69,8 @@ export class TopicPurge {
       const own = files.filter(({ key }) => parseName(key.slice(key.lastIndexOf("/") + 1)) !== undefined);
       count += own.length;
       while (own.length > 0) {
-        if (!(await this.#mayDelete(topicId))) throw new QuireError("CANCELLED", "this broker no longer deletes the topic");
+        if (!(await this.#mayDelete(topicId)))
+          throw new QuireError("CANCELLED", "this broker no longer deletes the topic");
         await Promise.all(own.splice(0, DELETIONS_AT_ONCE).map(({ key }) => failures.attempt(() => store.delete(key))));
       }
     }

@@ -49,7 +49,12 @@ export class BlockCache {
   }
 
   /** A failed block leaves the cache. @param extraBytesOf returns the memory that the content takes beyond `bytes` */
-  add<Content>(key: string, bytes: number, content: Promise<Content>, extraBytesOf: (content: Content) => number): void {
+  add<Content>(
+    key: string,
+    bytes: number,
+    content: Promise<Content>,
+    extraBytesOf: (content: Content) => number,
+  ): void {
     const block = { content, bytes: 0, run: 0 };
     const isCached = (): boolean => this.#blocks.get(key) === block;
     this.#blocks.set(key, block);

@@ -17,7 +17,10 @@ export interface HistoryParts {
   /** @throws QuireError if the partition is unknown */
   readonly folderOf: (replica: Replica) => string;
   readonly suspect: (replica: Replica, part: StoredPart) => void;
-  /** @throws QuireError STORE_UNAVAILABLE if this broker's store is not the cluster's, so that every object seems missing */
+  /**
+   * @throws QuireError STORE_UNAVAILABLE if this broker's store is not the cluster's, so that every object seems
+   *   missing
+   */
   readonly checkPlace?: () => Promise<void>;
   /** Lets a read-only or recovered partition learn what another cluster has deleted. */
   readonly follow?: (replica: Replica) => Promise<void> | undefined;
@@ -39,12 +42,20 @@ export class TieredHistory implements History {
 
   /** Entries with forgotten aborts end with their objects, even if the disk still has them. */
   get logStart(): History["logStart"] {
-    const index = Math.min(localStartOf(this.#replica).index, (storedParts(this.#replica)[0]?.first ?? Number.POSITIVE_INFINITY) - 1);
+    const index = Math.min(
+      localStartOf(this.#replica).index,
+      (storedParts(this.#replica)[0]?.first ?? Number.POSITIVE_INFINITY) - 1,
+    );
     return index === this.#log.logStart.index ? this.#log.logStart : { index: logIndex(index), term: term(0) };
   }
 
   get startOffset(): Offset {
-    return toOffset(Math.min(localStartOf(this.#replica).offset, storedParts(this.#replica)[0]?.startOffset ?? Number.POSITIVE_INFINITY));
+    return toOffset(
+      Math.min(
+        localStartOf(this.#replica).offset,
+        storedParts(this.#replica)[0]?.startOffset ?? Number.POSITIVE_INFINITY,
+      ),
+    );
   }
 
   get endOffset(): Offset {
@@ -70,8 +81,10 @@ export class TieredHistory implements History {
       stored: async () => {
         const object = await this.#open(({ endOffset }) => endOffset > offset);
         const at = object?.outline.blocks.findLastIndex(({ startOffset }) => startOffset <= offset) ?? -1;
-        const frame = object && at >= 0 ? (await this.#block(object, at)).find((each) => endOffsetOf(each) > offset) : undefined;
-        if (frame === undefined) throw offset < this.startOffset ? dropped(`offset ${offset}`, this.startOffset) : this.#hole(object);
+        const frame =
+          object && at >= 0 ? (await this.#block(object, at)).find((each) => endOffsetOf(each) > offset) : undefined;
+        if (frame === undefined)
+          throw offset < this.startOffset ? dropped(`offset ${offset}`, this.startOffset) : this.#hole(object);
         return frame.index;
       },
     });
@@ -95,7 +108,15 @@ export class TieredHistory implements History {
     return index <= localStartOf(this.#replica).index && index > this.logStart.index;
   }
 
-  async #fromEither<Result>({ isStored, local, stored }: { isStored(): boolean; local(): Promise<Result>; stored(): Promise<Result> }): Promise<Result> {
+  async #fromEither<Result>({
+    isStored,
+    local,
+    stored,
+  }: {
+    isStored(): boolean;
+    local(): Promise<Result>;
+    stored(): Promise<Result>;
+  }): Promise<Result> {
     try {
       const result = isStored() ? undefined : await local();
       // Otherwise the state may have forgotten the aborts among these entries during the read.
@@ -125,11 +146,15 @@ export class TieredHistory implements History {
     }
   }
 
-  /** Ends with the block of `from`, so that the first records do not wait for further requests, and damage stops no read before it. */
+  /**
+   * Ends with the block of `from`, so that the first records do not wait for further requests, and damage stops no read
+   * before it.
+   */
   async #readStored(from: number, through: number, bytesMax: number): Promise<Frame[]> {
     const object = await this.#open(({ last }) => last >= from);
     const at = object?.outline.blocks.findLastIndex(({ first }) => first <= from) ?? -1;
-    if (object === undefined || at < 0) throw from <= this.logStart.index ? dropped(`entry ${from}`, this.logStart.index + 1) : this.#hole(object);
+    if (object === undefined || at < 0)
+      throw from <= this.logStart.index ? dropped(`entry ${from}`, this.logStart.index + 1) : this.#hole(object);
     const frames = await this.#block(object, at);
     const taken: Frame[] = [];
     for (let [i, bytes] = [from - (frames[0] as Frame).index, 0]; i < frames.length; i++) {
@@ -142,9 +167,12 @@ export class TieredHistory implements History {
   }
 
   async #findStored(timestampMs: number, from: number, through: number): Promise<Found> {
-    const isWanted = ({ index, kind, batch }: Frame): boolean => index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
+    const isWanted = ({ index, kind, batch }: Frame): boolean =>
+      index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
     for (let next = from; ; ) {
-      const object = await this.#open(({ first, last, maxTimestampMs }) => last >= next && first <= through && maxTimestampMs >= timestampMs);
+      const object = await this.#open(
+        ({ first, last, maxTimestampMs }) => last >= next && first <= through && maxTimestampMs >= timestampMs,
+      );
       if (object === undefined) return undefined;
       const { blocks } = object.outline;
       for (const [at, { maxTimestampMs }] of blocks.entries()) {
@@ -164,12 +192,17 @@ export class TieredHistory implements History {
   }
 
   #block(object: OpenObject, at: number): Promise<readonly Frame[]> {
-    return this.#parts.reader.block(object, at, ({ part }) => this.#open(({ first, last }) => last > part.last && first <= localStartOf(this.#replica).index));
+    return this.#parts.reader.block(object, at, ({ part }) =>
+      this.#open(({ first, last }) => last > part.last && first <= localStartOf(this.#replica).index),
+    );
   }
 
   /** Only the recovery after a lost quorum can leave entries in neither tier. */
   #hole(next: OpenObject | undefined): QuireError {
     const offset = next?.part.startOffset ?? this.#log.startOffset;
-    return new QuireError("STORE_DAMAGED", `the records just before offset ${offset} are neither in the store nor on this broker; continue at that offset`);
+    return new QuireError(
+      "STORE_DAMAGED",
+      `the records just before offset ${offset} are neither in the store nor on this broker; continue at that offset`,
+    );
   }
 }

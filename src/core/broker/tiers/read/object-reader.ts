@@ -27,7 +27,8 @@ export interface OpenObject {
 
 /** Blocks are known by their last entry, so that a reader finds the block before its own, also in another object. */
 const blockKey = (folder: string, last: number): string => `${folder} ${last}`;
-const lastOf = ({ part, outline }: OpenObject, at: number): number => (outline.blocks[at + 1]?.first ?? part.last + 1) - 1;
+const lastOf = ({ part, outline }: OpenObject, at: number): number =>
+  (outline.blocks[at + 1]?.first ?? part.last + 1) - 1;
 const positionOf = ({ part, outline }: OpenObject, at: number): number => outline.blocks[at]?.position ?? part.bytes;
 
 /** Reads the objects of all partitions of a broker. Its methods throw DamagedPart, or QuireError STORE_UNAVAILABLE. */
@@ -47,14 +48,23 @@ export class ObjectReader {
     const key = keyOf(folder, part.name);
     if (this.cache.peek(key) === undefined) {
       const bytes = this.#get(folder, part, { from: part.bytes, to: part.bytes + part.outlineBytes });
-      const outline = bytes.then((read) => readOutline(read) ?? Promise.reject(new DamagedPart(folder, part, "has a damaged outline")));
+      const outline = bytes.then(
+        (read) => readOutline(read) ?? Promise.reject(new DamagedPart(folder, part, "has a damaged outline")),
+      );
       this.cache.add(key, part.outlineBytes, outline, () => FRAME_BYTES);
     }
     return { folder, part, outline: await (this.cache.use(key) as CachedBlock<Outline>).content };
   }
 
-  /** Returns the frames of a block, and reads ahead if the blocks before it were read too. `after` opens the next object, if there is one. */
-  block(object: OpenObject, at: number, after: (object: OpenObject) => Promise<OpenObject | undefined>): Promise<readonly Frame[]> {
+  /**
+   * Returns the frames of a block, and reads ahead if the blocks before it were read too. `after` opens the next
+   * object, if there is one.
+   */
+  block(
+    object: OpenObject,
+    at: number,
+    after: (object: OpenObject) => Promise<OpenObject | undefined>,
+  ): Promise<readonly Frame[]> {
     const { folder, outline } = object;
     const key = blockKey(folder, lastOf(object, at));
     const run = (this.cache.peek(blockKey(folder, (outline.blocks[at] as Block).first - 1))?.run ?? 0) + 1;
@@ -63,12 +73,20 @@ export class ObjectReader {
     if (!isHit) this.#load(object, at, at + 1);
     const block = this.cache.use(key) as CachedBlock<readonly Frame[]>;
     // The reader that needs a block reports its failure.
-    if (block.run === 0 && run > 1) this.#readAhead(object, at + 1, Math.min(2 ** run * tierLimits.blockBytes, AHEAD_BYTES_MAX), after).catch(() => {});
+    if (block.run === 0 && run > 1)
+      this.#readAhead(object, at + 1, Math.min(2 ** run * tierLimits.blockBytes, AHEAD_BYTES_MAX), after).catch(
+        () => {},
+      );
     block.run = run;
     return block.content;
   }
 
-  async #readAhead(first: OpenObject, from: number, aheadBytes: number, after: (object: OpenObject) => Promise<OpenObject | undefined>): Promise<void> {
+  async #readAhead(
+    first: OpenObject,
+    from: number,
+    aheadBytes: number,
+    after: (object: OpenObject) => Promise<OpenObject | undefined>,
+  ): Promise<void> {
     let [object, at] = [first as OpenObject | undefined, from];
     for (let bytes = 0; object !== undefined && bytes < aheadBytes; ) {
       const room = this.cache.roomAhead;
@@ -86,7 +104,8 @@ export class ObjectReader {
   }
 
   #endOfMissing(object: OpenObject, from: number, bytesMax: number): number {
-    const isMissing = (at: number): boolean => at < object.outline.blocks.length && this.cache.peek(blockKey(object.folder, lastOf(object, at))) === undefined;
+    const isMissing = (at: number): boolean =>
+      at < object.outline.blocks.length && this.cache.peek(blockKey(object.folder, lastOf(object, at))) === undefined;
     let end = from;
     while (isMissing(end) && positionOf(object, end) - positionOf(object, from) < bytesMax) end += 1;
     return end;
@@ -99,14 +118,17 @@ export class ObjectReader {
     for (let at = from; at < to; at++) {
       const [begin, end] = [positionOf(object, at) - start, positionOf(object, at + 1) - start];
       // A copy, or one cached block would keep the whole response in memory.
-      const frames = read.then((bytes) => framesOf(object, at, to - from === 1 ? bytes : Buffer.from(bytes.subarray(begin, end))));
+      const frames = read.then((bytes) =>
+        framesOf(object, at, to - from === 1 ? bytes : Buffer.from(bytes.subarray(begin, end))),
+      );
       this.cache.add(blockKey(folder, lastOf(object, at)), end - begin, frames, ({ length }) => length * FRAME_BYTES);
     }
   }
 
   async #get(folder: string, part: StoredPart, range: { readonly from: number; readonly to: number }): Promise<Buffer> {
     const bytes = await withSlot(this.#requests, () => this.#store.get(keyOf(folder, part.name), range));
-    if (bytes?.length !== range.to - range.from) throw new DamagedPart(folder, part, bytes === undefined ? "is missing" : "is too short");
+    if (bytes?.length !== range.to - range.from)
+      throw new DamagedPart(folder, part, bytes === undefined ? "is missing" : "is too short");
     return bytes;
   }
 }
@@ -119,7 +141,11 @@ function framesOf(object: OpenObject, at: number, bytes: Buffer): readonly Frame
   const { first, startOffset, position } = outline.blocks[at] as Block;
   try {
     const frames = decodeFrames(bytes);
-    if (frames[0]?.baseOffset === startOffset && frames.at(-1)?.index === lastOf(object, at) && frames.every(({ index }, i) => index === first + i))
+    if (
+      frames[0]?.baseOffset === startOffset &&
+      frames.at(-1)?.index === lastOf(object, at) &&
+      frames.every(({ index }, i) => index === first + i)
+    )
       return frames.map((frame) => (isAborted(frame, outline) ? { ...frame, isAborted: true } : frame));
   } catch (thrown) {
     if (!(thrown instanceof QuireError)) throw thrown;

@@ -31,6 +31,19 @@ export const generationOf = (name: string): number => Number(/_(\d+)-\d+-\d+\./.
 export function spanOf(parts: readonly StoredPart[]): Omit<StoredPart, "name" | "crc32"> {
   const [{ level, first, startOffset }, { last, endOffset }] = [parts[0], parts.at(-1)] as [StoredPart, StoredPart];
   const highest = (field: "maxTimestampMs" | "endedMs"): number => Math.max(...parts.map((part) => part[field]));
-  const sizes = { bytes: sumOf(parts, (part) => part.bytes), objects: sumOf(parts, (part) => part.objects), outlineBytes: 0 };
-  return { level: level + 1, first, last, startOffset, endOffset, maxTimestampMs: highest("maxTimestampMs"), endedMs: highest("endedMs"), ...sizes };
+  const sizes = {
+    bytes: sumOf(parts, (part) => part.bytes),
+    objects: sumOf(parts, (part) => part.objects),
+    outlineBytes: 0,
+  };
+  return {
+    level: level + 1,
+    first,
+    last,
+    startOffset,
+    endOffset,
+    maxTimestampMs: highest("maxTimestampMs"),
+    endedMs: highest("endedMs"),
+    ...sizes,
+  };
 }

@@ -3,7 +3,10 @@ import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import { findState } from "../../partition/partition-state.js";
 import { localStartOf, storedParts } from "./needs.js";
 
-/** Estimates when a record was accepted, if it is only in the store. Statistics must neither wait for the store nor cost requests. */
+/**
+ * Estimates when a record was accepted, if it is only in the store. Statistics must neither wait for the store nor cost
+ * requests.
+ */
 export function storedTimeOf(replica: Pick<Replica, "log" | "machine">, offset: number): number | undefined {
   const parts = storedParts(replica);
   if (parts.length === 0) return undefined;
@@ -15,5 +18,9 @@ export function storedTimeOf(replica: Pick<Replica, "log" | "machine">, offset: 
   const part = parts[at];
   if (part === undefined || Math.max(offset, compactedTo) >= start.offset) return undefined;
   const beganMs = (parts[at - 1] ?? part).endedMs;
-  return Math.round(beganMs + ((part.endedMs - beganMs) * Math.max(0, offset + 1 - part.startOffset)) / Math.max(1, part.endOffset - part.startOffset));
+  return Math.round(
+    beganMs +
+      ((part.endedMs - beganMs) * Math.max(0, offset + 1 - part.startOffset)) /
+        Math.max(1, part.endOffset - part.startOffset),
+  );
 }

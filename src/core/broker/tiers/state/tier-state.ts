@@ -7,10 +7,19 @@ import type { ModuleState, ModuleStates, PartitionModule } from "../../partition
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import { generationOf, type StoredPart } from "./stored-part.js";
 
-/** An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the state has no effect. */
+/**
+ * An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the
+ * state has no effect.
+ */
 export type TierStep =
   /** Replaces `count` parts from the position `at`. This adds and drops objects, and makes and opens pages. */
-  | { readonly kind: "splice"; readonly version: number; readonly at: number; readonly count: number; readonly parts: readonly StoredPart[] }
+  | {
+      readonly kind: "splice";
+      readonly version: number;
+      readonly at: number;
+      readonly count: number;
+      readonly parts: readonly StoredPart[];
+    }
   | { readonly kind: "forget-aborts"; readonly version: number; readonly index: number; readonly offset: number }
   | ({ readonly kind: "published" } & Published)
   | { readonly kind: "damaged"; readonly version: number; readonly parts: readonly StoredPart[] };
@@ -27,7 +36,8 @@ export interface Published {
 
 const VERSION = 1;
 
-export const encodeTierStep = (step: TierStep): Buffer => Buffer.from(String.fromCharCode(VERSION) + JSON.stringify([step]));
+export const encodeTierStep = (step: TierStep): Buffer =>
+  Buffer.from(String.fromCharCode(VERSION) + JSON.stringify([step]));
 
 /** What the store has of one partition. */
 export class TierState implements ModuleState {
@@ -38,7 +48,10 @@ export class TierState implements ModuleState {
   published: Published | undefined = undefined;
   /** The parts that were found damaged. Each replica that has their entries uploads them again. */
   damaged: readonly StoredPart[] = [];
-  /** By generation of the store's claim, the last log index that the parts of this log have reached. Objects beyond it belong to a lost log. */
+  /**
+   * By generation of the store's claim, the last log index that the parts of this log have reached. Objects beyond it
+   * belong to a lost log.
+   */
   lineage: Readonly<Record<number, number>> = {};
   /** The entries through this log index came from the store. Their producer ids may have been given out again. */
   attachedThrough = 0;
@@ -87,7 +100,8 @@ export class TierState implements ModuleState {
   #applyStep(step: TierStep): void {
     if (step.kind === "published") this.published = step;
     else if (step.kind === "forget-aborts") this.#forgetAborts(step);
-    else if (!Array.isArray(step.parts) || !step.parts.every((part) => Number.isSafeInteger(part?.last))) throw corruptEntry("its objects are malformed");
+    else if (!Array.isArray(step.parts) || !step.parts.every((part) => Number.isSafeInteger(part?.last)))
+      throw corruptEntry("its objects are malformed");
     else if (step.kind === "damaged") this.damaged = step.parts;
     else {
       this.parts = this.parts.toSpliced(step.at, step.count, ...step.parts);
@@ -103,4 +117,9 @@ export class TierState implements ModuleState {
   }
 }
 
-export const tiersModule: PartitionModule = { name: "tiers", entryKinds: [EntryKind.tierSteps], section: { tag: 22, version: 1 }, stateClass: TierState };
+export const tiersModule: PartitionModule = {
+  name: "tiers",
+  entryKinds: [EntryKind.tierSteps],
+  section: { tag: 22, version: 1 },
+  stateClass: TierState,
+};

@@ -10,18 +10,29 @@ import { decodeSteps } from "../../transactions/steps-codec.js";
 import { TierState } from "../state/tier-state.js";
 
 /**
- * Returns the log indexes of the aborted batches among consecutive frames of the local log. The answer never changes, or an object could not be repaired.
- * The state forgets aborts after trims, compaction and uploads, so the markers decide for such batches.
+ * Returns the log indexes of the aborted batches among consecutive frames of the local log. The answer never changes,
+ * or an object could not be repaired. The state forgets aborts after trims, compaction and uploads, so the markers
+ * decide for such batches.
  */
 export async function abortedAmong(replica: Replica, frames: readonly Frame[]): Promise<Set<number>> {
-  const knownFrom = Math.max(replica.logStartOffset, compactedOffset(replica), findState(replica, TierState)?.forgottenAborts?.offset ?? 0);
+  const knownFrom = Math.max(
+    replica.logStartOffset,
+    compactedOffset(replica),
+    findState(replica, TierState)?.forgottenAborts?.offset ?? 0,
+  );
   const [known, batches] = [abortedOffsets(replica), frames.filter(({ isTransactional }) => isTransactional)];
   const aborted = batches.filter(({ baseOffset }) => known.has(baseOffset)).map(({ index }) => index);
   const lastForgotten = batches.findLast(({ baseOffset }) => baseOffset < knownFrom);
-  return new Set(lastForgotten === undefined ? aborted : [...aborted, ...(await abortedByMarkers(replica, frames, lastForgotten.index))]);
+  return new Set(
+    lastForgotten === undefined
+      ? aborted
+      : [...aborted, ...(await abortedByMarkers(replica, frames, lastForgotten.index))],
+  );
 }
 
-/** Reads on until the batches through `last` have their markers. A decided transaction without a marker is committed. */
+/**
+ * Reads on until the batches through `last` have their markers. A decided transaction without a marker is committed.
+ */
 async function abortedByMarkers(replica: Replica, first: readonly Frame[], last: number): Promise<number[]> {
   const [open, aborted] = [new Map<string, number[]>(), [] as number[][]];
   const follow = ({ index, kind, isTransactional, batch, body }: Frame): void => {

@@ -3,8 +3,9 @@ import { compareWrites, copiesOf, keyOf, manifestFolder, parseName, type WriteId
 import type { TermWriter } from "./term-writer.js";
 
 /**
- * Deletes the objects from before a write that the state does not name. No entry can add them any more, so this needs no clock, and later rounds may run
- * meanwhile. Call it while no round runs and the newest manifest shows the state. Returns their number.
+ * Deletes the objects from before a write that the state does not name. No entry can add them any more, so this needs
+ * no clock, and later rounds may run meanwhile. Call it while no round runs and the newest manifest shows the state.
+ * Returns their number.
  */
 export async function collectOrphans(writer: TermWriter, before: WriteId): Promise<number> {
   const { folder, services } = writer;
@@ -15,7 +16,11 @@ export async function collectOrphans(writer: TermWriter, before: WriteId): Promi
     // After a recovery or an attachment, such an object may be the last copy of its records.
     if (named.generation < before.generation && named.last > (lineage[named.generation] ?? 0)) return false;
     if (named.kind === "manifest") return name !== published?.name;
-    const path = await services.pages.pathTo(folder, parts, ({ first, last }) => first <= named.first && named.first <= last);
+    const path = await services.pages.pathTo(
+      folder,
+      parts,
+      ({ first, last }) => first <= named.first && named.first <= last,
+    );
     return !path.flatMap(copiesOf).includes(name);
   };
   const failures = new StoreFailures();

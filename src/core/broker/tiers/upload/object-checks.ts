@@ -11,7 +11,10 @@ const RECHECK_MS = { min: 1_000, max: 600_000 } as const;
 
 /** Finds the damaged objects of a partition during one term of its leader. Rounds run meanwhile. */
 export class ObjectChecks {
-  /** The log index through which objects were read back. The leader keeps its segments until then, so that it can repair them. */
+  /**
+   * The log index through which objects were read back. The leader keeps its segments until then, so that it can repair
+   * them.
+   */
   checkedThrough = 0;
   readonly #writer: TermWriter;
   readonly #logger: Logger;
@@ -29,7 +32,10 @@ export class ObjectChecks {
     if (!isKnown && this.#suspects.size < tierLimits.damagedObjects) this.#suspects.set(part.name, part);
   }
 
-  /** Reads back the objects whose segments have expired, those that readers suspect, and those that may have been repaired. */
+  /**
+   * Reads back the objects whose segments have expired, those that readers suspect, and those that may have been
+   * repaired.
+   */
   async run(expired: number): Promise<void> {
     const failures = new StoreFailures();
     for (const part of this.#suspects.values()) {
@@ -49,7 +55,9 @@ export class ObjectChecks {
     this.checkedThrough = Math.max(this.checkedThrough, replica.log.logStart.index);
     for (const end = Math.min(expired, state.storedThrough()); this.checkedThrough < end && writer.isLed; ) {
       const path = services.pages.pathTo(folder, state.parts, ({ last }) => last > this.checkedThrough);
-      const part = (await path.catch((thrown: unknown) => (thrown instanceof DamagedPart ? [thrown.part] : Promise.reject(thrown)))).at(-1);
+      const part = (
+        await path.catch((thrown: unknown) => (thrown instanceof DamagedPart ? [thrown.part] : Promise.reject(thrown)))
+      ).at(-1);
       if (part === undefined) return;
       const isDamaged = (part.level > 0 || hasEntriesOf(writer, part)) && !(await isIntact(writer, part));
       if (isDamaged && !(await this.#markDamaged(part))) return;
@@ -69,7 +77,8 @@ export class ObjectChecks {
     const { version } = state;
     await this.#writer.commit({ kind: "damaged", version, parts: [...others, part] });
     // A step of a round has come first and voided this one, or the part is missing because a round has dropped it.
-    if (!state.damaged.some(({ name }) => name === part.name)) return state.version === version || (await this.#markDamaged(part));
+    if (!state.damaged.some(({ name }) => name === part.name))
+      return state.version === version || (await this.#markDamaged(part));
     this.#logger.error({ key: keyOf(folder, part.name) }, "an object in the store is missing or damaged");
     this.#recheck = { atMs: services.clock.monotonicMs() + RECHECK_MS.min, pauseMs: RECHECK_MS.min };
     return true;
@@ -80,9 +89,11 @@ export class ObjectChecks {
     const { atMs, pauseMs } = this.#recheck;
     if (state.damaged.length === 0 || services.clock.monotonicMs() < atMs) return;
     const intact = new Set<string>();
-    for (const part of state.damaged) await failures.attempt(async () => (await isIntact(this.#writer, part)) && intact.add(part.name));
+    for (const part of state.damaged)
+      await failures.attempt(async () => (await isIntact(this.#writer, part)) && intact.add(part.name));
     const parts = state.damaged.filter(({ name }) => !intact.has(name));
     this.#recheck = { atMs: services.clock.monotonicMs() + pauseMs, pauseMs: Math.min(2 * pauseMs, RECHECK_MS.max) };
-    if (parts.length < state.damaged.length) await this.#writer.commit({ kind: "damaged", version: state.version, parts });
+    if (parts.length < state.damaged.length)
+      await this.#writer.commit({ kind: "damaged", version: state.version, parts });
   }
 }

@@ -8,7 +8,11 @@ import type { TransferMemory } from "./transfers.js";
 
 const OUTLINE_ROOM = 16 * KIB;
 
-/** Makes an object of committed entries whose transactions have ended. It ends early when it has reached `bytes`. @throws QuireError the errors of `Log.read` */
+/**
+ * Makes an object of committed entries whose transactions have ended. It ends early when it has reached `bytes`.
+ *
+ * @throws QuireError the errors of `Log.read`
+ */
 export async function readObject(
   replica: Replica,
   { first, last, bytes }: { readonly first: number; readonly last: number; readonly bytes: number },

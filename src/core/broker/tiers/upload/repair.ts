@@ -5,7 +5,8 @@ import type { StoredPart } from "../state/stored-part.js";
 import { readObject } from "./read-object.js";
 import type { TieredPartition } from "./tier-services.js";
 
-export const hasEntriesOf = ({ replica }: TieredPartition, { level, first }: StoredPart): boolean => level === 0 && first > replica.log.logStart.index;
+export const hasEntriesOf = ({ replica }: TieredPartition, { level, first }: StoredPart): boolean =>
+  level === 0 && first > replica.log.logStart.index;
 
 /** @throws QuireError STORE_UNAVAILABLE */
 export const isIntact = ({ services, folder }: TieredPartition, part: StoredPart): Promise<boolean> =>
@@ -25,7 +26,11 @@ export const repair = (partition: TieredPartition, part: StoredPart): Promise<vo
     await services.claim.generation();
     const { content, part: made } = await readObject(replica, part, memory);
     const key = keyOf(folder, part.name);
-    if (made.crc32 !== part.crc32) return services.logger.error({ key }, "cannot repair an object, because this replica makes other bytes of its entries");
+    if (made.crc32 !== part.crc32)
+      return services.logger.error(
+        { key },
+        "cannot repair an object, because this replica makes other bytes of its entries",
+      );
     await services.store.put(key, content);
     services.logger.warn({ key }, "repaired a damaged object from the local log; check the store");
   });

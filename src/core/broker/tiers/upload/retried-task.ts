@@ -33,7 +33,12 @@ export class RetriedTask {
 
   /** Retention and elections interrupt the work in the normal course of things. */
   #failed(error: QuireError): void {
-    if (["OFFSET_OUT_OF_RANGE", "CANCELLED", "NOT_LEADER", "SHUTTING_DOWN", "WRITE_OUTCOME_UNKNOWN"].includes(error.reason)) return;
+    if (
+      ["OFFSET_OUT_OF_RANGE", "CANCELLED", "NOT_LEADER", "SHUTTING_DOWN", "WRITE_OUTCOME_UNKNOWN"].includes(
+        error.reason,
+      )
+    )
+      return;
     if (this.failure === undefined) this.#began(error);
     this.failure = { message: error.message, sinceMs: this.failure?.sinceMs ?? this.#clock.monotonicMs() };
   }

@@ -33,7 +33,8 @@ interface Capture extends Shown {
   readonly hasUploads: boolean;
 }
 
-const sectionOf = (state: ModuleState | undefined): string | undefined => (state?.isEmpty === false ? state.encode().toString("base64") : undefined);
+const sectionOf = (state: ModuleState | undefined): string | undefined =>
+  state?.isEmpty === false ? state.encode().toString("base64") : undefined;
 
 /** Runs the rounds of one leader: upload, drop from the state, publish. README.md explains the order. */
 export class Rounds {
@@ -55,7 +56,9 @@ export class Rounds {
 
   get isUnfinished(): boolean {
     const { version, published } = this.#writer.state;
-    return this.#capture !== undefined || (this.#hasMoreToDrop && this.garbage.hasRoom) || published?.version !== version;
+    return (
+      this.#capture !== undefined || (this.#hasMoreToDrop && this.garbage.hasRoom) || published?.version !== version
+    );
   }
 
   /** Whether the newest manifest, if there is any, names exactly the parts of the state. */
@@ -64,7 +67,10 @@ export class Rounds {
     return (published?.version ?? 0) === version;
   }
 
-  /** Begins or continues a round. Returns early while one of its transactions is open. `uploaded` is called after each object. */
+  /**
+   * Begins or continues a round. Returns early while one of its transactions is open. `uploaded` is called after each
+   * object.
+   */
   async run(topic: () => TopicInfo, partition: number, uploaded: () => void): Promise<void> {
     const { replica } = this.#writer;
     this.#capture ??= this.#captureNow(topic());
@@ -73,7 +79,10 @@ export class Rounds {
       if (!(await this.#upload(capture, topic, uploaded))) return;
     } catch (thrown) {
       // The failure of the upload is the one to report.
-      if (isStoreFailure(thrown)) await this.#shrink(capture, topic(), partition).catch((also: unknown) => isStoreFailure(also) || Promise.reject(also));
+      if (isStoreFailure(thrown))
+        await this.#shrink(capture, topic(), partition).catch(
+          (also: unknown) => isStoreFailure(also) || Promise.reject(also),
+        );
       throw thrown;
     }
     this.#lag.roundEnded();
@@ -99,7 +108,10 @@ export class Rounds {
     return true;
   }
 
-  /** Applies retention to the store while uploads fail. The manifest keeps its chunks and their objects, because the newer chunks are not uploaded. */
+  /**
+   * Applies retention to the store while uploads fail. The manifest keeps its chunks and their objects, because the
+   * newer chunks are not uploaded.
+   */
   async #shrink({ end }: Capture, topic: TopicInfo, partition: number): Promise<void> {
     const { replica, state, machine, services, folder } = this.#writer;
     await this.#drop({ ...needsOf(replica), offset: replica.logStartOffset });
@@ -109,7 +121,11 @@ export class Rounds {
     const hasAllBatches = (oldest?.startOffset ?? former?.end.offset ?? 0) <= replica.logStartOffset;
     const hasFormerChunks = oldest !== undefined && oldest.first <= (former?.parts[0]?.first ?? 0);
     if (machine.find(ChunkDirectory)?.isEmpty === false && !hasAllBatches && !hasFormerChunks) return;
-    await this.#publish({ end, chunks: former?.chunks, withdrawn: former?.withdrawn, cancellations: state.published?.cancellations }, topic, partition);
+    await this.#publish(
+      { end, chunks: former?.chunks, withdrawn: former?.withdrawn, cancellations: state.published?.cancellations },
+      topic,
+      partition,
+    );
   }
 
   #captureNow(topic: TopicInfo): Capture {
@@ -117,10 +133,21 @@ export class Rounds {
     const chunks = machine.find(ChunkDirectory);
     const hasUploads = this.#lag.roundBegan(topic);
     if (hasUploads) replica.offloading?.checkpoint();
-    const [end, firstChunk] = [{ index: replica.appliedIndex, offset: replica.highWatermark }, chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY];
+    const [end, firstChunk] = [
+      { index: replica.appliedIndex, offset: replica.highWatermark },
+      chunks?.oldestNeededIndex() ?? Number.POSITIVE_INFINITY,
+    ];
     const jobs = services.view.featureLevel >= ATTACHED_JOBS_LEVEL ? machine.find(QueueState) : undefined;
     const [withdrawn, cancellations] = [captureWithdrawn(jobs, end.offset), jobs?.cancelled.changes || undefined];
-    return { end, withdrawn, cancellations, needs: needsOf(replica), chunks: sectionOf(chunks), firstChunk, hasUploads };
+    return {
+      end,
+      withdrawn,
+      cancellations,
+      needs: needsOf(replica),
+      chunks: sectionOf(chunks),
+      firstChunk,
+      hasUploads,
+    };
   }
 
   /** Returns false if no needed entry of the round is left. */
@@ -155,7 +182,10 @@ export class Rounds {
     const next = Math.max(state.storedThrough(), log.logStart.index) + 1;
     const start = Math.max(needs.offset, logStartOffset);
     if (start <= Math.max(log.startOffset, state.parts.at(-1)?.endOffset ?? 0)) return next;
-    return Math.max(next, Math.min(needs.index, start < end.offset ? await log.indexOfOffset(offset(start)) : end.index + 1));
+    return Math.max(
+      next,
+      Math.min(needs.index, start < end.offset ? await log.indexOfOffset(offset(start)) : end.index + 1),
+    );
   }
 
   async #makePages(): Promise<void> {
@@ -176,7 +206,11 @@ export class Rounds {
     const { state, services, folder } = this.#writer;
     let dropped = 0;
     this.#hasMoreToDrop = true;
-    for (let [oldest] = state.parts; oldest !== undefined && (oldest.level > 0 || !isNeeded(oldest, needs)); [oldest] = state.parts) {
+    for (
+      let [oldest] = state.parts;
+      oldest !== undefined && (oldest.level > 0 || !isNeeded(oldest, needs));
+      [oldest] = state.parts
+    ) {
       if (dropped >= DROPS_PER_ROUND || !this.garbage.hasRoom) return;
       if (oldest.level === 0) {
         const kept = state.parts.findIndex((part) => part.level > 0 || isNeeded(part, needs));
@@ -185,7 +219,9 @@ export class Rounds {
         dropped += count;
         continue;
       }
-      const parts = await services.pages.open(folder, oldest).catch((thrown: unknown) => (isStoreFailure(thrown) ? [] : Promise.reject(thrown)));
+      const parts = await services.pages
+        .open(folder, oldest)
+        .catch((thrown: unknown) => (isStoreFailure(thrown) ? [] : Promise.reject(thrown)));
       // A page that cannot be read expires as a whole. Its objects become orphans.
       if (parts.length === 0 && isNeeded(oldest, needs)) break;
       if (parts.length === 0) this.#orphaned();
@@ -194,12 +230,20 @@ export class Rounds {
     this.#hasMoreToDrop = false;
   }
 
-  /** Whether compaction has removed entries of the round before their upload. Their records are in later chunks, which the next round captures. */
+  /**
+   * Whether compaction has removed entries of the round before their upload. Their records are in later chunks, which
+   * the next round captures.
+   */
   #isOvertaken({ end, firstChunk }: Capture, needs: Needs): boolean {
     const { state, machine } = this.#writer;
     if ((machine.find(ChunkDirectory)?.lastIndex ?? 0) <= end.index) return false;
     const [oldest] = state.parts;
-    return oldest === undefined || state.storedThrough() < end.index || oldest.first > firstChunk || oldest.startOffset > needs.offset;
+    return (
+      oldest === undefined ||
+      state.storedThrough() < end.index ||
+      oldest.first > firstChunk ||
+      oldest.startOffset > needs.offset
+    );
   }
 
   /** Compaction forgets aborts itself, and holds frames from the disk for long. */
@@ -211,10 +255,18 @@ export class Rounds {
     await this.#writer.commit({ kind: "forget-aborts", version: state.version, index, offset: startOffset });
   }
 
-  async #publish({ end, chunks, withdrawn, cancellations }: Shown, { assignments: _, ...topic }: TopicInfo, partition: number): Promise<void> {
+  async #publish(
+    { end, chunks, withdrawn, cancellations }: Shown,
+    { assignments: _, ...topic }: TopicInfo,
+    partition: number,
+  ): Promise<void> {
     const { state, machine, replica, services } = this.#writer;
     const { version, parts, published: former } = state;
-    const [{ logStartOffset }, publishedMs, aborted] = [replica, services.time.now().latestMs, sectionOf(machine.find(AbortedOffsets))];
+    const [{ logStartOffset }, publishedMs, aborted] = [
+      replica,
+      services.time.now().latestMs,
+      sectionOf(machine.find(AbortedOffsets)),
+    ];
     const content = encodeManifest({
       version: 1,
       topic,
@@ -228,24 +280,39 @@ export class Rounds {
       aborted,
       withdrawn,
     });
-    const name = await this.#writer.put({ kind: "manifest", first: parts[0]?.first ?? end.index, last: end.index }, content).catch(async (thrown: unknown) => {
-      if (thrown instanceof StoreFull) await this.#releaseTrimmed(logStartOffset);
-      throw thrown;
+    const name = await this.#writer
+      .put({ kind: "manifest", first: parts[0]?.first ?? end.index, last: end.index }, content)
+      .catch(async (thrown: unknown) => {
+        if (thrown instanceof StoreFull) await this.#releaseTrimmed(logStartOffset);
+        throw thrown;
+      });
+    await this.#writer.commit({
+      kind: "published",
+      name,
+      version,
+      logStartOffset,
+      topicVersion: topic.version,
+      cancellations,
     });
-    await this.#writer.commit({ kind: "published", name, version, logStartOffset, topicVersion: topic.version, cancellations });
     this.garbage.published(former?.name);
   }
 
-  /** Only deletions can make room for a manifest in a full store. These objects have no record that it would still offer. */
+  /**
+   * Only deletions can make room for a manifest in a full store. These objects have no record that it would still
+   * offer.
+   */
   async #releaseTrimmed(logStartOffset: number): Promise<void> {
     const { state, services, folder } = this.#writer;
     const isTrimmed = ({ endOffset }: StoredPart): boolean => endOffset <= logStartOffset;
     this.garbage.release(isTrimmed);
     if (this.#hasInherited || state.published === undefined) return;
-    // An earlier leader may have dropped objects without deleting them, and the search for orphans waits for a manifest.
+    // An earlier leader may have dropped objects without deleting them, and the search for orphans waits for a
+    // manifest.
     const content = await services.store.get(keyOf(folder, state.published.name));
     const named = (content && decodeManifest(content)?.parts) ?? [];
-    this.garbage.hold(named.filter(({ level, last }) => level === 0 && last < (state.parts[0]?.first ?? Number.POSITIVE_INFINITY)));
+    this.garbage.hold(
+      named.filter(({ level, last }) => level === 0 && last < (state.parts[0]?.first ?? Number.POSITIVE_INFINITY)),
+    );
     this.garbage.release(isTrimmed);
     this.#hasInherited = true;
   }

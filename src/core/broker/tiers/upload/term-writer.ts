@@ -14,7 +14,10 @@ export class TermWriter implements TieredPartition {
   readonly machine: PartitionState;
   readonly state: TierState;
   readonly #term: number;
-  /** Begins at the time, because a copy of the cluster may have the same term, and would overwrite the objects of this one. */
+  /**
+   * Begins at the time, because a copy of the cluster may have the same term, and would overwrite the objects of this
+   * one.
+   */
   #writes: number;
 
   constructor({ services, replica, folder }: TieredPartition) {
@@ -63,7 +66,9 @@ export class TermWriter implements TieredPartition {
   async commit(step: TierStep): Promise<void> {
     this.#checkLed();
     await new Promise<void>((resolve, reject) => {
-      this.replica.propose({ kind: EntryKind.tierSteps, body: encodeTierStep(step) }, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve()));
+      this.replica.propose({ kind: EntryKind.tierSteps, body: encodeTierStep(step) }, (outcome) =>
+        outcome instanceof Error ? reject(outcome) : resolve(),
+      );
     });
     this.#checkLed();
   }

@@ -18,7 +18,10 @@ const QUIET_FACTOR = 24;
 /** A partition that uploads looks for the manifests of a copy this often. */
 const FORK_CHECK_MS = 60_000;
 
-/** The work on the store for one partition, during one term of its leader. Uploads, checks and deletions do not wait for each other. */
+/**
+ * The work on the store for one partition, during one term of its leader. Uploads, checks and deletions do not wait for
+ * each other.
+ */
 export class TierLeader {
   readonly checks: ObjectChecks;
   readonly #writer: TermWriter;
@@ -64,8 +67,15 @@ export class TierLeader {
       objects: sumOf(state.parts, (part) => part.objects),
       lagBytes: lags ? this.#lag.bytes : 0,
       lagMs: lags ? Math.round(this.#lag.ms) : 0,
-      failure: failure && { message: failure.message, forMs: Math.round(services.clock.monotonicMs() - failure.sinceMs) },
-      damaged: state.damaged.map(({ name, startOffset, endOffset }) => ({ key: keyOf(folder, name), startOffset, endOffset })),
+      failure: failure && {
+        message: failure.message,
+        forMs: Math.round(services.clock.monotonicMs() - failure.sinceMs),
+      },
+      damaged: state.damaged.map(({ name, startOffset, endOffset }) => ({
+        key: keyOf(folder, name),
+        startOffset,
+        endOffset,
+      })),
     };
   }
 
@@ -79,12 +89,16 @@ export class TierLeader {
   }
 
   async #upload(isDue: boolean): Promise<void> {
-    if (this.#forkCheckMs === undefined || (isDue && this.#writer.services.clock.monotonicMs() >= this.#forkCheckMs)) await this.#checkForFork();
+    if (this.#forkCheckMs === undefined || (isDue && this.#writer.services.clock.monotonicMs() >= this.#forkCheckMs))
+      await this.#checkForFork();
     const uploaded = (): void => {
       this.#tasks.upload.failure = undefined;
     };
     const failures = new StoreFailures();
-    if (isDue) await failures.attempt(() => this.#mayLeaveOrphans(this.#rounds.run(() => this.#topic, this.#partition, uploaded)));
+    if (isDue)
+      await failures.attempt(() =>
+        this.#mayLeaveOrphans(this.#rounds.run(() => this.#topic, this.#partition, uploaded)),
+      );
     // Orphans may be the reason why the store is full.
     await failures.attempt(() => this.#beginCollection());
     failures.throwFirst();

@@ -23,7 +23,9 @@ export class TieredReplica {
   constructor(tiered: TieredPartition) {
     const { clock, logger } = tiered.services;
     this.#tiered = tiered;
-    this.#repairs = new RetriedTask(clock, ({ message: why }) => logger.warn({ folder: tiered.folder, why }, "could not repair an object; trying again"));
+    this.#repairs = new RetriedTask(clock, ({ message: why }) =>
+      logger.warn({ folder: tiered.folder, why }, "could not repair an object; trying again"),
+    );
   }
 
   get leader(): TierLeader | undefined {
@@ -36,7 +38,8 @@ export class TieredReplica {
     const expired = this.#expiredThrough(topic, isDiskLow);
     this.#leader = this.leader ?? (replica.serving ? new TierLeader(this.#tiered, topic, partition) : undefined);
     this.#leader?.tick(topic, expired);
-    const damaged = findState(replica, TierState)?.damaged.filter(({ last }) => last > replica.log.logStart.index) ?? [];
+    const damaged =
+      findState(replica, TierState)?.damaged.filter(({ last }) => last > replica.log.logStart.index) ?? [];
     if (damaged.length > 0) void this.#repairs.run(() => this.#repair(damaged));
     const checked = this.#leader === undefined || isDiskLow ? expired : this.#leader.checks.checkedThrough;
     if (expired === 0 || this.#tiered.services.claim.isRightStore())
@@ -48,7 +51,10 @@ export class TieredReplica {
     if (tiered !== true) return 0;
     const { log } = this.#tiered.replica;
     const now = { earliestMs: this.#tiered.services.time.now().earliestMs, logBytes: log.bytes };
-    return (isDiskLow ? log.segments().at(-1) : expiredThrough(log.segments(), { retentionMs, retentionBytes }, now))?.last.index ?? 0;
+    return (
+      (isDiskLow ? log.segments().at(-1) : expiredThrough(log.segments(), { retentionMs, retentionBytes }, now))?.last
+        .index ?? 0
+    );
   }
 
   async #repair(damaged: readonly StoredPart[]): Promise<void> {
@@ -57,7 +63,9 @@ export class TieredReplica {
     for (const part of damaged) {
       const isRecent = clock.monotonicMs() < (this.#repairedMs.get(part) ?? Number.NEGATIVE_INFINITY) + REPAIR_AGAIN_MS;
       if (isRecent || !hasEntriesOf(this.#tiered, part)) continue;
-      await failures.attempt(() => repair(this.#tiered, part).then(() => this.#repairedMs.set(part, clock.monotonicMs())));
+      await failures.attempt(() =>
+        repair(this.#tiered, part).then(() => this.#repairedMs.set(part, clock.monotonicMs())),
+      );
     }
     failures.throwFirst();
   }

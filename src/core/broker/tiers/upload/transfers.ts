@@ -4,10 +4,16 @@ import { tierLimits } from "../tiers-port.js";
 
 const IDLE_MS = 10_000;
 
-/** Returns at least this many bytes, which are valid until the end of the transfer. A further call may return the same bytes. */
+/**
+ * Returns at least this many bytes, which are valid until the end of the transfer. A further call may return the same
+ * bytes.
+ */
 export type TransferMemory = (bytes: number) => Buffer;
 
-/** Bounds the memory for whole objects, and uses it again: each new buffer of that size costs thousands of page faults and a full garbage collection. */
+/**
+ * Bounds the memory for whole objects, and uses it again: each new buffer of that size costs thousands of page faults
+ * and a full garbage collection.
+ */
 export class Transfers {
   readonly #slots = new Slots(tierLimits.transfers);
   readonly #reads = new Slots(tierLimits.transfers - 1);

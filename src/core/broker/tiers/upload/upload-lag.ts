@@ -5,7 +5,8 @@ import { isNeeded, needsOf } from "../state/needs.js";
 import { tierLimits } from "../tiers-port.js";
 import type { TermWriter } from "./term-writer.js";
 
-export const objectBytesOf = ({ settings }: TopicInfo): number => Math.min(tierLimits.objectBytes, settings.segmentBytes);
+export const objectBytesOf = ({ settings }: TopicInfo): number =>
+  Math.min(tierLimits.objectBytes, settings.segmentBytes);
 
 /** Knows how far the store is behind a partition, and decides when a round is due. */
 export class UploadLag {
@@ -35,12 +36,16 @@ export class UploadLag {
     return this.#sinceMs === undefined ? 0 : this.#writer.services.clock.monotonicMs() - this.#sinceMs;
   }
 
-  /** Whether the store lacks records. Other entries do not count, or the entries of each round would cause another one. */
+  /**
+   * Whether the store lacks records. Other entries do not count, or the entries of each round would cause another one.
+   */
   get hasRecords(): boolean {
     const { replica, state, machine } = this.#writer;
     const chunks = machine.find(ChunkDirectory);
     const hasChunks = chunks !== undefined && chunks.chunks.length > 0 && chunks.lastIndex > state.storedThrough();
-    return hasChunks || replica.highWatermark > Math.max(state.parts.at(-1)?.endOffset ?? 0, machine.firstBatchOffset());
+    return (
+      hasChunks || replica.highWatermark > Math.max(state.parts.at(-1)?.endOffset ?? 0, machine.firstBatchOffset())
+    );
   }
 
   /** @param expired the log index through which local retention would delete segments */
@@ -48,14 +53,20 @@ export class UploadLag {
     const { replica, state, machine, services } = this.#writer;
     const { published, parts } = state;
     const isOn = topic.settings.tiered === true;
-    const hasExpired = parts[0] !== undefined && (published?.logStartOffset !== replica.logStartOffset || !isNeeded(parts[0], needsOf(replica)));
+    const hasExpired =
+      parts[0] !== undefined &&
+      (published?.logStartOffset !== replica.logStartOffset || !isNeeded(parts[0], needsOf(replica)));
     // The oldest page stays closed only while it cannot be read.
     const isClosed = (parts[0]?.level ?? 0) > 0;
     const hasCancelled = (machine.find(QueueState)?.cancelled.changes ?? 0) !== (published?.cancellations ?? 0);
-    const isBehind = (isOn && this.hasRecords) || hasCancelled || hasExpired || isClosed || published?.topicVersion !== topic.version;
+    const isBehind =
+      (isOn && this.hasRecords) || hasCancelled || hasExpired || isClosed || published?.topicVersion !== topic.version;
     this.#sinceMs = isBehind ? (this.#sinceMs ?? services.clock.monotonicMs()) : undefined;
     this.#isSpaceWanted = expired > state.storedThrough() && (parts.length > 0 || this.hasRecords);
-    return this.ms >= services.settings.uploadAfterMs || (isOn && (this.#isSpaceWanted || (this.hasRecords && this.bytes >= objectBytesOf(topic))));
+    return (
+      this.ms >= services.settings.uploadAfterMs ||
+      (isOn && (this.#isSpaceWanted || (this.hasRecords && this.bytes >= objectBytesOf(topic))))
+    );
   }
 
   /** Returns whether the round uploads entries. */
@@ -80,7 +91,8 @@ export class UploadLag {
 function estimatedLag({ replica: { log }, state }: TermWriter): number {
   const through = state.storedThrough();
   let [before, bytes] = [log.logStart.index as number, log.bytes];
-  const after = (last: number, size: number): number => Math.round(bytes - (size * Math.max(0, through - before)) / Math.max(1, last - before));
+  const after = (last: number, size: number): number =>
+    Math.round(bytes - (size * Math.max(0, through - before)) / Math.max(1, last - before));
   for (const segment of log.segments()) {
     if (segment.last.index > through) return after(segment.last.index, segment.bytes);
     [before, bytes] = [segment.last.index, bytes - segment.bytes];

@@ -1,8 +1,9 @@
 import type { Deadlines } from "../../partition/deadlines.js";
 
 /**
- * Lets the commits of one coordinator wait while a backup captures the partitions. A pause ends by itself, so a backup that dies holds up nothing for long.
- * A backup does not rely on the pause: it compares `admitted` before and after its capture.
+ * Lets the commits of one coordinator wait while a backup captures the partitions. A pause ends by itself, so a backup
+ * that dies holds up nothing for long. A backup does not rely on the pause: it compares `admitted` before and after its
+ * capture.
  */
 export class CommitPause {
   /** The number of commits that were admitted in this term. */

@@ -13,7 +13,11 @@ export type CoordinatorStep =
   | ({ readonly kind: "register"; readonly isFair?: true | undefined } & Registration)
   /** Fences the producers of the earlier instances of a name. */
   | ({ readonly kind: "fence" } & NamedInstance)
-  | ({ readonly kind: "commit"; readonly participants: readonly number[]; readonly user?: string | undefined } & TransactionId)
+  | ({
+      readonly kind: "commit";
+      readonly participants: readonly number[];
+      readonly user?: string | undefined;
+    } & TransactionId)
   | ({ readonly kind: "abort"; readonly user?: string | undefined } & TransactionId)
   /** Forgets committed transactions whose markers are in all their participants. */
   | { readonly kind: "complete"; readonly names: readonly string[] };
@@ -26,7 +30,16 @@ export type CoordinatorStep =
  * - `unknown`: the producer is not registered, or is forgotten.
  * - `foreign`: the producer belongs to another user, and the step has no effect.
  */
-export type Decision = "foreign" | "done" | "commits" | "aborts" | "committed" | "aborted" | "fenced" | "superseded" | "unknown";
+export type Decision =
+  | "foreign"
+  | "done"
+  | "commits"
+  | "aborts"
+  | "committed"
+  | "aborted"
+  | "fenced"
+  | "superseded"
+  | "unknown";
 
 export interface RegisteredProducer extends Registration {
   /** All lower epochs are decided. */
@@ -46,9 +59,10 @@ interface Fence extends NamedInstance {
 }
 
 /**
- * The replicated state of a coordinator. Only a `commit` step commits a transaction, which then stays in `committing` until all participants have their
- * markers. Every other transaction that is open in a participant is therefore undecided or aborted (presumed abort: Mohan and Lindsay, 1983). Forgetting a
- * producer is safe, because an unknown producer cannot commit.
+ * The replicated state of a coordinator. Only a `commit` step commits a transaction, which then stays in `committing`
+ * until all participants have their markers. Every other transaction that is open in a participant is therefore
+ * undecided or aborted (presumed abort: Mohan and Lindsay, 1983). Forgetting a producer is safe, because an unknown
+ * producer cannot commit.
  */
 export class CoordinatorState implements ModuleState {
   /** By id, the longest unused first. */
@@ -57,7 +71,10 @@ export class CoordinatorState implements ModuleState {
   readonly committing = new Map<string, Committing>();
   /** The results of the steps in the last applied entry, for the leader that has proposed it. */
   results: readonly Decision[] = [];
-  /** The newest instances of the names that were initialised recently, the oldest first. Later, the cluster metadata alone refuses earlier instances. */
+  /**
+   * The newest instances of the names that were initialised recently, the oldest first. Later, the cluster metadata
+   * alone refuses earlier instances.
+   */
   readonly #fences = new Map<number, Fence>();
 
   get isEmpty(): boolean {
@@ -69,12 +86,18 @@ export class CoordinatorState implements ModuleState {
   }
 
   encode(): Buffer {
-    return Buffer.from(JSON.stringify([[...this.producers.values()], [...this.committing.values()], [...this.#fences.values()]]));
+    return Buffer.from(
+      JSON.stringify([[...this.producers.values()], [...this.committing.values()], [...this.#fences.values()]]),
+    );
   }
 
   decode(content: Buffer): void {
     this.clear();
-    const [producers, committing, fences] = JSON.parse(content.toString()) as [RegisteredProducer[], Committing[], Fence[]];
+    const [producers, committing, fences] = JSON.parse(content.toString()) as [
+      RegisteredProducer[],
+      Committing[],
+      Fence[],
+    ];
     for (const producer of producers) this.producers.set(producer.producerId, producer);
     for (const transaction of committing) this.committing.set(transactionName(transaction), transaction);
     for (const fence of fences) this.#fences.set(fence.producerId, fence);
@@ -104,12 +127,25 @@ export class CoordinatorState implements ModuleState {
     }
   }
 
-  #register({ producerId, timeoutMs, description, named, owner, isFair }: Extract<CoordinatorStep, { kind: "register" }>, nowMs: number): Decision {
+  #register(
+    { producerId, timeoutMs, description, named, owner, isFair }: Extract<CoordinatorStep, { kind: "register" }>,
+    nowMs: number,
+  ): Decision {
     if (named !== undefined && named.epoch < (this.#fences.get(named.producerId)?.epoch ?? 0)) return "fenced";
     if (this.producers.has(producerId)) return "done";
     if (isFair) this.#forgetOfLargestOwners(nowMs);
     makeRoom(this.producers, nowMs);
-    this.producers.set(producerId, { producerId, timeoutMs, description, named, owner, nextEpoch: 0, committedEpoch: -1, isFenced: false, usedMs: nowMs });
+    this.producers.set(producerId, {
+      producerId,
+      timeoutMs,
+      description,
+      named,
+      owner,
+      nextEpoch: 0,
+      committedEpoch: -1,
+      isFenced: false,
+      usedMs: nowMs,
+    });
     return "done";
   }
 
@@ -117,7 +153,8 @@ export class CoordinatorState implements ModuleState {
     const { producersPerCoordinator: limit, producerIdleMs } = transactionLimits;
     const [oldest] = this.producers.values();
     if (this.producers.size < limit || (oldest?.usedMs ?? 0) + producerIdleMs <= nowMs) return;
-    for (const { producerId } of producersToForget([...this.producers.values()], limit, ({ owner }) => owner)) this.producers.delete(producerId);
+    for (const { producerId } of producersToForget([...this.producers.values()], limit, ({ owner }) => owner))
+      this.producers.delete(producerId);
   }
 
   #fence({ producerId, epoch }: NamedInstance, nowMs: number): void {
@@ -125,7 +162,8 @@ export class CoordinatorState implements ModuleState {
     this.#fences.delete(producerId);
     makeRoom(this.#fences, nowMs);
     this.#fences.set(producerId, { producerId, epoch: newest, usedMs: nowMs });
-    for (const producer of this.producers.values()) if (producer.named?.producerId === producerId && producer.named.epoch < newest) producer.isFenced = true;
+    for (const producer of this.producers.values())
+      if (producer.named?.producerId === producerId && producer.named.epoch < newest) producer.isFenced = true;
   }
 
   #decide(step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>, nowMs: number): Decision {
@@ -155,7 +193,8 @@ export const isForeign = (producer: Pick<Registration, "owner"> | undefined, use
 /** Removes the expired items, and the oldest one if the map is full. */
 function makeRoom(items: Map<number, { readonly usedMs: number }>, nowMs: number): void {
   for (const [id, { usedMs }] of items) {
-    if (items.size < transactionLimits.producersPerCoordinator && usedMs + transactionLimits.producerIdleMs > nowMs) return;
+    if (items.size < transactionLimits.producersPerCoordinator && usedMs + transactionLimits.producerIdleMs > nowMs)
+      return;
     items.delete(id);
   }
 }

@@ -14,7 +14,14 @@ import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
 import { CommitPause } from "./commit-pause.js";
-import { type Committing, CoordinatorState, type CoordinatorStep, type Decision, isForeign, type RegisteredProducer } from "./coordinator-state.js";
+import {
+  type Committing,
+  CoordinatorState,
+  type CoordinatorStep,
+  type Decision,
+  isForeign,
+  type RegisteredProducer,
+} from "./coordinator-state.js";
 import { fenced, refusalOf } from "./decision-errors.js";
 import type { MarkerSender } from "./marker-sender.js";
 
@@ -43,7 +50,10 @@ export class Coordinator {
   readonly #awaitingDelivery = new Set<() => void>();
 
   constructor(at: TopicPartition, replica: Replica, services: TransactionServices, markers: MarkerSender) {
-    assert(replica.machine instanceof PartitionState && replica.serving, "a coordinator is a partition that this broker serves");
+    assert(
+      replica.machine instanceof PartitionState && replica.serving,
+      "a coordinator is a partition that this broker serves",
+    );
     this.term = replica.term;
     this.#replica = replica;
     this.#state = replica.machine.stateOf(CoordinatorState);
@@ -55,7 +65,10 @@ export class Coordinator {
     this.#kafkaIds = replica.machine.stateOf(TransactionalIds);
     const host = { at, replica, state: this.#kafkaIds, pause: this.#pause, isLed: () => this.isLed };
     this.kafka = new KafkaCoordinator(
-      { ...host, sendMarkers: (each, done) => this.#send(each, { commit: each.isCommitted === true, isAwaited: true }, done) },
+      {
+        ...host,
+        sendMarkers: (each, done) => this.#send(each, { commit: each.isCommitted === true, isAwaited: true }, done),
+      },
       services,
     );
   }
@@ -68,7 +81,11 @@ export class Coordinator {
   async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
     const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
-    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) === "fenced")
+    if (
+      isReplaced ||
+      (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) ===
+        "fenced"
+    )
       throw fenced(producerId);
     return this.term;
   }
@@ -89,7 +106,11 @@ export class Coordinator {
     return producer === undefined ? null : { description: producer.description, timeoutMs: producer.timeoutMs };
   }
 
-  /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD, PERMISSION_DENIED */
+  /**
+   * Resolves with whether the transaction is committed.
+   *
+   * @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD, PERMISSION_DENIED
+   */
   async end(request: TransactionRequest<"end">): Promise<boolean> {
     const { producerId, epoch, commit, participants, user } = request;
     if (this.#kafkaIds.ofProducer(producerId) !== undefined) return await this.kafka.abort(request);
@@ -98,7 +119,10 @@ export class Coordinator {
     if (commit && this.#pause.ended !== undefined) await this.#pause.ended;
     if (commit) this.#pause.admitted += 1;
     if (commit && !this.#state.committing.has(transactionName(id))) this.#checkCommit(participants);
-    const decision = await this.#decide(commit ? { kind: "commit", ...id, participants, user } : { kind: "abort", ...id, user }, "aborted");
+    const decision = await this.#decide(
+      commit ? { kind: "commit", ...id, participants, user } : { kind: "abort", ...id, user },
+      "aborted",
+    );
     if (decision === "commits" || decision === "committed") return true;
     if (decision === "foreign") throw refusalOf(decision, id, undefined);
     if (decision === "superseded" || decision === "unknown") throw refusalOf(decision, id, undefined);
@@ -108,8 +132,8 @@ export class Coordinator {
   }
 
   /**
-   * Answers a participant. The state of a replaced leader is enough for a decision, because decisions never change. An undecided transaction is aborted only
-   * through the log, which orders the abort and a concurrent commit.
+   * Answers a participant. The state of a replaced leader is enough for a decision, because decisions never change. An
+   * undecided transaction is aborted only through the log, which orders the abort and a concurrent commit.
    */
   async outcome(request: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
     const { producerId, epoch, participant, openMs } = request;
@@ -123,7 +147,11 @@ export class Coordinator {
     return this.#state.committing.get(name)?.participants.includes(participant) === true ? "commit" : "abort";
   }
 
-  /** Lets commits wait. Resolves when every earlier commit has its markers in all participants. @throws QuireError NOT_READY if that takes `pauseMs` */
+  /**
+   * Lets commits wait. Resolves when every earlier commit has its markers in all participants.
+   *
+   * @throws QuireError NOT_READY if that takes `pauseMs`
+   */
   async pause(pauseMs: number): Promise<string> {
     this.#pause.begin(pauseMs);
     const token = await this.#confirmedToken();
@@ -132,7 +160,9 @@ export class Coordinator {
     let wake = (): void => {};
     const late = (): QuireError => {
       this.#awaitingDelivery.delete(wake);
-      const message = `${this.#undelivered} committed transactions have waited for their partitions for ${pauseMs} ms; try again when all partitions have leaders`;
+      const message =
+        `${this.#undelivered} committed transactions have waited for their partitions for ${pauseMs} ms; ` +
+        "try again when all partitions have leaders";
       return new QuireError("NOT_READY", message, { retryAfterMs: 500 });
     };
     return await this.#services.deadlines.within<string>(pauseMs, late, (resolve) => {
@@ -147,7 +177,10 @@ export class Coordinator {
     return token;
   }
 
-  /** Counts a transaction as a use of its producer's name. Its batches have another id, so the name would expire, and the next instance would fence nothing. */
+  /**
+   * Counts a transaction as a use of its producer's name. Its batches have another id, so the name would expire, and
+   * the next instance would fence nothing.
+   */
   #keepName(producerId: number): void {
     const named = this.#state.producers.get(producerId)?.named;
     if (named !== undefined) this.#services.producerEpoch(named.producerId);
@@ -160,10 +193,15 @@ export class Coordinator {
     return token;
   }
 
-  async #decide(step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>, ifAborts: "aborted" | "timed_out"): Promise<Decision> {
+  async #decide(
+    step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>,
+    ifAborts: "aborted" | "timed_out",
+  ): Promise<Decision> {
     const decision = await this.#writer.write(step);
     if (decision === "commits" || decision === "aborts") {
-      this.#services.metrics.counter("quire_transactions_total", { outcome: decision === "commits" ? "committed" : ifAborts }).add();
+      this.#services.metrics
+        .counter("quire_transactions_total", { outcome: decision === "commits" ? "committed" : ifAborts })
+        .add();
     }
     this.#deliver(step);
     return decision;
@@ -175,15 +213,20 @@ export class Coordinator {
     // The marker for a number that is no partition could never be delivered.
     const unknown = participants.map(replicaSetId).find((id) => view.partitionOf(id) === undefined && !isDeleted(id));
     if (unknown !== undefined) {
-      throw new QuireError("NOT_READY", `broker ${view.self} knows no participant ${unknown} yet; pass the numbers from the results, and try again`, {
-        retryAfterMs: 20,
-      });
+      throw new QuireError(
+        "NOT_READY",
+        `broker ${view.self} knows no participant ${unknown} yet; pass the numbers from the results, and try again`,
+        {
+          retryAfterMs: 20,
+        },
+      );
     }
     const limit = transactionLimits.committingPerCoordinator;
     if (this.#state.committing.size < limit) return;
     throw new QuireError(
       "THROTTLED",
-      `${limit} committed transactions wait for partitions without a leader, which is the limit; try again when they are back`,
+      `${limit} committed transactions wait for partitions without a leader, which is the limit; ` +
+        "try again when they are back",
       {
         details: { limit },
         retryAfterMs: 500,
@@ -201,11 +244,16 @@ export class Coordinator {
     if (transaction === undefined || this.#delivering.has(name)) return;
     this.#delivering.add(name);
     this.#send(transaction, { commit: true }, () => {
-      if (this.#completed.push(name) === 1) this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
+      if (this.#completed.push(name) === 1)
+        this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
     });
   }
 
-  #send(transaction: Committing, marker: { readonly commit: boolean; readonly isAwaited?: boolean }, done: () => void): void {
+  #send(
+    transaction: Committing,
+    marker: { readonly commit: boolean; readonly isAwaited?: boolean },
+    done: () => void,
+  ): void {
     if (marker.commit) this.#undelivered += 1;
     this.#markers.deliver(transaction, marker, {
       isWanted: () => this.isLed,
@@ -221,7 +269,8 @@ export class Coordinator {
   #complete(): void {
     while (this.#completed.length > 0 && this.isLed) {
       const names = this.#completed.splice(0, COMPLETED_PER_STEP);
-      // After a failure, the markers are sent again, and another step follows. `#deliverAll` also finds the commits that were applied after their timeout.
+      // After a failure, the markers are sent again, and another step follows. `#deliverAll` also finds the commits
+      // that were applied after their timeout.
       const next = (): void => {
         for (const name of names) this.#delivering.delete(name);
         if (this.isLed) this.#deliverAll();

@@ -36,14 +36,19 @@ export class MarkerSender {
   }
 
   /** Repeats the markers of a decided transaction until all participants have them. */
-  deliver({ producerId, epoch, participants }: Committing, { commit, isAwaited }: Pick<Marker, "commit" | "isAwaited">, given: Delivery): void {
+  deliver(
+    { producerId, epoch, participants }: Committing,
+    { commit, isAwaited }: Pick<Marker, "commit" | "isAwaited">,
+    given: Delivery,
+  ): void {
     const delivery = { ...given, missing: participants.length };
     if (participants.length === 0) delivery.done();
     for (const participant of participants) this.#add({ producerId, epoch, participant, commit, isAwaited, delivery });
   }
 
   abort({ producerId, epoch }: TransactionId, participants: readonly number[]): void {
-    for (const participant of participants) this.#add({ producerId, epoch, participant, commit: false, delivery: undefined });
+    for (const participant of participants)
+      this.#add({ producerId, epoch, participant, commit: false, delivery: undefined });
   }
 
   close(): void {
@@ -71,7 +76,9 @@ export class MarkerSender {
         requests.push({ kind: "marker", ...at, producerId, epoch, participant, commit, isAwaited });
       }
     }
-    askLeaders(requests).forEach((answer, at) => void answer.then((outcome) => this.#settle(sent[at] as Marker, !(outcome instanceof QuireError))));
+    askLeaders(requests).forEach(
+      (answer, at) => void answer.then((outcome) => this.#settle(sent[at] as Marker, !(outcome instanceof QuireError))),
+    );
   }
 
   #settle(marker: Marker, isDelivered: boolean): void {

@@ -7,8 +7,8 @@ import { type Gap, WideGaps } from "./wide-gaps.js";
 const WIDE_GAP_OFFSETS = 32_768;
 
 /**
- * The offsets of aborted records in a partition, and the gaps of a copy, which readers pass in the same way. Those before the log start offset are forgotten at
- * the next abort or gap.
+ * The offsets of aborted records in a partition, and the gaps of a copy, which readers pass in the same way. Those
+ * before the log start offset are forgotten at the next abort or gap.
  */
 export class AbortedOffsets implements ModuleState {
   /** All but those in `wideGaps`. */
@@ -37,7 +37,8 @@ export class AbortedOffsets implements ModuleState {
   /** Returns the first offset at or after `offset` that is neither aborted nor in a gap. */
   nextGap(offset: number): number {
     let next = this.offsets.nextGap(offset);
-    for (let passed = this.wideGaps.pass(next); passed > next; passed = this.wideGaps.pass(next)) next = this.offsets.nextGap(passed);
+    for (let passed = this.wideGaps.pass(next); passed > next; passed = this.wideGaps.pass(next))
+      next = this.offsets.nextGap(passed);
     return next;
   }
 

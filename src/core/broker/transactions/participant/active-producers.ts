@@ -29,15 +29,19 @@ export interface ProducerQuery {
 }
 
 /**
- * Returns the producers with open transactions first, and then the most recent ones. The last batch of each is read, because the table of producers has no
- * timestamps, and has the epoch of a Kafka transaction in place of that of its producer.
+ * Returns the producers with open transactions first, and then the most recent ones. The last batch of each is read,
+ * because the table of producers has no timestamps, and has the epoch of a Kafka transaction in place of that of its
+ * producer.
  */
 export async function activeProducers(replica: Replica, query: ProducerQuery): Promise<ActiveProducer[]> {
   const open = new Map<number, ActiveProducer["open"]>();
   for (const { producerId, epoch, ranges } of findState(replica, OpenTransactions)?.all.values() ?? []) {
-    if (ranges[0] !== undefined && !open.has(producerId)) open.set(producerId, { producerId, epoch, firstOffset: ranges[0][0] });
+    if (ranges[0] !== undefined && !open.has(producerId))
+      open.set(producerId, { producerId, epoch, firstOffset: ranges[0][0] });
   }
-  const known = [...(findState(replica, ProducerTable)?.entries() ?? [])].filter(([id]) => id === (query.producerId ?? id));
+  const known = [...(findState(replica, ProducerTable)?.entries() ?? [])].filter(
+    ([id]) => id === (query.producerId ?? id),
+  );
   known.reverse().sort(([a], [b]) => Number(open.has(b)) - Number(open.has(a)));
   const producers: ActiveProducer[] = [];
   let readBytes = 0;
@@ -47,7 +51,8 @@ export async function activeProducers(replica: Replica, query: ProducerQuery): P
     readBytes += READ_SLACK_BYTES + (frame?.body.length ?? 0);
     producers.push({
       producerId,
-      producerEpoch: frame && (isOfKafkaTransaction(frame) ? frame.body.readInt16BE(KafkaBatchAt.producerEpoch) : epoch),
+      producerEpoch:
+        frame && (isOfKafkaTransaction(frame) ? frame.body.readInt16BE(KafkaBatchAt.producerEpoch) : epoch),
       lastTimestampMs: frame?.batch.maxTimestampMs,
       lastSequence: kafkaSequenceAfter({ baseSequence, recordCount: recordCount - 1 }),
       open: open.get(producerId),
@@ -56,14 +61,17 @@ export async function activeProducers(replica: Replica, query: ProducerQuery): P
   return producers;
 }
 
-const isOfKafkaTransaction = ({ isTransactional, bodyFormat }: Frame): boolean => isTransactional && bodyFormat === BodyFormat.kafkaBatch;
+const isOfKafkaTransaction = ({ isTransactional, bodyFormat }: Frame): boolean =>
+  isTransactional && bodyFormat === BodyFormat.kafkaBatch;
 
 /** Returns undefined if the log no longer has the batch. */
 async function batchAt({ log }: Replica, offset: Offset): Promise<Frame | undefined> {
   try {
     const index = await log.indexOfOffset(offset);
     const [outline] = await log.read(index, index, 1, "outline");
-    return outline !== undefined && isOfKafkaTransaction(outline) ? (await log.read(index, index, 1, "whole"))[0] : outline;
+    return outline !== undefined && isOfKafkaTransaction(outline)
+      ? (await log.read(index, index, 1, "whole"))[0]
+      : outline;
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE") return undefined;
     throw thrown;

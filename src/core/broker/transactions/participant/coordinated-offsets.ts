@@ -12,8 +12,9 @@ export interface GroupOffsetList {
 }
 
 /**
- * The base class of a module that keeps the offsets of groups in their coordinator, as Kafka does, and not in the partitions that they read. Transactions find
- * the module by this class. It must come before the module of open transactions.
+ * The base class of a module that keeps the offsets of groups in their coordinator, as Kafka does, and not in the
+ * partitions that they read. Transactions find the module by this class. It must come before the module of open
+ * transactions.
  */
 export abstract class CoordinatedOffsets implements ModuleState {
   /** The open transactions whose first held offset is in the last applied entry. */

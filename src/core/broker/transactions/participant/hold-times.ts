@@ -30,7 +30,11 @@ export class HoldTimes {
     this.#advance();
     const sorted = [...this.#previous.timesMs, ...this.#present.timesMs].sort((a, b) => a - b);
     const quantile = (part: number): number => Math.round(10 * (sorted[Math.ceil(part * sorted.length) - 1] ?? 0)) / 10;
-    return { recentlyEnded: this.#previous.count + this.#present.count, holdMsP50: quantile(0.5), holdMsP99: quantile(0.99) };
+    return {
+      recentlyEnded: this.#previous.count + this.#present.count,
+      holdMsP50: quantile(0.5),
+      holdMsP99: quantile(0.99),
+    };
   }
 
   #advance(): void {

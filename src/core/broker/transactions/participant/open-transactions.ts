@@ -25,7 +25,10 @@ export interface OpenTransaction extends TransactionId {
   readonly jobs: JobsProgress[];
 }
 
-/** Tells the leader what has changed. Its methods are called while an entry is applied, so they must not propose entries. */
+/**
+ * Tells the leader what has changed. Its methods are called while an entry is applied, so they must not propose
+ * entries.
+ */
 export interface ParticipantObserver {
   opened(transaction: OpenTransaction): void;
   ended(transaction: OpenTransaction): void;
@@ -33,7 +36,10 @@ export interface ParticipantObserver {
 
 const ACCEPTED: ParticipantResult = { kind: "accepted" };
 
-/** The transactions that are open in a partition. A transaction opens with its first batch or hold, and ends with a marker. */
+/**
+ * The transactions that are open in a partition. A transaction opens with its first batch or hold, and ends with a
+ * marker.
+ */
 export class OpenTransactions implements ModuleState {
   /** By the name of the transaction. */
   readonly all = new Map<string, OpenTransaction>();
@@ -45,8 +51,8 @@ export class OpenTransactions implements ModuleState {
   /** The transactions with records, sorted by their first offsets. */
   readonly #withRecords = new Set<OpenTransaction>();
   /**
-   * Those of them that the leader does not know to be committed, with the log indexes of their first batches. Not part of the state: without that knowledge,
-   * readers only wait longer and read further ahead.
+   * Those of them that the leader does not know to be committed, with the log indexes of their first batches. Not part
+   * of the state: without that knowledge, readers only wait longer and read further ahead.
    */
   readonly #unreadable = new Map<OpenTransaction, LogIndex | undefined>();
   /** The transaction that holds an offset of each group. */
@@ -71,7 +77,10 @@ export class OpenTransactions implements ModuleState {
     return this.#unreadable.size === 0 ? Number.POSITIVE_INFINITY : firstOffsetOf(this.#unreadable.keys().next().value);
   }
 
-  /** Returns the log index of the batch at which readers stop. Undefined if there is none, or if its transaction comes from a snapshot. */
+  /**
+   * Returns the log index of the batch at which readers stop. Undefined if there is none, or if its transaction comes
+   * from a snapshot.
+   */
   firstUnreadableIndex(): LogIndex | undefined {
     return this.#unreadable.values().next().value;
   }
@@ -79,10 +88,15 @@ export class OpenTransactions implements ModuleState {
   /** Returns the transaction of a record, unless it has ended or is known to be committed. */
   uncommittedAt(offset: number): OpenTransaction | undefined {
     if (offset < this.firstUnreadableOffset()) return undefined;
-    return [...this.#unreadable.keys()].find(({ ranges }) => ranges.some(([from, to]) => offset >= from && offset < to));
+    return [...this.#unreadable.keys()].find(({ ranges }) =>
+      ranges.some(([from, to]) => offset >= from && offset < to),
+    );
   }
 
-  /** Whether the marker of a transaction finishes jobs because of their ids. Queue groups must not see its records before that. */
+  /**
+   * Whether the marker of a transaction finishes jobs because of their ids. Queue groups must not see its records
+   * before that.
+   */
   hasIdEffects({ ranges }: OpenTransaction): boolean {
     return (this.#states.find(QueueState)?.idEffects.deferredIn(ranges).length ?? 0) > 0;
   }
@@ -100,7 +114,10 @@ export class OpenTransactions implements ModuleState {
   apply(entry: Frame, logStartOffset: number): void {
     if (entry.kind === EntryKind.records) this.#addBatch(entry);
     else if (entry.kind === EntryKind.kafkaGroupSteps) this.#openHolders(entry);
-    else this.results = decodeSteps<ParticipantStep>(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset));
+    else
+      this.results = decodeSteps<ParticipantStep>(entry.body).map((step) =>
+        this.#applyStep(step, entry, logStartOffset),
+      );
   }
 
   encode(): Buffer {
@@ -116,7 +133,9 @@ export class OpenTransactions implements ModuleState {
       for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).hold(jobs);
       for (const jobs of transaction.jobs) this.#heldResults.add(jobs);
     }
-    for (const transaction of saved.filter(({ ranges }) => ranges.length > 0).sort((a, b) => firstOffsetOf(a) - firstOffsetOf(b)))
+    for (const transaction of saved
+      .filter(({ ranges }) => ranges.length > 0)
+      .sort((a, b) => firstOffsetOf(a) - firstOffsetOf(b)))
       this.#noteRecords(transaction);
   }
 
@@ -140,7 +159,10 @@ export class OpenTransactions implements ModuleState {
   #openHolders(entry: Frame): void {
     const groups = this.#states.find(CoordinatedOffsets);
     if (groups === undefined)
-      throw new QuireError("UNSUPPORTED", `entry ${entry.index} belongs to Kafka's groups, which this build lacks; run a build with Kafka`);
+      throw new QuireError(
+        "UNSUPPORTED",
+        `entry ${entry.index} belongs to Kafka's groups, which this build lacks; run a build with Kafka`,
+      );
     for (const holder of groups.newHolders) this.#open(holder, entry);
   }
 
@@ -153,7 +175,14 @@ export class OpenTransactions implements ModuleState {
     const name = transactionName({ producerId, epoch });
     const known = this.all.get(name);
     if (known !== undefined) return known;
-    const transaction: OpenTransaction = { producerId, epoch, sinceMs: acceptedTimeMs, ranges: [], offsets: [], jobs: [] };
+    const transaction: OpenTransaction = {
+      producerId,
+      epoch,
+      sinceMs: acceptedTimeMs,
+      ranges: [],
+      offsets: [],
+      jobs: [],
+    };
     this.all.set(name, transaction);
     this.observer?.opened(transaction);
     return transaction;
@@ -187,7 +216,10 @@ export class OpenTransactions implements ModuleState {
     const transaction = this.#open(step, entry);
     // A request that was delayed must not replace a later one.
     const highest = Math.max(offset, transaction.offsets.find((held) => held.group === group)?.offset ?? 0);
-    transaction.offsets = [...transaction.offsets.filter((held) => held.group !== group), { group, generation, offset: highest }];
+    transaction.offsets = [
+      ...transaction.offsets.filter((held) => held.group !== group),
+      { group, generation, offset: highest },
+    ];
     this.#holders.set(group, transaction);
     return ACCEPTED;
   }
@@ -195,9 +227,15 @@ export class OpenTransactions implements ModuleState {
   #holdJobs(step: Extract<ParticipantStep, { kind: "hold-jobs" }>, entry: Frame): ParticipantResult {
     const { group, lease } = step;
     const queues = this.#states.stateOf(QueueState);
-    const earlier = this.all.get(transactionName(step))?.jobs.filter((jobs) => jobs.group === group && jobs.lease === lease) ?? [];
+    const earlier =
+      this.all.get(transactionName(step))?.jobs.filter((jobs) => jobs.group === group && jobs.lease === lease) ?? [];
     const held = new Set(earlier.flatMap(({ offsets }) => offsets));
-    const jobs = { group, lease, offsets: step.offsets.filter((offset) => !held.has(offset)), ...this.#heldResults.of(step, held) };
+    const jobs = {
+      group,
+      lease,
+      offsets: step.offsets.filter((offset) => !held.has(offset)),
+      ...this.#heldResults.of(step, held),
+    };
     if (jobs.offsets.length === 0) return ACCEPTED;
     const lost = queues.unholdable(jobs);
     if (lost.length > 0) return { kind: "lost", offsets: lost };
@@ -216,7 +254,8 @@ export class OpenTransactions implements ModuleState {
       this.#holders.delete(held.group);
       if (isCommitted) this.#commitOffset(held, entry);
     }
-    for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).settleHeld(jobs, isCommitted ? "done" : "postponed", entry);
+    for (const jobs of transaction.jobs)
+      this.#states.stateOf(QueueState).settleHeld(jobs, isCommitted ? "done" : "postponed", entry);
     for (const jobs of transaction.jobs) this.#heldResults.delete(jobs);
     this.#states.find(CoordinatedOffsets)?.endTransaction(transaction, isCommitted, entry.index);
     if (!isCommitted && transaction.ranges.length > 0) this.#abortRecords(transaction, logStartOffset);
@@ -224,7 +263,10 @@ export class OpenTransactions implements ModuleState {
     this.observer?.ended(transaction);
   }
 
-  /** The offset counts even if the partition has a new owner meanwhile, because the records of the transaction count. The new owner has waited for it. */
+  /**
+   * The offset counts even if the partition has a new owner meanwhile, because the records of the transaction count.
+   * The new owner has waited for it.
+   */
   #commitOffset({ group, generation, offset }: HeldOffset, entry: Frame): void {
     const newest = this.#states.stateOf(GroupOffsetTable).get(group)?.generation ?? generation;
     this.#changeOffset({ kind: "commit", group, generation: newest, offset: toOffset(offset) }, entry);
@@ -244,4 +286,5 @@ export class OpenTransactions implements ModuleState {
   }
 }
 
-const firstOffsetOf = (transaction: OpenTransaction | undefined): number => transaction?.ranges[0]?.[0] ?? Number.POSITIVE_INFINITY;
+const firstOffsetOf = (transaction: OpenTransaction | undefined): number =>
+  transaction?.ranges[0]?.[0] ?? Number.POSITIVE_INFINITY;

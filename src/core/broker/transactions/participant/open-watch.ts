@@ -5,14 +5,17 @@ import type { TransactionServices } from "../transaction-services.js";
 import type { OpenTransaction } from "./open-transactions.js";
 import type { Participant } from "./participant.js";
 
-/** A participant asks about a transaction that has been open for this time, and again at this interval. Most transactions end sooner. */
+/**
+ * A participant asks about a transaction that has been open for this time, and again at this interval. Most
+ * transactions end sooner.
+ */
 const ASK_MS = 100;
 /** The maximum number of unanswered questions. */
 const ASKING_MAX = 10_000;
 
 /**
- * Asks the coordinators about every transaction that stays open in a partition that this broker leads, and writes the marker that they name. Therefore no
- * transaction hangs, whatever was lost or has arrived late.
+ * Asks the coordinators about every transaction that stays open in a partition that this broker leads, and writes the
+ * marker that they name. Therefore no transaction hangs, whatever was lost or has arrived late.
  */
 export class OpenWatch {
   readonly #services: TransactionServices;
@@ -49,9 +52,12 @@ export class OpenWatch {
     const due: Question[] = [];
     for (const participant of this.#participants) {
       if (!participant.isLed || participant.open.size === 0) this.#participants.delete(participant);
-      else for (const [transaction, sinceMs] of participant.open) due.push({ participant, transaction, openMs: Math.floor(nowMs - sinceMs) });
+      else
+        for (const [transaction, sinceMs] of participant.open)
+          due.push({ participant, transaction, openMs: Math.floor(nowMs - sinceMs) });
     }
-    // The transactions take turns. Otherwise the first `ASKING_MAX` could keep the later ones open beyond their timeout.
+    // The transactions take turns. Otherwise the first `ASKING_MAX` could keep the later ones open beyond their
+    // timeout.
     const askedMs = ({ transaction }: Question): number => this.#askedMs.get(transaction) ?? 0;
     const questions = due
       .filter(({ transaction, openMs }) => openMs >= ASK_MS && !this.#asking.has(transaction))
@@ -66,12 +72,22 @@ export class OpenWatch {
 
   #ask(questions: readonly Question[]): void {
     const requests = questions.map(({ participant, transaction: { producerId, epoch }, openMs }) => {
-      return { kind: "outcome", ...coordinatorOf(producerId), producerId, epoch, participant: participant.replica.replicaSetId, openMs } as const;
+      return {
+        kind: "outcome",
+        ...coordinatorOf(producerId),
+        producerId,
+        epoch,
+        participant: participant.replica.replicaSetId,
+        openMs,
+      } as const;
     });
     this.#services.askLeaders(requests).forEach((answer, at) => void this.#follow(questions[at] as Question, answer));
   }
 
-  async #follow({ participant, transaction }: Question, answer: Promise<"open" | "commit" | "abort" | QuireError>): Promise<void> {
+  async #follow(
+    { participant, transaction }: Question,
+    answer: Promise<"open" | "commit" | "abort" | QuireError>,
+  ): Promise<void> {
     this.#asking.add(transaction);
     try {
       const outcome = await answer;

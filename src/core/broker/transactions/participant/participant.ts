@@ -24,7 +24,9 @@ export interface ParticipantServices extends TransactionServices {
   readonly groupOffsets: Pick<LocalGroupOffsets, "checkHold" | "offsetMoved">;
   readonly queues: Pick<LocalQueues, "dispatcher">;
   readonly opened: (participant: Participant) => void;
-  /** Called when a transaction with records ends, with the time for which it has held up the readers of one partition. */
+  /**
+   * Called when a transaction with records ends, with the time for which it has held up the readers of one partition.
+   */
   readonly heldUp: (ms: number) => void;
 }
 
@@ -46,7 +48,10 @@ export class Participant implements ParticipantObserver {
   #admissions: Admissions | undefined;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: ParticipantServices) {
-    assert(replica.machine instanceof PartitionState && replica.serving, "a participant is a partition that this broker serves");
+    assert(
+      replica.machine instanceof PartitionState && replica.serving,
+      "a participant is a partition that this broker serves",
+    );
     const state = replica.machine.stateOf(OpenTransactions);
     this.at = { topic, partition };
     this.replica = replica;
@@ -57,7 +62,8 @@ export class Participant implements ParticipantObserver {
     state.observer = this;
     // The timeout of a transaction does not begin again with each leader.
     const { earliestMs } = services.time.now();
-    for (const transaction of state.all.values()) this.opened(transaction, transaction.sinceMs === 0 ? 0 : Math.max(0, earliestMs - transaction.sinceMs));
+    for (const transaction of state.all.values())
+      this.opened(transaction, transaction.sinceMs === 0 ? 0 : Math.max(0, earliestMs - transaction.sinceMs));
   }
 
   get isLed(): boolean {
@@ -79,14 +85,16 @@ export class Participant implements ParticipantObserver {
   }
 
   /**
-   * Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced. Committed records become readable at once:
-   * the coordinator keeps its decision until the marker is written. If the transaction holds nothing, nobody waits for the marker, so it lingers.
+   * Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced.
+   * Committed records become readable at once: the coordinator keeps its decision until the marker is written. If the
+   * transaction holds nothing, nobody waits for the marker, so it lingers.
    */
   async mark({ producerId, epoch }: TransactionId, commit: boolean, isAwaited = false): Promise<void> {
     this.#admissions?.close({ producerId, epoch });
     const committed = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
     const transaction = committed !== undefined && this.#state.hasIdEffects(committed) ? undefined : committed;
-    const mayLinger = !isAwaited && transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
+    const mayLinger =
+      !isAwaited && transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
     if (transaction !== undefined) this.#reveal(transaction, mayLinger);
     await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });
   }
@@ -98,15 +106,24 @@ export class Participant implements ParticipantObserver {
   }
 
   async #askCoordinator(producer: KafkaProducer): Promise<AdmittedTransaction | QuireError> {
-    const question = { kind: "admit", ...coordinatorOf(producer.producerId), ...producer, participant: this.replica.replicaSetId } as const;
+    const question = {
+      kind: "admit",
+      ...coordinatorOf(producer.producerId),
+      ...producer,
+      participant: this.replica.replicaSetId,
+    } as const;
     const answer = await (this.#services.askLeaders([question])[0] as Promise<AdmittedTransaction | QuireError>);
     const isAnswered = !(answer instanceof QuireError) || ID_REFUSALS.has(answer.reason);
     // In another term, the marker may have come and gone without this object.
     if (isAnswered && this.isLed) return answer;
     const why = answer instanceof QuireError ? answer.message : "the partition has had an election";
-    return new QuireError("NOT_READY", `${this.at.topic}/${this.at.partition} could not find the transaction; try again in a moment: ${why}`, {
-      retryAfterMs: 20,
-    });
+    return new QuireError(
+      "NOT_READY",
+      `${this.at.topic}/${this.at.partition} could not find the transaction; try again in a moment: ${why}`,
+      {
+        retryAfterMs: 20,
+      },
+    );
   }
 
   #reveal(transaction: OpenTransaction, hasEnded: boolean): void {
@@ -120,8 +137,26 @@ export class Participant implements ParticipantObserver {
     const { producerId, epoch, topic, partition, group, generation, offset, firstOffset } = request;
     const { groupOffsets, deadlines } = this.#services;
     const since = await groupOffsets.checkHold({ ...request, offset: toOffset(offset) }, this.replica);
-    await untilOffsetFree(deadlines, this.replica, { topic, partition, group, waitMs: OFFSET_WAIT_MS, except: transactionName(request) });
-    return this.#answer(await this.#writer.write({ kind: "hold-offset", producerId, epoch, group, generation, since, offset, firstOffset }), request);
+    await untilOffsetFree(deadlines, this.replica, {
+      topic,
+      partition,
+      group,
+      waitMs: OFFSET_WAIT_MS,
+      except: transactionName(request),
+    });
+    return this.#answer(
+      await this.#writer.write({
+        kind: "hold-offset",
+        producerId,
+        epoch,
+        group,
+        generation,
+        since,
+        offset,
+        firstOffset,
+      }),
+      request,
+    );
   }
 
   /** @throws QuireError GROUP_NOT_FOUND, NOT_READY */
@@ -131,9 +166,21 @@ export class Participant implements ParticipantObserver {
     // The grant of the lease may still wait for its entry, and must come first.
     writer.flush();
     if (writer.isStalled)
-      throw new QuireError("NOT_READY", `the leader of ${this.at.topic}/${partition} is changing; try again in a moment`, { retryAfterMs: 20 });
+      throw new QuireError(
+        "NOT_READY",
+        `the leader of ${this.at.topic}/${partition} is changing; try again in a moment`,
+        { retryAfterMs: 20 },
+      );
     const reported = reportedBy({ ...request, outcome: "done" }, services.view.featureLevel);
-    const result = await this.#writer.write({ kind: "hold-jobs", producerId, epoch, group, lease, offsets, ...reported });
+    const result = await this.#writer.write({
+      kind: "hold-jobs",
+      producerId,
+      epoch,
+      group,
+      lease,
+      offsets,
+      ...reported,
+    });
     return { participant: this.replica.replicaSetId, lost: result.kind === "lost" ? result.offsets : [] };
   }
 
@@ -150,7 +197,8 @@ export class Participant implements ParticipantObserver {
       case "processed":
         throw new QuireError(
           "ALREADY_PROCESSED",
-          `the transaction begins at offset ${firstOffset} of ${topic}/${partition}, but group ${group} has committed offset ${result.committed}; continue there`,
+          `the transaction begins at offset ${firstOffset} of ${topic}/${partition}, ` +
+            `but group ${group} has committed offset ${result.committed}; continue there`,
           { details: { topic, partition, group, committed: result.committed } },
         );
       default:

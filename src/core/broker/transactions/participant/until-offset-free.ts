@@ -13,7 +13,11 @@ export interface OffsetWait extends TopicPartition {
   readonly except?: string;
 }
 
-/** Waits until no transaction holds an offset of a consumer group in a partition. Returns undefined if none does now. @throws QuireError NOT_READY */
+/**
+ * Waits until no transaction holds an offset of a consumer group in a partition. Returns undefined if none does now.
+ *
+ * @throws QuireError NOT_READY
+ */
 export function untilOffsetFree(deadlines: Deadlines, replica: Replica, wait: OffsetWait): Promise<void> | undefined {
   const isFree = (): boolean => {
     const holder = findState(replica, OpenTransactions)?.holderOf(wait.group);
@@ -34,6 +38,7 @@ export function untilOffsetFree(deadlines: Deadlines, replica: Replica, wait: Of
 export const offsetIsHeld = ({ topic, partition, group }: Omit<OffsetWait, "waitMs">): QuireError =>
   new QuireError(
     "NOT_READY",
-    `an open transaction holds the offset of group ${group} in ${topic}/${partition}; try again when it has ended ("quire transaction list" shows it)`,
+    `an open transaction holds the offset of group ${group} in ${topic}/${partition}; ` +
+      'try again when it has ended ("quire transaction list" shows it)',
     { details: { topic, partition, group }, retryAfterMs: 20 },
   );

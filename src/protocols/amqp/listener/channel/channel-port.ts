@@ -9,7 +9,10 @@ import type { TopologyCall } from "../../service/topology-port.js";
 import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
 import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
 
-/** The earlier changes for which a method waits. A get skips acknowledgements: they add no message, and each would cost it a further commit. */
+/**
+ * The earlier changes for which a method waits. A get skips acknowledgements: they add no message, and each would cost
+ * it a further commit.
+ */
 export type Barrier = "all" | "skipsAcks";
 
 export interface ChannelConnection {
@@ -33,7 +36,10 @@ export interface ChannelConnection {
   consumers: number;
 }
 
-/** The functions that return a call throw if the login has ended. Each costs about a microsecond, so take one for a batch, not for each message. */
+/**
+ * The functions that return a call throw if the login has ended. Each costs about a microsecond, so take one for a
+ * batch, not for each message.
+ */
 export interface ChannelPort {
   readonly id: number;
   readonly vhost: string;
@@ -45,31 +51,43 @@ export interface ChannelPort {
   readonly parts: ChannelParts;
   /** The queue that an empty name refers to. Undefined before the first `queue.declare`. */
   lastQueue: string | undefined;
-  /** False once the channel or its connection is closing, or the client has gone. Confirms still reach a client until it learns of the close. */
+  /**
+   * False once the channel or its connection is closing, or the client has gone. Confirms still reach a client until it
+   * learns of the close.
+   */
   readonly isOpen: boolean;
-  /** Whether consumers must get no new credit: the client lags in reading, or `isOpen` is false. `ChannelPart.drained` follows, unless the channel closes. */
+  /**
+   * Whether consumers must get no new credit: the client lags in reading, or `isOpen` is false. `ChannelPart.drained`
+   * follows, unless the channel closes.
+   */
   readonly isCongested: boolean;
   /** The output that the client has not read. Infinity once the channel is closing. */
   readonly unsentBytes: number;
 
   /** Begins a request, which has a deadline. The result is also the `TopologyCall` of this connection. */
   request(kind: MethodKind): TopologyCall;
-  /** Begins a call without a deadline, for a consumer or a getter. It ends when the parts of the channel have closed. */
+  /**
+   * Begins a call without a deadline, for a consumer or a getter. It ends when the parts of the channel have closed.
+   */
   consumerCall(kind: MethodKind): SessionCall;
-  /** Begins a call without a deadline. All publishes of a connection share its signal, which outlasts the client, so that a closing connection loses none. */
+  /**
+   * Begins a call without a deadline. All publishes of a connection share its signal, which outlasts the client, so
+   * that a closing connection loses none.
+   */
   publishCall(): SessionCall;
 
   /** All output of a turn leaves in one write. */
   send(method: Method): void;
   sendContent(method: ContentMethod, content: Content): void;
   /**
-   * Closes the channel or the connection, depending on the reply code of the error (reply-codes.ts). Only the first call counts. A handler may throw instead.
+   * Closes the channel or the connection, depending on the reply code of the error (reply-codes.ts). Only the first
+   * call counts. A handler may throw instead.
    * @param cause the method that the client sees as the cause
    */
   fail(error: unknown, cause?: MethodKind): void;
   /**
-   * Pauses the publishes of the connection until the promise settles. Only a bounded amount is read ahead, so that acks pass. After a long wait, the client
-   * gets `connection.blocked`.
+   * Pauses the publishes of the connection until the promise settles. Only a bounded amount is read ahead, so that acks
+   * pass. After a long wait, the client gets `connection.blocked`.
    * @param blockedReason sends `connection.blocked` at once, with this reason
    */
   hold(until: Promise<unknown>, blockedReason?: string): void;
@@ -85,15 +103,24 @@ export interface ChannelPart {
   flush?(): void;
   /** Called when `isCongested` has become false. */
   drained?(): void;
-  /** Undefined if the earlier publishes and settlements have reached their queues. Includes those that wait for `flush`. Never rejects. */
+  /**
+   * Undefined if the earlier publishes and settlements have reached their queues. Includes those that wait for `flush`.
+   * Never rejects.
+   */
   settled?(barrier: Barrier): Promise<void> | undefined;
-  /** Called once, when no handler runs, and no method follows. `channel.close-ok` and `connection.close-ok` wait for it. Never rejects. */
+  /**
+   * Called once, when no handler runs, and no method follows. `channel.close-ok` and `connection.close-ok` wait for it.
+   * Never rejects.
+   */
   close?(): Promise<void> | undefined;
 }
 
-export type DeclaringMethod = Method<`exchange.${"declare" | "delete" | "bind" | "unbind"}` | `queue.${"declare" | "bind" | "unbind" | "purge" | "delete"}`>;
+export type DeclaringMethod = Method<
+  `exchange.${"declare" | "delete" | "bind" | "unbind"}` | `queue.${"declare" | "bind" | "unbind" | "purge" | "delete"}`
+>;
 
-export type ConsumingMethod = Method<`basic.${"qos" | "consume" | "cancel" | "get" | "ack" | "nack" | "reject" | "recover" | "recover-async"}`>;
+export type ConsumingMethod =
+  Method<`basic.${"qos" | "consume" | "cancel" | "get" | "ack" | "nack" | "reject" | "recover" | "recover-async"}`>;
 
 export type PublishingMethod = Method<"confirm.select" | `tx.${"select" | "commit" | "rollback"}`>;
 
@@ -110,9 +137,15 @@ export interface ConsumingPart extends ChannelPart {
   takeSettlements(): TakenSettlements;
 }
 
-/** The results that the client has sent in a transaction. Call `commit` or `rollback` once, unless the channel closes. */
+/**
+ * The results that the client has sent in a transaction. Call `commit` or `rollback` once, unless the channel closes.
+ */
 export interface TakenSettlements {
-  readonly settlements: readonly { readonly source: DeliverySource; readonly deliveries: readonly Delivery[]; readonly disposition: Disposition }[];
+  readonly settlements: readonly {
+    readonly source: DeliverySource;
+    readonly deliveries: readonly Delivery[];
+    readonly disposition: Disposition;
+  }[];
   /** Settles all deliveries, and frees their prefetch. Never rejects. */
   commit(): Promise<void>;
   /** Makes the deliveries unacknowledged again. It requeues nothing. */
@@ -121,7 +154,9 @@ export interface TakenSettlements {
 
 export interface PublishingPart extends ChannelPart {
   handle(method: PublishingMethod): Handled;
-  /** The size of the body is within `amqpLimits.bodyBytes`. The message may share the memory of a read buffer of 64 KiB. */
+  /**
+   * The size of the body is within `amqpLimits.bodyBytes`. The message may share the memory of a read buffer of 64 KiB.
+   */
   publish(method: Method<"basic.publish">, message: AmqpMessage): Handled;
 }
 

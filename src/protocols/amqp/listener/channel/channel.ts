@@ -50,7 +50,9 @@ export class Channel implements ChannelPort {
   readonly #host: ChannelHost;
   readonly #assembler: ContentAssembler;
   readonly #queue: CommandQueue;
-  /** In the order in which they close: a consumer's messages return to their queue after the publishes that it has sent. */
+  /**
+   * In the order in which they close: a consumer's messages return to their queue after the publishes that it has sent.
+   */
   readonly #parts: readonly ChannelPart[];
   /** Created on demand, because a signal costs more than the rest of a channel. */
   #ended: AbortController | undefined;
@@ -129,7 +131,11 @@ export class Channel implements ChannelPort {
     const isLate = this.#state === "closing";
     this.#failure = reply.isHard || isLate ? "connection" : "channel";
     // The client waits for a close-ok, which would hide that one of its last messages or acks is lost.
-    if (isLate) return this.#host.fail(reply.replyCode === REPLY_CODES.INTERNAL_ERROR ? error : new AmqpException("INTERNAL_ERROR", reply.replyText), cause);
+    if (isLate)
+      return this.#host.fail(
+        reply.replyCode === REPLY_CODES.INTERNAL_ERROR ? error : new AmqpException("INTERNAL_ERROR", reply.replyText),
+        cause,
+      );
     if (!reply.isHard) this.#refusal = { kind: "channel.close", ...closeFieldsOf(reply, cause) };
     void this.#close();
     if (reply.isHard) this.#host.fail(error, cause);
@@ -138,7 +144,8 @@ export class Channel implements ChannelPort {
   /** @throws AmqpException */
   receiveMethod(method: Method): void {
     if (this.#state === "open") this.#assembler.expectMethod();
-    // A close-ok that nothing waits for belongs to an earlier channel with this number, which both sides closed at once.
+    // A close-ok that nothing waits for belongs to an earlier channel with this number, which both sides closed at
+    // once.
     if (method.kind === "channel.close-ok") return this.#state === "closed" ? this.#host.removed(this.id) : undefined;
     if (method.kind === "channel.close") {
       this.#hasClientClosed = true;
@@ -171,7 +178,11 @@ export class Channel implements ChannelPort {
   resume(): void {
     const queue = this.#queue;
     if (queue.first === undefined) return;
-    for (let command: Command | undefined = queue.first; command !== undefined && this.#mayRun(command); command = queue.first) {
+    for (
+      let command: Command | undefined = queue.first;
+      command !== undefined && this.#mayRun(command);
+      command = queue.first
+    ) {
       queue.shift();
       this.#run(command);
     }
@@ -260,10 +271,18 @@ export class Channel implements ChannelPort {
   }
 
   #publish({ method, header, body }: Publish): Handled {
-    return this.parts.publishing.publish(method, { exchange: method.exchange, routingKey: method.routingKey, properties: readProperties(header), body });
+    return this.parts.publishing.publish(method, {
+      exchange: method.exchange,
+      routingKey: method.routingKey,
+      properties: readProperties(header),
+      body,
+    });
   }
 
-  /** The message keeps its memory until it is written. Otherwise each of many connections could add one to the broker's writes. */
+  /**
+   * The message keeps its memory until it is written. Otherwise each of many connections could add one to the broker's
+   * writes.
+   */
   async #publishLarge(publish: Publish): Promise<void> {
     const { memory, progressed } = this.#host;
     const bytes = publish.body.length;
@@ -286,7 +305,10 @@ export class Channel implements ChannelPort {
     }
   }
 
-  /** The client learns of the close last, so that it finds its publishes and its unacknowledged messages in their queues. */
+  /**
+   * The client learns of the close last, so that it finds its publishes and its unacknowledged messages in their
+   * queues.
+   */
   async #close(): Promise<void> {
     this.#state = "closing";
     this.#assembler.reset();

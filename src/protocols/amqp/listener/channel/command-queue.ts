@@ -33,7 +33,11 @@ export class CommandQueue {
   }
 
   push(command: Command): void {
-    this.#commands.push(command.kind === "publish" ? { ...command, header: detached(command.header), body: detached(command.body) } : command);
+    this.#commands.push(
+      command.kind === "publish"
+        ? { ...command, header: detached(command.header), body: detached(command.body) }
+        : command,
+    );
     this.#count(command, 1);
   }
 
@@ -57,10 +61,15 @@ const detached = (bytes: Buffer): Buffer => (bytes.length < READ_BUFFER_BYTES ? 
 function bytesOf(command: Command): number {
   if (command.kind === "publish") return command.header.length + command.body.length;
   // The strings of a table are slices of a read buffer.
-  return "arguments" in command && command.arguments.length > 0 ? READ_BUFFER_BYTES + decodedBytes(command.arguments) : 0;
+  return "arguments" in command && command.arguments.length > 0
+    ? READ_BUFFER_BYTES + decodedBytes(command.arguments)
+    : 0;
 }
 
-/** Returns the memory of a command whose handler waits. Small ones do not count, so that many waiting channels do not stop their connection. */
+/**
+ * Returns the memory of a command whose handler waits. Small ones do not count, so that many waiting channels do not
+ * stop their connection.
+ */
 export function runningBytesOf(command: Command): number {
   const tableBytes = "arguments" in command ? decodedBytes(command.arguments) : 0;
   const bytes = command.kind === "publish" ? DECODED_FACTOR * command.header.length + command.body.length : tableBytes;

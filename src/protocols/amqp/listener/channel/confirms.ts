@@ -32,15 +32,16 @@ export class Confirms {
   }
 
   /**
-   * A slow queue does not delay the confirms of others. An ack of several tags never passes a tag that was answered early: amqp091-go would take it for an ack
-   * of that tag too, even after a nack.
+   * A slow queue does not delay the confirms of others. An ack of several tags never passes a tag that was answered
+   * early: amqp091-go would take it for an ack of that tag too, even after a nack.
    */
   flush(): void {
     if (this.#acked.length === 0) return;
     const acked = this.#acked.sort((a, b) => a - b);
     this.#acked = [];
     const [lowestOpen = Number.POSITIVE_INFINITY] = this.#open;
-    const isShared = (tag: number | undefined): boolean => tag !== undefined && tag > this.#highestEarly && tag < lowestOpen;
+    const isShared = (tag: number | undefined): boolean =>
+      tag !== undefined && tag > this.#highestEarly && tag < lowestOpen;
     acked.forEach((deliveryTag, at) => {
       if (isShared(deliveryTag) && isShared(acked[at + 1])) return;
       this.#port.send({ kind: "basic.ack", deliveryTag, multiple: isShared(deliveryTag) && isShared(acked[at - 1]) });

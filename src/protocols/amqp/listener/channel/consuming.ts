@@ -6,7 +6,14 @@ import type { AmqpQueue } from "../../service/amqp-queue.js";
 import { REPLY_TO, type ReplyAddress } from "../../service/temporary/temporary-port.js";
 import type { Method } from "../codec/methods.js";
 import { AmqpException } from "../reply-codes.js";
-import type { Barrier, ChannelPort, ConsumingMethod, ConsumingPart, Handled, TakenSettlements } from "./channel-port.js";
+import type {
+  Barrier,
+  ChannelPort,
+  ConsumingMethod,
+  ConsumingPart,
+  Handled,
+  TakenSettlements,
+} from "./channel-port.js";
 import { Consumer, type ConsumerHost } from "./consuming/consumer.js";
 import { Deliveries } from "./consuming/deliveries.js";
 import { Getters } from "./consuming/getters.js";
@@ -119,7 +126,8 @@ export class Consuming implements ConsumingPart {
     if (!global) this.#prefetch = prefetchCount;
     this.#port.send({ kind: "basic.qos-ok" });
     this.#shared.limit = global ? prefetchCount : 0;
-    if (!global && this.#port.connection.hasLivePrefetch) for (const consumer of this.#byTag.values()) consumer.setPrefetch(prefetchCount);
+    if (!global && this.#port.connection.hasLivePrefetch)
+      for (const consumer of this.#byTag.values()) consumer.setPrefetch(prefetchCount);
   }
 
   async #consume(method: Method<"basic.consume">): Promise<void> {
@@ -137,7 +145,8 @@ export class Consuming implements ConsumingPart {
 
   #checkStream({ spec }: AmqpQueue, { noAck }: Method<"basic.consume">): void {
     const stream = `stream ${describeObject("queue", spec)}`;
-    if (this.#prefetch === 0 && this.#shared.limit === 0) throw preconditionFailed(`consumer prefetch count is not set for ${stream}; use basic.qos`, spec);
+    if (this.#prefetch === 0 && this.#shared.limit === 0)
+      throw preconditionFailed(`consumer prefetch count is not set for ${stream}; use basic.qos`, spec);
     if (noAck) throw new AmqpException("NOT_IMPLEMENTED", `automatic acknowledgement not supported by ${stream}`);
   }
 
@@ -146,13 +155,17 @@ export class Consuming implements ConsumingPart {
     if (!method.noAck) throw preconditionFailed("reply consumer cannot acknowledge");
     if (this.#replies !== undefined) throw preconditionFailed("reply consumer already set");
     const { routing, vhost } = this.#port;
-    this.#replies = { tag, address: routing.amqp.temporary.openReplyAddress(vhost, (message) => this.#sendReply(tag, message)) };
+    this.#replies = {
+      tag,
+      address: routing.amqp.temporary.openReplyAddress(vhost, (message) => this.#sendReply(tag, message)),
+    };
     if (!method.noWait) this.#port.send({ kind: "basic.consume-ok", consumerTag: tag });
   }
 
   /** Replies have no queue in which they could wait, so they are dropped for a client that is far behind. */
   #sendReply(consumerTag: string, message: AmqpMessage): void {
-    if (this.#port.unsentBytes <= amqpLimits.unreadReplyBytes) this.#deliveries.sendMessage(message, false, { consumerTag });
+    if (this.#port.unsentBytes <= amqpLimits.unreadReplyBytes)
+      this.#deliveries.sendMessage(message, false, { consumerTag });
   }
 
   #closeReplies(): void {
@@ -161,13 +174,20 @@ export class Consuming implements ConsumingPart {
   }
 
   #newTag({ consumerTag: tag }: Method<"basic.consume">): string {
-    if (this.#byTag.has(tag) || this.#replies?.tag === tag) throw new AmqpException("NOT_ALLOWED", `attempt to reuse consumer tag '${tag}'`);
+    if (this.#byTag.has(tag) || this.#replies?.tag === tag)
+      throw new AmqpException("NOT_ALLOWED", `attempt to reuse consumer tag '${tag}'`);
     const { consumersPerChannel: max, consumersPerConnection: totalMax } = amqpLimits;
     if (this.#port.connection.consumers >= totalMax) {
-      throw new AmqpException("NOT_ALLOWED", `reached maximum (${totalMax}) of consumers per connection; open another connection`);
+      throw new AmqpException(
+        "NOT_ALLOWED",
+        `reached maximum (${totalMax}) of consumers per connection; open another connection`,
+      );
     }
-    if (this.#open.size >= max) throw new AmqpException("NOT_ALLOWED", `reached maximum (${max}) of consumers per channel; open another channel`);
-    return tag === "" ? `amq.ctag-${Buffer.from(this.#port.routing.random.uuid().replaceAll("-", ""), "hex").toString("base64url")}` : tag;
+    if (this.#open.size >= max)
+      throw new AmqpException("NOT_ALLOWED", `reached maximum (${max}) of consumers per channel; open another channel`);
+    return tag === ""
+      ? `amq.ctag-${Buffer.from(this.#port.routing.random.uuid().replaceAll("-", ""), "hex").toString("base64url")}`
+      : tag;
   }
 
   /** An unknown tag is not an error, because the queue may have cancelled the consumer a moment earlier. */
@@ -219,7 +239,10 @@ export class Consuming implements ConsumingPart {
     this.#rotate(consumers);
   }
 
-  /** The first consumer goes last next time, because a queue that fills the socket at once would otherwise starve the others. */
+  /**
+   * The first consumer goes last next time, because a queue that fills the socket at once would otherwise starve the
+   * others.
+   */
   #rotate([first, second]: readonly Consumer[]): void {
     if (first === undefined || second === undefined || this.#byTag.get(first.tag) !== first) return;
     this.#byTag.delete(first.tag);

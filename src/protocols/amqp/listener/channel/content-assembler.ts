@@ -5,7 +5,10 @@ import type { Method } from "../codec/methods.js";
 import type { InputMemory } from "../connection/input-memory.js";
 import { AmqpException } from "../reply-codes.js";
 
-/** A publish with its content. The properties are decoded when it runs, because a decoded table can need fifty times the memory. */
+/**
+ * A publish with its content. The properties are decoded when it runs, because a decoded table can need fifty times the
+ * memory.
+ */
 export interface Publish {
   readonly kind: "publish";
   readonly method: Method<"basic.publish">;
@@ -48,7 +51,8 @@ export class ContentAssembler {
   /** Takes a header or a body frame. @throws AmqpException */
   add({ type, bytes, start, end }: Frame): Publish | OversizedPublish | undefined {
     const isHeader = type === FrameType.header;
-    if (this.#method === undefined || isHeader !== (this.#header === undefined)) throw this.#unexpected(isHeader ? "a content header" : "a content body");
+    if (this.#method === undefined || isHeader !== (this.#header === undefined))
+      throw this.#unexpected(isHeader ? "a content header" : "a content body");
     const payload = bytes.subarray(start, end);
     if (!isHeader) return this.#addBody(payload);
     this.#header = payload;
@@ -76,7 +80,8 @@ export class ContentAssembler {
   #addBody(piece: Buffer): Publish | undefined {
     const size = this.#bodySize;
     const filled = this.#filled + piece.length;
-    if (filled > size) throw new AmqpException("FRAME_ERROR", `a body has more than the ${size} bytes that its header declares`);
+    if (filled > size)
+      throw new AmqpException("FRAME_ERROR", `a body has more than the ${size} bytes that its header declares`);
     if (piece.length === size) return this.#complete(piece);
     if (filled > this.#body.length) {
       const larger = Buffer.allocUnsafe(Math.min(size, Math.max(filled, 2 * this.#body.length)));
@@ -90,7 +95,12 @@ export class ContentAssembler {
   }
 
   #complete(body: Buffer): Publish {
-    const publish: Publish = { kind: "publish", method: this.#method as Method<"basic.publish">, header: this.#header as Buffer, body };
+    const publish: Publish = {
+      kind: "publish",
+      method: this.#method as Method<"basic.publish">,
+      header: this.#header as Buffer,
+      body,
+    };
     this.reset();
     return publish;
   }
@@ -102,6 +112,9 @@ export class ContentAssembler {
 
   #unexpected(found: string): AmqpException {
     const content = this.#header === undefined ? "content header for class 60" : "content body";
-    return new AmqpException("UNEXPECTED_FRAME", `expected ${this.#method === undefined ? "method frame" : content}, got ${found} instead`);
+    return new AmqpException(
+      "UNEXPECTED_FRAME",
+      `expected ${this.#method === undefined ? "method frame" : content}, got ${found} instead`,
+    );
   }
 }

@@ -29,7 +29,11 @@ export class Declaring implements DeclaringPart {
         const { durable, autoDelete, internal, arguments: table } = method;
         const at = named(this.#port, method.exchange);
         if (method.passive) await topology.inspectExchange(at, by);
-        else await topology.declareExchange({ ...at, type: exchangeTypeOf(method.type), durable, autoDelete, internal, arguments: table }, by);
+        else
+          await topology.declareExchange(
+            { ...at, type: exchangeTypeOf(method.type), durable, autoDelete, internal, arguments: table },
+            by,
+          );
         return { kind: "exchange.declare-ok" };
       }
       case "exchange.delete":
@@ -57,7 +61,9 @@ export class Declaring implements DeclaringPart {
         const { ifUnused, ifEmpty } = method;
         return {
           kind: "queue.delete-ok",
-          messageCount: countField(await topology.deleteQueue(queueNamed(this.#port, method.queue), { ifUnused, ifEmpty }, by)),
+          messageCount: countField(
+            await topology.deleteQueue(queueNamed(this.#port, method.queue), { ifUnused, ifEmpty }, by),
+          ),
         };
       }
       default:
@@ -78,19 +84,43 @@ export class Declaring implements DeclaringPart {
       ? topology.inspectQueue(at, by)
       : topology.declareQueue({ ...at, durable, exclusive, autoDelete, arguments: table }, by));
     this.#port.lastQueue = queue.spec.name;
-    return { kind: "queue.declare-ok", queue: queue.spec.name, messageCount: countField(counts.ready), consumerCount: counts.consumers };
+    return {
+      kind: "queue.declare-ok",
+      queue: queue.spec.name,
+      messageCount: countField(counts.ready),
+      consumerCount: counts.consumers,
+    };
   }
 
-  #exchangeBinding({ source, destination, routingKey, arguments: table }: Method<"exchange.bind" | "exchange.unbind">): BindingSpec {
+  #exchangeBinding({
+    source,
+    destination,
+    routingKey,
+    arguments: table,
+  }: Method<"exchange.bind" | "exchange.unbind">): BindingSpec {
     const { vhost } = this.#port;
-    return { vhost, source: stripped(source), destination: stripped(destination), destinationType: "exchange", routingKey, arguments: table };
+    return {
+      vhost,
+      source: stripped(source),
+      destination: stripped(destination),
+      destinationType: "exchange",
+      routingKey,
+      arguments: table,
+    };
   }
 
   /** If both the queue and the key are empty, the name of the last declared queue is also the key. */
   #queueBinding({ exchange, queue, routingKey, arguments: table }: Method<"queue.bind" | "queue.unbind">): BindingSpec {
     const { vhost, name } = queueNamed(this.#port, queue);
     const key = queue === "" && routingKey === "" ? name : routingKey;
-    return { vhost, source: stripped(exchange), destination: name, destinationType: "queue", routingKey: key, arguments: table };
+    return {
+      vhost,
+      source: stripped(exchange),
+      destination: name,
+      destinationType: "queue",
+      routingKey: key,
+      arguments: table,
+    };
   }
 }
 

@@ -2,7 +2,8 @@ import type { Method } from "../codec/methods.js";
 import { AmqpException } from "../reply-codes.js";
 import type { ChannelPort, Handled } from "./channel-port.js";
 
-export const isSettlement = (kind: string): boolean => kind === "basic.ack" || kind === "basic.nack" || kind === "basic.reject";
+export const isSettlement = (kind: string): boolean =>
+  kind === "basic.ack" || kind === "basic.nack" || kind === "basic.reject";
 
 /** Whether a method counts for the quota of requests. Messages have quotas of their own. */
 export const isRequest = (kind: string): boolean => !isSettlement(kind) && kind !== "basic.cancel-ok";

@@ -35,7 +35,10 @@ interface Copy extends Published {
   readonly sequence: number;
 }
 
-/** Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a full disk, and blocks the publisher. */
+/**
+ * Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a
+ * full disk, and blocks the publisher.
+ */
 export class PublishBatcher {
   readonly #port: BatcherPort;
   readonly #events: BatcherEvents;
@@ -53,7 +56,12 @@ export class PublishBatcher {
 
   /** The message must have a queue. */
   add(routed: RoutedMessage, tag: number): void {
-    const pending: PendingPublish = { tag, memoryBytes: this.#port.connection.unconfirmed.add(routed), open: routed.queues.length, refusal: undefined };
+    const pending: PendingPublish = {
+      tag,
+      memoryBytes: this.#port.connection.unconfirmed.add(routed),
+      open: routed.queues.length,
+      refusal: undefined,
+    };
     const sequence = this.#sequence++;
     for (const queue of routed.queues) {
       const { message, delayMs } = copyFor(routed, queue);

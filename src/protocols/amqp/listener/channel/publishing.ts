@@ -33,7 +33,10 @@ export class Publishing implements PublishingPart {
 
   constructor(port: ChannelPort) {
     this.#port = port;
-    this.#batcher = new PublishBatcher(port, { finished: (tag, refusal) => this.#finished(tag, refusal), flush: () => this.#confirms?.flush() });
+    this.#batcher = new PublishBatcher(port, {
+      finished: (tag, refusal) => this.#finished(tag, refusal),
+      flush: () => this.#confirms?.flush(),
+    });
   }
 
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {
@@ -123,7 +126,8 @@ export class Publishing implements PublishingPart {
   #withReplyAddress(message: AmqpMessage): AmqpMessage {
     if (message.properties.replyTo !== DIRECT_REPLY_TO) return message;
     const replyTo = this.#port.parts.consuming.replyAddress;
-    if (replyTo === undefined) throw preconditionFailed(`fast reply consumer does not exist; consume ${DIRECT_REPLY_TO} on this channel first`);
+    if (replyTo === undefined)
+      throw preconditionFailed(`fast reply consumer does not exist; consume ${DIRECT_REPLY_TO} on this channel first`);
     return { ...message, properties: { ...message.properties, replyTo } };
   }
 
@@ -151,8 +155,10 @@ export class Publishing implements PublishingPart {
     if (tag !== NO_TAG) return refusal === undefined ? this.#confirms?.ack(tag) : this.#confirms?.nack(tag);
     // The message has come after the deletion, so it is as unroutable as the next one.
     if (refusal?.queue.wasDeletedEmpty === true) return;
-    // Without confirms, only a close shows the publisher a loss. A length limit drops messages on purpose, and a temporary queue promises nothing.
-    if (refusal !== undefined && refusal.error.reason !== "QUEUE_FULL" && refusal.queue.kind !== "temporary") this.#port.fail(refusal.error, "basic.publish");
+    // Without confirms, only a close shows the publisher a loss. A length limit drops messages on purpose, and a
+    // temporary queue promises nothing.
+    if (refusal !== undefined && refusal.error.reason !== "QUEUE_FULL" && refusal.queue.kind !== "temporary")
+      this.#port.fail(refusal.error, "basic.publish");
   }
 
   async #commit(transaction: Transaction): Promise<void> {
@@ -164,7 +170,10 @@ export class Publishing implements PublishingPart {
 
   #return(message: AmqpMessage): void {
     const { exchange, routingKey } = message;
-    this.#port.sendContent({ kind: "basic.return", replyCode: REPLY_CODES.NO_ROUTE, replyText: "NO_ROUTE", exchange, routingKey }, message);
+    this.#port.sendContent(
+      { kind: "basic.return", replyCode: REPLY_CODES.NO_ROUTE, replyText: "NO_ROUTE", exchange, routingKey },
+      message,
+    );
   }
 
   #answer(kind: "confirm.select-ok" | `tx.${"select" | "commit" | "rollback"}-ok`): undefined {
@@ -173,7 +182,9 @@ export class Publishing implements PublishingPart {
   }
 
   #count(outcome: Outcome): void {
-    const counter = this.#counters[outcome] ?? metricsOf(this.#port.metrics, amqpMetrics).counter("quire_amqp_published_total", { outcome });
+    const counter =
+      this.#counters[outcome] ??
+      metricsOf(this.#port.metrics, amqpMetrics).counter("quire_amqp_published_total", { outcome });
     this.#counters[outcome] = counter;
     counter.add();
   }

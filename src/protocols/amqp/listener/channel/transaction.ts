@@ -41,7 +41,9 @@ export class Transaction {
     const { routing, parts } = this.#port;
     const returns = this.#returns;
     const taken = parts.consuming.takeSettlements();
-    const jobs = taken.settlements.flatMap(({ source, deliveries, disposition }) => (disposition === "ack" ? (source.progressOf?.(deliveries) ?? []) : []));
+    const jobs = taken.settlements.flatMap(({ source, deliveries, disposition }) =>
+      disposition === "ack" ? (source.progressOf?.(deliveries) ?? []) : [],
+    );
     try {
       await routing.amqp.transactions.commit(this.#copies, jobs, this.#port.publishCall(), this.#wasBehind);
     } finally {
@@ -72,7 +74,9 @@ export class Transaction {
     const bytes = kept + decodedBytes(tables) + copies * (body.length + OBJECT_BYTES + tableBytes(tables));
     const limit = amqpLimits.transactionBytes;
     if (this.#bytes + bytes > limit)
-      throw preconditionFailed(`the transaction would hold ${this.#bytes + bytes} bytes; the limit is ${limit}: commit more often`);
+      throw preconditionFailed(
+        `the transaction would hold ${this.#bytes + bytes} bytes; the limit is ${limit}: commit more often`,
+      );
     this.#port.routing.amqp.transactions.reserve(bytes);
     this.#bytes += bytes;
     this.#lastBuffer = body.buffer;

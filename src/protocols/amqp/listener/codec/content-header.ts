@@ -1,4 +1,7 @@
-/** Reads and writes the payload of a content header: the class, a weight of 0, the size of the body, a flag for each property, and the properties. */
+/**
+ * Reads and writes the payload of a content header: the class, a weight of 0, the size of the body, a flag for each
+ * property, and the properties.
+ */
 import type { FieldTable } from "../../model/field-table.js";
 import type { MessageProperties } from "../../model/message.js";
 import { byteLengthOf, writeShortText } from "../../model/short-text.js";
@@ -29,13 +32,21 @@ const DOMAINS = {
   clusterId: "shortstr",
 } as const satisfies Record<keyof MessageProperties, string>;
 
-const PROPERTIES = Object.entries(DOMAINS).map(([name, domain], at) => ({ name: name as keyof MessageProperties, domain, flag: 0x8000 >> at }));
+const PROPERTIES = Object.entries(DOMAINS).map(([name, domain], at) => ({
+  name: name as keyof MessageProperties,
+  domain,
+  flag: 0x8000 >> at,
+}));
 
 /** @throws AmqpException */
 export function readBodySize(header: Buffer): number {
   const reader = new FieldReader(header, 0, header.length);
   const classId = reader.short();
-  if (classId !== BASIC_CLASS) throw new AmqpException("UNEXPECTED_FRAME", `expected content header for class ${BASIC_CLASS}, got one for class ${classId}`);
+  if (classId !== BASIC_CLASS)
+    throw new AmqpException(
+      "UNEXPECTED_FRAME",
+      `expected content header for class ${BASIC_CLASS}, got one for class ${classId}`,
+    );
   reader.short();
   return reader.longlong();
 }
@@ -65,7 +76,12 @@ export function headerFrameBytes(properties: Readonly<MessageProperties>, bytesO
 const shortstrBytes = (text: string): number => 1 + byteLengthOf(text);
 
 /** Returns the position after the header. */
-export function writeContentHeader(target: Buffer, start: number, properties: Readonly<MessageProperties>, bodySize: number): number {
+export function writeContentHeader(
+  target: Buffer,
+  start: number,
+  properties: Readonly<MessageProperties>,
+  bodySize: number,
+): number {
   let at = writeLonglong(target, target.writeUInt32BE(BASIC_CLASS << 16, start), bodySize) + 2;
   let flags = 0;
   for (const { name, domain, flag } of PROPERTIES) {

@@ -6,7 +6,10 @@ import { AmqpException } from "../reply-codes.js";
 
 const NO_FIELDS: FieldTable = [];
 
-/** Reads the fields of one frame. Bytes in the results share its memory. Every method throws `AmqpException` for a malformed field. */
+/**
+ * Reads the fields of one frame. Bytes in the results share its memory. Every method throws `AmqpException` for a
+ * malformed field.
+ */
 export class FieldReader {
   readonly #bytes: Buffer;
   readonly #end: number;
@@ -58,13 +61,18 @@ export class FieldReader {
   }
 
   end(): void {
-    if (this.#at < this.#end) throw new AmqpException("FRAME_ERROR", `a frame has ${this.#end - this.#at} bytes after its last field`);
+    if (this.#at < this.#end)
+      throw new AmqpException("FRAME_ERROR", `a frame has ${this.#end - this.#at} bytes after its last field`);
   }
 
   /** Moves past `count` bytes, and returns their start. */
   #take(count: number): number {
     const start = this.#at;
-    if (count > this.#end - start) throw new AmqpException("FRAME_ERROR", `a field needs ${count} bytes, and its frame has ${this.#end - start} left`);
+    if (count > this.#end - start)
+      throw new AmqpException(
+        "FRAME_ERROR",
+        `a field needs ${count} bytes, and its frame has ${this.#end - start} left`,
+      );
     this.#at += count;
     return start;
   }

@@ -4,9 +4,14 @@ import { FRAME_END, FRAME_HEAD_BYTES, FRAME_OVERHEAD_BYTES, type Frame } from ".
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Cuts the bytes of a socket into frames. Only a frame that spans chunks is copied. No buffer is reused, because messages keep slices of them. */
+/**
+ * Cuts the bytes of a socket into frames. Only a frame that spans chunks is copied. No buffer is reused, because
+ * messages keep slices of them.
+ */
 export class FrameReader {
-  /** Like RabbitMQ, the reader accepts a payload of the whole negotiated size, because some clients forget the overhead. */
+  /**
+   * Like RabbitMQ, the reader accepts a payload of the whole negotiated size, because some clients forget the overhead.
+   */
   payloadBytesMax: number;
   readonly #chunks = new Fifo<Buffer>();
   #chunk = NO_BYTES;
@@ -101,14 +106,22 @@ export class FrameReader {
 
   #sizeAt(bytes: Buffer, start: number): number {
     const size = bytes.readUInt32BE(start + 3);
-    if (size > this.payloadBytesMax) throw this.#broken(`a frame has ${size} bytes; the limit is ${this.payloadBytesMax} (frame_max)`);
+    if (size > this.payloadBytesMax)
+      throw this.#broken(`a frame has ${size} bytes; the limit is ${this.payloadBytesMax} (frame_max)`);
     return size + FRAME_OVERHEAD_BYTES;
   }
 
   #frameAt(bytes: Buffer, start: number, size: number): Frame {
     const end = start + size - 1;
-    if (bytes[end] !== FRAME_END) throw this.#broken(`a frame ends with the byte ${bytes[end]} instead of ${FRAME_END}`);
-    return { type: bytes[start] as number, channel: bytes.readUInt16BE(start + 1), bytes, start: start + FRAME_HEAD_BYTES, end };
+    if (bytes[end] !== FRAME_END)
+      throw this.#broken(`a frame ends with the byte ${bytes[end]} instead of ${FRAME_END}`);
+    return {
+      type: bytes[start] as number,
+      channel: bytes.readUInt16BE(start + 1),
+      bytes,
+      start: start + FRAME_HEAD_BYTES,
+      end,
+    };
   }
 
   #broken(problem: string): AmqpException {

@@ -5,13 +5,19 @@ import { methodBytesMax, writeMethod } from "./method-codec.js";
 import type { Content, ContentMethod, Method } from "./methods.js";
 import { shortstrBytesMax } from "./write-fields.js";
 
-/** A larger body becomes a part of its own, because that is cheaper than a copy. It is below the smallest `frameMax`, so a copied body fits one frame. */
+/**
+ * A larger body becomes a part of its own, because that is cheaper than a copy. It is below the smallest `frameMax`, so
+ * a copied body fits one frame.
+ */
 const COPIED_BYTES_MAX = 4_000;
 const BUFFER_BYTES_MIN = 256;
 const BUFFER_BYTES_MAX = 64 * KIB;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Encodes frames into few buffers. It keeps no memory after `take`, because most connections are idle. A value that cannot be encoded leaves no bytes behind. */
+/**
+ * Encodes frames into few buffers. It keeps no memory after `take`, because most connections are idle. A value that
+ * cannot be encoded leaves no bytes behind.
+ */
 export class FrameWriter {
   frameMax: number;
   #parts: Buffer[] = [];
@@ -46,10 +52,17 @@ export class FrameWriter {
 
   content(channel: number, method: ContentMethod, { properties, body }: Content): void {
     const copied = body.length <= COPIED_BYTES_MAX ? body.length : 0;
-    this.#reserve(2 * FRAME_OVERHEAD_BYTES + methodBytesMax(method) + headerFrameBytes(properties, shortstrBytesMax) + copied);
+    this.#reserve(
+      2 * FRAME_OVERHEAD_BYTES + methodBytesMax(method) + headerFrameBytes(properties, shortstrBytesMax) + copied,
+    );
     const buffer = this.#buffer;
     const headerAt = this.#methodFrame(channel, method);
-    const bodyAt = this.#frame(FrameType.header, channel, headerAt, writeContentHeader(buffer, headerAt + FRAME_HEAD_BYTES, properties, body.length));
+    const bodyAt = this.#frame(
+      FrameType.header,
+      channel,
+      headerAt,
+      writeContentHeader(buffer, headerAt + FRAME_HEAD_BYTES, properties, body.length),
+    );
     this.#at = bodyAt;
     if (copied === 0) return this.#largeBody(channel, body);
     buffer.set(body, bodyAt + FRAME_HEAD_BYTES);
@@ -77,7 +90,12 @@ export class FrameWriter {
   }
 
   #methodFrame(channel: number, method: Method): number {
-    return this.#frame(FrameType.method, channel, this.#at, writeMethod(this.#buffer, this.#at + FRAME_HEAD_BYTES, method));
+    return this.#frame(
+      FrameType.method,
+      channel,
+      this.#at,
+      writeMethod(this.#buffer, this.#at + FRAME_HEAD_BYTES, method),
+    );
   }
 
   /** Frames the payload that ends at `end`, and returns the position after the frame. */
@@ -94,7 +112,9 @@ export class FrameWriter {
   #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#buffer.length) return;
     this.#cut();
-    this.#buffer = Buffer.allocUnsafe(Math.max(bytes, BUFFER_BYTES_MIN, Math.min(4 * this.#buffer.length, BUFFER_BYTES_MAX)));
+    this.#buffer = Buffer.allocUnsafe(
+      Math.max(bytes, BUFFER_BYTES_MIN, Math.min(4 * this.#buffer.length, BUFFER_BYTES_MAX)),
+    );
     this.#start = this.#at = 0;
   }
 

@@ -27,7 +27,16 @@ interface Layout {
 
 type Values = Record<string, unknown>;
 
-const EMPTY: Readonly<Record<Domain, unknown>> = { bit: false, octet: 0, short: 0, long: 0, longlong: 0, shortstr: "", longstr: Buffer.alloc(0), table: [] };
+const EMPTY: Readonly<Record<Domain, unknown>> = {
+  bit: false,
+  octet: 0,
+  short: 0,
+  long: 0,
+  longlong: 0,
+  shortstr: "",
+  longstr: Buffer.alloc(0),
+  table: [],
+};
 
 function layoutOf(kind: MethodKind): Layout {
   const { classId, methodId, fields } = METHODS[kind];
@@ -48,7 +57,8 @@ export function readMethod(bytes: Buffer, start = 0, end = bytes.length): Method
   const reader = new FieldReader(bytes, start, end);
   const id = reader.long();
   const layout = BY_ID.get(id);
-  if (layout === undefined) throw new AmqpException("COMMAND_INVALID", `class ${id >>> 16} has no method ${id & 0xffff}`);
+  if (layout === undefined)
+    throw new AmqpException("COMMAND_INVALID", `class ${id >>> 16} has no method ${id & 0xffff}`);
   const method: Values = { kind: layout.kind };
   let bits = 0;
   for (const { name, domain, reserved, mask } of layout.fields) {

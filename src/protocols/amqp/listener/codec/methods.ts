@@ -1,4 +1,7 @@
-/** The methods of AMQP 0-9-1, with the extensions of RabbitMQ. Fields are in their order on the wire. A name that begins with `_` is a reserved field. */
+/**
+ * The methods of AMQP 0-9-1, with the extensions of RabbitMQ. Fields are in their order on the wire. A name that begins
+ * with `_` is a reserved field.
+ */
 import type { FieldTable } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
 
@@ -16,17 +19,39 @@ interface Domains {
 
 export type Domain = keyof Domains;
 
-const method = <const Fields extends Readonly<Record<string, Domain>>>(classId: number, methodId: number, fields: Fields) => ({ classId, methodId, fields });
+const method = <const Fields extends Readonly<Record<string, Domain>>>(
+  classId: number,
+  methodId: number,
+  fields: Fields,
+) => ({ classId, methodId, fields });
 
 const TUNE = { channelMax: "short", frameMax: "long", heartbeat: "short" } as const;
 const CLOSE = { replyCode: "short", replyText: "shortstr", classId: "short", methodId: "short" } as const;
-const EXCHANGE_BINDING = { _ticket: "short", destination: "shortstr", source: "shortstr", routingKey: "shortstr", noWait: "bit", arguments: "table" } as const;
+const EXCHANGE_BINDING = {
+  _ticket: "short",
+  destination: "shortstr",
+  source: "shortstr",
+  routingKey: "shortstr",
+  noWait: "bit",
+  arguments: "table",
+} as const;
 const QUEUE_BINDING = { _ticket: "short", queue: "shortstr", exchange: "shortstr", routingKey: "shortstr" } as const;
 const DELIVERY = { deliveryTag: "longlong", redelivered: "bit", exchange: "shortstr", routingKey: "shortstr" } as const;
 
 export const METHODS = {
-  "connection.start": method(10, 10, { versionMajor: "octet", versionMinor: "octet", serverProperties: "table", mechanisms: "longstr", locales: "longstr" }),
-  "connection.start-ok": method(10, 11, { clientProperties: "table", mechanism: "shortstr", response: "longstr", locale: "shortstr" }),
+  "connection.start": method(10, 10, {
+    versionMajor: "octet",
+    versionMinor: "octet",
+    serverProperties: "table",
+    mechanisms: "longstr",
+    locales: "longstr",
+  }),
+  "connection.start-ok": method(10, 11, {
+    clientProperties: "table",
+    mechanism: "shortstr",
+    response: "longstr",
+    locale: "shortstr",
+  }),
   "connection.secure": method(10, 20, { challenge: "longstr" }),
   "connection.secure-ok": method(10, 21, { response: "longstr" }),
   "connection.tune": method(10, 30, TUNE),
@@ -84,7 +109,13 @@ export const METHODS = {
   "queue.bind-ok": method(50, 21, {}),
   "queue.purge": method(50, 30, { _ticket: "short", queue: "shortstr", noWait: "bit" }),
   "queue.purge-ok": method(50, 31, { messageCount: "long" }),
-  "queue.delete": method(50, 40, { _ticket: "short", queue: "shortstr", ifUnused: "bit", ifEmpty: "bit", noWait: "bit" }),
+  "queue.delete": method(50, 40, {
+    _ticket: "short",
+    queue: "shortstr",
+    ifUnused: "bit",
+    ifEmpty: "bit",
+    noWait: "bit",
+  }),
   "queue.delete-ok": method(50, 41, { messageCount: "long" }),
   "queue.unbind": method(50, 50, { ...QUEUE_BINDING, arguments: "table" }),
   "queue.unbind-ok": method(50, 51, {}),
@@ -104,8 +135,19 @@ export const METHODS = {
   "basic.consume-ok": method(60, 21, { consumerTag: "shortstr" }),
   "basic.cancel": method(60, 30, { consumerTag: "shortstr", noWait: "bit" }),
   "basic.cancel-ok": method(60, 31, { consumerTag: "shortstr" }),
-  "basic.publish": method(60, 40, { _ticket: "short", exchange: "shortstr", routingKey: "shortstr", mandatory: "bit", immediate: "bit" }),
-  "basic.return": method(60, 50, { replyCode: "short", replyText: "shortstr", exchange: "shortstr", routingKey: "shortstr" }),
+  "basic.publish": method(60, 40, {
+    _ticket: "short",
+    exchange: "shortstr",
+    routingKey: "shortstr",
+    mandatory: "bit",
+    immediate: "bit",
+  }),
+  "basic.return": method(60, 50, {
+    replyCode: "short",
+    replyText: "shortstr",
+    exchange: "shortstr",
+    routingKey: "shortstr",
+  }),
   "basic.deliver": method(60, 60, { consumerTag: "shortstr", ...DELIVERY }),
   "basic.get": method(60, 70, { _ticket: "short", queue: "shortstr", noAck: "bit" }),
   "basic.get-ok": method(60, 71, { ...DELIVERY, messageCount: "long" }),
@@ -130,7 +172,9 @@ export const METHODS = {
 
 export type MethodKind = keyof typeof METHODS;
 
-type Values<Fields extends Readonly<Record<string, Domain>>> = { readonly [Name in keyof Fields as Exclude<Name, `_${string}`>]: Domains[Fields[Name]] };
+type Values<Fields extends Readonly<Record<string, Domain>>> = {
+  readonly [Name in keyof Fields as Exclude<Name, `_${string}`>]: Domains[Fields[Name]];
+};
 
 type Methods = { [Kind in MethodKind]: { readonly kind: Kind } & Values<(typeof METHODS)[Kind]["fields"]> };
 

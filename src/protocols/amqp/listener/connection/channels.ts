@@ -69,9 +69,17 @@ export class Channels {
     // If both sides close a channel at once, the rest of the handshake arrives after its end.
     if (method?.kind === "channel.close-ok") return;
     if (method?.kind === "channel.close") return output.send(id, { kind: "channel.close-ok" });
-    if (type !== FrameType.method) throw new AmqpException("UNEXPECTED_FRAME", `expected method frame, got content on the closed channel ${id} instead`);
+    if (type !== FrameType.method)
+      throw new AmqpException(
+        "UNEXPECTED_FRAME",
+        `expected method frame, got content on the closed channel ${id} instead`,
+      );
     if (method?.kind !== "channel.open") throw new AmqpException("CHANNEL_ERROR", "expected 'channel.open'");
-    if (id > this.#channelMax) throw new AmqpException("NOT_ALLOWED", `channel number ${id} is above the negotiated channel_max (${this.#channelMax})`);
+    if (id > this.#channelMax)
+      throw new AmqpException(
+        "NOT_ALLOWED",
+        `channel number ${id} is above the negotiated channel_max (${this.#channelMax})`,
+      );
     this.#channels.set(id, new Channel(id, this.#host));
     output.send(id, { kind: "channel.open-ok" });
   }

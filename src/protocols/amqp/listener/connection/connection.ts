@@ -148,7 +148,8 @@ export class Connection implements ProtocolConnection {
     const memory = this.#memory;
     const isCovered = memory.cover();
     if (this.#isClosing) return true;
-    const isBehind = (memory.queuedBytes > 0 || this.#vhost?.holds.isHeld === true) && memory.pendingBytes > amqpLimits.readAheadBytes;
+    const isBehind =
+      (memory.queuedBytes > 0 || this.#vhost?.holds.isHeld === true) && memory.pendingBytes > amqpLimits.readAheadBytes;
     return isCovered && !isBehind && this.#step === undefined && !this.#output.isBackedUp;
   }
 
@@ -158,7 +159,12 @@ export class Connection implements ProtocolConnection {
     this.#hasHeader = true;
     if (header.equals(PROTOCOL_HEADER) || header.equals(OLDER_HEADER)) this.#handshake.start();
     else {
-      this.#report(new ConnectionRefusal("unsupported", `the client began with the bytes ${header.toString("hex")}, which are not the header of AMQP 0-9-1`));
+      this.#report(
+        new ConnectionRefusal(
+          "unsupported",
+          `the client began with the bytes ${header.toString("hex")}, which are not the header of AMQP 0-9-1`,
+        ),
+      );
       this.#reader.discard();
       this.#output.raw(PROTOCOL_HEADER);
       void this.#finish();
@@ -181,20 +187,27 @@ export class Connection implements ProtocolConnection {
   #toChannel(frame: Frame, method: Method | undefined): void {
     const { type, channel } = frame;
     const isContent = type === FrameType.header || type === FrameType.body;
-    if (method === undefined && !isContent && type !== FrameType.heartbeat) throw new AmqpException("FRAME_ERROR", `a frame has the unknown type ${type}`);
+    if (method === undefined && !isContent && type !== FrameType.heartbeat)
+      throw new AmqpException("FRAME_ERROR", `a frame has the unknown type ${type}`);
     if (this.#vhost === undefined || channel === 0 || type === FrameType.heartbeat) {
       throw new AmqpException("UNEXPECTED_FRAME", `a frame of type ${type} is not expected on channel ${channel}`);
     }
     // These must not wait in a channel, which would not count their tables.
-    if (method?.kind.startsWith("connection.") === true) throw new AmqpException("COMMAND_INVALID", `a client cannot send '${method.kind}' on a channel`);
+    if (method?.kind.startsWith("connection.") === true)
+      throw new AmqpException("COMMAND_INVALID", `a client cannot send '${method.kind}' on a channel`);
     this.#vhost.channels.receive(frame, method);
     const [bytes, limit] = [this.#memory.incompleteBytes, amqpLimits.incompleteBytes];
-    if (bytes > limit) throw new AmqpException("RESOURCE_ERROR", `incomplete messages have ${bytes} bytes; the limit is ${limit}; send fewer at a time`);
+    if (bytes > limit)
+      throw new AmqpException(
+        "RESOURCE_ERROR",
+        `incomplete messages have ${bytes} bytes; the limit is ${limit}; send fewer at a time`,
+      );
   }
 
   #receive(method: Method): void {
     if (method.kind === "connection.close") return this.#clientCloses();
-    if (this.#isClosing) return method.kind === "connection.close-ok" && this.#state === "closed" ? this.#output.close() : undefined;
+    if (this.#isClosing)
+      return method.kind === "connection.close-ok" && this.#state === "closed" ? this.#output.close() : undefined;
     if (this.#vhost === undefined) return this.#await(this.#handshake.receive(method), method.kind);
     if (method.kind === "connection.update-secret") return this.#await(this.#vhost.updateSecret(method), method.kind);
     throw new AmqpException("CHANNEL_ERROR", `unexpected method '${method.kind}' on channel 0 of an open connection`);
@@ -212,7 +225,15 @@ export class Connection implements ProtocolConnection {
   #open(agreed: Agreed): void {
     if (this.#isClosing) return;
     const [edge, output, memory] = [this.#edge, this.#output, this.#memory];
-    this.#vhost = new VhostSession({ edge, session: this.#accepted.session, agreed, output, memory, fail: this.#fail, progressed: this.#advance });
+    this.#vhost = new VhostSession({
+      edge,
+      session: this.#accepted.session,
+      agreed,
+      output,
+      memory,
+      fail: this.#fail,
+      progressed: this.#advance,
+    });
     this.#state = "open";
     output.send(0, { kind: "connection.open-ok" });
   }
@@ -233,7 +254,9 @@ export class Connection implements ProtocolConnection {
       this.#refusal ??= { kind: "connection.close", ...closeFieldsOf(reply, cause) };
     if (this.#isClosing) return;
     // A client without this capability takes the end of the socket for a refused login.
-    const isSilent = cause === "connection.start-ok" && this.#handshake.client?.capabilities.has("authentication_failure_close") === false;
+    const isSilent =
+      cause === "connection.start-ok" &&
+      this.#handshake.client?.capabilities.has("authentication_failure_close") === false;
     if (this.#hasHeader && !isSilent) this.#refusal = { kind: "connection.close", ...closeFieldsOf(reply, cause) };
     this.#refusalTimer = this.#edge.routing.clock.after(amqpLimits.closeWaitMs, () => this.#sendRefusal());
     void this.#finish();
@@ -254,7 +277,10 @@ export class Connection implements ProtocolConnection {
     else this.#advance();
   }
 
-  /** Lets the channels finish what has arrived. The client gets its answer afterwards, so that it finds the results through any broker. */
+  /**
+   * Lets the channels finish what has arrived. The client gets its answer afterwards, so that it finds the results
+   * through any broker.
+   */
   async #finish(): Promise<void> {
     if (this.#isClosing) return;
     this.#state = "closing";

@@ -32,7 +32,11 @@ export interface Agreed extends ClientFacts, Tuning {
   readonly vhost: string;
 }
 
-const OFFER: Tuning = { channelMax: amqpLimits.channels, frameMax: amqpLimits.frameBytes, heartbeat: amqpLimits.heartbeatMs / 1_000 };
+const OFFER: Tuning = {
+  channelMax: amqpLimits.channels,
+  frameMax: amqpLimits.frameBytes,
+  heartbeat: amqpLimits.heartbeatMs / 1_000,
+};
 
 /** The steps from `connection.start` to `connection.open`. */
 export class Handshake {
@@ -53,16 +57,28 @@ export class Handshake {
     const refusal = login.isStranger ? login.secretRefusal("") : undefined;
     if (refusal !== undefined) throw new AmqpException("ACCESS_REFUSED", refusal.message);
     const [mechanisms, locales] = [Buffer.from(mechanismsOf(login)), Buffer.from("en_US")];
-    send({ kind: "connection.start", versionMajor: 0, versionMinor: 9, serverProperties: edge.serverProperties, mechanisms, locales });
+    send({
+      kind: "connection.start",
+      versionMajor: 0,
+      versionMinor: 9,
+      serverProperties: edge.serverProperties,
+      mechanisms,
+      locales,
+    });
   }
 
   /** The next method must wait for the promise. @throws AmqpException, QuireError */
   receive(method: Method): Promise<void> | undefined {
     const [client, user, tuning] = [this.client, this.#user, this.#tuning];
     if (client === undefined || user === undefined) return this.#logIn(expected("connection.start-ok", method));
-    if (tuning !== undefined) return this.#open({ ...client, ...tuning, user, vhost: expected("connection.open", method).vhost });
+    if (tuning !== undefined)
+      return this.#open({ ...client, ...tuning, user, vhost: expected("connection.open", method).vhost });
     const { channelMax, frameMax, heartbeat } = expected("connection.tune-ok", method);
-    this.#tuning = { channelMax: agreed("channelMax", channelMax, 1), frameMax: agreed("frameMax", frameMax, amqpLimits.frameBytesMin), heartbeat };
+    this.#tuning = {
+      channelMax: agreed("channelMax", channelMax, 1),
+      frameMax: agreed("frameMax", frameMax, amqpLimits.frameBytesMin),
+      heartbeat,
+    };
     this.#options.tuned(this.#tuning);
     return undefined;
   }
@@ -80,7 +96,9 @@ export class Handshake {
     const { topology } = edge.routing.amqp;
     const call = session.call("connection.open", { clientId, timeoutMs: amqpLimits.requestMs });
     await call.require([onVhost("describe", vhost)])?.catch((thrown: unknown) => {
-      throw thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED" ? vhostRefused(vhost, user, thrown) : thrown;
+      throw thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED"
+        ? vhostRefused(vhost, user, thrown)
+        : thrown;
     });
     if (!topology.hasVhost(vhost)) await topology.catchUp(call);
     if (!topology.hasVhost(vhost)) throw vhostNotFound(vhost);
@@ -92,7 +110,8 @@ export const vhostRefused = (vhost: string, user: string, why: QuireError): Amqp
   new AmqpException("NOT_ALLOWED", `access to vhost '${vhost}' refused for user '${user}': ${why.message}`);
 
 function expected<Kind extends Method["kind"]>(kind: Kind, method: Method): Method<Kind> {
-  if (method.kind !== kind) throw new AmqpException("CHANNEL_ERROR", `expected '${kind}', got '${method.kind}' instead`);
+  if (method.kind !== kind)
+    throw new AmqpException("CHANNEL_ERROR", `expected '${kind}', got '${method.kind}' instead`);
   return method as Method<Kind>;
 }
 
@@ -101,7 +120,10 @@ function agreed(field: "channelMax" | "frameMax", value: number, min: number): n
   const max = OFFER[field];
   if (value === 0) return max;
   if (value >= min && value <= max) return value;
-  throw new AmqpException("NOT_ALLOWED", `negotiated ${field.replace("Max", "_max")} = ${value} is not between ${min} and ${max}`);
+  throw new AmqpException(
+    "NOT_ALLOWED",
+    `negotiated ${field.replace("Max", "_max")} = ${value} is not between ${min} and ${max}`,
+  );
 }
 
 function factsOf(properties: FieldTable): ClientFacts {
@@ -110,6 +132,9 @@ function factsOf(properties: FieldTable): ClientFacts {
     return field?.type === "S" ? field.value.toString("utf8", 0, amqpLimits.nameBytes) : "";
   };
   const table = fieldOf(properties, "capabilities");
-  const capabilities = table?.type === "F" ? table.value.flatMap(([name, field]) => (field.type === "t" && field.value ? [name] : [])) : [];
+  const capabilities =
+    table?.type === "F"
+      ? table.value.flatMap(([name, field]) => (field.type === "t" && field.value ? [name] : []))
+      : [];
   return { capabilities: new Set(capabilities), clientProduct: textOf("product"), clientId: textOf("connection_name") };
 }

@@ -3,14 +3,20 @@ import type { RequestBudget } from "../../../../server/listener/request-budget.j
 import { amqpLimits } from "../../model/amqp-limits.js";
 
 const STEP_BYTES = 256 * KIB;
-/** A connection that only reads ahead stays within this much. Otherwise a full disk would let blocked publishers exhaust the budget. */
+/**
+ * A connection that only reads ahead stays within this much. Otherwise a full disk would let blocked publishers exhaust
+ * the budget.
+ */
 const FREE_BYTES = amqpLimits.readAheadBytes + amqpLimits.frameBytes;
 
 /** The state that the connections of a listener share. */
 export class InputBudget {
   readonly requests: RequestBudget;
   readonly waiting = new Set<InputMemory>();
-  /** The one connection that may exceed the budget. Otherwise incomplete messages could fill it, and none could be completed. */
+  /**
+   * The one connection that may exceed the budget. Otherwise incomplete messages could fill it, and none could be
+   * completed.
+   */
   overdrawn: InputMemory | undefined;
 
   constructor(requests: RequestBudget) {
@@ -18,7 +24,10 @@ export class InputBudget {
   }
 }
 
-/** The memory of one connection's input. It is taken from the budget as the bytes arrive, so a declared size reserves nothing. */
+/**
+ * The memory of one connection's input. It is taken from the budget as the bytes arrive, so a declared size reserves
+ * nothing.
+ */
 export class InputMemory {
   /** The messages that are being received. */
   incompleteBytes = 0;

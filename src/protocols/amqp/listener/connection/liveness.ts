@@ -10,7 +10,10 @@ export interface Observed {
   readonly hasTooMuchUnsent: boolean;
 }
 
-/** Sends heartbeats, and finds a client that is dead or too slow. An open connection without heartbeats may be idle for ever. */
+/**
+ * Sends heartbeats, and finds a client that is dead or too slow. An open connection without heartbeats may be idle for
+ * ever.
+ */
 export class Liveness {
   /** 0 if the client wants none. */
   heartbeatMs = 0;
@@ -41,15 +44,21 @@ export class Liveness {
     return problem === undefined ? undefined : new ConnectionRefusal("too_slow", problem);
   }
 
-  #problem({ loginMs, idleMs, requestMs, stalledMs }: ListenerLimits, { isReading, hasTooMuchUnsent }: Observed): string | undefined {
+  #problem(
+    { loginMs, idleMs, requestMs, stalledMs }: ListenerLimits,
+    { isReading, hasTooMuchUnsent }: Observed,
+  ): string | undefined {
     const { heartbeatMs, silentMs } = this;
     const { neededMs } = this.#memory;
     const unreadMsMax = hasTooMuchUnsent ? stalledMs : idleMs;
     if (this.#openingMs > loginMs) return `the client did not open a virtual host within ${loginMs} ms`;
     if (this.#closedMs > stalledMs) return `the client did not finish closing within ${stalledMs} ms`;
-    if (heartbeatMs > 0 && silentMs > 2 * heartbeatMs) return `the client has missed two heartbeats of ${heartbeatMs / 1_000} s`;
+    if (heartbeatMs > 0 && silentMs > 2 * heartbeatMs)
+      return `the client has missed two heartbeats of ${heartbeatMs / 1_000} s`;
     if (this.#output.stalledMs > unreadMsMax) return `the client has not read for ${unreadMsMax} ms`;
     const neededMsMax = silentMs > stalledMs || !isReading ? stalledMs : requestMs;
-    return neededMs > neededMsMax ? `a message has held memory that other clients need for ${neededMsMax} ms` : undefined;
+    return neededMs > neededMsMax
+      ? `a message has held memory that other clients need for ${neededMsMax} ms`
+      : undefined;
   }
 }

@@ -17,21 +17,30 @@ interface Password {
 const GUEST = "guest";
 
 /** Some clients prefer EXTERNAL to their password whenever it is offered. */
-export const mechanismsOf = (login: SessionLogin): string => (login.hasCertificate ? "PLAIN AMQPLAIN EXTERNAL" : "PLAIN AMQPLAIN");
+export const mechanismsOf = (login: SessionLogin): string =>
+  login.hasCertificate ? "PLAIN AMQPLAIN EXTERNAL" : "PLAIN AMQPLAIN";
 
 /** Returns the name of the user. @throws AmqpException; QuireError for a temporary problem */
-export async function logIn(login: SessionLogin, { mechanism, response }: Method<"connection.start-ok">, clientId: string): Promise<string> {
+export async function logIn(
+  login: SessionLogin,
+  { mechanism, response }: Method<"connection.start-ok">,
+  clientId: string,
+): Promise<string> {
   try {
     return await logInAs(login, passwordOf(mechanism, response), clientId);
   } catch (thrown) {
-    throw isRefusal(thrown) ? refused(`Login was refused using authentication mechanism ${mechanism}: ${thrown.message}`) : thrown;
+    throw isRefusal(thrown)
+      ? refused(`Login was refused using authentication mechanism ${mechanism}: ${thrown.message}`)
+      : thrown;
   }
 }
 
 /** Returns the name of the user. @throws QuireError like `SessionLogin.logIn` */
 export async function logInAs(login: SessionLogin, given: Password | undefined, clientId: string): Promise<string> {
-  // An AMQP client cannot leave out its credentials. The default `guest`/`guest` therefore counts as no credentials wherever a login is optional.
-  if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger)) await login.logIn(undefined, clientId);
+  // An AMQP client cannot leave out its credentials. The default `guest`/`guest` therefore counts as no credentials
+  // wherever a login is optional.
+  if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger))
+    await login.logIn(undefined, clientId);
   else await login.logInWithPassword(given, clientId);
   return login.current?.user ?? given?.user ?? GUEST;
 }
@@ -40,16 +49,21 @@ export async function logInAs(login: SessionLogin, given: Password | undefined, 
 export async function updateSecret(login: SessionLogin, secret: Buffer, clientId: string): Promise<void> {
   const before = login.current;
   if (before === undefined) return;
-  await login.logInWithPassword({ user: before.user, password: secret.toString() }, clientId).catch((thrown: unknown) => {
-    throw isRefusal(thrown) ? new AmqpException("NOT_ALLOWED", `New secret was refused: ${thrown.message}`) : thrown;
-  });
+  await login
+    .logInWithPassword({ user: before.user, password: secret.toString() }, clientId)
+    .catch((thrown: unknown) => {
+      throw isRefusal(thrown) ? new AmqpException("NOT_ALLOWED", `New secret was refused: ${thrown.message}`) : thrown;
+    });
   // Running consumers have the permissions of the login with which they began.
-  if (rolesOf(before) !== rolesOf(login.current)) throw new AmqpException("CONNECTION_FORCED", "the new secret has other roles; connect again");
+  if (rolesOf(before) !== rolesOf(login.current))
+    throw new AmqpException("CONNECTION_FORCED", "the new secret has other roles; connect again");
 }
 
-const rolesOf = (login: SessionLogin["current"]): string => JSON.stringify([login?.roles?.toSorted() ?? [], login?.hasUnknownRoles]);
+const rolesOf = (login: SessionLogin["current"]): string =>
+  JSON.stringify([login?.roles?.toSorted() ?? [], login?.hasUnknownRoles]);
 
-const isRefusal = (thrown: unknown): thrown is QuireError => thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED";
+const isRefusal = (thrown: unknown): thrown is QuireError =>
+  thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED";
 
 const refused = (message: string): AmqpException => new AmqpException("ACCESS_REFUSED", message);
 
@@ -62,7 +76,10 @@ function passwordOf(mechanism: string, response: Buffer): Password | undefined {
     case "EXTERNAL":
       return undefined;
     default:
-      throw new AmqpException("COMMAND_INVALID", `unknown authentication mechanism ${shown(mechanism)}; use PLAIN, AMQPLAIN or EXTERNAL`);
+      throw new AmqpException(
+        "COMMAND_INVALID",
+        `unknown authentication mechanism ${shown(mechanism)}; use PLAIN, AMQPLAIN or EXTERNAL`,
+      );
   }
 }
 

@@ -47,7 +47,10 @@ export class Output {
     return this.unsentBytes > amqpLimits.unsentDeliveryBytes;
   }
 
-  /** Whether requests must wait. Deliveries do not count: a client with one thread reads no more of them until it has written its acks and publishes. */
+  /**
+   * Whether requests must wait. Deliveries do not count: a client with one thread reads no more of them until it has
+   * written its acks and publishes.
+   */
   get isBackedUp(): boolean {
     return this.#replyBytes > amqpLimits.unsentReplyBytes && !this.#socket.destroyed;
   }
@@ -84,7 +87,10 @@ export class Output {
     this.#added(0);
   }
 
-  /** Ends the broker's direction after the last byte. Closing the socket with unread input would reset it, and the client could lose the last frames. */
+  /**
+   * Ends the broker's direction after the last byte. Closing the socket with unread input would reset it, and the
+   * client could lose the last frames.
+   */
   end(): void {
     this.#afterLastByte ??= () => this.#socket.end();
     this.#flush();

@@ -6,8 +6,9 @@ import type { RoutedMessage } from "../../service/publish.js";
 const COPY_BYTES = 200;
 
 /**
- * Bounds the memory of a connection's messages that wait for their queues. The queues bound only the encoded bytes, which can be far fewer: headers are
- * decoded, a message can have thousands of copies, and a small body keeps its whole read buffer.
+ * Bounds the memory of a connection's messages that wait for their queues. The queues bound only the encoded bytes,
+ * which can be far fewer: headers are decoded, a message can have thousands of copies, and a small body keeps its whole
+ * read buffer.
  */
 export class UnconfirmedMemory {
   readonly #hold: (until: Promise<void>) => void;
@@ -24,9 +25,14 @@ export class UnconfirmedMemory {
   add({ message: { body, properties, copies }, queues }: RoutedMessage): number {
     const isCounted = this.#counted.has(body.buffer);
     if (!isCounted) this.#counted.add(body.buffer);
-    const bytes = (isCounted ? 0 : body.buffer.byteLength) + decodedBytes(properties.headers) + decodedBytes(copies) + queues.length * COPY_BYTES;
+    const bytes =
+      (isCounted ? 0 : body.buffer.byteLength) +
+      decodedBytes(properties.headers) +
+      decodedBytes(copies) +
+      queues.length * COPY_BYTES;
     this.#bytes += bytes;
-    if (this.#bytes > amqpLimits.unconfirmedBytes && this.#release === undefined) this.#hold(new Promise((resolve) => (this.#release = resolve)));
+    if (this.#bytes > amqpLimits.unconfirmedBytes && this.#release === undefined)
+      this.#hold(new Promise((resolve) => (this.#release = resolve)));
     return bytes;
   }
 

@@ -52,7 +52,18 @@ export class VhostSession {
     });
     const unconfirmed = new UnconfirmedMemory((until) => this.holds.add(until, undefined));
     const hasLivePrefetch = expectsLivePrefetch(clientProduct, identity);
-    const connection = { id, closed, user, address: session.address, capabilities, hasLivePrefetch, isBrokerStopping, frameMax, unconfirmed, consumers: 0 };
+    const connection = {
+      id,
+      closed,
+      user,
+      address: session.address,
+      capabilities,
+      hasLivePrefetch,
+      isBrokerStopping,
+      frameMax,
+      unconfirmed,
+      consumers: 0,
+    };
     const turn = () => session.quotaOf(clientId).turn({ requestsPerSecond: 1 }, session.closed);
     const shared = { vhost, routing, logger, metrics, connection, output, memory, holds: this.holds };
     this.channels = new Channels({ ...shared, createParts, call, turn, fail, progressed }, channelMax);
@@ -80,7 +91,10 @@ export class VhostSession {
     output.send(0, { kind: "connection.update-secret-ok" });
   }
 
-  /** Resolves when all publishes and settlements have reached their queues, and the exclusive queues are deleted. Call it once. Never rejects. */
+  /**
+   * Resolves when all publishes and settlements have reached their queues, and the exclusive queues are deleted. Call
+   * it once. Never rejects.
+   */
   async end(): Promise<void> {
     await this.channels.finish();
     await this.#exclusiveQueues.end();

@@ -3,7 +3,10 @@ import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { portOf, splitAddress } from "../../../../base/address.js";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { ConnectionDescription, ConnectionSelection } from "../../../../base/connections/connection-description.js";
+import type {
+  ConnectionDescription,
+  ConnectionSelection,
+} from "../../../../base/connections/connection-description.js";
 import { connectionNotFound } from "../../../../base/connections/connection-id.js";
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
 import { audited } from "../../../../server/routing/audited.js";
@@ -26,7 +29,12 @@ export const clusterRoutes: Routes = {
   "GET overview": overview,
   "GET cluster-name": ({ routing }) => ok({ name: routing.view.clusterId }),
   "GET whoami": (request) =>
-    ok({ name: request.user, tags: [may(request, ALTER_CLUSTER) ? "administrator" : may(request, DESCRIBE_CLUSTER) ? "monitoring" : "management"] }),
+    ok({
+      name: request.user,
+      tags: [
+        may(request, ALTER_CLUSTER) ? "administrator" : may(request, DESCRIBE_CLUSTER) ? "monitoring" : "management",
+      ],
+    }),
 
   "GET health/checks/alarms": (request) => checkDisks(request, undefined),
   "GET health/checks/local-alarms": (request) => checkDisks(request, request.routing.view.self),
@@ -35,20 +43,27 @@ export const clusterRoutes: Routes = {
   "GET health/checks/ready-to-serve-clients": checkServing,
   "GET aliveness-test/:vhost": checkServing,
   "GET health/checks/port-listener/:name": ({ ports, at }) =>
-    ports.some(({ listen }) => String(portOf(listen)) === at.name) ? HEALTHY : failed("No active listener", { missing: Number(at.name) }),
+    ports.some(({ listen }) => String(portOf(listen)) === at.name)
+      ? HEALTHY
+      : failed("No active listener", { missing: Number(at.name) }),
   "GET health/checks/protocol-listener/:name"(request) {
     const protocols = listenersOf(request).map(({ protocol }) => protocol);
-    const missing = request.at.name.split(",").filter((name) => !protocols.includes(name.toLowerCase().replace(/^amqp.*9.?1$/, "amqp")));
+    const missing = request.at.name
+      .split(",")
+      .filter((name) => !protocols.includes(name.toLowerCase().replace(/^amqp.*9.?1$/, "amqp")));
     return missing.length === 0 ? HEALTHY : failed("No active listener", { missing, protocols });
   },
 
   "GET connections": async (request) => listedByName((await amqpConnections(request)).map(connectionJson), request),
-  "GET connections/:name": async (request) => withColumns(connectionJson(await existingConnection(request)), request.query),
+  "GET connections/:name": async (request) =>
+    withColumns(connectionJson(await existingConnection(request)), request.query),
   async "DELETE connections/:name"(request) {
     const { routing, connections, call } = request;
     await call.require([ALTER_CLUSTER]);
     const { id, protocol, address, user, clientId } = await existingConnection(request);
-    await audited(call, { id, protocol, address, user, clientId }, () => closeConnection({ ...routing, connections }, id, call));
+    await audited(call, { id, protocol, address, user, clientId }, () =>
+      closeConnection({ ...routing, connections }, id, call),
+    );
     return NO_CONTENT;
   },
   "GET consumers/:vhost?": listConsumers,
@@ -65,7 +80,12 @@ async function overview(request: ApiRequest): Promise<Answer> {
   const [ready, unacknowledged] = [total("ready"), total("unacknowledged")];
   const exchanges = listObjects(routing, "exchange", undefined, call).length;
   const json = {
-    ...{ product_name: about.product, product_version: about.release, rabbitmq_version: about.version, management_version: about.version },
+    ...{
+      product_name: about.product,
+      product_version: about.release,
+      rabbitmq_version: about.version,
+      management_version: about.version,
+    },
     ...{ cluster_name: routing.view.clusterId, node: nodeName(routing.view.self), listeners: listenersOf(request) },
     queue_totals: { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged },
     object_totals: { connections: connections?.total, consumers: total("consumers"), exchanges, queues: queues.length },
@@ -79,25 +99,51 @@ async function overview(request: ApiRequest): Promise<Answer> {
 }
 
 const listenersOf = ({ routing, ports }: ApiRequest) =>
-  ports.map(({ name, listen }) => ({ node: nodeName(routing.view.self), protocol: name, ip_address: splitAddress(listen).host, port: portOf(listen) }));
+  ports.map(({ name, listen }) => ({
+    node: nodeName(routing.view.self),
+    protocol: name,
+    ip_address: splitAddress(listen).host,
+    port: portOf(listen),
+  }));
 
-const failed = (reason: string, details: object = {}): Answer => ({ status: 503, json: { status: "failed", reason, ...details } });
+const failed = (reason: string, details: object = {}): Answer => ({
+  status: 503,
+  json: { status: "failed", reason, ...details },
+});
 
 function checkServing({ routing: { view } }: ApiRequest): Answer {
-  return view.controller === undefined ? failed("this broker has no controller: it is cut off, or the cluster has no quorum") : HEALTHY;
+  return view.controller === undefined
+    ? failed("this broker has no controller: it is cut off, or the cluster has no quorum")
+    : HEALTHY;
 }
 
 /** A full disk is the only alarm. */
 async function checkDisks({ statistics }: ApiRequest, only: number | undefined): Promise<Answer> {
   const { problems } = await statistics.cluster();
-  const full = problems.flatMap(({ kind, nodeId }) => (kind === "DISK_FULL" && nodeId !== undefined && nodeId === (only ?? nodeId) ? nodeId : []));
-  return full.length === 0 ? HEALTHY : failed("a disk is full", { alarms: full.map((nodeId) => ({ node: nodeName(nodeId), resource: "disk" })) });
+  const full = problems.flatMap(({ kind, nodeId }) =>
+    kind === "DISK_FULL" && nodeId !== undefined && nodeId === (only ?? nodeId) ? nodeId : [],
+  );
+  return full.length === 0
+    ? HEALTHY
+    : failed("a disk is full", { alarms: full.map((nodeId) => ({ node: nodeName(nodeId), resource: "disk" })) });
 }
 
-const connectionsPage = ({ routing, connections, call }: ApiRequest, selection: ConnectionSelection, after: ConnectionPlace | undefined, countMax: number) =>
-  listConnections({ ...routing, connections }, { selection: { ...selection, protocol: "amqp" }, order: "age", after, countMax }, call);
+const connectionsPage = (
+  { routing, connections, call }: ApiRequest,
+  selection: ConnectionSelection,
+  after: ConnectionPlace | undefined,
+  countMax: number,
+) =>
+  listConnections(
+    { ...routing, connections },
+    { selection: { ...selection, protocol: "amqp" }, order: "age", after, countMax },
+    call,
+  );
 
-async function amqpConnections(request: ApiRequest, selection: ConnectionSelection = {}): Promise<ConnectionDescription[]> {
+async function amqpConnections(
+  request: ApiRequest,
+  selection: ConnectionSelection = {},
+): Promise<ConnectionDescription[]> {
   await request.call.require([DESCRIBE_CLUSTER]);
   const all: ConnectionDescription[] = [];
   for (;;) {
@@ -115,10 +161,29 @@ async function existingConnection(request: ApiRequest): Promise<ConnectionDescri
 }
 
 /** The name is the id of `quire connection list`. */
-function connectionJson({ id, nodeId, address, tls, user = "guest", clientId, openedMs, bytesIn, bytesOut }: ConnectionDescription) {
+function connectionJson({
+  id,
+  nodeId,
+  address,
+  tls,
+  user = "guest",
+  clientId,
+  openedMs,
+  bytesIn,
+  bytesOut,
+}: ConnectionDescription) {
   const { host, port } = splitAddress(address);
   return {
-    ...{ name: id, node: nodeName(nodeId), protocol: "AMQP 0-9-1", user, ssl: tls, connected_at: openedMs, peer_host: host, peer_port: port },
+    ...{
+      name: id,
+      node: nodeName(nodeId),
+      protocol: "AMQP 0-9-1",
+      user,
+      ssl: tls,
+      connected_at: openedMs,
+      peer_host: host,
+      peer_port: port,
+    },
     ...{ recv_oct_details: { rate: bytesIn }, send_oct_details: { rate: bytesOut } },
     client_properties: clientId === "" ? {} : { connection_name: clientId },
   };
@@ -128,15 +193,37 @@ function connectionJson({ id, nodeId, address, tls, user = "guest", clientId, op
 async function listConsumers(request: ApiRequest): Promise<Answer> {
   const { routing, vhost, call, query } = request;
   await call.require([DESCRIBE_CLUSTER]);
-  const isVisible = ({ queue }: ListedConsumer): boolean => may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
+  const isVisible = ({ queue }: ListedConsumer): boolean =>
+    may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
   return listed((await routing.amqp.temporary.listConsumers(vhost, call)).filter(isVisible).map(consumerJson), query);
 }
 
 /** Only the leader of a queue knows which single consumer is active, so all count as active. */
-function consumerJson({ queue, tag, noAck, exclusive, prefetch, timeoutMs, arguments: table, nodeId, address, channel, user }: ListedConsumer) {
+function consumerJson({
+  queue,
+  tag,
+  noAck,
+  exclusive,
+  prefetch,
+  timeoutMs,
+  arguments: table,
+  nodeId,
+  address,
+  channel,
+  user,
+}: ListedConsumer) {
   const { host, port } = splitAddress(address);
   return {
-    ...{ queue, consumer_tag: tag, ack_required: !noAck, exclusive, prefetch_count: prefetch, consumer_timeout: timeoutMs, arguments: table, active: true },
+    ...{
+      queue,
+      consumer_tag: tag,
+      ack_required: !noAck,
+      exclusive,
+      prefetch_count: prefetch,
+      consumer_timeout: timeoutMs,
+      arguments: table,
+      active: true,
+    },
     channel_details: {
       name: `${address} (${channel})`,
       number: channel,

@@ -18,7 +18,10 @@ export interface HttpRequest extends Pick<IncomingMessage, "method" | "url" | "h
 
 const HEADERS = { connection: "close", "cache-control": "no-store", "x-content-type-options": "nosniff" };
 
-/** Serves one request, and closes. A session has one user, whereas a proxy would send the requests of several over a lasting connection. */
+/**
+ * Serves one request, and closes. A session has one user, whereas a proxy would send the requests of several over a
+ * lasting connection.
+ */
 export class HttpConnection implements ProtocolConnection {
   readonly #accepted: AcceptedSocket;
   readonly #budget: RequestBudget;
@@ -42,10 +45,19 @@ export class HttpConnection implements ProtocolConnection {
   }
 
   serve(request: IncomingMessage, response: ServerResponse, answer: (request: HttpRequest) => Promise<Answer>): void {
-    if (this.#phase !== "head") return this.close(new ConnectionRefusal("unsupported", "the client has sent a second request before the first answer"));
+    if (this.#phase !== "head")
+      return this.close(
+        new ConnectionRefusal("unsupported", "the client has sent a second request before the first answer"),
+      );
     this.#enter("handling");
     const { method, url, headers } = request;
-    this.#handled = answer({ method, url, headers, session: this.#accepted.session, body: () => this.#readBody(request, response) })
+    this.#handled = answer({
+      method,
+      url,
+      headers,
+      session: this.#accepted.session,
+      body: () => this.#readBody(request, response),
+    })
       .then((given) => this.#send(response, given))
       .catch((thrown: unknown) => {
         const refusal = answerOfError(thrown);
@@ -57,11 +69,16 @@ export class HttpConnection implements ProtocolConnection {
 
   inspect(elapsedMs: number, { requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
     this.#phaseMs += elapsedMs;
-    const isMemoryShort = this.#phase === "body" ? this.#budget.hasWaiters : this.#phase === "answered" && hasTooMuchUnsent;
+    const isMemoryShort =
+      this.#phase === "body" ? this.#budget.hasWaiters : this.#phase === "answered" && hasTooMuchUnsent;
     const limitMs = isMemoryShort ? stalledMs : requestMs;
     if (this.#phase === "handling" || this.#phaseMs <= limitMs) return;
     this.close(
-      new ConnectionRefusal("too_slow", `the client did not ${this.#phase === "answered" ? "read its answer" : "send its request"} within ${limitMs} ms`),
+      new ConnectionRefusal(
+        "too_slow",
+        `the client did not ${this.#phase === "answered" ? "read its answer" : "send its request"} ` +
+          `within ${limitMs} ms`,
+      ),
     );
   }
 
@@ -89,7 +106,8 @@ export class HttpConnection implements ProtocolConnection {
     const { headers } = request;
     const { managementBodyBytes: bytesMax } = amqpLimits;
     const tooLarge = () => new HttpProblem(413, `the body has more than ${bytesMax} bytes, which is the limit`);
-    const expectedBytes = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : bytesMax;
+    const expectedBytes =
+      headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : bytesMax;
     if (expectedBytes > bytesMax) throw tooLarge();
     await this.#reserve(expectedBytes);
     if (headers.expect !== undefined) response.writeContinue();

@@ -40,10 +40,18 @@ const STATUSES: Partial<Record<GrpcStatusName, number>> = {
   CANCELLED: 503,
 };
 
-const ERRORS: Readonly<Record<number, string>> = { 401: "not_authorized", 403: "forbidden", 404: "Object Not Found", 405: "method_not_allowed" };
+const ERRORS: Readonly<Record<number, string>> = {
+  401: "not_authorized",
+  403: "forbidden",
+  404: "Object Not Found",
+  405: "method_not_allowed",
+};
 
 export function answerOfError(thrown: unknown): Answer {
   const error = thrown instanceof HttpProblem ? thrown : toQuireError(thrown);
   const status = typeof error.status === "number" ? error.status : (STATUSES[error.status] ?? 400);
-  return { status, json: { error: ERRORS[status] ?? (status < 500 ? "bad_request" : "unavailable"), reason: error.message } };
+  return {
+    status,
+    json: { error: ERRORS[status] ?? (status < 500 ? "bad_request" : "unavailable"), reason: error.message },
+  };
 }

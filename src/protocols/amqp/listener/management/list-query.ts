@@ -1,4 +1,7 @@
-/** The query parameters that all lists take: `name` with `use_regex`, `sort`, `sort_reverse`, `columns`, `page` and `page_size`. */
+/**
+ * The query parameters that all lists take: `name` with `use_regex`, `sort`, `sort_reverse`, `columns`, `page` and
+ * `page_size`.
+ */
 import { namePattern, patternProblem } from "../../state/name-pattern.js";
 import { type Answer, badRequest, ok } from "./http-problem.js";
 import { type ApiRequest, wholeNumber } from "./route.js";
@@ -10,7 +13,10 @@ const COLUMNS_MAX = 50;
 const STEPS_PER_TURN = 250_000;
 
 /** Returns a filter for these names, which ignores case like RabbitMQ. Undefined if the query has none. */
-export async function nameFilterOf(request: ApiRequest, names: () => readonly string[]): Promise<((name: string) => boolean) | undefined> {
+export async function nameFilterOf(
+  request: ApiRequest,
+  names: () => readonly string[],
+): Promise<((name: string) => boolean) | undefined> {
   const { query, routing, call } = request;
   const wanted = query.get("name") ?? "";
   if (wanted === "") return undefined;
@@ -27,7 +33,8 @@ export async function nameFilterOf(request: ApiRequest, names: () => readonly st
     if (steps < STEPS_PER_TURN) continue;
     steps = 0;
     await new Promise<void>((resolve) => routing.clock.soon(resolve));
-    if (call.remainingMs() === 0 || call.signal.aborted) throw badRequest("the regular expression in name takes too long; use a simpler one");
+    if (call.remainingMs() === 0 || call.signal.aborted)
+      throw badRequest("the regular expression in name takes too long; use a simpler one");
   }
   return (name) => matching.has(name);
 }
@@ -41,7 +48,8 @@ export function listed(items: readonly object[], query: URLSearchParams, totalCo
   const page = wholeNumber("page", query.get("page"), 1, Number.MAX_SAFE_INTEGER);
   const pageSize = wholeNumber("page_size", query.get("page_size") ?? PAGE_SIZE, 1, PAGE_SIZE_MAX);
   const pageCount = Math.ceil(sorted.length / pageSize);
-  if (page > Math.max(1, pageCount)) throw badRequest(`page_out_of_range: page is ${page}, and the list has ${pageCount}`);
+  if (page > Math.max(1, pageCount))
+    throw badRequest(`page_out_of_range: page is ${page}, and the list has ${pageCount}`);
   const onPage = shape(sorted.slice((page - 1) * pageSize, page * pageSize));
   const counts = { total_count: totalCount, filtered_count: sorted.length, item_count: onPage.length };
   return ok({ ...counts, page, page_size: pageSize, page_count: pageCount, items: onPage });
@@ -60,7 +68,8 @@ export function withColumns(item: object, query: URLSearchParams): Answer {
 
 function columnsOf(query: URLSearchParams): string[][] | undefined {
   const columns = query.get("columns")?.split(",");
-  if (columns !== undefined && columns.length > COLUMNS_MAX) throw badRequest(`columns has ${columns.length} names; the limit is ${COLUMNS_MAX}`);
+  if (columns !== undefined && columns.length > COLUMNS_MAX)
+    throw badRequest(`columns has ${columns.length} names; the limit is ${COLUMNS_MAX}`);
   return columns?.map((column) => column.split("."));
 }
 
@@ -91,6 +100,9 @@ function sortedBy(items: readonly object[], query: URLSearchParams): readonly ob
 
 function compare(a: unknown, b: unknown): number {
   if (typeof a === "number" && typeof b === "number") return a - b;
-  const [first, second] = [a, b].map((value) => (typeof value === "object" ? "" : String(value ?? ""))) as [string, string];
+  const [first, second] = [a, b].map((value) => (typeof value === "object" ? "" : String(value ?? ""))) as [
+    string,
+    string,
+  ];
   return first < second ? -1 : Number(first > second);
 }

@@ -17,7 +17,8 @@ import { topologyRoutes } from "./topology-routes.js";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; send a user and a password with basic authentication",
-  encryptionRequired: "the client has sent its password without TLS; use https://, or set auth.allowPlaintext if the network encrypts",
+  encryptionRequired:
+    "the client has sent its password without TLS; use https://, or set auth.allowPlaintext if the network encrypts",
 };
 
 const ROUTES: Routes = { ...clusterRoutes, ...queueRoutes, ...topologyRoutes, ...messageRoutes };
@@ -27,13 +28,18 @@ export interface ManagementOptions extends ManagedBroker, Pick<ListenerParts, "p
   readonly hosts: readonly string[];
 }
 
-/** Serves a part of RabbitMQ's management API. Node only parses the requests: the connections belong to `sockets`, like those of AMQP. */
+/**
+ * Serves a part of RabbitMQ's management API. Node only parses the requests: the connections belong to `sockets`, like
+ * those of AMQP.
+ */
 export function createManagementListener(options: ManagementOptions): Listener {
   const api = new ManagementApi(options);
   const connections = new WeakMap<object, HttpConnection>();
   const parser = createServer({ maxHeaderSize: amqpLimits.managementHeadBytes });
   for (const event of ["request", "checkContinue"]) {
-    parser.on(event, (request, response) => connections.get(request.socket)?.serve(request, response, (each) => api.answer(each)));
+    parser.on(event, (request, response) =>
+      connections.get(request.socket)?.serve(request, response, (each) => api.answer(each)),
+    );
   }
   return options.sockets.serve(options.port, {
     messages: LOGIN_MESSAGES,
@@ -62,7 +68,8 @@ class ManagementApi {
     const user = await logIn(session.login, headers.authorization);
     if (session.login.isAnonymous) checkHost(headers, hosts);
     const { name: route, handle, parameters, query } = findRoute(ROUTES, method, url);
-    for (const [name, value] of Object.entries(parameters)) if (name !== "key") shortText(`the ${name} in the path`, value);
+    for (const [name, value] of Object.entries(parameters))
+      if (name !== "key") shortText(`the ${name} in the path`, value);
     const isImport = route.startsWith("POST definitions");
     const timeoutMs = isImport ? amqpLimits.managementImportMs : amqpLimits.requestMs;
     const call = session.call(route, { clientId: "", timeoutMs });
@@ -75,12 +82,15 @@ class ManagementApi {
     await topology.catchUpIfPossible(call);
     if (vhost !== undefined && !topology.hasVhost(vhost)) throw vhostNotFound(vhost);
     const at = { vhost: vhost ?? "", name };
-    return await this.#limited(() => handle({ ...this.#options, call, connection: undefined, user, vhost, at, parameters, query, body }));
+    return await this.#limited(() =>
+      handle({ ...this.#options, call, connection: undefined, user, vhost, at, parameters, query, body }),
+    );
   }
 
   async #limited(run: () => Answer | Promise<Answer>): Promise<Answer> {
     const { managementRequests: max } = amqpLimits;
-    if (this.#running >= max) throw new HttpProblem(503, `this broker is answering ${max} requests, which is the limit; try again`);
+    if (this.#running >= max)
+      throw new HttpProblem(503, `this broker is answering ${max} requests, which is the limit; try again`);
     this.#running += 1;
     try {
       return await run();
@@ -96,6 +106,7 @@ async function logIn(login: SessionLogin, authorization: string | undefined): Pr
   const [, scheme = "", secret = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
   if (scheme.toLowerCase() === "bearer") return await logInAs(login, { user: "", password: secret }, "");
   const [user = "", ...password] = Buffer.from(secret, "base64").toString().split(":");
-  if (password.length === 0) throw new HttpProblem(401, "the header Authorization is neither Basic with a user and a password, nor Bearer");
+  if (password.length === 0)
+    throw new HttpProblem(401, "the header Authorization is neither Basic with a user and a password, nor Bearer");
   return await logInAs(login, { user, password: password.join(":") }, "");
 }

@@ -13,7 +13,12 @@ import { badRequest, ok } from "./http-problem.js";
 import { oneOf, type Routes, shortText, wholeNumber } from "./route.js";
 import { exchangeAt } from "./topology-routes.js";
 
-const DISPOSITIONS = { ack_requeue_true: "requeue", ack_requeue_false: "ack", reject_requeue_true: "requeue", reject_requeue_false: "reject" } as const;
+const DISPOSITIONS = {
+  ack_requeue_true: "requeue",
+  ack_requeue_false: "ack",
+  reject_requeue_true: "requeue",
+  reject_requeue_false: "reject",
+} as const;
 const ACK_MODES = Object.keys(DISPOSITIONS) as (keyof typeof DISPOSITIONS)[];
 
 const TEXT_PROPERTIES = [
@@ -39,7 +44,10 @@ export const messageRoutes: Routes = {
       exchange: exchangeAt(at).name,
       routingKey: shortText("routing_key", body["routing_key"]),
       properties: propertiesOf(objectOf("properties", body["properties"])),
-      body: Buffer.from(payload, oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "string" ? "utf8" : "base64"),
+      body: Buffer.from(
+        payload,
+        oneOf("payload_encoding", body["payload_encoding"], ["string", "base64"]) === "string" ? "utf8" : "base64",
+      ),
     };
     return ok({ routed: await publishMessage(routing.amqp.topology, message, { vhost: at.vhost, user, call }) });
   },
@@ -47,7 +55,10 @@ export const messageRoutes: Routes = {
   /** Holds all messages until the last one is taken, because a requeued message would come again at once. */
   async "POST queues/:vhost/:name/get"(request) {
     const { routing, at, body, call } = request;
-    const count = Math.min(wholeNumber("count", body["count"], 0, Number.MAX_SAFE_INTEGER), amqpLimits.managementGetMessages);
+    const count = Math.min(
+      wholeNumber("count", body["count"], 0, Number.MAX_SAFE_INTEGER),
+      amqpLimits.managementGetMessages,
+    );
     const disposition = DISPOSITIONS[oneOf("ackmode", body["ackmode"], ACK_MODES)];
     const isBase64 = oneOf("encoding", body["encoding"] ?? "auto", ["auto", "base64"]) === "base64";
     const truncate = wholeNumber("truncate", body["truncate"] ?? amqpLimits.bodyBytes, 0, Number.MAX_SAFE_INTEGER);
@@ -58,7 +69,12 @@ export const messageRoutes: Routes = {
     const messages: object[] = [];
     try {
       // Half of the time is left for the results.
-      for (let bytes = 0; messages.length < count && bytes < amqpLimits.managementBodyBytes && call.remainingMs() > amqpLimits.requestMs / 2; ) {
+      for (
+        let bytes = 0;
+        messages.length < count &&
+        bytes < amqpLimits.managementBodyBytes &&
+        call.remainingMs() > amqpLimits.requestMs / 2;
+      ) {
         const got = await getter.get();
         if (got === undefined) break;
         const { message } = got.delivery;
@@ -76,7 +92,11 @@ export const messageRoutes: Routes = {
   },
 };
 
-function deliveryJson({ message: { exchange, routingKey, properties, body }, redelivered }: Delivery, truncate: number, isBase64: boolean) {
+function deliveryJson(
+  { message: { exchange, routingKey, properties, body }, redelivered }: Delivery,
+  truncate: number,
+  isBase64: boolean,
+) {
   const { headers, timestamp, ...plain } = properties;
   const payload = body.subarray(0, truncate);
   const isText = !isBase64 && isUtf8(payload);
@@ -94,23 +114,29 @@ function deliveryJson({ message: { exchange, routingKey, properties, body }, red
 /** Erlang writes an empty object as an empty list. */
 function objectOf(field: string, value: unknown): Readonly<Record<string, unknown>> {
   if (value === undefined || value === null) return {};
-  if (typeof value !== "object" || (Array.isArray(value) && value.length > 0)) throw badRequest(`${field} must be an object`);
+  if (typeof value !== "object" || (Array.isArray(value) && value.length > 0))
+    throw badRequest(`${field} must be an object`);
   return value as Record<string, unknown>;
 }
 
 /** Ignores unknown names, like RabbitMQ. */
 function propertiesOf(json: Readonly<Record<string, unknown>>): MessageProperties {
   const properties: MessageProperties = {};
-  const given = <Name extends keyof MessageProperties>(name: Name, read: (field: string, value: unknown) => Required<MessageProperties>[Name]): void => {
+  const given = <Name extends keyof MessageProperties>(
+    name: Name,
+    read: (field: string, value: unknown) => Required<MessageProperties>[Name],
+  ): void => {
     const value = json[snakeCase(name)];
     if (value !== undefined && value !== null) properties[name] = read(`properties.${snakeCase(name)}`, value);
   };
   for (const name of TEXT_PROPERTIES) given(name, shortText);
-  for (const name of ["deliveryMode", "priority"] as const) given(name, (field, value) => wholeNumber(field, value, 0, 255));
+  for (const name of ["deliveryMode", "priority"] as const)
+    given(name, (field, value) => wholeNumber(field, value, 0, 255));
   given("timestamp", (field, value) => BigInt(wholeNumber(field, value, 0, Number.MAX_SAFE_INTEGER)));
   given("headers", (field, value) => tableOfJson(objectOf(field, value)));
   const headerBytes = headerFrameBytes(properties);
   // No consumer could receive such a message.
-  if (headerBytes > amqpLimits.frameBytes) throw badRequest(`the properties need a frame of ${headerBytes} bytes; the limit is ${amqpLimits.frameBytes}`);
+  if (headerBytes > amqpLimits.frameBytes)
+    throw badRequest(`the properties need a frame of ${headerBytes} bytes; the limit is ${amqpLimits.frameBytes}`);
   return properties;
 }

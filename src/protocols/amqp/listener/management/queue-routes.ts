@@ -18,7 +18,10 @@ export const queueRoutes: Routes = {
   async "GET queues/:vhost/:name"(request) {
     const { routing, statistics, at, call, query } = request;
     const queue = await routing.amqp.topology.useQueue(at, "describe", request);
-    const [counts, describe] = await Promise.all([queue.count(call), queueDescriber(routing, statistics, [queue], call)]);
+    const [counts, describe] = await Promise.all([
+      queue.count(call),
+      queueDescriber(routing, statistics, [queue], call),
+    ]);
     if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
     return withColumns(statusJson({ ...describe(queue), ...counts }), query);
   },
@@ -27,7 +30,10 @@ export const queueRoutes: Routes = {
     const { routing, at, body } = request;
     const { durable, auto_delete: autoDelete, arguments: table } = entryOf("queues", { ...body, ...at });
     const existed = routing.amqp.topology.queue(at) !== undefined;
-    await routing.amqp.topology.declareQueue({ ...at, durable, autoDelete, exclusive: false, arguments: tableOfJson(table) }, request);
+    await routing.amqp.topology.declareQueue(
+      { ...at, durable, autoDelete, exclusive: false, arguments: tableOfJson(table) },
+      request,
+    );
     return declared(existed);
   },
 
@@ -35,7 +41,11 @@ export const queueRoutes: Routes = {
     const { routing, at, call, query } = request;
     await call.require([onQueue("delete", at)]);
     await routing.amqp.topology.useQueue(at, "describe", request);
-    await routing.amqp.topology.deleteQueue(at, { ifUnused: query.get("if-unused") === "true", ifEmpty: query.get("if-empty") === "true" }, request);
+    await routing.amqp.topology.deleteQueue(
+      at,
+      { ifUnused: query.get("if-unused") === "true", ifEmpty: query.get("if-empty") === "true" },
+      request,
+    );
     return NO_CONTENT;
   },
 
@@ -51,7 +61,8 @@ async function listQueues(request: ApiRequest): Promise<Answer> {
   const { routing, statistics, vhost, call, query } = request;
   const names = () => listObjects(routing, "queue", vhost, call).map(({ spec }) => spec.name);
   const matches = await nameFilterOf(request, names);
-  const numbers = query.get("disable_stats") === "true" && query.get("enable_queue_totals") !== "true" ? undefined : statistics;
+  const numbers =
+    query.get("disable_stats") === "true" && query.get("enable_queue_totals") !== "true" ? undefined : statistics;
   const queues = await describeQueues(routing, numbers, { vhost, ...(matches && { matches }) }, call);
   return listed(queues.map(statusJson), query, matches && query.has("page") ? names().length : undefined);
 }

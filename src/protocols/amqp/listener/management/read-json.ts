@@ -5,7 +5,8 @@ const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 
 /** An empty body is an empty object. @throws HttpProblem */
 export function readJson(body: Buffer, valuesMax: number): Record<string, unknown> {
-  if (body.length > valuesMax && hasMoreValues(body, valuesMax)) throw new HttpProblem(413, `the body has more than ${valuesMax} values, which is the limit`);
+  if (body.length > valuesMax && hasMoreValues(body, valuesMax))
+    throw new HttpProblem(413, `the body has more than ${valuesMax} values, which is the limit`);
   let json: unknown;
   try {
     json = body.length === 0 ? {} : JSON.parse(body.toString());

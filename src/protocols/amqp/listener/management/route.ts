@@ -32,7 +32,10 @@ export interface ApiRequest extends ManagedBroker, TopologyCall {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** By method and path, such as `GET queues/:vhost/:name`. The first match counts. A final `?` makes the last parameter optional. */
+/**
+ * By method and path, such as `GET queues/:vhost/:name`. The first match counts. A final `?` makes the last parameter
+ * optional.
+ */
 export type Routes = Readonly<Record<string, (request: ApiRequest) => Answer | Promise<Answer>>>;
 
 export interface FoundRoute {
@@ -51,7 +54,8 @@ export function findRoute(routes: Routes, method: string, url: string): FoundRou
     const [verb, pattern = ""] = name.split(" ");
     const parameters = match(pattern.split("/"), segments);
     if (parameters === undefined) continue;
-    if (verb === (method === "HEAD" ? "GET" : method)) return { name, handle, parameters, query: new URLSearchParams(search.join("?")) };
+    if (verb === (method === "HEAD" ? "GET" : method))
+      return { name, handle, parameters, query: new URLSearchParams(search.join("?")) };
     isKnownPath = true;
   }
   const problem = `Quire does not serve ${method} ${shown(path)}; its manual lists the served part of RabbitMQ's management API`;
@@ -60,7 +64,8 @@ export function findRoute(routes: Routes, method: string, url: string): FoundRou
 
 function match(pattern: readonly string[], segments: readonly string[]): Record<string, string> | undefined {
   const parameters: Record<string, string> = {};
-  if (segments.length !== pattern.length && !(segments.length === pattern.length - 1 && pattern.at(-1)?.endsWith("?"))) return undefined;
+  if (segments.length !== pattern.length && !(segments.length === pattern.length - 1 && pattern.at(-1)?.endsWith("?")))
+    return undefined;
   for (const [at, segment] of segments.entries()) {
     const part = pattern[at] as string;
     if (segment === "") return undefined;
@@ -78,8 +83,13 @@ function decoded(segment: string): string {
   }
 }
 
-/** Reads the object in a request's body, which has the fields of its entry in a file of definitions. @throws QuireError INVALID_FIELD */
-export const entryOf = <List extends ListName>(list: List, json: object): FileEntry<List> => readDefinitions({ [list]: [json] })[list][0] as FileEntry<List>;
+/**
+ * Reads the object in a request's body, which has the fields of its entry in a file of definitions.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+export const entryOf = <List extends ListName>(list: List, json: object): FileEntry<List> =>
+  readDefinitions({ [list]: [json] })[list][0] as FileEntry<List>;
 
 export function shortText(field: string, value: unknown): string {
   if (typeof value === "string" && Buffer.byteLength(value) <= amqpLimits.nameBytes) return value;

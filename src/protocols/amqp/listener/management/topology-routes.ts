@@ -1,4 +1,7 @@
-/** Virtual hosts, exchanges, bindings, policies and definitions. The topology checks the permissions of changes, and audits them. */
+/**
+ * Virtual hosts, exchanges, bindings, policies and definitions. The topology checks the permissions of changes, and
+ * audits them.
+ */
 
 import { createHash } from "node:crypto";
 import { DEFAULT_EXCHANGE_NAME, onExchange } from "../../model/amqp-permissions.js";
@@ -27,15 +30,28 @@ export const topologyRoutes: Routes = {
     withColumns(vhostJson({ name, defaultQueueType: routing.amqp.topology.defaultQueueType(name) }), query),
   async "PUT vhosts/:name"({ routing, at: { name }, body, call }) {
     const existed = routing.amqp.topology.hasVhost(name);
-    await declareObject(routing, { kind: "vhost", spec: { name, defaultQueueType: defaultQueueTypeOf(entryOf("vhosts", { ...body, name })) } }, call);
+    await declareObject(
+      routing,
+      { kind: "vhost", spec: { name, defaultQueueType: defaultQueueTypeOf(entryOf("vhosts", { ...body, name })) } },
+      call,
+    );
     return declared(existed);
   },
-  "DELETE vhosts/:vhost": (request) => request.routing.amqp.topology.deleteVhost(request.at.vhost, request).then(() => NO_CONTENT),
+  "DELETE vhosts/:vhost": (request) =>
+    request.routing.amqp.topology.deleteVhost(request.at.vhost, request).then(() => NO_CONTENT),
 
-  "GET exchanges/:vhost?": (request) => listedByName(visible(request, "exchange").sort(compareNames).map(exchangeJson), request),
-  "GET exchanges/:vhost/:name": async (request) => withColumns(exchangeJson(await existingExchange(request, "describe")), request.query),
+  "GET exchanges/:vhost?": (request) =>
+    listedByName(visible(request, "exchange").sort(compareNames).map(exchangeJson), request),
+  "GET exchanges/:vhost/:name": async (request) =>
+    withColumns(exchangeJson(await existingExchange(request, "describe")), request.query),
   async "PUT exchanges/:vhost/:name"({ routing, at, body, call }) {
-    const { type, durable, auto_delete: autoDelete, internal, arguments: table } = entryOf("exchanges", { ...body, ...at });
+    const {
+      type,
+      durable,
+      auto_delete: autoDelete,
+      internal,
+      arguments: table,
+    } = entryOf("exchanges", { ...body, ...at });
     const existed = routing.amqp.topology.exchange(at) !== undefined;
     const spec = { ...at, type: exchangeTypeOf(type), durable, autoDelete, internal, arguments: tableOfJson(table) };
     await declareObject(routing, { kind: "exchange", spec }, call);
@@ -43,7 +59,11 @@ export const topologyRoutes: Routes = {
   },
   async "DELETE exchanges/:vhost/:name"(request) {
     const { vhost, name } = await existingExchange(request, "delete");
-    await request.routing.amqp.topology.deleteExchange({ vhost, name }, { ifUnused: request.query.get("if-unused") === "true" }, request);
+    await request.routing.amqp.topology.deleteExchange(
+      { vhost, name },
+      { ifUnused: request.query.get("if-unused") === "true" },
+      request,
+    );
     return NO_CONTENT;
   },
 
@@ -51,7 +71,10 @@ export const topologyRoutes: Routes = {
   async "GET queues/:vhost/:name/bindings"(request) {
     const { routing, at } = request;
     await routing.amqp.topology.useQueue(at, "describe", request);
-    return listBindings(request, ({ destination, destinationType }) => destinationType === "queue" && destination === at.name);
+    return listBindings(
+      request,
+      ({ destination, destinationType }) => destinationType === "queue" && destination === at.name,
+    );
   },
   async "GET exchanges/:vhost/:name/bindings/source"(request) {
     const { name } = await existingExchange(request, "describe");
@@ -59,26 +82,39 @@ export const topologyRoutes: Routes = {
   },
   async "GET exchanges/:vhost/:name/bindings/destination"(request) {
     const { name } = await existingExchange(request, "describe");
-    return listBindings(request, ({ destination, destinationType }) => destinationType === "exchange" && destination === name);
+    return listBindings(
+      request,
+      ({ destination, destinationType }) => destinationType === "exchange" && destination === name,
+    );
   },
   "GET bindings/:vhost/e/:source/:type/:destination": (request) => listBindings(request, isBetween(request)),
   async "POST bindings/:vhost/e/:source/:type/:destination"(request) {
     const ends = endsOf(request);
     const { routing_key: routingKey, arguments: table } = entryOf("bindings", { ...request.body, ...ends });
-    await declareObject(request.routing, { kind: "binding", spec: { ...ends, routingKey, arguments: tableOfJson(table) } }, request.call);
+    await declareObject(
+      request.routing,
+      { kind: "binding", spec: { ...ends, routingKey, arguments: tableOfJson(table) } },
+      request.call,
+    );
     return declared(false);
   },
-  "GET bindings/:vhost/e/:source/:type/:destination/:key": (request) => withColumns(keyedJson(existingBinding(request)), request.query),
+  "GET bindings/:vhost/e/:source/:type/:destination/:key": (request) =>
+    withColumns(keyedJson(existingBinding(request)), request.query),
   "DELETE bindings/:vhost/e/:source/:type/:destination/:key": (request) =>
     request.routing.amqp.topology.unbind(existingBinding(request), request).then(() => NO_CONTENT),
 
-  "GET policies/:vhost?": (request) => listedByName(visible(request, "policy").sort(compareNames).map(policyJson), request),
+  "GET policies/:vhost?": (request) =>
+    listedByName(visible(request, "policy").sort(compareNames).map(policyJson), request),
   "GET policies/:vhost/:name": (request) => withColumns(policyJson(existingPolicy(request)), request.query),
   async "PUT policies/:vhost/:name"(request) {
     const { routing, at, body, call } = request;
     const { pattern, "apply-to": applyTo, priority, definition } = entryOf("policies", { ...body, ...at });
     const existed = policyAt(request) !== undefined;
-    await declareObject(routing, { kind: "policy", spec: { ...at, pattern, applyTo: applyTo as PolicySpec["applyTo"], priority, definition } }, call);
+    await declareObject(
+      routing,
+      { kind: "policy", spec: { ...at, pattern, applyTo: applyTo as PolicySpec["applyTo"], priority, definition } },
+      call,
+    );
     return declared(existed);
   },
   async "DELETE policies/:vhost/:name"(request) {
@@ -88,22 +124,39 @@ export const topologyRoutes: Routes = {
   },
 
   "GET definitions/:vhost?": async ({ routing, vhost, call }) => ok(await exportDefinitions(routing, vhost, call)),
-  /** RabbitMQ answers without a body. Here it lists what was left out, and an object that is refused fails the request, although the others are created. */
+  /**
+   * RabbitMQ answers without a body. Here it lists what was left out, and an object that is refused fails the request,
+   * although the others are created.
+   */
   async "POST definitions/:vhost?"({ routing, vhost, body, call }) {
     const entries = await importDefinitions(routing, body, { vhost, dryRun: false }, call);
     const left = entries.filter(({ outcome }) => outcome !== "created" && outcome !== "exists");
     const refused = left.filter(({ outcome }) => outcome === "failed" || outcome === "conflict");
     if (refused.length === 0) return left.length === 0 ? NO_CONTENT : ok({ not_imported: left });
     const reasons = refused.slice(0, REPORTED_MAX).map(({ kind, name, reason }) => `${kind} ${name}: ${reason}`);
-    return { status: 400, json: { error: "bad_request", reason: `${refused.length} of the objects were refused; ${reasons.join("; ")}`, not_imported: left } };
+    return {
+      status: 400,
+      json: {
+        error: "bad_request",
+        reason: `${refused.length} of the objects were refused; ${reasons.join("; ")}`,
+        not_imported: left,
+      },
+    };
   },
 };
 
-const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, kind: Kind) => listObjects(routing, kind, vhost, call);
+const visible = <Kind extends AmqpKind>({ routing, vhost, call }: ApiRequest, kind: Kind) =>
+  listObjects(routing, kind, vhost, call);
 
-export const exchangeAt = ({ vhost, name }: AmqpName): AmqpName => ({ vhost, name: name === DEFAULT_EXCHANGE_NAME ? "" : name });
+export const exchangeAt = ({ vhost, name }: AmqpName): AmqpName => ({
+  vhost,
+  name: name === DEFAULT_EXCHANGE_NAME ? "" : name,
+});
 
-async function existingExchange({ routing, at: given, call }: ApiRequest, operation: "describe" | "delete"): Promise<ExchangeInfo> {
+async function existingExchange(
+  { routing, at: given, call }: ApiRequest,
+  operation: "describe" | "delete",
+): Promise<ExchangeInfo> {
   const at = exchangeAt(given);
   await call.require([onExchange(operation, at)]);
   const exchange = routing.amqp.topology.exchange(at);
@@ -111,7 +164,8 @@ async function existingExchange({ routing, at: given, call }: ApiRequest, operat
   return exchange;
 }
 
-const policyAt = ({ routing, at }: ApiRequest): PolicySpec | undefined => routing.amqp.topology.policies(at.vhost).find(({ name }) => name === at.name);
+const policyAt = ({ routing, at }: ApiRequest): PolicySpec | undefined =>
+  routing.amqp.topology.policies(at.vhost).find(({ name }) => name === at.name);
 
 function existingPolicy(request: ApiRequest): PolicySpec {
   const policy = policyAt(request);
@@ -119,20 +173,32 @@ function existingPolicy(request: ApiRequest): PolicySpec {
   return policy;
 }
 
-function endsOf({ at: { vhost }, parameters: { source = "", type, destination = "" } }: ApiRequest): Omit<BindingSpec, "routingKey" | "arguments"> {
-  const destinationType = oneOf("the type of the destination in the path", type, ["q", "e"]) === "q" ? "queue" : "exchange";
+function endsOf({
+  at: { vhost },
+  parameters: { source = "", type, destination = "" },
+}: ApiRequest): Omit<BindingSpec, "routingKey" | "arguments"> {
+  const destinationType =
+    oneOf("the type of the destination in the path", type, ["q", "e"]) === "q" ? "queue" : "exchange";
   return { vhost, source: exchangeAt({ vhost, name: source }).name, destinationType, destination };
 }
 
 function isBetween(request: ApiRequest): (binding: BindingSpec) => boolean {
   const ends = endsOf(request);
-  return ({ source, destination, destinationType }) => source === ends.source && destination === ends.destination && destinationType === ends.destinationType;
+  return ({ source, destination, destinationType }) =>
+    source === ends.source && destination === ends.destination && destinationType === ends.destinationType;
 }
 
 /** Includes the implicit binding of each queue to the default exchange. */
 function visibleBindings(request: ApiRequest): BindingSpec[] {
   const implicit = visible(request, "queue").map(
-    ({ spec }): BindingSpec => ({ vhost: spec.vhost, source: "", destinationType: "queue", destination: spec.name, routingKey: spec.name, arguments: [] }),
+    ({ spec }): BindingSpec => ({
+      vhost: spec.vhost,
+      source: "",
+      destinationType: "queue",
+      destination: spec.name,
+      routingKey: spec.name,
+      arguments: [],
+    }),
   );
   return [...implicit, ...visible(request, "binding")];
 }
@@ -140,11 +206,16 @@ function visibleBindings(request: ApiRequest): BindingSpec[] {
 const listBindings = (request: ApiRequest, matches: (binding: BindingSpec) => boolean): Answer =>
   listed(visibleBindings(request).filter(matches).map(keyedJson), request.query);
 
-/** Scripts write the routing key itself in place of `properties_key`, which RabbitMQ accepts unless it has `%`, `+` or `~`. */
+/**
+ * Scripts write the routing key itself in place of `properties_key`, which RabbitMQ accepts unless it has `%`, `+` or
+ * `~`.
+ */
 function existingBinding(request: ApiRequest): BindingSpec {
   const { key } = request.parameters;
   const between = visibleBindings(request).filter(isBetween(request));
-  const binding = between.find((each) => propertiesKey(each) === key) ?? between.find((each) => each.arguments.length === 0 && each.routingKey === key);
+  const binding =
+    between.find((each) => propertiesKey(each) === key) ??
+    between.find((each) => each.arguments.length === 0 && each.routingKey === key);
   if (binding === undefined) throw notFound("no such binding; list the bindings, and use the properties_key of one");
   return binding;
 }

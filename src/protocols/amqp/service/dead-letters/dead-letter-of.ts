@@ -1,6 +1,16 @@
 /** Turns a message into its dead letter, with the headers of https://www.rabbitmq.com/docs/dlx. Pure. */
 import type { DeathReason } from "../../model/death-reason.js";
-import { type Field, type FieldTable, type FieldValue, fieldOf, integerOf, longField, stringOf, textField, withField } from "../../model/field-table.js";
+import {
+  type Field,
+  type FieldTable,
+  type FieldValue,
+  fieldOf,
+  integerOf,
+  longField,
+  stringOf,
+  textField,
+  withField,
+} from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { copiesOf, keysIn } from "../../model/routing-keys.js";
 
@@ -16,7 +26,9 @@ export interface Death {
 export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
   const { expiration: _nowInTheEntry, ...properties } = message.properties;
   const earlier = deathsOf(message);
-  const same = earlier.find((entry) => textIn(entry, "queue") === death.queue && textIn(entry, "reason") === death.reason);
+  const same = earlier.find(
+    (entry) => textIn(entry, "queue") === death.queue && textIn(entry, "reason") === death.reason,
+  );
   const newest = same === undefined ? newEntry(message, death) : withField(same, "count", longField(nextCount(same)));
   const entries = [newest, ...earlier.filter((entry) => entry !== same)];
   const summary = (which: "first" | "last"): Field[] => [
@@ -42,23 +54,31 @@ export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
   };
 }
 
-/** Returns the queues in which the dead letter has died since a client last rejected it. In one of them, it could circle for ever. */
+/**
+ * Returns the queues in which the dead letter has died since a client last rejected it. In one of them, it could circle
+ * for ever.
+ */
 export function queuesOfCycle(letter: AmqpMessage): Set<string | undefined> {
   const deaths = deathsOf(letter);
   const rejection = deaths.findIndex((entry) => textIn(entry, "reason") === "rejected");
   return new Set((rejection < 0 ? deaths : deaths.slice(0, rejection)).map((entry) => textIn(entry, "queue")));
 }
 
-export const queuesOfDeaths = (letter: AmqpMessage): string[] => deathsOf(letter).flatMap((entry) => textIn(entry, "queue") ?? []);
+export const queuesOfDeaths = (letter: AmqpMessage): string[] =>
+  deathsOf(letter).flatMap((entry) => textIn(entry, "queue") ?? []);
 
-/** Ignores the `x-death` of a message that a client has published, like RabbitMQ 4. A retry that copies its headers would otherwise look like a cycle. */
+/**
+ * Ignores the `x-death` of a message that a client has published, like RabbitMQ 4. A retry that copies its headers
+ * would otherwise look like a cycle.
+ */
 function deathsOf({ isDeadLetter, properties }: AmqpMessage): FieldTable[] {
   const entries = isDeadLetter === true ? itemsOf(fieldOf(properties.headers, "x-death")) : [];
   return entries.flatMap((entry) => (entry.type === "F" ? [entry.value] : []));
 }
 
 /** A client of another protocol can write any count, and the result must fit into 64 bits. */
-const nextCount = (entry: FieldTable): number => Math.min((integerOf(fieldOf(entry, "count")) ?? 0) + 1, Number.MAX_SAFE_INTEGER);
+const nextCount = (entry: FieldTable): number =>
+  Math.min((integerOf(fieldOf(entry, "count")) ?? 0) + 1, Number.MAX_SAFE_INTEGER);
 
 function newEntry(message: AmqpMessage, { queue, reason, timeMs }: Death): FieldTable {
   const { exchange, routingKey } = message;

@@ -19,7 +19,10 @@ const CATCH_UP_MS = 10_000;
 export interface DyingMessage {
   readonly message: AmqpMessage;
   readonly reason: DeathReason;
-  /** Collects the queues that have confirmed the letter. A caller that tries again passes the same set, so that these get no second copy. */
+  /**
+   * Collects the queues that have confirmed the letter. A caller that tries again passes the same set, so that these
+   * get no second copy.
+   */
   readonly reached?: Set<object>;
 }
 
@@ -30,36 +33,61 @@ interface Copy extends Published {
 }
 
 /**
- * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have answered. A message without a target is
- * discarded and counted.
+ * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have answered.
+ * A message without a target is discarded and counted.
  *
- * @returns the refusals of the letters that some target has not confirmed. After PERMISSION_DENIED, this call has sent no copy
+ * @returns the refusals of the letters that some target has not confirmed. After PERMISSION_DENIED, this call has sent
+ *   no copy
  * @throws QuireError NOT_READY
  */
-export async function sendDeadLetters(routing: AmqpRouting, queue: AmqpQueueSpec, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
+export async function sendDeadLetters(
+  routing: AmqpRouting,
+  queue: AmqpQueueSpec,
+  rules: QueueRules,
+  letters: readonly DyingMessage[],
+): Promise<Refusals> {
   // Before the wait, in which the policy that `rules` come from may change.
   const rights = new DeadLetterRights(routing, queue, rules);
-  const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
+  const behind =
+    rules.deadLetterExchange === undefined
+      ? undefined
+      : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
   if (behind !== undefined) await behind;
   const { copies, routed, refusals } = routeLetters(routing, queue, rules, letters, rights);
   const call = ownSessionCall();
   await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
   for (const [position, { reason }] of letters.entries()) {
     const outcome = routed.has(position) ? "routed" : "discarded";
-    if (!refusals.has(position)) metricsOf(routing.brokerMetrics, amqpMetrics).counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
+    if (!refusals.has(position))
+      metricsOf(routing.brokerMetrics, amqpMetrics).counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
   }
   return refusals;
 }
 
-function routeLetters({ amqp, time }: AmqpRouting, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[], rights: DeadLetterRights) {
+function routeLetters(
+  { amqp, time }: AmqpRouting,
+  { vhost, name }: AmqpName,
+  rules: QueueRules,
+  letters: readonly DyingMessage[],
+  rights: DeadLetterRights,
+) {
   const copies = new Map<AmqpQueue, Copy[]>();
   const routed = new Set<number>();
   const refusals = new Map<number, QuireError>();
   const denial = rules.deadLetterExchange === undefined ? undefined : rights.refusal({ queues: [] });
-  if (denial !== undefined) return { copies, routed, refusals: new Map(letters.map((_, position) => [position, denial])) };
-  const exchange = rules.deadLetterExchange === undefined ? undefined : amqp.topology.exchange({ vhost, name: rules.deadLetterExchange });
+  if (denial !== undefined)
+    return { copies, routed, refusals: new Map(letters.map((_, position) => [position, denial])) };
+  const exchange =
+    rules.deadLetterExchange === undefined
+      ? undefined
+      : amqp.topology.exchange({ vhost, name: rules.deadLetterExchange });
   if (exchange === undefined) return { copies, routed, refusals };
-  const death = { queue: name, timeMs: time.now().latestMs, exchange: exchange.name, routingKey: rules.deadLetterRoutingKey };
+  const death = {
+    queue: name,
+    timeMs: time.now().latestMs,
+    exchange: exchange.name,
+    routingKey: rules.deadLetterRoutingKey,
+  };
   for (const [position, letter] of letters.entries()) {
     const message = deadLetterOf(letter.message, { ...death, reason: letter.reason });
     const cycle = queuesOfCycle(message);
@@ -84,7 +112,12 @@ function routeLetters({ amqp, time }: AmqpRouting, { vhost, name }: AmqpName, ru
   return { copies, routed, refusals };
 }
 
-async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<number, QuireError>): Promise<void> {
+async function publishCopies(
+  target: AmqpQueue,
+  copies: readonly Copy[],
+  call: SessionCall,
+  refusals: Map<number, QuireError>,
+): Promise<void> {
   const refused = await target.publish(copies, call);
   copies.forEach(({ letter, position }, at) => {
     const error = refused.get(at);
@@ -93,6 +126,12 @@ async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: S
   });
 }
 
-/** Whether the target has made the refused message a dead letter of its own. Each further attempt would make another one. */
+/**
+ * Whether the target has made the refused message a dead letter of its own. Each further attempt would make another
+ * one.
+ */
 const hasPassedOn = ({ rules, spec }: AmqpQueue, { reason, details }: QuireError): boolean =>
-  rules.overflow === "reject-publish-dlx" && rules.deadLetterExchange !== undefined && reason === "QUEUE_FULL" && details["name"] === spec.name;
+  rules.overflow === "reject-publish-dlx" &&
+  rules.deadLetterExchange !== undefined &&
+  reason === "QUEUE_FULL" &&
+  details["name"] === spec.name;

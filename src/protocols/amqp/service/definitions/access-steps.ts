@@ -1,4 +1,7 @@
-/** Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an existing user. */
+/**
+ * Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an
+ * existing user.
+ */
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { isStoredName } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
@@ -9,7 +12,13 @@ import { accessLimits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
 import type { AccessCommand } from "../../../../core/cluster/access-info.js";
 import { changeAccess } from "../../../../server/routing/access.js";
-import { importedVerifier, isOfEmptyPassword, readSaltedHash, type SaltedHash, saltedHashOf } from "../../../../server/security/logins/imported-password.js";
+import {
+  importedVerifier,
+  isOfEmptyPassword,
+  readSaltedHash,
+  type SaltedHash,
+  saltedHashOf,
+} from "../../../../server/security/logins/imported-password.js";
 import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
@@ -19,14 +28,20 @@ import { patternNames } from "./pattern-names.js";
 
 type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: true };
 
-const OPERATIONS_OF = { configure: ["create", "delete"], write: ["write"], read: ["read"] } as const satisfies Record<string, readonly Operation[]>;
+const OPERATIONS_OF = { configure: ["create", "delete"], write: ["write"], read: ["read"] } as const satisfies Record<
+  string,
+  readonly Operation[]
+>;
 
 const describing = (name: string): Grant[] => [
   { operation: "describe", resource: "exchange", name },
   { operation: "describe", resource: "queue", name },
 ];
 
-/** As in RabbitMQ, an administrator sees every object and can change permissions, but needs a permission to use an object. */
+/**
+ * As in RabbitMQ, an administrator sees every object and can change permissions, but needs a permission to use an
+ * object.
+ */
 const ADMINISTRATOR: readonly Grant[] = [
   { operation: "all", resource: "cluster", name: "" },
   { operation: "all", resource: "vhost", name: "*" },
@@ -34,37 +49,62 @@ const ADMINISTRATOR: readonly Grant[] = [
 ];
 
 /**
- * The tags that show all exchanges and queues of a user's virtual hosts, each with the part that does not carry over.
- * A user for monitoring often has empty permissions. Without these rules its lists are empty, and an autoscaler stops all workers.
+ * The tags that show all exchanges and queues of a user's virtual hosts, each with the part that does not carry over. A
+ * user for monitoring often has empty permissions. Without these rules its lists are empty, and an autoscaler stops all
+ * workers.
  */
 const VIEWER_TAGS: ReadonlyMap<string, string> = new Map([
   ["management", ""],
-  ["monitoring", "connections and consumers need describe on the cluster, which also shows users and rules: use quire rule allow"],
+  [
+    "monitoring",
+    "connections and consumers need describe on the cluster, which also shows users and rules: use quire rule allow",
+  ],
   ["policymaker", "changing policies needs alter on the virtual host: use quire rule allow"],
 ]);
 
 export const userSteps = (importing: Importing): Step[] =>
-  importing.file.users.map((user) => ({ kind: "user", vhost: "", name: user.name, decide: () => decideUser(importing, user) }));
+  importing.file.users.map((user) => ({
+    kind: "user",
+    vhost: "",
+    name: user.name,
+    decide: () => decideUser(importing, user),
+  }));
 
 function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { routing, call } = importing;
   const { name, password, password_hash: given } = user;
-  if (name === "guest") return skipped("RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user");
+  if (name === "guest")
+    return skipped(
+      "RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user",
+    );
   if (!isStoredName(name))
-    return skipped(`the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; create it under another name`);
+    return skipped(
+      `the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; ` +
+        "create it under another name",
+    );
   if (routing.administrators?.includes(name))
-    return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
+    return skipped(
+      "auth.administrators has this name, so the user could do everything; create it with quire user create",
+    );
   const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
-  if (routing.view.access.user(name) !== undefined) return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
+  if (routing.view.access.user(name) !== undefined)
+    return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
   const read = given === "" ? saltedHashOf(password) : readSaltedHash(given, user.hashing_algorithm);
   const hash = read === undefined || isOfEmptyPassword(read) ? undefined : read;
-  const lost = read === undefined && "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
-  const verifierOf = (of: SaltedHash): Promise<string> => keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
+  const lost =
+    read === undefined &&
+    "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
+  const verifierOf = (of: SaltedHash): Promise<string> =>
+    keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
     outcome: "created",
     reason: joined(lost, limits),
     create: async () =>
-      await change(importing, { kind: "set-user", user: name, must: "be-new", ...(hash && { imported: await verifierOf(hash) }) }, { user: name }),
+      await change(
+        importing,
+        { kind: "set-user", user: name, must: "be-new", ...(hash && { imported: await verifierOf(hash) }) },
+        { user: name },
+      ),
   };
 }
 
@@ -78,11 +118,16 @@ export const tagSteps = (importing: Importing): Step[] => {
   );
 };
 
-function decideTag(importing: Importing, { user, tag }: { user: string; tag: string }, permissions: readonly FileEntry<"permissions">[]): Decision {
+function decideTag(
+  importing: Importing,
+  { user, tag }: { user: string; tag: string },
+  permissions: readonly FileEntry<"permissions">[],
+): Decision {
   if (tag === "administrator") return grant(importing, user, ADMINISTRATOR, "");
   const lost = VIEWER_TAGS.get(tag);
   if (lost === undefined) return skipped("Quire has no such tag; rules decide what the HTTP API allows");
-  if (permissions.length === 0) return skipped("the tag shows the virtual hosts in which the user has permissions, and the definitions have none");
+  if (permissions.length === 0)
+    return skipped("the tag shows the virtual hosts in which the user has permissions, and the definitions have none");
   const names = permissions.map(({ vhost }) => ruleNameFor(vhost, "*"));
   return grant(importing, user, names.flatMap(describing), lost);
 }
@@ -92,11 +137,20 @@ export const permissionSteps = (importing: Importing): Step[] => {
   return importing.file.permissions.map((permission) => {
     const { vhost, user } = permission;
     const topics = restricted.get(JSON.stringify([vhost, user])) ?? [];
-    return { kind: "permission", vhost, name: user, decide: () => withoutUser(importing, user) ?? decidePermission(importing, permission, topics) };
+    return {
+      kind: "permission",
+      vhost,
+      name: user,
+      decide: () => withoutUser(importing, user) ?? decidePermission(importing, permission, topics),
+    };
   });
 };
 
-function decidePermission(importing: Importing, permission: FileEntry<"permissions">, topics: readonly FileEntry<"topic_permissions">[]): Decision {
+function decidePermission(
+  importing: Importing,
+  permission: FileEntry<"permissions">,
+  topics: readonly FileEntry<"topic_permissions">[],
+): Decision {
   const { vhost, user } = permission;
   const grants: Grant[] = [onVhost("describe", vhost)];
   const notes: string[] = [];
@@ -104,17 +158,26 @@ function decidePermission(importing: Importing, permission: FileEntry<"permissio
     const { names, isExact } = patternNames(permission[access]);
     const valid = names.filter((name) => isRuleName("queue", ruleNameFor(vhost, name)));
     for (const name of valid.map((each) => ruleNameFor(vhost, each))) {
-      for (const operation of OPERATIONS_OF[access]) grants.push({ operation, resource: "exchange", name }, { operation, resource: "queue", name });
+      for (const operation of OPERATIONS_OF[access])
+        grants.push({ operation, resource: "exchange", name }, { operation, resource: "queue", name });
     }
-    if (!isExact || valid.length < names.length) notes.push(`${access} ${shown(permission[access])} is narrowed to ${valid.join(", ") || "nothing"}`);
+    if (!isExact || valid.length < names.length)
+      notes.push(`${access} ${shown(permission[access])} is narrowed to ${valid.join(", ") || "nothing"}`);
   }
-  // A topic permission restricts the routing keys on one exchange. Without a denial, the rules above would allow all keys.
+  // A topic permission restricts the routing keys on one exchange. Without a denial, the rules above would allow all
+  // keys.
   for (const topic of topics) {
     for (const operation of ["write", "read"] as const) {
-      if (!patternNames(topic[operation]).names.includes("*")) grants.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
+      if (!patternNames(topic[operation]).names.includes("*"))
+        grants.push({ ...onExchange(operation, { vhost, name: topic.exchange }), deny: true });
     }
   }
-  return grant(importing, user, grants, joined(...notes, notes.length > 0 && "rules know only names and prefixes: add others with quire rule allow"));
+  return grant(
+    importing,
+    user,
+    grants,
+    joined(...notes, notes.length > 0 && "rules know only names and prefixes: add others with quire rule allow"),
+  );
 }
 
 const ruleNameFor = (vhost: string, name: string): string =>
@@ -132,14 +195,25 @@ function grant(importing: Importing, user: string, grants: readonly Grant[], rea
   const principal = `user:${user}`;
   const keyOf = ({ deny, operation, resource, name }: AccessRule): string => `${deny} ${operation} ${resource} ${name}`;
   const present = new Set(importing.routing.view.access.rulesOf(principal).map(keyOf));
-  const rules = grants.map(({ deny = false, operation, resource, name }) => ({ principal, deny, operation, resource, name }));
+  const rules = grants.map(({ deny = false, operation, resource, name }) => ({
+    principal,
+    deny,
+    operation,
+    resource,
+    name,
+  }));
   const invalid = rules.find(({ resource, name }) => !isRuleName(resource, name));
-  if (invalid !== undefined) return { outcome: "failed", reason: `no rule can name the ${invalid.resource} ${shown(invalid.name)}` };
+  if (invalid !== undefined)
+    return { outcome: "failed", reason: `no rule can name the ${invalid.resource} ${shown(invalid.name)}` };
   const add = rules.filter((rule) => !present.has(keyOf(rule)));
   if (add.length === 0) return { outcome: "exists", reason };
   if (add.length > accessLimits.rulesPerRequest)
     return { outcome: "failed", reason: `it needs ${add.length} rules; the limit is ${accessLimits.rulesPerRequest}` };
-  return { outcome: "created", reason, create: () => change(importing, { kind: "change-rules", add, remove: [] }, { add }) };
+  return {
+    outcome: "created",
+    reason,
+    create: () => change(importing, { kind: "change-rules", add, remove: [] }, { add }),
+  };
 }
 
 async function change({ routing, call }: Importing, command: AccessCommand, audited: object): Promise<void> {

@@ -1,10 +1,19 @@
-/** An operator's changes of single objects. Unlike an AMQP client, an operator learns that the object to delete is missing, because the name may be misspelt. */
+/**
+ * An operator's changes of single objects. Unlike an AMQP client, an operator learns that the object to delete is
+ * missing, because the name may be misspelt.
+ */
 import type { Authors } from "../../../../base/access/authors.js";
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import { shown } from "../../../../base/shown.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
-import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed, vhostNotFound } from "../../model/amqp-refusals.js";
+import {
+  amqpQueueNotFound,
+  describeObject,
+  exchangeNotFound,
+  preconditionFailed,
+  vhostNotFound,
+} from "../../model/amqp-refusals.js";
 import { type AmqpObject, bindingName } from "../../model/descriptions.js";
 import { exchangeTypeOf } from "../../model/exchange-rules.js";
 import { isTemporary } from "../../model/queue-rules.js";
@@ -21,13 +30,20 @@ export function checkNames({ kind, spec }: AmqpObject): void {
     checkShortText(`the name of the ${kind}`, spec.name, 1);
     return;
   }
-  for (const field of ["source", "destination", "routingKey"] as const) checkShortText(`the ${field === "routingKey" ? "routing key" : field}`, spec[field]);
+  for (const field of ["source", "destination", "routingKey"] as const)
+    checkShortText(`the ${field === "routingKey" ? "routing key" : field}`, spec[field]);
   if (spec.destinationType === "queue" || spec.destinationType === "exchange") return;
   throw preconditionFailed(`the type of the destination is ${shown(spec.destinationType)}; use queue or exchange`);
 }
 
 /** The object may have further fields, which must not reach the metadata. @param attach only for a queue */
-export async function declareObject(routing: AmqpRouting, object: AmqpObject, call: SessionCall, attach?: ExistingTopic, authors?: Authors): Promise<void> {
+export async function declareObject(
+  routing: AmqpRouting,
+  object: AmqpObject,
+  call: SessionCall,
+  attach?: ExistingTopic,
+  authors?: Authors,
+): Promise<void> {
   const [{ topology }, by] = [routing.amqp, { call, connection: undefined, authors }];
   checkNames(object);
   switch (object.kind) {
@@ -46,7 +62,15 @@ export async function declareObject(routing: AmqpRouting, object: AmqpObject, ca
   }
 }
 
-const exchangeSpecOf = ({ vhost, name, type, durable, autoDelete, internal, arguments: table }: ExchangeSpec): ExchangeSpec => ({
+const exchangeSpecOf = ({
+  vhost,
+  name,
+  type,
+  durable,
+  autoDelete,
+  internal,
+  arguments: table,
+}: ExchangeSpec): ExchangeSpec => ({
   ...{ vhost, name, type: exchangeTypeOf(type), durable, autoDelete, internal },
   arguments: table,
 });
@@ -59,14 +83,29 @@ async function declareQueue(
 ): Promise<void> {
   const { vhost, name, durable, exclusive, autoDelete } = given;
   const spec = { vhost, name, durable, exclusive, autoDelete, arguments: given.arguments };
-  if (isTemporary(spec, view.featureLevel)) throw preconditionFailed("only an AMQP client can declare a temporary queue, such as an exclusive one", spec);
-  const { queue } = await (attach === undefined ? topology.declareQueue(spec, by) : topology.attachQueue(spec, attach, by));
+  if (isTemporary(spec, view.featureLevel))
+    throw preconditionFailed("only an AMQP client can declare a temporary queue, such as an exclusive one", spec);
+  const { queue } = await (attach === undefined
+    ? topology.declareQueue(spec, by)
+    : topology.attachQueue(spec, attach, by));
   if (attach === undefined || queue.topic === attach.topic) return;
-  throw preconditionFailed(`${describeObject("queue", spec)} exists with topic ${queue.topic}, so it cannot get ${attach.topic}; delete the queue first`, spec);
+  throw preconditionFailed(
+    `${describeObject("queue", spec)} exists with topic ${queue.topic}, so it cannot get ${attach.topic}; ` +
+      "delete the queue first",
+    spec,
+  );
 }
 
-/** Returns the number of ready messages that a queue had. The permission is checked first, so the answer does not reveal whether an object exists. */
-export async function deleteObject(routing: AmqpRouting, object: AmqpObject, conditions: QueueDeletion, call: SessionCall): Promise<number> {
+/**
+ * Returns the number of ready messages that a queue had. The permission is checked first, so the answer does not reveal
+ * whether an object exists.
+ */
+export async function deleteObject(
+  routing: AmqpRouting,
+  object: AmqpObject,
+  conditions: QueueDeletion,
+  call: SessionCall,
+): Promise<number> {
   const [{ topology }, by] = [routing.amqp, { call, connection: undefined }];
   checkNames(object);
   await topology.catchUp(call);
@@ -78,9 +117,15 @@ export async function deleteObject(routing: AmqpRouting, object: AmqpObject, con
   const { kind, spec } = object;
   switch (kind) {
     case "vhost":
-      return await remove(topology.hasVhost(spec.name), () => topology.deleteVhost(spec.name, by), vhostNotFound(spec.name));
+      return await remove(
+        topology.hasVhost(spec.name),
+        () => topology.deleteVhost(spec.name, by),
+        vhostNotFound(spec.name),
+      );
     case "policy": {
-      const missing = new QuireError("POLICY_NOT_FOUND", `no ${describeObject("policy", spec)}`, { details: { vhost: spec.vhost, name: spec.name } });
+      const missing = new QuireError("POLICY_NOT_FOUND", `no ${describeObject("policy", spec)}`, {
+        details: { vhost: spec.vhost, name: spec.name },
+      });
       return await remove(
         topology.policies(spec.vhost).some(({ name }) => name === spec.name),
         () => topology.deletePolicy(spec, by),
@@ -88,13 +133,24 @@ export async function deleteObject(routing: AmqpRouting, object: AmqpObject, con
       );
     }
     case "exchange":
-      return await remove(topology.exchange(spec) !== undefined, () => topology.deleteExchange(spec, conditions, by), exchangeNotFound(spec));
+      return await remove(
+        topology.exchange(spec) !== undefined,
+        () => topology.deleteExchange(spec, conditions, by),
+        exchangeNotFound(spec),
+      );
     case "queue":
-      return await remove(topology.queue(spec) !== undefined, () => topology.deleteQueue(spec, conditions, by), amqpQueueNotFound(spec));
+      return await remove(
+        topology.queue(spec) !== undefined,
+        () => topology.deleteQueue(spec, conditions, by),
+        amqpQueueNotFound(spec),
+      );
     case "binding": {
-      const found = topology.bindings(spec.vhost).filter((each) => each.destination === spec.destination && bindingName(each) === bindingName(spec));
+      const found = topology
+        .bindings(spec.vhost)
+        .filter((each) => each.destination === spec.destination && bindingName(each) === bindingName(spec));
       const unbind = async (): Promise<void> => {
-        for (const { arguments: table } of found.length > 0 ? found : [spec]) await topology.unbind({ ...spec, arguments: table }, by);
+        for (const { arguments: table } of found.length > 0 ? found : [spec])
+          await topology.unbind({ ...spec, arguments: table }, by);
       };
       return await remove(found.length > 0, unbind, bindingNotFound(spec));
     }
@@ -104,6 +160,10 @@ export async function deleteObject(routing: AmqpRouting, object: AmqpObject, con
 }
 
 const bindingNotFound = (spec: BindingSpec): QuireError =>
-  new QuireError("BINDING_NOT_FOUND", `no binding of ${bindingName(spec)} in vhost '${spec.vhost}'; "quire amqp binding list" shows the existing ones`, {
-    details: { vhost: spec.vhost },
-  });
+  new QuireError(
+    "BINDING_NOT_FOUND",
+    `no binding of ${bindingName(spec)} in vhost '${spec.vhost}'; "quire amqp binding list" shows the existing ones`,
+    {
+      details: { vhost: spec.vhost },
+    },
+  );

@@ -47,7 +47,8 @@ const NUMBERS_WAIT_MS = 1_000;
 const indexes = new WeakMap<ClusterNumbers["snapshot"], ReadonlyMap<number, GroupNumbers>>();
 
 /**
- * Returns the queues that the caller may describe, sorted by virtual host and name. It sends no request for a single queue.
+ * Returns the queues that the caller may describe, sorted by virtual host and name. It sends no request for a single
+ * queue.
  *
  * @param statistics undefined to leave all numbers unknown
  * @throws QuireError VHOST_NOT_FOUND
@@ -62,19 +63,29 @@ export async function describeQueues(
   return queues.map(await queueDescriber(routing, statistics, queues, context)).sort(compareNames);
 }
 
-/** Reads the numbers of these queues, and returns a function that describes one of them. A page then costs no descriptions of other queues. */
+/**
+ * Reads the numbers of these queues, and returns a function that describes one of them. A page then costs no
+ * descriptions of other queues.
+ */
 export async function queueDescriber(
   routing: AmqpRouting,
   statistics: QueueStatistics | undefined,
   queues: readonly AmqpQueue[],
   context: CallContext,
 ): Promise<(queue: AmqpQueue) => AmqpQueueDescription> {
-  const statusOf = statistics === undefined || queues.length === 0 ? undefined : await readNumbers(routing, statistics, queues, context);
+  const statusOf =
+    statistics === undefined || queues.length === 0
+      ? undefined
+      : await readNumbers(routing, statistics, queues, context);
   return (queue) => describe(routing, queue, statusOf?.(queue) ?? {});
 }
 
 /** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
-function describe({ view, queues }: AmqpRouting, { spec, kind, rules, topic }: AmqpQueue, status: Partial<AmqpQueueStatus>): AmqpQueueDescription {
+function describe(
+  { view, queues }: AmqpRouting,
+  { spec, kind, rules, topic }: AmqpQueue,
+  status: Partial<AmqpQueueStatus>,
+): AmqpQueueDescription {
   const stored = kind === "temporary" ? undefined : amqpOf(view).queue(spec);
   return {
     vhost: spec.vhost,
@@ -106,7 +117,10 @@ async function readNumbers(
   queues: readonly AmqpQueue[],
   context: CallContext,
 ): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus>> {
-  const [numbers, temporary] = await Promise.all([clusterNumbers(routing, statistics), countTemporary(routing, queues, context)]);
+  const [numbers, temporary] = await Promise.all([
+    clusterNumbers(routing, statistics),
+    countTemporary(routing, queues, context),
+  ]);
   const groups = numbers && groupsById(numbers);
   return (queue) => {
     if (queue.kind === "temporary") return { nodeId: queue.ownerNodeId, ...temporary.get(queue) };
@@ -116,9 +130,26 @@ async function readNumbers(
     if (queue.kind === "stream") return { nodeId, publishedPerSecond, deliveredPerSecond: traffic?.recordsOut };
     const group = groups?.get(amqpOf(routing.view).queue(queue.spec)?.group ?? 0);
     if (group === undefined || group.unreportedPartitions > 0) return { nodeId, publishedPerSecond };
-    const { waiting, retrying, running: unacknowledged, delayed, workers: consumers, donePerSecond: acknowledgedPerSecond = 0, failedPerSecond = 0 } = group;
+    const {
+      waiting,
+      retrying,
+      running: unacknowledged,
+      delayed,
+      workers: consumers,
+      donePerSecond: acknowledgedPerSecond = 0,
+      failedPerSecond = 0,
+    } = group;
     const deliveredPerSecond = acknowledgedPerSecond + failedPerSecond;
-    return { nodeId, ready: waiting + retrying, unacknowledged, delayed, consumers, publishedPerSecond, deliveredPerSecond, acknowledgedPerSecond };
+    return {
+      nodeId,
+      ready: waiting + retrying,
+      unacknowledged,
+      delayed,
+      consumers,
+      publishedPerSecond,
+      deliveredPerSecond,
+      acknowledgedPerSecond,
+    };
   };
 }
 
@@ -137,9 +168,15 @@ const clusterNumbers = ({ clock }: AmqpRouting, statistics: QueueStatistics): Pr
       .finally(() => timer.cancel());
   });
 
-async function countTemporary({ amqp, clock }: AmqpRouting, queues: readonly AmqpQueue[], context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
+async function countTemporary(
+  { amqp, clock }: AmqpRouting,
+  queues: readonly AmqpQueue[],
+  context: CallContext,
+): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
   const vhosts = new Set(queues.flatMap(({ kind, spec }) => (kind === "temporary" ? spec.vhost : [])));
   const remainingMs = countdown(clock, Math.min(NUMBERS_WAIT_MS, context.remainingMs()));
-  const counts = await Promise.all([...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })));
+  const counts = await Promise.all(
+    [...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })),
+  );
   return new Map(counts.flatMap((each) => [...each]));
 }

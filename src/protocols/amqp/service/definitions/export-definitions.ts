@@ -4,8 +4,16 @@ import type { AmqpRouting } from "../amqp-routing.js";
 import { describeQueues } from "./describe-queues.js";
 import { listObjects } from "./list-objects.js";
 
-/** Returns the stored objects that the caller may describe, in RabbitMQ's format. Users are left out. @throws QuireError VHOST_NOT_FOUND, NOT_READY */
-export async function exportDefinitions(routing: AmqpRouting, vhost: string | undefined, context: CallContext): Promise<Record<string, unknown>> {
+/**
+ * Returns the stored objects that the caller may describe, in RabbitMQ's format. Users are left out.
+ *
+ * @throws QuireError VHOST_NOT_FOUND, NOT_READY
+ */
+export async function exportDefinitions(
+  routing: AmqpRouting,
+  vhost: string | undefined,
+  context: CallContext,
+): Promise<Record<string, unknown>> {
   await routing.amqp.topology.catchUp(context);
   const lists = {
     vhost: listObjects(routing, "vhost", vhost, context),

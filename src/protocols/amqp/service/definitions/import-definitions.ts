@@ -20,15 +20,31 @@ export interface ImportOptions {
 }
 
 /** The steps of a stage run side by side, and depend only on earlier stages. */
-const STAGES = [vhostSteps, userSteps, tagSteps, permissionSteps, unsupportedSteps, policySteps, exchangeSteps, queueSteps, bindingSteps];
+const STAGES = [
+  vhostSteps,
+  userSteps,
+  tagSteps,
+  permissionSteps,
+  unsupportedSteps,
+  policySteps,
+  exchangeSteps,
+  queueSteps,
+  bindingSteps,
+];
 
 /**
- * Creates the missing objects from RabbitMQ's definitions, and returns an entry for each object. It never changes an existing object, so it can be repeated.
+ * Creates the missing objects from RabbitMQ's definitions, and returns an entry for each object. It never changes an
+ * existing object, so it can be repeated.
  *
- * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after which a repetition may succeed
+ * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after
+ *   which a repetition may succeed
  */
-export const importDefinitions = async (routing: AmqpRouting, json: unknown, { vhost, dryRun }: ImportOptions, call: SessionCall): Promise<ImportEntry[]> =>
-  await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
+export const importDefinitions = async (
+  routing: AmqpRouting,
+  json: unknown,
+  { vhost, dryRun }: ImportOptions,
+  call: SessionCall,
+): Promise<ImportEntry[]> => await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
 
 export async function importFile(
   routing: AmqpRouting,
@@ -52,7 +68,8 @@ export async function importFile(
     });
   };
   for (const stepsOf of STAGES) {
-    for (const entry of await mapSome(stepsOf(importing), amqpLimits.importChangesAtOnce, run)) entries.set(keyOf(entry), entry);
+    for (const entry of await mapSome(stepsOf(importing), amqpLimits.importChangesAtOnce, run))
+      entries.set(keyOf(entry), entry);
   }
   return [...entries.values()];
 }
@@ -65,7 +82,8 @@ async function runStep({ decide, ...subject }: Step, dryRun: boolean): Promise<I
     if (!dryRun) await create?.();
     return { ...subject, ...decision };
   } catch (thrown) {
-    if (!(thrown instanceof QuireError) || thrown.retry !== "never" || ENDS_IMPORT.includes(thrown.status)) throw thrown;
+    if (!(thrown instanceof QuireError) || thrown.retry !== "never" || ENDS_IMPORT.includes(thrown.status))
+      throw thrown;
     return { ...subject, outcome: "failed", reason: thrown.message };
   }
 }

@@ -29,4 +29,5 @@ export const EXISTS: Decision = { outcome: "exists", reason: "" };
 export const skipped = (reason: string): Decision => ({ outcome: "skipped", reason });
 
 /** @param notes what does not carry over; false ones do not apply */
-export const joined = (...notes: readonly (string | false)[]): string => notes.filter((note) => note !== false && note !== "").join("; ");
+export const joined = (...notes: readonly (string | false)[]): string =>
+  notes.filter((note) => note !== false && note !== "").join("; ");

@@ -12,20 +12,27 @@ import type { TopologyView } from "../topology-port.js";
 export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
 type Viewer = Pick<CallContext, "permissions">;
 
-const allows = ({ permissions }: Viewer, permission: () => Permission): boolean => permissions?.allows(permission()) ?? true;
+const allows = ({ permissions }: Viewer, permission: () => Permission): boolean =>
+  permissions?.allows(permission()) ?? true;
 
-const LISTS: { readonly [Kind in AmqpKind]: (topology: TopologyView, vhost: string, viewer: Viewer) => readonly Listed[Kind][] } = {
+const LISTS: {
+  readonly [Kind in AmqpKind]: (topology: TopologyView, vhost: string, viewer: Viewer) => readonly Listed[Kind][];
+} = {
   vhost: (topology, name) => [{ name, defaultQueueType: topology.defaultQueueType(name) }],
   policy: (topology, vhost) => topology.policies(vhost),
-  exchange: (topology, vhost, viewer) => topology.exchanges(vhost).filter((exchange) => allows(viewer, () => onExchange("describe", exchange))),
-  queue: (topology, vhost, viewer) => topology.queues(vhost).filter(({ spec }) => allows(viewer, () => onQueue("describe", spec))),
+  exchange: (topology, vhost, viewer) =>
+    topology.exchanges(vhost).filter((exchange) => allows(viewer, () => onExchange("describe", exchange))),
+  queue: (topology, vhost, viewer) =>
+    topology.queues(vhost).filter(({ spec }) => allows(viewer, () => onQueue("describe", spec))),
   binding: (topology, vhost, viewer) =>
     topology
       .bindings(vhost)
       .filter(
         ({ source, destination, destinationType }) =>
           allows(viewer, () => onExchange("describe", { vhost, name: source })) &&
-          allows(viewer, () => (destinationType === "queue" ? onQueue : onExchange)("describe", { vhost, name: destination })),
+          allows(viewer, () =>
+            (destinationType === "queue" ? onQueue : onExchange)("describe", { vhost, name: destination }),
+          ),
       ),
 };
 
@@ -34,8 +41,15 @@ const LISTS: { readonly [Kind in AmqpKind]: (topology: TopologyView, vhost: stri
  *
  * @throws QuireError VHOST_NOT_FOUND, also for a virtual host that the caller may not describe
  */
-export function listObjects<Kind extends AmqpKind>({ amqp: { topology } }: AmqpRouting, kind: Kind, vhost: string | undefined, viewer: Viewer): Listed[Kind][] {
+export function listObjects<Kind extends AmqpKind>(
+  { amqp: { topology } }: AmqpRouting,
+  kind: Kind,
+  vhost: string | undefined,
+  viewer: Viewer,
+): Listed[Kind][] {
   const isVisible = (name: string): boolean => allows(viewer, () => onVhost("describe", name));
   if (vhost !== undefined && !(topology.hasVhost(vhost) && isVisible(vhost))) throw vhostNotFound(vhost);
-  return (vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost]).flatMap((each) => LISTS[kind](topology, each, viewer));
+  return (vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost]).flatMap((each) =>
+    LISTS[kind](topology, each, viewer),
+  );
 }

@@ -1,4 +1,7 @@
-/** Translates the regular expression of a RabbitMQ permission into the names of access rules. The result never matches more than the expression. */
+/**
+ * Translates the regular expression of a RabbitMQ permission into the names of access rules. The result never matches
+ * more than the expression.
+ */
 
 export interface PatternNames {
   /** A final `*` makes a name a prefix. */
@@ -35,10 +38,15 @@ export function patternNames(pattern: string): PatternNames {
   if (sequences === undefined || tokens.length > 0) return NOTHING;
   const parts = sequences.map(namesOf);
   const names = [...new Set(parts.flatMap((part) => part.names))];
-  return names.includes("*") ? { names: ["*"], isExact: true } : { names, isExact: parts.every(({ isExact }) => isExact) };
+  return names.includes("*")
+    ? { names: ["*"], isExact: true }
+    : { names, isExact: parts.every(({ isExact }) => isExact) };
 }
 
-/** Takes the tokens up to the end of the present group. Returns undefined for a group that does not end, and for too many sequences. */
+/**
+ * Takes the tokens up to the end of the present group. Returns undefined for a group that does not end, and for too
+ * many sequences.
+ */
 function alternatives(reversed: string[]): Sequence[] | undefined {
   const all: Sequence[] = [];
   let begun: Sequence[] = [[]];
@@ -51,7 +59,12 @@ function alternatives(reversed: string[]): Sequence[] | undefined {
     }
     const isGroup = token === "(" || token === "(?:";
     const next = isGroup ? alternatives(reversed) : [[markOf(token)]];
-    if (next === undefined || (isGroup && reversed.pop() !== ")") || all.length + begun.length * next.length > SEQUENCES_MAX) return undefined;
+    if (
+      next === undefined ||
+      (isGroup && reversed.pop() !== ")") ||
+      all.length + begun.length * next.length > SEQUENCES_MAX
+    )
+      return undefined;
     begun = begun.flatMap((before) => next.map((after) => [...before, ...after]));
   }
   return [...all, ...begun];
@@ -74,5 +87,8 @@ function namesOf(sequence: Sequence): PatternNames {
   const stem = inner.slice(from, to).map((part) => (part === DOT ? "." : part));
   if (stem.some((part) => typeof part === "symbol")) return NOTHING;
   // Without `^`, the text may also be in the middle of a name, which no rule can express.
-  return { names: [stem.join("") + (hasEnd && to === inner.length ? "" : "*")], isExact: hasStart && from === 0 && !inner.includes(DOT) };
+  return {
+    names: [stem.join("") + (hasEnd && to === inner.length ? "" : "*")],
+    isExact: hasStart && from === 0 && !inner.includes(DOT),
+  };
 }

@@ -1,4 +1,7 @@
-/** Imports virtual hosts, policies, exchanges, queues and bindings. A dry run makes the same checks as a declaration, as far as they need no change. */
+/**
+ * Imports virtual hosts, policies, exchanges, queues and bindings. A dry run makes the same checks as a declaration, as
+ * far as they need no change.
+ */
 
 import type { Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
@@ -24,7 +27,12 @@ import { checkNames } from "./change-objects.js";
 import { type Decision, EXISTS, type Importing, joined, type Step, skipped } from "./import-step.js";
 
 export const vhostSteps = (importing: Importing): Step[] =>
-  importing.file.vhosts.map((entry) => ({ kind: "vhost", vhost: "", name: entry.name, decide: () => decideVhost(importing, entry) }));
+  importing.file.vhosts.map((entry) => ({
+    kind: "vhost",
+    vhost: "",
+    name: entry.name,
+    decide: () => decideVhost(importing, entry),
+  }));
 
 async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Promise<Decision> {
   const { topology } = importing.routing.amqp;
@@ -32,10 +40,14 @@ async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Pr
   const type = defaultQueueTypeOf(entry) ?? "classic";
   const present = topology.defaultQueueType(name);
   if (present !== undefined)
-    return present === (defaultQueueTypeOf(entry) ?? present) ? EXISTS : { outcome: "conflict", reason: `its default queue type is ${present} in the cluster` };
+    return present === (defaultQueueTypeOf(entry) ?? present)
+      ? EXISTS
+      : { outcome: "conflict", reason: `its default queue type is ${present} in the cluster` };
   const added = type !== "classic" && importing.routing.view.featureLevel >= AMQP_RULES_LEVEL ? type : undefined;
   const reason = joined(
-    type !== "classic" && added === undefined && `its default queue type ${type} needs feature level ${AMQP_RULES_LEVEL}; clients must set x-queue-type`,
+    type !== "classic" &&
+      added === undefined &&
+      `its default queue type ${type} needs feature level ${AMQP_RULES_LEVEL}; clients must set x-queue-type`,
   );
   const exists = topology.hasVhost(name);
   if (exists && added === undefined) return { ...EXISTS, reason };
@@ -46,9 +58,17 @@ async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Pr
 }
 
 export const policySteps = (importing: Importing): Step[] =>
-  importing.file.policies.map((entry) => ({ kind: "policy", vhost: entry.vhost, name: entry.name, decide: () => decidePolicy(importing, entry) }));
+  importing.file.policies.map((entry) => ({
+    kind: "policy",
+    vhost: entry.vhost,
+    name: entry.name,
+    decide: () => decidePolicy(importing, entry),
+  }));
 
-async function decidePolicy(importing: Importing, { "apply-to": applyTo, ...rest }: FileEntry<"policies">): Promise<Decision> {
+async function decidePolicy(
+  importing: Importing,
+  { "apply-to": applyTo, ...rest }: FileEntry<"policies">,
+): Promise<Decision> {
   const { amqp } = importing.routing;
   const spec: PolicySpec = { ...rest, applyTo: applyTo as PolicySpec["applyTo"] };
   const ignored = Object.keys(spec.definition).filter((key) => !POLICY_KEYS.includes(key));
@@ -59,21 +79,34 @@ async function decidePolicy(importing: Importing, { "apply-to": applyTo, ...rest
     checkNames({ kind: "policy", spec });
     checkPolicyDefinition(spec);
     checkPolicyPattern(spec);
-    return { ...(await creation(importing, [onVhost("alter", spec.vhost)], (by) => amqp.topology.setPolicy(spec, by))), reason };
+    return {
+      ...(await creation(importing, [onVhost("alter", spec.vhost)], (by) => amqp.topology.setPolicy(spec, by))),
+      reason,
+    };
   }
-  const other = (["pattern", "applyTo", "priority", "definition"] as const).find((field) => sortedJson(present[field]) !== sortedJson(spec[field]));
-  return other === undefined ? { ...EXISTS, reason } : { outcome: "conflict", reason: `its ${other} is ${shown(present[other])} in the cluster` };
+  const other = (["pattern", "applyTo", "priority", "definition"] as const).find(
+    (field) => sortedJson(present[field]) !== sortedJson(spec[field]),
+  );
+  return other === undefined
+    ? { ...EXISTS, reason }
+    : { outcome: "conflict", reason: `its ${other} is ${shown(present[other])} in the cluster` };
 }
 
 export const exchangeSteps = (importing: Importing): Step[] =>
-  importing.file.exchanges.map((entry) => ({ kind: "exchange", vhost: entry.vhost, name: entry.name, decide: () => decideExchange(importing, entry) }));
+  importing.file.exchanges.map((entry) => ({
+    kind: "exchange",
+    vhost: entry.vhost,
+    name: entry.name,
+    decide: () => decideExchange(importing, entry),
+  }));
 
 async function decideExchange(importing: Importing, entry: FileEntry<"exchanges">): Promise<Decision> {
   const { topology } = importing.routing.amqp;
   const { vhost, name, durable, internal, auto_delete: autoDelete } = entry;
   const type = EXCHANGE_TYPES.find((each) => each === entry.type);
   checkVhost(importing, entry);
-  if (isBuiltIn(entry)) return hasExchange(importing, entry) ? EXISTS : skipped("Quire does not have this exchange of RabbitMQ");
+  if (isBuiltIn(entry))
+    return hasExchange(importing, entry) ? EXISTS : skipped("Quire does not have this exchange of RabbitMQ");
   if (type === undefined) return skipped(`Quire has no exchanges of type ${entry.type}`);
   const spec = { vhost, name, type, durable, autoDelete, internal, arguments: tableOfJson(entry.arguments) };
   const present = topology.exchange(spec);
@@ -91,19 +124,30 @@ export function queueSteps(importing: Importing): Step[] {
   }));
 }
 
-async function decideQueue(importing: Importing, entry: FileEntry<"queues">, defaultOfFile: string | undefined): Promise<Decision> {
+async function decideQueue(
+  importing: Importing,
+  entry: FileEntry<"queues">,
+  defaultOfFile: string | undefined,
+): Promise<Decision> {
   const { topology } = importing.routing.amqp;
   const { vhost, name, durable } = entry;
   checkVhost(importing, entry);
   const plain = { vhost, name, durable, exclusive: false, autoDelete: entry.auto_delete, arguments: [] };
   checkNames({ kind: "queue", spec: plain });
-  if (isTemporary(plain, importing.routing.view.featureLevel) || (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name)))
+  if (
+    isTemporary(plain, importing.routing.view.featureLevel) ||
+    (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name))
+  )
     return skipped("this auto-delete or server-named queue is temporary in Quire; its client declares it again");
   const defaultOfCluster = topology.defaultQueueType(vhost) ?? "classic";
   const type = entry.type || (durable && !belongsToClient(plain) ? (defaultOfFile ?? defaultOfCluster) : "classic");
   const { "x-queue-type": named, ...others } = entry.arguments;
   const chosen = named === undefined || named === "undefined" ? type : named;
-  const table = tableOfJson(chosen === "classic" && chosen === defaultOfCluster && named !== chosen ? others : { ...others, "x-queue-type": chosen });
+  const table = tableOfJson(
+    chosen === "classic" && chosen === defaultOfCluster && named !== chosen
+      ? others
+      : { ...others, "x-queue-type": chosen },
+  );
   const spec = { ...plain, arguments: table };
   const present = topology.queue(spec);
   if (present !== undefined) return compared(() => checkSameQueue(present.spec, spec));
@@ -115,13 +159,33 @@ export function bindingSteps(importing: Importing): Step[] {
   const { routing, file } = importing;
   // JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them.
   const destinations = new Set(file.bindings.map(({ destination }) => destination));
-  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) => amqpOf(routing.view).bindings(vhost));
-  const present = new Set(candidates.flatMap((each) => (destinations.has(each.destination) ? JSON.stringify([each.vhost, bindingName(each)]) : [])));
-  return file.bindings.map(({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {
-    const spec = { vhost, source, destination, destinationType: type as BindingSpec["destinationType"], routingKey, arguments: tableOfJson(json) };
-    const name = bindingName(spec);
-    return { kind: "binding", vhost, name, decide: () => (present.has(JSON.stringify([vhost, name])) ? EXISTS : decideBinding(importing, spec)) };
-  });
+  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) =>
+    amqpOf(routing.view).bindings(vhost),
+  );
+  const present = new Set(
+    candidates.flatMap((each) =>
+      destinations.has(each.destination) ? JSON.stringify([each.vhost, bindingName(each)]) : [],
+    ),
+  );
+  return file.bindings.map(
+    ({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {
+      const spec = {
+        vhost,
+        source,
+        destination,
+        destinationType: type as BindingSpec["destinationType"],
+        routingKey,
+        arguments: tableOfJson(json),
+      };
+      const name = bindingName(spec);
+      return {
+        kind: "binding",
+        vhost,
+        name,
+        decide: () => (present.has(JSON.stringify([vhost, name])) ? EXISTS : decideBinding(importing, spec)),
+      };
+    },
+  );
 }
 
 async function decideBinding(importing: Importing, spec: BindingSpec): Promise<Decision> {
@@ -138,8 +202,13 @@ async function decideBinding(importing: Importing, spec: BindingSpec): Promise<D
     const outcome = importing.outcomeOf(end);
     if (outcome === "skipped" || outcome === "failed") return skipped(`${end.kind} ${end.name} is not imported`);
     // A binding has another meaning on an exchange of another type.
-    if (outcome === "conflict" && end === ends[0]) return skipped(`exchange ${end.name} differs from that in the definitions`);
-    if (outcome !== undefined || (end.kind === "queue" ? topology.queue(end) !== undefined : hasExchange(importing, end))) continue;
+    if (outcome === "conflict" && end === ends[0])
+      return skipped(`exchange ${end.name} differs from that in the definitions`);
+    if (
+      outcome !== undefined ||
+      (end.kind === "queue" ? topology.queue(end) !== undefined : hasExchange(importing, end))
+    )
+      continue;
     if (isBuiltIn(end)) return skipped(`Quire does not have the ${end.kind} ${end.name}`);
     throw end.kind === "queue" ? amqpQueueNotFound(end) : exchangeNotFound(end);
   }
@@ -154,11 +223,16 @@ function hasExchange({ routing: { amqp } }: Importing, { vhost, name }: AmqpName
 }
 
 function checkVhost({ routing, outcomeOf }: Importing, { vhost }: { readonly vhost: string }): void {
-  if (!routing.amqp.topology.hasVhost(vhost) && outcomeOf({ kind: "vhost", vhost: "", name: vhost }) !== "created") throw vhostNotFound(vhost);
+  if (!routing.amqp.topology.hasVhost(vhost) && outcomeOf({ kind: "vhost", vhost: "", name: vhost }) !== "created")
+    throw vhostNotFound(vhost);
 }
 
 /** Checks the permissions already, so that a dry run reports what is missing. */
-async function creation({ call }: Importing, needed: readonly Permission[], create: (by: TopologyCall) => Promise<unknown>): Promise<Decision> {
+async function creation(
+  { call }: Importing,
+  needed: readonly Permission[],
+  create: (by: TopologyCall) => Promise<unknown>,
+): Promise<Decision> {
   await call.require(needed);
   return { outcome: "created", reason: "", create: () => create({ call, connection: undefined }) };
 }

@@ -4,25 +4,45 @@ import { type Importing, type Step, skipped } from "./import-step.js";
 const FEDERATION = "Quire has no federation; quire mirror copies topics between clusters";
 
 const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> = new Map([
-  ["shovel", ["shovel", "Quire has no shovels; a shovel that runs on RabbitMQ can use Quire as its source or destination"]],
+  [
+    "shovel",
+    ["shovel", "Quire has no shovels; a shovel that runs on RabbitMQ can use Quire as its source or destination"],
+  ],
   ["federation-upstream", ["federation upstream", FEDERATION]],
   ["federation-upstream-set", ["federation upstream set", FEDERATION]],
-  ["operator_policy", ["operator policy", "Quire has no operator policies, so its limits do not apply; add them to the ordinary policies"]],
+  [
+    "operator_policy",
+    [
+      "operator policy",
+      "Quire has no operator policies, so its limits do not apply; add them to the ordinary policies",
+    ],
+  ],
   ["vhost-limits", ["vhost parameter", "Quire has no limits for a virtual host; quire quota set limits users"]],
 ]);
 
 /** Every export has these, and they configure nothing. */
 const BOOKKEEPING = ["internal_cluster_id", "cluster_name", "cluster_tags", "imported_definition_hash"];
 
-const TOPIC_PERMISSION = "rules cannot name routing keys; where it limits them, a rule denies the whole exchange, which quire rule remove undoes";
+const TOPIC_PERMISSION =
+  "rules cannot name routing keys; " +
+  "where it limits them, a rule denies the whole exchange, which quire rule remove undoes";
 
 export const unsupportedSteps = ({ file }: Importing): Step[] => [
-  ...file.topic_permissions.map(({ vhost, user, exchange }) => step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION)),
+  ...file.topic_permissions.map(({ vhost, user, exchange }) =>
+    step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION),
+  ),
   ...file.parameters.map(({ vhost, name, component }) => {
     const [kind, reason] = COMPONENTS.get(component) ?? [`parameter ${component}`, "Quire has no plugins"];
     return step(kind, vhost, name, reason);
   }),
-  ...file.global_parameters.flatMap(({ name }) => (BOOKKEEPING.includes(name) ? [] : step("global parameter", "", name, "Quire has no global parameters"))),
+  ...file.global_parameters.flatMap(({ name }) =>
+    BOOKKEEPING.includes(name) ? [] : step("global parameter", "", name, "Quire has no global parameters"),
+  ),
 ];
 
-const step = (kind: string, vhost: string, name: string, reason: string): Step => ({ kind, vhost, name, decide: () => skipped(reason) });
+const step = (kind: string, vhost: string, name: string, reason: string): Step => ({
+  kind,
+  vhost,
+  name,
+  decide: () => skipped(reason),
+});

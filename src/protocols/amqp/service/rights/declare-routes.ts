@@ -17,23 +17,47 @@ import { directsDeadLetters, toAlternate, toDeadLetter, toUseQueue } from "./rou
 /** The keys of a policy that take messages out of a queue. */
 const REMOVING_KEYS = ["message-ttl", "expires", "max-length", "max-length-bytes", "max-age", "delivery-limit"];
 
-export const authorsFor = ({ routing }: KnownTopology, { call, authors }: TopologyCall): Authors => authors ?? routing.authorRights.authorsFor(call.caller);
+export const authorsFor = ({ routing }: KnownTopology, { call, authors }: TopologyCall): Authors =>
+  authors ?? routing.authorRights.authorsFor(call.caller);
 
-/** A repeated declaration needs fewer permissions than the first. The caller becomes an author only if it has all of them. */
-async function join(known: KnownTopology, object: AuthoredObject, present: Authors, needed: readonly Permission[], by: TopologyCall): Promise<void> {
+/**
+ * A repeated declaration needs fewer permissions than the first. The caller becomes an author only if it has all of
+ * them.
+ */
+async function join(
+  known: KnownTopology,
+  object: AuthoredObject,
+  present: Authors,
+  needed: readonly Permission[],
+  by: TopologyCall,
+): Promise<void> {
   const authors = authorsFor(known, by);
   if (joinAuthors(present, authors) !== present && known.routing.authorRights.allows(authors, needed))
     await change(known, { kind: "join-authors", object, authors }, by);
 }
 
-export async function joinQueueAuthors(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
+export async function joinQueueAuthors(
+  known: KnownTopology,
+  { vhost, name }: AmqpName,
+  by: TopologyCall,
+): Promise<void> {
   const amqp = amqpOf(known.routing.view);
   const queue = amqp.queue({ vhost, name });
   if (queue?.authors !== undefined)
-    await join(known, { vhost, name, id: queue.id }, queue.authors, toDeadLetter(amqp, queue, queue.rules.deadLetterExchange ?? ""), by);
+    await join(
+      known,
+      { vhost, name, id: queue.id },
+      queue.authors,
+      toDeadLetter(amqp, queue, queue.rules.deadLetterExchange ?? ""),
+      by,
+    );
 }
 
-export async function joinExchangeAuthors(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
+export async function joinExchangeAuthors(
+  known: KnownTopology,
+  { vhost, name }: AmqpName,
+  by: TopologyCall,
+): Promise<void> {
   const exchange = known.exchange({ vhost, name });
   if (exchange?.authors === undefined) return;
   const needed = toAlternate(exchange, stringOf(fieldOf(exchange.arguments, ALTERNATE_EXCHANGE)) ?? "");
@@ -47,15 +71,20 @@ export async function joinBindingAuthors(known: KnownTopology, binding: BindingS
 }
 
 /**
- * Returns a policy with its authors. A new or changed one needs the permissions for the stored objects that it governs now. Later objects are checked when
- * their messages move. @throws QuireError PERMISSION_DENIED, PRECONDITION_FAILED
+ * Returns a policy with its authors. A new or changed one needs the permissions for the stored objects that it governs
+ * now. Later objects are checked when their messages move. @throws QuireError PERMISSION_DENIED, PRECONDITION_FAILED
  */
 export async function authoredPolicy(known: KnownTopology, policy: PolicySpec, by: TopologyCall): Promise<PolicySpec> {
   const present = known.policies(policy.vhost).find(({ name }) => name === policy.name);
   const needed = by.call.permissions === undefined ? [] : toApply(known, policy);
   const authors = authorsFor(known, by);
   if (present !== undefined && contentOf(present) === contentOf(policy)) {
-    return { ...policy, authors: known.routing.authorRights.allows(authors, needed) ? joinAuthors(present.authors, authors) : present.authors };
+    return {
+      ...policy,
+      authors: known.routing.authorRights.allows(authors, needed)
+        ? joinAuthors(present.authors, authors)
+        : present.authors,
+    };
   }
   await by.call.require(needed.map((permission) => ({ ...waivable(permission), via: `policy '${policy.name}'` })));
   return { ...policy, authors };
@@ -74,12 +103,20 @@ export function toApply({ routing: { view } }: Pick<KnownTopology, "routing">, g
   const governs: typeof matches = (target, name) => matches(target, name) && table.policyFor(target, name) === policy;
   const toGovern = (queue: StoredQueueInfo): Permission[] => {
     const { deadLetterExchange } = queueRulesOf(queue.arguments, policy);
-    if (deadLetterExchange !== undefined && directsDeadLetters(policy, queue)) return toDeadLetter(amqp, queue, deadLetterExchange);
+    if (deadLetterExchange !== undefined && directsDeadLetters(policy, queue))
+      return toDeadLetter(amqp, queue, deadLetterExchange);
     return REMOVING_KEYS.some((key) => key in policy.definition) ? toUseQueue(amqp, "read", queue).map(implied) : [];
   };
-  const ofQueues = amqp.queues(policy.vhost).flatMap((queue) => (governs(queue.rules.type, queue.name) ? toGovern(queue) : []));
+  const ofQueues = amqp
+    .queues(policy.vhost)
+    .flatMap((queue) => (governs(queue.rules.type, queue.name) ? toGovern(queue) : []));
   const alternate = policy.definition[ALTERNATE_EXCHANGE];
   if (typeof alternate !== "string") return ofQueues;
-  const exchanges = amqp.exchanges(policy.vhost).filter(({ name, arguments: own }) => name !== "" && fieldOf(own, ALTERNATE_EXCHANGE) === undefined);
-  return [...ofQueues, ...exchanges.flatMap((exchange) => (governs("exchange", exchange.name) ? toAlternate(exchange, alternate) : []))];
+  const exchanges = amqp
+    .exchanges(policy.vhost)
+    .filter(({ name, arguments: own }) => name !== "" && fieldOf(own, ALTERNATE_EXCHANGE) === undefined);
+  return [
+    ...ofQueues,
+    ...exchanges.flatMap((exchange) => (governs("exchange", exchange.name) ? toAlternate(exchange, alternate) : [])),
+  ];
 }

@@ -7,23 +7,37 @@ import type { Route, TopologyView } from "../topology-port.js";
 import { toPass, toReach } from "./route-needs.js";
 
 /**
- * Refuses a message that a suspended route holds back. Without a confirm, the refusal would lose the message for its other queues too.
- * The error of the route is replaced, because it names another user's objects.
+ * Refuses a message that a suspended route holds back. Without a confirm, the refusal would lose the message for its
+ * other queues too. The error of the route is replaced, because it names another user's objects.
  */
-export function heldRefusal({ exchange }: AmqpMessage, { queues, held }: Route, isConfirmed: boolean): QuireError | undefined {
+export function heldRefusal(
+  { exchange }: AmqpMessage,
+  { queues, held }: Route,
+  isConfirmed: boolean,
+): QuireError | undefined {
   if (held === undefined || (queues.length > 0 && !isConfirmed)) return undefined;
   return new QuireError(
     "PERMISSION_DENIED",
-    `the route from exchange '${exchange}' is suspended, because its author lacks a permission; "quire cluster status" names it`,
+    `the route from exchange '${exchange}' is suspended, because its author lacks a permission; ` +
+      '"quire cluster status" names it',
   );
 }
 
 /** Refuses a message that would enter an exchange, a queue or a topic that its publisher is denied. */
-export function publisherRefusal(topology: TopologyView, message: AmqpMessage, route: Route, permissions: Permissions | undefined): QuireError | undefined {
+export function publisherRefusal(
+  topology: TopologyView,
+  message: AmqpMessage,
+  route: Route,
+  permissions: Permissions | undefined,
+): QuireError | undefined {
   const { queues, exchanges = [] } = route;
   if (!hasDenials(permissions)) return undefined;
-  // Without a dead-letter routing key, the publisher also chooses the queues that the default exchange passes the message on to.
+  // Without a dead-letter routing key, the publisher also chooses the queues that the default exchange passes the
+  // message on to.
   const relay = queues.find(({ rules }) => rules.deadLetterExchange === "" && rules.deadLetterRoutingKey === undefined);
-  const later = relay === undefined ? [] : routingKeysOf(message).flatMap((name) => topology.queue({ vhost: relay.spec.vhost, name }) ?? []);
+  const later =
+    relay === undefined
+      ? []
+      : routingKeysOf(message).flatMap((name) => topology.queue({ vhost: relay.spec.vhost, name }) ?? []);
   return permissions?.refusal([...[...exchanges].map(toPass), ...[...queues, ...later].flatMap(toReach)]);
 }

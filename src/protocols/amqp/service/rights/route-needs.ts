@@ -33,7 +33,10 @@ export const toPass = (exchange: AmqpName): Permission => implied(onExchange("wr
 
 export function toBind(view: Queues, { vhost, source, destination, destinationType }: BindingSpec): Permission[] {
   const to = { vhost, name: destination };
-  return [onExchange("read", { vhost, name: source }), ...(destinationType === "queue" ? toUseQueue(view, "write", to) : [onExchange("write", to)])];
+  return [
+    onExchange("read", { vhost, name: source }),
+    ...(destinationType === "queue" ? toUseQueue(view, "write", to) : [onExchange("write", to)]),
+  ];
 }
 
 export const toAlternate = (exchange: AmqpName, alternate: string): Permission[] => [
@@ -48,4 +51,6 @@ export const toDeadLetter = (view: Queues, queue: AmqpName, exchange: string): P
 
 /** Whether a policy has a part in the choice of the target. The arguments of the queue take precedence, key by key. */
 export const directsDeadLetters = ({ definition }: PolicySpec, queue: AmqpQueueSpec): boolean =>
-  ["dead-letter-exchange", "dead-letter-routing-key"].some((key) => key in definition && fieldOf(queue.arguments, `x-${key}`) === undefined);
+  ["dead-letter-exchange", "dead-letter-routing-key"].some(
+    (key) => key in definition && fieldOf(queue.arguments, `x-${key}`) === undefined,
+  );

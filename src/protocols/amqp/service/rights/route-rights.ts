@@ -11,7 +11,16 @@ import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import type { Link, RouteGuard } from "../topology/router.js";
 import type { Route } from "../topology-port.js";
-import { directsDeadLetters, onTopicOf, toAlternate, toBind, toDeadLetter, toPass, toReach, toUseQueue } from "./route-needs.js";
+import {
+  directsDeadLetters,
+  onTopicOf,
+  toAlternate,
+  toBind,
+  toDeadLetter,
+  toPass,
+  toReach,
+  toUseQueue,
+} from "./route-needs.js";
 
 type Parts = Pick<AmqpRouting, "view" | "authorRights">;
 
@@ -44,7 +53,10 @@ export class RouteRights implements RouteGuard {
     if (suspension !== undefined || origin === undefined || !hasDenials) return suspension?.refuse();
     const { view, authorRights } = this.#parts;
     // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
-    return authorRights.refusal(routeOf(link), [...this.#needsOf(link), ...toUseQueue(amqpOf(view), "read", origin).map(implied)]);
+    return authorRights.refusal(routeOf(link), [
+      ...this.#needsOf(link),
+      ...toUseQueue(amqpOf(view), "read", origin).map(implied),
+    ]);
   }
 
   holdsBack(link: Link): boolean {
@@ -65,7 +77,11 @@ export class RouteRights implements RouteGuard {
     if (this.#version !== view.access.version) [this.#version, this.#verdicts] = [view.access.version, new WeakMap()];
     const known = this.#verdicts.get(link);
     if (known !== undefined && known.authors === authors) return known;
-    const verdict = { authors, suspension: authorRights.suspension(routeOf(link), this.#needsOf(link)), hasDenials: authorRights.hasDenials(authors) };
+    const verdict = {
+      authors,
+      suspension: authorRights.suspension(routeOf(link), this.#needsOf(link)),
+      hasDenials: authorRights.hasDenials(authors),
+    };
     this.#verdicts.set(link, verdict);
     if (verdict.suspension === undefined) this.#suspended.delete(keyOf(link));
     return verdict;
@@ -87,9 +103,18 @@ export class RouteRights implements RouteGuard {
 
 function routeOf(link: Link): AuthoredRoute {
   const { authors } = link;
-  if (!("source" in link)) return { kind: "alternate-exchange", title: `the alternate exchange of ${describeObject("exchange", link.of)}`, authors };
+  if (!("source" in link))
+    return {
+      kind: "alternate-exchange",
+      title: `the alternate exchange of ${describeObject("exchange", link.of)}`,
+      authors,
+    };
   const { vhost, source, destination: name, destinationType } = link;
-  return { kind: "binding", title: `the binding from exchange '${source}' to ${describeObject(destinationType, { vhost, name })}`, authors };
+  return {
+    kind: "binding",
+    title: `the binding from exchange '${source}' to ${describeObject(destinationType, { vhost, name })}`,
+    authors,
+  };
 }
 
 /** Checks the dead letters that leave a queue together. It remembers its decisions, so it must not be kept. */
@@ -104,11 +129,18 @@ export class DeadLetterRights {
   constructor(parts: Parts, queue: AmqpQueueSpec, { type, deadLetterExchange = "" }: QueueRules) {
     const amqp = amqpOf(parts.view);
     const policy = amqp.policyFor(type, queue);
-    const [kind, title] = ["dead-letter-exchange", `the dead-letter route of ${describeObject("queue", queue)}`] as const;
+    const [kind, title] = [
+      "dead-letter-exchange",
+      `the dead-letter route of ${describeObject("queue", queue)}`,
+    ] as const;
     const ofPolicy =
-      policy !== undefined && directsDeadLetters(policy, queue) ? [{ kind, title: `${title} from policy '${policy.name}'`, authors: policy.authors }] : [];
+      policy !== undefined && directsDeadLetters(policy, queue)
+        ? [{ kind, title: `${title} from policy '${policy.name}'`, authors: policy.authors }]
+        : [];
     this.#parts = parts;
-    this.#routes = [{ kind, title, authors: queue.authors }, ...ofPolicy].filter(({ authors }) => authors !== undefined);
+    this.#routes = [{ kind, title, authors: queue.authors }, ...ofPolicy].filter(
+      ({ authors }) => authors !== undefined,
+    );
     this.#needed = toDeadLetter(amqp, queue, deadLetterExchange);
     this.#isDirect = deadLetterExchange === "";
   }
@@ -125,18 +157,24 @@ export class DeadLetterRights {
   #decide(subject: object, needsOf: (authors: Authors) => Permission[]): QuireError | undefined {
     if (this.#decisions.has(subject)) return this.#decisions.get(subject);
     let refusal: QuireError | undefined;
-    for (const route of this.#routes) refusal ??= this.#parts.authorRights.refusal(route, [...this.#needed, ...needsOf(route.authors)]);
+    for (const route of this.#routes)
+      refusal ??= this.#parts.authorRights.refusal(route, [...this.#needed, ...needsOf(route.authors)]);
     this.#decisions.set(subject, refusal);
     return refusal;
   }
 
-  /** The author of a binding has opened an adopted topic to its exchange. The default exchange has no such author, so a rule for the queue or topic is needed. */
+  /**
+   * The author of a binding has opened an adopted topic to its exchange. The default exchange has no such author, so a
+   * rule for the queue or topic is needed.
+   */
   #toEnter(queue: AmqpQueue, authors: Authors): Permission[] {
     const { view, authorRights } = this.#parts;
     const { spec } = queue;
     const reach = toReach(queue);
     if (!this.#isDirect) return reach;
-    const onTarget = [onQueue("write", spec), onQueue("create", spec)].find((each) => authorRights.allows(authors, [...this.#needed, ...reach, each]));
+    const onTarget = [onQueue("write", spec), onQueue("create", spec)].find((each) =>
+      authorRights.allows(authors, [...this.#needed, ...reach, each]),
+    );
     return onTarget === undefined ? [...reach, ...onTopicOf(amqpOf(view), "write", spec)] : reach;
   }
 }

@@ -11,17 +11,30 @@ import { toAlternate, toBind, toDeadLetter } from "./route-needs.js";
 const ROUTE_KEYS = ["dead-letter-exchange", "dead-letter-routing-key", ALTERNATE_EXCHANGE];
 
 /** Returns the route that a listed object declares, with the permissions that it needs for every message. */
-export function storedRoute(routing: AmqpRouting, { kind, spec }: AmqpObject): (Authored & { needs(): Permission[] }) | undefined {
+export function storedRoute(
+  routing: AmqpRouting,
+  { kind, spec }: AmqpObject,
+): (Authored & { needs(): Permission[] }) | undefined {
   const amqp = amqpOf(routing.view);
   switch (kind) {
     case "policy":
-      return ROUTE_KEYS.some((key) => key in spec.definition) ? { authors: spec.authors, needs: () => toApply({ routing }, spec) } : undefined;
+      return ROUTE_KEYS.some((key) => key in spec.definition)
+        ? { authors: spec.authors, needs: () => toApply({ routing }, spec) }
+        : undefined;
     case "exchange":
-      return { authors: spec.authors, needs: () => toAlternate(spec, stringOf(fieldOf(spec.arguments, ALTERNATE_EXCHANGE)) ?? "") };
+      return {
+        authors: spec.authors,
+        needs: () => toAlternate(spec, stringOf(fieldOf(spec.arguments, ALTERNATE_EXCHANGE)) ?? ""),
+      };
     case "queue": {
       const queue = amqp.queue(spec);
       const exchange = queue?.rules.deadLetterExchange;
-      return queue && { authors: queue.authors, needs: () => (exchange === undefined ? [] : toDeadLetter(amqp, queue, exchange)) };
+      return (
+        queue && {
+          authors: queue.authors,
+          needs: () => (exchange === undefined ? [] : toDeadLetter(amqp, queue, exchange)),
+        }
+      );
     }
     case "binding":
       return { authors: spec.authors, needs: () => toBind(amqp, spec) };

@@ -36,7 +36,10 @@ export const jobsOf = ({ partition, leaseId }: HeldLease, offsets: Iterable<numb
 });
 
 /** Adds the offsets of deliveries to those of their leases. */
-export function byLease(deliveries: readonly Delivery[], grouped = new Map<HeldLease, number[]>()): Map<HeldLease, number[]> {
+export function byLease(
+  deliveries: readonly Delivery[],
+  grouped = new Map<HeldLease, number[]>(),
+): Map<HeldLease, number[]> {
   for (const { lease, offset } of deliveries as readonly StoredDelivery[]) {
     const offsets = grouped.get(lease);
     if (offsets === undefined) grouped.set(lease, [offset]);
@@ -57,7 +60,10 @@ export class HeldDeliveries {
     return this.#leases.size === 0;
   }
 
-  add({ partition, leaseId, offsets, records, earlierAttempts }: LeaseDelivery, { name, rules }: ServedQueue): Delivery[] {
+  add(
+    { partition, leaseId, offsets, records, earlierAttempts }: LeaseDelivery,
+    { name, rules }: ServedQueue,
+  ): Delivery[] {
     const lease: HeldLease = { partition, leaseId, offsets: new Set(offsets) };
     this.#leases.set(keyOf(lease), lease);
     const cursor = new RecordsCursor(records);
@@ -65,7 +71,12 @@ export class HeldDeliveries {
       cursor.next();
       const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers() }, name);
       const count = earlierAttempts[at] ?? 0;
-      return new StoredDelivery(count > 0 && rules.type === "quorum" ? withDeliveryCount(message, count) : message, count > 0, lease, offset);
+      return new StoredDelivery(
+        count > 0 && rules.type === "quorum" ? withDeliveryCount(message, count) : message,
+        count > 0,
+        lease,
+        offset,
+      );
     });
   }
 
@@ -83,5 +94,8 @@ export class HeldDeliveries {
 
 const withDeliveryCount = (message: AmqpMessage, count: number): AmqpMessage => ({
   ...message,
-  properties: { ...message.properties, headers: withField(message.properties.headers, "x-delivery-count", longField(count)) },
+  properties: {
+    ...message.properties,
+    headers: withField(message.properties.headers, "x-delivery-count", longField(count)),
+  },
 });

@@ -1,6 +1,10 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import type { ConsumerRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
+import type {
+  ConsumerRequests,
+  PartitionAnswer,
+  PartitionRequest,
+} from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
@@ -21,9 +25,13 @@ interface Change {
 }
 
 /** Whether the error means that the queue is deleted. */
-export const isGone = ({ reason }: QuireError): boolean => reason === "GROUP_NOT_FOUND" || reason === "TOPIC_NOT_FOUND" || reason === "QUEUE_NOT_FOUND";
+export const isGone = ({ reason }: QuireError): boolean =>
+  reason === "GROUP_NOT_FOUND" || reason === "TOPIC_NOT_FOUND" || reason === "QUEUE_NOT_FOUND";
 
-/** Sends requests to the leaders of a stored queue, through failovers, and after the changes that this broker has begun earlier. */
+/**
+ * Sends requests to the leaders of a stored queue, through failovers, and after the changes that this broker has begun
+ * earlier.
+ */
 export class QueueLeaders {
   readonly routing: AmqpRouting;
   readonly current: () => StoredQueueInfo | undefined;
@@ -52,7 +60,10 @@ export class QueueLeaders {
 
   /** An adopted topic may have several. */
   get partitions(): number[] {
-    return Array.from({ length: this.routing.view.topic(this.#first.topic)?.partitions ?? 1 }, (_, partition) => partition);
+    return Array.from(
+      { length: this.routing.view.topic(this.#first.topic)?.partitions ?? 1 },
+      (_, partition) => partition,
+    );
   }
 
   /** Notes a publish or a settlement, whose promise never rejects. */
@@ -65,7 +76,10 @@ export class QueueLeaders {
     return change;
   }
 
-  /** Waits for the changes that are under way. A get need not wait for acknowledgements, which the leader commits lazily. */
+  /**
+   * Waits for the changes that are under way. A get need not wait for acknowledgements, which the leader commits
+   * lazily.
+   */
   async earlier(which: "all" | "addingReady"): Promise<void> {
     if (this.#changes === undefined) return;
     const awaited = [...this.#changes].filter(([, { addsReady }]) => addsReady || which === "all");
@@ -73,11 +87,19 @@ export class QueueLeaders {
     await Promise.all(awaited.map(([change]) => change));
   }
 
-  askAll<Kind extends keyof ConsumerRequests>(request: Request<Kind>, signal: AbortSignal, waitMs?: number): Promise<PartitionAnswer<Kind>[]> {
+  askAll<Kind extends keyof ConsumerRequests>(
+    request: Request<Kind>,
+    signal: AbortSignal,
+    waitMs?: number,
+  ): Promise<PartitionAnswer<Kind>[]> {
     return Promise.all(this.partitions.map((partition) => this.ask<Kind>(partition, request, signal, waitMs)));
   }
 
-  /** Repeats the request until it is answered, also if its outcome is unknown. @throws QuireError QUEUE_NOT_FOUND; the last refusal after `waitMs` */
+  /**
+   * Repeats the request until it is answered, also if its outcome is unknown.
+   *
+   * @throws QuireError QUEUE_NOT_FOUND; the last refusal after `waitMs`
+   */
   async ask<Kind extends keyof ConsumerRequests>(
     partition: number,
     request: Request<Kind>,
@@ -88,12 +110,20 @@ export class QueueLeaders {
     const leftMs = countdown(routing.clock, waitMs);
     for (;;) {
       const { id: group, topic } = this.group;
-      const whole = { ...request, topic, group, partition } as unknown as PartitionRequest<Kind> & { readonly kind: Kind };
-      const [outcome] = await askPartitions<Kind>(routing, [whole], ownCall(countdown(routing.clock, Math.min(ATTEMPT_MS, leftMs())), signal));
+      const whole = { ...request, topic, group, partition } as unknown as PartitionRequest<Kind> & {
+        readonly kind: Kind;
+      };
+      const [outcome] = await askPartitions<Kind>(
+        routing,
+        [whole],
+        ownCall(countdown(routing.clock, Math.min(ATTEMPT_MS, leftMs())), signal),
+      );
       if (!(outcome instanceof QuireError)) return outcome as PartitionAnswer<Kind>;
-      // A leader that has not applied the declaration yet may report the topic as missing. After a deletion, this broker's view follows soon.
+      // A leader that has not applied the declaration yet may report the topic as missing. After a deletion, this
+      // broker's view follows soon.
       const mayPass = isGone(outcome) || outcome.retry !== "never" || outcome.reason === "WRITE_OUTCOME_UNKNOWN";
-      if (!mayPass || signal.aborted || leftMs() <= RETRY_MS) throw isGone(outcome) ? amqpQueueNotFound(this.#first) : outcome;
+      if (!mayPass || signal.aborted || leftMs() <= RETRY_MS)
+        throw isGone(outcome) ? amqpQueueNotFound(this.#first) : outcome;
       await awaitView(routing, RETRY_MS, signal, () => true);
     }
   }

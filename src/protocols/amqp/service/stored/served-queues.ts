@@ -6,9 +6,9 @@ import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import { messageOfRecord } from "../../model/message-record.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
-import { amqpOf } from "../../state/local-amqp.js";
 
 const DELETE_MS = 10_000;
 
@@ -20,18 +20,33 @@ export const servedQueues = (routing: AmqpRouting): ServedQueueCluster => ({
   expireQueue: (group) => deleteQueueOf(routing, group),
   deleteClosedQueue: (group, closure) => deleteQueueOf(routing, group, closure),
   async routeDeadLetters(served, letters) {
-    // The route and its authors must be of one version of the metadata, which may have changed while the letters were read.
+    // The route and its authors must be of one version of the metadata, which may have changed while the letters were
+    // read.
     const queue = amqpOf(routing.view).queue(served);
     if (queue?.rules.deadLetterExchange === undefined)
       throw new QuireError("NOT_READY", `the dead-letter route of ${describeObject("queue", served)} has changed`);
-    const dying = letters.map(({ record, reason, reached }) => ({ message: messageOfRecord(record, queue.name), reason, reached }));
+    const dying = letters.map(({ record, reason, reached }) => ({
+      message: messageOfRecord(record, queue.name),
+      reason,
+      reached,
+    }));
     return await sendDeadLetters(routing, queue, queue.rules, dying);
   },
 });
 
-async function deleteQueueOf({ view, clock, amqp }: AmqpRouting, { id, topic }: QueueGroupInfo, closure?: Closure): Promise<void> {
-  const queue = amqpOf(view).queuesOfTopic(topic).find(({ group }) => group === id);
+async function deleteQueueOf(
+  { view, clock, amqp }: AmqpRouting,
+  { id, topic }: QueueGroupInfo,
+  closure?: Closure,
+): Promise<void> {
+  const queue = amqpOf(view)
+    .queuesOfTopic(topic)
+    .find(({ group }) => group === id);
   if (queue === undefined) return;
   const call = { ...ownSessionCall(), remainingMs: countdown(clock, DELETE_MS) };
-  await amqp.topology.deleteQueue(queue, { ifUnused: false, ifEmpty: false, id: queue.id, ...(closure && { closure }) }, { call, connection: undefined });
+  await amqp.topology.deleteQueue(
+    queue,
+    { ifUnused: false, ifEmpty: false, id: queue.id, ...(closure && { closure }) },
+    { call, connection: undefined },
+  );
 }

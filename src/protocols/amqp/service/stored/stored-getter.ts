@@ -12,7 +12,10 @@ import { StoredWorker, type WorkerUser } from "./stored-worker.js";
 
 type Got = Awaited<ReturnType<Getter["get"]>>;
 
-/** `basic.get` on a stored queue: a worker without credit, which asks the leader for each message. The worker stops when it has been unused for a while. */
+/**
+ * `basic.get` on a stored queue: a worker without credit, which asks the leader for each message. The worker stops when
+ * it has been unused for a while.
+ */
 export class StoredGetter implements Getter, WorkerUser {
   readonly description = "basic.get";
   readonly asksForEach = true;
@@ -126,8 +129,15 @@ export class StoredGetter implements Getter, WorkerUser {
     throw new QuireError("DEADLINE", `${problem}; check the leader of its topic`);
   }
 
-  /** Returns the remaining messages of the partition that has sent one, or undefined if all are empty. The partitions take turns. */
-  async #askPartitions({ workerId: worker, signal }: StoredWorker, wanted: { delivery?: Delivery | undefined }, waitMs: number): Promise<number | undefined> {
+  /**
+   * Returns the remaining messages of the partition that has sent one, or undefined if all are empty. The partitions
+   * take turns.
+   */
+  async #askPartitions(
+    { workerId: worker, signal }: StoredWorker,
+    wanted: { delivery?: Delivery | undefined },
+    waitMs: number,
+  ): Promise<number | undefined> {
     const { length } = this.#queue.partitions;
     for (let left = length; left > 0 && wanted.delivery === undefined; left--) {
       const answer = await this.#queue.ask(this.#turn++ % length, { kind: "get", worker }, signal, waitMs);

@@ -8,7 +8,16 @@ import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.js";
-import type { AmqpQueue, DeliveryEvents, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../amqp-queue.js";
+import type {
+  AmqpQueue,
+  DeliveryEvents,
+  Getter,
+  Published,
+  QueueConsumer,
+  QueueCounts,
+  Refusals,
+  Subscription,
+} from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { topicCall } from "../own-call.js";
 import { publishToTopic, topicRefusal } from "../topic-publish.js";
@@ -88,12 +97,17 @@ export class StoredQueue implements AmqpQueue {
     return sumOf(await this.#leaders.askAll({ kind: "purge" }, call.signal), (count) => count);
   }
 
-  /** Decides a deletion with conditions. Partition 0 has every consumer. The others are only counted, because an adopted topic keeps its records. */
+  /**
+   * Decides a deletion with conditions. Partition 0 has every consumer. The others are only counted, because an adopted
+   * topic keeps its records.
+   */
   async close({ ifUnused, ifEmpty }: QueueDeletion, call: SessionCall): Promise<PartitionAnswer<"close">> {
     const leaders = this.#leaders;
     await leaders.earlier("all");
     const waitMs = Math.min(call.remainingMs(), amqpLimits.leaderWaitMs);
-    const others = await Promise.all(leaders.partitions.slice(1).map((at) => leaders.ask(at, { kind: "count", isUse: false }, call.signal, waitMs)));
+    const others = await Promise.all(
+      leaders.partitions.slice(1).map((at) => leaders.ask(at, { kind: "count", isUse: false }, call.signal, waitMs)),
+    );
     const elsewhere = sumOf(others, ({ ready }) => ready);
     if (ifEmpty && elsewhere > 0) return "not empty";
     const answer = await leaders.ask(0, { kind: "close", ifUnused, ifEmpty }, call.signal, waitMs);
@@ -106,7 +120,11 @@ export class StoredQueue implements AmqpQueue {
 
   async #count(isUse: boolean, call: SessionCall): Promise<QueueCounts> {
     await this.#leaders.earlier("all");
-    const counts = await this.#leaders.askAll({ kind: "count", isUse }, call.signal, Math.min(call.remainingMs(), amqpLimits.leaderWaitMs));
+    const counts = await this.#leaders.askAll(
+      { kind: "count", isUse },
+      call.signal,
+      Math.min(call.remainingMs(), amqpLimits.leaderWaitMs),
+    );
     return {
       ready: sumOf(counts, ({ ready }) => ready),
       unacknowledged: sumOf(counts, ({ unacknowledged }) => unacknowledged),

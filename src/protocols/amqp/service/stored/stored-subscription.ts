@@ -129,11 +129,17 @@ export class StoredSubscription implements Subscription, WorkerUser {
 
   /** The partitions are asked in order, so that two exclusive consumers cannot each win some of them. */
   #join(waitMs: number): Promise<void> {
-    const request = { kind: "join", worker: this.#worker.workerId, priority: this.#priority, isExclusive: this.#consumer.exclusive } as const;
+    const request = {
+      kind: "join",
+      worker: this.#worker.workerId,
+      priority: this.#priority,
+      isExclusive: this.#consumer.exclusive,
+    } as const;
     const joined = this.#joined.then(async () => {
       for (const partition of this.#queue.partitions) {
         if (this.#phase === "cancelled") return;
-        if (!(await this.#queue.ask(partition, request, this.#worker.signal, waitMs))) throw exclusiveConsumer(this.#queue.info);
+        if (!(await this.#queue.ask(partition, request, this.#worker.signal, waitMs)))
+          throw exclusiveConsumer(this.#queue.info);
       }
     });
     this.#joined = joined.catch(() => {});
@@ -143,7 +149,8 @@ export class StoredSubscription implements Subscription, WorkerUser {
   async #leave(): Promise<void> {
     const { workerId: worker, signal } = this.#worker;
     const isFinal = this.#queue.info.autoDelete && this.#isIntact && this.#consumer.isInterrupted !== true;
-    // The deletion of an auto-delete queue stops the worker before all brokers know of it, so that request must outlast the worker.
+    // The deletion of an auto-delete queue stops the worker before all brokers know of it, so that request must outlast
+    // the worker.
     const left = this.#joined.then(() =>
       isFinal
         ? this.#queue.askAll({ kind: "leave", worker, isFinal }, new AbortController().signal, amqpLimits.leaveWaitMs)

@@ -13,15 +13,22 @@ import { topicCall } from "../own-call.js";
 import { byLease, HeldDeliveries, type HeldLease, jobsOf } from "./held-deliveries.js";
 import { isGone, type QueueLeaders } from "./queue-leaders.js";
 
-const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release: "release" } as const satisfies Record<Disposition, Outcome>;
+const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release: "release" } as const satisfies Record<
+  Disposition,
+  Outcome
+>;
 
-const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean => offsets.every((offset) => transacted?.has(offset) === true);
+const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean =>
+  offsets.every((offset) => transacted?.has(offset) === true);
 
 /** A consumer or a getter, as its worker sees it. */
 export interface WorkerUser {
   readonly description: string;
   readonly room: number;
-  /** If true, the leaders get no credit, and send only the messages that are asked for. Otherwise `deliver` may exceed a room that has shrunk. */
+  /**
+   * If true, the leaders get no credit, and send only the messages that are asked for. Otherwise `deliver` may exceed a
+   * room that has shrunk.
+   */
   readonly asksForEach: boolean;
   deliver(deliveries: readonly Delivery[]): void;
   /** A leader or a link has changed. */
@@ -33,7 +40,10 @@ export interface WorkerUser {
   ended(error: QuireError): void;
 }
 
-/** The worker behind a consumer or a getter. It holds the leases of unsettled deliveries, and renews them until it is closed. */
+/**
+ * The worker behind a consumer or a getter. It holds the leases of unsettled deliveries, and renews them until it is
+ * closed.
+ */
 export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly workerId: string;
   readonly leaseMs = amqpLimits.leaseMs;
@@ -45,7 +55,10 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly #stop = new AbortController();
   readonly #renewals: Timer;
   /** The results of one turn of the event loop. Those of one lease share a settlement. */
-  readonly #unsent = new Map<Disposition, { readonly offsets: Map<HeldLease, number[]>; readonly sent: Promise<void> }>();
+  readonly #unsent = new Map<
+    Disposition,
+    { readonly offsets: Map<HeldLease, number[]>; readonly sent: Promise<void> }
+  >();
   #newestTerm = 0;
 
   /** @throws QuireError QUEUE_NOT_FOUND, NOT_READY */
@@ -98,7 +111,10 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     if (why === "lost" && lease !== undefined) this.#lose(lease, this.#held.remove(lease, jobs.offsets));
   }
 
-  /** Reclaims the leases that the former leader may not have committed. This precedes the credit, so the new leader does not hand them out again. */
+  /**
+   * Reclaims the leases that the former leader may not have committed. This precedes the credit, so the new leader does
+   * not hand them out again.
+   */
   relinked(): void {
     for (const lease of this.#held.all) void this.#send(lease, [...lease.offsets], "progress");
     this.#user.relinked();
@@ -150,7 +166,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   async requeueAll(): Promise<void> {
     // Results of this turn come first.
     await Promise.resolve();
-    const requeued = Promise.all(this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")));
+    const requeued = Promise.all(
+      this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")),
+    );
     void this.#queue.track(requeued, true);
     await this.quiet();
   }
@@ -170,7 +188,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   async #flush(disposition: Disposition): Promise<void> {
     const leases = [...(this.#unsent.get(disposition)?.offsets ?? [])];
     this.#unsent.delete(disposition);
-    await Promise.all(leases.map(([lease, offsets]) => this.#send(lease, this.#held.remove(lease, offsets), OUTCOMES[disposition])));
+    await Promise.all(
+      leases.map(([lease, offsets]) => this.#send(lease, this.#held.remove(lease, offsets), OUTCOMES[disposition])),
+    );
     if (this.#held.isEmpty) this.#user.holdsNothing("result");
   }
 
@@ -179,19 +199,27 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     // A message that is back in the queue needs no requeue.
     const mustCount = outcome === "done" || outcome === "deadLetter";
     try {
-      const { lost } = await this.work.settle({ ...jobsOf(lease, offsets), outcome, error: "", delayMs: 0, progress: undefined });
+      const { lost } = await this.work.settle({
+        ...jobsOf(lease, offsets),
+        outcome,
+        error: "",
+        delayMs: 0,
+        progress: undefined,
+      });
       if (mustCount) this.#lose(lease, lost);
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
       // The work has ended, so the message may return. A close-ok must not hide that.
-      const isDeleted = isGone(thrown.cause instanceof QuireError ? thrown.cause : thrown) || this.#queue.current() === undefined;
+      const isDeleted =
+        isGone(thrown.cause instanceof QuireError ? thrown.cause : thrown) || this.#queue.current() === undefined;
       if (mustCount && !isDeleted && !areTransacted(lease, offsets)) this.#user.lost(thrown);
     }
   }
 
   /**
-   * A lease that a failover has lost closes no channel. Its messages are delivered again as `redelivered`, and a result for them changes nothing. The check is
-   * deferred, because a job is revoked just before it arrives under a lease of the next leader.
+   * A lease that a failover has lost closes no channel. Its messages are delivered again as `redelivered`, and a result
+   * for them changes nothing. The check is deferred, because a job is revoked just before it arrives under a lease of
+   * the next leader.
    */
   #lose(lease: HeldLease, offsets: readonly number[]): void {
     if (areTransacted(lease, offsets)) return;
@@ -201,7 +229,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
       const replicaSetId = routing.view.partition({ topic: info.topic, partition })?.replicaSetId;
       const term = replicaSetId === undefined ? undefined : routing.view.leader(replicaSetId)?.term;
       if (this.signal.aborted || term === undefined || termOfLease(leaseId) < Math.max(term, this.#newestTerm)) return;
-      const message = `${describeObject("queue", info)} has taken back unacknowledged messages, because its leader did not reach broker ${routing.view.self}`;
+      const message =
+        `${describeObject("queue", info)} has taken back unacknowledged messages, ` +
+        `because its leader did not reach broker ${routing.view.self}`;
       this.#user.lost(new QuireError("LEASE_LOST", `${message}; open a new channel`));
     });
   }

@@ -4,8 +4,9 @@ import type { Delivery, QueueConsumer } from "../amqp-queue.js";
 import type { StoredWorker } from "./stored-worker.js";
 
 /**
- * Passes deliveries to a consumer in order, although its room may have shrunk while they were on their way. They wait briefly, because a congested socket
- * usually recovers. Otherwise they return to the queue with all that follow them, or later ones would overtake them.
+ * Passes deliveries to a consumer in order, although its room may have shrunk while they were on their way. They wait
+ * briefly, because a congested socket usually recovers. Otherwise they return to the queue with all that follow them,
+ * or later ones would overtake them.
  */
 export class Surplus {
   readonly #consumer: QueueConsumer;

@@ -34,7 +34,10 @@ interface Connection {
   readonly evict: (error: QuireError) => void;
 }
 
-/** The queues that this broker owns, with their bindings. It is the only authority on them, and reports each change to the other brokers. */
+/**
+ * The queues that this broker owns, with their bindings. It is the only authority on them, and reports each change to
+ * the other brokers.
+ */
 export class OwnQueues {
   readonly followers: Followers;
   readonly #parts: TemporaryParts;
@@ -66,15 +69,25 @@ export class OwnQueues {
     const exclusiveTo = exclusive ? connection : undefined;
     if (exclusiveTo?.closed.aborted === true) throw new QuireError("CANCELLED", "the connection has closed");
     const id = this.#newestId + 1;
-    const name = lease === undefined ? makeQueueName({ owner: routing.view.self, start, id }, routing.random) : declared.name;
+    const name =
+      lease === undefined ? makeQueueName({ owner: routing.view.self, start, id }, routing.random) : declared.name;
     // The copy keeps no buffer of a socket alive.
-    const spec = unpack(pack({ vhost, name, durable, exclusive, autoDelete, arguments: declared.arguments, ...authorsIn(declared) }));
+    const spec = unpack(
+      pack({ vhost, name, durable, exclusive, autoDelete, arguments: declared.arguments, ...authorsIn(declared) }),
+    );
     const rules = stored.rulesOf(spec);
     checkRoom(this.#queues.size + 1, temporaryLimits.queues, "temporary queues");
     this.#takeArgumentBytes(spec);
     this.#newestId = id;
     const queue: MemoryQueue = new MemoryQueue({
-      ...{ spec, rules, budget, clock: routing.clock, ownerConnection: exclusiveTo?.id, ownerNodeId: routing.view.self },
+      ...{
+        spec,
+        rules,
+        budget,
+        clock: routing.clock,
+        ownerConnection: exclusiveTo?.id,
+        ownerNodeId: routing.view.self,
+      },
       sendLetters: (letters) => sendLetters(queue, letters),
       unused: () => this.#delete(own),
     });
@@ -134,7 +147,8 @@ export class OwnQueues {
       if (!stored.hasVhost(queue.spec.vhost)) void this.#delete(own);
       else queue.rules = stored.rulesOf(queue.spec);
     }
-    for (const exchangeId of this.#bindingsByExchange.keys()) if (stored.isExchangeDeleted(exchangeId)) this.exchangeDeleted(exchangeId);
+    for (const exchangeId of this.#bindingsByExchange.keys())
+      if (stored.isExchangeDeleted(exchangeId)) this.exchangeDeleted(exchangeId);
   }
 
   /** Sends the whole directory, and from then on each change. */
@@ -215,10 +229,19 @@ export class OwnQueues {
 
 function checkRoom(needed: number, limit: number, what: string): void {
   if (needed <= limit) return;
-  throw new QuireError("QUOTA_EXCEEDED", `a broker holds at most ${limit} ${what}; delete some, or connect to another broker`, { details: { limit } });
+  throw new QuireError(
+    "QUOTA_EXCEEDED",
+    `a broker holds at most ${limit} ${what}; delete some, or connect to another broker`,
+    { details: { limit } },
+  );
 }
 
-const queueNote = ({ id, queue }: OwnQueue): Note<OwnerNotes> => ({ kind: "queue", id, spec: pack(queue.spec), ownerConnection: queue.ownerConnection });
+const queueNote = ({ id, queue }: OwnQueue): Note<OwnerNotes> => ({
+  kind: "queue",
+  id,
+  spec: pack(queue.spec),
+  ownerConnection: queue.ownerConnection,
+});
 
 const bindingNote = ({ id }: OwnQueue, binding: ExchangeBinding, isBound: boolean): Note<OwnerNotes, "bound"> => ({
   kind: "bound",

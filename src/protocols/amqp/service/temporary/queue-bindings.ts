@@ -5,7 +5,13 @@ import type { AmqpQueue } from "../amqp-queue.js";
 import type { BindingWatcher, ExchangeBinding, TemporaryBinding } from "./temporary-port.js";
 
 /** Leaves out the other fields of the object, such as its queue. */
-export const packBinding = ({ exchangeId, source, routingKey, arguments: table, authors }: ExchangeBinding): Packed<ExchangeBinding> =>
+export const packBinding = ({
+  exchangeId,
+  source,
+  routingKey,
+  arguments: table,
+  authors,
+}: ExchangeBinding): Packed<ExchangeBinding> =>
   pack({ exchangeId, source, routingKey, arguments: table, ...authorsIn({ authors }) });
 
 /** The bindings of one queue, on its owner or in a copy. Reports each change to `feed`. */

@@ -10,9 +10,19 @@ import type { ReplyAddress } from "./temporary-port.js";
 const RULES: QueueRules = { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false };
 
 /** The declaration of a reply address, and the guess for a made name. */
-export const plainSpec = ({ vhost, name }: AmqpName): AmqpQueueSpec => ({ vhost, name, durable: false, exclusive: false, autoDelete: true, arguments: [] });
+export const plainSpec = ({ vhost, name }: AmqpName): AmqpQueueSpec => ({
+  vhost,
+  name,
+  durable: false,
+  exclusive: false,
+  autoDelete: true,
+  arguments: [],
+});
 
-/** The addresses for direct replies to this broker's channels. Each is a queue with an exclusive consumer that always has room. No directory lists it. */
+/**
+ * The addresses for direct replies to this broker's channels. Each is a queue with an exclusive consumer that always
+ * has room. No directory lists it.
+ */
 export class ReplyAddresses {
   readonly #parts: TemporaryParts;
   readonly #queues = new Map<string, MemoryQueue>();
@@ -31,13 +41,32 @@ export class ReplyAddresses {
     const close = (): void => {
       if (this.#queues.delete(keyOf(spec))) queue.end();
     };
-    const options = { spec, rules: RULES, ownerConnection: undefined, ownerNodeId: routing.view.self, clock: routing.clock, budget };
-    const queue: MemoryQueue = new MemoryQueue({ ...options, sendLetters: async () => NO_REFUSALS, unused: async () => close() });
+    const options = {
+      spec,
+      rules: RULES,
+      ownerConnection: undefined,
+      ownerNodeId: routing.view.self,
+      clock: routing.clock,
+      budget,
+    };
+    const queue: MemoryQueue = new MemoryQueue({
+      ...options,
+      sendLetters: async () => NO_REFUSALS,
+      unused: async () => close(),
+    });
     const deliver: QueueConsumer["deliver"] = (deliveries) => {
       void subscription.settle(deliveries, "ack");
       for (const { message } of deliveries) receive(message);
     };
-    const consumer = { description: spec.name, exclusive: true, arguments: [], room: 1, deliver, cancelled() {}, lost() {} };
+    const consumer = {
+      description: spec.name,
+      exclusive: true,
+      arguments: [],
+      room: 1,
+      deliver,
+      cancelled() {},
+      lost() {},
+    };
     const subscription = queue.subscribe(consumer, ownSessionCall());
     subscription.offer();
     this.#queues.set(keyOf(spec), queue);

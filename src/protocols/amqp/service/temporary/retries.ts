@@ -7,18 +7,27 @@ import { temporaryLimits } from "../../model/amqp-limits.js";
 import type { TemporaryParts } from "./temporary-parts.js";
 
 /** A request may wait for an election and then for the lease of a dead broker. */
-export const patienceMs = ({ leaseMs }: TemporaryParts, context: CallContext): number => Math.min(context.remainingMs(), 3 * leaseMs);
+export const patienceMs = ({ leaseMs }: TemporaryParts, context: CallContext): number =>
+  Math.min(context.remainingMs(), 3 * leaseMs);
 
-export const notReady = (obstacle: string): QuireError => new QuireError("NOT_READY", `${obstacle}; try again`, { retryAfterMs: temporaryLimits.redialMs });
+export const notReady = (obstacle: string): QuireError =>
+  new QuireError("NOT_READY", `${obstacle}; try again`, { retryAfterMs: temporaryLimits.redialMs });
 
-/** Returns a function that pauses before the next attempt of a request. It throws NOT_READY with `obstacle` when the request has waited long enough. */
+/**
+ * Returns a function that pauses before the next attempt of a request. It throws NOT_READY with `obstacle` when the
+ * request has waited long enough.
+ */
 export function retries(parts: TemporaryParts, context: CallContext): (obstacle: string) => Promise<void> {
   const { clock, random } = parts.routing;
   const remainingMs = countdown(clock, patienceMs(parts, context));
   let attempts = 0;
   return async (obstacle) => {
     if (remainingMs() === 0) throw notReady(obstacle);
-    await pause(clock, retryDelayMs(++attempts, { retryDelayMsMin: 4, retryDelayMsMax: temporaryLimits.redialMs }, random), context.signal);
+    await pause(
+      clock,
+      retryDelayMs(++attempts, { retryDelayMsMin: 4, retryDelayMsMax: temporaryLimits.redialMs }, random),
+      context.signal,
+    );
     if (context.signal.aborted) throw new QuireError("CANCELLED", "the call has ended");
   };
 }

@@ -1,4 +1,7 @@
-/** The queues that live in the memory of the broker that declared them, as any broker sees them. Nothing here checks a permission. */
+/**
+ * The queues that live in the memory of the broker that declared them, as any broker sees them. Nothing here checks a
+ * permission.
+ */
 import type { Authored } from "../../../../base/access/authors.js";
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
@@ -18,12 +21,13 @@ export interface TemporaryQueues {
   /** The memory of the messages in this broker's queues. */
   readonly usedBytes: number;
   /**
-   * Returns the queue or reply address to which a message for this name goes. For a name that another broker has just made, the result is good only for
-   * publishing: its `spec` is a guess.
+   * Returns the queue or reply address to which a message for this name goes. For a name that another broker has just
+   * made, the result is good only for publishing: its `spec` is a guess.
    */
   find(at: AmqpName): AmqpQueue | undefined;
   /**
-   * Like `find`, for every use but publishing. Asks the owner of a server-made name if necessary, and waits for the fate of a queue whose owner is out of reach.
+   * Like `find`, for every use but publishing. Asks the owner of a server-made name if necessary, and waits for the
+   * fate of a queue whose owner is out of reach.
    * @throws QuireError NOT_READY
    */
   lookUp(at: AmqpName, context: CallContext): Promise<AmqpQueue | undefined>;
@@ -31,38 +35,61 @@ export interface TemporaryQueues {
   /** Asks each owner once. The queues of an owner that does not answer are missing. */
   counts(vhost: string, context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>>;
   /**
-   * Creates a queue on this broker; an empty name lets the broker choose one. If a temporary queue has the name, returns that queue, and the
-   * caller must compare its `spec` and `ownerConnection`. Returns undefined if a stored queue has the name, which this broker's view may not show yet.
+   * Creates a queue on this broker; an empty name lets the broker choose one. If a temporary queue has the name,
+   * returns that queue, and the caller must compare its `spec` and `ownerConnection`. Returns undefined if a stored
+   * queue has the name, which this broker's view may not show yet.
    * @throws QuireError QUOTA_EXCEEDED, NOT_READY
    */
   declare(spec: AmqpQueueSpec, by: TopologyCall): Promise<AmqpQueue | undefined>;
   /** Returns the number of ready messages; 0 if the queue is already deleted. @throws QuireError PRECONDITION_FAILED */
-  delete(queue: AmqpQueue, options: { readonly ifUnused: boolean; readonly ifEmpty: boolean }, context: CallContext): Promise<number>;
-  /** These two are idempotent, and resolve when all connected brokers know. @throws QuireError QUEUE_NOT_FOUND, QUOTA_EXCEEDED */
+  delete(
+    queue: AmqpQueue,
+    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+    context: CallContext,
+  ): Promise<number>;
+  /**
+   * These two are idempotent, and resolve when all connected brokers know.
+   *
+   * @throws QuireError QUEUE_NOT_FOUND, QUOTA_EXCEEDED
+   */
   bind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void>;
   unbind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void>;
   bindings(vhost: string): readonly TemporaryBinding[];
-  /** Reports the present bindings at once, and then each change as it happens, until the returned function is called. */
+  /**
+   * Reports the present bindings at once, and then each change as it happens, until the returned function is called.
+   */
   watchBindings(watcher: BindingWatcher): () => void;
-  /** Like `TopologyView.catchUp`, for the temporary queues of other brokers. The first call connects this broker to them. */
+  /**
+   * Like `TopologyView.catchUp`, for the temporary queues of other brokers. The first call connects this broker to
+   * them.
+   */
   catchUp(context: CallContext): Promise<void> | undefined;
-  /** Like `catchUp`, which passes over the brokers that are out of reach. @throws QuireError NOT_READY if there is one */
+  /**
+   * Like `catchUp`, which passes over the brokers that are out of reach.
+   *
+   * @throws QuireError NOT_READY if there is one
+   */
   catchUpWithAll(context: CallContext): Promise<void> | undefined;
   /**
    * Runs the declaration of a stored queue on the controller, and grants the name to no temporary queue meanwhile.
-   * @throws QuireError CONFLICT if a temporary queue has the name or is about to get it, so the caller must look again; the errors of `controllerTerm`
+   * @throws QuireError CONFLICT if a temporary queue has the name or is about to get it, so the caller must look again;
+   *   the errors of `controllerTerm`
    */
   withFreeName<T>(at: AmqpName, context: CallContext, declare: () => Promise<T>): Promise<T>;
   /**
-   * Registers a client connection. `evict` must close it, because it has lost an exclusive queue. `end` deletes its exclusive queues, resolves when all
-   * connected brokers know, and never rejects. It must be called however the connection ends.
+   * Registers a client connection. `evict` must close it, because it has lost an exclusive queue. `end` deletes its
+   * exclusive queues, resolves when all connected brokers know, and never rejects. It must be called however the
+   * connection ends.
    */
   openConnection(id: string, evict: (error: QuireError) => void): { end(): Promise<void> };
   /** The consumers of all queues are here, because the relay is the way to those of other brokers. */
   readonly consumers: ListedConsumers;
   /** Asks each broker once. The consumers of a broker that does not answer are missing. */
   listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]>;
-  /** Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads too slowly. */
+  /**
+   * Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads
+   * too slowly.
+   */
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress;
   /** Answers a link that another broker has opened. */
   accept(pipe: OpenBytePipe): void;
@@ -95,8 +122,9 @@ export interface BindingWatcher {
   /** This broker may not know the exchange yet. */
   added(binding: TemporaryBinding): void;
   /**
-   * `isInCharge` is true on the queue's owner, and on every broker that forgets the queues of a lost owner. Such a broker must delete an auto-delete exchange
-   * that has no binding left. On the owner, the request that removed the binding waits for the returned promise, which must not reject.
+   * `isInCharge` is true on the queue's owner, and on every broker that forgets the queues of a lost owner. Such a
+   * broker must delete an auto-delete exchange that has no binding left. On the owner, the request that removed the
+   * binding waits for the returned promise, which must not reject.
    */
   removed(binding: TemporaryBinding, isInCharge: boolean): Promise<void> | undefined;
 }
@@ -110,7 +138,10 @@ export interface StoredTopology {
   isExchangeDeleted(exchangeId: number): boolean;
   /** Applies the present policies. Never throws for a queue that was declared. */
   rulesOf(spec: AmqpQueueSpec): QueueRules;
-  /** Calls `changed` after a change of the virtual hosts or the policies, and after a snapshot. Each such call visits all temporary queues. */
+  /**
+   * Calls `changed` after a change of the virtual hosts or the policies, and after a snapshot. Each such call visits
+   * all temporary queues.
+   */
   watch(watcher: { changed(): void; exchangeDeleted(exchangeId: number): void }): () => void;
 }
 

@@ -23,10 +23,18 @@ import { RemoteQueue } from "./relay/remote-queue.js";
 import { ReplyAddresses } from "./reply-addresses.js";
 import { retries, within } from "./retries.js";
 import type { TemporaryParts } from "./temporary-parts.js";
-import type { BindingWatcher, ExchangeBinding, ReplyAddress, StoredTopology, TemporaryBinding, TemporaryQueues } from "./temporary-port.js";
+import type {
+  BindingWatcher,
+  ExchangeBinding,
+  ReplyAddress,
+  StoredTopology,
+  TemporaryBinding,
+  TemporaryQueues,
+} from "./temporary-port.js";
 
 /** `routing.amqp` need not exist yet. */
-export const createTemporaryQueues = (routing: AmqpRouting, stored: StoredTopology): TemporaryQueues => new BrokerTemporaryQueues(routing, stored);
+export const createTemporaryQueues = (routing: AmqpRouting, stored: StoredTopology): TemporaryQueues =>
+  new BrokerTemporaryQueues(routing, stored);
 
 function partsOf(routing: AmqpRouting, stored: StoredTopology, watchers: ReadonlySet<BindingWatcher>): TemporaryParts {
   let start: string | undefined;
@@ -37,13 +45,17 @@ function partsOf(routing: AmqpRouting, stored: StoredTopology, watchers: Readonl
       start ??= newStart(routing.random);
       return start;
     },
-    leaseMs: Math.max(temporaryLimits.leaseMsMin, temporaryLimits.electionsPerLease * (routing.relay?.electionTimeoutMs ?? 0)),
+    leaseMs: Math.max(
+      temporaryLimits.leaseMsMin,
+      temporaryLimits.electionsPerLease * (routing.relay?.electionTimeoutMs ?? 0),
+    ),
     budget: new MemoryBudget(temporaryLimits.messageBytes),
     feed: {
       added(binding) {
         for (const watcher of watchers) watcher.added(binding);
       },
-      removed: (binding, isInCharge) => Promise.all([...watchers].map((watcher) => watcher.removed(binding, isInCharge))).then(() => {}),
+      removed: (binding, isInCharge) =>
+        Promise.all([...watchers].map((watcher) => watcher.removed(binding, isInCharge))).then(() => {}),
     },
     sendLetters: ({ spec, rules }, letters) => sendDeadLetters(routing, spec, rules, letters),
   };
@@ -68,7 +80,14 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     this.#remote = new RemoteOwners(this.#parts);
     this.#names = new ChosenNames(this.#parts, (key) => this.#own.evict(key, nameLost(nameOfKey(key))));
     const { grants, leases } = this.#names;
-    this.#guests = new Guests(view, { clock, own: this.#own, consumers: this.consumers, grants, leases, find: (address) => this.#findHere(address) });
+    this.#guests = new Guests(view, {
+      clock,
+      own: this.#own,
+      consumers: this.consumers,
+      grants,
+      leases,
+      find: (address) => this.#findHere(address),
+    });
     const followView = (): void => {
       grants.noteElection();
       this.#guests.dropLost();
@@ -103,7 +122,11 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 
   async declare(spec: AmqpQueueSpec, by: TopologyCall): Promise<AmqpQueue | undefined> {
     if (spec.name === "") return this.#own.create(spec, by.connection);
-    for (const retry = retries(this.#parts, by.call); ; await retry(`the controller does not grant the name of ${describeObject("queue", spec)}`)) {
+    for (
+      const retry = retries(this.#parts, by.call);
+      ;
+      await retry(`the controller does not grant the name of ${describeObject("queue", spec)}`)
+    ) {
       const known = await this.lookUp(spec, by.call);
       const outcome = known === undefined ? await this.#names.leases.take(keyOf(spec)) : undefined;
       if (outcome === "stored") return undefined;
@@ -119,15 +142,21 @@ class BrokerTemporaryQueues implements TemporaryQueues {
   }
 
   bind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void> {
-    return queue instanceof RemoteQueue ? queue.setBinding(binding, true, context) : this.#own.setBinding(queue, binding, true);
+    return queue instanceof RemoteQueue
+      ? queue.setBinding(binding, true, context)
+      : this.#own.setBinding(queue, binding, true);
   }
 
   unbind(queue: AmqpQueue, binding: ExchangeBinding, context: CallContext): Promise<void> {
-    return queue instanceof RemoteQueue ? queue.setBinding(binding, false, context) : this.#own.setBinding(queue, binding, false);
+    return queue instanceof RemoteQueue
+      ? queue.setBinding(binding, false, context)
+      : this.#own.setBinding(queue, binding, false);
   }
 
   bindings(vhost: string): readonly TemporaryBinding[] {
-    return this.#allBindings().filter((binding) => binding.vhost === vhost && !this.#parts.stored.isExchangeDeleted(binding.exchangeId));
+    return this.#allBindings().filter(
+      (binding) => binding.vhost === vhost && !this.#parts.stored.isExchangeDeleted(binding.exchangeId),
+    );
   }
 
   watchBindings(watcher: BindingWatcher): () => void {
@@ -146,10 +175,15 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 
   async withFreeName<T>(at: AmqpName, context: CallContext, declare: () => Promise<T>): Promise<T> {
     const queue = describeObject("queue", at);
-    for (const retry = retries(this.#parts, context); ; await retry(`the name of ${queue} may belong to a temporary queue of an absent broker`)) {
+    for (
+      const retry = retries(this.#parts, context);
+      ;
+      await retry(`the name of ${queue} may belong to a temporary queue of an absent broker`)
+    ) {
       const release = await this.#names.grants.reserve(keyOf(at));
       if (release !== undefined) return declare().finally(release);
-      if ((await this.lookUp(at, context)) !== undefined) throw new QuireError("CONFLICT", `${queue} is a temporary queue`);
+      if ((await this.lookUp(at, context)) !== undefined)
+        throw new QuireError("CONFLICT", `${queue} is a temporary queue`);
     }
   }
 
@@ -201,4 +235,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 }
 
 const nameLost = (at: AmqpName): QuireError =>
-  new QuireError("QUORUM_UNAVAILABLE", `the exclusive ${describeObject("queue", at)} has ended, because this broker could not reach the controller`);
+  new QuireError(
+    "QUORUM_UNAVAILABLE",
+    `the exclusive ${describeObject("queue", at)} has ended, because this broker could not reach the controller`,
+  );

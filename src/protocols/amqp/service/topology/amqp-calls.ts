@@ -33,13 +33,25 @@ export function defineAmqpCalls(routing: AmqpRouting): AmqpCalls {
       needs: () => [onCluster("alter")],
       answer: ({ command }) => changeAsController(routing, command),
     }),
-    version: peers.define({ kind: "amqp-version", ...describes, featureLevel: AMQP_LEVEL, answer: ({ holder }) => leaseHolders.grant(holder) }),
-    leases: peers.define({ kind: "amqp-leases", ...describes, featureLevel: LEASE_HOLDERS_LEVEL, answer: ({ holders }) => leaseHolders.remainingMs(holders) }),
+    version: peers.define({
+      kind: "amqp-version",
+      ...describes,
+      featureLevel: AMQP_LEVEL,
+      answer: ({ holder }) => leaseHolders.grant(holder),
+    }),
+    leases: peers.define({
+      kind: "amqp-leases",
+      ...describes,
+      featureLevel: LEASE_HOLDERS_LEVEL,
+      answer: ({ holders }) => leaseHolders.remainingMs(holders),
+    }),
   };
 }
 
 /** A stored queue must not get a name that the controller has granted to a temporary one. */
 function changeAsController({ amqp, amqpAdmin, clock }: AmqpRouting, command: AmqpCommand): Promise<AmqpOutcome> {
   const change = () => amqpAdmin.changeAmqp(command);
-  return command.kind === "declare-amqp-queue" ? amqp.temporary.withFreeName(command.queue, ownCall(countdown(clock, CLAIMS_MS_MAX)), change) : change();
+  return command.kind === "declare-amqp-queue"
+    ? amqp.temporary.withFreeName(command.queue, ownCall(countdown(clock, CLAIMS_MS_MAX)), change)
+    : change();
 }

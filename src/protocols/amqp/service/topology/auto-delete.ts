@@ -28,8 +28,9 @@ interface AutoDeleteParts {
 }
 
 /**
- * Deletes the auto-delete exchanges that have lost their last binding. A metadata command cannot do that, because it knows no temporary queues. The broker that
- * has removed the binding deletes the exchange before it answers. The others do so later, in case that broker has failed.
+ * Deletes the auto-delete exchanges that have lost their last binding. A metadata command cannot do that, because it
+ * knows no temporary queues. The broker that has removed the binding deletes the exchange before it answers. The others
+ * do so later, in case that broker has failed.
  */
 export class AutoDelete {
   readonly #routing: AmqpRouting;
@@ -65,7 +66,9 @@ export class AutoDelete {
 
   /** Deletes the exchanges whose last binding was removed by the command with this version. Never rejects. */
   async afterChange(version: number): Promise<void> {
-    await Promise.all([...this.#unused.values()].filter((unused) => unused.version === version).map((unused) => this.#delete(unused)));
+    await Promise.all(
+      [...this.#unused.values()].filter((unused) => unused.version === version).map((unused) => this.#delete(unused)),
+    );
   }
 
   #deleteLater(unused: Unused): void {
@@ -79,7 +82,8 @@ export class AutoDelete {
     if (typeof version === "number") await this.afterChange(version);
     if (this.#unused.get(id) !== unused) return;
     unused.attempts += 1;
-    if (version instanceof QuireError && version.retry !== "never" && unused.attempts < ATTEMPTS_MAX) this.#deleteLater(unused);
+    if (version instanceof QuireError && version.retry !== "never" && unused.attempts < ATTEMPTS_MAX)
+      this.#deleteLater(unused);
     else this.forget(id);
   }
 
@@ -90,7 +94,10 @@ export class AutoDelete {
     const context = ownCall(countdown(this.#routing.clock, ATTEMPT_MS_MAX));
     await catchUp(context);
     if (router.hasBindings(exchange)) return undefined;
-    const { version, isChanged } = await changes.change({ kind: "delete-exchange", vhost, name, id, ifUnused: true }, context);
+    const { version, isChanged } = await changes.change(
+      { kind: "delete-exchange", vhost, name, id, ifUnused: true },
+      context,
+    );
     return isChanged ? version : undefined;
   }
 }

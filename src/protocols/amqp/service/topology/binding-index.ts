@@ -74,9 +74,15 @@ function headersIndex(): BindingIndex {
 function headersTest(table: FieldTable): (value: HeaderValue) => boolean {
   const mode = stringOf(fieldOf(table, "x-match")) ?? "all";
   const counted = table.filter(([name]) => (mode.endsWith("-with-x") ? name !== "x-match" : !name.startsWith("x-")));
-  const wanted = counted.map(([name, field]) => ({ name, comparable: field.type === "V" ? undefined : comparableOf(field) }));
+  const wanted = counted.map(([name, field]) => ({
+    name,
+    comparable: field.type === "V" ? undefined : comparableOf(field),
+  }));
   const quantifier = mode.startsWith("any") ? "some" : "every";
-  return (value) => wanted[quantifier](({ name, comparable }) => (comparable === undefined ? value(name) !== undefined : value(name) === comparable));
+  return (value) =>
+    wanted[quantifier](({ name, comparable }) =>
+      comparable === undefined ? value(name) !== undefined : value(name) === comparable,
+    );
 }
 
 export const CREATE_INDEX: Readonly<Record<RoutingType, () => BindingIndex>> = {

@@ -1,4 +1,7 @@
-/** The requests about exchanges and bindings. The checks have the order of RabbitMQ's, because the first refusal decides the reply code. */
+/**
+ * The requests about exchanges and bindings. The checks have the order of RabbitMQ's, because the first refusal decides
+ * the reply code.
+ */
 
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
@@ -16,7 +19,17 @@ import { toAlternate, toBind } from "../rights/route-needs.js";
 import { type ExchangeBinding, REPLY_TO } from "../temporary/temporary-port.js";
 import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
-import { accessRefused, begin, change, checkNotReserved, checkOwner, checkShortText, checkVhost, lookUpQueue, RESERVED_PREFIX } from "./requests.js";
+import {
+  accessRefused,
+  begin,
+  change,
+  checkNotReserved,
+  checkOwner,
+  checkShortText,
+  checkVhost,
+  lookUpQueue,
+  RESERVED_PREFIX,
+} from "./requests.js";
 
 function checkNotDefault(name: string): void {
   if (name === "") throw accessRefused("operation not permitted on the default exchange");
@@ -50,14 +63,21 @@ export async function inspectExchange(known: KnownTopology, at: AmqpName, by: To
   return exchange;
 }
 
-export async function deleteExchange(known: KnownTopology, at: AmqpName, { ifUnused }: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void> {
+export async function deleteExchange(
+  known: KnownTopology,
+  at: AmqpName,
+  { ifUnused }: { readonly ifUnused: boolean },
+  by: TopologyCall,
+): Promise<void> {
   const { vhost, name } = at;
   checkNotDefault(name);
-  if (name.startsWith(RESERVED_PREFIX)) throw accessRefused(`deletion of system ${describeObject("exchange", at)} not allowed`);
+  if (name.startsWith(RESERVED_PREFIX))
+    throw accessRefused(`deletion of system ${describeObject("exchange", at)} not allowed`);
   await begin(known, [onExchange("delete", at)], by);
   const exchange = known.exchange(at);
   if (exchange === undefined) return await known.changes.awaitBrokers();
-  if (ifUnused && known.router.hasBindings(exchange)) throw preconditionFailed(`${describeObject("exchange", at)} in use`, at);
+  if (ifUnused && known.router.hasBindings(exchange))
+    throw preconditionFailed(`${describeObject("exchange", at)} in use`, at);
   await change(known, { kind: "delete-exchange", vhost, name, id: exchange.id, ifUnused }, by);
 }
 
@@ -72,10 +92,13 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
   checkBindingArguments(exchange, binding.arguments);
   if (queue !== undefined) checkOwner(queue, by);
   const authors = authorsFor(known, by);
-  if (queue?.kind === "temporary") return await known.temporary.bind(queue, { ...temporaryBinding(exchange, binding), authors }, by.call);
+  if (queue?.kind === "temporary")
+    return await known.temporary.bind(queue, { ...temporaryBinding(exchange, binding), authors }, by.call);
   // Publishers need no permission on the queue, so the binding would let them write into an adopted topic.
   await by.call.require(toBind(stored, binding));
-  await (stored.binding(binding) ? known.changes.awaitBrokers() : change(known, { kind: "bind", binding: pack({ ...binding, authors }) }, by));
+  await (stored.binding(binding)
+    ? known.changes.awaitBrokers()
+    : change(known, { kind: "bind", binding: pack({ ...binding, authors }) }, by));
   await joinBindingAuthors(known, binding, by);
 }
 
@@ -86,11 +109,15 @@ export async function unbind(known: KnownTopology, binding: BindingSpec, by: Top
     const isLocked = queue.ownerConnection !== undefined && queue.ownerConnection !== by.connection?.id;
     if (isLocked && !known.router.hasBinding(exchange, binding)) return;
     checkOwner(queue, by);
-    return await known.temporary.unbind(queue, temporaryBinding(exchange, binding), by.call).catch((thrown: unknown) => {
-      if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;
-    });
+    return await known.temporary
+      .unbind(queue, temporaryBinding(exchange, binding), by.call)
+      .catch((thrown: unknown) => {
+        if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;
+      });
   }
-  await (amqpOf(known.routing.view).binding(binding) ? change(known, { kind: "unbind", binding: pack(binding) }, by) : known.changes.awaitBrokers());
+  await (amqpOf(known.routing.view).binding(binding)
+    ? change(known, { kind: "unbind", binding: pack(binding) }, by)
+    : known.changes.awaitBrokers());
 }
 
 interface Ends {
@@ -98,10 +125,15 @@ interface Ends {
   readonly queue: AmqpQueue | undefined;
 }
 
-async function endsOf(known: KnownTopology, { vhost, source, destination, destinationType, routingKey }: BindingSpec, by: TopologyCall): Promise<Ends> {
+async function endsOf(
+  known: KnownTopology,
+  { vhost, source, destination, destinationType, routingKey }: BindingSpec,
+  by: TopologyCall,
+): Promise<Ends> {
   const [from, to] = [source, destination].map((name) => ({ vhost, name })) as [AmqpName, AmqpName];
   const isToQueue = destinationType === "queue";
-  if (isToQueue && destination.startsWith(REPLY_TO)) throw accessRefused("cannot bind or unbind to a volatile (direct reply-to) queue");
+  if (isToQueue && destination.startsWith(REPLY_TO))
+    throw accessRefused("cannot bind or unbind to a volatile (direct reply-to) queue");
   if (!isToQueue) checkNotDefault(destination);
   checkNotDefault(source);
   checkShortText("the routing key", routingKey);
@@ -112,7 +144,10 @@ async function endsOf(known: KnownTopology, { vhost, source, destination, destin
   return { exchange, queue };
 }
 
-const temporaryBinding = ({ id }: ExchangeInfo, { source, routingKey, arguments: table }: BindingSpec): ExchangeBinding => ({
+const temporaryBinding = (
+  { id }: ExchangeInfo,
+  { source, routingKey, arguments: table }: BindingSpec,
+): ExchangeBinding => ({
   exchangeId: id,
   source,
   routingKey,

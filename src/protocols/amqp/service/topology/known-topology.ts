@@ -1,7 +1,14 @@
 import type { CallContext } from "../../../../base/call-context.js";
 import { toRefusal } from "../../../../base/errors.js";
 import type { AmqpMessage } from "../../model/message.js";
-import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
+import type {
+  AmqpName,
+  BindingSpec,
+  ExchangeInfo,
+  PolicySpec,
+  QueueType,
+  StoredQueueInfo,
+} from "../../model/topology.js";
 import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
@@ -26,7 +33,10 @@ export class KnownTopology implements TopologyView {
   readonly #stored: AmqpView;
   readonly #lease: MetadataLease;
   /** The stored queues that were used on this broker, by id. */
-  readonly #queues = new Map<number, { readonly queue: AmqpQueue; readonly current: () => StoredQueueInfo | undefined }>();
+  readonly #queues = new Map<
+    number,
+    { readonly queue: AmqpQueue; readonly current: () => StoredQueueInfo | undefined }
+  >();
 
   constructor(routing: AmqpRouting, temporary: TemporaryQueues) {
     this.routing = routing;
@@ -35,7 +45,11 @@ export class KnownTopology implements TopologyView {
     this.#lease = new MetadataLease(routing);
     this.router = new Router(this.#stored, (at) => this.queue(at), new RouteRights(routing));
     this.changes = new StoredChanges(routing);
-    this.autoDelete = new AutoDelete(routing, { router: this.router, changes: this.changes, catchUp: (context) => this.catchUp(context) });
+    this.autoDelete = new AutoDelete(routing, {
+      router: this.router,
+      changes: this.changes,
+      catchUp: (context) => this.catchUp(context),
+    });
     this.#reload();
     this.#stored.watch((changes) => {
       for (const change of changes) this.#apply(change);
@@ -88,7 +102,9 @@ export class KnownTopology implements TopologyView {
   }
 
   bindings(vhost: string): readonly BindingSpec[] {
-    const temporary = this.temporary.bindings(vhost).filter(({ source, exchangeId }) => this.exchange({ vhost, name: source })?.id === exchangeId);
+    const temporary = this.temporary
+      .bindings(vhost)
+      .filter(({ source, exchangeId }) => this.exchange({ vhost, name: source })?.id === exchangeId);
     return [...this.#stored.bindings(vhost), ...temporary];
   }
 
@@ -102,7 +118,10 @@ export class KnownTopology implements TopologyView {
 
   catchUp(context: CallContext, isConfirmed = false): Promise<void> | undefined {
     const needsAll = isConfirmed && this.routing.amqpConfirmNeeds === "all-brokers";
-    return both(this.#lease.catchUp(context), needsAll ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context));
+    return both(
+      this.#lease.catchUp(context),
+      needsAll ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context),
+    );
   }
 
   catchUpIfPossible(context: CallContext): Promise<void> | undefined {
@@ -112,7 +131,10 @@ export class KnownTopology implements TopologyView {
   catchUpToConfirm(context: CallContext): Promise<void> | undefined {
     const needs = this.routing.amqpConfirmNeeds;
     if (needs === "nothing") return this.catchUpIfPossible(context);
-    const temporary = needs === "all-brokers" ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context)?.catch(toRefusal);
+    const temporary =
+      needs === "all-brokers"
+        ? this.temporary.catchUpWithAll(context)
+        : this.temporary.catchUp(context)?.catch(toRefusal);
     return both(this.#lease.catchUpToConfirm(context), temporary);
   }
 

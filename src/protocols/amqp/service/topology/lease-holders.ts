@@ -2,7 +2,10 @@ import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
-/** The controller's record of each `MetadataLease`. With it, a change waits for a broker that is cut off, and not for one that has been down for long. */
+/**
+ * The controller's record of each `MetadataLease`. With it, a change waits for a broker that is cut off, and not for
+ * one that has been down for long.
+ */
 export class LeaseHolders {
   readonly #routing: AmqpRouting;
   #term = 0;

@@ -7,14 +7,23 @@ import { awaitView } from "../../../../server/routing/await-view.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
-/** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
+/**
+ * Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different
+ * rates.
+ */
 const LEASE_MS = 0.9 * BROKER_WAIT_MS_MAX;
 const RENEWAL_MS_MAX = 1_000;
-/** A request outlasts its renewal. Its deadline replaces the connection to the controller, and a new connection to a busy one is slower still. */
+/**
+ * A request outlasts its renewal. Its deadline replaces the connection to the controller, and a new connection to a
+ * busy one is slower still.
+ */
 const ANSWER_MS_MAX = 5_000;
 const WAIT_MS_MAX = 10_000;
 const PAUSE_MS = 50;
-/** One failure does not show that the controller is out of reach, because this process may have stalled during the renewal. */
+/**
+ * One failure does not show that the controller is out of reach, because this process may have stalled during the
+ * renewal.
+ */
 const FAILURES_MAX = 2;
 
 /** The controller's version at some time after `askedMs`. */
@@ -25,20 +34,28 @@ interface Answer {
 }
 
 /**
- * Shows that this broker has every change of AMQP's stored objects that was confirmed to a client, without a request for each message.
+ * Shows that this broker has every change of AMQP's stored objects that was confirmed to a client, without a request
+ * for each message.
  *
- * A change is confirmed when each broker has applied it or has no older lease, or after `BROKER_WAIT_MS_MAX`. A broker that has caught up with the controller therefore
- * misses no confirmed change for that long. The lease is renewed ahead of time, but only while it is used.
+ * A change is confirmed when each broker has applied it or has no older lease, or after `BROKER_WAIT_MS_MAX`. A broker
+ * that has caught up with the controller therefore misses no confirmed change for that long. The lease is renewed ahead
+ * of time, but only while it is used.
  */
 export class MetadataLease {
   readonly #routing: AmqpRouting;
   #untilMs = Number.NEGATIVE_INFINITY;
-  /** Below feature level 10, changes do not wait for a broker that is cut off, so the lease ends when this broker loses its controller. */
+  /**
+   * Below feature level 10, changes do not wait for a broker that is cut off, so the lease ends when this broker loses
+   * its controller.
+   */
   #controller: NodeId | undefined;
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
-  /** An answer that came late, or was not reached in time. It remains the target, because a lagging broker never reaches the newest version during many changes. */
+  /**
+   * An answer that came late, or was not reached in time. It remains the target, because a lagging broker never reaches
+   * the newest version during many changes.
+   */
   #missed: Answer | undefined;
   /** The last failure of `catchUpToConfirm`. */
   #refusal: { readonly error: QuireError; readonly untilMs: number } | undefined;
@@ -63,7 +80,10 @@ export class MetadataLease {
     return this.#use(nowMs) || !this.#mayReachController ? undefined : this.#awaitIfPossible(nowMs);
   }
 
-  /** Like `catchUp`, but repeats a failure for a moment. A channel routes its messages one by one, and each would wait for the full time. */
+  /**
+   * Like `catchUp`, but repeats a failure for a moment. A channel routes its messages one by one, and each would wait
+   * for the full time.
+   */
   catchUpToConfirm(context: CallContext): Promise<void> | undefined {
     const { clock } = this.#routing;
     const nowMs = clock.monotonicMs();
@@ -86,7 +106,8 @@ export class MetadataLease {
 
   #use(nowMs: number): boolean {
     const isCovered = this.#covers(nowMs);
-    if (this.#routing.view.featureLevel >= AMQP_LEVEL && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2)) void this.#renew();
+    if (this.#routing.view.featureLevel >= AMQP_LEVEL && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2))
+      void this.#renew();
     return isCovered;
   }
 
@@ -101,7 +122,10 @@ export class MetadataLease {
     const leftMs = countdown(clock, Math.min(WAIT_MS_MAX, remainingMs()));
     for (await this.#renew(); !this.#covers(atMs); await this.#renew()) {
       if (signal.aborted || leftMs() === 0) {
-        throw new QuireError("NOT_READY", `broker ${view.self} cannot reach the controller, so its exchanges and queues may be out of date; try again`);
+        throw new QuireError(
+          "NOT_READY",
+          `broker ${view.self} cannot reach the controller, so its exchanges and queues may be out of date; try again`,
+        );
       }
     }
   }
@@ -119,7 +143,8 @@ export class MetadataLease {
     const missed = this.#missed;
     const answer = missed ?? (await this.#askInTime());
     const isCurrent = (): boolean => answer !== undefined && view.ready && amqpOf(view).version >= answer.version;
-    if (!isCurrent()) await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, signal, isCurrent);
+    if (!isCurrent())
+      await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, signal, isCurrent);
     if (answer === undefined || !isCurrent()) {
       this.#missed ??= answer;
       this.#failures += 1;
@@ -153,7 +178,9 @@ export class MetadataLease {
     // A controller of a lower level does not know the request.
     if (view.featureLevel < AMQP_LEVEL) return undefined;
     const askedMs = clock.monotonicMs();
-    const version = await this.#routing.amqp.calls.version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX))).catch(toRefusal);
+    const version = await this.#routing.amqp.calls
+      .version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX)))
+      .catch(toRefusal);
     return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
   }
 }

@@ -12,7 +12,14 @@ import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js
 import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
 import { fieldOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
-import { adoptedTopicOf, checkQueueSpec, checkSameQueue, isTemporary, queueRulesOf, withDefaultType } from "../../model/queue-rules.js";
+import {
+  adoptedTopicOf,
+  checkQueueSpec,
+  checkSameQueue,
+  isTemporary,
+  queueRulesOf,
+  withDefaultType,
+} from "../../model/queue-rules.js";
 import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
 import type { DeclareAmqpQueue, ExistingTopic } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
@@ -23,21 +30,39 @@ import { StoredQueue } from "../stored/stored-queue.js";
 import { isMadeStoredName, makeStoredName } from "../temporary/names/queue-names.js";
 import type { DeclaredQueue, QueueDeletion, TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
-import { begin, change, checkAmqpEnabled, checkNotReserved, checkOwner, checkShortText, checkVhost, lookUpQueue } from "./requests.js";
+import {
+  begin,
+  change,
+  checkAmqpEnabled,
+  checkNotReserved,
+  checkOwner,
+  checkShortText,
+  checkVhost,
+  lookUpQueue,
+} from "./requests.js";
 import { retrying } from "./stored-changes.js";
 
 const EMPTY: QueueCounts = { ready: 0, unacknowledged: 0, consumers: 0 };
-/** The maximum time that a deletion without conditions waits for the number of messages. A queue without a leader can still be deleted. */
+/**
+ * The maximum time that a deletion without conditions waits for the number of messages. A queue without a leader can
+ * still be deleted.
+ */
 const COUNT_MS_MAX = 2_000;
 /** The operations that a queue's owner can perform on its topic. */
 const OWNING: readonly Operation[] = ["create", "read", "write", "delete"];
 
-const onTopic = (operations: readonly Operation[], name: string): Permission[] => operations.map((operation) => ({ operation, resource: "topic", name }));
+const onTopic = (operations: readonly Operation[], name: string): Permission[] =>
+  operations.map((operation) => ({ operation, resource: "topic", name }));
 
 /** Another client has declared or deleted the queue at the same time, so the declaration starts again. */
 const isRace = ({ reason }: QuireError): boolean => reason === "CONFLICT" || reason === "QUEUE_NOT_FOUND";
 
-export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, by: TopologyCall, existing?: ExistingTopic): Promise<DeclaredQueue> {
+export async function declareQueue(
+  known: KnownTopology,
+  given: AmqpQueueSpec,
+  by: TopologyCall,
+  existing?: ExistingTopic,
+): Promise<DeclaredQueue> {
   const authors = fieldOf(given.arguments, "x-dead-letter-exchange") && authorsFor(known, by);
   const spec = { ...given, durable: given.durable && !given.exclusive, authors };
   checkShortText("the name of the queue", spec.name);
@@ -45,10 +70,13 @@ export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, b
   const isStored = !isTemporary(spec, view.featureLevel);
   // An import or a restore brings back a server-named queue.
   if (!(isStored && by.connection === undefined && isMadeStoredName(spec.name))) checkNotReserved("queue", spec.name);
-  if (spec.exclusive && by.connection === undefined) throw preconditionFailed("only an AMQP connection can declare an exclusive queue", spec);
-  if (existing !== undefined && !isStored) throw preconditionFailed(`${describeObject("queue", spec)} is temporary, so it cannot have a topic`, spec);
+  if (spec.exclusive && by.connection === undefined)
+    throw preconditionFailed("only an AMQP connection can declare an exclusive queue", spec);
+  if (existing !== undefined && !isStored)
+    throw preconditionFailed(`${describeObject("queue", spec)} is temporary, so it cannot have a topic`, spec);
   if (spec.name === "") {
-    // Nothing in the metadata can conflict with a name that this broker makes, so a temporary queue needs no controller.
+    // Nothing in the metadata can conflict with a name that this broker makes, so a temporary queue needs no
+    // controller.
     await by.call.require([onServerNamedQueues("create", spec.vhost)]);
     checkAmqpEnabled(known);
     return await create(known, spec, by, undefined);
@@ -69,20 +97,32 @@ export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, b
   });
 }
 
-async function create(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCall, existing: ExistingTopic | undefined): Promise<DeclaredQueue> {
+async function create(
+  known: KnownTopology,
+  spec: AmqpQueueSpec,
+  by: TopologyCall,
+  existing: ExistingTopic | undefined,
+): Promise<DeclaredQueue> {
   const { vhost, name } = spec;
   checkVhost(known, spec);
   checkQueueSpec(spec);
   const { deadLetterExchange, deadLetterRoutingKey = "" } = queueRulesOf(spec.arguments);
   if (deadLetterExchange !== undefined) {
-    await by.call.require([name === "" ? onServerNamedQueues("read", vhost) : onQueue("read", spec), onExchange("write", { vhost, name: deadLetterExchange })]);
+    await by.call.require([
+      name === "" ? onServerNamedQueues("read", vhost) : onQueue("read", spec),
+      onExchange("write", { vhost, name: deadLetterExchange }),
+    ]);
     // Each move is checked too, but only from feature level 10 on.
     const target = deadLetterExchange === "" ? known.queue({ vhost, name: deadLetterRoutingKey }) : undefined;
     if (target !== undefined) await by.call.require(toReach(target));
   }
   if (isTemporary(spec, known.routing.view.featureLevel)) {
     const queue = await known.temporary.declare(spec, by);
-    if (queue === undefined) throw new QuireError("CONFLICT", `${describeObject("queue", spec)} was declared as a stored queue at the same time; try again`);
+    if (queue === undefined)
+      throw new QuireError(
+        "CONFLICT",
+        `${describeObject("queue", spec)} was declared as a stored queue at the same time; try again`,
+      );
     checkOwner(queue, by);
     checkSameQueue(queue.spec, spec);
     return { queue, counts: name === "" ? EMPTY : await queue.count(by.call) };
@@ -90,7 +130,12 @@ async function create(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCal
   return await createStored(known, { ...spec, name: name || makeStoredName(known.routing.random) }, by, existing);
 }
 
-async function createStored(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCall, existing: ExistingTopic | undefined): Promise<DeclaredQueue> {
+async function createStored(
+  known: KnownTopology,
+  spec: AmqpQueueSpec,
+  by: TopologyCall,
+  existing: ExistingTopic | undefined,
+): Promise<DeclaredQueue> {
   const topic = await topicFor(spec, by, existing);
   const { isChanged } = await change(known, { kind: "declare-amqp-queue", queue: pack(spec), topic }, by);
   if (!isChanged) await joinQueueAuthors(known, spec, by);
@@ -98,25 +143,36 @@ async function createStored(known: KnownTopology, spec: AmqpQueueSpec, by: Topol
   if (queue === undefined) throw amqpQueueNotFound(spec);
   // The partition of a new queue has no leader yet, and a restored group is paused.
   const isEmpty = existing !== undefined || (isChanged && "mayNameTopic" in topic);
-  // A TTL counts from the leader's acceptance, so the first election would prolong it. Other queues need not delay the client's next declaration.
+  // A TTL counts from the leader's acceptance, so the first election would prolong it. Other queues need not delay the
+  // client's next declaration.
   const needsLeader = by.connection !== undefined && queue.rules.messageTtlMs !== undefined;
   return isEmpty && !needsLeader ? { queue, counts: EMPTY } : await touch(queue, by);
 }
 
 /** Checks the permissions on a topic that exists. */
-async function topicFor(spec: AmqpQueueSpec, { call }: TopologyCall, existing: ExistingTopic | undefined): Promise<DeclareAmqpQueue["topic"]> {
-  const allows = (needed: readonly Permission[]): boolean => needed.every((permission) => call.permissions?.allows(permission) ?? true);
+async function topicFor(
+  spec: AmqpQueueSpec,
+  { call }: TopologyCall,
+  existing: ExistingTopic | undefined,
+): Promise<DeclareAmqpQueue["topic"]> {
+  const allows = (needed: readonly Permission[]): boolean =>
+    needed.every((permission) => call.permissions?.allows(permission) ?? true);
   const topic = existing?.topic ?? adoptedTopicOf(spec.arguments);
   if (topic === undefined) return { mayNameTopic: allows(onTopic(OWNING, spec.name)) };
   checkTopicName(topic);
   if (existing !== undefined) {
-    const onGroup: Permission[] = existing.group === undefined ? [] : [{ operation: "alter", resource: "group", name: existing.group }];
+    const onGroup: Permission[] =
+      existing.group === undefined ? [] : [{ operation: "alter", resource: "group", name: existing.group }];
     await call.require([...onTopic([...OWNING, "alter"], topic), ...onGroup]);
     return existing;
   }
   await call.require(onTopic(["read", "write"], topic));
   // A user who may not change the retention of a topic must not suspend it for ever with a group.
-  return { topic, ownsTopic: false, ...(!allows(onTopic(["alter"], topic)) && { abandonAfterMs: queueLimits.abandonAfterMs }) };
+  return {
+    topic,
+    ownsTopic: false,
+    ...(!allows(onTopic(["alter"], topic)) && { abandonAfterMs: queueLimits.abandonAfterMs }),
+  };
 }
 
 /** A declaration restarts the `x-expires` of the queue. */
@@ -128,7 +184,12 @@ export async function inspectQueue(known: KnownTopology, at: AmqpName, by: Topol
   return await touch(await useQueue(known, at, "describe", by), by);
 }
 
-export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue> {
+export async function useQueue(
+  known: KnownTopology,
+  at: AmqpName,
+  use: "read" | "describe",
+  by: TopologyCall,
+): Promise<AmqpQueue> {
   const { call } = by;
   await call.require([onQueue(use, at)]);
   await known.catchUpIfPossible(call);
@@ -144,7 +205,12 @@ export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" |
 }
 
 /** As in RabbitMQ, a missing queue is not an error. */
-export async function deleteQueue(known: KnownTopology, at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number> {
+export async function deleteQueue(
+  known: KnownTopology,
+  at: AmqpName,
+  options: QueueDeletion,
+  by: TopologyCall,
+): Promise<number> {
   await begin(known, [onQueue("delete", at)], by);
   const info = amqpOf(known.routing.view).queue(at);
   if (options.id !== undefined && options.id !== info?.id) return 0;
@@ -156,15 +222,33 @@ export async function deleteQueue(known: KnownTopology, at: AmqpName, options: Q
   if (queue === undefined || info === undefined) return await known.changes.awaitBrokers().then(() => 0);
   // A target that takes no dead letters must not prevent a deletion without conditions.
   if ((await queue.awaitDeadLetters?.(by.call)) === false && options.ifEmpty) {
-    throw preconditionFailed(`${describeObject("queue", at)} not empty: dead letters may still wait for their target`, at);
+    throw preconditionFailed(
+      `${describeObject("queue", at)} not empty: dead letters may still wait for their target`,
+      at,
+    );
   }
   const decision = options.closure ?? (await decideDeletion(known, queue, options, by));
   if (typeof decision === "string") throw preconditionFailed(`${describeObject("queue", at)} ${decision}`, at);
-  await change(known, { kind: "delete-amqp-queue", vhost: at.vhost, name: at.name, id: info.id, ...(decision.ifEmpty && { wasEmpty: true }) }, by);
+  await change(
+    known,
+    {
+      kind: "delete-amqp-queue",
+      vhost: at.vhost,
+      name: at.name,
+      id: info.id,
+      ...(decision.ifEmpty && { wasEmpty: true }),
+    },
+    by,
+  );
   return decision.ready;
 }
 
-async function decideDeletion(known: KnownTopology, queue: AmqpQueue, options: QueueDeletion, by: TopologyCall): Promise<PartitionAnswer<"close">> {
+async function decideDeletion(
+  known: KnownTopology,
+  queue: AmqpQueue,
+  options: QueueDeletion,
+  by: TopologyCall,
+): Promise<PartitionAnswer<"close">> {
   const { ifUnused, ifEmpty } = options;
   if ((ifUnused || ifEmpty) && queue instanceof StoredQueue && known.routing.view.featureLevel >= CLOSED_QUEUES_LEVEL) {
     return await queue.close(options, by.call).catch((thrown: unknown) => {
@@ -184,7 +268,9 @@ async function countsToDelete(
   { call }: TopologyCall,
 ): Promise<QueueCounts> {
   const isNeeded = ifUnused || ifEmpty;
-  const remainingMs = isNeeded ? call.remainingMs : countdown(routing.clock, Math.min(COUNT_MS_MAX, call.remainingMs() / 2));
+  const remainingMs = isNeeded
+    ? call.remainingMs
+    : countdown(routing.clock, Math.min(COUNT_MS_MAX, call.remainingMs() / 2));
   const counts = await queue.count({ ...call, remainingMs }).catch(toRefusal);
   if (!(counts instanceof QuireError)) return counts;
   if (isNeeded && counts.reason !== "QUEUE_NOT_FOUND") throw counts;

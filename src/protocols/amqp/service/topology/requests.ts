@@ -18,7 +18,11 @@ export const RESERVED_PREFIX = "amq.";
 export const accessRefused = (message: string): QuireError => new QuireError("PERMISSION_DENIED", message);
 
 /** Checks the permissions, and brings the view up to date, so that the request may be answered from it. */
-export async function begin(known: KnownTopology, needed: readonly Permission[], { call }: TopologyCall): Promise<void> {
+export async function begin(
+  known: KnownTopology,
+  needed: readonly Permission[],
+  { call }: TopologyCall,
+): Promise<void> {
   await call.require(needed);
   await known.catchUp(call);
   checkAmqpEnabled(known);
@@ -35,11 +39,13 @@ export function checkVhost(known: KnownTopology, { vhost }: Pick<AmqpName, "vhos
 /** The protocol bounds what AMQP clients send, but not the requests of operators. */
 export function checkShortText(what: string, text: string, bytesMin = 0): void {
   const bytes = byteLengthOf(text);
-  if (bytes < bytesMin || bytes > amqpLimits.nameBytes) throw preconditionFailed(`${what} has ${bytes} bytes; use ${bytesMin} to ${amqpLimits.nameBytes}`);
+  if (bytes < bytesMin || bytes > amqpLimits.nameBytes)
+    throw preconditionFailed(`${what} has ${bytes} bytes; use ${bytesMin} to ${amqpLimits.nameBytes}`);
 }
 
 export function checkNotReserved(kind: "queue" | "exchange", name: string): void {
-  if (name.startsWith(RESERVED_PREFIX)) throw accessRefused(`${kind} name '${name}' contains reserved prefix '${RESERVED_PREFIX}*'`);
+  if (name.startsWith(RESERVED_PREFIX))
+    throw accessRefused(`${kind} name '${name}' contains reserved prefix '${RESERVED_PREFIX}*'`);
 }
 
 export function checkOwner(queue: AmqpQueue, { connection }: TopologyCall): void {
@@ -47,8 +53,14 @@ export function checkOwner(queue: AmqpQueue, { connection }: TopologyCall): void
 }
 
 /** A reply address counts as missing, because only publishers may use it. */
-export async function lookUpQueue(known: KnownTopology, at: AmqpName, context: CallContext): Promise<AmqpQueue | undefined> {
-  return known.storedQueue(at) ?? (at.name.startsWith(REPLY_TO) ? undefined : await known.temporary.lookUp(at, context));
+export async function lookUpQueue(
+  known: KnownTopology,
+  at: AmqpName,
+  context: CallContext,
+): Promise<AmqpQueue | undefined> {
+  return (
+    known.storedQueue(at) ?? (at.name.startsWith(REPLY_TO) ? undefined : await known.temporary.lookUp(at, context))
+  );
 }
 
 /** Changes the stored objects, and writes the audit log. */

@@ -14,7 +14,10 @@ import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.j
 
 interface Source {
   readonly bindings: Set<Binding>;
-  /** Built for the first message. A binding of a temporary queue can arrive before its exchange, whose type decides the index. */
+  /**
+   * Built for the first message. A binding of a temporary queue can arrive before its exchange, whose type decides the
+   * index.
+   */
   index: BindingIndex | undefined;
 }
 
@@ -51,11 +54,14 @@ const NONE_DELAYED: ReadonlySet<AmqpQueue> = new Set();
 
 function routeOf({ queues, exchanges, suspended, owed }: Walk, delayed: ReadonlySet<AmqpQueue>): Route {
   // A target misses nothing if another link has reached it.
-  const held = owed && [...owed].find(([target]) => !("spec" in target ? queues.has(target) : exchanges.has(target)))?.[1];
+  const held =
+    owed && [...owed].find(([target]) => !("spec" in target ? queues.has(target) : exchanges.has(target)))?.[1];
   return { queues: [...queues], delayed, exchanges, suspended, held };
 }
 
-/** Finds the queues of a message. Holds the bindings of stored and temporary queues alike, by the id of their exchange. */
+/**
+ * Finds the queues of a message. Holds the bindings of stored and temporary queues alike, by the id of their exchange.
+ */
 export class Router {
   readonly #view: Pick<AmqpView, "exchange" | "policyFor">;
   readonly #queueNamed: (at: AmqpName) => AmqpQueue | undefined;
@@ -63,7 +69,11 @@ export class Router {
   readonly #guard: RouteGuard;
   #alternates = new WeakMap<ExchangeInfo, Alternate>();
 
-  constructor(view: Pick<AmqpView, "exchange" | "policyFor">, queueNamed: (at: AmqpName) => AmqpQueue | undefined, guard: RouteGuard) {
+  constructor(
+    view: Pick<AmqpView, "exchange" | "policyFor">,
+    queueNamed: (at: AmqpName) => AmqpQueue | undefined,
+    guard: RouteGuard,
+  ) {
     this.#guard = guard;
     this.#view = view;
     this.#queueNamed = queueNamed;
@@ -84,7 +94,9 @@ export class Router {
   }
 
   storedBindings(): Binding[] {
-    return [...this.#sources.values()].flatMap(({ bindings }) => [...bindings].filter(({ queue }) => queue === undefined));
+    return [...this.#sources.values()].flatMap(({ bindings }) =>
+      [...bindings].filter(({ queue }) => queue === undefined),
+    );
   }
 
   hasBindings({ id }: ExchangeInfo): boolean {
@@ -94,7 +106,8 @@ export class Router {
   /** Scans the bindings of the exchange. */
   hasBinding({ id }: ExchangeInfo, spec: BindingSpec): boolean {
     const key = bindingKey(spec);
-    for (const each of this.#sources.get(id)?.bindings ?? []) if (each.destination === spec.destination && bindingKey(each) === key) return true;
+    for (const each of this.#sources.get(id)?.bindings ?? [])
+      if (each.destination === spec.destination && bindingKey(each) === key) return true;
     return false;
   }
 
@@ -105,7 +118,15 @@ export class Router {
   route(start: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route {
     const keys = routingKeysOf(message);
     if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
-    const walk: Walk = { keys, message, queues: new Set(), exchanges: new Set<ExchangeInfo>().add(start), origin, suspended: undefined, owed: undefined };
+    const walk: Walk = {
+      keys,
+      message,
+      queues: new Set(),
+      exchanges: new Set<ExchangeInfo>().add(start),
+      origin,
+      suspended: undefined,
+      owed: undefined,
+    };
     let isDelayed = false;
     // A loop over a set also visits the elements that are added meanwhile, each once.
     for (const exchange of walk.exchanges) {
@@ -154,8 +175,10 @@ export class Router {
   #leaveOut(link: Link, refusal: QuireError, walk: Walk): void {
     walk.suspended ??= refusal;
     if (!this.#guard.holdsBack(link)) return;
-    const at = "source" in link ? { vhost: link.vhost, name: link.destination } : { vhost: link.of.vhost, name: link.name };
-    const target = "source" in link && link.destinationType === "queue" ? this.#queueNamed(at) : this.#view.exchange(at);
+    const at =
+      "source" in link ? { vhost: link.vhost, name: link.destination } : { vhost: link.of.vhost, name: link.name };
+    const target =
+      "source" in link && link.destinationType === "queue" ? this.#queueNamed(at) : this.#view.exchange(at);
     if (target !== undefined) walk.owed = (walk.owed ?? new Map()).set(target, refusal);
   }
 

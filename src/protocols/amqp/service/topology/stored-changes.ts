@@ -34,7 +34,8 @@ export async function retrying<Result>(
 }
 
 /** A retry does not help with a limit, and after a conflict the caller must read the object again. */
-const isFailover = ({ retry, reason }: QuireError): boolean => retry !== "never" && reason !== "QUOTA_EXCEEDED" && reason !== "CONFLICT";
+const isFailover = ({ retry, reason }: QuireError): boolean =>
+  retry !== "never" && reason !== "QUOTA_EXCEEDED" && reason !== "CONFLICT";
 
 /** Changes the stored objects through the controller, also across its failover. */
 export class StoredChanges {
@@ -46,20 +47,33 @@ export class StoredChanges {
     this.#routing = routing;
   }
 
-  /** Resolves when this broker and all connected ones have applied the command. @throws QuireError see `AmqpAdmin.changeAmqp`; CONFLICT, NOT_READY */
+  /**
+   * Resolves when this broker and all connected ones have applied the command.
+   *
+   * @throws QuireError see `AmqpAdmin.changeAmqp`; CONFLICT, NOT_READY
+   */
   async change(command: AmqpCommand, context: CallContext): Promise<AmqpOutcome> {
     const { view, clock } = this.#routing;
     const outcome = await retrying(this.#routing, context, isFailover, () =>
       this.#routing.amqp.calls.change({ command }, ownCall(countdown(clock, ATTEMPT_MS_MAX), context.signal)),
     );
     const isVisible = (): boolean => amqpOf(view).version >= outcome.version;
-    const visible = isVisible() ? undefined : awaitView(this.#routing, Math.min(RETRY_MS_MAX, context.remainingMs()), context.signal, isVisible);
+    const visible = isVisible()
+      ? undefined
+      : awaitView(this.#routing, Math.min(RETRY_MS_MAX, context.remainingMs()), context.signal, isVisible);
     await Promise.all([visible, this.awaitBrokers(outcome.version)]);
-    if (!isVisible()) throw new QuireError("NOT_READY", `the change is committed, but broker ${view.self} has not received it yet; try again`);
+    if (!isVisible())
+      throw new QuireError(
+        "NOT_READY",
+        `the change is committed, but broker ${view.self} has not received it yet; try again`,
+      );
     return outcome;
   }
 
-  /** A declaration that changes nothing needs this too, because the same one of another client may still be on its way to the brokers. */
+  /**
+   * A declaration that changes nothing needs this too, because the same one of another client may still be on its way
+   * to the brokers.
+   */
   awaitBrokers(version = amqpOf(this.#routing.view).version): Promise<void> {
     if (version > this.#spread.version) this.#spread = { version, done: this.#outlastLeases(version) };
     return this.#spread.done;

@@ -17,8 +17,8 @@ class Node<Value> {
 /**
  * The patterns of a topic exchange. `*` matches one word, and `#` any number of words.
  *
- * A search follows all matching nodes at once, and visits each at most once for a word (K. Thompson, Regular Expression Search Algorithm, 1968). Backtracking
- * would take exponential time for a pattern such as `#.a.#.a.#.b`.
+ * A search follows all matching nodes at once, and visits each at most once for a word (K. Thompson, Regular Expression
+ * Search Algorithm, 1968). Backtracking would take exponential time for a pattern such as `#.a.#.a.#.b`.
  */
 export class TopicTrie<Value> {
   readonly #root = new Node<Value>(undefined, "");
@@ -44,10 +44,15 @@ export class TopicTrie<Value> {
     let node: Node<Value> | undefined = this.#root;
     for (const word of wordsOf(pattern)) node = node?.children?.get(word);
     node?.values?.delete(value);
-    for (; node?.parent !== undefined && !node.values?.size && !node.children?.size; node = node.parent) node.parent.children?.delete(node.word);
+    for (; node?.parent !== undefined && !node.values?.size && !node.children?.size; node = node.parent)
+      node.parent.children?.delete(node.word);
   }
 
-  /** Adds the values of the matching patterns to `found`, each once. @param matched the patterns that earlier keys have matched, which are left out */
+  /**
+   * Adds the values of the matching patterns to `found`, each once.
+   *
+   * @param matched the patterns that earlier keys have matched, which are left out
+   */
   match(key: string, found: Value[], matched?: Set<object>): void {
     let nodes: Node<Value>[] = [];
     this.#step += 1;

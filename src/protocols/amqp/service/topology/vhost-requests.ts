@@ -12,16 +12,26 @@ import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
 import { begin, change, checkShortText } from "./requests.js";
 
-export async function createVhost(known: KnownTopology, vhost: string, by: TopologyCall, defaultQueueType?: QueueType): Promise<void> {
+export async function createVhost(
+  known: KnownTopology,
+  vhost: string,
+  by: TopologyCall,
+  defaultQueueType?: QueueType,
+): Promise<void> {
   checkShortText("the name of the vhost", vhost, 1);
   await begin(known, [onVhost("create", vhost)], by);
   const { featureLevel } = known.routing.view;
-  if (defaultQueueType === undefined || defaultQueueType === (amqpOf(known.routing.view).defaultQueueType(vhost) ?? "classic")) {
+  if (
+    defaultQueueType === undefined ||
+    defaultQueueType === (amqpOf(known.routing.view).defaultQueueType(vhost) ?? "classic")
+  ) {
     await (known.hasVhost(vhost) ? known.changes.awaitBrokers() : change(known, { kind: "create-vhost", vhost }, by));
     return;
   }
   if (!QUEUE_TYPES.includes(defaultQueueType))
-    throw preconditionFailed(`the default queue type is ${shown(defaultQueueType)}; use one of ${QUEUE_TYPES.join(", ")}`);
+    throw preconditionFailed(
+      `the default queue type is ${shown(defaultQueueType)}; use one of ${QUEUE_TYPES.join(", ")}`,
+    );
   if (featureLevel < AMQP_RULES_LEVEL) throw amqpNotEnabled(featureLevel, "a default queue type", AMQP_RULES_LEVEL);
   if (known.hasVhost(vhost)) await by.call.require([onVhost("alter", vhost)]);
   await change(known, { kind: "create-vhost", vhost, defaultQueueType }, by);

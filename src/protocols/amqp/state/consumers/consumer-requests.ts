@@ -6,7 +6,11 @@ import { queueLimits } from "../../../../base/limits.js";
 import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
 import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
 import { notReady } from "../../../../core/broker/queues/dispatch/not-ready.js";
-import type { ConsumerRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
+import type {
+  ConsumerRequests,
+  PartitionAnswer,
+  PartitionRequest,
+} from "../../../../core/broker/queues/queues-port.js";
 import { readableOffset } from "../../../../core/broker/readable-range.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import type { Consumers } from "./consumers.js";
@@ -38,7 +42,10 @@ export async function answerConsumerRequest(
       await awaitMarkers(dispatcher);
       await catchUp(dispatcher, consumers);
       if (consumers.limits?.hasUnproposedLetters)
-        throw notReady(dispatcher, `cannot be purged while over ${amqpLimits.dyingMessages} dead letters wait for a target`);
+        throw notReady(
+          dispatcher,
+          `cannot be purged while over ${amqpLimits.dyingMessages} dead letters wait for a target`,
+        );
       return await dispatcher.leases.drain();
     case "owed-letters": {
       await dispatcher.partition.replica.readIndex();
@@ -54,7 +61,8 @@ export async function answerConsumerRequest(
 /** A queue whose dead letters are blocked may stay for long, so a use keeps it instead of waiting for its deletion. */
 function use(dispatcher: Dispatcher, { expiry, closer, limits }: Consumers): void {
   if (closer.isClosing) throw notReady(dispatcher, "may be about to be deleted");
-  if (expiry.isDeleting || (expiry.isAbandoned && limits?.isBlocked !== true)) throw notReady(dispatcher, "is being deleted");
+  if (expiry.isDeleting || (expiry.isAbandoned && limits?.isBlocked !== true))
+    throw notReady(dispatcher, "is being deleted");
   expiry.touch();
 }
 
@@ -62,7 +70,10 @@ function checkOpen(dispatcher: Dispatcher): void {
   if (dispatcher.isClosed) throw notReady(dispatcher, "has ended on this broker");
 }
 
-/** A transaction is confirmed before its markers are written. One that is still open delays the request only for a bounded time. */
+/**
+ * A transaction is confirmed before its markers are written. One that is still open delays the request only for a
+ * bounded time.
+ */
 async function awaitMarkers({ partition, state }: Dispatcher): Promise<void> {
   const { replica, services } = partition;
   const end = replica.highWatermark;
@@ -80,7 +91,8 @@ async function catchUp(dispatcher: Dispatcher, { limits }: Consumers): Promise<v
   const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
   const late = (): QuireError => notReady(dispatcher, "is still looking for expired messages");
   await leases.returned();
-  while (limits?.isBehind === true) await deadlines.within<void>(endMs - clock.monotonicMs(), late, (resolve) => limits.whenCaughtUp(resolve));
+  while (limits?.isBehind === true)
+    await deadlines.within<void>(endMs - clock.monotonicMs(), late, (resolve) => limits.whenCaughtUp(resolve));
   checkOpen(dispatcher);
 }
 
@@ -88,14 +100,23 @@ async function count(dispatcher: Dispatcher, consumers: Consumers): Promise<Part
   await dispatcher.partition.replica.readIndex();
   await awaitMarkers(dispatcher);
   await catchUp(dispatcher, consumers);
-  return { ready: await countReady(dispatcher, consumers), unacknowledged: dispatcher.leases.running, consumers: consumers.count };
+  return {
+    ready: await countReady(dispatcher, consumers),
+    unacknowledged: dispatcher.leases.running,
+    consumers: consumers.count,
+  };
 }
 
 async function countReady({ partition, state, leases, counter }: Dispatcher, { limits }: Consumers): Promise<number> {
   // Without marks no message is delayed, and the count needs no read.
   const { delayed = 0, retrying = 0 } = partition.state.marks.offsets.size === 0 ? {} : await counter.count();
   // The counter's own number may be older than `leaving`.
-  const waiting = state.countUnfinished(0, partition.replica.highWatermark) - state.leased.size - state.tried.dying - delayed - retrying;
+  const waiting =
+    state.countUnfinished(0, partition.replica.highWatermark) -
+    state.leased.size -
+    state.tried.dying -
+    delayed -
+    retrying;
   return Math.max(0, waiting - leases.granting.size - (limits?.leaving ?? 0));
 }
 
@@ -104,7 +125,8 @@ async function get(dispatcher: Dispatcher, consumers: Consumers, worker: string)
   const { partition, group } = dispatcher;
   const { clock, deadlines } = partition.services;
   const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
-  const late = (): QuireError => notReady(dispatcher, `has handed out no message for ${amqpLimits.getWaitMs} ms, although it may have some`);
+  const late = (): QuireError =>
+    notReady(dispatcher, `has handed out no message for ${amqpLimits.getWaitMs} ms, although it may have some`);
   // The lanes may lack a message of a higher priority that was confirmed in this turn.
   dispatcher.advance();
   for (let isConfirmed = false; ; ) {

@@ -4,8 +4,9 @@ import type { ServedGroupState } from "../../../../core/broker/queues/state/serv
 import { brokerOfWorker } from "../../model/worker-id.js";
 
 /**
- * Chooses the consumer that gets the next jobs of one partition: the only active one, or else those of the highest priority that have room, in turn. A worker
- * of another protocol counts as a consumer of priority 0 that is never the only active one.
+ * Chooses the consumer that gets the next jobs of one partition: the only active one, or else those of the highest
+ * priority that have room, in turn. A worker of another protocol counts as a consumer of priority 0 that is never the
+ * only active one.
  */
 export class ConsumerTurns {
   readonly #group: DispatcherGroup;
@@ -13,7 +14,10 @@ export class ConsumerTurns {
   readonly #hasLeases: (worker: string) => boolean;
   /** The workers that may have room, by priority, in the order of their turns. */
   readonly #takersWithRoom = new Map<number, Set<Taker>>();
-  /** The only active consumer, and the other consumers whose leases must end before it begins. Derived from the replicated order of the consumers. */
+  /**
+   * The only active consumer, and the other consumers whose leases must end before it begins. Derived from the
+   * replicated order of the consumers.
+   */
   #single: { readonly worker: string | undefined; predecessors: readonly string[] } | undefined;
 
   constructor(group: DispatcherGroup, state: ServedGroupState, hasLeases: (worker: string) => boolean) {
@@ -38,7 +42,8 @@ export class ConsumerTurns {
 
   offer(taker: Taker): void {
     const priority = this.#priorityOf(taker.workerId);
-    if (priority !== undefined) this.#takersWithRoom.set(priority, (this.#takersWithRoom.get(priority) ?? new Set()).add(taker));
+    if (priority !== undefined)
+      this.#takersWithRoom.set(priority, (this.#takersWithRoom.get(priority) ?? new Set()).add(taker));
   }
 
   /** Must be called before the worker leaves the replicated state, which has its priority. */
@@ -69,7 +74,10 @@ export class ConsumerTurns {
   }
 
   get #isSingle(): boolean {
-    return this.#state.consumers.size > 0 && (this.#group.info.amqp?.rules.singleActiveConsumer === true || this.#state.hasExclusive);
+    return (
+      this.#state.consumers.size > 0 &&
+      (this.#group.info.amqp?.rules.singleActiveConsumer === true || this.#state.hasExclusive)
+    );
   }
 
   get #highest(): number {

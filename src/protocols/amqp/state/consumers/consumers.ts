@@ -4,8 +4,17 @@ import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatc
 import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
 import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
 import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.js";
-import type { ConsumerRequests, PartitionAnswer, PartitionRequest, Taker } from "../../../../core/broker/queues/queues-port.js";
-import type { ConsumerTerms, ServedGroupState, ServedStep } from "../../../../core/broker/queues/state/served-group-state.js";
+import type {
+  ConsumerRequests,
+  PartitionAnswer,
+  PartitionRequest,
+  Taker,
+} from "../../../../core/broker/queues/queues-port.js";
+import type {
+  ConsumerTerms,
+  ServedGroupState,
+  ServedStep,
+} from "../../../../core/broker/queues/state/served-group-state.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { brokerOfWorker } from "../../model/worker-id.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
@@ -16,7 +25,10 @@ import { type EndingParts, QueueCloser } from "./queue-closer.js";
 import { QueueExpiry } from "./queue-expiry.js";
 import { SendHorizon } from "./send-horizon.js";
 
-/** The consumers of an AMQP queue in one partition that this broker leads. The replicated state lists them, so their order and their count survive a failover. */
+/**
+ * The consumers of an AMQP queue in one partition that this broker leads. The replicated state lists them, so their
+ * order and their count survive a failover.
+ */
 export class Consumers implements ConsumerRules {
   readonly limits: MessageLimits | undefined;
   readonly turns: ConsumerTurns;
@@ -27,7 +39,9 @@ export class Consumers implements ConsumerRules {
   readonly #state: ServedGroupState;
   /** The number of successive ticks at which a worker has been out of reach. */
   #absences: Map<string, number> | undefined;
-  /** The consumers that a new leader waits for, because they may reclaim leases that its predecessor has not committed. */
+  /**
+   * The consumers that a new leader waits for, because they may reclaim leases that its predecessor has not committed.
+   */
   #awaited: { readonly workers: Set<string>; readonly timer: Timer } | undefined;
   /** The number of `join` steps that are not applied yet. */
   #joining = 0;
@@ -55,7 +69,10 @@ export class Consumers implements ConsumerRules {
 
   /** Includes the workers of other protocols that are connected. */
   get count(): number {
-    return this.#state.consumers.size + this.#dispatcher.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length;
+    return (
+      this.#state.consumers.size +
+      this.#dispatcher.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length
+    );
   }
 
   /** Whether `tick` has anything to watch. */
@@ -85,13 +102,23 @@ export class Consumers implements ConsumerRules {
     const { group, partition } = this.#dispatcher;
     const { consumersPerQueue: limit } = amqpLimits;
     if (!this.has(worker) && this.#state.consumers.size >= limit) {
-      throw new QuireError("PRECONDITION_FAILED", `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`);
+      throw new QuireError(
+        "PRECONDITION_FAILED",
+        `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`,
+      );
     }
     this.#absences?.delete(worker);
     const isJoined = await new Promise<boolean>((resolve, reject) => {
       this.#joining += 1;
       this.#write(
-        { kind: "join", group: group.info.id, worker, priority, isExclusive, ...(group.info.amqp?.autoDelete && { autoDelete: true }) },
+        {
+          kind: "join",
+          group: group.info.id,
+          worker,
+          priority,
+          isExclusive,
+          ...(group.info.amqp?.autoDelete && { autoDelete: true }),
+        },
         (outcome) => {
           this.#joining -= 1;
           if (outcome instanceof Error) reject(outcome);
@@ -115,7 +142,8 @@ export class Consumers implements ConsumerRules {
   }
 
   attached(taker: Taker): void {
-    if (this.#awaited?.workers.delete(taker.workerId) === true && this.#awaited.workers.size === 0) this.#stopAwaiting();
+    if (this.#awaited?.workers.delete(taker.workerId) === true && this.#awaited.workers.size === 0)
+      this.#stopAwaiting();
   }
 
   offer(taker: Taker): void {
@@ -151,7 +179,10 @@ export class Consumers implements ConsumerRules {
     if (this.#onAdvance.length > 0) for (const run of this.#onAdvance.splice(0)) run();
   }
 
-  /** Called every second. Removes the workers that are out of reach, long before their leases would end. Counts ticks, because this broker may have been paused. */
+  /**
+   * Called every second. Removes the workers that are out of reach, long before their leases would end. Counts ticks,
+   * because this broker may have been paused.
+   */
   tick(): void {
     const { group, leases, partition } = this.#dispatcher;
     const before = this.#absences;
@@ -181,7 +212,14 @@ export class Consumers implements ConsumerRules {
     leases.expireAll(worker);
     if (this.has(worker)) this.#leave(worker, () => {});
     // A live worker opens another link, and joins again.
-    group.takerOf(worker)?.end(new QuireError("BROKER_UNREACHABLE", `broker ${partition.services.view.self} has lost its link to the broker of ${worker}`));
+    group
+      .takerOf(worker)
+      ?.end(
+        new QuireError(
+          "BROKER_UNREACHABLE",
+          `broker ${partition.services.view.self} has lost its link to the broker of ${worker}`,
+        ),
+      );
   }
 
   #leave(worker: string, done: (outcome: boolean | Error) => void): void {
@@ -204,11 +242,16 @@ export class Consumers implements ConsumerRules {
     });
   }
 
-  /** A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause. */
+  /**
+   * A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause.
+   */
   #awaitConsumers(): void {
     const { view, clock } = this.#dispatcher.partition.services;
-    const workers = new Set([...this.#state.consumers.keys()].filter((id) => view.isAlive(brokerOfWorker(id) ?? view.self)));
-    if (workers.size > 0) this.#awaited = { workers, timer: clock.after(amqpLimits.reclaimMs, () => this.#stopAwaiting()) };
+    const workers = new Set(
+      [...this.#state.consumers.keys()].filter((id) => view.isAlive(brokerOfWorker(id) ?? view.self)),
+    );
+    if (workers.size > 0)
+      this.#awaited = { workers, timer: clock.after(amqpLimits.reclaimMs, () => this.#stopAwaiting()) };
   }
 
   #stopAwaiting(): void {

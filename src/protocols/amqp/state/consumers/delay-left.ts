@@ -7,10 +7,15 @@ import type { ServedQueue } from "../../model/topology.js";
 /**
  * Returns the remaining delay of some message before `end` that must outlive its queue, or 0 if there is none.
  *
- * RabbitMQ's plugin keeps a delayed message in its exchange, so a queue that is declared again in time gets it. No client can declare a server-named queue
- * again, and an adopted topic keeps its records.
+ * RabbitMQ's plugin keeps a delayed message in its exchange, so a queue that is declared again in time gets it. No
+ * client can declare a server-named queue again, and an adopted topic keeps its records.
  */
-export function delayLeftMs(partition: LedQueuePartition, state: GroupState, queue: ServedQueue | undefined, end: number): number {
+export function delayLeftMs(
+  partition: LedQueuePartition,
+  state: GroupState,
+  queue: ServedQueue | undefined,
+  end: number,
+): number {
   if (queue?.ownsTopic !== true || queue.name.startsWith(SERVER_NAME_PREFIX)) return 0;
   const nowMs = partition.services.nowMs();
   let leftMs = 0;

@@ -18,8 +18,9 @@ export interface EndingParts {
 }
 
 /**
- * Decides a deletion with `if-empty` or `if-unused` in the queue's own log, where it has an order with every message and consumer. The step `close` is final:
- * the queue admits nothing afterwards, and the metadata follows. A queue that could open again would need a way to stop a late deletion.
+ * Decides a deletion with `if-empty` or `if-unused` in the queue's own log, where it has an order with every message
+ * and consumer. The step `close` is final: the queue admits nothing afterwards, and the metadata follows. A queue that
+ * could open again would need a way to stop a late deletion.
  */
 export class QueueCloser {
   readonly #parts: EndingParts;
@@ -36,7 +37,10 @@ export class QueueCloser {
     return this.#decisions > 0 || this.#parts.state.closure !== undefined;
   }
 
-  async decide(request: PartitionRequest<"close">, count: () => Promise<PartitionAnswer<"count">>): Promise<PartitionAnswer<"close">> {
+  async decide(
+    request: PartitionRequest<"close">,
+    count: () => Promise<PartitionAnswer<"count">>,
+  ): Promise<PartitionAnswer<"close">> {
     const { replica, services, writer } = this.#parts.partition;
     // Most refusals need not hold up the publishers.
     const early = await this.#judge(request, count);
@@ -71,8 +75,13 @@ export class QueueCloser {
     this.#timer?.cancel();
   }
 
-  /** A message is delayed, then ready, and then a dead letter. The checks have that order, so none slips between them. */
-  async #judge({ ifUnused, ifEmpty }: PartitionRequest<"close">, count: () => Promise<PartitionAnswer<"count">>): Promise<PartitionAnswer<"close">> {
+  /**
+   * A message is delayed, then ready, and then a dead letter. The checks have that order, so none slips between them.
+   */
+  async #judge(
+    { ifUnused, ifEmpty }: PartitionRequest<"close">,
+    count: () => Promise<PartitionAnswer<"count">>,
+  ): Promise<PartitionAnswer<"close">> {
     const { partition, state, delayLeftMs, countOwedLetters } = this.#parts;
     const hasDelayed = ifEmpty && delayLeftMs(partition.replica.highWatermark) > 0;
     const { ready, consumers } = await count();
@@ -94,7 +103,11 @@ export class QueueCloser {
     try {
       await services.queueCluster().served?.deleteClosedQueue(this.#parts.group.info, closure);
     } catch (thrown) {
-      if (!this.#isStopped) services.logger.warn({ topic, why: toQuireError(thrown).message }, "a closed queue could not be deleted; trying again");
+      if (!this.#isStopped)
+        services.logger.warn(
+          { topic, why: toQuireError(thrown).message },
+          "a closed queue could not be deleted; trying again",
+        );
     }
     this.#timer = undefined;
     this.#deleteLater();

@@ -17,11 +17,15 @@ interface QueueExpiryParts extends EndingParts {
 }
 
 /**
- * Deletes a queue that nobody has used for the time of `x-expires`, or an auto-delete queue without consumers. Its delayed messages become due first, and its
- * dead letters leave. The leader of partition 0 decides. A new leader begins the count again, so it is never early.
+ * Deletes a queue that nobody has used for the time of `x-expires`, or an auto-delete queue without consumers. Its
+ * delayed messages become due first, and its dead letters leave. The leader of partition 0 decides. A new leader begins
+ * the count again, so it is never early.
  */
 export class QueueExpiry {
-  /** Whether the deletion is decided. A use must then wait and find the queue missing, because its client would rely on a queue that is about to vanish. */
+  /**
+   * Whether the deletion is decided. A use must then wait and find the queue missing, because its client would rely on
+   * a queue that is about to vanish.
+   */
   isDeleting = false;
   readonly #parts: QueueExpiryParts;
   #unusedMsMax = NEVER;
@@ -47,7 +51,9 @@ export class QueueExpiry {
     const { partition, group, state } = this.#parts;
     const { amqp, settings } = group.info;
     const mayEnd = !settings.paused && partition.partition === 0;
-    const unusedMsMax = mayEnd ? Math.min(amqp?.rules.expiresMs ?? NEVER, state.endsWithoutConsumers ? amqpLimits.reconnectMs : NEVER) : NEVER;
+    const unusedMsMax = mayEnd
+      ? Math.min(amqp?.rules.expiresMs ?? NEVER, state.endsWithoutConsumers ? amqpLimits.reconnectMs : NEVER)
+      : NEVER;
     if (unusedMsMax === this.#unusedMsMax) return;
     this.close();
     this.#unusedMsMax = unusedMsMax;
@@ -63,7 +69,10 @@ export class QueueExpiry {
     this.#wait(this.#unusedMsMax);
   }
 
-  /** Must be called when a client has ended its consumer. Resolves after the attempt to delete an auto-delete queue. Never rejects. */
+  /**
+   * Must be called when a client has ended its consumer. Resolves after the attempt to delete an auto-delete queue.
+   * Never rejects.
+   */
   async consumerLeft(): Promise<void> {
     const { state, isUsed } = this.#parts;
     if (!state.endsWithoutConsumers || this.#unusedMsMax === NEVER || isUsed()) return;
@@ -95,7 +104,10 @@ export class QueueExpiry {
 
   #wait(delayMs: number): void {
     if (this.#unusedMsMax === NEVER) return;
-    this.#timer ??= this.#parts.partition.services.clock.after(Math.min(Math.ceil(delayMs), DELAY_MS_MAX), () => void this.#run());
+    this.#timer ??= this.#parts.partition.services.clock.after(
+      Math.min(Math.ceil(delayMs), DELAY_MS_MAX),
+      () => void this.#run(),
+    );
   }
 
   #run(): Promise<void> {
@@ -104,7 +116,11 @@ export class QueueExpiry {
     this.#attempt ??= this.#expire()
       .catch((thrown: unknown) => {
         const { services, topic, isLed } = partition;
-        if (isLed) services.logger.warn({ topic, why: toQuireError(thrown).message }, "an unused queue could not be deleted; trying again");
+        if (isLed)
+          services.logger.warn(
+            { topic, why: toQuireError(thrown).message },
+            "an unused queue could not be deleted; trying again",
+          );
       })
       .then(() => {
         this.#attempt = undefined;
@@ -131,11 +147,16 @@ export class QueueExpiry {
     const isStillDue = (): boolean => this.#isDue && this.#dueMs === dueMs;
     // The letters of later messages do not count either.
     const end = replica.highWatermark;
-    for (let lookMs = LOOK_MS_MIN; isStillDue() && ((await countOwedLetters(end)) ?? 0) > 0; lookMs = Math.min(RETRY_MS, 2 * lookMs)) {
+    for (
+      let lookMs = LOOK_MS_MIN;
+      isStillDue() && ((await countOwedLetters(end)) ?? 0) > 0;
+      lookMs = Math.min(RETRY_MS, 2 * lookMs)
+    ) {
       await delay(services.clock, lookMs);
     }
     const hasOtherPartitions = (services.view.topic(partition.topic)?.partitions ?? 1) > 1;
-    if (isStillDue() && hasOtherPartitions && !(await services.queueCluster().served?.awaitDeadLetters(group.info))) return;
+    if (isStillDue() && hasOtherPartitions && !(await services.queueCluster().served?.awaitDeadLetters(group.info)))
+      return;
     // A replaced leader has not seen the recent uses.
     if (isStillDue()) await replica.readIndex();
     if (!isStillDue()) return;

@@ -11,7 +11,8 @@ const SERVINGS_MAX = 500;
 /** The minimum cost of a lease in a round. */
 const JOBS_PER_TURN = 20;
 
-const turnsOf = ({ consumers }: Dispatcher): ConsumerTurns | undefined => (consumers instanceof Consumers ? consumers.turns : undefined);
+const turnsOf = ({ consumers }: Dispatcher): ConsumerTurns | undefined =>
+  consumers instanceof Consumers ? consumers.turns : undefined;
 
 /** Distributes the messages of a queue among its consumers on one broker: one at a time, unless the queue is busy. */
 export class RoundRobin implements Distribution {
@@ -40,7 +41,8 @@ export class RoundRobin implements Distribution {
         if (taker === undefined) break;
         if (budget <= 0) return false;
         const { size } = turns;
-        if (size === 1 || this.#workerShare.isBusy) share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
+        if (size === 1 || this.#workerShare.isBusy)
+          share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
         const draft = new LeaseDraft();
         const picked = dispatcher.pick(draft, Math.min(taker.room, size === 1 || this.#workerShare.isBusy ? share : 1));
         budget -= picked === 0 ? jobsMax / 10 : Math.max(picked, JOBS_PER_TURN);
@@ -54,11 +56,15 @@ export class RoundRobin implements Distribution {
     return true;
   }
 
-  /** With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs that it will not get. */
+  /**
+   * With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs
+   * that it will not get.
+   */
   tellWaiting(highest: number): void {
     const group = this.#group;
     if (group.partitionCount === 1) return;
     const ready = [...group.ready].filter(({ available }) => available > 0);
-    for (const taker of group.takers) taker.waiting(ready.some((dispatcher) => turnsOf(dispatcher)?.mayTake(taker)) ? highest : -1);
+    for (const taker of group.takers)
+      taker.waiting(ready.some((dispatcher) => turnsOf(dispatcher)?.mayTake(taker)) ? highest : -1);
   }
 }

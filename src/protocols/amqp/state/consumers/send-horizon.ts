@@ -2,14 +2,18 @@ import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-d
 import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
 import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 
-/** The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is left, which outlasts a lingering step. */
+/**
+ * The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is
+ * left, which outlasts a lingering step.
+ */
 const PERIOD_MS = 400;
 const LEAD_MIN = 8;
 
 /**
- * Keeps `redelivered` true for every message that a client may have seen, without a second commit for each delivery. A job is sent before its lease is
- * committed only if it lies before a committed horizon, and the next leader flags the waiting jobs before that horizon. Each priority has its own, or one
- * urgent message would put a whole backlog in doubt.
+ * Keeps `redelivered` true for every message that a client may have seen, without a second commit for each delivery. A
+ * job is sent before its lease is committed only if it lies before a committed horizon, and the next leader flags the
+ * waiting jobs before that horizon. Each priority has its own, or one urgent message would put a whole backlog in
+ * doubt.
  */
 export class SendHorizon {
   readonly #partition: Pick<LedQueuePartition, "writer" | "services">;
@@ -24,7 +28,11 @@ export class SendHorizon {
   #jobs = 0;
   #earlierJobs = 0;
 
-  constructor(partition: LedQueuePartition, group: number, { horizons: { earlyBefore, doubtfulBefore } }: ServedGroupState) {
+  constructor(
+    partition: LedQueuePartition,
+    group: number,
+    { horizons: { earlyBefore, doubtfulBefore } }: ServedGroupState,
+  ) {
     this.#partition = partition;
     this.#group = group;
     this.#earlyBefore = earlyBefore;
@@ -39,8 +47,8 @@ export class SendHorizon {
   }
 
   /**
-   * Notes that a job without a committed attempt joins a draft. Returns 1 if an earlier leader may have sent it, and otherwise 0. A delayed job always waits
-   * for its commit, because its offset says nothing about its turn.
+   * Notes that a job without a committed attempt joins a draft. Returns 1 if an earlier leader may have sent it, and
+   * otherwise 0. A delayed job always waits for its commit, because its offset says nothing about its turn.
    */
   firstDelivery(draft: Pick<LeaseDraft, "mustWait">, offset: number, priority: number, isDelayed: boolean): number {
     if (isDelayed || offset >= (this.#earlyBefore[priority] ?? 0)) draft.mustWait = true;
@@ -51,7 +59,10 @@ export class SendHorizon {
     return Number(offset < (this.#doubtfulBefore[priority] ?? 0));
   }
 
-  /** Moves the horizon if it is too near or too far. The step follows the grants of all jobs that were sent, so the horizon may also move back. */
+  /**
+   * Moves the horizon if it is too near or too far. The step follows the grants of all jobs that were sent, so the
+   * horizon may also move back.
+   */
   adjust(): void {
     const lead = this.#lead();
     const isOff = (next: number, priority: number): boolean => {
@@ -61,7 +72,10 @@ export class SendHorizon {
     if (this.#unapplied === 0 && this.#next.some(isOff)) this.#propose(this.#next.map((next) => next && next + lead));
   }
 
-  /** Sends no further job early until the next call to `adjust`. A change of the leader then puts no further job in doubt. */
+  /**
+   * Sends no further job early until the next call to `adjust`. A change of the leader then puts no further job in
+   * doubt.
+   */
   withdraw(): void {
     this.#next = [];
     if (this.#unapplied > 0 || this.#earlyBefore.length > 0) this.#propose([]);
@@ -80,8 +94,11 @@ export class SendHorizon {
   #propose(earlyBefore: readonly number[]): void {
     this.#earlyBefore = earlyBefore.map((offset, priority) => Math.min(offset, this.#earlyBefore[priority] ?? 0));
     this.#unapplied += 1;
-    this.#partition.writer.addLater({ kind: "horizon", group: this.#group, earlyBefore, doubtfulBefore: this.#doubtfulBefore }, (outcome) => {
-      if (--this.#unapplied === 0 && !(outcome instanceof Error)) this.#earlyBefore = earlyBefore;
-    });
+    this.#partition.writer.addLater(
+      { kind: "horizon", group: this.#group, earlyBefore, doubtfulBefore: this.#doubtfulBefore },
+      (outcome) => {
+        if (--this.#unapplied === 0 && !(outcome instanceof Error)) this.#earlyBefore = earlyBefore;
+      },
+    );
   }
 }

@@ -24,7 +24,8 @@ export class BodySizes {
   /** Drops the pages of finished messages whenever the number of pages has doubled, or the queue is empty. */
   tidy(state: GroupState, end: number): void {
     if (this.#pages.size <= 2 * this.#keptPages && state.nextUnfinished(0) < end) return;
-    for (const from of this.#pages.keys()) if (state.nextUnfinished(from) >= from + PAGE_SIZES) this.#pages.delete(from);
+    for (const from of this.#pages.keys())
+      if (state.nextUnfinished(from) >= from + PAGE_SIZES) this.#pages.delete(from);
     this.#keptPages = this.#pages.size;
   }
 }

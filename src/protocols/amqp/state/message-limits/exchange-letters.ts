@@ -16,7 +16,10 @@ import type { ServedQueue } from "../../model/topology.js";
 const ROUND_BYTES = MIB;
 const RETRY_MS_MIN = 25;
 const RETRY_MS_MAX = 1_000;
-/** Denied letters are also tried again after this time, because temporary queues come and go without a version, and suspended bindings stop holding letters back. */
+/**
+ * Denied letters are also tried again after this time, because temporary queues come and go without a version, and
+ * suspended bindings stop holding letters back.
+ */
 const DENIED_MS_MAX = 60_000;
 /** No later attempt would succeed, and the letter would hold up all others. */
 const HOPELESS: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD"]);
@@ -27,7 +30,10 @@ type Outcome = "routed" | "discarded" | "kept";
 const deathReasonOf = (reason: DeadReason | undefined): DeathReason =>
   reason === "rejected" || reason === "expired" || reason === "maxlen" ? reason : "delivery_limit";
 
-/** Sends the dead letters of one AMQP queue and partition to its exchange, and finishes each when all targets have confirmed it. A failover can send one twice. */
+/**
+ * Sends the dead letters of one AMQP queue and partition to its exchange, and finishes each when all targets have
+ * confirmed it. A failover can send one twice.
+ */
 export class ExchangeLetters {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
@@ -35,7 +41,10 @@ export class ExchangeLetters {
   readonly #progressed: () => void;
   /** In the order of their deaths. */
   readonly #waiting = new Set<number>();
-  /** The letters of the present round that are not confirmed yet, by offset. They remember their targets, so a retry repeats no copy. */
+  /**
+   * The letters of the present round that are not confirmed yet, by offset. They remember their targets, so a retry
+   * repeats no copy.
+   */
   #round = new Map<number, ExchangeLetter>();
   /** The letters that a rule stops. They wait apart, because later ones may have other targets. */
   readonly #denied = new Set<number>();
@@ -95,7 +104,10 @@ export class ExchangeLetters {
     const { clock, logger } = this.#partition.services;
     if (this.#isClosed) return;
     if (refusal !== undefined && this.#retryMs < RETRY_MS_MAX && 2 * this.#retryMs >= RETRY_MS_MAX) {
-      logger.warn({ vhost, queue: name, exchange: rules.deadLetterExchange, why: refusal.message }, "dead letters wait for a target of their exchange");
+      logger.warn(
+        { vhost, queue: name, exchange: rules.deadLetterExchange, why: refusal.message },
+        "dead letters wait for a target of their exchange",
+      );
     }
     this.#hasFailed = refusal !== undefined;
     const resume = (): void => {
@@ -147,7 +159,10 @@ export class ExchangeLetters {
     if (this.#deniedTimer === undefined && !this.#isClosed) this.#retryDenied(versions, RETRY_MS_MAX);
   }
 
-  /** An attempt reads the letters again, so it waits for a change of the rules or the routes. Those may change all the time, so it also waits 1 ms for each letter. */
+  /**
+   * An attempt reads the letters again, so it waits for a change of the rules or the routes. Those may change all the
+   * time, so it also waits 1 ms for each letter.
+   */
   #retryDenied(versions: string, waitedMs: number): void {
     this.#deniedTimer = this.#partition.services.clock.after(RETRY_MS_MAX, () => {
       const dueMs = this.#versions === versions ? DENIED_MS_MAX : Math.min(DENIED_MS_MAX, this.#denied.size);
@@ -160,7 +175,10 @@ export class ExchangeLetters {
     });
   }
 
-  /** The application has not asked for the loss of a message that exceeds the delivery limit or cannot be read, so an operator can still retry it. */
+  /**
+   * The application has not asked for the loss of a message that exceeds the delivery limit or cannot be read, so an
+   * operator can still retry it.
+   */
   #endWithoutExchange(): undefined {
     const offsets = this.#next();
     const isKept = (offset: number): boolean => this.#reasonOf(offset) === "delivery_limit";
@@ -169,7 +187,9 @@ export class ExchangeLetters {
     this.#bury(others, "discarded");
   }
 
-  /** Reads in the order of the log, so that many letters share a read, and returns them in the order of their deaths. */
+  /**
+   * Reads in the order of the log, so that many letters share a read, and returns them in the order of their deaths.
+   */
   async #read(): Promise<Map<number, ExchangeLetter>> {
     const { batches, services } = this.#partition;
     const offsets = this.#next();
@@ -189,7 +209,9 @@ export class ExchangeLetters {
       }
       if (bytes >= ROUND_BYTES) break;
     }
-    return new Map(offsets.flatMap((offset) => (letters.has(offset) ? [[offset, letters.get(offset) as ExchangeLetter]] : [])));
+    return new Map(
+      offsets.flatMap((offset) => (letters.has(offset) ? [[offset, letters.get(offset) as ExchangeLetter]] : [])),
+    );
   }
 
   /** Skips the letters that an operator's trim has deleted. */
@@ -222,6 +244,7 @@ export class ExchangeLetters {
           .counter("quire_amqp_dead_letters_total", { reason: this.#reasonOf(offset), outcome })
           .add();
     }
-    if (offsets.length > 0) writer.add({ kind: "bury", group: this.#group.info.id, offsets, holdsKeys: false, forgets: outcome !== "kept" });
+    if (offsets.length > 0)
+      writer.add({ kind: "bury", group: this.#group.info.id, offsets, holdsKeys: false, forgets: outcome !== "kept" });
   }
 }

@@ -29,9 +29,13 @@ interface Reserved {
   readonly bytes: number;
 }
 
-export const hasLengthLimit = ({ rules }: ServedQueue): boolean => rules.lengthMax !== undefined || rules.lengthBytesMax !== undefined;
+export const hasLengthLimit = ({ rules }: ServedQueue): boolean =>
+  rules.lengthMax !== undefined || rules.lengthBytesMax !== undefined;
 
-/** Whether the leader must see each batch first. The limit of a queue must not stop the other producers and readers of an adopted topic. */
+/**
+ * Whether the leader must see each batch first. The limit of a queue must not stop the other producers and readers of
+ * an adopted topic.
+ */
 export const checksBatches = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true && hasLengthLimit(amqp);
 
 /** Decides which messages of a batch fit into a queue, and counts the admitted ones until they are readable. */
@@ -50,7 +54,8 @@ export class LengthAdmission {
   admit(request: ProduceRequest, queue: ServedQueue, now: Occupancy, sizes: BodySizes | undefined): Reservation {
     this.#release(now.end);
     const bodies = sizes && this.#bodiesOf(request);
-    const reserved = queue.rules.overflow === "drop-head" ? { count: 0, bytes: 0 } : this.#reserve(request, queue, now, bodies);
+    const reserved =
+      queue.rules.overflow === "drop-head" ? { count: 0, bytes: 0 } : this.#reserve(request, queue, now, bodies);
     return {
       proposed: () => this.#add(reserved, 1),
       settled: (baseOffset) => {
@@ -62,19 +67,32 @@ export class LengthAdmission {
   }
 
   /**
-   * Checks a batch for a queue whose own dead letters pile up. Every cycle of queues has a rejection, so rejected messages must pass. Two queues that retry
-   * through each other would otherwise refuse each other's letters for ever.
+   * Checks a batch for a queue whose own dead letters pile up. Every cycle of queues has a rejection, so rejected
+   * messages must pass. Two queues that retry through each other would otherwise refuse each other's letters for ever.
    *
    * @throws QuireError QUEUE_FULL, CORRUPT_BATCH
    */
   admitOnlyRejected({ batch: { body, recordCount, compression, kafka } }: ProduceRequest, queue: ServedQueue): void {
-    const ends = compression === Compression.none && kafka === undefined ? this.#records.layout(body, recordCount, body.length).ends : undefined;
-    const isRefused = (at: number): boolean => ends === undefined || !wasRejected(this.#records.decode(body.subarray(ends[at - 1] ?? 0, ends[at])));
+    const ends =
+      compression === Compression.none && kafka === undefined
+        ? this.#records.layout(body, recordCount, body.length).ends
+        : undefined;
+    const isRefused = (at: number): boolean =>
+      ends === undefined || !wasRejected(this.#records.decode(body.subarray(ends[at - 1] ?? 0, ends[at])));
     const refused = Array.from({ length: recordCount }, (_, at) => at).filter(isRefused);
-    if (refused.length > 0) throw overflowError(queueFull(queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`), refused);
+    if (refused.length > 0)
+      throw overflowError(
+        queueFull(queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`),
+        refused,
+      );
   }
 
-  #reserve({ batch, jobs = [] }: ProduceRequest, queue: ServedQueue, now: Occupancy, bodies: readonly number[] | undefined): Reserved {
+  #reserve(
+    { batch, jobs = [] }: ProduceRequest,
+    queue: ServedQueue,
+    now: Occupancy,
+    bodies: readonly number[] | undefined,
+  ): Reserved {
     const { lengthMax = Number.POSITIVE_INFINITY, lengthBytesMax = Number.POSITIVE_INFINITY } = queue.rules;
     const delayed = new Set(jobs.flatMap(({ position, options }) => ((options?.delayMs ?? 0) > 0 ? position : [])));
     const reserved = { count: 0, bytes: 0 };
@@ -99,10 +117,14 @@ export class LengthAdmission {
     return reserved;
   }
 
-  /** A leader does not unpack a batch to admit it, so each record of a compressed batch or of a Kafka batch gets an equal share. */
+  /**
+   * A leader does not unpack a batch to admit it, so each record of a compressed batch or of a Kafka batch gets an
+   * equal share.
+   */
   #bodiesOf({ batch }: ProduceRequest): number[] {
     const { recordCount, uncompressedBytes, compression, kafka, body } = batch;
-    if (compression !== Compression.none || kafka !== undefined) return new Array(recordCount).fill(Math.ceil(uncompressedBytes / recordCount));
+    if (compression !== Compression.none || kafka !== undefined)
+      return new Array(recordCount).fill(Math.ceil(uncompressedBytes / recordCount));
     return bodySizesIn(body, this.#records);
   }
 
@@ -122,7 +144,8 @@ export class LengthAdmission {
 
 export function bodySizesIn(records: Buffer, codec: RecordCodec): number[] {
   const sizes: number[] = [];
-  for (const cursor = codec.cursor(records); cursor.next(); ) sizes.push(cursor.valueStart < 0 ? 0 : cursor.valueEnd - cursor.valueStart);
+  for (const cursor = codec.cursor(records); cursor.next(); )
+    sizes.push(cursor.valueStart < 0 ? 0 : cursor.valueEnd - cursor.valueStart);
   return sizes;
 }
 
@@ -132,4 +155,8 @@ function wasRejected(record: MessageRecord): boolean {
 }
 
 const stillMeasuring = ({ name }: ServedQueue): QuireError =>
-  new QuireError("NOT_READY", `the leader of queue '${name}' is still reading the sizes of its messages; try again in a moment`, { retryAfterMs: 20 });
+  new QuireError(
+    "NOT_READY",
+    `the leader of queue '${name}' is still reading the sizes of its messages; try again in a moment`,
+    { retryAfterMs: 20 },
+  );

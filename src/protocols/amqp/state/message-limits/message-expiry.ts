@@ -4,7 +4,10 @@ import type { JobBatch } from "../../../../core/broker/queues/leader/job-batch.j
 import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
 import { expiryMsOf, type QueueTtls } from "../../model/queue-ttl.js";
 
-/** A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is older than this and was readable before. */
+/**
+ * A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is older than this and
+ * was readable before.
+ */
 const OFFER_MS = 1_000;
 /** The times of finished messages are removed when they exceed this number and that of the others. */
 const STALE_MAX = 1_024;
@@ -22,7 +25,10 @@ export interface ExpiryParts {
   readonly expired: (offset: number) => void;
 }
 
-/** Tracks the expiry time of each message in one partition of a queue. It is built together with the lanes, from the records that their search reads anyway. */
+/**
+ * Tracks the expiry time of each message in one partition of a queue. It is built together with the lanes, from the
+ * records that their search reads anyway.
+ */
 export class MessageExpiry {
   readonly ttls: QueueTtls;
   /** The waiting messages whose times must be read, because they were handed out before this object existed. */
@@ -54,12 +60,16 @@ export class MessageExpiry {
     return Math.min(this.#times.firstMs, this.#arriving.firstMs);
   }
 
-  /** Adds a message that no consumer has had. `readyMs` is the time of its acceptance, or its due time. `ownMs` is its own time of expiry, or 0. */
+  /**
+   * Adds a message that no consumer has had. `readyMs` is the time of its acceptance, or its due time. `ownMs` is its
+   * own time of expiry, or 0.
+   */
   found(offset: number, readyMs: number, ownMs: number, isDelayed: boolean): void {
     const expiresMs = this.#expiresMs(offset, readyMs, ownMs, isDelayed);
     if (expiresMs === Number.POSITIVE_INFINITY) return;
     const { nowMs, isNew } = this.#parts;
-    if (expiresMs - readyMs >= OFFER_MS || (readyMs + OFFER_MS <= nowMs() && !isNew(offset))) return this.#times.push(expiresMs, offset);
+    if (expiresMs - readyMs >= OFFER_MS || (readyMs + OFFER_MS <= nowMs() && !isNew(offset)))
+      return this.#times.push(expiresMs, offset);
     this.#arriving.push(readyMs, offset);
     this.#arrivingUntil.set(offset, expiresMs);
   }
@@ -68,11 +78,19 @@ export class MessageExpiry {
   read(offset: number, batch: JobBatch): void {
     const at = batch.positionOf(offset);
     const job = batch.job(at);
-    const expiresMs = this.#expiresMs(offset, job?.dueMs || batch.acceptedMs(at), job?.expiresMs ?? 0, Boolean(job?.dueMs));
+    const expiresMs = this.#expiresMs(
+      offset,
+      job?.dueMs || batch.acceptedMs(at),
+      job?.expiresMs ?? 0,
+      Boolean(job?.dueMs),
+    );
     if (expiresMs < Number.POSITIVE_INFINITY) this.#times.push(expiresMs, offset);
   }
 
-  /** The messages that were ready at this time have been offered to the consumers, or only the older ones unless `isComplete`. */
+  /**
+   * The messages that were ready at this time have been offered to the consumers, or only the older ones unless
+   * `isComplete`.
+   */
   offered(nowMs: number, isComplete: boolean): void {
     while (this.#arriving.firstMs <= nowMs - (isComplete ? 0 : OFFER_MS)) {
       const offset = this.#arriving.pop();
@@ -108,11 +126,13 @@ export class MessageExpiry {
   tidy(countUnfinished: () => number): void {
     if (this.#times.size === 0) return;
     const unfinished = countUnfinished();
-    if (unfinished === 0 || this.#times.size > 2 * unfinished + STALE_MAX) this.#times.retain((offset) => this.#parts.state.isUnfinished(offset));
+    if (unfinished === 0 || this.#times.size > 2 * unfinished + STALE_MAX)
+      this.#times.retain((offset) => this.#parts.state.isUnfinished(offset));
   }
 
   #expiresMs(offset: number, readyMs: number, ownMs: number, isDelayed: boolean): number {
-    const place = isDelayed || this.ttls.formerTtls === undefined ? undefined : { partition: this.#parts.partition, offset };
+    const place =
+      isDelayed || this.ttls.formerTtls === undefined ? undefined : { partition: this.#parts.partition, offset };
     return Math.min(ownMs || Number.POSITIVE_INFINITY, expiryMsOf(this.ttls, readyMs, place));
   }
 }

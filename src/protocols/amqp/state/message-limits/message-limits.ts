@@ -31,8 +31,8 @@ const TIMER_STEP_MS = 5;
 type Parts = Pick<Dispatcher, "partition" | "group" | "state" | "leases" | "isLookAheadFull" | "wake">;
 
 /**
- * Applies the TTL, the length limits and the dead-letter exchange of an AMQP queue to one partition. Each round of its dispatcher calls `advance`, offers the
- * ready messages to the consumers, and then calls `offered`.
+ * Applies the TTL, the length limits and the dead-letter exchange of an AMQP queue to one partition. Each round of its
+ * dispatcher calls `advance`, offers the ready messages to the consumers, and then calls `offered`.
  */
 export class MessageLimits implements MessageRules {
   readonly #letters: ExchangeLetters;
@@ -49,7 +49,10 @@ export class MessageLimits implements MessageRules {
   #ready: ReadyMessages | undefined;
   #sizes: BodySizes | undefined;
   #loaded: JobBatch | undefined;
-  /** The time and the readable offset at the last `advance`, whether its search has ended, and whether it may have missed expired messages. */
+  /**
+   * The time and the readable offset at the last `advance`, whether its search has ended, and whether it may have
+   * missed expired messages.
+   */
   #round = { nowMs: 0, end: 0, hasFoundAll: false, isSearching: true };
   #offeredEnd = -1;
   /** The time of acceptance and the offset of the newest unmarked message that the search has found. */
@@ -71,7 +74,9 @@ export class MessageLimits implements MessageRules {
     this.#letters = new ExchangeLetters(partition, group, state, this.#wake);
   }
 
-  /** The number of messages that have expired or were dropped, although the replicated state still has them as waiting. */
+  /**
+   * The number of messages that have expired or were dropped, although the replicated state still has them as waiting.
+   */
   get leaving(): number {
     return this.#removals.offsets.size;
   }
@@ -85,17 +90,26 @@ export class MessageLimits implements MessageRules {
     return !this.#isPaused && (this.#expiry?.unread.size ?? 0) > 0;
   }
 
-  /** Whether a waiting message may be expired or beyond a limit without being among the `leaving` ones. A count or a get must then wait. */
+  /**
+   * Whether a waiting message may be expired or beyond a limit without being among the `leaving` ones. A count or a get
+   * must then wait.
+   */
   get isBehind(): boolean {
     const { partition, group } = this.#parts;
     if (this.#isClosed || this.#isPaused) return false;
     // Publishers declare their queue first, which counts its messages.
     if (this.#loader.outage.isActive) return false;
-    if (this.#expiry === undefined || this.#round.isSearching || this.isReading || this.#queue !== group.info.amqp) return true;
-    if (this.#offeredEnd !== readableOffset(partition.replica) || this.#nextMs <= partition.services.nowMs()) return true;
+    if (this.#expiry === undefined || this.#round.isSearching || this.isReading || this.#queue !== group.info.amqp)
+      return true;
+    if (this.#offeredEnd !== readableOffset(partition.replica) || this.#nextMs <= partition.services.nowMs())
+      return true;
     // After a failover, the sizes of a long backlog take too long to wait for.
     const unsized = this.#ready?.unsized.size ?? 0;
-    return this.#isOverflowing || (unsized > 0 && unsized <= SLICE) || (this.#ready === undefined && hasLengthLimit(this.#queue));
+    return (
+      this.#isOverflowing ||
+      (unsized > 0 && unsized <= SLICE) ||
+      (this.#ready === undefined && hasLengthLimit(this.#queue))
+    );
   }
 
   /** Calls `run` once, after the next round that is not behind, or when the dispatcher closes. */
@@ -104,19 +118,26 @@ export class MessageLimits implements MessageRules {
     this.#wake();
   }
 
-  /** Whether the replicated state would still show some dead letters as waiting messages after the steps that are proposed. A purge would discard them. */
+  /**
+   * Whether the replicated state would still show some dead letters as waiting messages after the steps that are
+   * proposed. A purge would discard them.
+   */
   get hasUnproposedLetters(): boolean {
     return this.#queue.rules.deadLetterExchange !== undefined && this.#removals.hasUnproposed;
   }
 
-  /** Returns the number of messages before `end` that have died, and have not reached the exchange yet. All count while it is unknown which have expired. */
+  /**
+   * Returns the number of messages before `end` that have died, and have not reached the exchange yet. All count while
+   * it is unknown which have expired.
+   */
   async countOwedLetters(end: number): Promise<number> {
     const { group, state, partition } = this.#parts;
     if (group.info.amqp?.rules.deadLetterExchange === undefined) return 0;
     if (this.isBehind) await new Promise<void>((resolve) => this.whenCaughtUp(resolve));
     const nowMs = partition.services.nowMs();
     const isOutOfSight = this.#parts.isLookAheadFull && this.#unfoundExpiryMs <= nowMs;
-    if (nowMs === 0 || isOutOfSight || this.#isClosed || this.#loader.outage.isActive) return state.countUnfinished(0, end);
+    if (nowMs === 0 || isOutOfSight || this.#isClosed || this.#loader.outage.isActive)
+      return state.countUnfinished(0, end);
     return this.#removals.offsets.count(0, end) + this.#letters.countBefore(end);
   }
 
@@ -124,7 +145,10 @@ export class MessageLimits implements MessageRules {
     return this.leaving > 0 && this.#removals.offsets.has(offset);
   }
 
-  /** Adopts changed rules. Returns whether the lanes must be built again, because their search supplies the times of expiry. */
+  /**
+   * Adopts changed rules. Returns whether the lanes must be built again, because their search supplies the times of
+   * expiry.
+   */
   update(): boolean {
     const queue = this.#parts.group.info.amqp ?? this.#queue;
     const countsBytes = queue.rules.lengthBytesMax !== undefined;
@@ -179,14 +203,18 @@ export class MessageLimits implements MessageRules {
     return false;
   }
 
-  /** Must be called after the deliveries of a round. `isComplete` is false if a consumer with room may not have got its messages yet. */
+  /**
+   * Must be called after the deliveries of a round. `isComplete` is false if a consumer with room may not have got its
+   * messages yet.
+   */
   offered(isComplete: boolean): void {
     const { partition, state, group } = this.#parts;
     const nowMs = partition.services.nowMs();
     if (!this.#isPaused) {
       this.#expiry?.offered(this.#round.nowMs, isComplete && !this.isReading);
       if (this.#expiry !== undefined && this.expire(nowMs) && isComplete && !this.#dropHead()) this.#wake();
-      if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings)) this.#removals.propose(this.#letters.size);
+      if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings))
+        this.#removals.propose(this.#letters.size);
       this.#letters.send(this.#queue);
       this.#expiry?.tidy(() => state.countUnfinished(0, this.#round.end));
       this.#sizes?.tidy(state, this.#round.end);
@@ -204,13 +232,19 @@ export class MessageLimits implements MessageRules {
     this.expire(nowMs);
     const ready = this.#updateReady(nowMs);
     if (ready === undefined) return undefined;
-    if (this.#letters.isBlocked && this.#letters.size >= amqpLimits.dyingMessages) this.#admission.admitOnlyRejected(request, this.#queue);
+    if (this.#letters.isBlocked && this.#letters.size >= amqpLimits.dyingMessages)
+      this.#admission.admitOnlyRejected(request, this.#queue);
     ready.measure(SLICE, this.#readSize);
     // No write waits for a failing object store, so the queue may exceed its limit meanwhile.
     const isEstimate = ready.unsized.size > 0 && !this.#loader.outage.isActive;
     const bytes = isEstimate ? Math.max(ready.bytes, wholeLogOf(partition.replica).bytes) : ready.bytes;
     const wanted = this.#wanted;
-    return this.#admission.admit(request, this.#queue, { count: ready.offsets.size, bytes, end: ready.end, isEstimate, wanted }, this.#sizes);
+    return this.#admission.admit(
+      request,
+      this.#queue,
+      { count: ready.offsets.size, bytes, end: ready.end, isEstimate, wanted },
+      this.#sizes,
+    );
   }
 
   picked(offset: number): void {
@@ -242,7 +276,8 @@ export class MessageLimits implements MessageRules {
 
   /** Called every second. A filter and compaction finish messages without a call to `finished`. */
   tick(): void {
-    if (this.#ready !== undefined && this.#ready.offsets.size > this.#parts.state.countUnfinished(0, this.#ready.end)) this.#ready = undefined;
+    if (this.#ready !== undefined && this.#ready.offsets.size > this.#parts.state.countUnfinished(0, this.#ready.end))
+      this.#ready = undefined;
   }
 
   close(): void {
@@ -259,12 +294,18 @@ export class MessageLimits implements MessageRules {
 
   /** The number of messages that the consumers would take now. */
   get #wanted(): number {
-    return this.#parts.group.takers.reduce((sum, taker) => sum + (this.#turns.mayTake(taker) ? Math.max(0, taker.room) : 0), 0);
+    return this.#parts.group.takers.reduce(
+      (sum, taker) => sum + (this.#turns.mayTake(taker) ? Math.max(0, taker.room) : 0),
+      0,
+    );
   }
 
   /** The earliest expiry of a message that the search has not found yet. */
   get #unfoundExpiryMs(): number {
-    return firstExpiryMs(this.#queue.rules, this.#foundMs, { partition: this.#parts.partition.partition, offset: this.#foundOffset });
+    return firstExpiryMs(this.#queue.rules, this.#foundMs, {
+      partition: this.#parts.partition.partition,
+      offset: this.#foundOffset,
+    });
   }
 
   get #nextMs(): number {
@@ -272,8 +313,16 @@ export class MessageLimits implements MessageRules {
   }
 
   get #isOverflowing(): boolean {
-    const { overflow, lengthMax = Number.POSITIVE_INFINITY, lengthBytesMax = Number.POSITIVE_INFINITY } = this.#queue.rules;
-    return overflow === "drop-head" && this.#ready !== undefined && (this.#ready.offsets.size > lengthMax || this.#ready.bytes > lengthBytesMax);
+    const {
+      overflow,
+      lengthMax = Number.POSITIVE_INFINITY,
+      lengthBytesMax = Number.POSITIVE_INFINITY,
+    } = this.#queue.rules;
+    return (
+      overflow === "drop-head" &&
+      this.#ready !== undefined &&
+      (this.#ready.offsets.size > lengthMax || this.#ready.bytes > lengthBytesMax)
+    );
   }
 
   #isWaiting(offset: number): boolean {
@@ -288,7 +337,8 @@ export class MessageLimits implements MessageRules {
   /** Returns false if another round must drop more. Waits for a search whose messages a consumer would take. */
   #dropHead(): boolean {
     if (!this.#isOverflowing || (!this.#round.hasFoundAll && this.#wanted > 0)) return true;
-    for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing; left--) this.#remove(this.#ready.offsets.next(0), "maxlen");
+    for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing; left--)
+      this.#remove(this.#ready.offsets.next(0), "maxlen");
     return !this.#isOverflowing;
   }
 
@@ -301,7 +351,8 @@ export class MessageLimits implements MessageRules {
     ready.extend(readableOffset(partition.replica), partition.state.marks, nowMs);
     ready.addDue(nowMs, (offset) => this.#isWaiting(offset));
     if (!isNew) return ready;
-    for (const set of [state.leased, leases.granting, this.#removals.offsets]) for (const offset of set.list(0, set.size)) ready.remove(offset);
+    for (const set of [state.leased, leases.granting, this.#removals.offsets])
+      for (const offset of set.list(0, set.size)) ready.remove(offset);
     for (const [offset, { deadReason }] of state.tried.all) if (deadReason !== undefined) ready.remove(offset);
     return ready;
   }

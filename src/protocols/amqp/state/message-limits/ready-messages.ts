@@ -4,7 +4,10 @@ import type { GroupState } from "../../../../core/broker/queues/state/group-stat
 import type { Marks } from "../../../../core/broker/queues/state/marks.js";
 import type { BodySizes } from "./body-sizes.js";
 
-/** The messages that count toward the length limits of a queue: readable and due, and neither held by a consumer nor on their way out. */
+/**
+ * The messages that count toward the length limits of a queue: readable and due, and neither held by a consumer nor on
+ * their way out.
+ */
 export class ReadyMessages {
   readonly offsets = new OffsetSet();
   /** The ready messages that `bytes` lacks. Empty without `sizes`. */
@@ -75,7 +78,10 @@ export class ReadyMessages {
     else this.#bytes -= this.sizes?.get(offset) ?? 0;
   }
 
-  /** Counts the bytes of up to `countMax` messages, oldest first. Returns the offset of a message whose size `read` cannot return at once. */
+  /**
+   * Counts the bytes of up to `countMax` messages, oldest first. Returns the offset of a message whose size `read`
+   * cannot return at once.
+   */
   measure(countMax: number, read: (offset: number) => number | undefined): number | undefined {
     for (let left = countMax; left > 0 && this.unsized.size > 0; left--) {
       const offset = this.unsized.next(0);

@@ -12,8 +12,9 @@ const REASONS = ["maxlen", "expired"] as const;
 type Reason = (typeof REASONS)[number];
 
 /**
- * The messages that have expired or were dropped, until a step has removed them. The decision takes effect at once, and the steps follow at the pace of the
- * dead letters, so that a million expired messages do not fill the replicated state.
+ * The messages that have expired or were dropped, until a step has removed them. The decision takes effect at once, and
+ * the steps follow at the pace of the dead letters, so that a million expired messages do not fill the replicated
+ * state.
  */
 export class Removals {
   readonly offsets = new OffsetSet();
@@ -52,7 +53,10 @@ export class Removals {
     for (const reason of REASONS) {
       const unproposed = this.#unproposed[reason];
       while (unproposed.size > 0 && this.#proposed + dying < amqpLimits.dyingMessages) {
-        const offsets = unproposed.list(0, Math.min(queueLimits.jobsAtOnce, amqpLimits.dyingMessages - this.#proposed - dying));
+        const offsets = unproposed.list(
+          0,
+          Math.min(queueLimits.jobsAtOnce, amqpLimits.dyingMessages - this.#proposed - dying),
+        );
         unproposed.delete(0, (offsets.at(-1) as number) + 1);
         this.#write(offsets, reason);
       }
@@ -70,7 +74,9 @@ export class Removals {
     writer.add(step, (outcome) => {
       if (outcome instanceof Error) return;
       if (step.kind === "skip")
-        metricsOf(services.metrics, amqpMetrics).counter("quire_amqp_dead_letters_total", { reason, outcome: "discarded" }).add(outcome.count);
+        metricsOf(services.metrics, amqpMetrics)
+          .counter("quire_amqp_dead_letters_total", { reason, outcome: "discarded" })
+          .add(outcome.count);
       this.#proposed -= offsets.length;
       for (const offset of offsets) this.offsets.delete(offset);
       this.#applied();

@@ -13,7 +13,15 @@ import { keyOfName } from "../../model/descriptions.js";
 import { captureAmqp } from "./capture-amqp.js";
 import { type AmqpPlan, amqpBetween, type PlannedQueue, planAmqp, restoreAmqp } from "./restore-amqp.js";
 import { restoredTtls } from "./restored-ttls.js";
-import { type AmqpBackup, type AmqpQueueBackup, hasFormerTtls, isOfClient, objectsIn, queuesIn, savedRoutes } from "./saved-amqp.js";
+import {
+  type AmqpBackup,
+  type AmqpQueueBackup,
+  hasFormerTtls,
+  isOfClient,
+  objectsIn,
+  queuesIn,
+  savedRoutes,
+} from "./saved-amqp.js";
 
 const CALLS_AT_ONCE = 16;
 
@@ -32,7 +40,10 @@ export const amqpPart: BackupPart = {
       report: reportOf(plan),
       routes: savedRoutes(plan, plan.queues),
       paused: plan.paused,
-      restore: { stage: "routes", run: async (signal, authors) => void (await restoreAmqp(target.quire, plan, authors, signal)) },
+      restore: {
+        stage: "routes",
+        run: async (signal, authors) => void (await restoreAmqp(target.quire, plan, authors, signal)),
+      },
     };
   },
 };
@@ -52,7 +63,9 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
   const isWhole = choices.topics.length === 0;
   const isDone = ({ milestones }: PlannedTopic): boolean => milestones.includes(Milestone.groups);
   if (!choices.groups || (topics.length > 0 && topics.every(isDone))) return undefined;
-  const all = topics.flatMap(({ name, source }) => (name === source.name ? queuesAt(point, source).map((queue) => ({ queue, source })) : []));
+  const all = topics.flatMap(({ name, source }) =>
+    name === source.name ? queuesAt(point, source).map((queue) => ({ queue, source })) : [],
+  );
   // Between two backups, a queue may have been deleted, and declared again with another topic.
   const chosen = [...new Map(all.map((each) => [keyOfName(each.queue), each])).values()];
   const queues: PlannedQueue[] = [];
@@ -61,37 +74,61 @@ async function planChosen(target: RestoreTarget, saved: AmqpBackup): Promise<Amq
   });
   if (!isWhole && queues.length === 0) return undefined;
   await checkLevel(AMQP_LEVEL, "the backup has AMQP objects, which need");
-  if (saved.defaultQueueTypes !== undefined) await checkLevel(AMQP_RULES_LEVEL, "the backup has default queue types, which need");
-  if (queues.some(isOfClient)) await checkLevel(AMQP_DURABILITY_LEVEL, "the backup has auto-delete or server-named queues, which need");
-  if (queues.some(hasFormerTtls)) await checkLevel(AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
+  if (saved.defaultQueueTypes !== undefined)
+    await checkLevel(AMQP_RULES_LEVEL, "the backup has default queue types, which need");
+  if (queues.some(isOfClient))
+    await checkLevel(AMQP_DURABILITY_LEVEL, "the backup has auto-delete or server-named queues, which need");
+  if (queues.some(hasFormerTtls))
+    await checkLevel(AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
   return await planAmqp(quire, saved, queues, isWhole && !topics.some(isDone));
 }
 
 /** Names the queues whose topics are restored without them. */
 function ordinaryTopics({ point, topics, choices }: RestoreTarget): string[] {
-  const ordinary = new Set(topics.flatMap(({ name, source }) => (choices.groups && name === source.name ? [] : source.name)));
-  const names = point.topics.flatMap((topic) => (ordinary.has(topic.name) ? queuesIn(topic).map(({ name }) => name) : []));
+  const ordinary = new Set(
+    topics.flatMap(({ name, source }) => (choices.groups && name === source.name ? [] : source.name)),
+  );
+  const names = point.topics.flatMap((topic) =>
+    ordinary.has(topic.name) ? queuesIn(topic).map(({ name }) => name) : [],
+  );
   return namedThings(names, "AMQP queue", "the arguments and bindings of");
 }
 
-function skippedObjects({ topics, choices }: RestoreTarget, saved: AmqpBackup | undefined, plan: AmqpPlan | undefined): string[] {
+function skippedObjects(
+  { topics, choices }: RestoreTarget,
+  saved: AmqpBackup | undefined,
+  plan: AmqpPlan | undefined,
+): string[] {
   if (topics.some(({ action }) => action === "continue")) return [];
   const skipped = (list: "exchanges" | "policies", kind: string): string[] => {
     const planned = new Set(plan?.[list].map(keyOfName));
-    return (saved?.[list] ?? []).flatMap((object) => (planned.has(keyOfName(object)) ? [] : `${kind} ${object.name} in ${object.vhost}`));
+    return (saved?.[list] ?? []).flatMap((object) =>
+      planned.has(keyOfName(object)) ? [] : `${kind} ${object.name} in ${object.vhost}`,
+    );
   };
   const texts = namedThings([...skipped("exchanges", "exchange"), ...skipped("policies", "policy")], "AMQP object");
   return choices.groups && choices.topics.length === 0 ? texts.map(keptByCluster) : texts;
 }
 
 function reportOf(plan: AmqpPlan): PartReport {
-  const [vhosts, policies, exchanges, queues] = [plan.vhosts.length, plan.policies.length, plan.exchanges.length, plan.queues.length];
+  const [vhosts, policies, exchanges, queues] = [
+    plan.vhosts.length,
+    plan.policies.length,
+    plan.exchanges.length,
+    plan.queues.length,
+  ];
   const bindings = plan.bindings.length + sumOf(plan.queues, (queue) => queue.bindings.length);
   const paused = plan.paused.map(({ vhost, name, topic, group }) => ({ vhost, name, topic, group }));
-  const others = [plural(vhosts, "virtual host"), plural(policies, "policy", "policies"), plural(exchanges, "exchange"), plural(queues, "queue")];
+  const others = [
+    plural(vhosts, "virtual host"),
+    plural(policies, "policy", "policies"),
+    plural(exchanges, "exchange"),
+    plural(queues, "queue"),
+  ];
   const held = paused.map(
     ({ name, topic, group }) =>
-      `AMQP queue ${printable(name)} stays paused, because its dead letters have no destination. When they have one, run: quire queue resume ${group} --topic ${topic}`,
+      `AMQP queue ${printable(name)} stays paused, because its dead letters have no destination. ` +
+      `When they have one, run: quire queue resume ${group} --topic ${topic}`,
   );
   return {
     facts: { vhosts, policies, exchanges, queues, bindings, paused },

@@ -1,4 +1,7 @@
-/** Lets restored AMQP messages keep their TTLs. A restore gives every record a new time of arrival, so offsets must tell the periods of a queue apart. */
+/**
+ * Lets restored AMQP messages keep their TTLs. A restore gives every record a new time of arrival, so offsets must tell
+ * the periods of a queue apart.
+ */
 import type { RestoreTarget } from "../../../../tools/backup/backup-part.js";
 import type { Destination } from "../../../../tools/backup/destination.js";
 import { chainName, chunkKey } from "../../../../tools/backup/manifest.js";
@@ -25,7 +28,10 @@ export async function restoredTtls(
     const ends: number[] = [];
     const lastMs = period === periods.at(-1) ? Number.POSITIVE_INFINITY : period.untilMs;
     for (const [at, partition] of topic.partitions.entries()) {
-      const end = period.endOffsets === undefined ? await firstAfter(destination, chainName(topic.topicId, at), partition, lastMs) : period.endOffsets[at];
+      const end =
+        period.endOffsets === undefined
+          ? await firstAfter(destination, chainName(topic.topicId, at), partition, lastMs)
+          : period.endOffsets[at];
       ends.push(Math.min(end ?? 0, partition.endOffset));
     }
     restored.push(ttlPeriod(period.untilMs, period.ttlMs, ends));
@@ -34,7 +40,12 @@ export async function restoredTtls(
 }
 
 /** Returns the offset of the first record that was accepted after a time, or the end of the partition. */
-async function firstAfter(destination: Destination, chain: string, { carried, chunks, endOffset }: PartitionPoint, timeMs: number): Promise<number> {
+async function firstAfter(
+  destination: Destination,
+  chain: string,
+  { carried, chunks, endOffset }: PartitionPoint,
+  timeMs: number,
+): Promise<number> {
   const chunk = [...carried, ...chunks].find(({ acceptedMsMax }) => acceptedMsMax > timeMs);
   const batches = chunk === undefined ? [] : await destination.batches(chunkKey(chain, chunk), chunk);
   return batches.find(({ acceptedMs }) => acceptedMs > timeMs)?.batch.baseOffset ?? endOffset;

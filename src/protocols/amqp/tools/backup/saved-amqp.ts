@@ -4,7 +4,14 @@ import type { Manifest, TopicBackup } from "../../../../tools/backup/manifest.js
 import type { NamedRoute } from "../../../../tools/state-kinds/authored-routes.js";
 import type { Packed } from "../../model/packed.js";
 import { belongsToClient } from "../../model/queue-rules.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, FormerTtl, PolicySpec, QueueType } from "../../model/topology.js";
+import type {
+  AmqpQueueSpec,
+  BindingSpec,
+  ExchangeSpec,
+  FormerTtl,
+  PolicySpec,
+  QueueType,
+} from "../../model/topology.js";
 import { amqpRoutes } from "../authored-routes.js";
 
 export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" | "autoDelete">>, WithAuthorship {
@@ -14,7 +21,10 @@ export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" 
   /** The name of its queue group. A stream has none. */
   readonly group?: string | undefined;
   readonly ownsTopic: boolean;
-  /** The TTLs with which its messages have arrived. The last one is that at the time of the backup. Absent below feature level 10. */
+  /**
+   * The TTLs with which its messages have arrived. The last one is that at the time of the backup. Absent below feature
+   * level 10.
+   */
   readonly ttls?: readonly FormerTtl[];
   /** The bindings that lead to the queue. */
   readonly bindings: readonly (Packed<BindingSpec> & WithAuthorship)[];
@@ -33,11 +43,21 @@ export interface AmqpBackup {
 
 export const objectsIn = (manifest: Manifest | undefined) => manifest?.amqp as AmqpBackup | undefined;
 
-export const queuesIn = (topic: Pick<TopicBackup, "amqpQueues"> | undefined) => (topic?.amqpQueues ?? []) as readonly AmqpQueueBackup[];
+export const queuesIn = (topic: Pick<TopicBackup, "amqpQueues"> | undefined) =>
+  (topic?.amqpQueues ?? []) as readonly AmqpQueueBackup[];
 
-export const savedRoutes = ({ policies, exchanges, bindings }: AmqpBackup, queues: readonly AmqpQueueBackup[]): NamedRoute[] =>
-  amqpRoutes({ policy: policies, exchange: exchanges, queue: queues, binding: [...bindings, ...queues.flatMap((queue) => queue.bindings)] });
+export const savedRoutes = (
+  { policies, exchanges, bindings }: AmqpBackup,
+  queues: readonly AmqpQueueBackup[],
+): NamedRoute[] =>
+  amqpRoutes({
+    policy: policies,
+    exchange: exchanges,
+    queue: queues,
+    binding: [...bindings, ...queues.flatMap((queue) => queue.bindings)],
+  });
 
-export const isOfClient = ({ name, autoDelete }: AmqpQueueBackup): boolean => belongsToClient({ name, autoDelete: autoDelete === true, exclusive: false });
+export const isOfClient = ({ name, autoDelete }: AmqpQueueBackup): boolean =>
+  belongsToClient({ name, autoDelete: autoDelete === true, exclusive: false });
 
 export const hasFormerTtls = ({ ttls = [] }: AmqpQueueBackup): boolean => ttls.length > 1;

@@ -4,9 +4,25 @@ import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { ifGiven } from "../../../../base/if-given.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
-import { anyJson, choice, count, differencesOf, flag, record, table, text, type ValueOf } from "../../../../tools/cluster-file/format/shapes.js";
+import {
+  anyJson,
+  choice,
+  count,
+  differencesOf,
+  flag,
+  record,
+  table,
+  text,
+  type ValueOf,
+} from "../../../../tools/cluster-file/format/shapes.js";
 import { queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
-import { type Cluster, type Comparison, may, refuseSetting, type Section } from "../../../../tools/cluster-file/sections/section.js";
+import {
+  type Cluster,
+  type Comparison,
+  may,
+  refuseSetting,
+  type Section,
+} from "../../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onExchange, onVhost } from "../../model/amqp-permissions.js";
@@ -18,7 +34,14 @@ import type { FieldTable } from "../../model/field-table.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
 import { adoptedTopicOf, belongsToClient, checkQueueSpec, queueRulesOf } from "../../model/queue-rules.js";
 import { jsonOfTable, tableOfJson } from "../../model/table-json.js";
-import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type ExchangeSpec, type PolicySpec, QUEUE_TYPES } from "../../model/topology.js";
+import {
+  type AmqpName,
+  type BindingSpec,
+  EXCHANGE_TYPES,
+  type ExchangeSpec,
+  type PolicySpec,
+  QUEUE_TYPES,
+} from "../../model/topology.js";
 import { checkPolicyPattern, revised } from "../../state/policy-table.js";
 import { topicNamesFor } from "../../state/queue-topic.js";
 import { amqpObjects } from "./amqp-objects.js";
@@ -32,8 +55,10 @@ const durable = flag("Default: true.");
 const argumentTable = table("The arguments, as a client declares them.", anyJson);
 
 const at = ({ vhost = "/", name }: Named): AmqpName => ({ vhost, name });
-const labelOf = (kind: string, { vhost = "/", name }: Named): string => `${kind} ${inlineYaml(name)} in ${inlineYaml(vhost)}`;
-const hostOf = ({ vhost = "/" }: Pick<Named, "vhost">): string[] => (vhost === "/" ? [] : [virtualHosts.label({ name: vhost })]);
+const labelOf = (kind: string, { vhost = "/", name }: Named): string =>
+  `${kind} ${inlineYaml(name)} in ${inlineYaml(vhost)}`;
+const hostOf = ({ vhost = "/" }: Pick<Named, "vhost">): string[] =>
+  vhost === "/" ? [] : [virtualHosts.label({ name: vhost })];
 const withJson = <Spec extends { readonly arguments: FieldTable }>(spec: Spec) => ({
   ...(spec as Omit<Spec, "arguments">),
   arguments: jsonOfTable(spec.arguments),
@@ -45,16 +70,22 @@ const seeing = (...resources: readonly ("exchange" | "queue")[]) => ({
 
 function checkLength(setting: string, given: string, min = 1): void {
   const bytes = Buffer.byteLength(given);
-  if (bytes < min || bytes > amqpLimits.nameBytes) refuseSetting(setting, `has ${bytes} bytes; use ${min} to ${amqpLimits.nameBytes}`);
+  if (bytes < min || bytes > amqpLimits.nameBytes)
+    refuseSetting(setting, `has ${bytes} bytes; use ${min} to ${amqpLimits.nameBytes}`);
 }
 
 function checkOwnName(entry: Named): void {
   checkLength("name", entry.name);
-  if (isBuiltIn(entry)) refuseSetting("name", "begins with amq., which is reserved; remove the entry, or use another name");
+  if (isBuiltIn(entry))
+    refuseSetting("name", "begins with amq., which is reserved; remove the entry, or use another name");
 }
 
 function refuseChange({ differences: [first] }: Comparison<unknown, unknown>): void {
-  if (first !== undefined) refuseSetting(first.setting, `is ${inlineYaml(first.before ?? "none")} in the cluster, and cannot change; use a new name`);
+  if (first !== undefined)
+    refuseSetting(
+      first.setting,
+      `is ${inlineYaml(first.before ?? "none")} in the cluster, and cannot change; use a new name`,
+    );
 }
 
 /** Leaves out the auto-delete and server-named queues with their bindings, which a file must neither list nor prune. */
@@ -63,7 +94,10 @@ async function declaredObjects({ once }: Cluster) {
   return lastingObjects({ ...objects, queue: objects.queue.filter((queue) => !belongsToClient(queue)) });
 }
 
-const vhostShape = record({ name }, { defaultQueueType: choice("The type of later queues that name none. Default: classic.", QUEUE_TYPES) });
+const vhostShape = record(
+  { name },
+  { defaultQueueType: choice("The type of later queues that name none. Default: classic.", QUEUE_TYPES) },
+);
 
 export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   key: "virtualHosts",
@@ -72,25 +106,40 @@ export const virtualHosts: Section<ValueOf<typeof vhostShape>> = {
   ...seeing(),
   label: ({ name }) => `virtual host ${inlineYaml(name)}`,
   check: ({ name }) => checkLength("name", name),
-  list: async ({ once }) => (await once(amqpObjects)).vhost.map(({ name, defaultQueueType }) => ({ name, ...ifGiven("defaultQueueType", defaultQueueType) })),
+  list: async ({ once }) =>
+    (await once(amqpObjects)).vhost.map(({ name, defaultQueueType }) => ({
+      name,
+      ...ifGiven("defaultQueueType", defaultQueueType),
+    })),
   isInternal: ({ name }) => name === "/",
   hasOwnSettings: ({ defaultQueueType }) => defaultQueueType !== undefined,
-  compare: ({ wanted, found }) => differencesOf(vhostShape, { wanted, found: { defaultQueueType: "classic", ...found } }),
+  compare: ({ wanted, found }) =>
+    differencesOf(vhostShape, { wanted, found: { defaultQueueType: "classic", ...found } }),
   set({ wanted, found }, { quire, featureLevel }) {
     if ((wanted.defaultQueueType ?? "classic") !== "classic" && featureLevel < AMQP_RULES_LEVEL)
       throw amqpNotEnabled(featureLevel, "defaultQueueType", AMQP_RULES_LEVEL);
     const needs = [onVhost("create", wanted.name), ...(found === undefined ? [] : [onVhost("alter", wanted.name)])];
     return { needs, run: () => quire.amqp().declare("vhost", wanted) };
   },
-  remove: ({ name }, { quire }) => ({ needs: [onVhost("delete", name)], run: () => quire.amqp().delete("vhost", { name }) }),
+  remove: ({ name }, { quire }) => ({
+    needs: [onVhost("delete", name)],
+    run: () => quire.amqp().delete("vhost", { name }),
+  }),
 };
 
 const policyShape = record(
-  { name, pattern: text("A regular expression for names."), definition: table("All keys of the policy, such as message-ttl.", anyJson) },
+  {
+    name,
+    pattern: text("A regular expression for names."),
+    definition: table("All keys of the policy, such as message-ttl.", anyJson),
+  },
   {
     vhost,
     applyTo: choice("Default: all.", ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"]),
-    priority: count("Of the matching policies, the highest applies.", { min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER }),
+    priority: count("Of the matching policies, the highest applies.", {
+      min: Number.MIN_SAFE_INTEGER,
+      max: Number.MAX_SAFE_INTEGER,
+    }),
   },
 );
 type Policy = ValueOf<typeof policyShape>;
@@ -114,13 +163,23 @@ export const policies: Section<Policy> = {
   rank: ({ priority = 0 }) => -priority,
   async set({ wanted, found }, cluster) {
     const policy = policySpec({ ...found, ...wanted });
-    const losses = await policyLosses(cluster, policy.vhost, (draft) => draft.set(revised(policy, cluster.featureLevel)));
-    return { needs: [onVhost("alter", policy.vhost)], losses, run: () => cluster.quire.amqp().declare("policy", policy) };
+    const losses = await policyLosses(cluster, policy.vhost, (draft) =>
+      draft.set(revised(policy, cluster.featureLevel)),
+    );
+    return {
+      needs: [onVhost("alter", policy.vhost)],
+      losses,
+      run: () => cluster.quire.amqp().declare("policy", policy),
+    };
   },
   async remove(found, cluster) {
     const policy = at(found);
     const losses = await policyLosses(cluster, policy.vhost, (draft) => draft.delete(policy.name));
-    return { needs: [onVhost("alter", policy.vhost)], losses, run: () => cluster.quire.amqp().delete("policy", policy) };
+    return {
+      needs: [onVhost("alter", policy.vhost)],
+      losses,
+      run: () => cluster.quire.amqp().delete("policy", policy),
+    };
   },
 };
 
@@ -157,9 +216,15 @@ export const exchanges: Section<Exchange> = {
   uses: hostOf,
   set(comparison, { quire }) {
     refuseChange(comparison);
-    return { needs: [onExchange("create", at(comparison.wanted))], run: () => quire.amqp().declare("exchange", comparison.wanted) };
+    return {
+      needs: [onExchange("create", at(comparison.wanted))],
+      run: () => quire.amqp().declare("exchange", comparison.wanted),
+    };
   },
-  remove: (found, { quire }) => ({ needs: [onExchange("delete", at(found))], run: () => quire.amqp().delete("exchange", at(found)) }),
+  remove: (found, { quire }) => ({
+    needs: [onExchange("delete", at(found))],
+    run: () => quire.amqp().delete("exchange", at(found)),
+  }),
 };
 
 const queueShape = record(
@@ -168,7 +233,10 @@ const queueShape = record(
     vhost,
     durable,
     arguments: argumentTable,
-    attach: record({ topic: text("An existing topic that holds the messages.") }, { group: text("Its queue group whose jobs are the messages.") }),
+    attach: record(
+      { topic: text("An existing topic that holds the messages.") },
+      { group: text("Its queue group whose jobs are the messages.") },
+    ),
   },
 );
 type Queue = ValueOf<typeof queueShape>;
@@ -183,12 +251,20 @@ export const amqpQueues: Section<Queue, FoundQueue> = {
   label: (queue) => labelOf("AMQP queue", queue),
   check(queue) {
     checkOwnName(queue);
-    const spec = { ...at(queue), durable: queue.durable ?? true, exclusive: false, autoDelete: false, arguments: tableOfJson(queue.arguments ?? {}) };
+    const spec = {
+      ...at(queue),
+      durable: queue.durable ?? true,
+      exclusive: false,
+      autoDelete: false,
+      arguments: tableOfJson(queue.arguments ?? {}),
+    };
     checkQueueSpec(spec);
   },
   async list(cluster) {
     const objects = await declaredObjects(cluster);
-    const typed = new Set(objects.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)));
+    const typed = new Set(
+      objects.vhost.flatMap(({ name, defaultQueueType }) => (defaultQueueType === undefined ? [] : name)),
+    );
     return objects.queue.map((queue) => {
       const { topic = "", group, ownsTopic } = queue;
       const hasDefaultType = typed.has(queue.vhost);
@@ -203,14 +279,19 @@ export const amqpQueues: Section<Queue, FoundQueue> = {
     });
   },
   compare({ wanted, found, differences }) {
-    if (!found.hasDefaultType || wanted.arguments === undefined || "x-queue-type" in wanted.arguments) return differences;
+    if (!found.hasDefaultType || wanted.arguments === undefined || "x-queue-type" in wanted.arguments)
+      return differences;
     const { "x-queue-type": _, ...others } = found.arguments ?? {};
     return differencesOf(queueShape, { wanted, found: { ...found, arguments: others } });
   },
   uses(queue) {
     const { topic = adoptedTopicOf(tableOfJson(queue.arguments ?? {})), group } = queue.attach ?? {};
     if (topic === undefined) return hostOf(queue);
-    return [...hostOf(queue), topicLabel(topic), ...(group === undefined ? [] : [queueGroups.label({ name: group, topic })])];
+    return [
+      ...hostOf(queue),
+      topicLabel(topic),
+      ...(group === undefined ? [] : [queueGroups.label({ name: group, topic })]),
+    ];
   },
   // The topic gets this name if it is free.
   createsWith: (queue) => topicLabel(topicNamesFor(at(queue), { mayNameTopic: true, topicId: "" })[0] ?? ""),
@@ -219,27 +300,47 @@ export const amqpQueues: Section<Queue, FoundQueue> = {
     return group === undefined ? undefined : queueGroups.label({ name: group, topic });
   },
   async attachedGroups({ once }) {
-    const attached = (await once(amqpObjects)).queue.filter((queue) => !queue.ownsTopic && !adoptedTopicOf(queue.arguments));
-    return attached.flatMap(({ topic = "", group }) => (group === undefined ? [] : queueGroups.label({ name: group, topic })));
+    const attached = (await once(amqpObjects)).queue.filter(
+      (queue) => !queue.ownsTopic && !adoptedTopicOf(queue.arguments),
+    );
+    return attached.flatMap(({ topic = "", group }) =>
+      group === undefined ? [] : queueGroups.label({ name: group, topic }),
+    );
   },
   async set(comparison, planning) {
     refuseChange(comparison);
     const { wanted } = comparison;
     const { deadLetterExchange } = queueRulesOf(tableOfJson(wanted.arguments ?? {}));
     const forDeadLetters =
-      deadLetterExchange === undefined ? [] : [onQueue("read", at(wanted)), onExchange("write", { ...at(wanted), name: deadLetterExchange })];
+      deadLetterExchange === undefined
+        ? []
+        : [onQueue("read", at(wanted)), onExchange("write", { ...at(wanted), name: deadLetterExchange })];
     const { topic = "", group = "" } = wanted.attach ?? {};
     const attached = queueGroups.label({ name: group, topic });
-    const limitsJobs = planning.found(queueGroups).has(attached) && (await hasLimits(planning, at(wanted), tableOfJson(wanted.arguments ?? {})));
+    const limitsJobs =
+      planning.found(queueGroups).has(attached) &&
+      (await hasLimits(planning, at(wanted), tableOfJson(wanted.arguments ?? {})));
     const losses = limitsJobs ? [`The limits of the queue can discard the jobs of ${attached}.`] : [];
-    return { needs: [onQueue("create", at(wanted)), ...forDeadLetters], losses, run: () => planning.quire.amqp().declare("queue", wanted) };
+    return {
+      needs: [onQueue("create", at(wanted)), ...forDeadLetters],
+      losses,
+      run: () => planning.quire.amqp().declare("queue", wanted),
+    };
   },
-  remove: (found, { quire }) => ({ needs: [onQueue("delete", at(found))], run: () => quire.amqp().delete("queue", at(found)) }),
+  remove: (found, { quire }) => ({
+    needs: [onQueue("delete", at(found))],
+    run: () => quire.amqp().delete("queue", at(found)),
+  }),
 };
 
 const bindingShape = record(
   { source: text("The name of an exchange."), destination: text("The name of a queue or an exchange.") },
-  { vhost, destinationType: choice("Default: queue.", ["queue", "exchange"]), routingKey: text("Default: empty."), arguments: argumentTable },
+  {
+    vhost,
+    destinationType: choice("Default: queue.", ["queue", "exchange"]),
+    routingKey: text("Default: empty."),
+    arguments: argumentTable,
+  },
 );
 type Binding = ValueOf<typeof bindingShape>;
 const bindingSpec = (binding: Binding): BindingSpec => ({
@@ -251,7 +352,10 @@ const bindingSpec = (binding: Binding): BindingSpec => ({
 const BUILT_IN = /^amq\.(direct|fanout|topic|headers|match)$/;
 
 function toBind({ vhost = "/", source, destination, destinationType }: Binding) {
-  return [onExchange("read", { vhost, name: source }), (destinationType === "exchange" ? onExchange : onQueue)("write", { vhost, name: destination })];
+  return [
+    onExchange("read", { vhost, name: source }),
+    (destinationType === "exchange" ? onExchange : onQueue)("write", { vhost, name: destination }),
+  ];
 }
 
 export const bindings: Section<Binding> = {
@@ -267,8 +371,12 @@ export const bindings: Section<Binding> = {
   },
   list: async (cluster) => (await declaredObjects(cluster)).binding.filter(({ source }) => source !== "").map(withJson),
   uses({ vhost = "/", source, destination, destinationType }) {
-    const exchange = (name: string): string[] => (BUILT_IN.test(name) ? hostOf({ vhost }) : [exchanges.label({ vhost, name })]);
-    return [...exchange(source), ...(destinationType === "exchange" ? exchange(destination) : [amqpQueues.label({ vhost, name: destination })])];
+    const exchange = (name: string): string[] =>
+      BUILT_IN.test(name) ? hostOf({ vhost }) : [exchanges.label({ vhost, name })];
+    return [
+      ...exchange(source),
+      ...(destinationType === "exchange" ? exchange(destination) : [amqpQueues.label({ vhost, name: destination })]),
+    ];
   },
   set({ wanted }, planning) {
     const spec = bindingSpec(wanted);

@@ -17,7 +17,8 @@ async function draftOf(cluster: Cluster, vhost: string): Promise<PolicyTable> {
   const objects = await cluster.once(amqpObjects);
   const tables = cluster.once(drafts);
   const draft = tables.get(vhost) ?? new PolicyTable();
-  if (!tables.has(vhost)) for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(revised(policy, cluster.featureLevel));
+  if (!tables.has(vhost))
+    for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(revised(policy, cluster.featureLevel));
   tables.set(vhost, draft);
   return draft;
 }
@@ -28,20 +29,35 @@ export async function hasLimits(cluster: Cluster, { vhost, name }: AmqpName, giv
   return LIMITS.some((limit) => rules[limit] !== undefined);
 }
 
-/** Plans the next change of policies, and says whether existing queues keep fewer messages. A deletion can cause that too, because another policy then applies. */
-export async function policyLosses(cluster: Cluster, vhost: string, change: (draft: PolicyTable) => void): Promise<string[]> {
-  if (!cluster.may(may("describe", "queue", `${ruleNameOfVhost(vhost)}:*`))) return ["This may delete messages of queues that you may not describe."];
+/**
+ * Plans the next change of policies, and says whether existing queues keep fewer messages. A deletion can cause that
+ * too, because another policy then applies.
+ */
+export async function policyLosses(
+  cluster: Cluster,
+  vhost: string,
+  change: (draft: PolicyTable) => void,
+): Promise<string[]> {
+  if (!cluster.may(may("describe", "queue", `${ruleNameOfVhost(vhost)}:*`)))
+    return ["This may delete messages of queues that you may not describe."];
   const objects = await cluster.once(amqpObjects);
   const draft = await draftOf(cluster, vhost);
   const queues = objects.queue.filter((queue) => queue.vhost === vhost);
-  const rulesOf = (queue: (typeof queues)[number]): QueueRules => queueRulesOf(queue.arguments, draft.policyFor(queue.type, queue.name));
+  const rulesOf = (queue: (typeof queues)[number]): QueueRules =>
+    queueRulesOf(queue.arguments, draft.policyFor(queue.type, queue.name));
   const former = queues.map((queue) => ({ queue, before: rulesOf(queue) }));
   change(draft);
-  const names = former.filter(({ queue, before }) => keepsLess({ before, after: rulesOf(queue) })).map(({ queue }) => inlineYaml(queue.name));
-  return names.length === 0 ? [] : [`This discards messages earlier in ${plural(names.length, "queue")}, such as ${names[0]}.`];
+  const names = former
+    .filter(({ queue, before }) => keepsLess({ before, after: rulesOf(queue) }))
+    .map(({ queue }) => inlineYaml(queue.name));
+  return names.length === 0
+    ? []
+    : [`This discards messages earlier in ${plural(names.length, "queue")}, such as ${names[0]}.`];
 }
 
 const keepsLess = ({ before, after }: Record<"before" | "after", QueueRules>): boolean =>
   LIMITS.some((limit) => (after[limit] ?? Number.POSITIVE_INFINITY) < (before[limit] ?? Number.POSITIVE_INFINITY)) ||
-  (after.overflow === "drop-head" && before.overflow !== "drop-head" && (after.lengthMax ?? after.lengthBytesMax) !== undefined) ||
+  (after.overflow === "drop-head" &&
+    before.overflow !== "drop-head" &&
+    (after.lengthMax ?? after.lengthBytesMax) !== undefined) ||
   (after.deadLetterExchange === undefined && before.deadLetterExchange !== undefined);

@@ -27,7 +27,10 @@ interface Change {
   done(messages: string): string;
 }
 
-async function change(args: ConnectionArgs & { readonly json: boolean }, { facts, confirm, run, done }: Change): Promise<void> {
+async function change(
+  args: ConnectionArgs & { readonly json: boolean },
+  { facts, confirm, run, done }: Change,
+): Promise<void> {
   if (confirm !== undefined && !(await isConfirmed({ ...confirm, question: printable(confirm.question) }))) return;
   const messages = await withQuire(args, (quire) => run(quire.amqp(), quire));
   if (args.json) printJson({ ...facts, ...(typeof messages === "number" && { messages }) });
@@ -39,7 +42,10 @@ const vhostCreate = command({
   summary: "Create a virtual host",
   positionals: nameArgument("virtual host"),
   options: {
-    "default-queue-type": { choices: QUEUE_TYPES, describe: "Type of later queues that name none. Also changes an existing virtual host" },
+    "default-queue-type": {
+      choices: QUEUE_TYPES,
+      describe: "Type of later queues that name none. Also changes an existing virtual host",
+    },
     ...common,
   },
   examples: [["$0 amqp vhost create shop", "clients connect to amqp://HOST/shop"]],
@@ -60,7 +66,11 @@ const vhostDelete = command({
   run: ({ name, yes, ...args }) =>
     change(args, {
       facts: { deleted: name },
-      confirm: { question: `This deletes virtual host ${name} with all its queues and messages, and closes its connections.`, word: name, yes },
+      confirm: {
+        question: `This deletes virtual host ${name} with all its queues and messages, and closes its connections.`,
+        word: name,
+        yes,
+      },
       run: async (amqp) => void (await amqp.delete("vhost", { name })),
       done: () => `Virtual host ${name} is deleted.`,
     }),
@@ -71,22 +81,51 @@ const policySet = command({
   summary: "Create or replace a policy. It changes the matching queues and exchanges at once",
   positionals: nameArgument("policy"),
   options: {
-    pattern: { type: "string", requiresArg: true, demandOption: true, describe: "Regular expression that must match a part of the name" },
+    pattern: {
+      type: "string",
+      requiresArg: true,
+      demandOption: true,
+      describe: "Regular expression that must match a part of the name",
+    },
     set: { ...pairsOption(`One of ${POLICY_KEYS.join(", ")}`), demandOption: true },
-    "apply-to": { choices: ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"], default: "all", describe: "Kind of objects" },
-    priority: { type: "number", requiresArg: true, default: 0, describe: "Of the matching policies, only the one with the highest priority applies" },
+    "apply-to": {
+      choices: ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"],
+      default: "all",
+      describe: "Kind of objects",
+    },
+    priority: {
+      type: "number",
+      requiresArg: true,
+      default: 0,
+      describe: "Of the matching policies, only the one with the highest priority applies",
+    },
     ...vhostOption,
     ...common,
   },
   examples: [
-    ["$0 amqp policy set cap --pattern ^orders --set max-length=10000 --set overflow=reject-publish", "if a queue has its own limit, the lower applies"],
+    [
+      "$0 amqp policy set cap --pattern ^orders --set max-length=10000 --set overflow=reject-publish",
+      "if a queue has its own limit, the lower applies",
+    ],
   ],
   run({ vhost, name, pattern, priority, ...args }) {
-    const policy = { vhost, name, pattern, applyTo: args["apply-to"], priority, definition: parsePairs("set", args.set) };
+    const policy = {
+      vhost,
+      name,
+      pattern,
+      applyTo: args["apply-to"],
+      priority,
+      definition: parsePairs("set", args.set),
+    };
     // A misspelt limit must be refused, or the user would assume that it applies.
     const unknown = Object.keys(policy.definition).find((key) => !POLICY_KEYS.includes(key));
-    if (unknown !== undefined) throw new QuireError("INVALID_FIELD", `--set ${unknown} has no effect; use one of ${POLICY_KEYS.join(", ")}`);
-    return change(args, { facts: policy, run: (amqp) => amqp.declare("policy", policy), done: () => `Policy ${name} is set.` });
+    if (unknown !== undefined)
+      throw new QuireError("INVALID_FIELD", `--set ${unknown} has no effect; use one of ${POLICY_KEYS.join(", ")}`);
+    return change(args, {
+      facts: policy,
+      run: (amqp) => amqp.declare("policy", policy),
+      done: () => `Policy ${name} is set.`,
+    });
   },
 });
 
@@ -117,7 +156,12 @@ const exchangeCreate = command({
     ...vhostOption,
     ...common,
   },
-  examples: [["$0 amqp exchange create events --type topic --argument alternate-exchange=lost", "unroutable messages go to the exchange lost"]],
+  examples: [
+    [
+      "$0 amqp exchange create events --type topic --argument alternate-exchange=lost",
+      "unroutable messages go to the exchange lost",
+    ],
+  ],
   run({ vhost, name, type, internal, ...args }) {
     const exchange = {
       vhost,
@@ -128,7 +172,11 @@ const exchangeCreate = command({
       internal,
       arguments: parsePairs("argument", args.argument),
     };
-    return change(args, { facts: exchange, run: (amqp) => amqp.declare("exchange", exchange), done: () => `Exchange ${name} is declared.` });
+    return change(args, {
+      facts: exchange,
+      run: (amqp) => amqp.declare("exchange", exchange),
+      done: () => `Exchange ${name} is declared.`,
+    });
   },
 });
 
@@ -141,7 +189,11 @@ const exchangeDelete = command({
   run: ({ vhost, name, yes, ...args }) =>
     change(args, {
       facts: { vhost, deleted: name },
-      confirm: { question: `This deletes exchange ${name} in ${vhost} with its bindings. Publishing to it then fails.`, word: name, yes },
+      confirm: {
+        question: `This deletes exchange ${name} in ${vhost} with its bindings. Publishing to it then fails.`,
+        word: name,
+        yes,
+      },
       run: async (amqp) => void (await amqp.delete("exchange", { vhost, name }, { ifUnused: args["if-unused"] })),
       done: () => `Exchange ${name} is deleted.`,
     }),
@@ -155,16 +207,40 @@ const queueCreate = command({
     type: { choices: ["classic", "quorum", "stream"], describe: "Sets x-queue-type. Every type is replicated" },
     transient,
     argument: pairsOption("An argument"),
-    topic: { type: "string", requiresArg: true, describe: "Take over this existing topic, such as the copy of a mirror. It is deleted with the queue" },
-    group: { type: "string", requiresArg: true, implies: "topic", describe: "The queue group of that topic, whose unfinished jobs become the messages" },
+    topic: {
+      type: "string",
+      requiresArg: true,
+      describe: "Take over this existing topic, such as the copy of a mirror. It is deleted with the queue",
+    },
+    group: {
+      type: "string",
+      requiresArg: true,
+      implies: "topic",
+      describe: "The queue group of that topic, whose unfinished jobs become the messages",
+    },
     ...vhostOption,
     ...common,
   },
-  examples: [["$0 amqp queue create orders --type quorum --argument x-message-ttl=60000", "clients must declare it with the same arguments"]],
+  examples: [
+    [
+      "$0 amqp queue create orders --type quorum --argument x-message-ttl=60000",
+      "clients must declare it with the same arguments",
+    ],
+  ],
   run({ vhost, name, type, topic, group, ...args }) {
     const table = { ...parsePairs("argument", args.argument), ...(type !== undefined && { "x-queue-type": type }) };
-    const queue = { vhost, name, durable: !args.transient, arguments: table, attach: topic === undefined ? undefined : { topic, group, ownsTopic: true } };
-    return change(args, { facts: queue, run: (amqp) => amqp.declare("queue", queue), done: () => `Queue ${name} is declared.` });
+    const queue = {
+      vhost,
+      name,
+      durable: !args.transient,
+      arguments: table,
+      attach: topic === undefined ? undefined : { topic, group, ownsTopic: true },
+    };
+    return change(args, {
+      facts: queue,
+      run: (amqp) => amqp.declare("queue", queue),
+      done: () => `Queue ${name} is declared.`,
+    });
   },
 });
 
@@ -187,17 +263,36 @@ const queueDelete = command({
   usage: "amqp queue delete <name>",
   summary: "Delete a queue with its messages and bindings",
   positionals: nameArgument("queue"),
-  options: { "if-unused": flag("Only if it has no consumers"), "if-empty": flag("Only if it has no ready messages"), ...vhostOption, ...yesOption, ...common },
+  options: {
+    "if-unused": flag("Only if it has no consumers"),
+    "if-empty": flag("Only if it has no ready messages"),
+    ...vhostOption,
+    ...yesOption,
+    ...common,
+  },
   examples: [["$0 amqp queue delete orders --if-empty --yes", "without confirmation"]],
   run: ({ vhost, name, yes, ...args }) =>
     change(args, {
       facts: { vhost, deleted: name },
-      confirm: { question: `This deletes queue ${name} in ${vhost} with its messages and waiting dead letters, and cancels its consumers.`, word: name, yes },
+      confirm: {
+        question:
+          `This deletes queue ${name} in ${vhost} with its messages and waiting dead letters, ` +
+          "and cancels its consumers.",
+        word: name,
+        yes,
+      },
       async run(amqp, quire) {
         const letters = await waitingDeadLetters(quire, { vhost, name });
-        const messages = await amqp.delete("queue", { vhost, name }, { ifUnused: args["if-unused"], ifEmpty: args["if-empty"] });
+        const messages = await amqp.delete(
+          "queue",
+          { vhost, name },
+          { ifUnused: args["if-unused"], ifEmpty: args["if-empty"] },
+        );
         if (letters > 0 && !args["if-empty"])
-          printMessage(`Warning: ${plural(letters, "dead letter")} still waited for the queue's dead-letter exchange. Refused ones are deleted too.`);
+          printMessage(
+            `Warning: ${plural(letters, "dead letter")} still waited for the queue's dead-letter exchange. ` +
+              "Refused ones are deleted too.",
+          );
         return messages;
       },
       done: (messages) => `Queue ${name} is deleted, with ${messages}.`,
@@ -216,7 +311,14 @@ const bindingOptions = {
   ...vhostOption,
 } as const;
 
-const bindingOf = ({ vhost, source, destination, key, argument, ...args }: InferredOptionTypes<typeof bindingEnds & typeof bindingOptions>) =>
+const bindingOf = ({
+  vhost,
+  source,
+  destination,
+  key,
+  argument,
+  ...args
+}: InferredOptionTypes<typeof bindingEnds & typeof bindingOptions>) =>
   ({
     vhost,
     source,
@@ -231,10 +333,16 @@ const bindingCreate = command({
   summary: "Bind a queue or an exchange to an exchange",
   positionals: bindingEnds,
   options: { ...bindingOptions, ...common },
-  examples: [["$0 amqp binding create events orders --key order.created", "the queue orders gets the messages with this key"]],
+  examples: [
+    ["$0 amqp binding create events orders --key order.created", "the queue orders gets the messages with this key"],
+  ],
   run(args) {
     const binding = bindingOf(args);
-    return change(args, { facts: binding, run: (amqp) => amqp.declare("binding", binding), done: () => `${args.destination} is bound to ${args.source}.` });
+    return change(args, {
+      facts: binding,
+      run: (amqp) => amqp.declare("binding", binding),
+      done: () => `${args.destination} is bound to ${args.source}.`,
+    });
   },
 });
 
@@ -243,7 +351,12 @@ const bindingDelete = command({
   summary: "Delete a binding",
   positionals: bindingEnds,
   options: { ...bindingOptions, ...common },
-  examples: [["$0 amqp binding delete events orders --key order.created", "the key and the arguments must be those of the binding"]],
+  examples: [
+    [
+      "$0 amqp binding delete events orders --key order.created",
+      "the key and the arguments must be those of the binding",
+    ],
+  ],
   run(args) {
     const binding = bindingOf(args);
     return change(args, {

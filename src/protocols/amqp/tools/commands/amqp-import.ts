@@ -10,10 +10,15 @@ import { importText } from "./import-text.js";
 
 export const amqpImportCommand = command({
   usage: "amqp import <file>",
-  summary: "Create the missing objects from RabbitMQ's definitions, and list those that do not carry over. Can be repeated",
+  summary:
+    "Create the missing objects from RabbitMQ's definitions, and list those that do not carry over. Can be repeated",
   positionals: { file: { type: "string", demandOption: true, describe: "File from rabbitmqctl export_definitions" } },
   options: {
-    vhost: { type: "string", requiresArg: true, describe: "Only this virtual host and its users. The file of a single virtual host is imported into it" },
+    vhost: {
+      type: "string",
+      requiresArg: true,
+      describe: "Only this virtual host and its users. The file of a single virtual host is imported into it",
+    },
     ...dryRunOption,
     verbose: { type: "boolean", default: false, describe: "List every object that is created or left out" },
     ...jsonOption,
@@ -22,7 +27,10 @@ export const amqpImportCommand = command({
   },
   examples: [
     ["$0 amqp import definitions.json --dry-run", "show what would be created, what exists and what conflicts"],
-    ["$0 amqp import definitions.json", "the exit code is 1 if an object conflicts or is refused; all others are imported"],
+    [
+      "$0 amqp import definitions.json",
+      "the exit code is 1 if an object conflicts or is refused; all others are imported",
+    ],
   ],
   async run(args) {
     const { readDefinitionsFile } = await import("./read-definitions-file.js");
@@ -42,11 +50,13 @@ export const amqpImportCommand = command({
           .importDefinitions(file, { dryRun, onProgress })
           .finally(() => bar.stop());
       } catch (thrown) {
-        if (isBegun && !dryRun && !args.json) printMessage("The import is not complete. To continue it, run the command again.");
+        if (isBegun && !dryRun && !args.json)
+          printMessage("The import is not complete. To continue it, run the command again.");
         throw thrown;
       }
     });
-    if (entries.some(({ outcome }) => outcome === "conflict" || outcome === "failed")) process.exitCode = ExitCode.failed;
+    if (entries.some(({ outcome }) => outcome === "conflict" || outcome === "failed"))
+      process.exitCode = ExitCode.failed;
     if (args.json) return printJson({ dryRun, entries });
     print(importText(entries, { isDryRun: dryRun, isVerbose: args.verbose }));
   },

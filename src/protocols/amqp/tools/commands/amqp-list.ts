@@ -9,7 +9,9 @@ import type { AmqpKind, AmqpObjects } from "../../../../client/index.js";
 import { exchangeFeatures, exchangeName, pairsText, queueKind } from "../../web/amqp-model.js";
 import { anyVhostOption } from "./amqp-options.js";
 
-type Columns<Kind extends AmqpKind> = Readonly<Record<string, (object: AmqpObjects[Kind]) => string | number | undefined>>;
+type Columns<Kind extends AmqpKind> = Readonly<
+  Record<string, (object: AmqpObjects[Kind]) => string | number | undefined>
+>;
 
 const listCommand = <Kind extends AmqpKind>(kind: Kind, things: string, details: string, columns: Columns<Kind>) =>
   command({
@@ -40,7 +42,8 @@ const listCommand = <Kind extends AmqpKind>(kind: Kind, things: string, details:
   });
 
 const VHOST = ({ vhost }: { readonly vhost: string }): string => vhost;
-const ARGUMENTS = (object: { readonly arguments: Readonly<Record<string, unknown>> }): string => pairsText(object.arguments);
+const ARGUMENTS = (object: { readonly arguments: Readonly<Record<string, unknown>> }): string =>
+  pairsText(object.arguments);
 
 export const amqpListCommands = {
   vhost: listCommand("vhost", "virtual hosts", " with the numbers of their objects", {

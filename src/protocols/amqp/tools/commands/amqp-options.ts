@@ -1,11 +1,16 @@
 /** The options that the commands for AMQP share. */
 import { QuireError } from "../../../../base/errors.js";
 
-export const vhostOption = { vhost: { type: "string", requiresArg: true, default: "/", describe: "Virtual host" } } as const;
+export const vhostOption = {
+  vhost: { type: "string", requiresArg: true, default: "/", describe: "Virtual host" },
+} as const;
 
-export const anyVhostOption = { vhost: { type: "string", requiresArg: true, describe: "Only this virtual host" } } as const;
+export const anyVhostOption = {
+  vhost: { type: "string", requiresArg: true, describe: "Only this virtual host" },
+} as const;
 
-export const nameArgument = (thing: string) => ({ name: { type: "string", demandOption: true, describe: `Name of the ${thing}` } }) as const;
+export const nameArgument = (thing: string) =>
+  ({ name: { type: "string", demandOption: true, describe: `Name of the ${thing}` } }) as const;
 
 export const pairsOption = (describe: string) =>
   ({
@@ -23,7 +28,8 @@ export function parsePairs(flag: string, pairs: readonly string[] = []): Record<
   const values = new Map<string, unknown>();
   for (const pair of pairs) {
     const [, name, value = ""] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
-    if (name === undefined || values.has(name)) throw new QuireError("INVALID_FIELD", `--${flag} ${pair}: use NAME=VALUE, once for a name`);
+    if (name === undefined || values.has(name))
+      throw new QuireError("INVALID_FIELD", `--${flag} ${pair}: use NAME=VALUE, once for a name`);
     values.set(name, TEXT_VALUES.test(name) ? value : jsonOrText(value));
   }
   return Object.fromEntries(values);

@@ -14,7 +14,10 @@ const SECTIONS: readonly (readonly [title: string, outcomes: readonly ImportOutc
   ["Refused:", ["failed"]],
 ];
 
-export function importText(entries: readonly ImportEntry[], { isDryRun, isVerbose }: Readonly<Record<"isDryRun" | "isVerbose", boolean>>): string {
+export function importText(
+  entries: readonly ImportEntry[],
+  { isDryRun, isVerbose }: Readonly<Record<"isDryRun" | "isVerbose", boolean>>,
+): string {
   const rows = [...groupBy(entries, ({ kind }) => kind)].map(([kind, own]) => [
     kind,
     ...IMPORT_OUTCOMES.map((outcome) => own.filter((entry) => entry.outcome === outcome).length || "-"),
@@ -25,18 +28,33 @@ export function importText(entries: readonly ImportEntry[], { isDryRun, isVerbos
       entries.filter(({ outcome, reason }) => reason !== "" && outcomes.includes(outcome)),
       ({ reason }) => reason,
     );
-    return byReason.size === 0 ? [] : [title, ...[...byReason].flatMap(([reason, own]) => [...names(own, isVerbose), `    ${printable(reason)}`])].join("\n");
+    return byReason.size === 0
+      ? []
+      : [
+          title,
+          ...[...byReason].flatMap(([reason, own]) => [...names(own, isVerbose), `    ${printable(reason)}`]),
+        ].join("\n");
   });
   return [
-    ...(rows.length === 0 ? [] : [table(["KIND", isDryRun ? "TO CREATE" : "CREATED", "EXISTING", "CONFLICT", "SKIPPED", "REFUSED"], rows)]),
-    ...(isVerbose && created.length > 0 ? [[isDryRun ? "To create:" : "Created:", ...names(created, true)].join("\n")] : []),
+    ...(rows.length === 0
+      ? []
+      : [table(["KIND", isDryRun ? "TO CREATE" : "CREATED", "EXISTING", "CONFLICT", "SKIPPED", "REFUSED"], rows)]),
+    ...(isVerbose && created.length > 0
+      ? [[isDryRun ? "To create:" : "Created:", ...names(created, true)].join("\n")]
+      : []),
     ...sections,
-    isDryRun ? `${plural(created.length, "object")} would be created. Nothing was changed.` : `Created ${plural(created.length, "object")}.`,
+    isDryRun
+      ? `${plural(created.length, "object")} would be created. Nothing was changed.`
+      : `Created ${plural(created.length, "object")}.`,
   ].join("\n\n");
 }
 
 function names(entries: readonly ImportEntry[], isVerbose: boolean): string[] {
   const shown = isVerbose ? entries : entries.slice(0, NAMED_MAX);
-  const lines = shown.map(({ kind, vhost, name }) => printable(`  ${kind} ${name}${vhost === "" ? "" : ` in ${vhost}`}`));
-  return shown.length < entries.length ? [...lines, `  and ${entries.length - shown.length} more, which --verbose lists`] : lines;
+  const lines = shown.map(({ kind, vhost, name }) =>
+    printable(`  ${kind} ${name}${vhost === "" ? "" : ` in ${vhost}`}`),
+  );
+  return shown.length < entries.length
+    ? [...lines, `  and ${entries.length - shown.length} more, which --verbose lists`]
+    : lines;
 }

@@ -6,19 +6,31 @@ import { mapSome } from "../../../../server/routing/map-some.js";
 import type { KafkaCall } from "../server/api.js";
 import { refuse, shown } from "./refusal.js";
 
-/** The maximum number of topics, partitions, ACLs or users in one request. Each can cost a request to the controller, and a message in the response. */
+/**
+ * The maximum number of topics, partitions, ACLs or users in one request. Each can cost a request to the controller,
+ * and a message in the response.
+ */
 export const ITEMS_MAX = 10_000;
 /** A new topic waits for its leaders, so a few items overlap. More would hold up the controller. */
 const ITEMS_AT_A_TIME = 16;
 /** A refused item waits for nothing, so thousands of them would stop the heartbeats between brokers for seconds. */
 const ITEMS_PER_TURN = 50;
 
-/** Kafka has no error for a whole request of these kinds, so this one closes the connection. @throws QuireError INVALID_FIELD */
+/**
+ * Kafka has no error for a whole request of these kinds, so this one closes the connection.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
 export function checkCount(count: number, what: string, limit = ITEMS_MAX): void {
-  if (count > limit) throw new QuireError("INVALID_FIELD", `a request names ${count} ${what}; the limit is ${limit}: split it`);
+  if (count > limit)
+    throw new QuireError("INVALID_FIELD", `a request names ${count} ${what}; the limit is ${limit}: split it`);
 }
 
-export function answerEach<Item, Answer>(clock: Clock, items: readonly Item[], answer: (item: Item) => Promise<Answer>): Promise<Answer[]> {
+export function answerEach<Item, Answer>(
+  clock: Clock,
+  items: readonly Item[],
+  answer: (item: Item) => Promise<Answer>,
+): Promise<Answer[]> {
   let begun = 0;
   let nextTurn: Promise<void> | undefined;
   return mapSome(items, ITEMS_AT_A_TIME, async (item) => {
@@ -30,7 +42,10 @@ export function answerEach<Item, Answer>(clock: Clock, items: readonly Item[], a
 }
 
 /** Returns the first item with each key, and whether the request repeats that key. */
-export function distinct<Item>(items: readonly Item[], keyOf: (item: Item) => string): { readonly item: Item; readonly isRepeated: boolean }[] {
+export function distinct<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): { readonly item: Item; readonly isRepeated: boolean }[] {
   const byKey = new Map<string, { item: Item; isRepeated: boolean }>();
   for (const item of items) {
     const known = byKey.get(keyOf(item));
@@ -40,13 +55,18 @@ export function distinct<Item>(items: readonly Item[], keyOf: (item: Item) => st
   return [...byKey.values()];
 }
 
-export const refuseRepeated = (name: string): never => refuse("INVALID_REQUEST", `the request names ${shown(name)} more than once; name it once`);
+export const refuseRepeated = (name: string): never =>
+  refuse("INVALID_REQUEST", `the request names ${shown(name)} more than once; name it once`);
 
 /** @throws QuireError PERMISSION_DENIED */
 export async function need(call: KafkaCall, operation: Operation, resource: Resource, name = ""): Promise<void> {
   if (await call.may(operation, resource, name)) return;
   const object = resource === "cluster" ? "the cluster" : `${resource} ${shown(name)}`;
-  throw new QuireError("PERMISSION_DENIED", `user ${call.caller.principal} may not ${operation} ${object}; an administrator can add a rule or an ACL`, {
-    details: { resource },
-  });
+  throw new QuireError(
+    "PERMISSION_DENIED",
+    `user ${call.caller.principal} may not ${operation} ${object}; an administrator can add a rule or an ACL`,
+    {
+      details: { resource },
+    },
+  );
 }

@@ -4,10 +4,16 @@ import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../prot
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
 /** A broker has one log directory, its data folder. */
-export async function describeLogDirs(edge: KafkaEdge, request: DescribeLogDirsRequest, call: KafkaCall): Promise<DescribeLogDirsResponse> {
+export async function describeLogDirs(
+  edge: KafkaEdge,
+  request: DescribeLogDirsRequest,
+  call: KafkaCall,
+): Promise<DescribeLogDirsResponse> {
   if (!(await call.may("describe", "cluster", ""))) return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
   const { view } = edge.routing;
-  const report = (await edge.statistics.cluster()).snapshot.brokers.find(({ info }) => info.nodeId === view.self)?.report;
+  const report = (await edge.statistics.cluster()).snapshot.brokers.find(
+    ({ info }) => info.nodeId === view.self,
+  )?.report;
   const asked = request.topics && new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
   const topics = view.topics().flatMap(({ name, assignments }) => {
     if (asked?.has(name) === false || !maySee(call, "topic", name)) return [];
@@ -17,5 +23,9 @@ export async function describeLogDirs(edge: KafkaEdge, request: DescribeLogDirsR
     });
     return partitions.length === 0 ? [] : { name, partitions };
   });
-  return { results: [{ logDir: edge.settings.dataFolder, topics, totalBytes: report?.diskBytes, usableBytes: report?.diskFreeBytes }] };
+  return {
+    results: [
+      { logDir: edge.settings.dataFolder, topics, totalBytes: report?.diskBytes, usableBytes: report?.diskFreeBytes },
+    ],
+  };
 }

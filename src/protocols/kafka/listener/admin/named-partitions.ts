@@ -5,13 +5,21 @@ import { checkCount, distinct } from "./admin-steps.js";
 import { refuse, shown } from "./refusal.js";
 
 /** Returns each partition once. @throws QuireError as `checkCount` */
-export function namedPartitions(topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[]): TopicPartition[] {
-  const named = topics.flatMap(({ name, partitionIndexes }) => partitionIndexes.map((partition) => ({ topic: name, partition })));
+export function namedPartitions(
+  topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[],
+): TopicPartition[] {
+  const named = topics.flatMap(({ name, partitionIndexes }) =>
+    partitionIndexes.map((partition) => ({ topic: name, partition })),
+  );
   checkCount(named.length, "partitions");
-  return byTopic(named).flatMap(({ partitions }) => distinct(partitions, ({ partition }) => String(partition)).map(({ item }) => item));
+  return byTopic(named).flatMap(({ partitions }) =>
+    distinct(partitions, ({ partition }) => String(partition)).map(({ item }) => item),
+  );
 }
 
-export function byTopic<Item extends { readonly topic: string }>(items: readonly Item[]): { readonly name: string; readonly partitions: Item[] }[] {
+export function byTopic<Item extends { readonly topic: string }>(
+  items: readonly Item[],
+): { readonly name: string; readonly partitions: Item[] }[] {
   const topics = new Map<string, Item[]>();
   for (const item of items) if (topics.get(item.topic)?.push(item) === undefined) topics.set(item.topic, [item]);
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
@@ -20,4 +28,8 @@ export function byTopic<Item extends { readonly topic: string }>(items: readonly
 /** Keeps internal topics out of reach. @throws QuireError PARTITION_NOT_FOUND */
 export const userPartition = (view: ClusterView, at: TopicPartition): PartitionInfo =>
   (isInternalTopic(at.topic) ? undefined : view.partition(at)) ??
-  refuse("UNKNOWN_TOPIC_OR_PARTITION", `topic ${shown(at.topic)} does not exist, or has no partition ${at.partition}`, "PARTITION_NOT_FOUND");
+  refuse(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `topic ${shown(at.topic)} does not exist, or has no partition ${at.partition}`,
+    "PARTITION_NOT_FOUND",
+  );

@@ -29,7 +29,10 @@ export interface Outcome {
 
 export const SUCCESS: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
 
-/** @param answerer `cluster` if the controller decides, `topic` if the leader of a partition does @throws as `toErrorCode` */
+/**
+ * @param answerer `cluster` if the controller decides, `topic` if the leader of a partition does
+ * @throws as `toErrorCode`
+ */
 export function outcomeOf(thrown: unknown, answerer: Resource = "cluster"): Outcome {
   const errorCode = thrown instanceof Refusal ? thrown.errorCode : toErrorCode(thrown, answerer);
   return { errorCode, errorMessage: (thrown as QuireError).message };

@@ -18,9 +18,14 @@ export function consumerGroupApis({ routing }: KafkaEdge): ServedApi[] {
       const groups: DescribedGroup[] = [];
       // A repeated id would multiply the size of the response.
       for (const groupId of new Set(groupIds)) {
-        const group: DescribedGroup = await describeGroup(routing, groupId, call).catch((thrown: unknown) => ({ groupId, ...failure(thrown) }));
+        const group: DescribedGroup = await describeGroup(routing, groupId, call).catch((thrown: unknown) => ({
+          groupId,
+          ...failure(thrown),
+        }));
         const isIncluded = includeAuthorizedOperations && group.errorCode === undefined;
-        groups.push(isIncluded ? { ...group, authorizedOperations: authorizedOperations(call, "group", groupId) } : group);
+        groups.push(
+          isIncluded ? { ...group, authorizedOperations: authorizedOperations(call, "group", groupId) } : group,
+        );
       }
       return { groups };
     }),
@@ -30,5 +35,8 @@ export function consumerGroupApis({ routing }: KafkaEdge): ServedApi[] {
 function failure(thrown: unknown): { errorCode: number; errorMessage: string } {
   if (!(thrown instanceof QuireError)) throw thrown;
   // The topic of the coordinators is missing until a client has asked for a coordinator.
-  return { errorCode: thrown.reason === "TOPIC_NOT_FOUND" ? ErrorCode.NOT_COORDINATOR : toErrorCode(thrown, "group"), errorMessage: thrown.message };
+  return {
+    errorCode: thrown.reason === "TOPIC_NOT_FOUND" ? ErrorCode.NOT_COORDINATOR : toErrorCode(thrown, "group"),
+    errorMessage: thrown.message,
+  };
 }

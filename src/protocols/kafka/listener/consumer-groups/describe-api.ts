@@ -2,7 +2,11 @@
 import { maySee } from "../../../../base/call-context.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
-import type { Assignment, DescribedGroup, Member as DescribedMember } from "../../protocol/generated/consumer-group-describe.js";
+import type {
+  Assignment,
+  DescribedGroup,
+  Member as DescribedMember,
+} from "../../protocol/generated/consumer-group-describe.js";
 import type { ConsumerGroup, Member } from "../../state/groups/consumer/consumer-group.js";
 import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
 import type { PartitionSet } from "../../state/groups/consumer/partition-set.js";
@@ -14,14 +18,23 @@ const CONSUMER = 1;
 
 /** @throws QuireError if this broker cannot answer for the group */
 export async function describeGroup({ dataPlane }: Routing, groupId: string, call: KafkaCall): Promise<DescribedGroup> {
-  if (!(await call.may("describe", "group", groupId))) return { groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED };
+  if (!(await call.may("describe", "group", groupId)))
+    return { groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED };
   const membership = kafkaGroupsOf(dataPlane).of(groupId).membership(groupId);
   // After this code, clients ask again with DescribeGroups.
   if (!(membership instanceof ConsumerMembership))
-    return { groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: "no group of the consumer protocol has this id" };
+    return {
+      groupId,
+      errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
+      errorMessage: "no group of the consumer protocol has this id",
+    };
   const { group, state } = membership;
   if (![...group.topics.keys()].every((name) => maySee(call, "topic", name)))
-    return { groupId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: "the group reads topics that the user may not describe" };
+    return {
+      groupId,
+      errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+      errorMessage: "the group reads topics that the user may not describe",
+    };
   const assignmentOf = assignments(group);
   const describeMember = ([memberId, { profile, holding, target }]: readonly [string, Member]): DescribedMember => ({
     memberId,
@@ -37,7 +50,14 @@ export async function describeGroup({ dataPlane }: Routing, groupId: string, cal
     memberType: CONSUMER,
   });
   const { epoch, assignor, members } = group;
-  return { groupId, groupState: state, groupEpoch: epoch, assignmentEpoch: epoch, assignorName: assignor, members: [...members].map(describeMember) };
+  return {
+    groupId,
+    groupState: state,
+    groupEpoch: epoch,
+    assignmentEpoch: epoch,
+    assignorName: assignor,
+    members: [...members].map(describeMember),
+  };
 }
 
 /** The returned function leaves out the topics that the group no longer reads. */

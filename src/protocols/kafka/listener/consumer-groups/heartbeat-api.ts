@@ -23,11 +23,20 @@ const TOPICS_MAX = 10_000;
 /** A group with more partitions would exceed `kafkaGroupLimits.memberBytesPerGroup`. */
 const PARTITIONS_MAX = 250_000;
 
-const refuse = (code: keyof typeof ErrorCode, errorMessage: string | null = null): Response => ({ errorCode: ErrorCode[code], errorMessage });
+const refuse = (code: keyof typeof ErrorCode, errorMessage: string | null = null): Response => ({
+  errorCode: ErrorCode[code],
+  errorMessage,
+});
 
 /** @throws QuireError if this broker cannot answer for the group */
-export async function answerHeartbeat(routing: Routing, patterns: TopicPatterns, request: Request, call: KafkaCall): Promise<Response> {
-  const refusal = checkFields(request, call.version) ?? (await checkPermissions(request, call)) ?? checkChoices(request);
+export async function answerHeartbeat(
+  routing: Routing,
+  patterns: TopicPatterns,
+  request: Request,
+  call: KafkaCall,
+): Promise<Response> {
+  const refusal =
+    checkFields(request, call.version) ?? (await checkPermissions(request, call)) ?? checkChoices(request);
   if (refusal !== undefined) return refusal;
   const membership = membershipOf(routing, request);
   if ("refusal" in membership) return refuse(membership.refusal, membership.message);
@@ -37,27 +46,50 @@ export async function answerHeartbeat(routing: Routing, patterns: TopicPatterns,
   const memberId = request.memberId === "" ? routing.random.uuid() : request.memberId;
   const listed = request.topicPartitions ?? (request.memberEpoch === JOIN ? [] : undefined);
   const owned = listed && partitionSet(listed.map(({ topicId, partitions }) => [topicId, partitions]));
-  const answer = await membership.heartbeat({ memberId, epoch: request.memberEpoch, owned, profile: profileOf(request, call), match });
+  const answer = await membership.heartbeat({
+    memberId,
+    epoch: request.memberEpoch,
+    owned,
+    profile: profileOf(request, call),
+    match,
+  });
   if ("refusal" in answer) return refuse(answer.refusal, answer.message);
   call.subscriptions?.touch(kafkaGroupSubscription(request.groupId));
   const { epoch, assigned, intervalMs } = answer;
-  const topicPartitions = assigned && Object.entries(assigned).map(([topicId, partitions]) => ({ topicId, partitions }));
-  return { memberId, memberEpoch: epoch, heartbeatIntervalMs: intervalMs, assignment: topicPartitions === undefined ? null : { topicPartitions } };
+  const topicPartitions =
+    assigned && Object.entries(assigned).map(([topicId, partitions]) => ({ topicId, partitions }));
+  return {
+    memberId,
+    memberEpoch: epoch,
+    heartbeatIntervalMs: intervalMs,
+    assignment: topicPartitions === undefined ? null : { topicPartitions },
+  };
 }
 
 function membershipOf({ dataPlane }: Routing, { groupId, memberEpoch }: Request): ConsumerMembership | Refusal {
   const coordinator = kafkaGroupsOf(dataPlane).of(groupId);
   if (memberEpoch !== JOIN) {
     const known = coordinator.membership(groupId);
-    return known instanceof ConsumerMembership ? known : { refusal: "UNKNOWN_MEMBER_ID", message: "the group has no such member; join again" };
+    return known instanceof ConsumerMembership
+      ? known
+      : { refusal: "UNKNOWN_MEMBER_ID", message: "the group has no such member; join again" };
   }
   const opened = coordinator.open(groupId, "consumer", ConsumerMembership);
   // Kafka gives this code if the migration of live groups is disabled.
-  return "refusal" in opened && opened.refusal === "INCONSISTENT_GROUP_PROTOCOL" ? { ...opened, refusal: "GROUP_ID_NOT_FOUND" } : opened;
+  return "refusal" in opened && opened.refusal === "INCONSISTENT_GROUP_PROTOCOL"
+    ? { ...opened, refusal: "GROUP_ID_NOT_FOUND" }
+    : opened;
 }
 
 function profileOf(request: Request, { clientId, caller }: KafkaCall): Partial<Profile> {
-  const { instanceId, rackId, rebalanceTimeoutMs, subscribedTopicNames: topics, subscribedTopicRegex: pattern, serverAssignor } = request;
+  const {
+    instanceId,
+    rackId,
+    rebalanceTimeoutMs,
+    subscribedTopicNames: topics,
+    subscribedTopicRegex: pattern,
+    serverAssignor,
+  } = request;
   const assignor = ASSIGNORS.find((name) => name === serverAssignor);
   return {
     clientId: clientId.slice(0, kafkaGroupLimits.idBytes),
@@ -86,11 +118,20 @@ function missingField(request: Request, version: number): string | undefined {
   if (memberEpoch === AWAY && instanceId === null) return `only a static member can leave with epoch ${AWAY}`;
   if (memberEpoch !== JOIN) return undefined;
   if (request.rebalanceTimeoutMs < 0) return "a member that joins must name its rebalance timeout";
-  if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) return "a member that joins must name topics or a regular expression";
-  return request.topicPartitions?.some(({ partitions }) => partitions.length > 0) ? "a member that joins must own no partitions" : undefined;
+  if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null)
+    return "a member that joins must name topics or a regular expression";
+  return request.topicPartitions?.some(({ partitions }) => partitions.length > 0)
+    ? "a member that joins must own no partitions"
+    : undefined;
 }
 
-function oversizedField({ memberId, instanceId, rackId, subscribedTopicNames, topicPartitions }: Request): string | undefined {
+function oversizedField({
+  memberId,
+  instanceId,
+  rackId,
+  subscribedTopicNames,
+  topicPartitions,
+}: Request): string | undefined {
   const { idBytes } = kafkaGroupLimits;
   const topics = subscribedTopicNames ?? [];
   const sizes = [
@@ -98,25 +139,41 @@ function oversizedField({ memberId, instanceId, rackId, subscribedTopicNames, to
     ["bytes in the instance id", Buffer.byteLength(instanceId ?? ""), idBytes],
     ["bytes in the rack id", Buffer.byteLength(rackId ?? ""), idBytes],
     ["subscribed topics", topics.length, TOPICS_MAX],
-    ["characters in the name of a topic", topics.reduce((max, { length }) => Math.max(max, length), 0), limits.topicNameLength],
-    ["owned partitions", (topicPartitions ?? []).reduce((sum, { partitions }) => sum + partitions.length, 0), PARTITIONS_MAX],
+    [
+      "characters in the name of a topic",
+      topics.reduce((max, { length }) => Math.max(max, length), 0),
+      limits.topicNameLength,
+    ],
+    [
+      "owned partitions",
+      (topicPartitions ?? []).reduce((sum, { partitions }) => sum + partitions.length, 0),
+      PARTITIONS_MAX,
+    ],
   ] as const;
   const found = sizes.find(([, size, limit]) => size > limit);
   return found && `the request has ${found[1]} ${found[0]}; the limit is ${found[2]}`;
 }
 
-async function checkPermissions({ groupId, subscribedTopicNames }: Request, call: KafkaCall): Promise<Response | undefined> {
+async function checkPermissions(
+  { groupId, subscribedTopicNames }: Request,
+  call: KafkaCall,
+): Promise<Response | undefined> {
   if (call.permissions === undefined) return undefined;
-  if (!(await call.may("read", "group", groupId))) return refuse("GROUP_AUTHORIZATION_FAILED", "the user lacks the permission to read the group");
+  if (!(await call.may("read", "group", groupId)))
+    return refuse("GROUP_AUTHORIZATION_FAILED", "the user lacks the permission to read the group");
   for (const topic of subscribedTopicNames ?? []) {
-    if (!(await call.may("describe", "topic", topic))) return refuse("TOPIC_AUTHORIZATION_FAILED", `the user lacks the permission to describe topic ${topic}`);
+    if (!(await call.may("describe", "topic", topic)))
+      return refuse("TOPIC_AUTHORIZATION_FAILED", `the user lacks the permission to describe topic ${topic}`);
   }
   return undefined;
 }
 
 function checkChoices({ serverAssignor, subscribedTopicRegex }: Request): Response | undefined {
   if (serverAssignor !== null && !ASSIGNORS.some((name) => name === serverAssignor))
-    return refuse("UNSUPPORTED_ASSIGNOR", `there is no assignor ${serverAssignor.slice(0, 100)}; set group.remote.assignor to ${ASSIGNORS.join(" or ")}`);
+    return refuse(
+      "UNSUPPORTED_ASSIGNOR",
+      `there is no assignor ${serverAssignor.slice(0, 100)}; set group.remote.assignor to ${ASSIGNORS.join(" or ")}`,
+    );
   const problem = subscribedTopicRegex ? checkPattern(subscribedTopicRegex) : undefined;
   return problem === undefined ? undefined : refuse("INVALID_REGULAR_EXPRESSION", problem);
 }

@@ -16,17 +16,26 @@ interface Result {
 
 /** Returns why a pattern is refused, or undefined. */
 export function checkPattern(pattern: string): string | undefined {
-  if (pattern.length > LENGTH_MAX) return `the regular expression has ${pattern.length} characters; the limit is ${LENGTH_MAX}; subscribe by names instead`;
+  if (pattern.length > LENGTH_MAX)
+    return (
+      `the regular expression has ${pattern.length} characters; the limit is ${LENGTH_MAX}; ` +
+      "subscribe by names instead"
+    );
   try {
     const size = RE2JS.compile(pattern).programSize();
-    return size > INSTRUCTIONS_MAX ? `the regular expression takes ${size} instructions; the limit is ${INSTRUCTIONS_MAX}; use fewer repetitions` : undefined;
+    return size > INSTRUCTIONS_MAX
+      ? `the regular expression takes ${size} instructions; the limit is ${INSTRUCTIONS_MAX}; use fewer repetitions`
+      : undefined;
   } catch (thrown) {
     if (!(thrown instanceof RE2JSException)) throw thrown;
     return `the regular expression is not valid in RE2's syntax: ${thrown.message}`;
   }
 }
 
-/** Finds the topics whose whole names match a regular expression. RE2 never backtracks, so no pattern can take exponential time. */
+/**
+ * Finds the topics whose whole names match a regular expression. RE2 never backtracks, so no pattern can take
+ * exponential time.
+ */
 export class TopicPatterns {
   /** The results of the most recently used patterns. Compiled patterns are not kept, because their automata grow. */
   readonly #results = new Map<string, Result>();

@@ -11,7 +11,14 @@ import { jobIndexOf } from "../../../../core/broker/formats/merged-index.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../../wire/tls/failure-log.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
-import { FETCH_BATCHES_FROM, FETCH_BY_ID_FROM, type FetchRequest, type FetchResponse, type PartitionData, READ_COMMITTED } from "../../protocol/fetch.js";
+import {
+  FETCH_BATCHES_FROM,
+  FETCH_BY_ID_FROM,
+  type FetchRequest,
+  type FetchResponse,
+  type PartitionData,
+  READ_COMMITTED,
+} from "../../protocol/fetch.js";
 import { OldConsumer } from "../message-sets/old-consumer.js";
 import { ToMessageSets } from "../message-sets/to-message-sets.js";
 import { gapMarker } from "../records/gap-marker.js";
@@ -46,9 +53,14 @@ interface Load {
 /** What is kept between the fetches of a connection. */
 interface Consumer {
   readonly fetcher: MultiFetcher;
-  /** The average in the last response with records. It converts a quota of records to the bytes that are worth reading. */
+  /**
+   * The average in the last response with records. It converts a quota of records to the bytes that are worth reading.
+   */
   bytesPerRecord: number;
-  /** The factor by which conversion has enlarged that response; at least 1. The next read is shorter by it, because batches that do not fit are read again. */
+  /**
+   * The factor by which conversion has enlarged that response; at least 1. The next read is shorter by it, because
+   * batches that do not fit are read again.
+   */
   growth: number;
   readonly old: OldConsumer;
 }
@@ -67,7 +79,10 @@ export class FetchHandler {
     this.#converted = new KafkaBatches(edge.routing.clock);
     this.#messageSets = new ToMessageSets(edge.routing.clock);
     this.#logUnreadable = limitFailureLog(edge.routing.clock, ({ address: partition, why }) =>
-      edge.logger.warn({ partition, why }, "a Kafka consumer has met a batch that cannot be converted; it must continue at a later offset"),
+      edge.logger.warn(
+        { partition, why },
+        "a Kafka consumer has met a batch that cannot be converted; it must continue at a later offset",
+      ),
     );
   }
 
@@ -78,11 +93,22 @@ export class FetchHandler {
     const isOld = call.version < FETCH_BATCHES_FROM;
     const wanted = isOld ? consumer.old.arrange(asked) : asked;
     const recordsMax = call.perSecond("recordsOutPerSecond");
-    const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"), recordsMax * consumer.bytesPerRecord);
+    const bytesMax = Math.min(
+      request.maxBytes,
+      RESPONSE_BYTES_MAX,
+      call.perSecond("bytesOutPerSecond"),
+      recordsMax * consumer.bytesPerRecord,
+    );
     // Kafka's Java consumer sends a request without partitions when it closes, and waits for the response.
     const waitMsMax = isRefused || wanted.length === 0 ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
-    const read = { targets: wanted, uncommitted, bytesMax: Math.ceil(bytesMax / consumer.growth), bytesMin: request.minBytes, waitMsMax };
+    const read = {
+      targets: wanted,
+      uncommitted,
+      bytesMax: Math.ceil(bytesMax / consumer.growth),
+      bytesMin: request.minBytes,
+      waitMsMax,
+    };
     const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt }, call.signal);
     const load: Load = { bytes: 0, storedBytes: 0, records: 0, sliceBytes: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
@@ -94,9 +120,11 @@ export class FetchHandler {
         const { frames, nextOffset } = outcome;
         const early = request.isDueOnly ? frames.findIndex((frame) => this.#hasDelayedJob(frame)) : -1;
         if (early === 0) partition.data.errorCode = ErrorCode.POLICY_VIOLATION;
-        else if (frames.length > 0) await this.#fill(partition, early < 0 ? frames : frames.slice(0, early), load, call.version);
+        else if (frames.length > 0)
+          await this.#fill(partition, early < 0 ? frames : frames.slice(0, early), load, call.version);
         else if (nextOffset > partition.offset && isOld) consumer.old.noteGap(partition, nextOffset);
-        else if (nextOffset > partition.offset) partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
+        else if (nextOffset > partition.offset)
+          partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
       }
     }
     if (load.records > 0) {
@@ -107,7 +135,10 @@ export class FetchHandler {
     return { errorCode: ErrorCode.NONE, topics };
   }
 
-  async #lookUp(request: FetchRequest, call: KafkaCall): Promise<{ topics: FetchResponse["topics"]; wanted: Wanted[]; isRefused: boolean }> {
+  async #lookUp(
+    request: FetchRequest,
+    call: KafkaCall,
+  ): Promise<{ topics: FetchResponse["topics"]; wanted: Wanted[]; isRefused: boolean }> {
     const { view } = this.#edge.routing;
     const isById = call.version >= FETCH_BY_ID_FROM;
     const topics: { topic: string; partitions: PartitionData[] }[] = [];
@@ -115,14 +146,31 @@ export class FetchHandler {
     let isRefused = false;
     for (const { topic, partitions } of request.topics) {
       const info = isById ? this.#topicWithId(topic) : view.topic(topic);
-      const refusal = isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);
-      const errorCode = (typeof refusal === "number" ? refusal : await refusal) || (info ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      const refusal =
+        isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);
+      const errorCode =
+        (typeof refusal === "number" ? refusal : await refusal) ||
+        (info ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       isRefused ||= errorCode !== ErrorCode.NONE;
       if (info !== undefined && errorCode === ErrorCode.NONE) call.subscriptions?.touch(topicSubscription(info.name));
       const answers = partitions.map(({ index, offset: from, maxBytes }) => {
-        const data: PartitionData = { index, errorCode, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, batches: [] };
+        const data: PartitionData = {
+          index,
+          errorCode,
+          highWatermark: -1,
+          lastStableOffset: -1,
+          logStartOffset: -1,
+          batches: [],
+        };
         if (info !== undefined && errorCode === ErrorCode.NONE) {
-          wanted.push({ topic: info.name, topicId: info.topicId, partition: index, offset: offset(from), bytesMax: maxBytes, data });
+          wanted.push({
+            topic: info.name,
+            topicId: info.topicId,
+            partition: index,
+            offset: offset(from),
+            bytesMax: maxBytes,
+            data,
+          });
         }
         return data;
       });
@@ -137,12 +185,23 @@ export class FetchHandler {
     return index !== undefined && decodeJobIndex(index).jobs.some(({ dueMs }) => dueMs > nowMs);
   }
 
-  /** During the wait, the topic may have been deleted and created again, or the permission withdrawn. The client's next request meets the exact error. */
+  /**
+   * During the wait, the topic may have been deleted and created again, or the permission withdrawn. The client's next
+   * request meets the exact error.
+   */
   #isStillWanted({ topic, topicId }: Wanted, { permissions }: KafkaCall): boolean {
-    return this.#edge.routing.view.topic(topic)?.topicId === topicId && (permissions?.allows({ operation: "read", resource: "topic", name: topic }) ?? true);
+    return (
+      this.#edge.routing.view.topic(topic)?.topicId === topicId &&
+      (permissions?.allows({ operation: "read", resource: "topic", name: topic }) ?? true)
+    );
   }
 
-  async #fill({ topic, topicId, partition, data, offset, bytesMax }: Wanted, frames: readonly Frame[], load: Load, fetchVersion: number): Promise<void> {
+  async #fill(
+    { topic, topicId, partition, data, offset, bytesMax }: Wanted,
+    frames: readonly Frame[],
+    load: Load,
+    fetchVersion: number,
+  ): Promise<void> {
     const hasAppendTimes = usesAppendTime(this.#edge.routing.view.topic(topic)?.settings);
     const partitionEnd = Math.min(load.bytes + bytesMax, load.bytesMax);
     for (const frame of frames) {
@@ -152,9 +211,15 @@ export class FetchHandler {
       let count = frame.batch.recordCount;
       let isCut = false;
       try {
-        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#convert(frame, `${topicId}/${partition}`, load, hasAppendTimes);
+        if (frame.bodyFormat !== BodyFormat.kafkaBatch)
+          bytes = await this.#convert(frame, `${topicId}/${partition}`, load, hasAppendTimes);
         if (fetchVersion < FETCH_BATCHES_FROM) {
-          const messages = { partition: `${topicId}/${partition}`, fetchVersion, offset, bytesMax: partitionEnd - load.bytes };
+          const messages = {
+            partition: `${topicId}/${partition}`,
+            fetchVersion,
+            offset,
+            bytesMax: partitionEnd - load.bytes,
+          };
           ({ bytes, count, isCut } = await this.#messageSets.messagesOf(frame, bytes, messages));
           if (data.batches.length > 0 && bytes.length > messages.bytesMax) return;
         }
@@ -165,7 +230,8 @@ export class FetchHandler {
         this.#logUnreadable(`${topic}/${partition}`, thrown.message);
         return;
       }
-      // A conversion can enlarge a batch. Only the first one may exceed the limit: librdkafka closes the connection after a response that is too large.
+      // A conversion can enlarge a batch. Only the first one may exceed the limit: librdkafka closes the connection
+      // after a response that is too large.
       if (load.bytes > 0 && load.bytes + bytes.length > load.bytesMax) {
         load.bytesMax = load.bytes;
         return;
@@ -202,7 +268,8 @@ export class FetchHandler {
   #topicWithId(topicId: string): TopicInfo | undefined {
     // The view returns the same list until a topic changes.
     const topics = this.#edge.routing.view.topics();
-    if (topics !== this.#byId.topics) this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
+    if (topics !== this.#byId.topics)
+      this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
     return this.#byId.map.get(topicId);
   }
 }

@@ -7,7 +7,10 @@ import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { READ_COMMITTED } from "../../protocol/fetch.js";
 import type { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/generated/list-offsets.js";
-import type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "../../protocol/generated/offset-for-leader-epoch.js";
+import type {
+  OffsetForLeaderEpochRequest,
+  OffsetForLeaderEpochResponse,
+} from "../../protocol/generated/offset-for-leader-epoch.js";
 import { findTimestamp, type TimedOffset } from "../records/find-timestamp.js";
 import type { KafkaCall } from "../server/api.js";
 import { readErrorCode } from "./read-error-code.js";
@@ -31,7 +34,11 @@ type Search = (timestampMs: number, from?: number) => Promise<Found>;
 
 const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 };
 
-export async function listOffsets(routing: Routing, request: ListOffsetsRequest, call: KafkaCall): Promise<ListOffsetsResponse> {
+export async function listOffsets(
+  routing: Routing,
+  request: ListOffsetsRequest,
+  call: KafkaCall,
+): Promise<ListOffsetsResponse> {
   const uncommitted = request.isolationLevel !== READ_COMMITTED;
   const topics = await answerEach(request.topics, call, async (topic, { partitionIndex: partition, timestamp }) => {
     const { dataPlane } = routing;
@@ -45,12 +52,17 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
       return { offset: uncommitted ? highWatermark : readableOffset, leaderEpoch: term };
     }
     if (timestamp === EARLIEST_LOCAL || timestamp === LATEST_TIERED) {
-      const { logStartOffset, tiers = { localOffset: logStartOffset, storedOffset: 0 }, term } = await dataPlane.confirmedRange(at);
+      const {
+        logStartOffset,
+        tiers = { localOffset: logStartOffset, storedOffset: 0 },
+        term,
+      } = await dataPlane.confirmedRange(at);
       return { offset: timestamp === EARLIEST_LOCAL ? tiers.localOffset : tiers.storedOffset - 1, leaderEpoch: term };
     }
     // Later versions have further values. Some clients send them in any version.
     if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
-    // Version 0 answers with the end if no record is that late. The end is read first, so that no record is skipped that arrives during the search.
+    // Version 0 answers with the end if no record is that late. The end is read first, so that no record is skipped
+    // that arrives during the search.
     const end = call.version === 0 ? (await dataPlane.confirmedRange(at)).highWatermark : undefined;
     const search: Search = (timestampMs, from = 0) => firstRecordFrom(routing, at, { timestampMs, offset: from }, call);
     const found = await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));
@@ -63,13 +75,18 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
         partitionIndex: asked.partitionIndex,
         errorCode,
         ...found,
-        ...(call.version === 0 && found?.offset !== undefined && asked.maxNumOffsets > 0 && { oldStyleOffsets: [found.offset] }),
+        ...(call.version === 0 &&
+          found?.offset !== undefined &&
+          asked.maxNumOffsets > 0 && { oldStyleOffsets: [found.offset] }),
       })),
     })),
   };
 }
 
-/** Consumers ask where their last leader epoch ended, to detect lost records. They get only committed ones, so their position is never beyond this answer. */
+/**
+ * Consumers ask where their last leader epoch ended, to detect lost records. They get only committed ones, so their
+ * position is never beyond this answer.
+ */
 export async function offsetForLeaderEpoch(
   { dataPlane }: Routing,
   request: OffsetForLeaderEpochRequest,
@@ -83,12 +100,19 @@ export async function offsetForLeaderEpoch(
   return {
     topics: topics.map(({ name, partitions }) => ({
       topic: name,
-      partitions: partitions.map(({ asked, errorCode, found }) => ({ partition: asked.partition, errorCode, ...found })),
+      partitions: partitions.map(({ asked, errorCode, found }) => ({
+        partition: asked.partition,
+        errorCode,
+        ...found,
+      })),
     })),
   };
 }
 
-/** The log knows the first batch with a late record. That record may be trimmed, so the search may continue after that batch. */
+/**
+ * The log knows the first batch with a late record. That record may be trimmed, so the search may continue after that
+ * batch.
+ */
 async function firstRecordFrom(
   { dataPlane, clock }: Routing,
   at: TopicPartition & { readonly uncommitted: boolean },
@@ -98,20 +122,31 @@ async function firstRecordFrom(
   for (let from = offset(start), bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
     const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs, from }, signal);
     if (batch.timestampMs === undefined) return NOT_FOUND;
-    const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: batch.offset, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
+    const { frames, nextOffset } = await dataPlane.fetch(
+      { ...at, offset: batch.offset, bytesMax, bytesMin: 0, waitMsMax: 0 },
+      signal,
+    );
     // A read that is cancelled while it waits for the disk returns nothing, although the batch exists.
-    if (frames.length === 0 && signal.aborted) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
+    if (frames.length === 0 && signal.aborted)
+      throw new QuireError("CANCELLED", "the search was cancelled by its caller");
     if (frames.length === 0) return NOT_FOUND;
     for (const frame of frames) {
       const record = await findTimestamp(frame, { offset: batch.offset, timestampMs }, clock);
-      if (record !== undefined) return { offset: record.offset, timestamp: record.timestampMs, leaderEpoch: batch.term };
+      if (record !== undefined)
+        return { offset: record.offset, timestamp: record.timestampMs, leaderEpoch: batch.term };
     }
     from = nextOffset;
   }
-  throw new QuireError("DEADLINE", `the search for the time ${timestampMs} in ${at.topic}/${at.partition} took too long; ask for a later time`);
+  throw new QuireError(
+    "DEADLINE",
+    `the search for the time ${timestampMs} in ${at.topic}/${at.partition} took too long; ask for a later time`,
+  );
 }
 
-/** Searches by bisection. The largest timestamp of a segment or a batch may belong to a record that is trimmed, aborted or not committed. */
+/**
+ * Searches by bisection. The largest timestamp of a segment or a batch may belong to a record that is trimmed, aborted
+ * or not committed.
+ */
 async function recordWithLargestTimestamp(search: Search): Promise<Found> {
   let largest = await search(0);
   for (let ceiling: number = limits.timestampMsMax; largest !== NOT_FOUND && largest.timestamp < ceiling; ) {
@@ -140,7 +175,9 @@ async function answerEach<Asked, Result>(
     const errorCode = await topicRefusal(call, "describe", name);
     answers.push({ name, partitions: partitions.map((asked) => ({ asked, errorCode })) });
   }
-  const allowed = answers.flatMap(({ name, partitions }) => partitions.flatMap((answer) => (answer.errorCode === ErrorCode.NONE ? { name, answer } : [])));
+  const allowed = answers.flatMap(({ name, partitions }) =>
+    partitions.flatMap((answer) => (answer.errorCode === ErrorCode.NONE ? { name, answer } : [])),
+  );
   await mapSome(allowed, LOOKUPS_MAX, async ({ name, answer }) => {
     try {
       answer.found = await lookUp(name, answer.asked);

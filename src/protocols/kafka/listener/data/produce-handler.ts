@@ -22,7 +22,10 @@ const ACKS: Readonly<Record<number, AcksName>> = { [-1]: "quorum", 0: "none", 1:
 const TIMEOUT_MS_MAX = 300_000;
 const TIMEOUT_MS_DEFAULT = 30_000;
 const NO_RECORDS = Buffer.alloc(0);
-/** Most clients do not show the text that explains these refusals. With acks=0, all refusals are logged, because the client learns nothing. */
+/**
+ * Most clients do not show the text that explains these refusals. With acks=0, all refusals are logged, because the
+ * client learns nothing.
+ */
 const LOGGED_CODES: ReadonlySet<number> = new Set([ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_RECORD]);
 
 /** The requests of one connection whose batches are not all passed to the data plane yet. */
@@ -33,7 +36,10 @@ interface Line {
 
 type Outcome = ProduceResult | Error;
 
-/** Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a permission, for memory or for their unpacking. */
+/**
+ * Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a
+ * permission, for memory or for their unpacking.
+ */
 export class ProduceHandler {
   readonly #edge: KafkaEdge;
   readonly #metrics: EdgeMetrics;
@@ -47,7 +53,9 @@ export class ProduceHandler {
     this.#metrics = new EdgeMetrics(edge.metrics);
     this.#timestamps = new LargestTimestamps(edge.routing.clock);
     this.#messageSets = new FromMessageSets(edge.routing.clock);
-    this.#logRefusal = limitFailureLog(edge.routing.clock, (fields) => edge.logger.warn(fields, "refused a batch of a Kafka client"));
+    this.#logRefusal = limitFailureLog(edge.routing.clock, (fields) =>
+      edge.logger.warn(fields, "refused a batch of a Kafka client"),
+    );
   }
 
   async produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
@@ -64,7 +72,8 @@ export class ProduceHandler {
       if (outcome instanceof Error) {
         const error = this.#refuse(result, outcome);
         if (error.retry === "refresh" || isMissing(error)) outdated = error;
-        else if (request.acks === 0 || LOGGED_CODES.has(result.errorCode)) this.#logRefusal(hostOf(call.caller.address), `topic ${topic}: ${error.message}`);
+        else if (request.acks === 0 || LOGGED_CODES.has(result.errorCode))
+          this.#logRefusal(hostOf(call.caller.address), `topic ${topic}: ${error.message}`);
       } else {
         result.baseOffset = outcome.baseOffset;
         if (outcome.appendTimeMs !== undefined) result.appendTimeMs = outcome.appendTimeMs;
@@ -99,7 +108,11 @@ export class ProduceHandler {
           results.push(result);
           if (errorCode !== ErrorCode.NONE) continue;
           const bytes = records?.length ?? 0;
-          for (let full = fullAdmissionFor(dataPlane, bytes); full !== undefined; full = fullAdmissionFor(dataPlane, bytes)) {
+          for (
+            let full = fullAdmissionFor(dataPlane, bytes);
+            full !== undefined;
+            full = fullAdmissionFor(dataPlane, bytes)
+          ) {
             await new Promise<void>((resolve) => full?.onDrain(resolve));
           }
           let waiting: Promise<void> | undefined;
@@ -119,7 +132,12 @@ export class ProduceHandler {
     return { response: { topics }, batches };
   }
 
-  async #writeMessages(request: ProduceRequest, call: KafkaCall, written: Written, done: (outcome: Outcome) => void): Promise<void> {
+  async #writeMessages(
+    request: ProduceRequest,
+    call: KafkaCall,
+    written: Written,
+    done: (outcome: Outcome) => void,
+  ): Promise<void> {
     try {
       await this.#write(request, call, { ...written, records: await this.#messageSets.toBatch(written.records) }, done);
     } catch (thrown) {
@@ -130,7 +148,12 @@ export class ProduceHandler {
   }
 
   /** Returns a promise if the batch has not reached the data plane yet. */
-  #write(request: ProduceRequest, call: KafkaCall, { topic, partition, records }: Written, done: (outcome: Outcome) => void): Promise<void> | undefined {
+  #write(
+    request: ProduceRequest,
+    call: KafkaCall,
+    { topic, partition, records }: Written,
+    done: (outcome: Outcome) => void,
+  ): Promise<void> | undefined {
     const fail = (thrown: unknown): void => done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
     const pass = (batch: OfferedKafkaBatch): Promise<void> | undefined => {
       const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
@@ -150,14 +173,20 @@ export class ProduceHandler {
     }
   }
 
-  /** Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its owner. */
+  /**
+   * Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its
+   * owner.
+   */
   #checkProducer({ producerId, isTransactional }: OfferedKafkaBatch, call: KafkaCall): void {
     const { view } = this.#edge.routing;
     // The id in a transaction belongs to its transactional id, which `produceTransactional` checks.
     const foreign = isTransactional ? undefined : producerIdRefusal(call, producerId, view);
     if (foreign !== undefined) throw foreign;
     const name = producerId === 0 ? undefined : view.producerName(producerId);
-    const refusal = name === undefined ? undefined : call.permissions?.refusal([{ operation: "write", resource: "producer", name, via: `id ${producerId}` }]);
+    const refusal =
+      name === undefined
+        ? undefined
+        : call.permissions?.refusal([{ operation: "write", resource: "producer", name, via: `id ${producerId}` }]);
     if (refusal !== undefined) throw refusal;
   }
 

@@ -4,5 +4,7 @@ import { toErrorCode } from "../server/to-error-code.js";
 /** Java's consumer fails on the codes for a missing quorum or a timeout, because it expects them only of writes. */
 export function readErrorCode(error: unknown): number {
   const code = toErrorCode(error);
-  return code === ErrorCode.NOT_ENOUGH_REPLICAS || code === ErrorCode.REQUEST_TIMED_OUT ? ErrorCode.NOT_LEADER_OR_FOLLOWER : code;
+  return code === ErrorCode.NOT_ENOUGH_REPLICAS || code === ErrorCode.REQUEST_TIMED_OUT
+    ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+    : code;
 }

@@ -4,10 +4,15 @@ import { isInternalTopic } from "../../../../base/topics/coordinator-topic.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { KafkaCall } from "../server/api.js";
 
-/** Returns the error code for all partitions of a topic, or NONE. Returns a promise only if the known rules refuse the caller. */
+/**
+ * Returns the error code for all partitions of a topic, or NONE. Returns a promise only if the known rules refuse the
+ * caller.
+ */
 export function topicRefusal(call: KafkaCall, operation: Operation, name: string): number | Promise<number> {
   // The error of each partition would repeat a long name.
   if (name.length > limits.topicNameLength || isInternalTopic(name)) return ErrorCode.INVALID_TOPIC_EXCEPTION;
   if (call.permissions?.allows({ operation, resource: "topic", name }) ?? true) return ErrorCode.NONE;
-  return call.may(operation, "topic", name).then((may) => (may ? ErrorCode.NONE : ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+  return call
+    .may(operation, "topic", name)
+    .then((may) => (may ? ErrorCode.NONE : ErrorCode.TOPIC_AUTHORIZATION_FAILED));
 }

@@ -2,7 +2,11 @@
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { kafkaGroupLimits } from "../../../../base/limits.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
-import type { OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitResponse } from "../../protocol/generated/offset-commit.js";
+import type {
+  OffsetCommitRequest,
+  OffsetCommitRequestPartition,
+  OffsetCommitResponse,
+} from "../../protocol/generated/offset-commit.js";
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/generated/offset-delete.js";
 import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from "../../protocol/generated/txn-offset-commit.js";
 import { holdInTransaction } from "../../state/groups/hold-in-transaction.js";
@@ -19,21 +23,38 @@ interface Commits extends Pick<OffsetCommitRequest, "groupId" | "retentionTimeMs
   readonly topics: readonly { readonly name: string; readonly partitions: readonly Commit[] }[];
 }
 
-export function offsetCommit(edge: GroupEdge, request: OffsetCommitRequest, call: KafkaCall): Promise<OffsetCommitResponse> {
+export function offsetCommit(
+  edge: GroupEdge,
+  request: OffsetCommitRequest,
+  call: KafkaCall,
+): Promise<OffsetCommitResponse> {
   const { groupId } = request;
   return putOffsets(edge, request, call, async (offsets) => {
     const coordinator = kafkaGroupsOf(edge.routing.dataPlane).of(groupId);
-    return coordinator.checkCommit(groupId, committerOf(request, false)) ?? (await coordinator.commitOffsets(groupId, offsets));
+    return (
+      coordinator.checkCommit(groupId, committerOf(request, false)) ??
+      (await coordinator.commitOffsets(groupId, offsets))
+    );
   });
 }
 
 /** Lets the coordinator hold offsets until a transaction ends. */
-export async function txnOffsetCommit(edge: GroupEdge, request: TxnOffsetCommitRequest, call: KafkaCall): Promise<TxnOffsetCommitResponse> {
+export async function txnOffsetCommit(
+  edge: GroupEdge,
+  request: TxnOffsetCommitRequest,
+  call: KafkaCall,
+): Promise<TxnOffsetCommitResponse> {
   const { transactionalId, producerId, producerEpoch, groupId } = request;
-  if (!(await call.may("write", "producer", transactionalId))) return responseOf(request, () => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+  if (!(await call.may("write", "producer", transactionalId)))
+    return responseOf(request, () => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
   return await putOffsets(edge, { ...request, retentionTimeMs: -1 }, call, async (offsets) => {
     const { transactions, dataPlane } = edge.routing;
-    const hold = { producer: { transactionalId, producerId, producerEpoch }, groupId, committer: committerOf(request, true), offsets };
+    const hold = {
+      producer: { transactionalId, producerId, producerEpoch },
+      groupId,
+      committer: committerOf(request, true),
+      offsets,
+    };
     const outcome = await holdInTransaction(transactions, kafkaGroupsOf(dataPlane).of(groupId), hold);
     // Producers know only the error of the classic protocol.
     return outcome?.refusal === "STALE_MEMBER_EPOCH" ? { refusal: "ILLEGAL_GENERATION" } : outcome;
@@ -63,7 +84,8 @@ function putOffsets(
 ): Promise<OffsetCommitResponse> {
   const { groupId, topics } = request;
   const refused = new Map<Commit, number>();
-  const answer = (errorCode: number): OffsetCommitResponse => responseOf(request, (item) => refused.get(item) ?? errorCode);
+  const answer = (errorCode: number): OffsetCommitResponse =>
+    responseOf(request, (item) => refused.get(item) ?? errorCode);
   return edge.withGroup(call, { operation: "read", groupId }, answer, async () => {
     const find = await lookUpPartitions(edge.routing, "read", topics, call);
     const retentionMs = request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs;
@@ -72,8 +94,16 @@ function putOffsets(
       for (const item of partitions) {
         const { replicaSetId, errorCode = ErrorCode.OFFSET_METADATA_TOO_LARGE } = find(name, item.partitionIndex);
         const metadata = item.committedMetadata ?? "";
-        if (replicaSetId === undefined || metadata.length > kafkaGroupLimits.offsetMetadataLength) refused.set(item, errorCode);
-        else offsets.push({ replicaSetId, offset: item.committedOffset, leaderEpoch: item.committedLeaderEpoch, metadata, retentionMs });
+        if (replicaSetId === undefined || metadata.length > kafkaGroupLimits.offsetMetadataLength)
+          refused.set(item, errorCode);
+        else
+          offsets.push({
+            replicaSetId,
+            offset: item.committedOffset,
+            leaderEpoch: item.committedLeaderEpoch,
+            metadata,
+            retentionMs,
+          });
       }
     }
     return answer(edge.codeOf(groupId, await put(offsets)));
@@ -81,7 +111,11 @@ function putOffsets(
 }
 
 /** Deletes offsets of an empty group, or of topics to which no consumer of the group subscribes. */
-export function offsetDelete(edge: GroupEdge, { groupId, topics }: OffsetDeleteRequest, call: KafkaCall): Promise<OffsetDeleteResponse> {
+export function offsetDelete(
+  edge: GroupEdge,
+  { groupId, topics }: OffsetDeleteRequest,
+  call: KafkaCall,
+): Promise<OffsetDeleteResponse> {
   const refuse = (errorCode: number): OffsetDeleteResponse => ({ errorCode });
   return edge.withGroup(call, { operation: "delete", groupId }, refuse, async () => {
     const find = await lookUpPartitions(edge.routing, "read", topics, call);
@@ -89,7 +123,8 @@ export function offsetDelete(edge: GroupEdge, { groupId, topics }: OffsetDeleteR
     const group = coordinator.summary(groupId);
     if (group === undefined) return refuse(ErrorCode.GROUP_ID_NOT_FOUND);
     if (group.state !== "Empty" && group.protocolType !== "consumer") return refuse(ErrorCode.NON_EMPTY_GROUP);
-    const subscribed = group.state === "Empty" ? new Set<string>() : coordinator.membership(groupId)?.subscribedTopics();
+    const subscribed =
+      group.state === "Empty" ? new Set<string>() : coordinator.membership(groupId)?.subscribedTopics();
     const deleted: ReplicaSetId[] = [];
     const codeOf = (topic: string, partition: number): number => {
       const { replicaSetId, errorCode = ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC } = find(topic, partition);

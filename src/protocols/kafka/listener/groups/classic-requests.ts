@@ -23,10 +23,16 @@ const FROM = { memberIdRequired: 4, nullProtocol: 7, skipAssignment: 9, severalL
 export function joinGroup(edge: GroupEdge, request: JoinGroupRequest, call: KafkaCall): Promise<JoinGroupResponse> {
   const { groupId } = request;
   const protocolName = call.version >= FROM.nullProtocol ? null : "";
-  const refuse = (errorCode: number, memberId = request.memberId): JoinGroupResponse => ({ errorCode, generationId: -1, protocolName, memberId });
+  const refuse = (errorCode: number, memberId = request.memberId): JoinGroupResponse => ({
+    errorCode,
+    generationId: -1,
+    protocolName,
+    memberId,
+  });
   return edge.withGroup(call, { operation: "read", groupId }, refuse, async (coordinator) => {
     const answer = await whileConnected(call, join(coordinator, groupId, toJoinRequest(request, call)));
-    if ("refusal" in answer) return refuse(edge.codeOf(groupId, answer), "memberId" in answer ? answer.memberId : undefined);
+    if ("refusal" in answer)
+      return refuse(edge.codeOf(groupId, answer), "memberId" in answer ? answer.memberId : undefined);
     call.subscriptions?.touch(kafkaGroupSubscription(groupId));
     const { memberId, generation, protocolType, protocol, leader, skipAssignment } = answer;
     const members = answer.members.map((each) => ({
@@ -34,19 +40,41 @@ export function joinGroup(edge: GroupEdge, request: JoinGroupRequest, call: Kafk
       groupInstanceId: each.instanceId,
       metadata: Buffer.from(each.metadata, "base64"),
     }));
-    return { generationId: generation, protocolType, protocolName: protocol, leader, skipAssignment, memberId, members };
+    return {
+      generationId: generation,
+      protocolType,
+      protocolName: protocol,
+      leader,
+      skipAssignment,
+      memberId,
+      members,
+    };
   });
 }
 
 export function syncGroup(edge: GroupEdge, request: SyncGroupRequest, call: KafkaCall): Promise<SyncGroupResponse> {
-  const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, protocolType, protocolName: protocol } = request;
+  const {
+    groupId,
+    memberId,
+    groupInstanceId: instanceId,
+    generationId: generation,
+    protocolType,
+    protocolName: protocol,
+  } = request;
   return edge.withGroup<SyncGroupResponse>(call, { operation: "read", groupId }, refuseMember, async (coordinator) => {
     const group = classicGroupOf(coordinator, groupId);
     if ("refusal" in group) return { errorCode: edge.codeOf(groupId, group) };
     const assignments = new Map(request.assignments.map((each) => [each.memberId, each.assignment.toString("base64")]));
-    const answer = await whileConnected(call, group.sync({ memberId, instanceId, generation, protocolType, protocol, assignments }));
+    const answer = await whileConnected(
+      call,
+      group.sync({ memberId, instanceId, generation, protocolType, protocol, assignments }),
+    );
     if ("refusal" in answer) return { errorCode: edge.codeOf(groupId, answer) };
-    return { protocolType: answer.protocolType, protocolName: answer.protocol, assignment: Buffer.from(answer.assignment, "base64") };
+    return {
+      protocolType: answer.protocolType,
+      protocolName: answer.protocol,
+      assignment: Buffer.from(answer.assignment, "base64"),
+    };
   });
 }
 
@@ -55,7 +83,12 @@ export function heartbeat(edge: GroupEdge, request: HeartbeatRequest, call: Kafk
   return edge.withGroup(call, { operation: "read", groupId }, refuseMember, (coordinator) => {
     const group = classicGroupOf(coordinator, groupId);
     if (!("refusal" in group)) call.subscriptions?.touch(kafkaGroupSubscription(groupId));
-    return { errorCode: edge.codeOf(groupId, "refusal" in group ? group : group.heartbeat({ memberId, instanceId, generation })) };
+    return {
+      errorCode: edge.codeOf(
+        groupId,
+        "refusal" in group ? group : group.heartbeat({ memberId, instanceId, generation }),
+      ),
+    };
   });
 }
 
@@ -70,7 +103,13 @@ export function leaveGroup(edge: GroupEdge, request: LeaveGroupRequest, call: Ka
     if ("refusal" in outcomes) return refuse(edge.codeOf(groupId, outcomes));
     const codes = outcomes.map((outcome) => edge.codeOf(groupId, outcome));
     if (!hasSeveral) return { errorCode: codes[0] };
-    return { members: leaving.map(({ memberId, groupInstanceId }, at) => ({ memberId, groupInstanceId, errorCode: codes[at] })) };
+    return {
+      members: leaving.map(({ memberId, groupInstanceId }, at) => ({
+        memberId,
+        groupInstanceId,
+        errorCode: codes[at],
+      })),
+    };
   });
 }
 
@@ -101,7 +140,11 @@ async function join(coordinator: KafkaGroupCoordinator, groupId: string, request
 }
 
 /** Administrators use this request for the members of both protocols. */
-async function leave(coordinator: KafkaGroupCoordinator, groupId: string, names: readonly MemberName[]): Promise<(Refusal | undefined)[] | Refusal> {
+async function leave(
+  coordinator: KafkaGroupCoordinator,
+  groupId: string,
+  names: readonly MemberName[],
+): Promise<(Refusal | undefined)[] | Refusal> {
   const membership = coordinator.membership(groupId);
   const group = membership instanceof ConsumerMembership ? membership : classicGroupOf(coordinator, groupId);
   return "refusal" in group ? names.map(() => group) : await group.leave(names);
@@ -117,7 +160,10 @@ const refuseMember = (errorCode: number): { readonly errorCode: number } => ({
   errorCode: errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NOT_COORDINATOR : errorCode,
 });
 
-/** A rebalance can take minutes, and must not hold up a listener that stops. As in Kafka, a member stays in its group when its connection closes. */
+/**
+ * A rebalance can take minutes, and must not hold up a listener that stops. As in Kafka, a member stays in its group
+ * when its connection closes.
+ */
 function whileConnected<Answer>({ signal }: KafkaCall, answer: Promise<Answer>): Promise<Answer | Refusal> {
   return new Promise((resolve, reject) => {
     const giveUp = (): void => resolve({ refusal: "NOT_COORDINATOR" });

@@ -4,7 +4,11 @@ import { QuireError } from "../../../../base/errors.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/generated/delete-groups.js";
-import type { DescribedGroup, DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/generated/describe-groups.js";
+import type {
+  DescribedGroup,
+  DescribeGroupsRequest,
+  DescribeGroupsResponse,
+} from "../../protocol/generated/describe-groups.js";
 import type { ListGroupsRequest, ListGroupsResponse } from "../../protocol/generated/list-groups.js";
 import { ClassicMembership } from "../../state/groups/classic/classic-membership.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
@@ -17,27 +21,39 @@ import type { GroupEdge } from "./group-edge.js";
 const GROUPS_AT_A_TIME = 256;
 const LOADING: ListGroupsResponse = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
 
-export async function describeGroups(edge: GroupEdge, request: DescribeGroupsRequest, call: KafkaCall): Promise<DescribeGroupsResponse> {
+export async function describeGroups(
+  edge: GroupEdge,
+  request: DescribeGroupsRequest,
+  call: KafkaCall,
+): Promise<DescribeGroupsResponse> {
   const groups = await mapSome([...new Set(request.groups)], GROUPS_AT_A_TIME, (groupId) =>
     edge.withGroup<DescribedGroup>(
       call,
       { operation: "describe", groupId },
       (errorCode) => ({ groupId, errorCode }),
       async (coordinator) => ({
-        ...(edge.showsNative(coordinator, groupId, call) ? await edge.native.describe(groupId, call) : describe(coordinator, groupId)),
-        ...(request.includeAuthorizedOperations && { authorizedOperations: authorizedOperations(call, "group", groupId) }),
+        ...(edge.showsNative(coordinator, groupId, call)
+          ? await edge.native.describe(groupId, call)
+          : describe(coordinator, groupId)),
+        ...(request.includeAuthorizedOperations && {
+          authorizedOperations: authorizedOperations(call, "group", groupId),
+        }),
       }),
     ),
   );
   return { groups };
 }
 
-/** As in Kafka, an unknown group is `Dead`, and so is a group of the new consumer protocol, which has a request of its own. */
+/**
+ * As in Kafka, an unknown group is `Dead`, and so is a group of the new consumer protocol, which has a request of its
+ * own.
+ */
 function describe(coordinator: KafkaGroupCoordinator, groupId: string): DescribedGroup {
   const summary = coordinator.summary(groupId);
   if (summary?.type !== "classic") return { groupId, groupState: "Dead" };
   const group = coordinator.membership(groupId);
-  const { protocol, members } = group instanceof ClassicMembership ? group.describeOpaque() : { protocol: "", members: [] };
+  const { protocol, members } =
+    group instanceof ClassicMembership ? group.describeOpaque() : { protocol: "", members: [] };
   return {
     groupId,
     groupState: summary.state,
@@ -74,9 +90,20 @@ export async function listGroups(
   // Lag exporters ignore share groups, so a queue group has that type only in a list without classic groups.
   const asShare = !hasType("classic");
   const shown = names.filter((name) => (asShare ? native.queuesOf(name, call).length > 0 : !taken.has(name)));
-  const ofQuire = (await native.summarize(shown, call)).map((group) => (asShare ? { ...group, type: "share", protocolType: "share" } : group));
-  const groups = [...ofKafka, ...ofQuire].filter(({ groupId, state, type }) => hasState(state) && hasType(type) && maySee(call, "group", groupId));
-  return { groups: groups.map(({ groupId, protocolType, state, type }) => ({ groupId, protocolType, groupState: state, groupType: type })) };
+  const ofQuire = (await native.summarize(shown, call)).map((group) =>
+    asShare ? { ...group, type: "share", protocolType: "share" } : group,
+  );
+  const groups = [...ofKafka, ...ofQuire].filter(
+    ({ groupId, state, type }) => hasState(state) && hasType(type) && maySee(call, "group", groupId),
+  );
+  return {
+    groups: groups.map(({ groupId, protocolType, state, type }) => ({
+      groupId,
+      protocolType,
+      groupState: state,
+      groupType: type,
+    })),
+  };
 }
 
 /** An empty filter matches everything. */
@@ -85,7 +112,11 @@ function matcherOf(filter: readonly string[]): (name: string) => boolean {
   return (name) => names.size === 0 || names.has(name.toLowerCase());
 }
 
-export async function deleteGroups(edge: GroupEdge, request: DeleteGroupsRequest, call: KafkaCall): Promise<DeleteGroupsResponse> {
+export async function deleteGroups(
+  edge: GroupEdge,
+  request: DeleteGroupsRequest,
+  call: KafkaCall,
+): Promise<DeleteGroupsResponse> {
   const results = await mapSome([...new Set(request.groupsNames)], GROUPS_AT_A_TIME, (groupId) =>
     edge.withGroup(
       call,

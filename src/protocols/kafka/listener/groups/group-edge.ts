@@ -27,8 +27,8 @@ export class GroupEdge {
   }
 
   /**
-   * Checks the caller's permission on a group, and calls `answer` with the group's coordinator. `answer` must look up the group's members before it awaits
-   * anything, because the coordinator's term may end meanwhile.
+   * Checks the caller's permission on a group, and calls `answer` with the group's coordinator. `answer` must look up
+   * the group's members before it awaits anything, because the coordinator's term may end meanwhile.
    *
    * @param refuse makes the response if the permission is missing, or if this broker cannot coordinate the group
    */
@@ -43,7 +43,11 @@ export class GroupEdge {
       return await answer(kafkaGroupsOf(this.routing.dataPlane).of(groupId));
     } catch (thrown) {
       // Before its first group, a cluster has no coordinators. FindCoordinator creates them.
-      return refuse(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND" ? ErrorCode.NOT_COORDINATOR : toErrorCode(thrown, "group"));
+      return refuse(
+        thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND"
+          ? ErrorCode.NOT_COORDINATOR
+          : toErrorCode(thrown, "group"),
+      );
     }
   }
 
@@ -52,7 +56,10 @@ export class GroupEdge {
     return coordinator.summary(groupId) === undefined && this.native.has(groupId, call);
   }
 
-  /** Returns the code of an outcome. The responses of groups have no field for a text, so the message of a refusal goes to the log. */
+  /**
+   * Returns the code of an outcome. The responses of groups have no field for a text, so the message of a refusal goes
+   * to the log.
+   */
   codeOf(groupId: string, outcome: Refusal | undefined): number {
     if (outcome === undefined) return ErrorCode.NONE;
     const { refusal, message } = outcome;
@@ -64,6 +71,9 @@ export class GroupEdge {
     const nowMs = this.routing.clock.monotonicMs();
     if (nowMs - (this.#loggedMs.get(refusal) ?? Number.NEGATIVE_INFINITY) < LOG_PAUSE_MS) return;
     this.#loggedMs.set(refusal, nowMs);
-    this.#edge.logger.warn({ group: groupId.slice(0, 255), error: refusal, why: why.slice(0, 1_000) }, "refused a request for a Kafka group");
+    this.#edge.logger.warn(
+      { group: groupId.slice(0, 255), error: refusal, why: why.slice(0, 1_000) },
+      "refused a request for a Kafka group",
+    );
   }
 }

@@ -12,7 +12,11 @@ import { forPartitions, reportQueues } from "../../../../server/routing/queues/q
 import type { DescribedGroup } from "../../protocol/generated/describe-groups.js";
 import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.js";
 import type { KafkaRouting } from "../../service/kafka-routing.js";
-import { type KafkaGroupOffset, type KafkaGroupSummary, kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.js";
+import {
+  type KafkaGroupOffset,
+  type KafkaGroupSummary,
+  kafkaCoordinatorOf,
+} from "../../state/groups/kafka-groups-port.js";
 import { describeConsumers, describeWorkers } from "./native-members.js";
 
 /** The longest wait for other brokers. One partition without a leader must not make a lag exporter time out. */
@@ -23,7 +27,9 @@ export interface FetchedOffset extends KafkaGroupOffset {
   readonly isUnavailable?: boolean;
 }
 
-/** Shows Quire's consumer groups and queue groups to Kafka tools. All groups with one name appear as one classic group. */
+/**
+ * Shows Quire's consumer groups and queue groups to Kafka tools. All groups with one name appear as one classic group.
+ */
 export class NativeGroups {
   readonly #routing: KafkaRouting;
   #queues = { version: -1, byName: new Map<string, QueueGroupInfo[]>() };
@@ -32,7 +38,11 @@ export class NativeGroups {
     this.#routing = routing;
   }
 
-  /** Returns the visible names for which FindCoordinator names this broker. @throws QuireError if the coordinators cannot be created */
+  /**
+   * Returns the visible names for which FindCoordinator names this broker.
+   *
+   * @throws QuireError if the coordinators cannot be created
+   */
   async namesHere(call: CallContext): Promise<string[]> {
     const { view, groups } = this.#routing;
     const all = new Set([...groups.groups().map(({ name }) => name), ...this.#queuesByName.keys()]);
@@ -61,8 +71,14 @@ export class NativeGroups {
     const queues = names.flatMap((name) => this.queuesOf(name, call));
     const reports = await reportQueues(this.#routing, queues, call);
     const working = new Set(queues.filter((_, at) => reports[at]?.workers.length !== 0).map(({ name }) => name));
-    const hasMembers = (name: string): boolean => working.has(name) || (this.#routing.groups.group(name)?.members.size ?? 0) > 0;
-    return names.map((groupId) => ({ groupId, type: "classic", protocolType: "consumer", state: hasMembers(groupId) ? "Stable" : "Empty" }));
+    const hasMembers = (name: string): boolean =>
+      working.has(name) || (this.#routing.groups.group(name)?.members.size ?? 0) > 0;
+    return names.map((groupId) => ({
+      groupId,
+      type: "classic",
+      protocolType: "consumer",
+      state: hasMembers(groupId) ? "Stable" : "Empty",
+    }));
   }
 
   async describe(groupId: string, call: CallContext): Promise<DescribedGroup> {
@@ -73,19 +89,33 @@ export class NativeGroups {
       describeWorkers(routing, this.queuesOf(groupId, call), call),
     ]);
     const members = [...consumers, ...workers];
-    return { groupId, groupState: members.length > 0 ? "Stable" : "Empty", protocolType: "consumer", protocolData: group?.strategy ?? "queue", members };
+    return {
+      groupId,
+      groupState: members.length > 0 ? "Stable" : "Empty",
+      protocolType: "consumer",
+      protocolData: group?.strategy ?? "queue",
+      members,
+    };
   }
 
-  /** Returns the offsets in the visible topics. If a consumer group and a queue group share a name and a partition, the lower offset counts. */
+  /**
+   * Returns the offsets in the visible topics. If a consumer group and a queue group share a name and a partition, the
+   * lower offset counts.
+   */
   async offsets(name: string, isWanted: (at: TopicPartition) => boolean, call: CallContext): Promise<FetchedOffset[]> {
     const routing = this.#routing;
     const group = routing.groups.group(name);
     const queries = (group === undefined ? [] : partitionsOf(routing, group, undefined, firstPlace))
       .filter((at) => isWanted(at) && maySee(call, "topic", at.topic))
       .map(({ topic, partition }) => ({ topic, partition, group: name, owner: undefined }));
-    const requests = this.queuesOf(name, call).flatMap((queue) => forPartitions(routing, queue, { kind: "position" }).filter(isWanted));
+    const requests = this.queuesOf(name, call).flatMap((queue) =>
+      forPartitions(routing, queue, { kind: "position" }).filter(isWanted),
+    );
     const soon = this.#soon(call);
-    const [commits, positions] = await Promise.all([committedOffsets(routing, queries, soon), askPartitions<"position">(routing, requests, soon)]);
+    const [commits, positions] = await Promise.all([
+      committedOffsets(routing, queries, soon),
+      askPartitions<"position">(routing, requests, soon),
+    ]);
     const outcomes = [...commits, ...positions].map((found) => (found instanceof QuireError ? found : found.offset));
     const lowest = new Map<string, FetchedOffset>();
     for (const [at, { topic, partition }] of [...queries, ...requests].entries()) {
@@ -93,7 +123,15 @@ export class NativeGroups {
       if (outcome === undefined) continue;
       const key = `${topic}/${partition}`;
       const offset = outcome instanceof QuireError ? -1 : Math.min(outcome, lowest.get(key)?.offset ?? outcome);
-      lowest.set(key, { topic, partition, offset, leaderEpoch: -1, metadata: NATIVE_OFFSET_METADATA, isHeld: false, isUnavailable: offset < 0 });
+      lowest.set(key, {
+        topic,
+        partition,
+        offset,
+        leaderEpoch: -1,
+        metadata: NATIVE_OFFSET_METADATA,
+        isHeld: false,
+        isUnavailable: offset < 0,
+      });
     }
     return [...lowest.values()];
   }

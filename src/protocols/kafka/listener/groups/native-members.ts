@@ -11,7 +11,11 @@ import type { Routing } from "../../../../server/routing/routing.js";
 import type { DescribedGroupMember } from "../../protocol/generated/describe-groups.js";
 import { KafkaWriter } from "../../protocol/writer.js";
 
-export async function describeConsumers(routing: Routing, group: GroupInfo, call: CallContext): Promise<DescribedGroupMember[]> {
+export async function describeConsumers(
+  routing: Routing,
+  group: GroupInfo,
+  call: CallContext,
+): Promise<DescribedGroupMember[]> {
   if (group.members.size === 0) return [];
   // Only the group's own coordinator knows the addresses. This place selects the members without the partitions.
   const { members } = await describeGroup(routing, group.name, { ...lastPlace, memberId: firstPlace.memberId }, call);
@@ -29,10 +33,19 @@ export async function describeConsumers(routing: Routing, group: GroupInfo, call
   }));
 }
 
-/** Workers share all partitions. They are shown without any, because tools would count the lag of a partition once for each owner. */
-export async function describeWorkers(routing: Routing, queues: readonly QueueGroupInfo[], call: CallContext): Promise<DescribedGroupMember[]> {
+/**
+ * Workers share all partitions. They are shown without any, because tools would count the lag of a partition once for
+ * each owner.
+ */
+export async function describeWorkers(
+  routing: Routing,
+  queues: readonly QueueGroupInfo[],
+  call: CallContext,
+): Promise<DescribedGroupMember[]> {
   const reports = await reportQueues(routing, queues, call);
-  const workers = queues.flatMap(({ topic }, at) => (reports[at]?.workers ?? []).map((worker) => ({ ...worker, topic })));
+  const workers = queues.flatMap(({ topic }, at) =>
+    (reports[at]?.workers ?? []).map((worker) => ({ ...worker, topic })),
+  );
   return [...groupBy(workers, ({ id }) => id)].map(([memberId, uses]) => ({
     memberId,
     clientId: uses[0]?.description,
@@ -41,7 +54,8 @@ export async function describeWorkers(routing: Routing, queues: readonly QueueGr
   }));
 }
 
-const subscription = (topics: readonly string[]): Buffer => consumerBytes(topics, (writer, topic) => writer.string(topic));
+const subscription = (topics: readonly string[]): Buffer =>
+  consumerBytes(topics, (writer, topic) => writer.string(topic));
 
 const assignment = (partitions: readonly TopicPartition[]): Buffer =>
   consumerBytes([...groupBy(partitions, ({ topic }) => topic)], (writer, [topic, owned]) => {

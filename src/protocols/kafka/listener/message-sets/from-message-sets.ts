@@ -56,10 +56,15 @@ export class FromMessageSets {
 function uncompress({ magic, compression, value }: Message): Promise<Buffer> {
   if (compression > KafkaCompression.lz4) {
     const details = { field: "compression", compression };
-    throw new QuireError("UNSUPPORTED", `a message has the compression ${compression}; use none, gzip, snappy or lz4`, { details });
+    throw new QuireError("UNSUPPORTED", `a message has the compression ${compression}; use none, gzip, snappy or lz4`, {
+      details,
+    });
   }
   const bytes = value ?? NO_BYTES;
-  return uncompressKafkaRecords(compression, magic === 0 && compression === KafkaCompression.lz4 ? repairLz4Header(bytes) : bytes);
+  return uncompressKafkaRecords(
+    compression,
+    magic === 0 && compression === KafkaCompression.lz4 ? repairLz4Header(bytes) : bytes,
+  );
 }
 
 class BatchBuilder {
@@ -77,7 +82,8 @@ class BatchBuilder {
   }
 
   add({ compression, timestampMs, key, value }: Message): void {
-    if (compression !== KafkaCompression.none) throw new QuireError("CORRUPT_BATCH", "a compressed message contains another one; compress only once");
+    if (compression !== KafkaCompression.none)
+      throw new QuireError("CORRUPT_BATCH", "a compressed message contains another one; compress only once");
     if (this.#count >= limits.batchRecords) throw tooLarge(`${limits.batchRecords} messages`);
     this.#maxTimestampMs = Math.max(this.#maxTimestampMs, checkTimestamp(timestampMs));
     if (this.#count === 0) this.#baseTimestampMs = timestampMs;
@@ -111,4 +117,5 @@ class BatchBuilder {
 
 const fieldSize = (field: Buffer | null): number => (field === null ? 1 : signedSize(field.length) + field.length);
 
-const tooLarge = (limit: string): QuireError => new QuireError("BATCH_TOO_LARGE", `the message set has more than ${limit}; send smaller batches`);
+const tooLarge = (limit: string): QuireError =>
+  new QuireError("BATCH_TOO_LARGE", `the message set has more than ${limit}; send smaller batches`);

@@ -1,6 +1,6 @@
 /**
- * The positions of the fields in a message. A message set is a sequence of messages. The key and the value follow these fields, each with an int32 length that
- * is -1 for null. The value of a compressed message is another message set.
+ * The positions of the fields in a message. A message set is a sequence of messages. The key and the value follow these
+ * fields, each with an int32 length that is -1 for null. The value of a compressed message is another message set.
  */
 export const MessageAt = {
   offset: 0,
@@ -24,4 +24,5 @@ export const keyAt = (magic: number): number => MessageAt.timestamp + 8 * magic;
 export const emptyMessageBytes = (magic: number): number => keyAt(magic) + 2 * LENGTH_FIELD_BYTES;
 
 /** Returns the stated end of the message that begins at `start`. */
-export const messageEnd = (set: Buffer, start: number): number => start + MessageAt.crc + set.readInt32BE(start + MessageAt.length);
+export const messageEnd = (set: Buffer, start: number): number =>
+  start + MessageAt.crc + set.readInt32BE(start + MessageAt.length);

@@ -15,7 +15,10 @@ export class OldConsumer {
   readonly #gaps = new Map<string, { readonly from: Offset; readonly to: Offset }>();
   #fetches = 0;
 
-  /** Moves offsets past known gaps. The partitions take turns in being first, because most of these clients expect no limit for a whole response. */
+  /**
+   * Moves offsets past known gaps. The partitions take turns in being first, because most of these clients expect no
+   * limit for a whole response.
+   */
   arrange<Wanted extends Place>(wanted: readonly Wanted[]): Wanted[] {
     const first = this.#fetches++ % Math.max(1, wanted.length);
     return [...wanted.slice(first), ...wanted.slice(0, first)].map((place) => {

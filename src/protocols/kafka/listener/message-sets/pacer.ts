@@ -4,7 +4,10 @@ import { SLICE_BYTES } from "../records/kafka-batches.js";
 /** A message costs about as much time as copying this many bytes, because it has a checksum of its own. */
 const MESSAGE_COST_BYTES = 128;
 
-/** Lets other work run during conversions. It counts across conversions, because a request may need thousands of small ones. */
+/**
+ * Lets other work run during conversions. It counts across conversions, because a request may need thousands of small
+ * ones.
+ */
 export class Pacer {
   readonly #clock: Pick<Clock, "soon">;
   #bytes = 0;

@@ -34,7 +34,8 @@ function readMessage(message: Buffer): Message {
   if (magic >= KAFKA_MAGIC) throw corrupt(`has the magic ${magic}; it must be 0 or 1`);
   const stated = message.readUInt32BE(At.crc);
   const computed = crc32(message.subarray(At.magic));
-  if (stated !== computed) throw corrupt(`states the CRC-32 ${stated}, but has ${computed}; it was damaged`, { stated, computed });
+  if (stated !== computed)
+    throw corrupt(`states the CRC-32 ${stated}, but has ${computed}; it was damaged`, { stated, computed });
   let at = keyAt(magic);
   const readField = (): Buffer | null => {
     const start = at + LENGTH_FIELD_BYTES;
@@ -46,7 +47,14 @@ function readMessage(message: Buffer): Message {
   const value = readField();
   if (at !== message.length) throw corrupt(`has ${message.length} bytes, but its fields state ${at}`);
   const timestampMs = magic === 0 ? NO_TIMESTAMP : readInt64BE(message, At.timestamp);
-  return { bytes: at, magic, compression: message.readUInt8(At.attributes) & KafkaAttribute.compression, timestampMs, key, value };
+  return {
+    bytes: at,
+    magic,
+    compression: message.readUInt8(At.attributes) & KafkaAttribute.compression,
+    timestampMs,
+    key,
+    value,
+  };
 }
 
 const corrupt = (problem: string, details: Record<string, number> = {}): QuireError =>

@@ -3,7 +3,13 @@ import { MIB } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
 import { ConversionCache } from "../../../../base/records/conversion-cache.js";
 import type { Frame } from "../../../../base/records/frame.js";
-import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, kafkaCompressionOf, writeInt64BE } from "../../../../base/records/kafka-batch.js";
+import {
+  KafkaAttribute,
+  KafkaBatchAt,
+  kafkaAttributesOf,
+  kafkaCompressionOf,
+  writeInt64BE,
+} from "../../../../base/records/kafka-batch.js";
 import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
 import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
 import { MessageAt as At, emptyMessageBytes, keyAt, messageEnd } from "./message-layout.js";
@@ -29,7 +35,10 @@ interface Messages {
   readonly isCut: boolean;
 }
 
-/** Converts batches for Fetch 0 to 3. Headers are lost, and before version 2 also timestamps. One instance serves all connections of a broker. */
+/**
+ * Converts batches for Fetch 0 to 3. Headers are lost, and before version 2 also timestamps. One instance serves all
+ * connections of a broker.
+ */
 export class ToMessageSets {
   readonly #cache = new ConversionCache<Buffer>(CACHE_BYTES, (set) => set.buffer.byteLength);
   readonly #pacer: Pacer;
@@ -39,18 +48,28 @@ export class ToMessageSets {
   }
 
   /** @param batch the committed frame as a Kafka batch @throws QuireError CORRUPT_BATCH, UNSUPPORTED */
-  async messagesOf(frame: Frame, batch: Buffer, { partition, fetchVersion, offset, bytesMax }: WantedMessages): Promise<Messages> {
+  async messagesOf(
+    frame: Frame,
+    batch: Buffer,
+    { partition, fetchVersion, offset, bytesMax }: WantedMessages,
+  ): Promise<Messages> {
     const magic = fetchVersion >= FETCH_TIMESTAMPS_FROM ? 1 : 0;
     const key = `${magic}/${ConversionCache.keyOf(partition, frame)}`;
     const set = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, batch, magic)));
     let start = 0;
-    for (let skipped: number = frame.baseOffset; skipped < offset && start < set.length; skipped++) start = messageEnd(set, start);
+    for (let skipped: number = frame.baseOffset; skipped < offset && start < set.length; skipped++)
+      start = messageEnd(set, start);
     let end = start;
     let count = 0;
-    for (; end < set.length && (count === 0 || messageEnd(set, end) - start <= bytesMax); count++) end = messageEnd(set, end);
+    for (; end < set.length && (count === 0 || messageEnd(set, end) - start <= bytesMax); count++)
+      end = messageEnd(set, end);
     // A response must not keep a large set alive for a small part of it, because it may have thousands of partitions.
     const part = set.subarray(start, end);
-    return { bytes: 2 * part.length < set.buffer.byteLength ? Buffer.from(part) : part, count, isCut: end < set.length };
+    return {
+      bytes: 2 * part.length < set.buffer.byteLength ? Buffer.from(part) : part,
+      count,
+      isCut: end < set.length,
+    };
   }
 
   async #convert({ baseOffset }: Frame, batch: Buffer, magic: number): Promise<Buffer> {

@@ -12,12 +12,17 @@ export interface TimedOffset {
 }
 
 /**
- * Returns the first record of a frame, of either format, whose offset is at least `from.offset` and whose timestamp is at least `from.timestampMs`. Undefined if
- * there is none. That can happen although the frame's `maxTimestampMs` is late enough, because that number is only an upper bound.
+ * Returns the first record of a frame, of either format, whose offset is at least `from.offset` and whose timestamp is
+ * at least `from.timestampMs`. Undefined if there is none. That can happen although the frame's `maxTimestampMs` is
+ * late enough, because that number is only an upper bound.
  *
  * @throws QuireError CORRUPT_BATCH, UNSUPPORTED
  */
-export async function findTimestamp(frame: Frame, from: TimedOffset, clock: Pick<Clock, "soon">): Promise<TimedOffset | undefined> {
+export async function findTimestamp(
+  frame: Frame,
+  from: TimedOffset,
+  clock: Pick<Clock, "soon">,
+): Promise<TimedOffset | undefined> {
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const { baseOffset, batch } = frame;
   const cursor = new RecordsCursor(await recordsOf(frame, pause));
@@ -32,8 +37,12 @@ export async function findTimestamp(frame: Frame, from: TimedOffset, clock: Pick
   return undefined;
 }
 
-function recordsOf({ baseOffset, bodyFormat, batch, body }: Frame, pause: () => Promise<void>): Buffer | Promise<Buffer> {
+function recordsOf(
+  { baseOffset, bodyFormat, batch, body }: Frame,
+  pause: () => Promise<void>,
+): Buffer | Promise<Buffer> {
   const name = `the batch at offset ${baseOffset}`;
-  if (bodyFormat === BodyFormat.kafkaBatch) return kafkaToRecords(name, { baseTimestampMs: batch.baseTimestampMs, body }, pause);
+  if (bodyFormat === BodyFormat.kafkaBatch)
+    return kafkaToRecords(name, { baseTimestampMs: batch.baseTimestampMs, body }, pause);
   return batch.compression === Compression.none ? body : uncompressBatch(name, batch, body);
 }

@@ -25,12 +25,13 @@ export class KafkaBatches {
   }
 
   /**
-   * Returns a committed frame of `BodyFormat.quireRecords` as a complete Kafka batch, with the frame's term as its leader epoch and without a producer. The
-   * result is shared and must not be changed. It may be larger than the frame: it is compressed, with gzip, only if it would exceed `limits.batchBytes`,
-   * or a large frame by that much.
+   * Returns a committed frame of `BodyFormat.quireRecords` as a complete Kafka batch, with the frame's term as its
+   * leader epoch and without a producer. The result is shared and must not be changed. It may be larger than the frame:
+   * it is compressed, with gzip, only if it would exceed `limits.batchBytes`, or a large frame by that much.
    *
    * @param partition identifies the partition in the cache, for example by its topic id and number
-   * @param hasAppendTimes whether the topic has `LogAppendTime`. Quire's format does not store the type, so each batch with a single time then gets it
+   * @param hasAppendTimes whether the topic has `LogAppendTime`. Quire's format does not store the type, so each batch
+   *   with a single time then gets it
    * @throws QuireError CORRUPT_BATCH, UNSUPPORTED; at once or as a rejection
    */
   toKafkaBatch(frame: Frame, partition: string | number, hasAppendTimes = false): Buffer | Promise<Buffer> {
@@ -41,19 +42,35 @@ export class KafkaBatches {
       return this.#cache.convert(key, () => this.#convertInSlices(frame, hasAppendTimes));
     const conversion = new RecordsToKafka(frame.batch, frame.body);
     advance(conversion, frame, Number.POSITIVE_INFINITY);
-    return this.#cache.add(key, withHeader(conversion.output.written, frame, conversion, KafkaCompression.none | timestampTypeOf(conversion, hasAppendTimes)));
+    return this.#cache.add(
+      key,
+      withHeader(
+        conversion.output.written,
+        frame,
+        conversion,
+        KafkaCompression.none | timestampTypeOf(conversion, hasAppendTimes),
+      ),
+    );
   }
 
   async #convertInSlices(frame: Frame, hasAppendTimes: boolean): Promise<Buffer> {
     const isCompressed = frame.batch.compression !== Compression.none;
-    const conversion = new RecordsToKafka(frame.batch, isCompressed ? await uncompressBatch(nameOf(frame), frame.batch, frame.body) : frame.body);
+    const conversion = new RecordsToKafka(
+      frame.batch,
+      isCompressed ? await uncompressBatch(nameOf(frame), frame.batch, frame.body) : frame.body,
+    );
     while (advance(conversion, frame, SLICE_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
     const type = timestampTypeOf(conversion, hasAppendTimes);
     const plain = conversion.output.written;
     const bytesMax = limits.batchBytes + (isLarge(frame.body.length) ? frame.body.length : 0);
     if (plain.length <= bytesMax) return withHeader(plain, frame, conversion, KafkaCompression.none | type);
     const records = await (await loadCodec("gzip")).compress(plain.subarray(KafkaBatchAt.records));
-    return withHeader(Buffer.concat([plain.subarray(0, KafkaBatchAt.records), records]), frame, conversion, KafkaCompression.gzip | type);
+    return withHeader(
+      Buffer.concat([plain.subarray(0, KafkaBatchAt.records), records]),
+      frame,
+      conversion,
+      KafkaCompression.gzip | type,
+    );
   }
 }
 
@@ -66,11 +83,18 @@ function advance(conversion: RecordsToKafka, frame: Frame, bytes: number): boole
   try {
     return conversion.advance(bytes);
   } catch (cause) {
-    throw cause instanceof QuireError ? new QuireError(cause.reason, `${nameOf(frame)} cannot be read: ${cause.message}`, { cause }) : cause;
+    throw cause instanceof QuireError
+      ? new QuireError(cause.reason, `${nameOf(frame)} cannot be read: ${cause.message}`, { cause })
+      : cause;
   }
 }
 
-const withHeader = (batch: Buffer, { baseOffset, term, batch: { recordCount } }: Frame, conversion: RecordsToKafka, attributes: number): Buffer =>
+const withHeader = (
+  batch: Buffer,
+  { baseOffset, term, batch: { recordCount } }: Frame,
+  conversion: RecordsToKafka,
+  attributes: number,
+): Buffer =>
   writeBatchHeader(batch, {
     baseOffset,
     offsetSpan: recordCount,

@@ -10,7 +10,10 @@ import type { OfferedKafkaBatch } from "./offer-kafka-batch.js";
 /** Each unpacked batch may take `limits.uncompressedBytes`. */
 const UNPACKING_MAX = 2;
 
-/** Finds the largest timestamps of compressed batches whose headers lack them. One instance serves all connections of a broker. */
+/**
+ * Finds the largest timestamps of compressed batches whose headers lack them. One instance serves all connections of a
+ * broker.
+ */
 export class LargestTimestamps {
   readonly #clock: Pick<Clock, "soon">;
   readonly #slots = new Slots(UNPACKING_MAX);
@@ -25,7 +28,10 @@ export class LargestTimestamps {
     let { maxTimestampMs } = batch;
     await this.#slots.acquire();
     try {
-      const cursor = new KafkaCursor(body, await uncompressKafkaRecords(kafkaCompressionOf(body), body.subarray(At.records)));
+      const cursor = new KafkaCursor(
+        body,
+        await uncompressKafkaRecords(kafkaCompressionOf(body), body.subarray(At.records)),
+      );
       for (let sliceEnd = SLICE_BYTES; cursor.next(); ) {
         maxTimestampMs = Math.max(maxTimestampMs, cursor.timestampMs);
         if (cursor.end < sliceEnd) continue;

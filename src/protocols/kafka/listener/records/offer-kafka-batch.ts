@@ -24,11 +24,12 @@ export interface OfferedKafkaBatch extends OfferedBatch {
 }
 
 /**
- * Checks the records of one partition in a Produce request, and returns them as a batch for `dataPlane.produce`. Its body is `bytes` itself. The records of a
- * compressed batch are not checked.
+ * Checks the records of one partition in a Produce request, and returns them as a batch for `dataPlane.produce`. Its
+ * body is `bytes` itself. The records of a compressed batch are not checked.
  *
- * @throws QuireError CORRUPT_BATCH for damaged bytes, with `details.stated` if the checksum is wrong; INVALID_FIELD for an intact batch that a producer must
- * not send, with `details.field` "timestamp" if that is the reason; UNSUPPORTED for another magic or an unknown compression
+ * @throws QuireError CORRUPT_BATCH for damaged bytes, with `details.stated` if the checksum is wrong; INVALID_FIELD for
+ *   an intact batch that a producer must not send, with `details.field` "timestamp" if that is the reason; UNSUPPORTED
+ *   for another magic or an unknown compression
  */
 export function offerKafkaBatch(bytes: Buffer): OfferedKafkaBatch {
   checkEnvelope(bytes);
@@ -68,28 +69,48 @@ const UNKNOWN: KafkaRecords = { largestBytes: 0, firstKeyless: -1 };
 function checkEnvelope(bytes: Buffer): void {
   const magic = bytes[At.magic];
   if (magic !== undefined && magic !== KAFKA_MAGIC) {
-    refuse("UNSUPPORTED", `the batch has the magic ${magic}; only ${KAFKA_MAGIC} is accepted; the older formats need Produce 0 to 2`, { field: "magic" });
+    refuse(
+      "UNSUPPORTED",
+      `the batch has the magic ${magic}; only ${KAFKA_MAGIC} is accepted; the older formats need Produce 0 to 2`,
+      { field: "magic" },
+    );
   }
-  if (bytes.length < At.records) refuse("CORRUPT_BATCH", `the batch has ${bytes.length} bytes; its header alone has ${At.records}`);
+  if (bytes.length < At.records)
+    refuse("CORRUPT_BATCH", `the batch has ${bytes.length} bytes; its header alone has ${At.records}`);
   const length = At.leaderEpoch + bytes.readInt32BE(At.length);
-  if (length < At.records || length > bytes.length) refuse("CORRUPT_BATCH", `the batch states ${length} bytes, but has ${bytes.length}`);
-  if (length < bytes.length) refuse("INVALID_FIELD", `${bytes.length - length} bytes follow the batch; send exactly one batch for each partition`);
+  if (length < At.records || length > bytes.length)
+    refuse("CORRUPT_BATCH", `the batch states ${length} bytes, but has ${bytes.length}`);
+  if (length < bytes.length)
+    refuse(
+      "INVALID_FIELD",
+      `${bytes.length - length} bytes follow the batch; send exactly one batch for each partition`,
+    );
   const stated = bytes.readUInt32BE(At.crc);
   const computed = crc32c(bytes.subarray(At.attributes));
-  if (stated !== computed) refuse("CORRUPT_BATCH", `the batch states the CRC-32C ${stated}, but has ${computed}; it was damaged`, { stated, computed });
+  if (stated !== computed)
+    refuse("CORRUPT_BATCH", `the batch states the CRC-32C ${stated}, but has ${computed}; it was damaged`, {
+      stated,
+      computed,
+    });
 }
 
 /** Returns the number of records. */
 function checkContent(bytes: Buffer): number {
-  if (kafkaAttributesOf(bytes) & KafkaAttribute.control) refuse("INVALID_FIELD", "the batch is a control batch, which clients must not send");
+  if (kafkaAttributesOf(bytes) & KafkaAttribute.control)
+    refuse("INVALID_FIELD", "the batch is a control batch, which clients must not send");
   const compression = kafkaCompressionOf(bytes);
   if (compression > KafkaCompression.zstd) {
-    refuse("UNSUPPORTED", `the batch has the compression ${compression}; use none, gzip, snappy, lz4 or zstd`, { field: "compression", compression });
+    refuse("UNSUPPORTED", `the batch has the compression ${compression}; use none, gzip, snappy, lz4 or zstd`, {
+      field: "compression",
+      compression,
+    });
   }
   const count = bytes.readInt32BE(At.recordCount);
-  if (count < 1 || count > limits.batchRecords) refuse("INVALID_FIELD", `the batch states ${count} records; it must be 1 to ${limits.batchRecords}`);
+  if (count < 1 || count > limits.batchRecords)
+    refuse("INVALID_FIELD", `the batch states ${count} records; it must be 1 to ${limits.batchRecords}`);
   const lastOffsetDelta = bytes.readInt32BE(At.lastOffsetDelta);
-  if (lastOffsetDelta !== count - 1) refuse("INVALID_FIELD", `the batch has ${count} records, but its last offset delta is ${lastOffsetDelta}`);
+  if (lastOffsetDelta !== count - 1)
+    refuse("INVALID_FIELD", `the batch has ${count} records, but its last offset delta is ${lastOffsetDelta}`);
   return count;
 }
 
@@ -99,7 +120,8 @@ function walk(bytes: Buffer): KafkaRecords & { readonly maxTimestampMs: number }
   let firstKeyless = -1;
   let maxTimestampMs = NO_TIMESTAMP;
   for (let position = 0; cursor.next(); position++) {
-    if (cursor.offsetDelta !== position) refuse("INVALID_FIELD", `record ${position} of the batch has the offset delta ${cursor.offsetDelta}`);
+    if (cursor.offsetDelta !== position)
+      refuse("INVALID_FIELD", `record ${position} of the batch has the offset delta ${cursor.offsetDelta}`);
     if (cursor.bytes > largestBytes) largestBytes = cursor.bytes;
     if (cursor.keyStart < 0 && firstKeyless < 0) firstKeyless = position;
     if (checkTimestamp(cursor.timestampMs) > maxTimestampMs) maxTimestampMs = cursor.timestampMs;
@@ -109,9 +131,13 @@ function walk(bytes: Buffer): KafkaRecords & { readonly maxTimestampMs: number }
 
 export function checkTimestamp(timestampMs: number): number {
   if (timestampMs >= NO_TIMESTAMP && timestampMs <= limits.timestampMsMax) return timestampMs;
-  return refuse("INVALID_FIELD", `a timestamp is ${timestampMs}; it must be -1 to ${limits.timestampMsMax}, in milliseconds since 1970`, {
-    field: "timestamp",
-  });
+  return refuse(
+    "INVALID_FIELD",
+    `a timestamp is ${timestampMs}; it must be -1 to ${limits.timestampMsMax}, in milliseconds since 1970`,
+    {
+      field: "timestamp",
+    },
+  );
 }
 
 function refuse(reason: Reason, message: string, details: Record<string, number | string> = {}): never {

@@ -8,7 +8,10 @@ import { ProtoReader } from "../../../../wire/protobuf/proto-reader.js";
 
 const NULL = -1;
 
-/** Converts a serialized `Records` message to the records of a Kafka batch. The output begins with room for the header of the batch. */
+/**
+ * Converts a serialized `Records` message to the records of a Kafka batch. The output begins with room for the header
+ * of the batch.
+ */
 export class RecordsToKafka {
   readonly output: GrowingBytes;
   /** The timestamp of the first record, from which Kafka counts the others. */
@@ -38,12 +41,14 @@ export class RecordsToKafka {
     const { recordCount } = this.#batch;
     const sliceEnd = cursor.end + bytes;
     while (cursor.next()) {
-      if (this.#count >= recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
+      if (this.#count >= recordCount)
+        throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
       this.#writeRecord();
       this.#count += 1;
       if (cursor.end >= sliceEnd) return true;
     }
-    if (this.#count < recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${recordCount}`);
+    if (this.#count < recordCount)
+      throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${recordCount}`);
     return false;
   }
 
@@ -51,14 +56,23 @@ export class RecordsToKafka {
     const { output } = this;
     const { keyStart, keyEnd, valueStart, valueEnd, timestampDeltaMs } = this.#cursor;
     // Kafka's Java consumer fails on a timestamp below -1, which a negative delta can produce.
-    const timestampMs = Math.min(Math.max(NULL, this.#batch.baseTimestampMs + timestampDeltaMs), Number.MAX_SAFE_INTEGER);
+    const timestampMs = Math.min(
+      Math.max(NULL, this.#batch.baseTimestampMs + timestampDeltaMs),
+      Number.MAX_SAFE_INTEGER,
+    );
     if (this.#count === 0) this.firstTimestampMs = timestampMs;
     if (timestampMs > this.maxTimestampMs) this.maxTimestampMs = timestampMs;
     const deltaMs = timestampMs - this.firstTimestampMs;
     if (deltaMs !== 0) this.hasOneTimestamp = false;
     const headers = this.#headers;
     const numbers = this.#findHeaders();
-    let size = 1 + signedSize(deltaMs) + signedSize(this.#count) + spanSize(keyStart, keyEnd) + spanSize(valueStart, valueEnd) + signedSize(numbers / 4);
+    let size =
+      1 +
+      signedSize(deltaMs) +
+      signedSize(this.#count) +
+      spanSize(keyStart, keyEnd) +
+      spanSize(valueStart, valueEnd) +
+      signedSize(numbers / 4);
     for (let at = 0; at < numbers; at += 2) size += spanSize(headers[at] as number, headers[at + 1] as number);
     output.reserve(signedSize(size) + size);
     output.signed(size);
@@ -85,7 +99,8 @@ export class RecordsToKafka {
         reader.skip(tag);
         continue;
       }
-      if (numbers >= 4 * KAFKA_HEADERS_MAX) throw new QuireError("CORRUPT_BATCH", `a record has more than ${KAFKA_HEADERS_MAX} headers`);
+      if (numbers >= 4 * KAFKA_HEADERS_MAX)
+        throw new QuireError("CORRUPT_BATCH", `a record has more than ${KAFKA_HEADERS_MAX} headers`);
       const start = reader.span();
       reader.end = reader.position;
       reader.position = start;

@@ -28,16 +28,23 @@ export class ApiTable {
     this.#view = view;
     this.#metrics = metrics;
     for (const api of apis) this.#apis.set(api.codec.key, api);
-    for (const facts of [...apis.map(({ codec }) => codec), ApiVersions, SaslHandshake, SaslAuthenticate].sort((a, b) => a.key - b.key)) {
+    for (const facts of [...apis.map(({ codec }) => codec), ApiVersions, SaslHandshake, SaslAuthenticate].sort(
+      (a, b) => a.key - b.key,
+    )) {
       assert(!this.#facts.has(facts.key), () => `one area serves ${facts.name}`);
       this.#facts.set(facts.key, facts);
     }
   }
 
-  /** Counts a request, and returns its API; undefined for ApiVersions and SASL. @throws ConnectionRefusal if the API or its version is not served */
+  /**
+   * Counts a request, and returns its API; undefined for ApiVersions and SASL.
+   *
+   * @throws ConnectionRefusal if the API or its version is not served
+   */
   find({ apiKey, apiVersion }: RequestHeader): ServedApi | undefined {
     const facts = this.#facts.get(apiKey);
-    if (facts === undefined) throw new ConnectionRefusal("unsupported", `the request has the API key ${apiKey}, which is not served`);
+    if (facts === undefined)
+      throw new ConnectionRefusal("unsupported", `the request has the API key ${apiKey}, which is not served`);
     const { name, minVersion, maxVersion } = facts;
     if ((apiVersion < minVersion || apiVersion > maxVersion) && facts !== ApiVersions) {
       throw new ConnectionRefusal(
@@ -57,9 +64,16 @@ export class ApiTable {
   /** Answers ApiVersions. A client with an unknown version gets version 0, from which it learns the versions to try. */
   versions(header: RequestHeader): Buffer[] {
     if (header.apiVersion >= ApiVersions.minVersion && header.apiVersion <= ApiVersions.maxVersion) {
-      return encodeResponse(ApiVersions, header, { apiKeys: [...this.#facts.values()].map(advertised), ...featuresOf(this.#view.featureLevel) });
+      return encodeResponse(ApiVersions, header, {
+        apiKeys: [...this.#facts.values()].map(advertised),
+        ...featuresOf(this.#view.featureLevel),
+      });
     }
-    return encodeResponse(ApiVersions, { ...header, apiVersion: 0 }, { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [advertised(ApiVersions)] });
+    return encodeResponse(
+      ApiVersions,
+      { ...header, apiVersion: 0 },
+      { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [advertised(ApiVersions)] },
+    );
   }
 }
 

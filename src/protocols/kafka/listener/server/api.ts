@@ -53,23 +53,30 @@ export interface KafkaEdge {
   readonly stopped: AbortSignal;
   /** Returns the size of this broker's replica; undefined if it has none. */
   logBytesOf(replicaSetId: ReplicaSetId): number | undefined;
-  /** Returns the address at which Kafka's clients reach a broker; undefined if it has none, or is not connected. Metadata lists exactly these brokers. */
+  /**
+   * Returns the address at which Kafka's clients reach a broker; undefined if it has none, or is not connected.
+   * Metadata lists exactly these brokers.
+   */
   addressOf(nodeId: NodeId): KafkaAddress | undefined;
 }
 
 /**
- * One request. Its handler charges bytes and records, and the listener counts the request itself. If a quota is exceeded, the listener sets `throttleTimeMs` in
- * the response, and delays the next request of the connection.
+ * One request. Its handler charges bytes and records, and the listener counts the request itself. If a quota is
+ * exceeded, the listener sets `throttleTimeMs` in the response, and delays the next request of the connection.
  *
- * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners and end its watches. It is aborted when
- * the client closes the connection or the listener stops. The signal of a Produce request ignores the client, because `acks=0` does not wait before it closes.
- * `remainingMs` counts down from 30 seconds; no timer ends the request.
+ * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners and end its
+ * watches. It is aborted when the client closes the connection or the listener stops. The signal of a Produce request
+ * ignores the client, because `acks=0` does not wait before it closes. `remainingMs` counts down from 30 seconds; no
+ * timer ends the request.
  */
 export interface KafkaCall extends SessionCall {
   readonly version: number;
   /** The same object for all requests of a connection, as a key for what a handler keeps between them. */
   readonly connection: object;
-  /** Aborted when this request holds up a later one of its connection. A wait for new records should end then. Like `signal`, it outlives the request. */
+  /**
+   * Aborted when this request holds up a later one of its connection. A wait for new records should end then. Like
+   * `signal`, it outlives the request.
+   */
   readonly interrupt: AbortSignal;
   /** Empty if the client names none. */
   readonly clientId: string;
@@ -77,13 +84,21 @@ export interface KafkaCall extends SessionCall {
   readonly acceptsSecrets: boolean;
 }
 
-/** Reports errors inside its response. An error that it throws closes the connection. The response `undefined` sends nothing. */
-export type Handler<Request, Response> = (request: Request, call: KafkaCall) => Promise<Response | undefined> | Response | undefined;
+/**
+ * Reports errors inside its response. An error that it throws closes the connection. The response `undefined` sends
+ * nothing.
+ */
+export type Handler<Request, Response> = (
+  request: Request,
+  call: KafkaCall,
+) => Promise<Response | undefined> | Response | undefined;
 
 export interface ServedApi {
   readonly codec: ApiCodec<unknown, unknown>;
   readonly handle: Handler<unknown, unknown>;
 }
 
-export const serve = <Request, Response>(codec: ApiCodec<Request, Response>, handle: Handler<Request, NoInfer<Response>>): ServedApi =>
-  ({ codec, handle }) as ServedApi;
+export const serve = <Request, Response>(
+  codec: ApiCodec<Request, Response>,
+  handle: Handler<Request, NoInfer<Response>>,
+): ServedApi => ({ codec, handle }) as ServedApi;

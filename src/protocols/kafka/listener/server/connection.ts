@@ -29,7 +29,9 @@ export interface Accepted {
 /** Gives meaning to the requests of one connection. Each error closes the connection. */
 export interface RequestHandler {
   checkLength(length: number, apiKey: number): void;
-  /** Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1. */
+  /**
+   * Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1.
+   */
   concurrency(request: Buffer): number;
   /** A promise delays the request, and all after it, for a short time. */
   accept(request: Buffer): Accepted | Promise<Accepted>;
@@ -56,7 +58,9 @@ interface Lingering {
   isAside: boolean;
 }
 
-/** Moves the requests and responses of one socket: in order, and only as fast as the handlers and the client take them. */
+/**
+ * Moves the requests and responses of one socket: in order, and only as fast as the handlers and the client take them.
+ */
 export class Connection implements ProtocolConnection {
   readonly #options: ConnectionOptions;
   readonly #socket: ByteSocket;
@@ -125,9 +129,12 @@ export class Connection implements ProtocolConnection {
     const tooSlow = (why: string): void => this.close(new ConnectionRefusal("too_slow", why));
     if (this.#stalledMs > stalledMsMax) tooSlow(`the client has not read its responses for ${stalledMsMax} ms`);
     else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
-    else if (isNeeded && this.#silentMs > stalledMs) tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
-    else if (this.#idleMs > idleMs) this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
-    else if (isNeeded && !this.#makeRoom(elapsedMs, stalledMs)) tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
+    else if (isNeeded && this.#silentMs > stalledMs)
+      tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
+    else if (this.#idleMs > idleMs)
+      this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
+    else if (isNeeded && !this.#makeRoom(elapsedMs, stalledMs))
+      tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
   }
 
   /** Sets a lingering request aside. Returns false if there has been no room for it for `stalledMs`. */
@@ -230,7 +237,10 @@ export class Connection implements ProtocolConnection {
     if (!budget.setAside(bytes)) {
       // The handler cancels the turn when the connection has ended.
       turn.catch(() => {});
-      throw new ConnectionRefusal("too_many", "too many large requests wait for their quotas; use fewer producers, or raise the quota");
+      throw new ConnectionRefusal(
+        "too_many",
+        "too many large requests wait for their quotas; use fewer producers, or raise the quota",
+      );
     }
     await turn.finally(() => budget.takeBack(bytes));
   }

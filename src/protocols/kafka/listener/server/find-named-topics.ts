@@ -7,11 +7,17 @@ import type { KafkaCall, KafkaEdge } from "./api.js";
 import { KAFKA_INTERNAL_TOPICS } from "./kafka-internal-topics.js";
 import { toErrorCode } from "./to-error-code.js";
 
-/** The number of missing topics for which one request asks the controller, and the number that it creates. The client asks again for the others. */
+/**
+ * The number of missing topics for which one request asks the controller, and the number that it creates. The client
+ * asks again for the others.
+ */
 const LOOKUPS_MAX = 100;
 const CREATIONS_MAX = 10;
 
-/** Returns each topic that a Metadata request names, or its error code. Creates missing topics if the client and the broker's settings allow it. */
+/**
+ * Returns each topic that a Metadata request names, or its error code. Creates missing topics if the client and the
+ * broker's settings allow it.
+ */
 export async function findNamedTopics(
   edge: KafkaEdge,
   names: ReadonlySet<string>,
@@ -37,9 +43,16 @@ export async function findNamedTopics(
       absent.set(name, may ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       if (may) permitted.push(name);
     }
-    await Promise.all(permitted.slice(0, CREATIONS_MAX).map(async (name) => absent.set(name, await create(edge, name, call))));
+    await Promise.all(
+      permitted.slice(0, CREATIONS_MAX).map(async (name) => absent.set(name, await create(edge, name, call))),
+    );
   }
-  return new Map([...names].map((name) => [name, refused.get(name) ?? view.topic(name) ?? absent.get(name) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]));
+  return new Map(
+    [...names].map((name) => [
+      name,
+      refused.get(name) ?? view.topic(name) ?? absent.get(name) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ]),
+  );
 }
 
 /** Returns the code for the case that the topic is still missing afterwards. */
@@ -51,7 +64,8 @@ async function create({ routing, settings }: KafkaEdge, name: string, call: Kafk
   } catch (error) {
     if (!(error instanceof QuireError)) throw error;
     call.auditChange({ name }, error.reason);
-    const mayPass = error.reason === "TOPIC_ALREADY_EXISTS" || (error.retry !== "never" && error.reason !== "QUOTA_EXCEEDED");
+    const mayPass =
+      error.reason === "TOPIC_ALREADY_EXISTS" || (error.retry !== "never" && error.reason !== "QUOTA_EXCEEDED");
     return mayPass ? ErrorCode.LEADER_NOT_AVAILABLE : toErrorCode(error);
   }
 }

@@ -16,10 +16,13 @@ import { Session } from "./session.js";
 
 const LOGIN_MESSAGES = {
   credentialsRequired: "this broker requires a login; set the client to SASL, or give it a certificate",
-  encryptionRequired: "the client uses SASL without TLS; use SASL_SSL, or set auth.allowPlaintext if the network encrypts",
+  encryptionRequired:
+    "the client uses SASL without TLS; use SASL_SSL, or set auth.allowPlaintext if the network encrypts",
 };
 
-export interface KafkaListenerOptions extends Omit<ListenerParts, "routing">, Pick<KafkaEdge, "routing" | "settings" | "statistics" | "logBytesOf"> {
+export interface KafkaListenerOptions
+  extends Omit<ListenerParts, "routing">,
+    Pick<KafkaEdge, "routing" | "settings" | "statistics" | "logBytesOf"> {
   /** Default: `servedApis`. */
   readonly apis?: typeof servedApis;
 }
@@ -37,15 +40,34 @@ export class KafkaListener implements Listener {
     setMaxListeners(0, stopped);
     this.#options = options;
     const addressOf = (nodeId: NodeId): KafkaAddress | undefined => this.#addressOf(nodeId);
-    const edge = { routing, logger, metrics, settings, statistics, logBytesOf, producerIds: new ProducerIds(routing), stopped, addressOf };
+    const edge = {
+      routing,
+      logger,
+      metrics,
+      settings,
+      statistics,
+      logBytesOf,
+      producerIds: new ProducerIds(routing),
+      stopped,
+      addressOf,
+    };
     const table = new ApiTable(apis(edge), metrics, routing.view);
     this.#listener = sockets.serve(port, {
       messages: LOGIN_MESSAGES,
       accept: ({ socket, session, failed, ended }) =>
-        new Connection({ socket, budget, handler: new Session(table, session, stopped), failed: (error) => failed(refusalOf(error)), ended }),
-      closed: (reason) => metricsOf(metrics, kafkaMetrics).counter("quire_kafka_connections_closed_total", { reason }).add(),
+        new Connection({
+          socket,
+          budget,
+          handler: new Session(table, session, stopped),
+          failed: (error) => failed(refusalOf(error)),
+          ended,
+        }),
+      closed: (reason) =>
+        metricsOf(metrics, kafkaMetrics).counter("quire_kafka_connections_closed_total", { reason }).add(),
     });
-    metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_connections", (report) => report(this.#listener.connections, {}));
+    metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_connections", (report) =>
+      report(this.#listener.connections, {}),
+    );
     metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_request_bytes", (report) => report(budget.bytes, {}));
   }
 
@@ -58,12 +80,17 @@ export class KafkaListener implements Listener {
     this.#stopped.abort(stopping());
   }
 
-  /** A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave. */
+  /**
+   * A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave.
+   */
   #addressOf(nodeId: NodeId): KafkaAddress | undefined {
     const { view } = this.#options.routing;
     const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.listeners?.["kafka"];
-    return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined) ? splitAddress(address) : undefined;
+    return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined)
+      ? splitAddress(address)
+      : undefined;
   }
 }
 
-const refusalOf = (error: unknown): unknown => (error instanceof MalformedMessageError ? new ConnectionRefusal("malformed", error.message) : error);
+const refusalOf = (error: unknown): unknown =>
+  error instanceof MalformedMessageError ? new ConnectionRefusal("malformed", error.message) : error;

@@ -5,7 +5,11 @@ import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js"
 import { checkReady } from "../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
-import { DescribeCluster, type DescribeClusterRequest, type DescribeClusterResponse } from "../../protocol/generated/describe-cluster.js";
+import {
+  DescribeCluster,
+  type DescribeClusterRequest,
+  type DescribeClusterResponse,
+} from "../../protocol/generated/describe-cluster.js";
 import { Metadata, type MetadataRequest, type MetadataResponse } from "../../protocol/generated/metadata.js";
 import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "./api.js";
 import { authorizedOperations } from "./authorized-operations.js";
@@ -37,10 +41,14 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
     name: topic.name,
     topicId: topic.topicId,
     partitions: topic.assignments.map((partition) => describePartition(edge, partition, listed)),
-    ...(request.includeTopicAuthorizedOperations && { topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name) }),
+    ...(request.includeTopicAuthorizedOperations && {
+      topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name),
+    }),
   });
   const visible =
-    asked === null || ids.size > 0 ? view.topics().filter(({ name, topicId }) => (asked === null || ids.has(topicId)) && maySee(call, "topic", name)) : [];
+    asked === null || ids.size > 0
+      ? view.topics().filter(({ name, topicId }) => (asked === null || ids.has(topicId)) && maySee(call, "topic", name))
+      : [];
   for (const { topicId } of visible) ids.delete(topicId);
   const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
   return {
@@ -52,12 +60,18 @@ async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCa
       ...visible.map(describe),
       ...[...ids].map((topicId) => ({ name: noName, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID })),
     ],
-    ...(request.includeClusterAuthorizedOperations && { clusterAuthorizedOperations: authorizedOperations(call, "cluster", "") }),
+    ...(request.includeClusterAuthorizedOperations && {
+      clusterAuthorizedOperations: authorizedOperations(call, "cluster", ""),
+    }),
   };
 }
 
 /** Only a leader knows which replicas are complete, so each connected replica counts as in sync. */
-function describePartition({ routing: { view } }: KafkaEdge, { partition, replicaSetId, replicas }: PartitionInfo, listed: ReadonlySet<NodeId>) {
+function describePartition(
+  { routing: { view } }: KafkaEdge,
+  { partition, replicaSetId, replicas }: PartitionInfo,
+  listed: ReadonlySet<NodeId>,
+) {
   const leader = view.leader(replicaSetId);
   const replicaNodes = replicas.map(({ nodeId }) => nodeId);
   const isReachable = leader !== undefined && listed.has(leader.nodeId);
@@ -74,14 +88,19 @@ function describePartition({ routing: { view } }: KafkaEdge, { partition, replic
 
 function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call: KafkaCall): DescribeClusterResponse {
   if (request.endpointType !== BROKER_ENDPOINTS) {
-    return { errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE, errorMessage: "Quire has no separate controllers; use --bootstrap-server" };
+    return {
+      errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE,
+      errorMessage: "Quire has no separate controllers; use --bootstrap-server",
+    };
   }
   return {
     errorMessage: null,
     clusterId: edge.routing.view.clusterId,
     controllerId: controllerOf(edge),
     brokers: brokersOf(edge).map(({ nodeId, ...broker }) => ({ brokerId: nodeId, ...broker })),
-    ...(request.includeClusterAuthorizedOperations && { clusterAuthorizedOperations: authorizedOperations(call, "cluster", "") }),
+    ...(request.includeClusterAuthorizedOperations && {
+      clusterAuthorizedOperations: authorizedOperations(call, "cluster", ""),
+    }),
   };
 }
 

@@ -18,7 +18,10 @@ export function asksForRecords(request: Buffer): boolean {
     const reader = new KafkaReader(request);
     const { apiKey, apiVersion } = readRequestHeader(reader);
     if (apiKey === ShareFetch.key) return true;
-    return apiKey === Fetch.key && readRequestBody(Fetch, reader, apiVersion).topics.some(({ partitions }) => partitions.length > 0);
+    return (
+      apiKey === Fetch.key &&
+      readRequestBody(Fetch, reader, apiVersion).topics.some(({ partitions }) => partitions.length > 0)
+    );
   } catch (thrown) {
     // The bytes may be a token of a login. Anything else is refused when its turn comes.
     if (thrown instanceof MalformedMessageError) return false;

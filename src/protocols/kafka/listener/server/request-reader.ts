@@ -7,13 +7,19 @@ const API_KEY_BYTES = 2;
 
 export interface RequestReaderOptions {
   readonly budget: RequestBudget;
-  /** Throws if a request of this length is not accepted. Gets every length that is not that of a small request, before any memory is allocated. */
+  /**
+   * Throws if a request of this length is not accepted. Gets every length that is not that of a small request, before
+   * any memory is allocated.
+   */
   checkLength(length: number, apiKey: number): void;
   /** Called when memory has become free for a request that `next` could not read. */
   resume(): void;
 }
 
-/** Cuts the bytes of a connection into requests. A request inside one chunk is a slice of it, and any other is copied once. */
+/**
+ * Cuts the bytes of a connection into requests. A request inside one chunk is a slice of it, and any other is copied
+ * once.
+ */
 export class RequestReader {
   readonly #options: RequestReaderOptions;
   readonly #chunks = new Fifo<Buffer>();
@@ -48,7 +54,10 @@ export class RequestReader {
     this.#unreadBytes += chunk.length;
   }
 
-  /** Returns the next request without its length, if it is complete. The caller releases the length of the request to the budget. */
+  /**
+   * Returns the next request without its length, if it is complete. The caller releases the length of the request to
+   * the budget.
+   */
   next(): Buffer | undefined {
     if (this.#length < 0 && !this.#readLength()) return undefined;
     if (this.#isWaiting) return undefined;
@@ -120,7 +129,9 @@ export class RequestReader {
   #peek(bytes: number): Buffer {
     const first = this.#chunks.at(0) as Buffer;
     if (first.length - this.#at >= bytes) return first;
-    const all = Array.from({ length: this.#chunks.size }, (_, at) => (this.#chunks.shift() as Buffer).subarray(at === 0 ? this.#at : 0));
+    const all = Array.from({ length: this.#chunks.size }, (_, at) =>
+      (this.#chunks.shift() as Buffer).subarray(at === 0 ? this.#at : 0),
+    );
     const head = Buffer.concat(all, bytes);
     this.#chunks.push(head);
     let skipped = bytes;

@@ -12,7 +12,10 @@ import type { Reply } from "./connection.js";
 /** A client may set a timer for the lifetime, and those of JavaScript overflow after 24 days. */
 const LIFETIME_MS_MAX = 86_400_000;
 
-/** Carries the messages of SASL in Kafka's requests. SASL has priority over a client certificate, so the first other request settles who uses the connection. */
+/**
+ * Carries the messages of SASL in Kafka's requests. SASL has priority over a client certificate, so the first other
+ * request settles who uses the connection.
+ */
 export class SaslRequests {
   readonly #login: SessionLogin;
   #clientId = "";
@@ -39,26 +42,39 @@ export class SaslRequests {
 
   /** Logs in with the certificate, or admits the client without a login. @throws QuireError, ConnectionRefusal */
   async settle(clientId: string): Promise<void> {
-    if (this.#exchange !== undefined) throw new ConnectionRefusal("login", "a request arrived in the middle of a login");
+    if (this.#exchange !== undefined)
+      throw new ConnectionRefusal("login", "a request arrived in the middle of a login");
     await this.#login.logIn(undefined, clientId);
   }
 
   /** Answers SaslHandshake and SaslAuthenticate. */
   async answer(header: RequestHeader, reader: KafkaReader): Promise<Reply> {
     this.#clientId = header.clientId ?? this.#clientId;
-    if (header.apiKey === SaslHandshake.key) return this.#handshake(header, readRequestBody(SaslHandshake, reader, header.apiVersion).mechanism);
+    if (header.apiKey === SaslHandshake.key)
+      return this.#handshake(header, readRequestBody(SaslHandshake, reader, header.apiVersion).mechanism);
     const { authBytes } = readRequestBody(SaslAuthenticate, reader, header.apiVersion);
     const refuse = (errorCode: number, refusal: Error): Reply => ({
       parts: encodeResponse(SaslAuthenticate, header, { errorCode, errorMessage: refusal.message }),
       refusal,
     });
-    if (this.#exchange === undefined) return refuse(ErrorCode.ILLEGAL_SASL_STATE, new ConnectionRefusal("login", "SaslAuthenticate needs a handshake first"));
+    if (this.#exchange === undefined)
+      return refuse(
+        ErrorCode.ILLEGAL_SASL_STATE,
+        new ConnectionRefusal("login", "SaslAuthenticate needs a handshake first"),
+      );
     try {
       const answer = await this.#step(authBytes);
-      return { parts: encodeResponse(SaslAuthenticate, header, { errorMessage: null, authBytes: answer, sessionLifetimeMs: this.#lifetimeMs() }) };
+      return {
+        parts: encodeResponse(SaslAuthenticate, header, {
+          errorMessage: null,
+          authBytes: answer,
+          sessionLifetimeMs: this.#lifetimeMs(),
+        }),
+      };
     } catch (error) {
       // Clients give up after this code. If the problem may pass, the connection only closes, and they try again.
-      if (error instanceof QuireError && error.status === "UNAUTHENTICATED") return refuse(ErrorCode.SASL_AUTHENTICATION_FAILED, error);
+      if (error instanceof QuireError && error.status === "UNAUTHENTICATED")
+        return refuse(ErrorCode.SASL_AUTHENTICATION_FAILED, error);
       throw error;
     }
   }
@@ -78,13 +94,19 @@ export class SaslRequests {
       refusal: new ConnectionRefusal("login", why),
     });
     const { UNSUPPORTED_SASL_MECHANISM: UNSUPPORTED, ILLEGAL_SASL_STATE } = ErrorCode;
-    if (mechanisms.length === 0) return refuse(UNSUPPORTED, [], "the client uses SASL, and auth.mode is off; connect without SASL");
+    if (mechanisms.length === 0)
+      return refuse(UNSUPPORTED, [], "the client uses SASL, and auth.mode is off; connect without SASL");
     const refusal = login.secretRefusal(this.#clientId);
     if (refusal !== undefined) return refuse(UNSUPPORTED, [], refusal.message);
-    if (this.#exchange !== undefined || login.isAnonymous) return refuse(ILLEGAL_SASL_STATE, mechanisms, "a handshake of SASL arrived after other requests");
+    if (this.#exchange !== undefined || login.isAnonymous)
+      return refuse(ILLEGAL_SASL_STATE, mechanisms, "a handshake of SASL arrived after other requests");
     const next = login.beginSasl(mechanism);
     if (next === undefined)
-      return refuse(UNSUPPORTED, mechanisms, `the mechanism ${JSON.stringify(mechanism.slice(0, 40))} is none of ${mechanisms.join(", ")}`);
+      return refuse(
+        UNSUPPORTED,
+        mechanisms,
+        `the mechanism ${JSON.stringify(mechanism.slice(0, 40))} is none of ${mechanisms.join(", ")}`,
+      );
     this.#exchange = { next, isBare: header.apiVersion === 0 };
     return { parts: encodeResponse(SaslHandshake, header, { mechanisms }) };
   }

@@ -56,14 +56,22 @@ export class Session implements RequestHandler {
   }
 
   checkLength(length: number, apiKey: number): void {
-    if (length >> 16 === TLS_START) throw new ConnectionRefusal("malformed", "the client uses TLS, and this broker has no certificate");
-    if (length === HTTP2_START) throw new ConnectionRefusal("malformed", "the client speaks gRPC; give Quire's own clients the port of the setting listen");
+    if (length >> 16 === TLS_START)
+      throw new ConnectionRefusal("malformed", "the client uses TLS, and this broker has no certificate");
+    if (length === HTTP2_START)
+      throw new ConnectionRefusal(
+        "malformed",
+        "the client speaks gRPC; give Quire's own clients the port of the setting listen",
+      );
     if (length < 0) throw new ConnectionRefusal("malformed", `a request has the length ${length}`);
     const isSmall = this.#sasl.limitsRequests;
     const bytesMax = isSmall ? SMALL_REQUEST_BYTES : apiKey === PRODUCE_KEY ? PRODUCE_BYTES_MAX : REQUEST_BYTES_MAX;
     if (length <= bytesMax) return;
     const limit = `the limit ${isSmall ? "before a login " : ""}is ${formatCount(bytesMax)}`;
-    throw new ConnectionRefusal("too_large", `a request has ${formatCount(length)} bytes; ${limit}: send smaller requests, in Kafka's protocol`);
+    throw new ConnectionRefusal(
+      "too_large",
+      `a request has ${formatCount(length)} bytes; ${limit}: send smaller requests, in Kafka's protocol`,
+    );
   }
 
   concurrency(request: Buffer): number {
@@ -79,7 +87,11 @@ export class Session implements RequestHandler {
     const reader = new KafkaReader(bytes);
     const header = readRequestHeader(reader);
     const api = apis.find(header);
-    if (api === undefined) return { run: async () => (header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : sasl.answer(header, reader)) };
+    if (api === undefined)
+      return {
+        run: async () =>
+          header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : sasl.answer(header, reader),
+      };
     const request = { api, header, reader, bytes };
     return sasl.isSettled ? this.#admit(request) : sasl.settle(header.clientId ?? "").then(() => this.#admit(request));
   }
@@ -102,17 +114,23 @@ export class Session implements RequestHandler {
   }
 
   /**
-   * A producer that gives up a delayed request sends it again on a new connection. If each attempt were written, it would add more debt than its wait has paid,
-   * and no attempt would ever be answered. The error also discards the later requests of the connection, which must not overtake this one.
+   * A producer that gives up a delayed request sends it again on a new connection. If each attempt were written, it
+   * would add more debt than its wait has paid, and no attempt would ever be answered. The error also discards the
+   * later requests of the connection, which must not overtake this one.
    */
   #turnOf({ header: { apiKey }, bytes }: Request, quota: SessionQuota): Promise<void> | undefined {
     const debts = debtsOf(apiKey);
     if (debts === undefined) return undefined;
     const usage = { ...debts, requestsPerSecond: 1 };
-    if (apiKey !== PRODUCE_KEY || acksOf(bytes) === 0) return quota.turn(usage, apiKey === PRODUCE_KEY ? this.#client.closed : this.#client.signal);
+    if (apiKey !== PRODUCE_KEY || acksOf(bytes) === 0)
+      return quota.turn(usage, apiKey === PRODUCE_KEY ? this.#client.closed : this.#client.signal);
     return quota.turn(usage, this.#client.signal)?.catch((why: QuireError) => {
       if (why.reason !== "CANCELLED") throw why;
-      throw new QuireError("THROTTLED", "a producer gave up a request that waited for its quota; use smaller batches or a longer timeout, or raise the quota");
+      throw new QuireError(
+        "THROTTLED",
+        "a producer gave up a request that waited for its quota; " +
+          "use smaller batches or a longer timeout, or raise the quota",
+      );
     });
   }
 
@@ -122,14 +140,26 @@ export class Session implements RequestHandler {
     if (response === undefined) return NO_REPLY;
     const debts = debtsOf(header.apiKey);
     const throttleTimeMs = debts === undefined ? 0 : Math.min(quota.announcePause(debts), INT32_MAX);
-    return { parts: encodeResponse(api.codec, header, throttleTimeMs === 0 ? response : { ...response, throttleTimeMs }) };
+    return {
+      parts: encodeResponse(api.codec, header, throttleTimeMs === 0 ? response : { ...response, throttleTimeMs }),
+    };
   }
 
   #callOf({ codec }: ServedApi, header: RequestHeader): KafkaCall {
     const client = this.#client;
     const clientId = header.clientId ?? "";
-    const call = client.call(codec.name, { clientId, timeoutMs: REQUEST_MS, signal: header.apiKey === PRODUCE_KEY ? this.#stopped : client.signal });
+    const call = client.call(codec.name, {
+      clientId,
+      timeoutMs: REQUEST_MS,
+      signal: header.apiKey === PRODUCE_KEY ? this.#stopped : client.signal,
+    });
     const { acceptsSecrets } = client.login;
-    return Object.assign(call, { version: header.apiVersion, connection: this, interrupt: this.#interrupt.signal, clientId, acceptsSecrets });
+    return Object.assign(call, {
+      version: header.apiVersion,
+      connection: this,
+      interrupt: this.#interrupt.signal,
+      clientId,
+      acceptsSecrets,
+    });
   }
 }

@@ -50,7 +50,10 @@ const CODES: Readonly<Partial<Record<Reason, Code>>> = {
   LOG_CORRUPT: ErrorCode.KAFKA_STORAGE_ERROR,
 };
 
-/** Errors of a partition's leader that a client retries. Other such errors become NOT_LEADER_OR_FOLLOWER, which every request to a leader may get. */
+/**
+ * Errors of a partition's leader that a client retries. Other such errors become NOT_LEADER_OR_FOLLOWER, which every
+ * request to a leader may get.
+ */
 const OF_LEADERS: Readonly<Partial<Record<Reason, Code>>> = {
   QUORUM_UNAVAILABLE: ErrorCode.NOT_ENOUGH_REPLICAS,
   WRITE_OUTCOME_UNKNOWN: ErrorCode.REQUEST_TIMED_OUT,
@@ -68,22 +71,26 @@ const DENIED: Readonly<Partial<Record<Resource, Code>>> = {
 };
 
 /**
- * Returns Kafka's code for an error. A client retries only the codes that it expects of a request, so the code of a passing problem depends on who answers.
+ * Returns Kafka's code for an error. A client retries only the codes that it expects of a request, so the code of a
+ * passing problem depends on who answers.
  *
- * @param resource what the request is about: `topic` for a partition's leader, `group` and `producer` for a coordinator, `cluster` for the controller
+ * @param resource what the request is about: `topic` for a partition's leader, `group` and `producer` for a
+ *   coordinator, `cluster` for the controller
  * @throws anything but a QuireError, and a broken invariant; the listener logs these and closes the connection
  */
 export function toErrorCode(error: unknown, resource: Resource = "topic"): Code {
   if (!(error instanceof QuireError)) throw error;
   if (error.cause instanceof InvariantError) throw error.cause;
   const { reason, details, retry } = error;
-  if (reason === "PERMISSION_DENIED") return DENIED[details["resource"] as Resource] ?? DENIED[resource] ?? ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  if (reason === "PERMISSION_DENIED")
+    return DENIED[details["resource"] as Resource] ?? DENIED[resource] ?? ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
   if (reason === "INVALID_NAME") return invalidName(resource);
   const code = CODES[reason];
   if (code !== undefined) return code;
   if (retry === "never" && reason !== "CANCELLED") return ErrorCode.UNKNOWN_SERVER_ERROR;
   if (resource === "topic") return OF_LEADERS[reason] ?? ErrorCode.NOT_LEADER_OR_FOLLOWER;
-  if (resource === "cluster") return retry === "refresh" || reason === "NOT_READY" ? ErrorCode.NOT_CONTROLLER : ErrorCode.REQUEST_TIMED_OUT;
+  if (resource === "cluster")
+    return retry === "refresh" || reason === "NOT_READY" ? ErrorCode.NOT_CONTROLLER : ErrorCode.REQUEST_TIMED_OUT;
   if (reason === "NOT_READY") return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   return retry === "refresh" ? ErrorCode.NOT_COORDINATOR : ErrorCode.COORDINATOR_NOT_AVAILABLE;
 }

@@ -13,7 +13,10 @@ import type { SessionOwner } from "./share-sessions.js";
 const GAP = 0;
 const RENEW = 4;
 
-/** By the numbers of the protocol. Every acquired offset has a record, so one that is reported as a gap is kept as a dead letter. */
+/**
+ * By the numbers of the protocol. Every acquired offset has a record, so one that is reported as a gap is kept as a
+ * dead letter.
+ */
 const RECEIPTS: readonly Pick<Receipt, "outcome" | "error">[] = [
   { outcome: "deadLetter", error: "the consumer has found no record at this offset" },
   { outcome: "done" },
@@ -21,7 +24,11 @@ const RECEIPTS: readonly Pick<Receipt, "outcome" | "error">[] = [
   { outcome: "deadLetter", error: "the consumer has rejected the record" },
   { outcome: "deadline" },
 ];
-const UNACKNOWLEDGED = { outcome: "fail", delayMs: 1, error: "the session of the consumer has ended without an acknowledgement" } as const;
+const UNACKNOWLEDGED = {
+  outcome: "fail",
+  delayMs: 1,
+  error: "the session of the consumer has ended without an acknowledgement",
+} as const;
 
 interface AcknowledgeTerms {
   readonly worker: string;
@@ -33,11 +40,17 @@ const leasesOf = ({ state }: Dispatcher, worker: string) =>
   [...state.leases.values()].filter((lease) => lease.worker === worker && lease.deadlines !== undefined);
 
 /**
- * Resolves when the acknowledgements are committed. The work depends on the records that the member holds, not on the width of the ranges.
+ * Resolves when the acknowledgements are committed. The work depends on the records that the member holds, not on the
+ * width of the ranges.
  *
- * @throws QuireError INVALID_RECORD_STATE if the member does not hold all records. The acknowledgements of the others count.
+ * @throws QuireError INVALID_RECORD_STATE if the member does not hold all records. The acknowledgements of the others
+ *   count.
  */
-export async function acknowledge(dispatcher: Dispatcher, batches: readonly AcknowledgementBatch[], terms: AcknowledgeTerms): Promise<void> {
+export async function acknowledge(
+  dispatcher: Dispatcher,
+  batches: readonly AcknowledgementBatch[],
+  terms: AcknowledgeTerms,
+): Promise<void> {
   checkBatches(batches, terms.mayRenew ? RENEW : RENEW - 1);
   const parts = leasesOf(dispatcher, terms.worker).flatMap(({ id: leaseId, jobs }) => {
     const byType = RECEIPTS.map((receipt, type) => ({
@@ -57,28 +70,37 @@ export async function acknowledge(dispatcher: Dispatcher, batches: readonly Ackn
   if (missing > 0)
     refuse(
       "INVALID_RECORD_STATE",
-      `the member does not hold ${missing} of the records; acknowledge or renew within ${terms.lockMs} ms (share.record.lock.duration.ms)`,
+      `the member does not hold ${missing} of the records; ` +
+        `acknowledge or renew within ${terms.lockMs} ms (share.record.lock.duration.ms)`,
     );
 }
 
 /**
- * Returns the records of a member whose session has ended. If that fails, they return when their locks expire. A member that is only disconnected may still
- * work on its records, so it keeps them in a group that promises an order or limits.
+ * Returns the records of a member whose session has ended. If that fails, they return when their locks expire. A member
+ * that is only disconnected may still work on its records, so it keeps them in a group that promises an order or
+ * limits.
  */
-export async function returnRecords({ queues }: Routing, { name, worker }: SessionOwner, why: "closed" | "disconnected"): Promise<void> {
+export async function returnRecords(
+  { queues }: Routing,
+  { name, worker }: SessionOwner,
+  why: "closed" | "disconnected",
+): Promise<void> {
   const dispatchers = queues.all
     .filter(({ info }) => info.name === name && (why === "closed" || !isStrict(info.settings)))
     .flatMap((queue) => [...queue.dispatchers.values()].filter(({ partition }) => partition.isLed));
   await Promise.allSettled(
     dispatchers.flatMap((dispatcher) =>
-      leasesOf(dispatcher, worker).map(({ id, jobs }) => answerReceipt(dispatcher, { ...UNACKNOWLEDGED, leaseId: id, offsets: jobs.offsets })),
+      leasesOf(dispatcher, worker).map(({ id, jobs }) =>
+        answerReceipt(dispatcher, { ...UNACKNOWLEDGED, leaseId: id, offsets: jobs.offsets }),
+      ),
     ),
   );
 }
 
 /** Returns -1 for an offset that no batch names. */
 function typeOf(batches: readonly AcknowledgementBatch[], offset: number): number {
-  const batch = batches[firstPosition(batches.length, (at) => (batches[at] as AcknowledgementBatch).lastOffset >= offset)];
+  const batch =
+    batches[firstPosition(batches.length, (at) => (batches[at] as AcknowledgementBatch).lastOffset >= offset)];
   if (batch === undefined || offset < batch.firstOffset) return -1;
   return batch.acknowledgeTypes[batch.acknowledgeTypes.length === 1 ? 0 : offset - batch.firstOffset] ?? -1;
 }
@@ -89,10 +111,14 @@ const recordsIn = ({ firstOffset, lastOffset, acknowledgeTypes: types }: Acknowl
 function checkBatches(batches: readonly AcknowledgementBatch[], typeMax: number): void {
   let previous = -1;
   for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
-    const invalid = (problem: string): never => refuse("INVALID_REQUEST", `the acknowledgement of offsets ${firstOffset} to ${lastOffset} ${problem}`);
-    if (firstOffset <= previous || lastOffset < firstOffset) invalid("is out of order; send ascending ranges that do not overlap");
-    if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1) invalid(`has ${types.length} types; send one, or one for each offset`);
-    if (types.some((type) => type < GAP || type > typeMax)) invalid(`has an unknown type; use 0 to 3, or ${RENEW} with IsRenewAck`);
+    const invalid = (problem: string): never =>
+      refuse("INVALID_REQUEST", `the acknowledgement of offsets ${firstOffset} to ${lastOffset} ${problem}`);
+    if (firstOffset <= previous || lastOffset < firstOffset)
+      invalid("is out of order; send ascending ranges that do not overlap");
+    if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1)
+      invalid(`has ${types.length} types; send one, or one for each offset`);
+    if (types.some((type) => type < GAP || type > typeMax))
+      invalid(`has an unknown type; use 0 to 3, or ${RENEW} with IsRenewAck`);
     previous = lastOffset;
   }
 }

@@ -24,7 +24,10 @@ interface AcquireTerms {
   readonly waitMs: number;
 }
 
-/** Leases jobs from the first source that has any, and waits if none has. One source is enough, because each takes a replication round. */
+/**
+ * Leases jobs from the first source that has any, and waits if none has. One source is enough, because each takes a
+ * replication round.
+ */
 export async function acquire(
   { clock, random }: Routing,
   sources: readonly Source[],
@@ -35,17 +38,31 @@ export async function acquire(
   while (!signal.aborted) {
     for (const source of sources) {
       const { queue, partitions } = source;
-      const leases = await takeJobs(queue, { countMax, leaseMs, partitions, receipts: { worker, filterVersion: queue.info.filterVersion ?? 0 } }, random);
+      const leases = await takeJobs(
+        queue,
+        { countMax, leaseMs, partitions, receipts: { worker, filterVersion: queue.info.filterVersion ?? 0 } },
+        random,
+      );
       if (leases.length > 0) return { source, leases };
     }
     if (leftMs() === 0 || interrupt.aborted || signal.aborted) break;
     const empty = sources.map(({ queue }) => queue).filter(({ priorities }) => priorities === 0);
-    await untilAvailable(clock, empty, Math.ceil(empty.length < sources.length ? Math.min(PAUSE_MS, leftMs()) : leftMs()), [signal, interrupt]);
+    await untilAvailable(
+      clock,
+      empty,
+      Math.ceil(empty.length < sources.length ? Math.min(PAUSE_MS, leftMs()) : leftMs()),
+      [signal, interrupt],
+    );
   }
   return undefined;
 }
 
-function untilAvailable(clock: Clock, queues: readonly LocalQueue[], waitMs: number, signals: readonly AbortSignal[]): Promise<void> {
+function untilAvailable(
+  clock: Clock,
+  queues: readonly LocalQueue[],
+  waitMs: number,
+  signals: readonly AbortSignal[],
+): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel();
@@ -53,6 +70,9 @@ function untilAvailable(clock: Clock, queues: readonly LocalQueue[], waitMs: num
       resolve();
     };
     const timer = clock.after(waitMs, end);
-    const watches = [...queues.map((queue) => queue.whenAvailable(end)), ...signals.map((signal) => onAbort(signal, end))];
+    const watches = [
+      ...queues.map((queue) => queue.whenAvailable(end)),
+      ...signals.map((signal) => onAbort(signal, end)),
+    ];
   });
 }

@@ -23,17 +23,26 @@ interface Origin {
 
 interface AcquiredRecords {
   readonly records: Buffer;
-  readonly acquiredRecords: readonly { readonly firstOffset: number; readonly lastOffset: number; readonly deliveryCount: number }[];
+  readonly acquiredRecords: readonly {
+    readonly firstOffset: number;
+    readonly lastOffset: number;
+    readonly deliveryCount: number;
+  }[];
 }
 
 /** @param unreadable is called for each record that has no form in Kafka, and is therefore left out */
-export function acquiredRecordsOf(lease: LeaseDelivery, origin: Origin, unreadable: (offset: number, why: string) => void): AcquiredRecords {
+export function acquiredRecordsOf(
+  lease: LeaseDelivery,
+  origin: Origin,
+  unreadable: (offset: number, why: string) => void,
+): AcquiredRecords {
   const convert = (run: Run): (Run & { readonly batch: Buffer })[] => {
     try {
       return [{ ...run, batch: batchOf(run, origin) }];
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
-      if (run.records.length > 1) return run.records.flatMap((record, at) => convert({ ...run, offset: run.offset + at, records: [record] }));
+      if (run.records.length > 1)
+        return run.records.flatMap((record, at) => convert({ ...run, offset: run.offset + at, records: [record] }));
       unreadable(run.offset, thrown.message);
       return [];
     }
@@ -41,7 +50,11 @@ export function acquiredRecordsOf(lease: LeaseDelivery, origin: Origin, unreadab
   const runs = runsOf(lease).flatMap(convert);
   return {
     records: Buffer.concat(runs.map(({ batch }) => batch)),
-    acquiredRecords: runs.map(({ offset, records, deliveryCount }) => ({ firstOffset: offset, lastOffset: offset + records.length - 1, deliveryCount })),
+    acquiredRecords: runs.map(({ offset, records, deliveryCount }) => ({
+      firstOffset: offset,
+      lastOffset: offset + records.length - 1,
+      deliveryCount,
+    })),
   };
 }
 
@@ -52,7 +65,12 @@ function runsOf({ offsets, records, baseTimestampsMs, earlierAttempts }: LeaseDe
     const start = cursor.end;
     cursor.next();
     const deliveryCount = Math.min((earlierAttempts[at] ?? 0) + 1, DELIVERY_COUNT_MAX);
-    return { offset, baseTimestampMs: baseTimestampsMs[at] ?? 0, deliveryCount, records: [records.subarray(start, cursor.end)] };
+    return {
+      offset,
+      baseTimestampMs: baseTimestampsMs[at] ?? 0,
+      deliveryCount,
+      records: [records.subarray(start, cursor.end)],
+    };
   });
   const runs: Run[] = [];
   for (const single of singles.sort((a, b) => a.offset - b.offset)) {

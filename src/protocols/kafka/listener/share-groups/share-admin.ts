@@ -13,7 +13,8 @@ import { assignmentOf } from "./share-heartbeat.js";
 import { ShareMembers } from "./share-members.js";
 
 /** @throws QuireError if this broker does not coordinate the group */
-export const isShareGroup = (routing: Routing, name: string): boolean => ShareMembers.at(routing, name).of(name).size + queueGroupsOf(routing, name).length > 0;
+export const isShareGroup = (routing: Routing, name: string): boolean =>
+  ShareMembers.at(routing, name).of(name).size + queueGroupsOf(routing, name).length > 0;
 
 export function checkExists(routing: Routing, name: string): void {
   if (!isShareGroup(routing, name)) refuse("GROUP_ID_NOT_FOUND", `there is no share group ${name}`, "GROUP_NOT_FOUND");
@@ -43,30 +44,51 @@ export async function describeShareGroup(routing: Routing, name: string, call: K
   };
 }
 
-/** Also asks the leaders, which know the workers of other protocols, and members that have not found a new coordinator yet. */
+/**
+ * Also asks the leaders, which know the workers of other protocols, and members that have not found a new coordinator
+ * yet.
+ */
 export async function checkUnused(routing: Routing, name: string, call: KafkaCall): Promise<void> {
   const visible = queueGroupsOf(routing, name).filter(({ topic }) => maySee(call, "topic", topic));
   const reports = await reportQueues(routing, visible, call);
   const workers = reports.flatMap((report) => report.workers);
   if (workers.length + ShareMembers.at(routing, name).of(name).size > 0)
-    refuse("NON_EMPTY_GROUP", `group ${name} has members, workers or locked records; stop its consumers, and try again`, "GROUP_NOT_EMPTY");
-  const unknown = visible.find(({ topic }, at) => (reports[at]?.partitions.length ?? 0) < (routing.view.topic(topic)?.partitions ?? 0));
+    refuse(
+      "NON_EMPTY_GROUP",
+      `group ${name} has members, workers or locked records; stop its consumers, and try again`,
+      "GROUP_NOT_EMPTY",
+    );
+  const unknown = visible.find(
+    ({ topic }, at) => (reports[at]?.partitions.length ?? 0) < (routing.view.topic(topic)?.partitions ?? 0),
+  );
   if (unknown !== undefined)
-    refuse("COORDINATOR_LOAD_IN_PROGRESS", `a partition of ${unknown.topic} has not reported the workers of group ${name}; try again`, "NOT_READY");
+    refuse(
+      "COORDINATOR_LOAD_IN_PROGRESS",
+      `a partition of ${unknown.topic} has not reported the workers of group ${name}; try again`,
+      "NOT_READY",
+    );
 }
 
-export async function deleteQueueGroup(routing: Routing, { topic, name }: QueueGroupInfo, call: KafkaCall): Promise<void> {
+export async function deleteQueueGroup(
+  routing: Routing,
+  { topic, name }: QueueGroupInfo,
+  call: KafkaCall,
+): Promise<void> {
   await audited(call, { topic, group: name }, () => changeQueues(routing, { kind: "delete-queue", topic, name }, call));
 }
 
 /**
- * Keeps the configurations, as Kafka does. Also keeps the queue groups of other protocols: tools list idle ones as empty consumer groups, which look safe to
- * delete. The caller checks the permission on the group.
+ * Keeps the configurations, as Kafka does. Also keeps the queue groups of other protocols: tools list idle ones as
+ * empty consumer groups, which look safe to delete. The caller checks the permission on the group.
  */
 export async function deleteShareGroup(routing: Routing, name: string, call: KafkaCall): Promise<void> {
   const groups = queueGroupsOf(routing, name).filter(({ isShare }) => isShare);
   if (groups.length + ShareMembers.at(routing, name).of(name).size === 0)
-    refuse("GROUP_ID_NOT_FOUND", `${name} was not created as a share group; use "quire queue delete"`, "GROUP_NOT_FOUND");
+    refuse(
+      "GROUP_ID_NOT_FOUND",
+      `${name} was not created as a share group; use "quire queue delete"`,
+      "GROUP_NOT_FOUND",
+    );
   for (const { topic } of groups) await need(call, "describe", "topic", topic);
   await checkUnused(routing, name, call);
   for (const group of groups) await deleteQueueGroup(routing, group, call);

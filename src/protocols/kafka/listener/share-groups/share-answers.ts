@@ -14,7 +14,8 @@ const NO_LEADER = { leaderId: -1, leaderEpoch: -1 };
 export function partitionOutcome(thrown: unknown): Outcome {
   const outcome = outcomeOf(thrown, "topic");
   // The next heartbeat creates a deleted group again.
-  if (outcome.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return { ...outcome, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+  if (outcome.errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
+    return { ...outcome, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   return (thrown as QuireError).retry === "never" ? outcome : { ...outcome, errorCode: readErrorCode(thrown) };
 }
 
@@ -45,6 +46,13 @@ export class ShareAnswers {
         return { ...fields, partitionIndex, currentLeader: hasMoved ? leaderOf(topicId, partitionIndex) : NO_LEADER };
       }),
     }));
-    return { responses, nodeEndpoints: [...leaders].map((nodeId) => ({ nodeId, ...edge.addressOf(nodeId), rack: view.broker(nodeId)?.rack || null })) };
+    return {
+      responses,
+      nodeEndpoints: [...leaders].map((nodeId) => ({
+        nodeId,
+        ...edge.addressOf(nodeId),
+        rack: view.broker(nodeId)?.rack || null,
+      })),
+    };
   }
 }

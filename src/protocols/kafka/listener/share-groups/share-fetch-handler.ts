@@ -8,7 +8,11 @@ import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
-import type { AcknowledgementBatch, ShareAcknowledgeRequest, ShareAcknowledgeResponse } from "../../protocol/generated/share-acknowledge.js";
+import type {
+  AcknowledgementBatch,
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponse,
+} from "../../protocol/generated/share-acknowledge.js";
 import type { ShareFetchRequest, ShareFetchResponse } from "../../protocol/generated/share-fetch.js";
 import { checkCount, need } from "../admin/admin-steps.js";
 import { type Outcome, refuse, SUCCESS } from "../admin/refusal.js";
@@ -18,7 +22,15 @@ import { acquire, type Source } from "./acquire.js";
 import { acquiredRecordsOf } from "./acquired-records.js";
 import { partitionOutcome, ShareAnswers } from "./share-answers.js";
 import { checkGroup, queueGroupOf, workerOf } from "./share-group.js";
-import { CLOSE, keyOfPartition, OPEN, type SessionOwner, type SharePartition, type ShareSession, ShareSessions } from "./share-sessions.js";
+import {
+  CLOSE,
+  keyOfPartition,
+  OPEN,
+  type SessionOwner,
+  type SharePartition,
+  type ShareSession,
+  ShareSessions,
+} from "./share-sessions.js";
 
 /** A waiting fetch does not notice that a partition has moved. */
 const WAIT_MS_MAX = 5_000;
@@ -56,7 +68,9 @@ export class ShareFetchHandler {
     if (epoch === OPEN && named.some(({ batches }) => batches.length > 0))
       refuse("INVALID_REQUEST", "the request that opens a session has acknowledgements; send them with the next one");
     const session = epoch === OPEN ? this.#sessions.open(owner, call.signal) : this.#sessions.advance(owner, epoch);
-    const forgotten = request.forgottenTopicsData.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition })));
+    const forgotten = request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
+      partitions.map((partition) => ({ topicId, partition })),
+    );
     this.#sessions.change(session, { added: named, forgotten });
     const exchange = this.#begin(session, call);
     const acknowledged = named.map(async (at) => {
@@ -72,7 +86,9 @@ export class ShareFetchHandler {
   async acknowledge(request: ShareAcknowledgeRequest, call: KafkaCall): Promise<ShareAcknowledgeResponse> {
     const [owner, named] = [await this.#ownerOf(request, call), namedIn(request)];
     const exchange = this.#begin(this.#sessions.advance(owner, request.shareSessionEpoch), call);
-    await Promise.all(named.map(async (at) => exchange.answers.add(at, await this.#acknowledge(exchange, at, request.isRenewAck))));
+    await Promise.all(
+      named.map(async (at) => exchange.answers.add(at, await this.#acknowledge(exchange, at, request.isRenewAck))),
+    );
     return await this.#end(exchange, request.shareSessionEpoch);
   }
 
@@ -83,7 +99,13 @@ export class ShareFetchHandler {
   }
 
   #begin(session: ShareSession, call: KafkaCall): Exchange {
-    return { session, call, lockMs: shareSettingsOf(this.#edge.routing, session.name).lockMs, answers: new ShareAnswers(), groups: new Map() };
+    return {
+      session,
+      call,
+      lockMs: shareSettingsOf(this.#edge.routing, session.name).lockMs,
+      answers: new ShareAnswers(),
+      groups: new Map(),
+    };
   }
 
   async #end({ session, lockMs, answers }: Exchange, epoch: number): Promise<ShareFetchResponse> {
@@ -95,7 +117,11 @@ export class ShareFetchHandler {
     if (batches.length === 0) return SUCCESS;
     try {
       const { id } = await this.#groupOf(exchange, topicId);
-      await acknowledge(this.#edge.routing.queues.dispatcher(id, partition), batches, { worker: exchange.session.worker, lockMs: exchange.lockMs, mayRenew });
+      await acknowledge(this.#edge.routing.queues.dispatcher(id, partition), batches, {
+        worker: exchange.session.worker,
+        lockMs: exchange.lockMs,
+        mayRenew,
+      });
       return SUCCESS;
     } catch (thrown) {
       return partitionOutcome(thrown);
@@ -107,16 +133,30 @@ export class ShareFetchHandler {
     const sources = await this.#sourcesOf(exchange);
     const isRefused = sumOf(sources, ({ partitions }) => partitions.length) < session.partitions.size;
     const fitting = Math.min(maxBytes, call.perSecond("bytesOutPerSecond")) / session.bytesPerRecord;
-    const countMax = Math.max(1, Math.floor(Math.min(maxRecords, queueLimits.jobsAtOnce, call.perSecond("recordsOutPerSecond"), fitting)));
+    const countMax = Math.max(
+      1,
+      Math.floor(Math.min(maxRecords, queueLimits.jobsAtOnce, call.perSecond("recordsOutPerSecond"), fitting)),
+    );
     const waitMs = Math.min(maxWaitMs, isRefused ? REFUSED_WAIT_MS : WAIT_MS_MAX);
-    const acquired = await acquire(this.#edge.routing, sources, { worker: session.worker, countMax, leaseMs: lockMs, waitMs }, call);
+    const acquired = await acquire(
+      this.#edge.routing,
+      sources,
+      { worker: session.worker, countMax, leaseMs: lockMs, waitMs },
+      call,
+    );
     if (acquired === undefined) return;
     const { source, leases } = acquired;
-    if (this.#sessions.isOpen(session) && mayStillRead(call, source.queue.info)) deliver(exchange, source, leases, this.#topicsById.get(source.topicId));
-    else for (const lease of leases) giveUp(source, lease, { outcome: "release", offsets: lease.offsets.toSorted((a, b) => a - b) });
+    if (this.#sessions.isOpen(session) && mayStillRead(call, source.queue.info))
+      deliver(exchange, source, leases, this.#topicsById.get(source.topicId));
+    else
+      for (const lease of leases)
+        giveUp(source, lease, { outcome: "release", offsets: lease.offsets.toSorted((a, b) => a - b) });
   }
 
-  /** Returns the session's partitions that can be read, with the topics in the order of their turns. Answers the others with their errors. */
+  /**
+   * Returns the session's partitions that can be read, with the topics in the order of their turns. Answers the others
+   * with their errors.
+   */
   async #sourcesOf(exchange: Exchange): Promise<Source[]> {
     const { queues } = this.#edge.routing;
     const { session, answers } = exchange;
@@ -139,10 +179,13 @@ export class ShareFetchHandler {
 
   #groupOf({ session: { name }, call, groups }: Exchange, topicId: string): Promise<QueueGroupInfo> {
     const lookUp = async (): Promise<QueueGroupInfo> => {
-      const topic = this.#topicsById.get(topicId)?.name ?? refuse("UNKNOWN_TOPIC_ID", "this broker knows no topic with this id; refresh the metadata");
+      const topic =
+        this.#topicsById.get(topicId)?.name ??
+        refuse("UNKNOWN_TOPIC_ID", "this broker knows no topic with this id; refresh the metadata");
       await need(call, "read", "topic", topic);
       const group =
-        queueGroupOf(this.#edge.routing, { topic, name }) ?? refuse("NOT_LEADER_OR_FOLLOWER", "the group has not begun here; subscribe, and try again");
+        queueGroupOf(this.#edge.routing, { topic, name }) ??
+        refuse("NOT_LEADER_OR_FOLLOWER", "the group has not begun here; subscribe, and try again");
       call.subscriptions?.touch(queueSubscription(group));
       return group;
     };
@@ -154,17 +197,23 @@ export class ShareFetchHandler {
   get #topicsById(): ReadonlyMap<string, TopicInfo> {
     // The view returns the same list until a topic changes.
     const topics = this.#edge.routing.view.topics();
-    if (topics !== this.#byId.topics) this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
+    if (topics !== this.#byId.topics)
+      this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
     return this.#byId.map;
   }
 }
 
 function namedIn({ topics }: ShareAcknowledgeRequest): Named[] {
   const named = topics.flatMap(({ topicId, partitions }) =>
-    partitions.map(({ partitionIndex, acknowledgementBatches }) => ({ topicId, partition: partitionIndex, batches: acknowledgementBatches })),
+    partitions.map(({ partitionIndex, acknowledgementBatches }) => ({
+      topicId,
+      partition: partitionIndex,
+      batches: acknowledgementBatches,
+    })),
   );
   checkCount(named.length, "partitions");
-  if (new Set(named.map(keyOfPartition)).size < named.length) refuse("INVALID_REQUEST", "the request names a partition more than once; name it once");
+  if (new Set(named.map(keyOfPartition)).size < named.length)
+    refuse("INVALID_REQUEST", "the request names a partition more than once; name it once");
   return named;
 }
 
@@ -172,14 +221,22 @@ function namedIn({ topics }: ShareAcknowledgeRequest): Named[] {
 const mayStillRead = ({ signal, permissions }: KafkaCall, { topic, name }: QueueGroupInfo): boolean =>
   !signal.aborted &&
   (permissions === undefined ||
-    (permissions.allows({ operation: "read", resource: "topic", name: topic }) && permissions.allows({ operation: "read", resource: "group", name })));
+    (permissions.allows({ operation: "read", resource: "topic", name: topic }) &&
+      permissions.allows({ operation: "read", resource: "group", name })));
 
-function deliver({ session, call, answers }: Exchange, source: Source, leases: readonly LeaseDelivery[], topic: TopicInfo | undefined): void {
+function deliver(
+  { session, call, answers }: Exchange,
+  source: Source,
+  leases: readonly LeaseDelivery[],
+  topic: TopicInfo | undefined,
+): void {
   const { topicId } = source;
   let bytes = 0;
   for (const lease of leases) {
     const origin = { leaderEpoch: termOfLease(lease.leaseId), hasAppendTimes: usesAppendTime(topic?.settings) };
-    const acquired = acquiredRecordsOf(lease, origin, (offset, error) => giveUp(source, lease, { outcome: "deadLetter", offsets: [offset], error }));
+    const acquired = acquiredRecordsOf(lease, origin, (offset, error) =>
+      giveUp(source, lease, { outcome: "deadLetter", offsets: [offset], error }),
+    );
     answers.add({ topicId, partition: lease.partition }, acquired);
     bytes += acquired.records.length;
   }

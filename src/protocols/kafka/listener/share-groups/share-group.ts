@@ -34,17 +34,29 @@ export const queueGroupOf = ({ queues }: Routing, { topic, name }: QueueName): Q
   queues.view.groupsOf(topic).find((group) => group.name === name && group.amqp === undefined);
 
 /** The settings of a new queue group. As in Kafka, a released record is available again at once. */
-export const queueDefaults = ({ deliveriesMax }: ShareSettings) => ({ failuresMax: deliveriesMax, retryDelayMsMin: 1, retryDelayMsMax: 1 });
+export const queueDefaults = ({ deliveriesMax }: ShareSettings) => ({
+  failuresMax: deliveriesMax,
+  retryDelayMsMin: 1,
+  retryDelayMsMax: 1,
+});
 
 /** Returns the name of a member in leases. It includes the user, so that no other user can act as this member. */
 export function workerOf(memberId: string | null, { caller: { principal } }: KafkaCall): string {
   if (memberId === null || !MEMBER_ID.test(memberId))
-    refuse("INVALID_REQUEST", `the member id is ${shown(memberId ?? "")}; use 1 to 100 ASCII characters without spaces`);
+    refuse(
+      "INVALID_REQUEST",
+      `the member id is ${shown(memberId ?? "")}; use 1 to 100 ASCII characters without spaces`,
+    );
   return principal === undefined ? memberId : `${memberId} (${principal})`;
 }
 
 /** @throws QuireError PERMISSION_DENIED, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
-export async function checkGroup(routing: Routing, name: string, operation: "read" | "describe" | "delete", call: KafkaCall): Promise<void> {
+export async function checkGroup(
+  routing: Routing,
+  name: string,
+  operation: "read" | "describe" | "delete",
+  call: KafkaCall,
+): Promise<void> {
   await need(call, operation, "group", name);
   checkQueueGroupName(name);
   checkShareLevel(routing);
@@ -55,7 +67,8 @@ export function coordinatorOf({ dataPlane }: Routing, name: string): KafkaGroupC
   try {
     return kafkaGroupsOf(dataPlane).of(name);
   } catch (thrown) {
-    if (thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND") refuse("NOT_COORDINATOR", "there are no coordinators yet; send FindCoordinator");
+    if (thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")
+      refuse("NOT_COORDINATOR", "there are no coordinators yet; send FindCoordinator");
     throw thrown;
   }
 }

@@ -12,11 +12,21 @@ import { configureQueue } from "../../../../server/routing/queues/queue-groups.j
 import { newestShareSettings, shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
 import type { OffsetQuery } from "../../../../server/routing/request-types.js";
 import type { Routing } from "../../../../server/routing/routing.js";
-import type { ShareGroupHeartbeatRequest as Request, ShareGroupHeartbeatResponse as Response } from "../../protocol/generated/share-group-heartbeat.js";
+import type {
+  ShareGroupHeartbeatRequest as Request,
+  ShareGroupHeartbeatResponse as Response,
+} from "../../protocol/generated/share-group-heartbeat.js";
 import { need } from "../admin/admin-steps.js";
 import { refuse } from "../admin/refusal.js";
 import type { KafkaCall } from "../server/api.js";
-import { checkGroup, checkNoConsumerGroup, type QueueName, queueDefaults, queueGroupOf, workerOf } from "./share-group.js";
+import {
+  checkGroup,
+  checkNoConsumerGroup,
+  type QueueName,
+  queueDefaults,
+  queueGroupOf,
+  workerOf,
+} from "./share-group.js";
 import { ShareMembers } from "./share-members.js";
 
 const JOIN = 0;
@@ -61,38 +71,61 @@ export async function shareHeartbeat(routing: Routing, request: Request, call: K
     expiresMs: routing.clock.monotonicMs() + sessionMs,
   });
   const assignment = epoch === memberEpoch && subscribedTopicNames === null ? null : { topicPartitions };
-  return { memberId, memberEpoch: epoch, heartbeatIntervalMs: topicPartitions.length < topics.length ? PENDING_MS : heartbeatMs, assignment };
+  return {
+    memberId,
+    memberEpoch: epoch,
+    heartbeatIntervalMs: topicPartitions.length < topics.length ? PENDING_MS : heartbeatMs,
+    assignment,
+  };
 }
 
 /** A member gets all partitions of each subscribed topic that has the queue group. */
 export function assignmentOf(routing: Routing, name: string, topics: readonly string[]) {
   return topics.flatMap((topic) => {
     const info = queueGroupOf(routing, { topic, name }) && routing.view.topic(topic);
-    return info === undefined ? [] : { topicId: info.topicId, topicName: topic, partitions: info.assignments.map(({ partition }) => partition) };
+    return info === undefined
+      ? []
+      : { topicId: info.topicId, topicName: topic, partitions: info.assignments.map(({ partition }) => partition) };
   });
 }
 
 /** An earlier epoch is accepted: its member has missed a response, and gets the assignment again. */
 function checkFields({ memberEpoch, subscribedTopicNames }: Request, knownEpoch: number | undefined): void {
   const count = subscribedTopicNames?.length ?? 0;
-  if (count > TOPICS_MAX) refuse("INVALID_REQUEST", `the member subscribes to ${count} topics; the limit is ${TOPICS_MAX}`);
+  if (count > TOPICS_MAX)
+    refuse("INVALID_REQUEST", `the member subscribes to ${count} topics; the limit is ${TOPICS_MAX}`);
   if (memberEpoch < LEAVE) refuse("INVALID_REQUEST", `the member epoch is ${memberEpoch}; the lowest is ${LEAVE}`);
   if (memberEpoch === JOIN && count === 0) refuse("INVALID_REQUEST", "a member that joins must name its topics");
   if (memberEpoch === JOIN) return;
   if (knownEpoch === undefined) refuse("UNKNOWN_MEMBER_ID", "the group has no such member; join again");
-  if (memberEpoch > knownEpoch) refuse("FENCED_MEMBER_EPOCH", `the member epoch is ${memberEpoch} instead of ${knownEpoch}; join again`);
+  if (memberEpoch > knownEpoch)
+    refuse("FENCED_MEMBER_EPOCH", `the member epoch is ${memberEpoch} instead of ${knownEpoch}; join again`);
 }
 
 /** After a temporary error, the member works on its other topics, and its next heartbeat tries again. */
-async function createMissing(routing: Routing, name: string, topics: readonly string[], call: KafkaCall): Promise<void> {
-  const missing = topics.filter((topic) => routing.view.topic(topic) !== undefined && queueGroupOf(routing, { topic, name }) === undefined);
+async function createMissing(
+  routing: Routing,
+  name: string,
+  topics: readonly string[],
+  call: KafkaCall,
+): Promise<void> {
+  const missing = topics.filter(
+    (topic) => routing.view.topic(topic) !== undefined && queueGroupOf(routing, { topic, name }) === undefined,
+  );
   const soon = { ...call, remainingMs: countdown(routing.clock, CREATION_MS) };
-  const outcomes = await Promise.allSettled(missing.slice(0, CREATIONS_MAX).map((topic) => createQueueGroup(routing, { topic, name }, soon)));
+  const outcomes = await Promise.allSettled(
+    missing.slice(0, CREATIONS_MAX).map((topic) => createQueueGroup(routing, { topic, name }, soon)),
+  );
   for (const outcome of outcomes) {
     if (outcome.status === "fulfilled") continue;
     const error: unknown = outcome.reason;
-    if (!(error instanceof QuireError) || error.reason === "PERMISSION_DENIED" || error.reason === "INTERNAL") throw error;
-    if (error.reason === "QUOTA_EXCEEDED" || error.reason === "GROUP_KIND_MISMATCH" || error.status === "INVALID_ARGUMENT")
+    if (!(error instanceof QuireError) || error.reason === "PERMISSION_DENIED" || error.reason === "INTERNAL")
+      throw error;
+    if (
+      error.reason === "QUOTA_EXCEEDED" ||
+      error.reason === "GROUP_KIND_MISMATCH" ||
+      error.status === "INVALID_ARGUMENT"
+    )
       refuse("INVALID_REQUEST", error.message);
   }
 }
@@ -100,9 +133,15 @@ async function createMissing(routing: Routing, name: string, topics: readonly st
 async function createQueueGroup(routing: Routing, { topic, name }: QueueName, call: KafkaCall): Promise<void> {
   // With outdated settings, the group could skip records for good.
   const settings = await newestShareSettings(routing, name, call);
-  const start = startAgeMs(settings.start) !== undefined && { startOffsets: await startOffsetsOf(routing, { topic, name }, call) };
+  const start = startAgeMs(settings.start) !== undefined && {
+    startOffsets: await startOffsetsOf(routing, { topic, name }, call),
+  };
   const create = settings.start === "latest" ? "latest" : "earliest";
-  const { amqp } = await configureQueue(routing, { topic, name, create, settings: {}, defaults: queueDefaults(settings), isShare: true, ...start }, call);
+  const { amqp } = await configureQueue(
+    routing,
+    { topic, name, create, settings: {}, defaults: queueDefaults(settings), isShare: true, ...start },
+    call,
+  );
   if (amqp !== undefined) refuse("INVALID_REQUEST", `group ${name} serves an AMQP queue; choose another group.id`);
 }
 
@@ -114,6 +153,10 @@ export async function startOffsetsOf(routing: Routing, { topic, name }: QueueNam
     ageMs === undefined
       ? { kind: start === "latest" ? "latest" : "earliest" }
       : { kind: "timestamp", timestampMs: Math.max(0, Math.floor(routing.clock.wallMs() - ageMs)) };
-  const queries = (routing.view.topic(topic)?.assignments ?? []).map(({ partition }) => ({ topic, partition, position }));
+  const queries = (routing.view.topic(topic)?.assignments ?? []).map(({ partition }) => ({
+    topic,
+    partition,
+    position,
+  }));
   return allAnswered(await listOffsets(routing, queries, call)).map(({ offset }) => offset);
 }

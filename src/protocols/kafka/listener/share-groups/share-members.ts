@@ -25,7 +25,12 @@ const TOPIC_BYTES = 32;
 const SWEEP_MS = 1_000;
 
 const bytesOf = (member: ShareMember | undefined): number =>
-  member === undefined ? 0 : MEMBER_BYTES + member.clientId.length + (member.rackId?.length ?? 0) + sumOf(member.topics, ({ length }) => TOPIC_BYTES + length);
+  member === undefined
+    ? 0
+    : MEMBER_BYTES +
+      member.clientId.length +
+      (member.rackId?.length ?? 0) +
+      sumOf(member.topics, ({ length }) => TOPIC_BYTES + length);
 
 /** The members of the share groups at one coordinator, during its term. */
 export class ShareMembers {
@@ -75,6 +80,7 @@ export class ShareMembers {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextSweepMs) return;
     this.#nextSweepMs = nowMs + SWEEP_MS;
-    for (const [group, members] of this.#groups) for (const [worker, { expiresMs }] of members) if (expiresMs <= nowMs) this.delete(group, worker);
+    for (const [group, members] of this.#groups)
+      for (const [worker, { expiresMs }] of members) if (expiresMs <= nowMs) this.delete(group, worker);
   }
 }

@@ -23,7 +23,9 @@ export interface SessionOwner {
 
 /** What a broker keeps between the fetches of a member. */
 export interface ShareSession extends SessionOwner {
-  /** By `keyOfPartition`. Includes partitions that this broker does not know yet, because a client names each only once. */
+  /**
+   * By `keyOfPartition`. Includes partitions that this broker does not know yet, because a client names each only once.
+   */
   readonly partitions: Map<string, SharePartition>;
   /** The signal of the connection that has opened the session. */
   readonly signal: AbortSignal;
@@ -55,12 +57,24 @@ export class ShareSessions {
     if (earlier !== undefined) this.close(earlier);
     const count = this.#countByConnection.get(signal) ?? 0;
     if (this.#sessions.size >= SESSIONS_MAX || count >= SESSIONS_PER_CONNECTION_MAX)
-      refuse("SHARE_SESSION_LIMIT_REACHED", `a broker has at most ${SESSIONS_MAX} share sessions, and a connection ${SESSIONS_PER_CONNECTION_MAX}; close some`);
+      refuse(
+        "SHARE_SESSION_LIMIT_REACHED",
+        `a broker has at most ${SESSIONS_MAX} share sessions, and a connection ${SESSIONS_PER_CONNECTION_MAX}; ` +
+          "close some",
+      );
     const unwatch = onAbort(signal, () => {
       this.close(session);
       this.#disconnected(session);
     });
-    const session: ShareSession = { ...owner, partitions: new Map(), signal, unwatch, epoch: OPEN, lastTopicId: "", bytesPerRecord: 1 };
+    const session: ShareSession = {
+      ...owner,
+      partitions: new Map(),
+      signal,
+      unwatch,
+      epoch: OPEN,
+      lastTopicId: "",
+      bytesPerRecord: 1,
+    };
     this.#countByConnection.set(signal, count + 1);
     this.#sessions.set(keyOf(owner), session);
     return session;
@@ -68,10 +82,13 @@ export class ShareSessions {
 
   /** Returns the session of a request that continues or closes it. */
   advance(owner: SessionOwner, epoch: number): ShareSession {
-    const session = this.#sessions.get(keyOf(owner)) ?? refuse("SHARE_SESSION_NOT_FOUND", `the member has no session here; fetch with epoch ${OPEN}`);
+    const session =
+      this.#sessions.get(keyOf(owner)) ??
+      refuse("SHARE_SESSION_NOT_FOUND", `the member has no session here; fetch with epoch ${OPEN}`);
     const expected = (session.epoch % EPOCH_MAX) + 1;
     if (epoch === CLOSE) this.close(session);
-    else if (epoch !== expected) refuse("INVALID_SHARE_SESSION_EPOCH", `the epoch is ${epoch} instead of ${expected}; fetch with epoch ${OPEN}`);
+    else if (epoch !== expected)
+      refuse("INVALID_SHARE_SESSION_EPOCH", `the epoch is ${epoch} instead of ${expected}; fetch with epoch ${OPEN}`);
     session.epoch = epoch;
     return session;
   }
@@ -80,13 +97,17 @@ export class ShareSessions {
     if (!this.isOpen(session)) return;
     const { partitions } = session;
     this.#partitions -= partitions.size;
-    for (const { topicId, partition } of added) partitions.set(keyOfPartition({ topicId, partition }), { topicId, partition });
+    for (const { topicId, partition } of added)
+      partitions.set(keyOfPartition({ topicId, partition }), { topicId, partition });
     for (const at of forgotten) partitions.delete(keyOfPartition(at));
     this.#partitions += partitions.size;
     if (partitions.size <= PARTITIONS_PER_SESSION_MAX && this.#partitions <= PARTITIONS_MAX) return;
     this.close(session);
     const limit = `the limit is ${PARTITIONS_PER_SESSION_MAX}, and ${PARTITIONS_MAX} for all sessions of a broker`;
-    refuse("SHARE_SESSION_LIMIT_REACHED", `the session has ${partitions.size} partitions; ${limit}: subscribe to fewer topics`);
+    refuse(
+      "SHARE_SESSION_LIMIT_REACHED",
+      `the session has ${partitions.size} partitions; ${limit}: subscribe to fewer topics`,
+    );
   }
 
   isOpen(session: ShareSession): boolean {

@@ -2,26 +2,42 @@
 import { metadataBehind } from "../../../../base/refusals.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from "../../protocol/generated/add-offsets-to-txn.js";
-import type { AddPartitionsToTxnRequest, AddPartitionsToTxnResponse } from "../../protocol/generated/add-partitions-to-txn.js";
+import type {
+  AddPartitionsToTxnRequest,
+  AddPartitionsToTxnResponse,
+} from "../../protocol/generated/add-partitions-to-txn.js";
 import { kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.js";
 import type { KafkaCall } from "../server/api.js";
 import { lookUpPartitions } from "./look-up-partitions.js";
 import type { TransactionEdge } from "./transaction-edge.js";
 
 /** Adds all partitions or none. */
-export function addPartitionsToTxn(edge: TransactionEdge, request: AddPartitionsToTxnRequest, call: KafkaCall): Promise<AddPartitionsToTxnResponse> {
-  const { v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch } = request;
+export function addPartitionsToTxn(
+  edge: TransactionEdge,
+  request: AddPartitionsToTxnRequest,
+  call: KafkaCall,
+): Promise<AddPartitionsToTxnResponse> {
+  const {
+    v3AndBelowTransactionalId: transactionalId,
+    v3AndBelowProducerId: producerId,
+    v3AndBelowProducerEpoch: producerEpoch,
+  } = request;
   const topics = request.v3AndBelowTopics;
   const answer = (codeOf: (topic: string, partition: number) => number): AddPartitionsToTxnResponse => ({
     resultsByTopicV3AndBelow: topics.map(({ name, partitions }) => ({
       name,
-      resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: codeOf(name, partitionIndex) })),
+      resultsByPartition: partitions.map((partitionIndex) => ({
+        partitionIndex,
+        partitionErrorCode: codeOf(name, partitionIndex),
+      })),
     })),
   });
   const answerAll = (errorCode: number): AddPartitionsToTxnResponse => answer(() => errorCode);
   return edge.withId(call, { transactionalId, fencedFrom: 2 }, answerAll, async (coordinator) => {
     const find = await lookUpPartitions(edge.routing, "write", topics, call);
-    const participants = topics.flatMap(({ name, partitions }) => partitions.map((partition) => find(name, partition).replicaSetId));
+    const participants = topics.flatMap(({ name, partitions }) =>
+      partitions.map((partition) => find(name, partition).replicaSetId),
+    );
     if (!participants.every((id) => id !== undefined))
       return answer((topic, partition) => find(topic, partition).errorCode ?? ErrorCode.OPERATION_NOT_ATTEMPTED);
     await coordinator.add({ transactionalId, producerId, producerEpoch }, [...new Set(participants)]);
@@ -30,7 +46,11 @@ export function addPartitionsToTxn(edge: TransactionEdge, request: AddPartitions
 }
 
 /** The participant is the partition that coordinates the group. */
-export function addOffsetsToTxn(edge: TransactionEdge, request: AddOffsetsToTxnRequest, call: KafkaCall): Promise<AddOffsetsToTxnResponse> {
+export function addOffsetsToTxn(
+  edge: TransactionEdge,
+  request: AddOffsetsToTxnRequest,
+  call: KafkaCall,
+): Promise<AddOffsetsToTxnResponse> {
   const { transactionalId, producerId, producerEpoch, groupId } = request;
   const { routing } = edge;
   const refuse = (errorCode: number): AddOffsetsToTxnResponse => ({ errorCode });

@@ -6,8 +6,9 @@ import { describeId, idRefusal } from "../../../../core/broker/kafka-transaction
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
 /**
- * Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. Returns a promise while the batch waits for a permission.
- * The next batch must wait for that promise, because it would overtake this one as soon as the rule has arrived.
+ * Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. Returns a promise
+ * while the batch waits for a permission. The next batch must wait for that promise, because it would overtake this one
+ * as soon as the rule has arrived.
  */
 export function produceTransactional(
   { routing }: KafkaEdge,
@@ -17,23 +18,39 @@ export function produceTransactional(
   done: (outcome: ProduceResult | Error) => void,
 ): Promise<void> | undefined {
   if (transactionalId === null || request.batch.producerId === 0) {
-    done(new QuireError("INVALID_TRANSACTION", "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id"));
+    done(
+      new QuireError(
+        "INVALID_TRANSACTION",
+        "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id",
+      ),
+    );
     return undefined;
   }
-  // No coordinator knows such an id, and each question would carry it. The refusal of a foreign producer id would hold up the batches of its owner.
-  if (transactionalId.length > transactionLimits.transactionalIdBytes || hasOtherOwner(request.batch.producerId, transactionalOwner(transactionalId))) {
+  // No coordinator knows such an id, and each question would carry it. The refusal of a foreign producer id would hold
+  // up the batches of its owner.
+  if (
+    transactionalId.length > transactionLimits.transactionalIdBytes ||
+    hasOtherOwner(request.batch.producerId, transactionalOwner(transactionalId))
+  ) {
     done(idRefusal("unknown", transactionalId));
     return undefined;
   }
-  const write = (): void => routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
+  const write = (): void =>
+    routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
   if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) === false) {
-    return call.may("write", "producer", transactionalId).then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
+    return call
+      .may("write", "producer", transactionalId)
+      .then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
   }
   write();
   return undefined;
 }
 
 const denied = (name: string): QuireError =>
-  new QuireError("PERMISSION_DENIED", `the ${describeId(name)} needs the permission to write on the producer of that name`, {
-    details: { operation: "write", resource: "producer", name },
-  });
+  new QuireError(
+    "PERMISSION_DENIED",
+    `the ${describeId(name)} needs the permission to write on the producer of that name`,
+    {
+      details: { operation: "write", resource: "producer", name },
+    },
+  );

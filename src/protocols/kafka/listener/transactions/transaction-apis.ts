@@ -17,7 +17,11 @@ export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
   ];
 }
 
-function endTxn(edge: TransactionEdge, { transactionalId, producerId, producerEpoch, committed }: EndTxnRequest, call: KafkaCall): Promise<EndTxnResponse> {
+function endTxn(
+  edge: TransactionEdge,
+  { transactionalId, producerId, producerEpoch, committed }: EndTxnRequest,
+  call: KafkaCall,
+): Promise<EndTxnResponse> {
   const refuse = (errorCode: number): EndTxnResponse => ({ errorCode });
   return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator) => {
     await coordinator.end({ transactionalId, producerId, producerEpoch }, committed);

@@ -12,10 +12,15 @@ import { ensureCoordinators } from "../../../../server/routing/transactions/coor
  *
  * @throws QuireError INVALID_NAME, and as `ensureCoordinators`
  */
-export async function transactionCoordinatorOf(routing: Routing, transactionalId: string, context: CallContext): Promise<TopicPartition> {
+export async function transactionCoordinatorOf(
+  routing: Routing,
+  transactionalId: string,
+  context: CallContext,
+): Promise<TopicPartition> {
   const key = Buffer.from(transactionalId);
   const limit = transactionLimits.transactionalIdBytes;
-  if (key.length === 0 || key.length > limit) throw new QuireError("INVALID_NAME", `the transactional id has ${key.length} bytes; it must have 1 to ${limit}`);
+  if (key.length === 0 || key.length > limit)
+    throw new QuireError("INVALID_NAME", `the transactional id has ${key.length} bytes; it must have 1 to ${limit}`);
   await ensureCoordinators(routing, context);
   return { topic: COORDINATOR_TOPIC, partition: partitionOfKey(key, COORDINATOR_PARTITIONS) };
 }

@@ -40,7 +40,8 @@ export class TransactionEdge {
     refuse: (errorCode: number) => Response,
     answer: (coordinator: KafkaCoordinator, at: TopicPartition) => Promise<Response>,
   ): Promise<Response> {
-    if (!(await call.may("write", "producer", transactionalId))) return refuse(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    if (!(await call.may("write", "producer", transactionalId)))
+      return refuse(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     try {
       const at = await transactionCoordinatorOf(this.routing, transactionalId, call);
       return await answer(this.routing.transactions.kafkaCoordinator(at), at);
@@ -55,7 +56,10 @@ export class TransactionEdge {
     const nowMs = this.routing.clock.monotonicMs();
     if (nowMs - this.#loggedMs < LOG_PAUSE_MS) return;
     this.#loggedMs = nowMs;
-    this.#edge.logger.warn({ clientId: clientId.slice(0, 255), why: message }, "refused a request for a Kafka transaction");
+    this.#edge.logger.warn(
+      { clientId: clientId.slice(0, 255), why: message },
+      "refused a request for a Kafka transaction",
+    );
   }
 }
 

@@ -21,16 +21,22 @@ const EMPTY_GROUP_MS = 600_000;
 type Members = Pick<Membership, "state" | "isIdle" | "subscribedTopics">;
 
 /**
- * Returns the steps that remove the expired offsets of a group, those of deleted topics, and the group itself if nothing is left. The steps spare offsets that
- * are committed in the meantime.
+ * Returns the steps that remove the expired offsets of a group, those of deleted topics, and the group itself if
+ * nothing is left. The steps spare offsets that are committed in the meantime.
  */
-export function expirySteps(id: string, group: StoredGroup, members: Members | undefined, facts: ExpiryFacts): GroupStep[] {
+export function expirySteps(
+  id: string,
+  group: StoredGroup,
+  members: Members | undefined,
+  facts: ExpiryFacts,
+): GroupStep[] {
   const hasExpired = expiryRule(group, members, facts);
   const partitions = [...group.offsets]
     .filter(([partition, offset]) => facts.isDeleted(partition) || (hasExpired(offset) && !isHeld(group, partition)))
     .map(([partition]) => partition);
   const steps: GroupStep[] = [];
-  if (partitions.length > 0) steps.push({ kind: "delete-offsets", group: id, partitions, throughIndex: facts.appliedIndex });
+  if (partitions.length > 0)
+    steps.push({ kind: "delete-offsets", group: id, partitions, throughIndex: facts.appliedIndex });
   const isEmpty = (members?.isIdle ?? true) && (group.membership?.members.size ?? 0) === 0;
   const isUnused = isEmpty && partitions.length === group.offsets.size && group.held.size === 0;
   if (isUnused && (group.membership?.changedMs ?? 0) + Math.min(EMPTY_GROUP_MS, facts.retentionMs) <= facts.nowMs)
@@ -43,7 +49,8 @@ function expiryRule(
   members: Members | undefined,
   { nowMs, retentionMs, topicOf }: ExpiryFacts,
 ): (offset: StoredOffset) => boolean {
-  const isOld = (offset: StoredOffset, sinceMs: number): boolean => Math.max(offset.committedMs, sinceMs) + (offset.retentionMs ?? retentionMs) <= nowMs;
+  const isOld = (offset: StoredOffset, sinceMs: number): boolean =>
+    Math.max(offset.committedMs, sinceMs) + (offset.retentionMs ?? retentionMs) <= nowMs;
   if (members === undefined || members.state === "Empty") {
     // The last member has just left, and the time of that is not stored yet.
     if (membership !== undefined && membership.members.size > 0) return () => false;

@@ -23,16 +23,30 @@ export interface OffsetsOfGroup {
 
 export type GroupStep =
   /** Members of another type are removed. */
-  | ({ readonly kind: "members"; readonly group: string; readonly type: GroupType; readonly nowMs: number } & MembersChange)
+  | ({
+      readonly kind: "members";
+      readonly group: string;
+      readonly type: GroupType;
+      readonly nowMs: number;
+    } & MembersChange)
   | ({ readonly kind: "commit" } & OffsetsOfGroup)
   /** Keeps offsets without an effect until the transaction ends. */
   | ({ readonly kind: "hold" } & TransactionId & OffsetsOfGroup)
   /** Commits or drops what the transaction holds in all groups of this partition. */
   | ({ readonly kind: "end"; readonly commit: boolean } & TransactionId)
-  /** With `throughIndex`, an offset stays if a later entry has committed it. Without it, held offsets are deleted too. */
-  | { readonly kind: "delete-offsets"; readonly group: string; readonly partitions: readonly ReplicaSetId[]; readonly throughIndex?: number }
+  /**
+   * With `throughIndex`, an offset stays if a later entry has committed it. Without it, held offsets are deleted too.
+   */
+  | {
+      readonly kind: "delete-offsets";
+      readonly group: string;
+      readonly partitions: readonly ReplicaSetId[];
+      readonly throughIndex?: number;
+    }
   /** With `ifUnused`, a group stays if it has members or offsets. */
   | { readonly kind: "delete"; readonly group: string; readonly ifUnused: boolean };
 
-/** `full`: the step has changed nothing, because the state would exceed `kafkaGroupLimits.storedBytesPerCoordinator`. */
+/**
+ * `full`: the step has changed nothing, because the state would exceed `kafkaGroupLimits.storedBytesPerCoordinator`.
+ */
 export type GroupStepResult = "done" | "full";

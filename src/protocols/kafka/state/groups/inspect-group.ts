@@ -8,7 +8,10 @@ import type { StoredGroup, StoredOffset } from "./stored-group.js";
 
 export interface OffsetProgress extends TopicPartition {
   readonly offset: number;
-  /** The time at which the offset last changed, in milliseconds since 1970. Kafka's clients also commit offsets that have not changed. */
+  /**
+   * The time at which the offset last changed, in milliseconds since 1970. Kafka's clients also commit offsets that
+   * have not changed.
+   */
   readonly movedMs: number;
   readonly recordsPerSecond: number;
 }
@@ -21,7 +24,9 @@ interface Seen extends Pick<OffsetProgress, "offset" | "movedMs"> {
   readonly rate: RisingRate;
 }
 
-/** What the last inspection has seen. Statistics inspect every group regularly, so commits need not keep any of this. */
+/**
+ * What the last inspection has seen. Statistics inspect every group regularly, so commits need not keep any of this.
+ */
 const lastSeen = new WeakMap<Readonly<StoredGroup>, ReadonlyMap<StoredOffset["replicaSetId"], Seen>>();
 
 /** Returns undefined for an unknown group. @param nowMs the monotonic time */
@@ -43,7 +48,13 @@ export function inspectGroup(
     const movedMs = last?.offset === offset ? last.movedMs : committedMs;
     const rate = last === undefined || offset < last.offset ? new RisingRate(offset, nowMs) : last.rate;
     seen.set(replicaSetId, { offset, movedMs, rate });
-    offsets.push({ topic: found.topic.name, partition: found.partition.partition, offset, movedMs, recordsPerSecond: rate.perSecond(offset, nowMs) });
+    offsets.push({
+      topic: found.topic.name,
+      partition: found.partition.partition,
+      offset,
+      movedMs,
+      recordsPerSecond: rate.perSecond(offset, nowMs),
+    });
   }
   lastSeen.set(stored, seen);
   return { ...description, offsets };
@@ -52,5 +63,7 @@ export function inspectGroup(
 export const partitionKey = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
 
 /** Returns the members by the `partitionKey` of their partitions. */
-export const ownersOf = ({ members }: KafkaGroupDescription): ReadonlyMap<string, KafkaGroupDescription["members"][number]> =>
+export const ownersOf = ({
+  members,
+}: KafkaGroupDescription): ReadonlyMap<string, KafkaGroupDescription["members"][number]> =>
   new Map(members.flatMap((member) => member.partitions.map((at) => [partitionKey(at), member] as const)));

@@ -36,8 +36,8 @@ export interface KafkaGroupServices extends LeaderServices {
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: "" } as const;
 
 /**
- * The leader of a partition of `$groups`, during one term. Methods that write or confirm throw a QuireError if this broker no longer leads, or if the outcome
- * is unknown. Every request may be repeated.
+ * The leader of a partition of `$groups`, during one term. Methods that write or confirm throw a QuireError if this
+ * broker no longer leads, or if the outcome is unknown. Every request may be repeated.
  */
 export class KafkaGroupCoordinator {
   readonly at: TopicPartition;
@@ -65,7 +65,12 @@ export class KafkaGroupCoordinator {
   }
 
   get isLed(): boolean {
-    return !this.#isClosed && this.replica.serving && this.replica.term === this.#term && this.#services.partitions.runs(this.replica);
+    return (
+      !this.#isClosed &&
+      this.replica.serving &&
+      this.replica.term === this.#term &&
+      this.#services.partitions.runs(this.replica)
+    );
   }
 
   /** Returns the members of a group, unless the group is unknown or only has offsets. */
@@ -73,12 +78,22 @@ export class KafkaGroupCoordinator {
     return this.#memberships.get(groupId);
   }
 
-  /** Returns the members of a group that a new member wants to join. Creates the group, or changes the type of an empty one, if necessary. */
-  open<Kind extends Membership>(groupId: string, type: GroupType, membershipClass: MembershipClass<Kind>): Kind | Refusal {
+  /**
+   * Returns the members of a group that a new member wants to join. Creates the group, or changes the type of an empty
+   * one, if necessary.
+   */
+  open<Kind extends Membership>(
+    groupId: string,
+    type: GroupType,
+    membershipClass: MembershipClass<Kind>,
+  ): Kind | Refusal {
     const known = this.#memberships.get(groupId);
     if (known instanceof membershipClass) return known;
     if (known !== undefined && known.state !== "Empty") {
-      return { refusal: "INCONSISTENT_GROUP_PROTOCOL", message: `the group has members with group.protocol=${known.type}; stop all of them first` };
+      return {
+        refusal: "INCONSISTENT_GROUP_PROTOCOL",
+        message: `the group has members with group.protocol=${known.type}; stop all of them first`,
+      };
     }
     const refusal = checkGroupId(groupId) ?? this.#checkCount(groupId, "GROUP_MAX_SIZE_REACHED");
     if (refusal !== undefined) return refusal;
@@ -88,10 +103,14 @@ export class KafkaGroupCoordinator {
     return membership;
   }
 
-  /** Checks the sender of a commit, or of a hold. The caller must write in the same turn of the event loop, so that no rebalance comes in between. */
+  /**
+   * Checks the sender of a commit, or of a hold. The caller must write in the same turn of the event loop, so that no
+   * rebalance comes in between.
+   */
   checkCommit(groupId: string, committer: Committer): Refusal | undefined {
     const membership = this.#memberships.get(groupId);
-    if (committer.generation < 0 && (membership === undefined || membership.state === "Empty")) return checkGroupId(groupId, { mayBeEmpty: true });
+    if (committer.generation < 0 && (membership === undefined || membership.state === "Empty"))
+      return checkGroupId(groupId, { mayBeEmpty: true });
     return membership === undefined ? { refusal: "UNKNOWN_MEMBER_ID" } : membership.checkCommit(committer);
   }
 
@@ -101,7 +120,11 @@ export class KafkaGroupCoordinator {
   }
 
   /** Like `commitOffsets`, but the offsets count only when the marker of the transaction commits them. */
-  holdOffsets({ producerId, epoch }: TransactionId, groupId: string, offsets: readonly OffsetToCommit[]): Promise<Refusal | undefined> {
+  holdOffsets(
+    { producerId, epoch }: TransactionId,
+    groupId: string,
+    offsets: readonly OffsetToCommit[],
+  ): Promise<Refusal | undefined> {
     const held = this.#putOffsets({ kind: "hold", producerId, epoch, group: groupId, offsets, nowMs: this.#nowMs() });
     // Markers have another writer, and must not overtake the hold.
     this.#writer.flush();
@@ -122,7 +145,9 @@ export class KafkaGroupCoordinator {
   async awaitHolders(groupId: string, wanted: readonly TopicPartition[] | undefined, waitMs: number): Promise<void> {
     const { view, clock } = this.#services;
     const ids = wanted && new Set(wanted.map((at) => view.partition(at)?.replicaSetId));
-    const held = [...(this.stored.groups.get(groupId)?.held ?? [])].filter(([, offsets]) => [...offsets.keys()].some((id) => ids?.has(id) ?? true));
+    const held = [...(this.stored.groups.get(groupId)?.held ?? [])].filter(([, offsets]) =>
+      [...offsets.keys()].some((id) => ids?.has(id) ?? true),
+    );
     if (held.length === 0) return;
     await new Promise<void>((resolve) => {
       const end = (): void => {
@@ -139,10 +164,12 @@ export class KafkaGroupCoordinator {
   }
 
   /**
-   * Returns the offsets of a group in the topics that exist. The answer is linearizable only if the same request has called `confirm`.
+   * Returns the offsets of a group in the topics that exist. The answer is linearizable only if the same request has
+   * called `confirm`.
    *
    * @param wanted if given, the offsets of other partitions may be left out
-   * @throws QuireError NOT_READY if this broker does not know one of the group's partitions yet. Without its offset, a consumer would start at the wrong record.
+   * @throws QuireError NOT_READY if this broker does not know one of the group's partitions yet. Without its offset, a
+   *   consumer would start at the wrong record.
    */
   offsets(groupId: string, wanted?: readonly TopicPartition[]): KafkaGroupOffset[] {
     const { view, isDeleted } = this.#services;
@@ -151,20 +178,34 @@ export class KafkaGroupCoordinator {
     const held = new Set([...group.held.values()].flatMap((some) => [...some.keys()]));
     const ids =
       wanted !== undefined && this.#knowsAllPartitions()
-        ? wanted.flatMap((at) => view.partition(at)?.replicaSetId ?? []).filter((id) => group.offsets.has(id) || held.has(id))
+        ? wanted
+            .flatMap((at) => view.partition(at)?.replicaSetId ?? [])
+            .filter((id) => group.offsets.has(id) || held.has(id))
         : [...new Set([...group.offsets.keys(), ...held])];
     return ids.flatMap((id) => {
       const found = view.partitionOf(id);
       if (found === undefined && isDeleted(id)) return [];
-      if (found === undefined) throw new QuireError("NOT_READY", `broker ${view.self} does not know all topics of the group yet; try again in a moment`);
+      if (found === undefined)
+        throw new QuireError(
+          "NOT_READY",
+          `broker ${view.self} does not know all topics of the group yet; try again in a moment`,
+        );
       const { offset, leaderEpoch, metadata } = group.offsets.get(id) ?? NO_OFFSET;
-      return { topic: found.topic.name, partition: found.partition.partition, offset, leaderEpoch, metadata, isHeld: held.has(id) };
+      return {
+        topic: found.topic.name,
+        partition: found.partition.partition,
+        offset,
+        leaderEpoch,
+        metadata,
+        isHeld: held.has(id),
+      };
     });
   }
 
   /** Deletes offsets, whether or not a member needs them. */
   async deleteOffsets(groupId: string, partitions: readonly ReplicaSetId[]): Promise<void> {
-    if (partitions.length > 0) await this.#write({ kind: "delete-offsets", group: groupId, partitions: [...new Set(partitions)] });
+    if (partitions.length > 0)
+      await this.#write({ kind: "delete-offsets", group: groupId, partitions: [...new Set(partitions)] });
   }
 
   /** Deletes an empty group with its offsets. */
@@ -182,21 +223,35 @@ export class KafkaGroupCoordinator {
 
   summary(groupId: string): KafkaGroupSummary | undefined {
     const membership = this.#memberships.get(groupId);
-    if (membership !== undefined) return { groupId, type: membership.type, protocolType: membership.protocolType, state: membership.state };
+    if (membership !== undefined)
+      return { groupId, type: membership.type, protocolType: membership.protocolType, state: membership.state };
     return this.stored.groups.has(groupId) ? { groupId, type: "classic", protocolType: "", state: "Empty" } : undefined;
   }
 
   describe(groupId: string): KafkaGroupDescription | undefined {
     const summary = this.summary(groupId);
-    return summary && { ...summary, ...(this.#memberships.get(groupId)?.describe() ?? { protocol: "", generation: 0, members: [] }) };
+    return (
+      summary && {
+        ...summary,
+        ...(this.#memberships.get(groupId)?.describe() ?? { protocol: "", generation: 0, members: [] }),
+      }
+    );
   }
 
   /** Removes expired offsets, the offsets of deleted topics, and groups that have neither members nor offsets. */
   async expire(): Promise<void> {
     const { view, time, settings, isDeleted } = this.#services;
     const topicOf = (id: ReplicaSetId): string | undefined => view.partitionOf(id)?.topic.name;
-    const facts = { nowMs: time.now().earliestMs, retentionMs: settings.offsetsRetentionMs, appliedIndex: this.replica.appliedIndex, topicOf, isDeleted };
-    const steps = [...this.stored.groups].flatMap(([id, group]) => expirySteps(id, group, this.#memberships.get(id), facts));
+    const facts = {
+      nowMs: time.now().earliestMs,
+      retentionMs: settings.offsetsRetentionMs,
+      appliedIndex: this.replica.appliedIndex,
+      topicOf,
+      isDeleted,
+    };
+    const steps = [...this.stored.groups].flatMap(([id, group]) =>
+      expirySteps(id, group, this.#memberships.get(id), facts),
+    );
     for (const step of steps) if (step.kind === "delete") this.#forget(step.group);
     for (const [id, { isIdle }] of this.#memberships) if (isIdle && !this.stored.groups.has(id)) this.#forget(id);
     await Promise.all(steps.map((step) => this.#write(step)));
@@ -214,14 +269,29 @@ export class KafkaGroupCoordinator {
       return this.#writeWithinLimits(step, Buffer.byteLength(JSON.stringify(step)), "GROUP_MAX_SIZE_REACHED");
     };
     const checkRoom = (more: number): Refusal | undefined =>
-      more > 0 && sumOf(this.#memberships.values(), ({ bytes }) => bytes) + more > kafkaGroupLimits.memberBytesPerCoordinator ? memoryFull : undefined;
-    return { groupId, view, clock, random, logger: logger.child({ part: "kafka", group: groupId }), settings, save, checkRoom };
+      more > 0 &&
+      sumOf(this.#memberships.values(), ({ bytes }) => bytes) + more > kafkaGroupLimits.memberBytesPerCoordinator
+        ? memoryFull
+        : undefined;
+    return {
+      groupId,
+      view,
+      clock,
+      random,
+      logger: logger.child({ part: "kafka", group: groupId }),
+      settings,
+      save,
+      checkRoom,
+    };
   }
 
   async #putOffsets(step: GroupStep & { readonly kind: "commit" | "hold" }): Promise<Refusal | undefined> {
     if (step.offsets.length === 0) return undefined;
     const refusal = "INVALID_COMMIT_OFFSET_SIZE";
-    return this.#checkCount(step.group, refusal) ?? (await this.#writeWithinLimits(step, sumOf(step.offsets, offsetBytes), refusal));
+    return (
+      this.#checkCount(step.group, refusal) ??
+      (await this.#writeWithinLimits(step, sumOf(step.offsets, offsetBytes), refusal))
+    );
   }
 
   async #writeWithinLimits(step: GroupStep, bytes: number, refusal: Refusal["refusal"]): Promise<Refusal | undefined> {
@@ -234,7 +304,10 @@ export class KafkaGroupCoordinator {
     return await this.#writer.write(step);
   }
 
-  /** Ids are assigned in rising order, so cluster metadata that knows the newest partition, or its deletion, knows the others too. */
+  /**
+   * Ids are assigned in rising order, so cluster metadata that knows the newest partition, or its deletion, knows the
+   * others too.
+   */
   #knowsAllPartitions(): boolean {
     const { view, isDeleted } = this.#services;
     const id = this.stored.newestPartition;
@@ -248,7 +321,12 @@ export class KafkaGroupCoordinator {
   #checkCount(groupId: string, refusal: Refusal["refusal"]): Refusal | undefined {
     const { groups } = this.stored;
     const { groupsPerCoordinator } = kafkaGroupLimits;
-    if (groups.has(groupId) || this.#memberships.has(groupId) || groups.size + this.#memberships.size < groupsPerCoordinator) return undefined;
+    if (
+      groups.has(groupId) ||
+      this.#memberships.has(groupId) ||
+      groups.size + this.#memberships.size < groupsPerCoordinator
+    )
+      return undefined;
     return this.#groupIds().size < groupsPerCoordinator ? undefined : tooManyGroups(refusal);
   }
 

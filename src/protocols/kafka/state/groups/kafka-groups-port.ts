@@ -23,12 +23,21 @@ export interface KafkaGroupSettings {
 /** The protocol by which members join: JoinGroup and SyncGroup, or ConsumerGroupHeartbeat. */
 export type GroupType = "classic" | "consumer";
 
-/** Kafka's names. A classic group can have the first four states, a group of type `consumer` the first two and the last two. */
-export type KafkaGroupState = "Empty" | "Stable" | "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling";
+/**
+ * Kafka's names. A classic group can have the first four states, a group of type `consumer` the first two and the last
+ * two.
+ */
+export type KafkaGroupState =
+  | "Empty"
+  | "Stable"
+  | "PreparingRebalance"
+  | "CompletingRebalance"
+  | "Assigning"
+  | "Reconciling";
 
 /**
- * An answer that is part of a group's protocol, by Kafka's name. In contrast, a coordinator throws a QuireError if it cannot answer: it does not lead, or it
- * cannot write.
+ * An answer that is part of a group's protocol, by Kafka's name. In contrast, a coordinator throws a QuireError if it
+ * cannot answer: it does not lead, or it cannot write.
  */
 export interface Refusal {
   readonly refusal:

@@ -13,7 +13,8 @@ import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
 const EXPIRY_MS_MAX = 60_000;
 const EXPIRY_MS_MIN = 100;
 
-export const kafkaGroupsOf = ({ parts }: { readonly parts: LeaderParts }): LocalKafkaGroups => parts.get(LocalKafkaGroups);
+export const kafkaGroupsOf = ({ parts }: { readonly parts: LeaderParts }): LocalKafkaGroups =>
+  parts.get(LocalKafkaGroups);
 
 /** The coordinators of Kafka's groups among the partitions that this broker leads. Without any, it has no timer. */
 export class LocalKafkaGroups implements LeaderPart {
@@ -29,7 +30,11 @@ export class LocalKafkaGroups implements LeaderPart {
     this.#unwatchView = services.view.watch(() => this.#refresh());
   }
 
-  /** Returns the coordinator of a group. @throws QuireError as `ServedPartitions.serving`; TOPIC_NOT_FOUND before the first group of the cluster */
+  /**
+   * Returns the coordinator of a group.
+   *
+   * @throws QuireError as `ServedPartitions.serving`; TOPIC_NOT_FOUND before the first group of the cluster
+   */
   of(groupId: string): KafkaGroupCoordinator {
     return this.at(kafkaCoordinatorOf(groupId));
   }
@@ -58,10 +63,12 @@ export class LocalKafkaGroups implements LeaderPart {
 
   #replicas(): [partition: number, replica: Replica][] {
     const { view, replicaOf, partitions } = this.#services;
-    return (view.topic(KAFKA_GROUPS_TOPIC)?.assignments ?? []).flatMap(({ partition, replicaSetId }): [number, Replica][] => {
-      const replica = replicaOf(replicaSetId);
-      return replica !== undefined && partitions.runs(replica) ? [[partition, replica]] : [];
-    });
+    return (view.topic(KAFKA_GROUPS_TOPIC)?.assignments ?? []).flatMap(
+      ({ partition, replicaSetId }): [number, Replica][] => {
+        const replica = replicaOf(replicaSetId);
+        return replica !== undefined && partitions.runs(replica) ? [[partition, replica]] : [];
+      },
+    );
   }
 
   #refresh(): void {
@@ -75,9 +82,17 @@ export class LocalKafkaGroups implements LeaderPart {
     if (known !== undefined) return known.coordinator;
     assert(replica.machine instanceof PartitionState, "coordinators are partitions");
     const { clock, settings } = this.#services;
-    const coordinator = new KafkaGroupCoordinator({ topic: KAFKA_GROUPS_TOPIC, partition }, replica, replica.machine, this.#services);
+    const coordinator = new KafkaGroupCoordinator(
+      { topic: KAFKA_GROUPS_TOPIC, partition },
+      replica,
+      replica.machine,
+      this.#services,
+    );
     this.#led.set(partition, { coordinator, unwatch: replica.watch(() => this.#dropIfLost(partition)) });
-    this.#expiry ??= clock.every(Math.max(EXPIRY_MS_MIN, Math.min(EXPIRY_MS_MAX, settings.offsetsRetentionMs / 4)), () => this.#expire());
+    this.#expiry ??= clock.every(
+      Math.max(EXPIRY_MS_MIN, Math.min(EXPIRY_MS_MAX, settings.offsetsRetentionMs / 4)),
+      () => this.#expire(),
+    );
     return coordinator;
   }
 
@@ -99,7 +114,10 @@ export class LocalKafkaGroups implements LeaderPart {
     for (const coordinator of this.coordinators()) {
       coordinator.expire().catch((thrown: unknown) => {
         if (!(thrown instanceof QuireError)) throw thrown;
-        this.#services.logger.debug({ ...coordinator.at, why: thrown.message }, "could not delete expired offsets; trying again later");
+        this.#services.logger.debug(
+          { ...coordinator.at, why: thrown.message },
+          "could not delete expired offsets; trying again later",
+        );
       });
     }
   }

@@ -4,4 +4,7 @@ import type { GroupType } from "./kafka-groups-port.js";
 import type { MembershipClass } from "./membership.js";
 
 /** The classes with which a new leader continues the stored groups. */
-export const membershipClasses: { readonly [Type in GroupType]?: MembershipClass } = { classic: ClassicMembership, consumer: ConsumerMembership };
+export const membershipClasses: { readonly [Type in GroupType]?: MembershipClass } = {
+  classic: ClassicMembership,
+  consumer: ConsumerMembership,
+};

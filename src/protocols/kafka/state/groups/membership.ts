@@ -1,8 +1,18 @@
-/** The interface between a coordinator and the protocols by which members join. The offsets of a group belong to the coordinator, whatever its protocol is. */
+/**
+ * The interface between a coordinator and the protocols by which members join. The offsets of a group belong to the
+ * coordinator, whatever its protocol is.
+ */
 import type { Clock, Logger, Random } from "../../../../base/ports.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import type { MembersChange } from "./group-steps.js";
-import type { Committer, GroupType, KafkaGroupDescription, KafkaGroupSettings, KafkaGroupState, Refusal } from "./kafka-groups-port.js";
+import type {
+  Committer,
+  GroupType,
+  KafkaGroupDescription,
+  KafkaGroupSettings,
+  KafkaGroupState,
+  Refusal,
+} from "./kafka-groups-port.js";
 import type { StoredMembership } from "./stored-group.js";
 
 /** The members of one group, in the memory of its coordinator during one term. */
@@ -15,14 +25,20 @@ export interface Membership {
   readonly bytes: number;
   /** Whether the group is empty, and expects no member either. */
   readonly isIdle: boolean;
-  /** Returns the topics whose offsets must be kept. Undefined if they are unknown, which keeps all offsets. Not called for an empty group. */
+  /**
+   * Returns the topics whose offsets must be kept. Undefined if they are unknown, which keeps all offsets. Not called
+   * for an empty group.
+   */
   subscribedTopics(): ReadonlySet<string> | undefined;
   /** Not called for a commit without a generation to an empty group, which is always accepted. */
   checkCommit(committer: Committer): Refusal | undefined;
   /** Checks the sender of an OffsetFetch that names a member. */
   checkFetch?(member: { readonly memberId: string; readonly epoch: number }): Refusal | undefined;
   describe(): Pick<KafkaGroupDescription, "protocol" | "generation" | "members">;
-  /** Stops all timers, and answers waiting requests with NOT_COORDINATOR. Called when the term ends, and when the group is deleted or changes its type. */
+  /**
+   * Stops all timers, and answers waiting requests with NOT_COORDINATOR. Called when the term ends, and when the group
+   * is deleted or changes its type.
+   */
   close(): void;
 }
 
@@ -36,8 +52,8 @@ export interface MembershipHost {
   readonly logger: Logger;
   readonly settings: KafkaGroupSettings;
   /**
-   * Stores a change. Changes are applied in the order of the calls, and those of one turn of the event loop share an entry. Resolves with a refusal if a limit
-   * has prevented the change.
+   * Stores a change. Changes are applied in the order of the calls, and those of one turn of the event loop share an
+   * entry. Resolves with a refusal if a limit has prevented the change.
    *
    * @throws QuireError if this broker no longer leads, or if the outcome is unknown
    */
@@ -47,4 +63,7 @@ export interface MembershipHost {
 }
 
 /** `stored` is what the former leader has saved for a group of this type; undefined for a new group. */
-export type MembershipClass<Kind extends Membership = Membership> = new (host: MembershipHost, stored: StoredMembership | undefined) => Kind;
+export type MembershipClass<Kind extends Membership = Membership> = new (
+  host: MembershipHost,
+  stored: StoredMembership | undefined,
+) => Kind;

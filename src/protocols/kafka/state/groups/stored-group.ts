@@ -33,19 +33,34 @@ const ITEM_BYTES = 96;
 export const textBytes = (text: string): number => ITEM_BYTES + Buffer.byteLength(text);
 
 /** JSON takes up to six bytes for a character. */
-export const offsetBytes = ({ metadata }: OffsetToCommit): number => (metadata === "" ? ITEM_BYTES : textBytes(JSON.stringify(metadata)));
+export const offsetBytes = ({ metadata }: OffsetToCommit): number =>
+  metadata === "" ? ITEM_BYTES : textBytes(JSON.stringify(metadata));
 
 export const memberBytes = (memberId: string, json: string): number => textBytes(memberId) + Buffer.byteLength(json);
 
 export const membershipBytes = (membership: StoredMembership | undefined): number =>
-  membership === undefined ? 0 : memberBytes(membership.protocolType, membership.head) + sumOf(membership.members, ([id, json]) => memberBytes(id, json));
+  membership === undefined
+    ? 0
+    : memberBytes(membership.protocolType, membership.head) +
+      sumOf(membership.members, ([id, json]) => memberBytes(id, json));
 
 export const groupBytes = (id: string, { membership, offsets, held }: StoredGroup): number =>
-  textBytes(id) + membershipBytes(membership) + sumOf([offsets, ...held.values()], (some) => sumOf(some.values(), offsetBytes));
+  textBytes(id) +
+  membershipBytes(membership) +
+  sumOf([offsets, ...held.values()], (some) => sumOf(some.values(), offsetBytes));
 
-export const isHeld = ({ held }: StoredGroup, partition: ReplicaSetId): boolean => held.size > 0 && [...held.values()].some((some) => some.has(partition));
+export const isHeld = ({ held }: StoredGroup, partition: ReplicaSetId): boolean =>
+  held.size > 0 && [...held.values()].some((some) => some.has(partition));
 
-type OffsetRow = [replicaSetId: ReplicaSetId, offset: number, leaderEpoch: number, metadata: string, committedMs: number, index: number, retentionMs?: number];
+type OffsetRow = [
+  replicaSetId: ReplicaSetId,
+  offset: number,
+  leaderEpoch: number,
+  metadata: string,
+  committedMs: number,
+  index: number,
+  retentionMs?: number,
+];
 
 /** A group in a snapshot. */
 export interface GroupRow {

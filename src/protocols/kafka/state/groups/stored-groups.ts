@@ -5,7 +5,10 @@ import type { Frame } from "../../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import { corruptEntry, readEntrySteps } from "../../../../core/broker/formats/corrupt-entry.js";
 import { checkVersion } from "../../../../core/broker/formats/job-index.js";
-import { CoordinatedOffsets, type GroupOffsetList } from "../../../../core/broker/transactions/participant/coordinated-offsets.js";
+import {
+  CoordinatedOffsets,
+  type GroupOffsetList,
+} from "../../../../core/broker/transactions/participant/coordinated-offsets.js";
 import type { GroupStep, GroupStepResult } from "./group-steps.js";
 import {
   fromRow,
@@ -85,7 +88,8 @@ export class StoredGroups extends CoordinatedOffsets {
   }
 
   listOffsets(): GroupOffsetList[] {
-    const rowsOf = (offsets: Offsets): GroupOffsetList["offsets"] => [...offsets].map(([id, { offset }]) => [id, offset]);
+    const rowsOf = (offsets: Offsets): GroupOffsetList["offsets"] =>
+      [...offsets].map(([id, { offset }]) => [id, offset]);
     return [...this.#groups].flatMap(([group, { offsets, held }]) => [
       { group, offsets: rowsOf(offsets) },
       ...[...held].map(([transaction, some]) => ({ group, transaction, offsets: rowsOf(some) })),
@@ -122,10 +126,15 @@ export class StoredGroups extends CoordinatedOffsets {
 
   decode(content: Buffer): void {
     this.clear();
-    const { groups, holders } = JSON.parse(content.toString()) as { groups: GroupRow[]; holders: (TransactionId & { groups: string[] })[] };
+    const { groups, holders } = JSON.parse(content.toString()) as {
+      groups: GroupRow[];
+      holders: (TransactionId & { groups: string[] })[];
+    };
     for (const row of groups) this.#groups.set(row.id, fromRow(row));
-    for (const holder of holders) this.#holders.set(transactionName(holder), { ...holder, groups: new Set(holder.groups) });
-    for (const { offsets, held } of this.#groups.values()) for (const some of [offsets, ...held.values()]) this.#notePartitions(some);
+    for (const holder of holders)
+      this.#holders.set(transactionName(holder), { ...holder, groups: new Set(holder.groups) });
+    for (const { offsets, held } of this.#groups.values())
+      for (const some of [offsets, ...held.values()]) this.#notePartitions(some);
     this.#bytes = sumOf(this.#groups, ([id, group]) => groupBytes(id, group));
   }
 
@@ -141,14 +150,16 @@ export class StoredGroups extends CoordinatedOffsets {
   }
 
   /**
-   * Counts the growth of a group, and creates the group if necessary. Returns undefined without room. A step that needs no more room is never refused.
+   * Counts the growth of a group, and creates the group if necessary. Returns undefined without room. A step that needs
+   * no more room is never refused.
    *
    * @param mayExceed called only if there is no room; returns whether the step succeeds nevertheless
    */
   #grow(id: string, bytes: number, mayExceed: () => boolean): StoredGroup | undefined {
     const known = this.#groups.get(id);
     const growth = known === undefined ? bytes + textBytes(id) : bytes;
-    if (growth > 0 && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator && !mayExceed()) return undefined;
+    if (growth > 0 && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator && !mayExceed())
+      return undefined;
     this.#bytes += growth;
     if (known !== undefined) return known;
     const group = { membership: undefined, offsets: new Map(), held: new Map() };
@@ -156,21 +167,40 @@ export class StoredGroups extends CoordinatedOffsets {
     return group;
   }
 
-  #changeMembers({ group: id, type, protocolType, head: headValue, put: putValues, remove, nowMs }: Step<"members">): GroupStepResult {
+  #changeMembers({
+    group: id,
+    type,
+    protocolType,
+    head: headValue,
+    put: putValues,
+    remove,
+    nowMs,
+  }: Step<"members">): GroupStepResult {
     const before = this.#groups.get(id)?.membership;
     const head = JSON.stringify(headValue ?? null);
     const put = new Map(putValues.map(([memberId, member]) => [memberId, JSON.stringify(member)]));
     const kept = before?.type === type && remove !== "others" ? before : undefined;
     const members = kept?.members ?? new Map<string, string>();
-    const gone = new Set([...(remove === "others" ? [] : remove), ...put.keys()].filter((memberId) => members.has(memberId)));
+    const gone = new Set(
+      [...(remove === "others" ? [] : remove), ...put.keys()].filter((memberId) => members.has(memberId)),
+    );
     const freed =
       kept === undefined
         ? membershipBytes(before)
-        : memberBytes(kept.protocolType, kept.head) + sumOf(gone, (memberId) => memberBytes(memberId, members.get(memberId) as string));
+        : memberBytes(kept.protocolType, kept.head) +
+          sumOf(gone, (memberId) => memberBytes(memberId, members.get(memberId) as string));
     const staying = members.size - gone.size + put.size;
-    // If members only leave, the others may need more room for those partitions, which nobody would read after a refusal.
-    const isRemoval = before !== undefined && staying < before.members.size && [...put.keys()].every((memberId) => before.members.has(memberId));
-    const group = this.#grow(id, membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed, () => isRemoval);
+    // If members only leave, the others may need more room for those partitions, which nobody would read after a
+    // refusal.
+    const isRemoval =
+      before !== undefined &&
+      staying < before.members.size &&
+      [...put.keys()].every((memberId) => before.members.has(memberId));
+    const group = this.#grow(
+      id,
+      membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed,
+      () => isRemoval,
+    );
     if (group === undefined) return "full";
     for (const memberId of gone) if (!put.has(memberId)) members.delete(memberId);
     for (const [memberId, json] of put) members.set(memberId, json);
@@ -184,7 +214,15 @@ export class StoredGroups extends CoordinatedOffsets {
     const offsets: Offsets = (name === undefined ? known?.offsets : known?.held.get(name)) ?? new Map();
     const put: Offsets = new Map();
     for (const { replicaSetId, offset, leaderEpoch, metadata, retentionMs } of step.offsets) {
-      put.set(replicaSetId, { replicaSetId, offset, leaderEpoch, metadata, retentionMs, committedMs: step.nowMs, index });
+      put.set(replicaSetId, {
+        replicaSetId,
+        offset,
+        leaderEpoch,
+        metadata,
+        retentionMs,
+        committedMs: step.nowMs,
+        index,
+      });
     }
     if (put.size === 0) return "done";
     const group = this.#grow(
@@ -242,7 +280,8 @@ export class StoredGroups extends CoordinatedOffsets {
   #delete(id: string, ifUnused: boolean): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
-    if (ifUnused && (group.offsets.size > 0 || group.held.size > 0 || (group.membership?.members.size ?? 0) > 0)) return;
+    if (ifUnused && (group.offsets.size > 0 || group.held.size > 0 || (group.membership?.members.size ?? 0) > 0))
+      return;
     this.#bytes -= groupBytes(id, group);
     this.#groups.delete(id);
   }
@@ -251,9 +290,14 @@ export class StoredGroups extends CoordinatedOffsets {
 const bytesIfAny = (offset: StoredOffset | undefined): number => (offset === undefined ? 0 : offsetBytes(offset));
 
 /**
- * Whether a hold needs room only until its transaction ends. Only one transaction at a time can hold an offset in this way, which bounds the excess.
+ * Whether a hold needs room only until its transaction ends. Only one transaction at a time can hold an offset in this
+ * way, which bounds the excess.
  *
  * @param own the offsets that the transaction holds already
  */
 const replacesOnly = (group: StoredGroup, put: Offsets, own: Offsets): boolean =>
-  [...put].every(([partition, offset]) => offsetBytes(offset) <= bytesIfAny(group.offsets.get(partition)) && (own.has(partition) || !isHeld(group, partition)));
+  [...put].every(
+    ([partition, offset]) =>
+      offsetBytes(offset) <= bytesIfAny(group.offsets.get(partition)) &&
+      (own.has(partition) || !isHeld(group, partition)),
+  );

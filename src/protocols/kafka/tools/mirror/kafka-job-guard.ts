@@ -9,7 +9,9 @@ const SOFTWARE = { clientSoftwareName: "quire-mirror", clientSoftwareVersion: "1
 
 export async function isQuire(cluster: KafkaCluster): Promise<boolean> {
   try {
-    const answer = await cluster.askAny((address) => cluster.brokers.send(address, ApiVersionsClient, SOFTWARE, { minVersion: 3, maxVersion: 3 }));
+    const answer = await cluster.askAny((address) =>
+      cluster.brokers.send(address, ApiVersionsClient, SOFTWARE, { minVersion: 3, maxVersion: 3 }),
+    );
     return answer.supportedFeatures.some(({ name }) => name === "quire.feature.level");
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.retry === "never") return false;
@@ -20,12 +22,13 @@ export async function isQuire(cluster: KafkaCluster): Promise<boolean> {
 export const jobsRefusal = (problem: string): QuireError =>
   new QuireError(
     "PRECONDITION_FAILED",
-    `${problem}, and Kafka's protocol does not show delays and other job options; use --source-brokers, which also copies Kafka groups, or let all jobs run at once in the copy with --drop-job-options`,
+    `${problem}, and Kafka's protocol does not show delays and other job options; use --source-brokers, ` +
+      "which also copies Kafka groups, or let all jobs run at once in the copy with --drop-job-options",
   );
 
 /**
- * Keeps a mirror from beginning a topic with unfinished jobs through the Kafka listener of a Quire cluster, because they may be delayed or postponed. Later
- * delayed jobs are for the broker to refuse, see `DUE_ONLY_RACK`.
+ * Keeps a mirror from beginning a topic with unfinished jobs through the Kafka listener of a Quire cluster, because
+ * they may be delayed or postponed. Later delayed jobs are for the broker to refuse, see `DUE_ONLY_RACK`.
  */
 export class KafkaJobGuard {
   readonly #cluster: KafkaCluster;
@@ -48,21 +51,31 @@ export class KafkaJobGuard {
     this.#isQuire ??= await isQuire(this.#cluster);
     if (!this.#isQuire) return topics;
     const unchecked = topics.filter(({ topicId, error }) => error === undefined && !this.#admittedIds.has(topicId));
-    const busy = unchecked.length === 0 ? undefined : await this.#busyGroups(new Set(unchecked.map(({ name }) => name)));
+    const busy =
+      unchecked.length === 0 ? undefined : await this.#busyGroups(new Set(unchecked.map(({ name }) => name)));
     const checked = topics.map((topic) => {
       const group = busy?.get(topic.name);
       return group === undefined ? topic : { ...topic, error: jobsRefusal(`queue group ${group} has unfinished jobs`) };
     });
-    this.#admittedIds = new Set(checked.flatMap(({ topicId, error }) => (error === undefined || this.#admittedIds.has(topicId) ? topicId : [])));
+    this.#admittedIds = new Set(
+      checked.flatMap(({ topicId, error }) => (error === undefined || this.#admittedIds.has(topicId) ? topicId : [])),
+    );
     return checked;
   }
 
-  /** Returns a queue group with unfinished jobs for each topic that has one. Quire lists its queue groups if asked only for share groups. */
+  /**
+   * Returns a queue group with unfinished jobs for each topic that has one. Quire lists its queue groups if asked only
+   * for share groups.
+   */
   async #busyGroups(topics: ReadonlySet<string>): Promise<Map<string, string>> {
     const busy = new Map<string, string>();
     for (const group of await listGroups(this.#cluster, ["share"], ["share"])) {
-      const positions = (await fetchGroupOffsets(this.#cluster, group, { isNative: true })).filter(({ topic }) => topics.has(topic));
-      const ends = await Promise.all(positions.map(({ topic, partition }) => this.#offsets.get("stable", { topic, partition })));
+      const positions = (await fetchGroupOffsets(this.#cluster, group, { isNative: true })).filter(({ topic }) =>
+        topics.has(topic),
+      );
+      const ends = await Promise.all(
+        positions.map(({ topic, partition }) => this.#offsets.get("stable", { topic, partition })),
+      );
       for (const [at, { topic, offset }] of positions.entries()) if (offset < (ends[at] ?? 0)) busy.set(topic, group);
     }
     return busy;

@@ -19,8 +19,12 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   const [compacts, deletes] = [policies.includes("compact"), policies.includes("delete")];
   const numberOf = (name: string): number => Number.parseInt(configs.get(name) ?? "", 10);
   // A topic without a policy keeps everything.
-  const limitOf = (name: string, bounds: NumberBounds): number => (compacts || deletes ? limit(numberOf(name), bounds) : 0);
-  const retention = { retentionMs: limitOf("retention.ms", topicBounds.retentionMs), retentionBytes: limitOf("retention.bytes", topicBounds.retentionBytes) };
+  const limitOf = (name: string, bounds: NumberBounds): number =>
+    compacts || deletes ? limit(numberOf(name), bounds) : 0;
+  const retention = {
+    retentionMs: limitOf("retention.ms", topicBounds.retentionMs),
+    retentionBytes: limitOf("retention.bytes", topicBounds.retentionBytes),
+  };
   // The size itself is not copied, because a converted batch can be larger than its original.
   const sizes = isLarge(numberOf("max.message.bytes")) && { recordBytesMax: topicBounds.recordBytesMax.max };
   const timestamps = configs.get("message.timestamp.type") === "LogAppendTime" && { timestampType: "append" as const };
@@ -32,9 +36,15 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
     ...sizes,
     ...timestamps,
     compactionLagMs: nearest(numberOf("min.compaction.lag.ms") || 0, topicBounds.compactionLagMs),
-    ...(Number.isNaN(tombstoneMs) ? {} : { tombstoneRetentionMs: nearest(tombstoneMs, topicBounds.tombstoneRetentionMs) }),
+    ...(Number.isNaN(tombstoneMs)
+      ? {}
+      : { tombstoneRetentionMs: nearest(tombstoneMs, topicBounds.tombstoneRetentionMs) }),
   };
 }
 
-/** "No limit" is −1 in Kafka and 0 in Quire. An unknown limit becomes none, so that the copy keeps at least what the source keeps. */
-const limit = (value: number, bounds: NumberBounds): number => (value >= 0 && value <= bounds.max ? nearest(value, bounds) : 0);
+/**
+ * "No limit" is −1 in Kafka and 0 in Quire. An unknown limit becomes none, so that the copy keeps at least what the
+ * source keeps.
+ */
+const limit = (value: number, bounds: NumberBounds): number =>
+  value >= 0 && value <= bounds.max ? nearest(value, bounds) : 0;

@@ -7,7 +7,10 @@ import type { KafkaCluster } from "../wire-client/kafka-cluster.js";
 import { succeeded } from "../wire-client/kafka-error.js";
 import { ownConfigs, RESOURCES } from "../wire-client/topic-configs.js";
 
-/** Reads the configurations of a Kafka cluster's groups. `unusable` has those that cannot be read, or that Quire does not accept. */
+/**
+ * Reads the configurations of a Kafka cluster's groups. `unusable` has those that cannot be read, or that Quire does
+ * not accept.
+ */
 export async function kafkaShareConfigs(cluster: KafkaCluster) {
   const usable: ShareGroupConfigs[] = [];
   const unusable: { readonly group: string; readonly name: string }[] = [];
@@ -27,11 +30,16 @@ export async function kafkaShareConfigs(cluster: KafkaCluster) {
   return { usable, unusable };
 }
 
-/** The list needs Kafka 4.1, and a permission on the cluster. Without it, only the share groups that have had members are found. */
+/**
+ * The list needs Kafka 4.1, and a permission on the cluster. Without it, only the share groups that have had members
+ * are found.
+ */
 async function configuredGroups(cluster: KafkaCluster): Promise<string[]> {
   const request = { resourceTypes: [RESOURCES.group.resourceType] };
   try {
-    const response = await cluster.askAny((address) => cluster.brokers.send(address, ListConfigResourcesClient, request, { minVersion: 1 }));
+    const response = await cluster.askAny((address) =>
+      cluster.brokers.send(address, ListConfigResourcesClient, request, { minVersion: 1 }),
+    );
     return succeeded("listing the configured groups", response).configResources.map(({ resourceName }) => resourceName);
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.retry === "never")) throw thrown;

@@ -14,10 +14,17 @@ import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.js";
 import { kafkaShareConfigs } from "./kafka-share-configs.js";
 import { leftInKafka } from "./left-in-kafka.js";
 
-/** Before version 2.8, Kafka has no topic ids. The id of such a topic is made from its name, and begins with this text. */
+/**
+ * Before version 2.8, Kafka has no topic ids. The id of such a topic is made from its name, and begins with this text.
+ */
 const MADE_ID = "kafka-";
 
-const NO_GROUPS: MirroredGroups = { list: async () => [], inSource: async () => [], inTarget: async () => [], setInTarget: async () => {} };
+const NO_GROUPS: MirroredGroups = {
+  list: async () => [],
+  inSource: async () => [],
+  inTarget: async () => [],
+  setInTarget: async () => {},
+};
 
 /**
  * Returns a Kafka cluster as the source of a mirror.
@@ -25,7 +32,10 @@ const NO_GROUPS: MirroredGroups = { list: async () => [], inSource: async () => 
  * @param target the Kafka listeners of the target, which take the positions of groups; undefined if none are copied
  * @param dropsJobOptions whether the delayed jobs of a Quire cluster may be copied without their due times
  */
-export function kafkaSource({ source, target }: { source: KafkaCluster; target: KafkaCluster | undefined }, { dropsJobOptions = false } = {}): MirrorSource {
+export function kafkaSource(
+  { source, target }: { source: KafkaCluster; target: KafkaCluster | undefined },
+  { dropsJobOptions = false } = {},
+): MirrorSource {
   const reader = new PartitionReader(source);
   const guard = dropsJobOptions ? undefined : new KafkaJobGuard(source, reader.offsets);
   let compacted = new Set<string>();
@@ -40,18 +50,32 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
         COPIED_CONFIGS,
       );
       const topics = chosen.map(([name, topic]) => sourceTopic(source, name, topic, configs.get(name)));
-      compacted = new Set(topics.filter(({ settings }) => (settings.cleanup ?? "delete") !== "delete").map(({ name }) => name));
+      compacted = new Set(
+        topics.filter(({ settings }) => (settings.cleanup ?? "delete") !== "delete").map(({ name }) => name),
+      );
       return (await guard?.admit(topics)) ?? topics;
     },
     async read({ topic, topicId, partition }, offset, { bytesMax, waitMs = 0 }) {
-      const notDue = guard?.isNeeded ? (from: number) => jobsRefusal(`the batch at offset ${from} has a job that is not due yet`) : undefined;
-      const at = { topic, partition, topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId, isCompacted: compacted.has(topic), notDue };
+      const notDue = guard?.isNeeded
+        ? (from: number) => jobsRefusal(`the batch at offset ${from} has a job that is not due yet`)
+        : undefined;
+      const at = {
+        topic,
+        partition,
+        topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId,
+        isCompacted: compacted.has(topic),
+        notDue,
+      };
       const range = await (bytesMax === 0 ? reader.look(at, offset, waitMs) : reader.read(at, offset, bytesMax));
       return { ...range, origins: [], queuePositions: [] };
     },
     async endOffsets(topic) {
       const partitions = source.topics.get(topic)?.partitions ?? [];
-      return new Map((await Promise.all(partitions.map((_, partition) => reader.offsets.get("latest", { topic, partition })))).entries());
+      return new Map(
+        (
+          await Promise.all(partitions.map((_, partition) => reader.offsets.get("latest", { topic, partition })))
+        ).entries(),
+      );
     },
     queues: async () => [],
     hasHiddenJobs: async () => false,
@@ -62,13 +86,24 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
   };
 }
 
-function sourceTopic({ clusterId }: KafkaCluster, name: string, topic: MetadataResponseTopic, configs: TopicConfigs | QuireError | undefined): SourceTopic {
+function sourceTopic(
+  { clusterId }: KafkaCluster,
+  name: string,
+  topic: MetadataResponseTopic,
+  configs: TopicConfigs | QuireError | undefined,
+): SourceTopic {
   const described = {
     name,
-    topicId: topic.topicId === ZERO_UUID ? MADE_ID + createHash("sha256").update(`${clusterId}/${name}`).digest("base64url") : topic.topicId,
+    topicId:
+      topic.topicId === ZERO_UUID
+        ? MADE_ID + createHash("sha256").update(`${clusterId}/${name}`).digest("base64url")
+        : topic.topicId,
     partitions: topic.partitions.length,
     // A partition has more replicas while it is moved.
-    replicas: Math.max(1, Math.min(limits.replicasPerPartition, ...topic.partitions.map(({ replicaNodes }) => replicaNodes.length))),
+    replicas: Math.max(
+      1,
+      Math.min(limits.replicasPerPartition, ...topic.partitions.map(({ replicaNodes }) => replicaNodes.length)),
+    ),
     // Kafka does not tell it.
     createdMs: 0,
     settings: {},
@@ -81,7 +116,9 @@ function sourceTopic({ clusterId }: KafkaCluster, name: string, topic: MetadataR
 
 const kafkaGroups = ({ source, target }: Record<"source" | "target", KafkaCluster>): MirroredGroups => ({
   list: () => listGroups(source),
-  inSource: async (group) => (await fetchGroupOffsets(source, group)).map(({ offset, ...rest }) => ({ ...rest, committed: offset })),
+  inSource: async (group) =>
+    (await fetchGroupOffsets(source, group)).map(({ offset, ...rest }) => ({ ...rest, committed: offset })),
   inTarget: (group) => fetchGroupOffsets(target, group),
-  setInTarget: async (group, positions) => (positions.length === 0 ? undefined : await commitGroupOffsets(target, group, positions)),
+  setInTarget: async (group, positions) =>
+    positions.length === 0 ? undefined : await commitGroupOffsets(target, group, positions),
 });

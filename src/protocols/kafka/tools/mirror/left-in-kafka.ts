@@ -16,8 +16,10 @@ import { COPIED_CONFIGS } from "./kafka-settings.js";
 import { kafkaShareConfigs } from "./kafka-share-configs.js";
 
 const QUIRE_SOURCE =
-  "delays, priorities and all other job options, queue groups, Quire's consumer groups and schedules, because Kafka's protocol does not show them. " +
-  "The source is a Quire cluster: use --source-brokers, which also copies Kafka groups. Delete the copies first, because a later run cannot add job options";
+  "delays, priorities and all other job options, queue groups, Quire's consumer groups and schedules, " +
+  "because Kafka's protocol does not show them. " +
+  "The source is a Quire cluster: use --source-brokers, which also copies Kafka groups. " +
+  "Delete the copies first, because a later run cannot add job options";
 /** The number 1 means "any" in each of these fields. */
 const ALL_ACLS = {
   resourceTypeFilter: 1,
@@ -35,36 +37,52 @@ export function leftInKafka(cluster: KafkaCluster, { hasTopic, hasGroup }: Topic
   return findLeftOut({
     "job options of a Quire cluster": async () => ((await isQuire(cluster)) ? [QUIRE_SOURCE] : []),
     async "transactional ids"() {
-      const listAt = async (address: string) => succeeded("listing the transactions", await brokers.send(address, ListTransactionsClient, {}));
+      const listAt = async (address: string) =>
+        succeeded("listing the transactions", await brokers.send(address, ListTransactionsClient, {}));
       const lists = await cluster.retrying(() => Promise.all(cluster.addresses.map(listAt)));
-      const ids = lists.flatMap(({ transactionStates }) => transactionStates.map(({ transactionalId }) => transactionalId));
+      const ids = lists.flatMap(({ transactionStates }) =>
+        transactionStates.map(({ transactionalId }) => transactionalId),
+      );
       return namedThings(ids, "transactional id", "the producer state of");
     },
-    "positions of share groups": async () => namedThings((await listGroups(cluster, ["share"])).filter(hasGroup), "share group", "the positions of"),
+    "positions of share groups": async () =>
+      namedThings((await listGroups(cluster, ["share"])).filter(hasGroup), "share group", "the positions of"),
     async "further group configurations"() {
-      const names = (await kafkaShareConfigs(cluster)).unusable.flatMap(({ group, name }) => (hasGroup(group) ? `${name} of ${group}` : []));
+      const names = (await kafkaShareConfigs(cluster)).unusable.flatMap(({ group, name }) =>
+        hasGroup(group) ? `${name} of ${group}` : [],
+      );
       return namedThings(names, "group configuration");
     },
     async "further topic configurations"() {
-      const topics = [...cluster.topics].flatMap(([name, { isInternal }]) => (!isInternal && hasTopic(name) ? name : []));
-      const names = [...(await ownConfigs(cluster, "topic", topics)).values()].flatMap((own) => (own instanceof QuireError ? [] : [...own.keys()]));
+      const topics = [...cluster.topics].flatMap(([name, { isInternal }]) =>
+        !isInternal && hasTopic(name) ? name : [],
+      );
+      const names = [...(await ownConfigs(cluster, "topic", topics)).values()].flatMap((own) =>
+        own instanceof QuireError ? [] : [...own.keys()],
+      );
       const others = names.filter((name) => !COPIED_CONFIGS.includes(name));
       return namedThings(others, "topic configuration");
     },
     async ACLs() {
       const response = await cluster.askAny((address) => brokers.send(address, DescribeAclsClient, ALL_ACLS));
       if (response.errorCode === ErrorCode.SECURITY_DISABLED) return [];
-      const principals = succeeded("listing the ACLs", response).resources.flatMap(({ acls }) => acls.map(({ principal }) => principal));
+      const principals = succeeded("listing the ACLs", response).resources.flatMap(({ acls }) =>
+        acls.map(({ principal }) => principal),
+      );
       return namedThings(principals, "principal", "the ACLs of");
     },
     async users() {
-      const response = await cluster.askAny((address) => brokers.send(address, DescribeUserScramCredentialsClient, { users: null }));
+      const response = await cluster.askAny((address) =>
+        brokers.send(address, DescribeUserScramCredentialsClient, { users: null }),
+      );
       const names = succeeded("listing the users", response).results.map(({ user }) => user);
       return namedThings(names, "user");
     },
     async quotas() {
       const response = await cluster.askAny((address) => brokers.send(address, DescribeClientQuotasClient, {}));
-      const names = succeeded("listing the quotas", response).entries?.map(({ entity }) => entity.map(({ entityName }) => entityName ?? "default").join(" "));
+      const names = succeeded("listing the quotas", response).entries?.map(({ entity }) =>
+        entity.map(({ entityName }) => entityName ?? "default").join(" "),
+      );
       return namedThings(names ?? [], "quota");
     },
   });

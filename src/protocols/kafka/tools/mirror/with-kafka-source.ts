@@ -23,7 +23,11 @@ export interface KafkaSides {
 }
 
 /** Runs `run` with the source, and then closes its connections. */
-export async function withKafkaSource(sides: KafkaSides, quire: Quire, run: (source: MirrorSource) => Promise<void>): Promise<void> {
+export async function withKafkaSource(
+  sides: KafkaSides,
+  quire: Quire,
+  run: (source: MirrorSource) => Promise<void>,
+): Promise<void> {
   const { timeoutMs } = sides;
   const source = new KafkaCluster(accessOf("source", sides.source, { mechanism: sides.mechanism, timeoutMs }));
   // PLAIN takes passwords and tokens.
@@ -41,7 +45,8 @@ export async function withKafkaSource(sides: KafkaSides, quire: Quire, run: (sou
     if (target !== undefined && target.clusterId !== quire.clusterId) {
       throw new QuireError(
         "CLUSTER_MISMATCH",
-        `--target-kafka leads to the cluster ${target.clusterId}, but the target is ${quire.clusterId}; give its kafka.listen`,
+        `--target-kafka leads to the cluster ${target.clusterId}, but the target is ${quire.clusterId}; ` +
+          "give its kafka.listen",
       );
     }
     await run(kafkaSource({ source, target }, sides));
@@ -58,28 +63,46 @@ async function connect(side: Side, cluster: KafkaCluster): Promise<void> {
   } catch (thrown) {
     if (!(thrown instanceof QuireError)) throw thrown;
     // A Kafka broker closes the connection without a word if TLS or the login is missing.
-    const variables = ["TLS", "CA_FILE", "USER", "PASSWORD"].map((name) => `QUIRE_${side.toUpperCase()}_${name}`).join(", ");
-    throw sideError(side, thrown, `\nif --${side}-kafka needs TLS or a login, check ${variables}${side === "source" ? " and --source-sasl" : ""}`);
+    const variables = ["TLS", "CA_FILE", "USER", "PASSWORD"]
+      .map((name) => `QUIRE_${side.toUpperCase()}_${name}`)
+      .join(", ");
+    throw sideError(
+      side,
+      thrown,
+      `\nif --${side}-kafka needs TLS or a login, check ${variables}${side === "source" ? " and --source-sasl" : ""}`,
+    );
   }
 }
 
 /** @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED */
-function accessOf(side: Side, cluster: ChosenCluster, { mechanism, timeoutMs }: Pick<KafkaSides, "mechanism" | "timeoutMs">): KafkaAccess {
+function accessOf(
+  side: Side,
+  cluster: ChosenCluster,
+  { mechanism, timeoutMs }: Pick<KafkaSides, "mechanism" | "timeoutMs">,
+): KafkaAccess {
   const { brokers, user, caFile, certFile, keyFile, serverName } = cluster;
   const variable = (name: string): string => `QUIRE_${side.toUpperCase()}_${name}`;
   for (const address of brokers) {
     const problem = addressProblem(address, { portMin: 1 });
     if (problem !== undefined) refuse(`--${side}-kafka ${JSON.stringify(address)} ${problem}`);
   }
-  if (cluster.jwt !== undefined) refuse(`${variable("JWT")} cannot be used with --${side}-kafka; use a password or a token`);
-  if (cluster.password !== undefined && user === undefined) refuse(`${variable("PASSWORD")} is set without ${variable("USER")}`);
+  if (cluster.jwt !== undefined)
+    refuse(`${variable("JWT")} cannot be used with --${side}-kafka; use a password or a token`);
+  if (cluster.password !== undefined && user === undefined)
+    refuse(`${variable("PASSWORD")} is set without ${variable("USER")}`);
   const password = cluster.password ?? cluster.token;
-  if (cluster.needsPassword === true && password === undefined) refuse(`${variable("USER")} is set without ${variable("PASSWORD")}`);
+  if (cluster.needsPassword === true && password === undefined)
+    refuse(`${variable("USER")} is set without ${variable("PASSWORD")}`);
   if (password !== undefined && mechanism === "PLAIN" && cluster.tls !== true && cluster.allowPlaintext !== true) {
     const remedy = `set ${variable("TLS")}, or ${variable("ALLOW_PLAINTEXT")} if the network is trusted`;
-    throw new QuireError("ENCRYPTION_REQUIRED", `${side}: with SASL PLAIN the password would cross the network unencrypted; ${remedy}`);
+    throw new QuireError(
+      "ENCRYPTION_REQUIRED",
+      `${side}: with SASL PLAIN the password would cross the network unencrypted; ${remedy}`,
+    );
   }
-  const files = Object.fromEntries(Object.entries({ caFile, certFile, keyFile, serverName }).filter(([, value]) => value !== undefined));
+  const files = Object.fromEntries(
+    Object.entries({ caFile, certFile, keyFile, serverName }).filter(([, value]) => value !== undefined),
+  );
   return {
     brokers,
     tls: cluster.tls === true ? files : undefined,

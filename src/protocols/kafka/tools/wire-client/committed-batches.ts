@@ -1,6 +1,12 @@
 /** Finds the batches in a Fetch response that a consumer with `read_committed` passes to its program. */
 import { QuireError } from "../../../../base/errors.js";
-import { KafkaBatchAt as At, KAFKA_MAGIC, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../../../base/records/kafka-batch.js";
+import {
+  KafkaBatchAt as At,
+  KAFKA_MAGIC,
+  KafkaAttribute,
+  kafkaAttributesOf,
+  readInt64BE,
+} from "../../../../base/records/kafka-batch.js";
 import { crc32c } from "../../../../wire/kafka-batches/crc32c.js";
 import { KafkaCursor } from "../../../../wire/kafka-batches/kafka-cursor.js";
 import type { AbortedTransaction } from "./generated/fetch.js";
@@ -21,7 +27,10 @@ const ABORT_MARKER = 0;
  *
  * @throws QuireError CORRUPT_BATCH; UNSUPPORTED for the formats before Kafka 0.11
  */
-export function* committedBatches(records: Buffer, abortedTransactions: readonly AbortedTransaction[]): Generator<FetchedBatch> {
+export function* committedBatches(
+  records: Buffer,
+  abortedTransactions: readonly AbortedTransaction[],
+): Generator<FetchedBatch> {
   const upcoming = abortedTransactions.toSorted((a, b) => b.firstOffset - a.firstOffset);
   /** The producers whose current transaction is aborted. */
   const aborting = new Set<number>();
@@ -47,14 +56,17 @@ function batchAt(records: Buffer, at: number): Buffer | undefined {
   if (magic !== KAFKA_MAGIC) {
     throw new QuireError(
       "UNSUPPORTED",
-      `${name} has the message format ${magic}, and only format 2 (Kafka 0.11 and later) can be copied; delete the older records`,
+      `${name} has the message format ${magic}, and only format 2 (Kafka 0.11 and later) can be copied; ` +
+        "delete the older records",
     );
   }
   const length = At.leaderEpoch + records.readInt32BE(at + At.length);
-  if (length < At.records) throw new QuireError("CORRUPT_BATCH", `${name} states ${length} bytes; its header alone has ${At.records}`);
+  if (length < At.records)
+    throw new QuireError("CORRUPT_BATCH", `${name} states ${length} bytes; its header alone has ${At.records}`);
   if (length > records.length - at) return undefined;
   const batch = records.subarray(at, at + length);
-  if (batch.readUInt32BE(At.crc) !== crc32c(batch.subarray(At.attributes))) throw new QuireError("CORRUPT_BATCH", `${name} has a wrong checksum`);
+  if (batch.readUInt32BE(At.crc) !== crc32c(batch.subarray(At.attributes)))
+    throw new QuireError("CORRUPT_BATCH", `${name} has a wrong checksum`);
   return batch;
 }
 
@@ -62,6 +74,7 @@ function batchAt(records: Buffer, at: number): Buffer | undefined {
 function isAbortMarker(batch: Buffer): boolean {
   const cursor = new KafkaCursor(batch);
   if (!cursor.next()) return false;
-  if (cursor.keyStart < 0 || cursor.keyEnd - cursor.keyStart < MARKER_KEY_BYTES) throw new QuireError("CORRUPT_BATCH", "a control batch has no type");
+  if (cursor.keyStart < 0 || cursor.keyEnd - cursor.keyStart < MARKER_KEY_BYTES)
+    throw new QuireError("CORRUPT_BATCH", "a control batch has no type");
   return cursor.records.readInt16BE(cursor.keyStart + 2) === ABORT_MARKER;
 }

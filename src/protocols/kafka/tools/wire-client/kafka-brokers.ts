@@ -22,7 +22,10 @@ export interface SendOptions {
   /** The versions whose meaning the caller has considered, if these are fewer than those of the codec. */
   readonly minVersion?: number;
   readonly maxVersion?: number;
-  /** A broker answers the requests of a connection one after the other, so those for records have a connection of their own. */
+  /**
+   * A broker answers the requests of a connection one after the other, so those for records have a connection of their
+   * own.
+   */
   readonly isBulk?: boolean;
 }
 
@@ -34,7 +37,10 @@ interface Link {
 /** A broker is silent while a quota delays a request for records. */
 const BULK_TIMEOUT_MS_MIN = 120_000;
 
-/** The connections to the brokers of a Kafka cluster. Opens them when they are needed, logs in, and chooses the versions of requests. */
+/**
+ * The connections to the brokers of a Kafka cluster. Opens them when they are needed, logs in, and chooses the versions
+ * of requests.
+ */
 export class KafkaBrokers {
   readonly #access: KafkaAccess;
   readonly #links = new Map<string, Promise<Link>>();
@@ -45,14 +51,22 @@ export class KafkaBrokers {
   }
 
   /** Sends a request in the highest version that both sides know. */
-  async send<Request, Response>(address: string, api: ClientCodec<Request, Response>, request: NoInfer<Request>, options: SendOptions = {}): Promise<Response> {
+  async send<Request, Response>(
+    address: string,
+    api: ClientCodec<Request, Response>,
+    request: NoInfer<Request>,
+    options: SendOptions = {},
+  ): Promise<Response> {
     const { minVersion = api.minVersion, maxVersion = api.maxVersion, isBulk = false } = options;
     const { connection, versions } = await this.#link(address, isBulk);
     const served = versions.find(({ apiKey }) => apiKey === api.key);
     const version = Math.min(maxVersion, served?.maxVersion ?? -1);
     if (version < Math.max(minVersion, served?.minVersion ?? 0)) {
       const has = served === undefined ? "none" : `${served.minVersion} to ${served.maxVersion}`;
-      throw new QuireError("UNSUPPORTED", `${api.name} is needed in a version from ${minVersion} to ${maxVersion}, and ${address} serves ${has}`);
+      throw new QuireError(
+        "UNSUPPORTED",
+        `${api.name} is needed in a version from ${minVersion} to ${maxVersion}, and ${address} serves ${has}`,
+      );
     }
     return await connection.send(api, version, request);
   }
@@ -86,7 +100,10 @@ export class KafkaBrokers {
     });
     try {
       // Every broker knows version 0.
-      const { apiKeys } = succeeded(`asking ${address} for its versions`, await connection.send(ApiVersionsClient, 0, {}));
+      const { apiKeys } = succeeded(
+        `asking ${address} for its versions`,
+        await connection.send(ApiVersionsClient, 0, {}),
+      );
       if (login !== undefined) await saslLogin(connection, login);
       return { connection, versions: apiKeys };
     } catch (thrown) {
@@ -100,7 +117,10 @@ export class KafkaBrokers {
     const { tls } = this.#access;
     if (tls === undefined) return undefined;
     try {
-      return { secureContext: loadClientTls(tls).context, ...(tls.serverName === undefined ? {} : { servername: tls.serverName }) };
+      return {
+        secureContext: loadClientTls(tls).context,
+        ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
+      };
     } catch (cause) {
       throw new QuireError("INVALID_SETTING", (cause as Error).message, { cause });
     }

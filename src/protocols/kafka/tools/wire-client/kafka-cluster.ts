@@ -13,7 +13,8 @@ const RETRY_MS = 200;
 /** Metadata is not requested more often, however many requests fail. */
 const METADATA_AGE_MS_MIN = 200;
 
-export const addressOf = ({ host, port }: { host: string; port: number }): string => `${host.includes(":") ? `[${host}]` : host}:${port}`;
+export const addressOf = ({ host, port }: { host: string; port: number }): string =>
+  `${host.includes(":") ? `[${host}]` : host}:${port}`;
 
 /** A cluster that speaks Kafka's protocol: its brokers, topics and leaders. */
 export class KafkaCluster {
@@ -113,7 +114,10 @@ export class KafkaCluster {
     return [...new Set([...this.addresses, ...this.#access.brokers])];
   }
 
-  /** A broker that is cut off from its controller keeps answering with outdated leaders. Requests that fail together move on by only one broker. */
+  /**
+   * A broker that is cut off from its controller keeps answering with outdated leaders. Requests that fail together
+   * move on by only one broker.
+   */
   #replaceInformant(suspect: string | undefined): void {
     if (suspect === undefined || suspect !== this.#informant) return;
     const known = this.#knownAddresses();
@@ -122,7 +126,15 @@ export class KafkaCluster {
 
   async #load(): Promise<void> {
     const { brokers, topics } = await this.askAny(async (address) =>
-      this.#checked(address, await this.brokers.send(address, MetadataClient, { topics: null, allowAutoTopicCreation: false }, { minVersion: 2 })),
+      this.#checked(
+        address,
+        await this.brokers.send(
+          address,
+          MetadataClient,
+          { topics: null, allowAutoTopicCreation: false },
+          { minVersion: 2 },
+        ),
+      ),
     );
     this.#addresses = new Map(brokers.map((broker) => [broker.nodeId, addressOf(broker)]));
     for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex);
@@ -135,7 +147,10 @@ export class KafkaCluster {
     const clusterId = metadata.clusterId ?? "";
     this.#clusterId ??= clusterId;
     if (clusterId === this.#clusterId) return metadata;
-    throw new QuireError("BROKER_UNREACHABLE", `${address} now belongs to the cluster ${clusterId}, and no longer to ${this.#clusterId}`);
+    throw new QuireError(
+      "BROKER_UNREACHABLE",
+      `${address} now belongs to the cluster ${clusterId}, and no longer to ${this.#clusterId}`,
+    );
   }
 }
 

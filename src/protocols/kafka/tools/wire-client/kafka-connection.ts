@@ -22,7 +22,10 @@ export interface KafkaConnectionOptions {
   readonly clientId?: string | null;
   /** Without it the connection is not encrypted. */
   readonly tls?: ConnectionOptions | undefined;
-  /** The longest wait for the connection, and the longest silence while a response is due. After it the connection is closed. Default: one minute. */
+  /**
+   * The longest wait for the connection, and the longest silence while a response is due. After it the connection is
+   * closed. Default: one minute.
+   */
   readonly timeoutMs?: number;
   /** Replaces `timeoutMs` for responses. */
   readonly responseMs?: number;
@@ -42,11 +45,17 @@ interface Waiter {
 
 function connectReal(address: string, tls: ConnectionOptions | undefined): Socket {
   const { host, port } = splitAddress(address);
-  const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ host, port, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls });
+  const socket =
+    tls === undefined
+      ? connectTcp({ host, port })
+      : connectTls({ host, port, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls });
   return socket.setNoDelay(true);
 }
 
-/** One connection to a broker that speaks Kafka's protocol. It sends requests and matches responses; it neither retries nor looks at error codes. */
+/**
+ * One connection to a broker that speaks Kafka's protocol. It sends requests and matches responses; it neither retries
+ * nor looks at error codes.
+ */
 export class KafkaConnection {
   /** Resolves with the reason when the connection has ended. */
   readonly closed: Promise<QuireError>;
@@ -67,12 +76,15 @@ export class KafkaConnection {
     if (options.signal?.aborted === true) throw new QuireError("CANCELLED", "the client is closed");
     // The address may come from another broker.
     const problem = addressProblem(address, { portMin: 1 });
-    if (problem !== undefined) throw new QuireError("INVALID_SETTING", `the address ${JSON.stringify(address)} ${problem}`);
+    if (problem !== undefined)
+      throw new QuireError("INVALID_SETTING", `the address ${JSON.stringify(address)} ${problem}`);
     const { tls, connectSocket } = options;
     const socket = connectSocket?.(address) ?? connectReal(address, tls);
     const connection = new KafkaConnection(address, socket, options);
     const timer = connection.#startTimer("accept the connection");
-    const connected = new Promise<undefined>((resolve) => socket.once(tls === undefined ? "connect" : "secureConnect", () => resolve(undefined)));
+    const connected = new Promise<undefined>((resolve) =>
+      socket.once(tls === undefined ? "connect" : "secureConnect", () => resolve(undefined)),
+    );
     const failure = await Promise.race([connected, connection.closed]);
     timer.cancel();
     if (failure !== undefined) throw failure;
@@ -98,7 +110,9 @@ export class KafkaConnection {
       );
     // A broker that has ended its side answers nothing more.
     socket.on("end", () => socket.destroy());
-    this.closed = new Promise((resolve) => socket.once("close", () => resolve(this.#fail(this.#unreachable("was closed by the broker")))));
+    this.closed = new Promise((resolve) =>
+      socket.once("close", () => resolve(this.#fail(this.#unreachable("was closed by the broker")))),
+    );
   }
 
   get isOpen(): boolean {
@@ -106,7 +120,11 @@ export class KafkaConnection {
   }
 
   /** Sends a request at once, also while others wait for their responses. */
-  async send<Request, Response>(api: ClientCodec<Request, Response>, version: number, request: NoInfer<Request>): Promise<Response> {
+  async send<Request, Response>(
+    api: ClientCodec<Request, Response>,
+    version: number,
+    request: NoInfer<Request>,
+  ): Promise<Response> {
     const correlationId = this.#write(api, version, request);
     const reader = await new Promise<KafkaReader>((resolve, reject) => {
       this.#waiters.push({ correlationId, apiName: api.name, resolve, reject });
@@ -149,14 +167,17 @@ export class KafkaConnection {
       if (length < 4 || length > RESPONSE_BYTES_MAX) {
         this.#fail(
           new MalformedMessageError(
-            `${this.address} announces a response of ${length} bytes; check that this port speaks Kafka's protocol, and whether it needs TLS`,
+            `${this.address} announces a response of ${length} bytes; ` +
+              "check that this port speaks Kafka's protocol, and whether it needs TLS",
           ),
         );
       } else if (bytes.length < LENGTH_BYTES + length) {
         this.#neededBytes = LENGTH_BYTES + length;
         break;
       } else {
-        this.#answer(new KafkaReader(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length), { elementsMax: RESPONSE_ELEMENTS_MAX }));
+        this.#answer(
+          new KafkaReader(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length), { elementsMax: RESPONSE_ELEMENTS_MAX }),
+        );
         bytes = bytes.subarray(LENGTH_BYTES + length);
       }
     }
@@ -168,7 +189,9 @@ export class KafkaConnection {
     const correlationId = reader.int32();
     const [waiter] = this.#waiters;
     if (waiter?.correlationId !== correlationId) {
-      this.#fail(new MalformedMessageError(`${this.address} answers request ${correlationId}, which is not the next one`));
+      this.#fail(
+        new MalformedMessageError(`${this.address} answers request ${correlationId}, which is not the next one`),
+      );
       return;
     }
     this.#waiters.shift();
@@ -184,11 +207,16 @@ export class KafkaConnection {
 
   #startTimer(action: string, timeoutMs = this.#options.timeoutMs ?? TIMEOUT_MS): Timer {
     const { clock = systemClock } = this.#options;
-    return clock.after(timeoutMs, () => this.#fail(new QuireError("DEADLINE", `${this.address} did not ${action} within ${timeoutMs} ms`)));
+    return clock.after(timeoutMs, () =>
+      this.#fail(new QuireError("DEADLINE", `${this.address} did not ${action} within ${timeoutMs} ms`)),
+    );
   }
 
   #unreachable(event: string, cause?: unknown): QuireError {
-    return new QuireError("BROKER_UNREACHABLE", `the connection to ${this.address} ${event}`, { details: { address: this.address }, cause });
+    return new QuireError("BROKER_UNREACHABLE", `the connection to ${this.address} ${event}`, {
+      details: { address: this.address },
+      cause,
+    });
   }
 
   /** Returns the first reason for which the connection ended. */

@@ -47,7 +47,10 @@ export interface KafkaOutcome {
 export function errorOf(action: string, { errorCode, errorMessage }: KafkaOutcome): QuireError | undefined {
   if (errorCode === ErrorCode.NONE) return undefined;
   const reason = PASSING.includes(errorCode) ? "NOT_READY" : (REASONS[errorCode] ?? "REQUEST_FAILED");
-  return new QuireError(reason, `${action} failed with ${errorNameOf(errorCode)}${errorMessage ? `: ${errorMessage}` : ""}`);
+  return new QuireError(
+    reason,
+    `${action} failed with ${errorNameOf(errorCode)}${errorMessage ? `: ${errorMessage}` : ""}`,
+  );
 }
 
 /** Returns a part of a response. @throws QuireError if it has an error or is missing */

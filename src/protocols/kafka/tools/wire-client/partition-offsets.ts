@@ -19,7 +19,10 @@ interface Round {
   readonly answers: Promise<ReadonlyMap<string, ListOffsetsPartitionResponse>>;
 }
 
-/** Asks leaders for the offsets of partitions. Questions that come at the same time share a request, so thousands of idle partitions cost few requests. */
+/**
+ * Asks leaders for the offsets of partitions. Questions that come at the same time share a request, so thousands of
+ * idle partitions cost few requests.
+ */
 export class PartitionOffsets {
   readonly #cluster: KafkaCluster;
   readonly #rounds = new Map<string, Round>();
@@ -32,7 +35,10 @@ export class PartitionOffsets {
     return this.#cluster.retrying(async () => {
       const { partitions, answers } = this.#round(this.#cluster.leaderOf({ topic, partition }), kind);
       partitions.set(topic, (partitions.get(topic) ?? new Set<number>()).add(partition));
-      return succeeded(`asking for the ${kind} offset of ${topic}/${partition}`, (await answers).get(`${topic}/${partition}`)).offset;
+      return succeeded(
+        `asking for the ${kind} offset of ${topic}/${partition}`,
+        (await answers).get(`${topic}/${partition}`),
+      ).offset;
     });
   }
 
@@ -51,8 +57,20 @@ export class PartitionOffsets {
 
   async #ask(address: string, kind: OffsetKind, partitions: Round["partitions"]): Round["answers"] {
     const { timestamp, isolationLevel } = QUERIES[kind];
-    const asked = [...partitions].map(([name, numbers]) => ({ name, partitions: [...numbers].map((partitionIndex) => ({ partitionIndex, timestamp })) }));
-    const { topics } = await this.#cluster.brokers.send(address, ListOffsetsClient, { replicaId: -1, isolationLevel, topics: asked }, { minVersion: 2 });
-    return new Map(topics.flatMap((topic) => topic.partitions.map((answer) => [`${topic.name}/${answer.partitionIndex}`, answer] as const)));
+    const asked = [...partitions].map(([name, numbers]) => ({
+      name,
+      partitions: [...numbers].map((partitionIndex) => ({ partitionIndex, timestamp })),
+    }));
+    const { topics } = await this.#cluster.brokers.send(
+      address,
+      ListOffsetsClient,
+      { replicaId: -1, isolationLevel, topics: asked },
+      { minVersion: 2 },
+    );
+    return new Map(
+      topics.flatMap((topic) =>
+        topic.partitions.map((answer) => [`${topic.name}/${answer.partitionIndex}`, answer] as const),
+      ),
+    );
   }
 }

@@ -29,7 +29,10 @@ export interface KafkaRange {
 
 /** A waiting Fetch would hold up its connection, so idle partitions are polled. */
 const POLL_MS = 200;
-/** Kafka 3.6 and 3.7 give up a read from tiered storage after the wait of its Fetch. With `minBytes` 0, no broker waits for new records. */
+/**
+ * Kafka 3.6 and 3.7 give up a read from tiered storage after the wait of its Fetch. With `minBytes` 0, no broker waits
+ * for new records.
+ */
 const STORAGE_MS_MAX = 30_000;
 const THROTTLE_MS_MAX = 30_000;
 const FETCH_BY_ID_VERSION = 13;
@@ -69,7 +72,8 @@ export class PartitionReader {
   }
 
   /**
-   * Returns committed records from `offset` on, or from the log start offset if that is higher. Fetches up to `bytesMax`, or one batch if that is larger.
+   * Returns committed records from `offset` on, or from the log start offset if that is higher. Fetches up to
+   * `bytesMax`, or one batch if that is larger.
    *
    * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; CORRUPT_BATCH, UNSUPPORTED
    */
@@ -77,16 +81,31 @@ export class PartitionReader {
     return this.#cluster.retrying(async () => {
       const fetched = await this.#fetch(at, offset, bytesMax);
       if (at.notDue !== undefined && fetched?.errorCode === ErrorCode.POLICY_VIOLATION) throw at.notDue(offset);
-      if (at.isCompacted === true && fetched !== undefined && isEmptyBeforeEnd(fetched, offset) && (await this.#staysEmpty(at, offset))) {
+      if (
+        at.isCompacted === true &&
+        fetched !== undefined &&
+        isEmptyBeforeEnd(fetched, offset) &&
+        (await this.#staysEmpty(at, offset))
+      ) {
         const { lastStableOffset: endOffset, logStartOffset } = fetched;
-        return { batches: [], nextOffset: endOffset, logStartOffset: Math.min(Math.max(0, logStartOffset), offset), endOffset };
+        return {
+          batches: [],
+          nextOffset: endOffset,
+          logStartOffset: Math.min(Math.max(0, logStartOffset), offset),
+          endOffset,
+        };
       }
-      if (fetched?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return await this.#rangeOf(succeeded(readingOf(at), fetched), offset);
+      if (fetched?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE)
+        return await this.#rangeOf(succeeded(readingOf(at), fetched), offset);
       const logStartOffset = await this.offsets.get("earliest", at);
       // The next read begins there.
-      if (logStartOffset > offset) return { batches: [], nextOffset: logStartOffset, logStartOffset, endOffset: logStartOffset };
+      if (logStartOffset > offset)
+        return { batches: [], nextOffset: logStartOffset, logStartOffset, endOffset: logStartOffset };
       await this.#checkEnd(at, offset);
-      throw new QuireError("NOT_READY", `${readingOf(at)} failed, because the leader does not serve offset ${offset} yet`);
+      throw new QuireError(
+        "NOT_READY",
+        `${readingOf(at)} failed, because the leader does not serve offset ${offset} yet`,
+      );
     });
   }
 
@@ -94,18 +113,36 @@ export class PartitionReader {
   async #fetch(at: ReadPartition, fetchOffset: number, bytesMax: number): Promise<PartitionData | undefined> {
     const { topic, topicId, partition } = at;
     const bytes = Math.min(bytesMax, copyLimits.readBytes);
-    const topics = [{ topic, topicId: topicId ?? ZERO_UUID, partitions: [{ partition, fetchOffset, partitionMaxBytes: bytes }] }];
+    const topics = [
+      { topic, topicId: topicId ?? ZERO_UUID, partitions: [{ partition, fetchOffset, partitionMaxBytes: bytes }] },
+    ];
     const rackId = at.notDue === undefined ? "" : DUE_ONLY_RACK;
-    const request = { replicaId: -1, maxWaitMs: STORAGE_MS_MAX, minBytes: 0, maxBytes: bytes, isolationLevel: 1, topics, rackId };
-    const options = { isBulk: true, minVersion: 4, maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION };
-    const response = succeeded(readingOf(at), await this.#cluster.brokers.send(this.#cluster.leaderOf(at), FetchClient, request, options));
+    const request = {
+      replicaId: -1,
+      maxWaitMs: STORAGE_MS_MAX,
+      minBytes: 0,
+      maxBytes: bytes,
+      isolationLevel: 1,
+      topics,
+      rackId,
+    };
+    const options = {
+      isBulk: true,
+      minVersion: 4,
+      maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION,
+    };
+    const response = succeeded(
+      readingOf(at),
+      await this.#cluster.brokers.send(this.#cluster.leaderOf(at), FetchClient, request, options),
+    );
     if (response.throttleTimeMs > 0) await this.#cluster.pause(Math.min(response.throttleTimeMs, THROTTLE_MS_MAX));
     return response.responses[0]?.partitions[0];
   }
 
   /**
-   * Compaction can remove all batches from an offset to the end (KAFKA-17076), and only an empty response shows that. Records would be lost if such a response
-   * had another cause, so it must come a second time, and before the broker's wait for its storage has ended.
+   * Compaction can remove all batches from an offset to the end (KAFKA-17076), and only an empty response shows that.
+   * Records would be lost if such a response had another cause, so it must come a second time, and before the broker's
+   * wait for its storage has ended.
    */
   async #staysEmpty(at: ReadPartition, offset: number): Promise<boolean> {
     const { clock } = this.#cluster;
@@ -143,7 +180,9 @@ export class PartitionReader {
     const { topic, partition } = at;
     const latest = await this.offsets.get("latest", at);
     if (latest >= offset) return;
-    throw new QuireError("OFFSET_OUT_OF_RANGE", `${topic}/${partition} ends at offset ${latest}, before ${offset}`, { details: { partition, offset, latest } });
+    throw new QuireError("OFFSET_OUT_OF_RANGE", `${topic}/${partition} ends at offset ${latest}, before ${offset}`, {
+      details: { partition, offset, latest },
+    });
   }
 
   #poll(): Promise<void> {
@@ -156,6 +195,9 @@ export class PartitionReader {
 
 /** A broker that names another replica returns no records either. */
 const isEmptyBeforeEnd = (fetched: PartitionData | undefined, offset: number): boolean =>
-  fetched?.errorCode === ErrorCode.NONE && (fetched.records?.length ?? 0) === 0 && fetched.preferredReadReplica < 0 && fetched.lastStableOffset > offset;
+  fetched?.errorCode === ErrorCode.NONE &&
+  (fetched.records?.length ?? 0) === 0 &&
+  fetched.preferredReadReplica < 0 &&
+  fetched.lastStableOffset > offset;
 
 const readingOf = ({ topic, partition }: KafkaPartition): string => `reading ${topic}/${partition}`;

@@ -1,4 +1,7 @@
-/** The client's side of SASL: PLAIN (RFC 4616) and SCRAM (RFC 5802). As in Kafka, a password is plain UTF-8 without SASLprep. */
+/**
+ * The client's side of SASL: PLAIN (RFC 4616) and SCRAM (RFC 5802). As in Kafka, a password is plain UTF-8 without
+ * SASLprep.
+ */
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import { QuireError } from "../../../../base/errors.js";
@@ -15,7 +18,10 @@ export interface SaslLogin {
   readonly password: string;
 }
 
-/** With fewer iterations, a false broker could guess the password from the proof more cheaply. With more, it could occupy the processor. */
+/**
+ * With fewer iterations, a false broker could guess the password from the proof more cheaply. With more, it could
+ * occupy the processor.
+ */
 const ITERATIONS = { min: 4_096, max: 1_000_000 };
 
 type Exchange = (message: string) => Promise<string>;
@@ -26,14 +32,24 @@ export async function saslLogin(connection: KafkaConnection, login: SaslLogin): 
   const action = `the login at ${connection.address} with ${mechanism}`;
   const { errorCode, mechanisms } = await connection.send(SaslHandshakeClient, 1, { mechanism });
   const isOffered = errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM && mechanisms.length > 0;
-  succeeded(action, { errorCode, errorMessage: isOffered ? `the broker offers ${mechanisms.join(", ")}` : "this port takes no login" });
+  succeeded(action, {
+    errorCode,
+    errorMessage: isOffered ? `the broker offers ${mechanisms.join(", ")}` : "this port takes no login",
+  });
   const exchange: Exchange = async (message) =>
-    succeeded(action, await connection.send(SaslAuthenticateClient, 0, { authBytes: Buffer.from(message) })).authBytes.toString();
+    succeeded(
+      action,
+      await connection.send(SaslAuthenticateClient, 0, { authBytes: Buffer.from(message) }),
+    ).authBytes.toString();
   if (mechanism === "PLAIN") await exchange(`\0${user}\0${password}`);
   else await scram(exchange, login, (why) => new QuireError("CREDENTIALS_REFUSED", `${action} failed: ${why}`));
 }
 
-async function scram(exchange: Exchange, { mechanism, user, password }: SaslLogin, failure: (why: string) => QuireError): Promise<void> {
+async function scram(
+  exchange: Exchange,
+  { mechanism, user, password }: SaslLogin,
+  failure: (why: string) => QuireError,
+): Promise<void> {
   const [hash, keyBytes] = mechanism === "SCRAM-SHA-256" ? ["sha256", 32] : ["sha512", 64];
   const hmac = (key: Buffer, text: string): Buffer => createHmac(hash, key).update(text).digest();
   const ownNonce = secretBytes(18).toString("hex");
@@ -50,7 +66,10 @@ async function scram(exchange: Exchange, { mechanism, user, password }: SaslLogi
   const final = `c=biws,r=${nonce}`;
   const signed = `${first},${challenge},${final}`;
   const clientKey = hmac(salted, "Client Key");
-  const proof = hmac(createHash(hash).update(clientKey).digest(), signed).map((byte, at) => byte ^ clientKey.readUInt8(at));
+  const proof = hmac(createHash(hash).update(clientKey).digest(), signed).map(
+    (byte, at) => byte ^ clientKey.readUInt8(at),
+  );
   const [verifier] = (await exchange(`${final},p=${Buffer.from(proof).toString("base64")}`)).split(",");
-  if (verifier !== `v=${hmac(hmac(salted, "Server Key"), signed).toString("base64")}`) throw failure("the broker has not proved that it knows the password");
+  if (verifier !== `v=${hmac(hmac(salted, "Server Key"), signed).toString("base64")}`)
+    throw failure("the broker has not proved that it knows the password");
 }

@@ -1,12 +1,18 @@
 /**
- * Converts a batch of Kafka to batches of a copy. The records of such a batch have consecutive offsets, so a batch in which compaction has left holes becomes
- * several. So does a large one, because Kafka's limit can be higher than Quire's.
+ * Converts a batch of Kafka to batches of a copy. The records of such a batch have consecutive offsets, so a batch in
+ * which compaction has left holes becomes several. So does a large one, because Kafka's limit can be higher than
+ * Quire's.
  */
 
 import { crc32 } from "../../../../base/algorithms/crc32.js";
 import { QuireError } from "../../../../base/errors.js";
 import { type CopiedBatch, copyLimits } from "../../../../base/records/copied-batch.js";
-import { KafkaBatchAt as At, KafkaCompression, kafkaCompressionOf, readInt64BE } from "../../../../base/records/kafka-batch.js";
+import {
+  KafkaBatchAt as At,
+  KafkaCompression,
+  kafkaCompressionOf,
+  readInt64BE,
+} from "../../../../base/records/kafka-batch.js";
 import { Compression } from "../../../../base/records/record-batch.js";
 import { loadCodec } from "../../../../wire/compression/codecs.js";
 import { uncompressKafkaRecords } from "../../../../wire/compression/uncompress-kafka-records.js";
@@ -30,7 +36,11 @@ interface Run {
   recordCount: number;
 }
 
-/** Returns the records from the offset `from` on. @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression */
+/**
+ * Returns the records from the offset `from` on.
+ *
+ * @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression
+ */
 export async function toCopiedBatches(batch: Buffer, from: number): Promise<CopiedBatch[]> {
   const compression = kafkaCompressionOf(batch);
   const records = await uncompressKafkaRecords(compression, batch.subarray(At.records));
@@ -46,11 +56,17 @@ function* runsOf(batch: Buffer, records: Buffer, from: number): Generator<Run> {
   let run: Run | undefined;
   for (let previousDelta = -1; cursor.next(); previousDelta = cursor.offsetDelta) {
     if (cursor.offsetDelta <= previousDelta || cursor.offsetDelta > lastDelta) {
-      throw new QuireError("CORRUPT_BATCH", `the batch at offset ${baseOffset} has the offset delta ${cursor.offsetDelta} after ${previousDelta}`);
+      throw new QuireError(
+        "CORRUPT_BATCH",
+        `the batch at offset ${baseOffset} has the offset delta ${cursor.offsetDelta} after ${previousDelta}`,
+      );
     }
     const offset = baseOffset + cursor.offsetDelta;
     if (offset < from) continue;
-    if (run !== undefined && (offset !== run.baseOffset + run.recordCount || run.output.length + cursor.bytes > RUN_BYTES_MAX)) {
+    if (
+      run !== undefined &&
+      (offset !== run.baseOffset + run.recordCount || run.output.length + cursor.bytes > RUN_BYTES_MAX)
+    ) {
       yield run;
       run = undefined;
     }
@@ -88,15 +104,21 @@ function afterVarint(bytes: Buffer, start: number): number {
   return at + 1;
 }
 
-async function copiedBatch({ baseOffset, output, recordCount, firstTimestampMs, maxTimestampMs }: Run, kafkaCompression: number): Promise<CopiedBatch> {
+async function copiedBatch(
+  { baseOffset, output, recordCount, firstTimestampMs, maxTimestampMs }: Run,
+  kafkaCompression: number,
+): Promise<CopiedBatch> {
   const body = output.written;
   body.writeInt32BE(recordCount, At.recordCount);
   // The times of a batch are never negative, so a record without a timestamp gets a negative delta.
   const baseTimestampMs = Math.max(0, firstTimestampMs);
   const plain = plainKafkaToRecords(`the batch at offset ${baseOffset}`, { body, baseTimestampMs });
-  // Quire's format has no snappy, and zstd blocks the main thread of Node 20. One record may be too large for a batch unless it is compressed.
-  const codec = kafkaCompression === KafkaCompression.gzip || kafkaCompression === KafkaCompression.zstd ? "gzip" : "lz4";
-  const isCompressed = plain.length >= (kafkaCompression === KafkaCompression.none ? copyLimits.readBytes : COMPRESSED_BYTES_MIN);
+  // Quire's format has no snappy, and zstd blocks the main thread of Node 20. One record may be too large for a batch
+  // unless it is compressed.
+  const codec =
+    kafkaCompression === KafkaCompression.gzip || kafkaCompression === KafkaCompression.zstd ? "gzip" : "lz4";
+  const isCompressed =
+    plain.length >= (kafkaCompression === KafkaCompression.none ? copyLimits.readBytes : COMPRESSED_BYTES_MIN);
   const records = isCompressed ? await (await loadCodec(codec)).compress(plain) : plain;
   return {
     baseOffset,

@@ -4,30 +4,53 @@ import type { KafkaCluster } from "./kafka-cluster.js";
 import { errorOf } from "./kafka-error.js";
 
 /** The numbers of the protocol: the type of a resource, and the source of a value that was set on it. */
-export const RESOURCES = { topic: { resourceType: 2, ownSource: 1 }, group: { resourceType: 32, ownSource: 8 } } as const;
+export const RESOURCES = {
+  topic: { resourceType: 2, ownSource: 1 },
+  group: { resourceType: 32, ownSource: 8 },
+} as const;
 const RESOURCES_PER_REQUEST = 500;
 
 /** The settings in force, by Kafka's names, including the defaults of the brokers. */
 export type TopicConfigs = ReadonlyMap<string, string>;
 
 /** Returns the settings `keys` of each topic, or the reason why they cannot be read. */
-export const topicConfigs = (cluster: KafkaCluster, topics: readonly string[], keys: readonly string[]): Promise<Described> =>
-  describe(cluster, "topic", topics, keys);
+export const topicConfigs = (
+  cluster: KafkaCluster,
+  topics: readonly string[],
+  keys: readonly string[],
+): Promise<Described> => describe(cluster, "topic", topics, keys);
 
 /** Like `topicConfigs`, for all settings that were set on the resources themselves. */
-export const ownConfigs = (cluster: KafkaCluster, kind: keyof typeof RESOURCES, names: readonly string[]): Promise<Described> =>
-  describe(cluster, kind, names, null);
+export const ownConfigs = (
+  cluster: KafkaCluster,
+  kind: keyof typeof RESOURCES,
+  names: readonly string[],
+): Promise<Described> => describe(cluster, kind, names, null);
 
 type Described = Map<string, TopicConfigs | QuireError>;
 
-async function describe(cluster: KafkaCluster, kind: keyof typeof RESOURCES, names: readonly string[], keys: readonly string[] | null): Promise<Described> {
+async function describe(
+  cluster: KafkaCluster,
+  kind: keyof typeof RESOURCES,
+  names: readonly string[],
+  keys: readonly string[] | null,
+): Promise<Described> {
   const { resourceType, ownSource } = RESOURCES[kind];
-  const isWanted = ({ configSource }: DescribeConfigsResourceResult): boolean => keys !== null || configSource === ownSource;
+  const isWanted = ({ configSource }: DescribeConfigsResourceResult): boolean =>
+    keys !== null || configSource === ownSource;
   const found: Described = new Map();
   for (let first = 0; first < names.length; first += RESOURCES_PER_REQUEST) {
-    const resources = names.slice(first, first + RESOURCES_PER_REQUEST).map((resourceName) => ({ resourceType, resourceName, configurationKeys: keys }));
-    const { results } = await cluster.askAny((address) => cluster.brokers.send(address, DescribeConfigsClient, { resources }, { minVersion: 1 }));
-    for (const result of results) found.set(result.resourceName, errorOf("reading its settings", result) ?? valuesOf(result.configs.filter(isWanted)));
+    const resources = names
+      .slice(first, first + RESOURCES_PER_REQUEST)
+      .map((resourceName) => ({ resourceType, resourceName, configurationKeys: keys }));
+    const { results } = await cluster.askAny((address) =>
+      cluster.brokers.send(address, DescribeConfigsClient, { resources }, { minVersion: 1 }),
+    );
+    for (const result of results)
+      found.set(
+        result.resourceName,
+        errorOf("reading its settings", result) ?? valuesOf(result.configs.filter(isWanted)),
+      );
   }
   return found;
 }

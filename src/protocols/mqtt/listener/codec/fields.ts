@@ -5,7 +5,8 @@ import { NO_BYTES } from "./packets.js";
 
 export const hex = (byte: number): string => `0x${byte.toString(16).padStart(2, "0")}`;
 
-export const varintBytes = (value: number): number => (value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4);
+export const varintBytes = (value: number): number =>
+  value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
 
 /** Returns the position behind the number. */
 export function writeVarint(into: Buffer, value: number, start: number): number {
@@ -67,16 +68,20 @@ export class FieldReader {
     const start = this.#skip(this.uint16());
     const text = this.#bytes.toString("utf8", start, this.#at);
     // Decoding replaces each invalid sequence with U+FFFD, so other strings need no second look.
-    if (text.includes("\ufffd") && !isUtf8(this.#bytes.subarray(start, this.#at))) throw malformed("a string is not valid UTF-8");
+    if (text.includes("\ufffd") && !isUtf8(this.#bytes.subarray(start, this.#at)))
+      throw malformed("a string is not valid UTF-8");
     if (text.includes("\0")) throw malformed("a string contains NUL");
     return text;
   }
 
-  /** Copies bytes that are a small part of the read buffer, because a waiting message would keep all of it in memory. */
+  /**
+   * Copies bytes that are a small part of the read buffer, because a waiting message would keep all of it in memory.
+   */
   binary(length = this.uint16()): Buffer {
     if (length === 0) return NO_BYTES;
     const start = this.#skip(length);
-    if (4 * length >= Buffer.poolSize && 4 * length >= this.#bytes.buffer.byteLength) return this.#bytes.subarray(start, this.#at);
+    if (4 * length >= Buffer.poolSize && 4 * length >= this.#bytes.buffer.byteLength)
+      return this.#bytes.subarray(start, this.#at);
     const copy = Buffer.allocUnsafe(length);
     this.#bytes.copy(copy, 0, start, this.#at);
     return copy;

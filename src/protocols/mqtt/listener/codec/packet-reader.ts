@@ -5,7 +5,10 @@ import { readConnect, readPacket, readVersion } from "./read-packet.js";
 
 const TLS_HANDSHAKE = 0x16;
 
-/** Cuts the bytes of a client into packets, of which exactly the first is CONNECT. Its memory follows the bytes that have arrived, never an announced length. */
+/**
+ * Cuts the bytes of a client into packets, of which exactly the first is CONNECT. Its memory follows the bytes that
+ * have arrived, never an announced length.
+ */
 export class PacketReader {
   /** Known from the first fields of CONNECT, even if the others are malformed. */
   version: Version | undefined;
@@ -46,16 +49,20 @@ export class PacketReader {
     const head = this.#buffer[this.#at] as number;
     if (this.version === undefined && head !== Head.connect) {
       throw malformed(
-        head === TLS_HANDSHAKE ? "the client uses TLS, but tls.certFile is not set" : `the first packet begins with ${hex(head)}, so it is no CONNECT`,
+        head === TLS_HANDSHAKE
+          ? "the client uses TLS, but tls.certFile is not set"
+          : `the first packet begins with ${hex(head)}, so it is no CONNECT`,
       );
     }
     const fields = this.#takeFields();
     // A few remaining bytes must not keep a large buffer in memory.
     if (this.bufferedBytes === 0) this.clear();
-    else if (fields === undefined ? this.#at > 0 : 2 * this.packetBytes > this.#buffer.length) this.#use(ownCopy(this.#buffer.subarray(this.#at, this.#end)));
+    else if (fields === undefined ? this.#at > 0 : 2 * this.packetBytes > this.#buffer.length)
+      this.#use(ownCopy(this.#buffer.subarray(this.#at, this.#end)));
     if (fields === undefined) return undefined;
     const packet = this.#read(head, fields);
-    if (fields.remaining > 0) throw malformed(`${packet.kind.toUpperCase()} has ${fields.remaining} bytes behind its last field`);
+    if (fields.remaining > 0)
+      throw malformed(`${packet.kind.toUpperCase()} has ${fields.remaining} bytes behind its last field`);
     return packet;
   }
 
@@ -75,10 +82,15 @@ export class PacketReader {
       length |= (byte & 0x7f) << (7 * count);
     }
     // MQTT 3.1.1 does not demand the shortest form.
-    if (this.version === 5 && varintBytes(length) !== count) throw malformed("the length of a packet has more bytes than it needs");
+    if (this.version === 5 && varintBytes(length) !== count)
+      throw malformed("the length of a packet has more bytes than it needs");
     const bytes = 1 + count + length;
     if (bytes > this.#bytesMax)
-      throw new MqttRefusal(Code.tooLarge, "too_large", `a packet has ${bytes} bytes; the limit is ${this.#bytesMax} (mqtt.packetBytesMax)`);
+      throw new MqttRefusal(
+        Code.tooLarge,
+        "too_large",
+        `a packet has ${bytes} bytes; the limit is ${this.#bytesMax} (mqtt.packetBytesMax)`,
+      );
     this.packetBytes = bytes;
     if (bytes > this.bufferedBytes) return undefined;
     this.#at += bytes;

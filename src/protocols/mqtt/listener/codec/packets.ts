@@ -74,4 +74,11 @@ export interface Disconnect {
   readonly sessionExpirySeconds: number | undefined;
 }
 
-export type ClientPacket = Connect | Publish | Ack | Subscribe | Unsubscribe | Disconnect | { readonly kind: "pingreq" };
+export type ClientPacket =
+  | Connect
+  | Publish
+  | Ack
+  | Subscribe
+  | Unsubscribe
+  | Disconnect
+  | { readonly kind: "pingreq" };

@@ -15,7 +15,14 @@ interface Values {
   pairs: readonly UserProperty[];
 }
 
-export type Place = "CONNECT" | "a will" | "PUBLISH" | "an acknowledgement" | "SUBSCRIBE" | "UNSUBSCRIBE" | "DISCONNECT";
+export type Place =
+  | "CONNECT"
+  | "a will"
+  | "PUBLISH"
+  | "an acknowledgement"
+  | "SUBSCRIBE"
+  | "UNSUBSCRIBE"
+  | "DISCONNECT";
 
 /** @param places where a client may send the property */
 const row = <Type extends keyof Values>(id: number, type: Type, ...places: Place[]) => ({ id, type, places });
@@ -40,7 +47,17 @@ const TABLE = {
   receiveMax: row(0x21, "uint16", "CONNECT"),
   aliasMax: row(0x22, "uint16", "CONNECT"),
   alias: row(0x23, "uint16", "PUBLISH"),
-  user: row(0x26, "pairs", "CONNECT", "a will", "PUBLISH", "an acknowledgement", "SUBSCRIBE", "UNSUBSCRIBE", "DISCONNECT"),
+  user: row(
+    0x26,
+    "pairs",
+    "CONNECT",
+    "a will",
+    "PUBLISH",
+    "an acknowledgement",
+    "SUBSCRIBE",
+    "UNSUBSCRIBE",
+    "DISCONNECT",
+  ),
   packetBytesMax: row(0x27, "uint32", "CONNECT"),
 };
 
@@ -51,7 +68,12 @@ const BY_ID = new Map(Object.entries(TABLE).map(([name, each]) => [each.id, { ..
 
 export function checkRoom(list: readonly unknown[], items: string): void {
   const { listItems } = packetLimits;
-  if (list.length >= listItems) throw new MqttRefusal(Code.quotaExceeded, "too_large", `a packet has more than ${listItems} ${items}, which is the limit`);
+  if (list.length >= listItems)
+    throw new MqttRefusal(
+      Code.quotaExceeded,
+      "too_large",
+      `a packet has more than ${listItems} ${items}, which is the limit`,
+    );
 }
 
 /** Returns NO_PROPERTIES if there are none. @throws MqttRefusal */
@@ -64,7 +86,8 @@ export function readProperties(packet: FieldReader, place: Place): Properties {
   while (fields.remaining > 0) {
     const id = fields.byte();
     const known = BY_ID.get(id);
-    if (known === undefined || !known.places.includes(place)) throw malformed(`${place} cannot have the property ${hex(id)}`);
+    if (known === undefined || !known.places.includes(place))
+      throw malformed(`${place} cannot have the property ${hex(id)}`);
     if (known.type === "pairs") {
       checkRoom(user, "user properties");
       user.push([fields.text(), fields.text()]);
@@ -107,7 +130,10 @@ function bytesOf(type: keyof Values, value: unknown): number {
     case "varints":
       return (value as Values["varints"]).reduce((sum, each) => sum + 1 + varintBytes(each), 0);
     case "pairs":
-      return (value as Values["pairs"]).reduce((sum, [name, text]) => sum + 5 + Buffer.byteLength(name) + Buffer.byteLength(text), 0);
+      return (value as Values["pairs"]).reduce(
+        (sum, [name, text]) => sum + 5 + Buffer.byteLength(name) + Buffer.byteLength(text),
+        0,
+      );
     default:
       return unreachable(type);
   }
@@ -137,7 +163,10 @@ function write(into: Buffer, { id, type }: (typeof TABLE)[Name], value: unknown,
     case "varints":
       return (value as Values["varints"]).reduce((at, each) => writeVarint(into, each, into.writeUInt8(id, at)), start);
     case "pairs":
-      return (value as Values["pairs"]).reduce((at, [name, text]) => writeSized(into, text, writeSized(into, name, into.writeUInt8(id, at))), start);
+      return (value as Values["pairs"]).reduce(
+        (at, [name, text]) => writeSized(into, text, writeSized(into, name, into.writeUInt8(id, at))),
+        start,
+      );
     default:
       return unreachable(type);
   }

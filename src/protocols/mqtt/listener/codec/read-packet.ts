@@ -6,10 +6,28 @@ import { filterProblem, isShared, nameProblem } from "../../model/names.js";
 import type { SubscriptionRequest } from "../../model/subscription.js";
 import { Code, MqttRefusal, malformed, protocolError } from "../reason-codes.js";
 import { type FieldReader, hex, ownCopy } from "./fields.js";
-import { type Ack, type ClientPacket, type Connect, type Disconnect, Head, type Publish, type Subscribe, type Unsubscribe, type Version } from "./packets.js";
+import {
+  type Ack,
+  type ClientPacket,
+  type Connect,
+  type Disconnect,
+  Head,
+  type Publish,
+  type Subscribe,
+  type Unsubscribe,
+  type Version,
+} from "./packets.js";
 import { checkRoom, type Place, type Properties, readProperties } from "./properties.js";
 
-const ConnectFlag = { reserved: 0x01, cleanStart: 0x02, will: 0x04, willQos: 0x18, willRetain: 0x20, password: 0x40, user: 0x80 } as const;
+const ConnectFlag = {
+  reserved: 0x01,
+  cleanStart: 0x02,
+  will: 0x04,
+  willQos: 0x18,
+  willRetain: 0x20,
+  password: 0x40,
+  user: 0x80,
+} as const;
 const RETAIN_HANDLING = ["always", "if new", "never"] as const;
 const PINGREQ = { kind: "pingreq" } as const;
 
@@ -21,7 +39,8 @@ const DISCONNECT_CODES = [0x00, 0x04, 0x80, 0x81, 0x82, 0x83, 0x90, 0x93, 0x94, 
 export function readVersion(fields: FieldReader): Version {
   const [name, level] = [fields.text(), fields.byte()];
   if (name === "MQTT" && (level === 4 || level === 5)) return level;
-  if (name !== "MQTT" && name !== "MQIsdp") throw malformed(`CONNECT names the protocol ${shown(name)} instead of MQTT`);
+  if (name !== "MQTT" && name !== "MQIsdp")
+    throw malformed(`CONNECT names the protocol ${shown(name)} instead of MQTT`);
   const used = name === "MQIsdp" ? "MQTT 3.1" : `the protocol level ${level}`;
   throw new MqttRefusal(Code.unsupportedVersion, "unsupported", `the client uses ${used}; set it to MQTT 3.1.1 or 5`);
 }
@@ -31,18 +50,29 @@ export function readConnect(fields: FieldReader, version: Version): Connect {
   const flags = fields.byte();
   const has = (flag: number): boolean => (flags & flag) !== 0;
   if (has(ConnectFlag.reserved)) throw malformed("CONNECT has its reserved flag set");
-  if (!has(ConnectFlag.will) && has(ConnectFlag.willQos | ConnectFlag.willRetain)) throw malformed("CONNECT has the flags of a will, but no will");
-  if (version === 4 && has(ConnectFlag.password) && !has(ConnectFlag.user)) throw malformed("a password needs a user name in MQTT 3.1.1");
+  if (!has(ConnectFlag.will) && has(ConnectFlag.willQos | ConnectFlag.willRetain))
+    throw malformed("CONNECT has the flags of a will, but no will");
+  if (version === 4 && has(ConnectFlag.password) && !has(ConnectFlag.user))
+    throw malformed("a password needs a user name in MQTT 3.1.1");
   const keepAliveSeconds = fields.uint16();
   const properties = propertiesOf(fields, version, "CONNECT");
-  const { receiveMax = 0xffff, packetBytesMax = Number.POSITIVE_INFINITY, aliasMax = 0, wantsProblems = true, authenticationMethod } = properties;
-  if (receiveMax === 0 || packetBytesMax === 0) throw protocolError("Receive Maximum and Maximum Packet Size must not be 0");
-  if (properties.authenticationData !== undefined && authenticationMethod === undefined) throw protocolError("Authentication Data needs a method");
+  const {
+    receiveMax = 0xffff,
+    packetBytesMax = Number.POSITIVE_INFINITY,
+    aliasMax = 0,
+    wantsProblems = true,
+    authenticationMethod,
+  } = properties;
+  if (receiveMax === 0 || packetBytesMax === 0)
+    throw protocolError("Receive Maximum and Maximum Packet Size must not be 0");
+  if (properties.authenticationData !== undefined && authenticationMethod === undefined)
+    throw protocolError("Authentication Data needs a method");
   const cleanStart = has(ConnectFlag.cleanStart);
   return {
     kind: "connect",
     ...{ cleanStart, keepAliveSeconds, receiveMax, packetBytesMax, aliasMax, wantsProblems, authenticationMethod },
-    sessionExpirySeconds: version === 4 && !cleanStart ? Number.POSITIVE_INFINITY : (properties.sessionExpirySeconds ?? 0),
+    sessionExpirySeconds:
+      version === 4 && !cleanStart ? Number.POSITIVE_INFINITY : (properties.sessionExpirySeconds ?? 0),
     clientId: fields.text(),
     will: has(ConnectFlag.will) ? readWill(fields, version, flags) : undefined,
     user: has(ConnectFlag.user) ? fields.text() : "",
@@ -53,10 +83,18 @@ export function readConnect(fields: FieldReader, version: Version): Connect {
 function readWill(fields: FieldReader, version: Version, flags: number): Connect["will"] {
   const qos = qosOf(flags >> 3);
   const { willDelaySeconds = 0, ...rest } = propertiesOf(fields, version, "a will");
-  const properties = messageProperties(rest.correlationData === undefined ? rest : { ...rest, correlationData: ownCopy(rest.correlationData) });
+  const properties = messageProperties(
+    rest.correlationData === undefined ? rest : { ...rest, correlationData: ownCopy(rest.correlationData) },
+  );
   const name = fields.text();
   checkName(name);
-  const message = { name, payload: ownCopy(fields.binary()), qos, retain: (flags & ConnectFlag.willRetain) !== 0, properties };
+  const message = {
+    name,
+    payload: ownCopy(fields.binary()),
+    qos,
+    retain: (flags & ConnectFlag.willRetain) !== 0,
+    properties,
+  };
   return { message, delayMs: willDelaySeconds * 1_000 };
 }
 
@@ -82,7 +120,9 @@ export function readPacket(head: number, fields: FieldReader, version: Version):
       return readDisconnect(fields, version);
     default: {
       const name = Object.entries(Head).find(([, each]) => each === head)?.[0];
-      throw name === undefined ? malformed(`no packet begins with ${hex(head)}`) : protocolError(`a connected client must not send ${name.toUpperCase()}`);
+      throw name === undefined
+        ? malformed(`no packet begins with ${hex(head)}`)
+        : protocolError(`a connected client must not send ${name.toUpperCase()}`);
     }
   }
 }
@@ -97,7 +137,12 @@ function readPublish(head: number, fields: FieldReader, version: Version): Publi
   if (name !== "") checkName(name);
   else if (alias === undefined) throw protocolError("PUBLISH has neither a topic name nor an alias");
   const properties = given === NO_PROPERTIES ? given : messageProperties(given);
-  return { kind: "publish", message: { name, payload: fields.binary(fields.remaining), qos, retain: (head & 1) !== 0, properties }, packetId, alias };
+  return {
+    kind: "publish",
+    message: { name, payload: fields.binary(fields.remaining), qos, retain: (head & 1) !== 0, properties },
+    packetId,
+    alias,
+  };
 }
 
 function messageProperties({ alias: _, ...properties }: Properties): MessageProperties {
@@ -127,11 +172,20 @@ function readSubscribe(fields: FieldReader, version: Version): Subscribe {
   if (identifier === 0) throw protocolError("a Subscription Identifier must not be 0");
   const requests = readFilters(fields, (filter): SubscriptionRequest => {
     const options = fields.byte();
-    if (options > (version === 5 ? 0x3f : 0x03)) throw malformed(`the options of ${shown(filter)} have reserved bits set`);
+    if (options > (version === 5 ? 0x3f : 0x03))
+      throw malformed(`the options of ${shown(filter)} have reserved bits set`);
     const [noLocal, sendsRetained] = [(options & 0x04) !== 0, RETAIN_HANDLING[options >> 4]];
-    if (sendsRetained === undefined || (options & 3) === 3) throw protocolError("the QoS and the Retain Handling of a subscription must be 0, 1 or 2");
+    if (sendsRetained === undefined || (options & 3) === 3)
+      throw protocolError("the QoS and the Retain Handling of a subscription must be 0, 1 or 2");
     if (noLocal && isShared(filter)) throw protocolError("a shared subscription cannot have the option No Local");
-    return { filter, qos: qosOf(options), noLocal, retainAsPublished: (options & 0x08) !== 0, sendsRetained, identifier: identifier ?? 0 };
+    return {
+      filter,
+      qos: qosOf(options),
+      noLocal,
+      retainAsPublished: (options & 0x08) !== 0,
+      sendsRetained,
+      identifier: identifier ?? 0,
+    };
   });
   return { kind: "subscribe", packetId, requests };
 }
@@ -155,12 +209,14 @@ function readFilters<Item>(fields: FieldReader, itemOf: (filter: string) => Item
   return items;
 }
 
-const propertiesOf = (fields: FieldReader, version: Version, place: Place): Properties => (version === 5 ? readProperties(fields, place) : NO_PROPERTIES);
+const propertiesOf = (fields: FieldReader, version: Version, place: Place): Properties =>
+  version === 5 ? readProperties(fields, place) : NO_PROPERTIES;
 
 function readCode(kind: string, codes: readonly number[], fields: FieldReader, version: Version): number {
   if (version === 4 || fields.remaining === 0) return Code.success;
   const code = fields.byte();
-  if (!codes.includes(code)) throw protocolError(`the ${kind.toUpperCase()} of a client cannot have the reason code ${hex(code)}`);
+  if (!codes.includes(code))
+    throw protocolError(`the ${kind.toUpperCase()} of a client cannot have the reason code ${hex(code)}`);
   return code;
 }
 
@@ -177,5 +233,6 @@ function qosOf(bits: number): Qos {
 
 function checkName(name: string): void {
   const problem = nameProblem(name);
-  if (problem !== undefined) throw new MqttRefusal(Code.invalidName, "malformed", `the topic name ${shown(name)} ${problem}`);
+  if (problem !== undefined)
+    throw new MqttRefusal(Code.invalidName, "malformed", `the topic name ${shown(name)} ${problem}`);
 }

@@ -7,13 +7,20 @@ import { Head, type Version } from "./packets.js";
 import { bytesOfProperties, type Properties, writeProperties, writeSized } from "./properties.js";
 
 /** Encodes any packet but PUBLISH from the bytes before and behind its properties. MQTT 3.1.1 has no properties. */
-export function encodeControl(head: number, before: readonly number[], properties: Properties | undefined, behind: readonly number[] = []): Buffer {
+export function encodeControl(
+  head: number,
+  before: readonly number[],
+  properties: Properties | undefined,
+  behind: readonly number[] = [],
+): Buffer {
   const propertyBytes = properties === undefined ? 0 : bytesOfProperties(properties);
-  const length = before.length + (properties === undefined ? 0 : varintBytes(propertyBytes) + propertyBytes) + behind.length;
+  const length =
+    before.length + (properties === undefined ? 0 : varintBytes(propertyBytes) + propertyBytes) + behind.length;
   const packet = Buffer.allocUnsafe(1 + varintBytes(length) + length);
   const at = writeVarint(packet, length, packet.writeUInt8(head));
   packet.set(before, at);
-  if (properties !== undefined) writeProperties(packet, properties, writeVarint(packet, propertyBytes, at + before.length));
+  if (properties !== undefined)
+    writeProperties(packet, properties, writeVarint(packet, propertyBytes, at + before.length));
   packet.set(behind, packet.length - behind.length);
   return packet;
 }
@@ -29,23 +36,37 @@ export interface EncodedPublish {
   readonly expirySeconds: number | undefined;
 }
 
-const flagsOf = ({ isDuplicate, qos, retain }: Delivery): number => (isDuplicate && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
+const flagsOf = ({ isDuplicate, qos, retain }: Delivery): number =>
+  (isDuplicate && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
 
 /** @param name empty if the client knows the alias */
-export function encodePublish(delivery: Delivery, version: Version, alias?: number, name = delivery.message.name): EncodedPublish {
+export function encodePublish(
+  delivery: Delivery,
+  version: Version,
+  alias?: number,
+  name = delivery.message.name,
+): EncodedPublish {
   const { message, qos, identifiers, expirySeconds } = delivery;
   const { payload } = message;
-  const isBare = version === 4 || (message.properties === NO_PROPERTIES && identifiers.length === 0 && (alias ?? expirySeconds) === undefined);
+  const isBare =
+    version === 4 ||
+    (message.properties === NO_PROPERTIES && identifiers.length === 0 && (alias ?? expirySeconds) === undefined);
   const properties = isBare ? NO_PROPERTIES : { ...message.properties, expirySeconds, identifiers, alias };
   const propertyBytes = bytesOfProperties(properties);
   const idBytes = qos === 0 ? 0 : 2;
-  const length = 2 + Buffer.byteLength(name) + idBytes + (version === 5 ? varintBytes(propertyBytes) + propertyBytes : 0) + payload.length;
+  const length =
+    2 +
+    Buffer.byteLength(name) +
+    idBytes +
+    (version === 5 ? varintBytes(propertyBytes) + propertyBytes : 0) +
+    payload.length;
   const bytes = 1 + varintBytes(length) + length;
   const largePayload = payload.length >= packetLimits.sharedPayloadBytes ? payload : undefined;
   const packet = Buffer.allocUnsafe(bytes - idBytes - (largePayload?.length ?? 0));
   packet[0] = Head.publish | flagsOf(delivery);
   const idAt = writeSized(packet, name, writeVarint(packet, length, 1));
-  const payloadAt = version === 5 ? writeProperties(packet, properties, writeVarint(packet, propertyBytes, idAt)) : idAt;
+  const payloadAt =
+    version === 5 ? writeProperties(packet, properties, writeVarint(packet, propertyBytes, idAt)) : idAt;
   if (largePayload === undefined) packet.set(payload, payloadAt);
   if (qos === 0) return { bytes, start: packet, behindId: undefined, largePayload, expirySeconds };
   return { bytes, start: packet.subarray(0, idAt), behindId: packet.subarray(idAt), largePayload, expirySeconds };

@@ -13,7 +13,9 @@ import { Requests, type RequestsOwner } from "./requests.js";
 import { Sender } from "./sender.js";
 import { Transport } from "./transport.js";
 
-/** `new` waits for CONNECT, `opening` and `closing` for the session, and `closed` for the client's end of the socket. */
+/**
+ * `new` waits for CONNECT, `opening` and `closing` for the session, and `closed` for the client's end of the socket.
+ */
 type Phase = "new" | "login" | "opening" | "open" | "closing" | "closed" | "gone";
 
 const KEEP_ALIVE_TOLERANCE = 1.5;
@@ -155,7 +157,9 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
       this.close(new ConnectionRefusal("too_slow", `the client did not send CONNECT within ${limits.loginMs} ms`));
     } else {
       const refusal =
-        this.#silence(elapsedMs) ?? this.#input.inspect(elapsedMs, limits) ?? this.#stall(elapsedMs, hasTooMuchUnsent ? limits.stalledMs : limits.idleMs);
+        this.#silence(elapsedMs) ??
+        this.#input.inspect(elapsedMs, limits) ??
+        this.#stall(elapsedMs, hasTooMuchUnsent ? limits.stalledMs : limits.idleMs);
       if (refusal !== undefined) this.close(refusal);
     }
   }
@@ -164,17 +168,24 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     const input = this.#input;
     const seconds = this.#keepAliveSeconds;
     // A pause of the broker is no silence of the client, unless the client causes it by not reading.
-    const isListening = !input.isStopped && (this.#output.isBackedUp || (this.takesPackets && !this.#transport.isPaused));
+    const isListening =
+      !input.isStopped && (this.#output.isBackedUp || (this.takesPackets && !this.#transport.isPaused));
     input.silentMs = isListening ? input.silentMs + elapsedMs : 0;
     // The last packet may have come at the very end of the first period.
     if (seconds === 0 || input.silentMs - elapsedMs < KEEP_ALIVE_TOLERANCE * seconds * 1_000) return undefined;
-    return new MqttRefusal(Code.keepAliveTimeout, "idle", `the client was silent for ${KEEP_ALIVE_TOLERANCE} times its keep-alive of ${seconds} s`);
+    return new MqttRefusal(
+      Code.keepAliveTimeout,
+      "idle",
+      `the client was silent for ${KEEP_ALIVE_TOLERANCE} times its keep-alive of ${seconds} s`,
+    );
   }
 
   #stall(elapsedMs: number, limitMs: number): ConnectionRefusal | undefined {
     const output = this.#output;
     output.stalledMs = output.unsentBytes > 0 ? output.stalledMs + elapsedMs : 0;
-    return output.stalledMs > limitMs ? new MqttRefusal(Code.quotaExceeded, "too_slow", `the client has not read for ${limitMs} ms`) : undefined;
+    return output.stalledMs > limitMs
+      ? new MqttRefusal(Code.quotaExceeded, "too_slow", `the client has not read for ${limitMs} ms`)
+      : undefined;
   }
 
   async #open(connect: Connect): Promise<void> {
@@ -209,7 +220,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     if (this.#phase === "closed" || this.#phase === "gone") return;
     this.#report(error);
     if (this.#phase === "closing") return;
-    // The password of a client that has given up need not be checked, and its CONNECT must not replace its next connection.
+    // The password of a client that has given up need not be checked, and its CONNECT must not replace its next
+    // connection.
     if (this.#isConnecting) this.#accepted.session.cancel(CLIENT_GONE);
     this.#opening?.abort(CLIENT_GONE);
     this.#enter("closing");
@@ -224,7 +236,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#enter("closed");
     const error = this.#error;
     // A client that has not begun a CONNECT gets no CONNACK.
-    const sender = this.#sender ?? (error instanceof MqttRefusal ? new Sender(this.#output, this.#input.version) : undefined);
+    const sender =
+      this.#sender ?? (error instanceof MqttRefusal ? new Sender(this.#output, this.#input.version) : undefined);
     if (error !== undefined && this.#session === undefined) sender?.refuseConnect(error);
     else if (error !== undefined) sender?.disconnect(error);
     this.#output.flush();

@@ -19,11 +19,15 @@ export interface PacketHandler {
   /** Continues the requests that have waited. Precedes each run of packets. */
   proceed(): void;
   handle(packet: ClientPacket, bytes: number): void;
-  /** Called once, behind the last packet, unless `Input.stop` came first. The error may be one that `handle` has thrown. */
+  /**
+   * Called once, behind the last packet, unless `Input.stop` came first. The error may be one that `handle` has thrown.
+   */
   inputEnded(error: unknown): void;
 }
 
-/** Passes on the packets of a client as fast as the handler, the request budget and fairness to other connections allow. */
+/**
+ * Passes on the packets of a client as fast as the handler, the request budget and fairness to other connections allow.
+ */
 export class Input implements Receiver, TurnTaker {
   /** The time without a packet, or without progress of a large one. The handler advances it. */
   silentMs = 0;
@@ -97,7 +101,9 @@ export class Input implements Receiver, TurnTaker {
     if (reservation?.state !== "reading") return undefined;
     reservation.neededMs = this.#edge.budget.hasWaiters ? reservation.neededMs + elapsedMs : 0;
     const limitMs = this.silentMs > stalledMs ? stalledMs : requestMs;
-    return reservation.neededMs > limitMs ? new ConnectionRefusal("too_slow", `a packet has held memory that other clients need for ${limitMs} ms`) : undefined;
+    return reservation.neededMs > limitMs
+      ? new ConnectionRefusal("too_slow", `a packet has held memory that other clients need for ${limitMs} ms`)
+      : undefined;
   }
 
   #run(): void {
@@ -111,7 +117,8 @@ export class Input implements Receiver, TurnTaker {
     const isTurnOver = this.#turnBytes >= packetLimits.turnBytes;
     if (isTurnOver) this.wake();
     const bufferedBytes = this.#reader.bufferedBytes + this.#transport.unframedBytes;
-    this.#transport.isPaused = isTurnOver || (!wantsBytes && !this.isStopped && bufferedBytes > packetLimits.readAheadBytes);
+    this.#transport.isPaused =
+      isTurnOver || (!wantsBytes && !this.isStopped && bufferedBytes > packetLimits.readAheadBytes);
   }
 
   /** Returns whether a packet is incomplete, and has the memory for its rest. */
@@ -153,7 +160,11 @@ export class Input implements Receiver, TurnTaker {
 
   #checkStranger(bytes: number): void {
     if (bytes <= SMALL_REQUEST_BYTES || !this.#handler.isStranger) return;
-    throw new MqttRefusal(Code.tooLarge, "too_large", `CONNECT has more than ${SMALL_REQUEST_BYTES} bytes, which is the limit before a login`);
+    throw new MqttRefusal(
+      Code.tooLarge,
+      "too_large",
+      `CONNECT has more than ${SMALL_REQUEST_BYTES} bytes, which is the limit before a login`,
+    );
   }
 
   #release(): void {

@@ -1,4 +1,7 @@
-/** Any web page can open a WebSocket into its visitor's network, and the browser adds the visitor's certificate. Only `Origin` shows which page it is. */
+/**
+ * Any web page can open a WebSocket into its visitor's network, and the browser adds the visitor's certificate. Only
+ * `Origin` shows which page it is.
+ */
 import { isIP } from "node:net";
 import { hostNameOf, isLoopbackHost } from "../../../../base/address.js";
 
@@ -16,6 +19,7 @@ export function isTrustedOrigin(
   if (isLoopbackHost(page.hostname)) return true;
   const name = hostNameOf(page.host);
   if (name === "" || name !== hostNameOf(host)) return false;
-  // The owner of a page can point its name at this broker (DNS rebinding). A page with HTTPS cannot use that, because its WebSocket checks the certificate.
+  // The owner of a page can point its name at this broker (DNS rebinding). A page with HTTPS cannot use that, because
+  // its WebSocket checks the certificate.
   return page.protocol === "https:" || isIP(name) !== 0 || PRIVATE_NAME.test(name) || known.hosts.includes(name);
 }

@@ -38,7 +38,10 @@ export class Output implements TurnTaker {
     return this.#isCongested;
   }
 
-  /** Whether requests must wait. Deliveries do not count: a client with one thread reads no more of them until it has written its own packets. */
+  /**
+   * Whether requests must wait. Deliveries do not count: a client with one thread reads no more of them until it has
+   * written its own packets.
+   */
   get isBackedUp(): boolean {
     return this.#answerBytes > packetLimits.unsentAnswerBytes && !this.#transport.socket.destroyed;
   }

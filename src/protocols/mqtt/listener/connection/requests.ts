@@ -26,8 +26,9 @@ interface Answer {
 }
 
 /**
- * Passes the requests of a connected client to its session, and answers them in their order. Acknowledgements overtake the requests that wait, because the
- * session may need them to go on. Collections exist only from their first use, which keeps an idle connection small.
+ * Passes the requests of a connected client to its session, and answers them in their order. Acknowledgements overtake
+ * the requests that wait, because the session may need them to go on. Collections exist only from their first use,
+ * which keeps an idle connection small.
  */
 export class Requests {
   readonly #session: Session;
@@ -103,9 +104,16 @@ export class Requests {
     return request;
   }
 
-  /** Common clients ignore the Receive Maximum. They only wait while the broker owes answers, and are refused when waiting cannot make room. */
+  /**
+   * Common clients ignore the Receive Maximum. They only wait while the broker owes answers, and are refused when
+   * waiting cannot make room.
+   */
   #countReceived({ packetId, message }: Publish): void {
-    if (this.#unreleased !== undefined && this.#unreleased.size >= this.#receiveMax && !this.#unreleased.has(packetId)) {
+    if (
+      this.#unreleased !== undefined &&
+      this.#unreleased.size >= this.#receiveMax &&
+      !this.#unreleased.has(packetId)
+    ) {
       const problem = `more than ${this.#receiveMax} messages are incomplete, which is the Receive Maximum (mqtt.receiveMax)`;
       throw new MqttRefusal(Code.receiveMaxExceeded, "refused", problem);
     }
@@ -115,7 +123,12 @@ export class Requests {
   #resolve(publish: Publish, alias: number): Publish {
     const { aliases } = packetLimits;
     const { message } = publish;
-    if (alias === 0 || alias > aliases) throw new MqttRefusal(Code.invalidAlias, "malformed", `the Topic Alias is ${alias}; it must be from 1 to ${aliases}`);
+    if (alias === 0 || alias > aliases)
+      throw new MqttRefusal(
+        Code.invalidAlias,
+        "malformed",
+        `the Topic Alias is ${alias}; it must be from 1 to ${aliases}`,
+      );
     this.#aliases ??= new Map();
     if (message.name === "") {
       const name = this.#aliases.get(alias);
@@ -123,7 +136,8 @@ export class Requests {
       return { ...publish, message: { ...message, name } };
     }
     const problem = sizeProblem(message.name);
-    if (problem !== undefined) throw new MqttRefusal(Code.invalidName, "too_large", `the topic name ${shown(message.name)} ${problem}`);
+    if (problem !== undefined)
+      throw new MqttRefusal(Code.invalidName, "too_large", `the topic name ${shown(message.name)} ${problem}`);
     this.#aliases.set(alias, message.name);
     return publish;
   }
@@ -141,7 +155,8 @@ export class Requests {
     else {
       const kind = request.kind === "pubrec" && request.code >= Code.unspecified ? "refusal" : request.kind;
       // Without PUBREL, the client would keep the id for ever.
-      if (!this.#session.acknowledge(kind, request.packetId) && kind === "pubrec") this.#sender.ack(Head.pubrel, request.packetId, Code.unknownPacketId);
+      if (!this.#session.acknowledge(kind, request.packetId) && kind === "pubrec")
+        this.#sender.ack(Head.pubrel, request.packetId, Code.unknownPacketId);
     }
   }
 
@@ -160,7 +175,8 @@ export class Requests {
   }
 
   #published(answer: Answer | undefined, refusal: QuireError | undefined): void {
-    if (refusal !== undefined && (answer === undefined || this.#sender.version === 4)) return this.#owner.refuse(refusal);
+    if (refusal !== undefined && (answer === undefined || this.#sender.version === 4))
+      return this.#owner.refuse(refusal);
     if (answer === undefined) return;
     answer.code = refusal === undefined ? Code.success : codeOf("puback", refusal);
     answer.refusal = refusal;

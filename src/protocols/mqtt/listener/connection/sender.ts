@@ -45,11 +45,17 @@ export class Sender {
     if (this.#bytesMax === Number.POSITIVE_INFINITY) return;
     const { length } = encodeControl(0, [0, 0], properties, new Array<number>(codes).fill(0));
     if (length > this.#bytesMax)
-      throw new MqttRefusal(Code.tooLarge, "too_large", `an answer has ${length} bytes; the client's Maximum Packet Size is ${this.#bytesMax}`);
+      throw new MqttRefusal(
+        Code.tooLarge,
+        "too_large",
+        `an answer has ${length} bytes; the client's Maximum Packet Size is ${this.#bytesMax}`,
+      );
   }
 
   connack(isPresent: boolean, properties: Properties): void {
-    this.#output.addAnswer(encodeControl(Head.connack, [Number(isPresent), Code.success], this.version === 5 ? properties : undefined));
+    this.#output.addAnswer(
+      encodeControl(Head.connack, [Number(isPresent), Code.success], this.version === 5 ? properties : undefined),
+    );
   }
 
   refuseConnect(error: unknown): void {
@@ -66,25 +72,35 @@ export class Sender {
   }
 
   ack(head: number, packetId: number, code: number = Code.success, refusal?: QuireError): void {
-    if (code !== Code.success && this.version === 5) return this.#control(head, [...idBytes(packetId), code], this.#wantsProblems ? refusal : undefined);
+    if (code !== Code.success && this.version === 5)
+      return this.#control(head, [...idBytes(packetId), code], this.#wantsProblems ? refusal : undefined);
     this.#output.addAnswer((head << 8) | 2);
     this.#output.addAnswer(packetId);
   }
 
   suback(packetId: number, outcomes: readonly (Qos | QuireError)[]): void {
-    const codes = outcomes.map((each) => (typeof each === "number" ? each : this.version === 5 ? codeOf("suback", each) : Code.unspecified));
-    this.#control(Head.suback, idBytes(packetId), this.#wantsProblems ? outcomes.find((each) => typeof each !== "number") : undefined, codes);
+    const codes = outcomes.map((each) =>
+      typeof each === "number" ? each : this.version === 5 ? codeOf("suback", each) : Code.unspecified,
+    );
+    this.#control(
+      Head.suback,
+      idBytes(packetId),
+      this.#wantsProblems ? outcomes.find((each) => typeof each !== "number") : undefined,
+      codes,
+    );
   }
 
   unsuback(packetId: number, haveExisted: readonly boolean[]): void {
-    const codes = this.version === 5 ? haveExisted.map((hasExisted) => (hasExisted ? Code.success : Code.noSubscription)) : [];
+    const codes =
+      this.version === 5 ? haveExisted.map((hasExisted) => (hasExisted ? Code.success : Code.noSubscription)) : [];
     this.#control(Head.unsuback, idBytes(packetId), undefined, codes);
   }
 
   /** Returns false if the packet is too large for the client. */
   publish(delivery: Delivery, encodings: SharedEncodings): boolean {
     const output = this.#output;
-    const { bytes, start, behindId, largePayload } = (this.#aliasMax > 0 ? this.#withAlias(delivery) : undefined) ?? encodings.of(delivery, this.version);
+    const { bytes, start, behindId, largePayload } =
+      (this.#aliasMax > 0 ? this.#withAlias(delivery) : undefined) ?? encodings.of(delivery, this.version);
     if (bytes > this.#bytesMax) {
       // Nothing is written, so perhaps no turn follows that would forget the encoding.
       encodings.clear();
@@ -99,7 +115,9 @@ export class Sender {
     return true;
   }
 
-  /** The first names keep their aliases. Replacing them would only add bytes for a client that gets many names in turn. */
+  /**
+   * The first names keep their aliases. Replacing them would only add bytes for a client that gets many names in turn.
+   */
   #withAlias(delivery: Delivery): EncodedPublish | undefined {
     const { name } = delivery.message;
     this.#aliases ??= new Map();

@@ -72,7 +72,10 @@ export class Transport {
     else this.#webSocket.send(bytes, { fin: isLast });
   }
 
-  /** Ends the broker's direction. Closing a socket with unread input would reset it, and the client could lose the last packets. */
+  /**
+   * Ends the broker's direction. Closing a socket with unread input would reset it, and the client could lose the last
+   * packets.
+   */
   end(): void {
     this.#request = undefined;
     this.#webSocket?.close(NORMAL_CLOSURE);
@@ -115,7 +118,9 @@ export class Transport {
       webSocket.removeAllListeners("message");
       receiver.ended(malformed("the WebSocket has a text frame; MQTT needs binary frames"));
     });
-    webSocket.on("error", (error) => receiver.ended(malformed(`the WebSocket is broken: ${error.message}`))).on("close", () => receiver.ended());
+    webSocket
+      .on("error", (error) => receiver.ended(malformed(`the WebSocket is broken: ${error.message}`)))
+      .on("close", () => receiver.ended());
     // This listener runs after that of `ws`, so all messages of one read are parsed together.
     this.socket.on("data", (chunk: Buffer) => receiver.arrived(chunk.length));
   }

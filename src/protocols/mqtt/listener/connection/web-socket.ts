@@ -23,8 +23,8 @@ export interface Upgraded {
 export const messageBytesMax = ({ settings }: MqttEdge): number => settings.packetBytesMax + MIB;
 
 /**
- * Answers the HTTP request with which a connection begins. Returns undefined while it is incomplete. A connection has no second request and no body, so
- * Node's HTTP server, with its timers, is not needed.
+ * Answers the HTTP request with which a connection begins. Returns undefined while it is incomplete. A connection has
+ * no second request and no body, so Node's HTTP server, with its timers, is not needed.
  *
  * @param received all bytes so far, as Latin-1
  * @throws ConnectionRefusal after writing the answer
@@ -32,7 +32,8 @@ export const messageBytesMax = ({ settings }: MqttEdge): number => settings.pack
 export function upgrade(edge: MqttEdge, socket: ByteSocket, received: string): Upgraded | undefined {
   const { upgradeBytes } = packetLimits;
   const end = received.indexOf(END_OF_HEAD);
-  if ((end < 0 ? received.length : end) > upgradeBytes) refuse(socket, `the HTTP request has more than ${upgradeBytes} bytes, which is the limit`);
+  if ((end < 0 ? received.length : end) > upgradeBytes)
+    refuse(socket, `the HTTP request has more than ${upgradeBytes} bytes, which is the limit`);
   if (end < 0) return undefined;
   const [first = "", ...lines] = received.slice(0, end).split("\r\n");
   const headers = headersOf(lines);
@@ -40,14 +41,25 @@ export function upgrade(edge: MqttEdge, socket: ByteSocket, received: string): U
   if (!/^GET \S+ HTTP\/1\.1$/.test(first) || !offered.includes(SUBPROTOCOL))
     refuse(socket, "this port serves MQTT; open a WebSocket with the subprotocol mqtt");
 
-  const server = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: messageBytesMax(edge), handleProtocols: () => SUBPROTOCOL });
+  const server = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload: messageBytesMax(edge),
+    handleProtocols: () => SUBPROTOCOL,
+  });
   server.on("wsClientError", (error) => refuse(socket, `the request opens no WebSocket: ${error.message}`));
   const origin = headers.get("origin") ?? headers.get("sec-websocket-origin");
-  const isTrusted = origin === undefined || isTrustedOrigin({ origin, host: headers.get("host") ?? "" }, { origins: edge.settings.origins, hosts: edge.hosts });
+  const isTrusted =
+    origin === undefined ||
+    isTrustedOrigin({ origin, host: headers.get("host") ?? "" }, { origins: edge.settings.origins, hosts: edge.hosts });
   const request = { method: "GET", headers: Object.fromEntries(headers) } as IncomingMessage;
   let upgraded: Upgraded | undefined;
   server.handleUpgrade(request, socket, NO_BYTES, (webSocket) => {
-    upgraded = { webSocket, rest: Buffer.from(received.slice(end + END_OF_HEAD.length), "latin1"), foreignOrigin: isTrusted ? undefined : origin };
+    upgraded = {
+      webSocket,
+      rest: Buffer.from(received.slice(end + END_OF_HEAD.length), "latin1"),
+      foreignOrigin: isTrusted ? undefined : origin,
+    };
   });
   return upgraded;
 }

@@ -6,11 +6,14 @@ export type Sums = Record<"subscriptions" | "backlog" | "inflight", number>;
 
 export function totalsOf(parts: readonly Partial<MqttTotals>[]): MqttTotals {
   const totals = { online: 0, offline: 0, subscriptions: 0, sharedGroups: 0, backlog: 0, inflight: 0, outbox: 0 };
-  for (const part of parts) for (const key of Object.keys(totals) as (keyof MqttTotals)[]) totals[key] += part[key] ?? 0;
+  for (const part of parts)
+    for (const key of Object.keys(totals) as (keyof MqttTotals)[]) totals[key] += part[key] ?? 0;
   return totals;
 }
 
-/** A result is reused for this long for each item: ten seconds in a coordinator of a cluster with a million sessions. */
+/**
+ * A result is reused for this long for each item: ten seconds in a coordinator of a cluster with a million sessions.
+ */
 const REUSE_MS_PER_ITEM = 0.25;
 const REUSE_MS_MAX = 15_000;
 

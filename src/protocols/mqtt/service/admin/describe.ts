@@ -6,9 +6,20 @@ import type { StoredSession } from "../../state/sessions/stored-session.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 
 /** Agrees with `SessionParts.isStored`, so either the coordinator or the host describes a session. */
-export const isStored = ({ expiryMs, connection }: StoredSession): boolean => expiryMs > 0 || connection?.isPresent === true;
+export const isStored = ({ expiryMs, connection }: StoredSession): boolean =>
+  expiryMs > 0 || connection?.isPresent === true;
 
-export function clientOf({ clientId, user, connection, sinceMs, expiryMs, subscriptions, shares, inflightMessages, lost }: StoredSession): MqttClient {
+export function clientOf({
+  clientId,
+  user,
+  connection,
+  sinceMs,
+  expiryMs,
+  subscriptions,
+  shares,
+  inflightMessages,
+  lost,
+}: StoredSession): MqttClient {
   let backlog = 0;
   for (const subscription of subscriptions) backlog += subscription.backlog;
   const nodeId = connection && brokerOfHost(connection.host);
@@ -36,7 +47,10 @@ export function groupOf({ filter, members, online, subscription, returned, lost 
   return { filter, members: members.size, online, backlog: subscription.backlog + returned.length, inflight, lost };
 }
 
-export function ifSelected(client: MqttClient, { contains, user, state, nodeId }: MqttSelection): MqttClient | undefined {
+export function ifSelected(
+  client: MqttClient,
+  { contains, user, state, nodeId }: MqttSelection,
+): MqttClient | undefined {
   if (contains && !client.clientId.includes(contains) && !client.user.includes(contains)) return undefined;
   if ((user && client.user !== user) || (nodeId && client.nodeId !== nodeId)) return undefined;
   return state && (state === "online") !== (client.nodeId !== undefined) ? undefined : client;

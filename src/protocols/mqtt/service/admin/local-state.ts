@@ -2,7 +2,14 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
-import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSharedGroupDetail, MqttSubscription, MqttTotals } from "../../model/descriptions.js";
+import type {
+  MqttClient,
+  MqttSelection,
+  MqttSharedGroup,
+  MqttSharedGroupDetail,
+  MqttSubscription,
+  MqttTotals,
+} from "../../model/descriptions.js";
 import type { DropReason, MqttReport } from "../../model/losses.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { ConnectionId, Will } from "../../state/sessions/steps.js";
@@ -31,7 +38,10 @@ export interface StoredDetail extends HostedDetail {
 
 const keyOf = ({ clientId }: MqttClient): string => clientId;
 
-/** Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of the protocol between brokers. */
+/**
+ * Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of
+ * the protocol between brokers.
+ */
 export class LocalState {
   readonly #routing: MqttRouting<MqttParts>;
   readonly #stored = new WeakMap<Tables, Census>();
@@ -46,7 +56,10 @@ export class LocalState {
 
   /** This broker's share of the cluster's totals, without a wait. */
   totals(): MqttTotals {
-    return totalsOf([this.#hosted.latest(), ...this.#led().flatMap((tables) => [sizesOf(tables), this.#censusOf(tables).latest()])]);
+    return totalsOf([
+      this.#hosted.latest(),
+      ...this.#led().flatMap((tables) => [sizesOf(tables), this.#censusOf(tables).latest()]),
+    ]);
   }
 
   report(): MqttReport {
@@ -55,7 +68,8 @@ export class LocalState {
     for (const { ledger, outbox } of this.#led()) {
       const [oldest] = outbox.entries.values();
       fullness = Math.max(fullness, (ledger.counts.bytes + ledger.counts.outboxBytes) / ledger.limits.sessionBytes);
-      if (oldest !== undefined) outboxWaitMs = Math.max(outboxWaitMs, Math.round(time.now().earliestMs - oldest.timestampMs));
+      if (oldest !== undefined)
+        outboxWaitMs = Math.max(outboxWaitMs, Math.round(time.now().earliestMs - oldest.timestampMs));
     }
     return { losses: mqtt.dropped.recent(), fullness, outboxWaitMs };
   }
@@ -71,7 +85,10 @@ export class LocalState {
 
   async storedClients(id: ReplicaSetId, query: ListQuery): Promise<Page<MqttClient>> {
     const sessions = (await this.#tablesAt(id)).sessions.byClientId.values();
-    return await scanPage(this.#routing.clock, sessions, query, { select: (each) => (isStored(each) ? ifSelected(clientOf(each), query) : undefined), keyOf });
+    return await scanPage(this.#routing.clock, sessions, query, {
+      select: (each) => (isStored(each) ? ifSelected(clientOf(each), query) : undefined),
+      keyOf,
+    });
   }
 
   hostedClients(query: ListQuery): Promise<Page<MqttClient>> {
@@ -86,7 +103,14 @@ export class LocalState {
     const session = (await this.#tablesAt(id)).sessions.byClientId.get(clientId);
     if (session === undefined) return null;
     const { serial, connection: connectionId, will } = session;
-    return { client: clientOf(session), filters: filtersOf(session), serial, isStored: isStored(session), seat: connectionId, will };
+    return {
+      client: clientOf(session),
+      filters: filtersOf(session),
+      serial,
+      isStored: isStored(session),
+      seat: connectionId,
+      will,
+    };
   }
 
   async hostedClient(connectionId: ConnectionId & { readonly partition: ReplicaSetId }): Promise<HostedDetail | null> {
@@ -95,9 +119,14 @@ export class LocalState {
   }
 
   /** The serial keeps a repeated request from deleting the next session of a client that has returned. */
-  async delete(id: ReplicaSetId, { clientId, serial }: { readonly clientId: string; readonly serial: number }): Promise<null> {
+  async delete(
+    id: ReplicaSetId,
+    { clientId, serial }: { readonly clientId: string; readonly serial: number },
+  ): Promise<null> {
     const { tables, writer } = this.#routing.mqtt.coordinators.at(id);
-    await writer.commit(tables.sessions.byClientId.get(clientId)?.serial === serial ? { kind: "delete", clientId } : { kind: "confirm" });
+    await writer.commit(
+      tables.sessions.byClientId.get(clientId)?.serial === serial ? { kind: "delete", clientId } : { kind: "confirm" },
+    );
     return null;
   }
 
@@ -112,14 +141,19 @@ export class LocalState {
     const group = (await this.#tablesAt(id)).groups.byFilter.get(filter);
     if (group === undefined) return null;
     const query = { order: "inflight", countMax: limits.pageSize } as const;
-    const { rows }: Page<MqttSharedGroupDetail["clients"][number]> = await scanPage(this.#routing.clock, group.members.values(), query, {
-      select: ({ clientId, seat: connectionId, deliveries }) => ({
-        clientId,
-        nodeId: connectionId && brokerOfHost(connectionId.host),
-        inflight: deliveries.size,
-      }),
-      keyOf: ({ clientId }) => clientId,
-    });
+    const { rows }: Page<MqttSharedGroupDetail["clients"][number]> = await scanPage(
+      this.#routing.clock,
+      group.members.values(),
+      query,
+      {
+        select: ({ clientId, seat: connectionId, deliveries }) => ({
+          clientId,
+          nodeId: connectionId && brokerOfHost(connectionId.host),
+          inflight: deliveries.size,
+        }),
+        keyOf: ({ clientId }) => clientId,
+      },
+    );
     return { ...groupOf(group), clients: rows.map(({ item }) => item) };
   }
 
@@ -127,7 +161,9 @@ export class LocalState {
     return Array.from(this.#routing.mqtt.coordinators.led.values(), ({ tables }) => tables);
   }
 
-  /** Confirms the leadership without a write, and starts no coordinator for a partition that has never had a session. */
+  /**
+   * Confirms the leadership without a write, and starts no coordinator for a partition that has never had a session.
+   */
   async #tablesAt(id: ReplicaSetId): Promise<Tables> {
     const { view, dataPlane, mqttBroker } = this.#routing;
     const at = partitionAt(this.#routing, id);

@@ -4,7 +4,13 @@ import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
 import { shortened, shown } from "../../../../base/shown.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { checkReady } from "../../../../server/routing/topics.js";
-import type { MqttClient, MqttGaps, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../../model/descriptions.js";
+import type {
+  MqttClient,
+  MqttGaps,
+  MqttSharedGroup,
+  MqttSharedGroupDetail,
+  MqttSummary,
+} from "../../model/descriptions.js";
 import type { StoredMessage } from "../../model/message.js";
 import { messageOfRecord } from "../../model/message-record.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
@@ -41,11 +47,17 @@ const defineCalls = (calls: LineCalls, local: LocalState) => ({
 });
 
 /** A hash spreads the keys, so three times a coordinator's average share nearly always fills the page. */
-const shareOf = (query: ListQuery): ListQuery => ({ ...query, countMax: Math.min(query.countMax, 16 + Math.ceil(query.countMax / 8)) });
+const shareOf = (query: ListQuery): ListQuery => ({
+  ...query,
+  countMax: Math.min(query.countMax, 16 + Math.ceil(query.countMax / 8)),
+});
 
 const unanswered = (thrown: unknown): undefined => void expected(thrown);
 
-/** Answers operators for the whole cluster. Coordinators describe the stored sessions, and hosts the others. No method creates anything. */
+/**
+ * Answers operators for the whole cluster. Coordinators describe the stored sessions, and hosts the others. No method
+ * creates anything.
+ */
 export class MqttOperator {
   readonly local: LocalState;
   readonly #routing: MqttRouting<MqttParts>;
@@ -65,7 +77,8 @@ export class MqttOperator {
       this.#retainedUsage(),
     ]);
     const dropped = new Map<string, number>();
-    for (const [reason, count] of hosted.answers.flatMap((each) => each.dropped)) dropped.set(reason, (dropped.get(reason) ?? 0) + count);
+    for (const [reason, count] of hosted.answers.flatMap((each) => each.dropped))
+      dropped.set(reason, (dropped.get(reason) ?? 0) + count);
     return {
       ...totalsOf([...stored.answers, ...hosted.answers]),
       retained: retained?.count,
@@ -91,7 +104,9 @@ export class MqttOperator {
     const stored = await this.#find(clientId);
     const { seat: connectionId, will } = stored;
     const partition = coordinatorOf(this.#routing.view, clientId);
-    const hosted = connectionId && (await this.#ask.hostedClient(brokerOfHost(connectionId.host), { ...connectionId, partition }).catch(unanswered));
+    const hosted =
+      connectionId &&
+      (await this.#ask.hostedClient(brokerOfHost(connectionId.host), { ...connectionId, partition }).catch(unanswered));
     const { client, filters } = stored.isStored ? stored : (hosted ?? stored);
     const record = will && this.#routing.mqttBroker.records.decode(Buffer.from(will.record, "base64"));
     return {
@@ -107,9 +122,15 @@ export class MqttOperator {
   /** @throws QuireError like `client`; WRITE_OUTCOME_UNKNOWN */
   async deleteSession(clientId: string): Promise<void> {
     const { serial } = await this.#find(clientId);
-    await this.#ask.delete(coordinatorOf(this.#routing.view, clientId), { clientId, serial }).catch((cause: unknown) => {
-      throw new QuireError("WRITE_OUTCOME_UNKNOWN", `the session may or may not be deleted: ${expected(cause).message}`, { cause });
-    });
+    await this.#ask
+      .delete(coordinatorOf(this.#routing.view, clientId), { clientId, serial })
+      .catch((cause: unknown) => {
+        throw new QuireError(
+          "WRITE_OUTCOME_UNKNOWN",
+          `the session may or may not be deleted: ${expected(cause).message}`,
+          { cause },
+        );
+      });
   }
 
   async groups(query: ListQuery): Promise<Page<MqttSharedGroup> & MqttGaps> {
@@ -122,12 +143,15 @@ export class MqttOperator {
   async group(filter: string): Promise<MqttSharedGroupDetail> {
     const group = (await this.#isInUse()) && (await this.#ask.group(coordinatorOf(this.#routing.view, filter), filter));
     if (group) return group;
-    const message = `no session shares the subscription ${shown(filter)}; "quire mqtt groups" lists them in the form $share/GROUP/FILTER`;
+    const message =
+      `no session shares the subscription ${shown(filter)}; ` +
+      '"quire mqtt groups" lists them in the form $share/GROUP/FILTER';
     throw new QuireError("GROUP_NOT_FOUND", message, { details: { group: shortened(filter) } });
   }
 
   async #find(clientId: string): Promise<StoredDetail> {
-    const found = (await this.#isInUse()) && (await this.#ask.storedClient(coordinatorOf(this.#routing.view, clientId), clientId));
+    const found =
+      (await this.#isInUse()) && (await this.#ask.storedClient(coordinatorOf(this.#routing.view, clientId), clientId));
     if (found) return found;
     const message = `no MQTT session has the client id ${shown(clientId)}; "quire mqtt clients" lists them`;
     throw new QuireError("SESSION_NOT_FOUND", message, { details: { clientId: shortened(clientId) } });
@@ -142,7 +166,11 @@ export class MqttOperator {
   }
 
   #ofCoordinators<Answer>(ask: (id: ReplicaSetId) => Promise<Answer>): Promise<Gathered<Answer>> {
-    return gather(this.#routing.view.topic(MQTT_TOPIC)?.assignments.map(({ partition, replicaSetId }) => [partition, ask(replicaSetId)] as const) ?? []);
+    return gather(
+      this.#routing.view
+        .topic(MQTT_TOPIC)
+        ?.assignments.map(({ partition, replicaSetId }) => [partition, ask(replicaSetId)] as const) ?? [],
+    );
   }
 
   #ofBrokers<Answer>(ask: (nodeId: NodeId) => Promise<Answer>): Promise<Gathered<Answer>> {
@@ -167,7 +195,12 @@ interface Gathered<Answer> {
   readonly missing: number[];
 }
 
-async function gather<Answer>(asked: readonly (readonly [id: number, answer: Promise<Answer>])[]): Promise<Gathered<Answer>> {
+async function gather<Answer>(
+  asked: readonly (readonly [id: number, answer: Promise<Answer>])[],
+): Promise<Gathered<Answer>> {
   const all = await Promise.all(asked.map(([, answer]) => answer.catch(unanswered)));
-  return { answers: all.filter((answer) => answer !== undefined), missing: asked.flatMap(([id], at) => (all[at] === undefined ? id : [])) };
+  return {
+    answers: all.filter((answer) => answer !== undefined),
+    missing: asked.flatMap(([id], at) => (all[at] === undefined ? id : [])),
+  };
 }

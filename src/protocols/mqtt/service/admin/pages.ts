@@ -1,4 +1,7 @@
-/** Sorted pages from unsorted tables. A page costs a scan, because an index would cost every session memory, and every message time. */
+/**
+ * Sorted pages from unsorted tables. A page costs a scan, because an index would cost every session memory, and every
+ * message time.
+ */
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { limits } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
@@ -58,7 +61,10 @@ export function scanPage<Value, Item extends Partial<MqttCounts>>(
   );
 }
 
-/** The page ends with the last row of any part that has more, because that part's next row is unknown. A client that moves can be in two parts. */
+/**
+ * The page ends with the last row of any part that has more, because that part's next row is unknown. A client that
+ * moves can be in two parts.
+ */
 export function mergePages<Item>(parts: readonly Page<Item>[], countMax: number): Page<Item> {
   const all = parts.flatMap(({ rows }) => rows).sort(compare);
   const ends = new Set(parts.flatMap(({ rows, hasMore }) => (hasMore ? rows.slice(-1) : [])));
@@ -70,5 +76,9 @@ export function mergePages<Item>(parts: readonly Page<Item>[], countMax: number)
     if (!taken.has(row.key)) taken.set(row.key, row);
     if (ends.has(row) || taken.size === countMax || bytes > limits.responseBytes) break;
   }
-  return { rows: [...taken.values()], total: sumOf(parts, ({ total }) => total), hasMore: ends.size > 0 || read < all.length };
+  return {
+    rows: [...taken.values()],
+    total: sumOf(parts, ({ total }) => total),
+    hasMore: ends.size > 0 || read < all.length,
+  };
 }

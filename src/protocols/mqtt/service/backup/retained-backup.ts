@@ -22,19 +22,35 @@ export async function exportRetained(routing: MqttRouting, at: TopicPartition, a
   const source = await sourceAt(routing, at);
   const page = source && (await routing.mqtt.retained.pageOfAll(source, after, PAGE_MESSAGES));
   const records = (page?.messages ?? []).map((message) =>
-    routing.mqttBroker.records.encode({ ...recordOfMessage(message, message.clientId, 0), timestampDeltaMs: message.timestampMs }),
+    routing.mqttBroker.records.encode({
+      ...recordOfMessage(message, message.clientId, 0),
+      timestampDeltaMs: message.timestampMs,
+    }),
   );
-  return { records: Buffer.concat(records), recordCount: records.length, hasMore: page?.next !== undefined, next: page?.next ?? "" };
+  return {
+    records: Buffer.concat(records),
+    recordCount: records.length,
+    hasMore: page?.next !== undefined,
+    next: page?.next ?? "",
+  };
 }
 
-/** Returns the number of messages whose names are mapped to other topics. @throws QuireError CORRUPT_BATCH, INVALID_FIELD */
+/**
+ * Returns the number of messages whose names are mapped to other topics.
+ *
+ * @throws QuireError CORRUPT_BATCH, INVALID_FIELD
+ */
 export async function restoreRetained(routing: MqttRouting, at: TopicPartition, records: Buffer): Promise<number> {
   const messages: StoredMessage[] = [];
   let decodedBytes = 0;
   for (const cursor = new RecordsCursor(records); cursor.nextWithin(limits.largeBatchBytes); ) {
     decodedBytes += bytesBesideValue(cursor);
-    if (decodedBytes > limits.requestBytes) refuse(`the keys and headers exceed the limit of ${limits.requestBytes} bytes`);
-    const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: cursor.timestampDeltaMs }, -1);
+    if (decodedBytes > limits.requestBytes)
+      refuse(`the keys and headers exceed the limit of ${limits.requestBytes} bytes`);
+    const message = messageOfRecord(
+      { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: cursor.timestampDeltaMs },
+      -1,
+    );
     if (message === undefined) refuse(`record ${messages.length} has no MQTT topic as its key`);
     if (messages.push(message) > RESTORED_MESSAGES_MAX) refuse(`there are more than ${RESTORED_MESSAGES_MAX} records`);
   }
@@ -46,8 +62,16 @@ interface Replay extends Range {
   readonly onlyOffsets: boolean;
 }
 
-/** Applies the retained messages and deletions among the first records of a range, and returns the offset after these records. */
-export async function replayRetained(routing: MqttRouting, at: TopicPartition, { from, to, onlyOffsets }: Replay, context: CallContext): Promise<number> {
+/**
+ * Applies the retained messages and deletions among the first records of a range, and returns the offset after these
+ * records.
+ */
+export async function replayRetained(
+  routing: MqttRouting,
+  at: TopicPartition,
+  { from, to, onlyOffsets }: Replay,
+  context: CallContext,
+): Promise<number> {
   const { ranges, cache } = routing.mqtt;
   const source = await sourceAt(routing, at);
   if (source === undefined) return to;
@@ -68,7 +92,8 @@ export async function replayRetained(routing: MqttRouting, at: TopicPartition, {
       break;
     }
     const decoded = await cache.decode(source.id, batch);
-    for (const message of decoded.messages) if (message?.retain && message.offset >= offset && message.offset < to) found.push(message);
+    for (const message of decoded.messages)
+      if (message?.retain && message.offset >= offset && message.offset < to) found.push(message);
     bytes += decoded.bytes;
   }
   await (onlyOffsets ? routing.mqtt.retained.locate(source, found) : putOwn(routing, at, found));
@@ -76,7 +101,11 @@ export async function replayRetained(routing: MqttRouting, at: TopicPartition, {
 }
 
 /** A writer of one topic must not set the names of another. Returns the number of such names. */
-async function putOwn({ mqtt }: MqttRouting, { topic }: TopicPartition, messages: readonly StoredMessage[]): Promise<number> {
+async function putOwn(
+  { mqtt }: MqttRouting,
+  { topic }: TopicPartition,
+  messages: readonly StoredMessage[],
+): Promise<number> {
   const own = messages.filter(({ name }) => mqtt.mappings.homeOf(name, Buffer.from(name))?.topic === topic);
   if (own.length > 0) await mqtt.retained.put(own, RESTORED_MS);
   return messages.length - own.length;

@@ -44,7 +44,10 @@ interface Image extends Pick<SessionPage, "sessions" | "topicIds"> {
 const IMAGE_IDLE_MS = 120_000;
 const SOURCES_AT_A_TIME = 16;
 
-/** Exports and restores the sessions of coordinators, which are named by their numbers. src/tools/backup/README.md has the design. All methods throw `QuireError`. */
+/**
+ * Exports and restores the sessions of coordinators, which are named by their numbers. src/tools/backup/README.md has
+ * the design. All methods throw `QuireError`.
+ */
 export class SessionBackup {
   readonly #routing: MqttRouting<MqttParts>;
   /** At most one for each coordinator. An image stays valid after this broker's term. */
@@ -93,15 +96,25 @@ export class SessionBackup {
     const named = topics.flatMap(({ savedTopicId, topic, endOffsets }) => {
       const assignments = view.topic(topic)?.assignments.slice(0, endOffsets.length);
       if (assignments === undefined) throw topicNotFound(topic);
-      return assignments.map(({ partition, replicaSetId: id }) => ({ savedTopicId, partition, id, endOffset: endOffsets[partition] as number }));
+      return assignments.map(({ partition, replicaSetId: id }) => ({
+        savedTopicId,
+        partition,
+        id,
+        endOffset: endOffsets[partition] as number,
+      }));
     });
     const partitions = await mapSome(named, SOURCES_AT_A_TIME, async (each): Promise<RestoredPartition> => {
       const { highWatermark } = await mqtt.ranges.of(each.id);
       return { ...each, endOffset: Math.min(each.endOffset, highWatermark), firstOffset: sources.get(each.id) ?? 0 };
     });
     for (const { id } of partitions) sources.delete(id);
-    const others = await mapSome([...sources.keys()], SOURCES_AT_A_TIME, async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const);
-    const mappings = hasSameMappings && view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: mqttOf(view).version };
+    const others = await mapSome(
+      [...sources.keys()],
+      SOURCES_AT_A_TIME,
+      async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const,
+    );
+    const mappings = hasSameMappings &&
+      view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: mqttOf(view).version };
     return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings });
   }
 
@@ -136,15 +149,22 @@ export class SessionBackup {
     const image = token === "" ? await this.#capture(id) : this.#images.get(id)?.image;
     const at = token === "" ? 0 : (image?.pages.findIndex((_, number) => token === `${image.id}/${number}`) ?? -1);
     if (image === undefined || at < 0)
-      throw new QuireError("PRECONDITION_FAILED", "an election, a long pause or another backup has ended this export of MQTT sessions; begin it again");
+      throw new QuireError(
+        "PRECONDITION_FAILED",
+        "an election, a long pause or another backup has ended this export of MQTT sessions; begin it again",
+      );
     const { pages, sessions, topicIds } = image;
     const isLast = at + 1 >= pages.length;
     this.#forget(id);
-    if (!isLast) this.#images.set(id, { image, timer: this.#routing.clock.after(IMAGE_IDLE_MS, () => this.#forget(id)) });
+    if (!isLast)
+      this.#images.set(id, { image, timer: this.#routing.clock.after(IMAGE_IDLE_MS, () => this.#forget(id)) });
     return { page: pages[at] ?? "", nextPageToken: isLast ? "" : `${image.id}/${at + 1}`, sessions, topicIds };
   }
 
-  /** Returns when the outbox of that moment is in the topics, and therefore before the ends that the backup captures next. */
+  /**
+   * Returns when the outbox of that moment is in the topics, and therefore before the ends that the backup captures
+   * next.
+   */
   async #capture(id: ReplicaSetId): Promise<Image> {
     const { mqtt, random, view } = this.#routing;
     await mqtt.mappings.catchUp();
@@ -153,7 +173,12 @@ export class SessionBackup {
     await writer.commit({ kind: "confirm" });
     const sources = this.#sourcesOf(tables);
     const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
-    const image = { id: random.uuid(), pages: exportRows(tables, sources, mqttOf(view).version), sessions: persistentSessionsIn(tables), topicIds };
+    const image = {
+      id: random.uuid(),
+      pages: exportRows(tables, sources, mqttOf(view).version),
+      sessions: persistentSessionsIn(tables),
+      topicIds,
+    };
     await abortable(new Promise<void>((resolve) => outboxRelay.after(tables.outbox.entries.keys(), resolve)), signal);
     return image;
   }
@@ -169,7 +194,9 @@ export class SessionBackup {
     }
     return [...all].flatMap(([id, position]) => {
       const found = view.partitionOf(id);
-      return found === undefined ? [] : [["source", id, found.topic.topicId, found.partition.partition, position] as const];
+      return found === undefined
+        ? []
+        : [["source", id, found.topic.topicId, found.partition.partition, position] as const];
     });
   }
 
@@ -182,7 +209,14 @@ export class SessionBackup {
 function errorOf(refusal: Refusal): QuireError {
   const limit = savedLimits.stagedBytes;
   if (refusal === "full")
-    return new QuireError("QUOTA_EXCEEDED", `the MQTT sessions of a coordinator exceed the limit of ${limit} bytes; use --no-groups`, { details: { limit } });
-  const problem = refusal === "in use" ? "MQTT clients have subscribed during the restore; stop them, and" : "earlier pages of the MQTT sessions are missing;";
+    return new QuireError(
+      "QUOTA_EXCEEDED",
+      `the MQTT sessions of a coordinator exceed the limit of ${limit} bytes; use --no-groups`,
+      { details: { limit } },
+    );
+  const problem =
+    refusal === "in use"
+      ? "MQTT clients have subscribed during the restore; stop them, and"
+      : "earlier pages of the MQTT sessions are missing;";
   return new QuireError("PRECONDITION_FAILED", `${problem} run the restore again`);
 }

@@ -16,7 +16,10 @@ import { type StepLog, StepWriter } from "./step-writer.js";
 /** A successor reads the records of this many ticks again. */
 const POSITIONS_TICKS = 2_000 / TICK_MS;
 
-/** One partition of `$mqtt` while this broker leads it. It ends with the term or a failed entry, and its successor begins from the state alone. */
+/**
+ * One partition of `$mqtt` while this broker leads it. It ends with the term or a failed entry, and its successor
+ * begins from the state alone.
+ */
 export class Coordinator implements RequestParts {
   readonly routing: MqttRouting<CoordinatorParts>;
   readonly tables: Tables;

@@ -36,7 +36,10 @@ export class Coordinators {
     this.#routing = routing;
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());
-    this.dial = routing.peers.stream(SESSIONS_LINE, (id, host, line) => new HostRequests(this.at(id as ReplicaSetId), String(host), line));
+    this.dial = routing.peers.stream(
+      SESSIONS_LINE,
+      (id, host, line) => new HostRequests(this.at(id as ReplicaSetId), String(host), line),
+    );
     this.askEnded = calls.define("ended-members", (id, members) => this.#ended(id, members));
   }
 
@@ -55,7 +58,11 @@ export class Coordinators {
     this.#led.get(id)?.closeIfLost();
     const known = this.#led.get(id);
     if (known !== undefined) return known;
-    const coordinator = new Coordinator(this.#routing, replica, (replica.machine as PartitionState).stateOf(CoordinatorState));
+    const coordinator = new Coordinator(
+      this.#routing,
+      replica,
+      (replica.machine as PartitionState).stateOf(CoordinatorState),
+    );
     this.#led.set(id, coordinator);
     onAbort(coordinator.signal, () => {
       this.#led.delete(id);
@@ -73,7 +80,12 @@ export class Coordinators {
       await routing.mqtt.mappings.prepare();
       await routing.mqtt.controllerCalls.ensureCoordinators(call);
     };
-    this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
+    this.#preparing ??= retrying(
+      routing,
+      routing.mqtt.stopped,
+      create,
+      ({ retry }) => retry === "never" || call.remainingMs() === 0,
+    ).finally(() => {
       this.#preparing = undefined;
     });
     return this.#preparing;

@@ -22,12 +22,17 @@ export interface RequestParts extends Leadership {
 /** Connections that begin closer together replace each other in any order. */
 const OVERTAKEN_MS = 1_000;
 
-/** Serves the line of one host. An answer is read from the state when it is sent, so it fits between the other notes, and a repeated request gets it too. */
+/**
+ * Serves the line of one host. An answer is read from the state when it is sent, so it fits between the other notes,
+ * and a repeated request gets it too.
+ */
 export class HostRequests implements LineEvents {
   readonly #parts: RequestParts;
   readonly #host: string;
   readonly #line: Line;
-  /** The connections whose first step is not written yet. A host that gives one up meanwhile must not get it afterwards. */
+  /**
+   * The connections whose first step is not written yet. A host that gives one up meanwhile must not get it afterwards.
+   */
   readonly #arriving = new Set<number>();
 
   constructor(parts: RequestParts, host: string, line: Line) {
@@ -61,7 +66,8 @@ export class HostRequests implements LineEvents {
         return hosts.left(step);
       case "acknowledge":
         return writer.write(step, applied, {
-          mayLinger: step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.byConnection.get(step)),
+          mayLinger:
+            step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.byConnection.get(step)),
         });
       default:
         return writer.write(step, applied);
@@ -79,9 +85,14 @@ export class HostRequests implements LineEvents {
   #connect(id: number, step: StepOf<"connect">, applied: (refusal: Refusal | undefined) => void): void {
     const { writer, tables, hosts } = this.#parts;
     const former = tables.sessions.byClientId.get(step.clientId);
-    if (former?.connection === undefined || !former.isOpenTo(step.user) || tables.sessions.byConnection.get(step) === former)
+    if (
+      former?.connection === undefined ||
+      !former.isOpenTo(step.user) ||
+      tables.sessions.byConnection.get(step) === former
+    )
       return writer.write(step, applied);
-    if (isOvertaken(step, former, this.#parts.routing.time.now().earliestMs)) return this.#answer(id, connectOvertaken());
+    if (isOvertaken(step, former, this.#parts.routing.time.now().earliestMs))
+      return this.#answer(id, connectOvertaken());
     this.#arriving.add(step.seat);
     hosts.takeOver(former.connection, () => {
       if (this.#arriving.delete(step.seat) && this.#isOpen) writer.write(step, applied);
@@ -95,7 +106,9 @@ export class HostRequests implements LineEvents {
         if (!this.#isOpen || (step.kind === "join" && !this.#arriving.delete(step.seat))) return resolve();
         writer.write({ ...step, cut }, (refusal) => resolve(this.#applied(id, step, refusal)));
       });
-    matcher.subscribe(filters, step.cut, (cut) => abortable(commit(cut), signal)).catch((thrown: unknown) => this.#answer(id, expected(thrown)));
+    matcher
+      .subscribe(filters, step.cut, (cut) => abortable(commit(cut), signal))
+      .catch((thrown: unknown) => this.#answer(id, expected(thrown)));
   }
 
   #applied(id: number, step: HostStep, refusal: Refusal | undefined): void {
@@ -105,9 +118,11 @@ export class HostRequests implements LineEvents {
     if (step.kind === "release" && refusal !== "no seat") return this.#answer(id, refusal === undefined);
     if (refusal !== undefined) return this.#answer(id, errorOf(refusal, step));
     const answer = (): void => this.#answer(id, this.#answerTo(step));
-    // The will of the former connection precedes CONNACK. Otherwise a retained "offline" could replace the client's "online".
+    // The will of the former connection precedes CONNACK. Otherwise a retained "offline" could replace the client's
+    // "online".
     if (step.kind === "connect") outboxRelay.after(tables.outbox.byClient.get(step.clientId), answer);
-    else if (step.kind === "receive") outboxRelay.after([tables.sessions.byConnection.get(step)?.received?.get(step.packetId) ?? 0], answer);
+    else if (step.kind === "receive")
+      outboxRelay.after([tables.sessions.byConnection.get(step)?.received?.get(step.packetId) ?? 0], answer);
     else answer();
   }
 
@@ -117,29 +132,50 @@ export class HostRequests implements LineEvents {
       const member = groups.byConnection.get(step);
       return member === undefined ? errorOf("no seat", step) : [...member.deliveries.values()];
     }
-    if (step.kind !== "connect" && step.kind !== "subscribe" && step.kind !== "page" && step.kind !== "receive") return null;
+    if (step.kind !== "connect" && step.kind !== "subscribe" && step.kind !== "page" && step.kind !== "receive")
+      return null;
     const session = sessions.byConnection.get(step);
     if (session === undefined) return errorOf("no seat", step);
     if (step.kind === "connect") return connected(session);
     if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
     if (step.kind === "receive")
-      return session.received?.has(step.packetId) ? null : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
+      return session.received?.has(step.packetId)
+        ? null
+        : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
     const [filters, granted] = [step.filters.map(([filter]) => filter), new Map(session.grants)];
-    return { refused: filters.filter((filter) => !granted.has(filter)), scans: filters.flatMap((filter) => session.scans?.get(filter) ?? []) };
+    return {
+      refused: filters.filter((filter) => !granted.has(filter)),
+      scans: filters.flatMap((filter) => session.scans?.get(filter) ?? []),
+    };
   }
 
   #answer(id: number, answer: unknown): void {
-    this.#line.send(["answer", id, answer instanceof QuireError ? toOutcome(answer) : { answer }] satisfies CoordinatorNote);
+    this.#line.send([
+      "answer",
+      id,
+      answer instanceof QuireError ? toOutcome(answer) : { answer },
+    ] satisfies CoordinatorNote);
   }
 }
 
-/** A host that was cut off may pass on a CONNECT after its client has moved on. A connection that a wrong clock has dated in the future refuses none. */
+/**
+ * A host that was cut off may pass on a CONNECT after its client has moved on. A connection that a wrong clock has
+ * dated in the future refuses none.
+ */
 const isOvertaken = ({ arrivedMs }: StepOf<"connect">, { sinceMs }: StoredSession, nowMs: number): boolean =>
   arrivedMs !== undefined && arrivedMs + OVERTAKEN_MS < sinceMs && sinceMs <= nowMs;
 
-const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.inflightMessages?.size ?? 0) <= (session?.connection?.window ?? 0);
+const hasRoom = (session: StoredSession | undefined): boolean =>
+  2 * (session?.inflightMessages?.size ?? 0) <= (session?.connection?.window ?? 0);
 
-function connected({ serial, connection, grants, inflightMessages, scans, received }: StoredSession): Answers["connect"] {
+function connected({
+  serial,
+  connection,
+  grants,
+  inflightMessages,
+  scans,
+  received,
+}: StoredSession): Answers["connect"] {
   const { epoch, isPresent, repeatsThrough } = connection as Connection;
   return {
     session: serial,
@@ -157,9 +193,13 @@ function errorOf(refusal: Refusal, { kind }: HostStep): QuireError {
   if (refusal === "other user")
     return new QuireError(
       "PERMISSION_DENIED",
-      "the session of this client id belongs to another user; use another id, or let an administrator delete the session",
+      "the session of this client id belongs to another user; " +
+        "use another id, or let an administrator delete the session",
     );
   if (refusal !== "full") return evictionError("taken over");
   if (kind === "connect" || kind === "join") return coordinatorFull();
-  return new QuireError("THROTTLED", "too many messages of this session's coordinator wait for their topics or for acknowledgements; connect again");
+  return new QuireError(
+    "THROTTLED",
+    "too many messages of this session's coordinator wait for their topics or for acknowledgements; connect again",
+  );
 }

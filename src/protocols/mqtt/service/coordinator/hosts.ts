@@ -52,7 +52,10 @@ export class Hosts {
     if (known?.isWelcomed) known.line.send(note);
   }
 
-  /** Lets the host of a connection store its last messages, acknowledgements and will. Calls `proceed` when it has, or seems to have failed. */
+  /**
+   * Lets the host of a connection store its last messages, acknowledgements and will. Calls `proceed` when it has, or
+   * seems to have failed.
+   */
   takeOver(former: ConnectionId, proceed: () => void): void {
     if (this.#hasFailed(former.host)) return proceed();
     this.#takeovers.add({ former, proceed, ticks: 0 });
@@ -61,16 +64,21 @@ export class Hosts {
 
   /** Call it when the step that ends a connection is written, and when it is applied. */
   left({ host, seat: connectionId }: ConnectionId): void {
-    for (const takeover of this.#takeovers) if (takeover.former.seat === connectionId && takeover.former.host === host) this.#proceed(takeover);
+    for (const takeover of this.#takeovers)
+      if (takeover.former.seat === connectionId && takeover.former.host === host) this.#proceed(takeover);
   }
 
   tick(): void {
     const { tables, writer } = this.#leadership;
-    const silent = [...tables.sessions.byConnection.hosts(), ...tables.groups.byConnection.hosts()].filter((host) => !this.#lines.has(host));
+    const silent = [...tables.sessions.byConnection.hosts(), ...tables.groups.byConnection.hosts()].filter(
+      (host) => !this.#lines.has(host),
+    );
     this.#silentTicks = new Map(silent.map((host) => [host, (this.#silentTicks.get(host) ?? 0) + 1]));
-    for (const [host, ticks] of this.#silentTicks) if (ticks % (mqttLimits.graceMs / TICK_MS) === 0) writer.write({ kind: "abandon", host });
+    for (const [host, ticks] of this.#silentTicks)
+      if (ticks % (mqttLimits.graceMs / TICK_MS) === 0) writer.write({ kind: "abandon", host });
     for (const takeover of this.#takeovers) {
-      if (++takeover.ticks * TICK_MS > mqttLimits.takeoverMs || this.#hasFailed(takeover.former.host)) this.#proceed(takeover);
+      if (++takeover.ticks * TICK_MS > mqttLimits.takeoverMs || this.#hasFailed(takeover.former.host))
+        this.#proceed(takeover);
     }
   }
 
@@ -82,7 +90,10 @@ export class Hosts {
   /** A working host needs a moment to find a new coordinator. */
   #hasFailed(host: string): boolean {
     if (this.#lines.has(host)) return false;
-    return !this.#leadership.routing.view.isAlive(brokerOfHost(host)) || (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs;
+    return (
+      !this.#leadership.routing.view.isAlive(brokerOfHost(host)) ||
+      (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs
+    );
   }
 
   #askToLeave({ host, seat: connectionId }: ConnectionId): void {
@@ -98,9 +109,14 @@ export class Hosts {
     const { sessions, groups } = this.#leadership.tables;
     const ofSessions = sessions.byConnection
       .ofHost(host)
-      .map(([connectionId, { inflightMessages }]): [number, Given] => [connectionId, [...(inflightMessages?.values() ?? [])]]);
+      .map(([connectionId, { inflightMessages }]): [number, Given] => [
+        connectionId,
+        [...(inflightMessages?.values() ?? [])],
+      ]);
     return ofSessions.concat(
-      groups.byConnection.ofHost(host).map(([connectionId, { deliveries }]): [number, Given] => [connectionId, [...deliveries.values()]]),
+      groups.byConnection
+        .ofHost(host)
+        .map(([connectionId, { deliveries }]): [number, Given] => [connectionId, [...deliveries.values()]]),
     );
   }
 }

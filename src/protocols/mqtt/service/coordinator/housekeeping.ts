@@ -29,7 +29,8 @@ export class Housekeeping {
     const { routing, tables } = this.#leadership;
     const { earliestMs } = routing.time.now();
     if (this.dueMs <= earliestMs) this.#run("expire", () => this.#expire(earliestMs));
-    if (ticks % MEMBERS_TICKS === 0 && tables.groups.byFilter.size > 0) this.#run("members", () => this.#checkMembers());
+    if (ticks % MEMBERS_TICKS === 0 && tables.groups.byFilter.size > 0)
+      this.#run("members", () => this.#checkMembers());
     if (ticks % RETENTION_TICKS === 0) this.#checkSources();
   }
 
@@ -58,7 +59,10 @@ export class Housekeeping {
     const { routing, writer } = this.#leadership;
     if (routing.view.topic(MQTT_TOPIC) === undefined) return;
     const members: Membership[] = [];
-    for (this.#offlineMembers ??= this.#listOffline(); this.#offlineMembers !== undefined && members.length < MEMBERS_PER_ROUND; ) {
+    for (
+      this.#offlineMembers ??= this.#listOffline();
+      this.#offlineMembers !== undefined && members.length < MEMBERS_PER_ROUND;
+    ) {
       const next = this.#offlineMembers.next();
       if (next.done) this.#offlineMembers = undefined;
       else members.push(next.value);
@@ -66,7 +70,8 @@ export class Housekeeping {
     const asked = Array.from(
       groupBy(members, ({ clientId }) => coordinatorOf(routing.view, clientId)),
       async ([coordinator, some]) => {
-        for (const member of await routing.mqtt.coordinators.askEnded(coordinator, some)) writer.write({ kind: "expel", ...member });
+        for (const member of await routing.mqtt.coordinators.askEnded(coordinator, some))
+          writer.write({ kind: "expel", ...member });
       },
     );
     await Promise.all(asked.map((each) => each.catch(expected)));
@@ -82,7 +87,8 @@ export class Housekeeping {
   #checkSources(): void {
     const { positions, tracks } = this.#leadership.tables.backlogs;
     const oldest = new Map(Array.from(positions.keys(), (source) => [source, Number.POSITIVE_INFINITY]));
-    for (const { source, offsets } of tracks) oldest.set(source, Math.min(oldest.get(source) ?? 0, offsets.offsetAt(offsets.first)));
+    for (const { source, offsets } of tracks)
+      oldest.set(source, Math.min(oldest.get(source) ?? 0, offsets.offsetAt(offsets.first)));
     for (const [source, offset] of oldest) this.#run(`trim ${source}`, () => this.#trim(source, offset));
   }
 

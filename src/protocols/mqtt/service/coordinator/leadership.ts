@@ -12,5 +12,8 @@ export interface Leadership {
   readonly signal: AbortSignal;
 }
 
-/** The period of a coordinator's timer. Its parts count ticks and not time, so that a stall of this broker condemns no host. */
+/**
+ * The period of a coordinator's timer. Its parts count ticks and not time, so that a stall of this broker condemns no
+ * host.
+ */
 export const TICK_MS = 250;

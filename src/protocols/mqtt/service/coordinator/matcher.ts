@@ -10,7 +10,10 @@ import type { Leadership } from "./leadership.js";
 const PART_CHARS = 128 * KIB;
 const NUMBER_CHARS = 12;
 
-/** Matches the feed against the filters of a coordinator. Its steps have the order of the feed, so a subscription begins exactly at its place in the log. */
+/**
+ * Matches the feed against the filters of a coordinator. Its steps have the order of the feed, so a subscription begins
+ * exactly at its place in the log.
+ */
 export class Matcher implements FeedReceiver {
   readonly #leadership: Leadership;
   readonly #plain = new FilterTree<string>();
@@ -27,10 +30,20 @@ export class Matcher implements FeedReceiver {
     this.#leadership = leadership;
     const { lists, positions } = leadership.tables.backlogs;
     for (const filter of lists.keys()) this.#add(filter);
-    if (lists.size > 0) this.#feed = new MessageFeed(leadership.routing, this, positions, leadership.tables.restores.state.done?.firstOffsets);
+    if (lists.size > 0)
+      this.#feed = new MessageFeed(
+        leadership.routing,
+        this,
+        positions,
+        leadership.tables.restores.state.done?.firstOffsets,
+      );
   }
 
-  /** Waits until the feed has reached a cut. `commit` must then write its step at once, and resolve when it is applied. @throws QuireError */
+  /**
+   * Waits until the feed has reached a cut. `commit` must then write its step at once, and resolve when it is applied.
+   *
+   * @throws QuireError
+   */
   async subscribe(filters: readonly string[], cut: Cut, commit: (begin: Cut) => Promise<unknown>): Promise<void> {
     if (filters.length === 0) return void (await commit([]));
     for (const filter of filters) {
@@ -64,7 +77,13 @@ export class Matcher implements FeedReceiver {
   /** Stores the positions that have advanced without matches. */
   writePositions(): void {
     for (const source of this.#unwritten) {
-      this.#leadership.writer.write({ kind: "match", source, part: 0, matches: [], next: this.#feed?.positions.get(source) as number });
+      this.#leadership.writer.write({
+        kind: "match",
+        source,
+        part: 0,
+        matches: [],
+        next: this.#feed?.positions.get(source) as number,
+      });
     }
     this.#unwritten.clear();
   }
@@ -75,7 +94,8 @@ export class Matcher implements FeedReceiver {
     if (!this.#shared.isEmpty) {
       const { byFilter } = this.#leadership.tables.groups;
       for (const groups of this.#shared.match(name)) {
-        for (const filter of groups) if (qos > 0 || byFilter.get(filter)?.isOnline || this.#pending.has(filter)) filters.push(filter);
+        for (const filter of groups)
+          if (qos > 0 || byFilter.get(filter)?.isOnline || this.#pending.has(filter)) filters.push(filter);
       }
     }
     for (const filter of filters) {
@@ -118,7 +138,8 @@ export class Matcher implements FeedReceiver {
   }
 
   #add(filter: string): void {
-    if (isShared(filter)) this.#shared.set(withoutShare(filter), (this.#shared.get(withoutShare(filter)) ?? new Set<string>()).add(filter));
+    if (isShared(filter))
+      this.#shared.set(withoutShare(filter), (this.#shared.get(withoutShare(filter)) ?? new Set<string>()).add(filter));
     else this.#plain.set(filter, filter);
   }
 }

@@ -23,10 +23,16 @@ import type { Leadership } from "./leadership.js";
 const APPEND_MS_MAX = 3_000;
 /** The producer is replaced after this many batches. */
 const EPOCHS_MAX = limits.sequenceMax >>> 1;
-/** Hosts check the sizes, so these follow only if a topic's limits were lowered since. Without logins, any client can also fence the producer. */
+/**
+ * Hosts check the sizes, so these follow only if a topic's limits were lowered since. Without logins, any client can
+ * also fence the producer.
+ */
 const FINAL: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD", "PRODUCER_FENCED"]);
 
-/** Appends the entries of the outbox once. A batch is committed before it leaves, so a successor repeats the identical batch. */
+/**
+ * Appends the entries of the outbox once. A batch is committed before it leaves, so a successor repeats the identical
+ * batch.
+ */
 export class OutboxRelay {
   readonly #leadership: Leadership;
   readonly #unsorted = new Fifo<number>();
@@ -41,7 +47,8 @@ export class OutboxRelay {
     const { batches, entries, producer } = leadership.tables.outbox;
     this.#producer = { ...producer };
     const underway = new Set([...batches.values()].flatMap((outboxBatch) => outboxBatch.parcels));
-    for (const outboxBatch of batches.values()) this.#runLane(outboxBatch.source, new Fifo(), outboxBatch).catch(expected);
+    for (const outboxBatch of batches.values())
+      this.#runLane(outboxBatch.source, new Fifo(), outboxBatch).catch(expected);
     for (const serial of entries.keys()) if (!underway.has(serial)) this.add(serial);
   }
 
@@ -59,7 +66,8 @@ export class OutboxRelay {
     let left = waiting.length;
     if (left === 0) return run();
     const done = (): void => (--left === 0 ? run() : undefined);
-    for (const serial of waiting) if (this.#waiters.get(serial)?.push(done) === undefined) this.#waiters.set(serial, [done]);
+    for (const serial of waiting)
+      if (this.#waiters.get(serial)?.push(done) === undefined) this.#waiters.set(serial, [done]);
   }
 
   async #sort(): Promise<void> {
@@ -70,7 +78,8 @@ export class OutboxRelay {
       const isDenied = (): boolean => !mayPublishAs(routing, pending.caller as Author | undefined, pending, mappings);
       // The host may have known newer rules.
       if (isDenied()) await mappings.catchUp();
-      const { id } = mappings.targetOf(pending.name, Buffer.from(pending.name)) ?? (await preparedHome(routing, pending.name));
+      const { id } =
+        mappings.targetOf(pending.name, Buffer.from(pending.name)) ?? (await preparedHome(routing, pending.name));
       this.#unsorted.shift();
       if (isDenied()) this.#finish({ kind: "shipped", parcels: [serial], failure: "denied" });
       else this.#enqueue(id, pending);
@@ -90,7 +99,12 @@ export class OutboxRelay {
     if (underway !== undefined) await this.#deliver(underway);
     while (lane.size > 0) {
       await retrying(routing, signal, () => this.#ensureProducer());
-      const outboxBatch = { source, parcels: this.#takeBatch(source, lane), producerId: this.#producer.producerId, epoch: ++this.#producer.epoch };
+      const outboxBatch = {
+        source,
+        parcels: this.#takeBatch(source, lane),
+        producerId: this.#producer.producerId,
+        epoch: ++this.#producer.epoch,
+      };
       await writer.commit({ kind: "ship", ...outboxBatch });
       await this.#deliver(outboxBatch);
     }
@@ -105,11 +119,18 @@ export class OutboxRelay {
 
   #takeBatch(source: ReplicaSetId, lane: Fifo<OutboxEntry>): number[] {
     const { view, writer } = this.#leadership.routing;
-    const { batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, view.partitionOf(source)?.topic.name ?? "");
+    const { batchBytesMax } = sizeLimitsFor(
+      { limits: writer.limits, view },
+      view.partitionOf(source)?.topic.name ?? "",
+    );
     const entries: number[] = [];
     // The third that base64 adds leaves room for the timestamps.
     let room = Math.min(mqttLimits.batchBytes, batchBytesMax);
-    for (let next = lane.at(0); next !== undefined && (entries.length === 0 || next.record.length <= room); next = lane.at(0)) {
+    for (
+      let next = lane.at(0);
+      next !== undefined && (entries.length === 0 || next.record.length <= room);
+      next = lane.at(0)
+    ) {
       entries.push(next.serial);
       room -= next.record.length;
       lane.shift();
@@ -120,11 +141,18 @@ export class OutboxRelay {
   async #deliver(outboxBatch: OutboxBatch): Promise<void> {
     const { routing, signal } = this.#leadership;
     const isFinal = ({ reason }: QuireError): boolean => FINAL.has(reason);
-    const isAppended = await retrying(routing, signal, () => this.#append(outboxBatch), isFinal).catch((thrown: unknown) => {
-      if (expected(thrown).reason === "PRODUCER_FENCED") this.#producer.epoch = EPOCHS_MAX;
-      return false;
+    const isAppended = await retrying(routing, signal, () => this.#append(outboxBatch), isFinal).catch(
+      (thrown: unknown) => {
+        if (expected(thrown).reason === "PRODUCER_FENCED") this.#producer.epoch = EPOCHS_MAX;
+        return false;
+      },
+    );
+    this.#finish({
+      kind: "shipped",
+      source: outboxBatch.source,
+      parcels: outboxBatch.parcels,
+      ...(!isAppended && { failure: "refused" }),
     });
-    this.#finish({ kind: "shipped", source: outboxBatch.source, parcels: outboxBatch.parcels, ...(!isAppended && { failure: "refused" }) });
   }
 
   /** Returns false if the source is deleted. */
@@ -133,15 +161,27 @@ export class OutboxRelay {
     const records = entries.map((serial): PlainRecord => {
       const { record, timestampMs } = tables.outbox.entries.get(serial) as OutboxEntry;
       const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
-      const expiry = routing.mqttBroker.strictMessages ? headers.find((header) => header.key === MqttHeader.expiry) : undefined;
-      return { key: key as Buffer, value: value as Buffer, headers, timestampMs, job: jobOfExpiry(expiry && Number(expiry.value.toString())) };
+      const expiry = routing.mqttBroker.strictMessages
+        ? headers.find((header) => header.key === MqttHeader.expiry)
+        : undefined;
+      return {
+        key: key as Buffer,
+        value: value as Buffer,
+        headers,
+        timestampMs,
+        job: jobOfExpiry(expiry && Number(expiry.value.toString())),
+      };
     });
     const at = await newestPartitionAt(routing, source);
     const topicId = routing.view.partitionOf(source)?.topic.topicId;
     if (at === undefined || topicId === undefined) return false;
     const plain = encodeRecords(records, 0);
     const batch = withBody(plain, plain.body, { producerId, producerEpoch: epoch, baseSequence: 0 });
-    await append(routing, { ...at, topicId, acks: "quorum", batch, records }, ownCall(countdown(routing.clock, APPEND_MS_MAX), signal));
+    await append(
+      routing,
+      { ...at, topicId, acks: "quorum", batch, records },
+      ownCall(countdown(routing.clock, APPEND_MS_MAX), signal),
+    );
     return true;
   }
 

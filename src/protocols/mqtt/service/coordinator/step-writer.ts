@@ -12,7 +12,9 @@ import type { MqttRouting } from "../mqtt-routing.js";
 /** The approximate maximum size of an entry. */
 const ENTRY_CHARS = 256 * KIB;
 const BUSY_CHARS = 2 * MIB;
-/** A step that holds nothing up waits this long for others, because a round of replication costs more than many steps. */
+/**
+ * A step that holds nothing up waits this long for others, because a round of replication costs more than many steps.
+ */
 const LINGER_MS = 50;
 
 type Applied = (refusal: Refusal | undefined) => void;
@@ -27,8 +29,8 @@ export interface StepLog {
 }
 
 /**
- * Writes the steps of one term. Unlike `CombiningWriter`, it has one entry in flight and stops at the first failure, so the log gets a prefix of its steps. A
- * gap would lose matches, or reorder the messages of a client.
+ * Writes the steps of one term. Unlike `CombiningWriter`, it has one entry in flight and stops at the first failure, so
+ * the log gets a prefix of its steps. A gap would lose matches, or reorder the messages of a client.
  */
 export class StepWriter {
   readonly #routing: MqttRouting;
@@ -94,7 +96,11 @@ export class StepWriter {
     const steps = [JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step)];
     const callbacks: (Applied | undefined)[] = [undefined];
     const rest = this.#chars - ENTRY_CHARS;
-    for (let next = this.#waiting.shift(); next !== undefined; next = this.#chars > rest ? this.#waiting.shift() : undefined) {
+    for (
+      let next = this.#waiting.shift();
+      next !== undefined;
+      next = this.#chars > rest ? this.#waiting.shift() : undefined
+    ) {
       steps.push(next.json);
       callbacks.push(next.applied);
       this.#chars -= next.json.length;

@@ -62,7 +62,11 @@ export class MessageCache {
     return batch?.messages[offset - batch.baseOffset];
   }
 
-  /** Waits as long as the source has no leader. Returns undefined if the record is gone. @throws QuireError when the broker stops */
+  /**
+   * Waits as long as the source has no leader. Returns undefined if the record is gone.
+   *
+   * @throws QuireError when the broker stops
+   */
   load(place: Place): Promise<StoredMessage | undefined> {
     const ofSource = this.#readsOfSource.get(place.source) ?? new Slots(READS_PER_SOURCE);
     this.#readsOfSource.set(place.source, ofSource);
@@ -76,7 +80,9 @@ export class MessageCache {
         ofSource.release();
       }
     };
-    return shared(this.#loading, `${place.source}/${place.offset}`, () => retrying(this.#routing, this.#routing.mqtt.stopped, read));
+    return shared(this.#loading, `${place.source}/${place.offset}`, () =>
+      retrying(this.#routing, this.#routing.mqtt.stopped, read),
+    );
   }
 
   /** @throws QuireError UNSUPPORTED if this process lacks the compression */
@@ -92,14 +98,29 @@ export class MessageCache {
     const at = await newestPartitionAt(routing, source);
     if (at === undefined) return void this.#readsOfSource.delete(source);
     // A feed has seen the record committed, but a new leader may not know the outcome of its transaction yet.
-    const request = { ...at, offset: toOffset(offset), bytesMax: READ_BYTES, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0, uncommitted: true };
-    const read = await fetch(routing, request, ownCall(countdown(routing.clock, READ_MS_MAX))).catch((thrown: unknown) => {
-      if (expected(thrown).reason !== "OFFSET_OUT_OF_RANGE") throw thrown;
-    });
+    const request = {
+      ...at,
+      offset: toOffset(offset),
+      bytesMax: READ_BYTES,
+      bytesMin: 0,
+      waitMsMax: 0,
+      kafkaCompressions: 0,
+      uncommitted: true,
+    };
+    const read = await fetch(routing, request, ownCall(countdown(routing.clock, READ_MS_MAX))).catch(
+      (thrown: unknown) => {
+        if (expected(thrown).reason !== "OFFSET_OUT_OF_RANGE") throw thrown;
+      },
+    );
     if (read === undefined || partitionAt(routing, source) === undefined) return undefined;
-    if (read.nextOffset <= offset) throw new QuireError("NOT_READY", `the leader of ${at.topic}/${at.partition} does not serve offset ${offset} yet`);
+    if (read.nextOffset <= offset)
+      throw new QuireError(
+        "NOT_READY",
+        `the leader of ${at.topic}/${at.partition} does not serve offset ${offset} yet`,
+      );
     let found: StoredMessage | undefined;
-    for (const batch of read.batches) found = (await this.decode(source, batch)).messages[offset - batch.baseOffset] ?? found;
+    for (const batch of read.batches)
+      found = (await this.decode(source, batch)).messages[offset - batch.baseOffset] ?? found;
     return found;
   }
 
@@ -117,8 +138,16 @@ export class MessageCache {
           ? Buffer.from(body)
           : await mqttBroker.records.uncompress({ baseOffset, batch: batch as RecordBatchHeader, body });
       bytes += plain.length;
-      for (let cursor = new RecordsCursor(plain), work = 0; messages.length < recordCount && cursor.nextWithin(recordBytesMax); ) {
-        const record = { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: baseTimestampMs + cursor.timestampDeltaMs };
+      for (
+        let cursor = new RecordsCursor(plain), work = 0;
+        messages.length < recordCount && cursor.nextWithin(recordBytesMax);
+      ) {
+        const record = {
+          key: cursor.key,
+          value: cursor.value,
+          headers: cursor.headers(),
+          timestampMs: baseTimestampMs + cursor.timestampDeltaMs,
+        };
         const message = messageOfRecord(record, baseOffset + messages.length, expiries?.get(messages.length));
         const propertyBytes = (message?.properties.user?.length ?? 0) * PROPERTY_BYTES;
         messages.push(message);
@@ -137,7 +166,8 @@ export class MessageCache {
 
   /** The newest batch stays even if it exceeds the size of the cache. */
   #keep(batch: DecodedBatch): DecodedBatch {
-    while (this.#batches.size > 0 && this.#bytes + batch.bytes > mqttLimits.cacheBytes) this.#forget(this.#batches.shift() as DecodedBatch);
+    while (this.#batches.size > 0 && this.#bytes + batch.bytes > mqttLimits.cacheBytes)
+      this.#forget(this.#batches.shift() as DecodedBatch);
     const byOffset = this.#byOffset.get(batch.source) ?? new InFlightMap();
     this.#byOffset.set(batch.source, byOffset);
     for (let at = 0; at < batch.recordCount; at++) byOffset.set(batch.baseOffset + at, batch);

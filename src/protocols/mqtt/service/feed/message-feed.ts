@@ -26,7 +26,10 @@ const WORK_PER_TURN = 50_000;
 const WORK_PER_MESSAGE = 10;
 const CLOSED = new QuireError("CANCELLED", "the feed is closed");
 
-/** Reads the messages of all sources, in the order of each. Between two turns of the event loop, exactly those before `positions` have been visited. */
+/**
+ * Reads the messages of all sources, in the order of each. Between two turns of the event loop, exactly those before
+ * `positions` have been visited.
+ */
 export class MessageFeed {
   readonly positions: Map<ReplicaSetId, number>;
   readonly #routing: MqttRouting;
@@ -38,8 +41,16 @@ export class MessageFeed {
   readonly #unwatch: () => void;
   #sources: readonly Source[] = [];
 
-  /** Without `positions`, the present sources begin at their ends. Any other source is new, and begins at its first offset. */
-  constructor(routing: MqttRouting, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>, waived: Cut = []) {
+  /**
+   * Without `positions`, the present sources begin at their ends. Any other source is new, and begins at its first
+   * offset.
+   */
+  constructor(
+    routing: MqttRouting,
+    receiver: FeedReceiver,
+    positions?: ReadonlyMap<ReplicaSetId, number>,
+    waived: Cut = [],
+  ) {
     this.#routing = routing;
     this.#receiver = receiver;
     this.#waived = new Map(waived);
@@ -104,10 +115,20 @@ export class MessageFeed {
     // Only the recovery from a lost quorum can leave these offsets beyond the end.
     const lowest = firstOffset > highWatermark || this.#waived.get(id) === firstOffset ? 0 : firstOffset;
     const from = known === AT_END ? readableOffset : Math.min(Math.max(known, lowest), highWatermark);
-    dropped.count("retention", Math.max(0, logStartOffset - from), { topic, partition, before: logStartOffset, isUnmatched: true });
+    dropped.count("retention", Math.max(0, logStartOffset - from), {
+      topic,
+      partition,
+      before: logStartOffset,
+      isUnmatched: true,
+    });
     const start = offset(Math.max(from, logStartOffset));
     await this.#advance(id, start);
-    const reader = follow(this.#routing, { topic, topicId, partition }, { kind: "offset", offset: start }, ownSessionCall(signal));
+    const reader = follow(
+      this.#routing,
+      { topic, topicId, partition },
+      { kind: "offset", offset: start },
+      ownSessionCall(signal),
+    );
     try {
       for (;;) await this.#visitAll(source, await reader.next(PORTION_BYTES), signal);
     } catch (thrown) {
@@ -119,14 +140,21 @@ export class MessageFeed {
   }
 
   /** Nobody checks a compressed Kafka batch when it is written. Its damage must not stop the messages behind it. */
-  #skipUnreadable({ id, topic, partition }: Source, { reason, details, message }: QuireError): Promise<void> | undefined {
+  #skipUnreadable(
+    { id, topic, partition }: Source,
+    { reason, details, message }: QuireError,
+  ): Promise<void> | undefined {
     const [first, next] = [Number(details["offset"]), Number(details["nextOffset"])];
     if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(next)) return undefined;
     this.#routing.mqtt.dropped.count("foreign_record", next - first, { topic, partition, why: message });
     return this.#advance(id, next);
   }
 
-  async #visitAll(source: Source, { batches, fromOffset, nextOffset }: FollowedBatches, signal: AbortSignal): Promise<void> {
+  async #visitAll(
+    source: Source,
+    { batches, fromOffset, nextOffset }: FollowedBatches,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, mqtt } = this.#routing;
     let [work, isCaughtUp] = [0, false];
     for (const fetched of batches) {
@@ -160,7 +188,12 @@ export class MessageFeed {
     const named = batch.messages.filter((message) => message !== undefined);
     const admitted = named.filter(({ name, timestampMs }) => mappings.admits(topic, name, timestampMs));
     if (admitted.length < named.length && !isCaughtUp) return false;
-    if (batch.admitted === undefined) dropped.count("foreign_record", batch.recordCount - admitted.length, { topic, partition, offset: batch.baseOffset });
+    if (batch.admitted === undefined)
+      dropped.count("foreign_record", batch.recordCount - admitted.length, {
+        topic,
+        partition,
+        offset: batch.baseOffset,
+      });
     batch.admitted = admitted;
     return true;
   }

@@ -17,7 +17,10 @@ export async function newestPartitionAt(routing: MqttRouting, id: ReplicaSetId):
   return partitionAt(routing, id);
 }
 
-/** Asks the leaders of sources for their offsets. An answer includes every message that was acknowledged before the question. */
+/**
+ * Asks the leaders of sources for their offsets. An answer includes every message that was acknowledged before the
+ * question.
+ */
 export class SourceRanges {
   readonly #routing: MqttRouting;
   readonly #ask: LeaderCall<null, OffsetRange>;
@@ -42,7 +45,10 @@ export class SourceRanges {
     return request.next;
   }
 
-  /** Returns the earliest offsets at which subscriptions with these filters may begin. An open transaction holds the cut back, and not the SUBACK. */
+  /**
+   * Returns the earliest offsets at which subscriptions with these filters may begin. An open transaction holds the cut
+   * back, and not the SUBACK.
+   */
   cutFor(filters: readonly string[]): Promise<Cut> {
     const { mappings } = this.#routing.mqtt;
     const sources = new Set(filters.flatMap((filter) => mappings.sourcesOf(filter).map(({ id }) => id)));

@@ -29,7 +29,10 @@ interface Pending {
 
 type Arrival = HostRequest & { readonly kind: "connect" | "join" };
 
-/** The connections of this host at one coordinator. Requests are repeated in their order until a leader has answered them. */
+/**
+ * The connections of this host at one coordinator. Requests are repeated in their order until a leader has answered
+ * them.
+ */
 export class CoordinatorLine {
   readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #partition: ReplicaSetId;
@@ -50,15 +53,23 @@ export class CoordinatorLine {
   }
 
   /**
-   * Registers a connection. `accepted` is called before any later note. A request that is given up is never repeated, because it could replace the client's next
-   * connection.
+   * Registers a connection. `accepted` is called before any later note. A request that is given up is never repeated,
+   * because it could replace the client's next connection.
    *
    * @param undo ends a connection that the coordinator may have registered
    * @throws QuireError
    */
   arrive<Request extends Arrival, Holder extends ConnectionHandler>(
     request: Request,
-    { undo, signal, accepted }: { readonly undo: HostRequest; readonly signal: AbortSignal; accepted(connectionId: number, answer: AnswerTo<Request>): Holder },
+    {
+      undo,
+      signal,
+      accepted,
+    }: {
+      readonly undo: HostRequest;
+      readonly signal: AbortSignal;
+      accepted(connectionId: number, answer: AnswerTo<Request>): Holder;
+    },
   ): Promise<Holder> {
     return new Promise((resolve, reject) => {
       const connectionId = this.#lastId + 1;
@@ -91,7 +102,11 @@ export class CoordinatorLine {
   }
 
   /** `done` is called before any later note is handled. */
-  ask<Request extends HostRequest>(connectionId: number, request: Request, done: (answer: AnswerTo<Request> | QuireError) => void = () => {}): void {
+  ask<Request extends HostRequest>(
+    connectionId: number,
+    request: Request,
+    done: (answer: AnswerTo<Request> | QuireError) => void = () => {},
+  ): void {
     const note: HostNote = [++this.#lastId, connectionId, request];
     this.#pending.set(note[0], { note, done: done as Pending["done"], wasSent: this.#isWelcomed });
     if (this.#isWelcomed) this.#line?.send(note);
@@ -100,7 +115,9 @@ export class CoordinatorLine {
 
   /** Like `ask`. @throws QuireError */
   request<Request extends HostRequest>(connectionId: number, request: Request): Promise<AnswerTo<Request>> {
-    return new Promise((resolve, reject) => this.ask(connectionId, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))));
+    return new Promise((resolve, reject) =>
+      this.ask(connectionId, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))),
+    );
   }
 
   get byConnection(): ReadonlyMap<number, ConnectionHandler> {
@@ -176,4 +193,8 @@ export class CoordinatorLine {
 }
 
 const noAnswer = (): QuireError =>
-  new QuireError("DEADLINE", `the coordinator of the session has not answered within ${mqttLimits.requestMs} ms; "quire cluster status" shows what is missing`);
+  new QuireError(
+    "DEADLINE",
+    `the coordinator of the session has not answered within ${mqttLimits.requestMs} ms; ` +
+      '"quire cluster status" shows what is missing',
+  );

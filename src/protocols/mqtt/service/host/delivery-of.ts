@@ -9,8 +9,15 @@ export type DraftDelivery = { -readonly [Field in keyof Delivery]: Delivery[Fiel
 
 const NO_IDENTIFIERS: readonly number[] = [];
 
-/** Returns one delivery for all matching subscriptions, without a packet id and an expiry. Undefined if all of them exclude the client's own messages. */
-export function deliveryOf(message: StoredMessage, grants: readonly Grant[], clientId: string): DraftDelivery | undefined {
+/**
+ * Returns one delivery for all matching subscriptions, without a packet id and an expiry. Undefined if all of them
+ * exclude the client's own messages.
+ */
+export function deliveryOf(
+  message: StoredMessage,
+  grants: readonly Grant[],
+  clientId: string,
+): DraftDelivery | undefined {
   let granted = -1;
   let retain = false;
   let identifiers: number[] | undefined;
@@ -33,8 +40,14 @@ export function deliveryOf(message: StoredMessage, grants: readonly Grant[], cli
   };
 }
 
-/** Returns the remaining Message Expiry Interval, or -1 if it has passed. An interval of 0 lasts a second, so that present subscribers get the message. */
-export function remainingSeconds({ timestampMs, expiresAtMs, properties: { expirySeconds } }: StoredMessage, time: ClusterTime): number | undefined {
+/**
+ * Returns the remaining Message Expiry Interval, or -1 if it has passed. An interval of 0 lasts a second, so that
+ * present subscribers get the message.
+ */
+export function remainingSeconds(
+  { timestampMs, expiresAtMs, properties: { expirySeconds } }: StoredMessage,
+  time: ClusterTime,
+): number | undefined {
   if (expirySeconds === undefined) return undefined;
   if (expiresAtMs !== undefined && expiresAtMs <= time.now().earliestMs) return -1;
   const waited = Math.floor(Math.max(0, time.now().earliestMs - timestampMs) / 1_000);

@@ -15,7 +15,10 @@ export interface LiveSubscriber {
 
 type Subscribers = Map<LiveSubscriber, readonly Grant[]>;
 
-/** Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it reads nothing. */
+/**
+ * Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it
+ * reads nothing.
+ */
 export class FanOut implements FeedReceiver {
   readonly #routing: MqttRouting;
   readonly #tree = new FilterTree<Subscribers>();
@@ -27,7 +30,8 @@ export class FanOut implements FeedReceiver {
   }
 
   /**
-   * Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds begin at the cut.
+   * Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds
+   * begin at the cut.
    *
    * @param waitMsMax the time after which they begin without one
    * @throws QuireError
@@ -40,7 +44,10 @@ export class FanOut implements FeedReceiver {
     this.#cutting += 1;
     let timer: Timer | undefined;
     try {
-      const late = new Promise<Cut>((resolve) => (timer = waitMsMax === undefined ? undefined : this.#routing.clock.after(waitMsMax, () => resolve([]))));
+      const late = new Promise<Cut>(
+        (resolve) =>
+          (timer = waitMsMax === undefined ? undefined : this.#routing.clock.after(waitMsMax, () => resolve([]))),
+      );
       begin(feed.at(await Promise.race([this.#reachEnds(feed, filters), late])));
     } finally {
       timer?.cancel();
@@ -85,7 +92,8 @@ export class FanOut implements FeedReceiver {
 function merged(matches: readonly Subscribers[]): Subscribers {
   const all = new Map<LiveSubscriber, Grant[]>();
   for (const subscribers of matches) {
-    for (const [subscriber, grants] of subscribers) if (all.get(subscriber)?.push(...grants) === undefined) all.set(subscriber, [...grants]);
+    for (const [subscriber, grants] of subscribers)
+      if (all.get(subscriber)?.push(...grants) === undefined) all.set(subscriber, [...grants]);
   }
   return all;
 }

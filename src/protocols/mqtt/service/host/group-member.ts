@@ -16,8 +16,9 @@ export interface Sharing {
 }
 
 /**
- * One shared subscription of a connection. A shared delivery with QoS 1 returns to the group if the connection ends. One with QoS 0 or 2 is claimed first, because
- * nobody else may get it. With QoS 2 it then moves into a stored session, which completes it on any broker.
+ * One shared subscription of a connection. A shared delivery with QoS 1 returns to the group if the connection ends.
+ * One with QoS 0 or 2 is claimed first, because nobody else may get it. With QoS 2 it then moves into a stored session,
+ * which completes it on any broker.
  */
 export class GroupMember implements ConnectionHandler {
   readonly sharing: Sharing;
@@ -31,7 +32,10 @@ export class GroupMember implements ConnectionHandler {
   /** Pending while shared deliveries are being claimed. Leaving then would lose them. */
   #claiming: Promise<unknown> | undefined;
 
-  /** @param knownCut where the group begins if it is new. Default: the present ends of its sources. @throws QuireError */
+  /**
+   * @param knownCut where the group begins if it is new. Default: the present ends of its sources.
+   * @throws QuireError
+   */
   static async join(sharing: Sharing, knownCut?: Cut): Promise<GroupMember> {
     const { filter, session } = sharing;
     const { host, clientId, serial, epoch, isStored, inflightMax, call } = session;
@@ -47,7 +51,12 @@ export class GroupMember implements ConnectionHandler {
     );
   }
 
-  private constructor(sharing: Sharing, line: CoordinatorLine, connectionId: number, deliveries: readonly SharedDelivery[]) {
+  private constructor(
+    sharing: Sharing,
+    line: CoordinatorLine,
+    connectionId: number,
+    deliveries: readonly SharedDelivery[],
+  ) {
     this.sharing = sharing;
     this.#line = line;
     this.#connectionId = connectionId;
@@ -81,7 +90,10 @@ export class GroupMember implements ConnectionHandler {
       await sender.turn();
       const deliveries = this.#deliveries.splice(0);
       const qos: number[] = [];
-      for (const delivery of deliveries) qos.push(Math.min(grantedQos(this.sharing.grant), (cache.find(delivery) ?? (await cache.load(delivery)))?.qos ?? 1));
+      for (const delivery of deliveries)
+        qos.push(
+          Math.min(grantedQos(this.sharing.grant), (cache.find(delivery) ?? (await cache.load(delivery)))?.qos ?? 1),
+        );
       // A member without the permission would swallow its share of the messages.
       await session.access.require("read", filter);
       if (this.#hasLeft || session.hasEnded) return;

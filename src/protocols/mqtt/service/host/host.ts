@@ -36,7 +36,9 @@ export class Host implements Sessions, HostParts {
   }
 
   get shortenedDeliveries(): Counter {
-    this.#shortenedDeliveries ??= this.routing.brokerMetrics.counter("quire_shortened_deliveries_total", { protocol: "mqtt" });
+    this.#shortenedDeliveries ??= this.routing.brokerMetrics.counter("quire_shortened_deliveries_total", {
+      protocol: "mqtt",
+    });
     return this.#shortenedDeliveries;
   }
 
@@ -54,7 +56,16 @@ export class Host implements Sessions, HostParts {
       return new HostedSession({ host: this, client, access, line, connectionId }, request, connected);
     };
     const session = await line.arrive(
-      { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will, arrivedMs },
+      {
+        kind: "connect",
+        clientId,
+        user: call.caller.principal ?? "",
+        cleanStart,
+        expiryMs,
+        window: inflightMax,
+        will,
+        arrivedMs,
+      },
       { undo: { kind: "disconnect", sendsWill: "if owed" }, signal, accepted },
     );
     try {
@@ -67,7 +78,8 @@ export class Host implements Sessions, HostParts {
   }
 
   *all(): Generator<HostedSession> {
-    for (const { byConnection } of this.#lines.values()) for (const holder of byConnection.values()) if (holder instanceof HostedSession) yield holder;
+    for (const { byConnection } of this.#lines.values())
+      for (const holder of byConnection.values()) if (holder instanceof HostedSession) yield holder;
   }
 
   at(coordinator: ReplicaSetId, { host, seat: connectionId }: ConnectionId): HostedSession | undefined {
@@ -90,7 +102,8 @@ export class Host implements Sessions, HostParts {
     const record = recordOfMessage(will.message, clientId, 0);
     const bytes = bytesOfRecord(record);
     if (bytes > mqttLimits.willBytes) throw tooLarge(bytes, mqttLimits.willBytes, "for a will; shorten it");
-    const refusal = nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
+    const refusal =
+      nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
     if (refusal !== undefined) throw refusal;
     await access.require("write", name);
     return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };

@@ -17,7 +17,10 @@ import { Sender } from "./sender.js";
 import type { HostParts, SessionParts } from "./session-parts.js";
 import { Subscriptions } from "./subscriptions.js";
 
-/** A session during one connection. It creates its parts at their first use, because most devices only publish or only subscribe. */
+/**
+ * A session during one connection. It creates its parts at their first use, because most devices only publish or only
+ * subscribe.
+ */
 export class HostedSession implements Session, SessionParts, ConnectionHandler {
   readonly host: HostParts;
   readonly client: SessionClient;
@@ -44,10 +47,25 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   #sender: Sender | undefined;
   #subscriptions: Subscriptions | undefined;
 
-  constructor(parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId">, request: SessionRequest, connected: Connected) {
-    ({ host: this.host, client: this.client, access: this.access, line: this.line, connectionId: this.connectionId } = parts);
+  constructor(
+    parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId">,
+    request: SessionRequest,
+    connected: Connected,
+  ) {
+    ({
+      host: this.host,
+      client: this.client,
+      access: this.access,
+      line: this.line,
+      connectionId: this.connectionId,
+    } = parts);
     ({ call: this.call, clientId: this.clientId, inflightMax: this.inflightMax, queuedMax: this.queuedMax } = request);
-    ({ session: this.serial, epoch: this.epoch, repeatsThrough: this.repeatsThrough, isPresent: this.isPresent } = connected);
+    ({
+      session: this.serial,
+      epoch: this.epoch,
+      repeatsThrough: this.repeatsThrough,
+      isPresent: this.isPresent,
+    } = connected);
     this.#expiryMs = request.expiryMs;
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
@@ -73,7 +91,8 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
 
   end(why: QuireError): void {
     // The next connection begins after the takeover's time, and no message of this one may follow its messages.
-    if (why.reason === "MEMBER_FENCED" && this.#publisher?.isBusy) this.host.routing.clock.after(mqttLimits.takeoverMs / 2, () => this.#publisher?.giveUp(why));
+    if (why.reason === "MEMBER_FENCED" && this.#publisher?.isBusy)
+      this.host.routing.clock.after(mqttLimits.takeoverMs / 2, () => this.#publisher?.giveUp(why));
     if (this.hasEnded) return;
     const wasRunning = this.isRunning;
     [this.hasEnded, this.isRunning, this.#endReason] = [true, false, why];
@@ -139,7 +158,9 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
   close(closing: SessionClosing): Promise<void> {
     [this.hasEnded, this.isRunning] = [true, false];
     this.#closed ??= new Promise((resolve) => {
-      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () => resolve(this.#publisher?.giveUp(evictionError("abandoned"))));
+      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () =>
+        resolve(this.#publisher?.giveUp(evictionError("abandoned"))),
+      );
       void this.#close(closing).then(() => resolve(timer.cancel()));
     });
     return this.#closed;
@@ -151,13 +172,18 @@ export class HostedSession implements Session, SessionParts, ConnectionHandler {
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
     const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
     // Clients could otherwise leave a message behind with each of any number of connections.
-    if (this.host.memory.publishingBytes > 2 * mqttLimits.publishingBytesPerBroker) this.#publisher?.giveUp(leftBehind());
+    if (this.host.memory.publishingBytes > 2 * mqttLimits.publishingBytesPerBroker)
+      this.#publisher?.giveUp(leftBehind());
     await this.#publisher?.settled();
     line.forget(connectionId);
     const last =
       will === "postpone"
         ? line.request(connectionId, { kind: "unsubscribe", filters: [] })
-        : line.request(connectionId, { kind: "disconnect", sendsWill: will === "send" && (this.#hasStarted || "if owed"), expiryMs });
+        : line.request(connectionId, {
+            kind: "disconnect",
+            sendsWill: will === "send" && (this.#hasStarted || "if owed"),
+            expiryMs,
+          });
     await Promise.all([last.catch(expected), leaving]);
   }
 

@@ -3,7 +3,9 @@ import type { StoredMessage } from "../../model/message.js";
 import type { Grant } from "../../model/subscription.js";
 import type { InflightMessage, Place } from "../../state/sessions/steps.js";
 
-/** A message on its way to one client. It usually has only a place, so a slow subscriber keeps no payloads in memory. */
+/**
+ * A message on its way to one client. It usually has only a place, so a slow subscriber keeps no payloads in memory.
+ */
 export class Outgoing implements Place {
   readonly source: ReplicaSetId;
   readonly offset: number;

@@ -10,19 +10,26 @@ export type Acknowledgement = Parameters<Session["acknowledge"]>[0];
 
 type Progress = Record<"released" | "finished" | "lost", number[]>;
 
-const isUnanswered = (outgoing: Outgoing | undefined): boolean => outgoing?.awaits === "puback" || outgoing?.awaits === "pubrec";
+const isUnanswered = (outgoing: Outgoing | undefined): boolean =>
+  outgoing?.awaits === "puback" || outgoing?.awaits === "pubrec";
 
 /** The packet ids of the deliveries to one client, and their acknowledgements. */
 export class PacketWindow {
   readonly #session: SessionParts;
-  /** Also has the in-flight messages that wait for their turn, because a client may acknowledge what its former connection has received. */
+  /**
+   * Also has the in-flight messages that wait for their turn, because a client may acknowledge what its former
+   * connection has received.
+   */
   #byId: Map<number, Outgoing> | undefined;
   #sent = 0;
   #lastId = 0;
   #newest: Outgoing | undefined;
   /** The oldest delivery that had no answer at the last PINGREQ. */
   #overdue: Outgoing | undefined;
-  /** Whether a further PINGREQ has followed. The client has then read a PINGRESP that came after `#overdue`, because it would otherwise have given up. */
+  /**
+   * Whether a further PINGREQ has followed. The client has then read a PINGRESP that came after `#overdue`, because it
+   * would otherwise have given up.
+   */
   #isReading = false;
   /** The serials that the coordinator is told at the end of this turn. */
   #progress: Progress | undefined;
@@ -42,7 +49,10 @@ export class PacketWindow {
     return count;
   }
 
-  /** The delivery at which the client seems to have stopped reading: it has sent one PINGREQ since, but has answered neither that delivery nor the newest. */
+  /**
+   * The delivery at which the client seems to have stopped reading: it has sent one PINGREQ since, but has answered
+   * neither that delivery nor the newest.
+   */
   get stalledAt(): Outgoing | undefined {
     return !this.#isReading && isUnanswered(this.#overdue) && isUnanswered(this.#newest) ? this.#overdue : undefined;
   }
@@ -84,13 +94,21 @@ export class PacketWindow {
       if (awaits !== "commit") this.release(outgoing, packetId);
       return true;
     }
-    if (isEarly ? (packet === "pubcomp") !== (inflight?.isReleased === true) : awaits !== (packet === "refusal" ? "pubrec" : packet)) return false;
+    if (
+      isEarly
+        ? (packet === "pubcomp") !== (inflight?.isReleased === true)
+        : awaits !== (packet === "refusal" ? "pubrec" : packet)
+    )
+      return false;
     this.#byId = without(this.#byId, packetId);
     this.finish(outgoing, "finished");
     return true;
   }
 
-  /** Sends PUBREL, after which the client forgets the id. A successor would otherwise repeat the PUBLISH, so the coordinator must know first. */
+  /**
+   * Sends PUBREL, after which the client forgets the id. A successor would otherwise repeat the PUBLISH, so the
+   * coordinator must know first.
+   */
   release(outgoing: Outgoing, packetId: number): void {
     const { inflight } = outgoing;
     const mustCommit = inflight !== undefined && inflight.isReleased !== true;

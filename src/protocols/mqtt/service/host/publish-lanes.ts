@@ -20,14 +20,20 @@ export interface LaneRecord {
 }
 
 export interface LaneWriter {
-  /** Once it is set, no further record is written. The client sends the failed ones again, and later ones must not precede them. */
+  /**
+   * Once it is set, no further record is written. The client sends the failed ones again, and later ones must not
+   * precede them.
+   */
   readonly failure: QuireError | undefined;
   written(record: LaneRecord, error: QuireError | undefined): void;
 }
 
 const PURGE_MS = 100;
 
-/** Collects the messages of all connections into one `write` at a time for each source, which costs far less than a `write` for each message. */
+/**
+ * Collects the messages of all connections into one `write` at a time for each source, which costs far less than a
+ * `write` for each message.
+ */
 export class PublishLanes {
   readonly #routing: MqttRouting;
   readonly #lanes = new Map<ReplicaSetId, Fifo<LaneRecord>>();
@@ -67,7 +73,10 @@ export class PublishLanes {
     const topicId = this.#routing.view.partitionOf(id)?.topic.topicId ?? "";
     for (let batch = this.#take(topic, lane); batch.length > 0; batch = this.#take(topic, lane)) {
       const records = batch.map(({ record, job }) => (job === null ? record : { ...record, job }));
-      const outcome = await write(this.#routing, topic, records, call, { topicId, partition }).then((parts) => parts[0]?.outcome, expected);
+      const outcome = await write(this.#routing, topic, records, call, { topicId, partition }).then(
+        (parts) => parts[0]?.outcome,
+        expected,
+      );
       for (const each of batch) each.writer.written(each, outcome instanceof QuireError ? outcome : undefined);
     }
     this.#lanes.delete(id);

@@ -38,12 +38,21 @@ export class Publisher implements LaneWriter {
   readonly #session: SessionParts;
   readonly #waiting = new Fifo<Publish | Release>();
   #isBlocked = false;
-  /** The unanswered requests to the lanes and to the outbox. A message waits for those on the other way, which could otherwise be stored after it. */
+  /**
+   * The unanswered requests to the lanes and to the outbox. A message waits for those on the other way, which could
+   * otherwise be stored after it.
+   */
   #inLanes = 0;
   #inOutbox = 0;
-  /** The packet ids with an unanswered request. Each has at most one, so that repeated requests cannot store a message twice. */
+  /**
+   * The packet ids with an unanswered request. Each has at most one, so that repeated requests cannot store a message
+   * twice.
+   */
   #busyIds: Set<number> | undefined;
-  /** The ids that wait for PUBREL. A stored session needs this copy too: after a refused repetition, the client would reuse an id that the coordinator has. */
+  /**
+   * The ids that wait for PUBREL. A stored session needs this copy too: after a refused repetition, the client would
+   * reuse an id that the coordinator has.
+   */
   #receivedIds: Set<number> | undefined;
   #bytes = 0;
   #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
@@ -76,7 +85,10 @@ export class Publisher implements LaneWriter {
   }
 
   release(packetId: number, done: Release["done"]): void {
-    if (this.#waiting.size >= WAITING_MAX) return this.#session.end(new QuireError("THROTTLED", `more than ${WAITING_MAX} PUBRELs wait; send each only once`));
+    if (this.#waiting.size >= WAITING_MAX)
+      return this.#session.end(
+        new QuireError("THROTTLED", `more than ${WAITING_MAX} PUBRELs wait; send each only once`),
+      );
     this.#waiting.push({ packetId, done });
     this.#run();
   }
@@ -90,7 +102,10 @@ export class Publisher implements LaneWriter {
     return this.isBusy ? this.#until(() => !this.isBusy) : undefined;
   }
 
-  /** Refuses the messages that have not left this broker. The client repeats them elsewhere, and a late copy would follow its newer ones, or its will. */
+  /**
+   * Refuses the messages that have not left this broker. The client repeats them elsewhere, and a late copy would
+   * follow its newer ones, or its will.
+   */
   giveUp(why: QuireError): void {
     this.failure ??= why;
     if (this.#inLanes > 0) this.#session.host.lanes.purgeSoon();
@@ -116,23 +131,34 @@ export class Publisher implements LaneWriter {
   }
 
   #run(): void {
-    for (let next = this.#waiting.at(0); next !== undefined && !this.#isBlocked && !this.#busyIds?.has(next.packetId); next = this.#waiting.at(0)) {
+    for (
+      let next = this.#waiting.at(0);
+      next !== undefined && !this.#isBlocked && !this.#busyIds?.has(next.packetId);
+      next = this.#waiting.at(0)
+    ) {
       if (next.message === undefined) this.#release(this.#waiting.shift() as Release);
       else if (!next.isChecked) this.#check(next);
       else if (!this.#begin(next)) break;
     }
     const due = this.#waiters?.filter(({ isDue }) => isDue());
     if (due === undefined || due.length === 0) return;
-    this.#waiters = due.length === this.#waiters?.length ? undefined : this.#waiters?.filter((waiter) => !due.includes(waiter));
+    this.#waiters =
+      due.length === this.#waiters?.length ? undefined : this.#waiters?.filter((waiter) => !due.includes(waiter));
     for (const { resolve } of due) resolve();
   }
 
-  /** The quota comes first, and so limits refused messages too. Its wait ends with the connection, and the message is still stored then. */
+  /**
+   * The quota comes first, and so limits refused messages too. Its wait ends with the connection, and the message is
+   * still stored then.
+   */
   #check(publish: Publish): void {
     const { call, access } = this.#session;
     publish.isChecked = true;
-    const turn = call.isLimited() ? call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: publish.bytes }) : undefined;
-    const permit = (): Promise<void> | undefined => (publish.refusal === undefined ? access.require("write", publish.message.name) : undefined);
+    const turn = call.isLimited()
+      ? call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: publish.bytes })
+      : undefined;
+    const permit = (): Promise<void> | undefined =>
+      publish.refusal === undefined ? access.require("write", publish.message.name) : undefined;
     const waiting = turn === undefined ? permit() : turn.then(permit, permit);
     if (waiting !== undefined) this.#block(publish, waiting);
   }
@@ -189,7 +215,8 @@ export class Publisher implements LaneWriter {
     this.#occupy(packetId);
     line.ask(connectionId, { kind: "release", packetId }, (outcome) => {
       this.#busyIds?.delete(packetId);
-      // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a failure, and would publish again.
+      // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a
+      // failure, and would publish again.
       if (outcome instanceof QuireError) this.#fail(outcome);
       else done(true);
       this.#run();
@@ -212,7 +239,8 @@ export class Publisher implements LaneWriter {
     const why = error ?? refusal;
     this.#count(-bytes - MESSAGE_BYTES);
     // The publisher of QoS 0 gets no answer.
-    if (why !== undefined && message.qos === 0) host.routing.mqtt.dropped.count("refused", 1, { clientId, why: why.message });
+    if (why !== undefined && message.qos === 0)
+      host.routing.mqtt.dropped.count("refused", 1, { clientId, why: why.message });
     if (error === undefined) done(refusal);
     else this.#fail(error);
   }
@@ -230,7 +258,10 @@ export class Publisher implements LaneWriter {
 
 /** The limits that a topic with large records does not raise. */
 function largeRefusal({ bytes, message: { payload } }: Publish, needsOutbox: boolean): QuireError | undefined {
-  if (needsOutbox && bytes > limits.batchBytes) return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a persistent session; use QoS 1");
+  if (needsOutbox && bytes > limits.batchBytes)
+    return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a persistent session; use QoS 1");
   const limit = limits.keyAndHeadersBytes;
-  return bytes - payload.length > limit ? tooLarge(bytes, limit, "without the payload; send fewer properties") : undefined;
+  return bytes - payload.length > limit
+    ? tooLarge(bytes, limit, "without the payload; send fewer properties")
+    : undefined;
 }

@@ -3,10 +3,16 @@ import type { RetainedPage, RetainedQuery } from "../retained-port.js";
 import { retrying } from "../retrying.js";
 import type { SessionParts } from "./session-parts.js";
 
-/** Waits for a leader whose index is behind or whose store is down, as long as the connection lasts. Reconnects would only add load. @throws QuireError */
+/**
+ * Waits for a leader whose index is behind or whose store is down, as long as the connection lasts. Reconnects would
+ * only add load.
+ *
+ * @throws QuireError
+ */
 export async function retainedPage(session: SessionParts, query: RetainedQuery): Promise<RetainedPage> {
   const { routing } = session.host;
   if (session.hasEnded) throw new QuireError("CANCELLED", "the connection has ended");
-  const isFinal = ({ reason }: QuireError): boolean => (reason !== "DEADLINE" && reason !== "STORE_UNAVAILABLE") || session.hasEnded;
+  const isFinal = ({ reason }: QuireError): boolean =>
+    (reason !== "DEADLINE" && reason !== "STORE_UNAVAILABLE") || session.hasEnded;
   return await retrying(routing, routing.mqtt.stopped, () => routing.mqtt.retained.page(query), isFinal);
 }

@@ -20,7 +20,10 @@ export interface OwedScan {
 
 const PAGE_MESSAGES = 256;
 
-/** Sends the retained messages of new subscriptions, one page at a time. Live messages wait meanwhile, so that no name goes back to an older value. */
+/**
+ * Sends the retained messages of new subscriptions, one page at a time. Live messages wait meanwhile, so that no name
+ * goes back to an older value.
+ */
 export class RetainedScans {
   readonly #session: SessionParts;
   readonly #sender: Sender;
@@ -58,26 +61,48 @@ export class RetainedScans {
   }
 
   /** Passes the sources that have no match. */
-  async #nextPage({ filter, cut, after, mappingsVersion }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
+  async #nextPage({
+    filter,
+    cut,
+    after,
+    mappingsVersion,
+  }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
     const { view, mqtt } = this.#session.host.routing;
     const { mappings } = mqtt;
     // The scan may have begun on a broker with newer mappings.
-    if (mqttOf(view).version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined)) await mappings.catchUp();
+    if (mqttOf(view).version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined))
+      await mappings.catchUp();
     const sources = new Map(mappings.sourcesOf(filter).map((source) => [source.id, source]));
     for (const [at, [id, before]] of cut.entries()) {
       const source = sources.get(id);
-      const page = source && (await retainedPage(this.#session, { source, filter, before, after: at === 0 ? after : "", countMax: PAGE_MESSAGES }));
+      const page =
+        source &&
+        (await retainedPage(this.#session, {
+          source,
+          filter,
+          before,
+          after: at === 0 ? after : "",
+          countMax: PAGE_MESSAGES,
+        }));
       if (page !== undefined && (page.messages.length > 0 || page.next !== undefined)) return { source: id, page };
     }
     return { source: cut.at(-1)?.[0] as ReplicaSetId, page: { messages: [], next: undefined } };
   }
 
-  /** New mappings may have moved a message past the scan. A further pass then finds the moved ones, which have negative offsets. */
+  /**
+   * New mappings may have moved a message past the scan. A further pass then finds the moved ones, which have negative
+   * offsets.
+   */
   #progress({ filter, cut, mappingsVersion }: Scan, source: ReplicaSetId, next: string | undefined): ScanProgress {
     const { view, mqtt } = this.#session.host.routing;
     const left = cut.slice(cut.findIndex(([id]) => id === source) + (next === undefined ? 1 : 0));
-    if (left.length > 0 || mqttOf(view).version <= mappingsVersion) return { cut: left, after: next ?? "", mappingsVersion };
-    return { cut: mqtt.mappings.sourcesOf(filter).map(({ id }) => [id, 0]), after: "", mappingsVersion: mqttOf(view).version };
+    if (left.length > 0 || mqttOf(view).version <= mappingsVersion)
+      return { cut: left, after: next ?? "", mappingsVersion };
+    return {
+      cut: mqtt.mappings.sourcesOf(filter).map(({ id }) => [id, 0]),
+      after: "",
+      mappingsVersion: mqttOf(view).version,
+    };
   }
 
   /** The progress is committed first, so the next connection repeats no message with QoS 0 and misses no other. */
@@ -110,7 +135,10 @@ export class RetainedScans {
   #send(owed: OwedScan, source: ReplicaSetId, messages: readonly StoredMessage[], rest: Scan | null): void {
     const { filter } = owed.scan;
     if (this.#owed?.get(filter) !== owed) return;
-    for (const message of messages) this.#sender.add(Object.assign(new Outgoing(source, message.offset, [owed.grant]), { message, isRetained: true }));
+    for (const message of messages)
+      this.#sender.add(
+        Object.assign(new Outgoing(source, message.offset, [owed.grant]), { message, isRetained: true }),
+      );
     if (rest === null || rest.cut.length === 0) this.delete(filter);
     else owed.scan = rest;
   }

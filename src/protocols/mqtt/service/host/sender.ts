@@ -18,7 +18,8 @@ import { retainedPage } from "./retained-page.js";
 import type { SessionParts } from "./session-parts.js";
 
 /** A message for many overlapping subscriptions takes the memory of several. */
-const weightOf = (queued: Outgoing | (() => void)): number => (typeof queued === "function" ? 1 : 1 + (queued.grants.length >>> 3));
+const weightOf = (queued: Outgoing | (() => void)): number =>
+  typeof queued === "function" ? 1 : 1 + (queued.grants.length >>> 3);
 
 /** Sends the messages for one client in their order, as fast as its socket, its window and its quota allow. */
 export class Sender implements LiveSubscriber {
@@ -51,13 +52,19 @@ export class Sender implements LiveSubscriber {
     if (this.#holds === 0 && this.#queue.size === 0 && this.#maySend() && this.#send(outgoing, message)) return;
     const { memory } = session.host;
     // A queue may be as long as the free room, so the longest ones reach their limit first.
-    const limit = Math.min(session.queuedMax, Math.max(mqttLimits.queuedWhenShort, mqttLimits.queuedPerBroker - memory.queued));
+    const limit = Math.min(
+      session.queuedMax,
+      Math.max(mqttLimits.queuedWhenShort, mqttLimits.queuedPerBroker - memory.queued),
+    );
     if (this.#weight >= limit) return this.#overflow(message, grants, limit);
     this.#count(weightOf(outgoing));
     (this.#held ?? this.#queue).push(outgoing);
   }
 
-  /** Ignores the in-flight messages that it has already. Released ones go first, because a PUBREL must not wait behind a message for which the window has no room. */
+  /**
+   * Ignores the in-flight messages that it has already. Released ones go first, because a PUBREL must not wait behind a
+   * message for which the window has no room.
+   */
   addInflight(inflightMessages: readonly InflightMessage[]): void {
     const fresh = inflightMessages.filter(({ serial }) => serial > this.#lastInflightSerial);
     this.#lastInflightSerial = fresh.at(-1)?.serial ?? this.#lastInflightSerial;
@@ -65,7 +72,9 @@ export class Sender implements LiveSubscriber {
       const outgoing = new Outgoing(inflight.source, inflight.offset, inflight.grants);
       outgoing.inflight = inflight;
       outgoing.isRetained = inflight.retainedName !== undefined;
-      outgoing.message = this.page?.find(({ name, offset }) => offset === inflight.offset && name === inflight.retainedName);
+      outgoing.message = this.page?.find(
+        ({ name, offset }) => offset === inflight.offset && name === inflight.retainedName,
+      );
       this.window.expect(outgoing, packetIdOf(inflight.serial));
       this.add(outgoing);
     }
@@ -115,7 +124,10 @@ export class Sender implements LiveSubscriber {
     this.#isBusy = false;
   }
 
-  /** Counts the messages that end with the connection. Coordinators keep the in-flight messages and the shared deliveries. */
+  /**
+   * Counts the messages that end with the connection. Coordinators keep the in-flight messages and the shared
+   * deliveries.
+   */
   close(reason: DropReason): void {
     const { host, clientId } = this.#session;
     let lost = this.#held?.length ?? 0;
@@ -160,7 +172,8 @@ export class Sender implements LiveSubscriber {
     if (delivery === undefined || (isRepeated && delivery.qos === 0)) return this.#skip(outgoing, 0, undefined);
     const { qos } = delivery;
     if (!access.mayReceive(message.name)) return this.#skip(outgoing, qos, "denied");
-    if (readable === undefined || this.#isTooWide(outgoing, message)) return this.#skip(outgoing, qos, "unreadable_name", message.name);
+    if (readable === undefined || this.#isTooWide(outgoing, message))
+      return this.#skip(outgoing, qos, "unreadable_name", message.name);
     const seconds = remainingSeconds(message, host.routing.time);
     // The standard lets no message expire whose delivery has begun.
     if (seconds === -1 && !isRepeated) return this.#skip(outgoing, qos, "message_expired");
@@ -184,11 +197,15 @@ export class Sender implements LiveSubscriber {
     return !host.routing.mqttBroker.emojiNames || host.stalls.blocks(clientId, outgoing);
   }
 
-  /** A client that has received a repeated message with QoS 2 still needs its PUBREL. It would otherwise ignore the next message with that id. */
+  /**
+   * A client that has received a repeated message with QoS 2 still needs its PUBREL. It would otherwise ignore the next
+   * message with that id.
+   */
   #skip(outgoing: Outgoing, qosMax: number, reason: DropReason | undefined, messageName?: string): true {
     const { window } = this;
     if (reason !== undefined) this.#drop(reason, messageName);
-    const mayHoldId = qosMax === 2 && window.isRepeated(outgoing) && outgoing.grants.some((grant) => grantedQos(grant) === 2);
+    const mayHoldId =
+      qosMax === 2 && window.isRepeated(outgoing) && outgoing.grants.some((grant) => grantedQos(grant) === 2);
     if (mayHoldId) window.release(outgoing, window.idFor(outgoing));
     else window.finish(outgoing, reason !== undefined && !isRequested(reason) ? "lost" : "finished");
     return true;
@@ -201,7 +218,11 @@ export class Sender implements LiveSubscriber {
     if (qos === undefined || qos === 0) return;
     const remedy = "read faster, or use a persistent session, whose backlog stays on disk";
     this.#session.end(
-      new QuireError("BUFFER_FULL", `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`, { details: { limit } }),
+      new QuireError(
+        "BUFFER_FULL",
+        `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`,
+        { details: { limit } },
+      ),
     );
   }
 
@@ -225,9 +246,16 @@ export class Sender implements LiveSubscriber {
   async #read(outgoing: Outgoing): Promise<StoredMessage | undefined> {
     const { cache, mappings } = this.#session.host.routing.mqtt;
     const { offset, inflight } = outgoing;
-    const source = inflight?.retainedName === undefined ? undefined : mappings.sources().find(({ id }) => id === outgoing.source);
+    const source =
+      inflight?.retainedName === undefined ? undefined : mappings.sources().find(({ id }) => id === outgoing.source);
     for (let after: string | undefined = ""; source !== undefined && after !== undefined; ) {
-      const page = await retainedPage(this.#session, { source, filter: inflight?.retainedName as string, before: Math.max(0, offset + 1), after, countMax: 1 });
+      const page = await retainedPage(this.#session, {
+        source,
+        filter: inflight?.retainedName as string,
+        before: Math.max(0, offset + 1),
+        after,
+        countMax: 1,
+      });
       if (page.messages.length > 0) return page.messages[0];
       after = page.next;
     }

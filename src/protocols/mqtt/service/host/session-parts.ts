@@ -41,7 +41,10 @@ export interface SessionParts {
   readonly epoch: number;
   /** An earlier connection may have sent the in-flight messages up to this serial. */
   readonly repeatsThrough: number;
-  /** Whether the coordinator keeps the subscriptions and packet ids. Otherwise they end with the connection, and only this broker has them. */
+  /**
+   * Whether the coordinator keeps the subscriptions and packet ids. Otherwise they end with the connection, and only
+   * this broker has them.
+   */
   readonly isStored: boolean;
   /** Whether the client may be called. */
   readonly isRunning: boolean;

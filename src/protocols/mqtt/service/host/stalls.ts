@@ -5,8 +5,9 @@ const STALLS_MAX = 3;
 const CLIENTS_MAX = 10_000;
 
 /**
- * Remembers the message at which each client has stopped reading. At a name with a `WIDE_CHARACTER`, Paho for Java loses its reading thread. It still sends
- * PINGREQ, misses the answer, and connects again. A connection that merely breaks sends no PINGREQ after the message, and does not count.
+ * Remembers the message at which each client has stopped reading. At a name with a `WIDE_CHARACTER`, Paho for Java
+ * loses its reading thread. It still sends PINGREQ, misses the answer, and connects again. A connection that merely
+ * breaks sends no PINGREQ after the message, and does not count.
  */
 export class Stalls {
   /** By client id, with the latest stall last. */

@@ -19,7 +19,10 @@ import type { SessionParts } from "./session-parts.js";
 /** A resumed session needs its cut only for QoS 0, so a source without a leader must not keep the device out. */
 const RESUME_MS = 3_000;
 
-/** The subscriptions of one connection. The methods must not overlap, except for `close`. They throw a QuireError if the connection must end. */
+/**
+ * The subscriptions of one connection. The methods must not overlap, except for `close`. They throw a QuireError if the
+ * connection must end.
+ */
 export class Subscriptions {
   readonly #session: SessionParts;
   readonly #sender: Sender;
@@ -44,10 +47,14 @@ export class Subscriptions {
     for (const scan of scans) this.#scans.add({ scan, grant: this.#grants.get(scan.filter) as Grant, liveCut: [] });
     const filters = [...this.#grants.keys()];
     await this.#goLive(filters, () => {}, RESUME_MS);
-    for (const filter of filters.filter(isShared)) if ((await this.#denial(filter)) === undefined) await this.#join(filter, []);
+    for (const filter of filters.filter(isShared))
+      if ((await this.#denial(filter)) === undefined) await this.#join(filter, []);
   }
 
-  async subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): Promise<void> {
+  async subscribe(
+    requests: readonly SubscriptionRequest[],
+    done: (outcomes: readonly (Qos | QuireError)[]) => void,
+  ): Promise<void> {
     const refusals = new Map<string, QuireError>();
     const accepted = new Map<string, Subscribing>();
     let tooMany: QuireError | undefined;
@@ -56,10 +63,15 @@ export class Subscriptions {
       const isNew = !this.#grants.has(filter);
       // The limit also bounds the work for a packet with very many refused filters.
       if (isNew && !this.#hasRoomFor(filter, refusals.size)) tooMany ??= tooManySubscriptions();
-      const refusal = refusals.get(filter) ?? (isNew ? tooMany : undefined) ?? textRefusal("filter", filter) ?? (await this.#denial(filter));
+      const refusal =
+        refusals.get(filter) ??
+        (isNew ? tooMany : undefined) ??
+        textRefusal("filter", filter) ??
+        (await this.#denial(filter));
       if (refusal !== undefined) refusals.set(filter, refusal);
       else {
-        const wantsRetained = sendsRetained === "always" || (sendsRetained === "if new" && isNew) || accepted.get(filter)?.[2] === true;
+        const wantsRetained =
+          sendsRetained === "always" || (sendsRetained === "if new" && isNew) || accepted.get(filter)?.[2] === true;
         accepted.set(filter, [filter, toGrant(request), wantsRetained && !isShared(filter)]);
         this.#put(filter, toGrant(request));
       }
@@ -102,7 +114,10 @@ export class Subscriptions {
   }
 
   #hasRoomFor(filter: string, refused: number): boolean {
-    return this.#grants.size + refused < mqttLimits.subscriptionsPerSession && this.#filterBytes + sizeOf(filter) <= mqttLimits.filterBytesPerSession;
+    return (
+      this.#grants.size + refused < mqttLimits.subscriptionsPerSession &&
+      this.#filterBytes + sizeOf(filter) <= mqttLimits.filterBytesPerSession
+    );
   }
 
   async #denial(filter: string): Promise<QuireError | undefined> {
@@ -123,10 +138,13 @@ export class Subscriptions {
 
   async #store(filters: readonly Subscribing[], cut: Cut, mappingsVersion: number): Promise<Answers["subscribe"]> {
     const { isStored, line, connectionId } = this.#session;
-    if (isStored && filters.length > 0) return await line.request(connectionId, { kind: "subscribe", filters, cut, mappingsVersion });
+    if (isStored && filters.length > 0)
+      return await line.request(connectionId, { kind: "subscribe", filters, cut, mappingsVersion });
     return {
       refused: [],
-      scans: filters.flatMap(([filter, , wantsRetained]) => (wantsRetained ? [{ serial: 0, filter, cut, after: "", mappingsVersion }] : [])),
+      scans: filters.flatMap(([filter, , wantsRetained]) =>
+        wantsRetained ? [{ serial: 0, filter, cut, after: "", mappingsVersion }] : [],
+      ),
     };
   }
 
@@ -160,7 +178,8 @@ function tooManySubscriptions(): QuireError {
   const { subscriptionsPerSession: limit, filterBytesPerSession } = mqttLimits;
   return new QuireError(
     "QUOTA_EXCEEDED",
-    `a session may have ${limit} subscriptions with ${filterBytesPerSession} bytes of memory in all; use fewer or shorter filters`,
+    `a session may have ${limit} subscriptions with ${filterBytesPerSession} bytes of memory in all; ` +
+      "use fewer or shorter filters",
     {
       details: { limit },
     },

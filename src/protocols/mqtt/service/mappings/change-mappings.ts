@@ -8,7 +8,12 @@ import { topicNotFound } from "../../../../base/refusals.js";
 import { abortable } from "../../../../base/waiting.js";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
 import { checkReady } from "../../../../server/routing/topics.js";
-import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../model/mapping.js";
+import {
+  type ChangedMappings,
+  checkMappingFilters,
+  DEFAULT_MQTT_TOPIC,
+  type MappingTable,
+} from "../../model/mapping.js";
 import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { MqttRouting } from "../mqtt-routing.js";
@@ -22,8 +27,16 @@ export async function listMappings({ view, mqtt }: MqttRouting): Promise<Mapping
   return { version, mappings, defaultPartitions };
 }
 
-/** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `changeMqtt` */
-export async function setMappings(routing: MqttRouting, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
+/**
+ * Resolves when the connected brokers use the new mappings.
+ *
+ * @throws QuireError INVALID_NAME, and the errors of `changeMqtt`
+ */
+export async function setMappings(
+  routing: MqttRouting,
+  change: MappingsChange,
+  context: CallContext,
+): Promise<ChangedMappings> {
   const { view, mqtt } = routing;
   const topics = change.mappings.map(({ topic }) => topic);
   checkMappingFilters(change.mappings.map(({ filter }) => filter));
@@ -39,7 +52,10 @@ export async function setMappings(routing: MqttRouting, change: MappingsChange, 
     topics,
     ownCall(() => context.remainingMs(), context.signal),
   );
-  const table = await routing.mqtt.controllerCalls.change({ command: { ...change, kind: "set-mqtt-mappings", added } }, context);
+  const table = await routing.mqtt.controllerCalls.change(
+    { command: { ...change, kind: "set-mqtt-mappings", added } },
+    context,
+  );
   await awaitBrokers(routing, { mqttVersion: table.version }, context);
   return { ...table, isMovingRetained: !(await haveRetainedMoved(routing, context)) };
 }

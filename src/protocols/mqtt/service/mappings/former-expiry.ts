@@ -7,7 +7,10 @@ import { expected } from "../retrying.js";
 
 const CHECK_MS = 60_000;
 
-/** Lets the controller forget former mappings, so that feeds stop reading their topics. It has no timer while there are none. */
+/**
+ * Lets the controller forget former mappings, so that feeds stop reading their topics. It has no timer while there are
+ * none.
+ */
 export class FormerExpiry {
   readonly #routing: MqttRouting;
   readonly #stopping = new AbortController();
@@ -37,7 +40,8 @@ export class FormerExpiry {
   async #run(): Promise<void> {
     const { clock } = this.#routing;
     this.#isRunning = true;
-    // The hour may have passed while the cluster was down. Feeds then need time for the last records of the former topics.
+    // The hour may have passed while the cluster was down. Feeds then need time for the last records of the former
+    // topics.
     await pause(clock, mappingLimits.overlapMs, this.#stopping.signal);
     while (this.#hasWork) {
       // The next check tries again.

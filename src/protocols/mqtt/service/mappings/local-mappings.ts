@@ -30,7 +30,10 @@ export class LocalMappings implements Mappings {
   constructor(routing: MqttRouting) {
     const { view, clock } = routing;
     this.#routing = routing;
-    view.watch(() => (this.#aloneSinceMs = view.controller === undefined ? (this.#aloneSinceMs ?? clock.monotonicMs()) : undefined));
+    view.watch(
+      () =>
+        (this.#aloneSinceMs = view.controller === undefined ? (this.#aloneSinceMs ?? clock.monotonicMs()) : undefined),
+    );
   }
 
   topicOf(name: string): string {
@@ -91,7 +94,10 @@ export class LocalMappings implements Mappings {
   /** After a restart or minutes without the controller, the view may show mappings that no feed admits any more. */
   #isRecent(): boolean {
     const { view, clock } = this.#routing;
-    return view.ready && (this.#aloneSinceMs === undefined || clock.monotonicMs() - this.#aloneSinceMs < mappingLimits.aloneMs);
+    return (
+      view.ready &&
+      (this.#aloneSinceMs === undefined || clock.monotonicMs() - this.#aloneSinceMs < mappingLimits.aloneMs)
+    );
   }
 
   async #prepare(): Promise<void> {
@@ -100,7 +106,10 @@ export class LocalMappings implements Mappings {
     if (this.#isPrepared()) return;
     const call = this.#call(PREPARE_MS_MAX);
     const added = await newSources(routing, [DEFAULT_MQTT_TOPIC], call);
-    const { defaultPartitions } = await routing.mqtt.controllerCalls.change({ command: { kind: "start-mqtt", added } }, call);
+    const { defaultPartitions } = await routing.mqtt.controllerCalls.change(
+      { command: { kind: "start-mqtt", added } },
+      call,
+    );
     try {
       if (defaultPartitions === 0) await createTopic(routing, { name: DEFAULT_MQTT_TOPIC, partitions: 1 }, call);
     } catch (thrown) {

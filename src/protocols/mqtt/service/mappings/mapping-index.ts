@@ -9,7 +9,10 @@ import type { Source } from "../mappings-port.js";
 type View = Pick<ClusterView, "section" | "topic">;
 type Table = readonly (Mapping & { readonly pattern: RegExp })[];
 
-/** One state of the mappings and their topics, prepared for lookups that allocate nothing. `Mappings` describes the methods. */
+/**
+ * One state of the mappings and their topics, prepared for lookups that allocate nothing. `Mappings` describes the
+ * methods.
+ */
 export class MappingIndex {
   readonly sources: readonly Source[];
   readonly #info: MqttInfo;
@@ -23,7 +26,10 @@ export class MappingIndex {
     this.#info = mqttOf(view);
     const { mappings, former, topics } = mqttOf(view);
     this.#present = compile(mappings);
-    const replaced = former.map(({ mappings, replacedMs }) => ({ table: compile(mappings), untilMs: replacedMs + mappingLimits.overlapMs }));
+    const replaced = former.map(({ mappings, replacedMs }) => ({
+      table: compile(mappings),
+      untilMs: replacedMs + mappingLimits.overlapMs,
+    }));
     this.#tables = [{ table: this.#present, untilMs: Number.POSITIVE_INFINITY }, ...replaced.reverse()];
     const known = new Map(before.map((source) => [source.id, source]));
     for (const { topic, topicId, firstOffsets } of topics) {
@@ -38,7 +44,10 @@ export class MappingIndex {
   }
 
   isCurrent(view: View): boolean {
-    return mqttOf(view) === this.#info && this.#info.topics.every(({ topic }) => view.topic(topic)?.partitions === this.#byTopic.get(topic)?.length);
+    return (
+      mqttOf(view) === this.#info &&
+      this.#info.topics.every(({ topic }) => view.topic(topic)?.partitions === this.#byTopic.get(topic)?.length)
+    );
   }
 
   topicOf(name: string): string {
@@ -48,7 +57,9 @@ export class MappingIndex {
   homeOf(name: string, key: Buffer): Source | undefined {
     const mapping = firstMatch(this.#present, name);
     const partitions = mapping?.partitions ?? this.#info.defaultPartitions;
-    return this.#byTopic.get(mapping?.topic ?? DEFAULT_MQTT_TOPIC)?.[partitions === 1 ? 0 : partitionOfKey(key, partitions)];
+    return this.#byTopic.get(mapping?.topic ?? DEFAULT_MQTT_TOPIC)?.[
+      partitions === 1 ? 0 : partitionOfKey(key, partitions)
+    ];
   }
 
   admits(topic: string, name: string, timestampMs: number): boolean {
@@ -83,7 +94,10 @@ function firstMatch(table: Table, name: string): Mapping | undefined {
 const compile = (mappings: readonly Mapping[]): Table =>
   mappings.map(({ filter, topic, partitions }) => ({ filter, topic, partitions, pattern: patternOf(filter) }));
 
-/** Matches the same names as `covers`. A wildcard ends at the next slash, so the time is linear in the length of the name. */
+/**
+ * Matches the same names as `covers`. A wildcard ends at the next slash, so the time is linear in the length of the
+ * name.
+ */
 function patternOf(filter: string): RegExp {
   const start = /^[+#]/.test(filter) ? "^(?!\\$)" : "^";
   if (filter === "#") return new RegExp(start);

@@ -5,10 +5,20 @@ import type { SourceTopic } from "../../state/mappings/mqtt-info.js";
 import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 
-/** Returns the present ends of those named topics that exist and are no sources yet. @throws QuireError if a leader does not answer */
-export function newSources(routing: MqttRouting, names: readonly string[], context: CallContext): Promise<SourceTopic[]> {
+/**
+ * Returns the present ends of those named topics that exist and are no sources yet.
+ *
+ * @throws QuireError if a leader does not answer
+ */
+export function newSources(
+  routing: MqttRouting,
+  names: readonly string[],
+  context: CallContext,
+): Promise<SourceTopic[]> {
   const { view } = routing;
-  const topics = [...new Set(names)].filter((name) => !mqttOf(view).topics.some(({ topic }) => topic === name)).flatMap((name) => view.topic(name) ?? []);
+  const topics = [...new Set(names)]
+    .filter((name) => !mqttOf(view).topics.some(({ topic }) => topic === name))
+    .flatMap((name) => view.topic(name) ?? []);
   return Promise.all(
     topics.map(async ({ name: topic, topicId, assignments }) => {
       const queries = assignments.map(({ partition }) => ({ topic, partition, position: { kind: "latest" } as const }));

@@ -3,7 +3,10 @@ import type { Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedCalls } from "./retained-calls.js";
 
-/** Remembers which sources have handed over their messages since the mappings last changed, so that a broker asks each of them once. */
+/**
+ * Remembers which sources have handed over their messages since the mappings last changed, so that a broker asks each
+ * of them once.
+ */
 export class Arrivals {
   readonly #view: MqttRouting["view"];
   readonly #calls: RetainedCalls;

@@ -41,7 +41,10 @@ type Task = "index" | "move" | "sweep";
 
 const RETRY_MS = 1_000;
 
-/** The retained messages of a partition during one term in which this broker leads it. Answers `RetainedCalls`, and runs the background tasks. */
+/**
+ * The retained messages of a partition during one term in which this broker leads it. Answers `RetainedCalls`, and runs
+ * the background tasks.
+ */
 export class LedSource {
   readonly store: RetainedStore;
   readonly indexer: Indexer;
@@ -68,7 +71,10 @@ export class LedSource {
       ignoresJobOptions: !parts.routing.mqttBroker.strictMessages,
     });
     this.#mover = new Mover(this.store, parts);
-    this.#sweeper = new Sweeper(this.store, async () => !(await Promise.all(this.#others().map(({ id }) => calls.settle(id, undefined)))).includes(false));
+    this.#sweeper = new Sweeper(
+      this.store,
+      async () => !(await Promise.all(this.#others().map(({ id }) => calls.settle(id, undefined)))).includes(false),
+    );
     this.#unwatch = replica.watch(() => this.wake());
     this.wake();
   }
@@ -76,7 +82,8 @@ export class LedSource {
   /** Undefined if the partition is no source any more, and only hands over its messages. */
   get source(): Source | undefined {
     const among = this.#parts.mappings.sources();
-    if (this.#found?.among !== among) this.#found = { among, source: among.find(({ id }) => id === this.store.replica.replicaSetId) };
+    if (this.#found?.among !== among)
+      this.#found = { among, source: among.find(({ id }) => id === this.store.replica.replicaSetId) };
     return this.#found.source;
   }
 
@@ -84,7 +91,8 @@ export class LedSource {
   wake(): void {
     if (this.#isClosed || !this.store.isLed) return;
     const { lingerMs, sweepMs } = retainedLimits;
-    if (this.indexer.position < readableOffset(this.store.replica)) this.#schedule("index", lingerMs, () => this.indexer.reach());
+    if (this.indexer.position < readableOffset(this.store.replica))
+      this.#schedule("index", lingerMs, () => this.indexer.reach());
     else if (this.indexer.needsCheckpoint) this.#schedule("index", lingerMs, () => this.indexer.step());
     if (this.#mover.homeVersion < 0) this.#schedule("move", 0, () => this.#mover.run());
     if (this.store.state.table.size > 0) this.#schedule("sweep", sweepMs, () => this.#sweeper.sweep());
@@ -105,7 +113,10 @@ export class LedSource {
     const { rows, next } = findRows(this.store.state.table, request, (row) => {
       if (row.offset >= before || !isShown(row)) return "skip";
       bytes += row.bytes;
-      const isFull = entries.add(row.index).size > retainedLimits.pageEntries || bytes > retainedLimits.pageBytes || count >= countMax;
+      const isFull =
+        entries.add(row.index).size > retainedLimits.pageEntries ||
+        bytes > retainedLimits.pageBytes ||
+        count >= countMax;
       return count++ > 0 && isFull ? "stop" : "take";
     });
     return { copies: (await this.store.read(rows)).filter(({ value }) => value.length > 0).map(toSent), next };
@@ -118,7 +129,12 @@ export class LedSource {
       const isShown = this.#showing();
       const { rows, next } = findRows(store.state.table, range, (row) => (isShown(row) ? "take" : "skip"));
       const nowMs = store.local.time.now().latestMs;
-      const deletionOf = ({ key, acceptedMs }: Row) => ({ key, acceptedMs: Math.max(nowMs, acceptedMs + 1), expiresMs: 0, value: DELETED });
+      const deletionOf = ({ key, acceptedMs }: Row) => ({
+        key,
+        acceptedMs: Math.max(nowMs, acceptedMs + 1),
+        expiresMs: 0,
+        value: DELETED,
+      });
       return { count: rows.length === 0 ? 0 : await this.#add(rows.map(deletionOf)), next };
     });
   }
@@ -142,7 +158,10 @@ export class LedSource {
     });
   }
 
-  /** A restored message keeps the timestamp of its record. Of several records with that timestamp, it stems from the last. */
+  /**
+   * A restored message keeps the timestamp of its record. Of several records with that timestamp, it stems from the
+   * last.
+   */
   locate(records: readonly RetainedRecord[]): Promise<null> {
     const { store } = this;
     const byKey = new Map(records.map((record) => [record.key, record]));
@@ -155,7 +174,10 @@ export class LedSource {
       for (const some of inSteps(rows, ({ bytes }) => bytes)) {
         const located = (await store.read(some)).flatMap((copy) => {
           const { offset, timestampMs } = byKey.get(copy.key) as RetainedRecord;
-          return copy.value.length > 0 && messageOfValue(store.local.records, copy.value, offset)?.timestampMs === timestampMs ? { ...copy, offset } : [];
+          return copy.value.length > 0 &&
+            messageOfValue(store.local.records, copy.value, offset)?.timestampMs === timestampMs
+            ? { ...copy, offset }
+            : [];
         });
         if (located.length > 0) await store.add(located);
       }
@@ -175,7 +197,9 @@ export class LedSource {
     return { count, bytes };
   }
 
-  /** Stores messages that are no records of this partition. Successive ones of a name get different negative offsets. */
+  /**
+   * Stores messages that are no records of this partition. Successive ones of a name get different negative offsets.
+   */
   #add(copies: readonly Omit<Copy, "offset">[]): Promise<number> {
     const offset = -1 - this.store.state.progress.revision;
     return this.store.add(copies.map((copy) => ({ ...copy, offset }))).finally(() => this.wake());
@@ -200,7 +224,9 @@ export class LedSource {
 
   #others(filter?: string): Source[] {
     const { mappings } = this.#parts;
-    return (filter === undefined ? mappings.sources() : mappings.sourcesOf(filter)).filter(({ id }) => id !== this.store.replica.replicaSetId);
+    return (filter === undefined ? mappings.sources() : mappings.sourcesOf(filter)).filter(
+      ({ id }) => id !== this.store.replica.replicaSetId,
+    );
   }
 
   #confirm(): Promise<void> {
@@ -216,7 +242,10 @@ export class LedSource {
 
   #schedule(task: Task, delayMs: number, work: () => Promise<void>): void {
     if (this.#tasks.has(task)) return;
-    const timer = this.store.local.clock.after(delayMs + (this.#failing.has(task) ? RETRY_MS : 0), () => void this.#run(task, work));
+    const timer = this.store.local.clock.after(
+      delayMs + (this.#failing.has(task) ? RETRY_MS : 0),
+      () => void this.#run(task, work),
+    );
     this.#tasks.set(task, timer);
   }
 
@@ -227,7 +256,10 @@ export class LedSource {
     } catch (thrown) {
       const { reason, message: why } = expected(thrown);
       const isNews = !this.#failing.has(task) && !this.#isClosed && this.store.isLed && reason !== "NOT_READY";
-      this.#parts.routing.mqttBroker.logger[isNews ? "warn" : "debug"]({ ...this.store.at, reason, why }, `could not ${task} retained messages; trying again`);
+      this.#parts.routing.mqttBroker.logger[isNews ? "warn" : "debug"](
+        { ...this.store.at, reason, why },
+        `could not ${task} retained messages; trying again`,
+      );
       this.#failing.add(task);
     }
     this.#tasks.delete(task);

@@ -9,7 +9,10 @@ import { RetainedState } from "../../state/retained/retained-state.js";
 import type { Source } from "../mappings-port.js";
 import { LedSource, type RetainedParts } from "./led-source.js";
 
-/** Keeps a `LedSource` for each source that this broker leads, and for each former source that still has retained messages. */
+/**
+ * Keeps a `LedSource` for each source that this broker leads, and for each former source that still has retained
+ * messages.
+ */
 export class LedSources {
   readonly #parts: RetainedParts;
   readonly #led = new Map<ReplicaSetId, LedSource>();
@@ -28,7 +31,11 @@ export class LedSources {
     if (!this.#isSource(id)) return undefined;
     const { indexer, store } = this.of(id);
     const late = (): QuireError => store.notReady(`the records before offset ${end} are still being examined`);
-    return store.local.deadlines.within(store.local.confirmMsMax, late, (resolve, reject) => void indexer.reach(end).then(resolve, reject));
+    return store.local.deadlines.within(
+      store.local.confirmMsMax,
+      late,
+      (resolve, reject) => void indexer.reach(end).then(resolve, reject),
+    );
   }
 
   all(): LedSource[] {
@@ -42,7 +49,8 @@ export class LedSources {
     const known = this.#led.get(id);
     if (known?.store.isLed) return known;
     const found = view.partitionOf(id);
-    if (found === undefined) throw new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${id}`);
+    if (found === undefined)
+      throw new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${id}`);
     const at = { topic: found.topic.name, partition: found.partition.partition };
     const led = new LedSource(this.#parts, at, mqttBroker.partitions.serving(at).replica);
     known?.close();
@@ -72,11 +80,20 @@ export class LedSources {
       this.#led.delete(id);
     }
     const sources = this.#parts.mappings.sources();
-    const ids = all || sources !== this.#examined ? view.topics().flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)) : leaders;
+    const ids =
+      all || sources !== this.#examined
+        ? view.topics().flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId))
+        : leaders;
     this.#examined = sources;
     for (const id of ids) {
       const replica = mqttBroker.replicaOf(id);
-      if (!replica?.serving || replica.failure !== undefined || !mqttBroker.partitions.runs(replica) || view.partitionOf(id) === undefined) continue;
+      if (
+        !replica?.serving ||
+        replica.failure !== undefined ||
+        !mqttBroker.partitions.runs(replica) ||
+        view.partitionOf(id) === undefined
+      )
+        continue;
       if (this.#isSource(id) || (findState(replica, RetainedState)?.table.size ?? 0) > 0) this.of(id);
     }
   }

@@ -10,18 +10,26 @@ import { toSent } from "./retained-calls.js";
 /** With more strays, a walk through the table finds them. */
 const NOTED_MAX = 10_000;
 
-export const homeOfKey = (mappings: Mappings, key: string): Source | undefined => mappings.homeOf(nameOf(key), Buffer.from(key, "latin1"));
+export const homeOfKey = (mappings: Mappings, key: string): Source | undefined =>
+  mappings.homeOf(nameOf(key), Buffer.from(key, "latin1"));
 
 /** Divides items into parts of about `stepBytes`. */
 export function* inSteps<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Generator<Item[]> {
   for (let start = 0, end = 0; start < items.length; start = end) {
-    for (let bytes = 0; end < items.length && end - start < retainedLimits.sliceRows && bytes < retainedLimits.stepBytes; end++)
+    for (
+      let bytes = 0;
+      end < items.length && end - start < retainedLimits.sliceRows && bytes < retainedLimits.stepBytes;
+      end++
+    )
       bytes += bytesOf(items[end] as Item);
     yield items.slice(start, end);
   }
 }
 
-/** Hands strays, the rows whose home is another partition, to that partition. A row is removed only after its home has committed it. */
+/**
+ * Hands strays, the rows whose home is another partition, to that partition. A row is removed only after its home has
+ * committed it.
+ */
 export class Mover {
   readonly #store: RetainedStore;
   readonly #parts: RetainedParts;
@@ -62,7 +70,10 @@ export class Mover {
     }
   }
 
-  /** Cancels the removal of a row that has come back. If the mappings are changed back during a move, both partitions would otherwise remove it. */
+  /**
+   * Cancels the removal of a row that has come back. If the mappings are changed back during a move, both partitions
+   * would otherwise remove it.
+   */
   keep(key: string): void {
     this.#leaving.delete(key);
   }
@@ -101,11 +112,13 @@ export class Mover {
     if (strays.some(({ key }) => homeOfKey(mappings, key) === undefined)) await mappings.prepare();
     for (const rows of inSteps(strays, ({ key, bytes }) => key.length + bytes)) {
       this.#leaving = new Set(rows.map(({ key }) => key));
-      const handovers = [...groupBy(await store.read(rows), ({ key }) => homeOfKey(mappings, key)?.id)].map(async ([home, copies]) => {
-        const isOther = home !== undefined && home !== store.replica.replicaSetId;
-        if (!isOther || (await calls.adopt(home, { copies: copies.map(toSent), isRestore: false })) === "elsewhere")
-          throw store.notReady("the mappings have changed");
-      });
+      const handovers = [...groupBy(await store.read(rows), ({ key }) => homeOfKey(mappings, key)?.id)].map(
+        async ([home, copies]) => {
+          const isOther = home !== undefined && home !== store.replica.replicaSetId;
+          if (!isOther || (await calls.adopt(home, { copies: copies.map(toSent), isRestore: false })) === "elsewhere")
+            throw store.notReady("the mappings have changed");
+        },
+      );
       await Promise.all(handovers);
       await store.exclusively(async () => {
         const gone = new Set(rows.filter((row) => this.#leaving.has(row.key) && this.#isUnchanged(row)));

@@ -3,7 +3,10 @@ import type { NameRange } from "../../state/retained/find-rows.js";
 import type { Copy } from "../../state/retained/retained-entry.js";
 import type { LeaderCall } from "../leader-calls-port.js";
 
-/** With this time, a restored message replaces those that were restored before it, and none that this cluster has accepted itself. */
+/**
+ * With this time, a restored message replaces those that were restored before it, and none that this cluster has
+ * accepted itself.
+ */
 export const RESTORED_MS = 0;
 
 /** A `Copy` with its value in base64. */
@@ -13,7 +16,9 @@ export const toSent = (copy: Copy): SentCopy => ({ ...copy, value: copy.value.to
 export const fromSent = (sent: SentCopy): Copy => ({ ...sent, value: Buffer.from(sent.value, "base64") });
 
 export interface PageRequest extends NameRange {
-  /** See `RetainedQuery`. Absent: the answer reflects all readable records that were acknowledged before the request. */
+  /**
+   * See `RetainedQuery`. Absent: the answer reflects all readable records that were acknowledged before the request.
+   */
   readonly before?: number | undefined;
   readonly countMax: number;
 }
@@ -43,7 +48,10 @@ export interface RetainedCalls {
   readonly page: LeaderCall<PageRequest, PageAnswer>;
   /** Deletes the messages of a page. */
   readonly delete: LeaderCall<NameRange, { readonly count: number; readonly next: string | undefined }>;
-  /** Stores messages unless newer ones exist. Answers how many it has stored, or `elsewhere` if one of the names has another home. */
+  /**
+   * Stores messages unless newer ones exist. Answers how many it has stored, or `elsewhere` if one of the names has
+   * another home.
+   */
   readonly adopt: LeaderCall<AdoptRequest, number | "elsewhere">;
   /** See `Retained.locate`. The records have different names. */
   readonly locate: LeaderCall<readonly RetainedRecord[], null>;

@@ -30,7 +30,9 @@ export interface RetainedListing {
   readonly countMax: number;
 }
 
-/** Requests and answers carry the sender's version of the mappings, and a receiver with an older one catches up first. */
+/**
+ * Requests and answers carry the sender's version of the mappings, and a receiver with an older one catches up first.
+ */
 interface Versioned<Content> {
   readonly version: number;
   readonly content: Content;
@@ -40,7 +42,10 @@ const SOURCES_AT_A_TIME = 16;
 /** A listing returns an empty page after this many requests without a match. */
 const EMPTY_REQUESTS_MAX = 64;
 
-/** The retained messages of the cluster. `state/retained/README.md` has the design. All methods throw a `QuireError` if a leader does not answer. */
+/**
+ * The retained messages of the cluster. `state/retained/README.md` has the design. All methods throw a `QuireError` if
+ * a leader does not answer.
+ */
 export class Retained implements RetainedMessages {
   readonly #routing: MqttRouting;
   readonly #mappings: Mappings;
@@ -49,7 +54,11 @@ export class Retained implements RetainedMessages {
 
   constructor(
     routing: MqttRouting,
-    { mappings, calls, dropped }: { readonly mappings: Mappings; readonly calls: LeaderCalls; readonly dropped: CountDropped },
+    {
+      mappings,
+      calls,
+      dropped,
+    }: { readonly mappings: Mappings; readonly calls: LeaderCalls; readonly dropped: CountDropped },
   ) {
     this.#routing = routing;
     this.#mappings = mappings;
@@ -61,7 +70,13 @@ export class Retained implements RetainedMessages {
       settle: this.#define(calls, "settle", (led) => led.settle(), true),
       usage: this.#define(calls, "usage", (led) => led.usage(), { count: 0, bytes: 0 }),
     };
-    this.#led = new LedSources({ routing, mappings, dropped, calls: this.#calls, arrivals: new Arrivals(routing.view, this.#calls) });
+    this.#led = new LedSources({
+      routing,
+      mappings,
+      dropped,
+      calls: this.#calls,
+      arrivals: new Arrivals(routing.view, this.#calls),
+    });
   }
 
   page({ source, filter, before, after, countMax }: RetainedQuery): Promise<RetainedPage> {
@@ -76,7 +91,8 @@ export class Retained implements RetainedMessages {
   /**
    * Lists messages source by source, and within a source by name. A page may be short or empty although more follow.
    *
-   * @throws QuireError INVALID_NAME for the filter; INVALID_FIELD for `after`; CONFLICT if the mappings have changed since the first page
+   * @throws QuireError INVALID_NAME for the filter; INVALID_FIELD for `after`; CONFLICT if the mappings have changed
+   *   since the first page
    */
   async list({ filter, after, countMax }: RetainedListing): Promise<RetainedPage> {
     const sources = await this.#sourcesOf(filter);
@@ -84,7 +100,11 @@ export class Retained implements RetainedMessages {
     const rest = sources.filter(({ id }) => id >= start.id).sort((a, b) => a.id - b.id);
     let name = rest[0]?.id === start.id ? start.name : "";
     let messages: readonly StoredMessage[] = [];
-    for (let requests = 0; rest[0] !== undefined && messages.length === 0 && requests < EMPTY_REQUESTS_MAX; requests++) {
+    for (
+      let requests = 0;
+      rest[0] !== undefined && messages.length === 0 && requests < EMPTY_REQUESTS_MAX;
+      requests++
+    ) {
       const page = await this.#page(rest[0], { filter, after: name, countMax });
       messages = page.messages;
       // The source waits for a move.
@@ -97,7 +117,8 @@ export class Retained implements RetainedMessages {
   }
 
   /**
-   * Deletes the messages that match a filter, and returns their number, which a failover may make too low. Subscribers are not told.
+   * Deletes the messages that match a filter, and returns their number, which a failover may make too low. Subscribers
+   * are not told.
    *
    * @throws QuireError INVALID_NAME; CONFLICT if the mappings change meanwhile; the reason of the signal
    */
@@ -118,13 +139,15 @@ export class Retained implements RetainedMessages {
   }
 
   /**
-   * Stores restored messages without publishing them, and returns how many it has stored. A name keeps a message that was written after the timestamp of
-   * the restored one, or after `acceptedMs` if that is given. Idempotent.
+   * Stores restored messages without publishing them, and returns how many it has stored. A name keeps a message that
+   * was written after the timestamp of the restored one, or after `acceptedMs` if that is given. Idempotent.
    *
    * @throws QuireError INVALID_NAME, RECORD_TOO_LARGE, DISK_FULL; CONFLICT if the mappings change meanwhile
    */
   async put(messages: readonly Omit<StoredMessage, "offset">[], acceptedMs?: number): Promise<number> {
-    const copies = new Map(messages.map((message) => [message.name, this.#copyOf({ ...message, retain: true, offset: -1 }, acceptedMs)]));
+    const copies = new Map(
+      messages.map((message) => [message.name, this.#copyOf({ ...message, retain: true, offset: -1 }, acceptedMs)]),
+    );
     const homeOf = ({ key }: Copy): Source | undefined => homeOfKey(this.#mappings, key);
     await this.#mappings.catchUp();
     if (![...copies.values()].every(homeOf)) await this.#mappings.prepare();
@@ -139,22 +162,35 @@ export class Retained implements RetainedMessages {
     return stored;
   }
 
-  /** Gives restored messages the offsets of their records, if these are among the given ones of their home. Needs feature level 10. */
+  /**
+   * Gives restored messages the offsets of their records, if these are among the given ones of their home. Needs
+   * feature level 10.
+   */
   async locate({ id }: Source, messages: readonly StoredMessage[]): Promise<void> {
-    const last = new Map(messages.map(({ name, offset, timestampMs }) => [name, { key: keyOf(name), offset, timestampMs }]));
+    const last = new Map(
+      messages.map(({ name, offset, timestampMs }) => [name, { key: keyOf(name), offset, timestampMs }]),
+    );
     for (const some of inSteps([...last.values()], ({ key }) => key.length)) await this.#calls.locate(id, some);
   }
 
-  /** Resolves when all retained messages are at their homes, by the mappings that were committed before the call. The signal ends only the wait. */
+  /**
+   * Resolves when all retained messages are at their homes, by the mappings that were committed before the call. The
+   * signal ends only the wait.
+   */
   async awaitMoves(signal?: AbortSignal): Promise<void> {
     await mapSome(await this.#sourcesOf(undefined), SOURCES_AT_A_TIME, async ({ id }) => {
       while (!(await this.#calls.settle(id, undefined))) signal?.throwIfAborted();
     });
   }
 
-  /** Returns the totals of the cluster. They include expired messages until their removal, and may count a moving message twice or not at all. */
+  /**
+   * Returns the totals of the cluster. They include expired messages until their removal, and may count a moving
+   * message twice or not at all.
+   */
   async usage(): Promise<RetainedUsage> {
-    const all = await mapSome(await this.#sourcesOf(undefined), SOURCES_AT_A_TIME, ({ id }) => this.#calls.usage(id, undefined));
+    const all = await mapSome(await this.#sourcesOf(undefined), SOURCES_AT_A_TIME, ({ id }) =>
+      this.#calls.usage(id, undefined),
+    );
     return { count: sumOf(all, ({ count }) => count), bytes: sumOf(all, ({ bytes }) => bytes) };
   }
 
@@ -174,12 +210,20 @@ export class Retained implements RetainedMessages {
   async #page({ id }: Source, request: PageRequest): Promise<RetainedPage> {
     const { copies, next } = await this.#calls.page(id, request);
     const { records } = this.#routing.mqttBroker;
-    return { messages: copies.flatMap(({ value, offset }) => messageOfValue(records, Buffer.from(value, "base64"), offset) ?? []), next };
+    return {
+      messages: copies.flatMap(
+        ({ value, offset }) => messageOfValue(records, Buffer.from(value, "base64"), offset) ?? [],
+      ),
+      next,
+    };
   }
 
   async #sourcesOf(filter: string | undefined): Promise<readonly Source[]> {
     const problem =
-      filter !== undefined && (isShared(filter) ? "is a shared subscription; leave out $share/GROUP/" : (filterProblem(filter) ?? sizeProblem(filter)));
+      filter !== undefined &&
+      (isShared(filter)
+        ? "is a shared subscription; leave out $share/GROUP/"
+        : (filterProblem(filter) ?? sizeProblem(filter)));
     if (problem) throw new QuireError("INVALID_NAME", `the filter ${shown(filter)} ${problem}`);
     await this.#mappings.catchUp();
     return filter === undefined ? this.#mappings.sources() : this.#mappings.sourcesOf(filter);
@@ -190,11 +234,15 @@ export class Retained implements RetainedMessages {
     const { mqttBroker, time } = this.#routing;
     const problem = nameProblem(name) ?? sizeProblem(name);
     if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}`);
-    const record = mqttBroker.records.encode({ ...recordOfMessage(message, clientId, timestampMs), timestampDeltaMs: 0 });
+    const record = mqttBroker.records.encode({
+      ...recordOfMessage(message, clientId, timestampMs),
+      timestampDeltaMs: 0,
+    });
     if (record.length > limits.largeBatchBytes) {
       throw new QuireError(
         "RECORD_TOO_LARGE",
-        `the message of ${shown(name)} has ${record.length} bytes; the limit is ${limits.largeBatchBytes}: leave it out`,
+        `the message of ${shown(name)} has ${record.length} bytes; ` +
+          `the limit is ${limits.largeBatchBytes}: leave it out`,
       );
     }
     return copyOfMessage(message, record, Math.max(0, Math.min(Math.floor(acceptedMs) || 0, time.now().latestMs)));
@@ -207,11 +255,14 @@ export class Retained implements RetainedMessages {
     handle: (led: LedSource, request: Request) => Promise<Answer>,
     ifDeleted: NoInfer<Answer>,
   ): LeaderCall<Request, Answer> {
-    const ask = calls.define<Versioned<Request>, Versioned<Answer>>(`retained-${kind}`, async (id, { version, content }) => {
-      // The default topic becomes a source without a new version.
-      if (this.#led.of(id).source === undefined || version > this.#version) await this.#mappings.catchUp();
-      return { content: await handle(this.#led.of(id), content), version: this.#version };
-    });
+    const ask = calls.define<Versioned<Request>, Versioned<Answer>>(
+      `retained-${kind}`,
+      async (id, { version, content }) => {
+        // The default topic becomes a source without a new version.
+        if (this.#led.of(id).source === undefined || version > this.#version) await this.#mappings.catchUp();
+        return { content: await handle(this.#led.of(id), content), version: this.#version };
+      },
+    );
     return async (id, request) => {
       try {
         const { version, content } = await ask(id, { version: this.#version, content: request });
@@ -225,7 +276,8 @@ export class Retained implements RetainedMessages {
   }
 }
 
-const mappingsChanged = (): QuireError => new QuireError("CONFLICT", "the MQTT mappings have changed, which moves retained messages; begin again");
+const mappingsChanged = (): QuireError =>
+  new QuireError("CONFLICT", "the MQTT mappings have changed, which moves retained messages; begin again");
 
 function parseCursor(cursor: string): { readonly version: number; readonly id: number; readonly name: string } {
   const [, version, id, name] = /^(\d+):(\d+):(.*)$/s.exec(cursor) ?? [];

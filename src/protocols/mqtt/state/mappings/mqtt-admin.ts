@@ -10,7 +10,12 @@ interface Controller {
   readonly operationsAdmin: SectionsAdmin;
 }
 
-/** Must be called on the controller. @throws QuireError CONFLICT, PRECONDITION_FAILED, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED */
+/**
+ * Must be called on the controller.
+ *
+ * @throws QuireError CONFLICT, PRECONDITION_FAILED, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED,
+ *   FEATURE_LEVEL_UNSUPPORTED
+ */
 export const changeMqtt = ({ view, operationsAdmin }: Controller, command: MqttCommand): Promise<MappingTable> =>
   operationsAdmin.changeSection(MqttMappings, () => {
     checkMqttEnabled(view.featureLevel);

@@ -25,7 +25,9 @@ export interface MqttInfo extends MappingTable {
   readonly topics: readonly SourceTopic[];
 }
 
-/** The state of a cluster that has never used MQTT. A topic with the name of the default topic is an ordinary one there. */
+/**
+ * The state of a cluster that has never used MQTT. A topic with the name of the default topic is an ordinary one there.
+ */
 export const MQTT_UNUSED: MqttInfo = { version: 0, mappings: [], defaultPartitions: 0, former: [], topics: [] };
 
 /** Makes the default topic a source, now or whenever it is created. Idempotent. */

@@ -4,8 +4,21 @@ import { type Applied, type ApplyContext, NO_CHANGE } from "../../../../core/clu
 import type { MetadataSections } from "../../../../core/cluster/metadata/metadata-sections.js";
 import type { ProtocolSection } from "../../../../core/cluster/metadata/protocol-sections.js";
 import type { ClusterView, TopicInfo } from "../../../../core/cluster/view.js";
-import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable, mappingLimits } from "../../model/mapping.js";
-import { type ForgetMappings, MQTT_UNUSED, type MqttInfo, type SetMappings, type SourceTopic, type StartMqtt } from "./mqtt-info.js";
+import {
+  DEFAULT_MQTT_TOPIC,
+  invalidMappings,
+  type Mapping,
+  type MappingTable,
+  mappingLimits,
+} from "../../model/mapping.js";
+import {
+  type ForgetMappings,
+  MQTT_UNUSED,
+  type MqttInfo,
+  type SetMappings,
+  type SourceTopic,
+  type StartMqtt,
+} from "./mqtt-info.js";
 
 export const mqttOf = (view: Pick<ClusterView, "section">): MqttInfo => view.section(MqttMappings).info;
 
@@ -15,9 +28,12 @@ export class MqttMappings implements ProtocolSection {
   #info = MQTT_UNUSED;
 
   readonly commands = {
-    "start-mqtt": ({ added }: StartMqtt, { sections }: ApplyContext): Applied<MappingTable> => this.#store(started(this.#info, added, sections)),
-    "set-mqtt-mappings": (command: SetMappings, context: ApplyContext): Applied<MappingTable> => this.#store(changed(this.#info, command, context)),
-    "forget-mqtt-mappings": ({ throughVersion }: ForgetMappings): Applied<MappingTable> => this.#store(withoutFormer(this.#info, throughVersion)),
+    "start-mqtt": ({ added }: StartMqtt, { sections }: ApplyContext): Applied<MappingTable> =>
+      this.#store(started(this.#info, added, sections)),
+    "set-mqtt-mappings": (command: SetMappings, context: ApplyContext): Applied<MappingTable> =>
+      this.#store(changed(this.#info, command, context)),
+    "forget-mqtt-mappings": ({ throughVersion }: ForgetMappings): Applied<MappingTable> =>
+      this.#store(withoutFormer(this.#info, throughVersion)),
   };
 
   get info(): MqttInfo {
@@ -30,20 +46,27 @@ export class MqttMappings implements ProtocolSection {
 
   topicCreated({ name, topicId, partitions }: TopicInfo): void {
     if (name !== DEFAULT_MQTT_TOPIC || this.#info === MQTT_UNUSED) return;
-    this.#info = { ...this.#info, defaultPartitions: partitions, topics: [...this.#info.topics, { topic: name, topicId, firstOffsets: [] }] };
+    this.#info = {
+      ...this.#info,
+      defaultPartitions: partitions,
+      topics: [...this.#info.topics, { topic: name, topicId, firstOffsets: [] }],
+    };
   }
 
   /** A mapped topic must stay. Its names would otherwise move to a topic with other readers. */
   deletionRefusal(name: string): QuireError | undefined {
     const filter = this.#info.mappings.find(({ topic }) => topic === name)?.filter;
     if (filter === undefined) return undefined;
-    const message = `topic ${name} holds the MQTT messages of ${JSON.stringify(filter)}; remove that mapping first, with: quire mqtt unmap FILTER`;
+    const message =
+      `topic ${name} holds the MQTT messages of ${JSON.stringify(filter)}; ` +
+      "remove that mapping first, with: quire mqtt unmap FILTER";
     return new QuireError("PRECONDITION_FAILED", message, { details: { name } });
   }
 
   topicDeleted(name: string): object {
     const topics = this.#info.topics.filter(({ topic }) => topic !== name);
-    if (topics.length < this.#info.topics.length) this.#info = { ...this.#info, topics, ...(name === DEFAULT_MQTT_TOPIC && { defaultPartitions: 0 }) };
+    if (topics.length < this.#info.topics.length)
+      this.#info = { ...this.#info, topics, ...(name === DEFAULT_MQTT_TOPIC && { defaultPartitions: 0 }) };
     return {};
   }
 
@@ -83,13 +106,17 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
   if (defaultPartitions !== info.defaultPartitions) mappableTopic(DEFAULT_MQTT_TOPIC, defaultPartitions, sections);
   else if (JSON.stringify(mappings) === JSON.stringify(info.mappings)) return info;
   if (command.expectedVersion !== version) {
-    const message = `the MQTT mappings have version ${version}, not ${command.expectedVersion}; list them again, then repeat the change`;
+    const message =
+      `the MQTT mappings have version ${version}, not ${command.expectedVersion}; ` +
+      "list them again, then repeat the change";
     // Not CONFLICT, because clients repeat a request after that.
     throw new QuireError("PRECONDITION_FAILED", message);
   }
   const limit = mappingLimits.formerTables;
   if (info.former.length >= limit) {
-    const message = `the MQTT mappings were changed ${limit} times recently, which is the limit; wait for an hour, and change several mappings in one request`;
+    const message =
+      `the MQTT mappings were changed ${limit} times recently, which is the limit; ` +
+      "wait for an hour, and change several mappings in one request";
     throw new QuireError("QUOTA_EXCEEDED", message, { details: { limit } });
   }
   const former = [...info.former, { version, mappings: info.mappings, replacedMs: acceptedTimeMs }];
@@ -101,24 +128,35 @@ function mappableTopic(name: string, partitions: number, { topics, protocols }: 
   if (topic === undefined) throw topicNotFound(name);
   if (partitions < 0 || partitions > topic.partitions)
     throw invalidMappings(
-      `a mapping cannot use ${partitions} partitions of topic ${name}, which has ${topic.partitions}; use 1 to ${topic.partitions}, or add partitions first`,
+      `a mapping cannot use ${partitions} partitions of topic ${name}, which has ${topic.partitions}; ` +
+        `use 1 to ${topic.partitions}, or add partitions first`,
     );
   if (protocols.queuesOfTopic(name).some(({ ownsTopic, group }) => ownsTopic && group !== undefined)) {
-    throw invalidMappings(`topic ${name} belongs to an AMQP queue, which deletes consumed messages; map to a stream or to an ordinary topic`);
+    throw invalidMappings(
+      `topic ${name} belongs to an AMQP queue, which deletes consumed messages; ` +
+        "map to a stream or to an ordinary topic",
+    );
   }
   return topic;
 }
 
-function withSource(topics: readonly SourceTopic[], { name, topicId }: TopicInfo, added: readonly SourceTopic[]): readonly SourceTopic[] {
+function withSource(
+  topics: readonly SourceTopic[],
+  { name, topicId }: TopicInfo,
+  added: readonly SourceTopic[],
+): readonly SourceTopic[] {
   if (topics.some(({ topic }) => topic === name)) return topics;
   const source = added.find((each) => each.topicId === topicId);
-  if (source === undefined) throw new QuireError("CONFLICT", `topic ${name} was changed at the same time; try again`, { retryAfterMs: 100 });
+  if (source === undefined)
+    throw new QuireError("CONFLICT", `topic ${name} was changed at the same time; try again`, { retryAfterMs: 100 });
   return [...topics, source];
 }
 
 function withoutFormer(info: MqttInfo, throughVersion: number): MqttInfo {
   const former = info.former.filter(({ version }) => version > throughVersion);
   if (former.length === info.former.length) return info;
-  const needed = new Set([info, ...former].flatMap(({ mappings }) => mappings.map(({ topic }) => topic))).add(DEFAULT_MQTT_TOPIC);
+  const needed = new Set([info, ...former].flatMap(({ mappings }) => mappings.map(({ topic }) => topic))).add(
+    DEFAULT_MQTT_TOPIC,
+  );
   return { ...info, former, topics: info.topics.filter(({ topic }) => needed.has(topic)) };
 }

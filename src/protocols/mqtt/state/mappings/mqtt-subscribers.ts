@@ -1,11 +1,19 @@
-/** Finds the job options that MQTT subscribers would ignore. An expiry is not among them, because their feeds get it from the record index. */
+/**
+ * Finds the job options that MQTT subscribers would ignore. An expiry is not among them, because their feeds get it
+ * from the record index.
+ */
 
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
 import type { JobOptions } from "../../../../base/queues/job-options.js";
 import { Compression } from "../../../../base/records/record-batch.js";
 import type { LeaderServices } from "../../../../core/broker/leader-services.js";
-import { type BatchWithJobs, changesOrder, type KeyedRecord, type Subscribers } from "../../../../core/broker/write/subscribers.js";
+import {
+  type BatchWithJobs,
+  changesOrder,
+  type KeyedRecord,
+  type Subscribers,
+} from "../../../../core/broker/write/subscribers.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 import { nameOfKey } from "../../model/message-record.js";
 import { covers } from "../../model/names.js";
@@ -35,20 +43,34 @@ export class MqttSubscribers implements Subscribers {
   }
 
   orderRefusal(record: KeyedRecord, options: JobOptions): QuireError | undefined {
-    if (!changesOrder(options, record.nowMs) || !this.guards(record.topic) || !reachesSubscribers(mqttOf(this.#services.view), record)) return undefined;
+    if (
+      !changesOrder(options, record.nowMs) ||
+      !this.guards(record.topic) ||
+      !reachesSubscribers(mqttOf(this.#services.view), record)
+    )
+      return undefined;
     const option = options.priority > 0 ? `priority ${options.priority}` : "delay";
-    return optionsRefusal(record.topic, `the ${option}`, "leave it out, or let a worker of another topic forward the message");
+    return optionsRefusal(
+      record.topic,
+      `the ${option}`,
+      "leave it out, or let a worker of another topic forward the message",
+    );
   }
 
   batchRefusal({ topic, batch, jobs = [] }: BatchWithJobs, nowMs: number): QuireError | undefined {
     const { records } = this.#services;
     const codec = CODECS.find((name) => Compression[name] === batch.compression);
-    const relevant = jobs.filter(({ options, keyHash }) => options !== null && changesOrder(options, nowMs) && (codec === undefined || keyHash !== 0));
+    const relevant = jobs.filter(
+      ({ options, keyHash }) =>
+        options !== null && changesOrder(options, nowMs) && (codec === undefined || keyHash !== 0),
+    );
     if (relevant.length === 0) return undefined;
     const body = codec === undefined ? batch.body : records.uncompressSmall(codec, batch.body, limits.batchBytes);
     if (body === undefined) {
       if (codec !== undefined && records.compressSmall(codec, PROBE) === undefined) {
-        throw new QuireError("NOT_READY", `this broker has not loaded ${codec} yet; try again in a moment`, { retryAfterMs: 20 });
+        throw new QuireError("NOT_READY", `this broker has not loaded ${codec} yet; try again in a moment`, {
+          retryAfterMs: 20,
+        });
       }
       return optionsRefusal(
         topic,
@@ -75,7 +97,9 @@ function reachesSubscribers(mapped: MqttInfo, { topic, key, nowMs }: KeyedRecord
   const name = nameOfKey(key);
   if (name === undefined) return false;
   const tables = [mapped, ...mapped.former.filter(({ replacedMs }) => nowMs < replacedMs + mappingLimits.overlapMs)];
-  return tables.some(({ mappings }) => (mappings.find(({ filter }) => covers(filter, name))?.topic ?? DEFAULT_MQTT_TOPIC) === topic);
+  return tables.some(
+    ({ mappings }) => (mappings.find(({ filter }) => covers(filter, name))?.topic ?? DEFAULT_MQTT_TOPIC) === topic,
+  );
 }
 
 function optionsRefusal(topic: string, ignored: string, remedy: string): QuireError {

@@ -10,7 +10,10 @@ import { readChange, readProgress, withValue } from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
 import type { RetainedStore } from "./retained-store.js";
 
-/** A copy must free this many times its size. With 2, the chunks of a compacted topic and the copies could cause each other for ever. */
+/**
+ * A copy must free this many times its size. With 2, the chunks of a compacted topic and the copies could cause each
+ * other for ever.
+ */
 const GAIN_MIN = 3;
 /** This many bytes are always copied to remove expired records from the disk. */
 const CHEAP_BYTES = 256 * KIB;
@@ -24,7 +27,10 @@ export function heldSegments({ replica, state }: RetainedStore): SegmentInfo[] {
   const start = replica.machine.firstBatchOffset?.() ?? 0;
   return wholeLogOf(replica)
     .segments()
-    .filter(({ endOffset, last }) => endOffset <= start && last.index >= state.oldestNeededIndex() && last.index <= replica.appliedIndex);
+    .filter(
+      ({ endOffset, last }) =>
+        endOffset <= start && last.index >= state.oldestNeededIndex() && last.index <= replica.appliedIndex,
+    );
 }
 
 /** Carries the values of as many held segments as is worthwhile. @throws QuireError */
@@ -35,7 +41,9 @@ export async function carryValues(store: RetainedStore): Promise<void> {
   for (const [position, { segment, bytes }] of held.entries()) {
     freedBytes += segment.bytes;
     copiedBytes += bytes;
-    const isCheap = doneBytes + copiedBytes <= CHEAP_BYTES && segment.endOffset > (held[position - 1]?.segment.endOffset ?? wholeLogOf(replica).startOffset);
+    const isCheap =
+      doneBytes + copiedBytes <= CHEAP_BYTES &&
+      segment.endOffset > (held[position - 1]?.segment.endOffset ?? wholeLogOf(replica).startOffset);
     if (!isCheap && GAIN_MIN * copiedBytes > freedBytes) continue;
     if (copiedBytes > OVERDRAFT_BYTES) local.checkRoom(at, copiedBytes, replica);
     for (const { indexes } of held.slice(done, position + 1)) await carry(store, indexes);
@@ -62,14 +70,16 @@ async function withTheirValues(store: RetainedStore, segments: readonly SegmentI
 async function carry(store: RetainedStore, indexes: ReadonlySet<number>): Promise<void> {
   const values: [Row, Buffer][] = [];
   let bytes = 0;
-  const flush = (): Promise<void> => store.write(values.splice(0).flatMap(([row, value]) => (store.has(row) ? withValue(row, value) : [])));
+  const flush = (): Promise<void> =>
+    store.write(values.splice(0).flatMap(([row, value]) => (store.has(row) ? withValue(row, value) : [])));
   for (const index of Float64Array.from(indexes).sort()) {
     const body = await store.entry(index);
     if (body === undefined) continue;
     const reader = new ByteReader(body);
     for (readProgress(reader); reader.hasMore; ) {
       const row = readChange(reader, index);
-      if (typeof row !== "string" && row.bytes > 0) values.push([row, Buffer.from(body.subarray(row.position, row.position + row.bytes))]);
+      if (typeof row !== "string" && row.bytes > 0)
+        values.push([row, Buffer.from(body.subarray(row.position, row.position + row.bytes))]);
     }
     bytes += body.length;
     if (bytes < retainedLimits.stepBytes) continue;

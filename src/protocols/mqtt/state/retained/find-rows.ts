@@ -18,8 +18,15 @@ export interface FoundRows {
 /** Above every key, because UTF-8 does not use this byte. */
 const END = "\xff";
 
-/** Examines at most `sliceRows` rows. `judge` gets those that match, and answers `stop` for the first that does not fit any more. */
-export function findRows(table: NameTable, { filter, after }: NameRange, judge: (row: Row) => "take" | "skip" | "stop"): FoundRows {
+/**
+ * Examines at most `sliceRows` rows. `judge` gets those that match, and answers `stop` for the first that does not fit
+ * any more.
+ */
+export function findRows(
+  table: NameTable,
+  { filter, after }: NameRange,
+  judge: (row: Row) => "take" | "skip" | "stop",
+): FoundRows {
   const pattern = keyOf(filter ?? "");
   const levels = pattern.split("/");
   const prefix = pattern.replace(/(\+|\/?#).*/s, "");

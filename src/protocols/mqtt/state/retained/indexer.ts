@@ -41,7 +41,10 @@ export class Indexer {
   readonly #cursor: Cursor;
   /** Ahead of the stored `indexedTo` by records that change nothing. */
   #scannedTo: number;
-  /** An interrupted write, also of an earlier leader, may have stored records before this offset. An older record must not replace them. */
+  /**
+   * An interrupted write, also of an earlier leader, may have stored records before this offset. An older record must
+   * not replace them.
+   */
   #proposedTo: number;
   #unsavedBytes = 0;
   #step: Promise<void> | undefined;
@@ -67,10 +70,16 @@ export class Indexer {
     }
   }
 
-  /** Whether the next leader would scan uploaded records again. All new subscriptions could then wait for the object store. */
+  /**
+   * Whether the next leader would scan uploaded records again. All new subscriptions could then wait for the object
+   * store.
+   */
   get needsCheckpoint(): boolean {
     const { state, replica } = this.#store;
-    return state.progress.indexedTo < Math.min(this.#scannedTo, storedParts(replica).at(-1)?.endOffset ?? 0) && this.position <= readableOffset(replica);
+    return (
+      state.progress.indexedTo < Math.min(this.#scannedTo, storedParts(replica).at(-1)?.endOffset ?? 0) &&
+      this.position <= readableOffset(replica)
+    );
   }
 
   /** Scans the next records, if any, and stores the progress if that is due. */
@@ -99,7 +108,8 @@ export class Indexer {
         bytes = 0;
       }
     }
-    if (found.length > 0 || this.#unsavedBytes >= checkpointBytes || this.needsCheckpoint) await this.#save(found, this.#cursor.position);
+    if (found.length > 0 || this.#unsavedBytes >= checkpointBytes || this.needsCheckpoint)
+      await this.#save(found, this.#cursor.position);
     this.#store.check();
     this.#scannedTo = this.#cursor.position;
   }
@@ -107,7 +117,8 @@ export class Indexer {
   async *#retainedIn(frame: Frame, from: number): AsyncGenerator<Found> {
     const { body, ends } = await this.#unpack(frame);
     const { records } = this.#store.local;
-    const expiries = ends.length === 0 || this.#options.ignoresJobOptions ? undefined : decodeExpiries(encodeExpiries(frame));
+    const expiries =
+      ends.length === 0 || this.#options.ignoresJobOptions ? undefined : decodeExpiries(encodeExpiries(frame));
     for (let at = Math.max(0, from - frame.baseOffset), hit = -1, decoded = 0; at < ends.length; at++) {
       const [start, end] = [ends[at - 1] ?? 0, ends[at] as number];
       if (hit < start) hit = body.indexOf(RETAIN, start);
@@ -122,7 +133,12 @@ export class Indexer {
         const copied =
           message.expiresAtMs === undefined
             ? record
-            : records.encode({ key, value, headers: [...headers, expiryHeader(message.expiresAtMs)], timestampDeltaMs });
+            : records.encode({
+                key,
+                value,
+                headers: [...headers, expiryHeader(message.expiresAtMs)],
+                timestampDeltaMs,
+              });
         yield { message, copy: copyOfMessage(message, copied, frame.acceptedTimeMs) };
       }
       if (++decoded % retainedLimits.sliceRows === 0) await this.#store.pause();
@@ -135,9 +151,14 @@ export class Indexer {
     const { baseOffset, batch } = frame;
     let { body } = frame;
     try {
-      if (frame.bodyFormat === BodyFormat.kafkaBatch) body = await local.records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, pause);
+      if (frame.bodyFormat === BodyFormat.kafkaBatch)
+        body = await local.records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, pause);
       else if (!hasPlainBody(frame)) body = await local.records.uncompress(frame);
-      if (body.includes(RETAIN)) return { body, ends: (await local.records.layoutInSlices(body, batch.recordCount, pause, limits.largeBatchBytes)).ends };
+      if (body.includes(RETAIN))
+        return {
+          body,
+          ends: (await local.records.layoutInSlices(body, batch.recordCount, pause, limits.largeBatchBytes)).ends,
+        };
     } catch (thrown) {
       if (!(thrown instanceof QuireError) || thrown.reason === "NOT_READY") throw thrown;
       this.#options.dropped("foreign_record", batch.recordCount, { ...at, offset: baseOffset, why: thrown.message });
@@ -146,16 +167,19 @@ export class Indexer {
   }
 
   /**
-   * Returns the last copy of each name. A broker that was cut off can store a message after its client has moved on and published a newer one. The newer one
-   * then stays, although it is earlier in the log.
+   * Returns the last copy of each name. A broker that was cut off can store a message after its client has moved on and
+   * published a newer one. The newer one then stays, although it is earlier in the log.
    */
   async #newestOf(found: readonly Found[]): Promise<Copy[]> {
     const newest = new Map<string, Found>();
     for (const each of found) {
       const { message, copy } = each;
       const isLate = message.clientId !== "" && copy.acceptedMs - message.timestampMs > LATE_MS;
-      const present = isLate ? (newest.get(copy.key)?.message ?? (await this.#storedSince(copy.key, message.timestampMs))) : undefined;
-      if (present?.clientId !== message.clientId || present.timestampMs - message.timestampMs < CLOCK_ERROR_MS) newest.set(copy.key, each);
+      const present = isLate
+        ? (newest.get(copy.key)?.message ?? (await this.#storedSince(copy.key, message.timestampMs)))
+        : undefined;
+      if (present?.clientId !== message.clientId || present.timestampMs - message.timestampMs < CLOCK_ERROR_MS)
+        newest.set(copy.key, each);
     }
     return Array.from(newest.values(), ({ copy }) => copy);
   }
@@ -176,7 +200,8 @@ export class Indexer {
     const newest = await this.#newestOf(kept);
     const proposedTo = this.#proposedTo;
     this.#proposedTo = Math.max(proposedTo, indexedTo);
-    const isNew = ({ key, offset }: Copy): boolean => offset >= proposedTo || (store.state.table.get(key)?.offset ?? -1) < offset;
+    const isNew = ({ key, offset }: Copy): boolean =>
+      offset >= proposedTo || (store.state.table.get(key)?.offset ?? -1) < offset;
     await store.exclusively(() => store.add(newest.filter(isNew), { indexedTo }));
     this.#scannedTo = indexedTo;
     this.#unsavedBytes = 0;

@@ -27,7 +27,8 @@ export interface Row extends Version {
   readonly bytes: number;
 }
 
-export const isLive = ({ bytes, expiresMs }: Row, nowMs: number): boolean => bytes > 0 && (expiresMs === 0 || expiresMs > nowMs);
+export const isLive = ({ bytes, expiresMs }: Row, nowMs: number): boolean =>
+  bytes > 0 && (expiresMs === 0 || expiresMs > nowMs);
 
 const BLOCK_ROWS_MAX = 48;
 
@@ -38,8 +39,8 @@ interface Block {
 }
 
 /**
- * Rows, sorted by key and packed into blocks. A row omits the beginning that its key shares with the row before it. Snapshots copy the blocks as they are, and
- * the garbage collector sees no object per name.
+ * Rows, sorted by key and packed into blocks. A row omits the beginning that its key shares with the row before it.
+ * Snapshots copy the blocks as they are, and the garbage collector sees no object per name.
  */
 export class NameTable {
   size = 0;
@@ -80,7 +81,9 @@ export class NameTable {
     const encoded = encodeRows(rows, previous);
     const isInPlace = encoded.length === cursor.position - start;
     if (isInPlace) block.bytes.set(encoded, start);
-    const bytes = isInPlace ? block.bytes : ownCopy(block.bytes.subarray(0, start), encoded, block.bytes.subarray(cursor.position));
+    const bytes = isInPlace
+      ? block.bytes
+      : ownCopy(block.bytes.subarray(0, start), encoded, block.bytes.subarray(cursor.position));
     this.#store(at, { firstKey: start === 0 ? firstKeyOf(bytes) : block.firstKey, count, bytes });
     return former;
   }
@@ -121,7 +124,8 @@ export class NameTable {
     this.#splice(at, 1, block.count === 0 ? [] : [block]);
     for (let left = at; left >= Math.max(0, at - 1); left--) {
       const [one, other] = [this.#blocks[left], this.#blocks[left + 1]];
-      if (one && other && one.count + other.count <= BLOCK_ROWS_MAX / 2) this.#splice(left, 2, [blockOf([...rowsOf(one), ...rowsOf(other)])]);
+      if (one && other && one.count + other.count <= BLOCK_ROWS_MAX / 2)
+        this.#splice(left, 2, [blockOf([...rowsOf(one), ...rowsOf(other)])]);
     }
   }
 
@@ -169,7 +173,15 @@ class RowCursor {
     const key = this.previous.slice(0, reader.number()) + reader.latin1();
     reader.skip(1);
     const [offset, acceptedMs, expiresMs] = [reader.signed(), reader.number(), reader.number()];
-    const row = { key, offset, acceptedMs, expiresMs, index: reader.number(), position: reader.number(), bytes: reader.number() };
+    const row = {
+      key,
+      offset,
+      acceptedMs,
+      expiresMs,
+      index: reader.number(),
+      position: reader.number(),
+      bytes: reader.number(),
+    };
     this.previous = key;
     this.position = reader.position;
     return row;

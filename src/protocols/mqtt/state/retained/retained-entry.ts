@@ -7,7 +7,10 @@ import { messageOfRecord } from "../../model/message-record.js";
 import { keyOf, type Row, type Version } from "./name-table.js";
 
 export interface Progress {
-  /** The number of entries that have counted. An entry counts only as the next one, so a refused proposal voids those that build on it. */
+  /**
+   * The number of entries that have counted. An entry counts only as the next one, so a refused proposal voids those
+   * that build on it.
+   */
   readonly revision: number;
   /** The table reflects all records before this offset. */
   readonly indexedTo: number;
@@ -59,7 +62,13 @@ export function readChange(reader: ByteReader, index: number): Row | string {
   return { key, offset, acceptedMs, expiresMs, index, position: reader.skip(bytes) - bytes, bytes };
 }
 
-export const withValue = ({ key, offset, acceptedMs, expiresMs }: Version, value: Buffer): Copy => ({ key, offset, acceptedMs, expiresMs, value });
+export const withValue = ({ key, offset, acceptedMs, expiresMs }: Version, value: Buffer): Copy => ({
+  key,
+  offset,
+  acceptedMs,
+  expiresMs,
+  value,
+});
 
 export function copyOfMessage(message: StoredMessage, record: Buffer, acceptedMs: number): Copy {
   const [key, { offset }] = [keyOf(message.name), message];

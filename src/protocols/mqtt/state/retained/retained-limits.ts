@@ -4,7 +4,10 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 
 /** Only leaders apply these limits, so a change needs no feature level. */
 export const retainedLimits = {
-  /** The messages of a partition, and the size of its `NameTable`. At either limit, only the names in the table accept messages. */
+  /**
+   * The messages of a partition, and the size of its `NameTable`. At either limit, only the names in the table accept
+   * messages.
+   */
   messages: 2_000_000,
   tableBytes: 96 * MIB,
   /** An entry ends at this size, because the lookup of one message reads its whole entry. */

@@ -22,7 +22,10 @@ export class RetainedState implements ModuleState {
     const reader = new ByteReader(body);
     const progress = readProgress(reader);
     if (progress.revision !== this.progress.revision + 1) return;
-    this.progress = { ...progress, firstIndex: this.count === 0 ? index : Math.max(progress.firstIndex, this.progress.firstIndex) };
+    this.progress = {
+      ...progress,
+      firstIndex: this.count === 0 ? index : Math.max(progress.firstIndex, this.progress.firstIndex),
+    };
     while (reader.hasMore) {
       const change = readChange(reader, index);
       const [key, row] = typeof change === "string" ? [change, undefined] : [change.key, change];

@@ -13,7 +13,15 @@ import { EntryKind, type Replica } from "../../../../core/replica/replica-ports.
 import type { CountDropped } from "../../model/losses.js";
 import { findRows } from "./find-rows.js";
 import type { Row } from "./name-table.js";
-import { type Change, type Copy, DELETED, type Progress, withValue, writeChange, writeProgress } from "./retained-entry.js";
+import {
+  type Change,
+  type Copy,
+  DELETED,
+  type Progress,
+  withValue,
+  writeChange,
+  writeProgress,
+} from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
 import { RetainedState } from "./retained-state.js";
 
@@ -28,7 +36,10 @@ export interface RetainedStoreOptions {
   readonly homeVersion: () => number;
 }
 
-/** Reads and changes the retained messages of a partition during one term of its leader. Its methods throw a `QuireError` after the term. */
+/**
+ * Reads and changes the retained messages of a partition during one term of its leader. Its methods throw a
+ * `QuireError` after the term.
+ */
 export class RetainedStore {
   readonly local: LeaderServices;
   readonly at: TopicPartition;
@@ -60,9 +71,13 @@ export class RetainedStore {
 
   notReady(why: string): QuireError {
     const { topic, partition } = this.at;
-    return new QuireError("NOT_READY", `the retained messages of ${topic}/${partition} are not ready, because ${why}; try again in a moment`, {
-      details: { topic, partition },
-    });
+    return new QuireError(
+      "NOT_READY",
+      `the retained messages of ${topic}/${partition} are not ready, because ${why}; try again in a moment`,
+      {
+        details: { topic, partition },
+      },
+    );
   }
 
   readonly pause = async (): Promise<void> => {
@@ -70,12 +85,18 @@ export class RetainedStore {
     this.check();
   };
 
-  /** Runs one task at a time. Only such a task may call `write` and `add`, so the state does not change between its decision and its commit. */
+  /**
+   * Runs one task at a time. Only such a task may call `write` and `add`, so the state does not change between its
+   * decision and its commit.
+   */
   exclusively<Result>(task: () => Promise<Result>): Promise<Result> {
     return withSlot(this.#changes, task);
   }
 
-  /** Writes new messages and deletions of different names, except those for which the table has no room. Returns how many it has written. */
+  /**
+   * Writes new messages and deletions of different names, except those for which the table has no room. Returns how
+   * many it has written.
+   */
   async add(copies: readonly Copy[], progress: Partial<Progress> = {}): Promise<number> {
     const { table, count } = this.state;
     const { messages, tableBytes } = retainedLimits;
@@ -96,14 +117,18 @@ export class RetainedStore {
     return admitted.length;
   }
 
-  /** Commits at least one entry. Only the last one has the new progress, because a successor may find only the first ones. */
+  /**
+   * Commits at least one entry. Only the last one has the new progress, because a successor may find only the first
+   * ones.
+   */
   async write(changes: readonly Change[], progress: Partial<Progress> = {}): Promise<void> {
     this.check();
     const former = { ...this.state.progress, homeVersion: this.#options.homeVersion() };
     const parts = [new ByteWriter()];
     for (const change of changes) {
       const { length } = parts.at(-1) as ByteWriter;
-      if (length > 0 && length + (typeof change === "string" ? 0 : change.value.length) > retainedLimits.entryBytes) parts.push(new ByteWriter());
+      if (length > 0 && length + (typeof change === "string" ? 0 : change.value.length) > retainedLimits.entryBytes)
+        parts.push(new ByteWriter());
       writeChange(parts.at(-1) as ByteWriter, change);
     }
     const proposed = parts.map(({ written }, at) => {
@@ -111,7 +136,9 @@ export class RetainedStore {
       const head = new ByteWriter();
       writeProgress(head, { ...former, ...(isFollowed ? {} : progress), revision: former.revision + at + 1 });
       const body = Buffer.concat([head.written, written]);
-      return new Promise((resolve) => this.replica.propose({ kind: EntryKind.retainedMessages, body }, resolve, { isFollowed }));
+      return new Promise((resolve) =>
+        this.replica.propose({ kind: EntryKind.retainedMessages, body }, resolve, { isFollowed }),
+      );
     });
     const failure = (await Promise.all(proposed)).find((outcome) => outcome instanceof Error);
     if (failure !== undefined) throw this.notReady(`a change has failed (${failure.message})`);
@@ -131,14 +158,19 @@ export class RetainedStore {
     }
   }
 
-  /** Returns the rows with their values. A value counts as deleted if an operator has recovered the partition from a replica without its entry. */
+  /**
+   * Returns the rows with their values. A value counts as deleted if an operator has recovered the partition from a
+   * replica without its entry.
+   */
   async read(rows: readonly Row[]): Promise<Copy[]> {
     const values = new Map<Row, Buffer>();
     const stored = rows.filter(({ bytes }) => bytes > 0);
     const reads = [...groupBy(stored, ({ index }) => index)].map(async ([index, together]) => {
       const body = await this.entry(index);
-      if (body !== undefined) for (const row of together) values.set(row, Buffer.from(body.subarray(row.position, row.position + row.bytes)));
-      else if (!together.every((row) => this.has(row))) throw this.notReady("some were carried forward during the read");
+      if (body !== undefined)
+        for (const row of together) values.set(row, Buffer.from(body.subarray(row.position, row.position + row.bytes)));
+      else if (!together.every((row) => this.has(row)))
+        throw this.notReady("some were carried forward during the read");
     });
     await Promise.all(reads);
     return rows.map((row) => withValue(row, values.get(row) ?? DELETED));

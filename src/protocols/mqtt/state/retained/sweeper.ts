@@ -6,7 +6,10 @@ import type { RetainedStore } from "./retained-store.js";
 /** A sweep visits every row, so a large table rests longer between two of them: a minute for a million rows. */
 const REST_MS_PER_ROW = 0.06;
 
-/** Removes the rows of deleted and expired messages, and frees segments. It visits no row while nothing changes and nothing is due. */
+/**
+ * Removes the rows of deleted and expired messages, and frees segments. It visits no row while nothing changes and
+ * nothing is due.
+ */
 export class Sweeper {
   readonly #store: RetainedStore;
   readonly #haveAllArrived: () => Promise<boolean>;
@@ -15,7 +18,10 @@ export class Sweeper {
   #due = { revision: -1, timeMs: 0 };
   #carriedAt = "";
 
-  /** @param haveAllArrived whether the other partitions have handed over all earlier messages. Until then, a row must keep an older message out. */
+  /**
+   * @param haveAllArrived whether the other partitions have handed over all earlier messages. Until then, a row must
+   *   keep an older message out.
+   */
   constructor(store: RetainedStore, haveAllArrived: () => Promise<boolean>) {
     this.#store = store;
     this.#haveAllArrived = haveAllArrived;

@@ -108,10 +108,14 @@ export class Backlogs {
   trim({ source, before }: StepOf<"trim">): void {
     if (before === undefined) this.positions.delete(source);
     for (const track of this.tracks)
-      if (track.source === source) this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
+      if (track.source === source)
+        this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
   }
 
-  /** Removes the offsets that all subscriptions have taken, and applies the limit. It runs after each step, so the order within a step does not matter. */
+  /**
+   * Removes the offsets that all subscriptions have taken, and applies the limit. It runs after each step, so the order
+   * within a step does not matter.
+   */
   tidy(): void {
     if (this.#changed.size === 0) return;
     for (const track of this.#changed) if (track.changes >= track.list.size) this.#removeTaken(track);
@@ -178,7 +182,8 @@ export class Backlogs {
     offsets.removeBefore(ordinal);
     this.#runs += offsets.runs;
     for (const [subscription, position] of positions ?? []) track.move(subscription, position);
-    if (offsets.runs === 0 && this.tracks.delete(track)) list.tracks = list.tracks.toSpliced(list.tracks.indexOf(track), 1);
+    if (offsets.runs === 0 && this.tracks.delete(track))
+      list.tracks = list.tracks.toSpliced(list.tracks.indexOf(track), 1);
   }
 }
 
@@ -188,7 +193,8 @@ function cursorsOf(subscriptions: readonly Subscription[]): Cursor[][] {
   for (const subscription of subscriptions) {
     for (const track of subscription.list.tracks) {
       const ordinal = track.positionOf(subscription);
-      if (ordinal < track.offsets.end) cursors.push({ subscription, track, ordinal, offset: track.offsets.offsetAt(ordinal) });
+      if (ordinal < track.offsets.end)
+        cursors.push({ subscription, track, ordinal, offset: track.offsets.offsetAt(ordinal) });
     }
   }
   return cursors.length <= 1 ? [cursors] : [...groupBy(cursors, ({ track }) => track.source).values()];

@@ -14,7 +14,12 @@ export class CoordinatorState implements ModuleState {
 
   get isEmpty(): boolean {
     const { ledger, backlogs } = this.tables;
-    return ledger.counts.serial === 0 && backlogs.lists.size === 0 && backlogs.positions.size === 0 && backlogs.staged.length === 0;
+    return (
+      ledger.counts.serial === 0 &&
+      backlogs.lists.size === 0 &&
+      backlogs.positions.size === 0 &&
+      backlogs.staged.length === 0
+    );
   }
 
   apply({ body }: Frame): void {

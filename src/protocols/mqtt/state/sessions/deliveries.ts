@@ -10,7 +10,8 @@ import { packetIdOf, type StoredSession } from "./stored-session.js";
 type Unbound = Omit<InflightMessage, "serial">;
 
 /** An in-flight message with many subscriptions or a long name counts as several. */
-export const weightOf = ({ grants, retainedName = "" }: Unbound): number => 1 + (grants.length >>> 4) + (retainedName.length >>> 6);
+export const weightOf = ({ grants, retainedName = "" }: Unbound): number =>
+  1 + (grants.length >>> 4) + (retainedName.length >>> 6);
 
 /** The subscriptions of sessions, and the way of their messages from the backlog to the acknowledgement. */
 export class Deliveries {
@@ -23,7 +24,10 @@ export class Deliveries {
   }
 
   /** A full coordinator leaves out new subscriptions. */
-  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0, request }: Omit<StepOf<"subscribe">, "kind" | "host" | "seat">): void {
+  subscribe(
+    session: StoredSession,
+    { filters, cut, mappingsVersion = 0, request }: Omit<StepOf<"subscribe">, "kind" | "host" | "seat">,
+  ): void {
     const ledger = this.#ledger;
     if (session.connection !== undefined && request !== undefined) {
       if (session.connection.lastSubscribe === request) return;
@@ -87,7 +91,9 @@ export class Deliveries {
     this.fill(session);
   }
 
-  /** Binds the next messages of the backlog. Every replica does so by itself, which saves a commit for each delivery. */
+  /**
+   * Binds the next messages of the backlog. Every replica does so by itself, which saves a commit for each delivery.
+   */
   fill(session: StoredSession): void {
     const { connection, subscriptions, inflightMessages, scans, lastInflightSerial } = session;
     if (connection === undefined || scans !== undefined) return;
@@ -100,7 +106,9 @@ export class Deliveries {
     const filters = session.grants.map(([filter]) => filter);
     this.unsubscribe(session, filters, reason);
     const inflightMessages = [...(session.inflightMessages?.values() ?? [])];
-    this.#ledger.drop(reason, inflightMessages.filter(({ isReleased }) => !isReleased).length, { clientId: session.clientId });
+    this.#ledger.drop(reason, inflightMessages.filter(({ isReleased }) => !isReleased).length, {
+      clientId: session.clientId,
+    });
     for (const { serial } of inflightMessages) this.#finish(session, serial);
   }
 
@@ -131,11 +139,13 @@ export class Deliveries {
   setScan(session: StoredSession, filter: string, progress: ScanProgress | undefined): void {
     const scan = progress?.cut.length ? { serial: this.#ledger.nextSerial(), filter, ...progress } : undefined;
     this.#ledger.counts.bytes += bytesOf(scan) - bytesOf(session.scans?.get(filter));
-    session.scans = scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);
+    session.scans =
+      scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);
   }
 }
 
-const hasIdsFor = ({ inflightMessages }: StoredSession, count: number): boolean => (inflightMessages?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;
+const hasIdsFor = ({ inflightMessages }: StoredSession, count: number): boolean =>
+  (inflightMessages?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;
 
 function inflightOf({ inflightMessages }: StoredSession, serial: number): InflightMessage | undefined {
   const inflight = inflightMessages?.get(packetIdOf(serial));

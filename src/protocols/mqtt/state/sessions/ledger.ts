@@ -23,7 +23,8 @@ export type CoordinatorLimits = Record<keyof typeof mqttLimits.coordinator, numb
 const OBJECT_BYTES = 128;
 
 /** Returns the size with which an object with this content counts. It is never below the size in a snapshot. */
-export const bytesOf = (content: unknown): number => (content === undefined ? 0 : OBJECT_BYTES + Buffer.byteLength(JSON.stringify(content)));
+export const bytesOf = (content: unknown): number =>
+  content === undefined ? 0 : OBJECT_BYTES + Buffer.byteLength(JSON.stringify(content));
 
 export const bytesOfFilter = (filter: string): number => bytesOf(filter) + treeBytesOf(filter);
 
@@ -33,7 +34,10 @@ export class Ledger {
   limits: CoordinatorLimits = mqttLimits.coordinator;
   /** The bounds of the cluster time in the entry that is being applied. */
   time = { earliestMs: 0, latestMs: 0 };
-  /** Whether each client may have only one in-flight message or shared delivery. It changes only between steps, so the order within a step does not matter. */
+  /**
+   * Whether each client may have only one in-flight message or shared delivery. It changes only between steps, so the
+   * order within a step does not matter.
+   */
   isCrowded = false;
   counts = {
     /** The last epoch, or the last serial of a shared delivery, a scan or a pending publish. */

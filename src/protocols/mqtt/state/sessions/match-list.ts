@@ -58,7 +58,10 @@ export class Track {
   }
 
   move(subscription: Subscription, ordinal: number): void {
-    this.positions = ordinal > this.offsets.first ? (this.positions ?? new Map()).set(subscription, ordinal) : without(this.positions, subscription);
+    this.positions =
+      ordinal > this.offsets.first
+        ? (this.positions ?? new Map()).set(subscription, ordinal)
+        : without(this.positions, subscription);
   }
 }
 

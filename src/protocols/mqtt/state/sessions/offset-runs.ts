@@ -1,6 +1,6 @@
 /**
- * Rising offsets as runs of consecutive ones. Each offset has an ordinal, which stays the same when older ones are removed. A reader's position is an
- * ordinal, so the length of its backlog is a subtraction.
+ * Rising offsets as runs of consecutive ones. Each offset has an ordinal, which stays the same when older ones are
+ * removed. A reader's position is an ordinal, so the length of its backlog is a subtraction.
  */
 export class OffsetRuns {
   /** For each run: the ordinal after its end, and the offset after its end. */
@@ -44,7 +44,9 @@ export class OffsetRuns {
   /** Returns Infinity at `end`. */
   offsetAt(ordinal: number): number {
     const at = 2 * this.#runWith(0, ordinal);
-    return at === this.#ends.length ? Number.POSITIVE_INFINITY : (this.#ends[at + 1] as number) - ((this.#ends[at] as number) - ordinal);
+    return at === this.#ends.length
+      ? Number.POSITIVE_INFINITY
+      : (this.#ends[at + 1] as number) - ((this.#ends[at] as number) - ordinal);
   }
 
   /** Returns the ordinal of the first offset that is not below the given one. */

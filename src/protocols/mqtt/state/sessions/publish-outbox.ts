@@ -11,7 +11,8 @@ export interface OutboxEntry extends PendingPublish {
   readonly timestampMs: number;
 }
 
-const sizeOf = ({ name, record, clientId, caller }: OutboxEntry): number => record.length + bytesOf([name, clientId, caller]);
+const sizeOf = ({ name, record, clientId, caller }: OutboxEntry): number =>
+  record.length + bytesOf([name, clientId, caller]);
 
 /** The wills and the messages with QoS 2 that are not in their topics yet. */
 export class PublishOutbox {
@@ -30,7 +31,15 @@ export class PublishOutbox {
   /** Returns the serial. */
   add({ name, record, caller }: PendingPublish, clientId: string, packetId: number): number {
     const ledger = this.#ledger;
-    const pending = { serial: ledger.nextSerial(), clientId, packetId, timestampMs: ledger.time.latestMs, name, record, caller };
+    const pending = {
+      serial: ledger.nextSerial(),
+      clientId,
+      packetId,
+      timestampMs: ledger.time.latestMs,
+      name,
+      record,
+      caller,
+    };
     this.put(pending);
     ledger.counts.outboxBytes += sizeOf(pending);
     ledger.observer?.outboxEntryAdded(pending.serial);

@@ -28,10 +28,17 @@ export class SessionTable {
     this.expire(clientId);
     const former = this.byClientId.get(clientId);
     if (former?.isOpenTo(user) === false) return "other user";
-    // A full coordinator still takes known devices and sessions that end with their connection, until these have doubled its size.
-    if (former === undefined && expiryMs > 0 ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
+    // A full coordinator still takes known devices and sessions that end with their connection, until these have
+    // doubled its size.
+    if (
+      former === undefined && expiryMs > 0
+        ? ledger.isFull
+        : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes
+    )
+      return "full";
     const owesWill = former?.will !== undefined && (former.isOnline || !cleanStart);
-    // A host that works has ended the former connection by now, and has sent its will. A client that returns from a failed host has never been gone.
+    // A host that works has ended the former connection by now, and has sent its will. A client that returns from a
+    // failed host has never been gone.
     if (former !== undefined) this.#evict(former, "taken over", false);
     if (cleanStart) this.delete(clientId);
 
@@ -42,7 +49,15 @@ export class SessionTable {
     session.expiryMs = expiryMs;
     this.#setWill(session, will);
     for (const subscription of session.subscriptions) if (subscription.isResting) subscription.skipBacklog();
-    this.#setConnection(session, { host, seat: connectionId, epoch, window, isPresent, owesWill, repeatsThrough: session.lastInflightSerial });
+    this.#setConnection(session, {
+      host,
+      seat: connectionId,
+      epoch,
+      window,
+      isPresent,
+      owesWill,
+      repeatsThrough: session.lastInflightSerial,
+    });
     this.#deliveries.fill(session);
     return undefined;
   }
@@ -84,15 +99,22 @@ export class SessionTable {
     return undefined;
   }
 
-  /** The id and the message are stored in one step, so a repeated PUBLISH is recognised exactly if its message will be appended. */
+  /**
+   * The id and the message are stored in one step, so a repeated PUBLISH is recognised exactly if its message will be
+   * appended.
+   */
   receive(session: StoredSession, { packetId, parcel: pending }: StepOf<"receive">): Refusal | undefined {
     const { counts, limits } = this.#ledger;
     const connection = session.connection as Connection;
     if (session.received?.has(packetId)) return undefined;
-    const hasTooManyIds = counts.receivedIds >= limits.receivedIds && (session.received?.size ?? 0) >= limits.receivedIdsWhenShort;
+    const hasTooManyIds =
+      counts.receivedIds >= limits.receivedIds && (session.received?.size ?? 0) >= limits.receivedIdsWhenShort;
     if (counts.outboxBytes >= limits.outboxBytes || hasTooManyIds) connection.isRefused = true;
     if (connection.isRefused) return "full";
-    session.received = (session.received ?? new Map()).set(packetId, this.#outbox.add(pending, session.clientId, packetId));
+    session.received = (session.received ?? new Map()).set(
+      packetId,
+      this.#outbox.add(pending, session.clientId, packetId),
+    );
     counts.receivedIds += 1;
     return undefined;
   }

@@ -19,7 +19,10 @@ export interface Member {
 /** The group collects messages also while all members are offline, like a subscription with QoS 1. */
 const GROUP_GRANT = 1;
 
-/** The sessions that have subscribed to one `$share/GROUP/FILTER`. The group owns the backlog, so no message waits for an offline member. */
+/**
+ * The sessions that have subscribed to one `$share/GROUP/FILTER`. The group owns the backlog, so no message waits for
+ * an offline member.
+ */
 export class SharedGroup implements Subscriber {
   readonly subscription: Subscription;
   readonly members = new Map<string, Member>();
@@ -139,7 +142,8 @@ export class SharedGroups {
       group.ready.delete(member);
       if (this.#hasRoom(member)) group.ready.add(member);
     }
-    for (const [{ seat: connectionId }, deliveries] of given) ledger.observer?.given(connectionId as ConnectionId, deliveries);
+    for (const [{ seat: connectionId }, deliveries] of given)
+      ledger.observer?.given(connectionId as ConnectionId, deliveries);
   }
 
   #takeFromBacklog(group: SharedGroup): Place | undefined {

@@ -1,6 +1,7 @@
 /**
- * The steps in the log of a coordinator. They are stored and sent as JSON, so their fields keep the names of release 0.3.0: `seat` is the number of a
- * connection, `parcel` a pending publish, `loans` are shared deliveries, and `ship` and `shipped` begin and end a batch of the outbox.
+ * The steps in the log of a coordinator. They are stored and sent as JSON, so their fields keep the names of release
+ * 0.3.0: `seat` is the number of a connection, `parcel` a pending publish, `loans` are shared deliveries, and `ship`
+ * and `shipped` begin and end a batch of the outbox.
  */
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Grant } from "../../model/subscription.js";
@@ -15,7 +16,10 @@ export interface Place {
 /** An offset for each of some sources. */
 export type Cut = readonly (readonly [source: ReplicaSetId, offset: number])[];
 
-/** Identifies the connection of a session, or of one of its shared subscriptions. A step with an evicted id has no effect, which fences a replaced connection. */
+/**
+ * Identifies the connection of a session, or of one of its shared subscriptions. A step with an evicted id has no
+ * effect, which fences a replaced connection.
+ */
 export interface ConnectionId {
   /** Identifies one run of a broker: its node id, a colon and a random part. */
   readonly host: string;
@@ -38,7 +42,10 @@ export interface Will extends PendingPublish {
 
 /** A message that is bound to a packet id. */
 export interface InflightMessage extends Place {
-  /** Rises with each in-flight message of a session, and determines the packet id. Steps name it, because a repeated step could meet the next use of an id. */
+  /**
+   * Rises with each in-flight message of a session, and determines the packet id. Steps name it, because a repeated
+   * step could meet the next use of an id.
+   */
   readonly serial: number;
   /** One for each matching subscription. */
   readonly grants: readonly Grant[];
@@ -89,7 +96,13 @@ export type HostRequest =
   /** `if owed` is for a connection without a CONNACK. Its will is sent only in place of one that it has cancelled. */
   | { readonly kind: "disconnect"; readonly sendsWill: boolean | "if owed"; readonly expiryMs?: number | undefined }
   /** The leader replaces the host's cut with its own, which is not earlier, and adds the id of the request. */
-  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number; readonly request?: number }
+  | {
+      readonly kind: "subscribe";
+      readonly filters: readonly Subscribing[];
+      readonly cut: Cut;
+      readonly mappingsVersion?: number;
+      readonly request?: number;
+    }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
   /** Binds a page of retained messages. */
   | {
@@ -101,7 +114,12 @@ export type HostRequest =
       readonly rest: ScanProgress;
     }
   /** The serials of in-flight messages. */
-  | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }
+  | {
+      readonly kind: "acknowledge";
+      readonly released: readonly number[];
+      readonly finished: readonly number[];
+      readonly lost: readonly number[];
+    }
   /** An incoming PUBLISH with QoS 2, and its PUBREL. */
   | { readonly kind: "receive"; readonly packetId: number; readonly parcel: PendingPublish }
   | { readonly kind: "release"; readonly packetId: number }
@@ -125,7 +143,10 @@ export interface Membership {
 /** The offsets that match a filter: the first offset and the length of each run. */
 export type Matches = readonly [filter: string, runs: readonly number[]];
 
-/** The pending publishes that are being appended to one source. Each batch is the first batch of a new epoch, so the partition recognises a repetition. */
+/**
+ * The pending publishes that are being appended to one source. Each batch is the first batch of a new epoch, so the
+ * partition recognises a repetition.
+ */
 export interface OutboxBatch {
   readonly source: ReplicaSetId;
   readonly parcels: readonly number[];
@@ -139,8 +160,16 @@ export type LeaderStep =
   | { readonly kind: "time"; readonly earliestMs: number; readonly latestMs: number }
   /** Has no effect. Its commit proves that the leader's state is current. */
   | { readonly kind: "confirm" }
-  /** Matches that are too many for one entry have several parts. They take effect with the last one, which has `next`. */
-  | { readonly kind: "match"; readonly source: ReplicaSetId; readonly part: number; readonly matches: readonly Matches[]; readonly next?: number }
+  /**
+   * Matches that are too many for one entry have several parts. They take effect with the last one, which has `next`.
+   */
+  | {
+      readonly kind: "match";
+      readonly source: ReplicaSetId;
+      readonly part: number;
+      readonly matches: readonly Matches[];
+      readonly next?: number;
+    }
   /** A source has lost its records before an offset. Without one, the source is deleted. */
   | { readonly kind: "trim"; readonly source: ReplicaSetId; readonly before?: number | undefined }
   /** Sends the wills and ends the sessions that are due. */
@@ -154,7 +183,12 @@ export type LeaderStep =
   | RestoreStep
   | ({ readonly kind: "ship" } & OutboxBatch)
   /** Removes entries from the outbox, and ends the batch for `source`. */
-  | { readonly kind: "shipped"; readonly source?: ReplicaSetId; readonly parcels: readonly number[]; readonly failure?: "denied" | "refused" };
+  | {
+      readonly kind: "shipped";
+      readonly source?: ReplicaSetId;
+      readonly parcels: readonly number[];
+      readonly failure?: "denied" | "refused";
+    };
 
 export type HostStep = HostRequest & ConnectionId;
 export type Step = HostStep | LeaderStep;

@@ -15,7 +15,10 @@ export interface Connection extends ConnectionId {
   readonly owesWill: boolean;
   /** Set after a refused message, which later ones must not overtake. */
   isRefused?: true;
-  /** The id of the last `subscribe` request. Its repetition has a later cut, whose retained messages would precede older ones of the backlog. */
+  /**
+   * The id of the last `subscribe` request. Its repetition has a later cut, whose retained messages would precede older
+   * ones of the backlog.
+   */
   lastSubscribe?: number;
 }
 
@@ -30,7 +33,10 @@ const NO_SUBSCRIPTIONS: readonly Subscription[] = [];
 
 export const packetIdOf = (serial: number): number => ((serial - 1) % mqttLimits.storedPacketIdMax) + 1;
 
-/** A session at its coordinator. Collections are undefined while they are empty, because a broker may have a million sessions. */
+/**
+ * A session at its coordinator. Collections are undefined while they are empty, because a broker may have a million
+ * sessions.
+ */
 export class StoredSession implements Subscriber {
   readonly clientId: string;
   /** The epoch in which the session began. */
@@ -69,7 +75,9 @@ export class StoredSession implements Subscriber {
 
   /** When the will must be sent or the session ends. */
   get dueMs(): number {
-    return this.isOnline || this.will === undefined ? this.endMs : Math.min(this.endMs, this.sinceMs + this.will.delayMs);
+    return this.isOnline || this.will === undefined
+      ? this.endMs
+      : Math.min(this.endMs, this.sinceMs + this.will.delayMs);
   }
 
   /** All subscriptions, also the shared ones. */

@@ -11,7 +11,10 @@ import type { Cut, InflightMessage, Matches, OutboxBatch, Place, Scan, SharedDel
 import { type Connection, packetIdOf, type Share, StoredSession } from "./stored-session.js";
 import { Tables } from "./tables.js";
 
-/** The index of a list, the grant, and the position in each of the list's tracks if it has any. 0 stands for the oldest offset. */
+/**
+ * The index of a list, the grant, and the position in each of the list's tracks if it has any. 0 stands for the oldest
+ * offset.
+ */
 type SubscriptionRow = [list: number, grant: Grant, ...positions: number[]];
 
 interface RareFields {
@@ -69,10 +72,17 @@ export function encodeTables({ ledger, backlogs, outbox, sessions, groups, resto
     counts: ledger.counts,
     dropped: ledger.dropped,
     filters: [...backlogs.lists.keys()],
-    tracks: Array.from(backlogs.tracks, ({ list, source, changes, offsets }) => [indexes.get(list) as number, source, changes, ...offsets.row]),
+    tracks: Array.from(backlogs.tracks, ({ list, source, changes, offsets }) => [
+      indexes.get(list) as number,
+      source,
+      changes,
+      ...offsets.row,
+    ]),
     positions: [...backlogs.positions],
     staged: backlogs.staged,
-    sessions: Array.from(sessions.byClientId.values(), (session) => sessionRow(session, session.subscriptions.map(rowOf))),
+    sessions: Array.from(sessions.byClientId.values(), (session) =>
+      sessionRow(session, session.subscriptions.map(rowOf)),
+    ),
     groups: Array.from(groups.byFilter.values(), (group) => groupRow(group, rowOf(group.subscription))),
     producer: outbox.producer,
     parcels: [...outbox.entries.values()],
@@ -83,7 +93,21 @@ export function encodeTables({ ledger, backlogs, outbox, sessions, groups, resto
 }
 
 function sessionRow(session: StoredSession, subscriptions: SubscriptionRow[]): SessionRow {
-  const { clientId, serial, user, expiryMs, sinceMs, lost, lastInflightSerial, connection, will, shares, inflightMessages, received, scans } = session;
+  const {
+    clientId,
+    serial,
+    user,
+    expiryMs,
+    sinceMs,
+    lost,
+    lastInflightSerial,
+    connection,
+    will,
+    shares,
+    inflightMessages,
+    received,
+    scans,
+  } = session;
   const rare: RareFields = {
     connection,
     will,
@@ -97,7 +121,10 @@ function sessionRow(session: StoredSession, subscriptions: SubscriptionRow[]): S
 
 const groupRow = ({ members, ready, returned, turn, lost }: SharedGroup, subscription: SubscriptionRow): GroupRow => ({
   subscription,
-  members: Array.from(members.values(), ({ group: _group, deliveries, ...member }) => ({ ...member, loans: [...deliveries.values()] })),
+  members: Array.from(members.values(), ({ group: _group, deliveries, ...member }) => ({
+    ...member,
+    loans: [...deliveries.values()],
+  })),
   ready: Array.from(ready, ({ clientId }) => clientId),
   returned,
   turn,
@@ -137,17 +164,32 @@ function restoreSession({ sessions, backlogs }: Tables, filters: readonly string
     subscriptions,
     { connection, will, shares, flights: inflightMessages, received, scans },
   ] = row;
-  const session = Object.assign(new StoredSession(clientId, serial), { user, expiryMs, sinceMs, lost, lastInflightSerial, connection, will });
+  const session = Object.assign(new StoredSession(clientId, serial), {
+    user,
+    expiryMs,
+    sinceMs,
+    lost,
+    lastInflightSerial,
+    connection,
+    will,
+  });
   session.shares = shares && new Map(shares);
-  session.inflightMessages = inflightMessages && new Map(inflightMessages.map((inflight) => [packetIdOf(inflight.serial), inflight]));
+  session.inflightMessages =
+    inflightMessages && new Map(inflightMessages.map((inflight) => [packetIdOf(inflight.serial), inflight]));
   session.received = received && new Map(received);
   session.scans = scans && new Map(scans.map((scan) => [scan.filter, scan]));
-  session.subscriptions = subscriptions.map((each) => positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each));
+  session.subscriptions = subscriptions.map((each) =>
+    positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each),
+  );
   sessions.byClientId.set(clientId, session);
   if (connection !== undefined) sessions.byConnection.add(connection, session);
 }
 
-function restoreGroup({ groups }: Tables, filter: string, { subscription, members, ready, returned, turn, lost }: GroupRow): void {
+function restoreGroup(
+  { groups }: Tables,
+  filter: string,
+  { subscription, members, ready, returned, turn, lost }: GroupRow,
+): void {
   for (const row of members) {
     const member = groups.addMember({ ...row, filter }, row.isStored);
     for (const delivery of row.loans) member.deliveries.set(delivery.serial, delivery);

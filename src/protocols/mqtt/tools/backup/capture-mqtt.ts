@@ -1,4 +1,7 @@
-/** Saves MQTT's mappings, retained messages and sessions. They are progress, so this precedes the capture of the partitions. */
+/**
+ * Saves MQTT's mappings, retained messages and sessions. They are progress, so this precedes the capture of the
+ * partitions.
+ */
 
 import { QuireError } from "../../../../base/errors.js";
 import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
@@ -24,8 +27,12 @@ export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined>
   if (sources.length === 0) return undefined;
   const table = await run.quire.mqtt().mappings().catch(undefinedIfDenied);
   if (table === undefined)
-    return void run.warnings.add("MQTT's mappings, retained messages and sessions are not saved, because the user may not describe the cluster");
-  const topics = new Map(sources.map(({ topicId, firstOffsets }) => [topicId, { topicId, firstOffsets, retained: [] as RetainedBackup[] }]));
+    return void run.warnings.add(
+      "MQTT's mappings, retained messages and sessions are not saved, because the user may not describe the cluster",
+    );
+  const topics = new Map(
+    sources.map(({ topicId, firstOffsets }) => [topicId, { topicId, firstOffsets, retained: [] as RetainedBackup[] }]),
+  );
   const places = (await run.calls.topics()).filter(({ topicId }) => topics.has(topicId)).flatMap(placesOf);
   await forEachLimited(places, EXPORTS_AT_ONCE, async (place) => {
     const retained = topics.get(place.topicId)?.retained ?? [];
@@ -34,7 +41,13 @@ export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined>
   const coordinators: CoordinatorBackup[] = [];
   // One at a time, because each export occupies its leader for a moment.
   while (coordinators.length < MQTT_PARTITIONS) coordinators.push(await saveSessions(run, coordinators.length));
-  return { ...table, version, topics: [...topics.values()], coordinators, ...(run.calls.featureLevel >= EXACT_COPIES_LEVEL && { hasCurrentScans: true }) };
+  return {
+    ...table,
+    version,
+    topics: [...topics.values()],
+    coordinators,
+    ...(run.calls.featureLevel >= EXACT_COPIES_LEVEL && { hasCurrentScans: true }),
+  };
 }
 
 function undefinedIfDenied(thrown: unknown): undefined {
@@ -67,13 +80,16 @@ async function saveSessions(run: PartRun, coordinator: number, attempt = 1): Pro
   try {
     for (let pageToken = ""; ; ) {
       run.signal.throwIfAborted();
-      const { page, nextPageToken, sessions, topicIds } = await run.calls.of(MqttBackupCalls).exportSessions({ coordinator, pageToken });
+      const { page, nextPageToken, sessions, topicIds } = await run.calls
+        .of(MqttBackupCalls)
+        .exportSessions({ coordinator, pageToken });
       if (page !== "") files.push(await saveFile(run, mqttKey, Buffer.from(page)));
       if (nextPageToken === "") return { sessions, topicIds: files.length > 0 ? topicIds : [], files };
       pageToken = nextPageToken;
     }
   } catch (thrown) {
-    if (attempt === EXPORTS_MAX || !(thrown instanceof QuireError && thrown.reason === "PRECONDITION_FAILED")) throw thrown;
+    if (attempt === EXPORTS_MAX || !(thrown instanceof QuireError && thrown.reason === "PRECONDITION_FAILED"))
+      throw thrown;
     return await saveSessions(run, coordinator, attempt + 1);
   }
 }

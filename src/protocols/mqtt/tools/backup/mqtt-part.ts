@@ -18,7 +18,8 @@ export const mqttPart: BackupPart = {
     return {
       addTo: (manifest) => ({ ...manifest, mqtt }),
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
-      changedSince: async () => (mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings"),
+      changedSince: async () =>
+        mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings",
     };
   },
   summary(manifest) {
@@ -32,7 +33,8 @@ export const mqttPart: BackupPart = {
     await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
     const plan = await planMqtt(quire, saved, topics);
     const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
-    for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators]) for (const file of files) checkFile(mqttKey(file), file);
+    for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators])
+      for (const file of files) checkFile(mqttKey(file), file);
     const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);
     return {
       leftOut: [],
@@ -42,15 +44,27 @@ export const mqttPart: BackupPart = {
   },
 };
 
-/** The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the retained messages. */
+/**
+ * The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the
+ * retained messages.
+ */
 function savedAt({ manifests }: RestorePoint): MqttBackup | undefined {
   const later = mqttIn(manifests.later);
-  return mqttIn(manifests.earlier) ?? (later && { ...later, topics: later.topics.map((topic) => ({ ...topic, retained: [] })), coordinators: [] });
+  return (
+    mqttIn(manifests.earlier) ??
+    (later && { ...later, topics: later.topics.map((topic) => ({ ...topic, retained: [] })), coordinators: [] })
+  );
 }
 
-function reportOf(mappings: number, topics: readonly MqttTopicBackup[], coordinators: readonly CoordinatorBackup[]): PartReport {
+function reportOf(
+  mappings: number,
+  topics: readonly MqttTopicBackup[],
+  coordinators: readonly CoordinatorBackup[],
+): PartReport {
   const retained = sumOf(topics, (topic) => sumOf(topic.retained, ({ messages }) => messages));
   const sessions = sumOf(coordinators, (coordinator) => coordinator.sessions);
-  const line = `Of MQTT: ${plural(mappings, "mapping")}, ${plural(retained, "retained message")} and ${plural(sessions, "session")}.`;
+  const line =
+    `Of MQTT: ${plural(mappings, "mapping")}, ` +
+    `${plural(retained, "retained message")} and ${plural(sessions, "session")}.`;
   return { facts: { mappings, retained, sessions }, lines: [line] };
 }

@@ -19,7 +19,12 @@ interface Run {
 const CALLS_AT_ONCE = 4;
 
 /** @returns warnings */
-export async function restoreMqtt(quire: Quire, destination: Destination, plan: MqttPlan, signal: AbortSignal): Promise<string[]> {
+export async function restoreMqtt(
+  quire: Quire,
+  destination: Destination,
+  plan: MqttPlan,
+  signal: AbortSignal,
+): Promise<string[]> {
   const read = (file: SavedFile): Promise<Buffer> => {
     signal.throwIfAborted();
     return destination.content(mqttKey(file), file);
@@ -29,23 +34,37 @@ export async function restoreMqtt(quire: Quire, destination: Destination, plan: 
   if (plan.table !== undefined) await quire.mqtt().setMappings(plan.table, { signal });
   for (const topic of plan.retained) {
     const skipped = await restoreRetained(run, topic);
-    if (skipped > 0) warnings.push(`retained messages of ${topic.name} (${skipped}) are left out, because their MQTT topics are mapped to other Quire topics`);
+    if (skipped > 0)
+      warnings.push(
+        `retained messages of ${topic.name} (${skipped}) are left out, ` +
+          "because their MQTT topics are mapped to other Quire topics",
+      );
     else await addMilestone(quire, [topic], Milestone.mqtt, signal);
   }
   const cuts = await retainedCuts(plan.coordinators.values(), read);
   const isExact = plan.hasCurrentScans && (await quire.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
   if (isExact) await restoreOffsets(run, plan, cuts);
   if (cuts.size > 0 && !(isExact && plan.hasSameMappings)) {
-    const cause = isExact ? "the cluster maps MQTT topics to other partitions" : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
-    warnings.push(`MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`);
+    const cause = isExact
+      ? "the cluster maps MQTT topics to other partitions"
+      : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
+    warnings.push(
+      `MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`,
+    );
   }
   const lost = await restoreSessions(run, plan, await sessionOrigin(quire, plan.topics));
   if (lost > 0) warnings.push(`MQTT subscribers lose the waiting messages (${lost}) whose records are not restored`);
   return warnings;
 }
 
-/** All saved messages precede the later records, because a name's record can be in any partition. Returns the number of skipped messages. */
-async function restoreRetained({ calls, signal, read }: Run, { name: topic, source, retained, firstOffsets }: MqttPlan["retained"][number]): Promise<number> {
+/**
+ * All saved messages precede the later records, because a name's record can be in any partition. Returns the number of
+ * skipped messages.
+ */
+async function restoreRetained(
+  { calls, signal, read }: Run,
+  { name: topic, source, retained, firstOffsets }: MqttPlan["retained"][number],
+): Promise<number> {
   let total = 0;
   await forEachLimited(retained.entries(), CALLS_AT_ONCE, async ([partition, { files }]) => {
     for (const file of files) {
@@ -62,8 +81,15 @@ async function restoreRetained({ calls, signal, read }: Run, { name: topic, sour
   return total;
 }
 
-/** Without its offset, a retained message counts as older than every subscription, even if it is in the subscription's backlog. */
-async function restoreOffsets({ calls, signal }: Run, { topics }: MqttPlan, cuts: ReadonlyMap<string, number>): Promise<void> {
+/**
+ * Without its offset, a retained message counts as older than every subscription, even if it is in the subscription's
+ * backlog.
+ */
+async function restoreOffsets(
+  { calls, signal }: Run,
+  { topics }: MqttPlan,
+  cuts: ReadonlyMap<string, number>,
+): Promise<void> {
   for (const { name: topic, source } of topics) {
     await forEachLimited(source.partitions.entries(), CALLS_AT_ONCE, async ([partition, { endOffset: to }]) => {
       for (let from = cuts.get(chainName(source.topicId, partition)) ?? to; from < to; ) {
@@ -74,12 +100,17 @@ async function restoreOffsets({ calls, signal }: Run, { topics }: MqttPlan, cuts
   }
 }
 
-/** All pages are staged first. A shared group would otherwise expel the members whose sessions have not arrived. Returns the number of lost messages. */
+/**
+ * All pages are staged first. A shared group would otherwise expel the members whose sessions have not arrived. Returns
+ * the number of lost messages.
+ */
 async function restoreSessions({ calls, signal, read }: Run, plan: MqttPlan, origin: string): Promise<number> {
   await forEachLimited(plan.coordinators, CALLS_AT_ONCE, async ([coordinator, { files }]) => {
-    for (const [number, file] of files.entries()) await calls.stageSessions({ coordinator, origin, number, page: String(await read(file)) });
+    for (const [number, file] of files.entries())
+      await calls.stageSessions({ coordinator, origin, number, page: String(await read(file)) });
   });
-  // An older scan may have passed the present home of a moved message. It must take the mappings as changed, and search again.
+  // An older scan may have passed the present home of a moved message. It must take the mappings as changed, and search
+  // again.
   const hasSameMappings = plan.hasSameMappings && plan.hasCurrentScans;
   let lost = 0;
   // One at a time, because each import occupies its replicas for a moment.
@@ -87,7 +118,11 @@ async function restoreSessions({ calls, signal, read }: Run, plan: MqttPlan, ori
     signal.throwIfAborted();
     const topics = plan.topics
       .filter(({ source }) => topicIds.includes(source.topicId))
-      .map(({ name, source }) => ({ savedTopicId: source.topicId, topic: name, endOffsets: source.partitions.map(({ endOffset }) => endOffset) }));
+      .map(({ name, source }) => ({
+        savedTopicId: source.topicId,
+        topic: name,
+        endOffsets: source.partitions.map(({ endOffset }) => endOffset),
+      }));
     lost += (await calls.restoreSessions({ coordinator, origin, pages: files.length, topics, hasSameMappings })).lost;
   }
   return lost;

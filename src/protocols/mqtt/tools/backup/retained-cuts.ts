@@ -3,10 +3,13 @@ import type { SavedRow } from "../../state/sessions/backup/saved-rows.js";
 import type { CoordinatorBackup } from "./saved-mqtt.js";
 
 /**
- * Finds the sessions that are still owed retained messages. They get the messages from some offset on through their backlogs instead. Returns the lowest such
- * offset of each partition, by its `chainName`.
+ * Finds the sessions that are still owed retained messages. They get the messages from some offset on through their
+ * backlogs instead. Returns the lowest such offset of each partition, by its `chainName`.
  */
-export async function retainedCuts(coordinators: Iterable<CoordinatorBackup>, read: (file: SavedFile) => Promise<Buffer>): Promise<Map<string, number>> {
+export async function retainedCuts(
+  coordinators: Iterable<CoordinatorBackup>,
+  read: (file: SavedFile) => Promise<Buffer>,
+): Promise<Map<string, number>> {
   const chains = new Map<number, string>();
   const cuts = new Map<string, number>();
   const lower = (source: number, offset: number): void => {

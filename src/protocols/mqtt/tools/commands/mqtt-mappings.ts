@@ -9,25 +9,42 @@ import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 
 const common = { ...jsonOption, ...connectionOptions };
-const filter = { type: "string", demandOption: true, describe: "MQTT topic filter, with + and # as wildcards" } as const;
+const filter = {
+  type: "string",
+  demandOption: true,
+  describe: "MQTT topic filter, with + and # as wildcards",
+} as const;
 
 const MOVED = `The affected MQTT topics have moved.
 Earlier records stay where they are, so subscribers may get them after newer ones.
 Services that write to these MQTT topics must use the new Quire topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
 
-const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its compaction lag gets only the last message of each MQTT topic.";
+const COMPACTED =
+  "The topic is compacted: " +
+  "a subscriber that is away for longer than its compaction lag gets only the last message of each MQTT topic.";
 
 const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
   table(
     ["POSITION", "FILTER", "TOPIC", "PARTITIONS"],
     [
-      ...mappings.map(({ filter, topic, partitions }, at) => [String(at + 1), printable(filter), topic, String(partitions)]),
+      ...mappings.map(({ filter, topic, partitions }, at) => [
+        String(at + 1),
+        printable(filter),
+        topic,
+        String(partitions),
+      ]),
       ["–", "(all others)", DEFAULT_MQTT_TOPIC, String(defaultPartitions || "–")],
     ],
   );
 
-async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin, quire: Quire) => Promise<ChangedMqttMappings>): Promise<void> {
-  const { before, after } = await withQuire(args, async (quire) => ({ before: await quire.mqtt().mappings(), after: await run(quire.mqtt(), quire) }));
+async function change(
+  args: ConnectionArgs & { readonly json: boolean },
+  run: (mqtt: MqttAdmin, quire: Quire) => Promise<ChangedMqttMappings>,
+): Promise<void> {
+  const { before, after } = await withQuire(args, async (quire) => ({
+    before: await quire.mqtt().mappings(),
+    after: await run(quire.mqtt(), quire),
+  }));
   if (args.json) return printJson(after);
   print(`${mappingsTable(after)}\n\n${after.version === before.version ? "Nothing has changed." : MOVED}`);
   if (after.isMovingRetained) print("Retained messages are still moving. Do not delete their former topic yet.");
@@ -37,7 +54,10 @@ async function change(args: ConnectionArgs & { readonly json: boolean }, run: (m
 export const mqttMappingsCommand = command({
   usage: "mqtt mappings",
   summary: "Show which Quire topics hold the messages of which MQTT topics",
-  options: { name: { type: "string", requiresArg: true, describe: "Show only where the messages of this MQTT topic go" }, ...common },
+  options: {
+    name: { type: "string", requiresArg: true, describe: "Show only where the messages of this MQTT topic go" },
+    ...common,
+  },
   examples: [["$0 mqtt mappings --name sensors/7/heat", "its topic and partition; the first matching filter wins"]],
   async run({ name, ...args }) {
     if (name === undefined) {
@@ -46,7 +66,12 @@ export const mqttMappingsCommand = command({
     }
     const place = await withQuire(args, (quire) => quire.mqtt().locate(name));
     if (args.json) return printJson({ name, ...place });
-    print(printable(`${name} goes to partition ${place.partition} of topic ${place.topic}, because it matches ${place.filter ?? "no mapping"}.`));
+    print(
+      printable(
+        `${name} goes to partition ${place.partition} of topic ${place.topic}, ` +
+          `because it matches ${place.filter ?? "no mapping"}.`,
+      ),
+    );
   },
 });
 
@@ -55,8 +80,16 @@ export const mqttMapCommand = command({
   summary: "Send the messages of matching MQTT topics to a Quire topic",
   positionals: { filter, topic: { type: "string", demandOption: true, describe: "Name of an existing topic" } },
   options: {
-    position: { type: "number", requiresArg: true, describe: "Place in the list, from 1. Default: the last place at which the filter can match" },
-    partitions: { type: "number", requiresArg: true, describe: "Spread the MQTT topics over this many partitions. Default: as before, or all of the topic" },
+    position: {
+      type: "number",
+      requiresArg: true,
+      describe: "Place in the list, from 1. Default: the last place at which the filter can match",
+    },
+    partitions: {
+      type: "number",
+      requiresArg: true,
+      describe: "Spread the MQTT topics over this many partitions. Default: as before, or all of the topic",
+    },
     ...common,
   },
   examples: [

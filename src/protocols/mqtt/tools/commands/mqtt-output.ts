@@ -7,7 +7,9 @@ import { properties } from "../../../../cli/output/print.js";
 import type { MqttMessage } from "../../../../client/index.js";
 import { type Fact, HIDDEN_PAYLOAD, messageFacts } from "../../web/mqtt-model.js";
 
-export const limitOption = { limit: { type: "number", requiresArg: true, default: 100, describe: "Show at most this many; 0 shows all" } } as const;
+export const limitOption = {
+  limit: { type: "number", requiresArg: true, default: 100, describe: "Show at most this many; 0 shows all" },
+} as const;
 
 /** Returns the pages with the first `limit` items. 0 is no limit. */
 export async function pagesUpTo<Page extends { readonly items: readonly unknown[]; readonly next: string | undefined }>(
@@ -23,9 +25,11 @@ export async function pagesUpTo<Page extends { readonly items: readonly unknown[
   }
 }
 
-export const sections = (...parts: readonly (string | false | undefined)[]): string => parts.filter(Boolean).join("\n\n");
+export const sections = (...parts: readonly (string | false | undefined)[]): string =>
+  parts.filter(Boolean).join("\n\n");
 
-export const factsText = (facts: readonly Fact[]): string => properties(facts.map(([name, value]) => [name, printable(value)]));
+export const factsText = (facts: readonly Fact[]): string =>
+  properties(facts.map(([name, value]) => [name, printable(value)]));
 
 export function payloadText({ payload, payloadBytes }: MqttMessage): string {
   if (payload === undefined) return `(${HIDDEN_PAYLOAD})`;
@@ -34,7 +38,11 @@ export function payloadText({ payload, payloadBytes }: MqttMessage): string {
 }
 
 export const messageText = (message: MqttMessage, further: Fact): string =>
-  factsText([...messageFacts({ ...message, correlationHex: message.correlationData?.toString("hex") }), further, ["Payload", payloadText(message)]]);
+  factsText([
+    ...messageFacts({ ...message, correlationHex: message.correlationData?.toString("hex") }),
+    further,
+    ["Payload", payloadText(message)],
+  ]);
 
 export const messageJson = ({ payload, correlationData, ...rest }: MqttMessage): object => ({
   ...rest,

@@ -10,18 +10,38 @@ import { jsonOption, yesOption } from "../../../../cli/options/shared-options.js
 import { plural, print, printJson, table } from "../../../../cli/output/print.js";
 import { isAsked, isConfirmed } from "../../../../cli/output/prompt.js";
 import { blockedReaderLines } from "../../../../cli/status/security-warnings.js";
-import type { MqttClient, MqttClientDetail, MqttCounts, MqttOrder, MqttPage, MqttSharedGroup, MqttSummary } from "../../../../client/index.js";
+import type {
+  MqttClient,
+  MqttClientDetail,
+  MqttCounts,
+  MqttOrder,
+  MqttPage,
+  MqttSharedGroup,
+  MqttSummary,
+} from "../../../../client/index.js";
 import { MQTT_ORDERS, MQTT_STATES } from "../../model/descriptions.js";
 import { explainDrop } from "../../model/losses.js";
 import { DEFAULT_MQTT_TOPIC } from "../../model/mapping.js";
-import { DELETE_SESSION_EFFECT, expiryText, gapTexts, hostText, optionsText, sinceText, stateText } from "../../web/mqtt-model.js";
+import {
+  DELETE_SESSION_EFFECT,
+  expiryText,
+  gapTexts,
+  hostText,
+  optionsText,
+  sinceText,
+  stateText,
+} from "../../web/mqtt-model.js";
 import { factsText, limitOption, messageJson, messageText, pagesUpTo, sections } from "./mqtt-output.js";
 
 const NAME_COLUMNS = 64;
 const COUNTS = ["BACKLOG", "IN FLIGHT", "LOST"];
 
 const reportOptions = { ...watchOption, ...jsonOption, ...connectionOptions };
-const listOptions = { sort: { choices: MQTT_ORDERS, default: "name", describe: "By name, or the largest first" }, ...limitOption, ...reportOptions } as const;
+const listOptions = {
+  sort: { choices: MQTT_ORDERS, default: "name", describe: "By name, or the largest first" },
+  ...limitOption,
+  ...reportOptions,
+} as const;
 const id = { type: "string", demandOption: true, describe: "Client id" } as const;
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
 
@@ -62,11 +82,13 @@ export const mqttClientsCommand = command({
     const { state, broker: nodeId, user, contains } = args;
     // An unset shell variable would select every session, which a script might then delete.
     const empty = (["user", "contains"] as const).find((name) => args[name] === "");
-    if (empty !== undefined) throw new QuireError("INVALID_FIELD", `--${empty} is empty; give it a value, or leave it out`);
+    if (empty !== undefined)
+      throw new QuireError("INVALID_FIELD", `--${empty} is empty; give it a value, or leave it out`);
     const selection = { state, nodeId, user, contains, order: args.sort as MqttOrder };
     return showReport(args, {
       title: "quire mqtt clients",
-      get: async (quire) => joined(await pagesUpTo(args.limit, (page) => quire.mqtt().clients({ ...selection, ...page }))),
+      get: async (quire) =>
+        joined(await pagesUpTo(args.limit, (page) => quire.mqtt().clients({ ...selection, ...page }))),
       json: ({ items, next: _next, ...rest }) => ({ clients: items, ...rest }),
       text: (list) => listText(list, "session", clientsTable),
     });
@@ -98,7 +120,9 @@ export const mqttDeleteSessionCommand = command({
     withQuire(args, async (quire) => {
       if (isAsked(yes)) {
         const { backlog, inflight } = await quire.mqtt().client(clientId);
-        const question = `This deletes the session ${printable(clientId)} with ${plural(backlog + inflight, "message")}.\n${DELETE_SESSION_EFFECT}`;
+        const question =
+          `This deletes the session ${printable(clientId)} with ${plural(backlog + inflight, "message")}.\n` +
+          `${DELETE_SESSION_EFFECT}`;
         if (!(await isConfirmed({ question, word: "delete", yes }))) return;
       }
       await quire.mqtt().deleteSession(clientId);
@@ -115,7 +139,10 @@ export const mqttGroupsCommand = command({
   run: ({ contains, sort, limit, ...args }) =>
     showReport(args, {
       title: "quire mqtt groups",
-      get: async (quire) => joined(await pagesUpTo(limit, (page) => quire.mqtt().sharedGroups({ contains, order: sort as MqttOrder, ...page }))),
+      get: async (quire) =>
+        joined(
+          await pagesUpTo(limit, (page) => quire.mqtt().sharedGroups({ contains, order: sort as MqttOrder, ...page })),
+        ),
       json: ({ items, total, unavailableCoordinators }) => ({ groups: items, total, unavailableCoordinators }),
       text: (list) => listText(list, "shared group", groupsTable),
     }),
@@ -124,7 +151,9 @@ export const mqttGroupsCommand = command({
 export const mqttGroupCommand = command({
   usage: "mqtt group <filter>",
   summary: "Show a shared group with its members",
-  positionals: { filter: { type: "string", demandOption: true, describe: "The shared subscription, as $share/GROUP/FILTER" } },
+  positionals: {
+    filter: { type: "string", demandOption: true, describe: "The shared subscription, as $share/GROUP/FILTER" },
+  },
   options: reportOptions,
   examples: [["$0 mqtt group '$share/billing/meters/#'", "the quotes keep the shell from replacing $share"]],
   run: (args) =>
@@ -134,7 +163,8 @@ export const mqttGroupCommand = command({
       json: (group) => group,
       text(group) {
         const rows = group.clients.map((member) => [nameText(member.clientId), stateText(member), member.inflight]);
-        const omitted = rows.length < group.members && `Showing ${formatCount(rows.length)} of ${plural(group.members, "member")}.`;
+        const omitted =
+          rows.length < group.members && `Showing ${formatCount(rows.length)} of ${plural(group.members, "member")}.`;
         return sections(groupsTable([group]), table(["MEMBER", "STATE", "IN FLIGHT"], rows), omitted);
       },
     }),
@@ -150,7 +180,8 @@ const joined = <Item>(pages: readonly MqttPage<Item>[]): MqttPage<Item> => ({
 
 function listText<Item>(list: MqttPage<Item>, thing: string, tableOf: (items: readonly Item[]) => string): string {
   const { items, total, next } = list;
-  const omitted = next !== undefined && `Showing ${formatCount(items.length)} of ${plural(total, thing)}. --limit 0 shows all.`;
+  const omitted =
+    next !== undefined && `Showing ${formatCount(items.length)} of ${plural(total, thing)}. --limit 0 shows all.`;
   return sections(items.length === 0 ? `No ${thing}s found.` : tableOf(items), omitted, ...gapTexts(list));
 }
 
@@ -180,12 +211,19 @@ const groupsTable = (groups: readonly MqttSharedGroup[]): string =>
   );
 
 function clientText(client: MqttClientDetail): string {
-  const filters = client.filters.map((each) => [nameText(each.filter), each.qos, formatCount(each.backlog), optionsText(each)]);
+  const filters = client.filters.map((each) => [
+    nameText(each.filter),
+    each.qos,
+    formatCount(each.backlog),
+    optionsText(each),
+  ]);
   return sections(
     clientsTable([client]),
     hostText(client),
     filters.length > 0 && table(["SUBSCRIPTION", "QOS", "BACKLOG", "OPTIONS"], filters),
-    client.will === undefined ? "No will." : `WILL\n${messageText(client.will, ["Delay", formatDuration(client.willDelayMs)])}`,
+    client.will === undefined
+      ? "No will."
+      : `WILL\n${messageText(client.will, ["Delay", formatDuration(client.willDelayMs)])}`,
   );
 }
 
@@ -200,7 +238,12 @@ function summaryText(summary: MqttSummary): string {
       ["Backlog", formatCount(summary.backlog)],
       ["In flight", formatCount(summary.inflight)],
       ["Outbox", formatCount(summary.outbox)],
-      ["Retained", retained === undefined ? "unknown, because a leader did not answer" : `${plural(retained, "message")}, ${formatBytes(retainedBytes)}`],
+      [
+        "Retained",
+        retained === undefined
+          ? "unknown, because a leader did not answer"
+          : `${plural(retained, "message")}, ${formatBytes(retainedBytes)}`,
+      ],
     ]),
     dropped.length > 0 && `Dropped since the brokers started:\n${table(["REASON", "MESSAGES", "CAUSE"], dropped)}`,
     ...gapTexts(summary),

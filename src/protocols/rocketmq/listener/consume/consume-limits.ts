@@ -18,5 +18,8 @@ export const consumeLimits = {
   peerMs: 5_000,
 } as const;
 
-/** The settings of a group that a consumer creates. A FIFO push consumer keeps a message between its attempts, so all of them fit into `heldMsMax`. */
+/**
+ * The settings of a group that a consumer creates. A FIFO push consumer keeps a message between its attempts, so all of
+ * them fit into `heldMsMax`.
+ */
 export const GROUP_DEFAULTS = { failuresMax: 17, retryDelayMsMax: 1_200_000 } as const;

@@ -22,8 +22,8 @@ export const retryDelayMs = ({ retryDelayMsMin, retryDelayMsMax }: Retries, atte
   Math.min(retryDelayMsMin * 2 ** (attempt - 1), retryDelayMsMax, consumeLimits.invisibleMsMax);
 
 /**
- * A client has one mode for all its topics, so it is FIFO only if all its groups are ordered. The brokers keep the order and count the attempts of each group in
- * either mode.
+ * A client has one mode for all its topics, so it is FIFO only if all its groups are ordered. The brokers keep the
+ * order and count the attempts of each group in either mode.
  */
 export async function consumerSettings(
   edge: RocketmqEdge,
@@ -33,16 +33,28 @@ export async function consumerSettings(
 ): Promise<Init<Settings>> {
   const { length } = subscription.subscriptions;
   if (length > SUBSCRIPTIONS_MAX)
-    throw new Refusal(Code.BAD_REQUEST, `the consumer has ${length} subscriptions; use at most ${SUBSCRIPTIONS_MAX} in one client`);
+    throw new Refusal(
+      Code.BAD_REQUEST,
+      `the consumer has ${length} subscriptions; use at most ${SUBSCRIPTIONS_MAX} in one client`,
+    );
   const name = groupOf(subscription.group);
   const topics = subscription.subscriptions.map(({ topic }) => topicOf(topic));
   await call.require(topics.flatMap((topic) => toConsume(topic, name)));
-  const groups = await mapSome(topics, 16, (topic) => findQueue(edge.routing, topic, name, call).then(({ settings }) => settings, unlessRefused));
+  const groups = await mapSome(topics, 16, (topic) =>
+    findQueue(edge.routing, topic, name, call).then(({ settings }) => settings, unlessRefused),
+  );
   const fifo = length > 0 && groups.every((settings) => settings?.orderByKey);
-  const [retries = DEFAULT_RETRIES] = groups.map((settings) => settings ?? DEFAULT_RETRIES).sort((a, b) => a.retryDelayMsMin - b.retryDelayMsMin);
+  const [retries = DEFAULT_RETRIES] = groups
+    .map((settings) => settings ?? DEFAULT_RETRIES)
+    .sort((a, b) => a.retryDelayMsMin - b.retryDelayMsMin);
   return {
     backoffPolicy: backoffOf(retries, userAgent?.language === Language.NODE_JS),
-    subscription: { ...subscription, fifo, receiveBatchSize: consumeLimits.pushBatchSize, longPollingTimeout: protoTimeOf(consumeLimits.pushWaitMs) },
+    subscription: {
+      ...subscription,
+      fifo,
+      receiveBatchSize: consumeLimits.pushBatchSize,
+      longPollingTimeout: protoTimeOf(consumeLimits.pushWaitMs),
+    },
   };
 }
 
@@ -55,7 +67,9 @@ function unlessRefused(thrown: unknown): undefined {
 /** The Node client ignores a list of delays, and the Python client an exponential back-off. */
 function backoffOf(retries: Retries, isExponential: boolean): Init<RetryPolicy> {
   const { failuresMax: maxAttempts } = retries;
-  const next = Array.from({ length: Math.min(maxAttempts, DELAYS_MAX) }, (_, at) => protoTimeOf(retryDelayMs(retries, at + 1)));
+  const next = Array.from({ length: Math.min(maxAttempts, DELAYS_MAX) }, (_, at) =>
+    protoTimeOf(retryDelayMs(retries, at + 1)),
+  );
   return isExponential
     ? { maxAttempts, exponentialBackoff: { initial: next[0], max: next.at(-1), multiplier: 2 } }
     : { maxAttempts, customizedBackoff: { next } };

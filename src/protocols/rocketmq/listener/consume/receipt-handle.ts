@@ -20,7 +20,11 @@ export const handleText = ({ topicId, group, partition, leaseId, offset, pushAtt
 
 export function parseHandle(text: string): ReceiptHandle | Refusal {
   const [, topicId, ...numbers] = HANDLE.exec(text) ?? [];
-  if (topicId === undefined) return new Refusal(Code.INVALID_RECEIPT_HANDLE, `${shown(text)} is not a receipt handle; use that of a received message`);
+  if (topicId === undefined)
+    return new Refusal(
+      Code.INVALID_RECEIPT_HANDLE,
+      `${shown(text)} is not a receipt handle; use that of a received message`,
+    );
   const [group = 0, partition = 0, leaseId = 0, offset = 0, pushAttempt = 0] = numbers.map(Number);
   return { topicId, group, partition, leaseId, offset, pushAttempt };
 }

@@ -17,7 +17,10 @@ interface Pending {
   readonly waiters: ((outcome: ReceiptOutcome) => void)[];
 }
 
-/** Clients settle each message with a call of its own. The receipts of one turn of the event loop share one request to each leader, and one step for each lease. */
+/**
+ * Clients settle each message with a call of its own. The receipts of one turn of the event loop share one request to
+ * each leader, and one step for each lease.
+ */
 export class ReceiptSender {
   readonly #routing: RocketmqRouting;
   #byLeader = new Map<NodeId | undefined, Map<string, Pending>>();
@@ -50,10 +53,18 @@ export class ReceiptSender {
   }
 
   async #ask(all: readonly Pending[]): Promise<void> {
-    const requests = all.map(({ request }) => ({ ...request, offsets: [...new Set(request.offsets)].sort((a, b) => a - b) }));
-    const outcomes = await askPartitions(this.#routing, requests, ownCall(countdown(this.#routing.clock, consumeLimits.peerMs))).catch(toQuireError);
+    const requests = all.map(({ request }) => ({
+      ...request,
+      offsets: [...new Set(request.offsets)].sort((a, b) => a - b),
+    }));
+    const outcomes = await askPartitions(
+      this.#routing,
+      requests,
+      ownCall(countdown(this.#routing.clock, consumeLimits.peerMs)),
+    ).catch(toQuireError);
     all.forEach(({ waiters }, at) => {
-      for (const resolve of waiters) resolve(outcomes instanceof QuireError ? outcomes : (outcomes[at] as ReceiptOutcome));
+      for (const resolve of waiters)
+        resolve(outcomes instanceof QuireError ? outcomes : (outcomes[at] as ReceiptOutcome));
     });
   }
 }

@@ -11,7 +11,14 @@ import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import type { ReceiveHandler, RocketmqCall, RocketmqEdge, UnaryHandler } from "../edge.js";
 import { filterOf } from "../filter.js";
 import { messageOf } from "../message-record.js";
-import { msOf, type ProtoTime, protoTimeOf, type ReceiveMessageRequest, type ReceiveMessageResponse, type Resource } from "../messages.js";
+import {
+  msOf,
+  type ProtoTime,
+  protoTimeOf,
+  type ReceiveMessageRequest,
+  type ReceiveMessageResponse,
+  type Resource,
+} from "../messages.js";
 import { groupOf, topicOf } from "../names.js";
 import { findTopic, queueOf } from "../route.js";
 import { Code, OK, Refusal } from "../status.js";
@@ -41,7 +48,11 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   const needed = toConsume(topic, groupOf(request.group));
   await call.require(needed);
   const { topicId } = await findTopic(edge, topic, call);
-  const group = await subscribe(edge, { topic, group: request.group, filter: filterOf(request.filterExpression) }, call);
+  const group = await subscribe(
+    edge,
+    { topic, group: request.group, filter: filterOf(request.filterExpression) },
+    call,
+  );
   call.subscriptions?.touch(queueSubscription(group));
   if (isPushed) consumers.renewer.checkRoom();
 
@@ -52,8 +63,19 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   await call.require(needed);
   const receipts = receiptTermsOf(edge, group, request, call);
   if (receipts.attempt !== undefined) consumers.renewer.repeated(receipts.attempt);
-  const leases = await takeInTurn(edge, group, { ...terms, receipts, waitMs: waitMsLeft() }, { ...call, signal: ended.signal });
-  const places = leases.map(({ partition, leaseId, offsets }) => ({ topic, group: group.id, partition, leaseId, offsets }));
+  const leases = await takeInTurn(
+    edge,
+    group,
+    { ...terms, receipts, waitMs: waitMsLeft() },
+    { ...call, signal: ended.signal },
+  );
+  const places = leases.map(({ partition, leaseId, offsets }) => ({
+    topic,
+    group: group.id,
+    partition,
+    leaseId,
+    offsets,
+  }));
   const undelivered = (): void => {
     for (const place of places) {
       consumers.renewer.settled(place, place.offsets);
@@ -65,25 +87,50 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   ended.signal.throwIfAborted();
   if (leases.length === 0) return { responses: [NO_MESSAGE], undelivered };
 
-  const origin = { topic: request.messageQueue?.topic as Resource, topicId, group: group.id, isPushed, invisibleDuration: protoTimeOf(terms.leaseMs) };
-  const onShortened = (): void => edge.metrics.counter("quire_shortened_deliveries_total", { protocol: "rocketmq" }).add();
+  const origin = {
+    topic: request.messageQueue?.topic as Resource,
+    topicId,
+    group: group.id,
+    isPushed,
+    invisibleDuration: protoTimeOf(terms.leaseMs),
+  };
+  const onShortened = (): void =>
+    edge.metrics.counter("quire_shortened_deliveries_total", { protocol: "rocketmq" }).add();
   const messages = leases.flatMap((lease) => messagesOf(lease, origin, onShortened));
   if (isPushed) for (const place of places) consumers.renewer.hold(place, receipts, call.caller.address);
-  call.charge({ recordsOutPerSecond: messages.length, bytesOutPerSecond: leases.reduce((sum, { records }) => sum + records.length, 0) });
-  return { responses: [{ status: OK }, ...messages, { deliveryTimestamp: protoTimeOf(routing.clock.wallMs()) }], undelivered };
+  call.charge({
+    recordsOutPerSecond: messages.length,
+    bytesOutPerSecond: leases.reduce((sum, { records }) => sum + records.length, 0),
+  });
+  return {
+    responses: [{ status: OK }, ...messages, { deliveryTimestamp: protoTimeOf(routing.clock.wallMs()) }],
+    undelivered,
+  };
 };
 
 /** @throws Refusal ILLEGAL_INVISIBLE_TIME */
 export function invisibleMsOf(duration: ProtoTime | null | undefined, min: number): number {
   const [ms, max] = [duration ? msOf(duration) : 0, consumeLimits.invisibleMsMax];
-  if (ms < min || ms > max) throw new Refusal(Code.ILLEGAL_INVISIBLE_TIME, `the invisible time is ${ms} ms; use ${min} to ${max} ms`);
+  if (ms < min || ms > max)
+    throw new Refusal(Code.ILLEGAL_INVISIBLE_TIME, `the invisible time is ${ms} ms; use ${min} to ${max} ms`);
   return ms;
 }
 
-function termsOf({ batchSize, autoRenew, invisibleDuration, longPollingTimeout }: ReceiveMessageRequest, call: RocketmqCall): TakeRequest {
+function termsOf(
+  { batchSize, autoRenew, invisibleDuration, longPollingTimeout }: ReceiveMessageRequest,
+  call: RocketmqCall,
+): TakeRequest {
   const waitMs = longPollingTimeout ? msOf(longPollingTimeout) : consumeLimits.pushWaitMs;
-  if (waitMs < 0) throw new Refusal(Code.ILLEGAL_POLLING_TIME, `the polling time is ${waitMs} ms; use 0 to ${consumeLimits.waitMsMax} ms`);
-  if (batchSize < 1) throw new Refusal(Code.BAD_REQUEST, `the batch size is ${batchSize}; ask for 1 to ${queueLimits.jobsAtOnce} messages`);
+  if (waitMs < 0)
+    throw new Refusal(
+      Code.ILLEGAL_POLLING_TIME,
+      `the polling time is ${waitMs} ms; use 0 to ${consumeLimits.waitMsMax} ms`,
+    );
+  if (batchSize < 1)
+    throw new Refusal(
+      Code.BAD_REQUEST,
+      `the batch size is ${batchSize}; ask for 1 to ${queueLimits.jobsAtOnce} messages`,
+    );
   return {
     countMax: Math.min(batchSize, queueLimits.jobsAtOnce, Math.ceil(call.perSecond("recordsOutPerSecond"))),
     leaseMs: autoRenew ? consumeLimits.renewedMs : invisibleMsOf(invisibleDuration, consumeLimits.invisibleMsMin),
@@ -100,7 +147,11 @@ function receiptTermsOf(
   const worker = workerOf(call);
   if (!attemptId) return { worker, filterVersion };
   const id = createHash("sha256").update(`${worker}\n${attemptId}`).digest("base64").slice(0, 16);
-  return { worker, filterVersion, attempt: { id, call: routing.random.below(2 ** 32).toString(36), sentAt: call.sentAt ?? "" } };
+  return {
+    worker,
+    filterVersion,
+    attempt: { id, call: routing.random.below(2 ** 32).toString(36), sentAt: call.sentAt ?? "" },
+  };
 }
 
 /** A receive looks once before it joins a line, so that the consumers of a busy group take side by side. */
@@ -114,7 +165,9 @@ async function takeInTurn(
   const found = lines.has(group.id) ? await take(routing, group, { ...request, waitMs: 0 }, call) : [];
   return found.length > 0
     ? found
-    : await lines.run(group.id, waitMsLeft(), call.signal, () => take(routing, group, { ...request, waitMs: waitMsLeft() }, call));
+    : await lines.run(group.id, waitMsLeft(), call.signal, () =>
+        take(routing, group, { ...request, waitMs: waitMsLeft() }, call),
+      );
 }
 
 interface Origin {
@@ -125,15 +178,30 @@ interface Origin {
   readonly invisibleDuration: ProtoTime;
 }
 
-function messagesOf(lease: LeaseDelivery, { topic, topicId, group, isPushed, invisibleDuration }: Origin, onShortened: () => void): ReceiveMessageResponse[] {
+function messagesOf(
+  lease: LeaseDelivery,
+  { topic, topicId, group, isPushed, invisibleDuration }: Origin,
+  onShortened: () => void,
+): ReceiveMessageResponse[] {
   const { partition, leaseId } = lease;
   const cursor = new RecordsCursor(lease.records);
   return lease.offsets.map((offset, at) => {
     cursor.next();
     const timestampMs = (lease.baseTimestampsMs[at] ?? 0) + cursor.timestampDeltaMs;
-    const message = messageOf({ key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs }, { topic, partition, offset }, onShortened);
+    const message = messageOf(
+      { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs },
+      { topic, partition, offset },
+      onShortened,
+    );
     const deliveryAttempt = (lease.earlierAttempts[at] ?? 0) + 1;
-    const receiptHandle = handleText({ topicId, group, partition, leaseId, offset, pushAttempt: isPushed ? deliveryAttempt : 0 });
+    const receiptHandle = handleText({
+      topicId,
+      group,
+      partition,
+      leaseId,
+      offset,
+      pushAttempt: isPushed ? deliveryAttempt : 0,
+    });
     Object.assign(message.systemProperties, { deliveryAttempt, receiptHandle, invisibleDuration });
     return { message };
   });

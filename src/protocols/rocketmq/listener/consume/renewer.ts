@@ -17,7 +17,10 @@ export interface RenewerParts {
   readonly routing: RocketmqRouting;
   /** Aborted with SHUTTING_DOWN when the broker begins to stop. */
   readonly stopped: AbortSignal;
-  /** Calls `closed` when the connection from an address closes, or at once if it is closed. Each call adds a listener until then. */
+  /**
+   * Calls `closed` when the connection from an address closes, or at once if it is closed. Each call adds a listener
+   * until then.
+   */
   whenDisconnected(address: string, closed: () => void): void;
 }
 
@@ -39,11 +42,13 @@ interface Held {
   renewMs: number;
 }
 
-const keyOf = ({ group, partition, leaseId }: Pick<ReceiptHandle, "group" | "partition" | "leaseId">): string => `${group} ${partition} ${leaseId}`;
+const keyOf = ({ group, partition, leaseId }: Pick<ReceiptHandle, "group" | "partition" | "leaseId">): string =>
+  `${group} ${partition} ${leaseId}`;
 
 /**
- * Extends the invisible time of the messages that this broker has sent to push consumers. It stops when the connection closes, because the consumer may
- * never have got them. Without renewals, the messages return at their deadline, so nothing depends on this memory.
+ * Extends the invisible time of the messages that this broker has sent to push consumers. It stops when the connection
+ * closes, because the consumer may never have got them. Without renewals, the messages return at their deadline, so
+ * nothing depends on this memory.
  */
 export class Renewer {
   readonly #parts: RenewerParts;
@@ -63,7 +68,11 @@ export class Renewer {
   checkRoom(): void {
     const limit = consumeLimits.heldLeases;
     if (this.#held.size < limit) return;
-    throw new QuireError("THROTTLED", `push consumers hold ${limit} unacknowledged deliveries of this broker; finish some first`, { details: { limit } });
+    throw new QuireError(
+      "THROTTLED",
+      `push consumers hold ${limit} unacknowledged deliveries of this broker; finish some first`,
+      { details: { limit } },
+    );
   }
 
   hold(lease: DeliveredLease, { worker, attempt }: ReceiptTerms, address: string): void {
@@ -71,7 +80,16 @@ export class Renewer {
     if (stopped.aborted) return;
     const sinceMs = routing.clock.monotonicMs();
     const renewMs = sinceMs + consumeLimits.renewAfterMs;
-    const held = { lease, unsettled: new Set(lease.offsets), worker, attempt, connection: this.#connectionOf(address), sinceMs, renewedMs: sinceMs, renewMs };
+    const held = {
+      lease,
+      unsettled: new Set(lease.offsets),
+      worker,
+      attempt,
+      connection: this.#connectionOf(address),
+      sinceMs,
+      renewedMs: sinceMs,
+      renewMs,
+    };
     this.#held.set(keyOf(lease), held);
     if (attempt !== undefined) this.#byAttempt.set(attempt.id, [...(this.#byAttempt.get(attempt.id) ?? []), held]);
     this.#timer ??= routing.clock.every(TICK_MS, () => void this.#tick());
@@ -85,9 +103,13 @@ export class Renewer {
     if (unsettled?.size === 0) this.#drop(key);
   }
 
-  /** Stops renewing the messages of a lost answer. Their leader releases them too, unless the repetition fails to reach it. */
+  /**
+   * Stops renewing the messages of a lost answer. Their leader releases them too, unless the repetition fails to reach
+   * it.
+   */
   repeated({ id, sentAt }: Attempt): void {
-    for (const { lease, attempt } of this.#byAttempt.get(id) ?? []) if (attempt !== undefined && attempt.sentAt <= sentAt) this.#drop(keyOf(lease));
+    for (const { lease, attempt } of this.#byAttempt.get(id) ?? [])
+      if (attempt !== undefined && attempt.sentAt <= sentAt) this.#drop(keyOf(lease));
   }
 
   #drop(key: string): void {
@@ -126,9 +148,13 @@ export class Renewer {
 
   async #renew(held: Held, isLive: boolean, nowMs: number): Promise<void> {
     const { lease, unsettled, connection, sinceMs } = held;
-    const setDeadline = (delayMs: number) => this.#receipts.send({ ...lease, offsets: [...unsettled], outcome: "deadline", delayMs });
+    const setDeadline = (delayMs: number) =>
+      this.#receipts.send({ ...lease, offsets: [...unsettled], outcome: "deadline", delayMs });
     const isClosed = nowMs >= (connection.closedMs ?? Number.POSITIVE_INFINITY) + RECONNECT_MS;
-    if (isClosed || nowMs >= Math.min(sinceMs + consumeLimits.heldMsMax, held.renewedMs + 2 * consumeLimits.renewedMs)) {
+    if (
+      isClosed ||
+      nowMs >= Math.min(sinceMs + consumeLimits.heldMsMax, held.renewedMs + 2 * consumeLimits.renewedMs)
+    ) {
       this.#drop(keyOf(lease));
       if (isClosed && !isLive) await setDeadline(0);
       return;

@@ -22,10 +22,18 @@ type Decide = (handle: ReceiptHandle, group: QueueGroupInfo) => Omit<Receipt, "l
 
 const ENDED: Status = {
   code: Code.INVALID_RECEIPT_HANDLE,
-  message: "the receipt handle has expired, or its message is settled; receive with a longer invisible time, or change it before it ends",
+  message:
+    "the receipt handle has expired, or its message is settled; " +
+    "receive with a longer invisible time, or change it before it ends",
 };
-const DELETED: Status = { code: Code.INVALID_RECEIPT_HANDLE, message: "the consumer group of the receipt handle was deleted; receive again" };
-const FOREIGN: Status = { code: Code.INVALID_RECEIPT_HANDLE, message: "the receipt handle belongs to another topic or group; name those of its message" };
+const DELETED: Status = {
+  code: Code.INVALID_RECEIPT_HANDLE,
+  message: "the consumer group of the receipt handle was deleted; receive again",
+};
+const FOREIGN: Status = {
+  code: Code.INVALID_RECEIPT_HANDLE,
+  message: "the receipt handle belongs to another topic or group; name those of its message",
+};
 
 export const ackMessage: UnaryHandler<"AckMessage"> = async (edge, request, call) => {
   const { length } = request.entries;
@@ -36,13 +44,18 @@ export const ackMessage: UnaryHandler<"AckMessage"> = async (edge, request, call
   const isMixed = statuses.some(({ code }) => code !== statuses[0]?.code);
   return {
     status: isMixed ? { code: Code.MULTIPLE_RESULTS, message: "see the status of each entry" } : statuses[0],
-    entries: request.entries.map(({ messageId, receiptHandle }, at) => ({ messageId, receiptHandle, status: statuses[at] })),
+    entries: request.entries.map(({ messageId, receiptHandle }, at) => ({
+      messageId,
+      receiptHandle,
+      status: statuses[at],
+    })),
   };
 };
 
 /**
- * A push consumer calls this only when its handler has failed, so the message no longer counts as running. It waits at least for the group's back-off,
- * because the Node client takes seconds for milliseconds, and would use up all attempts at once.
+ * A push consumer calls this only when its handler has failed, so the message no longer counts as running. It waits at
+ * least for the group's back-off, because the Node client takes seconds for milliseconds, and would use up all attempts
+ * at once.
  */
 export const changeInvisibleDuration: UnaryHandler<"ChangeInvisibleDuration"> = async (edge, request, call) => {
   const { receiptHandle } = request;
@@ -50,31 +63,58 @@ export const changeInvisibleDuration: UnaryHandler<"ChangeInvisibleDuration"> = 
   const [status] = await settle(edge, request, [receiptHandle], call, ({ pushAttempt }, { settings }) =>
     pushAttempt === 0
       ? { outcome: "deadline", delayMs }
-      : { outcome: "fail", delayMs: Math.max(delayMs, retryDelayMs(settings, pushAttempt)), error: "the consumer has reported a failure" },
+      : {
+          outcome: "fail",
+          delayMs: Math.max(delayMs, retryDelayMs(settings, pushAttempt)),
+          error: "the consumer has reported a failure",
+        },
   );
   return { status, receiptHandle };
 };
 
-/** Succeeds for a handle that has ended or is from before a restore, whose message is delivered again. After any other status, clients repeat the call for ever and consume nothing else. */
+/**
+ * Succeeds for a handle that has ended or is from before a restore, whose message is delivered again. After any other
+ * status, clients repeat the call for ever and consume nothing else.
+ */
 export const forwardToDeadLetters: UnaryHandler<"ForwardMessageToDeadLetterQueue"> = async (edge, request, call) => {
   const error = `the consumer has given up after attempt ${request.deliveryAttempt}`;
   const [status] = await settle(edge, request, [request.receiptHandle], call, () => ({ outcome: "deadLetter", error }));
   return { status: status === ENDED || status === DELETED || status === FOREIGN ? OK : status };
 };
 
-async function settle(edge: RocketmqEdge, named: Named, texts: readonly string[], call: RocketmqCall, decide: Decide): Promise<Status[]> {
+async function settle(
+  edge: RocketmqEdge,
+  named: Named,
+  texts: readonly string[],
+  call: RocketmqCall,
+  decide: Decide,
+): Promise<Status[]> {
   const { routing, consumers } = edge;
   const [topic, name] = [topicOf(named.topic), groupOf(named.group)];
   await call.require(toConsume(topic, name));
   const handles = texts.map(parseHandle);
-  if (handles.some((handle) => !(handle instanceof Refusal || isKnown(edge, handle)))) await catchUp(edge, { topic, name }, call);
+  if (handles.some((handle) => !(handle instanceof Refusal || isKnown(edge, handle))))
+    await catchUp(edge, { topic, name }, call);
   const [group, info] = [knownGroup(routing, topic, name), routing.view.topic(topic)];
   const settleOne = async (handle: ReceiptHandle | Refusal): Promise<Status> => {
     if (handle instanceof Refusal) return statusOf(handle);
     const { partition, leaseId, offset } = handle;
     if (routing.queues.view.isDeleted(handle.group)) return DELETED;
-    if (handle.group !== group?.id || group.amqp !== undefined || handle.topicId !== info?.topicId || partition >= info.partitions) return FOREIGN;
-    const outcome = await consumers.receipts.send({ topic, group: group.id, partition, leaseId, offsets: [offset], ...decide(handle, group) });
+    if (
+      handle.group !== group?.id ||
+      group.amqp !== undefined ||
+      handle.topicId !== info?.topicId ||
+      partition >= info.partitions
+    )
+      return FOREIGN;
+    const outcome = await consumers.receipts.send({
+      topic,
+      group: group.id,
+      partition,
+      leaseId,
+      offsets: [offset],
+      ...decide(handle, group),
+    });
     if (outcome instanceof QuireError) return statusOf(outcome);
     if (handle.pushAttempt > 0) consumers.renewer.settled(handle, [offset]);
     return outcome.includes(offset) ? ENDED : OK;
@@ -88,7 +128,11 @@ function isKnown({ routing: { view, queues } }: RocketmqEdge, { group, partition
   return topic === undefined ? queues.view.isDeleted(group) : view.partition({ topic, partition }) !== undefined;
 }
 
-async function catchUp({ routing }: RocketmqEdge, group: Pick<QueueGroupInfo, "topic" | "name">, call: RocketmqCall): Promise<void> {
+async function catchUp(
+  { routing }: RocketmqEdge,
+  group: Pick<QueueGroupInfo, "topic" | "name">,
+  call: RocketmqCall,
+): Promise<void> {
   await call.turn({ requestsPerSecond: 1 });
   try {
     await configureQueue(routing, { ...group, create: undefined, settings: {} }, call);

@@ -34,10 +34,20 @@ export const knownGroup = ({ queues }: RocketmqRouting, topic: string, name: str
 const whereOf = ({ settings }: QueueGroupInfo): string => settings.filter?.where ?? "";
 
 /** The caller checks the permissions. @throws Refusal ILLEGAL_FILTER_EXPRESSION, ILLEGAL_CONSUMER_GROUP */
-export async function subscribe(edge: RocketmqEdge, subscription: Subscription, call: RocketmqCall): Promise<QueueGroupInfo> {
+export async function subscribe(
+  edge: RocketmqEdge,
+  subscription: Subscription,
+  call: RocketmqCall,
+): Promise<QueueGroupInfo> {
   const { routing } = edge;
-  const group = knownGroup(routing, subscription.topic, groupOf(subscription.group)) ?? (await createGroup(routing, subscription, call));
-  if (group.amqp !== undefined) throw new Refusal(Code.ILLEGAL_CONSUMER_GROUP, `group ${group.name} serves an AMQP queue; use another consumer group`);
+  const group =
+    knownGroup(routing, subscription.topic, groupOf(subscription.group)) ??
+    (await createGroup(routing, subscription, call));
+  if (group.amqp !== undefined)
+    throw new Refusal(
+      Code.ILLEGAL_CONSUMER_GROUP,
+      `group ${group.name} serves an AMQP queue; use another consumer group`,
+    );
   const where = subscription.filter?.where ?? "";
   routing.queues.pollers.note(group.id, { worker: workerOf(call), where });
   if (where === whereOf(group)) return group;
@@ -46,26 +56,59 @@ export async function subscribe(edge: RocketmqEdge, subscription: Subscription, 
   return changed;
 }
 
-async function createGroup(routing: RocketmqRouting, { topic, group, filter }: Subscription, call: RocketmqCall): Promise<QueueGroupInfo> {
+async function createGroup(
+  routing: RocketmqRouting,
+  { topic, group, filter }: Subscription,
+  call: RocketmqCall,
+): Promise<QueueGroupInfo> {
   const [name, deadLetterTopic] = [groupOf(group), deadLetterTopicOf(group)];
-  const defaults = { ...GROUP_DEFAULTS, ...(deadLetterTopic !== topic && { deadLetterTopic }), ...(filter && { filter }) };
+  const defaults = {
+    ...GROUP_DEFAULTS,
+    ...(deadLetterTopic !== topic && { deadLetterTopic }),
+    ...(filter && { filter }),
+  };
   return await configureQueue(routing, { topic, name, create: "earliest", settings: {}, defaults }, call);
 }
 
-/** Skipped messages never return, so the filter changes only when no live consumer relies on it. An operator's pattern of keys stays. */
-async function changeFilter(edge: RocketmqEdge, group: QueueGroupInfo, where: string, call: RocketmqCall): Promise<QueueGroupInfo> {
+/**
+ * Skipped messages never return, so the filter changes only when no live consumer relies on it. An operator's pattern
+ * of keys stays.
+ */
+async function changeFilter(
+  edge: RocketmqEdge,
+  group: QueueGroupInfo,
+  where: string,
+  call: RocketmqCall,
+): Promise<QueueGroupInfo> {
   const { routing, logger } = edge;
   const { id, topic, name, settings } = group;
   const worker = workerOf(call);
-  const users = await askAll(routing, routing.queueCalls.users, { group: id, where: whereOf(group) }, { needsAll: true });
+  const users = await askAll(
+    routing,
+    routing.queueCalls.users,
+    { group: id, where: whereOf(group) },
+    { needsAll: true },
+  );
   const pollers = users.flatMap((answer) => answer.pollers).filter((other) => other !== worker);
-  const [other] = [...users.flatMap(({ takers }) => takers), ...(await liveAmong(routing, pollers, { needsAll: true }))];
+  const [other] = [
+    ...users.flatMap(({ takers }) => takers),
+    ...(await liveAmong(routing, pollers, { needsAll: true })),
+  ];
   if (other !== undefined) throw disagreement(edge, group, `consumer ${other}`);
   const filter = { ...settings.filter, where };
-  // The broker's own call, because a consumer need not be allowed to alter its group. It could skip any message by acknowledging it.
-  const change = () => configureQueue(routing, { topic, name, create: undefined, settings: { filter } }, ownCall(call.remainingMs, call.signal));
+  // The broker's own call, because a consumer need not be allowed to alter its group. It could skip any message by
+  // acknowledging it.
+  const change = () =>
+    configureQueue(
+      routing,
+      { topic, name, create: undefined, settings: { filter } },
+      ownCall(call.remainingMs, call.signal),
+    );
   const changed = await audited(call, { topic, group: name, settings: { filter } }, change);
-  logger.info({ topic, group: name, worker, filter: describeFilter(changed.settings.filter) }, "a consumer has changed the filter of its group");
+  logger.info(
+    { topic, group: name, worker, filter: describeFilter(changed.settings.filter) },
+    "a consumer has changed the filter of its group",
+  );
   return changed;
 }
 
@@ -73,6 +116,7 @@ function disagreement({ metrics }: RocketmqEdge, { topic, name, settings }: Queu
   metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_filter_conflicts_total", {}).add();
   return new Refusal(
     Code.ILLEGAL_FILTER_EXPRESSION,
-    `${other} of group ${name} receives ${topic} with another filter (${describeFilter(settings.filter)}); this filter applies when all such consumers have stopped, or at once in a group of its own`,
+    `${other} of group ${name} receives ${topic} with another filter (${describeFilter(settings.filter)}); ` +
+      "this filter applies when all such consumers have stopped, or at once in a group of its own",
   );
 }

@@ -1,7 +1,10 @@
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Clock } from "../../../../base/ports.js";
 
-/** Lets one receive of each group wait at the leaders, and the others behind it. A new message would otherwise make every idle consumer ask every leader. */
+/**
+ * Lets one receive of each group wait at the leaders, and the others behind it. A new message would otherwise make
+ * every idle consumer ask every leader.
+ */
 export class WaitingLines {
   readonly #clock: Clock;
   /** The receives behind the first one, by group. */

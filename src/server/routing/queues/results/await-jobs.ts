@@ -9,16 +9,23 @@ import type { Routing } from "../../routing.js";
 import { allAnswered } from "../ask-partitions.js";
 import { type Finding, findJobs, type JobReference, type PlacedJob } from "./find-jobs.js";
 
-/** The longest wait without a new look. Nothing wakes the waiters of a record that a filter skips or a transaction aborts. */
+/**
+ * The longest wait without a new look. Nothing wakes the waiters of a record that a filter skips or a transaction
+ * aborts.
+ */
 const LOOK_MS = 5_000;
 /** The time for an answer in addition to the wait. */
 const ANSWER_MS = 1_000;
 /** The pause after a leader has not taken a wait, while the brokers disagree about who leads. */
 const MOVED_MS = 50;
 
-const hasEnded = (finding: Finding): boolean => finding === null || (!(finding instanceof QuireError) && finding.outcome !== undefined);
+const hasEnded = (finding: Finding): boolean =>
+  finding === null || (!(finding instanceof QuireError) && finding.outcome !== undefined);
 
-/** Returns when one of the jobs has ended or is unknown, or after `waitMs`. Waiting holds no state that a new leader needs: it only says when to look again. */
+/**
+ * Returns when one of the jobs has ended or is unknown, or after `waitMs`. Waiting holds no state that a new leader
+ * needs: it only says when to look again.
+ */
 export async function awaitJobs(
   routing: Routing,
   group: QueueGroupInfo,
@@ -52,16 +59,25 @@ function waitAtLeaders(
     return (assignment && view.leader(assignment.replicaSetId)?.nodeId) ?? view.self;
   };
   const offsets = new Map<number, Set<number>>();
-  for (const { partition, offset } of places) offsets.set(partition, (offsets.get(partition) ?? new Set<number>()).add(offset));
-  const parts = [...offsets].map(([partition, some]) => ({ partition, offsets: [...some], leader: leaderOf(partition) }));
+  for (const { partition, offset } of places)
+    offsets.set(partition, (offsets.get(partition) ?? new Set<number>()).add(offset));
+  const parts = [...offsets].map(([partition, some]) => ({
+    partition,
+    offsets: [...some],
+    leader: leaderOf(partition),
+  }));
   const answered = new AbortController();
   return withAnySignal([context.signal, answered.signal], (signal) => {
     const call = { ...context, signal, remainingMs: () => Math.min(waitMs + ANSWER_MS, context.remainingMs()) };
     const waits = [...new Set(parts.map(({ leader }) => leader))].map((nodeId) => {
-      const jobs = parts.filter(({ leader }) => leader === nodeId).map((part) => [part.partition, part.offsets] as const);
+      const jobs = parts
+        .filter(({ leader }) => leader === nodeId)
+        .map((part) => [part.partition, part.offsets] as const);
       return routing.queueCalls.wait(nodeId, { group, jobs, waitMs }, call).catch(asMoved);
     });
-    const moved = awaitView(routing, waitMs + ANSWER_MS, signal, () => parts.some(({ partition, leader }) => leaderOf(partition) !== leader));
+    const moved = awaitView(routing, waitMs + ANSWER_MS, signal, () =>
+      parts.some(({ partition, leader }) => leaderOf(partition) !== leader),
+    );
     return Promise.race([...waits, moved.then((): WaitEnd => "moved")]).finally(() => answered.abort());
   });
 }

@@ -1,4 +1,7 @@
-/** Looks jobs up at the leaders of their partitions. The key of a job decides its partition, so an id is looked up in all of them. */
+/**
+ * Looks jobs up at the leaders of their partitions. The key of a job decides its partition, so an id is looked up in
+ * all of them.
+ */
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { resultLimits } from "../../../../base/queues/job-results.js";
@@ -21,15 +24,31 @@ export interface PlacedJob extends FoundJob {
 export type Finding = PlacedJob | null | QuireError;
 
 /** If an id was sent with several keys, an unfinished job counts, or else the one that has ended last. */
-const rankOf = (finding: Finding): number => (finding === null ? -2 : finding instanceof QuireError ? -1 : (finding.timeMs ?? Number.POSITIVE_INFINITY));
+const rankOf = (finding: Finding): number =>
+  finding === null ? -2 : finding instanceof QuireError ? -1 : (finding.timeMs ?? Number.POSITIVE_INFINITY);
 
-export async function findJobs(routing: Routing, group: QueueGroupInfo, jobs: readonly JobReference[], context: CallContext): Promise<Finding[]> {
+export async function findJobs(
+  routing: Routing,
+  group: QueueGroupInfo,
+  jobs: readonly JobReference[],
+  context: CallContext,
+): Promise<Finding[]> {
   const byPartition = new Map<number | undefined, number[]>();
-  for (const [at, { partition }] of jobs.entries()) if (byPartition.get(partition)?.push(at) === undefined) byPartition.set(partition, [at]);
-  const positionsIn = (partition: number): number[] => [...(byPartition.get(partition) ?? []), ...(byPartition.get(undefined) ?? [])];
-  const asked = forPartitions(routing, group, { kind: "find" }).filter(({ partition }) => byPartition.has(partition) || byPartition.has(undefined));
+  for (const [at, { partition }] of jobs.entries())
+    if (byPartition.get(partition)?.push(at) === undefined) byPartition.set(partition, [at]);
+  const positionsIn = (partition: number): number[] => [
+    ...(byPartition.get(partition) ?? []),
+    ...(byPartition.get(undefined) ?? []),
+  ];
+  const asked = forPartitions(routing, group, { kind: "find" }).filter(
+    ({ partition }) => byPartition.has(partition) || byPartition.has(undefined),
+  );
   const bytesMax = resultLimits.messageBytes / Math.max(2, asked.length);
-  const requests = asked.map((request) => ({ ...request, bytesMax, jobs: positionsIn(request.partition).map((at) => jobs[at] as JobName) }));
+  const requests = asked.map((request) => ({
+    ...request,
+    bytesMax,
+    jobs: positionsIn(request.partition).map((at) => jobs[at] as JobName),
+  }));
   const answers = await askPartitions<"find">(routing, requests, context);
   const findings: Finding[] = jobs.map(() => null);
   for (const [number, { partition }] of asked.entries()) {
@@ -44,10 +63,22 @@ export async function findJobs(routing: Routing, group: QueueGroupInfo, jobs: re
 }
 
 /** Returns null for a job that is unknown or not kept. */
-export async function inspectJob(routing: Routing, group: QueueGroupInfo, job: JobReference, context: CallContext): Promise<JobDetails | null> {
+export async function inspectJob(
+  routing: Routing,
+  group: QueueGroupInfo,
+  job: JobReference,
+  context: CallContext,
+): Promise<JobDetails | null> {
   const [found] = allAnswered(await findJobs(routing, group, [job], context));
   if (found == null) return null;
   const offset = job.offset === undefined ? undefined : found.offset;
-  const request = { kind: "inspect", topic: group.topic, group: group.id, partition: found.partition, offset, jobId: job.jobId } as const;
+  const request = {
+    kind: "inspect",
+    topic: group.topic,
+    group: group.id,
+    partition: found.partition,
+    offset,
+    jobId: job.jobId,
+  } as const;
   return allAnswered(await askPartitions(routing, [request], context))[0] ?? null;
 }

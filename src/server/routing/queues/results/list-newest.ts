@@ -15,7 +15,10 @@ export interface NewestPage {
   readonly next: EndKey | undefined;
 }
 
-/** Returns the newest ended jobs of all partitions. It merges their times first, so that only the records of the page are read. */
+/**
+ * Returns the newest ended jobs of all partitions. It merges their times first, so that only the records of the page
+ * are read.
+ */
 export async function listNewest(
   routing: Routing,
   group: QueueGroupInfo,
@@ -23,7 +26,13 @@ export async function listNewest(
   context: CallContext,
 ): Promise<NewestPage> {
   const countMax = Math.min(size, Math.ceil(CANDIDATES_MAX / (routing.view.topic(group.topic)?.partitions ?? 1)));
-  const lists = allAnswered(await askPartitions<"newest">(routing, forPartitions(routing, group, { kind: "newest", state, below, countMax }), context));
+  const lists = allAnswered(
+    await askPartitions<"newest">(
+      routing,
+      forPartitions(routing, group, { kind: "newest", state, below, countMax }),
+      context,
+    ),
+  );
   // After the last job of a full list, its partition may have further ones.
   const ends = new Set(lists.map((list) => list[countMax - 1]));
   const merged = lists.flat().sort(newestFirst);

@@ -9,8 +9,15 @@ export function checkResultsLevel({ view }: Routing): void {
   checkJobFeaturesEnabled(view, "results and lookups of jobs");
 }
 
-/** Below their feature level, removes the settings about finished jobs if they are the defaults. @throws QuireError as `checkResultsLevel` otherwise */
-export function withCheckedKeeping(routing: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
+/**
+ * Below their feature level, removes the settings about finished jobs if they are the defaults.
+ *
+ * @throws QuireError as `checkResultsLevel` otherwise
+ */
+export function withCheckedKeeping(
+  routing: Routing,
+  request: Omit<ConfigureQueue, "kind">,
+): Omit<ConfigureQueue, "kind"> {
   if (changesKeeping(request.settings)) checkResultsLevel(routing);
   const { keepFinishedMs: _ms, keepFinishedBytes: _bytes, ...settings } = request.settings;
   return routing.view.featureLevel < JOB_FEATURES_LEVEL ? { ...request, settings } : request;

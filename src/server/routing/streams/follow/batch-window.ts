@@ -64,7 +64,10 @@ export class BatchWindow {
     return { batches, nextOffset };
   }
 
-  /** Drops the oldest entries: those that end at or before `end`, and more until at most `bytesMax` are left. The latter end at or before `readEnd`. */
+  /**
+   * Drops the oldest entries: those that end at or before `end`, and more until at most `bytesMax` are left. The latter
+   * end at or before `readEnd`.
+   */
   drop(end: Offset, bytesMax: number, readEnd: Offset = this.#end): void {
     for (let oldest = this.#entries.at(0); oldest !== undefined; oldest = this.#entries.at(0)) {
       if (oldest.end > end && (this.bytes <= bytesMax || oldest.end > readEnd)) return;

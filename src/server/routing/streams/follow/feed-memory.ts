@@ -9,13 +9,17 @@ interface Window {
 }
 
 /**
- * Bounds the windows of all feeds of a broker by dropping their oldest batches, read or not. Dropping loses nothing, because a reader can read the batches from
- * the leader again. No reader therefore waits for memory that another one holds.
+ * Bounds the windows of all feeds of a broker by dropping their oldest batches, read or not. Dropping loses nothing,
+ * because a reader can read the batches from the leader again. No reader therefore waits for memory that another one
+ * holds.
  */
 export class FeedMemory {
   /** The size of all windows. Feeds keep it up to date. */
   bytes = 0;
-  /** The size of the batches that no reader has taken yet, including the requested part of backlogs. Feeds keep it up to date. */
+  /**
+   * The size of the batches that no reader has taken yet, including the requested part of backlogs. Feeds keep it up to
+   * date.
+   */
   unreadBytes = 0;
   readonly #clock: Clock;
   readonly #arrivals = new Fifo<{ readonly window: Window; readonly end: Offset; readonly atMs: number }>();

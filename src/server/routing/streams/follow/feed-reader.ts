@@ -26,7 +26,10 @@ export class FeedReader implements FeedPlace {
   readonly #wake: () => void;
   #hasReportedStart = false;
 
-  /** `ready` is called when the lookup of the start has ended, and after each `poll` without a result, when another one may succeed. */
+  /**
+   * `ready` is called when the lookup of the start has ended, and after each `poll` without a result, when another one
+   * may succeed.
+   */
   constructor(feeds: Feeds, at: FeedTarget, from: Position, ready: (reader: FeedReader) => void) {
     this.at = at;
     this.key = Feeds.keyOf(at);
@@ -42,7 +45,10 @@ export class FeedReader implements FeedPlace {
       failed: (error) => {
         // A reader of several partitions needs the partition to skip an unreadable batch.
         const details = { ...error.details, partition: this.at.partition };
-        this.failure = error.details["nextOffset"] !== undefined ? new QuireError(error.reason, error.message, { details, cause: error }) : error;
+        this.failure =
+          error.details["nextOffset"] !== undefined
+            ? new QuireError(error.reason, error.message, { details, cause: error })
+            : error;
         this.#wake();
       },
     });
@@ -56,7 +62,8 @@ export class FeedReader implements FeedPlace {
   }
 
   /**
-   * Returns the next batches if this broker has them, and otherwise requests them. The first result has no batches, and tells the start.
+   * Returns the next batches if this broker has them, and otherwise requests them. The first result has no batches, and
+   * tells the start.
    *
    * @throws QuireError the leader's refusal, such as OFFSET_OUT_OF_RANGE
    */

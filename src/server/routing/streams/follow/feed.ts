@@ -17,7 +17,10 @@ export interface FeedOptions {
   readonly siblings: Set<Feed>;
 }
 
-/** One read of a partition, and a window of its newest batches for any number of readers. The feed keeps pace with its first reader and ignores the others. */
+/**
+ * One read of a partition, and a window of its newest batches for any number of readers. The feed keeps pace with its
+ * first reader and ignores the others.
+ */
 export class Feed {
   readonly window: BatchWindow;
   /** The number of readers. `Feeds` keeps it up to date. */
@@ -34,7 +37,10 @@ export class Feed {
   #front: Offset;
   /** The size that a waiting reader has asked for. */
   #wantedBytes = 0;
-  /** Credit counts only bodies, and tiny batches take many times as much memory. This is the part of the last batches' memory that their bodies took. */
+  /**
+   * Credit counts only bodies, and tiny batches take many times as much memory. This is the part of the last batches'
+   * memory that their bodies took.
+   */
   #bodyShare = 0.25;
   /** This feed's parts of the sums in `FeedMemory`. */
   #countedBytes = 0;
@@ -48,7 +54,10 @@ export class Feed {
     this.#siblings = siblings;
     this.#front = start;
     siblings.add(this);
-    const events = { batches: (read: ReadBatches) => this.#add(read), failed: (error: QuireError) => this.#fail(error) };
+    const events = {
+      batches: (read: ReadBatches) => this.#add(read),
+      failed: (error: QuireError) => this.#fail(error),
+    };
     this.#read = new LeaderRead(parts, at, { kind: "offset", offset: start }, events);
   }
 
@@ -62,7 +71,10 @@ export class Feed {
     return { batches, nextOffset, readableOffset: this.readableOffset ?? nextOffset };
   }
 
-  /** Requests the batches after the window. Calls `wake` once, when this feed or another one has them, or when this feed fails. */
+  /**
+   * Requests the batches after the window. Calls `wake` once, when this feed or another one has them, or when this feed
+   * fails.
+   */
   wait(wake: () => void, bytesMax: number): void {
     this.#waiting.add(wake);
     this.#front = this.window.end;
@@ -75,7 +87,8 @@ export class Feed {
   }
 
   dropBefore(end: Offset): void {
-    // A batch may be larger than a window. If it left before the first reader has taken it, that reader would request it for ever.
+    // A batch may be larger than a window. If it left before the first reader has taken it, that reader would request
+    // it for ever.
     this.window.drop(end, followLimits.windowBytes, this.#front);
     this.#count();
   }
@@ -99,7 +112,8 @@ export class Feed {
     this.#memory.arrived(this, window.end);
     this.#grant();
     // The readers of a feed that this one has overtaken move here, so that two feeds never read side by side.
-    for (const feed of this.#siblings) if (feed === this || (feed.window.end >= formerEnd && feed.window.end < window.end)) feed.#wake();
+    for (const feed of this.#siblings)
+      if (feed === this || (feed.window.end >= formerEnd && feed.window.end < window.end)) feed.#wake();
   }
 
   #fail(error: QuireError): void {
@@ -124,7 +138,8 @@ export class Feed {
 
   #bytesToRequest(): number {
     const requestedBytes = this.#requestedBytes();
-    // One batch shows whether there is a backlog. A reader of many partitions then requests only a few backlogs at a time.
+    // One batch shows whether there is a backlog. A reader of many partitions then requests only a few backlogs at a
+    // time.
     if (this.readableOffset === undefined) return this.#wantedBytes > 0 && requestedBytes === 0 ? 1 : 0;
     const aheadBytes = this.window.bytesAfter(this.#front) + requestedBytes;
     const mayReadAhead = this.#memory.mayReadAhead && this.#front >= this.window.start;

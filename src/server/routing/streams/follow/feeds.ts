@@ -14,8 +14,8 @@ export interface FeedPlace {
 }
 
 /**
- * The feeds of a broker. A partition has one feed for all readers whose positions are close together, which usually means one for all. A feed lives as long as
- * it has readers.
+ * The feeds of a broker. A partition has one feed for all readers whose positions are close together, which usually
+ * means one for all. A feed lives as long as it has readers.
  */
 export class Feeds {
   readonly parts: LeaderReadParts;
@@ -37,7 +37,10 @@ export class Feeds {
     return size;
   }
 
-  /** Returns the feed that reaches furthest beyond `position`, and the oldest of equal ones. A failure concerns only the readers that the feed already has. */
+  /**
+   * Returns the feed that reaches furthest beyond `position`, and the oldest of equal ones. A failure concerns only the
+   * readers that the feed already has.
+   */
   find({ key, feed: present }: FeedPlace, position: Offset): Feed | undefined {
     let best: Feed | undefined;
     for (const feed of this.#byPartition.get(key) ?? []) {

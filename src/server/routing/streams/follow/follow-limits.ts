@@ -4,7 +4,10 @@ import { limits, MIB } from "../../../../base/limits.js";
 export const followLimits = {
   /** The batches in the windows of all feeds of a broker. */
   memoryBytes: 64 * MIB,
-  /** Feeds read ahead only while less than this is unread or on its way. The rest of the memory is for readers that are close behind others. */
+  /**
+   * Feeds read ahead only while less than this is unread or on its way. The rest of the memory is for readers that are
+   * close behind others.
+   */
   unreadBytes: 32 * MIB,
   /** The window of one feed. A reader that is further behind the first one gets a feed of its own. */
   windowBytes: 8 * MIB,
@@ -14,15 +17,27 @@ export const followLimits = {
   windowMs: 10_000,
   /** The approximate memory of a batch without its body. */
   batchOverheadBytes: 256,
-  /** The partitions of one topic whose backlog a reader requests at a time. More would leave the windows before a slow reader takes them. */
+  /**
+   * The partitions of one topic whose backlog a reader requests at a time. More would leave the windows before a slow
+   * reader takes them.
+   */
   fetches: 8,
   /** A request for a backlog stops counting after this time, so that a stalled partition holds up no other. */
   fetchMs: 100,
   retryDelayMsMin: 10,
   retryDelayMsMax: 1_000,
-  /** After this time without a partition's leader and without a controller, a broker assumes that it is cut off, and lets its clients try another one. */
+  /**
+   * After this time without a partition's leader and without a controller, a broker assumes that it is cut off, and
+   * lets its clients try another one.
+   */
   cutOffMs: 15_000,
 } as const;
 
-assert(followLimits.readAheadBytes + 2 * limits.batchBytes < followLimits.windowBytes, "a window has room for its unread batches");
-assert(followLimits.unreadBytes + followLimits.windowBytes < followLimits.memoryBytes, "reading ahead leaves room for a whole window");
+assert(
+  followLimits.readAheadBytes + 2 * limits.batchBytes < followLimits.windowBytes,
+  "a window has room for its unread batches",
+);
+assert(
+  followLimits.unreadBytes + followLimits.windowBytes < followLimits.memoryBytes,
+  "reading ahead leaves room for a whole window",
+);

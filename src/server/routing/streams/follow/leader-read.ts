@@ -9,7 +9,14 @@ import { otherBroker } from "../../remote-broker.js";
 import { isMissing } from "../../topic-lookup.js";
 import { followLimits } from "./follow-limits.js";
 import { LocalRead, type LocalReadParts } from "./local-read.js";
-import { bodyBytesOf, type FeedTarget, type PartitionRead, type PartitionReadEvents, type ReadBatches, type RemoteReads } from "./partition-read.js";
+import {
+  bodyBytesOf,
+  type FeedTarget,
+  type PartitionRead,
+  type PartitionReadEvents,
+  type ReadBatches,
+  type RemoteReads,
+} from "./partition-read.js";
 
 export interface LeaderReadParts extends LocalReadParts {
   readonly random: Random;
@@ -25,8 +32,9 @@ export interface LeaderReadEvents {
 }
 
 /**
- * Reads a partition at whichever broker leads it. At most one read is open, and each begins at the offset after the last batches of the one before. Leaders
- * send only committed batches, which all later leaders have too. Nothing is therefore lost, doubled or reordered.
+ * Reads a partition at whichever broker leads it. At most one read is open, and each begins at the offset after the
+ * last batches of the one before. Leaders send only committed batches, which all later leaders have too. Nothing is
+ * therefore lost, doubled or reordered.
  */
 export class LeaderRead {
   readonly #parts: LeaderReadParts;
@@ -79,11 +87,20 @@ export class LeaderRead {
     const broker = otherBroker(view, leader);
     if (broker !== undefined) this.#read = remoteReads.open(broker, request, this.#readEvents);
     else if (leader === view.self) this.#read = new LocalRead(this.#parts, request, this.#readEvents);
-    else if (view.controller !== undefined || clock.monotonicMs() - this.#leaderSinceMs < followLimits.cutOffMs) this.#retryLater();
-    else this.#fail(leaderUnknown(view.self, `${this.#at.topic}/${this.#at.partition}`, { details: { topic: this.#at.topic, partition: this.#at.partition } }));
+    else if (view.controller !== undefined || clock.monotonicMs() - this.#leaderSinceMs < followLimits.cutOffMs)
+      this.#retryLater();
+    else
+      this.#fail(
+        leaderUnknown(view.self, `${this.#at.topic}/${this.#at.partition}`, {
+          details: { topic: this.#at.topic, partition: this.#at.partition },
+        }),
+      );
   }
 
-  /** A broker whose view is ahead or behind may have another topic of this name. Neither its records nor its errors apply to this one. */
+  /**
+   * A broker whose view is ahead or behind may have another topic of this name. Neither its records nor its errors
+   * apply to this one.
+   */
   readonly #readEvents: PartitionReadEvents = {
     started: (offset, topicId) => {
       if (topicId !== this.#at.topicId) return this.#retryLater();

@@ -4,7 +4,12 @@ import type { Clock } from "../../../../base/ports.js";
 import type { DataPlane, PartitionReader } from "../../../../core/broker/data-plane-port.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import { batchesForBroker } from "../../fetched-batch.js";
-import { bodyBytesOf, type PartitionRead, type PartitionReadEvents, type PartitionReadRequest } from "./partition-read.js";
+import {
+  bodyBytesOf,
+  type PartitionRead,
+  type PartitionReadEvents,
+  type PartitionReadRequest,
+} from "./partition-read.js";
 
 export interface LocalReadParts {
   readonly view: ClusterView;

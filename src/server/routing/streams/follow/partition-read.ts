@@ -1,4 +1,7 @@
-/** The port through which a feed reads a partition at one broker. `local-read.ts` implements it for this broker, and the relay for the others. */
+/**
+ * The port through which a feed reads a partition at one broker. `local-read.ts` implements it for this broker, and the
+ * relay for the others.
+ */
 import type { QuireError } from "../../../../base/errors.js";
 import type { Offset, ReplicaSetId } from "../../../../base/ids.js";
 import type { Position } from "../../../../core/broker/data-plane-port.js";
@@ -13,7 +16,10 @@ export interface FeedTarget extends TopicPartition {
 }
 
 export interface ReadBatches {
-  /** In offset order and in Quire's format. The first one may begin before the requested offset. Empty if only a gap was passed. */
+  /**
+   * In offset order and in Quire's format. The first one may begin before the requested offset. Empty if only a gap was
+   * passed.
+   */
   readonly batches: readonly FetchedBatch[];
   /** The offset at which the read continues. */
   readonly nextOffset: Offset;
@@ -28,8 +34,8 @@ export interface PartitionReadRequest {
 }
 
 /**
- * No event is called before the read is returned, or after it has ended or was closed. `topicId` is the id under which the broker knows the topic's name, or
- * undefined if it has not said so.
+ * No event is called before the read is returned, or after it has ended or was closed. `topicId` is the id under which
+ * the broker knows the topic's name, or undefined if it has not said so.
  */
 export interface PartitionReadEvents {
   /** Called once, before the first batches. */

@@ -18,19 +18,36 @@ export interface BatchSelection {
 }
 
 /**
- * Returns the matching records of a feed's batches. The reader's broker filters them instead of the leader, so that readers with different filters share a
- * feed. The result may end before `read` does.
+ * Returns the matching records of a feed's batches. The reader's broker filters them instead of the leader, so that
+ * readers with different filters share a feed. The result may end before `read` does.
  *
  * @throws QuireError CORRUPT_BATCH, after the records before that batch were returned
  */
-export async function selectBatches(selector: DataPlane["selector"], { read, ...selection }: BatchSelection): Promise<FollowedBatches> {
+export async function selectBatches(
+  selector: DataPlane["selector"],
+  { read, ...selection }: BatchSelection,
+): Promise<FollowedBatches> {
   const { partition, fromOffset, readableOffset } = read;
   const frames = read.batches.map(frameOf);
-  const { fragments, rest, error } = await selector.select({ ...selection, frames, from: fromOffset, atLeastOne: true });
+  const { fragments, rest, error } = await selector.select({
+    ...selection,
+    frames,
+    from: fromOffset,
+    atLeastOne: true,
+  });
   if (error !== undefined && rest?.offset === fromOffset) {
-    throw new QuireError(error.reason, `in partition ${partition}, ${error.message}`, { details: { ...error.details, partition }, cause: error });
+    throw new QuireError(error.reason, `in partition ${partition}, ${error.message}`, {
+      details: { ...error.details, partition },
+      cause: error,
+    });
   }
-  return { partition, fromOffset, batches: fragments.map(fetchedBatch), nextOffset: rest?.offset ?? read.nextOffset, readableOffset };
+  return {
+    partition,
+    fromOffset,
+    batches: fragments.map(fetchedBatch),
+    nextOffset: rest?.offset ?? read.nextOffset,
+    readableOffset,
+  };
 }
 
 /** Supplies the fields that do not travel between brokers with a batch. A selection does not depend on them. */

@@ -28,16 +28,23 @@ export interface TopicSelection {
   readonly from: Position;
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted?: boolean | undefined;
-  /** The reader gets only the matching records, in uncompressed batches of consecutive ones. Its quotas count only these. */
+  /**
+   * The reader gets only the matching records, in uncompressed batches of consecutive ones. Its quotas count only
+   * these.
+   */
   readonly filter?: RecordMatcher | undefined;
 }
 
 export const toRead = (topic: string): Permission[] => [{ operation: "read", resource: "topic", name: topic }];
 
 export const topicReplaced = (topic: string): QuireError =>
-  new QuireError("TOPIC_NOT_FOUND", `topic ${JSON.stringify(topic)} was deleted and created again; earlier offsets do not apply to the new topic`, {
-    details: { topic },
-  });
+  new QuireError(
+    "TOPIC_NOT_FOUND",
+    `topic ${JSON.stringify(topic)} was deleted and created again; earlier offsets do not apply to the new topic`,
+    {
+      details: { topic },
+    },
+  );
 
 /** Reads partitions of one topic for one client, within its permissions and quotas. `followTopic` creates it. */
 export class TopicReader {
@@ -74,7 +81,8 @@ export class TopicReader {
   }
 
   /**
-   * Returns the start of each partition. It is undefined if no leader has looked it up within `waitMsMax`. Call it before `next`, or not at all.
+   * Returns the start of each partition. It is undefined if no leader has looked it up within `waitMsMax`. Call it
+   * before `next`, or not at all.
    *
    * @throws QuireError as `next`
    */
@@ -85,7 +93,8 @@ export class TopicReader {
       this.#wake();
     });
     const readers = [...this.#readers.values()];
-    for (const reader of readers) while (!isLate && !this.signal.aborted && (reader.position ?? reader.failure) === undefined) await this.#sleep();
+    for (const reader of readers)
+      while (!isLate && !this.signal.aborted && (reader.position ?? reader.failure) === undefined) await this.#sleep();
     timer.cancel();
     for (const { failure } of readers) if (failure !== undefined) this.#end(failure);
     this.signal.throwIfAborted();
@@ -93,10 +102,11 @@ export class TopicReader {
   }
 
   /**
-   * Waits for the next batches of any partition: at least one, and more up to a total of `bytesMax`. A result without batches tells the start of a partition, or
-   * passes offsets without records for this reader. Calls must not overlap.
+   * Waits for the next batches of any partition: at least one, and more up to a total of `bytesMax`. A result without
+   * batches tells the start of a partition, or passes offsets without records for this reader. Calls must not overlap.
    *
-   * @throws QuireError PERMISSION_DENIED, TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH; LEADER_UNKNOWN if this broker is cut off; CANCELLED after `close`
+   * @throws QuireError PERMISSION_DENIED, TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH; LEADER_UNKNOWN if this
+   *   broker is cut off; CANCELLED after `close`
    */
   async next(bytesMax: number): Promise<FollowedBatches> {
     try {
@@ -105,7 +115,8 @@ export class TopicReader {
         const portionBytes = Math.min(bytesMax, this.#outflow.bytesMax);
         const read = !this.#turns.isIdle && this.#outflow.isOpen() ? this.#turns.take(portionBytes) : undefined;
         const { filter } = this.#selection;
-        if (read !== undefined) return this.#charge(filter === undefined ? read : await this.#select(read, filter, portionBytes));
+        if (read !== undefined)
+          return this.#charge(filter === undefined ? read : await this.#select(read, filter, portionBytes));
         await this.#sleep();
       }
     } catch (thrown) {
@@ -145,8 +156,10 @@ export class TopicReader {
   #checkTopic(): void {
     const { topic: name, partitions } = this.#selection;
     const topic = this.#routing.view.topic(name);
-    if (topic?.topicId !== this.topicId) return this.#end(topic === undefined ? topicNotFound(name) : topicReplaced(name));
-    while (partitions === undefined && this.#readers.size < topic.partitions) this.#add(topic, this.#readers.size, { kind: "earliest" });
+    if (topic?.topicId !== this.topicId)
+      return this.#end(topic === undefined ? topicNotFound(name) : topicReplaced(name));
+    while (partitions === undefined && this.#readers.size < topic.partitions)
+      this.#add(topic, this.#readers.size, { kind: "earliest" });
   }
 
   #sleep(): Promise<void> {

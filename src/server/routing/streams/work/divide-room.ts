@@ -13,11 +13,12 @@ export interface RoomClaim {
 }
 
 /**
- * Returns the new credit of each leader. No credit rises unless the room covers all jobs that may then arrive, so credit that is taken from one leader reaches
- * another in a later division, after the recall is answered.
+ * Returns the new credit of each leader. No credit rises unless the room covers all jobs that may then arrive, so
+ * credit that is taken from one leader reaches another in a later division, after the recall is answered.
  *
- * While jobs wait, the chosen leaders take turns and the idle ones return their credit. Otherwise the credit is spread over all leaders, so that a new job needs
- * no further message. If there is too little for all, it stays with those that had the last jobs.
+ * While jobs wait, the chosen leaders take turns and the idle ones return their credit. Otherwise the credit is spread
+ * over all leaders, so that a new job needs no further message. If there is too little for all, it stays with those
+ * that had the last jobs.
  */
 export function divideRoom(room: number, claims: readonly RoomClaim[]): Map<RoomClaim, number> {
   const chosen = claims.filter(({ isChosen }) => isChosen).sort((a, b) => a.servedMs - b.servedMs);

@@ -10,7 +10,10 @@ export interface HeldJobsEvents {
 
 /** `Source` is the link to a leader. */
 interface HeldLease<Source> extends LeasedOffsets {
-  /** The link whose leader has sent the lease or has reminded the worker of it. Undefined for a lease that the worker has brought along. */
+  /**
+   * The link whose leader has sent the lease or has reminded the worker of it. Undefined for a lease that the worker
+   * has brought along.
+   */
   source: Source | undefined;
   /** The time for which `source` has not been the link to the partition's leader. */
   orphanedMs: number;
@@ -25,13 +28,18 @@ interface HeldJob<Source> {
 
 const keyOf = ({ partition, leaseId }: LeasedOffsets): string => `${partition} ${leaseId}`;
 
-/** The jobs that a worker has received, until their results are answered or they are lost. Keeps them in line with what the leaders say. */
+/**
+ * The jobs that a worker has received, until their results are answered or they are lost. Keeps them in line with what
+ * the leaders say.
+ */
 export class HeldJobs<Source> {
   readonly #events: HeldJobsEvents;
   readonly #leases = new Map<string, HeldLease<Source>>();
   /** By partition and offset. */
   readonly #jobs = new Map<number, Map<number, HeldJob<Source>>>();
-  /** The leases that have ended before they arrived, oldest first. They may still arrive on the link to a former leader. */
+  /**
+   * The leases that have ended before they arrived, oldest first. They may still arrive on the link to a former leader.
+   */
   readonly #unreceived = new Set<string>();
 
   constructor(events: HeldJobsEvents) {
@@ -45,7 +53,11 @@ export class HeldJobs<Source> {
 
   runningOf(jobs: LeasedOffsets): LeasedOffsets {
     const { partition, leaseId, offsets } = jobs;
-    return { partition, leaseId, offsets: offsets.filter((offset) => (this.#find(jobs, offset)?.stage ?? "settling") !== "settling") };
+    return {
+      partition,
+      leaseId,
+      offsets: offsets.filter((offset) => (this.#find(jobs, offset)?.stage ?? "settling") !== "settling"),
+    };
   }
 
   has(jobs: LeasedOffsets, offset: number): boolean {
@@ -66,7 +78,10 @@ export class HeldJobs<Source> {
     return this.#unreceived.size > 0 && this.#unreceived.delete(keyOf(lease));
   }
 
-  /** A job that is held under an earlier lease is revoked first. That lease was not committed when its leader died, or has ended unnoticed. */
+  /**
+   * A job that is held under an earlier lease is revoked first. That lease was not committed when its leader died, or
+   * has ended unnoticed.
+   */
   add({ partition, leaseId, offsets }: LeasedOffsets, source: Source | undefined): void {
     const lease: HeldLease<Source> = { partition, leaseId, offsets, source, orphanedMs: 0, size: offsets.length };
     const jobs = this.#jobs.get(partition) ?? new Map<number, HeldJob<Source>>();
@@ -121,7 +136,10 @@ export class HeldJobs<Source> {
     if (offsets.length > 0) this.#events.revoke({ ...jobs, offsets }, "cancelled");
   }
 
-  /** Gives up the jobs of leases that no leader has known of for a whole lease time. Returns whether the leaders know all leases. */
+  /**
+   * Gives up the jobs of leases that no leader has known of for a whole lease time. Returns whether the leaders know
+   * all leases.
+   */
   tick(leaseMs: number, sourceOf: (partition: number) => Source | undefined): boolean {
     let areKnown = true;
     for (const lease of [...this.#leases.values()]) {
@@ -154,6 +172,7 @@ export class HeldJobs<Source> {
 
   #noteUnreceived(lease: LeasedOffsets): void {
     this.#unreceived.add(keyOf(lease));
-    if (this.#unreceived.size > relayedWorkLimits.unreceivedLeases) this.#unreceived.delete(this.#unreceived.values().next().value as string);
+    if (this.#unreceived.size > relayedWorkLimits.unreceivedLeases)
+      this.#unreceived.delete(this.#unreceived.values().next().value as string);
   }
 }

@@ -4,7 +4,14 @@ import type { LocalQueue } from "../../../../core/broker/queues/local-queue.js";
 import type { LocalQueues } from "../../../../core/broker/queues/local-queues.js";
 import type { LeaseDelivery, LeasedOffsets, Taker, Verdict } from "../../../../core/broker/queues/queues-port.js";
 import { attachWorker } from "../../queues/attach-worker.js";
-import type { NumberedSettlement, WorkChannel, WorkChannelEvents, WorkerIdentity, WorkOrder, WorkReport } from "./work-channel.js";
+import type {
+  NumberedSettlement,
+  WorkChannel,
+  WorkChannelEvents,
+  WorkerIdentity,
+  WorkOrder,
+  WorkReport,
+} from "./work-channel.js";
 
 const NONE: readonly never[] = [];
 
@@ -38,7 +45,9 @@ export class LocalChannel implements WorkChannel, Taker {
   }
 
   get room(): number {
-    return this.#reservedBytes < relayedWorkLimits.waitingBytes ? Math.max(0, this.#creditTotal - this.#delivered - this.#reserved) : 0;
+    return this.#reservedBytes < relayedWorkLimits.waitingBytes
+      ? Math.max(0, this.#creditTotal - this.#delivered - this.#reserved)
+      : 0;
   }
 
   send({ creditTotal, settlements, ping }: WorkOrder): void {
@@ -83,8 +92,10 @@ export class LocalChannel implements WorkChannel, Taker {
   }
 
   waiting(priority: number): void {
-    // A worker without credit learns of a lower priority when it offers some. Otherwise each job would wake all busy workers twice.
-    const isNews = priority > this.#waitingPriority || (priority < this.#waitingPriority && (this.room > 0 || this.#wasServed));
+    // A worker without credit learns of a lower priority when it offers some. Otherwise each job would wake all busy
+    // workers twice.
+    const isNews =
+      priority > this.#waitingPriority || (priority < this.#waitingPriority && (this.room > 0 || this.#wasServed));
     this.#wasServed = false;
     if (!isNews) return;
     this.#waitingPriority = priority;
@@ -110,7 +121,9 @@ export class LocalChannel implements WorkChannel, Taker {
 
   #settle(settlement: NumberedSettlement): void {
     const done = (outcome: Verdict | Error): void =>
-      this.#report({ results: [{ id: settlement.id, outcome: outcome instanceof Error ? toQuireError(outcome) : outcome }] });
+      this.#report({
+        results: [{ id: settlement.id, outcome: outcome instanceof Error ? toQuireError(outcome) : outcome }],
+      });
     try {
       this.#queues.dispatcher(this.#queueId, settlement.partition).leases.settle(settlement, done, false, this);
     } catch (thrown) {
@@ -131,7 +144,25 @@ export class LocalChannel implements WorkChannel, Taker {
     this.#report({ pong });
   }
 
-  #report({ reminders = NONE, leases = NONE, lost = NONE, cancelled = NONE, askedBack = NONE, results = NONE, pong = 0 }: Partial<WorkReport>): void {
-    if (!this.#isClosed) this.#events.receive({ reminders, leases, lost, cancelled, askedBack, results, pong, waitingPriority: this.#waitingPriority });
+  #report({
+    reminders = NONE,
+    leases = NONE,
+    lost = NONE,
+    cancelled = NONE,
+    askedBack = NONE,
+    results = NONE,
+    pong = 0,
+  }: Partial<WorkReport>): void {
+    if (!this.#isClosed)
+      this.#events.receive({
+        reminders,
+        leases,
+        lost,
+        cancelled,
+        askedBack,
+        results,
+        pong,
+        waitingPriority: this.#waitingPriority,
+      });
   }
 }

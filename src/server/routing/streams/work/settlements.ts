@@ -55,9 +55,14 @@ export class Settlements {
     return this.#retryMs;
   }
 
-  /** Prepares to send the delayed settlements again, and those whose link no longer goes to the leader. They precede newer ones. */
+  /**
+   * Prepares to send the delayed settlements again, and those whose link no longer goes to the leader. They precede
+   * newer ones.
+   */
   retry(): void {
-    const moved = [...this.#unanswered].filter(([, { link, settlement }]) => link !== this.#toLeader(settlement.partition));
+    const moved = [...this.#unanswered].filter(
+      ([, { link, settlement }]) => link !== this.#toLeader(settlement.partition),
+    );
     for (const [id] of moved) this.#unanswered.delete(id);
     this.#unsent = [...this.#delayed.splice(0), ...moved.map(([, pending]) => pending), ...this.#unsent];
     this.#retryMs = Number.POSITIVE_INFINITY;
@@ -67,7 +72,8 @@ export class Settlements {
     const pending = this.#unanswered.get(id);
     if (pending === undefined) return;
     this.#unanswered.delete(id);
-    // Even a missing partition is no final answer, because the view of that broker may lag. The work ends if its group is deleted.
+    // Even a missing partition is no final answer, because the view of that broker may lag. The work ends if its group
+    // is deleted.
     if (outcome instanceof QuireError && outcome.reason !== "INVALID_FIELD") this.#delayed.push(pending);
     else pending.answered(outcome, pending.attempts > 1);
   }

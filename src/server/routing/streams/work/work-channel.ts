@@ -1,6 +1,15 @@
-/** The port for the connection of one worker to one leader. Its messages mean the same as those of the Work stream in queue.proto. */
+/**
+ * The port for the connection of one worker to one leader. Its messages mean the same as those of the Work stream in
+ * queue.proto.
+ */
 import type { QuireError } from "../../../../base/errors.js";
-import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from "../../../../core/broker/queues/queues-port.js";
+import type {
+  LeaseDelivery,
+  LeasedOffsets,
+  Settlement,
+  Taker,
+  Verdict,
+} from "../../../../core/broker/queues/queues-port.js";
 import type { BrokerInfo } from "../../../../core/cluster/view.js";
 
 export type WorkerIdentity = Pick<Taker, "workerId" | "description" | "leaseMs"> & { readonly queueId: number };
@@ -37,7 +46,10 @@ export interface WorkChannelEvents {
 }
 
 export interface WorkChannel {
-  /** Returns the number of messages that all channels to the same broker have received. Absent if a channel cannot break unnoticed. */
+  /**
+   * Returns the number of messages that all channels to the same broker have received. Absent if a channel cannot break
+   * unnoticed.
+   */
   messagesOfBroker?(): number;
   /** The first order attaches the worker. Events may be called before this method returns. */
   send(order: WorkOrder): void;
@@ -45,5 +57,8 @@ export interface WorkChannel {
   close(): void;
 }
 
-/** Opens a channel to another broker, as this broker's own call. Calls no event before it returns. Requires `RELAY_LEVEL`. */
+/**
+ * Opens a channel to another broker, as this broker's own call. Calls no event before it returns. Requires
+ * `RELAY_LEVEL`.
+ */
 export type OpenWorkChannel = (to: BrokerInfo, worker: WorkerIdentity, events: WorkChannelEvents) => WorkChannel;

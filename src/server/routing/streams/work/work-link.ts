@@ -16,10 +16,15 @@ export interface WorkLinkParts {
 
 /** A ping is the monotonic time in microseconds, so that two in one millisecond differ. */
 const PINGS_PER_MS = 1_000;
-/** A slow leader yields to the others for this many times its delay, so that the worker waits for it about a fifth of the time. */
+/**
+ * A slow leader yields to the others for this many times its delay, so that the worker waits for it about a fifth of
+ * the time.
+ */
 const REST_FACTOR = 4;
 
-/** One channel of a worker to a leader, with the credit that this leader has. It is not opened again after it has ended. */
+/**
+ * One channel of a worker to a leader, with the credit that this leader has. It is not opened again after it has ended.
+ */
 export class WorkLink {
   readonly nodeId: NodeId;
   /** The highest priority that waits for credit at the leader, or -1. */
@@ -83,12 +88,18 @@ export class WorkLink {
 
   /** The number of jobs that may still arrive. Higher than `credit` until the leader has answered a recall. */
   get claimed(): number {
-    return Math.max(0, Math.max(this.#creditTotal, this.#sentCreditTotal, this.#recall?.creditTotal ?? 0) - this.#received);
+    return Math.max(
+      0,
+      Math.max(this.#creditTotal, this.#sentCreditTotal, this.#recall?.creditTotal ?? 0) - this.#received,
+    );
   }
 
   /** The time from which the leader no longer keeps room from the others. Infinity while it owes nothing. */
   get overdueMs(): number {
-    return (this.#askedMs ?? Number.POSITIVE_INFINITY) + (this.#owesJobs ? this.#patienceMs : relayedWorkLimits.patienceMsMin);
+    return (
+      (this.#askedMs ?? Number.POSITIVE_INFINITY) +
+      (this.#owesJobs ? this.#patienceMs : relayedWorkLimits.patienceMsMin)
+    );
   }
 
   /** Whether the leader has renewed the worker's leases so recently that they cannot have ended unnoticed. */
@@ -123,7 +134,12 @@ export class WorkLink {
     const ping = this.#isPingDue || isRecall ? Math.max(this.#ping + 1, Math.floor(nowMs * PINGS_PER_MS)) : 0;
     if (isRecall) this.#recall = { creditTotal: this.#received + this.claimed, ping };
     if (this.#owesJobs || this.#recall !== undefined) this.#askedMs ??= nowMs;
-    if (ping === 0 && this.#settlements.length === 0 && Math.max(creditTotal, this.#received) === Math.max(this.#sentCreditTotal, this.#received)) return;
+    if (
+      ping === 0 &&
+      this.#settlements.length === 0 &&
+      Math.max(creditTotal, this.#received) === Math.max(this.#sentCreditTotal, this.#received)
+    )
+      return;
     this.#ping = ping || this.#ping;
     this.#isPingDue = false;
     this.#sentCreditTotal = creditTotal;

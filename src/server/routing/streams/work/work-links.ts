@@ -35,7 +35,10 @@ export class WorkLinks {
   readonly #events: WorkLinksEvents;
   readonly #links = new Map<NodeId, WorkLink>();
   /** The brokers whose last link has ended, until a new link has lasted for some time. */
-  readonly #failures = new Map<NodeId, { readonly count: number; readonly resumeMs: number; readonly wasUnanswered: boolean }>();
+  readonly #failures = new Map<
+    NodeId,
+    { readonly count: number; readonly resumeMs: number; readonly wasUnanswered: boolean }
+  >();
   readonly #share = new PriorityShare();
   /** The first credit waits until this time for the reports of all leaders, so that it goes to the most urgent jobs. */
   #lookUntilMs: number | undefined;
@@ -56,7 +59,9 @@ export class WorkLinks {
 
   /** Whether every leader has answered on a link, so that credit would reach it at once. */
   get isLinked(): boolean {
-    return [...this.#leaders()].every((nodeId) => nodeId !== undefined && this.#links.get(nodeId)?.hasReported === true);
+    return [...this.#leaders()].every(
+      (nodeId) => nodeId !== undefined && this.#links.get(nodeId)?.hasReported === true,
+    );
   }
 
   /** Whether `tick` has nothing to do until a link sends or a leader changes. */
@@ -77,7 +82,10 @@ export class WorkLinks {
     return nodeId === undefined ? undefined : this.#links.get(nodeId);
   }
 
-  /** Opens links to new leaders, and closes those to brokers that lead nothing. Returns the time at which a link may be opened again, or Infinity. */
+  /**
+   * Opens links to new leaders, and closes those to brokers that lead nothing. Returns the time at which a link may be
+   * opened again, or Infinity.
+   */
   follow(nowMs: number): number {
     const leaders = this.#leaders();
     // A partition without a known leader may still be served through its link.
@@ -91,14 +99,20 @@ export class WorkLinks {
     }
     this.#lookUntilMs ??= nowMs + relayedWorkLimits.patienceMsMin;
     const { view } = this.#routing;
-    const terms = sumOf(view.topic(this.#topic)?.assignments ?? [], ({ replicaSetId }) => view.leader(replicaSetId)?.term ?? 0);
+    const terms = sumOf(
+      view.topic(this.#topic)?.assignments ?? [],
+      ({ replicaSetId }) => view.leader(replicaSetId)?.term ?? 0,
+    );
     const isNew = terms > (this.#terms ?? -1);
     this.#terms = terms;
     if (isNew) this.#events.relinked();
     return nextMs;
   }
 
-  /** Gives the leaders credit for `room` jobs, and sends what the links have. Returns the time at which the room must be divided again, or Infinity. */
+  /**
+   * Gives the leaders credit for `room` jobs, and sends what the links have. Returns the time at which the room must be
+   * divided again, or Infinity.
+   */
   flush(room: number, nowMs: number): number {
     const links = this.#all;
     if (links.every(({ hasReported }) => hasReported)) this.#lookUntilMs &&= 0;
@@ -108,7 +122,10 @@ export class WorkLinks {
     return Math.min(...[lookUntilMs, ...links.map(({ overdueMs }) => overdueMs)].filter((ms) => ms > nowMs));
   }
 
-  /** Notes that jobs have arrived. Those that a leader sends beside more urgent ones count as these, or they would use up the turns of the other leaders. */
+  /**
+   * Notes that jobs have arrived. Those that a leader sends beside more urgent ones count as these, or they would use
+   * up the turns of the other leaders.
+   */
   served(link: WorkLink, { priorities, offsets }: LeaseDelivery): void {
     const priority = Math.max(link.waitingPriority, priorities[0] ?? 0);
     this.#share.served(prioritiesOf(this.#all) | (1 << priority), priority, offsets.length);
@@ -118,12 +135,16 @@ export class WorkLinks {
     for (const link of this.#links.values()) link.renew();
   }
 
-  /** Ends the links to silent brokers. Counts ticks instead of time, because answers wait unread while this broker is paused. */
+  /**
+   * Ends the links to silent brokers. Counts ticks instead of time, because answers wait unread while this broker is
+   * paused.
+   */
   tick(): void {
     const { tickMs, silenceMs } = relayedWorkLimits;
     for (const link of this.#all) {
       link.tick();
-      if (link.silentTicks * tickMs > silenceMs) this.#ended(link, new QuireError("BROKER_UNREACHABLE", `broker ${link.nodeId} does not answer`));
+      if (link.silentTicks * tickMs > silenceMs)
+        this.#ended(link, new QuireError("BROKER_UNREACHABLE", `broker ${link.nodeId} does not answer`));
       else if (link.hasReported && link.ticks * tickMs > silenceMs) this.#failures.delete(link.nodeId);
     }
   }
@@ -172,7 +193,9 @@ export class WorkLinks {
     const broker = otherBroker(view, nodeId);
     if (broker === undefined && nodeId !== view.self) return;
     const open = (events: WorkChannelEvents): WorkChannel =>
-      broker === undefined ? new LocalChannel(queues, this.#worker, events) : openWorkChannel(broker, this.#worker, events);
+      broker === undefined
+        ? new LocalChannel(queues, this.#worker, events)
+        : openWorkChannel(broker, this.#worker, events);
     const link = new WorkLink({
       nodeId,
       leaseMs: this.#worker.leaseMs,
@@ -199,9 +222,14 @@ export class WorkLinks {
     this.#drop(link);
     // The stream that fences a link may be its own predecessor, whose opening has arrived late.
     const isFenced = error.reason === "MEMBER_FENCED" && before?.wasUnanswered !== true;
-    if (isFenced || error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT") return this.#events.refused(error);
+    if (isFenced || error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT")
+      return this.#events.refused(error);
     const delayMs = count === 1 ? 0 : retryDelayMs(count - 1, relayedWorkLimits, random, error);
-    this.#failures.set(link.nodeId, { count, resumeMs: clock.monotonicMs() + delayMs, wasUnanswered: !link.hasReported });
+    this.#failures.set(link.nodeId, {
+      count,
+      resumeMs: clock.monotonicMs() + delayMs,
+      wasUnanswered: !link.hasReported,
+    });
     this.#events.broken();
   }
 }

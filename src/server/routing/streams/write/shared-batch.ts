@@ -9,7 +9,10 @@ import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import { encodeRecords, type PlainBatch } from "../../encode-batch.js";
 import { jobsOf, type PlainRecord, type WrittenRecords } from "../../plain-record.js";
 
-/** The records of one write for one partition. They are encoded on arrival, because slices would keep the client's whole message in memory. */
+/**
+ * The records of one write for one partition. They are encoded on arrival, because slices would keep the client's whole
+ * message in memory.
+ */
 export interface EncodedPart {
   readonly batch: PlainBatch;
   readonly jobs: readonly BatchJob[] | undefined;
@@ -28,10 +31,14 @@ const MERGED_SPREAD_MS_MAX = 3_600_000;
 export function encodedPart(batch: PlainBatch, records: readonly PlainRecord[]): EncodedPart {
   let bytes = batch.body.length + records.length * RECORD_GROWTH_BYTES;
   if (records.every(({ job }) => job == null)) return { batch, jobs: undefined, bytes };
-  for (const { job } of records) if (job != null) bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant) + jobFeaturesBytes(job);
+  for (const { job } of records)
+    if (job != null)
+      bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant) + jobFeaturesBytes(job);
   const limit = writeLimits.writeBytes + excessBytesOf(batch.body);
   if (bytes <= limit) return { batch, jobs: jobsOf(records), bytes };
-  const message = `the records and the options of their jobs take ${bytes} bytes; the limit is ${limit}; send fewer records at a time`;
+  const message =
+    `the records and the options of their jobs take ${bytes} bytes; the limit is ${limit}; ` +
+    "send fewer records at a time";
   throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit } });
 }
 
@@ -47,8 +54,12 @@ export function joinParts(parts: readonly EncodedPart[]): Pick<EncodedPart, "bat
 }
 
 function joinBatches(batches: readonly PlainBatch[]): PlainBatch {
-  const earliestMs = batches.reduce((ms, { baseTimestampMs }) => Math.min(ms, baseTimestampMs), Number.POSITIVE_INFINITY);
-  if (batches.some(({ maxTimestampMs }) => maxTimestampMs - earliestMs > MERGED_SPREAD_MS_MAX)) return encodeRecords(batches.flatMap(decodeRecords), 0);
+  const earliestMs = batches.reduce(
+    (ms, { baseTimestampMs }) => Math.min(ms, baseTimestampMs),
+    Number.POSITIVE_INFINITY,
+  );
+  if (batches.some(({ maxTimestampMs }) => maxTimestampMs - earliestMs > MERGED_SPREAD_MS_MAX))
+    return encodeRecords(batches.flatMap(decodeRecords), 0);
   const { batch, body } = mergeRecords(batches.map((each) => ({ batch: each, body: each.body })));
   return Object.assign(batch, { body });
 }
@@ -65,20 +76,35 @@ function decodeRecords({ body, baseTimestampMs }: PlainBatch): PlainRecord[] {
   const records: PlainRecord[] = [];
   for (const cursor = new RecordsCursor(body); cursor.next(); ) {
     const { key, value, timestampDeltaMs } = cursor;
-    records.push({ ...(key && { key }), ...(value && { value }), headers: cursor.headers(), timestampMs: baseTimestampMs + timestampDeltaMs });
+    records.push({
+      ...(key && { key }),
+      ...(value && { value }),
+      headers: cursor.headers(),
+      timestampMs: baseTimestampMs + timestampDeltaMs,
+    });
   }
   return records;
 }
 
-/** Returns the result of each part, as if it had been a batch of its own. The duplicates of the batch must be sorted by position. */
-export function divideResult(parts: readonly EncodedPart[], { baseOffset, replicasOnDisk, duplicates = [] }: WrittenRecords): WrittenRecords[] {
+/**
+ * Returns the result of each part, as if it had been a batch of its own. The duplicates of the batch must be sorted by
+ * position.
+ */
+export function divideResult(
+  parts: readonly EncodedPart[],
+  { baseOffset, replicasOnDisk, duplicates = [] }: WrittenRecords,
+): WrittenRecords[] {
   let end = 0;
   let next = 0;
   return parts.map(({ batch }) => {
     const first = end;
     end += batch.recordCount;
     const own: Duplicate[] = [];
-    for (let duplicate = duplicates[next]; duplicate !== undefined && duplicate.position < end; duplicate = duplicates[++next]) {
+    for (
+      let duplicate = duplicates[next];
+      duplicate !== undefined && duplicate.position < end;
+      duplicate = duplicates[++next]
+    ) {
       own.push({ position: duplicate.position - first, originalOffset: duplicate.originalOffset });
     }
     return { baseOffset: offset(baseOffset + first), replicasOnDisk, duplicates: own };

@@ -18,7 +18,10 @@ export type Verdict =
 
 export interface FailedAttempt {
   readonly error: QuireError;
-  /** Whether an earlier attempt may have written the batch, or may still write it. A refusal says nothing about earlier attempts. */
+  /**
+   * Whether an earlier attempt may have written the batch, or may still write it. A refusal says nothing about earlier
+   * attempts.
+   */
   readonly isInDoubt: boolean;
   /** Whether the batch has records of several writes. */
   readonly isShared: boolean;
@@ -28,8 +31,17 @@ export interface FailedAttempt {
 
 /** The partition has forgotten the producer, or somebody else has written with its id. */
 const OF_SEQUENCES: ReadonlySet<Reason> = new Set(["OUT_OF_ORDER_SEQUENCE", "DUPLICATE_SEQUENCE", "PRODUCER_FENCED"]);
-/** The leader has other limits or newer settings than this broker, or the partition has no room for more delayed jobs, job ids or messages. */
-const OF_RECORDS: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD", "QUOTA_EXCEEDED", "QUEUE_FULL"]);
+/**
+ * The leader has other limits or newer settings than this broker, or the partition has no room for more delayed jobs,
+ * job ids or messages.
+ */
+const OF_RECORDS: ReadonlySet<Reason> = new Set([
+  "RECORD_TOO_LARGE",
+  "BATCH_TOO_LARGE",
+  "INVALID_FIELD",
+  "QUOTA_EXCEEDED",
+  "QUEUE_FULL",
+]);
 
 export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt): Verdict {
   const cause = causeOf(error, isLocal);
@@ -50,7 +62,10 @@ export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt
   }
 }
 
-function causeOf(error: QuireError, isLocal: boolean): "no answer" | "transient" | "permanent" | "sequences" | "records" {
+function causeOf(
+  error: QuireError,
+  isLocal: boolean,
+): "no answer" | "transient" | "permanent" | "sequences" | "records" {
   const { reason } = error;
   if (error instanceof NoAnswerError) return error.wasSent ? "no answer" : "transient";
   if (reason === "WRITE_OUTCOME_UNKNOWN" || reason === "INTERNAL") return "no answer";

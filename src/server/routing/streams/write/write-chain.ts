@@ -8,8 +8,8 @@ export interface ChainLink {
 }
 
 /**
- * Writes of one caller that must leave no gap in a partition. After one of them has failed, the unsent records of the later ones are refused. Records that
- * share a batch with the failed ones share their fate.
+ * Writes of one caller that must leave no gap in a partition. After one of them has failed, the unsent records of the
+ * later ones are refused. Records that share a batch with the failed ones share their fate.
  */
 export class WriteChain {
   #length = 0;
@@ -29,6 +29,7 @@ export class WriteChain {
 export const earlierWriteFailed = (topic: string): QuireError =>
   new QuireError(
     "EARLIER_BATCH_REFUSED",
-    `an earlier request has failed, and these records for ${topic} are refused to keep the order; send the failed records again, in order, on a new stream`,
+    `an earlier request has failed, and these records for ${topic} are refused to keep the order; ` +
+      "send the failed records again, in order, on a new stream",
     { details: { topic } },
   );

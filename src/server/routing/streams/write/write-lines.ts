@@ -7,7 +7,10 @@ interface Line {
   length: number;
 }
 
-/** Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a line only during such a wait. */
+/**
+ * Keeps the writes of each session in order while one of them waits. A session is known by its signal, and has a line
+ * only during such a wait.
+ */
 export class WriteLines {
   readonly #lines = new Map<AbortSignal, Line>();
 
@@ -15,7 +18,10 @@ export class WriteLines {
     return this.#lines.get(session)?.end;
   }
 
-  /** Calls `admit` after the earlier writes of the session, and at once if none of them waits. `refuse` gets its error before the next write begins. */
+  /**
+   * Calls `admit` after the earlier writes of the session, and at once if none of them waits. `refuse` gets its error
+   * before the next write begins.
+   */
   run(session: AbortSignal, admit: () => Promise<unknown> | undefined, refuse: (thrown: unknown) => void): void {
     const line = this.#lines.get(session);
     try {
@@ -39,7 +45,11 @@ export class WriteLines {
 }
 
 const tooMany = (): QuireError =>
-  new QuireError("THROTTLED", `${writeLimits.waitingPerSession} writes of this client wait already, which is the limit; wait for their results`, {
-    details: { limit: writeLimits.waitingPerSession },
-    retryAfterMs: 100,
-  });
+  new QuireError(
+    "THROTTLED",
+    `${writeLimits.waitingPerSession} writes of this client wait already, which is the limit; wait for their results`,
+    {
+      details: { limit: writeLimits.waitingPerSession },
+      retryAfterMs: 100,
+    },
+  );

@@ -13,9 +13,10 @@ export interface ProducerEpoch {
 }
 
 /**
- * The idempotent producer of this broker. All partitions draw the epochs of an id from one counter, so a new epoch is above every earlier one of its
- * partition, and fences a late batch of those. Another id fences nothing, so half of the epochs of each id are reserved for fencing. A restarted broker gets a
- * new id, because its former sessions write nothing more.
+ * The idempotent producer of this broker. All partitions draw the epochs of an id from one counter, so a new epoch is
+ * above every earlier one of its partition, and fences a late batch of those. Another id fences nothing, so half of the
+ * epochs of each id are reserved for fencing. A restarted broker gets a new id, because its former sessions write
+ * nothing more.
  */
 export class WriteProducer {
   /** Why the last request for an id has failed. */
@@ -33,10 +34,12 @@ export class WriteProducer {
   /**
    * Returns undefined while the producer has no id with unused epochs, and asks for one.
    *
-   * @param unfenced the epoch of a batch that may still reach the partition. The new epoch has the same id, even if the producer has left that id.
+   * @param unfenced the epoch of a batch that may still reach the partition. The new epoch has the same id, even if the
+   *   producer has left that id.
    */
   newEpoch(unfenced: ProducerEpoch | undefined): ProducerEpoch | undefined {
-    if (unfenced !== undefined && unfenced.identity.usedEpochs < unfenced.identity.epochs) return nextEpochOf(unfenced.identity);
+    if (unfenced !== undefined && unfenced.identity.usedEpochs < unfenced.identity.epochs)
+      return nextEpochOf(unfenced.identity);
     const identity = this.#identity;
     if (identity !== undefined && identity.usedEpochs < identity.epochs / 2) return nextEpochOf(identity);
     if (!this.#isAsking) void this.#ask();
@@ -61,4 +64,8 @@ export class WriteProducer {
   }
 }
 
-const nextEpochOf = (identity: Identity): ProducerEpoch => ({ identity, epoch: identity.epoch + identity.usedEpochs++, nextSequence: 0 });
+const nextEpochOf = (identity: Identity): ProducerEpoch => ({
+  identity,
+  epoch: identity.epoch + identity.usedEpochs++,
+  nextSequence: 0,
+});

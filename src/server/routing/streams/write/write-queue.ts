@@ -32,7 +32,10 @@ type Outcome = WrittenRecords | QuireError;
 export interface PartTerms {
   readonly link: ChainLink | undefined;
   readonly timeoutMs: number;
-  /** If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets their positions in the part as it is then. */
+  /**
+   * If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets
+   * their positions in the part as it is then.
+   */
   readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
 }
 
@@ -60,17 +63,21 @@ interface Attempt {
 
 /** The memory of a part apart from its records. */
 const PART_BYTES = KIB;
-/** A queue is full when it is larger than this share of the broker's free memory, so that many stalled queues together leave room for the others. */
+/**
+ * A queue is full when it is larger than this share of the broker's free memory, so that many stalled queues together
+ * leave room for the others.
+ */
 const FREE_SHARE = 1 / 4;
 /** The pause between two attempts doubles from the minimum to the maximum. A change of the leader ends it. */
 const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 320;
 
 /**
- * The records that the connections of a broker write to one partition. One batch is in flight, and the parts that arrive meanwhile form the next one.
+ * The records that the connections of a broker write to one partition. One batch is in flight, and the parts that
+ * arrive meanwhile form the next one.
  *
- * A batch in doubt is repeated unchanged until a leader confirms it. If it is given up, the next batch has a higher epoch of the same id. The old one is
- * then stored before that batch or never.
+ * A batch in doubt is repeated unchanged until a leader confirms it. If it is given up, the next batch has a higher
+ * epoch of the same id. The old one is then stored before that batch or never.
  */
 export class WriteQueue {
   /** Set by `add`, and cleared by the search for idle queues. */
@@ -110,7 +117,10 @@ export class WriteQueue {
 
   /** A new queue would not know which id fences the batch that this one has given up. */
   get mayBeFreed(): boolean {
-    return this.isEmpty && (this.#unfenced === undefined || this.#services.view.partitionOf(this.#replicaSetId) === undefined);
+    return (
+      this.isEmpty &&
+      (this.#unfenced === undefined || this.#services.view.partitionOf(this.#replicaSetId) === undefined)
+    );
   }
 
   /** Calls `done` once, and later. */
@@ -149,7 +159,8 @@ export class WriteQueue {
     if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
     const leader = view.leader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
-    if (leader === undefined || (remote === undefined && leader.nodeId !== view.self)) return this.#pauseAfter(this.#lastError);
+    if (leader === undefined || (remote === undefined && leader.nodeId !== view.self))
+      return this.#pauseAfter(this.#lastError);
     // A large part is always a batch of its own.
     const next = this.#batch?.parts[0] ?? this.#parts.values().next().value;
     const full = remote === undefined ? fullAdmissionFor(dataPlane, next?.batch.body.length ?? 0) : undefined;
@@ -171,7 +182,8 @@ export class WriteQueue {
   /** Returns undefined if no part is left, or the producer has no id yet. */
   #nextBatch(): Batch | undefined {
     const { view, producer, deadlines, timeoutMs } = this.#services;
-    if (this.#epoch === undefined || this.#epoch.nextSequence > limits.sequenceMax - limits.batchRecords) this.#epoch = producer.newEpoch(this.#unfenced);
+    if (this.#epoch === undefined || this.#epoch.nextSequence > limits.sequenceMax - limits.batchRecords)
+      this.#epoch = producer.newEpoch(this.#unfenced);
     const parts = this.#epoch === undefined ? [] : this.#nextParts();
     if (this.#epoch === undefined || parts.length === 0) return undefined;
     const { identity, epoch: producerEpoch, nextSequence: baseSequence } = this.#epoch;
@@ -196,7 +208,10 @@ export class WriteQueue {
 
   #nextParts(): Part[] {
     const { view, limits: broker } = this.#services;
-    const bytesMax = Math.min(writeLimits.sharedBatchBytes, filledBatchBytesOf(broker, view.topic(this.#at.topic)?.settings ?? broker));
+    const bytesMax = Math.min(
+      writeLimits.sharedBatchBytes,
+      filledBatchBytesOf(broker, view.topic(this.#at.topic)?.settings ?? broker),
+    );
     const parts: Part[] = [];
     let bytes = 0;
     for (const part of this.#parts) {
@@ -284,7 +299,8 @@ export class WriteQueue {
       if (!flags.includes(1) || !this.#parts.has(part)) continue;
       if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
       else {
-        const positionsOf = (flag: number): number[] => [...flags.keys()].filter((position) => flags[position] === flag);
+        const positionsOf = (flag: number): number[] =>
+          [...flags.keys()].filter((position) => flags[position] === flag);
         const { batch, jobs } = keptRecords(part, positionsOf(0));
         Object.assign(part, { batch, jobs });
         part.onOverflow(positionsOf(1), error);
@@ -293,7 +309,10 @@ export class WriteQueue {
     this.#endBatch();
   }
 
-  /** The batch may still reach the log. If the next one had the same sequence, the partition could take it for a repetition and drop its records. */
+  /**
+   * The batch may still reach the log. If the next one had the same sequence, the partition could take it for a
+   * repetition and drop its records.
+   */
   #giveUp(): void {
     if (this.#batch === undefined) return;
     this.#unfenced = this.#epoch;
@@ -325,7 +344,10 @@ export class WriteQueue {
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
   }
 
-  /** Waits in line with the Produce streams. They take freed memory at once, so an attempt after a pause would seldom find any. */
+  /**
+   * Waits in line with the Produce streams. They take freed memory at once, so an attempt after a pause would seldom
+   * find any.
+   */
   #awaitMemory(full: ProduceAdmission): void {
     const { relay } = this.#services;
     const cancel = full.onDrain(() => {
@@ -357,16 +379,25 @@ export class WriteQueue {
   #unknown(): QuireError {
     const { topic, partition } = this.#at;
     const why = `no leader of ${topic}/${partition} has confirmed the records${this.#lastWords()}`;
-    return new QuireError("WRITE_OUTCOME_UNKNOWN", `${why}; they may or may not be written, so send them again only if duplicates do no harm`, {
-      details: { topic, partition },
-    });
+    return new QuireError(
+      "WRITE_OUTCOME_UNKNOWN",
+      `${why}; they may or may not be written, so send them again only if duplicates do no harm`,
+      {
+        details: { topic, partition },
+      },
+    );
   }
 
   #notWritten(timeoutMs: number): QuireError {
     if (this.#lastError?.reason === "THROTTLED") return this.#lastError;
     const { topic, partition } = this.#at;
-    const why = `no leader of ${topic}/${partition} has accepted the records within ${Math.round(timeoutMs)} ms${this.#lastWords()}`;
-    return new QuireError("QUORUM_UNAVAILABLE", `${why}; they are not written, so send them again`, { details: { topic, partition }, retryAfterMs: 500 });
+    const why =
+      `no leader of ${topic}/${partition} has accepted the records ` +
+      `within ${Math.round(timeoutMs)} ms${this.#lastWords()}`;
+    return new QuireError("QUORUM_UNAVAILABLE", `${why}; they are not written, so send them again`, {
+      details: { topic, partition },
+      retryAfterMs: 500,
+    });
   }
 
   #lastWords(): string {
@@ -375,6 +406,10 @@ export class WriteQueue {
 }
 
 const topicDeleted = ({ topic }: TopicPartition): QuireError =>
-  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted while the records waited; send them again if it has been created again`, {
-    details: { topic },
-  });
+  new QuireError(
+    "TOPIC_NOT_FOUND",
+    `topic ${topic} was deleted while the records waited; send them again if it has been created again`,
+    {
+      details: { topic },
+    },
+  );

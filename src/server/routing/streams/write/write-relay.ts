@@ -6,7 +6,8 @@ import type { WrittenRecords } from "../../plain-record.js";
 
 export interface WriteRelay {
   /**
-   * Adds a batch to those that the next `flush` sends. `done` is called at most once, and later: with the leader's answer, or with a `NoAnswerError`.
+   * Adds a batch to those that the next `flush` sends. `done` is called at most once, and later: with the leader's
+   * answer, or with a `NoAnswerError`.
    *
    * @returns a function that drops the batch if it is not sent yet, and prevents the call of `done`
    */

@@ -16,7 +16,10 @@ export interface WriterSettings {
   readonly limits: SizeLimits;
   /** The total size of the queues above which each session has only one write in progress. */
   readonly bytesMax: number;
-  /** The longest wait of queued records. It must not exceed the time for which a partition remembers a producer, or a repeated batch could be written twice. */
+  /**
+   * The longest wait of queued records. It must not exceed the time for which a partition remembers a producer, or a
+   * repeated batch could be written twice.
+   */
   readonly timeoutMs: number;
 }
 
@@ -28,7 +31,10 @@ export interface WriterOptions extends WriterSettings {
   takeProducerId(): Promise<ProducerInfo>;
 }
 
-/** The state of `write` on one broker: a queue for each partition in use, shared by all connections. Without queues, it has no timer and watches nothing. */
+/**
+ * The state of `write` on one broker: a queue for each partition in use, shared by all connections. Without queues, it
+ * has no timer and watches nothing.
+ */
 export class Writer {
   readonly lines = new WriteLines();
   readonly limits: SizeLimits;
@@ -67,7 +73,9 @@ export class Writer {
   checkLargeRoom(): void {
     const [bytes, limit] = [this.#services.memory.largeBytes, writeLimits.largeBytesMax];
     if (bytes < limit) return;
-    const message = `large records of ${bytes} bytes wait for their leaders on this broker; the limit is ${limit}; try again in a moment`;
+    const message =
+      `large records of ${bytes} bytes wait for their leaders on this broker; the limit is ${limit}; ` +
+      "try again in a moment";
     throw new QuireError("THROTTLED", message, { details: { bytes, limit }, retryAfterMs: 500 });
   }
 
@@ -92,7 +100,10 @@ export class Writer {
     this.#services.deadlines.close();
   }
 
-  /** The writes of one turn share a batch. Besides, the data plane does not append a batch that is proposed in the callback of the previous one. */
+  /**
+   * The writes of one turn share a batch. Besides, the data plane does not append a batch that is proposed in the
+   * callback of the previous one.
+   */
   #schedule(queue: WriteQueue): void {
     if (this.#due.size === 0) this.#services.clock.soon(() => this.#sendDue());
     this.#due.add(queue);
@@ -136,4 +147,8 @@ export class Writer {
 }
 
 const stopped = (): QuireError =>
-  new QuireError("SHUTTING_DOWN", "this broker has stopped before the records were written; send them to another broker", { retryAfterMs: 100 });
+  new QuireError(
+    "SHUTTING_DOWN",
+    "this broker has stopped before the records were written; send them to another broker",
+    { retryAfterMs: 100 },
+  );

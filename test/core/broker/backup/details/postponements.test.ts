@@ -11,7 +11,8 @@ const GRANT = { kind: "grant", group: 1, lease: 1, worker: "w", leaseMs: 1_000, 
 
 /** Returns the state from a snapshot after the steps. */
 function after(steps: GroupStep[], group = new GroupState(false, 0)): GroupState {
-  for (const step of steps) new GroupSteps(group, { term: 1, timeMs: 1, nextOffset: 2, observer: undefined }).apply(step);
+  for (const step of steps)
+    new GroupSteps(group, { term: 1, timeMs: 1, nextOffset: 2, observer: undefined }).apply(step);
   const writer = new ByteWriter();
   group.write(writer);
   return GroupState.read(new ByteReader(writer.written));
@@ -19,7 +20,10 @@ function after(steps: GroupStep[], group = new GroupState(false, 0)): GroupState
 
 test("a job whose deadline was moved counts as postponed until then", () => {
   const grant = { ...GRANT, offsets: [0, 1], deadlines: { untilMs: 5, forMs: 4 } };
-  const group = after([grant, { kind: "deadline", group: 1, lease: 1, offsets: [0], untilMs: ATTEMPTS.dueMs, forMs: 8 }]);
+  const group = after([
+    grant,
+    { kind: "deadline", group: 1, lease: 1, offsets: [0], untilMs: ATTEMPTS.dueMs, forMs: 8 },
+  ]);
   assert.deepEqual(postponementsOf(group, 1).jobs, [ATTEMPTS]);
 });
 

@@ -1,4 +1,7 @@
-/** Combines the options of jobs at random, and compares a cluster with a model after each operation. `QUIRE_JOB_SEEDS=7` or `=1..500` chooses the seeds. */
+/**
+ * Combines the options of jobs at random, and compares a cluster with a model after each operation. `QUIRE_JOB_SEEDS=7`
+ * or `=1..500` chooses the seeds.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.js";
@@ -9,11 +12,31 @@ assert.match(QUIRE_JOB_SEEDS, /^\d+(\.\.\d+)?$/);
 const [first = 1, last = first] = QUIRE_JOB_SEEDS.split("..").map(Number);
 
 const GROUP: GroupSpec = {
-  ...{ topic: "a", name: "a1", partitions: 1, order: "key", afterDeadLetter: "pass", onExpiry: "deadLetter", attempts: 1 },
-  ...{ concurrency: 0, tenantConcurrency: 1, tenantIntervalMs: 0, keepsFinished: true, takesBatches: false, isTransactional: false },
+  ...{
+    topic: "a",
+    name: "a1",
+    partitions: 1,
+    order: "key",
+    afterDeadLetter: "pass",
+    onExpiry: "deadLetter",
+    attempts: 1,
+  },
+  ...{
+    concurrency: 0,
+    tenantConcurrency: 1,
+    tenantIntervalMs: 0,
+    keepsFinished: true,
+    takesBatches: false,
+    isTransactional: false,
+  },
 };
 const ORDERED = { seed: 1, brokers: 1, groups: [GROUP] };
-const job = (name: string, options: JobSpec["options"]): JobSpec => ({ name, topic: GROUP.topic, group: GROUP.name, options });
+const job = (name: string, options: JobSpec["options"]): JobSpec => ({
+  name,
+  topic: GROUP.topic,
+  group: GROUP.name,
+  options,
+});
 
 test("a job that is cancelled while it runs counts that attempt", () =>
   withModel(ORDERED, (run, operations) =>
@@ -40,7 +63,11 @@ test("a retried parent that is blocked does not hold its key while its tenant is
   withModel(ORDERED, (run, operations) =>
     run.inTurn(
       () => operations.send(job("j1", { tenant: "busy" })),
-      () => operations.sendFlow({ ...job("j2", { key: "k", tenant: "busy" }), children: [job("j3", { key: "k" }), job("j4", {})] }),
+      () =>
+        operations.sendFlow({
+          ...job("j2", { key: "k", tenant: "busy" }),
+          children: [job("j3", { key: "k" }), job("j4", {})],
+        }),
       () => run.end(run.find("j4"), "throw"),
       () => operations.resolve(run.find("j4"), "retryDead"),
       () => operations.resolve(run.find("j2"), "retryDead"),
@@ -65,5 +92,7 @@ for (let seed = first; seed <= last; seed++) {
   // One broker is several times as fast, and rebuilds its queues after a restart like a new leader.
   const [brokers, length] = seed % 8 === 2 ? [3, 40] : [1, 80];
   test(`jobs with random options behave like the model, with seed ${seed}`, () =>
-    withModel({ seed, brokers }, (run, operations) => run.inTurn(...Array.from({ length }, () => () => operations.doOne()))));
+    withModel({ seed, brokers }, (run, operations) =>
+      run.inTurn(...Array.from({ length }, () => () => operations.doOne())),
+    ));
 }

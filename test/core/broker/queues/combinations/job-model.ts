@@ -73,7 +73,10 @@ export class ModelJob {
   }
 }
 
-/** What the manual promises about jobs, without partitions, logs or leases. The cluster chooses which job starts, and `start-rules.ts` judges the choice. */
+/**
+ * What the manual promises about jobs, without partitions, logs or leases. The cluster chooses which job starts, and
+ * `start-rules.ts` judges the choice.
+ */
 export class JobModel {
   readonly groups: readonly ModelGroup[];
   nowMs: number;
@@ -94,7 +97,10 @@ export class JobModel {
 
   /** Whether any group would skip a job of the flow. */
   hasTakenId(spec: JobSpec): boolean {
-    return this.#groupsOf(spec).some((group) => this.#skips(group, spec)) || (spec.children ?? []).some((child) => this.hasTakenId(child));
+    return (
+      this.#groupsOf(spec).some((group) => this.#skips(group, spec)) ||
+      (spec.children ?? []).some((child) => this.hasTakenId(child))
+    );
   }
 
   /** Adds a job or a flow that is no duplicate. Returns the job in the group that counts. */
@@ -116,14 +122,20 @@ export class JobModel {
 
   /** Returns the id of a job if it stands for that job. */
   idOf(job: ModelJob): string | undefined {
-    return namesakes(job.group, job.spec).findLast((each) => each.isUnfinished && !each.isReplaced) === job ? job.spec.options.jobId : undefined;
+    return namesakes(job.group, job.spec).findLast((each) => each.isUnfinished && !each.isReplaced) === job
+      ? job.spec.options.jobId
+      : undefined;
   }
 
   /** A lookup of a duplicate leads to the earlier job that its id stands for. */
   originalOf(job: ModelJob): ModelJob {
     const all = namesakes(job.group, job.spec);
     const earlier = job.stage === "duplicate" ? all.slice(0, all.indexOf(job)) : [];
-    return earlier.findLast((each) => each.isUnfinished && !each.isReplaced) ?? earlier.findLast(({ stage }) => stage !== "duplicate") ?? job;
+    return (
+      earlier.findLast((each) => each.isUnfinished && !each.isReplaced) ??
+      earlier.findLast(({ stage }) => stage !== "duplicate") ??
+      job
+    );
   }
 
   start(job: ModelJob): void {
@@ -186,7 +198,10 @@ export class JobModel {
     for (const job of this.jobs.filter(({ childEnds }) => childEnds === undefined)) {
       const verdicts = job.children.map(verdictOf);
       if (verdicts.every((verdict) => verdict === "pass")) {
-        job.childEnds = job.children.map(({ stage, result }) => ({ state: stage === "discarded" ? "cancelled" : stage, result }));
+        job.childEnds = job.children.map(({ stage, result }) => ({
+          state: stage === "discarded" ? "cancelled" : stage,
+          result,
+        }));
         job.dueMs = Math.max(job.dueMs, this.nowMs);
       } else if (job.stage === "waiting" && (verdicts.includes("fail") || verdicts.includes("skip"))) {
         finish(job, verdicts.includes("fail") ? "dead" : "cancelled");
@@ -204,7 +219,9 @@ export class JobModel {
   #skips(group: ModelGroup, spec: JobSpec): boolean {
     const { unique, replace, debounceMs } = spec.options;
     if (replace || debounceMs) return false;
-    return namesakes(group, spec).some((job) => (unique ? job.isUnfinished && !job.isCancelled && !job.isReplaced : this.nowMs < job.sentMs + DEDUPLICATE_MS));
+    return namesakes(group, spec).some((job) =>
+      unique ? job.isUnfinished && !job.isCancelled && !job.isReplaced : this.nowMs < job.sentMs + DEDUPLICATE_MS,
+    );
   }
 
   #groupsOf({ topic }: JobSpec): ModelGroup[] {
@@ -212,7 +229,8 @@ export class JobModel {
   }
 }
 
-const namesakes = ({ jobs }: ModelGroup, { options: { jobId } }: JobSpec): ModelJob[] => jobs.filter(({ spec }) => jobId && spec.options.jobId === jobId);
+const namesakes = ({ jobs }: ModelGroup, { options: { jobId } }: JobSpec): ModelJob[] =>
+  jobs.filter(({ spec }) => jobId && spec.options.jobId === jobId);
 
 function finish(job: ModelJob, end: Exclude<End, "duplicate">): void {
   job.stage = end;

@@ -65,7 +65,10 @@ export class JobSpecs {
     return this.#random.pick(items) as T;
   }
 
-  /** Returns the same number for a name throughout the run, so that each seed makes other options and operations frequent. */
+  /**
+   * Returns the same number for a name throughout the run, so that each seed makes other options and operations
+   * frequent.
+   */
   scaleOf(name: string): number {
     const scale = this.#scales.get(name) ?? this.oneOf(2, 3, 8);
     this.#scales.set(name, scale);
@@ -81,12 +84,16 @@ export class JobSpecs {
     return this.#has("id") ? this.#withId(job, this.oneOf("window", "unique", "unique", "replace", "debounce")) : job;
   }
 
-  /** At most one job is invalid or has an id. Otherwise two children could fail at once, and the faster report would decide the fate of their parent. */
+  /**
+   * At most one job is invalid or has an id. Otherwise two children could fail at once, and the faster report would
+   * decide the fate of their parent.
+   */
   flow(): JobSpec {
     const special = this.#count + 1 + this.#random.below(6);
     const node = (depth: number): JobSpec => {
       let job = this.#plainJob();
-      if (this.#count === special) job = this.#random.oneIn(3) ? { ...job, isInvalid: true } : this.#withId(job, "unique");
+      if (this.#count === special)
+        job = this.#random.oneIn(3) ? { ...job, isInvalid: true } : this.#withId(job, "unique");
       const length = depth === 0 || (depth === 1 && this.#random.oneIn(3)) ? 1 + this.#random.below(2) : 0;
       const options = { ...job.options, ...(depth > 0 && { onFailure: this.oneOf("fail", "skip", "hold", "ignore") }) };
       return { ...job, options, children: Array.from({ length }, () => node(depth + 1)) };
@@ -115,7 +122,10 @@ export class JobSpecs {
     const key = this.oneOf("", "k0");
     const time = mode === "debounce" ? { debounceMs: delayMs ?? 15 * MINUTE_MS } : delayMs !== undefined && { delayMs };
     const flag = (mode === "unique" || mode === "replace") && { [mode]: true };
-    return { ...job, options: { ...others, ...(key && { key }), jobId: `${mode === "window" ? mode : "id"}-${key}`, ...time, ...flag } };
+    return {
+      ...job,
+      options: { ...others, ...(key && { key }), jobId: `${mode === "window" ? mode : "id"}-${key}`, ...time, ...flag },
+    };
   }
 
   #has(option: string): boolean {

@@ -114,7 +114,8 @@ export class ModelRun {
 
   async checkEffects(): Promise<void> {
     const effects: unknown[] = [];
-    for await (const { value } of this.quire.topic(EFFECTS).read({ from: "earliest", to: "latest" })) effects.push(value);
+    for await (const { value } of this.quire.topic(EFFECTS).read({ from: "earliest", to: "latest" }))
+      effects.push(value);
     const expected = this.model.jobs.flatMap(({ group, result }) => (group.spec.isTransactional ? (result ?? []) : []));
     assert.deepEqual(effects.sort(), expected.sort());
   }
@@ -124,7 +125,9 @@ export class ModelRun {
     for (const { name, atMs, call } of this.#starts) {
       model.advanceTo(atMs);
       this.note(`> ${name} starts`);
-      const job = model.jobs.find((each) => each.name === name) ?? assert.fail(`${name} starts, but is a duplicate or was aborted`);
+      const job =
+        model.jobs.find((each) => each.name === name) ??
+        assert.fail(`${name} starts, but is a duplicate or was aborted`);
       const obstacle = obstacleOf(job, atMs);
       assert.ok(obstacle === undefined, `${name} starts, but ${obstacle}`);
       model.start(job);
@@ -135,7 +138,10 @@ export class ModelRun {
       }
       this.#calls.set(job, call);
       const { attempt, priority, id } = call.job;
-      assert.deepEqual({ attempt, priority, id }, { attempt: job.attempts, priority: job.spec.options.priority ?? 0, id: job.spec.options.jobId });
+      assert.deepEqual(
+        { attempt, priority, id },
+        { attempt: job.attempts, priority: job.spec.options.priority ?? 0, id: job.spec.options.jobId },
+      );
       const childEnds = (await call.job.children()).map(({ state, result }) => ({ state, result }));
       assert.deepEqual(childEnds, job.childEnds);
     }
@@ -147,40 +153,64 @@ export class ModelRun {
     this.#overtakers.push(job);
     const starts = job.group.jobs.reduce((sum, { attempts }) => sum + attempts, 0);
     const { length } = this.#overtakers.filter(({ group }) => group === job.group);
-    assert.ok(length <= Math.ceil(starts / PRIORITY_TURN), `${length} of ${starts} jobs have overtaken a higher priority`);
+    assert.ok(
+      length <= Math.ceil(starts / PRIORITY_TURN),
+      `${length} of ${starts} jobs have overtaken a higher priority`,
+    );
   }
 
   async #difference(): Promise<string | undefined> {
     const { jobs, groups, nowMs } = this.model;
     const overdue = jobs.find((job) => isOverdue(job, nowMs));
-    const differences = await Promise.all([...jobs.map((job) => this.#jobDifference(job)), ...groups.map((group) => this.#countsDifference(group))]);
+    const differences = await Promise.all([
+      ...jobs.map((job) => this.#jobDifference(job)),
+      ...groups.map((group) => this.#countsDifference(group)),
+    ]);
     return differences.find(Boolean) ?? (overdue && `${overdue.name} does not start`) ?? this.#resultDifference();
   }
 
   async #jobDifference(asked: ModelJob): Promise<string | undefined> {
     const job = asked.group.spec.keepsFinished ? this.model.originalOf(asked) : asked;
     const isKept = job.isUnfinished || job.stage === "dead" || job.group.spec.keepsFinished;
-    const expected = isKept ? { state: job.stateAt(this.model.nowMs), attempts: job.attempts, result: job.result } : "unknown";
+    const expected = isKept
+      ? { state: job.stateAt(this.model.nowMs), attempts: job.attempts, result: job.result }
+      : "unknown";
     if (isDeepStrictEqual(this.#compared.get(asked), expected)) return undefined;
     const found = await this.queueOf(job.group).job(this.model.idOf(asked) ?? this.placeOf(asked));
-    const actual = found === undefined ? "unknown" : { state: found.outcome ?? found.state, attempts: found.attempts, result: found.result };
+    const actual =
+      found === undefined
+        ? "unknown"
+        : { state: found.outcome ?? found.state, attempts: found.attempts, result: found.result };
     this.#compared.set(asked, actual);
     return differenceOf(asked.name, actual, expected);
   }
 
   async #countsDifference(group: ModelGroup): Promise<string | undefined> {
     const count = (state: string): number => group.jobs.filter((job) => job.stateAt(this.model.nowMs) === state).length;
-    const counts = Object.fromEntries(["waiting", "blocked", "running", "retrying", "dead"].map((state) => [state, count(state)]));
-    const expected = { ...counts, delayed: count("delayed") + count("blocked"), ...group.totals, unreportedPartitions: 0 };
+    const counts = Object.fromEntries(
+      ["waiting", "blocked", "running", "retrying", "dead"].map((state) => [state, count(state)]),
+    );
+    const expected = {
+      ...counts,
+      delayed: count("delayed") + count("blocked"),
+      ...group.totals,
+      unreportedPartitions: 0,
+    };
     const description = await this.queueOf(group).describe();
     const actual: Record<string, unknown> = { ...description, ...description.totals };
-    return differenceOf(`group ${group.spec.name}`, Object.fromEntries(Object.keys(expected).map((name) => [name, actual[name]])), expected);
+    return differenceOf(
+      `group ${group.spec.name}`,
+      Object.fromEntries(Object.keys(expected).map((name) => [name, actual[name]])),
+      expected,
+    );
   }
 
   #resultDifference(): string | undefined {
     for (const [asked, outcome] of this.#awaited) {
       const job = this.model.originalOf(asked);
-      const expected = job.isUnfinished ? undefined : (job.result ?? (job.stage === "cancelled" ? "JOB_CANCELLED" : "JOB_FAILED"));
+      const expected = job.isUnfinished
+        ? undefined
+        : (job.result ?? (job.stage === "cancelled" ? "JOB_CANCELLED" : "JOB_FAILED"));
       if (outcome !== expected) return differenceOf(`the awaited result of ${job.name}`, outcome, expected);
       if (!job.isUnfinished) this.#awaited.delete(asked);
     }
@@ -208,17 +238,26 @@ export class ModelRun {
       ...{ order, onExpiry, ...(order === "key" && { afterDeadLetter }) },
       retries: { attempts, delayMsMin: BACKOFF_MS, delayMsMax: BACKOFF_MS },
       limits: { concurrency: spec.concurrency },
-      tenantLimits: { concurrency: spec.tenantConcurrency, ...(tenantIntervalMs > 0 && { rate: 1, ratePeriodMs: tenantIntervalMs }) },
+      tenantLimits: {
+        concurrency: spec.tenantConcurrency,
+        ...(tenantIntervalMs > 0 && { rate: 1, ratePeriodMs: tenantIntervalMs }),
+      },
       keepFinished: { ms: spec.keepsFinished ? LONG_BACKOFF_MS : 0 },
       transactional: spec.isTransactional,
       // The worker has room for all jobs, so none is leased without running.
       concurrency: 500,
     };
     if (spec.takesBatches)
-      await topic.workBatches(name, (_, jobs) => jobs.map((job) => handle(job as Job<Value>)), { ...options, batchSize: 3, batchWaitMs: 0 });
+      await topic.workBatches(name, (_, jobs) => jobs.map((job) => handle(job as Job<Value>)), {
+        ...options,
+        batchSize: 3,
+        batchWaitMs: 0,
+      });
     else await topic.work(name, (_, job) => handle(job as Job<Value>), options);
   }
 }
 
 const differenceOf = (subject: string, actual: unknown, expected: unknown): string | undefined =>
-  isDeepStrictEqual(actual, expected) ? undefined : `${subject} differs\ncluster: ${JSON.stringify(actual)}\nmodel:   ${JSON.stringify(expected)}`;
+  isDeepStrictEqual(actual, expected)
+    ? undefined
+    : `${subject} differs\ncluster: ${JSON.stringify(actual)}\nmodel:   ${JSON.stringify(expected)}`;

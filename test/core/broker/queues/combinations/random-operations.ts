@@ -19,10 +19,11 @@ export class RandomOperations {
   async doOne(): Promise<void> {
     const { jobs } = this.#run.model;
     const at = (stage: string): ModelJob[] => jobs.filter((job) => job.stage === stage);
-    const onOne = (weight: number, among: ModelJob[], operate: (job: ModelJob) => ReturnType<Operation>): [number, Operation] => [
-      among.length > 0 ? weight : 0,
-      () => operate(this.#specs.oneOf(...among)),
-    ];
+    const onOne = (
+      weight: number,
+      among: ModelJob[],
+      operate: (job: ModelJob) => ReturnType<Operation>,
+    ): [number, Operation] => [among.length > 0 ? weight : 0, () => operate(this.#specs.oneOf(...among))];
     const kept = jobs.filter(({ group }) => group.spec.keepsFinished);
     const weighted: [number, Operation][] = [
       [8, () => this.send(this.#specs.job())],
@@ -33,12 +34,18 @@ export class RandomOperations {
       [this.#run.model.groups.some(({ isPaused }) => isPaused) ? 4 : 1, () => this.#pauseOrResume()],
       onOne(20, at("running"), (job) => this.#end(job)),
       onOne(3, jobs.slice(-30), (job) => this.cancel(job)),
-      onOne(4, [...at("waiting"), ...jobs.slice(-1)], (job) => this.reschedule(job, this.#specs.oneOf(0, this.#specs.delayMs()))),
-      onOne(5, at("dead"), (job) => this.resolve(job, this.#specs.oneOf("retryDead", "retryDead", "retryDead", "discardDead"))),
+      onOne(4, [...at("waiting"), ...jobs.slice(-1)], (job) =>
+        this.reschedule(job, this.#specs.oneOf(0, this.#specs.delayMs())),
+      ),
+      onOne(5, at("dead"), (job) =>
+        this.resolve(job, this.#specs.oneOf("retryDead", "retryDead", "retryDead", "discardDead")),
+      ),
       onOne(2, kept, (job) => this.#run.awaitResult(job)),
     ];
     await this.#specs.oneOf(
-      ...weighted.flatMap(([weight, operation], kind) => Array.from({ length: weight * this.#specs.scaleOf(`operation ${kind}`) }, () => operation)),
+      ...weighted.flatMap(([weight, operation], kind) =>
+        Array.from({ length: weight * this.#specs.scaleOf(`operation ${kind}`) }, () => operation),
+      ),
     )();
   }
 
@@ -76,7 +83,11 @@ export class RandomOperations {
   #sent(spec: JobSpec, result: SendResult): void {
     const { model, places } = this.#run;
     const isDuplicate = model.isDuplicate(spec);
-    assert.equal(result.duplicateOf !== undefined, isDuplicate, `${spec.name} is ${isDuplicate ? "a" : "no"} duplicate`);
+    assert.equal(
+      result.duplicateOf !== undefined,
+      isDuplicate,
+      `${spec.name} is ${isDuplicate ? "a" : "no"} duplicate`,
+    );
     places.set(spec, result);
     if (!isDuplicate) model.send(spec);
   }
@@ -93,7 +104,8 @@ export class RandomOperations {
       for (const [at, child] of spec.children?.entries() ?? []) place(child, result.children[at] as FlowResult);
     };
     this.#run.note(`send the flow ${JSON.stringify(root)}`);
-    if (model.hasTakenId(root)) return await assert.rejects(quire.sendFlow(flowOf(root)), { reason: "JOB_ALREADY_EXISTS" });
+    if (model.hasTakenId(root))
+      return await assert.rejects(quire.sendFlow(flowOf(root)), { reason: "JOB_ALREADY_EXISTS" });
     place(root, await quire.sendFlow(flowOf(root)));
     model.send(root);
   }
@@ -105,7 +117,11 @@ export class RandomOperations {
   #end(job: ModelJob): void {
     const { tenantConcurrency, tenantIntervalMs } = job.group.spec;
     const pauseTenantMs = tenantConcurrency + tenantIntervalMs > 0 ? this.#specs.oneOf(0, 0, 0, 0, 0, HOUR_MS / 2) : 0;
-    this.#run.end(job, this.#specs.oneOf("succeed", "succeed", "succeed", "throw", "throw", "postpone", "reject"), pauseTenantMs);
+    this.#run.end(
+      job,
+      this.#specs.oneOf("succeed", "succeed", "succeed", "throw", "throw", "postpone", "reject"),
+      pauseTenantMs,
+    );
   }
 
   async cancel(job: ModelJob): Promise<void> {
@@ -116,7 +132,10 @@ export class RandomOperations {
   async reschedule(job: ModelJob, delayMs: number): Promise<void> {
     const [queue, reference] = [this.#run.queueOf(job.group), this.#referenceTo(job)];
     this.#run.note(`reschedule ${job.name} by ${delayMs} ms`);
-    assert.equal(await (delayMs === 0 ? queue.promote(reference) : queue.reschedule(reference, { delayMs })), this.#run.model.reschedule(job, delayMs));
+    assert.equal(
+      await (delayMs === 0 ? queue.promote(reference) : queue.reschedule(reference, { delayMs })),
+      this.#run.model.reschedule(job, delayMs),
+    );
   }
 
   async resolve(job: ModelJob, how: "retryDead" | "discardDead"): Promise<void> {
@@ -150,7 +169,9 @@ export class RandomOperations {
 
   async #failOver(): Promise<void> {
     const { cluster, quire, model } = this.#run;
-    const { leader = 1 } = this.#specs.oneOf(...(await quire.topic(this.#specs.oneOf(...model.groups).spec.topic).partitions()));
+    const { leader = 1 } = this.#specs.oneOf(
+      ...(await quire.topic(this.#specs.oneOf(...model.groups).spec.topic).partitions()),
+    );
     this.#run.note(`kill and restart broker ${leader}`);
     cluster.kill(leader);
     await cluster.clock.advance(0);

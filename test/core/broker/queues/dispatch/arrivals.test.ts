@@ -19,7 +19,9 @@ function createArrivals() {
 }
 
 test("every job leaves once, and in the order of its tenant", () => {
-  const rounds = fc.array(fc.record({ tenants: fc.constantFrom(1, 7, 300, 5_000), added: fc.nat(3_000), taken: fc.nat(3_000) }));
+  const rounds = fc.array(
+    fc.record({ tenants: fc.constantFrom(1, 7, 300, 5_000), added: fc.nat(3_000), taken: fc.nat(3_000) }),
+  );
   fc.assert(
     fc.property(rounds, (given) => {
       const { arrivals, push, shift } = createArrivals();

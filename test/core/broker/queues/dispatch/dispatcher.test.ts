@@ -11,7 +11,10 @@ test("a trim aborts the running jobs that it discards, before the next jobs of t
   await topic.work("group", (_, job) => new Promise(() => signals.add(job.signal)), { order: "key", concurrency: 3 });
   await signals.first(2);
 
-  const [reasons] = await Promise.all([signals.first(3).then((all) => all.map(({ reason }) => reason?.reason)), topic.trim(0, 1)]);
+  const [reasons] = await Promise.all([
+    signals.first(3).then((all) => all.map(({ reason }) => reason?.reason)),
+    topic.trim(0, 1),
+  ]);
 
   assert.deepEqual(reasons, ["JOB_CANCELLED", undefined, undefined]);
 });

@@ -6,7 +6,11 @@ test("a job that has expired in a pause does not overtake an earlier dead letter
   const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });
   const queue = topic.queue("group");
   const done: number[] = [];
-  await topic.work("group", (value, job) => (value === 1 && job.attempt === 1 ? job.deadLetter("wrong") : void done.push(value)), { order: "key" });
+  await topic.work(
+    "group",
+    (value, job) => (value === 1 && job.attempt === 1 ? job.deadLetter("wrong") : void done.push(value)),
+    { order: "key" },
+  );
   await topic.send(1, { key: "a" });
   await cluster.clock.advance("1 second");
   await queue.pause();

@@ -16,7 +16,11 @@ test("a count stays sliced, and invents no waiting jobs, although all pages of m
   group.isUntouched = (offset) => ++examined > 0 && isUntouched(offset);
   let pauses = 0;
   const soon = context.mock.method(led.services.clock, "soon", (run: () => void) => {
-    partition.step({ kind: "cancel", group: 1, offsets: Array.from({ length: pages }, (_, page) => page * pageMarks + pauses) });
+    partition.step({
+      kind: "cancel",
+      group: 1,
+      offsets: Array.from({ length: pages }, (_, page) => page * pageMarks + pauses),
+    });
     pauses += 1;
     examined = 0;
     run();

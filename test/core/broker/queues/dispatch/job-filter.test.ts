@@ -29,18 +29,29 @@ async function setUp(context: TestContext) {
 
 /** Sends 0 with a key of `EU`, 1 with a key of `US`, and so on. */
 async function sendInTurn(topic: Topic<number>, count: number, options: SendOptions = {}): Promise<void> {
-  await Promise.all(Array.from({ length: count }, (_, value) => topic.send(value, { ...options, key: value % 2 === 0 ? "eu.order" : "us.order" })));
+  await Promise.all(
+    Array.from({ length: count }, (_, value) =>
+      topic.send(value, { ...options, key: value % 2 === 0 ? "eu.order" : "us.order" }),
+    ),
+  );
 }
 
-const offsetsIn = async (queue: Queue, state: "waiting" | "delayed"): Promise<number[]> => (await queue.jobs(state)).map(({ offset }) => offset);
+const offsetsIn = async (queue: Queue, state: "waiting" | "delayed"): Promise<number[]> =>
+  (await queue.jobs(state)).map(({ offset }) => offset);
 
 test("a worker gets only the records that match, and the others neither wait for their key nor use up the rate", async (context) => {
   const { topic, queue, work } = await setUp(context);
-  await topic.sendAll([0, 1, 2, 3, 4, 5, 6, 7, 8, 9], { key: () => "k", headers: (value) => ({ amount: String(value) }) });
+  await topic.sendAll([0, 1, 2, 3, 4, 5, 6, 7, 8, 9], {
+    key: () => "k",
+    headers: (value) => ({ amount: String(value) }),
+  });
   const filter = { where: "amount IN (3, 9)" };
   assert.deepEqual(await work({ filter, order: "key", limits: { rate: 1 } }), [3, 9]);
   const described = await queue.describe();
-  assert.deepEqual([described.filter, described.totals.done, described.totals.skipped, described.waiting], [filter, 2, 8, 0]);
+  assert.deepEqual(
+    [described.filter, described.totals.done, described.totals.skipped, described.waiting],
+    [filter, 2, 8, 0],
+  );
 });
 
 test("a waiting worker gets no other record of a large batch, although its jobs are sent before their leases are committed", async (context) => {
@@ -57,11 +68,15 @@ test("a paused group without a worker skips records with a delay, a priority or 
   const { topic, queue, settle } = await setUp(context);
   await queue.create({ filter: EU });
   await queue.pause();
-  for (const options of [{}, { priority: 5 }, { delayMs: HOUR_MS }, { expiresAt: new Date(1) }]) await sendInTurn(topic, 2, options);
+  for (const options of [{}, { priority: 5 }, { delayMs: HOUR_MS }, { expiresAt: new Date(1) }])
+    await sendInTurn(topic, 2, options);
   await settle();
   const { waiting, waitingByPriority, delayed, dead, unfiltered, totals } = await queue.describe();
   assert.deepEqual([waiting, waitingByPriority[5], delayed, dead, unfiltered, totals.skipped], [2, 1, 1, 1, 0, 4]);
-  assert.deepEqual([await offsetsIn(queue, "waiting"), await offsetsIn(queue, "delayed"), await queue.drain()], [[0, 2], [4], 3]);
+  assert.deepEqual(
+    [await offsetsIn(queue, "waiting"), await offsetsIn(queue, "delayed"), await queue.drain()],
+    [[0, 2], [4], 3],
+  );
 });
 
 test("a record that does not match is never counted, listed or announced as a job, even before its step is applied", async (context) => {
@@ -98,7 +113,10 @@ test("only an update changes the filter: a worker that names another one is refu
     message: /has the filter "key eu.#", and the request names the filter "key us.#"/,
   });
   await assert.rejects(work({ filter: null }), { reason: "INCONSISTENT_GROUP" });
-  await assert.rejects(topic.queue("all").create({ filter: EU }), { reason: "INCONSISTENT_GROUP", message: /has no filter/ });
+  await assert.rejects(topic.queue("all").create({ filter: EU }), {
+    reason: "INCONSISTENT_GROUP",
+    message: /has no filter/,
+  });
   await assert.rejects(work({ filter: { where: "amount >" } }), { reason: "INVALID_SETTING" });
   assert.deepEqual([await work(), await work({ filter: { ...EU, separator: "." } })], [[0], []]);
 });
@@ -106,7 +124,10 @@ test("only an update changes the filter: a worker that names another one is refu
 test("a new filter applies to the jobs that no worker has got, and brings no skipped record back", async (context) => {
   const { clock, topic, queue, settle, work } = await setUp(context);
   await sendInTurn(topic, 2);
-  const worker = await topic.work("run", () => Promise.reject(new Error("later")), { filter: EU, retries: { delayMsMin: 60_000 } });
+  const worker = await topic.work("run", () => Promise.reject(new Error("later")), {
+    filter: EU,
+    retries: { delayMsMin: 60_000 },
+  });
   await settle();
   await worker.close();
   await topic.send(2, { key: "eu.order" });
@@ -120,27 +141,56 @@ test("a new filter applies to the jobs that no worker has got, and brings no ski
   assert.deepEqual([(await work()).sort(), (await queue.describe()).totals.skipped], [[0, 4], 2]);
 });
 
-for (const [records, keyBytes, prompt, perTurn] of [["small", 2, 256, 8_192] as const, ["large", 50_000, 1, 10] as const]) {
+for (const [records, keyBytes, prompt, perTurn] of [
+  ["small", 2, 256, 8_192] as const,
+  ["large", 50_000, 1, 10] as const,
+]) {
   test(`${perTurn} ${records} records are examined in one turn of the event loop, and the rest waits for further turns`, async () => {
     const partition = new Partition();
     partition.append(20_000);
     partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
-    const record = recordCodec.encode({ key: Buffer.alloc(keyBytes, "u"), value: undefined, headers: [], timestampDeltaMs: 0 });
+    const record = recordCodec.encode({
+      key: Buffer.alloc(keyBytes, "u"),
+      value: undefined,
+      headers: [],
+      timestampDeltaMs: 0,
+    });
     const { led, written } = leaderOf(
       partition,
-      () => ({ positionOf: () => 0, problem: () => undefined, job: () => undefined, slice: () => record }) as unknown as JobBatch,
+      () =>
+        ({
+          positionOf: () => 0,
+          problem: () => undefined,
+          job: () => undefined,
+          slice: () => record,
+        }) as unknown as JobBatch,
     );
     const turns: (() => void)[] = [];
-    Object.assign(led.services, { records: recordCodec, turns: { next: () => new Promise<void>((resolve) => turns.push(resolve)) } });
+    Object.assign(led.services, {
+      records: recordCodec,
+      turns: { next: () => new Promise<void>((resolve) => turns.push(resolve)) },
+    });
     Object.assign(led.writer, { addLater: led.writer.add });
     const group = { info: withGroup(1, { filter: EU }).group(1) ?? assert.fail(), visits: 0 };
-    const filter = new JobFilter({ partition: led, group, state: partition.group(), loader: { load() {}, take: () => undefined }, wake() {} });
+    const filter = new JobFilter({
+      partition: led,
+      group,
+      state: partition.group(),
+      loader: { load() {}, take: () => undefined },
+      wake() {},
+    });
     filter.advance();
     filter.advance();
     assert.equal(filter.end, prompt);
     turns.shift()?.();
     await Promise.resolve();
     assert.deepEqual([filter.end, turns.length], [prompt + perTurn, 1]);
-    assert.deepEqual(written.at(-1), { kind: "filter", group: 1, version: 0, before: filter.end, offsets: [prompt, filter.end] });
+    assert.deepEqual(written.at(-1), {
+      kind: "filter",
+      group: 1,
+      version: 0,
+      before: filter.end,
+      offsets: [prompt, filter.end],
+    });
   });
 }

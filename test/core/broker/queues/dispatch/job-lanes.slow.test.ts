@@ -46,7 +46,8 @@ test("a key with a million jobs does not hold up one with a single job", () => {
 
 test("the backlogs of twenty keys do not hold up a key with a single job", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset <= 100_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${Math.floor(offset / 5_000)}`), 0);
+  for (let offset = 0; offset <= 100_000; offset++)
+    lanes.add(offset, 0, 0, hashOf(`key-${Math.floor(offset / 5_000)}`), 0);
   assert.ok(begin(lanes, 2_000).includes(100_000));
 });
 
@@ -66,14 +67,16 @@ for (const tenants of [10, 50, 300, 1_000]) {
 
 test("a single job passes mixed backlogs that follow a burst of many keys", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${offset < 5_000 ? offset : offset % 50}`), 0);
+  for (let offset = 0; offset < 100_000; offset++)
+    lanes.add(offset, 0, 0, hashOf(`key-${offset < 5_000 ? offset : offset % 50}`), 0);
   lanes.add(100_000, 0, 0, hashOf("single"), 0);
   assert.ok(begin(lanes, 17_000).includes(100_000));
 });
 
 test("each of twenty backlogs gets its turns while many single jobs wait", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 40_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);
+  for (let offset = 0; offset < 40_000; offset++)
+    lanes.add(offset, 0, 0, hashOf(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);
   begin(lanes, 2_000);
   const ofBacklogs = begin(lanes, 5_000).filter((offset) => offset < 20_000);
   assert.equal(new Set(ofBacklogs.map((offset) => Math.floor(offset / 1_000))).size, 20);
@@ -81,7 +84,8 @@ test("each of twenty backlogs gets its turns while many single jobs wait", () =>
 
 test("a noisy tenant keeps about a tenth of the jobs while many others wait", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 20_000; offset++) lanes.add(offset, 0, 0, hashOf(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
+  for (let offset = 0; offset < 20_000; offset++)
+    lanes.add(offset, 0, 0, hashOf(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
   const noisy = begin(lanes, 5_000).filter((offset) => offset < 10_000).length;
   assert.ok(noisy > 450 && noisy < 600, `${noisy} of 5,000`);
 });

@@ -16,14 +16,16 @@ test("the jobs of a key pass one by one in their order, and wait for no other ke
       const keys = [...inherited];
       const holders = new Set(keys.keys());
       const unfinished = new Set(holders);
-      const firstOf = (wanted: number | undefined): number | undefined => [...unfinished].find((offset) => keys[offset] === wanted);
+      const firstOf = (wanted: number | undefined): number | undefined =>
+        [...unfinished].find((offset) => keys[offset] === wanted);
       const order = new KeyOrder(slots, (slot) => {
         const offset = slots.offsets[slot] as number;
         assert.equal(offset, firstOf(keys[offset]));
         holders.add(offset);
         slots.delete(slot);
       });
-      const answer = (offset: number | undefined): void => void (offset !== undefined && order.identify(offset, keys[offset] as number));
+      const answer = (offset: number | undefined): void =>
+        void (offset !== undefined && order.identify(offset, keys[offset] as number));
       const finish = (offset: number | undefined): void => {
         if (offset === undefined) return;
         holders.delete(offset);

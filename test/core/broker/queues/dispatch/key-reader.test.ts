@@ -18,7 +18,8 @@ import { withGroup } from "../with-group.js";
 
 const [A, B, C] = collidingKeys(3) as [string, string, string];
 const HASH = murmur2(Buffer.from(A));
-const recordOf = (key: string): Buffer => recordCodec.encode({ key: Buffer.from(key), value: undefined, headers: [], timestampDeltaMs: 0 });
+const recordOf = (key: string): Buffer =>
+  recordCodec.encode({ key: Buffer.from(key), value: undefined, headers: [], timestampDeltaMs: 0 });
 
 for (const [kind, options] of [
   ["plain", {}],
@@ -28,9 +29,13 @@ for (const [kind, options] of [
     assert.deepEqual([murmur2(Buffer.from(B)), murmur2(Buffer.from(C))], [HASH, HASH]);
     const { cluster, topic } = await clusterWithTopic(t);
     const sender = (await cluster.connect({ compression: "gzip" })).topic<number>(topic.name);
-    const send = (value: number, key: string) => sender.send(value, { ...options, key, headers: kind === "plain" ? {} : { padding: "x".repeat(2_000) } });
+    const send = (value: number, key: string) =>
+      sender.send(value, { ...options, key, headers: kind === "plain" ? {} : { padding: "x".repeat(2_000) } });
     const inbox = new Inbox<number>();
-    await topic.work("group", (value, job) => (value === 0 ? job.deadLetter("no") : inbox.add(value)), { order: "key", afterDeadLetter: "hold" });
+    await topic.work("group", (value, job) => (value === 0 ? job.deadLetter("no") : inbox.add(value)), {
+      order: "key",
+      afterDeadLetter: "hold",
+    });
     for (const [value, key] of [A, A, B].entries()) await send(value, key);
     await cluster.clock.advance("5 seconds");
     assert.deepEqual(inbox.values, [2]);
@@ -50,10 +55,18 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
   const queues = withGroup(1, { orderByKey: true });
   const cluster = { writeDeadLetters: async () => {} } as unknown as QueueCluster;
   const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => cluster });
-  const recordIndex = { bytes: encodeJobIndex({ occurrence: undefined, jobs: [{ ...PLAIN, priority: 1, key: HASH }] }), crc32: 0 };
+  const recordIndex = {
+    bytes: encodeJobIndex({ occurrence: undefined, jobs: [{ ...PLAIN, priority: 1, key: HASH }] }),
+    crc32: 0,
+  };
   for (const body of bodies)
     replica.propose(
-      { kind: EntryKind.records, batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }), body, recordIndex },
+      {
+        kind: EntryKind.records,
+        batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }),
+        body,
+        recordIndex,
+      },
       () => {},
     );
   replica.commitAll();
@@ -65,7 +78,12 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
     for (let second = 0; second < 5; second++) {
       clock.advance(1_000);
       await settle();
-      for (const { offsets } of await takeJobs(dataPlane.queues.queue(1), { countMax: 9, leaseMs: 600_000 }, systemRandom)) taken.push(...offsets);
+      for (const { offsets } of await takeJobs(
+        dataPlane.queues.queue(1),
+        { countMax: 9, leaseMs: 600_000 },
+        systemRandom,
+      ))
+        taken.push(...offsets);
     }
     return taken;
   };

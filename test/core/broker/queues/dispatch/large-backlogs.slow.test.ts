@@ -21,7 +21,12 @@ const batchAt = (offset: number): number => Math.floor(offset / BATCH_JOBS);
 
 /** All records of a batch have the same key. Together, the batches exceed the cache. */
 const recordAt = (offset: number): Buffer =>
-  recordCodec.encode({ key: Buffer.from(`${batchAt(offset)}`), value: Buffer.alloc(5 * KIB + (offset % 7), `${offset},`), headers: [], timestampDeltaMs: 0 });
+  recordCodec.encode({
+    key: Buffer.from(`${batchAt(offset)}`),
+    value: Buffer.alloc(5 * KIB + (offset % 7), `${offset},`),
+    headers: [],
+    timestampDeltaMs: 0,
+  });
 
 interface Backlog {
   readonly orderByKey?: boolean;
@@ -62,11 +67,15 @@ async function backlog(context: TestContext, { orderByKey = false, jobAt }: Back
 }
 
 /** From the tenth second on, one job of each batch is due in every second. */
-const scattered = (offset: number, startMs: number) => ({ dueMs: startMs + 10_000 + ((offset * 37) % BATCH_JOBS) * 1_000 });
+const scattered = (offset: number, startMs: number) => ({
+  dueMs: startMs + 10_000 + ((offset * 37) % BATCH_JOBS) * 1_000,
+});
 const offsetsOf = (leases: readonly LeaseDelivery[]): number[] => leases.flatMap(({ offsets }) => offsets);
 
 test("jobs that are due out of log order need no read when they are due, and few before", async (context) => {
-  const { queues, reads, pass, take } = await backlog(context, { jobAt: (offset, startMs) => ({ ...scattered(offset, startMs), jobId: `job ${offset}` }) });
+  const { queues, reads, pass, take } = await backlog(context, {
+    jobAt: (offset, startMs) => ({ ...scattered(offset, startMs), jobId: `job ${offset}` }),
+  });
   for (let second = 1; second < 40; second++) {
     await pass(1_000);
     const leases = await take(BATCHES);
@@ -82,7 +91,10 @@ test("jobs that are due out of log order need no read when they are due, and few
 });
 
 test("a job expires although it is taken from an excerpt", async (context) => {
-  const expiring = (offset: number, startMs: number) => ({ ...scattered(offset, startMs), expiresMs: batchAt(offset) % 2 === 0 ? 0 : startMs + 10_500 });
+  const expiring = (offset: number, startMs: number) => ({
+    ...scattered(offset, startMs),
+    expiresMs: batchAt(offset) % 2 === 0 ? 0 : startMs + 10_500,
+  });
   const { pass, take } = await backlog(context, { jobAt: expiring });
   for (let second = 0; second < 10; second++) await pass(1_000);
   await pass(600);
@@ -97,7 +109,9 @@ test("ordered keys that were sent in long runs share their reads, and leave noth
   for (let taken = 0; taken < 15 * BATCHES; await settle()) {
     for (const { leaseId, offsets } of await take(BATCHES)) {
       taken += offsets.length;
-      await queues.dispatcher(1, 0).partition.writer.write({ kind: "settle", ending: "done", group: 1, lease: leaseId, offsets });
+      await queues
+        .dispatcher(1, 0)
+        .partition.writer.write({ kind: "settle", ending: "done", group: 1, lease: leaseId, offsets });
     }
   }
   assert.ok(reads.calls <= 4 * BATCHES, `${reads.calls} reads`);
@@ -106,7 +120,9 @@ test("ordered keys that were sent in long runs share their reads, and leave noth
 });
 
 test("jobs that are due in every millisecond are handed out in few leases", async (context) => {
-  const { clock, pass, take } = await backlog(context, { jobAt: (offset, startMs) => ({ dueMs: startMs + 1_001 + offset }) });
+  const { clock, pass, take } = await backlog(context, {
+    jobAt: (offset, startMs) => ({ dueMs: startMs + 1_001 + offset }),
+  });
   await pass(1_000);
   const leases: LeaseDelivery[] = [];
   for (let ms = 0; ms < 100; ms++) {
@@ -114,7 +130,10 @@ test("jobs that are due in every millisecond are handed out in few leases", asyn
     await settle();
     leases.push(...(await take(BATCHES)));
   }
-  assert.ok(offsetsOf(leases).length > 90 && leases.length <= 15, `${offsetsOf(leases).length} jobs in ${leases.length} leases`);
+  assert.ok(
+    offsetsOf(leases).length > 90 && leases.length <= 15,
+    `${offsetsOf(leases).length} jobs in ${leases.length} leases`,
+  );
 });
 
 test("dead letters that pile up out of log order share their reads", async (context) => {

@@ -35,7 +35,8 @@ function mixedDraft() {
 test("a delivery has everything about each job at the job's place, without the refused ones", () => {
   for (const refused of [[], [10], [11], [14, 1]]) {
     const offsets = [10, 11, 12, 14, 0, 1];
-    const kept = <Value>(values: Value[]) => values.filter((_, at) => !refused.some((offset) => offset === offsets[at]));
+    const kept = <Value>(values: Value[]) =>
+      values.filter((_, at) => !refused.some((offset) => offset === offsets[at]));
     assert.deepEqual(mixedDraft().takeDelivery(3, 9, refused, 7_000), {
       partition: 3,
       leaseId: 9,
@@ -60,6 +61,11 @@ test("a list that says nothing about any delivered job is empty", () => {
 test("after its delivery, a draft still knows what its grant needs", () => {
   const draft = mixedDraft();
   draft.takeDelivery(3, 9, [11], 0);
-  assert.deepEqual(draft.sorted(), { offsets: [0, 1, 10, 11, 12, 14], priorities: [0, 0, 0, 0, 5, 0], keys: [0, 0, 0, 77, 0, 0], tenants: undefined });
+  assert.deepEqual(draft.sorted(), {
+    offsets: [0, 1, 10, 11, 12, 14],
+    priorities: [0, 0, 0, 0, 5, 0],
+    keys: [0, 0, 0, 77, 0, 0],
+    tenants: undefined,
+  });
   assert.deepEqual([draft.keyOf(11), draft.keyOf(1)], [77, 0]);
 });

@@ -9,6 +9,11 @@ test("jobs of an ordered group are expected by their place in their key, includi
   const keys = [100, 100, 100, 200, 100, 200, 200, 300];
   const lanes = new JobLanes();
   for (const [offset, key] of keys.entries()) lanes.add(offset, 0, key, key, 0);
-  const batch = { positionOf: (offset: number) => offset, key: (at: number) => keys[at], problem() {}, job() {} } as unknown as JobBatch;
+  const batch = {
+    positionOf: (offset: number) => offset,
+    key: (at: number) => keys[at],
+    problem() {},
+    job() {},
+  } as unknown as JobBatch;
   assert.deepEqual(upcomingJobs({ group: new GroupState(true, 0), lanes }, batch, { from: 4, to: 8 }, 0), [7, 5, 6, 4]);
 });

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CopiedFlowJob, encodeFlowJobs, importFlowJobs } from "../../../../../src/core/broker/queues/flows/flow-copy.js";
+import {
+  type CopiedFlowJob,
+  encodeFlowJobs,
+  importFlowJobs,
+} from "../../../../../src/core/broker/queues/flows/flow-copy.js";
 import { BLOCKED_MS } from "../../../../../src/core/broker/queues/flows/flow-job.js";
 import { FlowState } from "../../../../../src/core/broker/queues/flows/flow-state.js";
 import { Marks } from "../../../../../src/core/broker/queues/state/marks.js";
@@ -11,9 +15,14 @@ const stepOf = (job: CopiedFlowJob, nowMs = 1) =>
 
 test("an import creates a parent for which the copy had no room, and makes it due once", () => {
   const [flows, marks] = [new FlowState(), new Marks()];
-  marks.append([{ offset: FLOW_JOB.offset, priority: 0, isDelayed: true, timeMs: BLOCKED_MS, expiresMs: 0, key: 0, tenant: 0 }]);
+  marks.append([
+    { offset: FLOW_JOB.offset, priority: 0, isDelayed: true, timeMs: BLOCKED_MS, expiresMs: 0, key: 0, tenant: 0 },
+  ]);
   for (const nowMs of [100, 200]) importFlowJobs(flows, stepOf(FLOW_JOB, nowMs), marks);
-  assert.deepEqual([marks.pages[0]?.lastTimeMs, flows.blocked.size, flows.jobs.get(FLOW_JOB.offset)?.childEnds], [100, 0, [END]]);
+  assert.deepEqual(
+    [marks.pages[0]?.lastTimeMs, flows.blocked.size, flows.jobs.get(FLOW_JOB.offset)?.childEnds],
+    [100, 0, [END]],
+  );
 });
 
 test("an imported end goes to the group with the name in the link, and replaces neither a newer one nor a success", () => {

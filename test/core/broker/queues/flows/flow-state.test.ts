@@ -8,7 +8,13 @@ import { lowerFlowLimits } from "../../../../support/lower-flow-limits.js";
 import { Partition } from "../state/partition.js";
 
 const relative = (node: number, onFailure = 0) => ({ topic: "jobs", partition: 0, node, onFailure });
-const PARENT: FlowLink = { flowId: "f", node: 0, group: "g", parent: null, children: [relative(1), relative(2, ON_FAILURE.indexOf("ignore"))] };
+const PARENT: FlowLink = {
+  flowId: "f",
+  node: 0,
+  group: "g",
+  parent: null,
+  children: [relative(1), relative(2, ON_FAILURE.indexOf("ignore"))],
+};
 const CHILD: FlowLink = { flowId: "f", node: 1, group: "g", parent: relative(0), children: [] };
 
 /** The parent has offset 0, and its first child offset 1. */
@@ -19,7 +25,11 @@ function withFlow() {
   const flows = partition.machine.stateOf(FlowState);
   /** Returns the due time of the parent. */
   const report = (position: number, end: Partial<JobEnd>, nowMs = 5): number => {
-    partition.step({ kind: "flow-ends", nowMs, ends: [[0, position, { ...MISSING, state: "done", version: 1, ...end }]] });
+    partition.step({
+      kind: "flow-ends",
+      nowMs,
+      ends: [[0, position, { ...MISSING, state: "done", version: 1, ...end }]],
+    });
     const times: number[] = [];
     partition.state.marks.forEach(0, 1, ({ timeMs }) => times.push(timeMs));
     return times[0] ?? 0;
@@ -71,7 +81,11 @@ test("after an abort, the id of a flow leads to its next attempt, and forgotten 
 
 test("a result beyond the memory of a partition fails its parent with the limit", () => {
   const { partition, flows, parent } = withFlow();
-  flows.receive([[0, 0, { ...MISSING, state: "done", result: "x".repeat(flowLimits.keptBytes) }]], 5, partition.state.marks);
+  flows.receive(
+    [[0, 0, { ...MISSING, state: "done", result: "x".repeat(flowLimits.keptBytes) }]],
+    5,
+    partition.state.marks,
+  );
   assert.equal(parent.fatal, 1);
   assert.match(parent.childEnds[0]?.error ?? "", /limit of 134217728 bytes/);
 });
@@ -79,7 +93,9 @@ test("a result beyond the memory of a partition fails its parent with the limit"
 test("a parent knows a child only in the topic and partition that it names, and no link can form a cycle", () => {
   const { parent } = withFlow();
   assert.deepEqual(
-    [relative(2), { ...relative(2), topic: "other" }, { ...relative(2), partition: 1 }].map((each) => parent.positionOf(each)),
+    [relative(2), { ...relative(2), topic: "other" }, { ...relative(2), partition: 1 }].map((each) =>
+      parent.positionOf(each),
+    ),
     [1, -1, -1],
   );
   assert.throws(() => checkFlowLink({ ...CHILD, children: [relative(0)] }), /flow.children.node is 0/);
@@ -96,7 +112,8 @@ test("a full backlog gives further jobs no marks, until the leader has read them
   const { partition } = withFlow();
   lowerFlowLimits(t, { admittedBytes: 1, backlogJobs: 1 });
   partition.step({ kind: "flow-backlog" });
-  for (const flowId of ["a", "b", "", "c", "d"]) partition.append(1, [flowId === "" ? { dueMs: 5_000 } : { flow: { ...CHILD, flowId }, priority: 3 }]);
+  for (const flowId of ["a", "b", "", "c", "d"])
+    partition.append(1, [flowId === "" ? { dueMs: 5_000 } : { flow: { ...CHILD, flowId }, priority: 3 }]);
   const copy = new Partition();
   copy.machine.restore(partition.machine.snapshot());
   for (const each of [partition, copy]) {
@@ -111,7 +128,10 @@ test("a full backlog gives further jobs no marks, until the leader has read them
     each.step(step);
     each.step({ kind: "flow-load", nowMs: 1, offsets: [2, 3, 5], rows: "" });
     const { backlog } = each.state.flowEntries;
-    assert.deepEqual([marked(), backlog?.tail, backlog?.mayHave("c"), backlog?.mayHave("d")], [[2, 3, 4, 5], { from: 6, to: 7 }, false, true]);
+    assert.deepEqual(
+      [marked(), backlog?.tail, backlog?.mayHave("c"), backlog?.mayHave("d")],
+      [[2, 3, 4, 5], { from: 6, to: 7 }, false, true],
+    );
   }
   assert.deepEqual(copy.state.encode(), partition.state.encode());
 });
@@ -129,7 +149,12 @@ test("a snapshot has the backlog and the deleted groups, and a log without their
   machine.restore(partition.machine.snapshot());
   const { backlog: flowBacklog, groupNames } = machine.stateOf(QueueState).flowEntries;
   assert.deepEqual(
-    [flowBacklog?.offsets.list(0, 9), flowBacklog?.mayHave("new"), flowBacklog?.mayHave("old"), groupNames.deletedGroupOf(parent)],
+    [
+      flowBacklog?.offsets.list(0, 9),
+      flowBacklog?.mayHave("new"),
+      flowBacklog?.mayHave("old"),
+      groupNames.deletedGroupOf(parent),
+    ],
     [[3], true, false, 1],
   );
 });

@@ -8,7 +8,8 @@ test("deleting a group fails the parents of its jobs and frees its flows, and la
   await parts.create({ partitions: 1 });
   const [parents, children] = [topic.queue("add"), parts.queue("run")];
   await Promise.all([parents.create(), children.create()]);
-  const send = () => quire.sendFlow({ topic, group: "add", value: 0, children: [{ topic: parts, group: "run", value: 1 }] });
+  const send = () =>
+    quire.sendFlow({ topic, group: "add", value: 0, children: [{ topic: parts, group: "run", value: 1 }] });
   const early = await send();
   await children.delete();
   const late = await send();
@@ -18,5 +19,8 @@ test("deleting a group fails the parents of its jobs and frees its flows, and la
   await parents.delete();
   await cluster.clock.advance("2 days");
   await Promise.all([parents.create(), children.create()]);
-  assert.deepEqual([await parents.flow(early), await parents.flow(late), await children.flow({ partition: 0, offset: 0 })], [undefined, undefined, undefined]);
+  assert.deepEqual(
+    [await parents.flow(early), await parents.flow(late), await children.flow({ partition: 0, offset: 0 })],
+    [undefined, undefined, undefined],
+  );
 });

@@ -13,7 +13,11 @@ const DAY_MS = 86_400_000;
 
 /** A topic that keeps its records for a week, and a user who may only read it and its groups. */
 async function withReader(t: TestContext) {
-  const { cluster, quire: admin, topic } = await clusterWithTopic(t, { brokers: 1, settings: { "auth.mode": "optional" } });
+  const {
+    cluster,
+    quire: admin,
+    topic,
+  } = await clusterWithTopic(t, { brokers: 1, settings: { "auth.mode": "optional" } });
   const login = { user: "reader", password: "a long enough password" };
   const rule = { principal: "user:reader", operation: "read", resource: "group", name: "*" } as const;
   await admin.security.createUser(login.user, { password: login.password });
@@ -37,7 +41,10 @@ test("a reader's group without workers is reported, and after 35 days loses only
   await cluster.clock.advance("34 days");
   assert.deepEqual(await numbersOf("forgotten"), [3, 1, 0]);
   const problems = (await admin.statistics().cluster()).problems.filter(({ kind }) => kind === "QUEUE_ABANDONED");
-  assert.match(problems.map(({ summary }) => summary).join(), /^Queue group forgotten .* no worker for 34 d.*; in .*, retention begins to discard its jobs$/);
+  assert.match(
+    problems.map(({ summary }) => summary).join(),
+    /^Queue group forgotten .* no worker for 34 d.*; in .*, retention begins to discard its jobs$/,
+  );
 
   // A new leader continues the count.
   cluster.restart(1);
@@ -91,11 +98,20 @@ test("the weeks for which a cluster is switched off after its workers do not cou
 test("a jump of the leader's clock does not count", async () => {
   const queues = withGroup(1, { abandonAfterMs: 35 * DAY_MS });
   let jumpMs = 0;
-  const time = { now: () => ({ earliestMs: clock.wallMs() + jumpMs, latestMs: clock.wallMs() + jumpMs, isCertain: true }) };
+  const time = {
+    now: () => ({ earliestMs: clock.wallMs() + jumpMs, latestMs: clock.wallMs() + jumpMs, isCertain: true }),
+  };
   const clock = new FakeClock();
   const { dataPlane, view, replica } = fixture({ queues: () => queues, clock, time });
   const body = recordCodec.encode({ key: undefined, value: undefined, headers: [], timestampDeltaMs: 0 });
-  replica.propose({ kind: EntryKind.records, batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }), body }, () => {});
+  replica.propose(
+    {
+      kind: EntryKind.records,
+      batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }),
+      body,
+    },
+    () => {},
+  );
   replica.commitAll();
   view.featureLevel = ABANDONED_QUEUES_LEVEL;
   view.changed();
@@ -138,10 +154,13 @@ test("compaction discards the jobs of an abandoned group, and removes their repl
 
 test("only a user who may change the retention can keep a group for ever", async (t) => {
   const { cluster, admin, topic, read, numbersOf } = await withReader(t);
-  await admin.security.changeRules({ add: [{ principal: "user:reader", operation: "alter", resource: "group", name: "*" }] });
+  await admin.security.changeRules({
+    add: [{ principal: "user:reader", operation: "alter", resource: "group", name: "*" }],
+  });
   assert.equal((await read.queue("kept").create()).abandonAfterMs, 35 * DAY_MS);
   await assert.rejects(read.queue("kept").update({ abandonAfterMs: 0 }), { reason: "PERMISSION_DENIED" });
-  for (const abandonAfterMs of [0, 35 * DAY_MS + 1]) await assert.rejects(read.queue("new").create({ abandonAfterMs }), { reason: "PERMISSION_DENIED" });
+  for (const abandonAfterMs of [0, 35 * DAY_MS + 1])
+    await assert.rejects(read.queue("new").create({ abandonAfterMs }), { reason: "PERMISSION_DENIED" });
   assert.equal((await read.queue("short").create({ abandonAfterMs: DAY_MS })).abandonAfterMs, DAY_MS);
   await topic.queue("kept").update({ abandonAfterMs: 0 });
   await read.queue("kept").create();

@@ -10,8 +10,11 @@ import { frame } from "../../../../support/frames.js";
 import { Partition } from "../state/partition.js";
 import { leaderOf, NOW_MS } from "./led-partition.js";
 
-const batchAt = (offset: number): JobBatch => new AppendedBatch(frame({ index: 1, baseOffset: offset }), laidOut(batchOf(["x"]).body, 1, recordCodec));
-const expiredBefore = (endOffset: number, bytes = 1_000): SegmentInfo[] => [{ endOffset, bytes, last: { index: 100 } } as SegmentInfo];
+const batchAt = (offset: number): JobBatch =>
+  new AppendedBatch(frame({ index: 1, baseOffset: offset }), laidOut(batchOf(["x"]).body, 1, recordCodec));
+const expiredBefore = (endOffset: number, bytes = 1_000): SegmentInfo[] => [
+  { endOffset, bytes, last: { index: 100 } } as SegmentInfo,
+];
 
 test("a topic without groups carries a delayed record only until it is due", async () => {
   const partition = new Partition();
@@ -36,7 +39,10 @@ test("retention keeps a job whose compression this broker lacks, and deletes a b
   partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
   partition.append(2);
   const problems = [new QuireError("CORRUPT_BATCH", "not gzip"), new QuireError("UNSUPPORTED", "no zstd")];
-  const { led } = leaderOf(partition, (baseOffset) => new AppendedBatch(frame({ index: 1, baseOffset }), problems[baseOffset] as QuireError));
+  const { led } = leaderOf(
+    partition,
+    (baseOffset) => new AppendedBatch(frame({ index: 1, baseOffset }), problems[baseOffset] as QuireError),
+  );
   assert.equal(partition.trim(await carryForward(led, expiredBefore(1))), 1);
   await assert.rejects(carryForward(led, expiredBefore(2)), { reason: "UNSUPPORTED" });
   assert.equal(partition.trim(2), 1);

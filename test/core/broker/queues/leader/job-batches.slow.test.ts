@@ -17,7 +17,8 @@ const BATCHES = 200;
 /** Compressed batches of 2 KiB on disk. Each has one record, whose key is its offset. */
 async function backlog(context: TestContext, cacheBytes: number) {
   const cluster = await CompactedCluster.start();
-  for (let at = 0; at < BATCHES; at++) await cluster.propose(keyedBatch([`${at}=${randomBytes(1_600).toString("hex")}`], { isCompressed: true }));
+  for (let at = 0; at < BATCHES; at++)
+    await cluster.propose(keyedBatch([`${at}=${randomBytes(1_600).toString("hex")}`], { isCompressed: true }));
   return readerOf(context, cluster, cacheBytes);
 }
 
@@ -30,7 +31,9 @@ function readerOf(context: TestContext, cluster: CompactedCluster, cacheBytes: n
     clock: cluster.clock,
     view: { ready: false },
   } as unknown as QueueServices;
-  const batches = new JobBatches(cluster.leader, new QueueState(), services, { write: () => assert.fail("no step is expected") });
+  const batches = new JobBatches(cluster.leader, new QueueState(), services, {
+    write: () => assert.fail("no step is expected"),
+  });
   const assertLoads = async (offset: number): Promise<void> => {
     const batch = (await batches.load(offset)) ?? assert.fail("no batch");
     assert.equal(`${recordCodec.decode(batch.slice(0, 0)).key}`, `${offset}`);
@@ -66,7 +69,8 @@ for (const isCompressed of [false, true]) {
   test(`a chunk of many ${isCompressed ? "compressed" : "plain"} batches is read once`, async (context) => {
     const cluster = await CompactedCluster.start();
     const count = 300;
-    for (let at = 0; at < count; at++) await cluster.propose(keyedBatch([`${at}=value`], { isCompressed, timestampMs: 1_000 + at }));
+    for (let at = 0; at < count; at++)
+      await cluster.propose(keyedBatch([`${at}=value`], { isCompressed, timestampMs: 1_000 + at }));
     await cluster.write("replaced=1", "replaced=2");
     await cluster.compact();
     assert.ok(compactedOffset(cluster.leader) >= count);

@@ -30,6 +30,8 @@ test("a unique job is refused below its feature level", () => {
   const jobs = [{ position: 0, options: { ...NO_JOB_OPTIONS, jobId: "a", idMode: IdMode.unique } }];
   const outcomes: unknown[] = [];
   view.featureLevel = QUEUES_LEVEL;
-  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["x"]), jobs }, (outcome) => outcomes.push(outcome));
+  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["x"]), jobs }, (outcome) =>
+    outcomes.push(outcome),
+  );
   assert.match(String(outcomes), /need feature level 9/);
 });

@@ -10,7 +10,10 @@ import type { Partition } from "../state/partition.js";
 export const NOW_MS = 1_000_000;
 
 /** Returns a leader of the partition whose entries are applied at once, and the steps that it has written. */
-export function leaderOf(partition: Partition, batchAt?: (offset: number) => JobBatch): { led: LedQueuePartition; written: QueueStep[] } {
+export function leaderOf(
+  partition: Partition,
+  batchAt?: (offset: number) => JobBatch,
+): { led: LedQueuePartition; written: QueueStep[] } {
   const written: QueueStep[] = [];
   const add = (step: QueueStep, done?: StepOutcome): void => {
     written.push(step);
@@ -32,5 +35,15 @@ export function leaderOf(partition: Partition, batchAt?: (offset: number) => Job
   };
   const writer = { add, write: (step: QueueStep) => new Promise((resolve) => add(step, resolve)) };
   const services = { nowMs: () => NOW_MS, clock: new FakeClock() };
-  return { led: { isLed: true, state: partition.state, replica, writer, services, batches: { find: batchAt } } as unknown as LedQueuePartition, written };
+  return {
+    led: {
+      isLed: true,
+      state: partition.state,
+      replica,
+      writer,
+      services,
+      batches: { find: batchAt },
+    } as unknown as LedQueuePartition,
+    written,
+  };
 }

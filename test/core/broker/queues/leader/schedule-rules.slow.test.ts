@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextOccurrence } from "../../../../../src/base/queues/recurrence.js";
 import type { Topic } from "../../../../../src/client/index.js";
-import { newestOccurrences, OccurrenceBacklog } from "../../../../../src/core/broker/queues/leader/missed-occurrences.js";
+import {
+  newestOccurrences,
+  OccurrenceBacklog,
+} from "../../../../../src/core/broker/queues/leader/missed-occurrences.js";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import { clusterWithTopic } from "../../../../testing/support.js";
 
@@ -56,7 +59,10 @@ test("deleting the record of the last job, or setting the schedule without overl
   assert.equal((await topic.schedule("sync", 0, { cron })).overlap, "allow");
   await cluster.clock.advance("1 hour");
   assert.deepEqual(await hoursIn(topic), [3, 5]);
-  await assert.rejects(topic.schedule("sync", 0, { cron, overlap: "never" as "skip" }), /overlap is "never"; use one of allow, skip, wait/);
+  await assert.rejects(
+    topic.schedule("sync", 0, { cron, overlap: "never" as "skip" }),
+    /overlap is "never"; use one of allow, skip, wait/,
+  );
 });
 
 test("a snapshot has the last job of a schedule", () => {
@@ -72,7 +78,12 @@ test("the search from the end finds the same occurrences as a walk, also when th
       const times = { cron: expression, timeZone: "Europe/Berlin", everyMs: 0, sinceMs: 0 };
       const toMs = fromMs + 2 * 86_400_000;
       const walked: number[] = [];
-      for (let timeMs = nextOccurrence(times, fromMs); timeMs !== undefined && timeMs <= toMs; timeMs = nextOccurrence(times, timeMs)) walked.unshift(timeMs);
+      for (
+        let timeMs = nextOccurrence(times, fromMs);
+        timeMs !== undefined && timeMs <= toMs;
+        timeMs = nextOccurrence(times, timeMs)
+      )
+        walked.unshift(timeMs);
       assert.deepEqual([...newestOccurrences(times, fromMs, toMs)], walked);
     }
   }

@@ -8,7 +8,8 @@ test("occurrences that were skipped after an outage stay skipped under a new val
   const daysAfter = async (duration: string): Promise<number[]> => {
     await cluster.clock.advance(duration);
     const days: number[] = [];
-    for await (const { timestampMs } of topic.read({ from: "earliest", to: "latest" })) days.push(new Date(timestampMs).getUTCDate());
+    for await (const { timestampMs } of topic.read({ from: "earliest", to: "latest" }))
+      days.push(new Date(timestampMs).getUTCDate());
     return days;
   };
   await topic.schedule("daily", 1, { cron });
@@ -36,7 +37,8 @@ test("a schedule whose time zone Node no longer knows is held and reported, and 
     for await (const { value } of topic.read({ from: "earliest", to: "latest" })) values.push(value);
     return values;
   };
-  const problems = async () => (await quire.statistics().cluster()).problems.filter(({ kind }) => kind === "SCHEDULE_HELD");
+  const problems = async () =>
+    (await quire.statistics().cluster()).problems.filter(({ kind }) => kind === "SCHEDULE_HELD");
   const olderNode = forgetTimeZone(t, "Asia/Kathmandu");
 
   assert.deepEqual(await valuesAfterRestart("9 hours"), [2]);
@@ -52,7 +54,9 @@ test("a schedule whose time zone Node no longer knows is held and reported, and 
   assert.deepEqual(await problems(), []);
 });
 
-/** Lets every use of a time zone fail as in a Node that lacks it, also through the formatters that croner has cached. */
+/**
+ * Lets every use of a time zone fail as in a Node that lacks it, also through the formatters that croner has cached.
+ */
 function forgetTimeZone(t: TestContext, zone: string): { restore(): void } {
   const { DateTimeFormat } = Intl;
   const { formatToParts } = DateTimeFormat.prototype;
@@ -64,6 +68,8 @@ function forgetTimeZone(t: TestContext, zone: string): { restore(): void } {
   t.mock.method(DateTimeFormat.prototype, "formatToParts", function (this: Intl.DateTimeFormat, date?: Date) {
     return formatToParts.call(known(this), date);
   });
-  t.mock.method(Intl, "DateTimeFormat", (locale?: string, options?: Intl.DateTimeFormatOptions) => known(new DateTimeFormat(locale, options)));
+  t.mock.method(Intl, "DateTimeFormat", (locale?: string, options?: Intl.DateTimeFormatOptions) =>
+    known(new DateTimeFormat(locale, options)),
+  );
   return { restore: () => t.mock.restoreAll() };
 }

@@ -4,7 +4,9 @@ import { StepWriter } from "../../../../../src/core/broker/queues/leader/step-wr
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
-/** Returns the time for which the settlement of this many jobs waits in a partition that gets a batch every `periodMs`. */
+/**
+ * Returns the time for which the settlement of this many jobs waits in a partition that gets a batch every `periodMs`.
+ */
 function lingerMs({ jobs, periodMs }: { jobs: number; periodMs: number }): number {
   const clock = new FakeClock();
   let proposedMs: number | undefined;
@@ -24,8 +26,11 @@ function lingerMs({ jobs, periodMs }: { jobs: number; periodMs: number }): numbe
   return proposedMs - addedMs;
 }
 
-test("in a busy partition, a step for many jobs joins the first batch after 20 ms", () => assert.equal(lingerMs({ jobs: 32, periodMs: 7 }), 21));
+test("in a busy partition, a step for many jobs joins the first batch after 20 ms", () =>
+  assert.equal(lingerMs({ jobs: 32, periodMs: 7 }), 21));
 
-test("in a busy partition, a step for few jobs joins the first batch after 100 ms", () => assert.equal(lingerMs({ jobs: 31, periodMs: 7 }), 105));
+test("in a busy partition, a step for few jobs joins the first batch after 100 ms", () =>
+  assert.equal(lingerMs({ jobs: 31, periodMs: 7 }), 105));
 
-test("in a quiet partition, a step does not wait for a batch", () => assert.equal(lingerMs({ jobs: 1, periodMs: 1_000 }), 20));
+test("in a quiet partition, a step does not wait for a batch", () =>
+  assert.equal(lingerMs({ jobs: 1, periodMs: 1_000 }), 20));

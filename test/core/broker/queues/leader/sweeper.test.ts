@@ -21,7 +21,11 @@ test("job ids are swept although marked jobs are finished in every second", () =
 test("a partition at its limit of job ids sweeps them although most are still needed", (t) => {
   const partition = new Partition();
   partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
-  const jobs = Array.from({ length: 100 }, (_, position) => ({ position, jobId: `job ${position}`, uniqueUntilMs: position < 10 ? NOW_MS : NOW_MS + 1 }));
+  const jobs = Array.from({ length: 100 }, (_, position) => ({
+    position,
+    jobId: `job ${position}`,
+    uniqueUntilMs: position < 10 ? NOW_MS : NOW_MS + 1,
+  }));
   partition.append(jobs.length, jobs);
   partition.step({ kind: "drain", group: 1 });
   const { jobIds } = partition.state;
@@ -48,7 +52,11 @@ test("the work of sweeping follows the finished jobs, even if these are scattere
   const { led, written } = leaderOf(partition);
   const sweeper = new Sweeper(led);
   for (let second = 0; second < 100; second++) {
-    partition.step({ kind: "cancel", group: 1, offsets: Array.from({ length: count / 100 }, (_, at) => at * 100 + second) });
+    partition.step({
+      kind: "cancel",
+      group: 1,
+      offsets: Array.from({ length: count / 100 }, (_, at) => at * 100 + second),
+    });
     sweeper.tick();
     (led.services.clock as FakeClock).advance(1_000);
   }

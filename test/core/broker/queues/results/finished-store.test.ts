@@ -91,17 +91,24 @@ test("at the limit of a partition, the largest group gives way", () => {
   const [quiet, busy] = [storeOf(partition.state), storeOf(partition.state, 2)];
   const result = Buffer.alloc(64 * KIB).toString("base64");
   for (const offset of numbers(510)) busy.add(offset, "done", { attempts: 1, error: "", result });
-  assert.deepEqual([quiet.get(0)?.outcome, busy.get(0)?.outcome, quiet.bytes + busy.bytes <= 32 * MIB], ["done", undefined, true]);
+  assert.deepEqual(
+    [quiet.get(0)?.outcome, busy.get(0)?.outcome, quiet.bytes + busy.bytes <= 32 * MIB],
+    ["done", undefined, true],
+  );
 });
 
 test("exported pages may be imported repeatedly, and an export continues where it has stopped", () => {
   const [source, copy] = [storeOf(done(400).state), running(1)];
-  const importRows = (rows: Buffer): number => copy.step({ kind: "import-finished", group: 1, rows: rows.toString("base64") }).count;
+  const importRows = (rows: Buffer): number =>
+    copy.step({ kind: "import-finished", group: 1, rows: rows.toString("base64") }).count;
   const first = source.export(0);
   const second = source.export(first.next);
   source.add(400, "cancelled", { attempts: 2, error: "é", result: "" });
   const third = source.export(second.next);
-  assert.deepEqual([first.rows, first.rows, second.rows, third.rows.subarray(0, -1), third.rows].map(importRows), [256, 0, 144, 0, 1]);
+  assert.deepEqual(
+    [first.rows, first.rows, second.rows, third.rows.subarray(0, -1), third.rows].map(importRows),
+    [256, 0, 144, 0, 1],
+  );
   assert.deepEqual([third.rows.length, source.export(third.next).rows.length], [32, 0]);
   for (const offset of [0, 399, 400]) assert.deepEqual(storeOf(copy.state).get(offset), source.get(offset));
 });
@@ -137,11 +144,21 @@ test("different stack traces displace the oldest, and equal ones count once", ()
 test("a replaced leader reports a success, but denies no job", async () => {
   const partition = done(1);
   const { led } = leaderOf(partition);
-  Object.assign(led.replica, { log: { endOffset: 1 }, readIndex: () => Promise.reject(new Error("another broker leads")) });
+  Object.assign(led.replica, {
+    log: { endOffset: 1 },
+    readIndex: () => Promise.reject(new Error("another broker leads")),
+  });
   Object.assign(led.services, { deadlines: new Deadlines(new FakeClock()), view: { self: 1 } });
-  const find = (job: object) => findJobs({ partition: led, state: partition.group() } as Dispatcher, { ...AT, kind: "find", jobs: [job], bytesMax: MIB });
+  const find = (job: object) =>
+    findJobs({ partition: led, state: partition.group() } as Dispatcher, {
+      ...AT,
+      kind: "find",
+      jobs: [job],
+      bytesMax: MIB,
+    });
   assert.equal((await find({ offset: 0 }))[0]?.outcome, "done");
-  for (const job of [{ offset: 1 }, { jobId: "new" }, { jobId: "id-0" }]) await assert.rejects(find(job), { reason: "NOT_READY" });
+  for (const job of [{ offset: 1 }, { jobId: "new" }, { jobId: "id-0" }])
+    await assert.rejects(find(job), { reason: "NOT_READY" });
 });
 
 test("the pages of the newest dead letters go on with those that have lost their time", () => {
@@ -151,7 +168,15 @@ test("the pages of the newest dead letters go on with those that have lost their
   const dispatcher = { partition: leaderOf(partition).led, state: partition.group() } as Dispatcher;
   const keys: ReturnType<typeof newestJobs> = [];
   for (const _ of numbers(5))
-    keys.push(...newestJobs(dispatcher, { ...AT, kind: "newest", state: "dead", below: keys.at(-1) ?? [2 ** 50, 0, 0], countMax: 700 }));
+    keys.push(
+      ...newestJobs(dispatcher, {
+        ...AT,
+        kind: "newest",
+        state: "dead",
+        below: keys.at(-1) ?? [2 ** 50, 0, 0],
+        countMax: 700,
+      }),
+    );
   assert.deepEqual(
     keys.map(([, , offset]) => offset),
     numbers(2_500).reverse(),

@@ -18,10 +18,17 @@ for (const commit of [true, false]) {
     partition.apply(EntryKind.records, Buffer.alloc(1), { offsetSpan: 1, isTransactional: true, recordIndex });
     partition.machine.restore(partition.machine.snapshot());
     assert.ok(partition.group().isUnfinished(0));
-    partition.apply(EntryKind.transaction, encodeSteps([JSON.stringify({ kind: "marker", producerId: 0, epoch: 0, commit })]));
+    partition.apply(
+      EntryKind.transaction,
+      encodeSteps([JSON.stringify({ kind: "marker", producerId: 0, epoch: 0, commit })]),
+    );
     partition.machine.restore(partition.machine.snapshot());
     partition.step({ ...BEGIN, group: 2 });
-    const survivors = [partition.group(1).nextUnfinished(0), partition.group(2).nextUnfinished(0), partition.state.jobIds.find("a")?.offset];
+    const survivors = [
+      partition.group(1).nextUnfinished(0),
+      partition.group(2).nextUnfinished(0),
+      partition.state.jobIds.find("a")?.offset,
+    ];
     assert.deepEqual(survivors, commit ? [1, 1, 1] : [0, 0, 0]);
   });
 }
@@ -30,7 +37,15 @@ test("a replaced job that runs beyond retention and a snapshot keeps its retries
   const partition = new Partition();
   partition.step(BEGIN);
   partition.append(1, [{ jobId: "a" }]);
-  partition.step({ kind: "grant", group: 1, lease: 7, worker: "w", leaseMs: 1_000, offsets: [0], retries: [[5, 0, 0, [0]]] });
+  partition.step({
+    kind: "grant",
+    group: 1,
+    lease: 7,
+    worker: "w",
+    leaseMs: 1_000,
+    offsets: [0],
+    retries: [[5, 0, 0, [0]]],
+  });
   partition.append(1, [REPLACING]);
   partition.carry(0, 2, [0, 1]);
   assert.equal(partition.trim(1), 1);

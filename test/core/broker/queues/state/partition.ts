@@ -12,7 +12,17 @@ import { QueueState } from "../../../../../src/core/broker/queues/state/queue-st
 import { encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
 import { installedModules } from "../../../../../src/installed/state.js";
 
-export const PLAIN: IndexedJob = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
+export const PLAIN: IndexedJob = {
+  position: 0,
+  priority: 0,
+  dueMs: 0,
+  expiresMs: 0,
+  key: 0,
+  tenant: 0,
+  jobId: "",
+  uniqueUntilMs: 0,
+  isDuplicate: false,
+};
 
 /** The state machine of a partition, to which a test applies entries. */
 export class Partition {
@@ -30,7 +40,10 @@ export class Partition {
 
   append(records: number, jobs: readonly Partial<IndexedJob>[] = []): void {
     const bytes = encodeJobIndex({ occurrence: undefined, jobs: jobs.map((job) => ({ ...PLAIN, ...job })) });
-    this.apply(EntryKind.records, Buffer.alloc(1), { offsetSpan: records, recordIndex: jobs.length === 0 ? undefined : { bytes, crc32: 0 } });
+    this.apply(EntryKind.records, Buffer.alloc(1), {
+      offsetSpan: records,
+      recordIndex: jobs.length === 0 ? undefined : { bytes, crc32: 0 },
+    });
   }
 
   step(step: QueueStep): StepResult {
@@ -40,7 +53,13 @@ export class Partition {
 
   /** Returns the log index of the entry. */
   carry(from: number, to: number, offsets: readonly number[]): number {
-    const records = offsets.map((each) => ({ offset: each, baseTimestampMs: 0, acceptedMs: 0, job: undefined, bytes: Buffer.alloc(1) }));
+    const records = offsets.map((each) => ({
+      offset: each,
+      baseTimestampMs: 0,
+      acceptedMs: 0,
+      job: undefined,
+      bytes: Buffer.alloc(1),
+    }));
     this.apply(EntryKind.carriedRecords, encodeCarried({ from, to }, records));
     return this.#index;
   }
@@ -52,7 +71,23 @@ export class Partition {
   }
 
   apply(kind: EntryKindCode, body: Buffer, more: Partial<Frame> = {}): void {
-    const place = { index: logIndex(++this.#index), term: term(this.term), baseOffset: this.machine.nextOffset, offsetSpan: 0, acceptedTimeMs: 1_000 };
-    this.machine.apply({ version: 2, kind, ...place, bodyFormat: 0, isTransactional: false, batch: plainHeader(body), recordIndex: undefined, body, ...more });
+    const place = {
+      index: logIndex(++this.#index),
+      term: term(this.term),
+      baseOffset: this.machine.nextOffset,
+      offsetSpan: 0,
+      acceptedTimeMs: 1_000,
+    };
+    this.machine.apply({
+      version: 2,
+      kind,
+      ...place,
+      bodyFormat: 0,
+      isTransactional: false,
+      batch: plainHeader(body),
+      recordIndex: undefined,
+      body,
+      ...more,
+    });
   }
 }

@@ -8,8 +8,20 @@ import type { QueueStep, SettleStep } from "../../../../../src/core/broker/queue
 import { Partition } from "./partition.js";
 
 const begin = (group = 1): QueueStep => ({ kind: "begin", group, isOrdered: false, from: "earliest" });
-const grant = (lease: number, offsets: number[]): QueueStep => ({ kind: "grant", group: 1, lease: leaseId(1, lease), worker: "w", leaseMs: 1_000, offsets });
-const settle = (lease: number, ending: SettleStep["ending"], offsets: number[], more: Partial<SettleStep> = {}): QueueStep => ({
+const grant = (lease: number, offsets: number[]): QueueStep => ({
+  kind: "grant",
+  group: 1,
+  lease: leaseId(1, lease),
+  worker: "w",
+  leaseMs: 1_000,
+  offsets,
+});
+const settle = (
+  lease: number,
+  ending: SettleStep["ending"],
+  offsets: number[],
+  more: Partial<SettleStep> = {},
+): QueueStep => ({
   kind: "settle",
   group: 1,
   lease: leaseId(1, lease),
@@ -47,7 +59,8 @@ test("attempts, failures and lost leases are counted separately, and a released 
 
 test("a job that was only released needs no history while it runs again", () => {
   const partition = withRecords(2);
-  for (const step of [grant(1, [0, 1]), settle(1, "released", [0]), settle(1, "postponed", [1]), grant(2, [0, 1])]) partition.step(step);
+  for (const step of [grant(1, [0, 1]), settle(1, "released", [0]), settle(1, "postponed", [1]), grant(2, [0, 1])])
+    partition.step(step);
   assert.deepEqual([...partition.group().tried.all.keys()], [1]);
 });
 
@@ -65,7 +78,11 @@ test("a success for a lease that was never committed counts only if an earlier l
   assert.equal(partition.step(settle(1, "done", [0], { mayBeUncommitted: true })).count, 0);
   partition.term = 2;
   assert.equal(partition.step(settle(1, "done", [0])).count, 0);
-  assert.deepEqual(partition.step(settle(1, "done", [0, 1], { mayBeUncommitted: true })), { count: 1, late: [0], refused: [1] });
+  assert.deepEqual(partition.step(settle(1, "done", [0, 1], { mayBeUncommitted: true })), {
+    count: 1,
+    late: [0],
+    refused: [1],
+  });
 });
 
 test("a trim stops at the first record that is needed and not carried", () => {
@@ -75,7 +92,10 @@ test("a trim stops at the first record that is needed and not carried", () => {
   partition.carry(2, 8, [2]);
   assert.equal(partition.trim(8), 2, "an entry that lacks a needed record counts for nothing");
   const index = partition.carry(2, 8, [2, 5]);
-  assert.deepEqual([partition.trim(8), partition.machine.oldestNeededIndex(), partition.state.pieceOf(5)?.index], [8, index, index]);
+  assert.deepEqual(
+    [partition.trim(8), partition.machine.oldestNeededIndex(), partition.state.pieceOf(5)?.index],
+    [8, index, index],
+  );
   partition.step({ kind: "cancel", group: 1, offsets: [2, 5] });
   partition.step({ kind: "sweep", from: 0, to: 0 });
   assert.equal(partition.machine.oldestNeededIndex(), Number.POSITIVE_INFINITY);
@@ -125,7 +145,14 @@ test("of many dead letters, only the newest keep their error, and all keep their
 
 test("marks and job ids are found again among thousands, and a sweep keeps those of unfinished jobs", () => {
   const partition = new Partition();
-  const job = (n: number) => ({ position: n % 100, priority: n % 10, dueMs: 1 + ((n * 7_919) % 100_000), key: n - 50, jobId: `job-${n}`, uniqueUntilMs: n });
+  const job = (n: number) => ({
+    position: n % 100,
+    priority: n % 10,
+    dueMs: 1 + ((n * 7_919) % 100_000),
+    key: n - 50,
+    jobId: `job-${n}`,
+    uniqueUntilMs: n,
+  });
   partition.step(begin());
   for (let base = 0; base < 3_000; base += 100)
     partition.append(
@@ -139,26 +166,45 @@ test("marks and job ids are found again among thousands, and a sweep keeps those
   const marks: Mark[] = [];
   partition.state.marks.forEach(0, 3_000, (mark) => marks.push({ ...mark }));
   assert.equal(marks.length, 2_000);
-  for (const { offset, priority, timeMs, key } of marks) assert.deepEqual([priority, timeMs, key], [job(offset).priority, job(offset).dueMs, job(offset).key]);
-  for (let n = 0; n < 3_000; n++) assert.equal(partition.state.jobIds.find(`job-${n}`)?.offset, n % 3 !== 0 || n > 1_500 ? n : undefined);
+  for (const { offset, priority, timeMs, key } of marks)
+    assert.deepEqual([priority, timeMs, key], [job(offset).priority, job(offset).dueMs, job(offset).key]);
+  for (let n = 0; n < 3_000; n++)
+    assert.equal(partition.state.jobIds.find(`job-${n}`)?.offset, n % 3 !== 0 || n > 1_500 ? n : undefined);
 });
 
 const RECORDS = 12;
 const offsets = fc.subarray(Array.from({ length: RECORDS + 1 }, (_, at) => at));
 const lease = fc.integer({ min: 1, max: 4 });
 const anyStep: fc.Arbitrary<QueueStep> = fc.oneof(
-  { weight: 5, arbitrary: fc.tuple(lease, offsets).map(([id, some]) => ({ ...grant(id, some), keys: some.map((each) => each + 1) })) },
+  {
+    weight: 5,
+    arbitrary: fc
+      .tuple(lease, offsets)
+      .map(([id, some]) => ({ ...grant(id, some), keys: some.map((each) => each + 1) })),
+  },
   {
     weight: 8,
     arbitrary: fc
       .tuple(lease, fc.constantFrom("done", "failed", "postponed", "released", "lost" as const), offsets, fc.boolean())
       .map(([id, ending, some, dies]) => settle(id, ending, some, dies ? { deadReason: "failed", error: "ü" } : {})),
   },
-  { weight: 3, arbitrary: fc.tuple(offsets, fc.boolean()).map(([some, holdsKeys]): QueueStep => ({ kind: "bury", group: 1, offsets: some, holdsKeys })) },
-  { weight: 3, arbitrary: offsets.map((some): QueueStep => ({ kind: "revive", group: 1, offsets: some, priorities: [], keys: [] })) },
+  {
+    weight: 3,
+    arbitrary: fc
+      .tuple(offsets, fc.boolean())
+      .map(([some, holdsKeys]): QueueStep => ({ kind: "bury", group: 1, offsets: some, holdsKeys })),
+  },
+  {
+    weight: 3,
+    arbitrary: offsets.map(
+      (some): QueueStep => ({ kind: "revive", group: 1, offsets: some, priorities: [], keys: [] }),
+    ),
+  },
   {
     weight: 2,
-    arbitrary: fc.tuple(fc.constantFrom("cancel", "forget" as const), fc.nat(RECORDS)).map(([kind, one]): QueueStep => ({ kind, group: 1, offsets: [one] })),
+    arbitrary: fc
+      .tuple(fc.constantFrom("cancel", "forget" as const), fc.nat(RECORDS))
+      .map(([kind, one]): QueueStep => ({ kind, group: 1, offsets: [one] })),
   },
   {
     weight: 1,
@@ -179,7 +225,10 @@ test("whatever the steps are, each record is unfinished or counted once, and a r
         assert.deepEqual(restoring.machine.snapshot(), partition.machine.snapshot());
         const group = partition.group();
         const { done, deadLettered, expired, cancelled, duplicate, discarded, revived } = group.totals;
-        assert.equal(done + deadLettered + expired + cancelled + duplicate + discarded + group.countUnfinished(0, RECORDS), RECORDS + revived);
+        assert.equal(
+          done + deadLettered + expired + cancelled + duplicate + discarded + group.countUnfinished(0, RECORDS),
+          RECORDS + revived,
+        );
         const leased = [...group.leases.values()].flatMap(({ jobs }) => jobs.offsets).sort((a, b) => a - b);
         assert.deepEqual(leased, group.leased.list(0, RECORDS));
         assert.ok([...leased, ...group.tried.all.keys()].every((offset) => group.isUnfinished(offset)));
@@ -195,7 +244,10 @@ test("a success has the same effect on consecutive jobs as on each of them", () 
     fc.property(fc.array(anyStep, { maxLength: 40, size: "max" }), (steps) => {
       const [whole, single] = [withRecords(RECORDS), withRecords(RECORDS)];
       for (const step of steps) {
-        const parts = step.kind === "settle" && step.ending === "done" ? (step.offsets ?? []).map((offset) => ({ ...step, offsets: [offset] })) : [step];
+        const parts =
+          step.kind === "settle" && step.ending === "done"
+            ? (step.offsets ?? []).map((offset) => ({ ...step, offsets: [offset] }))
+            : [step];
         assert.deepEqual(
           whole.step(step).refused,
           parts.flatMap((part) => single.step(part).refused),
@@ -208,7 +260,11 @@ test("a success has the same effect on consecutive jobs as on each of them", () 
 });
 
 test("a lease of any size and spread knows its unsettled jobs, and a search finds the first job that does not run", () => {
-  const jobs = fc.array(fc.record({ gap: fc.constantFrom(1, 1, 1, 2, 700), isDone: fc.boolean() }), { minLength: 1, maxLength: 400, size: "max" });
+  const jobs = fc.array(fc.record({ gap: fc.constantFrom(1, 1, 1, 2, 700), isDone: fc.boolean() }), {
+    minLength: 1,
+    maxLength: 400,
+    size: "max",
+  });
   fc.assert(
     fc.property(jobs, fc.boolean(), fc.nat(), (list, areGapsDone, start) => {
       let end = 0;
@@ -221,20 +277,33 @@ test("a lease of any size and spread knows its unsettled jobs, and a search find
       partition.step({ ...grant(1, offsets), priorities: offsets.map((offset) => offset % 10) } as QueueStep);
       // One job in the gaps may stay.
       const waiting = areGapsDone || granted.has(start % end) ? end : start % end;
-      partition.step({ kind: "cancel", group: 1, offsets: Array.from({ length: end }, (_, at) => at).filter((at) => !granted.has(at) && at !== waiting) });
+      partition.step({
+        kind: "cancel",
+        group: 1,
+        offsets: Array.from({ length: end }, (_, at) => at).filter((at) => !granted.has(at) && at !== waiting),
+      });
       const done = offsets.filter((_, at) => list[at]?.isDone);
       assert.deepEqual(partition.step(settle(1, "done", done)).refused, []);
 
       const left = offsets.filter((offset) => !done.includes(offset));
       const { offsets: held = [], priorities = [] } = partition.group().leases.get(leaseId(1, 1))?.jobs ?? {};
       assert.deepEqual([held, priorities], [left, left.map((offset) => offset % 10)]);
-      assert.deepEqual([partition.group().nextUnleased(0), partition.group().nextUnleased(waiting + 1)], [waiting, Math.max(end, waiting + 1)]);
+      assert.deepEqual(
+        [partition.group().nextUnleased(0), partition.group().nextUnleased(waiting + 1)],
+        [waiting, Math.max(end, waiting + 1)],
+      );
     }),
     { numRuns: 40, seed: 1 },
   );
 });
 
-const filter = (version: number, before: number, offsets: number[]): QueueStep => ({ kind: "filter", group: 1, version, before, offsets });
+const filter = (version: number, before: number, offsets: number[]): QueueStep => ({
+  kind: "filter",
+  group: 1,
+  version,
+  before,
+  offsets,
+});
 
 test("a filter skips no job that a worker has got, and no record beyond the end of the log", () => {
   const partition = withRecords(5);
@@ -242,7 +311,10 @@ test("a filter skips no job that a worker has got, and no record beyond the end 
   partition.step(settle(1, "failed", [2]));
   partition.step(filter(0, 9, [0, 4, 4, 9]));
   const group = partition.group();
-  assert.deepEqual([group.totals.skipped, group.countUnfinished(1, 3), group.isUnfinished(5), group.filteredTo], [3, 2, true, 5]);
+  assert.deepEqual(
+    [group.totals.skipped, group.countUnfinished(1, 3), group.isUnfinished(5), group.filteredTo],
+    [3, 2, true, 5],
+  );
 });
 
 test("a new filter begins again at the start, and the step of a former one changes nothing", () => {

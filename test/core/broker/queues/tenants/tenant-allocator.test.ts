@@ -1,26 +1,48 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TenantLimits } from "../../../../../src/base/queues/tenant-limits.js";
-import { packRows, readRows, type TenantReport } from "../../../../../src/core/broker/queues/tenants/permit-messages.js";
+import {
+  packRows,
+  readRows,
+  type TenantReport,
+} from "../../../../../src/core/broker/queues/tenants/permit-messages.js";
 import { TenantAllocator } from "../../../../../src/core/broker/queues/tenants/tenant-allocator.js";
 
 const TENANT = 7;
 
 function allocatorOf(partitions: number, limits: Partial<TenantLimits>) {
   const time = { ms: 0 };
-  const allocator = new TenantAllocator(1, { concurrency: 0, rate: 0, ratePeriodMs: 1_000, ...limits }, { monotonicMs: () => time.ms, wallMs: () => 0 });
+  const allocator = new TenantAllocator(
+    1,
+    { concurrency: 0, rate: 0, ratePeriodMs: 1_000, ...limits },
+    { monotonicMs: () => time.ms, wallMs: () => 0 },
+  );
   /** Begins a session. The returned function sends a report, and returns its permits. */
   const leader = (partition: number, term = 1) => {
     let sequence = 0;
-    const report = (claim?: Partial<Record<"running" | "wanted" | "priority" | "starts", number>>, changes: Partial<TenantReport> = {}): number => {
+    const report = (
+      claim?: Partial<Record<"running" | "wanted" | "priority" | "starts", number>>,
+      changes: Partial<TenantReport> = {},
+    ): number => {
       const { running = 0, wanted = 0, priority = 0, starts = 0 } = claim ?? {};
       const claims = packRows(claim === undefined ? [] : [TENANT, running, 0, wanted, priority, starts]);
-      const head = { partition, term, session: 1, sequence: changes.sequence ?? sequence++, lender: 1, limits: allocator.signature };
+      const head = {
+        partition,
+        term,
+        session: 1,
+        sequence: changes.sequence ?? sequence++,
+        lender: 1,
+        limits: allocator.signature,
+      };
       let permits = 0;
-      readRows(allocator.allocate(partitions, [{ ...head, isComplete: true, times: "", claims, ...changes }])[0]?.permits ?? "", (next) => {
-        assert.equal(next(), TENANT);
-        permits += next();
-      });
+      readRows(
+        allocator.allocate(partitions, [{ ...head, isComplete: true, times: "", claims, ...changes }])[0]?.permits ??
+          "",
+        (next) => {
+          assert.equal(next(), TENANT);
+          permits += next();
+        },
+      );
       return permits;
     };
     report();
@@ -78,7 +100,8 @@ test("partitions take turns, and a lower priority gets one in sixteen", () => {
   const parts = [5, 5, 0].map((priority, partition) => ({ priority, report: leader(partition), turns: 0 }));
   for (const { report, priority } of parts) report({ wanted: 1, priority, running: 1 });
   for (let turns = 0, round = 0; round < 1_000; round++) {
-    for (const part of parts) if (part.report({ wanted: 1, priority: part.priority }) === 1 && turns++ < 160) part.turns += 1;
+    for (const part of parts)
+      if (part.report({ wanted: 1, priority: part.priority }) === 1 && turns++ < 160) part.turns += 1;
   }
   assert.deepEqual(
     parts.map(({ turns }) => turns),

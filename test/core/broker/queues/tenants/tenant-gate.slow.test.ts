@@ -39,7 +39,8 @@ test("a tenant is named by its option or else by the key, however their hashes c
   const [one, other] = COLLIDING;
   assert.equal(murmur2(Buffer.from(one)), murmur2(Buffer.from(other)));
   await topic.sendAll([0, 0, 0, 0, 0]);
-  for (const options of [{ key: one }, { tenant: one, key: other }, { tenant: one, delayMs: 5 }]) await topic.send(1, options);
+  for (const options of [{ key: one }, { tenant: one, key: other }, { tenant: one, delayMs: 5 }])
+    await topic.send(1, options);
   for (const options of [{ tenant: other }, { key: other, priority: 3 }]) await topic.send(2, options);
 
   await topic.work("group", note, { tenantLimits, limits: { concurrency: 1 } });
@@ -87,7 +88,10 @@ test("with Take and Settle, a release gives the start back, and a result can pau
 test("a group without tenant limits refuses a pause", async (t) => {
   const { topic, queue, take, settle, begunIn } = await setUp(t);
   await topic.send(1);
-  await assert.rejects(settle({ token: (await take())[0]?.token, pauseTenantMs: 1 }), { reason: "INVALID_FIELD", message: /the result counts/ });
+  await assert.rejects(settle({ token: (await take())[0]?.token, pauseTenantMs: 1 }), {
+    reason: "INVALID_FIELD",
+    message: /the result counts/,
+  });
   assert.equal((await queue.describe()).totals.done, 1);
 
   await topic.send(2);

@@ -5,7 +5,8 @@ import { GroupState } from "../../../../../src/core/broker/queues/state/group-st
 import { GroupSteps } from "../../../../../src/core/broker/queues/state/group-steps.js";
 import type { GroupStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
 
-const apply = (group: GroupState, step: GroupStep): unknown => new GroupSteps(group, { term: 1, timeMs: 0, nextOffset: 999, observer: undefined }).apply(step);
+const apply = (group: GroupState, step: GroupStep): unknown =>
+  new GroupSteps(group, { term: 1, timeMs: 0, nextOffset: 999, observer: undefined }).apply(step);
 
 test("a snapshot keeps the tenants of leases, their starts and their longest pauses, until a sweep", () => {
   const original = new GroupState(false, 0);
@@ -22,7 +23,8 @@ test("a snapshot keeps the tenants of leases, their starts and their longest pau
   const state = group.useTenants();
   const ended: number[] = [];
   state.observer = { ended: (tenant) => ended.push(tenant), leased() {}, released() {}, paused() {} };
-  for (const part of [offsets.slice(0, 300), offsets.slice(300)]) apply(group, { kind: "settle", group: 1, lease: 1, ending: "done", offsets: part });
+  for (const part of [offsets.slice(0, 300), offsets.slice(300)])
+    apply(group, { kind: "settle", group: 1, lease: 1, ending: "done", offsets: part });
   assert.deepEqual(ended, tenants);
   assert.equal(state.size, 500);
   apply(group, { kind: "sweep-tenants", group: 1, startedByMs: 5, resumedByMs: 50 });

@@ -27,7 +27,9 @@ test("in any order of outcomes, a client that reads a shared ack as all tags sin
   const outcome = fc.record({ isAck: fc.boolean(), flushes: fc.boolean(), place: fc.nat(20) });
   const check = (outcomes: readonly { isAck: boolean; flushes: boolean; place: number }[]) => {
     const { confirms, sent } = confirmsOf(outcomes.length);
-    for (const { tag, isAck, flushes } of outcomes.map((each, at) => ({ ...each, tag: at + 1 })).sort((a, b) => a.place - b.place)) {
+    for (const { tag, isAck, flushes } of outcomes
+      .map((each, at) => ({ ...each, tag: at + 1 }))
+      .sort((a, b) => a.place - b.place)) {
       confirms[isAck ? "ack" : "nack"](tag);
       if (flushes) confirms.flush();
     }
@@ -35,7 +37,8 @@ test("in any order of outcomes, a client that reads a shared ack as all tags sin
     const learned = outcomes.map((): boolean[] => []);
     for (const { kind, deliveryTag, multiple } of sent) {
       const first = multiple ? learned.findIndex((answers) => answers.length === 0) : deliveryTag - 1;
-      for (let at = first; at < deliveryTag; at++) (learned[at] ?? assert.fail(`tag ${at + 1} was never published`)).push(kind === "basic.ack");
+      for (let at = first; at < deliveryTag; at++)
+        (learned[at] ?? assert.fail(`tag ${at + 1} was never published`)).push(kind === "basic.ack");
     }
     assert.deepEqual(
       learned,

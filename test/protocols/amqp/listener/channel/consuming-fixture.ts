@@ -1,6 +1,10 @@
 import type { QuireError } from "../../../../../src/base/errors.js";
 import { noOpMetrics } from "../../../../../src/base/ports.js";
-import type { Barrier, ChannelPort, ConsumingMethod } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
+import type {
+  Barrier,
+  ChannelPort,
+  ConsumingMethod,
+} from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
 import { Consuming } from "../../../../../src/protocols/amqp/listener/channel/consuming.js";
 import type { ContentMethod, Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import { replyOf } from "../../../../../src/protocols/amqp/listener/reply-codes.js";
@@ -8,13 +12,24 @@ import { expectsLivePrefetch } from "../../../../../src/protocols/amqp/listener/
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.js";
-import type { Delivery, DeliverySource, Getter, QueueConsumer, Subscription } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
+import type {
+  Delivery,
+  DeliverySource,
+  Getter,
+  QueueConsumer,
+  Subscription,
+} from "../../../../../src/protocols/amqp/service/amqp-queue.js";
 import { ListedConsumers } from "../../../../../src/protocols/amqp/service/listed-consumers.js";
 import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
 
-export const messageOf = (body: string, properties = {}): AmqpMessage => ({ exchange: "", routingKey: "", properties, body: Buffer.from(body) });
+export const messageOf = (body: string, properties = {}): AmqpMessage => ({
+  exchange: "",
+  routingKey: "",
+  properties,
+  body: Buffer.from(body),
+});
 
 const bodies = (deliveries: readonly Delivery[]): string => deliveries.map(({ message }) => message.body).join(",");
 
@@ -37,7 +52,8 @@ export class FakeQueue {
   }
 
   fill(count: number): this {
-    for (let at = 1; at <= count; at++) this.ready.push({ message: messageOf(`${this.spec.name}${at}`), redelivered: false });
+    for (let at = 1; at <= count; at++)
+      this.ready.push({ message: messageOf(`${this.spec.name}${at}`), redelivered: false });
     return this;
   }
 
@@ -48,7 +64,11 @@ export class FakeQueue {
 
   async consume(consumer: QueueConsumer): Promise<Subscription> {
     this.consumer = consumer;
-    return { ...this.#source(), offer: () => void (this.isDistant || this.pump()), cancel: async () => void this.calls.push("cancel") };
+    return {
+      ...this.#source(),
+      offer: () => void (this.isDistant || this.pump()),
+      cancel: async () => void this.calls.push("cancel"),
+    };
   }
 
   getter(): Getter {
@@ -79,8 +99,16 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
   const queues = { a: new FakeQueue("a"), b: new FakeQueue("b"), c: new FakeQueue("c") };
   const sent: string[] = [];
   const warnings: string[] = [];
-  const client = { failure: "", unsentBytes: 0, reply: undefined as ((message: AmqpMessage) => void) | undefined, withdraw: (_: QuireError): void => {} };
-  const call = { ...ownSessionCall(), whenWithdrawn: (_: unknown, withdraw: typeof client.withdraw) => Object.assign(client, { withdraw }) && (() => {}) };
+  const client = {
+    failure: "",
+    unsentBytes: 0,
+    reply: undefined as ((message: AmqpMessage) => void) | undefined,
+    withdraw: (_: QuireError): void => {},
+  };
+  const call = {
+    ...ownSessionCall(),
+    whenWithdrawn: (_: unknown, withdraw: typeof client.withdraw) => Object.assign(client, { withdraw }) && (() => {}),
+  };
   const openReplyAddress = (_: string, reply: typeof client.reply) => {
     client.reply = reply;
     return { name: "address", close: () => (client.reply = undefined) };
@@ -112,7 +140,8 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
     consumerCall: () => call,
     settled: (barrier?: Barrier) => consuming.settled(barrier),
     send: ({ kind }: Method) => sent.push(kind.slice("basic.".length)),
-    sendContent: (method: ContentMethod, { body }: AmqpMessage) => sent.push(`${"deliveryTag" in method && method.deliveryTag}:${body}`),
+    sendContent: (method: ContentMethod, { body }: AmqpMessage) =>
+      sent.push(`${"deliveryTag" in method && method.deliveryTag}:${body}`),
     fail: (error: unknown) => (client.failure ||= replyOf(error).replyText),
   };
   const consuming: Consuming = new Consuming(port as unknown as ChannelPort);
@@ -134,12 +163,35 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
   return { ...queues, connection: port.connection, consuming, clock, client, warnings, run, received };
 }
 
-export const qos = (prefetchCount: number, global = false): ConsumingMethod => ({ kind: "basic.qos", prefetchSize: 0, prefetchCount, global });
+export const qos = (prefetchCount: number, global = false): ConsumingMethod => ({
+  kind: "basic.qos",
+  prefetchSize: 0,
+  prefetchCount,
+  global,
+});
 export const consume = (queue: string, options: Partial<Method<"basic.consume">> = {}): ConsumingMethod => ({
-  ...{ kind: "basic.consume", queue, consumerTag: queue, noLocal: false, noAck: false, exclusive: false, noWait: true, arguments: [] },
+  ...{
+    kind: "basic.consume",
+    queue,
+    consumerTag: queue,
+    noLocal: false,
+    noAck: false,
+    exclusive: false,
+    noWait: true,
+    arguments: [],
+  },
   ...options,
 });
 export const cancel = (consumerTag: string): ConsumingMethod => ({ kind: "basic.cancel", consumerTag, noWait: false });
 export const get = (queue: string, noAck = false): ConsumingMethod => ({ kind: "basic.get", queue, noAck });
-export const ack = (deliveryTag: number, multiple = false): ConsumingMethod => ({ kind: "basic.ack", deliveryTag, multiple });
-export const nack = (deliveryTag: number, requeue: boolean, multiple = false): ConsumingMethod => ({ kind: "basic.nack", deliveryTag, multiple, requeue });
+export const ack = (deliveryTag: number, multiple = false): ConsumingMethod => ({
+  kind: "basic.ack",
+  deliveryTag,
+  multiple,
+});
+export const nack = (deliveryTag: number, requeue: boolean, multiple = false): ConsumingMethod => ({
+  kind: "basic.nack",
+  deliveryTag,
+  multiple,
+  requeue,
+});

@@ -29,7 +29,10 @@ async function collect(channel: Channel, queue: string, options: Options.Consume
     await until(() => messages.length >= count);
     return messages[count - 1] as ConsumeMessage;
   };
-  return Object.assign(state, { nth, seen: () => messages.map(({ content, fields }) => `${content}${fields.redelivered ? "r" : ""}`).join(" ") });
+  return Object.assign(state, {
+    nth,
+    seen: () => messages.map(({ content, fields }) => `${content}${fields.redelivered ? "r" : ""}`).join(" "),
+  });
 }
 
 for (const [kind, options] of Object.entries(KINDS)) {
@@ -62,7 +65,9 @@ for (const [kind, options] of Object.entries(KINDS)) {
 }
 
 test("queues on several brokers share a global limit of one message, each in its order", async () => {
-  const queues = await Promise.all([KINDS.stored, KINDS.stored, KINDS.temporary].map((options) => filledQueue(options, 10)));
+  const queues = await Promise.all(
+    [KINDS.stored, KINDS.stored, KINDS.temporary].map((options) => filledQueue(options, 10)),
+  );
   const channel = await cluster().channel(2);
   await channel.prefetch(1, true);
   const seen = queues.map((): string[] => []);
@@ -93,7 +98,10 @@ test("a stream serves each consumer from its own offset, and keeps what they ack
   const { publisher, queue } = await filledQueue({ arguments: { "x-queue-type": "stream" } }, 3);
   const channel = await cluster().channel(2);
   await channel.prefetch(2);
-  const [first, next] = [await collect(channel, queue, { arguments: { "x-stream-offset": "first" } }), await collect(channel, queue)];
+  const [first, next] = [
+    await collect(channel, queue, { arguments: { "x-stream-offset": "first" } }),
+    await collect(channel, queue),
+  ];
   publisher.sendToQueue(queue, Buffer.from("4"));
   channel.ack(await first.nth(2));
   await first.nth(3);

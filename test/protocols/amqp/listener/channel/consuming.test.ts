@@ -11,7 +11,10 @@ import { ack, cancel, consume, get, messageOf, nack, openChannel, qos } from "./
 test("a prefetch limit applies to each later consumer, and neither to gets nor to consumers without acknowledgements", async () => {
   const { a, b, c, run } = openChannel();
   for (const queue of [a, b, c]) queue.fill(4);
-  assert.equal(await run(qos(2), consume("a", { noWait: false }), qos(1), consume("b")), "qos-ok consume-ok 1:a1 2:a2 qos-ok 3:b1");
+  assert.equal(
+    await run(qos(2), consume("a", { noWait: false }), qos(1), consume("b")),
+    "qos-ok consume-ok 1:a1 2:a2 qos-ok 3:b1",
+  );
   assert.equal(await run(get("b"), ack(4)), "4:b2");
   assert.equal(await run(ack(3, true)), "5:a3 6:a4 7:b3");
   assert.equal(await run(consume("c", { noAck: true })), "8:c1 9:c2 10:c3 11:c4");
@@ -61,11 +64,18 @@ test("wrong requests get the replies of RabbitMQ", async () => {
     [/^NOT_ALLOWED - attempt to reuse consumer tag 'a'$/, consume("a"), consume("a")],
     [/^NOT_IMPLEMENTED - prefetch_size/, { kind: "basic.qos", prefetchSize: 1, prefetchCount: 0, global: false }],
     [/^NOT_IMPLEMENTED - requeue=false/, { kind: "basic.recover", requeue: false }],
-    [/^PRECONDITION_FAILED - invalid arg 'x-priority'/, consume("a", { arguments: [["x-priority", textField("high")]] })],
+    [
+      /^PRECONDITION_FAILED - invalid arg 'x-priority'/,
+      consume("a", { arguments: [["x-priority", textField("high")]] }),
+    ],
     [/^PRECONDITION_FAILED - consumer prefetch count is not set for stream/, consume("c")],
     [/^NOT_IMPLEMENTED - automatic acknowledgement not supported by stream/, qos(1), consume("c", { noAck: true })],
     [/^PRECONDITION_FAILED - reply consumer cannot acknowledge/, consume(REPLY_TO)],
-    [/^PRECONDITION_FAILED - reply consumer already set/, consume(REPLY_TO, { noAck: true }), consume(REPLY_TO, { noAck: true, consumerTag: "" })],
+    [
+      /^PRECONDITION_FAILED - reply consumer already set/,
+      consume(REPLY_TO, { noAck: true }),
+      consume(REPLY_TO, { noAck: true, consumerTag: "" }),
+    ],
     [/^NOT_FOUND - no previously declared queue/, get("")],
   ];
   for (const [expected, ...methods] of cases) {
@@ -197,7 +207,10 @@ test("results in a transaction free nothing before the commit; a rollback requeu
   await run(ack(1, true), nack(3, false));
   assert.equal(await run({ kind: "basic.recover", requeue: true }), "recover-ok 4:a4");
   const taken = consuming.takeSettlements();
-  assert.deepEqual([a.calls, taken.settlements.map(({ disposition }) => disposition)], [["requeue a2"], ["ack", "reject"]]);
+  assert.deepEqual(
+    [a.calls, taken.settlements.map(({ disposition }) => disposition)],
+    [["requeue a2"], ["ack", "reject"]],
+  );
   await taken.commit();
   await received();
   assert.deepEqual(a.calls.slice(1), ["ack a1", "reject a3"]);
@@ -227,7 +240,10 @@ test("only an explicit consumer timeout closes the channel; otherwise a long-hel
   clock.advance(4_999);
   assert.equal(client.failure, "");
   clock.advance(1);
-  assert.match(client.failure, /^PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out. Timeout value used: 5000 ms/);
+  assert.match(
+    client.failure,
+    /^PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out. Timeout value used: 5000 ms/,
+  );
 });
 
 test("a policy's timeout applies to a message that was taken before", async () => {
@@ -245,7 +261,10 @@ test("lost deliveries close the channel, but properties that exceed the client's
   lost.a.consumer?.lost(new QuireError("PRECONDITION_FAILED", "lost"));
   assert.equal(lost.client.failure, "PRECONDITION_FAILED - lost");
   const { a, run, client, consuming } = openChannel();
-  a.fill(1).ready.push({ message: messageOf("wide", { headers: [["h", textField("x".repeat(4_096))]] }), redelivered: false });
+  a.fill(1).ready.push({
+    message: messageOf("wide", { headers: [["h", textField("x".repeat(4_096))]] }),
+    redelivered: false,
+  });
   assert.equal(await run(consume("a", { noAck: true })), "1:a1 2:wide");
   await consuming.close();
   assert.equal(client.failure, "");

@@ -15,7 +15,10 @@ test("an empty name means the last declared queue, line breaks are removed, and 
   assert.deepEqual(await channel.purgeQueue(""), { messageCount: 2 });
   channel.sendToQueue(name, BODY);
   assert.equal((await channel.assertQueue(name)).messageCount, 1);
-  assert.deepEqual([await channel.deleteQueue(""), await channel.deleteQueue(name)], [{ messageCount: 1 }, { messageCount: 0 }]);
+  assert.deepEqual(
+    [await channel.deleteQueue(""), await channel.deleteQueue(name)],
+    [{ messageCount: 1 }, { messageCount: 0 }],
+  );
 });
 
 test("refusals close the channel with RabbitMQ's codes", async () => {

@@ -9,6 +9,10 @@ test("only the largest headers are left out, and the rest fits the frame in its 
   const message = { exchange: "", routingKey: "", body: Buffer.alloc(0), properties: { type: "t", headers } };
   const whole = headerFrameBytes(message.properties);
   assert.equal(fitHeaders(message, whole), message);
-  assert.deepEqual(fitHeaders(message, whole - 1).properties, { type: "t", headers: [headers[0], headers[2], ["quire-omitted-headers", longField(1)]] });
-  for (let frameMax = 3_000; frameMax < 3_200; frameMax++) assert.ok(headerFrameBytes(fitHeaders(message, frameMax).properties) <= frameMax);
+  assert.deepEqual(fitHeaders(message, whole - 1).properties, {
+    type: "t",
+    headers: [headers[0], headers[2], ["quire-omitted-headers", longField(1)]],
+  });
+  for (let frameMax = 3_000; frameMax < 3_200; frameMax++)
+    assert.ok(headerFrameBytes(fitHeaders(message, frameMax).properties) <= frameMax);
 });

@@ -36,9 +36,23 @@ function setUp() {
   const holds: { readonly until: Promise<unknown>; readonly reason: string | undefined }[] = [];
   const hold = (until: Promise<unknown>, reason?: string) => void holds.push({ until, reason });
   const port = { routing: { clock }, isOpen: true, hold, connection: { unconfirmed: new UnconfirmedMemory(hold) } };
-  const batcher = new PublishBatcher(port, { finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]), flush() {} });
-  const add = (queues: readonly FakeQueue[], tag: number, content: Content = { body: Buffer.alloc(0), properties: {} }) =>
-    batcher.add({ message: { exchange: "", routingKey: `${tag}`, ...content }, queues: queues as unknown as AmqpQueue[], delayed: new Set() }, tag);
+  const batcher = new PublishBatcher(port, {
+    finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]),
+    flush() {},
+  });
+  const add = (
+    queues: readonly FakeQueue[],
+    tag: number,
+    content: Content = { body: Buffer.alloc(0), properties: {} },
+  ) =>
+    batcher.add(
+      {
+        message: { exchange: "", routingKey: `${tag}`, ...content },
+        queues: queues as unknown as AmqpQueue[],
+        delayed: new Set(),
+      },
+      tag,
+    );
   const publish = (queues: readonly FakeQueue[], ...tags: number[]) => {
     for (const tag of tags) add(queues, tag);
     batcher.flush(call);
@@ -99,7 +113,9 @@ test("a closed channel stops waiting for disk space", async () => {
 });
 
 test("publishes pause while small messages keep much memory, in their headers or their read buffers", async () => {
-  const headers: FieldTable = [["a", { type: "A", value: Array(amqpLimits.unconfirmedBytes / 1_024).fill({ type: "V" }) }]];
+  const headers: FieldTable = [
+    ["a", { type: "A", value: Array(amqpLimits.unconfirmedBytes / 1_024).fill({ type: "V" }) }],
+  ];
   for (const contentOf of [
     () => ({ body: Buffer.alloc(0), properties: { headers } }),
     () => ({ body: Buffer.alloc(amqpLimits.unconfirmedBytes / 8).subarray(0, 1), properties: {} }),

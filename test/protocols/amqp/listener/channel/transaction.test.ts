@@ -8,7 +8,11 @@ import { messageTo } from "../../support/specs.js";
 test("the headers in a transaction count with their memory, not with their size on the wire", () => {
   const amqp = { transactions: { reserve() {} }, topology: { isCurrent: () => true } };
   const transaction = new Transaction({ routing: { amqp } } as unknown as ChannelPort);
-  const routed = { message: messageTo("x", "", { list: Array(100_000).fill(null) }), queues: [{} as AmqpQueue], delayed: new Set<AmqpQueue>() };
+  const routed = {
+    message: messageTo("x", "", { list: Array(100_000).fill(null) }),
+    queues: [{} as AmqpQueue],
+    delayed: new Set<AmqpQueue>(),
+  };
   const addTen = (): void => {
     for (let count = 0; count < 10; count++) transaction.add(routed, false);
   };

@@ -3,7 +3,11 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { headerFrameBytes, readBodySize, readProperties } from "../../../../../src/protocols/amqp/listener/codec/content-header.js";
+import {
+  headerFrameBytes,
+  readBodySize,
+  readProperties,
+} from "../../../../../src/protocols/amqp/listener/codec/content-header.js";
 import { FrameReader } from "../../../../../src/protocols/amqp/listener/codec/frame-reader.js";
 import { FrameWriter } from "../../../../../src/protocols/amqp/listener/codec/frame-writer.js";
 import { readMethod } from "../../../../../src/protocols/amqp/listener/codec/method-codec.js";
@@ -15,7 +19,10 @@ import { encoded, frameOf, methodFrame, methodOf } from "../../support/raw-clien
 const require = createRequire(import.meta.url);
 /** The codec of amqplib, which is generated from RabbitMQ's specification. */
 const theirs: {
-  info(id: number): { readonly name: string; readonly args: readonly { readonly name: string; readonly type: string }[] };
+  info(id: number): {
+    readonly name: string;
+    readonly args: readonly { readonly name: string; readonly type: string }[];
+  };
   encodeMethod(id: number, channel: number, fields: object): Buffer;
   encodeProperties(id: number, channel: number, size: number, fields: object): Buffer;
 } = require(join(dirname(require.resolve("amqplib")), "lib/defs.js"));
@@ -43,7 +50,8 @@ function payloadsOf(chunks: readonly Buffer[], payloadBytesMax = 4_096): Buffer[
   return chunks.flatMap((chunk) => {
     const payloads: Buffer[] = [];
     reader.add(chunk);
-    for (let frame = reader.next(); frame !== undefined; frame = reader.next()) payloads.push(frame.bytes.subarray(frame.start, frame.end));
+    for (let frame = reader.next(); frame !== undefined; frame = reader.next())
+      payloads.push(frame.bytes.subarray(frame.start, frame.end));
     return payloads;
   });
 }
@@ -55,7 +63,10 @@ test("each method has the name and the bytes that amqplib gives it", () => {
     const id = (classId << 16) | methodId;
     const { name, args } = theirs.info(id);
     assert.equal(kind.replace(/[.-]/g, ""), name.toLowerCase());
-    const [ours, other]: Record<string, unknown>[] = [{}, Object.fromEntries(args.map((arg) => [arg.name, EMPTY[arg.type]]))];
+    const [ours, other]: Record<string, unknown>[] = [
+      {},
+      Object.fromEntries(args.map((arg) => [arg.name, EMPTY[arg.type]])),
+    ];
     assert.ok(ours && other);
     for (const [at, [field, domain]] of Object.entries<Domain>(fields).entries()) {
       if (!field.startsWith("_")) [ours[field], other[THEIR_NAMES[field] ?? field]] = sampleOf(domain, at);
@@ -67,7 +78,18 @@ test("each method has the name and the bytes that amqplib gives it", () => {
 });
 
 test("each property has the bytes that amqplib gives it, alone and with all others", () => {
-  const texts = ["contentType", "contentEncoding", "correlationId", "replyTo", "expiration", "messageId", "type", "userId", "appId", "clusterId"];
+  const texts = [
+    "contentType",
+    "contentEncoding",
+    "correlationId",
+    "replyTo",
+    "expiration",
+    "messageId",
+    "type",
+    "userId",
+    "appId",
+    "clusterId",
+  ];
   const all: MessageProperties = {
     ...Object.fromEntries(texts.map((name) => [name, `ü ${name}`])),
     deliveryMode: 2,
@@ -75,9 +97,19 @@ test("each property has the bytes that amqplib gives it, alone and with all othe
     timestamp: 5n,
     headers: [["a", textField("b")]],
   };
-  for (const properties of [{}, all, ...Object.entries(all).map(([name, value]): MessageProperties => ({ [name]: value }))]) {
-    const frame = theirs.encodeProperties(60, 1, 0, { ...properties, headers: properties.headers && { a: "b" }, timestamp: properties.timestamp && 5 });
-    const written = encoded((writer) => writer.content(1, methodOf("basic.publish"), { properties, body: Buffer.alloc(0) }));
+  for (const properties of [
+    {},
+    all,
+    ...Object.entries(all).map(([name, value]): MessageProperties => ({ [name]: value })),
+  ]) {
+    const frame = theirs.encodeProperties(60, 1, 0, {
+      ...properties,
+      headers: properties.headers && { a: "b" },
+      timestamp: properties.timestamp && 5,
+    });
+    const written = encoded((writer) =>
+      writer.content(1, methodOf("basic.publish"), { properties, body: Buffer.alloc(0) }),
+    );
     assert.deepEqual(written, Buffer.concat([methodFrame(1, "basic.publish"), frame]));
     assert.deepEqual([readProperties(frame.subarray(7, -1)), headerFrameBytes(properties)], [properties, frame.length]);
   }
@@ -90,7 +122,10 @@ test("a body is cut to fit frame_max, and a large one is not copied", () => {
     writer.content(1, methodOf("basic.deliver"), { properties: {}, body });
     const [bytes, parts] = [writer.bytes, writer.take()];
     const [, header, ...pieces] = payloadsOf(parts, 4_088);
-    assert.deepEqual([readBodySize(header as Buffer), Buffer.concat(pieces), bytes], [size, body, Buffer.concat(parts).length]);
+    assert.deepEqual(
+      [readBodySize(header as Buffer), Buffer.concat(pieces), bytes],
+      [size, body, Buffer.concat(parts).length],
+    );
     assert.equal(
       parts.some(({ buffer }) => buffer === body.buffer),
       size > 4_000,
@@ -100,7 +135,9 @@ test("a body is cut to fit frame_max, and a large one is not copied", () => {
 
 test("a value that cannot be encoded leaves no bytes behind", () => {
   const writer = new FrameWriter(4_096);
-  assert.throws(() => writer.content(1, methodOf("basic.deliver"), { properties: { appId: "x".repeat(256) }, body: Buffer.alloc(1) }));
+  assert.throws(() =>
+    writer.content(1, methodOf("basic.deliver"), { properties: { appId: "x".repeat(256) }, body: Buffer.alloc(1) }),
+  );
   assert.deepEqual(writer.take(), []);
 });
 

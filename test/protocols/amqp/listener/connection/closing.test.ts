@@ -74,7 +74,10 @@ test("close-ok waits for the publishes that were held, for the parts and for the
   assert.deepEqual([kindsOf(client), scene.events, signal.aborted], [[], [], false]);
   held.open();
   await scene.settle();
-  assert.deepEqual([kindsOf(client), scene.events], [["0 connection.close-ok"], ["1 publish a", "1 close", "exclusive queues end"]]);
+  assert.deepEqual(
+    [kindsOf(client), scene.events],
+    [["0 connection.close-ok"], ["1 publish a", "1 close", "exclusive queues end"]],
+  );
   assert.deepEqual([scene.connections, signal.aborted, scene.port.connection.closed.aborted], [0, true, true]);
 });
 
@@ -121,7 +124,10 @@ test("a body above the limit closes its channel with 406, after the earlier publ
   const client = await scene.connect({ channels: 2 });
   client.publish(1, "", { routingKey: "a" });
   client.write(methodFrame(1, "basic.publish"), headerFrame(2n ** 63n), frameOf(FrameType.body, 1, Buffer.alloc(10)));
-  assert.match(await scene.refusalOf(client.next(1, "basic.ack")), /^406 PRECONDITION_FAILED - message size \d+ is larger than max size 16777216/);
+  assert.match(
+    await scene.refusalOf(client.next(1, "basic.ack")),
+    /^406 PRECONDITION_FAILED - message size \d+ is larger than max size 16777216/,
+  );
   await scene.net.until(client.call(2, "queue.declare"));
   assert.deepEqual(scene.events, ["1 publish a", "1 close", "2 queue.declare"]);
 });
@@ -165,6 +171,9 @@ test("a fault of a part closes the connection with 541, and is counted", async (
   const scene = await ListenerScene.start();
   const client = await scene.connect();
   scene.onEvent = (event) => (event === "1 close" ? undefined : Promise.reject(new TypeError("ä".repeat(300))));
-  assert.match(await scene.refusalOf(client.call(1, "queue.declare")), /^541 INTERNAL_ERROR - unexpected failure: ä+\.\.\.$/);
+  assert.match(
+    await scene.refusalOf(client.call(1, "queue.declare")),
+    /^541 INTERNAL_ERROR - unexpected failure: ä+\.\.\.$/,
+  );
   assert.equal(scene.closes("internal"), 1);
 });

@@ -104,7 +104,10 @@ test("interleaved messages of several clients arrive whole, although together th
   // The last body frame has 64 bytes.
   for (const client of clients) client.write(one.subarray(0, -72), two, one.subarray(-72));
   await scene.settle();
-  assert.deepEqual([scene.messages.map((message) => message.body.equals(body)), scene.sockets.budget.bytes], [Array(6).fill(true), 0]);
+  assert.deepEqual(
+    [scene.messages.map((message) => message.body.equals(body)), scene.sockets.budget.bytes],
+    [Array(6).fill(true), 0],
+  );
 });
 
 test("a client that stops in the middle of a message is closed when another one needs its memory", async () => {
@@ -117,7 +120,10 @@ test("a client that stops in the middle of a message is closed when another one 
   await scene.settle();
   assert.equal(scene.messages.length, 0);
   await scene.tick(3);
-  assert.deepEqual([stalled.hasEnded, other.hasEnded, scene.messages.length, scene.sockets.budget.bytes], [true, false, 1, 0]);
+  assert.deepEqual(
+    [stalled.hasEnded, other.hasEnded, scene.messages.length, scene.sockets.budget.bytes],
+    [true, false, 1, 0],
+  );
 });
 
 test("large messages wait while others are being written, and nobody is closed for that", async () => {
@@ -162,6 +168,9 @@ test("a method of the connection does not wait in a paused channel with its tabl
   const handled = gate();
   scene.onEvent = () => handled.promise;
   client.send(1, "queue.declare");
-  assert.match(await scene.refusalOf(client.call(1, "connection.start-ok", { clientProperties: MANY_VALUES }, "connection.tune")), /^503 /);
+  assert.match(
+    await scene.refusalOf(client.call(1, "connection.start-ok", { clientProperties: MANY_VALUES }, "connection.tune")),
+    /^503 /,
+  );
   handled.open();
 });

@@ -45,7 +45,13 @@ test("a client may send its whole handshake and a publish without waiting, and l
   const scene = await ListenerScene.start();
   const client = scene.dial();
   const login = methodFrame(0, "connection.start-ok", { mechanism: "PLAIN", response: Buffer.from("\0guest\0guest") });
-  client.write(PROTOCOL_HEADER, login, methodFrame(0, "connection.tune-ok"), methodFrame(0, "connection.open", { vhost: "/" }), methodFrame(1, "channel.open"));
+  client.write(
+    PROTOCOL_HEADER,
+    login,
+    methodFrame(0, "connection.tune-ok"),
+    methodFrame(0, "connection.open", { vhost: "/" }),
+    methodFrame(1, "channel.open"),
+  );
   client.publish(1, "", { routingKey: "a" });
   client.socket.end();
   await scene.settle();
@@ -58,7 +64,10 @@ test("a missing virtual host, limits beyond the offer and an unknown mechanism a
   assert.match(await scene.refusalOf(scene.dial().open({ frameMax: 4_095 })), /^530 .* frame_max = 4095/);
   assert.match(await scene.refusalOf(scene.dial().open({ channelMax: 2_048 })), /^530 .* channel_max = 2048/);
   assert.match(await scene.refusalOf(scene.dial().open({ login: { mechanism: "GSSAPI" } })), /^503 /);
-  assert.match(await scene.refusalOf((await scene.connect({ channelMax: 2 })).call(3, "channel.open")), /^530 .* channel_max \(2\)/);
+  assert.match(
+    await scene.refusalOf((await scene.connect({ channelMax: 2 })).call(3, "channel.open")),
+    /^530 .* channel_max \(2\)/,
+  );
 });
 
 test("nothing but the handshake is served before the login", async () => {
@@ -80,7 +89,9 @@ test("a token logs in through PLAIN and AMQPLAIN, and the list of connections ha
     ["LOGIN", textField("x")],
     ["PASSWORD", textField(token.secret)],
   ]);
-  await scene.connect({ login: { mechanism: "AMQPLAIN", response, clientProperties: [["connection_name", textField("billing")]] } });
+  await scene.connect({
+    login: { mechanism: "AMQPLAIN", response, clientProperties: [["connection_name", textField("billing")]] },
+  });
   assert.deepEqual(
     scene.ports.map(({ connection }) => connection.user),
     ["ada", "ada"],
@@ -98,9 +109,15 @@ test("a JWT in the password is recognized by its form", () => {
 test("a refused login gets 403 if the client has the capability, and otherwise only the end of the socket", async () => {
   const { scene, token } = await secured();
   const password = token.secret.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
-  assert.match(await scene.refusalOf(scene.dial().open({ password })), /^403 ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN/);
+  assert.match(
+    await scene.refusalOf(scene.dial().open({ password })),
+    /^403 ACCESS_REFUSED - Login was refused using authentication mechanism PLAIN/,
+  );
   assert.match(await scene.refusalOf(scene.dial().open({ password, capabilities: [] })), /^0 /);
-  assert.match(await scene.refusalOf(scene.dial().open({ login: { mechanism: "EXTERNAL" } })), /^403 .* requires a login/);
+  assert.match(
+    await scene.refusalOf(scene.dial().open({ login: { mechanism: "EXTERNAL" } })),
+    /^403 .* requires a login/,
+  );
   assert.equal(scene.closes("login"), 3);
 });
 
@@ -119,7 +136,9 @@ test("a client that needs TLS for its password is refused before it sends it", a
 });
 
 test("EXTERNAL is offered to a client with a certificate, and logs in its user", async () => {
-  const { scene } = await secured({ security: { isEncrypted: true, certificate: { user: "ada", expiresMs: Number.MAX_SAFE_INTEGER } } });
+  const { scene } = await secured({
+    security: { isEncrypted: true, certificate: { user: "ada", expiresMs: Number.MAX_SAFE_INTEGER } },
+  });
   const client = scene.dial();
   const { mechanisms } = await scene.net.until(client.open({ login: { mechanism: "EXTERNAL" } }));
   await scene.net.until(client.call(1, "channel.open"));
@@ -141,12 +160,17 @@ test("a connection ends with its token, unless the client has updated its secret
   const { scene } = await secured();
   const expiring = scene.fixture.createToken("ada", 3_000).secret;
   const [idle, updating] = [await scene.connect({ password: expiring }), await scene.connect({ password: expiring })];
-  await scene.net.until(updating.call(0, "connection.update-secret", { newSecret: Buffer.from(scene.fixture.createToken("ada").secret) }));
+  await scene.net.until(
+    updating.call(0, "connection.update-secret", { newSecret: Buffer.from(scene.fixture.createToken("ada").secret) }),
+  );
   assert.match(await scene.refusalOf(idle.next(1, "basic.deliver")), /^320 .* expired/);
   assert.deepEqual(kindsOf(updating), []);
   scene.fixture.view.access.apply({ kind: "set-user", user: "bob" });
   const newSecret = Buffer.from(scene.fixture.createToken("bob").secret);
-  assert.match(await scene.refusalOf(updating.call(0, "connection.update-secret", { newSecret })), /^530 .* cannot change/);
+  assert.match(
+    await scene.refusalOf(updating.call(0, "connection.update-secret", { newSecret })),
+    /^530 .* cannot change/,
+  );
 });
 
 test("a deleted virtual host closes its connections with 320", async () => {
@@ -163,7 +187,10 @@ test("a virtual host that is created again at once keeps no connection, and othe
   scene.vhosts.delete("shop");
   scene.changed([{ kind: "vhost", vhost: "shop" }]);
   scene.vhosts.add("shop");
-  assert.equal(await scene.refusalOf(client.next(1, "basic.deliver")), "320 CONNECTION_FORCED - vhost 'shop' is deleted");
+  assert.equal(
+    await scene.refusalOf(client.next(1, "basic.deliver")),
+    "320 CONNECTION_FORCED - vhost 'shop' is deleted",
+  );
   assert.deepEqual(kindsOf(other), []);
 });
 
@@ -176,12 +203,16 @@ test("a JWT in the password logs in with its roles, and an update with other rol
     key.sign({ iss: provider.issuer, aud: "quire", sub: "ann", groups, exp: clock.wallMs() / 1_000 + 3_600 * hours });
   const [first, later, other] = await Promise.all([jwtOf(["shop"], 1), jwtOf(["shop"], 2), jwtOf([], 1)]);
   // The simulated network does not wait for real work, so the signatures are verified in advance.
-  for (const secret of [first, later, other]) await logins.logIn({ kind: "jwt", secret }, connection("10.0.0.1:1"), new AbortController().signal);
+  for (const secret of [first, later, other])
+    await logins.logIn({ kind: "jwt", secret }, connection("10.0.0.1:1"), new AbortController().signal);
   const { scene, access } = await secured({ guards: { logins } });
   access.apply({ kind: "change-rules", add: [{ ...RULE, principal: "role:oidc:shop" }], remove: [] });
   const client = await scene.connect({ user: "", password: first });
   assert.equal(scene.port.connection.user, "oidc:ann");
   assert.match(await scene.refusalOf(scene.dial().open({ password: other })), /^530 .* refused for user 'oidc:ann'/);
   await scene.net.until(client.call(0, "connection.update-secret", { newSecret: Buffer.from(later) }));
-  assert.match(await scene.refusalOf(client.call(0, "connection.update-secret", { newSecret: Buffer.from(other) })), /^320 .* other roles/);
+  assert.match(
+    await scene.refusalOf(client.call(0, "connection.update-secret", { newSecret: Buffer.from(other) })),
+    /^320 .* other roles/,
+  );
 });

@@ -3,7 +3,11 @@ import type { QuireError } from "../../../../../src/base/errors.js";
 import { KIB } from "../../../../../src/base/limits.js";
 import { NO_CHANGE } from "../../../../../src/core/cluster/metadata/metadata-section.js";
 import { AmqpListener } from "../../../../../src/protocols/amqp/listener/amqp-listener.js";
-import type { ChannelParts, ChannelPort, Handled } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
+import type {
+  ChannelParts,
+  ChannelPort,
+  Handled,
+} from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
 import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
@@ -34,7 +38,10 @@ export function gate(): { readonly promise: Promise<void>; open(): void } {
   return { promise, open };
 }
 
-/** A listener on the simulated network, whose channels have parts that only record what they get. The broker's clock moves only with `tick`. */
+/**
+ * A listener on the simulated network, whose channels have parts that only record what they get. The broker's clock
+ * moves only with `tick`.
+ */
 export class ListenerScene {
   readonly net = new TestNetwork(1, { windowBytes: 256 * KIB });
   readonly fixture: ReturnType<typeof guardsFixture>["fixture"];
@@ -56,7 +63,11 @@ export class ListenerScene {
   /** Runs after an event is recorded, and gives the result of the part. */
   onEvent: (event: string, port: ChannelPort) => Handled = () => undefined;
 
-  private constructor({ guards: overrides = { logins: undefined, isRequired: false }, limits = {}, security }: SceneOptions) {
+  private constructor({
+    guards: overrides = { logins: undefined, isRequired: false },
+    limits = {},
+    security,
+  }: SceneOptions) {
     const { fixture, guards } = guardsFixture(overrides);
     const { clock, metrics } = fixture;
     const logger = recordingLogger(this.warnings);
@@ -137,7 +148,10 @@ export class ListenerScene {
     await this.settle();
   }
 
-  /** Returns the code and the text with which the broker ends `work`. The clock moves, because a refused login is delayed. */
+  /**
+   * Returns the code and the text with which the broker ends `work`. The clock moves, because a refused login is
+   * delayed.
+   */
   async refusalOf(work: Promise<unknown>): Promise<string> {
     let outcome: unknown;
     work.then(
@@ -168,7 +182,11 @@ export class ListenerScene {
       return record(`publish ${message.routingKey}`);
     };
     const consuming = { handle, drained: () => void record("drained") } as unknown as ChannelParts["consuming"];
-    return { declaring: { handle }, consuming, publishing: { handle, publish, settled: () => this.written, close: () => record("close") } };
+    return {
+      declaring: { handle },
+      consuming,
+      publishing: { handle, publish, settled: () => this.written, close: () => record("close") },
+    };
   }
 }
 

@@ -14,10 +14,15 @@ export interface ApiOptions {
 }
 
 /** @param line such as `GET queues/%2F` @param body a text is sent as it is */
-export async function callApi(options: ApiOptions, line: string, body?: object | string): Promise<{ status: number; json: Message }> {
+export async function callApi(
+  options: ApiOptions,
+  line: string,
+  body?: object | string,
+): Promise<{ status: number; json: Message }> {
   const [method, path] = line.split(" ");
   const target = { ...options, host: "127.0.0.1", method, path: `/api/${path}`, agent: false };
-  const request = options.ca === undefined ? requestPlain(target) : requestSecure({ ...target, servername: "localhost" });
+  const request =
+    options.ca === undefined ? requestPlain(target) : requestSecure({ ...target, servername: "localhost" });
   const [response] = await once(request.end(typeof body === "object" ? JSON.stringify(body) : body), "response");
   const answer = await text(response);
   return { status: response.statusCode, json: answer === "" ? undefined : JSON.parse(answer) };

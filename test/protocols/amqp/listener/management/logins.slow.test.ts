@@ -30,18 +30,39 @@ test("the management API has the broker's TLS, users, rules and audit log, and l
   await until(async () => (await callApi(ada, "GET queues/shop/orders")).status === 200);
   assert.deepEqual((await callApi(ada, "GET queues?columns=vhost,name")).json, [{ vhost: "shop", name: "orders" }]);
   assert.deepEqual((await callApi(ada, "GET bindings?columns=destination")).json, [{ destination: "orders" }]);
-  const reads = ["GET queues/%2F", "GET queues/shop/salaries", "GET queues/shop/missing", "GET connections", "GET consumers"];
-  const changes = ["DELETE queues/shop/orders", "DELETE queues/shop/orders/contents", "PUT vhosts/own", "DELETE vhosts/shop", "PUT exchanges/shop/own"];
+  const reads = [
+    "GET queues/%2F",
+    "GET queues/shop/salaries",
+    "GET queues/shop/missing",
+    "GET connections",
+    "GET consumers",
+  ];
+  const changes = [
+    "DELETE queues/shop/orders",
+    "DELETE queues/shop/orders/contents",
+    "PUT vhosts/own",
+    "DELETE vhosts/shop",
+    "PUT exchanges/shop/own",
+  ];
   for (const line of [...reads, ...changes]) assert.equal((await callApi(ada, line)).status, 401, line);
   const message = { routing_key: "orders", payload: "", payload_encoding: "string" };
   assert.equal((await callApi(ada, "POST exchanges/shop/amq.default/publish", message)).status, 401);
-  assert.equal((await callApi(ada, "POST queues/shop/orders/get", { count: 1, ackmode: "ack_requeue_false" })).status, 401);
+  assert.equal(
+    (await callApi(ada, "POST queues/shop/orders/get", { count: 1, ackmode: "ack_requeue_false" })).status,
+    401,
+  );
   assert.equal((await callApi(ada, "POST definitions/shop", { queues: [{ name: "own" }] })).status, 401);
   assert.equal((await callApi(ada, "POST definitions/shop", "refused before it is parsed")).status, 401);
 
-  for (const options of [{}, { auth: "guest:guest" }, { auth: "ada:wrong" }]) assert.equal((await callApi({ port, ca, ...options }, "GET whoami")).status, 401);
+  for (const options of [{}, { auth: "guest:guest" }, { auth: "ada:wrong" }])
+    assert.equal((await callApi({ port, ca, ...options }, "GET whoami")).status, 401);
   await assert.rejects(callApi({ port }, "GET whoami"));
   assert.equal((await callApi(asAdmin, "DELETE queues/shop/orders/contents")).status, 204);
-  const isAudited = (...words: string[]) => cluster.audited().some((line) => words.every((word) => JSON.stringify(line).includes(word)));
-  await until(() => isAudited("amqp-management/DELETE queues/:vhost/:name/contents", "admin", "OK") && isAudited("amqp-management/PUT vhosts", "ada"));
+  const isAudited = (...words: string[]) =>
+    cluster.audited().some((line) => words.every((word) => JSON.stringify(line).includes(word)));
+  await until(
+    () =>
+      isAudited("amqp-management/DELETE queues/:vhost/:name/contents", "admin", "OK") &&
+      isAudited("amqp-management/PUT vhosts", "ada"),
+  );
 });

@@ -11,7 +11,9 @@ import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
 import { callApi } from "./call-api.js";
 
 const [port = 0] = await freePorts(1);
-const cluster = sharedCluster({ flagsOf: (nodeId) => (nodeId === 1 ? ["--amqp-management-listen", `127.0.0.1:${port}`] : []) });
+const cluster = sharedCluster({
+  flagsOf: (nodeId) => (nodeId === 1 ? ["--amqp-management-listen", `127.0.0.1:${port}`] : []),
+});
 
 const api = (line: string, body?: object | string) => callApi({ port, auth: "guest:guest" }, line, body);
 const status = async (line: string, body?: object | string): Promise<number> => (await api(line, body)).status;
@@ -44,30 +46,60 @@ test("Flower and KEDA find the counts of stored and temporary queues, by name, p
     ...{ total_count: 3, filtered_count: 2, item_count: 1, page: 1, page_size: 1, page_count: 2 },
     items: [{ name: "jobs.low", messages: 1 }],
   });
-  await until(async () => typeof (await json(`GET queues/${vhost}`))[1].message_stats.publish_details?.rate === "number");
+  await until(
+    async () => typeof (await json(`GET queues/${vhost}`))[1].message_stats.publish_details?.rate === "number",
+  );
   assert.deepEqual(await json(`GET queues/${vhost}/?name=THE&columns=name`), [{ name: "other" }]);
 });
 
 test("rabbitmqadmin declares, binds, publishes, gets, purges and deletes", async () => {
   const vhost = await newVhost();
-  const [exchange, queue, between] = [`exchanges/${vhost}/events`, `queues/${vhost}/audit`, `bindings/${vhost}/e/events/q/audit`];
-  const declare = () => Promise.all([status(`PUT ${exchange}`, { type: "topic", durable: "true" }), status(`PUT ${queue}`, { auto_delete: "false" })]);
-  assert.deepEqual([await declare(), await declare(), await status(`PUT ${exchange}`, { type: "fanout" })], [[201, 201], [204, 204], 400]);
-  for (const binding of [{ routing_key: "a.#" }, { routing_key: "a.#", arguments: { x: 1 } }]) assert.equal(await status(`POST ${between}`, binding), 201);
+  const [exchange, queue, between] = [
+    `exchanges/${vhost}/events`,
+    `queues/${vhost}/audit`,
+    `bindings/${vhost}/e/events/q/audit`,
+  ];
+  const declare = () =>
+    Promise.all([
+      status(`PUT ${exchange}`, { type: "topic", durable: "true" }),
+      status(`PUT ${queue}`, { auto_delete: "false" }),
+    ]);
+  assert.deepEqual(
+    [await declare(), await declare(), await status(`PUT ${exchange}`, { type: "fanout" })],
+    [[201, 201], [204, 204], 400],
+  );
+  for (const binding of [{ routing_key: "a.#" }, { routing_key: "a.#", arguments: { x: 1 } }])
+    assert.equal(await status(`POST ${between}`, binding), 201);
 
   const properties = { headers: { n: 1 }, content_type: "text/plain", delivery_mode: 2, timestamp: 5 };
-  const publish = (key: string) => json(`POST ${exchange}/publish`, { routing_key: key, payload: "héllo", payload_encoding: "string", properties });
-  assert.deepEqual([await publish("a.b"), await publish("a.c"), await publish("b")], [{ routed: true }, { routed: true }, { routed: false }]);
+  const publish = (key: string) =>
+    json(`POST ${exchange}/publish`, { routing_key: key, payload: "héllo", payload_encoding: "string", properties });
+  assert.deepEqual(
+    [await publish("a.b"), await publish("a.c"), await publish("b")],
+    [{ routed: true }, { routed: true }, { routed: false }],
+  );
   const get = (ackmode: string, count: string) => json(`POST ${queue}/get`, { ackmode, count, encoding: "auto" });
   assert.equal((await get("ack_requeue_true", "5")).length, 2);
   assert.deepEqual(await get("ack_requeue_false", "1"), [
-    { exchange: "events", routing_key: "a.b", redelivered: true, message_count: 1, properties, payload: "héllo", payload_bytes: 6, payload_encoding: "string" },
+    {
+      exchange: "events",
+      routing_key: "a.b",
+      redelivered: true,
+      message_count: 1,
+      properties,
+      payload: "héllo",
+      payload_bytes: 6,
+      payload_encoding: "string",
+    },
   ]);
   assert.deepEqual([(await json(`GET ${queue}`)).messages, await status(`DELETE ${queue}?if-empty=true`)], [1, 400]);
   await json(`DELETE ${queue}/contents`);
 
-  for (const { properties_key: key } of await json(`GET ${between}`)) await json(`DELETE ${between}/${encodeURIComponent(key)}`);
-  assert.deepEqual(await json(`GET ${queue}/bindings?columns=source,routing_key`), [{ source: "", routing_key: "audit" }]);
+  for (const { properties_key: key } of await json(`GET ${between}`))
+    await json(`DELETE ${between}/${encodeURIComponent(key)}`);
+  assert.deepEqual(await json(`GET ${queue}/bindings?columns=source,routing_key`), [
+    { source: "", routing_key: "audit" },
+  ]);
   for (const path of [`${queue}?if-empty=true`, exchange, `vhosts/${vhost}`])
     assert.deepEqual([await status(`DELETE ${path}`), await status(`DELETE ${path}`)], [204, 404]);
 });
@@ -108,8 +140,18 @@ test("the overview and the health checks answer", async () => {
   const { product_name: product, object_totals: totals, listeners } = await json("GET overview");
   assert.deepEqual([product, totals.exchanges > 0, listeners.at(-1).port], ["Quire", true, port]);
   assert.deepEqual(await json("GET whoami"), { name: "guest", tags: ["administrator"] });
-  const checks = ["alarms", "virtual-hosts", `port-listener/${port}`, "protocol-listener/amqp091", "port-listener/1", "protocol-listener/mqtt"];
-  assert.deepEqual(await Promise.all(checks.map((check) => status(`GET health/checks/${check}`))), [200, 200, 200, 200, 503, 503]);
+  const checks = [
+    "alarms",
+    "virtual-hosts",
+    `port-listener/${port}`,
+    "protocol-listener/amqp091",
+    "port-listener/1",
+    "protocol-listener/mqtt",
+  ];
+  assert.deepEqual(
+    await Promise.all(checks.map((check) => status(`GET health/checks/${check}`))),
+    [200, 200, 200, 200, 503, 503],
+  );
 });
 
 test("wrong requests get a status and a reason", async () => {
@@ -138,10 +180,21 @@ test("wrong requests get a status and a reason", async () => {
 });
 
 test("a web page can neither change anything nor read under a foreign host name", async () => {
-  const from = async (headers: Record<string, string>, line = "GET vhosts") => (await callApi({ port, headers }, line)).status;
-  assert.deepEqual([await from({ origin: "http://page.invalid" }, "PUT vhosts/page"), await status("GET vhosts/page")], [403, 404]);
+  const from = async (headers: Record<string, string>, line = "GET vhosts") =>
+    (await callApi({ port, headers }, line)).status;
+  assert.deepEqual(
+    [await from({ origin: "http://page.invalid" }, "PUT vhosts/page"), await status("GET vhosts/page")],
+    [403, 404],
+  );
   assert.deepEqual([await from({ "sec-fetch-site": "cross-site" }), await from({ host: "page.invalid" })], [403, 403]);
-  assert.deepEqual([await from({ "sec-fetch-site": "none" }), await from({ host: "quire:15672" }), await from({ host: "quire.shop.svc" })], [200, 200, 200]);
+  assert.deepEqual(
+    [
+      await from({ "sec-fetch-site": "none" }),
+      await from({ host: "quire:15672" }),
+      await from({ host: "quire.shop.svc" }),
+    ],
+    [200, 200, 200],
+  );
 });
 
 test("a large body is refused before it is sent, a small one is asked for, and bytes that are not HTTP cost one connection", async () => {
@@ -151,7 +204,9 @@ test("a large body is refused before it is sent, a small one is asked for, and b
     return socket;
   };
   const put = (bytes: number) =>
-    open(`PUT /api/vhosts/${uniqueName("vhost")} HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: ${bytes}\r\n\r\n`);
+    open(
+      `PUT /api/vhosts/${uniqueName("vhost")} HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: ${bytes}\r\n\r\n`,
+    );
   assert.match(await text(put(amqpLimits.managementBodyBytes + 1)), /^HTTP\/1.1 413/);
   const small = put(2);
   assert.match(String(await once(small, "data")), /^HTTP\/1.1 100/);

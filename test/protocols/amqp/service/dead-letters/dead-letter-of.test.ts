@@ -17,7 +17,10 @@ const MESSAGE: AmqpMessage = {
 
 /** Each dead letter passes through a stored queue. */
 const die = (message: AmqpMessage, queue: string, reason: DeathReason, routingKey?: string): AmqpMessage =>
-  messageOfRecord(recordOfMessage(deadLetterOf(message, { queue, reason, timeMs: 7_500, exchange: "dlx", routingKey })), "");
+  messageOfRecord(
+    recordOfMessage(deadLetterOf(message, { queue, reason, timeMs: 7_500, exchange: "dlx", routingKey })),
+    "",
+  );
 
 const headersOf = ({ properties }: AmqpMessage) => jsonOfTable(properties.headers ?? []);
 
@@ -27,7 +30,15 @@ test("a dead letter has one entry for each queue and reason, newest first", () =
   assert.deepEqual(headersOf(letter), {
     CC: ["copy"],
     "x-death": [
-      { count: 2, queue: "a", reason: "expired", time: 7, exchange: "in", "routing-keys": ["key", "copy"], "original-expiration": "100" },
+      {
+        count: 2,
+        queue: "a",
+        reason: "expired",
+        time: 7,
+        exchange: "in",
+        "routing-keys": ["key", "copy"],
+        "original-expiration": "100",
+      },
       { count: 1, queue: "b", reason: "rejected", time: 7, exchange: "dlx", "routing-keys": ["key", "copy"] },
     ],
     ...{ "x-first-death-exchange": "in", "x-first-death-queue": "a", "x-first-death-reason": "expired" },
@@ -36,7 +47,10 @@ test("a dead letter has one entry for each queue and reason, newest first", () =
 });
 
 test("a dead letter is routed by CC and BCC until a dead-letter routing key replaces them, and never shows BCC", () => {
-  const published = withHiddenBlindCopies({ ...MESSAGE, properties: { headers: tableOfJson({ CC: ["copy"], BCC: ["blind"] }) } });
+  const published = withHiddenBlindCopies({
+    ...MESSAGE,
+    properties: { headers: tableOfJson({ CC: ["copy"], BCC: ["blind"] }) },
+  });
   const kept = die(die(published, "a", "rejected"), "b", "rejected");
   assert.deepEqual(routingKeysOf(kept), ["key", "copy", "blind"]);
   assert.doesNotMatch(JSON.stringify(headersOf(kept)), /blind/);
@@ -46,7 +60,10 @@ test("a dead letter is routed by CC and BCC until a dead-letter routing key repl
 });
 
 test("a cycle consists of the deaths since the last rejection", () => {
-  assert.deepEqual([...queuesOfCycle(die(die(die(die(MESSAGE, "a", "expired"), "b", "rejected"), "c", "maxlen"), "d", "expired"))], ["d", "c"]);
+  assert.deepEqual(
+    [...queuesOfCycle(die(die(die(die(MESSAGE, "a", "expired"), "b", "rejected"), "c", "maxlen"), "d", "expired"))],
+    ["d", "c"],
+  );
   assert.deepEqual([...queuesOfCycle(die(MESSAGE, "a", "rejected"))], []);
 });
 

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../../../../src/base/call-context.js";
 import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
-import { describeQueues, type QueueStatistics } from "../../../../../src/protocols/amqp/service/definitions/describe-queues.js";
+import {
+  describeQueues,
+  type QueueStatistics,
+} from "../../../../../src/protocols/amqp/service/definitions/describe-queues.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
 test("while new statistics take long, queues are listed after a second with their previous numbers", async () => {
@@ -14,8 +17,21 @@ test("while new statistics take long, queues are listed after a second with thei
     view: { section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: "amqp" }) } },
   } as unknown as AmqpRouting;
-  const group = { info: { id: 7 }, unreportedPartitions: 0, waiting: 3, delayed: 0, running: 0, retrying: 0, workers: 0, donePerSecond: 0, failedPerSecond: 0 };
-  const statistics: QueueStatistics = { cluster: () => new Promise(() => {}), latest: () => ({ snapshot: { queues: [group], topics: new Map() } }) };
+  const group = {
+    info: { id: 7 },
+    unreportedPartitions: 0,
+    waiting: 3,
+    delayed: 0,
+    running: 0,
+    retrying: 0,
+    workers: 0,
+    donePerSecond: 0,
+    failedPerSecond: 0,
+  };
+  const statistics: QueueStatistics = {
+    cluster: () => new Promise(() => {}),
+    latest: () => ({ snapshot: { queues: [group], topics: new Map() } }),
+  };
   const context = ownCall(() => 30_000);
   const listed = describeQueues(routing, statistics, {}, context);
   clock.advance(1_000);

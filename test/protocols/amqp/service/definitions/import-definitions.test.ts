@@ -9,15 +9,22 @@ let cluster: TestCluster;
 let quire: Quire;
 
 before(async () => {
-  cluster = await startTestCluster({ seed: 1, settings: { "auth.mode": "optional", "auth.allowPlaintext": true, "auth.administrators": ["root"] } });
+  cluster = await startTestCluster({
+    seed: 1,
+    settings: { "auth.mode": "optional", "auth.allowPlaintext": true, "auth.administrators": ["root"] },
+  });
   quire = await cluster.connect({ allowPlaintext: true });
 });
 after(() => cluster.stop());
 
-const lines = (entries: readonly ImportEntry[]): string[] => entries.map(({ outcome, kind, name }) => `${outcome} ${kind} ${name}`);
-const importing = (json: object, dryRun = false): Promise<ImportEntry[]> => quire.amqp().importDefinitions(json, { dryRun });
-const logIn = (user: string, password: string): Promise<Quire> => cluster.connect({ user, password, allowPlaintext: true });
-const userOf = async (user: string, password: string): Promise<string> => (await (await logIn(user, password)).security.caller()).user;
+const lines = (entries: readonly ImportEntry[]): string[] =>
+  entries.map(({ outcome, kind, name }) => `${outcome} ${kind} ${name}`);
+const importing = (json: object, dryRun = false): Promise<ImportEntry[]> =>
+  quire.amqp().importDefinitions(json, { dryRun });
+const logIn = (user: string, password: string): Promise<Quire> =>
+  cluster.connect({ user, password, allowPlaintext: true });
+const userOf = async (user: string, password: string): Promise<string> =>
+  (await (await logIn(user, password)).security.caller()).user;
 
 test("a dry run predicts the import, a repetition changes nothing, and the export has the same objects", async () => {
   const predicted = await importing(SHOP, true);
@@ -60,19 +67,33 @@ test("conflicts, refusals and what Quire lacks are listed alike in a dry run and
     lines(predicted).map((line) => line.replace(/ to queue.*/, "")),
     [
       ...["created vhost mixed", "skipped shovel away", "skipped global parameter mqtt_port_to_vhost_mapping"],
-      ...["conflict policy tuned", "created policy ha", "failed policy ahead", "conflict exchange taken", "skipped exchange hash"],
+      ...[
+        "conflict policy tuned",
+        "created policy ha",
+        "failed policy ahead",
+        "conflict exchange taken",
+        "skipped exchange hash",
+      ],
       ...["created queue good", "failed queue bad", "skipped queue brief"],
-      ...['skipped binding "hash"', 'skipped binding "taken"', 'failed binding "absent"', 'created binding "amq.direct"'],
+      ...[
+        'skipped binding "hash"',
+        'skipped binding "taken"',
+        'failed binding "absent"',
+        'created binding "amq.direct"',
+      ],
     ],
   );
   assert.equal(predicted.find(({ name }) => name === "ha")?.reason, "Quire ignores ha-mode");
   assert.equal((await quire.amqp().list("queue", { vhost }))[0]?.type, "quorum");
-  assert.deepEqual((await quire.amqp().list("policy", { vhost, contains: "TUNED" }))[0]?.definition, { "max-length": 5 });
+  assert.deepEqual((await quire.amqp().list("policy", { vhost, contains: "TUNED" }))[0]?.definition, {
+    "max-length": 5,
+  });
 });
 
 test("later queues get the imported default type and its policies, and an export keeps the type of each queue", async () => {
   const [amqp, vhost] = [quire.amqp(), "typed"];
-  const queues = async () => (await amqp.list("queue", { vhost })).map(({ name, type, policy = "none" }) => `${name} ${type} ${policy}`);
+  const queues = async () =>
+    (await amqp.list("queue", { vhost })).map(({ name, type, policy = "none" }) => `${name} ${type} ${policy}`);
   await importing({ vhosts: [{ name: vhost }], queues: [{ vhost, name: "older" }] });
   await importing({
     vhosts: [{ name: vhost, default_queue_type: "quorum" }],
@@ -90,18 +111,35 @@ test("later queues get the imported default type and its policies, and an export
   await amqp.delete("vhost", { name: vhost });
   await amqp.importDefinitions(exported, { vhost });
   assert.deepEqual(await queues(), expected);
-  assert.deepEqual(lines(await importing({ vhosts: [{ name: vhost, default_queue_type: "stream" }] })), ["conflict vhost typed"]);
+  assert.deepEqual(lines(await importing({ vhosts: [{ name: vhost, default_queue_type: "stream" }] })), [
+    "conflict vhost typed",
+  ]);
 });
 
 test("users log in with their old passwords, and no existing password or special name is taken over", async () => {
   await quire.security.createUser("resident", { password: "its own password" });
-  const users = [userEntry("u256", "pâss"), userEntry("u512", "other", "sha512"), userEntry("umd5", "weak", "md5"), { name: "plain", password: "given" }];
-  const refused = ["resident", "guest", "root", "Upper"].map((name) => userEntry(name, "intruder", "sha256", name === "resident" ? [] : ["administrator"]));
+  const users = [
+    userEntry("u256", "pâss"),
+    userEntry("u512", "other", "sha512"),
+    userEntry("umd5", "weak", "md5"),
+    { name: "plain", password: "given" },
+  ];
+  const refused = ["resident", "guest", "root", "Upper"].map((name) =>
+    userEntry(name, "intruder", "sha256", name === "resident" ? [] : ["administrator"]),
+  );
   const entries = await importing({ users: [...users, ...refused] });
-  assert.deepEqual(lines(entries).slice(4, 8), ["exists user resident", "skipped user guest", "skipped user root", "skipped user Upper"]);
+  assert.deepEqual(lines(entries).slice(4, 8), [
+    "exists user resident",
+    "skipped user guest",
+    "skipped user root",
+    "skipped user Upper",
+  ]);
   assert.deepEqual(new Set(entries.slice(8).map(({ outcome }) => outcome)), new Set(["skipped"]));
   assert.match(entries[2]?.reason ?? "", /no password/);
-  assert.deepEqual([await userOf("u256", "pâss"), await userOf("u512", "other"), await userOf("plain", "given")], ["u256", "u512", "plain"]);
+  assert.deepEqual(
+    [await userOf("u256", "pâss"), await userOf("u512", "other"), await userOf("plain", "given")],
+    ["u256", "u512", "plain"],
+  );
   for (const [user, password] of [
     ["u512", "pâss"],
     ["umd5", "weak"],
@@ -120,11 +158,17 @@ test("permissions become rules that allow no more, and lists show only what they
     permissions,
     topic_permissions: [{ ...access, exchange: "events", write: "^eu", read: ".*" }],
   });
-  assert.match(entries.find(({ kind }) => kind === "permission")?.reason ?? "", /^write "events" is narrowed to events\*/);
+  assert.match(
+    entries.find(({ kind }) => kind === "permission")?.reason ?? "",
+    /^write "events" is narrowed to events\*/,
+  );
   const rules = (await quire.security.rules({ principal: "user:app" })).map(
     ({ deny, operation, resource, name }) => `${deny ? "deny " : ""}${operation} ${resource} ${name}`,
   );
-  const onBoth = (operation: string, name: string): string[] => [`${operation} exchange shop:${name}`, `${operation} queue shop:${name}`];
+  const onBoth = (operation: string, name: string): string[] => [
+    `${operation} exchange shop:${name}`,
+    `${operation} queue shop:${name}`,
+  ];
   const expected = [
     "describe vhost shop",
     ...onBoth("create", "orders"),
@@ -136,7 +180,8 @@ test("permissions become rules that allow no more, and lists show only what they
   const amqp = (await logIn("app", "secret")).amqp();
   assert.deepEqual(await amqp.list("vhost"), [{ name: "shop", policies: 1, exchanges: 1, queues: 1, bindings: 1 }]);
   await assert.rejects(amqp.list("queue", { vhost: "/" }), { reason: "VHOST_NOT_FOUND" });
-  for (const name of ["graveyard", "absent"]) await assert.rejects(amqp.delete("queue", { vhost: "shop", name }), { reason: "PERMISSION_DENIED" });
+  for (const name of ["graveyard", "absent"])
+    await assert.rejects(amqp.delete("queue", { vhost: "shop", name }), { reason: "PERMISSION_DENIED" });
   await assert.rejects(amqp.importDefinitions(SHOP, { dryRun: true }), { reason: "PERMISSION_DENIED" });
 });
 
@@ -148,7 +193,8 @@ test("a user for monitoring sees the queues of its virtual hosts, and can change
     permissions: [{ vhost: "shop", user: "scaler", configure: "^$", write: "^$", read: "^$" }],
   });
   const amqp = (await logIn("scaler", "secret")).amqp();
-  const names = async (of: typeof amqp): Promise<string[]> => (await of.list("queue", { vhost: "shop" })).map(({ name }) => name);
+  const names = async (of: typeof amqp): Promise<string[]> =>
+    (await of.list("queue", { vhost: "shop" })).map(({ name }) => name);
   assert.deepEqual(await names(amqp), await names(quire.amqp()));
   await assert.rejects(amqp.list("queue", { vhost: "other" }), { reason: "VHOST_NOT_FOUND" });
   await assert.rejects(amqp.delete("queue", { vhost: "shop", name: "orders" }), { reason: "PERMISSION_DENIED" });
@@ -161,8 +207,14 @@ test("a queue is listed with its numbers, and its topic and group name it", asyn
   await cluster.clock.advance("3 seconds");
   const first = await amqp.page("queue", { vhost: "/", order: "ready", pageSize: 1 });
   const { name, ready, consumers, topic, group, nodeId } = first.items[0] ?? assert.fail();
-  assert.deepEqual([name, ready, consumers, topic, group, nodeId !== undefined, first.total], ["a-full", 2, 0, "a-full", "amqp", true, 2]);
-  const marks = [(await quire.topic("a-full").describe()).amqpQueue, (await quire.queues({ topic: "a-full" }))[0]?.amqpQueue];
+  assert.deepEqual(
+    [name, ready, consumers, topic, group, nodeId !== undefined, first.total],
+    ["a-full", 2, 0, "a-full", "amqp", true, 2],
+  );
+  const marks = [
+    (await quire.topic("a-full").describe()).amqpQueue,
+    (await quire.queues({ topic: "a-full" }))[0]?.amqpQueue,
+  ];
   assert.deepEqual(marks, Array(2).fill({ vhost: "/", name: "a-full" }));
   await assert.rejects(amqp.delete("queue", { name }, { ifEmpty: true }), { reason: "PRECONDITION_FAILED" });
   assert.equal(await amqp.purge({ name }), 2);
@@ -175,10 +227,17 @@ test("pages of bindings miss none that differ only in their arguments, and a bin
   await amqp.declare("vhost", { name: vhost });
   const ends = { vhost, source: "amq.headers", destination: "amq.fanout", destinationType: "exchange" } as const;
   await amqp.declare("binding", { ...ends, arguments: { n: 1 } });
-  await amqp.declareExactly({ kind: "binding", spec: { ...ends, routingKey: "", arguments: [["n", { type: "b", value: 2 }]] } }, undefined, {});
+  await amqp.declareExactly(
+    { kind: "binding", spec: { ...ends, routingKey: "", arguments: [["n", { type: "b", value: 2 }]] } },
+    undefined,
+    {},
+  );
   const first = await amqp.page("binding", { vhost, pageSize: 1 });
   const second = await amqp.page("binding", { vhost, pageSize: 1, after: first.next });
-  assert.deepEqual([new Set([...first.items, ...second.items].map((binding) => binding.arguments["n"])), second.next], [new Set([1, 2]), undefined]);
+  assert.deepEqual(
+    [new Set([...first.items, ...second.items].map((binding) => binding.arguments["n"])), second.next],
+    [new Set([1, 2]), undefined],
+  );
   await amqp.delete("binding", { ...ends, arguments: { n: 2 } });
   await assert.rejects(amqp.delete("binding", { ...ends, arguments: { n: 2 } }), { reason: "BINDING_NOT_FOUND" });
   await assert.rejects(amqp.delete("policy", { vhost, name: "absent" }), { reason: "POLICY_NOT_FOUND" });

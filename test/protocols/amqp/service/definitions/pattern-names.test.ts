@@ -25,11 +25,31 @@ test("literals, prefixes and alternatives become names, and all else is narrowed
     ["a)|b", "", false],
     ["(a|b)".repeat(40), "", false],
   ];
-  for (const [pattern, names, isExact] of cases) assert.deepEqual(patternNames(pattern), { names: names.split(" ").filter(Boolean), isExact }, pattern);
+  for (const [pattern, names, isExact] of cases)
+    assert.deepEqual(patternNames(pattern), { names: names.split(" ").filter(Boolean), isExact }, pattern);
 });
 
 test("the names never match more than the expression, and the same if they are called exact", () => {
-  const tokens = fc.constantFrom("a", "b", "^", "$", ".*", ".", "\\.", "|", "(", ")", "(?:", "*", "?", "+", "[ab]", "[^|]", "{0}", "\\b");
+  const tokens = fc.constantFrom(
+    "a",
+    "b",
+    "^",
+    "$",
+    ".*",
+    ".",
+    "\\.",
+    "|",
+    "(",
+    ")",
+    "(?:",
+    "*",
+    "?",
+    "+",
+    "[ab]",
+    "[^|]",
+    "{0}",
+    "\\b",
+  );
   const texts = [""];
   for (const text of texts) if (text.length < 3) texts.push(`${text}a`, `${text}b`, `${text}.`);
   const holds = (parts: string[]): void => {

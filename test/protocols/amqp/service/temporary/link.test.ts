@@ -5,19 +5,42 @@ import { ByteQueue } from "../../../../../src/base/algorithms/byte-queue.js";
 import type { BytePipeEvents } from "../../../../../src/base/byte-pipe.js";
 import { MIB } from "../../../../../src/base/limits.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import { packMessage, unpackMessage } from "../../../../../src/protocols/amqp/service/temporary/queue/packed-message.js";
+import {
+  packMessage,
+  unpackMessage,
+} from "../../../../../src/protocols/amqp/service/temporary/queue/packed-message.js";
 import { FrameReader, writeFrame } from "../../../../../src/protocols/amqp/service/temporary/relay/frames.js";
 import { Link } from "../../../../../src/protocols/amqp/service/temporary/relay/link.js";
 import type { GuestNotes, OwnerNotes } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.js";
-import { type QueueOwner, RemoteQueue } from "../../../../../src/protocols/amqp/service/temporary/relay/remote-queue.js";
+import {
+  type QueueOwner,
+  RemoteQueue,
+} from "../../../../../src/protocols/amqp/service/temporary/relay/remote-queue.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 import { messageTo, queueSpec } from "../../support/specs.js";
 
 const MESSAGES: AmqpMessage[] = [
   { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) },
-  { exchange: "é", routingKey: "k", properties: { headers: [], correlationId: "\udcff", timestamp: 2n ** 64n - 1n }, body: Buffer.from("body") },
-  { exchange: "x", routingKey: "k", properties: { headers: [["n", { type: "s", value: -2 }]], priority: 0 }, body: Buffer.from([0]), isDeadLetter: true },
-  { exchange: "x", routingKey: "k", properties: {}, body: Buffer.alloc(0), copies: [["BCC", { type: "A", value: [] }]] },
+  {
+    exchange: "é",
+    routingKey: "k",
+    properties: { headers: [], correlationId: "\udcff", timestamp: 2n ** 64n - 1n },
+    body: Buffer.from("body"),
+  },
+  {
+    exchange: "x",
+    routingKey: "k",
+    properties: { headers: [["n", { type: "s", value: -2 }]], priority: 0 },
+    body: Buffer.from([0]),
+    isDeadLetter: true,
+  },
+  {
+    exchange: "x",
+    routingKey: "k",
+    properties: {},
+    body: Buffer.alloc(0),
+    copies: [["BCC", { type: "A", value: [] }]],
+  },
 ];
 
 test("frames arrive unchanged, wherever their bytes are cut", () =>
@@ -27,7 +50,8 @@ test("frames arrive unchanged, wherever their bytes are cut", () =>
       for (const batch of batches) writeFrame(bytes, { id: 0, content: {}, messages: batch.map(packMessage) });
       while (bytes.length > 0) {
         reader.push(bytes.take(Math.min(bytes.length, chunkBytes)));
-        for (let frame = reader.next(); frame !== undefined; frame = reader.next()) received.push(frame.messages.map(unpackMessage));
+        for (let frame = reader.next(); frame !== undefined; frame = reader.next())
+          received.push(frame.messages.map(unpackMessage));
       }
       assert.deepEqual(received, batches);
     }),
@@ -51,7 +75,9 @@ test("the notes of a turn travel together, and a link is congested until the oth
   for (let count = 0; count < 100; count++) link.tell({ kind: "ping" });
   await settle();
   assert.equal(seen.chunks.length, 1);
-  link.tell({ kind: "ping" }, [packMessage({ exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(4 * MIB) })]);
+  link.tell({ kind: "ping" }, [
+    packMessage({ exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(4 * MIB) }),
+  ]);
   await settle();
   assert.deepEqual([link.isCongested, seen.events], [true, []]);
   for (const sent of seen.chunks) sent();
@@ -59,7 +85,11 @@ test("the notes of a turn travel together, and a link is congested until the oth
 });
 
 test("bytes that are no frame end the link and its requests", async () => {
-  for (const bytes of [Buffer.alloc(8, 0xff), Buffer.from("\0\0\0\x01\0\0\0\0{"), Buffer.from("\0\0\0\x12\0\0\0\0[0,{},[[{},-1,1]]]x")]) {
+  for (const bytes of [
+    Buffer.alloc(8, 0xff),
+    Buffer.from("\0\0\0\x01\0\0\0\0{"),
+    Buffer.from("\0\0\0\x12\0\0\0\0[0,{},[[{},-1,1]]]x"),
+  ]) {
     const { link, seen } = linkToTest();
     const answer = link.ask({ kind: "ping" });
     seen.pipe?.receive(bytes);

@@ -26,7 +26,8 @@ function fixture(rules: Partial<QueueRules> = {}, { autoDelete = false, budget =
     rules: { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false, ...rules },
     ...{ ownerConnection: undefined, ownerNodeId: nodeId(1), clock, budget },
     async sendLetters(letters) {
-      if (state.isTargetFull) return new Map(letters.map((_letter, position) => [position, new QuireError("QUEUE_FULL", "full")]));
+      if (state.isTargetFull)
+        return new Map(letters.map((_letter, position) => [position, new QuireError("QUEUE_FULL", "full")]));
       state.dead.push(...letters.map((letter) => `${numberOf(letter)} ${letter.reason}`));
       return new Map();
     },
@@ -36,8 +37,17 @@ function fixture(rules: Partial<QueueRules> = {}, { autoDelete = false, budget =
     },
   });
   /** Returns the reason of the refusal. */
-  const publish = async (body: number | Buffer, properties: MessageProperties = {}, delayMs = 0): Promise<string | undefined> => {
-    const message = { exchange: "", routingKey: "q", properties, body: typeof body === "number" ? Buffer.from(String(body)) : body };
+  const publish = async (
+    body: number | Buffer,
+    properties: MessageProperties = {},
+    delayMs = 0,
+  ): Promise<string | undefined> => {
+    const message = {
+      exchange: "",
+      routingKey: "q",
+      properties,
+      body: typeof body === "number" ? Buffer.from(String(body)) : body,
+    };
     return (await queue.publish([{ message, delayMs }])).get(0)?.reason;
   };
   const consume = (options: ConstructorParameters<typeof ScenarioConsumer>[0] = {}, by = call): ScenarioConsumer => {
@@ -51,9 +61,21 @@ function fixture(rules: Partial<QueueRules> = {}, { autoDelete = false, budget =
 
 const optional = (max: number) => fc.option(fc.nat(max), { nil: undefined });
 const STEP = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant("publish" as const), priority: fc.nat(3), ttlMs: optional(30), delayMs: fc.constantFrom(0, 0, 15) }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      kind: fc.constant("publish" as const),
+      priority: fc.nat(3),
+      ttlMs: optional(30),
+      delayMs: fc.constantFrom(0, 0, 15),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("get" as const) }) },
-  fc.record({ kind: fc.constant("settle" as const), pick: fc.nat(), how: fc.constantFrom<Disposition>("ack", "requeue", "requeue", "reject", "release") }),
+  fc.record({
+    kind: fc.constant("settle" as const),
+    pick: fc.nat(),
+    how: fc.constantFrom<Disposition>("ack", "requeue", "requeue", "reject", "release"),
+  }),
   fc.record({ kind: fc.constant("wait" as const), ms: fc.nat(12) }),
 );
 const RULES = fc.record({
@@ -66,65 +88,98 @@ const RULES = fc.record({
 
 test("a queue behaves like a sorted list, and its memory is free after its end", () =>
   fc.assert(
-    fc.asyncProperty(RULES, fc.array(STEP, { maxLength: 60, size: "max" }), async ({ ttlMs = 1e9, lengthMax = 1e9, deliveryLimit = 1e9, ...rules }, steps) => {
-      const { clock, queue, state, budget, publish } = fixture({ ...rules, messageTtlMs: ttlMs, lengthMax, deliveryLimit });
-      const getter = queue.getter(undefined, call);
-      type Item = { value: number; priority: number; ttlMs: number; atMs: number; place: number; returns: number };
-      const model = { ready: [] as Item[], delayed: [] as Item[], held: [] as [Item, Delivery][], dead: [] as string[], nowMs: 0, places: 0 };
-      const trim = (): void => {
-        model.ready.sort((a, b) => b.priority - a.priority || a.place - b.place);
-        while (rules.overflow === "drop-head" && model.ready.length > lengthMax) model.dead.push(`${model.ready.shift()?.value} maxlen`);
-      };
-      const tidy = (): void => {
-        const isExpired = (item: Item): boolean => item.atMs + item.ttlMs <= model.nowMs;
-        model.dead.push(...model.ready.filter(isExpired).map(({ value }) => `${value} expired`));
-        model.ready = model.ready.filter((item) => !isExpired(item));
-        trim();
-      };
-      const append = (item: Item): void => {
-        model.ready.push({ ...item, place: ++model.places });
-        trim();
-        tidy();
-      };
-      for (const [value, step] of steps.entries()) {
-        if (step.kind === "publish") {
-          const refusal = await publish(value, { priority: step.priority, ...(step.ttlMs !== undefined && { expiration: String(step.ttlMs) }) }, step.delayMs);
-          const isFull = step.delayMs === 0 && rules.overflow !== "drop-head" && model.ready.length >= lengthMax;
-          assert.equal(refusal, isFull ? "QUEUE_FULL" : undefined);
-          const priority = Math.min(step.priority, rules.priorityMax);
-          const item = { value, priority, ttlMs: Math.min(ttlMs, step.ttlMs ?? ttlMs), atMs: model.nowMs + step.delayMs, place: 0, returns: 0 };
-          if (isFull && rules.overflow === "reject-publish-dlx") model.dead.push(`${value} maxlen`);
-          if (step.delayMs > 0) model.delayed.push(item);
-          else if (!isFull) append(item);
-        } else if (step.kind === "get") {
-          const [got, item] = [await getter.get(), model.ready.shift()];
-          assert.deepEqual(
-            got && [numberOf(got.delivery), got.delivery.redelivered, got.remaining],
-            item && [item.value, item.returns > 0, model.ready.length],
-          );
-          if (got && item) model.held.push([item, got.delivery]);
-        } else if (step.kind === "settle") {
-          for (const [item, delivery] of model.held.splice(step.pick % model.held.length, 1)) {
-            await getter.settle([delivery], step.how);
-            if (step.how === "reject") model.dead.push(`${item.value} rejected`);
-            else if (step.how === "requeue" && ++item.returns > deliveryLimit) model.dead.push(`${item.value} delivery_limit`);
-            else if (step.how !== "ack") model.ready.push(item);
-            tidy();
+    fc.asyncProperty(
+      RULES,
+      fc.array(STEP, { maxLength: 60, size: "max" }),
+      async ({ ttlMs = 1e9, lengthMax = 1e9, deliveryLimit = 1e9, ...rules }, steps) => {
+        const { clock, queue, state, budget, publish } = fixture({
+          ...rules,
+          messageTtlMs: ttlMs,
+          lengthMax,
+          deliveryLimit,
+        });
+        const getter = queue.getter(undefined, call);
+        type Item = { value: number; priority: number; ttlMs: number; atMs: number; place: number; returns: number };
+        const model = {
+          ready: [] as Item[],
+          delayed: [] as Item[],
+          held: [] as [Item, Delivery][],
+          dead: [] as string[],
+          nowMs: 0,
+          places: 0,
+        };
+        const trim = (): void => {
+          model.ready.sort((a, b) => b.priority - a.priority || a.place - b.place);
+          while (rules.overflow === "drop-head" && model.ready.length > lengthMax)
+            model.dead.push(`${model.ready.shift()?.value} maxlen`);
+        };
+        const tidy = (): void => {
+          const isExpired = (item: Item): boolean => item.atMs + item.ttlMs <= model.nowMs;
+          model.dead.push(...model.ready.filter(isExpired).map(({ value }) => `${value} expired`));
+          model.ready = model.ready.filter((item) => !isExpired(item));
+          trim();
+        };
+        const append = (item: Item): void => {
+          model.ready.push({ ...item, place: ++model.places });
+          trim();
+          tidy();
+        };
+        for (const [value, step] of steps.entries()) {
+          if (step.kind === "publish") {
+            const refusal = await publish(
+              value,
+              { priority: step.priority, ...(step.ttlMs !== undefined && { expiration: String(step.ttlMs) }) },
+              step.delayMs,
+            );
+            const isFull = step.delayMs === 0 && rules.overflow !== "drop-head" && model.ready.length >= lengthMax;
+            assert.equal(refusal, isFull ? "QUEUE_FULL" : undefined);
+            const priority = Math.min(step.priority, rules.priorityMax);
+            const item = {
+              value,
+              priority,
+              ttlMs: Math.min(ttlMs, step.ttlMs ?? ttlMs),
+              atMs: model.nowMs + step.delayMs,
+              place: 0,
+              returns: 0,
+            };
+            if (isFull && rules.overflow === "reject-publish-dlx") model.dead.push(`${value} maxlen`);
+            if (step.delayMs > 0) model.delayed.push(item);
+            else if (!isFull) append(item);
+          } else if (step.kind === "get") {
+            const [got, item] = [await getter.get(), model.ready.shift()];
+            assert.deepEqual(
+              got && [numberOf(got.delivery), got.delivery.redelivered, got.remaining],
+              item && [item.value, item.returns > 0, model.ready.length],
+            );
+            if (got && item) model.held.push([item, got.delivery]);
+          } else if (step.kind === "settle") {
+            for (const [item, delivery] of model.held.splice(step.pick % model.held.length, 1)) {
+              await getter.settle([delivery], step.how);
+              if (step.how === "reject") model.dead.push(`${item.value} rejected`);
+              else if (step.how === "requeue" && ++item.returns > deliveryLimit)
+                model.dead.push(`${item.value} delivery_limit`);
+              else if (step.how !== "ack") model.ready.push(item);
+              tidy();
+            }
+          } else {
+            for (let ms = 0; ms < step.ms; ms++) {
+              clock.advance(1);
+              model.nowMs += 1;
+              tidy();
+              while (model.delayed[0]?.atMs === model.nowMs) append(model.delayed.shift() as Item);
+            }
           }
-        } else {
-          for (let ms = 0; ms < step.ms; ms++) {
-            clock.advance(1);
-            model.nowMs += 1;
-            tidy();
-            while (model.delayed[0]?.atMs === model.nowMs) append(model.delayed.shift() as Item);
-          }
+          assert.deepEqual(queue.counts, {
+            ready: model.ready.length,
+            unacknowledged: model.held.length,
+            consumers: 0,
+          });
         }
-        assert.deepEqual(queue.counts, { ready: model.ready.length, unacknowledged: model.held.length, consumers: 0 });
-      }
-      queue.end();
-      await settle();
-      assert.deepEqual([state.dead.sort(), budget.usedBytes, clock.timers], [model.dead.sort(), 0, 0]);
-    }),
+        queue.end();
+        await settle();
+        assert.deepEqual([state.dead.sort(), budget.usedBytes, clock.timers], [model.dead.sort(), 0, 0]);
+      },
+    ),
   ));
 
 test("consumers take turns, and a lower priority gets only what the higher ones have no room for", async () => {
@@ -206,7 +261,11 @@ test("x-expires counts from the last consumer, get or declaration, and not from 
   const { clock, queue, consume, state } = fixture({ expiresMs: 100 });
   const consumer = consume();
   clock.advance(500);
-  for (const use of [() => consumer.subscription.cancel(), () => queue.getter(undefined, call).get(), () => queue.touch()]) {
+  for (const use of [
+    () => consumer.subscription.cancel(),
+    () => queue.getter(undefined, call).get(),
+    () => queue.touch(),
+  ]) {
     await use();
     clock.advance(99);
     await queue.count();
@@ -241,7 +300,8 @@ test("a waiting message keeps no larger buffer alive", async () => {
   await publish(socket.subarray(0, 1), { headers: [["h", { type: "S", value: socket.subarray(0, 1) }]] });
   const { body, properties } = consume().unsettled[0]?.message ?? assert.fail();
   assert.deepEqual(properties, { headers: [["h", textField("7")]] });
-  for (const bytes of [body, (properties.headers?.[0]?.[1] as { value: Buffer } | undefined)?.value]) assert.ok((bytes?.buffer.byteLength ?? KIB) < 16);
+  for (const bytes of [body, (properties.headers?.[0]?.[1] as { value: Buffer } | undefined)?.value])
+    assert.ok((bytes?.buffer.byteLength ?? KIB) < 16);
 });
 
 test("dead letters wait in the queue's memory while their target refuses them", async () => {
@@ -282,7 +342,12 @@ test("a quota paces the deliveries", async () => {
 test("a dead letter that dies again waits for the next turn of the event loop", async () => {
   const { queue, state } = fixture({ lengthMax: 0 });
   const nextTurn = new Promise((resolve) => setImmediate(() => resolve([...state.dead])));
-  await queue.publish([{ message: { exchange: "", routingKey: "q", properties: {}, body: Buffer.from("1"), isDeadLetter: true }, delayMs: 0 }]);
+  await queue.publish([
+    {
+      message: { exchange: "", routingKey: "q", properties: {}, body: Buffer.from("1"), isDeadLetter: true },
+      delayMs: 0,
+    },
+  ]);
   assert.deepEqual(await nextTurn, []);
   await settle();
   assert.deepEqual(state.dead, ["1 maxlen"]);

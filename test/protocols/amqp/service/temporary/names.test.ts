@@ -14,8 +14,15 @@ function leasesOf(brokers: number) {
   const clock = new FakeClock();
   const pending: { claim: Claim; resolve(answer: ClaimAnswer): void }[] = [];
   const lost: string[] = [];
-  const parts = { start: "a", leaseMs: LEASE_MS, routing: { clock, view: { brokers: () => new Array(brokers) } } } as unknown as TemporaryParts;
-  const leases = new NameLeases(parts, { send: (claim) => new Promise((resolve) => pending.push({ claim, resolve })), lost: (key) => lost.push(key) });
+  const parts = {
+    start: "a",
+    leaseMs: LEASE_MS,
+    routing: { clock, view: { brokers: () => new Array(brokers) } },
+  } as unknown as TemporaryParts;
+  const leases = new NameLeases(parts, {
+    send: (claim) => new Promise((resolve) => pending.push({ claim, resolve })),
+    lost: (key) => lost.push(key),
+  });
   /** Lets the controller of `term` grant the next claim after `delayMs`. */
   const grant = async (term: number, delayMs = 0): Promise<Claim> => {
     await settle();
@@ -72,7 +79,8 @@ test("a name that is granted again while its release waits is not released", asy
 
 test("a late claim takes no name from its holder, and a gap asks for all names", () => {
   const table = new GrantTable();
-  const claim = (start: string, sequence: number, names: Claim["names"]) => table.renew({ start, sequence, names, wanted: [] }, 100);
+  const claim = (start: string, sequence: number, names: Claim["names"]) =>
+    table.renew({ start, sequence, names, wanted: [] }, 100);
   assert.deepEqual(claim("a", 5, { held: ["x"] }), []);
   assert.equal(claim("a", 4, { held: [] }), undefined);
   assert.equal(claim("a", 7, { term: 1, released: ["x"] }), undefined);
@@ -88,14 +96,22 @@ function grantsOf() {
   const clock = new FakeClock();
   const state = { isHolderConnected: true, isReplaced: false };
   const view = { self: 1, brokers: () => [{ nodeId: 1 }, { nodeId: 2 }] };
-  const queuesAdmin = { controllerTerm: () => 2, confirmController: () => (state.isReplaced ? Promise.reject(notConnected(2)) : Promise.resolve()) };
-  const parts = { leaseMs: LEASE_MS, stored: { hasStoredQueue: () => false }, routing: { clock, view, queuesAdmin } } as unknown as TemporaryParts;
+  const queuesAdmin = {
+    controllerTerm: () => 2,
+    confirmController: () => (state.isReplaced ? Promise.reject(notConnected(2)) : Promise.resolve()),
+  };
+  const parts = {
+    leaseMs: LEASE_MS,
+    stored: { hasStoredQueue: () => false },
+    routing: { clock, view, queuesAdmin },
+  } as unknown as TemporaryParts;
   const grants = new NameGrants(parts, async (broker) => {
     if (broker === 2 && !state.isHolderConnected) throw notConnected(broker);
     return { start: `start-${broker}`, sequence: 0, held: broker === 2 ? ["held"] : [] };
   });
   let sequence = 0;
-  const want = async (...wanted: string[]) => (await grants.answer({ start: "start-1", sequence: ++sequence, names: { held: [] }, wanted }))?.verdicts;
+  const want = async (...wanted: string[]) =>
+    (await grants.answer({ start: "start-1", sequence: ++sequence, names: { held: [] }, wanted }))?.verdicts;
   return { clock, state, grants, want };
 }
 

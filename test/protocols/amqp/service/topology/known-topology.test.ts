@@ -22,12 +22,20 @@ test("a snapshot of the metadata replaces the bindings, the queues and the polic
   const temporary = { watchBindings() {}, find() {} } as unknown as TemporaryQueues;
   const topology = new KnownTopology({ view } as unknown as AmqpRouting, temporary);
   const declare = (name: string, exchange: string): void => {
-    const topic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements: [[1, 2, 3].map(node)], mayNameTopic: true };
+    const topic = {
+      topicId: "0123456789",
+      createdMs: 0,
+      spec: spec(""),
+      placements: [[1, 2, 3].map(node)],
+      mayNameTopic: true,
+    };
     state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic });
     state.apply({ kind: "bind", binding: pack(toQueue(exchange, name)) });
   };
   const routed = (exchange: string): string[] =>
-    topology.route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange)).queues.map((queue) => queue.spec.name);
+    topology
+      .route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange))
+      .queues.map((queue) => queue.spec.name);
   for (const name of ["kept", "replaced"]) declare(name, "amq.fanout");
   lagging.restore(state.snapshot());
   assert.deepEqual([routed("amq.fanout"), routed("amq.topic")], [["kept", "replaced"], []]);

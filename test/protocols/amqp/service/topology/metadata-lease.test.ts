@@ -33,7 +33,14 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
 
 test("a controller that takes 1.5 s for every answer delays a declaration, and does not fail it", async () => {
   const clock = new FakeClock();
-  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, section: () => ({ version: 3 }), watch: () => () => {} };
+  const view = {
+    ready: true,
+    self: 2,
+    controller: 1,
+    featureLevel: AMQP_LEVEL,
+    section: () => ({ version: 3 }),
+    watch: () => () => {},
+  };
   const version = (_request: unknown, { remainingMs }: CallContext) =>
     new Promise((resolve, reject) => {
       if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));

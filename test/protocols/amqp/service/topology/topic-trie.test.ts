@@ -19,17 +19,23 @@ function found<Value>(trie: TopicTrie<Value>, key: string): Value[] {
 
 test("the trie finds the patterns that a naive matcher finds, each once, and is empty after their deletion", () => {
   const text = fc.array(fc.constantFrom("a", "b", "", "*", "#"), { maxLength: 5 }).map((words) => words.join("."));
-  const claim = fc.property(fc.array(fc.tuple(text, fc.boolean()), { maxLength: 20 }), fc.array(text, { minLength: 3 }), (patterns, keys) => {
-    const trie = new TopicTrie<number>();
-    for (const [id, [pattern]] of patterns.entries()) trie.add(pattern, id);
-    for (const [id, [pattern, isKept]] of patterns.entries()) if (!isKept) trie.delete(pattern, id);
-    for (const key of keys) {
-      const expected = patterns.flatMap(([pattern, isKept], id) => (isKept && matches(wordsOf(pattern), wordsOf(key)) ? [id] : []));
-      assert.deepEqual(found(trie, key).sort(), expected.sort());
-    }
-    for (const [id, [pattern]] of patterns.entries()) trie.delete(pattern, id);
-    assert.ok(trie.isEmpty);
-  });
+  const claim = fc.property(
+    fc.array(fc.tuple(text, fc.boolean()), { maxLength: 20 }),
+    fc.array(text, { minLength: 3 }),
+    (patterns, keys) => {
+      const trie = new TopicTrie<number>();
+      for (const [id, [pattern]] of patterns.entries()) trie.add(pattern, id);
+      for (const [id, [pattern, isKept]] of patterns.entries()) if (!isKept) trie.delete(pattern, id);
+      for (const key of keys) {
+        const expected = patterns.flatMap(([pattern, isKept], id) =>
+          isKept && matches(wordsOf(pattern), wordsOf(key)) ? [id] : [],
+        );
+        assert.deepEqual(found(trie, key).sort(), expected.sort());
+      }
+      for (const [id, [pattern]] of patterns.entries()) trie.delete(pattern, id);
+      assert.ok(trie.isEmpty);
+    },
+  );
   fc.assert(claim, { seed: 53, numRuns: 200 });
 });
 

@@ -10,7 +10,8 @@ import { amqpGroup } from "../message-limits/amqp-group.js";
 
 test("a new leader hands out marked and unmarked messages in the order of the log, requeued ones included", async () => {
   const group = await amqpGroup({});
-  for (const body of ["a", "b", "c", "d", "e", "f"]) await group.publish([body], "bdf".includes(body) ? { ttlMs: 3_600_000 } : undefined);
+  for (const body of ["a", "b", "c", "d", "e", "f"])
+    await group.publish([body], "bdf".includes(body) ? { ttlMs: 3_600_000 } : undefined);
   assert.deepEqual(await group.take(3), ["a", "b", "c"]);
   await group.settle("retry", 2, 0);
 
@@ -46,7 +47,8 @@ test("requeued messages do not fill an AMQP queue, but dead letters that wait do
 test("a snapshot keeps the consumers in their order", () => {
   const state = new GroupState(false, 0);
   state.served = new ServedGroupState();
-  for (const worker of ["b", "a"]) state.served.apply({ kind: "join", group: 1, worker, priority: 3, isExclusive: false });
+  for (const worker of ["b", "a"])
+    state.served.apply({ kind: "join", group: 1, worker, priority: 3, isExclusive: false });
   const writer = new ByteWriter();
   state.write(writer);
   assert.deepEqual(GroupState.read(new ByteReader(writer.written)).served?.save(), state.served.save());

@@ -10,7 +10,11 @@ import { FakeClock } from "../../../../support/fake-clock.js";
 function leader(state: ServedGroupState, highWatermark = 1_000) {
   const proposed: [ServedStep, StepOutcome][] = [];
   const writer = { addLater: (step: ServedStep, done: StepOutcome) => proposed.push([step, done]) };
-  const horizon = new SendHorizon({ writer, replica: { highWatermark }, services: { clock: new FakeClock() } } as unknown as LedQueuePartition, 1, state);
+  const horizon = new SendHorizon(
+    { writer, replica: { highWatermark }, services: { clock: new FakeClock() } } as unknown as LedQueuePartition,
+    1,
+    state,
+  );
   return {
     horizon,
     send(offset: number, priority = 0, isDelayed = false): string {
@@ -45,7 +49,10 @@ test("later leaders flag what may have been sent early, but neither the backlog 
   second.commit();
 
   const { send } = leader(new ServedGroupState(JSON.parse(JSON.stringify(state.save()))));
-  assert.deepEqual([send(3), send(100), send(902, 5), send(903, 5)], ["waits flagged", "waits", "waits flagged", "waits"]);
+  assert.deepEqual(
+    [send(3), send(100), send(902, 5), send(903, 5)],
+    ["waits flagged", "waits", "waits flagged", "waits"],
+  );
 });
 
 test("a withdrawn horizon stops counting before its step is committed", () => {

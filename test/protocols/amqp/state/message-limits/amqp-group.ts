@@ -4,7 +4,13 @@ import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/
 import { defaultQueueSettings } from "../../../../../src/base/queues/queue-settings.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
-import type { LeaseDelivery, Outcome, QueueCluster, ServedQueueCluster, Taker } from "../../../../../src/core/broker/queues/queues-port.js";
+import type {
+  LeaseDelivery,
+  Outcome,
+  QueueCluster,
+  ServedQueueCluster,
+  Taker,
+} from "../../../../../src/core/broker/queues/queues-port.js";
 import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
 import { recordCodec } from "../../../../../src/node/record-codec.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
@@ -50,7 +56,9 @@ function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
   return offsets.map((_, at) => String(recordCodec.decode(records.subarray(ends[at - 1] ?? 0)).value));
 }
 
-/** The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows. */
+/**
+ * The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows.
+ */
 export async function amqpGroup(rules: Partial<QueueRules>) {
   let queues = new Queues();
   const { letters, target, routeDeadLetters } = fakeExchange();
@@ -70,7 +78,13 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
   };
   /** Without rules, the metadata shows an ordinary group. */
   const configure = (changed: Partial<QueueRules> | undefined, paused = false): Promise<void> => {
-    const own = { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false, ...changed } as const;
+    const own = {
+      type: "classic",
+      overflow: "drop-head",
+      priorityMax: 0,
+      singleActiveConsumer: false,
+      ...changed,
+    } as const;
     const settings = { ...defaultQueueSettings(AT.topic, "amqp"), paused };
     const group = {
       id: GROUP,
@@ -90,13 +104,22 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
   await configure(rules);
 
   /** Resolves with the refusal of the batch, if any. */
-  const offer = (bodies: readonly (string | AmqpMessage)[], options?: Partial<JobOptions>): Promise<Error | undefined> => {
-    const records = bodies.map((each) => (typeof each === "string" ? { value: Buffer.from(each), headers: [] } : recordOfMessage(each)));
-    const body = Buffer.concat(records.map((record) => recordCodec.encode({ key: undefined, ...record, timestampDeltaMs: 0 })));
+  const offer = (
+    bodies: readonly (string | AmqpMessage)[],
+    options?: Partial<JobOptions>,
+  ): Promise<Error | undefined> => {
+    const records = bodies.map((each) =>
+      typeof each === "string" ? { value: Buffer.from(each), headers: [] } : recordOfMessage(each),
+    );
+    const body = Buffer.concat(
+      records.map((record) => recordCodec.encode({ key: undefined, ...record, timestampDeltaMs: 0 })),
+    );
     const batch = { ...plainHeader(body, { recordCount: bodies.length, baseTimestampMs: 0, maxTimestampMs: 0 }), body };
     const jobs = options && bodies.map((_, position) => ({ position, options: { ...NO_JOB_OPTIONS, ...options } }));
     return new Promise((resolve) => {
-      dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 10_000, batch, jobs }, (outcome) => resolve(outcome instanceof Error ? outcome : undefined));
+      dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 10_000, batch, jobs }, (outcome) =>
+        resolve(outcome instanceof Error ? outcome : undefined),
+      );
     });
   };
   const publish = async (bodies: readonly string[], options?: Partial<JobOptions>): Promise<Error | undefined> => {
@@ -128,7 +151,11 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
     async settle(outcome: Outcome, ...offsets: number[]): Promise<void> {
       for (const offset of offsets) {
         const { leaseId } = leases.findLast((lease) => lease.offsets.includes(offset)) as LeaseDelivery;
-        dispatcher().leases.settle({ partition: 0, leaseId, offsets: [offset], outcome, error: "", delayMs: 0, progress: undefined }, () => {}, true);
+        dispatcher().leases.settle(
+          { partition: 0, leaseId, offsets: [offset], outcome, error: "", delayMs: 0, progress: undefined },
+          () => {},
+          true,
+        );
       }
       await pass();
     },

@@ -8,7 +8,8 @@ import { messageTo } from "../../support/specs.js";
 import { amqpGroup } from "./amqp-group.js";
 
 const DLX = { deadLetterExchange: "dlx" };
-const overflowIn = (error: Error | undefined): unknown => (error instanceof QuireError && error.reason === "QUEUE_FULL" ? error.details["positions"] : error);
+const overflowIn = (error: Error | undefined): unknown =>
+  error instanceof QuireError && error.reason === "QUEUE_FULL" ? error.details["positions"] : error;
 
 test("the head is dropped after a publish, a requeue and a lowered policy, and held messages do not count", async () => {
   const queue = await amqpGroup({ ...DLX, lengthMax: 2 });
@@ -91,7 +92,10 @@ test("without an exchange, only a message over the delivery limit is kept", asyn
   await queue.settle("deadLetter", 0);
   await queue.settle("retry", 1);
   const { state } = queue.dispatcher();
-  assert.deepEqual([state.countUnfinished(0, 2), state.dead.offsets.list(0, 2), state.dead.get(1)?.reason], [0, [1], "delivery_limit"]);
+  assert.deepEqual(
+    [state.countUnfinished(0, 2), state.dead.offsets.list(0, 2), state.dead.get(1)?.reason],
+    [0, [1], "delivery_limit"],
+  );
 });
 
 test("a snapshot keeps the reasons of the letters that wait for their target", async () => {
@@ -102,7 +106,9 @@ test("a snapshot keeps the reasons of the letters that wait for their target", a
   await queue.settle("retry", 1);
   const copy = new QueueState();
   copy.decode(queue.dispatcher().partition.state.encode());
-  const reasons = [...copy.groups.values()].flatMap(({ tried }) => [...tried.all.values()].map(({ deadReason }) => deadReason));
+  const reasons = [...copy.groups.values()].flatMap(({ tried }) =>
+    [...tried.all.values()].map(({ deadReason }) => deadReason),
+  );
   assert.deepEqual(reasons, ["maxlen", "delivery_limit"]);
 });
 
@@ -120,7 +126,8 @@ test("a queue whose dead letters pile up accepts only rejected messages, so that
   queue.target.refusal = new QuireError("QUEUE_FULL", "full");
   await queue.publish(new Array(amqpLimits.dyingMessages).fill(""));
   await queue.pass(0, 50);
-  const letter = (reason: "rejected" | "expired") => deadLetterOf(messageTo(""), { queue: "work", reason, timeMs: 0, exchange: "", routingKey: "q" });
+  const letter = (reason: "rejected" | "expired") =>
+    deadLetterOf(messageTo(""), { queue: "work", reason, timeMs: 0, exchange: "", routingKey: "q" });
   assert.equal(overflowIn(await queue.offer(["new", letter("rejected"), letter("expired")])), "0-0,2-2");
   assert.equal(await queue.offer([letter("rejected")]), undefined);
 });

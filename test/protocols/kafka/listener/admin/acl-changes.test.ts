@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AccessRule } from "../../../../../src/base/access/access.js";
-import { type Acl, type AclFilter, aclsOf, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl.js";
+import {
+  type Acl,
+  type AclFilter,
+  aclsOf,
+  matches,
+} from "../../../../../src/protocols/kafka/listener/admin/access/acl.js";
 import { creationsOf, deletionsOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
 
 const [ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS] = [7, 8, 10, 11];
@@ -10,11 +15,27 @@ const CLUSTER = { resourceType: 4, resourceName: "kafka-cluster" };
 
 const read: AccessRule = { principal: "user:ann", deny: false, operation: "read", resource: "topic", name: "Orders" };
 const acl = (fields: Partial<Acl> = {}): Acl => ({
-  ...{ resourceType: 2, resourceName: "Orders", patternType: LITERAL, principal: "User:ann", host: "*", operation: 3, permissionType: 3 },
+  ...{
+    resourceType: 2,
+    resourceName: "Orders",
+    patternType: LITERAL,
+    principal: "User:ann",
+    host: "*",
+    operation: 3,
+    permissionType: 3,
+  },
   ...fields,
 });
 const filter = (fields: Partial<AclFilter>): AclFilter => ({
-  ...{ resourceTypeFilter: 1, resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null, hostFilter: null, operation: 1, permissionType: 1 },
+  ...{
+    resourceTypeFilter: 1,
+    resourceNameFilter: null,
+    patternTypeFilter: 1,
+    principalFilter: null,
+    hostFilter: null,
+    operation: 1,
+    permissionType: 1,
+  },
   ...fields,
 });
 const create = (acls: Partial<Acl>[], present: AccessRule[] = []) =>
@@ -53,14 +74,20 @@ test("an ACL is refused if its rule would allow more, or would have no effect", 
     [{ ...CLUSTER, operation: 12, permissionType: DENY }, /no counterpart/],
   ];
   for (const [fields, text] of cases) assert.match(String(create([fields])[0]), text, JSON.stringify(fields));
-  for (const each of create([{ operation: ALTER }, { operation: ALTER_CONFIGS, principal: "User:bob" }])) assert.ok(each instanceof Error);
+  for (const each of create([{ operation: ALTER }, { operation: ALTER_CONFIGS, principal: "User:bob" }]))
+    assert.ok(each instanceof Error);
 });
 
 test("an ACL that asks for what the user already has needs no rule", () => {
   assert.deepEqual(create([{ ...CLUSTER, operation: 12 }]), [null]);
   assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }], [read]), [null]);
-  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }, { operation: DESCRIBE }]), [null, { ...read, operation: "describe" }]);
-  assert.ok(create([{ operation: DESCRIBE_CONFIGS, permissionType: DENY }], [{ ...read, deny: true }])[0] instanceof Error);
+  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }, { operation: DESCRIBE }]), [
+    null,
+    { ...read, operation: "describe" },
+  ]);
+  assert.ok(
+    create([{ operation: DESCRIBE_CONFIGS, permissionType: DENY }], [{ ...read, deny: true }])[0] instanceof Error,
+  );
 });
 
 test("DESCRIBE_CONFIGS is refused if the ACL that would cover it is refused", () => {
@@ -72,11 +99,15 @@ test("DESCRIBE_CONFIGS is refused if the ACL that would cover it is refused", ()
 
 test("the filter MATCH finds the ACLs that apply to a name, and the others compare names", () => {
   const acls = ["Orders", "Ord*", "*", "Other", "Orders2*"].flatMap((name) => aclsOf({ ...read, name }));
-  const found = (fields: Partial<AclFilter>) => acls.filter((each) => matches(filter(fields), each)).map(({ resourceName }) => resourceName);
+  const found = (fields: Partial<AclFilter>) =>
+    acls.filter((each) => matches(filter(fields), each)).map(({ resourceName }) => resourceName);
   assert.deepEqual(found({ resourceNameFilter: "Orders", patternTypeFilter: MATCH }), ["Orders", "Ord", "*"]);
   assert.deepEqual(found({ resourceNameFilter: "Orders" }), ["Orders"]);
   assert.deepEqual(found({ patternTypeFilter: PREFIXED }), ["Ord", "Orders2"]);
-  assert.deepEqual([found({ principalFilter: "User:bob" }), found({ hostFilter: "192.0.2.1" }), found({ resourceTypeFilter: 3 })], [[], [], []]);
+  assert.deepEqual(
+    [found({ principalFilter: "User:bob" }), found({ hostFilter: "192.0.2.1" }), found({ resourceTypeFilter: 3 })],
+    [[], [], []],
+  );
 });
 
 test("deleting half of a rule removes one that allows, and leaves one that denies", () => {

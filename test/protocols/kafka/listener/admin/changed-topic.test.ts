@@ -14,7 +14,10 @@ import { linkBrokers } from "../../../../server/routing/linked-brokers.js";
 const TOPIC = 2;
 const call = { ...ownCall(() => 30_000), may: async () => true, auditChange: () => undefined } as unknown as KafkaCall;
 
-/** The controller has just changed the settings of `orders`. The broker that gets the request applies this only when it waits for a change. */
+/**
+ * The controller has just changed the settings of `orders`. The broker that gets the request applies this only when it
+ * waits for a change.
+ */
 function behind(t: TestContext, before: Partial<TopicSettings>, after: Partial<TopicSettings>) {
   const { asked, leader } = linkBrokers(t);
   const topic = asked.view.topic("orders") as TopicInfo;
@@ -36,14 +39,23 @@ function behind(t: TestContext, before: Partial<TopicSettings>, after: Partial<T
 test("an edit of a list begins with the value that was just set through another broker", async (t) => {
   const { edge, leader } = behind(t, { cleanup: "delete" }, { cleanup: "compact" });
   const configs = [{ name: "cleanup.policy", value: "compact", configOperation: ConfigOperation.append }];
-  await incrementalAlterConfigs(edge, { resources: [{ resourceType: TOPIC, resourceName: "orders", configs }], validateOnly: false }, call, () => {});
+  await incrementalAlterConfigs(
+    edge,
+    { resources: [{ resourceType: TOPIC, resourceName: "orders", configs }], validateOnly: false },
+    call,
+    () => {},
+  );
   assert.deepEqual(leader.admin.calls, [["updateTopic", "orders", { settings: { cleanup: "compact" } }]]);
 });
 
 test("records can be deleted right after compaction was switched off through another broker", async (t) => {
   const { edge, leader } = behind(t, { cleanup: "compact" }, { cleanup: "delete" });
   t.mock.method(leader.dataPlane, "trim", async () => 0);
-  const { topics } = await deleteRecords(edge, { topics: [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 0 }] }], timeoutMs: 0 }, call);
+  const { topics } = await deleteRecords(
+    edge,
+    { topics: [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 0 }] }], timeoutMs: 0 },
+    call,
+  );
   assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, lowWatermark: 0 }]);
 });
 

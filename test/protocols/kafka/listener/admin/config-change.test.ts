@@ -11,7 +11,12 @@ import {
 } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
 import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.js";
 import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.js";
-import { type ConfigChange, defaultState, TOPIC_CONFIGS, type TopicState } from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
+import {
+  type ConfigChange,
+  defaultState,
+  TOPIC_CONFIGS,
+  type TopicState,
+} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
 import { outcomeOf } from "../../../../../src/protocols/kafka/listener/admin/refusal.js";
 import { topicRequestOf } from "../../../../../src/protocols/kafka/listener/admin/topics/topic-request.js";
 import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
@@ -19,14 +24,20 @@ import { settings } from "../../../../core/cluster/examples.js";
 
 const defaults = defaultState({ replicas: 3, settings: { ...settings, segmentAgeMs: 600_000, flush: "batch" } });
 
-const edit = (name: string, value: string | null, configOperation: number = ConfigOperation.set) => ({ name, value, configOperation });
-const set = (name: string, value: string, state = defaults): ConfigChange => changeOf([edit(name, value)], state, defaults);
+const edit = (name: string, value: string | null, configOperation: number = ConfigOperation.set) => ({
+  name,
+  value,
+  configOperation,
+});
+const set = (name: string, value: string, state = defaults): ConfigChange =>
+  changeOf([edit(name, value)], state, defaults);
 const after = (state: TopicState, change: ConfigChange): TopicState => ({
   ...state,
   ...change,
   settings: { ...state.settings, ...resolveTiering(change.settings ?? {}, state.settings, true) },
 });
-const refusedWith = (code: number, text: RegExp) => (error: unknown) => outcomeOf(error).errorCode === code && text.test(String(error));
+const refusedWith = (code: number, text: RegExp) => (error: unknown) =>
+  outcomeOf(error).errorCode === code && text.test(String(error));
 
 test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire's bounds", () => {
   const cases: [string, string, object][] = [
@@ -41,18 +52,25 @@ test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire'
     ["cleanup.policy", "delete, compact", { cleanup: "compact-delete" }],
     ["max.compaction.lag.ms", "5000", { segmentAgeMs: 5_000 }],
   ];
-  for (const [name, value, expected] of cases) assert.deepEqual(set(name, value), { settings: expected }, `${name}=${value}`);
+  for (const [name, value, expected] of cases)
+    assert.deepEqual(set(name, value), { settings: expected }, `${name}=${value}`);
   for (const value of ["600001", LONG_MAX]) assert.deepEqual(set("max.compaction.lag.ms", value), {});
 });
 
 test("max.message.bytes above the limit of a batch asks for large records, and a lower value takes that back", () => {
   const usual = 2 ** 21;
   assert.deepEqual(set("max.message.bytes", "1048588"), { settings: { batchBytesMax: 1_048_588 } });
-  assert.deepEqual(set("max.message.bytes", "10000000"), { settings: { batchBytesMax: usual, recordBytesMax: 10_000_000 } });
-  assert.deepEqual(set("max.message.bytes", "50000000"), { settings: { batchBytesMax: usual, recordBytesMax: 17 * 2 ** 20 } });
+  assert.deepEqual(set("max.message.bytes", "10000000"), {
+    settings: { batchBytesMax: usual, recordBytesMax: 10_000_000 },
+  });
+  assert.deepEqual(set("max.message.bytes", "50000000"), {
+    settings: { batchBytesMax: usual, recordBytesMax: 17 * 2 ** 20 },
+  });
   const large = after(defaults, set("max.message.bytes", "10000000"));
   assert.equal(TOPIC_CONFIGS.find(({ name }) => name === "max.message.bytes")?.show(large), "10000000");
-  assert.deepEqual(set("max.message.bytes", String(usual), large), { settings: { batchBytesMax: usual, recordBytesMax: 0 } });
+  assert.deepEqual(set("max.message.bytes", String(usual), large), {
+    settings: { batchBytesMax: usual, recordBytesMax: 0 },
+  });
 });
 
 test("every accepted number gives settings that the controller accepts", () => {
@@ -70,15 +88,22 @@ test("every accepted number gives settings that the controller accepts", () => {
 });
 
 test("min.insync.replicas gives a write quorum from a majority to all replicas", () => {
-  const quorums = (replicas: number) => [1, 2, 3, 9].map((min) => set("min.insync.replicas", String(min), defaultState({ replicas, settings })).writeQuorum);
+  const quorums = (replicas: number) =>
+    [1, 2, 3, 9].map(
+      (min) => set("min.insync.replicas", String(min), defaultState({ replicas, settings })).writeQuorum,
+    );
   assert.deepEqual([1, 2, 3, 5].map(quorums).map(String), ["1,1,1,1", "2,2,2,2", "2,2,3,3", "3,3,3,5"]);
   for (const w of quorums(4)) assert.equal(quorumProblem({ n: 4, w: w ?? 0, r: 3 }), undefined);
 });
 
 test("Kafka's defaults for flushing do not switch off syncs, and a request to sync switches them on", () => {
-  for (const name of ["flush.ms", "flush.messages"]) assert.equal(after(defaults, set(name, LONG_MAX)).settings.flush, "batch");
+  for (const name of ["flush.ms", "flush.messages"])
+    assert.equal(after(defaults, set(name, LONG_MAX)).settings.flush, "batch");
   const lazy = after(defaults, { settings: { flush: "interval" } });
-  assert.deepEqual([set("flush.ms", "0", lazy), set("flush.messages", "1", lazy)], [{ settings: { flush: "batch" } }, { settings: { flush: "batch" } }]);
+  assert.deepEqual(
+    [set("flush.ms", "0", lazy), set("flush.messages", "1", lazy)],
+    [{ settings: { flush: "batch" } }, { settings: { flush: "batch" } }],
+  );
 });
 
 test("a value that would mislead, an unknown name and a malformed value are refused with the reason", () => {
@@ -90,7 +115,8 @@ test("a value that would mislead, an unknown name and a malformed value are refu
     ["cleanup.policy", "", /use delete, compact or both/],
     ["compression.type", "brotli", /use producer or/],
   ];
-  for (const [name, value, text] of cases) assert.throws(() => set(name, value), refusedWith(ErrorCode.INVALID_CONFIG, text), name);
+  for (const [name, value, text] of cases)
+    assert.throws(() => set(name, value), refusedWith(ErrorCode.INVALID_CONFIG, text), name);
   assert.deepEqual([set("message.timestamp.type", "CreateTime"), set("min.cleanable.dirty.ratio", "0.01")], [{}, {}]);
 });
 
@@ -102,20 +128,45 @@ test("a tool can copy the defaults that Kafka 4.4 describes, but not a limit tha
     "remote.copy.lag.ms": "0",
   };
   for (const [name, value] of Object.entries(described)) assert.deepEqual(set(name, value), {}, name);
-  assert.throws(() => set("max.decompressed.message.bytes", "1000"), refusedWith(ErrorCode.INVALID_CONFIG, /does not unpack/));
+  assert.throws(
+    () => set("max.decompressed.message.bytes", "1000"),
+    refusedWith(ErrorCode.INVALID_CONFIG, /does not unpack/),
+  );
 });
 
 test("lists are appended to and subtracted from, and a deleted value is the default again", () => {
-  const both = after(defaults, changeOf([edit("cleanup.policy", "compact", ConfigOperation.append), edit("retention.ms", "5000")], defaults, defaults));
+  const both = after(
+    defaults,
+    changeOf(
+      [edit("cleanup.policy", "compact", ConfigOperation.append), edit("retention.ms", "5000")],
+      defaults,
+      defaults,
+    ),
+  );
   assert.equal(both.settings.cleanup, "compact-delete");
-  const edits = [edit("cleanup.policy", "delete", ConfigOperation.subtract), edit("retention.ms", null, ConfigOperation.delete)];
-  assert.deepEqual(changeOf(edits, both, defaults), { settings: { cleanup: "compact", retentionMs: defaults.settings.retentionMs } });
+  const edits = [
+    edit("cleanup.policy", "delete", ConfigOperation.subtract),
+    edit("retention.ms", null, ConfigOperation.delete),
+  ];
+  assert.deepEqual(changeOf(edits, both, defaults), {
+    settings: { cleanup: "compact", retentionMs: defaults.settings.retentionMs },
+  });
   assert.throws(() => changeOf([edit("retention.ms", "1", ConfigOperation.append)], both, defaults), /is not a list/);
-  assert.throws(() => changeOf([edit("retention.ms", "1", 4)], both, defaults), refusedWith(ErrorCode.INVALID_REQUEST, /operation/));
+  assert.throws(
+    () => changeOf([edit("retention.ms", "1", 4)], both, defaults),
+    refusedWith(ErrorCode.INVALID_REQUEST, /operation/),
+  );
 });
 
 test("a client that sends back what it has read changes nothing, and one that sends nothing resets the topic", () => {
-  const own = { cleanup: "compact", segmentAgeMs: 0, flush: "interval", flushIntervalMs: 20, compactionLagMs: 7, tombstoneRetentionMs: 9_000 } as const;
+  const own = {
+    cleanup: "compact",
+    segmentAgeMs: 0,
+    flush: "interval",
+    flushIntervalMs: 20,
+    compactionLagMs: 7,
+    tombstoneRetentionMs: 9_000,
+  } as const;
   const topic = after(defaults, { writeQuorum: 1, settings: own });
   const entries = topicEntries(topic, defaults);
   for (const sent of [entries, entries.filter(({ configSource }) => configSource === 1)]) {
@@ -126,14 +177,18 @@ test("a client that sends back what it has read changes nothing, and one that se
 });
 
 test("a client that sends back what it has read can raise segment.ms, and a smaller max.compaction.lag.ms wins each time it is sent", () => {
-  const sent = topicEntries(defaults, defaults).map((entry) => (entry.name === "segment.ms" ? { ...entry, value: "900000" } : entry));
+  const sent = topicEntries(defaults, defaults).map((entry) =>
+    entry.name === "segment.ms" ? { ...entry, value: "900000" } : entry,
+  );
   assert.equal(changeOf(replacingEdits(sent), defaults, defaults).settings?.segmentAgeMs, 900_000);
   const both = [edit("segment.ms", "900000"), edit("max.compaction.lag.ms", "600000")];
   assert.deepEqual(changeOf(both, defaults, defaults), { settings: { segmentAgeMs: 600_000 } });
 });
 
 test("the audit log does not get the value of an unknown configuration", () => {
-  assert.deepEqual(auditedConfigs([edit("ssl.key.password", "secret"), edit("retention.ms", "1")]), [{ name: "retention.ms", value: "1", operation: "set" }]);
+  assert.deepEqual(auditedConfigs([edit("ssl.key.password", "secret"), edit("retention.ms", "1")]), [
+    { name: "retention.ms", value: "1", operation: "set" },
+  ]);
 });
 
 test("the deletion of an unknown configuration changes nothing", () => {
@@ -149,7 +204,10 @@ test("a new topic gets the last value of a repeated configuration", () => {
 });
 
 test("a new topic cannot have the name of one of Kafka's internal topics", () => {
-  assert.throws(() => newTopic("__consumer_offsets"), refusedWith(ErrorCode.INVALID_REQUEST, /internal topic of Kafka/));
+  assert.throws(
+    () => newTopic("__consumer_offsets"),
+    refusedWith(ErrorCode.INVALID_REQUEST, /internal topic of Kafka/),
+  );
   assert.equal(newTopic("__debezium-heartbeat").name, "__debezium-heartbeat");
 });
 
@@ -157,7 +215,8 @@ test("a local limit alone does not turn tiering on, and -1 and -2 remove it", ()
   const limited = after(defaults, set("local.retention.ms", "60000"));
   assert.deepEqual(limited.settings, { ...defaults.settings, localRetentionMs: 60_000 });
   const tiered = after(limited, set("remote.storage.enable", "TRUE", limited));
-  for (const value of ["-1", "-2"]) assert.deepEqual(set("local.retention.ms", value, tiered).settings, { localRetentionMs: 0, tiered: true });
+  for (const value of ["-1", "-2"])
+    assert.deepEqual(set("local.retention.ms", value, tiered).settings, { localRetentionMs: 0, tiered: true });
   assert.throws(() => set("local.retention.bytes", "-3"), /at least -2/);
 });
 
@@ -166,8 +225,17 @@ test("uploads stop only on purpose, and every state survives being read and sent
   const off = after(on, set("remote.log.copy.disable", "true", on));
   assert.deepEqual([on.settings.tiered, off.settings.tiered], [true, false]);
   assert.deepEqual(after(off, set("remote.log.copy.disable", "false", off)), on);
-  assert.throws(() => changeOf(replacingEdits([]), on, defaults), refusedWith(ErrorCode.INVALID_CONFIG, /remote.log.copy.disable=true/));
-  assert.deepEqual(after(on, changeOf([edit("remote.storage.enable", "false"), edit("remote.log.delete.on.disable", "true")], on, defaults)), off);
+  assert.throws(
+    () => changeOf(replacingEdits([]), on, defaults),
+    refusedWith(ErrorCode.INVALID_CONFIG, /remote.log.copy.disable=true/),
+  );
+  assert.deepEqual(
+    after(
+      on,
+      changeOf([edit("remote.storage.enable", "false"), edit("remote.log.delete.on.disable", "true")], on, defaults),
+    ),
+    off,
+  );
   for (const topic of [defaults, on, off]) {
     const entries = topicEntries(topic, defaults);
     assert.deepEqual(topicEntries(after(topic, changeOf(replacingEdits(entries), topic, defaults)), defaults), entries);
@@ -175,6 +243,7 @@ test("uploads stop only on purpose, and every state survives being read and sent
 });
 
 test("a controller of an earlier release gets no settings of tiering from a reset", () => {
-  const tieredAt = (level: number) => changeOf(editsAtLevel(replacingEdits([]), level), defaults, defaults).settings?.tiered;
+  const tieredAt = (level: number) =>
+    changeOf(editsAtLevel(replacingEdits([]), level), defaults, defaults).settings?.tiered;
   assert.deepEqual([tieredAt(8), tieredAt(9)], [undefined, false]);
 });

@@ -2,28 +2,49 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kafkaConfigsAfter } from "../../../../../src/base/topics/kafka-configs.js";
 import { resolveTiering, settingsAtLevel } from "../../../../../src/core/cluster/controller/check-topic-settings.js";
-import { ConfigOperation, replacingEdits } from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
+import {
+  ConfigOperation,
+  replacingEdits,
+} from "../../../../../src/protocols/kafka/listener/admin/configs/config-change.js";
 import { topicEntries } from "../../../../../src/protocols/kafka/listener/admin/configs/config-entries.js";
 import { LONG_MAX } from "../../../../../src/protocols/kafka/listener/admin/configs/config-values.js";
 import { keepingChangeOf } from "../../../../../src/protocols/kafka/listener/admin/configs/kept-configs.js";
-import { type ConfigChange, defaultState, type TopicState } from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
+import {
+  type ConfigChange,
+  defaultState,
+  type TopicState,
+} from "../../../../../src/protocols/kafka/listener/admin/configs/topic-configs.js";
 import { settings } from "../../../../core/cluster/examples.js";
 
 const defaults = defaultState({ replicas: 3, settings: { ...settings, segmentAgeMs: 600_000, flush: "batch" } });
 
 function changed(topic: TopicState, change: ConfigChange): TopicState {
   const kafkaConfigs = kafkaConfigsAfter(topic.settings.kafkaConfigs, change.settings?.kafkaConfigs ?? {});
-  return { ...topic, ...change, settings: { ...topic.settings, ...resolveTiering(change.settings ?? {}, topic.settings, true), kafkaConfigs } };
+  return {
+    ...topic,
+    ...change,
+    settings: { ...topic.settings, ...resolveTiering(change.settings ?? {}, topic.settings, true), kafkaConfigs },
+  };
 }
 
-function edited(topic: TopicState, configs: Record<string, string | null>, operation: number = ConfigOperation.set): TopicState {
-  const edits = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: value === null ? ConfigOperation.delete : operation }));
+function edited(
+  topic: TopicState,
+  configs: Record<string, string | null>,
+  operation: number = ConfigOperation.set,
+): TopicState {
+  const edits = Object.entries(configs).map(([name, value]) => ({
+    name,
+    value,
+    configOperation: value === null ? ConfigOperation.delete : operation,
+  }));
   return changed(topic, keepingChangeOf(edits, { topic, defaults }, 9));
 }
 
 const ownOf = (topic: TopicState, localRetentionMs = 0) =>
   Object.fromEntries(
-    topicEntries(topic, { ...defaults, localRetentionMs }).flatMap(({ name, value, configSource }) => (configSource === 1 ? [[name, value]] : [])),
+    topicEntries(topic, { ...defaults, localRetentionMs }).flatMap(({ name, value, configSource }) =>
+      configSource === 1 ? [[name, value]] : [],
+    ),
   );
 
 const DEFINITION = {
@@ -72,7 +93,10 @@ test("a change through Quire's API shows, and setting the definition again undoe
 
 test("max.compaction.lag.ms limits a later segment.ms, which applies when the lag is deleted", () => {
   const topic = edited(edited(defaults, { "max.compaction.lag.ms": "5000" }), { "segment.ms": "9000" });
-  assert.deepEqual([topic.settings.segmentAgeMs, edited(topic, { "max.compaction.lag.ms": null }).settings.segmentAgeMs], [5_000, 9_000]);
+  assert.deepEqual(
+    [topic.settings.segmentAgeMs, edited(topic, { "max.compaction.lag.ms": null }).settings.segmentAgeMs],
+    [5_000, 9_000],
+  );
 });
 
 test("an append continues the list that was set, and a very long list is accepted without being kept", () => {
@@ -82,21 +106,42 @@ test("an append continues the list that was set, and a very long list is accepte
 });
 
 test("neither a limit that Quire does not check nor an invalid stored text is shown", () => {
-  assert.deepEqual(ownOf(edited(defaults, { "message.timestamp.after.max.ms": "3600000" })), { "message.timestamp.after.max.ms": LONG_MAX });
-  assert.deepEqual(ownOf(changed(defaults, { settings: { kafkaConfigs: { "retention.ms": "long", other: "1" } } })), {});
+  assert.deepEqual(ownOf(edited(defaults, { "message.timestamp.after.max.ms": "3600000" })), {
+    "message.timestamp.after.max.ms": LONG_MAX,
+  });
+  assert.deepEqual(
+    ownOf(changed(defaults, { settings: { kafkaConfigs: { "retention.ms": "long", other: "1" } } })),
+    {},
+  );
 });
 
 test("tiering that the brokers turn on for every new topic is not the topic's own", () => {
-  assert.deepEqual([ownOf(changed(defaults, { settings: { localRetentionMs: 60_000 } }), 60_000), ownOf(defaults, 60_000)], [{}, {}]);
+  assert.deepEqual(
+    [ownOf(changed(defaults, { settings: { localRetentionMs: 60_000 } }), 60_000), ownOf(defaults, 60_000)],
+    [{}, {}],
+  );
 });
 
 test("the kept texts are limited, with room for all configurations", () => {
-  const topic = changed(defaults, keepingChangeOf(replacingEdits(topicEntries(defaults, defaults)), { topic: defaults, defaults }, 9));
-  assert.throws(() => kafkaConfigsAfter(topic.settings.kafkaConfigs, { other: "x".repeat(4_000) }), /the limit is 4096/);
+  const topic = changed(
+    defaults,
+    keepingChangeOf(replacingEdits(topicEntries(defaults, defaults)), { topic: defaults, defaults }, 9),
+  );
+  assert.throws(
+    () => kafkaConfigsAfter(topic.settings.kafkaConfigs, { other: "x".repeat(4_000) }),
+    /the limit is 4096/,
+  );
 });
 
 test("below feature level 9, nothing new is stored, and append times are refused", () => {
-  assert.deepEqual(keepingChangeOf([{ name: "message.timestamp.type", value: "CreateTime", configOperation: 0 }], { topic: defaults, defaults }, 8), {});
+  assert.deepEqual(
+    keepingChangeOf(
+      [{ name: "message.timestamp.type", value: "CreateTime", configOperation: 0 }],
+      { topic: defaults, defaults },
+      8,
+    ),
+    {},
+  );
   assert.deepEqual(settingsAtLevel({ timestampType: "create", kafkaConfigs: { preallocate: "true" } }, 8), {});
   assert.throws(() => settingsAtLevel({ timestampType: "append" }, 8), /need feature level 9/);
 });

@@ -10,7 +10,10 @@ function setUp() {
   const fixture = new LoginFixture();
   const { access } = fixture.view;
   const alter = (...alterations: Alteration[]) =>
-    access.apply({ kind: "set-user", user: "ann", verifiers: verifiersOf("ann", alterations, access.user("ann")?.password) }, 0);
+    access.apply(
+      { kind: "set-user", user: "ann", verifiers: verifiersOf("ann", alterations, access.user("ann")?.password) },
+      0,
+    );
   const logIn = (text: string) => fixture.logIn(password("ann", text));
   const isRefused = (text: string) => assert.rejects(logIn(text), { reason: "CREDENTIALS_REFUSED" });
   return { fixture, alter, logIn, isRefused };

@@ -18,10 +18,21 @@ let cluster: MemoryCluster;
 let quire: Quire;
 let kafka: KafkaBrokers;
 before(async () => {
-  cluster = new MemoryCluster({ seed: 1, dateMs: 1_000_000, configs: brokerConfigs(3, { auth: { mode: "optional", allowPlaintext: true } }, ["kafka"]) });
+  cluster = new MemoryCluster({
+    seed: 1,
+    dateMs: 1_000_000,
+    configs: brokerConfigs(3, { auth: { mode: "optional", allowPlaintext: true } }, ["kafka"]),
+  });
   await cluster.start();
   quire = await cluster.connect();
-  kafka = new KafkaBrokers({ ...cluster.startClient(), brokers: [], tls: undefined, login: undefined, clientId: "test", timeoutMs: 60_000 });
+  kafka = new KafkaBrokers({
+    ...cluster.startClient(),
+    brokers: [],
+    tls: undefined,
+    login: undefined,
+    clientId: "test",
+    timeoutMs: 60_000,
+  });
 });
 after(() => cluster.stop());
 
@@ -36,10 +47,15 @@ async function alter(
   await Promise.all(
     edits.map(async ([name, value], at) => {
       const resources = [{ resourceType, resourceName, configs: [{ name, value, configOperation }] }];
-      assert.equal((await kafka.send(broker(first + at), IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode, 0);
+      assert.equal(
+        (await kafka.send(broker(first + at), IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode,
+        0,
+      );
     }),
   );
-  const { results } = await kafka.send(broker(0), DescribeConfigsClient, { resources: [{ resourceType, resourceName, configurationKeys: null }] });
+  const { results } = await kafka.send(broker(0), DescribeConfigsClient, {
+    resources: [{ resourceType, resourceName, configurationKeys: null }],
+  });
   return edits.map(([name]) => results[0]?.configs.find((config) => config.name === name)?.value);
 }
 
@@ -47,7 +63,9 @@ test("simultaneous changes to different keys of a quota both take effect, and so
   const entity = [{ entityType: "user", entityName: "ada" }];
   const limitsAfter = async (remove: boolean) => {
     const ops = ["producer_byte_rate", "consumer_byte_rate"].map((key, at) => ({ key, value: 100 + at, remove }));
-    await Promise.all(ops.map((op, at) => kafka.send(broker(at), AlterClientQuotasClient, { entries: [{ entity, ops: [op] }] })));
+    await Promise.all(
+      ops.map((op, at) => kafka.send(broker(at), AlterClientQuotasClient, { entries: [{ entity, ops: [op] }] })),
+    );
     return (await quire.security.quotas()).map((quota) => [quota.bytesInPerSecond, quota.bytesOutPerSecond]);
   };
   assert.deepEqual(await limitsAfter(false), [[100, 101]]);
@@ -79,7 +97,11 @@ test("simultaneous appends to a list all take effect", async () => {
 
 test("simultaneous credentials for different SCRAM mechanisms both take effect", async () => {
   const credential = { name: "bob", iterations: 4_096, salt: Buffer.from("salt"), saltedPassword: Buffer.alloc(32, 1) };
-  await Promise.all([1, 2].map((mechanism, at) => kafka.send(broker(at), AlterUserScramCredentialsClient, { upsertions: [{ ...credential, mechanism }] })));
+  await Promise.all(
+    [1, 2].map((mechanism, at) =>
+      kafka.send(broker(at), AlterUserScramCredentialsClient, { upsertions: [{ ...credential, mechanism }] }),
+    ),
+  );
   const { results } = await kafka.send(broker(2), DescribeUserScramCredentialsClient, { users: [{ name: "bob" }] });
   assert.equal(results[0]?.credentialInfos.length, 2);
 });

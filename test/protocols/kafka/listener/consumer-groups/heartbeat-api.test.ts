@@ -17,18 +17,47 @@ import { TestGroup } from "../../state/groups/consumer/test-group.js";
 function callOf(principal: string, ...names: string[]): KafkaCall {
   const permissions = { allows: ({ name }: { name: string }) => names.includes(name) };
   const may = async (_operation: string, _resource: string, name: string): Promise<boolean> => names.includes(name);
-  return { version: 1, clientId: "", caller: { principal, address: "127.0.0.1:1" }, permissions, may } as unknown as KafkaCall;
+  return {
+    version: 1,
+    clientId: "",
+    caller: { principal, address: "127.0.0.1:1" },
+    permissions,
+    may,
+  } as unknown as KafkaCall;
 }
 
 test("members and descriptions reveal only the groups and topics that their users may see", async () => {
   const { topics } = new TestGroup().setTopic("open", 1).setTopic("secret", 1);
   const view = { topic: (name: string) => topics.get(name), topics: () => [...topics.values()] };
-  const host = { view, clock: new FakeClock(), logger: silentLogger, settings: defaultKafkaGroupSettings, save: async () => undefined, checkRoom() {} };
+  const host = {
+    view,
+    clock: new FakeClock(),
+    logger: silentLogger,
+    settings: defaultKafkaGroupSettings,
+    save: async () => undefined,
+    checkRoom() {},
+  };
   const membership = new ConsumerMembership(host as unknown as MembershipHost, undefined);
-  const routing = { view, dataPlane: { parts: { get: () => ({ of: () => ({ open: () => membership, membership: () => membership }) }) } } } as unknown as Routing;
-  const fields = { groupId: "g", memberEpoch: 0, rebalanceTimeoutMs: 1, instanceId: null, rackId: null, serverAssignor: null, topicPartitions: [] };
+  const routing = {
+    view,
+    dataPlane: { parts: { get: () => ({ of: () => ({ open: () => membership, membership: () => membership }) }) } },
+  } as unknown as Routing;
+  const fields = {
+    groupId: "g",
+    memberEpoch: 0,
+    rebalanceTimeoutMs: 1,
+    instanceId: null,
+    rackId: null,
+    serverAssignor: null,
+    topicPartitions: [],
+  };
   const join = (call: KafkaCall, subscribedTopicNames: string[], subscribedTopicRegex: string | null = null) =>
-    answerHeartbeat(routing, new TopicPatterns(), { ...fields, memberId: call.caller.principal ?? "", subscribedTopicNames, subscribedTopicRegex }, call);
+    answerHeartbeat(
+      routing,
+      new TopicPatterns(),
+      { ...fields, memberId: call.caller.principal ?? "", subscribedTopicNames, subscribedTopicRegex },
+      call,
+    );
   const guest = callOf("guest", "g", "open");
   assert.equal((await join(callOf("stranger", "open"), ["open"])).errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
   assert.equal((await join(guest, ["secret"])).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkPattern, TopicPatterns } from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
+import {
+  checkPattern,
+  TopicPatterns,
+} from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
 import { finish } from "../../state/groups/consumer/test-group.js";
 
 const topics = (...names: string[]): { name: string }[] => names.map((name) => ({ name }));
@@ -17,7 +20,8 @@ test("a pattern that a backtracking matcher would never finish is answered", () 
 
 test("patterns are refused if they are invalid, need backtracking, or are too large", () => {
   assert.equal(checkPattern("orders\\..*"), undefined);
-  for (const pattern of ["(", "(a)\\1", "(a{1000}){1000}"]) assert.match(checkPattern(pattern) ?? "", /not valid in RE2's syntax/);
+  for (const pattern of ["(", "(a)\\1", "(a{1000}){1000}"])
+    assert.match(checkPattern(pattern) ?? "", /not valid in RE2's syntax/);
   assert.match(checkPattern("a".repeat(2_049)) ?? "", /the limit is 2048/);
   assert.match(checkPattern("[a-z]{1000}".repeat(5)) ?? "", /the limit is 4096/);
 });

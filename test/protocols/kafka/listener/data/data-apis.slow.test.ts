@@ -25,16 +25,36 @@ before(async () => {
 after(() => cluster[Symbol.asyncDispose]());
 
 /** By default, KafkaJS gives up a connection after a second. */
-const kafka = () => new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
+const kafka = () =>
+  new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
 
 /** A batch with one record for each timestamp. The timestamps differ by less than 64. */
 function batchAt(...timestamps: number[]): Buffer {
   const [baseTimestampMs = 0] = timestamps;
   const zigzag = (value: number) => (value << 1) ^ (value >> 31);
-  const records = timestamps.flatMap((timestamp, at) => [14, 0, zigzag(timestamp - baseTimestampMs), zigzag(at), 1, 2, 120, 0]);
+  const records = timestamps.flatMap((timestamp, at) => [
+    14,
+    0,
+    zigzag(timestamp - baseTimestampMs),
+    zigzag(at),
+    1,
+    2,
+    120,
+    0,
+  ]);
   const recordCount = timestamps.length;
-  const header = { baseOffset: 0, offsetSpan: recordCount, recordCount, leaderEpoch: -1, attributes: 0, baseTimestampMs };
-  return writeBatchHeader(Buffer.concat([Buffer.alloc(At.records), Buffer.from(records)]), { ...header, maxTimestampMs: Math.max(...timestamps) });
+  const header = {
+    baseOffset: 0,
+    offsetSpan: recordCount,
+    recordCount,
+    leaderEpoch: -1,
+    attributes: 0,
+    baseTimestampMs,
+  };
+  return writeBatchHeader(Buffer.concat([Buffer.alloc(At.records), Buffer.from(records)]), {
+    ...header,
+    maxTimestampMs: Math.max(...timestamps),
+  });
 }
 
 async function newTopic(name: string) {
@@ -44,7 +64,12 @@ async function newTopic(name: string) {
   return connection;
 }
 
-async function produce(connection: KafkaConnection, name: string, records: Buffer | null, { version = 11, acks = -1 } = {}) {
+async function produce(
+  connection: KafkaConnection,
+  name: string,
+  records: Buffer | null,
+  { version = 11, acks = -1 } = {},
+) {
   const { responses } = await connection.send(ProduceClient, version, {
     acks,
     timeoutMs: 60_000,
@@ -53,27 +78,51 @@ async function produce(connection: KafkaConnection, name: string, records: Buffe
   return responses[0]?.partitionResponses[0] ?? assert.fail("no result");
 }
 
-async function fetch(connection: KafkaConnection, topic: string, fetchOffset: number, { version = 12, isolationLevel = 0, maxWaitMs = 0 } = {}) {
-  const topics = [{ ...(version < 13 ? { topic } : { topicId: topic }), partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }] }];
+async function fetch(
+  connection: KafkaConnection,
+  topic: string,
+  fetchOffset: number,
+  { version = 12, isolationLevel = 0, maxWaitMs = 0 } = {},
+) {
+  const topics = [
+    {
+      ...(version < 13 ? { topic } : { topicId: topic }),
+      partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }],
+    },
+  ];
   const { responses } = await connection.send(FetchClient, version, { maxWaitMs, minBytes: 1, isolationLevel, topics });
   return responses[0]?.partitions[0] ?? assert.fail("no result");
 }
 
 async function offsetAt(connection: KafkaConnection, name: string, timestamp: number, isolationLevel = 0) {
-  const { topics } = await connection.send(ListOffsetsClient, 7, { isolationLevel, topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }] });
+  const { topics } = await connection.send(ListOffsetsClient, 7, {
+    isolationLevel,
+    topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }],
+  });
   return topics[0]?.partitions[0] ?? assert.fail("no result");
 }
 
 test("every version of Fetch returns the bytes that every version of Produce has written, with their offset", async () => {
   const connection = await newTopic("versions");
-  const topicId = (await connection.send(MetadataClient, 12, { topics: [{ name: "versions" }] })).topics[0]?.topicId ?? "";
+  const topicId =
+    (await connection.send(MetadataClient, 12, { topics: [{ name: "versions" }] })).topics[0]?.topicId ?? "";
   for (let version = 4; version <= 13; version++) {
     const batch = batchAt(version, version);
-    const { baseOffset, errorCode } = await produce(connection, "versions", batch, { version: Math.min(version - 1, 11) });
+    const { baseOffset, errorCode } = await produce(connection, "versions", batch, {
+      version: Math.min(version - 1, 11),
+    });
     assert.deepEqual([baseOffset, errorCode], [2 * (version - 4), 0]);
-    const { records, highWatermark, lastStableOffset } = await fetch(connection, version < 13 ? "versions" : topicId, baseOffset + 1, { version });
+    const { records, highWatermark, lastStableOffset } = await fetch(
+      connection,
+      version < 13 ? "versions" : topicId,
+      baseOffset + 1,
+      { version },
+    );
     assert.ok(records);
-    assert.deepEqual([readInt64BE(records, At.baseOffset), highWatermark, lastStableOffset], [baseOffset, baseOffset + 2, baseOffset + 2]);
+    assert.deepEqual(
+      [readInt64BE(records, At.baseOffset), highWatermark, lastStableOffset],
+      [baseOffset, baseOffset + 2, baseOffset + 2],
+    );
     assert.deepEqual(records.subarray(At.magic), batch.subarray(At.magic));
   }
 });
@@ -86,15 +135,30 @@ test("a refused batch gets Kafka's code and a reason, and is not written", async
   assert.equal(refused.errorCode, ErrorCode.CORRUPT_MESSAGE);
   assert.match(refused.errorMessage ?? "", /CRC-32C/);
   assert.equal((await produce(connection, "refusals", null)).errorCode, ErrorCode.INVALID_RECORD);
-  assert.equal((await produce(connection, "refusals", Buffer.concat([batchAt(1), batchAt(2)]))).errorCode, ErrorCode.INVALID_RECORD);
-  await until(() => cluster.brokers.logOf(1).some(({ why }) => /^topic refusals: .*exactly one batch/.test(String(why))), "the reason is logged");
-  assert.equal((await produce(connection, "refusals", batchAt(1), { acks: 2 })).errorCode, ErrorCode.INVALID_REQUIRED_ACKS);
+  assert.equal(
+    (await produce(connection, "refusals", Buffer.concat([batchAt(1), batchAt(2)]))).errorCode,
+    ErrorCode.INVALID_RECORD,
+  );
+  await until(
+    () => cluster.brokers.logOf(1).some(({ why }) => /^topic refusals: .*exactly one batch/.test(String(why))),
+    "the reason is logged",
+  );
+  assert.equal(
+    (await produce(connection, "refusals", batchAt(1), { acks: 2 })).errorCode,
+    ErrorCode.INVALID_REQUIRED_ACKS,
+  );
   assert.equal((await produce(connection, "missing", batchAt(1))).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal((await produce(connection, "$transactions", batchAt(1))).errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
   assert.equal((await offsetAt(connection, "refusals", -1)).offset, 0);
   assert.equal((await fetch(connection, "refusals", 1)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-  assert.equal((await fetch(connection, "missing", 0, { maxWaitMs: 600_000 })).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal((await fetch(connection, "11111111-1111-1111-1111-111111111111", 0, { version: 13 })).errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+  assert.equal(
+    (await fetch(connection, "missing", 0, { maxWaitMs: 600_000 })).errorCode,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  );
+  assert.equal(
+    (await fetch(connection, "11111111-1111-1111-1111-111111111111", 0, { version: 13 })).errorCode,
+    ErrorCode.UNKNOWN_TOPIC_ID,
+  );
 });
 
 test("the log names the limit that a record with acks=0 exceeds", async (context) => {
@@ -103,7 +167,10 @@ test("the log names the limit that a record with acks=0 exceeds", async (context
   context.after(() => producer.disconnect());
   await producer.connect();
   await producer.send({ topic: "unanswered", acks: 0, messages: [{ value: Buffer.alloc(1_500_000) }] });
-  await until(() => cluster.brokers.logOf(1).some(({ why }) => String(why).includes("produce.recordBytesMax")), "the refusal is logged");
+  await until(
+    () => cluster.brokers.logOf(1).some(({ why }) => String(why).includes("produce.recordBytesMax")),
+    "the refusal is logged",
+  );
 });
 
 test("a batch with acks=0 for a missing partition or topic closes its connection, so that the producer refreshes its metadata", async () => {
@@ -123,7 +190,12 @@ test("the errors of a request do not repeat its long names", async () => {
   records.writeInt16BE(KafkaAttribute.transactional, At.attributes);
   records.fill(0, At.producerId, At.recordCount).writeUInt8(1, At.producerEpoch - 1);
   const topicData = [{ name: "names", partitionData: [{ index: 0, records: resealed(records) }] }];
-  const { responses } = await connection.send(ProduceClient, 11, { transactionalId: long, acks: -1, timeoutMs: 60_000, topicData });
+  const { responses } = await connection.send(ProduceClient, 11, {
+    transactionalId: long,
+    acks: -1,
+    timeoutMs: 60_000,
+    topicData,
+  });
   assert.match(responses[0]?.partitionResponses[0]?.errorMessage ?? "", /^transactional id "x{100}"\.\.\. has expired/);
 });
 
@@ -151,8 +223,18 @@ test("batches keep their order while they wait for memory", async () => {
   const connection = await newTopic("order");
   const large = Buffer.concat([batchAt(1).subarray(0, At.records), Buffer.alloc(900_000)]);
   // The broker does not unpack a compressed batch.
-  writeBatchHeader(large, { baseOffset: 0, offsetSpan: 1, recordCount: 1, leaderEpoch: -1, attributes: 1, baseTimestampMs: 1, maxTimestampMs: 1 });
-  const results = await Promise.all(Array.from({ length: 40 }, (_, at) => produce(connection, "order", at % 2 === 0 ? large : batchAt(1))));
+  writeBatchHeader(large, {
+    baseOffset: 0,
+    offsetSpan: 1,
+    recordCount: 1,
+    leaderEpoch: -1,
+    attributes: 1,
+    baseTimestampMs: 1,
+    maxTimestampMs: 1,
+  });
+  const results = await Promise.all(
+    Array.from({ length: 40 }, (_, at) => produce(connection, "order", at % 2 === 0 ? large : batchAt(1))),
+  );
   assert.deepEqual(
     results.map(({ baseOffset }) => baseOffset),
     [...results.keys()],
@@ -176,7 +258,8 @@ test("an offset by time names the exact record, also after a trim within its bat
     return [found.offset, found.timestamp];
   };
   assert.deepEqual(await at(-3), [-1, -1]);
-  for (const batch of [batchAt(100, 160, 110), batchAt(120, 150, 150), batchAt(130)]) await produce(connection, "times", batch);
+  for (const batch of [batchAt(100, 160, 110), batchAt(120, 150, 150), batchAt(130)])
+    await produce(connection, "times", batch);
   assert.deepEqual(await at(105), [1, 160]);
   assert.deepEqual(await at(-3), [1, 160]);
   assert.deepEqual(await at(161), [-1, -1]);
@@ -184,14 +267,19 @@ test("an offset by time names the exact record, also after a trim within its bat
   assert.deepEqual(await at(125), [4, 150]);
   assert.deepEqual(await at(-3), [4, 150]);
   assert.deepEqual([await at(-2), await at(-1)].flat(), [2, -1, 7, -1]);
-  const { topics } = await connection.send(OffsetForLeaderEpochClient, 4, { topics: [{ topic: "times", partitions: [{ partition: 0, leaderEpoch: 0 }] }] });
+  const { topics } = await connection.send(OffsetForLeaderEpochClient, 4, {
+    topics: [{ topic: "times", partitions: [{ partition: 0, leaderEpoch: 0 }] }],
+  });
   assert.deepEqual(topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 0, endOffset: 7 }]);
 });
 
 test("ListOffsets knows the special timestamps of tiers, and takes no later one for a time", async () => {
   const connection = await newTopic("special");
   await produce(connection, "special", batchAt(100));
-  assert.deepEqual([(await offsetAt(connection, "special", -4)).offset, (await offsetAt(connection, "special", -5)).offset], [0, -1]);
+  assert.deepEqual(
+    [(await offsetAt(connection, "special", -4)).offset, (await offsetAt(connection, "special", -5)).offset],
+    [0, -1],
+  );
   for (const timestamp of [-6, -7]) {
     const { errorCode, offset } = await offsetAt(connection, "special", timestamp);
     assert.deepEqual([errorCode, offset], [ErrorCode.UNSUPPORTED_VERSION, -1]);
@@ -205,16 +293,26 @@ test("a consumer of committed records waits for an open transaction, and a marke
   await producer.connect();
   const transaction = await producer.transaction();
   await transaction.send({ topic: "aborted", messages: [{ value: "a" }, { value: "b" }] });
-  assert.deepEqual([(await offsetAt(connection, "aborted", -1)).offset, (await offsetAt(connection, "aborted", -1, 1)).offset], [2, 0]);
+  assert.deepEqual(
+    [(await offsetAt(connection, "aborted", -1)).offset, (await offsetAt(connection, "aborted", -1, 1)).offset],
+    [2, 0],
+  );
   assert.ok((await fetch(connection, "aborted", 0)).records?.length);
   const waiting = fetch(connection, "aborted", 0, { isolationLevel: 1, maxWaitMs: 30_000 });
   await transaction.abort();
   const { records } = await waiting;
   assert.ok(records);
-  assert.deepEqual([readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control], [1, KafkaAttribute.control]);
+  assert.deepEqual(
+    [readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control],
+    [1, KafkaAttribute.control],
+  );
   // kafka-go would deliver a control record at or after its position.
-  const older = (await fetch(connection, "aborted", 1, { version: 10, isolationLevel: 1 })).records ?? assert.fail("no marker");
-  assert.deepEqual([readInt64BE(older, At.baseOffset), older.readInt32BE(At.lastOffsetDelta), recordsOfKafkaBatch(older).length], [0, 1, 1]);
+  const older =
+    (await fetch(connection, "aborted", 1, { version: 10, isolationLevel: 1 })).records ?? assert.fail("no marker");
+  assert.deepEqual(
+    [readInt64BE(older, At.baseOffset), older.readInt32BE(At.lastOffsetDelta), recordsOfKafkaBatch(older).length],
+    [0, 1, 1],
+  );
 });
 
 test("a full fetch may name any session, and an incremental one is refused", async () => {
@@ -237,7 +335,8 @@ test("a search by time looks beyond an open transaction only for a consumer of u
   await producer.connect();
   await (await producer.transaction()).send({ topic: "open", messages: [{ value: "a", timestamp: "100" }] });
   await produce(connection, "open", batchAt(200));
-  const at = async (timestamp: number, isolationLevel: number) => (await offsetAt(connection, "open", timestamp, isolationLevel)).offset;
+  const at = async (timestamp: number, isolationLevel: number) =>
+    (await offsetAt(connection, "open", timestamp, isolationLevel)).offset;
   assert.deepEqual([await at(50, 0), await at(150, 0), await at(-3, 0), await at(150, 1)], [0, 1, 1, -1]);
 });
 
@@ -261,7 +360,10 @@ test("a response names a pause only if its request has exceeded the quota of byt
     const fetched = await connection.send(FetchClient, 12, { topics });
     for (const [at, { throttleTimeMs }] of [produced, fetched].entries()) {
       const expectedMs = 1_000 * (expectedSeconds[at] ?? 0);
-      assert.ok(throttleTimeMs >= expectedMs / 2 && throttleTimeMs <= expectedMs, `${rate}: ${throttleTimeMs} ms instead of ${expectedMs} ms`);
+      assert.ok(
+        throttleTimeMs >= expectedMs / 2 && throttleTimeMs <= expectedMs,
+        `${rate}: ${throttleTimeMs} ms instead of ${expectedMs} ms`,
+      );
     }
   }
 });
@@ -271,7 +373,9 @@ test("a Kafka client sees its quota, and uses it up for Quire's client too", asy
   await newTopic("both");
   await cluster.quire.security.setQuota({ clientId, bytesInPerSecond: 1, bytesOutPerSecond: 500 });
   const connection = await cluster.connect(1, { clientId });
-  const { entries } = await connection.send(DescribeClientQuotasClient, 1, { components: [{ entityType: "client-id", match: clientId }] });
+  const { entries } = await connection.send(DescribeClientQuotasClient, 1, {
+    components: [{ entityType: "client-id", match: clientId }],
+  });
   const values = [
     { key: "producer_byte_rate", value: 1 },
     { key: "consumer_byte_rate", value: 500 },

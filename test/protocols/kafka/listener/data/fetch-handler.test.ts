@@ -11,11 +11,20 @@ import { AT, CompactedCluster, keyedBatch } from "../../../../core/broker/compac
 import { countDiskReads } from "../../../../support/count-disk-reads.js";
 
 /** Returns a function that fetches `maxBytes` on one connection, and returns the offsets of the batches. */
-function consumerOf({ clock, dataPlane, topicId }: CompactedCluster, maxBytes = 256 * KIB): (offset: number) => Promise<number[]> {
+function consumerOf(
+  { clock, dataPlane, topicId }: CompactedCluster,
+  maxBytes = 256 * KIB,
+): (offset: number) => Promise<number[]> {
   const view = { topic: (name: string) => ({ name, topicId }) };
   const handler = new FetchHandler({ routing: { clock, dataPlane, view } } as unknown as KafkaEdge);
   const { signal } = new AbortController();
-  const call = { version: 12, connection: {}, signal, perSecond: () => Number.POSITIVE_INFINITY, charge: () => {} } as unknown as KafkaCall;
+  const call = {
+    version: 12,
+    connection: {},
+    signal,
+    perSecond: () => Number.POSITIVE_INFINITY,
+    charge: () => {},
+  } as unknown as KafkaCall;
   return async (offset) => {
     const topics = [{ topic: AT.topic, partitions: [{ index: 0, offset, maxBytes: 8 * MIB }] }];
     const request: FetchRequest = { sessionId: 0, maxBytes, minBytes: 1, maxWaitMs: 0, isolationLevel: 0, topics };
@@ -31,7 +40,8 @@ test("batches that grow in their conversion are read about once, and responses a
   const value = randomBytes(2 * KIB)
     .toString("hex")
     .repeat(6);
-  for (let at = 0; at < count + 40; at++) await cluster.propose(keyedBatch([`a=${value}`], { isCompressed: at < count }));
+  for (let at = 0; at < count + 40; at++)
+    await cluster.propose(keyedBatch([`a=${value}`], { isCompressed: at < count }));
   const reads = countDiskReads(context, cluster.leader.log);
   const fetch = consumerOf(cluster);
   let next = 0;
@@ -43,7 +53,8 @@ test("batches that grow in their conversion are read about once, and responses a
 
 test("a response exceeds the client's limit only with its first batch, also if batches grow in their conversion", async () => {
   const cluster = await CompactedCluster.start();
-  for (const kib of [300, 100, 100, 100]) await cluster.propose(keyedBatch([`a=${"x".repeat(kib * KIB)}`], { isCompressed: true }));
+  for (const kib of [300, 100, 100, 100])
+    await cluster.propose(keyedBatch([`a=${"x".repeat(kib * KIB)}`], { isCompressed: true }));
   assert.deepEqual([await consumerOf(cluster)(0), await consumerOf(cluster)(1)], [[0], [1, 2]]);
 });
 
@@ -54,7 +65,10 @@ test("other work runs while a fetch converts many small batches", async (context
   const conversions = context.mock.method(KafkaBatches.prototype, "toKafkaBatch");
   const fetched = consumerOf(cluster, 8 * MIB)(0);
   while (conversions.mock.callCount() === 0) await setImmediate();
-  assert.ok(conversions.mock.callCount() < count / 2, `${conversions.mock.callCount()} batches were converted in one turn`);
+  assert.ok(
+    conversions.mock.callCount() < count / 2,
+    `${conversions.mock.callCount()} batches were converted in one turn`,
+  );
   assert.equal((await fetched).length, count);
 });
 

@@ -21,16 +21,32 @@ test("after a batch whose late record is trimmed, a search by time reads only th
   encoder.append(undefined, "trimmed", 900);
   encoder.append(undefined, "kept", 0);
   const body = encoder.take();
-  replica.propose({ kind: EntryKind.records, body, batch: plainHeader(body, { recordCount: 2, baseTimestampMs: 100, maxTimestampMs: 1_000 }) }, () => {});
+  replica.propose(
+    {
+      kind: EntryKind.records,
+      body,
+      batch: plainHeader(body, { recordCount: 2, baseTimestampMs: 100, maxTimestampMs: 1_000 }),
+    },
+    () => {},
+  );
   for (let count = 0; count < 10; count++) replica.add(["v".repeat(600 * KIB)], 100);
   replica.add(["found"], 200);
   await dataPlane.trim(AT, offset(1));
   const [fetch, search] = [t.mock.method(dataPlane, "fetch"), t.mock.method(dataPlane, "listOffset")];
   const { signal } = new AbortController();
   const call = { signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
-  const request = { isolationLevel: 0, topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }] };
-  const { topics } = await listOffsets({ dataPlane, clock: systemClock } as unknown as Routing, request as Parameters<typeof listOffsets>[1], call);
-  assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, errorCode: 0, offset: 12, timestamp: 200, leaderEpoch: 3 }]);
+  const request = {
+    isolationLevel: 0,
+    topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }],
+  };
+  const { topics } = await listOffsets(
+    { dataPlane, clock: systemClock } as unknown as Routing,
+    request as Parameters<typeof listOffsets>[1],
+    call,
+  );
+  assert.deepEqual(topics?.[0]?.partitions, [
+    { partitionIndex: 0, errorCode: 0, offset: 12, timestamp: 200, leaderEpoch: 3 },
+  ]);
   assert.deepEqual(
     fetch.mock.calls.map((each) => each.arguments[0].offset),
     [1, 12],
@@ -45,8 +61,15 @@ test("a search by time that is cancelled while it waits for the disk fails, and 
   const cancelled = new AbortController();
   t.mock.method(dataPlane.pace, "turn", async () => cancelled.abort());
   const call = { signal: cancelled.signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
-  const request = { isolationLevel: 0, topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }] };
-  const { topics } = await listOffsets({ dataPlane, clock: systemClock } as unknown as Routing, request as Parameters<typeof listOffsets>[1], call);
+  const request = {
+    isolationLevel: 0,
+    topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }],
+  };
+  const { topics } = await listOffsets(
+    { dataPlane, clock: systemClock } as unknown as Routing,
+    request as Parameters<typeof listOffsets>[1],
+    call,
+  );
   assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
 });
 
@@ -59,7 +82,9 @@ test("a search by time finds the exact record in a stored Kafka batch whose head
     const records = timestamps.map((timestampMs) => kafkaRecord(null, "v", timestampMs));
     // Earlier releases passed the batch on as it is here.
     const batch = offerKafkaBatch(kafkaBatch(records, { packing: "gzip", maxTimestampMs: -1 }));
-    await new Promise((resolve) => cluster.dataPlane.produce({ ...PRICES, acks: "quorum", timeoutMs: 1_000, batch }, resolve));
+    await new Promise((resolve) =>
+      cluster.dataPlane.produce({ ...PRICES, acks: "quorum", timeoutMs: 1_000, batch }, resolve),
+    );
   }
   const call = { signal: new AbortController().signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
   const partitions = [101, 131, 191, -3].map((timestamp) => ({ partitionIndex: 0, timestamp }));

@@ -15,8 +15,13 @@ const transactionalBatch = (sequence: number): Buffer =>
 
 test("the batches of a transaction keep their order when the rule for its id arrives between them", async () => {
   const sequences: number[] = [];
-  const produceInTransaction = ({ batch }: Write, _id: string, done: (outcome: object) => void) => done({ baseOffset: sequences.push(batch.baseSequence) - 1 });
-  const routing = { clock: new FakeClock(), view: { producerName() {} }, dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produceInTransaction } };
+  const produceInTransaction = ({ batch }: Write, _id: string, done: (outcome: object) => void) =>
+    done({ baseOffset: sequences.push(batch.baseSequence) - 1 });
+  const routing = {
+    clock: new FakeClock(),
+    view: { producerName() {} },
+    dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produceInTransaction },
+  };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
   let hasRule = false;
   let endCatchUp = (_isAllowed: boolean): void => {};
@@ -41,20 +46,31 @@ test("the batches of a transaction keep their order when the rule for its id arr
 
 test("a compressed batch without a possible largest timestamp gets the true one, and is not overtaken while it is unpacked", async () => {
   const stored: number[] = [];
-  const produce = ({ batch }: Write, done: (outcome: object) => void) => done({ baseOffset: stored.push(batch.maxTimestampMs) - 1 });
+  const produce = ({ batch }: Write, done: (outcome: object) => void) =>
+    done({ baseOffset: stored.push(batch.maxTimestampMs) - 1 });
   const routing = { clock: new FakeClock(), dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produce } };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics, logger: silentLogger } as unknown as KafkaEdge);
   const call = { version: 11, connection: {}, caller: { address: "127.0.0.1:1" }, charge() {} } as unknown as KafkaCall;
   const timed = (...timestamps: number[]) => timestamps.map((timestampMs) => kafkaRecord(null, "a", timestampMs));
   const batches = [
     ...ALL_PACKINGS.map((packing, at) => kafkaBatch(timed(50, 100 + at, 70), { packing, maxTimestampMs: -1 })),
-    ...[10, -7, 2 ** 62].flatMap((maxTimestampMs) => (["gzip", "none"] as const).map((packing) => kafkaBatch(timed(50, 90, 10), { packing, maxTimestampMs }))),
+    ...[10, -7, 2 ** 62].flatMap((maxTimestampMs) =>
+      (["gzip", "none"] as const).map((packing) => kafkaBatch(timed(50, 90, 10), { packing, maxTimestampMs })),
+    ),
     kafkaBatch(timed(50), { packing: "gzip", maxTimestampMs: -1, damage: (bytes) => bytes.subarray(0, -3) }),
     kafkaBatch(timed(7)),
   ];
   const responses = await Promise.all(
     batches.map((records) =>
-      handler.produce({ transactionalId: null, acks: -1, timeoutMs: 1_000, topics: [{ name: "orders", partitions: [{ index: 0, records }] }] }, call),
+      handler.produce(
+        {
+          transactionalId: null,
+          acks: -1,
+          timeoutMs: 1_000,
+          topics: [{ name: "orders", partitions: [{ index: 0, records }] }],
+        },
+        call,
+      ),
     ),
   );
   assert.deepEqual(stored, [100, 101, 102, 103, 104, 105, 90, 90, 90, 90, 90, 90, 7]);
@@ -67,12 +83,19 @@ test("a batch needs a producer id of its user, or in a transaction one of its tr
   const routing = { clock: new FakeClock(), view: { producerName() {} }, dataPlane };
   const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
   const permissions = { allows: () => true, refusal: () => new Error("the user may not alter the cluster") };
-  const call = { version: 11, connection: {}, caller: { principal: "eve" }, permissions, charge() {} } as unknown as KafkaCall;
+  const call = {
+    version: 11,
+    connection: {},
+    caller: { principal: "eve" },
+    permissions,
+    charge() {},
+  } as unknown as KafkaCall;
   const codeOf = async (owner: string, transactionalId: string | null): Promise<unknown> => {
     const attributes = transactionalId === null ? 0 : KafkaAttribute.transactional;
     const records = kafkaBatch([kafkaRecord(null, "a")], { attributes, producer: [ownedId(7, owner), 0, 0] });
     const topics = [{ name: "orders", partitions: [{ index: 0, records }] }];
-    return (await handler.produce({ transactionalId, acks: -1, timeoutMs: 1_000, topics }, call))?.topics?.[0]?.partitions?.[0]?.errorCode;
+    return (await handler.produce({ transactionalId, acks: -1, timeoutMs: 1_000, topics }, call))?.topics?.[0]
+      ?.partitions?.[0]?.errorCode;
   };
   const billing = transactionalOwner("billing");
   assert.deepEqual([await codeOf("eve", null), await codeOf(billing, "billing")], [ErrorCode.NONE, ErrorCode.NONE]);

@@ -39,9 +39,17 @@ import { encodeSubscription } from "../consumer-protocol.js";
 
 const GROUP = "Billing / été";
 const metadata = encodeSubscription({ topics: ["orders"] });
-const JOIN = { groupId: GROUP, sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: "consumer", protocols: [{ name: "range", metadata }] };
-const errorOf = (answer: { readonly errorCode: number } | undefined): string => errorNameOf(answer?.errorCode ?? assert.fail("there is no answer"));
-const readerOf = (message: readonly Buffer[]): KafkaReader => new KafkaReader(Buffer.concat(message).subarray(LENGTH_BYTES));
+const JOIN = {
+  groupId: GROUP,
+  sessionTimeoutMs: 10_000,
+  rebalanceTimeoutMs: 10_000,
+  protocolType: "consumer",
+  protocols: [{ name: "range", metadata }],
+};
+const errorOf = (answer: { readonly errorCode: number } | undefined): string =>
+  errorNameOf(answer?.errorCode ?? assert.fail("there is no answer"));
+const readerOf = (message: readonly Buffer[]): KafkaReader =>
+  new KafkaReader(Buffer.concat(message).subarray(LENGTH_BYTES));
 const rule = (operation: AccessRule["operation"], resource: AccessRule["resource"], name: string): AccessRule => ({
   principal: "",
   deny: false,
@@ -50,7 +58,10 @@ const rule = (operation: AccessRule["operation"], resource: AccessRule["resource
   name,
 });
 
-/** The handlers of a broker that coordinates all groups, and knows the topics `orders` and `payments`. Requests and responses pass the codecs. */
+/**
+ * The handlers of a broker that coordinates all groups, and knows the topics `orders` and `payments`. Requests and
+ * responses pass the codecs.
+ */
 function broker() {
   const { clock, view, replicas, dataPlane } = fixture();
   attachGroups(dataPlane, { initialRebalanceDelayMs: 0, offsetsRetentionMs: 60_000, sessionTimeoutMs: 45_000 });
@@ -61,15 +72,32 @@ function broker() {
   }
   const groups = { groups: () => [], group: () => undefined };
   const kafkaCalls = { ensureCoordinators: async () => {} };
-  const routing = { view, clock, dataPlane, groups, kafkaCalls, queues: dataPlane.queues, topicLookup: { catchUp: async () => false } };
-  const apis = groupApis({ routing, logger: silentLogger, addressOf: () => ({ host: "one", port: 1 }) } as unknown as KafkaEdge);
+  const routing = {
+    view,
+    clock,
+    dataPlane,
+    groups,
+    kafkaCalls,
+    queues: dataPlane.queues,
+    topicLookup: { catchUp: async () => false },
+  };
+  const apis = groupApis({
+    routing,
+    logger: silentLogger,
+    addressOf: () => ({ host: "one", port: 1 }),
+  } as unknown as KafkaEdge);
   const connection = new AbortController();
   const user = { rules: [rule("all", "group", "*"), rule("all", "topic", "*")] };
 
-  async function send<Request, Response>(client: ClientCodec<Request, Response>, version: number, request: NoInfer<Request>): Promise<Response> {
+  async function send<Request, Response>(
+    client: ClientCodec<Request, Response>,
+    version: number,
+    request: NoInfer<Request>,
+  ): Promise<Response> {
     const { codec, handle } = apis.find((api) => api.codec.key === client.key) ?? assert.fail(client.name);
     const permissions = { allows: (permission: Permission) => allows(user.rules, permission) };
-    const may: KafkaCall["may"] = async (operation, resource, name) => permissions.allows({ operation, resource, name });
+    const may: KafkaCall["may"] = async (operation, resource, name) =>
+      permissions.allows({ operation, resource, name });
     const caller = { principal: "user", address: "10.0.0.7:5000" };
     const call = {
       ...ownCall(() => 30_000, connection.signal),
@@ -84,7 +112,9 @@ function broker() {
     const header = { apiVersion: version, correlationId: 1, clientId: "app" };
     const received = readerOf(encodeRequest(client, header, request));
     readRequestHeader(received);
-    const answered = readerOf(encodeResponse(codec, header, await handle(readRequestBody(codec, received, version), call)));
+    const answered = readerOf(
+      encodeResponse(codec, header, await handle(readRequestBody(codec, received, version), call)),
+    );
     answered.int32();
     return readResponseBody(client, answered, version);
   }
@@ -93,19 +123,34 @@ function broker() {
     ...{ send, user, connection, replicas, view, dataPlane, clock },
     async member() {
       const { memberId, generationId } = await send(JoinGroupClient, 3, JOIN);
-      await send(SyncGroupClient, 3, { groupId: GROUP, memberId, generationId, assignments: [{ memberId, assignment: Buffer.from("share") }] });
+      await send(SyncGroupClient, 3, {
+        groupId: GROUP,
+        memberId,
+        generationId,
+        assignments: [{ memberId, assignment: Buffer.from("share") }],
+      });
       return { groupId: GROUP, memberId, generationId };
     },
     /** Returns the error for each topic. */
     async commit(names: string[], { committedMetadata = "text", memberId = "", generationId = -1 } = {}) {
-      const topics = names.map((name) => ({ name, partitions: [{ partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: 3, committedMetadata }] }));
-      const response = await send(OffsetCommitClient, 9, { groupId: GROUP, memberId, generationIdOrMemberEpoch: generationId, topics });
+      const topics = names.map((name) => ({
+        name,
+        partitions: [{ partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: 3, committedMetadata }],
+      }));
+      const response = await send(OffsetCommitClient, 9, {
+        groupId: GROUP,
+        memberId,
+        generationIdOrMemberEpoch: generationId,
+        topics,
+      });
       return response.topics.map(({ partitions }) => errorOf(partitions[0]));
     },
     async fetch(names: string[] | null, { version = 7, requireStable = false } = {}) {
       const topics = names?.map((name) => ({ name, partitionIndexes: [0] })) ?? null;
       const response = await send(OffsetFetchClient, version, { groupId: GROUP, topics, requireStable });
-      const each = response.topics.flatMap(({ name, partitions }) => partitions.map((one) => `${name} ${one.committedOffset} ${errorOf(one)}`));
+      const each = response.topics.flatMap(({ name, partitions }) =>
+        partitions.map((one) => `${name} ${one.committedOffset} ${errorOf(one)}`),
+      );
       return response.errorCode === 0 ? each : errorOf(response);
     },
   };
@@ -117,17 +162,26 @@ test("a member joins, is described and leaves in every version", async () => {
     const upTo = (max: number): number => Math.min(version, max);
     const first = await send(JoinGroupClient, version, JOIN);
     assert.equal(errorOf(first), version < 4 ? "NONE" : "MEMBER_ID_REQUIRED");
-    const { memberId, generationId, leader, members } = version < 4 ? first : await send(JoinGroupClient, version, { ...JOIN, memberId: first.memberId });
+    const { memberId, generationId, leader, members } =
+      version < 4 ? first : await send(JoinGroupClient, version, { ...JOIN, memberId: first.memberId });
     assert.deepEqual([generationId, leader, members], [1, memberId, [{ memberId, groupInstanceId: null, metadata }]]);
     const [member, assignment] = [{ groupId: GROUP, memberId, generationId }, Buffer.of(0, 255)];
-    assert.deepEqual((await send(SyncGroupClient, upTo(5), { ...member, assignments: [{ memberId, assignment }] })).assignment, assignment);
+    assert.deepEqual(
+      (await send(SyncGroupClient, upTo(5), { ...member, assignments: [{ memberId, assignment }] })).assignment,
+      assignment,
+    );
     assert.equal(errorOf(await send(HeartbeatClient, upTo(4), member)), "NONE");
     const [group, unknown] = (await send(DescribeGroupsClient, upTo(5), { groups: [GROUP, "other", GROUP] })).groups;
     assert.deepEqual([group?.groupState, group?.protocolData, unknown?.groupState], ["Stable", "range", "Dead"]);
     const client = { clientId: "app", clientHost: "/10.0.0.7" };
-    assert.deepEqual(group?.members, [{ memberId, groupInstanceId: null, ...client, memberMetadata: metadata, memberAssignment: assignment }]);
+    assert.deepEqual(group?.members, [
+      { memberId, groupInstanceId: null, ...client, memberMetadata: metadata, memberAssignment: assignment },
+    ]);
     const leave = async () => {
-      const response = await send(LeaveGroupClient, upTo(5), { groupId: GROUP, ...(version < 3 ? { memberId } : { members: [{ memberId }] }) });
+      const response = await send(LeaveGroupClient, upTo(5), {
+        groupId: GROUP,
+        ...(version < 3 ? { memberId } : { members: [{ memberId }] }),
+      });
       return errorOf(version < 3 ? response : response.members[0]);
     };
     assert.deepEqual([await leave(), await leave()], ["NONE", "UNKNOWN_MEMBER_ID"]);
@@ -139,11 +193,29 @@ test("an administrator removes members from a group of the consumer protocol", a
   const coordinator = kafkaGroupsOf(dataPlane).of(GROUP);
   const group = coordinator.open(GROUP, "consumer", ConsumerMembership) as ConsumerMembership;
   const beat = (memberId: string, epoch: number, instanceId = "") =>
-    group.heartbeat({ memberId, epoch, owned: {}, profile: { instanceId, topics: ["orders"] }, match: () => assert.fail() });
+    group.heartbeat({
+      memberId,
+      epoch,
+      owned: {},
+      profile: { instanceId, topics: ["orders"] },
+      match: () => assert.fail(),
+    });
   await Promise.all([beat("a", 0, "A"), beat("b", 0), beat("c", 0, "C")]);
-  const members = [{ groupInstanceId: "A" }, { memberId: "b" }, { memberId: "former", groupInstanceId: "C" }, { groupInstanceId: "D" }, { memberId: "d" }];
+  const members = [
+    { groupInstanceId: "A" },
+    { memberId: "b" },
+    { memberId: "former", groupInstanceId: "C" },
+    { groupInstanceId: "D" },
+    { memberId: "d" },
+  ];
   const response = await send(LeaveGroupClient, 5, { groupId: GROUP, members });
-  assert.deepEqual(response.members.map(errorOf), ["NONE", "NONE", "FENCED_INSTANCE_ID", "UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID"]);
+  assert.deepEqual(response.members.map(errorOf), [
+    "NONE",
+    "NONE",
+    "FENCED_INSTANCE_ID",
+    "UNKNOWN_MEMBER_ID",
+    "UNKNOWN_MEMBER_ID",
+  ]);
   assert.deepEqual([...(coordinator.stored.groups.get(GROUP)?.membership?.members.keys() ?? [])], ["c"]);
   await beat("c", 1);
   assert.equal(group.state, "Stable");
@@ -152,13 +224,33 @@ test("an administrator removes members from a group of the consumer protocol", a
 
 test("a commit stores the offsets that are valid, with their text and leader epoch", async () => {
   const { commit, fetch, send } = broker();
-  assert.deepEqual(await commit(["orders", "missing", KAFKA_GROUPS_TOPIC]), ["NONE", "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_OR_PARTITION"]);
+  assert.deepEqual(await commit(["orders", "missing", KAFKA_GROUPS_TOPIC]), [
+    "NONE",
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    "UNKNOWN_TOPIC_OR_PARTITION",
+  ]);
   assert.deepEqual(await commit(["payments"], { committedMetadata: "x".repeat(4_097) }), ["OFFSET_METADATA_TOO_LARGE"]);
-  assert.deepEqual(await fetch(["orders", "payments", "missing", "orders"]), ["orders 5 NONE", "payments -1 NONE", "missing -1 NONE"]);
-  const { groups } = await send(OffsetFetchClient, 9, { groups: [GROUP, "other", GROUP].map((groupId) => ({ groupId, topics: null })) });
+  assert.deepEqual(await fetch(["orders", "payments", "missing", "orders"]), [
+    "orders 5 NONE",
+    "payments -1 NONE",
+    "missing -1 NONE",
+  ]);
+  const { groups } = await send(OffsetFetchClient, 9, {
+    groups: [GROUP, "other", GROUP].map((groupId) => ({ groupId, topics: null })),
+  });
   assert.deepEqual(
     groups.map(({ topics }) => topics),
-    [[{ name: "orders", partitions: [{ partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: 3, metadata: "text", errorCode: 0 }] }], []],
+    [
+      [
+        {
+          name: "orders",
+          partitions: [
+            { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: 3, metadata: "text", errorCode: 0 },
+          ],
+        },
+      ],
+      [],
+    ],
   );
 });
 
@@ -219,12 +311,17 @@ test("the wait for a marker ends with the term of the coordinator", async () => 
 test("a broker that does not lead, or cannot confirm that it leads, reports no offsets", async () => {
   const { commit, fetch, replicas } = broker();
   await commit(["orders"]);
-  for (const replica of replicas.values()) replica.readIndexFails = new QuireError("NOT_LEADER", "another broker leads");
+  for (const replica of replicas.values())
+    replica.readIndexFails = new QuireError("NOT_LEADER", "another broker leads");
   assert.equal(await fetch(["orders"]), "NOT_COORDINATOR");
-  for (const replica of replicas.values()) replica.readIndexFails = new QuireError("QUORUM_UNAVAILABLE", "too few replicas have answered");
+  for (const replica of replicas.values())
+    replica.readIndexFails = new QuireError("QUORUM_UNAVAILABLE", "too few replicas have answered");
   assert.equal(await fetch(["orders"]), "NOT_COORDINATOR");
   for (const replica of replicas.values()) replica.stepDown(null);
-  assert.deepEqual([await fetch(["orders"], { version: 1 }), await commit(["orders"])], [["orders -1 NOT_COORDINATOR"], ["NOT_COORDINATOR"]]);
+  assert.deepEqual(
+    [await fetch(["orders"], { version: 1 }), await commit(["orders"])],
+    [["orders -1 NOT_COORDINATOR"], ["NOT_COORDINATOR"]],
+  );
 });
 
 test("a member that waits for a rebalance does not hold up a listener that stops", async () => {
@@ -239,11 +336,19 @@ test("a member that waits for a rebalance does not hold up a listener that stops
 test("lists are filtered by state and type in any case, and by the caller's permissions", async () => {
   const { member, send, user } = broker();
   await member();
-  await send(OffsetCommitClient, 2, { groupId: "tool", topics: [{ name: "orders", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }] });
+  await send(OffsetCommitClient, 2, {
+    groupId: "tool",
+    topics: [{ name: "orders", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }],
+  });
   const list = async (filters = {}) =>
-    (await send(ListGroupsClient, 5, filters)).groups.map(({ groupId, protocolType }) => `${groupId}:${protocolType}`).sort();
+    (await send(ListGroupsClient, 5, filters)).groups
+      .map(({ groupId, protocolType }) => `${groupId}:${protocolType}`)
+      .sort();
   assert.deepEqual(await list({ typesFilter: ["Classic"] }), [`${GROUP}:consumer`, "tool:"]);
-  assert.deepEqual([await list({ statesFilter: ["EMPTY"] }), await list({ typesFilter: ["consumer"] })], [["tool:"], []]);
+  assert.deepEqual(
+    [await list({ statesFilter: ["EMPTY"] }), await list({ typesFilter: ["consumer"] })],
+    [["tool:"], []],
+  );
   user.rules = [rule("describe", "group", "tool")];
   assert.deepEqual(await list(), ["tool:"]);
 });
@@ -264,13 +369,17 @@ test("each request needs its permission on the group", async () => {
       errorOf(await send(LeaveGroupClient, 3, { groupId: GROUP })),
       ...(await commit(["orders"], self)),
     ],
-    delete: [errorOf((await send(DeleteGroupsClient, 2, { groupsNames: [GROUP] })).results[0]), errorOf(await send(OffsetDeleteClient, 0, { groupId: GROUP }))],
+    delete: [
+      errorOf((await send(DeleteGroupsClient, 2, { groupsNames: [GROUP] })).results[0]),
+      errorOf(await send(OffsetDeleteClient, 0, { groupId: GROUP })),
+    ],
   });
   for (const operation of ["write", "describe", "read", "delete"] as const) {
     user.rules = [rule(operation, "group", operation === "write" ? "other" : GROUP), rule("all", "topic", "*")];
     for (const [needed, errors] of Object.entries(await outcomes())) {
       const isAllowed = operation !== "write" && (needed === operation || needed === "describe");
-      for (const error of errors) assert.equal(error !== "GROUP_AUTHORIZATION_FAILED", isAllowed, `${needed} with ${operation}: ${errors}`);
+      for (const error of errors)
+        assert.equal(error !== "GROUP_AUTHORIZATION_FAILED", isAllowed, `${needed} with ${operation}: ${errors}`);
     }
   }
 });
@@ -280,15 +389,25 @@ test("offsets need a permission on their topic too", async () => {
   await commit(["orders", "payments"]);
   user.rules = [rule("all", "group", GROUP), rule("describe", "topic", "orders")];
   assert.deepEqual(await commit(["orders"]), ["TOPIC_AUTHORIZATION_FAILED"]);
-  assert.deepEqual([await fetch(null), await fetch(["payments"])], [["orders 5 NONE"], ["payments -1 TOPIC_AUTHORIZATION_FAILED"]]);
+  assert.deepEqual(
+    [await fetch(null), await fetch(["payments"])],
+    [["orders 5 NONE"], ["payments -1 TOPIC_AUTHORIZATION_FAILED"]],
+  );
 });
 
 test("FindCoordinator answers each key by itself, and names the limit of a group id", async () => {
   const { send } = broker();
-  const [found, refused] = (await send(FindCoordinatorClient, 4, { coordinatorKeys: [GROUP, "x".repeat(1_025)] })).coordinators;
+  const [found, refused] = (await send(FindCoordinatorClient, 4, { coordinatorKeys: [GROUP, "x".repeat(1_025)] }))
+    .coordinators;
   assert.deepEqual(found, { key: GROUP, nodeId: 1, host: "one", port: 1, errorCode: 0, errorMessage: null });
-  assert.deepEqual([errorOf(refused), refused?.errorMessage], ["INVALID_GROUP_ID", "the group id has 1025 bytes; it must have 1 to 1024"]);
-  assert.equal(errorOf(await send(FindCoordinatorClient, 1, { key: "id", keyType: 1 })), "TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+  assert.deepEqual(
+    [errorOf(refused), refused?.errorMessage],
+    ["INVALID_GROUP_ID", "the group id has 1025 bytes; it must have 1 to 1024"],
+  );
+  assert.equal(
+    errorOf(await send(FindCoordinatorClient, 1, { key: "id", keyType: 1 })),
+    "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  );
   assert.equal(errorOf(await send(JoinGroupClient, 5, { ...JOIN, groupId: "" })), "INVALID_GROUP_ID");
 });
 

@@ -13,7 +13,13 @@ import { ListOffsetsClient } from "../../../../../src/protocols/kafka/tools/wire
 import { ProduceClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
 import type { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import { KafkaCluster } from "../../../../support/kafka-cluster.js";
-import { kafkaBatch, kafkaRecord, PACKINGS, type Packing, recordsOfKafkaBatch } from "../../../../support/kafka-records.js";
+import {
+  kafkaBatch,
+  kafkaRecord,
+  PACKINGS,
+  type Packing,
+  recordsOfKafkaBatch,
+} from "../../../../support/kafka-records.js";
 import { until, WAIT_MS_MAX } from "../../../../support/until.js";
 import { messageSet, resealedMessage } from "./message-set.js";
 
@@ -28,20 +34,27 @@ before(async () => {
 after(() => cluster[Symbol.asyncDispose]());
 
 async function newTopic(name: string) {
-  const topics = [{ name, numPartitions: 1, replicationFactor: 1, configs: [{ name: "segment.ms", value: "7200000" }] }];
+  const topics = [
+    { name, numPartitions: 1, replicationFactor: 1, configs: [{ name: "segment.ms", value: "7200000" }] },
+  ];
   await connection.send(CreateTopicsClient, 0, { topics, timeoutMs: WAIT_MS_MAX });
   const offsetsAt = async (timestamp: number) =>
-    (await connection.send(ListOffsetsClient, 0, { topics: [{ name, partitions: [{ timestamp }] }] })).topics[0]?.partitions[0]?.oldStyleOffsets;
+    (await connection.send(ListOffsetsClient, 0, { topics: [{ name, partitions: [{ timestamp }] }] })).topics[0]
+      ?.partitions[0]?.oldStyleOffsets;
   await until(async () => (await offsetsAt(-1))?.length === 1, "the partition is served");
   return {
     offsetsAt,
     async produce(version: number, records: Buffer) {
       const request = { acks: -1, timeoutMs: WAIT_MS_MAX, topicData: [{ name, partitionData: [{ records }] }] };
-      return (await connection.send(ProduceClient, version, request)).responses[0]?.partitionResponses[0] ?? assert.fail();
+      return (
+        (await connection.send(ProduceClient, version, request)).responses[0]?.partitionResponses[0] ?? assert.fail()
+      );
     },
     async fetch(version: number, fetchOffset: number, partitionMaxBytes = 1_000_000) {
       const request = { topics: [{ topic: name, partitions: [{ fetchOffset, partitionMaxBytes }] }] };
-      return (await connection.send(FetchClient, version, request)).responses[0]?.partitions[0]?.records ?? assert.fail();
+      return (
+        (await connection.send(FetchClient, version, request)).responses[0]?.partitions[0]?.records ?? assert.fail()
+      );
     },
   };
 }
@@ -70,7 +83,9 @@ test("current consumers read the messages of Produce 0 to 2, in every compressio
 test("a request does not overtake one that is being converted", async () => {
   const { produce } = await newTopic("ordered");
   const set = messageSet(RECORDS);
-  const results = await Promise.all([packed(set, "gzip"), set, kafkaBatch(RECORDS)].map((records) => produce(2, records)));
+  const results = await Promise.all(
+    [packed(set, "gzip"), set, kafkaBatch(RECORDS)].map((records) => produce(2, records)),
+  );
   assert.deepEqual(
     results.map(({ baseOffset }) => baseOffset),
     [0, 3, 6],
@@ -89,7 +104,8 @@ test("a message set with one bad message is refused as a whole", async () => {
     [packed(set, "zstd"), "UNSUPPORTED_COMPRESSION_TYPE"],
     [packed(messageSet([kafkaRecord("a", "b", -2)]), "gzip"), "INVALID_TIMESTAMP"],
   ] as const;
-  for (const [bad, error] of refusals) assert.equal(errorNameOf((await produce(2, Buffer.concat([set, bad]))).errorCode), error);
+  for (const [bad, error] of refusals)
+    assert.equal(errorNameOf((await produce(2, Buffer.concat([set, bad]))).errorCode), error);
   assert.equal(errorNameOf((await produce(3, set)).errorCode), "UNSUPPORTED_FOR_MESSAGE_FORMAT");
   assert.deepEqual(await offsetsAt(-1), [0]);
 });
@@ -100,9 +116,14 @@ test("Fetch 0 to 3 get the messages from their offset up to their limit, and at 
   await produce(11, kafkaBatch(first, { packing: "zstd" }));
   await produce(11, kafkaBatch(RECORDS));
   for (const [version, magic] of [0, 0, 1, 1].entries()) {
-    const range = (from: number, to: number) => messageSet([...first, ...RECORDS].slice(from, to), { magic, offset: from });
+    const range = (from: number, to: number) =>
+      messageSet([...first, ...RECORDS].slice(from, to), { magic, offset: from });
     assert.deepEqual(await fetch(version, 1), range(1, 7));
-    assert.deepEqual(await fetch(version, 0, 1_000), range(0, 3), "the small messages of the next batch do not overtake the large one");
+    assert.deepEqual(
+      await fetch(version, 0, 1_000),
+      range(0, 3),
+      "the small messages of the next batch do not overtake the large one",
+    );
     assert.deepEqual(await fetch(version, 3, 1_000), range(3, 4));
     assert.deepEqual(await fetch(version, 0, range(0, 4).length + 1), range(0, 4));
   }
@@ -111,7 +132,11 @@ test("Fetch 0 to 3 get the messages from their offset up to their limit, and at 
 test("a few messages do not keep the memory of their whole batch", async () => {
   const batch = kafkaBatch([...RECORDS, kafkaRecord("large", "x".repeat(1_000_000))], { packing: "gzip" });
   const wanted = { partition: "id/0", fetchVersion: 3, offset: 0, bytesMax: 1_000 };
-  const { bytes } = await new ToMessageSets(systemClock).messagesOf({ index: 1, term: 1, baseOffset: 0 } as Frame, batch, wanted);
+  const { bytes } = await new ToMessageSets(systemClock).messagesOf(
+    { index: 1, term: 1, baseOffset: 0 } as Frame,
+    batch,
+    wanted,
+  );
   assert.deepEqual(bytes, messageSet(RECORDS));
   assert.ok(bytes.buffer.byteLength <= Buffer.poolSize);
 });
@@ -120,7 +145,9 @@ test("version 0 of ListOffsets finds the start, a time and the end, and that of 
   const { produce, offsetsAt } = await newTopic("described");
   await produce(2, messageSet(RECORDS));
   assert.deepEqual(await Promise.all([-2, 2_500, 9_000, -1].map(offsetsAt)), [[0], [2], [3], [3]]);
-  const { results } = await connection.send(DescribeConfigsClient, 0, { resources: [{ resourceType: 2, resourceName: "described" }] });
+  const { results } = await connection.send(DescribeConfigsClient, 0, {
+    resources: [{ resourceType: 2, resourceName: "described" }],
+  });
   const isDefault = (wanted: string) => results[0]?.configs.find(({ name }) => name === wanted)?.isDefault;
   assert.deepEqual([isDefault("segment.ms"), isDefault("cleanup.policy")], [false, true]);
 });

@@ -16,45 +16,85 @@ import { RecordsCursor, RecordsEncoder } from "../../../../../src/wire/codecs/re
 import { uncompressKafkaRecords } from "../../../../../src/wire/compression/uncompress-kafka-records.js";
 import { kafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.js";
 import { frame } from "../../../../support/frames.js";
-import { ALL_PACKINGS, type KafkaRecord, kafkaBatch, kafkaRecord, PACKINGS, recordsOfKafkaBatch, resealed } from "../../../../support/kafka-records.js";
+import {
+  ALL_PACKINGS,
+  type KafkaRecord,
+  kafkaBatch,
+  kafkaRecord,
+  PACKINGS,
+  recordsOfKafkaBatch,
+  resealed,
+} from "../../../../support/kafka-records.js";
 import { kafkaRecords } from "./record-arbitraries.js";
 
 const LIMITS = { recordBytesMax: MIB, batchBytesMax: 2 * MIB };
 const PLACE = { ...frame({ index: 1, baseOffset: 2 ** 40 }), term: term(7) };
 
-const stored = (body: Buffer): Frame => ({ ...PLACE, bodyFormat: BodyFormat.kafkaBatch, batch: checkBatch(offerKafkaBatch(body), LIMITS), body });
+const stored = (body: Buffer): Frame => ({
+  ...PLACE,
+  bodyFormat: BodyFormat.kafkaBatch,
+  batch: checkBatch(offerKafkaBatch(body), LIMITS),
+  body,
+});
 
 function quireFrame(plain: Buffer, recordCount: number, baseTimestampMs: number, isCompressed = false): Frame {
   const body = isCompressed ? gzipSync(plain) : plain;
   const header = plainHeader(body, { recordCount, baseTimestampMs, maxTimestampMs: baseTimestampMs });
-  return { ...PLACE, body, batch: { ...header, compression: isCompressed ? Compression.gzip : Compression.none, uncompressedBytes: plain.length } };
+  return {
+    ...PLACE,
+    body,
+    batch: {
+      ...header,
+      compression: isCompressed ? Compression.gzip : Compression.none,
+      uncompressedBytes: plain.length,
+    },
+  };
 }
 
-const toRecords = ({ batch, body }: Frame): Promise<Buffer> => kafkaToRecords("it", { baseTimestampMs: batch.baseTimestampMs, body });
+const toRecords = ({ batch, body }: Frame): Promise<Buffer> =>
+  kafkaToRecords("it", { baseTimestampMs: batch.baseTimestampMs, body });
 const toKafka = async (of: Frame): Promise<Buffer> => await new KafkaBatches(systemClock).toKafkaBatch(of, 0);
 
 function decoded(body: Buffer, baseTimestampMs: number): KafkaRecord[] {
   const records: KafkaRecord[] = [];
   for (const cursor = new RecordsCursor(body); cursor.next(); ) {
-    const headers = cursor.headers().map(({ key, value, isNull }) => ({ key: Buffer.from(key), value: isNull ? null : value }));
-    records.push({ key: cursor.key ?? null, value: cursor.value ?? null, headers, timestampMs: baseTimestampMs + cursor.timestampDeltaMs });
+    const headers = cursor
+      .headers()
+      .map(({ key, value, isNull }) => ({ key: Buffer.from(key), value: isNull ? null : value }));
+    records.push({
+      key: cursor.key ?? null,
+      value: cursor.value ?? null,
+      headers,
+      timestampMs: baseTimestampMs + cursor.timestampDeltaMs,
+    });
   }
   return records;
 }
 
 const withTextKeys = (records: readonly KafkaRecord[]): KafkaRecord[] =>
-  records.map((record) => ({ ...record, headers: record.headers.map(({ key, value }) => ({ key: Buffer.from(key.toString()), value })) }));
+  records.map((record) => ({
+    ...record,
+    headers: record.headers.map(({ key, value }) => ({ key: Buffer.from(key.toString()), value })),
+  }));
 
 test("a Kafka batch of any compression has the same records in Quire's format, and again in Kafka's", async () => {
   await fc.assert(
-    fc.asyncProperty(kafkaRecords, fc.constantFrom(...ALL_PACKINGS), fc.boolean(), async (records, packing, isCompressed) => {
-      const kafka = stored(kafkaBatch(records, { packing }));
-      const { baseTimestampMs, maxTimestampMs } = kafka.batch;
-      assert.equal(maxTimestampMs, Math.max(0, ...records.map(({ timestampMs }) => timestampMs)));
-      const body = await toRecords(kafka);
-      assert.deepEqual(decoded(body, baseTimestampMs), withTextKeys(records));
-      assert.deepEqual(recordsOfKafkaBatch(await toKafka(quireFrame(body, records.length, baseTimestampMs, isCompressed))), records);
-    }),
+    fc.asyncProperty(
+      kafkaRecords,
+      fc.constantFrom(...ALL_PACKINGS),
+      fc.boolean(),
+      async (records, packing, isCompressed) => {
+        const kafka = stored(kafkaBatch(records, { packing }));
+        const { baseTimestampMs, maxTimestampMs } = kafka.batch;
+        assert.equal(maxTimestampMs, Math.max(0, ...records.map(({ timestampMs }) => timestampMs)));
+        const body = await toRecords(kafka);
+        assert.deepEqual(decoded(body, baseTimestampMs), withTextKeys(records));
+        assert.deepEqual(
+          recordsOfKafkaBatch(await toKafka(quireFrame(body, records.length, baseTimestampMs, isCompressed))),
+          records,
+        );
+      },
+    ),
     { numRuns: 200 },
   );
 });
@@ -64,7 +104,11 @@ test("the records of Quire's client become the batch that a Kafka client would w
     fc.asyncProperty(kafkaRecords.map(withTextKeys), async (records) => {
       const encoder = new RecordsEncoder();
       for (const { key, value, headers, timestampMs } of records) {
-        const own = headers.map((header) => ({ key: header.key.toString(), value: header.value ?? "", isNull: header.value === null }));
+        const own = headers.map((header) => ({
+          key: header.key.toString(),
+          value: header.value ?? "",
+          isNull: header.value === null,
+        }));
         encoder.append(key ?? undefined, value ?? undefined, timestampMs - 100, own);
       }
       const expected = kafkaBatch(records);
@@ -76,8 +120,16 @@ test("the records of Quire's client become the batch that a Kafka client would w
 });
 
 test("all records of a batch with the time of its append have the largest timestamp", async () => {
-  const kafka = stored(kafkaBatch([kafkaRecord("a", "1", 5), kafkaRecord("b", "2", 9)], { attributes: KafkaAttribute.logAppendTime, maxTimestampMs: 70 }));
-  assert.deepEqual(decoded(await toRecords(kafka), kafka.batch.baseTimestampMs), [kafkaRecord("a", "1", 70), kafkaRecord("b", "2", 70)]);
+  const kafka = stored(
+    kafkaBatch([kafkaRecord("a", "1", 5), kafkaRecord("b", "2", 9)], {
+      attributes: KafkaAttribute.logAppendTime,
+      maxTimestampMs: 70,
+    }),
+  );
+  assert.deepEqual(decoded(await toRecords(kafka), kafka.batch.baseTimestampMs), [
+    kafkaRecord("a", "1", 70),
+    kafkaRecord("b", "2", 70),
+  ]);
 });
 
 test("a search by time finds the first record that is late enough, in both formats", async () => {
@@ -88,7 +140,8 @@ test("a search by time finds the first record that is late enough, in both forma
     ),
   );
   for (const each of [kafka, quireFrame(await toRecords(kafka), 4, 20, true)]) {
-    const find = (position: number, timestampMs: number) => findTimestamp(each, { offset: PLACE.baseOffset + position, timestampMs }, systemClock);
+    const find = (position: number, timestampMs: number) =>
+      findTimestamp(each, { offset: PLACE.baseOffset + position, timestampMs }, systemClock);
     assert.deepEqual(await find(0, 21), { offset: PLACE.baseOffset + 2, timestampMs: 40 });
     assert.deepEqual(await find(1, 10), { offset: PLACE.baseOffset + 1, timestampMs: 10 });
     assert.equal(await find(3, 31), undefined);
@@ -100,18 +153,30 @@ test("readers share a conversion, but partitions do not, and a batch that grows 
   for (let count = 0; count < 3; count++) encoder.append(undefined, Buffer.alloc(MIB), 0);
   const large = quireFrame(encoder.take(), 3, 0, true);
   const batches = new KafkaBatches(systemClock);
-  const [first, second, other] = await Promise.all([batches.toKafkaBatch(large, 0), batches.toKafkaBatch(large, 0), batches.toKafkaBatch(large, 1)]);
+  const [first, second, other] = await Promise.all([
+    batches.toKafkaBatch(large, 0),
+    batches.toKafkaBatch(large, 0),
+    batches.toKafkaBatch(large, 1),
+  ]);
   assert.ok(first === second && first === batches.toKafkaBatch({ ...large }, 0) && first !== other);
   assert.ok(first.length < limits.batchBytes);
   assert.equal(recordsOfKafkaBatch(first).length, 3);
-  await assert.rejects(toKafka({ ...large, batch: { ...large.batch, recordCount: 4 } }), { reason: "CORRUPT_BATCH", message: /3 records instead of 4/ });
+  await assert.rejects(toKafka({ ...large, batch: { ...large.batch, recordCount: 4 } }), {
+    reason: "CORRUPT_BATCH",
+    message: /3 records instead of 4/,
+  });
 });
 
 test("a batch names its producer in Quire's terms, and gets the largest timestamp that its client left out", () => {
   const records = [kafkaRecord("a", "1", 5), kafkaRecord(null, "2", 9)];
   const plain = offerKafkaBatch(kafkaBatch(records, { maxTimestampMs: -1 }));
-  assert.deepEqual([plain.producerId, plain.producerEpoch, plain.baseSequence, plain.maxTimestampMs, plain.kafka.firstKeyless], [0, 0, 0, 9, 1]);
-  const own = offerKafkaBatch(kafkaBatch(records, { producer: [2 ** 40, 3, 8], attributes: KafkaAttribute.transactional }));
+  assert.deepEqual(
+    [plain.producerId, plain.producerEpoch, plain.baseSequence, plain.maxTimestampMs, plain.kafka.firstKeyless],
+    [0, 0, 0, 9, 1],
+  );
+  const own = offerKafkaBatch(
+    kafkaBatch(records, { producer: [2 ** 40, 3, 8], attributes: KafkaAttribute.transactional }),
+  );
   assert.deepEqual([own.producerId, own.producerEpoch, own.baseSequence, own.isTransactional], [2 ** 40, 3, 8, true]);
 });
 
@@ -141,17 +206,28 @@ test("a batch that breaks a rule is refused with the reason", () => {
 test("records that are cut off, or that expand beyond the limit, are refused in every compression", async () => {
   const tooMany = Buffer.alloc(limits.uncompressedBytes + 1);
   for (const packing of ALL_PACKINGS.filter((name) => name !== "none")) {
-    const cutOff = stored(kafkaBatch([kafkaRecord("a", "a value")], { packing, damage: (bytes) => bytes.subarray(0, -3) }));
+    const cutOff = stored(
+      kafkaBatch([kafkaRecord("a", "a value")], { packing, damage: (bytes) => bytes.subarray(0, -3) }),
+    );
     await assert.rejects(toRecords(cutOff), { reason: "CORRUPT_BATCH", message: /^it cannot be read/ }, packing);
     const [code, pack] = PACKINGS[packing];
-    await assert.rejects(uncompressKafkaRecords(code, pack(tooMany)), { reason: "CORRUPT_BATCH", message: /at most 67108864 bytes/ }, packing);
+    await assert.rejects(
+      uncompressKafkaRecords(code, pack(tooMany)),
+      { reason: "CORRUPT_BATCH", message: /at most 67108864 bytes/ },
+      packing,
+    );
   }
 });
 
 test("zstd can have several frames without a stated size, which count towards one limit", async () => {
-  const repeated = (blocks: number): Buffer => Buffer.from(`28b52ffd0058${"02001061".repeat(blocks - 1)}03001061`, "hex");
-  assert.ok((await uncompressKafkaRecords(4, Buffer.concat([repeated(1), repeated(2)]))).equals(Buffer.alloc(3 * 131_072, "a")));
-  await assert.rejects(uncompressKafkaRecords(4, Buffer.concat([repeated(8), repeated(505)])), { reason: "CORRUPT_BATCH" });
+  const repeated = (blocks: number): Buffer =>
+    Buffer.from(`28b52ffd0058${"02001061".repeat(blocks - 1)}03001061`, "hex");
+  assert.ok(
+    (await uncompressKafkaRecords(4, Buffer.concat([repeated(1), repeated(2)]))).equals(Buffer.alloc(3 * 131_072, "a")),
+  );
+  await assert.rejects(uncompressKafkaRecords(4, Buffer.concat([repeated(8), repeated(505)])), {
+    reason: "CORRUPT_BATCH",
+  });
 });
 
 test("zstd may demand the window of its highest level", async () => {

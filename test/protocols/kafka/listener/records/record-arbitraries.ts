@@ -2,7 +2,9 @@ import fc from "fast-check";
 import { limits } from "../../../../../src/base/limits.js";
 import type { KafkaRecord } from "../../../../support/kafka-records.js";
 
-const bytes = fc.oneof(fc.uint8Array({ maxLength: 4 }), fc.uint8Array({ minLength: 40, maxLength: 200 })).map((array) => Buffer.from(array));
+const bytes = fc
+  .oneof(fc.uint8Array({ maxLength: 4 }), fc.uint8Array({ minLength: 40, maxLength: 200 }))
+  .map((array) => Buffer.from(array));
 const orNull = fc.option(bytes, { freq: 3 });
 const text = fc.string({ unit: "grapheme", maxLength: 3 }).map((key) => Buffer.from(key));
 const header = fc.record({ key: fc.oneof(text, bytes), value: orNull }, { noNullPrototype: true });
@@ -10,6 +12,9 @@ const timestampMs = fc.oneof(fc.integer({ min: -1, max: 200 }), fc.integer({ min
 
 /** The records of a batch, with nulls, empty fields, header keys that are not text, and timestamps in any order. */
 export const kafkaRecords: fc.Arbitrary<KafkaRecord[]> = fc.array(
-  fc.record({ key: orNull, value: orNull, headers: fc.array(header, { maxLength: 3 }), timestampMs }, { noNullPrototype: true }),
+  fc.record(
+    { key: orNull, value: orNull, headers: fc.array(header, { maxLength: 3 }), timestampMs },
+    { noNullPrototype: true },
+  ),
   { minLength: 1, maxLength: 5 },
 );

@@ -49,7 +49,8 @@ const fakeApi = (key: number, name: string): ApiCodec<Buffer, Answer> & ClientCo
 });
 const [PRODUCE, FETCH, HEARTBEAT] = [fakeApi(0, "Produce"), fakeApi(1, "Fetch"), fakeApi(12, "Heartbeat")];
 const SOME = Buffer.from("some");
-const requestOf = (api: typeof PRODUCE, bytes = SOME): Buffer => Buffer.concat(encodeRequest(api, { apiVersion: 3, correlationId: 0, clientId: "raw" }, bytes));
+const requestOf = (api: typeof PRODUCE, bytes = SOME): Buffer =>
+  Buffer.concat(encodeRequest(api, { apiVersion: 3, correlationId: 0, clientId: "raw" }, bytes));
 
 interface Scene {
   readonly limits?: Partial<ListenerLimits>;
@@ -63,26 +64,57 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limit
   const [clock, warnings, address] = [new FakeClock(), [] as string[], `127.0.0.1:${port}`];
   const shared = { logger: recordingLogger(warnings), metrics: noOpMetrics };
   const started: { readonly call: KafkaCall; answer(answer: Answer | undefined): void }[] = [];
-  const rates = { bytesInPerSecond: 0, bytesOutPerSecond: 0, recordsInPerSecond: 0, recordsOutPerSecond: 0, requestsPerSecond: 0 };
+  const rates = {
+    bytesInPerSecond: 0,
+    bytesOutPerSecond: 0,
+    recordsInPerSecond: 0,
+    recordsOutPerSecond: 0,
+    requestsPerSecond: 0,
+  };
   const only = quota && { user: "", clientId: "*", connections: 0, ...rates, ...quota };
-  const quotaOf = ({ user, clientId }: Pick<Quota, "user" | "clientId">) => (user === "" && clientId === "*" ? only : undefined);
+  const quotaOf = ({ user, clientId }: Pick<Quota, "user" | "clientId">) =>
+    user === "" && clientId === "*" ? only : undefined;
   const access = { quotaCount: only ? 1 : 0, quota: quotaOf, watch: () => () => {} };
   const view = { ready: true, featureLevel };
   const audit = (): void => {};
-  const authorizer = new Authorizer({ view: view as never, catchUp: async () => {}, administrators: loginPolicy?.administrators ?? [], audit });
+  const authorizer = new Authorizer({
+    view: view as never,
+    catchUp: async () => {},
+    administrators: loginPolicy?.administrators ?? [],
+    audit,
+  });
   const quotas = new Quotas({ ...shared, access, clock, waitingCallsMax: 10 });
   const connections = new ConnectionRegistry({ nodeId: 1, clock, random: systemRandom });
-  const guards = { logins: undefined, isRequired: false, allowPlaintext: false, ...loginPolicy, authorizer, quotas, audit, connections };
+  const guards = {
+    logins: undefined,
+    isRequired: false,
+    allowPlaintext: false,
+    ...loginPolicy,
+    authorizer,
+    quotas,
+    audit,
+    connections,
+  };
   const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
   const listener = new KafkaListener({
     ...shared,
     ...{ openSession, statistics: {} as never, settings: {} as never },
     port: { name: "kafka", title: "Kafka", featureLevel: KAFKA_LEVEL, listen: address, advertise: address },
-    sockets: new SocketServer({ ...shared, listenSockets: listenNodeSockets, tls: undefined, view, openSession, clock, limits }),
+    sockets: new SocketServer({
+      ...shared,
+      listenSockets: listenNodeSockets,
+      tls: undefined,
+      view,
+      openSession,
+      clock,
+      limits,
+    }),
     routing: { clock, view } as never,
     logBytesOf: () => undefined,
     apis: () =>
-      [PRODUCE, FETCH, HEARTBEAT].map((api) => serve(api, (_request, call) => new Promise<Answer | undefined>((answer) => started.push({ call, answer })))),
+      [PRODUCE, FETCH, HEARTBEAT].map((api) =>
+        serve(api, (_request, call) => new Promise<Answer | undefined>((answer) => started.push({ call, answer }))),
+      ),
   });
   await listener.start();
   const clients: { destroy(): void }[] = [];
@@ -183,7 +215,9 @@ test("a client that reads a large response slowly keeps its connection when memo
 });
 
 test("half a request keeps its memory only until others have waited for a while", async (t) => {
-  const scene = await listen(t, { limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY } });
+  const scene = await listen(t, {
+    limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY },
+  });
   const large = requestOf(PRODUCE, Buffer.alloc(100 * KIB));
   for (const at of [0, 1]) {
     // The answered heartbeat shows that the listener has the bytes behind it.
@@ -198,7 +232,10 @@ test("half a request keeps its memory only until others have waited for a while"
 
 test("large requests that wait for a long time leave their memory to a producer, and lose it if they are too many", async (t) => {
   const loginPolicy = { isRequired: false, allowPlaintext: true, administrators: [], logins: {} as never };
-  const scene = await listen(t, { loginPolicy, limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY } });
+  const scene = await listen(t, {
+    loginPolicy,
+    limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY },
+  });
   const send = async (api: typeof PRODUCE) => (await scene.raw()).write(requestOf(api, Buffer.alloc(100 * KIB)));
   for (const [at, api] of [FETCH, FETCH, PRODUCE, PRODUCE].entries()) {
     await send(api);
@@ -219,8 +256,15 @@ test("large requests that wait for a long time leave their memory to a producer,
 
 test("no request starts after the login was revoked, even before the periodic check", async (t) => {
   let refusal: QuireError | undefined;
-  const logins = { logIn: () => ({ user: "ada" }), lifetimeMs: () => 0, watch: () => () => {}, refusalOf: () => refusal };
-  const scene = await listen(t, { loginPolicy: { isRequired: true, allowPlaintext: true, administrators: ["ada"], logins: logins as never } });
+  const logins = {
+    logIn: () => ({ user: "ada" }),
+    lifetimeMs: () => 0,
+    watch: () => () => {},
+    refusalOf: () => refusal,
+  };
+  const scene = await listen(t, {
+    loginPolicy: { isRequired: true, allowPlaintext: true, administrators: ["ada"], logins: logins as never },
+  });
   const client = await scene.client();
   await client.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
   await client.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from("\0ada\0secret") });

@@ -12,7 +12,8 @@ function framed(body: Buffer): Buffer {
   return Buffer.concat([length, body]);
 }
 
-const readerOf = (budget: RequestBudget, resume = (): void => {}): RequestReader => new RequestReader({ budget, checkLength() {}, resume });
+const readerOf = (budget: RequestBudget, resume = (): void => {}): RequestReader =>
+  new RequestReader({ budget, checkLength() {}, resume });
 
 test("requests come out whole and in order, wherever their bytes are cut", () => {
   const lengths = fc.array(fc.constantFrom(0, 1, 5, 300, 40 * KIB), { maxLength: 6 });
@@ -31,7 +32,8 @@ test("requests come out whole and in order, wherever their bytes are cut", () =>
         if (at % chunksPerRead !== 0 && rest.length > 0) continue;
         for (let request = reader.next(); request !== undefined; request = reader.next()) {
           const following = sent[read.push(request)];
-          const isVisible = following !== undefined && following.length <= 300 && reader.unreadBytes >= 4 + following.length;
+          const isVisible =
+            following !== undefined && following.length <= 300 && reader.unreadBytes >= 4 + following.length;
           assert.deepEqual(reader.peekSmall(), isVisible ? following : undefined);
         }
       }
@@ -60,7 +62,12 @@ test("large requests wait for memory in order, small ones pass, and an abandoned
     reader.next();
     return reader;
   };
-  const [huge, large, third, fourth] = [begin("huge", 4 * MIB), begin("large", 400 * KIB), begin("third", 400 * KIB), begin("fourth", 40 * KIB)];
+  const [huge, large, third, fourth] = [
+    begin("huge", 4 * MIB),
+    begin("large", 400 * KIB),
+    begin("third", 400 * KIB),
+    begin("fourth", 40 * KIB),
+  ];
   const small = begin("small", 100);
   assert.deepEqual(
     [huge, large, third, fourth, small].map(({ isWaitingForMemory }) => isWaitingForMemory),

@@ -41,12 +41,22 @@ export class ShareClient {
 
   /** Null deletes the configuration. */
   async configure(name: string, value: string | null): Promise<string> {
-    const resources = [{ resourceType: 32, resourceName: this.#ids.groupId, configs: [{ name, value, configOperation: Number(value === null) }] }];
+    const resources = [
+      {
+        resourceType: 32,
+        resourceName: this.#ids.groupId,
+        configs: [{ name, value, configOperation: Number(value === null) }],
+      },
+    ];
     return errorNameOf((await this.ask(IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode ?? -1);
   }
 
   heartbeat(memberEpoch: number) {
-    return this.ask(ShareGroupHeartbeatClient, { ...this.#ids, memberEpoch, subscribedTopicNames: memberEpoch === 0 ? [this.#ids.groupId] : null });
+    return this.ask(ShareGroupHeartbeatClient, {
+      ...this.#ids,
+      memberEpoch,
+      subscribedTopicNames: memberEpoch === 0 ? [this.#ids.groupId] : null,
+    });
   }
 
   async join(): Promise<this> {
@@ -91,9 +101,22 @@ export class ShareClient {
     return found;
   }
 
-  async acknowledge([firstOffset, lastOffset]: readonly [number, number], ...acknowledgeTypes: number[]): Promise<string> {
-    const topics = [{ topicId: this.#topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [{ firstOffset, lastOffset, acknowledgeTypes }] }] }];
-    const request = { ...this.#ids, shareSessionEpoch: this.epoch++, isRenewAck: acknowledgeTypes.includes(Type.renew), topics };
+  async acknowledge(
+    [firstOffset, lastOffset]: readonly [number, number],
+    ...acknowledgeTypes: number[]
+  ): Promise<string> {
+    const topics = [
+      {
+        topicId: this.#topicId,
+        partitions: [{ partitionIndex: 0, acknowledgementBatches: [{ firstOffset, lastOffset, acknowledgeTypes }] }],
+      },
+    ];
+    const request = {
+      ...this.#ids,
+      shareSessionEpoch: this.epoch++,
+      isRenewAck: acknowledgeTypes.includes(Type.renew),
+      topics,
+    };
     const { errorCode, responses } = await this.kafka.brokers.send(this.leader, ShareAcknowledgeClient, request);
     return errorNameOf(errorCode || (responses[0]?.partitions[0]?.errorCode ?? -1));
   }

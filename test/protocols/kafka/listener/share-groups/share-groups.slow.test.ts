@@ -25,23 +25,44 @@ const DATE_MS = 1_000_000_000;
 const accessTo = (memory: MemoryCluster) => ({ ...memory.startClient(), brokers: [`${hostOf(1)}:9092`] });
 
 const produce = (client: ShareClient, name: string, records: Buffer, transactionalId: string | null = null) =>
-  client.ask(ProduceClient, { transactionalId, acks: -1, timeoutMs: 5_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] });
+  client.ask(ProduceClient, {
+    transactionalId,
+    acks: -1,
+    timeoutMs: 5_000,
+    topicData: [{ name, partitionData: [{ index: 0, records }] }],
+  });
 
 async function produceAborted(client: ShareClient, name: string): Promise<void> {
   const { producerId, producerEpoch } = await client.kafka.retrying(async () => {
     await client.ask(FindCoordinatorClient, { keyType: 1, coordinatorKeys: [name] });
-    return succeeded("beginning", await client.ask(InitProducerIdClient, { transactionalId: name, transactionTimeoutMs: 60_000 }));
+    return succeeded(
+      "beginning",
+      await client.ask(InitProducerIdClient, { transactionalId: name, transactionTimeoutMs: 60_000 }),
+    );
   });
-  const owner = { v3AndBelowTransactionalId: name, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch };
+  const owner = {
+    v3AndBelowTransactionalId: name,
+    v3AndBelowProducerId: producerId,
+    v3AndBelowProducerEpoch: producerEpoch,
+  };
   await client.ask(AddPartitionsToTxnClient, { ...owner, v3AndBelowTopics: [{ name, partitions: [0] }] });
-  await produce(client, name, kafkaBatch([kafkaRecord(null, "aborted")], { attributes: 0x10, producer: [producerId, producerEpoch, 0] }), name);
+  await produce(
+    client,
+    name,
+    kafkaBatch([kafkaRecord(null, "aborted")], { attributes: 0x10, producer: [producerId, producerEpoch, 0] }),
+    name,
+  );
   await client.ask(EndTxnClient, { transactionalId: name, producerId, producerEpoch, committed: false });
 }
 
 let cluster: MemoryCluster;
 let quire: Quire;
 before(async () => {
-  cluster = new MemoryCluster({ seed: 1, dateMs: DATE_MS, configs: brokerConfigs(1, { "auth.mode": "optional" }, ["kafka"]) });
+  cluster = new MemoryCluster({
+    seed: 1,
+    dateMs: DATE_MS,
+    configs: brokerConfigs(1, { "auth.mode": "optional" }, ["kafka"]),
+  });
   await cluster.start();
   quire = await cluster.connect();
 });
@@ -80,7 +101,10 @@ test("a lock expires unless it is renewed, and only the holder of a record can a
   await cluster.clock.advance("2s");
   assert.deepEqual(await other.take(1), ["1:b#2"]);
   assert.equal(await one.acknowledge([1, 2 ** 50], Type.accept), "INVALID_RECORD_STATE");
-  assert.deepEqual([await one.acknowledge([0, 0], Type.accept), await other.acknowledge([1, 1], Type.accept)], ["NONE", "NONE"]);
+  assert.deepEqual(
+    [await one.acknowledge([0, 0], Type.accept), await other.acknowledge([1, 1], Type.accept)],
+    ["NONE", "NONE"],
+  );
 });
 
 test("a session refuses wrong requests, and returns its records when it or its connection closes", async () => {
@@ -130,7 +154,8 @@ test("a member gets the records that compaction has left, within the limits of i
 
 test("a group can begin at an age, and its members get added partitions", async () => {
   const { topic, one, other } = await given("age", "a", { start: "by_duration:PT30M" });
-  for (const wrong of ["first", "by_duration:P", "by_duration:1h"]) assert.equal(await one.configure("share.auto.offset.reset", wrong), "INVALID_CONFIG");
+  for (const wrong of ["first", "by_duration:P", "by_duration:1h"])
+    assert.equal(await one.configure("share.auto.offset.reset", wrong), "INVALID_CONFIG");
   await cluster.clock.advance("1h");
   await topic.send("b");
   assert.deepEqual(await (await one.join()).take(1), ["1:b#1"]);
@@ -143,7 +168,8 @@ test("a group can begin at an age, and its members get added partitions", async 
 test("a user needs permissions, obeys its quota, and cannot act as the member of another user", async () => {
   const { one } = await given("guarded", "abcd");
   const login = { mechanism: "PLAIN", user: "ann", password: "a long enough password" } as const;
-  const rule = (resource: "group" | "topic") => ({ principal: "user:ann", operation: "read", resource, name: "guarded" }) as const;
+  const rule = (resource: "group" | "topic") =>
+    ({ principal: "user:ann", operation: "read", resource, name: "guarded" }) as const;
   await quire.security.createUser(login.user, { password: login.password });
   await quire.security.setQuota({ user: login.user, recordsOutPerSecond: 2 });
   await quire.security.changeRules({ add: [rule("group")] });
@@ -151,7 +177,10 @@ test("a user needs permissions, obeys its quota, and cannot act as the member of
   assert.equal((await ann.heartbeat(0)).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   await quire.security.changeRules({ add: [rule("topic")] });
   assert.equal(await ann.configure("share.delivery.count.limit", "1"), "GROUP_AUTHORIZATION_FAILED");
-  assert.equal((await ann.ask(AlterShareGroupOffsetsClient, { groupId: "guarded" })).errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
+  assert.equal(
+    (await ann.ask(AlterShareGroupOffsetsClient, { groupId: "guarded" })).errorCode,
+    ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  );
   await ann.join();
   await (await one.join()).take(1);
   assert.deepEqual(await ann.fetch(), ["1:b#1", "2:c#1"]);
@@ -174,7 +203,10 @@ test("only an unused group is reset or deleted, and a reset repeats nothing in a
   await one.acknowledge([0, 2], Type.release, Type.accept, Type.accept);
   assert.deepEqual([await reset(0, 1), await remove()], [ErrorCode.NON_EMPTY_GROUP, ErrorCode.NON_EMPTY_GROUP]);
   await one.heartbeat(-1);
-  assert.deepEqual([await reset(1, 0), await reset(0, 1), await reset(1, 0)], [ErrorCode.INVALID_REQUEST, ErrorCode.NONE, ErrorCode.NONE]);
+  assert.deepEqual(
+    [await reset(1, 0), await reset(0, 1), await reset(1, 0)],
+    [ErrorCode.INVALID_REQUEST, ErrorCode.NONE, ErrorCode.NONE],
+  );
   const { groups } = await one.ask(DescribeShareGroupOffsetsClient, { groups: [{ groupId: "admin", topics: null }] });
   assert.deepEqual(
     groups[0]?.topics[0]?.partitions.map(({ startOffset, lag }) => `${startOffset}+${lag}`),
@@ -184,7 +216,10 @@ test("only an unused group is reset or deleted, and a reset repeats nothing in a
   assert.equal(await remove(), ErrorCode.NON_EMPTY_GROUP);
   await one.acknowledge([1, 2], Type.accept);
   assert.equal(await remove(), ErrorCode.NONE);
-  assert.equal((await one.ask(ShareGroupDescribeClient, { groupIds: ["admin"] })).groups[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  assert.equal(
+    (await one.ask(ShareGroupDescribeClient, { groupIds: ["admin"] })).groups[0]?.errorCode,
+    ErrorCode.GROUP_ID_NOT_FOUND,
+  );
   const { configResources } = await one.ask(ListConfigResourcesClient, { resourceTypes: [32] });
   assert.ok(configResources.some(({ resourceName }) => resourceName === "admin"));
   await commitGroupOffsets(one.kafka, "admin", [{ topic: "admin", partition: 0, offset: 0 }]);
@@ -195,12 +230,20 @@ test("a queue group of Quire survives DeleteGroups, and keeps its retries unless
   const { topic, one } = await given("native", "ab");
   const queue = topic.queue("native");
   await queue.create({ retries: { attempts: 20 } });
-  assert.equal((await one.ask(DeleteGroupsClient, { groupsNames: ["native"] })).results[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  assert.equal(
+    (await one.ask(DeleteGroupsClient, { groupsNames: ["native"] })).results[0]?.errorCode,
+    ErrorCode.GROUP_ID_NOT_FOUND,
+  );
   assert.equal(await one.configure("share.delivery.count.limit", null), "NONE");
   const login = { mechanism: "PLAIN", user: "bob", password: "a long enough password" } as const;
   await quire.security.createUser(login.user, { password: login.password });
-  await quire.security.changeRules({ add: [{ principal: "user:bob", operation: "alter", resource: "group", name: "native" }] });
-  assert.equal(await new ShareClient(accessTo(cluster), "native", { login }).configure("share.delivery.count.limit", "1"), "TOPIC_AUTHORIZATION_FAILED");
+  await quire.security.changeRules({
+    add: [{ principal: "user:bob", operation: "alter", resource: "group", name: "native" }],
+  });
+  assert.equal(
+    await new ShareClient(accessTo(cluster), "native", { login }).configure("share.delivery.count.limit", "1"),
+    "TOPIC_AUTHORIZATION_FAILED",
+  );
   assert.equal((await queue.describe()).retries.attempts, 20);
 });
 
@@ -213,7 +256,10 @@ test("a group is not deleted while a leader cannot report its workers", async ()
   await one.heartbeat(-1);
   cluster.kill((await topic.describe()).partitionStates.find(({ leader }) => leader !== 1)?.leader ?? assert.fail());
   await cluster.clock.advance("5s");
-  const { errorCode, errorMessage } = await one.ask(DeleteShareGroupOffsetsClient, { groupId: "jobs", topics: [{ topicName: "jobs" }] });
+  const { errorCode, errorMessage } = await one.ask(DeleteShareGroupOffsetsClient, {
+    groupId: "jobs",
+    topics: [{ topicName: "jobs" }],
+  });
   assert.equal(errorCode, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
   assert.match(errorMessage ?? "", /has not reported the workers/);
 });
@@ -244,7 +290,10 @@ test("the queue group of a share group cannot be deleted while a member works", 
   await one.join();
   await one.take(1);
   await cluster.clock.advance("1s");
-  await assert.rejects(topic.queue("in-use").delete(), { reason: "GROUP_NOT_EMPTY", message: /quire queue drain in-use/ });
+  await assert.rejects(topic.queue("in-use").delete(), {
+    reason: "GROUP_NOT_EMPTY",
+    message: /quire queue drain in-use/,
+  });
   await one.acknowledge([0, 0], Type.accept);
   await topic.queue("in-use").delete();
 });

@@ -11,7 +11,9 @@ import { ProducerIds } from "../../../../../src/server/routing/producer-ids.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
-/** Starts producers at the same time on a broker that has no producer ids yet. Returns the coordinators of their ids. */
+/**
+ * Starts producers at the same time on a broker that has no producer ids yet. Returns the coordinators of their ids.
+ */
 async function startTogether(transactionalIds: readonly string[]): Promise<number[]> {
   let blocks = 0;
   async function reserveProducerIds(count: number): Promise<unknown> {
@@ -30,7 +32,9 @@ async function startTogether(transactionalIds: readonly string[]): Promise<numbe
   const edge = new TransactionEdge({ routing, producerIds: new ProducerIds(routing) } as KafkaEdge);
   const call = { version: 4, caller: {}, may: async () => true } as unknown as KafkaCall;
   const fields = { transactionTimeoutMs: 1_000, producerId: -1, producerEpoch: -1 };
-  const responses = await Promise.all(transactionalIds.map((transactionalId) => initProducerId(edge, { transactionalId, ...fields }, call)));
+  const responses = await Promise.all(
+    transactionalIds.map((transactionalId) => initProducerId(edge, { transactionalId, ...fields }, call)),
+  );
   return responses.map(({ producerId = -1 }) => coordinatorOf(producerId).partition);
 }
 

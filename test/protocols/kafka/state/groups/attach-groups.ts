@@ -2,7 +2,13 @@ import type { LocalDataPlane } from "../../../../../src/core/broker/data-plane.j
 import type { KafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
 
-export const defaultKafkaGroupSettings: KafkaGroupSettings = { initialRebalanceDelayMs: 300, offsetsRetentionMs: 7 * 86_400_000, sessionTimeoutMs: 45_000 };
+export const defaultKafkaGroupSettings: KafkaGroupSettings = {
+  initialRebalanceDelayMs: 300,
+  offsetsRetentionMs: 7 * 86_400_000,
+  sessionTimeoutMs: 45_000,
+};
 
-export const attachGroups = ({ parts, services }: LocalDataPlane, settings = defaultKafkaGroupSettings): LocalKafkaGroups =>
-  parts.add(new LocalKafkaGroups({ ...services, settings }));
+export const attachGroups = (
+  { parts, services }: LocalDataPlane,
+  settings = defaultKafkaGroupSettings,
+): LocalKafkaGroups => parts.add(new LocalKafkaGroups({ ...services, settings }));

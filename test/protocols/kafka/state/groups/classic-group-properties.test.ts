@@ -11,7 +11,10 @@ class Client {
   assignment: string | undefined;
   #members: readonly string[] = [];
   #mustJoin = true;
-  #asked: { readonly kind: "join"; readonly is: Asked<JoinAnswer> } | { readonly kind: "sync"; readonly is: Asked<SyncAnswer> } | undefined;
+  #asked:
+    | { readonly kind: "join"; readonly is: Asked<JoinAnswer> }
+    | { readonly kind: "sync"; readonly is: Asked<SyncAnswer> }
+    | undefined;
   readonly #slot: number;
   readonly #world: World;
 
@@ -35,7 +38,9 @@ class Client {
     else if ("assignment" in answer) this.#world.assigned(this, answer.assignment);
     else {
       ({ memberId: this.memberId, generation: this.generation } = answer);
-      this.#members = answer.skipAssignment ? [] : answer.members.map(({ memberId, instanceId }) => `${memberId}=${instanceId ?? memberId}`);
+      this.#members = answer.skipAssignment
+        ? []
+        : answer.members.map(({ memberId, instanceId }) => `${memberId}=${instanceId ?? memberId}`);
       this.#mustJoin = false;
     }
     return true;
@@ -48,7 +53,15 @@ class Client {
     if (this.#mustJoin) {
       this.assignment = undefined;
       const offered = this.#slot % 2 === 0 ? protocols("range", "sticky") : protocols("sticky", "range");
-      this.#asked = { kind: "join", is: driver.enter(`m${this.#world.ids++}`, { memberId, instanceId, protocols: offered, takesIdFirst: this.#slot !== 3 }) };
+      this.#asked = {
+        kind: "join",
+        is: driver.enter(`m${this.#world.ids++}`, {
+          memberId,
+          instanceId,
+          protocols: offered,
+          takesIdFirst: this.#slot !== 3,
+        }),
+      };
     } else if (this.assignment === undefined) {
       const shares = this.#members.map((each) => each.split("=")).map(([id, name]) => [id, `${generation} ${name}`]);
       this.#asked = { kind: "sync", is: driver.sync(memberId, Object.fromEntries(shares), generation) };
@@ -64,7 +77,10 @@ class Client {
 
   #refused(refusal: string | undefined, memberId?: string): void {
     if (refusal === undefined) return;
-    assert.ok(!["INCONSISTENT_GROUP_PROTOCOL", "FENCED_INSTANCE_ID"].includes(refusal), `a real client stops after ${refusal}`);
+    assert.ok(
+      !["INCONSISTENT_GROUP_PROTOCOL", "FENCED_INSTANCE_ID"].includes(refusal),
+      `a real client stops after ${refusal}`,
+    );
     this.#mustJoin = true;
     this.assignment = undefined;
     if (refusal === "UNKNOWN_MEMBER_ID") this.memberId = "";
@@ -122,12 +138,29 @@ class World {
   }
 }
 
-const ACTIONS = ["act", "act", "act", "round", "round", "round", "store", "wait", "reconnect", "fail to store", "fail over", "leave", "restart"] as const;
+const ACTIONS = [
+  "act",
+  "act",
+  "act",
+  "round",
+  "round",
+  "round",
+  "store",
+  "wait",
+  "reconnect",
+  "fail to store",
+  "fail over",
+  "leave",
+  "restart",
+] as const;
 type Action = (typeof ACTIONS)[number];
-const history = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(4), fc.constantFrom(100, 400, SESSION_MS, REBALANCE_MS)), {
-  maxLength: 120,
-  size: "max",
-});
+const history = fc.array(
+  fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(4), fc.constantFrom(100, 400, SESSION_MS, REBALANCE_MS)),
+  {
+    maxLength: 120,
+    size: "max",
+  },
+);
 
 test("after any faults, the living members come to rest in one generation, which then survives a failover", () => {
   fc.assert(
@@ -140,7 +173,8 @@ test("after any faults, the living members come to rest in one generation, which
       for (let ms = 0; ms < 2 * SESSION_MS; ms += 400) world.round();
       assert.deepEqual([world.driver.group.state, world.driver.group.generation], ["Stable", generation]);
       assert.deepEqual(world.driver.memberIds.sort(), world.clients.map(({ memberId }) => memberId).sort());
-      for (const client of world.clients) assert.ok(client.generation === generation && client.assignment !== undefined);
+      for (const client of world.clients)
+        assert.ok(client.generation === generation && client.assignment !== undefined);
     }),
     { seed: 23, numRuns: 100 },
   );
@@ -155,7 +189,10 @@ test("a group whose clients have all gone answers every request, and becomes emp
       while (driver.saves.length > 0) driver.store();
       driver.wait(4 * REBALANCE_MS);
       assert.deepEqual([...driver.waiting.values()].map(refusalOf), []);
-      assert.deepEqual([driver.group.state, driver.group.nextDueMs(), driver.group.roster.bytes], ["Empty", Number.POSITIVE_INFINITY, 0]);
+      assert.deepEqual(
+        [driver.group.state, driver.group.nextDueMs(), driver.group.roster.bytes],
+        ["Empty", Number.POSITIVE_INFINITY, 0],
+      );
     }),
     { seed: 24, numRuns: 200 },
   );

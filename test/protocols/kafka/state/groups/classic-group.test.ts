@@ -69,7 +69,10 @@ test("the late outcome of an earlier generation's write does not make the group 
   driver.rejoin("a");
   const b = driver.sync("b");
   driver.store();
-  assert.deepEqual([refusalOf(first), b.answer, driver.group.state], ["REBALANCE_IN_PROGRESS", undefined, "CompletingRebalance"]);
+  assert.deepEqual(
+    [refusalOf(first), b.answer, driver.group.state],
+    ["REBALANCE_IN_PROGRESS", undefined, "CompletingRebalance"],
+  );
 });
 
 test("a member that must take an id first is waited for until its session timeout, and never becomes a member without using it", () => {
@@ -87,7 +90,11 @@ test("a member that must take an id first is waited for until its session timeou
 });
 
 test("the protocol that most members prefer among the common ones is chosen, and a member without a common one is refused", () => {
-  const { a, b, c } = { a: protocols("own", "range", "sticky"), b: protocols("sticky", "range"), c: protocols("other", "sticky", "range") };
+  const { a, b, c } = {
+    a: protocols("own", "range", "sticky"),
+    b: protocols("sticky", "range"),
+    c: protocols("other", "sticky", "range"),
+  };
   const driver = stable({ a: { protocols: a }, b: { protocols: b }, c: { protocols: c } });
   assert.equal(driver.group.protocol, "sticky");
   assert.equal(refusalOf(driver.enter("d", { protocols: protocols("own", "other") })), "INCONSISTENT_GROUP_PROTOCOL");
@@ -156,7 +163,10 @@ test("a static member that restarts keeps its assignment without a rebalance, an
   const b2 = driver.enter("b2", { instanceId: "B", takesIdFirst: true });
   assert.equal(b2.answer, undefined);
   driver.store();
-  assert.deepEqual([joined(b2).generation, joined(b2).skipAssignment, driver.sync("b2").answer], [1, false, assigned("for b")]);
+  assert.deepEqual(
+    [joined(b2).generation, joined(b2).skipAssignment, driver.sync("b2").answer],
+    [1, false, assigned("for b")],
+  );
   assert.equal(driver.heartbeat("a"), undefined);
   assert.equal(driver.heartbeat("b", { instanceId: "B" }), "FENCED_INSTANCE_ID");
   assert.equal(refusalOf(driver.rejoin("b", { instanceId: "B" })), "FENCED_INSTANCE_ID");
@@ -200,13 +210,20 @@ test("a static member that misses a rebalance stays in the group, until an admin
   driver.rejoin("b");
   driver.wait(REBALANCE_MS);
   assert.deepEqual([joined(c).leader, driver.memberIds], ["b", ["a", "b", "c"]]);
-  assert.deepEqual([driver.leave("", "A"), driver.leave("", "A"), driver.memberIds], [undefined, "UNKNOWN_MEMBER_ID", ["b", "c"]]);
+  assert.deepEqual(
+    [driver.leave("", "A"), driver.leave("", "A"), driver.memberIds],
+    [undefined, "UNKNOWN_MEMBER_ID", ["b", "c"]],
+  );
 });
 
 test("a group that has become empty is stored again until a busy coordinator accepts the write", () => {
   const driver = stable({ a: {} });
   driver.leave("a");
-  for (const refusal of [{ refusal: "COORDINATOR_NOT_AVAILABLE" }, { refusal: "COORDINATOR_NOT_AVAILABLE" }, undefined] as const) {
+  for (const refusal of [
+    { refusal: "COORDINATOR_NOT_AVAILABLE" },
+    { refusal: "COORDINATOR_NOT_AVAILABLE" },
+    undefined,
+  ] as const) {
     assert.equal(driver.saves.length, 1);
     driver.store(refusal);
     driver.wait(SESSION_MS);
@@ -226,15 +243,25 @@ test("only a member of the current generation commits, and not between joining a
   driver.rejoin("a");
   assert.equal(commit("b", 1), undefined);
   driver.rejoin("b");
-  assert.deepEqual([commit("b", 1), commit("b", 2), commit("b", 2, true)], ["ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS", undefined]);
-  assert.deepEqual([refusalOf(driver.sync("b", {}, 1)), driver.heartbeat("b", { generation: 1 })], ["ILLEGAL_GENERATION", "ILLEGAL_GENERATION"]);
+  assert.deepEqual(
+    [commit("b", 1), commit("b", 2), commit("b", 2, true)],
+    ["ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS", undefined],
+  );
+  assert.deepEqual(
+    [refusalOf(driver.sync("b", {}, 1)), driver.heartbeat("b", { generation: 1 })],
+    ["ILLEGAL_GENERATION", "ILLEGAL_GENERATION"],
+  );
 });
 
 test("a group refuses members and assignments beyond its limits, and stays as it was", () => {
   const driver = stable();
   const huge = "x".repeat(kafkaGroupLimits.memberBytesPerGroup);
-  assert.equal(refusalOf(driver.enter("c", { protocols: [{ name: "range", metadata: huge }] })), "GROUP_MAX_SIZE_REACHED");
-  for (let count = 2; count < kafkaGroupLimits.membersPerGroup; count++) driver.enter(`m${count}`, { takesIdFirst: true });
+  assert.equal(
+    refusalOf(driver.enter("c", { protocols: [{ name: "range", metadata: huge }] })),
+    "GROUP_MAX_SIZE_REACHED",
+  );
+  for (let count = 2; count < kafkaGroupLimits.membersPerGroup; count++)
+    driver.enter(`m${count}`, { takesIdFirst: true });
   assert.equal(refusalOf(driver.enter("c")), "GROUP_MAX_SIZE_REACHED");
   assert.equal(driver.group.state, "Stable");
   const other = new GroupDriver();
@@ -243,9 +270,23 @@ test("a group refuses members and assignments beyond its limits, and stays as it
 });
 
 test("a request with a wrong session timeout, without protocols or with an overlong name is refused", () => {
-  const changes = [{}, { sessionTimeoutMs: 1 }, { sessionTimeoutMs: 2 ** 31 - 1 }, { protocols: [] }, { protocolType: "" }, { instanceId: "é".repeat(513) }];
+  const changes = [
+    {},
+    { sessionTimeoutMs: 1 },
+    { sessionTimeoutMs: 2 ** 31 - 1 },
+    { protocols: [] },
+    { protocolType: "" },
+    { instanceId: "é".repeat(513) },
+  ];
   assert.deepEqual(
     changes.map((change) => checkJoinRequest(joinRequest(change))?.refusal),
-    [undefined, "INVALID_SESSION_TIMEOUT", "INVALID_SESSION_TIMEOUT", "INCONSISTENT_GROUP_PROTOCOL", "INCONSISTENT_GROUP_PROTOCOL", "INVALID_REQUEST"],
+    [
+      undefined,
+      "INVALID_SESSION_TIMEOUT",
+      "INVALID_SESSION_TIMEOUT",
+      "INCONSISTENT_GROUP_PROTOCOL",
+      "INCONSISTENT_GROUP_PROTOCOL",
+      "INVALID_REQUEST",
+    ],
   );
 });

@@ -1,13 +1,20 @@
 import assert from "node:assert/strict";
 import type { ClassicEffect } from "../../../../../src/protocols/kafka/state/groups/classic/classic-effects.js";
 import { ClassicGroup } from "../../../../../src/protocols/kafka/state/groups/classic/classic-group.js";
-import type { JoinAnswer, Joined, JoinRequest, SavedGroup, SyncAnswer } from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
+import type {
+  JoinAnswer,
+  Joined,
+  JoinRequest,
+  SavedGroup,
+  SyncAnswer,
+} from "../../../../../src/protocols/kafka/state/groups/classic/classic-port.js";
 import type { Refusal } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 
 export const SESSION_MS = 10_000;
 export const REBALANCE_MS = 30_000;
 
-export const protocols = (...names: string[]): JoinRequest["protocols"] => names.map((name) => ({ name, metadata: `of ${name}` }));
+export const protocols = (...names: string[]): JoinRequest["protocols"] =>
+  names.map((name) => ({ name, metadata: `of ${name}` }));
 
 export const joinRequest = (change: Partial<JoinRequest> = {}): JoinRequest => ({
   memberId: "",
@@ -58,12 +65,26 @@ export class GroupDriver {
     return this.enter("", { memberId, ...change });
   }
 
-  sync(memberId: string, assignments: Record<string, string> = {}, generation = this.group.generation): Asked<SyncAnswer> {
-    const request = { memberId, instanceId: null, generation, protocolType: null, protocol: null, assignments: new Map(Object.entries(assignments)) };
+  sync(
+    memberId: string,
+    assignments: Record<string, string> = {},
+    generation = this.group.generation,
+  ): Asked<SyncAnswer> {
+    const request = {
+      memberId,
+      instanceId: null,
+      generation,
+      protocolType: null,
+      protocol: null,
+      assignments: new Map(Object.entries(assignments)),
+    };
     return this.#ask((ticket) => this.group.sync(request, ticket, this.nowMs));
   }
 
-  heartbeat(memberId: string, { generation = this.group.generation, instanceId = null as string | null } = {}): string | undefined {
+  heartbeat(
+    memberId: string,
+    { generation = this.group.generation, instanceId = null as string | null } = {},
+  ): string | undefined {
     return this.group.heartbeat({ memberId, instanceId, generation }, this.nowMs)?.refusal;
   }
 

@@ -25,17 +25,24 @@ function coordinating() {
   const kafkaGroupSettings = { initialRebalanceDelayMs: 0, offsetsRetentionMs: RETENTION_MS, sessionTimeoutMs: 45_000 };
   const { clock, view, replicas, dataPlane } = fixture({ isDeleted: (id) => deleted.has(id) });
   attachGroups(dataPlane, kafkaGroupSettings);
-  const idOf = (topic: string, partition = 0): ReplicaSetId => view.partition({ topic, partition })?.replicaSetId ?? assert.fail(topic);
+  const idOf = (topic: string, partition = 0): ReplicaSetId =>
+    view.partition({ topic, partition })?.replicaSetId ?? assert.fail(topic);
   view.addTopic("payments");
   view.addTopic(KAFKA_GROUPS_TOPIC, KAFKA_GROUPS_PARTITIONS);
   const replica = new FakeReplica(idOf(KAFKA_GROUPS_TOPIC, kafkaCoordinatorOf("g").partition));
   replicas.set(replica.replicaSetId, replica);
   const coordinator = () => kafkaGroupsOf(dataPlane).of("g");
-  const offsetOf = (topic: string, offset: number) => ({ replicaSetId: idOf(topic), offset, leaderEpoch: -1, metadata: "" });
+  const offsetOf = (topic: string, offset: number) => ({
+    replicaSetId: idOf(topic),
+    offset,
+    leaderEpoch: -1,
+    metadata: "",
+  });
   const members = () => coordinator().open("g", "classic", ClassicMembership) as ClassicMembership;
   return {
     ...{ clock, view, replica, deleted, idOf, coordinator, offsetOf, members },
-    commit: (topic: string, offset: number, group = "g") => coordinator().commitOffsets(group, [offsetOf(topic, offset)]),
+    commit: (topic: string, offset: number, group = "g") =>
+      coordinator().commitOffsets(group, [offsetOf(topic, offset)]),
     offsets: () =>
       coordinator()
         .offsets("g")
@@ -48,8 +55,15 @@ function coordinating() {
       const joined = await members().join(joinRequest({ protocols: subscription, sessionTimeoutMs: SESSION_MS }));
       assert.ok(!("refusal" in joined));
       const member = { memberId: joined.memberId, instanceId: null, generation: joined.generation };
-      const assignment = encodeAssignment({ assignedPartitions: [{ topic: "orders", partitions: [0] }] }).toString("base64");
-      await members().sync({ ...member, protocolType: null, protocol: null, assignments: new Map([[member.memberId, assignment]]) });
+      const assignment = encodeAssignment({ assignedPartitions: [{ topic: "orders", partitions: [0] }] }).toString(
+        "base64",
+      );
+      await members().sync({
+        ...member,
+        protocolType: null,
+        protocol: null,
+        assignments: new Map([[member.memberId, assignment]]),
+      });
       return member;
     },
     lead() {
@@ -104,7 +118,9 @@ test("an offset does not expire while a transaction holds another one", async ()
   await commit("orders", 1);
   await coordinator().holdOffsets({ producerId: 1, epoch: 0 }, "g", [offsetOf("orders", 2)]);
   await pass(2 * RETENTION_MS);
-  assert.deepEqual(coordinator().offsets("g"), [{ topic: "orders", partition: 0, offset: 1, leaderEpoch: -1, metadata: "", isHeld: true }]);
+  assert.deepEqual(coordinator().offsets("g"), [
+    { topic: "orders", partition: 0, offset: 1, leaderEpoch: -1, metadata: "", isHeld: true },
+  ]);
 });
 
 test("a lost leadership answers waiting members and stops all timers, and the next leader continues with the stored generation", async () => {
@@ -149,7 +165,9 @@ test("a group can be deleted only without members", async () => {
 
 test("a coordinator with the maximum number of groups refuses only new ones", async () => {
   const { commit, coordinator } = coordinating();
-  await Promise.all(Array.from({ length: kafkaGroupLimits.groupsPerCoordinator }, (_, at) => commit("orders", 1, `group ${at}`)));
+  await Promise.all(
+    Array.from({ length: kafkaGroupLimits.groupsPerCoordinator }, (_, at) => commit("orders", 1, `group ${at}`)),
+  );
   assert.match((await commit("orders", 1))?.message ?? "", /5000 groups, which is the limit/);
   assert.ok("refusal" in coordinator().open("g", "classic", ClassicMembership));
   assert.equal(await commit("orders", 2, "group 7"), undefined);
@@ -157,7 +175,8 @@ test("a coordinator with the maximum number of groups refuses only new ones", as
 
 test("an entry does not visit the transactions that earlier entries have opened", async (t) => {
   const { commit, coordinator, offsetOf, replica } = coordinating();
-  for (const producerId of [1, 2, 3]) await coordinator().holdOffsets({ producerId, epoch: 0 }, "g", [offsetOf("orders", 2)]);
+  for (const producerId of [1, 2, 3])
+    await coordinator().holdOffsets({ producerId, epoch: 0 }, "g", [offsetOf("orders", 2)]);
   const { all } = replica.machine.stateOf(OpenTransactions);
   const lookUp = t.mock.method(all, "get");
   await commit("payments", 1);
@@ -166,7 +185,9 @@ test("an entry does not visit the transactions that earlier entries have opened"
 
 test("a request for one offset does not visit the others, but is refused while one of their partitions is unknown", async (t) => {
   const { view, coordinator, offsetOf } = coordinating();
-  const offsets = view.addTopic("wide", 100).assignments.map(({ replicaSetId, partition }) => ({ ...offsetOf("wide", partition), replicaSetId }));
+  const offsets = view
+    .addTopic("wide", 100)
+    .assignments.map(({ replicaSetId, partition }) => ({ ...offsetOf("wide", partition), replicaSetId }));
   await coordinator().commitOffsets("g", offsets);
   const fetchOne = () => coordinator().offsets("g", [{ topic: "wide", partition: 7 }]);
   const lookUp = t.mock.method(view, "partitionOf");

@@ -13,16 +13,29 @@ const offsetsOf = (offset: number, metadata = "") => ({
   offsets: [{ replicaSetId: replicaSetId(1), offset, leaderEpoch: -1, metadata }],
 });
 const commit = (offset: number, metadata = ""): GroupStep => ({ kind: "commit", ...offsetsOf(offset, metadata) });
-const hold = (producerId: number, offset: number): GroupStep => ({ kind: "hold", producerId, epoch: 0, ...offsetsOf(offset) });
-const end = (producerId: number, isCommitted: boolean): GroupStep => ({ kind: "end", producerId, epoch: 0, commit: isCommitted });
+const hold = (producerId: number, offset: number): GroupStep => ({
+  kind: "hold",
+  producerId,
+  epoch: 0,
+  ...offsetsOf(offset),
+});
+const end = (producerId: number, isCommitted: boolean): GroupStep => ({
+  kind: "end",
+  producerId,
+  epoch: 0,
+  commit: isCommitted,
+});
 
 /** Applies each step as an entry of its own. */
 function after(steps: readonly GroupStep[], state = new StoredGroups(), firstIndex = 1): StoredGroups {
-  steps.forEach((step, at) => state.apply({ body: encodeSteps([JSON.stringify(step)]), index: logIndex(firstIndex + at) }));
+  steps.forEach((step, at) =>
+    state.apply({ body: encodeSteps([JSON.stringify(step)]), index: logIndex(firstIndex + at) }),
+  );
   return state;
 }
 
-const offsetAfter = (...steps: GroupStep[]): number | undefined => after(steps).groups.get("g")?.offsets.get(replicaSetId(1))?.offset;
+const offsetAfter = (...steps: GroupStep[]): number | undefined =>
+  after(steps).groups.get("g")?.offsets.get(replicaSetId(1))?.offset;
 
 test("a held offset counts only when its transaction commits, and does not replace an offset of a later request", () => {
   assert.equal(offsetAfter(commit(5), hold(1, 9)), 5);
@@ -37,7 +50,10 @@ test("a held offset counts only when its transaction commits, and does not repla
 test("expiry spares an offset that was committed after its decision, and a deletion takes held offsets too", () => {
   const deletion = { kind: "delete-offsets", group: "g", partitions: [replicaSetId(1)] } as const;
   assert.equal(offsetAfter(commit(5), { ...deletion, throughIndex: 1 }), undefined);
-  assert.equal(offsetAfter(commit(5), commit(6), { ...deletion, throughIndex: 1 }, { kind: "delete", group: "g", ifUnused: true }), 6);
+  assert.equal(
+    offsetAfter(commit(5), commit(6), { ...deletion, throughIndex: 1 }, { kind: "delete", group: "g", ifUnused: true }),
+    6,
+  );
   assert.equal(offsetAfter(hold(1, 9), deletion, end(1, true)), undefined);
   assert.equal(offsetAfter(hold(1, 9), { kind: "delete", group: "g", ifUnused: false }, end(1, true)), undefined);
 });
@@ -55,14 +71,27 @@ test("a full coordinator lets one transaction at a time replace an offset that i
   const state = after([commit(1)]);
   after([commit(2, "x".repeat(kafkaGroupLimits.storedBytesPerCoordinator - state.bytes - 2))], state);
   const resultOf = (step: GroupStep) => after([step], state, 10).results[0];
-  assert.deepEqual([hold(1, 9), hold(2, 9), { ...hold(2, 9), group: "new" } as GroupStep].map(resultOf), ["done", "full", "full"]);
+  assert.deepEqual([hold(1, 9), hold(2, 9), { ...hold(2, 9), group: "new" } as GroupStep].map(resultOf), [
+    "done",
+    "full",
+    "full",
+  ]);
   assert.deepEqual([end(1, false), hold(2, 7), end(2, true)].map(resultOf), ["done", "done", "done"]);
   assert.equal(state.groups.get("g")?.offsets.get(replicaSetId(1))?.offset, 7);
 });
 
 test("a full coordinator removes a member even if the others then need more room, but takes no new one", () => {
   const members = (put: [string, string][], remove: string[] | "others"): GroupStep => {
-    return { kind: "members", group: "g", type: "consumer", protocolType: "consumer", head: null, put, remove, nowMs: 0 };
+    return {
+      kind: "members",
+      group: "g",
+      type: "consumer",
+      protocolType: "consumer",
+      head: null,
+      put,
+      remove,
+      nowMs: 0,
+    };
   };
   const long = "x".repeat(1_000);
   const resultOf = (change: GroupStep) => {
@@ -84,7 +113,9 @@ test("a full coordinator removes a member even if the others then need more room
 
 test("an entry with an unknown or incomplete step stops only its replica", () => {
   for (const json of ['{"kind":"dance"}', '{"kind":"commit"}']) {
-    assert.throws(() => new StoredGroups().apply({ body: encodeSteps([json]), index: logIndex(1) }), { reason: "LOG_CORRUPT" });
+    assert.throws(() => new StoredGroups().apply({ body: encodeSteps([json]), index: logIndex(1) }), {
+      reason: "LOG_CORRUPT",
+    });
   }
 });
 
@@ -105,7 +136,12 @@ const step: fc.Arbitrary<GroupStep> = fc.oneof(
   fc.record({ kind: fc.constantFrom("hold" as const), ...someOffsets, ...transaction }),
   fc.record({ kind: fc.constantFrom("end" as const), commit: fc.boolean(), ...transaction }),
   fc.record(
-    { kind: fc.constantFrom("delete-offsets" as const), group, partitions: fc.array(partition), throughIndex: fc.nat(40) },
+    {
+      kind: fc.constantFrom("delete-offsets" as const),
+      group,
+      partitions: fc.array(partition),
+      throughIndex: fc.nat(40),
+    },
     { requiredKeys: ["kind", "group", "partitions"] },
   ),
   fc.record({ kind: fc.constantFrom("delete" as const), group, ifUnused: fc.boolean() }),

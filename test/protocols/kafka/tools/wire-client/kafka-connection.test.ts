@@ -7,7 +7,8 @@ import { KafkaConnection } from "../../../../../src/protocols/kafka/tools/wire-c
 import { ManualClock } from "../../../../core/cluster/manual-clock.js";
 
 /** The length, the correlation id, no error and no versions. */
-const emptyResponse = (correlationId: number): Buffer => Buffer.from([0, 0, 0, 10, 0, 0, 0, correlationId, 0, 0, 0, 0, 0, 0]);
+const emptyResponse = (correlationId: number): Buffer =>
+  Buffer.from([0, 0, 0, 10, 0, 0, 0, correlationId, 0, 0, 0, 0, 0, 0]);
 
 test("requests wait as long as the broker sends, and fail when it is silent", async (context) => {
   const server = createServer().listen(0, "127.0.0.1");
@@ -15,7 +16,10 @@ test("requests wait as long as the broker sends, and fail when it is silent", as
   await once(server, "listening");
   const clock = new ManualClock();
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const [[socket], connection] = await Promise.all([once(server, "connection"), KafkaConnection.open(address, { clock, responseMs: 1_000 })]);
+  const [[socket], connection] = await Promise.all([
+    once(server, "connection"),
+    KafkaConnection.open(address, { clock, responseMs: 1_000 }),
+  ]);
   context.after(() => socket.destroy());
   const ask = (): Promise<unknown> => connection.send(ApiVersionsClient, 0, {});
   const answers = [ask(), ask(), ask()];

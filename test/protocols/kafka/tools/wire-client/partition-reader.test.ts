@@ -1,4 +1,7 @@
-/** What only Kafka itself sends: markers, lists of aborted transactions, holes from compaction, and a last batch that is cut off. */
+/**
+ * What only Kafka itself sends: markers, lists of aborted transactions, holes from compaction, and a last batch that is
+ * cut off.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../../../src/base/limits.js";
@@ -10,7 +13,14 @@ import { PartitionReader } from "../../../../../src/protocols/kafka/tools/wire-c
 import { toCopiedBatches } from "../../../../../src/protocols/kafka/tools/wire-client/to-copied-batches.js";
 import { uncompressBatch } from "../../../../../src/wire/compression/uncompress-batch.js";
 import { plainKafkaToRecords } from "../../../../../src/wire/kafka-batches/kafka-to-records.js";
-import { ALL_PACKINGS, type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord, resealed } from "../../../../support/kafka-records.js";
+import {
+  ALL_PACKINGS,
+  type BatchOptions,
+  type KafkaRecord,
+  kafkaBatch,
+  kafkaRecord,
+  resealed,
+} from "../../../../support/kafka-records.js";
 
 function batchAt(offset: number, records: readonly KafkaRecord[], options?: BatchOptions): Buffer {
   const batch = kafkaBatch(records, options);
@@ -28,23 +38,46 @@ const marker = (offset: number, producerId: number, type: "abort" | "commit"): B
   });
 
 /** Checks that the converted batches have these offsets and records. */
-async function assertCopies(batch: Buffer, from: number, expected: readonly (readonly [offset: number, records: readonly KafkaRecord[]])[]): Promise<void> {
+async function assertCopies(
+  batch: Buffer,
+  from: number,
+  expected: readonly (readonly [offset: number, records: readonly KafkaRecord[]])[],
+): Promise<void> {
   const copies = await toCopiedBatches(batch, from);
   assert.deepEqual(
     copies.map(({ baseOffset, recordCount }) => [baseOffset, recordCount]),
     expected.map(([offset, records]) => [offset, records.length]),
   );
   for (const [at, copy] of copies.entries()) {
-    const plain = copy.compression === Compression.none ? copy.records : await uncompressBatch("copy", copy, copy.records);
-    assert.ok(plain.equals(plainKafkaToRecords("expected", { body: kafkaBatch(expected[at]?.[1] ?? []), baseTimestampMs: copy.baseTimestampMs })));
-    assert.ok(copy.records.length <= limits.batchBytes && copy.baseTimestampMs >= 0 && copy.baseTimestampMs <= copy.maxTimestampMs);
+    const plain =
+      copy.compression === Compression.none ? copy.records : await uncompressBatch("copy", copy, copy.records);
+    assert.ok(
+      plain.equals(
+        plainKafkaToRecords("expected", {
+          body: kafkaBatch(expected[at]?.[1] ?? []),
+          baseTimestampMs: copy.baseTimestampMs,
+        }),
+      ),
+    );
+    assert.ok(
+      copy.records.length <= limits.batchBytes &&
+        copy.baseTimestampMs >= 0 &&
+        copy.baseTimestampMs <= copy.maxTimestampMs,
+    );
   }
 }
 
 test("markers and aborted transactions are passed over, and the same producer's other transactions are read", () => {
   const log = [
     ...[transactional(10, 0), transactional(11, 7), batchAt(12, [kafkaRecord(null, "plain")]), marker(13, 0, "abort")],
-    ...[transactional(14, 0), marker(15, 7, "commit"), marker(16, 0, "commit"), transactional(17, 7), marker(18, 7, "abort"), transactional(19, 7)],
+    ...[
+      transactional(14, 0),
+      marker(15, 7, "commit"),
+      marker(16, 0, "commit"),
+      transactional(17, 7),
+      marker(18, 7, "abort"),
+      transactional(19, 7),
+    ],
   ];
   const aborted = [
     { producerId: 7, firstOffset: 17 },
@@ -60,17 +93,29 @@ test("markers and aborted transactions are passed over, and the same producer's 
 
 test("a batch that is cut off is left for the next read, and a damaged or an old one is refused", () => {
   const [first, second] = [transactional(0, 1), transactional(1, 1)];
-  for (let kept = 0; kept < second.length; kept++) assert.equal([...committedBatches(Buffer.concat([first, second.subarray(0, kept)]), [])].length, 1);
+  for (let kept = 0; kept < second.length; kept++)
+    assert.equal([...committedBatches(Buffer.concat([first, second.subarray(0, kept)]), [])].length, 1);
   assert.throws(() => [...committedBatches(Buffer.from(first).fill(9, At.records), [])], { reason: "CORRUPT_BATCH" });
-  assert.throws(() => [...committedBatches(Buffer.from(first).fill(1, At.magic, At.magic + 1), [])], { reason: "UNSUPPORTED" });
+  assert.throws(() => [...committedBatches(Buffer.from(first).fill(1, At.magic, At.magic + 1), [])], {
+    reason: "UNSUPPORTED",
+  });
 });
 
 test("the records before a batch that cannot be copied are read, and the next read fails", async () => {
   const withWrongChecksum = transactional(1, 1).fill(9, At.records);
   for (const damaged of [withWrongChecksum, resealed(Buffer.from(withWrongChecksum))]) {
-    const partition = { errorCode: 0, logStartOffset: 0, lastStableOffset: 2, records: Buffer.concat([transactional(0, 1), damaged]) };
+    const partition = {
+      errorCode: 0,
+      logStartOffset: 0,
+      lastStableOffset: 2,
+      records: Buffer.concat([transactional(0, 1), damaged]),
+    };
     const send = async () => ({ errorCode: 0, responses: [{ partitions: [partition] }] });
-    const reader = new PartitionReader({ brokers: { send }, leaderOf: () => "", retrying: (attempt: () => unknown) => attempt() } as unknown as KafkaCluster);
+    const reader = new PartitionReader({
+      brokers: { send },
+      leaderOf: () => "",
+      retrying: (attempt: () => unknown) => attempt(),
+    } as unknown as KafkaCluster);
     const at = { topic: "t", partition: 0, topicId: undefined };
     const { batches, nextOffset } = await reader.read(at, 0);
     assert.deepEqual([batches.length, nextOffset], [1, 1]);
@@ -80,14 +125,19 @@ test("the records before a batch that cannot be copied are read, and the next re
 
 test("a batch of any compression is copied from the middle on, with nulls, headers and missing timestamps", async () => {
   const headers = [{ key: Buffer.from("h"), value: null }];
-  const records = Array.from({ length: 200 }, (_, i) => ({ ...kafkaRecord(i % 2 === 0 ? null : "k", i % 3 === 0 ? null : `${i}`, (i % 10) - 1), headers }));
-  for (const packing of ALL_PACKINGS) await assertCopies(batchAt(1_000, records, { packing }), 1_070, [[1_070, records.slice(70)]]);
+  const records = Array.from({ length: 200 }, (_, i) => ({
+    ...kafkaRecord(i % 2 === 0 ? null : "k", i % 3 === 0 ? null : `${i}`, (i % 10) - 1),
+    headers,
+  }));
+  for (const packing of ALL_PACKINGS)
+    await assertCopies(batchAt(1_000, records, { packing }), 1_070, [[1_070, records.slice(70)]]);
 });
 
 test("the records that compaction has left in a batch keep their offsets", async () => {
   const records = [..."abcdef"].map((key) => kafkaRecord(key, "v"));
   const size = kafkaBatch(records.slice(0, 1)).length - At.records;
-  const damage = (bytes: Buffer): Buffer => Buffer.concat([1, 2, 4].map((at) => bytes.subarray(at * size, (at + 1) * size)));
+  const damage = (bytes: Buffer): Buffer =>
+    Buffer.concat([1, 2, 4].map((at) => bytes.subarray(at * size, (at + 1) * size)));
   const batch = batchAt(50, records, { damage });
   batch.writeInt32BE(3, At.recordCount);
   assert.equal([...committedBatches(resealed(batch), [])][0]?.nextOffset, 56);

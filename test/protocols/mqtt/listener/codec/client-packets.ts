@@ -19,11 +19,28 @@ export function conversation(protocolVersion: Version): Buffer[] {
   const packets: Packet[] = [
     connectPacket({
       ...{ protocolVersion, clientId: "c", clean: false, keepalive: 300, username: "u", password: Buffer.from("p") },
-      will: { topic: "w", payload: Buffer.from("gone"), qos: 2, retain: true, properties: { ...PROPERTIES, willDelayInterval: 3 } },
-      properties: { sessionExpiryInterval: 9, receiveMaximum: 5, maximumPacketSize: 999, topicAliasMaximum: 2, requestProblemInformation: false },
+      will: {
+        topic: "w",
+        payload: Buffer.from("gone"),
+        qos: 2,
+        retain: true,
+        properties: { ...PROPERTIES, willDelayInterval: 3 },
+      },
+      properties: {
+        sessionExpiryInterval: 9,
+        receiveMaximum: 5,
+        maximumPacketSize: 999,
+        topicAliasMaximum: 2,
+        requestProblemInformation: false,
+      },
     }),
     publishPacket("a", "x", { qos: 2, messageId: 258, retain: true, properties: { ...PROPERTIES, topicAlias: 1 } }),
-    { cmd: "subscribe", messageId: 3, subscriptions: [{ topic: "a/+/#", qos: 1, nl: true, rap: true, rh: 1 }], properties: { subscriptionIdentifier: 20_000 } },
+    {
+      cmd: "subscribe",
+      messageId: 3,
+      subscriptions: [{ topic: "a/+/#", qos: 1, nl: true, rap: true, rh: 1 }],
+      properties: { subscriptionIdentifier: 20_000 },
+    },
     { cmd: "unsubscribe", messageId: 4, unsubscriptions: ["a", "$share/g/#"] },
     { cmd: "puback", messageId: 5, reasonCode: 0x87, properties: { reasonString: "no" } },
     ...(["pubrec", "pubrel", "pubcomp"] as const).map((cmd) => ({ cmd, messageId: 258 })),

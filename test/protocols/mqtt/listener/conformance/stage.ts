@@ -14,12 +14,21 @@ export const EVERY_QOS = [0, 1, 2] as const;
 /** The rules allow all other names. */
 export const DENIED = "denied";
 
-export const guestRule = (name: string, deny = false) => ({ principal: "user:guest", deny, operation: "all", resource: "mqtt", name }) as const;
+export const guestRule = (name: string, deny = false) =>
+  ({ principal: "user:guest", deny, operation: "all", resource: "mqtt", name }) as const;
 
-/** Describes a message as `PAYLOAD q1 dup retain`, and another packet as `puback ID 0xCODE`, without the code of a plain success. */
+/**
+ * Describes a message as `PAYLOAD q1 dup retain`, and another packet as `puback ID 0xCODE`, without the code of a plain
+ * success.
+ */
 export function summary(packet: Packet): string {
-  if (packet.cmd === "publish") return `${packet.payload} q${packet.qos}${packet.dup ? " dup" : ""}${packet.retain ? " retain" : ""}`;
-  const { reasonCode, returnCode, granted } = packet as { reasonCode?: number; returnCode?: number; granted?: number[] };
+  if (packet.cmd === "publish")
+    return `${packet.payload} q${packet.qos}${packet.dup ? " dup" : ""}${packet.retain ? " retain" : ""}`;
+  const { reasonCode, returnCode, granted } = packet as {
+    reasonCode?: number;
+    returnCode?: number;
+    granted?: number[];
+  };
   const code = reasonCode ?? returnCode;
   const codes = (granted ?? (code ? [code] : [])).map((each) => `0x${each.toString(16)}`);
   return [packet.cmd, packet.messageId ?? [], codes].flat().join(" ");
@@ -55,7 +64,10 @@ export class Stage {
     return client;
   }
 
-  /** Connects the role `pub` to broker 1, and `sub` to broker 2. With a QoS, `sub` subscribes to `name` and all names below it. */
+  /**
+   * Connects the role `pub` to broker 1, and `sub` to broker 2. With a QoS, `sub` subscribes to `name` and all names
+   * below it.
+   */
   async pair(qos?: Qos, options: ConnectOptions = {}): Promise<{ pub: RawClient; sub: RawClient }> {
     const [pub, sub] = [await this.connect("pub", 1), await this.connect("sub", 2, options)];
     if (qos !== undefined) assert.equal(await sub.subscribe(`${this.name}/#`, { qos }), qos);
@@ -66,7 +78,9 @@ export class Stage {
     return this.mqtt.scenario.sleep(ms);
   }
 
-  /** Asserts all that arrives, including the `end` of the connection, and acknowledges nothing. Returns the packet ids. */
+  /**
+   * Asserts all that arrives, including the `end` of the connection, and acknowledges nothing. Returns the packet ids.
+   */
   async sees(client: RawClient, ...expected: string[]): Promise<number[]> {
     await this.sleep();
     const packets = client.received.splice(0);
@@ -99,7 +113,9 @@ export class Stage {
     try {
       await script(this);
     } catch (cause) {
-      throw new Error(`protocol level ${this.version}, ${this.isPersistent ? "persistent" : "transient"} sessions: ${(cause as Error).stack}`);
+      throw new Error(
+        `protocol level ${this.version}, ${this.isPersistent ? "persistent" : "transient"} sessions: ${(cause as Error).stack}`,
+      );
     } finally {
       for (const client of this.#clients) client.close();
     }
@@ -109,8 +125,9 @@ export class Stage {
 type Script = (stage: Stage) => Promise<void>;
 
 /**
- * Starts three brokers for the calling file. `claim(citations)(title, script)` declares a test that runs for each cited version and for both kinds of
- * session, all at the same time. `persistentClaim` leaves out the sessions that end with their connection.
+ * Starts three brokers for the calling file. `claim(citations)(title, script)` declares a test that runs for each cited
+ * version and for both kinds of session, all at the same time. `persistentClaim` leaves out the sessions that end with
+ * their connection.
  */
 export function sharedStage() {
   let shared: MqttScenario | undefined;
@@ -118,7 +135,12 @@ export function sharedStage() {
   const prepare = async (mqtt: MqttScenario): Promise<void> => {
     // The hiccups of ordinary simulated disks could add up to SETTLE_MS.
     for (const { disk } of mqtt.scenario.brokers) disk.speed.slowness = 0.1;
-    const add = [guestRule("#"), guestRule("$app/#"), guestRule(DENIED, true), { ...guestRule("*"), resource: "group" } as const];
+    const add = [
+      guestRule("#"),
+      guestRule("$app/#"),
+      guestRule(DENIED, true),
+      { ...guestRule("*"), resource: "group" } as const,
+    ];
     await mqtt.client.quire.security.changeRules({ add });
     for (const nodeId of [1, 2, 3]) await (await mqtt.raw(nodeId)).publish("ready", "");
     await mqtt.scenario.sleep(3_000);
@@ -134,11 +156,14 @@ export function sharedStage() {
       const mqtt = shared ?? assert.fail("the cluster has started");
       const { world } = mqtt.scenario;
       const versions = ([4, 5] as const).filter((version) => citations.includes(version === 4 ? "v3" : "v5"));
-      const all = versions.flatMap((version) => kinds.map((isPersistent) => new Stage(mqtt, version, isPersistent, `n${++stages}`)));
+      const all = versions.flatMap((version) =>
+        kinds.map((isPersistent) => new Stage(mqtt, version, isPersistent, `n${++stages}`)),
+      );
       const outcomes: unknown[] = [];
       const ended = (outcome: unknown): number => outcomes.push(outcome);
       for (const stage of all) world.after(0, "script", () => void stage.play(script).then(ended, ended));
-      for (const endMs = world.nowMs + CLAIM_MS_MAX; outcomes.length < all.length && world.nowMs < endMs; ) await world.run(world.nowMs + SETTLE_MS);
+      for (const endMs = world.nowMs + CLAIM_MS_MAX; outcomes.length < all.length && world.nowMs < endMs; )
+        await world.run(world.nowMs + SETTLE_MS);
       for (const outcome of outcomes) if (outcome !== undefined) throw outcome;
       assert.equal(outcomes.length, all.length, "every run ends");
     });

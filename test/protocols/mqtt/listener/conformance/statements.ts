@@ -1,6 +1,7 @@
 /**
- * The numbered statements of MQTT 3.1.1 with Errata 01 (`v3`) and of MQTT 5.0 (`v5`), without their prefix `MQTT-`. The standards use the same ids for
- * different statements, so a citation names the version: `[v3 3.1.2-4..6 3.2.2-1] [v5 3.1.2-4]`. Misprinted ids have their regular form.
+ * The numbered statements of MQTT 3.1.1 with Errata 01 (`v3`) and of MQTT 5.0 (`v5`), without their prefix `MQTT-`. The
+ * standards use the same ids for different statements, so a citation names the version:
+ * `[v3 3.1.2-4..6 3.2.2-1] [v5 3.1.2-4]`. Misprinted ids have their regular form.
  */
 
 export const STATEMENTS = `
@@ -25,12 +26,16 @@ export const UNTESTED = {
 
 /** The deliberate exceptions from statements that otherwise hold and have a test. */
 export const DEVIATIONS = {
-  "a client that returns from a dead or stopped broker within the grace period has no will, because it has not failed": "[v3 3.1.2-8] [v5 3.1.2-8]",
+  "a client that returns from a dead or stopped broker within the grace period has no will, because it has not failed":
+    "[v3 3.1.2-8] [v5 3.1.2-8]",
   "a packet id is committed before its PUBLISH leaves, so a message that a lost connection had yet to send has DUP on the next one, and does not expire":
     "[v3 3.3.1-3 4.3.2-1 4.3.3-1] [v5 3.3.1-3 3.3.2-5 4.3.2-2 4.3.3-2]",
-  "a silent client is closed up to a second late, because connections have no timers of their own": "[v3 3.1.2-24] [v5 3.1.2-22]",
-  "an unacknowledged shared message with QoS 1 returns to its group, and is a new delivery even for the same member": "[v5 3.3.1-1 4.4.0-1]",
-  "a filter that one SUBSCRIBE repeats gets its retained messages once, so that one packet cannot multiply them": "[v3 3.8.4-4] [v5 3.8.4-5]",
+  "a silent client is closed up to a second late, because connections have no timers of their own":
+    "[v3 3.1.2-24] [v5 3.1.2-22]",
+  "an unacknowledged shared message with QoS 1 returns to its group, and is a new delivery even for the same member":
+    "[v5 3.3.1-1 4.4.0-1]",
+  "a filter that one SUBSCRIBE repeats gets its retained messages once, so that one packet cannot multiply them":
+    "[v3 3.8.4-4] [v5 3.8.4-5]",
   "mqtt.sessionExpiryMsMax ends a session of MQTT 3.1.1, and retention shortens a backlog, so that offline devices cannot fill the disk":
     "[v3 3.1.2-4..5 4.1.0-1] [v5 3.1.2-23]",
 };
@@ -40,7 +45,10 @@ export function citedIds(text: string): string[] {
   return [...text.matchAll(/\[(v[35]) ([^\]]+)\]/g)].flatMap(([, version, list = ""]) =>
     list.split(/\s+/).flatMap((range) => {
       const [section, first, last = first] = range.split(/-|\.\./);
-      return Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => `${version}:MQTT-${section}-${Number(first) + at}`);
+      return Array.from(
+        { length: Number(last) - Number(first) + 1 },
+        (_, at) => `${version}:MQTT-${section}-${Number(first) + at}`,
+      );
     }),
   );
 }

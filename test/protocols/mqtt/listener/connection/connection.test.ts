@@ -11,11 +11,19 @@ test("CONNACK announces the broker's limits, and what it has changed", async () 
   const scene = await ListenerScene.start({ settings: { keepAliveMsMax: 60_000 } });
   const limits = { receiveMaximum: 1_024, maximumPacketSize: 1_048_576, topicAliasMaximum: 64 };
   const { connack } = await scene.connect({ properties: { sessionExpiryInterval: 0xffff_ffff, receiveMaximum: 3 } });
-  assert.deepEqual(connack?.properties, { ...limits, assignedClientIdentifier: "quire12", sessionExpiryInterval: 60, serverKeepAlive: 60 });
+  assert.deepEqual(connack?.properties, {
+    ...limits,
+    assignedClientIdentifier: "quire12",
+    sessionExpiryInterval: 60,
+    serverKeepAlive: 60,
+  });
   assert.deepEqual([scene.last.request.clientId, scene.last.request.inflightMax], ["quire12", 3]);
   assert.deepEqual((await scene.connect({ clientId: "c", keepalive: 5 })).connack?.properties, limits);
   const old = await scene.connect({ protocolVersion: 4, clientId: "c", clean: false });
-  assert.deepEqual([old.connack?.sessionPresent, scene.last.request.expiryMs, scene.last.request.inflightMax], [true, 60_000, 64]);
+  assert.deepEqual(
+    [old.connack?.sessionPresent, scene.last.request.expiryMs, scene.last.request.inflightMax],
+    [true, 60_000, 64],
+  );
 });
 
 test("a refused CONNECT gets the code of its version, and nothing behind it is handled", async () => {
@@ -62,7 +70,11 @@ test("a client that sends everything at once and leaves loses nothing, and has n
     await scene.settle();
     opens[0]?.();
     await scene.settle();
-    assert.deepEqual([scene.events, scene.listener.connections], [["open", "start", "publish a", "publish b", "close discard"], 0], how);
+    assert.deepEqual(
+      [scene.events, scene.listener.connections],
+      [["open", "start", "publish a", "publish b", "close discard"], 0],
+      how,
+    );
   }
 });
 
@@ -93,7 +105,10 @@ test("a takeover disconnects at once, and respects a DISCONNECT that still waits
   scene.hold("");
   await scene.exchange(client, { cmd: "unsubscribe", messageId: 1, unsubscriptions: ["a"] }, DISCONNECT);
   scene.last.client.end(new QuireError("MEMBER_FENCED", "taken over"));
-  assert.deepEqual([await scene.exchange(client), scene.last.closing], [["disconnect 0x8e", "end"], { will: "discard" }]);
+  assert.deepEqual(
+    [await scene.exchange(client), scene.last.closing],
+    [["disconnect 0x8e", "end"], { will: "discard" }],
+  );
 });
 
 test("a broker that stops answers the messages in progress, postpones wills, and closes a session that opens late", async () => {

@@ -8,7 +8,8 @@ import { deliveryOf, ListenerScene } from "./listener-scene.js";
 
 const DENIED = new QuireError("PERMISSION_DENIED", "no rule allows this client to use that name");
 const SUBSCRIBE: Packet = { cmd: "subscribe", messageId: 9, subscriptions: [{ topic: "a", qos: 1 }] };
-const publishes = (qos: 0 | 1 | 2, ...ids: number[]): Packet[] => ids.map((messageId) => publishPacket(`m${messageId}`, "", { qos, messageId }));
+const publishes = (qos: 0 | 1 | 2, ...ids: number[]): Packet[] =>
+  ids.map((messageId) => publishPacket(`m${messageId}`, "", { qos, messageId }));
 
 test("acknowledgements leave in the order of arrival, and none follows a refusal in MQTT 3.1.1", async () => {
   for (const protocolVersion of [4, 5] as const) {
@@ -20,7 +21,10 @@ test("acknowledgements leave in the order of arrival, and none follows a refusal
     assert.deepEqual(await scene.exchange(client), []);
     held[1]?.(DENIED);
     held[0]?.();
-    assert.deepEqual(await scene.exchange(client), protocolVersion === 5 ? ["puback 1", "puback 2 0x87", "pubrec 3"] : ["puback 1", "end"]);
+    assert.deepEqual(
+      await scene.exchange(client),
+      protocolVersion === 5 ? ["puback 1", "puback 2 0x87", "pubrec 3"] : ["puback 1", "end"],
+    );
   }
 });
 
@@ -31,7 +35,10 @@ test("a refusal has a reason string if the client wants it and has room for it, 
     const client = await scene.connect({ properties });
     client.send(SUBSCRIBE, ...publishes(1, 1));
     for (const kind of ["suback", "puback"] as const)
-      assert.equal((await scene.net.until(client.next(kind))).properties?.reasonString, at === 0 ? DENIED.message : undefined);
+      assert.equal(
+        (await scene.net.until(client.next(kind))).properties?.reasonString,
+        at === 0 ? DENIED.message : undefined,
+      );
     assert.deepEqual(await scene.exchange(client, SUBSCRIBE, { cmd: "pubrel", messageId: 2 }, ...publishes(0, 0)), [
       "suback 9 0x80",
       "pubcomp 2 0x92",
@@ -45,8 +52,16 @@ test("acknowledgements and pings overtake the requests behind a SUBSCRIBE, but n
   const scene = await ListenerScene.start();
   const client = await scene.connect();
   const held = scene.hold("subscribe");
-  client.send(SUBSCRIBE, ...publishes(2, 1), { cmd: "pubrel", messageId: 1 }, { cmd: "pubrec", messageId: 7, reasonCode: 0x80 });
-  assert.deepEqual(await scene.exchange(client, { cmd: "pubrec", messageId: 404 }, { cmd: "pingreq" }, Buffer.of(0, 0)), ["pubrel 404 0x92", "pingresp"]);
+  client.send(
+    SUBSCRIBE,
+    ...publishes(2, 1),
+    { cmd: "pubrel", messageId: 1 },
+    { cmd: "pubrec", messageId: 7, reasonCode: 0x80 },
+  );
+  assert.deepEqual(
+    await scene.exchange(client, { cmd: "pubrec", messageId: 404 }, { cmd: "pingreq" }, Buffer.of(0, 0)),
+    ["pubrel 404 0x92", "pingresp"],
+  );
   held[0]?.();
   assert.deepEqual(await scene.exchange(client), ["suback 9 0x1", "pubrec 1", "pubcomp 1", "disconnect 0x81", "end"]);
   assert.deepEqual(scene.events, ["subscribe", "refusal 7", "pubrec 404", "publish m1", "release 1", "close send"]);
@@ -61,7 +76,12 @@ test("beyond the Receive Maximum, a client waits for the broker's answers, but i
   scene.hold("nothing");
   for (const finish of held) finish();
   assert.deepEqual(await scene.exchange(client), ["puback 1", "puback 2", "puback 3"]);
-  const answers = await scene.exchange(client, ...publishes(2, 1, 2, 2), { cmd: "pubrel", messageId: 1 }, ...publishes(2, 3, 4));
+  const answers = await scene.exchange(
+    client,
+    ...publishes(2, 1, 2, 2),
+    { cmd: "pubrel", messageId: 1 },
+    ...publishes(2, 3, 4),
+  );
   assert.deepEqual(answers, ["pubrec 1", "pubrec 2", "pubrec 2", "pubcomp 1", "pubrec 3", "disconnect 0x93", "end"]);
 });
 
@@ -71,18 +91,25 @@ test("an alias of the client stands for its newest name, on its own connection",
   await scene.exchange(await scene.connect(), ...["a", "", "b", ""].map((name) => aliased(name)));
   assert.deepEqual(scene.events, ["publish a", "publish a", "publish b", "publish b"]);
   assert.deepEqual(await scene.exchange(await scene.connect(), aliased("")), ["disconnect 0x82", "end"]);
-  for (const alias of [0, 65]) assert.deepEqual(await scene.exchange(await scene.connect(), aliased("a", alias)), ["disconnect 0x94", "end"]);
+  for (const alias of [0, 65])
+    assert.deepEqual(await scene.exchange(await scene.connect(), aliased("a", alias)), ["disconnect 0x94", "end"]);
 });
 
 test("deliveries use the aliases and the packet size that the client allows, and leave with one write", async (t) => {
   const scene = await ListenerScene.start();
   const client = await scene.connect({ properties: { topicAliasMaximum: 1, maximumPacketSize: 40 } });
   const write = t.mock.method(scene.accepted[0] ?? assert.fail(), "write");
-  const deliver = (name: string, bytes = 0) => scene.last.client.deliver(deliveryOf({ name, payload: Buffer.alloc(bytes) }));
-  assert.deepEqual([deliver("a", 35), deliver("a", 34), deliver("a"), deliver("b"), deliver("a")], [false, true, true, true, true]);
+  const deliver = (name: string, bytes = 0) =>
+    scene.last.client.deliver(deliveryOf({ name, payload: Buffer.alloc(bytes) }));
+  assert.deepEqual(
+    [deliver("a", 35), deliver("a", 34), deliver("a"), deliver("b"), deliver("a")],
+    [false, true, true, true, true],
+  );
   await scene.settle();
   assert.deepEqual(
-    client.received.map((packet) => packet.cmd === "publish" && `${packet.topic}${packet.properties?.topicAlias ?? ""}`),
+    client.received.map(
+      (packet) => packet.cmd === "publish" && `${packet.topic}${packet.properties?.topicAlias ?? ""}`,
+    ),
     ["a", "a1", "b", "1"],
   );
   assert.equal(write.mock.callCount(), 1);
@@ -136,8 +163,14 @@ test("large packets wait for memory, small ones do not, and half a packet loses 
   const scene = await ListenerScene.start({ limits: { unfinishedBytes: MIB } });
   for (const _ of [1, 2]) await scene.exchange(await scene.connect(), Buffer.from("30808030", "hex"));
   const large = await scene.connect({ keepalive: 1 });
-  assert.deepEqual(await scene.exchange(large, publishPacket("a", Buffer.alloc(500 * KIB), { qos: 1, messageId: 1 })), []);
+  assert.deepEqual(
+    await scene.exchange(large, publishPacket("a", Buffer.alloc(500 * KIB), { qos: 1, messageId: 1 })),
+    [],
+  );
   assert.deepEqual(await scene.exchange(await scene.connect(), ...publishes(1, 1)), ["puback 1"]);
   await scene.tick(6);
-  assert.deepEqual([await scene.exchange(large), scene.closes("too_slow"), scene.sockets.budget.bytes], [["puback 1"], 1, MIB / 2]);
+  assert.deepEqual(
+    [await scene.exchange(large), scene.closes("too_slow"), scene.sockets.budget.bytes],
+    [["puback 1"], 1, MIB / 2],
+  );
 });

@@ -5,7 +5,13 @@ import { systemClock } from "../../../../../src/base/system-ports.js";
 import type { MqttSettings } from "../../../../../src/protocols/mqtt/listener/connection/mqtt-edge.js";
 import { mqttListener } from "../../../../../src/protocols/mqtt/listener/mqtt-listener.js";
 import { type Message, NO_PROPERTIES, type StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
-import type { Delivery, Session, SessionClient, SessionClosing, SessionRequest } from "../../../../../src/protocols/mqtt/service/session-port.js";
+import type {
+  Delivery,
+  Session,
+  SessionClient,
+  SessionClosing,
+  SessionRequest,
+} from "../../../../../src/protocols/mqtt/service/session-port.js";
 import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
 import { ClientSession } from "../../../../../src/server/listener/client-session.js";
 import type { SocketListener } from "../../../../../src/server/listener/listener.js";
@@ -41,7 +47,17 @@ const SETTINGS: MqttSettings = {
 };
 
 export const deliveryOf = (message: Partial<StoredMessage> = {}, delivery: Partial<Delivery> = {}): Delivery => ({
-  message: { name: "a/b", payload: Buffer.from("hi"), qos: 0, retain: false, properties: NO_PROPERTIES, clientId: "", offset: 0, timestampMs: 0, ...message },
+  message: {
+    name: "a/b",
+    payload: Buffer.from("hi"),
+    qos: 0,
+    retain: false,
+    properties: NO_PROPERTIES,
+    clientId: "",
+    offset: 0,
+    timestampMs: 0,
+    ...message,
+  },
   ...{ qos: 0, retain: false, packetId: 0, isDuplicate: false, identifiers: [], expirySeconds: undefined },
   ...delivery,
 });
@@ -58,14 +74,21 @@ export class ListenerScene {
   /** Such as `publish NAME`, `puback 1` and `close discard`. */
   readonly events: string[] = [];
   readonly messages: Message[] = [];
-  readonly opened: { readonly request: SessionRequest; readonly client: SessionClient; closing?: SessionClosing }[] = [];
+  readonly opened: { readonly request: SessionRequest; readonly client: SessionClient; closing?: SessionClosing }[] =
+    [];
   /** The broker's ends. */
   readonly accepted: ByteSocket[] = [];
   backlog: Promise<void> | undefined;
   /** Decides when and how a call of a session ends. */
   onEvent: (event: string, finish: Finish) => void = (_, finish) => finish();
 
-  private constructor({ guards: overrides = { logins: undefined, isRequired: false }, limits = {}, settings, security, listen }: SceneOptions) {
+  private constructor({
+    guards: overrides = { logins: undefined, isRequired: false },
+    limits = {},
+    settings,
+    security,
+    listen,
+  }: SceneOptions) {
     const { fixture, guards } = guardsFixture(overrides);
     const { clock, metrics } = fixture;
     const listenSockets: ListenSockets = (options) =>
@@ -78,12 +101,32 @@ export class ListenerScene {
       });
     this.fixture = fixture;
     this.sockets = new SocketServer({
-      ...{ listenSockets, clock, metrics, limits, tls: undefined, view: { ready: true, featureLevel: 9 }, logger: recordingLogger(this.warnings) },
+      ...{
+        listenSockets,
+        clock,
+        metrics,
+        limits,
+        tls: undefined,
+        view: { ready: true, featureLevel: 9 },
+        logger: recordingLogger(this.warnings),
+      },
       openSession: (options) => new ClientSession(guards, clock, options),
     });
     this.listener = mqttListener({
-      ...{ sockets: this.sockets, settings: { ...SETTINGS, ...settings }, hosts: [], random: { uuid: () => "1-2", below: () => 0 } },
-      port: { name: "mqtt", title: "MQTT", featureLevel: 9, listen: listen ?? ADDRESS, advertise: "", fleet: { connectionsMax: 10_000, anonymousUser: "" } },
+      ...{
+        sockets: this.sockets,
+        settings: { ...SETTINGS, ...settings },
+        hosts: [],
+        random: { uuid: () => "1-2", below: () => 0 },
+      },
+      port: {
+        name: "mqtt",
+        title: "MQTT",
+        featureLevel: 9,
+        listen: listen ?? ADDRESS,
+        advertise: "",
+        fleet: { connectionsMax: 10_000, anonymousUser: "" },
+      },
       clock: listen === undefined ? this.net.server.process.clock : systemClock,
       sessions: { open: (request, client) => this.#open({ request, client }) },
     });
@@ -118,13 +161,22 @@ export class ListenerScene {
     return client;
   }
 
-  /** Sends packets, lets the network deliver all that it can, and takes what the client has received, such as `puback 1 0x87` and `end`. */
+  /**
+   * Sends packets, lets the network deliver all that it can, and takes what the client has received, such as
+   * `puback 1 0x87` and `end`.
+   */
   async exchange(client: RawClient, ...packets: Parameters<RawClient["send"]>): Promise<string[]> {
     client.send(...packets);
     await this.settle();
     const lines = client.received.splice(0).map((packet) => {
-      const { reasonCode, returnCode, granted = [reasonCode ?? returnCode] } = packet as { reasonCode?: number; returnCode?: number; granted?: number[] };
-      return [packet.cmd, packet.messageId, ...granted.map((code) => code && `0x${code.toString(16)}`)].filter(Boolean).join(" ");
+      const {
+        reasonCode,
+        returnCode,
+        granted = [reasonCode ?? returnCode],
+      } = packet as { reasonCode?: number; returnCode?: number; granted?: number[] };
+      return [packet.cmd, packet.messageId, ...granted.map((code) => code && `0x${code.toString(16)}`)]
+        .filter(Boolean)
+        .join(" ");
     });
     return client.hasEnded ? [...lines, "end"] : lines;
   }

@@ -40,7 +40,10 @@ test("packets may span frames and share them, and those before the close are han
   client.send(...Array(3_000).fill(publishPacket("a", "")), { cmd: "disconnect" });
   webSocket.close();
   await until(() => scene.listener.connections === 0);
-  assert.deepEqual([scene.messages.length, scene.last.closing, scene.sockets.budget.bytes], [3_000, { will: "discard" }, 0]);
+  assert.deepEqual(
+    [scene.messages.length, scene.last.closing, scene.sockets.budget.bytes],
+    [3_000, { will: "discard" }, 0],
+  );
 });
 
 test("a text frame or an oversized message closes the connection [v3 6.0.0-1] [v5 6.0.0-1]", async (t) => {
@@ -73,7 +76,10 @@ test("other HTTP requests are told what the port serves [v3 6.0.0-3] [v5 6.0.0-3
 
 test("a foreign page gets neither anonymous access nor the user of a certificate, but may log in with a token", async (t) => {
   const open = await start(t);
-  const secured = await start(t, { guards: {}, security: { isEncrypted: true, certificate: { user: "ada", expiresMs: Number.MAX_SAFE_INTEGER } } });
+  const secured = await start(t, {
+    guards: {},
+    security: { isEncrypted: true, certificate: { user: "ada", expiresMs: Number.MAX_SAFE_INTEGER } },
+  });
   secured.scene.fixture.view.access.apply({ kind: "set-user", user: "ada" });
   const login = { username: "ada", password: Buffer.from(secured.scene.fixture.createToken("ada").secret) };
   const page = { origin: "https://other.example" };
@@ -84,12 +90,21 @@ test("a foreign page gets neither anonymous access nor the user of a certificate
 });
 
 test("a page on the broker's host is trusted, unless DNS rebinding could have put it there", () => {
-  const trusts = (origin: string, host: string, ...origins: string[]) => isTrustedOrigin({ origin, host }, { origins, hosts: ["known.example"] });
+  const trusts = (origin: string, host: string, ...origins: string[]) =>
+    isTrustedOrigin({ origin, host }, { origins, hosts: ["known.example"] });
   for (const host of ["192.0.2.1", "[2001:db8::1]", "broker", "pi.local", "known.example"]) {
-    assert.deepEqual([trusts(`http://${host}:8080`, `${host}:1883`), trusts(`http://${host}`, "localhost")], [true, false], host);
+    assert.deepEqual(
+      [trusts(`http://${host}:8080`, `${host}:1883`), trusts(`http://${host}`, "localhost")],
+      [true, false],
+      host,
+    );
   }
   assert.equal(trusts("https://other.example", "other.example:1883"), true);
   for (const origin of ["http://other.example", "http://localhost.other.example", "null", "file://"]) {
-    assert.deepEqual([trusts(origin, "other.example"), trusts(origin, "", origin), trusts(origin, "", "*")], [false, true, true], origin);
+    assert.deepEqual(
+      [trusts(origin, "other.example"), trusts(origin, "", origin), trusts(origin, "", "*")],
+      [false, true, true],
+      origin,
+    );
   }
 });

@@ -11,7 +11,10 @@ test("pages have each item once and in order, even if one part has all the first
   const found: Position[] = [];
   for (let hasMore = true; hasMore; ) {
     const query = { order: "backlog", after: found.at(-1), countMax: 6 } as const;
-    const page = mergePages(await Promise.all(parts.map((part) => scanPage(systemClock, part.values(), query, read))), 10);
+    const page = mergePages(
+      await Promise.all(parts.map((part) => scanPage(systemClock, part.values(), query, read))),
+      10,
+    );
     assert.equal(page.total, 200);
     found.push(...page.rows);
     hasMore = page.hasMore;
@@ -24,7 +27,9 @@ test("pages have each item once and in order, even if one part has all the first
 
 test("a large census takes several turns, and is shared until it is old", async () => {
   let [nowMs, scans] = [0, 0];
-  const census = new Census({ ...systemClock, monotonicMs: () => nowMs }, () => new Array(8_000).fill({ backlog: ++scans }).values());
+  const census = new Census({ ...systemClock, monotonicMs: () => nowMs }, () =>
+    new Array(8_000).fill({ backlog: ++scans }).values(),
+  );
   assert.equal(census.latest().backlog, 0);
   assert.equal((await census.fresh()).backlog, 8_000);
   nowMs = 1_999;

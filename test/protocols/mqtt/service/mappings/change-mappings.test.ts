@@ -4,7 +4,8 @@ import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.j
 import type { Mappings } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
 import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
 
-const mappingsOf = ({ brokers }: Scenario): Mappings[] => brokers.map(({ routing }) => routing?.mqtt.mappings ?? assert.fail("the broker runs"));
+const mappingsOf = ({ brokers }: Scenario): Mappings[] =>
+  brokers.map(({ routing }) => routing?.mqtt.mappings ?? assert.fail("the broker runs"));
 
 test("every broker uses a mapping when its change returns, from the topic's end on, and still admits the former topic for a while", () =>
   Scenario.run(
@@ -36,7 +37,8 @@ test("every broker uses a mapping when its change returns, from the topic's end 
       for (const each of mappingsOf(scenario)) assert.equal(each.sourcesOf("s/+").length, 4);
       await topic.delete();
       await topic.create();
-      for (const each of mappingsOf(scenario)) assert.deepEqual([each.sources().length, each.admits("jobs", "s/1", 0)], [1, false]);
+      for (const each of mappingsOf(scenario))
+        assert.deepEqual([each.sources().length, each.admits("jobs", "s/1", 0)], [1, false]);
     },
     { partitions: 2 },
   ));
@@ -51,14 +53,21 @@ test("simultaneous edits all take effect, and an outdated or useless list is ref
     assert.equal(table.mappings.map(({ filter }) => filter).join(" "), "a/b a/+ a/#");
 
     assert.deepEqual(await mqtt.setMappings({ ...table, version: 2 }), { ...table, isMovingRetained: false });
-    await assert.rejects(mqtt.setMappings({ version: 2, mappings: [] }), { reason: "PRECONDITION_FAILED", message: /version 3, not 2/ });
+    await assert.rejects(mqtt.setMappings({ version: 2, mappings: [] }), {
+      reason: "PRECONDITION_FAILED",
+      message: /version 3, not 2/,
+    });
     await assert.rejects(mqtt.map("#", "jobs", { position: 1 }), /"a\/b" can never match, because "#" comes first/);
     await assert.rejects(mqtt.map("b", "jobs", { position: 5 }), /from 1 to 4/);
     await assert.rejects(mqtt.map("b", "jobs", { partitions: 2 }), /which has 1/);
     await assert.rejects(mqtt.setMappings({ ...table, defaultPartitions: 2 }), /which has 1/);
     await assert.rejects(mqtt.map("b", "$mqtt"), { reason: "INVALID_NAME" });
-    for (const filter of ["", "b#", "#/b", "$share/g/b", "b".repeat(257)]) await assert.rejects(mqtt.map(filter, "jobs"), { reason: "INVALID_FIELD" });
-    await assert.rejects(mqtt.setMappings({ ...table, mappings: numbers(101).map((n) => ({ filter: `${n}`, topic: "jobs" })) }), /the limit is 100/);
+    for (const filter of ["", "b#", "#/b", "$share/g/b", "b".repeat(257)])
+      await assert.rejects(mqtt.map(filter, "jobs"), { reason: "INVALID_FIELD" });
+    await assert.rejects(
+      mqtt.setMappings({ ...table, mappings: numbers(101).map((n) => ({ filter: `${n}`, topic: "jobs" })) }),
+      /the limit is 100/,
+    );
     await assert.rejects(mqtt.locate("a/+"), { reason: "INVALID_NAME" });
     assert.deepEqual(await mqtt.mappings(), table);
   }));

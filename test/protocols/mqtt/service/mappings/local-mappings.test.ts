@@ -4,8 +4,10 @@ import type { Mappings } from "../../../../../src/protocols/mqtt/service/mapping
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
 
-const mappingsOf = (broker: SimBroker | undefined): Mappings => broker?.routing?.mqtt.mappings ?? assert.fail("the broker runs");
-const sourcesOf = (mappings: Mappings): string[] => mappings.sources().map(({ topic, partition, firstOffset }) => `${topic}/${partition}@${firstOffset}`);
+const mappingsOf = (broker: SimBroker | undefined): Mappings =>
+  broker?.routing?.mqtt.mappings ?? assert.fail("the broker runs");
+const sourcesOf = (mappings: Mappings): string[] =>
+  mappings.sources().map(({ topic, partition, firstOffset }) => `${topic}/${partition}@${firstOffset}`);
 const homeOf = (mappings: Mappings, name: string) => mappings.homeOf(name, Buffer.from(name));
 
 test("the default topic is a source from the first use of MQTT on, keeps its names when it grows, and returns after its deletion", () =>

@@ -34,15 +34,20 @@ const filters = fc
   .map((parts) => parts.flat().join("/"));
 
 test("only the topic of the first matching filter admits a name, and each matching subscription reads that topic", () => {
-  const property = fc.property(fc.array(filters, { maxLength: 3 }), filters, fc.array(names, { minLength: 20 }), (mapped, subscribed, tried) => {
-    const index = indexOf(mapped);
-    for (const name of tried) {
-      const expected = TOPICS.at(mapped.findIndex((filter) => covers(filter, name)));
-      assert.equal(index.homeOf(name, Buffer.from(name))?.topic, expected);
-      assert.equal(TOPICS.filter((topic) => index.admits(topic, name, 0)).join(), expected);
-      if (covers(subscribed, name)) assert.ok(index.sourcesOf(subscribed).some(({ topic }) => topic === expected));
-    }
-  });
+  const property = fc.property(
+    fc.array(filters, { maxLength: 3 }),
+    filters,
+    fc.array(names, { minLength: 20 }),
+    (mapped, subscribed, tried) => {
+      const index = indexOf(mapped);
+      for (const name of tried) {
+        const expected = TOPICS.at(mapped.findIndex((filter) => covers(filter, name)));
+        assert.equal(index.homeOf(name, Buffer.from(name))?.topic, expected);
+        assert.equal(TOPICS.filter((topic) => index.admits(topic, name, 0)).join(), expected);
+        if (covers(subscribed, name)) assert.ok(index.sourcesOf(subscribed).some(({ topic }) => topic === expected));
+      }
+    },
+  );
   fc.assert(property, { numRuns: 300, seed: 1 });
 });
 

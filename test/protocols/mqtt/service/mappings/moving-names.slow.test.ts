@@ -14,7 +14,10 @@ async function publishDuring(mqtt: MqttScenario, steps: readonly (() => Promise<
   const publishers = numbers(6).map(async (device) => {
     const client = await mqtt.raw(1 + (device % 3), device < 3 ? {} : persistent(`device-${device}`));
     for (let n = 0; !isDone; n++) {
-      assert.equal(await client.publish(`s/${device}`, `s/${device} ${n}`, { qos: device < 2 ? 1 : 2, retain: true }), 0);
+      assert.equal(
+        await client.publish(`s/${device}`, `s/${device} ${n}`, { qos: device < 2 ? 1 : 2, retain: true }),
+        0,
+      );
       sent.push(`s/${device} ${n}`);
       await mqtt.scenario.sleep(60);
     }
@@ -38,7 +41,8 @@ async function subscribeAndLeave(connecting: Promise<RawClient>): Promise<void> 
   await client.disconnect();
 }
 
-const byName = (payloads: readonly string[]): string[][] => numbers(6).map((device) => payloads.filter((payload) => payload.startsWith(`s/${device} `)));
+const byName = (payloads: readonly string[]): string[][] =>
+  numbers(6).map((device) => payloads.filter((payload) => payload.startsWith(`s/${device} `)));
 
 test("every kind of subscriber gets each acknowledged message once while mappings change and one broker lags", () =>
   MqttScenario.run(async (mqtt) => {
@@ -67,7 +71,9 @@ test("every kind of subscriber gets each acknowledged message once while mapping
       () => admin.unmap("s/+"),
     ]);
     link.extraDelayMs = 0;
-    const received = await Promise.all([...online, await mqtt.raw(2, persistent("offline"))].map((each) => mqtt.payloads(each)));
+    const received = await Promise.all(
+      [...online, await mqtt.raw(2, persistent("offline"))].map((each) => mqtt.payloads(each)),
+    );
     for (const payloads of received) assert.deepEqual(payloads.sort(), [...sent].sort());
     const newest = byName(sent).map((payloads) => payloads.at(-1));
     assert.deepEqual((await mqtt.payloads(await subscriber(mqtt.raw(1)))).sort(), newest);
@@ -77,7 +83,8 @@ test("added partitions keep the order of each name, and their records reach exis
   MqttScenario.run(async (mqtt) => {
     const topic = mqtt.client.quire.topic<number>("mqtt");
     const subscribers = await Promise.all([subscriber(mqtt.raw(1)), subscriber(mqtt.raw(2, persistent("online")))]);
-    const grow = (partitions: number) => () => topic.update({ partitions }).then(() => topic.send(partitions, { key: "s/new", partition: partitions - 1 }));
+    const grow = (partitions: number) => () =>
+      topic.update({ partitions }).then(() => topic.send(partitions, { key: "s/new", partition: partitions - 1 }));
     const sent = await publishDuring(mqtt, [grow(2), grow(5)]);
     for (const payloads of await Promise.all(subscribers.map((each) => mqtt.payloads(each)))) {
       assert.deepEqual(byName(payloads), byName(sent));
@@ -106,7 +113,9 @@ test("a former topic stays a source until its retained messages have moved, and 
     const device = await mqtt.raw(1);
     await device.publish("s/1", "kept", { retain: true });
     await device.disconnect();
-    const holder = mqtt.broker(mqtt.broker(1).routing?.view.partition({ topic: "alone", partition: 0 })?.replicas[0]?.nodeId ?? 0);
+    const holder = mqtt.broker(
+      mqtt.broker(1).routing?.view.partition({ topic: "alone", partition: 0 })?.replicas[0]?.nodeId ?? 0,
+    );
     const topics = () =>
       scenario.controller?.routing &&
       mqttOf(scenario.controller.routing.view)

@@ -62,11 +62,21 @@ test("a message that returns before its handover is confirmed stays", (context) 
     const { open } = Lines.prototype;
     const held: (() => void)[] = [];
     let firstMover: Lines | undefined;
-    context.mock.method(Lines.prototype, "open", function (this: Lines, ...[partition, kind, greeting, events]: Parameters<Lines["open"]>) {
-      if (kind === "retained-adopt") firstMover ??= this;
-      const holding = { receive: (answer: unknown) => held.push(() => events.receive(answer)), ended() {} };
-      return open.call(this, partition, kind, greeting, kind === "retained-adopt" && this === firstMover ? holding : events);
-    });
+    context.mock.method(
+      Lines.prototype,
+      "open",
+      function (this: Lines, ...[partition, kind, greeting, events]: Parameters<Lines["open"]>) {
+        if (kind === "retained-adopt") firstMover ??= this;
+        const holding = { receive: (answer: unknown) => held.push(() => events.receive(answer)), ended() {} };
+        return open.call(
+          this,
+          partition,
+          kind,
+          greeting,
+          kind === "retained-adopt" && this === firstMover ? holding : events,
+        );
+      },
+    );
     await cluster.map({ "a/#": "jobs" });
     await scenario.until(() => held.length > 0);
     await cluster.map({});

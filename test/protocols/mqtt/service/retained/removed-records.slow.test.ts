@@ -15,10 +15,12 @@ function stopFollowing(context: TestContext): void {
 }
 
 async function fill(cluster: RetainedCluster, bytes: number): Promise<void> {
-  for (const _ of numbers(bytes / (256 * KIB))) await cluster.send([`filler=${"x".repeat(256 * KIB)}`], { headers: {} });
+  for (const _ of numbers(bytes / (256 * KIB)))
+    await cluster.send([`filler=${"x".repeat(256 * KIB)}`], { headers: {} });
 }
 
-const messages = (count: number, bytes: number): string[] => numbers(count).map((n) => `a/${n + 1_000}=${String(n).padEnd(bytes, ".")}`);
+const messages = (count: number, bytes: number): string[] =>
+  numbers(count).map((n) => `a/${n + 1_000}=${String(n).padEnd(bytes, ".")}`);
 
 async function assertRests(cluster: RetainedCluster): Promise<void> {
   const revision = (): number => Math.max(...cluster.states().map(({ progress }) => progress.revision));
@@ -73,7 +75,9 @@ test("compaction frees the disk, and an unretained record replaces no retained m
         await cluster.send(messages(100, 1), { headers: {} });
         await fill(cluster, 3 * MIB);
         await cluster.scenario.until(() =>
-          cluster.replicas().every((replica) => compactedOffset(replica) === replica.highWatermark && replica.log.bytes < MIB),
+          cluster
+            .replicas()
+            .every((replica) => compactedOffset(replica) === replica.highWatermark && replica.log.bytes < MIB),
         );
       }
       await assertRests(cluster);

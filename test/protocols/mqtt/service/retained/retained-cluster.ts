@@ -16,7 +16,8 @@ import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { Scenario } from "../../../../simulation/scenarios/scenario.js";
 
 export const RETAIN = { "mqtt-retain": "true" };
-export const textsOf = (messages: readonly StoredMessage[]): string[] => messages.map(({ name, payload }) => `${name}=${payload}`);
+export const textsOf = (messages: readonly StoredMessage[]): string[] =>
+  messages.map(({ name, payload }) => `${name}=${payload}`);
 
 const call = ownCall(() => 20_000);
 
@@ -40,7 +41,9 @@ export class RetainedCluster {
   }
 
   get routing(): MqttRouting<MqttParts> {
-    return this.scenario.brokers.find(({ routing }) => routing?.view.ready)?.routing ?? assert.fail("a broker is ready");
+    return (
+      this.scenario.brokers.find(({ routing }) => routing?.view.ready)?.routing ?? assert.fail("a broker is ready")
+    );
   }
 
   get retained(): Retained {
@@ -48,7 +51,10 @@ export class RetainedCluster {
   }
 
   source(topic = "mqtt"): Source {
-    return this.routing.mqtt.mappings.sources().find((source) => source.topic === topic) ?? assert.fail(`${topic} is a source`);
+    return (
+      this.routing.mqtt.mappings.sources().find((source) => source.topic === topic) ??
+      assert.fail(`${topic} is a source`)
+    );
   }
 
   replicas(topic = "mqtt"): Replica[] {
@@ -56,7 +62,10 @@ export class RetainedCluster {
   }
 
   leader(topic = "mqtt"): SimBroker {
-    return this.scenario.brokers.find(({ replicas }) => replicas?.get(this.source(topic).id)?.serving) ?? assert.fail(`${topic} has a leader`);
+    return (
+      this.scenario.brokers.find(({ replicas }) => replicas?.get(this.source(topic).id)?.serving) ??
+      assert.fail(`${topic} has a leader`)
+    );
   }
 
   states(topic = "mqtt"): RetainedState[] {
@@ -73,7 +82,11 @@ export class RetainedCluster {
     { topic = "mqtt", ...options }: { topic?: string; headers?: Record<string, string>; partition?: number } = {},
   ): Promise<void> {
     const to = this.quire.topic(topic, { serializer: text });
-    await Promise.all(messages.map((each) => each.split("=")).map(([key = "", value = ""]) => to.send(value, { key, headers: RETAIN, ...options })));
+    await Promise.all(
+      messages
+        .map((each) => each.split("="))
+        .map(([key = "", value = ""]) => to.send(value, { key, headers: RETAIN, ...options })),
+    );
   }
 
   /** Returns the sorted messages that a new subscription gets. */
@@ -86,7 +99,13 @@ export class RetainedCluster {
       const [end] = await listOffsets(routing, [{ ...source, position: { kind: "latest" } }], call);
       if (end === undefined || end instanceof Error) throw end;
       for (let after: string | undefined = ""; after !== undefined; ) {
-        const { messages, next } = await routing.mqtt.retained.page({ source, filter, before: end.offset, after, countMax: 500 });
+        const { messages, next } = await routing.mqtt.retained.page({
+          source,
+          filter,
+          before: end.offset,
+          after,
+          countMax: 500,
+        });
         texts.push(...textsOf(messages));
         after = next;
       }

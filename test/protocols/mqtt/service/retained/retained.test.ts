@@ -9,7 +9,8 @@ import { RETAIN, RetainedCluster, textsOf } from "./retained-cluster.js";
 test("a subscription gets the last retained message of each name before its start, in pages", () =>
   RetainedCluster.run(async (cluster) => {
     const source = cluster.source();
-    const page = (filter: string, before: number, after = "", countMax = 10) => cluster.retained.page({ source, filter, before, after, countMax });
+    const page = (filter: string, before: number, after = "", countMax = 10) =>
+      cluster.retained.page({ source, filter, before, after, countMax });
     await cluster.send(["a/1=old", "a/1=new", "a/2=gone", "a/é=3", "a/2=", "$s/1=4", "a/+=no name"]);
     await cluster.send(["a/1=mqtt-retain"], { headers: {} });
     await cluster.send(["b=5"], { headers: { ...RETAIN, "mqtt-qos": "0", unit: "°C" } });
@@ -20,7 +21,10 @@ test("a subscription gets the last retained message of each name before its star
     assert.deepEqual(textsOf((await page("#", 3)).messages), ["a/1=new"]);
 
     const first = await page("#", 9, "", 2);
-    assert.deepEqual([textsOf(first.messages), textsOf((await page("#", 9, first.next)).messages)], [["a/1=new", "a/é=3"], ["b=5"]]);
+    assert.deepEqual(
+      [textsOf(first.messages), textsOf((await page("#", 9, first.next)).messages)],
+      [["a/1=new", "a/é=3"], ["b=5"]],
+    );
     await cluster.send([300, 100, 100, 100].map((size, n) => `c/${n}=${"x".repeat(size * KIB)}`));
     assert.deepEqual([(await page("c/#", 13)).next, (await page("c/#", 13, "c/0")).next], ["c/0", "c/2"]);
 
@@ -77,7 +81,10 @@ test("an administrator lists, counts, deletes and restores the messages of all s
       }
       assert.deepEqual(textsOf(listed).sort(), texts);
       const local = scenario.brokers.flatMap(({ routing }) => routing?.mqtt.retained.localUsage() ?? []);
-      assert.deepEqual([local.length, await retained.usage()], [3, { count: 11, bytes: local.reduce((sum, { bytes }) => sum + bytes, 0) }]);
+      assert.deepEqual(
+        [local.length, await retained.usage()],
+        [3, { count: 11, bytes: local.reduce((sum, { bytes }) => sum + bytes, 0) }],
+      );
 
       assert.deepEqual([await retained.delete("a/+"), await cluster.subscribe()], [9, ["b=1"]]);
       await cluster.send(["a/0=newer"]);

@@ -7,7 +7,13 @@ import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/m
 import { founding, node, spec } from "../../../../core/cluster/examples.js";
 
 const create = (state: MetadataState<MqttCommand>, name: string) =>
-  state.apply({ kind: "create-topic", topicId: name, createdMs: 0, spec: spec(name, 1, 3), placements: [[1, 2, 3].map(node)] });
+  state.apply({
+    kind: "create-topic",
+    topicId: name,
+    createdMs: 0,
+    spec: spec(name, 1, 3),
+    placements: [[1, 2, 3].map(node)],
+  });
 
 const map = (state: MetadataState<MqttCommand>, topic: string, { topicId = topic, end = 0 } = {}) =>
   state.apply({
@@ -44,7 +50,10 @@ test("a topic stays a source with its first offsets until no former table names 
   const { formerTables } = mappingLimits;
   for (let end = 0; end < formerTables; end++) map(state, end % 2 === 0 ? "a" : "b", { end });
   assert.throws(() => map(state, "a"), { reason: "QUOTA_EXCEEDED" });
-  assert.deepEqual(restored(state).sections.protocols.get(MqttMappings).info, state.sections.protocols.get(MqttMappings).info);
+  assert.deepEqual(
+    restored(state).sections.protocols.get(MqttMappings).info,
+    state.sections.protocols.get(MqttMappings).info,
+  );
   state.apply({ kind: "forget-mqtt-mappings", throughVersion: formerTables - 2 });
   assert.deepEqual(sourcesOf(state), ["a@0", "b@1"]);
   state.apply({ kind: "forget-mqtt-mappings", throughVersion: formerTables - 1 });

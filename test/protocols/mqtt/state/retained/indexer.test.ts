@@ -15,7 +15,12 @@ import { kafkaBatch, kafkaRecord } from "../../../../support/kafka-records.js";
 
 const TRUE = Buffer.from("true");
 const recordOf = (name: string, payload = "1"): Buffer =>
-  recordCodec.encode({ key: Buffer.from(name), value: Buffer.from(payload), headers: [{ key: "mqtt-retain", value: TRUE }], timestampDeltaMs: 0 });
+  recordCodec.encode({
+    key: Buffer.from(name),
+    value: Buffer.from(payload),
+    headers: [{ key: "mqtt-retain", value: TRUE }],
+    timestampDeltaMs: 0,
+  });
 const batchOf = (body: Buffer, change = {}) => ({
   kind: EntryKind.records,
   body,
@@ -25,9 +30,24 @@ const batchOf = (body: Buffer, change = {}) => ({
 /** Lets a new indexer catch up, and returns the names in the stored values. */
 async function indexedNames({ dataPlane, leader }: CompactedCluster, options: Partial<IndexerOptions> = {}) {
   const dropped = (): void => assert.fail("nothing is dropped");
-  const store = new RetainedStore({ local: dataPlane.services, at: AT, replica: leader, dropped() {}, onStoring() {}, homeVersion: () => 0 });
-  await new Indexer(store, { firstOffset: () => 0, admits: () => true, catchUp: async () => {}, dropped, ...options }).reach();
-  return (await store.read([...store.state.table.from("")])).map(({ value }) => messageOfValue(recordCodec, value, 0)?.name);
+  const store = new RetainedStore({
+    local: dataPlane.services,
+    at: AT,
+    replica: leader,
+    dropped() {},
+    onStoring() {},
+    homeVersion: () => 0,
+  });
+  await new Indexer(store, {
+    firstOffset: () => 0,
+    admits: () => true,
+    catchUp: async () => {},
+    dropped,
+    ...options,
+  }).reach();
+  return (await store.read([...store.state.table.from("")])).map(
+    ({ value }) => messageOfValue(recordCodec, value, 0)?.name,
+  );
 }
 
 test("compressed batches and Kafka batches count, and a damaged batch stops nothing", async () => {
@@ -36,7 +56,10 @@ test("compressed batches and Kafka batches count, and a damaged batch stops noth
   await cluster.propose(batchOf(recordOf("wrong"), gzip));
   await cluster.propose(batchOf(gzipSync(recordOf("quire")), gzip));
   for (const packing of ["gzip", "none"] as const) {
-    const body = kafkaBatch([{ ...kafkaRecord(`kafka/${packing}`, "1"), headers: [{ key: Buffer.from("mqtt-retain"), value: TRUE }] }], { packing });
+    const body = kafkaBatch(
+      [{ ...kafkaRecord(`kafka/${packing}`, "1"), headers: [{ key: Buffer.from("mqtt-retain"), value: TRUE }] }],
+      { packing },
+    );
     await cluster.propose({ ...batchOf(body), bodyFormat: BodyFormat.kafkaBatch });
   }
   const drops: string[] = [];
@@ -48,15 +71,23 @@ test("a name is refused only by the newest mappings", async () => {
   const cluster = await CompactedCluster.start();
   for (const name of ["forged", "new"]) await cluster.propose(batchOf(recordOf(name)));
   const mapped = new Set<string>();
-  assert.deepEqual(await indexedNames(cluster, { admits: ({ name }) => mapped.has(name), catchUp: async () => void mapped.add("new") }), ["new"]);
+  assert.deepEqual(
+    await indexedNames(cluster, {
+      admits: ({ name }) => mapped.has(name),
+      catchUp: async () => void mapped.add("new"),
+    }),
+    ["new"],
+  );
 });
 
 test("if one entry of a write is refused, the next leader examines its records again", async () => {
   const cluster = await CompactedCluster.start();
-  for (const name of ["a", "b", "c"]) await cluster.propose(batchOf(recordOf(name, "x".repeat(retainedLimits.entryBytes))));
+  for (const name of ["a", "b", "c"])
+    await cluster.propose(batchOf(recordOf(name, "x".repeat(retainedLimits.entryBytes))));
   const propose = cluster.leader.propose.bind(cluster.leader);
   let proposals = 0;
-  cluster.leader.propose = (proposal, done) => (++proposals === 2 ? done(new QuireError("THROTTLED", "too many entries wait")) : propose(proposal, done));
+  cluster.leader.propose = (proposal, done) =>
+    ++proposals === 2 ? done(new QuireError("THROTTLED", "too many entries wait")) : propose(proposal, done);
   await assert.rejects(indexedNames(cluster), { reason: "NOT_READY" });
   await cluster.replaceLeader();
   assert.deepEqual(await indexedNames(cluster), ["a", "b", "c"]);

@@ -47,7 +47,10 @@ test("a table behaves like a sorted map while it grows and shrinks, and a copy f
     for (let n = 0; n < 2_500; n++) {
       const row = random.below(10) < removalsOfTen ? undefined : rowOf(randomPath(LEVELS), n);
       const key = row?.key ?? known[random.below(known.length + 1)] ?? keyOf(randomPath(LEVELS));
-      assert.deepEqual([table.get(key), table.replace(key, row), copy.replace(key, row)], Array(3).fill(model.get(key)));
+      assert.deepEqual(
+        [table.get(key), table.replace(key, row), copy.replace(key, row)],
+        Array(3).fill(model.get(key)),
+      );
       if (row === undefined) model.delete(key);
       else model.set(key, row);
     }
@@ -62,7 +65,10 @@ test("a table behaves like a sorted map while it grows and shrinks, and a copy f
 test("the pages of a filter have exactly the names that it matches", () => {
   const table = tableOf(Array.from({ length: 1_500 }, () => randomPath(LEVELS)));
   const names = [...table.from("")].map(({ key }) => nameOf(key));
-  const filters = Array.from({ length: 300 }, () => randomPath([...LEVELS, ...Array(8).fill("+")]) + (random.below(3) === 0 ? "/#" : ""));
+  const filters = Array.from(
+    { length: 300 },
+    () => randomPath([...LEVELS, ...Array(8).fill("+")]) + (random.below(3) === 0 ? "/#" : ""),
+  );
   for (const filter of ["#", ...filters]) {
     const expected = names.filter((name) => covers(filter, name));
     assert.deepEqual(pagesOf(table, filter, 7).flat(), expected, JSON.stringify(filter));
@@ -70,7 +76,11 @@ test("the pages of a filter have exactly the names that it matches", () => {
 });
 
 test("a search jumps over the names that cannot match, and otherwise ends its page after a limited number", () => {
-  const table = tableOf([...Array.from({ length: 3 * retainedLimits.sliceRows }, (_, n) => `a/${n % 2}/${n}`), "a/1/c", "a/b"]);
+  const table = tableOf([
+    ...Array.from({ length: 3 * retainedLimits.sliceRows }, (_, n) => `a/${n % 2}/${n}`),
+    "a/1/c",
+    "a/b",
+  ]);
   assert.deepEqual(pagesOf(table, "a/b/#"), [["a/b"]]);
   assert.deepEqual(pagesOf(table, "a/+/c"), [["a/1/c"]]);
   assert.deepEqual(pagesOf(table, "+/+"), [["a/b"]]);

@@ -40,7 +40,16 @@ class Replicas {
   }
 
   connect(clientId: string, more: Partial<HostRequest & { kind: "connect" }> = {}) {
-    return this.apply({ kind: "connect", clientId, user: "", cleanStart: false, expiryMs: 1_000, window: 3, ...more, ...this.newConnectionId() });
+    return this.apply({
+      kind: "connect",
+      clientId,
+      user: "",
+      cleanStart: false,
+      expiryMs: 1_000,
+      window: 3,
+      ...more,
+      ...this.newConnectionId(),
+    });
   }
 
   ask(clientId: string, request: HostRequest) {
@@ -59,7 +68,13 @@ class Replicas {
   match(filters: readonly string[], { source = SOURCE, count = 1, gap = 0 } = {}): number {
     const offset = (this.#offsets.get(source) ?? 0) + gap;
     this.#offsets.set(source, offset + count);
-    this.apply({ kind: "match", source, part: 0, matches: filters.map((filter) => [filter, [offset, count]]), next: offset + count });
+    this.apply({
+      kind: "match",
+      source,
+      part: 0,
+      matches: filters.map((filter) => [filter, [offset, count]]),
+      next: offset + count,
+    });
     return offset;
   }
 
@@ -98,18 +113,22 @@ test("a session gets each message of its subscriptions once and in the order of 
     const replicas = new Replicas();
     const owed = new Map<string, number[]>();
     const take = (clientId: string, count?: number) => {
-      for (const { source, offset } of replicas.take(clientId, count)) assert.equal(offset, owed.get(clientId + source)?.shift());
+      for (const { source, offset } of replicas.take(clientId, count))
+        assert.equal(offset, owed.get(clientId + source)?.shift());
     };
     for (const [choice, clientId, n] of steps) {
       const kind = choice % 8;
       if (kind === 0) replicas.connect(clientId, { window: 1 + (n % 4) });
       else if (kind === 1) replicas.ask(clientId, { kind: "disconnect", sendsWill: false });
-      else if (kind === 2) replicas.ask(clientId, { kind: "subscribe", filters: [[n % 2 ? "f" : "g", 1, false]], cut: [] });
+      else if (kind === 2)
+        replicas.ask(clientId, { kind: "subscribe", filters: [[n % 2 ? "f" : "g", 1, false]], cut: [] });
       else if (kind <= 4) take(clientId, n % 5);
       else {
         const [filters = [], source] = [[["f"], ["g"], ["f", "g"]][n % 3], (1 + (n % 2)) as ReplicaSetId];
         const offset = replicas.match(filters, { source, count: 2, gap: n % 5 === 0 ? 3 : 0 });
-        const readers = CLIENTS.filter((each) => filters.some((filter) => replicas.session(each)?.subscriptionOf(filter)));
+        const readers = CLIENTS.filter((each) =>
+          filters.some((filter) => replicas.session(each)?.subscriptionOf(filter)),
+        );
         for (const each of readers) owed.set(each + source, [...(owed.get(each + source) ?? []), offset, offset + 1]);
       }
     }
@@ -122,16 +141,35 @@ test("a session gets each message of its subscriptions once and in the order of 
 
 test("after any steps at the limits, a restored replica agrees, and the end of all sessions frees everything", () =>
   forRandomSteps((steps) => {
-    const replicas = new Replicas({ backlogRuns: 5, flights: 6, receivedIds: 3, outboxBytes: 900, sessionBytes: 2_500 });
+    const replicas = new Replicas({
+      backlogRuns: 5,
+      flights: 6,
+      receivedIds: 3,
+      outboxBytes: 900,
+      sessionBytes: 2_500,
+    });
     const { groups, outbox, ledger, backlogs } = replicas.tables;
     const group = "$share/s/f";
     for (const [at, [choice, clientId, n]] of steps.entries()) {
-      const [filter, isOdd, member] = [FILTERS[n % 3] as string, n % 2 === 1, groups.byFilter.get(group)?.members.get(clientId)];
-      const [connectionId, deliveries] = [member?.seat ?? replicas.newConnectionId(), [...(member?.deliveries.values() ?? [])].slice(0, n % 3)];
+      const [filter, isOdd, member] = [
+        FILTERS[n % 3] as string,
+        n % 2 === 1,
+        groups.byFilter.get(group)?.members.get(clientId),
+      ];
+      const [connectionId, deliveries] = [
+        member?.seat ?? replicas.newConnectionId(),
+        [...(member?.deliveries.values() ?? [])].slice(0, n % 3),
+      ];
       const connect = () =>
-        replicas.connect(clientId, { cleanStart: n % 7 === 0, expiryMs: (n % 5) * 20, will: isOdd ? { ...PENDING_PUBLISH, delayMs: n % 3 } : undefined });
-      const match = () => replicas.match(FILTERS.slice(n % 3), { source: (1 + (n % 2)) as ReplicaSetId, count: 3, gap: n % 5 });
-      const subscribe = () => replicas.ask(clientId, { kind: "subscribe", filters: [[filter, n % 2, n % 5 === 0]], cut: [[SOURCE, 0]] });
+        replicas.connect(clientId, {
+          cleanStart: n % 7 === 0,
+          expiryMs: (n % 5) * 20,
+          will: isOdd ? { ...PENDING_PUBLISH, delayMs: n % 3 } : undefined,
+        });
+      const match = () =>
+        replicas.match(FILTERS.slice(n % 3), { source: (1 + (n % 2)) as ReplicaSetId, count: 3, gap: n % 5 });
+      const subscribe = () =>
+        replicas.ask(clientId, { kind: "subscribe", filters: [[filter, n % 2, n % 5 === 0]], cut: [[SOURCE, 0]] });
       const scan = replicas.session(clientId)?.scans?.get(filter)?.serial ?? 0;
       const actions = [
         ...[connect, connect, match, match, match, subscribe, subscribe, () => replicas.take(clientId, n % 4)],
@@ -146,7 +184,13 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
             found: [["r", 0]],
             rest: { cut: isOdd ? [[SOURCE, 0]] : [], after: "r", mappingsVersion: 0 },
           }),
-        () => replicas.ask(clientId, isOdd ? { kind: "receive", packetId: 1 + (n % 3), parcel: PENDING_PUBLISH } : { kind: "release", packetId: 1 + (n % 3) }),
+        () =>
+          replicas.ask(
+            clientId,
+            isOdd
+              ? { kind: "receive", packetId: 1 + (n % 3), parcel: PENDING_PUBLISH }
+              : { kind: "release", packetId: 1 + (n % 3) },
+          ),
         () => replicas.ask(clientId, { kind: "adopt", filter: group, loans: deliveries }),
         () =>
           replicas.apply({
@@ -160,10 +204,28 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
             cut: [],
             ...replicas.newConnectionId(),
           }),
-        () => replicas.apply({ kind: isOdd ? "claim" : "settle", loans: deliveries.map(({ serial }) => serial), ...connectionId }),
-        () => replicas.apply(n % 5 === 0 ? { kind: "abandon", host: `${n % 2}:x` } : { kind: "leave", stays: isOdd, ...connectionId }),
-        () => replicas.apply(isOdd ? { kind: "expire", clientIds: CLIENTS } : { kind: "trim", source: SOURCE, before: n % 7 === 0 ? undefined : at >>> 2 }),
-        () => replicas.apply({ kind: "shipped", parcels: [...outbox.entries.keys()].slice(0, 2), ...(isOdd && { failure: "refused" }) }),
+        () =>
+          replicas.apply({
+            kind: isOdd ? "claim" : "settle",
+            loans: deliveries.map(({ serial }) => serial),
+            ...connectionId,
+          }),
+        () =>
+          replicas.apply(
+            n % 5 === 0 ? { kind: "abandon", host: `${n % 2}:x` } : { kind: "leave", stays: isOdd, ...connectionId },
+          ),
+        () =>
+          replicas.apply(
+            isOdd
+              ? { kind: "expire", clientIds: CLIENTS }
+              : { kind: "trim", source: SOURCE, before: n % 7 === 0 ? undefined : at >>> 2 },
+          ),
+        () =>
+          replicas.apply({
+            kind: "shipped",
+            parcels: [...outbox.entries.keys()].slice(0, 2),
+            ...(isOdd && { failure: "refused" }),
+          }),
       ];
       replicas.tables.apply({ kind: "time", earliestMs: at, latestMs: at });
       actions[choice % actions.length]?.();
@@ -174,7 +236,10 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
       replicas.apply({ kind: "expel", filter: group, clientId, session, epoch });
     replicas.apply({ kind: "shipped", parcels: [...outbox.entries.keys()] });
     const { serial: _serial, ...counts } = ledger.counts;
-    assert.deepEqual(new Set([...Object.values(counts), backlogs.lists.size, backlogs.tracks.size, groups.byFilter.size]), new Set([0]));
+    assert.deepEqual(
+      new Set([...Object.values(counts), backlogs.lists.size, backlogs.tracks.size, groups.byFilter.size]),
+      new Set([0]),
+    );
   }));
 
 test("at the limit of the backlogs, only the longest loses its oldest messages, and each is counted", () => {
@@ -195,7 +260,10 @@ test("retention counts for each session only the messages that it has not taken,
   replicas.subscribed("late", "f");
   replicas.match(["f"], { count: 3, gap: 1 });
   replicas.apply({ kind: "trim", source: SOURCE, before: 6 });
-  const outcomes = ["early", "late", "zero"].map((clientId) => [replicas.session(clientId)?.lost, ...replicas.backlogOf(clientId)]);
+  const outcomes = ["early", "late", "zero"].map((clientId) => [
+    replicas.session(clientId)?.lost,
+    ...replicas.backlogOf(clientId),
+  ]);
   assert.deepEqual(outcomes, [[5, 6, 7], [1, 6, 7], [0]]);
 });
 
@@ -240,7 +308,10 @@ test("no message overtakes one that a full outbox has refused", () => {
 test("a full coordinator refuses only new persistent sessions", () => {
   const replicas = new Replicas({ sessionBytes: 200 });
   replicas.subscribed("a", "f");
-  assert.deepEqual([replicas.connect("b"), replicas.connect("a"), replicas.connect("c", { expiryMs: 0 })], ["full", undefined, undefined]);
+  assert.deepEqual(
+    [replicas.connect("b"), replicas.connect("a"), replicas.connect("c", { expiryMs: 0 })],
+    ["full", undefined, undefined],
+  );
 });
 
 test("each level of a filter with wildcards counts towards the size of a coordinator", () => {
@@ -252,7 +323,8 @@ test("each level of a filter with wildcards counts towards the size of a coordin
 test("a client that hoards packet ids leaves others their share", () => {
   const replicas = new Replicas({ receivedIds: 3, receivedIdsWhenShort: 2 });
   const accepted = (clientId: string) =>
-    [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PENDING_PUBLISH })).length;
+    [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PENDING_PUBLISH }))
+      .length;
   for (const clientId of CLIENTS) replicas.connect(clientId);
   assert.deepEqual(CLIENTS.map(accepted), [3, 2, 2]);
 });

@@ -1,15 +1,28 @@
 import assert from "node:assert/strict";
-import { ClientType, FilterType, type Message, protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
+import {
+  ClientType,
+  FilterType,
+  type Message,
+  protoTimeOf,
+} from "../../../../../src/protocols/rocketmq/listener/messages.js";
 import { clientChannelOptions } from "../../../../../src/wire/channel-options.js";
 import { Scenario, type ScenarioClient } from "../../../../simulation/scenarios/scenario.js";
 import { codeOf, RawClient } from "../../support/raw-client.js";
 
-export const textsOf = (messages: readonly Message[]) => messages.map(({ body, systemProperties }) => `${body}#${systemProperties?.deliveryAttempt}`);
+export const textsOf = (messages: readonly Message[]) =>
+  messages.map(({ body, systemProperties }) => `${body}#${systemProperties?.deliveryAttempt}`);
 
 function consumerOf(client: RawClient, { topic, group }: { topic: string; group: string }) {
   const names = { topic: { name: topic }, group: { name: group } };
   const handle = (message: Message | undefined) => ({ receiptHandle: message?.systemProperties?.receiptHandle });
-  const ask = ({ invisibleMs = 10_000, waitMs = 200, tags = "*", batchSize = 32, autoRenew = false, attemptId = "" } = {}) =>
+  const ask = ({
+    invisibleMs = 10_000,
+    waitMs = 200,
+    tags = "*",
+    batchSize = 32,
+    autoRenew = false,
+    attemptId = "",
+  } = {}) =>
     client.receive({
       ...{ group: names.group, messageQueue: { topic: names.topic }, batchSize, autoRenew, attemptId },
       filterExpression: { type: FilterType.TAG, expression: tags },
@@ -24,14 +37,26 @@ function consumerOf(client: RawClient, { topic, group }: { topic: string; group:
       assert.equal(codeOf(answer), answer.messages.length > 0 ? "OK" : "MESSAGE_NOT_FOUND", answer.status?.message);
       return answer.messages;
     },
-    ack: async (...messages: (Message | undefined)[]) => codeOf(await client.call("AckMessage", { ...names, entries: messages.map(handle) })),
+    ack: async (...messages: (Message | undefined)[]) =>
+      codeOf(await client.call("AckMessage", { ...names, entries: messages.map(handle) })),
     change: async (message: Message | undefined, ms: number) =>
-      codeOf(await client.call("ChangeInvisibleDuration", { ...names, ...handle(message), invisibleDuration: protoTimeOf(ms) })),
-    forward: async (message: Message | undefined) => codeOf(await client.call("ForwardMessageToDeadLetterQueue", { ...names, ...handle(message) })),
+      codeOf(
+        await client.call("ChangeInvisibleDuration", {
+          ...names,
+          ...handle(message),
+          invisibleDuration: protoTimeOf(ms),
+        }),
+      ),
+    forward: async (message: Message | undefined) =>
+      codeOf(await client.call("ForwardMessageToDeadLetterQueue", { ...names, ...handle(message) })),
     async connect(userAgent = {}) {
       const stream = client.telemetry();
       stream.send({
-        settings: { clientType: ClientType.PUSH_CONSUMER, userAgent, subscription: { group: names.group, subscriptions: [{ topic: names.topic }] } },
+        settings: {
+          clientType: ClientType.PUSH_CONSUMER,
+          userAgent,
+          subscription: { group: names.group, subscriptions: [{ topic: names.topic }] },
+        },
       });
       const answer = await stream.next();
       assert.ok(answer.command === "settings" && answer.settings.pubSub === "subscription", answer.status?.message);
@@ -42,7 +67,10 @@ function consumerOf(client: RawClient, { topic, group }: { topic: string; group:
 
 type Stage = ScenarioClient & {
   readonly scenario: Scenario;
-  consumer(nodeId?: number, options?: { clientId?: string; topic?: string; group?: string }): ReturnType<typeof consumerOf>;
+  consumer(
+    nodeId?: number,
+    options?: { clientId?: string; topic?: string; group?: string },
+  ): ReturnType<typeof consumerOf>;
 };
 
 /** Runs three brokers in simulated time. `queue` is the group of the consumers. */
@@ -50,8 +78,13 @@ export const onStage = (script: (stage: Stage) => Promise<void>, partitions = 1)
   Scenario.run(
     (scenario, client) => {
       let clients = 0;
-      const consumer: Stage["consumer"] = (nodeId = 1, { clientId = `consumer-${++clients}`, topic = client.topic.name, group = "Billing" } = {}) => {
-        const channel = scenario.network.portsOf(client.process).dial(`${scenario.brokers[nodeId - 1]?.machine.name}:8081`, clientChannelOptions);
+      const consumer: Stage["consumer"] = (
+        nodeId = 1,
+        { clientId = `consumer-${++clients}`, topic = client.topic.name, group = "Billing" } = {},
+      ) => {
+        const channel = scenario.network
+          .portsOf(client.process)
+          .dial(`${scenario.brokers[nodeId - 1]?.machine.name}:8081`, clientChannelOptions);
         return consumerOf(new RawClient(channel, client.process.clock, { clientId }), { topic, group });
       };
       return script({ ...client, queue: client.topic.queue("Billing"), scenario, consumer });

@@ -62,7 +62,8 @@ describe("a push consumer", () => {
     onStage(async ({ scenario, topic, queue, consumer }) => {
       await queue.create({ order: "key" });
       await topic.sendAll([1, 2], { key: () => "k" });
-      const receive = (nodeId: number, clientId: string, attemptId: string) => consumer(nodeId, { clientId }).receive({ ...PUSHED, attemptId, waitMs: 500 });
+      const receive = (nodeId: number, clientId: string, attemptId: string) =>
+        consumer(nodeId, { clientId }).receive({ ...PUSHED, attemptId, waitMs: 500 });
       assert.deepEqual(textsOf(await receive(1, "a", "x")), ["1#1"]);
       assert.deepEqual([await receive(1, "b", "x"), await receive(1, "a", "y")], [[], []]);
       await scenario.failOver();
@@ -82,7 +83,10 @@ describe("a push consumer", () => {
         pushed.client.metadata.set("x-mq-date-time", `20270131T${time}Z`);
         return textsOf(await pushed.receive({ ...PUSHED, attemptId: "x", waitMs: 2_000 }));
       };
-      assert.deepEqual([await receiveSentAt("120030"), await receiveSentAt("120000"), await receiveSentAt("120100")], [["1#1"], [], ["1#1"]]);
+      assert.deepEqual(
+        [await receiveSentAt("120030"), await receiveSentAt("120000"), await receiveSentAt("120100")],
+        [["1#1"], [], ["1#1"]],
+      );
     }));
 
   it("retries after the group's back-off at least, until the attempts are used up", () =>
@@ -92,7 +96,10 @@ describe("a push consumer", () => {
       const failing = consumer();
       const [first, second] = await failing.receive(PUSHED);
       const startMs = scenario.nowMs;
-      assert.deepEqual([await failing.change(first, 2), await failing.change(first, 2), await failing.change(second, 2)], ["OK", "OK", "OK"]);
+      assert.deepEqual(
+        [await failing.change(first, 2), await failing.change(first, 2), await failing.change(second, 2)],
+        ["OK", "OK", "OK"],
+      );
       assert.equal(await failing.ack(second), "OK");
       assert.equal((await queue.describe()).retrying, 1);
       const again = await failing.receive({ ...PUSHED, waitMs: 5_000 });
@@ -110,6 +117,9 @@ describe("a push consumer", () => {
       const { subscription, backoffPolicy } = (await consumer(2).connect()).settings;
       assert.ok(subscription.fifo && backoffPolicy?.strategy === "customizedBackoff");
       assert.deepEqual(backoffPolicy.customizedBackoff.next.map(msOf), [1_000, 2_000, 4_000, 5_000]);
-      assert.equal((await consumer(3).connect({ language: Language.NODE_JS })).settings.backoffPolicy?.strategy, "exponentialBackoff");
+      assert.equal(
+        (await consumer(3).connect({ language: Language.NODE_JS })).settings.backoffPolicy?.strategy,
+        "exponentialBackoff",
+      );
     }));
 });

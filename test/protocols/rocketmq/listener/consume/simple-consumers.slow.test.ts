@@ -27,7 +27,10 @@ describe("a simple consumer", () => {
         assert.deepEqual(textsOf(await consumer().receive({ waitMs: 60_000, invisibleMs: 100_000 })), [text]);
         assertBetween(scenario.nowMs - startMs, min, max);
       };
-      assert.deepEqual([await consumer(2).change(longer, 20_000), await consumer(3).change(shorter, 6_000)], ["OK", "OK"]);
+      assert.deepEqual(
+        [await consumer(2).change(longer, 20_000), await consumer(3).change(shorter, 6_000)],
+        ["OK", "OK"],
+      );
       await returns("3#2", 6_000, 6_500);
       await scenario.failOver();
       await scenario.sleep(3_000);
@@ -120,7 +123,10 @@ describe("a subscription", () => {
       await queue.create({ order: "key" });
       const stream = await consumer(3, { clientId: "one" }).connect();
       await consumer(2, { clientId: "one" }).receive();
-      await assert.rejects(queue.delete(), { reason: "GROUP_NOT_EMPTY", message: /FIFO group.*quire queue drain Billing/ });
+      await assert.rejects(queue.delete(), {
+        reason: "GROUP_NOT_EMPTY",
+        message: /FIFO group.*quire queue drain Billing/,
+      });
       stream.close();
       await scenario.sleep(100);
       await queue.delete();
@@ -130,8 +136,15 @@ describe("a subscription", () => {
     onStage(async ({ topic, queue, consumer }) => {
       await topic.send(1);
       const one = consumer();
-      const asked = await Promise.all([{ invisibleMs: 0 }, { invisibleMs: 43_200_001 }, { waitMs: -1 }, { batchSize: 0 }].map(one.ask));
-      assert.deepEqual(asked.map(codeOf), ["ILLEGAL_INVISIBLE_TIME", "ILLEGAL_INVISIBLE_TIME", "ILLEGAL_POLLING_TIME", "BAD_REQUEST"]);
+      const asked = await Promise.all(
+        [{ invisibleMs: 0 }, { invisibleMs: 43_200_001 }, { waitMs: -1 }, { batchSize: 0 }].map(one.ask),
+      );
+      assert.deepEqual(asked.map(codeOf), [
+        "ILLEGAL_INVISIBLE_TIME",
+        "ILLEGAL_INVISIBLE_TIME",
+        "ILLEGAL_POLLING_TIME",
+        "BAD_REQUEST",
+      ]);
       assert.equal(codeOf(await consumer(1, { topic: "missing" }).ask()), "TOPIC_NOT_FOUND");
       const [message] = await one.receive();
       const other = consumer(2, { group: "Other" });

@@ -92,7 +92,9 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     return this.#held < this.#heldMax;
   }
 
-  /** As in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted. */
+  /**
+   * As in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted.
+   */
   get room(): number {
     const { port, shared } = this.#host;
     if (this.#state !== "active" || port.unsentBytes > amqpLimits.unsentGrantedBytes || shared.isExhausted) return 0;
@@ -156,7 +158,8 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     if (this.#state === "starting") this.#cancelledEarly = error;
     if (this.#state !== "active") return;
     const { port, deliveries } = this.#host;
-    if (port.connection.capabilities.has("consumer_cancel_notify")) port.send({ kind: "basic.cancel", consumerTag: this.tag, noWait: true });
+    if (port.connection.capabilities.has("consumer_cancel_notify"))
+      port.send({ kind: "basic.cancel", consumerTag: this.tag, noWait: true });
     // The client would otherwise wait for ever while its queue fills.
     else if (error.reason === "PERMISSION_DENIED") port.fail(error);
     if (port.isOpen) deliveries.settlements.track(this.cancel());
@@ -193,7 +196,14 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     const { routing, vhost, connection, id } = this.#host.port;
     const { tag, exclusive, timeoutMs = 0 } = this;
     return {
-      ...{ queue: { vhost, name: this.queue.spec.name }, tag, noAck: this.#noAck, exclusive, prefetch: this.#prefetch, timeoutMs },
+      ...{
+        queue: { vhost, name: this.queue.spec.name },
+        tag,
+        noAck: this.#noAck,
+        exclusive,
+        prefetch: this.#prefetch,
+        timeoutMs,
+      },
       ...{ nodeId: routing.view.self, address: connection.address, channel: id, user: connection.user },
       arguments: jsonOfTable(this.arguments),
     };
@@ -204,16 +214,26 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     const value = integerOf(field);
     if (field === undefined || (value !== undefined && value >= min)) return value;
     const { spec } = this.queue;
-    throw preconditionFailed(`invalid arg '${name}' for ${describeObject("queue", spec)}: expected an integer${min === 0 ? " of at least 0" : ""}`, spec);
+    throw preconditionFailed(
+      `invalid arg '${name}' for ${describeObject("queue", spec)}: ` +
+        `expected an integer${min === 0 ? " of at least 0" : ""}`,
+      spec,
+    );
   }
 }
 
 const USED_ARGUMENTS = ["x-priority", "x-consumer-timeout", "x-stream-offset"];
 
-/** Returns a small copy, because a consumer lives long, and the table keeps a read buffer in memory. @throws QuireError PRECONDITION_FAILED */
+/**
+ * Returns a small copy, because a consumer lives long, and the table keeps a read buffer in memory.
+ *
+ * @throws QuireError PRECONDITION_FAILED
+ */
 function keptArguments(given: FieldTable): FieldTable {
   const limit = amqpLimits.consumerArgumentsBytes;
   const kept = tableBytes(given) <= limit ? given : given.filter(([name]) => USED_ARGUMENTS.includes(name));
   if (tableBytes(kept) <= limit) return unpack(pack({ arguments: kept })).arguments;
-  throw preconditionFailed(`the arguments ${USED_ARGUMENTS.join(", ")} have ${tableBytes(kept)} bytes; the limit is ${limit}`);
+  throw preconditionFailed(
+    `the arguments ${USED_ARGUMENTS.join(", ")} have ${tableBytes(kept)} bytes; the limit is ${limit}`,
+  );
 }

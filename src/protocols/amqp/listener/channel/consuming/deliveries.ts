@@ -45,7 +45,10 @@ export class Deliveries {
     metrics.counter("quire_shortened_deliveries_total", { protocol: "amqp" }).add();
     if (this.#hasShortened || !exceedsFrame) return;
     this.#hasShortened = true;
-    logger.warn({ vhost, address: connection.address, frameMax: connection.frameMax }, "left out headers that exceed the frame_max of a consumer");
+    logger.warn(
+      { vhost, address: connection.address, frameMax: connection.frameMax },
+      "left out headers that exceed the frame_max of a consumer",
+    );
   }
 
   /** If the channel closes meanwhile, the rest stays with the source, which requeues it. */
@@ -65,7 +68,8 @@ export class Deliveries {
 
   /** Acknowledges the deliveries that the client does not acknowledge. */
   written(): void {
-    for (const { origin, deliveries } of this.#unwritten) for (const delivery of deliveries) this.settlements.add(origin, delivery, "ack");
+    for (const { origin, deliveries } of this.#unwritten)
+      for (const delivery of deliveries) this.settlements.add(origin, delivery, "ack");
     this.#unwritten = [];
   }
 
@@ -79,7 +83,8 @@ export class Deliveries {
 
   /** This is not part of a transaction, and leaves out the deliveries that one has settled. */
   requeueAll(): void {
-    for (const { origin, delivery } of this.#unacknowledged.take(0, true)) this.settlements.add(origin, delivery, "requeue");
+    for (const { origin, delivery } of this.#unacknowledged.take(0, true))
+      this.settlements.add(origin, delivery, "requeue");
   }
 
   beginTransaction(): void {
@@ -96,7 +101,9 @@ export class Deliveries {
       groups.set(held.origin, ofOrigin.set(disposition, deliveries));
     }
     return {
-      settlements: [...groups].flatMap(([{ source }, ofOrigin]) => [...ofOrigin].map(([disposition, deliveries]) => ({ source, deliveries, disposition }))),
+      settlements: [...groups].flatMap(([{ source }, ofOrigin]) =>
+        [...ofOrigin].map(([disposition, deliveries]) => ({ source, deliveries, disposition })),
+      ),
       commit: async () => {
         for (const { held, disposition } of taken) this.settlements.add(held.origin, held.delivery, disposition);
         await this.settlements.settled();

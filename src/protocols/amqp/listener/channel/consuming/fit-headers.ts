@@ -6,7 +6,10 @@ import { headerFrameBytes } from "../../codec/content-header.js";
 const OMITTED = "quire-omitted-headers";
 const OMITTED_BYTES = tableBytes([[OMITTED, longField(0)]]);
 
-/** Returns the message itself if its properties fit into a frame. Otherwise a copy lacks the largest headers, and states their number. */
+/**
+ * Returns the message itself if its properties fit into a frame. Otherwise a copy lacks the largest headers, and states
+ * their number.
+ */
 export function fitHeaders(message: AmqpMessage, frameMax: number): AmqpMessage {
   const { properties } = message;
   // Without a table, the properties fit into the smallest frame.
@@ -14,7 +17,9 @@ export function fitHeaders(message: AmqpMessage, frameMax: number): AmqpMessage 
   const given = properties.headers.filter(([name]) => name !== OMITTED);
   let room = frameMax - headerFrameBytes({ ...properties, headers: [] }) - OMITTED_BYTES;
   const kept = new Set<number>();
-  for (const { at, bytes } of given.map((field, at) => ({ at, bytes: tableBytes([field]) })).sort((a, b) => a.bytes - b.bytes)) {
+  for (const { at, bytes } of given
+    .map((field, at) => ({ at, bytes: tableBytes([field]) }))
+    .sort((a, b) => a.bytes - b.bytes)) {
     room -= bytes;
     if (room < 0) break;
     kept.add(at);

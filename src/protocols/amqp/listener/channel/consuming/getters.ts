@@ -27,7 +27,9 @@ export class Getters {
   async get(queue: AmqpQueue, noAck: boolean): Promise<void> {
     const getter = this.#getters.get(queue) ?? this.#open(queue);
     if (getter.held >= amqpLimits.unacknowledgedMessages) {
-      const problem = `the channel holds ${getter.held} unacknowledged messages of ${describeObject("queue", queue.spec)}, which is the limit`;
+      const problem =
+        `the channel holds ${getter.held} unacknowledged messages of ${describeObject("queue", queue.spec)}, ` +
+        "which is the limit";
       throw preconditionFailed(`${problem}; acknowledge some of them`, queue.spec);
     }
     // Counted in advance, so that the getter stays open meanwhile.

@@ -10,8 +10,9 @@ const CHECK_MS_MIN = 1_000;
 const CHECK_MS_MAX = 60_000;
 
 /**
- * Closes a channel that exceeds a consumer timeout. RabbitMQ's default of 30 minutes kills long tasks, so without an explicit timeout a long-held delivery is
- * only logged. One timer serves the channel, and stops when the channel holds nothing.
+ * Closes a channel that exceeds a consumer timeout. RabbitMQ's default of 30 minutes kills long tasks, so without an
+ * explicit timeout a long-held delivery is only logged. One timer serves the channel, and stops when the channel holds
+ * nothing.
  */
 export class OverdueWatch {
   readonly #port: ChannelPort;
@@ -49,7 +50,8 @@ export class OverdueWatch {
     this.stop();
     const nowMs = this.#port.routing.clock.monotonicMs();
     const oldestMs = new Map<Origin, number>();
-    for (const { origin, sinceMs } of this.#unacknowledged.values()) oldestMs.set(origin, Math.min(sinceMs, oldestMs.get(origin) ?? nowMs));
+    for (const { origin, sinceMs } of this.#unacknowledged.values())
+      oldestMs.set(origin, Math.min(sinceMs, oldestMs.get(origin) ?? nowMs));
     for (const [origin, sinceMs] of oldestMs) {
       const heldMs = nowMs - sinceMs;
       const { timeoutMs = Number.POSITIVE_INFINITY } = origin;
@@ -63,12 +65,22 @@ export class OverdueWatch {
     if (this.#reported.has(origin)) return;
     this.#reported.add(origin);
     const { logger, vhost, connection, id } = this.#port;
-    const fields = { vhost, queue: origin.queue.spec.name, address: connection.address, channel: id, heldMs: Math.round(heldMs) };
-    logger.warn(fields, "a client holds a message for a long time without acknowledging it; x-consumer-timeout would close its channel");
+    const fields = {
+      vhost,
+      queue: origin.queue.spec.name,
+      address: connection.address,
+      channel: id,
+      heldMs: Math.round(heldMs),
+    };
+    logger.warn(
+      fields,
+      "a client holds a message for a long time without acknowledging it; x-consumer-timeout would close its channel",
+    );
   }
 }
 
 const timedOut = (channel: number, timeoutMs: number) =>
   preconditionFailed(
-    `delivery acknowledgement on channel ${channel} timed out. Timeout value used: ${timeoutMs} ms; acknowledge sooner, or raise x-consumer-timeout`,
+    `delivery acknowledgement on channel ${channel} timed out. Timeout value used: ${timeoutMs} ms; ` +
+      "acknowledge sooner, or raise x-consumer-timeout",
   );

@@ -9,9 +9,10 @@ export interface Sharer {
 /**
  * The prefetch limit that all consumers of a channel share.
  *
- * Each consumer sees the whole free credit, because a fixed share would be lost on an empty queue. The nearest queue would then win every race for it. A
- * consumer that has taken the last credit therefore yields until the others have done so too. Consumers that leave their turn unused count as quiet for a while:
- * they may still take credit, but no other waits for them.
+ * Each consumer sees the whole free credit, because a fixed share would be lost on an empty queue. The nearest queue
+ * would then win every race for it. A consumer that has taken the last credit therefore yields until the others have
+ * done so too. Consumers that leave their turn unused count as quiet for a while: they may still take credit, but no
+ * other waits for them.
  */
 export class SharedPrefetch {
   readonly #clock: Clock;
@@ -77,14 +78,17 @@ export class SharedPrefetch {
   #passTurn(from: Sharer): void {
     this.#stopTurn();
     const nowMs = this.#clock.monotonicMs();
-    const others = [...this.#quietUntilMs].filter(([sharer, untilMs]) => sharer !== from && untilMs <= nowMs && sharer.hasOwnRoom);
+    const others = [...this.#quietUntilMs].filter(
+      ([sharer, untilMs]) => sharer !== from && untilMs <= nowMs && sharer.hasOwnRoom,
+    );
     if (others.every(([sharer]) => this.#yielding.has(sharer))) this.#yielding.clear();
     if (others.length > 0) this.#yielding.add(from);
   }
 
   #turnUnused(): void {
     const untilMs = this.#clock.monotonicMs() + amqpLimits.prefetchQuietMs;
-    for (const sharer of this.#quietUntilMs.keys()) if (!this.#yielding.has(sharer)) this.#quietUntilMs.set(sharer, untilMs);
+    for (const sharer of this.#quietUntilMs.keys())
+      if (!this.#yielding.has(sharer)) this.#quietUntilMs.set(sharer, untilMs);
     this.#endRound();
   }
 

@@ -26,7 +26,11 @@ export class Unacknowledged {
     return this.#held.values();
   }
 
-  /** Removes and returns deliveries in the order of their tags. The tag 0 with `multiple` means all. @throws QuireError PRECONDITION_FAILED */
+  /**
+   * Removes and returns deliveries in the order of their tags. The tag 0 with `multiple` means all.
+   *
+   * @throws QuireError PRECONDITION_FAILED
+   */
   take(tag: number, multiple: boolean): Held[] {
     if (multiple && tag === 0) return this.#takeThrough(Number.POSITIVE_INFINITY);
     const held = this.#held.get(tag);

@@ -18,7 +18,9 @@ export class ChosenNames {
     this.#parts = parts;
     this.leases = new NameLeases(parts, { send: (claim) => this.#send(claim), lost });
     this.grants = new NameGrants(parts, async (broker, term) =>
-      broker === parts.routing.view.self ? this.leases.report(term) : this.#linkTo(broker).ask({ kind: "collect", term }),
+      broker === parts.routing.view.self
+        ? this.leases.report(term)
+        : this.#linkTo(broker).ask({ kind: "collect", term }),
     );
   }
 
@@ -31,7 +33,8 @@ export class ChosenNames {
     const { routing, leaseMs } = this.#parts;
     const { controller, self } = routing.view;
     if (controller === undefined) throw notReady("the cluster has no controller");
-    const answer = controller === self ? this.grants.answer(claim) : this.#linkTo(controller).ask({ kind: "claim", ...claim });
+    const answer =
+      controller === self ? this.grants.answer(claim) : this.#linkTo(controller).ask({ kind: "claim", ...claim });
     return (await within(routing.clock, leaseMs / 3, answer)) ?? null;
   }
 

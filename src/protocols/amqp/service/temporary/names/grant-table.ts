@@ -6,7 +6,10 @@ interface Holder {
   endMs: number;
 }
 
-/** The names that the controller of one term knows to be granted. Holders are processes, so a late claim of an ended one cannot replace its successor's. */
+/**
+ * The names that the controller of one term knows to be granted. Holders are processes, so a late claim of an ended one
+ * cannot replace its successor's.
+ */
 export class GrantTable {
   readonly #holders = new Map<string, Holder>();
   readonly #byName = new Map<string, Holder>();
@@ -31,7 +34,8 @@ export class GrantTable {
   /** Returns the held names that belong to another holder; undefined if the claim is out of order. */
   renew({ start, sequence, names }: Claim, endMs: number): string[] | undefined {
     const known = this.#holders.get(start);
-    if ("held" in names ? known !== undefined && sequence <= known.sequence : known?.sequence !== sequence - 1) return undefined;
+    if ("held" in names ? known !== undefined && sequence <= known.sequence : known?.sequence !== sequence - 1)
+      return undefined;
     const holder = known ?? { names: new Set(), sequence, endMs };
     this.#holders.set(start, holder);
     holder.sequence = sequence;

@@ -10,7 +10,9 @@ import { nameOfKey } from "./queue-names.js";
 /** This broker's state as the controller of one term. */
 interface Office {
   readonly term: number;
-  /** Every lease of an earlier controller has ended by then, because it was asked for before this controller's election. */
+  /**
+   * Every lease of an earlier controller has ended by then, because it was asked for before this controller's election.
+   */
   readonly formerLeasesEndMs: number;
   readonly table: GrantTable;
   readonly collected: Set<NodeId>;
@@ -20,7 +22,10 @@ interface Office {
 /** Asks a broker for its names. @throws QuireError */
 type Collect = (broker: NodeId, term: number) => Promise<HeldNames>;
 
-/** Grants names while this broker is the controller. Nothing is written: a new controller learns the grants from their holders. */
+/**
+ * Grants names while this broker is the controller. Nothing is written: a new controller learns the grants from their
+ * holders.
+ */
 export class NameGrants {
   readonly #parts: TemporaryParts;
   readonly #collectFrom: Collect;
@@ -33,7 +38,10 @@ export class NameGrants {
     this.#collectFrom = collect;
   }
 
-  /** Must be called when the view changes. The earlier this broker notices its election, the shorter it waits for an absent broker. */
+  /**
+   * Must be called when the view changes. The earlier this broker notices its election, the shorter it waits for an
+   * absent broker.
+   */
   noteElection(): void {
     const { view } = this.#parts.routing;
     const leader = view.leader(METADATA_REPLICA_SET);
@@ -43,8 +51,12 @@ export class NameGrants {
   /** @throws QuireError the errors of `confirmController` */
   async answer(claim: Claim): Promise<ClaimAnswer | null> {
     const office = this.#current();
-    // Without the confirmation, a replaced controller could extend a lease beyond the time for which its successor waits.
-    await Promise.all([this.#parts.routing.queuesAdmin.confirmController(), claim.wanted.length > 0 && this.#collect(office)]);
+    // Without the confirmation, a replaced controller could extend a lease beyond the time for which its successor
+    // waits.
+    await Promise.all([
+      this.#parts.routing.queuesAdmin.confirmController(),
+      claim.wanted.length > 0 && this.#collect(office),
+    ]);
     if (this.#current() !== office || ("term" in claim.names && claim.names.term !== office.term)) return null;
     const lost = office.table.renew(claim, this.#leaseEndMs());
     if (lost === undefined) return null;
@@ -57,7 +69,8 @@ export class NameGrants {
   }
 
   /**
-   * Keeps a name from being granted until the returned function is called. Returns undefined if it is or may be granted.
+   * Keeps a name from being granted until the returned function is called. Returns undefined if it is or may be
+   * granted.
    * @throws QuireError the errors of `controllerTerm`
    */
   async reserve(key: string): Promise<(() => void) | undefined> {
@@ -106,7 +119,9 @@ export class NameGrants {
       office.collected.add(broker);
     };
     const all = (): Promise<unknown> => Promise.all(missing.map((broker) => collect(broker).catch(toRefusal)));
-    office.collecting ??= within(this.#parts.routing.clock, temporaryLimits.redialMs, all()).then(() => (office.collecting = undefined));
+    office.collecting ??= within(this.#parts.routing.clock, temporaryLimits.redialMs, all()).then(
+      () => (office.collecting = undefined),
+    );
     await office.collecting;
   }
 }

@@ -18,8 +18,8 @@ export interface NameLeasesOptions {
 }
 
 /**
- * The names that the controller has granted to this broker. One lease covers them all, and ends `leaseMs` after the last answered claim was sent. One claim is
- * in flight, so declarations in the meantime share the next one.
+ * The names that the controller has granted to this broker. One lease covers them all, and ends `leaseMs` after the
+ * last answered claim was sent. One claim is in flight, so declarations in the meantime share the next one.
  */
 export class NameLeases {
   readonly #parts: TemporaryParts;
@@ -53,7 +53,10 @@ export class NameLeases {
     });
   }
 
-  /** Answers a new controller. A grant of its predecessor that is still on its way would be missing from this answer, and is therefore refused. */
+  /**
+   * Answers a new controller. A grant of its predecessor that is still on its way would be missing from this answer,
+   * and is therefore refused.
+   */
   report(term: number): HeldNames {
     this.#newestTerm = Math.max(this.#newestTerm, term);
     return { start: this.#parts.start, sequence: this.#sequence - 1, held: [...this.#held.keys()] };
@@ -110,7 +113,8 @@ export class NameLeases {
       .send({ start, sequence: ++this.#sequence, names, wanted: [...wanted.keys()] })
       .catch((thrown: unknown) => void toRefusal(thrown));
     this.#checkExpiry();
-    const answer = received && received.term >= this.#newestTerm && routing.clock.monotonicMs() < endMs ? received : undefined;
+    const answer =
+      received && received.term >= this.#newestTerm && routing.clock.monotonicMs() < endMs ? received : undefined;
     this.#answeredTerm = answer?.term;
     if (answer !== undefined) this.#renew(answer, endMs);
     [...wanted].forEach(([key, waiters], position) => {

@@ -1,4 +1,7 @@
-/** The names of temporary queues. A name that a broker makes contains that broker, and a random part that nobody can guess. */
+/**
+ * The names of temporary queues. A name that a broker makes contains that broker, and a random part that nobody can
+ * guess.
+ */
 
 import type { NodeId } from "../../../../../base/ids.js";
 import type { Random } from "../../../../../base/ports.js";
@@ -27,7 +30,8 @@ const secret = (random: Random): string => Buffer.from(random.uuid().replaceAll(
 
 export const newStart = (random: Random): string => random.uuid().slice(-12);
 
-export const makeQueueName = ({ owner, start, id }: MadeName, random: Random): string => `${SERVER_NAME_PREFIX}${owner}-${start}-${id}-${secret(random)}`;
+export const makeQueueName = ({ owner, start, id }: MadeName, random: Random): string =>
+  `${SERVER_NAME_PREFIX}${owner}-${start}-${id}-${secret(random)}`;
 
 /** A stored queue has no owner. */
 export const makeStoredName = (random: Random): string => `${SERVER_NAME_PREFIX}${secret(random)}`;
@@ -43,7 +47,8 @@ export function parseQueueName(name: string): MadeName | undefined {
 }
 
 /** Whether Quire or RabbitMQ may have made this name for a stored queue. */
-export const isMadeStoredName = (name: string): boolean => name.startsWith(SERVER_NAME_PREFIX) && !QUEUE_NAME.test(name);
+export const isMadeStoredName = (name: string): boolean =>
+  name.startsWith(SERVER_NAME_PREFIX) && !QUEUE_NAME.test(name);
 
 export function ownerOfReplyName(name: string): NodeId | undefined {
   const [, owner] = REPLY_NAME.exec(name) ?? [];

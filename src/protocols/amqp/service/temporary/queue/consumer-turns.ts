@@ -14,12 +14,17 @@ interface Entry<Member> {
   place: number;
 }
 
-/** Chooses the consumer of the next message: round robin among those with room and the highest priority. A consumer without room costs no time. */
+/**
+ * Chooses the consumer of the next message: round robin among those with room and the highest priority. A consumer
+ * without room costs no time.
+ */
 export class ConsumerTurns<Member extends Taker> {
   /** In the order of arrival, which is the order in which single active consumers follow each other. */
   readonly #entries = new Map<Member, Entry<Member>>();
   /** The consumers that may have room. */
-  readonly #offered = new IndexedHeap<"place", Entry<Member>>("place", (a, b) => (a.priority === b.priority ? a.turn < b.turn : a.priority > b.priority));
+  readonly #offered = new IndexedHeap<"place", Entry<Member>>("place", (a, b) =>
+    a.priority === b.priority ? a.turn < b.turn : a.priority > b.priority,
+  );
   #turns = 0;
 
   get size(): number {
@@ -31,7 +36,12 @@ export class ConsumerTurns<Member extends Taker> {
   }
 
   add(member: Member): void {
-    this.#entries.set(member, { member, priority: consumerPriorityOf(member.consumer.arguments), turn: ++this.#turns, place: -1 });
+    this.#entries.set(member, {
+      member,
+      priority: consumerPriorityOf(member.consumer.arguments),
+      turn: ++this.#turns,
+      place: -1,
+    });
   }
 
   /** Returns false if the consumer was already removed. */

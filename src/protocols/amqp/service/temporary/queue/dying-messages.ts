@@ -14,8 +14,8 @@ import type { Entry } from "./waiting-messages.js";
 export type SendLetters = (letters: readonly DyingMessage[]) => Promise<Refusals>;
 
 /**
- * Sends the dead letters of one queue in order, and repeats those that a target refuses. They count in the queue's memory until then, so a full target
- * finally stops the source. The letters of a deleted queue get one more attempt.
+ * Sends the dead letters of one queue in order, and repeats those that a target refuses. They count in the queue's
+ * memory until then, so a full target finally stops the source. The letters of a deleted queue get one more attempt.
  */
 export class DyingMessages {
   readonly #parts: { readonly send: SendLetters; readonly share: MemoryShare; readonly clock: Clock };
@@ -49,12 +49,17 @@ export class DyingMessages {
     while (this.#waiting.size > 0) {
       const letters: DyingMessage[] = [];
       let bytes = 0;
-      for (let next = this.#waiting.shift(); next !== undefined; next = bytes < temporaryLimits.deadLetterBatchBytes ? this.#waiting.shift() : undefined) {
+      for (
+        let next = this.#waiting.shift();
+        next !== undefined;
+        next = bytes < temporaryLimits.deadLetterBatchBytes ? this.#waiting.shift() : undefined
+      ) {
         letters.push({ message: unpackMessage(next.entry.message), reason: next.reason, reached: new Set() });
         bytes += next.entry.memoryBytes;
       }
       // Queues that pass letters to each other would otherwise never yield to the event loop.
-      if (letters.some(({ message }) => message.isDeadLetter)) await new Promise<void>((resolve) => this.#parts.clock.soon(resolve));
+      if (letters.some(({ message }) => message.isDeadLetter))
+        await new Promise<void>((resolve) => this.#parts.clock.soon(resolve));
       await this.#send(letters);
       this.#parts.share.free(bytes);
     }

@@ -1,6 +1,7 @@
 /**
- * The memory for the messages of all temporary queues of a broker. A queue may hold as much as is still free. One stuck queue therefore takes half, n of them
- * leave 1/(n + 1), and an empty queue always comes first (A. Choudhury and E. Hahne, Dynamic queue length thresholds, 1998).
+ * The memory for the messages of all temporary queues of a broker. A queue may hold as much as is still free. One stuck
+ * queue therefore takes half, n of them leave 1/(n + 1), and an empty queue always comes first (A. Choudhury and E.
+ * Hahne, Dynamic queue length thresholds, 1998).
  */
 export class MemoryBudget {
   readonly bytesMax: number;

@@ -5,10 +5,26 @@ import type { Clock, Timer } from "../../../../../base/ports.js";
 import { DELAY_MS_MAX } from "../../../../../base/waiting.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
-import { amqpQueueNotFound, describeObject, exclusiveConsumer, preconditionFailed, queueFull } from "../../../model/amqp-refusals.js";
+import {
+  amqpQueueNotFound,
+  describeObject,
+  exclusiveConsumer,
+  preconditionFailed,
+  queueFull,
+} from "../../../model/amqp-refusals.js";
 import { SERVER_NAME_PREFIX } from "../../../model/queue-rules.js";
 import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.js";
-import type { AmqpQueue, Delivery, Disposition, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../../amqp-queue.js";
+import type {
+  AmqpQueue,
+  Delivery,
+  Disposition,
+  Getter,
+  Published,
+  QueueConsumer,
+  QueueCounts,
+  Refusals,
+  Subscription,
+} from "../../amqp-queue.js";
 import { BriefDelivery } from "../../brief-delivery.js";
 import { ConsumerTurns } from "./consumer-turns.js";
 import { DyingMessages, type SendLetters } from "./dying-messages.js";
@@ -25,7 +41,9 @@ export interface MemoryQueueOptions {
   readonly clock: Clock;
   readonly budget: MemoryBudget;
   readonly sendLetters: SendLetters;
-  /** Must call `end` at once: an auto-delete queue has lost its last consumer, or `x-expires` has passed. Never rejects. */
+  /**
+   * Must call `end` at once: an auto-delete queue has lost its last consumer, or `x-expires` has passed. Never rejects.
+   */
   unused(): Promise<void>;
 }
 
@@ -70,7 +88,8 @@ export class MemoryQueue implements AmqpQueue {
 
   /** As in RabbitMQ, a new TTL applies only to later messages. */
   set rules(rules: QueueRules) {
-    if (rules.expiresMs !== this.#rules.expiresMs && !(this.spec.autoDelete && this.#sparedUntilMs !== undefined)) this.#use();
+    if (rules.expiresMs !== this.#rules.expiresMs && !(this.spec.autoDelete && this.#sparedUntilMs !== undefined))
+      this.#use();
     this.#rules = rules;
     this.#advance();
   }
@@ -97,7 +116,8 @@ export class MemoryQueue implements AmqpQueue {
     const isOverLimit = delayMs === 0 && rules.overflow !== "drop-head" && this.#waiting.exceeds(rules, message);
     if (isOverLimit && rules.overflow === "reject-publish") return queueFull(this.spec, "its length limit");
     const bytes = memoryOf(message);
-    if (!this.#share.take(bytes)) return queueFull(this.spec, `its share of the ${this.#options.budget.bytesMax} bytes for temporary queues`);
+    if (!this.#share.take(bytes))
+      return queueFull(this.spec, `its share of the ${this.#options.budget.bytesMax} bytes for temporary queues`);
     const entry = entryOf(detached(message), bytes, rules);
     if (isOverLimit) {
       this.#dying.add(entry, "maxlen");
@@ -120,7 +140,9 @@ export class MemoryQueue implements AmqpQueue {
   subscribe(consumer: QueueConsumer, call: SessionCall): Subscription {
     this.#checkExists();
     call.signal.throwIfAborted();
-    const isTaken = consumer.exclusive ? this.#consumers.size > 0 || this.#rules.singleActiveConsumer : this.#consumers.oldest?.consumer.exclusive;
+    const isTaken = consumer.exclusive
+      ? this.#consumers.size > 0 || this.#rules.singleActiveConsumer
+      : this.#consumers.oldest?.consumer.exclusive;
     if (isTaken === true) throw exclusiveConsumer(this.spec);
     const subscription = new MemorySubscription(this.#forSources, consumer, call);
     this.#consumers.add(subscription);
@@ -152,7 +174,11 @@ export class MemoryQueue implements AmqpQueue {
   checkDeletion({ ifUnused, ifEmpty }: { readonly ifUnused: boolean; readonly ifEmpty: boolean }): number {
     const { ready, consumers } = this.counts;
     if (ifEmpty && ready > 0) throw preconditionFailed(`${describeObject("queue", this.spec)} not empty`, this.spec);
-    if (ifEmpty && this.#hasDelayed) throw preconditionFailed(`${describeObject("queue", this.spec)} not empty: delayed messages are not due yet`, this.spec);
+    if (ifEmpty && this.#hasDelayed)
+      throw preconditionFailed(
+        `${describeObject("queue", this.spec)} not empty: delayed messages are not due yet`,
+        this.spec,
+      );
     if (ifUnused && consumers > 0) throw preconditionFailed(`${describeObject("queue", this.spec)} in use`, this.spec);
     return ready;
   }
@@ -220,7 +246,8 @@ export class MemoryQueue implements AmqpQueue {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#hasEnded) return nowMs;
     this.#expire(nowMs);
-    for (let due = this.#waiting.takeDue(nowMs); due !== undefined; due = this.#waiting.takeDue(nowMs)) this.#append(due, nowMs);
+    for (let due = this.#waiting.takeDue(nowMs); due !== undefined; due = this.#waiting.takeDue(nowMs))
+      this.#append(due, nowMs);
     this.#dispatch();
     this.#setTimer();
     return nowMs;
@@ -234,7 +261,8 @@ export class MemoryQueue implements AmqpQueue {
   }
 
   #expire(nowMs: number): void {
-    for (let entry = this.#waiting.takeExpired(nowMs); entry !== undefined; entry = this.#waiting.takeExpired(nowMs)) this.#dying.add(entry, "expired");
+    for (let entry = this.#waiting.takeExpired(nowMs); entry !== undefined; entry = this.#waiting.takeExpired(nowMs))
+      this.#dying.add(entry, "expired");
   }
 
   /** Delivers what the consumers accept, and drops what then exceeds the length limit. */
@@ -251,7 +279,8 @@ export class MemoryQueue implements AmqpQueue {
     } finally {
       this.#isDispatching = false;
     }
-    while (this.#rules.overflow === "drop-head" && this.#waiting.exceeds(this.#rules)) this.#dying.add(this.#waiting.takeHead() as Entry, "maxlen");
+    while (this.#rules.overflow === "drop-head" && this.#waiting.exceeds(this.#rules))
+      this.#dying.add(this.#waiting.takeHead() as Entry, "maxlen");
   }
 
   #deliverHead(): Delivery {
@@ -276,9 +305,14 @@ export class MemoryQueue implements AmqpQueue {
     return this.#sparedUntilMs ?? this.#usedMs + (this.#rules.expiresMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Whether RabbitMQ's plugin would still hold a message for a queue that is declared again. No client can do that with a server-named one. */
+  /**
+   * Whether RabbitMQ's plugin would still hold a message for a queue that is declared again. No client can do that with
+   * a server-named one.
+   */
   get #hasDelayed(): boolean {
-    return this.#waiting.delayedUntilMs > this.#options.clock.monotonicMs() && !this.spec.name.startsWith(SERVER_NAME_PREFIX);
+    return (
+      this.#waiting.delayedUntilMs > this.#options.clock.monotonicMs() && !this.spec.name.startsWith(SERVER_NAME_PREFIX)
+    );
   }
 
   /** Waits only for the present delays, because a steady flow of later ones would keep the queue for ever. */
@@ -299,7 +333,11 @@ export class MemoryQueue implements AmqpQueue {
       this.#timerMs = Number.POSITIVE_INFINITY;
       // An expiry would discard the dead letters that wait for their target.
       if (this.#dying.isBlocked && this.#sparedUntilMs === undefined) this.#use();
-      else if (this.#dying.isBlocked) this.#sparedUntilMs = Math.max(this.#sparedUntilMs ?? 0, clock.monotonicMs() + temporaryLimits.deadLetterRetryMs);
+      else if (this.#dying.isBlocked)
+        this.#sparedUntilMs = Math.max(
+          this.#sparedUntilMs ?? 0,
+          clock.monotonicMs() + temporaryLimits.deadLetterRetryMs,
+        );
       if (this.#advance() >= this.#unusedMs && !this.#dying.isBlocked) void this.#endUnused();
     });
   }

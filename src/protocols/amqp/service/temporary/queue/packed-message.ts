@@ -1,4 +1,7 @@
-/** The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can be fifty times as large. */
+/**
+ * The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can
+ * be fifty times as large.
+ */
 import type { AmqpMessage, MessageProperties } from "../../../model/message.js";
 import { encodeTable, readTable } from "../../../model/table-codec.js";
 
@@ -38,21 +41,40 @@ export function packMessage({
   return { envelope, headers: headers && encodeTable(headers), body };
 }
 
-export function unpackMessage({ envelope: { timestamp, copies, ...envelope }, headers, body }: PackedMessage): AmqpMessage {
+export function unpackMessage({
+  envelope: { timestamp, copies, ...envelope },
+  headers,
+  body,
+}: PackedMessage): AmqpMessage {
   const properties: MessageProperties = { ...envelope.properties };
   if (headers !== undefined) properties.headers = readTable(headers);
   if (timestamp !== undefined) properties.timestamp = BigInt(timestamp);
-  return { ...envelope, properties, body, ...(copies !== undefined && { copies: readTable(Buffer.from(copies, "base64")) }) };
+  return {
+    ...envelope,
+    properties,
+    body,
+    ...(copies !== undefined && { copies: readTable(Buffer.from(copies, "base64")) }),
+  };
 }
 
 export function memoryOf({ envelope, headers, body }: PackedMessage): number {
-  let bytes = OVERHEAD_BYTES + envelope.exchange.length + envelope.routingKey.length + (envelope.copies?.length ?? 0) + (headers?.length ?? 0) + body.length;
+  let bytes =
+    OVERHEAD_BYTES +
+    envelope.exchange.length +
+    envelope.routingKey.length +
+    (envelope.copies?.length ?? 0) +
+    (headers?.length ?? 0) +
+    body.length;
   for (const value of Object.values(envelope.properties)) if (typeof value === "string") bytes += value.length;
   return bytes;
 }
 
 /** Returns a message that keeps no larger buffer alive, such as that of a socket or Node's pool. */
-export const detached = ({ envelope, headers, body }: PackedMessage): PackedMessage => ({ envelope, headers: headers && owned(headers), body: owned(body) });
+export const detached = ({ envelope, headers, body }: PackedMessage): PackedMessage => ({
+  envelope,
+  headers: headers && owned(headers),
+  body: owned(body),
+});
 
 function owned(bytes: Buffer): Buffer {
   if (bytes.length === bytes.buffer.byteLength) return bytes;

@@ -22,7 +22,8 @@ export function entryOf(message: PackedMessage, memoryBytes: number, { priorityM
   return { message, memoryBytes, priority, sequence: 0, dueMs: 0, returns: 0, orderPlace: -1, timePlace: -1 };
 }
 
-const isAhead = (a: Entry, b: Entry): boolean => (a.priority === b.priority ? a.sequence < b.sequence : a.priority > b.priority);
+const isAhead = (a: Entry, b: Entry): boolean =>
+  a.priority === b.priority ? a.sequence < b.sequence : a.priority > b.priority;
 const isEarlier = (a: Entry, b: Entry): boolean => (a.dueMs === b.dueMs ? a.sequence < b.sequence : a.dueMs < b.dueMs);
 
 /** The messages of a queue that no consumer holds: the ready ones, and those with a delay. */
@@ -45,7 +46,10 @@ export class WaitingMessages {
 
   /** The next time at which a message expires or its delay ends. */
   get dueMs(): number {
-    return Math.min(this.#expiring.first?.dueMs ?? Number.POSITIVE_INFINITY, this.#delayed.first?.dueMs ?? Number.POSITIVE_INFINITY);
+    return Math.min(
+      this.#expiring.first?.dueMs ?? Number.POSITIVE_INFINITY,
+      this.#delayed.first?.dueMs ?? Number.POSITIVE_INFINITY,
+    );
   }
 
   /** Whether the ready messages exceed a length limit, if `further` is counted too. */
@@ -58,7 +62,11 @@ export class WaitingMessages {
   append(entry: Entry, { messageTtlMs = Number.POSITIVE_INFINITY }: QueueRules, nowMs: number): void {
     const { expiration } = entry.message.envelope.properties;
     entry.sequence = ++this.#sequence;
-    entry.dueMs = nowMs + (expiration !== undefined && /^\d+$/.test(expiration) ? Math.min(Number(expiration), messageTtlMs) : messageTtlMs);
+    entry.dueMs =
+      nowMs +
+      (expiration !== undefined && /^\d+$/.test(expiration)
+        ? Math.min(Number(expiration), messageTtlMs)
+        : messageTtlMs);
     this.restore(entry);
   }
 

@@ -18,18 +18,26 @@ export class Dialer {
   readonly #events: LinkEvents<OwnerNotes>;
   #nextDialMs = Number.NEGATIVE_INFINITY;
 
-  constructor(routing: TemporaryRouting, to: { readonly nodeId: NodeId; readonly lane: Lane }, events: LinkEvents<OwnerNotes> = { receive() {}, ended() {} }) {
+  constructor(
+    routing: TemporaryRouting,
+    to: { readonly nodeId: NodeId; readonly lane: Lane },
+    events: LinkEvents<OwnerNotes> = { receive() {}, ended() {} },
+  ) {
     this.#routing = routing;
     this.#to = to;
     this.#events = events;
   }
 
-  /** Returns undefined if the broker is not connected, or the last link has failed at once. A new link accepts notes before it is up. */
+  /**
+   * Returns undefined if the broker is not connected, or the last link has failed at once. A new link accepts notes
+   * before it is up.
+   */
   connect(): GuestLink | undefined {
     if (this.link !== undefined) return this.link;
     const { view, clock, relay } = this.#routing;
     const { nodeId, lane } = this.#to;
-    const broker = (view.featureLevelOf(nodeId) ?? 0) >= AMQP_LEVEL && view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
+    const broker =
+      (view.featureLevelOf(nodeId) ?? 0) >= AMQP_LEVEL && view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
     if (relay === undefined || broker === undefined || clock.monotonicMs() < this.#nextDialMs) return undefined;
     this.#nextDialMs = clock.monotonicMs() + temporaryLimits.redialMs;
     const link: GuestLink = new Link(clock, relay.pipeTo(broker), {

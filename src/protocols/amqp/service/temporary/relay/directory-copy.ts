@@ -6,9 +6,16 @@ import type { Note, OwnerNotes } from "./notes.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
 export type DirectoryNote = Note<OwnerNotes, "begin" | "complete" | "queue" | "deleted" | "bound">;
-type CreateQueue = (declared: { readonly id: number; readonly spec: AmqpQueueSpec; readonly ownerConnection: string | undefined }) => RemoteQueue;
+type CreateQueue = (declared: {
+  readonly id: number;
+  readonly spec: AmqpQueueSpec;
+  readonly ownerConnection: string | undefined;
+}) => RemoteQueue;
 
-/** This broker's copy of another broker's queues and bindings. A queue or a binding that outlives a broken link keeps its object. */
+/**
+ * This broker's copy of another broker's queues and bindings. A queue or a binding that outlives a broken link keeps
+ * its object.
+ */
 export class DirectoryCopy {
   readonly #create: CreateQueue;
   readonly #byKey = new Map<string, RemoteQueue>();
@@ -54,12 +61,14 @@ export class DirectoryCopy {
   #begin(start: string): void {
     if (start !== this.#start) this.forget(true);
     this.#start = start;
-    for (const queue of this.#byId.values()) for (const object of [queue, ...queue.bindings.all()]) this.#unconfirmed.add(object);
+    for (const queue of this.#byId.values())
+      for (const object of [queue, ...queue.bindings.all()]) this.#unconfirmed.add(object);
   }
 
   #complete(newestId: number): void {
     for (const [id, queue] of this.#byId) {
-      for (const binding of queue.bindings.all()) if (this.#unconfirmed.has(binding)) void queue.bindings.remove(binding, false);
+      for (const binding of queue.bindings.all())
+        if (this.#unconfirmed.has(binding)) void queue.bindings.remove(binding, false);
       if (this.#unconfirmed.has(queue)) this.#delete(id, false);
       else queue.survived();
     }

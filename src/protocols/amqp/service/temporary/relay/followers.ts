@@ -6,8 +6,9 @@ import type { GuestNotes, Note, OwnerNotes } from "./notes.js";
 export type OwnerLink = Link<OwnerNotes, GuestNotes>;
 
 /**
- * The brokers that keep a copy of this broker's directory. A follower trusts its copy for `currentMs` after it has sent a ping. A change is therefore known
- * everywhere when each follower has confirmed it, or has to ping again before it routes.
+ * The brokers that keep a copy of this broker's directory. A follower trusts its copy for `currentMs` after it has sent
+ * a ping. A change is therefore known everywhere when each follower has confirmed it, or has to ping again before it
+ * routes.
  */
 export class Followers {
   readonly #clock: Clock;
@@ -26,7 +27,8 @@ export class Followers {
   }
 
   pinged(link: OwnerLink): void {
-    if (this.#trustedUntilMs.has(link)) this.#trustedUntilMs.set(link, this.#clock.monotonicMs() + temporaryLimits.currentMs);
+    if (this.#trustedUntilMs.has(link))
+      this.#trustedUntilMs.set(link, this.#clock.monotonicMs() + temporaryLimits.currentMs);
   }
 
   remove(link: OwnerLink): void {
@@ -42,7 +44,10 @@ export class Followers {
   informed(): Promise<void> {
     this.#next ??= Promise.resolve().then(async () => {
       this.#next = undefined;
-      await Promise.all([this.#wait(this.#formerUntilMs), ...[...this.#trustedUntilMs].map(([link, untilMs]) => this.#wait(untilMs, link))]);
+      await Promise.all([
+        this.#wait(this.#formerUntilMs),
+        ...[...this.#trustedUntilMs].map(([link, untilMs]) => this.#wait(untilMs, link)),
+      ]);
     });
     return this.#next;
   }

@@ -1,6 +1,6 @@
 /**
- * The bytes of a link. A frame has two lengths of 32 bits, JSON of the first length, and the headers and bodies of its messages, which have the second length.
- * Frames are cut into chunks at any place.
+ * The bytes of a link. A frame has two lengths of 32 bits, JSON of the first length, and the headers and bodies of its
+ * messages, which have the second length. Frames are cut into chunks at any place.
  */
 import { ByteQueue } from "../../../../../base/algorithms/byte-queue.js";
 import { QuireError } from "../../../../../base/errors.js";
@@ -19,7 +19,8 @@ type Layout = readonly [envelope: Envelope, headersBytes: number, bodyBytes: num
 
 const PREFIX_BYTES = 8;
 
-const bytesOf = (layouts: readonly Layout[]): number => layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0);
+const bytesOf = (layouts: readonly Layout[]): number =>
+  layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0);
 
 export function writeFrame(target: ByteQueue, { id, content, messages }: Frame): void {
   const layouts = messages.map(({ envelope, headers, body }): Layout => [envelope, headers?.length ?? -1, body.length]);
@@ -53,7 +54,8 @@ export class FrameReader {
     }
     const { jsonBytes, messageBytes } = this.#begun;
     const size = jsonBytes + messageBytes;
-    if (size > temporaryLimits.linkBytes) throw new QuireError("INVALID_FIELD", `a frame has ${size} bytes; the limit is ${temporaryLimits.linkBytes}`);
+    if (size > temporaryLimits.linkBytes)
+      throw new QuireError("INVALID_FIELD", `a frame has ${size} bytes; the limit is ${temporaryLimits.linkBytes}`);
     if (bytes.length < size) return undefined;
     this.#begun = undefined;
     const [id, content, layouts] = readHead(bytes.take(jsonBytes), messageBytes);
@@ -66,10 +68,14 @@ export class FrameReader {
   }
 }
 
-const isLayout = (layout: unknown): boolean => Array.isArray(layout) && Number.isInteger(layout[1]) && Number.isInteger(layout[2]) && layout[2] >= 0;
+const isLayout = (layout: unknown): boolean =>
+  Array.isArray(layout) && Number.isInteger(layout[1]) && Number.isInteger(layout[2]) && layout[2] >= 0;
 
 /** Checks the lengths, because a wrong one would give a message the bytes of another. */
-function readHead(json: Buffer, messageBytes: number): readonly [id: number, content: unknown, layouts: readonly Layout[]] {
+function readHead(
+  json: Buffer,
+  messageBytes: number,
+): readonly [id: number, content: unknown, layouts: readonly Layout[]] {
   let head: unknown;
   try {
     head = JSON.parse(json.toString());
@@ -77,6 +83,10 @@ function readHead(json: Buffer, messageBytes: number): readonly [id: number, con
     throw new QuireError("INVALID_FIELD", "a frame does not begin with JSON", { cause });
   }
   const [id, content, layouts] = Array.isArray(head) ? head : [];
-  if (Number.isInteger(id) && Array.isArray(layouts) && layouts.every(isLayout) && bytesOf(layouts) === messageBytes) return [id, content, layouts];
-  throw new QuireError("INVALID_FIELD", `a frame lacks its id, or the lengths of its messages do not add up to ${messageBytes} bytes`);
+  if (Number.isInteger(id) && Array.isArray(layouts) && layouts.every(isLayout) && bytesOf(layouts) === messageBytes)
+    return [id, content, layouts];
+  throw new QuireError(
+    "INVALID_FIELD",
+    `a frame lacks its id, or the lengths of its messages do not add up to ${messageBytes} bytes`,
+  );
 }

@@ -73,7 +73,9 @@ export class GuestSession {
       case "count":
         return this.#queueOf(note).counts;
       case "countAll":
-        return [...own.all()].filter(({ queue }) => queue.spec.vhost === note.vhost).map(({ id, queue }) => [id, queue.counts]);
+        return [...own.all()]
+          .filter(({ queue }) => queue.spec.vhost === note.vhost)
+          .map(({ id, queue }) => [id, queue.counts]);
       case "consumers":
         return this.#options.consumers.of(note.vhost);
       case "purge":
@@ -100,7 +102,11 @@ export class GuestSession {
   }
 }
 
-function publish(queue: MemoryQueue | undefined, { delays }: Note<GuestNotes, "publish">, messages: readonly PackedMessage[]): GuestNotes["publish"]["answer"] {
+function publish(
+  queue: MemoryQueue | undefined,
+  { delays }: Note<GuestNotes, "publish">,
+  messages: readonly PackedMessage[],
+): GuestNotes["publish"]["answer"] {
   return messages.flatMap((message, position) => {
     const refusal = queue?.accept(message, delays[position] ?? 0);
     return refusal === undefined ? [] : [[position, toOutcome(refusal)] as const];

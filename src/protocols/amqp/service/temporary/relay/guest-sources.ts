@@ -13,7 +13,9 @@ interface Sent {
   readonly bytes: number;
 }
 
-/** The deliveries that a remote consumer accepts. Those that its broker has not passed on yet are bounded in bytes too. */
+/**
+ * The deliveries that a remote consumer accepts. Those that its broker has not passed on yet are bounded in bytes too.
+ */
 class Credit {
   readonly #unpassed = new Fifo<Sent>();
   #bytes = 0;
@@ -32,7 +34,8 @@ class Credit {
 
   renew({ passed, limit }: { readonly passed: number; readonly limit: number }): void {
     this.#limit = limit;
-    while (this.#unpassed.size > Math.max(0, this.#sent - passed)) this.#bytes -= (this.#unpassed.shift() as Sent).bytes;
+    while (this.#unpassed.size > Math.max(0, this.#sent - passed))
+      this.#bytes -= (this.#unpassed.shift() as Sent).bytes;
   }
 
   /** Returns the tags of the deliveries that the guest has not passed on. */
@@ -92,7 +95,8 @@ export class GuestSources {
   async cancel({ source, passed, unsettled }: Note<GuestNotes, "cancel">): Promise<void> {
     const consumer = this.#consumers.get(source);
     this.#consumers.delete(source);
-    // The messages return while the consumer is still active but has no credit, so that its successor gets them in order.
+    // The messages return while the consumer is still active but has no credit, so that its successor gets them in
+    // order.
     const unpassed = consumer?.credit.end(passed) ?? [];
     this.settle(unsettled, "requeue");
     this.settle(unpassed, "release");

@@ -20,14 +20,21 @@ export class Guests {
   }
 
   accept(pipe: OpenBytePipe): void {
-    const session = new GuestSession({ ...this.#answerers, greeted: (by) => this.#replace(by), ended: (ended) => this.#sessions.delete(ended) }, pipe);
+    const session = new GuestSession(
+      { ...this.#answerers, greeted: (by) => this.#replace(by), ended: (ended) => this.#sessions.delete(ended) },
+      pipe,
+    );
     this.#sessions.add(session);
     if (this.#isClosed) session.link.close(stopping());
   }
 
-  /** Must be called when the view changes. The stream of a frozen or cut-off broker would stay open for a long time, and keep its deliveries. */
+  /**
+   * Must be called when the view changes. The stream of a frozen or cut-off broker would stay open for a long time, and
+   * keep its deliveries.
+   */
   dropLost(): void {
-    for (const { hello, link } of this.#sessions) if (hello !== undefined && !this.#view.isAlive(hello.from)) link.close(notConnected(hello.from));
+    for (const { hello, link } of this.#sessions)
+      if (hello !== undefined && !this.#view.isAlive(hello.from)) link.close(notConnected(hello.from));
   }
 
   close(): void {
@@ -35,10 +42,14 @@ export class Guests {
     for (const { link } of this.#sessions) link.close(stopping());
   }
 
-  /** A guest opens a link only after it has given up the former one, whose late messages must not follow those of the new one. */
+  /**
+   * A guest opens a link only after it has given up the former one, whose late messages must not follow those of the
+   * new one.
+   */
   #replace(by: GuestSession): void {
     for (const { hello, link } of this.#sessions) {
-      if (link !== by.link && hello?.from === by.hello?.from && hello?.lane === by.hello?.lane) link.close(new QuireError("CANCELLED", "a newer link exists"));
+      if (link !== by.link && hello?.from === by.hello?.from && hello?.lane === by.hello?.lane)
+        link.close(new QuireError("CANCELLED", "a newer link exists"));
     }
   }
 }

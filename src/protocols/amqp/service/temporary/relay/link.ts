@@ -22,7 +22,10 @@ export interface LinkEvents<In extends Protocol> {
 
 const NO_MESSAGES: readonly PackedMessage[] = [];
 
-/** One end of a stream between two brokers. The notes of a turn of the event loop travel together. Nothing is ever sent twice. */
+/**
+ * One end of a stream between two brokers. The notes of a turn of the event loop travel together. Nothing is ever sent
+ * twice.
+ */
 export class Link<Out extends Protocol, In extends Protocol> {
   readonly #clock: Clock;
   readonly #events: LinkEvents<In>;
@@ -45,7 +48,10 @@ export class Link<Out extends Protocol, In extends Protocol> {
     return this.#sendQueue.length >= temporaryLimits.backlogBytes;
   }
 
-  /** Whether further messages must be refused. One message for many queues could otherwise end the link, which all clients share. */
+  /**
+   * Whether further messages must be refused. One message for many queues could otherwise end the link, which all
+   * clients share.
+   */
   get isFull(): boolean {
     return this.#sendQueue.length >= temporaryLimits.refusalBytes;
   }
@@ -55,7 +61,10 @@ export class Link<Out extends Protocol, In extends Protocol> {
   }
 
   /** @throws QuireError the refusal of the other broker, or a `NoAnswerError` if the link ends first */
-  ask<Kind extends keyof Out>(note: { readonly kind: Kind } & Note<Out>, messages = NO_MESSAGES): Promise<Out[Kind]["answer"]> {
+  ask<Kind extends keyof Out>(
+    note: { readonly kind: Kind } & Note<Out>,
+    messages = NO_MESSAGES,
+  ): Promise<Out[Kind]["answer"]> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) return reject(new NoAnswerError(this.#failure, false));
       const id = ++this.#lastId;
@@ -87,7 +96,8 @@ export class Link<Out extends Protocol, In extends Protocol> {
 
   #flush(): void {
     const { chunkBytes, linkBytes } = temporaryLimits;
-    if (this.#sendQueue.length > linkBytes) this.close(new QuireError("BROKER_UNREACHABLE", `more than ${linkBytes} bytes wait for the other broker`));
+    if (this.#sendQueue.length > linkBytes)
+      this.close(new QuireError("BROKER_UNREACHABLE", `more than ${linkBytes} bytes wait for the other broker`));
     const wasCongested = this.isCongested;
     while (this.#sendQueue.length > 0 && this.#inFlightBytes < 2 * chunkBytes) {
       const bytes = Math.min(this.#sendQueue.length, chunkBytes);
@@ -103,7 +113,12 @@ export class Link<Out extends Protocol, In extends Protocol> {
   #read(bytes: Buffer): void {
     try {
       this.#reader.push(bytes);
-      for (let frame = this.#reader.next(); frame !== undefined && this.#failure === undefined; frame = this.#reader.next()) this.#receive(frame);
+      for (
+        let frame = this.#reader.next();
+        frame !== undefined && this.#failure === undefined;
+        frame = this.#reader.next()
+      )
+        this.#receive(frame);
     } catch (thrown) {
       this.#fail(thrown);
     }
@@ -137,7 +152,8 @@ export class Link<Out extends Protocol, In extends Protocol> {
 }
 
 /** For the `default` of a switch over notes. A broker of a later release may know more kinds. */
-export const unknownNote = (note: never): QuireError => new QuireError("UNSUPPORTED", `this broker does not know the note ${(note as { kind: string }).kind}`);
+export const unknownNote = (note: never): QuireError =>
+  new QuireError("UNSUPPORTED", `this broker does not know the note ${(note as { kind: string }).kind}`);
 
 /** For `catch`: ignores the end of the link, which its `ended` event reports. */
 export function ignoreNoAnswer(thrown: unknown): undefined {

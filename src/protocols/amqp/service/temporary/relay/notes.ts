@@ -1,6 +1,6 @@
 /**
- * The protocol of the relay. A guest opens a link to an owner, sends requests for the owner's queues, and follows its directory. Brokers of different releases
- * exchange these notes as JSON, so changes must stay compatible.
+ * The protocol of the relay. A guest opens a link to an owner, sends requests for the owner's queues, and follows its
+ * directory. Brokers of different releases exchange these notes as JSON, so changes must stay compatible.
  */
 
 import type { NodeId } from "../../../../../base/ids.js";
@@ -14,7 +14,10 @@ import type { ExchangeBinding } from "../temporary-port.js";
 /** Requests for names have a link of their own, so that no backlog of messages delays a lease. */
 export type Lane = "queues" | "names";
 
-/** The id tells a queue from a later one of the same name. It is absent for a made name that the guest's copy does not show. */
+/**
+ * The id tells a queue from a later one of the same name. It is absent for a made name that the guest's copy does not
+ * show.
+ */
 export interface QueueAddress {
   readonly key: string;
   readonly id?: number | undefined;
@@ -28,7 +31,9 @@ export interface Claim {
   /** Rises with each claim of this start. */
   readonly sequence: number;
   /** All names, or the difference to the previous claim, which the controller of `term` has answered. */
-  readonly names: { readonly held: readonly string[] } | { readonly term: number; readonly released: readonly string[] };
+  readonly names:
+    | { readonly held: readonly string[] }
+    | { readonly term: number; readonly released: readonly string[] };
   readonly wanted: readonly string[];
 }
 
@@ -59,8 +64,13 @@ export type GuestNotes = {
   /** The answer follows all changes that the owner has made so far. */
   ping: Exchange<unknown>;
   /** Carries one message for each delay. */
-  publish: Exchange<AtQueue<{ readonly delays: readonly number[] }>, readonly (readonly [position: number, refusal: Outcome])[]>;
-  consume: Exchange<AtQueue<Packed<{ source: number; description: string; exclusive: boolean; arguments: AmqpQueueSpec["arguments"] }>>>;
+  publish: Exchange<
+    AtQueue<{ readonly delays: readonly number[] }>,
+    readonly (readonly [position: number, refusal: Outcome])[]
+  >;
+  consume: Exchange<
+    AtQueue<Packed<{ source: number; description: string; exclusive: boolean; arguments: AmqpQueueSpec["arguments"] }>>
+  >;
   /** Totals since `consume`: the deliveries that the guest has passed on, and those that it accepts. */
   credit: Exchange<{ readonly source: number; readonly passed: number; readonly limit: number }>;
   /** In the same step, `unsettled` is requeued, and the deliveries after `passed` are released. */
@@ -85,7 +95,11 @@ export type GuestNotes = {
 export type OwnerNotes = {
   begin: Exchange<{ readonly start: string }>;
   complete: Exchange<{ readonly newestId: number }>;
-  queue: Exchange<{ readonly id: number; readonly spec: Packed<AmqpQueueSpec>; readonly ownerConnection: string | undefined }>;
+  queue: Exchange<{
+    readonly id: number;
+    readonly spec: Packed<AmqpQueueSpec>;
+    readonly ownerConnection: string | undefined;
+  }>;
   deleted: Exchange<{ readonly id: number }>;
   bound: Exchange<{ readonly id: number; readonly binding: Packed<ExchangeBinding>; readonly isBound: boolean }>;
   /** The answer confirms the earlier changes. */
@@ -96,4 +110,6 @@ export type OwnerNotes = {
 
 export type Protocol = Record<string, Exchange<unknown, unknown>>;
 
-export type Note<Notes extends Protocol, Kind extends keyof Notes = keyof Notes> = { [Each in Kind]: { readonly kind: Each } & Notes[Each]["fields"] }[Kind];
+export type Note<Notes extends Protocol, Kind extends keyof Notes = keyof Notes> = {
+  [Each in Kind]: { readonly kind: Each } & Notes[Each]["fields"];
+}[Kind];

@@ -16,8 +16,8 @@ import { type QueueOwner, RemoteQueue } from "./remote-queue.js";
 import type { RemoteSource } from "./remote-source.js";
 
 /**
- * Another broker, as the owner of temporary queues. After a broken link its queues are in doubt, and refuse messages. They return with the link, or are
- * forgotten after the time of a lease.
+ * Another broker, as the owner of temporary queues. After a broken link its queues are in doubt, and refuse messages.
+ * They return with the link, or are forgotten after the time of a lease.
  */
 export class RemoteOwner implements QueueOwner {
   readonly nodeId: NodeId;
@@ -39,7 +39,11 @@ export class RemoteOwner implements QueueOwner {
     this.#dialer = new Dialer(
       parts.routing,
       { nodeId, lane: "queues" },
-      { receive: (note, messages) => this.#receive(note, messages), ended: (error) => this.#ended(error), drained: () => this.#resume() },
+      {
+        receive: (note, messages) => this.#receive(note, messages),
+        ended: (error) => this.#ended(error),
+        drained: () => this.#resume(),
+      },
     );
   }
 
@@ -63,12 +67,17 @@ export class RemoteOwner implements QueueOwner {
   /** Returns a queue for a made name that the copy does not show. */
   guess(at: AmqpName): RemoteQueue {
     if (this.#guesses.size === 0) this.parts.routing.clock.soon(() => this.#guesses.clear());
-    const queue = this.#guesses.get(keyOf(at)) ?? new RemoteQueue(this, { id: undefined, spec: plainSpec(at), ownerConnection: undefined });
+    const queue =
+      this.#guesses.get(keyOf(at)) ??
+      new RemoteQueue(this, { id: undefined, spec: plainSpec(at), ownerConnection: undefined });
     this.#guesses.set(keyOf(at), queue);
     return queue;
   }
 
-  /** Returns undefined if the copy has every change that was confirmed until `nowMs`, or the owner is not connected. See `Followers`. */
+  /**
+   * Returns undefined if the copy has every change that was confirmed until `nowMs`, or the owner is not connected. See
+   * `Followers`.
+   */
   catchUp(nowMs: number, redials = 1): Promise<void> | undefined {
     if (nowMs < this.#currentUntilMs - temporaryLimits.currentMs + temporaryLimits.pingMs) return undefined;
     const link = this.connect();
@@ -78,7 +87,13 @@ export class RemoteOwner implements QueueOwner {
     });
     if (this.isCurrent(nowMs)) return undefined;
     // A link may have been broken unnoticed for a long time, and a new one would work.
-    return this.#ping.then(() => (this.#dialer.link === link ? this.catchUp(nowMs, redials) : redials > 0 ? this.catchUp(nowMs, redials - 1) : undefined));
+    return this.#ping.then(() =>
+      this.#dialer.link === link
+        ? this.catchUp(nowMs, redials)
+        : redials > 0
+          ? this.catchUp(nowMs, redials - 1)
+          : undefined,
+    );
   }
 
   /** Resolves when the copy has every change so far, or the link has ended. */

@@ -28,7 +28,8 @@ export class RemoteOwners {
   /** A queue in doubt yields to one that has got its name since. */
   find(at: AmqpName, key: string): RemoteQueue | undefined {
     let found: RemoteQueue | undefined;
-    for (const owner of this.#owners.values()) if (found === undefined || found.owner.isInDoubt) found = owner.copy.find(key) ?? found;
+    for (const owner of this.#owners.values())
+      if (found === undefined || found.owner.isInDoubt) found = owner.copy.find(key) ?? found;
     return found ?? (at.name.startsWith("amq.") ? this.#makerOf(at.name)?.guess(at) : undefined);
   }
 
@@ -64,8 +65,13 @@ export class RemoteOwners {
     const { view, clock } = this.#parts.routing;
     const nowMs = clock.monotonicMs();
     const check = (): Promise<void> | undefined => {
-      const absent = view.brokers().find(({ nodeId }) => nodeId !== view.self && this.#owners.get(nodeId)?.isCurrent(nowMs) !== true);
-      return absent && Promise.reject(notReady(`broker ${absent.nodeId} does not report its temporary queues (amqp.confirmNeeds)`));
+      const absent = view
+        .brokers()
+        .find(({ nodeId }) => nodeId !== view.self && this.#owners.get(nodeId)?.isCurrent(nowMs) !== true);
+      return (
+        absent &&
+        Promise.reject(notReady(`broker ${absent.nodeId} does not report its temporary queues (amqp.confirmNeeds)`))
+      );
     };
     return this.catchUp(context)?.then(check) ?? check();
   }
@@ -93,13 +99,16 @@ export class RemoteOwners {
     const { view, clock } = this.#parts.routing;
     const waitMs = patienceMs(this.#parts, context) / 2;
     const owners = view.brokers().flatMap(({ nodeId }) => this.#ownerOf(nodeId) ?? []);
-    return (await Promise.all(owners.map((owner) => within(clock, waitMs, ask(owner).catch(ignoreNoAnswer))))).flatMap((some) => some ?? []);
+    return (await Promise.all(owners.map((owner) => within(clock, waitMs, ask(owner).catch(ignoreNoAnswer))))).flatMap(
+      (some) => some ?? [],
+    );
   }
 
   #ownerOf(nodeId: NodeId): RemoteOwner | undefined {
     const known = this.#owners.get(nodeId);
     const { view } = this.#parts.routing;
-    if (known !== undefined || nodeId === view.self || view.featureLevel < AMQP_LEVEL || !view.isAlive(nodeId)) return known;
+    if (known !== undefined || nodeId === view.self || view.featureLevel < AMQP_LEVEL || !view.isAlive(nodeId))
+      return known;
     const owner = new RemoteOwner(this.#parts, nodeId);
     this.#owners.set(nodeId, owner);
     return owner;

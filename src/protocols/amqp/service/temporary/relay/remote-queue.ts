@@ -9,7 +9,16 @@ import { temporaryLimits } from "../../../model/amqp-limits.js";
 import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.js";
 import { pack } from "../../../model/packed.js";
 import type { AmqpQueueSpec, QueueRules } from "../../../model/topology.js";
-import type { AmqpQueue, DeliveryEvents, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../../amqp-queue.js";
+import type {
+  AmqpQueue,
+  DeliveryEvents,
+  Getter,
+  Published,
+  QueueConsumer,
+  QueueCounts,
+  Refusals,
+  Subscription,
+} from "../../amqp-queue.js";
 import { NO_REFUSALS } from "../../amqp-queue.js";
 import { keyOf } from "../names/queue-names.js";
 import { packMessage } from "../queue/packed-message.js";
@@ -31,7 +40,10 @@ export interface QueueOwner extends SourceOwner {
   backlog(): Promise<void> | undefined;
 }
 
-/** A temporary queue of another broker. While the link is up, each method sends its request before it returns, so requests keep their order. */
+/**
+ * A temporary queue of another broker. While the link is up, each method sends its request before it returns, so
+ * requests keep their order.
+ */
 export class RemoteQueue implements AmqpQueue {
   readonly kind = "temporary";
   readonly topic = undefined;
@@ -44,7 +56,14 @@ export class RemoteQueue implements AmqpQueue {
   readonly sources = new Set<RemoteSource>();
   #isDeleted = false;
 
-  constructor(owner: QueueOwner, declared: { readonly id: number | undefined; readonly spec: AmqpQueueSpec; readonly ownerConnection: string | undefined }) {
+  constructor(
+    owner: QueueOwner,
+    declared: {
+      readonly id: number | undefined;
+      readonly spec: AmqpQueueSpec;
+      readonly ownerConnection: string | undefined;
+    },
+  ) {
     this.owner = owner;
     this.spec = declared.spec;
     this.ownerConnection = declared.ownerConnection;
@@ -68,7 +87,10 @@ export class RemoteQueue implements AmqpQueue {
     if (link.isFull) return refuseAll(linkFull(this.owner.nodeId));
     try {
       const packed = messages.map(({ message }) => packMessage(message));
-      const refusals = await link.ask({ kind: "publish", queue: this.address, delays: messages.map(({ delayMs }) => delayMs) }, packed);
+      const refusals = await link.ask(
+        { kind: "publish", queue: this.address, delays: messages.map(({ delayMs }) => delayMs) },
+        packed,
+      );
       return new Map(refusals.map(([position, refusal]) => [position, fromOutcome(refusal) as QuireError]));
     } catch (thrown) {
       const message = `broker ${this.owner.nodeId} has not answered; ${describeObject("queue", this.spec)} may have the message`;
@@ -84,7 +106,11 @@ export class RemoteQueue implements AmqpQueue {
     const { description, exclusive } = consumer;
     return this.request(call, async (link) => {
       const source = this.owner.newSourceId();
-      await link.ask({ kind: "consume", queue: this.address, ...pack({ source, description, exclusive, arguments: consumer.arguments }) });
+      await link.ask({
+        kind: "consume",
+        queue: this.address,
+        ...pack({ source, description, exclusive, arguments: consumer.arguments }),
+      });
       // The directory or the end of the link may have overtaken this continuation.
       if (this.#isDeleted) throw amqpQueueNotFound(this.spec);
       if (this.owner.connect() !== link) throw new NoAnswerError(notConnected(this.owner.nodeId), true);
@@ -109,17 +135,25 @@ export class RemoteQueue implements AmqpQueue {
   }
 
   delete({ ifUnused, ifEmpty }: DeleteOptions, context: CallContext): Promise<number> {
-    return this.request(context, (link) => link.ask({ kind: "delete", queue: this.address, ifUnused, ifEmpty })).catch((thrown: unknown) => {
-      if (toRefusal(thrown).reason === "QUEUE_NOT_FOUND") return 0;
-      throw thrown;
-    });
+    return this.request(context, (link) => link.ask({ kind: "delete", queue: this.address, ifUnused, ifEmpty })).catch(
+      (thrown: unknown) => {
+        if (toRefusal(thrown).reason === "QUEUE_NOT_FOUND") return 0;
+        throw thrown;
+      },
+    );
   }
 
   setBinding(binding: ExchangeBinding, isBound: boolean, context: CallContext): Promise<void> {
-    return this.request(context, (link) => link.ask({ kind: "bind", queue: this.address, binding: packBinding(binding), isBound }));
+    return this.request(context, (link) =>
+      link.ask({ kind: "bind", queue: this.address, binding: packBinding(binding), isBound }),
+    );
   }
 
-  /** Repeats a request that a broken link has left unanswered, until the queue returns or is forgotten. @throws QuireError QUEUE_NOT_FOUND, NOT_READY */
+  /**
+   * Repeats a request that a broken link has left unanswered, until the queue returns or is forgotten.
+   *
+   * @throws QuireError QUEUE_NOT_FOUND, NOT_READY
+   */
   async request<Answer>(context: CallContext, send: (link: GuestLink) => Promise<Answer>): Promise<Answer> {
     const { owner } = this;
     for (
@@ -150,6 +184,11 @@ export class RemoteQueue implements AmqpQueue {
 }
 
 const linkFull = (owner: NodeId): QuireError =>
-  new QuireError("THROTTLED", `${temporaryLimits.refusalBytes} bytes wait for the temporary queues of broker ${owner}, which is the limit; try again`, {
-    retryAfterMs: temporaryLimits.redialMs,
-  });
+  new QuireError(
+    "THROTTLED",
+    `${temporaryLimits.refusalBytes} bytes wait for the temporary queues of broker ${owner}, which is the limit; ` +
+      "try again",
+    {
+      retryAfterMs: temporaryLimits.redialMs,
+    },
+  );

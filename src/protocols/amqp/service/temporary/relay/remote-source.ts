@@ -26,8 +26,9 @@ export interface SourceOptions {
 }
 
 /**
- * The deliveries of a consumer or of one get, from another broker. They belong to one link, at whose end the owner requeues them. That is reported as `lost`
- * only if the queue turns out to exist, so that the death of an owner closes no channel.
+ * The deliveries of a consumer or of one get, from another broker. They belong to one link, at whose end the owner
+ * requeues them. That is reported as `lost` only if the queue turns out to exist, so that the death of an owner closes
+ * no channel.
  */
 export class RemoteSource implements DeliverySource {
   protected readonly options: SourceOptions;
@@ -74,7 +75,12 @@ export class RemoteSource implements DeliverySource {
     if (this.#state !== "broken") return;
     this.#end();
     const { queue, events } = this.options;
-    events.lost(new QuireError("LEASE_LOST", `${describeObject("queue", queue.spec)} has requeued its deliveries, because the link to its broker broke`));
+    events.lost(
+      new QuireError(
+        "LEASE_LOST",
+        `${describeObject("queue", queue.spec)} has requeued its deliveries, because the link to its broker broke`,
+      ),
+    );
   }
 
   queueDeleted(): void {
@@ -128,7 +134,8 @@ export class RemoteSource implements DeliverySource {
   }
 
   #endIfIdle(): void {
-    if (this.#state === "linked" && !this.isReceiving && this.#tags.size === 0 && this.#unanswered.size === 0) this.#end();
+    if (this.#state === "linked" && !this.isReceiving && this.#tags.size === 0 && this.#unanswered.size === 0)
+      this.#end();
   }
 
   #end(): void {

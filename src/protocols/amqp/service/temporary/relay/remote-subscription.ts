@@ -6,7 +6,10 @@ import { ignoreNoAnswer } from "./link.js";
 import type { Note, OwnerNotes } from "./notes.js";
 import { RemoteSource, type SourceOptions } from "./remote-source.js";
 
-/** A consumer of another broker's queue. A delivery that finds no room waits here, because later ones are on their way and must not overtake it. */
+/**
+ * A consumer of another broker's queue. A delivery that finds no room waits here, because later ones are on their way
+ * and must not overtake it.
+ */
 export class RemoteSubscription extends RemoteSource implements Subscription {
   readonly #consumer: QueueConsumer;
   readonly #paced: PacedConsumer;

@@ -15,7 +15,11 @@ import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
 import { type Acl, aclsOf, matches, PermissionType } from "./acl.js";
 import { creationsOf, deletionsOf, distinctRules } from "./acl-changes.js";
 
-export async function describeAcls({ routing }: KafkaEdge, filter: DescribeAclsRequest, call: KafkaCall): Promise<DescribeAclsResponse> {
+export async function describeAcls(
+  { routing }: KafkaEdge,
+  filter: DescribeAclsRequest,
+  call: KafkaCall,
+): Promise<DescribeAclsResponse> {
   try {
     await need(call, "describe", "cluster");
     const resources = new Map<string, Acl & { acls: Acl[] }>();
@@ -31,7 +35,11 @@ export async function describeAcls({ routing }: KafkaEdge, filter: DescribeAclsR
 }
 
 /** The rules of a request are added together, so that none that allows is in force before one that denies. */
-export async function createAcls(edge: KafkaEdge, { creations }: CreateAclsRequest, call: KafkaCall): Promise<CreateAclsResponse> {
+export async function createAcls(
+  edge: KafkaEdge,
+  { creations }: CreateAclsRequest,
+  call: KafkaCall,
+): Promise<CreateAclsResponse> {
   checkCount(creations.length, "ACLs", accessLimits.rulesPerRequest);
   try {
     await need(call, "alter", "cluster");
@@ -40,8 +48,11 @@ export async function createAcls(edge: KafkaEdge, { creations }: CreateAclsReque
     const decided = creationsOf(acls, (principal) => access.rulesOf(principal));
     const add = distinctRules(decided.flatMap((each) => (each === null || each instanceof QuireError ? [] : each)));
     // With only the other ACLs in force, users could do what the refused one was meant to prevent.
-    const refusedDenial = decided.find((each, at) => each instanceof QuireError && acls[at]?.permissionType === PermissionType.deny);
-    const outcome = refusedDenial === undefined ? await changeRules(edge, { add, remove: [] }, call) : NOT_WITHOUT_DENIAL;
+    const refusedDenial = decided.find(
+      (each, at) => each instanceof QuireError && acls[at]?.permissionType === PermissionType.deny,
+    );
+    const outcome =
+      refusedDenial === undefined ? await changeRules(edge, { add, remove: [] }, call) : NOT_WITHOUT_DENIAL;
     return { results: decided.map((each) => (each instanceof QuireError ? outcomeOf(each) : outcome)) };
   } catch (thrown) {
     const outcome = outcomeOf(thrown);
@@ -54,12 +65,19 @@ const NOT_WITHOUT_DENIAL: Outcome = {
   errorMessage: "the ACL was not created, because an ACL of the same request that denies was refused",
 };
 
-export async function deleteAcls(edge: KafkaEdge, { filters }: DeleteAclsRequest, call: KafkaCall): Promise<DeleteAclsResponse> {
+export async function deleteAcls(
+  edge: KafkaEdge,
+  { filters }: DeleteAclsRequest,
+  call: KafkaCall,
+): Promise<DeleteAclsResponse> {
   checkCount(filters.length, "filters", accessLimits.rulesPerRequest);
   try {
     await need(call, "alter", "cluster");
-    // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or the end.
-    const deletions = deletionsOf(filters, (await newestAccess(edge.routing)).rules()).sort((a, b) => Number(a.rule.deny) - Number(b.rule.deny));
+    // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or
+    // the end.
+    const deletions = deletionsOf(filters, (await newestAccess(edge.routing)).rules()).sort(
+      (a, b) => Number(a.rule.deny) - Number(b.rule.deny),
+    );
     const filterResults = filters.map(() => ({ ...SUCCESS, matchingAcls: [] as (Acl & Outcome)[] }));
     let outcome = SUCCESS;
     while (deletions.length > 0) {
@@ -67,7 +85,8 @@ export async function deleteAcls(edge: KafkaEdge, { filters }: DeleteAclsRequest
       const remove = some.flatMap(({ rule, refusal }) => (refusal === undefined ? rule : []));
       if (outcome === SUCCESS) outcome = await changeRules(edge, { add: [], remove }, call);
       for (const { acls, refusal } of some) {
-        const result = refusal === undefined ? outcome : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: refusal };
+        const result =
+          refusal === undefined ? outcome : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: refusal };
         for (const { filter, acl } of acls) filterResults[filter]?.matchingAcls.push({ ...acl, ...result });
       }
     }
@@ -78,7 +97,14 @@ export async function deleteAcls(edge: KafkaEdge, { filters }: DeleteAclsRequest
   }
 }
 
-async function changeRules({ routing }: KafkaEdge, change: Record<"add" | "remove", readonly AccessRule[]>, call: KafkaCall): Promise<Outcome> {
+async function changeRules(
+  { routing }: KafkaEdge,
+  change: Record<"add" | "remove", readonly AccessRule[]>,
+  call: KafkaCall,
+): Promise<Outcome> {
   if (change.add.length + change.remove.length === 0) return SUCCESS;
-  return await audited(call, change, () => changeAccess(routing, { kind: "change-rules", ...change }, call)).then(() => SUCCESS, outcomeOf);
+  return await audited(call, change, () => changeAccess(routing, { kind: "change-rules", ...change }, call)).then(
+    () => SUCCESS,
+    outcomeOf,
+  );
 }

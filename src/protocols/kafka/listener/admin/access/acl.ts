@@ -15,14 +15,25 @@ export interface Acl {
 export const RESOURCE_TYPES: Readonly<Record<CoreResource, number>> = { topic: 2, group: 3, cluster: 4, producer: 5 };
 export const PatternType = { match: 2, literal: 3, prefixed: 4 } as const;
 export const PermissionType = { deny: 2, allow: 3 } as const;
-export const OPERATIONS: Readonly<Record<AccessRule["operation"], number>> = { all: 2, read: 3, write: 4, create: 5, delete: 6, alter: 7, describe: 8 };
+export const OPERATIONS: Readonly<Record<AccessRule["operation"], number>> = {
+  all: 2,
+  read: 3,
+  write: 4,
+  create: 5,
+  delete: 6,
+  alter: 7,
+  describe: 8,
+};
 export const KafkaOnlyOperation = { describeConfigs: 10, alterConfigs: 11, idempotentWrite: 12 } as const;
 /** In a filter, this number matches every resource type, pattern type, operation or permission type. */
 const ANY = 1;
 
 export const CLUSTER_NAME = "kafka-cluster";
 
-/** Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. Kafka has no ACLs for AMQP objects and MQTT topics. */
+/**
+ * Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. Kafka has no
+ * ACLs for AMQP objects and MQTT topics.
+ */
 export function aclsOf({ principal, deny, operation, resource, name }: AccessRule): Acl[] {
   if (!isCoreResource(resource)) return [];
   const isPrefix = name.length > 1 && name.endsWith("*");
@@ -35,7 +46,9 @@ export function aclsOf({ principal, deny, operation, resource, name }: AccessRul
     operation: OPERATIONS[operation],
     permissionType: deny ? PermissionType.deny : PermissionType.allow,
   };
-  return resource === "topic" && operation === "alter" ? [acl, { ...acl, operation: KafkaOnlyOperation.alterConfigs }] : [acl];
+  return resource === "topic" && operation === "alter"
+    ? [acl, { ...acl, operation: KafkaOnlyOperation.alterConfigs }]
+    : [acl];
 }
 
 /** Null matches every text. */
@@ -59,11 +72,14 @@ export function matches(filter: AclFilter, acl: Acl): boolean {
     (filter.hostFilter ?? acl.host) === acl.host &&
     (filter.patternTypeFilter === PatternType.match
       ? appliesTo(acl, filter.resourceNameFilter)
-      : fits(filter.patternTypeFilter, acl.patternType) && (filter.resourceNameFilter ?? acl.resourceName) === acl.resourceName)
+      : fits(filter.patternTypeFilter, acl.patternType) &&
+        (filter.resourceNameFilter ?? acl.resourceName) === acl.resourceName)
   );
 }
 
 function appliesTo({ patternType, resourceName }: Acl, name: string | null): boolean {
   if (name === null) return true;
-  return patternType === PatternType.prefixed ? name.startsWith(resourceName) : resourceName === name || resourceName === "*";
+  return patternType === PatternType.prefixed
+    ? name.startsWith(resourceName)
+    : resourceName === name || resourceName === "*";
 }

@@ -4,7 +4,10 @@ import { ATOMIC_EDITS_LEVEL } from "../../../../../base/feature-level.js";
 import { accessLimits } from "../../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
 import { audited } from "../../../../../server/routing/audited.js";
-import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from "../../../protocol/generated/alter-client-quotas.js";
+import type {
+  AlterClientQuotasRequest,
+  AlterClientQuotasResponse,
+} from "../../../protocol/generated/alter-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
@@ -17,10 +20,21 @@ const RATES = new Map<string, "bytesInPerSecond" | "bytesOutPerSecond">([
 ]);
 /** These are never set, so their removal succeeds. Tools remove every key that their user has left empty. */
 const KAFKA_ONLY = ["request_percentage", "controller_mutation_rate"];
-const NO_LIMITS = { bytesInPerSecond: 0, bytesOutPerSecond: 0, recordsInPerSecond: 0, recordsOutPerSecond: 0, requestsPerSecond: 0, connections: 0 };
+const NO_LIMITS = {
+  bytesInPerSecond: 0,
+  bytesOutPerSecond: 0,
+  recordsInPerSecond: 0,
+  recordsOutPerSecond: 0,
+  requestsPerSecond: 0,
+  connections: 0,
+};
 
 /** The limits that a request does not name stay, including those without a name in Kafka. */
-export async function alterQuotas({ routing }: KafkaEdge, request: AlterClientQuotasRequest, call: KafkaCall): Promise<AlterClientQuotasResponse> {
+export async function alterQuotas(
+  { routing }: KafkaEdge,
+  request: AlterClientQuotasRequest,
+  call: KafkaCall,
+): Promise<AlterClientQuotasResponse> {
   checkCount(request.entries.length, "quotas");
   const entries = await answerEach(routing.clock, distinct(request.entries, keyOf), async ({ item, isRepeated }) => {
     const { entity } = item;
@@ -30,8 +44,12 @@ export async function alterQuotas({ routing }: KafkaEdge, request: AlterClientQu
       const [holder, rates] = [holderOf(item), ratesOf(item)];
       const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(holder), ...holder, ...rates };
       // The metadata merges the limits, because another request may change the quota meanwhile.
-      const change = routing.view.featureLevel >= ATOMIC_EDITS_LEVEL ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates } : { quota };
-      if (!request.validateOnly) await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, call));
+      const change =
+        routing.view.featureLevel >= ATOMIC_EDITS_LEVEL
+          ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates }
+          : { quota };
+      if (!request.validateOnly)
+        await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, call));
       return { entity, ...SUCCESS };
     } catch (thrown) {
       return { entity, ...outcomeOf(thrown) };
@@ -40,7 +58,8 @@ export async function alterQuotas({ routing }: KafkaEdge, request: AlterClientQu
   return { entries };
 }
 
-const keyOf = ({ entity }: Entry): string => String(entity.map(({ entityType, entityName }) => `${entityType}=${JSON.stringify(entityName)}`).sort());
+const keyOf = ({ entity }: Entry): string =>
+  String(entity.map(({ entityType, entityName }) => `${entityType}=${JSON.stringify(entityName)}`).sort());
 
 const invalid = (message: string): never => refuse("INVALID_REQUEST", message);
 
@@ -48,7 +67,8 @@ function holderOf({ entity }: Entry): Pick<Quota, "user" | "clientId"> {
   if (entity.length === 0) invalid("the entity is empty; name a user, a client-id or both");
   const names = new Map<string, string>();
   for (const { entityType: type, entityName: name } of entity) {
-    if (type !== "user" && type !== "client-id") invalid(`the entity type is ${shown(type)}; Quire has quotas only for user and client-id`);
+    if (type !== "user" && type !== "client-id")
+      invalid(`the entity type is ${shown(type)}; Quire has quotas only for user and client-id`);
     if (names.has(type)) refuseRepeated(type);
     // In a quota of Quire, these two names select more than one client.
     if (name === "" || name === "*") invalid(`the ${type} is ${shown(name)}; use a name, or the default entity`);
@@ -57,7 +77,10 @@ function holderOf({ entity }: Entry): Pick<Quota, "user" | "clientId"> {
   const [user = "", clientId = ""] = [names.get("user"), names.get("client-id")];
   if (user !== "" && user !== "*" && !isAnyName(user))
     invalid(`the user is ${shown(user)}; use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`);
-  if (!isClientId(clientId)) invalid(`the client-id is ${shown(clientId)}; use at most ${accessLimits.clientIdLength} printable ASCII characters`);
+  if (!isClientId(clientId))
+    invalid(
+      `the client-id is ${shown(clientId)}; use at most ${accessLimits.clientIdLength} printable ASCII characters`,
+    );
   return { user, clientId };
 }
 
@@ -65,9 +88,15 @@ function ratesOf({ ops }: Entry) {
   const rates: { bytesInPerSecond?: number; bytesOutPerSecond?: number } = {};
   for (const { key, value, remove } of ops) {
     if (remove && KAFKA_ONLY.includes(key)) continue;
-    const rate = RATES.get(key) ?? invalid(`Quire has no quota ${shown(key)}; use ${[...RATES.keys()].join(" or ")}, or limit requests with "quire quota set"`);
+    const rate =
+      RATES.get(key) ??
+      invalid(
+        `Quire has no quota ${shown(key)}; ` +
+          `use ${[...RATES.keys()].join(" or ")}, or limit requests with "quire quota set"`,
+      );
     if (rate in rates) refuseRepeated(key);
-    if (!remove && !(Number.isInteger(value) && value > 0)) invalid(`${key} is ${value}; use a whole number above 0, or remove the quota`);
+    if (!remove && !(Number.isInteger(value) && value > 0))
+      invalid(`${key} is ${value}; use a whole number above 0, or remove the quota`);
     rates[rate] = remove ? 0 : Math.min(value, Number.MAX_SAFE_INTEGER);
   }
   return rates;

@@ -1,7 +1,10 @@
 /** DescribeClientQuotas. Kafka's tool for configurations cannot describe a user's SCRAM credentials without it. */
 import type { Quota } from "../../../../../base/access/access.js";
 import { newestAccess } from "../../../../../server/routing/access.js";
-import type { DescribeClientQuotasRequest, DescribeClientQuotasResponse } from "../../../protocol/generated/describe-client-quotas.js";
+import type {
+  DescribeClientQuotasRequest,
+  DescribeClientQuotasResponse,
+} from "../../../protocol/generated/describe-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS } from "../refusal.js";
@@ -11,7 +14,11 @@ const MatchType = { exact: 0, any: 2 } as const;
 /** A filter has at most one component each for the user and the client id, or one for the address. */
 const COMPONENTS_MAX = 2;
 
-export async function describeQuotas({ routing }: KafkaEdge, filter: DescribeClientQuotasRequest, call: KafkaCall): Promise<DescribeClientQuotasResponse> {
+export async function describeQuotas(
+  { routing }: KafkaEdge,
+  filter: DescribeClientQuotasRequest,
+  call: KafkaCall,
+): Promise<DescribeClientQuotasResponse> {
   try {
     await need(call, "describe", "cluster");
     return { ...SUCCESS, entries: quotaEntries(filter, [...(await newestAccess(routing)).quotas()]) };
@@ -22,19 +29,23 @@ export async function describeQuotas({ routing }: KafkaEdge, filter: DescribeCli
 
 /** Only the limits of bytes have names in Kafka. */
 export function quotaEntries({ components, strict }: DescribeClientQuotasRequest, quotas: readonly Quota[]) {
-  if (components.length > COMPONENTS_MAX) refuse("INVALID_REQUEST", `the filter has ${components.length} components; use at most ${COMPONENTS_MAX}`);
+  if (components.length > COMPONENTS_MAX)
+    refuse("INVALID_REQUEST", `the filter has ${components.length} components; use at most ${COMPONENTS_MAX}`);
   return quotas.flatMap(({ user, clientId, bytesInPerSecond, bytesOutPerSecond }) => {
     const entity = Object.entries({ user, "client-id": clientId }).flatMap(([entityType, name]) =>
       name === "" ? [] : { entityType, entityName: name === "*" ? null : name },
     );
     const isSelected = components.every(({ entityType, matchType, match }) =>
       entity.some(
-        (part) => part.entityType === entityType && (matchType === MatchType.any || part.entityName === (matchType === MatchType.exact ? match : null)),
+        (part) =>
+          part.entityType === entityType &&
+          (matchType === MatchType.any || part.entityName === (matchType === MatchType.exact ? match : null)),
       ),
     );
-    const values = Object.entries({ producer_byte_rate: bytesInPerSecond, consumer_byte_rate: bytesOutPerSecond }).flatMap(([key, value]) =>
-      value === 0 ? [] : { key, value },
-    );
+    const values = Object.entries({
+      producer_byte_rate: bytesInPerSecond,
+      consumer_byte_rate: bytesOutPerSecond,
+    }).flatMap(([key, value]) => (value === 0 ? [] : { key, value }));
     return isSelected && values.length > 0 && !(strict && entity.length > components.length) ? { entity, values } : [];
   });
 }

@@ -5,8 +5,14 @@ import { changeAccess, newestAccess } from "../../../../../server/routing/access
 import { audited } from "../../../../../server/routing/audited.js";
 import { parametersOf } from "../../../../../server/security/logins/scram.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse } from "../../../protocol/generated/alter-user-scram-credentials.js";
-import type { DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse } from "../../../protocol/generated/describe-user-scram-credentials.js";
+import type {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from "../../../protocol/generated/alter-user-scram-credentials.js";
+import type {
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse,
+} from "../../../protocol/generated/describe-user-scram-credentials.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
@@ -23,11 +29,24 @@ export async function describeScramCredentials(
   try {
     if (asked.length !== 1 || asked[0] !== call.caller.principal) await need(call, "describe", "cluster");
     const access = await newestAccess(routing);
-    const names = asked.length > 0 ? asked : [...access.users()].flatMap(({ name, password }) => (password === undefined ? [] : name));
+    const names =
+      asked.length > 0
+        ? asked
+        : [...access.users()].flatMap(({ name, password }) => (password === undefined ? [] : name));
     const results = distinct(names, (name) => name).map(({ item: user, isRepeated }) => {
       const password = access.user(user)?.password;
-      if (isRepeated) return { user, errorCode: ErrorCode.DUPLICATE_RESOURCE, errorMessage: "the request names the user more than once" };
-      if (password === undefined) return { user, errorCode: ErrorCode.RESOURCE_NOT_FOUND, errorMessage: "the user does not exist, or has no password" };
+      if (isRepeated)
+        return {
+          user,
+          errorCode: ErrorCode.DUPLICATE_RESOURCE,
+          errorMessage: "the request names the user more than once",
+        };
+      if (password === undefined)
+        return {
+          user,
+          errorCode: ErrorCode.RESOURCE_NOT_FOUND,
+          errorMessage: "the user does not exist, or has no password",
+        };
       return { user, ...SUCCESS, credentialInfos: credentialsOf(password) };
     });
     return { ...SUCCESS, results };
@@ -37,7 +56,9 @@ export async function describeScramCredentials(
 }
 
 const credentialsOf = (password: StoredPassword) =>
-  MECHANISMS.flatMap(({ mechanism, hash }) => (password[hash] === undefined ? [] : { mechanism, iterations: parametersOf(password[hash]).iterations }));
+  MECHANISMS.flatMap(({ mechanism, hash }) =>
+    password[hash] === undefined ? [] : { mechanism, iterations: parametersOf(password[hash]).iterations },
+  );
 
 export async function alterScramCredentials(
   edge: KafkaEdge,
@@ -46,10 +67,12 @@ export async function alterScramCredentials(
 ): Promise<AlterUserScramCredentialsResponse> {
   checkCount(deletions.length + upsertions.length, "credentials");
   const byUser = new Map<string, Alteration[]>();
-  for (const each of [...deletions, ...upsertions]) if (byUser.get(each.name)?.push(each) === undefined) byUser.set(each.name, [each]);
+  for (const each of [...deletions, ...upsertions])
+    if (byUser.get(each.name)?.push(each) === undefined) byUser.set(each.name, [each]);
   // As with SetUser, a user who has shown its password may change it.
   const self = call.caller.credential === "password" ? call.caller.principal : undefined;
-  // Read before any wait. Without the condition, a user's own request could undo a reset of its password, or its deletion, that happens meanwhile.
+  // Read before any wait. Without the condition, a user's own request could undo a reset of its password, or its
+  // deletion, that happens meanwhile.
   const unlessRevoked = { ifPasswordIdMin: edge.routing.view.access.user(self ?? "")?.passwordIdMin ?? 0 };
   const results = await answerEach(edge.routing.clock, [...byUser], async ([user, alterations]) => {
     try {
@@ -57,7 +80,9 @@ export async function alterScramCredentials(
       // A salted password is enough to log in with SCRAM.
       if (setsPassword && !call.acceptsSecrets) refuse("UNACCEPTABLE_CREDENTIAL", NEEDS_TLS);
       if (user !== self) await need(call, "alter", "cluster");
-      await audited(call, { name: shortened(user), setsPassword }, () => alterUser(edge, { user, ...(user === self && unlessRevoked) }, alterations, call));
+      await audited(call, { name: shortened(user), setsPassword }, () =>
+        alterUser(edge, { user, ...(user === self && unlessRevoked) }, alterations, call),
+      );
       return { user, ...SUCCESS };
     } catch (thrown) {
       return { user, ...outcomeOf(thrown) };
@@ -66,7 +91,9 @@ export async function alterScramCredentials(
   return { results };
 }
 
-const NEEDS_TLS = "this broker accepts passwords only on connections with TLS; connect with TLS, or set auth.allowPlaintext on the brokers";
+const NEEDS_TLS =
+  "this broker accepts passwords only on connections with TLS; " +
+  "connect with TLS, or set auth.allowPlaintext on the brokers";
 
 async function alterUser(
   { routing }: KafkaEdge,

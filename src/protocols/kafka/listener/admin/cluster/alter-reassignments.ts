@@ -9,7 +9,10 @@ import { newestTopic } from "../../../../../server/routing/newest-topic.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } from "../../../protocol/generated/alter-partition-reassignments.js";
+import type {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from "../../../protocol/generated/alter-partition-reassignments.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { byTopic, userPartition } from "../named-partitions.js";
@@ -55,17 +58,24 @@ export async function alterReassignments(
     return outcomeOf(thrown);
   }
   const context = { routing, call, mayResize: allowReplicationFactorChange };
-  await answerEach(routing.clock, byTopic(all), ({ name, partitions }) => attempt(partitions, () => alterTopic(context, name, partitions)));
+  await answerEach(routing.clock, byTopic(all), ({ name, partitions }) =>
+    attempt(partitions, () => alterTopic(context, name, partitions)),
+  );
   return {
     // Clients look for the controller only if the whole request has this error.
     ...all.find(({ refusal }) => refusal?.errorCode === ErrorCode.NOT_CONTROLLER)?.refusal,
     allowReplicationFactorChange,
-    responses: byTopic(all.map(({ topic, partition, refusal = SUCCESS }) => ({ topic, partitionIndex: partition, ...refusal }))),
+    responses: byTopic(
+      all.map(({ topic, partition, refusal = SUCCESS }) => ({ topic, partitionIndex: partition, ...refusal })),
+    ),
   };
 }
 
 /** Runs a step for those of the partitions that are not refused yet. Its error refuses all of them. */
-async function attempt(items: readonly Reassignment[], step: (open: readonly Reassignment[]) => unknown): Promise<void> {
+async function attempt(
+  items: readonly Reassignment[],
+  step: (open: readonly Reassignment[]) => unknown,
+): Promise<void> {
   const open = items.filter(({ refusal }) => refusal === undefined);
   try {
     if (open.length > 0) await step(open);
@@ -100,39 +110,68 @@ function check({ view }: Routing, item: Reassignment): void {
   if (cancels && move === undefined) refuse("NO_REASSIGNMENT_IN_PROGRESS", `${topic}/${partition} is not moving`);
   if (cancels) return;
   if (target.length === 0 || target.length > limits.replicasPerPartition)
-    refuse("INVALID_REPLICA_ASSIGNMENT", `${target.length} brokers are named; name 1 to ${limits.replicasPerPartition}`);
-  if (new Set(target).size < target.length) refuse("INVALID_REPLICA_ASSIGNMENT", `the brokers are ${target.join(", ")}; name each once`);
+    refuse(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `${target.length} brokers are named; name 1 to ${limits.replicasPerPartition}`,
+    );
+  if (new Set(target).size < target.length)
+    refuse("INVALID_REPLICA_ASSIGNMENT", `the brokers are ${target.join(", ")}; name each once`);
   for (const nodeId of target) {
     const broker = view.broker(nodeId);
-    if (broker === undefined || (broker.state === "leaving" && replicas.every((replica) => replica.nodeId !== nodeId))) {
+    if (
+      broker === undefined ||
+      (broker.state === "leaving" && replicas.every((replica) => replica.nodeId !== nodeId))
+    ) {
       refuse("INVALID_REPLICA_ASSIGNMENT", `broker ${nodeId} is not in the cluster, or leaves it; name another`);
     }
   }
 }
 
-async function start({ routing, call }: Context, { topicId }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
+async function start(
+  { routing, call }: Context,
+  { topicId }: TopicInfo,
+  items: readonly Reassignment[],
+): Promise<void> {
   const moves = items.map(({ topic, partition, target }) => ({ topic, topicId, partition, target }));
   const object = { count: moves.length, first: moves.slice(0, AUDITED_MOVES_MAX), pin: true };
   await audited(call, object, () => routing.controllerCalls.startMoves({ moves, pin: true }, call));
 }
 
-async function resize({ routing, call, mayResize }: Context, { name, partitions, replicas: before }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
+async function resize(
+  { routing, call, mayResize }: Context,
+  { name, partitions, replicas: before }: TopicInfo,
+  items: readonly Reassignment[],
+): Promise<void> {
   const targets = [...items].sort((a, b) => a.partition - b.partition).map(({ target }) => target);
   const replicas = targets[0]?.length ?? before;
-  if (!mayResize) refuse("INVALID_REPLICATION_FACTOR", `topic ${name} has ${before} replicas, and the request forbids a change; name ${before} brokers`);
+  if (!mayResize)
+    refuse(
+      "INVALID_REPLICATION_FACTOR",
+      `topic ${name} has ${before} replicas, and the request forbids a change; name ${before} brokers`,
+    );
   if (targets.length < partitions || targets.some(({ length }) => length !== replicas)) {
     const remedy = `name ${before} brokers, or ${replicas} for each of its ${partitions} partitions in one request`;
-    refuse("INVALID_REPLICATION_FACTOR", `all partitions of topic ${name} must have the same number of replicas; ${remedy}`);
+    refuse(
+      "INVALID_REPLICATION_FACTOR",
+      `all partitions of topic ${name} must have the same number of replicas; ${remedy}`,
+    );
   }
   await need(call, "alter", "topic", name);
   await audited(call, { topic: { name, replicas } }, () => updateTopic(routing, name, { replicas, targets }, call));
 }
 
-async function cancel({ routing, call }: Context, { name: topic, assignments }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
+async function cancel(
+  { routing, call }: Context,
+  { name: topic, assignments }: TopicInfo,
+  items: readonly Reassignment[],
+): Promise<void> {
   const ask = (partition: number | undefined) =>
-    audited(call, { cancel: { topic, partition } }, () => routing.controllerCalls.cancelMoves({ topic, partition }, call));
+    audited(call, { cancel: { topic, partition } }, () =>
+      routing.controllerCalls.cancelMoves({ topic, partition }, call),
+    );
   // Each request makes the controller survey all moves, so a whole topic takes only one.
-  if (items.length > 1 && items.length === assignments.filter(({ move }) => move !== undefined).length) await ask(undefined);
+  if (items.length > 1 && items.length === assignments.filter(({ move }) => move !== undefined).length)
+    await ask(undefined);
   else for (const item of items) await attempt([item], () => ask(item.partition));
   const after = await newestTopic(routing, topic, call);
   const continuing = items.filter(({ partition }) => after.assignments[partition]?.move !== undefined);
@@ -140,4 +179,5 @@ async function cancel({ routing, call }: Context, { name: topic, assignments }: 
 }
 
 const CONTINUES =
-  "the move continues, because it is switching its voters, changes the number of replicas or empties a leaving broker; reassign the partition instead";
+  "the move continues, because it is switching its voters, " +
+  "changes the number of replicas or empties a leaving broker; reassign the partition instead";

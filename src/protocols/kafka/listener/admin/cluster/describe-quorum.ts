@@ -11,21 +11,40 @@ const METADATA_TOPIC = "__cluster_metadata";
 /** Log indexes begin at 1 and Kafka's offsets at 0, so the index of the last entry is the end offset. */
 const stateOf = ({ nodeId, match }: QuorumMember) => ({ replicaId: nodeId, logEndOffset: match ?? -1 });
 
-export async function describeQuorum({ routing }: KafkaEdge, { topics }: DescribeQuorumRequest, call: KafkaCall): Promise<DescribeQuorumResponse> {
+export async function describeQuorum(
+  { routing }: KafkaEdge,
+  { topics }: DescribeQuorumRequest,
+  call: KafkaCall,
+): Promise<DescribeQuorumResponse> {
   const { view } = routing;
   try {
     await need(call, "describe", "cluster");
-    if (topics.some(({ topicName, partitions }) => topicName !== METADATA_TOPIC || partitions.some(({ partitionIndex }) => partitionIndex !== 0))) {
-      refuse("UNKNOWN_TOPIC_OR_PARTITION", `only the quorum of the cluster metadata is described; ask for partition 0 of ${METADATA_TOPIC}`);
+    if (
+      topics.some(
+        ({ topicName, partitions }) =>
+          topicName !== METADATA_TOPIC || partitions.some(({ partitionIndex }) => partitionIndex !== 0),
+      )
+    ) {
+      refuse(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `only the quorum of the cluster metadata is described; ask for partition 0 of ${METADATA_TOPIC}`,
+      );
     }
     if (view.featureLevel < DESCRIBE_QUORUM_LEVEL) {
       refuse(
         "UNSUPPORTED_VERSION",
-        `DescribeQuorum needs feature level ${DESCRIBE_QUORUM_LEVEL}, and the cluster has ${view.featureLevel}; run: quire cluster upgrade`,
+        `DescribeQuorum needs feature level ${DESCRIBE_QUORUM_LEVEL}, and the cluster has ${view.featureLevel}; ` +
+          "run: quire cluster upgrade",
       );
     }
     const { leader, term, commitIndex, voters, learners } = await routing.controllerCalls.describeQuorum({}, call);
-    const quorum = { leaderId: leader, leaderEpoch: term, highWatermark: commitIndex, currentVoters: voters.map(stateOf), observers: learners.map(stateOf) };
+    const quorum = {
+      leaderId: leader,
+      leaderEpoch: term,
+      highWatermark: commitIndex,
+      currentVoters: voters.map(stateOf),
+      observers: learners.map(stateOf),
+    };
     return {
       topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0, ...quorum }] }],
       nodes: view

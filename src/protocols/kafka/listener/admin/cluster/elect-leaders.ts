@@ -17,7 +17,9 @@ const VISIBLE_MS_MAX = 1_000;
 const NOT_NEEDED: Outcome = { errorCode: ErrorCode.ELECTION_NOT_NEEDED, errorMessage: null };
 const NEVER_UNCLEAN: Outcome = {
   errorCode: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
-  errorMessage: 'Quire elects no leader that may lack acknowledged records; start the brokers of the partition, or see "quire doctor recover" if they are lost',
+  errorMessage:
+    "Quire elects no leader that may lack acknowledged records; " +
+    'start the brokers of the partition, or see "quire doctor recover" if they are lost',
 };
 
 /** Without a list of partitions, the response has only those that need an election. */
@@ -26,7 +28,9 @@ export async function electLeaders(
   { electionType, topicPartitions }: ElectLeadersRequest,
   call: KafkaCall,
 ): Promise<ElectLeadersResponse> {
-  const named = topicPartitions && namedPartitions(topicPartitions.map(({ topic, partitions }) => ({ name: topic, partitionIndexes: partitions })));
+  const named =
+    topicPartitions &&
+    namedPartitions(topicPartitions.map(({ topic, partitions }) => ({ name: topic, partitionIndexes: partitions })));
   try {
     await need(call, "alter", "cluster");
     if (electionType !== ElectionType.preferred && electionType !== ElectionType.unclean)
@@ -44,26 +48,40 @@ export async function electLeaders(
 }
 
 const visiblePartitions = ({ view }: Routing, call: KafkaCall): TopicPartition[] =>
-  view.topics().flatMap(({ name, assignments }) => (maySee(call, "topic", name) ? assignments.map(({ partition }) => ({ topic: name, partition })) : []));
+  view
+    .topics()
+    .flatMap(({ name, assignments }) =>
+      maySee(call, "topic", name) ? assignments.map(({ partition }) => ({ topic: name, partition })) : [],
+    );
 
 const responseOf = (results: readonly (TopicPartition & Outcome)[]): ElectLeadersResponse => ({
   replicaElectionResults: byTopic(results).map(({ name, partitions }) => ({
     topic: name,
-    partitionResult: partitions.map(({ partition, errorCode, errorMessage }) => ({ partitionId: partition, errorCode, errorMessage })),
+    partitionResult: partitions.map(({ partition, errorCode, errorMessage }) => ({
+      partitionId: partition,
+      errorCode,
+      errorMessage,
+    })),
   })),
 });
 
 async function elect(routing: Routing, at: TopicPartition, electionType: number, call: KafkaCall): Promise<Outcome> {
   const { view, topicLookup } = routing;
   const { replicaSetId, replicas } = await topicLookup.withNewest([at.topic], call, () => userPartition(view, at));
-  if (electionType === ElectionType.unclean) return view.leader(replicaSetId) === undefined ? NEVER_UNCLEAN : NOT_NEEDED;
+  if (electionType === ElectionType.unclean)
+    return view.leader(replicaSetId) === undefined ? NEVER_UNCLEAN : NOT_NEEDED;
   const nodeId = replicas[0]?.nodeId;
   const leads = (): boolean => view.leader(replicaSetId)?.nodeId === nodeId;
   if (nodeId === undefined || leads()) return NOT_NEEDED;
   try {
     await audited(call, { ...at, nodeId }, async () => {
       // Otherwise each partition without a leader would wait for one.
-      if (!view.isAlive(nodeId)) refuse("PREFERRED_LEADER_NOT_AVAILABLE", `broker ${nodeId} is not connected; start it first`, "BROKER_UNREACHABLE");
+      if (!view.isAlive(nodeId))
+        refuse(
+          "PREFERRED_LEADER_NOT_AVAILABLE",
+          `broker ${nodeId} is not connected; start it first`,
+          "BROKER_UNREACHABLE",
+        );
       await transferLeader(routing, at, nodeId, call);
     });
   } catch (thrown) {

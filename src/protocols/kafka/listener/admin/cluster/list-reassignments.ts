@@ -3,7 +3,10 @@ import { isInternalTopic } from "../../../../../base/topics/coordinator-topic.js
 import type { MoveProgress } from "../../../../../core/cluster/move-info.js";
 import type { ClusterView } from "../../../../../core/cluster/view.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
-import type { ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse } from "../../../protocol/generated/list-partition-reassignments.js";
+import type {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from "../../../protocol/generated/list-partition-reassignments.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { need } from "../admin-steps.js";
 import { byTopic } from "../named-partitions.js";
@@ -17,10 +20,18 @@ export async function listReassignments(
   { topics }: ListPartitionReassignmentsRequest,
   call: KafkaCall,
 ): Promise<ListPartitionReassignmentsResponse> {
-  const named = topics?.flatMap(({ name, partitionIndexes }) => partitionIndexes.map((partition) => ({ topic: name, partition })));
-  const asked = named && new Map(byTopic(named).map(({ name, partitions }) => [name, new Set(partitions.map(({ partition }) => partition))]));
+  const named = topics?.flatMap(({ name, partitionIndexes }) =>
+    partitionIndexes.map((partition) => ({ topic: name, partition })),
+  );
+  const asked =
+    named &&
+    new Map(
+      byTopic(named).map(({ name, partitions }) => [name, new Set(partitions.map(({ partition }) => partition))]),
+    );
   const isListed = ({ topic, partition }: MoveProgress): boolean =>
-    (asked === undefined || asked.get(topic)?.has(partition) === true) && !isInternalTopic(topic) && maySee(call, "topic", topic);
+    (asked === undefined || asked.get(topic)?.has(partition) === true) &&
+    !isInternalTopic(topic) &&
+    maySee(call, "topic", topic);
   try {
     await need(call, "describe", "cluster");
     const moves = (await allMoves(routing, call)).filter(isListed);
@@ -34,7 +45,10 @@ export async function listReassignments(
 async function allMoves(routing: Routing, call: KafkaCall): Promise<MoveProgress[]> {
   const moves: MoveProgress[] = [];
   for (;;) {
-    const page = await routing.controllerCalls.listMoves({ topic: undefined, partition: undefined, after: moves.at(-1), count: MOVES_PER_PAGE }, call);
+    const page = await routing.controllerCalls.listMoves(
+      { topic: undefined, partition: undefined, after: moves.at(-1), count: MOVES_PER_PAGE },
+      call,
+    );
     moves.push(...page.moves);
     if (!page.hasMore) return moves;
   }
@@ -44,5 +58,11 @@ function reassignmentOf(view: ClusterView, { topic, partition, present, target }
   const leaving = view.partition({ topic, partition })?.move?.leaving.map(({ nodeId }) => nodeId) ?? [];
   const replicas = [...new Set([...target, ...present, ...leaving])];
   const addingReplicas = target.filter((nodeId) => !present.includes(nodeId));
-  return { topic, partitionIndex: partition, replicas, addingReplicas, removingReplicas: replicas.slice(target.length) };
+  return {
+    topic,
+    partitionIndex: partition,
+    replicas,
+    addingReplicas,
+    removingReplicas: replicas.slice(target.length),
+  };
 }

@@ -8,7 +8,10 @@ import { newestTopic } from "../../../../../server/routing/newest-topic.js";
 import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
 import type { AlterConfigsRequest, AlterConfigsResponse } from "../../../protocol/generated/alter-configs.js";
-import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../../protocol/generated/incremental-alter-configs.js";
+import type {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../../protocol/generated/incremental-alter-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
@@ -25,8 +28,12 @@ interface Alteration<Config> {
   readonly validateOnly: boolean;
 }
 
-export const alterConfigs = (edge: KafkaEdge, request: AlterConfigsRequest, call: KafkaCall, logRefusal: ConfigRefusalLog): Promise<AlterConfigsResponse> =>
-  alter(edge, request, replacingEdits, call, logRefusal);
+export const alterConfigs = (
+  edge: KafkaEdge,
+  request: AlterConfigsRequest,
+  call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
+): Promise<AlterConfigsResponse> => alter(edge, request, replacingEdits, call, logRefusal);
 
 export const incrementalAlterConfigs = (
   edge: KafkaEdge,
@@ -44,30 +51,46 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
 ): Promise<AlterConfigsResponse> {
   const { routing } = edge;
   checkCount(resources.length, "resources");
-  const responses = await answerEach(routing.clock, distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
-    const { resourceName: name } = resource;
-    try {
-      if (isRepeated) refuseRepeated(name);
-      if (kindOf(resource) === "broker") {
-        await checkBrokerEdits(editsOf(configs), call);
+  const responses = await answerEach(
+    routing.clock,
+    distinct(resources, keyOfResource),
+    async ({ item: { configs, ...resource }, isRepeated }) => {
+      const { resourceName: name } = resource;
+      try {
+        if (isRepeated) refuseRepeated(name);
+        if (kindOf(resource) === "broker") {
+          await checkBrokerEdits(editsOf(configs), call);
+          return { ...resource, ...SUCCESS };
+        }
+        if (kindOf(resource) === "group") {
+          await alterGroupConfigs(
+            routing,
+            { name, configs, replacesAll: editsOf === replacingEdits, validateOnly },
+            call,
+          );
+          return { ...resource, ...SUCCESS };
+        }
+        await need(call, "alter", "topic", name);
+        await audited(
+          call,
+          validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } },
+          async () => {
+            checkTopicName(name);
+            await editTopic(
+              edge,
+              { name, edits: editsOf(configs), replacesAll: editsOf === replacingEdits, validateOnly },
+              call,
+            );
+          },
+        );
         return { ...resource, ...SUCCESS };
+      } catch (thrown) {
+        const outcome = outcomeOf(thrown);
+        logRefusal(call, name, outcome);
+        return { ...resource, ...outcome };
       }
-      if (kindOf(resource) === "group") {
-        await alterGroupConfigs(routing, { name, configs, replacesAll: editsOf === replacingEdits, validateOnly }, call);
-        return { ...resource, ...SUCCESS };
-      }
-      await need(call, "alter", "topic", name);
-      await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
-        checkTopicName(name);
-        await editTopic(edge, { name, edits: editsOf(configs), replacesAll: editsOf === replacingEdits, validateOnly }, call);
-      });
-      return { ...resource, ...SUCCESS };
-    } catch (thrown) {
-      const outcome = outcomeOf(thrown);
-      logRefusal(call, name, outcome);
-      return { ...resource, ...outcome };
-    }
-  });
+    },
+  );
   return { responses };
 }
 
@@ -78,16 +101,29 @@ interface TopicAlteration {
   readonly validateOnly: boolean;
 }
 
-/** One of several simultaneous edits succeeds in each round. After the last round, the client gets a retriable error. */
+/**
+ * One of several simultaneous edits succeeds in each round. After the last round, the client gets a retriable error.
+ */
 const ATTEMPTS_MAX = 16;
 
-/** An edit that depends on the present settings, such as an append to a list, begins again if the topic changes meanwhile. */
-async function editTopic(edge: KafkaEdge, { name, edits, replacesAll, validateOnly }: TopicAlteration, call: KafkaCall): Promise<void> {
+/**
+ * An edit that depends on the present settings, such as an append to a list, begins again if the topic changes
+ * meanwhile.
+ */
+async function editTopic(
+  edge: KafkaEdge,
+  { name, edits, replacesAll, validateOnly }: TopicAlteration,
+  call: KafkaCall,
+): Promise<void> {
   const { routing } = edge;
   for (let attempt = 1; ; attempt++) {
     const topic = await newestTopic(routing, name, call);
     const { featureLevel } = routing.view;
-    const change = keepingChangeOf(editsAtLevel(edits, featureLevel), { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) }, featureLevel);
+    const change = keepingChangeOf(
+      editsAtLevel(edits, featureLevel),
+      { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) },
+      featureLevel,
+    );
     if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), topic, change);
     if (validateOnly) checkSchemasChange(topic, change.settings);
     if (validateOnly || Object.keys(change).length === 0) return;
@@ -96,12 +132,16 @@ async function editTopic(edge: KafkaEdge, { name, edits, replacesAll, validateOn
       await updateTopic(routing, name, isConditional ? { ...change, ifVersion: topic.version } : change, call);
       return;
     } catch (thrown) {
-      if (!(isConditional && thrown instanceof QuireError && thrown.reason === "CONFLICT") || attempt === ATTEMPTS_MAX) throw thrown;
+      if (!(isConditional && thrown instanceof QuireError && thrown.reason === "CONFLICT") || attempt === ATTEMPTS_MAX)
+        throw thrown;
     }
   }
 }
 
-/** Deletions succeed, because nothing is set at run time. Kafka's tool for reassignments deletes the throttles of all brokers when it ends. */
+/**
+ * Deletions succeed, because nothing is set at run time. Kafka's tool for reassignments deletes the throttles of all
+ * brokers when it ends.
+ */
 async function checkBrokerEdits(edits: readonly ConfigEdit[], call: KafkaCall): Promise<void> {
   await need(call, "alter", "cluster");
   if (edits.every(({ configOperation }) => configOperation === ConfigOperation.delete)) return;

@@ -1,6 +1,14 @@
-/** The configurations of a broker that tools read. Those without a counterpart in Quire, such as numbers of threads, are left out rather than invented. */
+/**
+ * The configurations of a broker that tools read. Those without a counterpart in Quire, such as numbers of threads, are
+ * left out rather than invented.
+ */
 import { kafkaGroupLimits, transactionLimits } from "../../../../../base/limits.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC, KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../../base/topics/coordinator-topic.js";
+import {
+  COORDINATOR_PARTITIONS,
+  COORDINATOR_TOPIC,
+  KAFKA_GROUPS_PARTITIONS,
+  KAFKA_GROUPS_TOPIC,
+} from "../../../../../base/topics/coordinator-topic.js";
 import type { KafkaEdge } from "../../server/api.js";
 import { type ConfigEntry, defaultsOf, Source } from "./config-entries.js";
 import { ConfigType, defaultState, TOPIC_CONFIGS, type TopicState } from "./topic-configs.js";
@@ -31,7 +39,10 @@ const CONSTANTS: readonly Row[] = [
 /** All are read-only, because a broker reads its settings only when it starts. */
 export function brokerEntries(edge: KafkaEdge): ConfigEntry[] {
   const defaults = [...CONSTANTS, ...topicRows(edge, defaultState(defaultsOf(edge)))];
-  return [...settingRows(edge).map((row) => entryOf(row, Source.brokerFile)), ...defaults.map((row) => entryOf(row, Source.default))];
+  return [
+    ...settingRows(edge).map((row) => entryOf(row, Source.brokerFile)),
+    ...defaults.map((row) => entryOf(row, Source.default)),
+  ];
 }
 
 function settingRows(edge: KafkaEdge): Row[] {
@@ -42,7 +53,11 @@ function settingRows(edge: KafkaEdge): Row[] {
   return [
     ["listeners", "string", `CLIENT://${described.listen}`],
     ["advertised.listeners", "string", address === undefined ? null : `CLIENT://${address.host}:${address.port}`],
-    ["listener.security.protocol.map", "string", `CLIENT:${described.hasLogins ? "SASL_" : ""}${described.hasTls ? "SSL" : "PLAINTEXT"}`],
+    [
+      "listener.security.protocol.map",
+      "string",
+      `CLIENT:${described.hasLogins ? "SASL_" : ""}${described.hasTls ? "SSL" : "PLAINTEXT"}`,
+    ],
     ["broker.id", "int", view.self],
     ["node.id", "int", view.self],
     ["broker.rack", "string", view.broker(view.self)?.rack || null],
@@ -69,11 +84,21 @@ function topicRows({ routing: { view } }: KafkaEdge, defaults: TopicState): Row[
     ["log.retention.hours", "int", Math.ceil(retentionMs / HOUR_MS) || -1],
     ["log.retention.minutes", "int", Math.ceil(retentionMs / MINUTE_MS) || -1],
     ["log.roll.hours", "int", Math.ceil(segmentAgeMs / HOUR_MS) || INT_MAX],
-    ...TOPIC_CONFIGS.flatMap(({ brokerName, type, show }): Row[] => (brokerName === undefined ? [] : [[brokerName, type, show(defaults)]])),
+    ...TOPIC_CONFIGS.flatMap(({ brokerName, type, show }): Row[] =>
+      brokerName === undefined ? [] : [[brokerName, type, show(defaults)]],
+    ),
   ];
 }
 
 function entryOf([name, type, given]: Row, source: number): ConfigEntry {
   const value = given === null ? null : String(given);
-  return { name, value, readOnly: true, configSource: source, configType: ConfigType[type], synonyms: [{ name, value, source }], documentation: null };
+  return {
+    name,
+    value,
+    readOnly: true,
+    configSource: source,
+    configType: ConfigType[type],
+    synonyms: [{ name, value, source }],
+    documentation: null,
+  };
 }

@@ -18,7 +18,8 @@ export interface ConfigEdit {
 const NAMES = TOPIC_CONFIGS.map(({ name }) => name);
 
 /**
- * The change contains every edited setting, also one that seems to have its value already, because `present` comes from a view that may be behind.
+ * The change contains every edited setting, also one that seems to have its value already, because `present` comes from
+ * a view that may be behind.
  *
  * @throws QuireError for the first invalid edit
  */
@@ -39,21 +40,34 @@ export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defa
   return tiered === undefined ? change : { ...change, settings: { ...change.settings, tiered } };
 }
 
-/** Below `TIERS_LEVEL`, drops the edits that earlier releases ignore, because their controller would refuse the settings. */
+/**
+ * Below `TIERS_LEVEL`, drops the edits that earlier releases ignore, because their controller would refuse the
+ * settings.
+ */
 export function editsAtLevel(edits: readonly ConfigEdit[], featureLevel: number): readonly ConfigEdit[] {
   const isEnabled = edits.some(({ name, value }) => name === ENABLE && value?.trim().toLowerCase() === "true");
-  return featureLevel >= TIERS_LEVEL || isEnabled ? edits : edits.filter((edit) => !TIER_CONFIGS.some(({ name }) => name === edit.name));
+  return featureLevel >= TIERS_LEVEL || isEnabled
+    ? edits
+    : edits.filter((edit) => !TIER_CONFIGS.some(({ name }) => name === edit.name));
 }
 
 /** Returns the edits of the older AlterConfigs, which resets every configuration for which it has no value. */
 export function replacingEdits(configs: readonly Omit<ConfigEdit, "configOperation">[]): ConfigEdit[] {
   const named = new Set(configs.map(({ name }) => name));
   const all = [...configs, ...NAMES.flatMap((name) => (named.has(name) ? [] : { name, value: null }))];
-  return all.map((config) => ({ ...config, configOperation: config.value === null ? ConfigOperation.delete : ConfigOperation.set }));
+  return all.map((config) => ({
+    ...config,
+    configOperation: config.value === null ? ConfigOperation.delete : ConfigOperation.set,
+  }));
 }
 
-/** A line of the audit log stays short. It omits unknown configurations, whose values may be secrets that were meant for a broker. */
-export const auditedConfigs = (configs: readonly (Omit<ConfigEdit, "configOperation"> & Partial<ConfigEdit>)[]): object[] =>
+/**
+ * A line of the audit log stays short. It omits unknown configurations, whose values may be secrets that were meant for
+ * a broker.
+ */
+export const auditedConfigs = (
+  configs: readonly (Omit<ConfigEdit, "configOperation"> & Partial<ConfigEdit>)[],
+): object[] =>
   configs
     .filter(({ name }) => NAMES.includes(name))
     .slice(0, NAMES.length)
@@ -70,26 +84,45 @@ function checkedByName(edits: readonly ConfigEdit[]): ReadonlyMap<string, Config
     // As in Kafka, a configuration that the topic does not have is deleted already.
     if (!NAMES.includes(name) && edit.configOperation !== ConfigOperation.delete) {
       const similar = suggest(shortened(name), NAMES);
-      refuse("INVALID_CONFIG", `${shown(name)} is not a topic configuration; ${similar ? `did you mean ${similar}?` : "leave it out"}`, "INVALID_SETTING");
+      refuse(
+        "INVALID_CONFIG",
+        `${shown(name)} is not a topic configuration; ${similar ? `did you mean ${similar}?` : "leave it out"}`,
+        "INVALID_SETTING",
+      );
     }
-    if (byName.has(name)) refuse("INVALID_REQUEST", `the request names ${shortened(name)} more than once; name it once`);
+    if (byName.has(name))
+      refuse("INVALID_REQUEST", `the request names ${shortened(name)} more than once; name it once`);
     byName.set(name, edit);
   }
   return byName;
 }
 
-function textAfter({ name, value, configOperation }: ConfigEdit, config: TopicConfig, { state, defaults }: Record<"state" | "defaults", TopicState>): string {
+function textAfter(
+  { name, value, configOperation }: ConfigEdit,
+  config: TopicConfig,
+  { state, defaults }: Record<"state" | "defaults", TopicState>,
+): string {
   if (configOperation === ConfigOperation.delete) return config.show(defaults);
   if (value === null) refuse("INVALID_CONFIG", `${name} has no value; give one, or leave it out`, "INVALID_SETTING");
   if (configOperation === ConfigOperation.set) return value.trim();
   if (configOperation !== ConfigOperation.append && configOperation !== ConfigOperation.subtract) {
-    refuse("INVALID_REQUEST", `the operation for ${name} is ${configOperation}; use 0 (set), 1 (delete), 2 (append) or 3 (subtract)`);
+    refuse(
+      "INVALID_REQUEST",
+      `the operation for ${name} is ${configOperation}; use 0 (set), 1 (delete), 2 (append) or 3 (subtract)`,
+    );
   }
   if (config.type !== "list") refuse("INVALID_CONFIG", `${name} is not a list; set it instead`, "INVALID_SETTING");
   return editedList(config.show(state), { value, configOperation });
 }
 
-export function editedList(list: string, { value, configOperation }: { readonly value: string; readonly configOperation: number }): string {
+export function editedList(
+  list: string,
+  { value, configOperation }: { readonly value: string; readonly configOperation: number },
+): string {
   const [before, items] = [listOf(list), listOf(value)];
-  return (configOperation === ConfigOperation.append ? [...new Set([...before, ...items])] : before.filter((item) => !items.includes(item))).join(",");
+  return (
+    configOperation === ConfigOperation.append
+      ? [...new Set([...before, ...items])]
+      : before.filter((item) => !items.includes(item))
+  ).join(",");
 }

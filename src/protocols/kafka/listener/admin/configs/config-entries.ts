@@ -30,9 +30,19 @@ export const defaultsOf = ({ routing, settings }: KafkaEdge): ClusterDefaults =>
 
 export function topicEntries(topic: TopicState, cluster: ClusterDefaults): ConfigEntry[] {
   const defaults = defaultStateFor(topic, cluster);
-  return describedConfigs(topic, defaults).map(({ config: { name, brokerName = name, type, doc, show }, value, isOwn }) => {
-    const inherited = { name: brokerName, value: show(defaults), source: Source.default };
-    const synonyms = isOwn ? [{ name, value, source: Source.topic }, inherited] : [inherited];
-    return { name, value, readOnly: false, configSource: isOwn ? Source.topic : Source.default, configType: ConfigType[type], synonyms, documentation: doc };
-  });
+  return describedConfigs(topic, defaults).map(
+    ({ config: { name, brokerName = name, type, doc, show }, value, isOwn }) => {
+      const inherited = { name: brokerName, value: show(defaults), source: Source.default };
+      const synonyms = isOwn ? [{ name, value, source: Source.topic }, inherited] : [inherited];
+      return {
+        name,
+        value,
+        readOnly: false,
+        configSource: isOwn ? Source.topic : Source.default,
+        configType: ConfigType[type],
+        synonyms,
+        documentation: doc,
+      };
+    },
+  );
 }

@@ -8,8 +8,13 @@ export interface ConfigResource {
   readonly resourceName: string;
 }
 
-export const keyOfResource = ({ resourceType, resourceName }: ConfigResource): string => `${resourceType} ${resourceName}`;
+export const keyOfResource = ({ resourceType, resourceName }: ConfigResource): string =>
+  `${resourceType} ${resourceName}`;
 
 export const kindOf = ({ resourceType }: ConfigResource): "topic" | "broker" | "group" =>
   KINDS[resourceType] ??
-  refuse("INVALID_REQUEST", `the resource type is ${resourceType}; Quire has configurations only for topics (2), brokers (4) and share groups (32)`);
+  refuse(
+    "INVALID_REQUEST",
+    `the resource type is ${resourceType}; ` +
+      "Quire has configurations only for topics (2), brokers (4) and share groups (32)",
+  );

@@ -21,11 +21,18 @@ export function wholeNumber(given: Given, min: number): number {
   return Number(given.text);
 }
 
-/** Returns Quire's 0, "no limit", for -1 and for a value above the bounds. Kafka's 0 means "at once", and becomes the minimum. */
-export const limitOrZero = (value: number, bounds: NumberBounds): number => (value === -1 || value > bounds.max ? 0 : nearest(value, bounds));
+/**
+ * Returns Quire's 0, "no limit", for -1 and for a value above the bounds. Kafka's 0 means "at once", and becomes the
+ * minimum.
+ */
+export const limitOrZero = (value: number, bounds: NumberBounds): number =>
+  value === -1 || value > bounds.max ? 0 : nearest(value, bounds);
 
 export const listOf = (text: string): string[] => text.split(",").flatMap((item) => item.trim() || []);
 
 export function oneOf(given: Given, words: readonly string[]): string {
-  return words.find((word) => word.toLowerCase() === given.text.toLowerCase()) ?? refuseValue(given, `use ${words.join(" or ")}`);
+  return (
+    words.find((word) => word.toLowerCase() === given.text.toLowerCase()) ??
+    refuseValue(given, `use ${words.join(" or ")}`)
+  );
 }

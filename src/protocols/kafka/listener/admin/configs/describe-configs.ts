@@ -8,27 +8,36 @@ import { type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { groupEntries } from "./group-configs.js";
 
-export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsRequest, call: KafkaCall): Promise<DescribeConfigsResponse> {
+export async function describeConfigs(
+  edge: KafkaEdge,
+  request: DescribeConfigsRequest,
+  call: KafkaCall,
+): Promise<DescribeConfigsResponse> {
   // Kafka's tools ask for all topics at once.
   checkCount(request.resources.length, "resources", ITEMS_MAX + edge.routing.view.topics().length);
   // A repeated resource is answered once, so that a short request cannot ask for a huge response.
-  const results = await answerEach(edge.routing.clock, distinct(request.resources, keyOfResource), async ({ item: { configurationKeys, ...resource } }) => {
-    try {
-      // Older clients send an empty list in place of null.
-      const keys = configurationKeys === null || configurationKeys.length === 0 ? undefined : new Set(configurationKeys);
-      const configs = (await entriesOf(edge, resource, call))
-        .filter(({ name }) => keys?.has(name) ?? true)
-        .map((entry) => ({
-          ...entry,
-          isDefault: isDefault(entry),
-          synonyms: request.includeSynonyms ? entry.synonyms : [],
-          documentation: request.includeDocumentation ? entry.documentation : null,
-        }));
-      return { ...resource, ...SUCCESS, configs };
-    } catch (thrown) {
-      return { ...resource, ...outcomeOf(thrown) };
-    }
-  });
+  const results = await answerEach(
+    edge.routing.clock,
+    distinct(request.resources, keyOfResource),
+    async ({ item: { configurationKeys, ...resource } }) => {
+      try {
+        // Older clients send an empty list in place of null.
+        const keys =
+          configurationKeys === null || configurationKeys.length === 0 ? undefined : new Set(configurationKeys);
+        const configs = (await entriesOf(edge, resource, call))
+          .filter(({ name }) => keys?.has(name) ?? true)
+          .map((entry) => ({
+            ...entry,
+            isDefault: isDefault(entry),
+            synonyms: request.includeSynonyms ? entry.synonyms : [],
+            documentation: request.includeDocumentation ? entry.documentation : null,
+          }));
+        return { ...resource, ...SUCCESS, configs };
+      } catch (thrown) {
+        return { ...resource, ...outcomeOf(thrown) };
+      }
+    },
+  );
   return { results };
 }
 
@@ -43,5 +52,7 @@ async function entriesOf(edge: KafkaEdge, resource: ConfigResource, call: KafkaC
   // The empty name asks for what was set for all brokers at run time.
   if (name === "") return [];
   const { self } = edge.routing.view;
-  return name === String(self) ? brokerEntries(edge) : refuse("INVALID_REQUEST", `this is broker ${self}, not ${shown(name)}; ask each broker about itself`);
+  return name === String(self)
+    ? brokerEntries(edge)
+    : refuse("INVALID_REQUEST", `this is broker ${self}, not ${shown(name)}; ask each broker about itself`);
 }

@@ -25,7 +25,15 @@ export async function groupEntries({ queues }: Routing, group: string, call: Kaf
     const own = setting in chosen ? [{ name, value: String(chosen[setting]), source: Source.group }] : [];
     const { value, source } = own[0] ?? inherited;
     const configType = typeof SHARE_DEFAULTS[setting] === "number" ? ConfigType.int : ConfigType.string;
-    return { name, value, readOnly: false, configSource: source, configType, synonyms: [...own, inherited], documentation: `Use ${allowed}.` };
+    return {
+      name,
+      value,
+      readOnly: false,
+      configSource: source,
+      configType,
+      synonyms: [...own, inherited],
+      documentation: `Use ${allowed}.`,
+    };
   });
 }
 
@@ -39,17 +47,24 @@ interface GroupAlteration {
   readonly validateOnly: boolean;
 }
 
-export async function alterGroupConfigs(routing: Routing, { name, configs, replacesAll, validateOnly }: GroupAlteration, call: KafkaCall): Promise<void> {
+export async function alterGroupConfigs(
+  routing: Routing,
+  { name, configs, replacesAll, validateOnly }: GroupAlteration,
+  call: KafkaCall,
+): Promise<void> {
   await need(call, "alter", "group", name);
   checkQueueGroupName(name);
   const edited = Object.fromEntries(configs.map(changeOf));
   if (validateOnly) return;
   await audited(call, { group: shortened(name), settings: edited }, async () => {
     await newestShareSettings(routing, name, call);
-    const cleared = replacesAll ? Object.keys(routing.queues.view.shareSettings(name)).map((setting) => [setting, null]) : [];
+    const cleared = replacesAll
+      ? Object.keys(routing.queues.view.shareSettings(name)).map((setting) => [setting, null])
+      : [];
     const change = { ...Object.fromEntries(cleared), ...edited };
     const isHiddenUse = ({ name: topic }: TopicInfo): boolean =>
-      routing.queues.view.groupsOf(topic).some((group) => group.name === name && group.amqp === undefined) && !maySee(call, "topic", topic);
+      routing.queues.view.groupsOf(topic).some((group) => group.name === name && group.amqp === undefined) &&
+      !maySee(call, "topic", topic);
     // This limit changes the queue groups, so it needs the permissions of ConfigureQueue.
     if ("deliveriesMax" in change && routing.view.topics().some(isHiddenUse))
       refuse(
@@ -61,11 +76,21 @@ export async function alterGroupConfigs(routing: Routing, { name, configs, repla
   });
 }
 
-function changeOf({ name, value, configOperation = ConfigOperation.set }: GroupEdit): [keyof ShareSettings, string | number | null] {
+function changeOf({
+  name,
+  value,
+  configOperation = ConfigOperation.set,
+}: GroupEdit): [keyof ShareSettings, string | number | null] {
   const { setting, allowed, parse } =
     SHARE_CONFIGS.find((config) => config.name === name) ??
-    refuse("INVALID_CONFIG", `groups have no configuration ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
+    refuse(
+      "INVALID_CONFIG",
+      `groups have no configuration ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`,
+    );
   if (configOperation === ConfigOperation.delete) return [setting, null];
   if (configOperation !== ConfigOperation.set) refuse("INVALID_CONFIG", `${name} is not a list; set or delete it`);
-  return [setting, parse(value?.trim() ?? "") ?? refuse("INVALID_CONFIG", `${name} is ${shown(value ?? "")}; use ${allowed}`)];
+  return [
+    setting,
+    parse(value?.trim() ?? "") ?? refuse("INVALID_CONFIG", `${name} is ${shown(value ?? "")}; use ${allowed}`),
+  ];
 }

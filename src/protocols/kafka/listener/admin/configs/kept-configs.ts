@@ -1,6 +1,7 @@
 /**
- * Lets configurations read back as they were set. A topic keeps the given texts beside its settings, which alone have an effect. A text is shown only while the
- * settings are still those that it asks for, so a change through Quire's own API shows without that API knowing Kafka's names.
+ * Lets configurations read back as they were set. A topic keeps the given texts beside its settings, which alone have
+ * an effect. A text is shown only while the settings are still those that it asks for, so a change through Quire's own
+ * API shows without that API knowing Kafka's names.
  */
 import { QuireError } from "../../../../../base/errors.js";
 import { KAFKA_CONFIGS_LEVEL } from "../../../../../base/feature-level.js";
@@ -8,13 +9,19 @@ import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config
 import type { Given } from "./config-values.js";
 import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
 
-/** Only lists of throttled replicas are longer. They have no effect, and a refusal would fail the reassignment that sets them. */
+/**
+ * Only lists of throttled replicas are longer. They have no effect, and a refusal would fail the reassignment that sets
+ * them.
+ */
 const KEPT_LENGTH_MAX = 512;
 
 /** The smaller of these is the topic's `segmentAgeMs`, so an edit of one needs the value of the other. */
 const SEGMENT_AGES = ["segment.ms", "max.compaction.lag.ms"];
 
-/** Whether the change for an edit repeats present values, and would therefore undo a simultaneous edit of another configuration or list item. */
+/**
+ * Whether the change for an edit repeats present values, and would therefore undo a simultaneous edit of another
+ * configuration or list item.
+ */
 export const dependsOnPresent = ({ name, configOperation }: ConfigEdit): boolean =>
   configOperation === ConfigOperation.append ||
   configOperation === ConfigOperation.subtract ||
@@ -35,7 +42,9 @@ interface DescribedConfig {
 export function describedConfigs(topic: TopicState, defaults: TopicState): DescribedConfig[] {
   const kept = TOPIC_CONFIGS.flatMap((config) => keptOf(config, topic));
   const asked = stateWith(kept, topic);
-  const held = kept.filter((given) => given.config.holds?.(given, topic) ?? given.config.show(asked) === given.config.show(topic));
+  const held = kept.filter(
+    (given) => given.config.holds?.(given, topic) ?? given.config.show(asked) === given.config.show(topic),
+  );
   const implied = stateWith(held, defaults);
   return TOPIC_CONFIGS.map((config) => {
     const given = kept.find(({ name }) => name === config.name);
@@ -81,7 +90,10 @@ export function keepingChangeOf(
   if (featureLevel < KAFKA_CONFIGS_LEVEL) return changeOf(edits, topic, defaults);
   const values = new Map(describedConfigs(topic, defaults).map(({ config, value }) => [config.name, value]));
   const unedited = SEGMENT_AGES.filter((name) => !edits.some((edit) => edit.name === name));
-  const repeated = unedited.length === 1 ? unedited.map((name) => ({ name, value: values.get(name) ?? null, configOperation: ConfigOperation.set })) : [];
+  const repeated =
+    unedited.length === 1
+      ? unedited.map((name) => ({ name, value: values.get(name) ?? null, configOperation: ConfigOperation.set }))
+      : [];
   const change = changeOf([...edits, ...repeated], topic, defaults);
   const texts = edits.flatMap((edit) => {
     const before = values.get(edit.name);
@@ -89,7 +101,9 @@ export function keepingChangeOf(
     const text = keptText(edit, before);
     return text === (topic.settings.kafkaConfigs?.[edit.name] ?? null) ? [] : [[edit.name, text] as const];
   });
-  return texts.length === 0 ? change : { ...change, settings: { ...change.settings, kafkaConfigs: Object.fromEntries(texts) } };
+  return texts.length === 0
+    ? change
+    : { ...change, settings: { ...change.settings, kafkaConfigs: Object.fromEntries(texts) } };
 }
 
 function keptText({ value, configOperation }: ConfigEdit, before: string): string | null {

@@ -1,6 +1,9 @@
 import { maySee } from "../../../../../base/call-context.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { ListConfigResourcesRequest, ListConfigResourcesResponse } from "../../../protocol/generated/list-config-resources.js";
+import type {
+  ListConfigResourcesRequest,
+  ListConfigResourcesResponse,
+} from "../../../protocol/generated/list-config-resources.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 
 const ResourceType = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
@@ -14,9 +17,15 @@ export async function listConfigResources(
   if (!(await call.may("describe", "cluster", ""))) return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
   const types = new Set(call.version === 0 ? [ResourceType.clientMetrics] : request.resourceTypes);
   const all = [
-    ...view.topics().flatMap(({ name }) => (maySee(call, "topic", name) ? { resourceType: ResourceType.topic, resourceName: name } : [])),
+    ...view
+      .topics()
+      .flatMap(({ name }) =>
+        maySee(call, "topic", name) ? { resourceType: ResourceType.topic, resourceName: name } : [],
+      ),
     ...view.brokers().map(({ nodeId }) => ({ resourceType: ResourceType.broker, resourceName: String(nodeId) })),
-    ...queues.view.configuredShareGroups().flatMap((name) => (maySee(call, "group", name) ? { resourceType: ResourceType.group, resourceName: name } : [])),
+    ...queues.view
+      .configuredShareGroups()
+      .flatMap((name) => (maySee(call, "group", name) ? { resourceType: ResourceType.group, resourceName: name } : [])),
   ];
   return { configResources: all.filter(({ resourceType }) => types.size === 0 || types.has(resourceType)) };
 }

@@ -16,9 +16,16 @@ export interface ClusterDefaults extends Pick<TopicSpec, "replicas" | "settings"
   readonly localRetentionMs?: number;
 }
 
-export const defaultState = ({ replicas, settings }: ClusterDefaults): TopicState => ({ replicas, writeQuorum: majority(replicas), settings });
+export const defaultState = ({ replicas, settings }: ClusterDefaults): TopicState => ({
+  replicas,
+  writeQuorum: majority(replicas),
+  settings,
+});
 
-/** The defaults for an existing topic. Those of tiering apply only if it is tiered, so that a reset does not upload an older topic. */
+/**
+ * The defaults for an existing topic. Those of tiering apply only if it is tiered, so that a reset does not upload an
+ * older topic.
+ */
 export function defaultStateFor(topic: TopicState, { settings, localRetentionMs = 0 }: ClusterDefaults): TopicState {
   const tiering = localRetentionMs > 0 && topic.settings.tiered !== undefined && { tiered: true, localRetentionMs };
   return defaultState({ replicas: topic.replicas, settings: { ...settings, ...tiering } });
@@ -52,7 +59,11 @@ const row = (name: string, type: TopicConfig["type"], brokerName: string, meanin
 
 const change = (settings: Partial<TopicSettings>): ConfigChange => ({ settings });
 
-const POLICIES: Readonly<Record<Cleanup, string>> = { delete: "delete", compact: "compact", "compact-delete": "compact,delete" };
+const POLICIES: Readonly<Record<Cleanup, string>> = {
+  delete: "delete",
+  compact: "compact",
+  "compact-delete": "compact,delete",
+};
 
 function cleanupOf(given: Given): Cleanup {
   const policy = [...new Set(listOf(given.text))].sort().join(",");
@@ -61,8 +72,9 @@ function cleanupOf(given: Given): Cleanup {
 }
 
 /**
- * A size above the usual limit of a batch asks for large records. One above Quire's largest record is lowered, because published topic definitions name 25 or
- * 50 MB as a generous ceiling, and a refusal would keep their applications from starting.
+ * A size above the usual limit of a batch asks for large records. One above Quire's largest record is lowered, because
+ * published topic definitions name 25 or 50 MB as a generous ceiling, and a refusal would keep their applications from
+ * starting.
  */
 function sizesOf(given: Given, { settings: { recordBytesMax = 0 } }: TopicState): Partial<TopicSettings> {
   const bytes = wholeNumber(given, 0);
@@ -72,8 +84,9 @@ function sizesOf(given: Given, { settings: { recordBytesMax = 0 } }: TopicState)
 }
 
 /**
- * Kafka's `acks=all` waits for all replicas in sync, so a small minimum does not ask for less safety. W therefore stays at least a majority, which is safe with
- * every R. Like Kafka, Quire needs at most all replicas. A smaller W that was chosen in Quire survives a client that sends back what it has read.
+ * Kafka's `acks=all` waits for all replicas in sync, so a small minimum does not ask for less safety. W therefore stays
+ * at least a majority, which is safe with every R. Like Kafka, Quire needs at most all replicas. A smaller W that was
+ * chosen in Quire survives a client that sends back what it has read.
  */
 function writeQuorumOf(given: Given, { replicas, writeQuorum }: TopicState): number {
   const asked = wholeNumber(given, 1);
@@ -82,7 +95,9 @@ function writeQuorumOf(given: Given, { replicas, writeQuorum }: TopicState): num
 
 function lowerSegmentAge(given: Given, { settings }: TopicState): ConfigChange {
   const segmentAgeMs = limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs);
-  return segmentAgeMs > 0 && segmentAgeMs < (settings.segmentAgeMs || Number.POSITIVE_INFINITY) ? change({ segmentAgeMs }) : {};
+  return segmentAgeMs > 0 && segmentAgeMs < (settings.segmentAgeMs || Number.POSITIVE_INFINITY)
+    ? change({ segmentAgeMs })
+    : {};
 }
 
 const MAPPED: readonly TopicConfig[] = [
@@ -100,7 +115,13 @@ const MAPPED: readonly TopicConfig[] = [
     doc: "Quire's retentionBytes.",
     show: ({ settings }) => String(settings.retentionBytes || -1),
     // Every negative size means "no limit" in Kafka.
-    set: (given) => change({ retentionBytes: limitOrZero(Math.max(-1, wholeNumber(given, Number.NEGATIVE_INFINITY)), topicBounds.retentionBytes) }),
+    set: (given) =>
+      change({
+        retentionBytes: limitOrZero(
+          Math.max(-1, wholeNumber(given, Number.NEGATIVE_INFINITY)),
+          topicBounds.retentionBytes,
+        ),
+      }),
   }),
   row("segment.bytes", "int", "log.segment.bytes", {
     doc: "Quire's segmentBytes.",
@@ -115,7 +136,8 @@ const MAPPED: readonly TopicConfig[] = [
   // After segment.ms, so that the smaller of both wins.
   row("max.compaction.lag.ms", "long", "log.cleaner.max.compaction.lag.ms", {
     doc: "Lowers segment.ms, which is the longest time between two passes of compaction.",
-    // A client that sends back what it has read would cancel an increase of segment.ms if this row showed the same value.
+    // A client that sends back what it has read would cancel an increase of segment.ms if this row showed the same
+    // value.
     show: () => LONG_MAX,
     set: lowerSegmentAge,
     holds: (given, state) => lowerSegmentAge(given, state).settings === undefined,
@@ -149,7 +171,8 @@ const MAPPED: readonly TopicConfig[] = [
     show: ({ writeQuorum }) => String(writeQuorum),
     set: (given, state) => ({ writeQuorum: writeQuorumOf(given, state) }),
   }),
-  // Kafka's defaults never sync. A copy of them must not switch off Quire's syncs, so these two rows lead only to the mode `batch`.
+  // Kafka's defaults never sync. A copy of them must not switch off Quire's syncs, so these two rows lead only to the
+  // mode `batch`.
   row("flush.messages", "long", "log.flush.interval.messages", {
     doc: "Any limit selects Quire's flush mode batch.",
     show: ({ settings }) => (settings.flush === "batch" ? "1" : LONG_MAX),
@@ -160,7 +183,9 @@ const MAPPED: readonly TopicConfig[] = [
     show: ({ settings }) => String(settings.flush === "batch" ? 0 : settings.flushIntervalMs),
     set(given) {
       const intervalMs = wholeNumber(given, 0);
-      return change(intervalMs === 0 ? { flush: "batch" } : { flushIntervalMs: nearest(intervalMs, topicBounds.flushIntervalMs) });
+      return change(
+        intervalMs === 0 ? { flush: "batch" } : { flushIntervalMs: nearest(intervalMs, topicBounds.flushIntervalMs) },
+      );
     },
   }),
 ];
@@ -183,7 +208,8 @@ const tierSwitch = (name: string, doc: string, isOn: (tiered: boolean | undefine
     doc,
     show: ({ settings }) => String(isOn(settings.tiered)),
     // The other switches mean nothing in a topic that was never tiered.
-    holds: ({ text }, { settings: { tiered } }) => text.toLowerCase() === String(isOn(tiered)) || (name !== ENABLE && tiered === undefined),
+    holds: ({ text }, { settings: { tiered } }) =>
+      text.toLowerCase() === String(isOn(tiered)) || (name !== ENABLE && tiered === undefined),
     set(given) {
       oneOf(given, ["true", "false"]);
       return {};
@@ -193,31 +219,54 @@ const tierSwitch = (name: string, doc: string, isOn: (tiered: boolean | undefine
 export const TIER_CONFIGS: readonly TopicConfig[] = [
   localLimit("local.retention.ms", "localRetentionMs"),
   localLimit("local.retention.bytes", "localRetentionBytes"),
-  tierSwitch(ENABLE, "Turns Quire's tiered on. Stays true afterwards, because uploaded records stay readable.", (tiered) => tiered !== undefined),
+  tierSwitch(
+    ENABLE,
+    "Turns Quire's tiered on. Stays true afterwards, because uploaded records stay readable.",
+    (tiered) => tiered !== undefined,
+  ),
   tierSwitch(COPY_DISABLE, "Turns Quire's tiered off.", (tiered) => tiered === false),
-  tierSwitch(DELETE_ON_DISABLE, `Allows ${ENABLE}=false in the same request. Uploaded records stay until retention deletes them.`, () => false),
+  tierSwitch(
+    DELETE_ON_DISABLE,
+    `Allows ${ENABLE}=false in the same request. Uploaded records stay until retention deletes them.`,
+    () => false,
+  ),
 ];
 
 /** A configuration that only tunes Kafka's internals. A valid value is accepted, and has no effect. */
-const ignored = (name: string, type: TopicConfig["type"], brokerName: string, value: string, words?: readonly string[]): TopicConfig =>
+const ignored = (
+  name: string,
+  type: TopicConfig["type"],
+  brokerName: string,
+  value: string,
+  words?: readonly string[],
+): TopicConfig =>
   row(name, type, brokerName, {
     doc: "Accepted, and without effect in Quire.",
     show: () => value,
     set(given) {
       if (words !== undefined || type === "boolean") oneOf(given, words ?? ["true", "false"]);
-      else if (type !== "list" && (given.text === "" || !Number.isFinite(Number(given.text)))) refuseValue(given, "use a number");
+      else if (type !== "list" && (given.text === "" || !Number.isFinite(Number(given.text))))
+        refuseValue(given, "use a number");
       return {};
     },
   });
 
 /** A configuration whose other values promise something that Quire does not do. The first of `values` is in force. */
-const fixed = (name: string, type: TopicConfig["type"], brokerName: string, values: readonly [string, ...string[]], because: string): TopicConfig =>
+const fixed = (
+  name: string,
+  type: TopicConfig["type"],
+  brokerName: string,
+  values: readonly [string, ...string[]],
+  because: string,
+): TopicConfig =>
   row(name, type, brokerName, {
     doc: `Always ${values[0]}, because ${because}.`,
     show: () => values[0],
     holds: ({ text }) => text.toLowerCase() === values[0],
     set: (given) =>
-      values.some((value) => value.toLowerCase() === given.text.toLowerCase()) ? {} : refuseValue(given, `use ${values[0]}, because ${because}`),
+      values.some((value) => value.toLowerCase() === given.text.toLowerCase())
+        ? {}
+        : refuseValue(given, `use ${values[0]}, because ${because}`),
   });
 
 const ANY_TIMESTAMP = "Quire accepts records with any timestamp";
@@ -225,11 +274,36 @@ const ANY_TIMESTAMP = "Quire accepts records with any timestamp";
 const UNMAPPED: readonly TopicConfig[] = [
   fixed("message.timestamp.before.max.ms", "long", "log.message.timestamp.before.max.ms", [LONG_MAX], ANY_TIMESTAMP),
   // One hour is the default of Kafka 4, which tools copy with the others.
-  fixed("message.timestamp.after.max.ms", "long", "log.message.timestamp.after.max.ms", [LONG_MAX, "3600000"], ANY_TIMESTAMP),
+  fixed(
+    "message.timestamp.after.max.ms",
+    "long",
+    "log.message.timestamp.after.max.ms",
+    [LONG_MAX, "3600000"],
+    ANY_TIMESTAMP,
+  ),
   fixed("message.timestamp.difference.max.ms", "long", "", [LONG_MAX], ANY_TIMESTAMP),
-  fixed("max.decompressed.message.bytes", "int", "", ["2147483639"], "Quire does not unpack every batch when it arrives"),
-  fixed("unclean.leader.election.enable", "boolean", "unclean.leader.election.enable", ["false"], "Quire elects no leader that lacks committed records"),
-  ignored("compression.type", "string", "compression.type", "producer", ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),
+  fixed(
+    "max.decompressed.message.bytes",
+    "int",
+    "",
+    ["2147483639"],
+    "Quire does not unpack every batch when it arrives",
+  ),
+  fixed(
+    "unclean.leader.election.enable",
+    "boolean",
+    "unclean.leader.election.enable",
+    ["false"],
+    "Quire elects no leader that lacks committed records",
+  ),
+  ignored("compression.type", "string", "compression.type", "producer", [
+    "producer",
+    "uncompressed",
+    "gzip",
+    "snappy",
+    "lz4",
+    "zstd",
+  ]),
   ignored("compression.gzip.level", "int", "compression.gzip.level", "-1"),
   ignored("compression.lz4.level", "int", "compression.lz4.level", "9"),
   ignored("compression.zstd.level", "int", "compression.zstd.level", "3"),

@@ -1,5 +1,8 @@
 import { MIB } from "../../../../../base/limits.js";
-import type { DescribeProducersRequest, DescribeProducersResponse } from "../../../protocol/generated/describe-producers.js";
+import type {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from "../../../protocol/generated/describe-producers.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, need } from "../admin-steps.js";
 import { byTopic, namedPartitions, userPartition } from "../named-partitions.js";
@@ -9,7 +12,11 @@ import { outcomeOf } from "../refusal.js";
 const READ_BYTES_MAX = 64 * MIB;
 
 /** Includes the producers of all protocols, because each of their transactions holds up Kafka's consumers too. */
-export async function describeProducers({ routing }: KafkaEdge, { topics }: DescribeProducersRequest, call: KafkaCall): Promise<DescribeProducersResponse> {
+export async function describeProducers(
+  { routing }: KafkaEdge,
+  { topics }: DescribeProducersRequest,
+  call: KafkaCall,
+): Promise<DescribeProducersResponse> {
   const { view, clock, topicLookup, transactions } = routing;
   const named = namedPartitions(topics);
   const results = await answerEach(clock, named, async (at) => {
@@ -18,15 +25,17 @@ export async function describeProducers({ routing }: KafkaEdge, { topics }: Desc
       await need(call, "read", "topic", at.topic);
       await topicLookup.withNewest([at.topic], call, () => userPartition(view, at));
       const producers = await transactions.activeProducers(at, { readBytesMax: READ_BYTES_MAX / named.length });
-      const activeProducers = producers.map(({ producerId, producerEpoch = -1, lastSequence, lastTimestampMs = -1, open }) => ({
-        producerId,
-        producerEpoch,
-        lastSequence,
-        lastTimestamp: lastTimestampMs,
-        // Markers do not name the term of their coordinator.
-        coordinatorEpoch: -1,
-        currentTxnStartOffset: open?.firstOffset ?? -1,
-      }));
+      const activeProducers = producers.map(
+        ({ producerId, producerEpoch = -1, lastSequence, lastTimestampMs = -1, open }) => ({
+          producerId,
+          producerEpoch,
+          lastSequence,
+          lastTimestamp: lastTimestampMs,
+          // Markers do not name the term of their coordinator.
+          coordinatorEpoch: -1,
+          currentTxnStartOffset: open?.firstOffset ?? -1,
+        }),
+      );
       return { ...place, activeProducers };
     } catch (thrown) {
       return { ...place, ...outcomeOf(thrown, "topic") };

@@ -7,8 +7,14 @@ import { runSliced } from "../../../../../core/broker/groups/sliced.js";
 import type { TransactionalId } from "../../../../../core/broker/kafka-transactions/transactional-ids.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { DescribeTransactionsRequest, DescribeTransactionsResponse } from "../../../protocol/generated/describe-transactions.js";
-import type { ListTransactionsRequest, ListTransactionsResponse } from "../../../protocol/generated/list-transactions.js";
+import type {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+} from "../../../protocol/generated/describe-transactions.js";
+import type {
+  ListTransactionsRequest,
+  ListTransactionsResponse,
+} from "../../../protocol/generated/list-transactions.js";
 import { checkPattern, TopicPatterns } from "../../consumer-groups/topic-patterns.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { toErrorCode } from "../../server/to-error-code.js";
@@ -17,7 +23,16 @@ import { answerEach, checkCount, need } from "../admin-steps.js";
 import { byTopic } from "../named-partitions.js";
 
 /** Kafka's states. The last two never occur here, but a filter may name them. */
-const STATES = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence", "Dead"] as const;
+const STATES = [
+  "Empty",
+  "Ongoing",
+  "PrepareCommit",
+  "PrepareAbort",
+  "CompleteCommit",
+  "CompleteAbort",
+  "PrepareEpochFence",
+  "Dead",
+] as const;
 
 function stateOf({ transaction, firstEpoch, nextEpoch, hasCommitted }: TransactionalId): (typeof STATES)[number] {
   if (transaction?.isCommitted !== undefined) return transaction.isCommitted ? "PrepareCommit" : "PrepareAbort";
@@ -26,9 +41,17 @@ function stateOf({ transaction, firstEpoch, nextEpoch, hasCommitted }: Transacti
   return hasCommitted ? "CompleteCommit" : "CompleteAbort";
 }
 
-const summaryOf = (id: TransactionalId) => ({ transactionalId: id.transactionalId, producerId: id.producerId, transactionState: stateOf(id) });
+const summaryOf = (id: TransactionalId) => ({
+  transactionalId: id.transactionalId,
+  producerId: id.producerId,
+  transactionState: stateOf(id),
+});
 
-export async function listTransactions({ routing }: KafkaEdge, request: ListTransactionsRequest, call: KafkaCall): Promise<ListTransactionsResponse> {
+export async function listTransactions(
+  { routing }: KafkaEdge,
+  request: ListTransactionsRequest,
+  call: KafkaCall,
+): Promise<ListTransactionsResponse> {
   const { durationFilter, transactionalIdPattern: pattern } = request;
   if (pattern && checkPattern(pattern) !== undefined) return { errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION };
   const ids = await ownIds(routing);
@@ -37,24 +60,44 @@ export async function listTransactions({ routing }: KafkaEdge, request: ListTran
   const [states, producerIds] = [new Set(request.stateFilters), new Set(request.producerIdFilters)];
   const nowMs = routing.time.now().earliestMs;
   const selected = ids
-    .filter((id) => (states.size === 0 || states.has(stateOf(id))) && (producerIds.size === 0 || producerIds.has(id.producerId)))
-    .filter(({ transaction }) => durationFilter < 0 || (transaction !== undefined && Math.max(0, nowMs - transaction.sinceMs) >= durationFilter))
-    .filter(({ transactionalId: name }) => call.permissions?.allows({ operation: "describe", resource: "producer", name }) !== false)
+    .filter(
+      (id) =>
+        (states.size === 0 || states.has(stateOf(id))) && (producerIds.size === 0 || producerIds.has(id.producerId)),
+    )
+    .filter(
+      ({ transaction }) =>
+        durationFilter < 0 || (transaction !== undefined && Math.max(0, nowMs - transaction.sinceMs) >= durationFilter),
+    )
+    .filter(
+      ({ transactionalId: name }) =>
+        call.permissions?.allows({ operation: "describe", resource: "producer", name }) !== false,
+    )
     .map(summaryOf);
   const names = selected.map(({ transactionalId }) => ({ name: transactionalId }));
-  const matching = pattern ? new Set(await runSliced(routing.clock, new TopicPatterns().match(pattern, names))) : undefined;
+  const matching = pattern
+    ? new Set(await runSliced(routing.clock, new TopicPatterns().match(pattern, names)))
+    : undefined;
   return {
     unknownStateFilters: [...states].filter((state) => STATES.every((known) => known !== state)),
     transactionStates: selected.filter(({ transactionalId }) => matching?.has(transactionalId) !== false),
   };
 }
 
-/** Returns undefined while a coordinator has no leader that serves, because the lists of all brokers together would lack its ids. */
+/**
+ * Returns undefined while a coordinator has no leader that serves, because the lists of all brokers together would lack
+ * its ids.
+ */
 async function ownIds({ view, transactions }: Routing): Promise<TransactionalId[] | undefined> {
-  const own = view.topic(COORDINATOR_TOPIC)?.assignments.filter((each) => (view.leader(each.replicaSetId)?.nodeId ?? view.self) === view.self) ?? [];
+  const own =
+    view
+      .topic(COORDINATOR_TOPIC)
+      ?.assignments.filter((each) => (view.leader(each.replicaSetId)?.nodeId ?? view.self) === view.self) ?? [];
   try {
     const tables = await Promise.all(
-      own.map(async ({ partition }) => await transactions.kafkaCoordinator({ topic: COORDINATOR_TOPIC, partition }).confirmedIds()),
+      own.map(
+        async ({ partition }) =>
+          await transactions.kafkaCoordinator({ topic: COORDINATOR_TOPIC, partition }).confirmedIds(),
+      ),
     );
     return tables.flatMap((ids) => [...ids.values()]);
   } catch (thrown) {
@@ -77,19 +120,27 @@ export async function describeTransactions(
       const at = await transactionCoordinatorOf(routing, transactionalId, call);
       tables[at.partition] ??= routing.transactions.kafkaCoordinator(at).confirmedIds();
       const id = (await tables[at.partition])?.get(transactionalId);
-      return id === undefined ? { transactionalId, errorCode: ErrorCode.TRANSACTIONAL_ID_NOT_FOUND } : describe(routing, id, call);
+      return id === undefined
+        ? { transactionalId, errorCode: ErrorCode.TRANSACTIONAL_ID_NOT_FOUND }
+        : describe(routing, id, call);
     } catch (thrown) {
       const errorCode = toErrorCode(thrown, "producer");
       // Java's client gives up after COORDINATOR_NOT_AVAILABLE.
-      return { transactionalId, errorCode: errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : errorCode };
+      return {
+        transactionalId,
+        errorCode: errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : errorCode,
+      };
     }
   });
   return { transactionStates };
 }
 
 function describe({ view }: Routing, id: TransactionalId, call: KafkaCall) {
-  const participants = id.transaction?.participants.flatMap((participant) => view.partitionOf(replicaSetId(participant)) ?? []) ?? [];
-  const topics = byTopic(participants.map(({ topic, partition }) => ({ topic: topic.name, index: partition.partition })))
+  const participants =
+    id.transaction?.participants.flatMap((participant) => view.partitionOf(replicaSetId(participant)) ?? []) ?? [];
+  const topics = byTopic(
+    participants.map(({ topic, partition }) => ({ topic: topic.name, index: partition.partition })),
+  )
     .filter(({ name }) => !isInternalTopic(name) && maySee(call, "topic", name))
     .map(({ name, partitions }) => ({ topic: name, partitions: partitions.map(({ index }) => index) }));
   return {

@@ -3,7 +3,11 @@ import { checkChosenPlacements } from "../../../../../core/cluster/controller/ch
 import { audited } from "../../../../../server/routing/audited.js";
 import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
-import type { CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic } from "../../../protocol/generated/create-partitions.js";
+import type {
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+  CreatePartitionsTopic,
+} from "../../../protocol/generated/create-partitions.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { refuse, SUCCESS, shortened } from "../refusal.js";
@@ -11,7 +15,11 @@ import { topicOutcomeOf } from "./topic-outcome.js";
 import { checkPartitionCount, placementsOf } from "./topic-request.js";
 import { userTopic } from "./user-topic.js";
 
-export async function createPartitions(edge: KafkaEdge, { topics, validateOnly }: CreatePartitionsRequest, call: KafkaCall): Promise<CreatePartitionsResponse> {
+export async function createPartitions(
+  edge: KafkaEdge,
+  { topics, validateOnly }: CreatePartitionsRequest,
+  call: KafkaCall,
+): Promise<CreatePartitionsResponse> {
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
   const results = await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }) => {
@@ -19,7 +27,9 @@ export async function createPartitions(edge: KafkaEdge, { topics, validateOnly }
     try {
       if (isRepeated) refuseRepeated(name);
       await need(call, "alter", "topic", name);
-      await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), partitions: count } }, () => grow(edge, topic, validateOnly, call));
+      await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), partitions: count } }, () =>
+        grow(edge, topic, validateOnly, call),
+      );
       return { name, ...SUCCESS };
     } catch (thrown) {
       return { name, ...topicOutcomeOf(thrown) };
@@ -28,13 +38,23 @@ export async function createPartitions(edge: KafkaEdge, { topics, validateOnly }
   return { results };
 }
 
-async function grow({ routing }: KafkaEdge, { name, count, assignments }: CreatePartitionsTopic, validateOnly: boolean, call: KafkaCall): Promise<void> {
+async function grow(
+  { routing }: KafkaEdge,
+  { name, count, assignments }: CreatePartitionsTopic,
+  validateOnly: boolean,
+  call: KafkaCall,
+): Promise<void> {
   const { partitions, replicas } = await userTopic(routing, name, call);
-  if (count <= partitions) refuse("INVALID_PARTITIONS", `topic ${name} already has ${partitions} partitions; ask for more than that, not for ${count}`);
+  if (count <= partitions)
+    refuse(
+      "INVALID_PARTITIONS",
+      `topic ${name} already has ${partitions} partitions; ask for more than that, not for ${count}`,
+    );
   checkPartitionCount(count);
   // kafkajs and sarama send an empty list in place of null.
   const placements = assignments === null || assignments.length === 0 ? undefined : placementsOf(assignments);
-  if (placements !== undefined) checkChosenPlacements(placements, { partitions: count - partitions, replicas }, routing.view);
+  if (placements !== undefined)
+    checkChosenPlacements(placements, { partitions: count - partitions, replicas }, routing.view);
   if (validateOnly) checkOwnedTopicChange(queueOwning(routing.view, name), { name, partitions }, { partitions: count });
   else await updateTopic(routing, name, { partitions: count, ...(placements && { placements }) }, call);
 }

@@ -3,7 +3,12 @@ import { audited } from "../../../../../server/routing/audited.js";
 import { checkReady, createTopic } from "../../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../../protocol/empty-values.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
-import type { CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/generated/create-topics.js";
+import type {
+  CreatableTopic,
+  CreatableTopicResult,
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from "../../../protocol/generated/create-topics.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { auditedConfigs } from "../configs/config-change.js";
@@ -13,7 +18,10 @@ import { SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 import { topicRequestOf } from "./topic-request.js";
 
-/** The timeout of the request is not used: an answer always waits until the topic can be used, as far as the listener's deadline allows. */
+/**
+ * The timeout of the request is not used: an answer always waits until the topic can be used, as far as the listener's
+ * deadline allows.
+ */
 export async function createTopics(
   edge: KafkaEdge,
   { topics, validateOnly }: CreateTopicsRequest,
@@ -23,28 +31,49 @@ export async function createTopics(
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
   return {
-    topics: await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
-      const { name } = topic;
-      try {
-        if (isRepeated) refuseRepeated(name);
-        await need(call, "create", "topic", name);
-        return await audited(call, validateOnly ? undefined : auditedTopic(topic), () => create(edge, topic, validateOnly, call));
-      } catch (thrown) {
-        const outcome = topicOutcomeOf(thrown);
-        logRefusal(call, name, outcome);
-        return { name, ...outcome, configs: [] };
-      }
-    }),
+    topics: await answerEach(
+      edge.routing.clock,
+      named,
+      async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
+        const { name } = topic;
+        try {
+          if (isRepeated) refuseRepeated(name);
+          await need(call, "create", "topic", name);
+          return await audited(call, validateOnly ? undefined : auditedTopic(topic), () =>
+            create(edge, topic, validateOnly, call),
+          );
+        } catch (thrown) {
+          const outcome = topicOutcomeOf(thrown);
+          logRefusal(call, name, outcome);
+          return { name, ...outcome, configs: [] };
+        }
+      },
+    ),
   };
 }
 
-async function create(edge: KafkaEdge, topic: CreatableTopic, validateOnly: boolean, call: KafkaCall): Promise<CreatableTopicResult> {
+async function create(
+  edge: KafkaEdge,
+  topic: CreatableTopic,
+  validateOnly: boolean,
+  call: KafkaCall,
+): Promise<CreatableTopicResult> {
   checkReady(edge.routing.view);
   const defaults = defaultsOf(edge);
-  const created = await createTopic(edge.routing, { ...topicRequestOf(topic, defaults, edge.routing.view.featureLevel), validateOnly }, call);
+  const created = await createTopic(
+    edge.routing,
+    { ...topicRequestOf(topic, defaults, edge.routing.view.featureLevel), validateOnly },
+    call,
+  );
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };
-  if (!maySee(call, "topic", topic.name)) return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
-  return { ...result, numPartitions: created.partitions, replicationFactor: created.replicas, configs: topicEntries(created, defaults) };
+  if (!maySee(call, "topic", topic.name))
+    return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
+  return {
+    ...result,
+    numPartitions: created.partitions,
+    replicationFactor: created.replicas,
+    configs: topicEntries(created, defaults),
+  };
 }
 
 const auditedTopic = ({ name, numPartitions, replicationFactor, assignments, configs }: CreatableTopic) => ({

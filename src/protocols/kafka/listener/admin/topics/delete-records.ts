@@ -16,8 +16,14 @@ import { userTopic } from "./user-topic.js";
 /** The offset that asks to delete all records. */
 const HIGH_WATERMARK = -1;
 
-export async function deleteRecords({ routing }: KafkaEdge, { topics }: DeleteRecordsRequest, call: KafkaCall): Promise<DeleteRecordsResponse> {
-  const asked = topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, offset }) => ({ topic: name, partition: partitionIndex, offset })));
+export async function deleteRecords(
+  { routing }: KafkaEdge,
+  { topics }: DeleteRecordsRequest,
+  call: KafkaCall,
+): Promise<DeleteRecordsResponse> {
+  const asked = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, offset }) => ({ topic: name, partition: partitionIndex, offset })),
+  );
   checkCount(asked.length, "partitions");
   const newest = new Map<string, Promise<TopicInfo>>();
   const results = await answerEach(routing.clock, asked, async ({ topic, partition, offset }) => {
@@ -37,7 +43,12 @@ export async function deleteRecords({ routing }: KafkaEdge, { topics }: DeleteRe
 }
 
 /** @param newest by topic, so that a request asks the controller once for all of its partitions */
-async function checkRetention(routing: Routing, name: string, newest: Map<string, Promise<TopicInfo>>, call: KafkaCall): Promise<void> {
+async function checkRetention(
+  routing: Routing,
+  name: string,
+  newest: Map<string, Promise<TopicInfo>>,
+  call: KafkaCall,
+): Promise<void> {
   if (hasRetention((await userTopic(routing, name, call)).settings)) return;
   const topic = newest.get(name) ?? newestTopic(routing, name, call);
   newest.set(name, topic);

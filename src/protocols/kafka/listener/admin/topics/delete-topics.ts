@@ -3,41 +3,68 @@ import { checkTopicName } from "../../../../../base/names.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { checkReady, deleteTopic } from "../../../../../server/routing/topics.js";
 import { ZERO_UUID } from "../../../protocol/empty-values.js";
-import type { DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse } from "../../../protocol/generated/delete-topics.js";
+import type {
+  DeletableTopicResult,
+  DeleteTopicState,
+  DeleteTopicsRequest,
+  DeleteTopicsResponse,
+} from "../../../protocol/generated/delete-topics.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { refuse, SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 
-export async function deleteTopics(edge: KafkaEdge, request: DeleteTopicsRequest, call: KafkaCall): Promise<DeleteTopicsResponse> {
+export async function deleteTopics(
+  edge: KafkaEdge,
+  request: DeleteTopicsRequest,
+  call: KafkaCall,
+): Promise<DeleteTopicsResponse> {
   const topics = [...request.topics, ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))];
   checkCount(topics.length, "topics");
-  const namesById = new Map(topics.some(({ name }) => name === null) ? edge.routing.view.topics().map(({ topicId, name }) => [topicId, name]) : []);
+  const namesById = new Map(
+    topics.some(({ name }) => name === null)
+      ? edge.routing.view.topics().map(({ topicId, name }) => [topicId, name])
+      : [],
+  );
   const named = distinct(topics, ({ name, topicId }) => `${topicId} ${name}`);
-  const responses = await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }): Promise<DeletableTopicResult> => {
-    try {
-      if (isRepeated) refuseRepeated(topic.name ?? topic.topicId);
-      if ((topic.name === null) === (topic.topicId === ZERO_UUID)) refuse("INVALID_REQUEST", "name a topic either by its name or by its id");
-      const name = topic.name ?? (await nameOf(edge, topic, namesById, call));
-      await need(call, "delete", "topic", name);
-      await audited(call, { name: shortened(name) }, async () => {
-        checkTopicName(name);
-        await deleteTopic(edge.routing, name, call, topic.name === null ? topic.topicId : undefined);
-      });
-      return { ...topic, name, ...SUCCESS };
-    } catch (thrown) {
-      return { ...topic, ...topicOutcomeOf(thrown) };
-    }
-  });
+  const responses = await answerEach(
+    edge.routing.clock,
+    named,
+    async ({ item: topic, isRepeated }): Promise<DeletableTopicResult> => {
+      try {
+        if (isRepeated) refuseRepeated(topic.name ?? topic.topicId);
+        if ((topic.name === null) === (topic.topicId === ZERO_UUID))
+          refuse("INVALID_REQUEST", "name a topic either by its name or by its id");
+        const name = topic.name ?? (await nameOf(edge, topic, namesById, call));
+        await need(call, "delete", "topic", name);
+        await audited(call, { name: shortened(name) }, async () => {
+          checkTopicName(name);
+          await deleteTopic(edge.routing, name, call, topic.name === null ? topic.topicId : undefined);
+        });
+        return { ...topic, name, ...SUCCESS };
+      } catch (thrown) {
+        return { ...topic, ...topicOutcomeOf(thrown) };
+      }
+    },
+  );
   return { responses };
 }
 
 /** A refusal does not reveal the name to a user who may not describe the topic. */
-async function nameOf({ routing: { view } }: KafkaEdge, { topicId }: DeleteTopicState, names: ReadonlyMap<string, string>, call: KafkaCall): Promise<string> {
+async function nameOf(
+  { routing: { view } }: KafkaEdge,
+  { topicId }: DeleteTopicState,
+  names: ReadonlyMap<string, string>,
+  call: KafkaCall,
+): Promise<string> {
   checkReady(view);
   // The view of another broker may lack a new topic.
-  if (view.controller !== view.self) refuse("NOT_CONTROLLER", "only the controller deletes a topic by its id; send the request there");
+  if (view.controller !== view.self)
+    refuse("NOT_CONTROLLER", "only the controller deletes a topic by its id; send the request there");
   const name = names.get(topicId) ?? refuse("UNKNOWN_TOPIC_ID", `no topic has the id ${topicId}`);
   if (maySee(call, "topic", name) || (await call.may("delete", "topic", name))) return name;
-  return refuse("TOPIC_AUTHORIZATION_FAILED", `user ${call.caller.principal} may not delete the topic with the id ${topicId}`);
+  return refuse(
+    "TOPIC_AUTHORIZATION_FAILED",
+    `user ${call.caller.principal} may not delete the topic with the id ${topicId}`,
+  );
 }

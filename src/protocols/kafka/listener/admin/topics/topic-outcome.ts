@@ -2,7 +2,10 @@ import { QuireError } from "../../../../../base/errors.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
 import { type Outcome, outcomeOf } from "../refusal.js";
 
-const BY_FIELD: Readonly<Record<string, number>> = { partitions: ErrorCode.INVALID_PARTITIONS, placements: ErrorCode.INVALID_REPLICA_ASSIGNMENT };
+const BY_FIELD: Readonly<Record<string, number>> = {
+  partitions: ErrorCode.INVALID_PARTITIONS,
+  placements: ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+};
 
 /** Like `outcomeOf`, with Kafka's codes for the controller's refusals of topics. */
 export function topicOutcomeOf(thrown: unknown): Outcome {

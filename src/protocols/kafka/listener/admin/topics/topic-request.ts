@@ -17,7 +17,10 @@ const DEFAULT = -1;
 export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults, featureLevel: number): TopicRequest {
   checkTopicName(topic.name);
   if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
-    refuse("INVALID_REQUEST", `${topic.name} is an internal topic of Kafka, which Quire does not have or need; leave it out`);
+    refuse(
+      "INVALID_REQUEST",
+      `${topic.name} is an internal topic of Kafka, which Quire does not have or need; leave it out`,
+    );
   }
   const shape = topic.assignments.length === 0 ? countedShape(topic, defaults) : assignedShape(topic);
   const state = defaultState({ ...defaults, replicas: shape.replicas });
@@ -32,30 +35,43 @@ function countedShape({ numPartitions, replicationFactor }: CreatableTopic, defa
   const replicas = replicationFactor === DEFAULT ? defaults.replicas : replicationFactor;
   checkPartitionCount(partitions);
   if (replicas < 1 || replicas > limits.replicasPerPartition) {
-    refuse("INVALID_REPLICATION_FACTOR", `the replication factor is ${replicas}; use 1 to ${limits.replicasPerPartition}, or -1 for the default`);
+    refuse(
+      "INVALID_REPLICATION_FACTOR",
+      `the replication factor is ${replicas}; use 1 to ${limits.replicasPerPartition}, or -1 for the default`,
+    );
   }
   return { partitions, replicas };
 }
 
 function assignedShape({ numPartitions, replicationFactor, assignments }: CreatableTopic) {
   if (numPartitions !== DEFAULT || replicationFactor !== DEFAULT) {
-    refuse("INVALID_REQUEST", "the topic has assignments, and also a number of partitions or replicas; set these numbers to -1");
+    refuse(
+      "INVALID_REQUEST",
+      "the topic has assignments, and also a number of partitions or replicas; set these numbers to -1",
+    );
   }
   const sorted = assignments.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
   if (sorted.some(({ partitionIndex }, at) => partitionIndex !== at)) {
-    refuse("INVALID_REPLICA_ASSIGNMENT", `the assignments must name each of the partitions 0 to ${sorted.length - 1} once`);
+    refuse(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `the assignments must name each of the partitions 0 to ${sorted.length - 1} once`,
+    );
   }
   const replicas = sorted[0]?.brokerIds.length ?? 0;
   if (replicas < 1 || replicas > limits.replicasPerPartition) {
-    refuse("INVALID_REPLICA_ASSIGNMENT", `partition 0 has ${replicas} brokers; name 1 to ${limits.replicasPerPartition}`);
+    refuse(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `partition 0 has ${replicas} brokers; name 1 to ${limits.replicasPerPartition}`,
+    );
   }
   checkPartitionCount(sorted.length);
   return { partitions: sorted.length, replicas, placements: placementsOf(sorted) };
 }
 
 /** The controller checks that the numbers are ids of brokers. */
-export const placementsOf = (assignments: readonly { readonly brokerIds: readonly number[] }[]): (readonly NodeId[])[] =>
-  assignments.map(({ brokerIds }) => brokerIds as readonly NodeId[]);
+export const placementsOf = (
+  assignments: readonly { readonly brokerIds: readonly number[] }[],
+): (readonly NodeId[])[] => assignments.map(({ brokerIds }) => brokerIds as readonly NodeId[]);
 
 export function checkPartitionCount(partitions: number): void {
   if (partitions < 1 || partitions > limits.partitionsPerTopic) {

@@ -4,7 +4,11 @@ import type { TopicInfo } from "../../../../../core/cluster/view.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { findTopic } from "../../../../../server/routing/topics.js";
 
-/** The check of the name keeps internal topics out of reach, which the cluster view also knows. @throws QuireError INVALID_NAME, NOT_READY, TOPIC_NOT_FOUND */
+/**
+ * The check of the name keeps internal topics out of reach, which the cluster view also knows.
+ *
+ * @throws QuireError INVALID_NAME, NOT_READY, TOPIC_NOT_FOUND
+ */
 export async function userTopic(routing: Routing, name: string, context: CallContext): Promise<TopicInfo> {
   checkTopicName(name);
   return await findTopic(routing, name, context);

@@ -5,7 +5,13 @@ import type { Ticket } from "./roster.js";
 export type SaveCause =
   | { readonly kind: "assigned"; readonly generation: number }
   /** A static member has restarted in a stable group. `leader` is the id that the leader had before. */
-  | { readonly kind: "replaced"; readonly memberId: string; readonly ticket: Ticket; readonly leader: string; readonly canSkipAssignment: boolean }
+  | {
+      readonly kind: "replaced";
+      readonly memberId: string;
+      readonly ticket: Ticket;
+      readonly leader: string;
+      readonly canSkipAssignment: boolean;
+    }
   | { readonly kind: "emptied" };
 
 export type ClassicEffect =

@@ -8,17 +8,31 @@
  * | CompletingRebalance | SyncGroup of the leader, and the storing of its assignment | Stable, or PreparingRebalance |
  * | Stable | a member that joins, leaves, expires or changes its protocols | PreparingRebalance |
  *
- * Cooperative rebalancing needs nothing more: its members keep their partitions while they join, and start a second rebalance themselves.
+ * Cooperative rebalancing needs nothing more: its members keep their partitions while they join, and start a second
+ * rebalance themselves.
  */
 import { sumOf } from "../../../../../base/algorithms/sum-of.js";
 import type { Committer, Refusal } from "../kafka-groups-port.js";
 import { checkGroupBytes, checkJoin } from "./check-join.js";
 import type { ClassicEffect, SaveCause } from "./classic-effects.js";
-import type { JoinAnswer, Joined, JoinRequest, MemberName, MemberOfGeneration, MemberProfile, SavedGroup, SyncAnswer, SyncRequest } from "./classic-port.js";
+import type {
+  JoinAnswer,
+  Joined,
+  JoinRequest,
+  MemberName,
+  MemberOfGeneration,
+  MemberProfile,
+  SavedGroup,
+  SyncAnswer,
+  SyncRequest,
+} from "./classic-port.js";
 import { areSameProtocols, type Member, metadataFor, Roster, type Ticket } from "./roster.js";
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** The time for which a new member may wait for its first generation. Its client has probably given up by then, and joined again with another id. */
+/**
+ * The time for which a new member may wait for its first generation. Its client has probably given up by then, and
+ * joined again with another id.
+ */
 const NEW_MEMBER_MS = 300_000;
 const SAVE_RETRY_MS = 1_000;
 const REBALANCING = { refusal: "REBALANCE_IN_PROGRESS" } as const;
@@ -36,8 +50,8 @@ export class ClassicGroup {
   readonly #initialDelayMs: number;
   #effects: ClassicEffect[] = [];
   /**
-   * While the group prepares a rebalance, the time until which members may join. Afterwards, the time until which they must ask for their assignments. In an
-   * empty group, the time at which a failed write is repeated.
+   * While the group prepares a rebalance, the time until which members may join. Afterwards, the time until which they
+   * must ask for their assignments. In an empty group, the time at which a failed write is repeated.
    */
   #deadlineMs = NEVER;
   /** In the first rebalance of an empty group, the time up to which new members may postpone the deadline. */
@@ -46,12 +60,22 @@ export class ClassicGroup {
   /** The ids of the stored members that have sent nothing to this coordinator yet. */
   readonly #unheard: Set<string>;
 
-  constructor({ initialDelayMs, saved, nowMs }: { readonly initialDelayMs: number; readonly saved: SavedGroup | undefined; readonly nowMs: number }) {
+  constructor({
+    initialDelayMs,
+    saved,
+    nowMs,
+  }: { readonly initialDelayMs: number; readonly saved: SavedGroup | undefined; readonly nowMs: number }) {
     this.#initialDelayMs = initialDelayMs;
     this.#unheard = new Set(saved?.members.map(({ memberId }) => memberId));
     if (saved === undefined) return;
-    ({ protocolType: this.protocolType, protocol: this.protocol, generation: this.generation, leader: this.#leader } = saved);
-    for (const { assignment, ...profile } of saved.members) this.roster.put({ ...IDLE, profile, assignment, expiresMs: nowMs + profile.sessionTimeoutMs });
+    ({
+      protocolType: this.protocolType,
+      protocol: this.protocol,
+      generation: this.generation,
+      leader: this.#leader,
+    } = saved);
+    for (const { assignment, ...profile } of saved.members)
+      this.roster.put({ ...IDLE, profile, assignment, expiresMs: nowMs + profile.sessionTimeoutMs });
     if (saved.members.length > 0) this.state = "Stable";
   }
 
@@ -67,15 +91,21 @@ export class ClassicGroup {
   }
 
   /** @param newMemberId the id for a member that has none */
-  join(request: JoinRequest, { ticket, newMemberId }: { readonly ticket: Ticket; readonly newMemberId: string }, nowMs: number): void {
+  join(
+    request: JoinRequest,
+    { ticket, newMemberId }: { readonly ticket: Ticket; readonly newMemberId: string },
+    nowMs: number,
+  ): void {
     const { protocolType, takesIdFirst, canSkipAssignment, ...profile } = request;
     const refusal = checkJoin(this.roster, this.protocolType, request);
     const former = this.roster.ofInstance(profile.instanceId);
     if (refusal !== undefined) this.#answer(ticket, refusal);
     else if (profile.memberId !== "") {
-      if (profile.instanceId === null && this.roster.expected.delete(profile.memberId)) this.#add(profile, protocolType, ticket, nowMs);
+      if (profile.instanceId === null && this.roster.expected.delete(profile.memberId))
+        this.#add(profile, protocolType, ticket, nowMs);
       else this.#rejoin(profile, ticket, nowMs);
-    } else if (former !== undefined) this.#replace(former, { ...profile, memberId: newMemberId }, { ticket, canSkipAssignment }, nowMs);
+    } else if (former !== undefined)
+      this.#replace(former, { ...profile, memberId: newMemberId }, { ticket, canSkipAssignment }, nowMs);
     else if (profile.instanceId === null && takesIdFirst) {
       this.roster.expected.set(newMemberId, nowMs + profile.sessionTimeoutMs);
       this.#answer(ticket, { refusal: "MEMBER_ID_REQUIRED", memberId: newMemberId });
@@ -105,7 +135,8 @@ export class ClassicGroup {
   leave(names: readonly MemberName[], nowMs: number): (Refusal | undefined)[] {
     const outcomes = names.map((name) => {
       if (this.roster.expected.delete(name.memberId)) return undefined;
-      const member = name.memberId === "" ? (this.roster.ofInstance(name.instanceId) ?? UNKNOWN) : this.roster.identify(name);
+      const member =
+        name.memberId === "" ? (this.roster.ofInstance(name.instanceId) ?? UNKNOWN) : this.roster.identify(name);
       if ("refusal" in member) return member;
       this.#remove(member, "has left", nowMs);
       return undefined;
@@ -114,7 +145,9 @@ export class ClassicGroup {
     return outcomes;
   }
 
-  /** Members may commit while the group prepares a rebalance, because they do so before they give up their partitions. */
+  /**
+   * Members may commit while the group prepares a rebalance, because they do so before they give up their partitions.
+   */
   checkCommit(committer: Committer, nowMs: number): Refusal | undefined {
     const { memberId, instanceId, generation, isTransactional } = committer;
     // Older transactional producers do not name the member.
@@ -129,46 +162,69 @@ export class ClassicGroup {
 
   /** Reports the outcome of a `save` effect. The group may have moved on since. */
   saved(cause: SaveCause, refusal: Refusal | undefined, nowMs: number): void {
-    if (cause.kind === "assigned" && this.state === "CompletingRebalance" && this.generation === cause.generation) this.#distribute(refusal, nowMs);
+    if (cause.kind === "assigned" && this.state === "CompletingRebalance" && this.generation === cause.generation)
+      this.#distribute(refusal, nowMs);
     // No member causes another write, and offsets do not expire while the stored group has members.
-    if (cause.kind === "emptied" && this.state === "Empty" && refusal?.refusal === "COORDINATOR_NOT_AVAILABLE") this.#deadlineMs = nowMs + SAVE_RETRY_MS;
+    if (cause.kind === "emptied" && this.state === "Empty" && refusal?.refusal === "COORDINATOR_NOT_AVAILABLE")
+      this.#deadlineMs = nowMs + SAVE_RETRY_MS;
     if (cause.kind !== "replaced" || this.state !== "Stable") return;
     const member = this.roster.get(cause.memberId);
     if (member?.joining !== cause.ticket) return;
     const joined = this.#joined(member);
-    // A leader that cannot skip the assignment must not learn that it leads, because a stable group would ignore its new assignment.
-    const answer = cause.canSkipAssignment ? { ...joined, skipAssignment: joined.leader === cause.memberId } : { ...joined, leader: cause.leader, members: [] };
+    // A leader that cannot skip the assignment must not learn that it leads, because a stable group would ignore its
+    // new assignment.
+    const answer = cause.canSkipAssignment
+      ? { ...joined, skipAssignment: joined.leader === cause.memberId }
+      : { ...joined, leader: cause.leader, members: [] };
     this.#answerJoin(member, refusal ?? answer, nowMs);
   }
 
-  /** Ends what has timed out. @param lateMs the time for which the broker could not receive requests, which is not held against members */
+  /**
+   * Ends what has timed out.
+   *
+   * @param lateMs the time for which the broker could not receive requests, which is not held against members
+   */
   tick(nowMs: number, lateMs = 0): void {
     const { roster } = this;
     this.#deadlineMs += lateMs;
     for (const member of roster.all()) member.expiresMs += lateMs;
     for (const [memberId, expiresMs] of roster.expected) if (expiresMs <= nowMs) roster.expected.delete(memberId);
-    for (const member of roster.all()) if (expiryOf(member) <= nowMs) this.#remove(member, "has sent no heartbeat within its session timeout", nowMs);
+    for (const member of roster.all())
+      if (expiryOf(member) <= nowMs) this.#remove(member, "has sent no heartbeat within its session timeout", nowMs);
     if (this.state !== "PreparingRebalance" && this.#deadlineMs <= nowMs) {
       this.#deadlineMs = NEVER;
       if (this.state === "Empty") this.#save({ kind: "emptied" });
-      for (const member of roster.all()) if (member.owesSync) this.#remove(member, "has not asked for its assignment within the rebalance timeout", nowMs);
+      for (const member of roster.all())
+        if (member.owesSync)
+          this.#remove(member, "has not asked for its assignment within the rebalance timeout", nowMs);
     }
     this.#advance(nowMs);
   }
 
   #add(profile: MemberProfile, protocolType: string, ticket: Ticket, nowMs: number): void {
     this.protocolType = protocolType;
-    this.roster.put({ ...IDLE, profile, assignment: "", expiresMs: nowMs + NEW_MEMBER_MS, isNew: true, joining: ticket });
+    this.roster.put({
+      ...IDLE,
+      profile,
+      assignment: "",
+      expiresMs: nowMs + NEW_MEMBER_MS,
+      isNew: true,
+      joining: ticket,
+    });
     this.#rebalance(`member ${profile.memberId} has joined`, nowMs);
-    if (this.#gatherUntilMs !== undefined) this.#deadlineMs = Math.min(this.#gatherUntilMs, nowMs + this.#initialDelayMs);
+    if (this.#gatherUntilMs !== undefined)
+      this.#deadlineMs = Math.min(this.#gatherUntilMs, nowMs + this.#initialDelayMs);
   }
 
   #rejoin(profile: MemberProfile, ticket: Ticket, nowMs: number): void {
     const member = this.#identify(profile, { mayBeNewer: true });
     if ("refusal" in member) return this.#answer(ticket, member);
     const isChanged = !areSameProtocols(member.profile.protocols, profile.protocols);
-    // The leader of a stable group joins to assign again, for example because a topic has more partitions. Any other unchanged member has lost an answer.
-    const isRepeated = !isChanged && (this.state === "CompletingRebalance" || (this.state === "Stable" && profile.memberId !== this.#leader));
+    // The leader of a stable group joins to assign again, for example because a topic has more partitions. Any other
+    // unchanged member has lost an answer.
+    const isRepeated =
+      !isChanged &&
+      (this.state === "CompletingRebalance" || (this.state === "Stable" && profile.memberId !== this.#leader));
     if (isRepeated) return this.#answer(ticket, this.#joined(member));
     this.#answerJoin(member, REBALANCING, nowMs);
     this.roster.put({ ...member, profile: { ...profile, instanceId: member.profile.instanceId }, joining: ticket });
@@ -176,13 +232,19 @@ export class ClassicGroup {
   }
 
   /** Gives the place of a static member to its new process. */
-  #replace(former: Member, profile: MemberProfile, how: { readonly ticket: Ticket; readonly canSkipAssignment: boolean }, nowMs: number): void {
+  #replace(
+    former: Member,
+    profile: MemberProfile,
+    how: { readonly ticket: Ticket; readonly canSkipAssignment: boolean },
+    nowMs: number,
+  ): void {
     const leader = this.#leader;
     this.#dismiss(former, { refusal: "FENCED_INSTANCE_ID" }, nowMs);
     this.roster.put({ ...former, profile, isNew: false, joining: how.ticket });
     if (leader === former.profile.memberId) this.#leader = profile.memberId;
     // While a rebalance completes, the leader may assign to the former id.
-    if (this.state !== "Stable" || this.roster.chooseProtocol() !== this.protocol) this.#rebalance(`static member ${profile.instanceId} has restarted`, nowMs);
+    if (this.state !== "Stable" || this.roster.chooseProtocol() !== this.protocol)
+      this.#rebalance(`static member ${profile.instanceId} has restarted`, nowMs);
     else this.#save({ kind: "replaced", memberId: profile.memberId, leader, ...how });
   }
 
@@ -236,7 +298,9 @@ export class ClassicGroup {
   }
 
   #assign({ assignments }: SyncRequest, nowMs: number): void {
-    const assigned = this.roster.all().map((member) => ({ ...member, assignment: assignments.get(member.profile.memberId) ?? "" }));
+    const assigned = this.roster
+      .all()
+      .map((member) => ({ ...member, assignment: assignments.get(member.profile.memberId) ?? "" }));
     const bytesOf = (members: readonly Member[]): number => sumOf(members, ({ assignment }) => assignment.length);
     const refusal = checkGroupBytes(this.roster, bytesOf(assigned) - bytesOf(this.roster.all()));
     if (refusal !== undefined) return this.#distribute(refusal, nowMs);
@@ -253,9 +317,14 @@ export class ClassicGroup {
 
   #save(cause: SaveCause): void {
     const { protocolType, protocol, generation } = this;
-    // With only the chosen protocol, the next coordinator would refuse a new member that shares another one with the group.
+    // With only the chosen protocol, the next coordinator would refuse a new member that shares another one with the
+    // group.
     const members = this.roster.all().map(({ profile, assignment }) => ({ ...profile, assignment }));
-    this.#effects.push({ kind: "save", group: { protocolType, protocol, generation, leader: this.#leader, members }, cause });
+    this.#effects.push({
+      kind: "save",
+      group: { protocolType, protocol, generation, leader: this.#leader, members },
+      cause,
+    });
   }
 
   #current(request: MemberOfGeneration): Member | Refusal {
@@ -264,8 +333,8 @@ export class ClassicGroup {
   }
 
   /**
-   * A static member that restarts during a rebalance gets its new id before that is stored. The next coordinator may thus know only the former id. It lets the
-   * member join again, because a fenced client stops for good.
+   * A static member that restarts during a rebalance gets its new id before that is stored. The next coordinator may
+   * thus know only the former id. It lets the member join again, because a fenced client stops for good.
    */
   #identify(name: MemberName, { mayBeNewer }: { readonly mayBeNewer: boolean }): Member | Refusal {
     const member = this.roster.identify(name);
@@ -280,7 +349,9 @@ export class ClassicGroup {
   #checkSync(request: SyncRequest): Member | Refusal {
     const member = this.#current(request);
     if ("refusal" in member) return member;
-    const fits = (request.protocolType ?? this.protocolType) === this.protocolType && (request.protocol ?? this.protocol) === this.protocol;
+    const fits =
+      (request.protocolType ?? this.protocolType) === this.protocolType &&
+      (request.protocol ?? this.protocol) === this.protocol;
     if (!fits) return { refusal: "INCONSISTENT_GROUP_PROTOCOL" };
     return this.state === "PreparingRebalance" ? REBALANCING : member;
   }
@@ -288,7 +359,11 @@ export class ClassicGroup {
   #joined({ profile: { memberId } }: Member): Joined {
     const { generation, protocolType, protocol } = this;
     const members = (memberId === this.#leader ? this.roster.all() : []).map(({ profile }) => {
-      return { memberId: profile.memberId, instanceId: profile.instanceId, metadata: metadataFor(profile, protocol) ?? "" };
+      return {
+        memberId: profile.memberId,
+        instanceId: profile.instanceId,
+        metadata: metadataFor(profile, protocol) ?? "",
+      };
     });
     return { memberId, generation, protocolType, protocol, leader: this.#leader, skipAssignment: false, members };
   }
@@ -321,4 +396,5 @@ function renew(member: Member, nowMs: number): void {
   if (!member.isNew) member.expiresMs = nowMs + member.profile.sessionTimeoutMs;
 }
 
-const expiryOf = ({ isNew, joining, syncing, expiresMs }: Member): number => (isNew || (joining === undefined && syncing === undefined) ? expiresMs : NEVER);
+const expiryOf = ({ isNew, joining, syncing, expiresMs }: Member): number =>
+  isNew || (joining === undefined && syncing === undefined) ? expiresMs : NEVER;

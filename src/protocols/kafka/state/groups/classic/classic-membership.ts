@@ -22,7 +22,10 @@ import type {
 import { assignedPartitions, subscribedTopics } from "./consumer-bytes.js";
 import { type Member, metadataFor, type Ticket } from "./roster.js";
 
-/** A client id may have 32,767 bytes. A member id with all of them would not fit into a response, nor into the memory that is counted for an expected member. */
+/**
+ * A client id may have 32,767 bytes. A member id with all of them would not fit into a response, nor into the memory
+ * that is counted for an expected member.
+ */
 const CLIENT_CHARACTERS_MAX = 100;
 
 /** Runs a `ClassicGroup`: gives it the time, and carries out its effects. */
@@ -38,7 +41,11 @@ export class ClassicMembership implements Membership {
 
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
     this.#host = host;
-    this.#group = new ClassicGroup({ initialDelayMs: host.settings.initialRebalanceDelayMs, saved: stored && savedGroupOf(stored), nowMs: this.#nowMs() });
+    this.#group = new ClassicGroup({
+      initialDelayMs: host.settings.initialRebalanceDelayMs,
+      saved: stored && savedGroupOf(stored),
+      nowMs: this.#nowMs(),
+    });
     this.#timer = new SessionTimer(host.clock, (nowMs, lateMs) => {
       this.#group.tick(nowMs, lateMs);
       this.#act();
@@ -69,7 +76,10 @@ export class ClassicMembership implements Membership {
       const refusal = this.#host.checkRoom(joinGrowth(this.#group.roster, request));
       if (refusal !== undefined) return resolve(refusal);
       const ticket = this.#nextTicket++;
-      const newMemberId = request.memberId === "" ? `${request.instanceId ?? shortened(request.clientId)}-${this.#host.random.uuid()}` : "";
+      const newMemberId =
+        request.memberId === ""
+          ? `${request.instanceId ?? shortened(request.clientId)}-${this.#host.random.uuid()}`
+          : "";
       this.#joins.set(ticket, resolve);
       this.#group.join(request, { ticket, newMemberId }, this.#nowMs());
       this.#act();
@@ -111,16 +121,37 @@ export class ClassicMembership implements Membership {
       const { memberId, instanceId, clientId, clientHost, sessionTimeoutMs } = member.profile;
       const silentMs = Math.max(0, sessionTimeoutMs - (member.expiresMs - this.#nowMs()));
       const partitions = hasPartitions ? assignedPartitions(member.assignment) : undefined;
-      return { memberId, instanceId, clientId, clientHost, topics: this.#topicsOf(member) ?? [], partitions: partitions ?? [], sessionTimeoutMs, silentMs };
+      return {
+        memberId,
+        instanceId,
+        clientId,
+        clientHost,
+        topics: this.#topicsOf(member) ?? [],
+        partitions: partitions ?? [],
+        sessionTimeoutMs,
+        silentMs,
+      };
     });
     return { protocol, generation, members };
   }
 
   /** Returns the members with their opaque bytes. These and the protocol are empty unless the group is stable. */
-  describeOpaque(): { readonly protocol: string; readonly members: readonly (ClassicMember & { readonly metadata: Opaque })[] } {
+  describeOpaque(): {
+    readonly protocol: string;
+    readonly members: readonly (ClassicMember & { readonly metadata: Opaque })[];
+  } {
     const { protocol, roster, state } = this.#group;
-    if (state !== "Stable") return { protocol: "", members: roster.all().map(({ profile }) => ({ ...profile, metadata: "", assignment: "" })) };
-    return { protocol, members: roster.all().map(({ profile, assignment }) => ({ ...profile, metadata: metadataFor(profile, protocol) ?? "", assignment })) };
+    if (state !== "Stable")
+      return {
+        protocol: "",
+        members: roster.all().map(({ profile }) => ({ ...profile, metadata: "", assignment: "" })),
+      };
+    return {
+      protocol,
+      members: roster
+        .all()
+        .map(({ profile, assignment }) => ({ ...profile, metadata: metadataFor(profile, protocol) ?? "", assignment })),
+    };
   }
 
   close(): void {
@@ -133,7 +164,9 @@ export class ClassicMembership implements Membership {
   }
 
   #topicsOf({ profile }: Member): string[] | undefined {
-    return this.protocolType === "consumer" ? subscribedTopics(metadataFor(profile, this.#group.protocol) ?? profile.protocols[0]?.metadata ?? "") : undefined;
+    return this.protocolType === "consumer"
+      ? subscribedTopics(metadataFor(profile, this.#group.protocol) ?? profile.protocols[0]?.metadata ?? "")
+      : undefined;
   }
 
   #act(): void {
@@ -150,7 +183,10 @@ export class ClassicMembership implements Membership {
       case "save":
         return void this.#save(effect.group, effect.cause);
       case "rebalance":
-        return this.#host.logger.info({ generation: this.#group.generation, why: effect.why }, "a Kafka group rebalances");
+        return this.#host.logger.info(
+          { generation: this.#group.generation, why: effect.why },
+          "a Kafka group rebalances",
+        );
       default:
         return unreachable(effect);
     }
@@ -158,10 +194,12 @@ export class ClassicMembership implements Membership {
 
   async #save({ protocolType, members, ...head }: SavedGroup, cause: SaveCause): Promise<void> {
     const put = members.map(({ memberId, ...member }) => [memberId, member] as const);
-    const refusal = await this.#host.save({ protocolType, head, put, remove: "others" }).catch((thrown: unknown): Refusal => {
-      if (!(thrown instanceof QuireError)) throw thrown;
-      return { refusal: thrown.retry === "refresh" ? "NOT_COORDINATOR" : "COORDINATOR_NOT_AVAILABLE" };
-    });
+    const refusal = await this.#host
+      .save({ protocolType, head, put, remove: "others" })
+      .catch((thrown: unknown): Refusal => {
+        if (!(thrown instanceof QuireError)) throw thrown;
+        return { refusal: thrown.retry === "refresh" ? "NOT_COORDINATOR" : "COORDINATOR_NOT_AVAILABLE" };
+      });
     if (this.#isClosed) return;
     this.#group.saved(cause, refusal, this.#nowMs());
     this.#act();
@@ -178,7 +216,8 @@ function settle<Answer>(waiting: Map<Ticket, (answer: Answer) => void>, ticket: 
 }
 
 /** Half a surrogate pair would not come back from the client as it was sent. */
-const shortened = (clientId: string): string => [...clientId.slice(0, 2 * CLIENT_CHARACTERS_MAX)].slice(0, CLIENT_CHARACTERS_MAX).join("");
+const shortened = (clientId: string): string =>
+  [...clientId.slice(0, 2 * CLIENT_CHARACTERS_MAX)].slice(0, CLIENT_CHARACTERS_MAX).join("");
 
 const savedGroupOf = ({ protocolType, head, members }: StoredMembership): SavedGroup => ({
   protocolType,

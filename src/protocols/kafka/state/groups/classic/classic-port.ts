@@ -28,7 +28,10 @@ export interface MemberProfile extends MemberName {
 /** `memberId` is empty for a new member. */
 export interface JoinRequest extends MemberProfile {
   readonly protocolType: string;
-  /** Whether the client understands MEMBER_ID_REQUIRED. A client that repeats its first request then leaves no second member behind. */
+  /**
+   * Whether the client understands MEMBER_ID_REQUIRED. A client that repeats its first request then leaves no second
+   * member behind.
+   */
   readonly takesIdFirst: boolean;
   readonly canSkipAssignment: boolean;
 }
@@ -60,7 +63,9 @@ export interface SyncRequest extends MemberOfGeneration {
   readonly assignments: ReadonlyMap<string, Opaque>;
 }
 
-export type SyncAnswer = { readonly protocolType: string; readonly protocol: string; readonly assignment: Opaque } | Refusal;
+export type SyncAnswer =
+  | { readonly protocolType: string; readonly protocol: string; readonly assignment: Opaque }
+  | Refusal;
 
 /** The stored `head` of a classic group. */
 export interface ClassicHead {

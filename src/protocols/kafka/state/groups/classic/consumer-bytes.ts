@@ -1,12 +1,14 @@
 /**
- * Reads the beginning of the opaque bytes of consumers, which is the same in all versions: an int16 version and a list of topics. In an assignment, each topic
- * has a list of partitions. Lists have an int32 length, names an int16 length, and all numbers are big-endian.
+ * Reads the beginning of the opaque bytes of consumers, which is the same in all versions: an int16 version and a list
+ * of topics. In an assignment, each topic has a list of partitions. Lists have an int32 length, names an int16 length,
+ * and all numbers are big-endian.
  */
 import type { TopicPartition } from "../../../../../core/cluster/view.js";
 import type { Opaque } from "./classic-port.js";
 
 /** Returns undefined if the bytes are not a subscription. */
-export const subscribedTopics = (metadata: Opaque): string[] | undefined => read(metadata, (from) => from.list(() => from.name()));
+export const subscribedTopics = (metadata: Opaque): string[] | undefined =>
+  read(metadata, (from) => from.list(() => from.name()));
 
 /** Returns undefined if the bytes are not an assignment. */
 export const assignedPartitions = (assignment: Opaque): TopicPartition[] | undefined =>

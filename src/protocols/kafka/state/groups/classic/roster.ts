@@ -22,7 +22,11 @@ export interface Member {
 const MEMBER_BYTES = 256;
 
 export const profileBytes = ({ memberId, instanceId, clientId, protocols }: MemberProfile): number =>
-  MEMBER_BYTES + memberId.length + (instanceId?.length ?? 0) + clientId.length + sumOf(protocols, ({ name, metadata }) => 32 + name.length + metadata.length);
+  MEMBER_BYTES +
+  memberId.length +
+  (instanceId?.length ?? 0) +
+  clientId.length +
+  sumOf(protocols, ({ name, metadata }) => 32 + name.length + metadata.length);
 
 /** The members of a classic group, in the order in which they have joined. */
 export class Roster {
@@ -54,7 +58,10 @@ export class Roster {
     return memberId === undefined ? undefined : this.#members.get(memberId);
   }
 
-  /** Returns the sender of a request. Of two processes with the same instance id, the one that has joined earlier is fenced. */
+  /**
+   * Returns the sender of a request. Of two processes with the same instance id, the one that has joined earlier is
+   * fenced.
+   */
   identify({ memberId, instanceId }: MemberName): Member | Refusal {
     const member = instanceId === null ? this.#members.get(memberId) : this.ofInstance(instanceId);
     if (member === undefined) return { refusal: "UNKNOWN_MEMBER_ID" };
@@ -79,7 +86,9 @@ export class Roster {
   /** Returns those of the protocols that every member supports. */
   common(protocols: readonly Protocol[]): string[] {
     const members = this.all();
-    return protocols.map(({ name }) => name).filter((name) => members.every(({ profile }) => metadataFor(profile, name) !== undefined));
+    return protocols
+      .map(({ name }) => name)
+      .filter((name) => members.every(({ profile }) => metadataFor(profile, name) !== undefined));
   }
 
   /** Each member votes for its favourite among the common protocols. The oldest member's preference breaks a tie. */
@@ -99,9 +108,11 @@ export class Roster {
   }
 }
 
-const bytesOf = (member: Member | undefined): number => (member === undefined ? 0 : profileBytes(member.profile) + member.assignment.length);
+const bytesOf = (member: Member | undefined): number =>
+  member === undefined ? 0 : profileBytes(member.profile) + member.assignment.length;
 
-export const metadataFor = ({ protocols }: MemberProfile, protocol: string): Opaque | undefined => protocols.find(({ name }) => name === protocol)?.metadata;
+export const metadataFor = ({ protocols }: MemberProfile, protocol: string): Opaque | undefined =>
+  protocols.find(({ name }) => name === protocol)?.metadata;
 
 export const areSameProtocols = (a: readonly Protocol[], b: readonly Protocol[]): boolean =>
   a.length === b.length && a.every(({ name, metadata }, at) => name === b[at]?.name && metadata === b[at].metadata);

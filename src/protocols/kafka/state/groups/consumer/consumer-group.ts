@@ -1,10 +1,16 @@
-/** The replicated state of a group of Kafka's consumer protocol (KIP-848). Values are never changed in place, so unchanged parts are equal by reference. */
+/**
+ * The replicated state of a group of Kafka's consumer protocol (KIP-848). Values are never changed in place, so
+ * unchanged parts are equal by reference.
+ */
 import { NO_PARTITIONS, type PartitionSet } from "./partition-set.js";
 
 export const ASSIGNORS = ["uniform", "range"] as const;
 export type Assignor = (typeof ASSIGNORS)[number];
 
-/** The member epochs with a special meaning in heartbeats. A static member that is `AWAY` keeps its partitions until its session expires. */
+/**
+ * The member epochs with a special meaning in heartbeats. A static member that is `AWAY` keeps its partitions until its
+ * session expires.
+ */
 export const JOIN = 0;
 export const LEAVE = -1;
 export const AWAY = -2;
@@ -53,7 +59,10 @@ export interface TopicShape {
 }
 
 export interface ConsumerGroup {
-  /** Rises whenever the targets are computed. The group epoch and the assignment epoch of the protocol are therefore always equal. */
+  /**
+   * Rises whenever the targets are computed. The group epoch and the assignment epoch of the protocol are therefore
+   * always equal.
+   */
   readonly epoch: number;
   readonly assignor: Assignor;
   readonly members: ReadonlyMap<string, Member>;
@@ -63,8 +72,20 @@ export interface ConsumerGroup {
   readonly matches: ReadonlyMap<string, readonly string[]>;
 }
 
-export const EMPTY_GROUP: ConsumerGroup = { epoch: 0, assignor: "uniform", members: new Map(), topics: new Map(), matches: new Map() };
-export const NO_HOLDING: Holding = { epoch: JOIN, previousEpoch: JOIN, intactSinceEpoch: JOIN, assigned: NO_PARTITIONS, revoked: NO_PARTITIONS };
+export const EMPTY_GROUP: ConsumerGroup = {
+  epoch: 0,
+  assignor: "uniform",
+  members: new Map(),
+  topics: new Map(),
+  matches: new Map(),
+};
+export const NO_HOLDING: Holding = {
+  epoch: JOIN,
+  previousEpoch: JOIN,
+  intactSinceEpoch: JOIN,
+  assigned: NO_PARTITIONS,
+  revoked: NO_PARTITIONS,
+};
 
 export const matchKey = ({ user, pattern }: Profile): string => JSON.stringify([user, pattern]);
 
@@ -83,4 +104,5 @@ export function withoutMembers(group: ConsumerGroup, memberIds: readonly string[
   return { ...group, members };
 }
 
-export const isSameList = (a: readonly string[], b: readonly string[]): boolean => a === b || (a.length === b.length && a.every((item, at) => item === b[at]));
+export const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
+  a === b || (a.length === b.length && a.every((item, at) => item === b[at]));

@@ -7,7 +7,16 @@ import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from 
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
 import { AWAY, type ConsumerGroup, EMPTY_GROUP, subscriptionOf } from "./consumer-group.js";
-import { type Accepted, type Decided, type Heartbeat, heartbeats, identify, mayCommit, removeMembers, senderNames } from "./heartbeat.js";
+import {
+  type Accepted,
+  type Decided,
+  type Heartbeat,
+  heartbeats,
+  identify,
+  mayCommit,
+  removeMembers,
+  senderNames,
+} from "./heartbeat.js";
 import { MemberDeadlines } from "./member-deadlines.js";
 import { isSameSet, type PartitionSet, union } from "./partition-set.js";
 import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.js";
@@ -19,7 +28,10 @@ export interface HeartbeatAnswer {
   readonly intervalMs: number;
 }
 
-/** Heartbeats that wait together. With a turn for each, a thousand members that start would cause a thousand assignments and writes, one after another. */
+/**
+ * Heartbeats that wait together. With a turn for each, a thousand members that start would cause a thousand assignments
+ * and writes, one after another.
+ */
 interface SharedTurn {
   readonly requests: Heartbeat[];
   readonly senders: Set<string>;
@@ -61,7 +73,8 @@ export class ConsumerMembership implements Membership {
     this.#timer = new SessionTimer(host.clock, (nowMs, lateMs) => {
       if (lateMs > 0) this.#deadlines.postpone(lateMs, nowMs);
       this.#check();
-      // The timer also runs while a check waits for its turn, because only a late timer shows that the broker was blocked.
+      // The timer also runs while a check waits for its turn, because only a late timer shows that the broker was
+      // blocked.
       return this.#nextCheckMs();
     });
     this.#timer.arm(this.#nextCheckMs());
@@ -83,7 +96,8 @@ export class ConsumerMembership implements Membership {
     const { members, epoch } = this.#group;
     if (members.size === 0) return "Empty";
     const isSettled = [...members.values()].every(
-      ({ holding, target }) => holding.epoch === AWAY || (holding.epoch === epoch && isSameSet(holding.assigned, target)),
+      ({ holding, target }) =>
+        holding.epoch === AWAY || (holding.epoch === epoch && isSameSet(holding.assigned, target)),
     );
     return isSettled ? "Stable" : "Reconciling";
   }
@@ -92,17 +106,26 @@ export class ConsumerMembership implements Membership {
   async heartbeat(request: Heartbeat): Promise<HeartbeatAnswer | Refusal> {
     const { clock, settings } = this.#host;
     // A member must not expire while its heartbeat waits for its turn.
-    if (this.#group.members.get(request.memberId)?.holding.epoch === request.epoch) this.#deadlines.heard(request.memberId, clock.monotonicMs());
+    if (this.#group.members.get(request.memberId)?.holding.epoch === request.epoch)
+      this.#deadlines.heard(request.memberId, clock.monotonicMs());
     const turn = this.#turnFor(senderNames(request));
     const at = turn.requests.push(request) - 1;
     const outcomes = await turn.outcomes;
     const outcome = "refusal" in outcomes ? outcomes : (outcomes[at] as Accepted | Refusal);
     if ("refusal" in outcome) return outcome;
     const usualMs = Math.min(INTERVAL_MS_MAX, Math.ceil(settings.sessionTimeoutMs / HEARTBEATS_PER_SESSION));
-    return { epoch: outcome.epoch, assigned: outcome.assigned, intervalMs: outcome.isWaiting ? Math.min(usualMs, WAITING_INTERVAL_MS) : usualMs };
+    return {
+      epoch: outcome.epoch,
+      assigned: outcome.assigned,
+      intervalMs: outcome.isWaiting ? Math.min(usualMs, WAITING_INTERVAL_MS) : usualMs,
+    };
   }
 
-  /** Removes members for an administrator. Returns one outcome for each name, or a refusal of the whole request. @throws QuireError as `heartbeat` */
+  /**
+   * Removes members for an administrator. Returns one outcome for each name, or a refusal of the whole request.
+   *
+   * @throws QuireError as `heartbeat`
+   */
   leave(names: readonly Pick<Committer, "memberId" | "instanceId">[]): Promise<(Refusal | undefined)[] | Refusal> {
     return this.#inTurn(async () => {
       const found = names.map((name) => identify(this.#group, name));
@@ -158,7 +181,11 @@ export class ConsumerMembership implements Membership {
 
   #turnFor(senders: readonly string[]): SharedTurn {
     const last = this.#gathering;
-    if (last !== undefined && last.requests.length < HEARTBEATS_PER_TURN_MAX && !senders.some((name) => last.senders.has(name))) {
+    if (
+      last !== undefined &&
+      last.requests.length < HEARTBEATS_PER_TURN_MAX &&
+      !senders.some((name) => last.senders.has(name))
+    ) {
       for (const name of senders) last.senders.add(name);
       return last;
     }
@@ -175,7 +202,10 @@ export class ConsumerMembership implements Membership {
     const { clock, view } = this.#host;
     const { group, outcomes } = await runSliced(clock, heartbeats(this.#group, requests, view));
     const accepted = requests.filter((_, at) => !("refusal" in (outcomes[at] as Accepted | Refusal)));
-    const refusal = accepted.length === 0 ? undefined : await this.#change(group, { mayGrow: accepted.every(({ epoch }) => epoch < 0) });
+    const refusal =
+      accepted.length === 0
+        ? undefined
+        : await this.#change(group, { mayGrow: accepted.every(({ epoch }) => epoch < 0) });
     if (refusal === undefined) {
       for (const { memberId } of accepted) this.#deadlines.heard(memberId, clock.monotonicMs());
       return outcomes;
@@ -204,18 +234,23 @@ export class ConsumerMembership implements Membership {
     const before = { group: this.#group, bytes: this.#bytes, isUncertain: this.#isUncertain };
     if (next === before.group && !before.isUncertain) return undefined;
     const bytes = bytesOf(next);
-    const tooLarge = mayGrow || bytes <= before.bytes ? undefined : (checkSize(bytes) ?? this.#host.checkRoom(bytes - before.bytes));
+    const tooLarge =
+      mayGrow || bytes <= before.bytes ? undefined : (checkSize(bytes) ?? this.#host.checkRoom(bytes - before.bytes));
     if (tooLarge !== undefined) return tooLarge;
     // From here on, commits are checked against the new state, because they follow it in the log.
     [this.#group, this.#bytes, this.#isUncertain] = [next, bytes, true];
-    const refusal = await this.#host.save(changeOf(before.isUncertain || before.group === EMPTY_GROUP ? undefined : before.group, next));
+    const refusal = await this.#host.save(
+      changeOf(before.isUncertain || before.group === EMPTY_GROUP ? undefined : before.group, next),
+    );
     if (refusal === undefined) this.#isUncertain = false;
     else [this.#group, this.#bytes, this.#isUncertain] = [before.group, before.bytes, before.isUncertain];
     return refusal;
   }
 
   #nextCheckMs(): number {
-    return this.#group.members.size === 0 && !this.#isUncertain ? Number.POSITIVE_INFINITY : this.#host.clock.monotonicMs() + CHECK_MS;
+    return this.#group.members.size === 0 && !this.#isUncertain
+      ? Number.POSITIVE_INFINITY
+      : this.#host.clock.monotonicMs() + CHECK_MS;
   }
 
   #check(): void {
@@ -230,14 +265,19 @@ export class ConsumerMembership implements Membership {
   async #removeOverdue(): Promise<void> {
     const { clock, logger, settings } = this.#host;
     this.#isCheckWaiting = false;
-    const overdue = this.#deadlines.overdue(this.#group, { nowMs: clock.monotonicMs(), sessionTimeoutMs: settings.sessionTimeoutMs });
+    const overdue = this.#deadlines.overdue(this.#group, {
+      nowMs: clock.monotonicMs(),
+      sessionTimeoutMs: settings.sessionTimeoutMs,
+    });
     if ((await this.#remove(overdue.map(({ memberId }) => memberId))) !== undefined) return;
-    for (const { memberId, timeout } of overdue) logger.info({ memberId }, `removed a member after its ${timeout} timeout`);
+    for (const { memberId, timeout } of overdue)
+      logger.info({ memberId }, `removed a member after its ${timeout} timeout`);
   }
 
   async #remove(memberIds: readonly string[]): Promise<Refusal | undefined> {
     const { clock, view } = this.#host;
-    const next = memberIds.length === 0 ? this.#group : await runSliced(clock, removeMembers(this.#group, memberIds, view));
+    const next =
+      memberIds.length === 0 ? this.#group : await runSliced(clock, removeMembers(this.#group, memberIds, view));
     return await this.#change(next, { mayGrow: true });
   }
 }
@@ -245,6 +285,8 @@ export class ConsumerMembership implements Membership {
 function checkSize(bytes: number): Refusal | undefined {
   const { memberBytesPerGroup } = kafkaGroupLimits;
   if (bytes <= memberBytesPerGroup) return undefined;
-  const message = `the subscriptions and assignments of the group would take ${bytes} bytes; the limit is ${memberBytesPerGroup}; use several groups`;
+  const message =
+    `the subscriptions and assignments of the group would take ${bytes} bytes; ` +
+    `the limit is ${memberBytesPerGroup}; use several groups`;
   return { refusal: "GROUP_MAX_SIZE_REACHED", message };
 }

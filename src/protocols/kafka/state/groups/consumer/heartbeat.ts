@@ -85,7 +85,10 @@ export function* heartbeats(before: ConsumerGroup, requests: readonly Heartbeat[
   return { group, outcomes };
 }
 
-/** Heartbeats with a common name need separate turns, because the later one is checked against the holding that the earlier one gets. */
+/**
+ * Heartbeats with a common name need separate turns, because the later one is checked against the holding that the
+ * earlier one gets.
+ */
 export const senderNames = ({ memberId, profile: { instanceId } }: Heartbeat): string[] =>
   instanceId ? [`m ${memberId}`, `i ${instanceId}`] : [`m ${memberId}`];
 
@@ -100,7 +103,10 @@ function* admit(before: ConsumerGroup, request: Heartbeat, view: Topics): Sliced
 }
 
 /** Moves the sender of an admitted heartbeat towards its target. */
-function advance(group: ConsumerGroup, request: Heartbeat): { readonly group: ConsumerGroup; readonly outcome: Accepted } {
+function advance(
+  group: ConsumerGroup,
+  request: Heartbeat,
+): { readonly group: ConsumerGroup; readonly outcome: Accepted } {
   const { memberId, epoch } = request;
   if (epoch === LEAVE || epoch === AWAY) return { group, outcome: { epoch, assigned: undefined, isWaiting: false } };
   const member = memberOf(group, memberId);
@@ -110,31 +116,48 @@ function advance(group: ConsumerGroup, request: Heartbeat): { readonly group: Co
   const isNews = mayHaveMissed || holding.epoch !== epoch || !isSameSet(holding.assigned, member.holding.assigned);
   return {
     group: holding === member.holding ? group : withMember(group, memberId, { ...member, holding }),
-    outcome: { epoch: holding.epoch, assigned: isNews ? holding.assigned : undefined, isWaiting: !isSubset(member.target, holding.assigned) },
+    outcome: {
+      epoch: holding.epoch,
+      assigned: isNews ? holding.assigned : undefined,
+      isWaiting: !isSubset(member.target, holding.assigned),
+    },
   };
 }
 
 /** Removes members, for example because their sessions have expired. */
-export const removeMembers = (group: ConsumerGroup, memberIds: readonly string[], view: Topics): Sliced<ConsumerGroup> =>
-  retarget(withoutMembers(group, memberIds), view);
+export const removeMembers = (
+  group: ConsumerGroup,
+  memberIds: readonly string[],
+  view: Topics,
+): Sliced<ConsumerGroup> => retarget(withoutMembers(group, memberIds), view);
 
-/** Returns the id of the member that a LeaveGroup request names. An administrator names a static member by its instance id alone. */
-export function identify(group: ConsumerGroup, { memberId, instanceId }: Pick<Committer, "memberId" | "instanceId">): string | Refusal {
+/**
+ * Returns the id of the member that a LeaveGroup request names. An administrator names a static member by its instance
+ * id alone.
+ */
+export function identify(
+  group: ConsumerGroup,
+  { memberId, instanceId }: Pick<Committer, "memberId" | "instanceId">,
+): string | Refusal {
   const foundId = instanceId === null ? memberId : instanceOf(group, instanceId)?.[0];
   if (foundId === undefined || !group.members.has(foundId)) return { refusal: "UNKNOWN_MEMBER_ID" };
   return memberId === "" || memberId === foundId ? foundId : { refusal: "FENCED_INSTANCE_ID" };
 }
 
 /**
- * Whether a member may commit offsets with `epoch`. An epoch that has just been replaced is accepted unless the member has lost partitions since. Otherwise, every
- * join of another member could abort a transaction.
+ * Whether a member may commit offsets with `epoch`. An epoch that has just been replaced is accepted unless the member
+ * has lost partitions since. Otherwise, every join of another member could abort a transaction.
  */
-export const mayCommit = (holding: Holding, epoch: number): boolean => epoch > JOIN && epoch >= holding.intactSinceEpoch && epoch <= holding.epoch;
+export const mayCommit = (holding: Holding, epoch: number): boolean =>
+  epoch > JOIN && epoch >= holding.intactSinceEpoch && epoch <= holding.epoch;
 
 const memberOf = ({ members }: ConsumerGroup, memberId: string): Member =>
   members.get(memberId) ?? { profile: NO_PROFILE, holding: NO_HOLDING, target: NO_PARTITIONS };
 
-function instanceOf({ members }: ConsumerGroup, instanceId: string): readonly [memberId: string, member: Member] | undefined {
+function instanceOf(
+  { members }: ConsumerGroup,
+  instanceId: string,
+): readonly [memberId: string, member: Member] | undefined {
   return instanceId === "" ? undefined : [...members].find(([, { profile }]) => profile.instanceId === instanceId);
 }
 
@@ -142,38 +165,57 @@ function instanceOf({ members }: ConsumerGroup, instanceId: string): readonly [m
 function join(group: ConsumerGroup, { memberId, profile: { instanceId = "" } }: Heartbeat): ConsumerGroup | Refusal {
   const known = group.members.get(memberId);
   if (known !== undefined && known.profile.instanceId !== instanceId)
-    return { refusal: "INVALID_REQUEST", message: `member ${memberId} has joined with another instance id; use a new member id` };
+    return {
+      refusal: "INVALID_REQUEST",
+      message: `member ${memberId} has joined with another instance id; use a new member id`,
+    };
   const [formerId, former] = instanceOf(group, instanceId) ?? [];
   if (formerId === undefined || former === undefined) {
     if (known !== undefined || group.members.size < kafkaGroupLimits.membersPerGroup) return group;
-    return { refusal: "GROUP_MAX_SIZE_REACHED", message: `the group has ${group.members.size} members, which is the limit; use several groups` };
+    return {
+      refusal: "GROUP_MAX_SIZE_REACHED",
+      message: `the group has ${group.members.size} members, which is the limit; use several groups`,
+    };
   }
   if (former.holding.epoch === AWAY) return withMember(withoutMembers(group, [formerId]), memberId, former);
   if (formerId === memberId) return group;
   return {
     refusal: "UNRELEASED_INSTANCE_ID",
-    message: `instance id ${instanceId} belongs to member ${formerId}; close that consumer, or wait until its session has expired`,
+    message:
+      `instance id ${instanceId} belongs to member ${formerId}; ` +
+      "close that consumer, or wait until its session has expired",
   };
 }
 
 /** Checks that a heartbeat comes from a present member with a valid epoch. */
-function recognize(group: ConsumerGroup, { memberId, epoch, owned, profile: { instanceId = "" } }: Heartbeat): ConsumerGroup | Refusal {
+function recognize(
+  group: ConsumerGroup,
+  { memberId, epoch, owned, profile: { instanceId = "" } }: Heartbeat,
+): ConsumerGroup | Refusal {
   const member = group.members.get(memberId);
   if (member === undefined || (instanceId !== "" && member.profile.instanceId !== instanceId)) {
     const [otherId] = instanceOf(group, instanceId) ?? [];
-    if (otherId !== undefined) return { refusal: "FENCED_INSTANCE_ID", message: `instance id ${instanceId} now belongs to member ${otherId}` };
+    if (otherId !== undefined)
+      return { refusal: "FENCED_INSTANCE_ID", message: `instance id ${instanceId} now belongs to member ${otherId}` };
     return { refusal: "UNKNOWN_MEMBER_ID", message: `${memberId} is not a member of the group; join again` };
   }
   const { holding } = member;
   if (epoch === LEAVE || epoch === AWAY || epoch === holding.epoch) return group;
-  const hasMissedAnswer = epoch === holding.previousEpoch && owned !== undefined && isSubset(owned, union([holding.assigned, holding.revoked]));
+  const hasMissedAnswer =
+    epoch === holding.previousEpoch &&
+    owned !== undefined &&
+    isSubset(owned, union([holding.assigned, holding.revoked]));
   if (hasMissedAnswer) return group;
-  return { refusal: "FENCED_MEMBER_EPOCH", message: `the member's epoch is ${holding.epoch}, not ${epoch}; give up all partitions and join again` };
+  return {
+    refusal: "FENCED_MEMBER_EPOCH",
+    message: `the member's epoch is ${holding.epoch}, not ${epoch}; give up all partitions and join again`,
+  };
 }
 
 function leave(group: ConsumerGroup, { memberId, epoch }: Heartbeat): Admitted {
   const member = memberOf(group, memberId);
-  if (epoch === LEAVE || member.profile.instanceId === "") return { group: withoutMembers(group, [memberId]), isOutdated: true };
+  if (epoch === LEAVE || member.profile.instanceId === "")
+    return { group: withoutMembers(group, [memberId]), isOutdated: true };
   const holding = { ...NO_HOLDING, epoch: AWAY, assigned: intersection(member.holding.assigned, member.target) };
   return { group: withMember(group, memberId, { ...member, holding }), isOutdated: false };
 }
@@ -185,16 +227,25 @@ function* subscribe(before: ConsumerGroup, request: Heartbeat): Sliced<{ group: 
   const profile = { ...(request.epoch === JOIN ? NO_PROFILE : former), ...request.profile };
   const { topics, ...others } = profile;
   const hasSameTopics = isSameList(topics, former.topics);
-  const isSame = hasSameTopics && former !== NO_PROFILE && Object.entries(others).every(([key, value]) => former[key as keyof Profile] === value);
+  const isSame =
+    hasSameTopics &&
+    former !== NO_PROFILE &&
+    Object.entries(others).every(([key, value]) => former[key as keyof Profile] === value);
   const group = isSame ? before : withMember(before, request.memberId, { ...member, profile });
   const isChanged = !hasSameTopics || profile.assignor !== former.assignor || profile.pattern !== former.pattern;
   if (profile.pattern === "") return { group, isChanged };
   const names = yield* request.match(profile.pattern);
   const known = group.matches.get(matchKey(profile));
-  if (known !== undefined && isSameList(known, names)) return { group, isChanged: isChanged || profile.user !== former.user };
+  if (known !== undefined && isSameList(known, names))
+    return { group, isChanged: isChanged || profile.user !== former.user };
   return { group: { ...group, matches: new Map(group.matches).set(matchKey(profile), names) }, isChanged: true };
 }
 
-/** Whether one of the member's topics has appeared, grown or vanished. Every member checks only its own topics, so a heartbeat costs little in a large group. */
+/**
+ * Whether one of the member's topics has appeared, grown or vanished. Every member checks only its own topics, so a
+ * heartbeat costs little in a large group.
+ */
 const hasChangedTopics = (group: ConsumerGroup, memberId: string, view: Topics): boolean =>
-  subscriptionOf(group, memberOf(group, memberId).profile).some((name) => !isSameShape(group.topics.get(name), view.topic(name)));
+  subscriptionOf(group, memberOf(group, memberId).profile).some(
+    (name) => !isSameShape(group.topics.get(name), view.topic(name)),
+  );

@@ -13,7 +13,10 @@ export interface Overdue {
   readonly timeout: "session" | "rebalance";
 }
 
-/** The timeouts of the members of one group. They are not replicated: a new coordinator gives every member its whole time again. */
+/**
+ * The timeouts of the members of one group. They are not replicated: a new coordinator gives every member its whole
+ * time again.
+ */
 export class MemberDeadlines {
   readonly #times = new Map<string, Times>();
 
@@ -34,8 +37,14 @@ export class MemberDeadlines {
     return nowMs - (this.#times.get(memberId)?.heardMs ?? nowMs);
   }
 
-  /** Returns the members that must be removed. A timeout begins with the first call that sees the member or its revocation. */
-  overdue({ members }: ConsumerGroup, { nowMs, sessionTimeoutMs }: { nowMs: number; sessionTimeoutMs: number }): Overdue[] {
+  /**
+   * Returns the members that must be removed. A timeout begins with the first call that sees the member or its
+   * revocation.
+   */
+  overdue(
+    { members }: ConsumerGroup,
+    { nowMs, sessionTimeoutMs }: { nowMs: number; sessionTimeoutMs: number },
+  ): Overdue[] {
     for (const memberId of this.#times.keys()) if (!members.has(memberId)) this.#times.delete(memberId);
     const overdue: Overdue[] = [];
     for (const [memberId, { profile, holding }] of members) {
@@ -45,7 +54,8 @@ export class MemberDeadlines {
         times.revokedMs = nowMs;
       }
       if (nowMs - times.heardMs >= sessionTimeoutMs) overdue.push({ memberId, timeout: "session" });
-      else if (!isEmpty(holding.revoked) && nowMs - times.revokedMs >= profile.rebalanceTimeoutMs) overdue.push({ memberId, timeout: "rebalance" });
+      else if (!isEmpty(holding.revoked) && nowMs - times.revokedMs >= profile.rebalanceTimeoutMs)
+        overdue.push({ memberId, timeout: "rebalance" });
     }
     return overdue;
   }

@@ -13,11 +13,14 @@ export function partitionSet(lists: Iterable<readonly [topicId: string, partitio
       else found.add(partition);
     }
   }
-  return Object.fromEntries([...topics].map(([topicId, partitions]) => [topicId, [...partitions].sort((a, b) => a - b)]));
+  return Object.fromEntries(
+    [...topics].map(([topicId, partitions]) => [topicId, [...partitions].sort((a, b) => a - b)]),
+  );
 }
 
 export const isEmpty = (set: PartitionSet): boolean => Object.keys(set).length === 0;
-export const union = (sets: readonly PartitionSet[]): PartitionSet => partitionSet(sets.flatMap((set) => Object.entries(set)));
+export const union = (sets: readonly PartitionSet[]): PartitionSet =>
+  partitionSet(sets.flatMap((set) => Object.entries(set)));
 export const intersection = (a: PartitionSet, b: PartitionSet): PartitionSet => select(a, b, true);
 export const difference = (a: PartitionSet, b: PartitionSet): PartitionSet => select(a, b, false);
 export const overlap = (a: PartitionSet, b: PartitionSet): boolean => !isEmpty(intersection(a, b));

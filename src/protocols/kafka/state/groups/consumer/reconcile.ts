@@ -1,5 +1,14 @@
 import { type ConsumerGroup, type Holding, JOIN, type Member } from "./consumer-group.js";
-import { difference, intersection, isEmpty, isSameSet, NO_PARTITIONS, overlap, type PartitionSet, union } from "./partition-set.js";
+import {
+  difference,
+  intersection,
+  isEmpty,
+  isSameSet,
+  NO_PARTITIONS,
+  overlap,
+  type PartitionSet,
+  union,
+} from "./partition-set.js";
 
 /** What a heartbeat says about the member's side. */
 export interface Claim {
@@ -9,15 +18,17 @@ export interface Claim {
 }
 
 /**
- * Moves a member one step towards its target, and returns the same holding if it cannot move. The member first releases the partitions that it loses. Only then
- * does it get the epoch of the group, and those partitions of its target that no other member holds.
+ * Moves a member one step towards its target, and returns the same holding if it cannot move. The member first releases
+ * the partitions that it loses. Only then does it get the epoch of the group, and those partitions of its target that
+ * no other member holds.
  */
 export function reconcile(group: ConsumerGroup, { holding, target }: Member, claim: Claim): Holding {
   const { assigned, revoked } = holding;
   if (mayOwn(claim, revoked)) return holding;
   const kept = intersection(assigned, target);
   const lost = difference(assigned, target);
-  // A member that never got the lost partitions must not be asked to release them: nothing changes for it, so it would never answer.
+  // A member that never got the lost partitions must not be asked to release them: nothing changes for it, so it would
+  // never answer.
   if (mayOwn(claim, lost)) return { ...holding, assigned: kept, revoked: lost };
   const next = union([kept, freeOf(group, difference(target, assigned), holding)]);
   const isIntact = isEmpty(revoked) && isEmpty(lost) && claim.epoch !== JOIN;
@@ -31,7 +42,8 @@ export function reconcile(group: ConsumerGroup, { holding, target }: Member, cla
   };
 }
 
-const mayOwn = ({ owned }: Claim, partitions: PartitionSet): boolean => (owned === undefined ? !isEmpty(partitions) : overlap(partitions, owned));
+const mayOwn = ({ owned }: Claim, partitions: PartitionSet): boolean =>
+  owned === undefined ? !isEmpty(partitions) : overlap(partitions, owned);
 
 /** Returns those of the wanted partitions that are in no holding but `own`. */
 function freeOf({ members, epoch }: ConsumerGroup, wanted: PartitionSet, own: Holding): PartitionSet {

@@ -11,7 +11,12 @@ interface Head extends Pick<ConsumerGroup, "epoch" | "assignor"> {
 
 export const PROTOCOL_TYPE = "consumer";
 
-const headOf = ({ epoch, assignor, topics, matches }: ConsumerGroup): Head => ({ epoch, assignor, topics: [...topics.values()], matches: [...matches] });
+const headOf = ({ epoch, assignor, topics, matches }: ConsumerGroup): Head => ({
+  epoch,
+  assignor,
+  topics: [...topics.values()],
+  matches: [...matches],
+});
 
 /** @param before what is stored; undefined if that is uncertain */
 export function changeOf(before: ConsumerGroup | undefined, after: ConsumerGroup): MembersChange {
@@ -19,7 +24,8 @@ export function changeOf(before: ConsumerGroup | undefined, after: ConsumerGroup
     protocolType: PROTOCOL_TYPE,
     head: headOf(after),
     put: [...after.members].filter(([memberId, member]) => before?.members.get(memberId) !== member),
-    remove: before === undefined ? "others" : [...before.members.keys()].filter((memberId) => !after.members.has(memberId)),
+    remove:
+      before === undefined ? "others" : [...before.members.keys()].filter((memberId) => !after.members.has(memberId)),
   };
 }
 

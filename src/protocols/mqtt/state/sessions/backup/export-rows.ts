@@ -12,7 +12,10 @@ interface Layout {
 
 const RUNS_PER_ROW = 2_000;
 
-/** Returns the state that would remain if all connections ended, without wills and the outbox. Empty if nothing would remain. */
+/**
+ * Returns the state that would remain if all connections ended, without wills and the outbox. Empty if nothing would
+ * remain.
+ */
 export function exportRows(tables: Tables, sources: readonly RowOf<"source">[], mappingsVersion = 0): string[] {
   if (persistentIn(tables) === 0) return [];
   const pages: string[] = [];
@@ -46,11 +49,27 @@ function* rowsOf({ sessions, groups, backlogs }: Tables, layout: Layout): Genera
 }
 
 function* sessionRows(session: StoredSession, layout: Layout): Generator<SavedRow> {
-  yield ["session", session.clientId, session.serial, session.user, session.expiryMs, session.lost, session.lastInflightSerial];
-  for (const subscription of session.subscriptions) yield ["subscription", subscription.list.filter, subscription.grant, takenBy(subscription)];
+  yield [
+    "session",
+    session.clientId,
+    session.serial,
+    session.user,
+    session.expiryMs,
+    session.lost,
+    session.lastInflightSerial,
+  ];
+  for (const subscription of session.subscriptions)
+    yield ["subscription", subscription.list.filter, subscription.grant, takenBy(subscription)];
   for (const [filter, { grant }] of session.shares ?? []) yield ["subscription", filter, grant, []];
   for (const scan of session.scans?.values() ?? []) yield scanRow(scan, layout);
-  for (const { source, offset, serial, grants, isReleased = false, retainedName = "" } of session.inflightMessages?.values() ?? [])
+  for (const {
+    source,
+    offset,
+    serial,
+    grants,
+    isReleased = false,
+    retainedName = "",
+  } of session.inflightMessages?.values() ?? [])
     yield ["flight", source, offset, serial, grants, isReleased, retainedName];
   for (const packetId of session.received?.keys() ?? []) yield ["received", packetId];
 }
@@ -67,10 +86,14 @@ function* groupRows({ filter, members, returned, lost, subscription }: SharedGro
   if (stored.length === 0) return;
   for (const { clientId, session, deliveries } of stored) {
     yield ["member", filter, clientId, session];
-    for (const { source, offset, isClaimed } of deliveries.values()) if (isClaimed) yield ["loan", source, offset, true];
+    for (const { source, offset, isClaimed } of deliveries.values())
+      if (isClaimed) yield ["loan", source, offset, true];
   }
-  const unclaimed = [...members.values()].flatMap(({ deliveries }) => [...deliveries.values()].filter(({ isClaimed }) => !isClaimed));
-  for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned]) yield ["loan", source, offset, false];
+  const unclaimed = [...members.values()].flatMap(({ deliveries }) =>
+    [...deliveries.values()].filter(({ isClaimed }) => !isClaimed),
+  );
+  for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned])
+    yield ["loan", source, offset, false];
   yield ["group", lost, takenBy(subscription)];
 }
 
@@ -79,7 +102,8 @@ function* runRows({ list, source, offsets }: Track): Generator<SavedRow> {
   const runs: [number, number][] = [];
   for (let at = 0; at < ends.length; at += 2) {
     const count = (ends[at] as number) - (ends[at - 2] ?? first);
-    if (runs.push([(ends[at + 1] as number) - count, count]) === RUNS_PER_ROW || at === ends.length - 2) yield ["run", list.filter, source, runs.splice(0)];
+    if (runs.push([(ends[at + 1] as number) - count, count]) === RUNS_PER_ROW || at === ends.length - 2)
+      yield ["run", list.filter, source, runs.splice(0)];
   }
 }
 

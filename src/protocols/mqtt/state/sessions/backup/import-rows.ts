@@ -20,15 +20,24 @@ export interface ImportTarget {
   readonly groups: SharedGroups;
 }
 
-/** An in-flight message without a record stays, because its client may need a PUBREL. Its host finds no message here, and counts the loss. */
+/**
+ * An in-flight message without a record stays, because its client may need a PUBREL. Its host finds no message here,
+ * and counts the loss.
+ */
 const NOWHERE: Place = { source: replicaSetId(-1), offset: -1 };
 
 /**
- * Adds saved sessions to tables without subscriptions. Replicas run this, so it must not fail: it skips a row that contradicts earlier ones.
+ * Adds saved sessions to tables without subscriptions. Replicas run this, so it must not fail: it skips a row that
+ * contradicts earlier ones.
  *
  * @returns the number of owed messages whose records are not restored
  */
-export function importRows(tables: ImportTarget, pages: readonly string[], partitions: readonly RestoredPartition[], mappingsVersion: number): number {
+export function importRows(
+  tables: ImportTarget,
+  pages: readonly string[],
+  partitions: readonly RestoredPartition[],
+  mappingsVersion: number,
+): number {
   const { ledger } = tables;
   const { limits } = ledger;
   const rows = new RowImport(tables, partitions, mappingsVersion);
@@ -44,7 +53,10 @@ class RowImport {
   readonly #partitions: ReadonlyMap<string, RestoredPartition>;
   /** By their saved ids. */
   readonly #sources = new Map<number, RestoredPartition>();
-  /** The made-up ids under which the runs of missing partitions are added, so that a trim counts their loss for each subscriber. */
+  /**
+   * The made-up ids under which the runs of missing partitions are added, so that a trim counts their loss for each
+   * subscriber.
+   */
   readonly #missing = new Set<ReplicaSetId>();
   readonly #taken = new Map<Subscription, SavedCut>();
   #session: StoredSession | undefined;
@@ -93,7 +105,8 @@ class RowImport {
     const { backlogs, ledger } = this.#tables;
     for (const [subscription, cut] of this.#taken) {
       const taken = new Map(cut.map(([source, offset]) => [this.#idOf(source), offset]));
-      for (const track of subscription.list.tracks) track.move(subscription, track.offsets.ordinalOf(taken.get(track.source) ?? 0));
+      for (const track of subscription.list.tracks)
+        track.move(subscription, track.offsets.ordinalOf(taken.get(track.source) ?? 0));
     }
     for (const source of this.#missing) backlogs.trim({ kind: "trim", source });
     return this.#lostInflight + (ledger.dropped.retention ?? 0) - this.#droppedBefore;
@@ -103,7 +116,10 @@ class RowImport {
     const restored = this.#partitions.get(`${topicId}/${partition}`);
     if (restored === undefined || this.#tables.backlogs.tracks.size > 0) return;
     this.#sources.set(source, restored);
-    this.#tables.backlogs.positions.set(restored.id, position < 0 ? restored.endOffset : Math.min(position, restored.endOffset));
+    this.#tables.backlogs.positions.set(
+      restored.id,
+      position < 0 ? restored.endOffset : Math.min(position, restored.endOffset),
+    );
   }
 
   /** A client that has connected meanwhile keeps its new session. */
@@ -112,7 +128,13 @@ class RowImport {
     this.#session = undefined;
     this.#lastInflightSerial = 0;
     if (sessions.byClientId.has(clientId) || ledger.isFull) return;
-    this.#session = Object.assign(sessions.create(clientId, serial), { user, expiryMs, lost, lastInflightSerial, sinceMs: ledger.time.latestMs });
+    this.#session = Object.assign(sessions.create(clientId, serial), {
+      user,
+      expiryMs,
+      lost,
+      lastInflightSerial,
+      sinceMs: ledger.time.latestMs,
+    });
     ledger.counts.serial = Math.max(ledger.counts.serial, serial);
   }
 
@@ -137,8 +159,16 @@ class RowImport {
       });
   }
 
-  #addInflight(session: StoredSession, [, source, offset, serial, grants, isReleased, retainedName]: RowOf<"flight">): void {
-    if (serial <= this.#lastInflightSerial || serial > session.lastInflightSerial || session.inflightMessages?.has(packetIdOf(serial))) return;
+  #addInflight(
+    session: StoredSession,
+    [, source, offset, serial, grants, isReleased, retainedName]: RowOf<"flight">,
+  ): void {
+    if (
+      serial <= this.#lastInflightSerial ||
+      serial > session.lastInflightSerial ||
+      session.inflightMessages?.has(packetIdOf(serial))
+    )
+      return;
     const place = this.#placeOf(source, offset);
     const inflight: InflightMessage = {
       ...(place ?? NOWHERE),
@@ -159,7 +189,10 @@ class RowImport {
     session.received = (session.received ?? new Map()).set(packetId, 0);
   }
 
-  /** The coordinator of the session was saved at another moment, so epochs and the serials of shared deliveries begin again. */
+  /**
+   * The coordinator of the session was saved at another moment, so epochs and the serials of shared deliveries begin
+   * again.
+   */
   #addMember([, filter, clientId, session]: RowOf<"member">): void {
     const { groups, ledger } = this.#tables;
     const isSkipped = groups.byFilter.get(filter)?.members.has(clientId) || ledger.isFull;

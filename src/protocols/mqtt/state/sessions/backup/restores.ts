@@ -3,12 +3,20 @@ import { type ImportTarget, importRows } from "./import-rows.js";
 import { savedLimits } from "./saved-rows.js";
 
 export interface RestoreState {
-  staged?: { readonly origin: string; readonly pages: string[]; readonly untilMs: number; readonly bytes: number } | undefined;
-  /** The last complete restore. Its sources were mapped after their records had arrived, so their first offsets do not apply to its positions. */
+  staged?:
+    | { readonly origin: string; readonly pages: string[]; readonly untilMs: number; readonly bytes: number }
+    | undefined;
+  /**
+   * The last complete restore. Its sources were mapped after their records had arrived, so their first offsets do not
+   * apply to its positions.
+   */
   done?: { readonly origin: string; readonly lost: number; readonly firstOffsets: Cut };
 }
 
-/** Applies the steps of a restore. All subscriptions of a coordinator share its positions, so it must have none of its own. */
+/**
+ * Applies the steps of a restore. All subscriptions of a coordinator share its positions, so it must have none of its
+ * own.
+ */
 export class Restores {
   state: RestoreState = {};
   readonly #tables: ImportTarget;
@@ -27,7 +35,9 @@ export class Restores {
     if (state.done?.origin === origin) return undefined;
     if (this.#isInUse) return "in use";
     const staged =
-      state.staged?.origin === origin ? state.staged : { origin, pages: [] as string[], untilMs: ledger.time.latestMs + savedLimits.stagedMs, bytes: 0 };
+      state.staged?.origin === origin
+        ? state.staged
+        : { origin, pages: [] as string[], untilMs: ledger.time.latestMs + savedLimits.stagedMs, bytes: 0 };
     if (number !== staged.pages.length) return number < staged.pages.length ? undefined : "unknown";
     const bytes = staged.bytes + Buffer.byteLength(page);
     if (bytes > savedLimits.stagedBytes) return "full";
@@ -55,6 +65,7 @@ export class Restores {
   /** Forgets the pages of a restore that was given up, or can no longer succeed. */
   expire(): void {
     const { staged } = this.state;
-    if (staged !== undefined && (this.#isInUse || staged.untilMs < this.#tables.ledger.time.earliestMs)) this.state.staged = undefined;
+    if (staged !== undefined && (this.#isInUse || staged.untilMs < this.#tables.ledger.time.earliestMs))
+      this.state.staged = undefined;
   }
 }

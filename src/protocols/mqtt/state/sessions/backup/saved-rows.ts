@@ -1,4 +1,6 @@
-/** The sessions of a coordinator in a backup: pages that are JSON lists of rows. Later releases must read this format. */
+/**
+ * The sessions of a coordinator in a backup: pages that are JSON lists of rows. Later releases must read this format.
+ */
 import { QuireError } from "../../../../../base/errors.js";
 import { KIB, MIB } from "../../../../../base/limits.js";
 import { shown } from "../../../../../base/shown.js";
@@ -13,11 +15,27 @@ export type SavedCut = readonly (readonly [source: number, offset: number])[];
 export type SavedRow =
   /** The position is -1 if no subscription has needed the source. */
   | readonly ["source", source: number, topicId: string, partition: number, position: number]
-  | readonly ["session", clientId: string, serial: number, user: string, expiryMs: number, lost: number, lastInflightSerial: number]
+  | readonly [
+      "session",
+      clientId: string,
+      serial: number,
+      user: string,
+      expiryMs: number,
+      lost: number,
+      lastInflightSerial: number,
+    ]
   /** The subscription has taken the runs of its filter before `taken`. */
   | readonly ["subscription", filter: string, grant: Grant, taken: SavedCut]
   | readonly ["scan", filter: string, cut: SavedCut, after: string]
-  | readonly ["flight", source: number, offset: number, serial: number, grants: readonly Grant[], isReleased: boolean, retainedName: string]
+  | readonly [
+      "flight",
+      source: number,
+      offset: number,
+      serial: number,
+      grants: readonly Grant[],
+      isReleased: boolean,
+      retainedName: string,
+    ]
   | readonly ["received", packetId: number]
   | readonly ["member", filter: string, clientId: string, session: number]
   | readonly ["loan", source: number, offset: number, isClaimed: boolean]
@@ -95,7 +113,8 @@ export function checkPage(page: string, isOwn: (key: string) => boolean): void {
   if (!Array.isArray(rows)) refuse("is no JSON list");
   for (const [at, row] of rows.entries()) {
     if (!Array.isArray(row) || !SHAPES.get(row[0])?.(row.slice(1))) refuse(`has an invalid row at position ${at}`);
-    if ((row[0] === "session" || row[0] === "member") && !isOwn(row[1])) refuse(`has ${shown(row[1])}, which belongs to another coordinator`);
+    if ((row[0] === "session" || row[0] === "member") && !isOwn(row[1]))
+      refuse(`has ${shown(row[1])}, which belongs to another coordinator`);
   }
 }
 

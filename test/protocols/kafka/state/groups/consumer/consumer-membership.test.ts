@@ -20,7 +20,14 @@ function setUp() {
   const [clock, stored] = [new FakeClock(), new StoredGroups()];
   const disk = { outcome: "done" as "done" | "lost" | "full", writes: 0 };
   const host: MembershipHost = {
-    ...{ groupId: "g", clock, random: systemRandom, logger: silentLogger, settings: defaultKafkaGroupSettings, checkRoom: () => undefined },
+    ...{
+      groupId: "g",
+      clock,
+      random: systemRandom,
+      logger: silentLogger,
+      settings: defaultKafkaGroupSettings,
+      checkRoom: () => undefined,
+    },
     view: { topic: (name: string) => topics.get(name) } as unknown as ClusterView,
     async save(change) {
       disk.writes += 1;
@@ -32,7 +39,11 @@ function setUp() {
   };
   const load = (): ConsumerMembership => new ConsumerMembership(host, stored.groups.get("g")?.membership);
   const membership = load();
-  const beat = (memberId: string, epoch: number, { owned, ...profile }: Beat = {}): ReturnType<ConsumerMembership["heartbeat"]> =>
+  const beat = (
+    memberId: string,
+    epoch: number,
+    { owned, ...profile }: Beat = {},
+  ): ReturnType<ConsumerMembership["heartbeat"]> =>
     membership.heartbeat({
       memberId,
       epoch,
@@ -69,7 +80,9 @@ test("a silent member loses its partitions, and can no longer commit", async () 
   await beat("b", 0);
   const commit = { memberId: "a", instanceId: null, generation: 1, isTransactional: false };
   assert.equal(membership.checkCommit(commit), undefined);
-  assert.deepEqual(membership.checkCommit({ ...commit, generation: 2, isTransactional: true }), { refusal: "ILLEGAL_GENERATION" });
+  assert.deepEqual(membership.checkCommit({ ...commit, generation: 2, isTransactional: true }), {
+    refusal: "ILLEGAL_GENERATION",
+  });
   for (let second = 1; second <= 45; second++) {
     assert.equal(membership.group.members.size, 2);
     clock.advance(1_000);
@@ -120,22 +133,35 @@ test("a refusal does not affect the other heartbeats of its turn", async () => {
 test("only the first of two simultaneous processes gets the place of a static member", async () => {
   const { beat } = setUp();
   const profile = { instanceId: "i" };
-  const codes = await codesOf([beat("a", 0, profile), beat("a", AWAY, profile), beat("b", 0, profile), beat("c", 0, profile)]);
+  const codes = await codesOf([
+    beat("a", 0, profile),
+    beat("a", AWAY, profile),
+    beat("b", 0, profile),
+    beat("c", 0, profile),
+  ]);
   assert.deepEqual(codes, ["ok", "ok", "ok", "UNRELEASED_INSTANCE_ID"]);
 });
 
 test("after any simultaneous heartbeats, each partition has one target and at most one holder", async () => {
-  const step = fc.tuple(fc.constantFrom("a", "b", "static 1", "static 2"), fc.constantFrom(0, 0, LEAVE, AWAY, undefined, undefined));
+  const step = fc.tuple(
+    fc.constantFrom("a", "b", "static 1", "static 2"),
+    fc.constantFrom(0, 0, LEAVE, AWAY, undefined, undefined),
+  );
   const property = fc.asyncProperty(fc.array(fc.array(step), { minLength: 10 }), async (rounds) => {
     const { load, membership, beat } = setUp();
     const send = ([memberId, epoch]: readonly [string, number | undefined]) => {
       const { holding = NO_HOLDING } = membership.group.members.get(memberId) ?? {};
-      return beat(memberId, epoch ?? holding.epoch, { owned: holding.assigned, instanceId: memberId.startsWith("static") ? "i" : "" });
+      return beat(memberId, epoch ?? holding.epoch, {
+        owned: holding.assigned,
+        instanceId: memberId.startsWith("static") ? "i" : "",
+      });
     };
     for (const round of rounds) {
       await Promise.all(round.map(send));
       const members = [...membership.group.members.values()];
-      const held = members.flatMap(({ holding }) => [holding.assigned, holding.revoked]).flatMap((set) => set["t"] ?? []);
+      const held = members
+        .flatMap(({ holding }) => [holding.assigned, holding.revoked])
+        .flatMap((set) => set["t"] ?? []);
       assert.equal(new Set(held).size, held.length);
       assert.deepEqual(members.flatMap(({ target }) => target["t"] ?? []).sort(), members.length === 0 ? [] : [0, 1]);
       assert.deepEqual(load().group, membership.group);

@@ -29,7 +29,10 @@ test("the heartbeats of a stable group change nothing, even if they repeat all f
   group.join("a", { pattern: "t" });
   const before = group.state;
   assert.deepEqual(answer(group.beat("a", 1)), [1, undefined]);
-  assert.deepEqual(answer(group.beat("a", 1, { topics: ["t"], pattern: "t", rebalanceTimeoutMs: 1_000, owned: { t: [0, 1] } })), [1, { t: [0, 1] }]);
+  assert.deepEqual(
+    answer(group.beat("a", 1, { topics: ["t"], pattern: "t", rebalanceTimeoutMs: 1_000, owned: { t: [0, 1] } })),
+    [1, { t: [0, 1] }],
+  );
   assert.equal(group.state, before);
 });
 
@@ -90,7 +93,8 @@ test("the range assignor gives partitions with the same number to the same membe
 
 test("a former epoch may commit only while the member has lost no partition since", () => {
   const group = twoMembers();
-  const epochs = (): number[] => [-1, 0, 1, 2, 3, 4].filter((epoch) => mayCommit(group.state.members.get("a")?.holding ?? NO_HOLDING, epoch));
+  const epochs = (): number[] =>
+    [-1, 0, 1, 2, 3, 4].filter((epoch) => mayCommit(group.state.members.get("a")?.holding ?? NO_HOLDING, epoch));
   group.beat("a", 1);
   assert.deepEqual(epochs(), [1]);
   group.beat("a", 1, { owned: { t: [0] } });

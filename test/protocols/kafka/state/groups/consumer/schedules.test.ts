@@ -1,8 +1,15 @@
-/** Random schedules of consumers, lost answers, expired sessions and changing topics. A failure prints its seed and the shortest schedule. */
+/**
+ * Random schedules of consumers, lost answers, expired sessions and changing topics. A failure prints its seed and the
+ * shortest schedule.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { AWAY, LEAVE, type Profile } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
+import {
+  AWAY,
+  LEAVE,
+  type Profile,
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
 import {
   difference,
   intersection,
@@ -33,7 +40,13 @@ class Consumer {
   constructor(group: TestGroup, number: number, assignor: Profile["assignor"]) {
     this.#group = group;
     this.#name = `c${number}`;
-    this.profile = { topics: TOPICS, pattern: "", assignor, rebalanceTimeoutMs: 1, instanceId: number < 2 ? this.#name : "" };
+    this.profile = {
+      topics: TOPICS,
+      pattern: "",
+      assignor,
+      rebalanceTimeoutMs: 1,
+      instanceId: number < 2 ? this.#name : "",
+    };
   }
 
   get memberId(): string {
@@ -43,7 +56,10 @@ class Consumer {
   beat(isAnswerLost = false): void {
     this.isRunning = true;
     const sendsAll = this.#sendsAll || this.#epoch === 0;
-    const outcome = this.#group.send(this.memberId, this.#epoch, { ...(sendsAll && this.profile), owned: sendsAll || this.#hasNews ? this.owned : undefined });
+    const outcome = this.#group.send(this.memberId, this.#epoch, {
+      ...(sendsAll && this.profile),
+      owned: sendsAll || this.#hasNews ? this.owned : undefined,
+    });
     this.#hasNews = false;
     this.#sendsAll = isAnswerLost;
     if ("refusal" in outcome) assert.fail(outcome.message);
@@ -83,7 +99,22 @@ class Consumer {
   }
 }
 
-const kinds = ["beat", "beat", "beat", "beat", "lose", "release", "release", "forget", "close", "crash", "subscribe", "grow", "delete", "restart"] as const;
+const kinds = [
+  "beat",
+  "beat",
+  "beat",
+  "beat",
+  "lose",
+  "release",
+  "release",
+  "forget",
+  "close",
+  "crash",
+  "subscribe",
+  "grow",
+  "delete",
+  "restart",
+] as const;
 const step = fc.record({
   kind: fc.constantFrom(...kinds),
   who: fc.nat(4),
@@ -105,17 +136,23 @@ function perform(group: TestGroup, consumer: Consumer, { kind, topics, pattern, 
 }
 
 function assertOneOwner(consumers: readonly Consumer[]): void {
-  for (const [at, a] of consumers.entries()) for (const b of consumers.slice(0, at)) assert.ok(!overlap(a.owned, b.owned), `${a.memberId} and ${b.memberId}`);
+  for (const [at, a] of consumers.entries())
+    for (const b of consumers.slice(0, at)) assert.ok(!overlap(a.owned, b.owned), `${a.memberId} and ${b.memberId}`);
 }
 
 function subscribedPartitions({ topics }: TestGroup, { profile }: Consumer): PartitionSet {
-  const subscribed = [...topics.values()].filter(({ name }) => profile.topics?.includes(name) || (profile.pattern !== "" && name.startsWith("t")));
-  return partitionSet(subscribed.map(({ topicId, assignments }) => [topicId, assignments.map(({ partition }) => partition)]));
+  const subscribed = [...topics.values()].filter(
+    ({ name }) => profile.topics?.includes(name) || (profile.pattern !== "" && name.startsWith("t")),
+  );
+  return partitionSet(
+    subscribed.map(({ topicId, assignments }) => [topicId, assignments.map(({ partition }) => partition)]),
+  );
 }
 
 function assertConverges(group: TestGroup, consumers: readonly Consumer[]): void {
   const running = consumers.filter(({ isRunning }) => isRunning);
-  for (const memberId of group.state.members.keys()) if (!running.some((consumer) => consumer.memberId === memberId)) group.remove(memberId);
+  for (const memberId of group.state.members.keys())
+    if (!running.some((consumer) => consumer.memberId === memberId)) group.remove(memberId);
   for (let round = 0; round < 5; round++) {
     for (const consumer of running) {
       consumer.beat();
@@ -126,8 +163,12 @@ function assertConverges(group: TestGroup, consumers: readonly Consumer[]): void
   const settled = group.state;
   for (const consumer of running) consumer.beat();
   assert.equal(group.state, settled);
-  for (const consumer of running) assert.deepEqual(difference(consumer.owned, subscribedPartitions(group, consumer)), {});
-  assert.deepEqual(union(running.map(({ owned }) => owned)), union(running.map((consumer) => subscribedPartitions(group, consumer))));
+  for (const consumer of running)
+    assert.deepEqual(difference(consumer.owned, subscribedPartitions(group, consumer)), {});
+  assert.deepEqual(
+    union(running.map(({ owned }) => owned)),
+    union(running.map((consumer) => subscribedPartitions(group, consumer))),
+  );
   for (const { holding } of settled.members.values()) assert.equal(holding.epoch, settled.epoch);
 }
 

@@ -1,8 +1,16 @@
 import assert from "node:assert/strict";
 import { replicaSetId } from "../../../../../../src/base/ids.js";
 import type { Sliced } from "../../../../../../src/core/broker/groups/sliced.js";
-import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
-import { type Accepted, heartbeats, removeMembers } from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.js";
+import {
+  type ConsumerGroup,
+  EMPTY_GROUP,
+  type Profile,
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
+import {
+  type Accepted,
+  heartbeats,
+  removeMembers,
+} from "../../../../../../src/protocols/kafka/state/groups/consumer/heartbeat.js";
 import type { PartitionSet } from "../../../../../../src/protocols/kafka/state/groups/consumer/partition-set.js";
 import type { AssignedTopic } from "../../../../../../src/protocols/kafka/state/groups/consumer/retarget.js";
 import { changeOf, groupFrom } from "../../../../../../src/protocols/kafka/state/groups/consumer/stored-form.js";
@@ -20,7 +28,9 @@ export interface Beat extends Partial<Profile> {
   readonly owned?: PartitionSet | undefined;
 }
 
-/** A group that stores every change. A pattern is a prefix here, and only `root` sees topics that begin with `secret`. */
+/**
+ * A group that stores every change. A pattern is a prefix here, and only `root` sees topics that begin with `secret`.
+ */
 export class TestGroup {
   state: ConsumerGroup = EMPTY_GROUP;
   readonly topics = new Map<string, AssignedTopic>();
@@ -31,7 +41,8 @@ export class TestGroup {
   /** Creates or grows a topic. */
   setTopic(name: string, partitions: number, topicId = this.topics.get(name)?.topicId ?? name): this {
     const assignments = [...(this.topics.get(name)?.assignments ?? [])];
-    while (assignments.length < partitions) assignments.push({ partition: assignments.length, replicaSetId: replicaSetId(++this.#ids) });
+    while (assignments.length < partitions)
+      assignments.push({ partition: assignments.length, replicaSetId: replicaSetId(++this.#ids) });
     this.topics.set(name, { name, topicId, partitions: assignments.length, assignments });
     return this;
   }
@@ -43,7 +54,9 @@ export class TestGroup {
       yield;
       return names.filter((name) => name.startsWith(prefix));
     }
-    const { group, outcomes } = finish(heartbeats(this.state, [{ memberId, epoch, owned, profile, match }], this.#view));
+    const { group, outcomes } = finish(
+      heartbeats(this.state, [{ memberId, epoch, owned, profile, match }], this.#view),
+    );
     this.#store(group);
     return outcomes[0] ?? assert.fail("there is no outcome");
   }
@@ -76,7 +89,8 @@ export class TestGroup {
   }
 
   #store(next: ConsumerGroup): void {
-    if (next !== this.state) this.#stored.step({ kind: "members", group: "g", type: "consumer", nowMs: 0, ...changeOf(this.state, next) }, 1);
+    if (next !== this.state)
+      this.#stored.step({ kind: "members", group: "g", type: "consumer", nowMs: 0, ...changeOf(this.state, next) }, 1);
     this.state = next;
   }
 }

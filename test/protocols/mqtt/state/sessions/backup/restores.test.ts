@@ -3,14 +3,27 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { replicaSetId } from "../../../../../../src/base/ids.js";
 import { exportRows } from "../../../../../../src/protocols/mqtt/state/sessions/backup/export-rows.js";
-import { checkPage, type RowOf, savedLimits } from "../../../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
+import {
+  checkPage,
+  type RowOf,
+  savedLimits,
+} from "../../../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
 import { Tables } from "../../../../../../src/protocols/mqtt/state/sessions/tables.js";
 import { decodeTables, encodeTables } from "../../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
 import { SAVED_ROWS } from "../../../support/saved-rows.js";
 
 const SOURCE = replicaSetId(7);
 const PAGE = JSON.stringify(SAVED_ROWS);
-const CONNECT = { kind: "connect", host: "1:x", seat: 1, clientId: "a", user: "ann", cleanStart: false, expiryMs: 1, window: 100 } as const;
+const CONNECT = {
+  kind: "connect",
+  host: "1:x",
+  seat: 1,
+  clientId: "a",
+  user: "ann",
+  cleanStart: false,
+  expiryMs: 1,
+  window: 100,
+} as const;
 
 const stage = (tables: Tables, page = PAGE, number = 0) => tables.apply({ kind: "stage", origin: "o", number, page });
 
@@ -42,7 +55,10 @@ test("a restore needs all its pages, which expire, and a coordinator without sub
   assert.deepEqual([finish(tables), stage(tables)], ["unknown", undefined]);
   tables.apply(CONNECT);
   tables.apply({ kind: "subscribe", host: "1:x", seat: 1, filters: [["own", 1, false]], cut: [] });
-  assert.deepEqual([stage(tables), finish(tables), tables.sessions.byClientId.get("a")?.grants], ["in use", "in use", [["own", 1]]]);
+  assert.deepEqual(
+    [stage(tables), finish(tables), tables.sessions.byClientId.get("a")?.grants],
+    ["in use", "in use", [["own", 1]]],
+  );
 });
 
 test("invalid rows, and those of another coordinator, are refused", () => {
@@ -62,18 +78,27 @@ test("invalid rows, and those of another coordinator, are refused", () => {
 });
 
 test("valid rows in any order name no offset beyond the restored records, and leave nothing after their sessions", () => {
-  const property = fc.property(fc.array(fc.constantFrom(...SAVED_ROWS), { maxLength: 80, size: "max" }), fc.nat(25), (rows, endOffset) => {
-    const first = new Tables();
-    stage(first, JSON.stringify(rows));
-    assert.equal(finish(first, endOffset), undefined);
-    const tables = decodeTables(encodeTables(first));
-    for (const { source, offsets } of tables.backlogs.tracks) assert.ok(source === SOURCE && offsets.offsetAt(offsets.end - 1) < endOffset);
-    tables.apply(CONNECT);
-    for (const { offset } of tables.sessions.byClientId.get("a")?.inflightMessages?.values() ?? []) assert.ok(offset < endOffset);
-    for (const clientId of ["a", "b"]) tables.apply({ kind: "delete", clientId });
-    tables.apply({ kind: "expel", filter: "$share/g/y", clientId: "a", session: 3, epoch: 0 });
-    const { bytes, flights: inflightMessages, receivedIds } = tables.ledger.counts;
-    assert.deepEqual([bytes, inflightMessages, receivedIds, tables.backlogs.lists.size, tables.backlogs.tracks.size], [0, 0, 0, 0, 0]);
-  });
+  const property = fc.property(
+    fc.array(fc.constantFrom(...SAVED_ROWS), { maxLength: 80, size: "max" }),
+    fc.nat(25),
+    (rows, endOffset) => {
+      const first = new Tables();
+      stage(first, JSON.stringify(rows));
+      assert.equal(finish(first, endOffset), undefined);
+      const tables = decodeTables(encodeTables(first));
+      for (const { source, offsets } of tables.backlogs.tracks)
+        assert.ok(source === SOURCE && offsets.offsetAt(offsets.end - 1) < endOffset);
+      tables.apply(CONNECT);
+      for (const { offset } of tables.sessions.byClientId.get("a")?.inflightMessages?.values() ?? [])
+        assert.ok(offset < endOffset);
+      for (const clientId of ["a", "b"]) tables.apply({ kind: "delete", clientId });
+      tables.apply({ kind: "expel", filter: "$share/g/y", clientId: "a", session: 3, epoch: 0 });
+      const { bytes, flights: inflightMessages, receivedIds } = tables.ledger.counts;
+      assert.deepEqual(
+        [bytes, inflightMessages, receivedIds, tables.backlogs.lists.size, tables.backlogs.tracks.size],
+        [0, 0, 0, 0, 0],
+      );
+    },
+  );
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
